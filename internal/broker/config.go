@@ -37,6 +37,13 @@ type Config struct {
 	// SASLMechanisms are offered on listeners with SASL
 	// (sasl.enabled.mechanisms).
 	SASLMechanisms []string
+	// ListenerSASLMechanisms replaces SASLMechanisms on individual listeners,
+	// keyed by listener name (listener.name.NAME.sasl.enabled.mechanisms).
+	ListenerSASLMechanisms map[string][]string
+	// PlainUsers maps listener name to username to password. These users can
+	// authenticate with PLAIN on that listener only
+	// (listener.name.NAME.plain.sasl.jaas.config).
+	PlainUsers map[string]map[string]string
 	// SessionLifetime is how long a log-in lasts until the client must log in
 	// again on its connection; 0: for ever (connections.max.reauth.ms).
 	SessionLifetime time.Duration
@@ -72,6 +79,14 @@ type Config struct {
 	Build admin.Build // what this kaasd calls itself
 
 	MemoryLimit int64 // bytes that the process may use (memory.limit); 0: not known
+}
+
+// Mechanisms returns the SASL mechanisms enabled on the named listener.
+func (c Config) Mechanisms(listener string) []string {
+	if m, ok := c.ListenerSASLMechanisms[listener]; ok {
+		return m
+	}
+	return c.SASLMechanisms
 }
 
 // Access is who may do what.
