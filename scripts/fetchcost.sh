@@ -5,7 +5,7 @@
 . "$(dirname "$0")/lib.sh"
 
 rounds=${1:-3} topic=gigabyte python=$cache/venv/bin/python costs=()
-go build -C "$root" -o "$work/fetchceiling" ./scripts/fetchceiling || exit 1
+go build -C "$root" -o "$work/fetchceiling" ./test/bench/fetchceiling || exit 1
 start_broker --group-initial-rebalance-delay-ms 0
 "$python" -c 'import os, sys
 from confluent_kafka import Producer

@@ -5,7 +5,7 @@
 . "$(dirname "$0")/lib.sh"
 cd "$root" || exit 1
 ulimit -n "$(ulimit -Hn)"
-go build -o "$work/flood" ./scripts/flood || exit 1
+go build -o "$work/flood" ./test/stress/flood || exit 1
 args=(--kaasd "$kaasd" --time "${FLOOD_SECONDS:-8}s" --connections "${FLOOD_CONNECTIONS:-10000}" --only "${ATTACKS:-}")
 if "$work/flood" "${args[@]}" 2>"$work/faults"; then
   pass "no attack costs others more than 3 times the sink's, or 200 MB"

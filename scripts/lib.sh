@@ -76,7 +76,7 @@ hold() {
 for b in json.loads(sys.argv[1])["buckets"]: print("%s: %.0f bytes/s, %+.2f %%, books %+.3f %%" % (b["bucket"], b["rate"], b["error_percent"], b["books_percent"]))' "$out" | paste -sd\;)"
   else fail "$name" "$out"; fi
 }
-loadgen() { (cd "$root" && go build -o "$cache/loadgen" ./scripts/loadgen); }
+loadgen() { (cd "$root" && go build -o "$cache/loadgen" ./test/stress/loadgen); }
 
 # class_of VERSION NAME: the class of a tool.
 class_of() {

@@ -6,7 +6,7 @@
 
 version=${kafka_versions##* } python=$cache/venv/bin/python
 clients=(kcat librdkafka python3 python2 kgo java)
-go build -C "$root" -o "$work/kgoproduce" ./scripts/kgoproduce || exit 1
+go build -C "$root" -o "$work/kgoproduce" ./test/bench/kgoproduce || exit 1
 for c in "${clients[@]}"; do printf '{"username":"%s","authType":"plain","plainPassword":"secret"}\n' "$c"; done | paste -sd, |
   sed 's/.*/{"version":1,"users":[&]}/' >"$work/credentials.json"
 printf '%s\n' security.protocol=SASL_PLAINTEXT sasl.mechanism=PLAIN \

@@ -175,7 +175,7 @@ X
 }
 
 franz_go() {
-  go build -C "$root" -o "$work/kgoproduce" ./scripts/kgoproduce || { fail "kgoproduce does not build"; return; }
+  go build -C "$root" -o "$work/kgoproduce" ./test/bench/kgoproduce || { fail "kgoproduce does not build"; return; }
   local name address flags
   while read -r name address flags; do
     "$work/kgoproduce" --bootstrap-server "$address" --topic "kgo-$name" --tls-ca "$pki/ca.crt" $flags >/dev/null 2>"$work/stderr" || fail "franz-go over $name" "$(cat "$work/stderr")"

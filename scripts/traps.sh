@@ -1,7 +1,7 @@
 #!/bin/bash
 # What real clients trip over when a broker is nearly right: busy loops, ghosts,
 # rebalances, resets, hidden errors. The rest of these traps is told with frames
-# in internal/broker; internal/broker/traps_test.go says which is held where.
+# in test/integration.
 . "$(dirname "$0")/lib.sh"
 KAASD_CACHE=$cache "$root/scripts/clients/build.sh" || exit 1
 python=$cache/venv/bin/python version=4.4.0 others=()

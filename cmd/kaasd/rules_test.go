@@ -15,7 +15,7 @@ import (
 // written them down.
 func knownMetrics(t *testing.T) map[string]bool {
 	t.Helper()
-	lists, err := filepath.Glob(filepath.Join("..", "..", "internal", "broker", "testdata", "metrics*.txt"))
+	lists, err := filepath.Glob(filepath.Join("..", "..", "test", "integration", "testdata", "metrics*.txt"))
 	if err != nil || len(lists) == 0 {
 		t.Fatalf("no lists of metrics: %v", err)
 	}
