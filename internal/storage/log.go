@@ -53,6 +53,7 @@ const (
 // lives, through Log.Configure. Names are those of Kafka's topic configs.
 type Config struct {
 	Flush              Flush
+	FlushMessages      int64         // flush.messages: fsync after this many records; 0 disables
 	SegmentBytes       int64         // segment.bytes
 	SegmentAge         time.Duration // segment.ms
 	IndexIntervalBytes int           // index.interval.bytes
