@@ -1,0 +1,68 @@
+package textfile
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestDecode(t *testing.T) {
+	for _, tt := range []struct{ name, in, want, err string }{
+		{"empty", "", "", ""},
+		{"BOM", "\ufeffa", "a", ""},
+		{"line endings", "a\r\nb\rc\n\r\n", "a\nb\nc\n\n", ""},
+		{"Latin-1", "m\xfcde", "m\xfcde", ""},
+		{"UTF-16LE", "\xff\xfea\x00\r\x00\n\x00\x3d\xd8\x00\xde", "a\n\U0001f600", ""},
+		{"UTF-16BE", "\xfe\xff\x00a\x00\xfc", "a\u00fc", ""},
+		{"UTF-16LE without BOM", "a\x00b\x00", "ab", ""},
+		{"UTF-16BE without BOM", "\x00a\x00b", "ab", ""},
+		{"key store", "\xfe\xed\xfe\xed\r\n", "\xfe\xed\xfe\xed\r\n", ""},
+		{"truncated UTF-16", "\xff\xfea", "", "UTF-16"},
+		{"unpaired surrogate", "\xff\xfe\x3d\xd8a\x00", "", "UTF-16"},
+		{"UTF-32", "\xff\xfe\x00\x00a\x00\x00\x00", "", "UTF-32"},
+	} {
+		got, err := Decode([]byte(tt.in))
+		if string(got) != tt.want || (err != nil) != (tt.err != "") || err != nil && !strings.Contains(err.Error(), tt.err) {
+			t.Errorf("%s: got %q, %v; want %q, error %q", tt.name, got, err, tt.want, tt.err)
+		}
+	}
+}
+
+func TestRead(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "file")
+	if _, err := Read(path, 3); !errors.Is(err, fs.ErrNotExist) || !strings.HasPrefix(err.Error(), path+": ") {
+		t.Errorf("missing file: got %v", err)
+	}
+	if err := os.WriteFile(path, []byte("a\r\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := Read(path, 3); string(got) != "a\n" || err != nil {
+		t.Errorf("at the limit: got %q, %v", got, err)
+	}
+	if _, err := Read(path, 2); err == nil || err.Error() != path+": input exceeds the limit of 2 bytes" {
+		t.Errorf("above the limit: got %v", err)
+	}
+}
+
+func FuzzDecode(f *testing.F) {
+	for _, seed := range []string{"\ufeffa\r\n", "\xff\xfe\x3d\xd8\x00\xde", "0\x82\x01\r\x02\x01\x030\x82\x01"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, in string) {
+		data := []byte(in)
+		got, _ := Decode(data)
+		if string(data) != in {
+			t.Error("Decode modified its input")
+		}
+		if k := Detect(data); k == JKS || k == PKCS12 || k == DER {
+			if string(got) != in {
+				t.Errorf("Decode changed %v", k)
+			}
+		} else if strings.Contains(string(got), "\r") || hasPrefix(got, "\ufeff") {
+			t.Errorf("got %q, want no CR or BOM", got)
+		}
+	})
+}
