@@ -38,7 +38,7 @@ func (s *Server) accept(d *door) {
 		case s.stopped.Load() != nil || errors.Is(err, net.ErrClosed):
 			return
 		default:
-			s.note(zap.WarnLevel, "cannot accept connections", d.Name, zap.String("listener", d.Name), zap.Error(err))
+			s.logLimited(zap.WarnLevel, "cannot accept connections", d.Name, zap.String("listener", d.Name), zap.Error(err))
 			if !s.pause(pause) {
 				return
 			}
@@ -134,7 +134,7 @@ func (s *Server) leave(c *conn) {
 func (s *Server) rejected(d *door, host string, why rejection, err error) {
 	d.metrics.rejected[why].Inc()
 	if why != byDraining {
-		s.note(zap.WarnLevel, "connection refused", host, zap.String("listener", d.Name), zap.String("peer", host), zap.Error(err))
+		s.logLimited(zap.WarnLevel, "connection refused", host, zap.String("listener", d.Name), zap.String("peer", host), zap.Error(err))
 	}
 }
 

@@ -181,14 +181,14 @@ func (c *conn) logEnd(why error) {
 	var no *unwelcome
 	switch {
 	case errors.As(why, &shake) && shake.foreign: // and a failure of another kind must not hide it
-		c.server.note(zap.InfoLevel, "not a client of TLS, connection closed", c.host, c.fields(why)...)
+		c.server.logLimited(zap.InfoLevel, "not a client of TLS, connection closed", c.host, c.fields(why)...)
 	case errors.As(why, &shake):
-		c.server.note(zap.InfoLevel, "TLS handshake failed", c.host, c.fields(why)...)
+		c.server.logLimited(zap.InfoLevel, "TLS handshake failed", c.host, c.fields(why)...)
 	case errors.As(why, &no):
-		c.server.note(zap.WarnLevel, "connection refused", c.host, c.fields(why)...)
+		c.server.logLimited(zap.WarnLevel, "connection refused", c.host, c.fields(why)...)
 	case errors.As(why, &bad):
 		c.door.metrics.badFrames.Inc()
-		c.server.note(zap.InfoLevel, "not a frame of Kafka, connection closed", c.host, c.fields(why)...)
+		c.server.logLimited(zap.InfoLevel, "not a frame of Kafka, connection closed", c.host, c.fields(why)...)
 	default:
 		if entry := c.server.log.Check(zap.DebugLevel, "connection closed"); entry != nil {
 			entry.Write(c.fields(why)...)

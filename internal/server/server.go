@@ -13,6 +13,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
+
+	"kaasd/internal/limit"
 )
 
 var (
@@ -24,17 +26,17 @@ var (
 
 // Server accepts connections on its listeners and serves them.
 type Server struct {
-	options Options
-	handler Handler
-	log     *zap.Logger
-	repeats Repeats
-	memory  pools
-	doors   []*door
-	porch   *porch
-	seats   seats
-	crowd   crowd // of handshakes
-	shaking Turns // handshakes that calculate
-	closing closings
+	options    Options
+	handler    Handler
+	log        *zap.Logger
+	logLimiter limit.LogLimiter
+	memory     pools
+	doors      []*door
+	porch      *porch
+	seats      seats
+	crowd      crowd // of handshakes
+	shaking    Turns // handshakes that calculate
+	closing    closings
 
 	// stopping is closed when Run is asked to stop, stopped is set before.
 	stopping chan struct{}

@@ -1,0 +1,92 @@
+package limit
+
+const (
+	mib = 1 << 20
+	gib = 1 << 30
+)
+
+// Estimated sizes that convert a budget to a number of entries.
+const (
+	FetchSessionPartitionBytes = 192 // one partition of a fetch session
+	QuotaClientBytes           = 512 // the token buckets of one client under a default quota
+)
+
+const (
+	// fixedTables is set aside for tables of constant size: failed logins and
+	// log rate limiters.
+	fixedTables = 3 * mib
+	// minShared keeps the budgets usable under a limit below the documented
+	// minimum of memory.limit.
+	minShared = 5 * mib
+)
+
+// Budgets holds the maximum size in bytes of each kind of state that clients
+// can grow. The budgets add up to no more than memory.limit.
+//
+// A budget restricts growth only. Stored state that exceeds its budget must
+// still load, and can be replaced or deleted.
+type Budgets struct {
+	Connections  int64 // open connections, unless max.connections is set; 0 is unlimited
+	InMemoryData int64 // files of data.dir=:memory:; 0 is unlimited
+
+	Requests       int64 // in-flight requests and responses; default of queued.max.request.bytes
+	Decompression  int64 // one produced batch with an unusually large compression window
+	FetchSessions  int64 // incremental fetch sessions (KIP-227)
+	GroupMembers   int64 // member metadata and assignments of all groups
+	GroupOffsets   int64 // committed offsets of all groups
+	Producers      int64 // sequence state of idempotent producers
+	IndexCache     int64 // cached indexes of sealed segments
+	QuotaOverrides int64 // quotas set through the API
+	QuotaClients   int64 // token buckets of clients that no quota names
+	SCRAM          int64 // SCRAM credentials set through the API
+	ACLs           int64 // ACL bindings
+}
+
+// NewBudgets divides memoryLimit bytes among the budgets; 0 means that the
+// limit is unknown. Connections get half. The others get their preferred sizes
+// if those fit in the other half, and otherwise shrink by a common factor.
+func NewBudgets(memoryLimit int64) Budgets {
+	fraction := func(divisor, lower, upper, unknown int64) int64 {
+		if memoryLimit == 0 {
+			return unknown
+		}
+		return min(max(memoryLimit/divisor, lower), upper)
+	}
+	b := Budgets{Connections: memoryLimit / 2}
+	table := []struct {
+		budget    *int64
+		preferred int64
+	}{
+		{&b.Requests, 64 * mib},
+		{&b.Decompression, fraction(16, mib, 128*mib, 128*mib)},
+		{&b.FetchSessions, 256 << 10 * FetchSessionPartitionBytes},
+		{&b.GroupMembers, fraction(16, 16*mib, gib, 64*mib)},
+		{&b.GroupOffsets, fraction(8, 16*mib, gib, 128*mib)},
+		{&b.Producers, fraction(16, 16*mib, gib, 64*mib)},
+		{&b.IndexCache, 32 * mib},
+		{&b.QuotaOverrides, 32 * mib},
+		{&b.QuotaClients, 100_000 * QuotaClientBytes},
+		{&b.SCRAM, 16 * mib},
+		{&b.ACLs, 24 * mib},
+	}
+	var total int64
+	for _, row := range table {
+		total += row.preferred
+	}
+	available := total
+	if memoryLimit > 0 {
+		available = min(total, max(memoryLimit-b.Connections-fixedTables, minShared))
+	}
+	for _, row := range table {
+		*row.budget = row.preferred * available / total // at most 2^30 * 2^32
+	}
+	return b
+}
+
+// NewInMemoryBudgets is NewBudgets for a broker that keeps its logs in memory.
+// The logs get half of memoryLimit and the other budgets divide the rest.
+func NewInMemoryBudgets(memoryLimit int64) Budgets {
+	b := NewBudgets(memoryLimit / 2)
+	b.InMemoryData = memoryLimit / 2
+	return b
+}
