@@ -158,7 +158,7 @@ type Network struct {
 	IdleTimeout         time.Duration // connections.max.idle.ms; 0: no limit
 	WriteTimeout        time.Duration // connections.write.timeout.ms
 	MaxRequest          int           // bytes (socket.request.max.bytes)
-	RequestMemory       int64         // bytes (queued.max.request.bytes)
+	RequestMemory       int64         // queued.max.request.bytes; 0 derives it from memory.limit
 }
 
 // Quota is how quotas are enforced.
@@ -211,7 +211,6 @@ func defaultNetwork() Network {
 		IdleTimeout:         10 * time.Minute,
 		WriteTimeout:        30 * time.Second,
 		MaxRequest:          100 << 20,
-		RequestMemory:       64 << 20,
 	}
 }
 
@@ -357,6 +356,8 @@ func (n Network) check() []error {
 	}
 	positive("connections.write.timeout.ms", n.WriteTimeout.Milliseconds())
 	positive("socket.request.max.bytes", int64(n.MaxRequest))
-	positive("queued.max.request.bytes", n.RequestMemory)
+	if n.RequestMemory != 0 {
+		positive("queued.max.request.bytes", n.RequestMemory)
+	}
 	return wrong
 }

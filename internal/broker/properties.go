@@ -44,7 +44,7 @@ func (c Config) shown() map[string]string {
 		"connections.max.idle.ms":              integer(c.Network.IdleTimeout.Milliseconds()),
 		"connections.max.reauth.ms":            integer(c.SessionLifetime.Milliseconds()),
 		"socket.request.max.bytes":             integer(int64(c.Network.MaxRequest)),
-		"queued.max.request.bytes":             integer(c.Network.RequestMemory),
+		"queued.max.request.bytes":             integer(c.Budgets().Requests),
 		"quota.model":                          c.Quota.Model,
 		"sasl.enabled.mechanisms":              strings.Join(c.SASLMechanisms, ","),
 	}

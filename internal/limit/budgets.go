@@ -14,10 +14,10 @@ const (
 const (
 	// fixedTables is set aside for tables of constant size: failed logins and
 	// log rate limiters.
-	fixedTables = 3 * mib
+	fixedTables = 2560 << 10
 	// minShared keeps the budgets usable under a limit below the documented
 	// minimum of memory.limit.
-	minShared = 5 * mib
+	minShared = 8*mib - fixedTables
 )
 
 // Budgets holds the maximum size in bytes of each kind of state that clients
@@ -36,6 +36,7 @@ type Budgets struct {
 	GroupOffsets   int64 // committed offsets of all groups
 	Producers      int64 // sequence state of idempotent producers
 	IndexCache     int64 // cached indexes of sealed segments
+	ReadBuffers    int64 // large buffers for fetches that cannot use sendfile
 	QuotaOverrides int64 // quotas set through the API
 	QuotaClients   int64 // token buckets of clients that no quota names
 	SCRAM          int64 // SCRAM credentials set through the API
@@ -64,6 +65,7 @@ func NewBudgets(memoryLimit int64) Budgets {
 		{&b.GroupOffsets, fraction(8, 16*mib, gib, 128*mib)},
 		{&b.Producers, fraction(16, 16*mib, gib, 64*mib)},
 		{&b.IndexCache, 32 * mib},
+		{&b.ReadBuffers, 16 * mib},
 		{&b.QuotaOverrides, 32 * mib},
 		{&b.QuotaClients, 100_000 * QuotaClientBytes},
 		{&b.SCRAM, 16 * mib},

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"kaasd/internal/limit"
 )
 
 // Options are the limits of a server. None changes while it runs.
@@ -23,10 +25,10 @@ type Options struct {
 	WriteTimeout time.Duration // connections.write.timeout.ms
 	DrainTimeout time.Duration // shutdown.timeout
 
-	MaxRequestBytes int   // socket.request.max.bytes; Session.Admit may be stricter
-	MaxLoginBytes   int   // sasl.server.max.receive.size, until Session.Established
-	RequestMemory   int64 // queued.max.request.bytes, for all frames in progress (pools)
-	Memory          int64 // what the process may use, in bytes (memory.limit); 0: not known
+	MaxRequestBytes  int   // socket.request.max.bytes; Session.Admit may be stricter
+	MaxLoginBytes    int   // sasl.server.max.receive.size, until Session.Established
+	RequestMemory    int64 // queued.max.request.bytes, for all frames in progress (pools)
+	ConnectionMemory int64 // limit.Budgets.Connections; 0 is unlimited
 
 	Outstanding int // answers of one connection that may wait for a commit
 
@@ -46,7 +48,7 @@ func DefaultOptions() Options {
 		DrainTimeout:        30 * time.Second,
 		MaxRequestBytes:     100 << 20,
 		MaxLoginBytes:       512 << 10,
-		RequestMemory:       64 << 20,
+		RequestMemory:       limit.NewBudgets(0).Requests,
 		Outstanding:         5,
 	}
 }
@@ -66,14 +68,14 @@ func (o Options) bounded() bool { return o.MaxConnections != DefaultOptions().Ma
 
 // mostConnections is how many there may be as far as memory goes.
 func (o Options) mostConnections() int {
-	if o.bounded() || o.Memory == 0 {
+	if o.bounded() || o.ConnectionMemory == 0 {
 		return o.MaxConnections
 	}
 	cost := int64(plainCost)
 	if o.encrypted() > 0 {
 		cost = encryptedCost
 	}
-	return int(min(max(o.Memory/2/cost, leastConnections), int64(o.MaxConnections)))
+	return int(min(max(o.ConnectionMemory/cost, leastConnections), int64(o.MaxConnections)))
 }
 
 // Validate reports every fault of the options, joined.
@@ -95,7 +97,7 @@ func (o Options) Validate() error {
 		{"socket.request.max.bytes", int64(o.MaxRequestBytes), 1},
 		{"sasl.server.max.receive.size", int64(o.MaxLoginBytes), 1},
 		{"queued.max.request.bytes", o.RequestMemory, 1 << 20},
-		{"memory.limit", o.Memory, 0},
+		{"memory.limit", o.ConnectionMemory, 0},
 		{"outstanding answers", int64(o.Outstanding), 1},
 	} {
 		if c.value < c.least {

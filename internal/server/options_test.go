@@ -138,13 +138,13 @@ func TestConnectionsFitIntoMemory(t *testing.T) {
 		{secret, 224 << 20, 100_000, 100_000},
 		{plain, 224 << 20, 10, 10},
 	} {
-		o := Options{Listeners: c.listeners, Memory: c.memory, MaxConnections: c.said}
+		o := Options{Listeners: c.listeners, ConnectionMemory: c.memory / 2, MaxConnections: c.said}
 		if got := o.mostConnections(); got != c.want {
 			t.Errorf("%d listeners, %d bytes, max.connections %d: got %d, want %d", len(c.listeners), c.memory, c.said, got, c.want)
 		}
 	}
 	o := testOptions()
-	o.Memory = 1
+	o.ConnectionMemory = 1
 	if r := start(t, o, &handler{serve: echo}); r.maxConns != leastConnections {
 		t.Errorf("with next to no memory there may be %d connections, want %d", r.maxConns, leastConnections)
 	}
