@@ -44,6 +44,10 @@ type Config struct {
 	// authenticate with PLAIN on that listener only
 	// (listener.name.NAME.plain.sasl.jaas.config).
 	PlainUsers map[string]map[string]string
+	// ScramUsers maps username to password for users that can authenticate with
+	// either SCRAM mechanism (KAFKA_CLIENT_USERS). Credentials from the Kafka API
+	// and the credentials file take precedence.
+	ScramUsers map[string]string
 	// SessionLifetime is how long a log-in lasts until the client must log in
 	// again on its connection; 0: for ever (connections.max.reauth.ms).
 	SessionLifetime time.Duration
@@ -100,6 +104,7 @@ type Access struct {
 type TLS struct {
 	Files      certificate.Files // tls.cert.file, tls.key.file, tls.client.ca.file; their content is live
 	MinVersion string            // tls.min.version: 1.2, 1.3
+	MaxVersion string            // from ssl.enabled.protocols: 1.2, or empty for no limit
 	// ClientAuth is asked on SSL listeners (ssl.client.auth).
 	ClientAuth certificate.ClientAuth
 	// ListenerClientAuth is asked on single listeners, by their names
