@@ -110,7 +110,7 @@ func (j *journal) rewrite(ctx context.Context, now time.Time, everything func() 
 	if err := j.sync(ctx, now); err != nil {
 		return err
 	}
-	if _, err := j.log.DeleteRecords(from); err != nil {
+	if _, err := j.log.DeleteRecords(ctx, from); err != nil {
 		return fmt.Errorf("shorten the log of groups: %w", err)
 	}
 	j.size.Add(-before)

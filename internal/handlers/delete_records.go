@@ -39,7 +39,7 @@ func (h *Handlers) deleteBefore(c *call, topic string, p *message.DeleteRecordsP
 	if p.Offset < -1 {
 		return -1, kafka.Errorf(kafka.OffsetOutOfRange, "offset %d is below 0", p.Offset)
 	}
-	low, err = log.DeleteRecords(p.Offset)
+	low, err = log.DeleteRecords(c.ctx, p.Offset)
 	if err != nil {
 		return -1, err
 	}

@@ -208,7 +208,7 @@ func (f *fetching) readOne(w *want, left int) error {
 	if err := checkEpoch(w.epoch, w.log.Offsets().Epoch); err != nil {
 		return err
 	}
-	s, err := w.log.Read(storage.Read{
+	s, err := w.log.Read(f.c.ctx, storage.Read{
 		Offset: w.offset, MaxBytes: max(0, min(left, int(w.maxBytes))), AtLeast1: f.found == 0, Committed: f.committed,
 	})
 	if err != nil {

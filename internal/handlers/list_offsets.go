@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"context"
 	"math"
 
 	"kaasd/internal/codec/message"
@@ -100,22 +101,22 @@ func (h *Handlers) offsetOf(c *call, topic string, p *message.ListOffsetsPartiti
 	if committed {
 		end = o.LastStable
 	}
-	return lookup(log, p.Timestamp, o, end)
+	return lookup(c.ctx, log, p.Timestamp, o, end)
 }
 
 // lookup answers one question about a log whose visible records end at end.
-func lookup(log storage.Log, ts int64, o storage.Offsets, end int64) (storage.TimeOffset, error) {
+func lookup(ctx context.Context, log storage.Log, ts int64, o storage.Offsets, end int64) (storage.TimeOffset, error) {
 	switch ts {
 	case askLatest:
 		return storage.TimeOffset{Offset: end, Timestamp: -1, Epoch: o.Epoch}, nil
 	case askEarliest, askEarliestLocal:
-		return storage.TimeOffset{Offset: o.Start, Timestamp: -1, Epoch: epochAt(log, o)}, nil
+		return storage.TimeOffset{Offset: o.Start, Timestamp: -1, Epoch: epochAt(ctx, log, o)}, nil
 	case askLatestTiered, askEarliestPending:
 		return nothing, nil
 	case askMaxTimestamp:
-		return visible(end)(log.MaxTimestamp())
+		return visible(end)(log.MaxTimestamp(ctx))
 	}
-	return visible(end)(log.OffsetFor(ts))
+	return visible(end)(log.OffsetFor(ctx, ts))
 }
 
 // visible hides what was found at or behind end.
@@ -129,11 +130,11 @@ func visible(end int64) func(storage.TimeOffset, error) (storage.TimeOffset, err
 }
 
 // epochAt is the leader epoch of the first record, where there is one.
-func epochAt(log storage.Log, o storage.Offsets) int32 {
+func epochAt(ctx context.Context, log storage.Log, o storage.Offsets) int32 {
 	if o.Start == o.End {
 		return o.Epoch
 	}
-	first, err := log.OffsetFor(math.MinInt64)
+	first, err := log.OffsetFor(ctx, math.MinInt64)
 	if err != nil || first.Offset < 0 {
 		return -1
 	}

@@ -61,7 +61,7 @@ func (l *memoryLog) Offsets() storage.Offsets {
 }
 
 // DeleteRecords forgets whole batches.
-func (l *memoryLog) DeleteRecords(offset int64) (int64, error) {
+func (l *memoryLog) DeleteRecords(_ context.Context, offset int64) (int64, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.noMove != nil {
@@ -79,7 +79,7 @@ func (l *memoryLog) DeleteRecords(offset int64) (int64, error) {
 }
 
 // Read gives one batch at a time, so that replay is put together from parts.
-func (l *memoryLog) Read(r storage.Read) (storage.Slice, error) {
+func (l *memoryLog) Read(_ context.Context, r storage.Read) (storage.Slice, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for rest := l.bytes; len(rest) > 0; {

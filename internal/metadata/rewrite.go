@@ -93,7 +93,7 @@ func (s *Store) rewrite(ctx context.Context) error {
 	if err := s.log.Wait(context.WithoutCancel(ctx), at.NextOffset); err != nil {
 		return fmt.Errorf("sync the metadata log: %w", err)
 	}
-	if _, err := s.log.DeleteRecords(at.BaseOffset); err != nil {
+	if _, err := s.log.DeleteRecords(ctx, at.BaseOffset); err != nil {
 		return fmt.Errorf("shorten the metadata log: %w", err)
 	}
 	s.weight -= before

@@ -334,9 +334,9 @@ func TestMissingHead(t *testing.T) {
 		name, want string
 		spoil      func(l *memoryLog)
 	}{
-		{"the head of a log", "read the metadata log: offset 1: ACLCreated: the log begins here", func(l *memoryLog) { l.DeleteRecords(1) }},
+		{"the head of a log", "read the metadata log: offset 1: ACLCreated: the log begins here", func(l *memoryLog) { l.DeleteRecords(t.Context(), 1) }},
 		{"a part of an image", "read the metadata log: offset 4: ProducerIDsReserved: the log begins here", func(l *memoryLog) { l.start = 4 }},
-		{"everything", "read the metadata log: offset 8: the log is empty", func(l *memoryLog) { l.DeleteRecords(8) }},
+		{"everything", "read the metadata log: offset 8: the log is empty", func(l *memoryLog) { l.DeleteRecords(t.Context(), 8) }},
 		{"the end of an image", "read the metadata log: offset 9: the log ends within an image, 5 of its changes are missing", func(l *memoryLog) {
 			appendRaw(l, "ImageBegan", `{"changes":5}`)
 		}},

@@ -9,112 +9,135 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Store holds the logs of one broker. All methods may be called together.
+// Store holds the partition logs of one broker. It is safe for concurrent use.
+// Package storagetest checks an implementation against this contract.
 type Store interface {
-	// Open gives the log of a partition, and makes it when there is none.
-	// Opening it again gives the same log and configures it anew. Nothing
-	// is read or written before the log is first used.
+	// Open returns the log of a partition, creating it if necessary. Opening
+	// it again returns the same log and replaces its configuration. No I/O
+	// happens until the log is first used.
 	//
-	// A folder that holds another topic id is KafkaStorageError.
+	// Open fails with KafkaStorageError if the partition exists under another
+	// topic ID.
 	Open(tp kafka.TopicPartition, id kafka.TopicID, c Config) (Log, error)
 
-	// Delete takes the log out of service at once: its readers, waiters
-	// and appenders get UnknownTopicOrPartition. Its files are unlinked in
-	// the background. Deleting what is not there is no error.
+	// Lookup returns the log of a partition if it exists under the given topic
+	// ID. It never creates or configures a log, so it is safe to call with
+	// stale metadata.
+	Lookup(tp kafka.TopicPartition, id kafka.TopicID) (Log, bool)
+
+	// Delete removes a log. Calls on it fail with UnknownTopicOrPartition from
+	// then on, and its space is reclaimed in the background. Deleting a log
+	// that does not exist under the given topic ID does nothing.
 	Delete(tp kafka.TopicPartition, id kafka.TopicID) error
 
-	// Partitions lists the logs the store holds, so that the assembly can
-	// delete those that the metadata does not know.
+	// Partitions lists the logs, sorted by topic and partition.
 	Partitions() []Partition
 
-	// Run does the background work (flush, retention, checkpoint) until
-	// ctx ends, then syncs everything and marks the folder clean. When it
-	// returns every goroutine of the store has ended.
+	// Run flushes, checkpoints and applies retention until ctx is canceled,
+	// then syncs all logs and closes the store. It returns after all of the
+	// store's goroutines have exited.
 	Run(ctx context.Context) error
 }
 
-// Partition is one log that a store holds.
+// Partition identifies a log in a Store.
 type Partition struct {
 	kafka.TopicPartition
 	ID kafka.TopicID
 }
 
-// Flush is when an appended batch counts as committed (log.flush).
+// Flush selects when an appended batch is committed and synced (log.flush).
 type Flush uint8
 
-// The flush modes.
+// Flush modes.
 const (
-	FlushOS       Flush = iota // in the page cache; the kernel writes when it likes
-	FlushInterval              // in the page cache; synced once per interval
-	FlushAlways                // after the sync that covers it
+	FlushOS       Flush = iota // committed on write; the kernel schedules writeback
+	FlushInterval              // committed on write; synced once per interval
+	FlushAlways                // committed after fsync
 )
 
-// Config is what one log is run with. Every field may change while the log
-// lives, through Log.Configure. Names are those of Kafka's topic configs.
+// Config is the configuration of one log. Log.Configure can change every field.
+// The comments name the corresponding Kafka topic configs.
 type Config struct {
 	Flush              Flush
 	FlushMessages      int64         // flush.messages: fsync after this many records; 0 disables
 	SegmentBytes       int64         // segment.bytes
 	SegmentAge         time.Duration // segment.ms
 	IndexIntervalBytes int           // index.interval.bytes
-	RetentionAge       time.Duration // retention.ms; negative: no limit
-	RetentionBytes     int64         // retention.bytes; negative: no limit
+	RetentionAge       time.Duration // retention.ms; negative means unlimited
+	RetentionBytes     int64         // retention.bytes; negative means unlimited
 	AppendTime         bool          // message.timestamp.type=LogAppendTime
-	// Strict ends the opening with an error when a damaged batch has good
-	// ones behind it, instead of cutting them off, and when the log ends
-	// before its start: for the metadata log.
+
+	// Strict makes recovery fail instead of dropping data that may have been
+	// acknowledged, and lets the log use the disk reserve. The metadata log
+	// sets it.
 	Strict bool
 }
 
-// Log is the log of one partition. All methods may be called together.
+// Log is the log of one partition. It is safe for concurrent use.
 //
-// Errors are *kafka.Error where a client may be told: KafkaStorageError,
-// OffsetOutOfRange, OutOfOrderSequenceNumber, InvalidProducerEpoch,
-// UnknownTopicOrPartition (deleted meanwhile), UnknownLeaderEpoch.
+// Errors meant for clients are *kafka.Error: KafkaStorageError,
+// OffsetOutOfRange, RecordListTooLarge, OutOfOrderSequenceNumber,
+// InvalidProducerEpoch, InvalidTxnState and, once the log is deleted,
+// UnknownTopicOrPartition. A context bounds waits and long scans; a call that
+// needs neither may succeed with a canceled context.
 type Log interface {
-	// Append writes one batch that record.Validate has passed. The batch is
-	// stamped in place (base offset, leader epoch; with AppendTime also
-	// the timestamp and checksum) and is not kept. Under FlushAlways the
-	// batch counts once Wait says so.
+	// Append writes a batch that passed record.Validate. It sets the base
+	// offset and leader epoch in b, and with Config.AppendTime also the
+	// timestamp and CRC. It does not retain b. Call Wait before acknowledging
+	// the batch.
+	//
+	// A batch larger than Config.SegmentBytes is rejected, except in the
+	// broker's internal topics. The append that reaches Config.FlushMessages
+	// also calls Sync and returns its error.
 	Append(b record.Batch, now time.Time) (Appended, error)
 
-	// Wait returns when everything below offset is committed: at once
-	// but under FlushAlways.
+	// Wait blocks until all records below offset are committed. After an error
+	// the outcome is unknown: the records may or may not survive a restart.
 	Wait(ctx context.Context, offset int64) error
 
-	// Read finds whole batches from the one that holds r.Offset on.
-	Read(r Read) (Slice, error)
+	// Sync blocks until all records appended before the call are committed and
+	// durable, in any flush mode. After an error the outcome is unknown.
+	Sync(ctx context.Context) error
 
-	// Watch registers a waiter and checks once more, so that no append
-	// falls between; stop takes it off.
+	// Read returns whole batches, starting with the one that contains r.Offset,
+	// or with the next one if there is a gap. It blocks until committed data is
+	// retrieved but does not wait for appends, so an empty result with
+	// r.AtLeast1 means that no committed batch follows.
+	Read(ctx context.Context, r Read) (Slice, error)
+
+	// Watch notifies w of newly committed bytes until stop is called. from is
+	// the high watermark that the caller last saw. If the log has advanced
+	// since, w wakes immediately.
 	Watch(w *Waiter, from int64) (stop func())
 
+	// Offsets returns the current offsets and leader epoch.
 	Offsets() Offsets
 
-	// OffsetFor finds the first record, in offset order, whose timestamp
-	// (ms since the epoch) is at or above ts. None: offset and timestamp -1.
-	OffsetFor(ts int64) (TimeOffset, error)
+	// OffsetFor returns the first record whose timestamp is at least ts, in
+	// Unix ms. If there is none, all fields are -1.
+	OffsetFor(ctx context.Context, ts int64) (TimeOffset, error)
 
-	// MaxTimestamp finds the first record with the largest timestamp.
-	// Empty log: offset and timestamp -1.
-	MaxTimestamp() (TimeOffset, error)
+	// MaxTimestamp returns the first record with the largest timestamp. If
+	// there is none, all fields are -1.
+	MaxTimestamp(ctx context.Context) (TimeOffset, error)
 
-	// EpochEnd answers OffsetForLeaderEpoch: the largest epoch of this log
-	// at or below the asked one, and the offset where it ends; -1, -1 when
-	// there is none. The current epoch ends at the log's end.
+	// EpochEnd returns the largest leader epoch that is at most epoch, and its
+	// end offset, or -1, -1 if there is none. The current epoch ends at the log
+	// end offset.
 	EpochEnd(epoch int32) (int32, int64)
 
-	// DeleteRecords moves the log's start forward to offset, durably, and
-	// gives the new start. -1 means the high watermark; above it is
-	// OffsetOutOfRange; below the start changes nothing.
-	DeleteRecords(offset int64) (int64, error)
+	// DeleteRecords durably advances the log start offset to offset and returns
+	// the new value. -1 means the high watermark. An offset above the high
+	// watermark is OffsetOutOfRange; one below the start changes nothing.
+	DeleteRecords(ctx context.Context, offset int64) (int64, error)
 
-	// Producers are the idempotent producers that are remembered, by id.
+	// Producers lists the tracked idempotent producers, sorted by ID.
 	Producers() ([]Producer, error)
 
+	// Configure replaces the configuration for subsequent calls.
 	Configure(c Config)
 
-	// Size is the bytes of all segments.
+	// Size returns the total size of the segments in bytes.
 	Size() int64
 }
 
@@ -123,57 +146,56 @@ type Producer struct {
 	ID           int64
 	Epoch        int16
 	LastSequence int32
-	LastWrite    int64 // timestamp of its last batch, ms since the epoch
+	LastWrite    int64 // timestamp of its last batch, Unix ms
 }
 
-// Appended says where a batch went.
+// Appended is the result of Log.Append.
 type Appended struct {
 	BaseOffset int64
-	NextOffset int64 // Wait for this one under FlushAlways
-	AppendTime int64 // ms since the epoch; -1 when the topic keeps CreateTime
+	NextOffset int64 // the offset to pass to Log.Wait
+	AppendTime int64 // Unix ms; -1 if the topic uses CreateTime
 	LogStart   int64
-	Duplicate  bool // a retry of one of the last five batches: nothing was written
+	Duplicate  bool // a retry of one of the producer's last five batches; nothing was written
 }
 
-// Read asks for record bytes.
+// Read holds the parameters of Log.Read.
 type Read struct {
 	Offset    int64
-	MaxBytes  int  // whole batches up to so many bytes
-	AtLeast1  bool // the first batch is handed out even if it is larger
-	Committed bool // up to the last stable offset instead of the high watermark
+	MaxBytes  int  // limit on the total size of the batches
+	AtLeast1  bool // return the first batch even if it exceeds MaxBytes
+	Committed bool // stop at the last stable offset instead of the high watermark
 }
 
-// Slice is what a Read found. Records is nil when there is nothing, and
-// must be released otherwise.
+// Slice is the result of Log.Read.
 type Slice struct {
-	Records Records
-	Next    int64   // the offset that follows the records
-	Offsets Offsets // as of the read
+	Records Records // nil if empty; otherwise the caller must release it
+	Next    int64   // the offset after the last record
+	Offsets Offsets // at the time of the read
 }
 
-// Records are whole batches, still in the log.
+// Records refers to a range of whole batches in a log. The range stays readable
+// until Release, even if it is deleted from the log.
 type Records interface {
-	// Size is known before a byte is read.
+	// Size returns the length in bytes without reading the data.
 	Size() int
-	// WriteTo streams exactly Size bytes: from file to socket where both can,
-	// else through one pooled buffer.
+	// WriteTo writes exactly Size bytes, using sendfile where possible.
 	io.WriterTo
-	// Release lets go of the segments; once.
+	// Release drops the reference. Call it exactly once.
 	Release()
 }
 
-// Offsets are the marks of a log at one moment.
+// Offsets is a snapshot of a log's offsets.
 type Offsets struct {
 	Start         int64 // log start offset
 	LastStable    int64
-	HighWatermark int64 // end of what consumers may see
-	End           int64
+	HighWatermark int64 // end of the committed records
+	End           int64 // log end offset
 	Epoch         int32 // current leader epoch
 }
 
-// TimeOffset is a record found by its timestamp.
+// TimeOffset is the result of a timestamp lookup.
 type TimeOffset struct {
 	Offset    int64
-	Timestamp int64 // ms since the epoch
+	Timestamp int64 // Unix ms
 	Epoch     int32
 }

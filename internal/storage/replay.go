@@ -27,7 +27,7 @@ func Replay(ctx context.Context, log Log, each func(record.Record) error) (next 
 		if err := ctx.Err(); err != nil {
 			return 0, err
 		}
-		if err := readChunk(log, at, &chunk); err != nil {
+		if err := readChunk(ctx, log, at, &chunk); err != nil {
 			return 0, fmt.Errorf("offset %d: %w", at, err)
 		}
 		if chunk.Len() == 0 {
@@ -42,9 +42,9 @@ func Replay(ctx context.Context, log Log, each func(record.Record) error) (next 
 
 // readChunk reads whole batches from an offset on, at least one where there is
 // one.
-func readChunk(log Log, at int64, chunk *bytes.Buffer) error {
+func readChunk(ctx context.Context, log Log, at int64, chunk *bytes.Buffer) error {
 	chunk.Reset()
-	slice, err := log.Read(Read{Offset: at, MaxBytes: replayBytes, AtLeast1: true})
+	slice, err := log.Read(ctx, Read{Offset: at, MaxBytes: replayBytes, AtLeast1: true})
 	if err != nil {
 		return err
 	}

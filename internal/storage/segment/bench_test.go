@@ -45,7 +45,7 @@ func benchLog(b *testing.B, flush storage.Flush) *Log {
 func trim(b *testing.B, l *Log) {
 	if l.Size() > 1<<30 {
 		b.StopTimer()
-		if _, err := l.DeleteRecords(-1); err != nil {
+		if _, err := l.DeleteRecords(b.Context(), -1); err != nil {
 			b.Fatal(err)
 		}
 		b.StartTimer()
@@ -104,7 +104,7 @@ func BenchmarkRead(b *testing.B) {
 			offset, bytes, reads := int64(0), int64(0), int64(0)
 			b.ReportAllocs()
 			for b.Loop() {
-				s, err := l.Read(storage.Read{Offset: offset, MaxBytes: tt.ask, AtLeast1: true})
+				s, err := l.Read(b.Context(), storage.Read{Offset: offset, MaxBytes: tt.ask, AtLeast1: true})
 				if err != nil {
 					b.Fatal(err)
 				}
@@ -189,7 +189,7 @@ func BenchmarkLookup(b *testing.B) {
 	}
 	b.ReportAllocs()
 	for i := int64(0); b.Loop(); i++ {
-		if t, err := l.OffsetFor(i * 7919 % 160_000); err != nil || t.Offset < 0 {
+		if t, err := l.OffsetFor(b.Context(), i*7919%160_000); err != nil || t.Offset < 0 {
 			b.Fatal(t, err)
 		}
 	}

@@ -80,16 +80,33 @@ func (c *committer) work(l *Log) {
 	}
 }
 
-// Wait returns when everything below offset is committed. For want of descriptors
-// it waits for some; the owner of a strict log, who could not go on after an error,
-// until the stop.
+// Wait implements storage.Log.
 func (l *Log) Wait(ctx context.Context, offset int64) error {
-	for tries := 0; l.hw.Load() < offset; tries++ {
+	return l.awaitSync(ctx, offset, func() bool {
+		return l.hw.Load() >= offset || l.failed.Load() == nil && l.cfg.Load().Flush != storage.FlushAlways
+	})
+}
+
+// Sync implements storage.Log.
+func (l *Log) Sync(ctx context.Context) error {
+	if err := l.ready(); err != nil {
+		return err
+	}
+	end := l.end.Load()
+	return l.awaitSync(ctx, end, func() bool {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return l.recovery >= end
+	})
+}
+
+// awaitSync joins group commits that cover offset until done reports true. It
+// retries for a while if file descriptors run out. A strict log retries until
+// shutdown, because its owner cannot continue after an error.
+func (l *Log) awaitSync(ctx context.Context, offset int64, done func() bool) error {
+	for tries := 0; !done(); tries++ {
 		if f := l.failed.Load(); f != nil {
 			return f.err
-		}
-		if l.cfg.Load().Flush != storage.FlushAlways {
-			return nil
 		}
 		r := l.commit.join(l, offset)
 		select {
@@ -102,7 +119,7 @@ func (l *Log) Wait(ctx context.Context, offset int64) error {
 				return r.err
 			}
 		case <-l.store.stopped:
-			if l.hw.Load() >= offset { // by the sync of the stop
+			if done() { // covered by the final sync
 				return nil
 			}
 			return errStopped

@@ -76,7 +76,7 @@ func TestReadLimits(t *testing.T) {
 		}
 		for name, tt := range tests {
 			t.Run(name, func(t *testing.T) {
-				slice, err := l.Read(tt.read)
+				slice, err := l.Read(t.Context(), tt.read)
 				size := 0
 				if slice.Records != nil {
 					size = slice.Records.Size()
@@ -171,7 +171,7 @@ func TestDeleteAndCreateAgain(t *testing.T) {
 		s := openStore(t, o)
 		l := openLog(t, s, plain())
 		appendBatch(t, l, batch(3, 0, "old"))
-		held, err := l.Read(storage.Read{Offset: 0, MaxBytes: 1 << 20})
+		held, err := l.Read(t.Context(), storage.Read{Offset: 0, MaxBytes: 1 << 20})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -184,7 +184,7 @@ func TestDeleteAndCreateAgain(t *testing.T) {
 		if _, err := l.Append(batch(1, 0, "x"), noon); kafka.CodeOf(err) != kafka.UnknownTopicOrPartition {
 			t.Errorf("append: %v", err)
 		}
-		if _, err := l.Read(storage.Read{MaxBytes: 100}); kafka.CodeOf(err) != kafka.UnknownTopicOrPartition {
+		if _, err := l.Read(t.Context(), storage.Read{MaxBytes: 100}); kafka.CodeOf(err) != kafka.UnknownTopicOrPartition {
 			t.Errorf("read: %v", err)
 		}
 		if err := l.Wait(context.Background(), 100); kafka.CodeOf(err) != kafka.UnknownTopicOrPartition {

@@ -115,7 +115,7 @@ func (d *diary) chapter(s *Store, part int) error {
 
 func (d *diary) deleteRecords(l storage.Log, offset int64) error {
 	d.asked = offset
-	_, err := l.DeleteRecords(offset)
+	_, err := l.DeleteRecords(context.Background(), offset)
 	if err == nil {
 		d.start = offset
 	}

@@ -34,7 +34,7 @@ func TestFailedSyncIsFinal(t *testing.T) {
 	if err := d.append(l); kafka.CodeOf(err) != kafka.KafkaStorageError {
 		t.Errorf("append after the disk is back: %v", err)
 	}
-	if _, err := l.Read(storage.Read{MaxBytes: 1000}); kafka.CodeOf(err) != kafka.KafkaStorageError {
+	if _, err := l.Read(t.Context(), storage.Read{MaxBytes: 1000}); kafka.CodeOf(err) != kafka.KafkaStorageError {
 		t.Errorf("read: %v", err)
 	}
 	if s.Healthy() == nil {

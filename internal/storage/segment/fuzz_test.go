@@ -50,7 +50,7 @@ func FuzzRecovery(f *testing.F) {
 		}
 		s := openStore(t, o)
 		l := openLog(t, s, c)
-		if _, err := l.Read(storage.Read{MaxBytes: 1}); err != nil {
+		if _, err := l.Read(t.Context(), storage.Read{MaxBytes: 1}); err != nil {
 			if strict && kafka.CodeOf(err) == kafka.KafkaStorageError {
 				return
 			}

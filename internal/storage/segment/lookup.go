@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,7 +14,7 @@ import (
 var none = storage.TimeOffset{Offset: -1, Timestamp: -1, Epoch: -1}
 
 // OffsetFor finds the first record at or after ts, in offset order.
-func (l *Log) OffsetFor(ts int64) (storage.TimeOffset, error) {
+func (l *Log) OffsetFor(ctx context.Context, ts int64) (storage.TimeOffset, error) {
 	return l.search(func(list []*segment) (storage.TimeOffset, error) {
 		for _, seg := range list {
 			newest, err := l.newest(seg)
@@ -32,7 +33,7 @@ func (l *Log) OffsetFor(ts int64) (storage.TimeOffset, error) {
 }
 
 // MaxTimestamp finds the first record with the largest timestamp.
-func (l *Log) MaxTimestamp() (storage.TimeOffset, error) {
+func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
 	return l.search(func(list []*segment) (storage.TimeOffset, error) {
 		best := none
 		for _, seg := range list {

@@ -65,7 +65,7 @@ func TestLookupsAgainstModel(t *testing.T) {
 				t.Helper()
 				for range 200 {
 					ts := 800 + dice.Int64N(int64(len(all))+500)
-					got, err := l.OffsetFor(ts)
+					got, err := l.OffsetFor(t.Context(), ts)
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -73,7 +73,7 @@ func TestLookupsAgainstModel(t *testing.T) {
 						t.Fatalf("ts %d, start %d: %s", ts, start, diff)
 					}
 				}
-				got, err := l.MaxTimestamp()
+				got, err := l.MaxTimestamp(t.Context())
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -87,7 +87,7 @@ func TestLookupsAgainstModel(t *testing.T) {
 			l = openLog(t, s, c)
 			check(l, 0)
 			for start := int64(20); start < int64(len(all)); start += 37 {
-				if _, err := l.DeleteRecords(start); err != nil {
+				if _, err := l.DeleteRecords(t.Context(), start); err != nil {
 					t.Fatal(err)
 				}
 				check(l, start)
@@ -111,25 +111,25 @@ func TestLookupsOfSpecialLogs(t *testing.T) {
 			t.Errorf("%s: got %+v, %v; want %+v", what, got, err, want)
 		}
 	}
-	got, err := l.OffsetFor(0)
+	got, err := l.OffsetFor(t.Context(), 0)
 	expect("empty", none, got, err)
-	got, err = l.MaxTimestamp()
+	got, err = l.MaxTimestamp(t.Context())
 	expect("empty, newest", none, got, err)
 
 	bad := record.NewBuilder(record.Gzip).Add(500, nil, []byte("x")).Batch()
 	copy(bad[record.HeaderSize:], "this is not gzip") // with a checksum that fits
 	bad.StampAppendTime(500)
 	appendBatch(t, l, bad)
-	got, err = l.OffsetFor(400)
+	got, err = l.OffsetFor(t.Context(), 400)
 	expect("a batch that does not open", storage.TimeOffset{Offset: 0, Timestamp: 500}, got, err)
 
 	c := plain()
 	c.AppendTime = true
 	l.Configure(c)
 	appendBatch(t, l, batch(3, 7, "x"))
-	got, err = l.OffsetFor(501)
+	got, err = l.OffsetFor(t.Context(), 501)
 	expect("append time", storage.TimeOffset{Offset: 1, Timestamp: noon.UnixMilli()}, got, err)
-	got, err = l.OffsetFor(noon.UnixMilli() + 1)
+	got, err = l.OffsetFor(t.Context(), noon.UnixMilli()+1)
 	expect("later than all", none, got, err)
 	stop(t, s)
 }
@@ -154,7 +154,7 @@ func TestSparseIndexStillFinds(t *testing.T) {
 				}
 				break
 			}
-			if got, err := l.OffsetFor(1000 + i); err != nil || got.Offset != i {
+			if got, err := l.OffsetFor(t.Context(), 1000+i); err != nil || got.Offset != i {
 				t.Fatalf("time %d: %+v, %v", 1000+i, got, err)
 			}
 		}

@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -21,7 +22,7 @@ var errPast = errors.New("the offset is behind the segment's last batch")
 
 // Read finds whole batches from the one that holds r.Offset on. They come from
 // one segment.
-func (l *Log) Read(r storage.Read) (storage.Slice, error) {
+func (l *Log) Read(_ context.Context, r storage.Read) (storage.Slice, error) {
 	if l.known.Load() && !l.serving.Load() && r.Offset == l.hw.Load() && l.failed.Load() == nil {
 		return storage.Slice{Offsets: l.offsets()}, nil // a poll at the end opens nothing
 	}

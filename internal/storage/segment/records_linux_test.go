@@ -70,7 +70,7 @@ func TestRecordsAreSent(t *testing.T) {
 			for range c.segments {
 				appendBatch(t, l, bytes.Clone(large))
 			}
-			slice, err := l.Read(storage.Read{MaxBytes: 1 << 20, AtLeast1: true})
+			slice, err := l.Read(t.Context(), storage.Read{MaxBytes: 1 << 20, AtLeast1: true})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -96,7 +96,7 @@ func TestRecordsThatEndEarly(t *testing.T) {
 	defer stop(t, store)
 	l := openLog(t, store, plain())
 	appendBatch(t, l, sized(100<<10))
-	slice, err := l.Read(storage.Read{MaxBytes: 1 << 20})
+	slice, err := l.Read(t.Context(), storage.Read{MaxBytes: 1 << 20})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -166,7 +166,7 @@ func TestStrictLogs(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				_, err = l.Read(storage.Read{MaxBytes: 1 << 20})
+				_, err = l.Read(t.Context(), storage.Read{MaxBytes: 1 << 20})
 				left := tt.left
 				if clean {
 					left = tt.clean
@@ -210,7 +210,7 @@ func TestStrictLogBeforeItsStart(t *testing.T) {
 		if l, err = s.Open(meta, kafka.TopicID{}, c); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := l.Read(storage.Read{MaxBytes: 1 << 20}); err == nil || !strings.Contains(err.Error(), "ends at offset 1, but begins at 7") {
+		if _, err := l.Read(t.Context(), storage.Read{MaxBytes: 1 << 20}); err == nil || !strings.Contains(err.Error(), "ends at offset 1, but begins at 7") {
 			t.Errorf("got %v", err)
 		}
 	}
@@ -279,7 +279,7 @@ func TestDamageInWhatWasSynced(t *testing.T) {
 	if got := values(t, l, 12); len(got) != 8 {
 		t.Errorf("got %v", got)
 	}
-	if _, err := l.Read(storage.Read{Offset: 7, MaxBytes: 1000}); kafka.CodeOf(err) != kafka.KafkaStorageError {
+	if _, err := l.Read(t.Context(), storage.Read{Offset: 7, MaxBytes: 1000}); kafka.CodeOf(err) != kafka.KafkaStorageError {
 		t.Errorf("read of the damage: %v", err)
 	}
 	stop(t, s)
@@ -321,7 +321,7 @@ func TestDamagedHints(t *testing.T) {
 					t.Errorf("%d records", len(got))
 				}
 				for i := range int64(20) {
-					if got, err := l.OffsetFor(1000 + i); err != nil || got.Offset != i {
+					if got, err := l.OffsetFor(t.Context(), 1000+i); err != nil || got.Offset != i {
 						t.Errorf("time %d: %+v, %v", 1000+i, got, err)
 					}
 				}
@@ -409,7 +409,7 @@ func TestUnreadableFolderAnswersStorageError(t *testing.T) {
 	if _, err := l.Append(batch(1, 0, "x"), noon); kafka.CodeOf(err) != kafka.KafkaStorageError {
 		t.Errorf("append: %v", err)
 	}
-	if _, err := l.Read(storage.Read{MaxBytes: 10}); kafka.CodeOf(err) != kafka.KafkaStorageError {
+	if _, err := l.Read(t.Context(), storage.Read{MaxBytes: 10}); kafka.CodeOf(err) != kafka.KafkaStorageError {
 		t.Errorf("read: %v", err)
 	}
 	if err := o.FS.Remove("/data/orders-0"); err != nil {

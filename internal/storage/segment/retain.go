@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"context"
 	"errors"
 	"math"
 	"path"
@@ -14,7 +15,7 @@ import (
 )
 
 // DeleteRecords moves the log's start forward, durably.
-func (l *Log) DeleteRecords(offset int64) (int64, error) {
+func (l *Log) DeleteRecords(_ context.Context, offset int64) (int64, error) {
 	if err := l.ready(); err != nil {
 		return -1, err
 	}

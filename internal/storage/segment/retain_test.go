@@ -21,16 +21,16 @@ func TestDeleteRecords(t *testing.T) {
 		segments, size := len(l.segments()), l.Size()
 		tests := []struct{ ask, want int64 }{{10, 10}, {5, 10}, {10, 10}, {25, 25}}
 		for _, tt := range tests {
-			if start, err := l.DeleteRecords(tt.ask); err != nil || start != tt.want {
+			if start, err := l.DeleteRecords(t.Context(), tt.ask); err != nil || start != tt.want {
 				t.Errorf("up to %d: %d, %v", tt.ask, start, err)
 			}
 		}
 		for _, bad := range []int64{41, -2} {
-			if _, err := l.DeleteRecords(bad); kafka.CodeOf(err) != kafka.OffsetOutOfRange {
+			if _, err := l.DeleteRecords(t.Context(), bad); kafka.CodeOf(err) != kafka.OffsetOutOfRange {
 				t.Errorf("up to %d: %v", bad, err)
 			}
 		}
-		if _, err := l.Read(storage.Read{Offset: 24, MaxBytes: 100}); kafka.CodeOf(err) != kafka.OffsetOutOfRange {
+		if _, err := l.Read(t.Context(), storage.Read{Offset: 24, MaxBytes: 100}); kafka.CodeOf(err) != kafka.OffsetOutOfRange {
 			t.Errorf("read below the start: %v", err)
 		}
 		if len(l.segments()) >= segments || l.Size() >= size {
@@ -42,7 +42,7 @@ func TestDeleteRecords(t *testing.T) {
 		if got := l.Offsets(); got.Start != 25 || got.End != 40 {
 			t.Errorf("after the restart: %+v", got)
 		}
-		if start, err := l.DeleteRecords(-1); err != nil || start != 40 {
+		if start, err := l.DeleteRecords(t.Context(), -1); err != nil || start != 40 {
 			t.Errorf("all: %d, %v", start, err)
 		}
 		stop(t, s)
@@ -71,7 +71,7 @@ func TestDeleteRecordsBehindCheckpoint(t *testing.T) {
 		t.Fatal(err)
 	}
 	start := l.segments()[0].next.Load() - 1 // no file goes
-	if _, err := l.DeleteRecords(start); err != nil {
+	if _, err := l.DeleteRecords(t.Context(), start); err != nil {
 		t.Fatal(err)
 	}
 	kill(s)
@@ -168,12 +168,12 @@ func TestReadersOutliveRetention(t *testing.T) {
 		for i := range 40 {
 			appendBatch(t, l, batch(1, noon.UnixMilli(), fmt.Sprint(i)))
 		}
-		held, err := l.Read(storage.Read{Offset: 0, MaxBytes: 1 << 20})
+		held, err := l.Read(t.Context(), storage.Read{Offset: 0, MaxBytes: 1 << 20})
 		if err != nil {
 			t.Fatal(err)
 		}
 		seg := l.segments()[0]
-		if _, err := l.DeleteRecords(-1); err != nil {
+		if _, err := l.DeleteRecords(t.Context(), -1); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := held.Records.WriteTo(discard{}); err != nil {

@@ -49,7 +49,7 @@ func TestTrace(t *testing.T) {
 	commit("2")
 	expect("roll", "create 02.log", "write 02.log 0+69", "sync 00.log", "replace 00.index", "replace 00.timeindex", "replace 02.snapshot",
 		"sync 02.log", "syncdir orders-0")
-	if _, err := l.DeleteRecords(2); err != nil {
+	if _, err := l.DeleteRecords(t.Context(), 2); err != nil {
 		t.Fatal(err)
 	}
 	expect("delete records", "replace log-start-offset-checkpoint", "syncdir orders-0", "syncdir .", "syncdir orders-0",
@@ -166,7 +166,7 @@ func TestCommitsInGroups(t *testing.T) {
 			})
 		}
 		synctest.Wait()
-		if slice, err := l.Read(storage.Read{MaxBytes: 1000}); err != nil || slice.Records != nil {
+		if slice, err := l.Read(t.Context(), storage.Read{MaxBytes: 1000}); err != nil || slice.Records != nil {
 			t.Errorf("read before the sync: %+v, %v", slice, err)
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
@@ -289,7 +289,7 @@ func TestAppendersAndReaders(t *testing.T) {
 // follow reads as a consumer does, parked when there is nothing.
 func follow(t *testing.T, l *Log, until int64) {
 	for offset := int64(0); offset < until; {
-		slice, err := l.Read(storage.Read{Offset: offset, MaxBytes: 1000, AtLeast1: true})
+		slice, err := l.Read(t.Context(), storage.Read{Offset: offset, MaxBytes: 1000, AtLeast1: true})
 		if err != nil {
 			t.Error(err)
 			return

@@ -306,19 +306,29 @@ func (s *Store) newLog(tp kafka.TopicPartition, id kafka.TopicID) *Log {
 
 var unconfigured = storage.Config{SegmentBytes: 1 << 30, IndexIntervalBytes: 4096, RetentionAge: -1, RetentionBytes: -1}
 
-// HighWatermark is that of a log; false: the store does not hold it. Nothing is
-// made by asking.
-func (s *Store) HighWatermark(tp kafka.TopicPartition, id kafka.TopicID) (int64, bool) {
+// Lookup implements storage.Store.
+func (s *Store) Lookup(tp kafka.TopicPartition, id kafka.TopicID) (storage.Log, bool) {
 	s.mu.Lock()
 	l := s.logs[tp]
 	s.mu.Unlock()
 	if l == nil {
-		return 0, false
+		return nil, false
 	}
 	l.mu.Lock()
-	same := l.id == id
-	l.mu.Unlock()
-	return l.Offsets().HighWatermark, same
+	defer l.mu.Unlock()
+	if l.id != id {
+		return nil, false
+	}
+	return l, true
+}
+
+// HighWatermark returns the high watermark of the log that Lookup finds.
+func (s *Store) HighWatermark(tp kafka.TopicPartition, id kafka.TopicID) (int64, bool) {
+	l, ok := s.Lookup(tp, id)
+	if !ok {
+		return 0, false
+	}
+	return l.Offsets().HighWatermark, true
 }
 
 // Partitions lists the logs, sorted.

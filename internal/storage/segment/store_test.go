@@ -120,7 +120,7 @@ func valuesAt(t testing.TB, l storage.Log, offset int64) iter.Seq2[int64, string
 // readOnce gives the records of one read, at least one.
 func readOnce(t testing.TB, l storage.Log, offset int64) iter.Seq[record.Record] {
 	return func(yield func(record.Record) bool) {
-		s, err := l.Read(storage.Read{Offset: offset, MaxBytes: 1 << 20, AtLeast1: true})
+		s, err := l.Read(t.Context(), storage.Read{Offset: offset, MaxBytes: 1 << 20, AtLeast1: true})
 		if err != nil || s.Records == nil {
 			t.Fatalf("read at %d: %v", offset, err)
 		}

@@ -25,7 +25,7 @@ func TestReadsAtTheTailTellOfNoMore(t *testing.T) {
 	}()
 	defer func() { <-appended }()
 	for from := int64(0); from < last; {
-		s, err := l.Read(storage.Read{Offset: from, MaxBytes: 1 << 30})
+		s, err := l.Read(t.Context(), storage.Read{Offset: from, MaxBytes: 1 << 30})
 		if err != nil {
 			t.Fatal(err)
 		}
