@@ -250,7 +250,7 @@ func TestDescribeConfigsInFull(t *testing.T) {
 		c.get(kafka.KeyDescribeConfigs, version, &message.DescribeConfigsRequest{
 			Resources: []message.DescribeConfigsResource{{ResourceType: 2, ResourceName: "a"}}, IncludeSynonyms: true, IncludeDocumentation: true}, &resp)
 		configs := resp.Results[0].Configs
-		if len(configs) != len(metadata.TopicProperties) {
+		if len(configs) != len(metadata.TopicProperties)-1 { // internal.segment.bytes is hidden
 			t.Fatalf("version %d: %d configs", version, len(configs))
 		}
 		i := slices.IndexFunc(configs, func(c message.DescribeConfigsResponseConfig) bool { return c.Name == "compression.type" })

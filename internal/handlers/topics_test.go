@@ -116,7 +116,7 @@ func TestCreateTopicsTellsConfigs(t *testing.T) {
 	var resp message.CreateTopicsResponse
 	r.connect(plainListener).get(kafka.KeyCreateTopics, 5, &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{newTopic("x", 1, 1, "retention.ms= 5 ")}}, &resp)
 	configs := resp.Topics[0].Configs
-	if len(configs) != len(metadata.TopicProperties) {
+	if len(configs) != len(metadata.TopicProperties)-1 { // internal.segment.bytes is hidden
 		t.Fatalf("%d configs are told", len(configs))
 	}
 	for _, config := range configs {

@@ -24,116 +24,122 @@ var (
 	maxLong         = "9223372036854775807"
 )
 
-// TopicProperties are the configs of a topic that kaasd honours, in order of
-// their names. Names, types and defaults are those of Apache Kafka 4.4.
-var TopicProperties = []*Property{
+// TopicProperties are all topic configs of Apache Kafka 4.4, sorted by name.
+var TopicProperties = sortedTable(effectiveTopicProperties, inertTopicProperties)
+
+// effectiveTopicProperties are the topic configs that kaasd acts on.
+var effectiveTopicProperties = []*Property{
 	{Name: "cleanup.policy", Type: List, Default: "delete", oneOf: cleanupPolicies, refused: notYet,
 		sources: []source{{"log.cleanup.policy", 1}},
-		Doc:     "What happens to segments past the retention limits: delete drops them."},
+		Doc:     "Cleanup policy for old segments; only delete is supported."},
 	{Name: "compression.type", Type: String, Default: "producer", oneOf: compressions,
 		sources: []source{{"compression.type", 1}},
-		Doc:     "How batches are compressed in the log; producer keeps each as it was sent."},
+		Doc:     "Compression codec of stored batches; producer keeps the codec that the producer used."},
 	{Name: "flush.messages", Type: Long, Default: maxLong, min: 1,
-		Doc: "1 acknowledges a batch only after it is synced to disk; any larger number leaves that to log.flush."},
+		sources: []source{{"log.flush.interval.messages", 1}},
+		Doc:     "Number of records after which the log is fsynced."},
 	{Name: "flush.ms", Type: Long, Default: maxLong, min: 0,
-		Doc: "How long a batch may stay unsynced, in ms; below log.flush.interval.ms each batch is synced before it is acknowledged."},
+		Doc: "Maximum time in ms before a batch is fsynced; below log.flush.interval.ms, every batch is fsynced before it is acknowledged."},
 	{Name: "index.interval.bytes", Type: Int, Default: "4096",
 		sources: []source{{"log.index.interval.bytes", 1}},
-		Doc:     "An index entry is made for each so many bytes of the log."},
+		Doc:     "Number of log bytes between index entries."},
 	{Name: "max.message.bytes", Type: Int, Default: "1048588",
 		sources: []source{{"message.max.bytes", 1}},
-		Doc:     "The largest record batch that is accepted, in bytes, after compression."},
+		Doc:     "Maximum size of a record batch in bytes, after compression."},
 	{Name: "message.timestamp.after.max.ms", Type: Long, Default: "3600000",
 		sources: []source{{"log.message.timestamp.after.max.ms", 1}},
-		Doc:     "How far a record's CreateTime may lie ahead of the broker's clock, in ms."},
+		Doc:     "Maximum time in ms that a CreateTime timestamp may be ahead of the broker's clock."},
 	{Name: "message.timestamp.before.max.ms", Type: Long, Default: maxLong,
 		sources: []source{{"log.message.timestamp.before.max.ms", 1}},
-		Doc:     "How far a record's CreateTime may lie behind the broker's clock, in ms."},
+		Doc:     "Maximum time in ms that a CreateTime timestamp may be behind the broker's clock."},
 	{Name: "message.timestamp.type", Type: String, Default: "CreateTime", oneOf: timestampTypes,
 		sources: []source{{"log.message.timestamp.type", 1}},
-		Doc:     "Whose clock a record's timestamp is from: the producer's (CreateTime) or the broker's (LogAppendTime)."},
+		Doc:     "Source of record timestamps: the producer (CreateTime) or the broker (LogAppendTime)."},
 	{Name: "min.insync.replicas", Type: Int, Default: "1", min: 1,
 		sources: []source{{"min.insync.replicas", 1}},
-		Doc:     "How many replicas must have a batch for acks=all; the replication factor is the most that is asked for."},
+		Doc:     "Minimum number of replicas that must store a batch for acks=all, capped at the replication factor."},
 	{Name: "retention.bytes", Type: Long, Default: "-1", min: math.MinInt64,
 		sources: []source{{"log.retention.bytes", 1}},
-		Doc:     "The size of a partition's log above which old segments are deleted, in bytes; negative for no limit."},
+		Doc:     "Partition size in bytes above which old segments are deleted; negative for no limit."},
 	{Name: "retention.ms", Type: Long, Default: "604800000", min: -1,
 		sources: []source{{"log.retention.ms", 1}, {"log.retention.minutes", minute}, {"log.retention.hours", hour}},
-		Doc:     "How long records are kept at least before their segment is deleted, in ms; -1 for ever."},
+		Doc:     "Time in ms to keep records before their segment can be deleted; -1 for no limit."},
 	{Name: "segment.bytes", Type: Int, Default: "1073741824", min: 1 << 20,
 		sources: []source{{"log.segment.bytes", 1}},
-		Doc:     "The size at which a new segment file is begun, in bytes."},
+		Doc:     "Segment size in bytes at which the log rolls."},
 	{Name: "segment.ms", Type: Long, Default: "604800000", min: 1,
 		sources: []source{{"log.roll.ms", 1}, {"log.roll.hours", hour}},
-		Doc:     "The age at which a new segment file is begun, in ms, although the old one is not full."},
+		Doc:     "Segment age in ms at which the log rolls."},
 }
 
 // BrokerProperties are the configs of the broker, in order of their names.
 // What is not Dynamic is shown but fixed when the broker starts.
 var BrokerProperties = []*Property{
-	{Name: "advertised.listeners", Type: String, NoDefault: true, Doc: "What clients are told to connect to, by listener."},
-	{Name: "auto.create.topics.enable", Type: Boolean, Default: "true", Doc: "Whether asking for the metadata of an unknown topic creates it."},
+	{Name: "advertised.listeners", Type: String, NoDefault: true, Doc: "Addresses advertised to clients, per listener."},
+	{Name: "auto.create.topics.enable", Type: Boolean, Default: "true", Doc: "Whether a Metadata request for an unknown topic creates the topic."},
 	{Name: "compression.type", Type: String, Default: "producer", oneOf: compressions, Dynamic: true,
-		Doc: "The default of compression.type of topics."},
-	{Name: "connections.max.idle.ms", Type: Long, Default: "600000", Doc: "A connection that is idle for so long is closed, in ms."},
+		Doc: "Default for the topic config compression.type."},
+	{Name: "connections.max.idle.ms", Type: Long, Default: "600000", Doc: "Time in ms after which an idle connection is closed."},
 	{Name: "connections.max.reauth.ms", Type: Long, Default: "0",
-		Doc: "How long a log-in lasts until the client must log in again on its connection, in ms; 0 for ever."},
+		Doc: "SASL session lifetime in ms, after which the client must reauthenticate; 0 for no limit."},
 	{Name: "controller.quota.window.num", Type: Int, Default: "11", min: 1,
-		Doc: "How many windows of its rate a full quota of controller mutations holds."},
-	{Name: "controller.quota.window.size.seconds", Type: Int, Default: "1", min: 1, Doc: "How long such a window is, in seconds."},
-	{Name: "default.replication.factor", Type: Int, Default: "1", min: 1, Doc: "The replication factor of topics created without one."},
-	{Name: "delete.topic.enable", Type: Boolean, Default: "true", Doc: "Whether topics may be deleted."},
-	{Name: "fetch.max.bytes", Type: Int, Default: "57671680", min: 1024, Doc: "The most record bytes of one fetch response."},
+		Doc: "Burst size of controller mutation quotas, in windows."},
+	{Name: "controller.quota.window.size.seconds", Type: Int, Default: "1", min: 1, Doc: "Length of a controller mutation quota window in seconds."},
+	{Name: "default.replication.factor", Type: Int, Default: "1", min: 1, Doc: "Default replication factor of new topics."},
+	{Name: "delete.topic.enable", Type: Boolean, Default: "true", Doc: "Whether topics can be deleted."},
+	{Name: "fetch.max.bytes", Type: Int, Default: "57671680", min: 1024, Doc: "Maximum number of record bytes in a Fetch response."},
 	{Name: "group.initial.rebalance.delay.ms", Type: Int, Default: "3000",
-		Doc: "How long the first rebalance of a group that was empty waits for more members, in ms."},
+		Doc: "Time in ms that the first rebalance of an empty group waits for more members."},
 	{Name: "group.max.session.timeout.ms", Type: Int, Default: "1800000", min: 1,
-		Doc: "The longest session that a member of a group may ask for, in ms."},
-	{Name: "group.max.size", Type: Int, Default: "2147483647", min: 1, Doc: "How many members a group may have."},
+		Doc: "Maximum session timeout of a group member in ms."},
+	{Name: "group.max.size", Type: Int, Default: "2147483647", min: 1, Doc: "Maximum number of members in a group."},
 	{Name: "group.min.session.timeout.ms", Type: Int, Default: "6000", min: 1,
-		Doc: "The shortest session that a member of a group may ask for, in ms."},
-	{Name: "listeners", Type: String, NoDefault: true, Doc: "The addresses the broker listens on."},
+		Doc: "Minimum session timeout of a group member in ms."},
+	{Name: "listeners", Type: String, NoDefault: true, Doc: "Addresses that the broker listens on."},
 	{Name: "log.cleanup.policy", Type: List, Default: "delete", oneOf: cleanupPolicies, refused: notYet, Dynamic: true,
-		Doc: "The default of cleanup.policy of topics."},
-	{Name: "log.dirs", Type: String, NoDefault: true, Doc: "The folder that holds the logs."},
-	{Name: "log.flush", Type: String, Default: "interval", Doc: "When a batch counts as written: os, interval or always."},
-	{Name: "log.flush.interval.ms", Type: Long, Default: "1000", min: 1, Doc: "How often logs are synced in flush mode interval, in ms."},
-	{Name: "log.index.interval.bytes", Type: Int, Default: "4096", Dynamic: true, Doc: "The default of index.interval.bytes of topics."},
+		Doc: "Default for the topic config cleanup.policy."},
+	{Name: "log.dirs", Type: String, NoDefault: true, Doc: "Data directory."},
+	{Name: "log.flush", Type: String, Default: "interval", Doc: "When logs are fsynced: os, interval or always."},
+	{Name: "log.flush.interval.messages", Type: Long, Default: maxLong, min: 1, Dynamic: true, Doc: "Default for the topic config flush.messages."},
+	{Name: "log.flush.interval.ms", Type: Long, Default: "1000", min: 1, Doc: "Time in ms between fsyncs when log.flush is interval."},
+	{Name: "log.index.interval.bytes", Type: Int, Default: "4096", Dynamic: true, Doc: "Default for the topic config index.interval.bytes."},
 	{Name: "log.message.timestamp.after.max.ms", Type: Long, Default: "3600000", Dynamic: true,
-		Doc: "The default of message.timestamp.after.max.ms of topics."},
+		Doc: "Default for the topic config message.timestamp.after.max.ms."},
 	{Name: "log.message.timestamp.before.max.ms", Type: Long, Default: maxLong, Dynamic: true,
-		Doc: "The default of message.timestamp.before.max.ms of topics."},
+		Doc: "Default for the topic config message.timestamp.before.max.ms."},
 	{Name: "log.message.timestamp.type", Type: String, Default: "CreateTime", oneOf: timestampTypes, Dynamic: true,
-		Doc: "The default of message.timestamp.type of topics."},
-	{Name: "log.retention.bytes", Type: Long, Default: "-1", min: math.MinInt64, Dynamic: true, Doc: "The default of retention.bytes of topics."},
-	{Name: "log.retention.hours", Type: Int, Default: "168", min: math.MinInt32, Doc: "How long records are kept, in hours, where no shorter unit says so."},
+		Doc: "Default for the topic config message.timestamp.type."},
+	{Name: "log.retention.bytes", Type: Long, Default: "-1", min: math.MinInt64, Dynamic: true, Doc: "Default for the topic config retention.bytes."},
+	{Name: "log.retention.check.interval.ms", Type: Long, Default: "300000", min: 1, Doc: "Time in ms between retention checks."},
+	{Name: "log.retention.hours", Type: Int, Default: "168", min: math.MinInt32, Doc: "Retention time in hours, used if neither log.retention.ms nor log.retention.minutes is set."},
 	{Name: "log.retention.minutes", Type: Int, NoDefault: true, min: math.MinInt32,
-		Doc: "How long records are kept, in minutes, where log.retention.ms does not say so."},
+		Doc: "Retention time in minutes, used if log.retention.ms is not set."},
 	{Name: "log.retention.ms", Type: Long, NoDefault: true, min: math.MinInt64, Dynamic: true,
-		Doc: "The default of retention.ms of topics; negative for ever."},
-	{Name: "log.roll.hours", Type: Int, Default: "168", min: 1, Doc: "The age at which a new segment is begun, in hours, where log.roll.ms does not say so."},
-	{Name: "log.roll.ms", Type: Long, NoDefault: true, min: 1, Dynamic: true, Doc: "The default of segment.ms of topics."},
-	{Name: "log.segment.bytes", Type: Int, Default: "1073741824", min: 1 << 20, Dynamic: true, Doc: "The default of segment.bytes of topics."},
+		Doc: "Default for the topic config retention.ms; negative for no limit."},
+	{Name: "log.roll.hours", Type: Int, Default: "168", min: 1, Doc: "Segment age in hours at which a log rolls, used if log.roll.ms is not set."},
+	{Name: "log.roll.ms", Type: Long, NoDefault: true, min: 1, Dynamic: true, Doc: "Default for the topic config segment.ms."},
+	{Name: "log.segment.bytes", Type: Int, Default: "1073741824", min: 1 << 20, Dynamic: true, Doc: "Default for the topic config segment.bytes."},
 	{Name: "log.validate.records", Type: Boolean, Default: "false",
-		Doc: "Whether the records of compressed batches are opened and checked before they are written, as Apache Kafka does."},
-	connectionRate("max.connection.creation.rate", "The most new connections per second; the listeners wait when more come."),
-	{Name: "max.connections", Type: Int, Default: "2147483647", Doc: "The most connections at a time."},
-	{Name: "max.connections.per.ip", Type: Int, Default: "2147483647", Doc: "The most connections at a time from one address."},
-	{Name: "message.max.bytes", Type: Int, Default: "1048588", Dynamic: true, Doc: "The default of max.message.bytes of topics."},
-	{Name: "min.insync.replicas", Type: Int, Default: "1", min: 1, Dynamic: true, Doc: "The default of min.insync.replicas of topics."},
-	{Name: "node.id", Type: Int, Default: "1", Doc: "The number of this broker."},
-	{Name: "num.partitions", Type: Int, Default: "1", min: 1, Doc: "How many partitions topics get that are created without a count."},
-	{Name: "offset.metadata.max.bytes", Type: Int, Default: "4096", Doc: "How long the note beside a committed offset may be, in bytes."},
-	{Name: "offsets.retention.check.interval.ms", Type: Long, Default: "600000", min: 1, Doc: "How often committed offsets are looked through for old ones, in ms."},
+		Doc: "Whether compressed batches are decompressed and validated before they are appended."},
+	connectionRate("max.connection.creation.rate", "Maximum number of new connections per second; further connections are delayed."),
+	{Name: "max.connections", Type: Int, Default: "2147483647", Doc: "Maximum number of open connections."},
+	{Name: "max.connections.per.ip", Type: Int, Default: "2147483647", Doc: "Maximum number of open connections from one IP address."},
+	{Name: "message.max.bytes", Type: Int, Default: "1048588", Dynamic: true, Doc: "Default for the topic config max.message.bytes."},
+	{Name: "min.insync.replicas", Type: Int, Default: "1", min: 1, Dynamic: true, Doc: "Default for the topic config min.insync.replicas."},
+	{Name: "node.id", Type: Int, Default: "1", Doc: "ID of this broker."},
+	{Name: "num.partitions", Type: Int, Default: "1", min: 1, Doc: "Default number of partitions of new topics."},
+	{Name: "offset.metadata.max.bytes", Type: Int, Default: "4096", Doc: "Maximum size in bytes of the metadata of a committed offset."},
+	{Name: "offsets.retention.check.interval.ms", Type: Long, Default: "600000", min: 1, Doc: "Time in ms between checks for expired committed offsets."},
 	{Name: "offsets.retention.minutes", Type: Int, Default: "10080", min: 1,
-		Doc: "How long committed offsets are kept that no member of their group uses, in minutes."},
-	{Name: "queued.max.request.bytes", Type: Long, Default: "67108864", min: math.MinInt64, Doc: "Memory for requests on their way in, in bytes."},
-	{Name: "quota.model", Type: String, Default: "user", Doc: "Whose rules client quotas follow."},
+		Doc: "Time in minutes to keep committed offsets that their group no longer uses."},
+	{Name: "producer.id.expiration.ms", Type: Long, Default: "86400000", min: 1, Doc: "Time in ms to keep the state of an idle idempotent producer."},
+	{Name: "queued.max.request.bytes", Type: Long, Default: "67108864", min: math.MinInt64, Doc: "Memory limit in bytes for in-flight requests and responses."},
+	{Name: "quota.model", Type: String, Default: "user", Doc: "Quota model: user or kafka."},
 	{Name: "quota.window.num", Type: Int, Default: "11", min: 1,
-		Doc: "A full quota holds one window less than this of its rate, one at least; one window is all that a request quota mutes for."},
-	{Name: "quota.window.size.seconds", Type: Int, Default: "1", min: 1, Doc: "How long such a window is, in seconds."},
-	{Name: "sasl.enabled.mechanisms", Type: List, Default: "SCRAM-SHA-512", Doc: "The SASL mechanisms that are offered."},
-	{Name: "socket.request.max.bytes", Type: Int, Default: "104857600", min: 1, Doc: "The largest request that is read, in bytes."},
+		Doc: "Number of quota windows; the burst size is the rate times N - 1 windows, and at least one window."},
+	{Name: "quota.window.size.seconds", Type: Int, Default: "1", min: 1, Doc: "Length of a quota window in seconds, and the longest throttle that a request quota causes."},
+	{Name: "sasl.enabled.mechanisms", Type: List, Default: "SCRAM-SHA-512", Doc: "Enabled SASL mechanisms."},
+	{Name: "socket.request.max.bytes", Type: Int, Default: "104857600", min: 1, Doc: "Maximum request size in bytes."},
 }
 
 // connectionRate is a limit of new connections (KIP-612). Apache Kafka takes 0
@@ -146,16 +152,24 @@ func connectionRate(name, doc string) *Property {
 // listener.
 func ListenerConnectionRate(listener string) *Property {
 	return connectionRate("listener.name."+strings.ToLower(listener)+".max.connection.creation.rate",
-		"The most new connections per second on listener "+listener+"; it waits when more come.")
+		"Maximum number of new connections per second on listener "+listener+"; further connections are delayed.")
 }
 
-// propertiesWith are the broker's with those of its listeners, in order of
-// their names.
+// allBrokerProperties is every broker property except the per-listener ones.
+var allBrokerProperties = sortedTable(BrokerProperties, InertBrokerProperties)
+
+// propertiesWith returns the property table of a broker with these listeners.
 func propertiesWith(listeners []string) []*Property {
-	all := slices.Clone(BrokerProperties)
+	var perListener []*Property
 	for _, l := range listeners {
-		all = append(all, ListenerConnectionRate(l))
+		perListener = append(perListener, ListenerConnectionRate(l))
 	}
+	return sortedTable(allBrokerProperties, perListener)
+}
+
+// sortedTable merges tables into a new one that is sorted by name, as find requires.
+func sortedTable(tables ...[]*Property) []*Property {
+	all := slices.Concat(tables...)
 	slices.SortFunc(all, func(a, b *Property) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
@@ -165,7 +179,7 @@ func TopicProperty(name string) (*Property, bool) { return find(TopicProperties,
 
 // BrokerProperty finds a broker property by name, but for those of listeners
 // (Image.BrokerProperty).
-func BrokerProperty(name string) (*Property, bool) { return find(BrokerProperties, name) }
+func BrokerProperty(name string) (*Property, bool) { return find(allBrokerProperties, name) }
 
 // ParseTopicConfig checks a topic config and gives its plain form, or an
 // InvalidConfig.

@@ -17,7 +17,7 @@ import (
 )
 
 func TestTablesAreSound(t *testing.T) {
-	for name, table := range map[string][]*Property{"topics": TopicProperties, "brokers": BrokerProperties} {
+	for name, table := range map[string][]*Property{"topics": TopicProperties, "brokers": allBrokerProperties} {
 		t.Run(name, func(t *testing.T) {
 			if !slices.IsSortedFunc(table, func(a, b *Property) int { return strings.Compare(a.Name, b.Name) }) {
 				t.Error("the table is not in order of names, so that lookups miss")
@@ -197,6 +197,10 @@ func TestSettings(t *testing.T) {
 			want: func(s *TopicSettings) { s.AppendTime, s.Log.AppendTime = true, true }},
 		{name: "sync every message", topic: map[string]string{"flush.messages": "1"},
 			want: func(s *TopicSettings) { s.Log.Flush = storage.FlushAlways }},
+		{name: "sync every second message", topic: map[string]string{"flush.messages": "2"},
+			want: func(s *TopicSettings) { s.Log.FlushMessages = 2 }},
+		{name: "flush.messages from the broker", start: map[string]string{"log.flush.interval.messages": "100"},
+			want: func(s *TopicSettings) { s.Log.FlushMessages = 100 }},
 		{name: "sync sooner than the interval", topic: map[string]string{"flush.ms": "10"},
 			want: func(s *TopicSettings) { s.Log.Flush = storage.FlushAlways }},
 		{name: "sync later than the interval", topic: map[string]string{"flush.ms": "5000"}, want: func(*TopicSettings) {}},
@@ -264,7 +268,7 @@ func TestEntriesTellWhereValuesComeFrom(t *testing.T) {
 		"segment.bytes":    {"start segment.bytes=2000000", "start log.segment.bytes=2000000", "default log.segment.bytes=1073741824"},
 		"retention.ms":     {"start retention.ms=3600000"},
 		"cleanup.policy":   {"default cleanup.policy=delete", "default log.cleanup.policy=delete"},
-		"flush.messages":   {"default flush.messages=" + maxLong},
+		"flush.messages":   {"default flush.messages=" + maxLong, "default log.flush.interval.messages=" + maxLong},
 	} {
 		if diff := cmp.Diff(want, got[name]); diff != "" {
 			t.Errorf("%s: %s", name, diff)

@@ -49,6 +49,9 @@ type Options struct {
 	// what topics get that ask for nothing stronger.
 	Flush         storage.Flush
 	FlushInterval time.Duration
+	// RepeatPlans makes Store.Update run every plan twice, so that tests can
+	// check that their plans are repeatable.
+	RepeatPlans bool
 
 	table []*Property // of the broker and its listeners; made by newImage
 }

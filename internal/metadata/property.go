@@ -18,6 +18,7 @@ const (
 	String  Type = 2
 	Int     Type = 3 // 32 bit
 	Long    Type = 5 // 64 bit
+	Double  Type = 6
 	List    Type = 7 // comma-separated
 )
 
@@ -37,7 +38,8 @@ type Property struct {
 	min, max int64    // of Int and Long; both zero: what the type holds
 	oneOf    []string // of String and List; nil: anything
 	refused  map[string]string
-	sources  []source // of a topic property: where its default comes from, strongest first
+	check    func(value string) error // further validation of the normalized value; may be nil
+	sources  []source                 // of a topic property: where its default comes from, strongest first
 }
 
 // source is a broker property that gives a topic property its default, and
@@ -50,8 +52,20 @@ type source struct {
 // Parse checks a value and gives it in its plain form: without spaces around
 // it, booleans in lower case. The error is an InvalidConfig.
 func (p *Property) Parse(value string) (string, error) {
-	v := strings.TrimSpace(value)
+	v, err := p.parseType(strings.TrimSpace(value))
+	if err != nil || p.check == nil {
+		return v, err
+	}
+	if err := p.check(v); err != nil {
+		return "", kafka.Errorf(kafka.InvalidConfig, "%s=%.64q: %w", p.Name, v, err)
+	}
+	return v, nil
+}
+
+func (p *Property) parseType(v string) (string, error) {
 	switch p.Type {
+	case Double:
+		return p.parseDouble(v)
 	case Boolean:
 		return p.parseBoolean(v)
 	case Int, Long:
@@ -83,6 +97,19 @@ func (p *Property) parseNumber(v string) (string, error) {
 		return "", kafka.Errorf(kafka.InvalidConfig, "%s=%d must be between %d and %d", p.Name, n, lowest, highest)
 	}
 	return strconv.FormatInt(n, 10), nil
+}
+
+func (p *Property) parseDouble(v string) (string, error) {
+	f, err := strconv.ParseFloat(v, 64)
+	lowest, highest := p.limits()
+	if err != nil || math.IsNaN(f) || f < float64(lowest) || f > float64(highest) {
+		return "", kafka.Errorf(kafka.InvalidConfig, "%s=%q must be a number between %d and %d", p.Name, v, lowest, highest)
+	}
+	text := strconv.FormatFloat(f, 'f', -1, 64)
+	if !strings.Contains(text, ".") {
+		text += ".0" // as Kafka describes it
+	}
+	return text, nil
 }
 
 func (p *Property) bits() int {

@@ -66,6 +66,10 @@ func (m *Image) topicSettings(overrides map[string]string) TopicSettings {
 		RetentionBytes:     number("retention.bytes"),
 		AppendTime:         s.AppendTime,
 	}
+	// FlushAlways already covers every record, with batched fsyncs.
+	if n := number("flush.messages"); n != math.MaxInt64 && s.Log.Flush != storage.FlushAlways {
+		s.Log.FlushMessages = n
+	}
 	return s
 }
 

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // Source says where the value of a config comes from, by its number in
@@ -41,6 +42,9 @@ type Entry struct {
 func (m *Image) TopicConfigs(t *Topic) []Entry {
 	entries := make([]Entry, 0, len(TopicProperties))
 	for _, p := range TopicProperties {
+		if _, set := t.Configs[p.Name]; !set && strings.HasPrefix(p.Name, "internal.") {
+			continue // Kafka lists an internal config only when it is set
+		}
 		entries = append(entries, m.topicEntry(p, t.Configs))
 	}
 	return entries

@@ -94,6 +94,11 @@ func (s *Store) Update(ctx context.Context, plan func(*Draft) error) (*Image, er
 		return nil, ctx.Err()
 	}
 	old := s.Image()
+	if old.env.RepeatPlans {
+		if err := plan(old.edit()); err != nil {
+			return old, err
+		}
+	}
 	d := old.edit()
 	if err := plan(d); err != nil || len(d.changes) == 0 {
 		return old, err

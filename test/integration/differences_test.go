@@ -11,7 +11,7 @@ var differencesOfKafka = []difference{
 	{"configs-broker", []int{0, 1, 2, 3, 4, 6}, "properties of followers and thread pools are not here"},
 	{"configs-broker-faults", []int{1, 2, 4}, "a broker property that is not known is refused, not stored"},
 	{"configs-describe-faults", []int{10}, "what is named twice in a request is answered once"},
-	{"configs-topic-describe-all", []int{2}, "only what is honoured is listed"},
+	{"configs-topic-describe-all", []int{2}, "min.insync.replicas has no cluster-wide override"},
 	{"configs-topic-incremental", []int{4, 5, 6, 7, 9}, "logs are not compacted"},
 	{"scram-duplicate-two-mechanisms", []int{0, 1}, "both mechanisms of a user may be set at once, as KIP-554 says"},
 	{"scram-empty-password", []int{0}, "an empty salted password is an unacceptable credential, not an unknown error"},
