@@ -280,7 +280,7 @@ live() {
   cp "$pki/second.crt" "$work/next.crt" && mv "$work/next.crt" "$work/tls.crt"
   kill -HUP "$broker_pid"
   for _ in $(seq 100); do grep -q 'certificates not reloaded' "$broker_log" && break; sleep 0.1; done
-  has "half a pair is refused" "$(grep 'certificates not reloaded' "$broker_log")" 'the key is not that of the certificate'
+  has "half a pair is refused" "$(grep 'certificates not reloaded' "$broker_log")" 'the private key does not match the first certificate'
   same "the old pair is shown meanwhile" "$(openssl x509 -noout -serial -in "$pki/broker.crt")" "$(serial)"
   cp "$pki/second.key" "$work/next.key" && mv "$work/next.key" "$work/tls.key"
   replaced "the other half makes it a pair" second
@@ -307,13 +307,13 @@ misfits() {
     same "and the last good one is shown" "$before" "$(serial)"
     has "as the metric says" "$(curl -s "http://$http/metrics")" '^kaasd_tls_last_reload_successful 0$'
   done <<X
-ended a certificate in it has expired at 2021-01-01
+ended a certificate in the chain expired at 2021-01-01
 early the certificate is not valid before 2098-01-01
 X
   cp "$pki/ended.crt" "$work/tls.crt"
   cp "$pki/ended.key" "$work/tls.key"
   serve
-  has "at the start an ended pair is told of" "$(told 'a certificate is shown that clients refuse')" '"level":"error".*has expired at 2021-01-01'
+  has "at the start an ended pair is told of" "$(told 'serving a certificate that clients will reject')" '"level":"error".*expired at 2021-01-01'
   has "as the metric says" "$(curl -s "http://$http/metrics")" '^kaasd_tls_certificate_not_after_timestamp_seconds\{file=".*tls.crt"\} 1\.609'
   has "clients refuse it" "$(timeout 10 kcat -b "$ssl" -L -m 5 -X security.protocol=ssl -X ssl.ca.location="$pki/ca.crt" 2>&1)" 'certificate (verify failed|has expired)'
   has "who comes without TLS is served" "$(timeout 10 kcat -b "$plain" -L -m 5 2>&1)" 'broker 1 at'

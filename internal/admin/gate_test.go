@@ -330,7 +330,7 @@ func TestGateFilesThatAreRefused(t *testing.T) {
 		{"no key", "tls_server_config:\n  cert_file: /dev/null\n", "not a regular file"},
 		{"a certificate alone", "tls_server_config:\n  cert: hunter2\n", "tls_server_config: key_file is missing, the key to the certificate"},
 		{"a key alone", "tls_server_config:\n  key: hunter2\n", "tls_server_config: cert_file is missing, the certificate"},
-		{"no certificate in it", "tls_server_config: {cert: hunter2, key: hunter2}\n", "web.yml: cert: there is no certificate in it (PEM, BEGIN CERTIFICATE)"},
+		{"no certificate in it", "tls_server_config: {cert: hunter2, key: hunter2}\n", "web.yml: cert: no certificate found (expected PEM, PKCS12 or JKS)"},
 		{"another value of a header", "http_server_config:\n  headers: {X-Frame-Options: ALLOW}\n", `headers: X-Frame-Options is "ALLOW" (deny or sameorigin)`},
 		{"no certificate", "tls_server_config:\n  cert_file: a.pem\n  key_file: b.pem\n", "a.pem"},
 		{"a header that may not be set", "http_server_config:\n  headers:\n    Set-Cookie: a\n", "Set-Cookie"},
@@ -771,13 +771,13 @@ func TestGateNamesWhatIsWrong(t *testing.T) {
 		want                    string
 	}{
 		"good":                  {ca: "ca.crt", auth: required, want: "<nil>"},
-		"no certificate":        {file: "tls.crt", want: "web.yml: cert_file: DIR/tls.crt: there is no certificate in it (PEM, BEGIN CERTIFICATE)"},
-		"no key":                {file: "tls.key", want: "web.yml: key_file: DIR/tls.key: there is no private key in it (PEM, BEGIN PRIVATE KEY)"},
-		"an encrypted key":      {file: "tls.key", content: string(encrypted), want: "web.yml: key_file: DIR/tls.key: the key is encrypted (kaasd asks for no passphrase: openssl pkey takes it off, the file's mode protects it)"},
-		"another key":           {file: "tls.key", content: string(certificatetest.NewAuthority(t, "x").Issue(t, pkix.Name{}, nil).Key), want: "web.yml: key_file: DIR/tls.key: the key is not that of the certificate in DIR/tls.crt"},
-		"a certificate cut off": {file: "tls.crt", content: "-----BEGIN CERTIFICATE-----\nMIIB", want: "web.yml: cert_file: DIR/tls.crt: block 1 has no end (-----END): the file is cut off"},
+		"no certificate":        {file: "tls.crt", want: "web.yml: cert_file: DIR/tls.crt: no certificate found (expected PEM, PKCS12 or JKS)"},
+		"no key":                {file: "tls.key", want: "web.yml: key_file: DIR/tls.key: no private key found (expected PEM with BEGIN PRIVATE KEY)"},
+		"an encrypted key":      {file: "tls.key", content: string(encrypted), want: "web.yml: key_file: DIR/tls.key: encrypted PEM keys are not supported (decrypt with openssl pkey -in FILE -out tls.key, or use a PKCS12 store)"},
+		"another key":           {file: "tls.key", content: string(certificatetest.NewAuthority(t, "x").Issue(t, pkix.Name{}, nil).Key), want: "web.yml: key_file: DIR/tls.key: the private key does not match the first certificate in DIR/tls.crt"},
+		"a certificate cut off": {file: "tls.crt", content: "-----BEGIN CERTIFICATE-----\nMIIB", want: "web.yml: cert_file: DIR/tls.crt: line 1: PEM block has no END line (is the file truncated?)"},
 		"not there":             {ca: "other.crt", auth: required, want: "web.yml: client_ca_file: DIR/other.crt: no such file or directory"},
-		"no authority":          {file: "ca.crt", ca: "ca.crt", auth: required, want: "web.yml: client_ca_file: DIR/ca.crt: there is no certificate in it (PEM, BEGIN CERTIFICATE)"},
+		"no authority":          {file: "ca.crt", ca: "ca.crt", auth: required, want: "web.yml: client_ca_file: DIR/ca.crt: no certificate found (expected PEM, PKCS12 or JKS)"},
 		"any authority": {auth: required,
 			want: "web.yml: client_auth_type: RequireAndVerifyClientCert needs client_ca_file, the authorities of the clients: without it those that this machine trusts would count, that is nearly anybody's"},
 		"any authority, if given": {auth: "VerifyClientCertIfGiven",
@@ -825,8 +825,8 @@ func TestPairsOutOfTime(t *testing.T) {
 		return authority.Issue(t, pkix.Name{}, nil, certificatetest.Valid(time.Now().Add(from), time.Now().Add(until)))
 	}
 	for want, next := range map[string]certificatetest.Pair{
-		"a certificate in it has expired at":  issue(-2*time.Hour, -time.Hour),
-		"the certificate is not valid before": issue(time.Hour, 2*time.Hour),
+		"a certificate in the chain expired at": issue(-2*time.Hour, -time.Hour),
+		"the certificate is not valid before":   issue(time.Hour, 2*time.Hour),
 	} {
 		t.Run(want, func(t *testing.T) {
 			path := besideCertificates(t)
@@ -873,9 +873,9 @@ func TestAuthoritiesOutOfTime(t *testing.T) {
 		fault               string // of a reload
 		told                string // at a start
 	}{
-		{"ended", ended, "RequireAndVerifyClientCert", "all authorities in it have expired, the last at ", "clients' certificates are refused, no authority of theirs counts"},
-		{"not begun", early, "VerifyClientCertIfGiven", "no authority in it is valid before ", "clients' certificates are refused, no authority of theirs counts"},
-		{"one of two", ended + good, "RequireAndVerifyClientCert", "", "authorities have expired, clients of them are refused"},
+		{"ended", ended, "RequireAndVerifyClientCert", "all CA certificates have expired, the last at ", "no valid client CA; all client certificates are rejected"},
+		{"not begun", early, "VerifyClientCertIfGiven", "no CA certificate is valid before ", "no valid client CA; all client certificates are rejected"},
+		{"one of two", ended + good, "RequireAndVerifyClientCert", "", "some client CAs have expired; certificates they issued are rejected"},
 		{"nobody verifies", ended, "RequireAnyClientCert", "", ""},
 		{"good", good, "RequireAndVerifyClientCert", "", ""},
 	} {
@@ -906,11 +906,11 @@ func TestAuthoritiesOutOfTime(t *testing.T) {
 			put(t, ca, good)
 			g.Reload("signal")
 			shown := g.current.Load()
-			first := shown.pair.End
+			first := shown.pair.NotAfter
 			if shown.verifies() {
-				first = shown.authorities.End(time.Now())
+				first = shown.authorities.NotAfter(time.Now())
 			}
-			if got := testutil.ToFloat64(g.notAfter.WithLabelValues("http.config.file")); got != float64(first.Unix()) || !g.Status().NotAfter.Equal(first) || shown.verifies() != first.Before(shown.pair.End) {
+			if got := testutil.ToFloat64(g.notAfter.WithLabelValues("http.config.file")); got != float64(first.Unix()) || !g.Status().NotAfter.Equal(first) || shown.verifies() != first.Before(shown.pair.NotAfter) {
 				t.Errorf("the gauge says %v, the status %v, want %v", got, g.Status().NotAfter, first)
 			}
 		})
@@ -927,7 +927,7 @@ func TestAuthoritiesThatNobodyAsked(t *testing.T) {
 	put(t, path, fmt.Sprintf(asked, "RequestClientCert"))
 	g := mustOpen(t, path, zap.NewNop())
 	put(t, path, fmt.Sprintf(asked, "VerifyClientCertIfGiven"))
-	if _, err := g.Reload("watch"); err == nil || !strings.Contains(err.Error(), "all authorities in it have expired") {
+	if _, err := g.Reload("watch"); err == nil || !strings.Contains(err.Error(), "all CA certificates have expired") {
 		t.Errorf("got %v", err)
 	}
 }

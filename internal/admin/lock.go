@@ -23,12 +23,12 @@ import (
 // lock is the content of one good file and of those that it names. It is shared
 // and must not be changed.
 type lock struct {
-	sum         [sha256.Size]byte // of all content
-	files       []string          // the file itself first
-	blank       bool              // there is nothing in the file
-	tls         *tls.Config       // nil: pages are served in the clear
-	pair        *certificate.Pair // what tls shows; nil without
-	authorities certificate.Authorities
+	sum         [sha256.Size]byte    // of all content
+	files       []string             // the file itself first
+	blank       bool                 // there is nothing in the file
+	tls         *tls.Config          // nil: pages are served in the clear
+	pair        *certificate.KeyPair // what tls shows; nil without
+	authorities certificate.CABundle
 	sans        bool // clients' certificates must have certain names
 	headers     map[string]string
 	users       map[string][]byte // bcrypt hashes of passwords; none: no password is asked for

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"time"
@@ -17,7 +19,7 @@ import (
 )
 
 // material is what tls_server_config names or holds.
-type material struct{ cert, key, authorities certificate.Part }
+type material struct{ cert, key, authorities certificate.Input }
 
 // gather reads what there is, so far as to tell it from what is there later.
 func (l *lock) gather(path string, content []byte, c *web.TLSConfig) (material, error) {
@@ -27,14 +29,14 @@ func (l *lock) gather(path string, content []byte, c *web.TLSConfig) (material, 
 	var m material
 	for _, p := range []struct {
 		setting, inline, file string
-		into                  *certificate.Part
+		into                  *certificate.Input
 	}{
 		{"cert", c.TLSCert, c.TLSCertPath, &m.cert},
 		{"key", string(c.TLSKey), c.TLSKeyPath, &m.key},
 		{"client_ca", c.ClientCAsText, c.ClientCAs, &m.authorities},
 	} {
 		if p.file == "" {
-			*p.into = certificate.NewPart(p.setting, "", []byte(p.inline))
+			*p.into = certificate.Input{Setting: p.setting, Data: []byte(p.inline)}
 			continue
 		}
 		data, err := watch.Read(p.file, lockBytes)
@@ -44,7 +46,7 @@ func (l *lock) gather(path string, content []byte, c *web.TLSConfig) (material, 
 		fmt.Fprintf(h, "%d ", len(data))
 		h.Write(data)
 		l.files = append(l.files, p.file)
-		*p.into = certificate.NewPart(p.setting+"_file", p.file, data)
+		*p.into = certificate.Input{Setting: p.setting + "_file", File: p.file, Data: data}
 	}
 	h.Sum(l.sum[:0])
 	return m, nil
@@ -60,15 +62,15 @@ func (l *lock) encrypt(path string, content []byte, c *web.TLSConfig) error {
 	if err := complete(c); err != nil {
 		return err
 	}
-	if l.pair, err = certificate.NewPair(m.cert, m.key); err != nil {
+	if l.pair, err = certificate.NewKeyPair(m.cert, m.key); err != nil {
 		return err
 	}
-	made, err := m.config(c)
+	made, err := toolkitConfig(c, l.pair)
 	if err != nil {
 		return err
 	}
 	if cmp.Or(c.ClientCAs, c.ClientCAsText) != "" {
-		if l.authorities, err = certificate.NewAuthorities(m.authorities); err != nil {
+		if l.authorities, err = certificate.NewCABundle(m.authorities); err != nil {
 			return err
 		}
 		made.ClientCAs = l.authorities.Pool // none in it would stand for those of the machine
@@ -96,13 +98,19 @@ func complete(c *web.TLSConfig) error {
 	return nil
 }
 
-// config lets exporter-toolkit make what it makes of the settings. The files were
-// read: it would read them again, and wait for a pipe.
-func (m material) config(c *web.TLSConfig) (*tls.Config, error) {
-	read := *c
-	read.TLSCertPath, read.TLSKeyPath, read.ClientCAs = "", "", ""
-	read.TLSCert, read.TLSKey, read.ClientCAsText = string(m.cert.PEM()), config.Secret(m.key.PEM()), string(m.authorities.PEM())
-	return web.ConfigToTLSConfig(&read)
+// toolkitConfig has exporter-toolkit translate the TLS settings other than the
+// client CAs. The toolkit requires a key pair and gets it inline: it would block
+// on a file that is a pipe, and it reads only strict PEM.
+func toolkitConfig(c *web.TLSConfig, pair *certificate.KeyPair) (*tls.Config, error) {
+	key, err := x509.MarshalPKCS8PrivateKey(pair.TLS.PrivateKey)
+	if err != nil {
+		return nil, err
+	}
+	inline := *c
+	inline.TLSCertPath, inline.TLSKeyPath, inline.ClientCAs, inline.ClientCAsText = "", "", "", ""
+	inline.TLSCert = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: pair.TLS.Leaf.Raw}))
+	inline.TLSKey = config.Secret(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))
+	return web.ConfigToTLSConfig(&inline)
 }
 
 // timely says whether what is new to the pages counts now: a pair, authorities of
@@ -112,15 +120,15 @@ func (l *lock) timely(held *lock, now time.Time) error {
 	if l.tls == nil { // as held is: TLS stays on or off
 		return nil
 	}
-	if !l.pair.Same(held.pair) {
-		if err := l.pair.Timely(now); err != nil {
+	if !l.pair.Equal(held.pair) {
+		if err := l.pair.CheckValidity(now); err != nil {
 			return err
 		}
 	}
-	if !l.verifies() || held.verifies() && l.authorities.Same(held.authorities) {
+	if !l.verifies() || held.verifies() && l.authorities.Equal(held.authorities) {
 		return nil
 	}
-	return l.authorities.Timely(now)
+	return l.authorities.CheckValidity(now)
 }
 
 // verifies says whether authorities of clients are asked about.
@@ -128,11 +136,11 @@ func (l *lock) verifies() bool { return l.tls.ClientAuth >= tls.VerifyClientCert
 
 // end is when the first of the certificates ends that were taken at a moment.
 func (l *lock) end(taken time.Time) time.Time {
-	end := l.pair.End
+	end := l.pair.NotAfter
 	if !l.verifies() || l.authorities.Count() == 0 {
 		return end
 	}
-	if trusted := l.authorities.End(taken); trusted.Before(end) {
+	if trusted := l.authorities.NotAfter(taken); trusted.Before(end) {
 		return trusted
 	}
 	return end
@@ -143,11 +151,11 @@ func (l *lock) tell(log *zap.Logger, path string, now time.Time) {
 	if l.tls == nil {
 		return
 	}
-	if err := l.pair.Timely(now); err != nil {
+	if err := l.pair.CheckValidity(now); err != nil {
 		log.Error("the pages show a certificate that clients refuse", zap.String("file", path), zap.Error(err))
 	}
 	if l.verifies() {
-		l.authorities.Tell(log.With(zap.String("config", path)), now)
+		l.authorities.LogProblems(log.With(zap.String("config", path)), now)
 	}
 }
 

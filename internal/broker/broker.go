@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -111,7 +112,11 @@ func (b *Broker) openCertificates() error {
 		if b.certificates == nil {
 			o := certificate.DefaultOptions()
 			o.Files, o.MinVersion = b.cfg.TLS.Files, tlsVersions[b.cfg.TLS.MinVersion]
+			o.MaxVersion = tlsVersions[b.cfg.TLS.MaxVersion]
 			store, err := certificate.Open(o, b.log, b.reg)
+			if errors.Is(err, certificate.ErrKeyRequired) {
+				return &BadSetting{"tls.key.file", err}
+			}
 			if err != nil {
 				return &BadFile{err}
 			}

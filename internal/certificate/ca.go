@@ -9,88 +9,82 @@ import (
 	"go.uber.org/zap"
 )
 
-// Authorities are the certificates whose clients are let in. They do not change; the
-// zero value trusts nobody.
-type Authorities struct {
-	Pool *x509.CertPool // nil: none
+// CABundle is an immutable set of trusted certificates. The zero value is empty.
+type CABundle struct {
+	Pool *x509.CertPool // nil if the bundle is empty
 
-	all    []*x509.Certificate
-	bundle Part // without the PEM
+	certs  []*x509.Certificate
+	origin Input
 }
 
-// NewAuthorities reads a bundle of certificates.
-func NewAuthorities(bundle Part) (Authorities, error) {
-	all, err := certificates(bundle.pem)
+// ParseCAs parses a PEM bundle, a PKCS12 trust store or a JKS trust store.
+func ParseCAs(data []byte, password string) (*x509.CertPool, error) {
+	b, err := NewCABundle(Input{Data: data, Password: password})
+	return b.Pool, err
+}
+
+// NewCABundle is like ParseCAs, but its errors name the input.
+func NewCABundle(in Input) (CABundle, error) {
+	certs, err := trustedCertificates(in.Data, in.Password)
 	if err != nil {
-		return Authorities{}, bundle.fault(err)
+		return CABundle{}, in.wrap(err)
 	}
-	a := Authorities{Pool: x509.NewCertPool(), all: all, bundle: Part{setting: bundle.setting, file: bundle.file}}
-	for _, c := range all {
-		a.Pool.AddCert(c)
+	b := CABundle{Pool: x509.NewCertPool(), certs: certs, origin: in.origin()}
+	for _, c := range certs {
+		b.Pool.AddCert(c)
 	}
-	return a, nil
+	return b, nil
 }
 
-func certificates(data []byte) ([]*x509.Certificate, error) {
-	found, err := blocks(data)
-	if err != nil {
-		return nil, err
+func trustedCertificates(data []byte, password string) ([]*x509.Certificate, error) {
+	switch {
+	case isJKS(data):
+		return jksTrusted(data, password)
+	case isPKCS12(data):
+		return pkcs12Trusted(data, password)
 	}
-	var all []*x509.Certificate
-	for _, block := range found {
-		if block.Type != "CERTIFICATE" {
-			return nil, fmt.Errorf("a block of type %q stands in it (certificates alone belong there)", block.Type)
-		}
-		c, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, fmt.Errorf("certificate %d: %w", len(all)+1, err)
-		}
-		all = append(all, c)
-	}
-	if len(all) == 0 {
-		return nil, errNoCertificate
-	}
-	return all, nil
+	return pemCertificates(data, true)
 }
 
-// Count is how many there are.
-func (a Authorities) Count() int { return len(a.all) }
+// Count returns the number of certificates.
+func (b CABundle) Count() int { return len(b.certs) }
 
-// Same says whether the same are trusted.
-func (a Authorities) Same(other Authorities) bool {
-	return slices.EqualFunc(a.all, other.all, (*x509.Certificate).Equal)
+// Equal reports whether both bundles hold the same certificates in the same order.
+func (b CABundle) Equal(other CABundle) bool {
+	return slices.EqualFunc(b.certs, other.certs, (*x509.Certificate).Equal)
 }
 
-// Timely says whether one of them counts at a moment: without any all clients are
-// refused. What is still to come makes it an error that Begins knows.
-func (a Authorities) Timely(now time.Time) error {
-	var begins, last time.Time
-	for _, c := range a.all {
+// CheckValidity returns an error if the bundle has certificates but none is valid
+// at now, so that every client would be rejected.
+func (b CABundle) CheckValidity(now time.Time) error {
+	var from, last time.Time
+	for _, c := range b.certs {
 		switch {
 		case now.After(c.NotAfter):
 			last = later(last, c.NotAfter)
 		case now.Before(c.NotBefore):
-			begins = earlier(begins, c.NotBefore)
+			from = earlier(from, c.NotBefore)
 		default:
 			return nil
 		}
 	}
 	switch {
-	case !begins.IsZero():
-		return &outOfTime{a.bundle.fault(fmt.Errorf("no authority in it is valid before %s (is the clock right?)", stamp(begins))), begins}
+	case !from.IsZero():
+		return &notYetValidError{b.origin.wrap(fmt.Errorf("no CA certificate is valid before %s (check the system clock)", formatTime(from))), from}
 	case !last.IsZero():
-		return &outOfTime{error: a.bundle.fault(fmt.Errorf("all authorities in it have expired, the last at %s", stamp(last)))}
+		return b.origin.wrap(fmt.Errorf("all CA certificates have expired, the last at %s", formatTime(last)))
 	}
 	return nil
 }
 
-// End is when the first ends of those that had not when they were taken. An old one
-// that was left in the bundle ends nothing any more; where all are old, it is the last.
-func (a Authorities) End(taken time.Time) time.Time {
+// NotAfter returns the earliest expiry after the load time, so that a retired CA
+// left in the bundle does not keep an expiry alert firing. If every certificate
+// had already expired, it returns the latest expiry.
+func (b CABundle) NotAfter(loaded time.Time) time.Time {
 	var first, last time.Time
-	for _, c := range a.all {
+	for _, c := range b.certs {
 		last = later(last, c.NotAfter)
-		if !taken.After(c.NotAfter) {
+		if !loaded.After(c.NotAfter) {
 			first = earlier(first, c.NotAfter)
 		}
 	}
@@ -100,64 +94,47 @@ func (a Authorities) End(taken time.Time) time.Time {
 	return first
 }
 
-// Tell says in the log whose clients are refused although they stand in the bundle.
-func (a Authorities) Tell(log *zap.Logger, now time.Time) {
-	if err := a.Timely(now); err != nil {
-		log.Error("clients' certificates are refused, no authority of theirs counts", zap.Error(err))
+// LogProblems logs the certificates that have expired or cannot act as a CA.
+func (b CABundle) LogProblems(log *zap.Logger, now time.Time) {
+	if err := b.CheckValidity(now); err != nil {
+		log.Error("no valid client CA; all client certificates are rejected", zap.Error(err))
 		return
 	}
-	var ended, barren []string
-	for _, c := range a.all {
+	var expired, leaves []string
+	for _, c := range b.certs {
 		switch {
 		case now.After(c.NotAfter):
-			ended = append(ended, fmt.Sprintf("%s, until %s", who(c), stamp(c.NotAfter)))
-		case !signs(c):
-			barren = append(barren, who(c))
+			expired = append(expired, fmt.Sprintf("%s, until %s", displayName(c), formatTime(c.NotAfter)))
+		case !canSign(c):
+			leaves = append(leaves, displayName(c))
 		}
 	}
-	a.warn(log, "authorities have expired, clients of them are refused", ended)
-	a.warn(log, "certificates among the authorities are no authorities, they let in who shows them and nobody else", barren)
+	b.warn(log, "some client CAs have expired; certificates they issued are rejected", expired)
+	b.warn(log, "some trusted certificates are not CAs; each authenticates only the client that presents it", leaves)
 }
 
-// maxNames is how many certificates one line names.
-const maxNames = 10
+const maxLoggedNames = 10
 
-func (a Authorities) warn(log *zap.Logger, message string, names []string) {
+func (b CABundle) warn(log *zap.Logger, message string, names []string) {
 	if len(names) == 0 {
 		return
 	}
-	log.Warn(message, zap.String("setting", a.bundle.setting), zap.String("file", a.bundle.file),
-		zap.Int("count", len(names)), zap.Strings("certificates", names[:min(len(names), maxNames)]))
+	log.Warn(message, zap.String("setting", b.origin.Setting), zap.String("file", b.origin.File),
+		zap.Int("count", len(names)), zap.Strings("certificates", names[:min(len(names), maxLoggedNames)]))
 }
 
-// signs says whether others can be issued by a certificate, in the eyes of whoever
-// verifies them: those of before version 3 have no word for it.
-func signs(c *x509.Certificate) bool {
+// canSign reports whether crypto/x509 accepts c as an issuer. Certificates before
+// version 3 have no basic constraints and are accepted.
+func canSign(c *x509.Certificate) bool {
 	if c.Version >= 3 && !c.BasicConstraintsValid || c.BasicConstraintsValid && !c.IsCA {
 		return false
 	}
 	return c.KeyUsage == 0 || c.KeyUsage&x509.KeyUsageCertSign != 0
 }
 
-// who names a certificate for a person.
-func who(c *x509.Certificate) string {
+func displayName(c *x509.Certificate) string {
 	if name := c.Subject.String(); name != "" {
 		return name
 	}
 	return "serial " + c.SerialNumber.Text(16)
-}
-
-// earlier and later pass over what is not set.
-func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
-		return b
-	}
-	return a
-}
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }

@@ -84,9 +84,9 @@ func TestAuthoritiesReload(t *testing.T) {
 			name, want string
 			trusted    []*certificatetest.Authority
 		}{
-			{"ended", "all authorities in it have expired, the last at 1999-12-31T23:00:00Z", []*certificatetest.Authority{older, ended}},
-			{"not begun", "no authority in it is valid before 2000-01-01T01:00:00Z (is the clock right?)", []*certificatetest.Authority{late, soon}},
-			{"ended and not begun", "no authority in it is valid before 2000-01-01T02:00:00Z (is the clock right?)", []*certificatetest.Authority{ended, late}},
+			{"ended", "all CA certificates have expired, the last at 1999-12-31T23:00:00Z", []*certificatetest.Authority{older, ended}},
+			{"not begun", "no CA certificate is valid before 2000-01-01T01:00:00Z (check the system clock)", []*certificatetest.Authority{late, soon}},
+			{"ended and not begun", "no CA certificate is valid before 2000-01-01T02:00:00Z (check the system clock)", []*certificatetest.Authority{ended, late}},
 		} {
 			d.trust(bundle(step.trusted...))
 			r := s.Reload("signal")
@@ -167,21 +167,21 @@ func TestAuthoritiesAtTheStart(t *testing.T) {
 	soon, pinned := certificatetest.NewAuthority(t, "soon", hours(1, 2)), certificatetest.NewAuthority(t, "pinned", noCA)
 	bare := certificatetest.NewAuthority(t, "bare", func(c *x509.Certificate) { c.BasicConstraintsValid, c.IsCA = false, false })
 	until := time.Now().Add(-time.Hour).UTC().Format(time.RFC3339)
-	const refused = "error clients' certificates are refused, no authority of theirs counts "
-	const barren = "warn certificates among the authorities are no authorities, they let in who shows them and nobody else "
+	const refused = "error no valid client CA; all client certificates are rejected "
+	const barren = "warn some trusted certificates are not CAs; each authenticates only the client that presents it "
 	for name, test := range map[string]struct {
 		trusted []*certificatetest.Authority
 		told    []string
 	}{
 		"good":                {[]*certificatetest.Authority{good}, nil},
 		"one to come":         {[]*certificatetest.Authority{good, soon}, nil},
-		"ended":               {[]*certificatetest.Authority{ended}, []string{refused + "all authorities in it have expired, the last at " + until}},
-		"not begun":           {[]*certificatetest.Authority{soon}, []string{refused + "no authority in it is valid before "}},
-		"one of two ended":    {[]*certificatetest.Authority{ended, good}, []string{"warn authorities have expired, clients of them are refused [CN=ended, until " + until + "]"}},
+		"ended":               {[]*certificatetest.Authority{ended}, []string{refused + "all CA certificates have expired, the last at " + until}},
+		"not begun":           {[]*certificatetest.Authority{soon}, []string{refused + "no CA certificate is valid before "}},
+		"one of two ended":    {[]*certificatetest.Authority{ended, good}, []string{"warn some client CAs have expired; certificates they issued are rejected [CN=ended, until " + until + "]"}},
 		"no authority":        {[]*certificatetest.Authority{pinned}, []string{barren + "[CN=pinned]"}},
 		"no basic constraint": {[]*certificatetest.Authority{good, bare}, []string{barren + "[CN=bare]"}},
 		"all of it": {[]*certificatetest.Authority{ended, pinned, good}, []string{
-			"warn authorities have expired, clients of them are refused [CN=ended, until " + until + "]", barren + "[CN=pinned]"}},
+			"warn some client CAs have expired; certificates they issued are rejected [CN=ended, until " + until + "]", barren + "[CN=pinned]"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDesk(t)

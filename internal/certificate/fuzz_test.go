@@ -32,15 +32,15 @@ func FuzzSet(f *testing.F) {
 		if len(authorities) > 0 {
 			files.ClientCA = "ca"
 		}
-		s, err := parse(files, content{"cert": cert, "key": key, "ca": authorities}, tls.VersionTLS12)
+		s, err := parse(files, content{"cert": cert, "key": key, "ca": authorities}, tls.VersionTLS12, 0)
 		if err != nil {
 			return
 		}
-		if s.configs[None] == nil || len(s.pairs) != 1 || s.pairs[0].TLS.Leaf == nil || s.pairs[0].End.IsZero() {
+		if s.configs[None] == nil || len(s.pairs) != 1 || s.pairs[0].TLS.Leaf == nil || s.pairs[0].NotAfter.IsZero() {
 			t.Errorf("a set that cannot be used: %+v", s)
 		}
-		if (s.configs[Required] != nil) != (s.authorities.Count() > 0) {
-			t.Errorf("%d authorities, and a configuration that asks for certificates: %t", s.authorities.Count(), s.configs[Required] != nil)
+		if (s.configs[Required] != nil) != (s.clientCAs.Count() > 0) {
+			t.Errorf("%d authorities, and a configuration that asks for certificates: %t", s.clientCAs.Count(), s.configs[Required] != nil)
 		}
 	})
 }

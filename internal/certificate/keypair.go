@@ -1,103 +1,107 @@
 package certificate
 
 import (
+	"bytes"
+	"cmp"
+	"crypto"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
-// Part is PEM that somebody gave, and where it stands.
-type Part struct {
-	setting string // that names the file, or holds the PEM itself
-	file    string // "": the setting holds it
-	pem     []byte
+// KeyPair is an immutable certificate chain with its private key.
+type KeyPair struct {
+	TLS      tls.Certificate
+	NotAfter time.Time // the earliest expiry in the chain
+
+	origin Input
 }
 
-// NewPart is what a file holds that a setting names, or, with no file, the setting.
-func NewPart(setting, file string, pem []byte) Part {
-	return Part{setting: setting, file: file, pem: plain(pem)}
+// ParseKeyPair parses a PEM chain and key, a PKCS12 store or a JKS store. An
+// empty key means that cert holds the key too. keyPassword applies only to JKS
+// and defaults to storePassword.
+func ParseKeyPair(cert, key []byte, storePassword, keyPassword string) (tls.Certificate, error) {
+	if len(key) == 0 {
+		key = cert
+	}
+	p, err := NewKeyPair(Input{Data: cert, Password: storePassword}, Input{Data: key, Password: keyPassword})
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return p.TLS, nil
 }
 
-// PEM is the content as it is read: without marks of byte order.
-func (p Part) PEM() []byte { return p.pem }
-
-// place is where it stands, for a sentence about something else.
-func (p Part) place() string {
-	if p.file == "" {
-		return p.setting
+// NewKeyPair is like ParseKeyPair, but its errors name the input at fault. If one
+// file holds both the chain and the key, pass its data in both inputs.
+func NewKeyPair(cert, key Input) (*KeyPair, error) {
+	private, chain, err := decodeKeyPair(cert, key)
+	if err != nil {
+		return nil, err
 	}
-	return p.file
-}
-
-// fault is an error about it.
-func (p Part) fault(err error) error {
-	if p.file == "" {
-		return fmt.Errorf("%s: %w", p.setting, err)
+	if !keyMatches(private, chain[0]) {
+		return nil, key.wrap(fmt.Errorf("the private key does not match the first certificate in %s", cmp.Or(cert.name(), "the chain")))
 	}
-	return fmt.Errorf("%s: %s: %w", p.setting, p.file, err)
-}
-
-// Pair is a certificate with its key. It does not change.
-type Pair struct {
-	TLS tls.Certificate
-	End time.Time // of the first certificate of the chain: from then on clients refuse it
-
-	cert Part // without the PEM
-}
-
-// NewPair joins a certificate, with its chain behind it, and its key.
-func NewPair(cert, key Part) (*Pair, error) {
-	if err := checkCertificate(cert.pem); err != nil {
-		return nil, cert.fault(err)
-	}
-	if err := checkKey(key.pem); err != nil {
-		return nil, key.fault(err)
-	}
-	made, err := tls.X509KeyPair(cert.pem, key.pem)
-	switch {
-	case err != nil && strings.Contains(err.Error(), "does not match"):
-		return nil, key.fault(fmt.Errorf("the key is not that of the certificate in %s", cert.place()))
-	case err != nil:
-		return nil, fmt.Errorf("%s with key %s: %w", strings.TrimSuffix(cert.fault(errors.New("")).Error(), ": "), key.place(), err)
-	}
-	p := &Pair{TLS: made, cert: Part{setting: cert.setting, file: cert.file}}
-	if p.End, err = firstEnd(made); err != nil {
-		return nil, cert.fault(err)
+	p := &KeyPair{TLS: tls.Certificate{PrivateKey: private, Leaf: chain[0]}, origin: cert.origin()}
+	for _, c := range chain {
+		p.TLS.Certificate = append(p.TLS.Certificate, c.Raw)
+		p.NotAfter = earlier(p.NotAfter, c.NotAfter)
 	}
 	return p, nil
 }
 
-// firstEnd is when the first certificate of the chain ends.
-func firstEnd(made tls.Certificate) (time.Time, error) {
-	end := made.Leaf.NotAfter
-	for i, der := range made.Certificate[1:] {
-		c, err := x509.ParseCertificate(der)
+// decodeKeyPair returns the private key and a chain of at least one certificate.
+func decodeKeyPair(cert, key Input) (crypto.PrivateKey, []*x509.Certificate, error) {
+	switch {
+	case isStore(cert.Data) && !bytes.Equal(cert.Data, key.Data):
+		return nil, nil, cert.wrap(errors.New("a PKCS12 or JKS store holds its own key (remove the separate key, and set " + storePasswordSetting + " to the password used with keytool or openssl)"))
+	case isJKS(cert.Data):
+		private, chain, err := jksKeyPair(cert.Data, cert.Password, cmp.Or(key.Password, cert.Password))
 		if err != nil {
-			return end, fmt.Errorf("certificate %d of the chain: %w", i+2, err)
+			return nil, nil, cert.wrap(err)
 		}
-		if c.NotAfter.Before(end) {
-			end = c.NotAfter
+		return private, chain, nil
+	case isPKCS12(cert.Data):
+		store, err := openPKCS12(cert.Data, cert.Password, storePasswordSetting)
+		if err != nil {
+			return nil, nil, cert.wrap(err)
 		}
+		return store.key, store.chain, nil
 	}
-	return end, nil
+	chain, err := pemCertificates(cert.Data, false)
+	if err != nil {
+		return nil, nil, cert.wrap(err)
+	}
+	private, err := pemKey(key.Data)
+	if err != nil {
+		return nil, nil, key.wrap(err)
+	}
+	return private, chain, nil
 }
 
-// Same says whether clients are shown the same.
-func (p *Pair) Same(other *Pair) bool {
+func keyMatches(key crypto.PrivateKey, c *x509.Certificate) bool {
+	signer, ok := key.(crypto.Signer)
+	if !ok {
+		return false
+	}
+	public, ok := signer.Public().(interface{ Equal(crypto.PublicKey) bool })
+	return ok && public.Equal(c.PublicKey)
+}
+
+// Equal reports whether both pairs have the same chain.
+func (p *KeyPair) Equal(other *KeyPair) bool {
 	return slices.EqualFunc(p.TLS.Certificate, other.TLS.Certificate, slices.Equal)
 }
 
-// Timely says whether the pair counts at a moment.
-func (p *Pair) Timely(now time.Time) error {
-	if begins := p.TLS.Leaf.NotBefore; now.Before(begins) {
-		return &outOfTime{p.cert.fault(fmt.Errorf("the certificate is not valid before %s (is the clock right?)", stamp(begins))), begins}
+// CheckValidity returns an error if the chain has expired or is not yet valid.
+func (p *KeyPair) CheckValidity(now time.Time) error {
+	if from := p.TLS.Leaf.NotBefore; now.Before(from) {
+		return &notYetValidError{p.origin.wrap(fmt.Errorf("the certificate is not valid before %s (check the system clock)", formatTime(from))), from}
 	}
-	if now.After(p.End) {
-		return &outOfTime{error: p.cert.fault(fmt.Errorf("a certificate in it has expired at %s", stamp(p.End)))}
+	if now.After(p.NotAfter) {
+		return p.origin.wrap(fmt.Errorf("a certificate in the chain expired at %s", formatTime(p.NotAfter)))
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ func NotAfter(reg prometheus.Registerer) *prometheus.GaugeVec {
 }
 
 func (m *metrics) inForce(s *set, taken time.Time) {
-	for file, end := range s.ends(taken) {
+	for file, end := range s.expiries(taken) {
 		m.notAfter.WithLabelValues(file).Set(float64(end.Unix()))
 	}
 }

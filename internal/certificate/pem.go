@@ -2,77 +2,134 @@ package certificate
 
 import (
 	"bytes"
-	"encoding/pem"
+	"crypto"
+	"crypto/x509"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
+
+	"kaasd/internal/textfile"
 )
 
-// What is wrong with a file as such.
 var (
-	errNoCertificate = errors.New("there is no certificate in it (PEM, BEGIN CERTIFICATE)")
-	errNoKey         = errors.New("there is no private key in it (PEM, BEGIN PRIVATE KEY)")
-	errEncrypted     = errors.New("the key is encrypted (kaasd asks for no passphrase: openssl pkey takes it off, the file's mode protects it)")
-	errUTF16         = errors.New("it is UTF-16, as some editors of Windows write (save it as UTF-8 or ASCII)")
+	errNoCertificate = errors.New("no certificate found (expected PEM, PKCS12 or JKS)")
+	errNoKey         = errors.New("no private key found (expected PEM with BEGIN PRIVATE KEY)")
+	errEncryptedKey  = errors.New("encrypted PEM keys are not supported (decrypt with openssl pkey -in FILE -out tls.key, or use a PKCS12 store)")
 )
 
-// plain takes away the marks of byte order that UTF-8 files may begin with, also
-// where such a file was put behind another: the block that follows would not count.
-func plain(data []byte) []byte {
-	return bytes.ReplaceAll(data, []byte("\uFEFF"), nil)
+const pemBegin = "-----BEGIN "
+
+var (
+	pemComment = regexp.MustCompile(`(?m)^[ \t]*(#|;|// ?-----).*$`)
+	pemHeader  = regexp.MustCompile(`(?m)^[\w-]+:.*\n`)
+)
+
+// block is a decoded PEM block.
+type block struct {
+	label     string
+	line      int
+	der       []byte
+	encrypted bool
 }
 
-// begin is where a block begins. Behind the end of another, without a line feed, it
-// is one that was meant.
-var begin = regexp.MustCompile(`(?m)(^|-----)-----BEGIN `)
-
-// blocks are the blocks of PEM. One that cannot be read is an error: the library
-// passes it over, and a chain or a bundle that is cut off would be a shorter one.
-func blocks(data []byte) ([]*pem.Block, error) {
-	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {
-		return nil, errUTF16
-	}
-	var all []*pem.Block
-	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
-		all = append(all, block)
-	}
-	begun := begin.FindAllIndex(data, -1)
-	if len(all) >= len(begun) {
-		return all, nil
-	}
-	if last := begun[len(begun)-1]; !bytes.Contains(data[last[0]:], []byte("\n-----END ")) {
-		return nil, fmt.Errorf("block %d has no end (-----END): the file is cut off", len(begun))
-	}
-	return nil, fmt.Errorf("of %d blocks %d can be read (lines of base64 between -----BEGIN and -----END): the file is damaged", len(begun), len(all))
-}
-
-func checkCertificate(data []byte) error {
-	found, err := blocks(data)
+// decodePEM returns the PEM blocks in data. It differs from encoding/pem in two
+// ways. Any white space may replace a line break, as it does in Kafka's
+// properties. And a malformed block is an error, because skipping it would turn
+// a truncated file into a shorter chain.
+func decodePEM(data []byte) ([]block, error) {
+	data, err := textfile.Decode(data)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if !slices.ContainsFunc(found, func(b *pem.Block) bool { return b.Type == "CERTIFICATE" }) {
-		return errNoCertificate
+	// Concatenated files have byte order marks in the middle.
+	data = bytes.ReplaceAll(data, []byte("\uFEFF"), nil)
+	pieces := strings.Split(string(pemComment.ReplaceAll(data, nil)), pemBegin)
+	var blocks []block
+	line := 1
+	for i, piece := range pieces[1:] {
+		line += strings.Count(pieces[i], "\n")
+		label, rest, _ := strings.Cut(piece, "-----")
+		body, _, ok := strings.Cut(rest, "-----END "+label+"-----")
+		if !ok {
+			return nil, fmt.Errorf("line %d: PEM block has no END line (is the file truncated?)", line)
+		}
+		b := block{label: label, line: line, encrypted: label == "ENCRYPTED PRIVATE KEY" || strings.Contains(body, "4,ENCRYPTED")}
+		body = strings.Join(strings.Fields(pemHeader.ReplaceAllString(body, "")), "")
+		if b.der, err = base64.StdEncoding.DecodeString(body); err != nil && !b.encrypted {
+			return nil, fmt.Errorf("line %d: PEM block is not valid base64", line)
+		}
+		blocks = append(blocks, b)
 	}
-	return nil
+	return blocks, nil
 }
 
-// checkKey finds what the library has no words for.
-func checkKey(data []byte) error {
-	found, err := blocks(data)
+// pemCertificates returns the certificates in data. Other blocks are an error
+// if strict is set, and are skipped otherwise.
+func pemCertificates(data []byte, strict bool) ([]*x509.Certificate, error) {
+	blocks, err := decodePEM(data)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for _, block := range found {
+	var certs []*x509.Certificate
+	for _, b := range blocks {
 		switch {
-		case !strings.HasSuffix(block.Type, "PRIVATE KEY"):
-		case block.Type == "ENCRYPTED PRIVATE KEY" || strings.Contains(block.Headers["Proc-Type"], "ENCRYPTED"):
-			return errEncrypted
-		default:
-			return nil
+		case b.label == "CERTIFICATE":
+			c, err := x509.ParseCertificate(b.der)
+			if err != nil {
+				return nil, fmt.Errorf("line %d: %w", b.line, err)
+			}
+			certs = append(certs, c)
+		case strict:
+			return nil, fmt.Errorf("line %d: unexpected PEM block %q (a CA bundle holds only certificates)", b.line, b.label)
 		}
 	}
-	return errNoKey
+	if len(certs) == 0 {
+		return nil, withFileKind(errNoCertificate, data)
+	}
+	return certs, nil
+}
+
+// pemKey returns the first private key in data.
+func pemKey(data []byte) (crypto.PrivateKey, error) {
+	if isStore(data) {
+		return nil, errors.New("a key store cannot be the key of a PEM certificate (use the store as the certificate file)")
+	}
+	blocks, err := decodePEM(data)
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range blocks {
+		if !strings.HasSuffix(b.label, "PRIVATE KEY") {
+			continue
+		}
+		if b.encrypted {
+			return nil, errEncryptedKey
+		}
+		return parseKey(b.der)
+	}
+	return nil, withFileKind(errNoKey, data)
+}
+
+// parseKey parses a private key in PKCS #8, PKCS #1 or SEC 1 form.
+func parseKey(der []byte) (crypto.PrivateKey, error) {
+	if key, err := x509.ParsePKCS8PrivateKey(der); err == nil {
+		return key, nil
+	}
+	if key, err := x509.ParsePKCS1PrivateKey(der); err == nil {
+		return key, nil
+	}
+	if key, err := x509.ParseECPrivateKey(der); err == nil {
+		return key, nil
+	}
+	return nil, errors.New("the private key is corrupt or of an unsupported type (use RSA, ECDSA or Ed25519)")
+}
+
+// withFileKind adds a hint to err if data is a well-known kind of file other than PEM.
+func withFileKind(err error, data []byte) error {
+	if kind := textfile.Detect(data); kind != textfile.Unknown && kind != textfile.PEM {
+		return fmt.Errorf("%w: %s", err, kind.Hint())
+	}
+	return err
 }

@@ -51,7 +51,7 @@ func (s *Store) Reload(trigger string) Result {
 		s.status.Error = r.Err.Error()
 	}
 	if held := s.current.Load(); held != nil {
-		r.NotAfter = held.firstEnd(s.status.InForce)
+		r.NotAfter = held.notAfter(s.status.InForce)
 	}
 	s.metrics.reloads.Count(trigger, r.Outcome, now)
 	return r
@@ -67,12 +67,12 @@ func (s *Store) reload(trigger string, now time.Time) Result {
 		s.log.Debug("certificates unchanged", zap.String("trigger", trigger))
 		return Result{Outcome: Unchanged}
 	}
-	next, err := parse(s.options.Files, read, s.options.MinVersion)
+	next, err := parse(s.options.Files, read, s.options.MinVersion, s.options.MaxVersion)
 	if err != nil {
 		return s.fail(trigger, err)
 	}
 	if held != nil {
-		if err := next.timely(held, now); err != nil {
+		if err := next.checkValidity(held, now); err != nil {
 			return s.fail(trigger, err)
 		}
 	}
@@ -99,14 +99,14 @@ func (s *Store) swap(trigger string, next *set, now time.Time) {
 	s.current.Store(next)
 	s.status.InForce = now
 	s.metrics.inForce(next, now)
-	next.tell(s.log, now)
+	next.logProblems(s.log, now)
 	message := "certificates reloaded"
 	if trigger == watch.TriggerStart {
 		message = "certificates loaded"
 	}
-	for i, file := range s.options.Certs {
-		leaf := next.pairs[i].TLS.Leaf
-		s.log.Info(message, zap.String("trigger", trigger), zap.String("file", file), zap.String("serial", leaf.SerialNumber.Text(16)),
-			zap.Strings("names", leaf.DNSNames), zap.Time("not_after", next.pairs[i].End.UTC()), zap.Int("client_authorities", next.authorities.Count()))
+	for _, pair := range next.pairs {
+		leaf := pair.TLS.Leaf
+		s.log.Info(message, zap.String("trigger", trigger), zap.String("file", pair.origin.name()), zap.String("serial", leaf.SerialNumber.Text(16)),
+			zap.Strings("names", leaf.DNSNames), zap.Time("not_after", pair.NotAfter.UTC()), zap.Int("client_authorities", next.clientCAs.Count()))
 	}
 }

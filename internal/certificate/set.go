@@ -9,11 +9,11 @@ import (
 	"go.uber.org/zap"
 )
 
-// ClientAuth says whether clients show a certificate (ssl.client.auth).
+// ClientAuth is the client certificate policy of a listener (ssl.client.auth).
 type ClientAuth string
 
-// The values, as in Kafka. A certificate that is shown must be of a trusted
-// authority, also where it need not be shown.
+// The policies, as in Kafka. With Requested, a certificate is optional but must
+// be trusted if it is presented.
 const (
 	None      ClientAuth = "none"
 	Requested ClientAuth = "requested"
@@ -26,94 +26,87 @@ var clientAuths = map[ClientAuth]tls.ClientAuthType{
 	Required:  tls.RequireAndVerifyClientCert,
 }
 
-// set is everything the files hold. It does not change.
+// set is the immutable, parsed content of all files.
 type set struct {
-	sum         [sha256.Size]byte
-	pairs       []*Pair                    // as Files.Certs
-	authorities Authorities                // of clients
-	configs     map[ClientAuth]*tls.Config // with authorities all three, else None alone
+	sum       [sha256.Size]byte
+	pairs     []*KeyPair
+	clientCAs CABundle
+	configs   map[ClientAuth]*tls.Config // has only None if there are no client CAs
 }
 
-// parse makes a set of what the files hold.
-func parse(f Files, c content, least uint16) (*set, error) {
-	s := &set{sum: f.sum(c)}
-	for i := range f.Certs {
-		made, err := f.pair(i, c)
-		if err != nil {
-			return nil, err
-		}
-		s.pairs = append(s.pairs, made)
+func parse(f Files, c content, minVersion, maxVersion uint16) (*set, error) {
+	pairs, err := f.keyPairs(c)
+	if err != nil {
+		return nil, err
 	}
-	if f.ClientCA != "" {
-		var err error
-		if s.authorities, err = NewAuthorities(NewPart("tls.client.ca.file", f.ClientCA, c[f.ClientCA])); err != nil {
+	s := &set{sum: f.sum(c), pairs: pairs}
+	if f.HasClientCA() {
+		if s.clientCAs, err = NewCABundle(f.clientCAs(c)[0]); err != nil {
 			return nil, err
 		}
 	}
-	s.configure(least)
+	s.configure(minVersion, maxVersion)
 	return s, nil
 }
 
-func (s *set) configure(least uint16) {
-	var shown []tls.Certificate
+func (s *set) configure(minVersion, maxVersion uint16) {
+	var certs []tls.Certificate
 	for _, p := range s.pairs {
-		shown = append(shown, p.TLS)
+		certs = append(certs, p.TLS)
 	}
 	s.configs = map[ClientAuth]*tls.Config{}
 	for auth, kind := range clientAuths {
-		if auth != None && s.authorities.Pool == nil {
-			continue // nobody could be let in
+		if auth != None && s.clientCAs.Pool == nil {
+			continue // a nil pool would trust the system's CAs
 		}
-		s.configs[auth] = &tls.Config{Certificates: shown, ClientAuth: kind, ClientCAs: s.authorities.Pool, MinVersion: least}
+		s.configs[auth] = &tls.Config{Certificates: certs, ClientAuth: kind, ClientCAs: s.clientCAs.Pool, MinVersion: minVersion, MaxVersion: maxVersion}
 	}
 }
 
-// timely says whether the set may take the place of another now. What is in force
-// already is not judged again: a renewed certificate does not wait for an authority
-// that has ended.
-func (s *set) timely(held *set, now time.Time) error {
+// checkValidity checks the validity periods of the certificates that differ from
+// the active set. Unchanged ones are skipped, so that an expired CA does not
+// block the renewal of a key pair.
+func (s *set) checkValidity(active *set, now time.Time) error {
 	for _, p := range s.pairs {
-		if slices.ContainsFunc(held.pairs, p.Same) {
+		if slices.ContainsFunc(active.pairs, p.Equal) {
 			continue
 		}
-		if err := p.Timely(now); err != nil {
+		if err := p.CheckValidity(now); err != nil {
 			return err
 		}
 	}
-	if s.authorities.Same(held.authorities) {
+	if s.clientCAs.Equal(active.clientCAs) {
 		return nil
 	}
-	return s.authorities.Timely(now)
+	return s.clientCAs.CheckValidity(now)
 }
 
-// tell says in the log what of the set does not count.
-func (s *set) tell(log *zap.Logger, now time.Time) {
+func (s *set) logProblems(log *zap.Logger, now time.Time) {
 	for _, p := range s.pairs {
-		if err := p.Timely(now); err != nil {
-			log.Error("a certificate is shown that clients refuse", zap.Error(err))
+		if err := p.CheckValidity(now); err != nil {
+			log.Error("serving a certificate that clients will reject", zap.Error(err))
 		}
 	}
-	s.authorities.Tell(log, now)
+	s.clientCAs.LogProblems(log, now)
 }
 
-// ends are when the certificates of a set that was taken at a moment end, by file.
-// Where one file holds both, the first end counts.
-func (s *set) ends(taken time.Time) map[string]time.Time {
+// expiries returns the earliest expiry in each file or inline setting.
+func (s *set) expiries(loaded time.Time) map[string]time.Time {
 	all := map[string]time.Time{}
 	for _, p := range s.pairs {
-		all[p.cert.file] = earlier(all[p.cert.file], p.End)
+		all[p.origin.name()] = earlier(all[p.origin.name()], p.NotAfter)
 	}
-	if file := s.authorities.bundle.file; file != "" {
-		all[file] = earlier(all[file], s.authorities.End(taken))
+	if name := s.clientCAs.origin.name(); name != "" {
+		all[name] = earlier(all[name], s.clientCAs.NotAfter(loaded))
 	}
 	return all
 }
 
-// firstEnd is when the first of them ends.
-func (s *set) firstEnd(taken time.Time) time.Time {
+// notAfter returns the earliest expiry in the set.
+func (s *set) notAfter(loaded time.Time) time.Time {
 	var first time.Time
-	for _, end := range s.ends(taken) {
-		first = earlier(first, end)
+	for _, t := range s.expiries(loaded) {
+		first = earlier(first, t)
 	}
 	return first
 }

@@ -17,6 +17,7 @@ import (
 type Options struct {
 	Files
 	MinVersion uint16 // tls.VersionTLS12 or tls.VersionTLS13 (tls.min.version)
+	MaxVersion uint16 // 0 allows the newest version (ssl.enabled.protocols)
 	Watch      watch.Options
 }
 
@@ -84,7 +85,7 @@ func (s *Store) Status() Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	status := s.status
-	status.NotAfter = s.current.Load().firstEnd(status.InForce)
+	status.NotAfter = s.current.Load().notAfter(status.InForce)
 	return status
 }
 

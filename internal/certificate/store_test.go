@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -116,38 +117,37 @@ func TestOpenNamesWhatIsWrong(t *testing.T) {
 		},
 			"tls.cert.file: CERT: no such file or directory; tls.key.file: KEY: no such file or directory; tls.client.ca.file: CA: no such file or directory"},
 		"one file for both":    {func(d *desk) { os.Remove(d.Keys[0]); d.Certs[0] = d.Keys[0] }, "tls.cert.file: KEY: no such file or directory; tls.key.file: KEY: no such file or directory"},
+		"key not set":          {func(d *desk) { d.Keys = nil }, "tls.key.file: required: CERT holds no private key"},
 		"a folder":             {func(d *desk) { os.Remove(d.Keys[0]); os.Mkdir(d.Keys[0], 0o700) }, "tls.key.file: KEY: not a regular file"},
 		"too large":            {func(d *desk) { d.write(d.Certs[0], make([]byte, maxSize+1)) }, "tls.cert.file: CERT: more than 1048576 bytes"},
-		"empty":                {func(d *desk) { d.write(d.Certs[0], nil) }, "tls.cert.file: CERT: there is no certificate in it (PEM, BEGIN CERTIFICATE)"},
-		"damaged":              {func(d *desk) { d.write(d.Certs[0], damaged) }, "tls.cert.file: CERT with key KEY: x509: malformed certificate"},
-		"key of another":       {func(d *desk) { d.write(d.Keys[0], d.issue().Key) }, "tls.key.file: KEY: the key is not that of the certificate in CERT"},
-		"files the wrong way":  {func(d *desk) { d.Certs, d.Keys = d.Keys, d.Certs }, "tls.cert.file: KEY: there is no certificate in it (PEM, BEGIN CERTIFICATE)"},
-		"no key in it":         {func(d *desk) { d.write(d.Keys[0], []byte("hush")) }, "tls.key.file: KEY: there is no private key in it (PEM, BEGIN PRIVATE KEY)"},
-		"encrypted key":        {func(d *desk) { d.write(d.Keys[0], encrypted) }, "tls.key.file: KEY: the key is encrypted (kaasd asks for no passphrase: openssl pkey takes it off, the file's mode protects it)"},
-		"encrypted, old style": {func(d *desk) { d.write(d.Keys[0], old) }, "tls.key.file: KEY: the key is encrypted (kaasd asks for no passphrase: openssl pkey takes it off, the file's mode protects it)"},
-		"chain damaged":        {func(d *desk) { d.write(d.Certs[0], append(d.issue().Cert, damaged...)) }, "tls.key.file: KEY: the key is not that of the certificate in CERT"},
-		"no authority":         {func(d *desk) { d.trust([]byte("# none\n")) }, "tls.client.ca.file: CA: there is no certificate in it (PEM, BEGIN CERTIFICATE)"},
-		"authority damaged":    {func(d *desk) { d.trust(append(d.authority.Cert, damaged...)) }, "tls.client.ca.file: CA: certificate 2: x509: malformed certificate"},
+		"empty":                {func(d *desk) { d.write(d.Certs[0], nil) }, "tls.cert.file: CERT: no certificate found (expected PEM, PKCS12 or JKS)"},
+		"damaged":              {func(d *desk) { d.write(d.Certs[0], damaged) }, "tls.cert.file: CERT: line 1: x509: malformed certificate"},
+		"key of another":       {func(d *desk) { d.write(d.Keys[0], d.issue().Key) }, "tls.key.file: KEY: the private key does not match the first certificate in CERT"},
+		"files the wrong way":  {func(d *desk) { d.Certs, d.Keys = d.Keys, d.Certs }, "tls.cert.file: KEY: no certificate found (expected PEM, PKCS12 or JKS)"},
+		"no key in it":         {func(d *desk) { d.write(d.Keys[0], []byte("hush")) }, "tls.key.file: KEY: no private key found (expected PEM with BEGIN PRIVATE KEY)"},
+		"encrypted key":        {func(d *desk) { d.write(d.Keys[0], encrypted) }, "tls.key.file: KEY: encrypted PEM keys are not supported (decrypt with openssl pkey -in FILE -out tls.key, or use a PKCS12 store)"},
+		"encrypted, old style": {func(d *desk) { d.write(d.Keys[0], old) }, "tls.key.file: KEY: encrypted PEM keys are not supported (decrypt with openssl pkey -in FILE -out tls.key, or use a PKCS12 store)"},
+		"chain damaged":        {func(d *desk) { d.write(d.Certs[0], append(d.issue().Cert, damaged...)) }, "tls.cert.file: CERT: line N: x509: malformed certificate"},
+		"no authority":         {func(d *desk) { d.trust([]byte("# none\n")) }, "tls.client.ca.file: CA: no certificate found (expected PEM, PKCS12 or JKS)"},
+		"authority damaged":    {func(d *desk) { d.trust(append(d.authority.Cert, damaged...)) }, "tls.client.ca.file: CA: line N: x509: malformed certificate"},
 		"a mark in front":      {func(d *desk) { d.mark(d.Certs[0]); d.mark(d.Keys[0]); d.mark(d.Certs[0]) }, "<nil>"},
-		"UTF-16":               {func(d *desk) { d.write(d.Certs[0], []byte("\xff\xfe-\x00-\x00")) }, "tls.cert.file: CERT: it is UTF-16, as some editors of Windows write (save it as UTF-8 or ASCII)"},
-		"UTF-16, other ends":   {func(d *desk) { d.write(d.Keys[0], []byte("\xfe\xff\x00-\x00-")) }, "tls.key.file: KEY: it is UTF-16, as some editors of Windows write (save it as UTF-8 or ASCII)"},
-		"cut off":              {func(d *desk) { d.cut(d.Certs[0]) }, "tls.cert.file: CERT: block 1 has no end (-----END): the file is cut off"},
-		"key cut off":          {func(d *desk) { d.cut(d.Keys[0]) }, "tls.key.file: KEY: block 1 has no end (-----END): the file is cut off"},
-		"chain cut off":        {func(d *desk) { d.write(d.Certs[0], append(d.read(d.Certs[0]), d.authority.Cert[:200]...)) }, "tls.cert.file: CERT: block 2 has no end (-----END): the file is cut off"},
-		"authorities cut off":  {func(d *desk) { d.trust(append(d.authority.Cert, d.authority.Cert[:200]...)) }, "tls.client.ca.file: CA: block 2 has no end (-----END): the file is cut off"},
+		"cut off":              {func(d *desk) { d.cut(d.Certs[0]) }, "tls.cert.file: CERT: line 1: PEM block has no END line (is the file truncated?)"},
+		"key cut off":          {func(d *desk) { d.cut(d.Keys[0]) }, "tls.key.file: KEY: line 1: PEM block has no END line (is the file truncated?)"},
+		"chain cut off":        {func(d *desk) { d.write(d.Certs[0], append(d.read(d.Certs[0]), d.authority.Cert[:200]...)) }, "tls.cert.file: CERT: line N: PEM block has no END line (is the file truncated?)"},
+		"authorities cut off":  {func(d *desk) { d.trust(append(d.authority.Cert, d.authority.Cert[:200]...)) }, "tls.client.ca.file: CA: line N: PEM block has no END line (is the file truncated?)"},
 		"authorities with a mark between": {func(d *desk) { d.trust(append(append(d.read(d.Certs[0]), "\uFEFF"...), damaged...)) },
-			"tls.client.ca.file: CA: certificate 2: x509: malformed certificate"},
+			"tls.client.ca.file: CA: line N: x509: malformed certificate"},
 		"no base64": {func(d *desk) {
 			d.write(d.Certs[0], []byte("-----BEGIN CERTIFICATE-----\n(snip)\n-----END CERTIFICATE-----\n"))
 		},
-			"tls.cert.file: CERT: of 1 blocks 0 can be read (lines of base64 between -----BEGIN and -----END): the file is damaged"},
+			"tls.cert.file: CERT: line 1: PEM block is not valid base64"},
 		"joined without a line feed": {func(d *desk) { d.trust(append(bytes.TrimSpace(d.authority.Cert), d.authority.Cert...)) },
-			"tls.client.ca.file: CA: of 2 blocks 0 can be read (lines of base64 between -----BEGIN and -----END): the file is damaged"},
+			"<nil>"},
 		"a comment in it": {func(d *desk) {
 			d.write(d.Certs[0], append([]byte("# -----BEGIN CERTIFICATE-----\n"), d.read(d.Certs[0])...))
 		}, "<nil>"},
 		"key among authorities": {func(d *desk) { d.trust(append(d.authority.Cert, d.issue().Key...)) },
-			`tls.client.ca.file: CA: a block of type "PRIVATE KEY" stands in it (certificates alone belong there)`},
+			`tls.client.ca.file: CA: line N: unexpected PEM block "PRIVATE KEY" (a CA bundle holds only certificates)`},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -156,6 +156,8 @@ func TestOpenNamesWhatIsWrong(t *testing.T) {
 			test.spoil(d)
 			_, err := d.open()
 			got := strings.NewReplacer(cert, "CERT", key, "KEY", filepath.Join(filepath.Dir(cert), "ca.crt"), "CA").Replace(fmt.Sprint(err))
+			// The line of the second block depends on the size of a random signature.
+			got = regexp.MustCompile(`line (9|1\d):`).ReplaceAllString(got, "line N:")
 			if got != test.want {
 				t.Errorf("got  %s\nwant %s", got, test.want)
 			}
@@ -326,10 +328,10 @@ func TestClientAuthNeedsAuthorities(t *testing.T) {
 
 func TestFilesValidate(t *testing.T) {
 	for want, f := range map[string]Files{
-		"tls.cert.file: a listener with TLS needs a certificate, and tls.key.file its key": {},
-		"tls.cert.file: tls.key.file needs the certificate to its key":                     {Keys: []string{"k"}},
-		"tls.key.file: tls.cert.file needs the key to its certificate":                     {Certs: []string{"c"}},
-		"tls.key.file: 1 keys for 2 certificates (one for each, in their order)":           {Certs: []string{"c", "d"}, Keys: []string{"k"}},
+		"tls.cert.file: a TLS listener requires a certificate (PEM with tls.key.file, or a PKCS12 or JKS store)": {},
+		"tls.cert.file: required when a private key is set":                                                      {Keys: []string{"k"}},
+		"tls.cert.file: cannot be combined with ssl.keystore.certificate.chain":                                  {Certs: []string{"c"}, CertPEM: "c"},
+		"tls.key.file: 1 keys for 2 certificates (list one key per certificate, in the same order)":              {Certs: []string{"c", "d"}, Keys: []string{"k"}},
 		"<nil>": {Certs: []string{"c"}, Keys: []string{"c"}},
 	} {
 		if got := fmt.Sprint(f.Validate()); got != want {

@@ -5,20 +5,33 @@ import (
 	"time"
 )
 
-// outOfTime is about what does not count at the moment.
-type outOfTime struct {
+// notYetValidError reports a certificate whose validity starts in the future.
+type notYetValidError struct {
 	error
-	begins time.Time // when it is still to come; else zero
+	from time.Time
 }
 
-// Begins is when that begins which has not yet, if that is the error; else zero.
+// Begins returns when the certificate that err reports becomes valid, or zero.
 func Begins(err error) time.Time {
-	var early *outOfTime
-	if errors.As(err, &early) {
-		return early.begins
+	if early, ok := errors.AsType[*notYetValidError](err); ok {
+		return early.from
 	}
 	return time.Time{}
 }
 
-// stamp is a moment as errors and lines of the log write it.
-func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// earlier returns the earlier of two times, ignoring a zero time.
+func earlier(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

@@ -160,8 +160,8 @@ func TestPairsOutOfTime(t *testing.T) {
 		n.renew(certificatetest.Valid(time.Now().Add(from*time.Hour), time.Now().Add(until*time.Hour)))
 	}
 	for want, renew := range map[string]func(){
-		"a certificate in it has expired at":  func() { hour(-2, -1) },
-		"the certificate is not valid before": func() { hour(1, 2) },
+		"a certificate in the chain expired at": func() { hour(-2, -1) },
+		"the certificate is not valid before":   func() { hour(1, 2) },
 	} {
 		renew()
 		if text, err := b.ReloadFiles(credstore.TriggerSignal); err == nil || !strings.Contains(err.Error(), want) {
@@ -186,7 +186,7 @@ func TestPairsOutOfTime(t *testing.T) {
 	if _, err := dialTLS(t, b.SSL, n.client()); err == nil || !strings.Contains(err.Error(), "expired") {
 		t.Errorf("a client says %v", err)
 	}
-	if told := lines.FilterMessage("a certificate is shown that clients refuse").FilterLevelExact(zapcore.ErrorLevel).Len(); told != 1 {
+	if told := lines.FilterMessage("serving a certificate that clients will reject").FilterLevelExact(zapcore.ErrorLevel).Len(); told != 1 {
 		t.Errorf("told %d times", told)
 	}
 	if ends := scrape(t, b).sum("kaasd_tls_certificate_not_after_timestamp_seconds", "file", n.path("tls.crt")); ends >= float64(time.Now().Unix()) || ends == 0 {

@@ -322,7 +322,7 @@ func TestMisfitsStayOut(t *testing.T) {
 	next := n.Issue(t, pkix.Name{CommonName: "kafka"}, nil)
 	rewrite(t, n.path("tls.crt"), string(next.Cert))
 	text, err := b.ReloadFiles(credstore.TriggerSignal)
-	if err == nil || !strings.Contains(err.Error(), "the key is not that of the certificate") {
+	if err == nil || !strings.Contains(err.Error(), "the private key does not match the first certificate") {
 		t.Errorf("got %v", err)
 	}
 	if want := "certificates not reloaded, the last good ones stay in force: "; !strings.Contains(text, want) || !strings.HasPrefix(text, "credentials ") {
@@ -451,7 +451,7 @@ func TestStartsNotWithoutCertificates(t *testing.T) {
 	unnamed := func(c *broker.Config) { c.TLS.Files = certificate.Files{} }
 	for want, change := range map[string]func(*broker.Config){
 		"tls.client.ca.file: listener SSL has ssl.client.auth=required and needs the authorities of the client certificates": required,
-		"tls.cert.file: a listener with TLS needs a certificate, and tls.key.file its key":                                   unnamed,
+		"tls.cert.file: a TLS listener requires a certificate (PEM with tls.key.file, or a PKCS12 or JKS store)":             unnamed,
 	} {
 		if err := startsNot(n.listeners, change); err == nil || err.Error() != want {
 			t.Errorf("got %v, want %s", err, want)
