@@ -12,6 +12,9 @@ func (h *Handlers) alterReplicaLogDirs(c *call, req *message.AlterReplicaLogDirs
 	denied := c.allow(kafka.OpAlter, kafka.Cluster)
 	for _, dir := range req.Dirs {
 		for _, t := range dir.Topics {
+			if len(t.Partitions) == 0 {
+				continue
+			}
 			out := message.AlterReplicaLogDirsResponseTopic{TopicName: t.Name, Partitions: []message.AlterReplicaLogDirsResponsePartition{}}
 			for _, number := range t.Partitions {
 				err := denied

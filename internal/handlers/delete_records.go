@@ -1,6 +1,8 @@
 package handlers
 
 import (
+	"slices"
+
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 )
@@ -8,6 +10,7 @@ import (
 // DeleteRecords (key 21, KIP-107): v0-2, flexible from v2. The start of the
 // log moves forward, durably, before the answer. -1 is the high watermark.
 func (h *Handlers) deleteRecords(c *call, req *message.DeleteRecordsRequest) (*message.DeleteRecordsResponse, error) {
+	req.Topics = slices.DeleteFunc(req.Topics, func(t message.DeleteRecordsTopic) bool { return len(t.Partitions) == 0 })
 	resp := &message.DeleteRecordsResponse{Topics: make([]message.DeleteRecordsResponseTopic, len(req.Topics))}
 	for i := range req.Topics {
 		asked, out := &req.Topics[i], &resp.Topics[i]

@@ -39,7 +39,7 @@ func configsBytes(resources []message.DescribeConfigsResource) int {
 	const all, one, none = 4 << 10, 160, 256
 	bytes := 0
 	for _, r := range resources {
-		if r.ConfigurationKeys == nil {
+		if len(r.ConfigurationKeys) == 0 {
 			bytes += all
 		} else {
 			bytes += min(none+one*len(r.ConfigurationKeys), all)
@@ -98,7 +98,7 @@ func (c *call) topicConfigs(name string) ([]metadata.Entry, error) {
 func (c *call) shown(entries []metadata.Entry, keys []string, req *message.DescribeConfigsRequest) []message.DescribeConfigsResponseConfig {
 	configs := []message.DescribeConfigsResponseConfig{}
 	for _, e := range entries {
-		if keys == nil || slices.Contains(keys, e.Value.Name) {
+		if len(keys) == 0 || slices.Contains(keys, e.Value.Name) {
 			configs = append(configs, showConfig(e, req))
 		}
 	}

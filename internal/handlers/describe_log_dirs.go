@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"math"
+	"slices"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
@@ -36,6 +37,7 @@ func (h *Handlers) describeLogDirs(c *call, req *message.DescribeLogDirsRequest)
 			dir.Topics = append(dir.Topics, h.sizes(t, asked.Partitions))
 		}
 	}
+	dir.Topics = slices.DeleteFunc(dir.Topics, func(t message.DescribeLogDirsResponseTopic) bool { return len(t.Partitions) == 0 })
 	resp.Results = append(resp.Results, dir)
 	return resp, nil
 }

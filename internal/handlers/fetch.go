@@ -135,7 +135,7 @@ func (f *fetching) resolve(positions []fetchPosition) {
 			w.log, err = f.h.logs.find(t, w.number)
 			w.shareName(t)
 		}
-		w.failure = f.naming(err)
+		w.failure = err
 	}
 }
 
@@ -146,8 +146,9 @@ func (w *want) shareName(t *metadata.Topic) {
 	}
 }
 
-// naming is err in the words of those who name topics by id.
-func (f *fetching) naming(err error) error {
+// readError converts the error of a read from a deleted topic to
+// UNKNOWN_TOPIC_ID for requests that identify topics by ID.
+func (f *fetching) readError(err error) error {
 	if f.byID && kafka.CodeOf(err) == kafka.UnknownTopicOrPartition {
 		return kafka.Errorf(kafka.UnknownTopicID, "%w", err)
 	}
@@ -212,7 +213,7 @@ func (f *fetching) readOne(w *want, left int) error {
 		Offset: w.offset, MaxBytes: max(0, min(left, int(w.maxBytes))), AtLeast1: f.found == 0, Committed: f.committed,
 	})
 	if err != nil {
-		return f.naming(err)
+		return f.readError(err)
 	}
 	w.ends = ends{s.Offsets.Start, s.Offsets.LastStable, s.Offsets.HighWatermark}
 	if s.Records != nil {

@@ -65,7 +65,7 @@ func TestFetchCodes(t *testing.T) {
 	}{
 		{"unknown topic", 12, fetchFrom("other", id, 0, 0), kafka.UnknownTopicOrPartition},
 		{"unknown partition", 12, fetchFrom("orders", id, 1, 0), kafka.UnknownTopicOrPartition},
-		{"unknown partition by id", 13, fetchFrom("", id, 1, 0), kafka.UnknownTopicID},
+		{"unknown partition by id", 13, fetchFrom("", id, 1, 0), kafka.UnknownTopicOrPartition},
 		{"unknown id", 13, fetchFrom("", kafka.TopicID{9}, 0, 0), kafka.UnknownTopicID},
 		{"zero id", 18, fetchFrom("orders", kafka.TopicID{}, 0, 0), kafka.UnknownTopicID},
 		{"behind the end", 12, fetchFrom("orders", id, 0, 2), kafka.OffsetOutOfRange},

@@ -3,6 +3,7 @@ package handlers
 import (
 	"context"
 	"math"
+	"slices"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
@@ -33,6 +34,7 @@ var nothing = storage.TimeOffset{Offset: -1, Timestamp: -1, Epoch: -1}
 //
 // Differs from Kafka: a replica id is ignored.
 func (h *Handlers) listOffsets(c *call, req *message.ListOffsetsRequest) (*message.ListOffsetsResponse, error) {
+	req.Topics = slices.DeleteFunc(req.Topics, func(t message.ListOffsetsTopic) bool { return len(t.Partitions) == 0 })
 	twice := repeatedPartitions(req)
 	topics, err := listedTopics.distinct(req.Topics)
 	if err != nil {

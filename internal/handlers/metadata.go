@@ -14,8 +14,8 @@ import (
 // Metadata (key 3): v0-13, flexible from v9. This broker is the only one and
 // its own controller, under the address of the listener that was asked.
 //
-// Differs from Kafka: a topic that is made because it was asked for is there in
-// the same answer, not in the next.
+// The response that triggers auto-creation reports the retriable
+// UNKNOWN_TOPIC_OR_PARTITION, as in Kafka.
 func (h *Handlers) metadata(c *call, req *message.MetadataRequest) (*message.MetadataResponse, error) {
 	if refused := c.refuseIDs(req); refused != nil {
 		return refused, nil
@@ -198,7 +198,6 @@ func (c *call) createMissing(asked []message.MetadataRequestTopic) {
 			c.logTopic("topic created", t, zap.String("why", "asked for"))
 		}
 	}
-	c.image = image
 }
 
 // createOnDemand makes one topic, if it fits. If it does not, the client is told

@@ -228,15 +228,15 @@ func TestMutationOnDemand(t *testing.T) {
 			}
 			return codes
 		}
-		if diff := cmp.Diff([]kafka.Code{0, 0, 3, 17}, ask("a", "b", "c", "d e")); diff != "" {
+		if diff := cmp.Diff([]kafka.Code{3, 3, 3, 17}, ask("a", "b", "c", "d e")); diff != "" {
 			t.Error(diff)
 		}
 		time.Sleep(4*time.Second - time.Millisecond)
-		if diff := cmp.Diff([]kafka.Code{0, 3}, ask("a", "c")); diff != "" {
+		if diff := cmp.Diff([]kafka.Code{0, 0, 3}, ask("a", "b", "c")); diff != "" {
 			t.Error(diff)
 		}
 		time.Sleep(time.Millisecond)
-		if diff := cmp.Diff([]kafka.Code{0}, ask("c")); diff != "" {
+		if diff := cmp.Diff([]kafka.Code{3, 0}, append(ask("c"), ask("c")...)); diff != "" {
 			t.Error(diff)
 		}
 	}, func(s *setup) { s.properties = map[string]string{"num.partitions": "15"} })

@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"slices"
 	"time"
 
 	"kaasd/internal/codec/message"
@@ -16,6 +17,7 @@ import (
 // Differs from Kafka: a log that does not take the commit is told as
 // COORDINATOR_NOT_AVAILABLE, whatever the reason, for which clients try again.
 func (h *Handlers) offsetCommit(c *call, req *message.OffsetCommitRequest) (*message.OffsetCommitResponse, error) {
+	req.Topics = slices.DeleteFunc(req.Topics, func(t message.OffsetCommitTopic) bool { return len(t.Partitions) == 0 })
 	resp := &message.OffsetCommitResponse{Topics: make([]message.OffsetCommitResponseTopic, len(req.Topics))}
 	r := &group.Commit{MemberID: req.MemberID, InstanceID: orEmpty(req.GroupInstanceID), Generation: req.GenerationIDOrMemberEpoch,
 		KnowsNoGroup: c.header.Version >= 9}

@@ -1,6 +1,8 @@
 package handlers
 
 import (
+	"slices"
+
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group"
 	"kaasd/internal/kafka"
@@ -9,6 +11,7 @@ import (
 // OffsetDelete (key 47, KIP-496): v0, never flexible. Offsets go, but for
 // topics that a member of the group reads.
 func (h *Handlers) offsetDelete(c *call, req *message.OffsetDeleteRequest) (*message.OffsetDeleteResponse, error) {
+	req.Topics = slices.DeleteFunc(req.Topics, func(t message.OffsetDeleteTopic) bool { return len(t.Partitions) == 0 })
 	if err := c.allow(kafka.OpDelete, kafka.GroupResource(req.GroupID)); err != nil {
 		return &message.OffsetDeleteResponse{ErrorCode: c.code(err)}, nil
 	}

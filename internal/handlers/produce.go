@@ -3,6 +3,7 @@ package handlers
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/record"
@@ -24,6 +25,7 @@ import (
 // sync closes the connection instead of answering 56: the answer has been made
 // by then.
 func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.ProduceResponse, error) {
+	req.TopicData = slices.DeleteFunc(req.TopicData, func(t message.ProduceTopic) bool { return len(t.PartitionData) == 0 })
 	p := production{h: h, c: c, resp: newProduceResponse(req)}
 	if err := p.refusal(req); err != nil {
 		p.refuseAll(err)

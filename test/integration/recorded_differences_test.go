@@ -42,7 +42,6 @@ var differencesOfRecorded = []recordedDifference{
 	{"0.9-19", "the time of a batch that was sent again is not told"},
 	{"0.7-8", "records that are null are 87, where Kafka leaves the client waiting"},
 	{"3.1-7", "a request in the middle of the log-in closes, without an empty answer first"},
-	{"3.0-2 3.0-3 3.6-7 3.13-5", "a topic that is made because it was asked for is there in the same answer"},
 	{"0.12-3 0.13-3 19.3-3 19.4-6 19.5-3 19.6-2 21.2-3 21.2-5 44.1-1 44.1-3", "logs are not compacted"},
 	{"19.7-20", "two new topics of one request whose names collide are one too many"},
 	{"44.1-2", "there are no pools of threads to set"},
