@@ -1,112 +1,27 @@
 package integration
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
-	"fmt"
 	"math/rand/v2"
-	"net"
 	"os"
-	"os/exec"
-	"os/signal"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-	"go.uber.org/zap"
+	"kaasd/test/harness"
 
-	"kaasd/internal/broker"
-	"kaasd/internal/server"
-	"kaasd/internal/storage"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestMain lets the test's own binary stand in for the daemon, as the process
-// that is killed.
-func TestMain(m *testing.M) {
-	if dir := os.Getenv("KAASD_TEST_BROKER_DIR"); dir != "" {
-		runChild(dir, os.Getenv("KAASD_TEST_BROKER_ADDRESS"), os.Getenv("KAASD_FLUSH"))
-		return
-	}
-	time.Local = time.FixedZone("elsewhere", 5*60*60+30*60) // what is told in UTC is so on machines of other zones
-	os.Exit(m.Run())
-}
-
-func runChild(dir, address, flush string) {
-	cfg := broker.Default()
-	cfg.DataDir = dir
-	cfg.Listeners = []server.Listener{{Name: "PLAINTEXT", Protocol: server.Plaintext, Address: address, Host: "127.0.0.1"}}
-	cfg.HTTP.Listen = ""
-	cfg.Storage.DiskReserve = 0
-	cfg.Quota.Model = os.Getenv("KAASD_TEST_BROKER_MODEL")
-	cfg.Properties = map[string]string{"num.partitions": strconv.Itoa(killPartitions)}
-	cfg.Storage.Flush = map[string]storage.Flush{"os": storage.FlushOS, "always": storage.FlushAlways}[flush]
-	if flush == "" || flush == "interval" {
-		cfg.Storage.Flush = storage.FlushInterval
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-	defer stop()
-	b, err := broker.New(cfg, zap.NewNop())
-	if err == nil {
-		err = b.Run(ctx)
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-}
-
-// killed is a broker process that is killed and started again on the same
-// folder and address.
-type killed struct {
-	dir, address string
-	model        string // quota.model
-	cmd          *exec.Cmd
-}
-
-func (k *killed) start(t *testing.T) {
+// runKillable runs a broker process in the flush mode that KAASD_FLUSH selects.
+func runKillable(t *testing.T, quotaModel string) *harness.Broker {
 	t.Helper()
-	binary := os.Getenv("KAASD_BINARY")
-	if binary == "" {
-		k.cmd = exec.Command(os.Args[0])
-		k.cmd.Env = append(os.Environ(), "KAASD_TEST_BROKER_DIR="+k.dir, "KAASD_TEST_BROKER_ADDRESS="+k.address, "KAASD_TEST_BROKER_MODEL="+k.model)
-	} else {
-		flush := os.Getenv("KAASD_FLUSH")
-		if flush == "" {
-			flush = "interval"
-		}
-		k.cmd = exec.Command(binary, "start", "--listeners", "PLAINTEXT://"+k.address, "--http-listen", "",
-			"--data-dir", k.dir, "--log-flush", flush, "--log-level", "error", "--log-disk-reserve", "0",
-			"--num-partitions", strconv.Itoa(killPartitions), "--quota-model", k.model)
-		k.cmd.Env = withoutSettings(os.Environ())
-	}
-	k.cmd.Stderr = os.Stderr
-	if err := k.cmd.Start(); err != nil {
-		t.Fatalf("start the broker: %v", err)
-	}
-}
-
-// withoutSettings drops what would be taken for a setting of the daemon.
-func withoutSettings(env []string) []string {
-	var out []string
-	for _, e := range env {
-		if !strings.HasPrefix(e, "KAASD_") && !strings.HasPrefix(e, "KAFKA_") {
-			out = append(out, e)
-		}
-	}
-	return out
-}
-
-func (k *killed) kill(t *testing.T) {
-	t.Helper()
-	if err := k.cmd.Process.Kill(); err != nil {
-		t.Fatalf("kill the broker: %v", err)
-	}
-	_ = k.cmd.Wait()
+	return harness.RunBroker(t, "--log-flush", cmp.Or(os.Getenv("KAASD_FLUSH"), "interval"),
+		"--num-partitions", strconv.Itoa(killPartitions), "--quota-model", quotaModel)
 }
 
 // ledger is what one producer sent, and what was acknowledged of it.
@@ -140,9 +55,7 @@ func killCount(t *testing.T) int {
 
 func TestKill(t *testing.T) {
 	kills := killCount(t)
-	k := &killed{dir: t.TempDir(), address: freeAddress(t), model: "user"}
-	k.start(t)
-	defer func() { k.kill(t) }()
+	k := runKillable(t, "user")
 
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
@@ -153,13 +66,12 @@ func TestKill(t *testing.T) {
 	defer cancel()
 	for p := range ledgers {
 		ledgers[p] = &ledger{}
-		producers.Go(func() { produceUntil(ctx, t, k.address, int32(p), ledgers[p], stop) })
+		producers.Go(func() { produceUntil(ctx, t, k.Address, int32(p), ledgers[p], stop) })
 	}
 	for range kills {
 		waitForAcks(ctx, t, ledgers)
 		<-time.After(time.Duration(rand.IntN(200)) * time.Millisecond)
-		k.kill(t)
-		k.start(t)
+		k.KillAndRestart(t)
 	}
 	waitForAcks(ctx, t, ledgers)
 	close(stop)
@@ -167,20 +79,10 @@ func TestKill(t *testing.T) {
 
 	total := 0
 	for p, l := range ledgers {
-		checkLedger(t, p, l, consumeAll(ctx, t, k.address, int32(p), l.acked[len(l.acked)-1]))
+		checkLedger(t, p, l, consumeAll(ctx, t, k.Address, int32(p), l.acked[len(l.acked)-1]))
 		total += len(l.acked)
 	}
 	t.Logf("%d kills, %d acknowledged records, none lost, doubled or out of order", kills, total)
-}
-
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 // produceUntil sends numbered records, as many in flight as an idempotent

@@ -2,7 +2,6 @@ package integration
 
 import (
 	"math/rand/v2"
-	"net"
 	"sync"
 	"testing"
 	"time"
@@ -47,26 +46,23 @@ func (a *alterer) alterUntilCut(p *peer) {
 // are altered: what was answered is there, and of what was under way all or
 // nothing.
 func TestQuotasOutliveKills(t *testing.T) {
-	k := &killed{dir: t.TempDir(), address: freeAddress(t), model: "kafka"}
+	k := runKillable(t, "kafka")
 	user, client := named(kafka.EntityUser, "u\xff"), named(kafka.EntityClientID, "c")
 	all := []*alterer{
 		{entity: entityOf(user)}, {entity: entityOf(client)}, {entity: entityOf(user, client)},
 		{entity: entityOf(byDefault(kafka.EntityUser), client)}, {entity: entityOf(byDefault(kafka.EntityClientID))},
 	}
-	k.start(t)
-	defer func() { k.kill(t) }()
 	kills := killCount(t)
 	for range kills {
 		var alterers sync.WaitGroup
 		for _, a := range all {
-			p := dialUp(t, k.address)
+			p := dial(t, k.Address)
 			alterers.Go(func() { a.alterUntilCut(p) })
 		}
 		<-time.After(time.Duration(rand.IntN(50)) * time.Millisecond)
-		k.kill(t)
+		k.KillAndRestart(t)
 		alterers.Wait()
-		k.start(t)
-		got := dialUp(t, k.address).everything()
+		got := dial(t, k.Address).everything()
 		for _, a := range all {
 			a.check(t, got)
 		}
@@ -91,18 +87,4 @@ func (a *alterer) check(t *testing.T, got map[string]map[string]float64) {
 		t.Errorf("%s has %v, %v was answered and %v asked", name, got[name], a.acked, a.asked)
 	}
 	a.acked = rate
-}
-
-// dialUp connects as soon as the broker listens.
-func dialUp(t *testing.T, address string) *peer {
-	t.Helper()
-	eventually(t, "the broker listens", func() bool {
-		conn, err := net.Dial("tcp", address)
-		if err != nil {
-			return false
-		}
-		_ = conn.Close()
-		return true
-	})
-	return dial(t, address)
 }

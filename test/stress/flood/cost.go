@@ -147,7 +147,7 @@ func (t *target) spends(n, atOnce int, v visit) (time.Duration, error) {
 
 // processor is the time that the threads of the process have run.
 func (t *target) processor() (sum time.Duration, err error) {
-	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", t.cmd.Process.Pid))
+	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", t.process.PID()))
 	if err != nil {
 		return 0, err
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -23,49 +22,37 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"kaasd/test/harness"
 )
 
-const (
-	startTime = 20 * time.Second // for a process to get ready, and to end
-	user      = "alice"          // who exists
-)
+const user = "alice" // the only user in the credentials file
 
 // target is a process that is attacked: kaasd, or the sink.
 type target struct {
 	plain, sasl, tls string // host:port
 	http             string // empty: it has no metrics
-	cmd              *exec.Cmd
-	log              *bytes.Buffer
-	stdin            io.Closer // the sink ends with it
-	ended            bool
+	process          *harness.Process
+	stdin            io.Closer // the sink exits when this is closed
 }
 
-// startSink runs this program as the sink.
+// startSink runs this program as the sink, which prints its three addresses.
 func startSink(a attack) (*target, error) {
-	t := &target{log: new(bytes.Buffer)}
-	t.cmd = exec.Command("/proc/self/exe", "sink", strconv.Itoa(a.most))
-	t.cmd.Stderr = t.log
-	stdin, err := t.cmd.StdinPipe()
-	if err != nil {
+	t := new(target)
+	cmd := exec.Command("/proc/self/exe", "sink", strconv.Itoa(a.most))
+	var err error
+	if t.stdin, err = cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
-	t.stdin = stdin
-	stdout, err := t.cmd.StdoutPipe()
-	if err != nil {
+	if t.process, err = harness.Start(cmd); err != nil {
 		return nil, err
 	}
-	if err := t.cmd.Start(); err != nil {
-		return nil, err
+	if err := t.process.WaitUntil(func() bool { return strings.Count(t.process.Output(), "\n") >= 3 }); err != nil {
+		t.process.Kill()
+		return nil, fmt.Errorf("start the sink: %w", err)
 	}
-	lines := bufio.NewReader(stdout)
-	for _, address := range []*string{&t.plain, &t.sasl, &t.tls} {
-		line, err := lines.ReadString('\n')
-		if err != nil {
-			return nil, errors.Join(fmt.Errorf("it did not start: %w\n%s", err, t.log), t.stop())
-		}
-		*address = strings.TrimSpace(line)
-	}
-	return t, nil
+	_, err = fmt.Sscan(t.process.Output(), &t.plain, &t.sasl, &t.tls)
+	return t, err
 }
 
 // startBroker runs kaasd with nothing in its data folder.
@@ -74,12 +61,7 @@ func startBroker(o options, dir string, a attack) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &target{log: new(bytes.Buffer)}
-	for _, address := range []*string{&t.plain, &t.sasl, &t.tls, &t.http} {
-		if *address, err = freePort(); err != nil {
-			return nil, err
-		}
-	}
+	t := &target{plain: harness.FreeAddress(), sasl: harness.FreeAddress(), tls: harness.FreeAddress(), http: harness.FreeAddress()}
 	file, err := credentials(o.kaasd, data)
 	if err != nil {
 		return nil, err
@@ -95,78 +77,30 @@ func startBroker(o options, dir string, a attack) (*target, error) {
 		listeners += ",SSL://" + t.tls
 		args = append(args, "--tls-cert-file", cert, "--tls-key-file", key)
 	}
-	t.cmd = exec.Command(o.kaasd, slices.Concat(args, []string{"--listeners", listeners}, a.settings)...)
-	t.cmd.Env = withoutSettings(os.Environ())
-	t.cmd.Stderr = t.log
-	if err := t.cmd.Start(); err != nil {
-		return nil, err
-	}
-	return t, t.ready()
+	t.process, err = harness.StartBroker(harness.Command(o.kaasd, slices.Concat(args, []string{"--listeners", listeners}, a.settings)...))
+	return t, err
 }
 
-// ready waits until kaasd is.
-func (t *target) ready() error {
-	for until := time.Now().Add(startTime); time.Now().Before(until); time.Sleep(10 * time.Millisecond) {
-		if resp, err := http.Get("http://" + t.http + "/readyz"); err == nil {
-			resp.Body.Close()
-			if resp.StatusCode == http.StatusOK {
-				return nil
-			}
-		}
-	}
-	return errors.Join(errors.New("kaasd does not get ready"), t.stop())
-}
-
-// stop ends the process as an operator would, and says what it left behind. It
-// may be called twice.
+// stop shuts the process down. It fails if the exit status is not 0 or the log
+// contains a panic. It may be called repeatedly.
 func (t *target) stop() error {
-	if t.ended {
-		return nil
-	}
-	t.ended = true
 	if t.stdin != nil {
 		t.stdin.Close()
-	} else {
-		_ = t.cmd.Process.Signal(os.Interrupt)
+		return t.process.Wait()
 	}
-	late := time.AfterFunc(2*startTime, func() { _ = t.cmd.Process.Kill() })
-	defer late.Stop()
-	if err := t.cmd.Wait(); err != nil {
-		return fmt.Errorf("it ended with %w:\n%s", err, tail(t.log.Bytes(), 4000))
+	if err := t.process.Stop(); err != nil {
+		return err
 	}
-	if at := bytes.Index(t.log.Bytes(), []byte("panic")); at >= 0 {
-		return fmt.Errorf("a panic:\n%s", tail(t.log.Bytes()[:min(at+4000, t.log.Len())], 4100))
+	if _, trace, found := strings.Cut(t.process.Output(), "panic"); found {
+		return fmt.Errorf("the broker logged a panic%.4000s", trace)
 	}
 	return nil
-}
-
-func tail(b []byte, n int) []byte { return b[max(0, len(b)-n):] }
-
-func freePort() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	defer l.Close()
-	return l.Addr().String(), nil
-}
-
-// withoutSettings drops what kaasd would take for a setting.
-func withoutSettings(env []string) []string {
-	var out []string
-	for _, e := range env {
-		if !strings.HasPrefix(e, "KAASD_") && !strings.HasPrefix(e, "KAFKA_") {
-			out = append(out, e)
-		}
-	}
-	return out
 }
 
 // credentials is a file with one user.
 func credentials(binary, dir string) (string, error) {
 	path := filepath.Join(dir, "credentials.json")
-	add := exec.Command(binary, "user", "add", user, "--file", path, "--password-stdin")
-	add.Env = withoutSettings(os.Environ())
+	add := harness.Command(binary, "user", "add", user, "--file", path, "--password-stdin")
 	add.Stdin = strings.NewReader(password + "\n")
 	if out, err := add.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("add a user: %w: %s", err, out)
@@ -205,21 +139,8 @@ func certificate(dir string) (cert, key string, err error) {
 // resident is the resident memory in bytes: what it is now, and the most it has
 // been.
 func (t *target) resident() (now, most int64, err error) {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", t.cmd.Process.Pid))
-	if err != nil {
-		return 0, 0, err
-	}
-	for line := range strings.Lines(string(status)) {
-		name, value, _ := strings.Cut(line, ":")
-		kib, err := strconv.ParseInt(strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(value), "kB")), 10, 64)
-		switch {
-		case name == "VmRSS" && err == nil:
-			now = kib << 10
-		case name == "VmHWM" && err == nil:
-			most = kib << 10
-		}
-	}
-	return now, most, nil
+	usage, err := t.process.Usage()
+	return usage.Resident, usage.PeakResident, err
 }
 
 // refusals are the counters that tell what the broker refused, without those at 0.
@@ -227,7 +148,7 @@ func (t *target) refusals() (map[string]float64, error) {
 	if t.http == "" {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), startTime)
+	ctx, cancel := context.WithTimeout(context.Background(), harness.Timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+t.http+"/metrics", nil)
 	if err != nil {

@@ -1,72 +1,23 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"os"
-	"os/exec"
-	"strings"
 	"time"
+
+	"kaasd/test/harness"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// daemon is one run of kaasd.
-type daemon struct {
-	address string
-	cmd     *exec.Cmd
-	log     bytes.Buffer
-	dead    bool
-}
+// daemon is a running kaasd process.
+type daemon struct{ *harness.Broker }
 
-// start runs kaasd on a free port and waits until it answers.
-func start(ctx context.Context, binary, dir string) (*daemon, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return nil, err
-	}
-	b := &daemon{address: l.Addr().String()}
-	l.Close()
-	b.cmd = exec.Command(binary, "start", "--quota-model", "kafka", "--listeners", "PLAINTEXT://"+b.address, "--http-listen", "",
-		"--data-dir", dir, "--log-level", "warn", "--log-disk-reserve", "0")
-	b.cmd.Env = withoutSettings(os.Environ())
-	b.cmd.Stderr = &b.log
-	if err := b.cmd.Start(); err != nil {
-		return nil, err
-	}
-	for ctx.Err() == nil {
-		if _, err = b.describe(ctx); err == nil {
-			return b, nil
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-	b.kill()
-	return nil, fmt.Errorf("the broker does not answer: %w\n%s", err, &b.log)
-}
-
-// withoutSettings drops what kaasd would take for a setting.
-func withoutSettings(env []string) []string {
-	var out []string
-	for _, e := range env {
-		if !strings.HasPrefix(e, "KAASD_") && !strings.HasPrefix(e, "KAFKA_") {
-			out = append(out, e)
-		}
-	}
-	return out
-}
-
-// kill is kill -9.
-func (b *daemon) kill() {
-	if b.dead {
-		return
-	}
-	b.dead = true
-	_ = b.cmd.Process.Kill()
-	_ = b.cmd.Wait()
+func start(binary, dir string) (*daemon, error) {
+	b := &daemon{harness.NewBroker(binary, dir, "--quota-model", "kafka")}
+	return b, b.Start()
 }
 
 // connect makes a client that tries nothing twice.
@@ -76,7 +27,7 @@ func connect(address string) (*kgo.Client, error) {
 
 // describe asks for all quotas.
 func (b *daemon) describe(ctx context.Context) (map[entity]values, error) {
-	client, err := connect(b.address)
+	client, err := connect(b.Address)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,107 @@
+package harness
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// KafkaVersion is the Apache Kafka release that kaasd is compared with.
+const KafkaVersion = "4.4.0"
+
+// Cache returns a path in the directory that scripts/install.sh fills.
+func Cache(elem ...string) string {
+	dir := cmp.Or(os.Getenv("KAASD_CACHE"), filepath.Join(Root(), ".cache"))
+	return filepath.Join(append([]string{dir}, elem...)...)
+}
+
+// KafkaClassPath returns the class path of Apache Kafka's broker and tools.
+func KafkaClassPath() string { return Cache("kafka-"+KafkaVersion, "*") }
+
+// QuickJVM holds the JVM options that favor startup time over throughput.
+var QuickJVM = []string{"-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"}
+
+// ServerJVM holds the heap and collector options of kafka-server-start.sh. Use it
+// for benchmarks.
+var ServerJVM = []string{"-Xms1g", "-Xmx1g", "-XX:+UseG1GC"}
+
+// Java returns the command that runs a main class or source file with QuickJVM.
+func Java(classPath, main string, args ...string) *exec.Cmd {
+	return Command("java", slices.Concat(QuickJVM, []string{"-cp", classPath, main}, args)...)
+}
+
+// Tool returns the command for a class in org.apache.kafka.tools, such as
+// ConfigCommand, which kafka-configs.sh runs.
+func Tool(class string, args ...string) *exec.Cmd {
+	return Java(KafkaClassPath(), "org.apache.kafka.tools."+class, args...)
+}
+
+// Run runs cmd and returns its output. It fails the test unless the exit status is 0.
+func Run(t testing.TB, cmd *exec.Cmd) string {
+	t.Helper()
+	p, err := Start(cmd)
+	if err == nil {
+		err = p.Wait()
+	}
+	if err != nil {
+		t.Fatalf("run %s: %v", cmd, err)
+	}
+	return p.Output()
+}
+
+// Kafka is a single-node Apache Kafka cluster.
+type Kafka struct {
+	*Process
+	Address string // host:port of the plaintext listener
+	DataDir string
+}
+
+const kafkaProperties = `process.roles=broker,controller
+node.id=1
+listeners=PLAINTEXT://%[1]s,CONTROLLER://%[2]s
+controller.quorum.bootstrap.servers=%[2]s
+controller.listener.names=CONTROLLER
+log.dirs=%[3]s
+group.initial.rebalance.delay.ms=0
+offsets.topic.replication.factor=1
+transaction.state.log.replication.factor=1
+transaction.state.log.min.isr=1
+share.coordinator.state.topic.replication.factor=1
+share.coordinator.state.topic.min.isr=1
+`
+
+// RunKafka runs Apache Kafka until the test ends. jvm is QuickJVM or ServerJVM, and
+// each property is a key=value line for server.properties.
+func RunKafka(t testing.TB, jvm []string, properties ...string) *Kafka {
+	t.Helper()
+	k := &Kafka{Address: FreeAddress(), DataDir: t.TempDir()}
+	config := filepath.Join(t.TempDir(), "server.properties")
+	text := fmt.Sprintf(kafkaProperties, k.Address, FreeAddress(), k.DataDir) + strings.Join(properties, "\n")
+	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	Run(t, Java(KafkaClassPath(), "kafka.tools.StorageTool", "format", "--standalone", "-t", "a2Fhc2QtdGVzdC1rYWZrYQ", "-c", config))
+
+	var err error
+	k.Process, err = Start(Command("java", slices.Concat(jvm, []string{"-cp", KafkaClassPath(), "kafka.Kafka", config})...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(k.Kill)
+	client, err := kgo.NewClient(kgo.SeedBrokers(k.Address))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	if err := k.WaitUntil(func() bool { return client.Ping(t.Context()) == nil }); err != nil {
+		t.Fatalf("start Apache Kafka: %v", err)
+	}
+	return k
+}
