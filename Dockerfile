@@ -1,7 +1,8 @@
 # Builds kaasd as one static binary and puts nothing else into the image.
-FROM docker.io/library/golang:1.26 AS build
-ARG TARGETOS=linux
-ARG TARGETARCH=amd64
+FROM --platform=$BUILDPLATFORM docker.io/library/golang:1.26 AS build
+# No defaults: in BuildKit they would override the values of --platform.
+ARG TARGETOS
+ARG TARGETARCH
 ARG VERSION=
 ARG REVISION=
 WORKDIR /src
@@ -18,7 +19,7 @@ ARG VERSION=
 ARG REVISION=
 ARG SOURCE=
 LABEL org.opencontainers.image.title="kaasd" \
-      org.opencontainers.image.description="Kafka-compatible broker whose heart is client quotas" \
+      org.opencontainers.image.description="Kafka-compatible broker built around client quotas" \
       org.opencontainers.image.source="$SOURCE" \
       org.opencontainers.image.version="$VERSION" \
       org.opencontainers.image.revision="$REVISION" \
