@@ -8,12 +8,13 @@ import "kaasd/internal/kafka"
 type account struct {
 	// limits are what the settings of this very entity give, in units a second;
 	// 0 is none. With the buckets they stand first, on as few cache lines as can be.
-	limits  [kinds]float64
-	buckets [kinds]*bucket // made when first needed
-	level   int8           // at which its settings count
-	series  series
-	index   int // in accounts.all
-	owner   kafka.Entity
+	limits     [kinds]float64
+	buckets    [kinds]*bucket // made when first needed
+	level      int8           // at which its settings count
+	configured bool           // has a base quota or an override
+	series     seriesState
+	index      int // in accounts.all
+	owner      kafka.Entity
 	// override is what the API has set for this very entity.
 	override packed
 }

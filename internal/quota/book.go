@@ -3,10 +3,9 @@ package quota
 // book is what is kept about a bucket beside its balance; most have none. It
 // is guarded by the Enforcer's mu.
 type book struct {
-	from   totals // what had been counted when its account came to its series
-	moved  totals // what was counted under levels before this one
-	rates  *history
-	pauses *history
+	moved     totals // what was counted under levels before this one
+	rates     *rateHistory
+	throttles *throttleHistory
 }
 
 // books is the bucket's book for writing.
@@ -15,14 +14,6 @@ func (b *bucket) books() *book {
 		b.book = &book{}
 	}
 	return b.book
-}
-
-// sinceFrom is what was counted since the account came to its series.
-func (b *bucket) sinceFrom(t totals) totals {
-	if b.book == nil {
-		return t
-	}
-	return t.minus(b.book.from)
 }
 
 // underLevel is what was counted under the present level.

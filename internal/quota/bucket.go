@@ -131,12 +131,10 @@ func (b *bucket) deny(lim *limit, owed, now int64) Throttle {
 // announce counts a throttle that a client is told.
 func (b *bucket) announce(t Throttle) {
 	nanos := t.wait() >> tickShift
-	if b.throttled.Add(1) == 1 {
-		b.meter.fresh.Add(1)
-	}
 	b.throttleNanos.Add(nanos)
 	b.lastMillis.Store(t.Millis())
 	b.throttledAt.Store(t.at)
+	b.throttled.Add(1) // last: a reader that sees the count also sees the time
 	b.meter.waits.observe(nanos)
 }
 

@@ -62,10 +62,12 @@ type Enforcer struct {
 	aliases    map[netip.Addr][]kafka.Entity // the ip entities that mean an address
 	settings   [maxLevels]int                // accounts with limits, by level
 	valued     [kinds]int                    // accounts with a limit of the kind
-	series     slots
-	swept      int // where the sweep goes on
-	applied    int // entries of AlterClientQuotas
+	swept      int                           // where the sweep goes on
+	applied    int                           // entries of AlterClientQuotas
 	rejected   int
+
+	scrapeMu sync.Mutex    // one scrape at a time; see seriesState
+	overflow [kinds]totals // counters of the series labeled kafka.OtherLabel
 
 	working atomic.Bool // valued[Request] > 0
 }
@@ -82,7 +84,6 @@ func New(m Model, o Options, log *zap.Logger, reg prometheus.Registerer) *Enforc
 		addresses: map[kafka.Entity]netip.Addr{},
 		accounts:  newAccounts(),
 		aliases:   map[netip.Addr][]kafka.Entity{},
-		series:    slots{free: o.MaxEntities},
 	}
 	for k := range e.meters {
 		e.meters[k] = newMeter(Kind(k), e.clock)

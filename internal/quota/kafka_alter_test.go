@@ -164,7 +164,7 @@ func TestKafkaSequence(t *testing.T) {
 // withSettings are the entities that have an account with a setting.
 func (e *Enforcer) withSettings() (all []kafka.Entity) {
 	for _, a := range e.accounts.all {
-		if a.series.named {
+		if a.configured {
 			all = append(all, a.owner)
 		}
 	}

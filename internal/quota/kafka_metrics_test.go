@@ -230,7 +230,7 @@ func TestWhoGetsASeries(t *testing.T) {
 			bytes -= 20_000
 		}
 	}
-	scrape(t, reg) // who comes later finds no room, unless it is named
+	scrape(t, reg)
 	give(t, e, "client-id=named", kafka.ProducerByteRate, 1000)
 	got := scrape(t, reg)
 	families, charged := map[string]int{}, 0.0
@@ -248,7 +248,7 @@ func TestWhoGetsASeries(t *testing.T) {
 			t.Errorf("%s has %d series", family, n)
 		}
 	}
-	if charged != bytes-20_000 { // one lost its series to the named one, and the count with it
+	if charged != bytes {
 		t.Errorf("%g bytes are told, %g were charged", charged, bytes)
 	}
 	series := func(name string) bool {
@@ -264,7 +264,7 @@ func TestWhoGetsASeries(t *testing.T) {
 			first++
 		}
 	}
-	if first != 499 || !series("named") {
+	if first != 500 || series("named") {
 		t.Errorf("%d of the first 500 that were throttled have a series, the named one: %v", first, series("named"))
 	}
 	if got[`kaasd_quota_entity_series{state="exported"}`] != 500 || got[`kaasd_quota_entity_series{state="folded"}`] != clients/2-499 {
@@ -275,8 +275,8 @@ func TestWhoGetsASeries(t *testing.T) {
 	}
 	sweepAll(e, now.Add(2*time.Hour))
 	got = scrape(t, reg)
-	if got[`kaasd_quota_entity_series{state="exported"}`] != 1 || got[`kaasd_quota_entity_series{state="folded"}`] != 0 || e.series.free != 499 {
-		t.Errorf("after quota.idle: exported %g, %d slots free", got[`kaasd_quota_entity_series{state="exported"}`], e.series.free)
+	if got[`kaasd_quota_entity_series{state="exported"}`] != 1 || got[`kaasd_quota_entity_series{state="folded"}`] != 0 {
+		t.Errorf("after quota.idle: exported %g, folded %g, want 1 and 0", got[`kaasd_quota_entity_series{state="exported"}`], got[`kaasd_quota_entity_series{state="folded"}`])
 	}
 }
 

@@ -13,7 +13,6 @@ type meter struct {
 	clock clock
 	waits waits
 	mutes mutes
-	fresh atomic.Int64 // buckets throttled for the first time, not looked at since
 
 	limits atomic.Uint64 // that there were, for their numbers
 

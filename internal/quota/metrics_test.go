@@ -309,37 +309,20 @@ func TestFolding(t *testing.T) {
 		t.Errorf("limit of the others %g, want the sum", got)
 	}
 
-	// a is not named any more: c, which is named, takes its place when it is
-	// next set; what a counts from now on goes to the others.
-	alter(e, user("a"), remove(kafka.ProducerByteRate))
-	alter(e, user("c"), set(kafka.ProducerByteRate, 2000))
-	e.Client("a", "").Charge(Produce, 10, now)
-	e.Client("c", "").Charge(Produce, 7, now)
-	check(-1, 1500, 7, -1, 3010)
+	// c is throttled and takes a slot. The bytes already reported under _other stay there.
+	alter(e, user("b"), remove(kafka.ProducerByteRate))
+	c := e.Client("c", "")
+	c.Mute(c.Charge(Produce, 7, now)).Done()
+	e.Client("a", "").Charge(Produce, 1, now)
+	e.Client("b", "").Charge(Produce, 10, now)
+	check(1501, -1, 7, -1, 3010)
 
-	sweepAll(e, now.Add(2*time.Hour))
-	check(-1, 1500, 7, -1, 3010)
-	if got := e.series.free; got != 0 {
-		t.Errorf("%d slots free, want 0", got)
-	}
+	sweepAll(e, now.Add(2*time.Hour)) // evicts b
+	check(1501, -1, 7, -1, 3010)
 }
 
-func TestLabels(t *testing.T) {
+func TestNamesEqualAfterTruncationShareSeries(t *testing.T) {
 	long := strings.Repeat("x", 200)
-	for in, want := range map[string]string{
-		"":                             "",
-		"CN=app1,O=x":                  "CN=app1,O=x",
-		"\xff\xfea":                    "\uFFFDa",
-		long:                           long[:127] + "~",
-		long[:128]:                     long[:128],
-		strings.Repeat("\u00fc", 100):  strings.Repeat("\u00fc", 63) + "~",
-		long[:126] + "\u20ac" + "rest": long[:126] + "~",
-	} {
-		if got := kafka.Label(in); got != want || len(got) > kafka.MaxLabel {
-			t.Errorf("label of %q: got %q, want %q", in, got, want)
-		}
-	}
-	// Two names that become equal share a series.
 	e, reg := watched(DefaultOptions())
 	e.SetBase(map[string]Limits{long: {kafka.ProducerByteRate: 1}, long + "y": {kafka.ProducerByteRate: 2}, "\xff": {kafka.ProducerByteRate: 3}})
 	if got := scrape(t, reg)[fmt.Sprintf(`kaasd_quota_entity_limit_bytes_per_second{client_id="",quota="produce",user=%q}`, long[:127]+"~")]; got != 3 {

@@ -28,7 +28,7 @@ func TestOwnersOfLongClientIDs(t *testing.T) {
 		t.Error("the wrong ones share a bucket")
 	}
 	for _, a := range e.accounts.all {
-		if len(a.owner.ClientID.Name) > maxOwnerName+1 && !a.series.named {
+		if len(a.owner.ClientID.Name) > maxOwnerName+1 && !a.configured {
 			t.Errorf("an account keeps an id of %d bytes", len(a.owner.ClientID.Name))
 		}
 	}

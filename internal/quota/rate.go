@@ -3,119 +3,100 @@ package quota
 import "time"
 
 const (
-	// RateWindow is the span over which a rate is measured: eleven seconds, as
-	// Kafka's own metrics do.
+	// RateWindow is the period over which rates are measured, as in Kafka.
 	RateWindow = 11 * time.Second
-	// pauseWindow is the span over which throttles are averaged, in marks that
-	// are pauseSeconds apart.
+	// pauseWindow is the period over which throttle times are averaged. They
+	// are sampled every pauseSeconds.
 	pauseWindow  = time.Minute
 	pauseSeconds = 5
 
-	marks = int(pauseWindow/time.Second)/pauseSeconds + 1
+	// sampleBatch is the number of accounts sampled per acquisition of the lock.
+	sampleBatch = 1000
 )
 
-// history is two counts of a bucket at the last moments it was sampled.
-type history struct {
-	marks [marks]mark
-	next  int // where the oldest mark is overwritten
-	count int
+// rateSample is a bucket's counters at one time, in ticks.
+type rateSample struct{ at, units, checks, nanos int64 }
+
+// throttleSample is a number of throttles and their total duration.
+type throttleSample struct{ count, nanos int64 }
+
+// The histories hold the samples of one window, oldest first. Entries from
+// before the first sample have zero counts.
+type (
+	rateHistory     [RateWindow/time.Second + 1]rateSample
+	throttleHistory [pauseWindow/time.Second/pauseSeconds + 1]throttleSample
+)
+
+func push[T any](history []T, newest T) {
+	history[copy(history, history[1:])] = newest
 }
 
-// mark is what was counted at a moment: units at so many ticks, or nanoseconds
-// of so many throttles.
-type mark struct{ at, sum int64 }
+// rates are per second, over RateWindow.
+type rates struct{ units, requests, throttleSeconds float64 }
 
-// add keeps a mark, and the most of them before it.
-func (h *history) add(m mark, most int) {
-	h.marks[h.next] = m
-	h.next = (h.next + 1) % most
-	h.count = min(h.count+1, most)
-}
-
-// since is what was added from the oldest mark to that one.
-func (h *history) since(now mark, most int) mark {
-	if h == nil || h.count == 0 {
-		return now
-	}
-	oldest := h.marks[(h.next-h.count+most)%most]
-	return mark{now.at - oldest.at, now.sum - oldest.sum}
-}
-
-const rateMarks = int(RateWindow/time.Second) + 1
-
-// rate is in units per second, up to this moment.
-func (b *bucket) rate(units, now int64) float64 {
+// rates returns the bucket's rates, given its current totals.
+func (b *bucket) rates(t totals, now int64) rates {
 	if b.book == nil || b.book.rates == nil {
-		return 0
+		return rates{}
 	}
-	span := b.book.rates.since(mark{now, units}, rateMarks)
-	if span.at <= 0 {
-		return 0
+	oldest := b.book.rates[0]
+	span := now - oldest.at
+	if span <= 0 {
+		return rates{}
 	}
-	return float64(span.sum) * float64(secTicks) / float64(span.at)
+	perSecond := func(n int64) float64 { return float64(n) * float64(secTicks) / float64(span) }
+	return rates{perSecond(t.units - oldest.units), perSecond(t.checks - oldest.checks), perSecond(t.nanos-oldest.nanos) / 1e9}
 }
 
-// pauses is how many throttles there were of late, and for how many
-// nanoseconds.
-func (b *bucket) pauses(t totals) mark {
-	var h *history
-	if b.book != nil {
-		h = b.book.pauses
+// recentThrottles returns the throttles within pauseWindow, given the bucket's
+// current totals.
+func (b *bucket) recentThrottles(t totals) throttleSample {
+	var oldest throttleSample
+	if b.book != nil && b.book.throttles != nil {
+		oldest = b.book.throttles[0]
 	}
-	return h.since(mark{t.throttled, t.nanos}, marks)
+	return throttleSample{t.throttled - oldest.count, t.nanos - oldest.nanos}
 }
 
-// sampled is how many accounts are sampled at a time.
-const sampled = 1000
-
-// sample notes how much every bucket has charged, and how long it has
-// throttled.
-func (e *Enforcer) sample(now int64, pauses bool) {
-	for from, more := 0, true; more; from += sampled {
-		more = e.samplePart(from, now, pauses)
+// sample adds a rate sample to every bucket in use, and a throttle sample if
+// throttles is set.
+func (e *Enforcer) sample(now int64, throttles bool) {
+	for from, more := 0, true; more; from += sampleBatch {
+		more = e.sampleFrom(from, now, throttles)
 	}
 }
 
-func (e *Enforcer) samplePart(from int, now int64, pauses bool) (more bool) {
+func (e *Enforcer) sampleFrom(from int, now int64, throttles bool) (more bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.placeThrottled()
 	all := e.accounts.all
-	for _, a := range all[min(from, len(all)):min(from+sampled, len(all))] {
+	for _, a := range all[min(from, len(all)):min(from+sampleBatch, len(all))] {
 		for _, b := range a.buckets {
-			if b == nil {
-				continue
-			}
-			b.sample(now)
-			if pauses && a.series.own {
-				b.samplePauses()
+			if b != nil {
+				b.sample(now, throttles && a.hasLabels())
 			}
 		}
 	}
-	return from+sampled < len(all)
+	return from+sampleBatch < len(all)
 }
 
-// sample begins with the first charge, which is less than a second ago.
-func (b *bucket) sample(now int64) {
-	_, units := b.counted()
-	if b.book == nil || b.book.rates == nil {
-		if units == 0 {
-			return
-		}
-		b.books().rates = &history{}
-		b.book.rates.add(mark{at: now - secTicks}, rateMarks)
-	}
-	b.book.rates.add(mark{now, units}, rateMarks)
-}
-
-func (b *bucket) samplePauses() {
+func (b *bucket) sample(now int64, throttles bool) {
 	t := b.totals()
-	if t.throttled == 0 {
+	if t.units == 0 {
 		return
 	}
-	if b.books().pauses == nil {
-		b.book.pauses = &history{}
-		b.book.pauses.add(mark{}, marks)
+	stats := b.books()
+	if stats.rates == nil {
+		stats.rates = &rateHistory{}
+		for i := range stats.rates {
+			stats.rates[i].at = now - secTicks // the first charge was within the last second
+		}
 	}
-	b.book.pauses.add(mark{t.throttled, t.nanos}, marks)
+	push(stats.rates[:], rateSample{now, t.units, t.checks, t.nanos})
+	if throttles && t.throttled > 0 {
+		if stats.throttles == nil {
+			stats.throttles = &throttleHistory{}
+		}
+		push(stats.throttles[:], throttleSample{t.throttled, t.nanos})
+	}
 }

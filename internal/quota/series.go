@@ -2,163 +2,207 @@ package quota
 
 import (
 	"cmp"
-	"slices"
+	"time"
 )
 
-// series is an account's place in the metrics, guarded by the Enforcer's mu.
-// Who is neither named in a setting nor was ever throttled has none.
-type series struct {
-	named  bool // in a setting, now
-	own    bool // has series of its own
-	folded bool // is added up in _other
+// Only Options.MaxEntities accounts have their own metric series; the rest are
+// summed under kafka.OtherLabel. Each scrape first assigns the slots and then
+// adds what an account counted since the previous scrape to the series it now
+// belongs to. So a new series includes the throttle that earned it, no counter
+// decreases, and nothing is counted twice.
+
+// seriesPriority ranks the accounts that compete for a slot.
+type seriesPriority uint8
+
+const (
+	priorityIdle seriesPriority = iota
+	priorityConfigured
+	priorityActive
+	priorityNearLimit
+	priorityWasThrottled // within seriesHold, or since the previous scrape
+	priorityThrottled    // within pauseWindow, or still muted
+)
+
+const (
+	// seriesHold is how long a series keeps its priority after the reason has
+	// passed. It covers the alerts in deploy/prometheus: a 5m rate for 15m.
+	seriesHold = int64(20*time.Minute) << tickShift
+	// nearLimit is the utilization from which an account has priorityNearLimit.
+	nearLimit = 0.8
+)
+
+// seriesState is an account's place in the metrics. Access requires
+// Enforcer.mu, and also Enforcer.scrapeMu if mu is only read-locked.
+type seriesState struct {
+	// tracked is set once the account has been configured, near its limit or
+	// throttled. Other accounts appear in no per-entity series.
+	tracked  bool
+	exported bool           // has its own series
+	history  *seriesHistory // nil until it is exported or a scrape finds traffic
 }
 
-// slots hands out the series of one's own, which are bounded so that nobody
-// can mint them. It is guarded by the Enforcer's mu.
-type slots struct {
-	free    int
-	unnamed map[*account]struct{} // have a slot, and would lose it to a named one
-	other   [kinds]totals         // counted by accounts while they were folded, and left
+// seriesHistory is what earlier scrapes saw of an account. Times are in ticks.
+type seriesHistory struct {
+	reported [Connection]totals // by kind: bucket totals at the previous scrape
+	own      [Connection]totals // by kind: the part of reported in the account's own series
+
+	exportedAt int64          // when it got its slot
+	held       seriesPriority // the highest recent priority from traffic
+	heldAt     int64
 }
 
-// settle gives an account its place, when its setting has changed.
-func (s *slots) settle(a *account) {
-	switch {
-	case shapeOf(a.owner) == ofNobody || shapeOf(a.owner) == ofAddress:
-	case !a.series.own:
-		if a.series.named || a.series.folded {
-			s.place(a)
-		}
-	case a.series.named:
-		delete(s.unnamed, a)
-	default:
-		s.expose(a)
-	}
+// candidate is an account's claim to a slot.
+type candidate struct {
+	account  *account
+	priority seriesPriority
+	pinned   bool    // loses its slot only to a higher priority
+	weight   float64 // orders accounts of one priority
 }
 
-// place finds a slot for an account, or folds it.
-func (s *slots) place(a *account) {
-	if s.free > 0 || a.series.named && s.evict() {
-		s.claim(a)
-		return
+func compareCandidates(a, b candidate) int {
+	if c := cmp.Or(cmp.Compare(b.priority, a.priority), order(a.pinned, b.pinned), cmp.Compare(b.weight, a.weight)); c != 0 {
+		return c
 	}
-	a.series.folded = true
+	return compare(a.account.owner, b.account.owner)
 }
 
-// evict takes a slot from one who is not named, if there is one.
-func (s *slots) evict() bool {
-	for loser := range s.unnamed {
-		s.drop(loser)
-		loser.series.own, loser.series.folded = false, true
-		loser.countFrom(loser.totals())
-		return true
-	}
-	return false
-}
-
-func (s *slots) claim(a *account) {
-	s.free--
-	if a.series.folded {
-		now := a.totals()
-		s.fold(a, now)
-		a.countFrom(now)
-	}
-	a.series.own, a.series.folded = true, false
-	if !a.series.named {
-		s.expose(a)
-	}
-}
-
-// expose puts the slot of an account up for those who are named.
-func (s *slots) expose(a *account) {
-	if s.unnamed == nil {
-		s.unnamed = map[*account]struct{}{}
-	}
-	s.unnamed[a] = struct{}{}
-}
-
-func (s *slots) drop(a *account) {
-	delete(s.unnamed, a)
-	s.free++
-}
-
-// fold leaves with the others what an account counted while it was one of
-// them.
-func (s *slots) fold(a *account, now [kinds]totals) {
-	for k, b := range a.buckets {
-		if b != nil {
-			s.other[k] = s.other[k].plus(b.sinceFrom(now[k]))
-		}
-	}
-}
-
-// leave takes an account that loses its buckets out.
-func (s *slots) leave(a *account) {
-	switch {
-	case a.series.own:
-		s.drop(a)
-	case a.series.folded:
-		s.fold(a, a.totals())
-	}
-	a.series.own, a.series.folded = false, false
-}
-
-// countFrom has the series of an account begin at what it has counted so far.
-func (a *account) countFrom(now [kinds]totals) {
-	for k, b := range a.buckets {
-		if b != nil {
-			b.books().from = now[k]
-		}
-	}
-}
-
-func (a *account) totals() (t [kinds]totals) {
-	for k, b := range a.buckets {
-		if b != nil {
-			t[k] = b.totals()
-		}
-	}
-	return t
-}
-
-// placeThrottled gives a place to those who were throttled for the first time,
-// in that order. The caller holds mu.
-func (e *Enforcer) placeThrottled() {
-	fresh := int64(0)
-	for _, m := range e.meters {
-		fresh += m.fresh.Swap(0)
-	}
-	if fresh == 0 {
-		return
-	}
-	type newcomer struct {
-		account *account
-		at      int64
-	}
-	var found []newcomer
+// assignSeries decides which accounts have their own series in this scrape.
+func (e *Enforcer) assignSeries(now int64) {
+	best := topN[candidate]{n: e.options.MaxEntities, compare: compareCandidates}
 	for _, a := range e.accounts.all {
-		if shape := shapeOf(a.owner); shape == ofAddress || shape == ofNobody || a.series.own || a.series.folded {
+		if !a.hasLabels() {
 			continue
 		}
-		if at, was := a.throttledAt(); was {
-			found = append(found, newcomer{a, at})
+		c := a.candidate(now)
+		a.series.tracked = a.series.tracked || c.priority >= priorityNearLimit
+		if a.series.tracked {
+			best.add(c)
 		}
 	}
-	slices.SortFunc(found, func(a, b newcomer) int { return cmp.Compare(a.at-b.at, 0) })
-	for _, n := range found {
-		e.series.place(n.account)
+	winners := best.sorted()
+	for _, c := range winners {
+		s := &c.account.series
+		if !s.exported {
+			h := s.ensureHistory()
+			h.exportedAt = now
+			h.hold(c.priority, now)
+		}
+	}
+	for _, a := range e.accounts.all {
+		a.series.exported = false
+	}
+	for _, c := range winners {
+		c.account.series.exported = true
 	}
 }
 
-// throttledAt is the moment of the account's last throttle, if it had one.
-func (a *account) throttledAt() (at int64, was bool) {
-	for _, b := range a.buckets {
-		if b == nil || b.throttled.Load() == 0 {
+// hasLabels reports whether the user and client_id labels can identify the
+// account. They cannot for addresses and default entities.
+func (a *account) hasLabels() bool {
+	shape := shapeOf(a.owner)
+	return shape != ofNobody && shape != ofAddress
+}
+
+// candidate ranks an account by its most urgent bucket.
+func (a *account) candidate(now int64) candidate {
+	s := &a.series
+	c := candidate{account: a, pinned: s.exported}
+	if a.configured {
+		c.priority = priorityConfigured
+	}
+	for k, b := range a.buckets[:Connection] {
+		if b == nil {
 			continue
 		}
-		if last := b.throttledAt.Load(); !was || last-at > 0 {
-			at, was = last, true
+		priority, weight := b.seriesPriority(s.reported(Kind(k)), now)
+		if priority > c.priority || priority == c.priority && weight > c.weight {
+			c.priority, c.weight = priority, weight
 		}
 	}
-	return at, was
+	if h := s.history; h != nil {
+		if c.priority >= h.held || now-h.heldAt >= seriesHold {
+			h.hold(c.priority, now)
+		} else if s.exported && h.held >= priorityActive {
+			c.priority, c.weight = h.held, 0
+		}
+		if s.exported && c.priority == priorityActive && now-h.exportedAt >= seriesHold {
+			c.pinned, c.weight = false, 2*c.weight // yields to an account twice as busy
+		}
+	}
+	return c
+}
+
+// seriesPriority ranks a bucket, given its totals at the previous scrape.
+func (b *bucket) seriesPriority(reported totals, now int64) (priority seriesPriority, weight float64) {
+	t := b.totals()
+	if t.throttled > 0 {
+		switch age := now - b.throttledAt.Load(); {
+		case b.waiting() > 0 || age < int64(pauseWindow)<<tickShift:
+			return priorityThrottled, float64(t.nanos - reported.nanos)
+		case age < seriesHold || t.throttled > reported.throttled:
+			return priorityWasThrottled, -float64(age)
+		}
+	}
+	rate := b.rates(t, now).units
+	switch utilization := rate / b.limit.Load().rate; {
+	case utilization >= nearLimit:
+		return priorityNearLimit, utilization
+	case rate == 0 && t.units == reported.units:
+		return priorityIdle, 0
+	case b.meter.kind == Produce || b.meter.kind == Fetch:
+		return priorityActive, rate
+	default:
+		return priorityActive, utilization // below any byte rate
+	}
+}
+
+// hold records a priority that lasts for seriesHold. Throttles need no record,
+// because the bucket has the time of the last one.
+func (h *seriesHistory) hold(p seriesPriority, now int64) {
+	if p > priorityNearLimit {
+		p = priorityActive
+	}
+	h.held, h.heldAt = p, now
+}
+
+func (s *seriesState) ensureHistory() *seriesHistory {
+	if s.history == nil {
+		s.history = &seriesHistory{}
+	}
+	return s.history
+}
+
+func (s *seriesState) reported(k Kind) totals {
+	if s.history == nil {
+		return totals{}
+	}
+	return s.history.reported[k]
+}
+
+// report adds what a bucket counted since the previous scrape to the account's
+// own series or to the overflow series. t is the bucket's current totals.
+func (e *Enforcer) report(s *seriesState, k Kind, t totals) {
+	delta := t.minus(s.reported(k))
+	if delta == (totals{}) {
+		return
+	}
+	h := s.ensureHistory()
+	h.reported[k] = t
+	if s.exported {
+		h.own[k] = h.own[k].plus(delta)
+	} else {
+		e.overflow[k] = e.overflow[k].plus(delta)
+	}
+}
+
+// dropSeries ends the series of an account that is about to lose its buckets.
+// Counts that no scrape has seen go to the overflow series.
+func (e *Enforcer) dropSeries(a *account) {
+	a.series.exported = false
+	for k, b := range a.buckets[:Connection] {
+		if b != nil && (a.series.tracked || b.throttled.Load() > 0) {
+			e.report(&a.series, Kind(k), b.totals())
+		}
+	}
+	a.series = seriesState{}
 }

@@ -170,13 +170,14 @@ func (e *Enforcer) install(entity kafka.Entity) {
 			a.limits[k.kind] = k.rate(v)
 		}
 	})
-	a.series.named = len(limits) > 0
+	a.configured = len(limits) > 0
+	a.series.tracked = a.series.tracked || a.configured && a.hasLabels()
 	e.count(a, +1)
 }
 
 // count keeps the sums over all accounts, before and after one changes.
 func (e *Enforcer) count(a *account, by int) {
-	if a.series.named {
+	if a.configured {
 		e.accounts.named += by
 		e.settings[a.level] += by
 	}
@@ -193,8 +194,7 @@ func (e *Enforcer) tidy(entity kafka.Entity) {
 	if a == nil {
 		return
 	}
-	e.series.settle(a)
-	if !a.series.named && a.buckets == ([kinds]*bucket{}) {
+	if !a.configured && a.buckets == ([kinds]*bucket{}) {
 		e.forget(a)
 	}
 }

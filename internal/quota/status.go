@@ -1,8 +1,8 @@
 package quota
 
 import (
+	"cmp"
 	"math"
-	"slices"
 	"time"
 
 	"kaasd/internal/kafka"
@@ -15,6 +15,11 @@ type StatusFilter struct {
 	IP        *string
 	Throttled bool // only those who were throttled within RateWindow, or are muted
 	Limit     int  // at most so many; 0: all
+
+	// Sort and Search apply only to Top. Each word of Search must occur in a
+	// quota's kind, user, client ID or IP address.
+	Sort   Order
+	Search string
 }
 
 // EntityStatus is an owner of quotas and what it uses of them.
@@ -65,48 +70,58 @@ type QuotaStatus struct {
 	ThrottleSeconds   float64    `json:"throttle_seconds"`
 	LastThrottleMs    int64      `json:"last_throttle_ms"`
 	LastThrottledAt   *time.Time `json:"last_throttled_at,omitempty"`
+	RequestRate       float64    `json:"requests_per_second,omitempty"`         // over RateWindow
+	ThrottleRate      float64    `json:"throttle_seconds_per_second,omitempty"` // over RateWindow
 }
 
 // Status shows every entity with a setting or live accounting, sorted by name.
 func (e *Enforcer) Status(now time.Time, f StatusFilter) []EntityStatus {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
-	all := []EntityStatus{}
-	for _, a := range e.sorted(f) {
-		s, throttled := e.status(a, now)
-		if f.Throttled && !throttled {
-			continue
-		}
-		all = append(all, s)
-		if len(all) == f.Limit {
-			break
-		}
+	first := topN[*account]{
+		n:       cmp.Or(f.Limit, len(e.accounts.all)),
+		compare: func(a, b *account) int { return compare(a.owner, b.owner) },
 	}
-	return all
-}
-
-func (f StatusFilter) names(e kafka.Entity) bool {
-	return (f.User == nil || e.User == kafka.Named(*f.User)) &&
-		(f.ClientID == nil || e.ClientID == kafka.Named(*f.ClientID)) &&
-		(f.IP == nil || e.IP == kafka.Named(*f.IP))
-}
-
-// sorted are the accounts that the filter names, by name.
-func (e *Enforcer) sorted(f StatusFilter) []*account {
-	var all []*account
+	at := e.ticksOf(now)
 	for _, a := range e.accounts.all {
-		if f.names(a.owner) {
-			all = append(all, a)
+		if f.matches(a, at) {
+			first.add(a)
 		}
 	}
-	slices.SortFunc(all, func(a, b *account) int { return compare(a.owner, b.owner) })
-	return all
+	entities := []EntityStatus{}
+	for _, a := range first.sorted() {
+		entities = append(entities, e.status(a, now))
+	}
+	return entities
 }
 
-// status gives the status of one entity, and whether it was throttled of late.
-func (e *Enforcer) status(a *account, now time.Time) (EntityStatus, bool) {
+// Count returns the number of entities with a base quota or an override.
+func (e *Enforcer) Count() int {
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	return e.accounts.named
+}
+
+func (f StatusFilter) matches(a *account, now int64) bool {
+	return (f.User == nil || a.owner.User == kafka.Named(*f.User)) &&
+		(f.ClientID == nil || a.owner.ClientID == kafka.Named(*f.ClientID)) &&
+		(f.IP == nil || a.owner.IP == kafka.Named(*f.IP)) &&
+		(!f.Throttled || a.isThrottled(now))
+}
+
+// isThrottled reports whether the account has a muted connection or was
+// throttled within RateWindow.
+func (a *account) isThrottled(now int64) bool {
+	for _, b := range a.buckets {
+		if b != nil && (b.waiting() > 0 || b.throttled.Load() > 0 && now-b.throttledAt.Load() < int64(RateWindow)<<tickShift) {
+			return true
+		}
+	}
+	return false
+}
+
+func (e *Enforcer) status(a *account, now time.Time) EntityStatus {
 	s := EntityStatus{Entity: entityName(a.owner), Level: e.model.levelName(a.level), Quotas: map[string]QuotaStatus{}}
-	throttled := false
 	for i := range e.model.keys {
 		k := &e.model.keys[i]
 		q := QuotaStatus{Unit: k.unit, Enforced: k.enforced}
@@ -116,13 +131,12 @@ func (e *Enforcer) status(a *account, now time.Time) (EntityStatus, bool) {
 		if counted {
 			e.use(&q, b, k, now)
 			s.MutedConnections += q.MutedConnections
-			throttled = throttled || q.LastThrottledAt != nil && now.Sub(*q.LastThrottledAt) < RateWindow
 		}
 		if limited || counted {
 			s.Quotas[k.kind.String()] = q
 		}
 	}
-	return s, throttled || s.MutedConnections > 0
+	return s
 }
 
 // limitOf fills in the value that is set for an entity, else the one that its
@@ -145,7 +159,8 @@ func (e *Enforcer) limitOf(q *QuotaStatus, a *account, k *key) bool {
 // use fills in what the bucket has counted.
 func (e *Enforcer) use(q *QuotaStatus, b *bucket, k *key, now time.Time) {
 	at, t := e.ticksOf(now), b.totals()
-	q.Rate = b.rate(t.units, at) / k.scale
+	r := b.rates(t, at)
+	q.Rate, q.RequestRate, q.ThrottleRate = r.units/k.scale, r.requests, r.throttleSeconds
 	if q.Limit != nil {
 		q.Utilisation = min(q.Rate / *q.Limit, math.MaxFloat64) // there is no infinity in JSON
 	}

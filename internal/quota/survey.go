@@ -1,6 +1,10 @@
 package quota
 
-import "time"
+import (
+	"time"
+
+	"kaasd/internal/kafka"
+)
 
 // survey is the counts of a moment.
 type survey struct {
@@ -19,18 +23,17 @@ type ownerLabels struct{ user, clientID string }
 
 type seriesLine struct {
 	totals
-	limit  float64 // units per second; 0: none
-	rate   float64 // units per second
-	pauses mark
+	limit     float64 // units per second; 0: none
+	rate      float64 // units per second
+	throttles throttleSample
 }
 
 // otherOwners is what the owners without series of their own share.
-var otherOwners = ownerLabels{user: "_other", clientID: "_other"}
+var otherOwners = ownerLabels{user: kafka.OtherLabel, clientID: kafka.OtherLabel}
 
 func (e *Enforcer) survey() *survey {
-	e.mu.Lock()
-	e.placeThrottled()
-	e.mu.Unlock()
+	e.scrapeMu.Lock()
+	defer e.scrapeMu.Unlock()
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	s := &survey{
@@ -40,13 +43,16 @@ func (e *Enforcer) survey() *survey {
 	for k := range s.kinds {
 		s.kinds[k].levels = e.meters[k].moved
 		s.kinds[k].lines = map[ownerLabels]*seriesLine{}
-		if e.series.other[k] != (totals{}) {
-			s.kinds[k].line(otherOwners).totals = e.series.other[k]
-		}
 	}
 	now := e.ticksOf(time.Now())
+	e.assignSeries(now)
 	for _, a := range e.accounts.all {
-		s.add(a, now)
+		e.addAccount(s, a, now)
+	}
+	for k, t := range e.overflow {
+		if t != (totals{}) {
+			s.kinds[k].line(otherOwners).totals = t
+		}
 	}
 	return s
 }
@@ -59,14 +65,13 @@ func (s *kindSurvey) line(owner ownerLabels) *seriesLine {
 	return s.lines[owner]
 }
 
-// add counts an account in.
-func (s *survey) add(a *account, now int64) {
+func (e *Enforcer) addAccount(s *survey, a *account, now int64) {
 	owner := otherOwners
 	switch {
-	case a.series.own:
+	case a.series.exported:
 		owner = labelsOf(a.owner)
 		s.exported++
-	case a.series.folded:
+	case a.series.tracked:
 		s.folded++
 	}
 	for k, b := range a.buckets {
@@ -78,20 +83,24 @@ func (s *survey) add(a *account, now int64) {
 		if b.level != noLevel {
 			of.levels[b.level] = of.levels[b.level].plus(b.underLevel(t))
 		}
-		if a.series.own || a.series.folded {
-			of.line(owner).add(b, t, now)
+		if !a.series.tracked {
+			continue
+		}
+		e.report(&a.series, Kind(k), t)
+		line := of.line(owner)
+		line.addGauges(b, t, now)
+		if a.series.exported {
+			line.totals = line.plus(a.series.history.own[k])
 		}
 	}
 }
 
-// add counts a bucket in.
-func (l *seriesLine) add(b *bucket, t totals, now int64) {
-	l.totals = l.plus(b.sinceFrom(t))
+func (l *seriesLine) addGauges(b *bucket, t totals, now int64) {
 	if lim := b.limit.Load(); !lim.isUnlimited() {
 		l.limit += lim.rate
 	}
-	l.rate += b.rate(t.units, now)
-	p := b.pauses(t)
-	l.pauses.at += p.at
-	l.pauses.sum += p.sum
+	l.rate += b.rates(t, now).units
+	p := b.recentThrottles(t)
+	l.throttles.count += p.count
+	l.throttles.nanos += p.nanos
 }

@@ -46,7 +46,7 @@ func (e *Enforcer) sweepOne(a *account, after time.Duration, now int64) (gone bo
 	switch {
 	case !a.idle(after, now):
 		return false
-	case !a.series.named:
+	case !a.configured:
 		e.forget(a)
 		return true
 	case shapeOf(a.owner) != ofNobody || a.buckets == [kinds]*bucket{}:
@@ -66,7 +66,7 @@ func (e *Enforcer) forget(a *account) {
 // empty takes the buckets of an account away and keeps their counts in the sums
 // over all. The caller holds mu.
 func (e *Enforcer) empty(a *account) {
-	e.series.leave(a)
+	e.dropSeries(a)
 	for k, b := range a.buckets {
 		if b != nil {
 			b.leaveLevel()

@@ -78,8 +78,8 @@ func (u *unit) collectKafka(out chan<- prometheus.Metric, owner ownerLabels, lin
 	}
 	gauge(out, u.kafkaRate, line.rate/u.kafkaPer, owner.user, owner.clientID)
 	average := 0.0
-	if line.pauses.at > 0 {
-		average = float64(line.pauses.sum) / float64(line.pauses.at) / 1e6
+	if line.throttles.count > 0 {
+		average = float64(line.throttles.nanos) / float64(line.throttles.count) / 1e6
 	}
 	gauge(out, u.kafkaWait, average, owner.user, owner.clientID)
 }

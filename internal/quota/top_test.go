@@ -1,0 +1,62 @@
+package quota
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"kaasd/internal/kafka"
+)
+
+func TestTop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newKafka()
+		setUsers(e, 1000)
+		give(t, e, "client-id", kafka.ProducerByteRate, 1) // an idle default is not ranked
+		give(t, e, "user=big", kafka.ProducerByteRate, 1e9)
+		produceFor(e, 20*time.Second, map[string]int{"big": 1e6, "u500": 900, "u700": 2000})
+		c := e.Client("u700", "")
+		defer c.Mute(c.Charge(Produce, 1, time.Now())).Done()
+		for _, tt := range []struct {
+			filter StatusFilter
+			want   string
+		}{
+			{StatusFilter{Sort: ByUse, Limit: 4}, "u700 u500 big u0"},
+			{StatusFilter{Sort: ByRate, Limit: 3}, "big u700 u500"},
+			{StatusFilter{Sort: ByThrottle, Limit: 2}, "u700 big"},
+			{StatusFilter{Sort: ByUser, Limit: 3}, "big u0 u1"},
+			{StatusFilter{Sort: ByUse, Limit: 2, Search: "produce u5"}, "u500 u5"},
+			{StatusFilter{Sort: ByUse, Search: "fetch"}, ""},
+			{StatusFilter{Sort: ByUser, Throttled: true}, "u700"},
+		} {
+			entities, summary := e.Top(time.Now(), tt.filter)
+			var users []string
+			for _, s := range entities {
+				users = append(users, *s.Entity.User)
+			}
+			if got := strings.Join(users, " "); got != tt.want {
+				t.Errorf("%+v: got %q, want %q", tt.filter, got, tt.want)
+			}
+			if want := (Summary{Entities: 1001, ThrottledEntities: 1, MutedConnections: 1}); summary != want {
+				t.Errorf("%+v: summary = %+v, want %+v", tt.filter, summary, want)
+			}
+		}
+		// The window holds 11 requests throttled for 1 s to 11 s, and one for 10.001 s.
+		entities, _ := e.Top(time.Now(), StatusFilter{Sort: ByThrottle, Limit: 1})
+		if q := entities[0].Quotas["produce"]; q.RequestRate != 12.0/11 || q.ThrottleRate < 6.9 || q.ThrottleRate > 6.91 {
+			t.Errorf("request rate %g, throttle rate %g, want 12/11 and 76/11", q.RequestRate, q.ThrottleRate)
+		}
+		if got := e.Count(); got != 1002 {
+			t.Errorf("Count = %d, want 1002", got)
+		}
+	})
+}
+
+func BenchmarkTop(b *testing.B) {
+	e := newEnforcer()
+	setUsers(e, 100_000)
+	for b.Loop() {
+		e.Top(time.Now(), StatusFilter{Sort: ByUse, Limit: 20})
+	}
+}
