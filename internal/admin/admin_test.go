@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 	"github.com/prometheus/common/expfmt"
 	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
@@ -126,6 +127,10 @@ func TestPages(t *testing.T) {
 		{"filter misspelt", "GET", "/v1/quotas?usr=a", Options{}, house(), 400, `unknown parameter "usr"`},
 		{"filter with a bad limit", "GET", "/v1/quotas?limit=0", Options{}, house(), 400, `limit="0" is not a whole number above zero`},
 		{"filter with a bad switch", "GET", "/v1/quotas?throttled=2", Options{}, house(), 400, `throttled="2" is not true or false`},
+		{"unknown sort order", "GET", "/v1/quotas?sort=size", Options{}, house(), 400, `sort="size" must be use, rate, throttle or user`},
+		{"search without sort", "GET", "/v1/quotas?search=a", Options{}, house(), 400, "requires sort"},
+		{"control characters in JSON", "GET", "/v1/quotas/resolve?user=%1B%C2%9B%E2%80%AE", Options{}, house(), 200, `"user":"\u001b\u009b\u202e"`},
+		{"control characters in a path", "GET", "/%1B", Options{}, house(), 404, "/%1B"},
 		{"filter said twice", "GET", "/v1/quotas?user=a&user=b", Options{}, house(), 400, "parameter user stands twice\n"},
 		{"filter badly escaped", "GET", "/v1/quotas?user=%zz", Options{}, house(), 400, `the parameters are badly escaped: invalid URL escape "%zz"`},
 		{"resolve", "GET", "/v1/quotas/resolve?user=alice&client_id=b", Options{}, house(), 200, `"shared_by":"all clients of alice"`},
@@ -176,12 +181,12 @@ func TestQuotasFilter(t *testing.T) {
 	var got quota.StatusFilter
 	d := house()
 	d.Quotas = func(f quota.StatusFilter, _ time.Time) Quotas { got = f; return Quotas{} }
-	r := ask(t, Options{}, d, "GET", "/v1/quotas?user=CN%3Da%2CO%3Dx&client_id=&ip=::1&throttled=true&limit=5")
+	r := ask(t, Options{}, d, "GET", "/v1/quotas?user=CN%3Da%2CO%3Dx&client_id=&ip=::1&throttled=true&limit=5&sort=rate&search=a+b")
 	if text := body(t, r); !strings.Contains(text, `"entities":[]`) {
 		t.Errorf("no entities = %s, want an empty list", text)
 	}
 	user, client, address := "CN=a,O=x", "", "::1"
-	if diff := cmp.Diff(quota.StatusFilter{User: &user, ClientID: &client, IP: &address, Throttled: true, Limit: 5}, got); diff != "" {
+	if diff := cmp.Diff(quota.StatusFilter{User: &user, ClientID: &client, IP: &address, Throttled: true, Limit: 5, Sort: quota.ByRate, Search: "a b"}, got); diff != "" {
 		t.Errorf("filter (-want +got):\n%s", diff)
 	}
 }
@@ -286,5 +291,31 @@ func TestIndexListsWhatIsThere(t *testing.T) {
 		if strings.Contains(string(body), off) {
 			t.Errorf("%s is off and listed:\n%s", off, body)
 		}
+	}
+}
+
+// uncheckedCollector describes no metrics, so its errors surface at the scrape.
+type uncheckedCollector func(chan<- prometheus.Metric)
+
+func (uncheckedCollector) Describe(chan<- *prometheus.Desc)       {}
+func (c uncheckedCollector) Collect(out chan<- prometheus.Metric) { c(out) }
+
+func TestMetricsSurviveBrokenCollector(t *testing.T) {
+	gauge := prometheus.NewGauge(prometheus.GaugeOpts{Name: "broken"})
+	for name, broken := range map[string]uncheckedCollector{
+		"duplicate series": func(out chan<- prometheus.Metric) { out <- gauge; out <- gauge },
+		"panic":            func(chan<- prometheus.Metric) { panic("broken") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			reg := prometheus.NewRegistry()
+			reg.MustRegister(broken)
+			RegisterMetrics(reg, Build{}, func() bool { return true })
+			core, logged := observer.New(zap.ErrorLevel)
+			w := httptest.NewRecorder()
+			New(Options{}, Deps{Metrics: reg}, zap.New(core)).ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
+			if w.Code != 200 || !strings.Contains(w.Body.String(), "kaasd_ready 1") || logged.Len() != 1 {
+				t.Errorf("got status %d and %d log lines, want 200 with kaasd_ready and 1 line:\n%s", w.Code, logged.Len(), w.Body)
+			}
+		})
 	}
 }

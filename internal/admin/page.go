@@ -8,7 +8,7 @@ import (
 	"net/http/pprof"
 	"strings"
 
-	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"kaasd/internal/kafka"
 )
 
 // page is one path and what answers it.
@@ -27,7 +27,7 @@ func (s *Server) index() []page {
 		{"/readyz", false, "200 when clients should come; ?verbose lists the checks", s.readyz},
 		{"/metrics", false, "Prometheus metrics", s.metrics()},
 		{"/v1/status", false, "what runs here", s.status},
-		{"/v1/quotas", false, "quota entities and their use; ?user= ?client_id= ?ip= ?throttled=true ?limit=", s.quotas},
+		{"/v1/quotas", false, "quota entities and their use; ?user= ?client_id= ?ip= ?throttled=true ?limit= ?sort= ?search=", s.quotas},
 		{"/v1/quotas/resolve", false, "which limits hold, and why; ?user= ?client_id= ?ip=", s.resolve},
 		{"/-/reload", true, "POST: read again what is live: credentials, certificates, http config", s.reload},
 	}
@@ -55,7 +55,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	text(w, http.StatusNotFound, fmt.Sprintf("no page %s; there are:\n%s", r.URL.Path, s.list()))
+	text(w, http.StatusNotFound, fmt.Sprintf("no page %s; there are:\n%s", r.URL.EscapedPath(), s.list()))
 }
 
 func (s *Server) answer(w http.ResponseWriter, r *http.Request, p page) {
@@ -66,7 +66,7 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request, p page) {
 	}
 	if !fits {
 		w.Header().Set("Allow", allowed)
-		text(w, http.StatusMethodNotAllowed, fmt.Sprintf("%s is not for %s (%s)\n", r.Method, r.URL.Path, allowed))
+		text(w, http.StatusMethodNotAllowed, fmt.Sprintf("%s is not for %s (%s)\n", r.Method, r.URL.EscapedPath(), allowed))
 		return
 	}
 	if p.post && fromPage(r) {
@@ -99,10 +99,6 @@ func (s *Server) list() string {
 	return b.String()
 }
 
-func (s *Server) metrics() http.HandlerFunc {
-	return promhttp.HandlerFor(s.deps.Metrics, promhttp.HandlerOpts{EnableOpenMetrics: true}).ServeHTTP
-}
-
 func profile(w http.ResponseWriter, r *http.Request) {
 	switch strings.TrimPrefix(r.URL.Path, "/debug/pprof/") {
 	case "cmdline":
@@ -128,7 +124,19 @@ func text(w http.ResponseWriter, code int, body string) {
 // document writes v as JSON; the encoder ends it with a line feed.
 func document(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")
-	enc := json.NewEncoder(w)
+	enc := json.NewEncoder(escapingWriter{w})
 	enc.SetEscapeHTML(false)
 	enc.Encode(v)
+}
+
+// escapingWriter applies kafka.EscapeJSON. A json.Encoder writes each value in
+// one call, so no character is split.
+type escapingWriter struct{ w io.Writer }
+
+// Write implements io.Writer.
+func (e escapingWriter) Write(p []byte) (int, error) {
+	if _, err := e.w.Write(kafka.EscapeJSON(p)); err != nil {
+		return 0, err
+	}
+	return len(p), nil
 }

@@ -7,7 +7,7 @@ import (
 
 // FuzzFilter: the query of /v1/quotas is understood as a whole or refused.
 func FuzzFilter(f *testing.F) {
-	for _, q := range []string{"", "user=alice&limit=5", "user=&client_id=%00", "throttled=true", "throttled=maybe", "limit=-1", "limit=99999999999999999999", "user=a&user=b", "x=y", "a;b", "%zz", "ip=::1&&"} {
+	for _, q := range []string{"", "user=alice&limit=5", "user=&client_id=%00", "throttled=true", "throttled=maybe", "limit=-1", "limit=99999999999999999999", "user=a&user=b", "x=y", "sort=use&search=a+b", "sort=", "a;b", "%zz", "ip=::1&&"} {
 		f.Add(q)
 	}
 	f.Fuzz(func(t *testing.T, query string) {

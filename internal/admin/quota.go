@@ -20,6 +20,7 @@ type Quotas struct {
 	AsOf          time.Time            `json:"as_of"`
 	WindowSeconds float64              `json:"window_seconds"` // what a rate is taken over
 	Entities      []quota.EntityStatus `json:"entities"`
+	Summary       *quota.Summary       `json:"summary,omitempty"` // only with the sort parameter
 }
 
 // Resolution is the document of /v1/quotas/resolve: what holds for a user with
@@ -45,7 +46,7 @@ func (s *Server) quotas(w http.ResponseWriter, r *http.Request) {
 }
 
 func parseFilter(query string) (quota.StatusFilter, error) {
-	q, err := parameters(query, "user", "client_id", "ip", "throttled", "limit")
+	q, err := parameters(query, "user", "client_id", "ip", "throttled", "limit", "sort", "search")
 	if err != nil {
 		return quota.StatusFilter{}, err
 	}
@@ -63,6 +64,13 @@ func parseFilter(query string) (quota.StatusFilter, error) {
 			return f, fmt.Errorf("limit=%q is not a whole number above zero", *v)
 		}
 		f.Limit = n
+	}
+	f.Sort, f.Search = quota.Order(q.Get("sort")), q.Get("search")
+	if q.Has("sort") && !slices.Contains([]quota.Order{quota.ByUse, quota.ByRate, quota.ByThrottle, quota.ByUser}, f.Sort) {
+		return f, fmt.Errorf("sort=%q must be use, rate, throttle or user", f.Sort)
+	}
+	if q.Has("search") && !q.Has("sort") {
+		return f, errors.New("the search parameter requires sort")
 	}
 	return f, nil
 }

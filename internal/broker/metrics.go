@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"kaasd/internal/handlers"
+	"kaasd/internal/kafka"
 )
 
 // registerProcessMetrics exports what Go and the kernel know of this process.
@@ -43,12 +44,12 @@ func (c *logSizes) Collect(ch chan<- prometheus.Metric) {
 	var other int64
 	for i, topic := range topics {
 		if i < handlers.MaxTopicSeries {
-			ch <- prometheus.MustNewConstMetric(c.desc, prometheus.GaugeValue, float64(sizes[topic]), topic)
+			ch <- prometheus.MustNewConstMetric(c.desc, prometheus.GaugeValue, float64(sizes[topic]), kafka.Label(topic))
 			continue
 		}
 		other += sizes[topic]
 	}
 	if len(topics) > handlers.MaxTopicSeries {
-		ch <- prometheus.MustNewConstMetric(c.desc, prometheus.GaugeValue, float64(other), handlers.OtherTopics)
+		ch <- prometheus.MustNewConstMetric(c.desc, prometheus.GaugeValue, float64(other), kafka.OtherLabel)
 	}
 }

@@ -80,7 +80,7 @@ func (b *Broker) status() admin.Status {
 	s := admin.Status{
 		Version: b.cfg.Build.Version, Started: b.started.UTC(), NodeID: int32(b.cfg.NodeID), QuotaModel: b.cfg.Quota.Model,
 		Data:        admin.Data{Dir: b.cfg.DataDir},
-		Counts:      admin.Counts{Quotas: b.settings()},
+		Counts:      admin.Counts{Quotas: b.quotas.Count()},
 		Credentials: credentialsPage(b.credentials.Status()),
 		Listeners:   []admin.Listener{},
 	}
@@ -141,14 +141,12 @@ func credentialsPage(s credstore.Status) admin.Credentials {
 }
 
 func (b *Broker) quotaPage(f quota.StatusFilter, now time.Time) admin.Quotas {
-	return admin.Quotas{AsOf: now, WindowSeconds: quota.RateWindow.Seconds(), Entities: b.quotas.Status(now, f)}
-}
-
-// settings is how many entities have a quota.
-func (b *Broker) settings() int {
-	all, err := b.quotas.Describe(quota.Filter{})
-	if err != nil {
-		return 0
+	q := admin.Quotas{AsOf: now, WindowSeconds: quota.RateWindow.Seconds()}
+	if f.Sort == "" {
+		q.Entities = b.quotas.Status(now, f)
+		return q
 	}
-	return len(all)
+	entities, summary := b.quotas.Top(now, f)
+	q.Entities, q.Summary = entities, &summary
+	return q
 }
