@@ -43,15 +43,15 @@ TOPIC orders LITERAL User:alice * DESCRIBE ALLOW
 TOPIC orders LITERAL User:alice * WRITE ALLOW"
   data=$work/acls-$version
   start_broker --credentials-file "$work/credentials.json" --authorizer-class-name acl --super-users User:admin
-  same "$version: there are no rules" "" "$(rules "$(as admin acls --list)")"
+  silent "$version: there are no rules" as admin acls --list
   as admin topics --create --topic orders >/dev/null
-  same "$version: without a rule a topic is not there" "" "$(as alice topics --list)"
+  silent "$version: without a rule a topic is not there" as alice topics --list
   denied "$version: a list by somebody else" 'ClusterAuthorizationException' "$(as alice acls --list)"
   denied "$version: a rule by somebody else" 'ClusterAuthorizationException' \
     "$(as alice acls --add --allow-principal User:alice --operation All --topic orders)"
   same "$version: a producer's rules" "$producer" "$(rules "$(as admin acls --add --allow-principal User:alice --producer --topic orders)")"
   same "$version: the topic is there for her" "orders" "$(as alice topics --list)"
-  out=$(echo 'a record' | tool "$version" console-producer --bootstrap-server "$sasl" --topic orders --producer.config "$(client alice)" 2>&1)
+  out=$(echo 'a record' | tool "$version" console-producer --bootstrap-server "$sasl" --topic orders --producer.config "$(client alice)" 2>&1 || echo "exit $?")
   same "$version: she may write" "" "$(grep -vi 'deprecated' <<<"$out")"
   consume() {
     quick console-consumer --bootstrap-server "$sasl" --topic orders --partition 0 --offset earliest --max-messages 1 \
@@ -81,7 +81,7 @@ $producer" "$(rules "$(as admin acls --list)")"
   as admin acls --remove --force --topic ord --resource-pattern-type any >/dev/null
   as admin acls --remove --force --topic orders >/dev/null
   as admin acls --remove --force --cluster --group '*' >/dev/null
-  same "$version: all rules are removed" "" "$(rules "$(as admin acls --list)")"
+  silent "$version: all rules are removed" as admin acls --list
   start_broker --credentials-file "$work/credentials.json"
   denied "$version: a list without an authorizer" 'SecurityDisabledException' "$(as alice acls --list)"
 }
@@ -104,8 +104,8 @@ scram() {
     "$(configs --alter --user bob --add-config 'SCRAM-SHA-256=[iterations=20000,password=x]')"
   denied "$version: a password of the default user" 'not allowed' "$(configs --alter --user-defaults --add-config 'SCRAM-SHA-256=[password=x]')"
   login() { quick topics --bootstrap-server "$sasl" --command-config "$(client alice "$1" "${2:-alice-secret}")" --list 2>&1; }
-  same "$version: a log-in with SCRAM-SHA-256" "" "$(login SCRAM-SHA-256)"
-  same "$version: a log-in with SCRAM-SHA-512" "" "$(login SCRAM-SHA-512)"
+  silent "$version: a log-in with SCRAM-SHA-256" login SCRAM-SHA-256
+  silent "$version: a log-in with SCRAM-SHA-512" login SCRAM-SHA-512
   denied "$version: a wrong password" 'authentication failed' "$(login SCRAM-SHA-256 wrong)"
   out=$(configs --alter --user alice --delete-config SCRAM-SHA-256)
   same "$version: one mechanism is removed" "Completed updating config for user alice." "$out"
@@ -113,7 +113,7 @@ scram() {
   start_broker
   same "$version: the other mechanism outlives a restart" "SCRAM credential configs for user-principal 'alice' are SCRAM-SHA-512=iterations=4096" \
     "$(configs --describe --entity-type users --entity-name alice)"
-  same "$version: and is good for a log-in" "" "$(login SCRAM-SHA-512)"
+  silent "$version: and is good for a log-in" login SCRAM-SHA-512
   same "$version: it is removed too" "Completed updating config for user alice." "$(configs --alter --user alice --delete-config SCRAM-SHA-512)"
   denied "$version: a log-in after that" 'authentication failed' "$(login SCRAM-SHA-512)"
 }

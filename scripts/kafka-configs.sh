@@ -62,8 +62,7 @@ scenarios() {
   same "$version: set one and delete another in one call" \
     "Quota configs for user-principal 'bob' are producer_byte_rate=5.0, request_percentage=12.5" "$out"
   configs --alter --user bob --delete-config producer_byte_rate,request_percentage >/dev/null
-  out=$(configs --describe --user bob)
-  same "$version: delete the rest" "" "$out"
+  silent "$version: delete the rest" configs --describe --user bob
   configs --alter --user carol --add-config producer_byte_rate=9000 >/dev/null
   configs --alter --user carol --delete-config producer_byte_rate >/dev/null
   out=$(configs --describe --user carol)

@@ -21,6 +21,11 @@ count() { while IFS= read -r line; do case $line in PASS*) pass "${line#PASS  }"
 same() {
   if [ "$(as_set "$2")" = "$(as_set "$3")" ]; then pass "$1"; else fail "$1" "want: $2" "got:  $3"; fi
 }
+# silent NAME COMMAND...: the command exits with 0 and prints nothing.
+silent() {
+  local out
+  if out=$("${@:2}"); then same "$1" "" "$out"; else fail "$1" "exit $?: $(head -c 600 <<<"$out")"; fi
+}
 as_set() {
   python3 -c 'import re,sys
 for line in sorted(re.sub(r"( are )(.*)", lambda m: m[1] + ", ".join(sorted(m[2].split(", "))), l.strip()) for l in sys.argv[1].splitlines() if l.strip()): print(line)' "$1"
@@ -71,12 +76,12 @@ hold() {
   local name=$1 seconds=$2 out
   shift 2
   loadgen || { fail "$name" "the load generator does not build"; return; }
-  if out=$("$cache/loadgen" --duration "${seconds}s" --tolerance 1 "$@" 2>&1); then
+  if out=$("$work/loadgen" --duration "${seconds}s" --tolerance 1 "$@" 2>&1); then
     pass "$name: $(python3 -c 'import json,sys
 for b in json.loads(sys.argv[1])["buckets"]: print("%s: %.0f bytes/s, %+.2f %%, books %+.3f %%" % (b["bucket"], b["rate"], b["error_percent"], b["books_percent"]))' "$out" | paste -sd\;)"
   else fail "$name" "$out"; fi
 }
-loadgen() { (cd "$root" && go build -o "$cache/loadgen" ./test/stress/loadgen); }
+loadgen() { [ -x "$work/loadgen" ] || (cd "$root" && go build -o "$work/loadgen" ./test/stress/loadgen); }
 
 # class_of VERSION NAME: the class of a tool.
 class_of() {

@@ -12,7 +12,7 @@
 
 limit=10000000 seconds=${RATE_SECONDS:-5} level_seconds=${LEVEL_SECONDS:-5}
 loadgen || exit 1
-load=$cache/loadgen
+load=$work/loadgen
 
 # fresh USER: a new broker, so that what waits of one load is not charged in the next.
 fresh() {

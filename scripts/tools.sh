@@ -30,6 +30,7 @@ judge() { # judge HOW NAME PATTERN CODE SECONDS TOOL TEXT
   echo "$6 $1" >>"$work/seen"
   if [ "$1" = works ] && [ "$4" != 0 ]; then fail "$2" "exit $4: $(head -c 600 <<<"$7")"
   elif [ "$5" -gt 20 ]; then fail "$2" "took $5 s"
+  elif [ "$3" = '^$' ]; then same "$2" "" "$7"
   else has "$2" "$7" "$3"; fi
 }
 
