@@ -1,20 +1,36 @@
 #!/bin/bash
-# All end-to-end tests, one suite after the other, each with its own total. The
-# last line counts all of them; the exit code is 1 when one failed.
+# Runs the end-to-end suites and prints each one's output when it ends. The last line
+# counts all checks; the exit status is 1 if any failed.
+#
+#   SUITES="tls tools"   suites to run (default: all)
+#   JOBS=4               suites that run at once; most of them mostly wait
 set -uo pipefail
-cd "$(dirname "$0")/.."
-scripts/install.sh || exit 1
-passed=0 failed=0
-for suite in ${SUITES:-readme kafka-configs kafka-acls clients smoke tls groups traps tools throttled throttled-groups rates kills prometheus image}; do
-  printf '\n-- %s\n' "$suite"
-  out=$(mktemp) began=$SECONDS
-  "scripts/$suite.sh" 2>&1 | tee "$out"
-  code=${PIPESTATUS[0]}
-  p=$(grep -c '^PASS' "$out") f=$(grep -c '^FAIL' "$out")
-  [ "$code" != 0 ] && [ "$f" = 0 ] && { echo "FAIL  $suite ended with $code"; f=1; }
-  passed=$((passed + p)) failed=$((failed + f))
-  rm -f "$out"
-  printf '%s took %d s\n' "$suite" $((SECONDS - began))
+cd "$(dirname "$0")/.." || exit 1
+scripts/install.sh && scripts/clients/build.sh || exit 1
+logs=$(mktemp -d)
+trap 'rm -rf "$logs"' EXIT
+
+run_suite() {
+  local log=$logs/$1.log niceness=15 status TIMEFORMAT="$1 took %0R s (CPU: %0U s user, %0S s system)"
+  # These suites measure rates, so the others yield the CPU to them.
+  case $1 in rates | readme | kafka-configs | throttled*) niceness=0 ;; esac
+  printf '\n-- %s\n' "$1" >"$log"
+  { time nice -n $niceness "scripts/$1.sh"; } >>"$log" 2>&1
+  status=$?
+  if ! grep -aq '^FAIL' "$log" && { [ $status != 0 ] || ! grep -aq '^PASS' "$log"; }; then
+    echo "FAIL  $1 exited with status $status after $(grep -ac '^PASS' "$log") checks" >>"$log"
+  fi
+  cat "$log"
+}
+
+# The longest suites come first.
+for suite in ${SUITES:-rates go-suite groups readme clients kafka-configs traps smoke tls tools throttled-groups throttled prometheus kafka-acls kills image}; do
+  while [ "$(jobs -rp | wc -l)" -ge "${JOBS:-4}" ]; do wait -n; done
+  run_suite "$suite" &
 done
-printf '\n%d passed, %d failed\n' "$passed" "$failed"
+wait
+echo
+grep -ah '^FAIL' "$logs"/*.log
+passed=$(cat "$logs"/*.log | grep -ac '^PASS') failed=$(cat "$logs"/*.log | grep -ac '^FAIL')
+printf '%d passed, %d failed\n' "$passed" "$failed"
 [ "$failed" -eq 0 ]

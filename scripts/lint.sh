@@ -1,0 +1,36 @@
+#!/bin/bash
+# Lints the main Go module, and all shell, Python, Java and JavaScript files except those
+# in scripts/lint/exempt.txt. Type checkers skip test/. Installs the linters it needs.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+cache=${KAASD_CACHE:-$PWD/.cache}
+tools=$cache/lint
+
+# check 'PATHSPECS' COMMAND...: runs COMMAND on the matching files, if there are any.
+check() {
+  local pathspecs files
+  read -ra pathspecs <<<"$1"
+  mapfile -t files < <(git ls-files --cached --others --exclude-standard "${pathspecs[@]}" | grep -vxFf scripts/lint/exempt.txt)
+  [ ${#files[@]} -eq 0 ] || "${@:2}" "${files[@]}"
+}
+
+git rev-parse --git-dir >/dev/null # without a checkout, check would find no files
+unformatted=$(gofmt -l cmd internal scripts test)
+[ -z "$unformatted" ] || { echo "not formatted with gofmt: $unformatted" >&2; exit 1; }
+go mod tidy -diff
+go vet -tags e2e ./...
+go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags e2e ./...
+
+scripts/install.sh
+[ -d "$tools/venv" ] || python3 -m venv "$tools/venv"
+"$tools/venv/bin/pip" install -q --disable-pip-version-check -r scripts/lint/requirements.txt
+cp scripts/lint/package.json scripts/lint/eslint.config.mjs "$tools"
+npm install --prefix "$tools" --no-audit --no-fund --loglevel error >/dev/null
+PATH=$tools/venv/bin:$tools/node_modules/.bin:$PATH
+
+check '*.sh' shellcheck -x -P SCRIPTDIR
+check '*.py' ruff check --quiet --no-cache
+check '*.py :!test' mypy --strict --cache-dir "$tools/mypy"
+check '*.java' javac -Xlint:all,-path,-classfile -Werror -proc:none -d "$tools/classes" -cp "$cache/kafka-4.4.0/*"
+check '*.js *.mjs' eslint --config "$tools/eslint.config.mjs"
+check '*.js :!test' tsc --noEmit --allowJs --checkJs --strict --target es2023 --module es2022 --moduleResolution bundler
