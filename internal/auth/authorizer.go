@@ -2,43 +2,42 @@ package auth
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 	"sync/atomic"
 
 	"kaasd/internal/kafka"
 )
 
-// Caller is who asks for something, and from where.
+// Caller identifies the sender of a request.
 type Caller struct {
 	Principal kafka.Principal
-	Host      string // address of the peer, in the form that Host gives
+	Addr      netip.Addr // from ClientAddr
 }
 
-// Authorizer is asked before something is done. It must not block and may be
-// called by many connections at once.
+// Authorizer decides whether requests are allowed. Implementations must not block and
+// must be safe for concurrent use.
 type Authorizer interface {
-	// Authorize says whether the caller may do op to a resource.
+	// Authorize reports whether the caller may perform op on r.
 	Authorize(who Caller, op kafka.Operation, r kafka.Resource) bool
 
-	// Anywhere says whether there is some resource of a type that the
-	// caller may do op to, whether or not it exists.
+	// AuthorizeByType reports whether the caller may perform op on at least one resource
+	// of type t, existing or not.
 	Anywhere(who Caller, op kafka.Operation, t kafka.ResourceType) bool
 }
 
-// Everyone allows everything: a broker without an authorizer, as in Kafka.
+// AllowAll is the Authorizer of a broker without authorizer.class.name.
 type Everyone struct{}
 
 var _ Authorizer = Everyone{}
 
-// Authorize allows it.
+// Authorize returns true.
 func (Everyone) Authorize(Caller, kafka.Operation, kafka.Resource) bool { return true }
 
-// Anywhere says yes.
+// AuthorizeByType returns true.
 func (Everyone) Anywhere(Caller, kafka.Operation, kafka.ResourceType) bool { return true }
 
-// Standard decides as Kafka's StandardAuthorizer: super users may everything;
-// else a denial wins over whatever allows; a resource without any ACL is
-// allow.everyone.if.no.acl.found's.
+// Standard is an Authorizer with the rules of Kafka's StandardAuthorizer.
 type Standard struct {
 	super map[kafka.Principal]bool
 	rest  bool
@@ -47,8 +46,8 @@ type Standard struct {
 
 var _ Authorizer = (*Standard)(nil)
 
-// NewStandard makes an authorizer without ACLs. super.users are in Kafka's
-// notation, such as "User:alice;User:CN=app,O=x".
+// NewStandard returns an authorizer without ACLs. superUsers has the syntax of
+// super.users, such as "User:alice;User:CN=app,O=x".
 func NewStandard(superUsers string, allowIfNoACL bool) (*Standard, error) {
 	s := &Standard{super: map[kafka.Principal]bool{}, rest: allowIfNoACL}
 	for entry := range strings.SplitSeq(superUsers, ";") {
@@ -58,17 +57,17 @@ func NewStandard(superUsers string, allowIfNoACL bool) (*Standard, error) {
 		}
 		kind, name, found := strings.Cut(entry, ":")
 		if !found || kind != kafka.PrincipalUser || name == "" {
-			return nil, fmt.Errorf("super.users: %q is not a user (expected User:name, several with a semicolon between them)", entry)
+			return nil, fmt.Errorf("super.users: %q is not a user (expected User:name, separated by semicolons)", entry)
 		}
 		s.super[kafka.User(name)] = true
 	}
 	return s, nil
 }
 
-// Use puts ACLs in force, in place of all others.
+// Use replaces all ACLs.
 func (s *Standard) Use(x *Index) { s.index.Store(x) }
 
-// Authorize says whether the caller may do op to a resource.
+// Authorize reports whether the caller may perform op on r.
 func (s *Standard) Authorize(who Caller, op kafka.Operation, r kafka.Resource) bool {
 	if s.super[who.Principal] {
 		return true
@@ -82,8 +81,8 @@ func (s *Standard) Authorize(who Caller, op kafka.Operation, r kafka.Resource) b
 	return false
 }
 
-// Anywhere says whether the caller may do op to some resource of a type. A name
-// that hardly anybody gives a rule of its own stands for those without rules.
+// AuthorizeByType implements Authorizer. Like Kafka, it first tries an arbitrary name,
+// which represents the resources that have no ACL of their own.
 func (s *Standard) Anywhere(who Caller, op kafka.Operation, t kafka.ResourceType) bool {
 	return s.Authorize(who, op, kafka.Resource{Type: t, Name: "hardcode"}) || s.index.Load().anywhere(who, op, t)
 }

@@ -8,7 +8,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-var alice = Caller{Principal: kafka.User("alice"), Host: "10.0.0.7"}
+var alice = Caller{Principal: kafka.User("alice"), Addr: ClientAddr("10.0.0.7")}
 
 func standard(t testing.TB, superUsers string, allowIfNoACL bool, acls ...kafka.ACL) *Standard {
 	t.Helper()
@@ -31,7 +31,7 @@ func TestSuperUsers(t *testing.T) {
 		"distinguished name":        {kafka.User("CN=app,O=x"), false, true},
 		"colon in the name":         {kafka.User("a:b"), false, true},
 		"another":                   {kafka.User("bob"), false, false},
-		"case counts":               {kafka.User("Alice"), false, false},
+		"case-sensitive":            {kafka.User("Alice"), false, false},
 		"another type":              {kafka.Principal{Type: "Group", Name: "alice"}, false, false},
 		"nobody":                    {kafka.Anonymous, false, false},
 		"everyone without an ACL":   {kafka.User("bob"), true, true},
@@ -44,7 +44,7 @@ func TestSuperUsers(t *testing.T) {
 				t.Errorf("got %v, want %v", got, c.want)
 			}
 			if got := s.Anywhere(Caller{Principal: c.principal}, kafka.OpWrite, kafka.ResourceTopic); got != c.want {
-				t.Errorf("anywhere: got %v, want %v", got, c.want)
+				t.Errorf("by type: got %v, want %v", got, c.want)
 			}
 		})
 	}
@@ -53,19 +53,19 @@ func TestSuperUsers(t *testing.T) {
 func TestSuperUsersMalformed(t *testing.T) {
 	for _, list := range []string{"alice", "User:", "Group:a", "User:alice;bob", "user:alice", "User:alice,User:bob;x"} {
 		if _, err := NewStandard(list, false); err == nil {
-			t.Errorf("%q is taken", list)
+			t.Errorf("%q was accepted", list)
 		}
 	}
 }
 
 func TestEveryone(t *testing.T) {
 	if !(Everyone{}).Authorize(alice, kafka.OpWrite, kafka.TopicResource("t")) || !(Everyone{}).Anywhere(alice, kafka.OpWrite, kafka.ResourceTopic) {
-		t.Error("refused")
+		t.Error("denied")
 	}
 }
 
-// acl is a rule in words: "allow User:alice READ orders", the name with a star
-// at its end is a prefix, "@host" follows where it is not every host.
+// acl parses an ACL such as "allow User:alice READ orders". A name ending in * is a
+// prefix. An optional " @host" follows.
 func acl(t testing.TB, words string) kafka.ACL {
 	t.Helper()
 	rule, host, placed := strings.Cut(words, " @")
@@ -88,7 +88,7 @@ func acl(t testing.TB, words string) kafka.ACL {
 	if f[3] == kafka.Cluster.Name {
 		a.Type = kafka.ResourceCluster
 	}
-	if err := a.Check(); err != nil {
+	if err := a.CheckStored(); err != nil {
 		t.Fatalf("%s: %v", words, err)
 	}
 	return a
@@ -100,17 +100,17 @@ func TestStandardRules(t *testing.T) {
 		acls []string
 		rest bool
 		op   kafka.Operation
-		want string // of the topics a, ab, b: those allowed
+		want string // which of the topics a, ab and b are allowed
 	}{
 		{"no ACLs", nil, false, kafka.OpRead, ""},
 		{"no ACLs, everyone", nil, true, kafka.OpRead, "a ab b"},
 		{"literal", []string{"allow User:alice READ a"}, false, kafka.OpRead, "a"},
 		{"literal, the others have none", []string{"allow User:alice READ a"}, true, kafka.OpRead, "a ab b"},
-		{"an ACL of somebody else shuts the resource", []string{"allow User:bob READ a"}, true, kafka.OpRead, "ab b"},
+		{"another user's ACL disables the default", []string{"allow User:bob READ a"}, true, kafka.OpRead, "ab b"},
 		{"prefixed", []string{"allow User:alice READ a*"}, false, kafka.OpRead, "a ab"},
 		{"a longer prefix", []string{"allow User:alice READ abc*"}, false, kafka.OpRead, ""},
 		{"wildcard", []string{"allow User:alice READ *"}, false, kafka.OpRead, "a ab b"},
-		{"another's wildcard shuts all", []string{"allow User:bob READ *"}, true, kafka.OpRead, ""},
+		{"another user's wildcard disables the default", []string{"allow User:bob READ *"}, true, kafka.OpRead, ""},
 		{"everybody", []string{"allow User:* READ a"}, false, kafka.OpRead, "a"},
 		{"a principal of another type", []string{"allow Group:alice READ a"}, false, kafka.OpRead, ""},
 		{"another operation", []string{"allow User:alice WRITE a"}, false, kafka.OpRead, ""},
@@ -119,14 +119,14 @@ func TestStandardRules(t *testing.T) {
 		{"a denied prefix wins", []string{"allow User:alice READ a", "allow User:alice READ ab", "deny User:alice READ a*"}, false, kafka.OpRead, ""},
 		{"a denied wildcard wins", []string{"allow User:alice READ a", "deny User:* ALL *"}, false, kafka.OpRead, ""},
 		{"a denial of another operation", []string{"allow User:alice READ a", "deny User:alice WRITE a"}, false, kafka.OpRead, "a"},
-		{"a denial of somebody else", []string{"allow User:alice READ a", "deny User:bob READ a"}, false, kafka.OpRead, "a"},
+		{"a denial for another user", []string{"allow User:alice READ a", "deny User:bob READ a"}, false, kafka.OpRead, "a"},
 		{"a denial alone", []string{"deny User:alice WRITE a"}, true, kafka.OpRead, "ab b"},
-		{"READ brings DESCRIBE", []string{"allow User:alice READ a"}, false, kafka.OpDescribe, "a"},
-		{"WRITE brings DESCRIBE", []string{"allow User:alice WRITE a"}, false, kafka.OpDescribe, "a"},
-		{"DELETE brings DESCRIBE", []string{"allow User:alice DELETE a"}, false, kafka.OpDescribe, "a"},
-		{"ALTER brings DESCRIBE", []string{"allow User:alice ALTER a"}, false, kafka.OpDescribe, "a"},
-		{"CREATE brings nothing", []string{"allow User:alice CREATE a"}, false, kafka.OpDescribe, ""},
-		{"ALTER_CONFIGS brings DESCRIBE_CONFIGS", []string{"allow User:alice ALTER_CONFIGS a"}, false, kafka.OpDescribeConfigs, "a"},
+		{"READ implies DESCRIBE", []string{"allow User:alice READ a"}, false, kafka.OpDescribe, "a"},
+		{"WRITE implies DESCRIBE", []string{"allow User:alice WRITE a"}, false, kafka.OpDescribe, "a"},
+		{"DELETE implies DESCRIBE", []string{"allow User:alice DELETE a"}, false, kafka.OpDescribe, "a"},
+		{"ALTER implies DESCRIBE", []string{"allow User:alice ALTER a"}, false, kafka.OpDescribe, "a"},
+		{"CREATE implies nothing", []string{"allow User:alice CREATE a"}, false, kafka.OpDescribe, ""},
+		{"ALTER_CONFIGS implies DESCRIBE_CONFIGS", []string{"allow User:alice ALTER_CONFIGS a"}, false, kafka.OpDescribeConfigs, "a"},
 		{"but not DESCRIBE", []string{"allow User:alice ALTER_CONFIGS a"}, false, kafka.OpDescribe, ""},
 		{"DESCRIBE does not bring READ", []string{"allow User:alice DESCRIBE a"}, false, kafka.OpRead, ""},
 		{"a denied READ leaves DESCRIBE", []string{"allow User:alice ALL a", "deny User:alice READ a"}, false, kafka.OpDescribe, "a"},
@@ -170,7 +170,7 @@ func TestAnywhere(t *testing.T) {
 		{"the wildcard", []string{"allow User:alice WRITE *"}, true},
 		{"everybody", []string{"allow User:* ALL a"}, true},
 		{"another operation", []string{"allow User:alice READ a"}, false},
-		{"somebody else", []string{"allow User:bob WRITE a"}, false},
+		{"another user", []string{"allow User:bob WRITE a"}, false},
 		{"from another host", []string{"allow User:alice WRITE a @10.0.0.8"}, false},
 		{"a denied wildcard", []string{"allow User:alice WRITE a", "deny User:alice WRITE *"}, false},
 		{"the literal is denied", []string{"allow User:alice WRITE a", "deny User:alice WRITE a"}, false},
@@ -179,7 +179,7 @@ func TestAnywhere(t *testing.T) {
 		{"a part of the prefix is denied", []string{"allow User:alice WRITE a*", "deny User:alice WRITE ab*"}, true},
 		{"one of two is left", []string{"allow User:alice WRITE ab", "allow User:alice WRITE b", "deny User:alice WRITE a*"}, true},
 		{"the wildcard with a denied part", []string{"allow User:alice WRITE *", "deny User:alice WRITE a*"}, true},
-		{"the cluster is no topic", []string{"allow User:alice WRITE kafka-cluster"}, false},
+		{"cluster ACL", []string{"allow User:alice WRITE kafka-cluster"}, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var acls []kafka.ACL
@@ -193,7 +193,39 @@ func TestAnywhere(t *testing.T) {
 	}
 }
 
-func TestHostHasOneForm(t *testing.T) {
+func TestHostMatching(t *testing.T) {
+	for _, test := range []struct {
+		host, client string
+		want         bool
+	}{
+		{"127.0.0.0/8", "127.0.0.0", true},
+		{"127.0.0.9/8", "127.255.255.255", true},
+		{"127.0.0.0/8", "128.0.0.0", false},
+		{"010.000.0.0/08", "10.0.0.1", true},
+		{"10.0.0.0/8", "::ffff:10.0.0.1", true},
+		{"::ffff:10.0.0.0/104", "10.0.0.1", true},
+		{"2001:DB8:0::/32", "2001:db8:1::1", true},
+		{"2001:db8::/32", "2001:db9::", false},
+		{"0:0:0:0:0:0:0:1", "::1", true},
+		{"[::1]/128", "::1", true},
+		{"fe80::%1/64", "fe80::1%eth0", true},
+		{"0.0.0.0/0", "10.0.0.1", true},
+		{"0.0.0.0/0", "::1", false},
+		{"::/0", "127.0.0.1", false},
+		{"127.0.0.0/40", "127.0.0.0", false},
+		{"localhost", "127.0.0.1", false},
+	} {
+		caller, topic := Caller{Principal: alice.Principal, Addr: ClientAddr(test.client)}, kafka.TopicResource("a")
+		allow := standard(t, "", true, acl(t, "allow User:alice READ a @"+test.host))
+		deny := standard(t, "", true, acl(t, "allow User:alice READ a"), acl(t, "deny User:alice READ a @"+test.host))
+		allowed, denied := allow.Authorize(caller, kafka.OpRead, topic), !deny.Authorize(caller, kafka.OpRead, topic)
+		if allowed != test.want || denied != test.want {
+			t.Errorf("host %s, client %s: ALLOW matches %t, DENY matches %t, want %t", test.host, test.client, allowed, denied, test.want)
+		}
+	}
+}
+
+func TestHostIsCanonical(t *testing.T) {
 	for text, want := range map[string]string{
 		"127.0.0.1": "127.0.0.1", "0:0:0:0:0:0:0:1": "::1", "::ffff:10.0.0.1": "10.0.0.1", "fe80::1%eth0": "fe80::1", "a.example": "a.example",
 	} {
@@ -203,8 +235,6 @@ func TestHostHasOneForm(t *testing.T) {
 	}
 }
 
-// TestIndexAsTheBook asks the index and a walk over all ACLs the same
-// questions.
 func TestIndexAsTheBook(t *testing.T) {
 	names := []string{"a", "ab", "abc", "b", "*", "a*", "ab*", "b*"}
 	ops := []kafka.Operation{kafka.OpAll, kafka.OpRead, kafka.OpWrite, kafka.OpDescribe, kafka.OpAlterConfigs, kafka.OpDescribeConfigs}
@@ -229,7 +259,7 @@ func TestIndexAsTheBook(t *testing.T) {
 	}
 }
 
-// byTheBook is Kafka's rules for alice, one after the other.
+// referenceAuthorize applies Kafka's rules for alice by scanning all ACLs.
 func byTheBook(acls []kafka.ACL, rest bool, op kafka.Operation, topic string) bool {
 	found, allowed := false, false
 	all := kafka.ACLFilter{Type: kafka.ResourceTopic, Name: &topic, Pattern: kafka.PatternMatch, Operation: kafka.OpAny, Permission: kafka.PermissionAny}
@@ -238,7 +268,7 @@ func byTheBook(acls []kafka.ACL, rest bool, op kafka.Operation, topic string) bo
 			continue
 		}
 		found = true
-		if a.Principal != "User:alice" && a.Principal != "User:*" || a.Host != "*" && a.Host != alice.Host {
+		if a.Principal != "User:alice" && a.Principal != "User:*" || a.Host != "*" && a.Host != alice.Addr.String() {
 			continue
 		}
 		same := a.Operation == op || a.Operation == kafka.OpAll
@@ -248,9 +278,9 @@ func byTheBook(acls []kafka.ACL, rest bool, op kafka.Operation, topic string) bo
 			}
 			continue
 		}
-		brings := op == kafka.OpDescribe && (a.Operation == kafka.OpRead || a.Operation == kafka.OpWrite) ||
+		implies := op == kafka.OpDescribe && (a.Operation == kafka.OpRead || a.Operation == kafka.OpWrite) ||
 			op == kafka.OpDescribeConfigs && a.Operation == kafka.OpAlterConfigs
-		allowed = allowed || same || brings
+		allowed = allowed || same || implies
 	}
 	return allowed || !found && rest
 }
@@ -267,7 +297,7 @@ func BenchmarkAuthorize(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				if !s.Authorize(alice, kafka.OpRead, kafka.TopicResource("team-orders")) {
-					b.Fatal("refused")
+					b.Fatal("denied")
 				}
 			}
 		})

@@ -8,39 +8,37 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// The SASL mechanisms kaasd can speak.
+// The supported SASL mechanisms.
 const (
 	Plain       = "PLAIN"
 	ScramSHA256 = "SCRAM-SHA-256"
 	ScramSHA512 = "SCRAM-SHA-512"
 )
 
-// Secrets is what an Exchange asks about users. Its methods may be called
-// together; what they return is not changed afterwards.
+// Secrets looks up credentials. Implementations must be safe for concurrent use and must
+// not modify a value after returning it.
 type Secrets interface {
-	// Scram is the user's credential for the mechanism.
+	// Scram returns the user's credential for the mechanism.
 	Scram(user string, m kafka.ScramMechanism) (kafka.ScramCredential, bool)
 
-	// Plain gives the check of the user's password, where the user may log
-	// in with PLAIN. The check takes the same time for every password of
-	// one length.
+	// Plain returns a constant-time password check if the user may log in with PLAIN.
 	Plain(user string) (check func(password string) bool, ok bool)
 }
 
-// Options are what the exchanges of one broker have in common.
+// Options configures an Exchange.
 type Options struct {
-	// SaltKey is a secret of this broker, at least 16 random bytes. Salts
-	// of users that do not exist are made from it: the same key gives the
-	// same salt for a name at every try.
+	// SaltKey is a broker secret of at least 16 random bytes. Decoy salts are derived
+	// from it, so an unknown name gets the same salt on every attempt.
 	SaltKey []byte
 
-	// Looks, when set, is what the credentials of a mechanism look like that are
-	// in force. Those of users that do not exist are made up after it.
+	// Profiles, if set, returns the profiles that decoy credentials imitate.
 	Looks func(kafka.ScramMechanism) *Looks
 
-	// Gate, when set, is asked about the name that a log-in is for, before the
-	// password or its proof is looked at; an error refuses the log-in.
+	// Admit, if set, is called before the password or proof is verified. An error
+	// rejects the login.
 	Gate func(user string) *kafka.Error
+	// Static holds the users from the configuration that this listener accepts.
+	Static StaticUsers
 }
 
 func (o Options) gate(user string) *kafka.Error {
@@ -57,25 +55,24 @@ func (o Options) looks(m kafka.ScramMechanism) *Looks {
 	return o.Looks(m)
 }
 
-// machine is the part of an Exchange that differs by mechanism.
+// machine is the mechanism-specific state of an Exchange.
 type machine interface {
-	// step takes the client's next token; done says that the log-in is
-	// complete with this reply.
+	// step consumes the client's next token. done means that the login succeeded.
 	step(token []byte) (reply []byte, done bool, err *kafka.Error)
-	// user is the name that the log-in is for, "" as long as no token has said
-	// so.
+	// user returns the claimed username, or "" before it is known.
 	user() string
+	// isStatic reports whether the credential came from Options.Static.
+	isStatic() bool
 }
 
-// Exchange is one log-in. Its methods must not be called together.
+// Exchange is one SASL login. It is not safe for concurrent use.
 type Exchange struct {
 	machine   machine
 	ended     bool
 	principal kafka.Principal
 }
 
-// NewExchange begins a log-in with the mechanism, or fails with
-// UnsupportedSASLMechanism.
+// NewExchange starts a login, or fails with UnsupportedSASLMechanism.
 func NewExchange(mechanism string, s Secrets, o Options) (*Exchange, error) {
 	switch mechanism {
 	case Plain:
@@ -85,15 +82,14 @@ func NewExchange(mechanism string, s Secrets, o Options) (*Exchange, error) {
 	case ScramSHA512:
 		return &Exchange{machine: newScramLogin(kafka.ScramSHA512, s, o, rand.Text())}, nil
 	}
-	return nil, kafka.Errorf(kafka.UnsupportedSASLMechanism, "SASL mechanism %.64q is not supported here", mechanism)
+	return nil, kafka.Errorf(kafka.UnsupportedSASLMechanism, "SASL mechanism %.64q is not supported", mechanism)
 }
 
-// Step takes the client's next token. The reply may be empty and is never
-// nil without an error. After done or an error the exchange is over. The
-// token is not kept.
+// Step consumes the client's next token, which it does not retain. Unless there is an
+// error, the reply is non-nil but may be empty. The exchange ends with done or an error.
 func (e *Exchange) Step(token []byte) (reply []byte, done bool, err error) {
 	if e.ended {
-		return nil, false, kafka.Errorf(kafka.IllegalSASLState, "the log-in is over, a new handshake is needed")
+		return nil, false, kafka.Errorf(kafka.IllegalSASLState, "the SASL exchange has ended; send a new handshake")
 	}
 	reply, done, failure := e.machine.step(token)
 	e.ended = done || failure != nil
@@ -106,16 +102,19 @@ func (e *Exchange) Step(token []byte) (reply []byte, done bool, err error) {
 	return reply, done, nil
 }
 
-// User is the name that the log-in is for, also if it fails: "" as long as no
-// token has said so. Whoever it is may have typed something else, a password
-// even, where the name belongs.
+// User returns the claimed username, even after a failure, or "" before it is known. Do
+// not log an unknown name: it may be a password entered in the wrong field.
 func (e *Exchange) User() string { return e.machine.user() }
 
-// Principal is who logged in, once Step said done.
+// Principal returns the authenticated principal once Step has reported done.
 func (e *Exchange) Principal() kafka.Principal { return e.principal }
 
-// ParseMechanisms reads a comma-separated list of mechanisms
-// (sasl.enabled.mechanisms), in the order given and each once.
+// Static reports whether the login used a credential from Options.Static, which
+// cannot be revoked.
+func (e *Exchange) Static() bool { return e.machine.isStatic() }
+
+// ParseMechanisms parses the comma-separated sasl.enabled.mechanisms, keeping the order
+// and dropping duplicates.
 func ParseMechanisms(list string) ([]string, error) {
 	var mechanisms []string
 	seen := map[string]bool{}
@@ -134,14 +133,13 @@ func ParseMechanisms(list string) ([]string, error) {
 	return mechanisms, nil
 }
 
-// Refused is the one answer to everything that a wrong name or password can
-// cause: it must not say which of the two it was.
+// InvalidCredentials returns the error for both an unknown user and a wrong password,
+// which clients must not be able to distinguish.
 func Refused() *kafka.Error {
 	return kafka.Errorf(kafka.SASLAuthenticationFailed, "authentication failed: unknown user or wrong password")
 }
 
-// malformed refuses a token that is not what the mechanism asks for. The
-// reason never holds bytes of the token.
+// malformed returns the error for an invalid token. reason must not quote the token.
 func malformed(mechanism, reason string) *kafka.Error {
 	return kafka.Errorf(kafka.SASLAuthenticationFailed, "authentication failed: malformed %s message: %s", mechanism, reason)
 }

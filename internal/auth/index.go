@@ -8,17 +8,17 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Index is a set of ACLs, ready to be asked by Kafka's StandardAuthorizer's
-// rules. It never changes. The nil Index holds none.
+// Index is an immutable set of ACLs, organized for lookup by resource and principal. A
+// nil Index is empty.
 type Index struct {
 	types [kafka.ResourceUser + 1]patterns
 }
 
 // patterns are the ACLs of one resource type.
 type patterns struct {
-	literal  map[string]*rules // Wildcard among them
+	literal  map[string]*rules // includes Wildcard
 	prefixed map[string]*rules
-	lengths  []int // of the prefixes, each once, rising
+	lengths  []int // distinct prefix lengths, ascending
 }
 
 // rules are the ACLs of one resource pattern, by principal (Type:name).
@@ -26,17 +26,17 @@ type rules struct {
 	byPrincipal map[kafka.Principal][]rule
 }
 
-// rule is what one principal may and may not do from one host: one bit for
-// each operation, with those that are implied.
+// rule holds the permissions of one principal on one set of hosts. The masks have a bit
+// per operation, including implied operations.
 type rule struct {
-	host        string // canonical; "" is every host
+	anyHost     bool
+	hosts       netip.Prefix // the zero value matches no client
 	allow, deny uint32
 }
 
-// everybody is the principal that stands for all.
 var everybody = kafka.User(kafka.Wildcard)
 
-// NewIndex makes an index of ACLs.
+// NewIndex indexes acls.
 func NewIndex(acls []kafka.ACL) *Index {
 	x := new(Index)
 	for _, a := range acls {
@@ -69,14 +69,12 @@ func (p *patterns) add(a kafka.ACL) {
 
 func (r *rules) add(a kafka.ACL) {
 	kind, name, _ := strings.Cut(a.Principal, ":")
-	who, host := kafka.Principal{Type: kind, Name: name}, Host(a.Host)
-	if a.Host == kafka.Wildcard {
-		host = ""
-	}
+	who := kafka.Principal{Type: kind, Name: name}
+	anyHost, hosts := a.Host == kafka.Wildcard, kafka.HostRange(a.Host)
 	list := r.byPrincipal[who]
-	i := slices.IndexFunc(list, func(known rule) bool { return known.host == host })
+	i := slices.IndexFunc(list, func(known rule) bool { return known.anyHost == anyHost && known.hosts == hosts })
 	if i < 0 {
-		i, list = len(list), append(list, rule{host: host})
+		i, list = len(list), append(list, rule{anyHost: anyHost, hosts: hosts})
 	}
 	if a.Permission == kafka.PermissionDeny {
 		list[i].deny |= covered(a.Operation)
@@ -86,7 +84,7 @@ func (r *rules) add(a kafka.ACL) {
 	r.byPrincipal[who] = list
 }
 
-// covered are the operations that a rule names.
+// covered returns the mask of the operations that op names.
 func covered(op kafka.Operation) uint32 {
 	if op == kafka.OpAll {
 		return ^uint32(0)
@@ -94,8 +92,7 @@ func covered(op kafka.Operation) uint32 {
 	return 1 << op
 }
 
-// implied are the operations that come with an allowed one. What is denied
-// takes nothing else with it.
+// implied returns the mask of the operations that allowing op also allows.
 func implied(op kafka.Operation) uint32 {
 	switch op {
 	case kafka.OpRead, kafka.OpWrite, kafka.OpDelete, kafka.OpAlter:
@@ -106,27 +103,33 @@ func implied(op kafka.Operation) uint32 {
 	return 0
 }
 
-// Host is the one form of an address in which hosts are compared; what is no
-// address stays as it is.
-func Host(text string) string {
-	if addr, err := netip.ParseAddr(text); err == nil {
-		return addr.Unmap().WithZone("").String()
-	}
-	return text
+// ClientAddr parses a client's IP address, dropping its zone and converting
+// IPv4-mapped IPv6 to IPv4. Other text gives the zero Addr, which only the
+// wildcard host matches.
+func ClientAddr(host string) netip.Addr {
+	addr, _ := netip.ParseAddr(host)
+	return addr.Unmap().WithZone("")
 }
 
-// verdict is what the ACLs say of one request.
+// Host returns the text of ClientAddr, or host itself if it is not an IP address.
+func Host(host string) string {
+	if addr := ClientAddr(host); addr.IsValid() {
+		return addr.String()
+	}
+	return host
+}
+
+// verdict is the result of matching ACLs. A greater value takes precedence.
 type verdict uint8
 
 const (
-	silent  verdict = iota // the resource has no ACL
-	refused                // it has, and none allows
+	silent  verdict = iota
+	refused         // the resource has ACLs, but none matches
 	granted
 	denied
 )
 
-// judge asks the ACLs of every pattern that the resource falls under: a denial
-// wins over everything.
+// evaluate combines the verdicts of all patterns that match the resource.
 func (x *Index) judge(who Caller, op kafka.Operation, r kafka.Resource) verdict {
 	if x == nil || r.Type <= kafka.ResourceAny || int(r.Type) >= len(x.types) {
 		return silent
@@ -153,15 +156,15 @@ func (r *rules) judge(who Caller, op kafka.Operation) verdict {
 	v := refused
 	for _, p := range [...]kafka.Principal{who.Principal, everybody} {
 		for i := range r.byPrincipal[p] {
-			v = max(v, r.byPrincipal[p][i].judge(who.Host, op))
+			v = max(v, r.byPrincipal[p][i].judge(who.Addr, op))
 		}
 	}
 	return v
 }
 
-func (r *rule) judge(host string, op kafka.Operation) verdict {
+func (r *rule) judge(addr netip.Addr, op kafka.Operation) verdict {
 	switch bit := uint32(1) << op; {
-	case r.host != "" && r.host != host:
+	case !r.anyHost && !r.hosts.Contains(addr):
 		return refused
 	case r.deny&bit != 0:
 		return denied
@@ -171,9 +174,8 @@ func (r *rule) judge(host string, op kafka.Operation) verdict {
 	return refused
 }
 
-// anywhere says whether the caller may do op to some resource of a type, by the
-// ACLs alone: there is an allowed pattern that no denial covers as a whole
-// (KIP-679).
+// allowsAny reports whether the caller is allowed op on a pattern of type t that no DENY
+// covers entirely (KIP-679).
 func (x *Index) anywhere(who Caller, op kafka.Operation, t kafka.ResourceType) bool {
 	if x == nil || t <= kafka.ResourceAny || int(t) >= len(x.types) {
 		return false
@@ -200,7 +202,7 @@ func (x *Index) anywhere(who Caller, op kafka.Operation, t kafka.ResourceType) b
 	return false
 }
 
-// deniedBefore says whether a denied prefix covers all of a pattern.
+// deniedByPrefix reports whether a DENY applies to a prefix of name.
 func (p *patterns) deniedBefore(who Caller, op kafka.Operation, name string) bool {
 	for _, n := range p.lengths {
 		if n > len(name) {

@@ -16,29 +16,27 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Looks is what the SCRAM credentials of one mechanism look like to who begins a
-// log-in, and how many look so. Credentials of users that do not exist are made up
-// after it: each look as often as among the real ones, so that none of them says
-// that the user exists. What the most have would say so of all others. It is never
-// changed; nil stands for no credentials.
+// ScramProfiles is the distribution of iteration counts and salt formats among the
+// credentials of one mechanism. Decoy credentials for unknown users follow the same
+// distribution. If they always used the most common profile, any other profile would
+// reveal a real user. ScramProfiles is immutable; nil means no credentials.
 type Looks struct {
 	looks []look
-	upTo  []uint64 // how many credentials have this look or one before it
+	upTo  []uint64 // number of credentials with profiles[0] through profiles[i]
 }
 
-// look is what a first answer shows. A name keeps its made-up look as long as the
-// shares of the looks stay, over restarts too.
+// profile is what the server-first message reveals about a credential. A name keeps its
+// decoy profile, even across restarts, while the distribution is unchanged.
 type look struct {
 	iterations int
-	salt       int // bytes; kafkaSalt: a number as Kafka's tools write it
+	salt       int // length in bytes, or kafkaSalt
 }
 
-// plainLook is that of credentials that kaasd makes.
+// defaultProfile is the profile of credentials that kaasd creates.
 var plainLook = look{kafka.ScramIterations, kafka.ScramSaltSize}
 
-// Salts that Kafka's tools and Java clients make are no bytes by chance: they are
-// the digits, to the base of 36, of a number of 130 bits (ScramFormatter), 25 or 26
-// of them and seldom fewer.
+// Kafka's ScramFormatter does not use random bytes as salt. It writes a random 130-bit
+// number in base 36, which usually has 25 or 26 digits.
 const (
 	kafkaSalt      = -1
 	kafkaSaltBits  = 130
@@ -47,7 +45,7 @@ const (
 	longestSalt    = 1024
 )
 
-// NewLooks counts how credentials look, which are all of one mechanism.
+// NewScramProfiles counts the profiles of the credentials of one mechanism.
 func NewLooks(all iter.Seq[kafka.ScramCredential]) *Looks {
 	counts := map[look]uint64{}
 	for c := range all {
@@ -74,22 +72,22 @@ func saltLook(salt []byte) int {
 	return min(len(salt), longestSalt)
 }
 
-// pick is the look of which chance, even over all its values, is part.
+// pick maps a uniformly random value to a profile, weighted by frequency.
 func (l *Looks) pick(chance uint64) look {
 	if l == nil || len(l.looks) == 0 {
 		return plainLook
 	}
 	nth, _ := bits.Mul64(chance, l.upTo[len(l.upTo)-1])
 	i, found := slices.BinarySearch(l.upTo, nth)
-	if found { // upTo is how many there are, counted from 1
+	if found { // nth is zero-based, so it belongs to the next profile
 		i++
 	}
 	return l.looks[i]
 }
 
-// madeUp is the salt and the iterations of a name that is nobody's. They follow
-// from the key, the mechanism, the name and the look alone: where the share of its
-// look has changed, a name has a new salt with it, as after a change of password.
+// decoy derives the salt and iteration count for an unknown name from the key, the
+// mechanism, the name and its profile. When the profile changes, so does the salt, as it
+// would after a password change.
 func (l *Looks) madeUp(key []byte, m kafka.ScramMechanism, name string) (salt []byte, iterations int) {
 	seed := kafka.ScramSHA512.HMAC(key, m.String()+" "+name)
 	k := l.pick(binary.BigEndian.Uint64(seed))
@@ -99,7 +97,7 @@ func (l *Looks) madeUp(key []byte, m kafka.ScramMechanism, name string) (salt []
 	}
 	salt, err := hkdf.Expand(sha512.New, seed, fmt.Sprintf("salt %d %d", k.iterations, k.salt), size)
 	if err != nil {
-		panic(err) // longer than 255 hashes
+		panic(err) // unreachable: size is below HKDF's limit of 255 hashes
 	}
 	if k.salt == kafkaSalt {
 		n := new(big.Int).SetBytes(salt)

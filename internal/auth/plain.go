@@ -8,19 +8,21 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// plainLogin is the mechanism PLAIN (RFC 4616): one message.
+// plainLogin is the server side of PLAIN (RFC 4616).
 type plainLogin struct {
 	secrets Secrets
 	options Options
 	name    string
+	static  bool
 }
 
-func (p *plainLogin) user() string { return p.name }
+func (p *plainLogin) user() string   { return p.name }
+func (p *plainLogin) isStatic() bool { return p.static }
 
 func (p *plainLogin) step(token []byte) ([]byte, bool, *kafka.Error) {
-	parts := bytes.SplitN(token, []byte{0}, 4) // a token of zeros would have a part for each
+	parts := bytes.SplitN(token, []byte{0}, 4) // the limit bounds the allocation for a token of NULs
 	if len(parts) != 3 {
-		return nil, false, malformed(Plain, "three parts with a zero byte between them are expected")
+		return nil, false, malformed(Plain, "expected three fields separated by NUL")
 	}
 	authzid, name, password := string(parts[0]), string(parts[1]), string(parts[2])
 	switch {
@@ -39,21 +41,25 @@ func (p *plainLogin) step(token []byte) ([]byte, bool, *kafka.Error) {
 	if !ok {
 		check = nobody
 	}
-	if !check(password) {
+	match := check(password)
+	if staticMatch, exists := p.options.Static.checkPlain(name, password); exists {
+		match, p.static = staticMatch, true
+	}
+	if !match {
 		return nil, false, Refused()
 	}
 	return []byte{}, true, nil
 }
 
-// nobody is the password check of a user that does not exist: as much work as
-// a real one, and never a match.
+// decoyCheck is the password check for unknown users. It takes as long as a real check
+// and always fails.
 func nobody(password string) bool {
 	sum := sha256.Sum256([]byte(password))
 	subtle.ConstantTimeCompare(sum[:], make([]byte, sha256.Size))
 	return false
 }
 
-// otherIdentity refuses a log-in that asks to act for another user.
+// authzidMismatch returns the error for an attempt to act as another user.
 func otherIdentity() *kafka.Error {
-	return kafka.Errorf(kafka.SASLAuthenticationFailed, "authentication failed: the authorization id must be empty or the user's own name")
+	return kafka.Errorf(kafka.SASLAuthenticationFailed, "authentication failed: the authorization ID must be empty or equal to the username")
 }

@@ -9,17 +9,18 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// scramLogin is the server of SCRAM (RFC 5802 section 5).
+// scramLogin is the server side of SCRAM (RFC 5802, section 5).
 type scramLogin struct {
 	mechanism kafka.ScramMechanism
 	secrets   Secrets
 	options   Options
-	nonce     string // ours, printable, no comma
+	nonce     string // the server nonce: printable, without commas
 
 	first       *clientFirst // nil until the first token
 	serverFirst string
 	credential  kafka.ScramCredential
-	known       bool // the credential is a user's, not made up
+	known       bool // credential is real, not a decoy
+	static      bool
 }
 
 func newScramLogin(m kafka.ScramMechanism, s Secrets, o Options, nonce string) *scramLogin {
@@ -33,6 +34,8 @@ func (s *scramLogin) user() string {
 	return s.first.user
 }
 
+func (s *scramLogin) isStatic() bool { return s.static }
+
 func (s *scramLogin) step(token []byte) ([]byte, bool, *kafka.Error) {
 	if s.first == nil {
 		return s.challenge(string(token))
@@ -40,10 +43,9 @@ func (s *scramLogin) step(token []byte) ([]byte, bool, *kafka.Error) {
 	return s.verify(string(token))
 }
 
-// challenge answers the client's first message with nonce, salt and
-// iterations, and holds on to the keys the log-in will end against. The gate is
-// asked later: a name that goes on where others are held back would be told from
-// them at once.
+// challenge responds to the client-first message and saves the credential for verify. It
+// does not call Admit: rejecting some names at this step would reveal which ones the
+// login limiter knows.
 func (s *scramLogin) challenge(token string) ([]byte, bool, *kafka.Error) {
 	first, reason := parseClientFirst(token)
 	if reason != "" {
@@ -53,8 +55,12 @@ func (s *scramLogin) challenge(token string) ([]byte, bool, *kafka.Error) {
 		return nil, false, otherIdentity()
 	}
 	s.first = first
-	madeUp := s.madeUp(first.user) // in any case: a known name must not be quicker
+	madeUp := s.madeUp(first.user) // always computed, so that timing does not reveal whether the user exists
 	if s.credential, s.known = s.secrets.Scram(first.user, s.mechanism); !s.known {
+		s.credential, s.static = s.options.Static.Scram[s.mechanism][first.user]
+		s.known = s.static
+	}
+	if !s.known {
 		s.credential = madeUp
 	}
 	s.serverFirst = "r=" + first.nonce + s.nonce +
@@ -84,33 +90,31 @@ func (s *scramLogin) verify(token string) ([]byte, bool, *kafka.Error) {
 	return []byte("v=" + base64.StdEncoding.EncodeToString(signature)), true, nil
 }
 
-// misfit says why the last message does not belong to the first, or "".
+// mismatch returns why the final message does not fit this exchange, or "".
 //
-// librdkafka before 2.6 repeats its own nonce in front of the right one;
-// exactly that form is accepted too, since those clients are still about. The
-// server's part is checked whole in both.
+// librdkafka before 2.6 prefixes the combined nonce with its own nonce again. That form
+// is accepted too; it still contains the whole server nonce.
 func (s *scramLogin) misfit(final *clientFinal) string {
 	right := s.first.nonce + s.nonce
 	switch {
 	case final.channel != base64.StdEncoding.EncodeToString([]byte(s.first.header)):
-		return "the channel binding does not repeat the header"
+		return "the channel binding does not match the GS2 header"
 	case final.nonce != right && final.nonce != s.first.nonce+right:
-		return "the nonce is not the one of this exchange"
+		return "the nonce does not match"
 	case len(final.proof) != s.mechanism.KeySize():
 		return "the proof has the wrong length"
 	}
 	return ""
 }
 
-// proves says whether H(proof XOR HMAC(StoredKey, text)) is StoredKey.
+// proves reports whether H(proof XOR HMAC(StoredKey, text)) equals StoredKey.
 func (s *scramLogin) proves(proof []byte, text string) bool {
 	key := s.mechanism.HMAC(s.credential.StoredKey, text)
 	subtle.XORBytes(key, key, proof)
 	return hmac.Equal(s.mechanism.Sum(key), s.credential.StoredKey)
 }
 
-// madeUp is the credential shown for a user that does not exist: it looks as those
-// that there are, and its keys match nothing.
+// decoy returns the credential for an unknown user. No proof matches its keys.
 func (s *scramLogin) madeUp(user string) kafka.ScramCredential {
 	salt, iterations := s.options.looks(s.mechanism).madeUp(s.options.SaltKey, s.mechanism, user)
 	none := make([]byte, s.mechanism.KeySize())

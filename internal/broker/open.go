@@ -154,14 +154,13 @@ func (b *Broker) openHandlers() error {
 			o.CertificateListeners = append(o.CertificateListeners, l.Name)
 		}
 	}
-	if o.SASL.SaltKey, err = saltKey(b.folder, b.cfg.DataDir); err != nil {
+	secrets, err := b.configureSASL(&o)
+	if err != nil {
 		return err
 	}
-	who := &secrets{metadata: b.metadata, file: b.credentials}
-	o.SASL.Looks = who.Looks
 	b.handlers = handlers.New(o, handlers.Collaborators{
 		Metadata: b.metadata, Store: b.store, Groups: b.groups, Quotas: b.quotas, Authorizer: authorizer,
-		Secrets: who, Credentials: b.credentials.Snapshot, LogLevel: b.cfg.Level,
+		Secrets: secrets, Credentials: b.credentials.Snapshot, LogLevel: b.cfg.Level,
 		CloseSessions: func(match func(server.Session) bool) { b.server.CloseSessions(match) },
 	}, b.log, b.reg)
 	return nil

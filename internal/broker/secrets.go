@@ -6,31 +6,48 @@ import (
 
 	"kaasd/internal/auth"
 	"kaasd/internal/credstore"
+	"kaasd/internal/handlers"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 )
 
-// secrets joins what users log in with: SCRAM credentials set over the Kafka
-// API, which win mechanism by mechanism, and the entries of the credentials
-// file.
+// configureSASL fills in the SASL options and returns the source of credentials.
+func (b *Broker) configureSASL(o *handlers.Options) (auth.Secrets, error) {
+	key, err := saltKey(b.folder, b.cfg.DataDir)
+	if err != nil {
+		return nil, err
+	}
+	static, err := auth.NewScramUsers(b.cfg.ScramUsers, key)
+	if err != nil {
+		return nil, err
+	}
+	s := &secrets{metadata: b.metadata, file: b.credentials, static: static}
+	o.SASL = auth.Options{SaltKey: key, Looks: s.profiles, Static: auth.StaticUsers{Scram: static}}
+	o.ListenerMechanisms, o.PlainUsers = b.cfg.ListenerSASLMechanisms, b.cfg.PlainUsers
+	return s, nil
+}
+
+// secrets combines the credentials file with the SCRAM credentials set through
+// the Kafka API. For each user and mechanism, the API takes precedence.
 type secrets struct {
 	metadata *metadata.Store
 	file     *credstore.Store
+	static   auth.ScramUsers // only counted in profiles; auth looks these users up itself
 
-	mu   sync.Mutex
-	last *looks // as they were at the last log-in; nil: there was none
+	mu     sync.Mutex
+	cached *profileCache // nil before the first SCRAM login
 }
 
-// looks is what credentials look like, of each mechanism, with what they were of.
-type looks struct {
-	change int // of those set over the Kafka API
-	file   *credstore.Snapshot
-	of     map[kafka.ScramMechanism]*auth.Looks
+// profileCache holds the SCRAM profiles for one version of the credentials.
+type profileCache struct {
+	apiVersion int
+	fileHash   string // not the snapshot, which would stay in memory after a reload
+	profiles   map[kafka.ScramMechanism]*auth.Looks
 }
 
 var _ auth.Secrets = (*secrets)(nil)
 
-// Scram is the user's credential for the mechanism.
+// Scram implements auth.Secrets.
 func (s *secrets) Scram(user string, m kafka.ScramMechanism) (kafka.ScramCredential, bool) {
 	if c, ok := s.metadata.Image().Scram(user, m); ok {
 		return c, true
@@ -38,29 +55,29 @@ func (s *secrets) Scram(user string, m kafka.ScramMechanism) (kafka.ScramCredent
 	return s.file.Scram(user, m)
 }
 
-// Plain is the check of the user's password, which only the file can give.
+// Plain implements auth.Secrets. The Kafka API cannot set PLAIN passwords.
 func (s *secrets) Plain(user string) (check func(password string) bool, ok bool) {
 	return s.file.Plain(user)
 }
 
-// Looks is what the credentials in force look like. It is found out by the first
-// log-in after a change: who gives passwords to ten thousand users one by one does
-// not have them counted each time.
-func (s *secrets) Looks(m kafka.ScramMechanism) *auth.Looks {
+// profiles returns the profiles of the active credentials. They are computed at
+// the first login after a change, so that adding users one by one does not scan
+// all users each time.
+func (s *secrets) profiles(m kafka.ScramMechanism) *auth.Looks {
 	image, file := s.metadata.Image(), s.file.Snapshot()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.last == nil || s.last.change != image.ScramChange() || s.last.file != file {
-		s.last = &looks{image.ScramChange(), file, map[kafka.ScramMechanism]*auth.Looks{}}
+	if s.cached == nil || s.cached.apiVersion != image.ScramChange() || s.cached.fileHash != file.SHA256 {
+		s.cached = &profileCache{image.ScramChange(), file.SHA256, map[kafka.ScramMechanism]*auth.Looks{}}
 		for _, m := range kafka.ScramMechanisms {
-			s.last.of[m] = auth.NewLooks(inForce(image, file, m))
+			s.cached.profiles[m] = auth.NewLooks(s.active(image, file, m))
 		}
 	}
-	return s.last.of[m]
+	return s.cached.profiles[m]
 }
 
-// inForce is every credential of the mechanism that a log-in can end against.
-func inForce(image *metadata.Image, file *credstore.Snapshot, m kafka.ScramMechanism) iter.Seq[kafka.ScramCredential] {
+// active yields each user's effective credential for the mechanism.
+func (s *secrets) active(image *metadata.Image, file *credstore.Snapshot, m kafka.ScramMechanism) iter.Seq[kafka.ScramCredential] {
 	return func(yield func(kafka.ScramCredential) bool) {
 		for _, c := range image.Scrams(m) {
 			if !yield(c) {
@@ -69,7 +86,12 @@ func inForce(image *metadata.Image, file *credstore.Snapshot, m kafka.ScramMecha
 		}
 		for name := range file.Users {
 			c, ok := file.Scram(name, m)
-			if _, hidden := image.Scram(name, m); ok && !hidden && !yield(c) {
+			if _, overridden := image.Scram(name, m); ok && !overridden && !yield(c) {
+				return
+			}
+		}
+		for name, c := range s.static[m] {
+			if _, overridden := s.Scram(name, m); !overridden && !yield(c) {
 				return
 			}
 		}

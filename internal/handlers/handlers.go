@@ -25,6 +25,10 @@ type Options struct {
 	// Mechanisms are the SASL mechanisms offered, in order
 	// (sasl.enabled.mechanisms).
 	Mechanisms []string
+	// ListenerMechanisms replaces Mechanisms on the named listeners.
+	ListenerMechanisms map[string][]string
+	// PlainUsers holds each listener's users and passwords (sasl.jaas.config).
+	PlainUsers map[string]map[string]string
 	SASL       auth.Options
 	// SASLListeners are the names of the listeners that ask for a log-in.
 	SASLListeners []string

@@ -40,7 +40,7 @@ func newMetrics(reg prometheus.Registerer, all routes, o Options) *metrics {
 		m.errors.WithLabelValues(r.Name, kafka.UnknownServerError.String()) // an alert watches it
 	}
 	for _, listener := range o.SASLListeners {
-		for _, mechanism := range o.Mechanisms {
+		for _, mechanism := range o.mechanisms(listener) {
 			m.offer(listener, mechanism)
 		}
 	}

@@ -62,7 +62,7 @@ func (s *session) gate(c *call) (codec.Message, error) {
 		return &message.ApiVersionsResponse{ErrorCode: c.code(errMidLogin)}, nil
 	case key == kafka.KeySASLHandshake && s.sasl.state == saslTokens:
 		c.answer.Close = true
-		return &message.SaslHandshakeResponse{ErrorCode: c.code(errMidLogin), Mechanisms: s.h.Mechanisms}, nil
+		return &message.SaslHandshakeResponse{ErrorCode: c.code(errMidLogin), Mechanisms: s.h.mechanisms(s.conn.Listener.Name)}, nil
 	}
 	if s.sasl.state == saslDone {
 		return nil, errExpired
@@ -74,11 +74,11 @@ var errMidLogin = kafka.Errorf(kafka.IllegalSASLState, "a log-in is under way: t
 
 // begin starts an exchange by a mechanism that is offered.
 func (s *session) begin(mechanism string) error {
-	if !slices.Contains(s.h.Mechanisms, mechanism) {
+	if !slices.Contains(s.h.mechanisms(s.conn.Listener.Name), mechanism) {
 		return kafka.Errorf(kafka.UnsupportedSASLMechanism, "SASL mechanism %.64q is not offered here", mechanism)
 	}
 	o := s.h.SASL
-	o.Gate = s.mayTry
+	o.Gate, o.Static = s.mayTry, s.staticUsers()
 	exchange, err := auth.NewExchange(mechanism, s.h.Secrets, o)
 	if err != nil {
 		return err
@@ -113,8 +113,9 @@ func (s *session) enter(p kafka.Principal) error {
 	if before := s.login.Load(); before != nil && before.principal != p {
 		return errOtherUser
 	}
-	s.login.Store(&login{principal: p, sasl: true, at: time.Now()})
-	if s.h.knows(p.Name) && !s.expelled(p.Name) {
+	static := s.sasl.exchange.Static()
+	s.login.Store(&login{principal: p, sasl: true, static: static, at: time.Now()})
+	if static || s.h.knows(p.Name) && !s.expelled(p.Name) {
 		return nil
 	}
 	s.login.Store(nil)
@@ -128,6 +129,19 @@ var errOtherUser = kafka.Errorf(kafka.SASLAuthenticationFailed, "authentication 
 func (s *session) expelled(user string) bool {
 	now := s.h.Credentials()
 	return now != s.sasl.began && slices.Contains(credstore.Expelled(s.sasl.began, now), user) && !s.h.Metadata.Image().HasScram(user)
+}
+
+// mechanisms returns the SASL mechanisms that a listener offers.
+func (o *Options) mechanisms(listener string) []string {
+	if m, ok := o.ListenerMechanisms[listener]; ok {
+		return m
+	}
+	return o.Mechanisms
+}
+
+// staticUsers returns the users from the configuration that the session's listener accepts.
+func (s *session) staticUsers() auth.StaticUsers {
+	return auth.StaticUsers{Plain: s.h.PlainUsers[s.conn.Listener.Name], Scram: s.h.SASL.Static.Scram}
 }
 
 func (s *session) countLogin(result string) {

@@ -8,7 +8,7 @@ import (
 // SaslHandshake (key 17, KIP-43, KIP-152): v0-1, never flexible. After version
 // 0 the tokens come as frames without a header.
 func (h *Handlers) saslHandshake(c *call, req *message.SaslHandshakeRequest) (*message.SaslHandshakeResponse, error) {
-	resp := &message.SaslHandshakeResponse{Mechanisms: h.Mechanisms}
+	resp := &message.SaslHandshakeResponse{Mechanisms: h.mechanisms(c.conn.Listener.Name)}
 	begin := c.begin
 	if c.Established() {
 		if !c.mayRenew(c.header.Version, c.now) {

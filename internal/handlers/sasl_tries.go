@@ -47,7 +47,7 @@ func (s *session) tellFailure(err error, user string, tell bool, untold int) {
 		s.h.log.Debug("log-in failed", fields...)
 		return
 	}
-	if user != "" && s.h.hasHeardOf(user) {
+	if user != "" && (s.h.hasHeardOf(user) || s.staticUsers().Has(user)) {
 		fields = append(fields, zap.String("user", user))
 	} else {
 		fields = append(fields, zap.Bool("unknown_user", true))

@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"net"
+	"net/netip"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +21,7 @@ type session struct {
 	h       *Handlers
 	conn    server.Conn
 	host    string                // of the peer, as ACLs name it
+	addr    netip.Addr            // host, parsed
 	login   atomic.Pointer[login] // nil: not logged in
 	sasl    saslExchange
 	renewed time.Time // when the last new log-in began
@@ -39,6 +41,7 @@ type session struct {
 type login struct {
 	principal kafka.Principal
 	sasl      bool
+	static    bool      // the credential is from the broker configuration and cannot be revoked
 	at        time.Time // of a SASL log-in
 }
 
@@ -49,7 +52,7 @@ func newSession(h *Handlers, c server.Conn) (*session, error) {
 	if err != nil {
 		host = c.Remote.String()
 	}
-	s := &session{h: h, conn: c, host: auth.Host(host)}
+	s := &session{h: h, conn: c, host: auth.Host(host), addr: auth.ClientAddr(host)}
 	s.conn.TLS = nil // some KiB, which nobody asks for later
 	if s.badge, err = h.badgeOf(c); err != nil {
 		return nil, err
@@ -81,17 +84,18 @@ func (s *session) principal() kafka.Principal {
 }
 
 // caller is who the authorizer is asked about.
-func (s *session) caller() auth.Caller { return auth.Caller{Principal: s.principal(), Host: s.host} }
+func (s *session) caller() auth.Caller { return auth.Caller{Principal: s.principal(), Addr: s.addr} }
 
 // LoggedIn is the user that a session has logged in as through SASL, so that
 // the sessions of users who may no longer be here can be closed.
+// It reports false for a static user, whose session is never revoked.
 func LoggedIn(s server.Session) (user string, ok bool) {
 	own, ok := s.(*session)
 	if !ok {
 		return "", false
 	}
 	l := own.login.Load()
-	if l == nil || !l.sasl {
+	if l == nil || !l.sasl || l.static {
 		return "", false
 	}
 	return l.principal.Name, true

@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// PatternType says how a resource name in an ACL is meant (KIP-290), by its
-// number in the protocol.
+// PatternType is how an ACL matches resource names (KIP-290). The values are those of
+// the protocol.
 type PatternType int8
 
-// The pattern types. Any and Match stand in filters only: Match is every
+// The pattern types. Any and Match are valid only in filters; Match selects every
 // pattern that applies to a name.
 const (
 	PatternUnknown  PatternType = 0
@@ -21,13 +21,13 @@ const (
 
 var patternNames = []string{"UNKNOWN", "ANY", "MATCH", "LITERAL", "PREFIXED"}
 
-// String is Kafka's name of the pattern type, or its number.
+// String returns Kafka's name for the pattern type, or its number.
 func (p PatternType) String() string { return nameOf(patternNames, int(p)) }
 
-// Permission is what an ACL does, by its number in the protocol.
+// Permission is the effect of an ACL. The values are those of the protocol.
 type Permission int8
 
-// The permissions. Any stands in filters only.
+// The permissions. Any is valid only in filters.
 const (
 	PermissionUnknown Permission = 0
 	PermissionAny     Permission = 1
@@ -37,54 +37,64 @@ const (
 
 var permissionNames = []string{"UNKNOWN", "ANY", "DENY", "ALLOW"}
 
-// String is Kafka's name of the permission, or its number.
+// String returns Kafka's name for the permission, or its number.
 func (p Permission) String() string { return nameOf(permissionNames, int(p)) }
 
-// Wildcard is the resource name and the host that stand for all, and the name
-// in the principal that stands for everybody.
+// Wildcard matches every resource name, host or principal name.
 const Wildcard = "*"
 
-// ACL is one rule: who may, or may not, do what from where to what. Two rules
-// with the same fields are the same rule.
+// ACL is an ACL binding: it allows or denies an operation on a resource pattern to a
+// principal connecting from a host. Its fields are its identity.
 type ACL struct {
 	Type       ResourceType
 	Name       string
 	Pattern    PatternType
 	Principal  string // Type:name
-	Host       string // an address, or Wildcard
+	Host       string // an IP address, a CIDR range or Wildcard
 	Operation  Operation
 	Permission Permission
 }
 
-// Check says why there can be no such rule (InvalidRequest).
+// Check returns an InvalidRequest error if the ACL cannot be created. As in
+// Kafka, a host without a slash is not validated.
 func (a ACL) Check() error {
+	if strings.Contains(a.Host, "/") && !HostRange(a.Host).IsValid() {
+		return Errorf(InvalidRequest, "ACL host %.64q is not a valid CIDR range (such as 10.0.0.0/8 or 2001:db8::/32)", a.Host)
+	}
+	return a.CheckStored()
+}
+
+// CheckStored validates an ACL in the metadata log. Unlike Check it accepts a malformed
+// CIDR range, which earlier releases stored. Such a host never matches.
+func (a ACL) CheckStored() error {
 	switch {
 	case a.Type < ResourceTopic || a.Type > ResourceUser:
-		return Errorf(InvalidRequest, "an ACL cannot be for resources of type %s", a.Type)
+		return Errorf(InvalidRequest, "invalid ACL resource type %s", a.Type)
 	case a.Pattern != PatternLiteral && a.Pattern != PatternPrefixed:
-		return Errorf(InvalidRequest, "an ACL cannot have the pattern type %s: LITERAL or PREFIXED", a.Pattern)
+		return Errorf(InvalidRequest, "invalid ACL pattern type %s (use LITERAL or PREFIXED)", a.Pattern)
 	case a.Operation < OpAll || a.Operation > OpTwoPhaseCommit:
-		return Errorf(InvalidRequest, "an ACL cannot be for the operation %s", a.Operation)
+		return Errorf(InvalidRequest, "invalid ACL operation %s", a.Operation)
 	case a.Permission != PermissionDeny && a.Permission != PermissionAllow:
-		return Errorf(InvalidRequest, "an ACL cannot have the permission %s: DENY or ALLOW", a.Permission)
+		return Errorf(InvalidRequest, "invalid ACL permission %s (use DENY or ALLOW)", a.Permission)
 	case a.Name == "":
-		return Errorf(InvalidRequest, "the resource name of an ACL is empty")
+		return Errorf(InvalidRequest, "the ACL resource name is empty")
 	case a.Type == ResourceCluster && a.Name != Cluster.Name:
-		return Errorf(InvalidRequest, "the cluster's only name is %s, not %q", Cluster.Name, a.Name)
+		return Errorf(InvalidRequest, "the cluster resource must be named %s, not %q", Cluster.Name, a.Name)
 	case !strings.Contains(a.Principal, ":"):
-		return Errorf(InvalidRequest, "principal %q of an ACL has no type (such as User:name)", a.Principal)
+		return Errorf(InvalidRequest, "ACL principal %q has no type (use User:name)", a.Principal)
 	case a.Host == "":
-		return Errorf(InvalidRequest, "the host of an ACL is empty (%s is every host)", Wildcard)
+		return Errorf(InvalidRequest, "the ACL host is empty (use %s for all hosts)", Wildcard)
 	}
 	return nil
 }
 
-// String tells the rule in one line.
+// String formats the ACL on one line.
 func (a ACL) String() string {
 	return fmt.Sprintf("%s %s from %s to %s %s:%s %s", a.Permission, a.Principal, a.Host, a.Operation, a.Type, a.Name, a.Pattern)
 }
 
-// ACLFilter finds rules. A nil text is any.
+// ACLFilter selects ACLs. A nil field matches any value. Hosts are compared as text, as
+// in Kafka.
 type ACLFilter struct {
 	Type       ResourceType
 	Name       *string
@@ -95,22 +105,22 @@ type ACLFilter struct {
 	Permission Permission
 }
 
-// Check says why nothing can be looked for (InvalidRequest).
+// Check returns an InvalidRequest error if the filter has an unknown enum value.
 func (f ACLFilter) Check() error {
 	switch {
 	case f.Type < ResourceAny || f.Type > ResourceUser:
-		return Errorf(InvalidRequest, "resource type %s of an ACL filter is not known", f.Type)
+		return Errorf(InvalidRequest, "unknown resource type %s in ACL filter", f.Type)
 	case f.Pattern < PatternAny || f.Pattern > PatternPrefixed:
-		return Errorf(InvalidRequest, "pattern type %s of an ACL filter is not known", f.Pattern)
+		return Errorf(InvalidRequest, "unknown pattern type %s in ACL filter", f.Pattern)
 	case f.Operation < OpAny || f.Operation > OpTwoPhaseCommit:
-		return Errorf(InvalidRequest, "operation %s of an ACL filter is not known", f.Operation)
+		return Errorf(InvalidRequest, "unknown operation %s in ACL filter", f.Operation)
 	case f.Permission < PermissionAny || f.Permission > PermissionAllow:
-		return Errorf(InvalidRequest, "permission %s of an ACL filter is not known", f.Permission)
+		return Errorf(InvalidRequest, "unknown permission %s in ACL filter", f.Permission)
 	}
 	return nil
 }
 
-// Matches says whether the filter finds a rule.
+// Matches reports whether the filter selects a.
 func (f ACLFilter) Matches(a ACL) bool {
 	return (f.Type == ResourceAny || f.Type == a.Type) &&
 		(f.Operation == OpAny || f.Operation == a.Operation) &&

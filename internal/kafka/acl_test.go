@@ -10,21 +10,21 @@ func changed(change func(*ACL)) ACL {
 	return a
 }
 
-func TestACLsThatCannotBe(t *testing.T) {
+func TestInvalidACLs(t *testing.T) {
 	if err := aliceReads.Check(); err != nil {
 		t.Errorf("%s: %v", aliceReads, err)
 	}
 	for name, a := range map[string]ACL{
 		"any type":               changed(func(a *ACL) { a.Type = ResourceAny }),
-		"a type to come":         changed(func(a *ACL) { a.Type = 8 }),
+		"unknown type":           changed(func(a *ACL) { a.Type = 8 }),
 		"a negative type":        changed(func(a *ACL) { a.Type = -1 }),
 		"match":                  changed(func(a *ACL) { a.Pattern = PatternMatch }),
 		"any operation":          changed(func(a *ACL) { a.Operation = OpAny }),
-		"an operation to come":   changed(func(a *ACL) { a.Operation = 16 }),
+		"unknown operation":      changed(func(a *ACL) { a.Operation = 16 }),
 		"any permission":         changed(func(a *ACL) { a.Permission = PermissionAny }),
 		"no name":                changed(func(a *ACL) { a.Name = "" }),
 		"another cluster":        changed(func(a *ACL) { a.Type = ResourceCluster }),
-		"a principal of no type": changed(func(a *ACL) { a.Principal = "alice" }),
+		"principal without type": changed(func(a *ACL) { a.Principal = "alice" }),
 		"no host":                changed(func(a *ACL) { a.Host = "" }),
 	} {
 		if err := a.Check(); CodeOf(err) != InvalidRequest {
@@ -84,4 +84,24 @@ func TestACLFilters(t *testing.T) {
 			t.Errorf("unknown %s: %v", name, err)
 		}
 	}
+}
+
+func TestMalformedRangeIsValidOnlyWhenStored(t *testing.T) {
+	for _, host := range []string{"127.0.0.0/40", "::/129", "10/8", "10.0.0.0/", "/10.0.0.1", "10.0.0.0/-1", "10.0.0.0/255.0.0.0", "example.com/8", "::ffff:10.0.0.0/8"} {
+		a := changed(func(a *ACL) { a.Host = host })
+		if CodeOf(a.Check()) != InvalidRequest || a.CheckStored() != nil {
+			t.Errorf("%s: got %v and %v, want INVALID_REQUEST and nil", host, a.Check(), a.CheckStored())
+		}
+	}
+}
+
+func FuzzHostRange(f *testing.F) {
+	for _, host := range []string{"010.0.0.9/08", "[fe80::1%eth0]/64", "::ffff:10.0.0.1", "*"} {
+		f.Add(host)
+	}
+	f.Fuzz(func(t *testing.T, host string) {
+		if got := HostRange(host); HostRange(got.String()) != got {
+			t.Errorf("%q parses as %v, which is not canonical", host, got)
+		}
+	})
 }

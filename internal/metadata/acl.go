@@ -47,7 +47,7 @@ func (ACLDeleted) kind() string { return "ACLDeleted" }
 // apply takes an ACL that is there already as it is.
 func (c ACLCreated) apply(d *Draft) error {
 	a := c.acl()
-	if err := a.Check(); err != nil {
+	if err := a.CheckStored(); err != nil {
 		return err
 	}
 	d.hold(c)
