@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -22,14 +23,25 @@ func (l *Log) Append(b record.Batch, now time.Time) (storage.Appended, error) {
 	l.mu.Lock()
 	grown := int64(0)
 	a, err := l.append(b, now, &grown)
+	mustSync := err == nil && l.reachedFlushMessages()
 	l.mu.Unlock()
 	if grown > 0 {
 		l.waits.grew(grown)
+	}
+	if mustSync {
+		return a, l.Sync(context.Background())
 	}
 	if err == nil && l.cfg.Load().Flush == storage.FlushAlways && a.NextOffset > l.hw.Load() {
 		l.commit.kick(l)
 	}
 	return a, err
+}
+
+// reachedFlushMessages reports whether flush.messages requires an fsync that the
+// flush mode would not do anyway. The caller holds mu.
+func (l *Log) reachedFlushMessages() bool {
+	cfg := l.cfg.Load()
+	return cfg.FlushMessages > 0 && cfg.Flush != storage.FlushAlways && l.end.Load()-l.recovery >= cfg.FlushMessages
 }
 
 // append needs mu. grown is what became visible, in bytes.
@@ -41,6 +53,9 @@ func (l *Log) append(b record.Batch, now time.Time, grown *int64) (storage.Appen
 		return storage.Appended{}, errStopped
 	}
 	cfg := l.cfg.Load()
+	if int64(len(b)) > cfg.SegmentBytes && !l.tp.IsOwn() { // a metadata snapshot is one batch of any size
+		return storage.Appended{}, kafka.Errorf(kafka.RecordListTooLarge, "batch of %d bytes exceeds the topic's segment.bytes of %d", len(b), cfg.SegmentBytes)
+	}
 	dup, isDup, err := l.producers.judge(b)
 	if err != nil {
 		return storage.Appended{}, err
@@ -55,6 +70,9 @@ func (l *Log) append(b record.Batch, now time.Time, grown *int64) (storage.Appen
 	if cfg.Flush != storage.FlushAlways {
 		l.show(b.NextOffset(), l.segments())
 		*grown = int64(len(b))
+	}
+	if list := l.segments(); len(list) > 1 && list[len(list)-1].base == b.BaseOffset() {
+		l.queueRetention()
 	}
 	a := storage.Appended{BaseOffset: b.BaseOffset(), NextOffset: b.NextOffset(), AppendTime: -1, LogStart: l.start.Load()}
 	if cfg.AppendTime {

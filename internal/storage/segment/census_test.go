@@ -174,7 +174,7 @@ func TestDeletedProducersAreNotCounted(t *testing.T) {
 		appendBatch(t, l, from(1, 0))
 		appendBatch(t, l, from(2, 0))
 		if part == 2 {
-			l.retain(noon.Add(25 * s.o.ProducerExpiry))
+			l.retain(t.Context(), noon.Add(25*s.o.ProducerExpiry))
 		}
 	}
 	if err := s.Delete(kafka.TopicPartition{Topic: "orders", Partition: 1}, ordersID); err != nil {

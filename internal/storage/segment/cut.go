@@ -136,7 +136,7 @@ func (r *recovery) keep(seg *segment, pos int64) (string, error) {
 	name := fmt.Sprintf("%s.%d%s", seg.path, pos, cutSuffix)
 	err = vfs.WriteFile(r.fs, name, tail)
 	if errors.Is(err, vfs.ErrFull) { // better without them than without the partition
-		return "", r.fs.Remove(name + ".tmp")
+		return "", nil
 	}
 	return name, err
 }

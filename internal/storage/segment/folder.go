@@ -72,10 +72,53 @@ type properties struct {
 	nodeID    int32
 	epoch     int32 // leader epoch of the last start; -1: none
 	created   int64 // when the folder was, in ms of Unix time; 0: before that was noted
+
+	// validatedEpoch is the first leader epoch whose batches had MaxTimestamp
+	// validated, or -1 if the key is absent. Earlier releases ignore the key and
+	// drop it at startup, so it stays correct across a downgrade.
+	validatedEpoch int32
 }
 
 func (p properties) encode() []byte {
-	return fmt.Appendf(nil, "version=1\ncluster.id=%s\nnode.id=%d\nleader.epoch=%d\ncreated.ms=%d\n", p.clusterID, p.nodeID, p.epoch, p.created)
+	return fmt.Appendf(nil, "version=1\ncluster.id=%s\nnode.id=%d\nleader.epoch=%d\ncreated.ms=%d\nvalidated.epoch=%d\n",
+		p.clusterID, p.nodeID, p.epoch, p.created, p.validatedEpoch)
+}
+
+// write replaces meta.properties. If the disk has no space for a temporary file,
+// it overwrites the file in place, so that the broker can start and free space.
+func (p properties) write(fsys vfs.FS, dir string) error {
+	name, data := path.Join(dir, propertiesFile), p.encode()
+	err := vfs.WriteFile(fsys, name, data)
+	if errors.Is(err, vfs.ErrFull) && len(data) <= vfs.SectorSize && vfs.Exists(fsys, name) {
+		return overwriteLines(fsys, name, data)
+	}
+	return err
+}
+
+// overwriteLines replaces a text file with at most one sector of data. A sector
+// is written atomically, but not together with the file size. The shorter of the
+// old and new contents is therefore padded with newlines first.
+func overwriteLines(fsys vfs.FS, name string, data []byte) error {
+	old, err := vfs.ReadFile(fsys, name, vfs.SectorSize)
+	if err != nil {
+		return err
+	}
+	f, err := fsys.OpenWrite(name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	for _, content := range [][]byte{old, data} {
+		padded := bytes.Repeat([]byte{'\n'}, max(len(old), len(data)))
+		copy(padded, content)
+		if _, err := f.WriteAt(padded, 0); err != nil {
+			return err
+		}
+		if err := f.Sync(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // raise begins a new leader epoch at now. It is the next one, and not below the
@@ -94,7 +137,7 @@ func (p *properties) raise(now time.Time) error {
 }
 
 func decodeProperties(raw []byte) (properties, error) {
-	p, seen := properties{epoch: -1}, map[string]bool{}
+	p, seen := properties{epoch: -1, validatedEpoch: -1}, map[string]bool{}
 	for line := range strings.Lines(string(raw)) {
 		line = strings.TrimSpace(line)
 		key, value, _ := strings.Cut(line, "=")
@@ -109,14 +152,17 @@ func decodeProperties(raw []byte) (properties, error) {
 			}
 		case "cluster.id":
 			p.clusterID = value
-		case "node.id", "leader.epoch":
+		case "node.id", "leader.epoch", "validated.epoch":
 			n, err := strconv.ParseInt(value, 10, 32)
 			if err != nil || n < 0 {
 				return p, fmt.Errorf("%s: %s is %q, a number from 0 on is expected", propertiesFile, key, value)
 			}
-			if key == "node.id" {
+			switch key {
+			case "node.id":
 				p.nodeID = int32(n)
-			} else {
+			case "validated.epoch":
+				p.validatedEpoch = int32(n)
+			default:
 				p.epoch = int32(n)
 			}
 		case "created.ms":

@@ -181,7 +181,7 @@ func sum(raw []byte) []byte {
 // FuzzSmallFiles: epochs, properties, snapshots, topic ids and starts.
 func FuzzSmallFiles(f *testing.F) {
 	f.Add(epochs{{0, 0}, {3, 7}}.encode())
-	f.Add(properties{"cluster", 1, 2, 3}.encode())
+	f.Add(properties{"cluster", 1, 2, 3, 2}.encode())
 	f.Add(encodeMetadata(ordersID))
 	f.Add(encodeStart(orders, 5))
 	f.Add(newProducers(&census{most: 1}, new(sync.Mutex)).encode())
@@ -191,7 +191,12 @@ func FuzzSmallFiles(f *testing.F) {
 				t.Errorf("%v became %v, %v", e, again, err)
 			}
 		}
-		decodeProperties(raw)
+		if p, err := decodeProperties(raw); err == nil && p.epoch >= 0 {
+			if found := kafkaEvidence(nil, p.encode()); found != "" {
+				t.Errorf("%q is mistaken for Kafka's file: %s", p.encode(), found)
+			}
+		}
+		kafkaEvidence(nil, raw)
 		if len(raw) >= 6 {
 			binary.BigEndian.PutUint32(raw[2:], crc(raw[6:]))
 		}

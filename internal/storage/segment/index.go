@@ -49,8 +49,13 @@ func newIndex(base int64) *index {
 // add notes the batch at pos, of which the header is enough. interval is
 // index.interval.bytes.
 func (x *index) add(b record.Batch, pos int64, interval int) {
+	x.addWithTimestamp(b, b.MaxTimestamp(), pos, interval)
+}
+
+// addWithTimestamp is add with ts in place of the header's MaxTimestamp.
+func (x *index) addWithTimestamp(b record.Batch, ts, pos int64, interval int) {
 	rel := uint32(b.NextOffset() - 1 - x.base)
-	if ts := b.MaxTimestamp(); ts > x.max.ts {
+	if ts > x.max.ts {
 		x.max = timeEntry{ts: ts, rel: rel}
 	}
 	if x.since > interval*x.spread {

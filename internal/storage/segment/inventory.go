@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"go.uber.org/zap"
 
@@ -21,6 +22,9 @@ func (r *recovery) inventory() error {
 		return err
 	}
 	for _, name := range names {
+		if strings.HasSuffix(name, vfs.TempSuffix) {
+			r.l.store.removeTempFile(path.Join(r.dir, name))
+		}
 		if base, ok := parseBase(name, logSuffix); ok {
 			r.bases = append(r.bases, base)
 		}

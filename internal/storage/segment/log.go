@@ -21,14 +21,15 @@ type Log struct {
 	cfg   atomic.Pointer[storage.Config]
 
 	// The marks. They hold before the log is loaded when known is set.
-	known          atomic.Bool
-	serving        atomic.Bool // loaded, and the marks are set
-	start, end, hw atomic.Int64
-	segs           atomic.Pointer[[]*segment] // nil: not loaded; replaced, never changed
-	epochs         atomic.Pointer[epochs]     // as segs
-	handed         *handed                    // set before segs
-	failed         atomic.Pointer[failure]    // why the log is out of service
-	noted          atomic.Bool                // in Store.dirty
+	known           atomic.Bool
+	serving         atomic.Bool // loaded, and the marks are set
+	start, end, hw  atomic.Int64
+	segs            atomic.Pointer[[]*segment] // nil: not loaded; replaced, never changed
+	epochs          atomic.Pointer[epochs]     // as segs
+	handed          *handed                    // set before segs
+	failed          atomic.Pointer[failure]    // why the log is out of service
+	noted           atomic.Bool                // in Store.dirty
+	retentionQueued atomic.Bool                // in Store.rolled
 
 	waits  waits
 	commit committer

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/storage"
@@ -15,16 +16,16 @@ var none = storage.TimeOffset{Offset: -1, Timestamp: -1, Epoch: -1}
 
 // OffsetFor finds the first record at or after ts, in offset order.
 func (l *Log) OffsetFor(ctx context.Context, ts int64) (storage.TimeOffset, error) {
-	return l.search(func(list []*segment) (storage.TimeOffset, error) {
+	return l.search(ctx, func(list []*segment) (storage.TimeOffset, error) {
 		for _, seg := range list {
-			newest, err := l.newest(seg)
+			ok, err := l.reaches(ctx, seg, ts)
 			if err != nil {
 				return none, err
 			}
-			if newest < ts {
+			if !ok {
 				continue
 			}
-			if t, err := l.firstSince(seg, ts); err != nil || t.Offset >= 0 {
+			if t, err := l.firstSince(ctx, seg, ts); err != nil || t.Offset >= 0 {
 				return t, err
 			}
 		}
@@ -34,21 +35,21 @@ func (l *Log) OffsetFor(ctx context.Context, ts int64) (storage.TimeOffset, erro
 
 // MaxTimestamp finds the first record with the largest timestamp.
 func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
-	return l.search(func(list []*segment) (storage.TimeOffset, error) {
+	return l.search(ctx, func(list []*segment) (storage.TimeOffset, error) {
 		best := none
-		for _, seg := range list {
-			newest, err := l.newest(seg)
+		for _, seg := range slices.Backward(list) { // the newest record is usually near the end
+			ok, err := l.reaches(ctx, seg, max(best.Timestamp, 0))
 			if err != nil {
 				return none, err
 			}
-			if newest <= best.Timestamp {
+			if !ok {
 				continue
 			}
-			t, err := l.newestRecord(seg)
+			t, err := l.newestRecord(ctx, seg)
 			if err != nil {
 				return none, err
 			}
-			if t.Offset >= 0 && (best.Offset < 0 || t.Timestamp > best.Timestamp) {
+			if t.Offset >= 0 && t.Timestamp >= best.Timestamp {
 				best = t
 			}
 		}
@@ -57,7 +58,7 @@ func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
 }
 
 // search asks again when retention took a segment meanwhile.
-func (l *Log) search(ask func([]*segment) (storage.TimeOffset, error)) (storage.TimeOffset, error) {
+func (l *Log) search(ctx context.Context, ask func([]*segment) (storage.TimeOffset, error)) (storage.TimeOffset, error) {
 	if err := l.ready(); err != nil {
 		return none, err
 	}
@@ -66,6 +67,8 @@ func (l *Log) search(ask func([]*segment) (storage.TimeOffset, error)) (storage.
 		switch {
 		case err == nil:
 			return t, nil
+		case ctx.Err() != nil:
+			return none, ctx.Err()
 		case !errors.Is(err, errDead):
 			return none, l.readError(err)
 		}
@@ -75,33 +78,32 @@ func (l *Log) search(ask func([]*segment) (storage.TimeOffset, error)) (storage.
 	}
 }
 
-// firstSince finds the first record of seg at or after ts; none without error.
-func (l *Log) firstSince(seg *segment, ts int64) (storage.TimeOffset, error) {
-	pos, err := l.ask(seg, func(x *index) int64 { return x.position(x.olderThan(ts)) })
-	if err != nil {
-		return none, err
-	}
+// firstSince returns the first record in seg with a timestamp of at least ts.
+func (l *Log) firstSince(ctx context.Context, seg *segment, ts int64) (storage.TimeOffset, error) {
 	found := none
-	err = l.batches(seg, pos, ts, func(b record.Batch) bool {
-		found = firstIn(b, ts, l.start.Load())
+	err := l.batches(ctx, seg, ts, func(b record.Batch) bool {
+		if t := firstIn(b, ts, l.start.Load()); t.Timestamp >= ts {
+			found = t
+		}
 		return found.Offset < 0
 	})
 	return found, err
 }
 
-// newestRecord finds the first of the newest records of seg that consumers may
-// see.
-func (l *Log) newestRecord(seg *segment) (storage.TimeOffset, error) {
-	start, best := l.start.Load(), none
-	from := int64(0)
-	if newest, err := l.newest(seg); err == nil && seg.base >= start && seg.visible.Load() == seg.size.Load() {
-		if from, err = l.ask(seg, func(x *index) int64 { return x.position(x.olderThan(newest)) }); err != nil {
-			return none, err
-		}
+// newestRecord returns the first visible record with the largest timestamp in seg.
+func (l *Log) newestRecord(ctx context.Context, seg *segment) (storage.TimeOffset, error) {
+	newest, err := l.newest(ctx, seg)
+	if err != nil {
+		return none, err
 	}
-	err := l.batches(seg, from, 0, func(b record.Batch) bool {
-		if b.MaxTimestamp() > best.Timestamp {
-			if t := newestIn(b, start); t.Timestamp > best.Timestamp {
+	best, err := l.firstSince(ctx, seg, newest)
+	if err != nil || best.Offset >= 0 {
+		return best, err
+	}
+	// That record is deleted or not yet committed, so compare all the others.
+	err = l.batches(ctx, seg, 0, func(b record.Batch) bool {
+		if b.MaxTimestamp() > best.Timestamp || b.LeaderEpoch() < l.store.validatedEpoch {
+			if t := newestIn(b, l.start.Load()); t.Timestamp > best.Timestamp {
 				best = t
 			}
 		}
@@ -110,9 +112,31 @@ func (l *Log) newestRecord(seg *segment) (storage.TimeOffset, error) {
 	return best, err
 }
 
+// seekTimestamp returns a position in seg before which all records are older
+// than ts. Headers before legacyEnd may understate their timestamps.
+func (l *Log) seekTimestamp(ctx context.Context, seg *segment, ts int64) (pos, legacyEnd int64, err error) {
+	if ts < 0 {
+		return 0, 0, nil
+	}
+	scan, err := l.legacy(ctx, seg)
+	if err != nil {
+		return 0, 0, err
+	}
+	seek := func(x *index) int64 { return x.position(x.olderThan(ts)) }
+	if scan.maxTimestamp() >= ts {
+		return seek(scan.index), scan.end, nil
+	}
+	pos, err = l.ask(seg, seek)
+	return max(pos, scan.end), 0, err
+}
+
 // batches gives the visible batches of seg from pos on whose newest record is
 // at or after ts and that reach beyond the log's start, until more is false.
-func (l *Log) batches(seg *segment, pos, ts int64, more func(record.Batch) bool) error {
+func (l *Log) batches(ctx context.Context, seg *segment, ts int64, more func(record.Batch) bool) error {
+	pos, legacyEnd, err := l.seekTimestamp(ctx, seg, ts)
+	if err != nil {
+		return err
+	}
 	file, err := seg.acquire()
 	if err != nil {
 		return err
@@ -130,7 +154,10 @@ func (l *Log) batches(seg *segment, pos, ts int64, more func(record.Batch) bool)
 			return fmt.Errorf("%s at %d: %w", seg.path+logSuffix, pos, err)
 		}
 		size := b.Size()
-		if b.MaxTimestamp() >= ts && b.NextOffset() > l.start.Load() {
+		if (b.MaxTimestamp() >= ts || pos < legacyEnd) && b.NextOffset() > l.start.Load() {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
 			if scratch, err = readBatch(file, b, pos, scratch); err != nil {
 				return err
 			}
@@ -170,6 +197,11 @@ func newestIn(b record.Batch, start int64) storage.TimeOffset {
 	return best
 }
 
+// unopened stands in for the records of a batch that cannot be decoded.
 func unopened(b record.Batch, start int64) storage.TimeOffset {
-	return storage.TimeOffset{Offset: max(b.BaseOffset(), start), Timestamp: b.MaxTimestamp(), Epoch: b.LeaderEpoch()}
+	ts := b.MaxTimestamp()
+	if !b.AppendTime() {
+		ts = max(ts, b.BaseTimestamp())
+	}
+	return storage.TimeOffset{Offset: max(b.BaseOffset(), start), Timestamp: ts, Epoch: b.LeaderEpoch()}
 }

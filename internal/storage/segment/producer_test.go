@@ -159,11 +159,11 @@ func TestSilentProducersAreForgotten(t *testing.T) {
 	s := openStore(t, testOptions(vfs.Memory(), "/data"))
 	l := openLog(t, s, plain())
 	appendBatch(t, l, sequencedBatch(3, 0, 1))
-	l.retain(noon.Add(23 * time.Hour))
+	l.retain(t.Context(), noon.Add(23*time.Hour))
 	if _, err := l.Append(sequencedBatch(3, 7, 1), noon); kafka.CodeOf(err) != kafka.OutOfOrderSequenceNumber {
 		t.Errorf("after 23 h: %v", err)
 	}
-	l.retain(noon.Add(25 * time.Hour))
+	l.retain(t.Context(), noon.Add(25*time.Hour))
 	if a := appendBatch(t, l, sequencedBatch(3, 7, 1)); a.BaseOffset != 1 {
 		t.Errorf("after 25 h: %+v", a)
 	}

@@ -64,7 +64,7 @@ func TestRecordsAreSent(t *testing.T) {
 			store := openStore(t, testOptions(c.fs, t.TempDir()))
 			defer stop(t, store)
 			config := plain()
-			config.SegmentBytes = 1
+			config.SegmentBytes = int64(len(large))
 			l := openLog(t, store, config)
 			appendBatch(t, l, c.first)
 			for range c.segments {

@@ -3,14 +3,11 @@ package segment
 import (
 	"context"
 	"errors"
-	"math"
 	"path"
-	"time"
 
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -82,7 +79,7 @@ func (l *Log) drop(offset int64) {
 		n++
 	}
 	l.mu.Unlock()
-	if n == 0 {
+	if n == 0 || l.failed.Load() != nil { // after Delete, the paths may belong to a new topic
 		return
 	}
 	err := l.store.o.FS.SyncDir(l.dir())
@@ -106,86 +103,5 @@ func (l *Log) drop(offset int64) {
 	if err != nil && l.failed.Load() == nil {
 		l.store.metrics.errors.WithLabelValues("retain").Inc()
 		l.logger().Error("delete old segments", zap.Error(err))
-	}
-}
-
-// retain does one pass of retention: by age, then by size. A log that was not
-// used is looked at only if the checkpoint says that something is due.
-func (l *Log) retain(now time.Time) {
-	cfg := l.cfg.Load()
-	if !l.due(now, cfg) || l.ready() != nil {
-		return
-	}
-	l.mu.Lock()
-	l.producers.expire(now, l.store.o.ProducerExpiry)
-	l.mu.Unlock()
-	l.rollExpired(now, cfg)
-	list := l.segments()
-	n, left := 0, sizeOf(list)
-	for n < len(list)-1 {
-		size := list[n].size.Load()
-		tooMuch := cfg.RetentionBytes >= 0 && left-size >= cfg.RetentionBytes
-		if list[n].next.Load() > l.start.Load() && !tooMuch && !l.expired(list[n], now, cfg) {
-			break
-		}
-		left -= size
-		n++
-	}
-	if n > 0 {
-		l.drop(list[n].base)
-	}
-}
-
-// due says whether the pass has anything to do on this log.
-func (l *Log) due(now time.Time, cfg *storage.Config) bool {
-	if l.serving.Load() {
-		return true
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	m := l.mark
-	if m == nil || !l.known.Load() {
-		return false
-	}
-	old := cfg.RetentionAge >= 0 && m.oldest >= 0 && m.oldest < now.Add(-cfg.RetentionAge).UnixMilli()
-	return old && m.bytes > 0 || cfg.RetentionBytes >= 0 && m.bytes > cfg.RetentionBytes
-}
-
-// expired says whether the newest record of a segment is too old. Records
-// without a time never are.
-func (l *Log) expired(seg *segment, now time.Time, cfg *storage.Config) bool {
-	if cfg.RetentionAge < 0 || seg.size.Load() == 0 {
-		return false
-	}
-	newest, err := l.newest(seg)
-	return err == nil && newest >= 0 && newest < now.Add(-cfg.RetentionAge).UnixMilli()
-}
-
-// newest is the largest timestamp of a segment, from its index when nobody has
-// looked yet; -1 when there is none.
-func (l *Log) newest(seg *segment) (int64, error) {
-	if ts := seg.maxTS.Load(); ts != noTime {
-		return ts, nil
-	}
-	if seg.size.Load() == 0 {
-		return -1, nil
-	}
-	ts, err := l.ask(seg, func(x *index) int64 { return x.max.ts })
-	if err != nil {
-		return math.MaxInt64, err
-	}
-	return ts, nil
-}
-
-// rollExpired seals the active segment when all of it has expired.
-func (l *Log) rollExpired(now time.Time, cfg *storage.Config) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	seg := l.last()
-	if seg == nil || l.failed.Load() != nil || l.hw.Load() < l.end.Load() || !l.expired(seg, now, cfg) {
-		return
-	}
-	if _, err := l.roll(now); err != nil {
-		l.report("retain", err)
 	}
 }

@@ -3,10 +3,12 @@ package segment
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/vfs"
 )
 
 func TestDeleteRecords(t *testing.T) {
@@ -95,7 +97,7 @@ func TestRetention(t *testing.T) {
 		"some":              {func(c *storage.Config) { c.RetentionAge = time.Hour }, time.Hour + 20*time.Second, 10, 20},
 		"all":               {func(c *storage.Config) { c.RetentionAge = time.Hour }, 2 * time.Hour, 40, 40},
 		"size":              {func(c *storage.Config) { c.RetentionBytes = 1000 }, 0, 20, 30},
-		"size of nothing":   {func(c *storage.Config) { c.RetentionBytes = 0 }, 0, 35, 39},
+		"size of nothing":   {func(c *storage.Config) { c.RetentionBytes = 0 }, 0, 40, 40},
 		"age before size":   {func(c *storage.Config) { c.RetentionAge, c.RetentionBytes = time.Hour, 1<<20 }, 2 * time.Hour, 40, 40},
 		"large enough":      {func(c *storage.Config) { c.RetentionBytes = 1 << 20 }, 0, 0, 0},
 		"the newest counts": {func(c *storage.Config) { c.RetentionAge = time.Millisecond }, 0, 30, 39},
@@ -118,7 +120,7 @@ func TestRetention(t *testing.T) {
 				if tt.after == 0 {
 					now = noon.Add(39 * time.Second)
 				}
-				l.retain(now)
+				l.retain(t.Context(), now)
 				if start := l.Offsets().Start; start < tt.start || start > tt.end {
 					t.Errorf("start %d, want %d to %d", start, tt.start, tt.end)
 				}
@@ -185,4 +187,93 @@ func TestReadersOutliveRetention(t *testing.T) {
 		}
 		stop(t, s)
 	})
+}
+
+func wantStart(t *testing.T, l *Log, want int64) {
+	t.Helper()
+	if got := l.Offsets().Start; got != want {
+		t.Errorf("log start offset = %d, want %d", got, want)
+	}
+}
+
+func TestSegmentWithoutTimestampsAgesFromLastWrite(t *testing.T) {
+	each(t, func(t *testing.T, o Options) {
+		c := plain()
+		c.RetentionAge = time.Hour
+		s := openStore(t, o)
+		appendBatch(t, openLog(t, s, c), batch(1, -1, "x"))
+		stop(t, s)
+		s = openStore(t, o)
+		defer stop(t, s)
+		l := openLog(t, s, c)
+		s.retain(t.Context(), time.Now())
+		wantStart(t, l, 0)
+		s.retain(t.Context(), time.Now().Add(2*time.Hour))
+		wantStart(t, l, 1)
+	})
+}
+
+func TestRetentionCoversUnusedLogs(t *testing.T) {
+	for name, prepare := range map[string]func(*testing.T, Options){
+		"recovered at startup": func(*testing.T, Options) {},
+		"checkpoint without a timestamp": func(t *testing.T, o Options) {
+			for range 2 {
+				s := openStore(t, o)
+				values(t, openLog(t, s, small()), 9)
+				stop(t, s)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := killed(t)
+			prepare(t, o)
+			s := openStore(t, o)
+			defer stop(t, s)
+			c := small()
+			c.RetentionAge = time.Minute
+			l := openLog(t, s, c)
+			s.retain(t.Context(), noon.Add(time.Hour))
+			wantStart(t, l, 10)
+		})
+	}
+}
+
+func TestRetentionRunsAfterRoll(t *testing.T) {
+	for name, tt := range map[string]struct {
+		bytes int64
+		age   time.Duration
+		start int64
+	}{
+		"size":                                 {10, -1, 6},
+		"age":                                  {-1, time.Second, 6},
+		"backfill waits for the periodic pass": {-1, time.Hour, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := openStore(t, testOptions(vfs.Memory(), "/data"))
+				go s.Run(t.Context())
+				c := small()
+				c.RetentionBytes, c.RetentionAge = tt.bytes, tt.age
+				l := openLog(t, s, c)
+				for range 7 {
+					time.Sleep(2 * time.Second)
+					appendBatch(t, l, batch(1, 1000, "value 0"))
+				}
+				synctest.Wait()
+				wantStart(t, l, tt.start)
+			})
+		})
+	}
+}
+
+func TestRetentionKeepsConcurrentAppend(t *testing.T) {
+	s := openStore(t, testOptions(vfs.Memory(), "/data"))
+	defer stop(t, s)
+	l := openLog(t, s, plain())
+	appendBatch(t, l, batch(1, 0, "expired"))
+	l.deleteOldSegments(noon, l.cfg.Load(), func(*segment) bool {
+		appendBatch(t, l, batch(1, noon.UnixMilli(), "fresh"))
+		return true
+	})
+	wantStart(t, l, 0)
 }

@@ -2,6 +2,7 @@ package segment
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 )
@@ -100,5 +102,58 @@ func TestVerifyLeavesAloneWhatIsInUse(t *testing.T) {
 	}
 	if diff := cmp.Diff(before, c.Calls()); diff != "" {
 		t.Errorf("verify changes something:\n%s", diff)
+	}
+}
+
+func TestStartOnFullDisk(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	commitMetadata := func(s *Store) {
+		cfg := plain()
+		cfg.Strict, cfg.Flush = true, storage.FlushAlways
+		l, err := s.Open(kafka.TopicPartition{Topic: "__kaasd_metadata"}, otherID, cfg)
+		must(t, err)
+		must(t, l.Wait(t.Context(), appendBatch(t, l, batch(1, 0, "change")).NextOffset))
+	}
+	s := openStore(t, testOptions(c, "/data"))
+	commitMetadata(s)
+	appendBatch(t, openLog(t, s, plain()), batch(3, 0, "x"))
+	stop(t, s)
+
+	c.SetFree(0)
+	c.Fail(func(call string) error {
+		if strings.HasPrefix(call, "create ") {
+			return vfs.ErrFull
+		}
+		return nil
+	})
+	s = openStore(t, testOptions(c, "/data"))
+	if got := len(values(t, openLog(t, s, plain()), 0)); got != 3 {
+		t.Errorf("read %d records, want 3", got)
+	}
+	commitMetadata(s)
+	must(t, s.Delete(orders, ordersID))
+	s.work.Wait()
+
+	after := openStore(t, testOptions(c.AfterPowerCut(0), "/data"))
+	defer stop(t, after)
+	if after.Epoch() <= s.Epoch() {
+		t.Errorf("leader epoch = %d, want more than %d", after.Epoch(), s.Epoch())
+	}
+	commitMetadata(after)
+}
+
+func TestInMemoryStoreIsBounded(t *testing.T) {
+	s := openStore(t, testOptions(vfs.BoundedMemory(1<<20), "/data"))
+	defer stop(t, s)
+	for range 2 { // deleting the topic frees its space
+		l := openLog(t, s, plain())
+		for range 10 {
+			appendBatch(t, l, sized(100<<10))
+		}
+		if _, err := l.Append(sized(100<<10), noon); kafka.CodeOf(err) != kafka.KafkaStorageError {
+			t.Fatalf("append beyond the capacity: got %v, want KafkaStorageError", err)
+		}
+		must(t, s.Delete(orders, ordersID))
+		s.work.Wait()
 	}
 }

@@ -22,7 +22,7 @@ func (s *Store) Run(ctx context.Context) error {
 	var g errgroup.Group
 	g.Go(func() error { s.sweep(); return nil })
 	g.Go(func() error { s.every(ctx, s.o.FlushInterval, nil, func(time.Time) { s.flush() }); return nil })
-	g.Go(func() error { s.every(ctx, s.o.RetentionInterval, nil, s.retain); return nil })
+	g.Go(func() error { s.runRetention(ctx); return nil })
 	g.Go(func() error {
 		s.every(ctx, s.o.CheckpointInterval, s.stale, func(time.Time) { s.tryCheckpoint() })
 		return nil
@@ -70,17 +70,6 @@ func (s *Store) flush() {
 	}
 	g.Wait()
 	s.files.trim()
-}
-
-// retain looks for what is too old or too much.
-func (s *Store) retain(now time.Time) {
-	for _, l := range s.all() {
-		if s.isClosing() {
-			return
-		}
-		l.retain(now)
-	}
-	s.files.sweep()
 }
 
 func (s *Store) tryCheckpoint() {

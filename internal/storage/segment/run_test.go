@@ -311,3 +311,23 @@ func follow(t *testing.T, l *Log, until int64) {
 		slice.Records.Release()
 	}
 }
+
+func TestFlushMessages(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	s := openStore(t, testOptions(c, "/data"))
+	defer stop(t, s)
+	cfg := plain()
+	cfg.Flush, cfg.FlushMessages = storage.FlushOS, 2
+	l := openLog(t, s, cfg)
+	for range 101 {
+		appendBatch(t, l, batch(1, 0, "x"))
+	}
+	if got := strings.Count(strings.Join(brief(c.Calls()), "\n"), "sync 00.log"); got != 50 {
+		t.Errorf("got %d fsyncs, want 50", got)
+	}
+	after := openStore(t, testOptions(c.AfterPowerCut(0), "/data"))
+	defer stop(t, after)
+	if got := len(values(t, openLog(t, after, cfg), 0)); got != 100 {
+		t.Errorf("%d records survive a power failure, want 100", got)
+	}
+}

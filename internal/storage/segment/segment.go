@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"kaasd/internal/storage/vfs"
 )
@@ -42,6 +43,8 @@ type segment struct {
 	before  atomic.Int64 // the offset that visible ends before; -1 while both change
 	next    atomic.Int64 // offset behind the last batch
 	maxTS   atomic.Int64 // largest timestamp, or noTime
+
+	legacy atomic.Pointer[legacyScan] // nil until scanned
 
 	idxMu sync.RWMutex
 	live  *index // of the active segment; those of sealed ones are cached
@@ -118,6 +121,14 @@ func (s *segment) open() (vfs.File, error) {
 		return nil, fmt.Errorf("%s has %d bytes, %d were written: it was cut from outside", name, size, s.size.Load())
 	}
 	return s.files.fs.OpenWrite(name)
+}
+
+func (s *segment) modTime() (time.Time, error) { return s.files.fs.ModTime(s.path + logSuffix) }
+
+// writtenBefore reports whether the last write is known to precede t.
+func (s *segment) writtenBefore(t time.Time) bool {
+	written, err := s.modTime()
+	return err == nil && written.Before(t)
 }
 
 // show lets consumers see the first size bytes, which end before an offset. One

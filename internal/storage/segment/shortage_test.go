@@ -122,7 +122,7 @@ func starve(t *testing.T, flush storage.Flush, spare int64) {
 			}
 		}
 		s.flush()
-		s.retain(noon)
+		s.retain(t.Context(), noon)
 		s.tryCheckpoint()
 	}
 	if err := s.Healthy(); err != nil {

@@ -33,10 +33,11 @@ type Store struct {
 	metrics *metrics
 	lock    io.Closer
 
-	clusterID string
-	epoch     int32
-	fresh     bool
-	clean     bool // the last stop was one
+	clusterID      string
+	epoch          int32
+	validatedEpoch int32 // see properties.validatedEpoch
+	fresh          bool
+	clean          bool // the last stop was one
 
 	files   *files
 	indexes *indexCache
@@ -46,6 +47,7 @@ type Store struct {
 	cold    chan struct{} // bounds reads of old segments at once
 	relief  chan struct{} // bounds syncs that set descriptors free
 	stale   chan struct{} // the checkpoint is out of date
+	rolled  chan *Log     // logs waiting for retainAfterRoll
 
 	broken  atomic.Pointer[failure] // the first promise broken
 	short   shortage
@@ -72,7 +74,10 @@ func Open(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error)
 	if err := o.FS.MkdirAll(o.Dir); err != nil {
 		return nil, fmt.Errorf("make data folder %s: %w", o.Dir, err)
 	}
-	var err error
+	err := RejectKafkaDir(o.FS, o.Dir)
+	if err != nil {
+		return nil, err
+	}
 	if s.lock, err = lockFolder(o.FS, o.Dir); err != nil {
 		return nil, err
 	}
@@ -106,6 +111,7 @@ func newStore(o Options, log *zap.Logger) *Store {
 		cold:    make(chan struct{}, o.ColdThreads),
 		relief:  make(chan struct{}, max(o.FlushThreads/4, 1)),
 		stale:   make(chan struct{}, 1),
+		rolled:  make(chan *Log, retentionQueueSize),
 		stopped: make(chan struct{}),
 		logs:    map[kafka.TopicPartition]*Log{},
 		dirty:   map[*Log]struct{}{},
@@ -135,7 +141,11 @@ func (s *Store) open() error {
 	if err := p.raise(time.Now()); err != nil {
 		return err
 	}
-	s.clusterID, s.epoch = p.clusterID, p.epoch
+	if p.validatedEpoch < 0 {
+		p.validatedEpoch = p.epoch
+	}
+	s.clusterID, s.epoch, s.validatedEpoch = p.clusterID, p.epoch, p.validatedEpoch
+	s.removeTempFiles()
 	return s.begun(p)
 }
 
@@ -143,7 +153,7 @@ func (s *Store) open() error {
 // anything else is written.
 func (s *Store) begun(p properties) error {
 	fsys, dir := s.o.FS, s.o.Dir
-	if err := vfs.WriteFile(fsys, path.Join(dir, propertiesFile), p.encode()); err != nil {
+	if err := p.write(fsys, dir); err != nil {
 		return fmt.Errorf("write %s: %w", propertiesFile, err)
 	}
 	if err := fsys.Remove(path.Join(dir, cleanFile)); err != nil && !missing(err) {
@@ -153,6 +163,22 @@ func (s *Store) begun(p properties) error {
 		return fmt.Errorf("sync data folder %s: %w", dir, err)
 	}
 	return nil
+}
+
+// removeTempFiles removes what a crash left of the store's top-level temporary
+// files. Other programs' files stay. Recovery cleans the partition directories.
+func (s *Store) removeTempFiles() {
+	for _, name := range []string{propertiesFile, checkpointFile, cleanFile} {
+		if temp := path.Join(s.o.Dir, name+vfs.TempSuffix); vfs.Exists(s.o.FS, temp) {
+			s.removeTempFile(temp)
+		}
+	}
+}
+
+func (s *Store) removeTempFile(name string) {
+	if err := s.o.FS.Remove(name); err != nil && !missing(err) {
+		s.log.Warn("cannot remove temporary file", zap.Error(err))
+	}
 }
 
 // readMarks reads the checkpoint. A damaged one is as good as none.
@@ -178,7 +204,7 @@ func (s *Store) readProperties() (properties, error) {
 	raw, err := vfs.ReadFile(s.o.FS, path.Join(s.o.Dir, propertiesFile), smallFile)
 	if missing(err) {
 		s.fresh = true
-		p := properties{clusterID: s.o.ClusterID, nodeID: s.o.NodeID, epoch: -1}
+		p := properties{clusterID: s.o.ClusterID, nodeID: s.o.NodeID, epoch: -1, validatedEpoch: -1}
 		if p.clusterID == "" {
 			p.clusterID = newClusterID()
 		}

@@ -168,3 +168,25 @@ func TestHighWatermark(t *testing.T) {
 		stop(t, s)
 	})
 }
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestStartupRemovesTempFiles(t *testing.T) {
+	o := killed(t)
+	kept := map[string]bool{"checkpoint.tmp": false, "clean.tmp": false, "meta.properties.tmp": false,
+		"orders-0/00000000000000000000.index.tmp": false, "notes.tmp": true}
+	for name := range kept {
+		must(t, vfs.WriteFile(o.FS, "/data/"+name, []byte("x")))
+	}
+	defer stop(t, openStore(t, o))
+	for name, want := range kept {
+		if got := vfs.Exists(o.FS, "/data/"+name); got != want {
+			t.Errorf("%s exists = %v, want %v", name, got, want)
+		}
+	}
+}

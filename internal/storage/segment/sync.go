@@ -99,7 +99,11 @@ func (l *Log) takeJob(active bool) job {
 func (l *Log) run(j job) error {
 	fsys, dir := l.store.o.FS, l.dir()
 	if j.epochs != nil {
-		if err := vfs.WriteFile(fsys, path.Join(dir, epochFile), j.epochs); err != nil {
+		// A strict log rebuilds its epochs from the batches at startup. It must
+		// commit on a full disk, or no topic could be deleted to free space.
+		err := vfs.WriteFile(fsys, path.Join(dir, epochFile), j.epochs)
+		optional := l.cfg.Load().Strict && errors.Is(err, vfs.ErrFull)
+		if err != nil && !optional {
 			return err
 		}
 	}

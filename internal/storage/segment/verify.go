@@ -32,6 +32,9 @@ func Verify(fsys vfs.FS, dir string, report func(Finding)) error {
 	if err != nil {
 		return fmt.Errorf("list data folder %s: %w", dir, err)
 	}
+	if err := RejectKafkaDir(fsys, dir); err != nil {
+		return err
+	}
 	v := verifier{fs: fsys, root: dir, report: report}
 	if !vfs.Exists(fsys, path.Join(dir, propertiesFile)) {
 		return fmt.Errorf("%s is no data folder: it has no %s", dir, propertiesFile)

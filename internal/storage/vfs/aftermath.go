@@ -6,14 +6,14 @@ import (
 	"slices"
 )
 
-// sector is what a disk writes whole.
-const sector = 512
+// SectorSize is the number of bytes that a disk writes atomically.
+const SectorSize = 512
 
 // AfterKill is what is found after the process died: the kernel keeps every
 // byte it was given. The copy is an ordinary Crash, so that the way back up
 // can be cut as well.
 func (c *Crash) AfterKill() *Crash {
-	return c.aftermath(func(n *node) *node { return n.copy(n.names, n.data) })
+	return c.aftermath(func(n *node) *node { return n.copy(n.names, n.data.bytes()) })
 }
 
 // AfterPowerCut is what is found after the machine lost power: what was synced,
@@ -56,7 +56,7 @@ func (n *node) rebuild(pick func(*node) *node) *node {
 // copy is a node of the same kind with these contents.
 func (n *node) copy(names map[string]*node, data []byte) *node {
 	if n.names == nil {
-		return &node{data: slices.Clone(data)}
+		return &node{data: newBlocks(data), modified: n.modified}
 	}
 	left := &node{names: maps.Clone(names)}
 	if left.names == nil {
@@ -67,16 +67,16 @@ func (n *node) copy(names map[string]*node, data []byte) *node {
 
 // torn mixes synced and unsynced bytes sector by sector.
 func (n *node) torn(dice *rand.Rand) []byte {
-	size := len(n.durable)
+	data, size := n.data.bytes(), len(n.durable)
 	if dice.IntN(2) == 0 {
-		size = len(n.data)
+		size = len(data)
 	}
 	mixed := make([]byte, size)
 	copy(mixed, n.durable)
-	for at := 0; at < size; at += sector {
-		if dice.IntN(2) == 0 && at < len(n.data) {
-			end := min(at+sector, size)
-			copy(mixed[at:end], n.data[at:])
+	for at := 0; at < size; at += SectorSize {
+		if dice.IntN(2) == 0 && at < len(data) {
+			end := min(at+SectorSize, size)
+			copy(mixed[at:end], data[at:])
 		}
 	}
 	return mixed
@@ -85,7 +85,7 @@ func (n *node) torn(dice *rand.Rand) []byte {
 // settle makes everything below durable.
 func (n *node) settle() {
 	if n.names == nil {
-		n.durable = slices.Clone(n.data)
+		n.durable = n.data.bytes()
 		return
 	}
 	n.durableNames = maps.Clone(n.names)

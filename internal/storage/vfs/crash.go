@@ -7,6 +7,7 @@ import (
 	"path"
 	"strings"
 	"sync"
+	"time"
 )
 
 // ErrCut is every call's answer once a Crash was cut.
@@ -155,6 +156,14 @@ func (c *Crash) Stat(name string) (int64, error) {
 		return 0, err
 	}
 	return c.mem.Stat(name)
+}
+
+// ModTime implements FS.
+func (c *Crash) ModTime(name string) (time.Time, error) {
+	if err := c.alive(); err != nil {
+		return time.Time{}, err
+	}
+	return c.mem.ModTime(name)
 }
 
 // Rename moves a file or folder.

@@ -4,6 +4,7 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"time"
 )
 
 // FS is what the logs need of a file system. All methods may be called
@@ -18,6 +19,8 @@ type FS interface {
 	ReadDir(name string) ([]string, error)
 	// Stat gives the size of a file in bytes.
 	Stat(name string) (int64, error)
+	// ModTime returns the time of the last write to a file.
+	ModTime(name string) (time.Time, error)
 	// Rename moves a file or folder within one folder, over what is there.
 	Rename(from, to string) error
 	// Remove unlinks a file or an empty folder.
@@ -82,21 +85,29 @@ func ReadFile(fsys FS, name string, limit int64) ([]byte, error) {
 // reader sees the old bytes or the new. The new ones are durable on return,
 // the name once its folder is synced.
 func WriteFile(fsys FS, name string, data []byte) error {
-	temp := name + ".tmp"
-	if err := write(fsys, temp, data, true); err != nil {
-		return err
-	}
-	return fsys.Rename(temp, name)
+	return replace(fsys, name, data, true)
 }
 
 // WriteUnsynced is WriteFile without waiting for the disk: after a power cut
 // the file may be anything.
 func WriteUnsynced(fsys FS, name string, data []byte) error {
-	temp := name + ".tmp"
-	if err := write(fsys, temp, data, false); err != nil {
-		return err
+	return replace(fsys, name, data, false)
+}
+
+// TempSuffix ends the names of the temporary files of WriteFile and
+// WriteUnsynced. A crash can leave them behind.
+const TempSuffix = ".tmp"
+
+func replace(fsys FS, name string, data []byte, sync bool) error {
+	temp := name + TempSuffix
+	err := write(fsys, temp, data, sync)
+	if err == nil {
+		err = fsys.Rename(temp, name)
 	}
-	return fsys.Rename(temp, name)
+	if err != nil {
+		_ = fsys.Remove(temp) // best effort; it may not exist
+	}
+	return err
 }
 
 func write(fsys FS, name string, data []byte, sync bool) error {

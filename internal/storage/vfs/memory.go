@@ -10,20 +10,25 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 )
 
 // memory is a tree of nodes. Crash sits on the same tree and keeps beside each
 // node what a power cut leaves of it.
 type memory struct {
-	mu    sync.RWMutex
-	root  *node
-	track bool // keep what is durable, for Crash
+	mu       sync.RWMutex
+	root     *node
+	capacity int64
+	used     int64 // total size of the linked files
+	track    bool  // keep what is durable, for Crash
 }
 
 // node is a folder (names not nil) or a file.
 type node struct {
-	names map[string]*node
-	data  []byte
+	names    map[string]*node
+	data     blocks
+	modified time.Time
+	unlinked bool
 
 	durable      []byte           // of a file: as of the last sync
 	durableNames map[string]*node // of a folder: as of the last sync
@@ -33,8 +38,17 @@ type node struct {
 // Memory is a file system that holds everything in memory.
 func Memory() FS { return newMemory() }
 
+// BoundedMemory returns an in-memory file system whose Free and Total describe a
+// disk of capacity bytes. Writes are not rejected: the caller enforces the limit
+// by checking Free, and can therefore still record deletions when it is reached.
+func BoundedMemory(capacity int64) FS {
+	m := newMemory()
+	m.capacity = capacity
+	return m
+}
+
 func newMemory() *memory {
-	return &memory{root: &node{names: map[string]*node{}}}
+	return &memory{capacity: math.MaxInt64, root: &node{names: map[string]*node{}}}
 }
 
 func fail(op, name string, err error) error { return &fs.PathError{Op: op, Path: name, Err: err} }
@@ -96,7 +110,7 @@ func (m *memory) OpenWrite(name string) (File, error) {
 	}
 	n := dir.names[base]
 	if n == nil {
-		n = &node{}
+		n = &node{modified: time.Now()}
 		dir.names[base] = n
 	}
 	if n.names != nil {
@@ -125,7 +139,26 @@ func (m *memory) Stat(name string) (int64, error) {
 	if n == nil {
 		return 0, fail("stat", name, fs.ErrNotExist)
 	}
-	return int64(len(n.data)), nil
+	return n.data.size(), nil
+}
+
+func (m *memory) ModTime(name string) (time.Time, error) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	n := m.find(name)
+	if n == nil {
+		return time.Time{}, fail("stat", name, fs.ErrNotExist)
+	}
+	return n.modified, nil
+}
+
+// unlink removes a directory entry if it exists. The caller holds mu.
+func (m *memory) unlink(dir *node, name string) {
+	if n := dir.names[name]; n != nil {
+		m.used -= n.data.size()
+		n.unlinked = true
+		delete(dir.names, name)
+	}
 }
 
 func (m *memory) Rename(from, to string) error {
@@ -147,6 +180,7 @@ func (m *memory) Rename(from, to string) error {
 		return fail("rename", to, errors.New("folder is not empty"))
 	}
 	delete(src.names, a)
+	m.unlink(dst, b)
 	dst.names[b] = n
 	return nil
 }
@@ -165,7 +199,7 @@ func (m *memory) Remove(name string) error {
 	if len(n.names) > 0 {
 		return fail("remove", name, errors.New("folder is not empty"))
 	}
-	delete(dir.names, base)
+	m.unlink(dir, base)
 	return nil
 }
 
@@ -223,10 +257,16 @@ func (m *memory) Locked(name string) error {
 	return nil
 }
 
-// Free has no end: the machine's memory is the limit.
-func (m *memory) Free(string) (int64, error) { return math.MaxInt64, nil }
+func (m *memory) Free(string) (int64, error) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	if m.capacity == math.MaxInt64 {
+		return m.capacity, nil
+	}
+	return max(m.capacity-m.used, 0), nil
+}
 
-func (m *memory) Total(string) (int64, error) { return math.MaxInt64, nil }
+func (m *memory) Total(string) (int64, error) { return m.capacity, nil }
 
 type memoryLock struct {
 	fs   *memory

@@ -2,7 +2,7 @@ package vfs
 
 import (
 	"io"
-	"slices"
+	"time"
 )
 
 type memoryFile struct {
@@ -13,10 +13,10 @@ type memoryFile struct {
 func (f *memoryFile) ReadAt(p []byte, off int64) (int, error) {
 	f.fs.mu.RLock()
 	defer f.fs.mu.RUnlock()
-	if off >= int64(len(f.node.data)) {
+	if off >= f.node.data.size() {
 		return 0, io.EOF
 	}
-	n := copy(p, f.node.data[off:])
+	n := f.node.data.readAt(p, off)
 	if n < len(p) {
 		return n, io.EOF
 	}
@@ -26,42 +26,40 @@ func (f *memoryFile) ReadAt(p []byte, off int64) (int, error) {
 func (f *memoryFile) WriteAt(p []byte, off int64) (int, error) {
 	f.fs.mu.Lock()
 	defer f.fs.mu.Unlock()
-	f.node.resize(max(int64(len(f.node.data)), off+int64(len(p))))
-	return copy(f.node.data[off:], p), nil
+	f.resize(max(f.node.data.size(), off+int64(len(p))))
+	f.node.data.writeAt(p, off)
+	return len(p), nil
 }
 
 func (f *memoryFile) Truncate(size int64) error {
 	f.fs.mu.Lock()
 	defer f.fs.mu.Unlock()
-	f.node.resize(size)
+	f.resize(size)
 	return nil
 }
 
 func (f *memoryFile) Size() (int64, error) {
 	f.fs.mu.RLock()
 	defer f.fs.mu.RUnlock()
-	return int64(len(f.node.data)), nil
+	return f.node.data.size(), nil
 }
 
 func (f *memoryFile) Sync() error {
 	f.fs.mu.Lock()
 	defer f.fs.mu.Unlock()
 	if f.fs.track {
-		f.node.durable = slices.Clone(f.node.data)
+		f.node.durable = f.node.data.bytes()
 	}
 	return nil
 }
 
 func (f *memoryFile) Close() error { return nil }
 
-// resize cuts the file or fills it up with zeros.
-func (n *node) resize(size int64) {
-	old := int64(len(n.data))
-	if size <= old {
-		clear(n.data[size:])
-		n.data = n.data[:size]
-		return
+// resize sets the file's size and modification time. The caller holds fs.mu.
+func (f *memoryFile) resize(size int64) {
+	if !f.node.unlinked {
+		f.fs.used += size - f.node.data.size()
 	}
-	n.data = slices.Grow(n.data, int(size-old))[:size]
-	clear(n.data[old:])
+	f.node.data.resize(size)
+	f.node.modified = time.Now()
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"syscall"
+	"time"
 )
 
 // Modes of what is made: the owner's alone, as records may be secrets.
@@ -83,7 +84,15 @@ func (osFS) Stat(name string) (int64, error) {
 	return info.Size(), nil
 }
 
-func (osFS) Rename(from, to string) error { return os.Rename(from, to) }
+func (osFS) ModTime(name string) (time.Time, error) {
+	info, err := os.Stat(name)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return info.ModTime(), nil
+}
+
+func (osFS) Rename(from, to string) error { return full(os.Rename(from, to)) }
 func (osFS) Remove(name string) error     { return os.Remove(name) }
 func (osFS) MkdirAll(name string) error   { return full(os.MkdirAll(name, dirMode)) }
 
@@ -120,7 +129,7 @@ func (osFS) Lock(name string) (io.Closer, error) {
 	if err == nil {
 		_, err = f.WriteAt([]byte(strconv.Itoa(os.Getpid())+"\n"), 0)
 	}
-	if err != nil {
+	if err != nil && !errors.Is(full(err), ErrFull) { // the lock works without the PID
 		f.Close()
 		return nil, err
 	}
