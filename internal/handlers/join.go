@@ -25,23 +25,23 @@ func once(mark *bool) bool {
 // join asks the quotas that a frame is charged to whether a new connection may
 // join their debt. It gives the longer mute of those that say no. What is refused
 // in debt, fetches and the newer mutations, needs not be held.
-func (s *session) join(key kafka.APIKey, version int16, head []byte) *quota.Mute {
+func (s *session) join(key kafka.APIKey, version int16, size int, head []byte) *quota.Mute {
 	if clientID, _ := codec.PeekClientID(head); string(clientID) != s.joined.clientID {
 		s.joined = joined{clientID: string(clientID)}
 	}
 	var longest *quota.Mute
-	ask := func(k quota.Kind) {
+	ask := func(k quota.Kind, size int) {
 		now := time.Now()
-		longest = longer(longest, s.quotaClient(s.joined.clientID).Join(k, now), now)
+		longest = longer(longest, s.quotaClient(s.joined.clientID).Join(k, size, now), now)
 	}
 	if s.h.Quotas.HasRequestQuotas() && once(&s.joined.anything) {
-		ask(quota.Request)
+		ask(quota.Request, 0)
 	}
 	if key == kafka.KeyProduce && once(&s.joined.produce) {
-		ask(quota.Produce)
+		ask(quota.Produce, size)
 	}
 	if strict, ok := strictMutation[key]; ok && version < strict && once(&s.joined.mutation) {
-		ask(quota.Mutation)
+		ask(quota.Mutation, 0)
 	}
 	return longest
 }

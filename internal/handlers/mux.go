@@ -30,7 +30,7 @@ func (s *session) Admit(size int, head []byte) (server.Mute, error) {
 		return nil, err
 	}
 	if ok && s.Established() {
-		if mute := s.join(key, version, head); mute != nil {
+		if mute := s.join(key, version, size, head); mute != nil {
 			return s.hold(mute), nil // a nil *Mute is not a nil Mute
 		}
 	}

@@ -26,7 +26,7 @@ func TestChargesAllocateNothing(t *testing.T) {
 				e.generation.Add(1)
 				c.Charge(Produce, 1000, now)
 			},
-			"joining": func() { c.Join(Produce, now) },
+			"joining": func() { c.Join(Produce, 0, now) },
 		} {
 			if n := testing.AllocsPerRun(100, f); n != 0 {
 				t.Errorf("%s by %s makes %v allocations", what, entity, n)

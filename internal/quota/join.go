@@ -1,36 +1,124 @@
 package quota
 
-import "time"
+import (
+	"container/list"
+	"sync"
+	"time"
+)
 
-// maxJoin is how many new connections may join one debt.
+// maxJoin is the number of new connections served during one debt before
+// further ones are held.
 const maxJoin = 16
 
-// Join is asked before the first request of a new connection is read that is
-// charged at once and even into debt: a client could come back for every request
-// and never be held. So only some new connections may join a debt; the next ones
-// are muted first, for as long as it lasts when they come or a throttle may (a
-// window for Request), and served then. The rate holds, and nobody waits for ever.
-// Nil means no mute; nothing is charged or announced.
-func (c *Client) Join(k Kind, now time.Time) *Mute {
+// Join decides whether a new connection must wait before its first request of
+// kind k is read. Requests are charged even in debt, so without this a client
+// could evade its quota by reconnecting for each one. size is what the request
+// will be charged, or 0 if that is unknown. Join charges and announces nothing,
+// and returns nil if the connection may proceed.
+//
+// A held connection waits for the debt that exists when it arrives. Held
+// connections are released one by one, in order, at the bucket's rate. For
+// Request they do not queue, because that throttle is capped at one window.
+func (c *Client) Join(k Kind, size int, now time.Time) *Mute {
 	b := c.bucket(k)
 	if b == nil {
 		return nil
 	}
-	t := b.join(c.clock.ticks(now))
-	if !t.Muted() {
+	at, queues := c.clock.ticks(now), &b.meter.holds
+	queues.mu.Lock()
+	defer queues.mu.Unlock()
+	lim, debt, queued := b.limit.Load(), b.word.Load()-at, queues.byBucket[b] != nil
+	if lim.isUnlimited() || !queued && debt < msTicks {
+		b.joined.Store(0)
 		return nil
 	}
-	return c.mute(t)
+	if !queued && b.joined.Add(1) <= maxJoin {
+		return nil
+	}
+	m := c.mute(Throttle{bucket: b, limit: lim, owed: at + max(debt, 0), at: at})
+	if k != Request {
+		if size == 0 {
+			t := b.totals()
+			size = int(t.units / max(t.checks, 1)) // the average request
+		}
+		queues.push(m, size)
+	}
+	return m
 }
 
-func (b *bucket) join(now int64) Throttle {
-	lim, zero := b.limit.Load(), b.word.Load()
-	if lim.isUnlimited() || zero-now < msTicks {
-		b.joined.Store(0)
-		return Throttle{}
+// holdQueues has a queue for each bucket with connections held by Join.
+type holdQueues struct {
+	mu       sync.Mutex // also guards every holdQueue and holdEntry
+	byBucket map[*bucket]*holdQueue
+}
+
+// holdQueue reserves nothing in its bucket, so a connection that gives up does
+// not delay those behind it.
+type holdQueue struct {
+	mutes list.List // of *Mute, oldest first
+	size  int       // of all queued requests
+
+	releasedAt   int64 // ticks: when the previous connection was released
+	releasedSize int   // of its request; 0 before the first release
+}
+
+// holdEntry is a connection's place in a holdQueue.
+type holdEntry struct {
+	element *list.Element
+	size    int
+	ahead   int // the size of the requests before it, when it arrived
+}
+
+// push queues m. The caller holds mu.
+func (h *holdQueues) push(m *Mute, size int) {
+	q := h.byBucket[m.bucket]
+	if q == nil {
+		q = &holdQueue{}
+		h.byBucket[m.bucket] = q
 	}
-	if b.joined.Add(1) <= maxJoin {
-		return Throttle{}
+	m.held = &holdEntry{element: q.mutes.PushBack(m), size: size, ahead: q.size + q.releasedSize}
+	q.size += size
+}
+
+// remaining returns how many ticks m still waits. A result of 0 or less counts
+// as its release. Behind the head of the queue the result is an estimate; m is
+// woken when it reaches the head.
+func (h *holdQueues) remaining(m *Mute, now int64) int64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	q, wait := h.byBucket[m.bucket], m.until-now
+	if q.mutes.Front() != m.held.element {
+		return max(wait+m.limit.cost(m.held.ahead), secTicks)
 	}
-	return Throttle{bucket: b, limit: lim, owed: zero, at: now}
+	if q.releasedSize > 0 {
+		// Wait until the previous request is paid for. It may never have arrived,
+		// so wait no longer than it takes to fill the bucket.
+		untilFull := max(m.bucket.word.Load()-q.releasedAt, 0) + m.limit.burst
+		if gap := min(m.limit.cost(q.releasedSize), untilFull); gap >= msTicks {
+			wait = max(wait, q.releasedAt+gap-now)
+		}
+	}
+	if wait <= 0 {
+		q.releasedAt, q.releasedSize = now, m.held.size
+		h.removeLocked(m)
+	}
+	return wait
+}
+
+func (h *holdQueues) remove(m *Mute) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.removeLocked(m)
+}
+
+func (h *holdQueues) removeLocked(m *Mute) {
+	q := h.byBucket[m.bucket]
+	q.mutes.Remove(m.held.element)
+	q.size -= m.held.size
+	m.held = nil
+	if head := q.mutes.Front(); head != nil {
+		head.Value.(*Mute).wake()
+	} else {
+		delete(h.byBucket, m.bucket)
+	}
 }

@@ -1,7 +1,11 @@
 package quota
 
 import (
+	"context"
+	"slices"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"kaasd/internal/kafka"
@@ -21,7 +25,7 @@ func TestJoin(t *testing.T) {
 	t.Run("nobody waits without a debt", func(t *testing.T) {
 		e, now := debtor(1000)
 		for range 10 * maxJoin {
-			if m := e.Client("alice", "").Join(Produce, now); m != nil {
+			if m := e.Client("alice", "").Join(Produce, 0, now); m != nil {
 				t.Fatalf("muted for %v", m.Remaining(now))
 			}
 		}
@@ -29,11 +33,11 @@ func TestJoin(t *testing.T) {
 	t.Run("some may join a debt, the next ones wait for it", func(t *testing.T) {
 		e, now := debtor(5000)
 		for range maxJoin {
-			if m := e.Client("alice", "").Join(Produce, now); m != nil {
+			if m := e.Client("alice", "").Join(Produce, 0, now); m != nil {
 				t.Fatalf("muted for %v", m.Remaining(now))
 			}
 		}
-		m := e.Client("alice", "").Join(Produce, now.Add(time.Second))
+		m := e.Client("alice", "").Join(Produce, 0, now.Add(time.Second))
 		if m == nil || m.Remaining(now.Add(time.Second)) != 3*time.Second {
 			t.Fatalf("got %v, want a mute of 3s", m)
 		}
@@ -43,16 +47,16 @@ func TestJoin(t *testing.T) {
 		}
 		m.Done()
 		later := now.Add(time.Minute)
-		e.Client("alice", "").Join(Produce, later) // the debt is paid
+		e.Client("alice", "").Join(Produce, 0, later) // the debt is paid
 		e.Client("alice", "").Charge(Produce, 5000, later)
-		if m := e.Client("alice", "").Join(Produce, later); m != nil {
+		if m := e.Client("alice", "").Join(Produce, 0, later); m != nil {
 			t.Errorf("muted for %v by an older debt", m.Remaining(later))
 		}
 	})
 	t.Run("directions and users are apart", func(t *testing.T) {
 		e, now := debtor(5000)
 		for range 2 * maxJoin {
-			if e.Client("alice", "").Join(Fetch, now) != nil || e.Client("bob", "").Join(Produce, now) != nil {
+			if e.Client("alice", "").Join(Fetch, 0, now) != nil || e.Client("bob", "").Join(Produce, 0, now) != nil {
 				t.Fatal("muted by somebody else's debt")
 			}
 		}
@@ -66,7 +70,7 @@ func TestComingBackForEveryRequest(t *testing.T) {
 	now, charged := begin, 0
 	for now.Sub(begin) < 10*time.Minute {
 		c := e.Client("alice", "")
-		if m := c.Join(Produce, now); m != nil {
+		if m := c.Join(Produce, 0, now); m != nil {
 			now = now.Add(m.Remaining(now))
 			m.Done()
 		}
@@ -77,5 +81,75 @@ func TestComingBackForEveryRequest(t *testing.T) {
 	took := now.Sub(begin).Seconds()
 	if most := 1000*(1+took) + (maxJoin+1)*size; float64(charged) > most || float64(charged) < 990*took {
 		t.Errorf("%d bytes in %.0f s at 1000 a second", charged, took)
+	}
+}
+
+// awaitMute waits as the server does. It reports false if ctx ends first.
+func awaitMute(ctx context.Context, m *Mute) bool {
+	defer m.Done()
+	for left := m.Remaining(time.Now()); left > 0; left = m.Remaining(time.Now()) {
+		select {
+		case <-time.After(left):
+		case <-m.Changed():
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
+}
+
+// Four connections are held for a debt of 4 s. Each has a request worth 2 s.
+func TestHeldConnectionsAreReleasedOneByOne(t *testing.T) {
+	for _, tt := range []struct {
+		name   string
+		change []Op      // applied after 2 s
+		leaves bool      // the second connection closes after 2 s
+		unsent bool      // released connections never complete their requests
+		want   []float64 // release times in seconds; 0 is never
+	}{
+		{name: "at the rate", want: []float64{4, 6, 8, 10}},
+		{name: "a closed connection leaves no gap", leaves: true, want: []float64{4, 0, 6, 8}},
+		{name: "an unsent request costs one burst", unsent: true, want: []float64{4, 5, 6, 7}},
+		{name: "a raised quota", change: []Op{set(kafka.ProducerByteRate, 2000)}, want: []float64{3, 4, 5, 6}},
+		{name: "a removed quota", change: []Op{remove(kafka.ProducerByteRate)}, want: []float64{2, 2, 2, 2}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				e, start := newEnforcer(), time.Now()
+				alter(e, user("alice"), set(kafka.ProducerByteRate, 1000))
+				produceAs(e, "alice", 5000)
+				for range maxJoin {
+					e.Client("alice", "").Join(Produce, 1, start)
+				}
+				closing, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+				defer cancel()
+				got := make([]float64, len(tt.want))
+				var wg sync.WaitGroup
+				for i := range got {
+					ctx, m := t.Context(), e.Client("alice", "").Join(Produce, 2000, start)
+					if tt.leaves && i == 1 {
+						ctx = closing
+					}
+					wg.Go(func() {
+						if !awaitMute(ctx, m) {
+							return
+						}
+						got[i] = time.Since(start).Seconds()
+						if !tt.unsent {
+							produceAs(e, "alice", 2000)
+						}
+					})
+				}
+				time.Sleep(2 * time.Second)
+				alter(e, user("alice"), tt.change...)
+				wg.Wait()
+				if !slices.Equal(got, tt.want) {
+					t.Errorf("released after %v s, want %v", got, tt.want)
+				}
+				if n := len(e.meters[Produce].holds.byBucket); n != 0 {
+					t.Errorf("%d queues remain, want 0", n)
+				}
+			})
+		})
 	}
 }

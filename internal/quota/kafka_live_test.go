@@ -166,7 +166,7 @@ func TestEverythingTogether(t *testing.T) {
 					g.Settle(50, at)
 				}
 				c.Mutate(1, i%2 == 0, at)
-				if m := c.Join(Produce, at); m != nil {
+				if m := c.Join(Produce, 0, at); m != nil {
 					m.Done()
 				}
 				e.Admit("L", netip.AddrFrom4([4]byte{byte(i)}), at)

@@ -251,7 +251,7 @@ func TestReconnecting(t *testing.T) {
 	charged := 0
 	for l.now.Sub(l.begin) < 10*time.Minute {
 		c := l.enforcer.Client("u", "c")
-		if m := c.Join(Produce, l.now); m != nil {
+		if m := c.Join(Produce, 0, l.now); m != nil {
 			l.now = l.now.Add(m.Remaining(l.now))
 			m.Done()
 		}

@@ -13,6 +13,7 @@ type meter struct {
 	clock clock
 	waits waits
 	mutes mutes
+	holds holdQueues
 
 	limits atomic.Uint64 // that there were, for their numbers
 
@@ -29,7 +30,9 @@ type meter struct {
 	_         [64]byte
 }
 
-func newMeter(k Kind, c clock) *meter { return &meter{kind: k, clock: c} }
+func newMeter(k Kind, c clock) *meter {
+	return &meter{kind: k, clock: c, holds: holdQueues{byBucket: map[*bucket]*holdQueue{}}}
+}
 
 // free counts a charge that no quota judges.
 func (m *meter) free(n int) Throttle {

@@ -12,7 +12,7 @@ type mutes struct {
 func (s *mutes) add(m *Mute) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	m.index = len(s.all)
+	m.index = int32(len(s.all))
 	s.all = append(s.all, m)
 }
 

@@ -63,7 +63,8 @@ type Mute struct {
 	owed    int64         // ticks: when the debt of the request is paid under limit
 	until   int64         // ticks: when the mute ends, never later than promised
 	changed chan struct{} // holds something once a change may have shortened it
-	index   int           // in mutes.all, guarded by its mu
+	held    *holdEntry    // non-nil while it is queued by Join
+	index   int32         // in mutes.all, guarded by its mu
 	done    bool
 }
 
@@ -76,10 +77,15 @@ func (m *Mute) Remaining(now time.Time) time.Duration {
 	for next := m.limit.next.Load(); next != nil; next = m.limit.next.Load() {
 		m.follow(next)
 	}
-	if m.until-at > 0 && m.client.bucket(m.bucket.meter.kind) != m.bucket {
-		m.until = at
+	wait := m.until - at
+	switch {
+	case wait <= 0 && m.held == nil:
+	case m.client.bucket(m.bucket.meter.kind) != m.bucket:
+		m.until, wait = at, 0
+	case m.held != nil && !m.limit.isUnlimited():
+		wait = m.bucket.meter.holds.remaining(m, at)
 	}
-	return time.Duration((m.until - at + tick - 1) >> tickShift)
+	return time.Duration((wait + tick - 1) >> tickShift)
 }
 
 func (m *Mute) follow(next *limit) {
@@ -110,6 +116,9 @@ func (m *Mute) Done() {
 	}
 	m.done = true
 	b := m.bucket
+	if m.held != nil {
+		b.meter.holds.remove(m)
+	}
 	tail := b.line.tail.Load()
 	if b.muted.Add(-1) == 0 {
 		b.line.end(tail, m.until)
