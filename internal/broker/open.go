@@ -146,6 +146,7 @@ func (b *Broker) openHandlers() error {
 	o.NodeID, o.ClusterID, o.Mechanisms, o.MaxRequest = b.cfg.NodeID, b.store.ClusterID(), b.cfg.SASLMechanisms, b.cfg.Network.MaxRequest
 	o.LogDir, o.CertificateNames, o.SessionLifetime = b.logDir(), b.cfg.TLS.Names, b.cfg.SessionLifetime
 	o.FailedLoginsPerIP = b.cfg.Network.FailedLoginsPerIP
+	o.DecompressionBytes = b.cfg.Budgets().Decompression
 	for _, l := range b.cfg.Listeners {
 		switch {
 		case l.Protocol.SASL():

@@ -50,6 +50,8 @@ type Options struct {
 	// MaxRequest is the largest frame, in bytes (socket.request.max.bytes).
 	// Only Produce may use all of it.
 	MaxRequest int
+	// DecompressionBytes is limit.Budgets.Decompression; 0 means 128 MiB.
+	DecompressionBytes int64
 }
 
 // DefaultOptions are Kafka's.

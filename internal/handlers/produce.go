@@ -17,8 +17,8 @@ import (
 // because librdkafka looks there for its codecs (KAFKA-18659). Flexible from
 // v9, topic ids from v13.
 //
-// Differs from Kafka: a codec that does not exist is 87, not -1, and what is
-// inside a compressed batch is not looked at. No records at all (null) are 87;
+// Differs from Kafka: a codec that does not exist and data that does not
+// decompress are 87, not -1. No records at all (null) are 87;
 // Kafka does not answer. Transactions are not served, so a transactional batch
 // is 53 without a transactional id, as in Kafka, and 48 with one. Under
 // log.flush=always acks=1 waits for the disk as acks=-1 does, and a failed
@@ -186,8 +186,9 @@ func (p *production) validate(t *metadata.Topic, records []byte) (record.Batch, 
 	limits := record.Limits{
 		MaxBytes: t.Settings.MaxMessageBytes, Now: p.c.now.UnixMilli(), Before: t.Settings.TimestampBefore, After: t.Settings.TimestampAfter,
 		AppendTime: t.Settings.AppendTime, ZstdAllowed: p.c.header.Version >= 7,
-		WalkCompressed: p.c.image.Broker.ValidateRecords,
+		ValidateCompressed: p.c.image.Broker.ValidateRecords, MaxWindow: int(p.h.DecompressionBytes),
 	}
+	limits.Codec, limits.Recompress = record.CodecOf(t.Settings.Compression)
 	b, bad, err := record.Validate(records, limits)
 	switch {
 	case err != nil:
@@ -195,25 +196,7 @@ func (p *production) validate(t *metadata.Topic, records []byte) (record.Batch, 
 	case b.Transactional():
 		return nil, nil, kafka.Errorf(kafka.InvalidTxnState, "transactions are not served by this broker")
 	}
-	b, err = compressAs(b, t.Settings)
-	return b, nil, err
-}
-
-// compressAs gives a batch the codec of compression.type, where the topic
-// does not leave that to the producer.
-func compressAs(b record.Batch, s metadata.TopicSettings) (record.Batch, error) {
-	codec, ok := record.CodecOf(s.Compression)
-	if !ok || b.Codec() == codec {
-		return b, nil
-	}
-	b, err := record.Recompress(b, codec)
-	switch {
-	case err != nil:
-		return nil, kafka.Errorf(kafka.InvalidRecord, "the records cannot be compressed with %s: %w", codec, err)
-	case len(b) > s.MaxMessageBytes:
-		return nil, kafka.Errorf(kafka.MessageTooLarge, "compressed with %s the batch has %d bytes, more than max.message.bytes of the topic, %d", codec, len(b), s.MaxMessageBytes)
-	}
-	return b, nil
+	return b, nil, nil
 }
 
 func (p *production) took(t *metadata.Topic, log *partition, size int, at storage.Appended, out *message.ProduceResponsePartition) {

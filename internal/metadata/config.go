@@ -119,7 +119,7 @@ var BrokerProperties = []*Property{
 	{Name: "log.roll.hours", Type: Int, Default: "168", min: 1, Doc: "Segment age in hours at which a log rolls, used if log.roll.ms is not set."},
 	{Name: "log.roll.ms", Type: Long, NoDefault: true, min: 1, Dynamic: true, Doc: "Default for the topic config segment.ms."},
 	{Name: "log.segment.bytes", Type: Int, Default: "1073741824", min: 1 << 20, Dynamic: true, Doc: "Default for the topic config segment.bytes."},
-	{Name: "log.validate.records", Type: Boolean, Default: "false",
+	{Name: "log.validate.records", Type: Boolean, Default: "true",
 		Doc: "Whether compressed batches are decompressed and validated before they are appended."},
 	connectionRate("max.connection.creation.rate", "Maximum number of new connections per second; further connections are delayed."),
 	{Name: "max.connections", Type: Int, Default: "2147483647", Doc: "Maximum number of open connections."},

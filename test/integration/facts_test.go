@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
@@ -237,7 +236,7 @@ func baseOffsets(t *testing.T, b *brokertest.Broker) {
 // compressedGarbage: the recorded batches say that they are compressed and are
 // not. Kafka answers -1 to both.
 func compressedGarbage(t *testing.T, _ *brokertest.Broker) {
-	b := brokertest.Start(t, anyTime, func(c *broker.Config) { c.Properties["log.validate.records"] = "true" })
+	b := brokertest.Start(t, anyTime)
 	dial(t, b.Plain).newTopic("raw-t")
 	for id, want := range map[string]kafka.Code{"0.9-5": kafka.InvalidRecord, "0.9-14": kafka.InvalidRecord} {
 		if got := resend(t, dial(t, b.Plain), id); got.ErrorCode != want {

@@ -37,7 +37,7 @@ var differencesOfRecorded = []recordedDifference{
 	{"57.2-1 57.2-2", "there are no features to change"},
 	{"18.5-1 18.5-2 18.5-3 18.5-4 18.5-5 18.5-6 18.5-7 18.5-8 18.5-9 18.5-10 18.5-11", "version 5 is above the list: 35 in the layout of version 0"},
 	{"0.9-5", "a codec that there is not is 87, not an unknown error"},
-	{"0.9-14", "compressed data is not opened unless log.validate.records says so"},
+	{"0.9-14", "data that does not decompress is rejected with 87 (INVALID_RECORD)"},
 	{"0.9-16", "the log start is not told beside a batch that is refused as such"},
 	{"0.9-19", "the time of a batch that was sent again is not told"},
 	{"0.7-8", "records that are null are 87, where Kafka leaves the client waiting"},

@@ -45,18 +45,18 @@ func BenchmarkRecords(bench *testing.B) {
 	}
 }
 
-func BenchmarkOpen(bench *testing.B) {
+func BenchmarkDecompress(bench *testing.B) {
 	plain := batchOf(100, 1000)
 	for c := Gzip; c <= Zstd; c++ {
 		bench.Run(c.String(), func(bench *testing.B) {
-			b, err := Recompress(plain, c)
+			b, _, err := Validate(plain, recompressTo(c))
 			if err != nil {
 				bench.Fatal(err)
 			}
 			bench.SetBytes(int64(len(plain)))
 			bench.ReportAllocs()
 			for bench.Loop() {
-				if _, err := b.open(); err != nil {
+				if _, err := b.decompressed(); err != nil {
 					bench.Fatal(err)
 				}
 			}
@@ -68,7 +68,7 @@ func BenchmarkTimes(bench *testing.B) {
 	plain := batchOf(100, 1000)
 	for c := None; c <= Zstd; c++ {
 		bench.Run(c.String(), func(bench *testing.B) {
-			b, err := Recompress(plain, c)
+			b, _, err := Validate(plain, recompressTo(c))
 			if err != nil {
 				bench.Fatal(err)
 			}

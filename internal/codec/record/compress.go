@@ -1,76 +1,75 @@
 package record
 
 import (
-	"bytes"
+	"errors"
 	"fmt"
 	"io"
+	"math"
 	"sync"
 
 	"github.com/klauspost/compress/gzip"
-	"github.com/klauspost/compress/snappy/xerial"
-	"github.com/klauspost/compress/zstd"
-	"github.com/pierrec/lz4/v4"
 )
 
-// compressor is a stream compressor that can be used again.
+// compressor is a reusable stream compressor.
 type compressor interface {
 	io.WriteCloser
 	Reset(w io.Writer)
 }
 
 var compressors = [...]sync.Pool{
-	Gzip: {New: func() any { return gzip.NewWriter(nil) }},
-	LZ4:  {New: func() any { return lz4.NewWriter(nil) }},
-	Zstd: {New: func() any { return newZstd() }},
+	Gzip:   {New: func() any { return gzip.NewWriter(nil) }},
+	Snappy: {New: func() any { return new(snappyWriter) }},
+	LZ4:    {New: func() any { return newLZ4Writer() }},
+	Zstd:   {New: func() any { return newZstdEncoder() }},
 }
 
-func newZstd() *zstd.Encoder {
-	w, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true))
-	if err != nil {
-		panic(fmt.Sprintf("zstd encoder: %v", err)) // only for options that contradict each other
+var errBufferFull = errors.New("compressed size exceeds the limit")
+
+// limitedBuffer fails a write that would grow it beyond limit bytes.
+type limitedBuffer struct {
+	bytes []byte
+	limit int
+}
+
+func (b *limitedBuffer) Write(p []byte) (int, error) {
+	if len(p) > b.limit-len(b.bytes) {
+		return 0, errBufferFull
 	}
-	return w
+	b.bytes = append(b.bytes, p...)
+	return len(p), nil
 }
 
-// compress appends raw to dst, compressed. Snappy comes in the framing of
-// xerial, which Java expects. A codec that is not known compresses nothing.
-func compress(dst []byte, c Codec, raw []byte) []byte {
-	switch c {
-	case Gzip, LZ4, Zstd:
-		w := compressors[c].Get().(compressor)
-		defer compressors[c].Put(w)
-		return pour(dst, raw, w)
-	case Snappy:
-		return append(dst, xerial.Encode(nil, raw)...) // it begins only an empty slice with its magic
+// compressStream compresses what write produces and appends it to dst. Writes
+// fail with errBufferFull once dst would exceed limit bytes. An unknown codec
+// is treated as None.
+func compressStream(dst []byte, c Codec, limit int, write func(io.Writer) error) ([]byte, error) {
+	out := &limitedBuffer{dst, limit}
+	if c == None || !c.known() {
+		err := write(out)
+		return out.bytes, err
 	}
-	return append(dst, raw...)
-}
-
-// pour runs raw through a compressor into memory, so that no step can fail.
-func pour(dst, raw []byte, w compressor) []byte {
-	out := bytes.NewBuffer(dst)
+	w := compressors[c].Get().(compressor)
 	w.Reset(out)
-	if _, err := w.Write(raw); err != nil {
-		panic(fmt.Sprintf("compress to memory: %v", err))
+	err := write(w)
+	if err == nil {
+		err = w.Close()
 	}
-	if err := w.Close(); err != nil {
-		panic(fmt.Sprintf("compress to memory: %v", err))
-	}
-	return out.Bytes()
+	dst, out.bytes = out.bytes, nil // the pooled compressor still points to out
+	compressors[c].Put(w)
+	return dst, err
 }
 
-// Recompress gives the batch in another codec, with everything else as it
-// was. A batch that has the codec already comes back as it is.
-func Recompress(b Batch, c Codec) (Batch, error) {
-	if b.Codec() == c {
-		return b, nil
+// compress appends the compressed form of raw to dst.
+func compress(dst []byte, c Codec, raw []byte) []byte {
+	if c == None {
+		return append(dst, raw...)
 	}
-	var out Batch
-	err := b.opened(func(raw []byte) error {
-		out = compress(append(make([]byte, 0, HeaderSize+len(raw)), b[:HeaderSize]...), c, raw)
-		out[22] = out[22]&^codecMask | byte(c)
-		out.seal()
-		return nil
+	dst, err := compressStream(dst, c, math.MaxInt, func(w io.Writer) error {
+		_, err := w.Write(raw)
+		return err
 	})
-	return out, err
+	if err != nil {
+		panic(fmt.Sprintf("compress to memory: %v", err))
+	}
+	return dst
 }

@@ -5,84 +5,153 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
+	"runtime"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
 )
 
-var errOpened = errors.New("the records are larger than the limit")
-
-var (
-	gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
-	lz4Readers  = sync.Pool{New: func() any { return lz4.NewReader(nil) }}
+const (
+	// chunkSize is the LZ4 block size of Kafka's clients. The LZ4 reader
+	// decodes straight into a buffer of that size.
+	chunkSize = 64 << 10
+	// yieldBytes is how much a decoder produces before other goroutines run.
+	yieldBytes = 256 << 10
 )
 
-// Decompress gives the bytes behind src, which may be max of them at most.
-// Memory grows with what really comes out, not with what src claims.
-func Decompress(c Codec, src []byte, max int) ([]byte, error) {
+var (
+	errTooLarge = errors.New("decompressed size exceeds the limit")
+	errWindow   = errors.New("compression window exceeds the memory budget")
+)
+
+// decompressError is a failure of the codec, as opposed to a malformed record.
+type decompressError struct{ cause error }
+
+func (e *decompressError) Error() string { return e.cause.Error() }
+func (e *decompressError) Unwrap() error { return e.cause }
+
+// decoder decompresses one input at a time, chunk by chunk. It creates the
+// state of each codec on first use and keeps it for later inputs.
+type decoder struct {
+	maxOutput int // decompressed bytes per input
+	maxWindow int // decompressed bytes held at once: a zstd window or a snappy block
+
+	input
+	buf        []byte
+	gzip       gzip.Reader
+	lz4        *lz4.Reader
+	zstd       *zstd.Decoder
+	zstdBuffer *zstd.Decoder // see openZstd
+}
+
+// input is the part of a decoder that is reset for each input.
+type input struct {
+	strict bool      // reject format extensions that Kafka's Java client cannot read
+	tee    io.Writer // if set, receives every chunk
+
+	src     bytes.Reader
+	stream  io.Reader // gzip, LZ4 or zstd reader over src
+	blocks  []byte    // remaining xerial snappy blocks
+	pending []byte    // decompressed and not yet returned
+	output  int       // bytes returned
+	err     error     // returned after pending
+}
+
+// Decompress returns the decompressed form of src, or an error if that exceeds
+// limit bytes.
+func Decompress(c Codec, src []byte, limit int) ([]byte, error) {
+	if c == None && len(src) <= limit {
+		return src, nil
+	}
+	var out []byte
+	err := withDecoder(limit, func(d *decoder) error {
+		d.open(c, src)
+		for out = out[:0]; ; {
+			chunk, err := d.next()
+			if err != nil {
+				return err
+			}
+			if len(chunk) > limit-len(out) {
+				return fmt.Errorf("decompressed size exceeds the limit of %d bytes", limit)
+			}
+			out = append(out, chunk...)
+		}
+	})
+	if err != io.EOF {
+		return nil, err
+	}
+	return out, nil
+}
+
+// open starts decompressing src. Errors are reported by next.
+func (d *decoder) open(c Codec, src []byte) {
+	d.src.Reset(src)
 	switch c {
 	case None:
-		if len(src) > max {
-			return nil, errOpened
-		}
-		return src, nil
+		d.pending = src
 	case Gzip:
-		return gunzip(src, max)
+		d.stream, d.err = &d.gzip, d.gzip.Reset(&d.src)
 	case Snappy:
-		return unsnappy(src, max)
+		d.err = d.openSnappy(src)
 	case LZ4:
-		r := lz4Readers.Get().(*lz4.Reader)
-		defer lz4Readers.Put(r)
-		r.Reset(bytes.NewReader(src))
-		return drain(r, len(src), max)
+		d.err = d.openLZ4(src)
 	case Zstd:
-		return unzstd(src, max)
+		d.err = d.openZstd(src)
+	default:
+		d.err = fmt.Errorf("unknown compression codec %d", c)
 	}
-	return nil, errCodec(c)
 }
 
-func errCodec(c Codec) error { return fmt.Errorf("compression codec %d does not exist", c) }
+// dropInput keeps a pooled decoder from retaining the request.
+func (d *decoder) dropInput() { d.input = input{} }
 
-func gunzip(src []byte, max int) ([]byte, error) {
-	r := gzipReaders.Get().(*gzip.Reader)
-	defer gzipReaders.Put(r)
-	if err := r.Reset(bytes.NewReader(src)); err != nil {
-		return nil, err
+// next returns a non-empty chunk that is valid until the next call. The error
+// is io.EOF, a *decompressError or an error of tee.
+func (d *decoder) next() ([]byte, error) {
+	for len(d.pending) == 0 {
+		switch {
+		case d.err == io.EOF:
+			return nil, io.EOF
+		case errors.Is(d.err, zstd.ErrWindowSizeExceeded), errors.Is(d.err, zstd.ErrDecoderSizeExceeded):
+			return nil, &decompressError{errWindow}
+		case d.err != nil:
+			return nil, &decompressError{d.err}
+		}
+		d.pending, d.err = d.read()
 	}
-	return drain(r, len(src), max)
-}
-
-func unzstd(src []byte, max int) ([]byte, error) {
-	r, err := openZstd(src, max)
-	if err != nil {
-		return nil, err
+	chunk := d.pending[:min(len(d.pending), yieldBytes)]
+	d.pending = d.pending[len(chunk):]
+	if d.output += len(chunk); d.output > d.maxOutput {
+		return nil, &decompressError{errTooLarge}
 	}
-	defer r.Close()
-	return drain(r, len(src), max)
+	if d.output%yieldBytes < len(chunk) {
+		runtime.Gosched()
+	}
+	if d.tee != nil {
+		if _, err := d.tee.Write(chunk); err != nil {
+			return nil, err
+		}
+	}
+	return chunk, nil
 }
 
-// openZstd makes a decoder for each batch: batches are opened rarely, and a kept
-// one would hold on to the largest window it ever saw. A window above most and
-// smallOpened is
-// an error.
-func openZstd(src []byte, most int) (*zstd.Decoder, error) {
-	// The reader is wrapped so that the decoder streams instead of
-	// decoding everything it finds in a buffer at once.
-	return zstd.NewReader(io.MultiReader(bytes.NewReader(src)), zstd.WithDecoderConcurrency(1),
-		zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(uint64(max(most, smallOpened))))
-}
-
-// drain reads everything, up to max bytes; guess is the compressed size.
-func drain(r io.Reader, guess, max int) ([]byte, error) {
-	out := bytes.NewBuffer(make([]byte, 0, min(4*guess+bytes.MinRead, max+bytes.MinRead)))
-	n, err := out.ReadFrom(io.LimitReader(r, int64(max)+1))
+func (d *decoder) read() ([]byte, error) {
 	switch {
-	case err != nil:
-		return nil, err
-	case n > int64(max):
-		return nil, errOpened
+	case d.stream != nil:
+		buf := d.buffer(chunkSize)
+		n, err := d.stream.Read(buf)
+		return buf[:n], err
+	case len(d.blocks) > 0:
+		return d.nextSnappyBlock()
 	}
-	return out.Bytes(), nil
+	return nil, io.EOF
+}
+
+// buffer returns n bytes of reusable memory, where n is at most maxWindow.
+func (d *decoder) buffer(n int) []byte {
+	if n > len(d.buf) {
+		d.buf = make([]byte, min(max(n, 2*len(d.buf)), d.maxWindow))
+	}
+	return d.buf[:n]
 }

@@ -15,7 +15,7 @@ func FuzzValidate(f *testing.F) {
 		if seal && len(records) >= HeaderSize {
 			Batch(records).seal() // else nearly everything ends at the checksum
 		}
-		l := Limits{MaxBytes: 1 << 20, Before: -1, After: -1, ZstdAllowed: true, WalkCompressed: true}
+		l := Limits{MaxBytes: 1 << 20, Before: -1, After: -1, ZstdAllowed: true, ValidateCompressed: true}
 		b, _, err := Validate(records, l)
 		if err != nil {
 			return

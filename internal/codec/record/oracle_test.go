@@ -95,7 +95,7 @@ func TestCompressionAgainstOtherClient(t *testing.T) {
 					t.Errorf("theirs gives %d bytes of ours, want %d (%v)", len(got), len(text), err)
 				}
 				theirs, _ := compressor.Compress(new(bytes.Buffer), text)
-				got, err = Decompress(c, theirs, maxOpened)
+				got, err = Decompress(c, theirs, maxDecompressed)
 				if err != nil || !bytes.Equal(got, text) {
 					t.Errorf("ours gives %d bytes of theirs, want %d (%v)", len(got), len(text), err)
 				}
@@ -143,7 +143,7 @@ func TestRecompress(t *testing.T) {
 	for from := None; from <= Zstd; from++ {
 		for to := None; to <= Zstd; to++ {
 			b := sample(from).Producer(1, 2, 3).Batch()
-			got, err := Recompress(b, to)
+			got, _, err := Validate(b, recompressTo(to))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -106,7 +106,7 @@ func checkRecordedRecords(t *testing.T, line int, r recorded, b Batch) {
 		return
 	}
 	all := collect(t, b)
-	if raw, err := b.open(); err != nil || len(raw) != *r.Uncompressed {
+	if raw, err := b.decompressed(); err != nil || len(raw) != *r.Uncompressed {
 		t.Errorf("line %d: %d bytes of records, want %d (%v)", line, len(raw), *r.Uncompressed, err)
 	}
 	for _, end := range []struct {
@@ -163,7 +163,7 @@ func TestRecordedProduceIsJudgedAsByKafka(t *testing.T) {
 		if !strings.HasPrefix(r.Source, "produce") {
 			continue
 		}
-		l := Limits{MaxBytes: 1048588, Now: max(r.MaxTime, r.BaseTime), Before: -1, After: hour, ZstdAllowed: r.Source != "produce v6", WalkCompressed: true}
+		l := Limits{MaxBytes: 1048588, Now: max(r.MaxTime, r.BaseTime), Before: -1, After: hour, ZstdAllowed: r.Source != "produce v6", ValidateCompressed: true}
 		l.Compacted = strings.Contains(r.Job, "compacted")
 		if strings.Contains(r.Note, "max.message.bytes") {
 			l.MaxBytes = 60

@@ -4,75 +4,82 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"io"
 
 	"github.com/klauspost/compress/snappy"
+	"github.com/klauspost/compress/snappy/xerial"
 )
 
-// The framing that Java puts around snappy: a magic of 8 bytes, two versions
-// of 4, then blocks, each behind its size.
+// The xerial framing of Java clients: the magic, a version and a minimum
+// compatible version of 4 bytes each, then size-prefixed blocks.
 const (
-	xerialMagic  = "\x82SNAPPY\x00"
-	xerialHeader = 16
+	xerialMagic      = "\x82SNAPPY\x00"
+	xerialHeaderSize = 16
 )
 
-var errSnappy = errors.New("the snappy framing is broken")
-
-// unsnappy takes both forms that clients send: framed, or one raw block
-// (librdkafka).
-func unsnappy(src []byte, max int) ([]byte, error) {
-	if !isFramed(src) {
-		return unblock(nil, src, max)
-	}
-	var out []byte
-	for rest := src[xerialHeader:]; len(rest) > 0; {
-		block, behind, err := cutBlock(rest)
-		if err != nil {
-			return nil, err
-		}
-		if out, err = unblock(out, block, max); err != nil {
-			return nil, err
-		}
-		rest = behind
-	}
-	return out, nil
-}
-
-func isFramed(src []byte) bool {
-	return len(src) >= xerialHeader && bytes.HasPrefix(src, []byte(xerialMagic))
-}
-
-// cutBlock takes the first block of a frame.
-func cutBlock(src []byte) (block, rest []byte, err error) {
-	if len(src) < 4 {
-		return nil, nil, errSnappy
-	}
-	size := binary.BigEndian.Uint32(src)
-	if uint64(size) > uint64(len(src)-4) {
-		return nil, nil, errSnappy
-	}
-	return src[4 : 4+size], src[4+size:], nil
-}
-
-// maxSnappyRatio bounds what a snappy block can hold: a copy of 64 bytes takes
-// three.
+// maxSnappyRatio bounds the expansion of a block: 3 bytes copy at most 64.
 const maxSnappyRatio = 22
 
-// unblock appends one decoded block. The block says its size; a size that it
-// cannot hold is refused before memory is made for it.
-func unblock(dst, block []byte, max int) ([]byte, error) {
+var errSnappyFraming = errors.New("invalid snappy framing")
+
+// openSnappy accepts xerial framing, or one raw block as librdkafka sends.
+func (d *decoder) openSnappy(src []byte) (err error) {
+	if len(src) < xerialHeaderSize || !bytes.HasPrefix(src, []byte(xerialMagic)) {
+		d.pending, err = d.decodeSnappyBlock(src)
+		return err
+	}
+	d.blocks = src[xerialHeaderSize:]
+	return nil
+}
+
+func (d *decoder) nextSnappyBlock() ([]byte, error) {
+	if len(d.blocks) < 4 {
+		return nil, errSnappyFraming
+	}
+	size, rest := binary.BigEndian.Uint32(d.blocks), d.blocks[4:]
+	if uint64(size) > uint64(len(rest)) {
+		return nil, errSnappyFraming
+	}
+	d.blocks = rest[size:]
+	return d.decodeSnappyBlock(rest[:size])
+}
+
+// decodeSnappyBlock checks the declared size before it allocates.
+func (d *decoder) decodeSnappyBlock(block []byte) ([]byte, error) {
 	size, err := snappy.DecodedLen(block)
 	switch {
 	case err != nil:
 		return nil, err
-	case size > max-len(dst):
-		return nil, errOpened
 	case size > maxSnappyRatio*len(block):
-		return nil, errSnappy
+		return nil, snappy.ErrCorrupt
+	case size > d.maxWindow:
+		return nil, errWindow
+	case d.strict:
+		return snappy.DecodeStrict(d.buffer(size), block) // Decode also accepts S2
 	}
-	at := len(dst)
-	dst = append(dst, make([]byte, size)...)
-	if _, err := snappy.Decode(dst[at:], block); err != nil {
-		return nil, err
-	}
-	return dst, nil
+	return snappy.Decode(d.buffer(size), block)
 }
+
+// snappyWriter compresses a stream with xerial framing.
+type snappyWriter struct {
+	w       io.Writer
+	started bool // the header is written
+	buf     []byte
+}
+
+func (s *snappyWriter) Reset(w io.Writer) { s.w, s.started = w, false }
+
+func (s *snappyWriter) Write(p []byte) (int, error) {
+	s.buf = xerial.Encode(s.buf[:0], p)
+	out := s.buf
+	if s.started {
+		out = out[xerialHeaderSize:]
+	}
+	s.started = true
+	if _, err := s.w.Write(out); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+func (s *snappyWriter) Close() error { return nil }

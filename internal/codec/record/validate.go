@@ -1,76 +1,96 @@
 package record
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
+	"io"
 
 	"kaasd/internal/kafka"
 )
 
-// Limits are what a produced batch is held against.
+// Limits holds the settings that a produced batch is validated against.
 type Limits struct {
-	MaxBytes int   // max.message.bytes of the topic, the 12 bytes of overhead included
-	Now      int64 // ms since the epoch
-	// Before and After are message.timestamp.before.max.ms and .after.max.ms:
-	// how far a record's time may lie from Now. Negative: no limit.
-	Before, After  int64
-	AppendTime     bool // message.timestamp.type=LogAppendTime: the records' own times do not matter
-	Compacted      bool // cleanup.policy=compact: every record needs a key
-	WalkCompressed bool // log.validate.records
-	ZstdAllowed    bool // Produce v7 or above
+	MaxBytes int   // max.message.bytes, including LogOverhead
+	Now      int64 // Unix milliseconds
+	// Before and After are message.timestamp.before.max.ms and
+	// message.timestamp.after.max.ms. A negative value is unlimited.
+	Before, After      int64
+	AppendTime         bool // message.timestamp.type=LogAppendTime: record timestamps are ignored
+	Compacted          bool // cleanup.policy=compact: every record needs a key
+	ValidateCompressed bool // log.validate.records
+	ZstdAllowed        bool // Produce v7 or later
+
+	// Recompress converts a batch of another codec to Codec (compression.type).
+	Recompress bool
+	Codec      Codec
+
+	// MaxWindow is the memory in bytes for a zstd window or a snappy block.
+	// 8 MiB is always allowed; 0 means 128 MiB.
+	MaxWindow int
 }
 
-// RecordError says what is wrong with one record of a refused batch.
+// RecordError describes one invalid record of a rejected batch (KIP-467).
 type RecordError struct {
-	Index   int32 // in the batch, from 0
+	Index   int32 // zero-based position in the batch
 	Message string
 }
 
-// maxRecordErrors bounds the answer to a batch in which every record is wrong.
+// maxRecordErrors bounds the response to a batch with many invalid records.
 const maxRecordErrors = 1000
 
-// noTimestamp is the time of a record that has none.
 const noTimestamp = -1
 
-// Validate judges the records of one partition of a Produce request, which
-// must be exactly one batch of magic 2, in the order in which Kafka does. The
-// batch aliases records. Errors are *kafka.Error: InvalidRecord,
-// UnsupportedCompressionType, MessageTooLarge, CorruptMessage,
-// InvalidTimestamp.
+// Validate checks the records of one partition of a Produce request, in the
+// same order as Kafka. They must be exactly one batch of magic 2. The result
+// aliases records unless it was recompressed. Errors are *kafka.Error with the
+// code InvalidRecord, UnsupportedCompressionType, MessageTooLarge,
+// CorruptMessage or InvalidTimestamp.
 //
-// Records are walked without copying. Those of compressed batches are not
-// opened, unless the limits ask for it or the header's times are outside of
-// them: what is inside was made by the producer, and the consumer sees the same
-// bytes either way.
+// Without ValidateCompressed, a compressed batch is still decompressed and
+// checked if it is recompressed, if the topic is compacted, or if the timestamps
+// in its header are missing, inconsistent or out of range.
 //
-// What the producer said of the times may be corrected in place, as Kafka does: the
-// append-time bit belongs to the broker, and MaxTimestamp becomes that of the
-// records where they were walked.
+// For a CreateTime topic, Validate corrects the header in place: it clears the
+// LogAppendTime attribute and derives MaxTimestamp from the records.
 func Validate(records []byte, l Limits) (Batch, []RecordError, error) {
-	b, err := single(records)
+	b, err := singleBatch(records)
 	if err != nil {
 		return nil, nil, err
 	}
 	switch {
 	case b.Codec() == Zstd && !l.ZstdAllowed:
-		return nil, nil, kafka.Errorf(kafka.UnsupportedCompressionType, "zstd needs Produce version 7 or above")
+		return nil, nil, kafka.Errorf(kafka.UnsupportedCompressionType, "zstd requires Produce version 7 or later")
 	case len(b) > l.MaxBytes:
-		return nil, nil, kafka.Errorf(kafka.MessageTooLarge, "a batch of %d bytes is larger than max.message.bytes of the topic, %d", len(b), l.MaxBytes)
+		return nil, nil, kafka.Errorf(kafka.MessageTooLarge, "batch of %d bytes exceeds the topic's max.message.bytes of %d", len(b), l.MaxBytes)
 	case b.CRC() != b.Sum():
-		return nil, nil, kafka.Errorf(kafka.CorruptMessage, "the checksum of the batch is %08x, its bytes give %08x", b.CRC(), b.Sum())
+		return nil, nil, kafka.Errorf(kafka.CorruptMessage, "batch checksum mismatch: stored %08x, computed %08x", b.CRC(), b.Sum())
 	}
 	if err := b.checkProduced(); err != nil {
 		return nil, nil, err
 	}
-	in := inspection{Limits: l, b: b, code: kafka.InvalidRecord, newest: noTimestamp}
-	if err := in.inspect(); err != nil {
-		return nil, in.errs, err
+	v := validator{Limits: l, batch: b}
+	switch {
+	case l.Recompress && b.Codec() != l.Codec:
+		b, err = v.recompress()
+	case b.Codec() == None:
+		err = v.checkRecords(scanner{chunk: b[HeaderSize:]})
+	case l.ValidateCompressed || l.Compacted || !l.plausibleTimestamps(b):
+		err = withDecoder(l.maxWindow(), v.checkDecompressed)
+	default:
+		return b, nil, nil
+	}
+	if err != nil {
+		return nil, v.errs, v.clientError(err)
+	}
+	if !l.AppendTime {
+		b.setCreateTime(v.maxTimestamp)
 	}
 	return b, nil, nil
 }
 
-// single makes sure that there is one batch, whole and by a producer.
-func single(records []byte) (Batch, error) {
+// singleBatch checks that records is one complete batch at base offset 0.
+func singleBatch(records []byte) (Batch, error) {
 	if len(records) > 16 && Batch(records).Magic() != Magic2 {
 		return nil, kafka.Errorf(kafka.InvalidRecord, "magic %d is not supported: record batches of magic 2 are expected", Batch(records).Magic())
 	}
@@ -83,159 +103,152 @@ func single(records []byte) (Batch, error) {
 	case len(rest) > 0:
 		return nil, kafka.Errorf(kafka.InvalidRecord, "%d bytes follow the batch: exactly one batch per partition is expected", len(rest))
 	case b.BaseOffset() != 0:
-		return nil, kafka.Errorf(kafka.InvalidRecord, "base offset is %d: a producer's batch begins at 0", b.BaseOffset())
+		return nil, kafka.Errorf(kafka.InvalidRecord, "base offset is %d, but must be 0 in a produced batch", b.BaseOffset())
 	}
 	return b, nil
 }
 
-// checkProduced judges the header of a batch with a right checksum.
+// checkProduced checks the header of a batch whose checksum is correct.
 func (b Batch) checkProduced() error {
 	if err := b.checkHeader(); err != nil {
 		return kafka.Errorf(kafka.InvalidRecord, "%w", err)
 	}
 	switch {
 	case b.Control():
-		return kafka.Errorf(kafka.InvalidRecord, "control batches are the broker's to write")
+		return kafka.Errorf(kafka.InvalidRecord, "clients cannot produce control batches")
 	case b.ProducerID() < -1:
-		return kafka.Errorf(kafka.InvalidRecord, "producer id %d is not valid", b.ProducerID())
+		return kafka.Errorf(kafka.InvalidRecord, "invalid producer ID %d", b.ProducerID())
 	case b.ProducerID() >= 0 && (b.BaseSequence() < 0 || b.ProducerEpoch() < 0):
-		return kafka.Errorf(kafka.InvalidRecord, "producer id %d needs a sequence and an epoch: they are %d and %d", b.ProducerID(), b.BaseSequence(), b.ProducerEpoch())
+		return kafka.Errorf(kafka.InvalidRecord, "producer ID %d requires a non-negative sequence and epoch, got %d and %d", b.ProducerID(), b.BaseSequence(), b.ProducerEpoch())
 	}
 	return nil
 }
 
-// inspection looks at the records of one batch.
-type inspection struct {
-	Limits
-	b      Batch
-	newest int64 // largest timestamp seen
-	errs   []RecordError
-	code   kafka.Code // of the errors, taken together
+// setCreateTime marks the batch as CreateTime with the given MaxTimestamp.
+func (b Batch) setCreateTime(maxTimestamp int64) {
+	if b.AppendTime() || b.MaxTimestamp() != maxTimestamp {
+		b[22] &^= attrAppendTime
+		binary.BigEndian.PutUint64(b[35:], uint64(maxTimestamp))
+		b.seal()
+	}
 }
 
-func (in *inspection) inspect() error {
-	if !in.mustWalk() {
-		in.correct(in.b.MaxTimestamp())
-		return nil
+func (l *Limits) maxWindow() int {
+	return max(cmp.Or(l.MaxWindow, maxDecompressed), pooledWindow)
+}
+
+// plausibleTimestamps reports whether the header's timestamps can be stored
+// without reading the records. Retention and ListOffsets rely on MaxTimestamp,
+// which some producers leave at -1 (sarama up to 1.45.0).
+func (l *Limits) plausibleTimestamps(b Batch) bool {
+	first, largest := b.BaseTimestamp(), b.MaxTimestamp()
+	return !b.AppendTime() && largest != noTimestamp && largest >= first && l.inRange(first) && l.inRange(largest)
+}
+
+// inRange reports whether the topic accepts a record timestamp.
+func (l *Limits) inRange(ts int64) bool {
+	switch {
+	case l.AppendTime || ts == noTimestamp:
+		return true
+	case ts > l.Now: // unsigned, because the difference can overflow int64
+		return l.After < 0 || uint64(ts)-uint64(l.Now) <= uint64(l.After)
 	}
-	if err := in.look(); err != nil {
+	return l.Before < 0 || uint64(l.Now)-uint64(ts) <= uint64(l.Before)
+}
+
+// validator checks the records of one batch.
+type validator struct {
+	Limits
+	batch Batch
+
+	// Results of the last checkRecords call.
+	maxTimestamp int64
+	errs         []RecordError
+}
+
+// recompress checks the records and converts them to the topic's codec in one
+// streaming pass, which stops as soon as the result exceeds MaxBytes.
+func (v *validator) recompress() (Batch, error) {
+	out := append(make(Batch, 0, len(v.batch)), v.batch[:HeaderSize]...)
+	err := withDecoder(v.maxWindow(), func(d *decoder) (err error) {
+		out, err = compressStream(out[:HeaderSize], v.Codec, v.MaxBytes, func(w io.Writer) error {
+			d.tee = w
+			return v.checkDecompressed(d)
+		})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	out[22] = out[22]&^codecMask | byte(v.Codec)
+	out.seal()
+	return out, nil
+}
+
+func (v *validator) checkDecompressed(d *decoder) error {
+	d.strict = true
+	d.open(v.batch.Codec(), v.batch[HeaderSize:])
+	return v.checkRecords(scanner{more: d})
+}
+
+func (v *validator) checkRecords(s scanner) error {
+	v.errs, v.maxTimestamp = nil, noTimestamp
+	base, code := v.batch.BaseTimestamp(), kafka.InvalidRecord
+	var info recordInfo
+	for i := range v.batch.Count() {
+		if err := s.next(&info); err != nil {
+			return v.scanError(i, err)
+		}
+		ts := base + info.timeDelta
+		v.maxTimestamp = max(v.maxTimestamp, ts)
+		switch {
+		case info.offsetDelta != int64(i):
+			v.reject(i, "offset deltas must be consecutive and start at 0")
+		case v.Compacted && !info.hasKey:
+			v.reject(i, "a compacted topic requires a record key")
+		case !v.inRange(ts):
+			code = kafka.InvalidTimestamp
+			v.reject(i, "timestamp is outside the range of message.timestamp.before.max.ms and message.timestamp.after.max.ms")
+		}
+	}
+	if err := s.finish(); err != nil {
 		return err
 	}
-	in.correct(in.newest)
+	if len(v.errs) > 0 {
+		return kafka.Errorf(code, "batch has invalid records, starting with record %d: %s", v.errs[0].Index, v.errs[0].Message)
+	}
 	return nil
 }
 
-// look walks the records, those of a compressed batch as they come out of it.
-func (in *inspection) look() error {
-	if in.b.Codec() == None {
-		return in.walk(in.b[HeaderSize:])
+// scanError attributes err to record i, unless it concerns the whole batch.
+func (v *validator) scanError(i int32, err error) error {
+	if _, ok := errors.AsType[*decompressError](err); ok || errors.Is(err, errBufferFull) {
+		return err
 	}
-	return opening(func(most int) error {
-		s, err := skim(in.b, most)
-		if err != nil {
-			return in.broken(0, err)
-		}
-		defer s.close()
-		return in.skim(s)
-	})
-}
-
-func (in *inspection) mustWalk() bool {
-	return in.b.Codec() == None || in.WalkCompressed || in.Compacted ||
-		!in.timely(in.b.BaseTimestamp()) || !in.timely(in.b.MaxTimestamp())
-}
-
-// timely says whether a record may have that time.
-func (in *inspection) timely(ts int64) bool {
-	switch {
-	case in.AppendTime || ts == noTimestamp:
-		return true
-	case ts > in.Now: // the differences are at most 2^64-1
-		return in.After < 0 || uint64(ts)-uint64(in.Now) <= uint64(in.After)
-	}
-	return in.Before < 0 || uint64(in.Now)-uint64(ts) <= uint64(in.Before)
-}
-
-func (in *inspection) walk(raw []byte) error {
-	w, v := walker{rest: raw}, view{}
-	for i := range in.b.Count() {
-		if err := w.step(&v); err != nil {
-			return in.broken(i, err)
-		}
-		in.judge(i, &v)
-	}
-	if len(w.rest) > 0 {
-		return in.broken(in.b.Count(), errTooMany)
-	}
-	return in.verdict()
-}
-
-// skim is walk for a compressed batch. It may be the second time, with more
-// memory than the first.
-func (in *inspection) skim(s *skimmer) error {
-	in.errs, in.code, in.newest = nil, kafka.InvalidRecord, noTimestamp
-	var v view
-	for i := range in.b.Count() {
-		if err := s.step(&v); err != nil {
-			return in.broken(i, err)
-		}
-		in.judge(i, &v)
-	}
-	if err := s.end(); err != nil {
-		return in.broken(in.b.Count(), err)
-	}
-	return in.verdict()
-}
-
-// broken is the error of a batch whose records cannot be read on from i.
-func (in *inspection) broken(i int32, err error) error {
-	var no *unreadable
-	switch {
-	case errors.As(err, &no):
-		return kafka.Errorf(kafka.InvalidRecord, "the records do not decompress with %s: %w", in.b.Codec(), err)
-	case errors.Is(err, errTooMany):
-		return kafka.Errorf(kafka.InvalidRecord, "%w", err)
-	}
-	in.refuse(i, err.Error())
+	v.reject(i, err.Error())
 	return kafka.Errorf(kafka.InvalidRecord, "record %d of the batch: %w", i, err)
 }
 
-// judge holds one record against the limits.
-func (in *inspection) judge(i int32, v *view) {
-	ts := in.b.BaseTimestamp() + v.timeDelta
-	in.newest = max(in.newest, ts)
+func (v *validator) reject(i int32, message string) {
+	if len(v.errs) < maxRecordErrors {
+		v.errs = append(v.errs, RecordError{Index: i, Message: message})
+	}
+}
+
+// clientError adds the Kafka error code and the exceeded limit to err.
+func (v *validator) clientError(err error) error {
+	_, codecFailed := errors.AsType[*decompressError](err)
 	switch {
-	case v.offsetDelta != int64(i):
-		in.refuse(i, errOffsetDelta.Error())
-	case in.Compacted && v.key == nil:
-		in.refuse(i, "a record of a compacted topic needs a key")
-	case !in.timely(ts):
-		in.code = kafka.InvalidTimestamp
-		in.refuse(i, "the timestamp is outside the limits of the topic")
+	case errors.Is(err, errBufferFull):
+		return kafka.Errorf(kafka.MessageTooLarge, "batch exceeds the topic's max.message.bytes of %d after conversion to its compression.type (%s)", v.MaxBytes, v.Codec)
+	case errors.Is(err, errTooLarge):
+		return kafka.Errorf(kafka.InvalidRecord, "%w of %d bytes (send smaller batches)", err, maxDecompressed)
+	case errors.Is(err, errWindow):
+		return kafka.Errorf(kafka.InvalidRecord, "%s %w of %d bytes (send smaller batches or raise memory.limit)", v.batch.Codec(), err, v.maxWindow())
+	case codecFailed:
+		return kafka.Errorf(kafka.InvalidRecord, "cannot decompress the records with %s: %w", v.batch.Codec(), err)
+	case errors.Is(err, errTooMany):
+		return kafka.Errorf(kafka.InvalidRecord, "%w", err)
 	}
-}
-
-func (in *inspection) refuse(i int32, message string) {
-	if len(in.errs) < maxRecordErrors {
-		in.errs = append(in.errs, RecordError{Index: i, Message: message})
-	}
-}
-
-func (in *inspection) verdict() error {
-	if len(in.errs) == 0 {
-		return nil
-	}
-	first := in.errs[0]
-	return kafka.Errorf(in.code, "the batch is refused for its records, the first of them record %d: %s", first.Index, first.Message)
-}
-
-// correct writes what a batch of a topic with create times must say.
-func (in *inspection) correct(newest int64) {
-	b := in.b
-	if in.AppendTime || !b.AppendTime() && b.MaxTimestamp() == newest {
-		return
-	}
-	b[22] &^= attrAppendTime
-	binary.BigEndian.PutUint64(b[35:], uint64(newest))
-	b.seal()
+	return err
 }

@@ -33,7 +33,7 @@ func TestValidateCodes(t *testing.T) {
 		f(&l)
 		return l
 	}
-	strict := with(func(l *Limits) { l.WalkCompressed = true })
+	strict := with(func(l *Limits) { l.ValidateCompressed = true })
 	compacted := with(func(l *Limits) { l.Compacted = true })
 	garbage := func() Batch {
 		b := append(Batch(nil), one(None)...)

@@ -1,0 +1,54 @@
+package record
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"sync"
+
+	"golang.org/x/sync/semaphore"
+)
+
+const (
+	// maxDecompressed is the largest decompressed size of any batch.
+	maxDecompressed = 128 << 20
+
+	// Limits of pooled decoders, which fit the batches of ordinary producers.
+	pooledOutput = 16 << 20
+	pooledWindow = 8 << 20
+)
+
+// Decompression is CPU-bound, so more than one decoder per CPU would only add
+// memory. Oversized batches have their own queue and never hold a pooled slot
+// for long.
+var (
+	pooledSlots   = semaphore.NewWeighted(int64(runtime.GOMAXPROCS(0)))
+	oversizedSlot = semaphore.NewWeighted(1)
+
+	decoders = sync.Pool{New: func() any { return &decoder{maxOutput: pooledOutput, maxWindow: pooledWindow} }}
+)
+
+// withDecoder calls use with a pooled decoder. If the batch exceeds that
+// decoder's limits, it calls use again with a temporary one whose window may
+// take maxWindow bytes. use must not block or call withDecoder.
+func withDecoder(maxWindow int, use func(*decoder) error) error {
+	err := withSlot(pooledSlots, func() error {
+		d := decoders.Get().(*decoder)
+		err := use(d)
+		d.dropInput()
+		decoders.Put(d)
+		return err
+	})
+	if !errors.Is(err, errTooLarge) && !errors.Is(err, errWindow) {
+		return err
+	}
+	return withSlot(oversizedSlot, func() error {
+		return use(&decoder{maxOutput: maxDecompressed, maxWindow: max(maxWindow, pooledWindow)})
+	})
+}
+
+func withSlot(slots *semaphore.Weighted, work func() error) error {
+	_ = slots.Acquire(context.Background(), 1) // fails only on cancellation
+	defer slots.Release(1)
+	return work()
+}
