@@ -78,7 +78,7 @@ func TestListenSaysWhatIsWrong(t *testing.T) {
 	tests := map[string]struct{ address, want string }{
 		"in use":      {address, "port " + port + " on 127.0.0.1 is in use"},
 		"not ours":    {"192.0.2.1:0", "192.0.2.1 is not an address of this machine"},
-		"not a host":  {"no-such-host.invalid:0", "host no-such-host.invalid is not known"},
+		"not a host":  {"invalid..host:0", "host invalid..host is not known"},
 		"second door": {address, "port " + port + " on 127.0.0.1 is in use"},
 	}
 	for name, test := range tests {

@@ -100,12 +100,10 @@ func (c *conn) patience(session Session) (time.Time, error) {
 func (c *conn) whyEnded(err, late error) error {
 	begun := c.end > c.first
 	switch {
-	case errors.Is(err, errDue) && begun:
-		return &badFrame{fmt.Errorf("a frame was begun and not finished: %w", late)}
+	case begun:
+		return cutOff(err)
 	case errors.Is(err, errDue):
 		return late
-	case errors.Is(err, io.EOF) && begun:
-		return &badFrame{io.ErrUnexpectedEOF}
 	}
 	return err
 }
@@ -227,6 +225,7 @@ func (c *conn) middleBody(session Session, f *frame, size int) ([]byte, *frame, 
 	f.grow(0, size)
 	have := c.takeRest(f.buffer.bytes[:size])
 	for have < size {
+		c.limitPartialFrame()
 		n, err := c.fill(f.buffer.bytes[have:size])
 		if errors.Is(err, errDue) && f.loan.held > 0 {
 			f.memory.give(&f.loan)
@@ -408,6 +407,9 @@ func (c *conn) need(n int) error {
 			c.end = copy(c.rest[:], c.rest[c.first:c.end])
 			c.first = 0
 		}
+		if c.end > 0 {
+			c.limitPartialFrame()
+		}
 		got, err := c.fill(c.rest[c.end:])
 		if err != nil {
 			return err
@@ -415,6 +417,15 @@ func (c *conn) need(n int) error {
 		c.end += got
 	}
 	return nil
+}
+
+// limitPartialFrame allows one paceWindow for the rest of a small frame, or of
+// the head of a large one. It never extends the deadline, so trickling bytes
+// gains no time.
+func (c *conn) limitPartialFrame() {
+	if due := time.Now().Add(paceWindow); due.Before(c.due) {
+		c.until(due)
+	}
 }
 
 // until says when reads are given up. The deadline of the socket is moved

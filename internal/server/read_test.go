@@ -103,7 +103,7 @@ func TestOneBytePerSecond(t *testing.T) {
 		size   int
 		closed time.Duration
 	}{
-		"small frame": {4000, time.Minute},
+		"small frame": {4000, 10 * time.Second},
 		"large frame": {5000, 10 * time.Second},
 	}
 	for name, test := range tests {
@@ -129,6 +129,31 @@ func TestOneBytePerSecond(t *testing.T) {
 					t.Errorf("closed after %v, want %v", took, test.closed)
 				}
 			})
+		})
+	}
+}
+
+func TestStalledFrameClosesConnection(t *testing.T) {
+	for _, tt := range []struct{ size, sent int }{
+		{1 << 20, 1}, {1 << 20, 4}, {1 << 20, 100}, {1 << 20, 511}, {1 << 20, 512}, {100, 50}, {4000, 600},
+	} {
+		bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *rig) {
+			c, frame := r.pipe(), framed(make([]byte, tt.size))
+			// A frame that arrives in two parts must not shorten the idle timeout.
+			c.send(frame[:tt.sent])
+			c.send(frame[tt.sent:])
+			c.receive()
+			time.Sleep(time.Minute)
+
+			began := time.Now()
+			c.send(frame[:tt.sent])
+			c.closed()
+			if took := time.Since(began); took != paceWindow {
+				t.Errorf("%+v: closed after %v, want %v", tt, took, paceWindow)
+			}
+			if got := r.value("kaasd_bad_frames_total", "PLAINTEXT"); got != 1 {
+				t.Errorf("%+v: got %v bad frames, want 1", tt, got)
+			}
 		})
 	}
 }

@@ -68,7 +68,7 @@ func TestWorkOfReads(t *testing.T) {
 		l.is(t, []time.Duration{mostWork(readWork, 2*len(frame)), 0}, []time.Duration{0, 0})
 
 		for _, b := range frame {
-			time.Sleep(time.Second)
+			time.Sleep(50 * time.Millisecond)
 			c.send([]byte{b})
 		}
 		c.receive()
