@@ -17,6 +17,7 @@ import (
 	"kaasd/internal/group"
 	"kaasd/internal/handlers"
 	"kaasd/internal/metadata"
+	"kaasd/internal/partition"
 	"kaasd/internal/quota"
 	"kaasd/internal/server"
 	"kaasd/internal/storage/segment"
@@ -36,6 +37,7 @@ type Broker struct {
 	folder       vfs.FS             // what the data folder is on
 	store        *segment.Store
 	metadata     *metadata.Store
+	partitions   *partition.Manager
 	groups       *group.Coordinator
 	quotas       *quota.Enforcer
 	handlers     *handlers.Handlers

@@ -6,17 +6,17 @@ import (
 	"path/filepath"
 	"strings"
 
-	"go.uber.org/zap"
-
 	"kaasd/internal/auth"
 	"kaasd/internal/certificate"
+	"kaasd/internal/cluster"
 	"kaasd/internal/handlers"
-	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/partition"
 	"kaasd/internal/server"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
+	"kaasd/internal/txn"
 )
 
 // open takes the data folder, recovers it, and joins the rooms that stand on it.
@@ -85,12 +85,8 @@ func (b *Broker) openStorage() error {
 		return &BadFile{err}
 	}
 	b.openQuotas()
-	b.settleLogs()
-	if err := b.openGroups(); err != nil {
-		return err
-	}
-	b.reg.MustRegister(newLogSizes(b.sizes))
-	return nil
+	b.partitions = partition.Open(store, b.metadata, b.log, b.reg)
+	return b.openGroups()
 }
 
 // checkMetadata refuses a folder whose metadata has vanished while the logs of
@@ -108,42 +104,14 @@ func (b *Broker) checkMetadata(log storage.Log) error {
 	return nil
 }
 
-// settleLogs makes the folder agree with the metadata. Logs of topics that the
-// metadata does not know are deleted: the deletion was committed, and the
-// process ended before their files went. Those it knows are opened, which reads
-// nothing, so that the offsets of a folder that a power cut took are kept. A
-// folder that has lost its topic id belongs to the topic of its name.
-func (b *Broker) settleLogs() {
-	image := b.metadata.Image()
-	for _, p := range b.store.Partitions() {
-		if p.IsOwn() {
-			continue
-		}
-		if t, ok := image.Topic(p.Topic); ok && (t.ID == p.ID || p.ID.IsZero()) {
-			continue
-		}
-		b.log.Info("log of a deleted topic dropped", zap.Stringer("partition", p.TopicPartition))
-		if err := b.store.Delete(p.TopicPartition, p.ID); err != nil {
-			b.log.Warn("log of a deleted topic stays", zap.Stringer("partition", p.TopicPartition), zap.Error(err))
-		}
-	}
-	for _, t := range image.Topics() {
-		for n := range t.Partitions {
-			tp := kafka.TopicPartition{Topic: t.Name, Partition: n}
-			if _, err := b.store.Open(tp, t.ID, t.Settings.Log); err != nil {
-				b.log.Error("log out of service", zap.Stringer("partition", tp), zap.Error(err))
-			}
-		}
-	}
-}
-
 func (b *Broker) openHandlers() error {
 	authorizer, err := b.authorizer()
 	if err != nil {
 		return err
 	}
 	o := handlers.DefaultOptions()
-	o.NodeID, o.ClusterID, o.Mechanisms, o.MaxRequest = b.cfg.NodeID, b.store.ClusterID(), b.cfg.SASLMechanisms, b.cfg.Network.MaxRequest
+	o.FetchSessionMemory = b.cfg.Budgets().FetchSessions
+	o.Mechanisms, o.MaxRequest = b.cfg.SASLMechanisms, b.cfg.Network.MaxRequest
 	o.LogDir, o.CertificateNames, o.SessionLifetime = b.logDir(), b.cfg.TLS.Names, b.cfg.SessionLifetime
 	o.FailedLoginsPerIP = b.cfg.Network.FailedLoginsPerIP
 	o.DecompressionBytes = b.cfg.Budgets().Decompression
@@ -160,7 +128,9 @@ func (b *Broker) openHandlers() error {
 		return err
 	}
 	b.handlers = handlers.New(o, handlers.Collaborators{
-		Metadata: b.metadata, Store: b.store, Groups: b.groups, Quotas: b.quotas, Authorizer: authorizer,
+		Cluster:    cluster.NewSingleNode(b.store.ClusterID(), b.cfg.NodeID, b.store.Epoch()),
+		Partitions: b.partitions, ProducerIDs: txn.NewProducerIDs(b.metadata), DiskSpace: b.store.Disk,
+		Metadata: b.metadata, Groups: b.groups, Quotas: b.quotas, Authorizer: authorizer,
 		Secrets: secrets, Credentials: b.credentials.Snapshot, LogLevel: b.cfg.Level,
 		CloseSessions: func(match func(server.Session) bool) { b.server.CloseSessions(match) },
 	}, b.log, b.reg)

@@ -7,7 +7,6 @@ import (
 
 	"kaasd/internal/admin"
 	"kaasd/internal/credstore"
-	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
 )
 
@@ -96,34 +95,12 @@ func (b *Broker) status() admin.Status {
 		return s
 	}
 	image := b.metadata.Image()
-	s.ClusterID, s.Data.SizeBytes = b.store.ClusterID(), b.size()
+	s.ClusterID, s.Data.SizeBytes = b.store.ClusterID(), b.partitions.TotalSize()
 	s.Counts.Connections, s.Counts.Topics, s.Counts.Partitions = b.server.Connections(), len(image.Topics()), image.Partitions()
 	for _, l := range b.server.Listeners() {
 		s.Listeners = append(s.Listeners, admin.Listener{Name: l.Name, Protocol: string(l.Protocol), Address: l.Address, Advertised: l.Advertised()})
 	}
 	return s
-}
-
-// sizes are the bytes of the logs of each topic.
-func (b *Broker) sizes() map[string]int64 {
-	sizes := make(map[string]int64)
-	for _, t := range b.metadata.Image().Topics() {
-		for p := range t.Partitions {
-			tp := kafka.TopicPartition{Topic: t.Name, Partition: p}
-			if log, err := b.store.Open(tp, t.ID, t.Settings.Log); err == nil {
-				sizes[t.Name] += log.Size()
-			}
-		}
-	}
-	return sizes
-}
-
-func (b *Broker) size() int64 {
-	var sum int64
-	for _, n := range b.sizes() {
-		sum += n
-	}
-	return sum
 }
 
 func credentialsPage(s credstore.Status) admin.Credentials {

@@ -3,6 +3,7 @@ package handlers
 import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/internal/partition"
 )
 
 // AlterPartitionReassignments (key 45, KIP-455): v0-1, always flexible. A
@@ -48,7 +49,7 @@ func (c *call) reassign(topic string, p message.AlterPartitionReassignmentsParti
 	if !ok {
 		return errUnknownTopic
 	}
-	if err := hasPartition(t, p.PartitionIndex); err != nil {
+	if err := partition.CheckIndex(t, p.PartitionIndex); err != nil {
 		return err
 	}
 	if p.Replicas == nil {

@@ -3,6 +3,7 @@ package handlers
 import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/internal/partition"
 )
 
 // AlterReplicaLogDirs (key 34, KIP-113): v1-2, flexible from v2. There is one
@@ -38,5 +39,5 @@ func (c *call) staysIn(dir, topic string, number int32) error {
 	if !ok {
 		return errUnknownTopic
 	}
-	return hasPartition(t, number)
+	return partition.CheckIndex(t, number)
 }

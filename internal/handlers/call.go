@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+	"golang.org/x/sync/semaphore"
 
 	"kaasd/internal/codec"
 	"kaasd/internal/kafka"
@@ -41,10 +42,10 @@ type call struct {
 	parked     time.Duration // for records
 	committing time.Duration // for commits
 
-	login   bool          // the request came before the session was established
-	exempt  bool          // its work is charged to nobody
-	charged time.Duration // of its work, so far
-	turn    server.Turns  // of which it has one (inTurn); nil: it has none
+	login   bool                // the request came before the session was established
+	exempt  bool                // its work is charged to nobody
+	charged time.Duration       // of its work, so far
+	turn    *semaphore.Weighted // of which it has one (inTurn); nil: it has none
 }
 
 // throttled is a response that can announce a throttle.
@@ -107,9 +108,9 @@ func (c *call) allow(op kafka.Operation, r kafka.Resource) error {
 // tellDenied tells the operator as whom somebody was refused what, of each
 // principal, operation and resource once in 10 s: the client is not told its name.
 func (c *call) tellDenied(op kafka.Operation, r kafka.Resource) {
-	fields, ok := c.seldom(&c.h.denials, func() string { return op.String() + " " + kafka.Label(r.String()) })
+	fields, ok := c.seldom(&c.h.denials, func() string { return op.String() + " " + kafka.TruncateName(r.String()) })
 	if ok {
-		c.h.log.Info("denied", append(fields, zap.String("api", c.route.Name), zap.Stringer("operation", op), zap.String("resource", kafka.Label(r.String())))...)
+		c.h.log.Info("denied", append(fields, zap.String("api", c.route.Name), zap.Stringer("operation", op), zap.String("resource", kafka.TruncateName(r.String())))...)
 	}
 }
 

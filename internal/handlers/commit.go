@@ -30,3 +30,6 @@ func (c *call) forAlter() context.Context {
 		return func() { c.committing += time.Since(began) }
 	})
 }
+
+// addCommitWait records the time since start as spent waiting for a commit.
+func (c *call) addCommitWait(start time.Time) { c.committing += time.Since(start) }

@@ -52,11 +52,11 @@ func (h *Handlers) checkBroker(name string, all bool) error {
 	if err != nil {
 		return kafka.Errorf(kafka.InvalidRequest, "broker id %q is not a number", name)
 	}
-	if self := strconv.Itoa(int(h.NodeID)); kafka.BrokerID(id) == h.NodeID && name != self {
-		return kafka.Errorf(kafka.InvalidRequest, "broker id %q is not written as it should be: %s", name, self)
-	}
-	if kafka.BrokerID(id) != h.NodeID {
-		return kafka.Errorf(kafka.InvalidRequest, "broker %d is not here: this is broker %d", id, h.NodeID)
+	switch self := h.Cluster.Self(); {
+	case kafka.BrokerID(id) != self:
+		return kafka.Errorf(kafka.InvalidRequest, "unexpected broker ID %d: this is broker %d", id, self)
+	case name != strconv.Itoa(int(self)):
+		return kafka.Errorf(kafka.InvalidRequest, "broker ID %q must be written as %d", name, self)
 	}
 	return nil
 }

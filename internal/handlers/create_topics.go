@@ -150,13 +150,13 @@ func (h *Handlers) partitionsOf(d *metadata.Draft, asked message.CreateTopicsTop
 	if factor == -1 {
 		factor = d.Broker.ReplicationFactor
 	}
-	switch {
+	switch brokers := len(h.Cluster.Brokers()); {
 	case count < 1:
 		return 0, kafka.Errorf(kafka.InvalidPartitions, "topic %q cannot have %d partitions: 1 or more, or -1 for the broker's default", asked.Name, count)
 	case factor < 1:
 		return 0, kafka.Errorf(kafka.InvalidReplicationFactor, "topic %q cannot have replication factor %d: 1, or -1 for the broker's default", asked.Name, factor)
-	case factor > 1:
-		return 0, kafka.Errorf(kafka.InvalidReplicationFactor, "topic %q cannot have replication factor %d: there is 1 broker", asked.Name, factor)
+	case int(factor) > brokers:
+		return 0, kafka.Errorf(kafka.InvalidReplicationFactor, "topic %q cannot have replication factor %d: the cluster has %d broker(s)", asked.Name, factor, brokers)
 	}
 	return count, nil
 }
@@ -183,15 +183,6 @@ func (h *Handlers) assigned(asked message.CreateTopicsTopic) (int32, error) {
 		}
 	}
 	return int32(len(seen)), nil
-}
-
-// checkReplicas judges the replicas of one partition: they can only be this
-// broker.
-func (h *Handlers) checkReplicas(brokers []int32) error {
-	if len(brokers) != 1 || brokers[0] != int32(h.NodeID) {
-		return kafka.Errorf(kafka.InvalidReplicaAssignment, "replicas %v cannot be: the only broker is %d", brokers, h.NodeID)
-	}
-	return nil
 }
 
 // topicConfigs checks the configs of a new topic. Of a config named twice the
@@ -225,7 +216,7 @@ func (c *call) createdTopic(name string, made created) message.CreateTopicsRespo
 		t.TopicConfigErrorCode = kafka.CodeOf(err)
 		return t
 	}
-	t.NumPartitions, t.ReplicationFactor = made.topic.Partitions, 1
+	t.NumPartitions, t.ReplicationFactor = made.topic.Partitions, int16(len(c.h.Cluster.Assignment(made.topic.ID, 0).Replicas))
 	t.Configs = []message.CreateTopicsResponseConfig{}
 	for _, e := range c.image.TopicConfigs(made.topic) {
 		t.Configs = append(t.Configs, message.CreateTopicsResponseConfig{

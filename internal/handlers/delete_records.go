@@ -35,12 +35,9 @@ func (h *Handlers) deleteBefore(c *call, topic string, p *message.DeleteRecordsP
 	if internalTopics[t.Name] {
 		return -1, kafka.Errorf(kafka.InvalidTopic, "topic %q is internal: its records are the broker's", t.Name)
 	}
-	log, err := h.logs.find(t, p.PartitionIndex)
+	log, err := h.Partitions.Get(t, p.PartitionIndex)
 	if err != nil {
 		return -1, err
-	}
-	if p.Offset < -1 {
-		return -1, kafka.Errorf(kafka.OffsetOutOfRange, "offset %d is below 0", p.Offset)
 	}
 	low, err = log.DeleteRecords(c.ctx, p.Offset)
 	if err != nil {

@@ -21,9 +21,11 @@ func (h *Handlers) describeCluster(c *call, req *message.DescribeClusterRequest)
 		resp.ErrorCode, resp.ErrorMessage = c.code(err), text(err)
 		return resp, nil
 	}
-	host, port := c.address()
-	resp.ClusterID, resp.ControllerID = h.ClusterID, int32(h.NodeID)
-	resp.Brokers = []message.DescribeClusterResponseBroker{{BrokerID: int32(h.NodeID), Host: host, Port: port}}
+	resp.ClusterID, resp.ControllerID = h.Cluster.ID(), int32(h.Cluster.Controller().Leader)
+	for _, id := range h.Cluster.Brokers() {
+		e := c.endpoint(id)
+		resp.Brokers = append(resp.Brokers, message.DescribeClusterResponseBroker{BrokerID: int32(id), Host: e.Host, Port: e.Port})
+	}
 	if req.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = c.clusterOperations()
 	}

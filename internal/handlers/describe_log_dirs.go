@@ -7,6 +7,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/partition"
 )
 
 // DescribeLogDirs (key 35, KIP-113, KIP-827): v1-5, flexible from v2. There is
@@ -72,8 +73,8 @@ func (h *Handlers) sizes(t *metadata.Topic, only []int32) message.DescribeLogDir
 		}
 	}
 	for _, number := range only {
-		if log, err := h.logs.find(t, number); err == nil { // else it is not there, or was deleted meanwhile
-			topic.Partitions = append(topic.Partitions, message.DescribeLogDirsResponsePartition{PartitionIndex: number, PartitionSize: log.Size()})
+		if partition.CheckIndex(t, number) == nil {
+			topic.Partitions = append(topic.Partitions, message.DescribeLogDirsResponsePartition{PartitionIndex: number, PartitionSize: h.Partitions.Size(t, number)})
 		}
 	}
 	return topic
@@ -81,7 +82,7 @@ func (h *Handlers) sizes(t *metadata.Topic, only []int32) message.DescribeLogDir
 
 // disk is how large the disk is and how much of it is free.
 func (c *call) disk() (total, free int64, code kafka.Code) {
-	total, free, err := c.h.Store.Disk()
+	total, free, err := c.h.DiskSpace()
 	if err != nil {
 		return -1, -1, c.code(kafka.Hide(kafka.KafkaStorageError, err))
 	}

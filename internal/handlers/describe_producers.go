@@ -43,7 +43,7 @@ func (c *call) producersOf(t *metadata.Topic, number int32, unseen error) ([]mes
 	if unseen != nil {
 		return nil, unseen
 	}
-	log, err := c.h.logs.find(t, number)
+	log, err := c.h.Partitions.Get(t, number)
 	if err != nil {
 		return nil, err
 	}

@@ -24,9 +24,10 @@ func (h *Handlers) describeQuorum(c *call, req *message.DescribeQuorumRequest) (
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
-	host, port := c.address()
-	resp.Nodes = append(resp.Nodes, message.DescribeQuorumResponseNode{NodeID: int32(h.NodeID),
-		Listeners: []message.DescribeQuorumResponseListener{{Name: c.conn.Listener.Name, Host: host, Port: uint16(port)}}})
+	leader := h.Cluster.Controller().Leader
+	e := c.endpoint(leader)
+	resp.Nodes = append(resp.Nodes, message.DescribeQuorumResponseNode{NodeID: int32(leader),
+		Listeners: []message.DescribeQuorumResponseListener{{Name: e.Listener, Host: e.Host, Port: uint16(e.Port)}}})
 	return resp, nil
 }
 
@@ -37,9 +38,10 @@ func (c *call) quorum(topic string, number int32) message.DescribeQuorumResponse
 		return message.DescribeQuorumResponsePartition{PartitionIndex: number, ErrorCode: c.code(err), ErrorMessage: text(err)}
 	}
 	now, end := c.now.UnixMilli(), c.h.Metadata.End()
-	voter := message.DescribeQuorumResponseReplica{ReplicaID: int32(c.h.NodeID), LogEndOffset: end, LastFetchTimestamp: now, LastCaughtUpTimestamp: now}
+	controller := c.h.Cluster.Controller()
+	voter := message.DescribeQuorumResponseReplica{ReplicaID: int32(controller.Leader), LogEndOffset: end, LastFetchTimestamp: now, LastCaughtUpTimestamp: now}
 	return message.DescribeQuorumResponsePartition{
-		PartitionIndex: number, ErrorMessage: new(string), LeaderID: voter.ReplicaID, LeaderEpoch: c.h.Store.Epoch(), HighWatermark: end,
+		PartitionIndex: number, ErrorMessage: new(string), LeaderID: voter.ReplicaID, LeaderEpoch: controller.LeaderEpoch, HighWatermark: end,
 		CurrentVoters: []message.DescribeQuorumResponseReplica{voter}, Observers: []message.DescribeQuorumResponseReplica{},
 	}
 }

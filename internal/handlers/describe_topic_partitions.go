@@ -134,11 +134,11 @@ func undescribed(name string, code kafka.Code) message.DescribeTopicPartitionsRe
 func (c *call) describePartitions(t *metadata.Topic, first, end int32) message.DescribeTopicPartitionsResponseTopic {
 	topic := undescribed(t.Name, kafka.NoError)
 	topic.TopicID, topic.TopicAuthorizedOperations = t.ID, c.operations(kafka.TopicResource(t.Name))
-	self, nobody, epoch := []int32{int32(c.h.NodeID)}, []int32{}, c.h.Store.Epoch()
 	for i := first; i < end; i++ {
+		a := c.h.Cluster.Assignment(t.ID, i)
 		topic.Partitions = append(topic.Partitions, message.DescribeTopicPartitionsResponsePartition{
-			PartitionIndex: i, LeaderID: self[0], LeaderEpoch: epoch, ReplicaNodes: self, IsrNodes: self,
-			EligibleLeaderReplicas: nobody, LastKnownELR: nobody,
+			PartitionIndex: i, LeaderID: int32(a.Leader), LeaderEpoch: a.LeaderEpoch, ReplicaNodes: a.Replicas, IsrNodes: a.ISR,
+			EligibleLeaderReplicas: []int32{}, LastKnownELR: []int32{},
 		})
 	}
 	return topic

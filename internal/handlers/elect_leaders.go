@@ -3,6 +3,7 @@ package handlers
 import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/internal/partition"
 )
 
 // ElectLeaders (key 43, KIP-183, KIP-460): v0-2, flexible from v2. Every
@@ -58,8 +59,8 @@ func (c *call) elect(topic string, number int32) error {
 	if !ok {
 		return errUnknownTopic
 	}
-	if err := hasPartition(t, number); err != nil {
+	if err := partition.CheckIndex(t, number); err != nil {
 		return err
 	}
-	return kafka.Errorf(kafka.ElectionNotNeeded, "broker %d is the only one, and leads the partition", c.h.NodeID)
+	return kafka.Errorf(kafka.ElectionNotNeeded, "broker %d already leads the partition", c.h.Cluster.Assignment(t.ID, number).Leader)
 }

@@ -5,8 +5,10 @@ import (
 
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
+	"kaasd/internal/handlers/fetchsession"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/partition"
 	"kaasd/internal/quota"
 	"kaasd/internal/storage"
 )
@@ -23,10 +25,10 @@ import (
 // none with partitions that are not there, or may not be read.
 func (h *Handlers) fetch(c *call, req *message.FetchRequest) (*message.FetchResponse, error) {
 	f := fetching{h: h, c: c, byID: c.header.Version >= 13, committed: req.IsolationLevel == 1}
-	if err := f.prepare(partitionsOf(req)); err != nil {
+	if err := f.prepare(fetchsession.CountPartitions(req)); err != nil {
 		return nil, err
 	}
-	session, positions, err := h.sessions.begin(req, f.byID, c.now)
+	session, positions, err := h.sessions.Begin(req, f.byID, c.now)
 	if err != nil {
 		return f.refusal(err), nil
 	}
@@ -39,7 +41,7 @@ func (h *Handlers) fetch(c *call, req *message.FetchRequest) (*message.FetchResp
 	if served {
 		f.session = session
 	} else {
-		h.sessions.drop(session) // the client is told session 0
+		h.sessions.Remove(session) // the client is told session 0
 	}
 	c.passTurn() // reads may wait for the disk
 	if err := f.await(req); err != nil {
@@ -54,8 +56,8 @@ func (h *Handlers) fetch(c *call, req *message.FetchRequest) (*message.FetchResp
 		return f.empty(), nil
 	}
 	resp := f.response()
-	if served && req.SessionEpoch == firstRequest {
-		resp.SessionID = h.sessions.create(f.toldPositions(), f.byID, c.at)
+	if served && req.SessionEpoch == fetchsession.InitialEpoch {
+		resp.SessionID = h.sessions.Create(f.results(), f.byID, c.at)
 	}
 	return resp, nil
 }
@@ -64,15 +66,6 @@ func (h *Handlers) fetch(c *call, req *message.FetchRequest) (*message.FetchResp
 // is work to find them, and to tell of them.
 func (f *fetching) prepare(partitions int) error {
 	return f.c.inTurn(f.h.fetching, partitions*wantBytes, littleFetch)
-}
-
-// partitionsOf is how many partitions a request names.
-func partitionsOf(req *message.FetchRequest) int {
-	n := 0
-	for i := range req.Topics {
-		n += len(req.Topics[i].Partitions)
-	}
-	return n
 }
 
 // served says whether there is a log of each partition. Of others no session is kept:
@@ -87,7 +80,7 @@ type fetching struct {
 	c         *call
 	byID      bool // topics are named by id
 	committed bool // without records of open transactions
-	session   *fetchSession
+	session   *fetchsession.Session
 	max       int // bytes of records
 
 	wants  []want
@@ -99,9 +92,9 @@ type fetching struct {
 
 // want is one partition of a fetch.
 type want struct {
-	fetchPosition
-	log     *partition // nil: there is none
-	failure error      // why there is none, or of the last read
+	fetchsession.Position
+	log     *partition.Partition // nil: there is none
+	failure error                // why there is none, or of the last read
 	records storage.Records
 	ends    ends
 }
@@ -125,14 +118,14 @@ func (f *fetching) refusal(err error) *message.FetchResponse {
 }
 
 // resolve finds the logs.
-func (f *fetching) resolve(positions []fetchPosition) {
+func (f *fetching) resolve(positions []fetchsession.Position) {
 	f.wants = make([]want, len(positions))
 	for i := range positions {
 		w := &f.wants[i]
-		w.fetchPosition = positions[i]
-		t, err := f.c.topic(w.topic, w.id, f.byID, kafka.OpRead)
+		w.Position = positions[i]
+		t, err := f.c.topic(w.Topic, w.TopicID, f.byID, kafka.OpRead)
 		if err == nil {
-			w.log, err = f.h.logs.find(t, w.number)
+			w.log, err = f.h.Partitions.Get(t, w.Index)
 			w.shareName(t)
 		}
 		w.failure = err
@@ -141,8 +134,8 @@ func (f *fetching) resolve(positions []fetchPosition) {
 
 // shareName lets go of the request's copy of a topic's name.
 func (w *want) shareName(t *metadata.Topic) {
-	if w.topic != "" {
-		w.topic = t.Name
+	if w.Topic != "" {
+		w.Topic = t.Name
 	}
 }
 
@@ -171,7 +164,7 @@ func (f *fetching) read(limit int) {
 // told is what the answer says of a partition.
 func (f *fetching) told(w *want) message.FetchResponsePartition {
 	p := message.FetchResponsePartition{
-		PartitionIndex: w.number, ErrorCode: f.c.code(w.failure), PreferredReadReplica: -1,
+		PartitionIndex: w.Index, ErrorCode: f.c.code(w.failure), PreferredReadReplica: -1,
 		HighWatermark: w.ends.highWatermark, LastStableOffset: w.ends.lastStable, LogStartOffset: w.ends.start,
 		CurrentLeader: f.leader(w),
 	}
@@ -190,27 +183,30 @@ func (f *fetching) leader(w *want) *message.LeaderIDAndEpoch {
 	if f.c.header.Version < 16 || kafka.CodeOf(w.failure) != kafka.FencedLeaderEpoch {
 		return nil
 	}
-	return &message.LeaderIDAndEpoch{LeaderID: int32(f.h.NodeID), LeaderEpoch: w.log.Offsets().Epoch}
+	a := f.h.Cluster.Assignment(w.log.TopicID(), w.Index)
+	return &message.LeaderIDAndEpoch{LeaderID: int32(a.Leader), LeaderEpoch: a.LeaderEpoch}
 }
 
-// endpoints are the addresses of the leaders that the partitions tell.
-func (f *fetching) endpoints(told []message.FetchResponsePartition) []message.NodeEndpoint {
-	if !slices.ContainsFunc(told, func(p message.FetchResponsePartition) bool { return p.CurrentLeader != nil }) {
-		return nil
+// endpoints returns the address of each leader that the response refers to.
+func (f *fetching) endpoints(partitions []message.FetchResponsePartition) []message.NodeEndpoint {
+	var nodes []message.NodeEndpoint
+	for i := range partitions {
+		l := partitions[i].CurrentLeader
+		if l == nil || slices.ContainsFunc(nodes, func(n message.NodeEndpoint) bool { return n.NodeID == l.LeaderID }) {
+			continue
+		}
+		e := f.c.endpoint(kafka.BrokerID(l.LeaderID))
+		nodes = append(nodes, message.NodeEndpoint{NodeID: l.LeaderID, Host: e.Host, Port: e.Port})
 	}
-	host, port := f.c.address()
-	return []message.NodeEndpoint{{NodeID: int32(f.h.NodeID), Host: host, Port: port}}
+	return nodes
 }
 
 func (f *fetching) readOne(w *want, left int) error {
 	if w.log == nil {
 		return w.failure
 	}
-	if err := checkEpoch(w.epoch, w.log.Offsets().Epoch); err != nil {
-		return err
-	}
-	s, err := w.log.Read(f.c.ctx, storage.Read{
-		Offset: w.offset, MaxBytes: max(0, min(left, int(w.maxBytes))), AtLeast1: f.found == 0, Committed: f.committed,
+	s, err := w.log.Read(f.c.ctx, w.LeaderEpoch, storage.Read{
+		Offset: w.Offset, MaxBytes: max(0, min(left, int(w.MaxBytes))), AtLeast1: f.found == 0, Committed: f.committed,
 	})
 	if err != nil {
 		return f.readError(err)
@@ -263,7 +259,7 @@ func (f *fetching) take() bool {
 func (f *fetching) empty() *message.FetchResponse {
 	resp := &message.FetchResponse{Responses: []message.FetchResponseTopic{}}
 	if f.session != nil {
-		resp.SessionID = f.session.id
+		resp.SessionID = f.session.ID()
 	}
 	return resp
 }
@@ -273,7 +269,7 @@ func (f *fetching) empty() *message.FetchResponse {
 func (f *fetching) response() *message.FetchResponse {
 	resp := f.empty()
 	if f.session != nil {
-		defer f.h.sessions.told(f.session, f.wants)
+		defer f.h.sessions.Finish(f.session, len(f.wants), f.result)
 	}
 	all := make([]message.FetchResponsePartition, 0, len(f.wants))
 	for i := range f.wants {
@@ -282,11 +278,11 @@ func (f *fetching) response() *message.FetchResponse {
 			continue
 		}
 		if w.records != nil {
-			w.log.sent.Add(float64(w.records.Size()))
+			w.log.CountSent(w.records.Size())
 		}
 		all = append(all, f.told(w))
-		if last := len(resp.Responses) - 1; last < 0 || resp.Responses[last].Topic != w.topic || resp.Responses[last].TopicID != w.id {
-			resp.Responses = append(resp.Responses, message.FetchResponseTopic{Topic: w.topic, TopicID: w.id})
+		if last := len(resp.Responses) - 1; last < 0 || resp.Responses[last].Topic != w.Topic || resp.Responses[last].TopicID != w.TopicID {
+			resp.Responses = append(resp.Responses, message.FetchResponseTopic{Topic: w.Topic, TopicID: w.TopicID})
 		}
 		t := &resp.Responses[len(resp.Responses)-1]
 		t.Partitions = all[len(all)-1-len(t.Partitions):]
@@ -298,15 +294,21 @@ func (f *fetching) response() *message.FetchResponse {
 // changed says whether a session's client has to be told of the partition.
 func (w *want) changed() bool {
 	return w.records != nil || w.failure != nil ||
-		w.ends.highWatermark != w.highWatermark || w.ends.start != w.logStart
+		w.ends.highWatermark != w.HighWatermark || w.ends.start != w.LogStart
 }
 
-// toldPositions are the positions with what the answer says of them.
-func (f *fetching) toldPositions() []fetchPosition {
-	positions := make([]fetchPosition, len(f.wants))
-	for i := range f.wants {
-		positions[i] = f.wants[i].fetchPosition
-		positions[i].highWatermark, positions[i].logStart = f.wants[i].ends.highWatermark, f.wants[i].ends.start
+// result returns the position of partition i, updated with the last read.
+func (f *fetching) result(i int) fetchsession.Position {
+	w := &f.wants[i]
+	p := w.Position
+	p.HighWatermark, p.LogStart, p.HadRecords = w.ends.highWatermark, w.ends.start, w.records != nil
+	return p
+}
+
+func (f *fetching) results() []fetchsession.Position {
+	positions := make([]fetchsession.Position, len(f.wants))
+	for i := range positions {
+		positions[i] = f.result(i)
 	}
 	return positions
 }

@@ -11,6 +11,7 @@ import (
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/record"
+	"kaasd/internal/handlers/fetchsession"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage/vfs"
@@ -94,7 +95,7 @@ func TestFetchCodes(t *testing.T) {
 func (r *rig) epochOf(t *testing.T, topic string) int32 {
 	t.Helper()
 	found, _ := r.Metadata.Image().Topic(topic)
-	log, err := r.logs.find(found, 0)
+	log, err := r.Partitions.Get(found, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -344,39 +345,8 @@ func TestFetchSessionTellsWhatChanged(t *testing.T) {
 	if resp := p.ask(kafka.KeyFetch, 13, last).message.(*message.FetchResponse); resp.SessionID != 0 || len(resp.Responses) > 0 {
 		t.Errorf("an empty session lives on: %+v", resp)
 	}
-	if n := len(r.sessions.byID) + r.sessions.partitions; n != 0 {
-		t.Errorf("%d sessions and partitions are left", n)
-	}
-}
-
-func TestFetchSessionEpochWraps(t *testing.T) {
-	if got := nextEpoch(1<<31 - 1); got != 1 {
-		t.Errorf("got %d, want 1", got)
-	}
-}
-
-func TestFetchSessionsAreBounded(t *testing.T) {
-	s := newFetchSessions()
-	now := time.Unix(1000, 0)
-	one := []fetchPosition{{fetchName: fetchName{topic: "t"}}}
-	for range maxFetchSessions {
-		if s.create(one, false, now) == 0 {
-			t.Fatal("no session")
-		}
-		now = now.Add(time.Millisecond)
-	}
-	if id := s.create(one, false, now); id != 0 {
-		t.Error("more sessions than allowed")
-	}
-	if id := s.create(one, false, now.Add(fetchSessionIdle)); id == 0 || len(s.byID) != maxFetchSessions || s.partitions != maxFetchSessions {
-		t.Errorf("an idle session makes no room: %d sessions, %d partitions", len(s.byID), s.partitions)
-	}
-	many := make([]fetchPosition, maxFetchSessionPartitions)
-	if id := newFetchSessions().create(many, false, now); id == 0 {
-		t.Error("no session for all partitions there may be")
-	}
-	if id := s.create(many, false, now.Add(time.Hour)); id != 0 {
-		t.Error("more partitions than allowed")
+	if sessions, partitions := r.sessions.Size(); sessions != 0 || partitions != 0 {
+		t.Errorf("%d sessions with %d partitions remain", sessions, partitions)
 	}
 }
 
@@ -391,21 +361,22 @@ func TestFetchSessionsKeepNoInventedNames(t *testing.T) {
 		req.SessionID, req.SessionEpoch, req.MaxWaitMs = session, epoch, 0
 		return p.ask(kafka.KeyFetch, 12, req).message.(*message.FetchResponse)
 	}
-	if got := ask(0, firstRequest, strings.Repeat("x", 30_000), 0); got.SessionID != 0 || got.Responses[0].Partitions[0].ErrorCode == kafka.NoError {
+	if got := ask(0, fetchsession.InitialEpoch, strings.Repeat("x", 30_000), 0); got.SessionID != 0 || got.Responses[0].Partitions[0].ErrorCode == kafka.NoError {
 		t.Errorf("a topic that is not there: session %d", got.SessionID)
 	}
-	if got := ask(0, firstRequest, "orders", 2); got.SessionID != 0 {
+	if got := ask(0, fetchsession.InitialEpoch, "orders", 2); got.SessionID != 0 {
 		t.Errorf("a partition that is not there: session %d", got.SessionID)
 	}
-	open := ask(0, firstRequest, "orders", 0).SessionID
+	open := ask(0, fetchsession.InitialEpoch, "orders", 0).SessionID
 	if got := ask(open, 1, "orders", 1); got.ErrorCode != kafka.NoError {
 		t.Fatalf("a partition that is there: %s", got.ErrorCode)
 	}
 	if got := ask(open, 2, "nothing", 0); got.SessionID != 0 || len(got.Responses) != 2 || got.Responses[1].Partitions[0].ErrorCode != kafka.UnknownTopicOrPartition {
 		t.Errorf("one that is not: %+v", got)
 	}
-	if s := r.sessions; ask(open, 3, "orders", 0).ErrorCode != kafka.FetchSessionIDNotFound || len(s.byID) != 0 || s.partitions != 0 {
-		t.Errorf("%d sessions of %d partitions are left", len(s.byID), s.partitions)
+	code := ask(open, 3, "orders", 0).ErrorCode
+	if sessions, partitions := r.sessions.Size(); code != kafka.FetchSessionIDNotFound || sessions != 0 || partitions != 0 {
+		t.Errorf("%d sessions of %d partitions are left", sessions, partitions)
 	}
 }
 

@@ -1,15 +1,9 @@
 package handlers
 
 import (
+	"kaasd/internal/cluster"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
-)
-
-// What FindCoordinator may be asked for.
-const (
-	keyGroup       = 0
-	keyTransaction = 1
-	keyShare       = 2
 )
 
 // FindCoordinator (key 10, KIP-699): v0-6, flexible from v3, several keys from
@@ -30,11 +24,11 @@ func (h *Handlers) findCoordinator(c *call, req *message.FindCoordinatorRequest)
 		}
 		resp.Coordinators = make([]message.FindCoordinatorResponseCoordinator, len(keys))
 		for i, key := range keys {
-			resp.Coordinators[i] = c.coordinator(req.KeyType, key)
+			resp.Coordinators[i] = c.coordinator(cluster.CoordinatorType(req.KeyType), key)
 		}
 		return resp, nil
 	}
-	one := c.coordinator(req.KeyType, req.Key)
+	one := c.coordinator(cluster.CoordinatorType(req.KeyType), req.Key)
 	if one.ErrorCode == kafka.NoError {
 		one.ErrorMessage = &noError
 	}
@@ -46,19 +40,24 @@ func (h *Handlers) findCoordinator(c *call, req *message.FindCoordinatorRequest)
 // noError is Kafka's message of success up to version 3; later there is none.
 var noError = "NONE"
 
-func (c *call) coordinator(kind int8, key string) message.FindCoordinatorResponseCoordinator {
-	if err := c.mayFind(kind, key); err != nil {
+func (c *call) coordinator(kind cluster.CoordinatorType, key string) message.FindCoordinatorResponseCoordinator {
+	var id kafka.BrokerID
+	err := c.mayFind(kind, key)
+	if err == nil {
+		id, err = c.h.Cluster.Coordinator(kind, key)
+	}
+	if err != nil {
 		return message.FindCoordinatorResponseCoordinator{Key: key, NodeID: -1, Port: -1, ErrorCode: c.code(err), ErrorMessage: text(err)}
 	}
-	host, port := c.address()
-	return message.FindCoordinatorResponseCoordinator{Key: key, NodeID: int32(c.h.NodeID), Host: host, Port: port, ErrorMessage: new(string)}
+	e := c.endpoint(id)
+	return message.FindCoordinatorResponseCoordinator{Key: key, NodeID: int32(id), Host: e.Host, Port: e.Port, ErrorMessage: new(string)}
 }
 
-func (c *call) mayFind(kind int8, key string) error {
+func (c *call) mayFind(kind cluster.CoordinatorType, key string) error {
 	switch kind {
-	case keyGroup:
+	case cluster.GroupCoordinator:
 		return c.allow(kafka.OpDescribe, kafka.GroupResource(key))
-	case keyTransaction:
+	case cluster.TransactionCoordinator:
 		if err := c.allow(kafka.OpDescribe, kafka.Resource{Type: kafka.ResourceTransactionalID, Name: key}); err != nil {
 			return err
 		}
@@ -67,8 +66,7 @@ func (c *call) mayFind(kind int8, key string) error {
 			code = kafka.TransactionalIDAuthorizationFailed
 		}
 		return noTransactions(code)
-	}
-	if kind == keyShare {
+	case cluster.ShareCoordinator:
 		return kafka.Errorf(kafka.InvalidRequest, "share groups are not served by this broker")
 	}
 	return kafka.Errorf(kafka.InvalidRequest, "this broker coordinates groups: nothing of type %d", kind)

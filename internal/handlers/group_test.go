@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"kaasd/internal/cluster"
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
@@ -184,15 +185,15 @@ func (j *journey) ends(id string) {
 func TestFindCoordinator(t *testing.T) {
 	p := newRig(t).connect(plainListener)
 	for version := range int16(7) {
-		for kind, want := range map[int8]kafka.Code{keyGroup: 0, keyTransaction: kafka.UnsupportedVersion, keyShare: kafka.InvalidRequest, 3: kafka.InvalidRequest} {
-			if version == 0 && kind != keyGroup {
+		for kind, want := range map[cluster.CoordinatorType]kafka.Code{cluster.GroupCoordinator: 0, cluster.TransactionCoordinator: kafka.UnsupportedVersion, cluster.ShareCoordinator: kafka.InvalidRequest, 3: kafka.InvalidRequest} {
+			if version == 0 && kind != cluster.GroupCoordinator {
 				continue
 			}
-			if kind == keyTransaction && version == 2 {
+			if kind == cluster.TransactionCoordinator && version == 2 {
 				want = kafka.TransactionalIDAuthorizationFailed
 			}
 			var resp message.FindCoordinatorResponse
-			p.get(kafka.KeyFindCoordinator, version, &message.FindCoordinatorRequest{Key: "a", KeyType: kind, CoordinatorKeys: []string{"a", ""}}, &resp)
+			p.get(kafka.KeyFindCoordinator, version, &message.FindCoordinatorRequest{Key: "a", KeyType: int8(kind), CoordinatorKeys: []string{"a", ""}}, &resp)
 			answers := resp.Coordinators
 			if version < 4 {
 				answers = []message.FindCoordinatorResponseCoordinator{{NodeID: resp.NodeID, Host: resp.Host, Port: resp.Port, ErrorCode: resp.ErrorCode}}

@@ -5,21 +5,22 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
+	"golang.org/x/sync/semaphore"
 
 	"kaasd/internal/auth"
 	"kaasd/internal/credstore"
 	"kaasd/internal/group"
-	"kaasd/internal/kafka"
+	"kaasd/internal/handlers/fetchsession"
+	"kaasd/internal/limit"
 	"kaasd/internal/metadata"
+	"kaasd/internal/partition"
 	"kaasd/internal/quota"
 	"kaasd/internal/server"
-	"kaasd/internal/storage"
+	"kaasd/internal/txn"
 )
 
 // Options are what requests are answered with.
 type Options struct {
-	NodeID    kafka.BrokerID
-	ClusterID string
 	// LogDir is the folder that holds the logs, as clients are told.
 	LogDir string
 	// Mechanisms are the SASL mechanisms offered, in order
@@ -52,40 +53,36 @@ type Options struct {
 	MaxRequest int
 	// DecompressionBytes is limit.Budgets.Decompression; 0 means 128 MiB.
 	DecompressionBytes int64
+	// FetchSessionMemory is the memory budget of all fetch sessions, in bytes.
+	FetchSessionMemory int64
 }
 
 // DefaultOptions are Kafka's.
 func DefaultOptions() Options {
 	return Options{
-		Mechanisms:        []string{auth.ScramSHA512},
-		CertificateNames:  auth.DefaultMapping(),
-		FailedLoginDelay:  100 * time.Millisecond,
-		FailedLoginsPerIP: auth.AddressTries,
-		MaxRequest:        100 << 20,
+		Mechanisms:         []string{auth.ScramSHA512},
+		CertificateNames:   auth.DefaultMapping(),
+		FailedLoginDelay:   100 * time.Millisecond,
+		FailedLoginsPerIP:  auth.AddressTries,
+		MaxRequest:         100 << 20,
+		FetchSessionMemory: limit.NewBudgets(0).FetchSessions,
 	}
-}
-
-// Logs is the store of the broker's logs.
-type Logs interface {
-	storage.Store
-	// Epoch is the leader epoch of every log since this start; it is higher
-	// than that of the start before.
-	Epoch() int32
-	// Disk is how large the disk below the logs is and how much of it is
-	// free, in bytes.
-	Disk() (total, free int64, err error)
 }
 
 // Collaborators are the rooms that the handlers speak with.
 type Collaborators struct {
-	Metadata   *metadata.Store
-	Store      Logs
-	Groups     *group.Coordinator
-	Quotas     *quota.Enforcer
-	Authorizer auth.Authorizer
-	Secrets    auth.Secrets
+	Metadata    *metadata.Store
+	Cluster     Cluster
+	Partitions  *partition.Manager
+	ProducerIDs *txn.ProducerIDs
+	Groups      *group.Coordinator
+	Quotas      *quota.Enforcer
+	Authorizer  auth.Authorizer
+	Secrets     auth.Secrets
 	// Credentials is the credentials file's content as it is now.
 	Credentials func() *credstore.Snapshot
+	// DiskSpace returns the total and free bytes of the volume that holds LogDir.
+	DiskSpace func() (total, free int64, err error)
 	// LogLevel is that of the log; nil when it cannot change.
 	LogLevel *zap.AtomicLevel
 	// CloseSessions ends the connections whose session matches.
@@ -96,18 +93,16 @@ type Collaborators struct {
 type Handlers struct {
 	Options
 	Collaborators
-	logs        *logs
-	sessions    *fetchSessions
-	producerIDs *producerIDs
-	tries       *auth.Tries
-	denials     server.Repeats
-	refusals    server.Repeats
-	answering   server.Turns // of long answers
-	fetching    server.Turns // of fetches of many partitions, which do not wait for those
-	log         *zap.Logger
-	audit       *zap.Logger
-	metrics     *metrics
-	routes      routes
+	sessions  *fetchsession.Cache
+	tries     *auth.Tries
+	denials   limit.LogLimiter
+	refusals  limit.LogLimiter
+	answering *semaphore.Weighted // of long answers
+	fetching  *semaphore.Weighted // of fetches of many partitions, which do not wait for those
+	log       *zap.Logger
+	audit     *zap.Logger
+	metrics   *metrics
+	routes    routes
 	// crash ends the process with a panic that must not be survived.
 	crash func(cause any)
 }
@@ -120,10 +115,9 @@ func New(o Options, with Collaborators, log *zap.Logger, reg prometheus.Register
 	h := &Handlers{Options: o, Collaborators: with, log: log.Named("handlers"), audit: log.Named("audit"), crash: crash}
 	h.routes = index(h.table())
 	h.metrics = newMetrics(reg, h.routes, o)
-	h.logs = newLogs(with.Store, with.Metadata, h.log, reg)
-	h.sessions, h.producerIDs, h.tries = newFetchSessions(), new(producerIDs), auth.NewTries(o.FailedLoginsPerIP)
-	h.answering, h.fetching = server.NewTurns(), server.NewTurns()
-	h.Metadata.Subscribe(h.logs.follow)
+	h.sessions = fetchsession.NewCache(o.FetchSessionMemory)
+	h.tries = auth.NewTries(o.FailedLoginsPerIP)
+	h.answering, h.fetching = limit.NewCPUSemaphore(), limit.NewCPUSemaphore()
 	return h
 }
 

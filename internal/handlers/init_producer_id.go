@@ -3,6 +3,7 @@ package handlers
 import (
 	"context"
 	"errors"
+	"time"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
@@ -40,5 +41,6 @@ func (h *Handlers) newProducerID(c *call, req *message.InitProducerIdRequest) (i
 			return 0, err
 		}
 	}
-	return h.producerIDs.take(c)
+	defer c.addCommitWait(time.Now())
+	return h.ProducerIDs.Next(c.ctx)
 }

@@ -21,14 +21,15 @@ func (h *Handlers) listConfigResources(c *call, req *message.ListConfigResources
 		resp.ErrorCode = c.code(err)
 		return resp, nil
 	}
-	self := strconv.Itoa(int(h.NodeID))
 	add := func(kind int8, name string) {
 		if len(req.ResourceTypes) == 0 || slices.Contains(req.ResourceTypes, kind) {
 			resp.ConfigResources = append(resp.ConfigResources, message.ListConfigResourcesResponseResource{ResourceName: name, ResourceType: kind})
 		}
 	}
-	add(configBrokerLogger, self)
-	add(configBroker, self)
+	for _, id := range h.Cluster.Brokers() {
+		add(configBrokerLogger, strconv.Itoa(int(id)))
+		add(configBroker, strconv.Itoa(int(id)))
+	}
 	for _, t := range c.image.Topics() {
 		add(configTopic, t.Name)
 	}

@@ -1,32 +1,20 @@
 package handlers
 
 import (
-	"context"
-	"math"
 	"slices"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/internal/partition"
 	"kaasd/internal/storage"
 )
 
-// The timestamps of ListOffsets that are questions, and the version since
-// which each may be asked (KIP-734, KIP-405, KIP-1005, KIP-1023).
-const (
-	askLatest          = -1
-	askEarliest        = -2
-	askMaxTimestamp    = -3
-	askEarliestLocal   = -4
-	askLatestTiered    = -5
-	askEarliestPending = -6
-)
-
-var askedSince = map[int64]int16{
-	askLatest: 1, askEarliest: 1, askMaxTimestamp: 7, askEarliestLocal: 8, askLatestTiered: 9, askEarliestPending: 11,
+// timestampMinVersion is the first ListOffsets version that supports each special
+// timestamp.
+var timestampMinVersion = map[int64]int16{
+	partition.Latest: 1, partition.Earliest: 1, partition.MaxTimestamp: 7,
+	partition.EarliestLocal: 8, partition.LatestTiered: 9, partition.EarliestPendingUpload: 11,
 }
-
-// nothing is what is found where there is nothing.
-var nothing = storage.TimeOffset{Offset: -1, Timestamp: -1, Epoch: -1}
 
 // ListOffsets (key 2, KIP-79, KIP-98, KIP-320, KIP-734): v1-11, flexible from
 // v6. There is no tiered storage: the earliest local offset is the earliest,
@@ -50,7 +38,7 @@ func (h *Handlers) listOffsets(c *call, req *message.ListOffsetsRequest) (*messa
 			var found storage.TimeOffset
 			var err error
 			if twice[kafka.TopicPartition{Topic: asked.Name, Partition: p.PartitionIndex}] {
-				found, err = nothing, kafka.Errorf(kafka.InvalidRequest, "partition %d of topic %q is named twice", p.PartitionIndex, asked.Name)
+				found, err = partition.NoOffset, kafka.Errorf(kafka.InvalidRequest, "partition %d of topic %q is named twice", p.PartitionIndex, asked.Name)
 			} else {
 				found, err = h.offsetOf(c, asked.Name, p, req.IsolationLevel == 1)
 			}
@@ -86,59 +74,14 @@ func repeatedPartitions(req *message.ListOffsetsRequest) map[kafka.TopicPartitio
 func (h *Handlers) offsetOf(c *call, topic string, p *message.ListOffsetsPartition, committed bool) (storage.TimeOffset, error) {
 	t, err := c.topic(topic, kafka.TopicID{}, false, kafka.OpDescribe)
 	if err != nil {
-		return nothing, err
+		return partition.NoOffset, err
 	}
-	if since, known := askedSince[p.Timestamp]; p.Timestamp < 0 && (!known || c.header.Version < since) {
-		return nothing, kafka.Errorf(kafka.UnsupportedVersion, "timestamp %d is no question that ListOffsets v%d knows", p.Timestamp, c.header.Version)
+	if since, known := timestampMinVersion[p.Timestamp]; p.Timestamp < 0 && (!known || c.header.Version < since) {
+		return partition.NoOffset, kafka.Errorf(kafka.UnsupportedVersion, "timestamp %d is no question that ListOffsets v%d knows", p.Timestamp, c.header.Version)
 	}
-	log, err := h.logs.find(t, p.PartitionIndex)
+	log, err := h.Partitions.Get(t, p.PartitionIndex)
 	if err != nil {
-		return nothing, err
+		return partition.NoOffset, err
 	}
-	o := log.Offsets()
-	if err := checkEpoch(p.CurrentLeaderEpoch, o.Epoch); err != nil {
-		return nothing, err
-	}
-	end := o.HighWatermark
-	if committed {
-		end = o.LastStable
-	}
-	return lookup(c.ctx, log, p.Timestamp, o, end)
-}
-
-// lookup answers one question about a log whose visible records end at end.
-func lookup(ctx context.Context, log storage.Log, ts int64, o storage.Offsets, end int64) (storage.TimeOffset, error) {
-	switch ts {
-	case askLatest:
-		return storage.TimeOffset{Offset: end, Timestamp: -1, Epoch: o.Epoch}, nil
-	case askEarliest, askEarliestLocal:
-		return storage.TimeOffset{Offset: o.Start, Timestamp: -1, Epoch: epochAt(ctx, log, o)}, nil
-	case askLatestTiered, askEarliestPending:
-		return nothing, nil
-	case askMaxTimestamp:
-		return visible(end)(log.MaxTimestamp(ctx))
-	}
-	return visible(end)(log.OffsetFor(ctx, ts))
-}
-
-// visible hides what was found at or behind end.
-func visible(end int64) func(storage.TimeOffset, error) (storage.TimeOffset, error) {
-	return func(found storage.TimeOffset, err error) (storage.TimeOffset, error) {
-		if err != nil || found.Offset < 0 || found.Offset >= end {
-			return nothing, err
-		}
-		return found, nil
-	}
-}
-
-// epochAt is the leader epoch of the first record, where there is one.
-func epochAt(ctx context.Context, log storage.Log, o storage.Offsets) int32 {
-	if o.Start == o.End {
-		return o.Epoch
-	}
-	first, err := log.OffsetFor(ctx, math.MinInt64)
-	if err != nil || first.Offset < 0 {
-		return -1
-	}
-	return first.Epoch
+	return log.ListOffset(c.ctx, p.CurrentLeaderEpoch, p.Timestamp, committed)
 }

@@ -2,13 +2,10 @@ package handlers
 
 import (
 	"context"
-	"strconv"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
@@ -35,7 +32,9 @@ func TestLogsFollowTheirTopics(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := p.ask(kafka.KeyProduce, 13, produceTo("", id, 4, 1, batch("a")))
-		if got.Close || r.logs.byTopic[id][4] == nil || r.logs.byTopic[id][3] != nil {
+		_, used := r.store.Lookup(kafka.TopicPartition{Topic: "orders", Partition: 4}, id)
+		_, unused := r.store.Lookup(kafka.TopicPartition{Topic: "orders", Partition: 3}, id)
+		if got.Close || !used || unused {
 			t.Error("the new partition was not opened, or another one was")
 		}
 	})
@@ -45,7 +44,7 @@ func TestLogsFollowTheirTopics(t *testing.T) {
 		if got := p.produce(13, "", id, batch("c")).ErrorCode; got != kafka.UnknownTopicID {
 			t.Errorf("produce: %v", got)
 		}
-		if _, err := r.logs.find(found, 0); kafka.CodeOf(err) != kafka.UnknownTopicOrPartition {
+		if _, err := r.Partitions.Get(found, 0); kafka.CodeOf(err) != kafka.UnknownTopicOrPartition {
 			t.Errorf("a log of a deleted topic opens again: %v", err)
 		}
 		var left []string
@@ -77,25 +76,10 @@ func TestTrafficIsCountedByTopic(t *testing.T) {
 	p.produce(13, "", id, sized(500))
 	p.fetched(13, fetchFrom("", id, 0, 0))
 	p.fetched(13, fetchFrom("", id, 0, 0))
-	if got := testutil.ToFloat64(r.logs.traffic.received.WithLabelValues("orders")); got != float64(size) {
+	if got := r.metric("kaasd_received_bytes_total", "topic=orders"); got != float64(size) {
 		t.Errorf("received %v bytes, want %d", got, size)
 	}
-	if got := testutil.ToFloat64(r.logs.traffic.sent.WithLabelValues("orders")); got != float64(2*size) {
+	if got := r.metric("kaasd_sent_bytes_total", "topic=orders"); got != float64(2*size) {
 		t.Errorf("sent %v bytes, want %d", got, 2*size)
-	}
-}
-
-func TestTrafficSeriesAreBounded(t *testing.T) {
-	traffic := newTraffic(prometheus.NewRegistry())
-	for i := range MaxTopicSeries + 10 {
-		traffic.of("t" + strconv.Itoa(i))
-	}
-	if n := testutil.CollectAndCount(traffic.received); n != MaxTopicSeries+1 {
-		t.Errorf("%d series, want %d", n, MaxTopicSeries+1)
-	}
-	traffic.forget("t5")
-	traffic.of("late")
-	if n := testutil.CollectAndCount(traffic.sent); n != MaxTopicSeries+1 || !traffic.named["late"] {
-		t.Errorf("%d series after one has gone", n)
 	}
 }

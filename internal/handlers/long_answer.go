@@ -3,7 +3,7 @@ package handlers
 import (
 	"time"
 
-	"kaasd/internal/server"
+	"golang.org/x/sync/semaphore"
 )
 
 // littleAnswer is how long an answer may be, in bytes of memory, that nothing is
@@ -26,13 +26,13 @@ func (c *call) reserve(bytes, little int) error {
 // inTurn is reserve, and then takes a turn, which ends with passTurn or when the answer
 // has been made: to tell of tens of thousands of partitions takes tens of milliseconds,
 // and fifty clients may ask at once. Nothing else may be waited for within a turn.
-func (c *call) inTurn(turns server.Turns, bytes, little int) error {
+func (c *call) inTurn(turns *semaphore.Weighted, bytes, little int) error {
 	c.passTurn()
 	if err := c.reserve(bytes, little); err != nil || bytes <= little {
 		return err
 	}
 	defer c.waits(time.Now())
-	err := turns.TakeBefore(c.ctx)
+	err := turns.Acquire(c.ctx, 1)
 	if err == nil {
 		c.turn = turns
 	}
@@ -45,7 +45,7 @@ func (c *call) waits(since time.Time) { c.parked += time.Since(since) }
 // passTurn ends the call's turn, if it has one.
 func (c *call) passTurn() {
 	if c.turn != nil {
-		c.turn.Pass()
+		c.turn.Release(1)
 		c.turn = nil
 	}
 }

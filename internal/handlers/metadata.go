@@ -1,7 +1,6 @@
 package handlers
 
 import (
-	"crypto/rand"
 	"time"
 
 	"go.uber.org/zap"
@@ -20,12 +19,14 @@ func (h *Handlers) metadata(c *call, req *message.MetadataRequest) (*message.Met
 	if refused := c.refuseIDs(req); refused != nil {
 		return refused, nil
 	}
-	host, port := c.address()
 	resp := &message.MetadataResponse{
-		Brokers:                     []message.MetadataResponseBroker{{NodeID: int32(h.NodeID), Host: host, Port: port}},
-		ClusterID:                   &h.ClusterID,
-		ControllerID:                int32(h.NodeID),
+		ClusterID:                   new(h.Cluster.ID()),
+		ControllerID:                int32(h.Cluster.Controller().Leader),
 		ClusterAuthorizedOperations: message.NoOperations,
+	}
+	for _, id := range h.Cluster.Brokers() {
+		e := c.endpoint(id)
+		resp.Brokers = append(resp.Brokers, message.MetadataResponseBroker{NodeID: int32(id), Host: e.Host, Port: e.Port})
 	}
 	if req.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = c.clusterOperations()
@@ -241,15 +242,6 @@ var (
 	errUnknownTopicID = kafka.Errorf(kafka.UnknownTopicID, "%s", kafka.UnknownTopicID.Text())
 )
 
-// newTopicID is a random UUID (RFC 9562, version 4).
-func newTopicID() kafka.TopicID {
-	var id kafka.TopicID
-	_, _ = rand.Read(id[:]) // never fails
-	id[6] = id[6]&0x0f | 0x40
-	id[8] = id[8]&0x3f | 0x80
-	return id
-}
-
 // unknownTopic is the answer for a topic that cannot be described.
 func unknownTopic(name *string, id kafka.TopicID, code kafka.Code) message.MetadataResponseTopic {
 	return message.MetadataResponseTopic{ErrorCode: code, Name: name, TopicID: id, TopicAuthorizedOperations: message.NoOperations}
@@ -260,19 +252,14 @@ func (c *call) describeTopic(t *metadata.Topic, req *message.MetadataRequest) me
 	if req.IncludeTopicAuthorizedOperations {
 		topic.TopicAuthorizedOperations = c.operations(kafka.TopicResource(t.Name))
 	}
-	self, epoch := []int32{int32(c.h.NodeID)}, c.h.Store.Epoch()
 	topic.Partitions = make([]message.MetadataResponsePartition, t.Partitions)
 	for i := range topic.Partitions {
+		a := c.h.Cluster.Assignment(t.ID, int32(i))
 		topic.Partitions[i] = message.MetadataResponsePartition{
-			PartitionIndex: int32(i), LeaderID: self[0], LeaderEpoch: epoch, ReplicaNodes: self, IsrNodes: self,
+			PartitionIndex: int32(i), LeaderID: int32(a.Leader), LeaderEpoch: a.LeaderEpoch, ReplicaNodes: a.Replicas, IsrNodes: a.ISR,
 		}
 	}
 	return topic
-}
-
-// address is what clients of the session's listener are told to connect to.
-func (c *call) address() (host string, port int32) {
-	return c.conn.Listener.Host, int32(c.conn.Listener.Port)
 }
 
 // logTopic writes the one line that tells of a topic's beginning or end.

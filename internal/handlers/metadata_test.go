@@ -112,7 +112,7 @@ func TestMetadataDescribesThisBroker(t *testing.T) {
 				t.Error(diff)
 			}
 			// Fetch and ListOffsets compare what was told here with the log.
-			log, err := r.logs.find(made, 1)
+			log, err := r.Partitions.Get(made, 1)
 			if err != nil || log.Offsets().Epoch != r.store.Epoch() {
 				t.Errorf("the log is at leader epoch %d, the answer tells %d: %v", log.Offsets().Epoch, r.store.Epoch(), err)
 			}

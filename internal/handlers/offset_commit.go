@@ -8,6 +8,7 @@ import (
 	"kaasd/internal/group"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/partition"
 )
 
 // OffsetCommit (key 8): v2-10, flexible from v8, topics by id from v10. The offsets of a request are
@@ -67,7 +68,7 @@ func (c *call) takeOffsets(asked *message.OffsetCommitTopic, r *group.Commit, re
 }
 
 func (c *call) mayKeep(t *metadata.Topic, p *message.OffsetCommitPartition) error {
-	if err := hasPartition(t, p.PartitionIndex); err != nil {
+	if err := partition.CheckIndex(t, p.PartitionIndex); err != nil {
 		return err
 	}
 	if limit := c.h.Groups.Options().MaxMetadata; p.CommittedMetadata != nil && len(*p.CommittedMetadata) > limit {

@@ -6,6 +6,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group"
 	"kaasd/internal/kafka"
+	"kaasd/internal/partition"
 )
 
 // OffsetDelete (key 47, KIP-496): v0, never flexible. Offsets go, but for
@@ -55,7 +56,7 @@ func (c *call) dropOffsets(asked *message.OffsetDeleteTopic) (message.OffsetDele
 	for i, p := range asked.Partitions {
 		err := refused
 		if err == nil {
-			err = hasPartition(t, p.PartitionIndex)
+			err = partition.CheckIndex(t, p.PartitionIndex)
 		}
 		if err == nil {
 			topic.ID = t.ID

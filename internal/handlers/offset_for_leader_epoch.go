@@ -47,19 +47,11 @@ func (h *Handlers) epochEnd(c *call, topic string, p *message.OffsetForLeaderEpo
 	if err != nil {
 		return -1, -1, err
 	}
-	log, err := h.logs.find(t, p.Partition)
+	log, err := h.Partitions.Get(t, p.Partition)
 	if err != nil {
 		return -1, -1, err
 	}
-	current := log.Offsets().Epoch
-	if err := checkEpoch(p.CurrentLeaderEpoch, current); err != nil {
-		return -1, -1, err
-	}
-	if p.LeaderEpoch < 0 || p.LeaderEpoch > current {
-		return -1, -1, nil
-	}
-	epoch, end = log.EpochEnd(p.LeaderEpoch)
-	return epoch, end, nil
+	return log.EpochEnd(p.CurrentLeaderEpoch, p.LeaderEpoch)
 }
 
 // epochTopic is a topic of which the caller may know the epochs.

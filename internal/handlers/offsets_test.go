@@ -169,7 +169,7 @@ func TestProducerIDs(t *testing.T) {
 	for range 3 {
 		r := newRig(t, onDisk(fs))
 		p := r.connect(plainListener)
-		for i := range producerIDBlock + 2 {
+		for i := range 1002 { // more than one block
 			version := int16(i % 6)
 			got := p.ask(kafka.KeyInitProducerID, version, &message.InitProducerIdRequest{ProducerID: -1, ProducerEpoch: -1}).message.(*message.InitProducerIdResponse)
 			if got.ErrorCode != kafka.NoError || got.ProducerEpoch != 0 || seen[got.ProducerID] {

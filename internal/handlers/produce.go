@@ -1,16 +1,14 @@
 package handlers
 
 import (
-	"context"
-	"errors"
 	"slices"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/partition"
 	"kaasd/internal/quota"
-	"kaasd/internal/storage"
 )
 
 // Produce (key 0, KIP-98, KIP-467, KIP-516, KIP-679): v3-13, listed from v0
@@ -34,7 +32,7 @@ func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.Produ
 	}
 	c.throttle = c.payer().Charge(quota.Produce, c.size, c.now)
 	if len(p.commits) > 0 {
-		c.answer.Wait = p.commits.wait
+		c.answer.Wait = p.commits.Wait
 	}
 	if req.Acks == 0 {
 		c.exempt = true
@@ -72,7 +70,7 @@ type production struct {
 	h       *Handlers
 	c       *call
 	resp    *message.ProduceResponse
-	commits commits
+	commits partition.Commits
 	failed  bool
 }
 
@@ -153,18 +151,19 @@ func (p *production) topic(asked *message.ProduceTopic) (*metadata.Topic, error)
 
 // appendTo judges the records of one partition and appends them.
 func (p *production) appendTo(t *metadata.Topic, asked *message.ProducePartition, out *message.ProduceResponsePartition) {
-	log, err := p.h.logs.find(t, asked.Index)
+	log, err := p.h.Partitions.Get(t, asked.Index)
 	if err != nil {
 		p.refuse(out, err, nil)
 		return
 	}
-	b, bad, err := p.validate(t, asked.Records.Bytes)
+	at, bad, err := log.Append(asked.Records.Bytes, partition.AppendOptions{
+		Topic: &t.Settings, Now: p.c.now, ZstdAllowed: p.c.header.Version >= 7,
+		ValidateRecords: p.c.image.Broker.ValidateRecords, DecompressionBytes: p.h.DecompressionBytes,
+	})
 	if err == nil {
-		var at storage.Appended
-		if at, err = log.Append(b, p.c.now); err == nil {
-			p.took(t, log, len(b), at, out)
-			return
-		}
+		out.BaseOffset, out.LogAppendTimeMs, out.LogStartOffset = at.BaseOffset, at.AppendTime, at.LogStart
+		p.commits.Add(log, at)
+		return
 	}
 	p.refuse(out, err, bad)
 	if !ofBatch(kafka.CodeOf(err)) || len(bad) > 0 {
@@ -180,55 +179,4 @@ func ofBatch(code kafka.Code) bool {
 		return true
 	}
 	return false
-}
-
-func (p *production) validate(t *metadata.Topic, records []byte) (record.Batch, []record.RecordError, error) {
-	limits := record.Limits{
-		MaxBytes: t.Settings.MaxMessageBytes, Now: p.c.now.UnixMilli(), Before: t.Settings.TimestampBefore, After: t.Settings.TimestampAfter,
-		AppendTime: t.Settings.AppendTime, ZstdAllowed: p.c.header.Version >= 7,
-		ValidateCompressed: p.c.image.Broker.ValidateRecords, MaxWindow: int(p.h.DecompressionBytes),
-	}
-	limits.Codec, limits.Recompress = record.CodecOf(t.Settings.Compression)
-	b, bad, err := record.Validate(records, limits)
-	switch {
-	case err != nil:
-		return nil, bad, err
-	case b.Transactional():
-		return nil, nil, kafka.Errorf(kafka.InvalidTxnState, "transactions are not served by this broker")
-	}
-	return b, nil, nil
-}
-
-func (p *production) took(t *metadata.Topic, log *partition, size int, at storage.Appended, out *message.ProduceResponsePartition) {
-	out.BaseOffset, out.LogAppendTimeMs, out.LogStartOffset = at.BaseOffset, at.AppendTime, at.LogStart
-	log.received.Add(float64(size))
-	if t.Settings.Log.Flush == storage.FlushAlways {
-		p.commits = append(p.commits, commit{log: log, offset: at.NextOffset})
-	}
-}
-
-// commits are what must be on disk before the answer may go out.
-type commits []commit
-
-type commit struct {
-	log    storage.Log
-	offset int64
-}
-
-func (c commit) wait(ctx context.Context) error { return c.log.Wait(ctx, c.offset) }
-
-// wait starts all commits before it waits for any.
-func (all commits) wait(ctx context.Context) error {
-	if len(all) == 1 {
-		return all[0].wait(ctx)
-	}
-	done := make(chan error, len(all))
-	for _, c := range all {
-		go func() { done <- c.wait(ctx) }()
-	}
-	var failed error
-	for range all {
-		failed = errors.Join(failed, <-done)
-	}
-	return failed
 }

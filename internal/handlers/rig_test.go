@@ -11,16 +11,19 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/auth"
+	"kaasd/internal/cluster"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/credstore"
 	"kaasd/internal/group"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/partition"
 	"kaasd/internal/quota"
 	"kaasd/internal/server"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
+	"kaasd/internal/txn"
 )
 
 // rig is the handlers with real collaborators, in memory and without sockets.
@@ -71,7 +74,6 @@ func newRig(t testing.TB, choose ...func(*setup)) *rig {
 	t.Helper()
 	s := setup{Options: DefaultOptions(), authorizer: auth.Everyone{}, credentials: `{"users":[]}`,
 		flush: storage.FlushInterval, fs: vfs.Memory()}
-	s.NodeID, s.ClusterID = 1, "cluster-of-the-test-xx"
 	s.SASL.SaltKey = []byte("0123456789abcdef")
 	s.Mechanisms = []string{auth.ScramSHA512, auth.ScramSHA256, auth.Plain}
 	for _, c := range choose {
@@ -91,7 +93,9 @@ func newRig(t testing.TB, choose ...func(*setup)) *rig {
 		s.authorizer = followACLs(t, s.superUsers, meta)
 	}
 	r.Handlers = New(s.Options, Collaborators{
-		Metadata: meta, Store: r.store, Groups: r.groups, Authorizer: s.authorizer, Secrets: secretsOf{r, meta},
+		Cluster: cluster.NewSingleNode("cluster-of-the-test-xx", 1, r.store.Epoch()), DiskSpace: r.store.Disk,
+		Partitions: partition.Open(r.store, meta, log, r.registry), ProducerIDs: txn.NewProducerIDs(meta),
+		Metadata: meta, Groups: r.groups, Authorizer: s.authorizer, Secrets: secretsOf{r, meta},
 		Quotas:        r.newQuotas(s, log),
 		Credentials:   func() *credstore.Snapshot { return r.users },
 		CloseSessions: func(match func(server.Session) bool) { r.closed = append(r.closed, match) },
@@ -138,7 +142,7 @@ func (r *rig) open(s setup, log *zap.Logger) *metadata.Store {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	mo := metadata.Options{NodeID: s.NodeID, Properties: s.properties, Flush: s.flush, FlushInterval: time.Second}
+	mo := metadata.Options{NodeID: 1, Properties: s.properties, Flush: s.flush, FlushInterval: time.Second}
 	meta, err := metadata.Open(r.t.Context(), metaLog, mo, log, r.registry)
 	if err != nil {
 		r.t.Fatal(err)

@@ -77,8 +77,8 @@ func TestPages(t *testing.T) {
 			n := 0
 			for _, topic := range page.Topics {
 				n += len(topic.Partitions)
-				for _, partition := range topic.Partitions {
-					got = append(got, fmt.Sprint(*topic.Name, partition.PartitionIndex))
+				for _, part := range topic.Partitions {
+					got = append(got, fmt.Sprint(*topic.Name, part.PartitionIndex))
 				}
 			}
 			if n > max(1, int(limit)) || n == 0 {
@@ -137,7 +137,7 @@ func producedBy(id int64, epoch int16, sequence int32, at time.Time) record.Batc
 func TestDescribeProducers(t *testing.T) {
 	r := newRig(t)
 	topic := r.topic("t", 2)
-	log, err := r.logs.find(topic, 0)
+	log, err := r.store.Open(kafka.TopicPartition{Topic: "t", Partition: 0}, topic.ID, topic.Settings.Log)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -168,7 +168,7 @@ func TestDescribeProducers(t *testing.T) {
 func TestLogDirs(t *testing.T) {
 	r := newRig(t, inRecordedDir)
 	topic := r.topic("t", 2)
-	log, err := r.logs.find(topic, 1)
+	log, err := r.store.Open(kafka.TopicPartition{Topic: "t", Partition: 1}, topic.ID, topic.Settings.Log)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -190,8 +190,8 @@ func TestLogDirs(t *testing.T) {
 	p.get(kafka.KeyAlterReplicaLogDirs, 2, move, moved)
 	var codes []int
 	for _, topic := range moved.Results {
-		for _, partition := range topic.Partitions {
-			codes = append(codes, int(partition.ErrorCode))
+		for _, part := range topic.Partitions {
+			codes = append(codes, int(part.ErrorCode))
 		}
 	}
 	if diff := cmp.Diff([]int{0, 3, 3, 57}, codes); diff != "" {

@@ -205,18 +205,18 @@ func TestTopicsMadeAgain(t *testing.T) {
 	r := newRig(t)
 	c := r.connect(plainListener)
 	first := r.topic("a", 1)
-	if _, err := r.logs.find(first, 0); err != nil {
+	if _, err := r.Partitions.Get(first, 0); err != nil {
 		t.Fatal(err)
 	}
 	c.get(kafka.KeyDeleteTopics, 6, &message.DeleteTopicsRequest{Topics: byName("a")}, &message.DeleteTopicsResponse{})
-	if _, err := r.logs.find(first, 0); kafka.CodeOf(err) != kafka.UnknownTopicOrPartition {
+	if _, err := r.Partitions.Get(first, 0); kafka.CodeOf(err) != kafka.UnknownTopicOrPartition {
 		t.Errorf("the log of a deleted topic: %v", err)
 	}
 	second := r.topic("a", 1)
 	if second.ID == first.ID {
 		t.Error("the topic has the id of the one before")
 	}
-	if _, err := r.logs.find(second, 0); err != nil {
+	if _, err := r.Partitions.Get(second, 0); err != nil {
 		t.Error(err)
 	}
 }
@@ -280,7 +280,7 @@ func TestCreatePartitions(t *testing.T) {
 func TestOpenLogsFollowTheirTopic(t *testing.T) {
 	r := newRig(t, func(s *setup) { s.flush = storage.FlushInterval })
 	topic := r.topic("a", 1)
-	if _, err := r.logs.find(topic, 1); kafka.CodeOf(err) != kafka.UnknownTopicOrPartition {
+	if _, err := r.Partitions.Get(topic, 1); kafka.CodeOf(err) != kafka.UnknownTopicOrPartition {
 		t.Errorf("got %v", err)
 	}
 	m, err := r.Metadata.Commit(t.Context(), metadata.PartitionsAdded{ID: topic.ID, Partitions: 2})
@@ -288,7 +288,7 @@ func TestOpenLogsFollowTheirTopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	grown, _ := m.Topic("a")
-	if _, err := r.logs.find(grown, 1); err != nil {
+	if _, err := r.Partitions.Get(grown, 1); err != nil {
 		t.Error(err)
 	}
 }

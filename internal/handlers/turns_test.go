@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
@@ -17,9 +19,8 @@ func TestLongAnswersTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.topic("orders", 2000)
-		for range cap(r.answering) {
-			r.answering.Take()
-		}
+		r.answering = semaphore.NewWeighted(1)
+		r.answering.TryAcquire(1)
 		var answered atomic.Int32
 		for key, asked := range map[kafka.APIKey]struct {
 			version int16
@@ -44,12 +45,10 @@ func TestLongAnswersTakeTurns(t *testing.T) {
 		if n := answered.Load(); n != 0 {
 			t.Errorf("%d long answers were made without a turn", n)
 		}
-		for range cap(r.answering) {
-			r.answering.Pass()
-		}
+		r.answering.Release(1)
 		synctest.Wait()
-		if n := answered.Load(); n != 3 || len(r.answering) != 0 {
-			t.Errorf("%d of 3 were made, %d turns are taken", n, len(r.answering))
+		if n := answered.Load(); n != 3 || !isFree(r.answering) {
+			t.Errorf("got %d responses and free slot = %t, want 3 and true", n, isFree(r.answering))
 		}
 	})
 }
@@ -71,9 +70,8 @@ func TestWideFetchesTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.topic("orders", 2000)
-		for range cap(r.fetching) {
-			r.fetching.Take()
-		}
+		r.fetching = semaphore.NewWeighted(1)
+		r.fetching.TryAcquire(1)
 		r.connect(plainListener).ask(kafka.KeyFetch, 12, wideFetch("orders", 10))
 		var answered atomic.Bool
 		p := r.connect(plainListener)
@@ -87,14 +85,22 @@ func TestWideFetchesTakeTurns(t *testing.T) {
 		if answered.Load() {
 			t.Error("a wide fetch was answered without a turn")
 		}
-		r.fetching.Pass()
+		r.fetching.Release(1)
 		synctest.Wait()
-		if n := len(r.fetching); answered.Load() || n != cap(r.fetching)-1 {
-			t.Errorf("a fetch that waits for records has a turn: %d are taken", n)
+		if answered.Load() || !isFree(r.fetching) {
+			t.Error("the fetch does not wait for records, or holds its slot while waiting")
 		}
 		time.Sleep(11 * time.Second)
-		if n := len(r.fetching); !answered.Load() || n != cap(r.fetching)-1 {
-			t.Errorf("it was answered: %v, %d turns are taken", answered.Load(), n)
+		if !answered.Load() || !isFree(r.fetching) {
+			t.Errorf("responded = %t, free slot = %t, want both", answered.Load(), isFree(r.fetching))
 		}
 	})
+}
+
+func isFree(s *semaphore.Weighted) bool {
+	if !s.TryAcquire(1) {
+		return false
+	}
+	s.Release(1)
+	return true
 }

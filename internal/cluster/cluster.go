@@ -1,0 +1,31 @@
+// Package cluster describes which brokers exist and which of them leads a
+// partition or coordinates a key. SingleNode is the only implementation.
+package cluster
+
+import "kaasd/internal/kafka"
+
+// Endpoint is the advertised address of a listener.
+type Endpoint struct {
+	Listener string
+	Host     string
+	Port     int32
+}
+
+// Assignment is the leader and the replicas of a partition. The slices hold
+// broker IDs in their wire type. They are shared and must not be modified.
+type Assignment struct {
+	Leader      kafka.BrokerID
+	LeaderEpoch int32
+	Replicas    []int32
+	ISR         []int32
+}
+
+// CoordinatorType is the key type of a FindCoordinator request.
+type CoordinatorType int8
+
+// Coordinator types, with their protocol values.
+const (
+	GroupCoordinator       CoordinatorType = 0
+	TransactionCoordinator CoordinatorType = 1
+	ShareCoordinator       CoordinatorType = 2
+)

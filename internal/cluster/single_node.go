@@ -1,0 +1,40 @@
+package cluster
+
+import "kaasd/internal/kafka"
+
+// SingleNode is a cluster of one broker, which is the controller, the leader of
+// every partition and the coordinator of every key. It is immutable.
+type SingleNode struct {
+	id         string
+	assignment Assignment
+}
+
+// NewSingleNode returns the cluster that consists of broker self. leaderEpoch
+// must be the epoch that the broker's logs write into their batches.
+func NewSingleNode(clusterID string, self kafka.BrokerID, leaderEpoch int32) *SingleNode {
+	replicas := []int32{int32(self)}
+	return &SingleNode{id: clusterID, assignment: Assignment{Leader: self, LeaderEpoch: leaderEpoch, Replicas: replicas, ISR: replicas}}
+}
+
+// ID returns the cluster ID.
+func (s *SingleNode) ID() string { return s.id }
+
+// Self returns the ID of this broker.
+func (s *SingleNode) Self() kafka.BrokerID { return s.assignment.Leader }
+
+// Brokers returns only this broker.
+func (s *SingleNode) Brokers() []kafka.BrokerID { return []kafka.BrokerID{s.Self()} }
+
+// Endpoint returns local, because there is no other broker.
+func (s *SingleNode) Endpoint(_ kafka.BrokerID, local Endpoint) Endpoint { return local }
+
+// Controller returns the assignment of the metadata log.
+func (s *SingleNode) Controller() Assignment { return s.assignment }
+
+// Assignment returns the same assignment for every partition.
+func (s *SingleNode) Assignment(kafka.TopicID, int32) Assignment { return s.assignment }
+
+// Coordinator returns this broker for every key.
+func (s *SingleNode) Coordinator(CoordinatorType, string) (kafka.BrokerID, error) {
+	return s.Self(), nil
+}

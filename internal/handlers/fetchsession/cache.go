@@ -1,0 +1,164 @@
+// Package fetchsession implements incremental fetch sessions (KIP-227).
+//
+// A session remembers the partitions that a consumer reads, so that requests and
+// responses list only those that changed. It is not tied to a connection. The
+// session epoch of a request selects the mode:
+//
+//	-1  full fetch; closes the given session
+//	 0  full fetch; closes the given session and may create a new one
+//	 n  incremental fetch; n counts from 1 and wraps around to 1
+package fetchsession
+
+import (
+	"math"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"kaasd/internal/codec/message"
+	"kaasd/internal/kafka"
+	"kaasd/internal/limit"
+)
+
+// Session epochs that request a full fetch.
+const (
+	FinalEpoch   = -1
+	InitialEpoch = 0
+)
+
+const (
+	maxSessions = 1000            // max.incremental.fetch.session.cache.slots
+	evictionAge = 2 * time.Minute // idle time after which a new session may evict an old one
+)
+
+// Cache holds the sessions of a broker. It is safe for concurrent use.
+type Cache struct {
+	maxPartitions int
+
+	mu         sync.Mutex
+	sessions   map[int32]*Session
+	partitions int // total of all sessions
+}
+
+// NewCache returns a cache whose sessions use about memory bytes at most.
+func NewCache(memory int64) *Cache {
+	return &Cache{maxPartitions: int(memory / limit.FetchSessionPartitionBytes), sessions: map[int32]*Session{}}
+}
+
+// Size returns the number of sessions and their total number of partitions.
+func (c *Cache) Size() (sessions, partitions int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.sessions), c.partitions
+}
+
+// Begin applies req to its session and returns the partitions to read. They are
+// a copy, because the session may change while the fetch waits. The session is
+// nil for a full fetch. byID says whether req identifies topics by ID.
+func (c *Cache) Begin(req *message.FetchRequest, byID bool, now time.Time) (*Session, []Position, error) {
+	requested := positionsOf(req)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := c.sessions[req.SessionID]
+	switch {
+	case req.SessionEpoch == FinalEpoch || req.SessionEpoch == InitialEpoch:
+		c.remove(s)
+		return nil, requested, nil
+	case s == nil:
+		return nil, nil, kafka.Errorf(kafka.FetchSessionIDNotFound, "fetch session %d does not exist", req.SessionID)
+	case s.epoch != req.SessionEpoch:
+		return nil, nil, kafka.Errorf(kafka.InvalidFetchSessionEpoch, "fetch session %d expects epoch %d, not %d", s.id, s.epoch, req.SessionEpoch)
+	case s.byID != byID:
+		return nil, nil, kafka.Errorf(kafka.FetchSessionTopicIDError, "fetch session %d cannot switch between topic names and IDs", s.id)
+	}
+	c.partitions += s.put(requested)
+	c.partitions -= s.forget(req.ForgottenTopicsData)
+	switch {
+	case c.partitions > c.maxPartitions:
+		c.remove(s)
+		return nil, nil, kafka.Errorf(kafka.FetchSessionIDNotFound, "fetch session %d was evicted: its %d partitions do not fit in the cache", s.id, len(s.order))
+	case len(s.order) == 0:
+		c.remove(s)
+		return nil, nil, nil
+	}
+	s.lastUsed, s.epoch = now, nextEpoch(s.epoch)
+	positions := make([]Position, len(s.order))
+	for i, p := range s.order {
+		positions[i] = *p
+	}
+	return s, positions, nil
+}
+
+// Create starts a session from the results of a full fetch and returns its ID.
+// It returns 0 if the cache is full, and the client keeps sending full fetches.
+func (c *Cache) Create(positions []Position, byID bool, now time.Time) int32 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(positions) == 0 || c.partitions+len(positions) > c.maxPartitions || len(c.sessions) >= maxSessions && !c.evictIdle(now) {
+		return 0
+	}
+	s := &Session{id: c.unusedID(), epoch: 1, byID: byID, lastUsed: now, byKey: make(map[Key]*Position, len(positions))}
+	c.partitions += s.put(positions)
+	c.sessions[s.id] = s
+	return s.id
+}
+
+// Finish records the n results of an incremental fetch. Partitions that returned
+// records move to the end of the session, so that none starves.
+func (c *Cache) Finish(s *Session, n int, result func(i int) Position) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	withRecords := 0
+	for i := range n {
+		r := result(i)
+		p := s.byKey[r.Key]
+		if p == nil { // removed by a concurrent request
+			continue
+		}
+		p.HighWatermark, p.LogStart, p.HadRecords = r.HighWatermark, r.LogStart, r.HadRecords
+		if p.HadRecords {
+			withRecords++
+		}
+	}
+	if withRecords > 0 && withRecords < len(s.order) {
+		s.rotate()
+	}
+}
+
+// Remove closes a session. It does nothing if s is nil or already closed.
+func (c *Cache) Remove(s *Session) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.remove(s)
+}
+
+func (c *Cache) remove(s *Session) {
+	if s != nil && c.sessions[s.id] == s {
+		delete(c.sessions, s.id)
+		c.partitions -= len(s.byKey)
+	}
+}
+
+// evictIdle removes the least recently used session if it has been idle for
+// evictionAge, and reports whether it did.
+func (c *Cache) evictIdle(now time.Time) bool {
+	var oldest *Session
+	for _, s := range c.sessions {
+		if oldest == nil || s.lastUsed.Before(oldest.lastUsed) {
+			oldest = s
+		}
+	}
+	if now.Sub(oldest.lastUsed) < evictionAge {
+		return false
+	}
+	c.remove(oldest)
+	return true
+}
+
+func (c *Cache) unusedID() int32 {
+	for {
+		if id := rand.Int32N(math.MaxInt32-1) + 1; c.sessions[id] == nil {
+			return id
+		}
+	}
+}

@@ -1,0 +1,53 @@
+package partition
+
+import (
+	"time"
+
+	"kaasd/internal/codec/record"
+	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
+	"kaasd/internal/storage"
+)
+
+// AppendOptions are the settings that a produced batch is validated against.
+type AppendOptions struct {
+	Topic              *metadata.TopicSettings
+	Now                time.Time
+	ZstdAllowed        bool  // the request version supports zstd
+	ValidateRecords    bool  // log.validate.records
+	DecompressionBytes int64 // limit.Budgets.Decompression
+}
+
+// Append validates a produced batch, applies the topic's compression.type and
+// appends the batch to the log. It may modify records but does not retain them.
+// On failure it also returns the errors of individual records, if any (KIP-467).
+//
+// The batch may not be committed yet when Append returns; see Commits.
+func (p *Partition) Append(records []byte, o AppendOptions) (storage.Appended, []record.RecordError, error) {
+	b, invalid, err := validate(records, o)
+	if err != nil {
+		return storage.Appended{}, invalid, err
+	}
+	appended, err := p.log.Append(b, o.Now)
+	if err == nil {
+		p.received.Add(float64(len(b)))
+	}
+	return appended, nil, err
+}
+
+func validate(records []byte, o AppendOptions) (record.Batch, []record.RecordError, error) {
+	limits := record.Limits{
+		MaxBytes: o.Topic.MaxMessageBytes, Now: o.Now.UnixMilli(), Before: o.Topic.TimestampBefore, After: o.Topic.TimestampAfter,
+		AppendTime: o.Topic.AppendTime, ZstdAllowed: o.ZstdAllowed,
+		ValidateCompressed: o.ValidateRecords, MaxWindow: int(o.DecompressionBytes),
+	}
+	limits.Codec, limits.Recompress = record.CodecOf(o.Topic.Compression)
+	b, invalid, err := record.Validate(records, limits)
+	switch {
+	case err != nil:
+		return nil, invalid, err
+	case b.Transactional():
+		return nil, nil, kafka.Errorf(kafka.InvalidTxnState, "transactions are not served by this broker")
+	}
+	return b, nil, nil
+}

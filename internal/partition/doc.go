@@ -1,0 +1,12 @@
+// Package partition connects the topics in the metadata to their logs.
+//
+// A Manager opens, reconfigures and deletes logs as the metadata changes. A
+// Partition validates and appends produced batches, and serves reads and offset
+// lookups. Authorization, quotas and protocol versions are left to the caller.
+//
+// An appended batch may be acknowledged only after it is committed. Callers
+// append to all partitions of a request, collect the results in Commits, and
+// then wait once. They never depend on the flush mode.
+//
+// Lock order: the metadata commit lock, Manager.mu, the locks of the store.
+package partition

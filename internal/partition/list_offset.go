@@ -1,0 +1,64 @@
+package partition
+
+import (
+	"context"
+	"math"
+
+	"kaasd/internal/storage"
+)
+
+// Special timestamps for ListOffset, with their protocol values.
+const (
+	Latest                = -1
+	Earliest              = -2
+	MaxTimestamp          = -3 // KIP-734
+	EarliestLocal         = -4 // KIP-405
+	LatestTiered          = -5 // KIP-1005
+	EarliestPendingUpload = -6 // KIP-1023
+)
+
+// NoOffset is the result of a lookup that fails or matches no record.
+var NoOffset = storage.TimeOffset{Offset: -1, Timestamp: -1, Epoch: -1}
+
+// ListOffset returns the first record at or after timestamp (Unix ms), or the
+// offset that a special timestamp selects. Records are visible up to the high
+// watermark, or with readCommitted up to the last stable offset.
+func (p *Partition) ListOffset(ctx context.Context, leaderEpoch int32, timestamp int64, readCommitted bool) (found storage.TimeOffset, err error) {
+	o := p.log.Offsets()
+	if err := checkEpoch(leaderEpoch, o.Epoch); err != nil {
+		return NoOffset, err
+	}
+	end := o.HighWatermark
+	if readCommitted {
+		end = o.LastStable
+	}
+	switch timestamp {
+	case Latest:
+		return storage.TimeOffset{Offset: end, Timestamp: -1, Epoch: o.Epoch}, nil
+	case Earliest, EarliestLocal:
+		return storage.TimeOffset{Offset: o.Start, Timestamp: -1, Epoch: p.firstEpoch(ctx, o)}, nil
+	case LatestTiered, EarliestPendingUpload: // there is no tiered storage
+		return NoOffset, nil
+	case MaxTimestamp:
+		found, err = p.log.MaxTimestamp(ctx)
+	default:
+		found, err = p.log.OffsetFor(ctx, timestamp)
+	}
+	if err != nil || found.Offset < 0 || found.Offset >= end {
+		return NoOffset, err
+	}
+	return found, nil
+}
+
+// firstEpoch returns the leader epoch of the first record, the current epoch if
+// the log is empty, or -1 if the record cannot be read.
+func (p *Partition) firstEpoch(ctx context.Context, o storage.Offsets) int32 {
+	if o.Start == o.End {
+		return o.Epoch
+	}
+	first, err := p.log.OffsetFor(ctx, math.MinInt64)
+	if err != nil || first.Offset < 0 {
+		return -1
+	}
+	return first.Epoch
+}

@@ -1,0 +1,80 @@
+package partition
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"kaasd/internal/kafka"
+)
+
+// maxTopicSeries is the number of topics that get their own series in each
+// metric. The remaining topics share the label kafka.OtherLabel.
+const maxTopicSeries = 1000
+
+// topicLabel returns the label value of a topic. Topic names are printable ASCII
+// of bounded length, so only a clash with the shared label needs escaping.
+func topicLabel(topic string) string {
+	if topic == kafka.OtherLabel {
+		return kafka.Label(topic)
+	}
+	return topic
+}
+
+// traffic counts record bytes per topic. It is guarded by Manager.mu.
+type traffic struct {
+	received, sent *prometheus.CounterVec
+	labeled        map[string]bool // topics that have their own series
+}
+
+func newTraffic(reg prometheus.Registerer) *traffic {
+	vec := func(name, help string) *prometheus.CounterVec {
+		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, []string{"topic"})
+	}
+	t := &traffic{
+		received: vec("kaasd_received_bytes_total", "Record bytes appended by producers."),
+		sent:     vec("kaasd_sent_bytes_total", "Record bytes sent to consumers."),
+		labeled:  map[string]bool{},
+	}
+	reg.MustRegister(t.received, t.sent)
+	return t
+}
+
+func (t *traffic) counters(topic string) (received, sent prometheus.Counter) {
+	label := kafka.OtherLabel
+	if t.labeled[topic] || len(t.labeled) < maxTopicSeries {
+		t.labeled[topic], label = true, topicLabel(topic)
+	}
+	return t.received.WithLabelValues(label), t.sent.WithLabelValues(label)
+}
+
+// remove deletes the series of a topic.
+func (t *traffic) remove(topic string) {
+	if t.labeled[topic] {
+		delete(t.labeled, topic)
+		t.received.DeleteLabelValues(topicLabel(topic))
+		t.sent.DeleteLabelValues(topicLabel(topic))
+	}
+}
+
+var sizeDesc = prometheus.NewDesc("kaasd_log_size_bytes", "Total size of a topic's logs.", []string{"topic"}, nil)
+
+// sizeCollector reads the log sizes at scrape time.
+type sizeCollector struct{ m *Manager }
+
+// Describe implements prometheus.Collector.
+func (c sizeCollector) Describe(ch chan<- *prometheus.Desc) { ch <- sizeDesc }
+
+// Collect implements prometheus.Collector.
+func (c sizeCollector) Collect(ch chan<- prometheus.Metric) {
+	topics := c.m.meta.Image().Topics()
+	var other int64
+	for i, t := range topics {
+		if size := c.m.TopicSize(t); i < maxTopicSeries {
+			ch <- prometheus.MustNewConstMetric(sizeDesc, prometheus.GaugeValue, float64(size), topicLabel(t.Name))
+		} else {
+			other += size
+		}
+	}
+	if len(topics) > maxTopicSeries {
+		ch <- prometheus.MustNewConstMetric(sizeDesc, prometheus.GaugeValue, float64(other), kafka.OtherLabel)
+	}
+}

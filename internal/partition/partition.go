@@ -1,0 +1,77 @@
+package partition
+
+import (
+	"context"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
+)
+
+// Partition is a partition that this broker leads. It is safe for concurrent use.
+//
+// Methods with a leaderEpoch parameter fail with FENCED_LEADER_EPOCH or
+// UNKNOWN_LEADER_EPOCH unless it is the current epoch or negative (KIP-320).
+type Partition struct {
+	topicID        kafka.TopicID
+	log            storage.Log
+	received, sent prometheus.Counter // record bytes of the topic
+}
+
+// TopicID returns the ID of the partition's topic.
+func (p *Partition) TopicID() kafka.TopicID { return p.topicID }
+
+// Offsets returns the current offsets of the log.
+func (p *Partition) Offsets() storage.Offsets { return p.log.Offsets() }
+
+// Producers lists the partition's idempotent producers, sorted by ID.
+func (p *Partition) Producers() ([]storage.Producer, error) { return p.log.Producers() }
+
+// Read returns committed batches; see storage.Log.Read.
+func (p *Partition) Read(ctx context.Context, leaderEpoch int32, r storage.Read) (storage.Slice, error) {
+	if err := checkEpoch(leaderEpoch, p.log.Offsets().Epoch); err != nil {
+		return storage.Slice{}, err
+	}
+	return p.log.Read(ctx, r)
+}
+
+// CountSent records that bytes were sent to a consumer. It is separate from Read
+// because a fetch may read several times before it responds.
+func (p *Partition) CountSent(bytes int) { p.sent.Add(float64(bytes)) }
+
+// Watch notifies w of newly committed bytes; see storage.Log.Watch.
+func (p *Partition) Watch(w *storage.Waiter, from int64) (stop func()) { return p.log.Watch(w, from) }
+
+// DeleteRecords durably advances the log start offset and returns its new value.
+// An offset of -1 means the high watermark.
+func (p *Partition) DeleteRecords(ctx context.Context, offset int64) (int64, error) {
+	if offset < -1 {
+		return -1, kafka.Errorf(kafka.OffsetOutOfRange, "offset %d is negative", offset)
+	}
+	return p.log.DeleteRecords(ctx, offset)
+}
+
+// EpochEnd returns the largest epoch that is at most requested, and its end
+// offset. Both are -1 if the requested epoch is unknown, or on error.
+func (p *Partition) EpochEnd(leaderEpoch, requested int32) (epoch int32, end int64, err error) {
+	current := p.log.Offsets().Epoch
+	if err := checkEpoch(leaderEpoch, current); err != nil {
+		return -1, -1, err
+	}
+	if requested < 0 || requested > current {
+		return -1, -1, nil
+	}
+	epoch, end = p.log.EpochEnd(requested)
+	return epoch, end, nil
+}
+
+func checkEpoch(client, current int32) error {
+	switch {
+	case client < 0 || client == current:
+		return nil
+	case client < current:
+		return kafka.Errorf(kafka.FencedLeaderEpoch, "leader epoch %d is older than the current epoch %d", client, current)
+	}
+	return kafka.Errorf(kafka.UnknownLeaderEpoch, "leader epoch %d is newer than the current epoch %d", client, current)
+}
