@@ -10,13 +10,16 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/record"
+	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
 )
 
 // Append writes one batch at the log's end.
 func (l *Log) Append(b record.Batch, now time.Time) (storage.Appended, error) {
+	defer fatal.OnPanic()
 	if l.store.files.crowded() && !l.isOpen() {
 		l.store.relieve()
 	}
@@ -56,12 +59,12 @@ func (l *Log) append(b record.Batch, now time.Time, grown *int64) (storage.Appen
 	if int64(len(b)) > cfg.SegmentBytes && !l.tp.IsOwn() { // a metadata snapshot is one batch of any size
 		return storage.Appended{}, kafka.Errorf(kafka.RecordListTooLarge, "batch of %d bytes exceeds the topic's segment.bytes of %d", len(b), cfg.SegmentBytes)
 	}
-	dup, isDup, err := l.producers.judge(b)
+	dup, isDup, err := l.producers.Check(b)
 	if err != nil {
 		return storage.Appended{}, err
 	}
 	if isDup {
-		return l.duplicate(b, dup, cfg), nil
+		return l.duplicate(dup, cfg), nil
 	}
 	if err := l.write(b, now, cfg); err != nil {
 		return storage.Appended{}, err
@@ -81,10 +84,10 @@ func (l *Log) append(b record.Batch, now time.Time, grown *int64) (storage.Appen
 	return a, nil
 }
 
-func (l *Log) duplicate(b record.Batch, dup sequenced, cfg *storage.Config) storage.Appended {
-	a := storage.Appended{BaseOffset: dup.base, NextOffset: dup.next, AppendTime: -1, LogStart: l.start.Load(), Duplicate: true}
+func (l *Log) duplicate(dup producer.Batch, cfg *storage.Config) storage.Appended {
+	a := storage.Appended{BaseOffset: dup.BaseOffset, NextOffset: dup.NextOffset, AppendTime: -1, LogStart: l.start.Load(), Duplicate: true}
 	if cfg.AppendTime {
-		a.AppendTime = dup.ts
+		a.AppendTime = dup.Timestamp
 	}
 	return a
 }
@@ -155,7 +158,7 @@ func (l *Log) took(b record.Batch, now time.Time, cfg *storage.Config) {
 	seg.idxMu.Lock()
 	l.active.add(b, seg.size.Load(), cfg.IndexIntervalBytes)
 	seg.idxMu.Unlock()
-	l.producers.take(b, now.UnixMilli())
+	l.producers.Apply(b, now.UnixMilli())
 	if l.epoch != l.store.epoch {
 		l.epoch = l.store.epoch
 		l.addEpoch(l.store.epoch, b.BaseOffset())
@@ -231,7 +234,6 @@ func (l *Log) roll(now time.Time) (*segment, error) {
 		return nil, err
 	}
 	l.pending = append(l.pending, sealed{seg, idx, l.snapshot()})
-	l.producers.changed = false
 	l.store.indexes.put(seg, idx)
 	seg.seal()
 	l.store.note(l)
@@ -251,7 +253,7 @@ func (l *Log) snapshot() []byte {
 	if owed > owedSnapshots {
 		return nil
 	}
-	return l.producers.encode()
+	return l.producers.Snapshot()
 }
 
 // begin makes the file of a segment, and the folder when there is none. It

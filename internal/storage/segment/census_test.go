@@ -8,6 +8,7 @@ import (
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -32,7 +33,7 @@ func knows(t *testing.T, l *Log, id int64) bool {
 	t.Helper()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	_, known, err := l.producers.judge(from(id, 0))
+	_, known, err := l.producers.Check(from(id, 0))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +47,7 @@ func TestProducersAreBounded(t *testing.T) {
 	for name, logs := range map[string]int32{"one log": 1, "some logs": 4} {
 		t.Run(name, func(t *testing.T) {
 			s := openStore(t, testOptions(vfs.Memory(), "/data"))
-			s.census.most = most
+			s.producers = producer.NewLimiter(most * producer.EntryBytes)
 			victim := openPart(t, s, 100, plain())
 			for id := range int64(3) {
 				appendBatch(t, victim, from(id, 0))
@@ -59,7 +60,7 @@ func TestProducersAreBounded(t *testing.T) {
 			for id := int64(3); id < 6; id++ {
 				appendBatch(t, victim, from(id, 0))
 			}
-			if got := s.census.n.Load(); got > most {
+			if got := s.producers.Len(); got > most {
 				t.Errorf("%d producers are remembered, want %d", got, most)
 			}
 			for id := range int64(6) {
@@ -83,7 +84,7 @@ func TestProducersAreBounded(t *testing.T) {
 func TestProducersOfManyAtOnce(t *testing.T) {
 	const most, logs = 64, 8
 	s := openStore(t, testOptions(vfs.Memory(), "/data"))
-	s.census.most = most
+	s.producers = producer.NewLimiter(most * producer.EntryBytes)
 	var g errgroup.Group
 	for part := range int32(logs) {
 		l := openPart(t, s, part, plain())
@@ -100,33 +101,11 @@ func TestProducersOfManyAtOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	total := int64(0)
-	for _, p := range s.census.logs {
-		total += p.n.Load()
+	for _, l := range s.all() {
+		total += int64(len(l.producers.List()))
 	}
-	if got := s.census.n.Load(); got != total || got > most+most/8+logs {
+	if got := s.producers.Len(); got != total || got > most+most/8+logs {
 		t.Errorf("%d producers are remembered, %d counted, want %d", total, got, most)
-	}
-	stop(t, s)
-}
-
-// TestProducersOfOneLog: one log remembers so many, whatever the memory, and who
-// goes on writing stays.
-func TestProducersOfOneLog(t *testing.T) {
-	s := openStore(t, testOptions(vfs.Memory(), "/data"))
-	l := openPart(t, s, 0, plain())
-	appendBatch(t, l, from(0, 0))
-	for id := range int64(mostOfLog) {
-		appendBatch(t, l, from(id+1, 0))
-		if id%1000 == 0 {
-			appendBatch(t, l, from(0, int32(id/1000)+1))
-		}
-	}
-	list, err := l.Producers()
-	if err != nil || len(list) != mostOfLog || list[0].ID != 0 || list[1].ID != 2 {
-		t.Errorf("%d producers from %v on, %v", len(list), list[:2], err)
-	}
-	if got := l.producers.n.Load(); got != mostOfLog {
-		t.Errorf("counted %d", got)
 	}
 	stop(t, s)
 }
@@ -151,7 +130,7 @@ func TestBoundHoldsAtStart(t *testing.T) {
 			}
 			kill(s)
 			s = newStore(testOptions(fsys, "/data"), s.log)
-			s.census.most, s.metrics = most, newMetrics(nil)
+			s.producers, s.metrics = producer.NewLimiter(most*producer.EntryBytes), newMetrics(nil)
 			if err := s.open(); err != nil {
 				t.Fatal(err)
 			}
@@ -159,7 +138,7 @@ func TestBoundHoldsAtStart(t *testing.T) {
 			if list, err := l.Producers(); err != nil || len(list) != most || list[0].ID != 601 {
 				t.Errorf("%d producers, %v", len(list), err)
 			}
-			if got := s.census.n.Load(); got != most {
+			if got := s.producers.Len(); got != most {
 				t.Errorf("counted %d", got)
 			}
 		})
@@ -180,18 +159,8 @@ func TestDeletedProducersAreNotCounted(t *testing.T) {
 	if err := s.Delete(kafka.TopicPartition{Topic: "orders", Partition: 1}, ordersID); err != nil {
 		t.Fatal(err)
 	}
-	if got := s.census.n.Load(); got != 2 || len(s.census.logs) != 1 {
-		t.Errorf("%d producers of %d logs are counted", got, len(s.census.logs))
+	if got := s.producers.Len(); got != 2 {
+		t.Errorf("tracking %d producers, want 2", got)
 	}
 	stop(t, s)
-}
-
-// TestShareOfProducers: their memory is a sixteenth.
-func TestShareOfProducers(t *testing.T) {
-	for memory, want := range map[int64]int64{0: 64 << 20, 64 << 20: 16 << 20, 224 << 20: 16 << 20, 1 << 30: 64 << 20, 1 << 40: 1 << 30} {
-		o := Options{Memory: memory}
-		if got := o.producers(); got != want/producerBytes {
-			t.Errorf("memory %d: %d producers, want %d", memory, got, want/producerBytes)
-		}
-	}
 }

@@ -18,6 +18,8 @@ const (
 	checkpointLimit = 1 << 30 // bytes
 )
 
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
 var errCheckpoint = errors.New("the checkpoint is damaged")
 
 // mark is what the checkpoint says about one log.

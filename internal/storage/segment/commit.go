@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"kaasd/internal/fatal"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 )
@@ -82,6 +83,7 @@ func (c *committer) work(l *Log) {
 
 // Wait implements storage.Log.
 func (l *Log) Wait(ctx context.Context, offset int64) error {
+	defer fatal.OnPanic()
 	return l.awaitSync(ctx, offset, func() bool {
 		return l.hw.Load() >= offset || l.failed.Load() == nil && l.cfg.Load().Flush != storage.FlushAlways
 	})
@@ -89,6 +91,7 @@ func (l *Log) Wait(ctx context.Context, offset int64) error {
 
 // Sync implements storage.Log.
 func (l *Log) Sync(ctx context.Context) error {
+	defer fatal.OnPanic()
 	if err := l.ready(); err != nil {
 		return err
 	}

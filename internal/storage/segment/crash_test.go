@@ -8,13 +8,13 @@ import (
 	"strings"
 	"testing"
 
-	"go.uber.org/zap"
-
 	"github.com/google/go-cmp/cmp"
+	"go.uber.org/zap"
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -211,7 +211,7 @@ func (d *diary) checkRetries(t *testing.T, l *Log, o storage.Offsets, lost bool)
 	if lost {
 		return // then the producer's sequence begins anew
 	}
-	for i := max(0, int(o.End)-remembered); i < d.tried; i++ {
+	for i := max(0, int(o.End)-producer.RetainedBatches); i < d.tried; i++ {
 		a, err := l.Append(numbered(i), noon)
 		if err != nil {
 			t.Fatalf("retry of %d: %v", i, err)

@@ -148,10 +148,10 @@ func (r *recovery) zeros(seg *segment, pos int64) (bool, error) {
 		return false, err
 	}
 	defer seg.release()
-	buf := pieces.Get().(*[piece]byte)
-	defer pieces.Put(buf)
+	buf := r.l.store.buffers.get()
+	defer r.l.store.buffers.put(buf)
 	for size := seg.size.Load(); pos < size; {
-		part := buf[:min(piece, size-pos)]
+		part := buf[:min(int64(len(buf)), size-pos)]
 		if _, err := readFull(file, part, pos); err != nil {
 			return false, err
 		}

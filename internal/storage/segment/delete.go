@@ -1,15 +1,16 @@
 package segment
 
 import (
-	"crypto/rand"
 	"encoding/hex"
 	"errors"
 	"path"
 	"strings"
 	"time"
 
+	"github.com/google/uuid"
 	"go.uber.org/zap"
 
+	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage/vfs"
 )
@@ -23,6 +24,7 @@ const (
 
 // Delete takes the log of this life of the topic out of service.
 func (s *Store) Delete(tp kafka.TopicPartition, id kafka.TopicID) error {
+	defer fatal.OnPanic()
 	s.mu.Lock()
 	l := s.logs[tp]
 	s.mu.Unlock()
@@ -44,7 +46,7 @@ func (s *Store) Delete(tp kafka.TopicPartition, id kafka.TopicID) error {
 	l.fail(l.errDeleted())
 	s.forget(l)
 	if l.state != nil {
-		l.producers.clear()
+		l.producers.Clear()
 	}
 	for _, seg := range l.segments() {
 		seg.kill()
@@ -69,8 +71,7 @@ func (s *Store) forget(l *Log) {
 // deletedName is <topic>-<partition>.<uuid>-delete, the topic shortened if it
 // must be.
 func deletedName(tp kafka.TopicPartition) string {
-	var id [16]byte
-	rand.Read(id[:])
+	id := uuid.New()
 	tail := "." + hex.EncodeToString(id[:]) + deleteSuffix
 	name := tp.String()
 	return name[:min(len(name), longestName-len(tail))] + tail

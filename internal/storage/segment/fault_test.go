@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
@@ -171,4 +172,16 @@ func (f *shortFile) WriteAt(p []byte, off int64) (int, error) {
 		return len(p) / 2, vfs.ErrFull
 	}
 	return f.File.WriteAt(p, off)
+}
+
+func TestPanicInAppendIsFatal(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	l := openLog(t, openStore(t, testOptions(c, "/data")), plain())
+	c.Fail(func(string) error { panic("injected") })
+	defer func() {
+		if r := recover(); !fatal.Is(r) {
+			t.Errorf("recovered %v, want a fatal panic", r)
+		}
+	}()
+	appendBatch(t, l, batch(1, 0, "x"))
 }

@@ -2,7 +2,6 @@ package segment
 
 import (
 	"bytes"
-	"crypto/rand"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -12,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/google/uuid"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage/vfs"
@@ -183,10 +184,7 @@ func decodeProperties(raw []byte) (properties, error) {
 // not beginning with a dash, which command lines would take for an option.
 func newClusterID() string {
 	for {
-		var id [16]byte
-		rand.Read(id[:])
-		id[6] = id[6]&0x0f | 0x40 // UUID version 4
-		id[8] = id[8]&0x3f | 0x80
+		id := uuid.New()
 		if text := base64.RawURLEncoding.EncodeToString(id[:]); text[0] != '-' {
 			return text
 		}

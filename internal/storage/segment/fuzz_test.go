@@ -2,10 +2,8 @@ package segment
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"path"
-	"sync"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -184,7 +182,6 @@ func FuzzSmallFiles(f *testing.F) {
 	f.Add(properties{"cluster", 1, 2, 3, 2}.encode())
 	f.Add(encodeMetadata(ordersID))
 	f.Add(encodeStart(orders, 5))
-	f.Add(newProducers(&census{most: 1}, new(sync.Mutex)).encode())
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		if e, err := decodeEpochs(raw); err == nil {
 			if again, err := decodeEpochs(e.encode()); err != nil || !cmp.Equal(e, again, cmp.AllowUnexported(epochStart{})) {
@@ -197,10 +194,6 @@ func FuzzSmallFiles(f *testing.F) {
 			}
 		}
 		kafkaEvidence(nil, raw)
-		if len(raw) >= 6 {
-			binary.BigEndian.PutUint32(raw[2:], crc(raw[6:]))
-		}
-		decodeProducers(raw, 0)
 		fsys := vfs.Memory()
 		for _, name := range []string{metadataFile, startFile} {
 			if err := vfs.WriteFile(fsys, path.Join("/", name), raw); err != nil {

@@ -119,8 +119,7 @@ func (r *recovery) readProducers() error {
 		if err != nil {
 			return err
 		}
-		if list, err := decodeProducers(raw, r.now.UnixMilli()); err == nil {
-			r.st.producers.restore(list)
+		if err := r.st.producers.Restore(raw, r.now.UnixMilli()); err == nil {
 			r.replay = offset
 			return nil
 		}

@@ -8,8 +8,10 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -51,7 +53,7 @@ type failure struct{ err error }
 
 // state is what a loaded log has. It belongs to Log.mu.
 type state struct {
-	producers *producers
+	producers *producer.State
 	active    *index    // the last segment's live one
 	begun     int64     // timestamp of the active segment's first batch, ms; -1
 	opened    time.Time // when the active segment was made, or the log loaded
@@ -169,6 +171,7 @@ func (l *Log) breakDown(what string, err error) error {
 
 // Configure changes what the log is run with, from the next call on.
 func (l *Log) Configure(c storage.Config) {
+	defer fatal.OnPanic()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.cfg.Store(&c)
@@ -198,6 +201,7 @@ func (l *Log) last() *segment {
 
 // Offsets are the marks as of now; of a log that can not be opened all are 0.
 func (l *Log) Offsets() storage.Offsets {
+	defer fatal.OnPanic()
 	if !l.known.Load() {
 		if err := l.ready(); err != nil {
 			return storage.Offsets{Epoch: l.store.epoch}
@@ -214,6 +218,7 @@ func (l *Log) offsets() storage.Offsets {
 
 // Size is the bytes of all segments.
 func (l *Log) Size() int64 {
+	defer fatal.OnPanic()
 	if !l.serving.Load() {
 		l.mu.Lock()
 		m := l.mark
@@ -239,8 +244,23 @@ func sizeOf(list []*segment) int64 {
 // EpochEnd answers OffsetForLeaderEpoch; -1, -1 also for a log that can not
 // be opened.
 func (l *Log) EpochEnd(epoch int32) (int32, int64) {
+	defer fatal.OnPanic()
 	if l.ready() != nil {
 		return -1, -1
 	}
 	return l.epochs.Load().endOf(epoch, l.end.Load())
+}
+
+// Producers lists those that the log remembers.
+func (l *Log) Producers() ([]storage.Producer, error) {
+	defer fatal.OnPanic()
+	if err := l.ready(); err != nil {
+		return nil, err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if f := l.failed.Load(); f != nil {
+		return nil, f.err
+	}
+	return l.producers.List(), nil
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"kaasd/internal/codec/record"
+	"kaasd/internal/fatal"
 	"kaasd/internal/storage"
 )
 
@@ -16,6 +17,7 @@ var none = storage.TimeOffset{Offset: -1, Timestamp: -1, Epoch: -1}
 
 // OffsetFor finds the first record at or after ts, in offset order.
 func (l *Log) OffsetFor(ctx context.Context, ts int64) (storage.TimeOffset, error) {
+	defer fatal.OnPanic()
 	return l.search(ctx, func(list []*segment) (storage.TimeOffset, error) {
 		for _, seg := range list {
 			ok, err := l.reaches(ctx, seg, ts)
@@ -35,6 +37,7 @@ func (l *Log) OffsetFor(ctx context.Context, ts int64) (storage.TimeOffset, erro
 
 // MaxTimestamp finds the first record with the largest timestamp.
 func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
+	defer fatal.OnPanic()
 	return l.search(ctx, func(list []*segment) (storage.TimeOffset, error) {
 		best := none
 		for _, seg := range slices.Backward(list) { // the newest record is usually near the end

@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"kaasd/internal/limit"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -26,12 +27,12 @@ type Options struct {
 	ProducerExpiry     time.Duration // producer.id.expiration.ms
 	MaxOpenSegments    int           // log.max.open.segments: files kept open, idle ones
 	MostOpenSegments   int           // with so many open, what opens another waits for the sync of one; 0: no bound
-	IndexCacheBytes    int64         // log.index.cache.bytes: of sealed segments
 	ColdThreads        int           // fetch.cold.threads: reads of old segments at once
 
-	// Memory is what the process may use, in bytes (memory.limit), of which what
-	// logs remember of idempotent producers has a share; 0: not known.
-	Memory int64
+	// Memory budgets in bytes, from limit.Budgets.
+	IndexCacheBytes int64
+	ProducerBytes   int64
+	ReadBufferBytes int64
 
 	// StrictTopics are the topics whose logs are opened with Config.Strict:
 	// the start does not touch them before they are.
@@ -51,6 +52,7 @@ type Recovery struct {
 
 // DefaultOptions are Kafka's values where it has them; Dir must be set.
 func DefaultOptions() Options {
+	budgets := limit.NewBudgets(0)
 	return Options{
 		FS:                 vfs.OS(),
 		NodeID:             1,
@@ -62,7 +64,9 @@ func DefaultOptions() Options {
 		ProducerExpiry:     24 * time.Hour,
 		MaxOpenSegments:    openSegmentsOf(vfs.Descriptors()),
 		MostOpenSegments:   int(min(vfs.Descriptors()/2, math.MaxInt32)),
-		IndexCacheBytes:    32 << 20,
+		IndexCacheBytes:    budgets.IndexCache,
+		ProducerBytes:      budgets.Producers,
+		ReadBufferBytes:    budgets.ReadBuffers,
 		ColdThreads:        32,
 		StrictTopics:       []string{"__kaasd_metadata"},
 	}
@@ -76,16 +80,6 @@ func openSegmentsOf(descriptors uint64) int {
 		return most
 	}
 	return int(min(max(descriptors/16*3, least), most))
-}
-
-// producers is how many all logs may remember: a sixteenth of the memory is theirs,
-// but 16 MiB to 1 GiB.
-func (o *Options) producers() int64 {
-	const part, least, unknown, most = 16, 16 << 20, 64 << 20, 1 << 30
-	if o.Memory == 0 {
-		return unknown / producerBytes
-	}
-	return min(max(o.Memory/part, least), most) / producerBytes
 }
 
 // Validate reports everything that is wrong.
@@ -104,9 +98,7 @@ func (o Options) Validate() error {
 	check(o.MaxOpenSegments > 0, "log.max.open.segments", o.MaxOpenSegments)
 	check(o.IndexCacheBytes > 0, "log.index.cache.bytes", o.IndexCacheBytes)
 	check(o.ColdThreads > 0, "fetch.cold.threads", o.ColdThreads)
-	if o.Memory < 0 {
-		errs = append(errs, fmt.Errorf("memory.limit is %d, it may not be negative", o.Memory))
-	}
+	check(o.ProducerBytes > 0, "producer state budget", o.ProducerBytes)
 	if o.DiskReserve < 0 {
 		errs = append(errs, fmt.Errorf("log.disk.reserve is %d, it may not be negative", o.DiskReserve))
 	}

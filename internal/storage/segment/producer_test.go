@@ -2,12 +2,10 @@ package segment
 
 import (
 	"math"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
@@ -185,35 +183,4 @@ func TestDuplicateKeepsItsAppendTime(t *testing.T) {
 		t.Error(diff)
 	}
 	stop(t, s)
-}
-
-func TestSnapshotRoundTrip(t *testing.T) {
-	p := newProducers(&census{most: 1000}, new(sync.Mutex))
-	for id := range int64(20) {
-		for i := range int32(id % 8) {
-			b := record.NewBuilder(record.None).Producer(id, int16(id), i*3).Add(noon.UnixMilli(), nil, nil).Add(noon.UnixMilli(), nil, nil).Add(0, nil, nil).Batch()
-			b.Stamp(int64(i)*3, 0)
-			p.take(b, 42)
-		}
-	}
-	raw := p.encode()
-	list, err := decodeProducers(raw, 42)
-	if err != nil {
-		t.Fatal(err)
-	}
-	got := newProducers(&census{most: 1000}, new(sync.Mutex))
-	got.restore(list)
-	if diff := cmp.Diff(p.byID, got.byID, cmp.AllowUnexported(producer{}, sequenced{}), cmpopts.IgnoreFields(producer{}, "older", "newer")); diff != "" {
-		t.Error(diff)
-	}
-	for i := range raw {
-		bad := append([]byte(nil), raw...)
-		bad[i] ^= 0x40
-		if _, err := decodeProducers(bad, 0); err == nil {
-			t.Fatalf("byte %d changed, and nobody noticed", i)
-		}
-		if _, err := decodeProducers(raw[:i], 0); err == nil {
-			t.Fatalf("cut at %d, and nobody noticed", i)
-		}
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"sort"
 	"sync"
 
+	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
@@ -23,6 +24,7 @@ var errPast = errors.New("the offset is behind the segment's last batch")
 // Read finds whole batches from the one that holds r.Offset on. They come from
 // one segment.
 func (l *Log) Read(_ context.Context, r storage.Read) (storage.Slice, error) {
+	defer fatal.OnPanic()
 	if l.known.Load() && !l.serving.Load() && r.Offset == l.hw.Load() && l.failed.Load() == nil {
 		return storage.Slice{Offsets: l.offsets()}, nil // a poll at the end opens nothing
 	}

@@ -1,40 +1,28 @@
 package segment
 
+
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"sync"
 
+	"kaasd/internal/fatal"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 )
 
-// piece is how much of a range is in memory at once, and smallPiece where many
-// are: a peer that takes no bytes keeps its piece for as long as it is borne with.
-const (
 	piece       = 256 << 10
 	smallPiece  = 16 << 10
 	largePieces = 64
 )
 
-var (
 	pieces      = sync.Pool{New: func() any { return new([piece]byte) }}
 	smallPieces = sync.Pool{New: func() any { return new([smallPiece]byte) }}
 	largeInUse  = make(chan struct{}, largePieces)
 )
 
-// borrow gives memory for a piece and takes it back.
-func borrow() (buf []byte, back func()) {
-	select {
-	case largeInUse <- struct{}{}:
-		p := pieces.Get().(*[piece]byte)
-		return p[:], func() { pieces.Put(p); <-largeInUse }
-	default:
-		p := smallPieces.Get().(*[smallPiece]byte)
-		return p[:], func() { smallPieces.Put(p) }
-	}
-}
 
 // leastSent is the size from which on a range is sent by the kernel, in bytes:
 // below it a copy beside the head of the answer costs less than a call of its own.
@@ -65,7 +53,10 @@ var _ storage.Records = (*records)(nil)
 func (r *records) Size() int { return int(r.size) }
 
 // Release lets go of the segment.
-func (r *records) Release() { r.seg.release() }
+func (r *records) Release() {
+defer fatal.OnPanic()
+r.seg.release()
+}
 
 // WriteTo streams the range: from the file to the socket where both can do
 // that, else through a buffer. The bytes were whole when the range was cut, so
@@ -95,8 +86,8 @@ func (r *records) send(w io.Writer) (int64, error) {
 }
 
 func (r *records) copy(w io.Writer) (int64, error) {
-	buf, back := borrow()
-	defer back()
+	buf := r.store.buffers.get()
+defer r.store.buffers.put(buf)
 	for done := int64(0); done < r.size; {
 		part := buf[:min(int64(len(buf)), r.size-done)]
 		if err := r.read(part, r.pos+done); err != nil {
@@ -115,8 +106,8 @@ func (r *records) copy(w io.Writer) (int64, error) {
 // read bounds how many threads wait for old segments at once.
 func (r *records) read(p []byte, pos int64) error {
 	if r.cold {
-		r.store.cold <- struct{}{}
-		defer func() { <-r.store.cold }()
+		_ = r.store.cold.Acquire(context.Background(), 1) // fails only on cancellation
+		defer r.store.cold.Release(1)
 	}
 	_, err := readFull(r.file, p, pos)
 	return err

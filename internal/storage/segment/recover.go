@@ -8,6 +8,7 @@ import (
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
+	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -63,7 +64,7 @@ func (l *Log) identify() {
 func (l *Log) newRecovery(now time.Time) *recovery {
 	return &recovery{
 		l: l, fs: l.store.o.FS, dir: l.dir(), now: now,
-		st: &state{producers: l.newProducers(), begun: -1, opened: now, epoch: -1},
+		st: &state{producers: producer.NewState(l.store.producers, &l.mu), begun: -1, opened: now, epoch: -1},
 	}
 }
 
@@ -81,7 +82,7 @@ func (l *Log) loadFrom(r *recovery) error {
 	steps := []func() error{r.measure, r.readEpochs, r.readProducers, r.walk, r.complete, r.begin}
 	for _, step := range steps {
 		if err := step(); err != nil {
-			r.st.producers.clear()
+			r.st.producers.Clear()
 			return err
 		}
 	}
@@ -195,7 +196,7 @@ func (r *recovery) inOrder(b record.Batch) error {
 func (r *recovery) take(b record.Batch, pos int64, x *index) {
 	x.add(b, pos, r.l.cfg.Load().IndexIntervalBytes)
 	if b.BaseOffset() >= r.replay {
-		r.st.producers.take(b, r.now.UnixMilli())
+		r.st.producers.Apply(b, r.now.UnixMilli())
 	}
 	if b.NextOffset() > r.from && b.LeaderEpoch() >= 0 {
 		r.epochs = r.epochs.with(b.LeaderEpoch(), b.BaseOffset())
@@ -214,7 +215,7 @@ func (r *recovery) walked(seg *segment, x *index, last bool) {
 		if n := len(r.st.pending); n > 0 {
 			r.st.pending[n-1].snapshot = nil // the newest one will do, and all of them may be large
 		}
-		r.st.pending = append(r.st.pending, sealed{seg, x, r.st.producers.encode()})
+		r.st.pending = append(r.st.pending, sealed{seg, x, r.st.producers.Snapshot()})
 	}
 }
 

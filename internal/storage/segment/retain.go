@@ -7,12 +7,14 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage/vfs"
 )
 
 // DeleteRecords moves the log's start forward, durably.
 func (l *Log) DeleteRecords(_ context.Context, offset int64) (int64, error) {
+	defer fatal.OnPanic()
 	if err := l.ready(); err != nil {
 		return -1, err
 	}

@@ -15,7 +15,7 @@ func (l *Log) retain(ctx context.Context, now time.Time) {
 		return
 	}
 	l.mu.Lock()
-	l.producers.expire(now, l.store.o.ProducerExpiry)
+	l.producers.Expire(now, l.store.o.ProducerExpiry)
 	l.mu.Unlock()
 	l.deleteOldSegments(now, cfg, func(seg *segment) bool { return l.expired(ctx, seg, now, cfg) })
 }

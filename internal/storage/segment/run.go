@@ -170,7 +170,7 @@ func (l *Log) save() error {
 		return err
 	}
 	snapshot := path.Join(l.dir(), baseName(l.end.Load())+snapshotSuffix)
-	if err := vfs.WriteFile(l.store.o.FS, snapshot, l.producers.encode()); err != nil {
+	if err := vfs.WriteFile(l.store.o.FS, snapshot, l.producers.Snapshot()); err != nil {
 		return err
 	}
 	if err := l.removeStrays(); err != nil {

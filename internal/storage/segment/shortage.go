@@ -1,18 +1,18 @@
 package segment
 
 import (
+	"context"
 	"errors"
-	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/limit"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 )
 
 const (
-	shortTold  = 10 * time.Second       // between two lines about a lack of descriptors
 	shortPause = 100 * time.Millisecond // before a sync is tried again for want of one
 	shortTries = 50                     // of a sync somebody waits for, before that is answered
 )
@@ -23,21 +23,12 @@ func transient(err error) bool {
 	return errors.Is(err, vfs.ErrFull) || errors.Is(err, vfs.ErrDescriptors)
 }
 
-// shortage is when a lack of descriptors was told last, in ns of Unix time.
-type shortage struct{ told atomic.Int64 }
-
-// due says whether it is time to tell again, to one of those who ask together.
-func (s *shortage) due(now time.Time) bool {
-	at := s.told.Load()
-	return (at == 0 || now.UnixNano()-at >= int64(shortTold)) && s.told.CompareAndSwap(at, now.UnixNano())
-}
-
 // tellShort tells of a lack of descriptors, once in a while: it concerns all logs
 // alike.
 func (s *Store) tellShort(err error) {
-	if s.short.due(time.Now()) {
+	if suppressed, ok := s.descriptorWarnings.Allow("", "", time.Now()); ok {
 		s.log.Warn("files cannot be opened: what needs one is refused or put off until descriptors are free (raise the limit: LimitNOFILE, ulimit -n)",
-			zap.Uint64("descriptors", vfs.Descriptors()), zap.Error(err))
+			zap.Uint64("descriptors", vfs.Descriptors()), zap.Error(err), limit.Suppressed(suppressed))
 	}
 }
 
@@ -45,8 +36,8 @@ func (s *Store) tellShort(err error) {
 // be closed. Whoever spreads writes over very many logs waits for that, rather than
 // all others for descriptors. No log's lock is held.
 func (s *Store) relieve() {
-	s.relief <- struct{}{}
-	defer func() { <-s.relief }()
+	_ = s.relief.Acquire(context.Background(), 1) // fails only on cancellation
+	defer s.relief.Release(1)
 	l := s.dirtyOne()
 	if l == nil || l.sync(l.cfg.Load().Flush != storage.FlushOS) != nil { // told where it happens
 		return

@@ -14,9 +14,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
+	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -39,19 +43,20 @@ type Store struct {
 	fresh          bool
 	clean          bool // the last stop was one
 
-	files   *files
-	indexes *indexCache
-	census  *census
-	disk    *disk
-	syncs   chan struct{} // bounds syncs at once
-	cold    chan struct{} // bounds reads of old segments at once
-	relief  chan struct{} // bounds syncs that set descriptors free
-	stale   chan struct{} // the checkpoint is out of date
-	rolled  chan *Log     // logs waiting for retainAfterRoll
+	files     *files
+	indexes   *indexCache
+	producers *producer.Limiter
+	buffers   *bufferPool
+	disk      *disk
+	syncs     *semaphore.Weighted // bounds syncs at once
+	cold      *semaphore.Weighted // bounds reads of old segments at once
+	relief    *semaphore.Weighted // bounds syncs that set descriptors free
+	stale     chan struct{}       // the checkpoint is out of date
+	rolled    chan *Log           // logs waiting for retainAfterRoll
 
-	broken  atomic.Pointer[failure] // the first promise broken
-	short   shortage
-	stopped chan struct{} // closed when nothing is served any more
+	broken             atomic.Pointer[failure] // the first promise broken
+	descriptorWarnings limit.LogLimiter
+	stopped            chan struct{} // closed when nothing is served any more
 
 	mu      sync.Mutex
 	logs    map[kafka.TopicPartition]*Log
@@ -101,21 +106,22 @@ func newStore(o Options, log *zap.Logger) *Store {
 	o.FS = thrifty{o.FS, open}
 	open.fs = o.FS
 	return &Store{
-		o:       o,
-		log:     log.Named("storage"),
-		files:   open,
-		indexes: newIndexCache(o.IndexCacheBytes),
-		census:  &census{most: o.producers()},
-		disk:    &disk{fs: o.FS, dir: o.Dir, reserve: o.DiskReserve},
-		syncs:   make(chan struct{}, o.FlushThreads),
-		cold:    make(chan struct{}, o.ColdThreads),
-		relief:  make(chan struct{}, max(o.FlushThreads/4, 1)),
-		stale:   make(chan struct{}, 1),
-		rolled:  make(chan *Log, retentionQueueSize),
-		stopped: make(chan struct{}),
-		logs:    map[kafka.TopicPartition]*Log{},
-		dirty:   map[*Log]struct{}{},
-		lost:    map[kafka.TopicPartition]*mark{},
+		o:         o,
+		log:       log.Named("storage"),
+		files:     open,
+		indexes:   newIndexCache(o.IndexCacheBytes),
+		producers: producer.NewLimiter(o.ProducerBytes),
+		buffers:   newBufferPool(o.ReadBufferBytes),
+		disk:      &disk{fs: o.FS, dir: o.Dir, reserve: o.DiskReserve},
+		syncs:     semaphore.NewWeighted(int64(o.FlushThreads)),
+		cold:      semaphore.NewWeighted(int64(o.ColdThreads)),
+		relief:    semaphore.NewWeighted(int64(max(o.FlushThreads/4, 1))),
+		stale:     make(chan struct{}, 1),
+		rolled:    make(chan *Log, retentionQueueSize),
+		stopped:   make(chan struct{}),
+		logs:      map[kafka.TopicPartition]*Log{},
+		dirty:     map[*Log]struct{}{},
+		lost:      map[kafka.TopicPartition]*mark{},
 	}
 }
 
@@ -287,6 +293,7 @@ func (s *Store) check(logs []*Log) {
 
 // Open gives the log of a partition.
 func (s *Store) Open(tp kafka.TopicPartition, id kafka.TopicID, c storage.Config) (storage.Log, error) {
+	defer fatal.OnPanic()
 	for {
 		s.mu.Lock()
 		l := s.logs[tp]
@@ -334,6 +341,7 @@ var unconfigured = storage.Config{SegmentBytes: 1 << 30, IndexIntervalBytes: 409
 
 // Lookup implements storage.Store.
 func (s *Store) Lookup(tp kafka.TopicPartition, id kafka.TopicID) (storage.Log, bool) {
+	defer fatal.OnPanic()
 	s.mu.Lock()
 	l := s.logs[tp]
 	s.mu.Unlock()
@@ -359,6 +367,7 @@ func (s *Store) HighWatermark(tp kafka.TopicPartition, id kafka.TopicID) (int64,
 
 // Partitions lists the logs, sorted.
 func (s *Store) Partitions() []storage.Partition {
+	defer fatal.OnPanic()
 	var list []storage.Partition
 	for _, l := range s.all() {
 		l.mu.Lock()

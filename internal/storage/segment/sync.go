@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"path"
@@ -40,9 +41,9 @@ func (l *Log) sync(active bool) error {
 	if j.empty() {
 		return nil
 	}
-	l.store.syncs <- struct{}{}
+	_ = l.store.syncs.Acquire(context.Background(), 1) // fails only on cancellation
 	err := l.run(j)
-	<-l.store.syncs
+	l.store.syncs.Release(1)
 	if f := l.failed.Load(); f != nil { // deleted meanwhile: the files are gone
 		return f.err
 	}

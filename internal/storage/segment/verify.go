@@ -6,6 +6,7 @@ import (
 	"path"
 
 	"kaasd/internal/codec/record"
+	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -78,7 +79,7 @@ func (v *verifier) folder(name string) error {
 			if err != nil {
 				return err
 			}
-			if _, err := decodeProducers(raw, 0); err != nil {
+			if err := producer.VerifySnapshot(raw); err != nil {
 				v.report(Finding{path.Join(name, file), 0, offset, err.Error()})
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"kaasd/internal/fatal"
 	"kaasd/internal/storage"
 )
 
@@ -24,6 +25,7 @@ type registration struct {
 // Watch registers w. from is the high watermark that the caller has seen: if
 // the log went on since, w wakes at once.
 func (l *Log) Watch(w *storage.Waiter, from int64) (stop func()) {
+	defer fatal.OnPanic()
 	r := l.waits.add(w)
 	if l.hw.Load() > from || l.start.Load() > from || l.failed.Load() != nil {
 		w.Wake()
@@ -42,6 +44,7 @@ func (s *waits) add(w *storage.Waiter) *registration {
 
 // remove puts the last in the place of one that leaves.
 func (s *waits) remove(r *registration) {
+	defer fatal.OnPanic()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	end := len(s.by) - 1

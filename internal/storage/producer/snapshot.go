@@ -1,4 +1,4 @@
-package segment
+package producer
 
 import (
 	"encoding/binary"
@@ -22,19 +22,19 @@ var (
 )
 
 // encode gives the bytes of a snapshot.
-func (p *producers) encode() []byte {
+func (p *State) Snapshot() []byte {
 	out := make([]byte, 0, snapshotHead+4+len(p.byID)*(snapshotEntry+1+olderEntry))
 	out = binary.BigEndian.AppendUint16(out, snapshotVersion)
 	out = binary.BigEndian.AppendUint32(out, 0)
 	out = binary.BigEndian.AppendUint32(out, uint32(len(p.byID)))
-	for known := p.oldest; known != nil; known = known.newer {
-		q := known.last()
-		out = binary.BigEndian.AppendUint64(out, uint64(known.id))
-		out = binary.BigEndian.AppendUint16(out, uint16(known.epoch))
-		out = binary.BigEndian.AppendUint32(out, uint32(q.last))
-		out = binary.BigEndian.AppendUint64(out, uint64(q.next-1))
-		out = binary.BigEndian.AppendUint32(out, uint32(q.next-1-q.base))
-		out = binary.BigEndian.AppendUint64(out, uint64(q.ts))
+	for e := p.oldest; e != nil; e = e.newer {
+		q := e.last()
+		out = binary.BigEndian.AppendUint64(out, uint64(e.id))
+		out = binary.BigEndian.AppendUint16(out, uint16(e.epoch))
+		out = binary.BigEndian.AppendUint32(out, uint32(q.LastSequence))
+		out = binary.BigEndian.AppendUint64(out, uint64(q.NextOffset-1))
+		out = binary.BigEndian.AppendUint32(out, uint32(q.NextOffset-1-q.BaseOffset))
+		out = binary.BigEndian.AppendUint64(out, uint64(q.Timestamp))
 		out = binary.BigEndian.AppendUint32(out, 0xffffffff) // coordinator epoch: none
 		out = binary.BigEndian.AppendUint64(out, ^uint64(0)) // first offset of a transaction: none
 	}
@@ -45,23 +45,29 @@ func (p *producers) encode() []byte {
 
 // encodeOlder adds the batches before each producer's last, in the same order
 // of producers.
-func (p *producers) encodeOlder(out []byte) []byte {
+func (p *State) encodeOlder(out []byte) []byte {
 	out = binary.BigEndian.AppendUint32(out, olderMagic)
-	for known := p.oldest; known != nil; known = known.newer {
-		out = append(out, byte(known.n-1))
-		for _, q := range known.batches[:known.n-1] {
-			out = binary.BigEndian.AppendUint32(out, uint32(q.first))
-			out = binary.BigEndian.AppendUint32(out, uint32(q.last))
-			out = binary.BigEndian.AppendUint64(out, uint64(q.base))
-			out = binary.BigEndian.AppendUint64(out, uint64(q.next))
-			out = binary.BigEndian.AppendUint64(out, uint64(q.ts))
+	for e := p.oldest; e != nil; e = e.newer {
+		out = append(out, byte(e.n-1))
+		for _, q := range e.batches[:e.n-1] {
+			out = binary.BigEndian.AppendUint32(out, uint32(q.FirstSequence))
+			out = binary.BigEndian.AppendUint32(out, uint32(q.LastSequence))
+			out = binary.BigEndian.AppendUint64(out, uint64(q.BaseOffset))
+			out = binary.BigEndian.AppendUint64(out, uint64(q.NextOffset))
+			out = binary.BigEndian.AppendUint64(out, uint64(q.Timestamp))
 		}
 	}
 	return out
 }
 
+// VerifySnapshot returns the error that State.Restore would return.
+func VerifySnapshot(snapshot []byte) error {
+	_, err := decodeSnapshot(snapshot, 0)
+	return err
+}
+
 // decodeProducers reads a snapshot, Kafka's or ours, at now in ms.
-func decodeProducers(raw []byte, now int64) ([]*producer, error) {
+func decodeSnapshot(raw []byte, now int64) ([]*entry, error) {
 	if len(raw) < snapshotHead || binary.BigEndian.Uint16(raw) != snapshotVersion ||
 		binary.BigEndian.Uint32(raw[2:]) != crc32.Checksum(raw[6:], castagnoli) {
 		return nil, errSnapshot
@@ -71,49 +77,49 @@ func decodeProducers(raw []byte, now int64) ([]*producer, error) {
 	if int64(len(raw)) < count*snapshotEntry {
 		return nil, errSnapshot
 	}
-	list := make([]*producer, 0, count)
+	list := make([]*entry, 0, count)
 	for range count {
-		known := decodeProducer(raw)
-		known.seen = now
-		list = append(list, known)
+		e := decodeEntry(raw)
+		e.lastSeen = now
+		list = append(list, e)
 		raw = raw[snapshotEntry:]
 	}
 	return list, decodeOlder(raw, list)
 }
 
-func decodeProducer(raw []byte) *producer {
+func decodeEntry(raw []byte) *entry {
 	last := int32(binary.BigEndian.Uint32(raw[10:]))
 	next := int64(binary.BigEndian.Uint64(raw[14:])) + 1
 	delta := int32(binary.BigEndian.Uint32(raw[22:]))
-	known := &producer{id: int64(binary.BigEndian.Uint64(raw)), epoch: int16(binary.BigEndian.Uint16(raw[8:]))}
-	known.push(sequenced{
-		first: int32((int64(last) - int64(delta)) & 0x7fffffff), last: last,
-		base: next - 1 - int64(delta), next: next,
-		ts: int64(binary.BigEndian.Uint64(raw[26:])),
+	e := &entry{id: int64(binary.BigEndian.Uint64(raw)), epoch: int16(binary.BigEndian.Uint16(raw[8:]))}
+	e.push(Batch{
+		FirstSequence: int32((int64(last) - int64(delta)) & 0x7fffffff), LastSequence: last,
+		BaseOffset: next - 1 - int64(delta), NextOffset: next,
+		Timestamp: int64(binary.BigEndian.Uint64(raw[26:])),
 	})
-	return known
+	return e
 }
 
-func decodeOlder(raw []byte, list []*producer) error {
+func decodeOlder(raw []byte, list []*entry) error {
 	if len(raw) < 4 || binary.BigEndian.Uint32(raw) != olderMagic {
 		return nil // Kafka's own
 	}
 	raw = raw[4:]
-	for _, known := range list {
-		if len(raw) == 0 || raw[0] >= remembered || len(raw) < 1+int(raw[0])*olderEntry {
+	for _, e := range list {
+		if len(raw) == 0 || raw[0] >= RetainedBatches || len(raw) < 1+int(raw[0])*olderEntry {
 			return errSnapshot
 		}
-		count, last := int(raw[0]), known.last()
-		raw, known.n = raw[1:], 0
+		count, last := int(raw[0]), e.last()
+		raw, e.n = raw[1:], 0
 		for range count {
-			known.push(sequenced{
+			e.push(Batch{
 				int32(binary.BigEndian.Uint32(raw)), int32(binary.BigEndian.Uint32(raw[4:])),
 				int64(binary.BigEndian.Uint64(raw[8:])), int64(binary.BigEndian.Uint64(raw[16:])),
 				int64(binary.BigEndian.Uint64(raw[24:])),
 			})
 			raw = raw[olderEntry:]
 		}
-		known.push(last)
+		e.push(last)
 	}
 	return nil
 }

@@ -1,0 +1,41 @@
+package segment
+
+import (
+	"sync"
+
+	"golang.org/x/sync/semaphore"
+)
+
+const (
+	largeBufferSize = 256 << 10
+	smallBufferSize = 16 << 10
+)
+
+var (
+	largeBuffers = sync.Pool{New: func() any { return new([largeBufferSize]byte) }}
+	smallBuffers = sync.Pool{New: func() any { return new([smallBufferSize]byte) }}
+)
+
+// bufferPool provides buffers for copying segment data. A stalled client holds
+// its buffer until the write timeout, so large buffers have a budget. Beyond it,
+// callers get small buffers instead of waiting.
+type bufferPool struct{ budget *semaphore.Weighted }
+
+func newBufferPool(budget int64) *bufferPool { return &bufferPool{semaphore.NewWeighted(budget)} }
+
+func (p *bufferPool) get() []byte {
+	if p.budget.TryAcquire(largeBufferSize) {
+		return largeBuffers.Get().(*[largeBufferSize]byte)[:]
+	}
+	return smallBuffers.Get().(*[smallBufferSize]byte)[:]
+}
+
+// put recycles a buffer returned by get.
+func (p *bufferPool) put(buf []byte) {
+	if len(buf) == smallBufferSize {
+		smallBuffers.Put((*[smallBufferSize]byte)(buf))
+		return
+	}
+	largeBuffers.Put((*[largeBufferSize]byte)(buf))
+	p.budget.Release(largeBufferSize)
+}
