@@ -3,6 +3,7 @@ package segment
 import (
 	"context"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -108,7 +109,7 @@ func BenchmarkRead(b *testing.B) {
 				if err != nil {
 					b.Fatal(err)
 				}
-				if _, err := s.Records.WriteTo(discard{}); err != nil {
+				if _, err := s.Records.WriteTo(io.Discard); err != nil {
 					b.Fatal(err)
 				}
 				bytes, reads = bytes+int64(s.Records.Size()), reads+1

@@ -232,6 +232,7 @@ var flushes = map[string]storage.Flush{"os": storage.FlushOS, "interval": storag
 func TestEveryCut(t *testing.T) {
 	for name, flush := range flushes {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			whole := vfs.NewCrash("/data")
 			d := &diary{flush: flush}
 			d.run(whole)

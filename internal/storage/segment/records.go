@@ -1,28 +1,15 @@
 package segment
 
-
 import (
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 
 	"kaasd/internal/fatal"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 )
-
-	piece       = 256 << 10
-	smallPiece  = 16 << 10
-	largePieces = 64
-)
-
-	pieces      = sync.Pool{New: func() any { return new([piece]byte) }}
-	smallPieces = sync.Pool{New: func() any { return new([smallPiece]byte) }}
-	largeInUse  = make(chan struct{}, largePieces)
-)
-
 
 // leastSent is the size from which on a range is sent by the kernel, in bytes:
 // below it a copy beside the head of the answer costs less than a call of its own.
@@ -54,8 +41,8 @@ func (r *records) Size() int { return int(r.size) }
 
 // Release lets go of the segment.
 func (r *records) Release() {
-defer fatal.OnPanic()
-r.seg.release()
+	defer fatal.OnPanic()
+	r.seg.release()
 }
 
 // WriteTo streams the range: from the file to the socket where both can do
@@ -87,7 +74,7 @@ func (r *records) send(w io.Writer) (int64, error) {
 
 func (r *records) copy(w io.Writer) (int64, error) {
 	buf := r.store.buffers.get()
-defer r.store.buffers.put(buf)
+	defer r.store.buffers.put(buf)
 	for done := int64(0); done < r.size; {
 		part := buf[:min(int64(len(buf)), r.size-done)]
 		if err := r.read(part, r.pos+done); err != nil {

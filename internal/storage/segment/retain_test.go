@@ -2,6 +2,7 @@ package segment
 
 import (
 	"fmt"
+	"io"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -178,7 +179,7 @@ func TestReadersOutliveRetention(t *testing.T) {
 		if _, err := l.DeleteRecords(t.Context(), -1); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := held.Records.WriteTo(discard{}); err != nil {
+		if _, err := held.Records.WriteTo(io.Discard); err != nil {
 			t.Error(err)
 		}
 		held.Records.Release()

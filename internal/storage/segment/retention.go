@@ -113,7 +113,7 @@ func (l *Log) rollAt(end int64, now time.Time) bool {
 func (s *Store) runRetention(ctx context.Context) {
 	tick := time.NewTicker(s.o.RetentionInterval)
 	defer tick.Stop()
-	for {
+	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
 			return

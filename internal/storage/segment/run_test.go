@@ -3,6 +3,7 @@ package segment
 import (
 	"context"
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"testing"
@@ -304,7 +305,7 @@ func follow(t *testing.T, l *Log, until int64) {
 		if slice.Next <= offset || slice.Next > slice.Offsets.HighWatermark {
 			t.Errorf("read at %d goes on at %d, high watermark %d", offset, slice.Next, slice.Offsets.HighWatermark)
 		}
-		if _, err := slice.Records.WriteTo(discard{}); err != nil {
+		if _, err := slice.Records.WriteTo(io.Discard); err != nil {
 			t.Error(err)
 		}
 		offset = slice.Next

@@ -1,0 +1,78 @@
+package segment
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/vfs"
+)
+
+// each runs the contract test on every ground a log can stand on.
+func each(t *testing.T, test func(t *testing.T, o Options)) {
+	t.Run("memory", func(t *testing.T) { test(t, testOptions(vfs.Memory(), "/data")) })
+	t.Run("files", func(t *testing.T) { test(t, testOptions(vfs.OS(), t.TempDir()+"/data")) })
+}
+
+func TestRollsAndGoesOn(t *testing.T) {
+	each(t, func(t *testing.T, o Options) {
+		s := openStore(t, o)
+		c := plain()
+		c.SegmentBytes = 300
+		l := openLog(t, s, c)
+		var want []string
+		for i := range 50 {
+			want = append(want, fmt.Sprint(i))
+			appendBatch(t, l, batch(1, noon.UnixMilli()+int64(i), fmt.Sprint(i)))
+		}
+		if n := len(l.segments()); n < 10 {
+			t.Errorf("only %d segments", n)
+		}
+		if diff := cmp.Diff(want, values(t, l, 0)); diff != "" {
+			t.Error(diff)
+		}
+		size := l.Size()
+		stop(t, s)
+
+		s = openStore(t, o)
+		l = openLog(t, s, c)
+		if diff := cmp.Diff(storage.Offsets{LastStable: 50, HighWatermark: 50, End: 50, Epoch: 1}, l.Offsets()); diff != "" {
+			t.Error(diff)
+		}
+		if l.serving.Load() {
+			t.Error("a clean start opened the log")
+		}
+		if l.Size() != size {
+			t.Errorf("size: got %d, want %d", l.Size(), size)
+		}
+		appendBatch(t, l, batch(1, noon.UnixMilli(), "more"))
+		if diff := cmp.Diff(append(want, "more"), values(t, l, 0)); diff != "" {
+			t.Error(diff)
+		}
+		kill(s)
+
+		s = openStore(t, o)
+		l = openLog(t, s, c)
+		if diff := cmp.Diff(append(want, "more"), values(t, l, 0)); diff != "" {
+			t.Error(diff)
+		}
+		stop(t, s)
+	})
+}
+
+func TestDeleteRemovesFiles(t *testing.T) {
+	each(t, func(t *testing.T, o Options) {
+		s := openStore(t, o)
+		appendBatch(t, openLog(t, s, plain()), batch(3, 0, "x"))
+		must(t, s.Delete(orders, ordersID))
+		s.work.Wait()
+		stop(t, s)
+		names, err := o.FS.ReadDir(o.Dir)
+		must(t, err)
+		if diff := cmp.Diff([]string{"LOCK", "checkpoint", "clean", "meta.properties"}, names); diff != "" {
+			t.Error(diff)
+		}
+	})
+}

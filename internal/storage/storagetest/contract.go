@@ -1,0 +1,222 @@
+package storagetest
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"kaasd/internal/codec/record"
+	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
+)
+
+var contract = map[string]func(*fixture){
+	"ConsecutiveOffsets": testConsecutiveOffsets,
+	"ConcurrentAppends":  testConcurrentAppends,
+	"ReadLimits":         testReadLimits,
+	"OversizedBatch":     testOversizedBatch,
+	"SyncCommits":        testSyncCommits,
+	"Watch":              testWatch,
+	"Timestamps":         testTimestamps,
+	"DeleteRecords":      testDeleteRecords,
+	"Idempotence":        testIdempotence,
+	"Restart":            testRestart,
+	"Lookup":             testLookup,
+	"DeleteAndRecreate":  testDeleteAndRecreate,
+}
+
+func testConsecutiveOffsets(f *fixture) {
+	epoch := f.log.Offsets().Epoch
+	equal(f, "offsets of a new log", f.log.Offsets(), storage.Offsets{Epoch: epoch})
+	equal(f, "first append", f.commit(batch("ab")), storage.Appended{NextOffset: 2, AppendTime: -1})
+	equal(f, "second append", f.commit(batch("cde")), storage.Appended{BaseOffset: 2, NextOffset: 5, AppendTime: -1})
+	equal(f, "offsets", f.log.Offsets(), storage.Offsets{LastStable: 5, HighWatermark: 5, End: 5, Epoch: epoch})
+	for from := range int64(6) {
+		equal(f, "values", f.values(from), "abcde"[from:])
+	}
+}
+
+func testConcurrentAppends(f *fixture) {
+	var g errgroup.Group
+	for range 20 {
+		g.Go(func() error {
+			a, err := f.log.Append(batch("abc"), time.Now())
+			return errors.Join(err, f.log.Wait(f.Context(), a.NextOffset))
+		})
+	}
+	f.must(g.Wait())
+	equal(f, "values", f.values(0), strings.Repeat("abc", 20))
+}
+
+func testReadLimits(f *fixture) {
+	size := len(batch("x"))
+	for range 10 {
+		f.commit(batch("x"))
+	}
+	for r, want := range map[storage.Read]int{
+		{MaxBytes: 1 << 20}:                          10,
+		{MaxBytes: 1 << 20, Committed: true}:         10,
+		{MaxBytes: 3*size + 7}:                       3,
+		{Offset: 4, MaxBytes: 2 * size}:              2,
+		{Offset: 4, MaxBytes: size - 1}:              0,
+		{Offset: 4, MaxBytes: 1, AtLeast1: true}:     1,
+		{Offset: 8, MaxBytes: 3 * size}:              2,
+		{Offset: 10, MaxBytes: size, AtLeast1: true}: 0,
+	} {
+		batches, err := readBatches(f.Context(), f.log, r)
+		f.must(err)
+		equal(f, fmt.Sprintf("batches for %+v", r), len(batches), want)
+	}
+	equal(f, "read past the end", f.readCode(11), kafka.OffsetOutOfRange)
+	equal(f, "read before the start", f.readCode(-1), kafka.OffsetOutOfRange)
+}
+
+func testOversizedBatch(f *fixture) {
+	f.config.SegmentBytes = int64(len(batch("a")))
+	f.log.Configure(f.config)
+	equal(f, "append", f.appendCode(batch("ab")), kafka.RecordListTooLarge)
+	equal(f, "offset of a batch that just fits", f.commit(batch("a")).BaseOffset, 0)
+
+	var err error
+	f.log, err = f.store.Open(kafka.TopicPartition{Topic: kafka.OwnPrefix + "state"}, otherID, f.config)
+	f.must(err)
+	equal(f, "end of an internal log", f.commit(batch("ab")).NextOffset, 2)
+}
+
+func testSyncCommits(f *fixture) {
+	f.must(f.log.Sync(f.Context()))
+	_, err := f.log.Append(batch("ab"), time.Now())
+	f.must(err)
+	f.must(f.log.Sync(f.Context()))
+	equal(f, "values", f.values(0), "ab")
+}
+
+func testWatch(f *fixture) {
+	w := storage.NewWaiter(int64(2 * len(batch("x"))))
+	defer f.log.Watch(w, 0)()
+	f.commit(batch("x"))
+	equal(f, "wakeups after half the bytes", len(w.C()), 0)
+	f.commit(batch("x"))
+	<-w.C()
+
+	late := storage.NewWaiter(1 << 20)
+	defer f.log.Watch(late, 0)()
+	<-late.C()
+
+	deleted := storage.NewWaiter(1 << 20)
+	defer f.log.Watch(deleted, 2)()
+	f.must(f.store.Delete(partition, topicID))
+	<-deleted.C()
+}
+
+func testTimestamps(f *fixture) {
+	none, epoch := storage.TimeOffset{Offset: -1, Timestamp: -1, Epoch: -1}, f.log.Offsets().Epoch
+	got, err := f.log.MaxTimestamp(f.Context())
+	f.must(err)
+	equal(f, "MaxTimestamp of an empty log", got, none)
+
+	f.commit(batch("bda"))
+	f.commit(batch("cyy"))
+	newest := storage.TimeOffset{Offset: 4, Timestamp: 'y', Epoch: epoch}
+	for ts, want := range map[int64]storage.TimeOffset{'c': {Offset: 1, Timestamp: 'd', Epoch: epoch}, 'y': newest, 'z': none} {
+		got, err := f.log.OffsetFor(f.Context(), ts)
+		f.must(err)
+		equal(f, fmt.Sprintf("OffsetFor(%d)", ts), got, want)
+	}
+	got, err = f.log.MaxTimestamp(f.Context())
+	f.must(err)
+	equal(f, "MaxTimestamp", got, newest)
+
+	f.config.AppendTime = true
+	f.log.Configure(f.config)
+	a := f.commit(batch("a"))
+	got, err = f.log.OffsetFor(f.Context(), 'z')
+	f.must(err)
+	equal(f, "OffsetFor with LogAppendTime", got, storage.TimeOffset{Offset: 6, Timestamp: a.AppendTime, Epoch: epoch})
+}
+
+func testDeleteRecords(f *fixture) {
+	f.commit(batch("abcde"))
+	_, err := f.log.DeleteRecords(f.Context(), 6)
+	equal(f, "delete past the end", kafka.CodeOf(err), kafka.OffsetOutOfRange)
+	for _, step := range []struct{ offset, want int64 }{{2, 2}, {1, 2}, {-1, 5}} {
+		start, err := f.log.DeleteRecords(f.Context(), step.offset)
+		f.must(err)
+		equal(f, "log start offset", start, step.want)
+		f.restart()
+		equal(f, "read before the start", f.readCode(step.want-1), kafka.OffsetOutOfRange)
+		equal(f, "values", f.values(step.want), "abcde"[step.want:])
+	}
+	equal(f, "next offset", f.commit(batch("f")).BaseOffset, 5)
+}
+
+func testIdempotence(f *fixture) {
+	sequenced := func(epoch int16, sequence int32) record.Batch {
+		return record.NewBuilder(record.None).Producer(7, epoch, sequence).Add(1000, nil, nil).Batch()
+	}
+	f.commit(sequenced(1, 0))
+	f.commit(sequenced(1, 1))
+	for range 2 {
+		equal(f, "retry", f.commit(sequenced(1, 0)), storage.Appended{NextOffset: 1, AppendTime: -1, Duplicate: true})
+		equal(f, "sequence gap", f.appendCode(sequenced(1, 3)), kafka.OutOfOrderSequenceNumber)
+		equal(f, "stale epoch", f.appendCode(sequenced(0, 2)), kafka.InvalidProducerEpoch)
+		producers, err := f.log.Producers()
+		f.must(err)
+		equal(f, "producers", producers, []storage.Producer{{ID: 7, Epoch: 1, LastSequence: 1, LastWrite: 1000}})
+		f.restart()
+	}
+}
+
+func testRestart(f *fixture) {
+	f.commit(batch("ab"))
+	before := f.log.Offsets().Epoch
+	f.restart()
+	equal(f, "size", f.log.Size(), int64(len(batch("ab"))))
+	f.commit(batch("c"))
+	equal(f, "values", f.values(0), "abc")
+	if after := f.log.Offsets().Epoch; after <= before {
+		f.Errorf("leader epoch = %d, want more than %d", after, before)
+	}
+	if epoch, end := f.log.EpochEnd(before); epoch != before || end != 2 {
+		f.Errorf("EpochEnd(%d) = %d, %d; want %d, 2", before, epoch, end, before)
+	}
+}
+
+func testLookup(f *fixture) {
+	log, ok := f.store.Lookup(partition, topicID)
+	equal(f, "found the open log", ok && log == f.log, true)
+	_, ok = f.store.Lookup(partition, otherID)
+	equal(f, "found under another topic ID", ok, false)
+	f.must(f.store.Delete(partition, topicID))
+	_, ok = f.store.Lookup(partition, topicID)
+	equal(f, "found after Delete", ok, false)
+	equal(f, "number of partitions", len(f.store.Partitions()), 0)
+}
+
+func testDeleteAndRecreate(f *fixture) {
+	f.commit(batch("old"))
+	held, err := f.log.Read(f.Context(), storage.Read{AtLeast1: true})
+	f.must(err)
+	defer held.Records.Release()
+	f.must(f.store.Delete(partition, otherID))
+	equal(f, "values after deleting another topic ID", f.values(0), "old")
+
+	f.must(f.store.Delete(partition, topicID))
+	equal(f, "append", f.appendCode(batch("x")), kafka.UnknownTopicOrPartition)
+	equal(f, "read", f.readCode(0), kafka.UnknownTopicOrPartition)
+	equal(f, "wait", kafka.CodeOf(f.log.Wait(f.Context(), 100)), kafka.UnknownTopicOrPartition)
+	equal(f, "sync", kafka.CodeOf(f.log.Sync(f.Context())), kafka.UnknownTopicOrPartition)
+	_, err = held.Records.WriteTo(io.Discard)
+	f.must(err)
+
+	f.openLog(otherID)
+	f.commit(batch("new"))
+	equal(f, "values", f.values(0), "new")
+	equal(f, "partitions", f.store.Partitions(), []storage.Partition{{TopicPartition: partition, ID: otherID}})
+	_, err = f.store.Open(partition, topicID, f.config)
+	equal(f, "open with the old topic ID", kafka.CodeOf(err), kafka.KafkaStorageError)
+}

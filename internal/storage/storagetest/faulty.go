@@ -1,0 +1,251 @@
+package storagetest
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"sync"
+	"time"
+
+	"kaasd/internal/codec/record"
+	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
+)
+
+// ErrCommit is the error of a commit that a Fault made fail.
+var ErrCommit = kafka.Errorf(kafka.KafkaStorageError, "injected commit failure")
+
+// Outcome is how a commit ends.
+type Outcome uint8
+
+// Commit outcomes. The caller cannot tell the two failures apart.
+const (
+	Succeed    Outcome = iota
+	FailStored         // Wait fails, but the batch is in the underlying log
+	FailLost           // Wait fails, and the batch is dropped
+)
+
+// Fault describes how appends commit. The zero value injects nothing.
+type Fault struct {
+	Delay   time.Duration // from Append to the outcome; use testing/synctest
+	Outcome Outcome
+}
+
+// FaultyLog wraps a log so that its commits are slow or fail, in any flush mode,
+// as those of a remote backend can. Readers see a batch only after its commit.
+//
+// A failure is permanent. To simulate a restart, wrap the underlying log again.
+type FaultyLog struct {
+	storage.Log
+
+	mu        sync.Mutex
+	fault     Fault
+	end       int64 // includes dropped batches
+	committed int64
+	doomed    bool // a pending or past commit fails
+	err       error
+	last      chan struct{} // closed when the latest commit ends
+	changed   chan struct{} // closed and replaced when any commit ends
+	waiters   map[*storage.Waiter]struct{}
+}
+
+var _ storage.Log = (*FaultyLog)(nil)
+
+// NewFaultyLog wraps log. All later appends must go through the wrapper.
+func NewFaultyLog(log storage.Log) *FaultyLog {
+	end := log.Offsets().End
+	l := &FaultyLog{
+		Log: log, end: end, committed: end,
+		last: make(chan struct{}), changed: make(chan struct{}), waiters: map[*storage.Waiter]struct{}{},
+	}
+	close(l.last)
+	return l
+}
+
+// Set applies f to subsequent appends.
+func (l *FaultyLog) Set(f Fault) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.fault = f
+}
+
+// Append implements storage.Log.
+func (l *FaultyLog) Append(b record.Batch, now time.Time) (a storage.Appended, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.err != nil {
+		return a, l.err
+	}
+	if l.doomed || l.fault.Outcome == FailLost {
+		a = storage.Appended{BaseOffset: l.end, NextOffset: l.end + int64(b.Count()), AppendTime: -1, LogStart: l.Log.Offsets().Start}
+	} else if a, err = l.Log.Append(b, now); err != nil || a.Duplicate {
+		return a, err
+	}
+	l.doomed = l.doomed || l.fault.Outcome != Succeed
+	previous, done, doomed, size := l.last, make(chan struct{}), l.doomed, int64(len(b))
+	l.end, l.last = a.NextOffset, done
+	next := a.NextOffset
+	time.AfterFunc(l.fault.Delay, func() {
+		defer close(done)
+		<-previous // commits end in offset order
+		if doomed {
+			l.finish(next, size, ErrCommit)
+			return
+		}
+		l.finish(next, size, l.Log.Wait(context.Background(), next))
+	})
+	return a, nil
+}
+
+// finish publishes the outcome of a commit of size bytes that ends at next.
+func (l *FaultyLog) finish(next, size int64, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.err == nil {
+		l.err = err
+	}
+	if l.err == nil {
+		l.committed = next
+	}
+	for w := range l.waiters {
+		w.Grew(size)
+		if l.err != nil {
+			w.Wake()
+		}
+	}
+	close(l.changed)
+	l.changed = make(chan struct{})
+}
+
+// Wait implements storage.Log.
+func (l *FaultyLog) Wait(ctx context.Context, offset int64) error {
+	for {
+		l.mu.Lock()
+		committed, changed, err := l.committed, l.changed, l.err
+		l.mu.Unlock()
+		if committed >= offset {
+			return l.Log.Wait(ctx, offset)
+		}
+		if err != nil {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// Sync implements storage.Log.
+func (l *FaultyLog) Sync(ctx context.Context) error {
+	if err := l.Wait(ctx, l.Offsets().End); err != nil {
+		return err
+	}
+	return l.Log.Sync(ctx)
+}
+
+// Offsets implements storage.Log.
+func (l *FaultyLog) Offsets() storage.Offsets {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	o := l.Log.Offsets()
+	o.End, o.HighWatermark, o.LastStable = l.end, min(o.HighWatermark, l.committed), min(o.LastStable, l.committed)
+	return o
+}
+
+// Watch implements storage.Log.
+func (l *FaultyLog) Watch(w *storage.Waiter, from int64) (stop func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.waiters[w] = struct{}{}
+	if l.committed > from || l.err != nil {
+		w.Wake()
+	}
+	return func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		delete(l.waiters, w)
+	}
+}
+
+// Read implements storage.Log.
+func (l *FaultyLog) Read(ctx context.Context, r storage.Read) (storage.Slice, error) {
+	l.mu.Lock()
+	err := l.err
+	l.mu.Unlock()
+	out := storage.Slice{Offsets: l.Offsets()}
+	if err != nil {
+		return out, err
+	}
+	batches, err := readBatches(ctx, l.Log, r)
+	var visible copiedRecords
+	for _, b := range batches {
+		if b.NextOffset() <= out.Offsets.HighWatermark {
+			visible = append(visible, b...)
+			out.Records, out.Next = visible, b.NextOffset()
+		}
+	}
+	return out, err
+}
+
+// copiedRecords is a storage.Records held in memory.
+type copiedRecords []byte
+
+func (r copiedRecords) Size() int                          { return len(r) }
+func (r copiedRecords) Release()                           {}
+func (r copiedRecords) WriteTo(w io.Writer) (int64, error) { return bytes.NewReader(r).WriteTo(w) }
+
+// FaultyStore wraps every log of a store in a FaultyLog.
+type FaultyStore struct {
+	storage.Store
+
+	mu    sync.Mutex
+	fault Fault
+	logs  map[storage.Log]*FaultyLog
+}
+
+var _ storage.Store = (*FaultyStore)(nil)
+
+// NewFaultyStore wraps store and applies f to its logs.
+func NewFaultyStore(store storage.Store, f Fault) *FaultyStore {
+	return &FaultyStore{Store: store, fault: f, logs: map[storage.Log]*FaultyLog{}}
+}
+
+// Open implements storage.Store. The log is a *FaultyLog.
+func (s *FaultyStore) Open(tp kafka.TopicPartition, id kafka.TopicID, c storage.Config) (storage.Log, error) {
+	log, err := s.Store.Open(tp, id, c)
+	if err != nil {
+		return nil, err
+	}
+	return s.wrap(log), nil
+}
+
+// Lookup implements storage.Store. The log is a *FaultyLog.
+func (s *FaultyStore) Lookup(tp kafka.TopicPartition, id kafka.TopicID) (storage.Log, bool) {
+	log, ok := s.Store.Lookup(tp, id)
+	if !ok {
+		return nil, false
+	}
+	return s.wrap(log), true
+}
+
+// Delete implements storage.Store.
+func (s *FaultyStore) Delete(tp kafka.TopicPartition, id kafka.TopicID) error {
+	log, ok := s.Store.Lookup(tp, id)
+	if err := s.Store.Delete(tp, id); err != nil || !ok {
+		return err
+	}
+	s.wrap(log).finish(0, 0, kafka.Errorf(kafka.UnknownTopicOrPartition, "partition %s was deleted", tp))
+	return nil
+}
+
+func (s *FaultyStore) wrap(log storage.Log) *FaultyLog {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.logs[log] == nil {
+		s.logs[log] = NewFaultyLog(log)
+		s.logs[log].Set(s.fault)
+	}
+	return s.logs[log]
+}
