@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -50,18 +51,24 @@ func (b *Broker) close() {
 func (b *Broker) openStorage() error {
 	o := segment.DefaultOptions()
 	o.Dir, o.NodeID, o.ClusterID = b.cfg.DataDir, int32(b.cfg.NodeID), b.cfg.ClusterID
+	o.FlushInterval, o.FlushThreads, o.DiskReserve = b.cfg.Storage.FlushInterval, b.cfg.Storage.FlushThreads, b.cfg.Storage.DiskReserve
+	budgets := b.cfg.Budgets()
+	o.IndexCacheBytes, o.ProducerBytes, o.ReadBufferBytes = budgets.IndexCache, budgets.Producers, budgets.ReadBuffers
 	switch {
 	case b.cfg.Storage.FS != nil:
 		o.FS = b.cfg.Storage.FS
+	case b.cfg.DataDir == InMemory && budgets.InMemoryData > 0:
+		o.FS, o.DiskReserve = vfs.BoundedMemory(budgets.InMemoryData), 0
 	case b.cfg.DataDir == InMemory:
 		o.FS = vfs.Memory()
 	}
 	b.folder = o.FS
-	o.FlushInterval, o.FlushThreads, o.DiskReserve = b.cfg.Storage.FlushInterval, b.cfg.Storage.FlushThreads, b.cfg.Storage.DiskReserve
-	o.Memory = b.cfg.MemoryLimit
 	o.StrictTopics = []string{metadata.LogPartition.Topic}
 	o.Recovering = func(r segment.Recovery) { b.recovery.Store(&r) }
 	store, err := segment.Open(o, b.log, b.reg)
+	if errors.Is(err, segment.ErrKafkaDir) {
+		return &BadFile{err}
+	}
 	if err != nil {
 		return &BadSetting{"data.dir", err}
 	}
