@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"net"
 	"time"
 
@@ -22,18 +23,22 @@ func (b *Broker) newQuotas() *quota.Enforcer {
 	if q.Model == kafkaModel {
 		model = quota.KafkaModel(q.Windows)
 	}
-	return quota.New(model, quota.Options{Idle: q.Idle, MaxEntities: q.MaxEntities, KafkaNames: q.KafkaNames}, b.log, b.reg)
+	budgets := b.cfg.Budgets()
+	return quota.New(model, quota.Options{
+		Idle: q.Idle, MaxEntities: q.MaxEntities, KafkaNames: q.KafkaNames,
+		OverrideMemory: budgets.QuotaOverrides, ClientMemory: budgets.QuotaClients,
+	}, b.log, b.reg)
 }
 
-// openQuotas joins the enforcer to the metadata: what was altered before is in
-// force again, what is altered from now on is kept. The user model leaves what
-// it finds as it is.
+// openQuotas makes the enforcer follow the metadata image. The user model follows
+// only the connection rates and leaves stored quotas untouched. It must run before
+// anything can commit metadata.
 func (b *Broker) openQuotas() {
 	image := b.metadata.Image()
 	if b.cfg.Quota.Model == kafkaModel {
-		b.quotas.Restore(settingsOf(image), journal{b.metadata})
+		followQuotas(b.quotas, b.metadata)
 	} else if n := image.QuotaCount(); n > 0 {
-		b.log.Warn("quotas of the data folder are kept and not in force (quota.model=kafka brings them back)", zap.Int("entities", n))
+		b.log.Warn("quotas stored in the data directory are not enforced; set quota.model=kafka to activate them", zap.Int("entities", n))
 	}
 	b.setConnectionRates(image)
 	b.metadata.Subscribe(func(old, next *metadata.Image) {
@@ -43,30 +48,40 @@ func (b *Broker) openQuotas() {
 	})
 }
 
-// settingsOf are the quotas of the metadata in the words of the enforcer.
-func settingsOf(image *metadata.Image) []quota.Setting {
-	settings := make([]quota.Setting, 0, image.QuotaCount())
-	for q := range image.Quotas() {
-		settings = append(settings, quota.Setting{Entity: q.Entity, Limits: q.Values, Address: q.Address})
+// followQuotas makes store the source of the enforcer's overrides.
+func followQuotas(e *quota.Enforcer, store *metadata.Store) {
+	apply := func(quotas iter.Seq[metadata.Quota]) {
+		var settings []quota.Setting
+		for q := range quotas {
+			settings = append(settings, quota.Setting{Entity: q.Entity, Limits: q.Values, Address: q.Address})
+		}
+		if len(settings) > 0 {
+			e.Apply(time.Now(), settings)
+		}
 	}
-	return settings
+	apply(store.Image().Quotas())
+	store.Subscribe(func(old, next *metadata.Image) { apply(old.ChangedQuotas(next)) })
+	e.SetStore(quotaStore{store})
 }
 
-// journal keeps quotas in the metadata log.
-type journal struct{ metadata *metadata.Store }
+// quotaStore commits quota overrides to the metadata log.
+type quotaStore struct{ metadata *metadata.Store }
 
-var _ quota.Journal = journal{}
+var _ quota.Store = quotaStore{}
 
-// Keep commits the settings as one change of the metadata.
-func (j journal) Keep(ctx context.Context, settings []quota.Setting) error {
-	changes := make([]metadata.Change, len(settings))
-	for i, s := range settings {
-		changes[i] = metadata.NewQuotaSet(s.Entity, s.Limits, s.Address)
-	}
-	_, err := j.metadata.Commit(ctx, changes...)
-	var told *kafka.Error
-	if err != nil && !errors.As(err, &told) {
-		return kafka.Hide(kafka.KafkaStorageError, fmt.Errorf("keep quotas: %w", err)) // the request was given up
+// Update implements quota.Store.
+func (s quotaStore) Update(ctx context.Context, plan quota.Plan) error {
+	_, err := s.metadata.Update(ctx, func(d *metadata.Draft) error {
+		for _, setting := range plan(func(e kafka.Entity) quota.Limits { return d.Quota(e).Values }) {
+			if err := d.Add(metadata.NewQuotaSet(setting.Entity, setting.Limits, setting.Address)); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	var coded *kafka.Error
+	if err != nil && !errors.As(err, &coded) { // for example, a canceled request
+		return kafka.Hide(kafka.KafkaStorageError, fmt.Errorf("store quotas: %w", err))
 	}
 	return err
 }

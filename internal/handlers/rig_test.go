@@ -41,20 +41,31 @@ type rig struct {
 	journal  journal                     // of the kafka model
 }
 
-// journal keeps nothing, which can take long or fail.
+// journal is an in-memory quota.Store that can be slow or fail.
 type journal struct {
-	takes time.Duration
-	fails error
-	kept  [][]quota.Setting
+	enforcer *quota.Enforcer
+	stored   map[kafka.Entity]quota.Limits
+	takes    time.Duration
+	fails    error
+	kept     [][]quota.Setting
 }
 
-// Keep is called for what is altered together.
-func (j *journal) Keep(_ context.Context, settings []quota.Setting) error {
-	time.Sleep(j.takes)
-	if j.fails == nil {
-		j.kept = append(j.kept, settings)
+// Update implements quota.Store.
+func (j *journal) Update(_ context.Context, plan quota.Plan) error {
+	settings := plan(func(e kafka.Entity) quota.Limits { return j.stored[e] })
+	if len(settings) == 0 {
+		return nil
 	}
-	return j.fails
+	time.Sleep(j.takes)
+	if j.fails != nil {
+		return j.fails
+	}
+	for _, s := range settings {
+		j.stored[s.Entity] = s.Limits
+	}
+	j.kept = append(j.kept, settings)
+	j.enforcer.Apply(time.Now(), settings)
+	return nil
 }
 
 // setup is what a test may choose of its rig.
@@ -108,7 +119,8 @@ func (r *rig) newQuotas(s setup, log *zap.Logger) *quota.Enforcer {
 		return quota.New(quota.UserModel(), quota.DefaultOptions(), log, r.registry)
 	}
 	quotas := quota.New(quota.KafkaModel(*s.windows), quota.DefaultOptions(), log, r.registry)
-	quotas.Restore(nil, &r.journal)
+	r.journal = journal{enforcer: quotas, stored: map[kafka.Entity]quota.Limits{}}
+	quotas.SetStore(&r.journal)
 	return quotas
 }
 

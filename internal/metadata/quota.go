@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"unique"
@@ -136,6 +137,37 @@ func (m *Image) Quotas() iter.Seq[Quota] {
 		for e, q := range m.quotas.all() {
 			if !yield(q.of(e)) {
 				return
+			}
+		}
+	}
+}
+
+// Quota returns the quotas of e. Values is nil if it has none.
+func (m *Image) Quota(e kafka.Entity) Quota {
+	if q, ok := m.quotas.get(e); ok {
+		return q.of(e)
+	}
+	return Quota{Entity: e}
+}
+
+// ChangedQuotas returns the quotas that were set or removed between m and next,
+// in no particular order. A removed quota has no Values.
+func (m *Image) ChangedQuotas(next *Image) iter.Seq[Quota] {
+	return func(yield func(Quota) bool) {
+		for i, before := range m.quotas.pieces {
+			after := next.quotas.pieces[i]
+			if reflect.ValueOf(before).UnsafePointer() == reflect.ValueOf(after).UnsafePointer() {
+				continue // the images share this shard
+			}
+			for e, q := range after {
+				if before[e] != q && !yield(q.of(e)) {
+					return
+				}
+			}
+			for e := range before {
+				if after[e] == nil && !yield(Quota{Entity: e}) {
+					return
+				}
 			}
 		}
 	}

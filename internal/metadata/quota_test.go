@@ -117,3 +117,28 @@ func BenchmarkReplayTenThousandQuotas(b *testing.B) {
 		}
 	}
 }
+
+func TestChangedQuotas(t *testing.T) {
+	s := open(t, &memoryLog{})
+	set := func(user string, values map[string]float64) Change {
+		return NewQuotaSet(kafka.UserEntity(user), values, netip.Addr{})
+	}
+	one, two := map[string]float64{kafka.ProducerByteRate: 1}, map[string]float64{kafka.ProducerByteRate: 2}
+	var initial []Change
+	for i := range 2000 { // several per shard
+		initial = append(initial, set(fmt.Sprint("u", i), one))
+	}
+	before := commit(t, s, initial...)
+	commit(t, s, set("u1", two), set("u2", nil))
+	after := commit(t, s, set("new", one), set("absent", nil))
+	got := map[string]map[string]float64{}
+	for q := range before.ChangedQuotas(after) {
+		got[q.Entity.User.Name] = q.Values
+		if values := after.Quota(q.Entity).Values; !cmp.Equal(values, q.Values) {
+			t.Errorf("Quota(%v) = %v, want %v", q.Entity, values, q.Values)
+		}
+	}
+	if diff := cmp.Diff(map[string]map[string]float64{"u1": two, "u2": nil, "new": one}, got); diff != "" {
+		t.Errorf("changed quotas (-want +got):\n%s", diff)
+	}
+}

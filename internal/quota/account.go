@@ -2,20 +2,22 @@ package quota
 
 import "kaasd/internal/kafka"
 
-// account is what is known of one entity: the limits that settings give it,
-// and, when it is the owner of traffic, the buckets that pay for it. It is
-// guarded by the Enforcer's mu.
+// account holds an entity's own quotas and the buckets it owns. It is guarded by
+// Enforcer.mu. The field order keeps it at 192 bytes, with the fields that a
+// lookup reads first.
 type account struct {
-	// limits are what the settings of this very entity give, in units a second;
-	// 0 is none. With the buckets they stand first, on as few cache lines as can be.
-	limits     [kinds]float64
-	buckets    [kinds]*bucket // made when first needed
-	level      int8           // at which its settings count
+	limits     [kinds]float64 // the entity's own quotas, in bucket units per second; 0 is none
+	buckets    [kinds]*bucket // created on first use
+	index      int32          // in accounts.all
+	level      int8           // precedence level of the entity's quotas
 	configured bool           // has a base quota or an override
-	series     seriesState
-	index      int // in accounts.all
-	owner      kafka.Entity
-	// override is what the API has set for this very entity.
+
+	// With mu only read-locked, these three also require Enforcer.scrapeMu.
+	tracked  bool           // counts in per-entity series: it was configured, near its limit or throttled
+	exported bool           // has its own series
+	series   *seriesHistory // nil until it is exported or a scrape finds traffic
+
+	owner    kafka.Entity
 	override packed
 }
 
@@ -45,7 +47,7 @@ func (t *accounts) get(e kafka.Entity) *account {
 
 // open makes the account of an entity that has none.
 func (t *accounts) open(e kafka.Entity, level int8) *account {
-	a := &account{owner: e, index: len(t.all), level: level}
+	a := &account{owner: e, index: int32(len(t.all)), level: level}
 	t.all = append(t.all, a)
 	switch shapeOf(e) {
 	case ofUser:

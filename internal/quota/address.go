@@ -18,10 +18,11 @@ const maxLookup = 5 * time.Second
 // locate finds the addresses that the names of ip entities mean. A name that
 // is set already and cannot be resolved any more keeps its address, so that it
 // can be removed. It waits for the name service and holds no lock.
-func (e *Enforcer) locate(ctx context.Context, changes []*change) {
+func (e *Enforcer) locate(ctx context.Context, changes []change) {
 	ctx, cancel := context.WithTimeout(ctx, maxLookup)
 	defer cancel()
-	for _, c := range changes {
+	for i := range changes {
+		c := &changes[i]
 		if c.result.Err != nil || !isNamed(c.entity.IP) {
 			continue
 		}

@@ -120,7 +120,7 @@ func TestIPAliases(t *testing.T) {
 func TestIPNameThatMoved(t *testing.T) {
 	e, key := newKafka(), kafka.ConnectionCreationRate
 	e.lookup = resolveHosts
-	e.Restore([]Setting{{kafka.Entity{IP: kafka.Named("gone.example")}, Limits{key: 5}, netip.MustParseAddr("10.0.0.9")}}, nil)
+	e.Apply(e.clock.start, []Setting{{kafka.Entity{IP: kafka.Named("gone.example")}, Limits{key: 5}, netip.MustParseAddr("10.0.0.9")}})
 	give(t, e, "ip=gone.example", key, 7)
 	if by := e.decideAddress(netip.MustParseAddr("10.0.0.9")); by == nil || by.limits[Connection] != 7 {
 		t.Errorf("got %v", by)
@@ -129,7 +129,7 @@ func TestIPNameThatMoved(t *testing.T) {
 	if len(e.withSettings())+len(e.aliases) != 0 {
 		t.Error("it was not removed")
 	}
-	e.Restore([]Setting{{kafka.Entity{IP: kafka.Named("moved.example")}, Limits{key: 5}, netip.MustParseAddr("10.0.0.1")}}, nil)
+	e.Apply(e.clock.start, []Setting{{kafka.Entity{IP: kafka.Named("moved.example")}, Limits{key: 5}, netip.MustParseAddr("10.0.0.1")}})
 	give(t, e, "ip=moved.example", key, 6)
 	if e.decideAddress(netip.MustParseAddr("10.0.0.1")) != nil || e.decideAddress(netip.MustParseAddr("10.0.0.7")) == nil {
 		t.Error("the limit did not move")

@@ -202,10 +202,10 @@ func TestManyAddresses(t *testing.T) {
 	e := newKafka()
 	now := e.clock.start.Add(time.Minute)
 	give(t, e, "ip", kafka.ConnectionCreationRate, 1)
-	for i := range uint32(maxUnnamed + 1000) {
+	for i := range uint32(e.options.maxUnconfigured() + 1000) {
 		e.Admit("L", netip.AddrFrom4([4]byte{byte(i >> 24), byte(i >> 16), byte(i >> 8), byte(i)}), now)
 	}
-	if got := len(e.accounts.all); got != maxUnnamed+1 {
+	if got := len(e.accounts.all); got != e.options.maxUnconfigured()+1 {
 		t.Errorf("%d accounts", got)
 	}
 	if a := e.Admit("L", netip.MustParseAddr("200.1.1.1"), now); !a.Refused {

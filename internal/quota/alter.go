@@ -4,218 +4,189 @@ import (
 	"context"
 	"maps"
 	"net/netip"
+	"slices"
 	"time"
 
 	"kaasd/internal/kafka"
 )
 
-// Op sets or removes the value of one key. The value of a removal is ignored.
+// Op sets or removes one quota key. A removal ignores Value.
 type Op struct {
 	Key    string
 	Value  float64
 	Remove bool
 }
 
-// Alteration is what one entry of AlterClientQuotas asks (KIP-546).
+// Alteration is one entry of an AlterClientQuotas request (KIP-546).
 type Alteration struct {
 	Components []Component
 	Ops        []Op
 }
 
-// Result is what became of one distinct entity. All operations of the entry
-// were applied, or none and Err says why.
+// Result is the outcome for one entity. Either all of its operations were
+// applied, or none were and Err is set.
 type Result struct {
-	// Components are those asked for, for the echo; of a type that was named
-	// twice the last one where that is the one that counts.
+	// Components echoes the request. If a type is repeated, the kafka model
+	// keeps only its last name.
 	Components []Component
 	Err        *kafka.Error
-	Old, New   Limits // in force before and after; nil when refused
+	Old, New   Limits // effective quotas before and after; nil if rejected
 }
 
-// maxChanges is how many values one request may change, as in Kafka.
+// maxChanges is the number of values that one request may change, as in Kafka.
 const maxChanges = 10_000
 
-// change is an entry on its way through Alter.
+// change is the state of one entity during Alter.
 type change struct {
 	result  Result
 	entity  kafka.Entity
-	address netip.Addr // of an ip entity with a name
+	address netip.Addr // of a named ip entity
 	ops     []Op
-	next    Limits // the override that comes of it
-	touched int    // values of the override that are set or removed
-	asked   int    // entries that named the entity
+	entries int // request entries that name the entity
+
+	// Set by plan.
+	stored, next Limits // the override before and after
+	touched      int    // values set or removed
 }
 
-// Alter judges every entry and applies the good ones: they are kept in the
-// journal, if there is one, and live buckets are at their new rate when it
-// returns. There is one result for each distinct entity, in order of first
-// appearance; an entity that is named twice has none of its entries applied. What
-// cannot be kept is refused and changes nothing. With validateOnly nothing is
-// applied.
+// Alter validates the entries and, unless validateOnly is set, applies the valid
+// ones. When it returns they are committed to the Store, if there is one, and
+// live buckets have their new rates. It returns one result per distinct entity,
+// in order of first appearance. An entity that appears twice is rejected.
 func (e *Enforcer) Alter(ctx context.Context, now time.Time, entries []Alteration, validateOnly bool) []Result {
-	changes := e.model.gather(entries)
-	e.locate(ctx, changes)
-	for _, c := range changes {
-		if c.result.Err == nil {
-			c.result.Err = e.model.checkOps(c.entity, c.ops)
-		}
-	}
-	waited := beginWait(ctx)
-	e.altering.Lock()
-	defer e.altering.Unlock()
-	waited()
-	e.plan(changes)
-	if !validateOnly {
-		e.carryOut(ctx, now, changes)
+	changes := e.validate(ctx, entries)
+	if validateOnly {
+		e.plan(changes, e.localOverride)
+	} else {
+		changes = e.commitChanges(ctx, now, changes)
 	}
 	results := make([]Result, len(changes))
 	for i, c := range changes {
 		results[i] = c.result
+		switch {
+		case validateOnly:
+		case c.result.Err != nil:
+			e.rejected.Add(1)
+		default:
+			e.applied.Add(1)
+		}
 	}
 	return results
 }
 
-// gather judges the entities of the entries, without a look at what is stored.
-func (m *Model) gather(entries []Alteration) []*change {
-	var changes []*change
-	seen := map[string]*change{}
+// validate makes one change per entity and runs the checks that do not depend
+// on stored quotas.
+func (e *Enforcer) validate(ctx context.Context, entries []Alteration) []change {
+	var changes []change
+	index := map[string]int{}
 	for _, entry := range entries {
-		parts := m.distinct(entry.Components)
+		parts := e.model.distinct(entry.Components)
 		id := identity(parts)
-		if c := seen[id]; c != nil {
-			c.asked++
-			c.result.Err = kafka.Errorf(kafka.InvalidRequest, "duplicate entity: %s is named %d times in the request, none of it is applied",
-				show(parts), c.asked)
+		if i, duplicate := index[id]; duplicate {
+			c := &changes[i]
+			c.entries++
+			c.reject(kafka.Errorf(kafka.InvalidRequest, "duplicate entity: %s is named %d times in the request; none of its entries were applied",
+				show(parts), c.entries))
 			continue
 		}
-		c := &change{result: Result{Components: parts}, ops: entry.Ops, asked: 1}
-		c.entity, c.result.Err = m.entity(parts)
-		seen[id] = c
+		c := change{result: Result{Components: parts}, ops: entry.Ops, entries: 1}
+		c.entity, c.result.Err = e.model.entity(parts)
+		index[id] = len(changes)
 		changes = append(changes, c)
+	}
+	e.locate(ctx, changes)
+	for i := range changes {
+		if c := &changes[i]; c.result.Err == nil {
+			c.result.Err = e.model.checkOps(c.entity, c.ops)
+		}
 	}
 	return changes
 }
 
-// plan works out what each good change comes to, and refuses what is more than
-// a request or the broker may hold.
-func (e *Enforcer) plan(changes []*change) {
+// commitChanges plans and commits validated changes and returns their outcomes.
+func (e *Enforcer) commitChanges(ctx context.Context, now time.Time, validated []change) []change {
+	changes, planned := validated, false
+	err := e.commit(ctx, now, func(stored func(kafka.Entity) Limits) []Setting {
+		changes, planned = slices.Clone(validated), true // each attempt starts over
+		return e.plan(changes, stored)
+	})
+	if err == nil {
+		return changes
+	}
+	for i := range changes {
+		if c := &changes[i]; c.result.Err == nil && (c.touched > 0 || !planned) {
+			c.reject(kafka.Errorf(kafka.CodeOf(err), "%s", kafka.MessageOf(err)))
+		}
+	}
+	return changes
+}
+
+// plan merges each valid change onto its stored override, rejects those that
+// exceed a limit, and returns the settings to commit. A change that touches no
+// value yields no setting, so it does not turn base quotas into an override.
+func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) Limits) []Setting {
 	e.mu.RLock()
-	defer e.mu.RUnlock()
-	total, held := 0, 0
-	for _, c := range changes {
+	base, used := e.base, e.held // SetBase replaces the map and never modifies it
+	e.mu.RUnlock()
+	var settings []Setting
+	touched := 0
+	for i := range changes {
+		c := &changes[i]
 		if c.result.Err != nil {
 			continue
 		}
-		e.merge(c)
-		total += c.touched
-		more, err := e.admit(c, held)
-		if held += more; err != nil {
-			c.refuse(err)
+		c.stored = stored(c.entity)
+		e.model.merge(c, base[c.entity])
+		if touched += c.touched; c.result.Err != nil || c.touched == 0 {
+			continue
 		}
-	}
-	if total > maxChanges {
-		for _, c := range changes {
-			c.refuse(kafka.Errorf(kafka.PolicyViolation, "the request changes %d values, %d is the most: split it", total, maxChanges))
+		growth, err := e.checkBudget(c, used)
+		if err != nil {
+			c.reject(err)
+			continue
 		}
+		used += growth
+		settings = append(settings, Setting{Entity: c.entity, Limits: c.next, Address: c.address})
 	}
+	if touched <= maxChanges {
+		return settings
+	}
+	err := kafka.Errorf(kafka.PolicyViolation, "the request changes %d values, which exceeds the maximum of %d; split it", touched, maxChanges)
+	for i := range changes {
+		changes[i].reject(err)
+	}
+	return nil
 }
 
-// merge applies the operations to what is in force, or to what was set alone,
-// as the model says.
-func (e *Enforcer) merge(c *change) {
-	base := e.base[c.entity]
-	c.result.Old = e.effective(c.entity)
-	if e.model.whole {
-		c.next = maps.Clone(c.result.Old)
+// merge applies the operations to the effective quotas (user model) or to the
+// override alone (kafka model).
+func (m *Model) merge(c *change, base Limits) {
+	c.result.Old = m.combine(c.stored, base)
+	c.next = Limits{}
+	if m.whole {
+		maps.Copy(c.next, c.result.Old)
 	} else {
-		c.next = e.override(c.entity).limits()
-	}
-	if c.next == nil {
-		c.next = Limits{}
+		maps.Copy(c.next, c.stored)
 	}
 	for _, op := range c.ops {
-		was, there := c.next[op.Key]
-		switch _, inFile := base[op.Key]; {
+		old, isSet := c.next[op.Key]
+		switch _, inBase := base[op.Key]; {
 		case !op.Remove:
-			if !there || was != op.Value || e.model.whole {
+			if !isSet || old != op.Value || m.whole {
 				c.next[op.Key] = op.Value
 				c.touched++
 			}
-		case there:
+		case isSet:
 			delete(c.next, op.Key)
 			c.touched++
-		case inFile && !e.model.whole:
-			c.refuse(kafka.Errorf(kafka.InvalidRequest, "%s of %s comes from the credentials file: change it there", op.Key, c.entity))
+		case inBase && !m.whole:
+			c.reject(kafka.Errorf(kafka.InvalidRequest, "%s of %s comes from the credentials file: change it there", op.Key, c.entity))
 			return
 		}
 	}
-	c.result.New = e.model.combine(c.next, base)
+	c.result.New = m.combine(c.next, base)
 }
 
-// carryOut keeps the good changes and puts them in force.
-func (e *Enforcer) carryOut(ctx context.Context, now time.Time, changes []*change) {
-	e.keep(ctx, changes)
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	var changed []kafka.Entity
-	for _, c := range changes {
-		if c.result.Err != nil {
-			e.rejected++
-			continue
-		}
-		e.applied++
-		if c.touched > 0 {
-			e.put(c.setting())
-			changed = append(changed, c.entity)
-		}
-	}
-	e.apply(changed, e.ticksOf(now))
-}
-
-// keep has the journal keep the good changes, or refuses them. A change that
-// touches nothing (no operations, the removal of what is not set) is not one:
-// it does not pin the values of the file as an override.
-func (e *Enforcer) keep(ctx context.Context, changes []*change) {
-	var settings []Setting
-	for _, c := range changes {
-		if c.result.Err == nil && c.touched > 0 {
-			settings = append(settings, c.setting())
-		}
-	}
-	switch {
-	case len(settings) == 0:
-		return
-	case e.journal == nil:
-		if !e.model.durable {
-			e.warnOnce()
-		}
-		return
-	}
-	waited := beginWait(ctx)
-	err := e.journal.Keep(ctx, settings)
-	waited()
-	if err == nil {
-		return
-	}
-	for _, c := range changes {
-		if c.result.Err == nil && c.touched > 0 {
-			c.refuse(kafka.Errorf(kafka.CodeOf(err), "%s", kafka.MessageOf(err)))
-		}
-	}
-}
-
-// warnOnce says that alterations are kept in memory, when the first one is made.
-func (e *Enforcer) warnOnce() {
-	e.warned.Do(func() {
-		e.log.Warn("quotas set through the Kafka API live in memory and end with this process (quota.model=kafka keeps them)")
-	})
-}
-
-func (c *change) setting() Setting {
-	return Setting{Entity: c.entity, Limits: c.next, Address: c.address}
-}
-
-// refuse gives up a change.
-func (c *change) refuse(err *kafka.Error) {
+func (c *change) reject(err *kafka.Error) {
 	c.result = Result{Components: c.result.Components, Err: err}
 }

@@ -304,7 +304,7 @@ func TestAlterTooMuch(t *testing.T) {
 	e := newEnforcer()
 	for _, validateOnly := range []bool{true, false} {
 		for _, r := range e.Alter(context.Background(), time.Now(), entries(5001), validateOnly) {
-			if code(r.Err) != kafka.PolicyViolation || !strings.Contains(r.Err.Message, "changes 10002 values, 10000 is the most") {
+			if code(r.Err) != kafka.PolicyViolation || !strings.Contains(r.Err.Message, "changes 10002 values, which exceeds the maximum of 10000") {
 				t.Fatalf("got %v, want 44", r.Err)
 			}
 		}

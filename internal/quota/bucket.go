@@ -12,7 +12,7 @@ type bucket struct {
 	// it is credit, never more than the burst; above now it is debt. While
 	// there is no limit it is the moment of the last charge.
 	word  atomic.Int64
-	limit atomic.Pointer[limit]
+	limit atomic.Pointer[rateLimit]
 
 	tally tally
 
@@ -88,7 +88,7 @@ func (b *bucket) takeUnless(least int64, some, n int, now int64) (t Throttle, ok
 }
 
 // add moves the moment of zero by cost and gives the new one.
-func (b *bucket) add(lim *limit, cost, now int64) int64 {
+func (b *bucket) add(lim *rateLimit, cost, now int64) int64 {
 	for {
 		old := b.word.Load()
 		zero := lim.settled(old, now) + cost
@@ -102,7 +102,7 @@ func (b *bucket) add(lim *limit, cost, now int64) int64 {
 }
 
 // settled is the word with what overflowed a full bucket taken off.
-func (l *limit) settled(word, now int64) int64 {
+func (l *rateLimit) settled(word, now int64) int64 {
 	if full := now - l.burst; word-full < 0 {
 		return full
 	}
@@ -123,7 +123,7 @@ func (b *bucket) waiting() int64 { return int64(b.muted.Load()) }
 
 // deny makes the throttle of a request that owes until the moment owed, and
 // counts the decision.
-func (b *bucket) deny(lim *limit, owed, now int64) Throttle {
+func (b *bucket) deny(lim *rateLimit, owed, now int64) Throttle {
 	b.denied.Add(1)
 	return Throttle{bucket: b, limit: lim, owed: owed, at: now}
 }
@@ -161,7 +161,7 @@ func (b *bucket) setLimit(rate float64, r rule, now int64) {
 }
 
 // carry is the word under the limit to, when it was word under l.
-func (l *limit) carry(to *limit, word, now int64) int64 {
+func (l *rateLimit) carry(to *rateLimit, word, now int64) int64 {
 	switch {
 	case to.isUnlimited():
 		return now

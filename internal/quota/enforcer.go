@@ -14,22 +14,6 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Options are the settings of an Enforcer.
-type Options struct {
-	// Idle is quota.idle: after so long without a charge an owner without a
-	// setting is forgotten. Fixed while running.
-	Idle time.Duration
-	// MaxEntities is metrics.max.entities: how many owners have metric series
-	// of their own. Fixed while running.
-	MaxEntities int
-	// KafkaNames is metrics.kafka.names: also export rates under the names
-	// that dashboards for Kafka know. Fixed while running.
-	KafkaNames bool
-}
-
-// DefaultOptions are one hour, 500 owners, and Kafka's names too.
-func DefaultOptions() Options { return Options{Idle: time.Hour, MaxEntities: 500, KafkaNames: true} }
-
 // Enforcer knows the quotas in force and holds the buckets they are paid
 // from. Everything but Run may be called at any time, from anywhere.
 type Enforcer struct {
@@ -50,8 +34,9 @@ type Enforcer struct {
 	generation atomic.Uint64
 	_          [64]byte
 
-	altering sync.Mutex // one alteration at a time, until it is durable; before mu
-	journal  Journal    // nil: nothing is kept. Guarded by altering
+	store             Store        // nil: overrides exist only here
+	altering          sync.Mutex   // serializes Alter when there is no store
+	applied, rejected atomic.Int64 // AlterClientQuotas entries
 
 	mu         sync.RWMutex
 	base       map[kafka.Entity]Limits
@@ -63,11 +48,9 @@ type Enforcer struct {
 	settings   [maxLevels]int                // accounts with limits, by level
 	valued     [kinds]int                    // accounts with a limit of the kind
 	swept      int                           // where the sweep goes on
-	applied    int                           // entries of AlterClientQuotas
-	rejected   int
 
-	scrapeMu sync.Mutex    // one scrape at a time; see seriesState
-	overflow [kinds]totals // counters of the series labeled kafka.OtherLabel
+	scrapeMu sync.Mutex    // serializes scrapes
+	overflow [kinds]totals // counters of the series labeled kafka.OtherLabel; guarded like account.series
 
 	working atomic.Bool // valued[Request] > 0
 }

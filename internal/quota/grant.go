@@ -51,7 +51,7 @@ func (b *bucket) take(t *turn, want int, now int64) Grant {
 }
 
 // grant divides what the balance holds.
-func (b *bucket) grant(t *turn, lim *limit, want int, credit, now int64) Grant {
+func (b *bucket) grant(t *turn, lim *rateLimit, want int, credit, now int64) Grant {
 	share := min(max(credit, 0), t.share(lim, b.waiting(), now))
 	g := Grant{Bytes: min(want, lim.bytes(share)), bucket: b}
 	g.reserved = g.Bytes
@@ -98,7 +98,7 @@ func (b *bucket) settle(t *turn, g Grant, used int, now int64) Throttle {
 // keepsOthers says whether a connection that goes on would live on what is
 // promised to others: it has used its turn, and its part of what is left over
 // since others came late. One that had no turn is measured by the balance.
-func (b *bucket) keepsOthers(t *turn, lim *limit, zero, now int64) bool {
+func (b *bucket) keepsOthers(t *turn, lim *rateLimit, zero, now int64) bool {
 	waiting := b.waiting()
 	if !b.line.promised(waiting, now) {
 		return false
@@ -112,7 +112,7 @@ func (b *bucket) keepsOthers(t *turn, lim *limit, zero, now int64) bool {
 // queue gives a throttled fetch its turn. One that has not used up its turn
 // yet comes back as soon as the debt is paid; the others go to the end of the
 // line, so that they do not all come back in the same moment.
-func (b *bucket) queue(t *turn, lim *limit, zero, now int64) Throttle {
+func (b *bucket) queue(t *turn, lim *rateLimit, zero, now int64) Throttle {
 	switch {
 	case t.early(lim, now): // it keeps its turn
 	case zero-now >= msTicks && !t.over(lim, zero, b.line.spare(t, lim)):

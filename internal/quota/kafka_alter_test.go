@@ -2,10 +2,8 @@ package quota
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
-	"net/netip"
 	"strconv"
 	"strings"
 	"testing"
@@ -286,77 +284,6 @@ func TestBaseAndOverride(t *testing.T) {
 	e.SetBase(nil) // O-a06: a user that leaves the file keeps what the API has set
 	if got := allDescribed(t, e, Filter{}); got != `user "alice": request_percentage=5` || limitOf(c, Produce) != 0 || limitOf(c, Request) != 5*percent {
 		t.Errorf("got %q", got)
-	}
-}
-
-// ledger is a journal in memory that can be full.
-type ledger struct {
-	settings []Setting
-	full     error
-	during   func()
-}
-
-func (l *ledger) Keep(_ context.Context, settings []Setting) error {
-	if l.during != nil {
-		l.during()
-	}
-	if l.full != nil {
-		return l.full
-	}
-	l.settings = append(l.settings, settings...)
-	return nil
-}
-
-// TestJournal holds T47 as far as this room goes: what is in force was kept
-// before, what cannot be kept changes nothing.
-func TestJournal(t *testing.T) {
-	e, j, producer := newKafka(), &ledger{}, kafka.ProducerByteRate
-	e.Restore([]Setting{{Entity: kafka.UserEntity("alice"), Limits: Limits{producer: 100}}}, j)
-	e.Restore([]Setting{{Entity: kafka.Entity{User: kafka.Named("alice"), IP: kafka.Named("1.2.3.4")}, Limits: Limits{producer: 1}}}, j)
-	if got := allDescribed(t, e, Filter{}); got != `user "alice": producer_byte_rate=100` {
-		t.Fatalf("restored %q", got)
-	}
-	c := e.Client("alice", "c")
-	if limitOf(c, Produce) != 100 {
-		t.Fatalf("restored %g", limitOf(c, Produce))
-	}
-	j.during = func() {
-		if got := limitOf(c, Produce); got != 100 {
-			t.Errorf("%g is in force before it is kept", got)
-		}
-	}
-	one := func(ops ...Op) string {
-		return codes(e.Alter(context.Background(), time.Now(), []Alteration{
-			{user("alice"), ops}, {user("bob"), []Op{set(producer, -1)}}, {user("carol"), []Op{remove(producer)}},
-		}, false))
-	}
-	if got := one(set(producer, 200)); got != "0 42 0" || limitOf(c, Produce) != 200 {
-		t.Errorf("%s, then %g is in force", got, limitOf(c, Produce))
-	}
-	want := []Setting{{Entity: kafka.UserEntity("alice"), Limits: Limits{producer: 200}}}
-	if diff := cmp.Diff(want, j.settings, cmp.Comparer(func(a, b netip.Addr) bool { return a == b })); diff != "" {
-		t.Errorf("kept (-want +got):\n%s", diff)
-	}
-	j.during, j.full = nil, kafka.Errorf(kafka.KafkaStorageError, "no space left on the disk")
-	r := e.Alter(context.Background(), time.Now(), []Alteration{{user("alice"), []Op{set(producer, 300)}}, {user("bob"), nil}}, false)
-	if codes(r) != "56 0" || r[0].Err.Message != "no space left on the disk" || limitOf(c, Produce) != 200 {
-		t.Errorf("%s (%v), then %g is in force", codes(r), r[0].Err, limitOf(c, Produce))
-	}
-	if got := allDescribed(t, e, Filter{}); got != `user "alice": producer_byte_rate=200` {
-		t.Errorf("described %q", got)
-	}
-	j.full = errors.New("secret path")
-	if r := alter(e, user("alice"), set(producer, 300)); code(r.Err) != kafka.UnknownServerError || strings.Contains(r.Err.Message, "secret") {
-		t.Errorf("got %v", r.Err)
-	}
-	j.full, j.settings = nil, nil
-	alter(e, user("alice"), remove(producer))
-	if len(j.settings) != 1 || len(j.settings[0].Limits) != 0 || limitOf(c, Produce) != 0 {
-		t.Errorf("the removal was kept as %v", j.settings)
-	}
-	e.Alter(context.Background(), time.Now(), []Alteration{{user("alice"), []Op{set(producer, 1)}}}, true)
-	if len(j.settings) != 1 {
-		t.Error("what was only checked is kept")
 	}
 }
 

@@ -23,7 +23,7 @@ func settled(n int, entity string) *Enforcer {
 			Limits: Limits{kafka.ProducerByteRate: 1e15, kafka.ConsumerByteRate: 1e15},
 		})
 	}
-	e.Restore(settings, nil)
+	e.Apply(e.clock.start, settings)
 	return e
 }
 
@@ -128,7 +128,7 @@ func BenchmarkScrape(b *testing.B) {
 				settings = append(settings, Setting{Entity: kafka.UserEntity(fmt.Sprint("user-", i)),
 					Limits: Limits{kafka.ProducerByteRate: 1000, kafka.ConsumerByteRate: 1000, kafka.RequestPercentage: 1}})
 			}
-			e.Restore(settings, nil)
+			e.Apply(e.clock.start, settings)
 			for b.Loop() {
 				if _, err := reg.Gather(); err != nil {
 					b.Fatal(err)

@@ -143,8 +143,8 @@ func TestThousandMuted(t *testing.T) {
 // TestEverythingTogether is for the race detector: all calls at once. In the
 // end every client has the limit of the reference.
 func TestEverythingTogether(t *testing.T) {
-	e, reg := watchedKafka(Options{Idle: time.Hour, MaxEntities: 5, KafkaNames: true})
-	e.Restore(nil, &ledger{})
+	e, reg := watchedKafka(withMaxEntities(5))
+	newFakeStore(e)
 	ref := &reference{map[kafka.Entity]Limits{}, map[kafka.Entity]Limits{}}
 	now := time.Now().Add(time.Minute)
 	handles := map[[2]string]*Client{}

@@ -173,7 +173,7 @@ func TestLevelsStayExact(t *testing.T) {
 // TestLevelsUnderLoad: counters never go back, whatever is altered while they
 // are read.
 func TestLevelsUnderLoad(t *testing.T) {
-	e, reg := watchedKafka(Options{Idle: time.Hour, MaxEntities: 3, KafkaNames: true})
+	e, reg := watchedKafka(withMaxEntities(3))
 	r := rand.New(rand.NewPCG(1, 2))
 	now := e.clock.start.Add(time.Minute)
 	last, charged := map[string]float64{}, 0.0

@@ -129,6 +129,9 @@ func TestKafkaProduceRate(t *testing.T) {
 		for _, rate := range []float64{64 * kB, 10 * mB} {
 			for _, conns := range []int{1, 20, 100} {
 				for _, size := range []int{kB, 100 * kB, mB} {
+					if !soak && rate/float64(size) > 1000 && entity != "user=u" {
+						continue // the slowest cases run at one level only
+					}
 					t.Run(fmt.Sprintf("%s/%g B-s/%d connections/%d bytes", entity, rate, conns, size), func(t *testing.T) {
 						l := newKafkaLoad(t, entity, kafka.ProducerByteRate, rate, conns)
 						l.produce(size, service(rate, conns, size))

@@ -339,14 +339,14 @@ func testOverflowOfClients(t *testing.T) {
 	e, reg := watchedKafka(DefaultOptions())
 	now := time.Now()
 	give(t, e, "client-id", kafka.ProducerByteRate, 1000)
-	for i := range maxUnnamed {
+	for i := range e.options.maxUnconfigured() {
 		e.Client("u", fmt.Sprint("c", i)).Charge(Produce, 20_000, now)
 	}
 	late, later := e.Client("u", "late"), e.Client("u", "later")
 	if late.bucket(Produce) != later.bucket(Produce) || limitOf(late, Produce) != 1000 {
 		t.Errorf("two clients beyond the bound do not share: limits %g, %g", limitOf(late, Produce), limitOf(later, Produce))
 	}
-	if got := len(e.accounts.all); got != maxUnnamed+1 {
+	if got := len(e.accounts.all); got != e.options.maxUnconfigured()+1 {
 		t.Errorf("%d accounts", got)
 	}
 	late.Mute(late.Charge(Produce, 20_000, now)).Done()
@@ -357,7 +357,7 @@ func testOverflowOfClients(t *testing.T) {
 		}
 	}
 	e.sweep(e.ticksOf(now.Add(time.Second)))
-	if got := len(e.accounts.all); got != maxUnnamed+1 {
+	if got := len(e.accounts.all); got != e.options.maxUnconfigured()+1 {
 		t.Errorf("%d accounts: somebody in debt was forgotten", got)
 	}
 	e.sweep(e.ticksOf(now.Add(21 * time.Second)))

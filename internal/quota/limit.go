@@ -32,7 +32,7 @@ func (c clock) ticks(now time.Time) int64 { return int64(now.Sub(c.start)) << ti
 // leads to the limit that follows. Muted connections walk that chain to learn what
 // became of their debt; who only wants to know a limit again keeps its number, so
 // that the whole chain since need not be kept.
-type limit struct {
+type rateLimit struct {
 	number  uint64  // among those of a meter, from 1 on
 	rate    float64 // units per second; infinite when there is no limit
 	perUnit float64 // ticks; zero when there is no limit
@@ -41,11 +41,11 @@ type limit struct {
 	deepest int64   // ticks: the most that is owed
 	since   int64   // ticks
 
-	next atomic.Pointer[limit]
+	next atomic.Pointer[rateLimit]
 }
 
-func newLimit(m *meter, rate float64, r rule, since int64) *limit {
-	return &limit{
+func newLimit(m *meter, rate float64, r rule, since int64) *rateLimit {
+	return &rateLimit{
 		number:  m.limits.Add(1),
 		rate:    rate,
 		perUnit: float64(secTicks) / rate,
@@ -65,10 +65,10 @@ func bound(d time.Duration) int64 {
 
 var unlimited = math.Inf(1)
 
-func (l *limit) isUnlimited() bool { return l.perUnit == 0 }
+func (l *rateLimit) isUnlimited() bool { return l.perUnit == 0 }
 
 // cost is what n units are worth, rounded to the nearest tick.
-func (l *limit) cost(n int) int64 {
+func (l *rateLimit) cost(n int) int64 {
 	ticks := float64(n)*l.perUnit + 0.5
 	if ticks > float64(maxDebt) {
 		return maxDebt
@@ -77,13 +77,13 @@ func (l *limit) cost(n int) int64 {
 }
 
 // bytes is what a span of ticks is worth, rounded down.
-func (l *limit) bytes(span int64) int {
+func (l *rateLimit) bytes(span int64) int {
 	return int(min(float64(span)/l.perUnit, 1<<53))
 }
 
 // rescale gives the moment that owes as many units at the limit to as the
 // moment at owed under l.
-func (l *limit) rescale(to *limit, at, now int64) int64 {
+func (l *rateLimit) rescale(to *rateLimit, at, now int64) int64 {
 	owed := float64(at-now) * (to.perUnit / l.perUnit)
 	return now + int64(max(min(owed, float64(to.deepest)), -float64(maxDebt)))
 }

@@ -24,7 +24,7 @@ func TestOldLimitsAreForgotten(t *testing.T) {
 	rested.Take(Fetch, 10, now).Settle(100_000, now)
 	rested.Mute(rested.Take(Fetch, 10, now).Throttle).Done() // it has a turn
 	m := muted.Mute(muted.Charge(Produce, 100_000, now))
-	var old []weak.Pointer[limit]
+	var old []weak.Pointer[rateLimit]
 	for i := range 50 {
 		for _, k := range []Kind{Produce, Fetch} {
 			old = append(old, weak.Make(rested.bucket(k).limit.Load()))

@@ -43,25 +43,25 @@ type turn struct {
 }
 
 // come says whether it is the connection's turn to take.
-func (t *turn) come(lim *limit, now int64) bool {
+func (t *turn) come(lim *rateLimit, now int64) bool {
 	return t.due && t.limit == lim.number && now-t.start >= 0
 }
 
 // early says whether the connection's turn is still to come. It looks in then, and
 // gets something only if the bucket is full: nobody else wants it.
-func (t *turn) early(lim *limit, now int64) bool {
+func (t *turn) early(lim *rateLimit, now int64) bool {
 	return t.due && t.limit == lim.number && t.start-now >= msTicks
 }
 
 // over says whether the turn is used up when the balance is zero at that moment.
-func (t *turn) over(lim *limit, zero, spare int64) bool {
+func (t *turn) over(lim *rateLimit, zero, spare int64) bool {
 	return t.limit != lim.number || zero+spare-t.end > 0
 }
 
 // left is what the turn that ends here did not need, or what it took too much
 // when below zero, spread over the turns of one round. The next turn is shorter
 // by that, so that promises and balance do not drift apart.
-func (t *turn) left(lim *limit, zero, waiting int64) int64 {
+func (t *turn) left(lim *rateLimit, zero, waiting int64) int64 {
 	if t.limit != lim.number {
 		return 0
 	}
@@ -74,7 +74,7 @@ func (l *line) promised(waiting, now int64) bool {
 }
 
 // handsOut is what a fetch is known to hand out beyond the balance, in ticks.
-func (l *line) handsOut(lim *limit) int64 {
+func (l *line) handsOut(lim *rateLimit) int64 {
 	return max(lim.cost(int(l.handout.Load())), minHandout)
 }
 
@@ -95,7 +95,7 @@ func (l *line) learn(used, granted int) {
 // spare is what must be left of a turn for another fetch: a handout, or half
 // of one when the turn brought nothing yet; never so much that the balance would
 // flow over before the next turn.
-func (l *line) spare(t *turn, lim *limit) int64 {
+func (l *line) spare(t *turn, lim *rateLimit) int64 {
 	need := l.handsOut(lim)
 	if t.due {
 		need /= 2
@@ -107,7 +107,7 @@ func (l *line) spare(t *turn, lim *limit) int64 {
 // those who wait, so that a lone consumer gets as much at a time as there is.
 // In its first second nobody can know who else is about to come; there a
 // connection gets a part in all, so that the burst is not the first one's alone.
-func (t *turn) share(lim *limit, waiting, now int64) int64 {
+func (t *turn) share(lim *rateLimit, waiting, now int64) int64 {
 	if !t.met {
 		t.met, t.since = true, now
 	}
@@ -122,7 +122,7 @@ func (t *turn) share(lim *limit, waiting, now int64) int64 {
 // the end of its turn, when most of it has been earned. Turns of connections that went away
 // cannot keep the others waiting for long: the line is never taken to be longer
 // than two turns for each of the waiting.
-func (l *line) join(t *turn, lim *limit, zero, waiting int64) {
+func (l *line) join(t *turn, lim *rateLimit, zero, waiting int64) {
 	length := max(l.handsOut(lim), min(longTurn, max(shortTurn, round/(waiting+1))))
 	length = max(length-t.left(lim, zero, waiting), length/2)
 	for {
@@ -151,7 +151,7 @@ func (l *line) end(tail, now int64) {
 }
 
 // carry shortens the promises when a limit was raised or removed, as Mute does.
-func (l *line) carry(old, lim *limit, now int64) {
+func (l *line) carry(old, lim *rateLimit, now int64) {
 	if lim.perUnit >= old.perUnit {
 		return
 	}

@@ -6,11 +6,6 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// maxUnnamed is how many accounts there may be that no setting names. Clients
-// choose their client ids, and a default gives each one a bucket; beyond the
-// bound they share the bucket of the default entity itself.
-const maxUnnamed = 100_000
-
 // find looks up the buckets a client pays from, and says whether all that it
 // needs are there. Where no setting limits it, a bucket that had a limit
 // before goes on counting. The caller holds mu.
@@ -71,11 +66,11 @@ func (e *Enforcer) bind(user, clientID string) (buckets [kinds]*bucket) {
 func (e *Enforcer) need(owner kafka.Entity, by *account, k Kind) *bucket {
 	a := e.accounts.get(owner)
 	if a == nil {
-		if e.accounts.unnamed() < maxUnnamed || !hasDefault(by.owner) {
+		if e.accounts.unnamed() < e.options.maxUnconfigured() || !hasDefault(by.owner) {
 			a = e.accounts.open(owner, e.model.levelOf(owner))
 		} else {
 			a = by
-			a.series.tracked = k != Connection
+			a.tracked = k != Connection
 		}
 	}
 	if a.buckets[k] == nil {

@@ -3,6 +3,7 @@ package quota
 import (
 	"fmt"
 	"math"
+	"os"
 	"testing"
 	"time"
 )
@@ -13,16 +14,26 @@ const (
 	gB = 1000 * mB
 )
 
-// loadCases calls f for every rate, number of connections and size whose first
-// round of debt can be said in throttle_time_ms; in short, without the crowds.
+var soak = os.Getenv("SOAK") == "1"
+
+// isSlowCase reports whether a simulation takes a very large number of events:
+// tiny requests at a high rate, or many consumers polling for distant turns.
+func isSlowCase(rate float64, conns, size int) bool {
+	round := float64(conns*size) / rate // seconds
+	return rate/float64(size) > 20_000 || round*float64(conns) > 30_000
+}
+
+// loadCases calls f for each combination of rate, connection count and request
+// size whose first round of debt fits in throttle_time_ms. Slow cases need SOAK=1.
 func loadCases(t *testing.T, f func(t *testing.T, rate float64, conns, size int)) {
 	for _, rate := range []float64{kB, 64 * kB, mB, 10 * mB, 100 * mB, gB} {
 		for _, conns := range []int{1, 20, 100, 1000} {
 			for _, size := range []int{kB, 16 * kB, mB, 10 * mB} {
-				if float64(conns*size)/rate > math.MaxInt32/1000 || testing.Short() && conns == 1000 {
+				if float64(conns*size)/rate > math.MaxInt32/1000 || !soak && isSlowCase(rate, conns, size) {
 					continue
 				}
 				t.Run(fmt.Sprintf("%g B-s/%d connections/%d bytes", rate, conns, size), func(t *testing.T) {
+					t.Parallel()
 					f(t, rate, conns, size)
 				})
 			}

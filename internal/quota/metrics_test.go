@@ -275,7 +275,7 @@ func TestSweepKeepsWhoIsNamed(t *testing.T) {
 // TestFolding: beyond metrics.max.entities all share one, and nothing counted
 // is lost or goes back.
 func TestFolding(t *testing.T) {
-	e, reg := watched(Options{Idle: time.Hour, MaxEntities: 2})
+	e, reg := watched(withMaxEntities(2))
 	now := time.Now()
 	names := []string{"a", "b", "c", "d"}
 	for _, name := range names {

@@ -98,3 +98,9 @@ var keyOf = map[Kind]string{
 	Produce: kafka.ProducerByteRate, Fetch: kafka.ConsumerByteRate,
 	Request: kafka.RequestPercentage, Mutation: kafka.ControllerMutationRate,
 }
+
+func withMaxEntities(n int) Options {
+	o := DefaultOptions()
+	o.MaxEntities = n
+	return o
+}

@@ -19,10 +19,10 @@ func testRoom(t *testing.T, e *Enforcer) {
 	for _, name := range []string{"a", "b", "c"} {
 		alter(e, user(name), rate(1)...)
 	}
-	e.held = maxHeld - 100
+	e.held = int(e.options.OverrideMemory) - 100
 	for _, validateOnly := range []bool{true, false} {
 		over := e.Alter(context.Background(), time.Now(), []Alteration{{user("d"), rate(1)}, {user("a"), rate(2)}}, validateOnly)
-		if err := over[0].Err; code(err) != kafka.PolicyViolation || !strings.Contains(err.Message, fmt.Sprint(maxHeld)) || over[1].Err != nil {
+		if err := over[0].Err; code(err) != kafka.PolicyViolation || !strings.Contains(err.Message, fmt.Sprint(int(e.options.OverrideMemory))) || over[1].Err != nil {
 			t.Errorf("got %v and %v, want 44 with the bound for the new name alone", err, over[1].Err)
 		}
 	}
@@ -64,12 +64,12 @@ func TestRoomForTensOfThousands(t *testing.T) {
 func TestRestoreAboveTheBound(t *testing.T) {
 	e := newKafka()
 	var settings []Setting
-	for i := range maxHeld/weigh(kafka.Entity{}, 1) + 1 {
+	for i := range int(e.options.OverrideMemory)/weigh(kafka.Entity{}, 1) + 1 {
 		settings = append(settings, Setting{Entity: kafka.UserEntity(fmt.Sprintf("user-%d", i)), Limits: Limits{"producer_byte_rate": 1}})
 	}
 	long := strings.Repeat("n", 2*kafka.MaxName)
 	settings = append(settings, Setting{Entity: kafka.UserEntity(long), Limits: Limits{"producer_byte_rate": 1}})
-	e.Restore(settings, nil)
+	e.Apply(e.clock.start, settings)
 	if entries, err := e.Describe(Filter{}); err != nil || len(entries) != len(settings) {
 		t.Fatalf("%d are in force (%v), want %d", len(entries), err, len(settings))
 	}

@@ -31,16 +31,6 @@ const (
 	nearLimit = 0.8
 )
 
-// seriesState is an account's place in the metrics. Access requires
-// Enforcer.mu, and also Enforcer.scrapeMu if mu is only read-locked.
-type seriesState struct {
-	// tracked is set once the account has been configured, near its limit or
-	// throttled. Other accounts appear in no per-entity series.
-	tracked  bool
-	exported bool           // has its own series
-	history  *seriesHistory // nil until it is exported or a scrape finds traffic
-}
-
 // seriesHistory is what earlier scrapes saw of an account. Times are in ticks.
 type seriesHistory struct {
 	reported [Connection]totals // by kind: bucket totals at the previous scrape
@@ -74,25 +64,24 @@ func (e *Enforcer) assignSeries(now int64) {
 			continue
 		}
 		c := a.candidate(now)
-		a.series.tracked = a.series.tracked || c.priority >= priorityNearLimit
-		if a.series.tracked {
+		a.tracked = a.tracked || c.priority >= priorityNearLimit
+		if a.tracked {
 			best.add(c)
 		}
 	}
 	winners := best.sorted()
 	for _, c := range winners {
-		s := &c.account.series
-		if !s.exported {
-			h := s.ensureHistory()
+		if a := c.account; !a.exported {
+			h := a.ensureSeries()
 			h.exportedAt = now
 			h.hold(c.priority, now)
 		}
 	}
 	for _, a := range e.accounts.all {
-		a.series.exported = false
+		a.exported = false
 	}
 	for _, c := range winners {
-		c.account.series.exported = true
+		c.account.exported = true
 	}
 }
 
@@ -105,8 +94,7 @@ func (a *account) hasLabels() bool {
 
 // candidate ranks an account by its most urgent bucket.
 func (a *account) candidate(now int64) candidate {
-	s := &a.series
-	c := candidate{account: a, pinned: s.exported}
+	c := candidate{account: a, pinned: a.exported}
 	if a.configured {
 		c.priority = priorityConfigured
 	}
@@ -114,18 +102,18 @@ func (a *account) candidate(now int64) candidate {
 		if b == nil {
 			continue
 		}
-		priority, weight := b.seriesPriority(s.reported(Kind(k)), now)
+		priority, weight := b.seriesPriority(a.reported(Kind(k)), now)
 		if priority > c.priority || priority == c.priority && weight > c.weight {
 			c.priority, c.weight = priority, weight
 		}
 	}
-	if h := s.history; h != nil {
+	if h := a.series; h != nil {
 		if c.priority >= h.held || now-h.heldAt >= seriesHold {
 			h.hold(c.priority, now)
-		} else if s.exported && h.held >= priorityActive {
+		} else if a.exported && h.held >= priorityActive {
 			c.priority, c.weight = h.held, 0
 		}
-		if s.exported && c.priority == priorityActive && now-h.exportedAt >= seriesHold {
+		if a.exported && c.priority == priorityActive && now-h.exportedAt >= seriesHold {
 			c.pinned, c.weight = false, 2*c.weight // yields to an account twice as busy
 		}
 	}
@@ -165,30 +153,30 @@ func (h *seriesHistory) hold(p seriesPriority, now int64) {
 	h.held, h.heldAt = p, now
 }
 
-func (s *seriesState) ensureHistory() *seriesHistory {
-	if s.history == nil {
-		s.history = &seriesHistory{}
+func (a *account) ensureSeries() *seriesHistory {
+	if a.series == nil {
+		a.series = &seriesHistory{}
 	}
-	return s.history
+	return a.series
 }
 
-func (s *seriesState) reported(k Kind) totals {
-	if s.history == nil {
+func (a *account) reported(k Kind) totals {
+	if a.series == nil {
 		return totals{}
 	}
-	return s.history.reported[k]
+	return a.series.reported[k]
 }
 
 // report adds what a bucket counted since the previous scrape to the account's
 // own series or to the overflow series. t is the bucket's current totals.
-func (e *Enforcer) report(s *seriesState, k Kind, t totals) {
-	delta := t.minus(s.reported(k))
+func (e *Enforcer) report(a *account, k Kind, t totals) {
+	delta := t.minus(a.reported(k))
 	if delta == (totals{}) {
 		return
 	}
-	h := s.ensureHistory()
+	h := a.ensureSeries()
 	h.reported[k] = t
-	if s.exported {
+	if a.exported {
 		h.own[k] = h.own[k].plus(delta)
 	} else {
 		e.overflow[k] = e.overflow[k].plus(delta)
@@ -198,11 +186,11 @@ func (e *Enforcer) report(s *seriesState, k Kind, t totals) {
 // dropSeries ends the series of an account that is about to lose its buckets.
 // Counts that no scrape has seen go to the overflow series.
 func (e *Enforcer) dropSeries(a *account) {
-	a.series.exported = false
+	a.exported = false
 	for k, b := range a.buckets[:Connection] {
-		if b != nil && (a.series.tracked || b.throttled.Load() > 0) {
-			e.report(&a.series, Kind(k), b.totals())
+		if b != nil && (a.tracked || b.throttled.Load() > 0) {
+			e.report(a, Kind(k), b.totals())
 		}
 	}
-	a.series = seriesState{}
+	a.tracked, a.series = false, nil
 }

@@ -74,7 +74,7 @@ func TestThrottledUserHasSeriesFromFirstThrottle(t *testing.T) {
 
 func TestSeriesPriorities(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, reg := watched(Options{Idle: time.Hour, MaxEntities: 1})
+		e, reg := watched(withMaxEntities(1))
 		setUsers(e, 6)
 		for _, step := range []struct {
 			name     string
@@ -104,7 +104,7 @@ func TestSeriesPriorities(t *testing.T) {
 
 func TestCountersAreMonotonicAndExactWhileSlotsChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, reg := watched(Options{Idle: time.Hour, MaxEntities: 3})
+		e, reg := watched(withMaxEntities(3))
 		setUsers(e, 10)
 		r := rand.New(rand.NewPCG(1, 2))
 		last := map[string]float64{}
@@ -133,7 +133,7 @@ func TestCountersAreMonotonicAndExactWhileSlotsChange(t *testing.T) {
 }
 
 func TestEntityNamedOtherIsSeparateFromOverflow(t *testing.T) {
-	e, reg := watchedKafka(Options{Idle: time.Hour, MaxEntities: 1})
+	e, reg := watchedKafka(withMaxEntities(1))
 	give(t, e, "user=_other, client-id=_other", kafka.ProducerByteRate, 1)
 	give(t, e, "user=z", kafka.ProducerByteRate, 2)
 	got := scrape(t, reg)

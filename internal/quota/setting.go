@@ -171,7 +171,7 @@ func (e *Enforcer) install(entity kafka.Entity) {
 		}
 	})
 	a.configured = len(limits) > 0
-	a.series.tracked = a.series.tracked || a.configured && a.hasLabels()
+	a.tracked = a.tracked || a.configured && a.hasLabels()
 	e.count(a, +1)
 }
 

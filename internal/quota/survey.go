@@ -9,7 +9,6 @@ import (
 // survey is the counts of a moment.
 type survey struct {
 	base, overrides, exported, folded float64
-	applied, rejected                 int
 	kinds                             [kinds]kindSurvey
 }
 
@@ -38,7 +37,6 @@ func (e *Enforcer) survey() *survey {
 	defer e.mu.RUnlock()
 	s := &survey{
 		base: float64(len(e.base)), overrides: float64(e.overridden),
-		applied: e.applied, rejected: e.rejected,
 	}
 	for k := range s.kinds {
 		s.kinds[k].levels = e.meters[k].moved
@@ -68,10 +66,10 @@ func (s *kindSurvey) line(owner ownerLabels) *seriesLine {
 func (e *Enforcer) addAccount(s *survey, a *account, now int64) {
 	owner := otherOwners
 	switch {
-	case a.series.exported:
+	case a.exported:
 		owner = labelsOf(a.owner)
 		s.exported++
-	case a.series.tracked:
+	case a.tracked:
 		s.folded++
 	}
 	for k, b := range a.buckets {
@@ -83,14 +81,14 @@ func (e *Enforcer) addAccount(s *survey, a *account, now int64) {
 		if b.level != noLevel {
 			of.levels[b.level] = of.levels[b.level].plus(b.underLevel(t))
 		}
-		if !a.series.tracked {
+		if !a.tracked {
 			continue
 		}
-		e.report(&a.series, Kind(k), t)
+		e.report(a, Kind(k), t)
 		line := of.line(owner)
 		line.addGauges(b, t, now)
-		if a.series.exported {
-			line.totals = line.plus(a.series.history.own[k])
+		if a.exported {
+			line.totals = line.plus(a.series.own[k])
 		}
 	}
 }

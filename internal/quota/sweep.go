@@ -10,7 +10,6 @@ const (
 	// them when the unnamed ones come near their bound.
 	sweepLeast = 1000
 	sweepPart  = 64
-	tight      = maxUnnamed * 3 / 4
 )
 
 // sweep forgets accounts that have no setting and have been idle for
@@ -21,7 +20,7 @@ func (e *Enforcer) sweep(now int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	after, n := e.options.Idle, max(sweepLeast, len(e.accounts.all)/sweepPart)
-	if e.accounts.unnamed() >= tight {
+	if e.accounts.unnamed() >= e.options.maxUnconfigured()*3/4 {
 		after, n = 0, len(e.accounts.all)
 	}
 	gone := false

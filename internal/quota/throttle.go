@@ -7,9 +7,9 @@ import "time"
 // of one connection of it. Four words are what the compiler keeps in registers.
 type Throttle struct {
 	bucket *bucket
-	limit  *limit // in force when it was decided
-	owed   int64  // ticks: when the debt of the request is paid
-	at     int64  // ticks: of the charge
+	limit  *rateLimit // in force when it was decided
+	owed   int64      // ticks: when the debt of the request is paid
+	at     int64      // ticks: of the charge
 }
 
 // wait is what is announced, in ticks from the charge on.
@@ -59,7 +59,7 @@ func (c *Client) mute(t Throttle) *Mute {
 type Mute struct {
 	client  *Client
 	bucket  *bucket
-	limit   *limit        // the last one that Remaining has seen
+	limit   *rateLimit    // the last one that Remaining has seen
 	owed    int64         // ticks: when the debt of the request is paid under limit
 	until   int64         // ticks: when the mute ends, never later than promised
 	changed chan struct{} // holds something once a change may have shortened it
@@ -88,7 +88,7 @@ func (m *Mute) Remaining(now time.Time) time.Duration {
 	return time.Duration((wait + tick - 1) >> tickShift)
 }
 
-func (m *Mute) follow(next *limit) {
+func (m *Mute) follow(next *rateLimit) {
 	if !m.limit.isUnlimited() && m.owed-next.since > 0 {
 		m.owed = m.limit.rescale(next, m.owed, next.since)
 	}

@@ -10,60 +10,43 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// gate is a journal that keeps nothing until it is let.
-type gate struct{ entered, open chan struct{} }
-
-func (g gate) Keep(context.Context, []Setting) error {
-	g.entered <- struct{}{}
-	<-g.open
-	return nil
+func TestAlterReportsWaitForAnotherAlter(t *testing.T) {
+	e, ended := newEnforcer(), false
+	e.altering.Lock()
+	ctx := Waiting(t.Context(), func() func() {
+		e.altering.Unlock()
+		return func() { ended = true }
+	})
+	e.Alter(ctx, time.Now(), []Alteration{{user("a"), nil}}, false)
+	if !ended {
+		t.Error("the end of the wait was not reported")
+	}
 }
 
-// TestAlterTellsThatItWaits: for another alteration, the name service and the
-// journal.
-func TestAlterTellsThatItWaits(t *testing.T) {
-	t.Run("for another", func(t *testing.T) {
-		e, g := newKafka(), gate{make(chan struct{}), make(chan struct{})}
-		e.Restore(nil, g)
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			e.Alter(t.Context(), time.Now(), []Alteration{{parts("user=a"), []Op{set(kafka.ProducerByteRate, 1)}}}, false)
-		}()
-		<-g.entered
-		begun, ended := make(chan struct{}), false
-		go func() {
-			<-begun
-			close(g.open)
-		}()
-		ctx := Waiting(t.Context(), func() func() {
-			close(begun)
-			return func() { ended = true }
-		})
-		e.Alter(ctx, time.Now(), []Alteration{{parts("user=b"), nil}}, false)
-		if !ended {
-			t.Error("it waits on")
-		}
-		<-done
-	})
-	t.Run("for the name service and the journal", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			e := newKafka()
-			e.Restore(nil, &ledger{during: func() { time.Sleep(time.Minute) }})
-			waited := time.Duration(0)
-			e.lookup = func(context.Context, string, string) ([]netip.Addr, error) {
-				time.Sleep(time.Second)
-				return []netip.Addr{netip.MustParseAddr("1.2.3.4")}, nil
-			}
-			ctx := Waiting(t.Context(), func() func() {
-				began := time.Now()
-				return func() { waited += time.Since(began) }
+func TestAlterReportsWaitsForDNSAndStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newKafka()
+		e.SetStore(storeFunc(func(plan Plan) error {
+			time.Sleep(time.Hour) // other commits
+			plan(func(kafka.Entity) Limits {
+				time.Sleep(time.Millisecond) // planning is not a wait
+				return nil
 			})
-			e.Alter(ctx, time.Now(), []Alteration{{parts("ip=some.host"), nil}, {parts("ip=other.host"), nil},
-				{parts("user=a"), []Op{set(kafka.ProducerByteRate, 1)}}}, false)
-			if waited != time.Minute+2*time.Second {
-				t.Errorf("told of %v", waited)
-			}
+			time.Sleep(time.Minute) // fsync
+			return nil
+		}))
+		e.lookup = func(context.Context, string, string) ([]netip.Addr, error) {
+			time.Sleep(time.Second)
+			return []netip.Addr{netip.MustParseAddr("1.2.3.4")}, nil
+		}
+		var waited time.Duration
+		ctx := Waiting(t.Context(), func() func() {
+			start := time.Now()
+			return func() { waited += time.Since(start) }
 		})
+		e.Alter(ctx, time.Now(), []Alteration{{parts("ip=some.host"), nil}, {parts("ip=other.host"), nil}}, false)
+		if want := time.Hour + time.Minute + 2*time.Second; waited != want {
+			t.Errorf("reported %v, want %v", waited, want)
+		}
 	})
 }

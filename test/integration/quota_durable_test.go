@@ -80,7 +80,7 @@ func TestUserModelOnAFolderWithQuotas(t *testing.T) {
 	for _, user := range []string{"alice", "bob"} {
 		admin.alter(user, set(kafka.ProducerByteRate, 7))
 	}
-	if told := lines.FilterMessageSnippet("end with this process").Len(); told != 1 {
+	if told := lines.FilterMessageSnippet("kept in memory and lost on restart").Len(); told != 1 {
 		t.Errorf("two alterations that will be gone are warned of %d times", told)
 	}
 	b.Stop()

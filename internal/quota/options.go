@@ -1,0 +1,38 @@
+package quota
+
+import (
+	"time"
+
+	"kaasd/internal/limit"
+)
+
+// Options configures an Enforcer. Start from DefaultOptions. No option can be
+// changed at run time.
+type Options struct {
+	// Idle (quota.idle) is how long an account without its own quota may go
+	// uncharged before it is evicted.
+	Idle time.Duration
+	// MaxEntities (metrics.max.entities) is the number of accounts with their
+	// own metric series.
+	MaxEntities int
+	// KafkaNames (metrics.kafka.names) also exports rates under the metric
+	// names that Kafka dashboards use.
+	KafkaNames bool
+	// OverrideMemory is the budget in bytes for quotas set through Alter.
+	OverrideMemory int64
+	// ClientMemory is the budget in bytes for accounts without their own quota.
+	// Beyond it, new clients share the bucket of the default that limits them.
+	ClientMemory int64
+}
+
+// DefaultOptions returns the defaults for a broker without a memory limit.
+func DefaultOptions() Options {
+	budgets := limit.NewBudgets(0)
+	return Options{
+		Idle: time.Hour, MaxEntities: 500, KafkaNames: true,
+		OverrideMemory: budgets.QuotaOverrides, ClientMemory: budgets.QuotaClients,
+	}
+}
+
+// maxUnconfigured is the number of accounts that fit in ClientMemory.
+func (o *Options) maxUnconfigured() int { return int(o.ClientMemory / limit.QuotaClientBytes) }
