@@ -64,54 +64,44 @@ type altered struct {
 // wrong with the others. A resource named twice has none of its edits made, and
 // what the caller may not alter does not come into the commit.
 func (c *call) alterAll(edits []configEdit, validateOnly bool) []error {
-	faults, may := c.mayAlter(edits)
-	var done []altered
-	plan := func(d *metadata.Draft) error {
-		for i, e := range edits {
-			if e.live != nil || faults[i] != nil {
-				continue
-			}
-			var a altered
-			if a, faults[i] = alterOne(d, e); faults[i] == nil {
-				done = append(done, a)
-			}
+	faults := c.mayAlter(edits)
+	var stored []int // indexes of the valid edits that change the metadata
+	for i, e := range edits {
+		if e.live == nil && faults[i] == nil {
+			stored = append(stored, i)
 		}
-		return nil
 	}
-	switch {
-	case !may:
-		return alterLive(edits, faults)
-	case validateOnly:
-		_ = c.h.Metadata.Try(plan)
-		return alterLive(edits, faults)
-	}
-	if _, err := c.update(plan); err != nil {
-		return failed(faults, err)
-	}
-	for _, a := range done {
-		c.h.log.Info("configs changed", append(c.who(), zap.Stringer("resource", a.resource), zap.Any("old", a.old), zap.Any("new", a.new))...)
+	changes, results := make([]altered, len(stored)), make([]error, len(stored))
+	c.updateEach(results, validateOnly, func(d *metadata.Draft, i int) (err error) {
+		changes[i], err = alterOne(d, edits[stored[i]])
+		return err
+	})
+	for i, a := range changes {
+		faults[stored[i]] = results[i]
+		if results[i] == nil && !validateOnly {
+			c.h.log.Info("configs changed", append(c.who(), zap.Stringer("resource", a.resource), zap.Any("old", a.old), zap.Any("new", a.new))...)
+		}
 	}
 	return alterLive(edits, faults)
 }
 
 // mayAlter says what is wrong with edits whatever the metadata is, and whether
 // any is left that goes into the commit.
-func (c *call) mayAlter(edits []configEdit) (faults []error, any bool) {
+func (c *call) mayAlter(edits []configEdit) []error {
 	times := map[configResource]int{}
 	for _, e := range edits {
 		times[e.resource]++
 	}
-	faults = make([]error, len(edits))
+	faults := make([]error, len(edits))
 	for i, e := range edits {
 		switch n := times[e.resource]; {
 		case n > 1:
 			faults[i] = kafka.Errorf(kafka.InvalidRequest, "a resource may be named once, %q is named %d times", e.resource.name, n)
 		case e.live == nil:
 			faults[i] = c.mayAlterOne(e.resource)
-			any = any || faults[i] == nil
 		}
 	}
-	return faults, any
+	return faults
 }
 
 func (c *call) mayAlterOne(r configResource) error {
@@ -134,16 +124,6 @@ func alterLive(edits []configEdit, faults []error) []error {
 	for i, e := range edits {
 		if e.live != nil && faults[i] == nil {
 			faults[i] = e.live()
-		}
-	}
-	return faults
-}
-
-// failed gives those without a fault that of the commit.
-func failed(faults []error, err error) []error {
-	for i := range faults {
-		if faults[i] == nil {
-			faults[i] = err
 		}
 	}
 	return faults

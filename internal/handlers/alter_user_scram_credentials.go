@@ -121,19 +121,14 @@ func (e *scramEdit) alters(m kafka.ScramMechanism) bool {
 
 // alterScrams makes the edits that can be made, in one commit.
 func (c *call) alterScrams(edits []*scramEdit) {
-	_, err := c.update(func(d *metadata.Draft) error {
-		for _, e := range edits {
-			if e.err == nil {
-				e.err = c.addScrams(d, e)
-			}
-		}
-		return nil
-	})
+	errs := make([]error, len(edits))
+	for i, e := range edits {
+		errs[i] = e.err
+	}
+	c.updateEach(errs, false, func(d *metadata.Draft, i int) error { return c.addScrams(d, edits[i]) })
 	lost := map[string]bool{}
-	for _, e := range edits {
-		if e.err == nil {
-			e.err = err
-		}
+	for i, e := range edits {
+		e.err = errs[i]
 		if e.err == nil && len(e.deleted) > 0 && !c.h.knows(e.user) {
 			lost[e.user] = true
 		}

@@ -3,6 +3,7 @@ package handlers
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"time"
 
@@ -42,6 +43,8 @@ type call struct {
 	parked     time.Duration // for records
 	committing time.Duration // for commits
 
+	mutations map[string]bool // per charged topic, whether the mutation quota allowed it
+
 	login   bool                // the request came before the session was established
 	exempt  bool                // its work is charged to nobody
 	charged time.Duration       // of its work, so far
@@ -75,8 +78,10 @@ func (c *call) code(err error) kafka.Code {
 		return code
 	}
 	c.h.metrics.errors.WithLabelValues(c.route.Name, code.String()).Inc()
-	if code == kafka.UnknownServerError {
-		c.h.log.Error("request met an unexpected error", append(c.who(), zap.String("api", c.route.Name), zap.Error(err))...)
+	if code == kafka.UnknownServerError && !errors.Is(err, context.Canceled) { // canceled: the client disconnected
+		if fields, ok := c.seldom(&c.h.failures, err.Error); ok {
+			c.h.log.Error("request met an unexpected error", append(fields, zap.String("api", c.route.Name), zap.Error(err))...)
+		}
 	}
 	return code
 }

@@ -44,16 +44,11 @@ func (c *call) addACLs(acls []kafka.ACL) []error {
 	if err := c.mayManage(kafka.OpAlter); err != nil {
 		return failed(faults, err)
 	}
-	_, err := c.update(func(d *metadata.Draft) error {
-		for i, a := range acls {
-			if faults[i] = a.Check(); faults[i] == nil && !d.HasACL(a) {
-				faults[i] = d.Add(metadata.NewACLCreated(a))
-			}
+	c.updateEach(faults, false, func(d *metadata.Draft, i int) error {
+		if err := acls[i].Check(); err != nil || d.HasACL(acls[i]) {
+			return err
 		}
-		return nil
+		return d.Add(metadata.NewACLCreated(acls[i]))
 	})
-	if err != nil {
-		return failed(faults, err)
-	}
 	return faults
 }

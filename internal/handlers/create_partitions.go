@@ -34,35 +34,17 @@ func (h *Handlers) createPartitions(c *call, req *message.CreatePartitionsReques
 // growAll adds the partitions of every topic that can have them, in one
 // commit, into which those come that the caller may alter.
 func (c *call) growAll(req *message.CreatePartitionsRequest, twice map[string]bool) []error {
-	faults, may := make([]error, len(req.Topics)), false
+	faults, grown := make([]error, len(req.Topics)), make([]*metadata.Topic, len(req.Topics))
 	for i, asked := range req.Topics {
 		faults[i] = c.mayGrow(asked.Name, twice)
-		may = may || faults[i] == nil
 	}
-	plan := func(d *metadata.Draft) error {
-		for i, asked := range req.Topics {
-			if faults[i] == nil {
-				faults[i] = c.growOne(d, asked, req.ValidateOnly)
-			}
-		}
-		return nil
-	}
-	switch {
-	case !may:
-		return faults
-	case req.ValidateOnly:
-		_ = c.h.Metadata.Try(plan)
-		return faults
-	}
-	image, err := c.update(plan)
-	if err != nil {
-		return failed(faults, err) // the image may be none
-	}
-	for i := range faults {
-		if faults[i] != nil {
-			continue
-		}
-		if t, ok := image.Topic(req.Topics[i].Name); ok {
+	c.updateEach(faults, req.ValidateOnly, func(d *metadata.Draft, i int) error {
+		err := c.growOne(d, req.Topics[i], req.ValidateOnly)
+		grown[i], _ = d.Topic(req.Topics[i].Name)
+		return err
+	})
+	for i, t := range grown {
+		if faults[i] == nil && !req.ValidateOnly {
 			c.logTopic("partitions added", t, zap.Int32("before", c.before(t)))
 		}
 	}
@@ -105,7 +87,7 @@ func (c *call) growOne(d *metadata.Draft, asked message.CreatePartitionsTopic, v
 		}
 	}
 	if more := asked.Count - t.Partitions; more > 0 && !validateOnly {
-		if err := c.mutate(more); err != nil {
+		if err := c.mutate(t.Name, more); err != nil {
 			return err
 		}
 	}

@@ -1,8 +1,6 @@
 package handlers
 
 import (
-	"iter"
-
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
@@ -28,61 +26,30 @@ func (h *Handlers) createTopics(c *call, req *message.CreateTopicsRequest) (*mes
 	}
 	twice := repeated(names)
 	resp := &message.CreateTopicsResponse{Topics: []message.CreateTopicsResponseTopic{}}
-	made := c.createAll(req, twice)
+	topics, errs := c.createAll(req, twice)
 	for i := range firsts(names) {
-		resp.Topics = append(resp.Topics, c.createdTopic(names[i], made[i]))
+		resp.Topics = append(resp.Topics, c.createdTopic(names[i], topics[i], errs[i]))
 	}
 	return resp, nil
 }
 
-// created is what became of one topic that was asked for.
-type created struct {
-	topic *metadata.Topic
-	err   error
-}
-
-// createAll makes every topic that can be made, in one commit. Who may not make
-// any waits for no other commit, nor does another for the refusals.
-func (c *call) createAll(req *message.CreateTopicsRequest, twice map[string]bool) []created {
-	made, may := make([]created, len(req.Topics)), false
+// createAll creates the valid topics in one commit and returns a result for each
+// topic of the request.
+func (c *call) createAll(req *message.CreateTopicsRequest, twice map[string]bool) ([]*metadata.Topic, []error) {
+	topics, errs := make([]*metadata.Topic, len(req.Topics)), make([]error, len(req.Topics))
 	for i, asked := range req.Topics {
-		made[i].err = c.mayCreateOnce(asked.Name, twice)
-		may = may || made[i].err == nil
+		errs[i] = c.mayCreateOnce(asked.Name, twice)
 	}
-	plan := func(d *metadata.Draft) error {
-		for i, asked := range req.Topics {
-			if made[i].err == nil {
-				made[i].topic, made[i].err = c.createOne(d, asked, req.ValidateOnly)
-			}
-		}
-		return nil
-	}
-	switch {
-	case !may:
-		return made
-	case req.ValidateOnly:
-		_ = c.h.Metadata.Try(plan)
-		return made
-	}
-	if _, err := c.update(plan); err != nil {
-		return notMade(made, err)
-	}
-	for _, m := range made {
-		if m.err == nil {
-			c.logTopic("topic created", m.topic)
+	c.updateEach(errs, req.ValidateOnly, func(d *metadata.Draft, i int) (err error) {
+		topics[i], err = c.createOne(d, req.Topics[i], req.ValidateOnly)
+		return err
+	})
+	for i, t := range topics {
+		if errs[i] == nil && !req.ValidateOnly {
+			c.logTopic("topic created", t)
 		}
 	}
-	return made
-}
-
-// notMade gives those who were to be made the error of the commit.
-func notMade(made []created, err error) []created {
-	for i := range made {
-		if made[i].err == nil {
-			made[i] = created{err: err}
-		}
-	}
-	return made
+	return topics, errs
 }
 
 // mayCreateOnce is mayCreate for a name that a request may hold once.
@@ -113,7 +80,7 @@ func (c *call) createOne(d *metadata.Draft, asked message.CreateTopicsTopic, val
 		return nil, err
 	}
 	if !validateOnly {
-		if err := c.mutate(partitions); err != nil {
+		if err := c.mutate(asked.Name, partitions); err != nil {
 			return nil, err
 		}
 	}
@@ -204,49 +171,24 @@ func topicConfigs(asked []message.CreateTopicsConfig) (map[string]string, error)
 
 // createdTopic is one topic of the answer. Counts and configs are shown to who
 // may see them (KIP-525).
-func (c *call) createdTopic(name string, made created) message.CreateTopicsResponseTopic {
+func (c *call) createdTopic(name string, created *metadata.Topic, err error) message.CreateTopicsResponseTopic {
 	t := message.CreateTopicsResponseTopic{
-		Name: name, ErrorCode: c.code(made.err), ErrorMessage: text(made.err), NumPartitions: -1, ReplicationFactor: -1, Configs: []message.CreateTopicsResponseConfig{},
+		Name: name, ErrorCode: c.code(err), ErrorMessage: text(err), NumPartitions: -1, ReplicationFactor: -1, Configs: []message.CreateTopicsResponseConfig{},
 	}
-	if made.err != nil {
+	if err != nil {
 		return t
 	}
-	t.TopicID = made.topic.ID
+	t.TopicID = created.ID
 	if err := c.allow(kafka.OpDescribeConfigs, kafka.TopicResource(name)); err != nil {
 		t.TopicConfigErrorCode = kafka.CodeOf(err)
 		return t
 	}
-	t.NumPartitions, t.ReplicationFactor = made.topic.Partitions, int16(len(c.h.Cluster.Assignment(made.topic.ID, 0).Replicas))
+	t.NumPartitions, t.ReplicationFactor = created.Partitions, int16(len(c.h.Cluster.Assignment(created.ID, 0).Replicas))
 	t.Configs = []message.CreateTopicsResponseConfig{}
-	for _, e := range c.image.TopicConfigs(made.topic) {
+	for _, e := range c.image.TopicConfigs(created) {
 		t.Configs = append(t.Configs, message.CreateTopicsResponseConfig{
 			Name: e.Value.Name, Value: &e.Value.Text, ConfigSource: int8(e.Source),
 		})
 	}
 	return t
-}
-
-// firsts are the places where a name occurs that did not occur before.
-func firsts(names []string) iter.Seq[int] {
-	return func(yield func(int) bool) {
-		seen := make(map[string]bool, len(names))
-		for i, name := range names {
-			if !seen[name] && !yield(i) {
-				return
-			}
-			seen[name] = true
-		}
-	}
-}
-
-// repeated are the names that occur more than once.
-func repeated(names []string) map[string]bool {
-	seen, twice := map[string]bool{}, map[string]bool{}
-	for _, name := range names {
-		if seen[name] {
-			twice[name] = true
-		}
-		seen[name] = true
-	}
-	return twice
 }

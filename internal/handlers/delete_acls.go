@@ -60,7 +60,9 @@ func (c *call) removeACLs(filters []kafka.ACLFilter) ([][]kafka.ACL, []error) {
 		return found, failed(faults, err)
 	}
 	gone := map[kafka.ACL]bool{}
-	_, err := c.update(func(d *metadata.Draft) error {
+	err := c.update(func(d *metadata.Draft) error {
+		clear(found)
+		clear(gone)
 		acls, matches := d.ACLs(), 0
 		for i, f := range filters {
 			if faults[i] = f.Check(); faults[i] != nil {

@@ -16,43 +16,33 @@ func (h *Handlers) deleteTopics(c *call, req *message.DeleteTopicsRequest) (*mes
 		return nil, err
 	}
 	gone := refuseRepeated(asked)
-	err := c.deleteAll(asked, gone)
+	c.deleteAll(asked, gone)
 	resp := &message.DeleteTopicsResponse{Responses: []message.DeleteTopicsResponseTopic{}}
 	for i, a := range asked {
 		if gone[i].again {
 			continue
-		}
-		if gone[i].err == nil {
-			gone[i].err = err
 		}
 		resp.Responses = append(resp.Responses, c.deletedTopic(a, gone[i]))
 	}
 	return resp, nil
 }
 
-// deleteAll deletes every topic that can be, in one commit, into which those come
-// that the caller may delete. What became of each is in gone, where the others
-// have their error; the error is that of the commit.
-func (c *call) deleteAll(asked []message.DeleteTopicsTopic, gone []deletion) error {
-	may := false
+// deleteAll deletes the topics whose results have no error yet, in one commit,
+// and updates those results.
+func (c *call) deleteAll(asked []message.DeleteTopicsTopic, gone []deletion) {
+	errs := make([]error, len(asked))
 	for i, a := range asked {
-		if gone[i].err == nil {
-			gone[i].err = c.mayDelete(a)
+		if errs[i] = gone[i].err; errs[i] == nil {
+			errs[i] = c.mayDelete(a)
 		}
-		may = may || gone[i].err == nil
 	}
-	if !may {
-		return nil
-	}
-	_, err := c.update(func(d *metadata.Draft) error {
-		for i, a := range asked {
-			if gone[i].err == nil {
-				gone[i] = c.deleteOne(d, a)
-			}
-		}
-		return nil
+	c.updateEach(errs, false, func(d *metadata.Draft, i int) error {
+		gone[i] = c.deleteOne(d, asked[i])
+		return gone[i].err
 	})
-	return err
+	for i, err := range errs {
+		gone[i].err = err
+	}
 }
 
 // deletion is what became of one topic that was asked to go.
@@ -122,7 +112,7 @@ func (c *call) deleteOne(d *metadata.Draft, asked message.DeleteTopicsTopic) del
 	if !d.Broker.DeleteTopics {
 		return deletion{topic: t, err: c.deletionOff()}
 	}
-	if err := c.mutate(t.Partitions); err != nil {
+	if err := c.mutate(t.Name, t.Partitions); err != nil {
 		return deletion{topic: t, err: err}
 	}
 	return deletion{topic: t, err: d.Add(metadata.TopicDeleted{ID: t.ID})}

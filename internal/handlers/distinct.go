@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 )
 
@@ -92,3 +93,28 @@ func (of topicsOf[T, P, K]) distinct(topics []T) ([]T, error) {
 
 // itself is the number of a partition that has nothing with it.
 func itself(number int32) int32 { return number }
+
+// firsts are the places where a name occurs that did not occur before.
+func firsts(names []string) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		seen := make(map[string]bool, len(names))
+		for i, name := range names {
+			if !seen[name] && !yield(i) {
+				return
+			}
+			seen[name] = true
+		}
+	}
+}
+
+// repeated are the names that occur more than once.
+func repeated(names []string) map[string]bool {
+	seen, twice := map[string]bool{}, map[string]bool{}
+	for _, name := range names {
+		if seen[name] {
+			twice[name] = true
+		}
+		seen[name] = true
+	}
+	return twice
+}

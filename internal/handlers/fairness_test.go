@@ -14,7 +14,7 @@ import (
 // TestFairness holds that equal consumers of one user get equal shares, within
 // 20 % of each other over 30 s, and that together they get the quota.
 func TestFairness(t *testing.T) {
-	const span, consumers = 30 * time.Second, 20
+	const consumers = 20
 	for _, c := range []struct {
 		rate  float64 // bytes per second
 		batch int     // bytes
@@ -23,6 +23,11 @@ func TestFairness(t *testing.T) {
 		{1e6, 1000, 1 << 20}, {1e6, 16_000, 64 << 10}, {1e6, 100_000, 1 << 20}, {10e6, 16_000, 1 << 20}, {10e6, 1_000_000, 1 << 20}, {100e6, 100_000, 1 << 20},
 	} {
 		t.Run(fmt.Sprintf("%.0f MB per s, batches of %d, asking for %d", c.rate/1e6, c.batch, c.ask), func(t *testing.T) {
+			t.Parallel()
+			span := 30 * time.Second
+			if c.rate > 10e6 && !soak { // 30 s would copy 3 GB
+				span = 3 * time.Second
+			}
 			synctest.Test(t, func(t *testing.T) {
 				r := newRig(t)
 				id := r.topic("orders", 1).ID

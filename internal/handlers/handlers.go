@@ -95,6 +95,7 @@ type Handlers struct {
 	Collaborators
 	sessions  *fetchsession.Cache
 	tries     *auth.Tries
+	failures  limit.LogLimiter
 	denials   limit.LogLimiter
 	refusals  limit.LogLimiter
 	answering *semaphore.Weighted // of long answers

@@ -80,9 +80,9 @@ var liveKinds = map[string]struct {
 // connections at once, whatever kind it is of and whatever mutes them, and when
 // their client pays from another bucket while the old one keeps its limit.
 func TestChangeOnAThousandConnections(t *testing.T) {
-	conns := 1000
-	if raced { // which takes ten times as long
-		conns = 100
+	conns := 100
+	if soak {
+		conns = 1000
 	}
 	for change, c := range liveChanges {
 		for kind, k := range liveKinds {

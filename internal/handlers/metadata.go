@@ -1,8 +1,6 @@
 package handlers
 
 import (
-	"time"
-
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/message"
@@ -184,20 +182,24 @@ func (c *call) createMissing(asked []message.MetadataRequestTopic) {
 	if len(missing) == 0 {
 		return
 	}
-	image, err := c.update(func(d *metadata.Draft) error {
+	var created []*metadata.Topic
+	err := c.update(func(d *metadata.Draft) error {
+		created = nil
 		for _, name := range missing {
-			c.createOnDemand(d, name)
+			if t, ok := c.createOnDemand(d, name); ok {
+				created = append(created, t)
+			}
 		}
 		return nil
 	})
 	if err != nil {
-		c.h.log.Warn("topics could not be created on demand", append(c.who(), zap.Strings("topic", missing), zap.Error(err))...)
+		if fields, ok := c.seldom(&c.h.failures, err.Error); ok {
+			c.h.log.Warn("topics could not be created on demand", append(fields, zap.Strings("topic", missing), zap.Error(err))...)
+		}
 		return
 	}
-	for _, name := range missing {
-		if t, ok := image.Topic(name); ok {
-			c.logTopic("topic created", t, zap.String("why", "asked for"))
-		}
+	for _, t := range created {
+		c.logTopic("topic created", t, zap.String("why", "auto-created"))
 	}
 }
 
@@ -206,14 +208,18 @@ func (c *call) createMissing(asked []message.MetadataRequestTopic) {
 // the strict versions of CreateTopics, but a refusal announces no throttle: the
 // connection is one that others' records go over, and a client that does not
 // find its topic asks again anyway.
-func (c *call) createOnDemand(d *metadata.Draft, name string) {
+func (c *call) createOnDemand(d *metadata.Draft, name string) (*metadata.Topic, bool) {
 	n := d.Broker.NumPartitions
 	if d.CheckNewTopic(name) != nil || checkRoom(d, name, n) != nil {
-		return
+		return nil, false
 	}
-	if _, ok := c.payer().Mutate(int(n), true, time.Now()); ok {
-		_ = d.Add(metadata.TopicCreated{Name: name, ID: newTopicID(), Partitions: n}) // fits
+	if _, ok := c.chargeTopicOnce(name, n, true); !ok {
+		return nil, false
 	}
+	if err := d.Add(metadata.TopicCreated{Name: name, ID: newTopicID(), Partitions: n}); err != nil {
+		return nil, false
+	}
+	return d.Topic(name)
 }
 
 func (c *call) missing(asked []message.MetadataRequestTopic) []string {

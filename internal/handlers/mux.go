@@ -3,15 +3,14 @@ package handlers
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"runtime/debug"
-	"strings"
 	"time"
 
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
+	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
 	"kaasd/internal/server"
 )
@@ -148,34 +147,13 @@ func (s *session) unsupported(ctx context.Context, key kafka.APIKey, version int
 	}, nil)
 }
 
-// durable are the rooms whose panics must not be survived.
-var durable = []string{"kaasd/internal/storage", "kaasd/internal/metadata", "kaasd/internal/group"}
-
 // survive makes an error of a panic.
 func (s *session) survive(c *call, cause any) error {
 	s.h.metrics.errors.WithLabelValues(c.route.Name, kafka.UnknownServerError.String()).Inc()
 	s.h.log.Error("request panicked", append(s.who(), zap.String("api", c.route.Name), zap.Any("error", cause), zap.ByteString("stack", debug.Stack()))...)
-	if fromDurable() {
+	if fatal.Is(cause) {
 		s.h.crash(cause)
 	}
 	c.giveBack()
 	return fmt.Errorf("%s %d: panic: %v", c.route.Name, c.header.Version, cause)
-}
-
-// fromDurable says whether the panic being recovered went through a room that
-// decides what is on disk.
-func fromDurable() bool {
-	callers := make([]uintptr, 64)
-	frames := runtime.CallersFrames(callers[:runtime.Callers(1, callers)])
-	for {
-		frame, more := frames.Next()
-		for _, room := range durable {
-			if strings.HasPrefix(frame.Function, room) {
-				return true
-			}
-		}
-		if !more {
-			return false
-		}
-	}
 }

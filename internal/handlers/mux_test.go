@@ -165,12 +165,12 @@ func TestPanics(t *testing.T) {
 		var crashed any
 		r := panicking(t, nil)
 		r.routes.find(kafka.KeyMetadata).handle = func(c *call, _ []byte) (codec.Message, error) {
-			_ = r.Handlers.Metadata.Try(func(*metadata.Draft) error { panic("what is on disk?") })
+			_ = c.update(func(*metadata.Draft) error { panic("inconsistent state") })
 			return nil, nil
 		}
 		r.crash = func(cause any) { crashed = cause }
 		_, err := r.connect(plainListener).try(kafka.KeyMetadata, 1, &message.MetadataRequest{})
-		if crashed != "what is on disk?" || err == nil {
+		if fmt.Sprint(crashed) != "inconsistent state" || err == nil {
 			t.Errorf("crashed with %v, %v", crashed, err)
 		}
 	})

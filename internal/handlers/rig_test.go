@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"context"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -154,7 +155,7 @@ func (r *rig) open(s setup, log *zap.Logger) *metadata.Store {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	mo := metadata.Options{NodeID: 1, Properties: s.properties, Flush: s.flush, FlushInterval: time.Second}
+	mo := metadata.Options{RepeatPlans: true, NodeID: 1, Properties: s.properties, Flush: s.flush, FlushInterval: time.Second}
 	meta, err := metadata.Open(r.t.Context(), metaLog, mo, log, r.registry)
 	if err != nil {
 		r.t.Fatal(err)
@@ -288,3 +289,6 @@ func deref(s *string) string {
 	}
 	return *s
 }
+
+// soak selects the long variants of tests.
+var soak = os.Getenv("SOAK") == "1"

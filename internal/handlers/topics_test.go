@@ -296,7 +296,7 @@ func TestOpenLogsFollowTheirTopic(t *testing.T) {
 // As many names as a request has room for are judged in one pass; in pairs they
 // would take an hour, and this test would not end.
 func TestNamesInOnePass(t *testing.T) {
-	const n = 1 << 20
+	const n = maxNamed
 	names, words := make([]string, n), make([]message.DeleteTopicsTopic, n)
 	for i := range names {
 		names[i] = fmt.Sprint(n + i/2) // each one twice

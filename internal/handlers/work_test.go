@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -168,9 +169,12 @@ func TestWaitingIsNoWork(t *testing.T) {
 	t.Run("for others' changes", func(t *testing.T) {
 		onePercent(t, func(t *testing.T, r *rig) {
 			held := make(chan struct{})
-			go r.Metadata.Update(context.Background(), func(*metadata.Draft) error {
+			hold := sync.OnceFunc(func() {
 				close(held)
 				time.Sleep(time.Hour)
+			})
+			go r.Metadata.Update(context.Background(), func(*metadata.Draft) error {
+				hold()
 				return nil
 			})
 			<-held
