@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/record"
+	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 )
@@ -87,6 +88,7 @@ func (s *Store) Commit(ctx context.Context, changes ...Change) (*Image, error) {
 // nobody else commits in between. An error of plan ends it; a draft without
 // changes is no commit.
 func (s *Store) Update(ctx context.Context, plan func(*Draft) error) (*Image, error) {
+	defer fatal.OnPanic()
 	select {
 	case <-s.turn:
 		defer func() { s.turn <- struct{}{} }()
