@@ -49,7 +49,7 @@ func house() Deps {
 		},
 		ResolveAddress: func(ip string) ([]quota.Resolution, error) {
 			if ip == "nowhere" {
-				return nil, kafka.Errorf(kafka.InvalidRequest, "%q is not an address", ip)
+				return nil, kafka.Errorf(kafka.InvalidRequest, "%q is not an IP address", ip)
 			}
 			return []quota.Resolution{{Quota: "connection", Unit: "connections/s", Level: "none", Enforced: true, Hidden: []quota.Hidden{}}}, nil
 		},
@@ -136,7 +136,7 @@ func TestPages(t *testing.T) {
 		{"resolve", "GET", "/v1/quotas/resolve?user=alice&client_id=b", Options{}, house(), 200, `"shared_by":"all clients of alice"`},
 		{"resolve nobody", "GET", "/v1/quotas/resolve", Options{}, house(), 400, "whose limits? (user=, client_id= or ip=)\n"},
 		{"resolve misspelt", "GET", "/v1/quotas/resolve?client-id=b", Options{}, house(), 400, `unknown parameter "client-id" (known: user, client_id, ip)`},
-		{"resolve no address", "GET", "/v1/quotas/resolve?ip=nowhere", Options{}, house(), 400, "\"nowhere\" is not an address\n"},
+		{"resolve no address", "GET", "/v1/quotas/resolve?ip=nowhere", Options{}, house(), 400, "\"nowhere\" is not an IP address\n"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

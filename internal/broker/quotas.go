@@ -108,7 +108,7 @@ func (a admitter) Admit(listener string, remote net.Addr, now time.Time) server.
 		return server.Admission{}
 	}
 	judged := a.quotas.Admit(listener, tcp.AddrPort().Addr(), now)
-	if judged.Refused {
+	if judged.Rejected {
 		return server.Admission{Wait: judged.Wait, Refuse: errConnectionRate}
 	}
 	return server.Admission{Wait: judged.Wait}

@@ -21,40 +21,40 @@ type account struct {
 	override packed
 }
 
-// accounts is the table of the entities that have a setting or a bucket.
+// accounts indexes the entities that have a quota or a bucket.
 type accounts struct {
-	users, clients map[string]*account // named, alone: the usual ones
+	users, clients map[string]*account // entities with one named component, the common case
 	others         map[kafka.Entity]*account
 	all            []*account
-	pairs          int // with a user and a client id, both named
-	named          int // with a setting
+	pairs          int // accounts of a named user and a named client ID
+	configured     int // accounts with their own quota
 }
 
 func newAccounts() *accounts {
 	return &accounts{users: map[string]*account{}, clients: map[string]*account{}, others: map[kafka.Entity]*account{}}
 }
 
-// get is the account of an entity, or nil.
+// get returns the account of an entity, or nil.
 func (t *accounts) get(e kafka.Entity) *account {
-	switch shapeOf(e) {
-	case ofUser:
+	switch ownerTypeOf(e) {
+	case ownerUser:
 		return t.users[e.User.Name]
-	case ofClient:
+	case ownerClient:
 		return t.clients[e.ClientID.Name]
 	}
 	return t.others[e]
 }
 
-// open makes the account of an entity that has none.
-func (t *accounts) open(e kafka.Entity, level int8) *account {
+// create adds an account for an entity that has none.
+func (t *accounts) create(e kafka.Entity, level int8) *account {
 	a := &account{owner: e, index: int32(len(t.all)), level: level}
 	t.all = append(t.all, a)
-	switch shapeOf(e) {
-	case ofUser:
+	switch ownerTypeOf(e) {
+	case ownerUser:
 		t.users[e.User.Name] = a
-	case ofClient:
+	case ownerClient:
 		t.clients[e.ClientID.Name] = a
-	case ofPair:
+	case ownerPair:
 		t.pairs++
 		t.others[e] = a
 	default:
@@ -68,12 +68,12 @@ func (t *accounts) remove(a *account) {
 	t.all[a.index], last.index = last, a.index
 	t.all[len(t.all)-1] = nil
 	t.all = t.all[:len(t.all)-1]
-	switch shapeOf(a.owner) {
-	case ofUser:
+	switch ownerTypeOf(a.owner) {
+	case ownerUser:
 		delete(t.users, a.owner.User.Name)
-	case ofClient:
+	case ownerClient:
 		delete(t.clients, a.owner.ClientID.Name)
-	case ofPair:
+	case ownerPair:
 		t.pairs--
 		delete(t.others, a.owner)
 	default:
@@ -81,5 +81,4 @@ func (t *accounts) remove(a *account) {
 	}
 }
 
-// unnamed is how many there are without a setting.
-func (t *accounts) unnamed() int { return len(t.all) - t.named }
+func (t *accounts) unconfigured() int { return len(t.all) - t.configured }

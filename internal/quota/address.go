@@ -11,15 +11,14 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// maxLookup is how long the names of one request may take to be resolved, in
-// all.
-const maxLookup = 5 * time.Second
+// dnsTimeout limits the total time to resolve the host names of one request.
+const dnsTimeout = 5 * time.Second
 
-// locate finds the addresses that the names of ip entities mean. A name that
-// is set already and cannot be resolved any more keeps its address, so that it
-// can be removed. It waits for the name service and holds no lock.
-func (e *Enforcer) locate(ctx context.Context, changes []change) {
-	ctx, cancel := context.WithTimeout(ctx, maxLookup)
+// resolveHosts sets the address of each named ip entity. A stored name that no longer
+// resolves keeps its old address, so that its quota can be removed. No lock is held
+// during DNS lookups.
+func (e *Enforcer) resolveHosts(ctx context.Context, changes []change) {
+	ctx, cancel := context.WithTimeout(ctx, dnsTimeout)
 	defer cancel()
 	for i := range changes {
 		c := &changes[i]
@@ -52,20 +51,20 @@ func (e *Enforcer) resolveName(ctx context.Context, name string) (netip.Addr, bo
 	if err != nil || len(all) == 0 {
 		return netip.Addr{}, false
 	}
-	// The first one counts, IPv4 before IPv6, as in Java.
+	// Like Java, use the first address and prefer IPv4.
 	if i := slices.IndexFunc(all, func(a netip.Addr) bool { return a.Unmap().Is4() }); i >= 0 {
 		return canonical(all[i]), true
 	}
 	return canonical(all[0]), true
 }
 
-// canonical is one form for all spellings of an address. The zone is left out:
-// it names an interface of whoever speaks.
+// canonical maps all forms of an address to one. It drops the IPv6 zone, which is
+// meaningful only on one host.
 func canonical(a netip.Addr) netip.Addr { return a.Unmap().WithZone("") }
 
-// parseAddress reads an address as Java does: IPv6 also in brackets, IPv4 also
-// with fewer than four parts, of which the last one fills what is left, and
-// with leading zeros, which are no octal.
+// parseAddress parses an address as Java does. IPv6 may be in brackets. IPv4 may have
+// fewer than four parts, in which case the last fills the remaining bytes. Leading zeros
+// do not mean octal.
 func parseAddress(name string) (netip.Addr, bool) {
 	if inner, ok := strings.CutPrefix(name, "["); ok {
 		inner, ok = strings.CutSuffix(inner, "]")
@@ -101,8 +100,8 @@ func parseIPv4(name string) (netip.Addr, bool) {
 	return netip.AddrFrom4([4]byte{byte(bits >> 24), byte(bits >> 16), byte(bits >> 8), byte(bits)}), true
 }
 
-// isHost says whether a name service may be asked for the name. What ends like
-// a number is a broken address, whatever a name service makes of it.
+// isHost reports whether name is a valid host name. A name whose last label is numeric
+// is a malformed address, even if a resolver would accept it.
 func isHost(name string) bool {
 	labels := strings.Split(strings.TrimSuffix(name, "."), ".")
 	for _, label := range labels {
@@ -113,7 +112,7 @@ func isHost(name string) bool {
 	return len(name) <= 253 && !isNumber(labels[len(labels)-1])
 }
 
-// isNumber says whether a label is digits, or hexadecimal ones after 0x.
+// isNumber reports whether label is decimal, or hexadecimal with a 0x prefix.
 func isNumber(label string) bool {
 	digits, hex := strings.CutPrefix(strings.ToLower(label), "0x")
 	if hex {
@@ -126,13 +125,13 @@ func notInHost(r rune) bool {
 	return r != '-' && r != '_' && (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z')
 }
 
-// addressEntity is the owner of what comes from an address.
+// addressEntity returns the owner of the bucket for connections from a.
 func addressEntity(a netip.Addr) kafka.Entity { return kafka.Entity{IP: kafka.Named(a.String())} }
 
-// alias notes what address an ip entity means from now on; the zero one when
-// it is removed. The caller holds mu.
-func (e *Enforcer) alias(entity kafka.Entity, address netip.Addr) {
-	if old, there := e.addresses[entity]; there {
+// setAddress records what an ip entity resolves to. The zero address removes the record.
+// The caller holds mu.
+func (e *Enforcer) setAddress(entity kafka.Entity, address netip.Addr) {
+	if old, exists := e.addresses[entity]; exists {
 		delete(e.addresses, entity)
 		rest := slices.DeleteFunc(e.aliases[old], func(o kafka.Entity) bool { return o == entity })
 		if e.aliases[old] = rest; len(rest) == 0 {
@@ -145,20 +144,19 @@ func (e *Enforcer) alias(entity kafka.Entity, address netip.Addr) {
 	}
 }
 
-// judgeAddress is decideAddress for an owner. A name that is no address has no
-// bucket: its address pays.
-func (e *Enforcer) judgeAddress(owner kafka.Entity) (by *account) {
+// matchAddressOwner is matchAddress for an entity. It returns nil for a host name,
+// because the bucket belongs to the resolved address.
+func (e *Enforcer) matchAddressOwner(owner kafka.Entity) (by *account) {
 	address, err := netip.ParseAddr(owner.IP.Name)
 	if err != nil {
 		return nil
 	}
-	return e.decideAddress(address)
+	return e.matchAddress(address)
 }
 
-// decideAddress is the account of the entity whose value applies to an address:
-// the lowest of those that were set under its names, else the default's, or nil.
-// The caller holds mu.
-func (e *Enforcer) decideAddress(address netip.Addr) *account {
+// matchAddress returns the account whose quota applies to an address: the lowest among
+// the entities that resolve to it, else the ip default, else nil. The caller holds mu.
+func (e *Enforcer) matchAddress(address netip.Addr) *account {
 	var by *account
 	for _, entity := range e.aliases[address] {
 		a := e.accounts.get(entity)

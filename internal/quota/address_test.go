@@ -53,7 +53,7 @@ func TestIPNames(t *testing.T) {
 		if want == "" {
 			continue
 		}
-		if by := e.decideAddress(netip.MustParseAddr(want)); by == nil || by.owner.IP.Name != name {
+		if by := e.matchAddress(netip.MustParseAddr(want)); by == nil || by.owner.IP.Name != name {
 			t.Errorf("%q does not limit %s", name, want)
 		}
 		if got := *components(e.withSettings()[0])[0].Name; got != name {
@@ -122,7 +122,7 @@ func TestIPNameThatMoved(t *testing.T) {
 	e.lookup = resolveHosts
 	e.Apply(e.clock.start, []Setting{{kafka.Entity{IP: kafka.Named("gone.example")}, Limits{key: 5}, netip.MustParseAddr("10.0.0.9")}})
 	give(t, e, "ip=gone.example", key, 7)
-	if by := e.decideAddress(netip.MustParseAddr("10.0.0.9")); by == nil || by.limits[Connection] != 7 {
+	if by := e.matchAddress(netip.MustParseAddr("10.0.0.9")); by == nil || by.limits[Connection] != 7 {
 		t.Errorf("got %v", by)
 	}
 	give(t, e, "ip=gone.example", key, 0)
@@ -131,7 +131,7 @@ func TestIPNameThatMoved(t *testing.T) {
 	}
 	e.Apply(e.clock.start, []Setting{{kafka.Entity{IP: kafka.Named("moved.example")}, Limits{key: 5}, netip.MustParseAddr("10.0.0.1")}})
 	give(t, e, "ip=moved.example", key, 6)
-	if e.decideAddress(netip.MustParseAddr("10.0.0.1")) != nil || e.decideAddress(netip.MustParseAddr("10.0.0.7")) == nil {
+	if e.matchAddress(netip.MustParseAddr("10.0.0.1")) != nil || e.matchAddress(netip.MustParseAddr("10.0.0.7")) == nil {
 		t.Error("the limit did not move")
 	}
 }
@@ -158,7 +158,7 @@ func TestSlowNameService(t *testing.T) {
 		if got := time.Since(begin); got != 0 {
 			t.Errorf("another alteration waited %v", got)
 		}
-		if got := codes(<-done); got != "42 42 0" || time.Since(begin) != maxLookup {
+		if got := codes(<-done); got != "42 42 0" || time.Since(begin) != dnsTimeout {
 			t.Errorf("%s after %v", got, time.Since(begin))
 		}
 	})

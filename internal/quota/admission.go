@@ -7,48 +7,48 @@ import (
 	"time"
 )
 
-// Admission is what becomes of a new connection. One that is refused is held
-// unread for Wait and closed; else the acceptor pauses for Wait, and serves it.
+// Admission is the decision on a new connection. A rejected connection stays unread for
+// Wait and is then closed. Otherwise the acceptor pauses for Wait and then serves it.
 type Admission struct {
-	Wait    time.Duration
-	Refused bool
+	Wait     time.Duration
+	Rejected bool
 }
 
-// longestHold is the longest Wait of an Admission.
-const longestHold = time.Second
+const maxAdmissionWait = time.Second
 
-// Admit judges a connection that peer has just opened on a listener (KIP-612).
-// One that the quota of its address refuses takes nothing from any rate.
+// Admit applies the connection rate limits to a new connection (KIP-612). A connection
+// rejected by its ip quota is not charged to any rate.
 func (e *Enforcer) Admit(listener string, peer netip.Addr, now time.Time) Admission {
 	at := e.ticksOf(now)
 	if wait := e.admitAddress(canonical(peer), at); wait > 0 {
-		return Admission{Wait: hold(wait), Refused: true}
+		return Admission{Wait: admissionWait(wait), Rejected: true}
 	}
-	return Admission{Wait: hold(e.gates.pass(listener, at))}
+	return Admission{Wait: admissionWait(e.accept.charge(listener, at))}
 }
 
-func hold(ticks int64) time.Duration {
-	return min(time.Duration((ticks+tick-1)>>tickShift), longestHold)
+func admissionWait(ticks int64) time.Duration {
+	return min(time.Duration((ticks+tick-1)>>tickShift), maxAdmissionWait)
 }
 
-// admitAddress takes a connection from the bucket of its address, or says in
-// how many ticks there would be one.
+// admitAddress charges one connection to the bucket of peer and returns 0, or returns
+// the ticks until the bucket would allow it.
 func (e *Enforcer) admitAddress(peer netip.Addr, now int64) int64 {
 	b := e.addressBucket(peer)
 	if b == nil {
-		e.meters[Connection].free(1)
+		e.meters[Connection].countUnlimited(1)
 		return 0
 	}
-	t, ok := b.takeUnless(msTicks, 1, 1, now)
+	t, ok := b.tryCharge(msTicks, 1, 1, now)
 	if ok {
 		return 0
 	}
 	b.announce(t)
-	e.refused.Add(1)
-	return t.owed - now
+	e.rejectedConns.Add(1)
+	return t.paidAt - now
 }
 
-// addressBucket is the bucket of an address that has a limit, or nil.
+// addressBucket returns or creates the bucket of peer. It returns nil if peer has no
+// limit.
 func (e *Enforcer) addressBucket(peer netip.Addr) *bucket {
 	e.mu.RLock()
 	b, known := e.findAddress(peer)
@@ -58,17 +58,17 @@ func (e *Enforcer) addressBucket(peer netip.Addr) *bucket {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	by := e.decideAddress(peer)
+	by := e.matchAddress(peer)
 	if by == nil {
 		return nil
 	}
-	return e.need(addressEntity(peer), by, Connection)
+	return e.ensureBucket(addressEntity(peer), by, Connection)
 }
 
-// findAddress looks up the bucket of an address, and says whether it is there
-// or not needed. The caller holds mu.
+// findAddress looks up the bucket of peer. known is false if one has to be created. The
+// caller holds mu.
 func (e *Enforcer) findAddress(peer netip.Addr) (b *bucket, known bool) {
-	by := e.decideAddress(peer)
+	by := e.matchAddress(peer)
 	if by == nil || by.limits[Connection] == unlimited {
 		return nil, true
 	}
@@ -78,51 +78,51 @@ func (e *Enforcer) findAddress(peer netip.Addr) (b *bucket, known bool) {
 	return b, b != nil
 }
 
-// gates are the rates at which the broker and its listeners accept.
-type gates struct {
+// acceptLimiter enforces max.connection.creation.rate for the broker and for each
+// listener.
+type acceptLimiter struct {
 	meter     *meter
 	mu        sync.RWMutex
 	broker    *bucket
-	listeners map[string]*bucket // by name in lower case
+	listeners map[string]*bucket // by lowercase name
 }
 
-// gateRule is a burst of what Kafka's window lets pass. An acceptor never
-// pauses for longer than a second, so its debt has an end too.
-var gateRule = rule{burst: 10 * time.Second, deepest: 11 * time.Second}
+// acceptRule allows the same burst as Kafka's default windows. The debt is capped
+// because an acceptor pauses for at most a second.
+var acceptRule = rule{burst: 10 * time.Second, maxDebt: 11 * time.Second}
 
-// SetConnectionRates sets how many connections a second the broker and each
-// listener accept; 0 and 2147483647 are no limit. A changed rate keeps what is
-// owed.
+// SetConnectionRates sets the connections per second that the broker and each listener
+// accept. Both 0 and math.MaxInt32 mean unlimited. Changing a rate keeps the debt.
 func (e *Enforcer) SetConnectionRates(broker float64, listeners map[string]float64) {
 	now := e.ticksOf(time.Now())
-	g := &e.gates
+	g := &e.accept
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.broker = g.rated(g.broker, broker, now)
+	g.broker = g.withRate(g.broker, broker, now)
 	next := make(map[string]*bucket, len(listeners))
 	for name, rate := range listeners {
 		name = strings.ToLower(name)
-		if b := g.rated(g.listeners[name], rate, now); b != nil {
+		if b := g.withRate(g.listeners[name], rate, now); b != nil {
 			next[name] = b
 		}
 	}
 	g.listeners = next
 }
 
-func (g *gates) rated(b *bucket, rate float64, now int64) *bucket {
+func (g *acceptLimiter) withRate(b *bucket, rate float64, now int64) *bucket {
 	if rate <= 0 || rate >= maxInt {
 		return nil
 	}
 	if b == nil {
-		b = newBucket(g.meter, gateRule, now)
+		b = newBucket(g.meter, acceptRule, now)
 	}
-	b.setLimit(rate, gateRule, now)
+	b.setLimit(rate, acceptRule, now)
 	return b
 }
 
-// pass charges a connection to the broker and its listener, and says for how
-// many ticks the acceptor is to pause.
-func (g *gates) pass(listener string, now int64) int64 {
+// charge counts a connection against the broker and its listener, and returns the
+// acceptor's pause in ticks.
+func (g *acceptLimiter) charge(listener string, now int64) int64 {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
 	if g.broker == nil && len(g.listeners) == 0 {

@@ -22,20 +22,20 @@ func TestIPQuota(t *testing.T) {
 		now := e.clock.start.Add(time.Minute)
 		give(t, e, "ip=10.1.2.3", kafka.ConnectionCreationRate, limit)
 		for i := range burst {
-			if a := e.Admit("PLAINTEXT", peer, now); a.Refused || a.Wait != 0 {
+			if a := e.Admit("PLAINTEXT", peer, now); a.Rejected || a.Wait != 0 {
 				t.Fatalf("limit %g: connection %d: %+v", limit, i, a)
 			}
 		}
 		for range 1000 { // a storm does not push anybody farther away
 			a := e.Admit("PLAINTEXT", peer, now)
-			if want := time.Duration(1e9 / limit); !a.Refused || a.Wait < want-2*time.Millisecond || a.Wait > min(want+2*time.Millisecond, time.Second) {
+			if want := time.Duration(1e9 / limit); !a.Rejected || a.Wait < want-2*time.Millisecond || a.Wait > min(want+2*time.Millisecond, time.Second) {
 				t.Fatalf("limit %g: %+v", limit, a)
 			}
 		}
-		if a := e.Admit("PLAINTEXT", peer, now.Add(time.Duration(1e9/limit))); a.Refused {
+		if a := e.Admit("PLAINTEXT", peer, now.Add(time.Duration(1e9/limit))); a.Rejected {
 			t.Errorf("limit %g: refused after the wait", limit)
 		}
-		if a := e.Admit("PLAINTEXT", netip.MustParseAddr("10.1.2.4"), now); a.Refused {
+		if a := e.Admit("PLAINTEXT", netip.MustParseAddr("10.1.2.4"), now); a.Rejected {
 			t.Error("another address is refused")
 		}
 	}
@@ -49,7 +49,7 @@ func TestIPRate(t *testing.T) {
 	give(t, e, "ip", kafka.ConnectionCreationRate, 5)
 	accepted := 0
 	for i := range 6000 {
-		if !e.Admit("L", peer, begin.Add(time.Duration(i)*10*time.Millisecond)).Refused {
+		if !e.Admit("L", peer, begin.Add(time.Duration(i)*10*time.Millisecond)).Rejected {
 			accepted++
 		}
 	}
@@ -85,13 +85,13 @@ func TestAcceptRates(t *testing.T) {
 	for range 10 {
 		e.Admit("other", peer, now)
 	}
-	before := e.gates.broker.word.Load()
+	before := e.accept.broker.zeroAt.Load()
 	for range 100 {
-		if a := e.Admit("other", peer, now); !a.Refused {
+		if a := e.Admit("other", peer, now); !a.Rejected {
 			t.Fatalf("%+v", a)
 		}
 	}
-	if got := e.gates.broker.word.Load(); got != before {
+	if got := e.accept.broker.zeroAt.Load(); got != before {
 		t.Errorf("refused connections took %d ticks of the broker's rate", got-before)
 	}
 	e.SetConnectionRates(0, nil)
@@ -101,7 +101,7 @@ func TestAcceptRates(t *testing.T) {
 	// However long a storm lasts, what it owes is paid within the window.
 	e.SetConnectionRates(1, nil)
 	for range 1000 {
-		if a := e.Admit("x", netip.MustParseAddr("::1"), now); a.Refused || a.Wait > time.Second {
+		if a := e.Admit("x", netip.MustParseAddr("::1"), now); a.Rejected || a.Wait > time.Second {
 			t.Fatalf("in a storm: %+v", a)
 		}
 	}
@@ -126,7 +126,7 @@ func TestAcceptRatesOverLife(t *testing.T) {
 					for range n {
 						last = e.Admit("L", peer, time.Now())
 					}
-					if off := (last.Wait - want).Abs(); last.Refused || off > time.Microsecond {
+					if off := (last.Wait - want).Abs(); last.Rejected || off > time.Microsecond {
 						t.Errorf("the last of %d: %+v, want %v", n, last, want)
 					}
 				}
@@ -152,7 +152,7 @@ func TestIPQuotaOverLife(t *testing.T) {
 	refused := func() int {
 		n := 0
 		for range 50 {
-			if e.Admit("L", peer, now).Refused {
+			if e.Admit("L", peer, now).Rejected {
 				n++
 			}
 		}
@@ -189,7 +189,7 @@ func TestUserModelAdmits(t *testing.T) {
 	for range 10 {
 		e.Admit("L", peer, now)
 	}
-	if a := e.Admit("L", peer, now); a.Refused || a.Wait != time.Second {
+	if a := e.Admit("L", peer, now); a.Rejected || a.Wait != time.Second {
 		t.Errorf("%+v", a)
 	}
 	if _, err := e.ResolveAddress("1.2.3.4"); err != nil {
@@ -208,17 +208,17 @@ func TestManyAddresses(t *testing.T) {
 	if got := len(e.accounts.all); got != e.options.maxUnconfigured()+1 {
 		t.Errorf("%d accounts", got)
 	}
-	if a := e.Admit("L", netip.MustParseAddr("200.1.1.1"), now); !a.Refused {
+	if a := e.Admit("L", netip.MustParseAddr("200.1.1.1"), now); !a.Rejected {
 		t.Error("addresses beyond the bound do not share a bucket")
 	}
 	e.lookup = resolveHosts
 	give(t, e, "ip=six.example", kafka.ConnectionCreationRate, 1)
 	for range 10 {
-		if a := e.Admit("L", netip.MustParseAddr("fe80::2"), now); a.Refused {
+		if a := e.Admit("L", netip.MustParseAddr("fe80::2"), now); a.Rejected {
 			t.Fatal("an address with a setting has no bucket of its own")
 		}
 	}
-	if a := e.Admit("L", netip.MustParseAddr("fe80::2%eth0"), now); !a.Refused {
+	if a := e.Admit("L", netip.MustParseAddr("fe80::2%eth0"), now); !a.Rejected {
 		t.Error("an address with a setting has no limit")
 	}
 }
@@ -236,7 +236,7 @@ func TestAdmitTogether(t *testing.T) {
 		all.Go(func() {
 			for range 100 {
 				e.Admit("L", netip.MustParseAddr("10.9.9.9"), now)
-				if !e.Admit("L", peer, now).Refused {
+				if !e.Admit("L", peer, now).Rejected {
 					mu.Lock()
 					accepted++
 					mu.Unlock()

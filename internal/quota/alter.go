@@ -81,20 +81,20 @@ func (e *Enforcer) validate(ctx context.Context, entries []Alteration) []change 
 	index := map[string]int{}
 	for _, entry := range entries {
 		parts := e.model.distinct(entry.Components)
-		id := identity(parts)
+		id := entityKey(parts)
 		if i, duplicate := index[id]; duplicate {
 			c := &changes[i]
 			c.entries++
 			c.reject(kafka.Errorf(kafka.InvalidRequest, "duplicate entity: %s is named %d times in the request; none of its entries were applied",
-				show(parts), c.entries))
+				formatComponents(parts), c.entries))
 			continue
 		}
 		c := change{result: Result{Components: parts}, ops: entry.Ops, entries: 1}
-		c.entity, c.result.Err = e.model.entity(parts)
+		c.entity, c.result.Err = e.model.parseEntity(parts)
 		index[id] = len(changes)
 		changes = append(changes, c)
 	}
-	e.locate(ctx, changes)
+	e.resolveHosts(ctx, changes)
 	for i := range changes {
 		if c := &changes[i]; c.result.Err == nil {
 			c.result.Err = e.model.checkOps(c.entity, c.ops)
@@ -126,7 +126,7 @@ func (e *Enforcer) commitChanges(ctx context.Context, now time.Time, validated [
 // value yields no setting, so it does not turn base quotas into an override.
 func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) Limits) []Setting {
 	e.mu.RLock()
-	base, used := e.base, e.held // SetBase replaces the map and never modifies it
+	base, used := e.base, e.overrideBytes // SetBase replaces the map and never modifies it
 	e.mu.RUnlock()
 	var settings []Setting
 	touched := 0
@@ -163,7 +163,7 @@ func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) Limits) []Se
 func (m *Model) merge(c *change, base Limits) {
 	c.result.Old = m.combine(c.stored, base)
 	c.next = Limits{}
-	if m.whole {
+	if m.overridesAllKeys {
 		maps.Copy(c.next, c.result.Old)
 	} else {
 		maps.Copy(c.next, c.stored)
@@ -172,14 +172,14 @@ func (m *Model) merge(c *change, base Limits) {
 		old, isSet := c.next[op.Key]
 		switch _, inBase := base[op.Key]; {
 		case !op.Remove:
-			if !isSet || old != op.Value || m.whole {
+			if !isSet || old != op.Value || m.overridesAllKeys {
 				c.next[op.Key] = op.Value
 				c.touched++
 			}
 		case isSet:
 			delete(c.next, op.Key)
 			c.touched++
-		case inBase && !m.whole:
+		case inBase && !m.overridesAllKeys:
 			c.reject(kafka.Errorf(kafka.InvalidRequest, "%s of %s comes from the credentials file: change it there", op.Key, c.entity))
 			return
 		}

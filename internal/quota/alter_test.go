@@ -39,7 +39,7 @@ func described(t *testing.T, e *Enforcer, f Filter) string {
 	}
 	var parts []string
 	for _, entry := range entries {
-		text := show(entry.Components) + ":"
+		text := formatComponents(entry.Components) + ":"
 		for _, v := range entry.Values {
 			text += fmt.Sprintf(" %s=%g", v.Key, v.Value)
 		}
@@ -63,14 +63,14 @@ func TestAlterRefusals(t *testing.T) {
 		{"empty type", []Component{{}}, nil, 42, `unhandled entity type ""`},
 		{"empty name", []Component{{Type: "user", Name: &empty}}, nil, 42, "empty user unsupported"},
 		{"empty ip", []Component{{Type: "ip", Name: &empty}}, nil, 42, "empty ip unsupported"},
-		{"client-id", []Component{named("client-id", "c1")}, nil, 42, `client-id "c1" cannot have a quota of its own, only one named user can (quota.model=kafka`},
+		{"client-id", []Component{named("client-id", "c1")}, nil, 42, `quotas for client-id "c1" require starting the broker with quota.model=kafka`},
 		{"ip", []Component{named("ip", "1.2.3.4")}, nil, 42, "quota.model=kafka"},
 		{"default user", []Component{{Type: "user"}}, nil, 42, "user-default cannot"},
 		{"user and client-id", append(user("u"), named("client-id", "c")), nil, 42, "quota.model=kafka"},
 		{"two users", append(user("a"), user("b")...), nil, 42, "quota.model=kafka"},
 		{"entity before ops", []Component{named("client-id", "c")}, []Op{set("bogus", 1)}, 42, "client-id"},
 		{"unknown key", user("u"), []Op{set("bogus", 1)}, 40, `unknown quota key "bogus"`},
-		{"key of the other model", user("u"), []Op{set(kafka.ControllerMutationRate, 1)}, 40, `unknown quota key "controller_mutation_rate" (quota.model=kafka has it): users take producer_byte_rate, `},
+		{"key of the other model", user("u"), []Op{set(kafka.ControllerMutationRate, 1)}, 40, `unknown quota key "controller_mutation_rate" (requires quota.model=kafka); valid keys for users: producer_byte_rate, `},
 		{"unknown key removed", user("u"), []Op{remove("bogus")}, 40, `unknown quota key "bogus"`},
 		{"scram mechanism as key", user("u"), []Op{set("SCRAM-SHA-256", 1)}, 40, "SCRAM-SHA-256"},
 		{"mutation rate", user("u"), []Op{set("controller_mutation_rate", 1)}, 40, "controller_mutation_rate"},
@@ -79,7 +79,7 @@ func TestAlterRefusals(t *testing.T) {
 		{"first fault first", user("u"), []Op{set("producer_byte_rate", -1), set("bogus", 1)}, 42, "producer_byte_rate=-1"},
 		{"set twice", user("u"), []Op{set("producer_byte_rate", 1), set("producer_byte_rate", 2)}, 42, "duplicate quota key producer_byte_rate"},
 		{"set and removed", user("u"), []Op{set("producer_byte_rate", 1), remove("producer_byte_rate")}, 42, "duplicate"},
-		{"good beside bad", user("u"), []Op{set("producer_byte_rate", 5), set("consumer_byte_rate", 0)}, 42, "consumer_byte_rate=0 is not a quota: it must be above zero"},
+		{"good beside bad", user("u"), []Op{set("producer_byte_rate", 5), set("consumer_byte_rate", 0)}, 42, "invalid quota consumer_byte_rate=0: it must be above zero"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			e := newEnforcer()
@@ -257,7 +257,7 @@ func TestAlterManyEntries(t *testing.T) {
 	}, false)
 	var got []string
 	for _, r := range results {
-		got = append(got, fmt.Sprintf("%s %d", show(r.Components), code(r.Err)))
+		got = append(got, fmt.Sprintf("%s %d", formatComponents(r.Components), code(r.Err)))
 	}
 	want := []string{`user "a" 0`, `user "x", client-id "c" 42`, `user "b" 42`, `user "d" 42`, `user "c" 0`}
 	if diff := cmp.Diff(want, got); diff != "" {

@@ -100,7 +100,7 @@ func BenchmarkClient(b *testing.B) {
 	i := 0
 	for b.Loop() {
 		i = (i + 31337) % users
-		e.find(names[i], "c", &buckets)
+		e.findBuckets(names[i], "c", &buckets)
 	}
 }
 

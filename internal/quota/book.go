@@ -1,31 +1,30 @@
 package quota
 
-// book is what is kept about a bucket beside its balance; most have none. It
-// is guarded by the Enforcer's mu.
-type book struct {
-	moved     totals // what was counted under levels before this one
+// bucketStats holds statistics that unused buckets do not need. It is guarded by
+// Enforcer.mu.
+type bucketStats struct {
+	retired   totals // counted under earlier precedence levels
 	rates     *rateHistory
 	throttles *throttleHistory
 }
 
-// books is the bucket's book for writing.
-func (b *bucket) books() *book {
-	if b.book == nil {
-		b.book = &book{}
+func (b *bucket) ensureStats() *bucketStats {
+	if b.stats == nil {
+		b.stats = &bucketStats{}
 	}
-	return b.book
+	return b.stats
 }
 
-// underLevel is what was counted under the present level.
+// underLevel returns the part of t counted under the current level.
 func (b *bucket) underLevel(t totals) totals {
-	if b.book == nil {
+	if b.stats == nil {
 		return t
 	}
-	return t.minus(b.book.moved)
+	return t.minus(b.stats.retired)
 }
 
-// setLevel has the decisions to come counted under another level. A bucket
-// that loses its limit keeps the level: nothing is decided without one.
+// setLevel attributes future checks to level i. A bucket that loses its limit keeps its
+// level, since it makes no more checks.
 func (b *bucket) setLevel(i int8) {
 	if b.level != i {
 		b.leaveLevel()
@@ -33,12 +32,12 @@ func (b *bucket) setLevel(i int8) {
 	}
 }
 
-// leaveLevel hands what was counted so far to the level's sum.
+// leaveLevel moves the counts under the current level to the meter.
 func (b *bucket) leaveLevel() {
 	if b.level == noLevel {
 		return
 	}
 	t := b.totals()
-	b.meter.moved[b.level] = b.meter.moved[b.level].plus(b.underLevel(t))
-	b.books().moved = t
+	b.meter.retired[b.level] = b.meter.retired[b.level].plus(b.underLevel(t))
+	b.ensureStats().retired = t
 }

@@ -5,53 +5,53 @@ import (
 	"time"
 )
 
-// bucket is the balance of one owner of one kind, with its counters. It
-// fills two cache lines, so that neighbours do not disturb each other.
+// bucket is the token bucket and the counters of one owner and Kind. It fills exactly
+// two cache lines to avoid false sharing.
 type bucket struct {
-	// word is the moment, in ticks, at which the balance is zero: below now
-	// it is credit, never more than the burst; above now it is debt. While
-	// there is no limit it is the moment of the last charge.
-	word  atomic.Int64
-	limit atomic.Pointer[rateLimit]
+	// zeroAt is the time, in ticks, at which the balance is zero. A past time is credit,
+	// up to the burst; a future time is debt. Without a limit it is the time of the last
+	// charge.
+	zeroAt atomic.Int64
+	limit  atomic.Pointer[rateLimit]
 
-	tally tally
+	usage usageCounter
 
-	// What follows is touched only when a request is throttled. A decision is
-	// counted by each quota that makes it; an announcement only by the one
-	// whose throttle the client is told.
-	denied        atomic.Int64 // decisions
-	throttled     atomic.Int64 // announcements
-	throttleNanos atomic.Int64 // announced, in all
+	// These change only when requests are throttled. Every quota that a request exceeds
+	// counts in exceeded, but only the one whose throttle is sent to the client counts
+	// in throttled.
+	exceeded      atomic.Int64
+	throttled     atomic.Int64
+	throttleNanos atomic.Int64 // sum of announced throttles
 	throttledAt   atomic.Int64 // ticks
-	lastMillis    atomic.Int32 // announced last
-	muted         atomic.Int32 // connections, now
+	lastMillis    atomic.Int32 // the last announced throttle
+	muted         atomic.Int32 // connections currently muted
 	joined        atomic.Int32 // new connections since the bucket was last out of debt
 
-	// level is the last one that set a limit here, named that there was one:
-	// from then on the bucket is accounted for, until it is forgotten. Both
-	// are guarded by the Enforcer's mu, as is book.
-	level int8
-	named bool
+	// level is the precedence level that last set a limit. hadLimit records that there
+	// was one, and keeps the bucket in the statistics until it is evicted. Enforcer.mu
+	// guards both, and stats.
+	level    int8
+	hadLimit bool
 
-	line  line   // of the fetches that wait
-	meter *meter // shared by the buckets of a kind
-	book  *book  // nil: empty
+	schedule fetchSchedule
+	meter    *meter       // shared by the buckets of a kind
+	stats    *bucketStats // allocated on first use
 }
 
 func newBucket(m *meter, r rule, now int64) *bucket {
 	b := &bucket{meter: m, level: noLevel}
-	b.word.Store(now)
+	b.zeroAt.Store(now)
 	b.limit.Store(newLimit(m, unlimited, r, now))
 	return b
 }
 
-// charge takes n units, whatever the balance, and says how long the charged
-// request has to wait until the balance is back at zero.
+// charge takes n units regardless of the balance, and returns the throttle that repays
+// the debt.
 func (b *bucket) charge(n int, now int64) Throttle {
 	lim := b.limit.Load()
 	if lim.isUnlimited() {
 		b.count(0, n)
-		b.pass(now)
+		b.touch(now)
 		return Throttle{}
 	}
 	zero := b.add(lim, lim.cost(n), now)
@@ -59,132 +59,129 @@ func (b *bucket) charge(n int, now int64) Throttle {
 	if zero-now < msTicks {
 		return Throttle{}
 	}
-	return b.deny(lim, zero, now)
+	return b.throttle(lim, zero, now)
 }
 
-// leastDebt is the least debt, in ticks, that is not an error of rounding.
-const leastDebt = msTicks / 1000
+// minDebt is the smallest debt, in ticks, that is not a rounding error.
+const minDebt = msTicks / 1000
 
-// takeUnless takes n units, unless the bucket owes least ticks or more, or would
-// with some of them; then it takes none and the Throttle says until when it would.
-func (b *bucket) takeUnless(least int64, some, n int, now int64) (t Throttle, ok bool) {
+// tryCharge takes n units unless the debt plus the cost of required units reaches
+// threshold ticks. In that case it takes nothing and returns the throttle that repays
+// that amount.
+func (b *bucket) tryCharge(threshold int64, required, n int, now int64) (t Throttle, ok bool) {
 	for {
-		lim, old := b.limit.Load(), b.word.Load()
+		lim, old := b.limit.Load(), b.zeroAt.Load()
 		if lim.isUnlimited() {
 			b.count(0, n)
-			b.pass(now)
+			b.touch(now)
 			return Throttle{}, true
 		}
-		zero := lim.settled(old, now)
-		if owed := zero + lim.cost(some); owed-now >= least {
+		zero := lim.clampToBurst(old, now)
+		if paidAt := zero + lim.cost(required); paidAt-now >= threshold {
 			b.count(1, 0)
-			return b.deny(lim, owed, now), false
+			return b.throttle(lim, paidAt, now), false
 		}
-		if b.word.CompareAndSwap(old, min(zero+lim.cost(n), now+lim.deepest)) {
+		if b.zeroAt.CompareAndSwap(old, min(zero+lim.cost(n), now+lim.maxDebt)) {
 			b.count(1, n)
 			return Throttle{}, true
 		}
 	}
 }
 
-// add moves the moment of zero by cost and gives the new one.
+// add advances zeroAt by cost and returns the new value.
 func (b *bucket) add(lim *rateLimit, cost, now int64) int64 {
 	for {
-		old := b.word.Load()
-		zero := lim.settled(old, now) + cost
-		if zero-now > lim.deepest {
-			zero = now + lim.deepest
+		old := b.zeroAt.Load()
+		zero := lim.clampToBurst(old, now) + cost
+		if zero-now > lim.maxDebt {
+			zero = now + lim.maxDebt
 		}
-		if b.word.CompareAndSwap(old, zero) {
+		if b.zeroAt.CompareAndSwap(old, zero) {
 			return zero
 		}
 	}
 }
 
-// settled is the word with what overflowed a full bucket taken off.
-func (l *rateLimit) settled(word, now int64) int64 {
-	if full := now - l.burst; word-full < 0 {
+// clampToBurst returns zeroAt without any credit beyond a full bucket.
+func (l *rateLimit) clampToBurst(zeroAt, now int64) int64 {
+	if full := now - l.burst; zeroAt-full < 0 {
 		return full
 	}
-	return word
+	return zeroAt
 }
 
-// pass remembers when a bucket without a limit was used. A limit that is set
-// in the same moment has its own idea of the word and wins.
-func (b *bucket) pass(now int64) {
+// touch records the use of an unlimited bucket. A concurrent setLimit wins the race for
+// zeroAt.
+func (b *bucket) touch(now int64) {
 	b.meter.unlimited.Add(1)
-	if old := b.word.Load(); b.limit.Load().isUnlimited() && now-old > 0 {
-		b.word.CompareAndSwap(old, now)
+	if old := b.zeroAt.Load(); b.limit.Load().isUnlimited() && now-old > 0 {
+		b.zeroAt.CompareAndSwap(old, now)
 	}
 }
 
-// waiting is how many connections are muted.
-func (b *bucket) waiting() int64 { return int64(b.muted.Load()) }
+func (b *bucket) mutedCount() int64 { return int64(b.muted.Load()) }
 
-// deny makes the throttle of a request that owes until the moment owed, and
-// counts the decision.
-func (b *bucket) deny(lim *rateLimit, owed, now int64) Throttle {
-	b.denied.Add(1)
-	return Throttle{bucket: b, limit: lim, owed: owed, at: now}
+// throttle counts an exceeded quota and returns a Throttle that lasts until paidAt.
+func (b *bucket) throttle(lim *rateLimit, paidAt, now int64) Throttle {
+	b.exceeded.Add(1)
+	return Throttle{bucket: b, limit: lim, paidAt: paidAt, at: now}
 }
 
-// announce counts a throttle that a client is told.
+// announce counts a throttle that is sent to a client.
 func (b *bucket) announce(t Throttle) {
 	nanos := t.wait() >> tickShift
 	b.throttleNanos.Add(nanos)
 	b.lastMillis.Store(t.Millis())
 	b.throttledAt.Store(t.at)
 	b.throttled.Add(1) // last: a reader that sees the count also sees the time
-	b.meter.waits.observe(nanos)
+	b.meter.throttles.observe(nanos)
 }
 
-// setLimit puts another rate in force. The units owed, or in credit, stay
-// the same; a bucket that had no limit starts full; without a limit nothing is
-// owed. Callers take turns. A charge that runs beside it may be costed at the
-// old rate: one per core at most.
+// setLimit changes the rate and preserves the debt or credit in units. A previously
+// unlimited bucket starts full, and removing the limit clears the debt. Callers must
+// serialize. A concurrent charge may be priced at the old rate, at most one per core.
 func (b *bucket) setLimit(rate float64, r rule, now int64) {
 	old := b.limit.Load()
 	if old.rate == rate {
 		return
 	}
 	lim := newLimit(b.meter, rate, r, now)
-	b.named = true
+	b.hadLimit = true
 	b.limit.Store(lim)
 	for {
-		word := b.word.Load()
-		if b.word.CompareAndSwap(word, old.carry(lim, word, now)) {
+		zeroAt := b.zeroAt.Load()
+		if b.zeroAt.CompareAndSwap(zeroAt, old.convert(lim, zeroAt, now)) {
 			break
 		}
 	}
-	b.line.carry(old, lim, now)
+	b.schedule.rescale(old, lim, now)
 	old.next.Store(lim)
 }
 
-// carry is the word under the limit to, when it was word under l.
-func (l *rateLimit) carry(to *rateLimit, word, now int64) int64 {
+// convert translates zeroAt from l to another limit.
+func (l *rateLimit) convert(to *rateLimit, zeroAt, now int64) int64 {
 	switch {
 	case to.isUnlimited():
 		return now
 	case l.isUnlimited():
 		return now - to.burst
 	}
-	return l.rescale(to, l.settled(word, now), now)
+	return l.rescale(to, l.clampToBurst(zeroAt, now), now)
 }
 
-// debt is what the bucket owes, in units.
+// debt returns the debt in units.
 func (b *bucket) debt(now int64) float64 {
 	lim := b.limit.Load()
-	owed := b.word.Load() - now
+	owed := b.zeroAt.Load() - now
 	if lim.isUnlimited() || owed <= 0 {
 		return 0
 	}
 	return float64(owed) / lim.perUnit
 }
 
-// idle is how long the bucket has been full, or without a charge when it has
-// no limit.
+// idle returns how long the bucket has been full or, if it is unlimited, unused.
 func (b *bucket) idle(now int64) time.Duration {
-	span := now - b.word.Load()
+	span := now - b.zeroAt.Load()
 	if lim := b.limit.Load(); !lim.isUnlimited() {
 		span -= lim.burst
 	}

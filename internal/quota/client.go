@@ -6,47 +6,44 @@ import (
 	"time"
 )
 
-// Client is a connection's handle on the buckets it is charged to. Charge may
-// be called together with everything; Take and Settle belong to the
-// connection's goroutine.
+// Client caches the buckets that one connection is charged to. Charge is safe for
+// concurrent use. Only the connection's goroutine may call Take and Grant.Settle.
 type Client struct {
 	enforcer *Enforcer
-	clock    clock // the enforcer's, at hand
-	// generation is the one of the table that the buckets are of. It is
-	// stored after them.
+	clock    clock // a copy of the enforcer's
+	// generation is the Enforcer.generation at which buckets was looked up. It is stored
+	// after buckets.
 	generation atomic.Uint64
 	buckets    [kinds]atomic.Pointer[bucket] // nil: no quota
-	turn       turn                          // of the connection's fetches
+	slot       fetchSlot                     // place in the fetch schedule
 
 	user, clientID string
-	mu             sync.Mutex // binds one at a time
+	mu             sync.Mutex // serializes bind
 }
 
-// Client is the handle for a connection that speaks for user with that
-// client id; a null client id is the empty one.
+// Client returns a Client for one connection. Pass "" for a null client ID.
 func (e *Enforcer) Client(user, clientID string) *Client {
 	c := &Client{enforcer: e, clock: e.clock, user: user, clientID: clientID}
 	c.bind()
 	return c
 }
 
-// Charge takes units, bytes of Produce and Fetch, from the balance, which may go
-// below zero, and gives the throttle that pays the whole debt.
+// Charge takes n units from the balance, which may become negative, and returns the
+// throttle that repays the whole debt.
 func (c *Client) Charge(k Kind, n int, now time.Time) Throttle {
 	b := c.bucket(k)
 	if b == nil {
-		return c.enforcer.meters[k].free(n)
+		return c.enforcer.meters[k].countUnlimited(n)
 	}
 	return b.charge(n, c.clock.ticks(now))
 }
 
-// Take asks for up to want bytes to hand out. It takes at most what the
-// balance holds, in one step, so that the connections that ask in the same
-// moment do not all get the whole of it.
+// Take reserves up to want bytes for a fetch, limited by the balance. The reservation is
+// atomic, so concurrent fetches do not each get the full balance.
 func (c *Client) Take(k Kind, want int, now time.Time) Grant {
 	g := Grant{Bytes: max(want, 0)}
 	if b := c.bucket(k); b != nil {
-		g = b.take(&c.turn, g.Bytes, c.clock.ticks(now))
+		g = b.take(&c.slot, g.Bytes, c.clock.ticks(now))
 	}
 	g.client, g.kind = c, k
 	return g
@@ -59,7 +56,7 @@ func (c *Client) bucket(k Kind) *bucket {
 	return c.buckets[k].Load()
 }
 
-// bind finds the client's buckets as of the current generation.
+// bind looks up the client's buckets for the current generation.
 func (c *Client) bind() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -106,7 +106,7 @@ func TestConcurrentCharges(t *testing.T) {
 		t.Errorf("counted %+v", got)
 	}
 	f := e.accounts.get(kafka.UserEntity("u")).buckets[Fetch]
-	if owed, ahead := f.word.Load()-e.ticksOf(now), f.line.ahead.Load(); owed > -secTicks+msTicks || ahead != 0 {
+	if owed, ahead := f.zeroAt.Load()-e.ticksOf(now), f.schedule.excess.Load(); owed > -secTicks+msTicks || ahead != 0 {
 		t.Errorf("fetch owes %d ticks and %d bytes are reserved after all was given back", owed, ahead)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// The ways a filter component matches (KIP-546).
+// Match types of a filter component (KIP-546).
 const (
 	MatchExact   int8 = 0
 	MatchDefault int8 = 1
@@ -19,31 +19,30 @@ const (
 type FilterComponent struct {
 	Type  string
 	Match int8
-	Name  *string // for MatchExact alone
+	Name  *string // only with MatchExact
 }
 
-// Filter chooses entities: those that match every component.
+// Filter selects the entities that match every component.
 type Filter struct {
 	Components []FilterComponent
-	Strict     bool // nothing but the types of the components
+	Strict     bool // exclude entities that have other component types
 }
 
-// Value is one key with its value.
+// Value is a quota key and its value.
 type Value struct {
 	Key   string
 	Value float64
 }
 
-// Entry is an entity with the values in force for it, sorted by key.
+// Entry is an entity and its effective quotas, sorted by key.
 type Entry struct {
 	Components []Component
 	Values     []Value
 }
 
-// Describe gives the entities that match, sorted by name, with what is in
-// force for each: the override, else what the credentials file gives. A
-// malformed filter is an InvalidRequest error, or UnsupportedVersion for an
-// unknown entity type.
+// Describe returns the matching entities and their effective quotas, sorted by name. A
+// malformed filter fails with InvalidRequest, and an unknown entity type with
+// UnsupportedVersion.
 func (e *Enforcer) Describe(f Filter) ([]Entry, error) {
 	if err := e.model.checkFilter(f); err != nil {
 		return nil, err
@@ -67,7 +66,7 @@ func (l Limits) values() []Value {
 	return values
 }
 
-// checkFilter gives the first fault, component by component.
+// checkFilter returns the first error in component order.
 func (m *Model) checkFilter(f Filter) error {
 	seen := map[string]bool{}
 	for _, c := range f.Components {
@@ -104,10 +103,10 @@ func (c FilterComponent) check() error {
 	return nil
 }
 
-// matching are the entities the filter chooses, sorted.
+// matching returns the entities that f selects, sorted.
 func (e *Enforcer) matching(f Filter) []kafka.Entity {
 	if e.model.strict && f.Strict {
-		if one, ok := f.one(); ok {
+		if one, ok := f.singleEntity(); ok {
 			return []kafka.Entity{one}
 		}
 	}
@@ -117,13 +116,13 @@ func (e *Enforcer) matching(f Filter) []kafka.Entity {
 			chosen = append(chosen, entity)
 		}
 	}
-	slices.SortFunc(chosen, compare)
+	slices.SortFunc(chosen, compareEntities)
 	return chosen
 }
 
-// one is the only entity that a strict filter can choose, if it leaves nothing
-// open.
-func (f Filter) one() (kafka.Entity, bool) {
+// singleEntity returns the only entity that a strict filter can select. It reports false
+// if a component has MatchAny.
+func (f Filter) singleEntity() (kafka.Entity, bool) {
 	parts := make([]Component, 0, len(f.Components))
 	for _, c := range f.Components {
 		if c.Match == MatchAny {
@@ -157,7 +156,7 @@ func nameOf(e kafka.Entity, kind string) kafka.EntityName {
 	return e.IP
 }
 
-// entities are all that have a setting.
+// entities returns every entity with a base quota or an override.
 func (e *Enforcer) entities() []kafka.Entity {
 	all := make([]kafka.Entity, 0, len(e.base)+e.overridden)
 	for entity := range e.base {
@@ -171,21 +170,21 @@ func (e *Enforcer) entities() []kafka.Entity {
 	return all
 }
 
-// compare sorts addresses after the others, defaults after the named ones, and
-// these by name, a user's own before its clients'.
-func compare(a, b kafka.Entity) int {
+// compareEntities sorts ip entities last and defaults after named entities. It then
+// sorts by name, with a user before its (user, client ID) pairs.
+func compareEntities(a, b kafka.Entity) int {
 	return cmp.Or(
-		order(b.IP.Present, a.IP.Present),
-		order(!hasDefault(a), !hasDefault(b)),
-		order(a.User.Present, b.User.Present),
+		trueFirst(b.IP.Present, a.IP.Present),
+		trueFirst(!hasDefault(a), !hasDefault(b)),
+		trueFirst(a.User.Present, b.User.Present),
 		compareNames(a.User, b.User),
 		compareNames(a.ClientID, b.ClientID),
 		compareNames(a.IP, b.IP),
 	)
 }
 
-// order puts what is so before what is not.
-func order(a, b bool) int {
+// trueFirst compares booleans so that true sorts first.
+func trueFirst(a, b bool) int {
 	switch {
 	case a == b:
 		return 0
@@ -198,5 +197,5 @@ func order(a, b bool) int {
 func hasDefault(e kafka.Entity) bool { return e.User.Default || e.ClientID.Default || e.IP.Default }
 
 func compareNames(a, b kafka.EntityName) int {
-	return cmp.Or(order(!a.Present, !b.Present), order(!a.Default, !b.Default), strings.Compare(a.Name, b.Name))
+	return cmp.Or(trueFirst(!a.Present, !b.Present), trueFirst(!a.Default, !b.Default), strings.Compare(a.Name, b.Name))
 }

@@ -14,48 +14,48 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Enforcer knows the quotas in force and holds the buckets they are paid
-// from. Everything but Run may be called at any time, from anywhere.
+// Enforcer holds the active quotas and their token buckets. It is safe for concurrent
+// use, except for SetStore and Run, which are called once.
 type Enforcer struct {
-	model   Model
-	options Options
-	log     *zap.Logger
-	clock   clock
-	meters  [kinds]*meter
-	gates   gates
-	lookup  func(ctx context.Context, network, host string) ([]netip.Addr, error)
-	warned  sync.Once    // that alterations do not last
-	exempt  atomic.Int64 // nanoseconds of work that nobody is charged
-	refused atomic.Int64 // connections, by a quota of their address
+	model         Model
+	options       Options
+	log           *zap.Logger
+	clock         clock
+	meters        [kinds]*meter
+	accept        acceptLimiter
+	lookup        func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	warned        sync.Once    // that overrides are not persisted
+	exemptNanos   atomic.Int64 // request time exempt from quotas
+	rejectedConns atomic.Int64 // by ip quotas
 
 	_ [64]byte
-	// generation counts the changes of who pays from which bucket. Every
-	// charge reads it, so it has a cache line of its own.
+	// generation increases whenever a client may map to different buckets. Every charge
+	// reads it, so it has its own cache line.
 	generation atomic.Uint64
 	_          [64]byte
 
 	store             Store        // nil: overrides exist only here
-	altering          sync.Mutex   // serializes Alter when there is no store
+	alterMu           sync.Mutex   // serializes Alter when there is no store
 	applied, rejected atomic.Int64 // AlterClientQuotas entries
 
-	mu         sync.RWMutex
-	base       map[kafka.Entity]Limits
-	addresses  map[kafka.Entity]netip.Addr // of the ip entities with overrides
-	held       int                         // what all overrides count (room.go)
-	overridden int                         // accounts with an override
-	accounts   *accounts
-	aliases    map[netip.Addr][]kafka.Entity // the ip entities that mean an address
-	settings   [maxLevels]int                // accounts with limits, by level
-	valued     [kinds]int                    // accounts with a limit of the kind
-	swept      int                           // where the sweep goes on
+	mu            sync.RWMutex
+	base          map[kafka.Entity]Limits
+	addresses     map[kafka.Entity]netip.Addr // what each named ip entity resolved to
+	overrideBytes int                         // sum of overrideSize
+	overridden    int                         // accounts with an override
+	accounts      *accounts
+	aliases       map[netip.Addr][]kafka.Entity // inverse of addresses
+	countByLevel  [maxLevels]int                // configured accounts
+	countByKind   [kinds]int                    // accounts with their own limit
+	sweepCursor   int                           // index in accounts.all
 
 	scrapeMu sync.Mutex    // serializes scrapes
 	overflow [kinds]totals // counters of the series labeled kafka.OtherLabel; guarded like account.series
 
-	working atomic.Bool // valued[Request] > 0
+	hasRequestQuotas atomic.Bool // countByKind[Request] > 0
 }
 
-// New makes an Enforcer without quotas.
+// New returns an Enforcer without quotas. reg may be nil.
 func New(m Model, o Options, log *zap.Logger, reg prometheus.Registerer) *Enforcer {
 	e := &Enforcer{
 		model:     m,
@@ -71,7 +71,7 @@ func New(m Model, o Options, log *zap.Logger, reg prometheus.Registerer) *Enforc
 	for k := range e.meters {
 		e.meters[k] = newMeter(Kind(k), e.clock)
 	}
-	e.gates.meter = newMeter(Connection, e.clock)
+	e.accept.meter = newMeter(Connection, e.clock)
 	if reg != nil {
 		reg.MustRegister(collector{e})
 	}
@@ -80,8 +80,7 @@ func New(m Model, o Options, log *zap.Logger, reg prometheus.Registerer) *Enforc
 
 func (e *Enforcer) ticksOf(now time.Time) int64 { return e.clock.ticks(now) }
 
-// Run forgets who is idle and samples rates for Status and the metrics, until
-// ctx ends.
+// Run samples rates and evicts idle accounts until ctx ends.
 func (e *Enforcer) Run(ctx context.Context) error {
 	second := time.NewTicker(time.Second)
 	defer second.Stop()
@@ -91,7 +90,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 			return nil
 		case now := <-second.C:
 			at := e.ticksOf(now)
-			e.sample(at, n%pauseSeconds == 0)
+			e.sample(at, n%throttleSampleSeconds == 0)
 			e.sweep(at)
 		}
 	}

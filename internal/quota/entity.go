@@ -9,14 +9,14 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Component is one part of an entity as it is named on the wire.
+// Component is one part of an entity in a request or response.
 type Component struct {
 	Type string
 	Name *string // nil: the default entity of the type
 }
 
-// distinct are the components with each type once. Where the model has entities
-// of several, the last name of a type wins, as it does in Kafka.
+// distinct removes repeated types, keeping the last name as Kafka does. The user model
+// keeps them all and rejects the entity later.
 func (m *Model) distinct(all []Component) []Component {
 	if m.usersOnly {
 		return all
@@ -34,10 +34,10 @@ func (m *Model) distinct(all []Component) []Component {
 	return out
 }
 
-// entity judges the components of an entity that is to be altered.
-func (m *Model) entity(components []Component) (kafka.Entity, *kafka.Error) {
+// parseEntity validates the components of an AlterClientQuotas entry.
+func (m *Model) parseEntity(components []Component) (kafka.Entity, *kafka.Error) {
 	if len(components) == 0 {
-		return kafka.Entity{}, kafka.Errorf(kafka.InvalidRequest, "an entity needs a component: %s", m.takes())
+		return kafka.Entity{}, kafka.Errorf(kafka.InvalidRequest, "an entity needs a component: %s", m.validComponents())
 	}
 	for _, c := range components {
 		if !slices.Contains(m.types, c.Type) {
@@ -51,22 +51,21 @@ func (m *Model) entity(components []Component) (kafka.Entity, *kafka.Error) {
 	switch {
 	case m.usersOnly && (len(components) > 1 || e != kafka.UserEntity(e.User.Name)):
 		return e, kafka.Errorf(kafka.InvalidRequest,
-			"%s cannot have a quota of its own, only one named user can (%s allows the others)", show(components), m.allows)
+			"quotas for %s require starting the broker with %s; the user model supports only named users", formatComponents(components), m.alternative)
 	case e.IP.Present && len(components) > 1:
-		return e, kafka.Errorf(kafka.InvalidRequest, "Invalid quota entity combination: an ip stands alone, not in %s", show(components))
+		return e, kafka.Errorf(kafka.InvalidRequest, "Invalid quota entity combination: ip cannot be combined with user or client-id (got %s)", formatComponents(components))
 	}
 	return e, nil
 }
 
-// takes names the components of an entity.
-func (m *Model) takes() string {
+func (m *Model) validComponents() string {
 	if m.usersOnly {
 		return "user with a name"
 	}
 	return "user, client-id, both, or ip"
 }
 
-// entityOf is the entity that components of known types name.
+// entityOf converts components of known types to an entity.
 func entityOf(components []Component) kafka.Entity {
 	var e kafka.Entity
 	for _, c := range components {
@@ -86,9 +85,9 @@ func entityOf(components []Component) kafka.Entity {
 	return e
 }
 
-// show names components for a message: "client-id c1, user-default", the default of client ids as
-// client-default.
-func show(components []Component) string {
+// formatComponents formats components for an error message, for example `user "alice",
+// client-default`.
+func formatComponents(components []Component) string {
 	var parts []string
 	for _, c := range components {
 		if c.Name == nil {
@@ -100,8 +99,8 @@ func show(components []Component) string {
 	return strings.Join(parts, ", ")
 }
 
-// identity is equal for equal entities, whatever the order of components.
-func identity(components []Component) string {
+// entityKey returns a map key that does not depend on component order.
+func entityKey(components []Component) string {
 	var parts []string
 	for _, c := range components {
 		if c.Name == nil {
@@ -114,7 +113,7 @@ func identity(components []Component) string {
 	return strings.Join(parts, "\n")
 }
 
-// components are those of a stored entity, in Kafka's order.
+// components returns the components of e in Kafka's order.
 func components(e kafka.Entity) []Component {
 	var out []Component
 	add := func(kind string, name kafka.EntityName) {

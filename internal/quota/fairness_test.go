@@ -136,7 +136,7 @@ func TestHerd(t *testing.T) {
 		grants++
 		open = append(open, g)
 	}
-	if granted > mB || grants > strangers+1 {
+	if granted > mB || grants > assumedConsumers+1 {
 		t.Errorf("%d consumers were granted %d bytes of a bucket of %d", grants, granted, mB)
 	}
 	for _, g := range open {
@@ -184,5 +184,5 @@ func TestNewShift(t *testing.T) {
 
 // zeroOf is the word of the bucket.
 func zeroOf(l *load, k Kind) int64 {
-	return l.enforcer.accounts.get(kafka.UserEntity("u")).buckets[k].word.Load()
+	return l.enforcer.accounts.get(kafka.UserEntity("u")).buckets[k].zeroAt.Load()
 }

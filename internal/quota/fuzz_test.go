@@ -80,7 +80,7 @@ func FuzzAlter(f *testing.F) {
 func checkAlter(t *testing.T, e *Enforcer, entries []Alteration) {
 	distinct := map[string]bool{}
 	for _, a := range entries {
-		distinct[identity(e.model.distinct(a.Components))] = true
+		distinct[entityKey(e.model.distinct(a.Components))] = true
 	}
 	results := e.Alter(context.Background(), time.Now(), entries, false)
 	if len(results) != len(distinct) {

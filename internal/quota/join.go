@@ -27,7 +27,7 @@ func (c *Client) Join(k Kind, size int, now time.Time) *Mute {
 	at, queues := c.clock.ticks(now), &b.meter.holds
 	queues.mu.Lock()
 	defer queues.mu.Unlock()
-	lim, debt, queued := b.limit.Load(), b.word.Load()-at, queues.byBucket[b] != nil
+	lim, debt, queued := b.limit.Load(), b.zeroAt.Load()-at, queues.byBucket[b] != nil
 	if lim.isUnlimited() || !queued && debt < msTicks {
 		b.joined.Store(0)
 		return nil
@@ -35,7 +35,7 @@ func (c *Client) Join(k Kind, size int, now time.Time) *Mute {
 	if !queued && b.joined.Add(1) <= maxJoin {
 		return nil
 	}
-	m := c.mute(Throttle{bucket: b, limit: lim, owed: at + max(debt, 0), at: at})
+	m := c.mute(Throttle{bucket: b, limit: lim, paidAt: at + max(debt, 0), at: at})
 	if k != Request {
 		if size == 0 {
 			t := b.totals()
@@ -93,7 +93,7 @@ func (h *holdQueues) remaining(m *Mute, now int64) int64 {
 	if q.releasedSize > 0 {
 		// Wait until the previous request is paid for. It may never have arrived,
 		// so wait no longer than it takes to fill the bucket.
-		untilFull := max(m.bucket.word.Load()-q.releasedAt, 0) + m.limit.burst
+		untilFull := max(m.bucket.zeroAt.Load()-q.releasedAt, 0) + m.limit.burst
 		if gap := min(m.limit.cost(q.releasedSize), untilFull); gap >= msTicks {
 			wait = max(wait, q.releasedAt+gap-now)
 		}

@@ -41,8 +41,8 @@ func TestKafkaRefusals(t *testing.T) {
 		{"V7 before the key", parts("ip=not a host"), []Op{set(producer, 1)}, "is not a valid IP or resolvable host"},
 		{"V8, T7 unknown key", user("u"), []Op{set("bogus", 1)}, `unknown quota key "bogus"`},
 		{"V8 scram mechanism", user("u"), []Op{set("SCRAM-SHA-256", 1)}, "SCRAM-SHA-256"},
-		{"V8, A16 ip key on a user", user("u"), []Op{set(connection, 5)}, `quota key "connection_creation_rate" is one of addresses: users and client ids take producer_byte_rate, `},
-		{"V8, A16 user key on an ip", parts("ip=1.2.3.4"), []Op{set(producer, 5)}, `quota key "producer_byte_rate" is one of users and client ids: addresses take connection_creation_rate`},
+		{"V8, A16 ip key on a user", user("u"), []Op{set(connection, 5)}, `quota key "connection_creation_rate" applies only to IP addresses; valid keys for users and client IDs: producer_byte_rate, `},
+		{"V8, A16 user key on an ip", parts("ip=1.2.3.4"), []Op{set(producer, 5)}, `quota key "producer_byte_rate" applies only to users and client IDs; valid keys for IP addresses: connection_creation_rate`},
 		{"V8 before the value", user("u"), []Op{set("bogus", -1)}, "bogus"},
 		{"A12 good beside bad", user("u"), []Op{set(producer, 5), set("bogus", 1)}, "bogus"},
 		{"V9", parts("user, client-id"), []Op{set(producer, 0)}, "above zero"},
@@ -187,7 +187,7 @@ func TestKafkaEntries(t *testing.T) {
 	}, false)
 	var got []string
 	for _, r := range results {
-		got = append(got, fmt.Sprintf("%s %d", show(r.Components), code(r.Err)))
+		got = append(got, fmt.Sprintf("%s %d", formatComponents(r.Components), code(r.Err)))
 	}
 	want := []string{
 		`user "a" 0`, `user "b" 42`, `client-id "c", user-default 0`, `user "d", client-id "x" 42`, `user "f" 0`, `user "g" 0`,

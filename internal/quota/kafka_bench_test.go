@@ -48,7 +48,7 @@ func BenchmarkLookup(b *testing.B) {
 					user, client = "u", names[i]
 				}
 				e.mu.RLock()
-				e.find(user, client, &buckets)
+				e.findBuckets(user, client, &buckets)
 				e.mu.RUnlock()
 				buckets[Produce].charge(1000, 0)
 			}

@@ -92,11 +92,11 @@ func TestDescribeTable(t *testing.T) {
 			}
 			found := map[string]bool{}
 			for _, entry := range entries {
-				found[show(entry.Components)] = true
+				found[formatComponents(entry.Components)] = true
 			}
 			var got []string
 			for i, entity := range thirteen {
-				if found[show(parts(entity))] {
+				if found[formatComponents(parts(entity))] {
 					got = append(got, fmt.Sprint(i+1))
 				}
 			}
@@ -128,7 +128,7 @@ func TestDescribeOrder(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i, entry := range entries {
-			if got, want := show(entry.Components), show(parts(order[i])); got != want {
+			if got, want := formatComponents(entry.Components), formatComponents(parts(order[i])); got != want {
 				t.Errorf("entity %d is %s, want %s", i, got, want)
 			}
 		}

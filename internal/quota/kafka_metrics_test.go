@@ -114,8 +114,8 @@ func TestKafkaMetrics(t *testing.T) {
 		`kafka_server_produce_throttle_time{client_id="",user="alice"}`:                           2000,
 		`kafka_server_fetch_throttle_time{client_id="c",user="alice"}`:                            0,
 	} {
-		if v, there := got[name]; !there || v != want {
-			t.Errorf("%s is %g (there: %v), want %g", name, v, there, want)
+		if v, exists := got[name]; !exists || v != want {
+			t.Errorf("%s is %g (there: %v), want %g", name, v, exists, want)
 		}
 	}
 	for name := range got {
@@ -252,15 +252,15 @@ func TestWhoGetsASeries(t *testing.T) {
 		t.Errorf("%g bytes are told, %g were charged", charged, bytes)
 	}
 	series := func(name string) bool {
-		_, there := got[fmt.Sprintf(`kaasd_quota_entity_bytes_total{client_id=%q,quota="produce",user=""}`, name)]
-		return there
+		_, exists := got[fmt.Sprintf(`kaasd_quota_entity_bytes_total{client_id=%q,quota="produce",user=""}`, name)]
+		return exists
 	}
 	first := 0
 	for i := range clients {
-		switch there := series(fmt.Sprintf("c%05d", i)); {
-		case there && (i < clients/2 || i >= clients/2+500):
+		switch exists := series(fmt.Sprintf("c%05d", i)); {
+		case exists && (i < clients/2 || i >= clients/2+500):
 			t.Errorf("client %d has a series", i)
-		case there:
+		case exists:
 			first++
 		}
 	}
@@ -302,8 +302,8 @@ func TestKafkaNames(t *testing.T) {
 		name := func(metric string) string { return "kafka_server_" + metric + `{client_id="",user="u"}` }
 		near := func(got map[string]float64, metric string, want float64) {
 			t.Helper()
-			if v, there := got[name(metric)]; !there || v < want*0.94 || v > want*1.06 {
-				t.Errorf("%s is %g (there: %v), want %g", metric, v, there, want)
+			if v, exists := got[name(metric)]; !exists || v < want*0.94 || v > want*1.06 {
+				t.Errorf("%s is %g (there: %v), want %g", metric, v, exists, want)
 			}
 		}
 		got := scrape(t, reg)

@@ -108,7 +108,7 @@ func TestKafkaStatus(t *testing.T) {
 	for _, s := range e.Status(now, StatusFilter{}) {
 		text := strings.ReplaceAll(toJSON(t, s.Entity), "\n", "")
 		for _, quota := range []string{"produce", "fetch", "request", "mutation", "connection"} {
-			if q, there := s.Quotas[quota]; there && q.Limit != nil {
+			if q, exists := s.Quotas[quota]; exists && q.Limit != nil {
 				text += fmt.Sprintf(" %s %g %s %s debt %g throttled %d", quota, *q.Limit, q.Unit, q.Level, q.Debt, q.ThrottledRequests)
 			}
 		}

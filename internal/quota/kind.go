@@ -1,14 +1,14 @@
 package quota
 
-// Kind is what a quota counts. Each has a balance of its own.
+// Kind is the resource that a quota limits. Each kind has its own bucket.
 type Kind uint8
 
 // The kinds of quota.
 const (
-	Produce    Kind = iota // producer_byte_rate: bytes of requests
-	Fetch                  // consumer_byte_rate: bytes of answers
-	Request                // request_percentage: nanoseconds of work
-	Mutation               // controller_mutation_rate: partitions made and deleted
+	Produce    Kind = iota // producer_byte_rate: request bytes
+	Fetch                  // consumer_byte_rate: response bytes
+	Request                // request_percentage: nanoseconds of request time
+	Mutation               // controller_mutation_rate: partitions created and deleted
 	Connection             // connection_creation_rate: connections from an address
 
 	kinds = 5
@@ -16,5 +16,5 @@ const (
 
 var kindNames = [kinds]string{"produce", "fetch", "request", "mutation", "connection"}
 
-// String is the value of the label quota.
+// String returns the value of the "quota" metric label.
 func (k Kind) String() string { return kindNames[k] }

@@ -2,16 +2,16 @@ package quota
 
 import "kaasd/internal/kafka"
 
-// part is how a level names one component of an entity.
-type part uint8
+// matchMode is how a level matches one component of an entity.
+type matchMode uint8
 
 const (
-	absent part = iota
+	absent matchMode = iota
 	byName
 	byDefault
 )
 
-func (p part) of(name string) kafka.EntityName {
+func (p matchMode) of(name string) kafka.EntityName {
 	switch p {
 	case byName:
 		return kafka.Named(name)
@@ -21,7 +21,7 @@ func (p part) of(name string) kafka.EntityName {
 	return kafka.EntityName{}
 }
 
-func partOf(n kafka.EntityName) part {
+func matchModeOf(n kafka.EntityName) matchMode {
 	switch {
 	case !n.Present:
 		return absent
@@ -31,43 +31,42 @@ func partOf(n kafka.EntityName) part {
 	return byName
 }
 
-// level is one step of the precedence: for each key the first level that holds
-// a value decides. The entity that holds it is made of the client's names or of
-// defaults; the owner, whose bucket pays, is of a shape of its own.
+// level is one step of Kafka's quota precedence. For each key, the first level with a
+// value applies. user, clientID and ip describe the entity that stores the value; owner
+// determines which clients share a bucket.
 type level struct {
 	name               string
-	user, clientID, ip part
-	owner              shape
+	user, clientID, ip matchMode
+	owner              ownerType
 }
 
-// levelNone is the level of those whom no setting limits.
+// levelNone is the level reported for clients without a quota.
 const levelNone = "none"
 
-// noLevel stands for it, and for an entity the model has not, in place of an
-// index.
+// noLevel is the index for levelNone and for entities that the model does not support.
 const noLevel int8 = -1
 
 func (l *level) stored(user, clientID string) kafka.Entity {
 	return kafka.Entity{User: l.user.of(user), ClientID: l.clientID.of(clientID)}
 }
 
-// own says whether the entity that holds the value is the owner as well.
-func (l *level) own() bool {
+// ownsBucket reports whether the entity that stores the value also owns the bucket.
+func (l *level) ownsBucket() bool {
 	return l.user != byDefault && l.clientID != byDefault && l.ip != byDefault
 }
 
-// reaches says whether the level can decide for an owner: it asks for no name
-// that its clients do not have in common.
-func (l *level) reaches(owner kafka.Entity) bool {
+// appliesTo reports whether the level can apply to all clients of owner, that is,
+// whether it needs only names that they share.
+func (l *level) appliesTo(owner kafka.Entity) bool {
 	return l.ip == absent &&
 		(l.user != byName || owner.User.Present) && (l.clientID != byName || owner.ClientID.Present)
 }
 
-// levelOf is the level whose settings are kept under such an entity.
+// levelOf returns the level whose quotas are stored under e, or noLevel.
 func (m *Model) levelOf(e kafka.Entity) int8 {
 	for i := range m.levels {
 		l := &m.levels[i]
-		if l.user == partOf(e.User) && l.clientID == partOf(e.ClientID) && l.ip == partOf(e.IP) {
+		if l.user == matchModeOf(e.User) && l.clientID == matchModeOf(e.ClientID) && l.ip == matchModeOf(e.IP) {
 			return int8(i)
 		}
 	}
@@ -76,12 +75,12 @@ func (m *Model) levelOf(e kafka.Entity) int8 {
 
 func (m *Model) levelName(i int8) string { return m.levels[i].name }
 
-// decide walks the levels for a client: for each kind the account of the entity
-// whose value applies, or nil. The caller holds mu.
-func (e *Enforcer) decide(user, clientID string) (by [kinds]*account) {
+// matchClient returns, for each kind, the account whose quota applies to a client, or
+// nil. The caller holds mu.
+func (e *Enforcer) matchClient(user, clientID string) (by [kinds]*account) {
 	for i := range e.model.levels {
 		l := &e.model.levels[i]
-		if e.settings[i] == 0 || l.ip != absent {
+		if e.countByLevel[i] == 0 || l.ip != absent {
 			continue
 		}
 		a := e.accounts.get(l.stored(user, clientID))
@@ -97,16 +96,16 @@ func (e *Enforcer) decide(user, clientID string) (by [kinds]*account) {
 	return by
 }
 
-// judge finds whose value is the limit of an owner's bucket. It is nobody's
-// where this owner is not whom its clients pay at. The walk is that of a client
-// that nobody names: what is said of a name is said of a bucket of its own. The
-// caller holds mu.
-func (e *Enforcer) judge(owner kafka.Entity, k Kind) (by *account) {
-	shape := shapeOf(owner)
-	switch shape {
-	case ofAddress:
-		return e.judgeAddress(owner)
-	case ofNobody: // pays for those for whom there was no room
+// matchOwner returns the account whose quota limits owner's bucket. It skips levels that
+// need a name the owner lacks, since clients matched there use another bucket. It
+// returns nil if no quota applies or if the quota assigns the clients to another type of
+// owner. The caller holds mu.
+func (e *Enforcer) matchOwner(owner kafka.Entity, k Kind) (by *account) {
+	typ := ownerTypeOf(owner)
+	switch typ {
+	case ownerAddress:
+		return e.matchAddressOwner(owner)
+	case ownerNone: // the overflow bucket of a default entity
 		if a := e.accounts.get(owner); a != nil && a.limits[k] > 0 {
 			return a
 		}
@@ -114,14 +113,14 @@ func (e *Enforcer) judge(owner kafka.Entity, k Kind) (by *account) {
 	}
 	for i := range e.model.levels {
 		l := &e.model.levels[i]
-		if e.settings[i] == 0 || !l.reaches(owner) {
+		if e.countByLevel[i] == 0 || !l.appliesTo(owner) {
 			continue
 		}
 		a := e.accounts.get(l.stored(owner.User.Name, owner.ClientID.Name))
 		if a == nil || a.limits[k] == 0 {
 			continue
 		}
-		if l.owner == shape {
+		if l.owner == typ {
 			return a
 		}
 		return nil

@@ -214,8 +214,8 @@ func TestAgainstReference(t *testing.T) {
 		}
 		e.SetBase(nil)
 		sweepAll(e, time.Now().Add(2*time.Hour))
-		if n := len(e.accounts.all); n != 0 || e.accounts.named != 0 || e.accounts.pairs != 0 || e.held != 0 || e.settings != [maxLevels]int{} {
-			t.Fatalf("seed %d: %d accounts, %d named, %d pairs, %d bytes of overrides, %v are left over", seed, n, e.accounts.named, e.accounts.pairs, e.held, e.settings)
+		if n := len(e.accounts.all); n != 0 || e.accounts.configured != 0 || e.accounts.pairs != 0 || e.overrideBytes != 0 || e.countByLevel != [maxLevels]int{} {
+			t.Fatalf("seed %d: %d accounts, %d named, %d pairs, %d bytes of overrides, %v are left over", seed, n, e.accounts.configured, e.accounts.pairs, e.overrideBytes, e.countByLevel)
 		}
 	}
 }
@@ -265,7 +265,7 @@ func changeSome(t *testing.T, e *Enforcer, ref *reference, r *rand.Rand) {
 	}
 	for _, result := range e.Alter(context.Background(), time.Now(), entries, false) {
 		if result.Err != nil {
-			t.Fatalf("%v: %v", show(result.Components), result.Err)
+			t.Fatalf("%v: %v", formatComponents(result.Components), result.Err)
 		}
 	}
 }

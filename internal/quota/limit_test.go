@@ -42,7 +42,7 @@ func TestOldLimitsAreForgotten(t *testing.T) {
 	if kept != 0 {
 		t.Errorf("%d of %d old limits are kept", kept, len(old))
 	}
-	if rested.turn.limit == 0 || m.Remaining(now) <= 0 {
+	if rested.slot.limitID == 0 || m.Remaining(now) <= 0 {
 		t.Error("there was no turn or no mute")
 	}
 	runtime.KeepAlive(rested)

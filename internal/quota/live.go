@@ -6,18 +6,18 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// find looks up the buckets a client pays from, and says whether all that it
-// needs are there. Where no setting limits it, a bucket that had a limit
-// before goes on counting. The caller holds mu.
-func (e *Enforcer) find(user, clientID string, buckets *[kinds]*bucket) (complete bool) {
+// findBuckets looks up a client's buckets and reports whether all required ones exist. A
+// client whose quota was removed keeps its former bucket, which continues to count
+// usage. The caller holds mu.
+func (e *Enforcer) findBuckets(user, clientID string, buckets *[kinds]*bucket) (complete bool) {
 	complete = true
-	for k, by := range e.decide(user, clientID) {
+	for k, by := range e.matchClient(user, clientID) {
 		if by == nil {
-			buckets[k] = e.left(user, clientID, Kind(k))
+			buckets[k] = e.formerBucket(user, clientID, Kind(k))
 			continue
 		}
 		a := by
-		if l := &e.model.levels[by.level]; !l.own() {
+		if l := &e.model.levels[by.level]; !l.ownsBucket() {
 			a = e.accounts.get(l.owner.of(user, clientID))
 		}
 		buckets[k] = nil
@@ -29,12 +29,12 @@ func (e *Enforcer) find(user, clientID string, buckets *[kinds]*bucket) (complet
 	return complete
 }
 
-// left is a bucket from the time when the client had a limit, or nil.
-func (e *Enforcer) left(user, clientID string, k Kind) *bucket {
+// formerBucket returns a bucket left from a removed quota, or nil.
+func (e *Enforcer) formerBucket(user, clientID string, k Kind) *bucket {
 	if e.meters[k].buckets == 0 {
 		return nil
 	}
-	for _, s := range []shape{ofPair, ofUser, ofClient} {
+	for _, s := range []ownerType{ownerPair, ownerUser, ownerClient} {
 		if a := e.accounts.get(s.of(user, clientID)); a != nil && a.buckets[k] != nil {
 			return a.buckets[k]
 		}
@@ -42,57 +42,57 @@ func (e *Enforcer) left(user, clientID string, k Kind) *bucket {
 	return nil
 }
 
-// bind is find for a client that may come for the first time: buckets that
-// are missing are made.
+// bind returns a client's buckets, creating any that are missing.
 func (e *Enforcer) bind(user, clientID string) (buckets [kinds]*bucket) {
 	e.mu.RLock()
-	complete := e.find(user, clientID, &buckets)
+	complete := e.findBuckets(user, clientID, &buckets)
 	e.mu.RUnlock()
 	if complete {
 		return buckets
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for k, by := range e.decide(user, clientID) {
+	for k, by := range e.matchClient(user, clientID) {
 		if by != nil {
-			buckets[k] = e.need(e.model.payer(by, user, clientID), by, Kind(k))
+			buckets[k] = e.ensureBucket(e.model.ownerFor(by, user, clientID), by, Kind(k))
 		}
 	}
 	return buckets
 }
 
-// need is the bucket of an owner, made if it is not there; of the entity by
-// which the owner has its limit when there is no room. The caller holds mu.
-func (e *Enforcer) need(owner kafka.Entity, by *account, k Kind) *bucket {
+// ensureBucket returns owner's bucket, creating it if necessary. by is the account whose
+// quota applies. If by is a default and Options.ClientMemory is used up, it returns the
+// default's shared overflow bucket. The caller holds mu.
+func (e *Enforcer) ensureBucket(owner kafka.Entity, by *account, k Kind) *bucket {
 	a := e.accounts.get(owner)
 	if a == nil {
-		if e.accounts.unnamed() < e.options.maxUnconfigured() || !hasDefault(by.owner) {
-			a = e.accounts.open(owner, e.model.levelOf(owner))
+		if e.accounts.unconfigured() < e.options.maxUnconfigured() || !hasDefault(by.owner) {
+			a = e.accounts.create(owner, e.model.levelOf(owner))
 		} else {
 			a = by
 			a.tracked = k != Connection
 		}
 	}
 	if a.buckets[k] == nil {
-		e.rate(a, k, e.ticksOf(time.Now()))
+		e.updateBucket(a, k, e.ticksOf(time.Now()))
 	}
 	return a.buckets[k]
 }
 
-// rate gives the bucket of an account the limit that is in force for it, and
-// makes the bucket if it is not there. The caller holds mu.
-func (e *Enforcer) rate(a *account, k Kind, now int64) {
+// updateBucket sets a bucket to its effective limit, creating it if necessary. The
+// caller holds mu.
+func (e *Enforcer) updateBucket(a *account, k Kind, now int64) {
 	rule := e.model.rules[k]
 	b := a.buckets[k]
 	if b == nil {
 		b = newBucket(e.meters[k], rule, now)
-		// It has been full for a while: the request that it is made for may have
-		// been there before.
-		defer b.word.Add(-int64(time.Minute) << tickShift)
+		// Backdate the full bucket, because the request that creates it is charged at
+		// its earlier arrival time.
+		defer b.zeroAt.Add(-int64(time.Minute) << tickShift)
 		a.buckets[k] = b
 		e.meters[k].buckets++
 	}
-	by := e.judge(a.owner, k)
+	by := e.matchOwner(a.owner, k)
 	if by == nil {
 		b.setLimit(unlimited, rule, now)
 		return

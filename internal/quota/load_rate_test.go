@@ -92,7 +92,7 @@ func TestFetchRate(t *testing.T) {
 			t.Errorf("long-run rate %.0f B/s, want %.0f within 1 %%", got, rate)
 		}
 		looks := 0 // before a turn that is further away than patience
-		if patience := time.Duration(patience >> tickShift); float64(conns*size)/rate > patience.Seconds() {
+		if patience := time.Duration(maxSlotWait >> tickShift); float64(conns*size)/rate > patience.Seconds() {
 			looks = int(l.now.Sub(l.begin)/patience) * conns
 		}
 		if l.empties > 2*l.answers+3*conns+looks {

@@ -6,24 +6,22 @@ import (
 	"time"
 )
 
-// meter is what the buckets of one kind have in common: the clock, and the
-// counts over all of them.
+// meter holds the state and totals shared by all buckets of one kind.
 type meter struct {
-	kind  Kind
-	clock clock
-	waits waits
-	mutes mutes
-	holds holdQueues
+	kind      Kind
+	clock     clock
+	throttles throttleHistogram
+	mutes     muteSet
+	holds     holdQueues
 
-	limits atomic.Uint64 // that there were, for their numbers
+	lastLimitID atomic.Uint64
 
-	folding sync.Mutex // of the buckets' tallies
+	flushMu sync.Mutex // guards the flushed sums of every usageCounter
 
-	// moved is what was counted under each level and is not the buckets' to
-	// tell any more: they are gone, or under another level. Guarded by the
-	// Enforcer's mu.
-	moved   [maxLevels]totals
-	buckets int // there are, guarded by the same
+	// retired holds, per level, the counts of buckets that were evicted or changed
+	// level. It is guarded by Enforcer.mu.
+	retired [maxLevels]totals
+	buckets int // guarded by Enforcer.mu
 
 	_         [64]byte
 	unlimited atomic.Int64 // charges without a limit
@@ -34,51 +32,50 @@ func newMeter(k Kind, c clock) *meter {
 	return &meter{kind: k, clock: c, holds: holdQueues{byBucket: map[*bucket]*holdQueue{}}}
 }
 
-// free counts a charge that no quota judges.
-func (m *meter) free(n int) Throttle {
+// countUnlimited counts a charge to which no quota applies.
+func (m *meter) countUnlimited(n int) Throttle {
 	if n > 0 {
 		m.unlimited.Add(1)
 	}
 	return Throttle{}
 }
 
-// waitBounds are the upper bounds of the histogram of throttles.
-var waitBounds = [...]time.Duration{
+var histogramBounds = [...]time.Duration{
 	5 * time.Millisecond, 10 * time.Millisecond, 25 * time.Millisecond, 50 * time.Millisecond,
 	100 * time.Millisecond, 250 * time.Millisecond, 500 * time.Millisecond,
 	time.Second, 2500 * time.Millisecond, 5 * time.Second, 10 * time.Second, 30 * time.Second,
 }
 
-// waits is a histogram of the throttles announced.
-type waits struct {
-	counts [len(waitBounds) + 1]atomic.Int64 // the last one is above all bounds
+// throttleHistogram is a lock-free histogram of announced throttles.
+type throttleHistogram struct {
+	counts [len(histogramBounds) + 1]atomic.Int64 // the last is the +Inf bucket
 	nanos  atomic.Int64
 }
 
-func (w *waits) observe(nanos int64) {
+func (w *throttleHistogram) observe(nanos int64) {
 	i := 0
-	for i < len(waitBounds) && nanos > int64(waitBounds[i]) {
+	for i < len(histogramBounds) && nanos > int64(histogramBounds[i]) {
 		i++
 	}
 	w.counts[i].Add(1)
 	w.nanos.Add(nanos)
 }
 
-// totals are the counts of a bucket, or of several.
+// totals are the counters of one or more buckets. nanos is the announced throttle time.
 type totals struct {
-	units, checks, denied, throttled, nanos int64
+	units, checks, exceeded, throttled, nanos int64
 }
 
 func (b *bucket) totals() totals {
-	t := totals{denied: b.denied.Load(), throttled: b.throttled.Load(), nanos: b.throttleNanos.Load()}
-	t.checks, t.units = b.counted() // after denied: never fewer
+	t := totals{exceeded: b.exceeded.Load(), throttled: b.throttled.Load(), nanos: b.throttleNanos.Load()}
+	t.checks, t.units = b.flushUsage() // read last, so that checks >= exceeded
 	return t
 }
 
 func (t totals) plus(o totals) totals {
-	return totals{t.units + o.units, t.checks + o.checks, t.denied + o.denied, t.throttled + o.throttled, t.nanos + o.nanos}
+	return totals{t.units + o.units, t.checks + o.checks, t.exceeded + o.exceeded, t.throttled + o.throttled, t.nanos + o.nanos}
 }
 
 func (t totals) minus(o totals) totals {
-	return totals{t.units - o.units, t.checks - o.checks, t.denied - o.denied, t.throttled - o.throttled, t.nanos - o.nanos}
+	return totals{t.units - o.units, t.checks - o.checks, t.exceeded - o.exceeded, t.throttled - o.throttled, t.nanos - o.nanos}
 }

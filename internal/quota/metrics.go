@@ -6,54 +6,54 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// What kaasd says about quotas. The labels user and client_id are the owner of
-// the bucket, and bounded: see slots. What one kind alone counts is in units.
+// The user and client_id labels identify the owner of a bucket; series.go limits their
+// number. Metrics specific to one kind are in kind_metrics.go.
 var (
 	checksDesc = prometheus.NewDesc("kaasd_quota_checks_total",
-		"Decisions taken, by the level of precedence that decided.", []string{"quota", "level", "outcome"}, nil)
-	waitsDesc = prometheus.NewDesc("kaasd_quota_throttle_seconds",
-		"Throttle announced, per throttled request.", []string{"quota"}, nil)
+		"Quota checks, by the precedence level that applied and the outcome.", []string{"quota", "level", "outcome"}, nil)
+	histogramDesc = prometheus.NewDesc("kaasd_quota_throttle_seconds",
+		"Throttle time sent to clients, per throttled request.", []string{"quota"}, nil)
 	mutedDesc = prometheus.NewDesc("kaasd_quota_muted_connections",
-		"Connections muted now.", []string{"quota"}, nil)
+		"Connections currently muted by a quota.", []string{"quota"}, nil)
 	trackedDesc = prometheus.NewDesc("kaasd_quota_tracked_entities",
-		"Entities with live accounting.", []string{"quota"}, nil)
+		"Entities that have a token bucket.", []string{"quota"}, nil)
 	configsDesc = prometheus.NewDesc("kaasd_quota_configs",
-		"Entities with a setting.", []string{"source"}, nil)
+		"Entities with a quota from the credentials file (base) or the API (override).", []string{"source"}, nil)
 	alterationsDesc = prometheus.NewDesc("kaasd_quota_alterations_total",
-		"Entries of AlterClientQuotas.", []string{"result"}, nil)
+		"AlterClientQuotas entries, by result.", []string{"result"}, nil)
 	seriesDesc = prometheus.NewDesc("kaasd_quota_entity_series",
-		"Entities with series of their own, and those that share the overflow.", []string{"state"}, nil)
+		"Entities with their own series (exported) and entities summed under _other (folded).", []string{"state"}, nil)
 
-	refusedDesc = prometheus.NewDesc("kaasd_ip_connections_refused_total",
-		"Connections closed by an ip quota.", nil, nil)
+	rejectedConnsDesc = prometheus.NewDesc("kaasd_ip_connections_refused_total",
+		"Connections rejected by a connection_creation_rate quota.", nil, nil)
 	exemptDesc = prometheus.NewDesc("kaasd_quota_exempt_request_seconds_total",
-		"Handler time that nobody is charged.", nil, nil)
+		"Request handler time that is exempt from quotas.", nil, nil)
 
-	owned         = []string{"quota", "user", "client_id"}
-	throttledDesc = prometheus.NewDesc("kaasd_quota_entity_throttled_requests_total",
-		"Requests throttled.", owned, nil)
+	quotaEntityLabels = []string{"quota", "user", "client_id"}
+	throttledDesc     = prometheus.NewDesc("kaasd_quota_entity_throttled_requests_total",
+		"Requests throttled by the entity's quota.", quotaEntityLabels, nil)
 	throttleDesc = prometheus.NewDesc("kaasd_quota_entity_throttle_seconds_total",
-		"Throttle time handed out.", owned, nil)
+		"Throttle time sent to the entity's clients.", quotaEntityLabels, nil)
 )
 
-// collector reads the counts when it is asked, so that counting costs no more
-// than an atomic addition.
+// collector reads the counters at scrape time, so that a charge costs only an atomic
+// addition.
 type collector struct{ e *Enforcer }
 
 // Describe implements prometheus.Collector.
 func (c collector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{checksDesc, waitsDesc, mutedDesc, trackedDesc, configsDesc,
-		alterationsDesc, seriesDesc, refusedDesc, exemptDesc, throttledDesc, throttleDesc} {
+	for _, d := range []*prometheus.Desc{checksDesc, histogramDesc, mutedDesc, trackedDesc, configsDesc,
+		alterationsDesc, seriesDesc, rejectedConnsDesc, exemptDesc, throttledDesc, throttleDesc} {
 		out <- d
 	}
-	for _, u := range units {
+	for _, u := range metricsByKind {
 		u.describe(out)
 	}
 }
 
 // Collect implements prometheus.Collector.
 func (c collector) Collect(out chan<- prometheus.Metric) {
-	s := c.e.survey()
+	s := c.e.snapshot()
 	c.e.model.enforced(func(k *key) { c.collectKind(out, s, k) })
 	gauge(out, configsDesc, s.base, sourceBase)
 	gauge(out, configsDesc, s.overrides, sourceOverride)
@@ -61,7 +61,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	counter(out, alterationsDesc, float64(c.e.rejected.Load()), "rejected")
 	gauge(out, seriesDesc, s.exported, "exported")
 	gauge(out, seriesDesc, s.folded, "folded")
-	counter(out, refusedDesc, float64(c.e.refused.Load()))
+	counter(out, rejectedConnsDesc, float64(c.e.rejectedConns.Load()))
 }
 
 func counter(out chan<- prometheus.Metric, d *prometheus.Desc, v float64, labels ...string) {
@@ -72,43 +72,43 @@ func gauge(out chan<- prometheus.Metric, d *prometheus.Desc, v float64, labels .
 	out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 }
 
-func (c collector) collectKind(out chan<- prometheus.Metric, s *survey, k *key) {
-	m, of, quota := c.e.meters[k.kind], &s.kinds[k.kind], k.kind.String()
+func (c collector) collectKind(out chan<- prometheus.Metric, s *snapshot, k *key) {
+	m, kind, quota := c.e.meters[k.kind], &s.kinds[k.kind], k.kind.String()
 	for i := range c.e.model.levels {
-		if l := &c.e.model.levels[i]; (l.ip != absent) == k.ofIP {
-			counter(out, checksDesc, float64(of.levels[i].checks-of.levels[i].denied), quota, l.name, "within")
-			counter(out, checksDesc, float64(of.levels[i].denied), quota, l.name, "throttled")
+		if l := &c.e.model.levels[i]; (l.ip != absent) == k.forIP {
+			counter(out, checksDesc, float64(kind.levels[i].checks-kind.levels[i].exceeded), quota, l.name, "within")
+			counter(out, checksDesc, float64(kind.levels[i].exceeded), quota, l.name, "throttled")
 		}
 	}
 	counter(out, checksDesc, float64(m.unlimited.Load()), quota, levelNone, "unlimited")
-	gauge(out, trackedDesc, float64(of.tracked), quota)
-	out <- m.waits.metric(quota)
+	gauge(out, trackedDesc, float64(kind.tracked), quota)
+	out <- m.throttles.metric(quota)
 	switch k.kind {
 	case Connection:
 		return
 	case Request:
-		counter(out, exemptDesc, float64(c.e.exempt.Load())/1e9)
+		counter(out, exemptDesc, float64(c.e.exemptNanos.Load())/1e9)
 	}
 	gauge(out, mutedDesc, float64(m.mutes.count()), quota)
-	for owner, line := range of.lines {
-		units[k.kind].collect(out, k.kind, owner, line)
-		counter(out, throttledDesc, float64(line.throttled), quota, owner.user, owner.clientID)
-		counter(out, throttleDesc, float64(line.nanos)/1e9, quota, owner.user, owner.clientID)
-		if c.e.options.KafkaNames && owner != otherOwners {
-			units[k.kind].collectKafka(out, owner, line)
+	for owner, values := range kind.series {
+		metricsByKind[k.kind].collect(out, k.kind, owner, values)
+		counter(out, throttledDesc, float64(values.throttled), quota, owner.user, owner.clientID)
+		counter(out, throttleDesc, float64(values.nanos)/1e9, quota, owner.user, owner.clientID)
+		if c.e.options.KafkaNames && owner != overflowLabels {
+			metricsByKind[k.kind].collectKafka(out, owner, values)
 		}
 	}
 }
 
-func (w *waits) metric(quota string) prometheus.Metric {
-	buckets := make(map[float64]uint64, len(waitBounds))
+func (w *throttleHistogram) metric(quota string) prometheus.Metric {
+	buckets := make(map[float64]uint64, len(histogramBounds))
 	seen := uint64(0)
-	for i, bound := range waitBounds {
+	for i, bound := range histogramBounds {
 		seen += uint64(w.counts[i].Load())
 		buckets[bound.Seconds()] = seen
 	}
-	seen += uint64(w.counts[len(waitBounds)].Load())
-	return prometheus.MustNewConstHistogram(waitsDesc, seen, float64(w.nanos.Load())/1e9, buckets, quota)
+	seen += uint64(w.counts[len(histogramBounds)].Load())
+	return prometheus.MustNewConstHistogram(histogramDesc, seen, float64(w.nanos.Load())/1e9, buckets, quota)
 }
 
 func labelsOf(owner kafka.Entity) ownerLabels {

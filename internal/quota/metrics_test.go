@@ -213,17 +213,17 @@ func TestLimitGauge(t *testing.T) {
 	const limit, bytes = `kaasd_quota_entity_limit_bytes_per_second{client_id="",quota="produce",user="u"}`,
 		`kaasd_quota_entity_bytes_total{client_id="",quota="produce",user="u"}`
 	got := scrape(t, reg)
-	if _, there := got[limit]; there || got[bytes] != 20 {
-		t.Errorf("limit gauge there: %v, bytes %g, want false, 20", there, got[bytes])
+	if _, exists := got[limit]; exists || got[bytes] != 20 {
+		t.Errorf("limit gauge there: %v, bytes %g, want false, 20", exists, got[bytes])
 	}
 
 	sweepAll(e, now.Add(59*time.Minute))
-	if _, there := scrape(t, reg)[bytes]; !there {
+	if _, exists := scrape(t, reg)[bytes]; !exists {
 		t.Error("the series is gone before quota.idle")
 	}
 	sweepAll(e, now.Add(61*time.Minute))
 	got = scrape(t, reg)
-	if _, there := got[bytes]; there || got[`kaasd_quota_entity_series{state="exported"}`] != 0 {
+	if _, exists := got[bytes]; exists || got[`kaasd_quota_entity_series{state="exported"}`] != 0 {
 		t.Error("the series is there after quota.idle")
 	}
 	if got := got[`kaasd_quota_checks_total{level="user",outcome="within",quota="produce"}`]; got != 1 {
@@ -239,7 +239,7 @@ func TestLimitGauge(t *testing.T) {
 }
 
 func sweepAll(e *Enforcer, now time.Time) {
-	for range len(e.accounts.all)/sweepLeast + 1 {
+	for range len(e.accounts.all)/minSweep + 1 {
 		e.sweep(e.ticksOf(now))
 	}
 }
@@ -287,8 +287,8 @@ func TestFolding(t *testing.T) {
 		if owner == "_other" {
 			client = owner
 		}
-		v, there := scrape(t, reg)[fmt.Sprintf(`kaasd_quota_entity_bytes_total{client_id=%q,quota="produce",user=%q}`, client, owner)]
-		if !there {
+		v, exists := scrape(t, reg)[fmt.Sprintf(`kaasd_quota_entity_bytes_total{client_id=%q,quota="produce",user=%q}`, client, owner)]
+		if !exists {
 			return -1
 		}
 		return v

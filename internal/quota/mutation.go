@@ -2,18 +2,17 @@ package quota
 
 import "time"
 
-// Mutate takes partitions that are made or deleted (KIP-599). Strict, as the
-// newer versions of the APIs ask, refuses while the bucket is in debt: nothing
-// is taken then, and the throttle says when the debt is paid; what is not
-// refused may make a debt and has no throttle. Otherwise everything is taken
-// and the throttle pays the debt.
+// Mutate charges created or deleted partitions (KIP-599). Newer API versions are strict:
+// while the bucket is in debt, Mutate charges nothing and returns false with the time to
+// repay; otherwise it charges, possibly into debt, without a throttle. If strict is
+// false it behaves like Charge.
 func (c *Client) Mutate(partitions int, strict bool, now time.Time) (t Throttle, ok bool) {
 	b := c.bucket(Mutation)
 	switch {
 	case b == nil:
-		return c.enforcer.meters[Mutation].free(partitions), true
+		return c.enforcer.meters[Mutation].countUnlimited(partitions), true
 	case strict:
-		return b.takeUnless(leastDebt, 0, partitions, c.clock.ticks(now))
+		return b.tryCharge(minDebt, 0, partitions, c.clock.ticks(now))
 	}
 	return b.charge(partitions, c.clock.ticks(now)), true
 }

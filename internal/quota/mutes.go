@@ -2,21 +2,21 @@ package quota
 
 import "sync"
 
-// mutes are the mutes in force of one kind, for a change of settings to find
-// those whose clients it names.
-type mutes struct {
+// muteSet holds the active mutes of one kind, so that a quota change can wake the
+// affected ones.
+type muteSet struct {
 	mu  sync.Mutex
 	all []*Mute
 }
 
-func (s *mutes) add(m *Mute) {
+func (s *muteSet) add(m *Mute) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	m.index = int32(len(s.all))
 	s.all = append(s.all, m)
 }
 
-func (s *mutes) remove(m *Mute) {
+func (s *muteSet) remove(m *Mute) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	last := s.all[len(s.all)-1]
@@ -25,20 +25,19 @@ func (s *mutes) remove(m *Mute) {
 	s.all = s.all[:len(s.all)-1]
 }
 
-// count is how many connections are muted.
-func (s *mutes) count() int {
+func (s *muteSet) count() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.all)
 }
 
-// wake has those in the scope of a change look at their buckets and limits
-// again. The caller has raised the generation.
-func (s *mutes) wake(changed *scope) {
+// wake signals the mutes whose clients are affected by a change. The caller has already
+// incremented the generation.
+func (s *muteSet) wake(changed *scope) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, m := range s.all {
-		if changed.concerns(m.client) {
+		if changed.includesClient(m.client) {
 			m.wake()
 		}
 	}

@@ -2,52 +2,52 @@ package quota
 
 import "kaasd/internal/kafka"
 
-// shape is who shares a bucket, or that an entity is nobody's: a default.
-type shape uint8
+// ownerType identifies which connections share a bucket. Default entities have
+// ownerNone.
+type ownerType uint8
 
 const (
-	ofNobody  shape = iota
-	ofPair          // all connections of a user with a client id
-	ofUser          // all clients of a user
-	ofClient        // all clients with a client id, whoever the user is
-	ofAddress       // all connections from an address
+	ownerNone    ownerType = iota
+	ownerPair              // all connections of one user and client ID
+	ownerUser              // all clients of a user
+	ownerClient            // all clients with one client ID, of any user
+	ownerAddress           // all connections from an address
 )
 
 func isNamed(n kafka.EntityName) bool { return n.Present && !n.Default }
 
-// shapeOf tells what an owner is.
-func shapeOf(e kafka.Entity) shape {
+func ownerTypeOf(e kafka.Entity) ownerType {
 	switch {
 	case isNamed(e.IP):
-		return ofAddress
+		return ownerAddress
 	case isNamed(e.User) && isNamed(e.ClientID):
-		return ofPair
+		return ownerPair
 	case isNamed(e.User) && !e.ClientID.Present:
-		return ofUser
+		return ownerUser
 	case isNamed(e.ClientID) && !e.User.Present:
-		return ofClient
+		return ownerClient
 	}
-	return ofNobody
+	return ownerNone
 }
 
-// of is the owner of that shape that a client pays from.
-func (s shape) of(user, clientID string) kafka.Entity {
+// of returns the owner of this type for a client.
+func (s ownerType) of(user, clientID string) kafka.Entity {
 	switch s {
-	case ofUser:
+	case ownerUser:
 		return kafka.UserEntity(user)
-	case ofClient:
+	case ownerClient:
 		return kafka.Entity{ClientID: kafka.Named(ownerName(clientID))}
 	}
 	return kafka.Entity{User: kafka.Named(user), ClientID: kafka.Named(ownerName(clientID))}
 }
 
-// maxOwnerName is how much of a client id tells owners apart, in bytes. Clients
-// choose their ids, up to 32 KiB, and each one gets an account; and who pays must
-// show in the first bytes of a frame.
+// maxOwnerName is the number of bytes of a client ID that distinguish owners. It bounds
+// the memory per account, since IDs can be 32 KiB long, and lets the first bytes of a
+// frame identify the bucket.
 const maxOwnerName = 256
 
-// ownerName is the name under which a client pays that no setting names. Those
-// with long ids that begin alike share it.
+// ownerName truncates the ID of a client limited by a default. Long IDs with a common
+// prefix share a bucket.
 func ownerName(clientID string) string {
 	if len(clientID) <= maxOwnerName {
 		return clientID
@@ -55,30 +55,28 @@ func ownerName(clientID string) string {
 	return clientID[:maxOwnerName] + "~"
 }
 
-// payer is the owner that a client pays from by the value of an entity: itself
-// where it names the client.
-func (m *Model) payer(by *account, user, clientID string) kafka.Entity {
-	if l := &m.levels[by.level]; !l.own() {
+// ownerFor returns the owner of a client's bucket under the quota of by.
+func (m *Model) ownerFor(by *account, user, clientID string) kafka.Entity {
+	if l := &m.levels[by.level]; !l.ownsBucket() {
 		return l.owner.of(user, clientID)
 	}
 	return by.owner
 }
 
-// sharedBy tells in words who else pays from the owner's buckets.
+// sharedBy describes the clients that share owner's buckets.
 func sharedBy(owner kafka.Entity) string {
-	switch shapeOf(owner) {
-	case ofUser:
+	switch ownerTypeOf(owner) {
+	case ownerUser:
 		return "all clients of " + owner.User.Name
-	case ofClient:
-		return "all clients " + calling(owner.ClientID.Name)
-	case ofAddress:
+	case ownerClient:
+		return "all clients " + describeClientID(owner.ClientID.Name)
+	case ownerAddress:
 		return "all connections from " + owner.IP.Name
 	}
-	return "all connections of " + owner.User.Name + " " + calling(owner.ClientID.Name)
+	return "all connections of " + owner.User.Name + " " + describeClientID(owner.ClientID.Name)
 }
 
-// calling says what clients call themselves; some say nothing.
-func calling(clientID string) string {
+func describeClientID(clientID string) string {
 	if clientID == "" {
 		return "without a client-id"
 	}

@@ -6,9 +6,9 @@ import (
 	"unique"
 )
 
-// packed is limits in less room: a map of one or two keys takes a quarter of a
-// KiB, and there may be tens of thousands of overrides. Its values are in order of
-// their keys and are not written to; keys are strings that all of them share.
+// packed is an immutable, compact form of Limits, sorted by key and with interned keys.
+// Even a small map takes about 256 bytes, and there can be tens of thousands of
+// overrides.
 type packed []Value
 
 func pack(l Limits) packed {
@@ -23,7 +23,6 @@ func pack(l Limits) packed {
 	return p
 }
 
-// get is the value of a key.
 func (p packed) get(key string) (float64, bool) {
 	for i := range p {
 		if p[i].Key == key {
@@ -33,7 +32,7 @@ func (p packed) get(key string) (float64, bool) {
 	return 0, false
 }
 
-// limits is p as a map of the caller's own, nil without values.
+// limits returns p as a new map, or nil if p is empty.
 func (p packed) limits() Limits {
 	if len(p) == 0 {
 		return nil

@@ -5,10 +5,10 @@ import "time"
 const (
 	// RateWindow is the period over which rates are measured, as in Kafka.
 	RateWindow = 11 * time.Second
-	// pauseWindow is the period over which throttle times are averaged. They
-	// are sampled every pauseSeconds.
-	pauseWindow  = time.Minute
-	pauseSeconds = 5
+	// throttleWindow is the period over which throttle times are averaged. They
+	// are sampled every throttleSampleSeconds.
+	throttleWindow        = time.Minute
+	throttleSampleSeconds = 5
 
 	// sampleBatch is the number of accounts sampled per acquisition of the lock.
 	sampleBatch = 1000
@@ -24,7 +24,7 @@ type throttleSample struct{ count, nanos int64 }
 // before the first sample have zero counts.
 type (
 	rateHistory     [RateWindow/time.Second + 1]rateSample
-	throttleHistory [pauseWindow/time.Second/pauseSeconds + 1]throttleSample
+	throttleHistory [throttleWindow/time.Second/throttleSampleSeconds + 1]throttleSample
 )
 
 func push[T any](history []T, newest T) {
@@ -36,10 +36,10 @@ type rates struct{ units, requests, throttleSeconds float64 }
 
 // rates returns the bucket's rates, given its current totals.
 func (b *bucket) rates(t totals, now int64) rates {
-	if b.book == nil || b.book.rates == nil {
+	if b.stats == nil || b.stats.rates == nil {
 		return rates{}
 	}
-	oldest := b.book.rates[0]
+	oldest := b.stats.rates[0]
 	span := now - oldest.at
 	if span <= 0 {
 		return rates{}
@@ -48,12 +48,12 @@ func (b *bucket) rates(t totals, now int64) rates {
 	return rates{perSecond(t.units - oldest.units), perSecond(t.checks - oldest.checks), perSecond(t.nanos-oldest.nanos) / 1e9}
 }
 
-// recentThrottles returns the throttles within pauseWindow, given the bucket's
+// recentThrottles returns the throttles within throttleWindow, given the bucket's
 // current totals.
 func (b *bucket) recentThrottles(t totals) throttleSample {
 	var oldest throttleSample
-	if b.book != nil && b.book.throttles != nil {
-		oldest = b.book.throttles[0]
+	if b.stats != nil && b.stats.throttles != nil {
+		oldest = b.stats.throttles[0]
 	}
 	return throttleSample{t.throttled - oldest.count, t.nanos - oldest.nanos}
 }
@@ -85,7 +85,7 @@ func (b *bucket) sample(now int64, throttles bool) {
 	if t.units == 0 {
 		return
 	}
-	stats := b.books()
+	stats := b.ensureStats()
 	if stats.rates == nil {
 		stats.rates = &rateHistory{}
 		for i := range stats.rates {

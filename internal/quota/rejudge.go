@@ -2,28 +2,28 @@ package quota
 
 import "kaasd/internal/kafka"
 
-// scope is the owners and clients that a change of settings can have reached.
+// scope is the set of owners and clients that a quota change may affect.
 type scope struct {
-	everybody      bool
+	allClients     bool
 	addresses      bool
 	users, clients map[string]bool
-	pairs          map[[2]string]bool // a user with a client id
-	entities       []kafka.Entity     // the changed ones themselves
-	strongest      int8               // the first level that changed: who is limited before it is not reached
+	pairs          map[[2]string]bool // user and client ID
+	entities       []kafka.Entity     // the changed entities
+	firstLevel     int8               // the changed level with the highest precedence; earlier levels are unaffected
 }
 
-// scopeOf finds the scope of a change. A user's setting hides those of
-// the defaults from all pairs of the user, the setting of a user's default client
-// is for all of them, and so on; a default that names nobody is for everybody.
+// scopeOf returns the scope of a change. An entity that names only a user affects all of
+// that user's client IDs, and vice versa. An entity that consists of defaults affects
+// all clients.
 func (m *Model) scopeOf(changed []kafka.Entity) scope {
-	s := scope{users: map[string]bool{}, clients: map[string]bool{}, pairs: map[[2]string]bool{}, entities: changed, strongest: maxLevels}
+	s := scope{users: map[string]bool{}, clients: map[string]bool{}, pairs: map[[2]string]bool{}, entities: changed, firstLevel: maxLevels}
 	for _, e := range changed {
-		s.strongest = min(s.strongest, m.levelOf(e))
+		s.firstLevel = min(s.firstLevel, m.levelOf(e))
 		switch {
 		case e.IP.Present:
 			s.addresses = true
 		case !isNamed(e.User) && !isNamed(e.ClientID):
-			s.everybody = true
+			s.allClients = true
 		case isNamed(e.User) && !isNamed(e.ClientID):
 			s.users[e.User.Name] = true
 		case isNamed(e.ClientID) && !isNamed(e.User):
@@ -35,54 +35,52 @@ func (m *Model) scopeOf(changed []kafka.Entity) scope {
 	return s
 }
 
-func (s *scope) reaches(owner kafka.Entity) bool {
+func (s *scope) includesOwner(owner kafka.Entity) bool {
 	if owner.IP.Present {
 		return s.addresses
 	}
-	return s.everybody || isNamed(owner.User) && s.users[owner.User.Name] || isNamed(owner.ClientID) && s.clients[owner.ClientID.Name]
+	return s.allClients || isNamed(owner.User) && s.users[owner.User.Name] || isNamed(owner.ClientID) && s.clients[owner.ClientID.Name]
 }
 
-// concerns says whether one of the changed settings is for a client: its bucket
-// may have another limit, or leave its limit to others and be the client's no more.
-func (s *scope) concerns(c *Client) bool {
-	return s.everybody || s.users[c.user] || s.clients[c.clientID] || s.pairs[[2]string{c.user, c.clientID}]
+// includesClient reports whether the change may give c another limit or another bucket.
+func (s *scope) includesClient(c *Client) bool {
+	return s.allClients || s.users[c.user] || s.clients[c.clientID] || s.pairs[[2]string{c.user, c.clientID}]
 }
 
-// rejudge gives the buckets of a scope the limits that are in force now. The
-// caller holds mu.
-func (e *Enforcer) rejudge(s scope, now int64) {
+// updateScope sets every bucket in s to its effective limit. The caller holds mu.
+func (e *Enforcer) updateScope(s scope, now int64) {
 	for _, entity := range s.entities {
-		e.rejudgeOne(e.accounts.get(entity), s.strongest, now)
+		e.updateAccount(e.accounts.get(entity), s.firstLevel, now)
 	}
-	if s.everybody || s.addresses || e.accounts.pairs > 0 && len(s.users)+len(s.clients) > 0 {
+	if s.allClients || s.addresses || e.accounts.pairs > 0 && len(s.users)+len(s.clients) > 0 {
 		for _, a := range e.accounts.all {
-			if s.reaches(a.owner) {
-				e.rejudgeOne(a, s.strongest, now)
+			if s.includesOwner(a.owner) {
+				e.updateAccount(a, s.firstLevel, now)
 			}
 		}
 		return
 	}
 	for user := range s.users {
-		e.rejudgeOne(e.accounts.users[user], s.strongest, now)
+		e.updateAccount(e.accounts.users[user], s.firstLevel, now)
 	}
 	for clientID := range s.clients {
-		e.rejudgeOne(e.accounts.clients[clientID], s.strongest, now)
+		e.updateAccount(e.accounts.clients[clientID], s.firstLevel, now)
 	}
 }
 
-// rejudgeOne judges the buckets of an account that a change from a level on
-// can have reached, and makes those that its own setting asks for.
-func (e *Enforcer) rejudgeOne(a *account, from int8, now int64) {
+// updateAccount updates the buckets that a change at level from or later can affect, and
+// creates those that the account's own quotas need.
+func (e *Enforcer) updateAccount(a *account, from int8, now int64) {
 	if a == nil {
 		return
 	}
-	owns := shapeOf(a.owner)
+	owns := ownerTypeOf(a.owner)
 	for k, b := range a.buckets {
 		if b != nil && b.level < from && !b.limit.Load().isUnlimited() {
 			continue
 		}
-		if b != nil || a.limits[k] > 0 && owns != ofNobody && owns != ofAddress {
-			e.rate(a, Kind(k), now)
+		if b != nil || a.limits[k] > 0 && owns != ownerNone && owns != ownerAddress {
+			e.updateBucket(a, Kind(k), now)
 		}
 	}
 }

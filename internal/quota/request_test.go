@@ -119,7 +119,7 @@ func TestLarger(t *testing.T) {
 	a := e.accounts.get(kafka.UserEntity("u"))
 	for k, want := range map[Kind]int64{Produce: 1, Request: 0, Mutation: 0} {
 		got := a.buckets[k].totals()
-		if got.denied != 1 || got.throttled != want || got.checks != 1 {
+		if got.exceeded != 1 || got.throttled != want || got.checks != 1 {
 			t.Errorf("%v: %+v, want one decision and %d announcements", k, got, want)
 		}
 	}

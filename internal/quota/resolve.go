@@ -7,7 +7,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Resolution says which value of one quota key applies to a client, and why.
+// Resolution is the value of one quota key that applies to a client, and its origin.
 type Resolution struct {
 	Quota    string   `json:"quota"` // produce, fetch, request, mutation, connection
 	Limit    *float64 `json:"limit"` // nil: none
@@ -19,21 +19,20 @@ type Resolution struct {
 	Hidden   []Hidden `json:"hidden"`
 }
 
-// Hidden is a value that another one keeps from applying.
+// Hidden is a value that does not apply because another takes precedence.
 type Hidden struct {
 	Limit  float64 `json:"limit"`
 	Level  string  `json:"level"`
 	Source string  `json:"source"`
 }
 
-// Resolve tells, for each quota key of users and client ids, what applies to
-// that user and client id.
+// Resolve returns a Resolution for each user and client ID quota key.
 func (e *Enforcer) Resolve(user, clientID string) []Resolution {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	resolutions := make([]Resolution, 0, len(e.model.keys))
 	for i := range e.model.keys {
-		if k := &e.model.keys[i]; !k.ofIP {
+		if k := &e.model.keys[i]; !k.forIP {
 			resolutions = append(resolutions, e.resolve(k, user, clientID))
 		}
 	}
@@ -47,26 +46,25 @@ func (e *Enforcer) resolve(k *key, user, clientID string) Resolution {
 		if l.ip != absent {
 			continue
 		}
-		if e.tell(&r, k, l.stored(user, clientID)) {
+		if e.addValues(&r, k, l.stored(user, clientID)) {
 			r.SharedBy = sharedBy(l.owner.of(user, clientID))
 		}
 	}
 	return r
 }
 
-// ResolveAddress tells what applies to connections from an address, given in any
-// form an ip entity takes but a host's name. There is nothing to tell where the
-// model knows no addresses.
+// ResolveAddress returns the quotas for connections from an IP address. Host names are
+// rejected. The result is empty if the model has no ip quotas.
 func (e *Enforcer) ResolveAddress(ip string) ([]Resolution, error) {
 	address, ok := parseAddress(ip)
 	if !ok {
-		return nil, kafka.Errorf(kafka.InvalidRequest, "%q is not an address", ip)
+		return nil, kafka.Errorf(kafka.InvalidRequest, "%q is not an IP address", ip)
 	}
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	resolutions := []Resolution{}
 	for i := range e.model.keys {
-		if k := &e.model.keys[i]; k.ofIP {
+		if k := &e.model.keys[i]; k.forIP {
 			resolutions = append(resolutions, e.resolveAddress(k, address))
 		}
 	}
@@ -75,23 +73,23 @@ func (e *Enforcer) ResolveAddress(ip string) ([]Resolution, error) {
 
 func (e *Enforcer) resolveAddress(k *key, address netip.Addr) Resolution {
 	r := Resolution{Quota: k.kind.String(), Unit: k.unit, Level: levelNone, Enforced: k.enforced, Hidden: []Hidden{}}
-	by := e.decideAddress(address)
+	by := e.matchAddress(address)
 	if by == nil {
 		return r
 	}
-	e.tell(&r, k, by.owner)
+	e.addValues(&r, k, by.owner)
 	r.SharedBy = sharedBy(addressEntity(address))
 	for _, entity := range append(slices.Clone(e.aliases[address]), ipDefault) {
 		if entity != by.owner {
-			e.tell(&r, k, entity)
+			e.addValues(&r, k, entity)
 		}
 	}
 	return r
 }
 
-// tell adds what an entity holds for a key: as the limit, if there is none
-// yet, else as what the limit hides. It says whether it is the limit.
-func (e *Enforcer) tell(r *Resolution, k *key, entity kafka.Entity) (decides bool) {
+// addValues adds an entity's values for k to r. The first value becomes the limit and
+// later ones are hidden. It reports whether it set the limit.
+func (e *Enforcer) addValues(r *Resolution, k *key, entity kafka.Entity) (decides bool) {
 	level := e.model.levelName(e.model.levelOf(entity))
 	if v, ok := e.value(entity, k); ok {
 		source := e.source(entity, k)

@@ -9,8 +9,8 @@ const (
 	valueOverhead  = 256
 )
 
-// weigh returns the bytes that an override counts against Options.OverrideMemory.
-func weigh(e kafka.Entity, values int) int {
+// overrideSize returns the bytes that an override counts against Options.OverrideMemory.
+func overrideSize(e kafka.Entity, values int) int {
 	if values == 0 {
 		return 0
 	}
@@ -20,7 +20,7 @@ func weigh(e kafka.Entity, values int) int {
 // checkBudget returns how many bytes c adds to used, or an error if they do not
 // fit. A change that adds nothing always passes, even above the budget.
 func (e *Enforcer) checkBudget(c *change, used int) (growth int, err *kafka.Error) {
-	growth = weigh(c.entity, len(c.next)) - weigh(c.entity, len(c.stored))
+	growth = overrideSize(c.entity, len(c.next)) - overrideSize(c.entity, len(c.stored))
 	switch name, entityType := longestName(c.entity); {
 	case growth <= 0:
 	case len(c.stored) == 0 && len(name) > kafka.MaxName:

@@ -19,7 +19,7 @@ func testRoom(t *testing.T, e *Enforcer) {
 	for _, name := range []string{"a", "b", "c"} {
 		alter(e, user(name), rate(1)...)
 	}
-	e.held = int(e.options.OverrideMemory) - 100
+	e.overrideBytes = int(e.options.OverrideMemory) - 100
 	for _, validateOnly := range []bool{true, false} {
 		over := e.Alter(context.Background(), time.Now(), []Alteration{{user("d"), rate(1)}, {user("a"), rate(2)}}, validateOnly)
 		if err := over[0].Err; code(err) != kafka.PolicyViolation || !strings.Contains(err.Message, fmt.Sprint(int(e.options.OverrideMemory))) || over[1].Err != nil {
@@ -64,7 +64,7 @@ func TestRoomForTensOfThousands(t *testing.T) {
 func TestRestoreAboveTheBound(t *testing.T) {
 	e := newKafka()
 	var settings []Setting
-	for i := range int(e.options.OverrideMemory)/weigh(kafka.Entity{}, 1) + 1 {
+	for i := range int(e.options.OverrideMemory)/overrideSize(kafka.Entity{}, 1) + 1 {
 		settings = append(settings, Setting{Entity: kafka.UserEntity(fmt.Sprintf("user-%d", i)), Limits: Limits{"producer_byte_rate": 1}})
 	}
 	long := strings.Repeat("n", 2*kafka.MaxName)
@@ -119,15 +119,15 @@ func testSumsOfOverrides(t *testing.T, e *Enforcer) {
 		ops         []Op
 		held, count int
 	}{
-		{[]Op{set("producer_byte_rate", 1)}, weigh(kafka.UserEntity("u"), 1), 1},
-		{[]Op{set("producer_byte_rate", 2), set("consumer_byte_rate", 2)}, weigh(kafka.UserEntity("u"), 2), 1},
-		{[]Op{remove("producer_byte_rate")}, weigh(kafka.UserEntity("u"), 1), 1},
+		{[]Op{set("producer_byte_rate", 1)}, overrideSize(kafka.UserEntity("u"), 1), 1},
+		{[]Op{set("producer_byte_rate", 2), set("consumer_byte_rate", 2)}, overrideSize(kafka.UserEntity("u"), 2), 1},
+		{[]Op{remove("producer_byte_rate")}, overrideSize(kafka.UserEntity("u"), 1), 1},
 		{[]Op{remove("consumer_byte_rate")}, 0, 0},
 		{[]Op{remove("consumer_byte_rate")}, 0, 0},
 	} {
 		alter(e, user("u"), step.ops...)
-		if e.held != step.held || e.overridden != step.count {
-			t.Errorf("after %v: %d overrides count %d bytes, want %d and %d", step.ops, e.overridden, e.held, step.count, step.held)
+		if e.overrideBytes != step.held || e.overridden != step.count {
+			t.Errorf("after %v: %d overrides count %d bytes, want %d and %d", step.ops, e.overridden, e.overrideBytes, step.count, step.held)
 		}
 	}
 }

@@ -20,7 +20,7 @@ const (
 	priorityActive
 	priorityNearLimit
 	priorityWasThrottled // within seriesHold, or since the previous scrape
-	priorityThrottled    // within pauseWindow, or still muted
+	priorityThrottled    // within throttleWindow, or still muted
 )
 
 const (
@@ -50,10 +50,10 @@ type candidate struct {
 }
 
 func compareCandidates(a, b candidate) int {
-	if c := cmp.Or(cmp.Compare(b.priority, a.priority), order(a.pinned, b.pinned), cmp.Compare(b.weight, a.weight)); c != 0 {
+	if c := cmp.Or(cmp.Compare(b.priority, a.priority), trueFirst(a.pinned, b.pinned), cmp.Compare(b.weight, a.weight)); c != 0 {
 		return c
 	}
-	return compare(a.account.owner, b.account.owner)
+	return compareEntities(a.account.owner, b.account.owner)
 }
 
 // assignSeries decides which accounts have their own series in this scrape.
@@ -88,8 +88,8 @@ func (e *Enforcer) assignSeries(now int64) {
 // hasLabels reports whether the user and client_id labels can identify the
 // account. They cannot for addresses and default entities.
 func (a *account) hasLabels() bool {
-	shape := shapeOf(a.owner)
-	return shape != ofNobody && shape != ofAddress
+	typ := ownerTypeOf(a.owner)
+	return typ != ownerNone && typ != ownerAddress
 }
 
 // candidate ranks an account by its most urgent bucket.
@@ -125,7 +125,7 @@ func (b *bucket) seriesPriority(reported totals, now int64) (priority seriesPrio
 	t := b.totals()
 	if t.throttled > 0 {
 		switch age := now - b.throttledAt.Load(); {
-		case b.waiting() > 0 || age < int64(pauseWindow)<<tickShift:
+		case b.mutedCount() > 0 || age < int64(throttleWindow)<<tickShift:
 			return priorityThrottled, float64(t.nanos - reported.nanos)
 		case age < seriesHold || t.throttled > reported.throttled:
 			return priorityWasThrottled, -float64(age)

@@ -15,13 +15,13 @@ const (
 	sourceOverride = "override"
 )
 
-// effective is what is in force for an entity: overrides before the base. The
-// caller holds mu and does not write into the answer.
+// effective returns an entity's override combined with its base quotas. The caller holds
+// mu and must not modify the result.
 func (e *Enforcer) effective(entity kafka.Entity) Limits {
 	return e.model.combine(e.override(entity).limits(), e.base[entity])
 }
 
-// override is what the API has set for an entity. The caller holds mu.
+// override returns the quotas set for an entity through the API. The caller holds mu.
 func (e *Enforcer) override(entity kafka.Entity) packed {
 	if a := e.accounts.get(entity); a != nil {
 		return a.override
@@ -29,24 +29,23 @@ func (e *Enforcer) override(entity kafka.Entity) packed {
 	return nil
 }
 
-// value is that of one key in effective.
+// value returns one key of effective without allocating.
 func (e *Enforcer) value(entity kafka.Entity, k *key) (float64, bool) {
 	if override := e.override(entity); len(override) > 0 {
-		if v, there := override.get(k.name); there || e.model.whole {
-			return v, there
+		if v, exists := override.get(k.name); exists || e.model.overridesAllKeys {
+			return v, exists
 		}
 	}
-	v, there := e.base[entity][k.name]
-	return v, there
+	v, exists := e.base[entity][k.name]
+	return v, exists
 }
 
-// combine puts the override of an entity before its base: as a whole, so that a
-// key that the one lacks is not taken from the other, or key by key.
+// combine lays override over base, as a whole or key by key depending on the model.
 func (m *Model) combine(override, base Limits) Limits {
 	switch {
 	case len(override) == 0:
 		return base
-	case m.whole || len(base) == 0:
+	case m.overridesAllKeys || len(base) == 0:
 		return override
 	}
 	all := maps.Clone(base)
@@ -54,16 +53,16 @@ func (m *Model) combine(override, base Limits) Limits {
 	return all
 }
 
-// source says where the value in force of a key comes from.
+// source returns the origin of a key's effective value.
 func (e *Enforcer) source(entity kafka.Entity, k *key) string {
 	override := e.override(entity)
-	if _, there := override.get(k.name); there || e.model.whole && len(override) > 0 {
+	if _, exists := override.get(k.name); exists || e.model.overridesAllKeys && len(override) > 0 {
 		return sourceOverride
 	}
 	return sourceBase
 }
 
-// hidden is the value of the file that an override stands before.
+// hidden returns the base value that an override hides.
 func (e *Enforcer) hidden(entity kafka.Entity, k *key) (float64, bool) {
 	if e.source(entity, k) != sourceOverride {
 		return 0, false
@@ -72,10 +71,9 @@ func (e *Enforcer) hidden(entity kafka.Entity, k *key) (float64, bool) {
 	return v, ok
 }
 
-// SetBase puts the quotas of the credentials file in force, all at once: live
-// buckets are at their new rate when it returns. It says how many users'
-// entries differ from the last ones and how many an override hides something
-// of.
+// SetBase atomically replaces the quotas from the credentials file. Live buckets have
+// their new rates when it returns. It returns the number of users whose base quotas
+// changed, and the number with a base quota hidden by an override.
 func (e *Enforcer) SetBase(users map[string]Limits) (changed, hidden int) {
 	now := e.ticksOf(time.Now())
 	next := e.readBase(users)
@@ -97,11 +95,11 @@ func (e *Enforcer) SetBase(users map[string]Limits) (changed, hidden int) {
 			differ = append(differ, entity)
 		}
 	}
-	e.apply(differ, now)
+	e.refresh(differ, now)
 	return len(differ), hidden
 }
 
-// hides says whether an override keeps a value of the file from applying.
+// hides reports whether an override hides any base quota of entity.
 func (e *Enforcer) hides(entity kafka.Entity) bool {
 	return slices.ContainsFunc(e.model.keys, func(k key) bool {
 		_, hidden := e.hidden(entity, &k)
@@ -109,14 +107,14 @@ func (e *Enforcer) hides(entity kafka.Entity) bool {
 	})
 }
 
-// readBase keeps the values that can be quotas; zero is none.
+// readBase drops unknown keys, invalid values and zeros, which mean no quota.
 func (e *Enforcer) readBase(users map[string]Limits) map[kafka.Entity]Limits {
 	base := make(map[kafka.Entity]Limits, len(users))
 	for user, values := range users {
 		limits := Limits{}
 		for _, name := range values.keys() {
 			k, known := e.model.key(name)
-			if !known || k.ofIP || values[name] == 0 {
+			if !known || k.forIP || values[name] == 0 {
 				continue
 			}
 			if err := k.check(values[name]); err != nil {
@@ -132,69 +130,69 @@ func (e *Enforcer) readBase(users map[string]Limits) map[kafka.Entity]Limits {
 	return base
 }
 
-// apply brings accounts and buckets to what is in force when the settings of
-// some entities have changed. The caller holds mu.
-func (e *Enforcer) apply(changed []kafka.Entity, now int64) {
+// refresh updates accounts, buckets and mutes after the quotas of some entities have
+// changed. The caller holds mu.
+func (e *Enforcer) refresh(changed []kafka.Entity, now int64) {
 	if len(changed) == 0 {
 		return
 	}
 	for _, entity := range changed {
-		e.install(entity)
+		e.cacheLimits(entity)
 	}
 	scope := e.model.scopeOf(changed)
-	e.rejudge(scope, now)
+	e.updateScope(scope, now)
 	for _, entity := range changed {
-		e.tidy(entity)
+		e.evictIfEmpty(entity)
 	}
-	e.working.Store(e.valued[Request] > 0)
+	e.hasRequestQuotas.Store(e.countByKind[Request] > 0)
 	e.generation.Add(1)
 	for _, m := range e.meters {
 		m.mutes.wake(&scope)
 	}
 }
 
-// install notes in the entity's account what its settings give.
-func (e *Enforcer) install(entity kafka.Entity) {
+// cacheLimits stores an entity's effective quotas in its account.
+func (e *Enforcer) cacheLimits(entity kafka.Entity) {
 	limits := e.effective(entity)
 	a := e.accounts.get(entity)
 	if a == nil {
 		if len(limits) == 0 {
 			return
 		}
-		a = e.accounts.open(entity, e.model.levelOf(entity))
+		a = e.accounts.create(entity, e.model.levelOf(entity))
 	}
-	e.count(a, -1)
+	e.countAccount(a, -1)
 	clear(a.limits[:])
 	e.model.enforced(func(k *key) {
-		if v, ok := limits[k.name]; ok && k.ofIP == entity.IP.Present {
+		if v, ok := limits[k.name]; ok && k.forIP == entity.IP.Present {
 			a.limits[k.kind] = k.rate(v)
 		}
 	})
 	a.configured = len(limits) > 0
 	a.tracked = a.tracked || a.configured && a.hasLabels()
-	e.count(a, +1)
+	e.countAccount(a, +1)
 }
 
-// count keeps the sums over all accounts, before and after one changes.
-func (e *Enforcer) count(a *account, by int) {
+// countAccount adds (sign +1) or subtracts (-1) an account from the totals.
+func (e *Enforcer) countAccount(a *account, sign int) {
 	if a.configured {
-		e.accounts.named += by
-		e.settings[a.level] += by
+		e.accounts.configured += sign
+		e.countByLevel[a.level] += sign
 	}
 	for k, rate := range a.limits {
 		if rate > 0 {
-			e.valued[k] += by
+			e.countByKind[k] += sign
 		}
 	}
 }
 
-// tidy forgets an account that nothing is left of.
-func (e *Enforcer) tidy(entity kafka.Entity) {
+// evictIfEmpty removes an account that has neither a quota nor a bucket.
+func (e *Enforcer) evictIfEmpty(entity kafka.Entity) {
 	a := e.accounts.get(entity)
 	if a == nil {
 		return
 	}
 	if !a.configured && a.buckets == ([kinds]*bucket{}) {
-		e.forget(a)
+		e.evict(a)
 	}
 }

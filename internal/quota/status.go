@@ -8,13 +8,13 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// StatusFilter chooses what Status shows.
+// StatusFilter selects entities for Status and Top.
 type StatusFilter struct {
 	User      *string
 	ClientID  *string
 	IP        *string
-	Throttled bool // only those who were throttled within RateWindow, or are muted
-	Limit     int  // at most so many; 0: all
+	Throttled bool // only entities that are muted or were throttled within RateWindow
+	Limit     int  // maximum number of entities; 0: all
 
 	// Sort and Search apply only to Top. Each word of Search must occur in a
 	// quota's kind, user, client ID or IP address.
@@ -22,7 +22,7 @@ type StatusFilter struct {
 	Search string
 }
 
-// EntityStatus is an owner of quotas and what it uses of them.
+// EntityStatus is an entity's quotas and usage.
 type EntityStatus struct {
 	Entity           EntityName             `json:"entity"`
 	Level            string                 `json:"level"`
@@ -30,8 +30,8 @@ type EntityStatus struct {
 	Quotas           map[string]QuotaStatus `json:"quotas"` // by produce, fetch, request, mutation, connection
 }
 
-// EntityName is the parts of an owner; those it lacks are left out. A default
-// is a part without a name.
+// EntityName is the JSON form of an entity. A default component has its flag set and no
+// name.
 type EntityName struct {
 	User          *string `json:"user,omitempty"`
 	ClientID      *string `json:"client_id,omitempty"`
@@ -54,18 +54,18 @@ func entityName(e kafka.Entity) EntityName {
 	}
 }
 
-// QuotaStatus is the use of one quota. What nobody accounts for is zero.
+// QuotaStatus is the usage of one quota. The counters are zero if there is no bucket.
 type QuotaStatus struct {
 	Limit             *float64   `json:"limit"`           // nil: none
-	Level             string     `json:"level,omitempty"` // that decides
+	Level             string     `json:"level,omitempty"` // precedence level of the limit
 	Source            string     `json:"source,omitempty"`
 	Unit              string     `json:"unit"`
 	Enforced          bool       `json:"enforced"`
 	Rate              float64    `json:"rate"`        // over RateWindow
-	Utilisation       float64    `json:"utilisation"` // rate by limit
-	Debt              float64    `json:"debt"`        // in the unit, without its time
+	Utilisation       float64    `json:"utilisation"` // Rate / Limit
+	Debt              float64    `json:"debt"`        // in Unit x seconds
 	MutedConnections  int64      `json:"muted_connections"`
-	Requests          int64      `json:"requests"` // judged by the limit
+	Requests          int64      `json:"requests"` // checked against the limit
 	ThrottledRequests int64      `json:"throttled_requests"`
 	ThrottleSeconds   float64    `json:"throttle_seconds"`
 	LastThrottleMs    int64      `json:"last_throttle_ms"`
@@ -74,13 +74,13 @@ type QuotaStatus struct {
 	ThrottleRate      float64    `json:"throttle_seconds_per_second,omitempty"` // over RateWindow
 }
 
-// Status shows every entity with a setting or live accounting, sorted by name.
+// Status returns the matching entities that have a quota or a bucket, sorted by name.
 func (e *Enforcer) Status(now time.Time, f StatusFilter) []EntityStatus {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	first := topN[*account]{
 		n:       cmp.Or(f.Limit, len(e.accounts.all)),
-		compare: func(a, b *account) int { return compare(a.owner, b.owner) },
+		compare: func(a, b *account) int { return compareEntities(a.owner, b.owner) },
 	}
 	at := e.ticksOf(now)
 	for _, a := range e.accounts.all {
@@ -99,7 +99,7 @@ func (e *Enforcer) Status(now time.Time, f StatusFilter) []EntityStatus {
 func (e *Enforcer) Count() int {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
-	return e.accounts.named
+	return e.accounts.configured
 }
 
 func (f StatusFilter) matches(a *account, now int64) bool {
@@ -113,7 +113,7 @@ func (f StatusFilter) matches(a *account, now int64) bool {
 // throttled within RateWindow.
 func (a *account) isThrottled(now int64) bool {
 	for _, b := range a.buckets {
-		if b != nil && (b.waiting() > 0 || b.throttled.Load() > 0 && now-b.throttledAt.Load() < int64(RateWindow)<<tickShift) {
+		if b != nil && (b.mutedCount() > 0 || b.throttled.Load() > 0 && now-b.throttledAt.Load() < int64(RateWindow)<<tickShift) {
 			return true
 		}
 	}
@@ -125,11 +125,11 @@ func (e *Enforcer) status(a *account, now time.Time) EntityStatus {
 	for i := range e.model.keys {
 		k := &e.model.keys[i]
 		q := QuotaStatus{Unit: k.unit, Enforced: k.enforced}
-		limited := e.limitOf(&q, a, k)
+		limited := e.fillLimit(&q, a, k)
 		b := a.buckets[k.kind]
-		counted := b != nil && b.named
+		counted := b != nil && b.hadLimit
 		if counted {
-			e.use(&q, b, k, now)
+			e.fillUsage(&q, b, k, now)
 			s.MutedConnections += q.MutedConnections
 		}
 		if limited || counted {
@@ -139,15 +139,15 @@ func (e *Enforcer) status(a *account, now time.Time) EntityStatus {
 	return s
 }
 
-// limitOf fills in the value that is set for an entity, else the one that its
-// buckets have by another. It says whether there is one.
-func (e *Enforcer) limitOf(q *QuotaStatus, a *account, k *key) bool {
+// fillLimit sets the entity's own limit in q, or else the one its bucket inherits. It
+// reports whether there is a limit.
+func (e *Enforcer) fillLimit(q *QuotaStatus, a *account, k *key) bool {
 	by := a
 	if _, own := e.value(a.owner, k); !own {
 		if a.buckets[k.kind] == nil {
 			return false
 		}
-		if by = e.judge(a.owner, k.kind); by == nil {
+		if by = e.matchOwner(a.owner, k.kind); by == nil {
 			return false
 		}
 	}
@@ -156,8 +156,7 @@ func (e *Enforcer) limitOf(q *QuotaStatus, a *account, k *key) bool {
 	return true
 }
 
-// use fills in what the bucket has counted.
-func (e *Enforcer) use(q *QuotaStatus, b *bucket, k *key, now time.Time) {
+func (e *Enforcer) fillUsage(q *QuotaStatus, b *bucket, k *key, now time.Time) {
 	at, t := e.ticksOf(now), b.totals()
 	r := b.rates(t, at)
 	q.Rate, q.RequestRate, q.ThrottleRate = r.units/k.scale, r.requests, r.throttleSeconds
@@ -165,7 +164,7 @@ func (e *Enforcer) use(q *QuotaStatus, b *bucket, k *key, now time.Time) {
 		q.Utilisation = min(q.Rate / *q.Limit, math.MaxFloat64) // there is no infinity in JSON
 	}
 	q.Debt = b.debt(at) / k.scale
-	q.MutedConnections, q.Requests = b.waiting(), t.checks
+	q.MutedConnections, q.Requests = b.mutedCount(), t.checks
 	q.ThrottledRequests = t.throttled
 	q.ThrottleSeconds = time.Duration(t.nanos).Seconds()
 	q.LastThrottleMs = int64(b.lastMillis.Load())

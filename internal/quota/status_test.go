@@ -121,7 +121,7 @@ func TestStatus(t *testing.T) {
 		if r := s[0].Quotas["request"]; *r.Limit != 50 || r.Unit != "percent" || r.Enforced {
 			t.Errorf("request: %s", toJSON(t, r))
 		}
-		if _, there := s[0].Quotas["fetch"]; there {
+		if _, exists := s[0].Quotas["fetch"]; exists {
 			t.Error("fetch is shown without a quota")
 		}
 		m.Done()

@@ -51,7 +51,7 @@ func (e *Enforcer) Apply(now time.Time, settings []Setting) {
 		e.setOverride(s)
 		changed = append(changed, s.Entity)
 	}
-	e.apply(changed, e.ticksOf(now))
+	e.refresh(changed, e.ticksOf(now))
 }
 
 // commit runs plan against the Store, or against the Enforcer's own overrides
@@ -67,8 +67,8 @@ func (e *Enforcer) commit(ctx context.Context, now time.Time, plan Plan) error {
 			return settings
 		})
 	}
-	e.altering.Lock()
-	defer e.altering.Unlock()
+	e.alterMu.Lock()
+	defer e.alterMu.Unlock()
 	endWait()
 	settings := plan(e.localOverride)
 	if len(settings) > 0 && !e.model.durable {
@@ -91,7 +91,7 @@ func (e *Enforcer) localOverride(entity kafka.Entity) Limits {
 func (e *Enforcer) setOverride(s Setting) {
 	a := e.accounts.get(s.Entity)
 	if a == nil {
-		a = e.accounts.open(s.Entity, e.model.levelOf(s.Entity))
+		a = e.accounts.create(s.Entity, e.model.levelOf(s.Entity))
 	}
 	e.countOverride(a, -1)
 	a.override = pack(s.Limits)
@@ -99,13 +99,13 @@ func (e *Enforcer) setOverride(s Setting) {
 	if len(s.Limits) == 0 {
 		s.Address = netip.Addr{}
 	}
-	e.alias(s.Entity, s.Address)
+	e.setAddress(s.Entity, s.Address)
 }
 
 // countOverride adds (sign +1) or subtracts (-1) an override from the totals.
 func (e *Enforcer) countOverride(a *account, sign int) {
 	if len(a.override) > 0 {
 		e.overridden += sign
-		e.held += sign * weigh(a.owner, len(a.override))
+		e.overrideBytes += sign * overrideSize(a.owner, len(a.override))
 	}
 }

@@ -6,41 +6,41 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// survey is the counts of a moment.
-type survey struct {
+// snapshot holds the values of one scrape.
+type snapshot struct {
 	base, overrides, exported, folded float64
-	kinds                             [kinds]kindSurvey
+	kinds                             [kinds]kindSnapshot
 }
 
-type kindSurvey struct {
+type kindSnapshot struct {
 	levels  [maxLevels]totals
 	tracked int
-	lines   map[ownerLabels]*seriesLine
+	series  map[ownerLabels]*seriesValues
 }
 
 type ownerLabels struct{ user, clientID string }
 
-type seriesLine struct {
+type seriesValues struct {
 	totals
 	limit     float64 // units per second; 0: none
 	rate      float64 // units per second
 	throttles throttleSample
 }
 
-// otherOwners is what the owners without series of their own share.
-var otherOwners = ownerLabels{user: kafka.OtherLabel, clientID: kafka.OtherLabel}
+// overflowLabels label the sum of the owners without their own series.
+var overflowLabels = ownerLabels{user: kafka.OtherLabel, clientID: kafka.OtherLabel}
 
-func (e *Enforcer) survey() *survey {
+func (e *Enforcer) snapshot() *snapshot {
 	e.scrapeMu.Lock()
 	defer e.scrapeMu.Unlock()
 	e.mu.RLock()
 	defer e.mu.RUnlock()
-	s := &survey{
+	s := &snapshot{
 		base: float64(len(e.base)), overrides: float64(e.overridden),
 	}
 	for k := range s.kinds {
-		s.kinds[k].levels = e.meters[k].moved
-		s.kinds[k].lines = map[ownerLabels]*seriesLine{}
+		s.kinds[k].levels = e.meters[k].retired
+		s.kinds[k].series = map[ownerLabels]*seriesValues{}
 	}
 	now := e.ticksOf(time.Now())
 	e.assignSeries(now)
@@ -49,22 +49,23 @@ func (e *Enforcer) survey() *survey {
 	}
 	for k, t := range e.overflow {
 		if t != (totals{}) {
-			s.kinds[k].line(otherOwners).totals = t
+			s.kinds[k].seriesFor(overflowLabels).totals = t
 		}
 	}
 	return s
 }
 
-// line is that of an owner. Owners whose names became equal share one.
-func (s *kindSurvey) line(owner ownerLabels) *seriesLine {
-	if s.lines[owner] == nil {
-		s.lines[owner] = &seriesLine{}
+// seriesFor returns the series with the given labels. Owners whose names are equal after
+// truncation share one.
+func (s *kindSnapshot) seriesFor(owner ownerLabels) *seriesValues {
+	if s.series[owner] == nil {
+		s.series[owner] = &seriesValues{}
 	}
-	return s.lines[owner]
+	return s.series[owner]
 }
 
-func (e *Enforcer) addAccount(s *survey, a *account, now int64) {
-	owner := otherOwners
+func (e *Enforcer) addAccount(s *snapshot, a *account, now int64) {
+	owner := overflowLabels
 	switch {
 	case a.exported:
 		owner = labelsOf(a.owner)
@@ -73,27 +74,27 @@ func (e *Enforcer) addAccount(s *survey, a *account, now int64) {
 		s.folded++
 	}
 	for k, b := range a.buckets {
-		if b == nil || !b.named {
+		if b == nil || !b.hadLimit {
 			continue
 		}
-		of, t := &s.kinds[k], b.totals()
-		of.tracked++
+		kind, t := &s.kinds[k], b.totals()
+		kind.tracked++
 		if b.level != noLevel {
-			of.levels[b.level] = of.levels[b.level].plus(b.underLevel(t))
+			kind.levels[b.level] = kind.levels[b.level].plus(b.underLevel(t))
 		}
 		if !a.tracked {
 			continue
 		}
 		e.report(a, Kind(k), t)
-		line := of.line(owner)
-		line.addGauges(b, t, now)
+		values := kind.seriesFor(owner)
+		values.addGauges(b, t, now)
 		if a.exported {
-			line.totals = line.plus(a.series.own[k])
+			values.totals = values.plus(a.series.own[k])
 		}
 	}
 }
 
-func (l *seriesLine) addGauges(b *bucket, t totals, now int64) {
+func (l *seriesValues) addGauges(b *bucket, t totals, now int64) {
 	if lim := b.limit.Load(); !lim.isUnlimited() {
 		l.limit += lim.rate
 	}

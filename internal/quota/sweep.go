@@ -3,68 +3,68 @@ package quota
 import "time"
 
 const (
-	// farPast is how far behind a word may lie before it is brought nearer: the
-	// signed difference of ticks turns over after 417 days.
+	// farPast is the age at which zeroAt is moved forward, because a difference of ticks
+	// overflows after 417 days.
 	farPast = 200 * 24 * 3600 * secTicks
-	// A sweep looks at so many accounts, or a part of all, at a time; at all of
-	// them when the unnamed ones come near their bound.
-	sweepLeast = 1000
-	sweepPart  = 64
+	// A sweep visits 1/sweepDivisor of the accounts, and at least minSweep.
+	minSweep     = 1000
+	sweepDivisor = 64
 )
 
-// sweep forgets accounts that have no setting and have been idle for
-// Options.Idle: some at a time, so that nobody waits for it for long. Where room
-// gets tight a full bucket is enough: forgetting it changes nothing. A client
-// that still points at one finds the generation changed and asks again.
+// sweep evicts accounts that have no quota of their own and have been idle for
+// Options.Idle. It visits a batch at a time to keep the lock brief. When
+// Options.ClientMemory is nearly used up, it visits all accounts and evicts any with
+// full buckets, which does not affect enforcement. Clients notice evictions through the
+// generation.
 func (e *Enforcer) sweep(now int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	after, n := e.options.Idle, max(sweepLeast, len(e.accounts.all)/sweepPart)
-	if e.accounts.unnamed() >= e.options.maxUnconfigured()*3/4 {
+	after, n := e.options.Idle, max(minSweep, len(e.accounts.all)/sweepDivisor)
+	if e.accounts.unconfigured() >= e.options.maxUnconfigured()*3/4 {
 		after, n = 0, len(e.accounts.all)
 	}
-	gone := false
+	evicted := false
 	for range min(n, len(e.accounts.all)) {
-		// Downwards, since the last one takes the place of one that goes.
-		if e.swept--; e.swept < 0 || e.swept >= len(e.accounts.all) {
-			e.swept = len(e.accounts.all) - 1
+		// Go backwards, because a removal moves the last account into the gap.
+		if e.sweepCursor--; e.sweepCursor < 0 || e.sweepCursor >= len(e.accounts.all) {
+			e.sweepCursor = len(e.accounts.all) - 1
 		}
-		gone = e.sweepOne(e.accounts.all[e.swept], after, now) || gone
+		evicted = e.sweepOne(e.accounts.all[e.sweepCursor], after, now) || evicted
 	}
-	if gone {
+	if evicted {
 		e.generation.Add(1)
 	}
 }
 
-func (e *Enforcer) sweepOne(a *account, after time.Duration, now int64) (gone bool) {
+func (e *Enforcer) sweepOne(a *account, after time.Duration, now int64) (evicted bool) {
 	for _, b := range a.buckets {
 		if b != nil {
-			b.bringNear(now)
+			b.preventWrap(now)
 		}
 	}
 	switch {
 	case !a.idle(after, now):
 		return false
 	case !a.configured:
-		e.forget(a)
+		e.evict(a)
 		return true
-	case shapeOf(a.owner) != ofNobody || a.buckets == [kinds]*bucket{}:
+	case ownerTypeOf(a.owner) != ownerNone || a.buckets == [kinds]*bucket{}:
 		return false
 	}
-	// A default paid for those for whom there was no room, and does so no more.
-	e.empty(a)
+	// The overflow buckets of this default entity are no longer in use.
+	e.dropBuckets(a)
 	return true
 }
 
-// forget takes an account out of the table. The caller holds mu.
-func (e *Enforcer) forget(a *account) {
-	e.empty(a)
+// evict removes an account. The caller holds mu.
+func (e *Enforcer) evict(a *account) {
+	e.dropBuckets(a)
 	e.accounts.remove(a)
 }
 
-// empty takes the buckets of an account away and keeps their counts in the sums
-// over all. The caller holds mu.
-func (e *Enforcer) empty(a *account) {
+// dropBuckets removes an account's buckets and keeps their counts in the broker-wide
+// totals. The caller holds mu.
+func (e *Enforcer) dropBuckets(a *account) {
 	e.dropSeries(a)
 	for k, b := range a.buckets {
 		if b != nil {
@@ -84,9 +84,9 @@ func (a *account) idle(after time.Duration, now int64) bool {
 	return true
 }
 
-// bringNear keeps a word comparable with now; the bucket stays full.
-func (b *bucket) bringNear(now int64) {
-	if word := b.word.Load(); now-word > farPast {
-		b.word.CompareAndSwap(word, now-farPast/2)
+// preventWrap keeps zeroAt comparable with now. The bucket stays full.
+func (b *bucket) preventWrap(now int64) {
+	if zeroAt := b.zeroAt.Load(); now-zeroAt > farPast {
+		b.zeroAt.CompareAndSwap(zeroAt, now-farPast/2)
 	}
 }

@@ -2,34 +2,34 @@ package quota
 
 import "sync/atomic"
 
-// tally counts what a bucket was charged, with one atomic addition a charge:
-// the number of checks in the upper 20 bits of a word, the bytes in the lower
-// 44. Long before either of them is full the word is folded into the sums.
-type tally struct {
-	word          atomic.Uint64
-	bytes, checks int64 // folded; guarded by the meter's folding
+// usageCounter counts checks and units with one atomic addition per charge. The upper 20
+// bits of packed hold the checks and the lower 44 the units. It is flushed to the sums
+// before either can overflow.
+type usageCounter struct {
+	packed        atomic.Uint64
+	units, checks int64 // flushed sums; guarded by meter.flushMu
 }
 
 const (
-	tallyBytes = 44
-	// tallyFull are the highest bits of both counts. Half of each is left
-	// for those who count while the word is being folded.
-	tallyFull = 1<<63 | 1<<(tallyBytes-1)
+	unitBits = 44
+	// flushMask is the top bit of each count. The upper half of each range is headroom
+	// for charges during a flush.
+	flushMask = 1<<63 | 1<<(unitBits-1)
 )
 
-// count adds checks (charges judged by a limit) and bytes.
-func (b *bucket) count(checks, bytes int) {
-	if b.tally.word.Add(uint64(checks)<<tallyBytes|uint64(bytes))&tallyFull != 0 {
-		b.counted()
+// count adds quota checks and charged units.
+func (b *bucket) count(checks, units int) {
+	if b.usage.packed.Add(uint64(checks)<<unitBits|uint64(units))&flushMask != 0 {
+		b.flushUsage()
 	}
 }
 
-// counted folds the word and gives the sums.
-func (b *bucket) counted() (checks, bytes int64) {
-	b.meter.folding.Lock()
-	defer b.meter.folding.Unlock()
-	word := b.tally.word.Swap(0)
-	b.tally.checks += int64(word >> tallyBytes)
-	b.tally.bytes += int64(word & (1<<tallyBytes - 1))
-	return b.tally.checks, b.tally.bytes
+// flushUsage flushes the counter and returns the sums.
+func (b *bucket) flushUsage() (checks, units int64) {
+	b.meter.flushMu.Lock()
+	defer b.meter.flushMu.Unlock()
+	word := b.usage.packed.Swap(0)
+	b.usage.checks += int64(word >> unitBits)
+	b.usage.units += int64(word & (1<<unitBits - 1))
+	return b.usage.checks, b.usage.units
 }

@@ -19,7 +19,7 @@ func TestTally(t *testing.T) {
 	}
 	all.Wait()
 	for range 2 { // reading does not change them
-		if checks, bytes := b.counted(); checks != workers*each || bytes != workers*each*size {
+		if checks, bytes := b.flushUsage(); checks != workers*each || bytes != workers*each*size {
 			t.Errorf("%d checks, %d bytes, want %d and %d", checks, bytes, workers*each, workers*each*size)
 		}
 	}

@@ -2,33 +2,33 @@ package quota
 
 import "time"
 
-// Throttle is what a client is told after a charge: how long it should wait.
-// The zero Throttle is no wait. It is a plain value; Client.Mute makes the wait
-// of one connection of it. Four words are what the compiler keeps in registers.
+// Throttle is how long a client must wait after a charge. The zero value means no wait.
+// It has no effect until it is passed to Client.Mute. It is four words long so that the
+// compiler keeps it in registers.
 type Throttle struct {
 	bucket *bucket
-	limit  *rateLimit // in force when it was decided
-	owed   int64      // ticks: when the debt of the request is paid
-	at     int64      // ticks: of the charge
+	limit  *rateLimit // at the time of the charge
+	paidAt int64      // ticks: when the debt of the request is paid
+	at     int64      // ticks: time of the charge
 }
 
-// wait is what is announced, in ticks from the charge on.
+// wait returns the throttle to announce, in ticks.
 func (t Throttle) wait() int64 {
 	if t.limit == nil {
 		return 0
 	}
-	return min(t.owed-t.at, t.limit.longest)
+	return min(t.paidAt-t.at, t.limit.maxThrottle)
 }
 
-// Millis is the value for throttle_time_ms: rounded up.
+// Millis returns the value for throttle_time_ms, rounded up.
 func (t Throttle) Millis() int32 { return int32((t.wait() + msTicks - 1) / msTicks) }
 
-// Muted says whether the connection is to be muted. Below a millisecond
-// nothing is announced and the debt stays for the next charge.
+// Muted reports whether the connection must be muted. A debt below one millisecond is
+// not announced and carries over to the next charge.
 func (t Throttle) Muted() bool { return t.bucket != nil }
 
-// Larger is the throttle that a request is told which two quotas judge: that
-// of the work when they are equal. The other one remains a debt.
+// Larger returns the longer of two throttles, or byRequest if they are equal. The debt
+// behind the other one remains.
 func Larger(byQuota, byRequest Throttle) Throttle {
 	if byQuota.wait() > byRequest.wait() {
 		return byQuota
@@ -36,9 +36,8 @@ func Larger(byQuota, byRequest Throttle) Throttle {
 	return byRequest
 }
 
-// Mute announces a throttle of the client's and begins the mute of its
-// connection, counted as muted until Done. It is nil for a Throttle that does not
-// mute.
+// Mute counts t as announced and starts muting the connection. The caller must call Done
+// on the result, which is nil if t does not mute.
 func (c *Client) Mute(t Throttle) *Mute {
 	if !t.Muted() {
 		return nil
@@ -48,30 +47,29 @@ func (c *Client) Mute(t Throttle) *Mute {
 }
 
 func (c *Client) mute(t Throttle) *Mute {
-	m := &Mute{client: c, bucket: t.bucket, limit: t.limit, owed: t.owed, until: t.at + t.wait(), changed: make(chan struct{}, 1)}
+	m := &Mute{client: c, bucket: t.bucket, limit: t.limit, paidAt: t.paidAt, until: t.at + t.wait(), changed: make(chan struct{}, 1)}
 	m.bucket.muted.Add(1)
 	m.bucket.meter.mutes.add(m)
 	return m
 }
 
-// Mute is a throttle in force on one connection. Its methods are for that
-// connection's goroutine alone.
+// Mute is an active throttle on one connection. Only that connection's goroutine may
+// call its methods.
 type Mute struct {
 	client  *Client
 	bucket  *bucket
 	limit   *rateLimit    // the last one that Remaining has seen
-	owed    int64         // ticks: when the debt of the request is paid under limit
-	until   int64         // ticks: when the mute ends, never later than promised
-	changed chan struct{} // holds something once a change may have shortened it
+	paidAt  int64         // ticks: when the debt of the request is paid under limit
+	until   int64         // ticks: when the mute ends, never later than announced
+	changed chan struct{} // buffered; see Changed
 	held    *holdEntry    // non-nil while it is queued by Join
-	index   int32         // in mutes.all, guarded by its mu
+	index   int32         // in muteSet.all, guarded by its mu
 	done    bool
 }
 
-// Remaining is how long the mute lasts from now on. A limit that was raised
-// or removed since makes it shorter, one that was lowered does not make it longer.
-// A client that pays from another bucket now owes nothing here: the next request is
-// judged there.
+// Remaining returns how much longer the mute lasts. Call it again after that time, until
+// the result is 0 or less. Raising or removing the quota shortens an announced throttle,
+// and lowering it has no effect. The mute ends if the client now maps to another bucket.
 func (m *Mute) Remaining(now time.Time) time.Duration {
 	at := m.client.clock.ticks(now)
 	for next := m.limit.next.Load(); next != nil; next = m.limit.next.Load() {
@@ -89,27 +87,26 @@ func (m *Mute) Remaining(now time.Time) time.Duration {
 }
 
 func (m *Mute) follow(next *rateLimit) {
-	if !m.limit.isUnlimited() && m.owed-next.since > 0 {
-		m.owed = m.limit.rescale(next, m.owed, next.since)
+	if !m.limit.isUnlimited() && m.paidAt-next.since > 0 {
+		m.paidAt = m.limit.rescale(next, m.paidAt, next.since)
 	}
-	if m.owed-m.until < 0 {
-		m.until = m.owed
+	if m.paidAt-m.until < 0 {
+		m.until = m.paidAt
 	}
 	m.limit = next
 }
 
-// Changed gives something when Remaining is to be asked again: a change of
-// settings names the client.
+// Changed receives a value when the result of Remaining may have changed.
 func (m *Mute) Changed() <-chan struct{} { return m.changed }
 
 func (m *Mute) wake() {
 	select {
 	case m.changed <- struct{}{}:
-	default: // it has not looked since the last time
+	default: // already signaled
 	}
 }
 
-// Done ends the mute: the connection is read again, or gone.
+// Done ends the mute. Call it when the connection is read again or closed.
 func (m *Mute) Done() {
 	if m.done {
 		return
@@ -119,9 +116,9 @@ func (m *Mute) Done() {
 	if m.held != nil {
 		b.meter.holds.remove(m)
 	}
-	tail := b.line.tail.Load()
+	tail := b.schedule.tail.Load()
 	if b.muted.Add(-1) == 0 {
-		b.line.end(tail, m.until)
+		b.schedule.reset(tail, m.until)
 	}
 	b.meter.mutes.remove(m)
 }

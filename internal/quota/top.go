@@ -71,7 +71,7 @@ func (s *Summary) add(a *account, now int64) {
 	for k, b := range a.buckets {
 		ranked = ranked || a.isRanked(Kind(k))
 		if b != nil {
-			s.MutedConnections += b.waiting()
+			s.MutedConnections += b.mutedCount()
 		}
 	}
 	if ranked {
@@ -117,7 +117,7 @@ func (o Order) rank(k Kind, b *bucket, now int64) [2]float64 {
 	var utilization, muted float64
 	if b != nil {
 		r = b.rates(b.totals(), now)
-		utilization, muted = r.units/b.limit.Load().rate, float64(b.waiting())
+		utilization, muted = r.units/b.limit.Load().rate, float64(b.mutedCount())
 	}
 	switch o {
 	case ByUse:

@@ -2,17 +2,15 @@ package quota
 
 import "context"
 
-// waitingKey is the key of what Waiting keeps in a context.
 type waitingKey struct{}
 
-// Waiting has begin called when an Alter with the context begins to wait, for
-// other alterations, the name service or its journal, and what it returns when that
-// is over: such time is no work.
+// Waiting returns a context that makes Alter report its waits for DNS, the Store and
+// other alterations, so that the caller can exclude them from request time. Alter calls
+// begin before each wait and the returned function after it.
 func Waiting(ctx context.Context, begin func() (end func())) context.Context {
 	return context.WithValue(ctx, waitingKey{}, begin)
 }
 
-// beginWait tells that a wait begins; to be called when it ends.
 func beginWait(ctx context.Context) (end func()) {
 	if begin, ok := ctx.Value(waitingKey{}).(func() func()); ok {
 		return begin()

@@ -12,9 +12,9 @@ import (
 
 func TestAlterReportsWaitForAnotherAlter(t *testing.T) {
 	e, ended := newEnforcer(), false
-	e.altering.Lock()
+	e.alterMu.Lock()
 	ctx := Waiting(t.Context(), func() func() {
-		e.altering.Unlock()
+		e.alterMu.Unlock()
 		return func() { ended = true }
 	})
 	e.Alter(ctx, time.Now(), []Alteration{{user("a"), nil}}, false)
