@@ -65,7 +65,7 @@ func TestAlterRefusals(t *testing.T) {
 		{"empty ip", []Component{{Type: "ip", Name: &empty}}, nil, 42, "empty ip unsupported"},
 		{"client-id", []Component{named("client-id", "c1")}, nil, 42, `quotas for client-id "c1" require starting the broker with quota.model=kafka`},
 		{"ip", []Component{named("ip", "1.2.3.4")}, nil, 42, "quota.model=kafka"},
-		{"default user", []Component{{Type: "user"}}, nil, 42, "user-default cannot"},
+		{"default user", []Component{{Type: "user"}}, nil, 42, "quotas for user-default require"},
 		{"user and client-id", append(user("u"), named("client-id", "c")), nil, 42, "quota.model=kafka"},
 		{"two users", append(user("a"), user("b")...), nil, 42, "quota.model=kafka"},
 		{"entity before ops", []Component{named("client-id", "c")}, []Op{set("bogus", 1)}, 42, "client-id"},
