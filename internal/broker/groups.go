@@ -5,59 +5,64 @@ import (
 	"time"
 
 	"kaasd/internal/group"
+	"kaasd/internal/group/classic"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/storage"
 )
 
-// openGroups reads the groups back and has them follow the topics: offsets go
-// with theirs. Those of a topic that was deleted right before the process ended
-// go now.
+// openGroups opens the group coordinator and subscribes it to topic deletions.
 func (b *Broker) openGroups() error {
-	o := b.groupOptions()
-	log, err := b.store.Open(group.LogPartition, group.LogID, o.Log)
+	log, err := b.store.Open(group.LogPartition, group.LogID, group.LogConfig(b.cfg.Storage.Flush))
 	if err != nil {
 		return &BadSetting{"data.dir", err}
 	}
-	b.groups, err = group.Open(context.Background(), log, o, b.log, b.reg)
+	o := b.groupOptions()
+	b.groups, err = group.Open(context.Background(), log, o, b.log)
 	if err != nil {
 		return &BadFile{err}
 	}
+	b.reg.MustRegister(o.Metrics)
 	b.metadata.Subscribe(b.dropOffsets)
+
+	// A crash right after a topic deletion can leave its offsets behind.
 	image := b.metadata.Image()
 	b.groups.DropTopics(time.Now(), func(id kafka.TopicID) bool {
-		_, there := image.TopicByID(id)
-		return !there
+		_, exists := image.TopicByID(id)
+		return !exists
 	})
 	return nil
 }
 
 func (b *Broker) groupOptions() group.Options {
 	o, s := group.DefaultOptions(), b.metadata.Image().Broker.Groups
-	o.MinSession, o.MaxSession, o.InitialDelay, o.MaxSize = s.MinSession, s.MaxSession, s.InitialDelay, s.MaxSize
-	o.Retention, o.RetentionPass, o.MaxMetadata = s.Retention, s.RetentionPass, s.MaxMetadata
-	o.Log = group.LogConfig(b.cfg.Storage.Flush)
-	o.Memory = b.cfg.MemoryLimit
-	o.MaxSeries = b.cfg.Quota.MaxEntities
-	o.End = b.endOf
+	o.Classic = classic.Options{MinSession: s.MinSession, MaxSession: s.MaxSession, InitialDelay: s.InitialDelay, MaxSize: s.MaxSize}
+	o.Retention, o.RetentionInterval, o.MaxMetadata = s.Retention, s.RetentionPass, s.MaxMetadata
+	o.Memory = group.NewMemory(b.cfg.Budgets(), b.cfg.MemoryLimit)
+	o.Metrics = group.NewMetrics(o.Memory, b.cfg.Quota.MaxEntities, b.partitionOffsets)
 	return o
 }
 
-// dropOffsets drops the offsets of topics that are not there any more.
+// dropOffsets deletes the offsets of the topics deleted between two images.
 func (b *Broker) dropOffsets(old, next *metadata.Image) {
-	gone := map[kafka.TopicID]bool{}
+	deleted := map[kafka.TopicID]bool{}
 	for _, t := range old.Gone(next) {
-		gone[t.ID] = true
+		deleted[t.ID] = true
 	}
-	if len(gone) > 0 {
-		b.groups.DropTopics(time.Now(), func(id kafka.TopicID) bool { return gone[id] })
+	if len(deleted) > 0 {
+		b.groups.DropTopics(time.Now(), func(id kafka.TopicID) bool { return deleted[id] })
 	}
 }
 
-// endOf is the high watermark of a partition.
-func (b *Broker) endOf(id kafka.TopicID, partition int32) (int64, bool) {
+// partitionOffsets implements group.PartitionOffsets. It never creates a log.
+func (b *Broker) partitionOffsets(id kafka.TopicID, partition int32) (storage.Offsets, bool) {
 	t, ok := b.metadata.Image().TopicByID(id)
 	if !ok {
-		return 0, false
+		return storage.Offsets{}, false
 	}
-	return b.store.HighWatermark(kafka.TopicPartition{Topic: t.Name, Partition: partition}, id)
+	log, ok := b.store.Lookup(kafka.TopicPartition{Topic: t.Name, Partition: partition}, id)
+	if !ok {
+		return storage.Offsets{}, false
+	}
+	return log.Offsets(), true
 }

@@ -6,11 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"go.uber.org/zap"
-
 	"kaasd/internal/kafka"
-	"kaasd/internal/storage/segment"
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/vfs"
 )
 
 // fill commits 100,000 offsets: 1,000 groups with 100 partitions in 4 topics,
@@ -36,37 +34,20 @@ func fill(b *testing.B, c *Coordinator, single bool) {
 			}
 		}
 		for _, topics := range commits {
-			if err := c.Commit(ctx, now, fmt.Sprint("a-group-of-some-length-", g), &Commit{Generation: -1, Topics: topics}); err != nil {
+			if err := c.Commit(ctx, now, fmt.Sprint("a-group-of-some-length-", g), &CommitRequest{Generation: -1, Topics: topics}); err != nil {
 				b.Fatal(err)
 			}
 		}
 	}
 }
 
-func openDir(b *testing.B, dir string) (*Coordinator, func()) {
+func openOnDisk(b *testing.B, dir string) (*Coordinator, func()) {
 	b.Helper()
-	so := segment.DefaultOptions()
-	so.Dir, so.DiskReserve = dir, 0
-	logs, err := segment.Open(so, zap.NewNop(), prometheus.NewRegistry())
+	c, stop, err := openDir(vfs.OS(), dir, LogConfig(storage.FlushInterval), DefaultOptions())
 	if err != nil {
 		b.Fatal(err)
 	}
-	o := DefaultOptions()
-	log, err := logs.Open(LogPartition, LogID, o.Log)
-	if err != nil {
-		b.Fatal(err)
-	}
-	c, err := Open(context.Background(), log, o, zap.NewNop(), prometheus.NewRegistry())
-	if err != nil {
-		b.Fatal(err)
-	}
-	return c, func() {
-		done, cancel := context.WithCancel(context.Background())
-		cancel()
-		if err := logs.Run(done); err != nil {
-			b.Fatal(err)
-		}
-	}
+	return c, stop
 }
 
 // BenchmarkOpen is a start with 100,000 committed offsets, from the shortest
@@ -75,18 +56,15 @@ func BenchmarkOpen(b *testing.B) {
 	for name, single := range map[string]bool{"short": false, "long": true} {
 		b.Run(name, func(b *testing.B) {
 			dir := b.TempDir()
-			c, stop := openDir(b, dir)
+			c, stop := openOnDisk(b, dir)
 			fill(b, c, single)
-			for single && c.journal.size.Load() < c.weight()*spare+c.o.SpareLog {
-				fill(b, c, single)
-			}
-			size := float64(c.journal.size.Load())
+			size := float64(c.shard.Load().log.Size())
 			stop()
 			for b.Loop() {
-				c, stop := openDir(b, dir)
+				c, stop := openOnDisk(b, dir)
 				b.StopTimer()
-				if len(c.groups) != 1000 {
-					b.Fatal(len(c.groups))
+				if c.Count() != 1000 {
+					b.Fatal(c.Count())
 				}
 				stop()
 				b.StartTimer()
@@ -98,10 +76,10 @@ func BenchmarkOpen(b *testing.B) {
 
 // BenchmarkCommit is one commit of one partition, with log.flush=interval.
 func BenchmarkCommit(b *testing.B) {
-	c, stop := openDir(b, b.TempDir())
+	c, stop := openOnDisk(b, b.TempDir())
 	defer stop()
 	ctx := context.Background()
-	r := &Commit{Generation: -1, Topics: offset(1, 0, 7)}
+	r := &CommitRequest{Generation: -1, Topics: offset(1, 0, 7)}
 	b.ReportAllocs()
 	for b.Loop() {
 		if err := c.Commit(ctx, time.Now(), "group", r); err != nil {
@@ -110,15 +88,15 @@ func BenchmarkCommit(b *testing.B) {
 	}
 }
 
-// BenchmarkRewrite writes 100,000 offsets once more.
-func BenchmarkRewrite(b *testing.B) {
-	c, stop := openDir(b, b.TempDir())
+// BenchmarkSnapshot writes 100,000 offsets once more.
+func BenchmarkSnapshot(b *testing.B) {
+	c, stop := openOnDisk(b, b.TempDir())
 	defer stop()
 	fill(b, c, false)
 	for b.Loop() {
-		if err := c.journal.rewrite(context.Background(), time.Now(), c.rewriteAll); err != nil {
+		if err := c.shard.Load().snapshot(context.Background()); err != nil {
 			b.Fatal(err)
 		}
 	}
-	b.ReportMetric(float64(c.journal.size.Load())/(1<<20), "MiB")
+	b.ReportMetric(float64(c.shard.Load().log.Size())/(1<<20), "MiB")
 }

@@ -7,109 +7,128 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit"
 )
 
-// account is how many bytes all groups keep of one kind, and how many they may. A
-// client says how much that is: its protocols and assignments may fill a request
-// each, in as many groups as it may join, and it may commit offsets to any number of
-// groups.
-type account struct {
-	kind  kind
-	limit int64 // may be exceeded by what a start has read back
-	kept  atomic.Int64
-	told  pause // of a request that was refused
-}
+// Estimated bytes of structs and map entries, in addition to names and metadata.
+const (
+	groupOverhead  = 1536
+	topicOverhead  = 640 // includes the map's first slots
+	offsetOverhead = 96
+)
 
-// kind is what an account is for.
-type kind int
+// accountKind selects one of the memory accounts.
+type accountKind int
 
 const (
-	ofMembers kind = iota
-	ofOffsets
-	kinds
+	memberAccount accountKind = iota // members, pending members and assignments
+	offsetAccount                    // offsets, and groups that outlive their members
+	numAccounts
 )
 
-// String is the label of metrics.
-func (k kind) String() string { return [kinds]string{"members", "offsets"}[k] }
+// String returns the value of the kind label in metrics.
+func (k accountKind) String() string { return [numAccounts]string{"members", "offsets"}[k] }
 
-// The lines of a request that is refused, by kind.
-var noRoom = [kinds]string{
-	"a request to a group is refused: the members of all groups would keep more bytes than memory.limit has room for; " +
-		"have members that tell less, or fewer of them, or raise memory.limit",
-	"a request to a group is refused: the committed offsets of all groups would keep more bytes than memory.limit has room for; " +
-		"delete groups that nobody needs (kafka-consumer-groups.sh --delete), or raise memory.limit",
+// Clients treat these codes as fatal, so they do not retry in a tight loop.
+var (
+	errMemberBudget = kafka.Errorf(kafka.GroupMaxSizeReached, "the memory budget for groups is exhausted (memory.limit)")
+	// GroupMaxSizeReached does not apply to a sync, whose sender is already a member.
+	errAssignmentBudget = kafka.Errorf(kafka.MessageTooLarge, "the assignments exceed the memory budget for group members (memory.limit)")
+	errOffsetBudget     = kafka.Errorf(kafka.InvalidCommitOffsetSize, "the memory budget for committed offsets is exhausted (memory.limit)")
+)
+
+var budgetWarnings = [numAccounts]string{
+	"group request rejected: the memory budget for group members is exhausted; use fewer members or smaller subscriptions, or raise memory.limit",
+	"group request rejected: the memory budget for committed offsets is exhausted; delete unused groups (kafka-consumer-groups.sh --delete), or raise memory.limit",
 }
 
-// room is how many bytes all groups may keep of a kind: for members a sixteenth of
-// the memory, for offsets an eighth, but 16 MiB to 1 GiB. Writing members down takes
-// three times what they keep for a moment, too.
-func (o *Options) room(k kind) int64 {
-	const least, unknown, most = 16 << 20, 1 << 30, 1 << 30
-	part := [kinds]int64{16, 8}[k]
-	if o.Memory == 0 {
-		return unknown / part
-	}
-	return min(max(o.Memory/part, least), most)
+// Memory accounts for the group state of any number of coordinators. A request
+// reserves its growth first and is rejected if that exceeds the budget. A request
+// that grows nothing always succeeds, and stored state always loads.
+type Memory struct {
+	accounts     [numAccounts]account
+	processLimit int64
 }
 
-// reserve takes room for what a group is about to grow by; false: there is none.
-// Who does not grow is never refused. The group's lock is held.
-func (a *account) reserve(g *group, more int64) bool {
-	for more > 0 {
-		kept := a.kept.Load()
-		if more > a.limit-kept {
+type account struct {
+	limit int64
+	used  atomic.Int64 // can exceed limit after a replay
+}
+
+// NewMemory returns empty accounts limited by the group budgets in b.
+// processLimit is memory.limit, and is only logged.
+func NewMemory(b limit.Budgets, processLimit int64) *Memory {
+	m := &Memory{processLimit: processLimit}
+	m.accounts[memberAccount].limit = b.GroupMembers
+	m.accounts[offsetAccount].limit = b.GroupOffsets
+	return m
+}
+
+func (a *account) tryAdd(bytes int64) bool {
+	for {
+		used := a.used.Load()
+		if bytes > a.limit-used {
 			return false
 		}
-		if a.kept.CompareAndSwap(kept, kept+more) {
-			g.charged[a.kind] += more
+		if a.used.CompareAndSwap(used, used+bytes) {
 			return true
 		}
 	}
-	return true
 }
 
-// settle makes what a group was charged what it keeps. The group's lock is held.
-func (a *account) settle(g *group, keeps int64) {
-	a.kept.Add(keeps - g.charged[a.kind])
-	g.charged[a.kind] = keeps
+// charge replaces a locked group's charges, including reservations, with sizes.
+func (m *Memory) charge(g *group, sizes [numAccounts]int64) {
+	for kind, size := range sizes {
+		if size != g.charged[kind] {
+			m.accounts[kind].used.Add(size - g.charged[kind])
+		}
+	}
+	g.charged = sizes
 }
 
-// settleAccounts settles all accounts with a group. Its lock is held.
-func (c *Coordinator) settleAccounts(g *group) {
-	c.members.settle(g, g.keeps())
-	c.offsets.settle(g, g.keepsOffsets())
-}
-
-var (
-	errNoRoom = kafka.Errorf(kafka.GroupMaxSizeReached, "the members of all groups keep as many bytes as memory.limit has room for")
-	// A sync cannot end with the code of a full group: its member is one.
-	errNoRoomAssigned = kafka.Errorf(kafka.MessageTooLarge, "with these assignments the members of all groups keep more bytes than memory.limit has room for")
-	errNoRoomOffsets  = kafka.Errorf(kafka.InvalidCommitOffsetSize, "the committed offsets of all groups keep as many bytes as memory.limit has room for")
-)
-
-// fits reserves room for what a group is about to grow by. That there is none is
-// told in the log.
-func (c *Coordinator) fits(a *account, g *group, now time.Time, request string, more int64) bool {
-	if a.reserve(g, more) {
+// reserve charges a locked group for its growth in advance. It logs a warning
+// and reports false if the budget is exhausted.
+func (s *shard) reserve(now time.Time, g *group, kind accountKind, request string, growth int64) bool {
+	if growth <= 0 {
 		return true
 	}
-	if a.told.over(now) {
-		c.logger.Warn(noRoom[a.kind], zap.String("group", g.name), zap.String("request", request), zap.Int64("bytes", more),
-			zap.Int64("bytes_group", g.charged[a.kind]), zap.Int64("bytes_kept", a.kept.Load()), zap.Int64("bytes_allowed", a.limit), zap.Int64("memory.limit", c.o.Memory))
+	a := &s.opts.Memory.accounts[kind]
+	if a.tryAdd(growth) {
+		g.charged[kind] += growth
+		return true
+	}
+	if n, ok := s.logLimiter.Allow(kind.String(), "", now); ok {
+		s.logger.Warn(budgetWarnings[kind], zap.String("group", g.name), zap.String("request", request), zap.Int64("bytes", growth),
+			zap.Int64("bytes_group", g.charged[kind]), zap.Int64("bytes_kept", a.used.Load()), zap.Int64("bytes_allowed", a.limit),
+			zap.Int64("memory.limit", s.opts.Memory.processLimit), limit.Suppressed(n))
 	}
 	return false
 }
 
-// pause keeps a line out of the log that was there a moment ago.
-type pause struct {
-	told atomic.Int64 // when it was last, in ns since the epoch
+// reserveJoin reserves a join's growth. A new group must also fit in the offset
+// account, because it remains after its members leave.
+func (s *shard) reserveJoin(now time.Time, g *group, growth int64) bool {
+	return s.reserve(now, g, memberAccount, "JoinGroup", g.withOverhead(memberAccount, growth)) &&
+		(g.charged[offsetAccount] > 0 || s.reserve(now, g, offsetAccount, "JoinGroup", g.overhead()))
 }
 
-// tellEvery is how often one line is told, at most.
-const tellEvery = 10 * time.Second
+// sizes returns the bytes that the group uses in each account.
+func (g *group) sizes() (sizes [numAccounts]int64) {
+	if n := g.members.Size(); n > 0 {
+		sizes[memberAccount] = n + g.overhead()
+	}
+	if g.members.Established() || len(g.offsets.byID) > 0 {
+		sizes[offsetAccount] = g.offsets.bytes + g.overhead()
+	}
+	return sizes
+}
 
-// over says whether the line may be told again, and takes it for told.
-func (p *pause) over(now time.Time) bool {
-	last := p.told.Load()
-	return now.UnixNano()-last >= int64(tellEvery) && p.told.CompareAndSwap(last, now.UnixNano())
+func (g *group) overhead() int64 { return groupOverhead + int64(len(g.name)) }
+
+// withOverhead adds the group's overhead to its first growth in an account.
+func (g *group) withOverhead(kind accountKind, growth int64) int64 {
+	if growth > 0 && g.charged[kind] == 0 {
+		growth += g.overhead()
+	}
+	return growth
 }

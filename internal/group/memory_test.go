@@ -12,270 +12,250 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"kaasd/internal/group/classic"
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit"
 	"kaasd/internal/storage/vfs"
 )
 
-// recount is what a group keeps, counted anew.
-func recount(g *machine) (bytes int64) {
-	if len(g.inOrder)+len(g.pending) == 0 {
+// recountMembers is a group's share of the member account. The tests of package
+// classic verify Size itself.
+func recountMembers(g *group) int64 {
+	if g.members.Size() == 0 {
 		return 0
 	}
-	bytes = groupBytes + int64(len(g.name)) + g.dealt
-	for id := range g.pending {
-		bytes += promiseBytes + int64(len(id))
-	}
-	for _, m := range g.inOrder {
-		bytes += memberBytes + int64(len(m.id+m.instance+m.clientID+g.protocolType))
-		for _, p := range m.protocols {
-			bytes += protocolBytes + int64(len(p.Name)+len(p.Metadata))
-		}
-	}
-	return bytes
+	return g.members.Size() + groupOverhead + int64(len(g.name))
 }
 
 // recountOffsets is what a group keeps of offsets, counted anew.
-func recountOffsets(g *machine) (bytes int64) {
+func recountOffsets(g *group) (bytes int64) {
 	topics := g.offsets.topics()
-	if len(topics) == 0 && g.generation == 0 {
+	if len(topics) == 0 && !g.members.Established() {
 		return 0
 	}
-	bytes = groupBytes + int64(len(g.name))
+	bytes = groupOverhead + int64(len(g.name))
 	for _, t := range topics {
-		bytes += topicBytes + int64(len(t.Name))
+		bytes += topicOverhead + int64(len(t.Name))
 		for _, p := range t.Partitions {
-			bytes += offsetBytes + int64(len(p.Metadata))
+			bytes += offsetOverhead + int64(len(p.Metadata))
 		}
 	}
 	return bytes
 }
 
-// dealtOut is how many bytes of assignments the members have.
-func dealtOut(g *machine) (bytes int64) {
-	for _, m := range g.inOrder {
-		bytes += int64(len(m.assignment))
-	}
-	return bytes
-}
-
-// journey is groups to which anything happens, and what their account must say.
-type journey struct {
-	t       *testing.T
-	c       *Coordinator
-	rnd     *rand.Rand
-	now     time.Time
-	kept    [kinds]int64 // when it was last looked at
-	ids     []string
-	refused map[error]int
+// simulation is groups to which anything happens, and what their account must say.
+type simulation struct {
+	t        *testing.T
+	c        *Coordinator
+	rnd      *rand.Rand
+	now      time.Time
+	used     [numAccounts]int64 // when it was last looked at
+	ids      []string
+	rejected map[error]int
 }
 
 // limits are so low that some requests find no room.
-var limits = [kinds]int64{40_000, 16_000}
+var limits = [numAccounts]int64{40_000, 16_000}
 
-func (j *journey) open(c *Coordinator) {
-	j.c, c.members.limit, c.offsets.limit = c, limits[ofMembers], limits[ofOffsets]
-	j.kept = [kinds]int64{c.members.kept.Load(), c.offsets.kept.Load()}
+func (sim *simulation) open(c *Coordinator) {
+	sim.c, sim.used = c, usage(c)
 }
 
-// TestAccounts: whatever happens to groups, the accounts have what they keep and no
+// TestAccountsMatchState: whatever happens to groups, the accounts have what they keep and no
 // more than they may; nothing, once nobody is there and all has lapsed.
-func TestAccounts(t *testing.T) {
+func TestAccountsMatchState(t *testing.T) {
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			fs, o := vfs.Memory(), DefaultOptions()
-			o.InitialDelay, o.MaxSize = time.Duration(seed%2)*time.Second, 5
-			c, stop, err := openOn(t, fs, o)
+			o.Classic.InitialDelay, o.Classic.MaxSize = time.Duration(seed%2)*time.Second, 5
+			o.Memory = NewMemory(limit.Budgets{GroupMembers: limits[memberAccount], GroupOffsets: limits[offsetAccount]}, 0)
+			c, stop, err := openOn(fs, o)
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer func() { stop() }()
-			j := &journey{t: t, rnd: rand.New(rand.NewPCG(seed, 7)), now: time.Now(), refused: map[error]int{}}
-			j.open(c)
+			sim := &simulation{t: t, rnd: rand.New(rand.NewPCG(seed, 7)), now: time.Now(), rejected: map[error]int{}}
+			sim.open(c)
 			for i := range 1500 {
-				j.step()
+				sim.step()
 				if i%300 == 299 {
 					stop()
-					if c, stop, err = openOn(t, fs, o); err != nil {
+					if c, stop, err = openOn(fs, o); err != nil {
 						t.Fatal(err)
 					}
 					// Those that were written down may keep more than those who were there last.
-					j.open(c)
-					j.check()
+					sim.open(c)
+					sim.check()
 				}
 			}
-			for _, err := range []error{errNoRoom, errNoRoomAssigned, errNoRoomOffsets} {
-				if j.refused[err] == 0 {
+			for _, err := range []error{errMemberBudget, errAssignmentBudget, errOffsetBudget} {
+				if sim.rejected[err] == 0 {
 					t.Errorf("never: %v", err)
 				}
 			}
 			for range 20 {
-				j.now = j.now.Add(time.Hour)
-				c.wake(j.now)
-				j.check()
+				sim.now = sim.now.Add(time.Hour)
+				c.shard.Load().fireTimers(sim.now)
+				sim.check()
 			}
-			j.now = j.now.Add(o.Retention)
+			sim.now = sim.now.Add(o.Retention)
 			for range 2 { // offsets, then groups
-				c.retain(j.now)
-				j.check()
+				c.shard.Load().expireOffsets(sim.now)
+				sim.check()
 			}
-			if j.kept != [kinds]int64{} {
-				t.Errorf("nobody is left, and %d bytes are kept", j.kept)
+			if sim.used != [numAccounts]int64{} {
+				t.Errorf("nobody is left, and %d bytes are used", sim.used)
 			}
 		})
 	}
 }
 
-func (j *journey) step() {
-	name, id := fmt.Sprint("g", j.rnd.IntN(6)), ""
-	if len(j.ids) > 0 {
-		id = j.ids[j.rnd.IntN(len(j.ids))]
+func (sim *simulation) step() {
+	name, id := fmt.Sprint("g", sim.rnd.IntN(6)), ""
+	if len(sim.ids) > 0 {
+		id = sim.ids[sim.rnd.IntN(len(sim.ids))]
 	}
-	switch j.rnd.IntN(16) {
+	switch sim.rnd.IntN(16) {
 	case 0, 1, 2:
-		j.join(name, &Join{InstanceID: []string{"", "", "i", "j"}[j.rnd.IntN(4)], NeedsID: j.rnd.IntN(2) == 0})
+		sim.join(name, &classic.JoinRequest{InstanceID: []string{"", "", "i", "j"}[sim.rnd.IntN(4)], RequireMemberID: sim.rnd.IntN(2) == 0})
 	case 3, 4, 5:
-		j.join(name, &Join{MemberID: id, InstanceID: j.member(name, id).InstanceID})
+		sim.join(name, &classic.JoinRequest{MemberID: id, InstanceID: sim.member(name, id).InstanceID})
 	case 6, 7, 8:
-		j.sync(name)
+		sim.sync(name)
 	case 9:
-		_, _ = j.c.Leave(j.now, name, []Leave{{MemberID: id}, {InstanceID: "i"}}[:1+j.rnd.IntN(2)])
+		_, _ = sim.c.Leave(sim.t.Context(), sim.now, name, []classic.LeavingMember{{MemberID: id}, {InstanceID: "i"}}[:1+sim.rnd.IntN(2)])
 	case 10:
-		_ = j.c.Delete(j.t.Context(), j.now, name)
+		_ = sim.c.Delete(sim.t.Context(), sim.now, name)
 	case 11:
-		j.now = j.now.Add(time.Duration(j.rnd.IntN(8000)) * time.Millisecond)
-		j.c.wake(j.now)
+		sim.now = sim.now.Add(time.Duration(sim.rnd.IntN(8000)) * time.Millisecond)
+		sim.c.shard.Load().fireTimers(sim.now)
 	case 12, 13, 14:
-		r := &Commit{MemberID: id, InstanceID: j.member(name, id).InstanceID, Generation: -1, Topics: j.topics()}
-		if g := j.c.groups[name]; g != nil {
-			r.Generation = g.generation
+		r := &CommitRequest{MemberID: id, InstanceID: sim.member(name, id).InstanceID, Generation: -1, Topics: sim.topics()}
+		if g := sim.c.shard.Load().find(name); g != nil {
+			r.Generation = g.members.Snapshot().Generation
 		}
-		if j.rnd.IntN(2) == 0 {
+		if sim.rnd.IntN(2) == 0 {
 			r.MemberID, r.InstanceID, r.Generation = "", "", -1
 		}
-		j.answered(j.c.Commit(j.t.Context(), j.now, name, r), "")
+		sim.record(sim.c.Commit(sim.t.Context(), sim.now, name, r), "")
 	case 15:
-		_, _ = j.c.Drop(j.t.Context(), j.now, name, j.topics())
-		j.c.retain(j.now)
+		_, _ = sim.c.DeleteOffsets(sim.t.Context(), sim.now, name, sim.topics())
+		sim.c.shard.Load().expireOffsets(sim.now)
 	}
-	j.check()
+	sim.check()
 }
 
 // topics are some offsets, of which two may be of one partition.
-func (j *journey) topics() []Topic {
-	all := offset(byte(j.rnd.IntN(4)), 0, 1)
-	for range j.rnd.IntN(4) {
-		all[0].Partitions = append(all[0].Partitions, Partition{int32(j.rnd.IntN(3)), Committed{Metadata: string(j.bytes(300)), At: j.now.UnixMilli(), Expires: -1}})
+func (sim *simulation) topics() []Topic {
+	all := offset(byte(sim.rnd.IntN(4)), 0, 1)
+	for range sim.rnd.IntN(4) {
+		all[0].Partitions = append(all[0].Partitions, Partition{int32(sim.rnd.IntN(3)), Committed{Metadata: string(sim.bytes(300)), At: sim.now.UnixMilli(), Expires: -1}})
 	}
 	return all
 }
 
-func (j *journey) bytes(most int) []byte { return make([]byte, j.rnd.IntN(most)) }
+func (sim *simulation) bytes(most int) []byte { return make([]byte, sim.rnd.IntN(most)) }
 
-func (j *journey) join(name string, r *Join) {
-	r.ClientID, r.ClientHost = strings.Repeat("c", j.rnd.IntN(50)), "/host"
+func (sim *simulation) join(name string, r *classic.JoinRequest) {
+	r.ClientID, r.ClientHost = strings.Repeat("c", sim.rnd.IntN(50)), "/host"
 	r.SessionTimeout, r.RebalanceTimeout, r.ProtocolType = 10*time.Second, 20*time.Second, "consumer"
-	r.Protocols = []Protocol{{Name: "range", Metadata: j.bytes(3000)}, {Name: "sticky", Metadata: j.bytes(3000)}}[:1+j.rnd.IntN(2)]
-	f := j.c.Join(j.now, name, r)
+	r.Protocols = []classic.Protocol{{Name: "range", Metadata: sim.bytes(3000)}, {Name: "sticky", Metadata: sim.bytes(3000)}}[:1+sim.rnd.IntN(2)]
+	f := sim.c.Join(sim.now, name, r)
 	select {
 	case <-f.Done():
-		j.answered(f.Value().Err, f.Value().MemberID)
+		sim.record(f.await().Err, f.await().MemberID)
 	default:
-		g := j.c.groups[name]
-		j.answered(nil, g.inOrder[len(g.inOrder)-1].id)
+		members := describe(sim.t, sim.c, name).Members
+		sim.record(nil, members[len(members)-1].ID)
 	}
 }
 
-func (j *journey) sync(name string) {
-	g := j.c.groups[name]
+func (sim *simulation) sync(name string) {
+	g := sim.c.shard.Load().find(name)
 	if g == nil {
 		return
 	}
-	r := &Sync{MemberID: g.leader, Generation: g.generation, Assignments: map[string][]byte{"stranger": j.bytes(500)}}
-	r.InstanceID = j.member(name, g.leader).InstanceID
-	for _, m := range g.inOrder {
-		r.Assignments[m.id] = j.bytes(2000)
+	r := &classic.SyncRequest{MemberID: g.members.Snapshot().Leader, Generation: g.members.Snapshot().Generation, Assignments: map[string][]byte{"unknown": sim.bytes(500)}}
+	r.InstanceID = sim.member(name, g.members.Snapshot().Leader).InstanceID
+	for _, m := range g.members.Describe().Members {
+		r.Assignments[m.ID] = sim.bytes(2000)
 	}
-	f := j.c.Sync(j.now, name, r)
+	f := sim.c.Sync(sim.now, name, r)
 	select {
 	case <-f.Done():
-		j.answered(f.Value().Err, "")
+		sim.record(f.await().Err, "")
 	default:
 	}
 }
 
-func (j *journey) answered(err error, id string) {
+func (sim *simulation) record(err error, id string) {
 	if err != nil {
-		j.refused[err]++
+		sim.rejected[err]++
 	}
 	if id != "" {
-		j.ids = append(j.ids, id)
-		j.ids = j.ids[max(0, len(j.ids)-30):]
+		sim.ids = append(sim.ids, id)
+		sim.ids = sim.ids[max(0, len(sim.ids)-30):]
 	}
 }
 
-func (j *journey) member(name, id string) DescribedMember {
-	d, _ := j.c.Describe(name)
-	i := slices.IndexFunc(d.Members, func(m DescribedMember) bool { return m.ID == id })
+func (sim *simulation) member(name, id string) classic.DescribedMember {
+	d := describe(sim.t, sim.c, name)
+	i := slices.IndexFunc(d.Members, func(m classic.DescribedMember) bool { return m.ID == id })
 	if i < 0 {
-		return DescribedMember{}
+		return classic.DescribedMember{}
 	}
 	return d.Members[i]
 }
 
-func (j *journey) check() {
-	j.t.Helper()
-	var want [kinds]int64
-	for _, g := range j.c.all() {
-		want[ofMembers] += recount(g.machine)
-		want[ofOffsets] += recountOffsets(g.machine)
-		if out := dealtOut(g.machine); g.state == Stable && out > g.dealt {
-			j.t.Fatalf("%s has %d bytes of assignments, counted are %d", g.name, out, g.dealt)
-		}
+func (sim *simulation) check() {
+	sim.t.Helper()
+	var want [numAccounts]int64
+	for _, g := range sim.c.shard.Load().all() {
+		want[memberAccount] += recountMembers(g)
+		want[offsetAccount] += recountOffsets(g)
 	}
-	got := [kinds]int64{j.c.members.kept.Load(), j.c.offsets.kept.Load()}
+	got := usage(sim.c)
 	for k := range got {
 		// Groups that were joined while there was room stay when all have left.
-		if beyond := int64(k) * 6 * (groupBytes + 2); got[k] != want[k] || got[k] > max(limits[k]+beyond, j.kept[k]) {
-			j.t.Fatalf("the accounts had %d bytes, now %d of %d, the groups keep %d", j.kept, got, limits, want)
+		if beyond := int64(k) * 6 * (groupOverhead + 2); got[k] != want[k] || got[k] > max(limits[k]+beyond, sim.used[k]) {
+			sim.t.Fatalf("the accounts had %d bytes, now %d of %d, the groups keep %d", sim.used, got, limits, want)
 		}
 	}
-	j.kept = got
+	sim.used = got
 }
 
-// large is a join with so many bytes of metadata.
-func large(id string, bytes int) *Join {
+// largeJoin is a join with so many bytes of metadata.
+func largeJoin(id string, bytes int) *classic.JoinRequest {
 	r := consumer(id)
 	r.Protocols[0].Metadata = make([]byte, bytes)
 	return r
 }
 
-// TestNoRoom: who would have the members keep too much is refused, and told once;
+// TestMemberBudget: who would have the members keep too much is rejected, and logged once;
 // who is there stays, and comes back with what it had.
-func TestNoRoom(t *testing.T) {
+func TestMemberBudget(t *testing.T) {
 	const mib = 1 << 20
-	c := open(t, func(o *Options) { o.Memory = 32 * mib }) // members may keep 16 MiB
+	c := open(t, func(o *Options) { o.Memory = newTestMemory(16 * mib) })
 	core, lines := observer.New(zap.WarnLevel)
-	c.logger = zap.New(core)
+	c.shard.Load().logger = zap.New(core)
 	now := time.Now()
-	code := func(name string, r *Join) kafka.Code {
+	code := func(name string, r *classic.JoinRequest) kafka.Code {
 		f := c.Join(now, name, r)
-		<-f.Done()
-		return kafka.CodeOf(f.Value().Err)
+		return kafka.CodeOf(f.await().Err)
 	}
-	var mine Joined // a static member
+	var mine classic.JoinResult // a static member
 	join := func(bytes int) kafka.Code {
-		r := large(mine.MemberID, bytes)
+		r := largeJoin(mine.MemberID, bytes)
 		r.InstanceID, r.ClientHost = "i", strings.Repeat("h", int(mine.Generation)) // it may move
 		f := c.Join(now, "mine", r)
-		<-f.Done()
-		if f.Value().Err == nil {
-			mine = f.Value()
+		if f.await().Err == nil {
+			mine = f.await()
 		}
-		return kafka.CodeOf(f.Value().Err)
+		return kafka.CodeOf(f.await().Err)
 	}
 	assign := func(bytes int, generation int32) kafka.Code {
-		return kafka.CodeOf(c.Sync(now, "mine", &Sync{MemberID: mine.MemberID, InstanceID: "i", Generation: generation,
-			Assignments: map[string][]byte{mine.MemberID: make([]byte, bytes)}}).Value().Err)
+		return kafka.CodeOf(c.Sync(now, "mine", &classic.SyncRequest{MemberID: mine.MemberID, InstanceID: "i", Generation: generation,
+			Assignments: map[string][]byte{mine.MemberID: make([]byte, bytes)}}).await().Err)
 	}
 	for _, step := range []struct {
 		name string
@@ -284,11 +264,11 @@ func TestNoRoom(t *testing.T) {
 	}{
 		{"the first", func() kafka.Code { return join(6 * mib) }, kafka.NoError},
 		{"an assignment that fits", func() kafka.Code { return assign(3*mib, 1) }, kafka.NoError},
-		{"another group", func() kafka.Code { return code("other", large("", 6*mib)) }, kafka.NoError},
-		{"one too many", func() kafka.Code { return code("third", large("", 2*mib)) }, kafka.GroupMaxSizeReached},
-		{"again", func() kafka.Code { return code("third", large("", 2*mib)) }, kafka.GroupMaxSizeReached},
-		{"no such member", func() kafka.Code { return code("other", large("x", 2*mib)) }, kafka.UnknownMemberID},
-		{"small enough", func() kafka.Code { return code("third", large("", mib/2)) }, kafka.NoError},
+		{"another group", func() kafka.Code { return code("other", largeJoin("", 6*mib)) }, kafka.NoError},
+		{"one too many", func() kafka.Code { return code("third", largeJoin("", 2*mib)) }, kafka.GroupMaxSizeReached},
+		{"again", func() kafka.Code { return code("third", largeJoin("", 2*mib)) }, kafka.GroupMaxSizeReached},
+		{"no such member", func() kafka.Code { return code("other", largeJoin("x", 2*mib)) }, kafka.UnknownMemberID},
+		{"small enough", func() kafka.Code { return code("third", largeJoin("", mib/2)) }, kafka.NoError},
 		{"a member that grows", func() kafka.Code { return join(7 * mib) }, kafka.GroupMaxSizeReached},
 		{"as before", func() kafka.Code { return join(6 * mib) }, kafka.NoError},
 		{"a larger assignment", func() kafka.Code { return assign(4*mib, 2) }, kafka.MessageTooLarge},
@@ -296,27 +276,27 @@ func TestNoRoom(t *testing.T) {
 		{"the same", func() kafka.Code { return assign(3*mib, 2) }, kafka.NoError},
 		{"its next life", func() kafka.Code { mine.MemberID = ""; return join(6 * mib) }, kafka.NoError},
 		{"less", func() kafka.Code { return join(mib) }, kafka.NoError},
-		{"there is room again", func() kafka.Code { return code("fourth", large("", 2*mib)) }, kafka.NoError},
+		{"there is room again", func() kafka.Code { return code("fourth", largeJoin("", 2*mib)) }, kafka.NoError},
 	} {
 		if got := step.do(); got != step.want {
 			t.Errorf("%s: %s, want %s", step.name, got, step.want)
 		}
 	}
-	if told := lines.TakeAll(); len(told) != 1 || told[0].ContextMap()["group"] != "third" || told[0].ContextMap()["memory.limit"] != int64(32*mib) {
-		t.Errorf("told: %+v", told)
+	if logged := lines.TakeAll(); len(logged) != 1 || logged[0].ContextMap()["group"] != "third" || logged[0].ContextMap()["memory.limit"] != int64(32*mib) {
+		t.Errorf("logged: %+v", logged)
 	}
-	if _, there := c.Describe("x"); there || len(c.List()) != 4 {
-		t.Errorf("%+v", c.List())
+	if describe(t, c, "x").State != classic.Dead || len(list(t, c)) != 4 {
+		t.Errorf("%+v", list(t, c))
 	}
-	now = now.Add(tellEvery)
-	if code("fifth", large("", 16*mib)); lines.Len() != 1 {
+	now = now.Add(limit.LogInterval)
+	if code("fifth", largeJoin("", 16*mib)); lines.Len() != 1 {
 		t.Errorf("%d lines after a pause", lines.Len())
 	}
 }
 
-// lever commits to a group that has 4000 bytes of partition 0: that it takes less,
+// commitDuplicates commits to a group that has 4000 bytes of partition 0: that it takes less,
 // again and again, then as much as before, and others besides.
-func lever(c *Coordinator, name string) kafka.Code {
+func commitDuplicates(c *Coordinator, name string) kafka.Code {
 	topics := offset(1, 0, 7)
 	for range 100 {
 		topics[0].Partitions = append(topics[0].Partitions, Partition{Committed: Committed{Offset: 7, Expires: -1}})
@@ -324,31 +304,31 @@ func lever(c *Coordinator, name string) kafka.Code {
 	for p := range int32(50) {
 		topics[0].Partitions = append(topics[0].Partitions, Partition{p, Committed{Offset: 7, Expires: -1, Metadata: strings.Repeat("m", 4000)}})
 	}
-	return kafka.CodeOf(c.Commit(context.Background(), time.Now(), name, &Commit{Generation: -1, Topics: topics}))
+	return kafka.CodeOf(c.Commit(context.Background(), time.Now(), name, &CommitRequest{Generation: -1, Topics: topics}))
 }
 
-// TestNoRoomForOffsets: who commits without end is refused, and told once; what is
-// kept already goes on, also after a restart with less memory.
-func TestNoRoomForOffsets(t *testing.T) {
+// TestOffsetBudget: who commits without end is rejected, and logged once; what is
+// used already goes on, also after a restart with less memory.
+func TestOffsetBudget(t *testing.T) {
 	fs, o := vfs.Memory(), DefaultOptions()
-	o.InitialDelay, o.Memory = 0, 32<<20 // offsets may keep 16 MiB
+	o.Classic.InitialDelay, o.Memory = 0, newTestMemory(16<<20)
 	now := time.Now()
 	commit := func(c *Coordinator, name string, bytes int) kafka.Code {
 		topics := offset(1, 0, 7)
 		topics[0].Partitions[0].Metadata = strings.Repeat("m", bytes)
-		return kafka.CodeOf(c.Commit(t.Context(), now, name, &Commit{Generation: -1, Topics: topics}))
+		return kafka.CodeOf(c.Commit(t.Context(), now, name, &CommitRequest{Generation: -1, Topics: topics}))
 	}
-	c, stop, err := openOn(t, fs, o)
+	c, stop, err := openOn(fs, o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	core, lines := observer.New(zap.WarnLevel)
-	c.logger = zap.New(core)
+	c.shard.Load().logger = zap.New(core)
 	many := 0
 	for commit(c, fmt.Sprint("g", many), 4000) == kafka.NoError {
 		many++
 	}
-	if least := 16 << 20 / (4000 + groupBytes + topicBytes + offsetBytes + 20); many < least || many > least+10 {
+	if least := 16 << 20 / (4000 + groupOverhead + topicOverhead + offsetOverhead + 20); many < least || many > least+10 {
 		t.Errorf("%d groups, want about %d", many, least)
 	}
 	for i := 0; commit(c, fmt.Sprint("small", i), 0) == kafka.NoError; i++ {
@@ -363,10 +343,10 @@ func TestNoRoomForOffsets(t *testing.T) {
 		{"less", func() kafka.Code { return commit(c, "g0", 0) }, kafka.NoError},
 		{"more again", func() kafka.Code { return commit(c, "g0", 4000) }, kafka.NoError},
 		{"a join that would stay for good", func() kafka.Code {
-			return kafka.CodeOf(c.Join(now, strings.Repeat("n", 1000), consumer("")).Value().Err)
+			return kafka.CodeOf(c.Join(now, strings.Repeat("n", 1000), consumer("")).await().Err)
 		}, kafka.GroupMaxSizeReached},
-		{"a join to a group that is there", func() kafka.Code { return kafka.CodeOf(c.Join(now, "g1", consumer("")).Value().Err) }, kafka.NoError},
-		{"many times the same, less at first", func() kafka.Code { return lever(c, "g0") }, kafka.InvalidCommitOffsetSize},
+		{"a join to a group that is there", func() kafka.Code { return kafka.CodeOf(c.Join(now, "g1", consumer("")).await().Err) }, kafka.NoError},
+		{"many times the same, less at first", func() kafka.Code { return commitDuplicates(c, "g0") }, kafka.InvalidCommitOffsetSize},
 		{"one that is deleted", func() kafka.Code { return kafka.CodeOf(c.Delete(t.Context(), now, "g2")) }, kafka.NoError},
 		{"there is room again", func() kafka.Code { return commit(c, "x", 4000) }, kafka.NoError},
 	} {
@@ -374,33 +354,33 @@ func TestNoRoomForOffsets(t *testing.T) {
 			t.Errorf("%s: %s, want %s", step.name, got, step.want)
 		}
 	}
-	if told := lines.TakeAll(); len(told) != 1 || told[0].ContextMap()["group"] != fmt.Sprint("g", many) || told[0].Message != noRoom[ofOffsets] {
-		t.Errorf("told: %+v", told)
+	if logged := lines.TakeAll(); len(logged) != 1 || logged[0].ContextMap()["group"] != fmt.Sprint("g", many) || logged[0].Message != budgetWarnings[offsetAccount] {
+		t.Errorf("logged: %+v", logged)
 	}
-	before := c.offsets.kept.Load()
+	before := usage(c)[offsetAccount]
 	stop()
-	if c, stop, err = openOn(t, fs, o); err != nil {
+	o.Memory = newTestMemory(1 << 20)
+	if c, stop, err = openOn(fs, o); err != nil {
 		t.Fatal(err)
 	}
 	defer func() { stop() }()
-	if got := c.offsets.kept.Load(); got != before {
+	if got := usage(c)[offsetAccount]; got != before {
 		t.Errorf("%d bytes are counted after a restart, %d before", got, before)
 	}
-	c.offsets.limit = 1 << 20
-	if got := commit(c, "g0", 4000); got != kafka.NoError || found(c, "g0", 1, 0) != 7 {
-		t.Errorf("what was kept before: %s", got)
+	if got := commit(c, "g0", 4000); got != kafka.NoError || fetchOffset(t, c, "g0", 1, 0) != 7 {
+		t.Errorf("what was used before: %s", got)
 	}
 }
 
-// TestNoRoomAfterRestart: members that were there when memory was larger stay,
+// TestMembersAboveBudgetLoadAndRejoin: members that were there when memory was larger stay,
 // and come back with what they had.
-func TestNoRoomAfterRestart(t *testing.T) {
+func TestMembersAboveBudgetLoadAndRejoin(t *testing.T) {
 	fs, o := vfs.Memory(), DefaultOptions()
-	o.InitialDelay = 0
+	o.Classic.InitialDelay = 0
 	var ids []string
-	for _, memory := range []int64{1 << 30, 32 << 20} {
-		o.Memory = memory
-		c, stop, err := openOn(t, fs, o)
+	for _, memory := range []int64{1 << 30, 16 << 20} {
+		o.Memory = newTestMemory(memory)
+		c, stop, err := openOn(fs, o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -410,31 +390,16 @@ func TestNoRoomAfterRestart(t *testing.T) {
 			if memory < 1<<30 {
 				id = ids[i]
 			}
-			v := c.Join(now, name, large(id, 6<<20)).Value()
-			s := c.Sync(now, name, &Sync{MemberID: v.MemberID, Generation: v.Generation}).Value()
+			v := c.Join(now, name, largeJoin(id, 6<<20)).await()
+			s := c.Sync(now, name, &classic.SyncRequest{MemberID: v.MemberID, Generation: v.Generation}).await()
 			if v.Err != nil || s.Err != nil {
 				t.Errorf("memory %d, group %d: %v, %v", memory, i, v.Err, s.Err)
 			}
 			ids = append(ids, v.MemberID)
 		}
-		if got := c.members.kept.Load(); got < 18<<20 {
+		if got := usage(c)[memberAccount]; got < 18<<20 {
 			t.Errorf("memory %d: %d bytes are counted", memory, got)
 		}
 		stop()
-	}
-}
-
-func TestRoom(t *testing.T) {
-	for memory, want := range map[int64][kinds]int64{
-		0:         {64 << 20, 128 << 20},
-		32 << 20:  {16 << 20, 16 << 20},
-		256 << 20: {16 << 20, 32 << 20},
-		1 << 30:   {64 << 20, 128 << 20},
-		1 << 40:   {1 << 30, 1 << 30},
-	} {
-		o := Options{Memory: memory}
-		if got := [kinds]int64{o.room(ofMembers), o.room(ofOffsets)}; got != want {
-			t.Errorf("of %d bytes: %d, want %d", memory, got, want)
-		}
 	}
 }

@@ -1,127 +1,189 @@
 package group
 
 import (
-	"maps"
+	"cmp"
 	"slices"
+	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
 )
 
-// What kaasd says about groups. The labels group and topic are bounded: the
-// first Options.MaxSeries by name have series of their own, the others share
-// one, so that clients cannot mint series.
 var (
 	lagDesc = prometheus.NewDesc("kaasd_group_lag",
-		"Records behind the committed offsets of a group, in a topic's partitions together.", []string{"group", "topic"}, nil)
+		"Records that a group has yet to consume, summed over the partitions of a topic.", []string{"group", "topic"}, nil)
 	membersDesc = prometheus.NewDesc("kaasd_group_members",
-		"Members of a group.", []string{"group"}, nil)
+		"Number of members of a group.", []string{"group"}, nil)
 	stateDesc = prometheus.NewDesc("kaasd_group_state",
-		"1 for the state that a group is in; of the groups that share a series, how many are in the state.", []string{"group", "state"}, nil)
+		"1 for the current state of a group. For the group _other, the number of groups in the state.", []string{"group", "state"}, nil)
 	rebalancesDesc = prometheus.NewDesc("kaasd_group_rebalances_total",
-		"Rebalances of a group since the start of this process.", []string{"group"}, nil)
-	keptDesc = prometheus.NewDesc("kaasd_group_memory_bytes",
-		"What all groups keep of a kind, as it counts against the limit.", []string{"kind"}, nil)
-	limitDesc = prometheus.NewDesc("kaasd_group_memory_limit_bytes",
-		"What all groups may keep of a kind; requests that would have them keep more are refused.", []string{"kind"}, nil)
+		"Rebalances of a group since the broker started.", []string{"group"}, nil)
+	memoryDesc = prometheus.NewDesc("kaasd_group_memory_bytes",
+		"Memory used by consumer group state.", []string{"kind"}, nil)
+	memoryLimitDesc = prometheus.NewDesc("kaasd_group_memory_limit_bytes",
+		"Memory budget for consumer group state. Requests that would exceed it are rejected.", []string{"kind"}, nil)
 )
 
-// others is the label of the groups, and topics, that share a series.
-const others = "_other"
+// PartitionOffsets returns the offsets of a partition's log, if it exists.
+type PartitionOffsets func(id kafka.TopicID, partition int32) (storage.Offsets, bool)
 
-// collector looks at the groups when it is asked.
-type collector struct{ c *Coordinator }
+// Metrics collects the kaasd_group_* metrics of all open coordinators that have
+// it in their Options.
+type Metrics struct {
+	memory    *Memory
+	maxSeries int
+	offsetsOf PartitionOffsets
 
-var _ prometheus.Collector = collector{}
+	mu           sync.Mutex
+	coordinators []*Coordinator
+}
+
+var _ prometheus.Collector = (*Metrics)(nil)
+
+// NewMetrics returns an unregistered collector. At most maxSeries groups, and as
+// many pairs of group and topic, get their own series. The rest are summed under
+// kafka.OtherLabel.
+func NewMetrics(memory *Memory, maxSeries int, offsetsOf PartitionOffsets) *Metrics {
+	return &Metrics{memory: memory, maxSeries: maxSeries, offsetsOf: offsetsOf}
+}
+
+func (m *Metrics) add(c *Coordinator) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.coordinators = append(m.coordinators, c)
+}
+
+func (m *Metrics) remove(c *Coordinator) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.coordinators = slices.DeleteFunc(m.coordinators, func(other *Coordinator) bool { return other == c })
+}
 
 // Describe implements prometheus.Collector.
-func (collector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{lagDesc, membersDesc, stateDesc, rebalancesDesc, keptDesc, limitDesc} {
+func (*Metrics) Describe(out chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{lagDesc, membersDesc, stateDesc, rebalancesDesc, memoryDesc, memoryLimitDesc} {
 		out <- d
 	}
 }
 
 // Collect implements prometheus.Collector.
-func (c collector) Collect(out chan<- prometheus.Metric) {
-	for _, a := range []*account{&c.c.members, &c.c.offsets} {
-		out <- prometheus.MustNewConstMetric(keptDesc, prometheus.GaugeValue, float64(a.kept.Load()), a.kind.String())
-		out <- prometheus.MustNewConstMetric(limitDesc, prometheus.GaugeValue, float64(a.limit), a.kind.String())
+func (m *Metrics) Collect(out chan<- prometheus.Metric) {
+	for kind := range numAccounts {
+		a := &m.memory.accounts[kind]
+		out <- gauge(memoryDesc, a.used.Load(), kind.String())
+		out <- gauge(memoryLimitDesc, a.limit, kind.String())
 	}
-	s := c.c.survey()
-	for _, name := range slices.Sorted(maps.Keys(s.groups)) {
-		g := s.groups[name]
-		out <- prometheus.MustNewConstMetric(membersDesc, prometheus.GaugeValue, float64(g.members), name)
-		out <- prometheus.MustNewConstMetric(rebalancesDesc, prometheus.CounterValue, float64(g.rebalances), name)
-		for state, n := range g.states {
-			if n > 0 {
-				out <- prometheus.MustNewConstMetric(stateDesc, prometheus.GaugeValue, float64(n), name, State(state).String())
+	samples := m.sampleAll()
+	slices.SortFunc(samples, byPriority)
+	for i := m.maxSeries; i < len(samples); i++ {
+		samples[i].label = kafka.OtherLabel
+	}
+	// Sum by label: truncation can also give several groups the same one.
+	members, rebalances, states := map[string]int64{}, map[string]int64{}, map[[2]string]int64{}
+	for _, s := range samples {
+		members[s.label] += s.members
+		rebalances[s.label] += s.rebalances
+		states[[2]string{s.label, s.state}]++
+	}
+	for label, n := range members {
+		out <- gauge(membersDesc, n, label)
+		out <- prometheus.MustNewConstMetric(rebalancesDesc, prometheus.CounterValue, float64(rebalances[label]), label)
+	}
+	for labels, n := range states {
+		out <- gauge(stateDesc, n, labels[:]...)
+	}
+	for labels, lag := range m.lagSeries(samples) {
+		out <- gauge(lagDesc, lag, labels[:]...)
+	}
+}
+
+func gauge(desc *prometheus.Desc, value int64, labels ...string) prometheus.Metric {
+	return prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(value), labels...)
+}
+
+// sample is one group at the time of a scrape.
+type sample struct {
+	label, state        string
+	members, rebalances int64
+	topics              []topicLag
+	hasLag              bool
+	lastCommit          int64 // Unix ms
+}
+
+type topicLag struct {
+	topic string
+	lag   int64
+}
+
+// byPriority orders groups by their claim to a series: groups with members, then
+// empty groups with lag, then the rest. Empty groups are ordered by their latest
+// commit, because abandoned ones accumulate lag too.
+func byPriority(a, b sample) int {
+	rank := func(s *sample) (class int, lastCommit int64) {
+		switch {
+		case s.members > 0:
+			return 0, 0
+		case s.hasLag:
+			return 1, s.lastCommit
+		}
+		return 2, s.lastCommit
+	}
+	classA, commitA := rank(&a)
+	classB, commitB := rank(&b)
+	return cmp.Or(cmp.Compare(classA, classB), cmp.Compare(commitB, commitA), cmp.Compare(a.label, b.label))
+}
+
+// lagSeries returns the lag by group and topic label. Pairs with lag get their
+// own series first, in the order of samples.
+func (m *Metrics) lagSeries(samples []sample) map[[2]string]int64 {
+	series, free := map[[2]string]int64{}, m.maxSeries
+	for _, lagging := range []bool{true, false} {
+		for _, s := range samples {
+			for _, t := range s.topics {
+				if (t.lag > 0) != lagging {
+					continue
+				}
+				labels := [2]string{kafka.OtherLabel, kafka.OtherLabel}
+				if free > 0 && s.label != kafka.OtherLabel {
+					// Topic names are bounded ASCII, and the group label already
+					// keeps a topic named _other apart from the overflow series.
+					labels = [2]string{s.label, t.topic}
+					free--
+				}
+				series[labels] += t.lag
 			}
 		}
 	}
-	for pair, lag := range s.lags {
-		out <- prometheus.MustNewConstMetric(lagDesc, prometheus.GaugeValue, float64(lag), pair.group, pair.topic)
+	return series
+}
+
+func (m *Metrics) sampleAll() (samples []sample) {
+	m.mu.Lock()
+	coordinators := slices.Clone(m.coordinators)
+	m.mu.Unlock()
+	for _, c := range coordinators {
+		for _, g := range c.shard.Load().all() {
+			g.read(func() { samples = append(samples, m.sample(g)) })
+		}
 	}
+	return samples
 }
 
-// survey is what one scrape tells.
-type survey struct {
-	groups map[string]*counted
-	lags   map[pair]int64
-}
-
-type counted struct {
-	members    int
-	rebalances int64
-	states     [Dead]int
-}
-
-type pair struct{ group, topic string }
-
-// survey looks at all groups, in order of their names.
-func (c *Coordinator) survey() survey {
-	s := survey{groups: map[string]*counted{}, lags: map[pair]int64{}}
-	for _, g := range c.all() {
-		s.count(g, &c.o)
+func (m *Metrics) sample(g *group) sample {
+	summary := g.members.Summary()
+	s := sample{label: kafka.Label(g.name), state: summary.State.String(), members: int64(summary.Members), rebalances: summary.Rebalances}
+	for _, t := range g.offsets.byName() {
+		var lag int64
+		for partition, c := range t.partitions {
+			s.lastCommit = max(s.lastCommit, c.At)
+			if log, ok := m.offsetsOf(t.id, partition); ok {
+				lag += max(log.HighWatermark-max(c.Offset, log.Start), 0) // deleted records are not lag
+			}
+		}
+		s.topics = append(s.topics, topicLag{t.name, lag})
+		s.hasLag = s.hasLag || lag > 0
 	}
 	return s
-}
-
-func (s *survey) count(g *group, o *Options) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.state == Dead {
-		return
-	}
-	name := kafka.Label(g.name)
-	if s.groups[name] == nil && len(s.groups) >= o.MaxSeries {
-		name = others
-	}
-	if s.groups[name] == nil {
-		s.groups[name] = &counted{}
-	}
-	n := s.groups[name]
-	n.members += len(g.inOrder)
-	n.rebalances += g.rebalances
-	n.states[g.state]++
-	if o.End == nil {
-		return
-	}
-	for _, t := range g.offsets.byName() {
-		p := pair{name, t.name}
-		if _, known := s.lags[p]; name == others || !known && len(s.lags) >= o.MaxSeries {
-			p = pair{others, others}
-		}
-		s.lags[p] += t.lag(o.End)
-	}
-}
-
-// lag is how many records lie between the offsets of a topic and its ends.
-func (t *topicOffsets) lag(end func(kafka.TopicID, int32) (int64, bool)) (lag int64) {
-	for p, c := range t.partitions {
-		if hw, ok := end(t.id, p); ok {
-			lag += max(hw-c.Offset, 0)
-		}
-	}
-	return lag
 }

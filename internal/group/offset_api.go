@@ -4,150 +4,159 @@ import (
 	"context"
 	"time"
 
-	"go.uber.org/zap"
-
 	"kaasd/internal/kafka"
 )
 
-// Commit keeps offsets, durably as log.flush says before it returns. They are
-// visible from when they are in the log, in the order of their commits.
-func (c *Coordinator) Commit(ctx context.Context, now time.Time, name string, r *Commit) error {
-	noGroup := kafka.IllegalGeneration
-	if r.KnowsNoGroup {
-		noGroup = kafka.GroupIDNotFound
+var (
+	errNoGroupLegacy = kafka.Errorf(kafka.IllegalGeneration, "the group does not exist")
+	errSubscribed    = kafka.Errorf(kafka.GroupSubscribedToTopic, "the group is subscribed to the topic")
+)
+
+// CommitRequest is an OffsetCommit request.
+type CommitRequest struct {
+	MemberID, InstanceID string
+	Generation           int32 // negative for a client that is not a member
+	// SupportsNotFound is set if the client understands GroupIDNotFound. Older
+	// clients get IllegalGeneration.
+	SupportsNotFound bool
+	Topics           []Topic
+}
+
+// Commit stores offsets atomically. A commit by a non-member creates the group.
+func (c *Coordinator) Commit(ctx context.Context, now time.Time, name string, r *CommitRequest) error {
+	var ifMissing error
+	switch {
+	case r.Generation < 0:
+	case r.SupportsNotFound:
+		ifMissing = errNoGroup
+	default:
+		ifMissing = errNoGroupLegacy
 	}
-	var end int64
-	var refused, failed error
-	if !c.with(name, r.Generation < 0, now, func(g *group) {
-		if refused = g.mayCommit(now, r); refused != nil || len(r.Topics) == 0 {
-			return
+	s := c.shard.Load()
+	var next int64
+	err := s.update(now, name, ifMissing, func(g *group) (err error) {
+		if err := g.members.AdmitCommit(now, r.MemberID, r.InstanceID, r.Generation); err != nil || len(r.Topics) == 0 {
+			return err
 		}
-		if !c.fits(&c.offsets, g, now, "OffsetCommit", g.commitGrowth(r.Topics)) {
-			refused = errNoRoomOffsets
-			return
+		if !s.reserve(now, g, offsetAccount, "OffsetCommit", g.withOverhead(offsetAccount, g.offsets.growth(r.Topics))) {
+			return errOffsetBudget
 		}
-		if end, failed = c.journal.append(now, &offsetsCommitted{Group: name, Topics: r.Topics}); failed == nil {
+		if next, err = s.append(now, &offsetsCommitted{Group: name, Topics: r.Topics}); err == nil {
 			g.offsets.put(r.Topics)
 		}
-	}) {
-		return kafka.Errorf(noGroup, "there is no such group")
+		return err
+	})
+	if err != nil {
+		return err
 	}
-	return c.written(ctx, end, refused, failed)
+	return s.wait(ctx, next)
 }
 
-// nothing is the offset of a partition that has none.
-var nothing = Committed{Offset: -1, LeaderEpoch: -1, Expires: -1}
-
-// Committed fills in what a group keeps of some partitions; offset -1 where it
-// keeps nothing.
-func (c *Coordinator) Committed(name string, wanted []Topic) {
-	var kept offsets
-	if g := c.find(name, false, time.Time{}); g != nil {
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		kept = g.offsets
-	}
-	for _, w := range wanted {
-		t := kept.byID[w.ID]
-		for i := range w.Partitions {
-			p := &w.Partitions[i]
-			p.Committed = nothing
-			if t == nil {
-				continue
-			}
-			if o, ok := t.partitions[p.Partition]; ok {
-				p.Committed = o
-			}
+// FetchOffsets fills in the committed offset of each partition in topics, or -1
+// if it has none. After an error the contents must not be used.
+func (c *Coordinator) FetchOffsets(ctx context.Context, name string, topics []Topic) error {
+	s := c.shard.Load()
+	for _, t := range topics {
+		for i := range t.Partitions {
+			t.Partitions[i].Committed = Committed{Offset: -1, LeaderEpoch: -1, Expires: -1}
 		}
 	}
+	g := s.find(name)
+	g.read(func() { g.offsets.fill(topics) })
+	return s.waitAll(ctx)
 }
 
-// AllCommitted is everything that a group keeps, in order of topics and
-// partitions.
-func (c *Coordinator) AllCommitted(name string) []Topic {
-	g := c.find(name, false, time.Time{})
-	if g == nil {
-		return nil
-	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.offsets.topics()
+// FetchAllOffsets returns a group's offsets, sorted by topic and partition.
+func (c *Coordinator) FetchAllOffsets(ctx context.Context, name string) (topics []Topic, err error) {
+	s := c.shard.Load()
+	g := s.find(name)
+	g.read(func() { topics = g.offsets.topics() })
+	return topics, s.waitAll(ctx)
 }
 
-// Drop removes offsets of a group, and tells for each topic whether it was
-// allowed.
-func (c *Coordinator) Drop(ctx context.Context, now time.Time, name string, topics []Topic) (results []error, err error) {
+// DeleteOffsets handles OffsetDelete. It returns one error, or nil, for each topic.
+func (c *Coordinator) DeleteOffsets(ctx context.Context, now time.Time, name string, topics []Topic) ([]error, error) {
 	if name == "" {
 		return nil, errInvalidGroup
 	}
-	var end int64
-	var refused, failed error
-	if !c.with(name, false, now, func(g *group) {
-		if refused = g.mayDropAny(); refused != nil {
-			return
+	s := c.shard.Load()
+	results := make([]error, len(topics))
+	err := s.update(now, name, errNoGroup, func(g *group) error {
+		if err := g.members.CheckOffsetDelete(); err != nil {
+			return err
 		}
-		var gone []droppedTopic
-		refusal := g.mayDrop()
-		for _, t := range topics {
-			err := refusal(t.Name)
-			results = append(results, err)
-			if err == nil {
-				gone = append(gone, dropped(t))
+		var dropped []droppedTopic
+		subscribed := g.members.Subscriptions()
+		for i, t := range topics {
+			if subscribed(t.Name) {
+				results[i] = errSubscribed
+				continue
 			}
+			d := droppedTopic{ID: t.ID}
+			for _, p := range t.Partitions {
+				d.Partitions = append(d.Partitions, p.Partition)
+			}
+			dropped = append(dropped, d)
 		}
-		end, failed = c.drop(g, now, gone)
-	}) {
-		return nil, errNoGroup
+		return s.dropOffsets(now, g, dropped)
+	})
+	if err != nil {
+		return nil, err
 	}
-	return results, c.written(ctx, end, refused, failed)
+	return results, s.waitAll(ctx)
 }
 
-func dropped(t Topic) droppedTopic {
-	d := droppedTopic{ID: t.ID}
-	for _, p := range t.Partitions {
-		d.Partitions = append(d.Partitions, p.Partition)
-	}
-	return d
-}
-
-// drop writes down that offsets are gone, and forgets them. The group's lock is
-// held.
-func (c *Coordinator) drop(g *group, now time.Time, gone []droppedTopic) (end int64, err error) {
-	if len(gone) == 0 {
-		return 0, nil
-	}
-	if end, err = c.journal.append(now, &offsetsDropped{Group: g.name, Topics: gone}); err == nil {
-		g.offsets.drop(gone)
-	}
-	return end, err
-}
-
-// DropTopics forgets the offsets of topics that are gone.
-func (c *Coordinator) DropTopics(now time.Time, gone func(kafka.TopicID) bool) {
-	for _, g := range c.all() {
-		c.own(g, now, func(g *group) {
-			found := g.offsets.find(func(t *topicOffsets, _ Committed) bool { return gone(t.id) })
-			if _, err := c.drop(g, now, found); err != nil {
-				c.logger.Error("offsets of a deleted topic stay until the restart", zap.String("group", g.name), zap.Error(err))
+// DropTopics deletes the offsets of deleted topics from all groups. It is best
+// effort and does not wait for the log: topic IDs are never reused, so clients
+// cannot fetch an offset that is left behind.
+func (c *Coordinator) DropTopics(now time.Time, deleted func(kafka.TopicID) bool) {
+	s := c.shard.Load()
+	for _, g := range s.all() {
+		s.apply(now, g, func() {
+			dropped := g.offsets.find(func(t *topicOffsets, _ Committed) bool { return deleted(t.id) })
+			if err := s.dropOffsets(now, g, dropped); err != nil {
+				s.logError(now, "cannot delete the offsets of a deleted topic; retrying at the next startup", g, err)
 			}
 		})
 	}
 }
 
-// retain is one pass over all groups: offsets that have lapsed go, and groups
-// of which nothing is left.
-func (c *Coordinator) retain(now time.Time) {
-	for _, g := range c.all() {
-		c.own(g, now, func(g *group) {
-			_, err := c.drop(g, now, g.lapsed(now))
-			if err == nil && !g.remains() && g.generation > 0 {
-				if _, err = c.journal.append(now, &groupDeleted{Group: g.name}); err == nil {
-					c.bury(g)
-				}
+// dropOffsets records and applies the deletion of offsets from a locked group.
+func (s *shard) dropOffsets(now time.Time, g *group, dropped []droppedTopic) error {
+	if len(dropped) == 0 {
+		return nil
+	}
+	if _, err := s.append(now, &offsetsDropped{Group: g.name, Topics: dropped}); err != nil {
+		return err
+	}
+	g.offsets.drop(dropped)
+	return nil
+}
+
+// expireOffsets deletes expired offsets, and groups that have nothing left.
+func (s *shard) expireOffsets(now time.Time) {
+	for _, g := range s.all() {
+		s.apply(now, g, func() {
+			err := s.dropOffsets(now, g, g.expiredOffsets(now, s.opts.Retention))
+			if err == nil && g.unused() && g.members.Established() {
+				err = s.deleteGroup(now, g)
 			}
 			if err != nil {
-				c.logger.Error("offsets that have lapsed stay for now", zap.String("group", g.name), zap.Error(err))
+				s.logError(now, "cannot delete expired offsets; retrying at the next check", g, err)
 			}
 		})
 	}
+}
+
+func (g *group) expiredOffsets(now time.Time, retention time.Duration) []droppedTopic {
+	canExpire, since := g.members.OffsetExpiry()
+	return g.offsets.find(func(t *topicOffsets, c Committed) bool {
+		switch {
+		case !canExpire(t.name):
+			return false
+		case c.Expires >= 0:
+			return now.UnixMilli() >= c.Expires
+		}
+		return now.UnixMilli()-max(c.At, since.UnixMilli()) >= retention.Milliseconds()
+	})
 }

@@ -54,49 +54,49 @@ func (o *offsets) put(topics []Topic) {
 		if t == nil {
 			t = &topicOffsets{id: n.ID, name: n.Name, partitions: make(map[int32]Committed, len(n.Partitions))}
 			o.byID[n.ID] = t
-			o.bytes += topicWeighs(n.Name)
+			o.bytes += topicSize(n.Name)
 		}
 		for j := range n.Partitions {
 			p := &n.Partitions[j]
-			o.forget(t, p.Partition)
+			o.uncount(t, p.Partition)
 			t.partitions[p.Partition] = p.Committed
-			o.bytes += p.weighs()
+			o.bytes += p.size()
 		}
 	}
 }
 
-// forget takes the bytes of a partition off, if it has an offset.
-func (o *offsets) forget(t *topicOffsets, partition int32) {
+// uncount takes the bytes of a partition off, if it has an offset.
+func (o *offsets) uncount(t *topicOffsets, partition int32) {
 	if last, ok := t.partitions[partition]; ok {
-		o.bytes -= last.weighs()
+		o.bytes -= last.size()
 	}
 }
 
-// drop forgets partitions, and topics of which nothing is left.
-func (o *offsets) drop(gone []droppedTopic) {
-	for _, d := range gone {
+// drop forgets partitions, and topics of match nothing is left.
+func (o *offsets) drop(dropped []droppedTopic) {
+	for _, d := range dropped {
 		t := o.byID[d.ID]
 		if t == nil {
 			continue
 		}
 		for _, p := range d.Partitions {
-			o.forget(t, p)
+			o.uncount(t, p)
 			delete(t.partitions, p)
 		}
 		if len(t.partitions) == 0 {
-			o.bytes -= topicWeighs(t.name)
+			o.bytes -= topicSize(t.name)
 			delete(o.byID, d.ID)
 		}
 	}
 }
 
-// find collects the partitions of which it is said, to drop them.
-func (o *offsets) find(which func(t *topicOffsets, c Committed) bool) []droppedTopic {
+// find collects the partitions of match it is said, to drop them.
+func (o *offsets) find(match func(t *topicOffsets, c Committed) bool) []droppedTopic {
 	var found []droppedTopic
 	for _, t := range o.byName() {
 		var partitions []int32
 		for _, p := range slices.Sorted(maps.Keys(t.partitions)) {
-			if which(t, t.partitions[p]) {
+			if match(t, t.partitions[p]) {
 				partitions = append(partitions, p)
 			}
 		}
@@ -114,13 +114,19 @@ func (o *offsets) byName() []*topicOffsets {
 	})
 }
 
-// len is how many partitions have an offset.
-func (o *offsets) len() int {
-	n := 0
-	for _, t := range o.byID {
-		n += len(t.partitions)
+// fill sets the partitions in topics that have a committed offset.
+func (o *offsets) fill(topics []Topic) {
+	for _, requested := range topics {
+		t := o.byID[requested.ID]
+		if t == nil {
+			continue
+		}
+		for i, p := range requested.Partitions {
+			if c, ok := t.partitions[p.Partition]; ok {
+				requested.Partitions[i].Committed = c
+			}
+		}
 	}
-	return n
 }
 
 // all are the offsets of a topic, by partition.
@@ -139,4 +145,30 @@ func (o *offsets) topics() []Topic {
 		all = append(all, t.all())
 	}
 	return all
+}
+
+func (c *Committed) size() int64 { return offsetOverhead + int64(len(c.Metadata)) }
+
+func topicSize(name string) int64 { return topicOverhead + int64(len(name)) }
+
+// growth returns an upper bound on the bytes that put would add. An entry that
+// shrinks earns no credit, because a request can list a partition many times.
+func (o *offsets) growth(topics []Topic) (total int64) {
+	for i := range topics {
+		next := &topics[i]
+		t := o.byID[next.ID]
+		if t == nil {
+			total += topicSize(next.Name)
+			t = &topicOffsets{}
+		}
+		for j := range next.Partitions {
+			p := &next.Partitions[j]
+			bytes := p.size()
+			if last, ok := t.partitions[p.Partition]; ok {
+				bytes -= last.size()
+			}
+			total += max(bytes, 0)
+		}
+	}
+	return total
 }

@@ -3,72 +3,74 @@ package group
 import (
 	"errors"
 	"fmt"
-	"math"
 	"time"
 
+	"kaasd/internal/group/classic"
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit"
 	"kaasd/internal/storage"
 )
 
-// Options are what groups are run with. Names in the comments are those of
-// the broker's properties. Nothing in them changes while the coordinator runs.
-type Options struct {
-	MinSession    time.Duration // group.min.session.timeout.ms
-	MaxSession    time.Duration // group.max.session.timeout.ms
-	InitialDelay  time.Duration // group.initial.rebalance.delay.ms
-	MaxSize       int           // group.max.size: members of a group
-	Retention     time.Duration // offsets.retention.minutes
-	RetentionPass time.Duration // offsets.retention.check.interval.ms
-	MaxMetadata   int           // offset.metadata.max.bytes
+// LogPartition names the group log. Clients cannot create a topic with this name.
+var LogPartition = kafka.TopicPartition{Topic: "__kaasd_groups", Partition: 0}
 
-	// Memory is what the process may use, in bytes (memory.limit), of which the
-	// members of all groups may keep a sixteenth and their offsets an eighth
-	// (Options.room); 0: not known.
-	Memory int64
-	// Log is how the log is run: LogConfig of log.flush, which says when a
-	// committed offset counts as written.
-	Log storage.Config
-	// SpareLog is how many bytes the log may hold beside what it must before
-	// it is rewritten.
-	SpareLog int64
-	// MaxSeries is how many groups, and how many pairs of group and topic,
-	// have metrics of their own.
-	MaxSeries int
-	// End is the high watermark of a partition, for the lag; nil: no lag.
-	End func(id kafka.TopicID, partition int32) (int64, bool)
+// LogID is the fixed topic ID of the group log.
+var LogID = kafka.TopicID{15: 2}
+
+// LogConfig returns the configuration of the group log. Retention is disabled.
+// Segments are small because a snapshot frees only whole segments.
+func LogConfig(flush storage.Flush) storage.Config {
+	return storage.Config{
+		Flush:              flush,
+		SegmentBytes:       2 << 20,
+		SegmentAge:         -1,
+		IndexIntervalBytes: 64 << 10,
+		RetentionAge:       -1,
+		RetentionBytes:     -1,
+	}
 }
 
-// DefaultOptions are Kafka's.
+// Options configures a Coordinator. None of the options can be reloaded.
+type Options struct {
+	Classic classic.Options
+
+	Retention         time.Duration // offsets.retention.minutes
+	RetentionInterval time.Duration // offsets.retention.check.interval.ms
+	MaxMetadata       int           // offset.metadata.max.bytes
+
+	// SnapshotSlack is how many bytes the log may hold beyond twice its last
+	// snapshot.
+	SnapshotSlack int64
+
+	Memory  *Memory  // required
+	Metrics *Metrics // nil exports nothing
+}
+
+// DefaultOptions returns Kafka's defaults and a new Memory with default budgets.
 func DefaultOptions() Options {
 	return Options{
-		MinSession:    6 * time.Second,
-		MaxSession:    30 * time.Minute,
-		InitialDelay:  3 * time.Second,
-		MaxSize:       math.MaxInt32,
-		Retention:     7 * 24 * time.Hour,
-		RetentionPass: 10 * time.Minute,
-		MaxMetadata:   4096,
-		Log:           LogConfig(storage.FlushInterval),
-		SpareLog:      4 << 20,
-		MaxSeries:     500,
+		Classic:           classic.DefaultOptions(),
+		Retention:         7 * 24 * time.Hour,
+		RetentionInterval: 10 * time.Minute,
+		MaxMetadata:       4096,
+		SnapshotSlack:     4 << 20,
+		Memory:            NewMemory(limit.NewBudgets(0), 0),
 	}
 }
 
-// Validate reports everything that is wrong.
+// Validate reports every invalid option.
 func (o Options) Validate() error {
-	var wrong []error
-	check := func(ok bool, name string, value any) {
+	errs := []error{o.Classic.Validate()}
+	check := func(ok bool, name string, value any, rule string) {
 		if !ok {
-			wrong = append(wrong, fmt.Errorf("%s: %v is too small", name, value))
+			errs = append(errs, fmt.Errorf("%s: %v must be %s", name, value, rule))
 		}
 	}
-	check(o.MinSession > 0, "group.min.session.timeout.ms", o.MinSession)
-	check(o.MaxSession >= o.MinSession, "group.max.session.timeout.ms", o.MaxSession)
-	check(o.InitialDelay >= 0, "group.initial.rebalance.delay.ms", o.InitialDelay)
-	check(o.MaxSize > 0, "group.max.size", o.MaxSize)
-	check(o.Retention > 0, "offsets.retention.minutes", o.Retention)
-	check(o.RetentionPass > 0, "offsets.retention.check.interval.ms", o.RetentionPass)
-	check(o.MaxMetadata >= 0, "offset.metadata.max.bytes", o.MaxMetadata)
-	check(o.Memory >= 0, "memory.limit", o.Memory)
-	return errors.Join(wrong...)
+	check(o.Retention > 0, "offsets.retention.minutes", o.Retention, "positive")
+	check(o.RetentionInterval > 0, "offsets.retention.check.interval.ms", o.RetentionInterval, "positive")
+	check(o.MaxMetadata >= 0, "offset.metadata.max.bytes", o.MaxMetadata, "at least 0")
+	if o.Memory == nil {
+		errs = append(errs, errors.New("group memory accounts are required"))
+	}
+	return errors.Join(errs...)
 }

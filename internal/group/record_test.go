@@ -2,17 +2,18 @@ package group
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"kaasd/internal/group/classic"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
@@ -23,153 +24,128 @@ import (
 func TestRestart(t *testing.T) {
 	fs := vfs.Memory()
 	o := DefaultOptions()
-	o.InitialDelay = 0
-	c, stop, err := openOn(t, fs, o)
+	o.Classic.InitialDelay = 0
+	c, stop, err := openOn(fs, o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	static := consumer("")
 	static.InstanceID = "i"
-	v := c.Join(time.Now(), "g", static).Value()
-	c.Sync(time.Now(), "g", &Sync{MemberID: v.MemberID, Generation: 1, InstanceID: "i", Assignments: map[string][]byte{v.MemberID: []byte("all")}})
-	r := &Commit{MemberID: v.MemberID, InstanceID: "i", Generation: 1, Topics: offset(1, 0, 5)}
+	v := c.Join(time.Now(), "g", static).await()
+	c.Sync(time.Now(), "g", &classic.SyncRequest{MemberID: v.MemberID, Generation: 1, InstanceID: "i", Assignments: map[string][]byte{v.MemberID: []byte("all")}})
+	r := &CommitRequest{MemberID: v.MemberID, InstanceID: "i", Generation: 1, Topics: offset(1, 0, 5)}
 	r.Topics[0].Partitions[0].Metadata = "note\xff"
 	if err := c.Commit(t.Context(), time.Now(), "g", r); err != nil {
 		t.Fatal(err)
 	}
-	before, offsets := fmt.Sprintf("%+v", c.describe(t, "g")), c.AllCommitted("g")
+	before, offsets := fmt.Sprintf("%+v", describe(t, c, "g")), allOffsets(t, c, "g")
 	for _, name := range []string{"restart", "rewrite and restart"} {
 		if name != "restart" {
-			if err := c.journal.rewrite(t.Context(), time.Now(), c.rewriteAll); err != nil {
+			if err := c.shard.Load().snapshot(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 		}
 		stop()
-		if c, stop, err = openOn(t, fs, o); err != nil {
+		if c, stop, err = openOn(fs, o); err != nil {
 			t.Fatal(err)
 		}
-		if after := fmt.Sprintf("%+v", c.describe(t, "g")); after != before {
+		if after := fmt.Sprintf("%+v", describe(t, c, "g")); after != before {
 			t.Errorf("%s: got\n%s, want\n%s", name, after, before)
 		}
-		if diff := cmp.Diff(offsets, c.AllCommitted("g")); diff != "" {
+		if diff := cmp.Diff(offsets, allOffsets(t, c, "g")); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
-		if err := c.Heartbeat(time.Now(), "g", &Heartbeat{MemberID: v.MemberID, InstanceID: "i", Generation: 1}); err != nil {
+		if err := c.Heartbeat(time.Now(), "g", &classic.HeartbeatRequest{MemberID: v.MemberID, InstanceID: "i", Generation: 1}); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	// A new life of the static member goes on without a rebalance.
 	f := c.Join(time.Now(), "g", static)
-	<-f.Done()
-	if f.Value().Err != nil || f.Value().Generation != 1 {
-		t.Errorf("%+v", f.Value())
+	if f.await().Err != nil || f.await().Generation != 1 {
+		t.Errorf("%+v", f.await())
 	}
 	stop()
-}
-
-func (c *Coordinator) describe(t *testing.T, name string) Description {
-	t.Helper()
-	d, ok := c.Describe(name)
-	if !ok {
-		t.Fatalf("there is no group %s", name)
-	}
-	return d
 }
 
 // TestLogStaysSmall: a hundred thousand commits leave a log of a bounded size,
 // and nothing of them is lost.
 func TestLogStaysSmall(t *testing.T) {
-	fs := vfs.Memory()
-	o := DefaultOptions()
-	o.SpareLog = 64 << 10
-	o.Log.SegmentBytes = 32 << 10
-	c, stop, err := openOn(t, fs, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- c.Run(ctx) }()
-	for i := range int64(20000) {
-		if err := c.Commit(t.Context(), time.Now(), fmt.Sprint("g", i%7), &Commit{Generation: -1, Topics: offset(byte(i%5), int32(i%11), i)}); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		o, cfg := DefaultOptions(), LogConfig(storage.FlushInterval)
+		o.SnapshotSlack, cfg.SegmentBytes = 64<<10, 32<<10
+		log := newLog(t, cfg)
+		c, stop := start(t, log, o)
+		for i := range int64(20000) {
+			mustCommit(t, c, fmt.Sprint("g", i%7), offset(byte(i%5), int32(i%11), i))
+			if i%100 == 99 {
+				synctest.Wait()
+			}
+		}
+		if size, limit := log.Size(), 3*o.SnapshotSlack; size > limit {
+			t.Errorf("got a log of %d bytes, want at most %d", size, limit)
+		}
+		want := dumpOffsets(c)
+		stop()
+		c, _ = start(t, log, o)
+		if diff := cmp.Diff(want, dumpOffsets(c)); diff != "" {
+			t.Error(diff)
+		}
+	})
+}
+
+func TestLiveStateIsSnapshottedRarely(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const groups = 2000
+		c := open(t, func(o *Options) { o.SnapshotSlack = 4 << 10 })
+		for i := range groups {
+			mustCommit(t, c, fmt.Sprint("g", i), offset(1, 0, 5))
+			synctest.Wait()
+		}
+		if got := c.log.Offsets().End - groups; got == 0 || got > 2*groups {
+			t.Errorf("snapshots wrote %d records, want 1 to %d", got, 2*groups)
+		}
+	})
+}
+
+// The expected bytes were written by an earlier release and must not change.
+func TestRecordFormat(t *testing.T) {
+	member := classic.MemberSnapshot{ID: "m", Instance: "i", ClientID: "c", Host: "h", SessionMs: 9, RebalanceMs: 10,
+		Protocols: []classic.Protocol{{Name: "range", Metadata: []byte{11}}}, Assignment: []byte{12}}
+	for _, tc := range []struct {
+		key, value string
+		record     change
+	}{
+		{"OffsetsCommitted", "000267020100000000000000000000000000000002740200000002000000000000000300000004026d00000000000000050000000000000006000000",
+			&offsetsCommitted{"g", []Topic{{kafka.TopicID{1}, "t", []Partition{{2, Committed{3, 4, "m", 5, 6}}}}}}},
+		{"OffsetsDropped", "00026702010000000000000000000000000000000300000001000000020000",
+			&offsetsDropped{"g", []droppedTopic{{kafka.TopicID{1}, []int32{1, 2}}}}},
+		{"MembersChanged", "00026709636f6e73756d65720672616e6765026c00000007000000000000000802026d026902630268000000090000000a020672616e6765020b00020c0000",
+			&membersChanged{"g", classic.Snapshot{ProtocolType: "consumer", Protocol: "range", Leader: "l", Generation: 7, Since: 8, Members: []classic.MemberSnapshot{member}}}},
+		{"GroupDeleted", "00026700", &groupDeleted{"g"}},
+		{"Rewritten", "0000", &snapshotEnd{}},
+	} {
+		value, err := encode(tc.record)
+		if err != nil || tc.record.kind() != tc.key || fmt.Sprintf("%x", value) != tc.value {
+			t.Errorf("got %s %x, %v, want %s %s", tc.record.kind(), value, err, tc.key, tc.value)
+		}
+		got, err := decode([]byte(tc.key), value, new(offsetsCommitted))
+		if diff := cmp.Diff(tc.record, got); err != nil || diff != "" {
+			t.Errorf("decode %s: %v %s", tc.key, err, diff)
 		}
 	}
-	cancel()
-	if err := <-ended; err != nil {
-		t.Error(err)
-	}
-	c.shrink(t.Context())
-	if size := c.journal.log.Size(); size > 3*(64<<10) {
-		t.Errorf("the log has %d bytes", size)
-	}
-	want := sketch(c)
-	stop()
-	if c, stop, err = openOn(t, fs, o); err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff(want, sketch(c)); diff != "" {
-		t.Error(diff)
-	}
-	stop()
 }
 
-// TestWeight: what a log is thought to take that holds everything once is what it takes,
-// so that it is not rewritten over and over.
-func TestWeight(t *testing.T) {
-	ctx, now := t.Context(), time.Now()
-	for name, do := range map[string]func(*testing.T, *Coordinator, string){
-		"offsets": func(t *testing.T, c *Coordinator, group string) {
-			if err := c.Commit(ctx, now, group, &Commit{Generation: -1, Topics: offset(1, 0, 5)}); err != nil {
-				t.Fatal(err)
-			}
-		},
-		"metadata": func(t *testing.T, c *Coordinator, group string) {
-			r := &Commit{Generation: -1, Topics: offset(1, 0, 5)}
-			r.Topics[0].Partitions[0].Metadata = strings.Repeat("x", 4096)
-			if err := c.Commit(ctx, now, group, r); err != nil {
-				t.Fatal(err)
-			}
-		},
-		"members": func(t *testing.T, c *Coordinator, group string) {
-			r := consumer("")
-			r.InstanceID, r.Protocols[0].Metadata = "i", make([]byte, 500)
-			v := c.Join(now, group, r).Value()
-			c.Sync(now, group, &Sync{MemberID: v.MemberID, Generation: 1, InstanceID: "i", Assignments: map[string][]byte{v.MemberID: make([]byte, 900)}})
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			o := DefaultOptions()
-			o.InitialDelay, o.SpareLog = 0, 4<<10
-			c, stop, err := openOn(t, vfs.Memory(), o)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer stop()
-			for i := range 200 {
-				do(t, c, fmt.Sprint("group-", i))
-			}
-			if err := c.journal.rewrite(ctx, now, c.rewriteAll); err != nil {
-				t.Fatal(err)
-			}
-			if size, weight := float64(c.journal.size.Load()), float64(c.weight()); weight < size*0.8 || weight > size*1.2 {
-				t.Errorf("the log takes %v bytes, and is thought to take %v", size, weight)
-			}
-		})
-	}
-}
-
-// TestLargeGroup: a group is rewritten in records of a bounded size.
-func TestLargeGroup(t *testing.T) {
-	g := newMachine("g", new(Options), nil, time.Now())
+// TestSnapshotSplitsLargeGroup: a group is rewritten in records of a bounded size.
+func TestSnapshotSplitsLargeGroup(t *testing.T) {
+	g := &group{name: "g", members: classic.New(nil, nil, time.Now())}
 	for topic := range byte(3) {
 		for p := range int32(1700) {
 			g.offsets.put(offset(topic, p, int64(p)))
 		}
 	}
-	again := newMachine("g", new(Options), nil, time.Now())
+	again := &group{name: "g", members: classic.New(nil, nil, time.Now())}
 	var sizes []int
-	for c := range g.whole() {
+	for c := range g.records() {
 		b, err := encode(c)
 		if err != nil {
 			t.Fatal(err)
@@ -194,9 +170,9 @@ func TestLargeGroup(t *testing.T) {
 	}
 }
 
-// TestCommitsShareMemory: what is read into the memory of another commit is what
+// TestDecodeIntoReusedCommit: what is read into the memory of another commit is what
 // was written.
-func TestCommitsShareMemory(t *testing.T) {
+func TestDecodeIntoReusedCommit(t *testing.T) {
 	var memory offsetsCommitted
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
@@ -222,11 +198,11 @@ func TestCommitsShareMemory(t *testing.T) {
 	}
 }
 
-// TestAlwaysWaits: under FlushAlways a commit whose sync does not succeed is
+// TestFailedFsyncIsNotAcknowledged: under FlushAlways a commit whose sync does not succeed is
 // not acknowledged.
-func TestAlwaysWaits(t *testing.T) {
+func TestFailedFsyncIsNotAcknowledged(t *testing.T) {
 	f := vfs.NewCrash("/data")
-	c, stop, err := openOn(t, f, crashOptions(storage.FlushAlways))
+	c, stop, err := openSmall(f, storage.FlushAlways)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -237,7 +213,7 @@ func TestAlwaysWaits(t *testing.T) {
 		}
 		return nil
 	})
-	if err := c.Commit(t.Context(), time.Now(), "g", &Commit{Generation: -1, Topics: offset(1, 0, 5)}); kafka.CodeOf(err) != kafka.CoordinatorNotAvailable {
+	if err := c.Commit(t.Context(), time.Now(), "g", &CommitRequest{Generation: -1, Topics: offset(1, 0, 5)}); kafka.CodeOf(err) != kafka.CoordinatorNotAvailable {
 		t.Errorf("got %v", err)
 	}
 }
@@ -249,7 +225,7 @@ func FuzzChange(f *testing.F) {
 	for _, c := range []change{
 		&offsetsCommitted{Group: "g", Topics: offset(1, 2, 3)}, &groupDeleted{Group: "g"},
 		&offsetsDropped{Group: "g", Topics: []droppedTopic{{ID: kafka.TopicID{1}, Partitions: []int32{1, 2}}}},
-		&membersChanged{Group: "g", Members: []savedMember{{ID: "m", Protocols: []savedProtocol{{Name: "range", Metadata: subscriptionTo("t")}}}}},
+		&membersChanged{Group: "g", Snapshot: classic.Snapshot{Members: []classic.MemberSnapshot{{ID: "m", Protocols: consumer("").Protocols}}}},
 	} {
 		value, err := encode(c)
 		if err != nil {
@@ -273,17 +249,6 @@ func FuzzChange(f *testing.F) {
 		twice, err := encode(again)
 		if err != nil || !bytes.Equal(once, twice) {
 			t.Fatalf("written as %x, then as %x, %v", once, twice, err)
-		}
-	})
-}
-
-// FuzzSubscription: a member's metadata is only looked into.
-func FuzzSubscription(f *testing.F) {
-	f.Add(subscriptionTo("a", "bc"))
-	f.Add([]byte{0, 0, 0x7f, 0xff, 0xff, 0xff, 0, 0})
-	f.Fuzz(func(t *testing.T, b []byte) {
-		if topics, ok := subscription(b); ok && len(topics) > len(b) {
-			t.Fatalf("%d topics in %d bytes", len(topics), len(b))
 		}
 	})
 }

@@ -2,51 +2,58 @@ package group
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/record"
-	"kaasd/internal/storage"
+	"kaasd/internal/storage/statelog"
 )
 
-// replay makes the groups what the log says.
-func (c *Coordinator) replay(ctx context.Context, now time.Time) error {
-	var commit offsetsCommitted
-	next, err := storage.Replay(ctx, c.journal.log, func(r record.Record) error { return c.replayRecord(r, &commit, now) })
+// recordOverhead is the approximate size of the batch and record headers.
+const recordOverhead = 70
+
+// load replays the log into a new shard and makes it the current one. The size
+// of the last snapshot is not stored, so the first snapshot is due as soon as an
+// append finds the log larger than SnapshotSlack.
+func (c *Coordinator) load(ctx context.Context) error {
+	s := &shard{
+		opts: &c.opts, logger: c.logger, timers: newTimers(), stopped: make(chan struct{}), groups: map[string]*group{},
+		log: statelog.New(c.log, statelog.Options{Name: "group log", RecordOverhead: recordOverhead, Slack: c.opts.SnapshotSlack}),
+	}
+	now := time.Now()
+	var scratch offsetsCommitted
+	next, err := s.log.Replay(ctx, func(r record.Record) error { return s.replayRecord(now, r, &scratch) })
 	if err != nil {
-		return err
+		return fmt.Errorf("read the group log: %w", err)
 	}
-	if end := c.journal.log.Offsets().End; next < end {
-		c.logger.Warn("the last changes of groups are missing: a power cut came before they were synced", zap.Int64("records", end-next))
+	if end := s.log.Offsets().End; next < end {
+		s.logger.Warn("the last records of the group log were not synced and were lost in a power failure", zap.Int64("records", end-next))
 	}
-	c.journal.size.Store(c.journal.log.Size())
-	for _, g := range c.all() {
-		if g.generation == 0 && !g.remains() {
-			c.bury(g)
-		}
-		c.settleAccounts(g)
-		c.timers.set(g, g.due)
+	for _, g := range s.all() {
+		s.reconcile(now, g)
 	}
+	c.shard.Store(s)
 	return nil
 }
 
-func (c *Coordinator) replayRecord(r record.Record, commit *offsetsCommitted, now time.Time) error {
-	change, err := decode(r.Key, r.Value, commit)
+func (s *shard) replayRecord(now time.Time, r record.Record, scratch *offsetsCommitted) error {
+	c, err := decode(r.Key, r.Value, scratch)
 	if err != nil {
 		return err
 	}
-	switch change := change.(type) {
+	switch c := c.(type) {
 	case nil:
-		c.logger.Warn("change of a group of an unknown kind is skipped", zap.ByteString("kind", r.Key), zap.Int64("offset", r.Offset))
+		s.logger.Warn("skipping a group log record of an unknown kind", zap.ByteString("kind", r.Key), zap.Int64("offset", r.Offset))
 	case *offsetsCommitted:
-		c.find(change.Group, true, now).offsets.put(change.Topics)
+		s.findOrCreate(now, c.Group).offsets.put(c.Topics)
 	case *offsetsDropped:
-		c.find(change.Group, true, now).offsets.drop(change.Topics)
+		s.findOrCreate(now, c.Group).offsets.drop(c.Topics)
 	case *membersChanged:
-		c.find(change.Group, true, now).restore(change, now)
+		s.findOrCreate(now, c.Group).members.Restore(&c.Snapshot, now)
 	case *groupDeleted:
-		delete(c.groups, change.Group)
+		delete(s.groups, c.Group)
 	}
 	return nil
 }

@@ -8,112 +8,94 @@ import (
 	"go.uber.org/zap"
 )
 
-// Run wakes groups when their time has come, lets old offsets go and keeps the
-// log small, until ctx ends. When it returns it has left nothing running.
+// Backoff between attempts to reload the log after a failure.
+const (
+	minReloadDelay = 100 * time.Millisecond
+	maxReloadDelay = 10 * time.Second
+)
+
+// Run expires sessions and offsets, takes snapshots, and reloads the log after a
+// failed commit. When ctx is canceled, it closes the coordinator and returns nil.
 func (c *Coordinator) Run(ctx context.Context) error {
-	var keeper sync.WaitGroup
-	keeper.Go(func() { c.keep(ctx) }) // a slow disk must not make sessions last longer
-	c.attend(ctx)
-	keeper.Wait()
+	defer c.Close()
+	for ctx.Err() == nil {
+		c.shard.Load().run(ctx)
+		c.reload(ctx)
+	}
 	return nil
 }
 
-// attend is the one goroutine of all timers.
-func (c *Coordinator) attend(ctx context.Context) {
-	alarm := time.NewTimer(0)
-	defer alarm.Stop()
+// reload replays the log until that succeeds or ctx is canceled.
+func (c *Coordinator) reload(ctx context.Context) {
+	for delay := minReloadDelay; ; delay = min(2*delay, maxReloadDelay) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(delay):
+		}
+		if err := c.load(ctx); err != nil {
+			c.logger.Error("cannot reload the group log; retrying", zap.Error(err))
+			continue
+		}
+		c.logger.Info("group log reloaded")
+		return
+	}
+}
+
+// run does the background work until ctx is canceled or the shard stops, and
+// then closes the shard.
+func (s *shard) run(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() { s.runTimers(ctx) }) // separate, so that a slow disk does not delay session expiry
+	wg.Go(func() { s.runMaintenance(ctx) })
+	select {
+	case <-ctx.Done():
+	case <-s.stopped:
+	}
+	cancel()
+	wg.Wait()
+	s.close()
+}
+
+func (s *shard) runTimers(ctx context.Context) {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-alarm.C:
-		case <-c.timers.soon:
+		case <-timer.C:
+		case <-s.timers.changed:
 		}
-		alarm.Reset(c.wake(time.Now()))
+		timer.Reset(s.fireTimers(time.Now()))
 	}
 }
 
-// keep is what the journal needs from time to time.
-func (c *Coordinator) keep(ctx context.Context) {
-	retention := time.NewTicker(c.o.RetentionPass)
+// fireTimers handles all passed deadlines and returns the time until the next.
+func (s *shard) fireTimers(now time.Time) time.Duration {
+	for {
+		due, next := s.timers.popDue(now)
+		if len(due) == 0 {
+			return next
+		}
+		for _, g := range due {
+			s.apply(now, g, func() { g.members.Expire(now) })
+		}
+	}
+}
+
+func (s *shard) runMaintenance(ctx context.Context) {
+	retention := time.NewTicker(s.opts.RetentionInterval)
 	defer retention.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-retention.C:
-			c.retain(time.Now())
-		case <-c.journal.full:
-			c.shrink(ctx)
+			s.expireOffsets(time.Now())
+		case <-s.log.SnapshotDue():
+			s.snapshotIfDue(ctx)
 		}
 	}
-}
-
-// wake lets the groups whose time has come act, and says when it is to be
-// called again.
-func (c *Coordinator) wake(now time.Time) time.Duration {
-	for {
-		due, next := c.timers.take(now)
-		if len(due) == 0 {
-			return next
-		}
-		for _, g := range due {
-			c.own(g, now, func(g *group) { g.expire(now) })
-		}
-	}
-}
-
-// spare is how many times what must be kept the log may hold before it is
-// rewritten: more would make the next start slow, less would write all too
-// often.
-const spare = 2
-
-// shrink rewrites the log if that is worth it.
-func (c *Coordinator) shrink(ctx context.Context) {
-	least := c.weight()*spare + c.o.SpareLog
-	if c.journal.size.Load() > least {
-		before := c.journal.size.Load()
-		if err := c.journal.rewrite(ctx, time.Now(), c.rewriteAll); err != nil {
-			c.logger.Error("the log of groups grows, it could not be rewritten", zap.Error(err))
-			least = c.journal.size.Load() + c.o.SpareLog
-		} else {
-			c.logger.Debug("log of groups rewritten", zap.Int64("bytes_before", before), zap.Int64("bytes_after", c.journal.size.Load()))
-		}
-	}
-	c.journal.limit.Store(least)
-}
-
-// weight is about how many bytes the log takes that holds everything once.
-func (c *Coordinator) weight() (bytes int64) {
-	for _, g := range c.all() {
-		g.mu.Lock()
-		bytes += g.weight()
-		g.mu.Unlock()
-	}
-	return bytes
-}
-
-// rewriteAll writes every group as it is, under its lock, so that what changes
-// it comes before or after.
-func (c *Coordinator) rewriteAll() error {
-	for _, g := range c.all() {
-		if err := c.rewriteOne(g); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (c *Coordinator) rewriteOne(g *group) error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.state == Dead {
-		return nil
-	}
-	for batch := range g.whole() {
-		if _, err := c.journal.append(time.Now(), batch); err != nil {
-			return err
-		}
-	}
-	return nil
 }

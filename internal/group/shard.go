@@ -1,118 +1,204 @@
 package group
 
 import (
+	"cmp"
 	"context"
-	"fmt"
-	"sync/atomic"
+	"maps"
+	"slices"
+	"sync"
 	"time"
 
-	"kaasd/internal/codec/record"
+	"github.com/google/uuid"
+	"go.uber.org/zap"
+
+	"kaasd/internal/fatal"
+	"kaasd/internal/group/classic"
 	"kaasd/internal/kafka"
-	"kaasd/internal/storage"
+	"kaasd/internal/limit"
+	"kaasd/internal/storage/statelog"
 )
 
-// LogPartition names the log that offsets and members are kept in. No topic of
-// a client may have the name.
-var LogPartition = kafka.TopicPartition{Topic: "__kaasd_groups", Partition: 0}
+// shard is the state built by one replay of the group log. Once stopped, it
+// rejects all requests and is never used again.
+type shard struct {
+	opts       *Options
+	log        *statelog.Log
+	timers     *timers
+	logger     *zap.Logger
+	logLimiter limit.LogLimiter
 
-// LogID is the topic id of that log, the same in every folder.
-var LogID = kafka.TopicID{15: 2}
+	stopOnce sync.Once
+	stopped  chan struct{}
 
-// LogConfig is how the log is run. Nothing expires in it; segments are small,
-// because only whole ones are given back after a rewrite.
-func LogConfig(flush storage.Flush) storage.Config {
-	return storage.Config{
-		Flush:              flush,
-		SegmentBytes:       2 << 20,
-		SegmentAge:         -1,
-		IndexIntervalBytes: 64 << 10,
-		RetentionAge:       -1,
-		RetentionBytes:     -1,
+	mu     sync.RWMutex
+	groups map[string]*group
+}
+
+// find returns the named group, or nil.
+func (s *shard) find(name string) *group {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.groups[name]
+}
+
+func (s *shard) findOrCreate(now time.Time, name string) *group {
+	if g := s.find(name); g != nil {
+		return g
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	g := s.groups[name]
+	if g == nil {
+		g = &group{name: name, members: classic.New(&s.opts.Classic, uuid.NewString, now)}
+		s.groups[name] = g
+	}
+	return g
 }
 
-// journal is the log of changes. It is rewritten, from the groups as they are,
-// when it holds much more than it must.
-type journal struct {
-	log   storage.Log
-	cfg   storage.Config
-	size  atomic.Int64  // bytes of batches, about
-	limit atomic.Int64  // the size to be rewritten at
-	full  chan struct{} // holds a token when the limit is passed
+// all returns the current groups, sorted by name.
+func (s *shard) all() []*group {
+	s.mu.RLock()
+	groups := slices.AppendSeq(make([]*group, 0, len(s.groups)), maps.Values(s.groups))
+	s.mu.RUnlock()
+	slices.SortFunc(groups, func(a, b *group) int { return cmp.Compare(a.name, b.name) })
+	return groups
 }
 
-func newJournal(log storage.Log, o *Options) *journal {
-	j := &journal{log: log, cfg: o.Log, full: make(chan struct{}, 1)}
-	j.limit.Store(o.SpareLog)
-	return j
-}
-
-// append writes changes as one batch: all of them are there after a crash, or
-// none. It gives the offset that wait takes.
-func (j *journal) append(now time.Time, changes ...change) (int64, error) {
-	b := record.NewBuilder(record.None)
-	for _, c := range changes {
-		value, err := encode(c)
-		if err != nil {
-			return 0, err
+// update applies f to the named group and returns its error. If the group does
+// not exist, update returns ifMissing, or creates the group if that is nil.
+func (s *shard) update(now time.Time, name string, ifMissing error, f func(*group) error) (err error) {
+	for {
+		g := s.find(name)
+		switch {
+		case s.isStopped(): // checked after find, because close empties the map
+			return errUnavailable
+		case g == nil && ifMissing != nil:
+			return ifMissing
+		case g == nil:
+			g = s.findOrCreate(now, name)
 		}
-		b.Add(now.UnixMilli(), []byte(c.kind()), value)
-	}
-	batch := b.Batch()
-	at, err := j.log.Append(batch, now)
-	if err != nil {
-		return 0, fmt.Errorf("append to the log of groups: %w", err)
-	}
-	if j.size.Add(int64(len(batch))) > j.limit.Load() {
-		select {
-		case j.full <- struct{}{}:
-		default:
+		if s.apply(now, g, func() { err = f(g) }) {
+			return err
 		}
 	}
-	return at.NextOffset, nil
 }
 
-// wait returns when everything below an offset counts as written.
-func (j *journal) wait(ctx context.Context, offset int64) error {
-	if j.cfg.Flush != storage.FlushAlways {
-		return nil
+// apply calls f with the group locked and then reconciles the group. It reports
+// false, without calling f, if the group was removed or the shard has stopped.
+func (s *shard) apply(now time.Time, g *group, f func()) bool {
+	defer fatal.OnPanic()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.removed || s.isStopped() {
+		return false
 	}
-	if err := j.log.Wait(ctx, offset); err != nil {
-		return fmt.Errorf("sync the log of groups: %w", err)
+	f()
+	if !g.removed {
+		s.reconcile(now, g)
 	}
+	return true
+}
+
+// reconcile brings the log, the memory accounts and the timers up to date with
+// a locked group. It removes a group that never had anything to persist.
+func (s *shard) reconcile(now time.Time, g *group) {
+	if g.members.TakeDirty() {
+		if _, err := s.append(now, g.membersRecord()); err != nil {
+			s.logError(now, "cannot persist group membership; members must rejoin after a restart", g, err)
+		}
+	}
+	if g.unused() && !g.members.Established() {
+		s.remove(g)
+		return
+	}
+	s.opts.Memory.charge(g, g.sizes())
+	s.timers.set(g, g.members.NextDeadline())
+}
+
+// remove drops a locked group from memory.
+func (s *shard) remove(g *group) {
+	g.removed = true
+	g.members.Close(errUnavailable)
+	s.opts.Memory.charge(g, [numAccounts]int64{})
+	s.timers.set(g, time.Time{})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.groups, g.name)
+}
+
+// deleteGroup records the deletion of a locked group and removes it.
+func (s *shard) deleteGroup(now time.Time, g *group) error {
+	if _, err := s.append(now, &groupDeleted{Group: g.name}); err != nil {
+		return err
+	}
+	s.remove(g)
 	return nil
 }
 
-// sync makes everything appended so far durable, whatever log.flush is.
-func (j *journal) sync(ctx context.Context, now time.Time) error {
-	always := j.cfg
-	always.Flush = storage.FlushAlways
-	j.log.Configure(always)
-	defer j.log.Configure(j.cfg)
-	end, err := j.append(now, &rewritten{}) // so that there is something to wait for
+// append writes one record and returns the offset to wait for. The record's
+// group must be locked. After an error, nothing was written.
+func (s *shard) append(now time.Time, c change) (next int64, err error) {
+	value, err := encode(c)
 	if err == nil {
-		err = j.log.Wait(ctx, end)
+		next, err = s.log.Append(context.Background(), now, statelog.Record{Key: []byte(c.kind()), Value: value})
 	}
 	if err != nil {
-		return fmt.Errorf("sync the log of groups: %w", err)
+		return 0, kafka.Hide(kafka.CoordinatorNotAvailable, err)
+	}
+	return next, nil
+}
+
+// wait blocks until the records below offset are committed. If the log fails,
+// their outcome is unknown and the shard stops. A canceled ctx affects only the
+// caller.
+func (s *shard) wait(ctx context.Context, offset int64) error {
+	if err := s.log.Wait(ctx, offset); err != nil {
+		if ctx.Err() == nil && s.stop() {
+			s.logger.Error("group log commit failed; groups are unavailable until the log is reloaded", zap.Error(err))
+		}
+		return kafka.Hide(kafka.CoordinatorNotAvailable, err)
+	}
+	if s.isStopped() {
+		return errUnavailable
 	}
 	return nil
 }
 
-// rewrite has everything written once more, makes that durable, and lets go of
-// what lies before it. At every moment the log holds the old or the new, or
-// both; reading both leads to the same.
-func (j *journal) rewrite(ctx context.Context, now time.Time, everything func() error) error {
-	from, before := j.log.Offsets().End, j.size.Load()
-	if err := everything(); err != nil {
-		return err
+// waitAll waits for every record appended so far, which covers any state that
+// the caller has seen, including the absence of a group.
+func (s *shard) waitAll(ctx context.Context) error { return s.wait(ctx, s.log.Offsets().End) }
+
+// stop makes the shard reject requests. It reports whether this call stopped it.
+func (s *shard) stop() (first bool) {
+	s.stopOnce.Do(func() {
+		close(s.stopped)
+		first = true
+	})
+	return first
+}
+
+func (s *shard) isStopped() bool {
+	select {
+	case <-s.stopped:
+		return true
+	default:
+		return false
 	}
-	if err := j.sync(ctx, now); err != nil {
-		return err
+}
+
+// close stops the shard and drops its groups. Nothing is appended afterwards.
+func (s *shard) close() {
+	s.stop()
+	for _, g := range s.all() {
+		g.mu.Lock()
+		s.remove(g)
+		g.mu.Unlock()
 	}
-	if _, err := j.log.DeleteRecords(ctx, from); err != nil {
-		return fmt.Errorf("shorten the log of groups: %w", err)
+}
+
+// logError logs a storage error, rate-limited per message.
+func (s *shard) logError(now time.Time, message string, g *group, err error) {
+	if n, ok := s.logLimiter.Allow(message, "", now); ok {
+		s.logger.Error(message, zap.String("group", g.name), zap.Error(err), limit.Suppressed(n))
 	}
-	j.size.Add(-before)
-	return nil
 }

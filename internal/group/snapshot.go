@@ -1,24 +1,72 @@
 package group
 
-import "iter"
+import (
+	"context"
+	"iter"
+	"time"
 
-// maxRewritten is how many offsets a rewrite puts into one record.
-const maxRewritten = 1000
+	"go.uber.org/zap"
+)
 
-// whole is everything there is to keep of a group, as changes.
-func (g *machine) whole() iter.Seq[change] {
+// maxSnapshotOffsets is the maximum number of offsets in one snapshot record.
+const maxSnapshotOffsets = 1000
+
+func (s *shard) snapshotIfDue(ctx context.Context) {
+	if !s.log.NeedsSnapshot() {
+		return
+	}
+	before := s.log.Size()
+	if err := s.snapshot(ctx); err == nil {
+		s.logger.Debug("group log snapshot written", zap.Int64("bytes_before", before), zap.Int64("bytes_after", s.log.Size()))
+	} else if ctx.Err() == nil {
+		s.logger.Error("cannot write a snapshot; the group log keeps growing", zap.Error(err))
+	}
+}
+
+// snapshot appends every group again and truncates the log before them.
+func (s *shard) snapshot(ctx context.Context) error {
+	return s.log.Snapshot(ctx, func() error {
+		for _, g := range s.all() {
+			var err error
+			s.apply(time.Now(), g, func() { err = s.appendGroup(g) })
+			if err != nil {
+				return err
+			}
+		}
+		if s.isStopped() {
+			return errUnavailable // groups may have been skipped, so keep the old records
+		}
+		return nil
+	})
+}
+
+func (s *shard) appendGroup(g *group) error {
+	for c := range g.records() {
+		if _, err := s.append(time.Now(), c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (g *group) membersRecord() *membersChanged {
+	return &membersChanged{Group: g.name, Snapshot: g.members.Snapshot()}
+}
+
+// records yields the records that rebuild the group.
+func (g *group) records() iter.Seq[change] {
 	return func(yield func(change) bool) {
-		if g.generation > 0 && !yield(g.saved()) {
+		if g.members.Established() && !yield(g.membersRecord()) {
 			return
 		}
 		next := &offsetsCommitted{Group: g.name}
 		n := 0
 		for _, t := range g.offsets.topics() {
 			for len(t.Partitions) > 0 {
-				k := min(len(t.Partitions), maxRewritten-n)
+				k := min(len(t.Partitions), maxSnapshotOffsets-n)
 				next.Topics = append(next.Topics, Topic{ID: t.ID, Name: t.Name, Partitions: t.Partitions[:k]})
 				t.Partitions = t.Partitions[k:]
-				if n += k; n < maxRewritten {
+				if n += k; n < maxSnapshotOffsets {
 					continue
 				}
 				if !yield(next) {
@@ -31,29 +79,4 @@ func (g *machine) whole() iter.Seq[change] {
 			yield(next)
 		}
 	}
-}
-
-// weight is about how many bytes whole takes in the log.
-func (g *machine) weight() int64 {
-	const batch, record, partition, member = 75, 20, 34, 60
-	n := 0
-	for _, t := range g.offsets.byID {
-		n += 20 + len(t.name)
-		for _, p := range t.partitions {
-			n += partition + len(p.Metadata)
-		}
-	}
-	if n > 0 {
-		n += (1 + g.offsets.len()/maxRewritten) * (batch + record + len(g.name))
-	}
-	if g.generation > 0 {
-		n += batch + record + len(g.name) + len(g.protocolType)
-	}
-	for _, m := range g.inOrder {
-		n += member + len(m.id) + len(m.instance) + len(m.clientID) + len(m.assignment)
-		for _, p := range m.protocols {
-			n += len(p.Name) + len(p.Metadata)
-		}
-	}
-	return int64(n)
 }

@@ -9,74 +9,74 @@ import (
 // timers say which group is to be woken when: one entry for each group that
 // wants to be, the earliest on top.
 type timers struct {
-	mu   sync.Mutex
-	heap alarms
-	soon chan struct{} // holds a token when the earliest has changed
+	mu      sync.Mutex
+	heap    deadlineHeap
+	changed chan struct{} // holds a token when the earliest has changed
 }
 
-func newTimers() *timers { return &timers{soon: make(chan struct{}, 1)} }
+func newTimers() *timers { return &timers{changed: make(chan struct{}, 1)} }
 
 // set has a group woken at a time; zero: never. The group's lock is held.
 func (t *timers) set(g *group, at time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
-	case at.Equal(g.alarm):
+	case at.Equal(g.deadline):
 		return
 	case at.IsZero():
-		heap.Remove(&t.heap, g.place)
-		g.alarm = at
+		heap.Remove(&t.heap, g.heapIndex)
+		g.deadline = at
 		return
-	case g.alarm.IsZero():
-		g.alarm = at
+	case g.deadline.IsZero():
+		g.deadline = at
 		heap.Push(&t.heap, g)
 	default:
-		g.alarm = at
-		heap.Fix(&t.heap, g.place)
+		g.deadline = at
+		heap.Fix(&t.heap, g.heapIndex)
 	}
-	if g.place == 0 {
+	if g.heapIndex == 0 {
 		select {
-		case t.soon <- struct{}{}:
+		case t.changed <- struct{}{}:
 		default:
 		}
 	}
 }
 
-// take gives the groups whose time has come, and how long it is until the
+// popDue gives the groups whose time has come, and how long it is until the
 // next.
-func (t *timers) take(now time.Time) (due []*group, next time.Duration) {
+func (t *timers) popDue(now time.Time) (due []*group, next time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for len(t.heap) > 0 && !now.Before(t.heap[0].alarm) {
+	for len(t.heap) > 0 && !now.Before(t.heap[0].deadline) {
 		g := heap.Pop(&t.heap).(*group)
-		g.alarm = time.Time{}
+		g.deadline = time.Time{}
 		due = append(due, g)
 	}
 	if len(t.heap) == 0 {
 		return due, time.Hour
 	}
-	return due, t.heap[0].alarm.Sub(now)
+	return due, t.heap[0].deadline.Sub(now)
 }
 
-// alarms is a heap of groups by their alarm, each of which knows its place.
-type alarms []*group
+// deadlineHeap is a heap of groups by their deadline, each of which knows its heapIndex.
+type deadlineHeap []*group
 
-func (a alarms) Len() int           { return len(a) }
-func (a alarms) Less(i, j int) bool { return a[i].alarm.Before(a[j].alarm) }
-func (a alarms) Swap(i, j int) {
+func (a deadlineHeap) Len() int           { return len(a) }
+func (a deadlineHeap) Less(i, j int) bool { return a[i].deadline.Before(a[j].deadline) }
+func (a deadlineHeap) Swap(i, j int) {
 	a[i], a[j] = a[j], a[i]
-	a[i].place, a[j].place = i, j
+	a[i].heapIndex, a[j].heapIndex = i, j
 }
 
 // Push is heap.Interface's.
-func (a *alarms) Push(x any) {
+func (a *deadlineHeap) Push(x any) {
 	g := x.(*group)
-	g.place = len(*a)
+	g.heapIndex = len(*a)
 	*a = append(*a, g)
 }
 
 // Pop is heap.Interface's.
-func (a *alarms) Pop() any {
+func (a *deadlineHeap) Pop() any {
 	last := len(*a) - 1
 	g := (*a)[last]
 	(*a)[last] = nil

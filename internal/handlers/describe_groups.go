@@ -1,8 +1,10 @@
 package handlers
 
 import (
+	"time"
+
 	"kaasd/internal/codec/message"
-	"kaasd/internal/group"
+	"kaasd/internal/group/classic"
 	"kaasd/internal/kafka"
 )
 
@@ -27,8 +29,14 @@ func (c *call) describedGroup(name string, operations bool) message.DescribeGrou
 		out.ErrorCode, out.ErrorMessage = c.code(err), text(err)
 		return out
 	}
-	d, ok := c.h.Groups.Describe(name)
-	if !ok {
+	start := time.Now()
+	d, err := c.h.Groups.Describe(c.ctx, name)
+	c.addCommitWait(start)
+	if err != nil {
+		out.ErrorCode, out.ErrorMessage = c.code(err), text(err)
+		return out
+	}
+	if d.State == classic.Dead {
 		return c.deadGroup(out, operations)
 	}
 	out.GroupState, out.ProtocolType, out.ProtocolData = d.State.String(), d.ProtocolType, d.Protocol
@@ -47,7 +55,7 @@ func (c *call) describedGroup(name string, operations bool) message.DescribeGrou
 
 // deadGroup describes a group that is not there.
 func (c *call) deadGroup(out message.DescribeGroupsResponseGroup, operations bool) message.DescribeGroupsResponseGroup {
-	out.GroupState = group.Dead.String()
+	out.GroupState = classic.Dead.String()
 	if c.header.Version >= 6 {
 		err := kafka.Errorf(kafka.GroupIDNotFound, "there is no group %q", out.GroupID)
 		out.ErrorCode, out.ErrorMessage = c.code(err), text(err)

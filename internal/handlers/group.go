@@ -8,17 +8,28 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// errStopping is the answer to who waits for others when the broker stops:
-// clients look for the coordinator then, and find it after the start.
-var errStopping = kafka.Errorf(kafka.CoordinatorNotAvailable, "the broker is stopping")
+// errStopping makes a waiting client look for its coordinator again.
+var errStopping = kafka.Errorf(kafka.CoordinatorNotAvailable, "the group coordinator is not available")
 
-// answered waits for an answer that other members of the group have their say
-// in. When the server stops first it is the one given as stopped; an error is a
-// peer that has gone. The group goes on without the connection in both cases.
-func answered[T any](c *call, f *group.Future[T], stopped T) (T, error) {
+// answered waits for the result of a JoinGroup or SyncGroup. It returns
+// unavailable if the server stops or the group log fails first, and an error if
+// the client disconnects. Membership is not affected.
+func answered[T any](c *call, p *group.Pending[T], unavailable T) (T, error) {
+	if c.parkUntil(p.Done()) {
+		defer c.addCommitWait(time.Now())
+		if result, err := p.Result(c.ctx); err == nil {
+			return result, nil
+		}
+	}
+	return unavailable, context.Cause(c.ctx)
+}
+
+// parkUntil parks the request until done is closed. It reports false if the
+// server stops or the client disconnects first.
+func (c *call) parkUntil(done <-chan struct{}) bool {
 	select {
-	case <-f.Done():
-		return f.Value(), nil
+	case <-done:
+		return true
 	default:
 	}
 	began := time.Now()
@@ -26,10 +37,10 @@ func answered[T any](c *call, f *group.Future[T], stopped T) (T, error) {
 	defer resume()
 	defer func() { c.parked += time.Since(began) }()
 	select {
-	case <-f.Done():
-		return f.Value(), nil
+	case <-done:
+		return true
 	case <-parked.Done():
-		return stopped, context.Cause(c.ctx)
+		return false
 	}
 }
 

@@ -256,7 +256,7 @@ func TestJoinWaits(t *testing.T) {
 		if err := <-failed; err == nil {
 			t.Error("a join whose peer is gone is answered")
 		}
-		d, _ := r.groups.Describe("g")
+		d, _ := r.groups.Describe(t.Context(), "g")
 		if len(d.Members) != 2 {
 			t.Errorf("%+v", d)
 		}
@@ -324,7 +324,7 @@ func TestOffsetsByTopicID(t *testing.T) {
 	}
 	admin.ask(kafka.KeyOffsetCommit, 10, commit)
 	for i, name := range []string{"mine", "orders"} { // by which members subscribe
-		if got := r.groups.AllCommitted("g"); len(got) != 2 || got[i].Name != name {
+		if got, err := r.groups.FetchAllOffsets(t.Context(), "g"); err != nil || len(got) != 2 || got[i].Name != name {
 			t.Errorf("the group keeps %+v", got)
 		}
 	}
@@ -490,7 +490,11 @@ func TestCommitRetention(t *testing.T) {
 	before := time.Now().UnixMilli()
 	p.ask(kafka.KeyOffsetCommit, 4, &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: -1, RetentionTimeMs: 60000,
 		Topics: []message.OffsetCommitTopic{{Name: "orders", Partitions: make([]message.OffsetCommitPartition, 1)}}})
-	kept := r.groups.AllCommitted("g")[0].Partitions[0]
+	topics, err := r.groups.FetchAllOffsets(t.Context(), "g")
+	if err != nil {
+		t.Fatal(err)
+	}
+	kept := topics[0].Partitions[0]
 	if kept.Expires < before+60000 || kept.Expires > time.Now().UnixMilli()+60000 {
 		t.Errorf("%+v", kept)
 	}

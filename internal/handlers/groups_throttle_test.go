@@ -12,7 +12,7 @@ import (
 
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
-	"kaasd/internal/group"
+	"kaasd/internal/group/classic"
 	"kaasd/internal/kafka"
 	"kaasd/internal/server"
 )
@@ -373,8 +373,12 @@ func (r *rig) inDebt(p *peer, id kafka.TopicID) server.Mute {
 
 // inGroups are the names of the groups that have members.
 func (r *rig) inGroups() (names string) {
-	for _, g := range r.groups.List() {
-		if g.State != group.Empty {
+	groups, err := r.groups.List(r.t.Context())
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	for _, g := range groups {
+		if g.State != classic.Empty.String() {
 			names += g.Name
 		}
 	}

@@ -2,14 +2,14 @@ package handlers
 
 import (
 	"kaasd/internal/codec/message"
-	"kaasd/internal/group"
+	"kaasd/internal/group/classic"
 )
 
 // Heartbeat (key 12, KIP-345): v0-4, flexible from v4.
 func (h *Handlers) heartbeat(c *call, req *message.HeartbeatRequest) (*message.HeartbeatResponse, error) {
 	err := c.mayRead(req.GroupID)
 	if err == nil {
-		err = h.Groups.Heartbeat(c.now, req.GroupID, &group.Heartbeat{
+		err = h.Groups.Heartbeat(c.now, req.GroupID, &classic.HeartbeatRequest{
 			MemberID: req.MemberID, InstanceID: orEmpty(req.GroupInstanceID), Generation: req.GenerationID})
 	}
 	if err == nil {

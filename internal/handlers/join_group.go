@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"kaasd/internal/codec/message"
-	"kaasd/internal/group"
+	"kaasd/internal/group/classic"
 )
 
 // JoinGroup (key 11, KIP-62, KIP-345, KIP-394, KIP-559, KIP-800, KIP-814): v0-9,
@@ -17,12 +17,12 @@ import (
 // the first with REBALANCE_IN_PROGRESS instead of leaving it unanswered.
 func (h *Handlers) joinGroup(c *call, req *message.JoinGroupRequest) (*message.JoinGroupResponse, error) {
 	if err := c.mayRead(req.GroupID); err != nil {
-		return c.joinResponse(group.Joined{Err: err, MemberID: req.MemberID}), nil
+		return c.joinResponse(classic.JoinResult{Err: err, MemberID: req.MemberID}), nil
 	}
 	join := c.join(req)
 	req.Protocols = nil // they lie in the frame
 	c.request.DropFrame()
-	answer, err := answered(c, h.Groups.Join(c.now, req.GroupID, join), group.Joined{Err: errStopping, MemberID: req.MemberID})
+	answer, err := answered(c, h.Groups.Join(c.now, req.GroupID, join), classic.JoinResult{Err: errStopping, MemberID: req.MemberID})
 	if err != nil {
 		return nil, err
 	}
@@ -33,24 +33,24 @@ func (h *Handlers) joinGroup(c *call, req *message.JoinGroupRequest) (*message.J
 }
 
 // join is the request as the group keeps it: nothing of it lies in the frame.
-func (c *call) join(req *message.JoinGroupRequest) *group.Join {
+func (c *call) join(req *message.JoinGroupRequest) *classic.JoinRequest {
 	rebalance := req.RebalanceTimeoutMs
 	if c.header.Version == 0 {
 		rebalance = req.SessionTimeoutMs
 	}
-	j := &group.Join{
+	j := &classic.JoinRequest{
 		MemberID: req.MemberID, InstanceID: orEmpty(req.GroupInstanceID), ClientID: c.header.ClientID, ClientHost: c.clientHost(),
 		SessionTimeout:   time.Duration(req.SessionTimeoutMs) * time.Millisecond,
 		RebalanceTimeout: time.Duration(max(rebalance, 0)) * time.Millisecond,
-		ProtocolType:     req.ProtocolType, NeedsID: c.header.Version >= 4, SkipsAssignments: c.header.Version >= 9,
+		ProtocolType:     req.ProtocolType, RequireMemberID: c.header.Version >= 4, CanSkipAssignment: c.header.Version >= 9,
 	}
 	for _, p := range req.Protocols {
-		j.Protocols = append(j.Protocols, group.Protocol{Name: p.Name, Metadata: bytes.Clone(p.Metadata)})
+		j.Protocols = append(j.Protocols, classic.Protocol{Name: p.Name, Metadata: bytes.Clone(p.Metadata)})
 	}
 	return j
 }
 
-func (c *call) joinResponse(a group.Joined) *message.JoinGroupResponse {
+func (c *call) joinResponse(a classic.JoinResult) *message.JoinGroupResponse {
 	if a.Err != nil {
 		return &message.JoinGroupResponse{ErrorCode: c.code(a.Err), GenerationID: -1, MemberID: a.MemberID}
 	}

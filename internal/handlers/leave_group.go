@@ -1,25 +1,29 @@
 package handlers
 
 import (
+	"time"
+
 	"kaasd/internal/codec/message"
-	"kaasd/internal/group"
+	"kaasd/internal/group/classic"
 )
 
 // LeaveGroup (key 13, KIP-345, KIP-800): v0-5, flexible from v4. Up to version 2
 // one member leaves, and the error is the request's; from version 3 on several,
 // each with an error of its own, static ones also by their instance alone.
 func (h *Handlers) leaveGroup(c *call, req *message.LeaveGroupRequest) (*message.LeaveGroupResponse, error) {
-	leaving := []group.Leave{{MemberID: req.MemberID}}
+	leaving := []classic.LeavingMember{{MemberID: req.MemberID}}
 	if c.header.Version >= 3 {
 		leaving = leaving[:0]
 		for _, m := range req.Members {
-			leaving = append(leaving, group.Leave{MemberID: m.MemberID, InstanceID: orEmpty(m.GroupInstanceID)})
+			leaving = append(leaving, classic.LeavingMember{MemberID: m.MemberID, InstanceID: orEmpty(m.GroupInstanceID)})
 		}
 	}
 	err := c.mayRead(req.GroupID)
 	var results []error
 	if err == nil {
-		results, err = h.Groups.Leave(c.now, req.GroupID, leaving)
+		start := time.Now()
+		results, err = h.Groups.Leave(c.ctx, c.now, req.GroupID, leaving)
+		c.addCommitWait(start)
 	}
 	switch {
 	case err != nil:

@@ -43,7 +43,7 @@ func (s *session) hold(m *quota.Mute) server.Mute {
 	wait := m.Remaining(now)
 	held := &heldMute{Mute: m}
 	s.members = slices.DeleteFunc(s.members, func(of membership) bool {
-		h := s.h.Groups.Hold(now, of.group, of.member, wait)
+		h := s.h.Groups.PauseSession(now, of.group, of.member, wait)
 		if h != nil {
 			held.holds = append(held.holds, h)
 		}
@@ -58,7 +58,7 @@ func (s *session) hold(m *quota.Mute) server.Mute {
 // heldMute is a mute with what ends with it.
 type heldMute struct {
 	*quota.Mute
-	holds []*group.Hold
+	holds []*group.SessionPause
 }
 
 // Done ends the mute, then the holds.
@@ -66,7 +66,7 @@ func (m *heldMute) Done() {
 	m.Mute.Done()
 	now := time.Now()
 	for _, h := range m.holds {
-		h.Release(now)
+		h.Resume(now)
 	}
 	m.holds = nil
 }

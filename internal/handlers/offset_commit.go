@@ -20,8 +20,8 @@ import (
 func (h *Handlers) offsetCommit(c *call, req *message.OffsetCommitRequest) (*message.OffsetCommitResponse, error) {
 	req.Topics = slices.DeleteFunc(req.Topics, func(t message.OffsetCommitTopic) bool { return len(t.Partitions) == 0 })
 	resp := &message.OffsetCommitResponse{Topics: make([]message.OffsetCommitResponseTopic, len(req.Topics))}
-	r := &group.Commit{MemberID: req.MemberID, InstanceID: orEmpty(req.GroupInstanceID), Generation: req.GenerationIDOrMemberEpoch,
-		KnowsNoGroup: c.header.Version >= 9}
+	r := &group.CommitRequest{MemberID: req.MemberID, InstanceID: orEmpty(req.GroupInstanceID), Generation: req.GenerationIDOrMemberEpoch,
+		SupportsNotFound: c.header.Version >= 9}
 	err := c.mayRead(req.GroupID)
 	for i := range req.Topics {
 		resp.Topics[i] = c.takeOffsets(&req.Topics[i], r, err, req.RetentionTimeMs)
@@ -42,7 +42,7 @@ func (h *Handlers) offsetCommit(c *call, req *message.OffsetCommitRequest) (*mes
 
 // takeOffsets adds what may be kept of a topic to the commit. The partitions
 // that may not be have their error in the answer then.
-func (c *call) takeOffsets(asked *message.OffsetCommitTopic, r *group.Commit, refused error, retention int64) message.OffsetCommitResponseTopic {
+func (c *call) takeOffsets(asked *message.OffsetCommitTopic, r *group.CommitRequest, refused error, retention int64) message.OffsetCommitResponseTopic {
 	out := message.OffsetCommitResponseTopic{Name: asked.Name, TopicID: asked.TopicID, Partitions: make([]message.OffsetCommitResponsePartition, len(asked.Partitions))}
 	var t *metadata.Topic
 	if refused == nil {

@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"slices"
+	"time"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group"
@@ -30,7 +31,9 @@ func (h *Handlers) offsetDelete(c *call, req *message.OffsetDeleteRequest) (*mes
 			topics, places = append(topics, t), append(places, i)
 		}
 	}
-	results, err := h.Groups.Drop(c.ctx, c.now, req.GroupID, topics)
+	start := time.Now()
+	results, err := h.Groups.DeleteOffsets(c.ctx, c.now, req.GroupID, topics)
+	c.addCommitWait(start)
 	if err != nil {
 		return &message.OffsetDeleteResponse{ErrorCode: c.code(err)}, nil
 	}

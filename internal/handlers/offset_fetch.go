@@ -1,6 +1,8 @@
 package handlers
 
 import (
+	"time"
+
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group"
 	"kaasd/internal/kafka"
@@ -93,7 +95,7 @@ func (c *call) offsets(name string, topics []message.OffsetFetchTopic) ([]messag
 		return nil, err
 	}
 	if topics == nil {
-		return c.allOffsets(name), nil
+		return c.allOffsets(name)
 	}
 	out := make([]message.OffsetFetchResponseTopic, len(topics))
 	wanted := make([]group.Topic, len(topics))
@@ -104,7 +106,12 @@ func (c *call) offsets(name string, topics []message.OffsetFetchTopic) ([]messag
 			wanted[i].Partitions = append(wanted[i].Partitions, group.Partition{Partition: p})
 		}
 	}
-	c.h.Groups.Committed(name, wanted)
+	start := time.Now()
+	err := c.h.Groups.FetchOffsets(c.ctx, name, wanted)
+	c.addCommitWait(start)
+	if err != nil {
+		return nil, err
+	}
 	for i, t := range topics {
 		if err := refused[i]; err != nil {
 			out[i] = refusedOffsets(topics[i:i+1], c.code(err))[0]
@@ -131,15 +138,21 @@ func (c *call) offsetsOf(asked *message.OffsetFetchTopic) (kafka.TopicID, error)
 // byTopicID says whether requests about committed offsets name topics by id.
 func (c *call) byTopicID() bool { return c.header.Version >= 10 }
 
-func (c *call) allOffsets(name string) []message.OffsetFetchResponseTopic {
+func (c *call) allOffsets(name string) ([]message.OffsetFetchResponseTopic, error) {
+	start := time.Now()
+	topics, err := c.h.Groups.FetchAllOffsets(c.ctx, name)
+	c.addCommitWait(start)
+	if err != nil {
+		return nil, err
+	}
 	out := []message.OffsetFetchResponseTopic{}
-	for _, t := range c.h.Groups.AllCommitted(name) {
+	for _, t := range topics {
 		known, ok := c.image.TopicByID(t.ID)
 		if ok && c.may(kafka.OpDescribe, kafka.TopicResource(known.Name)) {
 			out = append(out, showOffsets(known.Name, t.ID, t.Partitions))
 		}
 	}
-	return out
+	return out, nil
 }
 
 func showOffsets(name string, id kafka.TopicID, partitions []group.Partition) message.OffsetFetchResponseTopic {

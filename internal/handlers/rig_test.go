@@ -168,12 +168,12 @@ func (r *rig) open(s setup, log *zap.Logger) *metadata.Store {
 func (r *rig) openGroups(s setup, log *zap.Logger) *group.Coordinator {
 	r.t.Helper()
 	o := group.DefaultOptions()
-	o.InitialDelay, o.Log = s.patience, group.LogConfig(s.flush)
-	groupLog, err := r.store.Open(group.LogPartition, group.LogID, o.Log)
+	o.Classic.InitialDelay = s.patience
+	groupLog, err := r.store.Open(group.LogPartition, group.LogID, group.LogConfig(s.flush))
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	groups, err := group.Open(r.t.Context(), groupLog, o, log, r.registry)
+	groups, err := group.Open(r.t.Context(), groupLog, o, log)
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"kaasd/internal/codec/message"
-	"kaasd/internal/group"
+	"kaasd/internal/group/classic"
 	"kaasd/internal/kafka"
 )
 
@@ -12,16 +12,16 @@ import (
 // with the leader's assignment; meanwhile the connection is parked.
 func (h *Handlers) syncGroup(c *call, req *message.SyncGroupRequest) (*message.SyncGroupResponse, error) {
 	if err := c.maySync(req); err != nil {
-		return c.syncResponse(group.Synced{Err: err}), nil
+		return c.syncResponse(classic.SyncResult{Err: err}), nil
 	}
-	s := &group.Sync{MemberID: req.MemberID, InstanceID: orEmpty(req.GroupInstanceID), Generation: req.GenerationID,
+	s := &classic.SyncRequest{MemberID: req.MemberID, InstanceID: orEmpty(req.GroupInstanceID), Generation: req.GenerationID,
 		ProtocolType: orEmpty(req.ProtocolType), Protocol: orEmpty(req.ProtocolName), Assignments: make(map[string][]byte, len(req.Assignments))}
 	for _, a := range req.Assignments {
 		s.Assignments[a.MemberID] = bytes.Clone(a.Assignment)
 	}
 	req.Assignments = nil // they lie in the frame
 	c.request.DropFrame()
-	answer, err := answered(c, h.Groups.Sync(c.now, req.GroupID, s), group.Synced{Err: errStopping})
+	answer, err := answered(c, h.Groups.Sync(c.now, req.GroupID, s), classic.SyncResult{Err: errStopping})
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +38,7 @@ func (c *call) maySync(req *message.SyncGroupRequest) error {
 	return c.mayRead(req.GroupID)
 }
 
-func (c *call) syncResponse(a group.Synced) *message.SyncGroupResponse {
+func (c *call) syncResponse(a classic.SyncResult) *message.SyncGroupResponse {
 	if a.Err != nil {
 		return &message.SyncGroupResponse{ErrorCode: c.code(a.Err)}
 	}
