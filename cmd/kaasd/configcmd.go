@@ -1,104 +1,80 @@
 package main
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"go.uber.org/zap"
 
 	"kaasd/internal/broker"
+	"kaasd/internal/config"
 )
 
 func newConfig(a *app) *cobra.Command {
-	return group(a, "config", "show, check and write settings",
-		newConfigShow(a), newConfigValidate(a), newConfigInit(a), newConfigEnv(a))
+	return group(a, "config", "show, validate and generate the broker configuration",
+		newConfigCommand(a, "show [FILE]", "print the effective value and source of each setting", a.showConfig),
+		newConfigCommand(a, "validate [FILE]", "check the configuration and the files it refers to, without starting the broker", a.validateConfig),
+		newConfigTemplate(a, "init", "print a YAML configuration file with all settings and their defaults", config.YAMLTemplate),
+		newConfigTemplate(a, "env", "print all environment variables and their defaults", config.EnvTemplate))
 }
 
-// shown is a setting with what holds and why.
-type shown struct {
-	Key    string `json:"key"`
-	Value  string `json:"value"`
-	Source string `json:"source"`
-}
-
-func newConfigShow(a *app) *cobra.Command {
+func newConfigCommand(a *app, use, short string, run func(*config.Config) error) *cobra.Command {
 	c := &cobra.Command{
-		Use:   "show",
-		Short: "print each setting with its value and the source that won",
-		Args:  noArgs,
+		Use:   use,
+		Short: short,
+		Args:  atMostOne("FILE"),
 		RunE: func(c *cobra.Command, _ []string) error {
-			g, _, err := a.load(c)
+			cfg, err := a.loadConfig(c)
 			if err != nil {
 				return err
 			}
-			return a.showSettings(g)
+			return run(cfg)
 		},
 	}
-	optionFlags(c)
+	addSettingFlags(c)
 	return c
 }
 
-func (a *app) showSettings(g *given) error {
-	if note := g.ignoredNotice(); note != "" {
-		a.note("%s", note)
-	}
-	var all []shown
-	rows := [][]string{{"KEY", "VALUE", "SOURCE"}}
-	for _, o := range g.table {
-		v := g.value(o)
-		all = append(all, shown{o.key, v.text, v.origin()})
-		rows = append(rows, []string{o.key, orElse(v.text, "-"), v.origin()})
-	}
+func (a *app) showConfig(cfg *config.Config) error {
+	a.noteIgnored(cfg)
 	if a.json() {
-		return a.document(map[string]any{"settings": all})
+		return a.document(map[string]any{"settings": cfg.Values()})
+	}
+	rows := [][]string{{"KEY", "VALUE", "SOURCE"}}
+	for _, v := range cfg.Values() {
+		rows = append(rows, []string{v.Key, cmp.Or(v.Value, "-"), v.Source})
 	}
 	table(a.out, "", rows)
 	return nil
 }
 
-func newConfigValidate(a *app) *cobra.Command {
-	c := &cobra.Command{
-		Use:   "validate [FILE]",
-		Short: "check settings, and the files that they name, without starting",
-		Args:  atMostOne("FILE"),
-		RunE: func(c *cobra.Command, args []string) error {
-			if len(args) == 1 {
-				if err := c.Flags().Set("config", args[0]); err != nil {
-					return err
-				}
-			}
-			g, err := a.gather(c)
-			s, settled := g.settle()
-			if err := errors.Join(err, settled); err != nil {
-				return err
-			}
-			warnings := newLogger(a.err, zap.WarnLevel, true, isTerminal(a.err) && a.colours())
-			if err := broker.CheckFiles(s.Config, warnings); err != nil {
-				return startError(err)
-			}
-			s.warn(warnings)
-			return a.validSettings(g)
-		},
+func (a *app) noteIgnored(cfg *config.Config) {
+	if len(cfg.Ignored) > 0 {
+		a.note("ignored: %s", strings.Join(cfg.Ignored, ", "))
 	}
-	optionFlags(c)
-	return c
 }
 
-func (a *app) validSettings(g *given) error {
+func (a *app) validateConfig(cfg *config.Config) error {
+	log, _ := a.logger("console", zap.WarnLevel)
+	if err := broker.CheckFiles(cfg.Config, log); err != nil {
+		return startError(err)
+	}
+	cfg.Warn(log)
 	if a.json() {
-		return a.document(map[string]any{"valid": true, "file": g.file, "given": len(g.values), "ignored": append([]string{}, g.ignored...)})
+		return a.document(map[string]any{"valid": true, "file": cfg.File, "given": cfg.NumSet(), "ignored": append([]string{}, cfg.Ignored...)})
 	}
-	if note := g.ignoredNotice(); note != "" {
-		a.note("%s", note)
+	a.noteIgnored(cfg)
+	if cfg.File == "" {
+		a.printf("configuration is valid (no config file, %s from flags and variables)\n", count(cfg.NumSet(), "setting"))
+	} else {
+		a.printf("%s: valid, %s\n", cfg.File, count(cfg.NumSet(), "setting"))
 	}
-	a.printf("%s: valid, %s\n", orElse(g.file, "no file"), count(len(g.values), "setting"))
 	return nil
 }
 
-// count is "1 setting", "2 settings".
+// count formats n with a noun: "1 setting", "2 settings".
 func count(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
@@ -106,87 +82,24 @@ func count(n int, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-func newConfigInit(a *app) *cobra.Command {
+func newConfigTemplate(a *app, use, short string, template func() string) *cobra.Command {
 	return &cobra.Command{
-		Use:   "init",
-		Short: "print a settings file with every key and what it means",
+		Use:   use,
+		Short: short,
 		Args:  noArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if a.json() {
-				return a.document(map[string]any{"settings": describeOptions()})
+				return a.document(map[string]any{"settings": describeSettings()})
 			}
-			a.printf("%s", settingsFile())
+			a.printf("%s", template())
 			return nil
 		},
 	}
 }
 
-// settingsFile is a YAML file in which every key stands as a comment, at its
-// default.
-func settingsFile() string {
-	var b strings.Builder
-	b.WriteString("# Settings of kaasd. A flag wins over a KAASD_ variable, that over a KAFKA_\n# variable, that over this file. What is commented out is the default.\n")
-	for _, o := range options() {
-		fmt.Fprintf(&b, "\n# %s\n#%s:%s\n", describeLine(o), o.key, yamlText(o.def))
-	}
-	return b.String()
-}
-
-// describeLine is what an option means, with what holds when it is empty.
-func describeLine(o option) string {
-	line := o.doc
-	if o.unset != "" && o.def == "" {
-		line += " (empty: " + o.unset + ")"
-	}
-	return line
-}
-
-func yamlText(text string) string {
-	switch {
-	case text == "":
-		return ` ""`
-	case strings.ContainsAny(text, "#{}[]&*!|>'\"%@`") || strings.Contains(text, ": "):
-		return fmt.Sprintf(" %q", text)
-	}
-	return " " + text
-}
-
-func newConfigEnv(a *app) *cobra.Command {
-	return &cobra.Command{
-		Use:   "env",
-		Short: "print every variable with its default",
-		Args:  noArgs,
-		RunE: func(*cobra.Command, []string) error {
-			if a.json() {
-				return a.document(map[string]any{"settings": describeOptions()})
-			}
-			for _, o := range options() {
-				a.printf("# %s%s\n%s=%s\n", describeLine(o), alsoKnown(o), o.variable(), shellText(o.def))
-			}
-			return nil
-		},
-	}
-}
-
-func alsoKnown(o option) string {
-	if names := o.kafkaVariables(); len(names) > 0 {
-		return "; also " + strings.Join(names, ", ")
-	}
-	return ""
-}
-
-// shellText quotes what a shell would read otherwise.
-func shellText(text string) string {
-	if strings.ContainsAny(text, " ;&|<>()$`\\\"'*?[]#~") {
-		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
-	}
-	return text
-}
-
-// described is one option for machines.
-type described struct {
+type settingJSON struct {
 	Key       string   `json:"key"`
-	Flag      string   `json:"flag"`
+	Flag      string   `json:"flag"` // empty for a secret
 	Variables []string `json:"variables"`
 	Type      string   `json:"type"`
 	Choices   []string `json:"choices,omitempty"`
@@ -195,13 +108,17 @@ type described struct {
 	Doc       string   `json:"doc"`
 }
 
-func describeOptions() []described {
-	var all []described
-	for _, o := range options() {
-		all = append(all, described{
-			Key: o.key, Flag: "--" + o.flag(), Variables: slices.Concat([]string{o.variable()}, o.kafkaVariables()),
-			Type: o.kind, Choices: o.choices, Default: o.def, Live: o.live, Doc: describeLine(o),
-		})
+func describeSettings() []settingJSON {
+	var all []settingJSON
+	for _, s := range config.Settings() {
+		j := settingJSON{
+			Key: s.Key, Variables: append([]string{s.Variable()}, s.KafkaVariables()...),
+			Type: s.Type, Choices: s.Choices, Default: s.Default, Live: s.Live, Doc: s.Description(),
+		}
+		if !s.Secret {
+			j.Flag = "--" + s.Flag()
+		}
+		all = append(all, j)
 	}
 	return all
 }

@@ -19,7 +19,7 @@ func (a *app) credentialsPath(named string) (string, error) {
 	if named != "" {
 		return named, nil
 	}
-	_, s, err := a.load(nil)
+	s, err := a.localConfig()
 	if err != nil {
 		return "", err
 	}

@@ -20,7 +20,7 @@ func TestLongValues(t *testing.T) {
 		{name: "listeners", flag: "--listeners=" + long, back: `é" is not NAME://host:port`},
 		{name: "a file that it names", flag: "--credentials-file=" + long, back: "é: file name too long"},
 		{name: "key", file: "? " + long + "\n: 1", back: `é" (kaasd config init prints all keys)`},
-		{name: "the file's own name", flag: "--config=" + long, back: "é: file name too long (--config names another file)"},
+		{name: "the file's own name", flag: "--config=" + long, back: "é: file name too long (use --config to select another file)"},
 		{name: "a strange variable", variable: "KAASD_" + long + "=1", back: "é (kaasd config env lists them)"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

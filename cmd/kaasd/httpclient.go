@@ -96,7 +96,7 @@ func likelyURL(text string) string {
 // trusted by the certificate that http.config.file names, whatever name that is
 // for.
 func (f *pageFlag) own(a *app, trust *tls.Config) (string, error) {
-	_, s, err := a.load(nil)
+	s, err := a.localConfig()
 	if err != nil {
 		return "", err
 	}

@@ -11,16 +11,16 @@ import (
 	"golang.org/x/term"
 )
 
-// newLogger writes to w: lines for people, or JSON.
-func newLogger(w io.Writer, level zapcore.LevelEnabler, console, colour bool) *zap.Logger {
-	encoder := zapcore.NewJSONEncoder(jsonLines())
+// newLogger returns a logger that writes console or JSON lines to w.
+func newLogger(w io.Writer, level zapcore.LevelEnabler, console, color bool) *zap.Logger {
+	encoder := zapcore.NewJSONEncoder(jsonEncoderConfig())
 	if console {
-		encoder = zapcore.NewConsoleEncoder(consoleLines(colour))
+		encoder = zapcore.NewConsoleEncoder(consoleEncoderConfig(color))
 	}
 	return zap.New(zapcore.NewCore(encoder, zapcore.Lock(zapcore.AddSync(seen{w})), level))
 }
 
-func jsonLines() zapcore.EncoderConfig {
+func jsonEncoderConfig() zapcore.EncoderConfig {
 	return zapcore.EncoderConfig{
 		TimeKey: "ts", LevelKey: "level", NameKey: "logger", MessageKey: "msg", StacktraceKey: "stack",
 		LineEnding:     zapcore.DefaultLineEnding,
@@ -30,13 +30,13 @@ func jsonLines() zapcore.EncoderConfig {
 	}
 }
 
-func consoleLines(colour bool) zapcore.EncoderConfig {
-	c := jsonLines()
+func consoleEncoderConfig(color bool) zapcore.EncoderConfig {
+	c := jsonEncoderConfig()
 	c.NameKey = ""
 	c.ConsoleSeparator = "  "
 	c.EncodeTime = zapcore.TimeEncoderOfLayout("15:04:05.000")
 	c.EncodeLevel = func(l zapcore.Level, enc zapcore.PrimitiveArrayEncoder) {
-		enc.AppendString(levelWord(l, colour))
+		enc.AppendString(levelLabel(l, color))
 	}
 	return c
 }
@@ -45,7 +45,7 @@ func encodeUTC(t time.Time, enc zapcore.PrimitiveArrayEncoder) {
 	enc.AppendString(t.UTC().Format("2006-01-02T15:04:05.000Z07:00"))
 }
 
-// encodeRounded leaves three digits or so: 38ms, 1.204s.
+// encodeRounded rounds a duration for readability: 38ms, 1.204s.
 func encodeRounded(d time.Duration, enc zapcore.PrimitiveArrayEncoder) {
 	unit := time.Microsecond
 	if d >= 10*time.Millisecond {
@@ -54,11 +54,11 @@ func encodeRounded(d time.Duration, enc zapcore.PrimitiveArrayEncoder) {
 	enc.AppendString(d.Round(unit).String())
 }
 
-// levelWord is five wide, so that messages stand below each other.
-func levelWord(l zapcore.Level, colour bool) string {
+// levelLabel pads the level to five columns so that messages align.
+func levelLabel(l zapcore.Level, color bool) string {
 	word := l.String() + strings.Repeat(" ", max(0, 5-len(l.String())))
 	codes := map[zapcore.Level]string{zapcore.DebugLevel: "35", zapcore.InfoLevel: "34", zapcore.WarnLevel: "33"}
-	if !colour {
+	if !color {
 		return word
 	}
 	code, ok := codes[l]
@@ -68,14 +68,14 @@ func levelWord(l zapcore.Level, colour bool) string {
 	return "\x1b[" + code + "m" + word + "\x1b[0m"
 }
 
-// logger is the one of a command that runs a broker.
+// logger returns a stderr logger for a log.format value.
 func (a *app) logger(format string, level zapcore.LevelEnabler) (log *zap.Logger, console bool) {
 	terminal := isTerminal(a.err)
 	console = format == "console" || format == "auto" && terminal
 	return newLogger(a.err, level, console, terminal && a.colours()), console
 }
 
-// colours says whether anybody asked for none (no-color.org).
+// colours reports whether colored output is allowed (no-color.org).
 func (a *app) colours() bool { return !a.noColor && a.variables()["NO_COLOR"] == "" }
 
 func isTerminal(stream any) bool {

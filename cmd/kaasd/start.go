@@ -18,42 +18,46 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"kaasd/internal/broker"
+	"kaasd/internal/config"
 	"kaasd/internal/credstore"
 	"kaasd/internal/storage"
 )
 
 func newStart(a *app) *cobra.Command {
 	c := &cobra.Command{
-		Use:   "start",
+		Use:   "start [FILE]",
 		Short: "run the broker",
-		Args:  noArgs,
+		Long:  "Run the broker. FILE is a configuration file in YAML or Kafka's server.properties format.",
+		Example: `  kaasd start
+  kaasd start server.properties
+  kaasd start --listeners PLAINTEXT://localhost:19092 --quota-model kafka`,
+		Args: atMostOne("FILE"),
 		RunE: func(c *cobra.Command, _ []string) error {
-			g, s, err := a.load(c)
+			cfg, err := a.loadConfig(c)
 			if err != nil {
 				return err
 			}
-			return a.newDaemon(c, g, s).run(c.Context())
+			return a.newDaemon(c, cfg).run(c.Context())
 		},
 	}
-	optionFlags(c)
+	addSettingFlags(c)
 	return c
 }
 
-// daemon is a broker in a process of its own: with signals and a log.
+// daemon runs a broker as a process: it handles signals and logs startup.
 type daemon struct {
 	app     *app
-	command *cobra.Command // for its flags, read again at SIGHUP
-	given   *given
-	set     *settings
+	command *cobra.Command // its flags apply again on SIGHUP
+	cfg     *config.Config
 	level   zap.AtomicLevel
 	log     *zap.Logger
 	console bool
-	began   time.Time
+	started time.Time
 }
 
-func (a *app) newDaemon(c *cobra.Command, g *given, s *settings) *daemon {
-	d := &daemon{app: a, command: c, given: g, set: s, began: time.Now(), level: zap.NewAtomicLevelAt(levelOf(s.LogLevel))}
-	d.log, d.console = a.logger(s.logFormat, d.level)
+func (a *app) newDaemon(c *cobra.Command, cfg *config.Config) *daemon {
+	d := &daemon{app: a, command: c, cfg: cfg, started: time.Now(), level: zap.NewAtomicLevelAt(levelOf(cfg.LogLevel))}
+	d.log, d.console = a.logger(cfg.LogFormat, d.level)
 	return d
 }
 
@@ -65,39 +69,35 @@ func levelOf(name string) zapcore.Level {
 	return level
 }
 
-// run starts the broker and ends when it was asked to stop.
+// run starts the broker and returns once it has stopped.
 func (d *daemon) run(ctx context.Context) error {
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	signal.Ignore(syscall.SIGUSR1, syscall.SIGUSR2)
 	defer signal.Stop(signals)
-	d.set.Build = thisBuild().ofBroker()
-	if d.set.MemoryLimit == 0 {
-		d.set.MemoryLimit = memoryLimit(os.ReadFile)
-	}
-	liveIn(d.set.MemoryLimit, d.app.variables())
-	d.notices()
-	d.set.Level = &d.level
-	b, err := broker.New(d.set.Config, d.log)
+	d.cfg.Build = thisBuild().ofBroker()
+	d.cfg.ApplyMemoryLimit(d.app.variables())
+	d.logIgnored()
+	d.cfg.Level = &d.level
+	b, err := broker.New(d.cfg.Config, d.log)
 	if err != nil {
 		return startError(err)
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	ended := make(chan error, 1)
-	go func() { ended <- b.Run(ctx) }()
-	return d.attend(b, signals, ended, stop)
+	done := make(chan error, 1)
+	go func() { done <- b.Run(ctx) }()
+	return d.wait(b, signals, done, stop)
 }
 
-// attend waits for what happens to a running broker: it is ready, a signal
-// comes, it has ended.
-func (d *daemon) attend(b *broker.Broker, signals <-chan os.Signal, ended <-chan error, stop func()) error {
+// wait handles signals until the broker exits. A second stop signal returns at once.
+func (d *daemon) wait(b *broker.Broker, signals <-chan os.Signal, done <-chan error, stop func()) error {
 	ready, stopping := b.Ready(), false
 	for {
 		select {
 		case <-ready:
 			ready = nil
-			d.announce(b)
+			d.logReady(b)
 		case s := <-signals:
 			switch {
 			case s == syscall.SIGHUP:
@@ -109,7 +109,7 @@ func (d *daemon) attend(b *broker.Broker, signals <-chan os.Signal, ended <-chan
 				d.log.Info("stopping", zap.Stringer("signal", s))
 				stop()
 			}
-		case err := <-ended:
+		case err := <-done:
 			if err == nil {
 				d.log.Info("stopped")
 			}
@@ -118,126 +118,120 @@ func (d *daemon) attend(b *broker.Broker, signals <-chan os.Signal, ended <-chan
 	}
 }
 
-// waysOut are what to do about a setting of which nothing came.
-var waysOut = map[string]string{
-	"listeners":   "--listeners names another address",
-	"http.listen": "--http-listen names another address, an empty one turns it off",
-	"data.dir":    "--data-dir names another folder",
+// startHints suggest a fix for each setting that can fail at startup.
+var startHints = map[string]string{
+	"listeners":   "choose another address with --listeners",
+	"http.listen": "choose another address with --http-listen; an empty value disables HTTP",
+	"data.dir":    "choose another directory with --data-dir",
 }
 
-// withWayOut says it behind the error, or behind each of those that were joined.
-func withWayOut(err error) error {
+// withHint appends the matching hint to err, or to each of its joined errors.
+func withHint(err error) error {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		var all []error
 		for _, e := range joined.Unwrap() {
-			all = append(all, withWayOut(e))
+			all = append(all, withHint(e))
 		}
 		return errors.Join(all...)
 	}
 	var bad *broker.BadSetting
-	if !errors.As(err, &bad) {
+	if !errors.As(err, &bad) || startHints[bad.Key] == "" {
 		return err
 	}
-	way := waysOut[bad.Key]
+	hint := startHints[bad.Key]
 	if errors.Is(err, fs.ErrPermission) && bad.Key == "data.dir" {
-		way = fmt.Sprintf("it must be writable for user id %d; %s", os.Geteuid(), way)
+		hint = fmt.Sprintf("it must be writable by user ID %d; %s", os.Geteuid(), hint)
 	}
-	return fmt.Errorf("%w (%s)", err, way)
+	return fmt.Errorf("%w (%s)", err, hint)
 }
 
-// startError gives the exit code of an error of the broker.
+// startError adds a hint and an exit code to a broker error.
 func startError(err error) error {
 	if err == nil {
 		return nil
 	}
-	err = withWayOut(err)
+	err = withHint(err)
 	var bad *broker.BadFile
 	if errors.As(err, &bad) {
 		return &exitError{code: exitInput, err: err}
 	}
+	var setting *broker.BadSetting
+	if errors.As(err, &setting) && setting.Key == "tls.key.file" {
+		// Only the content of tls.cert.file reveals that this setting is missing.
+		return &exitError{code: exitUsage, err: err}
+	}
 	return &exitError{code: exitFailed, err: err}
 }
 
-// notices tells what was given but means nothing here.
-func (d *daemon) notices() {
-	if len(d.given.ignored) > 0 {
-		d.say(d.given.ignoredNotice(), "variables ignored", zap.Strings("variables", d.given.ignored))
+func (d *daemon) logIgnored() {
+	if len(d.cfg.Ignored) > 0 {
+		d.info("ignored: "+strings.Join(d.cfg.Ignored, ", "), "settings ignored", zap.Strings("variables", d.cfg.Ignored))
 	}
-	for _, l := range d.set.dropped {
-		d.say("ignored: listener "+l+", kaasd needs no controller", "listener ignored", zap.String("listener", l))
+	for _, l := range d.cfg.DroppedListeners {
+		d.info("ignored: listener "+l+", kaasd needs no controller", "listener ignored", zap.String("listener", l))
 	}
 }
 
-// say logs one thing at info: in words on a console, as fields elsewhere.
-func (d *daemon) say(words, message string, fields ...zap.Field) {
-	d.tell(zapcore.InfoLevel, words, message, fields...)
-}
-
-func (d *daemon) tell(level zapcore.Level, words, message string, fields ...zap.Field) {
+// info logs text on a console, and message with fields otherwise.
+func (d *daemon) info(text, message string, fields ...zap.Field) {
 	if d.console {
-		d.log.Log(level, words)
+		d.log.Info(text)
 		return
 	}
-	d.log.Log(level, message, fields...)
+	d.log.Info(message, fields...)
 }
 
-// announce tells that clients may come, where, and what to know about it.
-func (d *daemon) announce(b *broker.Broker) {
-	d.log.Info("kaasd ready", zap.String("version", thisBuild().Version), zap.Duration("took", time.Since(d.began)), zap.String("quota.model", d.set.Quota.Model))
+// logReady logs the ready line, the addresses and any configuration warnings.
+func (d *daemon) logReady(b *broker.Broker) {
+	d.log.Info("kaasd ready", zap.String("version", thisBuild().Version), zap.Duration("took", time.Since(d.started)), zap.String("quota.model", d.cfg.Quota.Model))
 	for _, l := range b.Listeners() {
-		told := net.JoinHostPort(l.Host, strconv.Itoa(l.Port))
-		d.say(fmt.Sprintf("kafka %s %s, clients are told %s", l.Name, l.Address, told), "kafka listener",
-			zap.String("listener", l.Name), zap.String("protocol", string(l.Protocol)), zap.String("address", l.Address), zap.String("advertised", told))
+		advertised := net.JoinHostPort(l.Host, strconv.Itoa(l.Port))
+		d.info(fmt.Sprintf("kafka %s %s, advertised as %s", l.Name, l.Address, advertised), "kafka listener",
+			zap.String("listener", l.Name), zap.String("protocol", string(l.Protocol)), zap.String("address", l.Address), zap.String("advertised", advertised))
 	}
 	if addr := b.HTTPAddr(); addr != nil {
-		d.say(fmt.Sprintf("http %s  /metrics /readyz /v1/quotas", addr), "http listener", zap.Stringer("address", addr))
+		d.info(fmt.Sprintf("http %s  /metrics /readyz /v1/quotas", addr), "http listener", zap.Stringer("address", addr))
 	}
-	d.announceData(b)
-	d.set.warn(d.log)
+	d.logStorage(b)
+	d.cfg.Warn(d.log)
 }
 
-func (d *daemon) announceData(b *broker.Broker) {
-	words := "data " + d.set.DataDir
+func (d *daemon) logStorage(b *broker.Broker) {
+	text := "data " + d.cfg.DataDir
 	if b.Fresh() {
-		words += ", new"
+		text += ", new"
 	}
-	d.say(words+", cluster "+b.ClusterID(), "data folder",
-		zap.String("dir", d.set.DataDir), zap.Bool("new", b.Fresh()), zap.String("cluster_id", b.ClusterID()))
+	d.info(text+", cluster "+b.ClusterID(), "data directory",
+		zap.String("dir", d.cfg.DataDir), zap.Bool("new", b.Fresh()), zap.String("cluster_id", b.ClusterID()))
 	mode, loss := "always", ""
-	switch d.set.Storage.Flush {
-	case storage.FlushOS:
-		mode, loss = "os", "what the kernel has not written yet"
-	case storage.FlushInterval:
-		mode, loss = "interval", "the last "+d.set.Storage.FlushInterval.String()
+	const unwritten = "everything in the page cache"
+	switch s := d.cfg.Storage; {
+	case s.Flush == storage.FlushOS:
+		mode, loss = "os", unwritten
+	case s.Flush == storage.FlushInterval && s.FlushInterval >= broker.Never:
+		mode, loss = "interval", unwritten
+	case s.Flush == storage.FlushInterval:
+		mode, loss = "interval", "the last "+s.FlushInterval.String()
 	}
-	if loss != "" && d.set.DataDir != broker.InMemory {
-		d.say("log.flush="+mode+": a power cut may take "+loss+" of acknowledged records (always keeps them)", "power cut may take records",
+	if loss != "" && d.cfg.DataDir != broker.InMemory {
+		const message = "acknowledged records can be lost on power failure"
+		d.info(message+" ("+loss+"); set log.flush=always to prevent this", message,
 			zap.String("log.flush", mode), zap.String("at_risk", loss))
 	}
 }
 
-// reload reads the credentials again, and the settings: those that are live
-// are taken, the others named.
+// reload handles SIGHUP. It reloads the watched files, applies live settings and
+// logs the changed settings that need a restart.
 func (d *daemon) reload(b *broker.Broker) {
-	_, _ = b.ReloadFiles(credstore.TriggerSignal) // each tells the log
-	d.set.warnOfUsers(d.log)
-	g, s, err := d.app.load(d.command)
+	_, _ = b.ReloadFiles(credstore.TriggerSignal) // the broker logs each result
+	d.cfg.WarnAboutUsers(d.log)
+	next, err := d.app.loadConfig(d.command)
 	if err != nil {
 		d.log.Error("settings not reloaded", zap.String("error", strings.Join(errorLines(err), "; ")))
 		return
 	}
-	var restart []string
-	for _, o := range d.given.table {
-		if d.given.value(o).text == g.value(o).text {
-			continue
-		}
-		if !o.live {
-			restart = append(restart, o.key)
-		}
+	d.level.SetLevel(levelOf(next.LogLevel))
+	if keys := d.cfg.NeedRestart(next); len(keys) > 0 {
+		d.log.Warn("changed settings need a restart", zap.Strings("keys", keys))
 	}
-	d.level.SetLevel(levelOf(s.LogLevel))
-	if len(restart) > 0 {
-		d.log.Warn("settings that differ need a restart", zap.Strings("keys", restart))
-	}
-	d.given.values["log.level"] = g.values["log.level"]
 }

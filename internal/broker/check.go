@@ -10,11 +10,9 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// CheckFiles reads the files that a start with the configuration reads, as it does:
-// the credentials, the certificates with their keys and authorities, and what stands
-// before the pages with the files that it names. What is wrong with any of them is a
-// BadFile, all joined; what a start would warn of goes to the log. Nothing is bound,
-// made or watched, and the data directory is only checked for being Apache Kafka's.
+// CheckFiles loads the credentials, certificates and web config as startup does.
+// It returns all errors joined and logs warnings. It binds no port, watches no
+// file and does not touch the data directory.
 func CheckFiles(cfg Config, log *zap.Logger) error {
 	b := &Broker{cfg: cfg, log: log, reg: prometheus.NewRegistry()}
 	return errors.Join(checkDataDir(cfg.DataDir), b.openCredentials(), b.openCertificates(), b.openGate())

@@ -18,8 +18,7 @@ func TestDefaultIsValid(t *testing.T) {
 	}
 }
 
-// TestValidate holds that everything wrong is told at once.
-func TestValidate(t *testing.T) {
+func TestValidateReportsAllProblems(t *testing.T) {
 	c := broker.Default()
 	c.NodeID = -1
 	c.DataDir = ""
@@ -35,18 +34,18 @@ func TestValidate(t *testing.T) {
 		{Name: "A", Protocol: server.SASLPlaintext, Address: "localhost:9092"},
 	}
 	want := []string{
-		"node.id: -1 is below 0",
-		"data.dir: a folder is needed (:memory: keeps everything in memory)",
-		"log.flush.threads: 0 is not above zero",
-		"shutdown.delay: -1s is below 0",
+		"node.id: must not be negative, got -1",
+		"data.dir: a directory is required (use :memory: to keep data in memory)",
+		"log.flush.threads: must be positive, got 0",
+		"shutdown.delay: must not be negative, got -1s",
 		`quota.model: "redpanda" is not one of user, kafka`,
-		"quota.window.num: 0 is below 1",
-		"controller.quota.window.num: 2147483648 windows of 596523h14m8s are more than 24h0m0s",
-		"quota.idle: 0s is not above zero",
+		"quota.window.num: must be positive, got 0",
+		"controller.quota.window.num: 2147483648 windows of 596523h14m8s exceed the maximum total of 24h0m0s",
+		"quota.idle: must be positive, got 0s",
 		`sasl.enabled.mechanisms: "GSSAPI" is not one of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512`,
-		"listeners: name A stands twice",
-		"listeners: address localhost:9092 stands twice",
-		"max.connections: 0 is not above zero",
+		"listeners: duplicate name A",
+		"listeners: duplicate address localhost:9092",
+		"max.connections: must be positive, got 0",
 	}
 	if diff := cmp.Diff(want, strings.Split(c.Validate().Error(), "\n")); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
@@ -55,23 +54,23 @@ func TestValidate(t *testing.T) {
 
 func TestValidateListeners(t *testing.T) {
 	tests := []struct {
-		name string
-		bend func(*broker.Config)
-		want string
+		name   string
+		modify func(*broker.Config)
+		want   string
 	}{
-		{"none", func(c *broker.Config) { c.Listeners = nil }, "listeners: at least one is needed"},
+		{"none", func(c *broker.Config) { c.Listeners = nil }, "listeners: at least one client listener is required"},
 		{"free ports", func(c *broker.Config) {
 			c.Listeners = []server.Listener{{Name: "A", Protocol: server.Plaintext, Address: "localhost:0"}, {Name: "B", Protocol: server.Plaintext, Address: "localhost:0"}}
 		}, ""},
-		{"log-in without a way", func(c *broker.Config) {
+		{"SASL without mechanisms", func(c *broker.Config) {
 			c.SASLMechanisms = nil
 			c.Listeners = []server.Listener{{Name: "A", Protocol: server.SASLPlaintext, Address: "localhost:1"}}
-		}, "sasl.enabled.mechanisms: a listener with SASL needs at least one"},
+		}, "sasl.enabled.mechanisms: a SASL listener requires at least one mechanism"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			c := broker.Default()
-			tt.bend(&c)
+			tt.modify(&c)
 			got := ""
 			if err := c.Validate(); err != nil {
 				got = err.Error()

@@ -63,6 +63,7 @@ func (b *Broker) openStorage() error {
 		o.FS = vfs.Memory()
 	}
 	b.folder = o.FS
+	o.RetentionInterval, o.ProducerExpiry = b.cfg.Storage.RetentionInterval, b.cfg.Storage.ProducerExpiry
 	o.StrictTopics = []string{metadata.LogPartition.Topic}
 	o.Recovering = func(r segment.Recovery) { b.recovery.Store(&r) }
 	store, err := segment.Open(o, b.log, b.reg)

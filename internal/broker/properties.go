@@ -2,6 +2,7 @@ package broker
 
 import (
 	"maps"
+	"math"
 	"net"
 	"strconv"
 	"strings"
@@ -11,26 +12,31 @@ import (
 	"kaasd/internal/storage"
 )
 
-// properties are the broker properties as the operator gave them, with those
-// that other rooms are run with: DescribeConfigs shows them as given at the
-// start. What is at its default is left out, so that it is shown as such.
+// properties returns the static broker configs for DescribeConfigs. It omits
+// fields at their default so that they are reported as DEFAULT_CONFIG.
 func (c Config) properties() map[string]string {
-	all := c.shown()
-	for name, value := range Default().shown() {
+	all := c.fieldProperties()
+	for name, value := range Default().fieldProperties() {
 		if all[name] == value {
 			delete(all, name)
 		}
 	}
-	// These have no default that the table knows.
+	// These properties have no default.
 	all["listeners"], all["advertised.listeners"], all["log.dirs"] = c.bound(), c.advertised(), c.DataDir
 	maps.Copy(all, c.Properties)
 	return all
 }
 
-// shown are the settings of other rooms that Kafka has, or that kaasd shows
-// beside them, under the names of the property table.
-func (c Config) shown() map[string]string {
+// fieldProperties returns the fields that DescribeConfigs exposes, by property
+// name. It must not include secrets.
+func (c Config) fieldProperties() map[string]string {
 	integer := func(n int64) string { return strconv.FormatInt(n, 10) }
+	millis := func(d time.Duration) string {
+		if d >= Never {
+			return integer(math.MaxInt64)
+		}
+		return integer(d.Milliseconds())
+	}
 	return map[string]string{
 		"node.id":                              integer(int64(c.NodeID)),
 		"quota.window.num":                     integer(int64(c.Quota.Windows.Num)),
@@ -38,11 +44,13 @@ func (c Config) shown() map[string]string {
 		"controller.quota.window.num":          integer(int64(c.Quota.Windows.MutationNum)),
 		"controller.quota.window.size.seconds": integer(int64(c.Quota.Windows.MutationSize / time.Second)),
 		"log.flush":                            flushName(c.Storage.Flush),
-		"log.flush.interval.ms":                integer(c.Storage.FlushInterval.Milliseconds()),
+		"log.flush.interval.ms":                millis(c.Storage.FlushInterval),
+		"log.retention.check.interval.ms":      millis(c.Storage.RetentionInterval),
+		"producer.id.expiration.ms":            millis(c.Storage.ProducerExpiry),
 		"max.connections":                      integer(int64(c.Network.MaxConnections)),
 		"max.connections.per.ip":               integer(int64(c.Network.MaxConnectionsPerIP)),
-		"connections.max.idle.ms":              integer(c.Network.IdleTimeout.Milliseconds()),
-		"connections.max.reauth.ms":            integer(c.SessionLifetime.Milliseconds()),
+		"connections.max.idle.ms":              millis(c.Network.IdleTimeout),
+		"connections.max.reauth.ms":            millis(c.SessionLifetime),
 		"socket.request.max.bytes":             integer(int64(c.Network.MaxRequest)),
 		"queued.max.request.bytes":             integer(c.Budgets().Requests),
 		"quota.model":                          c.Quota.Model,
@@ -81,7 +89,7 @@ func (c Config) advertised() string {
 	})
 }
 
-// joinListeners writes listeners in Kafka's syntax.
+// joinListeners formats listeners in Kafka's syntax.
 func joinListeners(all []server.Listener, address func(server.Listener) string) string {
 	texts := make([]string, len(all))
 	for i, l := range all {

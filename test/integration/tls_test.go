@@ -450,8 +450,8 @@ func TestStartsNotWithoutCertificates(t *testing.T) {
 	required := func(c *broker.Config) { c.TLS.ClientAuth, c.TLS.Files.ClientCA = certificate.Required, "" }
 	unnamed := func(c *broker.Config) { c.TLS.Files = certificate.Files{} }
 	for want, change := range map[string]func(*broker.Config){
-		"tls.client.ca.file: listener SSL has ssl.client.auth=required and needs the authorities of the client certificates": required,
-		"tls.cert.file: a TLS listener requires a certificate (PEM with tls.key.file, or a PKCS12 or JKS store)":             unnamed,
+		"tls.client.ca.file: required because listener SSL has ssl.client.auth=required":                         required,
+		"tls.cert.file: a TLS listener requires a certificate (PEM with tls.key.file, or a PKCS12 or JKS store)": unnamed,
 	} {
 		if err := startsNot(n.listeners, change); err == nil || err.Error() != want {
 			t.Errorf("got %v, want %s", err, want)

@@ -1,4 +1,4 @@
-package main
+package config
 
 import (
 	"fmt"
@@ -7,7 +7,6 @@ import (
 	"strings"
 )
 
-// sizeUnit is a suffix of a size and how many bytes it stands for.
 type sizeUnit struct {
 	name  string
 	bytes float64
@@ -16,8 +15,8 @@ type sizeUnit struct {
 var binaryUnits = []sizeUnit{{"TiB", 1 << 40}, {"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}}
 var decimalUnits = []sizeUnit{{"TB", 1e12}, {"GB", 1e9}, {"MB", 1e6}, {"kB", 1e3}}
 
-// parseSize reads 1048576, 1MiB, 1.5 GiB, 10MB (decimal) or 512B, in bytes.
-func parseSize(text string) (float64, error) {
+// ParseSize parses a byte count such as 1048576, 512B, 1.5 GiB or 10MB (decimal).
+func ParseSize(text string) (float64, error) {
 	number, unit := splitUnit(text)
 	factor, ok := unitBytes(unit)
 	v, err := strconv.ParseFloat(number, 64)
@@ -31,7 +30,7 @@ func parseSize(text string) (float64, error) {
 	return bytes, nil
 }
 
-// splitUnit cuts text before its trailing letters.
+// splitUnit splits text before its trailing letters.
 func splitUnit(text string) (number, unit string) {
 	text = strings.TrimSpace(text)
 	at := len(text)
@@ -57,9 +56,9 @@ func unitBytes(unit string) (float64, bool) {
 	return 0, false
 }
 
-// formatSize writes v bytes without losing any: in the unit that makes it
-// short, or in bytes.
-func formatSize(v float64) string {
+// FormatSize formats v bytes exactly, in the largest unit that needs at most two
+// decimals.
+func FormatSize(v float64) string {
 	for _, units := range [][]sizeUnit{binaryUnits, decimalUnits} {
 		for _, u := range units {
 			if n := v / u.bytes; v >= u.bytes && n*100 == math.Trunc(n*100) && n < 1024 {
@@ -68,17 +67,4 @@ func formatSize(v float64) string {
 		}
 	}
 	return strconv.FormatFloat(v, 'f', -1, 64) + " B"
-}
-
-// roughSize writes v bytes as people say a measured number: 1.0 MiB, 214 MiB.
-func roughSize(v float64) string {
-	for _, u := range binaryUnits {
-		if n := v / u.bytes; n >= 0.95 { // 1023 KiB is 1.0 MiB to people
-			if n < 100 {
-				return strconv.FormatFloat(n, 'f', 1, 64) + " " + u.name
-			}
-			return strconv.FormatFloat(n, 'f', 0, 64) + " " + u.name
-		}
-	}
-	return strconv.FormatFloat(v, 'f', 0, 64) + " B"
 }

@@ -1,37 +1,37 @@
-package main
+package config
 
 import (
 	"fmt"
 	"strings"
 )
 
-// didYouMean is a remark in parentheses that names the word nearest to word,
-// or what comes instead when none is near.
-func didYouMean(word string, known []string, otherwise string) string {
-	best, least := "", max(2, len(word)/3)+1
+// DidYouMean returns a parenthesized hint to append to an error: the known word
+// closest to word, or fallback if none is close.
+func DidYouMean(word string, known []string, fallback string) string {
+	best, bestDistance := "", max(2, len(word)/3)+1
 	for _, k := range known {
-		d := len(word) - len(k) // so much must be removed at least
-		if d < least {
+		d := len(word) - len(k) // a lower bound, which skips the comparison for huge inputs
+		if d < bestDistance {
 			d = distance(word, k)
 		}
 		if strings.HasPrefix(word, k+"-") || strings.HasPrefix(word, k+".") {
 			d = min(d, 2) // --produce-rate for --produce
 		}
-		if d < least {
-			best, least = k, d
+		if d < bestDistance {
+			best, bestDistance = k, d
 		}
 	}
 	if best != "" {
 		return fmt.Sprintf(" (did you mean %s?)", best)
 	}
-	if otherwise != "" {
-		return " (" + otherwise + ")"
+	if fallback != "" {
+		return " (" + fallback + ")"
 	}
 	return ""
 }
 
-// distance is how many bytes must be added, removed, changed or swapped with
-// their neighbour to make b of a (optimal string alignment).
+// distance returns the optimal string alignment distance: the number of byte
+// insertions, deletions, substitutions and transpositions that turn a into b.
 func distance(a, b string) int {
 	before, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
 	for j := range last {

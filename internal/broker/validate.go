@@ -1,0 +1,133 @@
+package broker
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"kaasd/internal/certificate"
+)
+
+// validator collects configuration errors.
+type validator struct{ errs []error }
+
+func (v *validator) require(ok bool, format string, args ...any) {
+	if !ok {
+		v.errs = append(v.errs, fmt.Errorf(format, args...))
+	}
+}
+
+func requirePositive[T ~int | ~int64](v *validator, key string, n T) {
+	v.require(n > 0, "%s: must be positive, got %v", key, n)
+}
+
+func requireNonNegative[T ~int | ~int32 | ~int64](v *validator, key string, n T) {
+	v.require(n >= 0, "%s: must not be negative, got %v", key, n)
+}
+
+// Validate reports every problem in the configuration. It reads no files.
+func (c Config) Validate() error {
+	v := &validator{}
+	requireNonNegative(v, "node.id", c.NodeID)
+	v.require(c.DataDir != "", "data.dir: a directory is required (use %s to keep data in memory)", InMemory)
+	requirePositive(v, "log.flush.interval.ms", c.Storage.FlushInterval)
+	requirePositive(v, "log.flush.threads", c.Storage.FlushThreads)
+	requireNonNegative(v, "log.disk.reserve", c.Storage.DiskReserve)
+	requirePositive(v, "log.retention.check.interval.ms", c.Storage.RetentionInterval)
+	requirePositive(v, "producer.id.expiration.ms", c.Storage.ProducerExpiry)
+	requireNonNegative(v, "memory.limit", c.MemoryLimit)
+	requireNonNegative(v, "connections.max.reauth.ms", c.SessionLifetime)
+	requireNonNegative(v, "shutdown.delay", c.ShutdownDelay)
+	requirePositive(v, "shutdown.timeout", c.ShutdownTimeout)
+	c.Quota.validate(v)
+	c.validateSASL(v)
+	c.validateListeners(v)
+	c.validateTLS(v)
+	c.Network.validate(v)
+	c.HTTP.validate(v)
+	return errors.Join(v.errs...)
+}
+
+func (h HTTP) validate(v *validator) {
+	requirePositive(v, "http.max.connections", h.MaxConnections)
+	_, port, err := net.SplitHostPort(h.Listen)
+	if err == nil {
+		_, err = net.LookupPort("tcp", port)
+	}
+	v.require(h.Listen == "" || err == nil, "http.listen: %q is not host:port with a port of 0 to 65535", h.Listen)
+}
+
+func (c Config) validateSASL(v *validator) {
+	inherited := false
+	for _, l := range c.Listeners {
+		if own, ok := c.ListenerSASLMechanisms[l.Name]; ok {
+			validateMechanisms(v, "listener.name."+strings.ToLower(l.Name)+".sasl.enabled.mechanisms", own, l.Protocol.SASL())
+		} else if l.Protocol.SASL() {
+			inherited = true
+		}
+	}
+	validateMechanisms(v, "sasl.enabled.mechanisms", c.SASLMechanisms, inherited)
+}
+
+// validateMechanisms allows Kafka's other mechanisms in a list that no listener
+// uses. GSSAPI is Kafka's default.
+func validateMechanisms(v *validator, key string, names []string, used bool) {
+	supported := []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}
+	v.require(!used || len(names) > 0, "%s: a SASL listener requires at least one mechanism", key)
+	for _, name := range names {
+		v.require(slices.Contains(supported, name) || !used && (name == "GSSAPI" || name == "OAUTHBEARER"),
+			"%s: %q is not one of %s", key, name, strings.Join(supported, ", "))
+	}
+}
+
+func (c Config) validateListeners(v *validator) {
+	v.require(len(c.Listeners) > 0, "listeners: at least one client listener is required")
+	names, addresses := map[string]bool{}, map[string]bool{}
+	for _, l := range c.Listeners {
+		v.require(!names[l.Name], "listeners: duplicate name %s", l.Name)
+		v.require(!addresses[l.Address] || strings.HasSuffix(l.Address, ":0"), "listeners: duplicate address %s", l.Address)
+		names[l.Name], addresses[l.Address] = true, true
+	}
+}
+
+func (c Config) validateTLS(v *validator) {
+	v.require(tlsVersions[c.TLS.MinVersion] != 0, "tls.min.version: %q is not one of 1.2, 1.3", c.TLS.MinVersion)
+	used := false
+	for _, l := range c.Listeners {
+		if l.Protocol.TLS() {
+			used = true
+			mode := c.TLS.clientAuth(l)
+			v.require(mode == certificate.None || c.TLS.Files.HasClientCA(), "tls.client.ca.file: required because listener %s has ssl.client.auth=%s", l.Name, mode)
+		}
+	}
+	if used {
+		v.errs = append(v.errs, c.TLS.Files.Validate())
+	}
+}
+
+func (q Quota) validate(v *validator) {
+	v.require(q.Model == userModel || q.Model == kafkaModel, "quota.model: %q is not one of %s, %s", q.Model, userModel, kafkaModel)
+	validateWindows(v, "quota.window", q.Windows.Num, q.Windows.Size)
+	validateWindows(v, "controller.quota.window", q.Windows.MutationNum, q.Windows.MutationSize)
+	requirePositive(v, "quota.idle", q.Idle)
+	requireNonNegative(v, "metrics.max.entities", q.MaxEntities)
+}
+
+func validateWindows(v *validator, prefix string, num int, size time.Duration) {
+	const maxTotal = 24 * time.Hour
+	requirePositive(v, prefix+".num", num)
+	v.require(size >= time.Second, "%s.size.seconds: must be at least 1s, got %v", prefix, size)
+	v.require(num < 1 || size <= maxTotal/time.Duration(num), "%s.num: %d windows of %v exceed the maximum total of %v", prefix, num, size, maxTotal)
+}
+
+func (n Network) validate(v *validator) {
+	requirePositive(v, "max.connections", n.MaxConnections)
+	requirePositive(v, "max.connections.per.ip", n.MaxConnectionsPerIP)
+	requireNonNegative(v, "max.failed.logins.per.ip", n.FailedLoginsPerIP)
+	requirePositive(v, "connections.write.timeout.ms", n.WriteTimeout.Milliseconds())
+	requirePositive(v, "socket.request.max.bytes", n.MaxRequest)
+	requireNonNegative(v, "queued.max.request.bytes", n.RequestMemory)
+}

@@ -1,0 +1,121 @@
+package config
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// classify handles the entries that name no setting.
+func (l *loader) classify(entries []entry) {
+	x := newIndex(l.table)
+	for _, e := range entries {
+		switch {
+		case e.source == fromVariable && serviceLink.MatchString(e.name):
+		case e.source == fromVariable:
+			hint := DidYouMean(e.name, append(x.names(fromVariable), commandVariables...), "kaasd config env lists them")
+			l.check(&Error{Err: fmt.Errorf("unknown variable %s%s", e.name, hint)})
+		case e.source == fromKafkaVariable && l.isImageVariable(e.name):
+		case e.source == fromFile && !isPlausibleKey(e):
+			l.check(fileErrorf("%s: expected a setting name and a value (is this the rest of the previous line?)", e.location))
+		default:
+			l.classifyKafkaEntry(e, x)
+		}
+	}
+}
+
+var (
+	propertyKey = regexp.MustCompile(`^([a-z][a-z0-9]*(\.[\w-]+)+|port)$`)
+	yamlKey     = regexp.MustCompile(`^[a-zA-Z][\w.-]*$`)
+)
+
+// isPlausibleKey reports whether an unrecognized file key is safe to print. When
+// a continued line loses its backslash, a password or PEM data parses as a key.
+func isPlausibleKey(e entry) bool {
+	if e.yaml {
+		return yamlKey.MatchString(e.name)
+	}
+	_, known := findRule(e.name)
+	known = known || strings.HasPrefix(e.name, listenerPrefix) || strings.HasPrefix(e.name, "confluent.")
+	return propertyKey.MatchString(e.name) && (known || e.text != "")
+}
+
+func (l *loader) classifyKafkaEntry(e entry, x index) {
+	r, known := l.ruleFor(e)
+	if (known || e.source == fromFile) && !l.check(checkJoinedLines(e, true)) {
+		return
+	}
+	if !known && e.source == fromFile {
+		hint := DidYouMean(e.name, x.names(fromFile), "kaasd config init prints all keys")
+		err := fileErrorf("%s: unknown key %q%s", e.location, e.name, hint)
+		if e.yaml || r.classOf(e.text) == unsupported {
+			l.check(err)
+			return
+		}
+		// Kafka allows unknown properties, which plugins may read.
+		l.warnf("%v", err)
+	}
+	switch r.classOf(e.text) {
+	case unsupported:
+		l.check(e.errorf("not supported, and unsafe to ignore (%s)", r.note))
+		return
+	case replaced:
+		l.warnf("%s has no effect (%s)", e.label(), r.note)
+	case irrelevant:
+	}
+	l.Ignored = append(l.Ignored, e.name)
+}
+
+var (
+	mechanismPrefix = regexp.MustCompile(`^(plain|scram\.sha\.(256|512))\.`)
+	// unusedMechanismPrefix matches mechanisms that no listener can enable.
+	unusedMechanismPrefix = regexp.MustCompile(`^(gssapi|oauthbearer)\.`)
+)
+
+// ruleFor returns the rule for an entry and whether its name is known.
+func (l *loader) ruleFor(e entry) (r rule, known bool) {
+	name := e.property()
+	if strings.HasPrefix(name, listenerPrefix) {
+		listener, rest := l.splitListener(name)
+		switch {
+		case listener == "":
+			return rule{class: replaced, note: "there is no listener with that name"}, !e.yaml
+		case slices.Contains(l.controllers, listener), unusedMechanismPrefix.MatchString(rest):
+			return rule{}, true
+		case listenerConnectionLimit.matches(rest):
+			return listenerConnectionLimit, true
+		}
+		name = mechanismPrefix.ReplaceAllString(rest, "")
+	}
+	if r, ok := findRule(name); ok {
+		return r, true
+	}
+	if mechanismPrefix.ReplaceAllString(name, "") == "connections.max.reauth.ms" {
+		return rule{unsupported, name, "remove it and set connections.max.reauth.ms for the whole broker", oneOf("0")}, true
+	}
+	if unknownSecurity.matches(name) && !serviceLink.MatchString(e.name) {
+		return unknownSecurity, false
+	}
+	return rule{}, false
+}
+
+// splitListener splits a normalized listener.name.NAME.REST, or returns "" if
+// NAME is unknown. Normalized names are ambiguous: with listeners A and A_SSL,
+// listener.name.a.ssl.provider fits both. A split with a known REST is preferred,
+// then the longest NAME.
+func (l *loader) splitListener(name string) (listener, rest string) {
+	for _, c := range l.listenerNames() {
+		after, ok := strings.CutPrefix(name, normalize(listenerPrefix+c)+".")
+		if !ok {
+			continue
+		}
+		if _, known := findRule(after); known {
+			return c, after
+		}
+		if len(c) > len(listener) {
+			listener, rest = c, after
+		}
+	}
+	return listener, rest
+}

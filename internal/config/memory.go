@@ -1,0 +1,52 @@
+package config
+
+import (
+	"fmt"
+	"math"
+	"runtime/debug"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+)
+
+// minMemoryLimit is what an idle broker needs. Below it, the garbage collector
+// would run continuously.
+const minMemoryLimit = 32 << 20
+
+func parseMemoryLimit(text string) (int64, error) {
+	v, err := parseBytes(text, 0, math.MaxInt64)
+	if v > 0 && v < minMemoryLimit {
+		return 0, fmt.Errorf("%q is below the minimum of %s (use 0 to detect the limit)", text, FormatSize(minMemoryLimit))
+	}
+	return v, err
+}
+
+// ApplyMemoryLimit detects MemoryLimit if it is 0 and tunes the garbage collector
+// for it. GOMEMLIMIT and GOGC in env take precedence.
+func (c *Config) ApplyMemoryLimit(env map[string]string) {
+	if c.MemoryLimit == 0 {
+		c.MemoryLimit = detectMemoryLimit(memlimit.FromCgroup, memlimit.FromSystem)
+	}
+	if c.MemoryLimit == 0 {
+		return
+	}
+	if env["GOMEMLIMIT"] == "" {
+		// A fifth is left for memory that the Go runtime does not account for.
+		debug.SetMemoryLimit(c.MemoryLimit / 5 * 4)
+	}
+	if env["GOGC"] == "" {
+		debug.SetGCPercent(200)
+	}
+}
+
+// detectMemoryLimit returns the cgroup limit if it is below the RAM size,
+// otherwise a quarter of the RAM, or 0 if neither is known.
+func detectMemoryLimit(cgroup, system memlimit.Provider) int64 {
+	ram, err := system()
+	if err != nil {
+		ram = 0
+	}
+	if limit, err := cgroup(); err == nil && limit > 0 && (ram == 0 || limit < ram) {
+		return int64(min(limit, math.MaxInt64))
+	}
+	return int64(ram / 4)
+}

@@ -1,0 +1,222 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"kaasd/internal/broker"
+)
+
+// Setting describes one setting. Its flag, variables and documentation are
+// derived from it.
+type Setting struct {
+	Key     string // the name in a configuration file
+	Type    string
+	Default string // in the syntax of a value
+	Choices []string
+	Live    bool // SIGHUP applies a change
+	Secret  bool // never printed, and has no flag because command lines are public
+	Help    string
+
+	whenUnset string   // describes the behavior without a value
+	separator string   // between list items; empty means a comma
+	kafka     bool     // Key is a Kafka property, so KAFKA_ variables apply
+	aliases   []string // other Kafka property names, highest precedence first
+	variables []string // variables of container images that name no property
+	apply     func(c *Config, text string) error
+}
+
+// The values of Setting.Type. They appear in JSON output.
+const (
+	TypeText     = "text"
+	TypeList     = "list"
+	TypeInt      = "whole number"
+	TypeSize     = "size"
+	TypeDuration = "duration"
+	TypeBool     = "boolean"
+	TypeChoice   = "choice"
+	TypeMillis   = "milliseconds"
+)
+
+var (
+	flagName          = strings.NewReplacer(".", "-", "_", "-")
+	variableName      = strings.NewReplacer(".", "_", "-", "_")
+	kafkaVariableName = strings.NewReplacer(".", "_", "_", "__", "-", "___")
+)
+
+// Flag returns the flag name without leading dashes, or "" for a secret.
+func (s Setting) Flag() string {
+	if s.Secret {
+		return ""
+	}
+	return flagName.Replace(s.Key)
+}
+
+// Variable returns the name of the KAASD_ variable.
+func (s Setting) Variable() string { return "KAASD_" + strings.ToUpper(variableName.Replace(s.Key)) }
+
+// KafkaVariables returns the variables that Kafka's container images use for the
+// setting, without the KAFKA_CFG_ forms.
+func (s Setting) KafkaVariables() []string {
+	var names []string
+	for _, name := range s.kafkaNames() {
+		names = append(names, kafkaVariable(name))
+	}
+	return append(names, s.variables...)
+}
+
+func kafkaVariable(property string) string {
+	return "KAFKA_" + strings.ToUpper(kafkaVariableName.Replace(property))
+}
+
+func (s Setting) kafkaNames() []string {
+	if s.kafka {
+		return append([]string{s.Key}, s.aliases...)
+	}
+	return s.aliases
+}
+
+// Description returns the help text and what an empty default means.
+func (s Setting) Description() string {
+	if s.whenUnset != "" && s.Default == "" {
+		return s.Help + " (default: " + s.whenUnset + ")"
+	}
+	return s.Help
+}
+
+func (s Setting) help(text string) Setting         { s.Help = text; return s }
+func (s Setting) unset(text string) Setting        { s.whenUnset = text; return s }
+func (s Setting) inKafka() Setting                 { s.kafka = true; return s }
+func (s Setting) alias(names ...string) Setting    { s.aliases = names; return s }
+func (s Setting) variable(names ...string) Setting { s.variables = names; return s }
+func (s Setting) live() Setting                    { s.Live = true; return s }
+func (s Setting) secret() Setting                  { s.Secret = true; return s }
+
+// newSetting returns a setting that stores its parsed value in a field.
+func newSetting[T any](key, typ, def string, field func(*Config) *T, parse func(string) (T, error)) Setting {
+	return Setting{Key: key, Type: typ, Default: def, apply: func(c *Config, text string) error {
+		v, err := parse(text)
+		if err == nil {
+			*field(c) = v
+		}
+		return err
+	}}
+}
+
+// deferredSetting returns a setting that the loader interprets together with
+// related ones.
+func deferredSetting(key, typ, def string) Setting {
+	return Setting{Key: key, Type: typ, Default: def, apply: func(*Config, string) error { return nil }}
+}
+
+func textSetting(key, def string, field func(*Config) *string) Setting {
+	return newSetting(key, TypeText, def, field, func(text string) (string, error) { return text, nil })
+}
+
+func listSetting(key, def string, field func(*Config) *[]string) Setting {
+	return newSetting(key, TypeList, def, field, func(text string) ([]string, error) { return SplitList(text, ","), nil })
+}
+
+// SplitList splits text at separator, trims the items and drops empty ones.
+func SplitList(text, separator string) []string {
+	var items []string
+	for item := range strings.SplitSeq(text, separator) {
+		if item = strings.TrimSpace(item); item != "" {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+func choiceSetting[T ~string](key, def string, choices []string, field func(*Config) *T) Setting {
+	s := newSetting(key, TypeChoice, def, field, func(text string) (T, error) { return T(text), checkChoice(text, choices) })
+	s.Choices = choices
+	return s
+}
+
+func checkChoice(text string, choices []string) error {
+	if !slices.Contains(choices, text) {
+		return fmt.Errorf("%q is not one of %s", text, strings.Join(choices, ", "))
+	}
+	return nil
+}
+
+func boolSetting(key, def string, field func(*Config) *bool) Setting {
+	return newSetting(key, TypeBool, def, field, func(text string) (bool, error) {
+		v := strings.EqualFold(text, "true")
+		if !v && !strings.EqualFold(text, "false") {
+			return false, fmt.Errorf("%q is not true or false", text)
+		}
+		return v, nil
+	})
+}
+
+func intSetting[T ~int | ~int32](key, def string, lo, hi int64, field func(*Config) *T) Setting {
+	return newSetting(key, TypeInt, def, field, func(text string) (T, error) {
+		v, err := parseInt(text, lo, hi)
+		return T(v), err
+	})
+}
+
+func parseInt(text string, lo, hi int64) (int64, error) {
+	v, err := strconv.ParseInt(text, 10, 64)
+	if errors.Is(err, strconv.ErrSyntax) {
+		return 0, fmt.Errorf("%q is not an integer", text)
+	}
+	if err != nil || v < lo || v > hi {
+		return 0, fmt.Errorf("%s is not between %d and %d", text, lo, hi)
+	}
+	return v, nil
+}
+
+func sizeSetting[T int | int64](key, def string, lo, hi int64, field func(*Config) *T) Setting {
+	return newSetting(key, TypeSize, def, field, func(text string) (T, error) {
+		v, err := parseBytes(text, lo, hi)
+		return T(v), err
+	})
+}
+
+func parseBytes(text string, lo, hi int64) (int64, error) {
+	v, err := ParseSize(text)
+	if err != nil {
+		return 0, err
+	}
+	if v != float64(int64(v)) || int64(v) < lo || int64(v) > hi {
+		return 0, fmt.Errorf("%q is not a whole number of bytes between %d and %d", text, lo, hi)
+	}
+	return int64(v), nil
+}
+
+func durationSetting(key, def string, lo time.Duration, field func(*Config) *time.Duration) Setting {
+	return newSetting(key, TypeDuration, def, field, func(text string) (time.Duration, error) {
+		v, err := time.ParseDuration(text)
+		if err != nil {
+			return 0, fmt.Errorf("%q is not a duration (such as 500ms, 30s or 1h)", text)
+		}
+		if v < lo {
+			return 0, fmt.Errorf("%q is shorter than %v", text, lo)
+		}
+		return v, nil
+	})
+}
+
+// millisSetting clamps its value to [0, broker.Never], because Kafka
+// configurations disable a timer with -1 or Long.MAX_VALUE.
+func millisSetting(key, def string, lo int64, field func(*Config) *time.Duration) Setting {
+	return newSetting(key, TypeMillis, def, field, func(text string) (time.Duration, error) {
+		v, err := parseInt(text, lo, math.MaxInt64)
+		return time.Duration(min(max(v, 0), broker.Never.Milliseconds())) * time.Millisecond, err
+	})
+}
+
+func secondsSetting(key, def string, field func(*Config) *time.Duration) Setting {
+	return newSetting(key, TypeInt, def, field, func(text string) (time.Duration, error) {
+		v, err := parseInt(text, 1, math.MaxInt32)
+		return time.Duration(v) * time.Second, err
+	})
+}

@@ -1,0 +1,290 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"kaasd/internal/auth"
+	"kaasd/internal/broker"
+	"kaasd/internal/certificate"
+	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
+	"kaasd/internal/storage"
+)
+
+// Settings returns the broker-wide settings in documentation order.
+func Settings() []Setting {
+	all := slices.Concat(listenerSettings(), tlsSettings(), accessSettings(), networkSettings(), storageSettings(), quotaSettings(), httpSettings(), processSettings())
+	for _, p := range metadata.BrokerProperties {
+		defined := slices.ContainsFunc(all, func(s Setting) bool { return s.Key == p.Name || slices.Contains(s.aliases, p.Name) })
+		if !defined {
+			all = append(all, propertySetting(p))
+		}
+	}
+	return all
+}
+
+func listenerSettings() []Setting {
+	return []Setting{
+		deferredSetting("listeners", TypeList, defaultListeners).inKafka().
+			help("addresses to listen on, as comma-separated NAME://host:port"),
+		deferredSetting("advertised.listeners", TypeList, "").inKafka().
+			unset("the listener's host, or localhost for a wildcard; with TLS, the SNI name if the certificate covers it").
+			help("addresses advertised to clients, as comma-separated NAME://host:port"),
+		deferredSetting("listener.security.protocol.map", TypeList, "").inKafka().unset("each listener's name is its protocol").
+			help("protocol of each listener, as NAME:PROTOCOL with PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"),
+		deferredSetting("controller.listener.names", TypeList, "").inKafka().
+			help("KRaft controller listeners; kaasd does not bind these or one named CONTROLLER"),
+		listSetting("sasl.enabled.mechanisms", "SCRAM-SHA-512", func(c *Config) *[]string { return &c.SASLMechanisms }).inKafka().
+			help("enabled SASL mechanisms: SCRAM-SHA-512, SCRAM-SHA-256, PLAIN"),
+		millisSetting("connections.max.reauth.ms", "0", 0, func(c *Config) *time.Duration { return &c.SessionLifetime }).inKafka().
+			help("SASL session lifetime, after which the client must re-authenticate; 0 means unlimited"),
+	}
+}
+
+var clientAuthModes = []string{string(certificate.None), string(certificate.Requested), string(certificate.Required)}
+
+func tlsSettings() []Setting {
+	return []Setting{
+		listSetting("tls.cert.file", "", func(c *Config) *[]string { return &c.TLS.Files.Certs }).alias("ssl.keystore.location").
+			help("server certificate chains (PEM) or key stores (PKCS12, JKS), selected by SNI; reloaded on change"),
+		listSetting("tls.key.file", "", func(c *Config) *[]string { return &c.TLS.Files.Keys }).unset("the key is in tls.cert.file").
+			help("unencrypted PEM private key of each certificate; reloaded on change"),
+		textSetting("tls.client.ca.file", "", func(c *Config) *string { return &c.TLS.Files.ClientCA }).alias("ssl.truststore.location").
+			help("CAs that verify client certificates (PEM, PKCS12 or JKS); reloaded on change"),
+		textSetting("ssl.keystore.password", "", func(c *Config) *string { return &c.TLS.Files.StorePassword }).inKafka().secret().
+			help("password of the key store"),
+		textSetting("ssl.key.password", "", func(c *Config) *string { return &c.TLS.Files.KeyPassword }).inKafka().secret().unset("ssl.keystore.password").
+			help("password of the private key in the key store"),
+		textSetting("ssl.truststore.password", "", func(c *Config) *string { return &c.TLS.Files.TrustStorePassword }).inKafka().secret().
+			help("password of the trust store"),
+		pemSetting("ssl.keystore.certificate.chain", func(c *Config) *string { return &c.TLS.Files.CertPEM }).
+			help("server certificate chain as PEM text, instead of tls.cert.file"),
+		pemSetting("ssl.keystore.key", func(c *Config) *string { return &c.TLS.Files.KeyPEM }).
+			help("unencrypted private key as PEM text, instead of tls.key.file"),
+		pemSetting("ssl.truststore.certificates", func(c *Config) *string { return &c.TLS.Files.ClientCAPEM }).
+			help("client CAs as PEM text, instead of tls.client.ca.file"),
+		choiceSetting("tls.min.version", "1.2", []string{"1.2", "1.3"}, func(c *Config) *string { return &c.TLS.MinVersion }).
+			help("minimum TLS version"),
+		// Must follow tls.min.version, which it can raise.
+		Setting{Key: "ssl.enabled.protocols", Type: TypeList, Default: "TLSv1.2,TLSv1.3", apply: applyTLSProtocols}.inKafka().
+			help("enabled TLS versions; those below tls.min.version stay disabled"),
+		choiceSetting("ssl.client.auth", "none", clientAuthModes, func(c *Config) *certificate.ClientAuth { return &c.TLS.ClientAuth }).inKafka().
+			help("client certificate policy of SSL listeners; with requested, a client without one is User:ANONYMOUS"),
+		newSetting("ssl.principal.mapping.rules", TypeList, "DEFAULT", func(c *Config) **auth.MappingRules { return &c.TLS.Names }, auth.ParseMappingRules).inKafka().
+			help("rules that map a certificate subject to a username: RULE:pattern/replacement/ or DEFAULT; the first match applies"),
+	}
+}
+
+// pemSetting holds inline PEM. Kafka's images copy variables into a properties
+// file, so a variable may contain that format's line escapes.
+func pemSetting(key string, field func(*Config) *string) Setting {
+	return newSetting(key, TypeText, "", field, func(text string) (string, error) {
+		return strings.NewReplacer(`\n`, "\n", "\\\n", "").Replace(text), nil
+	}).inKafka().secret()
+}
+
+func applyTLSProtocols(c *Config, text string) error {
+	enabled := SplitList(text, ",")
+	for _, name := range enabled {
+		if err := checkChoice(name, []string{"TLSv1.3", "TLSv1.2", "TLSv1.1", "TLSv1", "SSLv3", "SSLv2Hello"}); err != nil {
+			return err
+		}
+	}
+	v12, v13 := slices.Contains(enabled, "TLSv1.2") && c.TLS.MinVersion == "1.2", slices.Contains(enabled, "TLSv1.3")
+	switch {
+	case len(enabled) == 0, v12 && v13:
+	case v13:
+		c.TLS.MinVersion = "1.3"
+	case v12:
+		c.TLS.MaxVersion = "1.2"
+	default:
+		return fmt.Errorf("every listed version is below tls.min.version %s (add TLSv1.3)", c.TLS.MinVersion)
+	}
+	return nil
+}
+
+func accessSettings() []Setting {
+	superUsers := newSetting("super.users", TypeList, "", func(c *Config) *[]string { return &c.Access.SuperUsers }, parseSuperUsers)
+	superUsers.separator = ";"
+	return []Setting{
+		textSetting("credentials.file", "", func(c *Config) *string { return &c.CredentialsFile }).unset(DefaultCredentialsFile + " if it exists").
+			help("JSON file of users, their credentials and base quotas; reloaded on change"),
+		superUsers.inKafka().help("principals that bypass ACLs, such as User:a;User:b"),
+		newSetting("authorizer.class.name", TypeText, "", func(c *Config) *bool { return &c.Access.Enabled }, parseAuthorizer).inKafka().unset("all requests are allowed").
+			help("set to acl, or to the class name of Kafka's StandardAuthorizer, to enforce ACLs"),
+		boolSetting("allow.everyone.if.no.acl.found", "false", func(c *Config) *bool { return &c.Access.AllowEveryoneIfNoACL }).inKafka().
+			help("allow access to resources that have no ACL"),
+	}
+}
+
+func parseSuperUsers(text string) ([]string, error) {
+	principals := SplitList(text, ";")
+	for _, principal := range principals {
+		if name, ok := strings.CutPrefix(principal, "User:"); !ok || name == "" {
+			return nil, fmt.Errorf("%q is not a principal (use User:NAME, separated by semicolons)", principal)
+		}
+	}
+	return principals, nil
+}
+
+// Kafka's built-in authorizers. Both evaluate ACLs in the same way.
+const (
+	standardAuthorizer  = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+	zooKeeperAuthorizer = "kafka.security.authorizer.AclAuthorizer"
+)
+
+func parseAuthorizer(text string) (enabled bool, err error) {
+	switch text {
+	case "", "acl", standardAuthorizer, zooKeeperAuthorizer:
+		return text != "", nil
+	}
+	return false, fmt.Errorf("unsupported authorizer %q (use acl or %s)", text, standardAuthorizer)
+}
+
+func networkSettings() []Setting {
+	return []Setting{
+		sizeSetting("socket.request.max.bytes", "104857600", 1024, math.MaxInt32, func(c *Config) *int { return &c.Network.MaxRequest }).inKafka().
+			help("maximum size of a request after authentication"),
+		newSetting("queued.max.request.bytes", TypeSize, "-1", func(c *Config) *int64 { return &c.Network.RequestMemory }, parseRequestMemory).inKafka().
+			help("memory limit for in-flight requests and responses, above which requests wait; -1 selects a share of memory.limit, at most 64MiB"),
+		intSetting("max.connections", "2147483647", 1, math.MaxInt32, func(c *Config) *int { return &c.Network.MaxConnections }).inKafka().
+			help("maximum number of client connections; capped by the file descriptor limit and, by default, by memory.limit"),
+		intSetting("max.connections.per.ip", "2147483647", 1, math.MaxInt32, func(c *Config) *int { return &c.Network.MaxConnectionsPerIP }).inKafka().
+			help("maximum number of client connections from one IP address"),
+		intSetting("max.failed.logins.per.ip", strconv.Itoa(broker.Default().Network.FailedLoginsPerIP), 0, math.MaxInt32, func(c *Config) *int { return &c.Network.FailedLoginsPerIP }).
+			help("failed logins allowed per minute and IP address, for SASL and HTTP separately; users who logged in from the address within a day are exempt; 0 means unlimited"),
+		millisSetting("connections.max.idle.ms", "600000", math.MinInt64, func(c *Config) *time.Duration { return &c.Network.IdleTimeout }).inKafka().
+			help("close connections that are idle for this long; a muted connection is not idle; -1 disables the timeout"),
+		millisSetting("connections.write.timeout.ms", "30000", 1, func(c *Config) *time.Duration { return &c.Network.WriteTimeout }).
+			help("close a connection if writing a response makes no progress for this long"),
+	}
+}
+
+// parseRequestMemory maps Kafka's values for "unlimited" to the default, because
+// kaasd always bounds request memory.
+func parseRequestMemory(text string) (int64, error) {
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil && (n <= 0 || n == math.MaxInt64) {
+		return 0, nil
+	}
+	return parseBytes(text, 1<<20, math.MaxInt64)
+}
+
+var flushModes = []string{"os", "interval", "always"}
+
+func storageSettings() []Setting {
+	flush := newSetting("log.flush", TypeChoice, "interval", func(c *Config) *storage.Flush { return &c.Storage.Flush }, parseFlush)
+	flush.Choices = flushModes
+	return []Setting{
+		intSetting("node.id", "1", 0, math.MaxInt32, func(c *Config) *kafka.BrokerID { return &c.NodeID }).inKafka().alias("broker.id").
+			help("ID of this broker"),
+		textSetting("cluster.id", "", func(c *Config) *string { return &c.ClusterID }).variable("CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID").
+			unset("generated once and stored in the data directory").help("ID of the cluster"),
+		newSetting("data.dir", TypeText, "./kaasd-data", func(c *Config) *string { return &c.DataDir }, parseDataDir).alias("log.dirs", "log.dir").
+			help("directory for records and metadata; :memory: writes nothing to disk"),
+		flush.help("when to fsync records: os (left to the kernel), interval (every log.flush.interval.ms) or always (before acknowledging)"),
+		millisSetting("log.flush.interval.ms", "1000", 1, func(c *Config) *time.Duration { return &c.Storage.FlushInterval }).inKafka().alias("log.flush.scheduler.interval.ms").
+			help("time between fsyncs with log.flush=interval; 9223372036854775807 means never"),
+		intSetting("log.flush.threads", "16", 1, 1024, func(c *Config) *int { return &c.Storage.FlushThreads }).
+			help("maximum number of concurrent fsyncs"),
+		sizeSetting("log.disk.reserve", "256MiB", 0, math.MaxInt64, func(c *Config) *int64 { return &c.Storage.DiskReserve }).
+			help("free disk space below which produce requests are rejected; fetches continue"),
+		millisSetting("log.retention.check.interval.ms", "300000", 1, func(c *Config) *time.Duration { return &c.Storage.RetentionInterval }).inKafka().
+			help("time between checks for segments that exceed their retention limits"),
+		millisSetting("producer.id.expiration.ms", "86400000", 1, func(c *Config) *time.Duration { return &c.Storage.ProducerExpiry }).inKafka().
+			help("how long a partition keeps the sequence numbers of an inactive idempotent producer"),
+	}
+}
+
+func parseDataDir(text string) (string, error) {
+	if dirs := SplitList(text, ","); len(dirs) > 1 {
+		return "", fmt.Errorf("%q lists %d directories, but kaasd supports only one", text, len(dirs))
+	}
+	if text == "" {
+		return "", fmt.Errorf("a directory is required (use %s to keep data in memory)", broker.InMemory)
+	}
+	return text, nil
+}
+
+func parseFlush(text string) (storage.Flush, error) {
+	modes := map[string]storage.Flush{"os": storage.FlushOS, "interval": storage.FlushInterval, "always": storage.FlushAlways}
+	return modes[text], checkChoice(text, flushModes)
+}
+
+func quotaSettings() []Setting {
+	return []Setting{
+		choiceSetting("quota.model", "user", []string{"user", "kafka"}, func(c *Config) *string { return &c.Quota.Model }).
+			help("quota model: user (named users only; API changes are lost on restart) or kafka (all of Kafka's quotas, persisted)"),
+		intSetting("quota.window.num", "11", 1, math.MaxInt32, func(c *Config) *int { return &c.Quota.Windows.Num }).inKafka().
+			help("number of quota windows N with quota.model=kafka; the burst size is rate x max(N - 1, 1) windows"),
+		secondsSetting("quota.window.size.seconds", "1", func(c *Config) *time.Duration { return &c.Quota.Windows.Size }).inKafka().
+			help("length of a quota window with quota.model=kafka; also the maximum throttle time of a request quota"),
+		intSetting("controller.quota.window.num", "11", 1, math.MaxInt32, func(c *Config) *int { return &c.Quota.Windows.MutationNum }).inKafka().
+			help("number of controller mutation quota windows N with quota.model=kafka; the burst size is rate x N windows"),
+		secondsSetting("controller.quota.window.size.seconds", "1", func(c *Config) *time.Duration { return &c.Quota.Windows.MutationSize }).inKafka().
+			help("length of a controller mutation quota window with quota.model=kafka"),
+		durationSetting("quota.idle", "1h", time.Second, func(c *Config) *time.Duration { return &c.Quota.Idle }).
+			help("evict token buckets that are unused for this long"),
+		intSetting("metrics.max.entities", "500", 0, 100_000, func(c *Config) *int { return &c.Quota.MaxEntities }).
+			help("maximum number of quota entities with their own metric series; the rest are aggregated"),
+		boolSetting("metrics.kafka.names", "true", func(c *Config) *bool { return &c.Quota.KafkaNames }).
+			help("also export rates and throttle times as kafka_server_* metrics for existing dashboards"),
+	}
+}
+
+func httpSettings() []Setting {
+	return []Setting{
+		textSetting("http.listen", "localhost:9404", func(c *Config) *string { return &c.HTTP.Listen }).
+			help("address of the HTTP endpoints for metrics, health and quotas; empty disables them"),
+		textSetting("http.config.file", "", func(c *Config) *string { return &c.HTTP.File }).
+			help("Prometheus web config file that enables TLS and basic authentication for HTTP; reloaded on change"),
+		intSetting("http.max.connections", strconv.Itoa(broker.Default().HTTP.MaxConnections), 1, 10_000, func(c *Config) *int { return &c.HTTP.MaxConnections }).
+			help("maximum number of HTTP connections, 1 to 10000; at the limit, the IP address with the most loses its longest-idle one"),
+		boolSetting("http.enable.lifecycle", "false", func(c *Config) *bool { return &c.HTTP.Lifecycle }).
+			help("enable POST /-/reload, which reloads credentials, certificates and http.config.file"),
+		boolSetting("http.enable.pprof", "false", func(c *Config) *bool { return &c.HTTP.Pprof }).
+			help("serve Go profiles at /debug/pprof/"),
+	}
+}
+
+func processSettings() []Setting {
+	return []Setting{
+		newSetting("memory.limit", TypeSize, "0", func(c *Config) *int64 { return &c.MemoryLimit }, parseMemoryLimit).
+			help("memory the broker may use, at least 32MiB; 0 selects the cgroup limit or, without one, a quarter of the RAM"),
+		choiceSetting("log.level", "info", []string{"debug", "info", "warn", "error"}, func(c *Config) *string { return &c.LogLevel }).live().
+			help("minimum level of log messages"),
+		choiceSetting("log.format", "auto", []string{"auto", "console", "json"}, func(c *Config) *string { return &c.LogFormat }).
+			help("log format; auto selects console on a terminal and json otherwise"),
+		durationSetting("shutdown.delay", "0s", 0, func(c *Config) *time.Duration { return &c.ShutdownDelay }).
+			help("how long to keep serving after SIGTERM while /readyz fails, so that load balancers can react"),
+		durationSetting("shutdown.timeout", "30s", time.Millisecond, func(c *Config) *time.Duration { return &c.ShutdownTimeout }).
+			help("time limit for graceful shutdown, after which open connections are closed and the exit code is 1"),
+	}
+}
+
+// propertySetting adapts a broker property that package metadata defines.
+func propertySetting(p *metadata.Property) Setting {
+	types := map[metadata.Type]string{metadata.Boolean: TypeBool, metadata.Int: TypeInt, metadata.Long: TypeInt, metadata.List: TypeList}
+	s := Setting{Key: p.Name, Type: cmp.Or(types[p.Type], TypeText), Default: p.Default, apply: func(c *Config, text string) error {
+		if text == "" && p.NoDefault {
+			return nil
+		}
+		v, err := p.Parse(text)
+		if err != nil {
+			return errors.New(strings.TrimPrefix(kafka.MessageOf(err), p.Name+"="))
+		}
+		c.Properties[p.Name] = v
+		return nil
+	}}
+	help := strings.ToLower(p.Doc[:1]) + strings.TrimSuffix(p.Doc[1:], ".")
+	if p.Dynamic {
+		help += "; a dynamic broker config overrides it"
+	}
+	return s.inKafka().help(help)
+}

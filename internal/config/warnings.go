@@ -1,0 +1,171 @@
+package config
+
+import (
+	"fmt"
+	"maps"
+	"net"
+	"regexp"
+	"slices"
+	"strings"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/certificate"
+	"kaasd/internal/credstore"
+	"kaasd/internal/server"
+)
+
+// Warn logs what is valid in the configuration but probably unintended.
+func (c *Config) Warn(log *zap.Logger) {
+	for _, text := range append(c.accessWarnings(), c.settingWarnings()...) {
+		log.Warn(text)
+	}
+	c.WarnAboutUsers(log)
+}
+
+func (c *Config) settingWarnings() []string {
+	return slices.Concat(c.warnings, c.superUserWarnings(), c.tlsWarnings(), c.plainWarnings(), c.httpWarnings())
+}
+
+func (c *Config) accessWarnings() []string {
+	var all []string
+	switch sasl := c.anyListener(usesSASL); {
+	case !sasl && c.RequestsClientCertificates():
+	case !sasl:
+		all = append(all, "no listener requires authentication: every client is User:ANONYMOUS")
+	case c.CredentialsFile == "" && !c.hasStaticUsers():
+		all = append(all, "no credentials file: only SCRAM users created through the Kafka API can authenticate (set credentials.file)")
+	}
+	if !c.Access.Enabled {
+		all = append(all, "no authorizer: clients can change quotas, including their own (set authorizer.class.name=acl)")
+	}
+	return all
+}
+
+func (c *Config) hasStaticUsers() bool {
+	return len(c.ScramUsers) > 0 || c.anyListener(func(l server.Listener) bool { return len(c.PlainUsers[l.Name]) > 0 })
+}
+
+// commaSeparatedUsers is only a warning because a principal may contain commas.
+var commaSeparatedUsers = regexp.MustCompile(`,\s*User:`)
+
+func (c *Config) superUserWarnings() []string {
+	var all []string
+	if len(c.Access.SuperUsers) > 0 && !c.Access.Enabled {
+		all = append(all, "super.users has no effect without an authorizer (set authorizer.class.name=acl)")
+	}
+	for _, principal := range c.Access.SuperUsers {
+		if commaSeparatedUsers.MatchString(principal) {
+			all = append(all, fmt.Sprintf("super.users: %q is read as one principal (separate principals with semicolons)", principal))
+		}
+	}
+	return all
+}
+
+// tlsWarnings reports TLS settings that affect no listener.
+func (c *Config) tlsWarnings() []string {
+	var all, keys []string
+	for _, s := range tlsSettings() {
+		if c.value(s).text != s.Default {
+			keys = append(keys, s.Key)
+		}
+	}
+	inheritsClientAuth := func(l server.Listener) bool {
+		_, overridden := c.TLS.ListenerClientAuth[l.Name]
+		return usesOnlyTLS(l) && !overridden
+	}
+	switch {
+	case len(keys) > 0 && !c.anyListener(usesTLS):
+		all = append(all, fmt.Sprintf("no listener uses TLS, so these settings have no effect: %s (add an SSL or SASL_SSL listener)", strings.Join(keys, ", ")))
+	case c.TLS.ClientAuth != certificate.None && !c.anyListener(inheritsClientAuth):
+		all = append(all, fmt.Sprintf("ssl.client.auth=%s affects no listener (it applies to SSL listeners; for SASL_SSL, set listener.name.NAME.ssl.client.auth)", c.TLS.ClientAuth))
+	}
+	for _, l := range c.Listeners {
+		if mode, ok := c.TLS.ListenerClientAuth[l.Name]; ok && mode != certificate.None && !usesTLS(l) {
+			all = append(all, fmt.Sprintf("%s has no effect because the listener uses %s (use SSL or SASL_SSL)", listenerKey(l.Name, "ssl.client.auth"), l.Protocol))
+		}
+	}
+	return all
+}
+
+func (c *Config) plainWarnings() []string {
+	var all []string
+	for _, l := range c.Listeners {
+		switch enabled := slices.Contains(c.Mechanisms(l.Name), "PLAIN"); {
+		case enabled && l.Protocol == server.SASLPlaintext && isExposed(l.Address):
+			all = append(all, fmt.Sprintf("listener %s: PLAIN sends passwords unencrypted on %s (use SASL_SSL, or enable only SCRAM mechanisms)", l.Name, l.Address))
+		case !enabled && len(c.PlainUsers[l.Name]) > 0:
+			all = append(all, fmt.Sprintf("listener %s: JAAS users cannot authenticate (add PLAIN to sasl.enabled.mechanisms)", l.Name))
+		}
+	}
+	return all
+}
+
+func (c *Config) httpWarnings() []string {
+	if c.HTTP.File != "" || !isExposed(c.HTTP.Listen) {
+		return nil
+	}
+	return []string{fmt.Sprintf("http.listen: the HTTP endpoints on %s have no authentication or TLS (set http.config.file)", c.HTTP.Listen)}
+}
+
+// isExposed reports whether other machines may be able to connect to address.
+func isExposed(address string) bool {
+	host, _, err := net.SplitHostPort(address)
+	return err == nil && !strings.EqualFold(host, "localhost") && !net.ParseIP(host).IsLoopback()
+}
+
+// WarnAboutUsers logs the users in the credentials file that no listener can
+// authenticate. It leaves errors in the file for the broker to report.
+func (c *Config) WarnAboutUsers(log *zap.Logger) {
+	if c.CredentialsFile == "" {
+		return
+	}
+	data, err := credstore.Read(c.CredentialsFile)
+	if err != nil {
+		return
+	}
+	if users, _, err := credstore.Parse(data); err == nil {
+		c.warnAboutUsers(log, users)
+	}
+}
+
+const maxLoggedUsers = 10
+
+// enableAuthType is the fix for each authType that no listener supports.
+var enableAuthType = map[string]string{
+	credstore.AuthScramSHA512: "enable SCRAM-SHA-512 on a SASL listener",
+	credstore.AuthScramSHA256: "enable SCRAM-SHA-256 on a SASL listener",
+	credstore.AuthPlain:       "enable PLAIN on a SASL listener",
+	credstore.AuthTLS:         "set ssl.client.auth on an SSL listener",
+}
+
+func (c *Config) warnAboutUsers(log *zap.Logger, file *credstore.Snapshot) {
+	sasl := c.anyListener(usesSASL)
+	if !sasl && !c.RequestsClientCertificates() {
+		return // covered by accessWarnings
+	}
+	if sasl && len(file.Users) == 0 && !c.hasStaticUsers() {
+		log.Warn("credentials: the file has no users, so only SCRAM users created through the Kafka API can authenticate (run kaasd user add)")
+	}
+	byType := map[string][]string{}
+	for _, u := range file.Sorted() {
+		if ok, _ := u.CanLogin(); ok && !c.canAuthenticate(u) {
+			byType[u.AuthType] = append(byType[u.AuthType], u.Username)
+		}
+	}
+	for _, authType := range slices.Sorted(maps.Keys(byType)) {
+		names := byType[authType]
+		log.Warn("credentials: some users cannot authenticate on any listener ("+enableAuthType[authType]+")",
+			zap.String("authType", authType), zap.Int("count", len(names)), zap.Strings("users", names[:min(len(names), maxLoggedUsers)]))
+	}
+}
+
+func (c *Config) canAuthenticate(u *credstore.User) bool {
+	if u.AuthType == credstore.AuthTLS {
+		return c.RequestsClientCertificates()
+	}
+	enabled := func(mechanism string) bool {
+		return c.anyListener(func(l server.Listener) bool { return usesSASL(l) && slices.Contains(c.Mechanisms(l.Name), mechanism) })
+	}
+	return u.Scram != nil && enabled(u.Scram.Mechanism.String()) || u.HasPlainPassword() && enabled("PLAIN")
+}
