@@ -8,7 +8,7 @@ import (
 	"kaasd/internal/codec/record"
 )
 
-// replayBytes is how much of a log is read at a time.
+// replayBytes is the size of each read.
 const replayBytes = 1 << 20
 
 // Replay tells every record of a log that is the record of something, from its
@@ -40,8 +40,8 @@ func Replay(ctx context.Context, log Log, each func(record.Record) error) (next 
 	return at, nil
 }
 
-// readChunk reads whole batches from an offset on, at least one where there is
-// one.
+// readChunk replaces chunk with whole batches starting at the given offset. It leaves
+// chunk empty only at the end of the log.
 func readChunk(ctx context.Context, log Log, at int64, chunk *bytes.Buffer) error {
 	chunk.Reset()
 	slice, err := log.Read(ctx, Read{Offset: at, MaxBytes: replayBytes, AtLeast1: true})
@@ -57,7 +57,7 @@ func readChunk(ctx context.Context, log Log, at int64, chunk *bytes.Buffer) erro
 	return err
 }
 
-// replayChunk tells the batches of a chunk and gives the offset behind them.
+// replayChunk applies the records in chunk and returns the next offset.
 func replayChunk(at int64, chunk []byte, each func(record.Record) error) (int64, error) {
 	for len(chunk) > 0 {
 		batch, rest, err := record.Next(chunk)
@@ -76,7 +76,7 @@ func replayChunk(at int64, chunk []byte, each func(record.Record) error) (int64,
 			}
 		}
 		if batch.NextOffset() <= at {
-			return 0, fmt.Errorf("offset %d: a batch that ends at %d", at, batch.NextOffset())
+			return 0, fmt.Errorf("offset %d: read returned a batch that ends at offset %d", at, batch.NextOffset())
 		}
 		at, chunk = batch.NextOffset(), rest
 	}

@@ -2,31 +2,29 @@ package storage
 
 import "sync/atomic"
 
-// Waiter is one parked fetch. It is registered with the log of each of its
-// partitions; logs report what becomes visible, and the waiter wakes once
-// the bytes it misses are there, or when something happens that must be
-// answered at once.
+// Waiter is a delayed fetch. It is registered with the log of each partition in the
+// fetch, and wakes once they have committed enough bytes or an event requires an
+// immediate response.
 type Waiter struct {
 	missing atomic.Int64
 	wake    chan struct{}
 }
 
-// NewWaiter makes a waiter that wakes after missing more bytes.
+// NewWaiter returns a Waiter that wakes after missing more bytes.
 func NewWaiter(missing int64) *Waiter {
 	w := &Waiter{wake: make(chan struct{}, 1)}
 	w.missing.Store(missing)
 	return w
 }
 
-// Grew tells the waiter of n more visible bytes.
+// Grew reports n newly committed bytes.
 func (w *Waiter) Grew(n int64) {
 	if w.missing.Add(-n) <= 0 {
 		w.Wake()
 	}
 }
 
-// Wake ends the wait whatever is missing: the topic is deleted, the log
-// was cut, an answer in the past is due.
+// Wake ends the wait early, for example because the topic was deleted.
 func (w *Waiter) Wake() {
 	select {
 	case w.wake <- struct{}{}:
@@ -34,5 +32,5 @@ func (w *Waiter) Wake() {
 	}
 }
 
-// C receives once when the wait is over.
+// C returns a channel that is signaled when the wait ends.
 func (w *Waiter) C() <-chan struct{} { return w.wake }

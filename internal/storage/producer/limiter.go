@@ -7,23 +7,24 @@ import (
 )
 
 const (
-	EntryBytes      = 320     // what is kept of a producer, with its place among the others
-	MaxPerPartition = 1 << 16 // producers that one log remembers: each segment's snapshot names them
-	sampleSize      = 8       // at other logs, for one that remembers more than its share
+	EntryBytes      = 320     // estimated memory per producer, including its map entry
+	MaxPerPartition = 1 << 16 // bounds the snapshot written for each segment
+	sampleSize      = 8       // partitions examined per eviction
 )
 
-// census keeps the producers that all logs remember at a bound: ids cost whoever
-// makes them up nothing. Beyond it those that were silent for longest are
-// forgotten: of the log that a new one came to if it has more than its share, else
-// of another that has. So who fills a log with producers loses those, not other
-// people's.
+// Limiter bounds the number of producers across all partitions, since clients can invent
+// producer IDs freely. It evicts the least recent writer of a partition that has at
+// least the average number, so flooding one partition does not evict the producers of
+// others. An evicted producer is treated as expired.
+//
+// A Limiter is safe for concurrent use.
 type Limiter struct {
 	capacity int64
 
-	n atomic.Int64 // producers of all logs
+	n atomic.Int64 // producers in all states
 
 	mu     sync.Mutex
-	states []*State // that remember any; each knows its place
+	states []*State // non-empty states, indexed by State.slot
 	cursor int
 }
 
@@ -33,8 +34,8 @@ func NewLimiter(budget int64) *Limiter { return &Limiter{capacity: budget / Entr
 // Len returns the number of producers tracked across all partitions.
 func (l *Limiter) Len() int64 { return l.n.Load() }
 
-// join counts a producer that p begins to remember, and has others forgotten for
-// it. The lock of p's log is held.
+// added counts a new producer in p and evicts others if necessary. The caller holds
+// p.mu.
 func (l *Limiter) added(p *State) {
 	if p.n.Add(1) == 1 {
 		l.register(p)
@@ -49,24 +50,24 @@ func (l *Limiter) added(p *State) {
 	}
 	victim := l.pickVictim(p, n)
 	if victim != p && victim != nil {
-		if victim.mu.TryLock() { // never waited for: it may want ours
+		if victim.mu.TryLock() { // blocking could deadlock with an eviction from p
 			defer victim.mu.Unlock()
 		} else {
 			victim = nil
 		}
 	}
-	if victim == nil && n > l.capacity+l.capacity/8 { // the others were busy again and again
+	if victim == nil && n > l.capacity+l.capacity/8 { // other partitions were repeatedly locked
 		victim = p
 	}
-	for range 2 { // one for this, and one that could not be forgotten before
+	for range 2 { // the second eviction catches up on skipped ones
 		if victim != nil && l.n.Load() > l.capacity {
 			victim.evictOldest()
 		}
 	}
 }
 
-// larger gives a log that remembers no less than its share of n: p, or the largest
-// of some others that have more; nil when none of them has.
+// pickVictim returns p if it has at least the average share of n producers. Otherwise it
+// returns the largest above-average state in a sample, or nil.
 func (l *Limiter) pickVictim(p *State, n int64) (found *State) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -84,7 +85,7 @@ func (l *Limiter) pickVictim(p *State, n int64) (found *State) {
 	return found
 }
 
-// left counts some that p remembers no more.
+// removed subtracts n producers of p.
 func (l *Limiter) removed(p *State, n int64) {
 	l.n.Add(-n)
 	if p.n.Add(-n) == 0 {
@@ -99,7 +100,7 @@ func (l *Limiter) register(p *State) {
 	l.states = append(l.states, p)
 }
 
-// leave puts the last in the place of one that goes.
+// unregister moves the last state into the slot of p.
 func (l *Limiter) unregister(p *State) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -6,8 +6,7 @@ import (
 	"hash/crc32"
 )
 
-// The layout of a .snapshot, of which Kafka reads the first part and skips the
-// second; the checksum covers both.
+// The snapshot format is described in the package comment.
 const (
 	snapshotVersion = 1
 	snapshotHead    = 2 + 4 + 4                        // version, checksum, count
@@ -17,11 +16,11 @@ const (
 )
 
 var (
-	errSnapshot = errors.New("the producer snapshot is damaged")
+	errSnapshot = errors.New("corrupt producer snapshot")
 	castagnoli  = crc32.MakeTable(crc32.Castagnoli)
 )
 
-// encode gives the bytes of a snapshot.
+// Snapshot serializes the state for Restore.
 func (p *State) Snapshot() []byte {
 	out := make([]byte, 0, snapshotHead+4+len(p.byID)*(snapshotEntry+1+olderEntry))
 	out = binary.BigEndian.AppendUint16(out, snapshotVersion)
@@ -43,8 +42,7 @@ func (p *State) Snapshot() []byte {
 	return out
 }
 
-// encodeOlder adds the batches before each producer's last, in the same order
-// of producers.
+// encodeOlder appends the second part: all but the last batch of each producer.
 func (p *State) encodeOlder(out []byte) []byte {
 	out = binary.BigEndian.AppendUint32(out, olderMagic)
 	for e := p.oldest; e != nil; e = e.newer {
@@ -66,7 +64,7 @@ func VerifySnapshot(snapshot []byte) error {
 	return err
 }
 
-// decodeProducers reads a snapshot, Kafka's or ours, at now in ms.
+// decodeSnapshot parses a snapshot and sets each producer's lastSeen to now.
 func decodeSnapshot(raw []byte, now int64) ([]*entry, error) {
 	if len(raw) < snapshotHead || binary.BigEndian.Uint16(raw) != snapshotVersion ||
 		binary.BigEndian.Uint32(raw[2:]) != crc32.Checksum(raw[6:], castagnoli) {
@@ -102,7 +100,7 @@ func decodeEntry(raw []byte) *entry {
 
 func decodeOlder(raw []byte, list []*entry) error {
 	if len(raw) < 4 || binary.BigEndian.Uint32(raw) != olderMagic {
-		return nil // Kafka's own
+		return nil // Kafka's snapshots have no second part
 	}
 	raw = raw[4:]
 	for _, e := range list {

@@ -12,8 +12,8 @@ import (
 	"kaasd/internal/storage"
 )
 
-// remembered is how many batches of a producer are known again: as many as a
-// producer may have in flight.
+// RetainedBatches is the number of batches kept per producer to detect retries. It
+// equals the maximum number of in-flight requests.
 const RetainedBatches = 5
 
 // Batch describes a stored batch of an idempotent producer.
@@ -23,18 +23,18 @@ type Batch struct {
 	Timestamp                   int64 // MaxTimestamp, Unix ms
 }
 
-// producer is what a log knows of one producer id (KIP-98, KIP-360).
+// entry is the state of one producer ID.
 type entry struct {
 	id       int64
 	epoch    int16
-	n        int // of batches
+	n        int // batches in use
 	batches  [RetainedBatches]Batch
-	lastSeen int64 // when it last wrote, or when the log was opened, ms
+	lastSeen int64 // time of the last write or of loading, Unix ms
 
-	older, newer *entry // in the order in which they wrote last
+	older, newer *entry // list ordered by last write
 }
 
-// last is the newest batch; n is above zero.
+// last returns the newest batch. There must be one.
 func (p *entry) last() Batch { return p.batches[p.n-1] }
 
 func (p *entry) push(q Batch) {
@@ -46,16 +46,16 @@ func (p *entry) push(q Batch) {
 	p.n++
 }
 
-// producers is the producer state of one log: a batch is judged, written, and
-// then taken.
+// State is the producer state of one partition. Call Check before writing a batch and
+// Apply afterwards.
 type State struct {
 	byID           map[int64]*entry
-	oldest, newest *entry // who has been silent for longest, and who wrote last
+	oldest, newest *entry // ends of the list ordered by last write
 
 	limiter *Limiter
-	mu      *sync.Mutex  // the log's, under which all but n and place is
+	mu      *sync.Mutex  // the owner's lock; guards all fields except n and slot
 	n       atomic.Int64 // len(byID)
-	slot    int          // in the census, under its lock
+	slot    int          // index in Limiter.states, guarded by Limiter.mu
 }
 
 // NewState returns an empty State that counts against limiter. The caller must hold
@@ -64,8 +64,8 @@ func NewState(limiter *Limiter, mu *sync.Mutex) *State {
 	return &State{byID: map[int64]*entry{}, limiter: limiter, mu: mu}
 }
 
-// judge says whether a batch may be appended: a duplicate is given with the
-// place of the first one.
+// Check validates the producer epoch and sequence of b. For a retry it returns the
+// original batch. An unknown producer may start at any sequence.
 func (p *State) Check(b record.Batch) (dup Batch, isDup bool, err error) {
 	if b.Transactional() {
 		return dup, false, kafka.Errorf(kafka.InvalidTxnState, "producer %d has no transaction open on this partition", b.ProducerID())
@@ -81,7 +81,7 @@ func (p *State) Check(b record.Batch) (dup Batch, isDup bool, err error) {
 	case epoch > e.epoch && first == 0:
 		return dup, false, nil
 	case epoch > e.epoch:
-		return dup, false, kafka.Errorf(kafka.OutOfOrderSequenceNumber, "producer %d begins epoch %d with sequence %d, not 0", b.ProducerID(), epoch, first)
+		return dup, false, kafka.Errorf(kafka.OutOfOrderSequenceNumber, "producer %d starts epoch %d with sequence %d, expected 0", b.ProducerID(), epoch, first)
 	}
 	for _, q := range e.batches[:e.n] {
 		if q.FirstSequence == first && q.LastSequence == b.LastSequence() {
@@ -89,16 +89,16 @@ func (p *State) Check(b record.Batch) (dup Batch, isDup bool, err error) {
 		}
 	}
 	if want := nextSequence(e.last().LastSequence); first != want {
-		return dup, false, kafka.Errorf(kafka.OutOfOrderSequenceNumber, "producer %d sent sequence %d, %d is next", b.ProducerID(), first, want)
+		return dup, false, kafka.Errorf(kafka.OutOfOrderSequenceNumber, "producer %d sent sequence %d, expected %d", b.ProducerID(), first, want)
 	}
 	return dup, false, nil
 }
 
-// following is the sequence after s; they wrap to 0 after 2^31-1.
+// nextSequence returns s+1, wrapping to 0 after 2^31-1.
 func nextSequence(s int32) int32 { return int32((int64(s) + 1) & 0x7fffffff) }
 
-// take notes a batch that is in the log, stamped. now is in ms: the records'
-// own timestamps may be of any age and do not say that a producer is silent.
+// Apply records a stored batch, whose offsets must be assigned. Expiration counts from
+// now, in Unix ms, because record timestamps can have any age.
 func (p *State) Apply(b record.Batch, now int64) {
 	if b.ProducerID() < 0 {
 		return
@@ -121,14 +121,13 @@ func (p *State) Apply(b record.Batch, now int64) {
 	}
 }
 
-// enter notes a producer that is linked already: it is the last to be forgotten for
-// its own coming.
+// insert adds e, which must already be linked so that it is not evicted itself.
 func (p *State) insert(e *entry) {
 	p.byID[e.id] = e
 	p.limiter.added(p)
 }
 
-// link puts known at the end, behind all who wrote earlier.
+// link appends e as the most recent writer.
 func (p *State) link(e *entry) {
 	e.older, e.newer = p.newest, nil
 	if p.newest == nil {
@@ -153,7 +152,7 @@ func (p *State) unlink(e *entry) {
 	e.older, e.newer = nil, nil
 }
 
-// forgetOldest forgets who has been silent for longest, but nobody who is alone.
+// evictOldest evicts the least recent writer, unless it is the only one.
 func (p *State) evictOldest() {
 	if p.oldest != p.newest {
 		p.evict(p.oldest)
@@ -166,7 +165,7 @@ func (p *State) evict(e *entry) {
 	p.limiter.removed(p, 1)
 }
 
-// clear forgets all of them.
+// Clear removes all producers and releases their share of the Limiter.
 func (p *State) Clear() {
 	if n := int64(len(p.byID)); n > 0 {
 		clear(p.byID)
@@ -175,8 +174,8 @@ func (p *State) Clear() {
 	}
 }
 
-// restore takes what a snapshot says, as far as there is room: those who wrote last
-// stay.
+// Restore loads a snapshot at time now, in Unix ms. If it exceeds the limits, the most
+// recent writers are kept. A corrupt snapshot changes nothing.
 func (p *State) Restore(snapshot []byte, now int64) error {
 	list, err := decodeSnapshot(snapshot, now)
 	if err != nil {
@@ -184,7 +183,7 @@ func (p *State) Restore(snapshot []byte, now int64) error {
 	}
 	slices.SortFunc(list, func(a, b *entry) int { return cmp.Compare(a.last().NextOffset, b.last().NextOffset) })
 	for _, e := range list[max(len(list)-MaxPerPartition, 0):] {
-		if p.byID[e.id] == nil { // a snapshot of ours names nobody twice
+		if p.byID[e.id] == nil { // ignore duplicate IDs
 			p.link(e)
 			p.insert(e)
 		}
@@ -192,7 +191,7 @@ func (p *State) Restore(snapshot []byte, now int64) error {
 	return nil
 }
 
-// expire forgets the producers that were silent for longer than age.
+// Expire removes the producers that have been idle for longer than age.
 func (p *State) Expire(now time.Time, age time.Duration) {
 	limit := now.Add(-age).UnixMilli()
 	for p.oldest != nil && p.oldest.lastSeen < limit {
@@ -200,7 +199,7 @@ func (p *State) Expire(now time.Time, age time.Duration) {
 	}
 }
 
-// list is what is known of each producer, in order of the ids.
+// List returns the producers, sorted by ID.
 func (p *State) List() []storage.Producer {
 	list := make([]storage.Producer, 0, len(p.byID))
 	for id, e := range p.byID {

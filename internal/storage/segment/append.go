@@ -17,11 +17,11 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// Append writes one batch at the log's end.
+// Append implements storage.Log.
 func (l *Log) Append(b record.Batch, now time.Time) (storage.Appended, error) {
 	defer fatal.OnPanic()
-	if l.store.files.crowded() && !l.isOpen() {
-		l.store.relieve()
+	if l.store.files.atHardLimit() && !l.isOpen() {
+		l.store.reclaimDescriptor()
 	}
 	l.mu.Lock()
 	grown := int64(0)
@@ -29,13 +29,13 @@ func (l *Log) Append(b record.Batch, now time.Time) (storage.Appended, error) {
 	mustSync := err == nil && l.reachedFlushMessages()
 	l.mu.Unlock()
 	if grown > 0 {
-		l.waits.grew(grown)
+		l.waiters.grew(grown)
 	}
 	if mustSync {
 		return a, l.Sync(context.Background())
 	}
 	if err == nil && l.cfg.Load().Flush == storage.FlushAlways && a.NextOffset > l.hw.Load() {
-		l.commit.kick(l)
+		l.commit.schedule(l)
 	}
 	return a, err
 }
@@ -44,10 +44,11 @@ func (l *Log) Append(b record.Batch, now time.Time) (storage.Appended, error) {
 // flush mode would not do anyway. The caller holds mu.
 func (l *Log) reachedFlushMessages() bool {
 	cfg := l.cfg.Load()
-	return cfg.FlushMessages > 0 && cfg.Flush != storage.FlushAlways && l.end.Load()-l.recovery >= cfg.FlushMessages
+	return cfg.FlushMessages > 0 && cfg.Flush != storage.FlushAlways && l.end.Load()-l.recoveryPoint >= cfg.FlushMessages
 }
 
-// append needs mu. grown is what became visible, in bytes.
+// append stores b and sets grown to the number of bytes that became visible. The caller
+// holds mu.
 func (l *Log) append(b record.Batch, now time.Time, grown *int64) (storage.Appended, error) {
 	if err := l.readyLocked(); err != nil {
 		return storage.Appended{}, err
@@ -69,9 +70,9 @@ func (l *Log) append(b record.Batch, now time.Time, grown *int64) (storage.Appen
 	if err := l.write(b, now, cfg); err != nil {
 		return storage.Appended{}, err
 	}
-	l.took(b, now, cfg)
+	l.applyAppend(b, now, cfg)
 	if cfg.Flush != storage.FlushAlways {
-		l.show(b.NextOffset(), l.segments())
+		l.advanceHW(b.NextOffset(), l.segments())
 		*grown = int64(len(b))
 	}
 	if list := l.segments(); len(list) > 1 && list[len(list)-1].base == b.BaseOffset() {
@@ -92,22 +93,22 @@ func (l *Log) duplicate(dup producer.Batch, cfg *storage.Config) storage.Appende
 	return a
 }
 
-// write puts the batch behind the last one, or leaves everything as it was.
+// write writes b after the last batch. On failure it leaves no partial batch.
 func (l *Log) write(b record.Batch, now time.Time, cfg *storage.Config) error {
-	if err := l.store.disk.take(int64(len(b)), now, cfg.Strict); err != nil {
-		return l.refuse(err)
+	if err := l.store.disk.allocate(int64(len(b)), now, cfg.Strict); err != nil {
+		return l.appendError(err)
 	}
 	if cfg.AppendTime {
 		b.StampAppendTime(now.UnixMilli())
 	}
-	seg, err := l.room(b, now, cfg)
+	seg, err := l.segmentFor(b, now, cfg)
 	if err != nil {
-		return l.refuse(err)
+		return l.appendError(err)
 	}
 	b.Stamp(l.end.Load(), l.store.epoch)
 	file, err := seg.acquire()
 	if err != nil {
-		return l.refuse(err)
+		return l.appendError(err)
 	}
 	defer seg.release()
 	n, err := file.WriteAt(b, seg.size.Load())
@@ -115,16 +116,16 @@ func (l *Log) write(b record.Batch, now time.Time, cfg *storage.Config) error {
 		return nil
 	}
 	if n > 0 {
-		if cutting := file.Truncate(seg.size.Load()); cutting != nil {
-			return l.breakDown("truncate", errors.Join(err, cutting))
+		if truncateErr := file.Truncate(seg.size.Load()); truncateErr != nil {
+			return l.failPermanently("truncate", errors.Join(err, truncateErr))
 		}
 	}
-	return l.refuse(err)
+	return l.appendError(err)
 }
 
-// refuse reports why an append was not done. A full disk is told once until
-// an append succeeds again.
-func (l *Log) refuse(err error) error {
+// appendError logs a failed write and returns the error for the client. A full disk is
+// logged once until an append succeeds again. The caller holds mu.
+func (l *Log) appendError(err error) error {
 	if f := l.failed.Load(); f != nil {
 		return f.err
 	}
@@ -132,28 +133,29 @@ func (l *Log) refuse(err error) error {
 		return l.report("append", err)
 	}
 	l.store.metrics.errors.WithLabelValues("full").Inc()
-	if !l.full {
-		l.full = true
+	if !l.warnedFull {
+		l.warnedFull = true
 		l.warnFull(err)
 	}
 	return kafka.Hide(kafka.KafkaStorageError, err)
 }
 
 func (l *Log) warnFull(err error) {
-	var e *noRoom
-	if !errors.As(err, &e) {
-		l.logger().Warn("writes are refused and reading goes on: the disk is full (make room on it)", zap.String("dir", l.store.o.Dir), zap.Error(err))
+	var e *reserveError
+	if !errors.As(err, &e) || e.reserve == 0 {
+		l.logger().Warn("rejecting writes: the disk is full (free disk space; with data.dir=:memory:, delete records or raise memory.limit)", zap.String("dir", l.store.o.Dir), zap.Error(err))
 		return
 	}
-	l.logger().Warn("writes are refused and reading goes on: free space is down to log.disk.reserve (make room on the disk, or lower the reserve)",
+	l.logger().Warn("rejecting writes: free space has reached log.disk.reserve (free disk space or lower the reserve)",
 		zap.String("dir", l.store.o.Dir), zap.Int64("free_bytes", e.free), zap.Int64("reserve_bytes", e.reserve), zap.Int64("write_bytes", e.need))
 }
 
-// took notes a batch that is written.
-func (l *Log) took(b record.Batch, now time.Time, cfg *storage.Config) {
+// applyAppend updates the index, producer state and offsets for a written batch. The
+// caller holds mu.
+func (l *Log) applyAppend(b record.Batch, now time.Time, cfg *storage.Config) {
 	seg := l.last()
 	if seg.size.Load() == 0 {
-		l.begun = b.MaxTimestamp()
+		l.firstTimestamp = b.MaxTimestamp()
 	}
 	seg.idxMu.Lock()
 	l.active.add(b, seg.size.Load(), cfg.IndexIntervalBytes)
@@ -167,46 +169,46 @@ func (l *Log) took(b record.Batch, now time.Time, cfg *storage.Config) {
 	if cfg.Flush != storage.FlushOS {
 		seg.pin(true)
 	}
-	l.full, l.grew, l.complain = false, true, ""
+	l.warnedFull, l.indexDirty, l.lastError = false, true, ""
 	seg.size.Add(int64(len(b)))
 	seg.next.Store(b.NextOffset())
 	l.end.Store(b.NextOffset())
-	l.store.note(l)
+	l.store.markDirty(l)
 }
 
-// addEpoch needs mu.
+// addEpoch records the first offset of a leader epoch. The caller holds mu.
 func (l *Log) addEpoch(epoch int32, start int64) {
 	e := l.epochs.Load().with(epoch, start)
 	l.epochs.Store(&e)
-	l.unsaved = true
+	l.epochsDirty = true
 }
 
-// show moves what readers may take of the files, then the high watermark: who
-// has seen the mark finds all below it. It needs mu.
-func (l *Log) show(hw int64, list []*segment) {
+// advanceHW makes all written bytes visible and then raises the high watermark, so a
+// reader that sees the new value finds every batch below it. The caller holds mu.
+func (l *Log) advanceHW(hw int64, list []*segment) {
 	if hw <= l.hw.Load() {
 		return
 	}
 	for i := len(list) - 1; i >= 0 && list[i].visible.Load() != list[i].size.Load(); i-- {
-		list[i].show(list[i].size.Load(), list[i].next.Load())
+		list[i].setVisible(list[i].size.Load(), list[i].next.Load())
 	}
 	l.hw.Store(hw)
 }
 
-// room gives the segment that the batch goes to, a new one if it must.
-func (l *Log) room(b record.Batch, now time.Time, cfg *storage.Config) (*segment, error) {
+// segmentFor returns the segment to write b to, rolling if necessary.
+func (l *Log) segmentFor(b record.Batch, now time.Time, cfg *storage.Config) (*segment, error) {
 	seg := l.last()
 	if seg == nil {
-		return l.begin(l.end.Load(), now)
+		return l.createSegment(l.end.Load(), now)
 	}
 	if l.mustRoll(seg, b, now, cfg) {
 		return l.roll(now)
 	}
-	return seg, l.makeFolder(l.state)
+	return seg, l.ensureDir(l.state)
 }
 
-// mustRoll says whether the active segment is full, or so old that the batch
-// must go to a new one. Its age is counted in the records' time, as Kafka does.
+// mustRoll reports whether b would exceed the segment's size, offset range or age. As in
+// Kafka, age is measured in record time when there are timestamps.
 func (l *Log) mustRoll(seg *segment, b record.Batch, now time.Time, cfg *storage.Config) bool {
 	size := seg.size.Load()
 	if size == 0 {
@@ -220,55 +222,55 @@ func (l *Log) mustRoll(seg *segment, b record.Batch, now time.Time, cfg *storage
 		return false
 	}
 	age := now.Sub(l.opened)
-	if ts := b.MaxTimestamp(); l.begun >= 0 && ts >= 0 {
-		return ts-l.begun > cfg.SegmentAge.Milliseconds()
+	if ts := b.MaxTimestamp(); l.firstTimestamp >= 0 && ts >= 0 {
+		return ts-l.firstTimestamp > cfg.SegmentAge.Milliseconds()
 	}
 	return age > cfg.SegmentAge
 }
 
-// roll seals the active segment and begins the next one. It needs mu.
+// roll seals the active segment and starts a new one. The caller holds mu.
 func (l *Log) roll(now time.Time) (*segment, error) {
 	seg, idx := l.last(), l.active
-	next, err := l.begin(l.end.Load(), now)
+	next, err := l.createSegment(l.end.Load(), now)
 	if err != nil {
 		return nil, err
 	}
 	l.pending = append(l.pending, sealed{seg, idx, l.snapshot()})
 	l.store.indexes.put(seg, idx)
 	seg.seal()
-	l.store.note(l)
+	l.store.markDirty(l)
 	return next, nil
 }
 
-// owedSnapshots is how many bytes of snapshots may wait for a sync.
-const owedSnapshots = 16 << 20
+// maxPendingSnapshotBytes bounds a log's producer snapshots that await a sync.
+const maxPendingSnapshotBytes = 16 << 20
 
-// snapshot is what goes with a segment that ends now; nil where many wait for a
-// slow disk: without it a start reads more. It needs mu.
+// snapshot returns the producer snapshot for a roll, or nil if too many are waiting for
+// a slow disk. A skipped snapshot only lengthens recovery. The caller holds mu.
 func (l *Log) snapshot() []byte {
-	owed := 0
+	pendingBytes := 0
 	for _, s := range l.pending {
-		owed += len(s.snapshot)
+		pendingBytes += len(s.snapshot)
 	}
-	if owed > owedSnapshots {
+	if pendingBytes > maxPendingSnapshotBytes {
 		return nil
 	}
 	return l.producers.Snapshot()
 }
 
-// begin makes the file of a segment, and the folder when there is none. It
-// needs mu.
-func (l *Log) begin(base int64, now time.Time) (*segment, error) {
-	if err := l.makeFolder(l.state); err != nil {
+// createSegment adds an empty active segment, creating the partition directory if
+// necessary. The caller holds mu.
+func (l *Log) createSegment(base int64, now time.Time) (*segment, error) {
+	if err := l.ensureDir(l.state); err != nil {
 		return nil, err
 	}
 	seg := l.store.newSegment(l.dir(), base)
 	if _, err := seg.acquire(); err != nil {
-		return nil, fmt.Errorf("begin a segment: %w", err)
+		return nil, fmt.Errorf("create segment: %w", err)
 	}
 	seg.release()
 	seg.live = newIndex(base)
-	l.active, l.begun, l.opened, l.names = seg.live, -1, now, true
+	l.active, l.firstTimestamp, l.opened, l.dirDirty = seg.live, -1, now, true
 	list := l.segments()
 	l.setSegments(append(list[:len(list):len(list)], seg))
 	return seg, nil

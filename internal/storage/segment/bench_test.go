@@ -16,8 +16,8 @@ import (
 
 var benchSizes = map[string]int{"1KiB": 1 << 10, "64KiB": 64 << 10, "1MiB": 1 << 20}
 
-// sized is a batch of about that many bytes.
-func sized(size int) record.Batch {
+// batchOfSize returns a batch of about size bytes.
+func batchOfSize(size int) record.Batch {
 	b := record.NewBuilder(record.None)
 	for n := 0; n < size; n += 1024 {
 		b.Add(noon.UnixMilli(), nil, []byte(strings.Repeat("x", 1000)))
@@ -37,12 +37,12 @@ func benchLog(b *testing.B, flush storage.Flush) *Log {
 			b.Error(err)
 		}
 	})
-	c := plain()
+	c := defaultConfig()
 	c.Flush, c.SegmentBytes = flush, 256<<20
 	return openLog(b, s, c)
 }
 
-// trim keeps the disk from filling up, off the clock.
+// trim deletes old records with the timer stopped, to bound disk use.
 func trim(b *testing.B, l *Log) {
 	if l.Size() > 1<<30 {
 		b.StopTimer()
@@ -57,7 +57,7 @@ func BenchmarkAppend(b *testing.B) {
 	for name, size := range benchSizes {
 		b.Run(name, func(b *testing.B) {
 			l := benchLog(b, storage.FlushOS)
-			batch := sized(size)
+			batch := batchOfSize(size)
 			b.SetBytes(int64(len(batch)))
 			b.ReportAllocs()
 			for b.Loop() {
@@ -70,10 +70,10 @@ func BenchmarkAppend(b *testing.B) {
 	}
 }
 
-// BenchmarkAppendAlways is one writer that waits for its commit.
+// BenchmarkAppendAlways measures one writer that waits for each fsync.
 func BenchmarkAppendAlways(b *testing.B) {
 	l := benchLog(b, storage.FlushAlways)
-	batch := sized(64 << 10)
+	batch := batchOfSize(64 << 10)
 	b.SetBytes(int64(len(batch)))
 	b.ReportAllocs()
 	for b.Loop() {
@@ -88,8 +88,7 @@ func BenchmarkAppendAlways(b *testing.B) {
 	}
 }
 
-// BenchmarkRead is a reader in order, that asks for one batch, for 1 MiB, and
-// for batches of 1 KiB by the 64 KiB.
+// BenchmarkRead measures sequential reads.
 func BenchmarkRead(b *testing.B) {
 	tests := map[string]struct{ batch, ask int }{
 		"64KiB": {64 << 10, 80 << 10}, "1MiB": {1 << 20, 1200 << 10}, "64x1KiB": {1 << 10, 64 << 10},
@@ -98,7 +97,7 @@ func BenchmarkRead(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			l := benchLog(b, storage.FlushOS)
 			for range (64 << 20) / tt.batch {
-				if _, err := l.Append(sized(tt.batch), noon); err != nil {
+				if _, err := l.Append(batchOfSize(tt.batch), noon); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -123,14 +122,14 @@ func BenchmarkRead(b *testing.B) {
 	}
 }
 
-// BenchmarkStart is the opening of a data folder after a clean stop.
+// BenchmarkStart measures Open after a clean shutdown.
 func BenchmarkStart(b *testing.B) {
 	for _, partitions := range []int32{0, 10_000} {
 		b.Run(fmt.Sprint(partitions, " partitions"), func(b *testing.B) {
 			o := testOptions(vfs.OS(), b.TempDir())
 			s := openStore(b, o)
 			for p := range partitions {
-				l, err := s.Open(kafka.TopicPartition{Topic: "many", Partition: p}, ordersID, plain())
+				l, err := s.Open(kafka.TopicPartition{Topic: "many", Partition: p}, ordersID, defaultConfig())
 				if err != nil {
 					b.Fatal(err)
 				}
@@ -150,14 +149,14 @@ func BenchmarkStart(b *testing.B) {
 	}
 }
 
-// BenchmarkRecover is the start after a kill with 1 GiB that was not synced.
+// BenchmarkRecover measures Open after a kill with 1 GiB of unsynced data.
 func BenchmarkRecover(b *testing.B) {
 	o := testOptions(vfs.OS(), b.TempDir())
 	s := openStore(b, o)
-	c := plain()
+	c := defaultConfig()
 	c.Flush = storage.FlushOS
 	l := openLog(b, s, c)
-	part := sized(64 << 10)
+	part := batchOfSize(64 << 10)
 	for range 1 << 30 / len(part) {
 		if _, err := l.Append(part, noon); err != nil {
 			b.Fatal(err)
@@ -176,11 +175,11 @@ func BenchmarkRecover(b *testing.B) {
 	}
 }
 
-// BenchmarkLookup is ListOffsets by a timestamp in a log of sealed segments.
+// BenchmarkLookup measures timestamp lookups across sealed segments.
 func BenchmarkLookup(b *testing.B) {
 	o := testOptions(vfs.Memory(), "/data")
 	s := openStore(b, o)
-	c := plain()
+	c := defaultConfig()
 	c.SegmentBytes = 1 << 20
 	l := openLog(b, s, c)
 	for i := range 16_000 {

@@ -12,13 +12,11 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// from is one record of a producer.
-func from(id int64, sequence int32) record.Batch {
+func producerBatch(id int64, sequence int32) record.Batch {
 	return record.NewBuilder(record.None).Producer(id, 0, sequence).Add(noon.UnixMilli(), nil, []byte("x")).Batch()
 }
 
-// openPart opens a log of that many.
-func openPart(t *testing.T, s *Store, part int32, c storage.Config) *Log {
+func openPartition(t *testing.T, s *Store, part int32, c storage.Config) *Log {
 	t.Helper()
 	l, err := s.Open(kafka.TopicPartition{Topic: "orders", Partition: part}, ordersID, c)
 	if err != nil {
@@ -27,70 +25,67 @@ func openPart(t *testing.T, s *Store, part int32, c storage.Config) *Log {
 	return l.(*Log)
 }
 
-// knows says whether the log remembers a producer that sent sequence 0: then it
-// takes a retry for one.
-func knows(t *testing.T, l *Log, id int64) bool {
+// tracksProducer reports whether l detects a retry of the producer's sequence 0.
+func tracksProducer(t *testing.T, l *Log, id int64) bool {
 	t.Helper()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	_, known, err := l.producers.Check(from(id, 0))
+	_, known, err := l.producers.Check(producerBatch(id, 0))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return known
 }
 
-// TestProducersAreBounded: whoever makes up producers on one log or on many has
-// those forgotten that were silent for longest, and not those of others.
+// Flooding some partitions with producer IDs must not evict the producers of others.
 func TestProducersAreBounded(t *testing.T) {
-	const most = 80
+	const capacity = 80
 	for name, logs := range map[string]int32{"one log": 1, "some logs": 4} {
 		t.Run(name, func(t *testing.T) {
 			s := openStore(t, testOptions(vfs.Memory(), "/data"))
-			s.producers = producer.NewLimiter(most * producer.EntryBytes)
-			victim := openPart(t, s, 100, plain())
+			s.producers = producer.NewLimiter(capacity * producer.EntryBytes)
+			victim := openPartition(t, s, 100, defaultConfig())
 			for id := range int64(3) {
-				appendBatch(t, victim, from(id, 0))
+				appendBatch(t, victim, producerBatch(id, 0))
 			}
 			var last *Log
 			for id := range int64(1000) {
-				last = openPart(t, s, int32(id)%logs, plain())
-				appendBatch(t, last, from(id, 0))
+				last = openPartition(t, s, int32(id)%logs, defaultConfig())
+				appendBatch(t, last, producerBatch(id, 0))
 			}
 			for id := int64(3); id < 6; id++ {
-				appendBatch(t, victim, from(id, 0))
+				appendBatch(t, victim, producerBatch(id, 0))
 			}
-			if got := s.producers.Len(); got > most {
-				t.Errorf("%d producers are remembered, want %d", got, most)
+			if got := s.producers.Len(); got > capacity {
+				t.Errorf("tracking %d producers, want at most %d", got, capacity)
 			}
 			for id := range int64(6) {
-				if !knows(t, victim, id) {
-					t.Errorf("producer %d of another log is forgotten", id)
+				if !tracksProducer(t, victim, id) {
+					t.Errorf("producer %d of another partition was evicted", id)
 				}
 			}
-			if knows(t, last, 3) || !knows(t, last, 999) {
-				t.Error("not those that were silent for longest are forgotten")
+			if tracksProducer(t, last, 3) || !tracksProducer(t, last, 999) {
+				t.Error("eviction did not remove the least recent writers")
 			}
-			if a := appendBatch(t, openPart(t, s, 3%logs, plain()), from(3, 1)); a.Duplicate {
-				t.Errorf("a forgotten producer goes on: %+v", a)
+			if a := appendBatch(t, openPartition(t, s, 3%logs, defaultConfig()), producerBatch(3, 1)); a.Duplicate {
+				t.Errorf("append by an evicted producer = %+v, want no duplicate", a)
 			}
 			stop(t, s)
 		})
 	}
 }
 
-// TestProducersOfManyAtOnce: logs that have each other's producers forgotten do not
-// stand in each other's way.
-func TestProducersOfManyAtOnce(t *testing.T) {
-	const most, logs = 64, 8
+// Partitions that evict each other's producers must not deadlock.
+func TestConcurrentProducerEviction(t *testing.T) {
+	const capacity, logs = 64, 8
 	s := openStore(t, testOptions(vfs.Memory(), "/data"))
-	s.producers = producer.NewLimiter(most * producer.EntryBytes)
+	s.producers = producer.NewLimiter(capacity * producer.EntryBytes)
 	var g errgroup.Group
 	for part := range int32(logs) {
-		l := openPart(t, s, part, plain())
+		l := openPartition(t, s, part, defaultConfig())
 		g.Go(func() error {
 			for id := range int64(500) {
-				if _, err := l.Append(from(id, 0), noon); err != nil {
+				if _, err := l.Append(producerBatch(id, 0), noon); err != nil {
 					return err
 				}
 			}
@@ -104,25 +99,23 @@ func TestProducersOfManyAtOnce(t *testing.T) {
 	for _, l := range s.all() {
 		total += int64(len(l.producers.List()))
 	}
-	if got := s.producers.Len(); got != total || got > most+most/8+logs {
-		t.Errorf("%d producers are remembered, %d counted, want %d", total, got, most)
+	if got := s.producers.Len(); got != total || got > capacity+capacity/8+logs {
+		t.Errorf("limiter counts %d producers and the logs %d, want about %d", total, got, capacity)
 	}
 	stop(t, s)
 }
 
-// TestBoundHoldsAtStart: what a start reads is bounded alike, from a snapshot and
-// from the batches, and those who wrote last are known.
-func TestBoundHoldsAtStart(t *testing.T) {
-	const most = 50
+func TestProducerLimitAppliesDuringRecovery(t *testing.T) {
+	const capacity = 50
 	for name, size := range map[string]int64{"batches": 1 << 30, "snapshots": 2000} {
 		t.Run(name, func(t *testing.T) {
 			fsys := vfs.Memory()
 			s := openStore(t, testOptions(fsys, "/data"))
-			c := plain()
+			c := defaultConfig()
 			c.SegmentBytes = size
-			l := openPart(t, s, 0, c)
+			l := openPartition(t, s, 0, c)
 			for id := range int64(400) {
-				appendBatch(t, l, from(1000-id, 0))
+				appendBatch(t, l, producerBatch(1000-id, 0))
 			}
 			s.flush()
 			if err := s.checkpoint(); err != nil {
@@ -130,28 +123,27 @@ func TestBoundHoldsAtStart(t *testing.T) {
 			}
 			kill(s)
 			s = newStore(testOptions(fsys, "/data"), s.log)
-			s.producers, s.metrics = producer.NewLimiter(most*producer.EntryBytes), newMetrics(nil)
+			s.producers, s.metrics = producer.NewLimiter(capacity*producer.EntryBytes), newMetrics(nil)
 			if err := s.open(); err != nil {
 				t.Fatal(err)
 			}
-			l = openPart(t, s, 0, c)
-			if list, err := l.Producers(); err != nil || len(list) != most || list[0].ID != 601 {
-				t.Errorf("%d producers, %v", len(list), err)
+			l = openPartition(t, s, 0, c)
+			if list, err := l.Producers(); err != nil || len(list) != capacity || list[0].ID != 601 {
+				t.Errorf("got %d producers, %v; want the 50 most recent", len(list), err)
 			}
-			if got := s.producers.Len(); got != most {
-				t.Errorf("counted %d", got)
+			if got := s.producers.Len(); got != capacity {
+				t.Errorf("limiter counts %d producers, want 50", got)
 			}
 		})
 	}
 }
 
-// TestDeletedProducersAreNotCounted: a log that goes, and silence, make room.
 func TestDeletedProducersAreNotCounted(t *testing.T) {
 	s := openStore(t, testOptions(vfs.Memory(), "/data"))
 	for part := range int32(3) {
-		l := openPart(t, s, part, plain())
-		appendBatch(t, l, from(1, 0))
-		appendBatch(t, l, from(2, 0))
+		l := openPartition(t, s, part, defaultConfig())
+		appendBatch(t, l, producerBatch(1, 0))
+		appendBatch(t, l, producerBatch(2, 0))
 		if part == 2 {
 			l.retain(t.Context(), noon.Add(25*s.o.ProducerExpiry))
 		}

@@ -11,7 +11,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// The checkpoint: a line for each log between a title and a checksum.
+// The checkpoint format is described in the package comment.
 const (
 	checkpointFile  = "checkpoint"
 	checkpointTitle = "kaasd checkpoint 1"
@@ -20,30 +20,29 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-var errCheckpoint = errors.New("the checkpoint is damaged")
+var errCheckpoint = errors.New("corrupt checkpoint")
 
-// mark is what the checkpoint says about one log.
-type mark struct {
-	id       kafka.TopicID
-	tp       kafka.TopicPartition
-	start    int64 // log start offset
-	recovery int64 // everything below was synced and needs no check
-	end      int64
-	size     int64 // of the active file, in bytes
-	epoch    int32 // of the last batch; -1: no batch
-	bytes    int64 // of all segments
-	oldest   int64 // newest timestamp of the first segment, ms; -1 unknown
-	bases    []int64
+// checkpointEntry is the checkpointed state of one log.
+type checkpointEntry struct {
+	id            kafka.TopicID
+	tp            kafka.TopicPartition
+	start         int64 // log start offset
+	recoveryPoint int64 // recovery point: all earlier records are synced
+	end           int64
+	size          int64 // bytes in the active segment
+	epoch         int32 // leader epoch of the last batch, or -1
+	bytes         int64 // bytes in all segments
+	oldest        int64 // largest timestamp in the first segment, Unix ms; -1 if unknown
+	bases         []int64
 }
 
-// settled says whether everything was synced.
-func (m *mark) settled() bool { return m.recovery == m.end }
+func (m *checkpointEntry) fullySynced() bool { return m.recoveryPoint == m.end }
 
-func encodeCheckpoint(marks []*mark) []byte {
+func encodeCheckpoint(entries []*checkpointEntry) []byte {
 	var out bytes.Buffer
 	fmt.Fprintln(&out, checkpointTitle)
-	for _, m := range marks {
-		fmt.Fprintf(&out, "%s\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t", m.id, m.tp, m.start, m.recovery, m.end, m.size, m.epoch, m.bytes, m.oldest)
+	for _, m := range entries {
+		fmt.Fprintf(&out, "%s\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t", m.id, m.tp, m.start, m.recoveryPoint, m.end, m.size, m.epoch, m.bytes, m.oldest)
 		for i, base := range m.bases {
 			if i > 0 {
 				out.WriteByte(',')
@@ -56,7 +55,7 @@ func encodeCheckpoint(marks []*mark) []byte {
 	return out.Bytes()
 }
 
-func decodeCheckpoint(raw []byte) ([]*mark, error) {
+func decodeCheckpoint(raw []byte) ([]*checkpointEntry, error) {
 	const tail = len("crc32c 00000000\n")
 	if len(raw) < tail {
 		return nil, errCheckpoint
@@ -69,18 +68,18 @@ func decodeCheckpoint(raw []byte) ([]*mark, error) {
 	if title != checkpointTitle {
 		return nil, fmt.Errorf("%w: title %q", errCheckpoint, title)
 	}
-	var marks []*mark
+	var entries []*checkpointEntry
 	for line := range strings.Lines(rest) {
-		m, err := decodeMark(strings.TrimSuffix(line, "\n"))
+		m, err := decodeEntry(strings.TrimSuffix(line, "\n"))
 		if err != nil {
 			return nil, err
 		}
-		marks = append(marks, m)
+		entries = append(entries, m)
 	}
-	return marks, nil
+	return entries, nil
 }
 
-func decodeMark(line string) (*mark, error) {
+func decodeEntry(line string) (*checkpointEntry, error) {
 	fields := strings.Split(line, "\t")
 	if len(fields) != 10 {
 		return nil, fmt.Errorf("%w: %d fields", errCheckpoint, len(fields))
@@ -89,13 +88,13 @@ func decodeMark(line string) (*mark, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errCheckpoint, err)
 	}
-	m := &mark{id: id}
+	m := &checkpointEntry{id: id}
 	var ok bool
-	if m.tp, ok = parseFolder(fields[1]); !ok {
-		return nil, fmt.Errorf("%w: folder %q", errCheckpoint, fields[1])
+	if m.tp, ok = parsePartitionDir(fields[1]); !ok {
+		return nil, fmt.Errorf("%w: partition %q", errCheckpoint, fields[1])
 	}
 	var epoch int64
-	for i, into := range []*int64{&m.start, &m.recovery, &m.end, &m.size, &epoch, &m.bytes, &m.oldest} {
+	for i, into := range []*int64{&m.start, &m.recoveryPoint, &m.end, &m.size, &epoch, &m.bytes, &m.oldest} {
 		if *into, err = strconv.ParseInt(fields[2+i], 10, 64); err != nil {
 			return nil, fmt.Errorf("%w: %w", errCheckpoint, err)
 		}
@@ -113,8 +112,8 @@ func decodeMark(line string) (*mark, error) {
 	return m, nil
 }
 
-// parseFolder splits the name of a partition's folder.
-func parseFolder(name string) (kafka.TopicPartition, bool) {
+// parsePartitionDir parses a directory name of the form <topic>-<partition>.
+func parsePartitionDir(name string) (kafka.TopicPartition, bool) {
 	dash := strings.LastIndexByte(name, '-')
 	if dash < 0 {
 		return kafka.TopicPartition{}, false

@@ -11,53 +11,52 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// committer syncs one log for all who wait: while a sync runs, those who come
-// gather for the next, so that one sync serves everybody who wrote before it
-// began.
+// committer implements group commit for one log. Callers that arrive during an fsync
+// share the next one.
 type committer struct {
 	mu      sync.Mutex
-	running bool   // a goroutine is at work
-	wanted  bool   // another sync is due
-	now     *round // under way
-	next    *round // gathering; nil: nobody waits
+	running bool   // the run goroutine exists
+	wanted  bool   // another sync is needed
+	current *round // in progress, or nil
+	next    *round // collecting waiters, or nil
 }
 
-// round is one sync and those who wait for it.
+// round is one group commit.
 type round struct {
-	target int64 // it covers everything below
+	target int64 // the sync covers all offsets below this
 	done   chan struct{}
 	err    error
 }
 
-// kick makes sure that a sync begins after this call.
-func (c *committer) kick(l *Log) {
+// schedule ensures that a sync starts after this call.
+func (c *committer) schedule(l *Log) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.wanted = true
-	if !c.running && l.store.begin() {
+	if !c.running && l.store.startTask() {
 		c.running = true
-		go c.work(l)
+		go c.run(l)
 	}
 }
 
-// join gives the round that covers offset.
+// join returns a round that covers offset.
 func (c *committer) join(l *Log, offset int64) *round {
 	c.mu.Lock()
-	if c.now != nil && c.now.target >= offset {
+	if c.current != nil && c.current.target >= offset {
 		defer c.mu.Unlock()
-		return c.now
+		return c.current
 	}
 	if c.next == nil {
 		c.next = &round{done: make(chan struct{})}
 	}
 	r := c.next
 	c.mu.Unlock()
-	c.kick(l)
+	c.schedule(l)
 	return r
 }
 
-func (c *committer) work(l *Log) {
-	defer l.store.ended()
+func (c *committer) run(l *Log) {
+	defer l.store.endTask()
 	for {
 		c.mu.Lock()
 		if !c.wanted {
@@ -70,12 +69,12 @@ func (c *committer) work(l *Log) {
 			r = &round{done: make(chan struct{})}
 		}
 		r.target = l.end.Load()
-		c.now, c.next, c.wanted = r, nil, false
+		c.current, c.next, c.wanted = r, nil, false
 		c.mu.Unlock()
 
 		r.err = l.sync(true)
 		c.mu.Lock()
-		c.now = nil
+		c.current = nil
 		c.mu.Unlock()
 		close(r.done)
 	}
@@ -99,7 +98,7 @@ func (l *Log) Sync(ctx context.Context) error {
 	return l.awaitSync(ctx, end, func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		return l.recovery >= end
+		return l.recoveryPoint >= end
 	})
 }
 
@@ -114,8 +113,8 @@ func (l *Log) awaitSync(ctx context.Context, offset int64, done func() bool) err
 		r := l.commit.join(l, offset)
 		select {
 		case <-r.done:
-			if errors.Is(r.err, vfs.ErrDescriptors) && (tries < shortTries || l.cfg.Load().Strict) {
-				l.pause(ctx)
+			if errors.Is(r.err, vfs.ErrDescriptors) && (tries < maxDescriptorRetries || l.cfg.Load().Strict) {
+				l.backOff(ctx)
 				continue
 			}
 			if r.err != nil {
@@ -133,12 +132,12 @@ func (l *Log) awaitSync(ctx context.Context, offset int64, done func() bool) err
 	return nil
 }
 
-// pause is what lies between two tries for want of descriptors.
-func (l *Log) pause(ctx context.Context) {
-	rest := time.NewTimer(shortPause)
-	defer rest.Stop()
+// backOff sleeps before a retry.
+func (l *Log) backOff(ctx context.Context) {
+	timer := time.NewTimer(descriptorRetryDelay)
+	defer timer.Stop()
 	select {
-	case <-rest.C:
+	case <-timer.C:
 	case <-l.store.stopped:
 	case <-ctx.Done():
 	}

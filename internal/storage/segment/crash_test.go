@@ -18,16 +18,15 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// diary is what a run on a file system that may be cut at any moment tried and
-// was told.
-type diary struct {
+// workload records what was attempted and acknowledged before a crash.
+type workload struct {
 	flush   storage.Flush
-	tried   int   // records, one a batch: record i has offset i and sequence i
-	acked   int64 // everything below was acknowledged
-	start   int64 // DeleteRecords was acknowledged for it
-	asked   int64 // DeleteRecords was asked for it
+	tried   int   // attempted batches; batch i has one record with offset and sequence i
+	acked   int64 // end of the acknowledged records
+	start   int64 // last acknowledged DeleteRecords offset
+	asked   int64 // last attempted DeleteRecords offset
 	deleted bool  // the other topic's deletion was acknowledged
-	stops   int   // clean stops that were told
+	stops   int   // completed clean shutdowns
 }
 
 const producerID = 77
@@ -37,33 +36,32 @@ var (
 	otherID = kafka.TopicID{7}
 )
 
-// numbered is a batch; some lie across two sectors, with the header in the first.
+// numbered returns batch i, padded so that some batches span two sectors.
 func numbered(i int) record.Batch {
 	long := record.Header{Key: "padding", Value: bytes.Repeat([]byte{0xaa}, 60)}
 	return record.NewBuilder(record.None).Producer(producerID, 1, int32(i)).Add(noon.UnixMilli()+int64(i), nil, fmt.Appendf(nil, "value %d", i), long).Batch()
 }
 
-func (d *diary) config() storage.Config {
-	c := plain()
+func (d *workload) config() storage.Config {
+	c := defaultConfig()
 	c.Flush, c.SegmentBytes, c.IndexIntervalBytes = d.flush, 650, 200
 	return c
 }
 
-// run is the story: appends, rolls, checkpoints, deletions, restarts. It ends
-// where the file system is cut.
-func (d *diary) run(c *vfs.Crash) {
+// run appends, rolls, checkpoints, deletes and restarts until the file system crashes.
+func (d *workload) run(c *vfs.Crash) {
 	for part := range 3 {
 		s, err := Open(testOptions(c, "/data"), zap.NewNop(), nil)
 		if err != nil {
 			return
 		}
-		if err := d.chapter(s, part); err != nil {
+		if err := d.runPhase(s, part); err != nil {
 			kill(s)
 			return
 		}
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
-		if part == 1 { // one restart after a kill, the others clean
+		if part == 1 { // the other phases end with a clean shutdown
 			kill(s)
 			continue
 		}
@@ -74,7 +72,7 @@ func (d *diary) run(c *vfs.Crash) {
 	}
 }
 
-func (d *diary) chapter(s *Store, part int) error {
+func (d *workload) runPhase(s *Store, part int) error {
 	l, err := s.Open(orders, ordersID, d.config())
 	if err != nil {
 		return err
@@ -99,7 +97,7 @@ func (d *diary) chapter(s *Store, part int) error {
 		if _, err := side.Append(batch(1, 0, "side"), noon); err != nil {
 			return err
 		}
-		return d.deleteRecords(l, 2) // no segment goes with it
+		return d.deleteRecords(l, 2) // within the first segment
 	case 1:
 		if err := d.deleteRecords(l, 7); err != nil {
 			return err
@@ -113,7 +111,7 @@ func (d *diary) chapter(s *Store, part int) error {
 	return nil
 }
 
-func (d *diary) deleteRecords(l storage.Log, offset int64) error {
+func (d *workload) deleteRecords(l storage.Log, offset int64) error {
 	d.asked = offset
 	_, err := l.DeleteRecords(context.Background(), offset)
 	if err == nil {
@@ -122,7 +120,7 @@ func (d *diary) deleteRecords(l storage.Log, offset int64) error {
 	return err
 }
 
-func (d *diary) append(l storage.Log) error {
+func (d *workload) append(l storage.Log) error {
 	b := numbered(d.tried)
 	d.tried++
 	a, err := l.Append(b, noon)
@@ -133,15 +131,15 @@ func (d *diary) append(l storage.Log) error {
 		return err
 	}
 	if a.BaseOffset != int64(d.tried-1) || a.Duplicate {
-		return fmt.Errorf("record %d went to %d", d.tried-1, a.BaseOffset)
+		return fmt.Errorf("record %d got offset %d", d.tried-1, a.BaseOffset)
 	}
 	d.acked = a.NextOffset
 	return nil
 }
 
-// check holds what is found after the crash against the diary. After a power
-// cut what was acknowledged may be gone, but under FlushAlways.
-func (d *diary) check(t *testing.T, c *vfs.Crash, power bool) {
+// check compares the recovered state with the workload. A power failure may lose
+// acknowledged records, except under FlushAlways.
+func (d *workload) check(t *testing.T, c *vfs.Crash, power bool) {
 	t.Helper()
 	lost := power && d.flush != storage.FlushAlways
 	s, err := Open(testOptions(c, "/data"), zap.NewNop(), nil)
@@ -151,7 +149,7 @@ func (d *diary) check(t *testing.T, c *vfs.Crash, power bool) {
 	l := openLog(t, s, d.config())
 	o := l.Offsets()
 	if !lost && (o.End < d.acked || o.Start < d.start || o.Start > d.asked) || o.End > int64(d.tried) {
-		t.Fatalf("offsets %+v do not fit %+v", o, d)
+		t.Fatalf("offsets %+v contradict workload %+v", o, d)
 	}
 	if o.HighWatermark != o.End || o.Epoch != s.Epoch() {
 		t.Errorf("offsets %+v, epoch %d", o, s.Epoch())
@@ -160,7 +158,7 @@ func (d *diary) check(t *testing.T, c *vfs.Crash, power bool) {
 	d.checkRetries(t, l, o, lost)
 	for _, p := range s.Partitions() {
 		if p.TopicPartition == other && d.deleted && !power {
-			t.Error("a deleted topic is back")
+			t.Error("a deleted topic reappeared")
 		}
 		if p.TopicPartition != other {
 			continue
@@ -189,27 +187,27 @@ func (d *diary) check(t *testing.T, c *vfs.Crash, power bool) {
 	}
 }
 
-// checkRecords: what is there is what was tried, in order, nothing twice.
-func (d *diary) checkRecords(t *testing.T, l *Log, o storage.Offsets, lost bool) {
+// checkRecords verifies that the log holds the attempted records once each, in order.
+func (d *workload) checkRecords(t *testing.T, l *Log, o storage.Offsets, lost bool) {
 	t.Helper()
 	next := o.Start
 	for offset, v := range valuesAt(t, l, o.Start) {
 		if want := fmt.Sprintf("value %d", offset); v != want || offset < next || offset > next && !lost {
-			t.Fatalf("offset %d: got %q, %d is next", offset, v, next)
+			t.Fatalf("offset %d: got %q, want record %d", offset, v, next)
 		}
 		next = offset + 1
 	}
 	if next != o.End {
-		t.Fatalf("reading ended at %d, the log at %d", next, o.End)
+		t.Fatalf("read up to offset %d, want %d", next, o.End)
 	}
 }
 
-// checkRetries: a producer that got no answer sends again. What is there is
-// answered with its offset, what is not is appended behind it.
-func (d *diary) checkRetries(t *testing.T, l *Log, o storage.Offsets, lost bool) {
+// checkRetries resends the last batches. Stored ones must be detected as duplicates, and
+// lost ones appended.
+func (d *workload) checkRetries(t *testing.T, l *Log, o storage.Offsets, lost bool) {
 	t.Helper()
 	if lost {
-		return // then the producer's sequence begins anew
+		return // the producer would reset its sequence
 	}
 	for i := max(0, int(o.End)-producer.RetainedBatches); i < d.tried; i++ {
 		a, err := l.Append(numbered(i), noon)
@@ -225,44 +223,44 @@ func (d *diary) checkRetries(t *testing.T, l *Log, o storage.Offsets, lost bool)
 	}
 }
 
-var flushes = map[string]storage.Flush{"os": storage.FlushOS, "interval": storage.FlushInterval, "always": storage.FlushAlways}
+var flushModes = map[string]storage.Flush{"os": storage.FlushOS, "interval": storage.FlushInterval, "always": storage.FlushAlways}
 
-// TestEveryCut cuts the story at every call, in writes also after some bytes,
-// and looks what a kill and power cuts have left.
-func TestEveryCut(t *testing.T) {
-	for name, flush := range flushes {
+// Crashes at every mutating call, and partway through writes, then checks recovery after
+// a kill and after power failures.
+func TestCrashAtEveryCall(t *testing.T) {
+	for name, flush := range flushModes {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			whole := vfs.NewCrash("/data")
-			d := &diary{flush: flush}
+			d := &workload{flush: flush}
 			d.run(whole)
 			if d.stops != 2 || d.acked != 24 {
-				t.Fatalf("the story is not told to its end: %+v", d)
+				t.Fatalf("workload did not finish: %+v", d)
 			}
 			for i, call := range whole.Calls() {
-				cuts := uint64(2)
+				seeds := uint64(2)
 				if strings.HasPrefix(call, "sync ") && strings.HasSuffix(call, logSuffix) {
-					cuts = 12 // there are torn batches to be had
+					seeds = 12 // more seeds, since batches can tear here
 				}
-				cut(t, flush, i+1, 0, cuts)
+				crashAt(t, flush, i+1, 0, seeds)
 				if strings.HasPrefix(call, "write") {
-					cut(t, flush, i+1, 30, cuts)
-					cut(t, flush, i+1, 1<<20, cuts)
+					crashAt(t, flush, i+1, 30, seeds)
+					crashAt(t, flush, i+1, 1<<20, seeds)
 				}
 			}
 		})
 	}
 }
 
-func cut(t *testing.T, flush storage.Flush, call, keep int, cuts uint64) {
+func crashAt(t *testing.T, flush storage.Flush, call, keep int, seeds uint64) {
 	t.Helper()
 	c := vfs.NewCrash("/data")
 	c.CutAt(call, keep)
-	d := &diary{flush: flush}
+	d := &workload{flush: flush}
 	d.run(c)
 	what := fmt.Sprintf("call %d keep %d", call, keep)
 	ok := t.Run(what+" kill", func(t *testing.T) { d.check(t, c.AfterKill(), false) })
-	for seed := range cuts {
+	for seed := range seeds {
 		ok = t.Run(fmt.Sprintf("%s power %d", what, seed), func(t *testing.T) {
 			d.check(t, c.AfterPowerCut(seed*uint64(call)), true)
 		}) && ok
@@ -273,13 +271,12 @@ func cut(t *testing.T, flush storage.Flush, call, keep int, cuts uint64) {
 	}
 }
 
-// TestRecoveryIsCut cuts the way back up as well, after a power cut that left
-// a torn tail.
-func TestRecoveryIsCut(t *testing.T) {
-	torn := func() (*vfs.Crash, *diary) {
+// Crashes at every call of the recovery from a torn write.
+func TestCrashDuringRecovery(t *testing.T) {
+	torn := func() (*vfs.Crash, *workload) {
 		c := vfs.NewCrash("/data")
 		c.CutAt(60, 40)
-		d := &diary{flush: storage.FlushAlways}
+		d := &workload{flush: storage.FlushAlways}
 		d.run(c)
 		return c.AfterPowerCut(5), d
 	}

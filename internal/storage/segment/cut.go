@@ -11,34 +11,34 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// keepAtMost is how many of the bytes that are cut off are kept.
-const keepAtMost = 64 << 20
+// maxSavedTail limits the size of a .cut file copied from a truncated segment.
+const maxSavedTail = 64 << 20
 
-// cut ends the log at pos of segment i: what follows is kept beside it where
-// it holds anything, and goes.
-func (r *recovery) cut(i int, pos int64, reason error) error {
+// truncateLog ends the log at pos in segment i and saves the removed data in .cut files.
+// For a strict log it fails instead if the data may have been acknowledged.
+func (r *recovery) truncateLog(i int, pos int64, reason error) error {
 	seg := r.list[i]
 	if r.l.cfg.Load().Strict {
-		good, err := r.goodBehind(i, pos)
+		good, err := r.validBatchAfter(i, pos)
 		if err != nil {
 			return err
 		}
 		if good {
-			return damaged(seg.path+logSuffix, pos, r.end, reason)
+			return corruptionError(seg.path+logSuffix, pos, r.end, reason)
 		}
-		if err := r.complete(); err != nil { // before a byte is cut
+		if err := r.checkComplete(); err != nil { // fail before changing any file
 			return err
 		}
 	}
 	lost := seg.size.Load() - pos
-	kept, err := r.keep(seg, pos)
+	kept, err := r.saveTail(seg, pos)
 	if err != nil {
 		return err
 	}
 	for _, s := range r.list[i+1:] {
 		lost += s.size.Load()
 	}
-	if err := r.drop(i+1, true); err != nil {
+	if err := r.removeSegments(i+1, true); err != nil {
 		return err
 	}
 	if err := r.truncate(seg, pos); err != nil {
@@ -46,13 +46,14 @@ func (r *recovery) cut(i int, pos int64, reason error) error {
 	}
 	if lost > 0 {
 		r.l.store.metrics.errors.WithLabelValues("cut").Inc()
-		r.l.logger().Warn("bytes behind the last good batch are cut off", zap.String("segment", seg.path+logSuffix), zap.Int64("position", pos),
+		r.l.logger().Warn("truncated log after the last valid batch", zap.String("segment", seg.path+logSuffix), zap.Int64("position", pos),
 			zap.Int64("offset", r.end), zap.Int64("bytes", lost), zap.String("kept", kept), zap.Error(reason))
 	}
 	return nil
 }
 
-// truncate makes seg the last segment, ending at pos.
+// truncate shortens seg to pos, makes it the active segment, and removes the indexes and
+// snapshots that this invalidates.
 func (r *recovery) truncate(seg *segment, pos int64) error {
 	file, err := seg.acquire()
 	if err != nil {
@@ -64,40 +65,39 @@ func (r *recovery) truncate(seg *segment, pos int64) error {
 	}
 	seg.size.Store(pos)
 	seg.next.Store(r.end)
-	r.unpend(seg)
+	r.removePending(seg)
 	if seg.live == nil {
 		seg.live = newIndex(seg.base)
 	}
 	for _, suffix := range []string{indexSuffix, timeSuffix} {
-		if err := r.fs.Remove(seg.path + suffix); err != nil && !missing(err) {
+		if err := r.fs.Remove(seg.path + suffix); err != nil && !isNotExist(err) {
 			return err
 		}
 	}
 	for _, offset := range r.snaps {
 		if offset > r.end {
-			if err := r.fs.Remove(path.Join(r.dir, baseName(offset)+snapshotSuffix)); err != nil && !missing(err) {
+			if err := r.fs.Remove(path.Join(r.dir, baseName(offset)+snapshotSuffix)); err != nil && !isNotExist(err) {
 				return err
 			}
 		}
 	}
-	r.st.names = true
+	r.st.dirDirty = true
 	return nil
 }
 
-// unpend takes a segment off the list of the sealed: it is the active one now.
-func (r *recovery) unpend(seg *segment) {
+// removePending removes seg from the sealed segments that await a sync.
+func (r *recovery) removePending(seg *segment) {
 	if n := len(r.st.pending); n > 0 && r.st.pending[n-1].seg == seg {
 		r.st.pending = r.st.pending[:n-1]
 	}
 }
 
-// drop takes the segments from i on out of the log, the last one first, so
-// that a crash in between leaves no gap. If asked, their bytes are kept under
-// another name.
-func (r *recovery) drop(i int, keep bool) error {
+// removeSegments removes the segments from i on, last first, so that a crash leaves no
+// gap. If keep is set, those with data are renamed to .cut files.
+func (r *recovery) removeSegments(i int, keep bool) error {
 	for n := len(r.list) - 1; n >= i; n-- {
 		seg := r.list[n]
-		zeros, err := r.zeros(seg, 0)
+		zeros, err := r.allZeros(seg, 0)
 		if err != nil {
 			return err
 		}
@@ -106,21 +106,21 @@ func (r *recovery) drop(i int, keep bool) error {
 				return err
 			}
 		}
-		seg.kill()
+		seg.retire()
 		if err := seg.unlink(); err != nil {
 			return err
 		}
 		r.list = r.list[:n]
-		r.unpend(seg)
-		r.st.names = true
+		r.removePending(seg)
+		r.st.dirDirty = true
 	}
 	return nil
 }
 
-// keep writes what lies behind pos to a file of its own, unless it is all
-// zeros, and gives its name.
-func (r *recovery) keep(seg *segment, pos int64) (string, error) {
-	zeros, err := r.zeros(seg, pos)
+// saveTail copies the bytes from pos on to a .cut file and returns its name. It skips a
+// tail of zeros.
+func (r *recovery) saveTail(seg *segment, pos int64) (string, error) {
+	zeros, err := r.allZeros(seg, pos)
 	if err != nil || zeros {
 		return "", err
 	}
@@ -129,20 +129,20 @@ func (r *recovery) keep(seg *segment, pos int64) (string, error) {
 		return "", err
 	}
 	defer seg.release()
-	tail := make([]byte, min(seg.size.Load()-pos, keepAtMost))
+	tail := make([]byte, min(seg.size.Load()-pos, maxSavedTail))
 	if _, err := readFull(file, tail, pos); err != nil {
 		return "", err
 	}
 	name := fmt.Sprintf("%s.%d%s", seg.path, pos, cutSuffix)
 	err = vfs.WriteFile(r.fs, name, tail)
-	if errors.Is(err, vfs.ErrFull) { // better without them than without the partition
+	if errors.Is(err, vfs.ErrFull) { // recovering the partition matters more than the copy
 		return "", nil
 	}
 	return name, err
 }
 
-// zeros says whether nothing but zeros lies from pos on.
-func (r *recovery) zeros(seg *segment, pos int64) (bool, error) {
+// allZeros reports whether seg contains only zeros from pos on.
+func (r *recovery) allZeros(seg *segment, pos int64) (bool, error) {
 	file, err := seg.acquire()
 	if err != nil {
 		return false, err
@@ -165,9 +165,9 @@ func (r *recovery) zeros(seg *segment, pos int64) (bool, error) {
 	return true, nil
 }
 
-// goodBehind looks for a whole good batch behind a damaged one, at every byte:
-// then the damage is not the torn end of the last write.
-func (r *recovery) goodBehind(i int, pos int64) (bool, error) {
+// validBatchAfter reports whether a valid batch follows pos in segment i or a later one.
+// If so, the corruption is not just a torn last write.
+func (r *recovery) validBatchAfter(i int, pos int64) (bool, error) {
 	for n, seg := range r.list[i:] {
 		file, err := seg.acquire()
 		if err != nil {
@@ -182,16 +182,16 @@ func (r *recovery) goodBehind(i int, pos int64) (bool, error) {
 		if n == 0 {
 			data = data[min(pos+1, int64(len(data))):]
 		}
-		if holdsBatch(data, r.end) {
+		if containsBatch(data, r.end) {
 			return true, nil
 		}
 	}
 	return false, nil
 }
 
-// holdsBatch says whether a good batch of an offset from first on begins
-// anywhere in data.
-func holdsBatch(data []byte, first int64) bool {
+// containsBatch reports whether a valid batch with a base offset of at least first
+// starts at any byte of data.
+func containsBatch(data []byte, first int64) bool {
 	for at := 0; at+record.HeaderSize <= len(data); at++ {
 		b := record.Batch(data[at:])
 		if b.Magic() != record.Magic2 || b.BaseOffset() < first || b.Size() > int64(len(b)) || b.Size() < record.HeaderSize {

@@ -15,14 +15,13 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// A folder that was deleted waits under this name for its files to be
-// unlinked.
+// A deleted partition directory is renamed with deleteSuffix until it is removed.
 const (
-	deleteSuffix = "-delete"
-	longestName  = 255
+	deleteSuffix  = "-delete"
+	maxNameLength = 255
 )
 
-// Delete takes the log of this life of the topic out of service.
+// Delete implements storage.Store.
 func (s *Store) Delete(tp kafka.TopicPartition, id kafka.TopicID) error {
 	defer fatal.OnPanic()
 	s.mu.Lock()
@@ -31,8 +30,8 @@ func (s *Store) Delete(tp kafka.TopicPartition, id kafka.TopicID) error {
 	if l == nil {
 		return nil
 	}
-	l.flushing.Lock() // a sync under way must not write into the next life's folder
-	defer l.flushing.Unlock()
+	l.syncMu.Lock() // a running sync must not write into a recreated topic's directory
+	defer l.syncMu.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.id != id {
@@ -40,50 +39,50 @@ func (s *Store) Delete(tp kafka.TopicPartition, id kafka.TopicID) error {
 	}
 	dir := path.Join(s.o.Dir, deletedName(tp))
 	err := s.o.FS.Rename(l.dir(), dir)
-	if err != nil && !missing(err) {
+	if err != nil && !isNotExist(err) {
 		return l.report("delete", err)
 	}
 	l.fail(l.errDeleted())
-	s.forget(l)
+	s.removeLog(l)
 	if l.state != nil {
 		l.producers.Clear()
 	}
 	for _, seg := range l.segments() {
-		seg.kill()
+		seg.retire()
 		s.indexes.drop(seg)
 	}
-	if err == nil && s.begin() {
-		go s.trash(dir)
+	if err == nil && s.startTask() {
+		go s.removeDir(dir)
 	}
 	return nil
 }
 
-func (s *Store) forget(l *Log) {
+func (s *Store) removeLog(l *Log) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.logs[l.tp] == l {
 		delete(s.logs, l.tp)
 	}
 	delete(s.dirty, l)
-	s.outdated()
+	s.requestCheckpoint()
 }
 
-// deletedName is <topic>-<partition>.<uuid>-delete, the topic shortened if it
-// must be.
+// deletedName returns <topic>-<partition>.<uuid>-delete, shortened to a valid file name
+// length.
 func deletedName(tp kafka.TopicPartition) string {
 	id := uuid.New()
 	tail := "." + hex.EncodeToString(id[:]) + deleteSuffix
 	name := tp.String()
-	return name[:min(len(name), longestName-len(tail))] + tail
+	return name[:min(len(name), maxNameLength-len(tail))] + tail
 }
 
-// trash unlinks the files of a deleted folder, one at a time and not in a
-// hurry; a stop ends it, and the next start goes on.
-func (s *Store) trash(dir string) {
-	defer s.ended()
+// removeDir removes a renamed partition directory. It stops at shutdown, and the next
+// startup resumes it.
+func (s *Store) removeDir(dir string) {
+	defer s.endTask()
 	names, err := s.o.FS.ReadDir(dir)
 	for errors.Is(err, vfs.ErrDescriptors) {
-		s.tellShort(err)
+		s.warnDescriptors(err)
 		select {
 		case <-time.After(time.Second):
 		case <-s.stopped:
@@ -102,8 +101,8 @@ func (s *Store) trash(dir string) {
 	if err == nil {
 		err = s.o.FS.Remove(dir)
 	}
-	if err != nil && !missing(err) {
-		s.log.Warn("deleted folder stays for now", zap.String("folder", dir), zap.Error(err))
+	if err != nil && !isNotExist(err) {
+		s.log.Warn("cannot remove the directory of a deleted partition; retrying at the next startup", zap.String("folder", dir), zap.Error(err))
 	}
 }
 
@@ -113,15 +112,15 @@ func (s *Store) isClosing() bool {
 	return s.closing
 }
 
-// sweep goes on with the deletions of an earlier run.
-func (s *Store) sweep() {
+// resumeDeletions removes directories that an earlier run renamed for deletion.
+func (s *Store) resumeDeletions() {
 	names, err := s.o.FS.ReadDir(s.o.Dir)
 	if err != nil {
-		s.log.Warn("list data folder", zap.Error(err))
+		s.log.Warn("cannot list data directory", zap.Error(err))
 	}
 	for _, name := range names {
-		if strings.HasSuffix(name, deleteSuffix) && strings.Contains(name, ".") && s.begin() {
-			s.trash(path.Join(s.o.Dir, name))
+		if strings.HasSuffix(name, deleteSuffix) && strings.Contains(name, ".") && s.startTask() {
+			s.removeDir(path.Join(s.o.Dir, name))
 		}
 	}
 }

@@ -8,55 +8,54 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// lookInterval is how old the last look at the free room may be.
-const lookInterval = time.Second
+// freeSpaceTTL is how long a free space reading is used.
+const freeSpaceTTL = time.Second
 
-// disk knows how much may still be written before the reserve is touched. It
-// looks once per second and counts in between.
+// disk enforces log.disk.reserve. It polls the free space and subtracts the bytes
+// written between polls.
 type disk struct {
-	fs      vfs.FS
-	dir     string
-	reserve int64
-	left    atomic.Int64
-	looked  atomic.Int64 // unix ns; 0: never
+	fs        vfs.FS
+	dir       string
+	reserve   int64
+	available atomic.Int64
+	polledAt  atomic.Int64 // Unix ns; 0 before the first poll
 }
 
-// take asks for room for n bytes. Privileged logs may use the reserve.
-func (d *disk) take(n int64, now time.Time, privileged bool) error {
+// allocate accounts for a write of n bytes, or fails if it would use the reserve.
+// Privileged writes always succeed.
+func (d *disk) allocate(n int64, now time.Time, privileged bool) error {
 	if privileged {
 		return nil
 	}
-	at := d.looked.Load()
-	if now.UnixNano()-at >= int64(lookInterval) || now.UnixNano() < at {
-		d.look(now)
+	at := d.polledAt.Load()
+	if now.UnixNano()-at >= int64(freeSpaceTTL) || now.UnixNano() < at {
+		d.poll(now)
 	}
-	if d.left.Add(-n) >= 0 {
+	if d.available.Add(-n) >= 0 {
 		return nil
 	}
-	d.look(now)
-	if left := d.left.Add(-n); left < 0 {
-		return &noRoom{free: left + n + d.reserve, reserve: d.reserve, need: n}
+	d.poll(now)
+	if left := d.available.Add(-n); left < 0 {
+		return &reserveError{free: left + n + d.reserve, reserve: d.reserve, need: n}
 	}
 	return nil
 }
 
-// noRoom is a write that would touch the reserve.
-type noRoom struct{ free, reserve, need int64 } // bytes
+// reserveError reports a write that would use the disk reserve.
+type reserveError struct{ free, reserve, need int64 } // bytes
 
-// Error tells all three.
-func (e *noRoom) Error() string {
-	return fmt.Sprintf("%d bytes are needed, %d are free, log.disk.reserve=%d stays free", e.need, e.free, e.reserve)
+func (e *reserveError) Error() string {
+	return fmt.Sprintf("cannot write %d bytes: %d are free and log.disk.reserve is %d", e.need, e.free, e.reserve)
 }
 
-// Unwrap is what it is to callers: a full disk.
-func (e *noRoom) Unwrap() error { return vfs.ErrFull }
+func (e *reserveError) Unwrap() error { return vfs.ErrFull }
 
-// look reads how much is free; when that can not be told, nothing is held back.
-func (d *disk) look(now time.Time) {
-	d.looked.Store(now.UnixNano())
+// poll reads the free space. If that fails, writes are allowed.
+func (d *disk) poll(now time.Time) {
+	d.polledAt.Store(now.UnixNano())
 	free, err := d.fs.Free(d.dir)
 	if err != nil {
 		free = d.reserve + 1<<40
 	}
-	d.left.Store(free - d.reserve)
+	d.available.Store(free - d.reserve)
 }

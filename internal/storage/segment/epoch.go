@@ -10,18 +10,18 @@ import (
 
 const epochFile = "leader-epoch-checkpoint"
 
-// epochStart says at which offset an epoch begins.
+// epochStart is the first offset of a leader epoch.
 type epochStart struct {
 	epoch int32
 	start int64
 }
 
-// epochs are the leader epochs of one log, rising in both fields. It is
-// replaced, not changed, so that readers need no lock.
+// epochs is a log's leader epoch history, ascending in both fields. It is immutable, so
+// readers need no lock.
 type epochs []epochStart
 
-// with adds an epoch that begins at start, unless it is known or older. An
-// epoch that got no record gives way.
+// with adds an epoch that begins at start, unless it is not the newest. Earlier epochs
+// without records are dropped.
 func (e epochs) with(epoch int32, start int64) epochs {
 	n := len(e)
 	for n > 0 && e[n-1].start >= start && e[n-1].epoch < epoch {
@@ -33,8 +33,8 @@ func (e epochs) with(epoch int32, start int64) epochs {
 	return append(e[:n:n], epochStart{epoch, start})
 }
 
-// until drops what begins at or beyond end.
-func (e epochs) until(end int64) epochs {
+// truncateEnd drops the epochs that begin at or after end.
+func (e epochs) truncateEnd(end int64) epochs {
 	n := len(e)
 	for n > 0 && e[n-1].start >= end {
 		n--
@@ -42,8 +42,8 @@ func (e epochs) until(end int64) epochs {
 	return e[:n:n]
 }
 
-// from moves the beginning to start: the epoch that holds it stays.
-func (e epochs) from(start int64) epochs {
+// truncateStart drops the history before start.
+func (e epochs) truncateStart(start int64) epochs {
 	for len(e) > 1 && e[1].start <= start {
 		e = e[1:]
 	}
@@ -53,8 +53,8 @@ func (e epochs) from(start int64) epochs {
 	return e
 }
 
-// endOf is the largest epoch at or below the asked one, and where it ends; end
-// is the log's.
+// endOf returns the largest epoch that is at most epoch, and its end offset. end is the
+// log end offset.
 func (e epochs) endOf(epoch int32, end int64) (int32, int64) {
 	i := sort.Search(len(e), func(i int) bool { return e[i].epoch > epoch })
 	switch {
@@ -66,7 +66,7 @@ func (e epochs) endOf(epoch int32, end int64) (int32, int64) {
 	return e[i-1].epoch, e[i].start
 }
 
-// encode is Kafka's text: version, count, then epoch and offset per line.
+// encode returns Kafka's format: version, count, then one epoch and offset per line.
 func (e epochs) encode() []byte {
 	var out bytes.Buffer
 	fmt.Fprintf(&out, "0\n%d\n", len(e))
@@ -79,7 +79,7 @@ func (e epochs) encode() []byte {
 func decodeEpochs(raw []byte) (epochs, error) {
 	lines := strings.Split(strings.TrimSuffix(string(raw), "\n"), "\n")
 	if len(lines) < 2 || lines[0] != "0" || lines[1] != strconv.Itoa(len(lines)-2) {
-		return nil, fmt.Errorf("%s: version 0 and the number of lines are expected first", epochFile)
+		return nil, fmt.Errorf("%s: expected version 0 followed by the entry count", epochFile)
 	}
 	var e epochs
 	for _, line := range lines[2:] {
@@ -90,7 +90,7 @@ func decodeEpochs(raw []byte) (epochs, error) {
 			return nil, fmt.Errorf("%s: %q is not an epoch and an offset", epochFile, line)
 		}
 		if n := len(e); n > 0 && (e[n-1].epoch >= int32(epoch) || e[n-1].start > start) {
-			return nil, fmt.Errorf("%s: %q does not rise", epochFile, line)
+			return nil, fmt.Errorf("%s: entry %q is out of order", epochFile, line)
 		}
 		e = append(e, epochStart{int32(epoch), start})
 	}

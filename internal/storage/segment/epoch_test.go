@@ -11,14 +11,14 @@ import (
 )
 
 func TestEpochsOverRestarts(t *testing.T) {
-	each(t, func(t *testing.T, o Options) {
+	eachFS(t, func(t *testing.T, o Options) {
 		// epoch 0: offsets 0-1, epoch 1: nothing, epoch 2: offsets 2-4
 		for epoch, n := range []int{2, 0, 3} {
 			s := openStore(t, o)
 			if s.Epoch() != int32(epoch) || s.Fresh() != (epoch == 0) {
 				t.Errorf("start %d: epoch %d, fresh %v", epoch, s.Epoch(), s.Fresh())
 			}
-			l := openLog(t, s, plain())
+			l := openLog(t, s, defaultConfig())
 			for range n {
 				appendBatch(t, l, batch(1, 0, "x"))
 			}
@@ -29,16 +29,16 @@ func TestEpochsOverRestarts(t *testing.T) {
 			}
 		}
 		s := openStore(t, o)
-		l := openLog(t, s, plain())
-		type answer struct {
+		l := openLog(t, s, defaultConfig())
+		type result struct {
 			Epoch int32
 			End   int64
 		}
-		want := map[int32]answer{-1: {-1, -1}, 0: {0, 2}, 1: {0, 2}, 2: {2, 5}, 3: {3, 5}, 9: {3, 5}}
-		got := map[int32]answer{}
+		want := map[int32]result{-1: {-1, -1}, 0: {0, 2}, 1: {0, 2}, 2: {2, 5}, 3: {3, 5}, 9: {3, 5}}
+		got := map[int32]result{}
 		for asked := range want {
 			epoch, end := l.EpochEnd(asked)
-			got[asked] = answer{epoch, end}
+			got[asked] = result{epoch, end}
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Error(diff)
@@ -47,9 +47,7 @@ func TestEpochsOverRestarts(t *testing.T) {
 	})
 }
 
-// A folder that is put back from a backup goes on above the epochs it had after
-// that, however often it was started meanwhile; a clock that goes back lowers
-// nothing.
+// The epoch must increase after a backup is restored and when the clock goes back.
 func TestEpochsOverBackups(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.Memory()
@@ -60,7 +58,7 @@ func TestEpochsOverBackups(t *testing.T) {
 			return s.Epoch()
 		}
 		start()
-		backup, err := vfs.ReadFile(fs, "/data/"+propertiesFile, smallFile)
+		backup, err := vfs.ReadFile(fs, "/data/"+propertiesFile, maxSmallFileBytes)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -79,33 +77,33 @@ func TestEpochsOverBackups(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := start(); got <= last {
-			t.Errorf("epoch %d after a backup was put back, %d before", got, last)
+			t.Errorf("epoch after restoring a backup = %d, want more than %d", got, last)
 		}
 	})
 	back := properties{epoch: 7, created: time.Now().Add(time.Hour).UnixMilli()}
-	if err := back.raise(time.Now()); err != nil || back.epoch != 8 {
-		t.Errorf("epoch %d in a folder of the future: %v", back.epoch, err)
+	if err := back.bumpEpoch(time.Now()); err != nil || back.epoch != 8 {
+		t.Errorf("creation time in the future: got epoch %d, %v; want 8", back.epoch, err)
 	}
 	old := properties{epoch: 7}
-	if err := old.raise(time.Now()); err != nil || old.epoch != 8 || old.created == 0 {
-		t.Errorf("a folder that does not know its age: %+v, %v", old, err)
+	if err := old.bumpEpoch(time.Now()); err != nil || old.epoch != 8 || old.created == 0 {
+		t.Errorf("missing creation time: got %+v, %v", old, err)
 	}
 	far := properties{epoch: 7, created: 1}
-	if err := far.raise(time.UnixMilli(1 << 52)); err != nil || far.epoch <= 7 {
+	if err := far.bumpEpoch(time.UnixMilli(1 << 52)); err != nil || far.epoch <= 7 {
 		t.Errorf("a clock far ahead: epoch %d, %v", far.epoch, err)
 	}
 }
 
-func TestEpochMachine(t *testing.T) {
+func TestEpochHistory(t *testing.T) {
 	var e epochs
 	e = e.with(0, 0).with(1, 0).with(3, 10).with(2, 12).with(3, 20).with(5, 30)
 	if diff := cmp.Diff(epochs{{1, 0}, {3, 10}, {5, 30}}, e, cmp.AllowUnexported(epochStart{})); diff != "" {
 		t.Error(diff)
 	}
-	if diff := cmp.Diff(epochs{{1, 0}, {3, 10}}, e.until(30), cmp.AllowUnexported(epochStart{})); diff != "" {
+	if diff := cmp.Diff(epochs{{1, 0}, {3, 10}}, e.truncateEnd(30), cmp.AllowUnexported(epochStart{})); diff != "" {
 		t.Error(diff)
 	}
-	if diff := cmp.Diff(epochs{{3, 15}, {5, 30}}, e.from(15), cmp.AllowUnexported(epochStart{})); diff != "" {
+	if diff := cmp.Diff(epochs{{3, 15}, {5, 30}}, e.truncateStart(15), cmp.AllowUnexported(epochStart{})); diff != "" {
 		t.Error(diff)
 	}
 	got, err := decodeEpochs(e.encode())
@@ -117,7 +115,7 @@ func TestEpochMachine(t *testing.T) {
 	}
 }
 
-func TestFolderIsForOneNodeAndCluster(t *testing.T) {
+func TestOpenChecksLockAndIDs(t *testing.T) {
 	fsys := vfs.Memory()
 	o := testOptions(fsys, "/data")
 	s := openStore(t, o)
@@ -125,13 +123,13 @@ func TestFolderIsForOneNodeAndCluster(t *testing.T) {
 	if len(id) != 22 {
 		t.Errorf("cluster id %q", id)
 	}
-	if _, err := Open(o, s.log, nil); err == nil || err.Error() != "data folder /data is in use" {
+	if _, err := Open(o, s.log, nil); err == nil || err.Error() != "data directory /data is in use" {
 		t.Errorf("second broker: %v", err)
 	}
 	stop(t, s)
 	for name, change := range map[string]func(*Options){
-		"data folder /data belongs to node.id 1, not 2":                           func(o *Options) { o.NodeID = 2 },
-		"data folder /data belongs to cluster.id " + id + ", not another-cluster": func(o *Options) { o.ClusterID = "another-cluster" },
+		"data directory /data belongs to node.id 1, not 2":                           func(o *Options) { o.NodeID = 2 },
+		"data directory /data belongs to cluster.id " + id + ", not another-cluster": func(o *Options) { o.ClusterID = "another-cluster" },
 	} {
 		bad := o
 		change(&bad)
@@ -148,9 +146,9 @@ func TestFolderIsForOneNodeAndCluster(t *testing.T) {
 
 func TestOptionsAreChecked(t *testing.T) {
 	if err := DefaultOptions().Validate(); err == nil {
-		t.Error("no folder: no error")
+		t.Error("accepted options without a directory")
 	}
 	if _, err := Open(Options{DiskReserve: -1}, nil, nil); err == nil {
-		t.Error("nothing set: no error")
+		t.Error("accepted empty options")
 	}
 }

@@ -16,12 +16,12 @@ import (
 func TestFailedSyncIsFinal(t *testing.T) {
 	c := vfs.NewCrash("/data")
 	s := openStore(t, testOptions(c, "/data"))
-	d := &diary{flush: storage.FlushAlways}
+	d := &workload{flush: storage.FlushAlways}
 	l := openLog(t, s, d.config())
 	if err := d.append(l); err != nil {
 		t.Fatal(err)
 	}
-	broken := errors.New("the disk is gone")
+	broken := errors.New("injected I/O error")
 	c.Fail(func(call string) error {
 		if len(call) > 5 && call[:5] == "sync " {
 			return broken
@@ -39,12 +39,12 @@ func TestFailedSyncIsFinal(t *testing.T) {
 		t.Errorf("read: %v", err)
 	}
 	if s.Healthy() == nil {
-		t.Error("the store calls itself healthy")
+		t.Error("store is healthy after a failed fsync")
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	if s.Run(ctx) == nil {
-		t.Error("the stop was clean")
+		t.Error("Run succeeded after a failed fsync")
 	}
 	s = openStore(t, testOptions(c, "/data"))
 	if got := values(t, openLog(t, s, d.config()), 0); len(got) < 1 {
@@ -58,7 +58,7 @@ func TestFullDiskKeepsServing(t *testing.T) {
 	o := testOptions(c, "/data")
 	o.DiskReserve = 1 << 20
 	s := openStore(t, o)
-	d := &diary{flush: storage.FlushInterval}
+	d := &workload{flush: storage.FlushInterval}
 	l := openLog(t, s, d.config())
 	for range 3 {
 		if err := d.append(l); err != nil {
@@ -80,24 +80,22 @@ func TestFullDiskKeepsServing(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := priv.Append(batch(1, 0, "x"), later); err != nil {
-		t.Errorf("the reserve is not for the metadata: %v", err)
+		t.Errorf("metadata log cannot use the reserve: %v", err)
 	}
 	c.SetFree(1 << 30)
 	if a, err := l.Append(numbered(3), later); err != nil || a.BaseOffset != 3 {
-		t.Errorf("append with room: %+v, %v", a, err)
+		t.Errorf("append after freeing space: %+v, %v", a, err)
 	}
 	if s.Healthy() != nil {
-		t.Errorf("a full disk is not for a restart: %v", s.Healthy())
+		t.Errorf("full disk made the store unhealthy: %v", s.Healthy())
 	}
 	stop(t, s)
 }
 
-// TestNoRoomForHints: a disk without room for an index ends nothing, and once
-// there is room all is made good.
-func TestNoRoomForHints(t *testing.T) {
+func TestSyncRetriesAfterFullDisk(t *testing.T) {
 	c := vfs.NewCrash("/data")
 	s := openStore(t, testOptions(c, "/data"))
-	d := &diary{flush: storage.FlushInterval}
+	d := &workload{flush: storage.FlushInterval}
 	l := openLog(t, s, d.config())
 	for range 7 {
 		if err := d.append(l); err != nil {
@@ -115,25 +113,23 @@ func TestNoRoomForHints(t *testing.T) {
 		t.Errorf("append: %v", err)
 	}
 	if s.Healthy() != nil {
-		t.Errorf("out of service: %v", s.Healthy())
+		t.Errorf("store is unhealthy: %v", s.Healthy())
 	}
 	c.Fail(nil)
 	s.flush()
 	d.check(t, c.AfterPowerCut(0), true)
 	s2 := openStore(t, testOptions(c.AfterPowerCut(0), "/data"))
 	if end := openLog(t, s2, d.config()).Offsets().End; end != 8 {
-		t.Errorf("the log ends at %d", end)
+		t.Errorf("log end offset = %d, want 8", end)
 	}
 	stop(t, s2)
 	stop(t, s)
 }
 
-// TestShortWriteIsCutBack: what a failed write left is not in the way of the
-// next.
-func TestShortWriteIsCutBack(t *testing.T) {
+func TestShortWriteIsTruncated(t *testing.T) {
 	c := vfs.NewCrash("/data")
 	s := openStore(t, testOptions(shortWrites{c}, "/data"))
-	d := &diary{flush: storage.FlushInterval}
+	d := &workload{flush: storage.FlushInterval}
 	l := openLog(t, s, d.config())
 	for i := range 6 {
 		a, err := l.Append(numbered(d.tried), noon)
@@ -150,7 +146,7 @@ func TestShortWriteIsCutBack(t *testing.T) {
 	stop(t, s)
 }
 
-// shortWrites lets every second write to a log through only in part.
+// shortWrites makes every other segment write stop halfway.
 type shortWrites struct{ *vfs.Crash }
 
 func (s shortWrites) OpenWrite(name string) (vfs.File, error) {
@@ -176,7 +172,7 @@ func (f *shortFile) WriteAt(p []byte, off int64) (int, error) {
 
 func TestPanicInAppendIsFatal(t *testing.T) {
 	c := vfs.NewCrash("/data")
-	l := openLog(t, openStore(t, testOptions(c, "/data")), plain())
+	l := openLog(t, openStore(t, testOptions(c, "/data")), defaultConfig())
 	c.Fail(func(string) error { panic("injected") })
 	defer func() {
 		if r := recover(); !fatal.Is(r) {

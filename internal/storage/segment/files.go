@@ -7,25 +7,25 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// maxTries bounds the search for a file to close when most are in use: then
-// there are more open for a while.
-const maxTries = 64
+// maxEvictionScan bounds the search for an idle file. If none is found, the cache
+// temporarily exceeds its limit.
+const maxEvictionScan = 64
 
-// files keeps the number of open segment files at a bound: one that nobody
-// uses is closed when another is opened beyond it, second chance first.
-type files struct {
-	fs   vfs.FS
-	max  int
-	most int // with so many open, those who open more see to it that others can be closed; 0: no bound
+// fileCache limits the number of open segment files. It closes idle files with the
+// second-chance (clock) algorithm.
+type fileCache struct {
+	fs        vfs.FS
+	max       int
+	hardLimit int // Options.OpenSegmentsHardLimit
 
 	n    atomic.Int64 // len(open)
 	mu   sync.Mutex
-	open []*segment // each knows its slot
+	open []*segment // indexed by segment.slot
 	hand int
 }
 
-// opened notes that s has a file now, and closes others.
-func (f *files) opened(s *segment) {
+// opened adds s and closes idle files above the limit.
+func (f *fileCache) opened(s *segment) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if s.slot >= 0 {
@@ -34,7 +34,7 @@ func (f *files) opened(s *segment) {
 	s.slot = len(f.open)
 	f.open = append(f.open, s)
 	f.n.Store(int64(len(f.open)))
-	for tries := min(2*len(f.open), maxTries); len(f.open) > f.max && tries > 0; tries-- {
+	for tries := min(2*len(f.open), maxEvictionScan); len(f.open) > f.max && tries > 0; tries-- {
 		f.hand = (f.hand + 1) % len(f.open)
 		if c := f.open[f.hand]; c != s && !c.used.Swap(false) && c.closeIdle() {
 			f.remove(c)
@@ -42,8 +42,8 @@ func (f *files) opened(s *segment) {
 	}
 }
 
-// closed notes that s has no file any more.
-func (f *files) closed(s *segment) {
+// closed removes s.
+func (f *fileCache) closed(s *segment) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if s.slot >= 0 {
@@ -51,12 +51,12 @@ func (f *files) closed(s *segment) {
 	}
 }
 
-// crowded says whether so many are open, idle or not, that connections may be
-// short of descriptors.
-func (f *files) crowded() bool { return f.most > 0 && f.n.Load() >= int64(f.most) }
+// atHardLimit reports whether so many files are open that connections may run out of
+// descriptors.
+func (f *fileCache) atHardLimit() bool { return f.hardLimit > 0 && f.n.Load() >= int64(f.hardLimit) }
 
-// shed closes s if nobody uses it.
-func (f *files) shed(s *segment) {
+// evict closes the file of s if it is idle.
+func (f *fileCache) evict(s *segment) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if s.slot >= 0 && s.closeIdle() {
@@ -64,9 +64,8 @@ func (f *files) shed(s *segment) {
 	}
 }
 
-// trim closes what is open beyond the bound, as far as it is idle: what had to be
-// synced first could not be closed when others were opened.
-func (f *files) trim() {
+// trim closes idle files above the limit. It runs after a flush, which unpins files.
+func (f *fileCache) trim() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for i := len(f.open) - 1; i >= 0 && len(f.open) > f.max; i-- {
@@ -76,11 +75,11 @@ func (f *files) trim() {
 	}
 }
 
-// spare closes one that nobody uses and says whether there was any.
-func (f *files) spare() bool {
+// evictOne closes one idle file and reports whether it found one.
+func (f *fileCache) evictOne() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for tries := min(len(f.open), maxTries); tries > 0; tries-- {
+	for tries := min(len(f.open), maxEvictionScan); tries > 0; tries-- {
 		f.hand = (f.hand + 1) % len(f.open)
 		if c := f.open[f.hand]; c.closeIdle() {
 			f.remove(c)
@@ -90,8 +89,8 @@ func (f *files) spare() bool {
 	return false
 }
 
-// sweep closes what was not used since the sweep before.
-func (f *files) sweep() {
+// sweep closes the files that were not used since the previous sweep.
+func (f *fileCache) sweep() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for i := len(f.open) - 1; i >= 0; i-- {
@@ -101,8 +100,8 @@ func (f *files) sweep() {
 	}
 }
 
-// remove needs mu.
-func (f *files) remove(s *segment) {
+// remove frees the slot of s. The caller holds mu.
+func (f *fileCache) remove(s *segment) {
 	last := f.open[len(f.open)-1]
 	f.open[s.slot] = last
 	last.slot = s.slot

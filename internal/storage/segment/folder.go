@@ -18,22 +18,22 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// The files of the data folder itself.
+// Files at the top of the data directory.
 const (
 	lockFile       = "LOCK"
 	propertiesFile = "meta.properties"
 	cleanFile      = "clean"
 )
 
-// The files of a partition's folder beside those of its segments.
+// Files in a partition directory that belong to no segment.
 const (
-	metadataFile = "partition.metadata"
-	startFile    = "log-start-offset-checkpoint"
-	smallFile    = 1 << 20 // what such a file may have at most, in bytes
+	metadataFile      = "partition.metadata"
+	startFile         = "log-start-offset-checkpoint"
+	maxSmallFileBytes = 1 << 20 // size limit for reading these files
 )
 
-// lockFolder takes the data folder for this process.
-func lockFolder(fsys vfs.FS, dir string) (io.Closer, error) {
+// lockDir locks the data directory against other processes.
+func lockDir(fsys vfs.FS, dir string) (io.Closer, error) {
 	lock, err := fsys.Lock(path.Join(dir, lockFile))
 	if err != nil {
 		return nil, lockError(dir, err)
@@ -41,38 +41,36 @@ func lockFolder(fsys vfs.FS, dir string) (io.Closer, error) {
 	return lock, nil
 }
 
-// lockError says which process holds the folder, when that is what is wrong.
+// lockError describes a failure to lock dir.
 func lockError(dir string, err error) error {
-	var taken *vfs.LockedError
-	if errors.As(err, &taken) {
-		return &inUse{dir, taken}
+	var locked *vfs.LockedError
+	if errors.As(err, &locked) {
+		return &inUseError{dir, locked}
 	}
-	return fmt.Errorf("lock data folder %s: %w", dir, err)
+	return fmt.Errorf("lock data directory %s: %w", dir, err)
 }
 
-// inUse is a data folder that another process holds.
-type inUse struct {
+// inUseError reports that another process has locked the data directory.
+type inUseError struct {
 	dir  string
 	lock *vfs.LockedError
 }
 
-// Error names the folder and its holder.
-func (e *inUse) Error() string {
+func (e *inUseError) Error() string {
 	if e.lock.PID == 0 {
-		return fmt.Sprintf("data folder %s is in use", e.dir)
+		return fmt.Sprintf("data directory %s is in use", e.dir)
 	}
-	return fmt.Sprintf("data folder %s is in use by process %d", e.dir, e.lock.PID)
+	return fmt.Sprintf("data directory %s is in use by process %d", e.dir, e.lock.PID)
 }
 
-// Unwrap is the lock.
-func (e *inUse) Unwrap() error { return e.lock }
+func (e *inUseError) Unwrap() error { return e.lock }
 
-// properties are what meta.properties says. Kafka ignores the epoch.
+// properties is the content of meta.properties.
 type properties struct {
 	clusterID string
 	nodeID    int32
-	epoch     int32 // leader epoch of the last start; -1: none
-	created   int64 // when the folder was, in ms of Unix time; 0: before that was noted
+	epoch     int32 // leader epoch of the last startup, or -1
+	created   int64 // creation time of the directory, Unix ms; 0 if absent
 
 	// validatedEpoch is the first leader epoch whose batches had MaxTimestamp
 	// validated, or -1 if the key is absent. Earlier releases ignore the key and
@@ -122,17 +120,17 @@ func overwriteLines(fsys vfs.FS, name string, data []byte) error {
 	return nil
 }
 
-// raise begins a new leader epoch at now. It is the next one, and not below the
-// age of the folder in minutes: a folder that was put back as it was in a backup
-// must not fall behind the epochs that clients have seen of it since.
-func (p *properties) raise(now time.Time) error {
+// bumpEpoch increments the leader epoch and raises it to at least the directory's age in
+// minutes. A directory restored from a backup thus stays ahead of the epochs that
+// clients have seen since.
+func (p *properties) bumpEpoch(now time.Time) error {
 	if p.epoch == math.MaxInt32 {
-		return fmt.Errorf("%s: no leader epoch is left after %d", propertiesFile, p.epoch)
+		return fmt.Errorf("%s: leader epoch %d cannot be incremented", propertiesFile, p.epoch)
 	}
 	if p.created == 0 {
 		p.created = now.UnixMilli()
 	}
-	age := now.Sub(time.UnixMilli(p.created)) / time.Minute // 292 years at most, which is far from all epochs
+	age := now.Sub(time.UnixMilli(p.created)) / time.Minute // a Duration saturates at 292 years, so this fits an int32
 	p.epoch = max(p.epoch+1, int32(age))
 	return nil
 }
@@ -149,14 +147,14 @@ func decodeProperties(raw []byte) (properties, error) {
 		switch key {
 		case "version":
 			if value != "1" {
-				return p, fmt.Errorf("%s: version is %q, 1 is known", propertiesFile, value)
+				return p, fmt.Errorf("%s: unsupported version %q (expected 1)", propertiesFile, value)
 			}
 		case "cluster.id":
 			p.clusterID = value
 		case "node.id", "leader.epoch", "validated.epoch":
 			n, err := strconv.ParseInt(value, 10, 32)
 			if err != nil || n < 0 {
-				return p, fmt.Errorf("%s: %s is %q, a number from 0 on is expected", propertiesFile, key, value)
+				return p, fmt.Errorf("%s: %s is %q, expected a non-negative integer", propertiesFile, key, value)
 			}
 			switch key {
 			case "node.id":
@@ -169,19 +167,19 @@ func decodeProperties(raw []byte) (properties, error) {
 		case "created.ms":
 			n, err := strconv.ParseInt(value, 10, 64)
 			if err != nil || n < 0 {
-				return p, fmt.Errorf("%s: %s is %q, a number from 0 on is expected", propertiesFile, key, value)
+				return p, fmt.Errorf("%s: %s is %q, expected a non-negative integer", propertiesFile, key, value)
 			}
 			p.created = n
 		}
 	}
 	if p.clusterID == "" || !seen["node.id"] || !seen["version"] {
-		return p, fmt.Errorf("%s: version, cluster.id and node.id are expected", propertiesFile)
+		return p, fmt.Errorf("%s: version, cluster.id and node.id are required", propertiesFile)
 	}
 	return p, nil
 }
 
-// newClusterID makes a random one in Kafka's form: 22 characters of base64,
-// not beginning with a dash, which command lines would take for an option.
+// newClusterID returns a random UUID in Kafka's base64 form. It never starts with a
+// dash, which command lines would parse as a flag.
 func newClusterID() string {
 	for {
 		id := uuid.New()
@@ -195,11 +193,11 @@ func encodeMetadata(id kafka.TopicID) []byte {
 	return fmt.Appendf(nil, "version: 0\ntopic_id: %s\n", id)
 }
 
-// readMetadata gives the topic id of a partition's folder; zero when the file
-// is missing or was torn by a power cut.
+// readMetadata returns the topic ID of a partition directory, or zero if the file is
+// missing or a power failure left it blank.
 func readMetadata(fsys vfs.FS, dir string) (kafka.TopicID, error) {
-	raw, err := vfs.ReadFile(fsys, path.Join(dir, metadataFile), smallFile)
-	if missing(err) {
+	raw, err := vfs.ReadFile(fsys, path.Join(dir, metadataFile), maxSmallFileBytes)
+	if isNotExist(err) {
 		return kafka.TopicID{}, nil
 	}
 	if err != nil {
@@ -213,18 +211,18 @@ func readMetadata(fsys vfs.FS, dir string) (kafka.TopicID, error) {
 			return kafka.ParseTopicID(text)
 		}
 	}
-	return kafka.TopicID{}, fmt.Errorf("%s names no topic_id", path.Join(dir, metadataFile))
+	return kafka.TopicID{}, fmt.Errorf("%s has no topic_id", path.Join(dir, metadataFile))
 }
 
-// encodeStart is in the form of Kafka's file of this name.
+// encodeStart returns Kafka's log-start-offset-checkpoint format.
 func encodeStart(tp kafka.TopicPartition, start int64) []byte {
 	return fmt.Appendf(nil, "0\n1\n%s %d %d\n", tp.Topic, tp.Partition, start)
 }
 
-// readStart gives what DeleteRecords made the log's start; 0 without it.
+// readStart returns the log start offset stored by DeleteRecords, or 0.
 func readStart(fsys vfs.FS, dir string) (int64, error) {
-	raw, err := vfs.ReadFile(fsys, path.Join(dir, startFile), smallFile)
-	if missing(err) {
+	raw, err := vfs.ReadFile(fsys, path.Join(dir, startFile), maxSmallFileBytes)
+	if isNotExist(err) {
 		return 0, nil
 	}
 	if err != nil {
@@ -232,7 +230,7 @@ func readStart(fsys vfs.FS, dir string) (int64, error) {
 	}
 	fields := strings.Fields(string(raw))
 	if len(fields) != 5 || fields[0] != "0" || fields[1] != "1" {
-		return 0, fmt.Errorf("%s is damaged", path.Join(dir, startFile))
+		return 0, fmt.Errorf("%s is corrupt", path.Join(dir, startFile))
 	}
 	start, err := strconv.ParseInt(fields[4], 10, 64)
 	if err != nil || start < 0 {
@@ -241,22 +239,22 @@ func readStart(fsys vfs.FS, dir string) (int64, error) {
 	return start, nil
 }
 
-// dir is the partition's folder.
+// dir returns the partition directory.
 func (l *Log) dir() string { return path.Join(l.store.o.Dir, l.tp.String()) }
 
-// makeFolder makes it, with the topic's id, for a log of that state; a power
-// cut may have left the folder and taken the id. It needs mu.
-func (l *Log) makeFolder(st *state) error {
-	if st.folder {
+// ensureDir creates the partition directory and its topic ID file. A power failure may
+// have left the directory without the file. The caller holds mu.
+func (l *Log) ensureDir(st *state) error {
+	if st.dirExists {
 		return nil
 	}
 	fsys := l.store.o.FS
 	if err := fsys.MkdirAll(l.dir()); err != nil {
-		return fmt.Errorf("make the folder: %w", err)
+		return fmt.Errorf("create partition directory: %w", err)
 	}
 	if err := vfs.WriteUnsynced(fsys, path.Join(l.dir(), metadataFile), encodeMetadata(l.id)); err != nil {
-		return fmt.Errorf("write the topic id: %w", err)
+		return fmt.Errorf("write topic ID: %w", err)
 	}
-	st.folder, st.homeless, st.names = true, true, true
+	st.dirExists, st.parentDirty, st.dirDirty = true, true, true
 	return nil
 }

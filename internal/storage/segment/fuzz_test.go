@@ -14,8 +14,8 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// good gives the bytes of a segment of three batches.
-func good() []byte {
+// validSegment returns a segment of three batches.
+func validSegment() []byte {
 	var all []byte
 	for i := range 3 {
 		b := batch(2, noon.UnixMilli(), fmt.Sprint("value ", i))
@@ -25,13 +25,13 @@ func good() []byte {
 	return all
 }
 
-// FuzzRecovery: whatever a segment holds, the log opens, gives only good
-// batches, goes on behind them, and finds the same after a clean restart.
+// For any segment content, recovery must keep exactly the valid prefix and accept
+// appends after it.
 func FuzzRecovery(f *testing.F) {
-	f.Add(good(), false)
-	f.Add(good()[:100], true)
-	f.Add(append(good(), make([]byte, 700)...), false)
-	f.Add(append(good(), good()...), false)
+	f.Add(validSegment(), false)
+	f.Add(validSegment()[:100], true)
+	f.Add(append(validSegment(), make([]byte, 700)...), false)
+	f.Add(append(validSegment(), validSegment()...), false)
 	f.Add([]byte{}, true)
 	f.Fuzz(func(t *testing.T, raw []byte, strict bool) {
 		o := testOptions(vfs.Memory(), "/data")
@@ -41,7 +41,7 @@ func FuzzRecovery(f *testing.F) {
 		if err := vfs.WriteFile(o.FS, firstSegment, raw); err != nil {
 			t.Fatal(err)
 		}
-		c := plain()
+		c := defaultConfig()
 		c.Strict = strict
 		if strict {
 			o.StrictTopics = []string{"orders"}
@@ -55,7 +55,7 @@ func FuzzRecovery(f *testing.F) {
 			t.Fatal(err)
 		}
 		want := 0
-		for rest, err := raw, error(nil); ; want++ { // by another way: batch after batch
+		for rest, err := raw, error(nil); ; want++ { // count the valid batches independently
 			var b record.Batch
 			if b, rest, err = record.Next(rest); err != nil || b.Check() != nil || b.BaseOffset() != l.offsetOf(want, raw) {
 				break
@@ -63,21 +63,21 @@ func FuzzRecovery(f *testing.F) {
 		}
 		end := l.Offsets().End
 		if end != l.offsetOf(want, raw) {
-			t.Fatalf("the log ends at %d, %d batches are good", end, want)
+			t.Fatalf("log end offset = %d, want the end of %d valid batches", end, want)
 		}
 		if a := appendBatch(t, l, batch(1, 0, "more")); a.BaseOffset != end {
-			t.Fatalf("went on at %d, not %d", a.BaseOffset, end)
+			t.Fatalf("append got offset %d, want %d", a.BaseOffset, end)
 		}
 		stop(t, s)
 		s = openStore(t, o)
 		if got := openLog(t, s, c).Offsets().End; got != end+1 {
-			t.Fatalf("ends at %d after a restart, not %d", got, end+1)
+			t.Fatalf("log end offset after restart = %d, want %d", got, end+1)
 		}
 		stop(t, s)
 	})
 }
 
-// offsetOf is where the nth batch of raw begins if those before are good.
+// offsetOf returns the offset after the first n batches of raw.
 func (l *Log) offsetOf(n int, raw []byte) int64 {
 	next := int64(0)
 	for range n {
@@ -90,10 +90,10 @@ func (l *Log) offsetOf(n int, raw []byte) int64 {
 	return next
 }
 
-// FuzzIndex: index files of any content never hide a record.
+// No index file content may make a read skip records.
 func FuzzIndex(f *testing.F) {
 	x := newIndex(0)
-	for at, rest := int64(0), good(); len(rest) > 0; {
+	for at, rest := int64(0), validSegment(); len(rest) > 0; {
 		b, tail, _ := record.Next(rest)
 		x.add(b, at, 1)
 		at += b.Size()
@@ -110,20 +110,20 @@ func FuzzIndex(f *testing.F) {
 		if err := fsys.MkdirAll("/data/orders-0"); err != nil {
 			t.Fatal(err)
 		}
-		for name, data := range map[string][]byte{logSuffix: good(), indexSuffix: offsets, timeSuffix: times} {
+		for name, data := range map[string][]byte{logSuffix: validSegment(), indexSuffix: offsets, timeSuffix: times} {
 			if err := vfs.WriteFile(fsys, "/data/orders-0/"+baseName(0)+name, data); err != nil {
 				t.Fatal(err)
 			}
 		}
 		l := s.newLog(orders, ordersID)
-		l.handed = &handed{}
+		l.positions = &positionCache{}
 		seg := s.newSegment("/data/orders-0", 0)
-		seg.size.Store(int64(len(good())))
+		seg.size.Store(int64(len(validSegment())))
 		seg.next.Store(6)
-		seg.show(seg.size.Load(), 6)
+		seg.setVisible(seg.size.Load(), 6)
 		for offset := range int64(6) {
-			for _, most := range []int{1, 150, 1 << 20} { // one batch, some, all
-				r, err := l.slice(seg, storage.Read{Offset: offset, MaxBytes: most, AtLeast1: true}, false)
+			for _, maxBytes := range []int{1, 150, 1 << 20} { // one batch, some, all
+				r, err := l.slice(seg, storage.Read{Offset: offset, MaxBytes: maxBytes, AtLeast1: true}, false)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -134,7 +134,7 @@ func FuzzIndex(f *testing.F) {
 				for want, rest := offset, buf.Bytes(); want < r.next; {
 					b, tail, err := record.Next(rest)
 					if err != nil || b.BaseOffset() > want || b.NextOffset() <= want {
-						t.Fatalf("%d bytes from offset %d on: %v, a batch from %d on", most, want, err, b.BaseOffset())
+						t.Fatalf("read of %d bytes, expecting offset %d: error %v, base offset %d", maxBytes, want, err, b.BaseOffset())
 					}
 					want, rest = b.NextOffset(), tail
 				}
@@ -144,39 +144,38 @@ func FuzzIndex(f *testing.F) {
 	})
 }
 
-// FuzzCheckpoint: no content makes it panic, and what is accepted says the
-// same when it is written again.
+// Any accepted checkpoint must survive a round trip.
 func FuzzCheckpoint(f *testing.F) {
 	f.Add(encodeCheckpoint(nil))
-	f.Add(encodeCheckpoint([]*mark{
-		{id: ordersID, tp: orders, start: 1, recovery: 2, end: 3, size: 4, epoch: 5, bytes: 6, oldest: 7, bases: []int64{0, 2}},
+	f.Add(encodeCheckpoint([]*checkpointEntry{
+		{id: ordersID, tp: orders, start: 1, recoveryPoint: 2, end: 3, size: 4, epoch: 5, bytes: 6, oldest: 7, bases: []int64{0, 2}},
 		{tp: kafka.TopicPartition{Topic: "a-b", Partition: 12}, epoch: -1, oldest: -1},
 	}))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		for _, data := range [][]byte{raw, sum(raw)} {
-			marks, err := decodeCheckpoint(data)
+		for _, data := range [][]byte{raw, withChecksum(raw)} {
+			entries, err := decodeCheckpoint(data)
 			if err != nil {
 				continue
 			}
-			again, err := decodeCheckpoint(encodeCheckpoint(marks))
+			again, err := decodeCheckpoint(encodeCheckpoint(entries))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(marks, again, cmp.AllowUnexported(mark{})); diff != "" {
+			if diff := cmp.Diff(entries, again, cmp.AllowUnexported(checkpointEntry{})); diff != "" {
 				t.Fatal(diff)
 			}
 		}
 	})
 }
 
-// sum gives raw the checksum that it must end with.
-func sum(raw []byte) []byte {
+// withChecksum replaces the end of raw with a valid checksum line.
+func withChecksum(raw []byte) []byte {
 	const tail = len("crc32c 00000000\n")
 	body := raw[:max(0, len(raw)-tail)]
 	return fmt.Appendf(bytes.Clone(body), "crc32c %08x\n", crc(body))
 }
 
-// FuzzSmallFiles: epochs, properties, snapshots, topic ids and starts.
+// Covers the parsers of leader epochs, meta.properties, topic IDs and start offsets.
 func FuzzSmallFiles(f *testing.F) {
 	f.Add(epochs{{0, 0}, {3, 7}}.encode())
 	f.Add(properties{"cluster", 1, 2, 3, 2}.encode())

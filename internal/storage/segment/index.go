@@ -9,44 +9,42 @@ import (
 	"kaasd/internal/codec/record"
 )
 
-// Bounds of the index of one segment. When it is full every other entry goes,
-// and from then on entries come half as often.
+// An index that reaches maxEntries drops every other entry and doubles its interval.
 const (
 	maxEntries      = 1024
 	offsetEntrySize = 8
 	timeEntrySize   = 12
 )
 
-var errIndex = errors.New("the index does not fit its segment")
+var errIndex = errors.New("index does not match its segment")
 
-// offsetEntry says where the batch lies whose last offset is base+rel.
+// offsetEntry holds the file position of the batch whose last offset is base+rel.
 type offsetEntry struct {
 	rel, pos uint32
 }
 
-// timeEntry says that no record up to offset base+rel is newer than ts, and
-// that the batch ending there is the first to hold ts.
+// timeEntry holds the largest timestamp up to offset base+rel. The batch that ends there
+// is the first to contain it.
 type timeEntry struct {
 	ts  int64
 	rel uint32
 }
 
-// index is what is known about the batches of one segment without reading
-// them. It is a plain machine: batches go in in order, positions come out.
+// index is the sparse offset and time index of one segment. It does no I/O or locking.
 type index struct {
 	base    int64
 	offsets []offsetEntry
 	times   []timeEntry
-	max     timeEntry // the running maximum; ts -1 before the first batch
+	max     timeEntry // largest timestamp so far, initially -1
 	since   int       // bytes since the last entry
-	spread  int       // how many times the interval between entries
+	spread  int       // multiplier of the interval between entries
 }
 
 func newIndex(base int64) *index {
 	return &index{base: base, max: timeEntry{ts: -1}, spread: 1}
 }
 
-// add notes the batch at pos, of which the header is enough. interval is
+// add indexes the batch at pos. Only the header of b is read. interval is
 // index.interval.bytes.
 func (x *index) add(b record.Batch, pos int64, interval int) {
 	x.addWithTimestamp(b, b.MaxTimestamp(), pos, interval)
@@ -60,7 +58,7 @@ func (x *index) addWithTimestamp(b record.Batch, ts, pos int64, interval int) {
 	}
 	if x.since > interval*x.spread {
 		x.offsets = append(x.offsets, offsetEntry{rel: rel, pos: uint32(pos)})
-		x.noteTime()
+		x.addTimeEntry()
 		x.since = 0
 		if len(x.offsets) >= maxEntries {
 			x.halve()
@@ -69,8 +67,8 @@ func (x *index) addWithTimestamp(b record.Batch, ts, pos int64, interval int) {
 	x.since += int(b.Size())
 }
 
-// noteTime makes the running maximum an entry, if it grew.
-func (x *index) noteTime() {
+// addTimeEntry appends the largest timestamp if it has increased.
+func (x *index) addTimeEntry() {
 	if n := len(x.times); x.max.ts >= 0 && (n == 0 || x.times[n-1].ts < x.max.ts) {
 		x.times = append(x.times, x.max)
 	}
@@ -88,7 +86,7 @@ func (x *index) halve() {
 	x.spread *= 2
 }
 
-// position is a batch boundary at or before the batch that holds offset.
+// position returns a batch boundary at or before the batch that contains offset.
 func (x *index) position(offset int64) int64 {
 	i := sort.Search(len(x.offsets), func(i int) bool { return x.base+int64(x.offsets[i].rel) > offset })
 	if i == 0 {
@@ -97,7 +95,7 @@ func (x *index) position(offset int64) int64 {
 	return int64(x.offsets[i-1].pos)
 }
 
-// floor is a batch boundary at or before pos.
+// floor returns a batch boundary at or before pos.
 func (x *index) floor(pos int64) int64 {
 	i := sort.Search(len(x.offsets), func(i int) bool { return int64(x.offsets[i].pos) > pos })
 	if i == 0 {
@@ -106,7 +104,7 @@ func (x *index) floor(pos int64) int64 {
 	return int64(x.offsets[i-1].pos)
 }
 
-// olderThan is an offset up to which every record is older than ts.
+// olderThan returns an offset before which every record is older than ts.
 func (x *index) olderThan(ts int64) int64 {
 	i := sort.Search(len(x.times), func(i int) bool { return x.times[i].ts >= ts })
 	if i == 0 {
@@ -115,13 +113,13 @@ func (x *index) olderThan(ts int64) int64 {
 	return x.base + int64(x.times[i-1].rel)
 }
 
-// bytes is what the index costs in memory.
+// bytes estimates the memory used by the index.
 func (x *index) bytes() int64 {
 	return int64(len(x.offsets)*offsetEntrySize + len(x.times)*timeEntrySize + 96)
 }
 
-// encode gives the files .index and .timeindex; the last time entry is always
-// the running maximum.
+// encode returns the contents of the .index and .timeindex files. The last time entry is
+// always the largest timestamp.
 func (x *index) encode() (offsets, times []byte) {
 	for _, e := range x.offsets {
 		offsets = binary.BigEndian.AppendUint32(offsets, e.rel)
@@ -138,8 +136,8 @@ func (x *index) encode() (offsets, times []byte) {
 	return offsets, times
 }
 
-// decodeIndex reads what encode wrote for a segment of that many bytes that
-// ends before offset next. Anything that can not be so is an error.
+// decodeIndex parses the output of encode and validates it against the segment's offset
+// range [base, next) and size.
 func decodeIndex(base, next, size int64, offsets, times []byte) (*index, error) {
 	x := newIndex(base)
 	if len(offsets)%offsetEntrySize != 0 || len(times)%timeEntrySize != 0 {

@@ -5,18 +5,17 @@ import (
 	"sync"
 )
 
-// indexCache keeps the indexes of sealed segments, the least recently used
-// going first when they grow beyond max bytes.
+// indexCache is an LRU cache of the indexes of sealed segments, limited to max bytes.
 type indexCache struct {
 	max int64
 
 	mu    sync.Mutex
 	bytes int64
-	order *list.List // of *cached, most recent first
+	order *list.List // *cachedIndex values, most recently used first
 	byKey map[*segment]*list.Element
 }
 
-type cached struct {
+type cachedIndex struct {
 	seg *segment
 	idx *index
 }
@@ -33,17 +32,17 @@ func (c *indexCache) get(s *segment) *index {
 		return nil
 	}
 	c.order.MoveToFront(e)
-	return e.Value.(*cached).idx
+	return e.Value.(*cachedIndex).idx
 }
 
 func (c *indexCache) put(s *segment, x *index) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.remove(s)
-	c.byKey[s] = c.order.PushFront(&cached{s, x})
+	c.byKey[s] = c.order.PushFront(&cachedIndex{s, x})
 	c.bytes += x.bytes()
 	for c.bytes > c.max && c.order.Len() > 1 {
-		c.remove(c.order.Back().Value.(*cached).seg)
+		c.remove(c.order.Back().Value.(*cachedIndex).seg)
 	}
 }
 
@@ -53,13 +52,13 @@ func (c *indexCache) drop(s *segment) {
 	c.remove(s)
 }
 
-// remove needs mu.
+// remove drops the index of s. The caller holds mu.
 func (c *indexCache) remove(s *segment) {
 	e := c.byKey[s]
 	if e == nil {
 		return
 	}
-	c.bytes -= e.Value.(*cached).idx.bytes()
+	c.bytes -= e.Value.(*cachedIndex).idx.bytes()
 	c.order.Remove(e)
 	delete(c.byKey, s)
 }

@@ -12,10 +12,11 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// inventory lists the folder and holds the topic id against the log's.
-func (r *recovery) inventory() error {
+// listFiles finds the segments and snapshots, removes temporary files and checks the
+// topic ID.
+func (r *recovery) listFiles() error {
 	names, err := r.fs.ReadDir(r.dir)
-	if missing(err) {
+	if isNotExist(err) {
 		return nil
 	}
 	if err != nil {
@@ -36,18 +37,18 @@ func (r *recovery) inventory() error {
 	if err != nil {
 		return err
 	}
-	r.st.folder = !id.IsZero()
+	r.st.dirExists = !id.IsZero()
 	switch {
 	case r.l.id.IsZero():
 		r.l.id = id
 	case !id.IsZero() && id != r.l.id:
-		return fmt.Errorf("folder %s belongs to topic id %s, not to %s", r.dir, id, r.l.id)
+		return fmt.Errorf("directory %s belongs to topic ID %s, not %s", r.dir, id, r.l.id)
 	}
 	return nil
 }
 
-// measure makes the segments and decides what must be checked.
-func (r *recovery) measure() error {
+// plan builds the segment list and chooses the offset to verify from.
+func (r *recovery) plan() error {
 	for i, base := range r.bases {
 		seg := r.l.store.newSegment(r.dir, base)
 		size, err := r.fs.Stat(seg.path + logSuffix)
@@ -60,59 +61,59 @@ func (r *recovery) measure() error {
 		}
 		r.list = append(r.list, seg)
 	}
-	m := r.l.mark
+	m := r.l.checkpointed
 	strict := r.l.cfg.Load().Strict
 	switch {
 	case m == nil || strict:
 	case m.matches(r):
-		r.trusted, r.from = true, m.end
+		r.trusted, r.verifyFrom = true, m.end
 	default:
-		r.from = m.recovery
+		r.verifyFrom = m.recoveryPoint
 	}
 	if m != nil {
-		r.noteMissing(m)
+		r.reportMissing(m)
 	}
 	return nil
 }
 
-// noteMissing tells of segments that the checkpoint knows and nobody finds.
-func (r *recovery) noteMissing(m *mark) {
+// reportMissing logs checkpointed segments that are missing from the directory.
+func (r *recovery) reportMissing(m *checkpointEntry) {
 	for _, base := range m.bases {
 		if !slices.Contains(r.bases, base) && (len(r.bases) == 0 || base > r.bases[0]) {
-			r.gap(base, "segment is missing: its records are lost")
+			r.reportGap(base, "segment is missing; its records are lost")
 		}
 	}
 }
 
-func (r *recovery) gap(base int64, text string) {
+func (r *recovery) reportGap(base int64, text string) {
 	r.l.store.metrics.errors.WithLabelValues("gap").Inc()
 	r.l.logger().Error(text, zap.String("segment", path.Join(r.dir, baseName(base)+logSuffix)))
 }
 
-// readEpochs reads the epochs as far as they are sure. Without the file all
-// batches have to tell.
+// readEpochs loads the leader epochs below the recovery point. Without a valid file, the
+// whole log is scanned to rebuild them.
 func (r *recovery) readEpochs() error {
-	raw, err := vfs.ReadFile(r.fs, path.Join(r.dir, epochFile), smallFile)
+	raw, err := vfs.ReadFile(r.fs, path.Join(r.dir, epochFile), maxSmallFileBytes)
 	if err == nil {
 		r.epochs, err = decodeEpochs(raw)
 	}
 	if errors.Is(err, vfs.ErrDescriptors) {
 		return err
 	}
-	if err != nil && !missing(err) {
-		r.l.logger().Warn("the epochs are read from the batches anew", zap.Error(err))
+	if err != nil && !isNotExist(err) {
+		r.l.logger().Warn("cannot read leader epoch checkpoint; rebuilding it from the log", zap.Error(err))
 	}
 	if err != nil {
-		r.trusted, r.from, r.epochs = false, 0, nil
+		r.trusted, r.verifyFrom, r.epochs = false, 0, nil
 	}
-	r.epochs = r.epochs.until(r.from)
+	r.epochs = r.epochs.truncateEnd(r.verifyFrom)
 	return nil
 }
 
-// readProducers takes the newest usable snapshot that is not in doubt.
+// readProducers loads the newest valid snapshot at or below the recovery point.
 func (r *recovery) readProducers() error {
 	for _, offset := range slices.Backward(r.snaps) {
-		if offset > r.from || len(r.bases) == 0 || offset < r.bases[0] {
+		if offset > r.verifyFrom || len(r.bases) == 0 || offset < r.bases[0] {
 			continue
 		}
 		raw, err := vfs.ReadFile(r.fs, path.Join(r.dir, baseName(offset)+snapshotSuffix), 1<<30)
@@ -120,10 +121,10 @@ func (r *recovery) readProducers() error {
 			return err
 		}
 		if err := r.st.producers.Restore(raw, r.now.UnixMilli()); err == nil {
-			r.replay = offset
+			r.replayFrom = offset
 			return nil
 		}
-		r.l.logger().Warn("a producer snapshot is damaged: older ones and the log are read", zap.Int64("offset", offset))
+		r.l.logger().Warn("corrupt producer snapshot; rebuilding from older snapshots and the log", zap.Int64("offset", offset))
 	}
 	return nil
 }

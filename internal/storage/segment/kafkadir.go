@@ -20,14 +20,14 @@ var ErrKafkaDir = errors.New("belongs to Apache Kafka")
 // directory that does not exist.
 func RejectKafkaDir(fsys vfs.FS, dir string) error {
 	names, err := fsys.ReadDir(dir)
-	if missing(err) {
+	if isNotExist(err) {
 		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("list data directory %s: %w", dir, err)
 	}
-	meta, err := vfs.ReadFile(fsys, path.Join(dir, propertiesFile), smallFile)
-	if err != nil && !missing(err) {
+	meta, err := vfs.ReadFile(fsys, path.Join(dir, propertiesFile), maxSmallFileBytes)
+	if err != nil && !isNotExist(err) {
 		return fmt.Errorf("read %s: %w", propertiesFile, err)
 	}
 	if found := kafkaEvidence(names, meta); found != "" {

@@ -15,72 +15,72 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// Log is one partition's log. A log that was not used since the start is only
-// this struct: its files are looked at on first use.
+// Log implements storage.Log. It loads its files on first use, so an idle partition
+// costs only this struct.
 type Log struct {
 	store *Store
 	tp    kafka.TopicPartition
 	cfg   atomic.Pointer[storage.Config]
 
-	// The marks. They hold before the log is loaded when known is set.
-	known           atomic.Bool
-	serving         atomic.Bool // loaded, and the marks are set
+	// offsetsKnown means that start, end and hw are valid. The checkpoint can supply
+	// them before the log is loaded.
+	offsetsKnown    atomic.Bool
+	serving         atomic.Bool // loaded, with offsets published
 	start, end, hw  atomic.Int64
-	segs            atomic.Pointer[[]*segment] // nil: not loaded; replaced, never changed
-	epochs          atomic.Pointer[epochs]     // as segs
-	handed          *handed                    // set before segs
-	failed          atomic.Pointer[failure]    // why the log is out of service
-	noted           atomic.Bool                // in Store.dirty
+	segs            atomic.Pointer[[]*segment] // copy-on-write; nil until loaded
+	epochs          atomic.Pointer[epochs]     // copy-on-write; nil until loaded
+	positions       *positionCache             // set before segs
+	failed          atomic.Pointer[failure]    // non-nil once the log is offline
+	dirty           atomic.Bool                // in Store.dirty
 	retentionQueued atomic.Bool                // in Store.rolled
 
-	waits  waits
-	commit committer
+	waiters waiterSet
+	commit  committer
 
-	flushing sync.Mutex // held by the one who syncs; taken before mu
-	mu       sync.Mutex
-	id       kafka.TopicID
-	mark     *mark  // what the checkpoint said; nil: nothing
-	stopping bool   // nothing is appended any more
-	complain string // the last thing that was told to the house's log
+	syncMu       sync.Mutex // held during a sync; taken before mu
+	mu           sync.Mutex
+	id           kafka.TopicID
+	checkpointed *checkpointEntry // read at startup; may be nil
+	stopping     bool             // appends are rejected
+	lastError    string           // last logged error, to suppress repeats
 	*state
 }
 
-// The guard of the contract.
 var _ storage.Log = (*Log)(nil)
 
-// failure ends a log's service.
+// failure is the reason that a log is offline.
 type failure struct{ err error }
 
-// state is what a loaded log has. It belongs to Log.mu.
+// state exists once a log is loaded. Log.mu guards it.
 type state struct {
-	producers *producer.State
-	active    *index    // the last segment's live one
-	begun     int64     // timestamp of the active segment's first batch, ms; -1
-	opened    time.Time // when the active segment was made, or the log loaded
-	recovery  int64     // everything below is synced
-	epoch     int32     // of the last batch; -1
-	full      bool      // told that the disk is
-	pending   []sealed  // not synced yet
-	folder    bool      // the folder exists
-	names     bool      // names in it are not durable
-	homeless  bool      // the folder's own name is not durable
-	unsaved   bool      // epochs are not in their file
-	grew      bool      // since it was opened, or what spares a walk was not found
+	producers      *producer.State
+	active         *index    // index of the active segment
+	firstTimestamp int64     // MaxTimestamp of the active segment's first batch, or -1
+	opened         time.Time // when the active segment was created or loaded
+	recoveryPoint  int64     // recovery point: all earlier records are synced
+	epoch          int32     // leader epoch of the last batch, or -1
+	warnedFull     bool      // a full disk has been logged
+	pending        []sealed  // sealed segments that await a sync
+	dirExists      bool      // the directory and its topic ID file exist
+	dirDirty       bool      // the partition directory needs an fsync
+	parentDirty    bool      // the data directory and the topic ID file need an fsync
+	epochsDirty    bool      // the leader epoch checkpoint is out of date
+	indexDirty     bool      // the active segment's index files are out of date
 }
 
-// sealed is a segment that was rolled and whose files are still to be synced.
+// sealed is a rolled segment that has not been synced yet.
 type sealed struct {
 	seg      *segment
 	idx      *index
-	snapshot []byte // producers at its end; nil: none is written
+	snapshot []byte // producer state at its end; nil to write none
 }
 
-// errDeleted is what everybody gets who still holds a log after Delete.
+// errDeleted returns the error of all calls after Store.Delete.
 func (l *Log) errDeleted() error {
 	return kafka.Errorf(kafka.UnknownTopicOrPartition, "partition %s was deleted", l.tp)
 }
 
-// ready says whether the log serves, and loads it when that was not done.
+// ready loads the log if necessary. It fails if the log is offline.
 func (l *Log) ready() error {
 	if f := l.failed.Load(); f != nil {
 		return f.err
@@ -93,7 +93,7 @@ func (l *Log) ready() error {
 	return l.readyLocked()
 }
 
-// readyLocked needs mu.
+// readyLocked is ready for callers that hold mu.
 func (l *Log) readyLocked() error {
 	if f := l.failed.Load(); f != nil {
 		return f.err
@@ -106,44 +106,44 @@ func (l *Log) readyLocked() error {
 			return l.report("open", err)
 		}
 	}
-	return l.settle()
+	return l.startServing()
 }
 
-// settle makes what was found visible: under FlushAlways not before it is
-// synced (promise 3). It needs mu, and is the one place that keeps it over a
-// sync: nobody is served yet.
-func (l *Log) settle() error {
-	if l.cfg.Load().Flush == storage.FlushAlways && l.recovery < l.end.Load() {
+// startServing makes the recovered records visible, under FlushAlways only after syncing
+// them. The caller holds mu. Holding it across the fsync is acceptable here because the
+// log serves no requests yet.
+func (l *Log) startServing() error {
+	if l.cfg.Load().Flush == storage.FlushAlways && l.recoveryPoint < l.end.Load() {
 		j := l.takeJob(true)
-		err := l.run(j)
+		err := l.runJob(j)
 		if transient(err) {
-			return l.later(j, err)
+			return l.requeueJob(j, err)
 		}
 		if err != nil {
-			return l.breakDown("sync", err)
+			return l.failPermanently("sync", err)
 		}
-		l.finish(j)
+		l.finishJob(j)
 	}
 	l.hw.Store(l.end.Load())
 	for _, s := range l.segments() {
-		s.show(s.size.Load(), s.next.Load())
+		s.setVisible(s.size.Load(), s.next.Load())
 	}
-	l.known.Store(true)
+	l.offsetsKnown.Store(true)
 	l.serving.Store(true)
 	return nil
 }
 
-// report makes err what a client may see, and tells the log of the house, once
-// while it stays the same. It needs mu.
-func (l *Log) report(what string, err error) error {
-	l.store.metrics.errors.WithLabelValues(what).Inc()
+// report counts and logs a failed operation, suppressing repeats, and returns the error
+// for the client. The caller holds mu.
+func (l *Log) report(op string, err error) error {
+	l.store.metrics.errors.WithLabelValues(op).Inc()
 	if errors.Is(err, vfs.ErrDescriptors) {
-		l.store.tellShort(err)
+		l.store.warnDescriptors(err)
 		return kafka.Hide(kafka.KafkaStorageError, err)
 	}
-	if text := what + err.Error(); text != l.complain {
-		l.complain = text
-		l.logger().Error(what+" partition", zap.Error(err))
+	if text := op + err.Error(); text != l.lastError {
+		l.lastError = text
+		l.logger().Error("log operation failed: "+op, zap.Error(err))
 	}
 	return kafka.Hide(kafka.KafkaStorageError, err)
 }
@@ -152,35 +152,36 @@ func (l *Log) logger() *zap.Logger {
 	return l.store.log.With(zap.String("topic", l.tp.Topic), zap.Int32("partition", l.tp.Partition))
 }
 
-// fail takes the log out of service; the first reason stays.
+// fail takes the log offline. The first error wins.
 func (l *Log) fail(err error) {
 	if l.failed.CompareAndSwap(nil, &failure{err}) {
-		l.waits.wake()
+		l.waiters.wake()
 	}
 }
 
-// breakDown is fail for a promise that can not be kept any more (promise 7).
-func (l *Log) breakDown(what string, err error) error {
+// failPermanently takes the log offline after an I/O error that may have lost data, and
+// marks the store unhealthy.
+func (l *Log) failPermanently(op string, err error) error {
 	hidden := kafka.Hide(kafka.KafkaStorageError, err)
 	l.fail(hidden)
-	l.store.breakDown(l.tp, err)
-	l.store.metrics.errors.WithLabelValues(what).Inc()
-	l.logger().Error("partition is out of service until the restart: "+what+" did not succeed", zap.Error(err))
+	l.store.markUnhealthy(l.tp, err)
+	l.store.metrics.errors.WithLabelValues(op).Inc()
+	l.logger().Error("partition is offline until restart: "+op+" failed", zap.Error(err))
 	return hidden
 }
 
-// Configure changes what the log is run with, from the next call on.
+// Configure implements storage.Log.
 func (l *Log) Configure(c storage.Config) {
 	defer fatal.OnPanic()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.cfg.Store(&c)
 	if c.Flush != storage.FlushAlways && l.serving.Load() {
-		l.show(l.end.Load(), l.segments())
+		l.advanceHW(l.end.Load(), l.segments())
 	}
 }
 
-// segments is the list as of now; empty when the log has no file.
+// segments returns the current segments. The caller must not modify the slice.
 func (l *Log) segments() []*segment {
 	if list := l.segs.Load(); list != nil {
 		return *list
@@ -188,10 +189,10 @@ func (l *Log) segments() []*segment {
 	return nil
 }
 
-// setSegments publishes a list. It needs mu.
+// setSegments publishes a new segment list. The caller holds mu.
 func (l *Log) setSegments(list []*segment) { l.segs.Store(&list) }
 
-// last is the active segment, or nil. It needs mu.
+// last returns the active segment, or nil. The caller holds mu.
 func (l *Log) last() *segment {
 	if list := l.segments(); len(list) > 0 {
 		return list[len(list)-1]
@@ -199,10 +200,10 @@ func (l *Log) last() *segment {
 	return nil
 }
 
-// Offsets are the marks as of now; of a log that can not be opened all are 0.
+// Offsets implements storage.Log. The offsets are 0 if the log cannot be loaded.
 func (l *Log) Offsets() storage.Offsets {
 	defer fatal.OnPanic()
-	if !l.known.Load() {
+	if !l.offsetsKnown.Load() {
 		if err := l.ready(); err != nil {
 			return storage.Offsets{Epoch: l.store.epoch}
 		}
@@ -216,14 +217,14 @@ func (l *Log) offsets() storage.Offsets {
 	return o
 }
 
-// Size is the bytes of all segments.
+// Size implements storage.Log.
 func (l *Log) Size() int64 {
 	defer fatal.OnPanic()
 	if !l.serving.Load() {
 		l.mu.Lock()
-		m := l.mark
+		m := l.checkpointed
 		l.mu.Unlock()
-		if m != nil && l.known.Load() {
+		if m != nil && l.offsetsKnown.Load() {
 			return m.bytes
 		}
 		if l.ready() != nil {
@@ -241,8 +242,7 @@ func sizeOf(list []*segment) int64 {
 	return total
 }
 
-// EpochEnd answers OffsetForLeaderEpoch; -1, -1 also for a log that can not
-// be opened.
+// EpochEnd implements storage.Log. It returns -1, -1 if the log cannot be loaded.
 func (l *Log) EpochEnd(epoch int32) (int32, int64) {
 	defer fatal.OnPanic()
 	if l.ready() != nil {
@@ -251,7 +251,7 @@ func (l *Log) EpochEnd(epoch int32) (int32, int64) {
 	return l.epochs.Load().endOf(epoch, l.end.Load())
 }
 
-// Producers lists those that the log remembers.
+// Producers implements storage.Log.
 func (l *Log) Producers() ([]storage.Producer, error) {
 	defer fatal.OnPanic()
 	if err := l.ready(); err != nil {

@@ -10,16 +10,16 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// each runs the contract test on every ground a log can stand on.
-func each(t *testing.T, test func(t *testing.T, o Options)) {
+// eachFS runs test on the in-memory and the real file system.
+func eachFS(t *testing.T, test func(t *testing.T, o Options)) {
 	t.Run("memory", func(t *testing.T) { test(t, testOptions(vfs.Memory(), "/data")) })
 	t.Run("files", func(t *testing.T) { test(t, testOptions(vfs.OS(), t.TempDir()+"/data")) })
 }
 
-func TestRollsAndGoesOn(t *testing.T) {
-	each(t, func(t *testing.T, o Options) {
+func TestRolledSegmentsSurviveRestarts(t *testing.T) {
+	eachFS(t, func(t *testing.T, o Options) {
 		s := openStore(t, o)
-		c := plain()
+		c := defaultConfig()
 		c.SegmentBytes = 300
 		l := openLog(t, s, c)
 		var want []string
@@ -42,7 +42,7 @@ func TestRollsAndGoesOn(t *testing.T) {
 			t.Error(diff)
 		}
 		if l.serving.Load() {
-			t.Error("a clean start opened the log")
+			t.Error("the log was loaded before its first use")
 		}
 		if l.Size() != size {
 			t.Errorf("size: got %d, want %d", l.Size(), size)
@@ -63,9 +63,9 @@ func TestRollsAndGoesOn(t *testing.T) {
 }
 
 func TestDeleteRemovesFiles(t *testing.T) {
-	each(t, func(t *testing.T, o Options) {
+	eachFS(t, func(t *testing.T, o Options) {
 		s := openStore(t, o)
-		appendBatch(t, openLog(t, s, plain()), batch(3, 0, "x"))
+		appendBatch(t, openLog(t, s, defaultConfig()), batch(3, 0, "x"))
 		must(t, s.Delete(orders, ordersID))
 		s.work.Wait()
 		stop(t, s)

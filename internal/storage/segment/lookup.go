@@ -12,17 +12,16 @@ import (
 	"kaasd/internal/storage"
 )
 
-// none is the answer when no record is found.
-var none = storage.TimeOffset{Offset: -1, Timestamp: -1, Epoch: -1}
+var notFound = storage.TimeOffset{Offset: -1, Timestamp: -1, Epoch: -1}
 
-// OffsetFor finds the first record at or after ts, in offset order.
+// OffsetFor implements storage.Log.
 func (l *Log) OffsetFor(ctx context.Context, ts int64) (storage.TimeOffset, error) {
 	defer fatal.OnPanic()
 	return l.search(ctx, func(list []*segment) (storage.TimeOffset, error) {
 		for _, seg := range list {
 			ok, err := l.reaches(ctx, seg, ts)
 			if err != nil {
-				return none, err
+				return notFound, err
 			}
 			if !ok {
 				continue
@@ -31,26 +30,26 @@ func (l *Log) OffsetFor(ctx context.Context, ts int64) (storage.TimeOffset, erro
 				return t, err
 			}
 		}
-		return none, nil
+		return notFound, nil
 	})
 }
 
-// MaxTimestamp finds the first record with the largest timestamp.
+// MaxTimestamp implements storage.Log.
 func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
 	defer fatal.OnPanic()
 	return l.search(ctx, func(list []*segment) (storage.TimeOffset, error) {
-		best := none
+		best := notFound
 		for _, seg := range slices.Backward(list) { // the newest record is usually near the end
 			ok, err := l.reaches(ctx, seg, max(best.Timestamp, 0))
 			if err != nil {
-				return none, err
+				return notFound, err
 			}
 			if !ok {
 				continue
 			}
 			t, err := l.newestRecord(ctx, seg)
 			if err != nil {
-				return none, err
+				return notFound, err
 			}
 			if t.Offset >= 0 && t.Timestamp >= best.Timestamp {
 				best = t
@@ -60,31 +59,31 @@ func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
 	})
 }
 
-// search asks again when retention took a segment meanwhile.
-func (l *Log) search(ctx context.Context, ask func([]*segment) (storage.TimeOffset, error)) (storage.TimeOffset, error) {
+// search runs a lookup and retries it if a segment is deleted concurrently.
+func (l *Log) search(ctx context.Context, lookup func([]*segment) (storage.TimeOffset, error)) (storage.TimeOffset, error) {
 	if err := l.ready(); err != nil {
-		return none, err
+		return notFound, err
 	}
 	for {
-		t, err := ask(l.segments())
+		t, err := lookup(l.segments())
 		switch {
 		case err == nil:
 			return t, nil
 		case ctx.Err() != nil:
-			return none, ctx.Err()
-		case !errors.Is(err, errDead):
-			return none, l.readError(err)
+			return notFound, ctx.Err()
+		case !errors.Is(err, errSegmentDeleted):
+			return notFound, l.readError(err)
 		}
 		if f := l.failed.Load(); f != nil {
-			return none, f.err
+			return notFound, f.err
 		}
 	}
 }
 
 // firstSince returns the first record in seg with a timestamp of at least ts.
 func (l *Log) firstSince(ctx context.Context, seg *segment, ts int64) (storage.TimeOffset, error) {
-	found := none
-	err := l.batches(ctx, seg, ts, func(b record.Batch) bool {
+	found := notFound
+	err := l.scanBatches(ctx, seg, ts, func(b record.Batch) bool {
 		if t := firstIn(b, ts, l.start.Load()); t.Timestamp >= ts {
 			found = t
 		}
@@ -97,14 +96,14 @@ func (l *Log) firstSince(ctx context.Context, seg *segment, ts int64) (storage.T
 func (l *Log) newestRecord(ctx context.Context, seg *segment) (storage.TimeOffset, error) {
 	newest, err := l.newest(ctx, seg)
 	if err != nil {
-		return none, err
+		return notFound, err
 	}
 	best, err := l.firstSince(ctx, seg, newest)
 	if err != nil || best.Offset >= 0 {
 		return best, err
 	}
 	// That record is deleted or not yet committed, so compare all the others.
-	err = l.batches(ctx, seg, 0, func(b record.Batch) bool {
+	err = l.scanBatches(ctx, seg, 0, func(b record.Batch) bool {
 		if b.MaxTimestamp() > best.Timestamp || b.LeaderEpoch() < l.store.validatedEpoch {
 			if t := newestIn(b, l.start.Load()); t.Timestamp > best.Timestamp {
 				best = t
@@ -129,13 +128,13 @@ func (l *Log) seekTimestamp(ctx context.Context, seg *segment, ts int64) (pos, l
 	if scan.maxTimestamp() >= ts {
 		return seek(scan.index), scan.end, nil
 	}
-	pos, err = l.ask(seg, seek)
+	pos, err = l.queryIndex(seg, seek)
 	return max(pos, scan.end), 0, err
 }
 
-// batches gives the visible batches of seg from pos on whose newest record is
-// at or after ts and that reach beyond the log's start, until more is false.
-func (l *Log) batches(ctx context.Context, seg *segment, ts int64, more func(record.Batch) bool) error {
+// scanBatches calls more, until it returns false, for each visible batch of seg that may
+// have an undeleted record with a timestamp of at least ts.
+func (l *Log) scanBatches(ctx context.Context, seg *segment, ts int64, more func(record.Batch) bool) error {
 	pos, legacyEnd, err := l.seekTimestamp(ctx, seg, ts)
 	if err != nil {
 		return err
@@ -145,7 +144,7 @@ func (l *Log) batches(ctx context.Context, seg *segment, ts int64, more func(rec
 		return err
 	}
 	defer seg.release()
-	w := newWalker(file, seg.visible.Load())
+	w := newScanner(file, seg.visible.Load())
 	defer w.close()
 	var scratch []byte
 	for {
@@ -172,26 +171,26 @@ func (l *Log) batches(ctx context.Context, seg *segment, ts int64, more func(rec
 	}
 }
 
-// firstIn finds the first record of b at or after ts and start. Records that
-// can not be opened count as one, with the batch's newest time.
+// firstIn returns the first record of b at or after both timestamp ts and offset start.
 func firstIn(b record.Batch, ts, start int64) storage.TimeOffset {
 	for r, err := range b.Times() {
 		if err != nil {
-			return unopened(b, start)
+			return fromHeader(b, start)
 		}
 		if r.Offset >= start && r.Timestamp >= ts {
 			return storage.TimeOffset{Offset: r.Offset, Timestamp: r.Timestamp, Epoch: b.LeaderEpoch()}
 		}
 	}
-	return none
+	return notFound
 }
 
-// newestIn finds the first of the newest records of b from start on.
+// newestIn returns the first record of b with the largest timestamp, ignoring offsets
+// below start.
 func newestIn(b record.Batch, start int64) storage.TimeOffset {
-	best := none
+	best := notFound
 	for r, err := range b.Times() {
 		if err != nil {
-			return unopened(b, start)
+			return fromHeader(b, start)
 		}
 		if r.Offset >= start && r.Timestamp > best.Timestamp {
 			best = storage.TimeOffset{Offset: r.Offset, Timestamp: r.Timestamp, Epoch: b.LeaderEpoch()}
@@ -200,8 +199,8 @@ func newestIn(b record.Batch, start int64) storage.TimeOffset {
 	return best
 }
 
-// unopened stands in for the records of a batch that cannot be decoded.
-func unopened(b record.Batch, start int64) storage.TimeOffset {
+// fromHeader stands in for the records of a batch that cannot be decoded.
+func fromHeader(b record.Batch, start int64) storage.TimeOffset {
 	ts := b.MaxTimestamp()
 	if !b.AppendTime() {
 		ts = max(ts, b.BaseTimestamp())

@@ -12,27 +12,27 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// stamped is one record of the model that the lookups are held against.
-type stamped struct{ offset, ts int64 }
+// modelRecord is a record in the reference model for lookups.
+type modelRecord struct{ offset, ts int64 }
 
-// randomLog appends batches with timestamps out of order, over many segments.
-func randomLog(t *testing.T, l storage.Log, dice *rand.Rand) []stamped {
+// randomLog appends batches with out-of-order timestamps in all codecs.
+func randomLog(t *testing.T, l storage.Log, rng *rand.Rand) []modelRecord {
 	t.Helper()
 	codecs := []record.Codec{record.None, record.Gzip, record.Snappy, record.LZ4, record.Zstd}
-	var all []stamped
+	var all []modelRecord
 	for range 120 {
-		b := record.NewBuilder(codecs[dice.IntN(len(codecs))])
-		for range 1 + dice.IntN(6) {
-			ts := 1000 + int64(len(all)) + dice.Int64N(300) - 150
+		b := record.NewBuilder(codecs[rng.IntN(len(codecs))])
+		for range 1 + rng.IntN(6) {
+			ts := 1000 + int64(len(all)) + rng.Int64N(300) - 150
 			b.Add(ts, nil, []byte("value"))
-			all = append(all, stamped{int64(len(all)), ts})
+			all = append(all, modelRecord{int64(len(all)), ts})
 		}
 		appendBatch(t, l, b.Batch())
 	}
 	return all
 }
 
-func firstSince(all []stamped, ts, start int64) storage.TimeOffset {
+func firstSince(all []modelRecord, ts, start int64) storage.TimeOffset {
 	for _, r := range all {
 		if r.ts >= ts && r.offset >= start {
 			return storage.TimeOffset{Offset: r.offset, Timestamp: r.ts}
@@ -41,7 +41,7 @@ func firstSince(all []stamped, ts, start int64) storage.TimeOffset {
 	return storage.TimeOffset{Offset: -1, Timestamp: -1, Epoch: -1}
 }
 
-func newestOf(all []stamped, start int64) storage.TimeOffset {
+func newestOf(all []modelRecord, start int64) storage.TimeOffset {
 	best := storage.TimeOffset{Offset: -1, Timestamp: -1, Epoch: -1}
 	for _, r := range all {
 		if r.offset >= start && r.ts > best.Timestamp {
@@ -55,16 +55,16 @@ func TestLookupsAgainstModel(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			o := testOptions(vfs.Memory(), "/data")
-			c := plain()
+			c := defaultConfig()
 			c.SegmentBytes, c.IndexIntervalBytes = 2000, 150
 			s := openStore(t, o)
 			l := openLog(t, s, c)
-			dice := rand.New(rand.NewPCG(seed, 1))
-			all := randomLog(t, l, dice)
+			rng := rand.New(rand.NewPCG(seed, 1))
+			all := randomLog(t, l, rng)
 			check := func(l storage.Log, start int64) {
 				t.Helper()
 				for range 200 {
-					ts := 800 + dice.Int64N(int64(len(all))+500)
+					ts := 800 + rng.Int64N(int64(len(all))+500)
 					got, err := l.OffsetFor(t.Context(), ts)
 					if err != nil {
 						t.Fatal(err)
@@ -93,7 +93,7 @@ func TestLookupsAgainstModel(t *testing.T) {
 				check(l, start)
 			}
 			kill(s)
-			s = openStore(t, o) // after a walk
+			s = openStore(t, o) // from rebuilt indexes
 			l = openLog(t, s, c)
 			check(l, l.Offsets().Start)
 			stop(t, s)
@@ -101,9 +101,9 @@ func TestLookupsAgainstModel(t *testing.T) {
 	}
 }
 
-func TestLookupsOfSpecialLogs(t *testing.T) {
+func TestLookupEdgeCases(t *testing.T) {
 	s := openStore(t, testOptions(vfs.Memory(), "/data"))
-	l := openLog(t, s, plain())
+	l := openLog(t, s, defaultConfig())
 	none := storage.TimeOffset{Offset: -1, Timestamp: -1, Epoch: -1}
 	expect := func(what string, want storage.TimeOffset, got storage.TimeOffset, err error) {
 		t.Helper()
@@ -117,13 +117,13 @@ func TestLookupsOfSpecialLogs(t *testing.T) {
 	expect("empty, newest", none, got, err)
 
 	bad := record.NewBuilder(record.Gzip).Add(500, nil, []byte("x")).Batch()
-	copy(bad[record.HeaderSize:], "this is not gzip") // with a checksum that fits
+	copy(bad[record.HeaderSize:], "this is not gzip") // the next line fixes the CRC
 	bad.StampAppendTime(500)
 	appendBatch(t, l, bad)
 	got, err = l.OffsetFor(t.Context(), 400)
-	expect("a batch that does not open", storage.TimeOffset{Offset: 0, Timestamp: 500}, got, err)
+	expect("undecodable batch", storage.TimeOffset{Offset: 0, Timestamp: 500}, got, err)
 
-	c := plain()
+	c := defaultConfig()
 	c.AppendTime = true
 	l.Configure(c)
 	appendBatch(t, l, batch(3, 7, "x"))
@@ -134,10 +134,9 @@ func TestLookupsOfSpecialLogs(t *testing.T) {
 	stop(t, s)
 }
 
-// TestSparseIndexStillFinds: a segment of more batches than index entries.
-func TestSparseIndexStillFinds(t *testing.T) {
+func TestLookupsAfterIndexIsHalved(t *testing.T) {
 	o := testOptions(vfs.Memory(), "/data")
-	c := plain()
+	c := defaultConfig()
 	c.IndexIntervalBytes = 1
 	s := openStore(t, o)
 	l := openLog(t, s, c)
@@ -150,7 +149,7 @@ func TestSparseIndexStillFinds(t *testing.T) {
 		for i := int64(0); i < n; i += 61 {
 			for r := range readOnce(t, l, i) {
 				if r.Offset != i || string(r.Value) != fmt.Sprintf("%0250d", i) {
-					t.Fatalf("read at %d gave %d %q", i, r.Offset, r.Value)
+					t.Fatalf("read at %d returned offset %d, value %q", i, r.Offset, r.Value)
 				}
 				break
 			}
@@ -167,7 +166,7 @@ func TestSparseIndexStillFinds(t *testing.T) {
 	s = openStore(t, o)
 	l = openLog(t, s, c)
 	check(l)
-	if l.grew {
+	if l.indexDirty {
 		t.Error("the index files were not used")
 	}
 	stop(t, s)

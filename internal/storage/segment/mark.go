@@ -2,30 +2,31 @@ package segment
 
 import "path"
 
-// trust makes the checkpoint's word the marks of a log that is not loaded.
-func (l *Log) trust(m *mark) {
+// useCheckpoint sets the offsets of an unloaded log from its checkpoint entry.
+func (l *Log) useCheckpoint(m *checkpointEntry) {
 	l.start.Store(m.start)
 	l.end.Store(m.end)
 	l.hw.Store(m.end)
-	l.known.Store(true)
+	l.offsetsKnown.Store(true)
 }
 
-// marked is what the checkpoint is to say about the log; nil: nothing.
-func (l *Log) marked() *mark {
+// currentEntry returns the log's entry for the next checkpoint, or nil if it has no
+// segments.
+func (l *Log) currentEntry() *checkpointEntry {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.state == nil {
-		return l.mark
+		return l.checkpointed
 	}
 	list := l.segments()
 	if len(list) == 0 {
 		return nil
 	}
-	m := &mark{
-		id: l.id, tp: l.tp, start: l.start.Load(), recovery: l.recovery, end: l.end.Load(), epoch: l.epoch,
+	m := &checkpointEntry{
+		id: l.id, tp: l.tp, start: l.start.Load(), recoveryPoint: l.recoveryPoint, end: l.end.Load(), epoch: l.epoch,
 		size: list[len(list)-1].size.Load(), bytes: sizeOf(list), oldest: -1,
 	}
-	if ts := list[0].maxTS.Load(); ts != noTime {
+	if ts := list[0].maxTS.Load(); ts != unknownTimestamp {
 		m.oldest = ts
 	}
 	for _, s := range list {
@@ -34,11 +35,10 @@ func (l *Log) marked() *mark {
 	return m
 }
 
-// matches says whether the folder is as the checkpoint says: the same
-// segments, the active one as long, the start not moved since, and everything
-// synced.
-func (m *mark) matches(r *recovery) bool {
-	if m == nil || !m.settled() || len(m.bases) != len(r.bases) || len(r.bases) == 0 {
+// matches reports whether the log was fully synced at the checkpoint and still has the
+// same segments, active segment size and start offset.
+func (m *checkpointEntry) matches(r *recovery) bool {
+	if m == nil || !m.fullySynced() || len(m.bases) != len(r.bases) || len(r.bases) == 0 {
 		return false
 	}
 	for i := range m.bases {

@@ -2,9 +2,9 @@ package segment
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// kinds are the label values of kaasd_storage_errors_total, all there from
-// the start.
-var kinds = []string{"append", "cut", "delete", "full", "gap", "open", "read", "retain", "sync", "truncate"}
+// errorKinds are the label values of kaasd_storage_errors_total. All are exported from
+// startup.
+var errorKinds = []string{"append", "cut", "delete", "full", "gap", "open", "read", "retain", "sync", "truncate"}
 
 type metrics struct {
 	errors *prometheus.CounterVec
@@ -16,9 +16,9 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	}
 	m := &metrics{errors: prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "kaasd_storage_errors_total",
-		Help: "What went wrong with the partition logs, by what was being done.",
+		Help: "Number of partition log errors, by operation or cause.",
 	}, []string{"kind"})}
-	for _, kind := range kinds {
+	for _, kind := range errorKinds {
 		m.errors.WithLabelValues(kind)
 	}
 	reg.MustRegister(m.errors)

@@ -10,84 +10,84 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// Options are what a Store is run with. Names in the comments are those of the
-// broker's properties.
+// Options configures a Store and cannot change after Open. The comments name the
+// corresponding broker settings.
 type Options struct {
 	FS  vfs.FS
 	Dir string // data.dir
 
-	NodeID    int32  // node.id; a folder of another node is refused
-	ClusterID string // cluster.id; empty: the folder's, or a new one
+	NodeID    int32  // node.id; must match the directory's
+	ClusterID string // cluster.id; if empty, the stored or a random ID is used
 
-	FlushInterval      time.Duration // log.flush.interval.ms
-	FlushThreads       int           // log.flush.threads: syncs at once
-	DiskReserve        int64         // log.disk.reserve, in bytes
-	CheckpointInterval time.Duration // log.flush.offset.checkpoint.interval.ms
-	RetentionInterval  time.Duration // log.retention.check.interval.ms
-	ProducerExpiry     time.Duration // producer.id.expiration.ms
-	MaxOpenSegments    int           // log.max.open.segments: files kept open, idle ones
-	MostOpenSegments   int           // with so many open, what opens another waits for the sync of one; 0: no bound
-	ColdThreads        int           // fetch.cold.threads: reads of old segments at once
+	FlushInterval         time.Duration // log.flush.interval.ms
+	FlushThreads          int           // log.flush.threads: maximum concurrent fsyncs
+	DiskReserve           int64         // log.disk.reserve, in bytes
+	CheckpointInterval    time.Duration // time between checkpoints
+	RetentionInterval     time.Duration // log.retention.check.interval.ms
+	ProducerExpiry        time.Duration // producer.id.expiration.ms
+	MaxOpenSegments       int           // idle segment files are closed above this count
+	OpenSegmentsHardLimit int           // at this count, appends sync and close a file before opening one; 0 disables
+	ColdThreads           int           // maximum concurrent reads of old segments
 
 	// Memory budgets in bytes, from limit.Budgets.
 	IndexCacheBytes int64
 	ProducerBytes   int64
 	ReadBufferBytes int64
 
-	// StrictTopics are the topics whose logs are opened with Config.Strict:
-	// the start does not touch them before they are.
+	// StrictTopics lists the topics that will be opened with Config.Strict. Their
+	// recovery is deferred until then.
 	StrictTopics []string
 
-	// Recovering, when set, is told at the start how far the check of the
-	// logs is, when the last stop was not clean. It may be called by several
-	// goroutines at once.
+	// Recovering, if set, receives progress during recovery from an unclean shutdown. It
+	// may be called concurrently.
 	Recovering func(Recovery)
 }
 
-// Recovery is how far the check of the logs is.
+// Recovery is the progress of log recovery.
 type Recovery struct {
 	Done, Total int    // partitions
-	Reading     string // folder of the one whose check began last
+	Reading     string // the partition whose recovery started last
 }
 
-// DefaultOptions are Kafka's values where it has them; Dir must be set.
+// DefaultOptions returns the defaults, which match Kafka's where it has the setting. The
+// caller must set Dir.
 func DefaultOptions() Options {
 	budgets := limit.NewBudgets(0)
 	return Options{
-		FS:                 vfs.OS(),
-		NodeID:             1,
-		FlushInterval:      time.Second,
-		FlushThreads:       16,
-		DiskReserve:        256 << 20,
-		CheckpointInterval: time.Minute,
-		RetentionInterval:  5 * time.Minute,
-		ProducerExpiry:     24 * time.Hour,
-		MaxOpenSegments:    openSegmentsOf(vfs.Descriptors()),
-		MostOpenSegments:   int(min(vfs.Descriptors()/2, math.MaxInt32)),
-		IndexCacheBytes:    budgets.IndexCache,
-		ProducerBytes:      budgets.Producers,
-		ReadBufferBytes:    budgets.ReadBuffers,
-		ColdThreads:        32,
-		StrictTopics:       []string{"__kaasd_metadata"},
+		FS:                    vfs.OS(),
+		NodeID:                1,
+		FlushInterval:         time.Second,
+		FlushThreads:          16,
+		DiskReserve:           256 << 20,
+		CheckpointInterval:    time.Minute,
+		RetentionInterval:     5 * time.Minute,
+		ProducerExpiry:        24 * time.Hour,
+		MaxOpenSegments:       maxOpenSegments(vfs.Descriptors()),
+		OpenSegmentsHardLimit: int(min(vfs.Descriptors()/2, math.MaxInt32)),
+		IndexCacheBytes:       budgets.IndexCache,
+		ProducerBytes:         budgets.Producers,
+		ReadBufferBytes:       budgets.ReadBuffers,
+		ColdThreads:           32,
+		StrictTopics:          []string{"__kaasd_metadata"},
 	}
 }
 
-// openSegmentsOf is how many files are kept open with so many descriptors (0: not
-// known): what connections leave, but for the sockets of those that are refused.
-func openSegmentsOf(descriptors uint64) int {
-	const least, most = 16, 4096
+// maxOpenSegments derives the file cache size from the descriptor limit (0 if unknown).
+// It takes the 3/16 that accepted and rejected connections leave.
+func maxOpenSegments(descriptors uint64) int {
+	const lower, upper = 16, 4096
 	if descriptors == 0 {
-		return most
+		return upper
 	}
-	return int(min(max(descriptors/16*3, least), most))
+	return int(min(max(descriptors/16*3, lower), upper))
 }
 
-// Validate reports everything that is wrong.
+// Validate reports all invalid options.
 func (o Options) Validate() error {
 	var errs []error
 	check := func(ok bool, name string, value any) {
 		if !ok {
-			errs = append(errs, fmt.Errorf("%s is %v, it must be above zero", name, value))
+			errs = append(errs, fmt.Errorf("%s must be positive, got %v", name, value))
 		}
 	}
 	check(o.FlushInterval > 0, "log.flush.interval.ms", o.FlushInterval)
@@ -100,7 +100,7 @@ func (o Options) Validate() error {
 	check(o.ColdThreads > 0, "fetch.cold.threads", o.ColdThreads)
 	check(o.ProducerBytes > 0, "producer state budget", o.ProducerBytes)
 	if o.DiskReserve < 0 {
-		errs = append(errs, fmt.Errorf("log.disk.reserve is %d, it may not be negative", o.DiskReserve))
+		errs = append(errs, fmt.Errorf("log.disk.reserve must not be negative, got %d", o.DiskReserve))
 	}
 	if o.Dir == "" {
 		errs = append(errs, errors.New("data.dir is empty"))

@@ -13,7 +13,7 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// sequencedBatch is one of producer 5 with n records.
+// sequencedBatch returns n records from producer 5.
 func sequencedBatch(epoch int16, first int32, n int) record.Batch {
 	b := record.NewBuilder(record.None).Producer(5, epoch, first)
 	for range n {
@@ -28,7 +28,7 @@ func TestIdempotentProducer(t *testing.T) {
 		first int32
 		n     int
 		code  kafka.Code
-		base  int64 // of the answer
+		base  int64 // expected base offset
 		dup   bool
 	}
 	ok := func(first int32, n int, base int64) step { return step{1, first, n, 0, base, false} }
@@ -39,7 +39,7 @@ func TestIdempotentProducer(t *testing.T) {
 		"retry of the last":    {ok(0, 2, 0), {1, 0, 2, 0, 0, true}, ok(2, 1, 2)},
 		"retry of the fifth":   {ok(0, 1, 0), ok(1, 1, 1), ok(2, 1, 2), ok(3, 1, 3), ok(4, 1, 4), {1, 0, 1, 0, 0, true}, {1, 2, 1, 0, 2, true}},
 		"retry of the sixth":   {ok(0, 1, 0), ok(1, 1, 1), ok(2, 1, 2), ok(3, 1, 3), ok(4, 1, 4), ok(5, 1, 5), {1, 0, 1, kafka.OutOfOrderSequenceNumber, 0, false}},
-		"retry of another cut": {ok(0, 2, 0), {1, 0, 1, kafka.OutOfOrderSequenceNumber, 0, false}},
+		"overlapping retry":    {ok(0, 2, 0), {1, 0, 1, kafka.OutOfOrderSequenceNumber, 0, false}},
 		"old epoch":            {ok(0, 1, 0), {0, 1, 1, kafka.InvalidProducerEpoch, 0, false}},
 		"new epoch":            {ok(0, 1, 0), {2, 0, 1, 0, 1, false}, {1, 1, 1, kafka.InvalidProducerEpoch, 0, false}},
 		"new epoch from 1":     {ok(0, 1, 0), {2, 1, 1, kafka.OutOfOrderSequenceNumber, 0, false}},
@@ -50,7 +50,7 @@ func TestIdempotentProducer(t *testing.T) {
 	for name, steps := range tests {
 		t.Run(name, func(t *testing.T) {
 			s := openStore(t, testOptions(vfs.Memory(), "/data"))
-			l := openLog(t, s, plain())
+			l := openLog(t, s, defaultConfig())
 			for i, st := range steps {
 				a, err := l.Append(sequencedBatch(st.epoch, st.first, st.n), noon)
 				if kafka.CodeOf(err) != st.code || a.BaseOffset != st.base || a.Duplicate != st.dup {
@@ -62,16 +62,14 @@ func TestIdempotentProducer(t *testing.T) {
 	}
 }
 
-// TestProducers: they are told by id, with what they wrote last, after a restart
-// too.
 func TestProducers(t *testing.T) {
-	each(t, func(t *testing.T, o Options) {
+	eachFS(t, func(t *testing.T, o Options) {
 		s := openStore(t, o)
-		l := openLog(t, s, plain())
+		l := openLog(t, s, defaultConfig())
 		for _, id := range []int64{9, 7} {
 			appendBatch(t, l, record.NewBuilder(record.None).Producer(id, 2, 3).Add(noon.UnixMilli(), nil, []byte("x")).Batch())
 		}
-		appendBatch(t, l, batch(1, noon.UnixMilli(), "of nobody"))
+		appendBatch(t, l, batch(1, noon.UnixMilli(), "not idempotent"))
 		want := []storage.Producer{{ID: 7, Epoch: 2, LastSequence: 3, LastWrite: noon.UnixMilli()}, {ID: 9, Epoch: 2, LastSequence: 3, LastWrite: noon.UnixMilli()}}
 		for range 2 {
 			got, err := l.Producers()
@@ -80,21 +78,21 @@ func TestProducers(t *testing.T) {
 			}
 			stop(t, s)
 			s = openStore(t, o)
-			l = openLog(t, s, plain())
+			l = openLog(t, s, defaultConfig())
 		}
 		if err := s.Delete(orders, ordersID); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := l.Producers(); kafka.CodeOf(err) != kafka.UnknownTopicOrPartition {
-			t.Errorf("of a deleted log: %v", err)
+			t.Errorf("Producers of a deleted log: %v", err)
 		}
 		stop(t, s)
 	})
 }
 
-func TestTransactionsAreNotOpen(t *testing.T) {
+func TestTransactionalBatchIsRejected(t *testing.T) {
 	s := openStore(t, testOptions(vfs.Memory(), "/data"))
-	l := openLog(t, s, plain())
+	l := openLog(t, s, defaultConfig())
 	b := sequencedBatch(1, 0, 1)
 	b[22] |= 1 << 4
 	if _, err := l.Append(b, noon); kafka.CodeOf(err) != kafka.InvalidTxnState {
@@ -103,9 +101,7 @@ func TestTransactionsAreNotOpen(t *testing.T) {
 	stop(t, s)
 }
 
-// TestSequencesOutliveRestarts: the five last batches are known after a clean
-// stop, after a kill, and across a roll.
-func TestSequencesOutliveRestarts(t *testing.T) {
+func TestSequencesSurviveRestarts(t *testing.T) {
 	tests := map[string]struct {
 		end  func(testing.TB, *Store)
 		size int64
@@ -125,7 +121,7 @@ func TestSequencesOutliveRestarts(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			o := testOptions(vfs.Memory(), "/data")
-			c := plain()
+			c := defaultConfig()
 			c.SegmentBytes = tt.size
 			s := openStore(t, o)
 			l := openLog(t, s, c)
@@ -146,16 +142,16 @@ func TestSequencesOutliveRestarts(t *testing.T) {
 				}
 			}
 			if a := appendBatch(t, l, sequencedBatch(3, 9, 1)); a.BaseOffset != 9 {
-				t.Errorf("the next one: %+v", a)
+				t.Errorf("next sequence: %+v", a)
 			}
 			stop(t, s)
 		})
 	}
 }
 
-func TestSilentProducersAreForgotten(t *testing.T) {
+func TestIdleProducersExpire(t *testing.T) {
 	s := openStore(t, testOptions(vfs.Memory(), "/data"))
-	l := openLog(t, s, plain())
+	l := openLog(t, s, defaultConfig())
 	appendBatch(t, l, sequencedBatch(3, 0, 1))
 	l.retain(t.Context(), noon.Add(23*time.Hour))
 	if _, err := l.Append(sequencedBatch(3, 7, 1), noon); kafka.CodeOf(err) != kafka.OutOfOrderSequenceNumber {
@@ -170,7 +166,7 @@ func TestSilentProducersAreForgotten(t *testing.T) {
 
 func TestDuplicateKeepsItsAppendTime(t *testing.T) {
 	s := openStore(t, testOptions(vfs.Memory(), "/data"))
-	c := plain()
+	c := defaultConfig()
 	c.AppendTime = true
 	l := openLog(t, s, c)
 	appendBatch(t, l, sequencedBatch(3, 0, 1))

@@ -14,26 +14,24 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// errStructure says that a position that should be a batch boundary is none.
-var errStructure = errors.New("no batch where one should begin")
+// errBadPosition means that the index or the segment is corrupt.
+var errBadPosition = errors.New("no valid batch at the expected position")
 
-// errPast says that a segment ends before the offset, though the next one
-// begins behind it: batches are missing.
-var errPast = errors.New("the offset is behind the segment's last batch")
+// errPastSegment means that the offset lies in a gap between two segments.
+var errPastSegment = errors.New("offset is past the last batch of the segment")
 
-// Read finds whole batches from the one that holds r.Offset on. They come from
-// one segment.
+// Read implements storage.Log. The batches come from a single segment.
 func (l *Log) Read(_ context.Context, r storage.Read) (storage.Slice, error) {
 	defer fatal.OnPanic()
-	if l.known.Load() && !l.serving.Load() && r.Offset == l.hw.Load() && l.failed.Load() == nil {
-		return storage.Slice{Offsets: l.offsets()}, nil // a poll at the end opens nothing
+	if l.offsetsKnown.Load() && !l.serving.Load() && r.Offset == l.hw.Load() && l.failed.Load() == nil {
+		return storage.Slice{Offsets: l.offsets()}, nil // polling an idle log does not load it
 	}
 	if err := l.ready(); err != nil {
 		return storage.Slice{}, err
 	}
 	for {
 		s, err := l.read(r)
-		if errors.Is(err, errDead) { // retention took the segment: look again
+		if errors.Is(err, errSegmentDeleted) { // deleted concurrently; retry
 			if f := l.failed.Load(); f != nil {
 				return storage.Slice{}, f.err
 			}
@@ -46,14 +44,14 @@ func (l *Log) Read(_ context.Context, r storage.Read) (storage.Slice, error) {
 func (l *Log) read(r storage.Read) (storage.Slice, error) {
 	o := l.offsets()
 	if r.Offset < o.Start || r.Offset > o.End {
-		return storage.Slice{Offsets: o}, kafka.Errorf(kafka.OffsetOutOfRange, "offset %d is not within %d and %d", r.Offset, o.Start, o.End)
+		return storage.Slice{Offsets: o}, kafka.Errorf(kafka.OffsetOutOfRange, "offset %d is outside the log's range of %d to %d", r.Offset, o.Start, o.End)
 	}
 	if r.Offset >= o.HighWatermark {
 		return storage.Slice{Offsets: o}, nil
 	}
 	records, err := l.find(l.segments(), r)
 	if err != nil {
-		if errors.Is(err, errDead) {
+		if errors.Is(err, errSegmentDeleted) {
 			return storage.Slice{}, err
 		}
 		return storage.Slice{Offsets: o}, l.readError(err)
@@ -61,8 +59,8 @@ func (l *Log) read(r storage.Read) (storage.Slice, error) {
 	out := storage.Slice{Offsets: o}
 	if records != nil {
 		out.Records, out.Next = records, records.next
-		// What was appended since is told of where the range holds it, and else not:
-		// it would look like more than one read can give.
+		// Include concurrent appends only as far as the range covers them. A higher
+		// watermark would tell the fetch that it hit its size limit.
 		out.Offsets.HighWatermark = max(o.HighWatermark, records.next)
 		out.Offsets.LastStable = max(o.LastStable, records.next)
 		out.Offsets.End = max(o.End, records.next)
@@ -70,12 +68,12 @@ func (l *Log) read(r storage.Read) (storage.Slice, error) {
 	return out, nil
 }
 
-// find cuts the range out of the segment that holds the offset, or out of the
-// next one when batches are missing there.
+// find reads from the segment that contains the offset, or from the next one if the
+// offset is in a gap.
 func (l *Log) find(list []*segment, r storage.Read) (*records, error) {
-	for i := holding(list, r.Offset); i >= 0 && i < len(list); i++ {
+	for i := segmentIndex(list, r.Offset); i >= 0 && i < len(list); i++ {
 		records, err := l.slice(list[i], r, i+2 < len(list))
-		if !errors.Is(err, errPast) {
+		if !errors.Is(err, errPastSegment) {
 			return records, err
 		}
 	}
@@ -91,9 +89,8 @@ func (l *Log) readError(err error) error {
 	return l.report("read", err)
 }
 
-// holding is the place of the segment that holds offset, or of the first one
-// behind it when a segment is missing there; -1 when there is none.
-func holding(list []*segment, offset int64) int {
+// segmentIndex returns the index of the first segment that ends after offset, or -1.
+func segmentIndex(list []*segment, offset int64) int {
 	i := sort.Search(len(list), func(i int) bool { return list[i].next.Load() > offset })
 	if i == len(list) {
 		return -1
@@ -101,7 +98,7 @@ func holding(list []*segment, offset int64) int {
 	return i
 }
 
-// slice cuts the range out of seg. Nil without error: nothing fits.
+// slice returns the requested range of seg, or nil if no batch fits.
 func (l *Log) slice(seg *segment, r storage.Read, cold bool) (*records, error) {
 	file, err := seg.acquire()
 	if err != nil {
@@ -112,29 +109,29 @@ func (l *Log) slice(seg *segment, r storage.Read, cold bool) (*records, error) {
 		seg.release()
 		return nil, err
 	}
-	l.handed.put(seg, next, from+size)
+	l.positions.put(seg, next, from+size)
 	return &records{store: l.store, seg: seg, file: file, pos: from, size: size, next: next, cold: cold}, nil
 }
 
-// extent finds where the range begins, how long it is, and the offset that
-// follows it. An index that leads astray is made anew, once.
+// extent returns the position, size and next offset of the requested range. If the index
+// proves wrong, it rebuilds it and retries once.
 func (l *Log) extent(seg *segment, file vfs.File, r storage.Read) (from, size, next int64, err error) {
-	end, before := seg.shown()
-	w := newWalker(file, end)
+	end, visibleEnd := seg.loadVisible()
+	w := newScanner(file, end)
 	defer w.close()
-	from, size, next, err = l.span(w, seg, r, before)
-	if errors.Is(err, errStructure) {
+	from, size, next, err = l.tryExtent(w, seg, r, visibleEnd)
+	if errors.Is(err, errBadPosition) {
 		l.store.indexes.drop(seg)
 		if err = l.rebuildIndex(seg, file); err == nil {
-			from, size, next, err = l.span(w, seg, r, before)
+			from, size, next, err = l.tryExtent(w, seg, r, visibleEnd)
 		}
 	}
 	return from, size, next, err
 }
 
-// span is extent with the index as it is. before is the offset that follows what
-// the walker may see.
-func (l *Log) span(w *walker, seg *segment, r storage.Read, before int64) (from, size, next int64, err error) {
+// tryExtent is extent without the retry. visibleEnd is the offset after the scanner's
+// last batch.
+func (l *Log) tryExtent(w *scanner, seg *segment, r storage.Read, visibleEnd int64) (from, size, next int64, err error) {
 	from, first, next, err := l.locate(w, seg, r.Offset)
 	if err != nil {
 		return 0, 0, 0, err
@@ -146,32 +143,31 @@ func (l *Log) span(w *walker, seg *segment, r storage.Read, before int64) (from,
 	case first >= limit:
 		return from, first, next, nil
 	case w.end-from <= limit:
-		return from, w.end - from, before, nil
+		return from, w.end - from, visibleEnd, nil
 	}
-	to, next, err := l.whole(w, seg, from+first, from+limit, next)
+	to, next, err := l.lastBoundary(w, seg, from+first, from+limit, next)
 	return from, to - from, next, err
 }
 
-// locate gives the position and size of the batch that holds offset, or of the
-// first one behind it, and the offset that follows; errPast when nothing is
-// visible there.
-func (l *Log) locate(w *walker, seg *segment, offset int64) (pos, size, next int64, err error) {
-	pos, sure := l.handed.get(seg, offset)
-	if !sure {
-		if pos, err = l.ask(seg, func(x *index) int64 { return x.position(offset) }); err != nil {
+// locate returns the position, size and next offset of the first visible batch that ends
+// after offset, or errPastSegment.
+func (l *Log) locate(w *scanner, seg *segment, offset int64) (pos, size, next int64, err error) {
+	pos, verified := l.positions.get(seg, offset)
+	if !verified {
+		if pos, err = l.queryIndex(seg, func(x *index) int64 { return x.position(offset) }); err != nil {
 			return 0, 0, 0, err
 		}
-		sure = pos == 0
+		verified = pos == 0
 	}
-	for ; ; sure = true {
+	for ; ; verified = true {
 		b, err := w.header(pos)
 		switch {
 		case err == io.EOF:
-			return 0, 0, 0, errPast
+			return 0, 0, 0, errPastSegment
 		case err != nil:
-			return 0, 0, 0, fmt.Errorf("%w: %s at %d: %w", errStructure, seg.path+logSuffix, pos, err)
-		case !sure && b.BaseOffset() > offset: // records before it would not be found
-			return 0, 0, 0, fmt.Errorf("%w: %s at %d: the index wants offset %d there, and it begins with %d", errStructure, seg.path+logSuffix, pos, offset, b.BaseOffset())
+			return 0, 0, 0, fmt.Errorf("%w: %s at %d: %w", errBadPosition, seg.path+logSuffix, pos, err)
+		case !verified && b.BaseOffset() > offset: // the index would skip records
+			return 0, 0, 0, fmt.Errorf("%w: %s at %d: the index entry for offset %d points to base offset %d", errBadPosition, seg.path+logSuffix, pos, offset, b.BaseOffset())
 		case b.NextOffset() > offset:
 			return pos, b.Size(), b.NextOffset(), nil
 		}
@@ -179,10 +175,10 @@ func (l *Log) locate(w *walker, seg *segment, offset int64) (pos, size, next int
 	}
 }
 
-// whole is the last batch boundary at or before limit, and the offset there.
-// pos is a boundary with the offset next.
-func (l *Log) whole(w *walker, seg *segment, pos, limit, next int64) (int64, int64, error) {
-	ahead, err := l.ask(seg, func(x *index) int64 { return x.floor(limit) })
+// lastBoundary returns the position and offset of the last batch boundary at or before
+// limit. pos and next describe a known earlier boundary.
+func (l *Log) lastBoundary(w *scanner, seg *segment, pos, limit, next int64) (int64, int64, error) {
+	ahead, err := l.queryIndex(seg, func(x *index) int64 { return x.floor(limit) })
 	if err != nil {
 		return 0, 0, err
 	}
@@ -193,7 +189,7 @@ func (l *Log) whole(w *walker, seg *segment, pos, limit, next int64) (int64, int
 			return pos, next, nil
 		}
 		if err != nil {
-			return 0, 0, fmt.Errorf("%w: %s at %d: %w", errStructure, seg.path+logSuffix, pos, err)
+			return 0, 0, fmt.Errorf("%w: %s at %d: %w", errBadPosition, seg.path+logSuffix, pos, err)
 		}
 		if pos+b.Size() > limit {
 			return pos, b.BaseOffset(), nil
@@ -203,12 +199,12 @@ func (l *Log) whole(w *walker, seg *segment, pos, limit, next int64) (int64, int
 	}
 }
 
-// ask puts a question to the index of seg, which is read when it must be.
-func (l *Log) ask(seg *segment, question func(*index) int64) (int64, error) {
+// queryIndex calls query with the index of seg, loading it if necessary.
+func (l *Log) queryIndex(seg *segment, query func(*index) int64) (int64, error) {
 	seg.idxMu.RLock()
 	if seg.live != nil {
 		defer seg.idxMu.RUnlock()
-		return question(seg.live), nil
+		return query(seg.live), nil
 	}
 	seg.idxMu.RUnlock()
 	x := l.store.indexes.get(seg)
@@ -218,11 +214,11 @@ func (l *Log) ask(seg *segment, question func(*index) int64) (int64, error) {
 			return 0, err
 		}
 	}
-	return question(x), nil
+	return query(x), nil
 }
 
-// readIndex reads the index of a sealed segment from its files, or walks the
-// segment when they are of no use.
+// readIndex loads the index of a sealed segment, and rebuilds it if the files are
+// missing or invalid.
 func (l *Log) readIndex(seg *segment) (*index, error) {
 	file, err := seg.acquire()
 	if err != nil {
@@ -241,10 +237,11 @@ func (l *Log) readIndex(seg *segment) (*index, error) {
 	if x := l.store.indexes.get(seg); x != nil {
 		return x, nil
 	}
-	return newIndex(seg.base), nil // pushed out of the cache again: walk from the start
+	return newIndex(seg.base), nil // already evicted; an empty index scans from the start
 }
 
-// loadIndex reads the index files of a segment whose size and end are known.
+// loadIndex reads and validates the index files of a segment whose size and next offset
+// are known.
 func loadIndex(fsys vfs.FS, seg *segment, file vfs.File) (*index, error) {
 	offsets, err := vfs.ReadFile(fsys, seg.path+indexSuffix, 64<<20)
 	if err != nil {
@@ -255,19 +252,19 @@ func loadIndex(fsys vfs.FS, seg *segment, file vfs.File) (*index, error) {
 		return nil, err
 	}
 	if seg.size.Load() > 0 && len(times) == 0 {
-		return nil, errIndex // batches without any timestamp are rare enough to be walked
+		return nil, errIndex // segments without timestamps are rare, so rebuild
 	}
 	x, err := decodeIndex(seg.base, seg.next.Load(), seg.size.Load(), offsets, times)
 	if err == nil && len(times) > 0 {
-		err = x.checkNewest(file, seg.size.Load())
+		err = x.checkMaxTimestamp(file, seg.size.Load())
 	}
 	return x, err
 }
 
-// checkNewest holds the largest timestamp, which retention and lookups build on,
-// against the batch it is said to be from.
-func (x *index) checkNewest(file vfs.File, size int64) error {
-	w := newWalker(file, size)
+// checkMaxTimestamp compares the index's largest timestamp, which retention and lookups
+// rely on, with the batch that it points to.
+func (x *index) checkMaxTimestamp(file vfs.File, size int64) error {
+	w := newScanner(file, size)
 	defer w.close()
 	offset := x.base + int64(x.max.rel)
 	for pos := x.position(offset); ; {
@@ -285,16 +282,16 @@ func (x *index) checkNewest(file vfs.File, size int64) error {
 	}
 }
 
-// rebuildIndex walks a sealed segment's headers.
+// rebuildIndex indexes a sealed segment from its batch headers and caches the result.
 func (l *Log) rebuildIndex(seg *segment, file vfs.File) error {
 	seg.idxMu.RLock()
 	live := seg.live != nil
 	seg.idxMu.RUnlock()
 	if live {
-		return fmt.Errorf("%w: %s", errStructure, seg.path+logSuffix)
+		return fmt.Errorf("%w: %s", errBadPosition, seg.path+logSuffix)
 	}
 	x := newIndex(seg.base)
-	w := newWalker(file, seg.size.Load())
+	w := newScanner(file, seg.size.Load())
 	defer w.close()
 	for pos := int64(0); ; {
 		b, err := w.header(pos)
@@ -312,9 +309,9 @@ func (l *Log) rebuildIndex(seg *segment, file vfs.File) error {
 	return nil
 }
 
-// handed remembers the ends of the last ranges handed out, which is where
-// readers in order come back.
-type handed struct {
+// positionCache remembers where recent reads ended, so sequential readers skip the index
+// lookup.
+type positionCache struct {
 	mu   sync.Mutex
 	next int
 	last [4]struct {
@@ -323,8 +320,8 @@ type handed struct {
 	}
 }
 
-// get gives the position of offset, if a range ended there.
-func (h *handed) get(seg *segment, offset int64) (int64, bool) {
+// get returns the position of offset if a recent read ended there.
+func (h *positionCache) get(seg *segment, offset int64) (int64, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for i := range h.last {
@@ -335,8 +332,8 @@ func (h *handed) get(seg *segment, offset int64) (int64, bool) {
 	return 0, false
 }
 
-// put notes that a range ended at pos, before offset.
-func (h *handed) put(seg *segment, offset, pos int64) {
+// put records that offset starts at pos.
+func (h *positionCache) put(seg *segment, offset, pos int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	e := &h.last[h.next]

@@ -11,43 +11,37 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// leastSent is the size from which on a range is sent by the kernel, in bytes:
-// below it a copy beside the head of the answer costs less than a call of its own.
-const leastSent = 32 << 10
+// minSendfileBytes is the smallest range sent with sendfile. Copying a smaller one into
+// the response costs less than the extra system call.
+const minSendfileBytes = 32 << 10
 
-// sender is a writer that has the kernel send from a file. It is
-// errors.ErrUnsupported when it cannot; where nothing was sent by then, the bytes
-// may be written instead.
-type sender interface {
+// fileSender is a writer that supports sendfile. If SendFile returns
+// errors.ErrUnsupported before sending anything, the caller can fall back to Write.
+type fileSender interface {
 	SendFile(fd uintptr, pos, size int64) (int64, error)
 }
 
-// records is a range of whole batches in one segment, which it holds open.
+// records is a range of whole batches in one segment. It keeps the file open.
 type records struct {
 	store *Store
 	seg   *segment
 	file  vfs.File
 	pos   int64
 	size  int64
-	next  int64 // the offset that follows
-	cold  bool  // not one of the last two segments: the disk may have to turn
+	next  int64 // offset after the last record
+	cold  bool  // older than the last two segments, so probably not in the page cache
 }
 
-// The guard of the contract.
 var _ storage.Records = (*records)(nil)
 
-// Size is in bytes.
 func (r *records) Size() int { return int(r.size) }
 
-// Release lets go of the segment.
 func (r *records) Release() {
 	defer fatal.OnPanic()
 	r.seg.release()
 }
 
-// WriteTo streams the range: from the file to the socket where both can do
-// that, else through a buffer. The bytes were whole when the range was cut, so
-// less of them is an error.
+// WriteTo uses sendfile if possible and copies otherwise. A short read is an error.
 func (r *records) WriteTo(w io.Writer) (int64, error) {
 	if n, err := r.send(w); n > 0 || !errors.Is(err, errors.ErrUnsupported) {
 		return n, err
@@ -55,13 +49,13 @@ func (r *records) WriteTo(w io.Writer) (int64, error) {
 	return r.copy(w)
 }
 
-// send has the kernel send the range. Old segments are copied: while the kernel
-// waits for the disk it cannot be told from waiting for the peer, and how many
-// threads wait for disks is bounded.
+// send writes the range with sendfile. Cold segments are excluded: threads blocked on
+// the disk must be bounded, and sendfile does not reveal whether it waits for the disk
+// or the client.
 func (r *records) send(w io.Writer) (int64, error) {
-	to, can := w.(sender)
+	to, can := w.(fileSender)
 	file, sendable := r.file.(vfs.Sendable)
-	if !can || !sendable || r.cold || r.size < leastSent {
+	if !can || !sendable || r.cold || r.size < minSendfileBytes {
 		return 0, errors.ErrUnsupported
 	}
 	n, err := to.SendFile(file.Fd(), r.pos, r.size)
@@ -90,7 +84,7 @@ func (r *records) copy(w io.Writer) (int64, error) {
 	return r.size, nil
 }
 
-// read bounds how many threads wait for old segments at once.
+// read fills p, limiting concurrent reads of cold segments.
 func (r *records) read(p []byte, pos int64) error {
 	if r.cold {
 		_ = r.store.cold.Acquire(context.Background(), 1) // fails only on cancellation

@@ -13,21 +13,20 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// socket is a writer that sends from files, unless told otherwise.
+// socket is a fake fileSender.
 type socket struct {
 	bytes.Buffer
-	refuses error
-	begins  int64 // is sent before it refuses
+	sendErr error
+	partial int64 // bytes sent before sendErr is returned
 	sent    int64
 }
 
-// SendFile reads the file by its descriptor.
 func (s *socket) SendFile(fd uintptr, pos, size int64) (int64, error) {
-	if s.refuses != nil && s.begins == 0 {
-		return 0, s.refuses
+	if s.sendErr != nil && s.partial == 0 {
+		return 0, s.sendErr
 	}
-	if s.refuses != nil {
-		size = s.begins
+	if s.sendErr != nil {
+		size = s.partial
 	}
 	f, err := os.Open("/proc/self/fd/" + strconv.Itoa(int(fd)))
 	if err != nil {
@@ -39,31 +38,30 @@ func (s *socket) SendFile(fd uintptr, pos, size int64) (int64, error) {
 	if err == nil && n < size {
 		err = io.ErrUnexpectedEOF
 	}
-	return n, cmp.Or(err, s.refuses)
+	return n, cmp.Or(err, s.sendErr)
 }
 
-// TestRecordsAreSent: large ranges of young segments go from the file to the
-// socket, all others through a buffer, and the bytes are the same.
-func TestRecordsAreSent(t *testing.T) {
-	small, large := batch(1, 1000, "small"), sized(100<<10)
+// Only large ranges of recent segments use sendfile. Both paths yield the same bytes.
+func TestSendfileSelection(t *testing.T) {
+	small, large := batch(1, 1000, "small"), batchOfSize(100<<10)
 	for name, c := range map[string]struct {
 		fs       vfs.FS
-		refuses  error
+		sendErr  error
 		first    []byte
-		segments int // behind the one that is read
+		segments int // segments after the one that is read
 		sent     bool
 	}{
-		"large":                         {fs: vfs.OS(), first: large, sent: true},
-		"in the segment before":         {fs: vfs.OS(), first: large, segments: 1, sent: true},
-		"in an old segment":             {fs: vfs.OS(), first: large, segments: 2},
-		"small":                         {fs: vfs.OS(), first: small},
-		"in memory":                     {fs: vfs.Memory(), first: large},
-		"a transport that cannot do it": {fs: vfs.OS(), first: large, refuses: errors.ErrUnsupported},
+		"large":                   {fs: vfs.OS(), first: large, sent: true},
+		"in the previous segment": {fs: vfs.OS(), first: large, segments: 1, sent: true},
+		"in an old segment":       {fs: vfs.OS(), first: large, segments: 2},
+		"small":                   {fs: vfs.OS(), first: small},
+		"in memory":               {fs: vfs.Memory(), first: large},
+		"sendfile unsupported":    {fs: vfs.OS(), first: large, sendErr: errors.ErrUnsupported},
 	} {
 		t.Run(name, func(t *testing.T) {
 			store := openStore(t, testOptions(c.fs, t.TempDir()))
 			defer stop(t, store)
-			config := plain()
+			config := defaultConfig()
 			config.SegmentBytes = int64(len(large))
 			l := openLog(t, store, config)
 			appendBatch(t, l, c.first)
@@ -76,26 +74,24 @@ func TestRecordsAreSent(t *testing.T) {
 			}
 			defer slice.Records.Release()
 			var want bytes.Buffer
-			to := &socket{refuses: c.refuses}
+			to := &socket{sendErr: c.sendErr}
 			for _, w := range []io.Writer{&want, to} {
 				if n, err := slice.Records.WriteTo(w); err != nil || n != int64(slice.Records.Size()) {
 					t.Fatalf("%d bytes of %d, %v", n, slice.Records.Size(), err)
 				}
 			}
 			if !bytes.Equal(to.Bytes(), want.Bytes()) || c.sent != (to.sent > 0) {
-				t.Errorf("%d of %d bytes were sent, equal is %v", to.sent, want.Len(), bytes.Equal(to.Bytes(), want.Bytes()))
+				t.Errorf("sendfile sent %d of %d bytes; content equal: %v", to.sent, want.Len(), bytes.Equal(to.Bytes(), want.Bytes()))
 			}
 		})
 	}
 }
 
-// TestRecordsThatEndEarly: a file that was cut behind the back of its log is an
-// error, and is counted.
-func TestRecordsThatEndEarly(t *testing.T) {
+func TestWriteToReportsShortTransfers(t *testing.T) {
 	store := openStore(t, testOptions(vfs.OS(), t.TempDir()))
 	defer stop(t, store)
-	l := openLog(t, store, plain())
-	appendBatch(t, l, sized(100<<10))
+	l := openLog(t, store, defaultConfig())
+	appendBatch(t, l, batchOfSize(100<<10))
 	slice, err := l.Read(t.Context(), storage.Read{MaxBytes: 1 << 20})
 	if err != nil {
 		t.Fatal(err)
@@ -108,13 +104,13 @@ func TestRecordsThatEndEarly(t *testing.T) {
 			t.Errorf("%T: %d bytes, %v", w, n, err)
 		}
 	}
-	// A range that was begun is not begun again by copying it.
-	begun := &socket{refuses: errors.ErrUnsupported, begins: 1000}
+	// A partial sendfile must not fall back to copying.
+	begun := &socket{sendErr: errors.ErrUnsupported, partial: 1000}
 	if n, err := r.WriteTo(begun); n != 1000 || err == nil || begun.Len() != 1000 {
-		t.Errorf("%d bytes of a range that was given up after 1000 arrive, %v", begun.Len(), err)
+		t.Errorf("got %d bytes, %v; want 1000 and an error", begun.Len(), err)
 	}
-	gone := errors.New("the peer is gone")
-	if _, err := r.WriteTo(&socket{refuses: gone}); !errors.Is(err, gone) {
+	gone := errors.New("connection reset")
+	if _, err := r.WriteTo(&socket{sendErr: gone}); !errors.Is(err, gone) {
 		t.Errorf("got %v, want %v", err, gone)
 	}
 }

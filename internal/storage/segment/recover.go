@@ -12,36 +12,34 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// recovery is the opening of one log: what its folder holds, what of it must
-// be checked, and the state that comes out.
+// recovery holds the working state while a log is loaded and verified.
 type recovery struct {
 	l     *Log
 	fs    vfs.FS
 	dir   string
 	now   time.Time
-	bases []int64 // of the .log files, rising
-	snaps []int64 // offsets of the snapshots, rising
+	bases []int64 // segment base offsets, ascending
+	snaps []int64 // snapshot offsets, ascending
 
-	trusted bool  // the checkpoint's word holds for all of it
-	from    int64 // batches from here on are checked with their checksum
-	replay  int64 // batches from here on are taken into the producer state
-	list    []*segment
-	epochs  epochs
-	end     int64 // behind the last good batch so far
-	st      *state
+	trusted    bool  // the directory matches the checkpoint
+	verifyFrom int64 // CRCs are verified from this offset on
+	replayFrom int64 // producer state is rebuilt from this offset on
+	list       []*segment
+	epochs     epochs
+	end        int64 // offset after the last valid batch so far
+	st         *state
 }
 
-// recoverAtStart opens a log after a stop that was not clean, unless the
-// checkpoint's word holds: then it waits for its first use. A log that can
-// not be opened is told and tried again when it is used.
+// recoverAtStart loads a log after an unclean shutdown, unless it matches the
+// checkpoint. A failure is logged, and loading is retried on first use.
 func (l *Log) recoverAtStart() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.identify()
+	l.readTopicID()
 	r := l.newRecovery(time.Now())
-	err := r.inventory()
-	if err == nil && l.mark.matches(r) {
-		l.trust(l.mark)
+	err := r.listFiles()
+	if err == nil && l.checkpointed.matches(r) {
+		l.useCheckpoint(l.checkpointed)
 		return
 	}
 	if err == nil {
@@ -52,34 +50,34 @@ func (l *Log) recoverAtStart() {
 	}
 }
 
-// identify believes the folder about its topic rather than the checkpoint, which
-// may be about an earlier life. It needs mu.
-func (l *Log) identify() {
+// readTopicID prefers the directory's topic ID to the checkpoint's, which may belong to
+// a deleted topic of the same name. The caller holds mu.
+func (l *Log) readTopicID() {
 	id, err := readMetadata(l.store.o.FS, l.dir())
 	if err == nil && !id.IsZero() && id != l.id {
-		l.id, l.mark = id, nil
+		l.id, l.checkpointed = id, nil
 	}
 }
 
 func (l *Log) newRecovery(now time.Time) *recovery {
 	return &recovery{
 		l: l, fs: l.store.o.FS, dir: l.dir(), now: now,
-		st: &state{producers: producer.NewState(l.store.producers, &l.mu), begun: -1, opened: now, epoch: -1},
+		st: &state{producers: producer.NewState(l.store.producers, &l.mu), firstTimestamp: -1, opened: now, epoch: -1},
 	}
 }
 
-// load opens the log. It needs mu.
+// load reads the log from disk. The caller holds mu.
 func (l *Log) load(now time.Time) error {
 	r := l.newRecovery(now)
-	if err := r.inventory(); err != nil {
+	if err := r.listFiles(); err != nil {
 		return err
 	}
 	return l.loadFrom(r)
 }
 
-// loadFrom goes on after the inventory. It needs mu.
+// loadFrom runs the steps after listFiles. The caller holds mu.
 func (l *Log) loadFrom(r *recovery) error {
-	steps := []func() error{r.measure, r.readEpochs, r.readProducers, r.walk, r.complete, r.begin}
+	steps := []func() error{r.plan, r.readEpochs, r.readProducers, r.scan, r.checkComplete, r.restoreStart}
 	for _, step := range steps {
 		if err := step(); err != nil {
 			r.st.producers.Clear()
@@ -90,47 +88,48 @@ func (l *Log) loadFrom(r *recovery) error {
 	return nil
 }
 
-// walk goes through the batches of the segments that matter.
-func (r *recovery) walk() error {
+// scan reads the segments that need verification or producer replay, and truncates the
+// log at the first invalid unsynced batch.
+func (r *recovery) scan() error {
 	for i, seg := range r.list {
 		last := i == len(r.list)-1
 		if i > 0 && seg.base < r.end {
-			return r.cut(i-1, r.list[i-1].size.Load(), fmt.Errorf("segment %s begins before the end of the one before", baseName(seg.base)))
+			return r.truncateLog(i-1, r.list[i-1].size.Load(), fmt.Errorf("segment %s overlaps the previous segment", baseName(seg.base)))
 		}
 		if i > 0 && seg.base > r.end {
-			if r.l.mark != nil && r.end >= r.from { // the torn end of what was never synced
-				return r.cut(i-1, r.list[i-1].size.Load(), fmt.Errorf("the next segment begins at offset %d, %d is expected", seg.base, r.end))
+			if r.l.checkpointed != nil && r.end >= r.verifyFrom { // the unsynced tail was lost
+				return r.truncateLog(i-1, r.list[i-1].size.Load(), fmt.Errorf("next segment starts at offset %d, expected %d", seg.base, r.end))
 			}
-			r.gap(r.end, "batches are missing before the next segment")
+			r.reportGap(r.end, "batches are missing before the next segment")
 		}
 		r.end = seg.base
-		if !last && seg.next.Load() <= min(r.from, r.replay) {
+		if !last && seg.next.Load() <= min(r.verifyFrom, r.replayFrom) {
 			r.end = seg.next.Load()
 			continue
 		}
-		if last && r.trusted && r.replay >= r.from && r.useIndex(seg) {
-			r.end = r.from
+		if last && r.trusted && r.replayFrom >= r.verifyFrom && r.useIndex(seg) {
+			r.end = r.verifyFrom
 			seg.next.Store(r.end)
 			continue
 		}
 		next := seg.next.Load()
-		pos, reason := r.walkSegment(seg, last)
+		pos, reason := r.scanSegment(seg, last)
 		switch {
 		case errors.Is(reason, errUnreadable):
 			return reason
-		case reason != nil && !last && next <= r.from && !r.l.cfg.Load().Strict:
-			r.gap(seg.base, "synced batches are damaged: "+reason.Error()) // what lies behind is not in doubt
+		case reason != nil && !last && next <= r.verifyFrom && !r.l.cfg.Load().Strict:
+			r.reportGap(seg.base, "synced batches are corrupt: "+reason.Error()) // later segments are still valid
 			r.end = next
 			seg.next.Store(next)
 		case reason != nil:
-			return r.cut(i, pos, reason)
+			return r.truncateLog(i, pos, reason)
 		}
 	}
 	return nil
 }
 
-// useIndex takes the active segment's index files, which are complete only
-// after a clean stop.
+// useIndex loads the active segment's index files, which are complete only after a clean
+// shutdown. It reports whether it succeeded.
 func (r *recovery) useIndex(seg *segment) bool {
 	if !r.l.store.clean {
 		return false
@@ -140,7 +139,7 @@ func (r *recovery) useIndex(seg *segment) bool {
 		return false
 	}
 	defer seg.release()
-	seg.next.Store(r.from)
+	seg.next.Store(r.verifyFrom)
 	x, err := loadIndex(r.fs, seg, file)
 	if err != nil {
 		return false
@@ -150,106 +149,107 @@ func (r *recovery) useIndex(seg *segment) bool {
 	return true
 }
 
-// walkSegment reads the headers of a segment, and whole batches where they are
-// in doubt. It ends with the position and the reason of the first failure.
-func (r *recovery) walkSegment(seg *segment, last bool) (pos int64, reason error) {
+// scanSegment reads the batch headers of seg and verifies CRCs past the recovery point.
+// It returns the position and cause of the first failure.
+func (r *recovery) scanSegment(seg *segment, last bool) (pos int64, reason error) {
 	file, err := seg.acquire()
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", errUnreadable, err)
 	}
 	defer seg.release()
 	x := newIndex(seg.base)
-	w := newWalker(file, seg.size.Load())
+	w := newScanner(file, seg.size.Load())
 	defer w.close()
-	defer func() { r.walked(seg, x, last) }()
+	defer func() { r.finishSegment(seg, x, last) }()
 	var scratch []byte
 	for {
 		b, err := w.header(pos)
 		if err == io.EOF {
 			return pos, nil
 		}
-		if err == nil && b.NextOffset() > r.from {
+		if err == nil && b.NextOffset() > r.verifyFrom {
 			if scratch, err = readBatch(file, b, pos, scratch); err == nil {
 				b = scratch
 				err = record.Batch(scratch).Check()
 			}
 		}
 		if err == nil {
-			err = r.inOrder(b)
+			err = r.checkOffsets(b)
 		}
 		if err != nil {
 			return pos, err
 		}
-		r.take(b, pos, x)
+		r.apply(b, pos, x)
 		pos += b.Size()
 	}
 }
 
-func (r *recovery) inOrder(b record.Batch) error {
+func (r *recovery) checkOffsets(b record.Batch) error {
 	if b.BaseOffset() != r.end || b.LastOffsetDelta() < 0 {
-		return fmt.Errorf("batch begins at offset %d, %d is expected", b.BaseOffset(), r.end)
+		return fmt.Errorf("batch starts at offset %d, expected %d", b.BaseOffset(), r.end)
 	}
 	return nil
 }
 
-// take notes a good batch.
-func (r *recovery) take(b record.Batch, pos int64, x *index) {
+// apply adds a valid batch to the index, producer state and leader epochs.
+func (r *recovery) apply(b record.Batch, pos int64, x *index) {
 	x.add(b, pos, r.l.cfg.Load().IndexIntervalBytes)
-	if b.BaseOffset() >= r.replay {
+	if b.BaseOffset() >= r.replayFrom {
 		r.st.producers.Apply(b, r.now.UnixMilli())
 	}
-	if b.NextOffset() > r.from && b.LeaderEpoch() >= 0 {
+	if b.NextOffset() > r.verifyFrom && b.LeaderEpoch() >= 0 {
 		r.epochs = r.epochs.with(b.LeaderEpoch(), b.BaseOffset())
-		r.st.unsaved = true
+		r.st.epochsDirty = true
 	}
 	r.end = b.NextOffset()
 }
 
-// walked notes what is known of a segment after its walk.
-func (r *recovery) walked(seg *segment, x *index, last bool) {
+// finishSegment stores the result of a scan and queues an unsynced sealed segment for a
+// sync.
+func (r *recovery) finishSegment(seg *segment, x *index, last bool) {
 	seg.next.Store(r.end)
 	seg.maxTS.Store(x.max.ts)
 	seg.live = x
-	r.st.grew = true
-	if !last && seg.next.Load() > r.from {
+	r.st.indexDirty = true
+	if !last && seg.next.Load() > r.verifyFrom {
 		if n := len(r.st.pending); n > 0 {
-			r.st.pending[n-1].snapshot = nil // the newest one will do, and all of them may be large
+			r.st.pending[n-1].snapshot = nil // snapshots can be large, and the newest is enough
 		}
 		r.st.pending = append(r.st.pending, sealed{seg, x, r.st.producers.Snapshot()})
 	}
 }
 
-// complete refuses a strict log that ends before what was once synced: those
-// batches were acknowledged, and nobody knows what they said.
-func (r *recovery) complete() error {
-	m := r.l.mark
-	if m == nil || r.end >= m.recovery || !r.l.cfg.Load().Strict {
+// checkComplete rejects a strict log that ends before its recovery point, because
+// acknowledged batches are missing.
+func (r *recovery) checkComplete() error {
+	m := r.l.checkpointed
+	if m == nil || r.end >= m.recoveryPoint || !r.l.cfg.Load().Strict {
 		return nil
 	}
-	return kafka.Hide(kafka.KafkaStorageError, fmt.Errorf("%w: %s ends at offset %d, but everything below %d was synced (put the folder back from a backup)",
-		errShort, r.dir, r.end, m.recovery))
+	return kafka.Hide(kafka.KafkaStorageError, fmt.Errorf("%w: %s ends at offset %d, but everything below %d was synced (restore the data directory from a backup)",
+		errTruncated, r.dir, r.end, m.recoveryPoint))
 }
 
-// begin sees to it that the log goes on at an offset that was never used, and
-// behind its start.
-func (r *recovery) begin() error {
+// restoreStart sets the log start offset. If the log ends before it or has no segments
+// left, it restarts the log so that those offsets are not reused.
+func (r *recovery) restoreStart() error {
 	start, err := readStart(r.fs, r.dir)
 	if err != nil {
 		return err
 	}
 	known := start
-	if m := r.l.mark; m != nil {
+	if m := r.l.checkpointed; m != nil {
 		known = max(known, m.start)
 		if len(r.list) == 0 {
 			known = max(known, m.end)
 		}
 	}
 	if known > r.end && len(r.list) > 0 && r.l.cfg.Load().Strict {
-		return kafka.Hide(kafka.KafkaStorageError, fmt.Errorf("%w: %s ends at offset %d, but begins at %d (put the folder back from a backup)",
-			errShort, r.dir, r.end, known))
+		return kafka.Hide(kafka.KafkaStorageError, fmt.Errorf("%w: %s ends at offset %d, but begins at %d (restore the data directory from a backup)",
+			errTruncated, r.dir, r.end, known))
 	}
 	if known > r.end || len(r.list) == 0 && known > 0 {
-		if err := r.restart(known); err != nil {
+		if err := r.resetTo(known); err != nil {
 			return err
 		}
 	}
@@ -260,12 +260,12 @@ func (r *recovery) begin() error {
 	return nil
 }
 
-// restart lets the log go on at offset, without anything before it.
-func (r *recovery) restart(offset int64) error {
-	if err := r.drop(0, false); err != nil {
+// resetTo replaces all segments with an empty one at offset.
+func (r *recovery) resetTo(offset int64) error {
+	if err := r.removeSegments(0, false); err != nil {
 		return err
 	}
-	if err := r.l.makeFolder(r.st); err != nil {
+	if err := r.l.ensureDir(r.st); err != nil {
 		return err
 	}
 	seg := r.l.store.newSegment(r.dir, offset)
@@ -278,36 +278,35 @@ func (r *recovery) restart(offset int64) error {
 	return errors.Join(r.fs.SyncDir(r.dir), r.fs.SyncDir(r.l.store.o.Dir))
 }
 
-// install makes the result the log's state.
+// install publishes the recovered state to the log.
 func (r *recovery) install() {
 	l, st := r.l, r.st
-	st.recovery = min(r.from, r.end)
+	st.recoveryPoint = min(r.verifyFrom, r.end)
 	if n := len(r.epochs); n > 0 {
 		st.epoch = r.epochs[n-1].epoch
 	}
-	r.epochs = r.epochs.until(r.end).from(l.start.Load())
+	r.epochs = r.epochs.truncateEnd(r.end).truncateStart(l.start.Load())
 	now := r.epochs.with(l.store.epoch, r.end)
 	l.epochs.Store(&now)
-	st.active = r.active()
+	st.active = r.activeIndex()
 	l.end.Store(r.end)
-	l.handed = &handed{}
+	l.positions = &positionCache{}
 	l.state = st
-	l.complain = ""
+	l.lastError = ""
 	l.setSegments(r.list)
-	if st.recovery < r.end || len(st.pending) > 0 {
-		l.store.note(l)
+	if st.recoveryPoint < r.end || len(st.pending) > 0 {
+		l.store.markDirty(l)
 	}
 }
 
-// active gives the live index of the last segment; those of the others are
-// sealed.
-func (r *recovery) active() *index {
+// activeIndex returns the index of the last segment and moves the others to the cache.
+func (r *recovery) activeIndex() *index {
 	for i, seg := range r.list {
 		if seg.live == nil {
 			continue
 		}
 		if i == len(r.list)-1 {
-			r.st.begun = r.firstTimestamp(seg)
+			r.st.firstTimestamp = r.firstTimestamp(seg)
 			return seg.live
 		}
 		r.l.store.indexes.put(seg, seg.live)
@@ -316,14 +315,14 @@ func (r *recovery) active() *index {
 	return nil
 }
 
-// firstTimestamp is what the age of the active segment counts from.
+// firstTimestamp returns the timestamp that segment.ms counts from, or -1.
 func (r *recovery) firstTimestamp(seg *segment) int64 {
 	file, err := seg.acquire()
 	if err != nil {
 		return -1
 	}
 	defer seg.release()
-	w := newWalker(file, seg.size.Load())
+	w := newScanner(file, seg.size.Load())
 	defer w.close()
 	b, err := w.header(0)
 	if err != nil {
@@ -332,12 +331,12 @@ func (r *recovery) firstTimestamp(seg *segment) int64 {
 	return b.MaxTimestamp()
 }
 
-// What ends the opening of a strict log.
+// Errors that prevent a strict log from loading.
 var (
-	errDamaged = errors.New("good batches follow a damaged one")
-	errShort   = errors.New("batches are missing at the end")
+	errCorrupt   = errors.New("corrupt batch is followed by valid batches")
+	errTruncated = errors.New("batches are missing at the end")
 )
 
-func damaged(file string, pos, offset int64, reason error) error {
-	return kafka.Hide(kafka.KafkaStorageError, fmt.Errorf("%w: %s at byte %d, offset %d: %w", errDamaged, file, pos, offset, reason))
+func corruptionError(file string, pos, offset int64, reason error) error {
+	return kafka.Hide(kafka.KafkaStorageError, fmt.Errorf("%w: %s at byte %d, offset %d: %w", errCorrupt, file, pos, offset, reason))
 }

@@ -14,13 +14,13 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// killed gives a folder of a broker that was killed after ten records, six to a
-// segment, nothing of them synced.
+// killed returns a data directory left by a kill, with ten unsynced records, six per
+// segment.
 func killed(t testing.TB) Options {
 	t.Helper()
 	o := testOptions(vfs.Memory(), "/data")
 	s := openStore(t, o)
-	l := openLog(t, s, small())
+	l := openLog(t, s, smallSegments())
 	for i := range 10 {
 		appendBatch(t, l, batch(1, noon.UnixMilli(), fmt.Sprint("value ", i)))
 	}
@@ -28,8 +28,8 @@ func killed(t testing.TB) Options {
 	return o
 }
 
-func small() storage.Config {
-	c := plain()
+func smallSegments() storage.Config {
+	c := defaultConfig()
 	c.SegmentBytes = 480
 	return c
 }
@@ -50,7 +50,7 @@ func edit(t testing.TB, fsys vfs.FS, name string, change func([]byte) []byte) {
 	}
 }
 
-func listed(t testing.TB, fsys vfs.FS, suffix string) []string {
+func filesWithSuffix(t testing.TB, fsys vfs.FS, suffix string) []string {
 	t.Helper()
 	names, err := fsys.ReadDir("/data/orders-0")
 	if err != nil {
@@ -65,9 +65,7 @@ func listed(t testing.TB, fsys vfs.FS, suffix string) []string {
 	return list
 }
 
-// TestRecoveryCuts: from the first bad batch to the end, and what is cut off is
-// kept.
-func TestRecoveryCuts(t *testing.T) {
+func TestRecoveryTruncatesAtFirstInvalidBatch(t *testing.T) {
 	size := len(batch(1, noon.UnixMilli(), "value 0"))
 	earlier := batch(1, noon.UnixMilli(), "old")
 	earlier.Stamp(3, 0)
@@ -77,17 +75,17 @@ func TestRecoveryCuts(t *testing.T) {
 		left   int
 		cut    []string
 	}{
-		"nothing":             {secondSegment, func(b []byte) []byte { return b }, 10, nil},
-		"torn end":            {secondSegment, func(b []byte) []byte { return b[:len(b)-5] }, 9, []string{fmt.Sprintf("00000000000000000006.%d.cut", 3*size)}},
-		"torn header":         {secondSegment, func(b []byte) []byte { return b[:3*size+14] }, 9, []string{fmt.Sprintf("00000000000000000006.%d.cut", 3*size)}},
-		"zeros at the end":    {secondSegment, func(b []byte) []byte { return append(b, make([]byte, 5000)...) }, 10, nil},
-		"only zeros":          {secondSegment, func(b []byte) []byte { return make([]byte, 4000) }, 6, nil},
-		"empty":               {secondSegment, func(b []byte) []byte { return nil }, 6, nil},
-		"of an earlier life":  {secondSegment, func(b []byte) []byte { return append(b, earlier...) }, 10, []string{fmt.Sprintf("00000000000000000006.%d.cut", 4*size)}},
-		"a bit in the middle": {secondSegment, func(b []byte) []byte { b[size+70] ^= 1; return b }, 7, []string{fmt.Sprintf("00000000000000000006.%d.cut", size)}},
-		"a bit in the first":  {firstSegment, func(b []byte) []byte { b[2*size+70] ^= 1; return b }, 2, []string{fmt.Sprintf("00000000000000000000.%d.cut", 2*size), "00000000000000000006.0.cut"}},
-		"length of nonsense":  {secondSegment, func(b []byte) []byte { copy(b[size+8:], "\x7f\xff\xff\xff"); return b }, 7, []string{fmt.Sprintf("00000000000000000006.%d.cut", size)}},
-		"negative length":     {secondSegment, func(b []byte) []byte { b[size+8] = 0xff; return b }, 7, []string{fmt.Sprintf("00000000000000000006.%d.cut", size)}},
+		"nothing":                       {secondSegment, func(b []byte) []byte { return b }, 10, nil},
+		"torn end":                      {secondSegment, func(b []byte) []byte { return b[:len(b)-5] }, 9, []string{fmt.Sprintf("00000000000000000006.%d.cut", 3*size)}},
+		"torn header":                   {secondSegment, func(b []byte) []byte { return b[:3*size+14] }, 9, []string{fmt.Sprintf("00000000000000000006.%d.cut", 3*size)}},
+		"zeros at the end":              {secondSegment, func(b []byte) []byte { return append(b, make([]byte, 5000)...) }, 10, nil},
+		"only zeros":                    {secondSegment, func(b []byte) []byte { return make([]byte, 4000) }, 6, nil},
+		"empty":                         {secondSegment, func(b []byte) []byte { return nil }, 6, nil},
+		"stale batch at the end":        {secondSegment, func(b []byte) []byte { return append(b, earlier...) }, 10, []string{fmt.Sprintf("00000000000000000006.%d.cut", 4*size)}},
+		"bit flip in the last segment":  {secondSegment, func(b []byte) []byte { b[size+70] ^= 1; return b }, 7, []string{fmt.Sprintf("00000000000000000006.%d.cut", size)}},
+		"bit flip in the first segment": {firstSegment, func(b []byte) []byte { b[2*size+70] ^= 1; return b }, 2, []string{fmt.Sprintf("00000000000000000000.%d.cut", 2*size), "00000000000000000006.0.cut"}},
+		"huge length":                   {secondSegment, func(b []byte) []byte { copy(b[size+8:], "\x7f\xff\xff\xff"); return b }, 7, []string{fmt.Sprintf("00000000000000000006.%d.cut", size)}},
+		"negative length":               {secondSegment, func(b []byte) []byte { b[size+8] = 0xff; return b }, 7, []string{fmt.Sprintf("00000000000000000006.%d.cut", size)}},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -95,56 +93,55 @@ func TestRecoveryCuts(t *testing.T) {
 			edit(t, o.FS, tt.name, tt.change)
 			for range 2 {
 				s := openStore(t, o)
-				l := openLog(t, s, small())
+				l := openLog(t, s, smallSegments())
 				if got := values(t, l, 0); len(got) != tt.left {
 					t.Errorf("%d records are left, want %d", len(got), tt.left)
 				}
 				if epoch, end := l.EpochEnd(0); epoch != 0 || end != int64(tt.left) {
 					t.Errorf("epoch %d ends at %d, want %d", epoch, end, tt.left)
 				}
-				if diff := cmp.Diff(tt.cut, listed(t, o.FS, cutSuffix)); diff != "" {
+				if diff := cmp.Diff(tt.cut, filesWithSuffix(t, o.FS, cutSuffix)); diff != "" {
 					t.Error(diff)
 				}
 				kill(s)
 			}
 			s := openStore(t, o)
-			l := openLog(t, s, small())
+			l := openLog(t, s, smallSegments())
 			if a := appendBatch(t, l, batch(1, 0, "more")); a.BaseOffset != int64(tt.left) {
-				t.Errorf("went on at %d", a.BaseOffset)
+				t.Errorf("next append got offset %d", a.BaseOffset)
 			}
 			stop(t, s)
 		})
 	}
 }
 
-// TestStrictLogs: the torn end of what was not synced goes; damage before good
-// batches ends the opening, and so does the loss of what was synced, as all of
-// it is after a clean stop.
+// A strict log truncates only an unsynced torn tail. It fails to load if valid batches
+// follow the corruption or synced data is missing.
 func TestStrictLogs(t *testing.T) {
 	meta := kafka.TopicPartition{Topic: "__kaasd_metadata"}
 	file := "/data/__kaasd_metadata-0/00000000000000000000.log"
 	size := len(batch(1, noon.UnixMilli(), "value 0"))
 	tests := map[string]struct {
-		change func([]byte) []byte
-		left   int    // after a kill; -1: refused
-		clean  int    // the same after a clean stop
-		says   string // when refused
+		change  func([]byte) []byte
+		left    int    // records left after a kill; -1 if loading fails
+		clean   int    // the same after a clean shutdown
+		wantErr string // part of the expected error
 	}{
 		"whole":               {func(b []byte) []byte { return b }, 5, 5, ""},
 		"torn end":            {func(b []byte) []byte { return b[:len(b)-3] }, 4, -1, "missing at the end"},
 		"damaged end":         {func(b []byte) []byte { b[len(b)-3] ^= 1; return b }, 4, -1, "missing at the end"},
 		"zeros at the end":    {func(b []byte) []byte { return append(b, make([]byte, 999)...) }, 5, 5, ""},
-		"a bit":               {func(b []byte) []byte { b[size+70] ^= 1; return b }, -1, -1, "offset 1:"},
-		"a length":            {func(b []byte) []byte { b[size+9] ^= 1; return b }, -1, -1, "offset 1:"},
+		"bit flip":            {func(b []byte) []byte { b[size+70] ^= 1; return b }, -1, -1, "offset 1:"},
+		"corrupt length":      {func(b []byte) []byte { b[size+9] ^= 1; return b }, -1, -1, "offset 1:"},
 		"zeros in the middle": {func(b []byte) []byte { clear(b[size : 2*size]); return b }, -1, -1, "offset 1:"},
-		"a batch less":        {func(b []byte) []byte { return b[:4*size] }, 4, -1, "ends at offset 4, but everything below 5 was synced"},
+		"last batch missing":  {func(b []byte) []byte { return b[:4*size] }, 4, -1, "ends at offset 4, but everything below 5 was synced"},
 		"nothing left":        {func(b []byte) []byte { return nil }, 0, -1, "ends at offset 0"},
 	}
 	for name, tt := range tests {
 		for _, clean := range []bool{true, false} {
 			t.Run(fmt.Sprint(name, " clean ", clean), func(t *testing.T) {
 				o := testOptions(vfs.Memory(), "/data")
-				c := plain()
+				c := defaultConfig()
 				c.Strict, c.Flush = true, storage.FlushAlways
 				s := openStore(t, o)
 				l, err := s.Open(meta, kafka.TopicID{}, c)
@@ -172,7 +169,7 @@ func TestStrictLogs(t *testing.T) {
 					left = tt.clean
 				}
 				switch {
-				case left < 0 && (err == nil || !strings.Contains(err.Error(), tt.says) || !strings.Contains(err.Error(), "/data/__kaasd_metadata-0")):
+				case left < 0 && (err == nil || !strings.Contains(err.Error(), tt.wantErr) || !strings.Contains(err.Error(), "/data/__kaasd_metadata-0")):
 					t.Errorf("got %v", err)
 				case left >= 0 && err != nil:
 					t.Error(err)
@@ -187,12 +184,10 @@ func TestStrictLogs(t *testing.T) {
 	}
 }
 
-// TestStrictLogBeforeItsStart: a strict log that ends before where it begins is
-// refused, and nothing of it is thrown away.
-func TestStrictLogBeforeItsStart(t *testing.T) {
+func TestStrictLogRejectsEndBeforeStart(t *testing.T) {
 	meta := kafka.TopicPartition{Topic: "__kaasd_metadata"}
 	o := testOptions(vfs.Memory(), "/data")
-	c := plain()
+	c := defaultConfig()
 	c.Strict, c.Flush = true, storage.FlushAlways
 	s := openStore(t, o)
 	l, err := s.Open(meta, kafka.TopicID{}, c)
@@ -220,12 +215,10 @@ func TestStrictLogBeforeItsStart(t *testing.T) {
 	}
 }
 
-// TestMissingSegment: a gap is told and does not keep the broker down; readers
-// go on behind it.
-func TestMissingSegment(t *testing.T) {
+func TestReadsSkipMissingSegment(t *testing.T) {
 	o := testOptions(vfs.Memory(), "/data")
 	s := openStore(t, o)
-	l := openLog(t, s, small())
+	l := openLog(t, s, smallSegments())
 	for i := range 20 {
 		appendBatch(t, l, batch(1, noon.UnixMilli(), fmt.Sprint("value ", i)))
 	}
@@ -249,45 +242,42 @@ func TestMissingSegment(t *testing.T) {
 		}
 	}
 	s = openStore(t, o)
-	check(openLog(t, s, small()))
+	check(openLog(t, s, smallSegments()))
 	kill(s)
 	if err := o.FS.Remove("/data/checkpoint"); err != nil {
 		t.Fatal(err)
 	}
 	s = openStore(t, o)
-	check(openLog(t, s, small()))
+	check(openLog(t, s, smallSegments()))
 	stop(t, s)
 }
 
-// TestDamageInWhatWasSynced: it costs what is damaged, and not what lies behind.
-func TestDamageInWhatWasSynced(t *testing.T) {
+func TestCorruptSyncedSegmentKeepsLaterSegments(t *testing.T) {
 	o := testOptions(vfs.Memory(), "/data")
 	s := openStore(t, o)
-	l := openLog(t, s, small())
+	l := openLog(t, s, smallSegments())
 	for i := range 20 {
 		appendBatch(t, l, batch(1, noon.UnixMilli(), fmt.Sprint("value ", i)))
 	}
 	stop(t, s)
 	edit(t, o.FS, secondSegment, func(b []byte) []byte { b[16] = 9; return b })
-	for _, snapshot := range listed(t, o.FS, snapshotSuffix) { // so that the segment is walked
+	for _, snapshot := range filesWithSuffix(t, o.FS, snapshotSuffix) { // force a scan of the segment
 		if err := o.FS.Remove("/data/orders-0/" + snapshot); err != nil {
 			t.Fatal(err)
 		}
 	}
 	s = openStore(t, o)
-	l = openLog(t, s, small())
+	l = openLog(t, s, smallSegments())
 	if got := values(t, l, 12); len(got) != 8 {
 		t.Errorf("got %v", got)
 	}
 	if _, err := l.Read(t.Context(), storage.Read{Offset: 7, MaxBytes: 1000}); kafka.CodeOf(err) != kafka.KafkaStorageError {
-		t.Errorf("read of the damage: %v", err)
+		t.Errorf("read of the corrupt segment: %v", err)
 	}
 	stop(t, s)
 }
 
-// TestDamagedHints: whatever is in the files that can be made anew, the
-// records are found.
-func TestDamagedHints(t *testing.T) {
+func TestCorruptDerivedFilesAreRebuilt(t *testing.T) {
 	changes := map[string]func([]byte) []byte{
 		"empty": func([]byte) []byte { return nil },
 		"zeros": func(b []byte) []byte { return make([]byte, len(b)) },
@@ -299,7 +289,7 @@ func TestDamagedHints(t *testing.T) {
 		for name, change := range changes {
 			t.Run(suffix+" "+name, func(t *testing.T) {
 				o := testOptions(vfs.Memory(), "/data")
-				c := small()
+				c := smallSegments()
 				c.IndexIntervalBytes = 100
 				s := openStore(t, o)
 				l := openLog(t, s, c)
@@ -311,7 +301,7 @@ func TestDamagedHints(t *testing.T) {
 				if suffix == "checkpoint" {
 					edit(t, o.FS, "/data/checkpoint", change)
 				} else {
-					for _, file := range listed(t, o.FS, suffix) {
+					for _, file := range filesWithSuffix(t, o.FS, suffix) {
 						edit(t, o.FS, "/data/orders-0/"+file, change)
 					}
 				}
@@ -335,11 +325,9 @@ func TestDamagedHints(t *testing.T) {
 	}
 }
 
-// TestIndexThatLeadsAstray: a plausible index with wrong positions is found
-// out by what lies there.
-func TestIndexThatLeadsAstray(t *testing.T) {
+func TestIndexWithWrongPositionsIsRebuilt(t *testing.T) {
 	o := testOptions(vfs.Memory(), "/data")
-	c := small()
+	c := smallSegments()
 	c.IndexIntervalBytes = 1
 	s := openStore(t, o)
 	l := openLog(t, s, c)
@@ -361,14 +349,12 @@ func TestIndexThatLeadsAstray(t *testing.T) {
 	stop(t, s)
 }
 
-// TestNextLifeOfATopic: what the checkpoint says about a topic does not hold
-// for the next one of that name.
-func TestNextLifeOfATopic(t *testing.T) {
+func TestRecreatedTopicIgnoresOldCheckpoint(t *testing.T) {
 	for name, written := range map[string]int{"not used": 0, "used": 3} {
 		t.Run(name, func(t *testing.T) {
 			o := testOptions(vfs.Memory(), "/data")
 			s := openStore(t, o)
-			l := openLog(t, s, plain())
+			l := openLog(t, s, defaultConfig())
 			for range 9 {
 				appendBatch(t, l, batch(1, 0, "old"))
 			}
@@ -379,7 +365,7 @@ func TestNextLifeOfATopic(t *testing.T) {
 				t.Fatal(err)
 			}
 			s.work.Wait()
-			next, err := s.Open(orders, kafka.TopicID{9}, plain())
+			next, err := s.Open(orders, kafka.TopicID{9}, defaultConfig())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -388,7 +374,7 @@ func TestNextLifeOfATopic(t *testing.T) {
 			}
 			kill(s)
 			s = openStore(t, o)
-			if next, err = s.Open(orders, kafka.TopicID{9}, plain()); err != nil {
+			if next, err = s.Open(orders, kafka.TopicID{9}, defaultConfig()); err != nil {
 				t.Fatal(err)
 			}
 			if got := values(t, next, 0); len(got) != written {
@@ -399,13 +385,13 @@ func TestNextLifeOfATopic(t *testing.T) {
 	}
 }
 
-func TestUnreadableFolderAnswersStorageError(t *testing.T) {
+func TestUnreadableDirReturnsStorageError(t *testing.T) {
 	o := testOptions(vfs.Memory(), "/data")
 	s := openStore(t, o)
-	if err := vfs.WriteFile(o.FS, "/data/orders-0", []byte("a file where a folder should be")); err != nil {
+	if err := vfs.WriteFile(o.FS, "/data/orders-0", []byte("not a directory")); err != nil {
 		t.Fatal(err)
 	}
-	l := openLog(t, s, plain())
+	l := openLog(t, s, defaultConfig())
 	if _, err := l.Append(batch(1, 0, "x"), noon); kafka.CodeOf(err) != kafka.KafkaStorageError {
 		t.Errorf("append: %v", err)
 	}
@@ -433,7 +419,7 @@ func TestVerify(t *testing.T) {
 		return found
 	}
 	if got := verify(); got != nil {
-		t.Errorf("a good folder: %q", got)
+		t.Errorf("findings in a valid directory: %q", got)
 	}
 	edit(t, o.FS, firstSegment, func(b []byte) []byte { b[145] ^= 1; return b })
 	got := verify()
@@ -441,6 +427,6 @@ func TestVerify(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 	if err := Verify(o.FS, "/", func(Finding) {}); err == nil {
-		t.Error("a folder of something else: no error")
+		t.Error("Verify accepted a directory without meta.properties")
 	}
 }

@@ -5,24 +5,24 @@ import (
 	"testing"
 )
 
-func TestRecoveringIsTold(t *testing.T) {
+func TestRecoveryReportsProgress(t *testing.T) {
 	o := killed(t)
 	var mu sync.Mutex
-	var told []Recovery
+	var progress []Recovery
 	o.Recovering = func(r Recovery) {
 		mu.Lock()
 		defer mu.Unlock()
-		told = append(told, r)
+		progress = append(progress, r)
 	}
 	s := openStore(t, o)
 	want := Recovery{Done: 0, Total: 1, Reading: "orders-0"}
-	if len(told) != 1 || told[0] != want {
-		t.Errorf("told %v after a kill, want one %v", told, want)
+	if len(progress) != 1 || progress[0] != want {
+		t.Errorf("progress after a kill = %v, want only %v", progress, want)
 	}
-	told = nil
+	progress = nil
 	stop(t, s)
 	openStore(t, o)
-	if len(told) != 0 {
-		t.Errorf("told %v after a clean stop, want nothing", told)
+	if len(progress) != 0 {
+		t.Errorf("progress after a clean shutdown = %v, want none", progress)
 	}
 }

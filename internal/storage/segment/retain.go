@@ -12,25 +12,25 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// DeleteRecords moves the log's start forward, durably.
+// DeleteRecords implements storage.Log.
 func (l *Log) DeleteRecords(_ context.Context, offset int64) (int64, error) {
 	defer fatal.OnPanic()
 	if err := l.ready(); err != nil {
 		return -1, err
 	}
-	l.flushing.Lock()
-	start, err := l.moveStart(offset)
-	l.flushing.Unlock()
+	l.syncMu.Lock()
+	start, err := l.persistStart(offset)
+	l.syncMu.Unlock()
 	if err != nil {
 		return -1, err
 	}
-	l.waits.wake()
-	l.drop(start)
+	l.waiters.wake()
+	l.deleteSegmentsBelow(start)
 	return start, nil
 }
 
-// moveStart needs flushing, which is what orders two of them.
-func (l *Log) moveStart(offset int64) (int64, error) {
+// persistStart durably advances the log start offset. The caller holds syncMu.
+func (l *Log) persistStart(offset int64) (int64, error) {
 	hw := l.hw.Load()
 	if offset == -1 {
 		offset = hw
@@ -52,29 +52,29 @@ func (l *Log) moveStart(offset int64) (int64, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err != nil {
-		return -1, l.refuse(err)
+		return -1, l.appendError(err)
 	}
-	l.begins(offset)
+	l.advanceStart(offset)
 	return offset, nil
 }
 
-// begins notes that the log starts at offset now. It needs mu.
-func (l *Log) begins(offset int64) {
+// advanceStart raises the log start offset in memory. The caller holds mu.
+func (l *Log) advanceStart(offset int64) {
 	if offset <= l.start.Load() {
 		return
 	}
 	l.start.Store(offset)
-	e := l.epochs.Load().from(offset)
+	e := l.epochs.Load().truncateStart(offset)
 	l.epochs.Store(&e)
-	l.unsaved = true
+	l.epochsDirty = true
 }
 
-// drop takes the sealed segments that lie below offset out of the log, and
-// unlinks them when the name of the segment that goes on is durable: without
-// it a power cut would let the offsets begin anew.
-func (l *Log) drop(offset int64) {
-	l.flushing.Lock() // so that no sync writes an index beside a file that went
-	defer l.flushing.Unlock()
+// deleteSegmentsBelow deletes the committed, sealed segments that end at or before
+// offset. It syncs the directory first: if a power failure also lost the next segment,
+// offsets would be reused.
+func (l *Log) deleteSegmentsBelow(offset int64) {
+	l.syncMu.Lock() // keep a sync from writing the index of a deleted segment
+	defer l.syncMu.Unlock()
 	l.mu.Lock()
 	list, n := l.segments(), 0
 	for n < len(list)-1 && list[n].next.Load() <= min(offset, l.hw.Load()) {
@@ -85,25 +85,25 @@ func (l *Log) drop(offset int64) {
 		return
 	}
 	err := l.store.o.FS.SyncDir(l.dir())
-	if errors.Is(err, vfs.ErrDescriptors) { // the next pass finds the same segments
+	if errors.Is(err, vfs.ErrDescriptors) { // the next retention pass retries
 		l.store.metrics.errors.WithLabelValues("retain").Inc()
-		l.store.tellShort(err)
+		l.store.warnDescriptors(err)
 		return
 	}
 	l.mu.Lock()
-	l.setSegments(l.segments()[n:]) // only who holds flushing takes from its beginning
-	l.begins(list[n].base)
+	l.setSegments(l.segments()[n:]) // syncMu keeps the first n segments in place
+	l.advanceStart(list[n].base)
 	l.mu.Unlock()
 	for _, seg := range list[:n] {
-		seg.kill()
+		seg.retire()
 		l.store.indexes.drop(seg)
 		if err == nil {
 			err = seg.unlink()
 		}
 	}
-	l.store.outdated()
+	l.store.requestCheckpoint()
 	if err != nil && l.failed.Load() == nil {
 		l.store.metrics.errors.WithLabelValues("retain").Inc()
-		l.logger().Error("delete old segments", zap.Error(err))
+		l.logger().Error("cannot delete old segments", zap.Error(err))
 	}
 }

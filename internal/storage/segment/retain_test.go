@@ -13,9 +13,9 @@ import (
 )
 
 func TestDeleteRecords(t *testing.T) {
-	each(t, func(t *testing.T, o Options) {
+	eachFS(t, func(t *testing.T, o Options) {
 		s := openStore(t, o)
-		c := plain()
+		c := defaultConfig()
 		c.SegmentBytes = 300
 		l := openLog(t, s, c)
 		for i := range 40 {
@@ -25,12 +25,12 @@ func TestDeleteRecords(t *testing.T) {
 		tests := []struct{ ask, want int64 }{{10, 10}, {5, 10}, {10, 10}, {25, 25}}
 		for _, tt := range tests {
 			if start, err := l.DeleteRecords(t.Context(), tt.ask); err != nil || start != tt.want {
-				t.Errorf("up to %d: %d, %v", tt.ask, start, err)
+				t.Errorf("DeleteRecords(%d) = %d, %v", tt.ask, start, err)
 			}
 		}
 		for _, bad := range []int64{41, -2} {
 			if _, err := l.DeleteRecords(t.Context(), bad); kafka.CodeOf(err) != kafka.OffsetOutOfRange {
-				t.Errorf("up to %d: %v", bad, err)
+				t.Errorf("DeleteRecords(%d): got %v, want OffsetOutOfRange", bad, err)
 			}
 		}
 		if _, err := l.Read(t.Context(), storage.Read{Offset: 24, MaxBytes: 100}); kafka.CodeOf(err) != kafka.OffsetOutOfRange {
@@ -46,13 +46,13 @@ func TestDeleteRecords(t *testing.T) {
 			t.Errorf("after the restart: %+v", got)
 		}
 		if start, err := l.DeleteRecords(t.Context(), -1); err != nil || start != 40 {
-			t.Errorf("all: %d, %v", start, err)
+			t.Errorf("DeleteRecords(-1) = %d, %v; want 40", start, err)
 		}
 		stop(t, s)
 		s = openStore(t, o)
 		l = openLog(t, s, c)
 		if got := l.Offsets(); got.Start != 40 || got.End != 40 {
-			t.Errorf("after all: %+v", got)
+			t.Errorf("offsets after deleting all records: %+v", got)
 		}
 		if a := appendBatch(t, l, batch(1, 0, "x")); a.BaseOffset != 40 || a.LogStart != 40 {
 			t.Errorf("append: %+v", a)
@@ -61,27 +61,25 @@ func TestDeleteRecords(t *testing.T) {
 	})
 }
 
-// TestDeleteRecordsBehindCheckpoint: a start that was moved after the last
-// checkpoint is what a kill leaves, also before the log is used.
-func TestDeleteRecordsBehindCheckpoint(t *testing.T) {
+func TestDeleteRecordsAfterCheckpointSurvivesKill(t *testing.T) {
 	o := killed(t)
 	s := openStore(t, o)
-	l := openLog(t, s, small())
+	l := openLog(t, s, smallSegments())
 	if err := l.sync(true); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.checkpoint(); err != nil {
 		t.Fatal(err)
 	}
-	start := l.segments()[0].next.Load() - 1 // no file goes
+	start := l.segments()[0].next.Load() - 1 // within the first segment
 	if _, err := l.DeleteRecords(t.Context(), start); err != nil {
 		t.Fatal(err)
 	}
 	kill(s)
 	s = openStore(t, o)
-	l = openLog(t, s, small())
+	l = openLog(t, s, smallSegments())
 	if got := l.Offsets().Start; got != start {
-		t.Errorf("the log begins at %d, not at %d", got, start)
+		t.Errorf("log start offset = %d, want %d", got, start)
 	}
 	stop(t, s)
 }
@@ -90,24 +88,24 @@ func TestRetention(t *testing.T) {
 	tests := map[string]struct {
 		change func(*storage.Config)
 		after  time.Duration
-		start  int64 // at least
-		end    int64 // at most
+		start  int64 // minimum log start offset
+		end    int64 // maximum log start offset
 	}{
-		"nothing":           {func(c *storage.Config) {}, 1000 * time.Hour, 0, 0},
-		"not yet":           {func(c *storage.Config) { c.RetentionAge = time.Hour }, time.Minute, 0, 0},
-		"some":              {func(c *storage.Config) { c.RetentionAge = time.Hour }, time.Hour + 20*time.Second, 10, 20},
-		"all":               {func(c *storage.Config) { c.RetentionAge = time.Hour }, 2 * time.Hour, 40, 40},
-		"size":              {func(c *storage.Config) { c.RetentionBytes = 1000 }, 0, 20, 30},
-		"size of nothing":   {func(c *storage.Config) { c.RetentionBytes = 0 }, 0, 40, 40},
-		"age before size":   {func(c *storage.Config) { c.RetentionAge, c.RetentionBytes = time.Hour, 1<<20 }, 2 * time.Hour, 40, 40},
-		"large enough":      {func(c *storage.Config) { c.RetentionBytes = 1 << 20 }, 0, 0, 0},
-		"the newest counts": {func(c *storage.Config) { c.RetentionAge = time.Millisecond }, 0, 30, 39},
+		"nothing":                         {func(c *storage.Config) {}, 1000 * time.Hour, 0, 0},
+		"not yet":                         {func(c *storage.Config) { c.RetentionAge = time.Hour }, time.Minute, 0, 0},
+		"some":                            {func(c *storage.Config) { c.RetentionAge = time.Hour }, time.Hour + 20*time.Second, 10, 20},
+		"all":                             {func(c *storage.Config) { c.RetentionAge = time.Hour }, 2 * time.Hour, 40, 40},
+		"size":                            {func(c *storage.Config) { c.RetentionBytes = 1000 }, 0, 20, 30},
+		"zero bytes":                      {func(c *storage.Config) { c.RetentionBytes = 0 }, 0, 40, 40},
+		"age before size":                 {func(c *storage.Config) { c.RetentionAge, c.RetentionBytes = time.Hour, 1<<20 }, 2 * time.Hour, 40, 40},
+		"large enough":                    {func(c *storage.Config) { c.RetentionBytes = 1 << 20 }, 0, 0, 0},
+		"newest record keeps its segment": {func(c *storage.Config) { c.RetentionAge = time.Millisecond }, 0, 30, 39},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			each(t, func(t *testing.T, o Options) {
+			eachFS(t, func(t *testing.T, o Options) {
 				s := openStore(t, o)
-				c := plain()
+				c := defaultConfig()
 				c.SegmentBytes = 300
 				tt.change(&c)
 				l := openLog(t, s, c)
@@ -115,7 +113,7 @@ func TestRetention(t *testing.T) {
 					appendBatch(t, l, batch(1, noon.Add(time.Duration(i)*time.Second).UnixMilli(), fmt.Sprint(i)))
 				}
 				stop(t, s)
-				s = openStore(t, o) // also for a log that nobody has used
+				s = openStore(t, o) // retention must also cover unloaded logs
 				l = openLog(t, s, c)
 				now := noon.Add(tt.after)
 				if tt.after == 0 {
@@ -128,12 +126,12 @@ func TestRetention(t *testing.T) {
 				kill(s)
 				s = openStore(t, o)
 				l = openLog(t, s, c)
-				marks := l.Offsets()
-				if marks.Start < tt.start || marks.Start > tt.end || marks.End != 40 {
-					t.Errorf("after the restart: %+v", marks)
+				entries := l.Offsets()
+				if entries.Start < tt.start || entries.Start > tt.end || entries.End != 40 {
+					t.Errorf("after the restart: %+v", entries)
 				}
-				if got := values(t, l, marks.Start); len(got) != int(40-marks.Start) {
-					t.Errorf("%d records from %d on", len(got), marks.Start)
+				if got := values(t, l, entries.Start); len(got) != int(40-entries.Start) {
+					t.Errorf("%d records from %d on", len(got), entries.Start)
 				}
 				stop(t, s)
 			})
@@ -142,12 +140,12 @@ func TestRetention(t *testing.T) {
 }
 
 func TestSegmentAge(t *testing.T) {
-	each(t, func(t *testing.T, o Options) {
+	eachFS(t, func(t *testing.T, o Options) {
 		s := openStore(t, o)
-		c := plain()
+		c := defaultConfig()
 		c.SegmentAge = time.Minute
 		l := openLog(t, s, c)
-		for _, at := range []int{0, 30, 60, 61, 90, 125} { // the time of the first record counts
+		for _, at := range []int{0, 30, 60, 61, 90, 125} { // age counts from the segment's first record
 			appendBatch(t, l, batch(1, noon.Add(time.Duration(at)*time.Second).UnixMilli(), "x"))
 		}
 		var bases []int64
@@ -161,11 +159,10 @@ func TestSegmentAge(t *testing.T) {
 	})
 }
 
-// TestReadersOutliveRetention: what a reader holds stays readable.
 func TestReadersOutliveRetention(t *testing.T) {
-	each(t, func(t *testing.T, o Options) {
+	eachFS(t, func(t *testing.T, o Options) {
 		s := openStore(t, o)
-		c := plain()
+		c := defaultConfig()
 		c.SegmentBytes = 300
 		l := openLog(t, s, c)
 		for i := range 40 {
@@ -198,8 +195,8 @@ func wantStart(t *testing.T, l *Log, want int64) {
 }
 
 func TestSegmentWithoutTimestampsAgesFromLastWrite(t *testing.T) {
-	each(t, func(t *testing.T, o Options) {
-		c := plain()
+	eachFS(t, func(t *testing.T, o Options) {
+		c := defaultConfig()
 		c.RetentionAge = time.Hour
 		s := openStore(t, o)
 		appendBatch(t, openLog(t, s, c), batch(1, -1, "x"))
@@ -220,7 +217,7 @@ func TestRetentionCoversUnusedLogs(t *testing.T) {
 		"checkpoint without a timestamp": func(t *testing.T, o Options) {
 			for range 2 {
 				s := openStore(t, o)
-				values(t, openLog(t, s, small()), 9)
+				values(t, openLog(t, s, smallSegments()), 9)
 				stop(t, s)
 			}
 		},
@@ -230,7 +227,7 @@ func TestRetentionCoversUnusedLogs(t *testing.T) {
 			prepare(t, o)
 			s := openStore(t, o)
 			defer stop(t, s)
-			c := small()
+			c := smallSegments()
 			c.RetentionAge = time.Minute
 			l := openLog(t, s, c)
 			s.retain(t.Context(), noon.Add(time.Hour))
@@ -253,7 +250,7 @@ func TestRetentionRunsAfterRoll(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := openStore(t, testOptions(vfs.Memory(), "/data"))
 				go s.Run(t.Context())
-				c := small()
+				c := smallSegments()
 				c.RetentionBytes, c.RetentionAge = tt.bytes, tt.age
 				l := openLog(t, s, c)
 				for range 7 {
@@ -270,7 +267,7 @@ func TestRetentionRunsAfterRoll(t *testing.T) {
 func TestRetentionKeepsConcurrentAppend(t *testing.T) {
 	s := openStore(t, testOptions(vfs.Memory(), "/data"))
 	defer stop(t, s)
-	l := openLog(t, s, plain())
+	l := openLog(t, s, defaultConfig())
 	appendBatch(t, l, batch(1, 0, "expired"))
 	l.deleteOldSegments(noon, l.cfg.Load(), func(*segment) bool {
 		appendBatch(t, l, batch(1, noon.UnixMilli(), "fresh"))

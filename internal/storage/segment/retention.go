@@ -42,7 +42,7 @@ func (l *Log) needsRetention(now time.Time, cfg *storage.Config) bool {
 	if l.state != nil { // recovered at startup and not used since
 		return cfg.RetentionAge >= 0 || cfg.RetentionBytes >= 0
 	}
-	m := l.mark
+	m := l.checkpointed
 	if m == nil || m.bytes == 0 {
 		return false
 	}
@@ -67,9 +67,9 @@ func (l *Log) deleteOldSegments(now time.Time, cfg *storage.Config, expired func
 	switch {
 	case n == 0:
 	case n == len(list) && l.rollAt(end, now):
-		l.drop(end)
+		l.deleteSegmentsBelow(end)
 	default:
-		l.drop(list[min(n, len(list)-1)].base)
+		l.deleteSegmentsBelow(list[min(n, len(list)-1)].base)
 	}
 }
 

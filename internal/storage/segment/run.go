@@ -14,13 +14,13 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// flushAtOnce is how many logs the flush pass and the stop work on at once.
-const flushAtOnce = 8
+// flushConcurrency is the number of logs synced in parallel by a flush or shutdown.
+const flushConcurrency = 8
 
-// Run does the background work until ctx ends, then closes the folder.
+// Run implements storage.Store.
 func (s *Store) Run(ctx context.Context) error {
 	var g errgroup.Group
-	g.Go(func() error { s.sweep(); return nil })
+	g.Go(func() error { s.resumeDeletions(); return nil })
 	g.Go(func() error { s.every(ctx, s.o.FlushInterval, nil, func(time.Time) { s.flush() }); return nil })
 	g.Go(func() error { s.runRetention(ctx); return nil })
 	g.Go(func() error {
@@ -33,8 +33,7 @@ func (s *Store) Run(ctx context.Context) error {
 	return s.stop()
 }
 
-// every calls do after each interval, and also when soon says so, but then not
-// more than once a second.
+// every calls do at each interval, and one second after a signal on soon.
 func (s *Store) every(ctx context.Context, interval time.Duration, soon <-chan struct{}, do func(time.Time)) {
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
@@ -45,26 +44,26 @@ func (s *Store) every(ctx context.Context, interval time.Duration, soon <-chan s
 		case now := <-tick.C:
 			do(now)
 		case <-soon:
-			rest := time.NewTimer(time.Second)
+			timer := time.NewTimer(time.Second)
 			select {
 			case <-ctx.Done():
-				rest.Stop()
+				timer.Stop()
 				return
-			case now := <-rest.C:
+			case now := <-timer.C:
 				do(now)
 			}
 		}
 	}
 }
 
-// flush syncs the logs that grew: all of them but those under FlushOS, whose
-// sealed segments alone are synced, which is what bounds their recovery.
+// flush syncs the dirty logs. Under FlushOS it syncs only sealed segments, which bounds
+// recovery time.
 func (s *Store) flush() {
 	var g errgroup.Group
-	g.SetLimit(flushAtOnce)
-	for _, l := range s.grown() {
+	g.SetLimit(flushConcurrency)
+	for _, l := range s.drainDirty() {
 		g.Go(func() error {
-			l.sync(l.cfg.Load().Flush != storage.FlushOS) // told where it happens
+			l.sync(l.cfg.Load().Flush != storage.FlushOS) // sync logs its errors
 			return nil
 		})
 	}
@@ -75,28 +74,28 @@ func (s *Store) flush() {
 func (s *Store) tryCheckpoint() {
 	err := s.checkpoint()
 	if errors.Is(err, vfs.ErrDescriptors) {
-		s.tellShort(err)
+		s.warnDescriptors(err)
 		return
 	}
 	if err != nil {
-		s.log.Warn("write the checkpoint: the next start has more to check", zap.Error(err))
+		s.log.Warn("cannot write checkpoint; recovery after a crash will take longer", zap.Error(err))
 	}
 }
 
-// close lets no new work begin.
+// close prevents new background work.
 func (s *Store) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closing = true
 }
 
-// stop syncs everything and says so in the folder. A log that can not be synced
-// makes the next start check its folder.
+// stop syncs and closes all logs. It writes the clean shutdown marker only if none
+// failed.
 func (s *Store) stop() error {
 	var g errgroup.Group
-	g.SetLimit(flushAtOnce)
+	g.SetLimit(flushConcurrency)
 	for _, l := range s.all() {
-		g.Go(func() error { return l.shut() })
+		g.Go(func() error { return l.shutdown() })
 	}
 	err := g.Wait()
 	close(s.stopped)
@@ -107,16 +106,16 @@ func (s *Store) stop() error {
 	if err == nil {
 		err = s.markClean()
 	}
-	if closing := s.lock.Close(); err == nil {
-		err = closing
+	if closeErr := s.lock.Close(); err == nil {
+		err = closeErr
 	}
 	if err != nil {
-		return fmt.Errorf("close data folder %s: %w", s.o.Dir, err)
+		return fmt.Errorf("close data directory %s: %w", s.o.Dir, err)
 	}
 	return nil
 }
 
-// markClean writes the checkpoint and then, when that is durable, the marker.
+// markClean writes the checkpoint and, once that is durable, the clean shutdown marker.
 func (s *Store) markClean() error {
 	if err := s.checkpoint(); err != nil {
 		return err
@@ -125,45 +124,45 @@ func (s *Store) markClean() error {
 	return errors.Join(err, s.o.FS.SyncDir(s.o.Dir))
 }
 
-// shut ends the log's service and leaves its folder as the next start wants
-// it.
-func (l *Log) shut() error {
+// shutdown syncs the log and takes it offline.
+func (l *Log) shutdown() error {
 	l.mu.Lock()
 	was := l.failed.Load()
 	l.stopping = true
 	l.mu.Unlock()
 	if was != nil {
-		return nil // told before
+		return nil // already logged
 	}
 	err := l.sync(true)
 	if err == nil {
-		err = l.save()
+		err = l.saveActive()
 	}
 	l.fail(errStopped)
 	for _, seg := range l.segments() {
-		seg.kill()
+		seg.retire()
 	}
 	return err
 }
 
-// walkable is how much of an active segment the next opening may walk: less
-// than that, and the files that would spare it cost more than they save.
-const walkable = 1 << 20
+// minSavedIndexBytes is the active segment size from which shutdown saves an index and a
+// snapshot. Smaller segments are cheaper to rescan.
+const minSavedIndexBytes = 1 << 20
 
-// save writes what spares the next opening a long walk.
-func (l *Log) save() error {
+// saveActive writes the active segment's index and a producer snapshot, so that the next
+// load need not scan it.
+func (l *Log) saveActive() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	seg := l.last()
-	if l.state == nil || seg == nil || !l.grew {
+	if l.state == nil || seg == nil || !l.indexDirty {
 		return nil
 	}
 	if !l.id.IsZero() {
-		if err := l.makeFolder(l.state); err != nil {
+		if err := l.ensureDir(l.state); err != nil {
 			return err
 		}
 	}
-	if seg.size.Load() < walkable {
+	if seg.size.Load() < minSavedIndexBytes {
 		return nil
 	}
 	if err := l.saveIndex(seg, l.active); err != nil {
@@ -173,15 +172,15 @@ func (l *Log) save() error {
 	if err := vfs.WriteFile(l.store.o.FS, snapshot, l.producers.Snapshot()); err != nil {
 		return err
 	}
-	if err := l.removeStrays(); err != nil {
+	if err := l.removeStaleSnapshots(); err != nil {
 		return err
 	}
 	return l.store.o.FS.SyncDir(l.dir())
 }
 
-// removeStrays unlinks the snapshots of earlier stops: those that are neither
-// at the beginning of a segment nor at the end. It needs mu.
-func (l *Log) removeStrays() error {
+// removeStaleSnapshots removes the snapshots of earlier shutdowns, which are at neither
+// a segment boundary nor the log end. The caller holds mu.
+func (l *Log) removeStaleSnapshots() error {
 	names, err := l.store.o.FS.ReadDir(l.dir())
 	if err != nil {
 		return err

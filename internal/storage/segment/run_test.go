@@ -17,21 +17,21 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// TestTrace is the order of calls that everything durable hangs on.
-func TestTrace(t *testing.T) {
+// Durability depends on this exact order of file system calls.
+func TestFileSystemCallOrder(t *testing.T) {
 	c := vfs.NewCrash("/data")
 	s := openStore(t, testOptions(c, "/data"))
-	config := plain()
+	config := defaultConfig()
 	config.Flush, config.SegmentBytes = storage.FlushAlways, 150
 	l := openLog(t, s, config)
-	told := 0
+	checked := 0
 	expect := func(what string, want ...string) {
 		t.Helper()
 		calls := c.Calls()
-		if diff := cmp.Diff(want, brief(calls[told:])); diff != "" {
+		if diff := cmp.Diff(want, summarize(calls[checked:])); diff != "" {
 			t.Errorf("%s: %s", what, diff)
 		}
-		told = len(calls)
+		checked = len(calls)
 	}
 	expect("start", "replace meta.properties", "remove clean", "syncdir .")
 	commit := func(value string) {
@@ -59,16 +59,16 @@ func TestTrace(t *testing.T) {
 	expect("stop", "replace leader-epoch-checkpoint", "syncdir orders-0", "replace checkpoint", "syncdir .", "replace clean", "syncdir .")
 
 	s = openStore(t, testOptions(c, "/data"))
-	l = openLog(t, s, plain())
-	appendBatch(t, l, batch(1, noon.UnixMilli(), strings.Repeat("x", walkable)))
+	l = openLog(t, s, defaultConfig())
+	appendBatch(t, l, batch(1, noon.UnixMilli(), strings.Repeat("x", minSavedIndexBytes)))
 	expect("restart", "replace meta.properties", "remove clean", "syncdir .", "write 02.log 69+1048650")
 	stop(t, s)
 	expect("stop of a long segment", "replace leader-epoch-checkpoint", "sync 02.log", "syncdir orders-0", "replace 02.index", "replace 02.timeindex",
 		"replace 04.snapshot", "syncdir orders-0", "replace checkpoint", "syncdir .", "replace clean", "syncdir .")
 }
 
-// brief shortens names, and the calls that replace a file as one.
-func brief(calls []string) []string {
+// summarize shortens paths and merges the calls of an atomic file replacement.
+func summarize(calls []string) []string {
 	var list []string
 	for i, call := range calls {
 		call = strings.ReplaceAll(strings.ReplaceAll(call, "orders-0/", ""), "000000000000000000", "")
@@ -85,19 +85,17 @@ func brief(calls []string) []string {
 	return list
 }
 
-// TestIntervalBoundsTheLoss: what is older than an interval survives a power
-// cut.
-func TestIntervalBoundsTheLoss(t *testing.T) {
+func TestFlushIntervalBoundsDataLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := vfs.NewCrash("/data")
 		s := openStore(t, testOptions(c, "/data"))
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan error)
 		go func() { done <- s.Run(ctx) }()
-		l := openLog(t, s, plain())
+		l := openLog(t, s, defaultConfig())
 		appendBatch(t, l, batch(1, 0, "a"))
 		appendBatch(t, l, batch(1, 0, "b"))
-		time.Sleep(time.Second + time.Millisecond) // of the bubble
+		time.Sleep(time.Second + time.Millisecond)
 		synctest.Wait()
 		appendBatch(t, l, batch(1, 0, "c"))
 		after := c.AfterPowerCut(0)
@@ -106,36 +104,35 @@ func TestIntervalBoundsTheLoss(t *testing.T) {
 			t.Error(err)
 		}
 		s = openStore(t, testOptions(after, "/data"))
-		if diff := cmp.Diff([]string{"a", "b"}, values(t, openLog(t, s, plain()), 0)); diff != "" {
+		if diff := cmp.Diff([]string{"a", "b"}, values(t, openLog(t, s, defaultConfig()), 0)); diff != "" {
 			t.Error(diff)
 		}
 		stop(t, s)
 	})
 }
 
-// TestRollBringsACheckpoint: so that a start does not check what was sealed.
-func TestRollBringsACheckpoint(t *testing.T) {
+func TestRollTriggersCheckpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := testOptions(vfs.Memory(), "/data")
 		s := openStore(t, o)
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan error)
 		go func() { done <- s.Run(ctx) }()
-		c := small()
+		c := smallSegments()
 		c.Flush = storage.FlushOS
 		l := openLog(t, s, c)
 		for i := range 20 {
 			appendBatch(t, l, batch(1, noon.UnixMilli(), fmt.Sprint("value ", i)))
 		}
-		time.Sleep(3 * time.Second) // of the bubble
+		time.Sleep(3 * time.Second)
 		synctest.Wait()
 		raw, err := vfs.ReadFile(o.FS, "/data/checkpoint", 1<<20)
 		if err != nil {
 			t.Fatal(err)
 		}
-		marks, err := decodeCheckpoint(raw)
-		if err != nil || len(marks) != 1 || marks[0].recovery != 18 || marks[0].end != 20 {
-			t.Errorf("%+v, %v", marks, err)
+		entries, err := decodeCheckpoint(raw)
+		if err != nil || len(entries) != 1 || entries[0].recoveryPoint != 18 || entries[0].end != 20 {
+			t.Errorf("%+v, %v", entries, err)
 		}
 		cancel()
 		if err := <-done; err != nil {
@@ -144,13 +141,12 @@ func TestRollBringsACheckpoint(t *testing.T) {
 	})
 }
 
-// TestCommitsInGroups: who comes while a sync runs shares the next one.
-func TestCommitsInGroups(t *testing.T) {
+func TestGroupCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := vfs.NewCrash("/data")
-		gate := make(chan struct{})
-		s := openStore(t, testOptions(gated{c, gate}, "/data"))
-		config := plain()
+		unblock := make(chan struct{})
+		s := openStore(t, testOptions(blockedSyncFS{c, unblock}, "/data"))
+		config := defaultConfig()
 		config.Flush = storage.FlushAlways
 		l := openLog(t, s, config)
 		const writers = 50
@@ -175,7 +171,7 @@ func TestCommitsInGroups(t *testing.T) {
 		if err := l.Wait(ctx, 1); err != context.DeadlineExceeded {
 			t.Errorf("wait for a sync that hangs: %v", err)
 		}
-		close(gate)
+		close(unblock)
 		g.Wait()
 		s.work.Wait()
 		syncs := 0
@@ -194,36 +190,35 @@ func TestCommitsInGroups(t *testing.T) {
 	})
 }
 
-// gated lets syncs of logs pass when the gate is closed for good.
-type gated struct {
+// blockedSyncFS blocks segment fsyncs until the unblock channel is closed.
+type blockedSyncFS struct {
 	*vfs.Crash
-	gate chan struct{}
+	unblock chan struct{}
 }
 
-func (g gated) OpenWrite(name string) (vfs.File, error) {
+func (g blockedSyncFS) OpenWrite(name string) (vfs.File, error) {
 	f, err := g.Crash.OpenWrite(name)
 	if err == nil && strings.HasSuffix(name, logSuffix) {
-		return gatedFile{f, g.gate}, nil
+		return blockedSyncFile{f, g.unblock}, nil
 	}
 	return f, err
 }
 
-type gatedFile struct {
+type blockedSyncFile struct {
 	vfs.File
-	gate chan struct{}
+	unblock chan struct{}
 }
 
-func (f gatedFile) Sync() error {
-	<-f.gate
+func (f blockedSyncFile) Sync() error {
+	<-f.unblock
 	return f.File.Sync()
 }
 
-// TestManyFilesOfFewOpen: more segments than may be open.
-func TestManyFilesOfFewOpen(t *testing.T) {
+func TestOpenFilesAreLimited(t *testing.T) {
 	o := testOptions(vfs.OS(), t.TempDir())
 	o.MaxOpenSegments = 8
 	s := openStore(t, o)
-	c := small()
+	c := smallSegments()
 	c.Flush = storage.FlushOS
 	var logs []storage.Log
 	for p := range int32(20) {
@@ -254,13 +249,12 @@ func TestManyFilesOfFewOpen(t *testing.T) {
 	stop(t, s)
 }
 
-// TestAppendersAndReaders run beside each other, over rolls and retention.
-func TestAppendersAndReaders(t *testing.T) {
-	for name, flush := range flushes {
+func TestConcurrentAppendsAndReads(t *testing.T) {
+	for name, flush := range flushModes {
 		t.Run(name, func(t *testing.T) {
 			o := testOptions(vfs.Memory(), "/data")
 			s := openStore(t, o)
-			c := small()
+			c := smallSegments()
 			c.Flush = flush
 			l := openLog(t, s, c)
 			const n = 400
@@ -287,7 +281,7 @@ func TestAppendersAndReaders(t *testing.T) {
 	}
 }
 
-// follow reads as a consumer does, parked when there is nothing.
+// follow tails the log like a consumer.
 func follow(t *testing.T, l *Log, until int64) {
 	for offset := int64(0); offset < until; {
 		slice, err := l.Read(t.Context(), storage.Read{Offset: offset, MaxBytes: 1000, AtLeast1: true})
@@ -303,7 +297,7 @@ func follow(t *testing.T, l *Log, until int64) {
 			continue
 		}
 		if slice.Next <= offset || slice.Next > slice.Offsets.HighWatermark {
-			t.Errorf("read at %d goes on at %d, high watermark %d", offset, slice.Next, slice.Offsets.HighWatermark)
+			t.Errorf("read at %d: next offset %d, high watermark %d", offset, slice.Next, slice.Offsets.HighWatermark)
 		}
 		if _, err := slice.Records.WriteTo(io.Discard); err != nil {
 			t.Error(err)
@@ -317,13 +311,13 @@ func TestFlushMessages(t *testing.T) {
 	c := vfs.NewCrash("/data")
 	s := openStore(t, testOptions(c, "/data"))
 	defer stop(t, s)
-	cfg := plain()
+	cfg := defaultConfig()
 	cfg.Flush, cfg.FlushMessages = storage.FlushOS, 2
 	l := openLog(t, s, cfg)
 	for range 101 {
 		appendBatch(t, l, batch(1, 0, "x"))
 	}
-	if got := strings.Count(strings.Join(brief(c.Calls()), "\n"), "sync 00.log"); got != 50 {
+	if got := strings.Count(strings.Join(summarize(c.Calls()), "\n"), "sync 00.log"); got != 50 {
 		t.Errorf("got %d fsyncs, want 50", got)
 	}
 	after := openStore(t, testOptions(c.AfterPowerCut(0), "/data"))

@@ -16,7 +16,7 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// The files of a segment, after its base offset.
+// Suffixes of the files named after an offset.
 const (
 	logSuffix      = ".log"
 	indexSuffix    = ".index"
@@ -25,52 +25,51 @@ const (
 	cutSuffix      = ".cut"
 )
 
-// noTime stands for a largest timestamp that nobody has looked up yet.
-const noTime = math.MinInt64
+// unknownTimestamp means that a segment's index has not been loaded yet.
+const unknownTimestamp = math.MinInt64
 
-// errDead says that the segment went while somebody was about to read it.
-var errDead = errors.New("the segment was deleted")
+var errSegmentDeleted = errors.New("segment was deleted")
 
-// segment is one file of batches. The last one of a log is the active one,
-// which appends go to; the others are sealed and do not change.
+// segment is one file of record batches. Appends go to a log's last, active segment. The
+// others are sealed and immutable.
 type segment struct {
 	base  int64
-	path  string // of its files, without the suffix
-	files *files
+	path  string // file path without the suffix
+	files *fileCache
 
-	size    atomic.Int64 // bytes of whole batches
-	visible atomic.Int64 // bytes that consumers may see; with before, see show
-	before  atomic.Int64 // the offset that visible ends before; -1 while both change
-	next    atomic.Int64 // offset behind the last batch
-	maxTS   atomic.Int64 // largest timestamp, or noTime
+	size       atomic.Int64 // bytes of whole batches
+	visible    atomic.Int64 // bytes that consumers may read; see setVisible
+	visibleEnd atomic.Int64 // offset after the visible bytes; -1 during an update
+	next       atomic.Int64 // offset after the last batch
+	maxTS      atomic.Int64 // largest MaxTimestamp in the headers, or unknownTimestamp
 
 	legacy atomic.Pointer[legacyScan] // nil until scanned
 
 	idxMu sync.RWMutex
-	live  *index // of the active segment; those of sealed ones are cached
+	live  *index // nil once sealed; the index is then in indexCache
 
-	used atomic.Bool // since the last look of files
-	slot int         // in files, under its lock; -1: no file
+	used atomic.Bool // fileCache's reference bit
+	slot int         // index in fileCache.open, guarded by its lock; -1 if closed
 
-	mu     sync.Mutex
-	file   vfs.File // nil: closed meanwhile
-	refs   int      // who uses file
-	pinned bool     // holds bytes that must be synced through this very file
-	dead   bool     // deleted: the last reader closes the file
+	mu      sync.Mutex
+	file    vfs.File // nil while closed
+	refs    int      // users of file
+	pinned  bool     // has writes that must be synced through this descriptor
+	retired bool     // the last user closes the file
 }
 
 func (s *Store) newSegment(dir string, base int64) *segment {
 	seg := &segment{base: base, path: path.Join(dir, baseName(base)), files: s.files, slot: -1}
 	seg.next.Store(base)
-	seg.before.Store(base)
-	seg.maxTS.Store(noTime)
+	seg.visibleEnd.Store(base)
+	seg.maxTS.Store(unknownTimestamp)
 	return seg
 }
 
-// baseName is Kafka's: the offset in 20 digits.
+// baseName formats an offset as a 20-digit file name, as Kafka does.
 func baseName(offset int64) string { return fmt.Sprintf("%020d", offset) }
 
-// parseBase reads the offset of a file name with that suffix.
+// parseBase returns the offset in a file name that has the given suffix.
 func parseBase(name, suffix string) (int64, bool) {
 	digits, ok := strings.CutSuffix(name, suffix)
 	if !ok || len(digits) != 20 {
@@ -80,12 +79,13 @@ func parseBase(name, suffix string) (int64, bool) {
 	return offset, err == nil && offset >= 0
 }
 
-// acquire gives the open file; release must follow.
+// acquire returns the segment's file, opening it if necessary. The caller must call
+// release.
 func (s *segment) acquire() (vfs.File, error) {
 	s.mu.Lock()
-	if s.dead {
+	if s.retired {
 		s.mu.Unlock()
-		return nil, errDead
+		return nil, errSegmentDeleted
 	}
 	if s.file != nil {
 		s.refs++
@@ -108,8 +108,8 @@ func (s *segment) acquire() (vfs.File, error) {
 	return file, nil
 }
 
-// open opens the file to write, as an active segment must be; it makes none
-// where one was, and notices when someone else has cut it.
+// open opens the file for reading and writing. It fails if another program removed or
+// truncated it.
 func (s *segment) open() (vfs.File, error) {
 	name := s.path + logSuffix
 	size, err := s.files.fs.Stat(name)
@@ -118,7 +118,7 @@ func (s *segment) open() (vfs.File, error) {
 	case err != nil:
 		return nil, err
 	case size < s.size.Load():
-		return nil, fmt.Errorf("%s has %d bytes, %d were written: it was cut from outside", name, size, s.size.Load())
+		return nil, fmt.Errorf("%s was truncated externally: it has %d bytes, expected %d", name, size, s.size.Load())
 	}
 	return s.files.fs.OpenWrite(name)
 }
@@ -131,28 +131,28 @@ func (s *segment) writtenBefore(t time.Time) bool {
 	return err == nil && written.Before(t)
 }
 
-// show lets consumers see the first size bytes, which end before an offset. One
-// at a time may call it.
-func (s *segment) show(size, before int64) {
-	s.before.Store(-1)
+// setVisible exposes the first size bytes, which end at offset visibleEnd. Calls must
+// not overlap.
+func (s *segment) setVisible(size, visibleEnd int64) {
+	s.visibleEnd.Store(-1)
 	s.visible.Store(size)
-	s.before.Store(before)
+	s.visibleEnd.Store(visibleEnd)
 }
 
-// shown gives what show last said. The offset only grows, so that finding it the
-// same on both sides of the size says that the size belongs to it.
-func (s *segment) shown() (size, before int64) {
+// loadVisible returns a consistent pair from setVisible. The offset only grows, so it
+// serves as a seqlock for the size.
+func (s *segment) loadVisible() (size, visibleEnd int64) {
 	for {
-		before = s.before.Load()
+		visibleEnd = s.visibleEnd.Load()
 		size = s.visible.Load()
-		if before >= 0 && before == s.before.Load() {
-			return size, before
+		if visibleEnd >= 0 && visibleEnd == s.visibleEnd.Load() {
+			return size, visibleEnd
 		}
 		runtime.Gosched()
 	}
 }
 
-// seal says that nothing is appended any more: the index is in the cache.
+// seal drops the live index, which the caller has moved to the cache.
 func (s *segment) seal() {
 	s.idxMu.Lock()
 	defer s.idxMu.Unlock()
@@ -163,21 +163,21 @@ func (s *segment) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.refs--
-	if s.dead && s.refs == 0 {
-		s.shut()
+	if s.retired && s.refs == 0 {
+		s.closeFile()
 	}
 }
 
-// pin keeps the file open until it is synced: an error of the kernel while
-// writing back is told only to files that were open then.
+// pin keeps the file open until it is synced, because the kernel reliably reports a
+// writeback error only to descriptors that were open at the time.
 func (s *segment) pin(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.pinned = on
 }
 
-// closeIdle closes the file unless it is in use, and says whether it is
-// closed. It never waits.
+// closeIdle closes the file unless it is in use, and reports whether it is closed. It
+// never waits for the lock.
 func (s *segment) closeIdle() bool {
 	if !s.mu.TryLock() {
 		return false
@@ -186,31 +186,31 @@ func (s *segment) closeIdle() bool {
 	if s.refs > 0 || s.pinned {
 		return s.file == nil
 	}
-	s.shut()
+	s.closeFile()
 	return true
 }
 
-// kill takes the segment out of service; readers that hold it go on.
-func (s *segment) kill() {
+// retire rejects new readers. Current readers can finish.
+func (s *segment) retire() {
 	s.mu.Lock()
-	s.dead = true
+	s.retired = true
 	if s.refs == 0 {
-		s.shut()
+		s.closeFile()
 	}
 	s.mu.Unlock()
 	s.files.closed(s)
 }
 
-// shut needs mu.
-func (s *segment) shut() {
+// closeFile closes the file if it is open. The caller holds mu.
+func (s *segment) closeFile() {
 	if s.file != nil {
 		s.file.Close()
 		s.file = nil
 	}
 }
 
-// unlink removes the files, the log last: without it the others are orphans
-// that nobody would look for.
+// unlink removes the segment's files. The .log file goes last, so that a crash leaves no
+// orphans.
 func (s *segment) unlink() error {
 	for _, suffix := range []string{indexSuffix, timeSuffix, snapshotSuffix, logSuffix} {
 		err := s.files.fs.Remove(s.path + suffix)

@@ -19,20 +19,19 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// crowded is a file system for which there are only so many descriptors; each of
-// its files takes one.
-type crowded struct {
+// limitedFS is a file system with a limited number of descriptors.
+type limitedFS struct {
 	*vfs.Crash
 	left *atomic.Int64
 }
 
-func newCrowded(descriptors int64) crowded {
-	c := crowded{vfs.NewCrash("/data"), new(atomic.Int64)}
+func newLimitedFS(descriptors int64) limitedFS {
+	c := limitedFS{vfs.NewCrash("/data"), new(atomic.Int64)}
 	c.left.Store(descriptors)
 	return c
 }
 
-func (c crowded) take() error {
+func (c limitedFS) acquire() error {
 	if c.left.Add(-1) < 0 {
 		c.left.Add(1)
 		return fmt.Errorf("%w: open: too many open files", vfs.ErrDescriptors)
@@ -40,65 +39,64 @@ func (c crowded) take() error {
 	return nil
 }
 
-func (c crowded) give() { c.left.Add(1) }
+func (c limitedFS) release() { c.left.Add(1) }
 
-func (c crowded) file(open func(string) (vfs.File, error), name string) (vfs.File, error) {
-	if err := c.take(); err != nil {
+func (c limitedFS) file(open func(string) (vfs.File, error), name string) (vfs.File, error) {
+	if err := c.acquire(); err != nil {
 		return nil, err
 	}
 	f, err := open(name)
 	if err != nil {
-		c.give()
+		c.release()
 		return nil, err
 	}
-	return crowdedFile{f, c}, nil
+	return limitedFile{f, c}, nil
 }
 
-func (c crowded) Open(name string) (vfs.File, error)      { return c.file(c.Crash.Open, name) }
-func (c crowded) OpenWrite(name string) (vfs.File, error) { return c.file(c.Crash.OpenWrite, name) }
+func (c limitedFS) Open(name string) (vfs.File, error)      { return c.file(c.Crash.Open, name) }
+func (c limitedFS) OpenWrite(name string) (vfs.File, error) { return c.file(c.Crash.OpenWrite, name) }
 
-func (c crowded) ReadDir(name string) ([]string, error) {
-	if err := c.take(); err != nil {
+func (c limitedFS) ReadDir(name string) ([]string, error) {
+	if err := c.acquire(); err != nil {
 		return nil, err
 	}
-	defer c.give()
+	defer c.release()
 	return c.Crash.ReadDir(name)
 }
 
-func (c crowded) SyncDir(name string) error {
-	if err := c.take(); err != nil {
+func (c limitedFS) SyncDir(name string) error {
+	if err := c.acquire(); err != nil {
 		return err
 	}
-	defer c.give()
+	defer c.release()
 	return c.Crash.SyncDir(name)
 }
 
-type crowdedFile struct {
+type limitedFile struct {
 	vfs.File
-	c crowded
+	c limitedFS
 }
 
-func (f crowdedFile) Close() error {
-	f.c.give()
+func (f limitedFile) Close() error {
+	f.c.release()
 	return f.File.Close()
 }
 
-// TestNoDescriptors: while there are no descriptors, what needs one is refused or
-// put off, and nothing is taken out of service: when they are back all goes on.
+// Running out of descriptors must not take any log offline.
 func TestNoDescriptors(t *testing.T) {
 	for _, flush := range []storage.Flush{storage.FlushInterval, storage.FlushOS, storage.FlushAlways} {
-		for spare := range int64(6) { // so that each of the files in turn is the one too many
+		for spare := range int64(6) { // makes each open fail in turn
 			t.Run(fmt.Sprintf("%v, %d left", flush, spare), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { starve(t, flush, spare) })
+				synctest.Test(t, func(t *testing.T) { exhaustDescriptors(t, flush, spare) })
 			})
 		}
 	}
 }
 
-func starve(t *testing.T, flush storage.Flush, spare int64) {
-	c := newCrowded(1 << 20)
+func exhaustDescriptors(t *testing.T, flush storage.Flush, spare int64) {
+	c := newLimitedFS(1 << 20)
 	s := openStore(t, testOptions(c, "/data"))
-	cfg := (&diary{flush: flush}).config()
+	cfg := (&workload{flush: flush}).config()
 	var logs []storage.Log
 	for i := range int32(2) {
 		l, err := s.Open(kafka.TopicPartition{Topic: "orders", Partition: i}, ordersID, cfg)
@@ -115,7 +113,7 @@ func starve(t *testing.T, flush storage.Flush, spare int64) {
 		return l.Wait(t.Context(), a.NextOffset)
 	}
 	before := c.left.Swap(spare)
-	for range 7 { // over a roll
+	for range 7 { // enough to roll
 		for _, l := range logs {
 			if err := write(l); err != nil && (kafka.CodeOf(err) != kafka.KafkaStorageError || !errors.Is(err, vfs.ErrDescriptors)) {
 				t.Fatalf("append: %v", err)
@@ -126,7 +124,7 @@ func starve(t *testing.T, flush storage.Flush, spare int64) {
 		s.tryCheckpoint()
 	}
 	if err := s.Healthy(); err != nil {
-		t.Errorf("out of service: %v", err)
+		t.Errorf("store is unhealthy: %v", err)
 	}
 	c.left.Add(before - spare)
 	var want []int64
@@ -138,7 +136,7 @@ func starve(t *testing.T, flush storage.Flush, spare int64) {
 	}
 	stop(t, s)
 	if s = openStore(t, testOptions(c, "/data")); !s.clean {
-		t.Error("the stop was not clean")
+		t.Error("shutdown was not clean")
 	}
 	var got []int64
 	for _, p := range s.Partitions() {
@@ -154,19 +152,17 @@ func starve(t *testing.T, flush storage.Flush, spare int64) {
 	stop(t, s)
 }
 
-// TestIdleFileGivesWay: a file that nobody uses is closed where another has to be
-// opened, without a refusal.
-func TestIdleFileGivesWay(t *testing.T) {
-	c := newCrowded(1 << 20)
+func TestIdleFileIsClosedToFreeDescriptor(t *testing.T) {
+	c := newLimitedFS(1 << 20)
 	s := openStore(t, testOptions(c, "/data"))
 	for i := range 8 {
-		l, err := s.Open(kafka.TopicPartition{Topic: "orders", Partition: int32(i)}, ordersID, plain())
+		l, err := s.Open(kafka.TopicPartition{Topic: "orders", Partition: int32(i)}, ordersID, defaultConfig())
 		if err != nil {
 			t.Fatal(err)
 		}
 		if i == 4 {
 			c.left.Store(0)
-			s.flush() // which opens files, too
+			s.flush() // also opens files
 		}
 		if _, err := l.Append(numbered(i), noon); err != nil {
 			t.Fatalf("log %d: %v", i, err)
@@ -179,15 +175,13 @@ func TestIdleFileGivesWay(t *testing.T) {
 	stop(t, s)
 }
 
-// TestManyLogsAtOnce: records for many more logs than there are descriptors get in
-// between two passes of the flush, by syncs on the way.
-func TestManyLogsAtOnce(t *testing.T) {
+func TestAppendToMoreLogsThanDescriptors(t *testing.T) {
 	for _, flush := range []storage.Flush{storage.FlushInterval, storage.FlushOS} {
-		c := newCrowded(1 << 20)
+		c := newLimitedFS(1 << 20)
 		o := testOptions(c, "/data")
-		o.MaxOpenSegments, o.MostOpenSegments = 4, 8
+		o.MaxOpenSegments, o.OpenSegmentsHardLimit = 4, 8
 		s := openStore(t, o)
-		cfg := plain()
+		cfg := defaultConfig()
 		cfg.Flush = flush
 		before := c.left.Swap(10)
 		for i := range 200 {
@@ -208,10 +202,9 @@ func TestManyLogsAtOnce(t *testing.T) {
 	}
 }
 
-// TestShortageIsToldOnce: one line in ten seconds for all logs.
-func TestShortageIsToldOnce(t *testing.T) {
+func TestDescriptorWarningIsRateLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCrowded(1 << 20)
+		c := newLimitedFS(1 << 20)
 		core, logs := observer.New(zap.WarnLevel)
 		s, err := Open(testOptions(c, "/data"), zap.New(core), nil)
 		if err != nil {
@@ -220,7 +213,7 @@ func TestShortageIsToldOnce(t *testing.T) {
 		before := c.left.Swap(0)
 		for range 21 {
 			for i := range 3 {
-				l, err := s.Open(kafka.TopicPartition{Topic: "orders", Partition: int32(i)}, ordersID, plain())
+				l, err := s.Open(kafka.TopicPartition{Topic: "orders", Partition: int32(i)}, ordersID, defaultConfig())
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -231,15 +224,14 @@ func TestShortageIsToldOnce(t *testing.T) {
 			<-time.After(time.Second)
 		}
 		if got := logs.FilterMessageSnippet("descriptors").Len(); got != 3 || logs.Len() != got {
-			t.Errorf("told %d times in 21 s, %d lines", got, logs.Len())
+			t.Errorf("got %d warnings among %d lines in 21 s, want 3", got, logs.Len())
 		}
 		c.left.Store(before)
 		stop(t, s)
 	})
 }
 
-// TestCommitWaitsForDescriptors: who waits for a sync waits for a while, and the
-// owner of a strict log until there are descriptors again.
+// A regular log retries for a limited time, a strict log indefinitely.
 func TestCommitWaitsForDescriptors(t *testing.T) {
 	for name, tt := range map[string]struct {
 		strict bool
@@ -252,12 +244,12 @@ func TestCommitWaitsForDescriptors(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newCrowded(1 << 20)
+				c := newLimitedFS(1 << 20)
 				s := openStore(t, testOptions(c, "/data"))
-				cfg := plain()
+				cfg := defaultConfig()
 				cfg.Flush, cfg.Strict = storage.FlushAlways, tt.strict
 				l := openLog(t, s, cfg)
-				before := c.left.Swap(1) // for the segment alone
+				before := c.left.Swap(1) // enough for the segment only
 				a, err := l.Append(numbered(0), noon)
 				for errors.Is(err, vfs.ErrDescriptors) {
 					c.left.Add(1)
@@ -281,11 +273,9 @@ func TestCommitWaitsForDescriptors(t *testing.T) {
 	}
 }
 
-// TestSegmentsOfDescriptors: connections leave a quarter of the descriptors, of
-// which refused ones take a quarter.
-func TestSegmentsOfDescriptors(t *testing.T) {
+func TestMaxOpenSegments(t *testing.T) {
 	for descriptors, want := range map[uint64]int{0: 4096, 64: 16, 1024: 192, 4300: 804, 1 << 20: 4096} {
-		if got := openSegmentsOf(descriptors); got != want {
+		if got := maxOpenSegments(descriptors); got != want {
 			t.Errorf("%d descriptors: %d segments, want %d", descriptors, got, want)
 		}
 	}

@@ -24,13 +24,12 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// recoverThreads is how many logs are recovered at once.
+// recoverThreads is the number of logs recovered in parallel.
 const recoverThreads = 4
 
-// errStopped is the answer after Run has ended.
-var errStopped = kafka.Errorf(kafka.KafkaStorageError, "the broker is stopping")
+var errStopped = kafka.Errorf(kafka.KafkaStorageError, "the broker is shutting down")
 
-// Store is the logs of one data folder.
+// Store implements storage.Store on one data directory.
 type Store struct {
 	o       Options
 	log     *zap.Logger
@@ -41,49 +40,49 @@ type Store struct {
 	epoch          int32
 	validatedEpoch int32 // see properties.validatedEpoch
 	fresh          bool
-	clean          bool // the last stop was one
+	clean          bool // the last shutdown was clean
 
-	files     *files
+	files     *fileCache
 	indexes   *indexCache
 	producers *producer.Limiter
 	buffers   *bufferPool
 	disk      *disk
-	syncs     *semaphore.Weighted // bounds syncs at once
-	cold      *semaphore.Weighted // bounds reads of old segments at once
-	relief    *semaphore.Weighted // bounds syncs that set descriptors free
-	stale     chan struct{}       // the checkpoint is out of date
+	syncs     *semaphore.Weighted // limits concurrent fsyncs
+	cold      *semaphore.Weighted // limits concurrent reads of old segments
+	reclaims  *semaphore.Weighted // limits concurrent reclaimDescriptor calls
+	stale     chan struct{}       // requests an early checkpoint
 	rolled    chan *Log           // logs waiting for retainAfterRoll
 
-	broken             atomic.Pointer[failure] // the first promise broken
+	broken             atomic.Pointer[failure] // the first permanent failure of a log
 	descriptorWarnings limit.LogLimiter
-	stopped            chan struct{} // closed when nothing is served any more
+	stopped            chan struct{} // closed once all logs are shut down
 
 	mu      sync.Mutex
 	logs    map[kafka.TopicPartition]*Log
-	dirty   map[*Log]struct{}              // grew since the last look
-	lost    map[kafka.TopicPartition]*mark // the checkpoint knows them, and there is no folder
+	dirty   map[*Log]struct{}                         // logs written since the last flush
+	lost    map[kafka.TopicPartition]*checkpointEntry // checkpointed logs whose directory is missing
 	closing bool
 	work    sync.WaitGroup // committers and deletions
 }
 
-// The guard of the contract.
 var _ storage.Store = (*Store)(nil)
 
-// Open takes a data folder, makes it when it is not there, and recovers its
-// logs when the last stop was not clean.
+// Open locks a data directory, creating it if necessary, and recovers its logs after an
+// unclean shutdown. It fails with ErrKafkaDir, without writing anything, if the
+// directory is Apache Kafka's.
 func Open(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
 	s := newStore(o, log)
 	if err := o.FS.MkdirAll(o.Dir); err != nil {
-		return nil, fmt.Errorf("make data folder %s: %w", o.Dir, err)
+		return nil, fmt.Errorf("create data directory %s: %w", o.Dir, err)
 	}
 	err := RejectKafkaDir(o.FS, o.Dir)
 	if err != nil {
 		return nil, err
 	}
-	if s.lock, err = lockFolder(o.FS, o.Dir); err != nil {
+	if s.lock, err = lockDir(o.FS, o.Dir); err != nil {
 		return nil, err
 	}
 	if err := s.open(); err != nil {
@@ -97,13 +96,13 @@ func Open(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error)
 			return nil, err
 		}
 	}
-	s.warnOfReserve()
+	s.warnIfLowOnSpace()
 	return s, nil
 }
 
 func newStore(o Options, log *zap.Logger) *Store {
-	open := &files{max: o.MaxOpenSegments, most: o.MostOpenSegments}
-	o.FS = thrifty{o.FS, open}
+	open := &fileCache{max: o.MaxOpenSegments, hardLimit: o.OpenSegmentsHardLimit}
+	o.FS = evictingFS{o.FS, open}
 	open.fs = o.FS
 	return &Store{
 		o:         o,
@@ -115,19 +114,19 @@ func newStore(o Options, log *zap.Logger) *Store {
 		disk:      &disk{fs: o.FS, dir: o.Dir, reserve: o.DiskReserve},
 		syncs:     semaphore.NewWeighted(int64(o.FlushThreads)),
 		cold:      semaphore.NewWeighted(int64(o.ColdThreads)),
-		relief:    semaphore.NewWeighted(int64(max(o.FlushThreads/4, 1))),
+		reclaims:  semaphore.NewWeighted(int64(max(o.FlushThreads/4, 1))),
 		stale:     make(chan struct{}, 1),
 		rolled:    make(chan *Log, retentionQueueSize),
 		stopped:   make(chan struct{}),
 		logs:      map[kafka.TopicPartition]*Log{},
 		dirty:     map[*Log]struct{}{},
-		lost:      map[kafka.TopicPartition]*mark{},
+		lost:      map[kafka.TopicPartition]*checkpointEntry{},
 	}
 }
 
-// open reads what the folder says about itself and begins a new epoch.
+// open reads the checkpoint and meta.properties and starts a new leader epoch.
 func (s *Store) open() error {
-	marks, err := s.readMarks()
+	entries, err := s.readCheckpoint()
 	if err != nil {
 		return err
 	}
@@ -135,16 +134,16 @@ func (s *Store) open() error {
 	if err != nil {
 		return err
 	}
-	for _, m := range marks {
+	for _, m := range entries {
 		p.epoch = max(p.epoch, m.epoch)
 		l := s.newLog(m.tp, m.id)
-		l.mark = m
+		l.checkpointed = m
 		s.logs[m.tp] = l
 		if s.clean && !s.strict(m.tp) {
-			l.trust(m)
+			l.useCheckpoint(m)
 		}
 	}
-	if err := p.raise(time.Now()); err != nil {
+	if err := p.bumpEpoch(time.Now()); err != nil {
 		return err
 	}
 	if p.validatedEpoch < 0 {
@@ -152,21 +151,21 @@ func (s *Store) open() error {
 	}
 	s.clusterID, s.epoch, s.validatedEpoch = p.clusterID, p.epoch, p.validatedEpoch
 	s.removeTempFiles()
-	return s.begun(p)
+	return s.markRunning(p)
 }
 
-// begun makes the new epoch durable and takes the clean marker away, before
-// anything else is written.
-func (s *Store) begun(p properties) error {
+// markRunning persists the new epoch and removes the clean shutdown marker. It must
+// precede any write to a log.
+func (s *Store) markRunning(p properties) error {
 	fsys, dir := s.o.FS, s.o.Dir
 	if err := p.write(fsys, dir); err != nil {
 		return fmt.Errorf("write %s: %w", propertiesFile, err)
 	}
-	if err := fsys.Remove(path.Join(dir, cleanFile)); err != nil && !missing(err) {
-		return fmt.Errorf("remove the clean marker: %w", err)
+	if err := fsys.Remove(path.Join(dir, cleanFile)); err != nil && !isNotExist(err) {
+		return fmt.Errorf("remove clean shutdown marker: %w", err)
 	}
 	if err := fsys.SyncDir(dir); err != nil {
-		return fmt.Errorf("sync data folder %s: %w", dir, err)
+		return fmt.Errorf("sync data directory %s: %w", dir, err)
 	}
 	return nil
 }
@@ -182,33 +181,33 @@ func (s *Store) removeTempFiles() {
 }
 
 func (s *Store) removeTempFile(name string) {
-	if err := s.o.FS.Remove(name); err != nil && !missing(err) {
+	if err := s.o.FS.Remove(name); err != nil && !isNotExist(err) {
 		s.log.Warn("cannot remove temporary file", zap.Error(err))
 	}
 }
 
-// readMarks reads the checkpoint. A damaged one is as good as none.
-func (s *Store) readMarks() ([]*mark, error) {
+// readCheckpoint treats a corrupt checkpoint as missing.
+func (s *Store) readCheckpoint() ([]*checkpointEntry, error) {
 	s.clean = vfs.Exists(s.o.FS, path.Join(s.o.Dir, cleanFile))
 	raw, err := vfs.ReadFile(s.o.FS, path.Join(s.o.Dir, checkpointFile), checkpointLimit)
-	if err != nil && !missing(err) {
-		return nil, fmt.Errorf("read the checkpoint: %w", err)
+	if err != nil && !isNotExist(err) {
+		return nil, fmt.Errorf("read checkpoint: %w", err)
 	}
 	if err == nil {
-		var marks []*mark
-		if marks, err = decodeCheckpoint(raw); err == nil {
-			return marks, nil
+		var entries []*checkpointEntry
+		if entries, err = decodeCheckpoint(raw); err == nil {
+			return entries, nil
 		}
-		s.log.Warn("the checkpoint is of no use: every log is checked from its beginning", zap.Error(err))
+		s.log.Warn("ignoring corrupt checkpoint; verifying all logs in full", zap.Error(err))
 	}
 	s.clean = false
 	return nil, nil
 }
 
-// readProperties reads meta.properties and holds it against the options.
+// readProperties reads meta.properties and checks its node and cluster IDs.
 func (s *Store) readProperties() (properties, error) {
-	raw, err := vfs.ReadFile(s.o.FS, path.Join(s.o.Dir, propertiesFile), smallFile)
-	if missing(err) {
+	raw, err := vfs.ReadFile(s.o.FS, path.Join(s.o.Dir, propertiesFile), maxSmallFileBytes)
+	if isNotExist(err) {
 		s.fresh = true
 		p := properties{clusterID: s.o.ClusterID, nodeID: s.o.NodeID, epoch: -1, validatedEpoch: -1}
 		if p.clusterID == "" {
@@ -222,11 +221,11 @@ func (s *Store) readProperties() (properties, error) {
 	p, err := decodeProperties(raw)
 	switch {
 	case err != nil:
-		return p, fmt.Errorf("data folder %s: %w", s.o.Dir, err)
+		return p, fmt.Errorf("data directory %s: %w", s.o.Dir, err)
 	case p.nodeID != s.o.NodeID:
-		return p, fmt.Errorf("data folder %s belongs to node.id %d, not %d", s.o.Dir, p.nodeID, s.o.NodeID)
+		return p, fmt.Errorf("data directory %s belongs to node.id %d, not %d", s.o.Dir, p.nodeID, s.o.NodeID)
 	case s.o.ClusterID != "" && s.o.ClusterID != p.clusterID:
-		return p, fmt.Errorf("data folder %s belongs to cluster.id %s, not %s", s.o.Dir, p.clusterID, s.o.ClusterID)
+		return p, fmt.Errorf("data directory %s belongs to cluster.id %s, not %s", s.o.Dir, p.clusterID, s.o.ClusterID)
 	}
 	return p, nil
 }
@@ -235,16 +234,17 @@ func (s *Store) strict(tp kafka.TopicPartition) bool {
 	return slices.Contains(s.o.StrictTopics, tp.Topic)
 }
 
-// recover looks at every folder and recovers what differs from the checkpoint.
+// recover finds all partition directories and recovers those that differ from the
+// checkpoint.
 func (s *Store) recover() error {
 	names, err := s.o.FS.ReadDir(s.o.Dir)
 	if err != nil {
-		return fmt.Errorf("list data folder %s: %w", s.o.Dir, err)
+		return fmt.Errorf("list data directory %s: %w", s.o.Dir, err)
 	}
-	begun, found := time.Now(), map[kafka.TopicPartition]bool{}
+	start, found := time.Now(), map[kafka.TopicPartition]bool{}
 	var toCheck []*Log
 	for _, name := range names {
-		tp, ok := parseFolder(name)
+		tp, ok := parsePartitionDir(name)
 		if !ok {
 			continue
 		}
@@ -254,44 +254,44 @@ func (s *Store) recover() error {
 			l = s.newLog(tp, kafka.TopicID{})
 			s.logs[tp] = l
 		}
-		if !s.strict(tp) { // those are for their owner, who gets the error
+		if !s.strict(tp) { // strict logs load on first use, so their owner gets the error
 			toCheck = append(toCheck, l)
 		}
 	}
-	s.check(toCheck)
+	s.recoverLogs(toCheck)
 	if len(found) > 0 {
-		s.log.Info("the last stop was not clean: the logs were checked", zap.Int("partitions", len(found)), zap.Duration("took", time.Since(begun)))
+		s.log.Info("recovered logs after an unclean shutdown", zap.Int("partitions", len(found)), zap.Duration("took", time.Since(start)))
 	}
 	for tp, l := range s.logs {
-		if !found[tp] { // deleted since the checkpoint, or taken by a power cut
+		if !found[tp] { // deleted since the checkpoint, or lost in a power failure
 			delete(s.logs, tp)
-			s.lost[tp] = l.mark
+			s.lost[tp] = l.checkpointed
 		}
 	}
 	return nil
 }
 
-// check recovers logs, some at once, and tells how far it is.
-func (s *Store) check(logs []*Log) {
-	tell := s.o.Recovering
-	if tell == nil {
-		tell = func(Recovery) {}
+// recoverLogs recovers logs in parallel and reports progress.
+func (s *Store) recoverLogs(logs []*Log) {
+	progress := s.o.Recovering
+	if progress == nil {
+		progress = func(Recovery) {}
 	}
 	var done atomic.Int64
 	var g errgroup.Group
 	g.SetLimit(recoverThreads)
 	for _, l := range logs {
 		g.Go(func() error {
-			tell(Recovery{Done: int(done.Load()), Total: len(logs), Reading: l.tp.String()})
+			progress(Recovery{Done: int(done.Load()), Total: len(logs), Reading: l.tp.String()})
 			l.recoverAtStart()
 			done.Add(1)
 			return nil
 		})
 	}
-	_ = g.Wait() // what is wrong with a log is that log's failure
+	_ = g.Wait() // each log reports its own failure
 }
 
-// Open gives the log of a partition.
+// Open implements storage.Store.
 func (s *Store) Open(tp kafka.TopicPartition, id kafka.TopicID, c storage.Config) (storage.Log, error) {
 	defer fatal.OnPanic()
 	for {
@@ -300,37 +300,37 @@ func (s *Store) Open(tp kafka.TopicPartition, id kafka.TopicID, c storage.Config
 		if l == nil {
 			l = s.newLog(tp, id)
 			if m := s.lost[tp]; m != nil && m.id == id {
-				l.mark = m // it goes on behind the offsets that were used
+				l.checkpointed = m // continue after the offsets already used
 			}
 			delete(s.lost, tp)
 			s.logs[tp] = l
 		}
 		s.mu.Unlock()
-		if err := l.adopt(id); err != nil {
+		if err := l.adoptID(id); err != nil {
 			return nil, err
 		}
 		if f := l.failed.Load(); f != nil && kafka.CodeOf(f.err) == kafka.UnknownTopicOrPartition {
-			continue // deleted under our hands
+			continue // deleted concurrently
 		}
 		l.Configure(c)
 		return l, nil
 	}
 }
 
-// adopt gives an id to a log whose folder does not know its own.
-func (l *Log) adopt(id kafka.TopicID) error {
+// adoptID checks the log's topic ID, or sets it if the directory had none.
+func (l *Log) adoptID(id kafka.TopicID) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.id.IsZero() {
 		l.id = id
 	}
 	if l.id != id {
-		return kafka.Errorf(kafka.KafkaStorageError, "the folder of %s belongs to topic id %s, not to %s", l.tp, l.id, id)
+		return kafka.Errorf(kafka.KafkaStorageError, "the directory of %s belongs to topic ID %s, not %s", l.tp, l.id, id)
 	}
 	return nil
 }
 
-// newLog makes a log that keeps everything until it is configured.
+// newLog returns an unloaded log. Its retention is unlimited until it is configured.
 func (s *Store) newLog(tp kafka.TopicPartition, id kafka.TopicID) *Log {
 	l := &Log{store: s, tp: tp, id: id}
 	l.cfg.Store(&unconfigured)
@@ -365,7 +365,7 @@ func (s *Store) HighWatermark(tp kafka.TopicPartition, id kafka.TopicID) (int64,
 	return l.Offsets().HighWatermark, true
 }
 
-// Partitions lists the logs, sorted.
+// Partitions implements storage.Store.
 func (s *Store) Partitions() []storage.Partition {
 	defer fatal.OnPanic()
 	var list []storage.Partition
@@ -377,7 +377,7 @@ func (s *Store) Partitions() []storage.Partition {
 	return list
 }
 
-// all is the logs as of now, sorted by name.
+// all returns the logs, sorted by topic and partition.
 func (s *Store) all() []*Log {
 	s.mu.Lock()
 	list := make([]*Log, 0, len(s.logs))
@@ -394,17 +394,16 @@ func (s *Store) all() []*Log {
 	return list
 }
 
-// ClusterID is the folder's, 22 characters of base64 unless it was given.
+// ClusterID returns the cluster ID stored in the data directory.
 func (s *Store) ClusterID() string { return s.clusterID }
 
-// Epoch is the leader epoch of this start, that of every log.
+// Epoch returns the leader epoch, which all logs share until the next startup.
 func (s *Store) Epoch() int32 { return s.epoch }
 
-// Fresh says whether the folder was made by this start.
+// Fresh reports whether Open initialized the data directory.
 func (s *Store) Fresh() bool { return s.fresh }
 
-// Healthy says why a restart would help: the first log that went out of
-// service, or nil.
+// Healthy returns the first error that took a log offline until restart, or nil.
 func (s *Store) Healthy() error {
 	if f := s.broken.Load(); f != nil {
 		return f.err
@@ -412,16 +411,14 @@ func (s *Store) Healthy() error {
 	return nil
 }
 
-// Room is how much is free where the data folder is, and how much of it is
-// kept free (log.disk.reserve), in bytes: with less free than that, writes are
-// refused.
+// FreeSpace returns the free disk space and log.disk.reserve in bytes. Writes are
+// rejected while free is below reserve.
 func (s *Store) Room() (free, reserve int64, err error) {
 	free, err = s.o.FS.Free(s.o.Dir)
 	return free, s.o.DiskReserve, err
 }
 
-// Disk is how large the disk of the data folder is and how much of it is free,
-// in bytes.
+// Disk returns the total and free bytes of the data directory's file system.
 func (s *Store) Disk() (total, free int64, err error) {
 	if total, err = s.o.FS.Total(s.o.Dir); err != nil {
 		return 0, 0, err
@@ -430,22 +427,23 @@ func (s *Store) Disk() (total, free int64, err error) {
 	return total, free, err
 }
 
-// warnOfReserve tells at the start what the first write would.
-func (s *Store) warnOfReserve() {
+// warnIfLowOnSpace warns at startup if appends would be rejected.
+func (s *Store) warnIfLowOnSpace() {
 	free, reserve, err := s.Room()
 	if err != nil || free >= reserve {
 		return
 	}
-	s.log.Warn("writes will be refused: less space is free than log.disk.reserve keeps (make room on the disk, or lower the reserve)",
+	s.log.Warn("writes will be rejected: free space is below log.disk.reserve (free disk space or lower the reserve)",
 		zap.String("dir", s.o.Dir), zap.Int64("free_bytes", free), zap.Int64("reserve_bytes", reserve))
 }
 
-func (s *Store) breakDown(tp kafka.TopicPartition, err error) {
+func (s *Store) markUnhealthy(tp kafka.TopicPartition, err error) {
 	s.broken.CompareAndSwap(nil, &failure{fmt.Errorf("partition %s: %w", tp, err)})
 }
 
-// begin counts a goroutine in, unless the store is closing; ended follows.
-func (s *Store) begin() bool {
+// startTask registers a background goroutine, which must call endTask. It returns false
+// during shutdown.
+func (s *Store) startTask() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closing {
@@ -455,11 +453,11 @@ func (s *Store) begin() bool {
 	return true
 }
 
-func (s *Store) ended() { s.work.Done() }
+func (s *Store) endTask() { s.work.Done() }
 
-// note puts a log on the list of those that grew.
-func (s *Store) note(l *Log) {
-	if l.noted.Swap(true) {
+// markDirty queues l for the next flush.
+func (s *Store) markDirty(l *Log) {
+	if l.dirty.Swap(true) {
 		return
 	}
 	s.mu.Lock()
@@ -467,33 +465,33 @@ func (s *Store) note(l *Log) {
 	s.dirty[l] = struct{}{}
 }
 
-// dirtyOne takes one of those that grew; nil: there is none.
-func (s *Store) dirtyOne() *Log {
+// popDirty removes and returns any dirty log, or nil.
+func (s *Store) popDirty() *Log {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for l := range s.dirty {
-		l.noted.Store(false)
+		l.dirty.Store(false)
 		delete(s.dirty, l)
 		return l
 	}
 	return nil
 }
 
-// outdated asks for a checkpoint soon.
-func (s *Store) outdated() {
+// requestCheckpoint schedules an early checkpoint.
+func (s *Store) requestCheckpoint() {
 	select {
 	case s.stale <- struct{}{}:
 	default:
 	}
 }
 
-// grown takes the list of those that grew.
-func (s *Store) grown() []*Log {
+// drainDirty removes and returns all dirty logs.
+func (s *Store) drainDirty() []*Log {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	list := make([]*Log, 0, len(s.dirty))
 	for l := range s.dirty {
-		l.noted.Store(false)
+		l.dirty.Store(false)
 		list = append(list, l)
 	}
 	clear(s.dirty)
@@ -502,12 +500,12 @@ func (s *Store) grown() []*Log {
 
 // checkpoint replaces the checkpoint file.
 func (s *Store) checkpoint() error {
-	var marks []*mark
+	var entries []*checkpointEntry
 	for _, l := range s.all() {
-		if m := l.marked(); m != nil {
-			marks = append(marks, m)
+		if m := l.currentEntry(); m != nil {
+			entries = append(entries, m)
 		}
 	}
-	err := vfs.WriteFile(s.o.FS, path.Join(s.o.Dir, checkpointFile), encodeCheckpoint(marks))
+	err := vfs.WriteFile(s.o.FS, path.Join(s.o.Dir, checkpointFile), encodeCheckpoint(entries))
 	return errors.Join(err, s.o.FS.SyncDir(s.o.Dir))
 }

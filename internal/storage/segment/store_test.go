@@ -23,8 +23,8 @@ var (
 	noon     = time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
 )
 
-// plain is a config with Kafka's defaults.
-func plain() storage.Config {
+// defaultConfig has Kafka's default sizes and unlimited retention.
+func defaultConfig() storage.Config {
 	return storage.Config{Flush: storage.FlushInterval, SegmentBytes: 1 << 30, IndexIntervalBytes: 4096, RetentionAge: -1, RetentionBytes: -1}
 }
 
@@ -43,7 +43,7 @@ func openStore(t testing.TB, o Options) *Store {
 	return s
 }
 
-// stop closes a store as a broker would.
+// stop shuts a store down cleanly.
 func stop(t testing.TB, s *Store) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -53,7 +53,7 @@ func stop(t testing.TB, s *Store) {
 	}
 }
 
-// kill lets go of a store as the end of its process would.
+// kill abandons a store as if its process had died.
 func kill(s *Store) { s.lock.Close() }
 
 func openLog(t testing.TB, s *Store, c storage.Config) *Log {
@@ -65,7 +65,7 @@ func openLog(t testing.TB, s *Store, c storage.Config) *Log {
 	return l.(*Log)
 }
 
-// batch has n records with a value each, ts apart by 1 ms from ts on.
+// batch returns n records with timestamps ts, ts+1 and so on.
 func batch(n int, ts int64, value string) record.Batch {
 	b := record.NewBuilder(record.None)
 	for i := range n {
@@ -83,14 +83,13 @@ func appendBatch(t testing.TB, l storage.Log, b record.Batch) storage.Appended {
 	return a
 }
 
-// values reads everything from offset on, and holds the offsets against the
-// order.
+// values returns the values from offset on and fails on offset gaps.
 func values(t testing.TB, l storage.Log, offset int64) []string {
 	t.Helper()
 	end, list := l.Offsets().HighWatermark, []string{}
 	for at, v := range valuesAt(t, l, offset) {
 		if at != offset {
-			t.Fatalf("offset %d came, %d is next", at, offset)
+			t.Fatalf("got offset %d, want %d", at, offset)
 		}
 		offset++
 		list = append(list, v)
@@ -101,7 +100,7 @@ func values(t testing.TB, l storage.Log, offset int64) []string {
 	return list
 }
 
-// valuesAt reads everything from offset on, with gaps where there are some.
+// valuesAt yields offsets and values from offset on, allowing gaps.
 func valuesAt(t testing.TB, l storage.Log, offset int64) iter.Seq2[int64, string] {
 	return func(yield func(int64, string) bool) {
 		for offset < l.Offsets().HighWatermark {
@@ -117,7 +116,7 @@ func valuesAt(t testing.TB, l storage.Log, offset int64) iter.Seq2[int64, string
 	}
 }
 
-// readOnce gives the records of one read, at least one.
+// readOnce yields the records of one non-empty read.
 func readOnce(t testing.TB, l storage.Log, offset int64) iter.Seq[record.Record] {
 	return func(yield func(record.Record) bool) {
 		s, err := l.Read(t.Context(), storage.Read{Offset: offset, MaxBytes: 1 << 20, AtLeast1: true})
@@ -153,9 +152,9 @@ func crc(b []byte) uint32 { return crc32.Checksum(b, castagnoli) }
 
 // TestHighWatermark: asking for a log makes none.
 func TestHighWatermark(t *testing.T) {
-	each(t, func(t *testing.T, o Options) {
+	eachFS(t, func(t *testing.T, o Options) {
 		s := openStore(t, o)
-		l := openLog(t, s, plain())
+		l := openLog(t, s, defaultConfig())
 		appendBatch(t, l, batch(2, noon.UnixMilli(), "x"))
 		for id, want := range map[kafka.TopicID]bool{l.id: true, {99}: false} {
 			if hw, ok := s.HighWatermark(l.tp, id); ok != want || ok && hw != 2 {

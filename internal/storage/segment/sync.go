@@ -10,28 +10,28 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// job is what one sync has to make durable, taken under the log's lock.
-type job struct {
-	end      int64
-	last     *segment // the one that end is in
-	size     int64    // of last, up to end
-	active   *segment // last, if it has bytes to sync
-	pending  []sealed
-	epochs   []byte // nil: nothing new
-	names    bool
-	homeless bool
+// syncJob describes the work of one sync. It is captured under Log.mu and runs without
+// it.
+type syncJob struct {
+	end         int64
+	last        *segment // the segment that contains end
+	size        int64    // bytes of last up to end
+	active      *segment // same as last if it needs an fsync, otherwise nil
+	pending     []sealed
+	epochs      []byte // leader epoch checkpoint; nil if unchanged
+	dirDirty    bool
+	parentDirty bool
 }
 
-func (j job) empty() bool {
-	return j.active == nil && len(j.pending) == 0 && j.epochs == nil && !j.names && !j.homeless
+func (j syncJob) empty() bool {
+	return j.active == nil && len(j.pending) == 0 && j.epochs == nil && !j.dirDirty && !j.parentDirty
 }
 
-// sync makes the log durable as of now; without the active segment only what
-// was sealed. A failure is final for the log (promise 7), but for want of room or
-// descriptors: then nothing is lost.
+// sync makes the sealed segments durable, and the active one too if active is set. Any
+// error that is not transient takes the log offline.
 func (l *Log) sync(active bool) error {
-	l.flushing.Lock()
-	defer l.flushing.Unlock()
+	l.syncMu.Lock()
+	defer l.syncMu.Unlock()
 	if f := l.failed.Load(); f != nil {
 		return f.err
 	}
@@ -42,62 +42,62 @@ func (l *Log) sync(active bool) error {
 		return nil
 	}
 	_ = l.store.syncs.Acquire(context.Background(), 1) // fails only on cancellation
-	err := l.run(j)
+	err := l.runJob(j)
 	l.store.syncs.Release(1)
-	if f := l.failed.Load(); f != nil { // deleted meanwhile: the files are gone
+	if f := l.failed.Load(); f != nil { // deleted concurrently, so I/O errors are expected
 		return f.err
 	}
 	if transient(err) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		return l.later(j, err)
+		return l.requeueJob(j, err)
 	}
 	if err != nil {
-		return l.breakDown("sync", err)
+		return l.failPermanently("sync", err)
 	}
 	l.mu.Lock()
-	grown := l.finish(j)
+	grown := l.finishJob(j)
 	l.mu.Unlock()
-	l.waits.grew(grown)
+	l.waiters.grew(grown)
 	return nil
 }
 
-// later gives back a job for which there is no room, or no descriptor. No byte of
-// a batch is concerned: those were written, and a sync that fails tells another
-// error. It needs mu.
-func (l *Log) later(j job, err error) error {
-	l.names, l.homeless, l.unsaved = l.names || j.names, l.homeless || j.homeless, l.unsaved || j.epochs != nil
-	l.store.note(l)
+// requeueJob restores the dirty flags after a transient error. Such errors come from
+// opening or writing auxiliary files, never from fsync, so no batch was lost. The caller
+// holds mu.
+func (l *Log) requeueJob(j syncJob, err error) error {
+	l.dirDirty, l.parentDirty, l.epochsDirty = l.dirDirty || j.dirDirty, l.parentDirty || j.parentDirty, l.epochsDirty || j.epochs != nil
+	l.store.markDirty(l)
 	if errors.Is(err, vfs.ErrDescriptors) {
 		return l.report("sync", err)
 	}
-	return l.refuse(err)
+	return l.appendError(err)
 }
 
-// takeJob needs mu.
-func (l *Log) takeJob(active bool) job {
+// takeJob captures the pending work and clears the dirty flags. The caller holds mu.
+func (l *Log) takeJob(active bool) syncJob {
 	if l.state == nil || len(l.segments()) == 0 {
-		return job{}
+		return syncJob{}
 	}
-	j := job{end: l.end.Load(), last: l.last(), pending: l.pending, names: l.names, homeless: l.homeless}
+	j := syncJob{end: l.end.Load(), last: l.last(), pending: l.pending, dirDirty: l.dirDirty, parentDirty: l.parentDirty}
 	j.size = j.last.size.Load()
 	if !active {
 		if j.end, j.size = j.last.base, 0; len(j.pending) == 0 {
-			return job{}
+			return syncJob{}
 		}
 	}
-	if active && l.recovery < j.end {
+	if active && l.recoveryPoint < j.end {
 		j.active = j.last
 	}
-	if l.unsaved {
+	if l.epochsDirty {
 		j.epochs = l.epochs.Load().encode()
 	}
-	l.names, l.homeless, l.unsaved = false, false, false
+	l.dirDirty, l.parentDirty, l.epochsDirty = false, false, false
 	return j
 }
 
-// run does the job, without the log's lock.
-func (l *Log) run(j job) error {
+// runJob performs the I/O of a sync.
+func (l *Log) runJob(j syncJob) error {
 	fsys, dir := l.store.o.FS, l.dir()
 	if j.epochs != nil {
 		// A strict log rebuilds its epochs from the batches at startup. It must
@@ -118,19 +118,19 @@ func (l *Log) run(j job) error {
 			return err
 		}
 	}
-	if j.homeless {
+	if j.parentDirty {
 		if err := errors.Join(syncFile(fsys, path.Join(dir, metadataFile)), fsys.SyncDir(l.store.o.Dir)); err != nil {
 			return err
 		}
 	}
-	if j.names || j.epochs != nil || len(j.pending) > 0 {
+	if j.dirDirty || j.epochs != nil || len(j.pending) > 0 {
 		return fsys.SyncDir(dir)
 	}
 	return nil
 }
 
-// syncSealed also writes what goes with a sealed segment. One that retention
-// took meanwhile has nothing to keep.
+// syncSealed syncs a sealed segment and writes its indexes and snapshot. It skips a
+// segment that retention has deleted.
 func (l *Log) syncSealed(s sealed) error {
 	err := s.seg.sync()
 	if err == nil {
@@ -139,7 +139,7 @@ func (l *Log) syncSealed(s sealed) error {
 	if err == nil && s.snapshot != nil {
 		err = vfs.WriteFile(l.store.o.FS, path.Join(l.dir(), baseName(s.seg.next.Load())+snapshotSuffix), s.snapshot)
 	}
-	if errors.Is(err, errDead) {
+	if errors.Is(err, errSegmentDeleted) {
 		return nil
 	}
 	return err
@@ -153,7 +153,6 @@ func (l *Log) saveIndex(seg *segment, idx *index) error {
 	return vfs.WriteFile(l.store.o.FS, seg.path+timeSuffix, times)
 }
 
-// sync makes the segment's bytes durable.
 func (s *segment) sync() error {
 	file, err := s.acquire()
 	if err != nil {
@@ -171,16 +170,16 @@ func syncFile(fsys vfs.FS, name string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// finish notes what is durable now, and gives the bytes that became visible.
-// It needs mu.
-func (l *Log) finish(j job) int64 {
-	l.recovery = max(l.recovery, j.end)
+// finishJob advances the recovery point and returns the number of bytes that became
+// visible. The caller holds mu.
+func (l *Log) finishJob(j syncJob) int64 {
+	l.recoveryPoint = max(l.recoveryPoint, j.end)
 	l.pending = append([]sealed(nil), l.pending[len(j.pending):]...)
 	for _, s := range j.pending {
 		s.seg.pin(false)
 	}
 	if len(j.pending) > 0 {
-		l.store.outdated()
+		l.store.requestCheckpoint()
 	}
 	if j.active != nil && j.active.next.Load() == j.end {
 		j.active.pin(false)
@@ -191,9 +190,9 @@ func (l *Log) finish(j job) int64 {
 	return l.publish(j)
 }
 
-// publish moves what readers may take, then the high watermark, to what the job
-// covered. It needs mu.
-func (l *Log) publish(j job) int64 {
+// publish makes the synced bytes visible and then raises the high watermark. The caller
+// holds mu.
+func (l *Log) publish(j syncJob) int64 {
 	grown := int64(0)
 	for _, s := range l.segments() {
 		size, next := s.size.Load(), s.next.Load()
@@ -201,7 +200,7 @@ func (l *Log) publish(j job) int64 {
 			size, next = j.size, j.end
 		}
 		if before := s.visible.Load(); s.base <= j.last.base && size > before {
-			s.show(size, next)
+			s.setVisible(size, next)
 			grown += size - before
 		}
 	}
@@ -209,5 +208,4 @@ func (l *Log) publish(j job) int64 {
 	return grown
 }
 
-// missing says whether err is about a file that is not there.
-func missing(err error) bool { return errors.Is(err, fs.ErrNotExist) }
+func isNotExist(err error) bool { return errors.Is(err, fs.ErrNotExist) }

@@ -7,13 +7,13 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// TestReadsAtTheTailTellOfNoMore: a read that has room for everything hands out all
-// that it tells of, whatever is appended meanwhile: a fetch that waits for more
-// bytes takes "there is more" for "one read gives no more".
-func TestReadsAtTheTailTellOfNoMore(t *testing.T) {
+// An unlimited read must reach the high watermark that it reports, even with concurrent
+// appends. Otherwise a fetch assumes that it hit its size limit and stops waiting for
+// more bytes.
+func TestTailReadReachesReportedHighWatermark(t *testing.T) {
 	store := openStore(t, testOptions(vfs.Memory(), "/data"))
 	defer stop(t, store)
-	l := openLog(t, store, plain())
+	l := openLog(t, store, defaultConfig())
 	appendBatch(t, l, batch(1, 1000, "first"))
 	const last = 20_000
 	appended := make(chan struct{})
@@ -34,7 +34,7 @@ func TestReadsAtTheTailTellOfNoMore(t *testing.T) {
 		}
 		s.Records.Release()
 		if o := s.Offsets; s.Next != o.HighWatermark || o.LastStable != o.HighWatermark || o.End < o.HighWatermark {
-			t.Fatalf("a range up to %d, and offsets %+v", s.Next, o)
+			t.Fatalf("read ends at %d but reports offsets %+v", s.Next, o)
 		}
 		from = s.Next
 	}

@@ -55,13 +55,13 @@ func (l *Log) newest(ctx context.Context, seg *segment) (int64, error) {
 
 // headerMaxTimestamp returns the largest MaxTimestamp in seg's batch headers.
 func (l *Log) headerMaxTimestamp(seg *segment) (int64, error) {
-	if ts := seg.maxTS.Load(); ts != noTime {
+	if ts := seg.maxTS.Load(); ts != unknownTimestamp {
 		return ts, nil
 	}
 	if seg.size.Load() == 0 {
 		return -1, nil
 	}
-	return l.ask(seg, func(x *index) int64 { return x.max.ts })
+	return l.queryIndex(seg, func(x *index) int64 { return x.max.ts })
 }
 
 // reaches reports whether seg has a record with a timestamp of at least ts. It
@@ -102,7 +102,7 @@ func scanLegacy(ctx context.Context, seg *segment, validatedEpoch int32) (legacy
 		return legacyScan{}, err
 	}
 	defer seg.release()
-	w := newWalker(file, seg.size.Load())
+	w := newScanner(file, seg.size.Load())
 	defer w.close()
 	scan, tooLow := legacyScan{index: newIndex(seg.base)}, false
 	var scratch record.Batch

@@ -53,7 +53,7 @@ func eachLegacyLog(t *testing.T, c storage.Config, fill func(*testing.T, storage
 }
 
 func TestRetentionUsesRecordTimestampsOfLegacyBatches(t *testing.T) {
-	c := small()
+	c := smallSegments()
 	c.RetentionAge = time.Hour
 	old := noon.Add(-58 * time.Minute).UnixMilli()
 	eachLegacyLog(t, c, func(t *testing.T, l storage.Log) {
@@ -70,18 +70,18 @@ func TestRetentionUsesRecordTimestampsOfLegacyBatches(t *testing.T) {
 }
 
 func TestLookupsFindLegacyBatches(t *testing.T) {
-	c := plain()
+	c := defaultConfig()
 	c.SegmentBytes, c.IndexIntervalBytes = 1000, 150
-	var all []stamped
+	var all []modelRecord
 	eachLegacyLog(t, c, func(t *testing.T, l storage.Log) {
 		all = nil
 		for i := range int64(40) {
 			first, second := 1000+i*10, 1000+i*10+i%7*9
 			appendBatch(t, l, record.NewBuilder(record.Codec(i%3)).Add(first, nil, nil).Add(second, nil, nil).Batch())
-			all = append(all, stamped{2 * i, first}, stamped{2*i + 1, second})
+			all = append(all, modelRecord{2 * i, first}, modelRecord{2*i + 1, second})
 		}
 		appendBatch(t, l, record.NewBuilder(record.Gzip).Add(1, nil, nil).Add(1500, nil, nil).Add(1450, nil, nil).Batch())
-		all = append(all, stamped{80, 1}, stamped{81, 1500}, stamped{82, 1450})
+		all = append(all, modelRecord{80, 1}, modelRecord{81, 1500}, modelRecord{82, 1450})
 	}, func(t *testing.T, l *Log) {
 		for _, start := range []int64{0, 33, 82} {
 			_, err := l.DeleteRecords(t.Context(), start)
@@ -107,7 +107,7 @@ func TestRecentLookupSkipsOldLegacySegments(t *testing.T) {
 		s := openStore(t, testOptions(vfs.Memory(), "/data"))
 		defer stop(t, s)
 		s.validatedEpoch = s.epoch + 1
-		c := plain()
+		c := defaultConfig()
 		c.SegmentAge = time.Hour
 		l := openLog(t, s, c)
 		for range 2 {

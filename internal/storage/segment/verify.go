@@ -10,44 +10,44 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// Finding is one thing that Verify found wrong.
+// Finding is a problem found by Verify.
 type Finding struct {
-	File     string // within the data folder
-	Position int64  // in bytes; 0 when it concerns the whole file
-	Offset   int64  // the first one that is concerned; -1 when that can not be told
+	File     string // relative to the data directory
+	Position int64  // byte position; 0 if the whole file is affected
+	Offset   int64  // first affected offset; -1 if unknown
 	Problem  string
 }
 
-// String is one line for a reader.
+// String formats the finding as one line.
 func (f Finding) String() string {
 	return fmt.Sprintf("%s: byte %d, offset %d: %s", f.File, f.Position, f.Offset, f.Problem)
 }
 
-// Verify reads every log of a data folder that no broker is using, changes
-// nothing, and reports what it finds wrong. A torn end behind the last good
-// batch is among it: the next start cuts it off. The error is for what can not
-// be read, and for a folder that a broker holds (*vfs.LockedError is below it):
-// its files change while they are read.
+// Verify reads every log in a data directory and reports the problems, including a torn
+// last write that recovery would truncate. It changes nothing.
+//
+// It returns an error if a file cannot be read, if the directory is Kafka's
+// (ErrKafkaDir), or if a broker is using it (*vfs.LockedError).
 func Verify(fsys vfs.FS, dir string, report func(Finding)) error {
 	names, err := fsys.ReadDir(dir)
 	if err != nil {
-		return fmt.Errorf("list data folder %s: %w", dir, err)
+		return fmt.Errorf("list data directory %s: %w", dir, err)
 	}
 	if err := RejectKafkaDir(fsys, dir); err != nil {
 		return err
 	}
 	v := verifier{fs: fsys, root: dir, report: report}
 	if !vfs.Exists(fsys, path.Join(dir, propertiesFile)) {
-		return fmt.Errorf("%s is no data folder: it has no %s", dir, propertiesFile)
+		return fmt.Errorf("%s is not a data directory: it has no %s", dir, propertiesFile)
 	}
 	if err := fsys.Locked(path.Join(dir, lockFile)); err != nil {
 		return lockError(dir, err)
 	}
 	for _, name := range names {
-		if _, ok := parseFolder(name); !ok {
+		if _, ok := parsePartitionDir(name); !ok {
 			continue
 		}
-		if err := v.folder(name); err != nil {
+		if err := v.partition(name); err != nil {
 			return fmt.Errorf("verify %s: %w", path.Join(dir, name), err)
 		}
 	}
@@ -58,10 +58,10 @@ type verifier struct {
 	fs     vfs.FS
 	root   string
 	report func(Finding)
-	end    int64 // offset behind the last good batch of the folder; -1 before the first
+	end    int64 // offset after the partition's last valid batch; initially -1
 }
 
-func (v *verifier) folder(name string) error {
+func (v *verifier) partition(name string) error {
 	dir := path.Join(v.root, name)
 	names, err := v.fs.ReadDir(dir)
 	if err != nil {
@@ -85,14 +85,14 @@ func (v *verifier) folder(name string) error {
 		}
 	}
 	if id, err := readMetadata(v.fs, dir); v.end > 0 && (err != nil || id.IsZero()) {
-		v.report(Finding{path.Join(name, metadataFile), 0, -1, "the topic id is missing or damaged"})
+		v.report(Finding{path.Join(name, metadataFile), 0, -1, "topic ID is missing or corrupt"})
 	}
 	return nil
 }
 
-// segment walks one file as recovery does.
-func (v *verifier) segment(folder, name string, base int64) error {
-	file, err := v.fs.Open(path.Join(v.root, folder, name))
+// segment applies recovery's checks to one segment.
+func (v *verifier) segment(dir, name string, base int64) error {
+	file, err := v.fs.Open(path.Join(v.root, dir, name))
 	if err != nil {
 		return err
 	}
@@ -101,14 +101,14 @@ func (v *verifier) segment(folder, name string, base int64) error {
 	if err != nil {
 		return err
 	}
-	where := path.Join(folder, name)
+	where := path.Join(dir, name)
 	if v.end >= 0 && base != v.end {
-		v.report(Finding{where, 0, v.end, fmt.Sprintf("begins at offset %d, the segment before ends at %d", base, v.end)})
+		v.report(Finding{where, 0, v.end, fmt.Sprintf("starts at offset %d, but the previous segment ends at %d", base, v.end)})
 	}
 	v.end = base
-	w := newWalker(file, size)
+	w := newScanner(file, size)
 	defer w.close()
-	pos, err := v.walk(w, file)
+	pos, err := v.scan(w, file)
 	if err == nil {
 		return v.indexes(where, base, size, file)
 	}
@@ -116,8 +116,8 @@ func (v *verifier) segment(folder, name string, base int64) error {
 	return nil
 }
 
-// walk gives the position and the reason of the first failure.
-func (v *verifier) walk(w *walker, file vfs.File) (pos int64, err error) {
+// scan returns the position and cause of the first invalid batch.
+func (v *verifier) scan(w *scanner, file vfs.File) (pos int64, err error) {
 	var scratch record.Batch
 	for {
 		b, err := w.header(pos)
@@ -134,21 +134,21 @@ func (v *verifier) walk(w *walker, file vfs.File) (pos int64, err error) {
 			return pos, err
 		}
 		if scratch.BaseOffset() != v.end {
-			return pos, fmt.Errorf("batch begins at offset %d, %d is expected", scratch.BaseOffset(), v.end)
+			return pos, fmt.Errorf("batch starts at offset %d, expected %d", scratch.BaseOffset(), v.end)
 		}
 		v.end = scratch.NextOffset()
 		pos += scratch.Size()
 	}
 }
 
-// indexes looks at the index files, where there are any.
+// indexes validates the index files if they exist.
 func (v *verifier) indexes(where string, base, size int64, file vfs.File) error {
 	seg := &segment{base: base, path: path.Join(v.root, where[:len(where)-len(logSuffix)])}
 	seg.size.Store(size)
 	seg.next.Store(v.end)
 	_, err := loadIndex(v.fs, seg, file)
-	if err != nil && !missing(err) {
-		v.report(Finding{where[:len(where)-len(logSuffix)] + indexSuffix, 0, base, err.Error() + ": it will be made anew"})
+	if err != nil && !isNotExist(err) {
+		v.report(Finding{where[:len(where)-len(logSuffix)] + indexSuffix, 0, base, err.Error() + "; it will be rebuilt"})
 	}
 	return nil
 }

@@ -8,69 +8,67 @@ import (
 	"kaasd/internal/storage"
 )
 
-// waits are the parked fetches of one log.
-type waits struct {
-	n  atomic.Int32 // so that an append need not take mu to find none
-	mu sync.Mutex
-	by []*registration
+// waiterSet holds the delayed fetches of one log.
+type waiterSet struct {
+	n    atomic.Int32 // len(list); lets appends skip mu when it is 0
+	mu   sync.Mutex
+	list []*registration
 }
 
-// registration is a waiter's place, by which it leaves in one step however many
-// there are.
+// registration stores a waiter's index in the list for constant-time removal.
 type registration struct {
 	*storage.Waiter
-	at int
+	slot int
 }
 
-// Watch registers w. from is the high watermark that the caller has seen: if
-// the log went on since, w wakes at once.
+// Watch implements storage.Log.
 func (l *Log) Watch(w *storage.Waiter, from int64) (stop func()) {
 	defer fatal.OnPanic()
-	r := l.waits.add(w)
+	r := l.waiters.add(w)
 	if l.hw.Load() > from || l.start.Load() > from || l.failed.Load() != nil {
 		w.Wake()
 	}
-	return func() { l.waits.remove(r) }
+	return func() { l.waiters.remove(r) }
 }
 
-func (s *waits) add(w *storage.Waiter) *registration {
+func (s *waiterSet) add(w *storage.Waiter) *registration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := &registration{w, len(s.by)}
-	s.by = append(s.by, r)
+	r := &registration{w, len(s.list)}
+	s.list = append(s.list, r)
 	s.n.Add(1)
 	return r
 }
 
-// remove puts the last in the place of one that leaves.
-func (s *waits) remove(r *registration) {
+// remove moves the last registration into the slot of r.
+func (s *waiterSet) remove(r *registration) {
 	defer fatal.OnPanic()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	end := len(s.by) - 1
-	last := s.by[end]
-	s.by[r.at], last.at = last, r.at
-	s.by[end] = nil
-	s.by = s.by[:end]
+	end := len(s.list) - 1
+	last := s.list[end]
+	s.list[r.slot], last.slot = last, r.slot
+	s.list[end] = nil
+	s.list = s.list[:end]
 	s.n.Add(-1)
 }
 
-// grew tells everybody of n more visible bytes.
-func (s *waits) grew(n int64) {
+// grew notifies all waiters of n newly visible bytes.
+func (s *waiterSet) grew(n int64) {
 	if s.n.Load() == 0 {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, w := range s.by {
+	for _, w := range s.list {
 		w.Grew(n)
 	}
 }
 
-func (s *waits) wake() {
+func (s *waiterSet) wake() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, w := range s.by {
+	for _, w := range s.list {
 		w.Wake()
 	}
 }

@@ -10,43 +10,41 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// window is how much a walker reads at once: many small batches, or a bit of a
-// large one. Its first look is smaller, as it often is the only one.
+// Read sizes of a scanner. The first read is small because it is often the only one.
 const (
-	window = 16 << 10
-	glance = 512
+	scanBufferSize = 16 << 10
+	firstReadSize  = 512
 )
 
-// errUnreadable says that the disk did not give the bytes, which tells nothing
-// about them.
-var errUnreadable = errors.New("can not be read")
+// errUnreadable marks an I/O error, as opposed to corrupt data.
+var errUnreadable = errors.New("read failed")
 
-var windows = sync.Pool{New: func() any { return new([window]byte) }}
+var scanBuffers = sync.Pool{New: func() any { return new([scanBufferSize]byte) }}
 
-// walker reads the headers of a segment's batches in order.
-type walker struct {
+// scanner reads the batch headers of a segment through a buffer.
+type scanner struct {
 	file vfs.File
-	end  int64 // bytes of the file that count
-	buf  *[window]byte
+	end  int64 // file position at which to stop
+	buf  *[scanBufferSize]byte
 	at   int64 // file position of buf
 	n    int   // bytes in buf
 }
 
-func newWalker(file vfs.File, end int64) *walker {
-	return &walker{file: file, end: end, buf: windows.Get().(*[window]byte)}
+func newScanner(file vfs.File, end int64) *scanner {
+	return &scanner{file: file, end: end, buf: scanBuffers.Get().(*[scanBufferSize]byte)}
 }
 
-func (w *walker) close() { windows.Put(w.buf) }
+func (w *scanner) close() { scanBuffers.Put(w.buf) }
 
-// header gives the first HeaderSize bytes of the batch at pos, valid until the
-// next call. io.EOF says that nothing is left; any other error that what is
-// there is no batch.
-func (w *walker) header(pos int64) (record.Batch, error) {
+// header returns the header of the batch at pos, valid until the next call. It returns
+// io.EOF at the end and errUnreadable on I/O errors. Any other error means that the data
+// is corrupt.
+func (w *scanner) header(pos int64) (record.Batch, error) {
 	if pos >= w.end {
 		return nil, io.EOF
 	}
 	if w.end-pos < record.HeaderSize {
-		return nil, fmt.Errorf("%d bytes are left, too few for a batch: %w", w.end-pos, record.ErrIncomplete)
+		return nil, fmt.Errorf("only %d bytes remain for a batch header: %w", w.end-pos, record.ErrIncomplete)
 	}
 	if pos < w.at || pos+record.HeaderSize > w.at+int64(w.n) {
 		if err := w.fill(pos); err != nil {
@@ -54,25 +52,25 @@ func (w *walker) header(pos int64) (record.Batch, error) {
 		}
 	}
 	b := record.Batch(w.buf[pos-w.at:][:record.HeaderSize])
-	return b, w.judge(b, pos)
+	return b, w.validate(b, pos)
 }
 
-func (w *walker) judge(b record.Batch, pos int64) error {
+func (w *scanner) validate(b record.Batch, pos int64) error {
 	switch size := b.Size(); {
 	case size < record.HeaderSize:
 		return fmt.Errorf("length %d is too small for a batch", size-record.LogOverhead)
 	case b.Magic() != record.Magic2:
 		return fmt.Errorf("magic is %d, not %d", b.Magic(), record.Magic2)
 	case size > w.end-pos:
-		return fmt.Errorf("batch of %d bytes, %d are left: %w", size, w.end-pos, record.ErrIncomplete)
+		return fmt.Errorf("batch needs %d bytes but only %d remain: %w", size, w.end-pos, record.ErrIncomplete)
 	}
 	return nil
 }
 
-func (w *walker) fill(pos int64) error {
-	size := int64(window)
+func (w *scanner) fill(pos int64) error {
+	size := int64(scanBufferSize)
 	if w.n == 0 {
-		size = glance
+		size = firstReadSize
 	}
 	n, err := readFull(w.file, w.buf[:min(size, w.end-pos)], pos)
 	w.at, w.n = pos, n
@@ -82,7 +80,7 @@ func (w *walker) fill(pos int64) error {
 	return fmt.Errorf("%w: at byte %d: %w", errUnreadable, pos, err)
 }
 
-// readFull fills p from pos on, or says why not.
+// readFull is io.ReadFull at a file position.
 func readFull(file vfs.File, p []byte, pos int64) (int, error) {
 	n, err := file.ReadAt(p, pos)
 	if n == len(p) {
@@ -94,7 +92,8 @@ func readFull(file vfs.File, p []byte, pos int64) (int, error) {
 	return n, err
 }
 
-// readBatch reads one whole batch whose header was judged.
+// readBatch reads the batch that header describes, reusing scratch if it is large
+// enough.
 func readBatch(file vfs.File, header record.Batch, pos int64, scratch []byte) (record.Batch, error) {
 	size := int(header.Size())
 	if cap(scratch) < size {

@@ -9,72 +9,70 @@ import (
 // SectorSize is the number of bytes that a disk writes atomically.
 const SectorSize = 512
 
-// AfterKill is what is found after the process died: the kernel keeps every
-// byte it was given. The copy is an ordinary Crash, so that the way back up
-// can be cut as well.
+// AfterKill returns a copy of the file system as a killed process leaves it, with all
+// writes intact. The copy can be crashed again.
 func (c *Crash) AfterKill() *Crash {
-	return c.aftermath(func(n *node) *node { return n.copy(n.names, n.data.bytes()) })
+	return c.clone(func(n *node) *node { return n.copy(n.names, n.data.bytes()) })
 }
 
-// AfterPowerCut is what is found after the machine lost power: what was synced,
-// and with a seed other than 0 also some of what was not: any sectors of a
-// file's unsynced bytes, zeros where a file only grew, and of a folder either
-// the synced names or the last ones.
+// AfterPowerCut returns a copy of the file system as a power failure leaves it. With
+// seed 0, only synced data survives. Other seeds also keep random unsynced sectors, file
+// sizes and directory listings.
 func (c *Crash) AfterPowerCut(seed uint64) *Crash {
 	if seed == 0 {
-		return c.aftermath(func(n *node) *node { return n.copy(n.durableNames, n.durable) })
+		return c.clone(func(n *node) *node { return n.copy(n.durableNames, n.durable) })
 	}
-	dice := rand.New(rand.NewPCG(seed, seed))
-	return c.aftermath(func(n *node) *node {
+	rng := rand.New(rand.NewPCG(seed, seed))
+	return c.clone(func(n *node) *node {
 		names := n.durableNames
-		if dice.IntN(2) == 0 {
+		if rng.IntN(2) == 0 {
 			names = n.names
 		}
-		return n.copy(names, n.torn(dice))
+		return n.copy(names, n.torn(rng))
 	})
 }
 
-// aftermath copies the tree through pick, top down.
-func (c *Crash) aftermath(pick func(*node) *node) *Crash {
+// clone copies the tree top-down, using pick to copy each node.
+func (c *Crash) clone(pick func(*node) *node) *Crash {
 	c.mem.mu.Lock()
 	defer c.mem.mu.Unlock()
 	after := newMemory()
 	after.track = true
 	after.root = c.mem.root.rebuild(pick)
-	after.root.settle()
+	after.root.markDurable()
 	return &Crash{mem: after, dir: c.dir, free: 1 << 40}
 }
 
 func (n *node) rebuild(pick func(*node) *node) *node {
-	left := pick(n)
-	for _, name := range slices.Sorted(maps.Keys(left.names)) {
-		left.names[name] = left.names[name].rebuild(pick)
+	result := pick(n)
+	for _, name := range slices.Sorted(maps.Keys(result.names)) {
+		result.names[name] = result.names[name].rebuild(pick)
 	}
-	return left
+	return result
 }
 
-// copy is a node of the same kind with these contents.
+// copy returns a file with data or a directory with names, matching the type of n.
 func (n *node) copy(names map[string]*node, data []byte) *node {
 	if n.names == nil {
 		return &node{data: newBlocks(data), modified: n.modified}
 	}
-	left := &node{names: maps.Clone(names)}
-	if left.names == nil {
-		left.names = map[string]*node{}
+	result := &node{names: maps.Clone(names)}
+	if result.names == nil {
+		result.names = map[string]*node{}
 	}
-	return left
+	return result
 }
 
 // torn mixes synced and unsynced bytes sector by sector.
-func (n *node) torn(dice *rand.Rand) []byte {
+func (n *node) torn(rng *rand.Rand) []byte {
 	data, size := n.data.bytes(), len(n.durable)
-	if dice.IntN(2) == 0 {
+	if rng.IntN(2) == 0 {
 		size = len(data)
 	}
 	mixed := make([]byte, size)
 	copy(mixed, n.durable)
 	for at := 0; at < size; at += SectorSize {
-		if dice.IntN(2) == 0 && at < len(data) {
+		if rng.IntN(2) == 0 && at < len(data) {
 			end := min(at+SectorSize, size)
 			copy(mixed[at:end], data[at:])
 		}
@@ -82,14 +80,14 @@ func (n *node) torn(dice *rand.Rand) []byte {
 	return mixed
 }
 
-// settle makes everything below durable.
-func (n *node) settle() {
+// markDurable marks the subtree as synced.
+func (n *node) markDurable() {
 	if n.names == nil {
 		n.durable = n.data.bytes()
 		return
 	}
 	n.durableNames = maps.Clone(n.names)
-	for _, below := range n.names {
-		below.settle()
+	for _, child := range n.names {
+		child.markDurable()
 	}
 }

@@ -10,68 +10,67 @@ import (
 	"time"
 )
 
-// ErrCut is every call's answer once a Crash was cut.
-var ErrCut = errors.New("the file system was cut off")
+// ErrCut is returned by calls at and after the crash point.
+var ErrCut = errors.New("simulated file system crash")
 
-// Crash is a file system in memory that can be cut off at any changing call,
-// and that knows what a crash of the process or of the machine would have
-// left. It also tells the calls it got, one a line.
+// Crash is an in-memory file system for crash tests. It records mutating calls, can fail
+// or crash at any of them, and tracks which data is durable.
 type Crash struct {
 	mem *memory
-	dir string // names in the trace are told relative to it
+	dir string // recorded paths are relative to this
 
 	mu    sync.Mutex
 	calls []string
-	at    int // cut at this call, counted from 1; 0: never
-	keep  int // bytes of a write that still get through
+	at    int // 1-based number of the call that crashes; 0 for none
+	keep  int // bytes that a crashing write still stores
 	cut   bool
 	fault func(call string) error
 	free  int64
 }
 
-// NewCrash makes an empty one with an existing folder dir.
+// NewCrash returns a file system that contains the empty directory dir.
 func NewCrash(dir string) *Crash {
 	mem := newMemory()
 	mem.track = true
 	c := &Crash{mem: mem, dir: strings.Trim(path.Clean(dir), "/"), free: 1 << 40}
 	mem.MkdirAll(dir)
-	mem.root.settle()
+	mem.root.markDurable()
 	return c
 }
 
-// CutAt makes the call of this number (from 1) the last one, and the first
-// that fails; of a write the first keep bytes get through.
+// CutAt sets the crash point to the mutating call with the given 1-based number. If that
+// is a write, its first keep bytes are stored.
 func (c *Crash) CutAt(call, keep int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.at, c.keep = call, keep
 }
 
-// Fail asks fault before every changing call; its error becomes the call's,
-// and nothing is changed. The call is told as in Calls.
+// Fail installs a hook that runs before each mutating call, which it receives in the
+// format of Calls. If the hook returns an error, the call fails without effect.
 func (c *Crash) Fail(fault func(call string) error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.fault = fault
 }
 
-// SetFree says how much room is left.
+// SetFree sets the result of Free and Total.
 func (c *Crash) SetFree(bytes int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.free = bytes
 }
 
-// Calls are the changing calls so far.
+// Calls returns the mutating calls so far, such as "sync orders-0/x.log".
 func (c *Crash) Calls() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return append([]string(nil), c.calls...)
 }
 
-// change notes a call and says how it goes: whole, cut after some bytes, or
-// not at all.
-func (c *Crash) change(format string, args ...any) (keep int, err error) {
+// mutate records a call. If the call must fail, it returns the error and the number of
+// bytes to write anyway.
+func (c *Crash) mutate(format string, args ...any) (keep int, err error) {
 	for i, a := range args {
 		if s, ok := a.(string); ok {
 			args[i] = c.relative(s)
@@ -113,7 +112,7 @@ func (c *Crash) relative(name string) string {
 	return strings.TrimPrefix(name, c.dir+"/")
 }
 
-// Open opens a file to read.
+// Open implements FS.
 func (c *Crash) Open(name string) (File, error) {
 	if err := c.alive(); err != nil {
 		return nil, err
@@ -125,13 +124,13 @@ func (c *Crash) Open(name string) (File, error) {
 	return &crashFile{c: c, name: name, File: f}, nil
 }
 
-// OpenWrite opens a file, and makes it.
+// OpenWrite implements FS.
 func (c *Crash) OpenWrite(name string) (File, error) {
 	if err := c.alive(); err != nil {
 		return nil, err
 	}
 	if !Exists(c.mem, name) {
-		if _, err := c.change("create %s", name); err != nil {
+		if _, err := c.mutate("create %s", name); err != nil {
 			return nil, err
 		}
 	}
@@ -142,7 +141,7 @@ func (c *Crash) OpenWrite(name string) (File, error) {
 	return &crashFile{c: c, name: name, File: f}, nil
 }
 
-// ReadDir lists a folder.
+// ReadDir implements FS.
 func (c *Crash) ReadDir(name string) ([]string, error) {
 	if err := c.alive(); err != nil {
 		return nil, err
@@ -150,7 +149,7 @@ func (c *Crash) ReadDir(name string) ([]string, error) {
 	return c.mem.ReadDir(name)
 }
 
-// Stat gives a file's size.
+// Stat implements FS.
 func (c *Crash) Stat(name string) (int64, error) {
 	if err := c.alive(); err != nil {
 		return 0, err
@@ -166,42 +165,42 @@ func (c *Crash) ModTime(name string) (time.Time, error) {
 	return c.mem.ModTime(name)
 }
 
-// Rename moves a file or folder.
+// Rename implements FS.
 func (c *Crash) Rename(from, to string) error {
-	if _, err := c.change("rename %s %s", from, to); err != nil {
+	if _, err := c.mutate("rename %s %s", from, to); err != nil {
 		return err
 	}
 	return c.mem.Rename(from, to)
 }
 
-// Remove unlinks.
+// Remove implements FS.
 func (c *Crash) Remove(name string) error {
-	if _, err := c.change("remove %s", name); err != nil {
+	if _, err := c.mutate("remove %s", name); err != nil {
 		return err
 	}
 	return c.mem.Remove(name)
 }
 
-// MkdirAll makes a folder.
+// MkdirAll implements FS.
 func (c *Crash) MkdirAll(name string) error {
 	if Exists(c.mem, name) {
 		return c.alive()
 	}
-	if _, err := c.change("mkdir %s", name); err != nil {
+	if _, err := c.mutate("mkdir %s", name); err != nil {
 		return err
 	}
 	return c.mem.MkdirAll(name)
 }
 
-// SyncDir makes names durable.
+// SyncDir implements FS.
 func (c *Crash) SyncDir(name string) error {
-	if _, err := c.change("syncdir %s", name); err != nil {
+	if _, err := c.mutate("syncdir %s", name); err != nil {
 		return err
 	}
 	return c.mem.SyncDir(name)
 }
 
-// Lock is not a changing call: a lock leaves nothing behind.
+// Lock implements FS. It is not recorded, because locks do not survive a crash.
 func (c *Crash) Lock(name string) (io.Closer, error) {
 	if err := c.alive(); err != nil {
 		return nil, err
@@ -209,7 +208,7 @@ func (c *Crash) Lock(name string) (io.Closer, error) {
 	return c.mem.Lock(name)
 }
 
-// Locked is not a changing call either.
+// Locked implements FS.
 func (c *Crash) Locked(name string) error {
 	if err := c.alive(); err != nil {
 		return err
@@ -217,14 +216,14 @@ func (c *Crash) Locked(name string) error {
 	return c.mem.Locked(name)
 }
 
-// Free is what SetFree said.
+// Free implements FS.
 func (c *Crash) Free(string) (int64, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.free, nil
 }
 
-// Total is the same: what is free.
+// Total implements FS.
 func (c *Crash) Total(name string) (int64, error) { return c.Free(name) }
 
 type crashFile struct {
@@ -241,7 +240,7 @@ func (f *crashFile) ReadAt(p []byte, off int64) (int, error) {
 }
 
 func (f *crashFile) WriteAt(p []byte, off int64) (int, error) {
-	keep, err := f.c.change("write %s %d+%d", f.name, off, len(p))
+	keep, err := f.c.mutate("write %s %d+%d", f.name, off, len(p))
 	if err != nil {
 		keep = min(keep, len(p))
 		if keep > 0 {
@@ -253,14 +252,14 @@ func (f *crashFile) WriteAt(p []byte, off int64) (int, error) {
 }
 
 func (f *crashFile) Truncate(size int64) error {
-	if _, err := f.c.change("truncate %s %d", f.name, size); err != nil {
+	if _, err := f.c.mutate("truncate %s %d", f.name, size); err != nil {
 		return err
 	}
 	return f.File.Truncate(size)
 }
 
 func (f *crashFile) Sync() error {
-	if _, err := f.c.change("sync %s", f.name); err != nil {
+	if _, err := f.c.mutate("sync %s", f.name); err != nil {
 		return err
 	}
 	return f.File.Sync()

@@ -8,8 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// story writes a file, syncs the first half, and renames it.
-func story(c *Crash) error {
+// writeAndRename writes a file, syncs only its first half, and renames it.
+func writeAndRename(c *Crash) error {
 	f, err := c.OpenWrite("/d/a")
 	if err != nil {
 		return err
@@ -43,34 +43,34 @@ func content(c *Crash, name string) string {
 	return runs
 }
 
-func TestCrashTellsCalls(t *testing.T) {
+func TestCrashRecordsCalls(t *testing.T) {
 	c := NewCrash("/d")
-	must(t, story(c))
+	must(t, writeAndRename(c))
 	want := []string{"create a", "write a 0+1000", "sync a", "syncdir .", "write a 1000+1000", "rename a b"}
 	if diff := cmp.Diff(want, c.Calls()); diff != "" {
 		t.Error(diff)
 	}
 }
 
-func TestCrashCut(t *testing.T) {
+func TestStateAfterCrash(t *testing.T) {
 	tests := map[string]struct {
 		call, keep           int
 		kill, power          string // content of a
 		killRenamed, powered string // content of b
 	}{
-		"before anything":  {call: 1, kill: "missing", power: "missing", killRenamed: "missing", powered: "missing"},
-		"inside a write":   {call: 2, keep: 500, kill: "1", power: "missing", killRenamed: "missing", powered: "missing"},
-		"before the names": {call: 4, kill: "1", power: "missing", killRenamed: "missing", powered: "missing"},
-		"unsynced write":   {call: 6, kill: "12", power: "1", killRenamed: "missing", powered: "missing"},
-		"never":            {call: 7, kill: "missing", power: "1", killRenamed: "12", powered: "missing"},
+		"before anything":           {call: 1, kill: "missing", power: "missing", killRenamed: "missing", powered: "missing"},
+		"inside a write":            {call: 2, keep: 500, kill: "1", power: "missing", killRenamed: "missing", powered: "missing"},
+		"before the directory sync": {call: 4, kill: "1", power: "missing", killRenamed: "missing", powered: "missing"},
+		"unsynced write":            {call: 6, kill: "12", power: "1", killRenamed: "missing", powered: "missing"},
+		"never":                     {call: 7, kill: "missing", power: "1", killRenamed: "12", powered: "missing"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			c := NewCrash("/d")
 			c.CutAt(tt.call, tt.keep)
-			err := story(c)
+			err := writeAndRename(c)
 			if cut := tt.call <= 6; cut != errors.Is(err, ErrCut) {
-				t.Errorf("story: %v", err)
+				t.Errorf("writeAndRename: %v", err)
 			}
 			kill, power := c.AfterKill(), c.AfterPowerCut(0)
 			got := []string{content(kill, "/d/a"), content(kill, "/d/b"), content(power, "/d/a"), content(power, "/d/b")}
@@ -84,7 +84,7 @@ func TestCrashCut(t *testing.T) {
 func TestPowerCutTearsOnlyWhatIsNotSynced(t *testing.T) {
 	c := NewCrash("/d")
 	c.CutAt(6, 0)
-	if err := story(c); !errors.Is(err, ErrCut) {
+	if err := writeAndRename(c); !errors.Is(err, ErrCut) {
 		t.Fatal(err)
 	}
 	seen := map[int]bool{}
@@ -97,7 +97,7 @@ func TestPowerCutTearsOnlyWhatIsNotSynced(t *testing.T) {
 		seen[bytes.Count(data, []byte("2"))] = true
 	}
 	if len(seen) < 3 {
-		t.Errorf("only %d ways to tear", len(seen))
+		t.Errorf("got %d distinct torn states, want at least 3", len(seen))
 	}
 }
 
@@ -110,7 +110,7 @@ func TestCrashFaults(t *testing.T) {
 		}
 		return nil
 	})
-	if err := story(c); !errors.Is(err, broken) {
+	if err := writeAndRename(c); !errors.Is(err, broken) {
 		t.Errorf("got %v", err)
 	}
 	c.SetFree(7)

@@ -5,23 +5,22 @@ import (
 	"strconv"
 )
 
-var errTooLarge = errors.New("the file is larger than it may be")
+var errTooLarge = errors.New("file exceeds the size limit")
 
-// ErrFull is a file system without room (ENOSPC).
+// ErrFull reports that the disk or the disk quota is full (ENOSPC, EDQUOT).
 var ErrFull = errors.New("no space left on device")
 
-// ErrDescriptors is a file that was not opened for want of a descriptor, or of
-// the kernel's memory for one (EMFILE, ENFILE, ENOMEM). Nothing was changed or
-// lost: the same call succeeds later.
-var ErrDescriptors = errors.New("no descriptor is free")
+// ErrDescriptors reports that opening a file failed with EMFILE, ENFILE or ENOMEM.
+// Nothing was changed, so the call can be retried.
+var ErrDescriptors = errors.New("out of file descriptors")
 
-// LockedError says that another process holds a lock.
+// LockedError reports that another process holds a lock.
 type LockedError struct {
 	Name string
-	PID  int // 0: unknown
+	PID  int // 0 if unknown
 }
 
-// Error names the lock file and its holder.
+// Error implements error.
 func (e *LockedError) Error() string {
 	if e.PID == 0 {
 		return e.Name + " is locked by another process"

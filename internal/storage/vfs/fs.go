@@ -7,53 +7,52 @@ import (
 	"time"
 )
 
-// FS is what the logs need of a file system. All methods may be called
-// together. Those that open something are ErrDescriptors where there is no
-// descriptor for it.
+// FS is the file system interface of the logs. It is safe for concurrent use. Methods
+// that need a file descriptor can fail with ErrDescriptors.
 type FS interface {
-	// Open opens a file that exists, to read.
+	// Open opens an existing file for reading.
 	Open(name string) (File, error)
-	// OpenWrite opens a file to read and write, and makes it when missing.
+	// OpenWrite opens a file for reading and writing, creating it if necessary.
 	OpenWrite(name string) (File, error)
-	// ReadDir lists the names in a folder, sorted.
+	// ReadDir returns the sorted names in a directory.
 	ReadDir(name string) ([]string, error)
-	// Stat gives the size of a file in bytes.
+	// Stat returns the size of a file in bytes.
 	Stat(name string) (int64, error)
 	// ModTime returns the time of the last write to a file.
 	ModTime(name string) (time.Time, error)
-	// Rename moves a file or folder within one folder, over what is there.
+	// Rename renames an entry within its directory, replacing any existing file.
 	Rename(from, to string) error
-	// Remove unlinks a file or an empty folder.
+	// Remove removes a file or an empty directory.
 	Remove(name string) error
-	// MkdirAll makes a folder and those above it; one that exists is fine.
+	// MkdirAll creates a directory and its parents if they do not exist.
 	MkdirAll(name string) error
-	// SyncDir makes the names in a folder durable.
+	// SyncDir makes the entries of a directory durable.
 	SyncDir(name string) error
-	// Lock takes a lock file for this process, until it is closed or the
-	// process ends. Taken by another: *LockedError.
+	// Lock locks a file until the result is closed or the process exits. It returns
+	// *LockedError if the lock is held.
 	Lock(name string) (io.Closer, error)
-	// Locked is *LockedError when a lock file is taken, and nil when it is
-	// not or is missing. It changes nothing.
+	// Locked returns *LockedError if the lock is held, and nil if it is free or the file
+	// does not exist. It changes nothing.
 	Locked(name string) error
-	// Free is how many bytes may still be written below the folder.
+	// Free returns the available bytes on the file system that contains name.
 	Free(name string) (int64, error)
-	// Total is how many bytes the disk below the folder can hold.
+	// Total returns the capacity in bytes of the file system that contains name.
 	Total(name string) (int64, error)
 }
 
-// File is an open file. All methods may be called together.
+// File is an open file. It is safe for concurrent use.
 type File interface {
 	io.ReaderAt
 	io.WriterAt
 	io.Closer
 	Size() (int64, error)
 	Truncate(size int64) error
-	// Sync makes the bytes and the size durable (fdatasync).
+	// Sync makes the content and size durable (fdatasync).
 	Sync() error
 }
 
-// Sendable is a File that the kernel can send from. Its descriptor is good for
-// as long as the file is open.
+// Sendable is a File that can be passed to sendfile. The descriptor is valid until the
+// file is closed.
 type Sendable interface {
 	File
 	Fd() uintptr
@@ -81,15 +80,14 @@ func ReadFile(fsys FS, name string, limit int64) ([]byte, error) {
 	return data[:n], err
 }
 
-// WriteFile replaces a file by way of a temporary one beside it, so that a
-// reader sees the old bytes or the new. The new ones are durable on return,
-// the name once its folder is synced.
+// WriteFile atomically replaces a file by syncing and renaming a temporary file. The
+// rename is durable only after SyncDir.
 func WriteFile(fsys FS, name string, data []byte) error {
 	return replace(fsys, name, data, true)
 }
 
-// WriteUnsynced is WriteFile without waiting for the disk: after a power cut
-// the file may be anything.
+// WriteUnsynced is WriteFile without the fsync. The content is undefined after a power
+// failure.
 func WriteUnsynced(fsys FS, name string, data []byte) error {
 	return replace(fsys, name, data, false)
 }
@@ -122,13 +120,13 @@ func write(fsys FS, name string, data []byte, sync bool) error {
 	if err == nil && sync {
 		err = f.Sync()
 	}
-	if closing := f.Close(); err == nil {
-		err = closing
+	if closeErr := f.Close(); err == nil {
+		err = closeErr
 	}
 	return err
 }
 
-// Exists says whether there is a file of this name.
+// Exists reports whether Stat succeeds for name.
 func Exists(fsys FS, name string) bool {
 	_, err := fsys.Stat(name)
 	return err == nil

@@ -13,29 +13,28 @@ import (
 	"time"
 )
 
-// memory is a tree of nodes. Crash sits on the same tree and keeps beside each
-// node what a power cut leaves of it.
+// memory is an FS backed by a tree of nodes.
 type memory struct {
 	mu       sync.RWMutex
 	root     *node
 	capacity int64
 	used     int64 // total size of the linked files
-	track    bool  // keep what is durable, for Crash
+	track    bool  // maintain the nodes' durable copies, for Crash
 }
 
-// node is a folder (names not nil) or a file.
+// node is a directory if names is non-nil, and otherwise a file.
 type node struct {
 	names    map[string]*node
 	data     blocks
 	modified time.Time
 	unlinked bool
 
-	durable      []byte           // of a file: as of the last sync
-	durableNames map[string]*node // of a folder: as of the last sync
+	durable      []byte           // file content at the last sync
+	durableNames map[string]*node // directory entries at the last sync
 	locked       bool
 }
 
-// Memory is a file system that holds everything in memory.
+// Memory returns an empty in-memory file system of unlimited size.
 func Memory() FS { return newMemory() }
 
 // BoundedMemory returns an in-memory file system whose Free and Total describe a
@@ -51,7 +50,7 @@ func newMemory() *memory {
 	return &memory{capacity: math.MaxInt64, root: &node{names: map[string]*node{}}}
 }
 
-func fail(op, name string, err error) error { return &fs.PathError{Op: op, Path: name, Err: err} }
+func pathError(op, name string, err error) error { return &fs.PathError{Op: op, Path: name, Err: err} }
 
 func parts(name string) []string {
 	name = strings.Trim(path.Clean(name), "/")
@@ -61,7 +60,7 @@ func parts(name string) []string {
 	return strings.Split(name, "/")
 }
 
-// find walks to a node; nil when there is none. Callers hold mu.
+// find returns the node at a path, or nil. The caller holds mu.
 func (m *memory) find(name string) *node {
 	at := m.root
 	for _, part := range parts(name) {
@@ -72,16 +71,15 @@ func (m *memory) find(name string) *node {
 	return at
 }
 
-// folder gives the folder that holds a name. Callers hold mu.
-func (m *memory) folder(op, name string) (*node, string, error) {
+// parentDir returns the parent directory and base name of a path. The caller holds mu.
+func (m *memory) parentDir(op, name string) (*node, string, error) {
 	dir := m.find(parent(name))
 	if dir == nil || dir.names == nil {
-		return nil, "", fail(op, name, fs.ErrNotExist)
+		return nil, "", pathError(op, name, fs.ErrNotExist)
 	}
 	return dir, path.Base(name), nil
 }
 
-// The guards of every filler.
 var (
 	_ FS = (*memory)(nil)
 	_ FS = osFS{}
@@ -93,10 +91,10 @@ func (m *memory) Open(name string) (File, error) {
 	defer m.mu.RUnlock()
 	n := m.find(name)
 	if n == nil {
-		return nil, fail("open", name, fs.ErrNotExist)
+		return nil, pathError("open", name, fs.ErrNotExist)
 	}
 	if n.names != nil {
-		return nil, fail("open", name, errors.New("is a folder"))
+		return nil, pathError("open", name, errors.New("is a directory"))
 	}
 	return &memoryFile{fs: m, node: n}, nil
 }
@@ -104,7 +102,7 @@ func (m *memory) Open(name string) (File, error) {
 func (m *memory) OpenWrite(name string) (File, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	dir, base, err := m.folder("open", name)
+	dir, base, err := m.parentDir("open", name)
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +112,7 @@ func (m *memory) OpenWrite(name string) (File, error) {
 		dir.names[base] = n
 	}
 	if n.names != nil {
-		return nil, fail("open", name, errors.New("is a folder"))
+		return nil, pathError("open", name, errors.New("is a directory"))
 	}
 	return &memoryFile{fs: m, node: n}, nil
 }
@@ -124,10 +122,10 @@ func (m *memory) ReadDir(name string) ([]string, error) {
 	defer m.mu.RUnlock()
 	n := m.find(name)
 	if n == nil {
-		return nil, fail("readdir", name, fs.ErrNotExist)
+		return nil, pathError("readdir", name, fs.ErrNotExist)
 	}
 	if n.names == nil {
-		return nil, fail("readdir", name, errors.New("not a folder"))
+		return nil, pathError("readdir", name, errors.New("not a directory"))
 	}
 	return slices.Sorted(maps.Keys(n.names)), nil
 }
@@ -137,7 +135,7 @@ func (m *memory) Stat(name string) (int64, error) {
 	defer m.mu.RUnlock()
 	n := m.find(name)
 	if n == nil {
-		return 0, fail("stat", name, fs.ErrNotExist)
+		return 0, pathError("stat", name, fs.ErrNotExist)
 	}
 	return n.data.size(), nil
 }
@@ -147,7 +145,7 @@ func (m *memory) ModTime(name string) (time.Time, error) {
 	defer m.mu.RUnlock()
 	n := m.find(name)
 	if n == nil {
-		return time.Time{}, fail("stat", name, fs.ErrNotExist)
+		return time.Time{}, pathError("stat", name, fs.ErrNotExist)
 	}
 	return n.modified, nil
 }
@@ -164,20 +162,20 @@ func (m *memory) unlink(dir *node, name string) {
 func (m *memory) Rename(from, to string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	src, a, err := m.folder("rename", from)
+	src, a, err := m.parentDir("rename", from)
 	if err != nil {
 		return err
 	}
-	dst, b, err := m.folder("rename", to)
+	dst, b, err := m.parentDir("rename", to)
 	if err != nil {
 		return err
 	}
 	n := src.names[a]
 	if n == nil {
-		return fail("rename", from, fs.ErrNotExist)
+		return pathError("rename", from, fs.ErrNotExist)
 	}
 	if old := dst.names[b]; old != nil && len(old.names) > 0 {
-		return fail("rename", to, errors.New("folder is not empty"))
+		return pathError("rename", to, errors.New("directory not empty"))
 	}
 	delete(src.names, a)
 	m.unlink(dst, b)
@@ -188,16 +186,16 @@ func (m *memory) Rename(from, to string) error {
 func (m *memory) Remove(name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	dir, base, err := m.folder("remove", name)
+	dir, base, err := m.parentDir("remove", name)
 	if err != nil {
 		return err
 	}
 	n := dir.names[base]
 	if n == nil {
-		return fail("remove", name, fs.ErrNotExist)
+		return pathError("remove", name, fs.ErrNotExist)
 	}
 	if len(n.names) > 0 {
-		return fail("remove", name, errors.New("folder is not empty"))
+		return pathError("remove", name, errors.New("directory not empty"))
 	}
 	m.unlink(dir, base)
 	return nil
@@ -214,7 +212,7 @@ func (m *memory) MkdirAll(name string) error {
 			at.names[part] = next
 		}
 		if next.names == nil {
-			return fail("mkdir", name, errors.New("not a folder"))
+			return pathError("mkdir", name, errors.New("not a directory"))
 		}
 		at = next
 	}
@@ -226,7 +224,7 @@ func (m *memory) SyncDir(name string) error {
 	defer m.mu.Unlock()
 	n := m.find(name)
 	if n == nil || n.names == nil {
-		return fail("sync", name, fs.ErrNotExist)
+		return pathError("sync", name, fs.ErrNotExist)
 	}
 	if m.track {
 		n.durableNames = maps.Clone(n.names)

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// Modes of what is made: the owner's alone, as records may be secrets.
+// Records may be confidential, so files are not world-readable.
 const (
 	fileMode = 0o640
 	dirMode  = 0o750
@@ -20,13 +20,13 @@ const (
 
 type osFS struct{}
 
-// OS is the file system of the machine.
+// OS returns the operating system's file system.
 func OS() FS { return osFS{} }
 
 func (osFS) Open(name string) (File, error) {
 	f, err := os.Open(name)
 	if err != nil {
-		return nil, scarce(err)
+		return nil, wrapOpenError(err)
 	}
 	return osFile{f}, nil
 }
@@ -34,21 +34,21 @@ func (osFS) Open(name string) (File, error) {
 func (osFS) OpenWrite(name string) (File, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, fileMode)
 	if err != nil {
-		return nil, scarce(full(err))
+		return nil, wrapOpenError(wrapFull(err))
 	}
 	return osFile{f}, nil
 }
 
-// scarce makes a lack of descriptors known as ErrDescriptors. It is for errors of
-// opening: those of writing and syncing may have lost something.
-func scarce(err error) error {
+// wrapOpenError marks descriptor exhaustion as ErrDescriptors. Do not use it for write
+// or fsync errors, which may have lost data.
+func wrapOpenError(err error) error {
 	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) || errors.Is(err, syscall.ENOMEM) {
 		return fmt.Errorf("%w: %w", ErrDescriptors, err)
 	}
 	return err
 }
 
-// Descriptors is how many descriptors this process may have open; 0: unknown.
+// Descriptors returns the process's limit on open files, or 0 if it is unknown.
 func Descriptors() uint64 {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
@@ -57,8 +57,8 @@ func Descriptors() uint64 {
 	return uint64(limit.Cur)
 }
 
-// full makes a lack of room known as ErrFull.
-func full(err error) error {
+// wrapFull marks a lack of disk space as ErrFull.
+func wrapFull(err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return errors.Join(ErrFull, err)
 	}
@@ -68,7 +68,7 @@ func full(err error) error {
 func (osFS) ReadDir(name string) ([]string, error) {
 	d, err := os.Open(name)
 	if err != nil {
-		return nil, scarce(err)
+		return nil, wrapOpenError(err)
 	}
 	defer d.Close()
 	names, err := d.Readdirnames(-1)
@@ -92,27 +92,26 @@ func (osFS) ModTime(name string) (time.Time, error) {
 	return info.ModTime(), nil
 }
 
-func (osFS) Rename(from, to string) error { return full(os.Rename(from, to)) }
+func (osFS) Rename(from, to string) error { return wrapFull(os.Rename(from, to)) }
 func (osFS) Remove(name string) error     { return os.Remove(name) }
-func (osFS) MkdirAll(name string) error   { return full(os.MkdirAll(name, dirMode)) }
+func (osFS) MkdirAll(name string) error   { return wrapFull(os.MkdirAll(name, dirMode)) }
 
 func (osFS) SyncDir(name string) error {
 	d, err := os.Open(name)
 	if err != nil {
-		return scarce(err)
+		return wrapOpenError(err)
 	}
 	err = d.Sync()
-	if errors.Is(err, syscall.EINVAL) { // some network file systems can not
+	if errors.Is(err, syscall.EINVAL) { // some network file systems cannot sync directories
 		err = nil
 	}
-	if closing := d.Close(); err == nil {
-		err = closing
+	if closeErr := d.Close(); err == nil {
+		err = closeErr
 	}
 	return err
 }
 
-// Lock keeps the process id of the holder in the file, for the error of the
-// next one who comes.
+// Lock uses flock and writes the PID to the file for LockedError.
 func (osFS) Lock(name string) (io.Closer, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, fileMode)
 	if err != nil {
@@ -129,15 +128,14 @@ func (osFS) Lock(name string) (io.Closer, error) {
 	if err == nil {
 		_, err = f.WriteAt([]byte(strconv.Itoa(os.Getpid())+"\n"), 0)
 	}
-	if err != nil && !errors.Is(full(err), ErrFull) { // the lock works without the PID
+	if err != nil && !errors.Is(wrapFull(err), ErrFull) { // the lock works without the PID
 		f.Close()
 		return nil, err
 	}
 	return f, nil
 }
 
-// Locked asks for a shared lock and lets it go, which needs no more than to
-// read the file.
+// Locked briefly takes a shared lock, which needs only read access.
 func (osFS) Locked(name string) error {
 	f, err := os.Open(name)
 	if errors.Is(err, os.ErrNotExist) {
@@ -193,5 +191,5 @@ func (f osFile) Size() (int64, error) {
 
 func (f osFile) WriteAt(p []byte, off int64) (int, error) {
 	n, err := f.File.WriteAt(p, off)
-	return n, full(err)
+	return n, wrapFull(err)
 }

@@ -5,8 +5,8 @@ import (
 	"syscall"
 )
 
-// Sync is fdatasync: the size is kept, the time of the last change is not,
-// which spares a journal commit when the file did not grow.
+// Sync uses fdatasync, which avoids a journal commit if only the modification time
+// changed.
 func (f osFile) Sync() error {
 	for {
 		err := syscall.Fdatasync(int(f.Fd()))

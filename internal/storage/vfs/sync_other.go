@@ -2,5 +2,5 @@
 
 package vfs
 
-// Sync is what the system has.
+// Sync falls back to a full fsync.
 func (f osFile) Sync() error { return f.File.Sync() }

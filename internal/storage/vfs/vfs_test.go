@@ -11,8 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// each runs the contract test on every file system.
-func each(t *testing.T, test func(t *testing.T, fsys FS, dir string)) {
+// eachFS runs test on every FS implementation.
+func eachFS(t *testing.T, test func(t *testing.T, fsys FS, dir string)) {
 	t.Run("os", func(t *testing.T) { test(t, OS(), t.TempDir()) })
 	t.Run("memory", func(t *testing.T) {
 		m := Memory()
@@ -29,8 +29,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func TestFileHoldsWhatWasWritten(t *testing.T) {
-	each(t, func(t *testing.T, fsys FS, dir string) {
+func TestFileReadWriteTruncate(t *testing.T) {
+	eachFS(t, func(t *testing.T, fsys FS, dir string) {
 		f, err := fsys.OpenWrite(dir + "/a")
 		must(t, err)
 		defer f.Close()
@@ -58,8 +58,8 @@ func TestFileHoldsWhatWasWritten(t *testing.T) {
 	})
 }
 
-func TestNames(t *testing.T) {
-	each(t, func(t *testing.T, fsys FS, dir string) {
+func TestDirectoryOperations(t *testing.T) {
+	eachFS(t, func(t *testing.T, fsys FS, dir string) {
 		must(t, fsys.MkdirAll(dir+"/d/e"))
 		must(t, fsys.MkdirAll(dir+"/d/e"))
 		must(t, WriteFile(fsys, dir+"/d/x", []byte("1")))
@@ -78,7 +78,7 @@ func TestNames(t *testing.T) {
 			t.Errorf("got %q", data)
 		}
 		if err := fsys.Remove(dir + "/moved"); err == nil {
-			t.Error("removed a folder that is not empty")
+			t.Error("removed a non-empty directory")
 		}
 		must(t, fsys.Remove(dir+"/moved/x"))
 		must(t, fsys.SyncDir(dir+"/moved"))
@@ -89,10 +89,10 @@ func TestNames(t *testing.T) {
 }
 
 func TestMissingFiles(t *testing.T) {
-	each(t, func(t *testing.T, fsys FS, dir string) {
+	eachFS(t, func(t *testing.T, fsys FS, dir string) {
 		calls := map[string]error{}
 		_, calls["open"] = fsys.Open(dir + "/no")
-		_, calls["open to write below"] = fsys.OpenWrite(dir + "/no/no")
+		_, calls["create in a missing directory"] = fsys.OpenWrite(dir + "/no/no")
 		_, calls["readdir"] = fsys.ReadDir(dir + "/no")
 		_, calls["stat"] = fsys.Stat(dir + "/no")
 		calls["rename"] = fsys.Rename(dir+"/no", dir+"/yes")
@@ -106,11 +106,11 @@ func TestMissingFiles(t *testing.T) {
 	})
 }
 
-func TestLockIsForOne(t *testing.T) {
-	each(t, func(t *testing.T, fsys FS, dir string) {
+func TestLockIsExclusive(t *testing.T) {
+	eachFS(t, func(t *testing.T, fsys FS, dir string) {
 		must(t, fsys.Locked(dir+"/LOCK"))
 		if Exists(fsys, dir+"/LOCK") {
-			t.Error("a question made the lock file")
+			t.Error("Locked created the lock file")
 		}
 		first, err := fsys.Lock(dir + "/LOCK")
 		must(t, err)
@@ -123,7 +123,7 @@ func TestLockIsForOne(t *testing.T) {
 			t.Errorf("holder: got %d, want %d", locked.PID, os.Getpid())
 		}
 		if err := fsys.Locked(dir + "/LOCK"); !errors.As(err, &locked) {
-			t.Errorf("asked about a lock: got %v", err)
+			t.Errorf("Locked: got %v, want a LockedError", err)
 		}
 		must(t, first.Close())
 		must(t, fsys.Locked(dir+"/LOCK"))
@@ -134,9 +134,9 @@ func TestLockIsForOne(t *testing.T) {
 }
 
 func TestFree(t *testing.T) {
-	each(t, func(t *testing.T, fsys FS, dir string) {
+	eachFS(t, func(t *testing.T, fsys FS, dir string) {
 		if total, err := fsys.Total(dir); err != nil || total <= 0 {
-			t.Errorf("the disk holds %d, %v", total, err)
+			t.Errorf("Total = %d, %v", total, err)
 		}
 		if free, err := fsys.Free(dir); err != nil || free <= 0 {
 			t.Errorf("got %d, %v", free, err)
