@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -428,5 +429,27 @@ func TestVerify(t *testing.T) {
 	}
 	if err := Verify(o.FS, "/", func(Finding) {}); err == nil {
 		t.Error("Verify accepted a directory without meta.properties")
+	}
+}
+
+func TestRecoveryReportsProgress(t *testing.T) {
+	o := killed(t)
+	var mu sync.Mutex
+	var progress []Recovery
+	o.Recovering = func(r Recovery) {
+		mu.Lock()
+		defer mu.Unlock()
+		progress = append(progress, r)
+	}
+	s := openStore(t, o)
+	want := Recovery{Done: 0, Total: 1, Reading: "orders-0"}
+	if len(progress) != 1 || progress[0] != want {
+		t.Errorf("progress after a kill = %v, want only %v", progress, want)
+	}
+	progress = nil
+	stop(t, s)
+	openStore(t, o)
+	if len(progress) != 0 {
+		t.Errorf("progress after a clean shutdown = %v, want none", progress)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"path"
 	"strconv"
@@ -14,56 +13,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"kaasd/internal/kafka"
 	"kaasd/internal/storage/vfs"
 )
-
-// Files at the top of the data directory.
-const (
-	lockFile       = "LOCK"
-	propertiesFile = "meta.properties"
-	cleanFile      = "clean"
-)
-
-// Files in a partition directory that belong to no segment.
-const (
-	metadataFile      = "partition.metadata"
-	startFile         = "log-start-offset-checkpoint"
-	maxSmallFileBytes = 1 << 20 // size limit for reading these files
-)
-
-// lockDir locks the data directory against other processes.
-func lockDir(fsys vfs.FS, dir string) (io.Closer, error) {
-	lock, err := fsys.Lock(path.Join(dir, lockFile))
-	if err != nil {
-		return nil, lockError(dir, err)
-	}
-	return lock, nil
-}
-
-// lockError describes a failure to lock dir.
-func lockError(dir string, err error) error {
-	var locked *vfs.LockedError
-	if errors.As(err, &locked) {
-		return &inUseError{dir, locked}
-	}
-	return fmt.Errorf("lock data directory %s: %w", dir, err)
-}
-
-// inUseError reports that another process has locked the data directory.
-type inUseError struct {
-	dir  string
-	lock *vfs.LockedError
-}
-
-func (e *inUseError) Error() string {
-	if e.lock.PID == 0 {
-		return fmt.Sprintf("data directory %s is in use", e.dir)
-	}
-	return fmt.Sprintf("data directory %s is in use by process %d", e.dir, e.lock.PID)
-}
-
-func (e *inUseError) Unwrap() error { return e.lock }
 
 // properties is the content of meta.properties.
 type properties struct {
@@ -187,74 +138,4 @@ func newClusterID() string {
 			return text
 		}
 	}
-}
-
-func encodeMetadata(id kafka.TopicID) []byte {
-	return fmt.Appendf(nil, "version: 0\ntopic_id: %s\n", id)
-}
-
-// readMetadata returns the topic ID of a partition directory, or zero if the file is
-// missing or a power failure left it blank.
-func readMetadata(fsys vfs.FS, dir string) (kafka.TopicID, error) {
-	raw, err := vfs.ReadFile(fsys, path.Join(dir, metadataFile), maxSmallFileBytes)
-	if isNotExist(err) {
-		return kafka.TopicID{}, nil
-	}
-	if err != nil {
-		return kafka.TopicID{}, err
-	}
-	if len(bytes.Trim(raw, "\x00")) == 0 {
-		return kafka.TopicID{}, nil
-	}
-	for line := range strings.Lines(string(raw)) {
-		if text, ok := strings.CutPrefix(strings.TrimSpace(line), "topic_id: "); ok {
-			return kafka.ParseTopicID(text)
-		}
-	}
-	return kafka.TopicID{}, fmt.Errorf("%s has no topic_id", path.Join(dir, metadataFile))
-}
-
-// encodeStart returns Kafka's log-start-offset-checkpoint format.
-func encodeStart(tp kafka.TopicPartition, start int64) []byte {
-	return fmt.Appendf(nil, "0\n1\n%s %d %d\n", tp.Topic, tp.Partition, start)
-}
-
-// readStart returns the log start offset stored by DeleteRecords, or 0.
-func readStart(fsys vfs.FS, dir string) (int64, error) {
-	raw, err := vfs.ReadFile(fsys, path.Join(dir, startFile), maxSmallFileBytes)
-	if isNotExist(err) {
-		return 0, nil
-	}
-	if err != nil {
-		return 0, err
-	}
-	fields := strings.Fields(string(raw))
-	if len(fields) != 5 || fields[0] != "0" || fields[1] != "1" {
-		return 0, fmt.Errorf("%s is corrupt", path.Join(dir, startFile))
-	}
-	start, err := strconv.ParseInt(fields[4], 10, 64)
-	if err != nil || start < 0 {
-		return 0, fmt.Errorf("%s: %q is not an offset", path.Join(dir, startFile), fields[4])
-	}
-	return start, nil
-}
-
-// dir returns the partition directory.
-func (l *Log) dir() string { return path.Join(l.store.o.Dir, l.tp.String()) }
-
-// ensureDir creates the partition directory and its topic ID file. A power failure may
-// have left the directory without the file. The caller holds mu.
-func (l *Log) ensureDir(st *state) error {
-	if st.dirExists {
-		return nil
-	}
-	fsys := l.store.o.FS
-	if err := fsys.MkdirAll(l.dir()); err != nil {
-		return fmt.Errorf("create partition directory: %w", err)
-	}
-	if err := vfs.WriteUnsynced(fsys, path.Join(l.dir(), metadataFile), encodeMetadata(l.id)); err != nil {
-		return fmt.Errorf("write topic ID: %w", err)
-	}
-	st.dirExists, st.parentDirty, st.dirDirty = true, true, true
-	return nil
 }

@@ -1,0 +1,245 @@
+package segment
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"go.uber.org/zap"
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
+
+	"kaasd/internal/kafka"
+	"kaasd/internal/storage/producer"
+	"kaasd/internal/storage/vfs"
+)
+
+// recoverThreads is the number of logs recovered in parallel.
+const recoverThreads = 4
+
+// Open locks a data directory, creating it if necessary, and recovers its logs after an
+// unclean shutdown. It fails with ErrKafkaDir, without writing anything, if the
+// directory is Apache Kafka's.
+func Open(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) {
+	if err := o.Validate(); err != nil {
+		return nil, err
+	}
+	s := newStore(o, log)
+	if err := o.FS.MkdirAll(o.Dir); err != nil {
+		return nil, fmt.Errorf("create data directory %s: %w", o.Dir, err)
+	}
+	err := RejectKafkaDir(o.FS, o.Dir)
+	if err != nil {
+		return nil, err
+	}
+	if s.lock, err = lockDir(o.FS, o.Dir); err != nil {
+		return nil, err
+	}
+	if err := s.open(); err != nil {
+		s.lock.Close()
+		return nil, err
+	}
+	s.metrics = newMetrics(reg)
+	if !s.clean {
+		if err := s.recover(); err != nil {
+			s.lock.Close()
+			return nil, err
+		}
+	}
+	s.warnIfLowOnSpace()
+	return s, nil
+}
+
+func newStore(o Options, log *zap.Logger) *Store {
+	open := &fileCache{max: o.MaxOpenSegments, hardLimit: o.OpenSegmentsHardLimit}
+	o.FS = evictingFS{o.FS, open}
+	open.fs = o.FS
+	return &Store{
+		o:         o,
+		log:       log.Named("storage"),
+		files:     open,
+		indexes:   newIndexCache(o.IndexCacheBytes),
+		producers: producer.NewLimiter(o.ProducerBytes),
+		buffers:   newBufferPool(o.ReadBufferBytes),
+		disk:      &disk{fs: o.FS, dir: o.Dir, reserve: o.DiskReserve},
+		syncs:     semaphore.NewWeighted(int64(o.FlushThreads)),
+		cold:      semaphore.NewWeighted(int64(o.ColdThreads)),
+		reclaims:  semaphore.NewWeighted(int64(max(o.FlushThreads/4, 1))),
+		stale:     make(chan struct{}, 1),
+		rolled:    make(chan *Log, retentionQueueSize),
+		stopped:   make(chan struct{}),
+		logs:      map[kafka.TopicPartition]*Log{},
+		dirty:     map[*Log]struct{}{},
+		lost:      map[kafka.TopicPartition]*checkpointEntry{},
+	}
+}
+
+// open reads the checkpoint and meta.properties and starts a new leader epoch.
+func (s *Store) open() error {
+	entries, err := s.readCheckpoint()
+	if err != nil {
+		return err
+	}
+	p, err := s.readProperties()
+	if err != nil {
+		return err
+	}
+	for _, m := range entries {
+		p.epoch = max(p.epoch, m.epoch)
+		l := s.newLog(m.tp, m.id)
+		l.checkpointed = m
+		s.logs[m.tp] = l
+		if s.clean && !s.strict(m.tp) {
+			l.useCheckpoint(m)
+		}
+	}
+	if err := p.bumpEpoch(time.Now()); err != nil {
+		return err
+	}
+	if p.validatedEpoch < 0 {
+		p.validatedEpoch = p.epoch
+	}
+	s.clusterID, s.epoch, s.validatedEpoch = p.clusterID, p.epoch, p.validatedEpoch
+	s.removeTempFiles()
+	return s.markRunning(p)
+}
+
+// markRunning persists the new epoch and removes the clean shutdown marker. It must
+// precede any write to a log.
+func (s *Store) markRunning(p properties) error {
+	fsys, dir := s.o.FS, s.o.Dir
+	if err := p.write(fsys, dir); err != nil {
+		return fmt.Errorf("write %s: %w", propertiesFile, err)
+	}
+	if err := fsys.Remove(path.Join(dir, cleanFile)); err != nil && !isNotExist(err) {
+		return fmt.Errorf("remove clean shutdown marker: %w", err)
+	}
+	if err := fsys.SyncDir(dir); err != nil {
+		return fmt.Errorf("sync data directory %s: %w", dir, err)
+	}
+	return nil
+}
+
+// removeTempFiles removes what a crash left of the store's top-level temporary
+// files. Other programs' files stay. Recovery cleans the partition directories.
+func (s *Store) removeTempFiles() {
+	for _, name := range []string{propertiesFile, checkpointFile, cleanFile} {
+		if temp := path.Join(s.o.Dir, name+vfs.TempSuffix); vfs.Exists(s.o.FS, temp) {
+			s.removeTempFile(temp)
+		}
+	}
+}
+
+func (s *Store) removeTempFile(name string) {
+	if err := s.o.FS.Remove(name); err != nil && !isNotExist(err) {
+		s.log.Warn("cannot remove temporary file", zap.Error(err))
+	}
+}
+
+// readCheckpoint treats a corrupt checkpoint as missing.
+func (s *Store) readCheckpoint() ([]*checkpointEntry, error) {
+	s.clean = vfs.Exists(s.o.FS, path.Join(s.o.Dir, cleanFile))
+	raw, err := vfs.ReadFile(s.o.FS, path.Join(s.o.Dir, checkpointFile), checkpointLimit)
+	if err != nil && !isNotExist(err) {
+		return nil, fmt.Errorf("read checkpoint: %w", err)
+	}
+	if err == nil {
+		var entries []*checkpointEntry
+		if entries, err = decodeCheckpoint(raw); err == nil {
+			return entries, nil
+		}
+		s.log.Warn("ignoring corrupt checkpoint; verifying all logs in full", zap.Error(err))
+	}
+	s.clean = false
+	return nil, nil
+}
+
+// readProperties reads meta.properties and checks its node and cluster IDs.
+func (s *Store) readProperties() (properties, error) {
+	raw, err := vfs.ReadFile(s.o.FS, path.Join(s.o.Dir, propertiesFile), maxSmallFileBytes)
+	if isNotExist(err) {
+		s.fresh = true
+		p := properties{clusterID: s.o.ClusterID, nodeID: s.o.NodeID, epoch: -1, validatedEpoch: -1}
+		if p.clusterID == "" {
+			p.clusterID = newClusterID()
+		}
+		return p, nil
+	}
+	if err != nil {
+		return properties{}, fmt.Errorf("read %s: %w", propertiesFile, err)
+	}
+	p, err := decodeProperties(raw)
+	switch {
+	case err != nil:
+		return p, fmt.Errorf("data directory %s: %w", s.o.Dir, err)
+	case p.nodeID != s.o.NodeID:
+		return p, fmt.Errorf("data directory %s belongs to node.id %d, not %d", s.o.Dir, p.nodeID, s.o.NodeID)
+	case s.o.ClusterID != "" && s.o.ClusterID != p.clusterID:
+		return p, fmt.Errorf("data directory %s belongs to cluster.id %s, not %s", s.o.Dir, p.clusterID, s.o.ClusterID)
+	}
+	return p, nil
+}
+
+func (s *Store) strict(tp kafka.TopicPartition) bool {
+	return slices.Contains(s.o.StrictTopics, tp.Topic)
+}
+
+// recover finds all partition directories and recovers those that differ from the
+// checkpoint.
+func (s *Store) recover() error {
+	names, err := s.o.FS.ReadDir(s.o.Dir)
+	if err != nil {
+		return fmt.Errorf("list data directory %s: %w", s.o.Dir, err)
+	}
+	start, found := time.Now(), map[kafka.TopicPartition]bool{}
+	var toCheck []*Log
+	for _, name := range names {
+		tp, ok := parsePartitionDir(name)
+		if !ok {
+			continue
+		}
+		found[tp] = true
+		l := s.logs[tp]
+		if l == nil {
+			l = s.newLog(tp, kafka.TopicID{})
+			s.logs[tp] = l
+		}
+		if !s.strict(tp) { // strict logs load on first use, so their owner gets the error
+			toCheck = append(toCheck, l)
+		}
+	}
+	s.recoverLogs(toCheck)
+	if len(found) > 0 {
+		s.log.Info("recovered logs after an unclean shutdown", zap.Int("partitions", len(found)), zap.Duration("took", time.Since(start)))
+	}
+	for tp, l := range s.logs {
+		if !found[tp] { // deleted since the checkpoint, or lost in a power failure
+			delete(s.logs, tp)
+			s.lost[tp] = l.checkpointed
+		}
+	}
+	return nil
+}
+
+// recoverLogs recovers logs in parallel and reports progress.
+func (s *Store) recoverLogs(logs []*Log) {
+	progress := s.o.Recovering
+	if progress == nil {
+		progress = func(Recovery) {}
+	}
+	var done atomic.Int64
+	var g errgroup.Group
+	g.SetLimit(recoverThreads)
+	for _, l := range logs {
+		g.Go(func() error {
+			progress(Recovery{Done: int(done.Load()), Total: len(logs), Reading: l.tp.String()})
+			l.recoverAtStart()
+			done.Add(1)
+			return nil
+		})
+	}
+	_ = g.Wait() // each log reports its own failure
+}
