@@ -126,15 +126,6 @@ func (s *Store) Lookup(tp kafka.TopicPartition, id kafka.TopicID) (storage.Log, 
 	return l, true
 }
 
-// HighWatermark returns the high watermark of the log that Lookup finds.
-func (s *Store) HighWatermark(tp kafka.TopicPartition, id kafka.TopicID) (int64, bool) {
-	l, ok := s.Lookup(tp, id)
-	if !ok {
-		return 0, false
-	}
-	return l.Offsets().HighWatermark, true
-}
-
 // Partitions implements storage.Store.
 func (s *Store) Partitions() []storage.Partition {
 	defer fatal.OnPanic()
