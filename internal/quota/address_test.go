@@ -11,12 +11,12 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// hosts are those that the name service of these tests knows.
+// hosts is the data of the fake DNS resolver.
 var hosts = map[string][]string{
 	"4f5a1c2b3d4e": {"10.0.0.4"}, "localhost": {"::1", "127.0.0.1"}, "six.example": {"fe80::2%eth0"}, "moved.example": {"10.0.0.7"},
 }
 
-func resolveHosts(_ context.Context, _, host string) ([]netip.Addr, error) {
+func fakeLookup(_ context.Context, _, host string) ([]netip.Addr, error) {
 	var all []netip.Addr
 	for _, a := range hosts[host] {
 		all = append(all, netip.MustParseAddr(a))
@@ -27,7 +27,7 @@ func resolveHosts(_ context.Context, _, host string) ([]netip.Addr, error) {
 	return all, nil
 }
 
-// TestIPNames is the table of names: what each one means, "" is refused.
+// The table maps each name to its address, or to "" if it must be rejected.
 func TestIPNames(t *testing.T) {
 	for name, want := range map[string]string{
 		"1.2.3.4": "1.2.3.4", "::1": "::1", "0:0:0:0:0:0:0:1": "::1", "[::1]": "::1", "fe80::1%1": "fe80::1", "fe80::1%eth0": "fe80::1",
@@ -41,9 +41,9 @@ func TestIPNames(t *testing.T) {
 		e := newKafka()
 		e.lookup = func(ctx context.Context, network, host string) ([]netip.Addr, error) {
 			if host == "0x7f.0.0.1" || host == "1.2.3.4.5" || host == "256.1.1.1" {
-				t.Errorf("the name service is asked for %q", host)
+				t.Errorf("unexpected DNS lookup of %q", host)
 			}
-			return resolveHosts(ctx, network, host)
+			return fakeLookup(ctx, network, host)
 		}
 		r := alter(e, parts("ip="+name), set(kafka.ConnectionCreationRate, 5))
 		if (r.Err == nil) != (want != "") || r.Err != nil && r.Err.Code != kafka.InvalidRequest {
@@ -56,17 +56,17 @@ func TestIPNames(t *testing.T) {
 		if by := e.matchAddress(netip.MustParseAddr(want)); by == nil || by.owner.IP.Name != name {
 			t.Errorf("%q does not limit %s", name, want)
 		}
-		if got := *components(e.withSettings()[0])[0].Name; got != name {
+		if got := *components(e.configuredEntities()[0])[0].Name; got != name {
 			t.Errorf("%q is stored as %q", name, got)
 		}
 	}
 }
 
-// TestIPAliases holds T41: several names of one address are kept apart, the
-// lowest is in force, and removing one leaves the others.
+// Names of one address are stored separately. The lowest value applies, and removing one
+// name leaves the others.
 func TestIPAliases(t *testing.T) {
 	e, key := newKafka(), kafka.ConnectionCreationRate
-	e.lookup = resolveHosts
+	e.lookup = fakeLookup
 	limit := func(peer string, want float64) {
 		t.Helper()
 		b := e.addressBucket(canonical(netip.MustParseAddr(peer)))
@@ -75,70 +75,68 @@ func TestIPAliases(t *testing.T) {
 			got = b.limit.Load().rate
 		}
 		if got != want {
-			t.Errorf("%s has %g, want %g", peer, got, want)
+			t.Errorf("limit of %s = %g, want %g", peer, got, want)
 		}
 	}
-	give(t, e, "ip=::1", key, 11)
-	give(t, e, "ip=0:0:0:0:0:0:0:1", key, 12)
-	give(t, e, "ip=127.0.0.1", key, 14)
-	give(t, e, "ip=localhost", key, 13)
+	setQuota(t, e, "ip=::1", key, 11)
+	setQuota(t, e, "ip=0:0:0:0:0:0:0:1", key, 12)
+	setQuota(t, e, "ip=127.0.0.1", key, 14)
+	setQuota(t, e, "ip=localhost", key, 13)
 	limit("::1", 11)
 	limit("127.0.0.1", 13)
 	limit("::ffff:127.0.0.1", 13)
-	give(t, e, "ip=::1", key, 0)
+	setQuota(t, e, "ip=::1", key, 0)
 	limit("::1", 12)
-	give(t, e, "ip=0:0:0:0:0:0:0:1", key, 10)
+	setQuota(t, e, "ip=0:0:0:0:0:0:0:1", key, 10)
 	limit("::1", 10)
-	give(t, e, "ip=0:0:0:0:0:0:0:1", key, 0)
+	setQuota(t, e, "ip=0:0:0:0:0:0:0:1", key, 0)
 	limit("::1", 0)
-	give(t, e, "ip=localhost", key, 0)
+	setQuota(t, e, "ip=localhost", key, 0)
 	limit("127.0.0.1", 14)
 
-	// A10: explicit, changed, default, removed.
-	give(t, e, "ip=1.2.3.4", key, 100)
-	give(t, e, "ip=1.2.3.4", key, 150)
-	give(t, e, "ip", key, 200)
+	// A quota on an address takes precedence over the default.
+	setQuota(t, e, "ip=1.2.3.4", key, 100)
+	setQuota(t, e, "ip=1.2.3.4", key, 150)
+	setQuota(t, e, "ip", key, 200)
 	limit("1.2.3.4", 150)
 	limit("2.3.4.5", 200)
-	give(t, e, "ip=9.9.9.9", key, maxInt) // is not tracked
+	setQuota(t, e, "ip=9.9.9.9", key, maxInt) // unlimited
 	limit("9.9.9.9", 0)
-	give(t, e, "ip=1.2.3.4", key, 0)
+	setQuota(t, e, "ip=1.2.3.4", key, 0)
 	limit("1.2.3.4", 200)
-	give(t, e, "ip", key, 0)
+	setQuota(t, e, "ip", key, 0)
 	limit("1.2.3.4", 0)
 	limit("2.3.4.5", 0)
-	give(t, e, "ip=127.0.0.1", key, 0)
-	give(t, e, "ip=9.9.9.9", key, 0)
+	setQuota(t, e, "ip=127.0.0.1", key, 0)
+	setQuota(t, e, "ip=9.9.9.9", key, 0)
 	sweepAll(e, time.Now().Add(2*time.Hour))
 	if len(e.accounts.all)+len(e.aliases)+len(e.addresses) != 0 {
 		t.Errorf("left over: %d accounts, %v, %v", len(e.accounts.all), e.aliases, e.addresses)
 	}
 }
 
-// TestIPNameThatMoved: a stored name that cannot be resolved any more can be
-// altered and removed, and keeps its address; one that moved moves when it is set.
-func TestIPNameThatMoved(t *testing.T) {
+// A stored name that no longer resolves keeps its address and can be altered or removed.
+// A name with a new address moves when it is next set.
+func TestStoredHostNameAfterDNSChange(t *testing.T) {
 	e, key := newKafka(), kafka.ConnectionCreationRate
-	e.lookup = resolveHosts
+	e.lookup = fakeLookup
 	e.Apply(e.clock.start, []Setting{{kafka.Entity{IP: kafka.Named("gone.example")}, Limits{key: 5}, netip.MustParseAddr("10.0.0.9")}})
-	give(t, e, "ip=gone.example", key, 7)
+	setQuota(t, e, "ip=gone.example", key, 7)
 	if by := e.matchAddress(netip.MustParseAddr("10.0.0.9")); by == nil || by.limits[Connection] != 7 {
 		t.Errorf("got %v", by)
 	}
-	give(t, e, "ip=gone.example", key, 0)
-	if len(e.withSettings())+len(e.aliases) != 0 {
-		t.Error("it was not removed")
+	setQuota(t, e, "ip=gone.example", key, 0)
+	if len(e.configuredEntities())+len(e.aliases) != 0 {
+		t.Error("the quota was not removed")
 	}
 	e.Apply(e.clock.start, []Setting{{kafka.Entity{IP: kafka.Named("moved.example")}, Limits{key: 5}, netip.MustParseAddr("10.0.0.1")}})
-	give(t, e, "ip=moved.example", key, 6)
+	setQuota(t, e, "ip=moved.example", key, 6)
 	if e.matchAddress(netip.MustParseAddr("10.0.0.1")) != nil || e.matchAddress(netip.MustParseAddr("10.0.0.7")) == nil {
 		t.Error("the limit did not move")
 	}
 }
 
-// TestSlowNameService: a request waits for names for a bounded time, and
-// nothing else waits for it.
-func TestSlowNameService(t *testing.T) {
+func TestSlowDNSTimesOutWithoutBlockingOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newKafka()
 		e.lookup = func(ctx context.Context, _, _ string) ([]netip.Addr, error) {
@@ -154,7 +152,7 @@ func TestSlowNameService(t *testing.T) {
 			done <- e.Alter(context.Background(), time.Now(), entries, false)
 		}()
 		synctest.Wait()
-		give(t, e, "user=alice", kafka.ProducerByteRate, 5)
+		setQuota(t, e, "user=alice", kafka.ProducerByteRate, 5)
 		if got := time.Since(begin); got != 0 {
 			t.Errorf("another alteration waited %v", got)
 		}

@@ -14,39 +14,38 @@ import (
 
 var peer = netip.MustParseAddr("10.1.2.3")
 
-// TestIPQuota holds T39: from idle a bucket's worth passes, the next one is held
-// for a second at most; what is refused takes nothing.
+// After the burst, connections are rejected with a wait of at most one second.
 func TestIPQuota(t *testing.T) {
 	for limit, burst := range map[float64]int{1: 10, 3: 30, 7: 70, 20: 200} {
 		e := newKafka()
 		now := e.clock.start.Add(time.Minute)
-		give(t, e, "ip=10.1.2.3", kafka.ConnectionCreationRate, limit)
+		setQuota(t, e, "ip=10.1.2.3", kafka.ConnectionCreationRate, limit)
 		for i := range burst {
 			if a := e.Admit("PLAINTEXT", peer, now); a.Rejected || a.Wait != 0 {
 				t.Fatalf("limit %g: connection %d: %+v", limit, i, a)
 			}
 		}
-		for range 1000 { // a storm does not push anybody farther away
+		for range 1000 { // rejected connections are not charged
 			a := e.Admit("PLAINTEXT", peer, now)
 			if want := time.Duration(1e9 / limit); !a.Rejected || a.Wait < want-2*time.Millisecond || a.Wait > min(want+2*time.Millisecond, time.Second) {
 				t.Fatalf("limit %g: %+v", limit, a)
 			}
 		}
 		if a := e.Admit("PLAINTEXT", peer, now.Add(time.Duration(1e9/limit))); a.Rejected {
-			t.Errorf("limit %g: refused after the wait", limit)
+			t.Errorf("limit %g: rejected after the wait", limit)
 		}
 		if a := e.Admit("PLAINTEXT", netip.MustParseAddr("10.1.2.4"), now); a.Rejected {
-			t.Error("another address is refused")
+			t.Error("another address is rejected")
 		}
 	}
 }
 
-// TestIPRate: an attempt every 10 ms for a minute at 5 a second. The bucket
-// gives its burst and the rate; Kafka's window gives 300, the burst included.
+// One attempt every 10 ms for a minute, at a limit of 5 per second. The bucket allows
+// the burst plus the rate; Kafka's windows allow 300 in total.
 func TestIPRate(t *testing.T) {
 	e := newKafka()
 	begin := e.clock.start.Add(time.Minute)
-	give(t, e, "ip", kafka.ConnectionCreationRate, 5)
+	setQuota(t, e, "ip", kafka.ConnectionCreationRate, 5)
 	accepted := 0
 	for i := range 6000 {
 		if !e.Admit("L", peer, begin.Add(time.Duration(i)*10*time.Millisecond)).Rejected {
@@ -54,13 +53,12 @@ func TestIPRate(t *testing.T) {
 		}
 	}
 	if accepted < 349 || accepted > 350 {
-		t.Errorf("%d were accepted, want 50 and 5 a second", accepted)
+		t.Errorf("accepted %d, want a burst of 50 plus 5 per second", accepted)
 	}
 }
 
-// TestAcceptRates: the broker's and the listener's rate make the acceptor
-// pause, by the longer of the two, and T40: what an ip quota refuses counts for
-// neither.
+// The acceptor pauses for the longer of the broker's and the listener's debt.
+// Connections rejected by an ip quota count toward neither.
 func TestAcceptRates(t *testing.T) {
 	e := newKafka()
 	now := e.clock.start.Add(time.Minute)
@@ -81,7 +79,7 @@ func TestAcceptRates(t *testing.T) {
 	if a := e.Admit("free", peer, now); a != (Admission{Wait: 500 * time.Millisecond}) {
 		t.Errorf("the broker's rate: %+v", a)
 	}
-	give(t, e, "ip=10.1.2.3", kafka.ConnectionCreationRate, 1)
+	setQuota(t, e, "ip=10.1.2.3", kafka.ConnectionCreationRate, 1)
 	for range 10 {
 		e.Admit("other", peer, now)
 	}
@@ -92,27 +90,26 @@ func TestAcceptRates(t *testing.T) {
 		}
 	}
 	if got := e.accept.broker.zeroAt.Load(); got != before {
-		t.Errorf("refused connections took %d ticks of the broker's rate", got-before)
+		t.Errorf("rejected connections took %d ticks of the broker's rate", got-before)
 	}
 	e.SetConnectionRates(0, nil)
 	if a := e.Admit("slow", netip.MustParseAddr("::1"), now); a != (Admission{}) {
 		t.Errorf("without rates: %+v", a)
 	}
-	// However long a storm lasts, what it owes is paid within the window.
+	// The debt is capped, so it is repaid within the window.
 	e.SetConnectionRates(1, nil)
 	for range 1000 {
 		if a := e.Admit("x", netip.MustParseAddr("::1"), now); a.Rejected || a.Wait > time.Second {
-			t.Fatalf("in a storm: %+v", a)
+			t.Fatalf("under overload: got %+v, want a wait of at most 1s", a)
 		}
 	}
 	if a := e.Admit("x", netip.MustParseAddr("::1"), now.Add(12*time.Second)); a != (Admission{}) {
-		t.Errorf("12 s after a storm: %+v", a)
+		t.Errorf("12 s after the overload: got %+v, want no wait", a)
 	}
 }
 
-// TestAcceptRatesOverLife: another rate keeps what is owed, one that goes and comes
-// back begins with a full bucket.
-func TestAcceptRatesOverLife(t *testing.T) {
+// Changing a rate keeps the debt. Removing it and setting it again gives a full bucket.
+func TestAcceptRateChanges(t *testing.T) {
 	for name, rates := range map[string]func(e *Enforcer, v float64){
 		"broker":   func(e *Enforcer, v float64) { e.SetConnectionRates(v, nil) },
 		"listener": func(e *Enforcer, v float64) { e.SetConnectionRates(0, map[string]float64{"L": v}) },
@@ -144,12 +141,10 @@ func TestAcceptRatesOverLife(t *testing.T) {
 	}
 }
 
-// TestIPQuotaOverLife: a connection is judged by the limit of the moment, and
-// the address keeps its bucket when the limit changes.
-func TestIPQuotaOverLife(t *testing.T) {
+func TestAddressKeepsBucketAcrossQuotaChanges(t *testing.T) {
 	e, key := newKafka(), kafka.ConnectionCreationRate
 	now := e.clock.start.Add(time.Minute)
-	refused := func() int {
+	rejected := func() int {
 		n := 0
 		for range 50 {
 			if e.Admit("L", peer, now).Rejected {
@@ -158,31 +153,30 @@ func TestIPQuotaOverLife(t *testing.T) {
 		}
 		return n
 	}
-	giveAt(t, e, now, "ip", key, 2)
-	if got := refused(); got != 30 {
-		t.Errorf("the default: %d refused, want 30", got)
+	setQuotaAt(t, e, now, "ip", key, 2)
+	if got := rejected(); got != 30 {
+		t.Errorf("the default: %d rejected, want 30", got)
 	}
-	giveAt(t, e, now, "ip=10.1.2.3", key, 4)
-	if got := refused(); got != 50 {
-		t.Errorf("raised by a setting of its own: %d refused, want all: the bucket is empty", got)
+	setQuotaAt(t, e, now, "ip=10.1.2.3", key, 4)
+	if got := rejected(); got != 50 {
+		t.Errorf("with its own higher quota: %d rejected, want 50 because the bucket is still empty", got)
 	}
 	now = now.Add(5 * time.Second)
-	if got := refused(); got != 30 {
-		t.Errorf("5 s later: %d refused, want 30", got)
+	if got := rejected(); got != 30 {
+		t.Errorf("5 s later: %d rejected, want 30", got)
 	}
-	giveAt(t, e, now, "ip=10.1.2.3", key, 0)
+	setQuotaAt(t, e, now, "ip=10.1.2.3", key, 0)
 	now = now.Add(5 * time.Second)
-	if got := refused(); got != 40 {
-		t.Errorf("back at the default: %d refused, want 40", got)
+	if got := rejected(); got != 40 {
+		t.Errorf("back at the default: %d rejected, want 40", got)
 	}
-	giveAt(t, e, now, "ip", key, 0)
-	if got := refused(); got != 0 {
-		t.Errorf("without a quota: %d refused", got)
+	setQuotaAt(t, e, now, "ip", key, 0)
+	if got := rejected(); got != 0 {
+		t.Errorf("without a quota: %d rejected", got)
 	}
 }
 
-// TestUserModelAdmits: rates are Kafka's, ip quotas are not of the user model.
-func TestUserModelAdmits(t *testing.T) {
+func TestUserModelEnforcesAcceptRates(t *testing.T) {
 	e := newEnforcer()
 	now := e.clock.start.Add(time.Minute)
 	e.SetConnectionRates(1, nil)
@@ -197,11 +191,11 @@ func TestUserModelAdmits(t *testing.T) {
 	}
 }
 
-// TestManyAddresses: under a default an address cannot be minted without end.
-func TestManyAddresses(t *testing.T) {
+func TestAddressBucketsAreBounded(t *testing.T) {
 	e := newKafka()
+	e.options.ClientMemory = 1 << 20
 	now := e.clock.start.Add(time.Minute)
-	give(t, e, "ip", kafka.ConnectionCreationRate, 1)
+	setQuota(t, e, "ip", kafka.ConnectionCreationRate, 1)
 	for i := range uint32(e.options.maxUnconfigured() + 1000) {
 		e.Admit("L", netip.AddrFrom4([4]byte{byte(i >> 24), byte(i >> 16), byte(i >> 8), byte(i)}), now)
 	}
@@ -211,24 +205,22 @@ func TestManyAddresses(t *testing.T) {
 	if a := e.Admit("L", netip.MustParseAddr("200.1.1.1"), now); !a.Rejected {
 		t.Error("addresses beyond the bound do not share a bucket")
 	}
-	e.lookup = resolveHosts
-	give(t, e, "ip=six.example", kafka.ConnectionCreationRate, 1)
+	e.lookup = fakeLookup
+	setQuota(t, e, "ip=six.example", kafka.ConnectionCreationRate, 1)
 	for range 10 {
 		if a := e.Admit("L", netip.MustParseAddr("fe80::2"), now); a.Rejected {
-			t.Fatal("an address with a setting has no bucket of its own")
+			t.Fatal("an address with its own quota uses the overflow bucket")
 		}
 	}
 	if a := e.Admit("L", netip.MustParseAddr("fe80::2%eth0"), now); !a.Rejected {
-		t.Error("an address with a setting has no limit")
+		t.Error("an address with its own quota is not limited")
 	}
 }
 
-// TestAdmitTogether: connections that come in the same moment do not pass
-// twice, with alterations on the way.
-func TestAdmitTogether(t *testing.T) {
+func TestConcurrentAdmitIsExact(t *testing.T) {
 	e := New(KafkaModel(DefaultWindows()), DefaultOptions(), zap.NewNop(), nil)
 	now := e.clock.start.Add(time.Minute)
-	giveAt(t, e, now, "ip=10.1.2.3", kafka.ConnectionCreationRate, 20)
+	setQuotaAt(t, e, now, "ip=10.1.2.3", kafka.ConnectionCreationRate, 20)
 	var all sync.WaitGroup
 	var mu sync.Mutex
 	accepted := 0
@@ -245,7 +237,7 @@ func TestAdmitTogether(t *testing.T) {
 		})
 	}
 	for i := range 50 {
-		giveAt(t, e, now, "ip=10.9.9.9", kafka.ConnectionCreationRate, float64(i+1))
+		setQuotaAt(t, e, now, "ip=10.9.9.9", kafka.ConnectionCreationRate, float64(i+1))
 		e.SetConnectionRates(float64(i+1e6), nil)
 	}
 	all.Wait()

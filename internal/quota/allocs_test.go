@@ -7,14 +7,13 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// TestChargesAllocateNothing holds the way of every request, at each level and where
-// nobody is limited: looking up the buckets, and being judged.
+// Covers bucket lookup and charging at every level, and without a quota.
 func TestChargesAllocateNothing(t *testing.T) {
-	for _, entity := range append(levelEntities, "user=somebody else") {
+	for _, entity := range append(levelEntities, "user=other") {
 		e := newKafka()
 		now := e.clock.start.Add(time.Minute)
 		for _, key := range keyOf {
-			giveAt(t, e, now, entity, key, 1e9)
+			setQuotaAt(t, e, now, entity, key, 1e9)
 		}
 		c := e.Client("u", "c")
 		for what, f := range map[string]func(){
@@ -29,14 +28,14 @@ func TestChargesAllocateNothing(t *testing.T) {
 			"joining": func() { c.Join(Produce, 0, now) },
 		} {
 			if n := testing.AllocsPerRun(100, f); n != 0 {
-				t.Errorf("%s by %s makes %v allocations", what, entity, n)
+				t.Errorf("%s under %s: %v allocations, want 0", what, entity, n)
 			}
 		}
 	}
 	e := newKafka()
-	give(t, e, "ip", kafka.ConnectionCreationRate, 1e9)
+	setQuota(t, e, "ip", kafka.ConnectionCreationRate, 1e9)
 	e.Admit("L", peer, time.Now())
-	if n := testing.AllocsPerRun(100, func() { e.Admit("L", peer, time.Now()) }); n > 1 { // its name
+	if n := testing.AllocsPerRun(100, func() { e.Admit("L", peer, time.Now()) }); n > 1 { // the address as a string
 		t.Errorf("a connection makes %v allocations", n)
 	}
 }

@@ -30,7 +30,7 @@ func alter(e *Enforcer, components []Component, ops ...Op) Result {
 	return e.Alter(context.Background(), time.Now(), []Alteration{{Components: components, Ops: ops}}, false)[0]
 }
 
-// described is what Describe says, in one line.
+// described formats the result of Describe on one line.
 func described(t *testing.T, e *Enforcer, f Filter) string {
 	t.Helper()
 	entries, err := e.Describe(f)
@@ -48,14 +48,14 @@ func described(t *testing.T, e *Enforcer, f Filter) string {
 	return strings.Join(parts, "; ")
 }
 
-func TestAlterRefusals(t *testing.T) {
+func TestAlterRejectsInvalidEntries(t *testing.T) {
 	empty := ""
 	for _, c := range []struct {
 		name       string
 		components []Component
 		ops        []Op
 		code       kafka.Code
-		says       string
+		wantErr    string
 	}{
 		{"no components", nil, nil, 42, "needs a component"},
 		{"unknown type", []Component{named("group", "g")}, nil, 42, `unhandled entity type "group"`},
@@ -76,20 +76,20 @@ func TestAlterRefusals(t *testing.T) {
 		{"mutation rate", user("u"), []Op{set("controller_mutation_rate", 1)}, 40, "controller_mutation_rate"},
 		{"connection rate", user("u"), []Op{set("connection_creation_rate", 5)}, 40, "connection_creation_rate"},
 		{"key before value", user("u"), []Op{set("bogus", -1)}, 40, "bogus"},
-		{"first fault first", user("u"), []Op{set("producer_byte_rate", -1), set("bogus", 1)}, 42, "producer_byte_rate=-1"},
+		{"first error wins", user("u"), []Op{set("producer_byte_rate", -1), set("bogus", 1)}, 42, "producer_byte_rate=-1"},
 		{"set twice", user("u"), []Op{set("producer_byte_rate", 1), set("producer_byte_rate", 2)}, 42, "duplicate quota key producer_byte_rate"},
 		{"set and removed", user("u"), []Op{set("producer_byte_rate", 1), remove("producer_byte_rate")}, 42, "duplicate"},
-		{"good beside bad", user("u"), []Op{set("producer_byte_rate", 5), set("consumer_byte_rate", 0)}, 42, "invalid quota consumer_byte_rate=0: it must be above zero"},
+		{"valid and invalid operation", user("u"), []Op{set("producer_byte_rate", 5), set("consumer_byte_rate", 0)}, 42, "invalid quota consumer_byte_rate=0: it must be above zero"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			e := newEnforcer()
 			for _, validateOnly := range []bool{true, false} {
 				results := e.Alter(context.Background(), time.Now(), []Alteration{{c.components, c.ops}}, validateOnly)
 				if len(results) != 1 || results[0].Err == nil {
-					t.Fatalf("got %+v, want one refusal", results)
+					t.Fatalf("got %+v, want one rejection", results)
 				}
-				if err := results[0].Err; err.Code != c.code || !strings.Contains(err.Message, c.says) {
-					t.Errorf("got %v, want %d with %q", err, c.code, c.says)
+				if err := results[0].Err; err.Code != c.code || !strings.Contains(err.Message, c.wantErr) {
+					t.Errorf("got %v, want %d with %q", err, c.code, c.wantErr)
 				}
 				if diff := cmp.Diff(c.components, results[0].Components); diff != "" {
 					t.Errorf("echo (-want +got):\n%s", diff)
@@ -106,7 +106,7 @@ func TestValues(t *testing.T) {
 	const above, fraction, large, finite, one = "above zero", "fraction", "too large", "finite", "at least one"
 	for _, c := range []struct {
 		value      float64
-		byteRate   string // "" is good
+		byteRate   string // part of the expected error; "" if valid
 		percentage string
 	}{
 		{1, "", ""}, {1000, "", ""}, {2147483648, "", ""}, {1 << 63, "", ""}, {1000.0000005, "", ""},
@@ -116,27 +116,26 @@ func TestValues(t *testing.T) {
 		{math.Nextafter(1<<63, math.Inf(1)), large, ""}, {1e300, large, ""},
 		{math.NaN(), finite, finite}, {math.Inf(1), finite, finite}, {math.Inf(-1), finite, finite},
 	} {
-		for key, says := range map[string]string{
+		for key, wantErr := range map[string]string{
 			"producer_byte_rate": c.byteRate, "consumer_byte_rate": c.byteRate, "request_percentage": c.percentage,
 		} {
 			t.Run(fmt.Sprintf("%s=%g", key, c.value), func(t *testing.T) {
 				e := newEnforcer()
 				r := alter(e, user("u"), set(key, c.value))
 				switch {
-				case says == "" && r.Err != nil:
-					t.Errorf("got %v, want it taken", r.Err)
-				case says == "" && (r.New[key] != c.value || e.effective(kafka.UserEntity("u"))[key] != c.value):
+				case wantErr == "" && r.Err != nil:
+					t.Errorf("got %v, want no error", r.Err)
+				case wantErr == "" && (r.New[key] != c.value || e.effective(kafka.UserEntity("u"))[key] != c.value):
 					t.Errorf("stored %g", r.New[key])
-				case says != "" && (r.Err == nil || r.Err.Code != kafka.InvalidRequest ||
-					!strings.Contains(r.Err.Message, says) || !strings.Contains(r.Err.Message, key)):
-					t.Errorf("got %v, want 42 with %q", r.Err, says)
+				case wantErr != "" && (r.Err == nil || r.Err.Code != kafka.InvalidRequest ||
+					!strings.Contains(r.Err.Message, wantErr) || !strings.Contains(r.Err.Message, key)):
+					t.Errorf("got %v, want 42 with %q", r.Err, wantErr)
 				}
 			})
 		}
 	}
 }
 
-// TestAlterSequence is the life of one user's quota, as kafka-configs lives it.
 func TestAlterSequence(t *testing.T) {
 	e := newEnforcer()
 	for _, step := range []struct {
@@ -164,8 +163,7 @@ func TestAlterSequence(t *testing.T) {
 	}
 }
 
-// TestPrecedence: describe shows the override before the file before none,
-// for the user as a whole.
+// In the user model an override hides all of the user's base quotas.
 func TestPrecedence(t *testing.T) {
 	e := newEnforcer()
 	producer, consumer := "producer_byte_rate", "consumer_byte_rate"
@@ -179,7 +177,7 @@ func TestPrecedence(t *testing.T) {
 	e.SetBase(map[string]Limits{"alice": {producer: 100, consumer: 200}, "bob": {producer: 0}})
 	check(`user "alice": consumer_byte_rate=200 producer_byte_rate=100`)
 
-	// What changes nothing pins nothing.
+	// A no-op does not create an override.
 	alter(e, user("alice"))
 	alter(e, user("alice"), remove("request_percentage"))
 	e.SetBase(map[string]Limits{"alice": {producer: 101, consumer: 200}})
@@ -198,10 +196,10 @@ func TestPrecedence(t *testing.T) {
 	}
 	check(`user "alice": consumer_byte_rate=200; user "carol": producer_byte_rate=3`)
 
-	// The last key is removed: the file shows again.
+	// Removing the last key restores the base quotas.
 	r = alter(e, user("alice"), remove(consumer))
 	if diff := cmp.Diff(Limits{producer: 1, consumer: 2}, r.New); diff != "" {
-		t.Errorf("in force (-want +got):\n%s", diff)
+		t.Errorf("effective quotas (-want +got):\n%s", diff)
 	}
 	check(`user "alice": consumer_byte_rate=2 producer_byte_rate=1; user "carol": producer_byte_rate=3`)
 
@@ -211,10 +209,9 @@ func TestPrecedence(t *testing.T) {
 	check(`user "alice": consumer_byte_rate=2 producer_byte_rate=1 request_percentage=5`)
 }
 
-// TestSameValueAsTheFile: to set what the file gives is to hold on to it.
-func TestSameValueAsTheFile(t *testing.T) { inBothModels(t, testSameValueAsTheFile) }
+func TestOverrideEqualToBaseIsKept(t *testing.T) { inBothModels(t, testOverrideEqualToBaseIsKept) }
 
-func testSameValueAsTheFile(t *testing.T, e *Enforcer) {
+func testOverrideEqualToBaseIsKept(t *testing.T, e *Enforcer) {
 	const key = kafka.ProducerByteRate
 	e.SetBase(map[string]Limits{"alice": {key: 100}})
 	if r := alter(e, user("alice"), set(key, 100)); r.Err != nil {
@@ -224,15 +221,15 @@ func testSameValueAsTheFile(t *testing.T, e *Enforcer) {
 		t.Errorf("%d users are hidden, want 1", hidden)
 	}
 	if got := e.effective(kafka.UserEntity("alice"))[key]; got != 100 {
-		t.Errorf("the file changes, and %g is in force", got)
+		t.Errorf("after the file changed: limit = %g, want 100", got)
 	}
 	alter(e, user("alice"), remove(key))
 	if got := e.effective(kafka.UserEntity("alice"))[key]; got != 200 {
-		t.Errorf("it is removed, and %g is in force", got)
+		t.Errorf("after the removal: limit = %g, want 200", got)
 	}
 }
 
-func TestBaseValuesThatAreNoQuotas(t *testing.T) {
+func TestInvalidBaseValuesAreIgnored(t *testing.T) {
 	e := newEnforcer()
 	e.SetBase(map[string]Limits{
 		"a": {"producer_byte_rate": -1, "consumer_byte_rate": 5, "controller_mutation_rate": 3},
@@ -264,13 +261,13 @@ func TestAlterManyEntries(t *testing.T) {
 		t.Errorf("results (-want +got):\n%s", diff)
 	}
 	if !strings.Contains(results[3].Err.Message, "duplicate") {
-		t.Errorf("the duplicate is told %q", results[3].Err.Message)
+		t.Errorf("message = %q, want it to mention the duplicate", results[3].Err.Message)
 	}
 	if got, want := described(t, e, Filter{}), `user "a": producer_byte_rate=1; user "c": producer_byte_rate=3`; got != want {
 		t.Errorf("stored %q, want %q", got, want)
 	}
 	if got := e.Alter(context.Background(), time.Now(), nil, false); len(got) != 0 {
-		t.Errorf("no entries are answered by %v", got)
+		t.Errorf("results of an empty request = %v, want none", got)
 	}
 }
 
@@ -294,7 +291,7 @@ func TestValidateOnly(t *testing.T) {
 	}
 }
 
-func TestAlterTooMuch(t *testing.T) {
+func TestAlterRejectsTooManyChanges(t *testing.T) {
 	entries := func(n int) (all []Alteration) {
 		for i := range n {
 			all = append(all, Alteration{user(fmt.Sprint("u", i)), []Op{set("producer_byte_rate", 1), set("consumer_byte_rate", 2)}})
@@ -319,7 +316,6 @@ func TestAlterTooMuch(t *testing.T) {
 	}
 }
 
-// TestConcurrentAlter: nothing is lost when twenty clients alter at once.
 func TestConcurrentAlter(t *testing.T) { inBothModels(t, testConcurrentAlter) }
 
 func inBothModels(t *testing.T, f func(t *testing.T, e *Enforcer)) {
@@ -345,10 +341,9 @@ func testConcurrentAlter(t *testing.T, e *Enforcer) {
 	}
 }
 
-// TestNames: every name is one of its own and comes back byte for byte.
-func TestNames(t *testing.T) { inBothModels(t, testNames) }
+func TestNamesAreByteExact(t *testing.T) { inBothModels(t, testNamesAreByteExact) }
 
-func testNames(t *testing.T, e *Enforcer) {
+func testNamesAreByteExact(t *testing.T, e *Enforcer) {
 	names := []string{"CN=app1", "CN=app1,O=x", "a/b", "a%2Fb", "a b", "\u00fc", "*", "<default>", "ANONYMOUS", "\xff\xfe", "A", "a"}
 	for i, name := range names {
 		alter(e, user(name), set("producer_byte_rate", float64(i+1)))

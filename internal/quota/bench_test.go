@@ -11,7 +11,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-func benchmarked(users int, rate float64) *Enforcer {
+func newBenchEnforcer(users int, rate float64) *Enforcer {
 	e := New(UserModel(), DefaultOptions(), zap.NewNop(), nil)
 	base := map[string]Limits{}
 	for i := range users {
@@ -21,12 +21,11 @@ func benchmarked(users int, rate float64) *Enforcer {
 	return e
 }
 
-// BenchmarkCharge is one core on one bucket: within the limit, throttled each
-// time, and without a quota.
+// BenchmarkCharge charges one bucket from one goroutine.
 func BenchmarkCharge(b *testing.B) {
 	for name, rate := range map[string]float64{"within": 1e15, "throttled": 1e6} {
 		b.Run(name, func(b *testing.B) {
-			c := benchmarked(1, rate).Client("user-0", "c")
+			c := newBenchEnforcer(1, rate).Client("user-0", "c")
 			now := time.Now()
 			b.ReportAllocs()
 			for b.Loop() {
@@ -35,7 +34,7 @@ func BenchmarkCharge(b *testing.B) {
 		})
 	}
 	b.Run("unlimited", func(b *testing.B) {
-		c := benchmarked(1, 1).Client("somebody", "c")
+		c := newBenchEnforcer(1, 1).Client("somebody", "c")
 		now := time.Now()
 		b.ReportAllocs()
 		for b.Loop() {
@@ -44,8 +43,7 @@ func BenchmarkCharge(b *testing.B) {
 	})
 }
 
-// BenchmarkFloor is what the two atomic steps of a charge take by themselves on
-// this machine, to hold the others against.
+// BenchmarkFloor measures only the two atomic operations of a charge, as a baseline.
 func BenchmarkFloor(b *testing.B) {
 	var tally, word atomic.Int64
 	for b.Loop() {
@@ -55,9 +53,9 @@ func BenchmarkFloor(b *testing.B) {
 	}
 }
 
-// BenchmarkChargeShared is every core on one bucket.
+// BenchmarkChargeShared charges one bucket from all cores.
 func BenchmarkChargeShared(b *testing.B) {
-	e := benchmarked(1, 1e15)
+	e := newBenchEnforcer(1, 1e15)
 	b.ReportAllocs()
 	b.RunParallel(func(pb *testing.PB) {
 		c, now := e.Client("user-0", "c"), time.Now()
@@ -67,10 +65,10 @@ func BenchmarkChargeShared(b *testing.B) {
 	})
 }
 
-// BenchmarkChargeMany is every core on 100,000 buckets, by kept handles.
+// BenchmarkChargeMany charges 100,000 buckets from all cores, through cached Clients.
 func BenchmarkChargeMany(b *testing.B) {
 	const users = 100_000
-	e := benchmarked(users, 1e15)
+	e := newBenchEnforcer(users, 1e15)
 	clients := make([]*Client, users)
 	for i := range clients {
 		clients[i] = e.Client(fmt.Sprintf("user-%d", i), "c")
@@ -90,7 +88,7 @@ func BenchmarkChargeMany(b *testing.B) {
 // BenchmarkClient finds the buckets of a user among 100,000.
 func BenchmarkClient(b *testing.B) {
 	const users = 100_000
-	e := benchmarked(users, 1e15)
+	e := newBenchEnforcer(users, 1e15)
 	names := make([]string, users)
 	for i := range names {
 		names[i] = fmt.Sprintf("user-%d", i)
@@ -106,7 +104,7 @@ func BenchmarkClient(b *testing.B) {
 
 // BenchmarkTake takes and settles a fetch.
 func BenchmarkTake(b *testing.B) {
-	c := benchmarked(1, 1e15).Client("user-0", "c")
+	c := newBenchEnforcer(1, 1e15).Client("user-0", "c")
 	now := time.Now()
 	b.ReportAllocs()
 	for b.Loop() {

@@ -13,7 +13,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// TestVectors: a bucket of 1000 B/s that holds a second's worth.
+// The bucket has a rate of 1000 B/s and a burst of one second.
 func TestVectors(t *testing.T) {
 	type charge struct {
 		at, bytes int
@@ -43,8 +43,7 @@ func TestVectors(t *testing.T) {
 	}
 }
 
-// TestBelowAMillisecond: it is not announced, and stays owed.
-func TestBelowAMillisecond(t *testing.T) {
+func TestSubMillisecondDebtCarriesOver(t *testing.T) {
 	l := newLoad(mB, 0)
 	c := l.enforcer.Client("u", "")
 	c.Charge(Produce, mB, l.now)
@@ -59,16 +58,16 @@ func TestBelowAMillisecond(t *testing.T) {
 func TestThrottleBounds(t *testing.T) {
 	l := newLoad(1, 0)
 	c := l.enforcer.Client("u", "")
-	for range 4 { // past the int32, past the 30 days, and on
+	for range 4 { // beyond both int32 and maxDebt
 		if got := c.Charge(Produce, math.MaxInt32, l.now).Millis(); got != math.MaxInt32 {
 			t.Errorf("got %d ms, want the largest int32", got)
 		}
 	}
-	told := c.Charge(Produce, 1, l.now)
-	m := c.Mute(told)
+	throttle := c.Charge(Produce, 1, l.now)
+	m := c.Mute(throttle)
 	defer m.Done()
 	if got := m.Remaining(l.now); got != math.MaxInt32*time.Millisecond {
-		t.Errorf("muted for %v, told the largest int32", got)
+		t.Errorf("muted for %v, want the announced math.MaxInt32 ms", got)
 	}
 	g := c.Take(Fetch, math.MaxInt, l.now)
 	if got := g.Settle(math.MaxInt32, l.now).Millis(); got != math.MaxInt32 {
@@ -79,8 +78,7 @@ func TestThrottleBounds(t *testing.T) {
 	}
 }
 
-// oracle is the bucket as a mutex would guard it: exact fractions, the plain
-// way.
+// oracle is a reference token bucket that uses exact fractions.
 type oracle struct {
 	rate    *big.Rat
 	balance *big.Rat // bytes; below zero is debt
@@ -96,8 +94,8 @@ func (o *oracle) to(at int64) {
 	o.at = at
 }
 
-// charge gives the nanoseconds until the balance is zero, as many as
-// throttle_time_ms can say.
+// charge returns the nanoseconds until the balance is zero, capped at the largest
+// throttle_time_ms.
 func (o *oracle) charge(n int, at int64) float64 {
 	o.to(at)
 	o.balance.Sub(o.balance, new(big.Rat).SetInt64(int64(n)))
@@ -109,7 +107,7 @@ func (o *oracle) charge(n int, at int64) float64 {
 	return min(max(ns*1e9, 0), math.MaxInt32*1e6)
 }
 
-// setRate keeps the bytes; more than a second's worth overflows.
+// setRate preserves the balance in bytes, up to the new burst.
 func (o *oracle) setRate(rate float64, at int64) {
 	o.to(at)
 	o.rate = new(big.Rat).SetFloat64(rate)
@@ -144,9 +142,7 @@ func TestOracle(t *testing.T) {
 	}
 }
 
-// TestLiveUpdate: a changed user quota updates the existing bucket live, and
-// keeps the debt in bytes.
-func TestLiveUpdate(t *testing.T) {
+func TestRateChangePreservesDebt(t *testing.T) {
 	l := newLoad(2000, 0)
 	c := l.enforcer.Client("u", "")
 	charge := func(n int, want int32) {
@@ -171,7 +167,7 @@ func TestLiveUpdate(t *testing.T) {
 	l.enforcer.SetBase(nil)
 	charge(1<<30, 0) // no quota
 	rate(1000)
-	charge(1000, 0) // forgiven, and full
+	charge(1000, 0) // the debt is gone and the bucket is full
 	charge(1000, 1000)
 }
 
@@ -179,9 +175,7 @@ func alterAt(e *Enforcer, now time.Time, ops ...Op) {
 	e.Alter(context.Background(), now, []Alteration{{user("u"), ops}}, false)
 }
 
-// TestFirstQuota: a connection that came before its user had a quota is caught
-// at its next request, with a full bucket to start with.
-func TestFirstQuota(t *testing.T) {
+func TestNewQuotaAppliesToExistingConnection(t *testing.T) {
 	e := newEnforcer()
 	now := time.Now()
 	c := e.Client("ANONYMOUS", "")
@@ -201,13 +195,12 @@ func TestFirstQuota(t *testing.T) {
 	}
 }
 
-// TestDirections: each direction has its own balance and its own refill.
-func TestDirections(t *testing.T) {
+func TestProduceAndFetchAreIndependent(t *testing.T) {
 	l := newLoad(1000, 0)
 	c := l.enforcer.Client("u", "")
 	c.Charge(Produce, 11000, l.now)
 	c.Take(Fetch, 1, l.now).Settle(6000, l.now)
-	for range 5 { // produce goes on; fetch earns its own
+	for range 5 { // produce charges must not affect the fetch refill
 		l.now = l.now.Add(time.Second)
 		c.Charge(Produce, 0, l.now)
 	}
@@ -215,16 +208,15 @@ func TestDirections(t *testing.T) {
 		t.Errorf("produce owes %d ms, want 5000", got)
 	}
 	if g := c.Take(Fetch, 1, l.now); g.Throttle.Muted() {
-		t.Errorf("fetch still owes %d ms after it has earned them", g.Throttle.Millis())
+		t.Errorf("fetch throttle = %d ms after the refill, want 0", g.Throttle.Millis())
 	}
 }
 
-// TestFetch: what a fetch takes, gives back, and owes.
-func TestFetch(t *testing.T) {
+func TestTakeAndSettle(t *testing.T) {
 	l := newLoad(1000, 0)
 	c := l.enforcer.Client("u", "")
 	c.Take(Fetch, 0, l.now).Settle(0, l.now)
-	l.now = l.now.Add(2 * time.Second) // no stranger any more
+	l.now = l.now.Add(2 * time.Second) // past the reduced share of the first second
 	g := c.Take(Fetch, 5000, l.now)
 	if g.Bytes != 1000 {
 		t.Errorf("granted %d bytes, want the balance of 1000", g.Bytes)
@@ -234,9 +226,9 @@ func TestFetch(t *testing.T) {
 	}
 	g = c.Take(Fetch, 5000, l.now)
 	if g.Bytes != 600 {
-		t.Errorf("granted %d bytes, want the 600 that were given back", g.Bytes)
+		t.Errorf("granted %d bytes, want the refunded 600", g.Bytes)
 	}
-	// The first batch is handed out whole, its excess is debt.
+	// The first batch is returned whole, and the excess becomes debt.
 	if got := g.Settle(100_600, l.now).Millis(); got != 100_000 {
 		t.Errorf("announced %d ms, want 100000", got)
 	}
@@ -244,12 +236,12 @@ func TestFetch(t *testing.T) {
 	if !g.Throttle.Muted() || g.Throttle.Millis() < 100_000 || g.Bytes != 0 {
 		t.Errorf("in debt: got %d ms and %d bytes", g.Throttle.Millis(), g.Bytes)
 	}
-	// The empty answer was not charged.
+	// The empty response was not charged.
 	l.now = l.now.Add(100 * time.Second)
 	if g = c.Take(Fetch, 5000, l.now); g.Throttle.Muted() {
 		t.Errorf("after the debt was paid: %d ms", g.Throttle.Millis())
 	}
-	// A limit that changes while a fetch reads: what was taken comes back.
+	// The reservation is refunded even if the limit changes during the read.
 	alterAt(l.enforcer, l.now, set(kafka.ConsumerByteRate, 10))
 	g.Settle(0, l.now)
 	l.now = l.now.Add(100 * time.Second)
@@ -258,7 +250,6 @@ func TestFetch(t *testing.T) {
 	}
 }
 
-// TestFetchWithoutQuota: everything may be handed out.
 func TestFetchWithoutQuota(t *testing.T) {
 	c := newEnforcer().Client("u", "")
 	g := c.Take(Fetch, 5000, time.Now())
@@ -270,16 +261,15 @@ func TestFetchWithoutQuota(t *testing.T) {
 	}
 }
 
-// TestThrottlingIsWhatHolds: the measure of the rate tests sees it when
-// nobody is muted.
-func TestThrottlingIsWhatHolds(t *testing.T) {
+// A control for the rate tests: without mutes, the simulated load far exceeds the limit.
+func TestLoadExceedsLimitWithoutMutes(t *testing.T) {
 	l := newLoad(mB, 20)
 	for conn := range l.perConn {
 		c := l.enforcer.Client("u", "c")
 		var request func()
 		request = func() {
-			l.answer(conn, 16*kB, c.Charge(Produce, 16*kB, l.now))
-			l.after(time.Millisecond, request) // and reads on
+			l.record(conn, 16*kB, c.Charge(Produce, 16*kB, l.now))
+			l.after(time.Millisecond, request) // ignores the throttle
 		}
 		l.after(0, request)
 	}
@@ -290,9 +280,7 @@ func TestThrottlingIsWhatHolds(t *testing.T) {
 	}
 }
 
-// TestLongTime: a bucket is full after any time, also when ticks have turned
-// over.
-func TestLongTime(t *testing.T) {
+func TestBucketSurvivesTickWraparound(t *testing.T) {
 	l := newLoad(1000, 0)
 	c := l.enforcer.Client("u", "")
 	c.Charge(Produce, 5000, l.now)
@@ -312,6 +300,6 @@ func TestSize(t *testing.T) {
 		t.Errorf("a bucket has %d bytes, want two cache lines", size)
 	}
 	if size := unsafe.Sizeof(account{}); size > 192 {
-		t.Errorf("an account has %d bytes without its buckets", size)
+		t.Errorf("an account has %d bytes, want at most 192", size)
 	}
 }

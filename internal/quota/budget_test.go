@@ -10,11 +10,10 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// TestRoom: overrides cannot fill the memory. What there is no room for is refused
-// by itself; what is there can be replaced, and its removal makes room again.
-func TestRoom(t *testing.T) { inBothModels(t, testRoom) }
+// At the budget, only entries that add memory are rejected. Removals free space.
+func TestOverrideBudget(t *testing.T) { inBothModels(t, testOverrideBudget) }
 
-func testRoom(t *testing.T, e *Enforcer) {
+func testOverrideBudget(t *testing.T, e *Enforcer) {
 	rate := func(v float64) []Op { return []Op{set("producer_byte_rate", v)} }
 	for _, name := range []string{"a", "b", "c"} {
 		alter(e, user(name), rate(1)...)
@@ -23,7 +22,7 @@ func testRoom(t *testing.T, e *Enforcer) {
 	for _, validateOnly := range []bool{true, false} {
 		over := e.Alter(context.Background(), time.Now(), []Alteration{{user("d"), rate(1)}, {user("a"), rate(2)}}, validateOnly)
 		if err := over[0].Err; code(err) != kafka.PolicyViolation || !strings.Contains(err.Message, fmt.Sprint(int(e.options.OverrideMemory))) || over[1].Err != nil {
-			t.Errorf("got %v and %v, want 44 with the bound for the new name alone", err, over[1].Err)
+			t.Errorf("got %v and %v, want 44 naming the budget for the new user and nil for the existing one", err, over[1].Err)
 		}
 	}
 	for _, step := range []struct {
@@ -44,25 +43,23 @@ func testRoom(t *testing.T, e *Enforcer) {
 		}
 	}
 	if two := e.Alter(context.Background(), time.Now(), []Alteration{{user("a"), []Op{remove("producer_byte_rate")}}, {user("e"), rate(1)}, {user("f"), rate(1)}}, false); two[1].Err != nil || code(two[2].Err) != kafka.PolicyViolation {
-		t.Errorf("what a request removes first makes room in it for one: got %v and %v", two[1].Err, two[2].Err)
+		t.Errorf("two additions after one removal: got %v and %v, want nil and 44", two[1].Err, two[2].Err)
 	}
 }
 
-// TestRoomForTensOfThousands: as many users as anybody has, with a quota for what
-// they produce and one for what they fetch.
-func TestRoomForTensOfThousands(t *testing.T) {
+func TestDefaultBudgetFits30000Users(t *testing.T) {
 	e := newKafka()
 	for i := range 30_000 {
 		if err := alter(e, user(fmt.Sprintf("user-%d", i)), set("producer_byte_rate", 1), set("consumer_byte_rate", 1)).Err; err != nil {
-			t.Fatalf("the %dth: %v", i+1, err)
+			t.Fatalf("user %d: %v", i+1, err)
 		}
 	}
 }
 
-// TestRestoreAboveTheBound: a start puts in force what was there. From there on
-// nothing may be added, and everything can be removed.
-func TestRestoreAboveTheBound(t *testing.T) {
+// Above the budget, overrides can be replaced or removed but not added.
+func TestStoredQuotasLoadAboveBudget(t *testing.T) {
 	e := newKafka()
+	e.options.OverrideMemory = 1 << 20
 	var settings []Setting
 	for i := range int(e.options.OverrideMemory)/overrideSize(kafka.Entity{}, 1) + 1 {
 		settings = append(settings, Setting{Entity: kafka.UserEntity(fmt.Sprintf("user-%d", i)), Limits: Limits{"producer_byte_rate": 1}})
@@ -71,10 +68,10 @@ func TestRestoreAboveTheBound(t *testing.T) {
 	settings = append(settings, Setting{Entity: kafka.UserEntity(long), Limits: Limits{"producer_byte_rate": 1}})
 	e.Apply(e.clock.start, settings)
 	if entries, err := e.Describe(Filter{}); err != nil || len(entries) != len(settings) {
-		t.Fatalf("%d are in force (%v), want %d", len(entries), err, len(settings))
+		t.Fatalf("loaded %d quotas (%v), want %d", len(entries), err, len(settings))
 	}
 	if err := alter(e, user("new"), set("producer_byte_rate", 1)).Err; code(err) != kafka.PolicyViolation {
-		t.Errorf("another one: %v, want 44", err)
+		t.Errorf("new user: got %v, want 44", err)
 	}
 	for name, step := range map[string]Result{
 		"a long name replaced":  alter(e, user(long), set("producer_byte_rate", 2)),
@@ -87,13 +84,12 @@ func TestRestoreAboveTheBound(t *testing.T) {
 	}
 }
 
-// TestLongNames: a name may have 4096 bytes, and one that is too long is told.
-func TestLongNames(t *testing.T) {
+func TestNameLengthLimit(t *testing.T) {
 	long := strings.Repeat("n", kafka.MaxName+1)
 	for _, c := range []struct {
 		components []Component
 		ops        []Op
-		says       string // "" is good
+		wantErr    string // part of the expected error; "" if valid
 	}{
 		{user(long), []Op{set("producer_byte_rate", 1)}, `the user "nnnn`},
 		{append(user("u"), named("client-id", long)), []Op{set("producer_byte_rate", 1)}, `the client-id "nnnn`},
@@ -101,20 +97,18 @@ func TestLongNames(t *testing.T) {
 		{user(long[1:]), []Op{set("producer_byte_rate", 1)}, ""},
 	} {
 		err := alter(newKafka(), c.components, c.ops...).Err
-		if (err == nil) != (c.says == "") || err != nil && (err.Code != kafka.InvalidRequest || !strings.Contains(err.Message, c.says) || len(err.Message) > 200) {
-			t.Errorf("got %v, want 42 that says %q in short", err, c.says)
+		if (err == nil) != (c.wantErr == "") || err != nil && (err.Code != kafka.InvalidRequest || !strings.Contains(err.Message, c.wantErr) || len(err.Message) > 200) {
+			t.Errorf("got %v, want 42 with a short message containing %q", err, c.wantErr)
 		}
 	}
 	if err := alter(newEnforcer(), user(long), set("producer_byte_rate", 1)).Err; code(err) != kafka.InvalidRequest {
-		t.Errorf("in the model user: %v, want 42", err)
+		t.Errorf("user model: got %v, want 42", err)
 	}
 }
 
-// TestSumsOfOverrides: what overrides count is what is there, and nothing is left
-// of it with the last one.
-func TestSumsOfOverrides(t *testing.T) { inBothModels(t, testSumsOfOverrides) }
+func TestOverrideAccounting(t *testing.T) { inBothModels(t, testOverrideAccounting) }
 
-func testSumsOfOverrides(t *testing.T, e *Enforcer) {
+func testOverrideAccounting(t *testing.T, e *Enforcer) {
 	for _, step := range []struct {
 		ops         []Op
 		held, count int

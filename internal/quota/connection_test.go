@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"sync"
@@ -12,9 +13,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// TestConnections: goroutines that really wait, N of them for one user, get
-// the rate together and not N times it.
-func TestConnections(t *testing.T) {
+func TestConnectionsShareOneRate(t *testing.T) {
 	for _, conns := range []int{1, 5, 20, 100} {
 		for _, k := range []Kind{Produce, Fetch} {
 			t.Run(fmt.Sprintf("%v by %d", k, conns), func(t *testing.T) {
@@ -32,8 +31,8 @@ func TestConnections(t *testing.T) {
 	}
 }
 
-// throughput is what the connections get in the second minute. They stop when
-// nothing holds them.
+// throughput returns the combined byte rate during the second minute. It stops early if
+// the connections are not throttled.
 func throughput(e *Enforcer, k Kind, conns int, rate int64) float64 {
 	var charged, whole atomic.Int64
 	var all sync.WaitGroup
@@ -48,7 +47,7 @@ func throughput(e *Enforcer, k Kind, conns int, rate int64) float64 {
 					charged.Add(int64(n))
 				}
 				if throttle.Muted() {
-					wait(c.Mute(throttle))
+					awaitMute(context.Background(), c.Mute(throttle))
 				} else {
 					<-time.After(10 * time.Microsecond)
 				}
@@ -72,11 +71,9 @@ func oneRequest(c *Client, k Kind) (int, Throttle) {
 	return n, g.Settle(n, time.Now())
 }
 
-// TestConcurrentCharges: no charge is lost, whoever else charges, alters or
-// looks.
 func TestConcurrentCharges(t *testing.T) {
 	const conns, charges, size = 8, 2000, 500
-	e, reg := watched(DefaultOptions())
+	e, reg := newWithMetrics(DefaultOptions())
 	e.SetBase(map[string]Limits{"u": {kafka.ProducerByteRate: mB, kafka.ConsumerByteRate: mB}})
 	now := time.Now().Add(time.Minute)
 	var all sync.WaitGroup
@@ -107,6 +104,6 @@ func TestConcurrentCharges(t *testing.T) {
 	}
 	f := e.accounts.get(kafka.UserEntity("u")).buckets[Fetch]
 	if owed, ahead := f.zeroAt.Load()-e.ticksOf(now), f.schedule.excess.Load(); owed > -secTicks+msTicks || ahead != 0 {
-		t.Errorf("fetch owes %d ticks and %d bytes are reserved after all was given back", owed, ahead)
+		t.Errorf("after all refunds: fetch debt %d ticks, %d bytes reserved, want a full bucket", owed, ahead)
 	}
 }

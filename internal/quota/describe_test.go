@@ -23,9 +23,9 @@ func TestDescribe(t *testing.T) {
 		{"any user", []FilterComponent{{"user", MatchAny, nil}}, all},
 		{"exact, override", []FilterComponent{{"user", MatchExact, text("a")}}, `user "a": producer_byte_rate=1`},
 		{"exact, file", []FilterComponent{{"user", MatchExact, text("b")}}, `user "b": producer_byte_rate=2`},
-		{"exact, nobody", []FilterComponent{{"user", MatchExact, text("nobody")}}, ""},
+		{"exact, unknown user", []FilterComponent{{"user", MatchExact, text("nobody")}}, ""},
 		{"exact, empty name", []FilterComponent{{"user", MatchExact, text("")}}, ""},
-		{"letter case counts", []FilterComponent{{"user", MatchExact, text("A")}}, ""},
+		{"case-sensitive", []FilterComponent{{"user", MatchExact, text("A")}}, ""},
 		{"default user", []FilterComponent{{"user", MatchDefault, nil}}, ""},
 		{"any client-id", []FilterComponent{{"client-id", MatchAny, nil}}, ""},
 		{"exact ip", []FilterComponent{{"ip", MatchExact, text("1.2.3.4")}}, ""},
@@ -48,7 +48,7 @@ func TestMalformedFilters(t *testing.T) {
 		name       string
 		components []FilterComponent
 		code       kafka.Code
-		says       string
+		wantErr    string
 	}{
 		{"empty type", []FilterComponent{{"", MatchAny, nil}}, 42, "empty entity type"},
 		{"type twice", []FilterComponent{{"user", MatchAny, nil}, {"user", MatchAny, nil}}, 42, "user twice"},
@@ -61,13 +61,13 @@ func TestMalformedFilters(t *testing.T) {
 		{"any with name", []FilterComponent{{"ip", MatchAny, text("a")}}, 42, "any ip"},
 		{"match type 3", []FilterComponent{{"user", 3, nil}}, 42, "unknown match type 3"},
 		{"match type -1", []FilterComponent{{"user", -1, nil}}, 42, "unknown match type -1"},
-		{"first fault first", []FilterComponent{{"user", 7, nil}, {"group", MatchAny, nil}}, 42, "match type 7"},
+		{"first error wins", []FilterComponent{{"user", 7, nil}, {"group", MatchAny, nil}}, 42, "match type 7"},
 		{"second component", []FilterComponent{{"client-id", MatchAny, nil}, {"user", MatchExact, nil}}, 42, "exact user"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			entries, err := newEnforcer().Describe(Filter{Components: c.components})
-			if kafka.CodeOf(err) != c.code || !strings.Contains(kafka.MessageOf(err), c.says) || entries != nil {
-				t.Errorf("got %v, %v, want %d with %q", entries, err, c.code, c.says)
+			if kafka.CodeOf(err) != c.code || !strings.Contains(kafka.MessageOf(err), c.wantErr) || entries != nil {
+				t.Errorf("got %v, %v, want %d with %q", entries, err, c.code, c.wantErr)
 			}
 		})
 	}

@@ -10,7 +10,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// TestFairness holds twenty equal consumers of one user against each other.
+// Twenty identical consumers of one user get similar shares.
 func TestFairness(t *testing.T) {
 	for _, c := range []struct {
 		rate        float64
@@ -36,14 +36,14 @@ func TestFairness(t *testing.T) {
 			if float64(most) > 1.2*float64(least) {
 				t.Errorf("shares from %d to %d bytes, want them within 20 %%: %v", least, most, l.perConn)
 			}
-			if l.empties > l.answers/4+5*20 {
-				t.Errorf("%d empty answers beside %d with data, want them to take turns", l.empties, l.answers)
+			if l.empties > l.responses/4+5*20 {
+				t.Errorf("too many empty responses: %d for %d with data", l.empties, l.responses)
 			}
 		})
 	}
 }
 
-// TestProduceFairness: produce needs no turns, each debt is paid in order.
+// Producers need no schedule, because debts are repaid in order.
 func TestProduceFairness(t *testing.T) {
 	l := newLoad(mB, 20)
 	l.produce(16*kB, 100*time.Microsecond)
@@ -54,8 +54,7 @@ func TestProduceFairness(t *testing.T) {
 	}
 }
 
-// TestMixedBatches: batches of very different sizes, some worth many seconds,
-// neither starve a consumer nor lose rate.
+// Very different batch sizes neither starve a consumer nor reduce the total rate.
 func TestMixedBatches(t *testing.T) {
 	for _, conns := range []int{1, 2, 5, 20} {
 		t.Run(fmt.Sprintf("%d connections", conns), func(t *testing.T) {
@@ -78,7 +77,7 @@ func TestMixedBatches(t *testing.T) {
 	}
 }
 
-// fetchMixed reads batches of sizes in turn, as many as fit.
+// fetchMixed cycles through sizes and reads as many batches as each grant allows.
 func fetchMixed(l *load, conn int, sizes []int) {
 	c, next := l.enforcer.Client("u", "c"), conn
 	var request func()
@@ -86,7 +85,7 @@ func fetchMixed(l *load, conn int, sizes []int) {
 		g := c.Take(Fetch, mB, l.now)
 		if g.Throttle.Muted() {
 			l.empties++
-			l.rest(conn, c, g.Throttle, time.Millisecond, request)
+			l.scheduleNext(conn, c, g.Throttle, time.Millisecond, request)
 			return
 		}
 		used := 0
@@ -95,16 +94,15 @@ func fetchMixed(l *load, conn int, sizes []int) {
 			next++
 		}
 		th := g.Settle(used, l.now)
-		l.answer(conn, used, th)
-		l.rest(conn, c, th, time.Millisecond, request)
+		l.record(conn, used, th)
+		l.scheduleNext(conn, c, th, time.Millisecond, request)
 	}
 	l.after(time.Duration(conn), request)
 }
 
-// TestFarTurnsAreAnnouncedInSteps: a round of the line lasts 100 s, longer than
-// clients keep a connection that is still. Nobody is sent away for so long, and
-// everybody keeps the turn.
-func TestFarTurnsAreAnnouncedInSteps(t *testing.T) {
+// A round takes 100 s, longer than clients keep a silent connection. Throttles stay
+// short and consumers keep their slots.
+func TestDistantSlotsAreAnnouncedInSteps(t *testing.T) {
 	const conns = 20
 	l := newLoad(200*kB, conns)
 	l.fetch(mB, mB, time.Millisecond)
@@ -121,9 +119,7 @@ func TestFarTurnsAreAnnouncedInSteps(t *testing.T) {
 	}
 }
 
-// TestHerd: a hundred consumers that come in the same moment do not all get
-// the full bucket.
-func TestHerd(t *testing.T) {
+func TestSimultaneousFetchesShareBalance(t *testing.T) {
 	l := newLoad(mB, 0)
 	granted, grants := 0, 0
 	var open []Grant
@@ -143,46 +139,43 @@ func TestHerd(t *testing.T) {
 		g.Settle(0, l.now)
 	}
 	if zero, now := zeroOf(l, Fetch), l.enforcer.clock.ticks(l.now); zero != now-secTicks {
-		t.Errorf("after all was given back the balance is off by %v", time.Duration(zero-now+secTicks)>>tickShift)
+		t.Errorf("after all refunds the balance is off by %v", time.Duration(zero-now+secTicks)>>tickShift)
 	}
 }
 
-// TestLineOfTheGone: turns promised to connections that went away do not keep
-// the others waiting.
-func TestLineOfTheGone(t *testing.T) {
+func TestClosedConnectionsDoNotDelaySchedule(t *testing.T) {
 	l := newLoad(mB, 0)
 	l.enforcer.Client("u", "c").Take(Fetch, 2*mB, l.now).Settle(2*mB, l.now)
-	for range 10_000 { // they connect, are throttled, and are gone
-		l.turnAway("c").Done()
+	for range 10_000 { // each connects, is throttled and disconnects
+		l.throttledFetch("c").Done()
 	}
-	wait := l.turnAway("c").Remaining(l.now)
+	wait := l.throttledFetch("c").Remaining(l.now)
 	if wait > 6*time.Second {
 		t.Errorf("the next one waits %v for a debt of 1s", wait)
 	}
 }
 
-// TestNewShift: connections that come when others have just left, muted, and
-// were promised turns, share what there is and lose no rate.
-func TestNewShift(t *testing.T) {
+// Each wave of consumers starts while the previous one still has slots. It must share
+// fairly and get the full rate.
+func TestConsumerTurnover(t *testing.T) {
 	const rate = 10 * mB
 	l := newLoad(rate, 100)
 	l.lateness = time.Millisecond
-	for shift := range 4 {
-		l.shift = shift
+	for wave := range 4 {
+		l.wave = wave
 		clear(l.perConn)
 		l.fetch(16*kB, 50*kB, 100*time.Microsecond)
 		end := l.now.Add(10 * time.Second)
 		l.run(func() bool { return l.now.After(end) })
 		if least, most := slices.Min(l.perConn), slices.Max(l.perConn); float64(most) > 2*float64(least) {
-			t.Errorf("shift %d: shares from %d to %d bytes", shift, least, most)
+			t.Errorf("wave %d: shares from %d to %d bytes", wave, least, most)
 		}
 		if got := float64(l.charged) / (rate * (1 + l.now.Sub(l.begin).Seconds())); got < 0.99 || got > 1.001 {
-			t.Errorf("shift %d: %.3f of what was earned is charged", shift, got)
+			t.Errorf("wave %d: charged %.3f of the quota, want 1", wave, got)
 		}
 	}
 }
 
-// zeroOf is the word of the bucket.
 func zeroOf(l *load, k Kind) int64 {
 	return l.enforcer.accounts.get(kafka.UserEntity("u")).buckets[k].zeroAt.Load()
 }

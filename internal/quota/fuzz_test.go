@@ -10,10 +10,10 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// feed turns bytes into the parts of a request.
-type feed []byte
+// fuzzInput decodes fuzz bytes into request fields.
+type fuzzInput []byte
 
-func (f *feed) byte() byte {
+func (f *fuzzInput) byte() byte {
 	if len(*f) == 0 {
 		return 0
 	}
@@ -22,14 +22,14 @@ func (f *feed) byte() byte {
 	return b
 }
 
-func (f *feed) float() float64 {
+func (f *fuzzInput) float() float64 {
 	var raw [8]byte
 	*f = (*f)[copy(raw[:], *f):]
 	return math.Float64frombits(binary.BigEndian.Uint64(raw[:]))
 }
 
-// text is a known word, or some bytes.
-func (f *feed) text(known ...string) string {
+// text returns one of known, or arbitrary bytes.
+func (f *fuzzInput) text(known ...string) string {
 	n := int(f.byte())
 	if n < len(known) {
 		return known[n]
@@ -40,7 +40,7 @@ func (f *feed) text(known ...string) string {
 	return text
 }
 
-func (f *feed) name() *string {
+func (f *fuzzInput) name() *string {
 	if f.byte()%4 == 0 {
 		return nil
 	}
@@ -48,13 +48,13 @@ func (f *feed) name() *string {
 	return &name
 }
 
-// FuzzAlter: every entity is answered once; what is refused changes nothing,
-// and what is taken is in force and can be described. Under both models.
+// FuzzAlter checks in both models that each entity gets one result and that exactly the
+// accepted entries are stored.
 func FuzzAlter(f *testing.F) {
 	f.Add([]byte("\x01\x01\x00\x01\x00\x01\x00\x00\x40\x8f\x40\x00\x00\x00\x00\x00"))
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		in := feed(raw)
+		in := fuzzInput(raw)
 		var entries []Alteration
 		for len(in) > 0 && len(entries) < 20 {
 			var a Alteration
@@ -71,7 +71,7 @@ func FuzzAlter(f *testing.F) {
 			entries = append(entries, a)
 		}
 		for _, e := range []*Enforcer{newEnforcer(), newKafka()} {
-			e.lookup = resolveHosts
+			e.lookup = fakeLookup
 			checkAlter(t, e, entries)
 		}
 	})
@@ -90,7 +90,7 @@ func checkAlter(t *testing.T, e *Enforcer, entries []Alteration) {
 	for _, r := range results {
 		if r.Err != nil {
 			if r.Err.Code != kafka.InvalidRequest && r.Err.Code != kafka.InvalidConfig || r.Err.Message == "" {
-				t.Errorf("refused with %v", r.Err)
+				t.Errorf("rejected with %v", r.Err)
 			}
 			continue
 		}
@@ -99,7 +99,7 @@ func checkAlter(t *testing.T, e *Enforcer, entries []Alteration) {
 		}
 		for key, v := range r.New {
 			if !(v > 0) || math.IsInf(v, 0) {
-				t.Errorf("%s=%g was taken", key, v)
+				t.Errorf("%s=%g was accepted", key, v)
 			}
 		}
 		entity := entityOf(r.Components)
@@ -111,7 +111,7 @@ func checkAlter(t *testing.T, e *Enforcer, entries []Alteration) {
 	}
 }
 
-// FuzzAddress: what is read as an address is written and read as the same one.
+// FuzzAddress checks that parsed addresses round-trip.
 func FuzzAddress(f *testing.F) {
 	for _, name := range []string{"1.2.3.4", "1.2.3", "[::1]", "fe80::1%1", "010.0.0.1", "16909060", "::ffff:1.2.3.4", "a.b", "1..", ""} {
 		f.Add(name)
@@ -122,21 +122,21 @@ func FuzzAddress(f *testing.F) {
 			return
 		}
 		if again, ok := parseAddress(a.String()); !ok || again != a || canonical(a) != a {
-			t.Errorf("%q is %v, that is %v", name, a, again)
+			t.Errorf("%q parses as %v, which parses as %v", name, a, again)
 		}
 		if isHost(name) {
-			t.Errorf("%q may be a host and is %v", name, a)
+			t.Errorf("%q is both a host name and the address %v", name, a)
 		}
 	})
 }
 
-// FuzzDescribe: a filter is refused with one of two codes, or finds entities
-// with values.
+// FuzzDescribe checks that a filter either fails with an expected code or returns
+// well-formed entries.
 func FuzzDescribe(f *testing.F) {
 	f.Add([]byte("\x00\x00\x01\x00"))
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		in := feed(raw)
+		in := fuzzInput(raw)
 		filter := Filter{Strict: in.byte()%2 == 1}
 		for len(in) > 0 && len(filter.Components) < 5 {
 			filter.Components = append(filter.Components, FilterComponent{

@@ -12,13 +12,12 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// newKafka is an Enforcer of the kafka model with Kafka's windows.
+// newKafka returns an Enforcer with the kafka model and default windows.
 func newKafka() *Enforcer {
 	return New(KafkaModel(DefaultWindows()), DefaultOptions(), zap.NewNop(), nil)
 }
 
-// parts are the components that a text names: "user=alice, client-id" is the
-// default client of alice.
+// parts parses an entity. "user=alice, client-id" is alice with the default client ID.
 func parts(text string) []Component {
 	var all []Component
 	for _, part := range strings.Split(text, ", ") {
@@ -32,13 +31,13 @@ func parts(text string) []Component {
 	return all
 }
 
-// give sets one key of an entity, or removes it when the value is 0.
-func give(t *testing.T, e *Enforcer, entity, key string, v float64) {
+// setQuota sets one key of an entity, or removes it if v is 0.
+func setQuota(t *testing.T, e *Enforcer, entity, key string, v float64) {
 	t.Helper()
-	giveAt(t, e, time.Now(), entity, key, v)
+	setQuotaAt(t, e, time.Now(), entity, key, v)
 }
 
-func giveAt(t *testing.T, e *Enforcer, now time.Time, entity, key string, v float64) {
+func setQuotaAt(t *testing.T, e *Enforcer, now time.Time, entity, key string, v float64) {
 	t.Helper()
 	op := set(key, v)
 	if v == 0 {
@@ -50,7 +49,7 @@ func giveAt(t *testing.T, e *Enforcer, now time.Time, entity, key string, v floa
 	}
 }
 
-// limitOf is the rate of the bucket that a client pays from; 0 is none.
+// limitOf returns the rate of the client's bucket, or 0 if it is unlimited.
 func limitOf(c *Client, k Kind) float64 {
 	b := c.bucket(k)
 	if b == nil || b.limit.Load().isUnlimited() {
@@ -59,13 +58,13 @@ func limitOf(c *Client, k Kind) float64 {
 	return b.limit.Load().rate
 }
 
-// allDescribed is everything that Describe shows, an entity a line.
+// allDescribed formats the result of Describe with one entity per line.
 func allDescribed(t *testing.T, e *Enforcer, f Filter) string {
 	t.Helper()
 	return strings.ReplaceAll(described(t, e, f), "; ", "\n")
 }
 
-// filter reads "user=alice, client-id default, ip any".
+// filter parses text such as "user=alice, client-id default, ip any".
 func filter(text string, strict bool) Filter {
 	f := Filter{Strict: strict}
 	if text == "" {
@@ -85,7 +84,7 @@ func filter(text string, strict bool) Filter {
 	return f
 }
 
-// codes are the codes of results, in order.
+// codes returns the error codes of results, separated by spaces.
 func codes(results []Result) string {
 	var all []string
 	for _, r := range results {

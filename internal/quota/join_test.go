@@ -11,9 +11,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// debtor is alice with a limit of 1000 B/s, owing what is charged above the
-// burst.
-func debtor(charged int) (*Enforcer, time.Time) {
+// chargedEnforcer limits alice to 1000 B/s and charges her the given bytes.
+func chargedEnforcer(charged int) (*Enforcer, time.Time) {
 	e := newEnforcer()
 	e.SetBase(map[string]Limits{"alice": {kafka.ProducerByteRate: 1000, kafka.ConsumerByteRate: 1000}})
 	now := e.clock.start.Add(time.Minute)
@@ -22,16 +21,16 @@ func debtor(charged int) (*Enforcer, time.Time) {
 }
 
 func TestJoin(t *testing.T) {
-	t.Run("nobody waits without a debt", func(t *testing.T) {
-		e, now := debtor(1000)
+	t.Run("no wait without debt", func(t *testing.T) {
+		e, now := chargedEnforcer(1000)
 		for range 10 * maxJoin {
 			if m := e.Client("alice", "").Join(Produce, 0, now); m != nil {
 				t.Fatalf("muted for %v", m.Remaining(now))
 			}
 		}
 	})
-	t.Run("some may join a debt, the next ones wait for it", func(t *testing.T) {
-		e, now := debtor(5000)
+	t.Run("connections beyond maxJoin wait for the debt", func(t *testing.T) {
+		e, now := chargedEnforcer(5000)
 		for range maxJoin {
 			if m := e.Client("alice", "").Join(Produce, 0, now); m != nil {
 				t.Fatalf("muted for %v", m.Remaining(now))
@@ -41,9 +40,9 @@ func TestJoin(t *testing.T) {
 		if m == nil || m.Remaining(now.Add(time.Second)) != 3*time.Second {
 			t.Fatalf("got %v, want a mute of 3s", m)
 		}
-		e.Client("alice", "").Charge(Produce, 9000, now.Add(2*time.Second)) // of somebody else
+		e.Client("alice", "").Charge(Produce, 9000, now.Add(2*time.Second)) // from another connection
 		if left := m.Remaining(now.Add(4 * time.Second)); left > 0 {
-			t.Errorf("muted for %v more: who waited is kept waiting by those who go on", left)
+			t.Errorf("a later charge extended the hold by %v", left)
 		}
 		m.Done()
 		later := now.Add(time.Minute)
@@ -53,20 +52,19 @@ func TestJoin(t *testing.T) {
 			t.Errorf("muted for %v by an older debt", m.Remaining(later))
 		}
 	})
-	t.Run("directions and users are apart", func(t *testing.T) {
-		e, now := debtor(5000)
+	t.Run("kinds and users are independent", func(t *testing.T) {
+		e, now := chargedEnforcer(5000)
 		for range 2 * maxJoin {
 			if e.Client("alice", "").Join(Fetch, 0, now) != nil || e.Client("bob", "").Join(Produce, 0, now) != nil {
-				t.Fatal("muted by somebody else's debt")
+				t.Fatal("muted by the debt of another bucket")
 			}
 		}
 	})
 }
 
-// A client that comes back for every request gets the rate, and no more.
-func TestComingBackForEveryRequest(t *testing.T) {
+func TestReconnectingDoesNotEvadeQuota(t *testing.T) {
 	const size = 900
-	e, begin := debtor(0)
+	e, begin := chargedEnforcer(0)
 	now, charged := begin, 0
 	for now.Sub(begin) < 10*time.Minute {
 		c := e.Client("alice", "")

@@ -16,43 +16,43 @@ import (
 	"kaasd/internal/kafka"
 )
 
-func TestKafkaRefusals(t *testing.T) {
+func TestKafkaAlterRejectsInvalidEntries(t *testing.T) {
 	empty := ""
 	const producer, connection = kafka.ProducerByteRate, kafka.ConnectionCreationRate
 	for _, c := range []struct {
 		name       string
 		components []Component
 		ops        []Op
-		says       string
+		wantErr    string
 	}{
-		{"V1 set twice", user("u"), []Op{set(producer, 1), set(producer, 2)}, "duplicate quota key"},
-		{"V1, T11 set and removed", user("u"), []Op{set(producer, 1), remove(producer)}, "duplicate quota key"},
-		{"V1 unknown, removed twice", user("u"), []Op{remove("bogus"), remove("bogus")}, "duplicate quota key bogus"},
-		{"V3 no components", nil, nil, "needs a component"},
-		{"V4 unknown type", parts("group=g"), nil, `unhandled entity type "group"`},
-		{"V4 beside a known one", parts("user=a, group=g"), nil, `unhandled entity type "group"`},
-		{"V4 capitals", parts("IP=1.2.3.4"), nil, `unhandled entity type "IP"`},
-		{"V4 empty type", []Component{{}}, nil, `unhandled entity type ""`},
-		{"V5, T14 empty name", []Component{{Type: "client-id", Name: &empty}}, nil, "empty client-id unsupported"},
-		{"V5 empty ip", []Component{{Type: "ip", Name: &empty}}, nil, "empty ip unsupported"},
-		{"V6 ip and user", parts("ip=1.2.3.4, user=u"), []Op{set(connection, 1)}, "Invalid quota entity combination"},
-		{"V6 defaults", parts("ip, client-id"), nil, "Invalid quota entity combination"},
-		{"V7 bad ip", parts("ip=not-an-ip!"), []Op{set(connection, 1)}, `"not-an-ip!" is not a valid IP or resolvable host`},
-		{"V7 before the key", parts("ip=not a host"), []Op{set(producer, 1)}, "is not a valid IP or resolvable host"},
-		{"V8, T7 unknown key", user("u"), []Op{set("bogus", 1)}, `unknown quota key "bogus"`},
-		{"V8 scram mechanism", user("u"), []Op{set("SCRAM-SHA-256", 1)}, "SCRAM-SHA-256"},
-		{"V8, A16 ip key on a user", user("u"), []Op{set(connection, 5)}, `quota key "connection_creation_rate" applies only to IP addresses; valid keys for users and client IDs: producer_byte_rate, `},
-		{"V8, A16 user key on an ip", parts("ip=1.2.3.4"), []Op{set(producer, 5)}, `quota key "producer_byte_rate" applies only to users and client IDs; valid keys for IP addresses: connection_creation_rate`},
-		{"V8 before the value", user("u"), []Op{set("bogus", -1)}, "bogus"},
-		{"A12 good beside bad", user("u"), []Op{set(producer, 5), set("bogus", 1)}, "bogus"},
-		{"V9", parts("user, client-id"), []Op{set(producer, 0)}, "above zero"},
+		{"set twice", user("u"), []Op{set(producer, 1), set(producer, 2)}, "duplicate quota key"},
+		{"set and removed", user("u"), []Op{set(producer, 1), remove(producer)}, "duplicate quota key"},
+		{"unknown, removed twice", user("u"), []Op{remove("bogus"), remove("bogus")}, "duplicate quota key bogus"},
+		{"no components", nil, nil, "needs a component"},
+		{"unknown type", parts("group=g"), nil, `unhandled entity type "group"`},
+		{"unknown type with a known one", parts("user=a, group=g"), nil, `unhandled entity type "group"`},
+		{"capitals", parts("IP=1.2.3.4"), nil, `unhandled entity type "IP"`},
+		{"empty type", []Component{{}}, nil, `unhandled entity type ""`},
+		{"empty name", []Component{{Type: "client-id", Name: &empty}}, nil, "empty client-id unsupported"},
+		{"empty ip", []Component{{Type: "ip", Name: &empty}}, nil, "empty ip unsupported"},
+		{"ip and user", parts("ip=1.2.3.4, user=u"), []Op{set(connection, 1)}, "Invalid quota entity combination"},
+		{"defaults", parts("ip, client-id"), nil, "Invalid quota entity combination"},
+		{"bad ip", parts("ip=not-an-ip!"), []Op{set(connection, 1)}, `"not-an-ip!" is not a valid IP or resolvable host`},
+		{"bad ip before bad key", parts("ip=not a host"), []Op{set(producer, 1)}, "is not a valid IP or resolvable host"},
+		{"unknown key", user("u"), []Op{set("bogus", 1)}, `unknown quota key "bogus"`},
+		{"scram mechanism", user("u"), []Op{set("SCRAM-SHA-256", 1)}, "SCRAM-SHA-256"},
+		{"ip key on a user", user("u"), []Op{set(connection, 5)}, `quota key "connection_creation_rate" applies only to IP addresses; valid keys for users and client IDs: producer_byte_rate, `},
+		{"user key on an ip", parts("ip=1.2.3.4"), []Op{set(producer, 5)}, `quota key "producer_byte_rate" applies only to users and client IDs; valid keys for IP addresses: connection_creation_rate`},
+		{"bad key before bad value", user("u"), []Op{set("bogus", -1)}, "bogus"},
+		{"valid and invalid operation", user("u"), []Op{set(producer, 5), set("bogus", 1)}, "bogus"},
+		{"zero value", parts("user, client-id"), []Op{set(producer, 0)}, "above zero"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			e := newKafka()
 			for _, validateOnly := range []bool{true, false} {
 				r := e.Alter(context.Background(), time.Now(), []Alteration{{c.components, c.ops}}, validateOnly)[0]
-				if code(r.Err) != kafka.InvalidRequest || !strings.Contains(r.Err.Message, c.says) {
-					t.Errorf("got %v, want 42 with %q", r.Err, c.says)
+				if code(r.Err) != kafka.InvalidRequest || !strings.Contains(r.Err.Message, c.wantErr) {
+					t.Errorf("got %v, want 42 with %q", r.Err, c.wantErr)
 				}
 				if diff := cmp.Diff(c.components, r.Components); diff != "" && len(c.components) > 0 {
 					t.Errorf("echo (-want +got):\n%s", diff)
@@ -65,12 +65,11 @@ func TestKafkaRefusals(t *testing.T) {
 	}
 }
 
-// TestKafkaValues is the matrix of values by key.
 func TestKafkaValues(t *testing.T) {
 	const above, fraction, large, finite, one = "above zero", "fraction", "too large", "finite", "at least one"
 	for _, c := range []struct {
 		value                  float64
-		bytes, rate, connected string // "" is good
+		bytes, rate, connected string // part of the expected error; "" if valid
 	}{
 		{1, "", "", ""}, {1000, "", "", ""},
 		{0, above, above, above}, {math.Copysign(0, -1), above, above, above}, {-1, above, above, above},
@@ -81,7 +80,7 @@ func TestKafkaValues(t *testing.T) {
 		{math.Nextafter(1<<63, math.Inf(1)), large, "", large}, {1e300, large, "", large},
 		{math.NaN(), finite, finite, finite}, {math.Inf(1), finite, finite, finite}, {math.Inf(-1), finite, finite, finite},
 	} {
-		for key, says := range map[string]string{
+		for key, wantErr := range map[string]string{
 			kafka.ProducerByteRate: c.bytes, kafka.ConsumerByteRate: c.bytes,
 			kafka.RequestPercentage: c.rate, kafka.ControllerMutationRate: c.rate, kafka.ConnectionCreationRate: c.connected,
 		} {
@@ -91,12 +90,12 @@ func TestKafkaValues(t *testing.T) {
 					entity = "ip=1.2.3.4"
 				}
 				r := alter(e, parts(entity), set(key, c.value))
-				if says == "" {
+				if wantErr == "" {
 					if r.Err != nil || r.New[key] != c.value {
 						t.Errorf("got %v, stored %g", r.Err, r.New[key])
 					}
-				} else if code(r.Err) != kafka.InvalidRequest || !strings.Contains(r.Err.Message, says) || !strings.Contains(r.Err.Message, key) {
-					t.Errorf("got %v, want 42 with %q", r.Err, says)
+				} else if code(r.Err) != kafka.InvalidRequest || !strings.Contains(r.Err.Message, wantErr) || !strings.Contains(r.Err.Message, key) {
+					t.Errorf("got %v, want 42 with %q", r.Err, wantErr)
 				}
 			})
 		}
@@ -109,7 +108,6 @@ func TestKafkaValues(t *testing.T) {
 	}
 }
 
-// TestKafkaSequence is A1 to A9, the life of one pair.
 func TestKafkaSequence(t *testing.T) {
 	e := newKafka()
 	const pair = "user=user with spaces, client-id=<default>"
@@ -123,7 +121,7 @@ func TestKafkaSequence(t *testing.T) {
 		{[]Op{set(producer, 15000)}, "consumer_byte_rate=20000 producer_byte_rate=15000"},
 		{[]Op{remove(producer)}, "consumer_byte_rate=20000"},
 		{[]Op{remove(request)}, "consumer_byte_rate=20000"},
-		{[]Op{remove("bogus")}, "consumer_byte_rate=20000"}, // A13, T7
+		{[]Op{remove("bogus")}, "consumer_byte_rate=20000"},
 		{[]Op{remove(kafka.ConnectionCreationRate)}, "consumer_byte_rate=20000"},
 		{[]Op{set(producer, 5000)}, "consumer_byte_rate=20000 producer_byte_rate=5000"},
 		{[]Op{set(producer, 20000), remove(consumer), set(request, 12.3)}, "producer_byte_rate=20000 request_percentage=12.3"},
@@ -154,13 +152,12 @@ func TestKafkaSequence(t *testing.T) {
 		}
 	}
 	alter(e, parts(pair), remove(producer), remove(request))
-	if got := allDescribed(t, e, Filter{}); got != "" || len(e.withSettings()) != 0 {
+	if got := allDescribed(t, e, Filter{}); got != "" || len(e.configuredEntities()) != 0 {
 		t.Errorf("left over: %q", got)
 	}
 }
 
-// withSettings are the entities that have an account with a setting.
-func (e *Enforcer) withSettings() (all []kafka.Entity) {
+func (e *Enforcer) configuredEntities() (all []kafka.Entity) {
 	for _, a := range e.accounts.all {
 		if a.configured {
 			all = append(all, a.owner)
@@ -169,9 +166,9 @@ func (e *Enforcer) withSettings() (all []kafka.Entity) {
 	return all
 }
 
-// TestKafkaEntries holds T12, A11, A14, A15 and the recorded story of components
-// of one type: one result for each distinct entity.
-func TestKafkaEntries(t *testing.T) {
+// As in Kafka, component order does not matter and the last name of a repeated type
+// wins.
+func TestKafkaOneResultPerEntity(t *testing.T) {
 	e, producer := newKafka(), kafka.ProducerByteRate
 	results := e.Alter(context.Background(), time.Now(), []Alteration{
 		{parts("user=a"), []Op{set(producer, 1)}},
@@ -204,12 +201,11 @@ func TestKafkaEntries(t *testing.T) {
 		t.Errorf("stored\n%s\nwant\n%s", got, stored)
 	}
 	if got := allDescribed(t, e, filter("user default, client-id=c", true)); got != `user-default, client-id "c": producer_byte_rate=3` {
-		t.Errorf("A14: %q", got)
+		t.Errorf("strict filter: got %q", got)
 	}
 }
 
-// TestEntityOfManyComponents: as many as a request has room for are judged in one
-// pass; in pairs they would take an hour, and this test would not end.
+// A quadratic duplicate check would take an hour here and time out.
 func TestEntityOfManyComponents(t *testing.T) {
 	all := make([]Component, 1<<20)
 	for i := range all {
@@ -221,9 +217,8 @@ func TestEntityOfManyComponents(t *testing.T) {
 	}
 }
 
-// TestKafkaChanges counts what a request changes: what it leaves as it is does
-// not count (as recorded of Kafka), and 10,000 are the most.
-func TestKafkaChanges(t *testing.T) {
+// As in Kafka, unchanged values do not count toward the limit of 10,000.
+func TestKafkaChangeLimit(t *testing.T) {
 	entries := func(n int) (all []Alteration) {
 		for i := range n {
 			all = append(all, Alteration{user(fmt.Sprint("u", i)), []Op{set(kafka.ProducerByteRate, 1), set(kafka.ControllerMutationRate, 2), remove("bogus")}})
@@ -250,8 +245,8 @@ func TestKafkaChanges(t *testing.T) {
 	}
 }
 
-// TestBaseAndOverride: a value set by Alter stands before the file's, key by
-// key, and what the file gives alone cannot be removed.
+// In the kafka model an override hides base quotas key by key, and base quotas cannot be
+// removed.
 func TestBaseAndOverride(t *testing.T) {
 	e, producer, consumer := newKafka(), kafka.ProducerByteRate, kafka.ConsumerByteRate
 	e.SetBase(map[string]Limits{"alice": {producer: 100, consumer: 200}})
@@ -269,26 +264,25 @@ func TestBaseAndOverride(t *testing.T) {
 	}
 	c := e.Client("alice", "")
 	if limitOf(c, Produce) != 150 || limitOf(c, Fetch) != 200 {
-		t.Errorf("in force: %g and %g", limitOf(c, Produce), limitOf(c, Fetch))
+		t.Errorf("unexpected limits: produce %g, fetch %g", limitOf(c, Produce), limitOf(c, Fetch))
 	}
 	if changed, hidden := e.SetBase(map[string]Limits{"alice": {producer: 101, consumer: 201}, "bob": {consumer: 1}}); changed != 2 || hidden != 1 {
 		t.Errorf("changed %d, hidden %d, want 2, 1", changed, hidden)
 	}
 	if limitOf(c, Produce) != 150 || limitOf(c, Fetch) != 201 {
-		t.Errorf("in force: %g and %g", limitOf(c, Produce), limitOf(c, Fetch))
+		t.Errorf("unexpected limits: produce %g, fetch %g", limitOf(c, Produce), limitOf(c, Fetch))
 	}
 	alter(e, user("alice"), remove(producer))
 	if limitOf(c, Produce) != 101 {
-		t.Errorf("the file does not show again: %g", limitOf(c, Produce))
+		t.Errorf("limit = %g, want the base quota of 101", limitOf(c, Produce))
 	}
-	e.SetBase(nil) // O-a06: a user that leaves the file keeps what the API has set
+	e.SetBase(nil) // overrides survive the user's removal from the file
 	if got := allDescribed(t, e, Filter{}); got != `user "alice": request_percentage=5` || limitOf(c, Produce) != 0 || limitOf(c, Request) != 5*percent {
 		t.Errorf("got %q", got)
 	}
 }
 
-// TestUserModelWarnsOnce: an alteration that will be gone is said to be.
-func TestUserModelWarnsOnce(t *testing.T) {
+func TestUserModelWarnsOnceAboutPersistence(t *testing.T) {
 	core, logged := observer.New(zap.WarnLevel)
 	e := New(UserModel(), DefaultOptions(), zap.New(core), nil)
 	alter(e, user("u"), remove(kafka.ProducerByteRate))

@@ -12,9 +12,9 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// settled is an Enforcer with n settings of that entity, a number in place of
-// the verb.
-func settled(n int, entity string) *Enforcer {
+// enforcerWith returns an Enforcer with n quotas. entity is a format string that takes
+// the index.
+func enforcerWith(n int, entity string) *Enforcer {
 	e := newKafka()
 	var settings []Setting
 	for i := range n {
@@ -27,13 +27,13 @@ func settled(n int, entity string) *Enforcer {
 	return e
 }
 
-// BenchmarkLookup finds the buckets of one client among 100,000 entities and
-// charges one, by the level that decides.
+// BenchmarkLookup finds and charges a client's bucket among 100,000 entities, at
+// different levels.
 func BenchmarkLookup(b *testing.B) {
 	const n = 100_000
 	for name, entity := range map[string]string{"user": "user=user-%d", "pair": "user=user-%d, client-id=c", "client": "client-id=user-%d"} {
 		b.Run(name, func(b *testing.B) {
-			e := settled(n, entity)
+			e := enforcerWith(n, entity)
 			names := make([]string, n)
 			for i := range names {
 				names[i] = fmt.Sprintf("user-%d", i)
@@ -58,7 +58,7 @@ func BenchmarkLookup(b *testing.B) {
 
 // BenchmarkDescribe lists 10,000 entities.
 func BenchmarkDescribe(b *testing.B) {
-	e := settled(10_000, "user=user-%d, client-id=c")
+	e := enforcerWith(10_000, "user=user-%d, client-id=c")
 	for b.Loop() {
 		if all, err := e.Describe(Filter{}); err != nil || len(all) != 10_000 {
 			b.Fatal(len(all), err)
@@ -66,19 +66,18 @@ func BenchmarkDescribe(b *testing.B) {
 	}
 }
 
-// BenchmarkRestore puts 10,000 entities in force.
+// BenchmarkRestore loads 10,000 stored quotas.
 func BenchmarkRestore(b *testing.B) {
 	for b.Loop() {
-		settled(10_000, "user=user-%d")
+		enforcerWith(10_000, "user=user-%d")
 	}
 }
 
-// BenchmarkAlter changes one user, and the default user, of 1,000 muted
-// connections among 100,000 accounts.
+// BenchmarkAlter changes a quota with 100,000 accounts and 1,000 muted connections.
 func BenchmarkAlter(b *testing.B) {
 	for _, entity := range []string{"user=u7", "user", "user=u7, client-id=3"} {
 		b.Run(entity, func(b *testing.B) {
-			e := settled(100_000, "user=user-%d")
+			e := enforcerWith(100_000, "user=user-%d")
 			now := time.Now()
 			for _, at := range []string{"user", "user, client-id"} {
 				e.Alter(context.Background(), now, []Alteration{{parts(at), []Op{set(kafka.ProducerByteRate, 10)}}}, false)
@@ -96,8 +95,8 @@ func BenchmarkAlter(b *testing.B) {
 	}
 }
 
-// BenchmarkAlterAmongClients changes a user of whom nobody is there, among 100,000
-// client ids of which 1,000 are muted: a setting of a user may take clients from any.
+// BenchmarkAlterAmongClients changes an unconnected user among 100,000 client IDs, 1,000
+// of them muted. A user quota could affect any of them.
 func BenchmarkAlterAmongClients(b *testing.B) {
 	e := newKafka()
 	now := time.Now()
@@ -118,11 +117,11 @@ func BenchmarkAlterAmongClients(b *testing.B) {
 	}
 }
 
-// BenchmarkScrape collects 500 entities with series, and 100,000 without.
+// BenchmarkScrape gathers metrics with and without more entities than series.
 func BenchmarkScrape(b *testing.B) {
 	for _, n := range []int{500, 100_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
-			e, reg := watchedKafka(DefaultOptions())
+			e, reg := newKafkaWithMetrics(DefaultOptions())
 			var settings []Setting
 			for i := range n {
 				settings = append(settings, Setting{Entity: kafka.UserEntity(fmt.Sprint("user-", i)),
@@ -138,7 +137,7 @@ func BenchmarkScrape(b *testing.B) {
 	}
 }
 
-// BenchmarkAccount is the memory of an entity with two limits.
+// BenchmarkAccount reports the memory of an entity with two quotas.
 func BenchmarkAccount(b *testing.B) {
 	const n = 100_000
 	var before, after runtime.MemStats

@@ -11,18 +11,17 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// thirteen are the entities of Kafka's own describe tests, E1 to E13.
-var thirteen = []string{
+// describeEntities are the entities of Kafka's describe tests.
+var describeEntities = []string{
 	"user=user-1, client-id=client-id-1", "user=user-2, client-id=client-id-1", "user=user-3, client-id=client-id-2",
 	"user, client-id=client-id-1", "user=user-1, client-id", "user=user-3, client-id",
 	"user=user-1", "user=user-2", "user=user-3", "user", "client-id=client-id-2", "ip=1.2.3.4", "ip=2.3.4.5",
 }
 
-// TestDescribeTable holds T1, T2, O-a02 and O-a10 with Kafka's table.
 func TestDescribeTable(t *testing.T) {
 	e := newKafka()
 	var entries []Alteration
-	for i, entity := range thirteen {
+	for i, entity := range describeEntities {
 		op := set(kafka.RequestPercentage, 50.50+1.01*float64(i))
 		if strings.HasPrefix(entity, "ip") {
 			op = set(kafka.ConnectionCreationRate, float64(10*(i-10)))
@@ -36,7 +35,7 @@ func TestDescribeTable(t *testing.T) {
 	type row struct {
 		filter string
 		strict bool
-		want   string // numbers of the entities
+		want   string // 1-based indexes into describeEntities
 	}
 	table := []row{
 		{"user=user-1", false, "1 5 7"},
@@ -76,7 +75,7 @@ func TestDescribeTable(t *testing.T) {
 		{"user=", true, ""},
 		{"user=USER-1", false, ""},
 	}
-	for i, entity := range thirteen {
+	for i, entity := range describeEntities {
 		exact := entity
 		for _, kind := range []string{"user", "client-id"} {
 			exact = strings.ReplaceAll(exact+",", kind+",", kind+" default,")
@@ -95,7 +94,7 @@ func TestDescribeTable(t *testing.T) {
 				found[formatComponents(entry.Components)] = true
 			}
 			var got []string
-			for i, entity := range thirteen {
+			for i, entity := range describeEntities {
 				if found[formatComponents(parts(entity))] {
 					got = append(got, fmt.Sprint(i+1))
 				}
@@ -107,7 +106,7 @@ func TestDescribeTable(t *testing.T) {
 	}
 }
 
-// TestDescribeOrder: the answer does not depend on how settings came about.
+// The order does not depend on the order in which quotas were set.
 func TestDescribeOrder(t *testing.T) {
 	order := []string{
 		"user=a", "user=a, client-id=x", "user=a, client-id=y", "user=b", "client-id=x", "client-id=y",
@@ -115,13 +114,13 @@ func TestDescribeOrder(t *testing.T) {
 	}
 	for seed := range uint64(10) {
 		e := newKafka()
-		e.lookup = resolveHosts
+		e.lookup = fakeLookup
 		for _, i := range rand.New(rand.NewPCG(seed, 0)).Perm(len(order)) {
 			key := kafka.ProducerByteRate
 			if strings.HasPrefix(order[i], "ip") {
 				key = kafka.ConnectionCreationRate
 			}
-			give(t, e, order[i], key, 1)
+			setQuota(t, e, order[i], key, 1)
 		}
 		entries, err := e.Describe(Filter{})
 		if err != nil {
@@ -135,12 +134,11 @@ func TestDescribeOrder(t *testing.T) {
 	}
 }
 
-// TestKafkaFilters: the faults of a filter under the kafka model.
-func TestKafkaFilters(t *testing.T) {
+func TestKafkaMalformedFilters(t *testing.T) {
 	for text, want := range map[string]string{
 		"ip any, user any":                "42 Invalid entity filter component combination",
 		"client-id=c, ip=1.2.3.4":         "42 Invalid entity filter component combination",
-		"ip any, group any":               `35 custom entity type "group"`, // T3
+		"ip any, group any":               `35 custom entity type "group"`,
 		"ip any, ip any":                  "42 the filter names entity type ip twice",
 		"user any, client-id any, ip any": "42 Invalid entity filter component combination",
 	} {

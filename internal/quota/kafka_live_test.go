@@ -12,8 +12,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// TestKafkaMutes holds O-a01 and T31 for what settings of other entities do to a
-// connection of u with c that is muted for 10 s by the default user's 1000 B/s.
+// User u with client ID c is muted for 10 s by the default user quota. Each case then
+// changes one entity.
 func TestKafkaMutes(t *testing.T) {
 	for _, c := range []struct {
 		name, entity string
@@ -23,28 +23,28 @@ func TestKafkaMutes(t *testing.T) {
 		{"the default is removed", "user", 0, 2 * time.Second},
 		{"the default is raised", "user", 4000, 4 * time.Second},
 		{"the default is lowered", "user", 10, 10 * time.Second},
-		{"a setting of its own is higher", "user=u", 8000, 3 * time.Second},
-		{"all pairs have a default of their own", "user, client-id", 10, 2 * time.Second},
-		{"the user's clients have a default of their own", "user=u, client-id", 10, 2 * time.Second},
-		{"its pair has a setting, its bucket stays that of others", "user=u, client-id=c", 1e9, 2 * time.Second},
-		{"another client id of the user has one", "user=u, client-id=d", 1e9, 10 * time.Second},
-		{"its client id has one for every user", "user, client-id=c", 10, 2 * time.Second},
-		{"another client id has one for every user", "user, client-id=d", 10, 10 * time.Second},
+		{"the user gets a higher quota", "user=u", 8000, 3 * time.Second},
+		{"a default for all pairs is set", "user, client-id", 10, 2 * time.Second},
+		{"a default for the user's clients is set", "user=u, client-id", 10, 2 * time.Second},
+		{"the pair gets its own bucket", "user=u, client-id=c", 1e9, 2 * time.Second},
+		{"another client ID of the user gets a quota", "user=u, client-id=d", 1e9, 10 * time.Second},
+		{"the default user gets a quota for this client ID", "user, client-id=c", 10, 2 * time.Second},
+		{"the default user gets a quota for another client ID", "user, client-id=d", 10, 10 * time.Second},
 		{"a lower level", "client-id=c", 1e9, 10 * time.Second},
 		{"another user", "user=v", 1e9, 10 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				e := newKafka()
-				give(t, e, "user", kafka.ProducerByteRate, 1000)
+				setQuota(t, e, "user", kafka.ProducerByteRate, 1000)
 				begin := time.Now()
 				client := e.Client("u", "c")
 				m := client.Mute(client.Charge(Produce, 20_000, begin))
 				go func() {
 					<-time.After(2 * time.Second)
-					give(t, e, c.entity, kafka.ProducerByteRate, c.v)
+					setQuota(t, e, c.entity, kafka.ProducerByteRate, c.v)
 				}()
-				wait(m)
+				awaitMute(t.Context(), m)
 				if got := time.Since(begin); got < c.want || got > c.want+time.Microsecond {
 					t.Errorf("muted for %v, want %v", got, c.want)
 				}
@@ -54,8 +54,8 @@ func TestKafkaMutes(t *testing.T) {
 	}
 }
 
-// TestKafkaMutesOfAClientID: of those who share the bucket of a client id only they
-// are served early whom a change takes elsewhere.
+// Among the users of a shared client ID bucket, only those that move to another bucket
+// are unmuted early.
 func TestKafkaMutesOfAClientID(t *testing.T) {
 	for entity, early := range map[string]bool{
 		"user=u": true, "user=u, client-id": true, "user=u, client-id=c": true,
@@ -63,14 +63,14 @@ func TestKafkaMutesOfAClientID(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			e := newKafka()
-			give(t, e, "client-id=c", kafka.ProducerByteRate, 1000)
-			give(t, e, "client-id=c", kafka.RequestPercentage, 1)
+			setQuota(t, e, "client-id=c", kafka.ProducerByteRate, 1000)
+			setQuota(t, e, "client-id=c", kafka.RequestPercentage, 1)
 			begin := time.Now()
 			muted := func(user string, charge func(*Client) Throttle, want time.Duration) {
 				client := e.Client(user, "c")
 				m := client.Mute(charge(client))
 				go func() {
-					wait(m)
+					awaitMute(t.Context(), m)
 					if got := time.Since(begin); got < want || got > want+time.Microsecond {
 						t.Errorf("%s is set: %s is muted for %v, want %v", entity, user, got, want)
 					}
@@ -84,29 +84,29 @@ func TestKafkaMutesOfAClientID(t *testing.T) {
 			muted("v", func(c *Client) Throttle { return c.Charge(Produce, 1, begin) }, 20*time.Second+ms)
 			muted("u", func(c *Client) Throttle { return c.Work(time.Second, begin) }, time.Second) // another key
 			<-time.After(500 * ms)
-			give(t, e, entity, kafka.ProducerByteRate, 1e9)
+			setQuota(t, e, entity, kafka.ProducerByteRate, 1e9)
 			<-time.After(30 * time.Second)
 		})
 	}
 }
 
-// TestWorkMute: a mute for work ends with its window, earlier only when the
-// whole debt of 11 s is shorter than that.
+// A request quota mutes for one window. A raise shortens that only if the whole 11 s
+// debt then takes less.
 func TestWorkMute(t *testing.T) {
 	for percents, want := range map[float64]time.Duration{
-		50: time.Second, 10: time.Second, 500: time.Second, 5000: 308 * ms /* 10.8 s by a hundred */, 0: 200 * ms,
+		50: time.Second, 10: time.Second, 500: time.Second, 5000: 308 * ms /* 200 ms + 10.8 s / 100 */, 0: 200 * ms,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			e := newKafka()
-			give(t, e, "user", kafka.RequestPercentage, 50)
+			setQuota(t, e, "user", kafka.RequestPercentage, 50)
 			begin := time.Now()
 			client := e.Client("u", "c")
 			m := client.Mute(client.Work(time.Minute, begin))
 			go func() {
 				<-time.After(200 * ms)
-				give(t, e, "user", kafka.RequestPercentage, percents)
+				setQuota(t, e, "user", kafka.RequestPercentage, percents)
 			}()
-			wait(m)
+			awaitMute(t.Context(), m)
 			if got := time.Since(begin); got < want || got > want+time.Microsecond {
 				t.Errorf("%g percent: muted for %v, want %v", percents, got, want)
 			}
@@ -115,21 +115,19 @@ func TestWorkMute(t *testing.T) {
 	}
 }
 
-// TestThousandMuted: an alteration is in force on a thousand muted connections
-// when it returns; with it they all wake.
-func TestThousandMuted(t *testing.T) {
+func TestRemovalWakesAllMutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newKafka()
-		give(t, e, "user", kafka.ProducerByteRate, 10)
+		setQuota(t, e, "user", kafka.ProducerByteRate, 10)
 		begin := time.Now()
 		var all sync.WaitGroup
 		for i := range 1000 {
 			client := e.Client(fmt.Sprint("u", i%100), fmt.Sprint(i))
 			m := client.Mute(client.Charge(Produce, 10_000, begin))
-			all.Go(func() { wait(m) })
+			all.Go(func() { awaitMute(t.Context(), m) })
 		}
 		<-time.After(time.Second)
-		give(t, e, "user", kafka.ProducerByteRate, 0)
+		setQuota(t, e, "user", kafka.ProducerByteRate, 0)
 		all.Wait()
 		if got := time.Since(begin); got != time.Second {
 			t.Errorf("the last one woke after %v", got)
@@ -140,10 +138,10 @@ func TestThousandMuted(t *testing.T) {
 	})
 }
 
-// TestEverythingTogether is for the race detector: all calls at once. In the
-// end every client has the limit of the reference.
-func TestEverythingTogether(t *testing.T) {
-	e, reg := watchedKafka(withMaxEntities(5))
+// Runs all operations concurrently for the race detector, then compares the limits with
+// the reference model.
+func TestConcurrentOperations(t *testing.T) {
+	e, reg := newKafkaWithMetrics(withMaxEntities(5))
 	newFakeStore(e)
 	ref := &reference{map[kafka.Entity]Limits{}, map[kafka.Entity]Limits{}}
 	now := time.Now().Add(time.Minute)

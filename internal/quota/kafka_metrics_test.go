@@ -16,15 +16,14 @@ import (
 	"kaasd/internal/kafka"
 )
 
-func watchedKafka(o Options) (*Enforcer, *prometheus.Registry) {
+func newKafkaWithMetrics(o Options) (*Enforcer, *prometheus.Registry) {
 	reg := prometheus.NewPedanticRegistry()
 	return New(KafkaModel(DefaultWindows()), o, zap.NewNop(), reg), reg
 }
 
-// TestKafkaMetricsFromTheStart: everything that has fixed labels is there with
-// 0, for what the model enforces and nothing else.
+// Series with fixed labels start at 0, and exist only for enforced quotas.
 func TestKafkaMetricsFromTheStart(t *testing.T) {
-	_, reg := watchedKafka(DefaultOptions())
+	_, reg := newKafkaWithMetrics(DefaultOptions())
 	var want strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&want, format+" 0\n", args...) }
 	clients := []string{"user+client-id", "user+client-default", "user", "user-default+client-id",
@@ -55,10 +54,8 @@ func TestKafkaMetricsFromTheStart(t *testing.T) {
 	checkSeries(t, scrape(t, reg), want.String())
 }
 
-// TestKafkaMetrics: what each kind counts, and O-e08: who is throttled, by
-// which quota, and for how long.
 func TestKafkaMetrics(t *testing.T) {
-	e, reg := watchedKafka(DefaultOptions())
+	e, reg := newKafkaWithMetrics(DefaultOptions())
 	now := e.clock.start
 	for _, s := range []struct {
 		entity, key string
@@ -68,7 +65,7 @@ func TestKafkaMetrics(t *testing.T) {
 		{"user=alice, client-id=c", kafka.ConsumerByteRate, 500}, {"user", kafka.ControllerMutationRate, 2.5},
 		{"client-id=c", kafka.ProducerByteRate, 100}, {"ip", kafka.ConnectionCreationRate, 1},
 	} {
-		giveAt(t, e, now, s.entity, s.key, s.v)
+		setQuotaAt(t, e, now, s.entity, s.key, s.v)
 	}
 	a := e.Client("alice", "c")
 	a.Mute(a.Charge(Produce, 12_000, now))
@@ -76,8 +73,8 @@ func TestKafkaMetrics(t *testing.T) {
 	a.Mute(a.Work(5500*ms, now)).Done()
 	e.ExemptWork(250 * ms)
 	a.Mutate(30, true, now)
-	refusal, _ := a.Mutate(1, true, now)
-	a.Mute(refusal).Done()
+	rejection, _ := a.Mutate(1, true, now)
+	a.Mute(rejection).Done()
 	e.Client("bob", "c").Charge(Produce, 10, now)
 	e.Client("bob", "d").Charge(Fetch, 10, now)
 	for range 12 {
@@ -115,7 +112,7 @@ func TestKafkaMetrics(t *testing.T) {
 		`kafka_server_fetch_throttle_time{client_id="c",user="alice"}`:                            0,
 	} {
 		if v, exists := got[name]; !exists || v != want {
-			t.Errorf("%s is %g (there: %v), want %g", name, v, exists, want)
+			t.Errorf("%s = %g (present: %v), want %g", name, v, exists, want)
 		}
 	}
 	for name := range got {
@@ -125,10 +122,9 @@ func TestKafkaMetrics(t *testing.T) {
 	}
 }
 
-// TestLevelsStayExact: when the level of a bucket changes, what was decided
-// before stays with the old one, and nothing is counted twice or lost.
+// When a bucket changes level, earlier checks stay with the old level.
 func TestLevelsStayExact(t *testing.T) {
-	e, reg := watchedKafka(DefaultOptions())
+	e, reg := newKafkaWithMetrics(DefaultOptions())
 	now := e.clock.start
 	checks := func(level string, want float64) {
 		t.Helper()
@@ -142,26 +138,26 @@ func TestLevelsStayExact(t *testing.T) {
 			c.Charge(Produce, 1, now)
 		}
 	}
-	giveAt(t, e, now, "user", kafka.ProducerByteRate, 1e9)
+	setQuotaAt(t, e, now, "user", kafka.ProducerByteRate, 1e9)
 	charge(3)
-	giveAt(t, e, now, "user=u", kafka.ProducerByteRate, 1e9) // the same bucket, the same rate
+	setQuotaAt(t, e, now, "user=u", kafka.ProducerByteRate, 1e9) // the same bucket, the same rate
 	charge(4)
 	checks("user-default", 3)
 	checks("user", 4)
-	giveAt(t, e, now, "user=u", kafka.ProducerByteRate, 0)
+	setQuotaAt(t, e, now, "user=u", kafka.ProducerByteRate, 0)
 	charge(5)
 	checks("user-default", 8)
-	giveAt(t, e, now, "user", kafka.ProducerByteRate, 0)
+	setQuotaAt(t, e, now, "user", kafka.ProducerByteRate, 0)
 	charge(6)
 	checks("user-default", 8)
 	checks("user", 4)
 	if got := scrape(t, reg)[`kaasd_quota_checks_total{level="none",outcome="unlimited",quota="produce"}`]; got != 6 {
 		t.Errorf("%g unlimited, want 6", got)
 	}
-	giveAt(t, e, now, "user=u, client-id", kafka.ProducerByteRate, 1e9)
+	setQuotaAt(t, e, now, "user=u, client-id", kafka.ProducerByteRate, 1e9)
 	charge(7)
-	giveAt(t, e, now, "user=u, client-id", kafka.ProducerByteRate, 0)
-	sweepAll(e, now.Add(3*time.Hour)) // nobody is left
+	setQuotaAt(t, e, now, "user=u, client-id", kafka.ProducerByteRate, 0)
+	sweepAll(e, now.Add(3*time.Hour)) // evicts every account
 	checks("user+client-default", 7)
 	checks("user-default", 8)
 	checks("user", 4)
@@ -170,10 +166,8 @@ func TestLevelsStayExact(t *testing.T) {
 	}
 }
 
-// TestLevelsUnderLoad: counters never go back, whatever is altered while they
-// are read.
-func TestLevelsUnderLoad(t *testing.T) {
-	e, reg := watchedKafka(withMaxEntities(3))
+func TestCheckCountersAreMonotonic(t *testing.T) {
+	e, reg := newKafkaWithMetrics(withMaxEntities(3))
 	r := rand.New(rand.NewPCG(1, 2))
 	now := e.clock.start.Add(time.Minute)
 	last, charged := map[string]float64{}, 0.0
@@ -203,19 +197,18 @@ func TestLevelsUnderLoad(t *testing.T) {
 			}
 		}
 		if sum != charged {
-			t.Fatalf("%g decisions are counted of %g", sum, charged)
+			t.Fatalf("counted %g checks, want %g", sum, charged)
 		}
 	}
 }
 
-// TestWhoGetsASeries holds O-e03: ten thousand random client ids under a default
-// have 500 series and one more in each family, first those that are named,
-// then those that were throttled first; totals are exact.
-func TestWhoGetsASeries(t *testing.T) {
-	e, reg := watchedKafka(DefaultOptions())
+// Of 10,000 client IDs under a default quota, 500 throttled ones get a series. An idle
+// configured entity does not displace them, and the totals are exact.
+func TestSeriesUnderDefaultQuota(t *testing.T) {
+	e, reg := newKafkaWithMetrics(DefaultOptions())
 	now := e.clock.start.Add(time.Minute)
 	for _, key := range keyOf {
-		giveAt(t, e, now, "client-id", key, 1000)
+		setQuotaAt(t, e, now, "client-id", key, 1000)
 	}
 	const clients = 10_000
 	bytes := 0.0
@@ -231,7 +224,7 @@ func TestWhoGetsASeries(t *testing.T) {
 		}
 	}
 	scrape(t, reg)
-	give(t, e, "client-id=named", kafka.ProducerByteRate, 1000)
+	setQuota(t, e, "client-id=named", kafka.ProducerByteRate, 1000)
 	got := scrape(t, reg)
 	families, charged := map[string]int{}, 0.0
 	for name, v := range got {
@@ -249,7 +242,7 @@ func TestWhoGetsASeries(t *testing.T) {
 		}
 	}
 	if charged != bytes {
-		t.Errorf("%g bytes are told, %g were charged", charged, bytes)
+		t.Errorf("the series sum to %g bytes, want %g", charged, bytes)
 	}
 	series := func(name string) bool {
 		_, exists := got[fmt.Sprintf(`kaasd_quota_entity_bytes_total{client_id=%q,quota="produce",user=""}`, name)]
@@ -265,7 +258,7 @@ func TestWhoGetsASeries(t *testing.T) {
 		}
 	}
 	if first != 500 || series("named") {
-		t.Errorf("%d of the first 500 that were throttled have a series, the named one: %v", first, series("named"))
+		t.Errorf("%d of the first 500 throttled clients have a series, idle entity has one: %v; want 500, false", first, series("named"))
 	}
 	if got[`kaasd_quota_entity_series{state="exported"}`] != 500 || got[`kaasd_quota_entity_series{state="folded"}`] != clients/2-499 {
 		t.Errorf("exported %g, folded %g", got[`kaasd_quota_entity_series{state="exported"}`], got[`kaasd_quota_entity_series{state="folded"}`])
@@ -280,16 +273,16 @@ func TestWhoGetsASeries(t *testing.T) {
 	}
 }
 
-// TestKafkaNames: rates over eleven seconds and throttles over a minute, and 0
-// when nothing goes on; not a series of it when they are not wanted.
+// Rates cover 11 s and throttle times one minute. Both fall to 0 when idle, and
+// KafkaNames turns them off.
 func TestKafkaNames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, reg := watchedKafka(DefaultOptions())
+		e, reg := newKafkaWithMetrics(DefaultOptions())
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() { ended <- e.Run(ctx) }()
 		for key, v := range map[string]float64{kafka.ProducerByteRate: 1000, kafka.ConsumerByteRate: 1000, kafka.RequestPercentage: 10} {
-			give(t, e, "user=u", key, v)
+			setQuota(t, e, "user=u", key, v)
 		}
 		c := e.Client("u", "c")
 		c.Mute(c.Charge(Produce, 13_000, time.Now())).Done()
@@ -303,7 +296,7 @@ func TestKafkaNames(t *testing.T) {
 		near := func(got map[string]float64, metric string, want float64) {
 			t.Helper()
 			if v, exists := got[name(metric)]; !exists || v < want*0.94 || v > want*1.06 {
-				t.Errorf("%s is %g (there: %v), want %g", metric, v, exists, want)
+				t.Errorf("%s = %g (present: %v), want %g", metric, v, exists, want)
 			}
 		}
 		got := scrape(t, reg)
@@ -323,8 +316,8 @@ func TestKafkaNames(t *testing.T) {
 		}
 		o := DefaultOptions()
 		o.KafkaNames = false
-		e, reg = watchedKafka(o)
-		give(t, e, "user=u", kafka.ProducerByteRate, 1)
+		e, reg = newKafkaWithMetrics(o)
+		setQuota(t, e, "user=u", kafka.ProducerByteRate, 1)
 		for name := range scrape(t, reg) {
 			if strings.HasPrefix(name, "kafka_") {
 				t.Errorf("%s is exported", name)

@@ -14,16 +14,16 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// levelEntities is one entity at each level that u with c falls under.
+// levelEntities has one entity per level that matches user u with client ID c.
 var levelEntities = []string{
 	"user=u, client-id=c", "user=u, client-id", "user=u", "user, client-id=c", "user, client-id", "user", "client-id=c", "client-id",
 }
 
-// newKafkaLoad is a load of u with c, whom an entity limits.
+// newKafkaLoad simulates user u with client ID c under a quota on entity.
 func newKafkaLoad(t *testing.T, entity, key string, v float64, conns int) *load {
 	t.Helper()
 	e := newKafka()
-	give(t, e, entity, key, v)
+	setQuota(t, e, entity, key, v)
 	begin := e.clock.start.Add(time.Hour)
 	return &load{
 		enforcer: e, begin: begin, now: begin, burst: 10,
@@ -31,8 +31,9 @@ func newKafkaLoad(t *testing.T, entity, key string, v float64, conns int) *load 
 	}
 }
 
-// TestKafkaVectors is a bucket of 1000 a second that holds ten seconds' worth:
-// its first throttle is Kafka's, and its debts are paid, not forgotten.
+// The bucket has a rate of 1000 B/s and a burst of 10 s. Inputs are ms:bytes, outputs
+// are throttles in ms. The first throttle matches Kafka's, but debt does not expire with
+// the window.
 func TestKafkaVectors(t *testing.T) {
 	for in, want := range map[string]string{
 		"0:10000":                              "0",
@@ -71,9 +72,7 @@ func TestKafkaVectors(t *testing.T) {
 	}
 }
 
-// TestLiveChanges is Kafka's example of a limit that changes under a debt, in
-// bytes that are owed and not judged anew: 27,500 of 2,000 a second are 7,500
-// above the burst.
+// The debt is preserved in bytes. At 2,000 B/s, 27,500 bytes exceed the burst by 7,500.
 func TestLiveChanges(t *testing.T) {
 	l := newKafkaLoad(t, "client-id=c", kafka.ProducerByteRate, 2000, 0)
 	c := l.enforcer.Client("u", "c")
@@ -83,7 +82,7 @@ func TestLiveChanges(t *testing.T) {
 			t.Errorf("%d bytes: %d ms, want %d", n, got, want)
 		}
 	}
-	rate := func(entity string, v float64) { giveAt(t, l.enforcer, l.now, entity, kafka.ProducerByteRate, v) }
+	rate := func(entity string, v float64) { setQuotaAt(t, l.enforcer, l.now, entity, kafka.ProducerByteRate, v) }
 	charge(27500, 3750)
 	rate("client-id=c", 3000)
 	charge(0, 2500)
@@ -93,26 +92,24 @@ func TestLiveChanges(t *testing.T) {
 	charge(0, 15000)
 	rate("client-id=c", 0) // the same bucket under another level: the debt is kept
 	charge(0, 1875)
-	rate("user", 1000) // another bucket: full, and the old one is free
+	rate("user", 1000) // a new, full bucket; the old one loses its debt
 	charge(10_000, 0)
 	rate("user", 0)
 	charge(40_000, 0)
 	rate("client-id", 0)
-	charge(1<<30, 0) // T32
+	charge(1<<30, 0) // no quota
 	rate("user=u", 1000)
 	charge(10_000, 0)
 	charge(1, 1)
-	if got := c.Charge(Produce, 1<<31-1, l.now).Millis(); got != math.MaxInt32 { // T33
+	if got := c.Charge(Produce, 1<<31-1, l.now).Millis(); got != math.MaxInt32 {
 		t.Errorf("got %d ms", got)
 	}
 }
 
-// TestFirstRequestThatTookLong: a bucket that is made for a request was full when the
-// request came, however long that took.
-func TestFirstRequestThatTookLong(t *testing.T) {
+func TestNewBucketIsFullAtRequestArrival(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newKafka()
-		give(t, e, "user", kafka.ProducerByteRate, 1000)
+		setQuota(t, e, "user", kafka.ProducerByteRate, 1000)
 		time.Sleep(time.Minute)
 		came := time.Now()
 		time.Sleep(30 * time.Second)
@@ -122,8 +119,6 @@ func TestFirstRequestThatTookLong(t *testing.T) {
 	})
 }
 
-// TestKafkaProduceRate is the long-run rate and the books of each level, and of
-// pairs, by number and size of requests.
 func TestKafkaProduceRate(t *testing.T) {
 	for _, entity := range levelEntities {
 		for _, rate := range []float64{64 * kB, 10 * mB} {
@@ -134,11 +129,11 @@ func TestKafkaProduceRate(t *testing.T) {
 					}
 					t.Run(fmt.Sprintf("%s/%g B-s/%d connections/%d bytes", entity, rate, conns, size), func(t *testing.T) {
 						l := newKafkaLoad(t, entity, kafka.ProducerByteRate, rate, conns)
-						l.produce(size, service(rate, conns, size))
+						l.produce(size, serviceTime(rate, conns, size))
 						if got := measure(l, rate, size); math.Abs(got/rate-1) > 0.01 {
 							t.Errorf("long-run rate %.0f B/s, want %.0f within 1 %%", got, rate)
 						}
-						books(t, l, rate)
+						checkAccounting(t, l, rate)
 					})
 				}
 			}
@@ -146,7 +141,6 @@ func TestKafkaProduceRate(t *testing.T) {
 	}
 }
 
-// TestKafkaFetchRate is the same for consumers, and how they share.
 func TestKafkaFetchRate(t *testing.T) {
 	for _, entity := range levelEntities {
 		for _, rate := range []float64{64 * kB, mB, 10 * mB} {
@@ -165,7 +159,7 @@ func TestKafkaFetchRate(t *testing.T) {
 						t.Errorf("shares from %d to %d bytes: %v", least, most, l.perConn)
 					}
 					if conns == 1 {
-						books(t, l, rate)
+						checkAccounting(t, l, rate)
 					}
 				})
 			}
@@ -173,8 +167,7 @@ func TestKafkaFetchRate(t *testing.T) {
 	}
 }
 
-// TestWindows: the rate does not depend on how much a full bucket holds.
-func TestWindows(t *testing.T) {
+func TestRateIsIndependentOfBurst(t *testing.T) {
 	for _, w := range []Windows{{1, time.Second, 1, time.Second}, {2, time.Second, 1, time.Second}, {11, 10 * time.Second, 1, time.Second}} {
 		for _, k := range []Kind{Produce, Fetch} {
 			for _, conns := range []int{1, 20} {
@@ -182,7 +175,7 @@ func TestWindows(t *testing.T) {
 					l := newKafkaLoad(t, "user", keyOf[k], mB, conns)
 					l.enforcer = New(KafkaModel(w), DefaultOptions(), zap.NewNop(), nil)
 					l.burst = (time.Duration(max(w.Num-1, 1)) * w.Size).Seconds()
-					give(t, l.enforcer, "user", keyOf[k], mB)
+					setQuota(t, l.enforcer, "user", keyOf[k], mB)
 					if k == Produce {
 						l.produce(16*kB, 100*time.Microsecond)
 					} else {
@@ -191,8 +184,8 @@ func TestWindows(t *testing.T) {
 					if got := measure(l, mB, 16*kB); math.Abs(got/mB-1) > 0.01 {
 						t.Errorf("long-run rate %.0f B/s, want %d within 1 %%", got, mB)
 					}
-					if k == Produce || conns == 1 { // else some of what is earned is lost while requests are served
-						books(t, l, mB)
+					if k == Produce || conns == 1 { // several consumers lose some credit while their requests are served
+						checkAccounting(t, l, mB)
 					}
 				})
 			}
@@ -200,14 +193,14 @@ func TestWindows(t *testing.T) {
 	}
 }
 
-// TestOneWindow: with a single window a bucket still holds what a wait that ends a
-// little late earns too much, so that consumers of small batches get their rate.
+// With quota.window.num=1 the bucket must still store the credit from a late wakeup, or
+// consumers of small batches fall below their rate.
 func TestOneWindow(t *testing.T) {
 	for _, conns := range []int{1, 5} {
 		l := newKafkaLoad(t, "user", kafka.ConsumerByteRate, 200*kB, conns)
 		l.enforcer = New(KafkaModel(Windows{1, time.Second, 1, time.Second}), DefaultOptions(), zap.NewNop(), nil)
 		l.burst, l.lateness = 1, time.Millisecond
-		give(t, l.enforcer, "user", kafka.ConsumerByteRate, 200*kB)
+		setQuota(t, l.enforcer, "user", kafka.ConsumerByteRate, 200*kB)
 		l.fetch(kB, 5*mB, 200*time.Microsecond)
 		if got := measure(l, 200*kB, kB) / (200 * kB); math.Abs(got-1) > 0.01 {
 			t.Errorf("%d consumers get %.3f of their quota", conns, got)
@@ -215,10 +208,7 @@ func TestOneWindow(t *testing.T) {
 	}
 }
 
-// TestBatchAboveTheWindow holds T25 and O-b01: a batch of more than ten seconds'
-// worth is handed out once the debt is paid, and no fetch comes back empty for
-// ever.
-func TestBatchAboveTheWindow(t *testing.T) {
+func TestBatchLargerThanBurstIsServed(t *testing.T) {
 	l := newKafkaLoad(t, "user", kafka.ConsumerByteRate, 100, 1)
 	l.fetch(5000, mB, time.Millisecond)
 	end := l.begin.Add(time.Hour)
@@ -226,13 +216,13 @@ func TestBatchAboveTheWindow(t *testing.T) {
 	if got := float64(l.charged) / 3600; got < 99 || got > 103 {
 		t.Errorf("%.1f B/s, want 100", got)
 	}
-	if l.empties > l.answers {
-		t.Errorf("%d empty answers, %d with data", l.empties, l.answers)
+	if l.empties > l.responses {
+		t.Errorf("%d empty responses, %d with data", l.empties, l.responses)
 	}
 }
 
-// TestOneBurst holds O-b10: a burst is paid once, small requests pass then,
-// and idling stores no more than the bucket.
+// An idle period stores at most one burst. Once a large request is paid for, small ones
+// pass.
 func TestOneBurst(t *testing.T) {
 	l := newKafkaLoad(t, "user=u", kafka.ProducerByteRate, mB, 0)
 	c := l.enforcer.Client("u", "c")
@@ -247,9 +237,7 @@ func TestOneBurst(t *testing.T) {
 	}
 }
 
-// TestReconnecting holds T48: who comes back for every request, with another
-// connection each time, gets the rate.
-func TestReconnecting(t *testing.T) {
+func TestKafkaReconnectingDoesNotEvadeQuota(t *testing.T) {
 	l := newKafkaLoad(t, "user, client-id", kafka.ProducerByteRate, 1000, 0)
 	charged := 0
 	for l.now.Sub(l.begin) < 10*time.Minute {

@@ -9,8 +9,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// told is a resolution in a line.
-func told(r Resolution) string {
+func formatResolution(r Resolution) string {
 	limit := "none"
 	if r.Limit != nil {
 		limit = fmt.Sprint(*r.Limit)
@@ -22,24 +21,23 @@ func told(r Resolution) string {
 	return text
 }
 
-// TestResolveLevels: which value applies, who shares it, and every value that
-// it hides, of the file and of the levels below.
+// Resolve reports the applying value, the clients that share it, and all hidden values.
 func TestResolveLevels(t *testing.T) {
 	e := newKafka()
 	for entity, v := range map[string]float64{
 		"user=alice, client-id=c": 1, "user=alice, client-id": 2, "user=alice": 3, "user, client-id=c": 4, "user, client-id": 5,
 		"user": 6, "client-id=c": 7, "client-id": 8,
 	} {
-		give(t, e, entity, kafka.ProducerByteRate, v)
+		setQuota(t, e, entity, kafka.ProducerByteRate, v)
 	}
 	e.SetBase(map[string]Limits{"alice": {kafka.ProducerByteRate: 33, kafka.ConsumerByteRate: 44}})
-	give(t, e, "user", kafka.ControllerMutationRate, 10)
-	give(t, e, "client-id=c", kafka.RequestPercentage, 50)
+	setQuota(t, e, "user", kafka.ControllerMutationRate, 10)
+	setQuota(t, e, "client-id=c", kafka.RequestPercentage, 50)
 	check := func(user, client string, want ...string) {
 		t.Helper()
 		for i, r := range e.Resolve(user, client) {
-			if i < len(want) && told(r) != want[i] {
-				t.Errorf("%s, %s:\n got %s\nwant %s", user, client, told(r), want[i])
+			if i < len(want) && formatResolution(r) != want[i] {
+				t.Errorf("%s, %s:\n got %s\nwant %s", user, client, formatResolution(r), want[i])
 			}
 			if !r.Enforced {
 				t.Errorf("%s is not enforced", r.Quota)
@@ -63,7 +61,7 @@ func TestResolveLevels(t *testing.T) {
 func TestResolveAddress(t *testing.T) {
 	e := newKafka()
 	for entity, v := range map[string]float64{"ip=1.2.3.4": 5, "ip=::ffff:1.2.3.4": 4, "ip": 9} {
-		give(t, e, entity, kafka.ConnectionCreationRate, v)
+		setQuota(t, e, entity, kafka.ConnectionCreationRate, v)
 	}
 	for name, want := range map[string]string{
 		"1.2.3.4":        "connection 4 connections/s ip override (all connections from 1.2.3.4); 5 ip override; 9 ip-default override",
@@ -71,23 +69,21 @@ func TestResolveAddress(t *testing.T) {
 		"::1":            "connection 9 connections/s ip-default override (all connections from ::1)",
 	} {
 		r, err := e.ResolveAddress(name)
-		if err != nil || len(r) != 1 || told(r[0]) != want {
+		if err != nil || len(r) != 1 || formatResolution(r[0]) != want {
 			t.Errorf("%s: got %v (%v), want %s", name, r, err, want)
 		}
 	}
 	if _, err := e.ResolveAddress("host"); err == nil {
-		t.Error("a name is resolved")
+		t.Error("a host name was accepted")
 	}
-	give(t, e, "ip=1.2.3.4", kafka.ConnectionCreationRate, 0)
-	give(t, e, "ip=::ffff:1.2.3.4", kafka.ConnectionCreationRate, 0)
-	give(t, e, "ip", kafka.ConnectionCreationRate, 0)
-	if r, _ := e.ResolveAddress("1.2.3.4"); told(r[0]) != "connection none connections/s none  ()" {
-		t.Errorf("got %s", told(r[0]))
+	setQuota(t, e, "ip=1.2.3.4", kafka.ConnectionCreationRate, 0)
+	setQuota(t, e, "ip=::ffff:1.2.3.4", kafka.ConnectionCreationRate, 0)
+	setQuota(t, e, "ip", kafka.ConnectionCreationRate, 0)
+	if r, _ := e.ResolveAddress("1.2.3.4"); formatResolution(r[0]) != "connection none connections/s none  ()" {
+		t.Errorf("got %s", formatResolution(r[0]))
 	}
 }
 
-// TestKafkaStatus: entities with a setting and owners with accounting, each
-// with the limit it has and where that is from.
 func TestKafkaStatus(t *testing.T) {
 	e := newKafka()
 	now := e.clock.start.Add(time.Minute)
@@ -98,7 +94,7 @@ func TestKafkaStatus(t *testing.T) {
 		{"user", kafka.ProducerByteRate, 1000}, {"user=alice", kafka.RequestPercentage, 50}, {"client-id=c", kafka.ConsumerByteRate, 9},
 		{"ip", kafka.ConnectionCreationRate, 2}, {"ip=::1", kafka.ConnectionCreationRate, 3}, {"user, client-id=x", kafka.ControllerMutationRate, 1},
 	} {
-		giveAt(t, e, now, s.entity, s.key, s.v)
+		setQuotaAt(t, e, now, s.entity, s.key, s.v)
 	}
 	a := e.Client("alice", "c")
 	a.Mute(a.Charge(Produce, 12_000, now))

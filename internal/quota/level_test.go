@@ -13,8 +13,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// TestPrecedenceOfKafka is Kafka's own story of the eight levels, step by step: who
-// gets which limit, and who shares it.
+// Follows the scenario of Kafka's precedence test, checking limits and bucket sharing at
+// each step.
 func TestPrecedenceOfKafka(t *testing.T) {
 	const key = kafka.ProducerByteRate
 	e, now := newKafka(), time.Now()
@@ -24,13 +24,13 @@ func TestPrecedenceOfKafka(t *testing.T) {
 		"user=userB": 6000, "user=userB, client-id=client1": 7000, "user=userB, client-id": 8000,
 		"user=userC": 10000, "client-id=client1": 9000,
 	} {
-		giveAt(t, e, now, entity, key, v)
+		setQuotaAt(t, e, now, entity, key, v)
 	}
 	limit := func(user, client string, want float64) *bucket {
 		t.Helper()
 		c := e.Client(user, client)
 		if got := limitOf(c, Produce); got != want {
-			t.Errorf("%s, %s has %g, want %g", user, client, got, want)
+			t.Errorf("limit of (%s, %s) = %g, want %g", user, client, got, want)
 		}
 		return c.bucket(Produce)
 	}
@@ -52,63 +52,61 @@ func TestPrecedenceOfKafka(t *testing.T) {
 	shared(false, d1, e1)
 
 	e.Client("userD", "client1").Charge(Produce, 60000, now)
-	giveAt(t, e, now, "user, client-id", key, 0)
+	setQuotaAt(t, e, now, "user, client-id", key, 0)
 	shared(false, d1, limit("userD", "client1", 1000))
 	if got := e.Client("userD", "client1").Charge(Produce, 10000, now).Millis(); got != 0 {
 		t.Errorf("the bucket of userD does not start full: %d ms", got)
 	}
 	shared(true, limit("userF", "client4", 1000), limit("userF", "client5", 1000))
 
-	giveAt(t, e, now, "user", key, 0)
+	setQuotaAt(t, e, now, "user", key, 0)
 	limit("userF", "client4", 2000)
 	shared(true, limit("userF", "client5", 2000), limit("userG", "client5", 2000))
 
 	e.Client("userA", "client2").Charge(Produce, 48000, now) // 8000 owed
-	giveAt(t, e, now, "user=userA", key, 8000)
+	setQuotaAt(t, e, now, "user=userA", key, 8000)
 	limit("userA", "client2", 8000)
 	if got := e.Client("userA", "client3").Charge(Produce, 0, now).Millis(); got != 1000 {
 		t.Errorf("the debt in bytes is worth %d ms at the new rate, want 1000", got)
 	}
-	giveAt(t, e, now, "user=userA, client-id=client1", key, 0)
+	setQuotaAt(t, e, now, "user=userA, client-id=client1", key, 0)
 	shared(true, a2, limit("userA", "client1", 8000))
 
-	giveAt(t, e, now, "user=userA, client-id=client6", key, 11000)
+	setQuotaAt(t, e, now, "user=userA, client-id=client6", key, 11000)
 	e.Client("userA", "client6").Charge(Produce, 110_000+24000, now)
 	a6 := limit("userA", "client6", 11000)
-	giveAt(t, e, now, "user=userA, client-id", key, 12000)
-	giveAt(t, e, now, "user=userA, client-id=client6", key, 0)
+	setQuotaAt(t, e, now, "user=userA, client-id", key, 12000)
+	setQuotaAt(t, e, now, "user=userA, client-id=client6", key, 0)
 	shared(true, a6, limit("userA", "client6", 12000))
 	if got := e.Client("userA", "client6").Charge(Produce, 0, now).Millis(); got != 2000 {
 		t.Errorf("the same bucket under another level owes %d ms, want 2000", got)
 	}
-	// Nobody pays from the bucket of userA any more.
+	// No client uses the bucket of userA any longer.
 	if !a2.limit.Load().isUnlimited() {
 		t.Errorf("the bucket of userA still has %g", a2.limit.Load().rate)
 	}
 }
 
-// TestWhoShares holds T13 and T15 to T20: what one client charges is what the
-// other one owes.
-func TestWhoShares(t *testing.T) {
+func TestBucketSharing(t *testing.T) {
 	const mega = 1e6
 	type client struct{ user, id string }
 	for _, c := range []struct {
 		name     string
 		settings map[string]float64
 		charged  client
-		others   map[client]bool // whether they owe it too
+		others   map[client]bool // whether they share the bucket
 	}{
-		{"T13 a user named <default>", map[string]float64{"user=<default>": mega, "user": mega}, client{"<default>", "c"},
+		{"a user named <default>", map[string]float64{"user=<default>": mega, "user": mega}, client{"<default>", "c"},
 			map[client]bool{{"<default>", "d"}: true, {"alice", "c"}: false}},
-		{"T15 an empty client id under a user's default", map[string]float64{"user": mega}, client{"x", ""},
+		{"an empty client id under a user's default", map[string]float64{"user": mega}, client{"x", ""},
 			map[client]bool{{"x", "c"}: true, {"y", ""}: false}},
-		{"T16 an empty client id under the client default", map[string]float64{"client-id": mega}, client{"x", ""},
+		{"an empty client id under the client default", map[string]float64{"client-id": mega}, client{"x", ""},
 			map[client]bool{{"y", ""}: true, {"x", "c"}: false}},
-		{"T17 each client of alice", map[string]float64{"user=alice, client-id": 5 * mega}, client{"alice", "c1"},
+		{"each client of alice", map[string]float64{"user=alice, client-id": 5 * mega}, client{"alice", "c1"},
 			map[client]bool{{"alice", "c2"}: false, {"alice", ""}: false}},
-		{"T18 alice", map[string]float64{"user=alice": 5 * mega}, client{"alice", "c1"},
+		{"alice", map[string]float64{"user=alice": 5 * mega}, client{"alice", "c1"},
 			map[client]bool{{"alice", "c2"}: true, {"alice", ""}: true, {"bob", "c1"}: false}},
-		{"T19 a client id", map[string]float64{"client-id=c": mega}, client{"alice", "c"},
+		{"a client id", map[string]float64{"client-id=c": mega}, client{"alice", "c"},
 			map[client]bool{{"bob", "c"}: true, {"alice", "d"}: false}},
 		{"each user under a default with that client", map[string]float64{"user, client-id=c": mega}, client{"alice", "c"},
 			map[client]bool{{"bob", "c"}: false, {"alice", "d"}: false}},
@@ -118,25 +116,24 @@ func TestWhoShares(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			e, now := newKafka(), time.Now()
 			for entity, v := range c.settings {
-				giveAt(t, e, now, entity, kafka.ProducerByteRate, v)
+				setQuotaAt(t, e, now, entity, kafka.ProducerByteRate, v)
 			}
 			if got := e.Client(c.charged.user, c.charged.id).Charge(Produce, 1e9, now); !got.Muted() {
 				t.Error("not throttled")
 			}
 			for other, owes := range c.others {
 				if got := e.Client(other.user, other.id).Charge(Produce, 1, now); got.Muted() != owes {
-					t.Errorf("%v owes: %v, want %v", other, got.Muted(), owes)
+					t.Errorf("%v throttled: %v, want %v", other, got.Muted(), owes)
 				}
 			}
 		})
 	}
 }
 
-// TestPerKey holds T20: a pair that has one key leaves the other to the user.
-func TestPerKey(t *testing.T) {
+func TestPrecedenceIsPerKey(t *testing.T) {
 	e := newKafka()
-	give(t, e, "user=alice, client-id=c1", kafka.ProducerByteRate, 100)
-	give(t, e, "user=alice", kafka.ConsumerByteRate, 200)
+	setQuota(t, e, "user=alice, client-id=c1", kafka.ProducerByteRate, 100)
+	setQuota(t, e, "user=alice", kafka.ConsumerByteRate, 200)
 	c := e.Client("alice", "c1")
 	if limitOf(c, Produce) != 100 || limitOf(c, Fetch) != 200 || limitOf(c, Request) != 0 {
 		t.Errorf("got %g and %g", limitOf(c, Produce), limitOf(c, Fetch))
@@ -149,7 +146,7 @@ func TestPerKey(t *testing.T) {
 	}
 }
 
-// reference is the precedence in the plainest form: the settings and a list.
+// reference is a naive implementation of quota precedence.
 type reference struct{ base, set map[kafka.Entity]Limits }
 
 func (r *reference) value(e kafka.Entity, key string) (float64, bool) {
@@ -160,8 +157,8 @@ func (r *reference) value(e kafka.Entity, key string) (float64, bool) {
 	return v, ok
 }
 
-// pays gives the limit of a client and who owns the bucket.
-func (r *reference) pays(user, client, key string) (limit float64, owner kafka.Entity) {
+// resolve returns a client's limit and the owner of its bucket.
+func (r *reference) resolve(user, client, key string) (limit float64, owner kafka.Entity) {
 	named, def := kafka.Named, kafka.EntityName{Present: true, Default: true}
 	u, c := named(user), named(client)
 	pair, ofU, ofC := kafka.Entity{User: u, ClientID: c}, kafka.Entity{User: u}, kafka.Entity{ClientID: c}
@@ -182,9 +179,8 @@ func (r *reference) pays(user, client, key string) (limit float64, owner kafka.E
 	return 0, kafka.Entity{}
 }
 
-// TestAgainstReference alters entities in any order, with clients that stay
-// connected: after every change each one has the limit and the bucket that the
-// reference names, and a bucket that nobody pays from any more has no limit.
+// Applies random changes while clients stay connected. After each one, limits and
+// buckets must match the reference, and unreachable buckets must be unlimited.
 func TestAgainstReference(t *testing.T) {
 	users, clients := []string{"a", "b", "c"}, []string{"x", "y", "z", ""}
 	for seed := range uint64(60) {
@@ -288,22 +284,22 @@ func randomEntity(r *rand.Rand) (e kafka.Entity) {
 
 func checkReference(t *testing.T, e *Enforcer, ref *reference, handles map[[2]string]*Client) {
 	t.Helper()
-	payers := map[Kind]map[kafka.Entity]float64{}
+	owners := map[Kind]map[kafka.Entity]float64{}
 	for k, key := range keyOf {
-		payers[k] = map[kafka.Entity]float64{}
+		owners[k] = map[kafka.Entity]float64{}
 		scale := 1.0
 		if k == Request {
 			scale = percent
 		}
-		for who, c := range handles {
-			want, owner := ref.pays(who[0], who[1], key)
+		for id, c := range handles {
+			want, owner := ref.resolve(id[0], id[1], key)
 			if got := limitOf(c, k); got != want*scale {
-				t.Errorf("%q has %v %g, want %g", who, k, got, want*scale)
+				t.Errorf("%q has %v %g, want %g", id, k, got, want*scale)
 			}
 			if want > 0 {
-				payers[k][owner] = want * scale
+				owners[k][owner] = want * scale
 				if a := e.accounts.get(owner); a == nil || a.buckets[k] != c.bucket(k) {
-					t.Errorf("%q pays %v from another bucket than that of %v", who, k, owner)
+					t.Errorf("%q does not use the %v bucket of %v", id, k, owner)
 				}
 			}
 		}
@@ -314,31 +310,32 @@ func checkReference(t *testing.T, e *Enforcer, ref *reference, handles map[[2]st
 				continue
 			}
 			got := b.limit.Load().rate
-			if want, paid := payers[Kind(k)][a.owner]; paid && got != want || !paid && got != unlimited && !mayPay(ref, a.owner, keyOf[Kind(k)]) {
+			if want, paid := owners[Kind(k)][a.owner]; paid && got != want || !paid && got != unlimited && !isReachable(ref, a.owner, keyOf[Kind(k)]) {
 				t.Errorf("the bucket of %v has %v %g", a.owner, Kind(k), got)
 			}
 		}
 	}
 }
 
-// mayPay says whether somebody who is not connected would pay from a bucket.
-func mayPay(ref *reference, owner kafka.Entity, key string) bool {
-	return slices.ContainsFunc([]string{owner.User.Name, "stranger"}, func(u string) bool {
-		return slices.ContainsFunc([]string{owner.ClientID.Name, "stranger"}, func(c string) bool {
-			_, payer := ref.pays(u, c, key)
-			return payer == owner
+// isReachable reports whether any client, connected or not, would use owner's bucket.
+func isReachable(ref *reference, owner kafka.Entity, key string) bool {
+	return slices.ContainsFunc([]string{owner.User.Name, "unknown"}, func(u string) bool {
+		return slices.ContainsFunc([]string{owner.ClientID.Name, "unknown"}, func(c string) bool {
+			_, resolved := ref.resolve(u, c, key)
+			return resolved == owner
 		})
 	})
 }
 
-// TestOverflowOfClients: client ids that nobody has room for share the bucket
-// of the default that they fall under, and who is full is forgotten first.
+// Beyond the memory budget, new client IDs share the default's bucket. Accounts with
+// full buckets are evicted first.
 func TestOverflowOfClients(t *testing.T) { synctest.Test(t, testOverflowOfClients) }
 
 func testOverflowOfClients(t *testing.T) {
-	e, reg := watchedKafka(DefaultOptions())
+	e, reg := newKafkaWithMetrics(DefaultOptions())
+	e.options.ClientMemory = 1 << 20
 	now := time.Now()
-	give(t, e, "client-id", kafka.ProducerByteRate, 1000)
+	setQuota(t, e, "client-id", kafka.ProducerByteRate, 1000)
 	for i := range e.options.maxUnconfigured() {
 		e.Client("u", fmt.Sprint("c", i)).Charge(Produce, 20_000, now)
 	}
@@ -350,28 +347,28 @@ func testOverflowOfClients(t *testing.T) {
 		t.Errorf("%d accounts", got)
 	}
 	late.Mute(late.Charge(Produce, 20_000, now)).Done()
-	told := scrape(t, reg)
+	metrics := scrape(t, reg)
 	for name, want := range map[string]float64{"bytes_total": 20_000, "throttled_requests_total": 1} {
-		if v := told["kaasd_quota_entity_"+name+`{client_id="_other",quota="produce",user="_other"}`]; v != want {
-			t.Errorf("%s of those who share is %g, want %g", name, v, want)
+		if v := metrics["kaasd_quota_entity_"+name+`{client_id="_other",quota="produce",user="_other"}`]; v != want {
+			t.Errorf("%s of the overflow bucket = %g, want %g", name, v, want)
 		}
 	}
 	e.sweep(e.ticksOf(now.Add(time.Second)))
 	if got := len(e.accounts.all); got != e.options.maxUnconfigured()+1 {
-		t.Errorf("%d accounts: somebody in debt was forgotten", got)
+		t.Errorf("%d accounts: an account in debt was evicted", got)
 	}
 	e.sweep(e.ticksOf(now.Add(21 * time.Second)))
 	if got := len(e.accounts.all); got != 1 {
 		t.Errorf("%d accounts after all are full again, want the default's", got)
 	}
-	told = scrape(t, reg)
-	if v := told[`kaasd_quota_entity_series{state="folded"}`]; v != 0 {
-		t.Errorf("%g are folded when nobody shares any more", v)
+	metrics = scrape(t, reg)
+	if v := metrics[`kaasd_quota_entity_series{state="folded"}`]; v != 0 {
+		t.Errorf("%g entities are folded after the sweep, want 0", v)
 	}
-	if v := told[`kaasd_quota_entity_bytes_total{client_id="_other",quota="produce",user="_other"}`]; v != 20_000 {
-		t.Errorf("those who shared have %g bytes, want them kept", v)
+	if v := metrics[`kaasd_quota_entity_bytes_total{client_id="_other",quota="produce",user="_other"}`]; v != 20_000 {
+		t.Errorf("the overflow series has %g bytes after the sweep, want 20000", v)
 	}
 	if late.bucket(Produce) == later.bucket(Produce) {
-		t.Error("two clients share a bucket although there is room")
+		t.Error("two clients still share a bucket below the budget")
 	}
 }

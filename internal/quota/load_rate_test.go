@@ -17,7 +17,7 @@ const (
 var soak = os.Getenv("SOAK") == "1"
 
 // isSlowCase reports whether a simulation takes a very large number of events:
-// tiny requests at a high rate, or many consumers polling for distant turns.
+// tiny requests at a high rate, or many consumers polling for distant slots.
 func isSlowCase(rate float64, conns, size int) bool {
 	round := float64(conns*size) / rate // seconds
 	return rate/float64(size) > 20_000 || round*float64(conns) > 30_000
@@ -41,24 +41,24 @@ func loadCases(t *testing.T, f func(t *testing.T, rate float64, conns, size int)
 	}
 }
 
-// service is short enough for the connections to ask for more than the rate.
-func service(rate float64, conns, size int) time.Duration {
+// serviceTime returns a request duration short enough to saturate the quota.
+func serviceTime(rate float64, conns, size int) time.Duration {
 	whole := float64(size) / rate * float64(conns) * 1e9
 	return time.Duration(max(min(whole/4, 20_000), 1))
 }
 
-// measure is the long-run rate, from when every connection was throttled once.
-// It gives up when nothing holds the connections.
+// measure returns the long-run rate, starting when every connection has been throttled
+// once. It stops early if throttling has no effect.
 func measure(l *load, rate float64, size int) float64 {
-	away := func() bool {
+	unthrottled := func() bool {
 		earned := rate * (l.burst + l.now.Sub(l.begin).Seconds())
 		return float64(l.charged) > 3*earned+float64(3*(len(l.perConn)+1)*size)
 	}
-	l.run(func() bool { return l.unmuted == 0 || away() })
-	from, charged, answers := l.now, l.charged, l.answers
+	l.run(func() bool { return l.unmuted == 0 || unthrottled() })
+	from, charged, responses := l.now, l.charged, l.responses
 	span := time.Duration(max(400*float64(size)/rate, 1+2e8/(rate+1e8)) * 1e9) // 3 s, less at 1 GB/s
 	l.run(func() bool {
-		return away() || l.now.Sub(from) >= span && l.answers-answers >= 3*len(l.perConn)
+		return unthrottled() || l.now.Sub(from) >= span && l.responses-responses >= 3*len(l.perConn)
 	})
 	return float64(l.charged-charged) / l.now.Sub(from).Seconds()
 }
@@ -66,17 +66,17 @@ func measure(l *load, rate float64, size int) float64 {
 func TestProduceRate(t *testing.T) {
 	loadCases(t, func(t *testing.T, rate float64, conns, size int) {
 		l := newLoad(rate, conns)
-		l.produce(size, service(rate, conns, size))
+		l.produce(size, serviceTime(rate, conns, size))
 		if got := measure(l, rate, size); math.Abs(got/rate-1) > 0.01 {
 			t.Errorf("long-run rate %.0f B/s, want %.0f within 1 %%", got, rate)
 		}
-		books(t, l, rate)
+		checkAccounting(t, l, rate)
 	})
 }
 
-// books holds that all charges are the burst and what was earned until the
-// last answer's throttle is over.
-func books(t *testing.T, l *load, rate float64) {
+// checkAccounting verifies that the bytes charged equal burst + rate x (time until the
+// last throttle ends).
+func checkAccounting(t *testing.T, l *load, rate float64) {
 	t.Helper()
 	want := rate*l.burst + rate*l.paid.Sub(l.begin).Seconds()
 	if got := float64(l.charged); math.Abs(got/want-1) > 0.002 {
@@ -87,19 +87,19 @@ func books(t *testing.T, l *load, rate float64) {
 func TestFetchRate(t *testing.T) {
 	loadCases(t, func(t *testing.T, rate float64, conns, size int) {
 		l := newLoad(rate, conns)
-		l.fetch(size, max(size, mB), service(rate, conns, size))
+		l.fetch(size, max(size, mB), serviceTime(rate, conns, size))
 		if got := measure(l, rate, size); math.Abs(got/rate-1) > 0.01 {
 			t.Errorf("long-run rate %.0f B/s, want %.0f within 1 %%", got, rate)
 		}
-		looks := 0 // before a turn that is further away than patience
-		if patience := time.Duration(maxSlotWait >> tickShift); float64(conns*size)/rate > patience.Seconds() {
-			looks = int(l.now.Sub(l.begin)/patience) * conns
+		polls := 0 // early fetches for slots beyond maxSlotWait
+		if maxWait := time.Duration(maxSlotWait >> tickShift); float64(conns*size)/rate > maxWait.Seconds() {
+			polls = int(l.now.Sub(l.begin)/maxWait) * conns
 		}
-		if l.empties > 2*l.answers+3*conns+looks {
-			t.Errorf("%d empty answers beside %d with data", l.empties, l.answers)
+		if l.empties > 2*l.responses+3*conns+polls {
+			t.Errorf("too many empty responses: %d for %d with data", l.empties, l.responses)
 		}
 		if conns == 1 {
-			books(t, l, rate)
+			checkAccounting(t, l, rate)
 		}
 	})
 }

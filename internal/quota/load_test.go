@@ -10,25 +10,24 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// load drives connections of one user in virtual time: nobody sleeps, the
-// next event is simply taken from a queue.
+// load is a discrete-event simulation of one user's connections.
 type load struct {
 	enforcer *Enforcer
 	begin    time.Time
-	burst    float64 // seconds' worth
+	burst    float64 // seconds
 	now      time.Time
 	queue    events
 
-	charged  int64
-	answers  int           // with data
-	empties  int           // throttled fetches
-	paid     time.Time     // of the last answer, with its throttle
-	perConn  []int64       // bytes
-	muted    []bool        // was throttled once
-	unmuted  int           // connections that were not
-	longest  int32         // throttle, in milliseconds
-	lateness time.Duration // of every wake
-	shift    int           // connections of earlier shifts send nothing more
+	charged   int64
+	responses int           // with data
+	empties   int           // throttled fetches
+	paid      time.Time     // end of the last response's throttle
+	perConn   []int64       // bytes
+	muted     []bool        // was throttled once
+	unmuted   int           // connections never throttled
+	longest   int32         // throttle, in milliseconds
+	lateness  time.Duration // added to every mute
+	wave      int           // connections of earlier waves stop sending
 }
 
 type event struct {
@@ -58,7 +57,7 @@ func (q *events) Pop() any {
 func newLoad(rate float64, conns int) *load {
 	e := New(UserModel(), DefaultOptions(), zap.NewNop(), nil)
 	e.SetBase(map[string]Limits{"u": {kafka.ProducerByteRate: rate, kafka.ConsumerByteRate: rate}})
-	// A bucket is full whenever the first one comes.
+	// Start late enough for the bucket to be full.
 	begin := e.clock.start.Add(time.Hour)
 	return &load{
 		enforcer: e, begin: begin, now: begin, burst: 1,
@@ -67,10 +66,9 @@ func newLoad(rate float64, conns int) *load {
 }
 
 func (l *load) after(d time.Duration, do func()) {
-	heap.Push(&l.queue, event{at: l.now.Add(d), order: l.answers + l.empties, do: do})
+	heap.Push(&l.queue, event{at: l.now.Add(d), order: l.responses + l.empties, do: do})
 }
 
-// run goes on until done.
 func (l *load) run(done func() bool) {
 	for !done() {
 		next := heap.Pop(&l.queue).(event)
@@ -79,58 +77,57 @@ func (l *load) run(done func() bool) {
 	}
 }
 
-// produce sends requests of size as fast as it is let, each served in service.
+// produce sends requests as fast as the quota allows. Each takes service to handle.
 func (l *load) produce(size int, service time.Duration) {
 	for conn := range l.perConn {
 		c := l.enforcer.Client("u", "c")
 		var request func()
 		request = func() {
 			t := c.Charge(Produce, size, l.now)
-			l.answer(conn, size, t)
-			l.rest(conn, c, t, service, request)
+			l.record(conn, size, t)
+			l.scheduleNext(conn, c, t, service, request)
 		}
 		l.after(time.Duration(conn)*time.Nanosecond, request)
 	}
 }
 
-// fetch asks for want bytes at a time of a log of batches of that size; each
-// answer takes service to read and adds a header. The connections come one after
-// the other.
+// fetch starts consumers, one after another, that request want bytes from a log with the
+// given batch size. Each response takes service to read and includes a header.
 func (l *load) fetch(batch, want int, service time.Duration) {
 	const header = 70
 	for conn := range l.perConn {
-		c, shift := l.enforcer.Client("u", "c"), l.shift
+		c, wave := l.enforcer.Client("u", "c"), l.wave
 		var request func()
 		request = func() {
-			if shift != l.shift {
+			if wave != l.wave {
 				return
 			}
 			g := c.Take(Fetch, want, l.now)
 			if g.Throttle.Muted() {
 				l.empties++
-				l.rest(conn, c, g.Throttle, service, request)
+				l.scheduleNext(conn, c, g.Throttle, service, request)
 				return
 			}
 			l.after(service, func() {
 				used := max(min(g.Bytes, want)/batch, 1)*batch + header
 				t := g.Settle(used, l.now)
-				l.answer(conn, used, t)
-				l.rest(conn, c, t, 0, request)
+				l.record(conn, used, t)
+				l.scheduleNext(conn, c, t, 0, request)
 			})
 		}
 		l.after(time.Duration(conn)*(service+1), request)
 	}
 }
 
-func (l *load) answer(conn, bytes int, t Throttle) {
-	l.answers++
+func (l *load) record(conn, bytes int, t Throttle) {
+	l.responses++
 	l.charged += int64(bytes)
 	l.perConn[conn] += int64(bytes)
 	l.paid = l.now.Add(time.Duration(t.wait() >> tickShift))
 }
 
-// rest waits until the connection may send its next request.
-func (l *load) rest(conn int, c *Client, t Throttle, service time.Duration, next func()) {
+// scheduleNext runs next when the connection may send another request.
+func (l *load) scheduleNext(conn int, c *Client, t Throttle, service time.Duration, next func()) {
 	if !t.Muted() {
 		l.after(service, next)
 		return
@@ -150,8 +147,8 @@ func (l *load) rest(conn int, c *Client, t Throttle, service time.Duration, next
 	})
 }
 
-// turnAway is the mute of a fetch that comes while the bucket is in debt.
-func (l *load) turnAway(clientID string) *Mute {
+// throttledFetch returns the mute of a fetch that arrives during a debt.
+func (l *load) throttledFetch(clientID string) *Mute {
 	c := l.enforcer.Client("u", clientID)
 	return c.Mute(c.Take(Fetch, mB, l.now).Throttle)
 }

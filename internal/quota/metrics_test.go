@@ -15,13 +15,13 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// watched is an Enforcer with its metrics, of which want is part.
-func watched(o Options) (*Enforcer, *prometheus.Registry) {
+// newWithMetrics returns a user-model Enforcer and its registry.
+func newWithMetrics(o Options) (*Enforcer, *prometheus.Registry) {
 	reg := prometheus.NewPedanticRegistry()
 	return New(UserModel(), o, zap.NewNop(), reg), reg
 }
 
-// scrape is every series as "name{labels} value"; a histogram is its count.
+// scrape maps each "name{labels}" to its value, or to its count for a histogram.
 func scrape(t *testing.T, reg *prometheus.Registry) map[string]float64 {
 	t.Helper()
 	families, err := reg.Gather()
@@ -99,12 +99,12 @@ const fixedSeries = `
 `
 
 func TestMetricsFromTheStart(t *testing.T) {
-	_, reg := watched(DefaultOptions())
+	_, reg := newWithMetrics(DefaultOptions())
 	checkSeries(t, scrape(t, reg), fixedSeries)
 }
 
 func TestMetrics(t *testing.T) {
-	e, reg := watched(DefaultOptions())
+	e, reg := newWithMetrics(DefaultOptions())
 	e.SetBase(map[string]Limits{"alice": {kafka.ProducerByteRate: 1000}})
 	now := time.Now()
 	alter(e, user("bob"), set(kafka.ConsumerByteRate, 500))
@@ -165,11 +165,10 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-// TestWaitsByLength: the histogram has the bounds that dashboards know, and a wait
-// of just a bound is within it.
-func TestWaitsByLength(t *testing.T) {
+// The histogram has the documented bounds, and they are inclusive.
+func TestThrottleHistogram(t *testing.T) {
 	want := []float64{.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30}
-	e, reg := watched(DefaultOptions())
+	e, reg := newWithMetrics(DefaultOptions())
 	e.SetBase(map[string]Limits{"u": {kafka.ProducerByteRate: 1000}})
 	begin := e.clock.start.Add(time.Minute)
 	for i, bound := range append(want, 31) {
@@ -200,10 +199,10 @@ func TestWaitsByLength(t *testing.T) {
 	}
 }
 
-// TestLimitGauge goes at once with the quota; the counters stay until the
-// user has been idle.
+// The limit gauge disappears with the quota. The counters remain until quota.idle has
+// passed.
 func TestLimitGauge(t *testing.T) {
-	e, reg := watched(DefaultOptions())
+	e, reg := newWithMetrics(DefaultOptions())
 	e.SetBase(map[string]Limits{"u": {kafka.ProducerByteRate: 1000}})
 	now := time.Now()
 	c := e.Client("u", "")
@@ -214,7 +213,7 @@ func TestLimitGauge(t *testing.T) {
 		`kaasd_quota_entity_bytes_total{client_id="",quota="produce",user="u"}`
 	got := scrape(t, reg)
 	if _, exists := got[limit]; exists || got[bytes] != 20 {
-		t.Errorf("limit gauge there: %v, bytes %g, want false, 20", exists, got[bytes])
+		t.Errorf("limit gauge present: %v, bytes %g, want false, 20", exists, got[bytes])
 	}
 
 	sweepAll(e, now.Add(59*time.Minute))
@@ -224,10 +223,10 @@ func TestLimitGauge(t *testing.T) {
 	sweepAll(e, now.Add(61*time.Minute))
 	got = scrape(t, reg)
 	if _, exists := got[bytes]; exists || got[`kaasd_quota_entity_series{state="exported"}`] != 0 {
-		t.Error("the series is there after quota.idle")
+		t.Error("the series remains after quota.idle")
 	}
 	if got := got[`kaasd_quota_checks_total{level="user",outcome="within",quota="produce"}`]; got != 1 {
-		t.Errorf("the total over all went to %g", got)
+		t.Errorf("checks after the eviction = %g, want 1", got)
 	}
 
 	// The same connection finds its new bucket, and its counters begin at 0.
@@ -244,15 +243,13 @@ func sweepAll(e *Enforcer, now time.Time) {
 	}
 }
 
-// TestSweepKeepsWhoIsMuted: a connection that has not ended its mute is not idle,
-// however long it takes.
-func TestSweepKeepsWhoIsMuted(t *testing.T) {
+func TestSweepKeepsMutedAccounts(t *testing.T) {
 	e := newKafka()
 	now := e.clock.start.Add(time.Minute)
-	giveAt(t, e, now, "user", kafka.ProducerByteRate, 1000)
+	setQuotaAt(t, e, now, "user", kafka.ProducerByteRate, 1000)
 	c := e.Client("u", "c")
 	m := c.Mute(c.Charge(Produce, 20_000, now))
-	for _, left := range []int{2, 1} { // with the default's
+	for _, left := range []int{2, 1} { // including the default entity
 		sweepAll(e, now.Add(3*time.Hour))
 		if got := len(e.accounts.all); got != left {
 			t.Errorf("%d accounts, want %d", got, left)
@@ -261,8 +258,7 @@ func TestSweepKeepsWhoIsMuted(t *testing.T) {
 	}
 }
 
-// TestSweepKeepsWhoIsNamed: a setting stays, however long nobody uses it.
-func TestSweepKeepsWhoIsNamed(t *testing.T) {
+func TestSweepKeepsConfiguredAccounts(t *testing.T) {
 	e := newEnforcer()
 	e.SetBase(map[string]Limits{"u": {kafka.ProducerByteRate: 1000}})
 	now := time.Now().Add(1000 * time.Hour)
@@ -272,10 +268,8 @@ func TestSweepKeepsWhoIsNamed(t *testing.T) {
 	}
 }
 
-// TestFolding: beyond metrics.max.entities all share one, and nothing counted
-// is lost or goes back.
-func TestFolding(t *testing.T) {
-	e, reg := watched(withMaxEntities(2))
+func TestOverflowSeries(t *testing.T) {
+	e, reg := newWithMetrics(withMaxEntities(2))
 	now := time.Now()
 	names := []string{"a", "b", "c", "d"}
 	for _, name := range names {
@@ -306,7 +300,7 @@ func TestFolding(t *testing.T) {
 		t.Errorf("exported and folded: %v", got)
 	}
 	if got := got[`kaasd_quota_entity_limit_bytes_per_second{client_id="_other",quota="produce",user="_other"}`]; got != 2000 {
-		t.Errorf("limit of the others %g, want the sum", got)
+		t.Errorf("limit of _other = %g, want 2000", got)
 	}
 
 	// c is throttled and takes a slot. The bytes already reported under _other stay there.
@@ -323,7 +317,7 @@ func TestFolding(t *testing.T) {
 
 func TestNamesEqualAfterTruncationShareSeries(t *testing.T) {
 	long := strings.Repeat("x", 200)
-	e, reg := watched(DefaultOptions())
+	e, reg := newWithMetrics(DefaultOptions())
 	e.SetBase(map[string]Limits{long: {kafka.ProducerByteRate: 1}, long + "y": {kafka.ProducerByteRate: 2}, "\xff": {kafka.ProducerByteRate: 3}})
 	if got := scrape(t, reg)[fmt.Sprintf(`kaasd_quota_entity_limit_bytes_per_second{client_id="",quota="produce",user=%q}`, long[:127]+"~")]; got != 3 {
 		t.Errorf("the shared series has a limit of %g, want 3", got)

@@ -8,24 +8,6 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// wait is a muted connection, as the server mutes it.
-func wait(m *Mute) {
-	defer m.Done()
-	timer := time.NewTimer(time.Hour)
-	defer timer.Stop()
-	for {
-		left := m.Remaining(time.Now())
-		if left <= 0 {
-			return
-		}
-		timer.Reset(left)
-		select {
-		case <-timer.C:
-		case <-m.Changed():
-		}
-	}
-}
-
 func TestMute(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -65,7 +47,7 @@ func TestMute(t *testing.T) {
 				if got := e.meters[Produce].mutes.count(); got != 1 {
 					t.Errorf("%d connections muted, want 1", got)
 				}
-				wait(m)
+				awaitMute(t.Context(), m)
 				m.Done()
 				if got := time.Since(begin); got < c.want || got > c.want+time.Microsecond {
 					t.Errorf("muted for %v, want %v", got, c.want)
@@ -79,9 +61,7 @@ func TestMute(t *testing.T) {
 	}
 }
 
-// TestRemovalFrees: whoever was throttled runs free at once when its quota
-// goes.
-func TestRemovalFrees(t *testing.T) {
+func TestRemovalEndsThrottling(t *testing.T) {
 	l := newLoad(1000, 0)
 	c := l.enforcer.Client("u", "")
 	c.Charge(Produce, 1<<20, l.now)
@@ -93,21 +73,20 @@ func TestRemovalFrees(t *testing.T) {
 	}
 }
 
-// TestRaiseShortensTheLine: promised turns come earlier with a higher limit.
-func TestRaiseShortensTheLine(t *testing.T) {
+func TestRaiseShortensFetchSchedule(t *testing.T) {
 	l := newLoad(mB, 0)
 	l.enforcer.Client("u", "").Take(Fetch, 11*mB, l.now).Settle(11*mB, l.now)
 	var mutes []*Mute
 	for range 5 {
-		mutes = append(mutes, l.turnAway(""))
+		mutes = append(mutes, l.throttledFetch(""))
 	}
 	last := mutes[4].Remaining(l.now)
 	alterAt(l.enforcer, l.now, set(kafka.ConsumerByteRate, 100*mB))
 	if got := mutes[4].Remaining(l.now); got > last/99 {
 		t.Errorf("the last one waits %v of %v", got, last)
 	}
-	const line = 76 * time.Second // the debt, and the turns until the next one is over
-	if next := l.turnAway("").Remaining(l.now); next < line/101 || next > line/99 {
-		t.Errorf("the next one waits %v, at the limit before it would have been %v", next, line)
+	const scheduled = 76 * time.Second // the debt plus the slots up to the end of the next one
+	if next := l.throttledFetch("").Remaining(l.now); next < scheduled/101 || next > scheduled/99 {
+		t.Errorf("the next one waits %v, at the limit before it would have been %v", next, scheduled)
 	}
 }

@@ -9,15 +9,14 @@ import (
 
 const ms = time.Millisecond
 
-// TestWork holds T34: work is paid at a percentage of a thread, no throttle is
-// longer than a window, and what is owed has an end.
+// A throttle for request time lasts at most one window, and the debt is capped.
 func TestWork(t *testing.T) {
 	e := newKafka()
 	now := e.clock.start.Add(time.Minute)
 	if e.HasRequestQuotas() {
 		t.Error("there are request quotas before one is set")
 	}
-	giveAt(t, e, now, "user=u", kafka.RequestPercentage, 1) // 10 ms a second, 100 ms at once
+	setQuotaAt(t, e, now, "user=u", kafka.RequestPercentage, 1) // 10 ms per second, burst of 100 ms
 	if !e.HasRequestQuotas() {
 		t.Error("there is no request quota")
 	}
@@ -32,7 +31,7 @@ func TestWork(t *testing.T) {
 	work(5*time.Microsecond, 0) // half a millisecond owed
 	work(2*ms, 201)
 	work(500*ms, 1000)
-	work(time.Hour, 1000) // 11 s are owed, not more
+	work(time.Hour, 1000) // the debt is capped at 11 s
 	now = now.Add(10 * time.Second)
 	work(0, 1000)
 	now = now.Add(500 * ms)
@@ -40,19 +39,19 @@ func TestWork(t *testing.T) {
 	now = now.Add(500 * ms)
 	work(0, 0)
 	work(-time.Second, 0)
-	giveAt(t, e, now, "user=u", kafka.RequestPercentage, 0)
+	setQuotaAt(t, e, now, "user=u", kafka.RequestPercentage, 0)
 	work(time.Hour, 0)
 	if e.HasRequestQuotas() {
 		t.Error("there are request quotas after the last one is removed")
 	}
 }
 
-// TestWorkOfKafka is Kafka's own vector: 4 ms a second are within 1 %, a spike
-// of 67.1 ms is not in its window; the bucket has room for it.
-func TestWorkOfKafka(t *testing.T) {
+// Uses the values of Kafka's test. Kafka throttles the 67.1 ms spike, but it fits in the
+// token bucket.
+func TestRequestTimeSpike(t *testing.T) {
 	e := newKafka()
 	begin := e.clock.start.Add(time.Minute)
-	give(t, e, "user=u, client-id=c", kafka.RequestPercentage, 1)
+	setQuota(t, e, "user=u, client-id=c", kafka.RequestPercentage, 1)
 	c := e.Client("u", "c")
 	for i := range 10 {
 		if got := c.Work(4*ms, begin.Add(time.Duration(i)*time.Second)); got.Muted() {
@@ -69,9 +68,7 @@ func TestWorkOfKafka(t *testing.T) {
 	}
 }
 
-// TestWorkRate: many connections whose work is short for their quota are held
-// to it, over the levels.
-func TestWorkRate(t *testing.T) {
+func TestRequestTimeLongRunRate(t *testing.T) {
 	for _, entity := range levelEntities {
 		t.Run(entity, func(t *testing.T) {
 			l := newKafkaLoad(t, entity, kafka.RequestPercentage, 20, 10)
@@ -80,8 +77,8 @@ func TestWorkRate(t *testing.T) {
 				var request func()
 				request = func() {
 					th := c.Work(5*ms, l.now)
-					l.answer(conn, int(5*ms), th)
-					l.rest(conn, c, th, 100*time.Microsecond, request)
+					l.record(conn, int(5*ms), th)
+					l.scheduleNext(conn, c, th, 100*time.Microsecond, request)
 				}
 				l.after(time.Duration(conn), request)
 			}
@@ -92,13 +89,12 @@ func TestWorkRate(t *testing.T) {
 	}
 }
 
-// TestLarger holds T35: one throttle, the larger, of the work when they are
-// equal; decisions are counted by both quotas, the announcement by one.
+// Both quotas count the check, but only the longer throttle is announced.
 func TestLarger(t *testing.T) {
 	e := newKafka()
 	now := e.clock.start.Add(time.Minute)
 	for key, v := range map[string]float64{kafka.ProducerByteRate: 1000, kafka.RequestPercentage: 100, kafka.ControllerMutationRate: 1000} {
-		giveAt(t, e, now, "user=u", key, v)
+		setQuotaAt(t, e, now, "user=u", key, v)
 	}
 	c := e.Client("u", "c")
 	bytes, work := c.Charge(Produce, 12000, now), c.Work(10*time.Second+500*ms, now)
@@ -107,20 +103,20 @@ func TestLarger(t *testing.T) {
 		t.Errorf("got %d ms", got.Millis())
 	}
 	if got := Larger(partitions, work); got != work {
-		t.Error("of equal throttles not that of the work is told")
+		t.Error("on a tie, want the request quota's throttle")
 	}
 	if got := Larger(Throttle{}, work); got != work {
-		t.Error("no throttle is larger than one")
+		t.Error("the zero throttle won over a nonzero one")
 	}
 	if Larger(Throttle{}, Throttle{}).Muted() {
-		t.Error("nothing is something")
+		t.Error("the larger of two zero throttles mutes")
 	}
 	c.Mute(Larger(bytes, work)).Done()
 	a := e.accounts.get(kafka.UserEntity("u"))
 	for k, want := range map[Kind]int64{Produce: 1, Request: 0, Mutation: 0} {
 		got := a.buckets[k].totals()
 		if got.exceeded != 1 || got.throttled != want || got.checks != 1 {
-			t.Errorf("%v: %+v, want one decision and %d announcements", k, got, want)
+			t.Errorf("%v: %+v, want one exceeded check and %d announced throttles", k, got, want)
 		}
 	}
 }

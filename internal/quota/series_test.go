@@ -74,7 +74,7 @@ func TestThrottledUserHasSeriesFromFirstThrottle(t *testing.T) {
 
 func TestSeriesPriorities(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, reg := watched(withMaxEntities(1))
+		e, reg := newWithMetrics(withMaxEntities(1))
 		setUsers(e, 6)
 		for _, step := range []struct {
 			name     string
@@ -104,7 +104,7 @@ func TestSeriesPriorities(t *testing.T) {
 
 func TestCountersAreMonotonicAndExactWhileSlotsChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, reg := watched(withMaxEntities(3))
+		e, reg := newWithMetrics(withMaxEntities(3))
 		setUsers(e, 10)
 		r := rand.New(rand.NewPCG(1, 2))
 		last := map[string]float64{}
@@ -133,9 +133,9 @@ func TestCountersAreMonotonicAndExactWhileSlotsChange(t *testing.T) {
 }
 
 func TestEntityNamedOtherIsSeparateFromOverflow(t *testing.T) {
-	e, reg := watchedKafka(withMaxEntities(1))
-	give(t, e, "user=_other, client-id=_other", kafka.ProducerByteRate, 1)
-	give(t, e, "user=z", kafka.ProducerByteRate, 2)
+	e, reg := newKafkaWithMetrics(withMaxEntities(1))
+	setQuota(t, e, "user=_other, client-id=_other", kafka.ProducerByteRate, 1)
+	setQuota(t, e, "user=z", kafka.ProducerByteRate, 2)
 	got := scrape(t, reg)
 	for label, want := range map[string]float64{`\u005fother`: 1, "_other": 2} {
 		name := fmt.Sprintf(`kaasd_quota_entity_limit_bytes_per_second{client_id=%q,quota="produce",user=%[1]q}`, label)

@@ -20,11 +20,9 @@ func toJSON(t *testing.T, v any) string {
 	return string(text)
 }
 
-// TestStatusOfTheLeastQuota: what is used of it is beyond any number, and JSON has
-// no infinity.
-func TestStatusOfTheLeastQuota(t *testing.T) {
+func TestUtilizationStaysFinite(t *testing.T) {
 	e := newKafka()
-	give(t, e, "client-id=c", kafka.RequestPercentage, math.SmallestNonzeroFloat64)
+	setQuota(t, e, "client-id=c", kafka.RequestPercentage, math.SmallestNonzeroFloat64)
 	now := time.Now()
 	e.Client("u", "c").Work(time.Millisecond, now)
 	e.sample(e.ticksOf(now), false)
@@ -162,6 +160,6 @@ func checkStatusFilters(t *testing.T, e *Enforcer) {
 		t.Errorf("without settings: %s", toJSON(t, s))
 	}
 	if got := toJSON(t, newEnforcer().Status(time.Now(), StatusFilter{})); got != "[]" {
-		t.Errorf("nobody: %s", got)
+		t.Errorf("without entities: got %s, want []", got)
 	}
 }

@@ -13,8 +13,8 @@ func TestTop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newKafka()
 		setUsers(e, 1000)
-		give(t, e, "client-id", kafka.ProducerByteRate, 1) // an idle default is not ranked
-		give(t, e, "user=big", kafka.ProducerByteRate, 1e9)
+		setQuota(t, e, "client-id", kafka.ProducerByteRate, 1) // an idle default is not ranked
+		setQuota(t, e, "user=big", kafka.ProducerByteRate, 1e9)
 		produceFor(e, 20*time.Second, map[string]int{"big": 1e6, "u500": 900, "u700": 2000})
 		c := e.Client("u700", "")
 		defer c.Mute(c.Charge(Produce, 1, time.Now())).Done()

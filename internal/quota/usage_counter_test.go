@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// What overflows the word of a tally is in its sums, whoever counts meanwhile.
-func TestTally(t *testing.T) {
+func TestUsageCounterFlushesWithoutLoss(t *testing.T) {
 	b := &bucket{meter: newMeter(Produce, clock{})}
 	const workers, each, size = 4, 400_000, 60_000_000
 	var all sync.WaitGroup
