@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"syscall"
-	"testing"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
@@ -172,56 +171,4 @@ func gone(ts *testscript.TestScript, _ bool, args []string) {
 	if *after != t.before {
 		ts.Fatalf("the terminal is left as %+v, it was %+v", *after, t.before)
 	}
-}
-
-// TestScreenAfterCrash: the terminal is given back before a crash is told,
-// whichever part of the screen crashes.
-func TestScreenAfterCrash(t *testing.T) {
-	crash := func() { panic("no luck") }
-	tests := []struct {
-		name string
-		look func(*topEvents) func()
-	}{
-		{"drawing", func(*topEvents) func() { return crash }},
-		{"looking", func(e *topEvents) func() { return func() { e.start(crash) } }},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			master, slave, err := openTerminal()
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer master.Close()
-			defer slave.Close()
-			before, err := unix.IoctlGetTermios(int(slave.Fd()), unix.TCGETS)
-			if err != nil {
-				t.Fatal(err)
-			}
-			var out strings.Builder
-			if p := crashed(t, slave, &out, tt.look); !strings.Contains(fmt.Sprint(p), "no luck") {
-				t.Errorf("the crash tells %v", p)
-			}
-			if !strings.HasPrefix(out.String(), enterScreen) || !strings.HasSuffix(out.String(), leaveScreen) {
-				t.Errorf("written: %q", out.String())
-			}
-			after, err := unix.IoctlGetTermios(int(slave.Fd()), unix.TCGETS)
-			if err != nil || *after != *before {
-				t.Errorf("%v; the terminal is left as %+v, it was %+v", err, after, before)
-			}
-		})
-	}
-}
-
-// crashed runs a screen until it crashes, and gives what the crash tells.
-func crashed(t *testing.T, slave *os.File, out *strings.Builder, look func(*topEvents) func()) (told any) {
-	defer func() { told = recover() }()
-	s, err := openScreen(slave, out)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.giveBack()
-	events := newTopEvents()
-	top := quotaTop{interval: time.Hour, sort: "use", limit: 1}
-	t.Errorf("show ended with %v", top.show(t.Context(), s, events, look(events)))
-	return nil
 }

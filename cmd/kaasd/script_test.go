@@ -7,6 +7,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -25,6 +26,8 @@ import (
 
 	"kaasd/internal/certificate/certificatetest"
 )
+
+var rewrite = flag.Bool("rewrite", false, "update golden files")
 
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"kaasd": main})

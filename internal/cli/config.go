@@ -1,0 +1,124 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"go.uber.org/zap"
+
+	"kaasd/internal/broker"
+	"kaasd/internal/config"
+)
+
+func newConfig(a *app) *cobra.Command {
+	return group(a, "config", "show, validate and generate the broker configuration",
+		newConfigCommand(a, "show [FILE]", "print the effective value and source of each setting", a.showConfig),
+		newConfigCommand(a, "validate [FILE]", "check the configuration and the files it refers to, without starting the broker", a.validateConfig),
+		newConfigTemplate(a, "init", "print a YAML configuration file with all settings and their defaults", config.YAMLTemplate),
+		newConfigTemplate(a, "env", "print all environment variables and their defaults", config.EnvTemplate))
+}
+
+func newConfigCommand(a *app, use, short string, run func(*config.Config) error) *cobra.Command {
+	c := &cobra.Command{
+		Use:   use,
+		Short: short,
+		Args:  atMostOne("FILE"),
+		RunE: func(c *cobra.Command, _ []string) error {
+			cfg, err := a.loadConfig(c)
+			if err != nil {
+				return err
+			}
+			return run(cfg)
+		},
+	}
+	addSettingFlags(c)
+	return c
+}
+
+func (a *app) showConfig(cfg *config.Config) error {
+	a.noteIgnored(cfg)
+	if a.json() {
+		return a.document(map[string]any{"settings": cfg.Values()})
+	}
+	rows := [][]string{{"KEY", "VALUE", "SOURCE"}}
+	for _, v := range cfg.Values() {
+		rows = append(rows, []string{v.Key, cmp.Or(v.Value, "-"), v.Source})
+	}
+	table(a.out, "", rows)
+	return nil
+}
+
+func (a *app) noteIgnored(cfg *config.Config) {
+	if len(cfg.Ignored) > 0 {
+		a.note("ignored: %s", strings.Join(cfg.Ignored, ", "))
+	}
+}
+
+func (a *app) validateConfig(cfg *config.Config) error {
+	log, _ := a.logger("console", zap.WarnLevel)
+	if err := broker.CheckFiles(cfg.Config, log); err != nil {
+		return startError(err)
+	}
+	cfg.Warn(log)
+	if a.json() {
+		return a.document(map[string]any{"valid": true, "file": cfg.File, "given": cfg.NumSet(), "ignored": append([]string{}, cfg.Ignored...)})
+	}
+	a.noteIgnored(cfg)
+	if cfg.File == "" {
+		a.printf("configuration is valid (no config file, %s from flags and variables)\n", count(cfg.NumSet(), "setting"))
+	} else {
+		a.printf("%s: valid, %s\n", cfg.File, count(cfg.NumSet(), "setting"))
+	}
+	return nil
+}
+
+// count formats n with a noun: "1 setting", "2 settings".
+func count(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+func newConfigTemplate(a *app, use, short string, template func() string) *cobra.Command {
+	return &cobra.Command{
+		Use:   use,
+		Short: short,
+		Args:  noArgs,
+		RunE: func(*cobra.Command, []string) error {
+			if a.json() {
+				return a.document(map[string]any{"settings": describeSettings()})
+			}
+			a.printf("%s", template())
+			return nil
+		},
+	}
+}
+
+type settingJSON struct {
+	Key       string   `json:"key"`
+	Flag      string   `json:"flag"` // empty for a secret
+	Variables []string `json:"variables"`
+	Type      string   `json:"type"`
+	Choices   []string `json:"choices,omitempty"`
+	Default   string   `json:"default"`
+	Live      bool     `json:"live"`
+	Doc       string   `json:"doc"`
+}
+
+func describeSettings() []settingJSON {
+	var all []settingJSON
+	for _, s := range config.Settings() {
+		j := settingJSON{
+			Key: s.Key, Variables: append([]string{s.Variable()}, s.KafkaVariables()...),
+			Type: s.Type, Choices: s.Choices, Default: s.Default, Live: s.Live, Doc: s.Description(),
+		}
+		if !s.Secret {
+			j.Flag = "--" + s.Flag()
+		}
+		all = append(all, j)
+	}
+	return all
+}

@@ -1,0 +1,91 @@
+package cli
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"kaasd/internal/config"
+)
+
+// addSettingFlags adds --config and a flag for each setting.
+func addSettingFlags(c *cobra.Command) {
+	for _, s := range config.Settings() {
+		if s.Secret {
+			continue
+		}
+		f := c.Flags().VarPF(&settingFlag{typ: s.Type}, s.Flag(), "", s.Help)
+		if s.Default != "" {
+			f.Usage += " (default " + s.Default + ")"
+		}
+		if s.Type == config.TypeBool {
+			f.NoOptDefVal = "true"
+		}
+	}
+	c.Flags().String("config", "", "configuration file, YAML or Kafka's server.properties (default $KAASD_CONFIG, or "+config.DefaultFile+" if it exists)")
+}
+
+// settingFlag holds the raw text of a flag, which package config parses.
+type settingFlag struct{ typ, text string }
+
+// String implements pflag.Value.
+func (f *settingFlag) String() string { return f.text }
+
+// Set implements pflag.Value.
+func (f *settingFlag) Set(text string) error { f.text = text; return nil }
+
+// Type implements pflag.Value.
+func (f *settingFlag) Type() string { return f.typ }
+
+// loadConfig loads the broker configuration for a command that has the setting
+// flags and an optional FILE argument.
+func (a *app) loadConfig(c *cobra.Command) (*config.Config, error) {
+	file := c.Flags().Lookup("config")
+	sources := config.Sources{File: file.Value.String(), Env: a.variables(), Flags: map[string]string{}}
+	hasArg := c.Flags().NArg() > 0
+	if hasArg {
+		if file.Changed && sources.File != c.Flags().Arg(0) {
+			return nil, usagef("FILE and --config name different files (only one configuration file is read)")
+		}
+		sources.File = c.Flags().Arg(0)
+	}
+	if sources.File == "" && (hasArg || file.Changed) {
+		return nil, exitWith(exitInput, "the name of the configuration file is empty")
+	}
+	c.Flags().Visit(func(f *pflag.Flag) {
+		if v, ok := f.Value.(*settingFlag); ok {
+			sources.Flags[f.Name] = v.text
+		}
+	})
+	cfg, err := config.Load(sources)
+	return cfg, configError(err)
+}
+
+// localConfig returns the settings with which client commands find the local broker.
+func (a *app) localConfig() (*config.Config, error) {
+	cfg, err := config.LoadClient(config.Sources{Env: a.variables()})
+	return cfg, configError(err)
+}
+
+// configError attaches the exit code that fits the first problem.
+func configError(err error) error {
+	var e *config.Error
+	switch {
+	case !errors.As(err, &e):
+		return err
+	case e.InFile:
+		return &exitError{code: exitInput, err: err}
+	}
+	return &exitError{code: exitUsage, err: err}
+}
+
+func (a *app) variables() map[string]string {
+	all := make(map[string]string, len(a.env))
+	for _, pair := range a.env {
+		name, text, _ := strings.Cut(pair, "=")
+		all[name] = text
+	}
+	return all
+}

@@ -1,0 +1,237 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"os/signal"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
+
+	"kaasd/internal/broker"
+	"kaasd/internal/config"
+	"kaasd/internal/credstore"
+	"kaasd/internal/storage"
+)
+
+func newStart(a *app) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "start [FILE]",
+		Short: "run the broker",
+		Long:  "Run the broker. FILE is a configuration file in YAML or Kafka's server.properties format.",
+		Example: `  kaasd start
+  kaasd start server.properties
+  kaasd start --listeners PLAINTEXT://localhost:19092 --quota-model kafka`,
+		Args: atMostOne("FILE"),
+		RunE: func(c *cobra.Command, _ []string) error {
+			cfg, err := a.loadConfig(c)
+			if err != nil {
+				return err
+			}
+			return a.newDaemon(c, cfg).run(c.Context())
+		},
+	}
+	addSettingFlags(c)
+	return c
+}
+
+// daemon runs a broker as a process: it handles signals and logs startup.
+type daemon struct {
+	app     *app
+	command *cobra.Command // its flags apply again on SIGHUP
+	cfg     *config.Config
+	level   zap.AtomicLevel
+	log     *zap.Logger
+	console bool
+	started time.Time
+}
+
+func (a *app) newDaemon(c *cobra.Command, cfg *config.Config) *daemon {
+	d := &daemon{app: a, command: c, cfg: cfg, started: time.Now(), level: zap.NewAtomicLevelAt(levelOf(cfg.LogLevel))}
+	d.log, d.console = a.logger(cfg.LogFormat, d.level)
+	return d
+}
+
+func levelOf(name string) zapcore.Level {
+	level, err := zapcore.ParseLevel(name)
+	if err != nil {
+		return zapcore.InfoLevel
+	}
+	return level
+}
+
+// run starts the broker and returns once it has stopped.
+func (d *daemon) run(ctx context.Context) error {
+	signals := make(chan os.Signal, 4)
+	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	signal.Ignore(syscall.SIGUSR1, syscall.SIGUSR2)
+	defer signal.Stop(signals)
+	d.cfg.Build = thisBuild().ofBroker()
+	d.cfg.ApplyMemoryLimit(d.app.variables())
+	d.logIgnored()
+	d.cfg.Level = &d.level
+	b, err := broker.New(d.cfg.Config, d.log)
+	if err != nil {
+		return startError(err)
+	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	done := make(chan error, 1)
+	go func() { done <- b.Run(ctx) }()
+	return d.wait(b, signals, done, stop)
+}
+
+// wait handles signals until the broker exits. A second stop signal returns at once.
+func (d *daemon) wait(b *broker.Broker, signals <-chan os.Signal, done <-chan error, stop func()) error {
+	ready, stopping := b.Ready(), false
+	for {
+		select {
+		case <-ready:
+			ready = nil
+			d.logReady(b)
+		case s := <-signals:
+			switch {
+			case s == syscall.SIGHUP:
+				d.reload(b)
+			case stopping:
+				return silent(exitFailed)
+			default:
+				stopping = true
+				d.log.Info("stopping", zap.Stringer("signal", s))
+				stop()
+			}
+		case err := <-done:
+			if err == nil {
+				d.log.Info("stopped")
+			}
+			return startError(err)
+		}
+	}
+}
+
+// startHints suggest a fix for each setting that can fail at startup.
+var startHints = map[string]string{
+	"listeners":   "choose another address with --listeners",
+	"http.listen": "choose another address with --http-listen; an empty value disables HTTP",
+	"data.dir":    "choose another directory with --data-dir",
+}
+
+// withHint appends the matching hint to err, or to each of its joined errors.
+func withHint(err error) error {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		var all []error
+		for _, e := range joined.Unwrap() {
+			all = append(all, withHint(e))
+		}
+		return errors.Join(all...)
+	}
+	var bad *broker.BadSetting
+	if !errors.As(err, &bad) || startHints[bad.Key] == "" {
+		return err
+	}
+	hint := startHints[bad.Key]
+	if errors.Is(err, fs.ErrPermission) && bad.Key == "data.dir" {
+		hint = fmt.Sprintf("it must be writable by user ID %d; %s", os.Geteuid(), hint)
+	}
+	return fmt.Errorf("%w (%s)", err, hint)
+}
+
+// startError adds a hint and an exit code to a broker error.
+func startError(err error) error {
+	if err == nil {
+		return nil
+	}
+	err = withHint(err)
+	var bad *broker.BadFile
+	if errors.As(err, &bad) {
+		return &exitError{code: exitInput, err: err}
+	}
+	var setting *broker.BadSetting
+	if errors.As(err, &setting) && setting.Key == "tls.key.file" {
+		// Only the content of tls.cert.file reveals that this setting is missing.
+		return &exitError{code: exitUsage, err: err}
+	}
+	return &exitError{code: exitFailed, err: err}
+}
+
+func (d *daemon) logIgnored() {
+	if len(d.cfg.Ignored) > 0 {
+		d.info("ignored: "+strings.Join(d.cfg.Ignored, ", "), "settings ignored", zap.Strings("variables", d.cfg.Ignored))
+	}
+	for _, l := range d.cfg.DroppedListeners {
+		d.info("ignored: listener "+l+", kaasd needs no controller", "listener ignored", zap.String("listener", l))
+	}
+}
+
+// info logs text on a console, and message with fields otherwise.
+func (d *daemon) info(text, message string, fields ...zap.Field) {
+	if d.console {
+		d.log.Info(text)
+		return
+	}
+	d.log.Info(message, fields...)
+}
+
+// logReady logs the ready line, the addresses and any configuration warnings.
+func (d *daemon) logReady(b *broker.Broker) {
+	d.log.Info("kaasd ready", zap.String("version", thisBuild().Version), zap.Duration("took", time.Since(d.started)), zap.String("quota.model", d.cfg.Quota.Model))
+	for _, l := range b.Listeners() {
+		advertised := net.JoinHostPort(l.Host, strconv.Itoa(l.Port))
+		d.info(fmt.Sprintf("kafka %s %s, advertised as %s", l.Name, l.Address, advertised), "kafka listener",
+			zap.String("listener", l.Name), zap.String("protocol", string(l.Protocol)), zap.String("address", l.Address), zap.String("advertised", advertised))
+	}
+	if addr := b.HTTPAddr(); addr != nil {
+		d.info(fmt.Sprintf("http %s  /metrics /readyz /v1/quotas", addr), "http listener", zap.Stringer("address", addr))
+	}
+	d.logStorage(b)
+	d.cfg.Warn(d.log)
+}
+
+func (d *daemon) logStorage(b *broker.Broker) {
+	text := "data " + d.cfg.DataDir
+	if b.Fresh() {
+		text += ", new"
+	}
+	d.info(text+", cluster "+b.ClusterID(), "data directory",
+		zap.String("dir", d.cfg.DataDir), zap.Bool("new", b.Fresh()), zap.String("cluster_id", b.ClusterID()))
+	mode, loss := "always", ""
+	const unwritten = "everything in the page cache"
+	switch s := d.cfg.Storage; {
+	case s.Flush == storage.FlushOS:
+		mode, loss = "os", unwritten
+	case s.Flush == storage.FlushInterval && s.FlushInterval >= broker.Never:
+		mode, loss = "interval", unwritten
+	case s.Flush == storage.FlushInterval:
+		mode, loss = "interval", "the last "+s.FlushInterval.String()
+	}
+	if loss != "" && d.cfg.DataDir != broker.InMemory {
+		const message = "acknowledged records can be lost on power failure"
+		d.info(message+" ("+loss+"); set log.flush=always to prevent this", message,
+			zap.String("log.flush", mode), zap.String("at_risk", loss))
+	}
+}
+
+// reload handles SIGHUP. It reloads the watched files, applies live settings and
+// logs the changed settings that need a restart.
+func (d *daemon) reload(b *broker.Broker) {
+	_, _ = b.ReloadFiles(credstore.TriggerSignal) // the broker logs each result
+	d.cfg.WarnAboutUsers(d.log)
+	next, err := d.app.loadConfig(d.command)
+	if err != nil {
+		d.log.Error("settings not reloaded", zap.String("error", strings.Join(errorLines(err), "; ")))
+		return
+	}
+	d.level.SetLevel(levelOf(next.LogLevel))
+	if keys := d.cfg.NeedRestart(next); len(keys) > 0 {
+		d.log.Warn("changed settings need a restart", zap.Strings("keys", keys))
+	}
+}
