@@ -43,7 +43,7 @@ topics() {
   works "topics --describe, after it" 'Partition: 3.Leader: 1.Replicas: 1.Isr: 1' topics $b --describe --topic "$t"
   works "topics --create with a config" 'Created topic' topics $b --create --topic "gone-$v" --config segment.ms=1000
   works "topics --delete" '^$' topics $b --delete --topic "gone-$v"
-  refused "topics with more replicas than brokers" 'cannot have replication factor 3: there is 1 broker' topics $b --create --topic three --replication-factor 3
+  refused "topics with more replicas than brokers" 'replication factor 3 exceeds the number of brokers' topics $b --create --topic three --replication-factor 3
 }
 
 configs() {
@@ -57,7 +57,7 @@ configs() {
     configs $b --describe --entity-type brokers --entity-name 1
   works "configs of the broker, removed" 'Completed' configs $b --alter --entity-type brokers --entity-name 1 --delete-config log.retention.ms
   works "configs of all brokers, removed" 'Completed' configs $b --alter --entity-type brokers --entity-default --delete-config log.retention.ms
-  refused "configs that are fixed" 'cannot be altered while the broker runs' configs $b --alter --entity-type brokers --entity-name 1 --add-config node.id=2
+  refused "configs that are fixed" 'cannot be updated dynamically' configs $b --alter --entity-type brokers --entity-name 1 --add-config node.id=2
   refused "configs that are not known" '"no.such" is not a topic config of this broker' configs $b --alter --entity-type topics --entity-name "$t" --add-config no.such=true
   refused "configs with a bad value" 'retention.ms=.*whole number' configs $b --alter --entity-type topics --entity-name "$t" --add-config retention.ms=soon
   works "configs of users" 'Completed updating config for user' configs $b --alter --entity-type users --entity-name bob --add-config producer_byte_rate=5000
@@ -66,9 +66,9 @@ configs() {
   works "configs of loggers, back again" 'Completed updating config for broker-logger' configs $b --alter --entity-type broker-loggers --entity-name 1 --add-config root=INFO
   refused "configs of a logger that is not there" 'Invalid broker logger' configs $b --alter --entity-type broker-loggers --entity-name 1 --add-config kafka=DEBUG
   works "configs of groups" "^$|Dynamic configs for group" configs $b --describe --entity-type groups
-  refused "configs of groups, altered" 'groups have no configs of their own' configs $b --alter --entity-type groups --entity-name g --add-config consumer.session.timeout.ms=50000
+  refused "configs of groups, altered" 'per-group configs are not supported' configs $b --alter --entity-type groups --entity-name g --add-config consumer.session.timeout.ms=50000
   works "configs of client metrics" '^$' configs $b --describe --entity-type client-metrics
-  refused "configs of client metrics, altered" 'metrics of clients are not collected' configs $b --alter --entity-type client-metrics --entity-name m --add-config interval.ms=1000
+  refused "configs of client metrics, altered" 'client metrics subscriptions are not supported' configs $b --alter --entity-type client-metrics --entity-name m --add-config interval.ms=1000
 }
 
 acls() {
@@ -160,13 +160,13 @@ cluster() {
   works "cluster cluster-id" 'Cluster ID: [A-Za-z0-9_-]{22}' cluster cluster-id $b
   works "cluster list-endpoints" "^1 +127.0.0.1 +${plain#*:} .*unfenced +broker" cluster list-endpoints $b
   refused "cluster unregister" 'does not support the broker unregistration' cluster unregister $b --id 1
-  refused "cluster of controllers" 'MismatchedEndpointType|has no controller endpoints' cluster cluster-id --bootstrap-controller "$plain"
+  refused "cluster of controllers" 'MismatchedEndpointType|cannot describe controller endpoints' cluster cluster-id --bootstrap-controller "$plain"
   works "features describe" '^$' features $b describe
-  refused "features upgrade" 'this broker has no features to update' features $b upgrade --feature group.version=1
+  refused "features upgrade" 'this broker has no feature flags' features $b upgrade --feature group.version=1
   works "metadata-quorum --status" 'LeaderId: +1' metadata-quorum $b describe --status
   works "metadata-quorum --replication" '^1 .*Leader' metadata-quorum $b describe --replication
   works "client-metrics --list" '^$' client-metrics $b --list
-  refused "client-metrics --alter" 'metrics of clients are not collected' client-metrics $b --alter --name m --metrics x --interval 1000
+  refused "client-metrics --alter" 'client metrics subscriptions are not supported' client-metrics $b --alter --name m --metrics x --interval 1000
 }
 
 # unserved: what is about things that are not here.

@@ -142,9 +142,9 @@ tools() {
     "$(quick configs $b --describe --entity-type topics --entity-name tool 2>&1)"
   told "kafka-get-offsets of what is not yet in another tier" 0 '^(tool:0:)?$' get-offsets $b --topic tool --time -6
   told "kafka-transactions ends with 1" 1 'does not support LIST_TRANSACTIONS' transactions $b list
-  told "kafka-features ends with 1" 1 'no features to update' features $b upgrade --feature group.version=1
+  told "kafka-features ends with 1" 1 'no feature flags' features $b upgrade --feature group.version=1
   told "kafka-delegation-tokens ends with 1" 1 'does not support DESCRIBE_DELEGATION_TOKEN' delegation-tokens $b --describe --command-config /dev/null
-  told "kafka-cluster of controllers ends with 1" 1 'MismatchedEndpointType|no controller endpoints' cluster cluster-id --bootstrap-controller "$plain"
+  told "kafka-cluster of controllers ends with 1" 1 'MismatchedEndpointType|cannot describe controller endpoints' cluster cluster-id --bootstrap-controller "$plain"
 }
 
 printf '{"version":1,"users":[{"username":"alice","authType":"plain","plainPassword":"pencil"}]}' >"$work/credentials.json"

@@ -216,7 +216,7 @@ func (h *house) logIns() {
 			}
 		}
 	}
-	h.await(`"msg":"log-in failed"`)
+	h.await(`"msg":"authentication failed"`)
 	h.giveCredential()
 }
 

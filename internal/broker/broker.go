@@ -24,7 +24,7 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// Broker is the rooms joined: made by New, living in Run.
+// Broker owns the components of a broker. Create it with New and start it with Run.
 type Broker struct {
 	cfg     Config
 	log     *zap.Logger
@@ -32,9 +32,9 @@ type Broker struct {
 	started time.Time
 
 	credentials  *credstore.Store
-	certificates *certificate.Store // nil where no listener has TLS
-	gate         *admin.Gate        // nil where the pages are open
-	folder       vfs.FS             // what the data folder is on
+	certificates *certificate.Store // nil without a TLS listener
+	gate         *admin.Gate        // nil without a web config file
+	fs           vfs.FS             // holds the data directory
 	store        *segment.Store
 	metadata     *metadata.Store
 	partitions   *partition.Manager
@@ -44,16 +44,15 @@ type Broker struct {
 	server       *server.Server
 	admin        *admin.Server
 
-	recovery atomic.Pointer[segment.Recovery] // how far the check of the logs is; nil: none
-	opened   atomic.Bool                      // the data folder and what lives in it
+	recovery atomic.Pointer[segment.Recovery] // progress of log recovery; nil if none is running
+	opened   atomic.Bool                      // open has created all components
 	serving  atomic.Bool
 	ready    chan struct{} // closed once clients are served
 }
 
-// New reads what the start stands on (the configuration, the credentials file)
-// and finds out whether the ports are free; what is wrong is an error that
-// names it. The admin side is bound then, so that it can tell of a recovery;
-// the data folder is not touched and no client is served before Run.
+// New validates the configuration, loads credentials and certificates, and checks that
+// the listener ports are free. It binds the HTTP port, which reports recovery progress
+// during Run. It does not touch the data directory.
 func New(cfg Config, log *zap.Logger) (*Broker, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -71,7 +70,7 @@ func New(cfg Config, log *zap.Logger) (*Broker, error) {
 	if err := server.Probe(cfg.Listeners); err != nil {
 		return nil, &BadSetting{"listeners", fmt.Errorf("listeners: %w", err)}
 	}
-	if err := b.openGate(); err != nil {
+	if err := b.openWebConfig(); err != nil {
 		return nil, err
 	}
 	b.admin = admin.New(admin.Options{Listen: cfg.HTTP.Listen, MaxConnections: cfg.HTTP.MaxConnections, Lifecycle: cfg.HTTP.Lifecycle, Pprof: cfg.HTTP.Pprof, Gate: b.gate}, b.pages(), log)
@@ -90,8 +89,8 @@ func (b *Broker) openCredentials() error {
 	return nil
 }
 
-// openGate reads what stands before the pages.
-func (b *Broker) openGate() error {
+// openWebConfig loads the TLS and authentication settings of the HTTP endpoints.
+func (b *Broker) openWebConfig() error {
 	if b.cfg.HTTP.File == "" || b.cfg.HTTP.Listen == "" {
 		return nil
 	}
@@ -103,7 +102,7 @@ func (b *Broker) openGate() error {
 	return nil
 }
 
-// openCertificates reads what the listeners with TLS show, and gives it to them.
+// openCertificates loads the certificates and configures the TLS listeners.
 func (b *Broker) openCertificates() error {
 	b.cfg.Listeners = slices.Clone(b.cfg.Listeners)
 	for i := range b.cfg.Listeners {
@@ -129,32 +128,31 @@ func (b *Broker) openCertificates() error {
 	return nil
 }
 
-// BadFile is an input file that is wrong, so that there is nothing to start
-// from.
+// BadFile reports an invalid file that prevents startup.
 type BadFile struct{ err error }
 
-// Error is the fault, with the file's name and line.
+// Error returns the message of the cause, which names the file.
 func (e *BadFile) Error() string { return e.err.Error() }
 
-// Unwrap is the fault.
+// Unwrap returns the cause.
 func (e *BadFile) Unwrap() error { return e.err }
 
-// BadSetting is a setting that fits, and of which nothing came: a port that is
-// taken, a folder that cannot be written.
+// BadSetting reports a well-formed setting that cannot be used, such as a port in use or
+// an unwritable directory.
 type BadSetting struct {
-	Key string // listeners, http.listen, data.dir
+	Key string // name of the setting
 	err error
 }
 
-// Error is the fault, with the value.
+// Error returns the message of the cause, which includes the value.
 func (e *BadSetting) Error() string { return e.err.Error() }
 
-// Unwrap is the fault.
+// Unwrap returns the cause.
 func (e *BadSetting) Unwrap() error { return e.err }
 
-// takeCredentials puts a new credentials file in force: quotas, and the end of
-// the sessions of users it no longer holds.
-func (b *Broker) takeCredentials(old, next *credstore.Snapshot) []zap.Field {
+// applyCredentials updates the base quotas from a new credentials file and disconnects
+// revoked users. It returns fields for the reload's log line.
+func (b *Broker) applyCredentials(old, next *credstore.Snapshot) []zap.Field {
 	base := make(map[string]quota.Limits, len(next.Users))
 	for name, u := range next.Users {
 		if len(u.Quotas) > 0 {
@@ -162,21 +160,21 @@ func (b *Broker) takeCredentials(old, next *credstore.Snapshot) []zap.Field {
 		}
 	}
 	changed, hidden := b.quotas.SetBase(base)
-	b.server.CloseSessions(b.handlers.Outcasts(old, next))
+	b.server.CloseSessions(b.handlers.RevokedSessions(old, next))
 	return []zap.Field{zap.Int("quotas_in_force", len(base)), zap.Int("quotas_applied", changed), zap.Int("hidden_by_overrides", hidden)}
 }
 
-// Ready is closed once every listener accepts.
+// Ready returns a channel that is closed once all listeners accept connections.
 func (b *Broker) Ready() <-chan struct{} { return b.ready }
 
-// Listeners are the listeners with the ports that were bound.
+// Listeners returns the listeners with their bound ports.
 func (b *Broker) Listeners() []server.Listener { return b.server.Listeners() }
 
-// HTTPAddr is where the admin side listens; nil when it is off.
+// HTTPAddr returns the address of the HTTP endpoints, or nil if they are disabled.
 func (b *Broker) HTTPAddr() net.Addr { return b.admin.Addr() }
 
-// ClusterID is the id of the cluster that the data folder belongs to.
+// ClusterID returns the cluster ID stored in the data directory.
 func (b *Broker) ClusterID() string { return b.store.ClusterID() }
 
-// Fresh says whether the data folder was made by this start.
+// Fresh reports whether this start initialized the data directory.
 func (b *Broker) Fresh() bool { return b.store.Fresh() }

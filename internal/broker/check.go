@@ -15,7 +15,7 @@ import (
 // file and does not touch the data directory.
 func CheckFiles(cfg Config, log *zap.Logger) error {
 	b := &Broker{cfg: cfg, log: log, reg: prometheus.NewRegistry()}
-	return errors.Join(checkDataDir(cfg.DataDir), b.openCredentials(), b.openCertificates(), b.openGate())
+	return errors.Join(checkDataDir(cfg.DataDir), b.openCredentials(), b.openCertificates(), b.openWebConfig())
 }
 
 // checkDataDir rejects a data directory of Apache Kafka. It ignores I/O errors,

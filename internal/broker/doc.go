@@ -1,7 +1,6 @@
-// Package broker is the assembly: Config says how a broker is run, New joins
-// the rooms, Run owns their lives. It holds no behaviour of its own; the
-// lines that wire two rooms of one floor to each other stand here.
+// Package broker wires the components of a broker together and manages their lifecycle.
+// Behavior belongs in the components.
 //
-// Config is made of the Options of the rooms. What the front door reads from
-// flags, variables and files ends up in it, and no room reads those itself.
+// Config holds all settings. New and Run pass them on as each component's Options, and
+// connect components of the same layer, which may not import each other.
 package broker

@@ -20,7 +20,8 @@ import (
 	"kaasd/internal/txn"
 )
 
-// open takes the data folder, recovers it, and joins the rooms that stand on it.
+// open locks and recovers the data directory and creates the components that depend on
+// it.
 func (b *Broker) open() error {
 	if err := b.openStorage(); err != nil {
 		return err
@@ -28,7 +29,7 @@ func (b *Broker) open() error {
 	if err := b.openHandlers(); err != nil {
 		return err
 	}
-	if err := b.openSockets(); err != nil {
+	if err := b.openServer(); err != nil {
 		return err
 	}
 	b.recovery.Store(nil)
@@ -36,7 +37,7 @@ func (b *Broker) open() error {
 	return nil
 }
 
-// close lets go of what open took, when it could not take all of it.
+// close releases the resources of a failed open.
 func (b *Broker) close() {
 	done, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -62,7 +63,7 @@ func (b *Broker) openStorage() error {
 	case b.cfg.DataDir == InMemory:
 		o.FS = vfs.Memory()
 	}
-	b.folder = o.FS
+	b.fs = o.FS
 	o.RetentionInterval, o.ProducerExpiry = b.cfg.Storage.RetentionInterval, b.cfg.Storage.ProducerExpiry
 	o.StrictTopics = []string{metadata.LogPartition.Topic}
 	o.Recovering = func(r segment.Recovery) { b.recovery.Store(&r) }
@@ -97,15 +98,15 @@ func (b *Broker) openStorage() error {
 	return b.openGroups()
 }
 
-// checkMetadata refuses a folder whose metadata has vanished while the logs of
-// its topics are there: taken for deleted, they would be lost.
+// checkMetadata rejects a data directory that has topic logs but no metadata.
+// partition.Open would remove those logs as belonging to deleted topics.
 func (b *Broker) checkMetadata(log storage.Log) error {
 	if o := log.Offsets(); o.End > o.Start {
 		return nil
 	}
 	for _, p := range b.store.Partitions() {
 		if !p.IsOwn() {
-			return fmt.Errorf("data folder %s: %s is empty, but there are logs of topics, such as %s (put it back from a copy, or start on another folder)",
+			return fmt.Errorf("data directory %s: %s is empty, but topic logs such as %s exist (restore it from a backup, or use another directory)",
 				b.cfg.DataDir, metadata.LogPartition, p.TopicPartition)
 		}
 	}
@@ -135,7 +136,7 @@ func (b *Broker) openHandlers() error {
 	if err != nil {
 		return err
 	}
-	b.handlers = handlers.New(o, handlers.Collaborators{
+	b.handlers = handlers.New(o, handlers.Dependencies{
 		Cluster:    cluster.NewSingleNode(b.store.ClusterID(), b.cfg.NodeID, b.store.Epoch()),
 		Partitions: b.partitions, ProducerIDs: txn.NewProducerIDs(b.metadata), DiskSpace: b.store.Disk,
 		Metadata: b.metadata, Groups: b.groups, Quotas: b.quotas, Authorizer: authorizer,
@@ -145,18 +146,18 @@ func (b *Broker) openHandlers() error {
 	return nil
 }
 
-// logDir is the data folder by its whole path.
+// logDir returns the absolute path of the data directory.
 func (b *Broker) logDir() string {
 	if b.cfg.DataDir == InMemory {
 		return InMemory
 	}
-	if whole, err := filepath.Abs(b.cfg.DataDir); err == nil {
-		return whole
+	if abs, err := filepath.Abs(b.cfg.DataDir); err == nil {
+		return abs
 	}
 	return b.cfg.DataDir
 }
 
-// authorizer is who may do what. With one, it follows the ACLs of the metadata.
+// authorizer returns the configured authorizer and subscribes it to ACL changes.
 func (b *Broker) authorizer() (auth.Authorizer, error) {
 	if !b.cfg.Access.Enabled {
 		return auth.Everyone{}, nil
@@ -174,19 +175,18 @@ func (b *Broker) authorizer() (auth.Authorizer, error) {
 	return a, nil
 }
 
-func (b *Broker) openSockets() error {
+func (b *Broker) openServer() error {
 	o := server.DefaultOptions()
 	o.Listeners, o.Admitter = b.cfg.Listeners, admitter{b.quotas}
 	n := b.cfg.Network
 	o.MaxConnections, o.MaxConnectionsPerIP = n.MaxConnections, n.MaxConnectionsPerIP
 	o.IdleTimeout, o.WriteTimeout = n.IdleTimeout, n.WriteTimeout
-	// What is left of shutdown.timeout when connections had to be cut is
-	// for the logs.
+	// Reserve a fifth of shutdown.timeout for syncing the logs.
 	o.DrainTimeout = b.cfg.ShutdownTimeout * 4 / 5
 	budgets := b.cfg.Budgets()
 	o.MaxRequestBytes, o.RequestMemory, o.ConnectionMemory = n.MaxRequest, budgets.Requests, budgets.Connections
 	b.server = server.New(o, b.handlers, b.log, b.reg)
-	b.credentials.Subscribe(b.takeCredentials)
+	b.credentials.Subscribe(b.applyCredentials)
 	if err := b.server.Listen(); err != nil {
 		return &BadSetting{"listeners", fmt.Errorf("listeners: %w", err)}
 	}

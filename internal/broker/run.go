@@ -9,19 +9,19 @@ import (
 	"go.uber.org/zap"
 )
 
-// room is one part of the broker with a life of its own.
-type room struct {
+// component is a part of the broker that runs in its own goroutine.
+type component struct {
 	name   string
 	cancel context.CancelFunc
 	done   chan struct{}
 	err    error // set before done is closed
 }
 
-// enter starts a room. Its context is its own, so that rooms can be stopped one
-// after the other.
-func enter(name string, run func(context.Context) error, ended chan<- *room) *room {
+// startComponent runs a component with its own context, so that components can be
+// stopped in order.
+func startComponent(name string, run func(context.Context) error, ended chan<- *component) *component {
 	ctx, cancel := context.WithCancel(context.Background())
-	r := &room{name: name, cancel: cancel, done: make(chan struct{})}
+	r := &component{name: name, cancel: cancel, done: make(chan struct{})}
 	go func() {
 		r.err = run(ctx)
 		close(r.done)
@@ -30,24 +30,24 @@ func enter(name string, run func(context.Context) error, ended chan<- *room) *ro
 	return r
 }
 
-// Run recovers the data folder and serves until ctx ends, then stops from the
-// outside in: listeners, connections, background work, storage, the admin side
-// last. It returns nil after a clean stop, and only when every goroutine it
-// started has ended, but for what shutdown.timeout cuts.
+// Run recovers the data directory and serves until ctx is canceled. It then stops the
+// listeners, connections, background tasks, storage and HTTP endpoints, in that order.
+// It returns after all of their goroutines have exited, or with an error when
+// shutdown.timeout expires.
 func (b *Broker) Run(ctx context.Context) error {
-	ended := make(chan *room, 7)
-	http := enter("http", b.admin.Run, ended)
+	ended := make(chan *component, 7)
+	http := startComponent("http", b.admin.Run, ended)
 	if err := b.open(); err != nil {
 		b.close()
-		return errors.Join(err, stop([]*room{http}, b.cfg.ShutdownTimeout))
+		return errors.Join(err, stop([]*component{http}, b.cfg.ShutdownTimeout))
 	}
-	rooms := []*room{ // in the order they stop
-		enter("server", b.server.Run, ended),
-		enter("credentials", b.credentials.Run, ended),
-		enter("quotas", b.quotas.Run, ended),
-		enter("certificates", b.followCertificates, ended),
-		enter("groups", b.groups.Run, ended),
-		enter("storage", b.store.Run, ended),
+	components := []*component{ // in shutdown order
+		startComponent("server", b.server.Run, ended),
+		startComponent("credentials", b.credentials.Run, ended),
+		startComponent("quotas", b.quotas.Run, ended),
+		startComponent("certificates", b.watchCertificates, ended),
+		startComponent("groups", b.groups.Run, ended),
+		startComponent("storage", b.store.Run, ended),
 		http,
 	}
 	b.serving.Store(true)
@@ -57,16 +57,16 @@ func (b *Broker) Run(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 	case r := <-ended:
-		failure = fmt.Errorf("%s ended while the broker was running: %w", r.name, r.err)
-		b.log.Error("a part of the broker has ended", zap.String("room", r.name), zap.Error(r.err))
+		failure = fmt.Errorf("%s stopped unexpectedly: %w", r.name, r.err)
+		b.log.Error("broker component stopped unexpectedly", zap.String("room", r.name), zap.Error(r.err))
 	}
 	b.serving.Store(false)
 	time.Sleep(b.cfg.ShutdownDelay)
-	return errors.Join(failure, stop(rooms, b.cfg.ShutdownTimeout))
+	return errors.Join(failure, stop(components, b.cfg.ShutdownTimeout))
 }
 
-// followCertificates has nothing to follow where no listener has TLS.
-func (b *Broker) followCertificates(ctx context.Context) error {
+// watchCertificates reloads the certificates, if any, until ctx is canceled.
+func (b *Broker) watchCertificates(ctx context.Context) error {
 	if b.certificates == nil {
 		<-ctx.Done()
 		return nil
@@ -74,13 +74,13 @@ func (b *Broker) followCertificates(ctx context.Context) error {
 	return b.certificates.Run(ctx)
 }
 
-var errStopTimeout = errors.New("shutdown.timeout passed before everything had stopped")
+var errStopTimeout = errors.New("shutdown did not complete within shutdown.timeout")
 
-// stop ends the rooms one after the other.
-func stop(rooms []*room, limit time.Duration) error {
+// stop stops the components in order, within one overall time limit.
+func stop(components []*component, limit time.Duration) error {
 	timeout := time.NewTimer(limit)
 	defer timeout.Stop()
-	for _, r := range rooms {
+	for _, r := range components {
 		r.cancel()
 		select {
 		case <-r.done:
@@ -89,7 +89,7 @@ func stop(rooms []*room, limit time.Duration) error {
 		}
 	}
 	var errs []error
-	for _, r := range rooms {
+	for _, r := range components {
 		if r.err != nil {
 			errs = append(errs, fmt.Errorf("stop %s: %w", r.name, r.err))
 		}

@@ -13,7 +13,7 @@ import (
 
 // configureSASL fills in the SASL options and returns the source of credentials.
 func (b *Broker) configureSASL(o *handlers.Options) (auth.Secrets, error) {
-	key, err := saltKey(b.folder, b.cfg.DataDir)
+	key, err := saltKey(b.fs, b.cfg.DataDir)
 	if err != nil {
 		return nil, err
 	}

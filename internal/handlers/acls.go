@@ -9,28 +9,28 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// mayManage says whether the caller may do op to the ACLs, of which there are
-// none without an authorizer.
-func (c *call) mayManage(op kafka.Operation) error {
-	if err := c.allow(op, kafka.Cluster); err != nil {
+// authorizeACLs checks that the client may perform op on the cluster's ACLs and that an
+// authorizer is configured.
+func (c *call) authorizeACLs(op kafka.Operation) error {
+	if err := c.authorize(op, kafka.Cluster); err != nil {
 		return err
 	}
 	if _, none := c.h.Authorizer.(auth.Everyone); none {
-		return kafka.Errorf(kafka.SecurityDisabled, "this broker has no authorizer: ACLs need authorizer.class.name")
+		return kafka.Errorf(kafka.SecurityDisabled, "no authorizer is configured: set authorizer.class.name to use ACLs")
 	}
 	return nil
 }
 
-// auditACL writes the line that tells who changed which ACL, or why not.
+// auditACL logs an applied or rejected ACL change.
 func (c *call) auditACL(change string, acl kafka.ACL, err error) {
 	if err != nil {
-		c.auditRefused(change+": refused", "acl", acl.String, err)
+		c.auditRejected("ACL creation rejected", "acl", acl.String, err)
 		return
 	}
-	c.h.audit.Info(change, append(c.who(), zap.Stringer("acl", acl))...)
+	c.h.audit.Info(change, append(c.logFields(), zap.Stringer("acl", acl))...)
 }
 
-// auditACLFilter writes the line of a filter that was refused.
+// auditACLFilter logs a rejected DeleteAcls filter.
 func (c *call) auditACLFilter(f kafka.ACLFilter, err error) {
-	c.auditRefused("ACLs deleted: refused", "filter", func() string { return fmt.Sprintf("%+v", f) }, err)
+	c.auditRejected("ACL deletion rejected", "filter", func() string { return fmt.Sprintf("%+v", f) }, err)
 }

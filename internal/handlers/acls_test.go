@@ -139,7 +139,7 @@ func TestFiltersThatMatchTooMuch(t *testing.T) {
 		}
 		return codes
 	}
-	filters := maxNamed/acls + 1
+	filters := maxRequestItems/acls + 1
 	if diff := cmp.Diff(map[kafka.Code]int{kafka.InvalidRequest: filters}, remove(filters)); diff != "" {
 		t.Errorf("too many: %s", diff)
 	}

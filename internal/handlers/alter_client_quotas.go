@@ -12,30 +12,30 @@ import (
 	"kaasd/internal/quota"
 )
 
-// AlterClientQuotas (key 49, KIP-546): v0-1, flexible from v1. A change is in
-// force, on live buckets too, before the answer; in the kafka model it is on disk
-// as well, and when that fails every entry that was good is 56 and nothing has
-// changed. Every entry, taken or refused, is one line of the audit log.
+// AlterClientQuotas (key 49, KIP-546): v0-1, flexible from v1. Changes apply to existing
+// connections before the response is sent. The kafka quota model also persists them; if
+// that fails, nothing changes and the valid entries get KAFKA_STORAGE_ERROR. Each entry
+// is written to the audit log.
 //
-// Differs from Kafka: an entity named twice has none of its entries applied
-// (Kafka applies the first); answers are in the order asked. What else the
-// model decides is in quota.
+// Differs from Kafka: if an entity appears twice, none of its entries is applied (Kafka
+// applies the first). Results are in request order. Package quota documents the
+// differences of each model.
 func (h *Handlers) alterClientQuotas(c *call, req *message.AlterClientQuotasRequest) (*message.AlterClientQuotasResponse, error) {
-	if err := tooMany(len(req.Entries)); err != nil {
+	if err := checkItemCount(len(req.Entries)); err != nil {
 		return nil, err
 	}
-	if err := c.allow(kafka.OpAlterConfigs, kafka.Cluster); err != nil {
-		return c.refuseQuotas(req, err), nil
+	if err := c.authorize(kafka.OpAlterConfigs, kafka.Cluster); err != nil {
+		return c.rejectQuotas(req, err), nil
 	}
 	resp := &message.AlterClientQuotasResponse{Entries: []message.AlterClientQuotasResponseEntry{}}
-	for _, r := range h.Quotas.Alter(c.forAlter(), c.now, alterations(req), req.ValidateOnly) {
+	for _, r := range h.Quotas.Alter(c.quotaAlterContext(), c.now, alterations(req), req.ValidateOnly) {
 		var err error
 		if r.Err != nil {
 			err = r.Err
 		}
 		c.auditQuota(r, req.ValidateOnly)
 		resp.Entries = append(resp.Entries, message.AlterClientQuotasResponseEntry{
-			ErrorCode: c.code(err), ErrorMessage: text(err), Entity: echo(r.Components),
+			ErrorCode: c.code(err), ErrorMessage: errorMessage(err), Entity: responseEntity(r.Components),
 		})
 	}
 	return resp, nil
@@ -61,7 +61,7 @@ func entity(e message.AlterClientQuotasEntry) []quota.Component {
 	return parts
 }
 
-func echo(parts []quota.Component) []message.AlterClientQuotasResponseEntity {
+func responseEntity(parts []quota.Component) []message.AlterClientQuotasResponseEntity {
 	out := make([]message.AlterClientQuotasResponseEntity, 0, len(parts))
 	for _, part := range parts {
 		out = append(out, message.AlterClientQuotasResponseEntity{EntityType: part.Type, EntityName: part.Name})
@@ -69,48 +69,46 @@ func echo(parts []quota.Component) []message.AlterClientQuotasResponseEntity {
 	return out
 }
 
-// refuseQuotas answers every entry, in the order asked and each as often as it
-// was sent.
-func (c *call) refuseQuotas(req *message.AlterClientQuotasRequest, err error) *message.AlterClientQuotasResponse {
-	refusal := kafka.Errorf(kafka.CodeOf(err), "%s", kafka.MessageOf(err))
+// rejectQuotas fails every entry with err, including duplicates.
+func (c *call) rejectQuotas(req *message.AlterClientQuotasRequest, err error) *message.AlterClientQuotasResponse {
+	rejection := kafka.Errorf(kafka.CodeOf(err), "%s", kafka.MessageOf(err))
 	resp := &message.AlterClientQuotasResponse{Entries: []message.AlterClientQuotasResponseEntry{}}
 	for _, e := range req.Entries {
-		r := quota.Result{Components: entity(e), Err: refusal}
+		r := quota.Result{Components: entity(e), Err: rejection}
 		c.auditQuota(r, req.ValidateOnly)
 		resp.Entries = append(resp.Entries, message.AlterClientQuotasResponseEntry{
-			ErrorCode: c.code(err), ErrorMessage: text(err), Entity: echo(r.Components),
+			ErrorCode: c.code(err), ErrorMessage: errorMessage(err), Entity: responseEntity(r.Components),
 		})
 	}
 	return resp
 }
 
-// auditQuota writes the line that tells who changed which quota, or why not.
+// auditQuota logs an applied, validated or rejected quota change.
 func (c *call) auditQuota(r quota.Result, validateOnly bool) {
 	name := func() string { return entityName(r.Components) }
 	if r.Err != nil {
-		c.auditRefused("quota change refused", "entity", name, r.Err)
+		c.auditRejected("quota change rejected", "entity", name, r.Err)
 		return
 	}
-	fields := append(c.who(), zap.String("entity", name()))
+	fields := append(c.logFields(), zap.String("entity", name()))
 	switch {
 	case validateOnly:
-		c.h.audit.Info("quota change checked, not made", append(fields, zap.Any("old", r.Old), zap.Any("new", r.New))...)
+		c.h.audit.Info("quota change validated, not applied", append(fields, zap.Any("old", r.Old), zap.Any("new", r.New))...)
 	default:
 		c.h.audit.Info("quota changed", append(fields, zap.Any("old", r.Old), zap.Any("new", r.New))...)
 	}
 }
 
-// What of a request is written to the log at most: components of an entity, bytes
-// of one, and bytes of a reason, which may hold names.
+// Limits on client-supplied data in the audit log: components per entity, bytes per
+// name, and bytes per error message.
 const (
 	maxAuditedParts = 8
 	maxAuditedName  = 128
 	maxAuditedText  = 1024
 )
 
-// entityName names an entity as the commands do, whatever the order asked for:
-// "user alice, client-id c1", "user-default". A name that could be taken for
-// something else is quoted, what is too long for a line ends with ~.
+// entityName formats an entity as the CLI does, such as "user alice, client-id c1" or
+// "user-default". Truncated parts end in "~".
 func entityName(parts []quota.Component) string {
 	names := make([]string, 0, maxAuditedParts)
 	parts = slices.Clone(parts)
@@ -120,17 +118,17 @@ func entityName(parts []quota.Component) string {
 			names = append(names, "~")
 			break
 		}
-		kind := plainName(shortened(part.Type, maxAuditedName))
+		kind := quoteIfNeeded(truncate(part.Type, maxAuditedName))
 		if part.Name == nil {
 			names = append(names, strings.TrimSuffix(kind, "-id")+"-default")
 			continue
 		}
-		names = append(names, kind+" "+plainName(shortened(*part.Name, maxAuditedName)))
+		names = append(names, kind+" "+quoteIfNeeded(truncate(*part.Name, maxAuditedName)))
 	}
 	return strings.Join(names, ", ")
 }
 
-// rank is where a type stands in the name of an entity.
+// rank returns the sort position of an entity type.
 func rank(kind string) int {
 	if i := slices.Index([]string{kafka.EntityUser, kafka.EntityClientID, kafka.EntityIP}, kind); i >= 0 {
 		return i
@@ -138,8 +136,8 @@ func rank(kind string) int {
 	return maxAuditedParts
 }
 
-// plainName is a name in one word that no other entity has.
-func plainName(name string) string {
+// quoteIfNeeded quotes a name that would be ambiguous in a list of components.
+func quoteIfNeeded(name string) string {
 	quoted := strconv.Quote(name)
 	if name == "" || len(quoted) != len(name)+2 || strings.ContainsAny(name, " ,") {
 		return quoted
@@ -147,8 +145,8 @@ func plainName(name string) string {
 	return name
 }
 
-// shortened is at most n bytes of a text, with ~ where it goes on.
-func shortened(text string, n int) string {
+// truncate cuts text to n bytes and marks the cut with "~".
+func truncate(text string, n int) string {
 	if len(text) > n {
 		return text[:n] + "~"
 	}

@@ -8,30 +8,33 @@ import (
 	"kaasd/internal/metadata"
 )
 
-// AlterConfigs (key 33, KIP-133): v0-2, flexible from v2. It replaces all
-// overrides of a resource: what is not sent is reset.
+// AlterConfigs (key 33, KIP-133): v0-2, flexible from v2. It replaces all dynamic
+// configs of a resource, so omitted configs are reset.
+//
+// Differs from Kafka: an unknown broker property is INVALID_CONFIG (Kafka stores it for
+// plugins).
 func (h *Handlers) alterConfigs(c *call, req *message.AlterConfigsRequest) (*message.AlterConfigsResponse, error) {
-	if err := tooMany(len(req.Resources)); err != nil {
+	if err := checkItemCount(len(req.Resources)); err != nil {
 		return nil, err
 	}
 	var edits []configEdit
-	for _, asked := range req.Resources {
-		r := configResource{asked.ResourceType, asked.ResourceName}
-		edits = append(edits, configEdit{resource: r, next: func(m *metadata.Image) (map[string]string, error) { return r.replace(m, asked.Configs) }})
+	for _, requested := range req.Resources {
+		r := configResource{requested.ResourceType, requested.ResourceName}
+		edits = append(edits, configEdit{resource: r, next: func(m *metadata.Image) (map[string]string, error) { return r.replace(m, requested.Configs) }})
 	}
-	faults := c.alterAll(edits, req.ValidateOnly)
+	errs := c.applyConfigEdits(edits, req.ValidateOnly)
 	resp := &message.AlterConfigsResponse{Responses: []message.AlterConfigsResponseResource{}}
-	for i, asked := range req.Resources {
+	for i, requested := range req.Resources {
 		resp.Responses = append(resp.Responses, message.AlterConfigsResponseResource{
-			ErrorCode: c.code(faults[i]), ErrorMessage: text(faults[i]), ResourceType: asked.ResourceType, ResourceName: asked.ResourceName,
+			ErrorCode: c.code(errs[i]), ErrorMessage: errorMessage(errs[i]), ResourceType: requested.ResourceType, ResourceName: requested.ResourceName,
 		})
 	}
 	return resp, nil
 }
 
-func (r configResource) replace(m *metadata.Image, asked []message.AlterConfigsConfig) (map[string]string, error) {
-	next := make(map[string]string, len(asked))
-	for _, config := range asked {
+func (r configResource) replace(m *metadata.Image, requested []message.AlterConfigsConfig) (map[string]string, error) {
+	next := make(map[string]string, len(requested))
+	for _, config := range requested {
 		if config.Value == nil {
 			return nil, kafka.Errorf(kafka.InvalidRequest, "config %q has no value", config.Name)
 		}
@@ -45,72 +48,72 @@ func (r configResource) replace(m *metadata.Image, asked []message.AlterConfigsC
 	return next, missing
 }
 
-// configEdit is what a request asks of one resource: next makes its new
-// overrides of an image.
+// configEdit is the change requested for one resource. next computes the resource's new
+// dynamic configs from an image.
 type configEdit struct {
 	resource configResource
 	next     func(m *metadata.Image) (map[string]string, error)
-	// live, when set, makes the edit instead, of what is not in the metadata.
-	live func() error
+	// inMemory, if set, applies the edit instead of next. It is used for log levels,
+	// which are not stored in the metadata.
+	inMemory func() error
 }
 
-// altered is an edit that goes into the commit, for the log.
-type altered struct {
+// configChange describes an applied edit for logging.
+type configChange struct {
 	resource configResource
 	old, new map[string]string
 }
 
-// alterAll makes the edits that can be made, in one commit, and says what is
-// wrong with the others. A resource named twice has none of its edits made, and
-// what the caller may not alter does not come into the commit.
-func (c *call) alterAll(edits []configEdit, validateOnly bool) []error {
-	faults := c.mayAlter(edits)
+// applyConfigEdits commits the valid edits together and returns an error or nil for each
+// edit.
+func (c *call) applyConfigEdits(edits []configEdit, validateOnly bool) []error {
+	errs := c.checkConfigEdits(edits)
 	var stored []int // indexes of the valid edits that change the metadata
 	for i, e := range edits {
-		if e.live == nil && faults[i] == nil {
+		if e.inMemory == nil && errs[i] == nil {
 			stored = append(stored, i)
 		}
 	}
-	changes, results := make([]altered, len(stored)), make([]error, len(stored))
+	changes, results := make([]configChange, len(stored)), make([]error, len(stored))
 	c.updateEach(results, validateOnly, func(d *metadata.Draft, i int) (err error) {
-		changes[i], err = alterOne(d, edits[stored[i]])
+		changes[i], err = planConfigEdit(d, edits[stored[i]])
 		return err
 	})
 	for i, a := range changes {
-		faults[stored[i]] = results[i]
+		errs[stored[i]] = results[i]
 		if results[i] == nil && !validateOnly {
-			c.h.log.Info("configs changed", append(c.who(), zap.Stringer("resource", a.resource), zap.Any("old", a.old), zap.Any("new", a.new))...)
+			c.h.log.Info("configs changed", append(c.logFields(), zap.Stringer("resource", a.resource), zap.Any("old", a.old), zap.Any("new", a.new))...)
 		}
 	}
-	return alterLive(edits, faults)
+	return applyInMemory(edits, errs)
 }
 
-// mayAlter says what is wrong with edits whatever the metadata is, and whether
-// any is left that goes into the commit.
-func (c *call) mayAlter(edits []configEdit) []error {
+// checkConfigEdits rejects duplicate and unauthorized resources. These checks do not
+// depend on the metadata.
+func (c *call) checkConfigEdits(edits []configEdit) []error {
 	times := map[configResource]int{}
 	for _, e := range edits {
 		times[e.resource]++
 	}
-	faults := make([]error, len(edits))
+	errs := make([]error, len(edits))
 	for i, e := range edits {
 		switch n := times[e.resource]; {
 		case n > 1:
-			faults[i] = kafka.Errorf(kafka.InvalidRequest, "a resource may be named once, %q is named %d times", e.resource.name, n)
-		case e.live == nil:
-			faults[i] = c.mayAlterOne(e.resource)
+			errs[i] = kafka.Errorf(kafka.InvalidRequest, "resource %q appears %d times in the request", e.resource.name, n)
+		case e.inMemory == nil:
+			errs[i] = c.authorizeConfigEdit(e.resource)
 		}
 	}
-	return faults
+	return errs
 }
 
-func (c *call) mayAlterOne(r configResource) error {
+func (c *call) authorizeConfigEdit(r configResource) error {
 	switch r.kind {
 	case configTopic, configBroker:
 	default:
-		return noConfigs(r.kind)
+		return errUnsupportedResource(r.kind)
 	}
-	if err := c.allow(kafka.OpAlterConfigs, r.acl()); err != nil {
+	if err := c.authorize(kafka.OpAlterConfigs, r.acl()); err != nil {
 		return err
 	}
 	if r.kind == configBroker {
@@ -119,25 +122,25 @@ func (c *call) mayAlterOne(r configResource) error {
 	return nil
 }
 
-// alterLive makes the edits of what is not in the metadata.
-func alterLive(edits []configEdit, faults []error) []error {
+// applyInMemory runs the valid edits that do not change the metadata.
+func applyInMemory(edits []configEdit, errs []error) []error {
 	for i, e := range edits {
-		if e.live != nil && faults[i] == nil {
-			faults[i] = e.live()
+		if e.inMemory != nil && errs[i] == nil {
+			errs[i] = e.inMemory()
 		}
 	}
-	return faults
+	return errs
 }
 
-func alterOne(d *metadata.Draft, e configEdit) (altered, error) {
+func planConfigEdit(d *metadata.Draft, e configEdit) (configChange, error) {
 	r := e.resource
 	next, err := e.next(&d.Image)
 	if err != nil {
-		return altered{}, err
+		return configChange{}, err
 	}
 	old, err := r.overrides(&d.Image)
 	if err != nil {
-		return altered{}, err
+		return configChange{}, err
 	}
-	return altered{r, old, next}, d.Add(r.set(&d.Image, next))
+	return configChange{r, old, next}, d.Add(r.set(&d.Image, next))
 }

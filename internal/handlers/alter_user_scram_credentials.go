@@ -13,24 +13,23 @@ import (
 	"kaasd/internal/server"
 )
 
-// AlterUserScramCredentials (key 51, KIP-554): v0, flexible. The client salts
-// and hashes the password; what is kept are the keys derived from that, on disk
-// and in force for log-ins before the answer. The sessions of a user who can no
-// longer log in end. Every user, done or refused, is one line of the audit log.
+// AlterUserScramCredentials (key 51, KIP-554): v0, flexible. The broker stores only the
+// keys derived from the salted password. Changes are durable and active before the
+// response is sent, and are written to the audit log. Users who lose their last
+// credential are disconnected.
 //
-// A credential set here stands beside the entry of the credentials file and, for
-// its mechanism, over it, until it is removed here. What the file gives cannot be
-// removed here (91).
+// A credential set through this API overrides the credentials file for its mechanism.
+// Deleting one that exists only in the file is RESOURCE_NOT_FOUND.
 //
-// Differs from Kafka: both mechanisms of a user may be altered in one request,
-// as the KIP says (Kafka: 92); the same one twice is 92. An empty salted password
-// is 93 (Kafka: -1).
+// Differs from Kafka: one request may alter both mechanisms of a user, as the KIP
+// specifies (Kafka: DUPLICATE_RESOURCE). An empty salted password is
+// UNACCEPTABLE_CREDENTIAL (Kafka: UNKNOWN_SERVER_ERROR).
 func (h *Handlers) alterUserScramCredentials(c *call, req *message.AlterUserScramCredentialsRequest) (*message.AlterUserScramCredentialsResponse, error) {
-	if err := tooMany(len(req.Deletions) + len(req.Upsertions)); err != nil {
+	if err := checkItemCount(len(req.Deletions) + len(req.Upsertions)); err != nil {
 		return nil, err
 	}
 	edits := scramEdits(req)
-	if err := c.allow(kafka.OpAlter, kafka.Cluster); err != nil {
+	if err := c.authorize(kafka.OpAlter, kafka.Cluster); err != nil {
 		for _, e := range edits {
 			e.err = err
 		}
@@ -42,23 +41,22 @@ func (h *Handlers) alterUserScramCredentials(c *call, req *message.AlterUserScra
 	for _, e := range edits {
 		c.auditScram(e)
 		resp.Results = append(resp.Results, message.AlterUserScramCredentialsResponseResult{
-			User: e.user, ErrorCode: c.code(e.err), ErrorMessage: text(e.err),
+			User: e.user, ErrorCode: c.code(e.err), ErrorMessage: errorMessage(e.err),
 		})
 	}
 	return resp, nil
 }
 
-// scramEdit is what a request asks for one user, and what became of it: all of
-// it is done, or nothing.
+// scramEdit holds the changes for one user, which are applied atomically.
 type scramEdit struct {
 	user    string
 	deleted []kafka.ScramMechanism
 	set     []kafka.ScramCredential
-	err     error // the first fault
+	err     error // the first error
 }
 
-// scramEdits brings a request together by user, in the order they are first
-// named, deletions before upsertions.
+// scramEdits groups a request by user, in order of first appearance. Deletions precede
+// upsertions.
 func scramEdits(req *message.AlterUserScramCredentialsRequest) []*scramEdit {
 	var edits []*scramEdit
 	byUser := map[string]*scramEdit{}
@@ -70,8 +68,8 @@ func scramEdits(req *message.AlterUserScramCredentialsRequest) []*scramEdit {
 		}
 		return e
 	}
-	for _, asked := range req.Deletions {
-		of(asked.Name).remove(kafka.ScramMechanism(asked.Mechanism))
+	for _, requested := range req.Deletions {
+		of(requested.Name).remove(kafka.ScramMechanism(requested.Mechanism))
 	}
 	for i := range req.Upsertions {
 		of(req.Upsertions[i].Name).upsert(&req.Upsertions[i])
@@ -85,22 +83,22 @@ func (e *scramEdit) remove(m kafka.ScramMechanism) {
 	}
 }
 
-func (e *scramEdit) upsert(asked *message.AlterUserScramCredentialsUpsertion) {
-	m := kafka.ScramMechanism(asked.Mechanism)
+func (e *scramEdit) upsert(requested *message.AlterUserScramCredentialsUpsertion) {
+	m := kafka.ScramMechanism(requested.Mechanism)
 	switch {
 	case !e.check(m):
-	case asked.Iterations < kafka.MinScramIterations || asked.Iterations > kafka.MaxScramIterations:
-		e.err = kafka.Errorf(kafka.UnacceptableCredential, "%d iterations are outside %d to %d",
-			asked.Iterations, kafka.MinScramIterations, kafka.MaxScramIterations)
-	case len(asked.SaltedPassword) == 0:
+	case requested.Iterations < kafka.MinScramIterations || requested.Iterations > kafka.MaxScramIterations:
+		e.err = kafka.Errorf(kafka.UnacceptableCredential, "iteration count %d is outside the range %d to %d",
+			requested.Iterations, kafka.MinScramIterations, kafka.MaxScramIterations)
+	case len(requested.SaltedPassword) == 0:
 		e.err = kafka.Errorf(kafka.UnacceptableCredential, "the salted password is empty")
 	default:
-		e.set = append(e.set, kafka.SaltedScramCredential(m, asked.SaltedPassword, bytes.Clone(asked.Salt), int(asked.Iterations)))
+		e.set = append(e.set, kafka.SaltedScramCredential(m, requested.SaltedPassword, bytes.Clone(requested.Salt), int(requested.Iterations)))
 	}
 }
 
-// check judges what deletions and upsertions have in common. The first fault of
-// a user stays.
+// check validates the user and the mechanism, and reports whether the edit is still
+// valid.
 func (e *scramEdit) check(m kafka.ScramMechanism) bool {
 	switch {
 	case e.err != nil:
@@ -108,7 +106,7 @@ func (e *scramEdit) check(m kafka.ScramMechanism) bool {
 	case e.user == "":
 		e.err = kafka.Errorf(kafka.UnacceptableCredential, "the user name is empty")
 	case !slices.Contains(kafka.ScramMechanisms, m):
-		e.err = kafka.Errorf(kafka.UnsupportedSASLMechanism, "SCRAM mechanism %d is not known: 1 (SCRAM-SHA-256) and 2 (SCRAM-SHA-512) are", m)
+		e.err = kafka.Errorf(kafka.UnsupportedSASLMechanism, "unknown SCRAM mechanism %d: use 1 (SCRAM-SHA-256) or 2 (SCRAM-SHA-512)", m)
 	case e.alters(m):
 		e.err = kafka.Errorf(kafka.DuplicateResource, "the %s credential of user %q is altered more than once", m, e.user)
 	}
@@ -119,7 +117,7 @@ func (e *scramEdit) alters(m kafka.ScramMechanism) bool {
 	return slices.Contains(e.deleted, m) || slices.ContainsFunc(e.set, func(c kafka.ScramCredential) bool { return c.Mechanism == m })
 }
 
-// alterScrams makes the edits that can be made, in one commit.
+// alterScrams commits the valid edits together.
 func (c *call) alterScrams(edits []*scramEdit) {
 	errs := make([]error, len(edits))
 	for i, e := range edits {
@@ -129,15 +127,14 @@ func (c *call) alterScrams(edits []*scramEdit) {
 	lost := map[string]bool{}
 	for i, e := range edits {
 		e.err = errs[i]
-		if e.err == nil && len(e.deleted) > 0 && !c.h.knows(e.user) {
+		if e.err == nil && len(e.deleted) > 0 && !c.h.hasCredentials(e.user) {
 			lost[e.user] = true
 		}
 	}
-	c.expel(lost)
+	c.disconnectUsers(lost)
 }
 
-// addScrams adds the changes of one user to a draft, after it has seen that all
-// of them fit.
+// addScrams adds all changes of one user to the draft, or none.
 func (c *call) addScrams(d *metadata.Draft, e *scramEdit) error {
 	for _, m := range e.deleted {
 		if _, ok := d.Scram(e.user, m); ok {
@@ -158,8 +155,8 @@ func (c *call) addScrams(d *metadata.Draft, e *scramEdit) error {
 	return d.Add(changes...)
 }
 
-// knows says whether a user can log in in any way.
-func (h *Handlers) knows(user string) bool {
+// hasCredentials reports whether a user has a SCRAM or PLAIN credential.
+func (h *Handlers) hasCredentials(user string) bool {
 	for _, m := range kafka.ScramMechanisms {
 		if _, ok := h.Secrets.Scram(user, m); ok {
 			return true
@@ -169,14 +166,14 @@ func (h *Handlers) knows(user string) bool {
 	return ok
 }
 
-// expel ends the sessions of users. If one of them is asking, its connection
-// ends with the answer.
-func (c *call) expel(users map[string]bool) {
+// disconnectUsers closes the connections of users. The current connection, if affected,
+// closes after its response.
+func (c *call) disconnectUsers(users map[string]bool) {
 	if len(users) == 0 {
 		return
 	}
 	if user, ok := LoggedIn(c.session); ok && users[user] {
-		c.answer.Close = true
+		c.reply.Close = true
 	}
 	c.h.CloseSessions(func(s server.Session) bool {
 		user, ok := LoggedIn(s)
@@ -184,13 +181,12 @@ func (c *call) expel(users map[string]bool) {
 	})
 }
 
-// auditScram writes the line that tells whose credentials were changed by whom,
-// or why not.
+// auditScram logs an applied or rejected credential change.
 func (c *call) auditScram(e *scramEdit) {
 	name := "user " + e.user
 	if e.err != nil {
-		c.auditRefused("SCRAM credential change refused", "entity", func() string { return name }, e.err)
+		c.auditRejected("SCRAM credential change rejected", "entity", func() string { return name }, e.err)
 		return
 	}
-	c.h.audit.Info("SCRAM credentials changed", append(c.who(), zap.String("entity", name), zap.Stringers("removed", e.deleted), zap.Stringers("set", e.set))...)
+	c.h.audit.Info("SCRAM credentials changed", append(c.logFields(), zap.String("entity", name), zap.Stringers("removed", e.deleted), zap.Stringers("set", e.set))...)
 }

@@ -5,12 +5,11 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// ApiVersions (key 18, KIP-35, KIP-511): v0-4, flexible from v3; its response
-// header never is. It is answered from the table. A version above the table is
-// answered in session.unsupported.
+// ApiVersions (key 18, KIP-35, KIP-511): v0-4, flexible from v3 except for the response
+// header. The response is generated from the routing table. session.unsupported handles
+// unknown versions.
 //
-// No features are told: those that Kafka has are about transactions and groups
-// that kaasd does not serve.
+// Differs from Kafka: no features are advertised.
 func (h *Handlers) apiVersions(c *call, req *message.ApiVersionsRequest) (*message.ApiVersionsResponse, error) {
 	if c.header.Version >= 3 {
 		if err := checkSoftware(req); err != nil {
@@ -18,28 +17,28 @@ func (h *Handlers) apiVersions(c *call, req *message.ApiVersionsRequest) (*messa
 		}
 	}
 	if !c.Established() {
-		c.sasl.state = saslAsked
+		c.sasl.state = saslVersionsSent
 	}
 	resp := &message.ApiVersionsResponse{ApiKeys: make([]message.ApiVersionsResponseKey, 0, len(h.routes.inOrder))}
 	for _, r := range h.routes.inOrder {
-		resp.ApiKeys = append(resp.ApiKeys, message.ApiVersionsResponseKey{ApiKey: r.Key, MinVersion: r.listed, MaxVersion: r.high})
+		resp.ApiKeys = append(resp.ApiKeys, message.ApiVersionsResponseKey{ApiKey: r.Key, MinVersion: r.advertised, MaxVersion: r.high})
 	}
 	return resp, nil
 }
 
 func checkSoftware(req *message.ApiVersionsRequest) error {
-	if !softwareName(req.ClientSoftwareName) {
-		return kafka.Errorf(kafka.InvalidRequest, "%.64q is not a software name", req.ClientSoftwareName)
+	if !validSoftwareName(req.ClientSoftwareName) {
+		return kafka.Errorf(kafka.InvalidRequest, "invalid client software name %.64q", req.ClientSoftwareName)
 	}
-	if !softwareName(req.ClientSoftwareVersion) {
-		return kafka.Errorf(kafka.InvalidRequest, "%.64q is not a software version", req.ClientSoftwareVersion)
+	if !validSoftwareName(req.ClientSoftwareVersion) {
+		return kafka.Errorf(kafka.InvalidRequest, "invalid client software version %.64q", req.ClientSoftwareVersion)
 	}
 	return nil
 }
 
-// softwareName says whether s starts and ends with a letter or digit and has
-// nothing else inside but '-' and '.'.
-func softwareName(s string) bool {
+// validSoftwareName reports whether s consists of letters, digits, '-' and '.', and
+// starts and ends with a letter or digit.
+func validSoftwareName(s string) bool {
 	for i := range len(s) {
 		edge := i == 0 || i == len(s)-1
 		switch b := s[i]; {

@@ -172,7 +172,7 @@ func TestCertificatesThatChangeHands(t *testing.T) {
 				t.Fatal(err)
 			}
 			next := parseUsers(t, c.file)
-			match := r.Outcasts(r.users, next)
+			match := r.RevokedSessions(r.users, next)
 			if got := match(carol.session); got != c.ends {
 				t.Errorf("ends: %v", got)
 			}

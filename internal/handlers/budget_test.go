@@ -73,7 +73,7 @@ func TestLargeRequestsAreDecoded(t *testing.T) {
 			t.Fatal(err)
 		}
 		asked := p.session.(*session).newCall(p.ctx, header, &server.Request{Frame: frame, Received: time.Now()}, nil)
-		if err := codec.Decode(body, c.version, api.IsFlexible(c.version), api.NewRequest(), asked.budget()); err != nil || len(frame) > maxFrame {
+		if err := codec.Decode(body, c.version, api.IsFlexible(c.version), api.NewRequest(), asked.decodeBudget()); err != nil || len(frame) > maxFrame {
 			t.Errorf("%s in %d bytes: %v", c.key, len(frame), err)
 		}
 	}

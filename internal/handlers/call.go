@@ -17,61 +17,59 @@ import (
 	"kaasd/internal/server"
 )
 
-// call is one request on its way: who asks, and what the answer is going to be
-// besides its message.
+// call is the state of one request while it is handled.
 type call struct {
 	*session
 	ctx     context.Context
 	header  codec.RequestHeader
-	size    int       // what quotas count: header and body, in bytes
-	now     time.Time // when the request was there
+	size    int       // bytes of header and body, as charged to quotas
+	now     time.Time // when the request was received
 	request *server.Request
 	route   *route
-	image   *metadata.Image // the same for the whole request
+	image   *metadata.Image // fixed for the whole request
 
-	// answer is what the server gets. Its payload is made of the message.
-	answer server.Answer
-	// throttle is announced in the answer and mutes the connection.
+	// reply is returned to the server, with the encoded response as its payload.
+	reply server.Answer
+	// throttle is reported in the response and mutes the connection.
 	throttle quota.Throttle
-	// grant, when granted, was taken for the answer at a time. It is settled
-	// once the answer's size is known, which gives the throttle.
-	grant   quota.Grant
-	granted bool
-	at      time.Time
+	// If granted is set, grant is the fetch quota reserved at fetchTime. It is settled
+	// when the size of the response is known.
+	grant     quota.Grant
+	granted   bool
+	fetchTime time.Time
 
-	// What is spent waiting is not work.
-	parked     time.Duration // for records
+	// Time spent waiting, which request_percentage does not count.
+	parked     time.Duration // for records, a rebalance, memory or a CPU slot
 	committing time.Duration // for commits
 
 	mutations map[string]bool // per charged topic, whether the mutation quota allowed it
 
-	login   bool                // the request came before the session was established
-	exempt  bool                // its work is charged to nobody
-	charged time.Duration       // of its work, so far
-	turn    *semaphore.Weighted // of which it has one (inTurn); nil: it has none
+	preAuth bool                // the request arrived before authentication completed
+	exempt  bool                // the request is exempt from request_percentage
+	charged time.Duration       // handling time charged so far
+	slot    *semaphore.Weighted // the semaphore that the call holds, if any
 }
 
-// throttled is a response that can announce a throttle.
+// throttled is a response with a throttle_time_ms field.
 type throttled interface{ SetThrottle(ms int32) }
 
-// budget is the memory that decoding the request may make, in bytes
-// (records are slices of the frame and cost none).
-func (c *call) budget() int {
+// decodeBudget returns how many bytes decoding the request may allocate. Records point
+// into the frame and do not count.
+func (c *call) decodeBudget() int {
 	switch {
 	case !c.Established():
 		return 2 * c.size
 	case c.header.Key == kafka.KeyProduce:
 		return c.size + 1<<20
 	}
-	// The requests of clients for all partitions there can be take 7 MiB. A small
-	// one may grow more than a large one, whose elements are not all empty: the
-	// two are the same at 546 KiB. How much its answer takes is bounded by what it
-	// may name (maxNamed).
+	// A request that lists maxPartitions partitions decodes to 7 MiB. Requests below 546
+	// KiB may expand 16 times; larger ones get a fixed allowance. maxRequestItems bounds
+	// the size of the response.
 	return min(16*c.size, 8<<20+c.size)
 }
 
-// code is the error code that err has for the client. It is counted here, and
-// an error without a code, whose text stays in the house, is logged.
+// code returns the protocol error code of err and counts it. An error without a code is
+// logged, because the client does not see its text.
 func (c *call) code(err error) kafka.Code {
 	code := kafka.CodeOf(err)
 	if code == kafka.NoError {
@@ -79,70 +77,68 @@ func (c *call) code(err error) kafka.Code {
 	}
 	c.h.metrics.errors.WithLabelValues(c.route.Name, code.String()).Inc()
 	if code == kafka.UnknownServerError && !errors.Is(err, context.Canceled) { // canceled: the client disconnected
-		if fields, ok := c.seldom(&c.h.failures, err.Error); ok {
-			c.h.log.Error("request met an unexpected error", append(fields, zap.String("api", c.route.Name), zap.Error(err))...)
+		if fields, ok := c.allowLog(&c.h.failureLog, err.Error); ok {
+			c.h.log.Error("unexpected error while handling request", append(fields, zap.String("api", c.route.Name), zap.Error(err))...)
 		}
 	}
 	return code
 }
 
-// text is what a person is told about err; nil for no error and for one
-// without words.
-func text(err error) *string {
-	words := kafka.MessageOf(err)
-	if words == "" {
+// errorMessage returns the client-visible text of err, or nil if there is none.
+func errorMessage(err error) *string {
+	msg := kafka.MessageOf(err)
+	if msg == "" {
 		return nil
 	}
-	return &words
+	return &msg
 }
 
-// may asks the authorizer on behalf of the caller.
-func (c *call) may(op kafka.Operation, r kafka.Resource) bool {
+// isAuthorized reports whether the client may perform op on r. It logs nothing.
+func (c *call) isAuthorized(op kafka.Operation, r kafka.Resource) bool {
 	return c.h.Authorizer.Authorize(c.caller(), op, r)
 }
 
-// allow is may as an error that names what is missing.
-func (c *call) allow(op kafka.Operation, r kafka.Resource) error {
-	if c.may(op, r) {
+// authorize logs a denial and returns an error unless the client may perform op on r.
+func (c *call) authorize(op kafka.Operation, r kafka.Resource) error {
+	if c.isAuthorized(op, r) {
 		return nil
 	}
-	c.tellDenied(op, r)
-	return kafka.Errorf(denied[r.Type], "%s has no permission for %s on %s", c.principal(), op, r)
+	c.logDenial(op, r)
+	return kafka.Errorf(authorizationCodes[r.Type], "%s has no permission for %s on %s", c.principal(), op, r)
 }
 
-// tellDenied tells the operator as whom somebody was refused what, of each
-// principal, operation and resource once in 10 s: the client is not told its name.
-func (c *call) tellDenied(op kafka.Operation, r kafka.Resource) {
-	fields, ok := c.seldom(&c.h.denials, func() string { return op.String() + " " + kafka.TruncateName(r.String()) })
+// logDenial logs each combination of principal, operation and resource at most once per
+// limit.LogInterval. Many responses have no error message, so operators need the log to
+// see which principal was denied.
+func (c *call) logDenial(op kafka.Operation, r kafka.Resource) {
+	fields, ok := c.allowLog(&c.h.denialLog, func() string { return op.String() + " " + kafka.TruncateName(r.String()) })
 	if ok {
 		c.h.log.Info("denied", append(fields, zap.String("api", c.route.Name), zap.Stringer("operation", op), zap.String("resource", kafka.TruncateName(r.String())))...)
 	}
 }
 
-// denied is the code that tells of a missing permission.
-var denied = map[kafka.ResourceType]kafka.Code{
+var authorizationCodes = map[kafka.ResourceType]kafka.Code{
 	kafka.ResourceTopic:           kafka.TopicAuthorizationFailed,
 	kafka.ResourceGroup:           kafka.GroupAuthorizationFailed,
 	kafka.ResourceCluster:         kafka.ClusterAuthorizationFailed,
 	kafka.ResourceTransactionalID: kafka.TransactionalIDAuthorizationFailed,
 }
 
-// payer is what the call is charged to.
-func (c *call) payer() *quota.Client { return c.quotaClient(c.header.ClientID) }
+// quotas returns the quota client that the request is charged to.
+func (c *call) quotas() *quota.Client { return c.quotaClient(c.header.ClientID) }
 
-// finish puts the message into the answer, pays for it, and mutes the
-// connection when that left a debt. No message is no payload. When several
-// quotas want the client to wait, the longest wait is announced, and the
-// connection muted for that one alone.
+// finish charges the handling time, encodes m unless it is nil, and mutes the connection
+// if the client is throttled. If several quotas throttle the request, the longest
+// throttle applies.
 func (c *call) finish(m codec.Message) error {
-	c.chargeWork()
+	c.chargeTime()
 	if m != nil {
 		if err := c.encode(m); err != nil {
 			return err
 		}
 	}
 	if c.throttle.Muted() {
-		c.answer.Mute = c.hold(c.payer().Mute(c.throttle))
+		c.reply.Mute = c.pauseMembers(c.quotas().Mute(c.throttle))
 	}
 	return nil
 }
@@ -152,53 +148,52 @@ func (c *call) encode(m codec.Message) error {
 		t.SetThrottle(c.throttle.Millis())
 	}
 	v, encode := c.header.Version, codec.EncodeResponseInPieces
-	if c.header.Key == kafka.KeyFetch { // it holds records, and is settled
+	if c.header.Key == kafka.KeyFetch { // refers to file ranges, and settleGrant patches it
 		encode = codec.EncodeResponse
 	}
 	f, err := encode(c.header.CorrelationID, v, c.route.IsFlexible(v), c.route.FlexibleResponseHeader(v), m)
 	if err != nil {
-		return fmt.Errorf("encode the answer: %w", err)
+		return fmt.Errorf("encode response: %w", err)
 	}
-	c.answer.Payload = f
-	if c.header.Key == kafka.KeyFetch && len(f.Head()) <= littleHead {
-		c.request.DropFrame() // records may be on their way for long, and nothing asked for is needed
+	c.reply.Payload = f
+	if c.header.Key == kafka.KeyFetch && len(f.Head()) <= smallFetchHead {
+		c.request.DropFrame() // sending records can be slow, so free the request memory now
 	}
-	c.settle(f)
+	c.settleGrant(f)
 	return nil
 }
 
-// littleHead is how much of a Fetch's answer may be in memory, in bytes, while nothing
-// is counted for it.
-const littleHead = 16 << 10
+// smallFetchHead is the size in bytes up to which the in-memory part of a Fetch response
+// needs no memory reservation.
+const smallFetchHead = 16 << 10
 
-// settle pays for the answer out of its grant. How much that is shows only in
-// the encoded answer, and what is then left to wait belongs at its beginning: it
-// is written over what was encoded there.
-func (c *call) settle(f *codec.Frame) {
+// settleGrant charges the actual size of a Fetch response. The throttle depends on that
+// size, so it is written into the frame after encoding.
+func (c *call) settleGrant(f *codec.Frame) {
 	if !c.granted {
 		return
 	}
 	c.granted = false
-	c.throttle = quota.Larger(c.grant.Settle(f.Size()-sizePrefix, c.at), c.throttle)
+	c.throttle = quota.Larger(c.grant.Settle(f.Size()-sizePrefix, c.fetchTime), c.throttle)
 	if c.throttle.Muted() {
-		binary.BigEndian.PutUint32(f.Head()[c.throttleAt():], uint32(c.throttle.Millis()))
+		binary.BigEndian.PutUint32(f.Head()[c.throttleOffset():], uint32(c.throttle.Millis()))
 	}
 }
 
-// giveBack returns a grant whose answer will not be sent.
-func (c *call) giveBack() {
+// refundGrant returns the quota reserved for a response that will not be sent.
+func (c *call) refundGrant() {
 	if c.granted {
 		c.granted = false
-		c.grant.Settle(0, c.at)
+		c.grant.Settle(0, c.fetchTime)
 	}
 }
 
-// sizePrefix is the length of a frame's size, in bytes.
+// sizePrefix is the length of a frame's size field in bytes.
 const sizePrefix = 4
 
-// throttleAt is where throttle_time_ms lies in the frame of an answer that
-// begins with it: behind size, correlation id and the tags of the header.
-func (c *call) throttleAt() int {
+// throttleOffset returns the position of throttle_time_ms in a Fetch response frame:
+// after the size, the correlation ID and any header tags.
+func (c *call) throttleOffset() int {
 	if c.route.FlexibleResponseHeader(c.header.Version) {
 		return sizePrefix + 5
 	}

@@ -9,26 +9,27 @@ import (
 	"kaasd/internal/quota"
 )
 
-// update commits what plan adds to the metadata. The plan is work of the
-// request, the wait for others and for the disk is not.
+// update commits the changes that plan adds to a draft. plan may run more than once. Its
+// run time is charged to the request, but waiting for the commit lock and for fsync is
+// not.
 func (c *call) update(plan func(*metadata.Draft) error) error {
-	began, planned := time.Now(), time.Duration(0)
+	start, planned := time.Now(), time.Duration(0)
 	_, err := c.h.Metadata.Update(c.ctx, func(d *metadata.Draft) error {
 		at := time.Now()
 		err := plan(d)
 		planned += time.Since(at)
 		return err
 	})
-	c.committing += time.Since(began) - planned
+	c.committing += time.Since(start) - planned
 	return err
 }
 
-// forAlter is the context for a change of quotas, which waits for others, and
-// commits.
-func (c *call) forAlter() context.Context {
+// quotaAlterContext returns a context that excludes the waits of a quota change from the
+// request's handling time.
+func (c *call) quotaAlterContext() context.Context {
 	return quota.Waiting(c.ctx, func() func() {
-		began := time.Now()
-		return func() { c.committing += time.Since(began) }
+		start := time.Now()
+		return func() { c.committing += time.Since(start) }
 	})
 }
 
@@ -57,18 +58,18 @@ func (c *call) updateEach(errs []error, validateOnly bool, plan func(d *metadata
 		return nil
 	}
 	if validateOnly {
-		failed(errs, c.h.Metadata.Try(planAll))
+		failRemaining(errs, c.h.Metadata.Try(planAll))
 		return
 	}
-	failed(errs, c.update(planAll))
+	failRemaining(errs, c.update(planAll))
 }
 
-// failed gives those without a fault that of the commit.
-func failed(faults []error, err error) []error {
-	for i := range faults {
-		if faults[i] == nil {
-			faults[i] = err
+// failRemaining sets the nil entries of errs to err and returns errs.
+func failRemaining(errs []error, err error) []error {
+	for i := range errs {
+		if errs[i] == nil {
+			errs[i] = err
 		}
 	}
-	return faults
+	return errs
 }

@@ -7,8 +7,8 @@ import (
 	"kaasd/internal/metadata"
 )
 
-// The types of config resources (KIP-133, KIP-412), by their numbers in the
-// protocol. They are not those of ACLs.
+// Config resource types (KIP-133, KIP-412). The values differ from those of ACL resource
+// types.
 const (
 	configTopic         = 2
 	configBroker        = 4
@@ -17,13 +17,13 @@ const (
 	configGroup         = 32
 )
 
-// configResource is a resource that has configs, as a request names it.
+// configResource identifies a resource in a config request.
 type configResource struct {
 	kind int8
 	name string
 }
 
-// acl is the resource that the right to see or alter the configs is asked on.
+// acl returns the ACL resource that controls access to the configs.
 func (r configResource) acl() kafka.Resource {
 	switch r.kind {
 	case configTopic:
@@ -34,23 +34,23 @@ func (r configResource) acl() kafka.Resource {
 	return kafka.Cluster
 }
 
-// find looks a property of the resource up.
-func (r configResource) find(m *metadata.Image, name string) (*metadata.Property, bool) {
+// property returns the definition of one of the resource's configs.
+func (r configResource) property(m *metadata.Image, name string) (*metadata.Property, bool) {
 	if r.kind == configTopic {
 		return metadata.TopicProperty(name)
 	}
 	return m.BrokerProperty(name)
 }
 
-// checkBroker judges the name of a broker resource: this broker's number, or
-// where all brokers may be meant, the empty name.
-func (h *Handlers) checkBroker(name string, all bool) error {
-	if name == "" && all {
+// checkBroker checks that a resource name is this broker's ID. With allowDefault, it
+// also accepts the empty name of the cluster-wide default.
+func (h *Handlers) checkBroker(name string, allowDefault bool) error {
+	if name == "" && allowDefault {
 		return nil
 	}
 	id, err := strconv.ParseInt(name, 10, 32)
 	if err != nil {
-		return kafka.Errorf(kafka.InvalidRequest, "broker id %q is not a number", name)
+		return kafka.Errorf(kafka.InvalidRequest, "broker ID %q is not a number", name)
 	}
 	switch self := h.Cluster.Self(); {
 	case kafka.BrokerID(id) != self:
@@ -61,22 +61,21 @@ func (h *Handlers) checkBroker(name string, all bool) error {
 	return nil
 }
 
-// fixed says why resources of a type have nothing that could be altered.
-var fixed = map[int8]string{
-	configBrokerLogger:  "the level of the log is changed by IncrementalAlterConfigs, where it can be: log.level gives it when the broker starts",
-	configClientMetrics: "metrics of clients are not collected here, so that there is nothing to subscribe to",
-	configGroup:         "groups have no configs of their own here: the broker's group.* properties hold for all of them",
+// unalterable holds the error messages for resource types that cannot be altered.
+var unalterable = map[int8]string{
+	configBrokerLogger:  "the log level can be changed only with IncrementalAlterConfigs or the log.level setting",
+	configClientMetrics: "client metrics subscriptions are not supported",
+	configGroup:         "per-group configs are not supported: use the broker's group.* properties",
 }
 
-// noConfigs is the refusal of a type that has no configs here.
-func noConfigs(kind int8) error {
-	if why, known := fixed[kind]; known {
+func errUnsupportedResource(kind int8) error {
+	if why, known := unalterable[kind]; known {
 		return kafka.Errorf(kafka.InvalidRequest, "%s", why)
 	}
-	return kafka.Errorf(kafka.InvalidRequest, "resources of type %d have no configs here: topics (2) and brokers (4) have", kind)
+	return kafka.Errorf(kafka.InvalidRequest, "unsupported config resource type %d: use 2 (topic) or 4 (broker)", kind)
 }
 
-// overrides are what is altered of a resource.
+// overrides returns the dynamic configs of the resource.
 func (r configResource) overrides(m *metadata.Image) (map[string]string, error) {
 	if r.kind == configBroker {
 		return m.BrokerOverrides(r.name), nil
@@ -88,7 +87,7 @@ func (r configResource) overrides(m *metadata.Image) (map[string]string, error) 
 	return t.Configs, nil
 }
 
-// set is the change that replaces all overrides of a resource.
+// set returns the change that replaces all dynamic configs of the resource.
 func (r configResource) set(m *metadata.Image, configs map[string]string) metadata.Change {
 	if r.kind == configBroker {
 		return metadata.BrokerConfigsSet{Broker: r.name, Configs: configs}
@@ -97,12 +96,12 @@ func (r configResource) set(m *metadata.Image, configs map[string]string) metada
 	return metadata.TopicConfigsSet{ID: t.ID, Configs: configs}
 }
 
-// inForce is the value of a config with these overrides, whoever gives it.
-func (r configResource) inForce(m *metadata.Image, overrides map[string]string, name string) string {
+// effectiveValue returns a config's value from overrides, or else the inherited value.
+func (r configResource) effectiveValue(m *metadata.Image, overrides map[string]string, name string) string {
 	if value, ok := overrides[name]; ok {
 		return value
 	}
-	p, known := r.find(m, name)
+	p, known := r.property(m, name)
 	switch {
 	case !known:
 		return ""
@@ -112,17 +111,17 @@ func (r configResource) inForce(m *metadata.Image, overrides map[string]string, 
 	return m.BrokerValue(name)
 }
 
-// parse checks a value that a config is to have.
+// parse validates and normalizes a config value.
 func (r configResource) parse(m *metadata.Image, name, value string) (string, error) {
 	if r.kind == configTopic {
 		return metadata.ParseTopicConfig(name, value)
 	}
 	p, known := m.BrokerProperty(name)
 	if !known {
-		return "", kafka.Errorf(kafka.InvalidConfig, "%q is not a broker property of this broker", name)
+		return "", kafka.Errorf(kafka.InvalidConfig, "unknown broker property %q", name)
 	}
 	if !p.Dynamic {
-		return "", kafka.Errorf(kafka.InvalidRequest, "broker property %s cannot be altered while the broker runs", name)
+		return "", kafka.Errorf(kafka.InvalidRequest, "broker property %s cannot be updated dynamically", name)
 	}
 	plain, err := p.Parse(value)
 	if err != nil {

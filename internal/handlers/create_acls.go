@@ -6,29 +6,28 @@ import (
 	"kaasd/internal/metadata"
 )
 
-// CreateAcls (key 30, KIP-140, KIP-290): v1-3, flexible from v2. An ACL is on
-// disk and in force before the answer; one that is there already is fine. Every
-// ACL, taken or refused, is one line of the audit log. Without an authorizer
-// there are no ACLs: 54.
+// CreateAcls (key 30, KIP-140, KIP-290): v1-3, flexible from v2. ACLs are durable and
+// active before the response is sent, and are written to the audit log. Creating an
+// existing ACL succeeds. Without an authorizer the result is SECURITY_DISABLED.
 //
-// Differs from Kafka: an ACL with a number that is not known is 42 (Kafka closes
-// the connection).
+// Differs from Kafka: an unknown enum value is INVALID_REQUEST (Kafka closes the
+// connection).
 func (h *Handlers) createAcls(c *call, req *message.CreateAclsRequest) (*message.CreateAclsResponse, error) {
-	if err := tooMany(len(req.Creations)); err != nil {
+	if err := checkItemCount(len(req.Creations)); err != nil {
 		return nil, err
 	}
 	acls := make([]kafka.ACL, len(req.Creations))
-	for i, asked := range req.Creations {
+	for i, requested := range req.Creations {
 		acls[i] = kafka.ACL{
-			Type: kafka.ResourceType(asked.ResourceType), Name: asked.ResourceName, Pattern: kafka.PatternType(asked.ResourcePatternType),
-			Principal: asked.Principal, Host: asked.Host, Operation: kafka.Operation(asked.Operation), Permission: kafka.Permission(asked.PermissionType),
+			Type: kafka.ResourceType(requested.ResourceType), Name: requested.ResourceName, Pattern: kafka.PatternType(requested.ResourcePatternType),
+			Principal: requested.Principal, Host: requested.Host, Operation: kafka.Operation(requested.Operation), Permission: kafka.Permission(requested.PermissionType),
 		}
 	}
-	faults := c.addACLs(acls)
+	errs := c.addACLs(acls)
 	resp := &message.CreateAclsResponse{Results: []message.CreateAclsResponseResult{}}
-	for i, err := range faults {
+	for i, err := range errs {
 		c.auditACL("ACL created", acls[i], err)
-		result := message.CreateAclsResponseResult{ErrorCode: c.code(err), ErrorMessage: text(err)}
+		result := message.CreateAclsResponseResult{ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}
 		if err == nil {
 			result.ErrorMessage = new(string)
 		}
@@ -37,18 +36,17 @@ func (h *Handlers) createAcls(c *call, req *message.CreateAclsRequest) (*message
 	return resp, nil
 }
 
-// addACLs adds the ACLs that can be, in one commit, and says what is wrong with
-// the others.
+// addACLs commits the valid ACLs together and returns an error or nil for each ACL.
 func (c *call) addACLs(acls []kafka.ACL) []error {
-	faults := make([]error, len(acls))
-	if err := c.mayManage(kafka.OpAlter); err != nil {
-		return failed(faults, err)
+	errs := make([]error, len(acls))
+	if err := c.authorizeACLs(kafka.OpAlter); err != nil {
+		return failRemaining(errs, err)
 	}
-	c.updateEach(faults, false, func(d *metadata.Draft, i int) error {
+	c.updateEach(errs, false, func(d *metadata.Draft, i int) error {
 		if err := acls[i].Check(); err != nil || d.HasACL(acls[i]) {
 			return err
 		}
 		return d.Add(metadata.NewACLCreated(acls[i]))
 	})
-	return faults
+	return errs
 }

@@ -6,28 +6,25 @@ import (
 	"kaasd/internal/metadata"
 )
 
-// CreateTopics (key 19, KIP-4, KIP-464, KIP-525): v2-7, flexible from v5.
+// CreateTopics (key 19, KIP-4, KIP-464, KIP-525, KIP-599): v2-7, flexible from v5. The
+// partitions of each valid topic are charged to controller_mutation_rate. From v6, a
+// client in debt gets THROTTLING_QUOTA_EXCEEDED for the remaining topics. Older versions
+// create all topics and throttle the client afterwards.
 //
-// There is one broker, so that a replication factor above 1 is refused as Kafka
-// does with one broker; -1 is the broker's default.
-//
-// controller_mutation_rate (KIP-599) is charged the partitions of each topic, after
-// its other checks: from v6 on a topic that finds the client in debt is 89 and
-// the others go on; below all are made and the client waits.
-//
-// Differs from Kafka: validate_only is not charged.
+// Differs from Kafka: validate_only requests are not charged. If two new names differ
+// only in '.' and '_', the second is rejected (Kafka creates both).
 func (h *Handlers) createTopics(c *call, req *message.CreateTopicsRequest) (*message.CreateTopicsResponse, error) {
-	if err := tooMany(len(req.Topics)); err != nil {
+	if err := checkItemCount(len(req.Topics)); err != nil {
 		return nil, err
 	}
 	names := make([]string, 0, len(req.Topics))
 	for _, t := range req.Topics {
 		names = append(names, t.Name)
 	}
-	twice := repeated(names)
+	duplicates := duplicateNames(names)
 	resp := &message.CreateTopicsResponse{Topics: []message.CreateTopicsResponseTopic{}}
-	topics, errs := c.createAll(req, twice)
-	for i := range firsts(names) {
+	topics, errs := c.createAll(req, duplicates)
+	for i := range firstOccurrences(names) {
 		resp.Topics = append(resp.Topics, c.createdTopic(names[i], topics[i], errs[i]))
 	}
 	return resp, nil
@@ -35,10 +32,10 @@ func (h *Handlers) createTopics(c *call, req *message.CreateTopicsRequest) (*mes
 
 // createAll creates the valid topics in one commit and returns a result for each
 // topic of the request.
-func (c *call) createAll(req *message.CreateTopicsRequest, twice map[string]bool) ([]*metadata.Topic, []error) {
+func (c *call) createAll(req *message.CreateTopicsRequest, duplicates map[string]bool) ([]*metadata.Topic, []error) {
 	topics, errs := make([]*metadata.Topic, len(req.Topics)), make([]error, len(req.Topics))
-	for i, asked := range req.Topics {
-		errs[i] = c.mayCreateOnce(asked.Name, twice)
+	for i, requested := range req.Topics {
+		errs[i] = c.checkCreate(requested.Name, duplicates)
 	}
 	c.updateEach(errs, req.ValidateOnly, func(d *metadata.Draft, i int) (err error) {
 		topics[i], err = c.createOne(d, req.Topics[i], req.ValidateOnly)
@@ -52,65 +49,64 @@ func (c *call) createAll(req *message.CreateTopicsRequest, twice map[string]bool
 	return topics, errs
 }
 
-// mayCreateOnce is mayCreate for a name that a request may hold once.
-func (c *call) mayCreateOnce(name string, twice map[string]bool) error {
-	if twice[name] {
-		return errTwice(name)
+// checkCreate rejects duplicate and unauthorized topics.
+func (c *call) checkCreate(name string, duplicates map[string]bool) error {
+	if duplicates[name] {
+		return errDuplicateTopic(name)
 	}
-	return c.mayCreate(name)
+	return c.authorizeCreate(name)
 }
 
-func errTwice(topic string) error {
-	return kafka.Errorf(kafka.InvalidRequest, "topic %q is named more than once", topic)
+func errDuplicateTopic(topic string) error {
+	return kafka.Errorf(kafka.InvalidRequest, "topic %q appears more than once in the request", topic)
 }
 
-func (c *call) createOne(d *metadata.Draft, asked message.CreateTopicsTopic, validateOnly bool) (*metadata.Topic, error) {
-	if err := d.CheckNewTopic(asked.Name); err != nil {
+func (c *call) createOne(d *metadata.Draft, requested message.CreateTopicsTopic, validateOnly bool) (*metadata.Topic, error) {
+	if err := d.CheckNewTopic(requested.Name); err != nil {
 		return nil, err
 	}
-	partitions, err := c.h.partitionsOf(d, asked)
+	partitions, err := c.h.partitionCount(d, requested)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkRoom(d, asked.Name, partitions); err != nil {
+	if err := checkPartitionLimit(d, requested.Name, partitions); err != nil {
 		return nil, err
 	}
-	configs, err := topicConfigs(asked.Configs)
+	configs, err := topicConfigs(requested.Configs)
 	if err != nil {
 		return nil, err
 	}
 	if !validateOnly {
-		if err := c.mutate(asked.Name, partitions); err != nil {
+		if err := c.chargeMutation(requested.Name, partitions); err != nil {
 			return nil, err
 		}
 	}
-	if err := d.Add(metadata.TopicCreated{Name: asked.Name, ID: newTopicID(), Partitions: partitions, Configs: configs}); err != nil {
+	if err := d.Add(metadata.TopicCreated{Name: requested.Name, ID: newTopicID(), Partitions: partitions, Configs: configs}); err != nil {
 		return nil, err
 	}
-	t, _ := d.Topic(asked.Name)
+	t, _ := d.Topic(requested.Name)
 	return t, nil
 }
 
-// maxPartitions is the most partitions all topics may have together, so that
-// neither a mistyped count nor a client's zeal can use up the machine: each
-// costs memory, and a place in every answer that lists them.
+// maxPartitions limits the total number of partitions, so that a mistyped count cannot
+// exhaust memory.
 const maxPartitions = 100_000
 
-// checkRoom says whether a topic may have that many partitions more.
-func checkRoom(d *metadata.Draft, topic string, more int32) error {
+func checkPartitionLimit(d *metadata.Draft, topic string, more int32) error {
 	if int64(d.Partitions())+int64(more) > maxPartitions {
-		return kafka.Errorf(kafka.InvalidPartitions, "topic %q cannot have %d partitions more: this broker has %d, and %d is the most",
+		return kafka.Errorf(kafka.InvalidPartitions, "topic %q: adding %d partitions to the broker's %d would exceed the limit of %d",
 			topic, more, d.Partitions(), maxPartitions)
 	}
 	return nil
 }
 
-// partitionsOf is how many partitions a topic is to have.
-func (h *Handlers) partitionsOf(d *metadata.Draft, asked message.CreateTopicsTopic) (int32, error) {
-	if len(asked.Assignments) > 0 {
-		return h.assigned(asked)
+// partitionCount validates the partition count and replication factor of a new topic and
+// returns the count.
+func (h *Handlers) partitionCount(d *metadata.Draft, requested message.CreateTopicsTopic) (int32, error) {
+	if len(requested.Assignments) > 0 {
+		return h.countAssigned(requested)
 	}
-	count, factor := asked.NumPartitions, asked.ReplicationFactor
+	count, factor := requested.NumPartitions, requested.ReplicationFactor
 	if count == -1 {
 		count = d.Broker.NumPartitions
 	}
@@ -119,25 +115,24 @@ func (h *Handlers) partitionsOf(d *metadata.Draft, asked message.CreateTopicsTop
 	}
 	switch brokers := len(h.Cluster.Brokers()); {
 	case count < 1:
-		return 0, kafka.Errorf(kafka.InvalidPartitions, "topic %q cannot have %d partitions: 1 or more, or -1 for the broker's default", asked.Name, count)
+		return 0, kafka.Errorf(kafka.InvalidPartitions, "topic %q: invalid partition count %d (use a positive number, or -1 for the broker default)", requested.Name, count)
 	case factor < 1:
-		return 0, kafka.Errorf(kafka.InvalidReplicationFactor, "topic %q cannot have replication factor %d: 1, or -1 for the broker's default", asked.Name, factor)
+		return 0, kafka.Errorf(kafka.InvalidReplicationFactor, "topic %q: invalid replication factor %d (use a positive number, or -1 for the broker default)", requested.Name, factor)
 	case int(factor) > brokers:
-		return 0, kafka.Errorf(kafka.InvalidReplicationFactor, "topic %q cannot have replication factor %d: the cluster has %d broker(s)", asked.Name, factor, brokers)
+		return 0, kafka.Errorf(kafka.InvalidReplicationFactor, "topic %q: replication factor %d exceeds the number of brokers (%d)", requested.Name, factor, brokers)
 	}
 	return count, nil
 }
 
-// assigned counts the partitions of a manual assignment: from 0 on without a
-// gap, each on this broker.
-func (h *Handlers) assigned(asked message.CreateTopicsTopic) (int32, error) {
-	if asked.NumPartitions != -1 || asked.ReplicationFactor != -1 {
-		return 0, kafka.Errorf(kafka.InvalidRequest, "topic %q has replicas assigned: partition count and replication factor must then be -1", asked.Name)
+// countAssigned validates a manual replica assignment and returns its partition count.
+func (h *Handlers) countAssigned(requested message.CreateTopicsTopic) (int32, error) {
+	if requested.NumPartitions != -1 || requested.ReplicationFactor != -1 {
+		return 0, kafka.Errorf(kafka.InvalidRequest, "topic %q: partition count and replication factor must be -1 with a manual replica assignment", requested.Name)
 	}
 	seen := map[int32]bool{}
-	for _, a := range asked.Assignments {
+	for _, a := range requested.Assignments {
 		if seen[a.PartitionIndex] {
-			return 0, kafka.Errorf(kafka.InvalidReplicaAssignment, "partition %d of topic %q is assigned twice", a.PartitionIndex, asked.Name)
+			return 0, kafka.Errorf(kafka.InvalidReplicaAssignment, "partition %d of topic %q is assigned twice", a.PartitionIndex, requested.Name)
 		}
 		seen[a.PartitionIndex] = true
 		if err := h.checkReplicas(a.BrokerIDs); err != nil {
@@ -146,17 +141,17 @@ func (h *Handlers) assigned(asked message.CreateTopicsTopic) (int32, error) {
 	}
 	for i := range int32(len(seen)) {
 		if !seen[i] {
-			return 0, kafka.Errorf(kafka.InvalidReplicaAssignment, "partition %d of topic %q is not assigned: partitions count from 0 on without a gap", i, asked.Name)
+			return 0, kafka.Errorf(kafka.InvalidReplicaAssignment, "partition %d of topic %q is not assigned: partition indexes must be consecutive and start at 0", i, requested.Name)
 		}
 	}
 	return int32(len(seen)), nil
 }
 
-// topicConfigs checks the configs of a new topic. Of a config named twice the
-// last value counts.
-func topicConfigs(asked []message.CreateTopicsConfig) (map[string]string, error) {
-	configs := make(map[string]string, len(asked))
-	for _, config := range asked {
+// topicConfigs validates the configs of a new topic. The last value of a duplicate
+// config wins.
+func topicConfigs(requested []message.CreateTopicsConfig) (map[string]string, error) {
+	configs := make(map[string]string, len(requested))
+	for _, config := range requested {
 		if config.Value == nil {
 			return nil, kafka.Errorf(kafka.InvalidConfig, "topic config %q has no value", config.Name)
 		}
@@ -169,17 +164,17 @@ func topicConfigs(asked []message.CreateTopicsConfig) (map[string]string, error)
 	return configs, nil
 }
 
-// createdTopic is one topic of the answer. Counts and configs are shown to who
-// may see them (KIP-525).
+// createdTopic builds the result for one topic. Counts and configs require the
+// DescribeConfigs permission (KIP-525).
 func (c *call) createdTopic(name string, created *metadata.Topic, err error) message.CreateTopicsResponseTopic {
 	t := message.CreateTopicsResponseTopic{
-		Name: name, ErrorCode: c.code(err), ErrorMessage: text(err), NumPartitions: -1, ReplicationFactor: -1, Configs: []message.CreateTopicsResponseConfig{},
+		Name: name, ErrorCode: c.code(err), ErrorMessage: errorMessage(err), NumPartitions: -1, ReplicationFactor: -1, Configs: []message.CreateTopicsResponseConfig{},
 	}
 	if err != nil {
 		return t
 	}
 	t.TopicID = created.ID
-	if err := c.allow(kafka.OpDescribeConfigs, kafka.TopicResource(name)); err != nil {
+	if err := c.authorize(kafka.OpDescribeConfigs, kafka.TopicResource(name)); err != nil {
 		t.TopicConfigErrorCode = kafka.CodeOf(err)
 		return t
 	}

@@ -6,30 +6,30 @@ import (
 	"kaasd/internal/metadata"
 )
 
-// DeleteAcls (key 31, KIP-140, KIP-290): v1-3, flexible from v2. What is removed
-// is no longer in force, nor on disk, before the answer. An ACL that two filters
-// match is in the answers of both. Every ACL removed, and every filter refused,
-// is one line of the audit log. Without an authorizer there are no ACLs: 54.
+// DeleteAcls (key 31, KIP-140, KIP-290): v1-3, flexible from v2. Deletions are durable
+// and active before the response is sent, and are written to the audit log. An ACL is
+// reported under every filter that matches it. Without an authorizer the result is
+// SECURITY_DISABLED.
 //
-// Differs from Kafka: filters that match more than 250,000 ACLs, counted for
-// each filter, are 42 and remove nothing; a filter with a number that is not known
-// is 42 (Kafka closes the connection).
+// Differs from Kafka: a request with more than maxRequestItems matches is
+// INVALID_REQUEST and deletes nothing. An unknown enum value is INVALID_REQUEST (Kafka
+// closes the connection).
 func (h *Handlers) deleteAcls(c *call, req *message.DeleteAclsRequest) (*message.DeleteAclsResponse, error) {
-	if err := tooMany(len(req.Filters)); err != nil {
+	if err := checkItemCount(len(req.Filters)); err != nil {
 		return nil, err
 	}
 	filters := make([]kafka.ACLFilter, len(req.Filters))
-	for i, asked := range req.Filters {
+	for i, requested := range req.Filters {
 		filters[i] = kafka.ACLFilter{
-			Type: kafka.ResourceType(asked.ResourceTypeFilter), Name: asked.ResourceNameFilter, Pattern: kafka.PatternType(asked.PatternTypeFilter),
-			Principal: asked.PrincipalFilter, Host: asked.HostFilter, Operation: kafka.Operation(asked.Operation), Permission: kafka.Permission(asked.PermissionType),
+			Type: kafka.ResourceType(requested.ResourceTypeFilter), Name: requested.ResourceNameFilter, Pattern: kafka.PatternType(requested.PatternTypeFilter),
+			Principal: requested.PrincipalFilter, Host: requested.HostFilter, Operation: kafka.Operation(requested.Operation), Permission: kafka.Permission(requested.PermissionType),
 		}
 	}
-	found, faults := c.removeACLs(filters)
+	found, errs := c.removeACLs(filters)
 	resp := &message.DeleteAclsResponse{FilterResults: []message.DeleteAclsResponseFilterResult{}}
-	for i, err := range faults {
+	for i, err := range errs {
 		result := message.DeleteAclsResponseFilterResult{
-			ErrorCode: c.code(err), ErrorMessage: text(err), MatchingACLs: []message.DeleteAclsResponseMatchingACL{},
+			ErrorCode: c.code(err), ErrorMessage: errorMessage(err), MatchingACLs: []message.DeleteAclsResponseMatchingACL{},
 		}
 		if err != nil {
 			c.auditACLFilter(filters[i], err)
@@ -52,33 +52,33 @@ func matching(found []kafka.ACL) []message.DeleteAclsResponseMatchingACL {
 	return all
 }
 
-// removeACLs removes what the filters match, in one commit: what each has found,
-// and what is wrong with it.
+// removeACLs deletes the matching ACLs in one commit and returns each filter's matches
+// and error.
 func (c *call) removeACLs(filters []kafka.ACLFilter) ([][]kafka.ACL, []error) {
-	found, faults := make([][]kafka.ACL, len(filters)), make([]error, len(filters))
-	if err := c.mayManage(kafka.OpAlter); err != nil {
-		return found, failed(faults, err)
+	found, errs := make([][]kafka.ACL, len(filters)), make([]error, len(filters))
+	if err := c.authorizeACLs(kafka.OpAlter); err != nil {
+		return found, failRemaining(errs, err)
 	}
-	gone := map[kafka.ACL]bool{}
+	deleted := map[kafka.ACL]bool{}
 	err := c.update(func(d *metadata.Draft) error {
 		clear(found)
-		clear(gone)
+		clear(deleted)
 		acls, matches := d.ACLs(), 0
 		for i, f := range filters {
-			if faults[i] = f.Check(); faults[i] != nil {
+			if errs[i] = f.Check(); errs[i] != nil {
 				continue
 			}
 			for _, a := range acls {
 				if f.Matches(a) {
 					found[i] = append(found[i], a)
-					gone[a] = true
+					deleted[a] = true
 				}
 			}
-			if matches += len(found[i]); matches > maxNamed {
-				return kafka.Errorf(kafka.InvalidRequest, "the filters match more than %d ACLs, counted once for each filter: use fewer filters", maxNamed)
+			if matches += len(found[i]); matches > maxRequestItems {
+				return kafka.Errorf(kafka.InvalidRequest, "the filters match more than %d ACLs, counted once for each filter: use fewer filters", maxRequestItems)
 			}
 		}
-		for a := range gone {
+		for a := range deleted {
 			if err := d.Add(metadata.NewACLDeleted(a)); err != nil {
 				return err
 			}
@@ -86,10 +86,10 @@ func (c *call) removeACLs(filters []kafka.ACLFilter) ([][]kafka.ACL, []error) {
 		return nil
 	})
 	if err != nil {
-		return make([][]kafka.ACL, len(filters)), failed(faults, err)
+		return make([][]kafka.ACL, len(filters)), failRemaining(errs, err)
 	}
-	for a := range gone {
+	for a := range deleted {
 		c.auditACL("ACL deleted", a, nil)
 	}
-	return found, faults
+	return found, errs
 }

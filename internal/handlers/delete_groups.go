@@ -7,10 +7,9 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// DeleteGroups (key 42, KIP-229): v0-3, flexible from v2. A group without
-// members goes with its offsets, durably as log.flush says before the answer.
-// What a client has words of its own for has no message, as in Kafka; a denial
-// says, from v3 on, what is not permitted.
+// DeleteGroups (key 42, KIP-229): v0-3, flexible from v2. It deletes empty groups and
+// their offsets, and responds after the deletion is committed. Only authorization errors
+// have a message, from v3.
 func (h *Handlers) deleteGroups(c *call, req *message.DeleteGroupsRequest) (*message.DeleteGroupsResponse, error) {
 	groups, err := distinctNames(req.GroupsNames)
 	if err != nil {
@@ -24,12 +23,12 @@ func (h *Handlers) deleteGroups(c *call, req *message.DeleteGroupsRequest) (*mes
 }
 
 func (c *call) deleteGroup(name string) message.DeleteGroupsResponseResult {
-	if err := c.allow(kafka.OpDelete, kafka.GroupResource(name)); err != nil {
-		return message.DeleteGroupsResponseResult{GroupID: name, ErrorCode: c.code(err), ErrorMessage: text(err)}
+	if err := c.authorize(kafka.OpDelete, kafka.GroupResource(name)); err != nil {
+		return message.DeleteGroupsResponseResult{GroupID: name, ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}
 	}
 	err := c.h.Groups.Delete(c.ctx, c.now, name)
 	if err == nil {
-		c.h.log.Info("group deleted", append(c.who(), zap.String("group", name))...)
+		c.h.log.Info("group deleted", append(c.logFields(), zap.String("group", name))...)
 	}
 	return message.DeleteGroupsResponseResult{GroupID: name, ErrorCode: c.code(err)}
 }

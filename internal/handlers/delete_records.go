@@ -7,18 +7,18 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// DeleteRecords (key 21, KIP-107): v0-2, flexible from v2. The start of the
-// log moves forward, durably, before the answer. -1 is the high watermark.
+// DeleteRecords (key 21, KIP-107): v0-2, flexible from v2. The new log start offset is
+// durable before the response is sent. Offset -1 means the high watermark.
 func (h *Handlers) deleteRecords(c *call, req *message.DeleteRecordsRequest) (*message.DeleteRecordsResponse, error) {
 	req.Topics = slices.DeleteFunc(req.Topics, func(t message.DeleteRecordsTopic) bool { return len(t.Partitions) == 0 })
 	resp := &message.DeleteRecordsResponse{Topics: make([]message.DeleteRecordsResponseTopic, len(req.Topics))}
 	for i := range req.Topics {
-		asked, out := &req.Topics[i], &resp.Topics[i]
-		out.Name = asked.Name
-		out.Partitions = make([]message.DeleteRecordsResponsePartition, len(asked.Partitions))
-		for j := range asked.Partitions {
-			p := &asked.Partitions[j]
-			low, err := h.deleteBefore(c, asked.Name, p)
+		requested, out := &req.Topics[i], &resp.Topics[i]
+		out.Name = requested.Name
+		out.Partitions = make([]message.DeleteRecordsResponsePartition, len(requested.Partitions))
+		for j := range requested.Partitions {
+			p := &requested.Partitions[j]
+			low, err := h.deleteBefore(c, requested.Name, p)
 			out.Partitions[j] = message.DeleteRecordsResponsePartition{
 				PartitionIndex: p.PartitionIndex, LowWatermark: low, ErrorCode: c.code(err),
 			}
@@ -33,7 +33,7 @@ func (h *Handlers) deleteBefore(c *call, topic string, p *message.DeleteRecordsP
 		return -1, err
 	}
 	if internalTopics[t.Name] {
-		return -1, kafka.Errorf(kafka.InvalidTopic, "topic %q is internal: its records are the broker's", t.Name)
+		return -1, kafka.Errorf(kafka.InvalidTopic, "cannot delete records of internal topic %q", t.Name)
 	}
 	log, err := h.Partitions.Get(t, p.PartitionIndex)
 	if err != nil {

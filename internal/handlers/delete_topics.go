@@ -6,139 +6,139 @@ import (
 	"kaasd/internal/metadata"
 )
 
-// DeleteTopics (key 20, KIP-4, KIP-516): v1-6, flexible from v4, by id from v6.
-// A topic is gone, and its waiting fetches are answered, before the answer.
-// controller_mutation_rate (KIP-599) is charged its partitions; from v5 on a topic
-// that finds the client in debt is 89.
+// DeleteTopics (key 20, KIP-4, KIP-516, KIP-599): v1-6, flexible from v4, topic IDs from
+// v6. The deletion takes effect and wakes waiting fetches before the response is sent.
+// The partitions are charged to controller_mutation_rate. From v5, a client in debt gets
+// THROTTLING_QUOTA_EXCEEDED.
 func (h *Handlers) deleteTopics(c *call, req *message.DeleteTopicsRequest) (*message.DeleteTopicsResponse, error) {
-	asked := namedOrID(req)
-	if err := tooMany(len(asked)); err != nil {
+	requested := topicsToDelete(req)
+	if err := checkItemCount(len(requested)); err != nil {
 		return nil, err
 	}
-	gone := refuseRepeated(asked)
-	c.deleteAll(asked, gone)
+	results := rejectDuplicates(requested)
+	c.deleteAll(requested, results)
 	resp := &message.DeleteTopicsResponse{Responses: []message.DeleteTopicsResponseTopic{}}
-	for i, a := range asked {
-		if gone[i].again {
+	for i, a := range requested {
+		if results[i].duplicate {
 			continue
 		}
-		resp.Responses = append(resp.Responses, c.deletedTopic(a, gone[i]))
+		resp.Responses = append(resp.Responses, c.deletedTopic(a, results[i]))
 	}
 	return resp, nil
 }
 
 // deleteAll deletes the topics whose results have no error yet, in one commit,
 // and updates those results.
-func (c *call) deleteAll(asked []message.DeleteTopicsTopic, gone []deletion) {
-	errs := make([]error, len(asked))
-	for i, a := range asked {
-		if errs[i] = gone[i].err; errs[i] == nil {
-			errs[i] = c.mayDelete(a)
+func (c *call) deleteAll(requested []message.DeleteTopicsTopic, results []deletion) {
+	errs := make([]error, len(requested))
+	for i, a := range requested {
+		if errs[i] = results[i].err; errs[i] == nil {
+			errs[i] = c.authorizeDelete(a)
 		}
 	}
 	c.updateEach(errs, false, func(d *metadata.Draft, i int) error {
-		gone[i] = c.deleteOne(d, asked[i])
-		return gone[i].err
+		results[i] = c.deleteOne(d, requested[i])
+		return results[i].err
 	})
 	for i, err := range errs {
-		gone[i].err = err
+		results[i].err = err
 	}
 }
 
-// deletion is what became of one topic that was asked to go.
+// deletion is the result for one entry of the request.
 type deletion struct {
-	topic *metadata.Topic // the caller may know of it
-	again bool            // named before in the request
-	err   error
+	topic     *metadata.Topic // set only if the client is authorized
+	duplicate bool            // repeats an earlier entry and is omitted from the response
+	err       error
 }
 
-// namedOrID brings the two forms of the request together.
-func namedOrID(req *message.DeleteTopicsRequest) []message.DeleteTopicsTopic {
-	asked := req.Topics
+// topicsToDelete returns the topics of any request version in the v6 form.
+func topicsToDelete(req *message.DeleteTopicsRequest) []message.DeleteTopicsTopic {
+	requested := req.Topics
 	for i := range req.TopicNames {
-		asked = append(asked, message.DeleteTopicsTopic{Name: &req.TopicNames[i]})
+		requested = append(requested, message.DeleteTopicsTopic{Name: &req.TopicNames[i]})
 	}
-	return asked
+	return requested
 }
 
-// topicWords is how an entry names a topic.
-type topicWords struct {
+// topicRef is a request's reference to a topic, by name or ID.
+type topicRef struct {
 	name  string
 	named bool
 	id    kafka.TopicID
 }
 
-// refuseRepeated refuses entries that name a topic in the same words as others.
-func refuseRepeated(asked []message.DeleteTopicsTopic) []deletion {
-	gone := make([]deletion, len(asked))
-	first := make(map[topicWords]int, len(asked))
-	for i, a := range asked {
-		words := topicWords{named: a.Name != nil, id: a.TopicID}
-		if words.named {
-			words.name = *a.Name
+// rejectDuplicates returns a result for each entry, with an error if its reference
+// occurs more than once.
+func rejectDuplicates(requested []message.DeleteTopicsTopic) []deletion {
+	results := make([]deletion, len(requested))
+	first := make(map[topicRef]int, len(requested))
+	for i, a := range requested {
+		ref := topicRef{named: a.Name != nil, id: a.TopicID}
+		if ref.named {
+			ref.name = *a.Name
 		}
-		if words == (topicWords{}) {
-			continue // it names none
+		if ref == (topicRef{}) {
+			continue // findTopic rejects it
 		}
-		if at, again := first[words]; again {
-			err := kafka.Errorf(kafka.InvalidRequest, "a topic is named more than once")
-			gone[at].err, gone[i] = err, deletion{again: true, err: err}
+		if at, duplicate := first[ref]; duplicate {
+			err := kafka.Errorf(kafka.InvalidRequest, "the topic appears more than once in the request")
+			results[at].err, results[i] = err, deletion{duplicate: true, err: err}
 		} else {
-			first[words] = i
+			first[ref] = i
 		}
 	}
-	return gone
+	return results
 }
 
-// mayDelete asks for the right to delete what an entry names. An id that was
-// not there when the request came names nothing; one that was has its name for
-// good.
-func (c *call) mayDelete(asked message.DeleteTopicsTopic) error {
-	if asked.Name != nil {
-		return c.allow(kafka.OpDelete, kafka.TopicResource(*asked.Name))
+// authorizeDelete checks the Delete permission for an entry. It can resolve an ID before
+// the commit, because an ID never changes its name.
+func (c *call) authorizeDelete(requested message.DeleteTopicsTopic) error {
+	if requested.Name != nil {
+		return c.authorize(kafka.OpDelete, kafka.TopicResource(*requested.Name))
 	}
-	t, err := findTopic(c.image, asked)
+	t, err := findTopic(c.image, requested)
 	if err != nil {
 		return err
 	}
-	return c.allowTopic(kafka.OpDelete, t.Name, asked.TopicID, true)
+	return c.authorizeTopic(kafka.OpDelete, t.Name, requested.TopicID, true)
 }
 
-func (c *call) deleteOne(d *metadata.Draft, asked message.DeleteTopicsTopic) deletion {
-	t, err := findTopic(&d.Image, asked)
+func (c *call) deleteOne(d *metadata.Draft, requested message.DeleteTopicsTopic) deletion {
+	t, err := findTopic(&d.Image, requested)
 	if err != nil {
 		return deletion{err: err}
 	}
 	if !d.Broker.DeleteTopics {
-		return deletion{topic: t, err: c.deletionOff()}
+		return deletion{topic: t, err: c.errDeletionDisabled()}
 	}
-	if err := c.mutate(t.Name, t.Partitions); err != nil {
+	if err := c.chargeMutation(t.Name, t.Partitions); err != nil {
 		return deletion{topic: t, err: err}
 	}
 	return deletion{topic: t, err: d.Add(metadata.TopicDeleted{ID: t.ID})}
 }
 
-func findTopic(m *metadata.Image, asked message.DeleteTopicsTopic) (*metadata.Topic, error) {
+func findTopic(m *metadata.Image, requested message.DeleteTopicsTopic) (*metadata.Topic, error) {
 	switch {
-	case asked.Name != nil && !asked.TopicID.IsZero():
-		return nil, kafka.Errorf(kafka.InvalidRequest, "topic %q is named by its id as well: one of the two is enough", *asked.Name)
-	case asked.Name != nil:
-		if t, ok := m.Topic(*asked.Name); ok {
+	case requested.Name != nil && !requested.TopicID.IsZero():
+		return nil, kafka.Errorf(kafka.InvalidRequest, "topic %q: specify either the name or the ID, not both", *requested.Name)
+	case requested.Name != nil:
+		if t, ok := m.Topic(*requested.Name); ok {
 			return t, nil
 		}
 		return nil, errUnknownTopic
-	case asked.TopicID.IsZero():
-		return nil, kafka.Errorf(kafka.InvalidRequest, "a topic is named neither by name nor by id")
+	case requested.TopicID.IsZero():
+		return nil, kafka.Errorf(kafka.InvalidRequest, "neither a topic name nor a topic ID was specified")
 	}
-	if t, ok := m.TopicByID(asked.TopicID); ok {
+	if t, ok := m.TopicByID(requested.TopicID); ok {
 		return t, nil
 	}
 	return nil, errUnknownTopicID
 }
 
-// deletionOff is the refusal of a broker with delete.topic.enable=false, whose
-// own code older clients do not know.
-func (c *call) deletionOff() error {
+// errDeletionDisabled returns the error for delete.topic.enable=false.
+// TOPIC_DELETION_DISABLED exists only from v3.
+func (c *call) errDeletionDisabled() error {
 	code := kafka.TopicDeletionDisabled
 	if c.header.Version < 3 {
 		code = kafka.InvalidRequest
@@ -146,15 +146,15 @@ func (c *call) deletionOff() error {
 	return kafka.Errorf(code, "topics cannot be deleted: delete.topic.enable is false")
 }
 
-func (c *call) deletedTopic(asked message.DeleteTopicsTopic, gone deletion) message.DeleteTopicsResponseTopic {
-	answer := message.DeleteTopicsResponseTopic{
-		Name: asked.Name, TopicID: asked.TopicID, ErrorCode: c.code(gone.err), ErrorMessage: text(gone.err),
+func (c *call) deletedTopic(requested message.DeleteTopicsTopic, results deletion) message.DeleteTopicsResponseTopic {
+	result := message.DeleteTopicsResponseTopic{
+		Name: requested.Name, TopicID: requested.TopicID, ErrorCode: c.code(results.err), ErrorMessage: errorMessage(results.err),
 	}
-	if gone.topic != nil {
-		answer.Name, answer.TopicID = &gone.topic.Name, gone.topic.ID
+	if results.topic != nil {
+		result.Name, result.TopicID = &results.topic.Name, results.topic.ID
 	}
-	if gone.err == nil {
-		c.logTopic("topic deleted", gone.topic)
+	if results.err == nil {
+		c.logTopic("topic deleted", results.topic)
 	}
-	return answer
+	return result
 }

@@ -5,40 +5,40 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// DescribeAcls (key 29, KIP-140, KIP-290): v1-3, flexible from v2. Without an
-// authorizer there are no ACLs: 54.
+// DescribeAcls (key 29, KIP-140, KIP-290): v1-3, flexible from v2. Without an authorizer
+// the result is SECURITY_DISABLED.
 //
-// Differs from Kafka: a filter with a number that is not known is 42 (Kafka
-// closes the connection); the answer is sorted.
+// Differs from Kafka: an unknown enum value is INVALID_REQUEST (Kafka closes the
+// connection). The results are sorted.
 func (h *Handlers) describeAcls(c *call, req *message.DescribeAclsRequest) (*message.DescribeAclsResponse, error) {
 	filter := kafka.ACLFilter{
 		Type: kafka.ResourceType(req.ResourceTypeFilter), Name: req.ResourceNameFilter, Pattern: kafka.PatternType(req.PatternTypeFilter),
 		Principal: req.PrincipalFilter, Host: req.HostFilter, Operation: kafka.Operation(req.Operation), Permission: kafka.Permission(req.PermissionType),
 	}
-	err := c.mayManage(kafka.OpDescribe)
+	err := c.authorizeACLs(kafka.OpDescribe)
 	if err == nil {
 		err = filter.Check()
 	}
-	resp := &message.DescribeAclsResponse{ErrorCode: c.code(err), ErrorMessage: text(err), Resources: []message.DescribeAclsResponseResource{}}
+	resp := &message.DescribeAclsResponse{ErrorCode: c.code(err), ErrorMessage: errorMessage(err), Resources: []message.DescribeAclsResponseResource{}}
 	if err != nil {
 		return resp, nil
 	}
 	resp.ErrorMessage = new(string)
-	const described = 192 // bytes of memory for each, where it stands alone
-	if err := c.tellMuch(len(c.image.ACLs()) * described); err != nil {
+	const bytesPerACL = 192 // worst case: each ACL has its own resource
+	if err := c.prepareResponse(len(c.image.ACLs()) * bytesPerACL); err != nil {
 		return nil, err
 	}
 	for _, a := range c.image.ACLs() {
 		if filter.Matches(a) {
-			resp.Resources = withACL(resp.Resources, a)
+			resp.Resources = appendACL(resp.Resources, a)
 		}
 	}
 	return resp, nil
 }
 
-// withACL adds an ACL to the last resource, if it is that one's, or to a new
-// one.
-func withACL(all []message.DescribeAclsResponseResource, a kafka.ACL) []message.DescribeAclsResponseResource {
+// appendACL adds a to the last resource if that matches, or else to a new one. ACLs must
+// be added in sorted order.
+func appendACL(all []message.DescribeAclsResponseResource, a kafka.ACL) []message.DescribeAclsResponseResource {
 	kind, pattern := int8(a.Type), int8(a.Pattern)
 	if n := len(all); n == 0 || all[n-1].ResourceType != kind || all[n-1].ResourceName != a.Name || all[n-1].PatternType != pattern {
 		all = append(all, message.DescribeAclsResponseResource{ResourceType: kind, ResourceName: a.Name, PatternType: pattern})

@@ -6,22 +6,21 @@ import (
 	"kaasd/internal/quota"
 )
 
-// DescribeClientQuotas (key 48, KIP-546): v0-1, flexible from v1. Right is
-// asked for before the filter is looked at; a refusal has no message and, as
-// every error here, null entries.
+// DescribeClientQuotas (key 48, KIP-546): v0-1, flexible from v1. Authorization precedes
+// filter validation, and a denial has no message. Entries is null on any error.
 //
 // Differs from Kafka: entries and values are sorted.
 func (h *Handlers) describeClientQuotas(c *call, req *message.DescribeClientQuotasRequest) (*message.DescribeClientQuotasResponse, error) {
-	if err := c.allow(kafka.OpDescribeConfigs, kafka.Cluster); err != nil {
+	if err := c.authorize(kafka.OpDescribeConfigs, kafka.Cluster); err != nil {
 		return &message.DescribeClientQuotasResponse{ErrorCode: c.code(err)}, nil
 	}
 	filter := quota.Filter{Strict: req.Strict}
-	for _, asked := range req.Components {
-		filter.Components = append(filter.Components, quota.FilterComponent{Type: asked.EntityType, Match: asked.MatchType, Name: asked.Match})
+	for _, requested := range req.Components {
+		filter.Components = append(filter.Components, quota.FilterComponent{Type: requested.EntityType, Match: requested.MatchType, Name: requested.Match})
 	}
 	entries, err := h.Quotas.Describe(filter)
 	if err != nil {
-		return &message.DescribeClientQuotasResponse{ErrorCode: c.code(err), ErrorMessage: text(err)}, nil
+		return &message.DescribeClientQuotasResponse{ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}, nil
 	}
 	resp := &message.DescribeClientQuotasResponse{ErrorMessage: new(string), Entries: []message.DescribeClientQuotasResponseEntry{}}
 	for _, e := range entries {

@@ -5,20 +5,20 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// The kinds of endpoints that DescribeCluster may ask for (KIP-919).
+// Endpoint types (KIP-919).
 const (
 	endpointBrokers     = 1
 	endpointControllers = 2
 )
 
-// DescribeCluster (key 60, KIP-700, KIP-919): v0-2, always flexible. The
-// cluster is this broker, under the address of the listener that was asked.
+// DescribeCluster (key 60, KIP-700, KIP-919): v0-2, always flexible. Addresses are those
+// of the listener that received the request.
 func (h *Handlers) describeCluster(c *call, req *message.DescribeClusterRequest) (*message.DescribeClusterResponse, error) {
 	resp := &message.DescribeClusterResponse{
 		EndpointType: req.EndpointType, ControllerID: -1, ClusterAuthorizedOperations: message.NoOperations,
 	}
 	if err := checkEndpointType(req.EndpointType); err != nil {
-		resp.ErrorCode, resp.ErrorMessage = c.code(err), text(err)
+		resp.ErrorCode, resp.ErrorMessage = c.code(err), errorMessage(err)
 		return resp, nil
 	}
 	resp.ClusterID, resp.ControllerID = h.Cluster.ID(), int32(h.Cluster.Controller().Leader)
@@ -37,7 +37,7 @@ func checkEndpointType(t int8) error {
 	case endpointBrokers:
 		return nil
 	case endpointControllers:
-		return kafka.Errorf(kafka.MismatchedEndpointType, "this is a broker: ask it for brokers (endpoint type 1), it has no controller endpoints")
+		return kafka.Errorf(kafka.MismatchedEndpointType, "a broker cannot describe controller endpoints: use endpoint type 1")
 	}
-	return kafka.Errorf(kafka.UnsupportedEndpointType, "endpoint type %d is not known", t)
+	return kafka.Errorf(kafka.UnsupportedEndpointType, "unknown endpoint type %d", t)
 }

@@ -9,32 +9,33 @@ import (
 )
 
 // DescribeConfigs (key 32, KIP-133, KIP-226, KIP-569): v1-4, flexible from v4.
-// Topics and brokers have configs, and the log has a level; groups and clients'
-// metrics are answered with none, because nothing of theirs can be altered here.
+//
+// Differs from Kafka: groups and client metrics have no configs, and root is the only
+// logger.
 func (h *Handlers) describeConfigs(c *call, req *message.DescribeConfigsRequest) (*message.DescribeConfigsResponse, error) {
-	resources, err := distinct(req.Resources, func(asked *message.DescribeConfigsResource) configResource {
-		return configResource{asked.ResourceType, asked.ResourceName}
+	resources, err := distinct(req.Resources, func(requested *message.DescribeConfigsResource) configResource {
+		return configResource{requested.ResourceType, requested.ResourceName}
 	})
 	if err != nil {
 		return nil, err
 	}
-	if err := c.tellMuch(configsBytes(resources)); err != nil {
+	if err := c.prepareResponse(configsBytes(resources)); err != nil {
 		return nil, err
 	}
 	resp := &message.DescribeConfigsResponse{Results: []message.DescribeConfigsResponseResult{}}
-	for _, asked := range resources {
-		entries, err := c.configsOf(configResource{asked.ResourceType, asked.ResourceName})
-		message := text(err)
+	for _, requested := range resources {
+		entries, err := c.configsOf(configResource{requested.ResourceType, requested.ResourceName})
+		message := errorMessage(err)
 		if err == nil {
 			message = new(string)
 		}
-		resp.Results = append(resp.Results, describeResult(asked, c.code(err), message, c.shown(entries, asked.ConfigurationKeys, req)))
+		resp.Results = append(resp.Results, describeResult(requested, c.code(err), message, c.selectConfigs(entries, requested.ConfigurationKeys, req)))
 	}
 	return resp, nil
 }
 
-// configsBytes is the memory that an answer takes at the most: that of a topic with
-// all of its configs, their synonyms and words takes 4 KiB, a single one 160 bytes.
+// configsBytes estimates the memory of the response, including synonyms and
+// documentation.
 func configsBytes(resources []message.DescribeConfigsResource) int {
 	const all, one, none = 4 << 10, 160, 256
 	bytes := 0
@@ -48,21 +49,21 @@ func configsBytes(resources []message.DescribeConfigsResource) int {
 	return bytes
 }
 
-func describeResult(asked message.DescribeConfigsResource, code kafka.Code, text *string,
+func describeResult(requested message.DescribeConfigsResource, code kafka.Code, text *string,
 	configs []message.DescribeConfigsResponseConfig) message.DescribeConfigsResponseResult {
 	return message.DescribeConfigsResponseResult{
-		ErrorCode: code, ErrorMessage: text, ResourceType: asked.ResourceType, ResourceName: asked.ResourceName, Configs: configs,
+		ErrorCode: code, ErrorMessage: text, ResourceType: requested.ResourceType, ResourceName: requested.ResourceName, Configs: configs,
 	}
 }
 
-// configsOf are the configs of a resource that the caller may see.
+// configsOf authorizes access to a resource and returns its configs.
 func (c *call) configsOf(r configResource) ([]metadata.Entry, error) {
 	switch r.kind {
 	case configTopic, configBroker, configBrokerLogger, configClientMetrics, configGroup:
 	default:
-		return nil, noConfigs(r.kind)
+		return nil, errUnsupportedResource(r.kind)
 	}
-	if err := c.allow(kafka.OpDescribeConfigs, r.acl()); err != nil {
+	if err := c.authorize(kafka.OpDescribeConfigs, r.acl()); err != nil {
 		return nil, err
 	}
 	switch r.kind {
@@ -94,18 +95,19 @@ func (c *call) topicConfigs(name string) ([]metadata.Entry, error) {
 	return c.image.TopicConfigs(t), nil
 }
 
-// shown are the entries of the keys asked for; null asks for all.
-func (c *call) shown(entries []metadata.Entry, keys []string, req *message.DescribeConfigsRequest) []message.DescribeConfigsResponseConfig {
+// selectConfigs returns the entries with the given keys. A null or empty list selects
+// all.
+func (c *call) selectConfigs(entries []metadata.Entry, keys []string, req *message.DescribeConfigsRequest) []message.DescribeConfigsResponseConfig {
 	configs := []message.DescribeConfigsResponseConfig{}
 	for _, e := range entries {
 		if len(keys) == 0 || slices.Contains(keys, e.Value.Name) {
-			configs = append(configs, showConfig(e, req))
+			configs = append(configs, describeConfig(e, req))
 		}
 	}
 	return configs
 }
 
-func showConfig(e metadata.Entry, req *message.DescribeConfigsRequest) message.DescribeConfigsResponseConfig {
+func describeConfig(e metadata.Entry, req *message.DescribeConfigsRequest) message.DescribeConfigsResponseConfig {
 	config := message.DescribeConfigsResponseConfig{
 		Name: e.Value.Name, Value: valueText(e.Value), ConfigSource: int8(e.Source), ReadOnly: !e.Alterable,
 		ConfigType: int8(e.Type), Synonyms: []message.DescribeConfigsResponseSynonym{},

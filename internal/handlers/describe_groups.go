@@ -8,9 +8,9 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// DescribeGroups (key 15, KIP-345, KIP-430, KIP-1043): v0-6, flexible from v5.
-// The assignor, and what members told and got, are there while a group is
-// stable. A group that is not there is Dead, which is an error from v6 on.
+// DescribeGroups (key 15, KIP-345, KIP-430, KIP-1043): v0-6, flexible from v5. The
+// protocol, member metadata and assignments are included only for a stable group. An
+// unknown group has the state Dead and, from v6, the error GROUP_ID_NOT_FOUND.
 func (h *Handlers) describeGroups(c *call, req *message.DescribeGroupsRequest) (*message.DescribeGroupsResponse, error) {
 	groups, err := distinctNames(req.Groups)
 	if err != nil {
@@ -25,15 +25,15 @@ func (h *Handlers) describeGroups(c *call, req *message.DescribeGroupsRequest) (
 
 func (c *call) describedGroup(name string, operations bool) message.DescribeGroupsResponseGroup {
 	out := message.DescribeGroupsResponseGroup{GroupID: name, AuthorizedOperations: message.NoOperations}
-	if err := c.allow(kafka.OpDescribe, kafka.GroupResource(name)); err != nil {
-		out.ErrorCode, out.ErrorMessage = c.code(err), text(err)
+	if err := c.authorize(kafka.OpDescribe, kafka.GroupResource(name)); err != nil {
+		out.ErrorCode, out.ErrorMessage = c.code(err), errorMessage(err)
 		return out
 	}
 	start := time.Now()
 	d, err := c.h.Groups.Describe(c.ctx, name)
 	c.addCommitWait(start)
 	if err != nil {
-		out.ErrorCode, out.ErrorMessage = c.code(err), text(err)
+		out.ErrorCode, out.ErrorMessage = c.code(err), errorMessage(err)
 		return out
 	}
 	if d.State == classic.Dead {
@@ -53,12 +53,12 @@ func (c *call) describedGroup(name string, operations bool) message.DescribeGrou
 	return out
 }
 
-// deadGroup describes a group that is not there.
+// deadGroup describes a group that does not exist.
 func (c *call) deadGroup(out message.DescribeGroupsResponseGroup, operations bool) message.DescribeGroupsResponseGroup {
 	out.GroupState = classic.Dead.String()
 	if c.header.Version >= 6 {
-		err := kafka.Errorf(kafka.GroupIDNotFound, "there is no group %q", out.GroupID)
-		out.ErrorCode, out.ErrorMessage = c.code(err), text(err)
+		err := kafka.Errorf(kafka.GroupIDNotFound, "group %q does not exist", out.GroupID)
+		out.ErrorCode, out.ErrorMessage = c.code(err), errorMessage(err)
 	} else if operations {
 		out.AuthorizedOperations = c.operations(kafka.GroupResource(out.GroupID))
 	}

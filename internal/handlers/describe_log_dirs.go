@@ -10,32 +10,31 @@ import (
 	"kaasd/internal/partition"
 )
 
-// DescribeLogDirs (key 35, KIP-113, KIP-827): v1-5, flexible from v2. There is
-// one folder. A topic or partition that does not exist is left out, as Kafka
-// does. A folder in memory has no disk: its sizes are -1.
+// DescribeLogDirs (key 35, KIP-113, KIP-827): v1-5, flexible from v2. The broker has one
+// log directory. Unknown topics and partitions are omitted, as in Kafka.
 func (h *Handlers) describeLogDirs(c *call, req *message.DescribeLogDirsRequest) (*message.DescribeLogDirsResponse, error) {
 	resp := &message.DescribeLogDirsResponse{Results: []message.DescribeLogDirsResponseResult{}}
-	if err := c.allow(kafka.OpDescribe, kafka.Cluster); err != nil {
+	if err := c.authorize(kafka.OpDescribe, kafka.Cluster); err != nil {
 		resp.ErrorCode = c.code(err)
 		return resp, nil
 	}
-	topics, err := sizedTopics.distinct(req.Topics)
+	topics, err := logDirTopics.distinct(req.Topics)
 	if err != nil {
 		return nil, err
 	}
 	dir := message.DescribeLogDirsResponseResult{LogDir: h.LogDir, Topics: []message.DescribeLogDirsResponseTopic{}}
 	dir.TotalBytes, dir.UsableBytes, dir.ErrorCode = c.disk()
-	if err := c.tellMuch(sizesBytes(c.image, req.Topics == nil, topics)); err != nil {
+	if err := c.prepareResponse(logDirsBytes(c.image, req.Topics == nil, topics)); err != nil {
 		return nil, err
 	}
 	if req.Topics == nil {
 		for _, t := range c.image.Topics() {
-			dir.Topics = append(dir.Topics, h.sizes(t, nil))
+			dir.Topics = append(dir.Topics, h.partitionSizes(t, nil))
 		}
 	}
-	for _, asked := range topics {
-		if t, ok := c.image.Topic(asked.Topic); ok {
-			dir.Topics = append(dir.Topics, h.sizes(t, asked.Partitions))
+	for _, requested := range topics {
+		if t, ok := c.image.Topic(requested.Topic); ok {
+			dir.Topics = append(dir.Topics, h.partitionSizes(t, requested.Partitions))
 		}
 	}
 	dir.Topics = slices.DeleteFunc(dir.Topics, func(t message.DescribeLogDirsResponseTopic) bool { return len(t.Partitions) == 0 })
@@ -43,44 +42,44 @@ func (h *Handlers) describeLogDirs(c *call, req *message.DescribeLogDirsRequest)
 	return resp, nil
 }
 
-// sizedTopics is how partitions with sizes are asked for.
-var sizedTopics = topicsOf[message.DescribeLogDirsTopic, int32, string]{
+var logDirTopics = topicList[message.DescribeLogDirsTopic, int32, string]{
 	name:       func(t *message.DescribeLogDirsTopic) string { return t.Topic },
 	partitions: func(t *message.DescribeLogDirsTopic) *[]int32 { return &t.Partitions },
-	number:     itself,
+	index:      plainIndex,
 }
 
-// sizesBytes is the memory that the answer takes at the most: 32 bytes of it are a
-// partition's, and as many again where they are gathered.
-func sizesBytes(image *metadata.Image, all bool, asked []message.DescribeLogDirsTopic) int {
+// logDirsBytes estimates the memory of the response. A partition takes 32 bytes, doubled
+// for slice growth.
+func logDirsBytes(image *metadata.Image, all bool, requested []message.DescribeLogDirsTopic) int {
 	const partition, topic = 64, 64
 	if all {
 		return len(image.Topics())*topic + image.Partitions()*partition
 	}
-	bytes := len(asked) * topic
-	for _, t := range asked {
+	bytes := len(requested) * topic
+	for _, t := range requested {
 		bytes += len(t.Partitions) * partition
 	}
 	return bytes
 }
 
-// sizes are those of some partitions of a topic; nil is all.
-func (h *Handlers) sizes(t *metadata.Topic, only []int32) message.DescribeLogDirsResponseTopic {
+// partitionSizes describes the given partitions of t, or all of them if indexes is nil.
+func (h *Handlers) partitionSizes(t *metadata.Topic, indexes []int32) message.DescribeLogDirsResponseTopic {
 	topic := message.DescribeLogDirsResponseTopic{Name: t.Name, Partitions: []message.DescribeLogDirsResponsePartition{}}
-	if only == nil {
-		for number := range t.Partitions {
-			only = append(only, number)
+	if indexes == nil {
+		for index := range t.Partitions {
+			indexes = append(indexes, index)
 		}
 	}
-	for _, number := range only {
-		if partition.CheckIndex(t, number) == nil {
-			topic.Partitions = append(topic.Partitions, message.DescribeLogDirsResponsePartition{PartitionIndex: number, PartitionSize: h.Partitions.Size(t, number)})
+	for _, index := range indexes {
+		if partition.CheckIndex(t, index) == nil {
+			topic.Partitions = append(topic.Partitions, message.DescribeLogDirsResponsePartition{PartitionIndex: index, PartitionSize: h.Partitions.Size(t, index)})
 		}
 	}
 	return topic
 }
 
-// disk is how large the disk is and how much of it is free.
+// disk returns the total and free bytes of the volume, or -1 for unbounded in-memory
+// storage.
 func (c *call) disk() (total, free int64, code kafka.Code) {
 	total, free, err := c.h.DiskSpace()
 	if err != nil {

@@ -6,44 +6,43 @@ import (
 	"kaasd/internal/metadata"
 )
 
-// DescribeProducers (key 61, KIP-664): v0, always flexible. Those are told that
-// the log remembers: the idempotent ones, until they were silent for
-// producer.id.expiration.ms. There are no transactions, so that no producer has
-// one open.
+// DescribeProducers (key 61, KIP-664): v0, always flexible. It lists the idempotent
+// producers that have not expired (producer.id.expiration.ms).
+//
+// Differs from Kafka: transactions are not supported, so none is ever open.
 func (h *Handlers) describeProducers(c *call, req *message.DescribeProducersRequest) (*message.DescribeProducersResponse, error) {
 	topics, err := producerTopics.distinct(req.Topics)
 	if err != nil {
 		return nil, err
 	}
 	resp := &message.DescribeProducersResponse{Topics: make([]message.DescribeProducersResponseTopic, len(topics))}
-	for i, asked := range topics {
+	for i, requested := range topics {
 		out := &resp.Topics[i]
-		out.Name, out.Partitions = asked.Name, []message.DescribeProducersResponsePartition{}
-		t, unseen := c.topic(asked.Name, kafka.TopicID{}, false, kafka.OpRead)
-		for _, number := range asked.PartitionIndexes {
-			producers, err := c.producersOf(t, number, unseen)
+		out.Name, out.Partitions = requested.Name, []message.DescribeProducersResponsePartition{}
+		t, topicErr := c.topic(requested.Name, kafka.TopicID{}, false, kafka.OpRead)
+		for _, index := range requested.PartitionIndexes {
+			producers, err := c.producersOf(t, index, topicErr)
 			out.Partitions = append(out.Partitions, message.DescribeProducersResponsePartition{
-				PartitionIndex: number, ErrorCode: c.code(err), ErrorMessage: text(err), ActiveProducers: producers,
+				PartitionIndex: index, ErrorCode: c.code(err), ErrorMessage: errorMessage(err), ActiveProducers: producers,
 			})
 		}
 	}
 	return resp, nil
 }
 
-// producerTopics is how partitions with producers are asked for.
-var producerTopics = topicsOf[message.DescribeProducersTopic, int32, string]{
+var producerTopics = topicList[message.DescribeProducersTopic, int32, string]{
 	name:       func(t *message.DescribeProducersTopic) string { return t.Name },
 	partitions: func(t *message.DescribeProducersTopic) *[]int32 { return &t.PartitionIndexes },
-	number:     itself,
+	index:      plainIndex,
 }
 
-// producersOf are those of a partition of a topic, which the caller may see
-// unless there is an error.
-func (c *call) producersOf(t *metadata.Topic, number int32, unseen error) ([]message.DescribeProducersResponseProducer, error) {
-	if unseen != nil {
-		return nil, unseen
+// producersOf lists the producers of a partition, or returns topicErr if the topic
+// lookup failed.
+func (c *call) producersOf(t *metadata.Topic, index int32, topicErr error) ([]message.DescribeProducersResponseProducer, error) {
+	if topicErr != nil {
+		return nil, topicErr
 	}
-	log, err := c.h.Partitions.Get(t, number)
+	log, err := c.h.Partitions.Get(t, index)
 	if err != nil {
 		return nil, err
 	}

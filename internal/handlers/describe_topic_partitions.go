@@ -8,16 +8,14 @@ import (
 	"kaasd/internal/metadata"
 )
 
-// mostDescribed is how many partitions one answer may have
+// maxPagePartitions limits the partitions per response
 // (max.request.partition.size.limit).
-const mostDescribed = 2000
+const maxPagePartitions = 2000
 
-// DescribeTopicPartitions (key 75, KIP-966): v0, always flexible. Topics come in
-// the order of their names, a page of partitions at a time; the cursor of an
-// answer is where the next one goes on.
+// DescribeTopicPartitions (key 75, KIP-966): v0, always flexible. Topics are sorted by
+// name and paginated by partition. NextCursor marks the start of the next page.
 //
-// Differs from Kafka: topics that the caller may not describe stand among the
-// others, not behind them.
+// Differs from Kafka: unauthorized topics appear in name order instead of last.
 func (h *Handlers) describeTopicPartitions(c *call, req *message.DescribeTopicPartitionsRequest) (*message.DescribeTopicPartitionsResponse, error) {
 	topics, err := distinct(req.Topics, func(t *message.DescribeTopicPartitionsTopic) string { return t.Name })
 	if err != nil {
@@ -27,20 +25,19 @@ func (h *Handlers) describeTopicPartitions(c *call, req *message.DescribeTopicPa
 	resp := &message.DescribeTopicPartitionsResponse{Topics: []message.DescribeTopicPartitionsResponseTopic{}}
 	if err := checkCursor(req); err != nil {
 		for _, t := range req.Topics {
-			resp.Topics = append(resp.Topics, undescribed(t.Name, c.code(err)))
+			resp.Topics = append(resp.Topics, newPageTopic(t.Name, c.code(err)))
 		}
 		return resp, nil
 	}
-	limit := min(max(1, int(req.ResponsePartitionLimit)), mostDescribed)
-	if err := c.tellMuch(c.pageBytes(req, limit)); err != nil {
+	limit := min(max(1, int(req.ResponsePartitionLimit)), maxPagePartitions)
+	if err := c.prepareResponse(c.pageBytes(req, limit)); err != nil {
 		return nil, err
 	}
-	c.describePage(resp, c.namesFrom(req), req.Cursor, limit)
+	c.describePage(resp, c.namesFromCursor(req), req.Cursor, limit)
 	return resp, nil
 }
 
-// pageBytes is the memory that a page takes at the most, with the names that it is
-// looked for in.
+// pageBytes estimates the memory of one page and of the sorted topic names.
 func (c *call) pageBytes(req *message.DescribeTopicPartitionsRequest, limit int) int {
 	const partition, name = 256, 64
 	names := len(req.Topics)
@@ -50,29 +47,28 @@ func (c *call) pageBytes(req *message.DescribeTopicPartitionsRequest, limit int)
 	return min(limit, c.image.Partitions())*partition + names*name
 }
 
-// checkCursor refuses a cursor that no answer to the same topics has held.
 func checkCursor(req *message.DescribeTopicPartitionsRequest) error {
 	switch at := req.Cursor; {
 	case at == nil:
 		return nil
 	case at.PartitionIndex < 0:
-		return kafka.Errorf(kafka.InvalidRequest, "the cursor begins with partition %d, which is below 0", at.PartitionIndex)
+		return kafka.Errorf(kafka.InvalidRequest, "cursor partition %d is negative", at.PartitionIndex)
 	case len(req.Topics) > 0 && !slices.Contains(req.Topics, message.DescribeTopicPartitionsTopic{Name: at.TopicName}):
-		return kafka.Errorf(kafka.InvalidRequest, "the cursor's topic %q is not among those that are asked for", at.TopicName)
+		return kafka.Errorf(kafka.InvalidRequest, "cursor topic %q is not in the request's topic list", at.TopicName)
 	}
 	return nil
 }
 
-// namesFrom are the topics asked for that do not lie before the cursor, in
-// order. No topics are all that the caller may describe.
-func (c *call) namesFrom(req *message.DescribeTopicPartitionsRequest) []string {
+// namesFromCursor returns the sorted topic names, starting at the cursor. An empty
+// request selects all topics that the client may describe.
+func (c *call) namesFromCursor(req *message.DescribeTopicPartitionsRequest) []string {
 	var names []string
 	for _, t := range req.Topics {
 		names = append(names, t.Name)
 	}
 	if len(req.Topics) == 0 {
 		for _, t := range c.image.Topics() {
-			if c.may(kafka.OpDescribe, kafka.TopicResource(t.Name)) {
+			if c.isAuthorized(kafka.OpDescribe, kafka.TopicResource(t.Name)) {
 				names = append(names, t.Name)
 			}
 		}
@@ -85,8 +81,7 @@ func (c *call) namesFrom(req *message.DescribeTopicPartitionsRequest) []string {
 	return names
 }
 
-// describePage fills an answer with up to limit partitions, and says where it
-// stopped.
+// describePage adds up to limit partitions to resp and sets NextCursor if more remain.
 func (c *call) describePage(resp *message.DescribeTopicPartitionsResponse, names []string, from *message.DescribeTopicPartitionsCursor, limit int) {
 	for _, name := range names {
 		if limit == 0 {
@@ -95,7 +90,7 @@ func (c *call) describePage(resp *message.DescribeTopicPartitionsResponse, names
 		}
 		t, err := c.topic(name, kafka.TopicID{}, false, kafka.OpDescribe)
 		if err != nil {
-			resp.Topics = append(resp.Topics, c.whyUndescribed(name, err))
+			resp.Topics = append(resp.Topics, c.failedPageTopic(name, err))
 			continue
 		}
 		first := int32(0)
@@ -112,8 +107,8 @@ func (c *call) describePage(resp *message.DescribeTopicPartitionsResponse, names
 	}
 }
 
-func (c *call) whyUndescribed(name string, err error) message.DescribeTopicPartitionsResponseTopic {
-	topic := undescribed(name, c.code(err))
+func (c *call) failedPageTopic(name string, err error) message.DescribeTopicPartitionsResponseTopic {
+	topic := newPageTopic(name, c.code(err))
 	if topic.ErrorCode == kafka.UnknownTopicOrPartition {
 		topic.TopicAuthorizedOperations = c.operations(kafka.TopicResource(name))
 		if bad := kafka.CheckTopicName(name); bad != nil {
@@ -123,16 +118,16 @@ func (c *call) whyUndescribed(name string, err error) message.DescribeTopicParti
 	return topic
 }
 
-func undescribed(name string, code kafka.Code) message.DescribeTopicPartitionsResponseTopic {
+func newPageTopic(name string, code kafka.Code) message.DescribeTopicPartitionsResponseTopic {
 	return message.DescribeTopicPartitionsResponseTopic{
 		ErrorCode: code, Name: &name, Partitions: []message.DescribeTopicPartitionsResponsePartition{},
 		TopicAuthorizedOperations: message.NoOperations,
 	}
 }
 
-// describePartitions is a topic with the partitions from first up to end.
+// describePartitions describes the partitions of t in the range [first, end).
 func (c *call) describePartitions(t *metadata.Topic, first, end int32) message.DescribeTopicPartitionsResponseTopic {
-	topic := undescribed(t.Name, kafka.NoError)
+	topic := newPageTopic(t.Name, kafka.NoError)
 	topic.TopicID, topic.TopicAuthorizedOperations = t.ID, c.operations(kafka.TopicResource(t.Name))
 	for i := first; i < end; i++ {
 		a := c.h.Cluster.Assignment(t.ID, i)

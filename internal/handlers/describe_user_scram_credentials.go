@@ -7,21 +7,18 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// DescribeUserScramCredentials (key 50, KIP-554): v0, flexible. It tells which
-// mechanisms a user can log in with, whoever gives the credentials: those set
-// over the Kafka API and those of the credentials file. Salts and keys are never
-// told.
+// DescribeUserScramCredentials (key 50, KIP-554): v0, flexible. It reports the
+// mechanisms and iteration counts from both the metadata and the credentials file. A
+// user without SCRAM credentials is RESOURCE_NOT_FOUND, or is omitted when all users are
+// requested.
 //
-// A user of the credentials file whose entry has no SCRAM keys has no SCRAM
-// credentials: 91, or left out when all are asked for.
-//
-// Differs from Kafka: a denied request gets no results (Kafka: one with an empty
-// name for each user asked, and no answer at all when all are asked for).
+// Differs from Kafka: a denied request has no results. Kafka returns one nameless result
+// per user, and does not respond if all users are requested.
 func (h *Handlers) describeUserScramCredentials(c *call, req *message.DescribeUserScramCredentialsRequest) (*message.DescribeUserScramCredentialsResponse, error) {
-	if err := tooMany(len(req.Users)); err != nil {
+	if err := checkItemCount(len(req.Users)); err != nil {
 		return nil, err
 	}
-	if err := c.allow(kafka.OpDescribe, kafka.Cluster); err != nil {
+	if err := c.authorize(kafka.OpDescribe, kafka.Cluster); err != nil {
 		return &message.DescribeUserScramCredentialsResponse{
 			ErrorCode: c.code(err), Results: []message.DescribeUserScramCredentialsResponseResult{},
 		}, nil
@@ -35,38 +32,38 @@ func (h *Handlers) describeUserScramCredentials(c *call, req *message.DescribeUs
 		}
 		return resp, nil
 	}
-	resp.Results = c.askedScrams(req)
+	resp.Results = c.describeScramUsers(req)
 	return resp, nil
 }
 
-func (c *call) askedScrams(req *message.DescribeUserScramCredentialsRequest) []message.DescribeUserScramCredentialsResponseResult {
+func (c *call) describeScramUsers(req *message.DescribeUserScramCredentialsRequest) []message.DescribeUserScramCredentialsResponseResult {
 	results := []message.DescribeUserScramCredentialsResponseResult{}
 	times := map[string]int{}
-	for _, asked := range req.Users {
-		times[asked.Name]++
+	for _, requested := range req.Users {
+		times[requested.Name]++
 	}
-	told := map[string]bool{}
-	for _, asked := range req.Users {
-		if told[asked.Name] {
+	reported := map[string]bool{}
+	for _, requested := range req.Users {
+		if reported[requested.Name] {
 			continue
 		}
-		told[asked.Name] = true
-		credentials := c.h.scramsOf(asked.Name)
+		reported[requested.Name] = true
+		credentials := c.h.scramsOf(requested.Name)
 		switch {
-		case times[asked.Name] > 1:
-			results = append(results, c.noScram(asked.Name, kafka.Errorf(kafka.DuplicateResource, "user %q is named more than once", asked.Name)))
+		case times[requested.Name] > 1:
+			results = append(results, c.scramError(requested.Name, kafka.Errorf(kafka.DuplicateResource, "user %q appears more than once in the request", requested.Name)))
 		case len(credentials) == 0:
-			results = append(results, c.noScram(asked.Name, kafka.Errorf(kafka.ResourceNotFound, "user %q has no SCRAM credentials", asked.Name)))
+			results = append(results, c.scramError(requested.Name, kafka.Errorf(kafka.ResourceNotFound, "user %q has no SCRAM credentials", requested.Name)))
 		default:
-			results = append(results, describedScrams(asked.Name, credentials))
+			results = append(results, describedScrams(requested.Name, credentials))
 		}
 	}
 	return results
 }
 
-func (c *call) noScram(user string, err error) message.DescribeUserScramCredentialsResponseResult {
+func (c *call) scramError(user string, err error) message.DescribeUserScramCredentialsResponseResult {
 	return message.DescribeUserScramCredentialsResponseResult{
-		User: user, ErrorCode: c.code(err), ErrorMessage: text(err),
+		User: user, ErrorCode: c.code(err), ErrorMessage: errorMessage(err),
 		CredentialInfos: []message.DescribeUserScramCredentialsResponseCredential{},
 	}
 }
@@ -81,7 +78,7 @@ func describedScrams(user string, credentials []kafka.ScramCredential) message.D
 	return result
 }
 
-// scramsOf are the credentials that are in force for a user, whoever gives them.
+// scramsOf returns the active SCRAM credentials of a user.
 func (h *Handlers) scramsOf(user string) []kafka.ScramCredential {
 	var all []kafka.ScramCredential
 	for _, m := range kafka.ScramMechanisms {
@@ -92,7 +89,7 @@ func (h *Handlers) scramsOf(user string) []kafka.ScramCredential {
 	return all
 }
 
-// scramUsers are the users with SCRAM credentials, by name.
+// scramUsers returns the sorted names of the users with SCRAM credentials.
 func (c *call) scramUsers() []string {
 	names := c.image.ScramUsers()
 	for name, u := range c.h.Credentials().Users {

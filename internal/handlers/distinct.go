@@ -6,42 +6,40 @@ import (
 	"slices"
 )
 
-// maxNamed is how much one request may name, each thing that it describes once:
-// all partitions there can be and a topic for each, and then some. The answer to
-// a name of 6 bytes takes up to 200 bytes (CreateTopics, with the reason why
-// not), to the number of a partition 110 (DescribeProducers), so that no answer
-// takes more than 50 MB, but for what is described of topics and groups that exist.
-const maxNamed = 2*maxPartitions + 50_000
+// maxRequestItems limits the groups, topics, partitions or other items in one request.
+// It allows for maxPartitions partitions, each in its own topic. An error result takes
+// up to 200 bytes per item, so a response stays below 50 MB plus the descriptions of
+// resources that exist.
+const maxRequestItems = 2*maxPartitions + 50_000
 
-// names are those that a request has held so far.
-type names[K comparable] map[K]struct{}
+type keySet[K comparable] map[K]struct{}
 
-// first says whether a name has not been there before.
-func (seen names[K]) first(name K) bool {
+// add inserts a key and reports whether it is new.
+func (seen keySet[K]) add(name K) bool {
 	before := len(seen)
 	seen[name] = struct{}{}
 	return len(seen) > before
 }
 
-// tooMany is the end of a connection whose request names more than maxNamed.
-func tooMany(named int) error {
-	if named > maxNamed {
-		return fmt.Errorf("a request may name %d groups, topics, partitions or others, not more", maxNamed)
+// checkItemCount returns an error, which closes the connection, if count exceeds
+// maxRequestItems.
+func checkItemCount(count int) error {
+	if count > maxRequestItems {
+		return fmt.Errorf("request lists more than %d groups, topics, partitions or other items", maxRequestItems)
 	}
 	return nil
 }
 
-// distinct keeps the first element of each name, in order: what a request names
-// twice is answered once, so that a small request cannot have a large answer.
-// The elements are moved within the request.
+// distinct keeps the first element of each name, in place and in order. Otherwise a
+// small request could repeat a name to get a huge response.
 func distinct[T any, K comparable](elements []T, name func(*T) K) ([]T, error) {
-	seen := names[K]{}
+	seen := keySet[K]{}
 	kept := elements[:0]
 	for i := range elements {
-		if !seen.first(name(&elements[i])) {
+		if !seen.add(name(&elements[i])) {
 			continue
 		}
-		if err := tooMany(len(seen)); err != nil {
+		if err := checkItemCount(len(seen)); err != nil {
 			return nil, err
 		}
 		kept = append(kept, elements[i])
@@ -49,53 +47,53 @@ func distinct[T any, K comparable](elements []T, name func(*T) K) ([]T, error) {
 	return kept, nil
 }
 
-// distinctNames is distinct for names that have nothing with them.
 func distinctNames(all []string) ([]string, error) {
 	return distinct(all, func(name *string) string { return *name })
 }
 
-// topicsOf is how a request that names partitions by topic does so.
-type topicsOf[T, P any, K comparable] struct {
+// topicList holds the accessors for a request's list of topics T with partitions P.
+type topicList[T, P any, K comparable] struct {
 	name       func(*T) K
 	partitions func(*T) *[]P
-	number     func(P) int32
+	index      func(P) int32
 }
 
-// place is a partition of a topic that a request names, the topic by the order
-// in which it is named first.
-type place struct {
-	topic  int
-	number int32
+// partitionRef identifies a partition within a request. Topics are numbered in order of
+// first appearance.
+type partitionRef struct {
+	topic int
+	index int32
 }
 
-// distinct is distinct for partitions. A topic may come again, with others.
-func (of topicsOf[T, P, K]) distinct(topics []T) ([]T, error) {
-	order, seen := map[K]int{}, names[place]{}
+// distinct removes duplicate partitions in place. A repeated topic is kept if it lists
+// new partitions.
+func (l topicList[T, P, K]) distinct(topics []T) ([]T, error) {
+	order, seen := map[K]int{}, keySet[partitionRef]{}
 	kept := topics[:0]
 	for i := range topics {
 		t := &topics[i]
-		at, again := order[of.name(t)]
-		if !again {
+		at, duplicate := order[l.name(t)]
+		if !duplicate {
 			at = len(order)
-			order[of.name(t)] = at
+			order[l.name(t)] = at
 		}
-		partitions := of.partitions(t)
-		*partitions = slices.DeleteFunc(*partitions, func(p P) bool { return len(seen) > maxNamed || !seen.first(place{at, of.number(p)}) })
-		if err := tooMany(len(seen) + len(order)); err != nil {
+		partitions := l.partitions(t)
+		*partitions = slices.DeleteFunc(*partitions, func(p P) bool { return len(seen) > maxRequestItems || !seen.add(partitionRef{at, l.index(p)}) })
+		if err := checkItemCount(len(seen) + len(order)); err != nil {
 			return nil, err
 		}
-		if !again || len(*partitions) > 0 {
+		if !duplicate || len(*partitions) > 0 {
 			kept = append(kept, *t)
 		}
 	}
 	return kept, nil
 }
 
-// itself is the number of a partition that has nothing with it.
-func itself(number int32) int32 { return number }
+// plainIndex is the index accessor for partitions that are listed as plain numbers.
+func plainIndex(index int32) int32 { return index }
 
-// firsts are the places where a name occurs that did not occur before.
-func firsts(names []string) iter.Seq[int] {
+// firstOccurrences yields the index of the first occurrence of each name.
+func firstOccurrences(names []string) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		seen := make(map[string]bool, len(names))
 		for i, name := range names {
@@ -107,14 +105,14 @@ func firsts(names []string) iter.Seq[int] {
 	}
 }
 
-// repeated are the names that occur more than once.
-func repeated(names []string) map[string]bool {
-	seen, twice := map[string]bool{}, map[string]bool{}
+// duplicateNames returns the names that occur more than once.
+func duplicateNames(names []string) map[string]bool {
+	seen, duplicates := map[string]bool{}, map[string]bool{}
 	for _, name := range names {
 		if seen[name] {
-			twice[name] = true
+			duplicates[name] = true
 		}
 		seen[name] = true
 	}
-	return twice
+	return duplicates
 }

@@ -108,12 +108,12 @@ func TestNamedTwiceIsAnsweredOnce(t *testing.T) {
 // A request that names more than an answer may take memory for ends the
 // connection; naming the same as often is fine.
 func TestNamesOfARequestAreBounded(t *testing.T) {
-	numbers := make([]int32, maxNamed+1)
-	groups := make([]string, maxNamed+1)
+	numbers := make([]int32, maxRequestItems+1)
+	groups := make([]string, maxRequestItems+1)
 	for i := range numbers {
 		numbers[i], groups[i] = int32(i), fmt.Sprint(i)
 	}
-	half := numbers[:maxNamed/2+1]
+	half := numbers[:maxRequestItems/2+1]
 	offsets := func(group string, numbers []int32) message.OffsetFetchGroup {
 		return message.OffsetFetchGroup{GroupID: group, MemberEpoch: -1, Topics: []message.OffsetFetchTopic{{Name: "a", PartitionIndexes: numbers}}}
 	}
@@ -126,13 +126,13 @@ func TestNamesOfARequestAreBounded(t *testing.T) {
 		req     codec.Message
 		ok      bool
 	}{
-		{"one group", kafka.KeyDescribeGroups, 6, &message.DescribeGroupsRequest{Groups: make([]string, maxNamed+1)}, true},
+		{"one group", kafka.KeyDescribeGroups, 6, &message.DescribeGroupsRequest{Groups: make([]string, maxRequestItems+1)}, true},
 		{"groups", kafka.KeyDescribeGroups, 6, &message.DescribeGroupsRequest{Groups: groups}, false},
-		{"one partition", kafka.KeyOffsetFetch, 9, &message.OffsetFetchRequest{Groups: []message.OffsetFetchGroup{offsets("g", make([]int32, maxNamed+1))}}, true},
+		{"one partition", kafka.KeyOffsetFetch, 9, &message.OffsetFetchRequest{Groups: []message.OffsetFetchGroup{offsets("g", make([]int32, maxRequestItems+1))}}, true},
 		{"all partitions", kafka.KeyOffsetFetch, 9, &message.OffsetFetchRequest{Groups: []message.OffsetFetchGroup{{GroupID: "g", MemberEpoch: -1, Topics: many(maxPartitions, func(i int) message.OffsetFetchTopic {
 			return message.OffsetFetchTopic{Name: groups[i], PartitionIndexes: numbers[:1:1]}
 		})}}}, true},
-		{"topics to make", kafka.KeyCreateTopics, 5, &message.CreateTopicsRequest{Topics: make([]message.CreateTopicsTopic, maxNamed+1)}, false},
+		{"topics to make", kafka.KeyCreateTopics, 5, &message.CreateTopicsRequest{Topics: make([]message.CreateTopicsTopic, maxRequestItems+1)}, false},
 		{"topics to delete", kafka.KeyDeleteTopics, 5, &message.DeleteTopicsRequest{TopicNames: groups}, false},
 		{"partitions", kafka.KeyOffsetFetch, 9, &message.OffsetFetchRequest{Groups: []message.OffsetFetchGroup{offsets("g", numbers)}}, false},
 		{"partitions of two groups", kafka.KeyOffsetFetch, 9, &message.OffsetFetchRequest{Groups: []message.OffsetFetchGroup{offsets("g", half), offsets("h", half)}}, false},

@@ -6,61 +6,60 @@ import (
 	"kaasd/internal/partition"
 )
 
-// ElectLeaders (key 43, KIP-183, KIP-460): v0-2, flexible from v2. Every
-// partition has the only leader it can have, so that no election is needed.
+// ElectLeaders (key 43, KIP-183, KIP-460): v0-2, flexible from v2. Each partition has
+// one replica, so the result is always ELECTION_NOT_NEEDED.
 func (h *Handlers) electLeaders(c *call, req *message.ElectLeadersRequest) (*message.ElectLeadersResponse, error) {
-	topics, err := electedTopics.distinct(req.TopicPartitions)
+	topics, err := electionTopics.distinct(req.TopicPartitions)
 	if err != nil {
 		return nil, err
 	}
 	resp := &message.ElectLeadersResponse{ReplicaElectionResults: []message.ElectLeadersResponseTopic{}}
-	refusal := c.mayElect(req)
-	resp.ErrorCode = c.code(refusal)
-	if req.TopicPartitions == nil && refusal == nil { // all topics, and nothing to elect in any
+	requestErr := c.checkElection(req)
+	resp.ErrorCode = c.code(requestErr)
+	if req.TopicPartitions == nil && requestErr == nil { // null means all topics; partitions that need no election are omitted
 		for _, t := range c.image.Topics() {
 			resp.ReplicaElectionResults = append(resp.ReplicaElectionResults,
 				message.ElectLeadersResponseTopic{Topic: t.Name, PartitionResult: []message.ElectLeadersResponsePartition{}})
 		}
 	}
-	for _, asked := range topics {
-		out := message.ElectLeadersResponseTopic{Topic: asked.Topic, PartitionResult: []message.ElectLeadersResponsePartition{}}
-		for _, number := range asked.Partitions {
-			err := refusal
+	for _, requested := range topics {
+		out := message.ElectLeadersResponseTopic{Topic: requested.Topic, PartitionResult: []message.ElectLeadersResponsePartition{}}
+		for _, index := range requested.Partitions {
+			err := requestErr
 			if err == nil {
-				err = c.elect(asked.Topic, number)
+				err = c.elect(requested.Topic, index)
 			}
-			out.PartitionResult = append(out.PartitionResult, message.ElectLeadersResponsePartition{PartitionID: number, ErrorCode: c.code(err), ErrorMessage: text(err)})
+			out.PartitionResult = append(out.PartitionResult, message.ElectLeadersResponsePartition{PartitionID: index, ErrorCode: c.code(err), ErrorMessage: errorMessage(err)})
 		}
 		resp.ReplicaElectionResults = append(resp.ReplicaElectionResults, out)
 	}
 	return resp, nil
 }
 
-// electedTopics is how partitions to elect are asked for.
-var electedTopics = topicsOf[message.ElectLeadersTopic, int32, string]{
+var electionTopics = topicList[message.ElectLeadersTopic, int32, string]{
 	name:       func(t *message.ElectLeadersTopic) string { return t.Topic },
 	partitions: func(t *message.ElectLeadersTopic) *[]int32 { return &t.Partitions },
-	number:     itself,
+	index:      plainIndex,
 }
 
-func (c *call) mayElect(req *message.ElectLeadersRequest) error {
-	if err := c.allow(kafka.OpAlter, kafka.Cluster); err != nil {
+func (c *call) checkElection(req *message.ElectLeadersRequest) error {
+	if err := c.authorize(kafka.OpAlter, kafka.Cluster); err != nil {
 		return err
 	}
 	if req.ElectionType != 0 && req.ElectionType != 1 {
-		return kafka.Errorf(kafka.InvalidRequest, "election type %d is not known: 0 (preferred) and 1 (unclean) are", req.ElectionType)
+		return kafka.Errorf(kafka.InvalidRequest, "unknown election type %d: use 0 (preferred) or 1 (unclean)", req.ElectionType)
 	}
 	return nil
 }
 
-// elect says why there is no election.
-func (c *call) elect(topic string, number int32) error {
+// elect returns the reason why no election takes place.
+func (c *call) elect(topic string, index int32) error {
 	t, ok := c.image.Topic(topic)
 	if !ok {
 		return errUnknownTopic
 	}
-	if err := partition.CheckIndex(t, number); err != nil {
+	if err := partition.CheckIndex(t, index); err != nil {
 		return err
 	}
-	return kafka.Errorf(kafka.ElectionNotNeeded, "broker %d already leads the partition", c.h.Cluster.Assignment(t.ID, number).Leader)
+	return kafka.Errorf(kafka.ElectionNotNeeded, "broker %d already leads the partition", c.h.Cluster.Assignment(t.ID, index).Leader)
 }

@@ -345,7 +345,7 @@ func TestFetchSessionTellsWhatChanged(t *testing.T) {
 	if resp := p.ask(kafka.KeyFetch, 13, last).message.(*message.FetchResponse); resp.SessionID != 0 || len(resp.Responses) > 0 {
 		t.Errorf("an empty session lives on: %+v", resp)
 	}
-	if sessions, partitions := r.sessions.Size(); sessions != 0 || partitions != 0 {
+	if sessions, partitions := r.fetchSessions.Size(); sessions != 0 || partitions != 0 {
 		t.Errorf("%d sessions with %d partitions remain", sessions, partitions)
 	}
 }
@@ -375,7 +375,7 @@ func TestFetchSessionsKeepNoInventedNames(t *testing.T) {
 		t.Errorf("one that is not: %+v", got)
 	}
 	code := ask(open, 3, "orders", 0).ErrorCode
-	if sessions, partitions := r.sessions.Size(); code != kafka.FetchSessionIDNotFound || sessions != 0 || partitions != 0 {
+	if sessions, partitions := r.fetchSessions.Size(); code != kafka.FetchSessionIDNotFound || sessions != 0 || partitions != 0 {
 		t.Errorf("%d sessions of %d partitions are left", sessions, partitions)
 	}
 }

@@ -8,48 +8,46 @@ import (
 	"kaasd/internal/storage"
 )
 
-// await reads until there is something to answer: the bytes asked for, all that
-// one read can give, an error, or the end of the client's patience. A fetch that waits
-// holds no records and no share of a quota; and memory for requests, which what it was
-// decoded to takes, only until others want it. An error is a peer that has gone.
-func (f *fetching) await(req *message.FetchRequest) error {
-	f.c.at = f.c.now
-	least := min(max(int(req.MinBytes), 0), f.max)
+// await reads until min_bytes are available, a read reaches a limit or fails, or
+// max_wait_ms has passed. While it waits, the fetch holds no records and no quota, and
+// its request memory can be reclaimed. It returns an error if the client disconnects.
+func (f *fetchCall) await(req *message.FetchRequest) error {
+	f.c.fetchTime = f.c.now
+	minBytes := min(max(int(req.MinBytes), 0), f.maxBytes)
 	deadline := f.c.now.Add(time.Duration(req.MaxWaitMs) * time.Millisecond)
 	for {
-		f.read(f.max)
-		if f.found >= least || f.more || f.failed || f.ended || len(f.wants) == 0 || !f.c.at.Before(deadline) {
+		f.read(f.maxBytes)
+		if f.found >= minBytes || f.more || f.failed || f.interrupted || len(f.partitions) == 0 || !f.c.fetchTime.Before(deadline) {
 			return nil
 		}
-		req.Topics, req.ForgottenTopicsData = nil, nil // it knows its logs
-		f.c.request.Keep(int64(len(f.wants) * wantBytes))
-		if err := f.park(least-f.found, deadline); err != nil {
+		req.Topics, req.ForgottenTopicsData = nil, nil // already resolved; free the memory
+		f.c.request.Keep(int64(len(f.partitions) * fetchPartitionBytes))
+		if err := f.park(minBytes-f.found, deadline); err != nil {
 			return err
 		}
 	}
 }
 
-// park waits until missing bytes were appended, at most until the deadline.
-// When the server stops, or others wait for the memory of the request, the client gets
-// what there is.
-func (f *fetching) park(missing int, deadline time.Time) error {
-	began := time.Now()
+// park waits until the missing bytes are appended or the deadline passes. Shutdown and
+// memory pressure end the wait early.
+func (f *fetchCall) park(missing int, deadline time.Time) error {
+	start := time.Now()
 	f.release()
 	parked, resume := f.c.request.Park(f.c.ctx)
 	defer resume()
 	w := storage.NewWaiter(int64(missing))
-	for i := range f.wants {
-		defer f.wants[i].log.Watch(w, f.wants[i].ends.highWatermark)()
+	for i := range f.partitions {
+		defer f.partitions[i].log.Watch(w, f.partitions[i].offsets.highWatermark)()
 	}
-	timer := time.NewTimer(deadline.Sub(began))
+	timer := time.NewTimer(deadline.Sub(start))
 	defer timer.Stop()
 	select {
 	case <-w.C():
 	case <-timer.C:
 	case <-parked.Done():
-		f.ended = true
+		f.interrupted = true
 	}
-	f.c.at = time.Now()
-	f.c.parked += f.c.at.Sub(began)
-	return context.Cause(f.c.ctx) // the peer is gone
+	f.c.fetchTime = time.Now()
+	f.c.parked += f.c.fetchTime.Sub(start)
+	return context.Cause(f.c.ctx) // non-nil if the client disconnected
 }

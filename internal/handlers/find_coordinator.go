@@ -6,15 +6,13 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// FindCoordinator (key 10, KIP-699): v0-6, flexible from v3, several keys from
-// v4. The coordinator of every group is this broker, under the address of the
-// listener that was asked.
+// FindCoordinator (key 10, KIP-699): v0-6, flexible from v3, batched from v4. The
+// address is that of the listener that received the request.
 //
-// Differs from Kafka: there is no coordinator of transactions. Clients give up
-// at once on the code they are told: 35 with the reason, and 53 in version 2, in
-// which librdkafka asks: it comes back for any other until its time is over.
-// There is no coordinator of share groups either, whose state Kafka finds from
-// v6 on: 42, as before.
+// Differs from Kafka: there is no transaction coordinator. The error makes clients fail
+// immediately: UNSUPPORTED_VERSION, or TRANSACTIONAL_ID_AUTHORIZATION_FAILED in v2,
+// because librdkafka uses that version and retries on any other code. Share groups get
+// INVALID_REQUEST.
 func (h *Handlers) findCoordinator(c *call, req *message.FindCoordinatorRequest) (*message.FindCoordinatorResponse, error) {
 	resp := &message.FindCoordinatorResponse{}
 	if c.header.Version >= 4 {
@@ -37,43 +35,41 @@ func (h *Handlers) findCoordinator(c *call, req *message.FindCoordinatorRequest)
 	return resp, nil
 }
 
-// noError is Kafka's message of success up to version 3; later there is none.
+// noError is the message that Kafka sends on success up to v3.
 var noError = "NONE"
 
 func (c *call) coordinator(kind cluster.CoordinatorType, key string) message.FindCoordinatorResponseCoordinator {
 	var id kafka.BrokerID
-	err := c.mayFind(kind, key)
+	err := c.checkCoordinatorKey(kind, key)
 	if err == nil {
 		id, err = c.h.Cluster.Coordinator(kind, key)
 	}
 	if err != nil {
-		return message.FindCoordinatorResponseCoordinator{Key: key, NodeID: -1, Port: -1, ErrorCode: c.code(err), ErrorMessage: text(err)}
+		return message.FindCoordinatorResponseCoordinator{Key: key, NodeID: -1, Port: -1, ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}
 	}
 	e := c.endpoint(id)
 	return message.FindCoordinatorResponseCoordinator{Key: key, NodeID: int32(id), Host: e.Host, Port: e.Port, ErrorMessage: new(string)}
 }
 
-func (c *call) mayFind(kind cluster.CoordinatorType, key string) error {
+func (c *call) checkCoordinatorKey(kind cluster.CoordinatorType, key string) error {
 	switch kind {
 	case cluster.GroupCoordinator:
-		return c.allow(kafka.OpDescribe, kafka.GroupResource(key))
+		return c.authorize(kafka.OpDescribe, kafka.GroupResource(key))
 	case cluster.TransactionCoordinator:
-		if err := c.allow(kafka.OpDescribe, kafka.Resource{Type: kafka.ResourceTransactionalID, Name: key}); err != nil {
+		if err := c.authorize(kafka.OpDescribe, kafka.Resource{Type: kafka.ResourceTransactionalID, Name: key}); err != nil {
 			return err
 		}
 		code := kafka.UnsupportedVersion
 		if c.header.Version == 2 {
 			code = kafka.TransactionalIDAuthorizationFailed
 		}
-		return noTransactions(code)
+		return errNoTransactions(code)
 	case cluster.ShareCoordinator:
-		return kafka.Errorf(kafka.InvalidRequest, "share groups are not served by this broker")
+		return kafka.Errorf(kafka.InvalidRequest, "share groups are not supported by this broker")
 	}
-	return kafka.Errorf(kafka.InvalidRequest, "this broker coordinates groups: nothing of type %d", kind)
+	return kafka.Errorf(kafka.InvalidRequest, "unknown coordinator type %d", kind)
 }
 
-// noTransactions tells the user of a transactional producer what to do; some
-// clients show the text, others the code alone.
-func noTransactions(code kafka.Code) error {
-	return kafka.Errorf(code, "transactions are not served by this broker: use a producer without transactional.id")
+func errNoTransactions(code kafka.Code) error {
+	return kafka.Errorf(code, "transactions are not supported by this broker: use a producer without transactional.id")
 }

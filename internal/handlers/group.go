@@ -11,10 +11,10 @@ import (
 // errStopping makes a waiting client look for its coordinator again.
 var errStopping = kafka.Errorf(kafka.CoordinatorNotAvailable, "the group coordinator is not available")
 
-// answered waits for the result of a JoinGroup or SyncGroup. It returns
+// awaitGroup waits for the result of a JoinGroup or SyncGroup. It returns
 // unavailable if the server stops or the group log fails first, and an error if
 // the client disconnects. Membership is not affected.
-func answered[T any](c *call, p *group.Pending[T], unavailable T) (T, error) {
+func awaitGroup[T any](c *call, p *group.Pending[T], unavailable T) (T, error) {
 	if c.parkUntil(p.Done()) {
 		defer c.addCommitWait(time.Now())
 		if result, err := p.Result(c.ctx); err == nil {
@@ -32,10 +32,10 @@ func (c *call) parkUntil(done <-chan struct{}) bool {
 		return true
 	default:
 	}
-	began := time.Now()
+	start := time.Now()
 	parked, resume := c.request.Park(c.ctx)
 	defer resume()
-	defer func() { c.parked += time.Since(began) }()
+	defer func() { c.parked += time.Since(start) }()
 	select {
 	case <-done:
 		return true
@@ -44,13 +44,15 @@ func (c *call) parkUntil(done <-chan struct{}) bool {
 	}
 }
 
-// mayRead says whether the caller may be a member of a group.
-func (c *call) mayRead(name string) error { return c.allow(kafka.OpRead, kafka.GroupResource(name)) }
+// authorizeGroupRead checks the permission that group members need.
+func (c *call) authorizeGroupRead(name string) error {
+	return c.authorize(kafka.OpRead, kafka.GroupResource(name))
+}
 
-// clientHost is where a member comes from, as Kafka writes it.
+// clientHost returns the client's address in Kafka's format.
 func (s *session) clientHost() string { return "/" + s.host }
 
-// orEmpty makes one of the two ways to say that a name is not there.
+// orEmpty converts null to the empty string.
 func orEmpty(s *string) string {
 	if s == nil {
 		return ""
@@ -58,7 +60,7 @@ func orEmpty(s *string) string {
 	return *s
 }
 
-// orNull makes the other.
+// orNull converts the empty string to null.
 func orNull(s string) *string {
 	if s == "" {
 		return nil

@@ -300,7 +300,7 @@ func TestHoldEndsWithTheConnection(t *testing.T) {
 		}
 		if got := p.ask(kafka.KeyProduce, 13, produceTo("", id, 0, 1, sized(100))).Mute; got == nil {
 			t.Error("the next throttle does not mute")
-		} else if _, held := got.(*heldMute); held {
+		} else if _, held := got.(*memberMute); held {
 			t.Error("members that are gone are held")
 		}
 	})

@@ -19,9 +19,9 @@ import (
 	"kaasd/internal/txn"
 )
 
-// Options are what requests are answered with.
+// Options configure request handling. They are fixed at startup.
 type Options struct {
-	// LogDir is the folder that holds the logs, as clients are told.
+	// LogDir is the log directory that is reported to clients.
 	LogDir string
 	// Mechanisms are the SASL mechanisms offered, in order
 	// (sasl.enabled.mechanisms).
@@ -31,22 +31,21 @@ type Options struct {
 	// PlainUsers holds each listener's users and passwords (sasl.jaas.config).
 	PlainUsers map[string]map[string]string
 	SASL       auth.Options
-	// SASLListeners are the names of the listeners that ask for a log-in.
+	// SASLListeners names the listeners that require SASL.
 	SASLListeners []string
-	// CertificateListeners are the names of those that know clients by their
-	// certificates.
+	// CertificateListeners names the listeners that authenticate clients by certificate.
 	CertificateListeners []string
-	// CertificateNames make the principal of a client's certificate
+	// CertificateNames maps certificate subjects to principals
 	// (ssl.principal.mapping.rules).
 	CertificateNames *auth.MappingRules
-	// FailedLoginDelay holds back the answer to a failed log-in
+	// FailedLoginDelay delays the response to a failed login
 	// (connection.failed.authentication.delay.ms).
 	FailedLoginDelay time.Duration
-	// FailedLoginsPerIP is how many log-ins from one address may fail in a minute;
-	// 0: no limit (max.failed.logins.per.ip).
+	// FailedLoginsPerIP limits the failed logins per address and minute
+	// (max.failed.logins.per.ip). 0 means unlimited.
 	FailedLoginsPerIP int
-	// SessionLifetime is how long a SASL log-in lasts until the client must log
-	// in again, on the same connection (connections.max.reauth.ms); 0: for ever.
+	// SessionLifetime is the time after which a SASL client must re-authenticate
+	// (connections.max.reauth.ms). 0 means never.
 	SessionLifetime time.Duration
 	// MaxRequest is the largest frame, in bytes (socket.request.max.bytes).
 	// Only Produce may use all of it.
@@ -57,7 +56,7 @@ type Options struct {
 	FetchSessionMemory int64
 }
 
-// DefaultOptions are Kafka's.
+// DefaultOptions returns the default options.
 func DefaultOptions() Options {
 	return Options{
 		Mechanisms:         []string{auth.ScramSHA512},
@@ -69,8 +68,8 @@ func DefaultOptions() Options {
 	}
 }
 
-// Collaborators are the rooms that the handlers speak with.
-type Collaborators struct {
+// Dependencies are the components that the handlers call.
+type Dependencies struct {
 	Metadata    *metadata.Store
 	Cluster     Cluster
 	Partitions  *partition.Manager
@@ -79,57 +78,56 @@ type Collaborators struct {
 	Quotas      *quota.Enforcer
 	Authorizer  auth.Authorizer
 	Secrets     auth.Secrets
-	// Credentials is the credentials file's content as it is now.
+	// Credentials returns the current content of the credentials file.
 	Credentials func() *credstore.Snapshot
 	// DiskSpace returns the total and free bytes of the volume that holds LogDir.
 	DiskSpace func() (total, free int64, err error)
-	// LogLevel is that of the log; nil when it cannot change.
+	// LogLevel is the broker's log level, or nil if it is fixed.
 	LogLevel *zap.AtomicLevel
-	// CloseSessions ends the connections whose session matches.
+	// CloseSessions closes the connections whose sessions match.
 	CloseSessions func(match func(server.Session) bool)
 }
 
-// Handlers answers every request of a broker.
+// Handlers serves the Kafka APIs of a broker.
 type Handlers struct {
 	Options
-	Collaborators
-	sessions  *fetchsession.Cache
-	tries     *auth.Tries
-	failures  limit.LogLimiter
-	denials   limit.LogLimiter
-	refusals  limit.LogLimiter
-	answering *semaphore.Weighted // of long answers
-	fetching  *semaphore.Weighted // of fetches of many partitions, which do not wait for those
-	log       *zap.Logger
-	audit     *zap.Logger
-	metrics   *metrics
-	routes    routes
-	// crash ends the process with a panic that must not be survived.
+	Dependencies
+	fetchSessions *fetchsession.Cache
+	loginLimiter  *auth.Tries
+	failureLog    limit.LogLimiter
+	denialLog     limit.LogLimiter
+	rejectionLog  limit.LogLimiter
+	responseSlots *semaphore.Weighted // limits concurrent work on large responses
+	fetchSlots    *semaphore.Weighted // separate, so that fetches do not queue behind admin requests
+	log           *zap.Logger
+	audit         *zap.Logger
+	metrics       *metrics
+	routes        routes
+	// crash exits the process after a fatal panic. Tests replace it.
 	crash func(cause any)
 }
 
 var _ server.Handler = (*Handlers)(nil)
 
-// New makes the handlers, which follow the metadata from then on: logs of
-// topics are deleted and configured as topics are.
-func New(o Options, with Collaborators, log *zap.Logger, reg prometheus.Registerer) *Handlers {
-	h := &Handlers{Options: o, Collaborators: with, log: log.Named("handlers"), audit: log.Named("audit"), crash: crash}
-	h.routes = index(h.table())
+// New creates the handlers and registers their metrics.
+func New(o Options, deps Dependencies, log *zap.Logger, reg prometheus.Registerer) *Handlers {
+	h := &Handlers{Options: o, Dependencies: deps, log: log.Named("handlers"), audit: log.Named("audit"), crash: crash}
+	h.routes = indexRoutes(h.table())
 	h.metrics = newMetrics(reg, h.routes, o)
-	h.sessions = fetchsession.NewCache(o.FetchSessionMemory)
-	h.tries = auth.NewTries(o.FailedLoginsPerIP)
-	h.answering, h.fetching = limit.NewCPUSemaphore(), limit.NewCPUSemaphore()
+	h.fetchSessions = fetchsession.NewCache(o.FetchSessionMemory)
+	h.loginLimiter = auth.NewTries(o.FailedLoginsPerIP)
+	h.responseSlots, h.fetchSlots = limit.NewCPUSemaphore(), limit.NewCPUSemaphore()
 	return h
 }
 
-// crash panics where nobody recovers.
+// crash panics on a new goroutine, where nothing can recover.
 func crash(cause any) {
 	go func() { panic(cause) }()
 	select {}
 }
 
-// Connect begins the session of a connection, or refuses a client whose
-// certificate is nobody's.
+// Connect creates the session of a new connection. It fails if the client certificate
+// cannot be mapped to a principal.
 func (h *Handlers) Connect(c server.Conn) (server.Session, error) {
 	s, err := newSession(h, c)
 	if err != nil {

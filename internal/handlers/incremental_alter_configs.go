@@ -16,38 +16,37 @@ const (
 	configSubtract = 3
 )
 
-// IncrementalAlterConfigs (key 44, KIP-339): v0-1, flexible from v1. A change
-// is in force before the answer.
+// IncrementalAlterConfigs (key 44, KIP-339): v0-1, flexible from v1. Changes are active
+// before the response is sent.
 //
-// Differs from Kafka: a broker property that kaasd does not have is refused
-// (40), where Kafka stores it for plugins.
+// Differs from Kafka: an unknown broker property is INVALID_CONFIG (Kafka stores it for
+// plugins). Groups and client metrics cannot be altered.
 func (h *Handlers) incrementalAlterConfigs(c *call, req *message.IncrementalAlterConfigsRequest) (*message.IncrementalAlterConfigsResponse, error) {
-	if err := tooMany(len(req.Resources)); err != nil {
+	if err := checkItemCount(len(req.Resources)); err != nil {
 		return nil, err
 	}
 	var edits []configEdit
-	for _, asked := range req.Resources {
-		r := configResource{asked.ResourceType, asked.ResourceName}
-		e := configEdit{resource: r, next: func(m *metadata.Image) (map[string]string, error) { return r.increment(m, asked.Configs) }}
+	for _, requested := range req.Resources {
+		r := configResource{requested.ResourceType, requested.ResourceName}
+		e := configEdit{resource: r, next: func(m *metadata.Image) (map[string]string, error) { return r.applyOps(m, requested.Configs) }}
 		if r.kind == configBrokerLogger {
-			e.live = func() error { return c.alterLoggers(asked, req.ValidateOnly) }
+			e.inMemory = func() error { return c.alterLoggers(requested, req.ValidateOnly) }
 		}
 		edits = append(edits, e)
 	}
-	faults := c.alterAll(edits, req.ValidateOnly)
+	errs := c.applyConfigEdits(edits, req.ValidateOnly)
 	resp := &message.IncrementalAlterConfigsResponse{Responses: []message.IncrementalAlterConfigsResponseResource{}}
-	for i, asked := range req.Resources {
+	for i, requested := range req.Resources {
 		resp.Responses = append(resp.Responses, message.IncrementalAlterConfigsResponseResource{
-			ErrorCode: c.code(faults[i]), ErrorMessage: text(faults[i]), ResourceType: asked.ResourceType, ResourceName: asked.ResourceName,
+			ErrorCode: c.code(errs[i]), ErrorMessage: errorMessage(errs[i]), ResourceType: requested.ResourceType, ResourceName: requested.ResourceName,
 		})
 	}
 	return resp, nil
 }
 
-// increment makes the overrides that the operations lead to. What is wrong
-// with the operations is told before that the topic does not exist, as Kafka
-// does.
-func (r configResource) increment(m *metadata.Image, ops []message.IncrementalAlterConfigsConfig) (map[string]string, error) {
+// applyOps returns the dynamic configs that result from ops. An invalid operation takes
+// precedence over an unknown topic, as in Kafka.
+func (r configResource) applyOps(m *metadata.Image, ops []message.IncrementalAlterConfigsConfig) (map[string]string, error) {
 	current, missing := r.overrides(m)
 	next := maps.Clone(current)
 	if next == nil {
@@ -56,14 +55,14 @@ func (r configResource) increment(m *metadata.Image, ops []message.IncrementalAl
 	seen := map[string]bool{}
 	for _, op := range ops {
 		if seen[op.Name] {
-			return nil, kafka.Errorf(kafka.InvalidRequest, "config %q is named more than once", op.Name)
+			return nil, kafka.Errorf(kafka.InvalidRequest, "config %q appears more than once in the request", op.Name)
 		}
 		seen[op.Name] = true
 		if op.ConfigOperation == configDelete {
 			delete(next, op.Name)
 			continue
 		}
-		value, err := r.operate(m, current, op)
+		value, err := r.newValue(m, current, op)
 		if err != nil {
 			return nil, err
 		}
@@ -72,11 +71,10 @@ func (r configResource) increment(m *metadata.Image, ops []message.IncrementalAl
 	return next, missing
 }
 
-// operate is the value that a config gets by an operation other than
-// deletion.
-func (r configResource) operate(m *metadata.Image, current map[string]string, op message.IncrementalAlterConfigsConfig) (string, error) {
+// newValue returns the result of a SET, APPEND or SUBTRACT operation.
+func (r configResource) newValue(m *metadata.Image, current map[string]string, op message.IncrementalAlterConfigsConfig) (string, error) {
 	if op.ConfigOperation < configSet || op.ConfigOperation > configSubtract {
-		return "", kafka.Errorf(kafka.InvalidRequest, "operation %d of config %q is not known: 0 (set), 1 (delete), 2 (append) and 3 (subtract) are",
+		return "", kafka.Errorf(kafka.InvalidRequest, "unknown operation %d for config %q: use 0 (set), 1 (delete), 2 (append) or 3 (subtract)",
 			op.ConfigOperation, op.Name)
 	}
 	if op.Value == nil {
@@ -84,11 +82,11 @@ func (r configResource) operate(m *metadata.Image, current map[string]string, op
 	}
 	value := *op.Value
 	if op.ConfigOperation != configSet {
-		p, known := r.find(m, op.Name)
+		p, known := r.property(m, op.Name)
 		if known && p.Type != metadata.List {
-			return "", kafka.Errorf(kafka.InvalidConfig, "config %q is no list: it can be set, nothing appended or subtracted", op.Name)
+			return "", kafka.Errorf(kafka.InvalidConfig, "config %q is not a list and does not support append or subtract", op.Name)
 		}
-		value = changeList(r.inForce(m, current, op.Name), op)
+		value = changeList(r.effectiveValue(m, current, op.Name), op)
 	}
 	return r.parse(m, op.Name, value)
 }

@@ -9,11 +9,11 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// InitProducerId (key 22, KIP-98, KIP-360, KIP-679): v0-5, flexible from v2. Without a
-// transactional id every request gets a new producer id with epoch 0.
+// InitProducerId (key 22, KIP-98, KIP-360, KIP-679): v0-5, flexible from v2. Every
+// request without a transactional ID gets a new producer ID with epoch 0.
 //
-// Differs from Kafka: transactions are not served, and a transactional id is
-// answered with 53: the code that librdkafka, too, does not come back for.
+// Differs from Kafka: transactions are not supported. A transactional ID gets
+// TRANSACTIONAL_ID_AUTHORIZATION_FAILED, which even librdkafka does not retry.
 func (h *Handlers) initProducerId(c *call, req *message.InitProducerIdRequest) (*message.InitProducerIdResponse, error) {
 	id, err := h.newProducerID(c, req)
 	if err != nil {
@@ -28,16 +28,16 @@ func (h *Handlers) initProducerId(c *call, req *message.InitProducerIdRequest) (
 func (h *Handlers) newProducerID(c *call, req *message.InitProducerIdRequest) (int64, error) {
 	switch {
 	case req.TransactionalID != nil && *req.TransactionalID == "":
-		return 0, kafka.Errorf(kafka.InvalidRequest, "the transactional id is empty")
+		return 0, kafka.Errorf(kafka.InvalidRequest, "the transactional ID is empty")
 	case req.TransactionalID != nil:
-		return 0, noTransactions(kafka.TransactionalIDAuthorizationFailed)
+		return 0, errNoTransactions(kafka.TransactionalIDAuthorizationFailed)
 	case (req.ProducerID == -1) != (req.ProducerEpoch == -1):
-		return 0, kafka.Errorf(kafka.InvalidRequest, "producer id %d and epoch %d: both are -1 or neither is", req.ProducerID, req.ProducerEpoch)
+		return 0, kafka.Errorf(kafka.InvalidRequest, "producer ID %d and epoch %d must both be set or both be -1", req.ProducerID, req.ProducerEpoch)
 	}
-	// Who may write to any topic may do so without duplicates (KIP-679). That is asked
-	// first: what is denied by the other question is told in the log.
+	// Write permission on any topic implies IdempotentWrite (KIP-679). Check that first,
+	// because authorize would log a denial.
 	if !c.h.Authorizer.Anywhere(c.caller(), kafka.OpWrite, kafka.ResourceTopic) {
-		if err := c.allow(kafka.OpIdempotentWrite, kafka.Cluster); err != nil {
+		if err := c.authorize(kafka.OpIdempotentWrite, kafka.Cluster); err != nil {
 			return 0, err
 		}
 	}

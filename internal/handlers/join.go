@@ -8,46 +8,47 @@ import (
 	"kaasd/internal/quota"
 )
 
-// joined is what a connection has asked for already under a client id. With
-// another one it is a new connection: it may pay from other buckets.
-type joined struct {
-	clientID                    string // its first bytes, if it is long
-	anything, produce, mutation bool
+// admission records the quotas that a connection has been admitted to. A change of
+// client ID resets it, because other token buckets may apply.
+type admission struct {
+	clientID                   string // only a prefix if the ID is long
+	request, produce, mutation bool
 }
 
-// once sets a mark and says whether it was not set before.
+// once sets a flag and reports whether it was unset.
 func once(mark *bool) bool {
 	first := !*mark
 	*mark = true
 	return first
 }
 
-// join asks the quotas that a frame is charged to whether a new connection may
-// join their debt. It gives the longer mute of those that say no. What is refused
-// in debt, fetches and the newer mutations, needs not be held.
-func (s *session) join(key kafka.APIKey, version int16, size int, head []byte) *quota.Mute {
-	if clientID, _ := codec.PeekClientID(head); string(clientID) != s.joined.clientID {
-		s.joined = joined{clientID: string(clientID)}
+// admitToQuotas keeps clients from evading a throttle by reconnecting. The first time a
+// connection uses a quota, it may be muted before its request is read. The result is the
+// longest such mute, or nil. Fetches and strict mutations need no check, because a
+// client in debt gains nothing from them.
+func (s *session) admitToQuotas(key kafka.APIKey, version int16, size int, head []byte) *quota.Mute {
+	if clientID, _ := codec.PeekClientID(head); string(clientID) != s.admission.clientID {
+		s.admission = admission{clientID: string(clientID)}
 	}
 	var longest *quota.Mute
-	ask := func(k quota.Kind, size int) {
+	admit := func(k quota.Kind, size int) {
 		now := time.Now()
-		longest = longer(longest, s.quotaClient(s.joined.clientID).Join(k, size, now), now)
+		longest = longerMute(longest, s.quotaClient(s.admission.clientID).Join(k, size, now), now)
 	}
-	if s.h.Quotas.HasRequestQuotas() && once(&s.joined.anything) {
-		ask(quota.Request, 0)
+	if s.h.Quotas.HasRequestQuotas() && once(&s.admission.request) {
+		admit(quota.Request, 0)
 	}
-	if key == kafka.KeyProduce && once(&s.joined.produce) {
-		ask(quota.Produce, size)
+	if key == kafka.KeyProduce && once(&s.admission.produce) {
+		admit(quota.Produce, size)
 	}
-	if strict, ok := strictMutation[key]; ok && version < strict && once(&s.joined.mutation) {
-		ask(quota.Mutation, 0)
+	if strict, ok := strictMutation[key]; ok && version < strict && once(&s.admission.mutation) {
+		admit(quota.Mutation, 0)
 	}
 	return longest
 }
 
-// longer is the mute that lasts longer, and ends the other.
-func longer(a, b *quota.Mute, now time.Time) *quota.Mute {
+// longerMute returns the longer of two mutes and ends the other.
+func longerMute(a, b *quota.Mute, now time.Time) *quota.Mute {
 	switch {
 	case a == nil:
 		return b

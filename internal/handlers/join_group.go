@@ -9,30 +9,30 @@ import (
 )
 
 // JoinGroup (key 11, KIP-62, KIP-345, KIP-394, KIP-559, KIP-800, KIP-814): v0-9,
-// flexible from v6. The answer comes when the rebalance is over; meanwhile the
-// connection is parked. A peer that goes away stays a member until its session
-// ends.
+// flexible from v6. The connection is parked until the join phase completes. A client
+// that disconnects stays a member until its session times out.
 //
-// Differs from Kafka: a second join of one member, while the first waits, ends
-// the first with REBALANCE_IN_PROGRESS instead of leaving it unanswered.
+// Differs from Kafka: if a member joins again while its first request is pending, the
+// first gets REBALANCE_IN_PROGRESS (Kafka never responds to it). An empty group instance
+// ID is treated as null.
 func (h *Handlers) joinGroup(c *call, req *message.JoinGroupRequest) (*message.JoinGroupResponse, error) {
-	if err := c.mayRead(req.GroupID); err != nil {
+	if err := c.authorizeGroupRead(req.GroupID); err != nil {
 		return c.joinResponse(classic.JoinResult{Err: err, MemberID: req.MemberID}), nil
 	}
 	join := c.join(req)
-	req.Protocols = nil // they lie in the frame
+	req.Protocols = nil // points into the frame
 	c.request.DropFrame()
-	answer, err := answered(c, h.Groups.Join(c.now, req.GroupID, join), classic.JoinResult{Err: errStopping, MemberID: req.MemberID})
+	result, err := awaitGroup(c, h.Groups.Join(c.now, req.GroupID, join), classic.JoinResult{Err: errStopping, MemberID: req.MemberID})
 	if err != nil {
 		return nil, err
 	}
-	if answer.Err == nil {
-		c.speaksFor(req.GroupID, answer.MemberID)
+	if result.Err == nil {
+		c.trackMember(req.GroupID, result.MemberID)
 	}
-	return c.joinResponse(answer), nil
+	return c.joinResponse(result), nil
 }
 
-// join is the request as the group keeps it: nothing of it lies in the frame.
+// join converts the request for the coordinator, copying all bytes out of the frame.
 func (c *call) join(req *message.JoinGroupRequest) *classic.JoinRequest {
 	rebalance := req.RebalanceTimeoutMs
 	if c.header.Version == 0 {

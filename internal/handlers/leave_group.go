@@ -7,9 +7,9 @@ import (
 	"kaasd/internal/group/classic"
 )
 
-// LeaveGroup (key 13, KIP-345, KIP-800): v0-5, flexible from v4. Up to version 2
-// one member leaves, and the error is the request's; from version 3 on several,
-// each with an error of its own, static ones also by their instance alone.
+// LeaveGroup (key 13, KIP-345, KIP-800): v0-5, flexible from v4. From v3, a request can
+// remove several members, each with its own error code, and the instance ID alone
+// identifies a static member.
 func (h *Handlers) leaveGroup(c *call, req *message.LeaveGroupRequest) (*message.LeaveGroupResponse, error) {
 	leaving := []classic.LeavingMember{{MemberID: req.MemberID}}
 	if c.header.Version >= 3 {
@@ -18,7 +18,7 @@ func (h *Handlers) leaveGroup(c *call, req *message.LeaveGroupRequest) (*message
 			leaving = append(leaving, classic.LeavingMember{MemberID: m.MemberID, InstanceID: orEmpty(m.GroupInstanceID)})
 		}
 	}
-	err := c.mayRead(req.GroupID)
+	err := c.authorizeGroupRead(req.GroupID)
 	var results []error
 	if err == nil {
 		start := time.Now()

@@ -8,14 +8,15 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// ListConfigResources (key 74, KIP-714, KIP-1142): v0-1, always flexible. Topics
-// and the broker have configs. Groups and clients' metrics have none here, so
-// that none is listed; version 0 asks for those of metrics alone.
+// ListConfigResources (key 74, KIP-714, KIP-1142): v0-1, always flexible.
+//
+// Differs from Kafka: groups and client metrics have no configs and are never listed. v0
+// lists only client metrics, so its result is empty.
 func (h *Handlers) listConfigResources(c *call, req *message.ListConfigResourcesRequest) (*message.ListConfigResourcesResponse, error) {
 	resp := &message.ListConfigResourcesResponse{ConfigResources: []message.ListConfigResourcesResponseResource{}}
-	err := c.allow(kafka.OpDescribeConfigs, kafka.Cluster)
+	err := c.authorize(kafka.OpDescribeConfigs, kafka.Cluster)
 	if err == nil {
-		err = checkListed(req.ResourceTypes)
+		err = checkResourceTypes(req.ResourceTypes)
 	}
 	if err != nil || c.header.Version == 0 {
 		resp.ErrorCode = c.code(err)
@@ -36,7 +37,7 @@ func (h *Handlers) listConfigResources(c *call, req *message.ListConfigResources
 	return resp, nil
 }
 
-func checkListed(kinds []int8) error {
+func checkResourceTypes(kinds []int8) error {
 	for _, kind := range kinds {
 		switch kind {
 		case configTopic, configBroker, configBrokerLogger, configClientMetrics, configGroup:

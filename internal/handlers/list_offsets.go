@@ -16,31 +16,29 @@ var timestampMinVersion = map[int64]int16{
 	partition.EarliestLocal: 8, partition.LatestTiered: 9, partition.EarliestPendingUpload: 11,
 }
 
-// ListOffsets (key 2, KIP-79, KIP-98, KIP-320, KIP-734): v1-11, flexible from
-// v6. There is no tiered storage: the earliest local offset is the earliest,
-// and of what is tiered there is nothing.
+// ListOffsets (key 2, KIP-79, KIP-98, KIP-320, KIP-734): v1-11, flexible from v6.
 //
-// Differs from Kafka: a replica id is ignored.
+// Differs from Kafka: the replica ID is ignored, and there is no tiered storage.
 func (h *Handlers) listOffsets(c *call, req *message.ListOffsetsRequest) (*message.ListOffsetsResponse, error) {
 	req.Topics = slices.DeleteFunc(req.Topics, func(t message.ListOffsetsTopic) bool { return len(t.Partitions) == 0 })
-	twice := repeatedPartitions(req)
-	topics, err := listedTopics.distinct(req.Topics)
+	duplicates := duplicatePartitions(req)
+	topics, err := listOffsetsTopics.distinct(req.Topics)
 	if err != nil {
 		return nil, err
 	}
 	resp := &message.ListOffsetsResponse{Topics: make([]message.ListOffsetsResponseTopic, len(topics))}
 	for i := range topics {
-		asked, out := &topics[i], &resp.Topics[i]
-		out.Name = asked.Name
-		out.Partitions = make([]message.ListOffsetsResponsePartition, len(asked.Partitions))
-		for j := range asked.Partitions {
-			p := &asked.Partitions[j]
+		requested, out := &topics[i], &resp.Topics[i]
+		out.Name = requested.Name
+		out.Partitions = make([]message.ListOffsetsResponsePartition, len(requested.Partitions))
+		for j := range requested.Partitions {
+			p := &requested.Partitions[j]
 			var found storage.TimeOffset
 			var err error
-			if twice[kafka.TopicPartition{Topic: asked.Name, Partition: p.PartitionIndex}] {
-				found, err = partition.NoOffset, kafka.Errorf(kafka.InvalidRequest, "partition %d of topic %q is named twice", p.PartitionIndex, asked.Name)
+			if duplicates[kafka.TopicPartition{Topic: requested.Name, Partition: p.PartitionIndex}] {
+				found, err = partition.NoOffset, kafka.Errorf(kafka.InvalidRequest, "partition %d of topic %q appears more than once in the request", p.PartitionIndex, requested.Name)
 			} else {
-				found, err = h.offsetOf(c, asked.Name, p, req.IsolationLevel == 1)
+				found, err = h.offsetOf(c, requested.Name, p, req.IsolationLevel == 1)
 			}
 			out.Partitions[j] = message.ListOffsetsResponsePartition{
 				PartitionIndex: p.PartitionIndex, ErrorCode: c.code(err),
@@ -51,21 +49,20 @@ func (h *Handlers) listOffsets(c *call, req *message.ListOffsetsRequest) (*messa
 	return resp, nil
 }
 
-// listedTopics is how partitions with offsets are asked for.
-var listedTopics = topicsOf[message.ListOffsetsTopic, message.ListOffsetsPartition, string]{
+var listOffsetsTopics = topicList[message.ListOffsetsTopic, message.ListOffsetsPartition, string]{
 	name:       func(t *message.ListOffsetsTopic) string { return t.Name },
 	partitions: func(t *message.ListOffsetsTopic) *[]message.ListOffsetsPartition { return &t.Partitions },
-	number:     func(p message.ListOffsetsPartition) int32 { return p.PartitionIndex },
+	index:      func(p message.ListOffsetsPartition) int32 { return p.PartitionIndex },
 }
 
-// repeatedPartitions are the partitions that a request names more than once.
-func repeatedPartitions(req *message.ListOffsetsRequest) map[kafka.TopicPartition]bool {
+// duplicatePartitions maps each partition of req to whether it occurs more than once.
+func duplicatePartitions(req *message.ListOffsetsRequest) map[kafka.TopicPartition]bool {
 	seen := map[kafka.TopicPartition]bool{}
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
 			tp := kafka.TopicPartition{Topic: req.Topics[i].Name, Partition: req.Topics[i].Partitions[j].PartitionIndex}
-			_, again := seen[tp]
-			seen[tp] = again
+			_, duplicate := seen[tp]
+			seen[tp] = duplicate
 		}
 	}
 	return seen
@@ -77,7 +74,7 @@ func (h *Handlers) offsetOf(c *call, topic string, p *message.ListOffsetsPartiti
 		return partition.NoOffset, err
 	}
 	if since, known := timestampMinVersion[p.Timestamp]; p.Timestamp < 0 && (!known || c.header.Version < since) {
-		return partition.NoOffset, kafka.Errorf(kafka.UnsupportedVersion, "timestamp %d is no question that ListOffsets v%d knows", p.Timestamp, c.header.Version)
+		return partition.NoOffset, kafka.Errorf(kafka.UnsupportedVersion, "timestamp %d is not supported in ListOffsets v%d", p.Timestamp, c.header.Version)
 	}
 	log, err := h.Partitions.Get(t, p.PartitionIndex)
 	if err != nil {

@@ -6,46 +6,50 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// littleAnswer is how long an answer may be, in bytes of memory, that nothing is
-// reserved for.
-const littleAnswer = 64 << 10
+// smallResponse is the size in bytes up to which a response needs no reservation.
+const smallResponse = 64 << 10
 
-// tellMuch gets ready for an answer of so many bytes of memory, where that is long.
-func (c *call) tellMuch(bytes int) error { return c.inTurn(c.h.answering, bytes, littleAnswer) }
+// prepareResponse reserves memory and a CPU slot if a response of the given size is
+// large.
+func (c *call) prepareResponse(bytes int) error {
+	return c.reserveWithSlot(c.h.responseSlots, bytes, smallResponse)
+}
 
-// reserve takes memory before it is needed, where that is more than little. To wait
-// for it is not work.
-func (c *call) reserve(bytes, little int) error {
-	if bytes <= little {
+// reserve waits for request memory if bytes exceeds threshold.
+func (c *call) reserve(bytes, threshold int) error {
+	if bytes <= threshold {
 		return nil
 	}
-	defer c.waits(time.Now())
+	defer c.addWait(time.Now())
 	return c.request.Reserve(int64(bytes))
 }
 
-// inTurn is reserve, and then takes a turn, which ends with passTurn or when the answer
-// has been made: to tell of tens of thousands of partitions takes tens of milliseconds,
-// and fifty clients may ask at once. Nothing else may be waited for within a turn.
-func (c *call) inTurn(turns *semaphore.Weighted, bytes, little int) error {
-	c.passTurn()
-	if err := c.reserve(bytes, little); err != nil || bytes <= little {
+// reserveWithSlot is like reserve, but also acquires a CPU slot. Describing tens of
+// thousands of partitions takes tens of milliseconds, so many such requests at once
+// would delay all others.
+//
+// The slot is held until releaseSlot or the end of the call. The caller must not block
+// while holding it.
+func (c *call) reserveWithSlot(slots *semaphore.Weighted, bytes, threshold int) error {
+	c.releaseSlot()
+	if err := c.reserve(bytes, threshold); err != nil || bytes <= threshold {
 		return err
 	}
-	defer c.waits(time.Now())
-	err := turns.Acquire(c.ctx, 1)
+	defer c.addWait(time.Now())
+	err := slots.Acquire(c.ctx, 1)
 	if err == nil {
-		c.turn = turns
+		c.slot = slots
 	}
 	return err
 }
 
-// waits ends a wait, which is not work.
-func (c *call) waits(since time.Time) { c.parked += time.Since(since) }
+// addWait excludes the time since start from the request's handling time.
+func (c *call) addWait(start time.Time) { c.parked += time.Since(start) }
 
-// passTurn ends the call's turn, if it has one.
-func (c *call) passTurn() {
-	if c.turn != nil {
-		c.turn.Release(1)
-		c.turn = nil
+// releaseSlot releases the call's CPU slot, if it holds one.
+func (c *call) releaseSlot() {
+	if c.slot != nil {
+		c.slot.Release(1)
+		c.slot = nil
 	}
 }

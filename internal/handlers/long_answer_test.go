@@ -80,7 +80,7 @@ func TestLongAnswersFitIntoWhatIsReserved(t *testing.T) {
 	configs := p.ask(kafka.KeyDescribeConfigs, 4, &message.DescribeConfigsRequest{Resources: resources, IncludeSynonyms: true, IncludeDocumentation: true}).
 		message.(*message.DescribeConfigsResponse)
 	for name, c := range map[string]struct{ takes, reserved int }{
-		"all topics":  {weigh(reflect.ValueOf(all.Topics)), topics * (1 + partitions) * shownBytes},
+		"all topics":  {weigh(reflect.ValueOf(all.Topics)), topics * (1 + partitions) * metadataItemBytes},
 		"all configs": {weigh(reflect.ValueOf(configs.Results)), configsBytes(resources)},
 	} {
 		if c.takes > c.reserved*3/2 || c.takes < c.reserved/4 {

@@ -9,18 +9,19 @@ import (
 	"kaasd/internal/server"
 )
 
-// membership is a member of a group that speaks on a connection.
+// membership identifies a group member that uses a connection.
 type membership struct{ group, member string }
 
-// What a connection remembers of its members: so many, those that spoke last, with
-// names of so many bytes together. A client has one for each group that it is in.
+// A connection tracks its most recently active members, and ignores those whose group
+// and member IDs together exceed maxMemberBytes. A normal client has one member per
+// group.
 const (
 	maxMemberships = 64
 	maxMemberBytes = 1 << 10
 )
 
-// speaksFor notes that a member has spoken on the connection.
-func (s *session) speaksFor(group, member string) {
+// trackMember records that a member sent a request on the connection.
+func (s *session) trackMember(group, member string) {
 	if member == "" || len(group)+len(member) > maxMemberBytes {
 		return
 	}
@@ -33,21 +34,21 @@ func (s *session) speaksFor(group, member string) {
 	s.members = append(s.members, m)
 }
 
-// hold makes the mute of a connection one that stops the sessions of the members
-// that speak on it: they cannot say that they are alive while nobody listens.
-func (s *session) hold(m *quota.Mute) server.Mute {
+// pauseMembers wraps a mute so that the session timeouts of the connection's members are
+// paused while it lasts. The broker does not read their heartbeats during that time.
+func (s *session) pauseMembers(m *quota.Mute) server.Mute {
 	if len(s.members) == 0 {
 		return m
 	}
 	now := time.Now()
 	wait := m.Remaining(now)
-	held := &heldMute{Mute: m}
+	held := &memberMute{Mute: m}
 	s.members = slices.DeleteFunc(s.members, func(of membership) bool {
 		h := s.h.Groups.PauseSession(now, of.group, of.member, wait)
 		if h != nil {
 			held.holds = append(held.holds, h)
 		}
-		return h == nil // it is a member no longer
+		return h == nil // the member has left
 	})
 	if len(held.holds) == 0 {
 		return m
@@ -55,14 +56,14 @@ func (s *session) hold(m *quota.Mute) server.Mute {
 	return held
 }
 
-// heldMute is a mute with what ends with it.
-type heldMute struct {
+// memberMute is a mute that also pauses session timeouts.
+type memberMute struct {
 	*quota.Mute
 	holds []*group.SessionPause
 }
 
-// Done ends the mute, then the holds.
-func (m *heldMute) Done() {
+// Done ends the mute and resumes the session timeouts.
+func (m *memberMute) Done() {
 	m.Mute.Done()
 	now := time.Now()
 	for _, h := range m.holds {

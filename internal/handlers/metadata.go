@@ -8,14 +8,17 @@ import (
 	"kaasd/internal/metadata"
 )
 
-// Metadata (key 3): v0-13, flexible from v9. This broker is the only one and
-// its own controller, under the address of the listener that was asked.
+// Metadata (key 3, KIP-430, KIP-516): v0-13, flexible from v9, topic IDs from v12.
+// Addresses are those of the listener that received the request.
 //
 // The response that triggers auto-creation reports the retriable
-// UNKNOWN_TOPIC_OR_PARTITION, as in Kafka.
+// UNKNOWN_TOPIC_OR_PARTITION, as in Kafka. The topic exists for the next request.
+//
+// Differs from Kafka: a topic with neither name nor ID is UNKNOWN_TOPIC_ID (Kafka:
+// UNKNOWN_SERVER_ERROR).
 func (h *Handlers) metadata(c *call, req *message.MetadataRequest) (*message.MetadataResponse, error) {
-	if refused := c.refuseIDs(req); refused != nil {
-		return refused, nil
+	if rejected := c.rejectTopicIDs(req); rejected != nil {
+		return rejected, nil
 	}
 	resp := &message.MetadataResponse{
 		ClusterID:                   new(h.Cluster.ID()),
@@ -30,26 +33,26 @@ func (h *Handlers) metadata(c *call, req *message.MetadataRequest) (*message.Met
 		resp.ClusterAuthorizedOperations = c.clusterOperations()
 	}
 	if req.Topics == nil || c.header.Version == 0 && len(req.Topics) == 0 {
-		if err := c.tellMuch((len(c.image.Topics()) + c.image.Partitions()) * shownBytes); err != nil {
+		if err := c.prepareResponse((len(c.image.Topics()) + c.image.Partitions()) * metadataItemBytes); err != nil {
 			return nil, err
 		}
 		resp.Topics = c.allTopics(req)
 		return resp, nil
 	}
-	topics, err := distinct(req.Topics, wordsOf)
+	topics, err := distinct(req.Topics, refOf)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.reserve(c.shownTopics(topics)*shownBytes, littleAnswer); err != nil {
+	if err := c.reserve(c.countMetadataItems(topics)*metadataItemBytes, smallResponse); err != nil {
 		return nil, err
 	}
-	resp.Topics = c.askedTopics(topics, req)
+	resp.Topics = c.requestedTopics(topics, req)
 	return resp, nil
 }
 
-// refuseIDs is the answer to a request of version 10 or 11 that names topics by
-// id: the versions have the field, but it is not to be used.
-func (c *call) refuseIDs(req *message.MetadataRequest) *message.MetadataResponse {
+// rejectTopicIDs returns an error response if a v10 or v11 request uses topic IDs. These
+// versions have the field but do not support it.
+func (c *call) rejectTopicIDs(req *message.MetadataRequest) *message.MetadataResponse {
 	if v := c.header.Version; v != 10 && v != 11 {
 		return nil
 	}
@@ -61,28 +64,28 @@ func (c *call) refuseIDs(req *message.MetadataRequest) *message.MetadataResponse
 		return nil
 	}
 	resp := &message.MetadataResponse{ControllerID: -1, ClusterAuthorizedOperations: message.NoOperations}
-	err := kafka.Errorf(kafka.InvalidRequest, "topics cannot be asked for by id before version 12")
+	err := kafka.Errorf(kafka.InvalidRequest, "topic IDs require Metadata v12 or later")
 	for _, t := range req.Topics {
 		topic := unknownTopic(t.Name, t.TopicID, c.code(err))
 		if t.Name == nil {
-			topic.Name = new(string) // not nullable yet
+			topic.Name = new(string) // not nullable before v12
 		}
 		resp.Topics = append(resp.Topics, topic)
 	}
 	return resp
 }
 
-// shownBytes is the memory that a topic or a partition takes in the answer.
-const shownBytes = 128
+// metadataItemBytes is the memory per topic or partition of a response.
+const metadataItemBytes = 128
 
-// shownTopics is how many topics and partitions the answer has.
-func (c *call) shownTopics(asked []message.MetadataRequestTopic) int {
-	n := len(asked)
-	for i := range asked {
-		words := wordsOf(&asked[i])
-		t, ok := c.image.TopicByID(words.id)
-		if words.named {
-			t, ok = c.image.Topic(words.name)
+// countMetadataItems returns the number of topics and partitions in the response.
+func (c *call) countMetadataItems(requested []message.MetadataRequestTopic) int {
+	n := len(requested)
+	for i := range requested {
+		ref := refOf(&requested[i])
+		t, ok := c.image.TopicByID(ref.id)
+		if ref.named {
+			t, ok = c.image.Topic(ref.name)
 		}
 		if ok {
 			n += int(t.Partitions)
@@ -91,36 +94,37 @@ func (c *call) shownTopics(asked []message.MetadataRequestTopic) int {
 	return n
 }
 
-// allTopics leaves out what the principal may not see.
+// allTopics describes the topics that the client is authorized to see.
 func (c *call) allTopics(req *message.MetadataRequest) []message.MetadataResponseTopic {
 	topics := make([]message.MetadataResponseTopic, 0, len(c.image.Topics()))
 	for _, t := range c.image.Topics() {
-		if c.may(kafka.OpDescribe, kafka.TopicResource(t.Name)) {
+		if c.isAuthorized(kafka.OpDescribe, kafka.TopicResource(t.Name)) {
 			topics = append(topics, c.describeTopic(t, req))
 		}
 	}
 	return topics
 }
 
-// wordsOf is what counts of how a topic is named: its id, or else its name.
-func wordsOf(asked *message.MetadataRequestTopic) topicWords {
-	if asked.Name == nil || !asked.TopicID.IsZero() {
-		return topicWords{id: asked.TopicID}
+// refOf returns a topic's reference. The ID takes precedence over the name.
+func refOf(requested *message.MetadataRequestTopic) topicRef {
+	if requested.Name == nil || !requested.TopicID.IsZero() {
+		return topicRef{id: requested.TopicID}
 	}
-	return topicWords{name: *asked.Name, named: true}
+	return topicRef{name: *requested.Name, named: true}
 }
 
-// askedTopics answers in the order asked.
-func (c *call) askedTopics(asked []message.MetadataRequestTopic, req *message.MetadataRequest) []message.MetadataResponseTopic {
+// requestedTopics describes the topics in request order. It uses the image from before
+// auto-creation.
+func (c *call) requestedTopics(requested []message.MetadataRequestTopic, req *message.MetadataRequest) []message.MetadataResponseTopic {
 	if req.AllowAutoTopicCreation && c.image.Broker.AutoCreateTopics {
-		c.createMissing(asked)
+		c.autoCreate(requested)
 	}
-	topics := make([]message.MetadataResponseTopic, 0, len(asked))
-	for i := range asked {
-		if words := wordsOf(&asked[i]); words.named {
-			topics = append(topics, c.topicByName(words.name, req))
+	topics := make([]message.MetadataResponseTopic, 0, len(requested))
+	for i := range requested {
+		if ref := refOf(&requested[i]); ref.named {
+			topics = append(topics, c.topicByName(ref.name, req))
 		} else {
-			topics = append(topics, c.topicByID(words.id, req))
+			topics = append(topics, c.topicByID(ref.id, req))
 		}
 	}
 	return topics
@@ -131,14 +135,14 @@ func (c *call) topicByID(id kafka.TopicID, req *message.MetadataRequest) message
 	if !ok {
 		return unknownTopic(nil, id, c.code(errUnknownTopicID))
 	}
-	if err := c.allow(kafka.OpDescribe, kafka.TopicResource(t.Name)); err != nil {
+	if err := c.authorize(kafka.OpDescribe, kafka.TopicResource(t.Name)); err != nil {
 		return unknownTopic(nil, id, c.code(err))
 	}
 	return c.describeTopic(t, req)
 }
 
 func (c *call) topicByName(name string, req *message.MetadataRequest) message.MetadataResponseTopic {
-	err := c.allow(kafka.OpDescribe, kafka.TopicResource(name))
+	err := c.authorize(kafka.OpDescribe, kafka.TopicResource(name))
 	if err == nil {
 		if t, ok := c.image.Topic(name); ok {
 			return c.describeTopic(t, req)
@@ -148,24 +152,23 @@ func (c *call) topicByName(name string, req *message.MetadataRequest) message.Me
 	return unknownTopic(&name, kafka.TopicID{}, c.code(err))
 }
 
-// missingTopic is the answer for a topic that is not there, with what the
-// caller might do to one of that name.
+// missingTopic builds the result for a topic that does not exist.
 func (c *call) missingTopic(name string, req *message.MetadataRequest) message.MetadataResponseTopic {
-	topic := unknownTopic(&name, kafka.TopicID{}, c.code(c.whyMissing(name, req)))
+	topic := unknownTopic(&name, kafka.TopicID{}, c.code(c.missingTopicError(name, req)))
 	if req.IncludeTopicAuthorizedOperations {
 		topic.TopicAuthorizedOperations = c.operations(kafka.TopicResource(name))
 	}
 	return topic
 }
 
-// whyMissing says why a topic is not there, after it was made where it could
-// be.
-func (c *call) whyMissing(name string, req *message.MetadataRequest) error {
+// missingTopicError returns the reason why a topic cannot be auto-created, or else
+// UNKNOWN_TOPIC_OR_PARTITION.
+func (c *call) missingTopicError(name string, req *message.MetadataRequest) error {
 	if err := kafka.CheckTopicName(name); err != nil {
 		return err
 	}
 	if req.AllowAutoTopicCreation && c.image.Broker.AutoCreateTopics {
-		if err := c.mayCreate(name); err != nil {
+		if err := c.authorizeCreate(name); err != nil {
 			return err
 		}
 		if err := c.image.CheckNewTopic(name); err != nil {
@@ -175,10 +178,10 @@ func (c *call) whyMissing(name string, req *message.MetadataRequest) error {
 	return errUnknownTopic
 }
 
-// createMissing makes the topics that are asked for and may be made. One that
-// cannot be made does not keep the others from it.
-func (c *call) createMissing(asked []message.MetadataRequestTopic) {
-	missing := c.missing(asked)
+// autoCreate creates the missing topics in one commit, skipping those that are invalid
+// or unauthorized.
+func (c *call) autoCreate(requested []message.MetadataRequestTopic) {
+	missing := c.creatableTopics(requested)
 	if len(missing) == 0 {
 		return
 	}
@@ -186,15 +189,15 @@ func (c *call) createMissing(asked []message.MetadataRequestTopic) {
 	err := c.update(func(d *metadata.Draft) error {
 		created = nil
 		for _, name := range missing {
-			if t, ok := c.createOnDemand(d, name); ok {
+			if t, ok := c.autoCreateOne(d, name); ok {
 				created = append(created, t)
 			}
 		}
 		return nil
 	})
 	if err != nil {
-		if fields, ok := c.seldom(&c.h.failures, err.Error); ok {
-			c.h.log.Warn("topics could not be created on demand", append(fields, zap.Strings("topic", missing), zap.Error(err))...)
+		if fields, ok := c.allowLog(&c.h.failureLog, err.Error); ok {
+			c.h.log.Warn("cannot auto-create topics", append(fields, zap.Strings("topic", missing), zap.Error(err))...)
 		}
 		return
 	}
@@ -203,14 +206,12 @@ func (c *call) createMissing(asked []message.MetadataRequestTopic) {
 	}
 }
 
-// createOnDemand makes one topic, if it fits. If it does not, the client is told
-// where the topic is not found. controller_mutation_rate (KIP-599) is charged as by
-// the strict versions of CreateTopics, but a refusal announces no throttle: the
-// connection is one that others' records go over, and a client that does not
-// find its topic asks again anyway.
-func (c *call) createOnDemand(d *metadata.Draft, name string) (*metadata.Topic, bool) {
+// autoCreateOne adds a topic to the draft if the partition limit and
+// controller_mutation_rate allow it. A client in debt is not muted, because the
+// connection may carry records for other topics and the client retries anyway.
+func (c *call) autoCreateOne(d *metadata.Draft, name string) (*metadata.Topic, bool) {
 	n := d.Broker.NumPartitions
-	if d.CheckNewTopic(name) != nil || checkRoom(d, name, n) != nil {
+	if d.CheckNewTopic(name) != nil || checkPartitionLimit(d, name, n) != nil {
 		return nil, false
 	}
 	if _, ok := c.chargeTopicOnce(name, n, true); !ok {
@@ -222,25 +223,25 @@ func (c *call) createOnDemand(d *metadata.Draft, name string) (*metadata.Topic, 
 	return d.Topic(name)
 }
 
-func (c *call) missing(asked []message.MetadataRequestTopic) []string {
+func (c *call) creatableTopics(requested []message.MetadataRequestTopic) []string {
 	var names []string
-	for _, t := range asked {
+	for _, t := range requested {
 		if t.Name == nil || !t.TopicID.IsZero() || c.image.CheckNewTopic(*t.Name) != nil {
 			continue
 		}
-		if c.may(kafka.OpDescribe, kafka.TopicResource(*t.Name)) && c.mayCreate(*t.Name) == nil {
+		if c.isAuthorized(kafka.OpDescribe, kafka.TopicResource(*t.Name)) && c.authorizeCreate(*t.Name) == nil {
 			names = append(names, *t.Name)
 		}
 	}
 	return names
 }
 
-// mayCreate asks for the right to make one topic, or any.
-func (c *call) mayCreate(name string) error {
-	if c.may(kafka.OpCreate, kafka.Cluster) {
+// authorizeCreate checks for the Create permission on the cluster or the topic.
+func (c *call) authorizeCreate(name string) error {
+	if c.isAuthorized(kafka.OpCreate, kafka.Cluster) {
 		return nil
 	}
-	return c.allow(kafka.OpCreate, kafka.TopicResource(name))
+	return c.authorize(kafka.OpCreate, kafka.TopicResource(name))
 }
 
 var (
@@ -248,7 +249,7 @@ var (
 	errUnknownTopicID = kafka.Errorf(kafka.UnknownTopicID, "%s", kafka.UnknownTopicID.Text())
 )
 
-// unknownTopic is the answer for a topic that cannot be described.
+// unknownTopic builds the result for a topic with an error.
 func unknownTopic(name *string, id kafka.TopicID, code kafka.Code) message.MetadataResponseTopic {
 	return message.MetadataResponseTopic{ErrorCode: code, Name: name, TopicID: id, TopicAuthorizedOperations: message.NoOperations}
 }
@@ -268,7 +269,7 @@ func (c *call) describeTopic(t *metadata.Topic, req *message.MetadataRequest) me
 	return topic
 }
 
-// logTopic writes the one line that tells of a topic's beginning or end.
+// logTopic logs a change to a topic.
 func (c *call) logTopic(event string, t *metadata.Topic, more ...zap.Field) {
-	c.h.log.Info(event, append(append(c.who(), zap.String("topic", t.Name), zap.Int32("partitions", t.Partitions)), more...)...)
+	c.h.log.Info(event, append(append(c.logFields(), zap.String("topic", t.Name), zap.Int32("partitions", t.Partitions)), more...)...)
 }

@@ -153,9 +153,9 @@ func TestDescribeCluster(t *testing.T) {
 		{"version 2", 2, 1, message.DescribeClusterResponse{EndpointType: 1, ClusterID: "cluster-of-the-test-xx", ControllerID: 1,
 			Brokers: []message.DescribeClusterResponseBroker{{BrokerID: 1, Host: "inside", Port: 9092}}, ClusterAuthorizedOperations: message.NoOperations}},
 		{"controllers", 1, 2, message.DescribeClusterResponse{ErrorCode: 114, EndpointType: 2, ControllerID: -1,
-			ErrorMessage: ptr("this is a broker: ask it for brokers (endpoint type 1), it has no controller endpoints"),
+			ErrorMessage: ptr("a broker cannot describe controller endpoints: use endpoint type 1"),
 			Brokers:      []message.DescribeClusterResponseBroker{}, ClusterAuthorizedOperations: message.NoOperations}},
-		{"another type", 1, 7, message.DescribeClusterResponse{ErrorCode: 115, EndpointType: 7, ControllerID: -1, ErrorMessage: ptr("endpoint type 7 is not known"),
+		{"another type", 1, 7, message.DescribeClusterResponse{ErrorCode: 115, EndpointType: 7, ControllerID: -1, ErrorMessage: ptr("unknown endpoint type 7"),
 			Brokers: []message.DescribeClusterResponseBroker{}, ClusterAuthorizedOperations: message.NoOperations}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

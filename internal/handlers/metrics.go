@@ -6,59 +6,59 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// metrics counts requests and log-ins.
+// metrics counts request errors and logins.
 type metrics struct {
 	errors      *prometheus.CounterVec // api, error
 	unsupported prometheus.Counter
 	logins      *prometheus.CounterVec // listener, mechanism, result
 }
 
-// newMetrics registers the families and gives every route, and every way to log
-// in, its series.
+// newMetrics registers the metrics and creates the series of every API and
+// authentication mechanism.
 func newMetrics(reg prometheus.Registerer, all routes, o Options) *metrics {
 	if reg == nil {
 		reg = prometheus.NewRegistry()
 	}
-	answered := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "kaasd_requests_total", Help: "Requests answered."}, []string{"api"})
+	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "kaasd_requests_total", Help: "Requests handled, by API."}, []string{"api"})
 	duration := prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "kaasd_request_duration_seconds", Help: "Work on a request, without long-poll wait and throttle.",
+		Name: "kaasd_request_duration_seconds", Help: "Time to handle a request, excluding long-poll waits and throttling.",
 		Buckets: []float64{1e-5, 5e-5, 1e-4, 5e-4, 1e-3, 5e-3, 1e-2, 5e-2, 0.1, 0.5, 1, 5}}, []string{"api"})
 	m := &metrics{
 		errors: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "kaasd_request_errors_total", Help: "Error codes returned."}, []string{"api", "error"}),
+			Name: "kaasd_request_errors_total", Help: "Error codes returned to clients, by API."}, []string{"api", "error"}),
 		unsupported: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "kaasd_unsupported_requests_total", Help: "Requests of an API key or version that is not served."}),
+			Name: "kaasd_unsupported_requests_total", Help: "Requests with an unsupported API key or version."}),
 		logins: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "kaasd_authentications_total", Help: "Log-ins by SASL, and, as mechanism=\"TLS\", by a certificate of a trusted authority; an unknown user and a wrong password look the same."},
+			Name: "kaasd_authentications_total", Help: "Authentication attempts by SASL or, with mechanism=\"TLS\", by a trusted client certificate. Unknown users and wrong passwords both count as failures."},
 			[]string{"listener", "mechanism", "result"}),
 	}
-	reg.MustRegister(answered, duration, m.errors, m.unsupported, m.logins)
+	reg.MustRegister(requests, duration, m.errors, m.unsupported, m.logins)
 	for _, r := range all.inOrder {
-		r.answered = answered.WithLabelValues(r.Name)
+		r.requests = requests.WithLabelValues(r.Name)
 		r.duration = duration.WithLabelValues(r.Name)
-		m.errors.WithLabelValues(r.Name, kafka.UnknownServerError.String()) // an alert watches it
+		m.errors.WithLabelValues(r.Name, kafka.UnknownServerError.String()) // an alert needs this series to start at 0
 	}
 	for _, listener := range o.SASLListeners {
 		for _, mechanism := range o.mechanisms(listener) {
-			m.offer(listener, mechanism)
+			m.initLoginSeries(listener, mechanism)
 		}
 	}
 	for _, listener := range o.CertificateListeners {
-		m.offer(listener, byCertificate)
+		m.initLoginSeries(listener, byCertificate)
 	}
 	return m
 }
 
-func (m *metrics) offer(listener, mechanism string) {
+func (m *metrics) initLoginSeries(listener, mechanism string) {
 	m.logins.WithLabelValues(listener, mechanism, loginSuccess)
 	m.logins.WithLabelValues(listener, mechanism, loginFailure)
 }
 
-// byCertificate stands for a mechanism where none was spoken.
+// byCertificate is the mechanism label for client certificates.
 const byCertificate = "TLS"
 
-// The results of a log-in.
+// Values of the result label.
 const (
 	loginSuccess = "success"
 	loginFailure = "failure"

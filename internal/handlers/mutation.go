@@ -7,14 +7,12 @@ import (
 	"kaasd/internal/quota"
 )
 
-// mutate asks controller_mutation_rate for partitions that are to be made or
-// deleted (KIP-599), once nothing else is in the way of the topic they belong to. By
-// a version that is strict a client in debt is refused and pays nothing; older ones
-// are never refused, they wait afterwards.
+// chargeMutation charges controller_mutation_rate for partitions to create or delete
+// (KIP-599). Call it after all other checks of the topic. Strict API versions reject a
+// client in debt without charging it; older versions succeed and throttle it.
 //
-// Tokens are not given back when the commit then fails: nothing was made, but a
-// full disk must not be an invitation to try at any rate.
-func (c *call) mutate(topic string, partitions int32) error {
+// A failed commit is not refunded, so retries against a full disk are rate-limited too.
+func (c *call) chargeMutation(topic string, partitions int32) error {
 	throttle, ok := c.chargeTopicOnce(topic, partitions, c.header.Version >= strictMutation[c.header.Key])
 	c.throttle = quota.Larger(throttle, c.throttle)
 	if !ok {
@@ -23,10 +21,10 @@ func (c *call) mutate(topic string, partitions int32) error {
 	return nil
 }
 
-// strictMutation is the first version of an API that refuses a client in debt.
+// strictMutation is the first version of each API that rejects a client in debt.
 var strictMutation = map[kafka.APIKey]int16{kafka.KeyCreateTopics: 6, kafka.KeyDeleteTopics: 5, kafka.KeyCreatePartitions: 3}
 
-// errMutationRate has no text: clients wait and try again.
+// errMutationRate has no message, because clients retry automatically.
 var errMutationRate = kafka.Errorf(kafka.ThrottlingQuotaExceeded, "")
 
 // chargeTopicOnce charges the mutation quota for a topic. If the metadata plan
@@ -38,7 +36,7 @@ func (c *call) chargeTopicOnce(topic string, partitions int32, strict bool) (thr
 	if c.mutations == nil {
 		c.mutations = map[string]bool{}
 	}
-	throttle, ok = c.payer().Mutate(int(partitions), strict, time.Now())
+	throttle, ok = c.quotas().Mutate(int(partitions), strict, time.Now())
 	c.mutations[topic] = ok
 	return throttle, ok
 }

@@ -11,49 +11,48 @@ import (
 	"kaasd/internal/partition"
 )
 
-// OffsetCommit (key 8): v2-10, flexible from v8, topics by id from v10. The offsets of a request are
-// kept together or not at all, but for the partitions that are refused, and
-// durably as log.flush says before the answer.
+// OffsetCommit (key 8, KIP-320, KIP-345): v2-10, flexible from v8, topic IDs from v10.
+// The valid offsets of a request are committed atomically before the response is sent.
 //
-// Differs from Kafka: a log that does not take the commit is told as
-// COORDINATOR_NOT_AVAILABLE, whatever the reason, for which clients try again.
+// Differs from Kafka: every storage failure is reported as the retriable
+// COORDINATOR_NOT_AVAILABLE.
 func (h *Handlers) offsetCommit(c *call, req *message.OffsetCommitRequest) (*message.OffsetCommitResponse, error) {
 	req.Topics = slices.DeleteFunc(req.Topics, func(t message.OffsetCommitTopic) bool { return len(t.Partitions) == 0 })
 	resp := &message.OffsetCommitResponse{Topics: make([]message.OffsetCommitResponseTopic, len(req.Topics))}
 	r := &group.CommitRequest{MemberID: req.MemberID, InstanceID: orEmpty(req.GroupInstanceID), Generation: req.GenerationIDOrMemberEpoch,
 		SupportsNotFound: c.header.Version >= 9}
-	err := c.mayRead(req.GroupID)
+	err := c.authorizeGroupRead(req.GroupID)
 	for i := range req.Topics {
-		resp.Topics[i] = c.takeOffsets(&req.Topics[i], r, err, req.RetentionTimeMs)
+		resp.Topics[i] = c.addOffsets(&req.Topics[i], r, err, req.RetentionTimeMs)
 	}
 	if len(r.Topics) == 0 {
 		return resp, nil
 	}
-	began := time.Now()
+	start := time.Now()
 	err = h.Groups.Commit(c.ctx, c.now, req.GroupID, r)
-	c.committing += time.Since(began)
+	c.committing += time.Since(start)
 	if err != nil {
-		c.refuseOffsets(resp, c.code(err))
+		c.failCommit(resp, c.code(err))
 	} else {
-		c.speaksFor(req.GroupID, req.MemberID)
+		c.trackMember(req.GroupID, req.MemberID)
 	}
 	return resp, nil
 }
 
-// takeOffsets adds what may be kept of a topic to the commit. The partitions
-// that may not be have their error in the answer then.
-func (c *call) takeOffsets(asked *message.OffsetCommitTopic, r *group.CommitRequest, refused error, retention int64) message.OffsetCommitResponseTopic {
-	out := message.OffsetCommitResponseTopic{Name: asked.Name, TopicID: asked.TopicID, Partitions: make([]message.OffsetCommitResponsePartition, len(asked.Partitions))}
+// addOffsets adds the valid partitions of a topic to r. The result holds the errors of
+// the others.
+func (c *call) addOffsets(requested *message.OffsetCommitTopic, r *group.CommitRequest, rejected error, retention int64) message.OffsetCommitResponseTopic {
+	out := message.OffsetCommitResponseTopic{Name: requested.Name, TopicID: requested.TopicID, Partitions: make([]message.OffsetCommitResponsePartition, len(requested.Partitions))}
 	var t *metadata.Topic
-	if refused == nil {
-		t, refused = c.topic(asked.Name, asked.TopicID, c.byTopicID(), kafka.OpRead)
+	if rejected == nil {
+		t, rejected = c.topic(requested.Name, requested.TopicID, c.byTopicID(), kafka.OpRead)
 	}
 	var topic group.Topic
-	for i := range asked.Partitions {
-		p := &asked.Partitions[i]
-		err := refused
+	for i := range requested.Partitions {
+		p := &requested.Partitions[i]
+		err := rejected
 		if err == nil {
-			err = c.mayKeep(t, p)
+			err = c.checkOffset(t, p)
 		}
 		if err == nil {
 			topic.ID, topic.Name = t.ID, t.Name
@@ -67,18 +66,18 @@ func (c *call) takeOffsets(asked *message.OffsetCommitTopic, r *group.CommitRequ
 	return out
 }
 
-func (c *call) mayKeep(t *metadata.Topic, p *message.OffsetCommitPartition) error {
+func (c *call) checkOffset(t *metadata.Topic, p *message.OffsetCommitPartition) error {
 	if err := partition.CheckIndex(t, p.PartitionIndex); err != nil {
 		return err
 	}
 	if limit := c.h.Groups.Options().MaxMetadata; p.CommittedMetadata != nil && len(*p.CommittedMetadata) > limit {
-		return kafka.Errorf(kafka.OffsetMetadataTooLarge, "metadata of %d bytes is above offset.metadata.max.bytes=%d", len(*p.CommittedMetadata), limit)
+		return kafka.Errorf(kafka.OffsetMetadataTooLarge, "offset metadata of %d bytes exceeds offset.metadata.max.bytes=%d", len(*p.CommittedMetadata), limit)
 	}
 	return nil
 }
 
-// committed is an offset as the group keeps it. A client of old may say itself
-// how long it is kept.
+// committed converts an offset for the coordinator. Up to v4, the client can set the
+// retention time.
 func (c *call) committed(p *message.OffsetCommitPartition, retention int64) group.Committed {
 	o := group.Committed{Offset: p.CommittedOffset, LeaderEpoch: p.CommittedLeaderEpoch, At: c.now.UnixMilli(), Expires: -1}
 	if p.CommittedMetadata != nil {
@@ -90,11 +89,11 @@ func (c *call) committed(p *message.OffsetCommitPartition, retention int64) grou
 	return o
 }
 
-// maxRetention bounds what a client may ask for, in ms: some 300 million years.
+// maxRetention caps the client's retention time in ms to prevent overflow.
 const maxRetention = 1 << 53
 
-// refuseOffsets tells an error for every partition that has none yet.
-func (c *call) refuseOffsets(resp *message.OffsetCommitResponse, code kafka.Code) {
+// failCommit sets code on every partition that has no error yet.
+func (c *call) failCommit(resp *message.OffsetCommitResponse, code kafka.Code) {
 	for i := range resp.Topics {
 		for j := range resp.Topics[i].Partitions {
 			if p := &resp.Topics[i].Partitions[j]; p.ErrorCode == kafka.NoError {

@@ -10,25 +10,25 @@ import (
 	"kaasd/internal/partition"
 )
 
-// OffsetDelete (key 47, KIP-496): v0, never flexible. Offsets go, but for
-// topics that a member of the group reads.
+// OffsetDelete (key 47, KIP-496): v0, never flexible. The offsets of a topic cannot be
+// deleted while the group subscribes to it.
 func (h *Handlers) offsetDelete(c *call, req *message.OffsetDeleteRequest) (*message.OffsetDeleteResponse, error) {
 	req.Topics = slices.DeleteFunc(req.Topics, func(t message.OffsetDeleteTopic) bool { return len(t.Partitions) == 0 })
-	if err := c.allow(kafka.OpDelete, kafka.GroupResource(req.GroupID)); err != nil {
+	if err := c.authorize(kafka.OpDelete, kafka.GroupResource(req.GroupID)); err != nil {
 		return &message.OffsetDeleteResponse{ErrorCode: c.code(err)}, nil
 	}
-	asked, err := droppedTopics.distinct(req.Topics)
+	requested, err := offsetDeleteTopics.distinct(req.Topics)
 	if err != nil {
 		return nil, err
 	}
-	resp := &message.OffsetDeleteResponse{Topics: make([]message.OffsetDeleteResponseTopic, len(asked))}
+	resp := &message.OffsetDeleteResponse{Topics: make([]message.OffsetDeleteResponseTopic, len(requested))}
 	var topics []group.Topic
-	var places []int // of topics in the answer
-	for i := range asked {
+	var indexes []int // index in the response of each element of topics
+	for i := range requested {
 		var t group.Topic
-		resp.Topics[i], t = c.dropOffsets(&asked[i])
+		resp.Topics[i], t = c.offsetsToDelete(&requested[i])
 		if len(t.Partitions) > 0 {
-			topics, places = append(topics, t), append(places, i)
+			topics, indexes = append(topics, t), append(indexes, i)
 		}
 	}
 	start := time.Now()
@@ -38,26 +38,25 @@ func (h *Handlers) offsetDelete(c *call, req *message.OffsetDeleteRequest) (*mes
 		return &message.OffsetDeleteResponse{ErrorCode: c.code(err)}, nil
 	}
 	for i, err := range results {
-		refuseDrop(&resp.Topics[places[i]], c.code(err))
+		failOffsetDelete(&resp.Topics[indexes[i]], c.code(err))
 	}
 	return resp, nil
 }
 
-// droppedTopics is how partitions whose offsets go are named.
-var droppedTopics = topicsOf[message.OffsetDeleteTopic, message.OffsetDeletePartition, string]{
+var offsetDeleteTopics = topicList[message.OffsetDeleteTopic, message.OffsetDeletePartition, string]{
 	name:       func(t *message.OffsetDeleteTopic) string { return t.Name },
 	partitions: func(t *message.OffsetDeleteTopic) *[]message.OffsetDeletePartition { return &t.Partitions },
-	number:     func(p message.OffsetDeletePartition) int32 { return p.PartitionIndex },
+	index:      func(p message.OffsetDeletePartition) int32 { return p.PartitionIndex },
 }
 
-// dropOffsets gives what may be dropped of a topic. The partitions that may not
-// have their error in the answer then.
-func (c *call) dropOffsets(asked *message.OffsetDeleteTopic) (message.OffsetDeleteResponseTopic, group.Topic) {
-	out := message.OffsetDeleteResponseTopic{Name: asked.Name, Partitions: make([]message.OffsetDeleteResponsePartition, len(asked.Partitions))}
-	t, refused := c.topic(asked.Name, kafka.TopicID{}, false, kafka.OpRead)
-	topic := group.Topic{Name: asked.Name}
-	for i, p := range asked.Partitions {
-		err := refused
+// offsetsToDelete returns a topic's response entry, with the errors of invalid
+// partitions, and its valid partitions.
+func (c *call) offsetsToDelete(requested *message.OffsetDeleteTopic) (message.OffsetDeleteResponseTopic, group.Topic) {
+	out := message.OffsetDeleteResponseTopic{Name: requested.Name, Partitions: make([]message.OffsetDeleteResponsePartition, len(requested.Partitions))}
+	t, rejected := c.topic(requested.Name, kafka.TopicID{}, false, kafka.OpRead)
+	topic := group.Topic{Name: requested.Name}
+	for i, p := range requested.Partitions {
+		err := rejected
 		if err == nil {
 			err = partition.CheckIndex(t, p.PartitionIndex)
 		}
@@ -70,8 +69,8 @@ func (c *call) dropOffsets(asked *message.OffsetDeleteTopic) (message.OffsetDele
 	return out, topic
 }
 
-// refuseDrop tells an error for every partition of a topic that has none yet.
-func refuseDrop(out *message.OffsetDeleteResponseTopic, code kafka.Code) {
+// failOffsetDelete sets code on every partition that has no error yet.
+func failOffsetDelete(out *message.OffsetDeleteResponseTopic, code kafka.Code) {
 	for i := range out.Partitions {
 		if p := &out.Partitions[i]; p.ErrorCode == kafka.NoError {
 			p.ErrorCode = code

@@ -8,15 +8,14 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// OffsetFetch (key 9, KIP-447, KIP-709): v1-10, flexible from v6, several groups
-// from v8, topics by id from v10. A partition without an offset, and one that
-// does not exist, is -1 without an error; an id that does not exist is one. No
-// offset is ever unstable, for want of transactions.
+// OffsetFetch (key 9, KIP-447, KIP-709): v1-10, flexible from v6, batched from v8, topic
+// IDs from v10. An unknown partition, or one without a committed offset, returns -1
+// without an error. An unknown topic ID is an error.
 //
-// Differs from Kafka: the member that asks, from v9 on, is not looked at; it is
-// of use to another protocol than the classic one.
+// Differs from Kafka: the member ID and epoch of v9 are ignored, because classic groups
+// do not use them. Without transactions, no offset is ever unstable.
 func (h *Handlers) offsetFetch(c *call, req *message.OffsetFetchRequest) (*message.OffsetFetchResponse, error) {
-	if err := keepDistinctOffsets(req); err != nil {
+	if err := deduplicateOffsetFetch(req); err != nil {
 		return nil, err
 	}
 	if c.header.Version >= 8 {
@@ -30,34 +29,32 @@ func (h *Handlers) offsetFetch(c *call, req *message.OffsetFetchRequest) (*messa
 	}
 	topics, err := c.offsets(req.GroupID, req.Topics)
 	resp := &message.OffsetFetchResponse{Topics: topics, ErrorCode: c.code(err)}
-	if err != nil && c.header.Version < 2 { // there is no other place for it
-		resp.Topics = refusedOffsets(req.Topics, resp.ErrorCode)
+	if err != nil && c.header.Version < 2 { // v1 has no top-level error code
+		resp.Topics = failedOffsets(req.Topics, resp.ErrorCode)
 	}
 	return resp, nil
 }
 
-// offsetTopics is how partitions with offsets are asked for.
-var offsetTopics = topicsOf[message.OffsetFetchTopic, int32, topicWords]{
-	name:       func(t *message.OffsetFetchTopic) topicWords { return topicWords{name: t.Name, id: t.TopicID} },
+var offsetTopics = topicList[message.OffsetFetchTopic, int32, topicRef]{
+	name:       func(t *message.OffsetFetchTopic) topicRef { return topicRef{name: t.Name, id: t.TopicID} },
 	partitions: func(t *message.OffsetFetchTopic) *[]int32 { return &t.PartitionIndexes },
-	number:     itself,
+	index:      plainIndex,
 }
 
-// groupWords is how a request names a group: with all of its offsets or some.
-type groupWords struct {
+// groupRef identifies a requested group and whether all of its offsets are requested.
+type groupRef struct {
 	name string
 	all  bool
 }
 
-// keepDistinctOffsets keeps of a request each group once, and each of its
-// partitions.
-func keepDistinctOffsets(req *message.OffsetFetchRequest) (err error) {
+// deduplicateOffsetFetch removes duplicate groups and partitions from req.
+func deduplicateOffsetFetch(req *message.OffsetFetchRequest) (err error) {
 	if req.Topics, err = offsetTopics.distinct(req.Topics); err != nil {
 		return err
 	}
-	req.Groups = gathered(req.Groups)
+	req.Groups = mergeGroups(req.Groups)
 	named := len(req.Groups)
-	err = tooMany(named)
+	err = checkItemCount(named)
 	for i := 0; i < len(req.Groups) && err == nil; i++ {
 		g := &req.Groups[i]
 		if g.Topics, err = offsetTopics.distinct(g.Topics); err != nil {
@@ -66,32 +63,32 @@ func keepDistinctOffsets(req *message.OffsetFetchRequest) (err error) {
 		for _, t := range g.Topics {
 			named += 1 + len(t.PartitionIndexes)
 		}
-		err = tooMany(named)
+		err = checkItemCount(named)
 	}
 	return err
 }
 
-// gathered is each group once, with all of the topics that are asked of it.
-func gathered(groups []message.OffsetFetchGroup) []message.OffsetFetchGroup {
-	at := map[groupWords]int{}
+// mergeGroups combines the topic lists of duplicate groups.
+func mergeGroups(groups []message.OffsetFetchGroup) []message.OffsetFetchGroup {
+	at := map[groupRef]int{}
 	kept := groups[:0]
 	for _, g := range groups {
-		words := groupWords{g.GroupID, g.Topics == nil}
-		i, again := at[words]
-		if again {
+		ref := groupRef{g.GroupID, g.Topics == nil}
+		i, duplicate := at[ref]
+		if duplicate {
 			kept[i].Topics = append(kept[i].Topics, g.Topics...)
 			continue
 		}
-		at[words] = len(kept)
+		at[ref] = len(kept)
 		kept = append(kept, g)
 	}
 	return kept
 }
 
-// offsets are those of a group: of the topics asked for, or with nil of all
-// that the caller may see.
+// offsets returns a group's committed offsets. If topics is nil, it covers all topics
+// that the client may describe.
 func (c *call) offsets(name string, topics []message.OffsetFetchTopic) ([]message.OffsetFetchResponseTopic, error) {
-	if err := c.allow(kafka.OpDescribe, kafka.GroupResource(name)); err != nil {
+	if err := c.authorize(kafka.OpDescribe, kafka.GroupResource(name)); err != nil {
 		return nil, err
 	}
 	if topics == nil {
@@ -99,9 +96,9 @@ func (c *call) offsets(name string, topics []message.OffsetFetchTopic) ([]messag
 	}
 	out := make([]message.OffsetFetchResponseTopic, len(topics))
 	wanted := make([]group.Topic, len(topics))
-	refused := make([]error, len(topics))
+	rejected := make([]error, len(topics))
 	for i, t := range topics {
-		wanted[i].ID, refused[i] = c.offsetsOf(&t)
+		wanted[i].ID, rejected[i] = c.offsetTopicID(&t)
 		for _, p := range t.PartitionIndexes {
 			wanted[i].Partitions = append(wanted[i].Partitions, group.Partition{Partition: p})
 		}
@@ -113,19 +110,19 @@ func (c *call) offsets(name string, topics []message.OffsetFetchTopic) ([]messag
 		return nil, err
 	}
 	for i, t := range topics {
-		if err := refused[i]; err != nil {
-			out[i] = refusedOffsets(topics[i:i+1], c.code(err))[0]
+		if err := rejected[i]; err != nil {
+			out[i] = failedOffsets(topics[i:i+1], c.code(err))[0]
 			continue
 		}
-		out[i] = showOffsets(t.Name, t.TopicID, wanted[i].Partitions)
+		out[i] = describeOffsets(t.Name, t.TopicID, wanted[i].Partitions)
 	}
 	return out, nil
 }
 
-// offsetsOf is the id under which the offsets of a topic are kept, zero for one
-// that is not there, or why the caller may not see them.
-func (c *call) offsetsOf(asked *message.OffsetFetchTopic) (kafka.TopicID, error) {
-	t, err := c.topic(asked.Name, asked.TopicID, c.byTopicID(), kafka.OpDescribe)
+// offsetTopicID authorizes a topic and returns its ID, which is zero for an unknown
+// name.
+func (c *call) offsetTopicID(requested *message.OffsetFetchTopic) (kafka.TopicID, error) {
+	t, err := c.topic(requested.Name, requested.TopicID, c.byTopicID(), kafka.OpDescribe)
 	switch {
 	case kafka.CodeOf(err) == kafka.UnknownTopicOrPartition:
 		return kafka.TopicID{}, nil
@@ -135,7 +132,7 @@ func (c *call) offsetsOf(asked *message.OffsetFetchTopic) (kafka.TopicID, error)
 	return t.ID, nil
 }
 
-// byTopicID says whether requests about committed offsets name topics by id.
+// byTopicID reports whether an OffsetCommit or OffsetFetch request uses topic IDs.
 func (c *call) byTopicID() bool { return c.header.Version >= 10 }
 
 func (c *call) allOffsets(name string) ([]message.OffsetFetchResponseTopic, error) {
@@ -148,14 +145,14 @@ func (c *call) allOffsets(name string) ([]message.OffsetFetchResponseTopic, erro
 	out := []message.OffsetFetchResponseTopic{}
 	for _, t := range topics {
 		known, ok := c.image.TopicByID(t.ID)
-		if ok && c.may(kafka.OpDescribe, kafka.TopicResource(known.Name)) {
-			out = append(out, showOffsets(known.Name, t.ID, t.Partitions))
+		if ok && c.isAuthorized(kafka.OpDescribe, kafka.TopicResource(known.Name)) {
+			out = append(out, describeOffsets(known.Name, t.ID, t.Partitions))
 		}
 	}
 	return out, nil
 }
 
-func showOffsets(name string, id kafka.TopicID, partitions []group.Partition) message.OffsetFetchResponseTopic {
+func describeOffsets(name string, id kafka.TopicID, partitions []group.Partition) message.OffsetFetchResponseTopic {
 	out := message.OffsetFetchResponseTopic{Name: name, TopicID: id, Partitions: make([]message.OffsetFetchResponsePartition, len(partitions))}
 	for i := range partitions {
 		p := &partitions[i]
@@ -166,8 +163,8 @@ func showOffsets(name string, id kafka.TopicID, partitions []group.Partition) me
 	return out
 }
 
-// refusedOffsets is the answer for partitions that the caller may not see.
-func refusedOffsets(topics []message.OffsetFetchTopic, code kafka.Code) []message.OffsetFetchResponseTopic {
+// failedOffsets builds results with the same error for all partitions.
+func failedOffsets(topics []message.OffsetFetchTopic, code kafka.Code) []message.OffsetFetchResponseTopic {
 	out := make([]message.OffsetFetchResponseTopic, len(topics))
 	for i, t := range topics {
 		out[i] = message.OffsetFetchResponseTopic{Name: t.Name, TopicID: t.TopicID, Partitions: make([]message.OffsetFetchResponsePartition, len(t.PartitionIndexes))}

@@ -6,12 +6,11 @@ import (
 	"kaasd/internal/metadata"
 )
 
-// OffsetForLeaderEpoch (key 23, KIP-101, KIP-320): v2-4, flexible from v4.
-// Every start of the broker begins an epoch; consumers ask where the one they
-// know ended, and so learn of records that a power cut has taken.
+// OffsetForLeaderEpoch (key 23, KIP-101, KIP-320): v2-4, flexible from v4. Each broker
+// start begins a new leader epoch, so consumers can detect records that were lost in a
+// power failure.
 //
-// Differs from Kafka: a replica id is ignored. Describe on the topic is enough,
-// and so is ClusterAction on the cluster.
+// Differs from Kafka: the replica ID is ignored.
 func (h *Handlers) offsetForLeaderEpoch(c *call, req *message.OffsetForLeaderEpochRequest) (*message.OffsetForLeaderEpochResponse, error) {
 	topics, err := epochTopics.distinct(req.Topics)
 	if err != nil {
@@ -19,12 +18,12 @@ func (h *Handlers) offsetForLeaderEpoch(c *call, req *message.OffsetForLeaderEpo
 	}
 	resp := &message.OffsetForLeaderEpochResponse{Topics: make([]message.OffsetForLeaderEpochResponseTopic, len(topics))}
 	for i := range topics {
-		asked, out := &topics[i], &resp.Topics[i]
-		out.Topic = asked.Topic
-		out.Partitions = make([]message.OffsetForLeaderEpochResponsePartition, len(asked.Partitions))
-		for j := range asked.Partitions {
-			p := &asked.Partitions[j]
-			epoch, end, err := h.epochEnd(c, asked.Topic, p)
+		requested, out := &topics[i], &resp.Topics[i]
+		out.Topic = requested.Topic
+		out.Partitions = make([]message.OffsetForLeaderEpochResponsePartition, len(requested.Partitions))
+		for j := range requested.Partitions {
+			p := &requested.Partitions[j]
+			epoch, end, err := h.epochEnd(c, requested.Topic, p)
 			out.Partitions[j] = message.OffsetForLeaderEpochResponsePartition{
 				Partition: p.Partition, ErrorCode: c.code(err), LeaderEpoch: epoch, EndOffset: end,
 			}
@@ -33,13 +32,12 @@ func (h *Handlers) offsetForLeaderEpoch(c *call, req *message.OffsetForLeaderEpo
 	return resp, nil
 }
 
-// epochTopics is how partitions with epochs are asked for.
-var epochTopics = topicsOf[message.OffsetForLeaderEpochTopic, message.OffsetForLeaderEpochPartition, string]{
+var epochTopics = topicList[message.OffsetForLeaderEpochTopic, message.OffsetForLeaderEpochPartition, string]{
 	name: func(t *message.OffsetForLeaderEpochTopic) string { return t.Topic },
 	partitions: func(t *message.OffsetForLeaderEpochTopic) *[]message.OffsetForLeaderEpochPartition {
 		return &t.Partitions
 	},
-	number: func(p message.OffsetForLeaderEpochPartition) int32 { return p.Partition },
+	index: func(p message.OffsetForLeaderEpochPartition) int32 { return p.Partition },
 }
 
 func (h *Handlers) epochEnd(c *call, topic string, p *message.OffsetForLeaderEpochPartition) (epoch int32, end int64, err error) {
@@ -54,10 +52,11 @@ func (h *Handlers) epochEnd(c *call, topic string, p *message.OffsetForLeaderEpo
 	return log.EpochEnd(p.CurrentLeaderEpoch, p.LeaderEpoch)
 }
 
-// epochTopic is a topic of which the caller may know the epochs.
+// epochTopic looks up a topic. It requires Describe on the topic or ClusterAction on the
+// cluster.
 func (c *call) epochTopic(name string) (*metadata.Topic, error) {
 	t, err := c.topic(name, kafka.TopicID{}, false, kafka.OpDescribe)
-	if kafka.CodeOf(err) == kafka.TopicAuthorizationFailed && c.may(kafka.OpClusterAction, kafka.Cluster) {
+	if kafka.CodeOf(err) == kafka.TopicAuthorizationFailed && c.isAuthorized(kafka.OpClusterAction, kafka.Cluster) {
 		known, ok := c.image.Topic(name)
 		if !ok {
 			return nil, errUnknownTopic

@@ -282,7 +282,7 @@ func TestQuotasNeedPermission(t *testing.T) {
 	if got := alter(c, false); got != nil {
 		t.Errorf("got %v", got)
 	}
-	if n := r.lines.FilterMessage("quota change refused").Len(); n != 2 { // one of the two that are the same
+	if n := r.lines.FilterMessage("quota change rejected").Len(); n != 2 { // one of the two that are the same
 		t.Errorf("%d lines in the audit log, want 2", n)
 	}
 	half := newRig(t, withAuthorizer("DESCRIBE_CONFIGS CLUSTER:kafka-cluster")).connect(plainListener)

@@ -104,7 +104,7 @@ func newRig(t testing.TB, choose ...func(*setup)) *rig {
 	if s.superUsers != "" {
 		s.authorizer = followACLs(t, s.superUsers, meta)
 	}
-	r.Handlers = New(s.Options, Collaborators{
+	r.Handlers = New(s.Options, Dependencies{
 		Cluster: cluster.NewSingleNode("cluster-of-the-test-xx", 1, r.store.Epoch()), DiskSpace: r.store.Disk,
 		Partitions: partition.Open(r.store, meta, log, r.registry), ProducerIDs: txn.NewProducerIDs(meta),
 		Metadata: meta, Groups: r.groups, Authorizer: s.authorizer, Secrets: secretsOf{r, meta},

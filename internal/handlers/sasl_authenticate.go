@@ -2,19 +2,21 @@ package handlers
 
 import "kaasd/internal/codec/message"
 
-// SaslAuthenticate (key 36, KIP-152, KIP-368): v0-2, flexible from v2. A failed
-// log-in is answered late, and the connection is closed after the answer. The
-// lifetime is that of connections.max.reauth.ms.
+// SaslAuthenticate (key 36, KIP-152, KIP-368): v0-2, flexible from v2. After a failure,
+// the response is delayed and the connection is closed. The session lifetime is
+// connections.max.reauth.ms.
+//
+// Differs from Kafka: failed logins are rate-limited per user and address.
 func (h *Handlers) saslAuthenticate(c *call, req *message.SaslAuthenticateRequest) (*message.SaslAuthenticateResponse, error) {
 	resp := &message.SaslAuthenticateResponse{AuthBytes: []byte{}}
 	if c.Established() && c.sasl.state != saslTokens {
-		resp.ErrorCode, resp.ErrorMessage = c.code(errLoggedIn), text(errLoggedIn)
+		resp.ErrorCode, resp.ErrorMessage = c.code(errLoggedIn), errorMessage(errLoggedIn)
 		return resp, nil
 	}
-	reply, err := c.step(req.AuthBytes)
+	reply, err := c.stepSASL(req.AuthBytes)
 	if err != nil {
-		resp.ErrorCode, resp.ErrorMessage = c.code(err), text(err)
-		c.answer.Delay, c.answer.Close = h.FailedLoginDelay, true
+		resp.ErrorCode, resp.ErrorMessage = c.code(err), errorMessage(err)
+		c.reply.Delay, c.reply.Close = h.FailedLoginDelay, true
 		return resp, nil
 	}
 	resp.AuthBytes, resp.ErrorMessage = reply, new(string)

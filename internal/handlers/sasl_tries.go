@@ -9,57 +9,57 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// mayTry refuses a log-in, before the password is looked at, where too many have
-// failed.
-func (s *session) mayTry(user string) *kafka.Error {
-	wait := s.h.tries.Wait(s.host, user, time.Now())
+// checkLoginLimit rejects a login after too many failures. It runs before the password
+// is verified.
+func (s *session) checkLoginLimit(user string) *kafka.Error {
+	wait := s.h.loginLimiter.Wait(s.host, user, time.Now())
 	if wait <= 0 {
 		return nil
 	}
-	return errTooMany
+	return errTooManyFailures
 }
 
-// errTooMany says nothing of the user: a name that nobody has is held back too.
-var errTooMany = kafka.Errorf(kafka.SASLAuthenticationFailed, "authentication failed: too many failed log-ins from this address (wait for some seconds: what is tried meanwhile is not looked at)")
+// errTooManyFailures also applies to unknown users, so it does not reveal whether a user
+// exists.
+var errTooManyFailures = kafka.Errorf(kafka.SASLAuthenticationFailed, "authentication failed: too many failed logins from this address (wait a few seconds before retrying)")
 
-// failed counts a failed log-in, tells the operator, and gives the answer.
-func (s *session) failed(err error) (answer error) {
+// loginFailed records and logs a failure, and returns the error for the client.
+func (s *session) loginFailed(err error) (result error) {
 	user, now := s.sasl.exchange.User(), time.Now()
-	if errors.Is(err, errTooMany) {
-		tell, untold := s.h.tries.Refuse(s.host, user, now)
-		s.tellFailure(err, user, tell, untold)
+	if errors.Is(err, errTooManyFailures) {
+		warn, suppressed := s.h.loginLimiter.Refuse(s.host, user, now)
+		s.logLoginFailure(err, user, warn, suppressed)
 		return err
 	}
-	wait, tell, untold := s.h.tries.Fail(s.host, user, now)
-	s.tellFailure(err, user, tell, untold)
+	wait, warn, suppressed := s.h.loginLimiter.Fail(s.host, user, now)
+	s.logLoginFailure(err, user, warn, suppressed)
 	if wait > 0 {
-		return errTooMany // as to a name that was not looked at
+		return errTooManyFailures // indistinguishable from a login that the limiter rejected
 	}
 	return err
 }
 
-// tellFailure tells the operator of a failed log-in, of each address once in ten
-// seconds. Of the names that were tried only those of users are told: what else is
-// typed into that field may be a password.
-func (s *session) tellFailure(err error, user string, tell bool, untold int) {
-	fields := append(s.who(), zap.String("mechanism", s.sasl.mechanism), zap.Error(err))
-	if !tell {
-		s.h.log.Debug("log-in failed", fields...)
+// logLoginFailure logs at Warn if the rate limit allows, and otherwise at Debug. Unknown
+// user names are omitted, because they may be passwords typed into the wrong field.
+func (s *session) logLoginFailure(err error, user string, warn bool, suppressed int) {
+	fields := append(s.logFields(), zap.String("mechanism", s.sasl.mechanism), zap.Error(err))
+	if !warn {
+		s.h.log.Debug("authentication failed", fields...)
 		return
 	}
-	if user != "" && (s.h.hasHeardOf(user) || s.staticUsers().Has(user)) {
+	if user != "" && (s.h.userExists(user) || s.staticUsers().Has(user)) {
 		fields = append(fields, zap.String("user", user))
 	} else {
 		fields = append(fields, zap.Bool("unknown_user", true))
 	}
-	if untold > 0 {
-		fields = append(fields, zap.Int("suppressed", untold))
+	if suppressed > 0 {
+		fields = append(fields, zap.Int("suppressed", suppressed))
 	}
-	s.h.log.Warn("log-in failed", fields...)
+	s.h.log.Warn("authentication failed", fields...)
 }
 
-// hasHeardOf says whether a name is a user's, able to log in or not.
-func (h *Handlers) hasHeardOf(user string) bool {
+// userExists reports whether a user is defined, even without usable credentials.
+func (h *Handlers) userExists(user string) bool {
 	_, inFile := h.Credentials().Users[user]
 	return inFile || h.Metadata.Image().HasScram(user)
 }

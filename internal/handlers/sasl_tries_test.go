@@ -52,13 +52,13 @@ func TestTooManyFailedLogins(t *testing.T) {
 		count := &lookups{Secrets: r.Secrets}
 		r.Secrets = count
 		for range 20 {
-			if got := r.tryPlain("alice", "wrong"); got.ErrorCode != kafka.SASLAuthenticationFailed || *got.ErrorMessage == errTooMany.Message {
+			if got := r.tryPlain("alice", "wrong"); got.ErrorCode != kafka.SASLAuthenticationFailed || *got.ErrorMessage == errTooManyFailures.Message {
 				t.Fatalf("a failure: %s %s", got.ErrorCode, *got.ErrorMessage)
 			}
 		}
 		before := count.n
 		for _, password := range []string{"wrong", "right"} {
-			if got := r.tryPlain("alice", password); got.ErrorCode != kafka.SASLAuthenticationFailed || *got.ErrorMessage != errTooMany.Message {
+			if got := r.tryPlain("alice", password); got.ErrorCode != kafka.SASLAuthenticationFailed || *got.ErrorMessage != errTooManyFailures.Message {
 				t.Errorf("%s after twenty failures: %s %s", password, got.ErrorCode, deref(got.ErrorMessage))
 			}
 		}
@@ -91,7 +91,7 @@ func TestTooManyFailuresDuringALogin(t *testing.T) {
 			r.tryPlain("alice", "wrong")
 		}
 		resp := authenticate(c, 2, "c=biws,"+nonce+",p="+strings.Repeat("A", 43)+"=")
-		if *resp.ErrorMessage != errTooMany.Message {
+		if *resp.ErrorMessage != errTooManyFailures.Message {
 			t.Errorf("got %s", *resp.ErrorMessage)
 		}
 	})
@@ -110,7 +110,7 @@ func TestOneWhoFailsDoesNotLockOutAnAddress(t *testing.T) {
 		}
 		time.Sleep(time.Hour)
 		for i := range auth.AddressTries {
-			if got := r.tryPlain(fmt.Sprintf("u%d", i), "guess"); *got.ErrorMessage == errTooMany.Message {
+			if got := r.tryPlain(fmt.Sprintf("u%d", i), "guess"); *got.ErrorMessage == errTooManyFailures.Message {
 				t.Fatalf("failure %d is held back", i)
 			}
 		}
@@ -118,7 +118,7 @@ func TestOneWhoFailsDoesNotLockOutAnAddress(t *testing.T) {
 			t.Errorf("alice: %s", *got.ErrorMessage)
 		}
 		for _, name := range []string{"bob", "nobody", "alice"} {
-			if got := r.tryPlain(name, "wrong"); deref(got.ErrorMessage) != errTooMany.Message {
+			if got := r.tryPlain(name, "wrong"); deref(got.ErrorMessage) != errTooManyFailures.Message {
 				t.Errorf("%s: %s", name, deref(got.ErrorMessage))
 			}
 			c := r.connect(saslListener)
@@ -142,7 +142,7 @@ func TestFailedLoginsAreTold(t *testing.T) {
 		warned := func() []map[string]any {
 			var all []map[string]any
 			for _, line := range r.lines.TakeAll() {
-				if line.Message == "log-in failed" && line.Level == zap.WarnLevel {
+				if line.Message == "authentication failed" && line.Level == zap.WarnLevel {
 					all = append(all, line.ContextMap())
 				}
 			}

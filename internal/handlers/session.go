@@ -14,35 +14,34 @@ import (
 	"kaasd/internal/server"
 )
 
-// session is one connection: who is on the other end, and the call that is
-// being served. Its methods are called one at a time; only LoggedIn may look at
-// the login from elsewhere, and Sent may come beside a later request.
+// session is the state of one connection. The server calls its methods sequentially,
+// except for Sent, which may overlap a later request. Other goroutines may read only
+// login and identity.
 type session struct {
-	h       *Handlers
-	conn    server.Conn
-	host    string                // of the peer, as ACLs name it
-	addr    netip.Addr            // host, parsed
-	login   atomic.Pointer[login] // nil: not logged in
-	sasl    saslExchange
-	renewed time.Time // when the last new log-in began
-	badge   *badge    // what the client's certificate says; nil: there is none, or it does not count
-	met     bool      // a frame has come
-	call    call      // the one in service
+	h               *Handlers
+	conn            server.Conn
+	host            string                // the client's IP address
+	addr            netip.Addr            // host, parsed
+	login           atomic.Pointer[login] // nil until authenticated
+	sasl            saslExchange
+	lastReauth      time.Time     // start of the last re-authentication
+	identity        *certIdentity // nil unless a certificate determines the principal
+	identityChecked bool          // recheckIdentity has run
+	call            call          // the current request
 
-	client   *quota.Client // of clientID
-	clientID string
-	joined   joined
-	members  []membership // that have spoken here
-	unpaid   atomic.Int64 // ns of work that the next request is charged
+	client    *quota.Client // cached for clientID
+	clientID  string
+	admission admission
+	members   []membership // least recently active first
+	deferred  atomic.Int64 // nanoseconds to charge with the next request
 }
 
-// login is what made the session somebody's: a SASL log-in that succeeded, or a
-// certificate.
+// login is the result of authentication by SASL or client certificate.
 type login struct {
 	principal kafka.Principal
 	sasl      bool
 	static    bool      // the credential is from the broker configuration and cannot be revoked
-	at        time.Time // of a SASL log-in
+	at        time.Time // when SASL completed
 }
 
 var _ server.Session = (*session)(nil)
@@ -53,22 +52,22 @@ func newSession(h *Handlers, c server.Conn) (*session, error) {
 		host = c.Remote.String()
 	}
 	s := &session{h: h, conn: c, host: auth.Host(host), addr: auth.ClientAddr(host)}
-	s.conn.TLS = nil // some KiB, which nobody asks for later
-	if s.badge, err = h.badgeOf(c); err != nil {
+	s.conn.TLS = nil // frees several KiB per connection
+	if s.identity, err = h.identify(c); err != nil {
 		return nil, err
 	}
-	if s.badge != nil {
-		s.login.Store(&login{principal: s.badge.bearer(h.Credentials())})
+	if s.identity != nil {
+		s.login.Store(&login{principal: s.identity.principal(h.Credentials())})
 	}
 	return s, nil
 }
 
-// Established says whether the session is past authentication.
+// Established reports whether the client has authenticated or does not need to.
 func (s *session) Established() bool {
 	return !s.conn.Listener.Protocol.SASL() || s.login.Load() != nil
 }
 
-// Name is that of the principal; empty: anybody's.
+// Name returns the principal's name, or "" for an anonymous client.
 func (s *session) Name() string {
 	if l := s.login.Load(); l != nil && l.principal != kafka.Anonymous {
 		return l.principal.Name
@@ -83,12 +82,11 @@ func (s *session) principal() kafka.Principal {
 	return kafka.Anonymous
 }
 
-// caller is who the authorizer is asked about.
+// caller identifies the client to the authorizer.
 func (s *session) caller() auth.Caller { return auth.Caller{Principal: s.principal(), Addr: s.addr} }
 
-// LoggedIn is the user that a session has logged in as through SASL, so that
-// the sessions of users who may no longer be here can be closed.
-// It reports false for a static user, whose session is never revoked.
+// LoggedIn returns the SASL user of a session, so that the sessions of revoked users can
+// be closed. It reports false for a static user, who is never revoked.
 func LoggedIn(s server.Session) (user string, ok bool) {
 	own, ok := s.(*session)
 	if !ok {
@@ -101,8 +99,8 @@ func LoggedIn(s server.Session) (user string, ok bool) {
 	return l.principal.Name, true
 }
 
-// quotaClient is what requests with a client id are charged to. Connections
-// use one client id, so the last one is remembered.
+// quotaClient returns the quota client for a client ID. It caches the last one, because
+// a connection rarely changes its ID.
 func (s *session) quotaClient(clientID string) *quota.Client {
 	if s.client == nil || s.clientID != clientID {
 		s.clientID = clientID
@@ -111,8 +109,8 @@ func (s *session) quotaClient(clientID string) *quota.Client {
 	return s.client
 }
 
-// who tells a log line whose request it is about.
-func (s *session) who() []zap.Field {
+// logFields returns the fields that identify the client in a log line.
+func (s *session) logFields() []zap.Field {
 	return []zap.Field{
 		zap.Stringer("principal", s.principal()),
 		zap.Stringer("peer", s.conn.Remote),

@@ -8,10 +8,10 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// SyncGroup (key 14, KIP-345, KIP-559): v0-5, flexible from v4. The answer comes
-// with the leader's assignment; meanwhile the connection is parked.
+// SyncGroup (key 14, KIP-345, KIP-559): v0-5, flexible from v4. The connection is parked
+// until the leader sends the assignment.
 func (h *Handlers) syncGroup(c *call, req *message.SyncGroupRequest) (*message.SyncGroupResponse, error) {
-	if err := c.maySync(req); err != nil {
+	if err := c.checkSync(req); err != nil {
 		return c.syncResponse(classic.SyncResult{Err: err}), nil
 	}
 	s := &classic.SyncRequest{MemberID: req.MemberID, InstanceID: orEmpty(req.GroupInstanceID), Generation: req.GenerationID,
@@ -19,23 +19,23 @@ func (h *Handlers) syncGroup(c *call, req *message.SyncGroupRequest) (*message.S
 	for _, a := range req.Assignments {
 		s.Assignments[a.MemberID] = bytes.Clone(a.Assignment)
 	}
-	req.Assignments = nil // they lie in the frame
+	req.Assignments = nil // points into the frame
 	c.request.DropFrame()
-	answer, err := answered(c, h.Groups.Sync(c.now, req.GroupID, s), classic.SyncResult{Err: errStopping})
+	result, err := awaitGroup(c, h.Groups.Sync(c.now, req.GroupID, s), classic.SyncResult{Err: errStopping})
 	if err != nil {
 		return nil, err
 	}
-	if answer.Err == nil {
-		c.speaksFor(req.GroupID, req.MemberID)
+	if result.Err == nil {
+		c.trackMember(req.GroupID, req.MemberID)
 	}
-	return c.syncResponse(answer), nil
+	return c.syncResponse(result), nil
 }
 
-func (c *call) maySync(req *message.SyncGroupRequest) error {
+func (c *call) checkSync(req *message.SyncGroupRequest) error {
 	if c.header.Version >= 5 && (req.ProtocolType == nil || req.ProtocolName == nil) {
-		return kafka.Errorf(kafka.InconsistentGroupProtocol, "the member does not say which protocol it takes for the group's")
+		return kafka.Errorf(kafka.InconsistentGroupProtocol, "SyncGroup v5 requires a protocol type and name")
 	}
-	return c.mayRead(req.GroupID)
+	return c.authorizeGroupRead(req.GroupID)
 }
 
 func (c *call) syncResponse(a classic.SyncResult) *message.SyncGroupResponse {

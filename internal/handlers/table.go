@@ -10,11 +10,10 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// table is what kaasd speaks: key, lowest and highest version served, in key
-// order.
+// table lists the supported APIs with their key and version range, sorted by key.
 func (h *Handlers) table() []route {
 	return []route{
-		on(0, 3, 13, h.produce).listedFrom(0),
+		on(0, 3, 13, h.produce).advertisedFrom(0),
 		on(1, 4, 18, h.fetch),
 		on(2, 1, 11, h.listOffsets),
 		on(3, 0, 13, h.metadata),
@@ -62,19 +61,19 @@ func (h *Handlers) table() []route {
 	}
 }
 
-// route leads the requests of one API to its method.
+// route connects an API to its handler.
 type route struct {
 	message.API
-	low, high int16 // served
-	listed    int16 // lowest version ApiVersions tells, where it differs from low
-	handle    func(c *call, body []byte) (codec.Message, error)
+	low, high  int16 // supported versions
+	advertised int16 // lowest version that ApiVersions reports
+	handle     func(c *call, body []byte) (codec.Message, error)
 
-	answered prometheus.Counter
+	requests prometheus.Counter
 	duration prometheus.Observer
 }
 
-// on makes the route of an API. The request is pooled when its type can be
-// reset; the response must therefore hold nothing of it once it is encoded.
+// on creates a route. Requests that implement codec.Resetter are reused once the handler
+// returns, so the response must not share their slices.
 func on[Req, Resp any, P interface {
 	*Req
 	codec.Message
@@ -84,7 +83,7 @@ func on[Req, Resp any, P interface {
 }](key kafka.APIKey, low, high int16, method func(*call, P) (Q, error)) route {
 	api, known := message.Lookup(key)
 	if !known || low < api.Min || high > api.Max {
-		panic("handlers: " + key.String() + " is served in versions that cannot be decoded")
+		panic("handlers: " + key.String() + " is routed for versions that the codec does not support")
 	}
 	pool := sync.Pool{New: func() any { return P(new(Req)) }}
 	handle := func(c *call, body []byte) (codec.Message, error) {
@@ -95,7 +94,7 @@ func on[Req, Resp any, P interface {
 				pool.Put(req)
 			}
 		}()
-		if err := codec.Decode(body, c.header.Version, api.IsFlexible(c.header.Version), req, c.budget()); err != nil {
+		if err := codec.Decode(body, c.header.Version, api.IsFlexible(c.header.Version), req, c.decodeBudget()); err != nil {
 			return nil, err
 		}
 		resp, err := method(c, req)
@@ -104,24 +103,24 @@ func on[Req, Resp any, P interface {
 		}
 		return resp, nil
 	}
-	return route{API: api, low: low, high: high, listed: low, handle: handle}
+	return route{API: api, low: low, high: high, advertised: low, handle: handle}
 }
 
-// listedFrom tells clients a lower version than the lowest that is served.
-func (r route) listedFrom(version int16) route {
-	r.listed = version
+// advertisedFrom makes ApiVersions report a lower minimum version than is supported.
+func (r route) advertisedFrom(version int16) route {
+	r.advertised = version
 	return r
 }
 
 func (r *route) serves(version int16) bool { return r.low <= version && version <= r.high }
 
-// routes finds a route by key.
+// routes indexes the routing table.
 type routes struct {
 	inOrder []*route
 	byKey   [128]*route
 }
 
-func index(table []route) routes {
+func indexRoutes(table []route) routes {
 	var all routes
 	for i := range table {
 		all.inOrder = append(all.inOrder, &table[i])

@@ -222,7 +222,7 @@ func TestThrottledSession(t *testing.T) {
 		for p.ask(kafka.KeyFetch, 13, fetchFrom("", id, 0, 0)).Mute == nil {
 		}
 		got := p.ask(kafka.KeyFetch, 13, full).message.(*message.FetchResponse)
-		if sessions, _ := r.sessions.Size(); got.SessionID != 0 || len(got.Responses) > 0 || got.ThrottleTimeMs == 0 || sessions != 1 {
+		if sessions, _ := r.fetchSessions.Size(); got.SessionID != 0 || len(got.Responses) > 0 || got.ThrottleTimeMs == 0 || sessions != 1 {
 			t.Errorf("a throttled full fetch: %+v, %d sessions", got, sessions)
 		}
 		more := &message.FetchRequest{MaxBytes: 1 << 20, SessionID: session, SessionEpoch: 1}

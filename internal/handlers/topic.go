@@ -7,34 +7,34 @@ import (
 	"kaasd/internal/metadata"
 )
 
-// topic finds what a request names, by id or by name, and asks whether the
-// caller may do op to it. An unknown id says so before anybody is asked,
-// because only a known one has a name to ask for.
+// topic looks up a topic by name or ID and authorizes op on it. An unknown name is
+// reported only to authorized clients. An unknown ID is always reported, because it has
+// no name to authorize.
 func (c *call) topic(name string, id kafka.TopicID, byID bool, op kafka.Operation) (*metadata.Topic, error) {
 	t, ok := c.image.TopicByID(id)
 	switch {
 	case !byID:
 		t, ok = c.image.Topic(name)
 	case !ok:
-		return nil, kafka.Errorf(kafka.UnknownTopicID, "this broker has no topic with the id %s", id)
+		return nil, kafka.Errorf(kafka.UnknownTopicID, "topic ID %s does not exist", id)
 	default:
 		name = t.Name
 	}
-	if err := c.allowTopic(op, name, id, byID); err != nil {
+	if err := c.authorizeTopic(op, name, id, byID); err != nil {
 		return nil, err
 	}
 	if !ok {
-		return nil, kafka.Errorf(kafka.UnknownTopicOrPartition, "this broker has no topic %q", name)
+		return nil, kafka.Errorf(kafka.UnknownTopicOrPartition, "topic %q does not exist", name)
 	}
 	return t, nil
 }
 
-// allowTopic is allow for a topic. Who has named it by its id is not told its
-// name in the refusal.
-func (c *call) allowTopic(op kafka.Operation, name string, id kafka.TopicID, byID bool) error {
-	err := c.allow(op, kafka.TopicResource(name))
+// authorizeTopic is like authorize, but its error does not reveal the name of a topic
+// that was requested by ID.
+func (c *call) authorizeTopic(op kafka.Operation, name string, id kafka.TopicID, byID bool) error {
+	err := c.authorize(op, kafka.TopicResource(name))
 	if err != nil && byID {
-		return kafka.Errorf(kafka.TopicAuthorizationFailed, "%s has no permission for %s on the topic with the id %s", c.principal(), op, id)
+		return kafka.Errorf(kafka.TopicAuthorizationFailed, "%s has no permission for %s on the topic with ID %s", c.principal(), op, id)
 	}
 	return err
 }

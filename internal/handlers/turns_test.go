@@ -19,8 +19,8 @@ func TestLongAnswersTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.topic("orders", 2000)
-		r.answering = semaphore.NewWeighted(1)
-		r.answering.TryAcquire(1)
+		r.responseSlots = semaphore.NewWeighted(1)
+		r.responseSlots.TryAcquire(1)
 		var answered atomic.Int32
 		for key, asked := range map[kafka.APIKey]struct {
 			version int16
@@ -45,10 +45,10 @@ func TestLongAnswersTakeTurns(t *testing.T) {
 		if n := answered.Load(); n != 0 {
 			t.Errorf("%d long answers were made without a turn", n)
 		}
-		r.answering.Release(1)
+		r.responseSlots.Release(1)
 		synctest.Wait()
-		if n := answered.Load(); n != 3 || !isFree(r.answering) {
-			t.Errorf("got %d responses and free slot = %t, want 3 and true", n, isFree(r.answering))
+		if n := answered.Load(); n != 3 || !isFree(r.responseSlots) {
+			t.Errorf("got %d responses and free slot = %t, want 3 and true", n, isFree(r.responseSlots))
 		}
 	})
 }
@@ -70,8 +70,8 @@ func TestWideFetchesTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.topic("orders", 2000)
-		r.fetching = semaphore.NewWeighted(1)
-		r.fetching.TryAcquire(1)
+		r.fetchSlots = semaphore.NewWeighted(1)
+		r.fetchSlots.TryAcquire(1)
 		r.connect(plainListener).ask(kafka.KeyFetch, 12, wideFetch("orders", 10))
 		var answered atomic.Bool
 		p := r.connect(plainListener)
@@ -85,14 +85,14 @@ func TestWideFetchesTakeTurns(t *testing.T) {
 		if answered.Load() {
 			t.Error("a wide fetch was answered without a turn")
 		}
-		r.fetching.Release(1)
+		r.fetchSlots.Release(1)
 		synctest.Wait()
-		if answered.Load() || !isFree(r.fetching) {
+		if answered.Load() || !isFree(r.fetchSlots) {
 			t.Error("the fetch does not wait for records, or holds its slot while waiting")
 		}
 		time.Sleep(11 * time.Second)
-		if !answered.Load() || !isFree(r.fetching) {
-			t.Errorf("responded = %t, free slot = %t, want both", answered.Load(), isFree(r.fetching))
+		if !answered.Load() || !isFree(r.fetchSlots) {
+			t.Errorf("responded = %t, free slot = %t, want both", answered.Load(), isFree(r.fetchSlots))
 		}
 	})
 }

@@ -5,15 +5,15 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// UpdateFeatures (key 57, KIP-584): v0-2, always flexible. There are no features
-// to turn on or off: what this broker can do is always on. Naming one is
-// INVALID_UPDATE_VERSION for the request as a whole, in every version, as Kafka
-// answers for features that it does not have.
+// UpdateFeatures (key 57, KIP-584): v0-2, always flexible.
+//
+// Differs from Kafka: the broker has no feature flags. Any update fails the request with
+// INVALID_UPDATE_VERSION, as an unknown feature does in Kafka.
 func (h *Handlers) updateFeatures(c *call, req *message.UpdateFeaturesRequest) (*message.UpdateFeaturesResponse, error) {
-	err := c.allow(kafka.OpAlter, kafka.Cluster)
+	err := c.authorize(kafka.OpAlter, kafka.Cluster)
 	if err == nil && len(req.FeatureUpdates) > 0 {
-		asked := req.FeatureUpdates[0]
-		err = kafka.Errorf(kafka.InvalidUpdateVersion, "feature %q cannot have level %d: this broker has no features to update", asked.Feature, asked.MaxVersionLevel)
+		requested := req.FeatureUpdates[0]
+		err = kafka.Errorf(kafka.InvalidUpdateVersion, "cannot set feature %q to level %d: this broker has no feature flags", requested.Feature, requested.MaxVersionLevel)
 	}
-	return &message.UpdateFeaturesResponse{ErrorCode: c.code(err), ErrorMessage: text(err)}, nil
+	return &message.UpdateFeaturesResponse{ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}, nil
 }

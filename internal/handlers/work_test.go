@@ -59,7 +59,7 @@ func TestEveryRequestIsCharged(t *testing.T) {
 				onePercent(t, func(t *testing.T, r *rig) {
 					r.works(route.Key, tooMuch)
 					p := r.connect(plainListener)
-					answer, err := p.exchange(p.frame(route.Key, v, asked(route.API)))
+					answer, err := p.exchange(p.frame(route.Key, v, minimalRequest(route.API)))
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -76,8 +76,8 @@ func TestEveryRequestIsCharged(t *testing.T) {
 	}
 }
 
-// asked is a request that is answered.
-func asked(api message.API) codec.Message {
+// minimalRequest is a request that is answered.
+func minimalRequest(api message.API) codec.Message {
 	req := api.NewRequest()
 	if p, ok := req.(*message.ProduceRequest); ok {
 		p.Acks = 1

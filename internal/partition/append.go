@@ -47,7 +47,7 @@ func validate(records []byte, o AppendOptions) (record.Batch, []record.RecordErr
 	case err != nil:
 		return nil, invalid, err
 	case b.Transactional():
-		return nil, nil, kafka.Errorf(kafka.InvalidTxnState, "transactions are not served by this broker")
+		return nil, nil, kafka.Errorf(kafka.InvalidTxnState, "transactions are not supported by this broker")
 	}
 	return b, nil, nil
 }
