@@ -48,7 +48,7 @@ func (c *Client) Join(k Kind, size int, now time.Time) *Mute {
 
 // holdQueues has a queue for each bucket with connections held by Join.
 type holdQueues struct {
-	mu       sync.Mutex // also guards every holdQueue and holdEntry
+	mu       sync.Mutex // also guards every holdQueue
 	byBucket map[*bucket]*holdQueue
 }
 
@@ -67,6 +67,13 @@ type holdEntry struct {
 	element *list.Element
 	size    int
 	ahead   int // the size of the requests before it, when it arrived
+	// perUnit is that of the highest rate since it arrived. As with any mute,
+	// lowering the quota does not extend the wait.
+	perUnit float64
+}
+
+func (e *holdEntry) cost(size int) int64 {
+	return int64(min(float64(size)*e.perUnit, float64(maxDebt)))
 }
 
 // push queues m. The caller holds mu.
@@ -76,7 +83,7 @@ func (h *holdQueues) push(m *Mute, size int) {
 		q = &holdQueue{}
 		h.byBucket[m.bucket] = q
 	}
-	m.held = &holdEntry{element: q.mutes.PushBack(m), size: size, ahead: q.size + q.releasedSize}
+	m.held = &holdEntry{element: q.mutes.PushBack(m), size: size, ahead: q.size + q.releasedSize, perUnit: m.limit.perUnit}
 	q.size += size
 }
 
@@ -88,13 +95,13 @@ func (h *holdQueues) remaining(m *Mute, now int64) int64 {
 	defer h.mu.Unlock()
 	q, wait := h.byBucket[m.bucket], m.until-now
 	if q.mutes.Front() != m.held.element {
-		return max(wait+m.limit.cost(m.held.ahead), secTicks)
+		return max(wait+m.held.cost(m.held.ahead), secTicks)
 	}
 	if q.releasedSize > 0 {
 		// Wait until the previous request is paid for. It may never have arrived,
 		// so wait no longer than it takes to fill the bucket.
 		untilFull := max(m.bucket.zeroAt.Load()-q.releasedAt, 0) + m.limit.burst
-		if gap := min(m.limit.cost(q.releasedSize), untilFull); gap >= msTicks {
+		if gap := min(m.held.cost(q.releasedSize), untilFull); gap >= msTicks {
 			wait = max(wait, q.releasedAt+gap-now)
 		}
 	}

@@ -109,6 +109,7 @@ func TestHeldConnectionsAreReleasedOneByOne(t *testing.T) {
 		{name: "a closed connection leaves no gap", leaves: true, want: []float64{4, 0, 6, 8}},
 		{name: "an unsent request costs one burst", unsent: true, want: []float64{4, 5, 6, 7}},
 		{name: "a raised quota", change: []Op{set(kafka.ProducerByteRate, 2000)}, want: []float64{3, 4, 5, 6}},
+		{name: "a lowered quota", change: []Op{set(kafka.ProducerByteRate, 10)}, want: []float64{4, 6, 8, 10}},
 		{name: "a removed quota", change: []Op{remove(kafka.ProducerByteRate)}, want: []float64{2, 2, 2, 2}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -93,6 +93,9 @@ func (m *Mute) follow(next *rateLimit) {
 	if m.paidAt-m.until < 0 {
 		m.until = m.paidAt
 	}
+	if m.held != nil {
+		m.held.perUnit = min(m.held.perUnit, next.perUnit)
+	}
 	m.limit = next
 }
 
