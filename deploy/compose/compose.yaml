@@ -9,9 +9,9 @@ services:
     read_only: true
     cap_drop: [ALL]
     security_opt: [no-new-privileges:true]
-    # Clients are told to come back to localhost:9092, which is right on this
-    # machine. Those in other containers need the name of this one, which this
-    # machine then has to know too:
+    # The broker advertises localhost:9092, which works for clients on the host.
+    # For clients in other containers, advertise the service name instead. The
+    # host must then be able to resolve that name too.
     # environment: {KAASD_ADVERTISED_LISTENERS: "PLAINTEXT://kaasd:9092"}
     ports:
       - "9092:9092"

@@ -1,5 +1,5 @@
-# The settings of the image. A file is the weakest source: any flag or
-# variable wins over it.
+# Default settings of the container image. Flags and environment variables
+# override them.
 listeners: PLAINTEXT://:9092
 data.dir: /var/lib/kaasd
 http.listen: :9404

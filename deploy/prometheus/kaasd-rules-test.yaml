@@ -26,7 +26,7 @@ tests:
           - exp_labels: {severity: info, instance: a, quota: produce, user: alice}
             exp_annotations:
               summary: alice is throttled by its produce quota
-              description: For a quarter of an hour more than half a second of throttle per second was handed out.
+              description: Throttle time has exceeded 0.5 seconds per second for 15 minutes.
               runbook: docs/alerts.md#kaasdclientthrottled
       - eval_time: 30m
         alertname: KaasdQuotaNearLimit
@@ -34,7 +34,7 @@ tests:
           - exp_labels: {severity: info, job: kaasd, instance: a, quota: produce, user: alice}
             exp_annotations:
               summary: alice uses 100% of its produce quota
-              description: The client will be throttled soon. Its owner may want a higher quota.
+              description: Usage has exceeded 90% of the quota for 15 minutes. Consider raising the quota.
               runbook: docs/alerts.md#kaasdquotanearlimit
   - name: request time and partition changes near their limits
     interval: 1m
@@ -62,9 +62,9 @@ tests:
           - exp_labels: {severity: info, job: kaasd, instance: a, quota: request, client_id: loadgen}
             exp_annotations:
               summary: loadgen uses 96% of its request quota
-              description: The client will be throttled soon. Its owner may want a higher quota.
+              description: Usage has exceeded 90% of the quota for 15 minutes. Consider raising the quota.
               runbook: docs/alerts.md#kaasdquotanearlimit
-  - name: a broker that is down, not ready, or out of order
+  - name: a broker that is down, not ready, or failing
     interval: 1m
     input_series:
       - series: up{job="kaasd",instance="a"}
@@ -97,31 +97,31 @@ tests:
           - exp_labels: {severity: critical, job: kaasd, instance: b}
             exp_annotations:
               summary: kaasd on b is not ready
-              description: It has been recovering or stopping for five minutes. /readyz?verbose says what it waits for.
+              description: The broker has been recovering or stopping for five minutes. /readyz?verbose lists the failing checks.
               runbook: docs/alerts.md#kaasdnotready
       - eval_time: 15m
         alertname: KaasdHandlerErrors
         exp_alerts:
           - exp_labels: {severity: critical, instance: b}
             exp_annotations:
-              summary: kaasd on b answers with UNKNOWN_SERVER_ERROR
-              description: A promise of the broker is broken. Its log names the cause.
+              summary: kaasd on b returns UNKNOWN_SERVER_ERROR
+              description: Requests are failing with an internal error. See the broker log for the cause.
               runbook: docs/alerts.md#kaasdhandlererrors
       - eval_time: 10m
         alertname: KaasdCredentialsReloadFailing
         exp_alerts:
           - exp_labels: {severity: warning, job: kaasd, instance: b}
             exp_annotations:
-              summary: kaasd on b cannot use its credentials file
-              description: The last good file stays in force. /v1/status and the log name the fault.
+              summary: kaasd on b cannot reload its credentials file
+              description: The last valid file remains active. See /v1/status or the log for the error.
               runbook: docs/alerts.md#kaasdcredentialsreloadfailing
       - eval_time: 20m
         alertname: KaasdAuthenticationFailures
         exp_alerts:
           - exp_labels: {severity: warning, instance: b, listener: SASL}
             exp_annotations:
-              summary: log-ins fail on listener SASL of b
-              description: More than one log-in per second has failed for ten minutes.
+              summary: authentication is failing on listener SASL of b
+              description: Authentication has failed more than once per second for ten minutes.
               runbook: docs/alerts.md#kaasdauthenticationfailures
       - eval_time: 35m
         alertname: KaasdQuotaSeriesFolded
@@ -129,9 +129,9 @@ tests:
           - exp_labels: {severity: warning, job: kaasd, instance: b, state: folded}
             exp_annotations:
               summary: kaasd on b has more quota entities than series
-              description: Some entities share the series _other. Raise metrics.max.entities to see each.
+              description: The least active entities are summed under _other. Raise metrics.max.entities to export all of them.
               runbook: docs/alerts.md#kaasdquotaseriesfolded
-  - name: certificates that end, and new ones that do not fit
+  - name: expiring certificates and failed reloads
     interval: 1m
     input_series:
       - series: kaasd_tls_certificate_not_after_timestamp_seconds{job="kaasd",instance="a",file="/tls/soon.crt"}
@@ -154,12 +154,12 @@ tests:
           - exp_labels: {severity: warning, job: kaasd, instance: a, file: /tls/soon.crt}
             exp_annotations:
               summary: a certificate of kaasd on a expires in 13d 22h 50m 0s
-              description: /tls/soon.crt must be replaced before clients refuse it, or are refused where it holds their authorities. It is read again without a restart.
+              description: /tls/soon.crt must be replaced before it expires, or TLS handshakes will fail. kaasd reloads it without a restart.
               runbook: docs/alerts.md#kaasdcertificateexpiring
           - exp_labels: {severity: warning, job: kaasd, instance: a, file: /tls/late.crt}
             exp_annotations:
               summary: a certificate of kaasd on a expires in -1h 10m 0s
-              description: /tls/late.crt must be replaced before clients refuse it, or are refused where it holds their authorities. It is read again without a restart.
+              description: /tls/late.crt must be replaced before it expires, or TLS handshakes will fail. kaasd reloads it without a restart.
               runbook: docs/alerts.md#kaasdcertificateexpiring
       - eval_time: 119m
         alertname: KaasdCertificateExpired
@@ -170,7 +170,7 @@ tests:
           - exp_labels: {severity: critical, job: kaasd, instance: a, file: /tls/late.crt}
             exp_annotations:
               summary: a certificate of kaasd on a has expired
-              description: Clients refuse /tls/late.crt, or are refused where it holds their authorities. It is read again without a restart.
+              description: TLS handshakes that depend on the expired certificate in /tls/late.crt fail. Replace the file. kaasd reloads it without a restart.
               runbook: docs/alerts.md#kaasdcertificateexpired
       - eval_time: 101m
         alertname: KaasdHTTPConfigReloadFailing
@@ -180,8 +180,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kaasd, instance: a}
             exp_annotations:
-              summary: kaasd on a cannot use its http.config.file
-              description: The last good one stays in force, its certificate until it expires. /v1/status and the log name the fault.
+              summary: kaasd on a cannot reload its http.config.file
+              description: The last valid configuration remains active, including its certificate until it expires. See /v1/status or the log for the error.
               runbook: docs/alerts.md#kaasdhttpconfigreloadfailing
       - eval_time: 101m
         alertname: KaasdCertificatesReloadFailing
@@ -191,10 +191,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kaasd, instance: a}
             exp_annotations:
-              summary: kaasd on a cannot use its new certificates
-              description: The last good ones stay in force until they expire. /v1/status and the log name the fault.
+              summary: kaasd on a cannot reload its certificates
+              description: The previous certificates remain active until they expire. See /v1/status or the log for the error.
               runbook: docs/alerts.md#kaasdcertificatesreloadfailing
-  - name: the room of groups
+  - name: the memory budget of consumer groups
     interval: 1m
     input_series:
       - series: kaasd_group_memory_bytes{job="kaasd",instance="a",kind="offsets"}
@@ -214,6 +214,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kaasd, instance: a, kind: offsets}
             exp_annotations:
-              summary: the offsets of all groups on a take 87.5% of their room
-              description: At 100% kaasd refuses new ones; what is there goes on.
+              summary: consumer group offsets on a use 87.5% of their memory budget
+              description: At 100% kaasd rejects new members or offsets. Existing ones are not affected.
               runbook: docs/alerts.md#kaasdgroupsnearlyfull

@@ -25,39 +25,39 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: kaasd on {{ $labels.instance }} is not ready
-          description: It has been recovering or stopping for five minutes. /readyz?verbose says what it waits for.
+          description: The broker has been recovering or stopping for five minutes. /readyz?verbose lists the failing checks.
           runbook: docs/alerts.md#kaasdnotready
       - alert: KaasdHandlerErrors
         expr: sum by (instance) (rate(kaasd_request_errors_total{error="UNKNOWN_SERVER_ERROR"}[5m])) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: kaasd on {{ $labels.instance }} answers with UNKNOWN_SERVER_ERROR
-          description: A promise of the broker is broken. Its log names the cause.
+          summary: kaasd on {{ $labels.instance }} returns UNKNOWN_SERVER_ERROR
+          description: Requests are failing with an internal error. See the broker log for the cause.
           runbook: docs/alerts.md#kaasdhandlererrors
       - alert: KaasdCredentialsReloadFailing
         expr: kaasd_credentials_last_reload_successful == 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: kaasd on {{ $labels.instance }} cannot use its credentials file
-          description: The last good file stays in force. /v1/status and the log name the fault.
+          summary: kaasd on {{ $labels.instance }} cannot reload its credentials file
+          description: The last valid file remains active. See /v1/status or the log for the error.
           runbook: docs/alerts.md#kaasdcredentialsreloadfailing
       - alert: KaasdCertificatesReloadFailing
         expr: kaasd_tls_last_reload_successful == 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: kaasd on {{ $labels.instance }} cannot use its new certificates
-          description: The last good ones stay in force until they expire. /v1/status and the log name the fault.
+          summary: kaasd on {{ $labels.instance }} cannot reload its certificates
+          description: The previous certificates remain active until they expire. See /v1/status or the log for the error.
           runbook: docs/alerts.md#kaasdcertificatesreloadfailing
       - alert: KaasdHTTPConfigReloadFailing
         expr: kaasd_http_config_last_reload_successful == 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: kaasd on {{ $labels.instance }} cannot use its http.config.file
-          description: The last good one stays in force, its certificate until it expires. /v1/status and the log name the fault.
+          summary: kaasd on {{ $labels.instance }} cannot reload its http.config.file
+          description: The last valid configuration remains active, including its certificate until it expires. See /v1/status or the log for the error.
           runbook: docs/alerts.md#kaasdhttpconfigreloadfailing
       - alert: KaasdCertificateExpiring
         expr: kaasd_tls_certificate_not_after_timestamp_seconds - time() < 14 * 86400
@@ -65,30 +65,30 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: a certificate of kaasd on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}
-          description: '{{ $labels.file }} must be replaced before clients refuse it, or are refused where it holds their authorities. It is read again without a restart.'
+          description: '{{ $labels.file }} must be replaced before it expires, or TLS handshakes will fail. kaasd reloads it without a restart.'
           runbook: docs/alerts.md#kaasdcertificateexpiring
       - alert: KaasdCertificateExpired
         expr: kaasd_tls_certificate_not_after_timestamp_seconds - time() < 0
         labels: {severity: critical}
         annotations:
           summary: a certificate of kaasd on {{ $labels.instance }} has expired
-          description: Clients refuse {{ $labels.file }}, or are refused where it holds their authorities. It is read again without a restart.
+          description: TLS handshakes that depend on the expired certificate in {{ $labels.file }} fail. Replace the file. kaasd reloads it without a restart.
           runbook: docs/alerts.md#kaasdcertificateexpired
       - alert: KaasdAuthenticationFailures
         expr: sum by (instance, listener) (rate(kaasd_authentications_total{result="failure"}[5m])) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: log-ins fail on listener {{ $labels.listener }} of {{ $labels.instance }}
-          description: More than one log-in per second has failed for ten minutes.
+          summary: authentication is failing on listener {{ $labels.listener }} of {{ $labels.instance }}
+          description: Authentication has failed more than once per second for ten minutes.
           runbook: docs/alerts.md#kaasdauthenticationfailures
       - alert: KaasdGroupsNearlyFull
         expr: kaasd_group_memory_bytes / kaasd_group_memory_limit_bytes > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: the {{ $labels.kind }} of all groups on {{ $labels.instance }} take {{ $value | humanizePercentage }} of their room
-          description: At 100% kaasd refuses new ones; what is there goes on.
+          summary: consumer group {{ $labels.kind }} on {{ $labels.instance }} use {{ $value | humanizePercentage }} of their memory budget
+          description: At 100% kaasd rejects new members or offsets. Existing ones are not affected.
           runbook: docs/alerts.md#kaasdgroupsnearlyfull
       - alert: KaasdQuotaSeriesFolded
         expr: kaasd_quota_entity_series{state="folded"} > 0
@@ -96,7 +96,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: kaasd on {{ $labels.instance }} has more quota entities than series
-          description: Some entities share the series _other. Raise metrics.max.entities to see each.
+          description: The least active entities are summed under _other. Raise metrics.max.entities to export all of them.
           runbook: docs/alerts.md#kaasdquotaseriesfolded
       - alert: KaasdClientThrottled
         expr: sum by (instance, quota, user, client_id) (rate(kaasd_quota_entity_throttle_seconds_total[5m])) > 0.5
@@ -104,7 +104,7 @@ groups:
         labels: {severity: info}
         annotations:
           summary: '{{ $labels.user }}{{ $labels.client_id }} is throttled by its {{ $labels.quota }} quota'
-          description: For a quarter of an hour more than half a second of throttle per second was handed out.
+          description: Throttle time has exceeded 0.5 seconds per second for 15 minutes.
           runbook: docs/alerts.md#kaasdclientthrottled
       - alert: KaasdQuotaNearLimit
         expr: kaasd:quota_entity_utilisation:ratio_rate5m > 0.9
@@ -112,5 +112,5 @@ groups:
         labels: {severity: info}
         annotations:
           summary: '{{ $labels.user }}{{ $labels.client_id }} uses {{ $value | humanizePercentage }} of its {{ $labels.quota }} quota'
-          description: The client will be throttled soon. Its owner may want a higher quota.
+          description: Usage has exceeded 90% of the quota for 15 minutes. Consider raising the quota.
           runbook: docs/alerts.md#kaasdquotanearlimit
