@@ -16,7 +16,7 @@ import (
 	"kaasd/internal/server"
 )
 
-// newQuotas makes the enforcer of the model that is set.
+// newQuotas returns an enforcer for the configured quota model.
 func (b *Broker) newQuotas() *quota.Enforcer {
 	q := b.cfg.Quota
 	model := quota.UserModel()
@@ -94,22 +94,22 @@ func (b *Broker) setConnectionRates(image *metadata.Image) {
 	b.quotas.SetConnectionRates(float64(image.Broker.ConnectionRate), listeners)
 }
 
-// admitter asks the enforcer about new connections.
+// admitter applies the enforcer's connection rate limits in the server.
 type admitter struct{ quotas *quota.Enforcer }
 
 var _ server.Admitter = admitter{}
 
-var errConnectionRate = errors.New("its address opens more connections than connection_creation_rate lets it")
+var errConnectionRate = errors.New("the client address exceeded its connection_creation_rate quota")
 
-// Admit judges a connection by the address of its peer.
+// Admit implements server.Admitter.
 func (a admitter) Admit(listener string, remote net.Addr, now time.Time) server.Admission {
 	tcp, ok := remote.(*net.TCPAddr)
 	if !ok {
 		return server.Admission{}
 	}
-	judged := a.quotas.Admit(listener, tcp.AddrPort().Addr(), now)
-	if judged.Rejected {
-		return server.Admission{Wait: judged.Wait, Refuse: errConnectionRate}
+	decision := a.quotas.Admit(listener, tcp.AddrPort().Addr(), now)
+	if decision.Rejected {
+		return server.Admission{Wait: decision.Wait, Refuse: errConnectionRate}
 	}
-	return server.Admission{Wait: judged.Wait}
+	return server.Admission{Wait: decision.Wait}
 }

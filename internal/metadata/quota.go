@@ -16,15 +16,14 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// QuotaSet replaces all quotas that an entity was given over the Kafka API;
-// none are left when Values is empty. Keys that this version does not know are
-// kept and have no effect; an entity of another type needs another kind.
+// QuotaSet replaces all quota overrides of an entity. Empty Values removes them. Unknown
+// keys are preserved but have no effect. A new entity type needs a new record kind.
 type QuotaSet struct {
 	User     *quotaPart         `json:"user,omitempty"`
 	ClientID *quotaPart         `json:"clientId,omitempty"`
 	IP       *quotaPart         `json:"ip,omitempty"`
 	Values   map[string]float64 `json:"values,omitempty"` // by quota key, in the key's unit
-	// Address is what the name of an ip entity stood for when it was set.
+	// Address is what the name of an ip entity resolved to when it was set.
 	Address netip.Addr `json:"address,omitzero"`
 }
 
@@ -34,17 +33,17 @@ type quotaPart struct {
 	Name    Name `json:"name,omitempty"`
 }
 
-// Quota is what an entity was given.
+// Quota holds the overrides of one entity.
 type Quota struct {
 	Entity  kafka.Entity
 	Values  map[string]float64
-	Address netip.Addr // of an ip entity with a name, else invalid
+	Address netip.Addr // valid only for a named ip entity
 }
 
-// keptQuota is a Quota as an image keeps it, beside its entity. There may be tens
-// of thousands, and a map of one or two keys takes a quarter of a KiB: the values
-// are a list instead, and their keys strings that all of them share.
-type keptQuota struct {
+// packedQuota is the compact form of a Quota in an image: a sorted slice with interned
+// keys. Even a small map takes about 256 bytes, and there can be tens of thousands of
+// quotas.
+type packedQuota struct {
 	values  []quotaValue
 	address netip.Addr
 }
@@ -54,8 +53,8 @@ type quotaValue struct {
 	value float64
 }
 
-func keep(values map[string]float64, address netip.Addr) *keptQuota {
-	q := &keptQuota{values: make([]quotaValue, 0, len(values)), address: address}
+func packQuota(values map[string]float64, address netip.Addr) *packedQuota {
+	q := &packedQuota{values: make([]quotaValue, 0, len(values)), address: address}
 	for key, v := range values {
 		q.values = append(q.values, quotaValue{unique.Make(key).Value(), v})
 	}
@@ -63,7 +62,7 @@ func keep(values map[string]float64, address netip.Addr) *keptQuota {
 	return q
 }
 
-func (q *keptQuota) of(e kafka.Entity) Quota {
+func (q *packedQuota) unpack(e kafka.Entity) Quota {
 	values := make(map[string]float64, len(q.values))
 	for _, v := range q.values {
 		values[v.key] = v.value
@@ -73,8 +72,7 @@ func (q *keptQuota) of(e kafka.Entity) Quota {
 
 func (QuotaSet) kind() string { return "QuotaSet" }
 
-// NewQuotaSet is the change that gives an entity these quotas in place of all
-// it had. Without values it has none any more.
+// NewQuotaSet returns the change that replaces the quotas of e with a copy of values.
 func NewQuotaSet(e kafka.Entity, values map[string]float64, address netip.Addr) QuotaSet {
 	return QuotaSet{User: partOf(e.User), ClientID: partOf(e.ClientID), IP: partOf(e.IP), Values: maps.Clone(values), Address: address}
 }
@@ -104,38 +102,37 @@ func (c QuotaSet) apply(d *Draft) error {
 	}
 	for key, v := range c.Values {
 		if !(v > 0) || math.IsInf(v, 0) {
-			return fmt.Errorf("%s=%v is no quota of %s", key, v, e)
+			return fmt.Errorf("invalid quota %s=%v for %s: it must be finite and above zero", key, v, e)
 		}
 	}
 	if len(c.Values) == 0 {
 		d.quotas.remove(e)
 		return nil
 	}
-	d.quotas.put(e, keep(c.Values, c.Address))
+	d.quotas.put(e, packQuota(c.Values, c.Address))
 	return nil
 }
 
-// checkQuotaEntity says what no entity is like.
 func checkQuotaEntity(e kafka.Entity) error {
 	if e == (kafka.Entity{}) {
-		return errors.New("a quota belongs to nobody")
+		return errors.New("quota entity has no components")
 	}
 	if e.IP.Present && (e.User.Present || e.ClientID.Present) {
-		return fmt.Errorf("a quota belongs to an ip or to users and client-ids: %s", e)
+		return fmt.Errorf("quota entity %s combines an ip with a user or client ID", e)
 	}
 	for _, part := range []kafka.EntityName{e.User, e.ClientID, e.IP} {
 		if part.Present && part.Default != (part.Name == "") {
-			return fmt.Errorf("a quota belongs to a name or to the default: %s", e)
+			return fmt.Errorf("quota entity %s: each component must be either a name or the default", e)
 		}
 	}
 	return nil
 }
 
-// Quotas are all quotas that were given over the Kafka API, in no order.
+// Quotas returns all stored quotas, in no particular order.
 func (m *Image) Quotas() iter.Seq[Quota] {
 	return func(yield func(Quota) bool) {
 		for e, q := range m.quotas.all() {
-			if !yield(q.of(e)) {
+			if !yield(q.unpack(e)) {
 				return
 			}
 		}
@@ -145,7 +142,7 @@ func (m *Image) Quotas() iter.Seq[Quota] {
 // Quota returns the quotas of e. Values is nil if it has none.
 func (m *Image) Quota(e kafka.Entity) Quota {
 	if q, ok := m.quotas.get(e); ok {
-		return q.of(e)
+		return q.unpack(e)
 	}
 	return Quota{Entity: e}
 }
@@ -160,7 +157,7 @@ func (m *Image) ChangedQuotas(next *Image) iter.Seq[Quota] {
 				continue // the images share this shard
 			}
 			for e, q := range after {
-				if before[e] != q && !yield(q.of(e)) {
+				if before[e] != q && !yield(q.unpack(e)) {
 					return
 				}
 			}
@@ -173,7 +170,7 @@ func (m *Image) ChangedQuotas(next *Image) iter.Seq[Quota] {
 	}
 }
 
-// QuotaCount is how many entities have quotas given over the Kafka API.
+// QuotaCount returns the number of entities with stored quotas.
 func (m *Image) QuotaCount() int { return m.quotas.size() }
 
 func hashEntity(e kafka.Entity) uint8 { return uint8(maphash.Comparable(seed, e)) }

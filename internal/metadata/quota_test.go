@@ -15,18 +15,18 @@ import (
 	"kaasd/internal/kafka"
 )
 
-func TestQuotasThatDoNotFit(t *testing.T) {
+func TestInvalidQuotasAreRejected(t *testing.T) {
 	named, byDefault := kafka.Named("n"), kafka.EntityName{Present: true, Default: true}
 	for _, c := range []struct {
 		name   string
 		entity kafka.Entity
 		rate   float64
 	}{
-		{"of nobody", kafka.Entity{}, 1},
-		{"of an ip and a user", kafka.Entity{IP: named, User: byDefault}, 1},
-		{"of an ip and a client-id", kafka.Entity{IP: byDefault, ClientID: named}, 1},
-		{"of an empty name", kafka.Entity{User: kafka.Named("")}, 1},
-		{"of a default with a name", kafka.Entity{User: kafka.EntityName{Present: true, Default: true, Name: "n"}}, 1},
+		{"no components", kafka.Entity{}, 1},
+		{"ip and user", kafka.Entity{IP: named, User: byDefault}, 1},
+		{"ip and client-id", kafka.Entity{IP: byDefault, ClientID: named}, 1},
+		{"empty name", kafka.Entity{User: kafka.Named("")}, 1},
+		{"default with a name", kafka.Entity{User: kafka.EntityName{Present: true, Default: true, Name: "n"}}, 1},
 		{"zero", kafka.UserEntity("u"), 0},
 		{"below zero", kafka.UserEntity("u"), -1},
 		{"not a number", kafka.UserEntity("u"), math.NaN()},
@@ -43,7 +43,7 @@ func TestQuotasThatDoNotFit(t *testing.T) {
 	}
 }
 
-// A change replaces all that the entity had; images before it stay.
+// A change replaces all quotas of its entity and leaves earlier images unchanged.
 func TestQuotasAreReplaced(t *testing.T) {
 	log := &memoryLog{}
 	s := open(t, log)
@@ -70,8 +70,8 @@ func TestQuotasAreReplaced(t *testing.T) {
 	}
 }
 
-// What the log keeps is what a later version reads: the form may not change.
-func TestQuotaForm(t *testing.T) {
+// Later versions read these records, so the format must not change.
+func TestQuotaRecordFormat(t *testing.T) {
 	for _, c := range []struct {
 		change QuotaSet
 		form   string
@@ -87,7 +87,7 @@ func TestQuotaForm(t *testing.T) {
 		}
 		back, _, err := decodeAs[QuotaSet](&reader{}, text)
 		if diff := cmp.Diff(c.change, back, cmp.Comparer(func(a, b netip.Addr) bool { return a == b })); err != nil || diff != "" {
-			t.Errorf("%s is read as another change: %v %s", text, err, diff)
+			t.Errorf("%s does not round-trip: %v %s", text, err, diff)
 		}
 	}
 }
@@ -101,7 +101,7 @@ func quotasOfTenThousand() []Change {
 	return changes
 }
 
-// BenchmarkReplayTenThousandQuotas is what the quotas add to a start.
+// BenchmarkReplayTenThousandQuotas measures the startup cost of stored quotas.
 func BenchmarkReplayTenThousandQuotas(b *testing.B) {
 	log := &memoryLog{}
 	s, err := Open(b.Context(), log, Options{NodeID: 1}, zap.NewNop(), prometheus.NewRegistry())
