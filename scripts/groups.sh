@@ -23,7 +23,7 @@ kafka_tools() {
   has "$v: --list" "$(groups --list)" "^$g$"
   has "$v: --list --state" "$(groups --list --state empty)" "^$g +Empty"
   has "$v: --describe --state" "$(groups --describe --group "$g" --state)" "$g .*Empty +0"
-  has "$v: an unknown group" "$(groups --describe --group nobody)" "GroupIdNotFoundException: there is no group .nobody."
+  has "$v: an unknown group" "$(groups --describe --group nobody)" "GroupIdNotFoundException: group .nobody. does not exist"
   has "$v: kafka-groups --list" "$(tool "$v" groups --bootstrap-server "$plain" --list 2>&1)" "^$g +Classic +consumer"
   groups --reset-offsets --group "$g" --topic "$topic" --to-earliest --execute >/dev/null
   same "$v: --reset-offsets --to-earliest" $'0 0 200 200\n1 0 200 200' "$(describe "$g")"

@@ -150,7 +150,7 @@ partitions() {
   works "reassign-partitions --list" 'No partition reassignments found' reassign-partitions $b --list
   works "reassign-partitions --cancel" 'None of the specified partition reassignments are active' reassign-partitions $b --cancel --reassignment-json-file "$work/here.json"
   refused "reassign-partitions to a broker that is not there" 'Unknown broker id 2' reassign-partitions $b --execute --reassignment-json-file "$work/there.json"
-  refused "reassign-partitions --throttle" 'replication.throttled.*is not a .*(config|property) of this broker' \
+  refused "reassign-partitions --throttle" 'unknown broker property.*replication.throttled' \
     reassign-partitions $b --execute --throttle 1000 --reassignment-json-file "$work/here.json"
   works "log-dirs --describe" "\"partition\":\"$t-[0-9]\",\"size\":[1-9].*\"logDir\":\"$data\"" log-dirs $b --describe --topic-list "$t"
 }

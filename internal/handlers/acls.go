@@ -21,13 +21,9 @@ func (c *call) authorizeACLs(op kafka.Operation) error {
 	return nil
 }
 
-// auditACL logs an applied or rejected ACL change.
-func (c *call) auditACL(change string, acl kafka.ACL, err error) {
-	if err != nil {
-		c.auditRejected("ACL creation rejected", "acl", acl.String, err)
-		return
-	}
-	c.h.audit.Info(change, append(c.logFields(), zap.Stringer("acl", acl))...)
+// auditACL logs an applied ACL change.
+func (c *call) auditACL(event string, acl kafka.ACL) {
+	c.h.audit.Info(event, append(c.logFields(), zap.Stringer("acl", acl))...)
 }
 
 // auditACLFilter logs a rejected DeleteAcls filter.

@@ -26,10 +26,12 @@ func (h *Handlers) createAcls(c *call, req *message.CreateAclsRequest) (*message
 	errs := c.addACLs(acls)
 	resp := &message.CreateAclsResponse{Results: []message.CreateAclsResponseResult{}}
 	for i, err := range errs {
-		c.auditACL("ACL created", acls[i], err)
 		result := message.CreateAclsResponseResult{ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}
 		if err == nil {
 			result.ErrorMessage = new(string)
+			c.auditACL("ACL created", acls[i])
+		} else {
+			c.auditRejected("ACL creation rejected", "acl", acls[i].String, err)
 		}
 		resp.Results = append(resp.Results, result)
 	}

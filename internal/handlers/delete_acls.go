@@ -89,7 +89,7 @@ func (c *call) removeACLs(filters []kafka.ACLFilter) ([][]kafka.ACL, []error) {
 		return make([][]kafka.ACL, len(filters)), failRemaining(errs, err)
 	}
 	for a := range deleted {
-		c.auditACL("ACL deleted", a, nil)
+		c.auditACL("ACL deleted", a)
 	}
 	return found, errs
 }

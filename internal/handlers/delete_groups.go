@@ -1,6 +1,8 @@
 package handlers
 
 import (
+	"time"
+
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/message"
@@ -26,7 +28,9 @@ func (c *call) deleteGroup(name string) message.DeleteGroupsResponseResult {
 	if err := c.authorize(kafka.OpDelete, kafka.GroupResource(name)); err != nil {
 		return message.DeleteGroupsResponseResult{GroupID: name, ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}
 	}
+	start := time.Now()
 	err := c.h.Groups.Delete(c.ctx, c.now, name)
+	c.addCommitWait(start)
 	if err == nil {
 		c.h.log.Info("group deleted", append(c.logFields(), zap.String("group", name))...)
 	}

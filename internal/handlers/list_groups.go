@@ -19,7 +19,7 @@ func (h *Handlers) listGroups(c *call, req *message.ListGroupsRequest) (*message
 		return resp, nil
 	}
 	const bytesPerGroup = 128
-	if err := c.prepareResponse(h.Groups.Count() * bytesPerGroup); err != nil {
+	if err := c.reserve(h.Groups.Count()*bytesPerGroup, smallResponse); err != nil {
 		return nil, err
 	}
 	start := time.Now()
@@ -28,6 +28,10 @@ func (h *Handlers) listGroups(c *call, req *message.ListGroupsRequest) (*message
 	if err != nil {
 		resp.ErrorCode = c.code(err)
 		return resp, nil
+	}
+	// List may wait for a commit, so the CPU slot is acquired only now.
+	if err := c.prepareResponse(len(groups) * bytesPerGroup); err != nil {
+		return nil, err
 	}
 	all := c.isAuthorized(kafka.OpDescribe, kafka.Cluster)
 	shown := map[string]bool{} // caches the filter result, because the filter can be long
