@@ -99,14 +99,6 @@ func (c *call) auditQuota(r quota.Result, validateOnly bool) {
 	}
 }
 
-// Limits on client-supplied data in the audit log: components per entity, bytes per
-// name, and bytes per error message.
-const (
-	maxAuditedParts = 8
-	maxAuditedName  = 128
-	maxAuditedText  = 1024
-)
-
 // entityName formats an entity as the CLI does, such as "user alice, client-id c1" or
 // "user-default". Truncated parts end in "~".
 func entityName(parts []quota.Component) string {
@@ -143,12 +135,4 @@ func quoteIfNeeded(name string) string {
 		return quoted
 	}
 	return name
-}
-
-// truncate cuts text to n bytes and marks the cut with "~".
-func truncate(text string, n int) string {
-	if len(text) > n {
-		return text[:n] + "~"
-	}
-	return text
 }

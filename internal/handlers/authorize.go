@@ -1,6 +1,10 @@
 package handlers
 
-import "kaasd/internal/kafka"
+import (
+	"go.uber.org/zap"
+
+	"kaasd/internal/kafka"
+)
 
 // supportedOperations lists the ACL operations that Kafka defines for each resource
 // type.
@@ -30,4 +34,35 @@ func (c *call) operations(r kafka.Resource) int32 {
 		}
 	}
 	return bits
+}
+
+// isAuthorized reports whether the client may perform op on r. It logs nothing.
+func (c *call) isAuthorized(op kafka.Operation, r kafka.Resource) bool {
+	return c.h.Authorizer.Authorize(c.caller(), op, r)
+}
+
+// authorize logs a denial and returns an error unless the client may perform op on r.
+func (c *call) authorize(op kafka.Operation, r kafka.Resource) error {
+	if c.isAuthorized(op, r) {
+		return nil
+	}
+	c.logDenial(op, r)
+	return kafka.Errorf(authorizationCodes[r.Type], "%s has no permission for %s on %s", c.principal(), op, r)
+}
+
+// logDenial logs each combination of principal, operation and resource at most once per
+// limit.LogInterval. Many responses have no error message, so operators need the log to
+// see which principal was denied.
+func (c *call) logDenial(op kafka.Operation, r kafka.Resource) {
+	fields, ok := c.allowLog(&c.h.denialLog, func() string { return op.String() + " " + kafka.TruncateName(r.String()) })
+	if ok {
+		c.h.log.Info("denied", append(fields, zap.String("api", c.route.Name), zap.Stringer("operation", op), zap.String("resource", kafka.TruncateName(r.String())))...)
+	}
+}
+
+var authorizationCodes = map[kafka.ResourceType]kafka.Code{
+	kafka.ResourceTopic:           kafka.TopicAuthorizationFailed,
+	kafka.ResourceGroup:           kafka.GroupAuthorizationFailed,
+	kafka.ResourceCluster:         kafka.ClusterAuthorizationFailed,
+	kafka.ResourceTransactionalID: kafka.TransactionalIDAuthorizationFailed,
 }

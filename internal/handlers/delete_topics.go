@@ -61,13 +61,6 @@ func topicsToDelete(req *message.DeleteTopicsRequest) []message.DeleteTopicsTopi
 	return requested
 }
 
-// topicRef is a request's reference to a topic, by name or ID.
-type topicRef struct {
-	name  string
-	named bool
-	id    kafka.TopicID
-}
-
 // rejectDuplicates returns a result for each entry, with an error if its reference
 // occurs more than once.
 func rejectDuplicates(requested []message.DeleteTopicsTopic) []deletion {

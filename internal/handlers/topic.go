@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"github.com/google/uuid"
+	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
@@ -40,3 +41,28 @@ func (c *call) authorizeTopic(op kafka.Operation, name string, id kafka.TopicID,
 }
 
 func newTopicID() kafka.TopicID { return kafka.TopicID(uuid.New()) }
+
+var (
+	errUnknownTopic   = kafka.Errorf(kafka.UnknownTopicOrPartition, "%s", kafka.UnknownTopicOrPartition.Text())
+	errUnknownTopicID = kafka.Errorf(kafka.UnknownTopicID, "%s", kafka.UnknownTopicID.Text())
+)
+
+// authorizeCreate checks for the Create permission on the cluster or the topic.
+func (c *call) authorizeCreate(name string) error {
+	if c.isAuthorized(kafka.OpCreate, kafka.Cluster) {
+		return nil
+	}
+	return c.authorize(kafka.OpCreate, kafka.TopicResource(name))
+}
+
+// logTopic logs a change to a topic.
+func (c *call) logTopic(event string, t *metadata.Topic, more ...zap.Field) {
+	c.h.log.Info(event, append(append(c.logFields(), zap.String("topic", t.Name), zap.Int32("partitions", t.Partitions)), more...)...)
+}
+
+// topicRef is a request's reference to a topic, by name or ID.
+type topicRef struct {
+	name  string
+	named bool
+	id    kafka.TopicID
+}

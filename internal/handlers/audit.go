@@ -35,3 +35,19 @@ func (c *call) auditRejected(change, field string, name func() string, err error
 	c.h.audit.Info(change, append(fields, zap.String(field, truncate(name(), maxAuditedText)),
 		zap.Stringer("code", code), zap.String("error", truncate(kafka.MessageOf(err), maxAuditedText)))...)
 }
+
+// Limits on client-supplied data in the audit log: components per entity, bytes per
+// name, and bytes per error message.
+const (
+	maxAuditedParts = 8
+	maxAuditedName  = 128
+	maxAuditedText  = 1024
+)
+
+// truncate cuts text to n bytes and marks the cut with "~".
+func truncate(text string, n int) string {
+	if len(text) > n {
+		return text[:n] + "~"
+	}
+	return text
+}

@@ -1,0 +1,67 @@
+package handlers
+
+import (
+	"go.uber.org/zap"
+
+	"kaasd/internal/codec/message"
+	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
+)
+
+// autoCreate creates the missing topics in one commit, skipping those that are invalid
+// or unauthorized.
+func (c *call) autoCreate(requested []message.MetadataRequestTopic) {
+	missing := c.creatableTopics(requested)
+	if len(missing) == 0 {
+		return
+	}
+	var created []*metadata.Topic
+	err := c.update(func(d *metadata.Draft) error {
+		created = nil
+		for _, name := range missing {
+			if t, ok := c.autoCreateOne(d, name); ok {
+				created = append(created, t)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		if fields, ok := c.allowLog(&c.h.failureLog, err.Error); ok {
+			c.h.log.Warn("cannot auto-create topics", append(fields, zap.Strings("topic", missing), zap.Error(err))...)
+		}
+		return
+	}
+	for _, t := range created {
+		c.logTopic("topic created", t, zap.String("why", "auto-created"))
+	}
+}
+
+// autoCreateOne adds a topic to the draft if the partition limit and
+// controller_mutation_rate allow it. A client in debt is not muted, because the
+// connection may carry records for other topics and the client retries anyway.
+func (c *call) autoCreateOne(d *metadata.Draft, name string) (*metadata.Topic, bool) {
+	n := d.Broker.NumPartitions
+	if d.CheckNewTopic(name) != nil || checkPartitionLimit(d, name, n) != nil {
+		return nil, false
+	}
+	if _, ok := c.chargeTopicOnce(name, n, true); !ok {
+		return nil, false
+	}
+	if err := d.Add(metadata.TopicCreated{Name: name, ID: newTopicID(), Partitions: n}); err != nil {
+		return nil, false
+	}
+	return d.Topic(name)
+}
+
+func (c *call) creatableTopics(requested []message.MetadataRequestTopic) []string {
+	var names []string
+	for _, t := range requested {
+		if t.Name == nil || !t.TopicID.IsZero() || c.image.CheckNewTopic(*t.Name) != nil {
+			continue
+		}
+		if c.isAuthorized(kafka.OpDescribe, kafka.TopicResource(*t.Name)) && c.authorizeCreate(*t.Name) == nil {
+			names = append(names, *t.Name)
+		}
+	}
+	return names
+}
