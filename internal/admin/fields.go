@@ -13,109 +13,107 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// lockFile is a file in the format of exporter-toolkit that is being checked. The
-// reader of YAML tells what is wrong in words of Go, often without its key, and with
-// the value, which may be a password.
-type lockFile struct{ path string }
+// validator checks a YAML tree against exporter-toolkit's types. The YAML library's own
+// errors are unsuitable: they name Go types, often omit the key, and quote the value,
+// which may be a password.
+type validator struct{ path string }
 
-// fault is what is wrong at a node.
-func (f lockFile) fault(n *yaml.Node, key, text string) error {
-	return fmt.Errorf("%s:%d: %s%s", f.path, n.Line, key, text)
+func (v validator) errorAt(n *yaml.Node, key, text string) error {
+	return fmt.Errorf("%s:%d: %s%s", v.path, n.Line, key, text)
 }
 
-// check says what is wrong first with a node that is to be read as a type. The key is
-// empty, or ends with a colon.
-func (f lockFile) check(key string, n *yaml.Node, as reflect.Type) error {
+// check returns the first problem in decoding n as the given type. key is the error
+// prefix: empty, or a name and a colon.
+func (v validator) check(key string, n *yaml.Node, typ reflect.Type) error {
 	switch {
 	case n.Kind == yaml.AliasNode:
-		return f.check(key, n.Alias, as)
-	case n.ShortTag() == "!!null" && as == users:
-		return f.fault(n, key, noUser)
+		return v.check(key, n.Alias, typ)
+	case n.ShortTag() == "!!null" && typ == usersType:
+		return v.errorAt(n, key, noUser)
 	case n.ShortTag() == "!!null" && key == "client_allowed_sans: ":
-		return f.fault(n, key, "no name is in it, and every name would do: add one, or remove the key")
+		return v.errorAt(n, key, "no name is in it, and every name would do: add one, or remove the key")
 	case n.ShortTag() == "!!null":
 		return nil
-	case as.Kind() != reflect.Struct:
-		return f.checkValue(key, n, as)
+	case typ.Kind() != reflect.Struct:
+		return v.checkValue(key, n, typ)
 	case n.Kind != yaml.MappingNode:
-		return f.fault(n, key, "keys with values are wanted")
+		return v.errorAt(n, key, "keys with values are wanted")
 	}
-	fields, seen := fieldsOf(as), map[string]int{}
+	fields, seen := fieldsOf(typ), map[string]int{}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		name := n.Content[i]
 		field, known := fields[name.Value]
 		switch {
 		case name.Value == "rate_limit":
-			return f.fault(name, key, "rate_limit is not known here: failed log-ins are limited by themselves")
+			return v.errorAt(name, key, "rate_limit is not known here: failed log-ins are limited by themselves")
 		case !known:
 			delete(fields, "rate_limit")
-			return f.fault(name, key, fmt.Sprintf("unknown field %q (known are %s)", name.Value, strings.Join(slices.Sorted(maps.Keys(fields)), ", ")))
+			return v.errorAt(name, key, fmt.Sprintf("unknown field %q (known are %s)", name.Value, strings.Join(slices.Sorted(maps.Keys(fields)), ", ")))
 		case seen[name.Value] > 0:
-			return f.fault(name, key, fmt.Sprintf("field %q stands on line %d already", name.Value, seen[name.Value]))
+			return v.errorAt(name, key, fmt.Sprintf("field %q stands on line %d already", name.Value, seen[name.Value]))
 		}
 		seen[name.Value] = name.Line
-		if err := f.check(name.Value+": ", n.Content[i+1], field); err != nil {
+		if err := v.check(name.Value+": ", n.Content[i+1], field); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// fieldsOf are the types of a struct's fields, by their names in a file.
-func fieldsOf(as reflect.Type) map[string]reflect.Type {
+// fieldsOf returns the types of a struct's fields by YAML key.
+func fieldsOf(typ reflect.Type) map[string]reflect.Type {
 	all := map[string]reflect.Type{}
-	for i := range as.NumField() {
-		name, _, _ := strings.Cut(as.Field(i).Tag.Get("yaml"), ",")
-		all[name] = as.Field(i).Type
+	for i := range typ.NumField() {
+		name, _, _ := strings.Cut(typ.Field(i).Tag.Get("yaml"), ",")
+		all[name] = typ.Field(i).Type
 	}
 	return all
 }
 
-// checkValue reads a value as it will be read.
-func (f lockFile) checkValue(key string, n *yaml.Node, as reflect.Type) error {
-	value := reflect.New(as)
+// checkValue validates a value by decoding it.
+func (v validator) checkValue(key string, n *yaml.Node, typ reflect.Type) error {
+	value := reflect.New(typ)
 	err := n.Decode(value.Interface())
 	var typed *yaml.TypeError
 	switch {
-	case err == nil && as == users && value.Elem().Len() == 0:
-		return f.fault(n, key, noUser)
+	case err == nil && typ == usersType && value.Elem().Len() == 0:
+		return v.errorAt(n, key, noUser)
 	case err == nil:
 		return nil
 	case !errors.As(err, &typed):
-		return f.fault(n, key, err.Error())
+		return v.errorAt(n, key, err.Error())
 	case strings.Contains(typed.Errors[0], "already defined"):
-		_, text, _ := strings.Cut(typed.Errors[0], ": ") // its own line
-		return f.fault(n, key, text)
-	case as == users:
-		return f.fault(n, key, "users are wanted, with a bcrypt hash for each")
+		_, text, _ := strings.Cut(typed.Errors[0], ": ") // drop the library's line number
+		return v.errorAt(n, key, text)
+	case typ == usersType:
+		return v.errorAt(n, key, "users are wanted, with a bcrypt hash for each")
 	}
-	return f.fault(n, key, wanted[as.Kind()])
+	return v.errorAt(n, key, expected[typ.Kind()])
 }
 
-// users is the type of basic_auth_users, which says that a password is wanted: without
-// a user there would be none.
-var users = reflect.TypeOf(web.Config{}.Users)
+// usersType is the type of basic_auth_users. An empty value is an error because it would
+// disable authentication.
+var usersType = reflect.TypeOf(web.Config{}.Users)
 
 const noUser = "no user is in it, and nobody would be asked for a password: add one (htpasswd -nBC 10 NAME), or remove the key"
 
-// aboutTab is what the reader of YAML says where lines begin with tabs, or may.
-var aboutTab = regexp.MustCompile("cannot start any token|tab character")
+// tabError matches the YAML errors that indenting with tabs can cause.
+var tabError = regexp.MustCompile("cannot start any token|tab character")
 
-// unreadable is what the reader of YAML cannot read. It does not always
-// say that it is a tab, with which lines must not begin.
-func (f lockFile) unreadable(content []byte, err error) error {
+// syntaxError rewords a YAML parse error.
+func (v validator) syntaxError(content []byte, err error) error {
 	text := strings.TrimPrefix(err.Error(), "yaml: ")
 	for i, line := range strings.Split(string(content), "\n") {
-		if aboutTab.MatchString(text) && strings.HasPrefix(strings.TrimLeft(line, " "), "\t") {
-			return fmt.Errorf("%s:%d: the line begins with a tab (YAML takes spaces alone)", f.path, i+1)
+		if tabError.MatchString(text) && strings.HasPrefix(strings.TrimLeft(line, " "), "\t") {
+			return fmt.Errorf("%s:%d: the line begins with a tab (YAML takes spaces alone)", v.path, i+1)
 		}
 	}
-	return fmt.Errorf("%s: %s", f.path, text)
+	return fmt.Errorf("%s: %s", v.path, text)
 }
 
-// headers are those that a file may set, with their values where not every one will
-// do, as in exporter-toolkit.
-var headers = map[string][]string{
+// allowedHeaders lists the headers that exporter-toolkit lets a file set, with their
+// allowed values. nil allows any value.
+var allowedHeaders = map[string][]string{
 	"Content-Security-Policy":   nil,
 	"Strict-Transport-Security": nil,
 	"X-Content-Type-Options":    {"nosniff"},
@@ -125,10 +123,10 @@ var headers = map[string][]string{
 
 func checkHeaders(path string, given map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(given)) {
-		values, known := headers[name]
+		values, known := allowedHeaders[name]
 		switch {
 		case !known:
-			return fmt.Errorf("%s: headers: %q cannot be set (only %s)", path, name, strings.Join(slices.Sorted(maps.Keys(headers)), ", "))
+			return fmt.Errorf("%s: headers: %q cannot be set (only %s)", path, name, strings.Join(slices.Sorted(maps.Keys(allowedHeaders)), ", "))
 		case values != nil && !slices.Contains(values, given[name]):
 			return fmt.Errorf("%s: headers: %s is %q (%s)", path, name, given[name], strings.Join(values, " or "))
 		}
@@ -136,11 +134,11 @@ func checkHeaders(path string, given map[string]string) error {
 	return nil
 }
 
-// wanted are kinds of values in words.
-var wanted = map[reflect.Kind]string{
+// expected holds the error text for a value of the wrong kind.
+var expected = map[reflect.Kind]string{
 	reflect.Map:    "names are wanted, with a text for each",
 	reflect.Slice:  "a list of words is wanted",
 	reflect.Bool:   "true or false is wanted",
 	reflect.String: "a text is wanted",
-	reflect.Uint16: "a name is wanted", // of a version of TLS
+	reflect.Uint16: "a name is wanted",
 }

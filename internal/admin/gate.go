@@ -21,23 +21,23 @@ import (
 // are not usable, or would let somebody in whom the last good ones keep out, those
 // stay in force.
 type Gate struct {
-	path  string
-	log   *zap.Logger
-	watch watch.Options
-	tries *auth.Tries
-	turn  chan struct{} // held while a password is hashed, which is made to be slow
+	path    string
+	log     *zap.Logger
+	watch   watch.Options
+	limiter *auth.Tries
+	hashing chan struct{} // held while a password is hashed, which is made to be slow
 
 	reloads  *watch.Reloads
 	notAfter *prometheus.GaugeVec // file
-	current  atomic.Pointer[lock]
+	current  atomic.Pointer[webConfig]
 
 	mu     sync.Mutex // held over a whole reload
 	since  time.Time
 	fault  string
 	begins time.Time // when to read again a certificate that has not begun; zero: none is awaited
 
-	knownMu sync.Mutex
-	known   map[[32]byte]bool // log-ins that were good, at most maxKnown
+	cacheMu sync.Mutex
+	cache   map[[32]byte]bool // log-ins that were good, at most maxKnown
 }
 
 // OpenGate reads the file for the first time. There is no last good one to stand
@@ -47,29 +47,29 @@ type Gate struct {
 // may fail in a minute; 0: no limit (max.failed.logins.per.ip).
 func OpenGate(path string, failedPerIP int, log *zap.Logger, reg prometheus.Registerer) (*Gate, error) {
 	g := &Gate{
-		path: path, log: log.Named("admin"), watch: watch.DefaultOptions(), tries: auth.NewTries(failedPerIP), turn: make(chan struct{}, 1),
-		since: time.Now(), known: map[[32]byte]bool{},
+		path: path, log: log.Named("admin"), watch: watch.DefaultOptions(), limiter: auth.NewTries(failedPerIP), hashing: make(chan struct{}, 1),
+		since: time.Now(), cache: map[[32]byte]bool{},
 	}
-	first, err := readLock(path)
+	first, err := readConfig(path)
 	if err != nil {
 		return nil, fmt.Errorf("http.config.file: %w", err)
 	}
 	g.registerMetrics(reg)
 	g.reloads.Count(watch.TriggerStart, watch.Applied, g.since)
 	g.enforce(first)
-	if reason := first.opening(); reason != "" {
+	if reason := first.openReason(); reason != "" {
 		g.log.Warn("http.config.file leaves the pages open to anyone who can reach them", zap.String("file", path), zap.String("reason", reason))
 	}
 	return g, nil
 }
 
 // enforce puts in force what was read now, at since.
-func (g *Gate) enforce(l *lock) {
+func (g *Gate) enforce(l *webConfig) {
 	g.current.Store(l)
 	if l.tls != nil {
-		g.notAfter.WithLabelValues("http.config.file").Set(float64(l.end(g.since).Unix()))
+		g.notAfter.WithLabelValues("http.config.file").Set(float64(l.notAfter(g.since).Unix()))
 	}
-	l.tell(g.log, g.path, g.since)
+	l.logProblems(g.log, g.path, g.since)
 }
 
 // TLS says whether the pages are served over TLS. That does not change while
@@ -89,7 +89,7 @@ func (g *Gate) Status() HTTPConfig {
 	defer g.mu.Unlock()
 	s := HTTPConfig{InForceSince: g.since.UTC(), Error: g.fault}
 	if l := g.current.Load(); l.tls != nil {
-		end := l.end(g.since).UTC()
+		end := l.notAfter(g.since).UTC()
 		s.NotAfter = &end
 	}
 	return s
@@ -122,8 +122,8 @@ func (g *Gate) Reload(trigger string) (line string, err error) {
 	return fmt.Sprintf("http config reloaded: %d users", len(next.users)), nil
 }
 
-// run follows the files until the context ends.
-func (g *Gate) run(ctx context.Context) {
+// Run follows the files until the context ends.
+func (g *Gate) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		g.follow(ctx, g.current.Load().files)
 	}

@@ -15,9 +15,9 @@ import (
 	"go.uber.org/zap"
 )
 
-// strict are the headers of every answer of ours. No page needs anything from elsewhere,
-// or may stand in somebody else's.
-var strict = map[string]string{
+// securityHeaders are set on every response. No endpoint loads other resources or may be
+// framed.
+var securityHeaders = map[string]string{
 	"Cache-Control":                "no-store",
 	"Content-Security-Policy":      "default-src 'none'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'",
 	"Cross-Origin-Resource-Policy": "same-origin",
@@ -26,13 +26,13 @@ var strict = map[string]string{
 	"X-Frame-Options":              "DENY",
 }
 
-// maxKnown is how many good log-ins are remembered, so that not every scrape is
-// hashed.
-const maxKnown = 64
+// maxCached bounds the cache of verified credentials, which saves a bcrypt run on each
+// scrape.
+const maxCached = 64
 
-// open are the pages that need no password: probes and load balancers cannot
-// give one, and all they are told is whether to come.
-func open(r *http.Request) bool {
+// isProbe reports whether r is a plain health check. These need no password: probes and
+// load balancers often cannot send one, and the response reveals little.
+func isProbe(r *http.Request) bool {
 	switch r.URL.Path {
 	case "/livez", "/healthz", "/readyz":
 		return r.URL.RawQuery == "" && (r.Method == http.MethodGet || r.Method == http.MethodHead)
@@ -40,13 +40,14 @@ func open(r *http.Request) bool {
 	return false
 }
 
-// guard answers those who may not come in.
-func (g *Gate) guard(w http.ResponseWriter, r *http.Request) (in bool) {
-	l := g.current.Load()
-	for name, value := range l.headers {
+// Authorize sets the configured response headers and checks basic authentication. If it
+// returns false, the request has been rejected or canceled.
+func (g *Gate) Authorize(w http.ResponseWriter, r *http.Request) (ok bool) {
+	cfg := g.current.Load()
+	for name, value := range cfg.headers {
 		w.Header().Set(name, value)
 	}
-	if len(l.users) == 0 || open(r) {
+	if len(cfg.users) == 0 || isProbe(r) {
 		return true
 	}
 	user, password, given := r.BasicAuth()
@@ -54,45 +55,45 @@ func (g *Gate) guard(w http.ResponseWriter, r *http.Request) (in bool) {
 		unauthorized(w, "a user and a password are needed")
 		return false
 	}
-	return g.logIn(w, r, l, user, password)
+	return g.logIn(w, r, cfg, user, password)
 }
 
-// logIn lets in who gives the right password, and holds back guesses.
-func (g *Gate) logIn(w http.ResponseWriter, r *http.Request, l *lock, user, password string) bool {
-	hash, known := l.users[user]
+// logIn verifies a password, subject to the login limiter.
+func (g *Gate) logIn(w http.ResponseWriter, r *http.Request, cfg *webConfig, user, password string) bool {
+	hash, known := cfg.users[user]
 	if !known {
-		hash = l.nobody
+		hash = cfg.decoyHash
 	}
 	t := attempt{host: hostOf(r.RemoteAddr), user: user, known: known, key: sha256.Sum256(fmt.Appendf(nil, "%q %q %q", user, hash, password))}
-	if shown(r).again(t.key) {
+	if connStateOf(r).matches(t.key) {
 		return true
 	}
-	if wait := g.tries.Wait(t.host, user, time.Now()); wait > 0 {
-		g.refuse(w, t, wait)
+	if wait := g.limiter.Wait(t.host, user, time.Now()); wait > 0 {
+		g.reject(w, t, wait)
 		return false
 	}
 	switch {
-	case g.remembers(t.key):
-	case g.tries.Held(t.host, time.Now()) > 0: // hashing would tell a name that goes on from those that do not
+	case g.isCached(t.key):
+	case g.limiter.Held(t.host, time.Now()) > 0: // the time bcrypt takes would reveal that the limiter knows this user
 		g.fail(w, t)
 		return false
-	case !g.check(w, r, t, hash, password):
+	case !g.verify(w, r, t, hash, password):
 		return false
-	case !bytes.Equal(g.current.Load().users[user], hash): // taken out while the password waited
-		unauthorized(w, noSuchUser)
+	case !bytes.Equal(g.current.Load().users[user], hash): // a reload revoked the password during verification
+		unauthorized(w, invalidCredentials)
 		return false
 	}
-	g.tries.Succeed(t.host, user, time.Now())
-	g.remember(t.key)
-	shown(r).keep(t.key)
+	g.limiter.Succeed(t.host, user, time.Now())
+	g.addToCache(t.key)
+	connStateOf(r).record(t.key)
 	return true
 }
 
-// attempt is one log-in.
+// attempt is one login attempt.
 type attempt struct {
 	host, user string
-	known      bool              // the user is one
-	key        [sha256.Size]byte // of the user, the hash and the password
+	known      bool              // the user exists
+	key        [sha256.Size]byte // digest of the username, bcrypt hash and password
 }
 
 func hostOf(address string) string {
@@ -103,21 +104,21 @@ func hostOf(address string) string {
 	return host
 }
 
-// check hashes one password at a time: as many at once as there are requests would
-// take every core. What has failed meanwhile counts, and who does not wait for the
-// answer has not tried.
-func (g *Gate) check(w http.ResponseWriter, r *http.Request, t attempt, hash []byte, password string) bool {
+// verify runs bcrypt for one request at a time, so that requests cannot occupy every
+// core. It checks the limiter again after waiting. A canceled request does not count as
+// a failure.
+func (g *Gate) verify(w http.ResponseWriter, r *http.Request, t attempt, hash []byte, password string) bool {
 	select {
-	case g.turn <- struct{}{}:
+	case g.hashing <- struct{}{}:
 	case <-r.Context().Done():
 		return false
 	}
-	defer func() { <-g.turn }()
-	if r.Context().Err() != nil { // select takes either
+	defer func() { <-g.hashing }()
+	if r.Context().Err() != nil { // select chooses randomly when both cases are ready
 		return false
 	}
-	if wait := g.tries.Wait(t.host, t.user, time.Now()); wait > 0 {
-		g.refuse(w, t, wait)
+	if wait := g.limiter.Wait(t.host, t.user, time.Now()); wait > 0 {
+		g.reject(w, t, wait)
 		return false
 	}
 	if bcrypt.CompareHashAndPassword(hash, []byte(password)) != nil || !t.known {
@@ -127,32 +128,31 @@ func (g *Gate) check(w http.ResponseWriter, r *http.Request, t attempt, hash []b
 	return true
 }
 
-// refuse answers a log-in that was not looked at.
-func (g *Gate) refuse(w http.ResponseWriter, t attempt, wait time.Duration) {
-	tell, untold := g.tries.Refuse(t.host, t.user, time.Now())
-	g.tellFailure(t, tell, untold)
+// reject responds to a rate-limited attempt whose password was not verified.
+func (g *Gate) reject(w http.ResponseWriter, t attempt, wait time.Duration) {
+	shouldLog, suppressed := g.limiter.Refuse(t.host, t.user, time.Now())
+	g.logFailure(t, shouldLog, suppressed)
 	tooMany(w, wait)
 }
 
-// fail answers a log-in that was, as one that was not where the address is held
-// back.
+// fail responds to a wrong password. If the address is rate-limited, the response is the
+// same as that of reject.
 func (g *Gate) fail(w http.ResponseWriter, t attempt) {
-	wait, tell, untold := g.tries.Fail(t.host, t.user, time.Now())
-	g.tellFailure(t, tell, untold)
+	wait, shouldLog, suppressed := g.limiter.Fail(t.host, t.user, time.Now())
+	g.logFailure(t, shouldLog, suppressed)
 	if wait > 0 {
 		tooMany(w, wait)
 		return
 	}
-	unauthorized(w, noSuchUser)
+	unauthorized(w, invalidCredentials)
 }
 
-// tellFailure tells the operator, of each address once in ten seconds, and only
-// the names of users: what else is typed into that field may be a password.
-func (g *Gate) tellFailure(t attempt, tell bool, untold int) {
-	if !tell {
+// logFailure omits unknown usernames, which may be passwords entered in the wrong field.
+func (g *Gate) logFailure(t attempt, shouldLog bool, suppressed int) {
+	if !shouldLog {
 		return
 	}
-	fields := []zap.Field{zap.String("peer", t.host), zap.Int("suppressed", untold), zap.Bool("unknown_user", !t.known)}
+	fields := []zap.Field{zap.String("peer", t.host), zap.Int("suppressed", suppressed), zap.Bool("unknown_user", !t.known)}
 	if t.known {
 		fields = append(fields, zap.String("user", t.user))
 	}
@@ -164,31 +164,31 @@ func tooMany(w http.ResponseWriter, wait time.Duration) {
 	text(w, http.StatusTooManyRequests, "too many failed log-ins from this address\n")
 }
 
-// noSuchUser tells names that are known from others by nothing.
-const noSuchUser = "a user of that name and password is not known"
+// invalidCredentials does not reveal whether the user exists.
+const invalidCredentials = "a user of that name and password is not known"
 
 func unauthorized(w http.ResponseWriter, why string) {
 	w.Header().Set("WWW-Authenticate", `Basic realm="kaasd", charset="UTF-8"`)
 	text(w, http.StatusUnauthorized, why+"\n")
 }
 
-func (g *Gate) remembers(key [sha256.Size]byte) bool {
-	g.knownMu.Lock()
-	defer g.knownMu.Unlock()
-	return g.known[key]
+func (g *Gate) isCached(key [sha256.Size]byte) bool {
+	g.cacheMu.Lock()
+	defer g.cacheMu.Unlock()
+	return g.cache[key]
 }
 
-func (g *Gate) remember(key [sha256.Size]byte) {
-	g.knownMu.Lock()
-	defer g.knownMu.Unlock()
-	if len(g.known) >= maxKnown && !g.known[key] {
-		clear(g.known)
+func (g *Gate) addToCache(key [sha256.Size]byte) {
+	g.cacheMu.Lock()
+	defer g.cacheMu.Unlock()
+	if len(g.cache) >= maxCached && !g.cache[key] {
+		clear(g.cache)
 	}
-	g.known[key] = true
+	g.cache[key] = true
 }
 
-// config is that of the next handshake.
-func (g *Gate) config() *tls.Config {
+// TLSConfig returns a configuration that follows reloads. It requires TLS to be enabled.
+func (g *Gate) TLSConfig() *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS12,
 		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return g.current.Load().tls, nil },

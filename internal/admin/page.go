@@ -39,10 +39,10 @@ func (s *Server) index() []page {
 
 // ServeHTTP finds the page of a request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	for name, value := range strict {
+	for name, value := range securityHeaders {
 		w.Header().Set(name, value)
 	}
-	if s.o.Gate != nil && !s.o.Gate.guard(w, r) {
+	if s.o.Gate != nil && !s.o.Gate.Authorize(w, r) {
 		return
 	}
 	if r.URL.Path == "/" {

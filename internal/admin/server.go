@@ -130,7 +130,7 @@ func (s *Server) Run(ctx context.Context) error {
 		closeHTTP(h)
 	})
 	if s.o.Gate != nil {
-		own.Go(func() { s.o.Gate.run(ctx) })
+		own.Go(func() { s.o.Gate.Run(ctx) })
 	}
 	if err := h.Serve(s.doorway()); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serve http: %w", err)
@@ -146,7 +146,7 @@ func (s *Server) receiver() *http.Server {
 		WriteTimeout:      answerTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    headerBytes,
-		ConnContext:       greet,
+		ConnContext:       ConnContext,
 		ConnState:         s.listener.moved,
 		ErrorLog:          zap.NewStdLog(s.log.WithOptions(zap.IncreaseLevel(zap.ErrorLevel))),
 
@@ -159,7 +159,7 @@ func (s *Server) doorway() net.Listener {
 	if s.o.Gate == nil || !s.o.Gate.TLS() {
 		return s.listener
 	}
-	return tls.NewListener(newModest(s.listener), s.o.Gate.config())
+	return tls.NewListener(newModest(s.listener), s.o.Gate.TLSConfig())
 }
 
 // closeHTTP lets answers in flight finish for a moment, then cuts them.

@@ -8,40 +8,40 @@ import (
 	"sync/atomic"
 )
 
-// visitor is a connection with the password that it has shown. Who has the right
-// one has nothing to guess, so that a scrape goes on while somebody else fails at
-// its address. Another password ends that: behind a proxy a connection may be of
-// several clients.
-type visitor struct {
+// connState records the credentials that a connection has authenticated with. They
+// bypass the login limiter, so a scraper keeps working while another client fails from
+// the same address. Different credentials clear the record, because a proxy may share a
+// connection among clients.
+type connState struct {
 	key atomic.Pointer[[sha256.Size]byte]
 }
 
-type visitorKey struct{}
+type connStateKey struct{}
 
-// greet gives requests the visitor that they are of.
-func greet(ctx context.Context, _ net.Conn) context.Context {
-	return context.WithValue(ctx, visitorKey{}, new(visitor))
+// ConnContext attaches per-connection state for Authorize. Use it as
+// http.Server.ConnContext.
+func ConnContext(ctx context.Context, _ net.Conn) context.Context {
+	return context.WithValue(ctx, connStateKey{}, new(connState))
 }
 
-// shown is the visitor that a request is of.
-func shown(r *http.Request) *visitor {
-	if v, ok := r.Context().Value(visitorKey{}).(*visitor); ok {
-		return v
+func connStateOf(r *http.Request) *connState {
+	if c, ok := r.Context().Value(connStateKey{}).(*connState); ok {
+		return c
 	}
-	return new(visitor)
+	return new(connState)
 }
 
-// again says whether the password is the one that was shown before.
-func (v *visitor) again(key [sha256.Size]byte) bool {
-	before := v.key.Load()
+// matches reports whether key equals the recorded credentials, and clears them if not.
+func (c *connState) matches(key [sha256.Size]byte) bool {
+	before := c.key.Load()
 	if before == nil {
 		return false
 	}
 	if *before != key {
-		v.key.Store(nil)
+		c.key.Store(nil)
 		return false
 	}
 	return true
 }
 
-func (v *visitor) keep(key [sha256.Size]byte) { v.key.Store(&key) }
+func (c *connState) record(key [sha256.Size]byte) { c.key.Store(&key) }
