@@ -129,3 +129,11 @@ func (l *lobby) moved(nc net.Conn, state http.ConnState) {
 	defer l.mu.Unlock()
 	g.busy, g.since = state == http.StateActive, time.Now()
 }
+
+func hostOf(address string) string {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return address
+	}
+	return host
+}

@@ -4,9 +4,6 @@ import (
 	"runtime"
 
 	"github.com/prometheus/client_golang/prometheus"
-
-	"kaasd/internal/certificate"
-	"kaasd/internal/watch"
 )
 
 // Build says which kaasd this is, for kaasd_build_info.
@@ -33,11 +30,4 @@ func RegisterMetrics(reg prometheus.Registerer, b Build, ready func() bool) {
 		}
 		return 0
 	}))
-}
-
-// registerMetrics adds what became of the reads of the file, and makes the gauge of
-// when the certificate of the pages ends.
-func (g *Gate) registerMetrics(reg prometheus.Registerer) {
-	g.reloads = watch.NewReloads(reg, "kaasd_http_config", "http.config.file and the files that it names")
-	g.notAfter = certificate.NotAfter(reg)
 }

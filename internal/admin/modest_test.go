@@ -114,7 +114,7 @@ func TestRequestsTakeNoTurns(t *testing.T) {
 		}
 		return "", nil
 	}
-	address = running(t, New(Options{Listen: "127.0.0.1:0", Lifecycle: true, Gate: mustOpen(t, path, zap.NewNop())}, deps, zap.NewNop()))
+	address = running(t, New(Options{Listen: "127.0.0.1:0", Lifecycle: true, WebConfig: mustOpen(t, path, zap.NewNop())}, deps, zap.NewNop()))
 	post()
 	if deep >= 0 {
 		t.Errorf("%d more were to be asked for", deep+1)

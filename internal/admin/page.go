@@ -42,7 +42,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for name, value := range securityHeaders {
 		w.Header().Set(name, value)
 	}
-	if s.o.Gate != nil && !s.o.Gate.Authorize(w, r) {
+	if s.o.WebConfig != nil && !s.o.WebConfig.Authorize(w, r) {
 		return
 	}
 	if r.URL.Path == "/" {

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
+	"kaasd/internal/admin/webconfig"
 	"kaasd/internal/quota"
 )
 
@@ -24,9 +25,9 @@ type Options struct {
 	// MaxConnections is how many connections are open at once; 0: MaxConnections
 	// (http.max.connections).
 	MaxConnections int
-	Lifecycle      bool  // POST /-/reload is served (http.enable.lifecycle)
-	Pprof          bool  // /debug/pprof/ is served (http.enable.pprof)
-	Gate           *Gate // what stands before the pages; nil: nothing (http.config.file)
+	Lifecycle      bool             // POST /-/reload is served (http.enable.lifecycle)
+	Pprof          bool             // /debug/pprof/ is served (http.enable.pprof)
+	WebConfig      *webconfig.Guard // TLS and basic authentication; nil for neither (http.config.file)
 }
 
 // Deps is where the answers come from. Functions may be called together, at
@@ -74,7 +75,7 @@ func (s *Server) Listen() error {
 		return listenError(s.o.Listen, err)
 	}
 	s.listener = newLobby(l, cmp.Or(s.o.MaxConnections, MaxConnections), s.log)
-	if a, ok := l.Addr().(*net.TCPAddr); ok && !a.IP.IsLoopback() && s.o.Gate == nil { // an open gate has told
+	if a, ok := l.Addr().(*net.TCPAddr); ok && !a.IP.IsLoopback() && s.o.WebConfig == nil { // an open gate has told
 		s.log.Info("http pages are readable by anyone who can reach them", zap.Stringer("address", a))
 	}
 	return nil
@@ -129,8 +130,8 @@ func (s *Server) Run(ctx context.Context) error {
 		<-ctx.Done()
 		closeHTTP(h)
 	})
-	if s.o.Gate != nil {
-		own.Go(func() { s.o.Gate.Run(ctx) })
+	if s.o.WebConfig != nil {
+		own.Go(func() { s.o.WebConfig.Run(ctx) })
 	}
 	if err := h.Serve(s.doorway()); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serve http: %w", err)
@@ -146,7 +147,7 @@ func (s *Server) receiver() *http.Server {
 		WriteTimeout:      answerTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    headerBytes,
-		ConnContext:       ConnContext,
+		ConnContext:       webconfig.ConnContext,
 		ConnState:         s.listener.moved,
 		ErrorLog:          zap.NewStdLog(s.log.WithOptions(zap.IncreaseLevel(zap.ErrorLevel))),
 
@@ -156,10 +157,10 @@ func (s *Server) receiver() *http.Server {
 
 // doorway is the listener, with TLS where there is to be TLS.
 func (s *Server) doorway() net.Listener {
-	if s.o.Gate == nil || !s.o.Gate.TLS() {
+	if s.o.WebConfig == nil || !s.o.WebConfig.TLS() {
 		return s.listener
 	}
-	return tls.NewListener(newModest(s.listener), s.o.Gate.TLSConfig())
+	return tls.NewListener(newModest(s.listener), s.o.WebConfig.TLSConfig())
 }
 
 // closeHTTP lets answers in flight finish for a moment, then cuts them.

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/admin"
+	"kaasd/internal/admin/webconfig"
 	"kaasd/internal/certificate"
 	"kaasd/internal/credstore"
 	"kaasd/internal/group"
@@ -33,7 +34,7 @@ type Broker struct {
 
 	credentials  *credstore.Store
 	certificates *certificate.Store // nil without a TLS listener
-	gate         *admin.Gate        // nil without a web config file
+	gate         *webconfig.Guard   // nil without a web config file
 	fs           vfs.FS             // holds the data directory
 	store        *segment.Store
 	metadata     *metadata.Store
@@ -73,7 +74,7 @@ func New(cfg Config, log *zap.Logger) (*Broker, error) {
 	if err := b.openWebConfig(); err != nil {
 		return nil, err
 	}
-	b.admin = admin.New(admin.Options{Listen: cfg.HTTP.Listen, MaxConnections: cfg.HTTP.MaxConnections, Lifecycle: cfg.HTTP.Lifecycle, Pprof: cfg.HTTP.Pprof, Gate: b.gate}, b.pages(), log)
+	b.admin = admin.New(admin.Options{Listen: cfg.HTTP.Listen, MaxConnections: cfg.HTTP.MaxConnections, Lifecycle: cfg.HTTP.Lifecycle, Pprof: cfg.HTTP.Pprof, WebConfig: b.gate}, b.pages(), log)
 	if err := b.admin.Listen(); err != nil {
 		return nil, &BadSetting{"http.listen", err}
 	}
@@ -94,7 +95,7 @@ func (b *Broker) openWebConfig() error {
 	if b.cfg.HTTP.File == "" || b.cfg.HTTP.Listen == "" {
 		return nil
 	}
-	gate, err := admin.OpenGate(b.cfg.HTTP.File, b.cfg.Network.FailedLoginsPerIP, b.log, b.reg)
+	gate, err := webconfig.Open(b.cfg.HTTP.File, b.cfg.Network.FailedLoginsPerIP, b.log, b.reg)
 	if err != nil {
 		return &BadFile{err}
 	}

@@ -88,7 +88,7 @@ func (b *Broker) status() admin.Status {
 		s.Certificates = &admin.Certificates{NotAfter: c.NotAfter.UTC(), InForceSince: c.InForce.UTC(), Error: c.Error}
 	}
 	if b.gate != nil {
-		c := b.gate.Status()
+		c := admin.HTTPConfig(b.gate.Status())
 		s.HTTPConfig = &c
 	}
 	if !b.opened.Load() {

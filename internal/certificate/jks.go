@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
-	"golang.org/x/text/encoding/charmap"
 
 	"kaasd/internal/textfile"
 )
@@ -26,9 +25,12 @@ func isJKS(data []byte) bool { return textfile.Detect(data) == textfile.JKS }
 // jksPassword encodes a password for the library, which treats each byte as one
 // Java char.
 func jksPassword(password string) ([]byte, error) {
-	encoded, err := charmap.ISO8859_1.NewEncoder().Bytes([]byte(password))
-	if err != nil {
-		return nil, errors.New("JKS passwords must consist of ISO 8859-1 characters (change with keytool -storepasswd or -keypasswd)")
+	var encoded []byte
+	for _, r := range password {
+		if r > 0xff {
+			return nil, errors.New("JKS passwords must consist of ISO 8859-1 characters (change with keytool -storepasswd or -keypasswd)")
+		}
+		encoded = append(encoded, byte(r))
 	}
 	return encoded, nil
 }

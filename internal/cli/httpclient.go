@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kaasd/internal/admin"
+	"kaasd/internal/admin/webconfig"
 )
 
 // pageFlag is --http and its kin, of the commands that ask kaasd's own pages.
@@ -109,7 +109,7 @@ func (f *pageFlag) own(a *app, trust *tls.Config) (string, error) {
 	}
 	scheme := "http"
 	if s.HTTP.File != "" {
-		shown, err := admin.Certificate(s.HTTP.File)
+		shown, err := webconfig.Certificate(s.HTTP.File)
 		if err != nil {
 			return "", exitWith(exitInput, "http.config.file: %w", err)
 		}

@@ -1,4 +1,4 @@
-package admin
+package webconfig
 
 import (
 	"context"
@@ -15,12 +15,12 @@ import (
 	"kaasd/internal/watch"
 )
 
-// Gate is what stands before the pages: TLS and passwords, from a file in the
+// Guard is what stands before the pages: TLS and passwords, from a file in the
 // format that Prometheus' exporters share (http.config.file). The file, and the
 // certificates that it names, are read again when they change; as long as they
 // are not usable, or would let somebody in whom the last good ones keep out, those
 // stay in force.
-type Gate struct {
+type Guard struct {
 	path    string
 	log     *zap.Logger
 	watch   watch.Options
@@ -29,7 +29,7 @@ type Gate struct {
 
 	reloads  *watch.Reloads
 	notAfter *prometheus.GaugeVec // file
-	current  atomic.Pointer[webConfig]
+	current  atomic.Pointer[config]
 
 	mu     sync.Mutex // held over a whole reload
 	since  time.Time
@@ -40,13 +40,13 @@ type Gate struct {
 	cache   map[[32]byte]bool // log-ins that were good, at most maxKnown
 }
 
-// OpenGate reads the file for the first time. There is no last good one to stand
+// Open reads the file for the first time. There is no last good one to stand
 // on, so a bad one is an error, but for a certificate that has ended or not begun: the
 // log tells of that as an error, as it does for listeners. Of one that opens the pages to everybody, as half of a
 // file may, the log warns. failedPerIP is how many log-ins from one address
 // may fail in a minute; 0: no limit (max.failed.logins.per.ip).
-func OpenGate(path string, failedPerIP int, log *zap.Logger, reg prometheus.Registerer) (*Gate, error) {
-	g := &Gate{
+func Open(path string, failedPerIP int, log *zap.Logger, reg prometheus.Registerer) (*Guard, error) {
+	g := &Guard{
 		path: path, log: log.Named("admin"), watch: watch.DefaultOptions(), limiter: auth.NewTries(failedPerIP), hashing: make(chan struct{}, 1),
 		since: time.Now(), cache: map[[32]byte]bool{},
 	}
@@ -64,7 +64,7 @@ func OpenGate(path string, failedPerIP int, log *zap.Logger, reg prometheus.Regi
 }
 
 // enforce puts in force what was read now, at since.
-func (g *Gate) enforce(l *webConfig) {
+func (g *Guard) enforce(l *config) {
 	g.current.Store(l)
 	if l.tls != nil {
 		g.notAfter.WithLabelValues("http.config.file").Set(float64(l.notAfter(g.since).Unix()))
@@ -74,20 +74,20 @@ func (g *Gate) enforce(l *webConfig) {
 
 // TLS says whether the pages are served over TLS. That does not change while
 // running.
-func (g *Gate) TLS() bool { return g.current.Load().tls != nil }
+func (g *Guard) TLS() bool { return g.current.Load().tls != nil }
 
 // Fault is why the files are not usable that are there now; "" when they are.
-func (g *Gate) Fault() string {
+func (g *Guard) Fault() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.fault
 }
 
 // Status is the state of the files.
-func (g *Gate) Status() HTTPConfig {
+func (g *Guard) Status() Status {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	s := HTTPConfig{InForceSince: g.since.UTC(), Error: g.fault}
+	s := Status{InForceSince: g.since.UTC(), Error: g.fault}
 	if l := g.current.Load(); l.tls != nil {
 		end := l.notAfter(g.since).UTC()
 		s.NotAfter = &end
@@ -97,7 +97,7 @@ func (g *Gate) Status() HTTPConfig {
 
 // Reload reads the files again and puts them in force if they are good. The line
 // says what became of it, the error that it is not good.
-func (g *Gate) Reload(trigger string) (line string, err error) {
+func (g *Guard) Reload(trigger string) (line string, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	held := g.current.Load()
@@ -123,14 +123,14 @@ func (g *Gate) Reload(trigger string) (line string, err error) {
 }
 
 // Run follows the files until the context ends.
-func (g *Gate) Run(ctx context.Context) {
+func (g *Guard) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		g.follow(ctx, g.current.Load().files)
 	}
 }
 
 // follow watches some files until others are in force.
-func (g *Gate) follow(ctx context.Context, files []string) {
+func (g *Guard) follow(ctx context.Context, files []string) {
 	var own sync.WaitGroup
 	defer own.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -156,7 +156,7 @@ func (g *Gate) follow(ctx context.Context, files []string) {
 }
 
 // await has a certificate read again once it has begun: its file does not change then.
-func (g *Gate) await(ctx context.Context, changed chan<- string) {
+func (g *Guard) await(ctx context.Context, changed chan<- string) {
 	looks := time.NewTicker(g.watch.Look)
 	defer looks.Stop()
 	for {
@@ -176,7 +176,7 @@ func (g *Gate) await(ctx context.Context, changed chan<- string) {
 	}
 }
 
-func (g *Gate) begun(now time.Time) bool {
+func (g *Guard) begun(now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return !g.begins.IsZero() && now.After(g.begins)
@@ -195,4 +195,18 @@ func pass(ctx context.Context, events <-chan watch.Event, changed chan<- string)
 			return
 		}
 	}
+}
+
+// registerMetrics adds what became of the reads of the file, and makes the gauge of
+// when the certificate of the pages ends.
+func (g *Guard) registerMetrics(reg prometheus.Registerer) {
+	g.reloads = watch.NewReloads(reg, "kaasd_http_config", "http.config.file and the files that it names")
+	g.notAfter = certificate.NotAfter(reg)
+}
+
+// Status is the state of the last reload.
+type Status struct {
+	NotAfter     *time.Time
+	InForceSince time.Time
+	Error        string
 }

@@ -1,9 +1,11 @@
-package admin
+package webconfig
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
@@ -141,4 +143,23 @@ var expected = map[reflect.Kind]string{
 	reflect.Bool:   "true or false is wanted",
 	reflect.String: "a text is wanted",
 	reflect.Uint16: "a name is wanted",
+}
+
+// decode parses a web config and applies exporter-toolkit's defaults.
+func decode(path string, content []byte) (*web.Config, error) {
+	file := &web.Config{TLSConfig: web.TLSConfig{MinVersion: tls.VersionTLS12, MaxVersion: tls.VersionTLS13}}
+	var doc yaml.Node
+	if err := yaml.Unmarshal(content, &doc); err != nil {
+		return nil, validator{path}.syntaxError(content, err)
+	}
+	for _, root := range doc.Content {
+		if err := (validator{path}).check("", root, reflect.TypeOf(*file)); err != nil {
+			return nil, err
+		}
+		if err := root.Decode(file); err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+	}
+	file.TLSConfig.SetDirectory(filepath.Dir(path))
+	return file, checkHeaders(path, file.HTTPConfig.Header)
 }

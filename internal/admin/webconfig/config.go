@@ -1,4 +1,4 @@
-package admin
+package webconfig
 
 import (
 	"bytes"
@@ -8,12 +8,9 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"path/filepath"
-	"reflect"
 	"time"
 
 	"github.com/prometheus/exporter-toolkit/web"
-	"go.yaml.in/yaml/v3"
 	"golang.org/x/crypto/bcrypt"
 
 	"kaasd/internal/certificate"
@@ -21,7 +18,7 @@ import (
 )
 
 // config is the immutable, parsed content of a web config and the files it names.
-type webConfig struct {
+type config struct {
 	sum       [sha256.Size]byte // of all files
 	files     []string
 	blank     bool                 // the file is empty
@@ -38,7 +35,7 @@ type webConfig struct {
 const maxSize = 1 << 20
 
 // readConfig reads a web config and the files it names.
-func readConfig(path string) (*webConfig, error) {
+func readConfig(path string) (*config, error) {
 	content, err := watch.Read(path, maxSize)
 	if err != nil {
 		return nil, err
@@ -47,7 +44,7 @@ func readConfig(path string) (*webConfig, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &webConfig{blank: len(bytes.TrimSpace(content)) == 0, headers: file.HTTPConfig.Header, users: map[string][]byte{}}
+	c := &config{blank: len(bytes.TrimSpace(content)) == 0, headers: file.HTTPConfig.Header, users: map[string][]byte{}}
 	if err := c.loadUsers(file); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
@@ -57,27 +54,8 @@ func readConfig(path string) (*webConfig, error) {
 	return c, nil
 }
 
-// decode parses a web config and applies exporter-toolkit's defaults.
-func decode(path string, content []byte) (*web.Config, error) {
-	file := &web.Config{TLSConfig: web.TLSConfig{MinVersion: tls.VersionTLS12, MaxVersion: tls.VersionTLS13}}
-	var doc yaml.Node
-	if err := yaml.Unmarshal(content, &doc); err != nil {
-		return nil, validator{path}.syntaxError(content, err)
-	}
-	for _, root := range doc.Content {
-		if err := (validator{path}).check("", root, reflect.TypeOf(*file)); err != nil {
-			return nil, err
-		}
-		if err := root.Decode(file); err != nil {
-			return nil, fmt.Errorf("%s: %w", path, err)
-		}
-	}
-	file.TLSConfig.SetDirectory(filepath.Dir(path))
-	return file, checkHeaders(path, file.HTTPConfig.Header)
-}
-
 // next is what the file holds now, if it may take the place of this one.
-func (c *webConfig) next(path string, now time.Time) (*webConfig, error) {
+func (c *config) next(path string, now time.Time) (*config, error) {
 	read, err := readConfig(path)
 	if err != nil {
 		return nil, err
@@ -102,7 +80,7 @@ var (
 
 // checkTransition rejects a reload that weakens access control. A partly written file is
 // often valid YAML that merely lacks the restrictions.
-func (c *webConfig) checkTransition(next *webConfig) error {
+func (c *config) checkTransition(next *config) error {
 	switch {
 	case next.blank && !c.blank:
 		return errEmptied
@@ -120,7 +98,7 @@ func (c *webConfig) checkTransition(next *webConfig) error {
 
 // certPolicy returns the effective requirement. client_allowed_sans makes an optional
 // certificate mandatory.
-func (c *webConfig) certPolicy() certPolicy {
+func (c *config) certPolicy() certPolicy {
 	if c.tls == nil {
 		return noCert
 	}
@@ -143,10 +121,10 @@ const (
 )
 
 // restricted reports whether clients must authenticate.
-func (c *webConfig) restricted() bool { return len(c.users) > 0 || c.certPolicy() == verifiedCert }
+func (c *config) restricted() bool { return len(c.users) > 0 || c.certPolicy() == verifiedCert }
 
 // openReason explains why access is unrestricted, or returns "".
-func (c *webConfig) openReason() string {
+func (c *config) openReason() string {
 	const noUsers = "basic_auth_users is not in it"
 	const noAuth = "client_auth_type is not RequireAndVerifyClientCert, and " + noUsers
 	switch {
@@ -173,7 +151,7 @@ func Certificate(path string) (*x509.Certificate, error) {
 	if err != nil || !file.TLSConfig.IsEnabled() {
 		return nil, err
 	}
-	var c webConfig
+	var c config
 	if err := c.loadTLS(path, content, &file.TLSConfig); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
@@ -186,7 +164,7 @@ const maxCost = 14
 
 // loadUsers validates the password hashes and creates a decoy hash with the highest cost
 // among them.
-func (c *webConfig) loadUsers(file *web.Config) error {
+func (c *config) loadUsers(file *web.Config) error {
 	slowest := bcrypt.MinCost
 	for name, hash := range file.Users {
 		cost, err := bcrypt.Cost([]byte(hash))

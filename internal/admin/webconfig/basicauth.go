@@ -1,9 +1,8 @@
-package admin
+package webconfig
 
 import (
 	"bytes"
 	"crypto/sha256"
-	"crypto/tls"
 	"fmt"
 	"net"
 	"net/http"
@@ -14,17 +13,6 @@ import (
 
 	"go.uber.org/zap"
 )
-
-// securityHeaders are set on every response. No endpoint loads other resources or may be
-// framed.
-var securityHeaders = map[string]string{
-	"Cache-Control":                "no-store",
-	"Content-Security-Policy":      "default-src 'none'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'",
-	"Cross-Origin-Resource-Policy": "same-origin",
-	"Referrer-Policy":              "no-referrer",
-	"X-Content-Type-Options":       "nosniff",
-	"X-Frame-Options":              "DENY",
-}
 
 // maxCached bounds the cache of verified credentials, which saves a bcrypt run on each
 // scrape.
@@ -42,7 +30,7 @@ func isProbe(r *http.Request) bool {
 
 // Authorize sets the configured response headers and checks basic authentication. If it
 // returns false, the request has been rejected or canceled.
-func (g *Gate) Authorize(w http.ResponseWriter, r *http.Request) (ok bool) {
+func (g *Guard) Authorize(w http.ResponseWriter, r *http.Request) (ok bool) {
 	cfg := g.current.Load()
 	for name, value := range cfg.headers {
 		w.Header().Set(name, value)
@@ -59,7 +47,7 @@ func (g *Gate) Authorize(w http.ResponseWriter, r *http.Request) (ok bool) {
 }
 
 // logIn verifies a password, subject to the login limiter.
-func (g *Gate) logIn(w http.ResponseWriter, r *http.Request, cfg *webConfig, user, password string) bool {
+func (g *Guard) logIn(w http.ResponseWriter, r *http.Request, cfg *config, user, password string) bool {
 	hash, known := cfg.users[user]
 	if !known {
 		hash = cfg.decoyHash
@@ -107,7 +95,7 @@ func hostOf(address string) string {
 // verify runs bcrypt for one request at a time, so that requests cannot occupy every
 // core. It checks the limiter again after waiting. A canceled request does not count as
 // a failure.
-func (g *Gate) verify(w http.ResponseWriter, r *http.Request, t attempt, hash []byte, password string) bool {
+func (g *Guard) verify(w http.ResponseWriter, r *http.Request, t attempt, hash []byte, password string) bool {
 	select {
 	case g.hashing <- struct{}{}:
 	case <-r.Context().Done():
@@ -129,7 +117,7 @@ func (g *Gate) verify(w http.ResponseWriter, r *http.Request, t attempt, hash []
 }
 
 // reject responds to a rate-limited attempt whose password was not verified.
-func (g *Gate) reject(w http.ResponseWriter, t attempt, wait time.Duration) {
+func (g *Guard) reject(w http.ResponseWriter, t attempt, wait time.Duration) {
 	shouldLog, suppressed := g.limiter.Refuse(t.host, t.user, time.Now())
 	g.logFailure(t, shouldLog, suppressed)
 	tooMany(w, wait)
@@ -137,7 +125,7 @@ func (g *Gate) reject(w http.ResponseWriter, t attempt, wait time.Duration) {
 
 // fail responds to a wrong password. If the address is rate-limited, the response is the
 // same as that of reject.
-func (g *Gate) fail(w http.ResponseWriter, t attempt) {
+func (g *Guard) fail(w http.ResponseWriter, t attempt) {
 	wait, shouldLog, suppressed := g.limiter.Fail(t.host, t.user, time.Now())
 	g.logFailure(t, shouldLog, suppressed)
 	if wait > 0 {
@@ -148,7 +136,7 @@ func (g *Gate) fail(w http.ResponseWriter, t attempt) {
 }
 
 // logFailure omits unknown usernames, which may be passwords entered in the wrong field.
-func (g *Gate) logFailure(t attempt, shouldLog bool, suppressed int) {
+func (g *Guard) logFailure(t attempt, shouldLog bool, suppressed int) {
 	if !shouldLog {
 		return
 	}
@@ -161,7 +149,7 @@ func (g *Gate) logFailure(t attempt, shouldLog bool, suppressed int) {
 
 func tooMany(w http.ResponseWriter, wait time.Duration) {
 	w.Header().Set("Retry-After", strconv.Itoa(int(wait/time.Second)+1))
-	text(w, http.StatusTooManyRequests, "too many failed log-ins from this address\n")
+	http.Error(w, "too many failed log-ins from this address", http.StatusTooManyRequests)
 }
 
 // invalidCredentials does not reveal whether the user exists.
@@ -169,28 +157,20 @@ const invalidCredentials = "a user of that name and password is not known"
 
 func unauthorized(w http.ResponseWriter, why string) {
 	w.Header().Set("WWW-Authenticate", `Basic realm="kaasd", charset="UTF-8"`)
-	text(w, http.StatusUnauthorized, why+"\n")
+	http.Error(w, why, http.StatusUnauthorized)
 }
 
-func (g *Gate) isCached(key [sha256.Size]byte) bool {
+func (g *Guard) isCached(key [sha256.Size]byte) bool {
 	g.cacheMu.Lock()
 	defer g.cacheMu.Unlock()
 	return g.cache[key]
 }
 
-func (g *Gate) addToCache(key [sha256.Size]byte) {
+func (g *Guard) addToCache(key [sha256.Size]byte) {
 	g.cacheMu.Lock()
 	defer g.cacheMu.Unlock()
 	if len(g.cache) >= maxCached && !g.cache[key] {
 		clear(g.cache)
 	}
 	g.cache[key] = true
-}
-
-// TLSConfig returns a configuration that follows reloads. It requires TLS to be enabled.
-func (g *Gate) TLSConfig() *tls.Config {
-	return &tls.Config{
-		MinVersion:         tls.VersionTLS12,
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return g.current.Load().tls, nil },
-	}
 }

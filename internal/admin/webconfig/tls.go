@@ -1,4 +1,4 @@
-package admin
+package webconfig
 
 import (
 	"cmp"
@@ -10,7 +10,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/prometheus/common/config"
+	promconfig "github.com/prometheus/common/config"
 	"github.com/prometheus/exporter-toolkit/web"
 	"go.uber.org/zap"
 
@@ -22,7 +22,7 @@ import (
 type tlsInputs struct{ cert, key, clientCAs certificate.Input }
 
 // readInputs reads the TLS files and sets the checksum of the config.
-func (c *webConfig) readInputs(path string, content []byte, settings *web.TLSConfig) (tlsInputs, error) {
+func (c *config) readInputs(path string, content []byte, settings *web.TLSConfig) (tlsInputs, error) {
 	h := sha256.New()
 	h.Write(content)
 	c.files = []string{path}
@@ -55,7 +55,7 @@ func (c *webConfig) readInputs(path string, content []byte, settings *web.TLSCon
 // loadTLS builds the TLS configuration, if TLS is enabled. Unlike exporter-toolkit it
 // does not reread the key pair for each handshake, so a partly replaced pair breaks
 // nothing.
-func (c *webConfig) loadTLS(path string, content []byte, settings *web.TLSConfig) error {
+func (c *config) loadTLS(path string, content []byte, settings *web.TLSConfig) error {
 	in, err := c.readInputs(path, content, settings)
 	if err != nil || !settings.IsEnabled() {
 		return err
@@ -110,13 +110,13 @@ func toolkitConfig(settings *web.TLSConfig, pair *certificate.KeyPair) (*tls.Con
 	inline := *settings
 	inline.TLSCertPath, inline.TLSKeyPath, inline.ClientCAs, inline.ClientCAsText = "", "", "", ""
 	inline.TLSCert = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: pair.TLS.Leaf.Raw}))
-	inline.TLSKey = config.Secret(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))
+	inline.TLSKey = promconfig.Secret(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))
 	return web.ConfigToTLSConfig(&inline)
 }
 
 // checkValidity checks the validity periods of certificates that are not already active.
 // Skipping the active ones keeps an expired certificate from blocking other changes.
-func (c *webConfig) checkValidity(active *webConfig, now time.Time) error {
+func (c *config) checkValidity(active *config, now time.Time) error {
 	if c.tls == nil { // checkTransition ensures that active.tls is nil too
 		return nil
 	}
@@ -132,10 +132,10 @@ func (c *webConfig) checkValidity(active *webConfig, now time.Time) error {
 }
 
 // verifiesClients reports whether the client CAs are used.
-func (c *webConfig) verifiesClients() bool { return c.tls.ClientAuth >= tls.VerifyClientCertIfGiven }
+func (c *config) verifiesClients() bool { return c.tls.ClientAuth >= tls.VerifyClientCertIfGiven }
 
 // notAfter returns the earliest expiry among the certificates in use.
-func (c *webConfig) notAfter(loaded time.Time) time.Time {
+func (c *config) notAfter(loaded time.Time) time.Time {
 	notAfter := c.pair.NotAfter
 	if !c.verifiesClients() || c.clientCAs.Count() == 0 {
 		return notAfter
@@ -146,7 +146,7 @@ func (c *webConfig) notAfter(loaded time.Time) time.Time {
 	return notAfter
 }
 
-func (c *webConfig) logProblems(log *zap.Logger, path string, now time.Time) {
+func (c *config) logProblems(log *zap.Logger, path string, now time.Time) {
 	if c.tls == nil {
 		return
 	}
@@ -176,4 +176,12 @@ func verifyOnResume(config *tls.Config) *tls.Config {
 		return verify([][]byte{state.PeerCertificates[0].Raw}, state.VerifiedChains)
 	}
 	return config
+}
+
+// TLSConfig returns a configuration that follows reloads. It requires TLS to be enabled.
+func (g *Guard) TLSConfig() *tls.Config {
+	return &tls.Config{
+		MinVersion:         tls.VersionTLS12,
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return g.current.Load().tls, nil },
+	}
 }

@@ -1,0 +1,243 @@
+package webconfig
+
+import (
+	"crypto/x509/pkix"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/testutil"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"kaasd/internal/auth"
+	"kaasd/internal/certificate/certificatetest"
+)
+
+func TestInvalidFiles(t *testing.T) {
+	for _, c := range []struct{ name, content, want string }{
+		{"unknown key", "# a\nbasic_auth: {}\n", `web.yml:2: unknown field "basic_auth" (known are basic_auth_users, http_server_config, tls_server_config)`},
+		{"unknown key of TLS", "tls_server_config:\n  key_file: a\n  cert: {}\n  hunter: 2\n", `web.yml:3: cert: a text is wanted`},
+		{"unknown keys below", "http_server_config: {hunter: 2}\n", `web.yml:1: http_server_config: unknown field "hunter" (known are headers, http2)`},
+		{"not a map", "- hunter2\n", "web.yml:1: keys with values are wanted"},
+		{"a password alone", "hunter2\n", "web.yml:1: keys with values are wanted"},
+		{"a password for users", "basic_auth_users: hunter2\n", "web.yml:1: basic_auth_users: users are wanted, with a bcrypt hash for each"},
+		{"a list of users", "basic_auth_users:\n- hunter2\n", "web.yml:2: basic_auth_users: users are wanted, with a bcrypt hash for each"},
+		{"a user with keys", "basic_auth_users:\n  prom: {password: hunter2}\n", "web.yml:2: basic_auth_users: users are wanted, with a bcrypt hash for each"},
+		{"a user twice", "basic_auth_users:\n  prom: a\n  prom: b\n", `web.yml:2: basic_auth_users: mapping key "prom" already defined at line 2`},
+		{"a key twice", "http_server_config: {}\n\nhttp_server_config: {}\n", `web.yml:3: field "http_server_config" stands on line 1 already`},
+		{"a key in an alias", "basic_auth_users: &hunter2 [x]\ntls_server_config: {key: *hunter2}\n", "web.yml:1: basic_auth_users: users are wanted"},
+		{"boolean for TLS", "tls_server_config: yes\n", "web.yml:1: tls_server_config: keys with values are wanted"},
+		{"two files", "tls_server_config:\n  cert_file: [a, b]\n", "web.yml:2: cert_file: a text is wanted"},
+		{"no such version", "tls_server_config:\n  min_version: TLS9\n", "web.yml:2: min_version: unknown TLS version: TLS9"},
+		{"several versions", "tls_server_config:\n  min_version: [TLS12]\n", "web.yml:2: min_version: a name is wanted"},
+		{"no such cipher", "tls_server_config:\n  cipher_suites: [A]\n", "web.yml:2: cipher_suites: unknown cipher: A"},
+		{"one cipher", "tls_server_config:\n  cipher_suites: A\n", "web.yml:2: cipher_suites: a list of words is wanted"},
+		{"invalid boolean", "http_server_config:\n  http2: maybe\n", "web.yml:2: http2: true or false is wanted"},
+		{"a header alone", "http_server_config:\n  headers: x\n", "web.yml:2: headers: names are wanted, with a text for each"},
+		{"no YAML", "a: b: c\n", "web.yml: mapping values are not allowed in this context"},
+		{"a readable password", "basic_auth_users:\n  prom: hunter2-hunter2\n", `web.yml: basic_auth_users: the password of "prom" is no bcrypt hash (htpasswd -nBC 10 NAME makes one)`},
+		{"the example's password", "basic_auth_users:\n  prom: $2y$10$...\n", `the password of "prom" is no bcrypt hash`},
+		{"excessive cost", "basic_auth_users:\n  prom: $2y$31$" + strings.Repeat("a", 53) + "\n", `the password of "prom" has the cost 31`},
+		{"null users", "# users\nbasic_auth_users:\n", "web.yml:2: basic_auth_users: no user is in it, and nobody would be asked for a password: add one (htpasswd -nBC 10 NAME), or remove the key"},
+		{"users in braces", "basic_auth_users: {}\n", "web.yml:1: basic_auth_users: no user is in it"},
+		{"users of an alias", "http_server_config: {headers: &none {}}\nbasic_auth_users: *none\n", "web.yml:1: basic_auth_users: no user is in it"},
+		{"null SANs", "tls_server_config:\n  client_allowed_sans:\n", "web.yml:2: client_allowed_sans: no name is in it, and every name would do: add one, or remove the key"},
+		{"a tab", "basic_auth_users:\n\tprom: hunter2\n", "web.yml:2: the line begins with a tab (YAML takes spaces alone)"},
+		{"a tab behind spaces", "tls_server_config:\n  cert_file: a\n \tkey_file: b\n", "web.yml:3: the line begins with a tab (YAML takes spaces alone)"},
+		{"no key", "tls_server_config:\n  cert_file: /dev/null\n", "not a regular file"},
+		{"a certificate alone", "tls_server_config:\n  cert: hunter2\n", "tls_server_config: key_file is missing, the key to the certificate"},
+		{"a key alone", "tls_server_config:\n  key: hunter2\n", "tls_server_config: cert_file is missing, the certificate"},
+		{"no certificate in it", "tls_server_config: {cert: hunter2, key: hunter2}\n", "web.yml: cert: no certificate found (expected PEM, PKCS12 or JKS)"},
+		{"another value of a header", "http_server_config:\n  headers: {X-Frame-Options: ALLOW}\n", `headers: X-Frame-Options is "ALLOW" (deny or sameorigin)`},
+		{"no certificate", "tls_server_config:\n  cert_file: a.pem\n  key_file: b.pem\n", "a.pem"},
+		{"a header that may not be set", "http_server_config:\n  headers:\n    Set-Cookie: a\n", "Set-Cookie"},
+		{"rate limit", "rate_limit:\n  burst: 5\n  interval: 1s\n", "web.yml:1: rate_limit is not known here"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			_, err := Open(configFile(t, c.content), auth.AddressTries, zap.NewNop(), prometheus.NewRegistry())
+			if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "hunter2") {
+				t.Errorf("got %v, want %q", err, c.want)
+			}
+		})
+	}
+	if _, err := Open(filepath.Join(t.TempDir(), "web.yml"), auth.AddressTries, zap.NewNop(), prometheus.NewRegistry()); err == nil {
+		t.Error("a missing file was accepted")
+	}
+}
+
+// Reading a pipe or a device could block a reload forever.
+func TestOnlyRegularFilesAreRead(t *testing.T) {
+	issuer := certificatetest.NewAuthority(t, "pages")
+	dir := t.TempDir()
+	issuer.Issue(t, pkix.Name{}, nil).Write(t, dir)
+	put(t, filepath.Join(dir, "ca.crt"), string(issuer.Cert))
+	pipe := filepath.Join(dir, "pipe")
+	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(dir, "web.yml")
+	write := func(cert, key, ca string) {
+		put(t, path, fmt.Sprintf("tls_server_config: {cert_file: %s, key_file: %s, client_ca_file: %s, client_auth_type: RequireAndVerifyClientCert}\n", cert, key, ca))
+	}
+	write("tls.crt", "tls.key", "ca.crt")
+	g := mustOpen(t, path, zap.NewNop())
+	for _, odd := range []string{pipe, "/dev/zero", dir} {
+		for _, files := range [][3]string{{odd, "tls.key", "ca.crt"}, {"tls.crt", odd, "ca.crt"}, {"tls.crt", "tls.key", odd}} {
+			write(files[0], files[1], files[2])
+			want := odd + ": not a regular file"
+			if _, err := g.Reload("watch"); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("a reload of %v: %v", files, err)
+			}
+			if _, err := Open(path, auth.AddressTries, zap.NewNop(), prometheus.NewRegistry()); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("a start with %v: %v", files, err)
+			}
+			if _, err := Certificate(path); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("the certificate of %v: %v", files, err)
+			}
+		}
+	}
+}
+
+func TestEmptyFileAllowsAllAtStartup(t *testing.T) {
+	g := mustOpen(t, configFile(t, ""), zap.NewNop())
+	if w := request(g, "GET", "/", "", ""); w.Code != 200 {
+		t.Errorf("got %d", w.Code)
+	}
+}
+
+func TestReloadChangesPasswords(t *testing.T) {
+	path := configFile(t, "basic_auth_users:\n"+hashed(t, "prom", "old"))
+	g := mustOpen(t, path, zap.NewNop())
+	expect := func(old, fresh int) {
+		t.Helper()
+		if got := request(g, "GET", "/", "prom", "old").Code; got != old {
+			t.Errorf("the old password: %d", got)
+		}
+		if got := request(g, "GET", "/", "prom", "new").Code; got != fresh {
+			t.Errorf("the new password: %d", got)
+		}
+	}
+	expect(200, 401)
+	put(t, path, "basic_auth_users:\n  prom: x\n")
+	if line, err := g.Reload("signal"); err == nil || g.Fault() == "" {
+		t.Errorf("invalid file: %q, status %q", line, g.Fault())
+	}
+	expect(200, 401)
+	for _, nothing := range []string{"", "\n"} {
+		put(t, path, nothing)
+		if line, err := g.Reload("signal"); !errors.Is(err, errEmptied) || g.Fault() == "" {
+			t.Errorf("emptied file: %q, %v, status %q", line, err, g.Fault())
+		}
+		if got := request(g, "GET", "/", "", "").Code; got != 401 {
+			t.Errorf("emptied file: got %d, want 401", got)
+		}
+	}
+	expect(200, 401)
+	put(t, path, "basic_auth_users:\n"+hashed(t, "prom", "new")+"http_server_config:\n  headers:\n    Strict-Transport-Security: max-age=1\n")
+	if line, err := g.Reload("signal"); err != nil || line != "http config reloaded: 1 users" || g.Fault() != "" {
+		t.Errorf("got %q, %v, status %q", line, err, g.Fault())
+	}
+	expect(401, 200)
+	if got := request(g, "GET", "/", "prom", "new").Header().Get("Strict-Transport-Security"); got != "max-age=1" {
+		t.Errorf("the header is %q", got)
+	}
+	if line, err := g.Reload("signal"); err != nil || line != "http config unchanged" {
+		t.Errorf("got %q, %v", line, err)
+	}
+}
+
+func TestReloadCannotWeakenAccessControl(t *testing.T) {
+	path := besideCertificates(t)
+	const served = "tls_server_config:\n  cert_file: tls.crt\n  key_file: tls.key\n"
+	const verified = "  client_ca_file: ca.crt\n  client_auth_type: RequireAndVerifyClientCert\n"
+	const given = "  client_ca_file: ca.crt\n  client_auth_type: VerifyClientCertIfGiven\n"
+	const sans = "  client_allowed_sans: [scrape.example]\n"
+	const headers = "http_server_config:\n  headers:\n    Strict-Transport-Security: max-age=1\n"
+	users := "basic_auth_users:\n" + hashed(t, "prom", "right")
+	for name, c := range map[string]struct {
+		active, next string
+		want         error
+	}{
+		"no users":                     {users, headers, errNoUsers},
+		"no users in braces":           {users, "{}", errNoUsers},
+		"TLS, no users":                {served + users, served, errNoUsers},
+		"users, no TLS":                {served + users, users, errTLSToggled},
+		"TLS for users":                {users, served, errTLSToggled},
+		"nothing":                      {headers, "\n", errEmptied},
+		"no client certificates":       {served + verified + users, served + users, errWeakerClientAuth},
+		"any client certificates":      {served + verified, served + "  client_auth_type: RequireAnyClientCert\n", errWeakerClientAuth},
+		"client certificates if given": {served + verified, served + given, errWeakerClientAuth},
+		"users for certificates":       {served + verified, served + users, errWeakerClientAuth},
+		"names that are optional":      {served + given + sans, served + "  client_auth_type: NoClientCert\n" + sans, errWeakerClientAuth},
+		"names of any certificates":    {served + given + sans, served + "  client_auth_type: RequestClientCert\n" + sans, errWeakerClientAuth},
+		"any name":                     {served + verified + sans, served + verified, errNoSANs},
+		"more users":                   {users, users + hashed(t, "other", "right"), nil},
+		"other users":                  {users, "basic_auth_users:\n" + hashed(t, "other", "right"), nil},
+		"users added":                  {headers, headers + users, nil},
+		"already unrestricted":         {headers, "{}", nil},
+		"certificates too":             {served + users, served + verified + users, nil},
+		"names too":                    {served + verified, served + verified + sans, nil},
+		"no name at all":               {served + verified + sans, served + verified + "  client_allowed_sans: []\n", nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			core, lines := observer.New(zap.ErrorLevel)
+			put(t, path, c.active)
+			g := mustOpen(t, path, zap.New(core))
+			active := g.current.Load()
+			put(t, path, c.next)
+			_, err := g.Reload("watch")
+			if !errors.Is(err, c.want) || (c.want == nil) != (err == nil) {
+				t.Fatalf("got %v, want %v", err, c.want)
+			}
+			failed := testutil.ToFloat64(g.reloads.Total.WithLabelValues("watch", "failed"))
+			if rejected := c.want != nil; rejected != (g.current.Load() == active) || rejected != (g.Fault() != "") || rejected != (failed == 1) || rejected != (lines.Len() == 1) {
+				t.Errorf("status %q, %v failures counted, %d log lines", g.Fault(), failed, lines.Len())
+			}
+			if _, err := Open(path, auth.AddressTries, zap.NewNop(), prometheus.NewRegistry()); err != nil {
+				t.Errorf("rejected at startup: %v", err)
+			}
+		})
+	}
+}
+
+func TestOpenWarnsOfUnrestrictedAccess(t *testing.T) {
+	path := besideCertificates(t)
+	const served = "tls_server_config:\n  cert_file: tls.crt\n  key_file: tls.key\n"
+	const ca = "  client_ca_file: ca.crt\n"
+	const sans = "  client_allowed_sans: [scrape.example]\n"
+	const noUsers = "nobody is asked for a password or a certificate: basic_auth_users is not in it"
+	const noNeed = "nobody needs the certificate that is asked for: client_auth_type is not RequireAndVerifyClientCert, and basic_auth_users is not in it"
+	const selfSigned = "a certificate that anybody can make is enough: client_auth_type is not RequireAndVerifyClientCert, and basic_auth_users is not in it"
+	for name, c := range map[string]struct{ content, want string }{
+		"empty":                   {" \n", "nobody is asked for a password or a certificate: it is empty"},
+		"a comment":               {"# to be written\n", noUsers},
+		"TLS":                     {served, noUsers},
+		"no certificates":         {served + "  client_auth_type: NoClientCert\n", noUsers},
+		"requested":               {served + "  client_auth_type: RequestClientCert\n", noNeed},
+		"verified if given":       {served + ca + "  client_auth_type: VerifyClientCertIfGiven\n", noNeed},
+		"any":                     {served + "  client_auth_type: RequireAnyClientCert\n", selfSigned},
+		"any with the name":       {served + "  client_auth_type: RequestClientCert\n" + sans, selfSigned},
+		"a name, if given":        {served + ca + "  client_auth_type: VerifyClientCertIfGiven\n" + sans, ""},
+		"verified":                {served + ca + "  client_auth_type: RequireAndVerifyClientCert\n", ""},
+		"users":                   {"basic_auth_users:\n" + hashed(t, "prom", "right"), ""},
+		"users, TLS for requests": {served + "  client_auth_type: RequestClientCert\nbasic_auth_users:\n" + hashed(t, "prom", "right"), ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			core, lines := observer.New(zap.WarnLevel)
+			put(t, path, c.content)
+			mustOpen(t, path, zap.New(core))
+			var got []string
+			for _, line := range lines.All() {
+				got = append(got, fmt.Sprint(line.ContextMap()["file"], ": ", line.ContextMap()["reason"]))
+			}
+			if want := path + ": " + c.want; c.want == "" && got != nil || c.want != "" && (len(got) != 1 || got[0] != want) {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		})
+	}
+}
