@@ -19,11 +19,11 @@ type Caller struct {
 // must be safe for concurrent use.
 type Authorizer interface {
 	// Authorize reports whether the caller may perform op on r.
-	Authorize(who Caller, op kafka.Operation, r kafka.Resource) bool
+	Authorize(caller Caller, op kafka.Operation, r kafka.Resource) bool
 
 	// AuthorizeByType reports whether the caller may perform op on at least one resource
 	// of type t, existing or not.
-	Anywhere(who Caller, op kafka.Operation, t kafka.ResourceType) bool
+	Anywhere(caller Caller, op kafka.Operation, t kafka.ResourceType) bool
 }
 
 // AllowAll is the Authorizer of a broker without authorizer.class.name.
@@ -39,9 +39,9 @@ func (Everyone) Anywhere(Caller, kafka.Operation, kafka.ResourceType) bool { ret
 
 // Standard is an Authorizer with the rules of Kafka's StandardAuthorizer.
 type Standard struct {
-	super map[kafka.Principal]bool
-	rest  bool
-	index atomic.Pointer[Index]
+	super        map[kafka.Principal]bool
+	allowIfNoACL bool
+	index        atomic.Pointer[Index]
 }
 
 var _ Authorizer = (*Standard)(nil)
@@ -49,7 +49,7 @@ var _ Authorizer = (*Standard)(nil)
 // NewStandard returns an authorizer without ACLs. superUsers has the syntax of
 // super.users, such as "User:alice;User:CN=app,O=x".
 func NewStandard(superUsers string, allowIfNoACL bool) (*Standard, error) {
-	s := &Standard{super: map[kafka.Principal]bool{}, rest: allowIfNoACL}
+	s := &Standard{super: map[kafka.Principal]bool{}, allowIfNoACL: allowIfNoACL}
 	for entry := range strings.SplitSeq(superUsers, ";") {
 		entry = strings.TrimSpace(entry)
 		if entry == "" {
@@ -68,14 +68,14 @@ func NewStandard(superUsers string, allowIfNoACL bool) (*Standard, error) {
 func (s *Standard) Use(x *Index) { s.index.Store(x) }
 
 // Authorize reports whether the caller may perform op on r.
-func (s *Standard) Authorize(who Caller, op kafka.Operation, r kafka.Resource) bool {
-	if s.super[who.Principal] {
+func (s *Standard) Authorize(caller Caller, op kafka.Operation, r kafka.Resource) bool {
+	if s.super[caller.Principal] {
 		return true
 	}
-	switch s.index.Load().judge(who, op, r) {
-	case silent:
-		return s.rest
-	case granted:
+	switch s.index.Load().evaluate(caller, op, r) {
+	case noACL:
+		return s.allowIfNoACL
+	case allowed:
 		return true
 	}
 	return false
@@ -83,6 +83,6 @@ func (s *Standard) Authorize(who Caller, op kafka.Operation, r kafka.Resource) b
 
 // AuthorizeByType implements Authorizer. Like Kafka, it first tries an arbitrary name,
 // which represents the resources that have no ACL of their own.
-func (s *Standard) Anywhere(who Caller, op kafka.Operation, t kafka.ResourceType) bool {
-	return s.Authorize(who, op, kafka.Resource{Type: t, Name: "hardcode"}) || s.index.Load().anywhere(who, op, t)
+func (s *Standard) Anywhere(caller Caller, op kafka.Operation, t kafka.ResourceType) bool {
+	return s.Authorize(caller, op, kafka.Resource{Type: t, Name: "hardcode"}) || s.index.Load().allowsAny(caller, op, t)
 }

@@ -23,9 +23,9 @@ func standard(t testing.TB, superUsers string, allowIfNoACL bool, acls ...kafka.
 func TestSuperUsers(t *testing.T) {
 	const list = "User:alice; User:CN=app,O=x;User:a:b;;"
 	for name, c := range map[string]struct {
-		principal kafka.Principal
-		rest      bool
-		want      bool
+		principal    kafka.Principal
+		allowIfNoACL bool
+		want         bool
 	}{
 		"first":                     {kafka.User("alice"), false, true},
 		"distinguished name":        {kafka.User("CN=app,O=x"), false, true},
@@ -39,7 +39,7 @@ func TestSuperUsers(t *testing.T) {
 		"anonymous without any ACL": {kafka.Anonymous, true, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := standard(t, list, c.rest)
+			s := standard(t, list, c.allowIfNoACL)
 			if got := s.Authorize(Caller{Principal: c.principal}, kafka.OpAlterConfigs, kafka.Cluster); got != c.want {
 				t.Errorf("got %v, want %v", got, c.want)
 			}
@@ -58,7 +58,7 @@ func TestSuperUsersMalformed(t *testing.T) {
 	}
 }
 
-func TestEveryone(t *testing.T) {
+func TestAllowAll(t *testing.T) {
 	if !(Everyone{}).Authorize(alice, kafka.OpWrite, kafka.TopicResource("t")) || !(Everyone{}).Anywhere(alice, kafka.OpWrite, kafka.ResourceTopic) {
 		t.Error("denied")
 	}
@@ -96,11 +96,11 @@ func acl(t testing.TB, words string) kafka.ACL {
 
 func TestStandardRules(t *testing.T) {
 	for _, c := range []struct {
-		name string
-		acls []string
-		rest bool
-		op   kafka.Operation
-		want string // which of the topics a, ab and b are allowed
+		name         string
+		acls         []string
+		allowIfNoACL bool
+		op           kafka.Operation
+		want         string // which of the topics a, ab and b are allowed
 	}{
 		{"no ACLs", nil, false, kafka.OpRead, ""},
 		{"no ACLs, everyone", nil, true, kafka.OpRead, "a ab b"},
@@ -144,7 +144,7 @@ func TestStandardRules(t *testing.T) {
 			for _, words := range c.acls {
 				acls = append(acls, acl(t, words))
 			}
-			s := standard(t, "", c.rest, acls...)
+			s := standard(t, "", c.allowIfNoACL, acls...)
 			var got []string
 			for _, topic := range []string{"a", "ab", "b"} {
 				if s.Authorize(alice, c.op, kafka.TopicResource(topic)) {
@@ -158,7 +158,7 @@ func TestStandardRules(t *testing.T) {
 	}
 }
 
-func TestAnywhere(t *testing.T) {
+func TestAuthorizeByType(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		acls []string
@@ -235,7 +235,7 @@ func TestHostIsCanonical(t *testing.T) {
 	}
 }
 
-func TestIndexAsTheBook(t *testing.T) {
+func TestIndexMatchesReference(t *testing.T) {
 	names := []string{"a", "ab", "abc", "b", "*", "a*", "ab*", "b*"}
 	ops := []kafka.Operation{kafka.OpAll, kafka.OpRead, kafka.OpWrite, kafka.OpDescribe, kafka.OpAlterConfigs, kafka.OpDescribeConfigs}
 	next := uint32(1)
@@ -251,7 +251,7 @@ func TestIndexAsTheBook(t *testing.T) {
 		s := standard(t, "", round%2 == 0, acls...)
 		for _, topic := range []string{"a", "ab", "abc", "abcd", "b", "c"} {
 			for _, op := range ops[1:] {
-				if got, want := s.Authorize(alice, op, kafka.TopicResource(topic)), byTheBook(acls, round%2 == 0, op, topic); got != want {
+				if got, want := s.Authorize(alice, op, kafka.TopicResource(topic)), referenceAuthorize(acls, round%2 == 0, op, topic); got != want {
 					t.Fatalf("%s %s with %v: got %v", op, topic, acls, got)
 				}
 			}
@@ -260,7 +260,7 @@ func TestIndexAsTheBook(t *testing.T) {
 }
 
 // referenceAuthorize applies Kafka's rules for alice by scanning all ACLs.
-func byTheBook(acls []kafka.ACL, rest bool, op kafka.Operation, topic string) bool {
+func referenceAuthorize(acls []kafka.ACL, allowIfNoACL bool, op kafka.Operation, topic string) bool {
 	found, allowed := false, false
 	all := kafka.ACLFilter{Type: kafka.ResourceTopic, Name: &topic, Pattern: kafka.PatternMatch, Operation: kafka.OpAny, Permission: kafka.PermissionAny}
 	for _, a := range acls {
@@ -282,7 +282,7 @@ func byTheBook(acls []kafka.ACL, rest bool, op kafka.Operation, topic string) bo
 			op == kafka.OpDescribeConfigs && a.Operation == kafka.OpAlterConfigs
 		allowed = allowed || same || implies
 	}
-	return allowed || !found && rest
+	return allowed || !found && allowIfNoACL
 }
 
 func BenchmarkAuthorize(b *testing.B) {

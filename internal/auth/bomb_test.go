@@ -9,9 +9,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Whatever the largest token holds, taking it apart makes no more memory than a
-// few times its size.
-func TestTokensMakeLittleMemory(t *testing.T) {
+func TestTokenAllocationIsBounded(t *testing.T) {
 	const size = 512 << 10
 	secrets := users{"n": "p"}
 	for _, mechanism := range []string{Plain, ScramSHA256, ScramSHA512} {
@@ -34,7 +32,7 @@ func TestTokensMakeLittleMemory(t *testing.T) {
 			_, done, err := e.Step(token)
 			runtime.ReadMemStats(&after)
 			if cost := after.TotalAlloc - before.TotalAlloc; cost > 8*size {
-				t.Errorf("%s, %s: %d bytes made of %d", mechanism, name, cost, len(token))
+				t.Errorf("%s, %s: allocated %d bytes for a token of %d", mechanism, name, cost, len(token))
 			}
 			if done || err != nil && kafka.CodeOf(err) != kafka.SASLAuthenticationFailed {
 				t.Errorf("%s, %s: done %t, %v", mechanism, name, done, err)
@@ -43,9 +41,7 @@ func TestTokensMakeLittleMemory(t *testing.T) {
 	}
 }
 
-// The first message of who may have no password is kept until the second one comes,
-// which it need not. So it has a bound, below the one on frames before a log-in.
-func TestFirstMessagesHaveABound(t *testing.T) {
+func TestClientFirstSizeLimit(t *testing.T) {
 	for _, mechanism := range []string{ScramSHA256, ScramSHA512} {
 		for name, part := range map[string]string{"a name": "n,,n=%,r=b", "a nonce": "n,,n=a,r=%", "an extension": "n,,n=a,r=b,x=%", "an identity": "n,a=%,n=%,r=b"} {
 			parts := strings.Count(part, "%")
@@ -56,7 +52,7 @@ func TestFirstMessagesHaveABound(t *testing.T) {
 					t.Fatal(err)
 				}
 				_, _, err = e.Step([]byte(strings.ReplaceAll(part, "%", strings.Repeat("v", each+over/parts))))
-				if refused := err != nil; refused != (over > 0) {
+				if rejected := err != nil; rejected != (over > 0) {
 					t.Errorf("%s, %s of %d bytes: %v", mechanism, name, each+over/parts, err)
 				}
 			}

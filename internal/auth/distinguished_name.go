@@ -11,14 +11,13 @@ import (
 	"unicode/utf8"
 )
 
-// distinguishedName is the text of a DER-encoded name as Java's
-// X500Principal.getName() writes it, since that is what ACLs, quotas and rules
-// made for Kafka speak of: RFC 2253, the most specific part first, attributes of
-// one part in the order of the certificate. pkix.Name.String differs from it in
-// the order, in escapes and in the attributes it knows.
+// distinguishedName formats a DER name like Java's X500Principal.getName, the form that
+// Kafka ACLs, quotas and mapping rules use: RFC 2253, most specific RDN first,
+// attributes within an RDN in certificate order. pkix.Name.String differs in order,
+// escaping and known attributes.
 //
-// A value that is not UTF-8 is refused: Java writes U+FFFD for what it cannot
-// read, so that different certificates get one name.
+// Invalid UTF-8 is an error. Java substitutes U+FFFD, which gives different certificates
+// the same name.
 func distinguishedName(der []byte) (string, error) {
 	var name []relativeNameSET
 	rest, err := asn1.Unmarshal(der, &name)
@@ -39,8 +38,8 @@ func distinguishedName(der []byte) (string, error) {
 	return strings.Join(parts, ","), nil
 }
 
-// relativeNameSET is one part of a name: a SET, which encoding/asn1 tells by the
-// end of the type's name.
+// relativeNameSET is a relative distinguished name (RDN). The suffix makes encoding/asn1
+// decode it as a SET.
 type relativeNameSET []nameAttribute
 
 func (r relativeNameSET) text() (string, error) {
@@ -55,15 +54,15 @@ func (r relativeNameSET) text() (string, error) {
 	return strings.Join(all, "+"), nil
 }
 
-// nameAttribute is a type and a value. The type is kept as bytes: its numbers may
-// be larger than encoding/asn1 reads.
+// nameAttribute keeps its OID raw, because the components may be too large for
+// encoding/asn1.
 type nameAttribute struct {
 	Type  asn1.RawValue
 	Value asn1.RawValue
 }
 
-// keywords are the types that RFC 2253 section 2.3 has a word for. Values of all
-// others are written as bytes.
+// keywords are the attribute names of RFC 2253, section 2.3. Values of other attributes
+// are written in hex.
 var keywords = map[string]string{
 	"2.5.4.3":                    "CN",
 	"2.5.4.6":                    "C",
@@ -93,8 +92,8 @@ func (a nameAttribute) text() (string, error) {
 	return word + "=" + escape(string(a.Value.Bytes)), nil
 }
 
-// isText says whether Java takes the value for text. It reads all kinds as
-// UTF-8, also those that are not.
+// isText reports whether Java treats v as a string. Java decodes all of these types as
+// UTF-8.
 func isText(v asn1.RawValue) bool {
 	if v.Class != asn1.ClassUniversal || v.IsCompound {
 		return false
@@ -106,8 +105,8 @@ func isText(v asn1.RawValue) bool {
 	return false
 }
 
-// escape writes a value of RFC 2253 section 2.4 as Java does: with a backslash
-// before what separates, before every # and =, and before blanks at both ends.
+// escape escapes a value (RFC 2253, section 2.4) as Java does: separators, every # and
+// =, and leading and trailing blanks.
 func escape(value string) string {
 	const blanks = " \r"
 	from := len(value) - len(strings.TrimLeft(value, blanks))

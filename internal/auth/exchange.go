@@ -32,7 +32,7 @@ type Options struct {
 	SaltKey []byte
 
 	// Profiles, if set, returns the profiles that decoy credentials imitate.
-	Looks func(kafka.ScramMechanism) *Looks
+	Profiles func(kafka.ScramMechanism) *ScramProfiles
 
 	// Admit, if set, is called before the password or proof is verified. An error
 	// rejects the login.
@@ -41,18 +41,18 @@ type Options struct {
 	Static StaticUsers
 }
 
-func (o Options) gate(user string) *kafka.Error {
+func (o Options) admit(user string) *kafka.Error {
 	if o.Gate == nil {
 		return nil
 	}
 	return o.Gate(user)
 }
 
-func (o Options) looks(m kafka.ScramMechanism) *Looks {
-	if o.Looks == nil {
+func (o Options) profiles(m kafka.ScramMechanism) *ScramProfiles {
+	if o.Profiles == nil {
 		return nil
 	}
-	return o.Looks(m)
+	return o.Profiles(m)
 }
 
 // machine is the mechanism-specific state of an Exchange.

@@ -13,7 +13,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// login lets another implementation's client talk to an Exchange.
+// login runs a franz-go client against an Exchange.
 func login(t *testing.T, client sasl.Mechanism, e *Exchange) (kafka.Principal, error) {
 	t.Helper()
 	session, token, err := client.Authenticate(context.Background(), "")
@@ -27,7 +27,7 @@ func login(t *testing.T, client sasl.Mechanism, e *Exchange) (kafka.Principal, e
 		}
 		theirs, next, err := session.Challenge(reply)
 		if err != nil {
-			t.Fatalf("the client does not take %q: %v", reply, err)
+			t.Fatalf("the client rejects %q: %v", reply, err)
 		}
 		if done != theirs {
 			t.Fatalf("done here: %v, at the client: %v", done, theirs)
@@ -39,7 +39,7 @@ func login(t *testing.T, client sasl.Mechanism, e *Exchange) (kafka.Principal, e
 	}
 }
 
-// clients are another implementation's clients by mechanism.
+// clients returns franz-go clients by mechanism.
 func clients(user, password, authzid string) map[string]sasl.Mechanism {
 	s := scram.Auth{User: user, Pass: password, Zid: authzid}
 	return map[string]sasl.Mechanism{
@@ -78,27 +78,26 @@ func TestExchangeAuthorizationID(t *testing.T) {
 	}
 }
 
-func TestExchangeDoesNotTellWhetherAUserExists(t *testing.T) {
+func TestExchangeHidesWhetherUserExists(t *testing.T) {
 	secrets := users{"alice": "secret"}
 	for _, mechanism := range []string{Plain, ScramSHA256, ScramSHA512} {
 		_, wrong := login(t, clients("alice", "guess", "")[mechanism], begin(t, mechanism, secrets))
 		_, unknown := login(t, clients("mallory", "guess", "")[mechanism], begin(t, mechanism, secrets))
 		if diff := cmp.Diff(kafka.MessageOf(wrong), kafka.MessageOf(unknown)); diff != "" {
-			t.Errorf("%s: answers differ: %s", mechanism, diff)
+			t.Errorf("%s: errors differ: %s", mechanism, diff)
 		}
 		if got := kafka.CodeOf(unknown); got != kafka.SASLAuthenticationFailed {
 			t.Errorf("%s: got %v", mechanism, got)
 		}
 		for _, secret := range []string{"alice", "mallory", "guess"} {
 			if strings.Contains(unknown.Error()+wrong.Error(), secret) {
-				t.Errorf("%s: %q is in the answer", mechanism, secret)
+				t.Errorf("%s: the error contains %q", mechanism, secret)
 			}
 		}
 	}
 }
 
-// A reload between the two steps of a log-in changes nothing for it.
-func TestExchangeEndsAgainstTheKeysItBeganWith(t *testing.T) {
+func TestExchangeIgnoresConcurrentReload(t *testing.T) {
 	secrets := users{"alice": "old"}
 	e := begin(t, ScramSHA512, secrets)
 	session, token, err := clients("alice", "old", "")[ScramSHA512].Authenticate(context.Background(), "")
@@ -119,7 +118,7 @@ func TestExchangeEndsAgainstTheKeysItBeganWith(t *testing.T) {
 	}
 }
 
-func TestExchangeIsOverAfterItsEnd(t *testing.T) {
+func TestStepAfterEndFails(t *testing.T) {
 	secrets := users{"alice": "secret"}
 	for name, token := range map[string]string{"success": "\x00alice\x00secret", "failure": "\x00alice\x00guess"} {
 		e := begin(t, Plain, secrets)
@@ -174,7 +173,7 @@ func TestParseMechanisms(t *testing.T) {
 	}
 	for _, bad := range []string{"", "PLAIN,", "plain", "GSSAPI"} {
 		if _, err := ParseMechanisms(bad); err == nil {
-			t.Errorf("%q is taken", bad)
+			t.Errorf("%q was accepted", bad)
 		}
 	}
 }

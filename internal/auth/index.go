@@ -34,7 +34,7 @@ type rule struct {
 	allow, deny uint32
 }
 
-var everybody = kafka.User(kafka.Wildcard)
+var anyUser = kafka.User(kafka.Wildcard)
 
 // NewIndex indexes acls.
 func NewIndex(acls []kafka.ACL) *Index {
@@ -69,9 +69,9 @@ func (p *patterns) add(a kafka.ACL) {
 
 func (r *rules) add(a kafka.ACL) {
 	kind, name, _ := strings.Cut(a.Principal, ":")
-	who := kafka.Principal{Type: kind, Name: name}
+	principal := kafka.Principal{Type: kind, Name: name}
 	anyHost, hosts := a.Host == kafka.Wildcard, kafka.HostRange(a.Host)
-	list := r.byPrincipal[who]
+	list := r.byPrincipal[principal]
 	i := slices.IndexFunc(list, func(known rule) bool { return known.anyHost == anyHost && known.hosts == hosts })
 	if i < 0 {
 		i, list = len(list), append(list, rule{anyHost: anyHost, hosts: hosts})
@@ -81,7 +81,7 @@ func (r *rules) add(a kafka.ACL) {
 	} else {
 		list[i].allow |= covered(a.Operation) | implied(a.Operation)
 	}
-	r.byPrincipal[who] = list
+	r.byPrincipal[principal] = list
 }
 
 // covered returns the mask of the operations that op names.
@@ -123,79 +123,79 @@ func Host(host string) string {
 type verdict uint8
 
 const (
-	silent  verdict = iota
-	refused         // the resource has ACLs, but none matches
-	granted
+	noACL   verdict = iota
+	noMatch         // the resource has ACLs, but none matches
+	allowed
 	denied
 )
 
 // evaluate combines the verdicts of all patterns that match the resource.
-func (x *Index) judge(who Caller, op kafka.Operation, r kafka.Resource) verdict {
+func (x *Index) evaluate(caller Caller, op kafka.Operation, r kafka.Resource) verdict {
 	if x == nil || r.Type <= kafka.ResourceAny || int(r.Type) >= len(x.types) {
-		return silent
+		return noACL
 	}
-	p, v := &x.types[r.Type], silent
+	p, v := &x.types[r.Type], noACL
 	if rules := p.literal[r.Name]; rules != nil {
-		v = max(v, rules.judge(who, op))
+		v = max(v, rules.evaluate(caller, op))
 	}
 	if rules := p.literal[kafka.Wildcard]; rules != nil {
-		v = max(v, rules.judge(who, op))
+		v = max(v, rules.evaluate(caller, op))
 	}
 	for _, n := range p.lengths {
 		if n > len(r.Name) || v == denied {
 			break
 		}
 		if rules := p.prefixed[r.Name[:n]]; rules != nil {
-			v = max(v, rules.judge(who, op))
+			v = max(v, rules.evaluate(caller, op))
 		}
 	}
 	return v
 }
 
-func (r *rules) judge(who Caller, op kafka.Operation) verdict {
-	v := refused
-	for _, p := range [...]kafka.Principal{who.Principal, everybody} {
+func (r *rules) evaluate(caller Caller, op kafka.Operation) verdict {
+	v := noMatch
+	for _, p := range [...]kafka.Principal{caller.Principal, anyUser} {
 		for i := range r.byPrincipal[p] {
-			v = max(v, r.byPrincipal[p][i].judge(who.Addr, op))
+			v = max(v, r.byPrincipal[p][i].evaluate(caller.Addr, op))
 		}
 	}
 	return v
 }
 
-func (r *rule) judge(addr netip.Addr, op kafka.Operation) verdict {
+func (r *rule) evaluate(addr netip.Addr, op kafka.Operation) verdict {
 	switch bit := uint32(1) << op; {
 	case !r.anyHost && !r.hosts.Contains(addr):
-		return refused
+		return noMatch
 	case r.deny&bit != 0:
 		return denied
 	case r.allow&bit != 0:
-		return granted
+		return allowed
 	}
-	return refused
+	return noMatch
 }
 
 // allowsAny reports whether the caller is allowed op on a pattern of type t that no DENY
 // covers entirely (KIP-679).
-func (x *Index) anywhere(who Caller, op kafka.Operation, t kafka.ResourceType) bool {
+func (x *Index) allowsAny(caller Caller, op kafka.Operation, t kafka.ResourceType) bool {
 	if x == nil || t <= kafka.ResourceAny || int(t) >= len(x.types) {
 		return false
 	}
 	p := &x.types[t]
 	if rules := p.literal[kafka.Wildcard]; rules != nil {
-		switch rules.judge(who, op) {
+		switch rules.evaluate(caller, op) {
 		case denied:
 			return false
-		case granted:
+		case allowed:
 			return true
 		}
 	}
 	for name, rules := range p.literal {
-		if name != kafka.Wildcard && rules.judge(who, op) == granted && !p.deniedBefore(who, op, name) {
+		if name != kafka.Wildcard && rules.evaluate(caller, op) == allowed && !p.deniedByPrefix(caller, op, name) {
 			return true
 		}
 	}
 	for name, rules := range p.prefixed {
-		if rules.judge(who, op) == granted && !p.deniedBefore(who, op, name) {
+		if rules.evaluate(caller, op) == allowed && !p.deniedByPrefix(caller, op, name) {
 			return true
 		}
 	}
@@ -203,12 +203,12 @@ func (x *Index) anywhere(who Caller, op kafka.Operation, t kafka.ResourceType) b
 }
 
 // deniedByPrefix reports whether a DENY applies to a prefix of name.
-func (p *patterns) deniedBefore(who Caller, op kafka.Operation, name string) bool {
+func (p *patterns) deniedByPrefix(caller Caller, op kafka.Operation, name string) bool {
 	for _, n := range p.lengths {
 		if n > len(name) {
 			return false
 		}
-		if rules := p.prefixed[name[:n]]; rules != nil && rules.judge(who, op) == denied {
+		if rules := p.prefixed[name[:n]]; rules != nil && rules.evaluate(caller, op) == denied {
 			return true
 		}
 	}

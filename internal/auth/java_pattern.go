@@ -10,29 +10,27 @@ import (
 	"unicode/utf8"
 )
 
-// javaPattern is a regular expression of Java that means the same in Go's
-// syntax. Java looks for a match in the order of the alternatives, as Go does
-// here; what Go cannot do (looking around, groups that are repeated, possessive
-// repetition) or would take for something else does not compile.
+// javaPattern is a Java regular expression compiled with Go's regexp, which also prefers
+// the leftmost alternative. Constructs that Go lacks (lookaround, backreferences,
+// possessive quantifiers) or interprets differently are rejected.
 type javaPattern struct {
-	whole *regexp.Regexp // matches a whole text
-	first *regexp.Regexp // finds the first match in a text
-	// next finds the next match in a text whose first letter is the one before
-	// where the match may begin, so that ^ and \b hold where they do in the whole.
+	whole *regexp.Regexp // matches the entire input
+	first *regexp.Regexp // finds the first match
+	// next finds a later match. Its input starts one rune early, so that ^ and \b behave
+	// as they do in the full text.
 	next  *regexp.Regexp
-	names []string // of the groups, by number
+	names []string // group names by index
 }
 
-// compileJava reads a pattern.
 func compileJava(pattern string) (*javaPattern, error) {
-	if err := sameInBoth(pattern); err != nil {
+	if err := checkPortable(pattern); err != nil {
 		return nil, fmt.Errorf("pattern: %w", err)
 	}
 	tree, err := syntax.Parse(pattern, syntax.Perl)
 	if err != nil {
 		return nil, fmt.Errorf("pattern: %w (Go's syntax of regular expressions holds, which knows no lookaround, no references to groups and no possessive repetition)", err)
 	}
-	each(tree, keepDotsToLines)
+	walk(tree, useJavaDot)
 	p := &javaPattern{names: tree.CapNames()}
 	text := tree.String()
 	for _, c := range []struct {
@@ -50,25 +48,24 @@ func compileJava(pattern string) (*javaPattern, error) {
 	return p, nil
 }
 
-func each(tree *syntax.Regexp, change func(*syntax.Regexp)) {
+func walk(tree *syntax.Regexp, change func(*syntax.Regexp)) {
 	change(tree)
 	for _, sub := range tree.Sub {
-		each(sub, change)
+		walk(sub, change)
 	}
 }
 
-// keepDotsToLines makes a dot stop at every end of a line that Java knows, not
-// at line feeds alone.
-func keepDotsToLines(node *syntax.Regexp) {
+// useJavaDot makes "." exclude all of Java's line terminators, not only LF.
+func useJavaDot(node *syntax.Regexp) {
 	if node.Op == syntax.OpAnyCharNotNL {
 		node.Op = syntax.OpCharClass
 		node.Rune = []rune{0, '\n' - 1, '\n' + 1, '\r' - 1, '\r' + 1, '\u0084', '\u0086', '\u2027', '\u202a', unicode.MaxRune}
 	}
 }
 
-// sameInBoth refuses what both syntaxes have, with another meaning in each.
-func sameInBoth(pattern string) error {
-	class := -1 // where a class in brackets began; below zero: outside
+// checkPortable rejects constructs that have different meanings in Java and Go.
+func checkPortable(pattern string) error {
+	class := -1 // start of the current character class, or -1
 	for i := 0; i < len(pattern); i++ {
 		rest := pattern[i:]
 		switch {
@@ -79,7 +76,7 @@ func sameInBoth(pattern string) error {
 			}
 			i += end + 1
 		case rest[0] == '\\':
-			n, err := sameEscape(rest)
+			n, err := checkEscape(rest)
 			if err != nil {
 				return err
 			}
@@ -108,14 +105,14 @@ var (
 	flagU          = regexp.MustCompile(`^\(\?[a-zA-Z-]*U`)
 )
 
-// sameEscape is the length of an escape, and refuses one that means different
-// things.
-func sameEscape(rest string) (int, error) {
+// checkEscape returns the length of an escape sequence, or an error if it is not
+// portable.
+func checkEscape(rest string) (int, error) {
 	if braced := escapeInBraces.FindString(rest); braced != "" {
 		return len(braced), nil
 	}
 	if len(rest) < 2 {
-		return 0, errors.New("it ends in a backslash")
+		return 0, errors.New("trailing backslash")
 	}
 	if c := rest[1]; c == 'v' || c >= '1' && c <= '9' {
 		return 0, fmt.Errorf(`\%c is not known here`, c)
@@ -123,8 +120,8 @@ func sameEscape(rest string) (int, error) {
 	return 2, nil
 }
 
-// replaceAll puts the replacement in place of every match, as Java does: unlike
-// in Go an empty match may follow directly on another.
+// replaceAll replaces every match as Java does. Unlike in Go, an empty match may
+// directly follow another match.
 func (p *javaPattern) replaceAll(text string, with replacement) string {
 	var b strings.Builder
 	done := 0
@@ -133,7 +130,7 @@ func (p *javaPattern) replaceAll(text string, with replacement) string {
 		with.write(&b, text, m)
 		done = m[1]
 		from := m[1]
-		if m[0] == m[1] { // go on, past one letter
+		if m[0] == m[1] { // advance by one rune after an empty match
 			_, n := utf8.DecodeRuneInString(text[from:])
 			from += n
 			if n == 0 {
@@ -146,14 +143,14 @@ func (p *javaPattern) replaceAll(text string, with replacement) string {
 	return b.String()
 }
 
-// find is the first match that begins at from, which is not the start, or later.
+// find returns the first match at or after from, which must be positive.
 func (p *javaPattern) find(text string, from int) []int {
 	_, n := utf8.DecodeLastRuneInString(text[:from])
 	m := p.next.FindStringSubmatchIndex(text[from-n:])
 	if m == nil {
 		return nil
 	}
-	m = m[2:] // the group around the pattern
+	m = m[2:] // group 1 of p.next is the whole match
 	for i := range m {
 		if m[i] >= 0 {
 			m[i] += from - n

@@ -13,28 +13,27 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// MappingRules turn the subject of a client's certificate into the name of a
-// principal (ssl.principal.mapping.rules, KIP-371). The first rule that matches
-// the whole subject decides. They are not changed once they are parsed.
+// MappingRules maps a certificate subject to a principal name
+// (ssl.principal.mapping.rules, KIP-371). The first rule that matches the whole subject
+// applies. It is immutable.
 type MappingRules struct{ rules []mappingRule }
 
-// mappingRule is RULE:pattern/replacement/ with L or U after it, or DEFAULT.
+// mappingRule is DEFAULT or RULE:pattern/replacement/[LU].
 type mappingRule struct {
-	pattern     *javaPattern // nil: DEFAULT, the name as it is
+	pattern     *javaPattern // nil for DEFAULT
 	replacement replacement
-	letters     func(string) string // nil: as they are
+	changeCase  func(string) string // nil keeps the case
 }
 
-// DefaultMapping leaves names as they are: the rule DEFAULT.
+// DefaultMapping returns the rule DEFAULT, which uses the subject unchanged.
 func DefaultMapping() *MappingRules { return &MappingRules{rules: []mappingRule{{}}} }
 
-// oneRule finds the next of several rules with commas between them. A slash inside
-// of a rule has a backslash before it.
+// oneRule matches the next rule of a comma-separated list. Slashes within a rule are
+// escaped with a backslash.
 var oneRule = regexp.MustCompile(`^\s*(?:(DEFAULT)|RULE:((?s:\\.|[^\\/])*)/((?s:\\.|[^\\/])*)/([LU]?)|)\s*(?:,|$)`)
 
-// ParseMappingRules reads rules in Kafka's notation. Patterns are Java's, as far
-// as Go's regexp package can do the same; for others, and for replacements that
-// name a group which is not there, there is an error that names the rule.
+// ParseMappingRules parses rules in Kafka's syntax. It rejects Java patterns that Go's
+// regexp cannot reproduce, and replacements that refer to a missing group.
 func ParseMappingRules(text string) (*MappingRules, error) {
 	m := &MappingRules{}
 	for rest := text; rest != ""; {
@@ -55,8 +54,7 @@ func ParseMappingRules(text string) (*MappingRules, error) {
 	return m, nil
 }
 
-// parseRule makes the rule of what the parts of one were found to be; none of
-// nothing between two commas.
+// parseRule converts a match of oneRule. An empty list element yields no rule.
 func parseRule(found []string) ([]mappingRule, error) {
 	switch {
 	case found[1] != "":
@@ -75,16 +73,15 @@ func parseRule(found []string) ([]mappingRule, error) {
 	r := mappingRule{pattern: pattern, replacement: into}
 	switch found[4] {
 	case "L":
-		r.letters = func(s string) string { return cases.Lower(language.English).String(s) }
+		r.changeCase = func(s string) string { return cases.Lower(language.English).String(s) }
 	case "U":
-		r.letters = func(s string) string { return cases.Upper(language.English).String(s) }
+		r.changeCase = func(s string) string { return cases.Upper(language.English).String(s) }
 	}
 	return []mappingRule{r}, nil
 }
 
-// Principal is the name of the principal that a client with the certificate is:
-// its subject in the form of RFC 2253, as the rules turn it. An error says that
-// there is none, and the client must not get in.
+// Principal applies the rules to the certificate's subject in RFC 2253 form. On error
+// the client must be rejected.
 func (m *MappingRules) Principal(cert *x509.Certificate) (name string, err error) {
 	subject, err := distinguishedName(cert.RawSubject)
 	if err != nil {
@@ -102,7 +99,7 @@ func (m *MappingRules) Principal(cert *x509.Certificate) (name string, err error
 	return name, nil
 }
 
-// apply gives what the first rule that matches makes of a subject.
+// apply returns the result of the first matching rule.
 func (m *MappingRules) apply(subject string) (name string, ok bool) {
 	for _, r := range m.rules {
 		if name, ok := r.apply(subject); ok {
@@ -120,8 +117,8 @@ func (r mappingRule) apply(subject string) (name string, ok bool) {
 		return "", false
 	}
 	name = r.pattern.replaceAll(subject, r.replacement)
-	if r.letters != nil {
-		name = r.letters(name)
+	if r.changeCase != nil {
+		name = r.changeCase(name)
 	}
 	return name, true
 }

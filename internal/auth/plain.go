@@ -31,15 +31,15 @@ func (p *plainLogin) step(token []byte) ([]byte, bool, *kafka.Error) {
 	case password == "":
 		return nil, false, malformed(Plain, "the password is empty")
 	case authzid != "" && authzid != name:
-		return nil, false, otherIdentity()
+		return nil, false, authzidMismatch()
 	}
 	p.name = name
-	if failure := p.options.gate(name); failure != nil {
+	if failure := p.options.admit(name); failure != nil {
 		return nil, false, failure
 	}
 	check, ok := p.secrets.Plain(name)
 	if !ok {
-		check = nobody
+		check = decoyCheck
 	}
 	match := check(password)
 	if staticMatch, exists := p.options.Static.checkPlain(name, password); exists {
@@ -53,13 +53,13 @@ func (p *plainLogin) step(token []byte) ([]byte, bool, *kafka.Error) {
 
 // decoyCheck is the password check for unknown users. It takes as long as a real check
 // and always fails.
-func nobody(password string) bool {
+func decoyCheck(password string) bool {
 	sum := sha256.Sum256([]byte(password))
 	subtle.ConstantTimeCompare(sum[:], make([]byte, sha256.Size))
 	return false
 }
 
 // authzidMismatch returns the error for an attempt to act as another user.
-func otherIdentity() *kafka.Error {
+func authzidMismatch() *kafka.Error {
 	return kafka.Errorf(kafka.SASLAuthenticationFailed, "authentication failed: the authorization ID must be empty or equal to the username")
 }

@@ -8,26 +8,25 @@ import (
 	"strings"
 )
 
-// replacement is what Java's Matcher.replaceAll puts in place of a match: text,
-// groups as $1 or ${name}, and a backslash before what is meant as it is.
+// replacement is a template in the syntax of Java's Matcher.replaceAll: literal text, $1
+// or ${name} for groups, and backslash escapes.
 type replacement []piece
 
-// piece is text, or a group of the match.
+// piece is literal text or a group reference.
 type piece struct {
 	text  string
-	group int // -1: text
+	group int // -1 for literal text
 }
 
-// parseReplacement reads a replacement for matches of a pattern. Kafka takes a
-// group that is not there for text, or fails at each client; here it is an
-// error.
+// parseReplacement parses a template for p. A missing group is an error here; Kafka
+// treats it as text or fails on each connection.
 func parseReplacement(s string, p *javaPattern) (replacement, error) {
 	var r replacement
 	for s != "" {
 		switch s[0] {
 		case '\\':
 			if len(s) < 2 {
-				return nil, errors.New("replacement: it ends in a backslash")
+				return nil, errors.New("replacement: trailing backslash")
 			}
 			r, s = append(r, piece{s[1:2], -1}), s[2:]
 		case '$':
@@ -47,7 +46,7 @@ func parseReplacement(s string, p *javaPattern) (replacement, error) {
 	return r, nil
 }
 
-// parseGroup reads what comes after a dollar.
+// parseGroup parses the group reference after a $.
 func parseGroup(s string, p *javaPattern) (group int, rest string, err error) {
 	if strings.HasPrefix(s, "{") {
 		name, after, closed := strings.Cut(s[1:], "}")
@@ -61,7 +60,7 @@ func parseGroup(s string, p *javaPattern) (group int, rest string, err error) {
 	if digits == 0 {
 		return 0, "", errors.New("after $ comes the number of a group or {name} (write a plain one as \\$)")
 	}
-	// As many digits count as there are groups for.
+	// Like Java, use the longest prefix of the digits that is a valid group.
 	for n := digits; n > 0; n-- {
 		if group, err = strconv.Atoi(s[:n]); err == nil && group < len(p.names) && (n == 1 || s[0] != '0') {
 			return group, s[n:], nil

@@ -52,16 +52,16 @@ func (s *scramLogin) challenge(token string) ([]byte, bool, *kafka.Error) {
 		return nil, false, malformed(s.mechanism.String(), reason)
 	}
 	if first.authzid != "" && first.authzid != first.user {
-		return nil, false, otherIdentity()
+		return nil, false, authzidMismatch()
 	}
 	s.first = first
-	madeUp := s.madeUp(first.user) // always computed, so that timing does not reveal whether the user exists
+	decoy := s.decoy(first.user) // always computed, so that timing does not reveal whether the user exists
 	if s.credential, s.known = s.secrets.Scram(first.user, s.mechanism); !s.known {
 		s.credential, s.static = s.options.Static.Scram[s.mechanism][first.user]
 		s.known = s.static
 	}
 	if !s.known {
-		s.credential = madeUp
+		s.credential = decoy
 	}
 	s.serverFirst = "r=" + first.nonce + s.nonce +
 		",s=" + base64.StdEncoding.EncodeToString(s.credential.Salt) +
@@ -73,12 +73,12 @@ func (s *scramLogin) challenge(token string) ([]byte, bool, *kafka.Error) {
 func (s *scramLogin) verify(token string) ([]byte, bool, *kafka.Error) {
 	final, reason := parseClientFinal(token)
 	if reason == "" {
-		reason = s.misfit(final)
+		reason = s.mismatch(final)
 	}
 	if reason != "" {
 		return nil, false, malformed(s.mechanism.String(), reason)
 	}
-	if failure := s.options.gate(s.first.user); failure != nil {
+	if failure := s.options.admit(s.first.user); failure != nil {
 		return nil, false, failure
 	}
 	text := s.first.bare + "," + s.serverFirst + "," + final.withoutProof
@@ -94,7 +94,7 @@ func (s *scramLogin) verify(token string) ([]byte, bool, *kafka.Error) {
 //
 // librdkafka before 2.6 prefixes the combined nonce with its own nonce again. That form
 // is accepted too; it still contains the whole server nonce.
-func (s *scramLogin) misfit(final *clientFinal) string {
+func (s *scramLogin) mismatch(final *clientFinal) string {
 	right := s.first.nonce + s.nonce
 	switch {
 	case final.channel != base64.StdEncoding.EncodeToString([]byte(s.first.header)):
@@ -115,8 +115,8 @@ func (s *scramLogin) proves(proof []byte, text string) bool {
 }
 
 // decoy returns the credential for an unknown user. No proof matches its keys.
-func (s *scramLogin) madeUp(user string) kafka.ScramCredential {
-	salt, iterations := s.options.looks(s.mechanism).madeUp(s.options.SaltKey, s.mechanism, user)
+func (s *scramLogin) decoy(user string) kafka.ScramCredential {
+	salt, iterations := s.options.profiles(s.mechanism).decoy(s.options.SaltKey, s.mechanism, user)
 	none := make([]byte, s.mechanism.KeySize())
 	return kafka.ScramCredential{
 		Mechanism:  s.mechanism,

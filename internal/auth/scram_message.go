@@ -5,30 +5,30 @@ import (
 	"strings"
 )
 
-// clientFirst is the client's first message, taken apart.
+// clientFirst is a parsed client-first message.
 type clientFirst struct {
-	header  string // gs2 header with its commas: "n,," or "n,a=...,"
-	bare    string // the rest, part of what is signed
+	header  string // the GS2 header: "n,," or "n,a=...,"
+	bare    string // the rest, which is part of AuthMessage
 	authzid string
 	user    string
 	nonce   string
 }
 
-// clientFinal is the client's last message, taken apart.
+// clientFinal is a parsed client-final message.
 type clientFinal struct {
-	withoutProof string // part of what is signed
+	withoutProof string // part of AuthMessage
 	channel      string
 	nonce        string
 	proof        []byte
 }
 
-// maxFirst is the longest first message, in bytes. What is in it is kept some times
-// over until the last one comes, of who may have no password. It has room for a name
-// as long as certificates make them and any nonce that is made in earnest.
+// maxFirst limits the client-first message, in bytes, because several copies are
+// retained for an unauthenticated client. It fits the longest principal name and any
+// realistic nonce.
 const maxFirst = 8 << 10
 
-// parseClientFirst reads n,[a=authzid],n=user,r=nonce[,ext...]. Where it
-// cannot, the reason is not empty and fit for the client.
+// parseClientFirst parses n,[a=authzid],n=user,r=nonce[,ext...]. On failure it returns a
+// reason that is safe to send to the client.
 func parseClientFirst(token string) (*clientFirst, string) {
 	if len(token) > maxFirst {
 		return nil, "it is longer than 8 KiB"
@@ -56,7 +56,7 @@ func parseClientFirst(token string) (*clientFirst, string) {
 	if m.user, ok = unescape(attributes[0].value); !ok {
 		return nil, "the user name is empty or wrongly escaped"
 	}
-	if m.nonce = attributes[1].value; !printable(m.nonce) {
+	if m.nonce = attributes[1].value; !isNonce(m.nonce) {
 		return nil, "the nonce is empty or not printable"
 	}
 	return m, ""
@@ -90,18 +90,17 @@ func parseClientFinal(token string) (*clientFinal, string) {
 // attribute is one key=value of a message.
 type attribute struct{ key, value string }
 
-// maxAttributes bounds what a message may hold; real ones have at most four.
+// maxAttributes limits the attributes per message. Real clients send at most four.
 const maxAttributes = 16
 
-// split takes a message apart at its commas. A key that comes twice is
-// refused, and so is m=, which announces an extension that must be understood.
-// Other extensions are passed over, as RFC 5802 section 5.1 wants it.
+// split parses comma-separated attributes. It rejects duplicate keys and the mandatory
+// extension m=. Other extensions are allowed (RFC 5802, section 5.1).
 func split(message string) ([]attribute, string) {
 	var attributes []attribute
 	for part := range strings.SplitSeq(message, ",") {
 		key, value, found := strings.Cut(part, "=")
 		switch {
-		case !found || !letters(key) || strings.ContainsRune(value, 0):
+		case !found || !isAttributeKey(key) || strings.ContainsRune(value, 0):
 			return nil, "an attribute is not of the form key=value"
 		case key == "m":
 			return nil, "mandatory extensions are not supported"
@@ -110,7 +109,7 @@ func split(message string) ([]attribute, string) {
 		}
 		for _, a := range attributes {
 			if a.key == key {
-				return nil, "an attribute comes twice"
+				return nil, "duplicate attribute"
 			}
 		}
 		attributes = append(attributes, attribute{key, value})
@@ -118,8 +117,7 @@ func split(message string) ([]attribute, string) {
 	return attributes, ""
 }
 
-// unescape reads a name in which =2C is a comma and =3D an equals sign. No
-// other equals sign may be in it, and it may not be empty.
+// unescape decodes =2C and =3D in a name. It fails on any other = and on an empty name.
 func unescape(name string) (string, bool) {
 	var b strings.Builder
 	for {
@@ -139,9 +137,9 @@ func unescape(name string) (string, bool) {
 	}
 }
 
-// letters says whether s is an attribute's key: ASCII letters. RFC 5802 has
-// keys of one letter, Kafka also longer ones (tokenauth, KIP-48).
-func letters(s string) bool {
+// isAttributeKey reports whether s consists of ASCII letters. RFC 5802 has one-letter
+// keys; Kafka adds longer ones (tokenauth, KIP-48).
+func isAttributeKey(s string) bool {
 	for i := range len(s) {
 		if c := s[i] | 0x20; c < 'a' || c > 'z' {
 			return false
@@ -150,8 +148,8 @@ func letters(s string) bool {
 	return s != ""
 }
 
-// printable says whether s can be a nonce: ASCII without spaces and commas.
-func printable(s string) bool {
+// isNonce reports whether s is non-empty printable ASCII without spaces or commas.
+func isNonce(s string) bool {
 	for i := range len(s) {
 		if s[i] <= ' ' || s[i] > '~' || s[i] == ',' {
 			return false

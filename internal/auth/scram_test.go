@@ -9,16 +9,16 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// one is a Secrets that knows a single credential.
-type one struct {
+// singleUser implements Secrets with one credential.
+type singleUser struct {
 	user       string
 	credential kafka.ScramCredential
 }
 
-func (o one) Scram(user string, m kafka.ScramMechanism) (kafka.ScramCredential, bool) {
+func (o singleUser) Scram(user string, m kafka.ScramMechanism) (kafka.ScramCredential, bool) {
 	return o.credential, user == o.user && m == o.credential.Mechanism
 }
-func (o one) Plain(string) (func(string) bool, bool) { return nil, false }
+func (o singleUser) Plain(string) (func(string) bool, bool) { return nil, false }
 
 // The exchange printed in RFC 7677 section 3.
 func TestScramOfRFC7677(t *testing.T) {
@@ -30,7 +30,7 @@ func TestScramOfRFC7677(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newScramLogin(kafka.ScramSHA256, one{"user", c}, options, "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0")
+	s := newScramLogin(kafka.ScramSHA256, singleUser{"user", c}, options, "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0")
 	for _, step := range []struct{ client, server string }{
 		{"n,,n=user,r=rOprNGfwEbeRWgbNEkqO",
 			"r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096"},
@@ -90,10 +90,10 @@ func TestScramFirstMessages(t *testing.T) {
 	}
 }
 
-// client computes a client's last message by hand, so that tests can bend it.
+// client builds a client-final message from parts that tests can modify.
 type client struct {
 	password                    string
-	bare, server                string // what was said so far
+	bare, server                string // the client-first and server-first messages
 	channel, nonce, extra, tail string
 }
 
@@ -121,27 +121,27 @@ func (c client) final(t *testing.T) string {
 
 func TestScramLastMessages(t *testing.T) {
 	for name, c := range map[string]struct {
-		bend  func(c *client)
-		after func(token string) string
-		good  bool
+		modify func(c *client)
+		after  func(token string) string
+		good   bool
 	}{
 		"right":                       {good: true},
-		"extension":                   {bend: func(c *client) { c.extra = ",x=1" }, good: true},
-		"own nonce repeated":          {bend: func(c *client) { c.nonce = "abc" + c.nonce }, good: true},
-		"own nonce repeated twice":    {bend: func(c *client) { c.nonce = "abcabc" + c.nonce }},
-		"another's nonce in front":    {bend: func(c *client) { c.nonce = "xyz" + c.nonce }},
-		"only the client's nonce":     {bend: func(c *client) { c.nonce = "abc" }},
-		"only the server's nonce":     {bend: func(c *client) { c.nonce = c.nonce[3:] }},
-		"nonce cut":                   {bend: func(c *client) { c.nonce = c.nonce[:len(c.nonce)-1] }},
-		"nonce longer":                {bend: func(c *client) { c.nonce += "x" }},
-		"wrong password":              {bend: func(c *client) { c.password = "guess" }},
-		"channel y":                   {bend: func(c *client) { c.channel = "eSws" }},
-		"channel of another header":   {bend: func(c *client) { c.channel = base64.StdEncoding.EncodeToString([]byte("n,a=alice,")) }},
-		"mandatory extension":         {bend: func(c *client) { c.extra = ",m=1" }},
-		"duplicate channel":           {bend: func(c *client) { c.extra = ",c=biws" }},
-		"duplicate nonce":             {bend: func(c *client) { c.extra = ",r=" + c.nonce }},
-		"something after the proof":   {bend: func(c *client) { c.tail = ",x=1" }},
-		"line feed in the proof":      {bend: func(c *client) { c.tail = "\n" }},
+		"extension":                   {modify: func(c *client) { c.extra = ",x=1" }, good: true},
+		"own nonce repeated":          {modify: func(c *client) { c.nonce = "abc" + c.nonce }, good: true},
+		"own nonce repeated twice":    {modify: func(c *client) { c.nonce = "abcabc" + c.nonce }},
+		"another's nonce in front":    {modify: func(c *client) { c.nonce = "xyz" + c.nonce }},
+		"only the client's nonce":     {modify: func(c *client) { c.nonce = "abc" }},
+		"only the server's nonce":     {modify: func(c *client) { c.nonce = c.nonce[3:] }},
+		"nonce cut":                   {modify: func(c *client) { c.nonce = c.nonce[:len(c.nonce)-1] }},
+		"nonce longer":                {modify: func(c *client) { c.nonce += "x" }},
+		"wrong password":              {modify: func(c *client) { c.password = "guess" }},
+		"channel y":                   {modify: func(c *client) { c.channel = "eSws" }},
+		"channel of another header":   {modify: func(c *client) { c.channel = base64.StdEncoding.EncodeToString([]byte("n,a=alice,")) }},
+		"mandatory extension":         {modify: func(c *client) { c.extra = ",m=1" }},
+		"duplicate channel":           {modify: func(c *client) { c.extra = ",c=biws" }},
+		"duplicate nonce":             {modify: func(c *client) { c.extra = ",r=" + c.nonce }},
+		"something after the proof":   {modify: func(c *client) { c.tail = ",x=1" }},
+		"line feed in the proof":      {modify: func(c *client) { c.tail = "\n" }},
 		"no proof":                    {after: func(s string) string { return s[:strings.Index(s, ",p=")] }},
 		"empty proof":                 {after: func(s string) string { return s[:strings.Index(s, ",p=")+3] }},
 		"short proof":                 {after: func(s string) string { return s[:strings.Index(s, ",p=")+7] }},
@@ -157,8 +157,8 @@ func TestScramLastMessages(t *testing.T) {
 			}
 			nonce, _, _ := strings.Cut(strings.TrimPrefix(string(server), "r="), ",")
 			cl := client{password: "secret", bare: "n=alice,r=abc", server: string(server), channel: "biws", nonce: nonce}
-			if c.bend != nil {
-				c.bend(&cl)
+			if c.modify != nil {
+				c.modify(&cl)
 			}
 			token := cl.final(t)
 			if c.after != nil {
@@ -206,8 +206,7 @@ func TestScramSaltOfUnknownUsers(t *testing.T) {
 	}
 }
 
-// A proof made with the keys shown for unknown users is no way in: they are
-// all zero, so anyone can sign with them.
+// Decoy keys are all zero, so anyone can sign with them.
 func TestScramUnknownUserCannotBeProven(t *testing.T) {
 	e := begin(t, ScramSHA256, users{})
 	server, _, err := e.Step([]byte("n,,n=bob,r=abc"))
@@ -247,14 +246,13 @@ func saltedPassword(t *testing.T, password string, salt []byte) []byte {
 	return sum
 }
 
-// A SCRAM log-in costs the broker a handful of hashes, whatever the
-// iterations: those are the client's work.
+// The broker's cost does not depend on the iteration count.
 func BenchmarkScramLogin(b *testing.B) {
 	credential, err := kafka.NewScramCredential(kafka.ScramSHA512, "secret", []byte("salt"), 4096)
 	if err != nil {
 		b.Fatal(err)
 	}
-	secrets := one{"alice", credential}
+	secrets := singleUser{"alice", credential}
 	first := []byte("n,,n=alice,r=abc")
 	proof := base64.StdEncoding.EncodeToString(make([]byte, 64))
 	b.ReportAllocs()

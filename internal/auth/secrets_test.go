@@ -6,8 +6,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// users is a Secrets of user names and passwords, every one of them good for
-// every mechanism.
+// users implements Secrets for all mechanisms from a map of passwords.
 type users map[string]string
 
 var _ Secrets = users{}

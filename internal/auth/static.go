@@ -29,7 +29,7 @@ func NewScramUsers(passwords map[string]string, saltKey []byte) (ScramUsers, err
 	for _, m := range kafka.ScramMechanisms {
 		users[m] = map[string]kafka.ScramCredential{}
 		for name, password := range passwords {
-			salt, iterations := new(Looks).madeUp(saltKey, m, name)
+			salt, iterations := new(ScramProfiles).decoy(saltKey, m, name)
 			c, err := kafka.NewScramCredential(m, password, salt, iterations)
 			if err != nil {
 				return nil, fmt.Errorf("derive %s credential of user %q: %w", m, name, err)

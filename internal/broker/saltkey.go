@@ -15,12 +15,12 @@ const (
 	saltKeySize = 32 // bytes
 )
 
-// saltKey is the secret that the salts of users who do not exist are made from.
-// It is kept in the data folder: such a salt must be the same after a restart,
-// as that of a user who exists is.
-func saltKey(folder vfs.FS, dir string) ([]byte, error) {
+// saltKey loads or creates the secret from which SCRAM salts for unknown users are
+// derived. It is persisted because a salt that changed on restart would reveal that the
+// user does not exist.
+func saltKey(fsys vfs.FS, dir string) ([]byte, error) {
 	name := path.Join(dir, saltKeyFile)
-	key, err := vfs.ReadFile(folder, name, saltKeySize)
+	key, err := vfs.ReadFile(fsys, name, saltKeySize)
 	if err == nil && len(key) == saltKeySize {
 		return key, nil
 	}
@@ -29,9 +29,9 @@ func saltKey(folder vfs.FS, dir string) ([]byte, error) {
 	}
 	key = make([]byte, saltKeySize)
 	if _, err := rand.Read(key); err != nil {
-		return nil, fmt.Errorf("make %s: %w", name, err)
+		return nil, fmt.Errorf("generate %s: %w", name, err)
 	}
-	if err := vfs.WriteFile(folder, name, key); err != nil {
+	if err := vfs.WriteFile(fsys, name, key); err != nil {
 		return nil, fmt.Errorf("write %s: %w", name, err)
 	}
 	return key, nil

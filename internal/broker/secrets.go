@@ -22,7 +22,7 @@ func (b *Broker) configureSASL(o *handlers.Options) (auth.Secrets, error) {
 		return nil, err
 	}
 	s := &secrets{metadata: b.metadata, file: b.credentials, static: static}
-	o.SASL = auth.Options{SaltKey: key, Looks: s.profiles, Static: auth.StaticUsers{Scram: static}}
+	o.SASL = auth.Options{SaltKey: key, Profiles: s.profiles, Static: auth.StaticUsers{Scram: static}}
 	o.ListenerMechanisms, o.PlainUsers = b.cfg.ListenerSASLMechanisms, b.cfg.PlainUsers
 	return s, nil
 }
@@ -42,7 +42,7 @@ type secrets struct {
 type profileCache struct {
 	apiVersion int
 	fileHash   string // not the snapshot, which would stay in memory after a reload
-	profiles   map[kafka.ScramMechanism]*auth.Looks
+	profiles   map[kafka.ScramMechanism]*auth.ScramProfiles
 }
 
 var _ auth.Secrets = (*secrets)(nil)
@@ -63,14 +63,14 @@ func (s *secrets) Plain(user string) (check func(password string) bool, ok bool)
 // profiles returns the profiles of the active credentials. They are computed at
 // the first login after a change, so that adding users one by one does not scan
 // all users each time.
-func (s *secrets) profiles(m kafka.ScramMechanism) *auth.Looks {
+func (s *secrets) profiles(m kafka.ScramMechanism) *auth.ScramProfiles {
 	image, file := s.metadata.Image(), s.file.Snapshot()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.cached == nil || s.cached.apiVersion != image.ScramChange() || s.cached.fileHash != file.SHA256 {
-		s.cached = &profileCache{image.ScramChange(), file.SHA256, map[kafka.ScramMechanism]*auth.Looks{}}
+		s.cached = &profileCache{image.ScramChange(), file.SHA256, map[kafka.ScramMechanism]*auth.ScramProfiles{}}
 		for _, m := range kafka.ScramMechanisms {
-			s.cached.profiles[m] = auth.NewLooks(s.active(image, file, m))
+			s.cached.profiles[m] = auth.NewScramProfiles(s.active(image, file, m))
 		}
 	}
 	return s.cached.profiles[m]

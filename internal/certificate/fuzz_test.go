@@ -10,8 +10,7 @@ import (
 	"kaasd/internal/certificate/certificatetest"
 )
 
-// FuzzSet: whatever stands in the files, they make a set that can be used, or an
-// error.
+// Any input yields a usable set or an error.
 func FuzzSet(f *testing.F) {
 	ca := certificatetest.NewAuthority(f, "ca")
 	cert, key := ca.Issue(f, pkix.Name{CommonName: "kafka"}, []string{"kafka.example"}).Write(f, f.TempDir())
@@ -27,12 +26,12 @@ func FuzzSet(f *testing.F) {
 	f.Add(good[key], good[cert], []byte{})
 	f.Add(append(good[cert], good[cert]...), good[key], []byte("no PEM"))
 	f.Add([]byte{}, good[key], pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("no DER")}))
-	f.Fuzz(func(t *testing.T, cert, key, authorities []byte) {
+	f.Fuzz(func(t *testing.T, cert, key, cas []byte) {
 		files := Files{Certs: []string{"cert"}, Keys: []string{"key"}}
-		if len(authorities) > 0 {
+		if len(cas) > 0 {
 			files.ClientCA = "ca"
 		}
-		s, err := parse(files, content{"cert": cert, "key": key, "ca": authorities}, tls.VersionTLS12, 0)
+		s, err := parse(files, content{"cert": cert, "key": key, "ca": cas}, tls.VersionTLS12, 0)
 		if err != nil {
 			return
 		}
@@ -40,7 +39,7 @@ func FuzzSet(f *testing.F) {
 			t.Errorf("a set that cannot be used: %+v", s)
 		}
 		if (s.configs[Required] != nil) != (s.clientCAs.Count() > 0) {
-			t.Errorf("%d authorities, and a configuration that asks for certificates: %t", s.clientCAs.Count(), s.configs[Required] != nil)
+			t.Errorf("%d CAs, has a client auth configuration: %t", s.clientCAs.Count(), s.configs[Required] != nil)
 		}
 	})
 }

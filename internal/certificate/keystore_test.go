@@ -132,33 +132,33 @@ func TestWrongKindOfFile(t *testing.T) {
 }
 
 func TestStoresReload(t *testing.T) {
-	d := newDesk(t)
-	d.Keys, d.StorePassword, d.KeyPassword, d.TrustStorePassword = nil, storePassword, keyPassword, storePassword
-	d.write(d.Certs[0], readStore(t, "openssl.p12"))
-	d.trust(d.authority.Cert)
-	s := d.follow()
+	f := newFixture(t)
+	f.Keys, f.StorePassword, f.KeyPassword, f.TrustStorePassword = nil, storePassword, keyPassword, storePassword
+	f.write(f.Certs[0], readStore(t, "openssl.p12"))
+	f.trust(f.ca.Cert)
+	s := f.run()
 	for _, ext := range []string{".jks", ".p12"} {
 		pair, err := ParseKeyPair(readStore(t, "keystore"+ext), nil, storePassword, keyPassword)
 		if err != nil {
 			t.Fatal(err)
 		}
-		d.trust(readStore(t, "truststore"+ext))
-		d.write(d.Certs[0], readStore(t, "keystore"+ext))
+		f.trust(readStore(t, "truststore"+ext))
+		f.write(f.Certs[0], readStore(t, "keystore"+ext))
 		eventually(t, "reload of "+ext, func() bool { return serial(s) == pair.Leaf.SerialNumber.String() })
-		d.cut(d.Certs[0])
+		f.truncate(f.Certs[0])
 		if r := s.Reload("signal"); r.Err == nil {
 			t.Errorf("%s: a truncated store was accepted", ext)
 		}
-		if !lets(t, s, pair) || lets(t, s, of(t, d.authority)) {
+		if !accepts(t, s, pair) || accepts(t, s, clientCert(t, f.ca)) {
 			t.Errorf("%s: the trust store is not active", ext)
 		}
 	}
 }
 
 func TestPEMLayouts(t *testing.T) {
-	d := newDesk(t)
-	pair := d.issue()
-	chain := string(pair.Cert) + string(d.authority.Cert)
+	f := newFixture(t)
+	pair := f.issue()
+	chain := string(pair.Cert) + string(f.ca.Cert)
 	newlines := func(with string) func(string) string { return strings.NewReplacer("\n", with).Replace }
 	for name, save := range map[string]func(string) string{
 		"LF": newlines("\n"), "CRLF": newlines("\r\n"), "CR": newlines("\r"),
@@ -171,13 +171,13 @@ func TestPEMLayouts(t *testing.T) {
 			return encoded
 		},
 	} {
-		for _, d.Files = range []Files{
+		for _, f.Files = range []Files{
 			{CertPEM: save(chain), KeyPEM: save(string(pair.Key))},
 			{CertPEM: save(string(pair.Key) + chain)},
 			{CertPEM: save(chain + string(pair.Key))},
 		} {
-			d.ClientCAPEM = save(chain)
-			s, err := d.open()
+			f.ClientCAPEM = save(chain)
+			s, err := f.open()
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}

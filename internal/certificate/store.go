@@ -115,7 +115,7 @@ func (s *Store) follow(ctx context.Context, w *watch.Watcher) {
 // await reads certificates again once they have begun: their files do not
 // change then.
 func (s *Store) await(ctx context.Context) {
-	looks := time.NewTicker(s.options.Watch.Look)
+	looks := time.NewTicker(s.options.Watch.PollInterval)
 	defer looks.Stop()
 	for {
 		select {

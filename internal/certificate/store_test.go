@@ -24,137 +24,136 @@ import (
 	"kaasd/internal/certificate/certificatetest"
 )
 
-// desk is a folder with the files of a store, and who signs for it.
-type desk struct {
-	t         *testing.T
-	authority *certificatetest.Authority
+// fixture is a directory of certificate files and the CA that issues them.
+type fixture struct {
+	t  *testing.T
+	ca *certificatetest.Authority
 	Files
 }
 
-func newDesk(t *testing.T) *desk {
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	d := &desk{t: t, authority: certificatetest.NewAuthority(t, "ca")}
+	f := &fixture{t: t, ca: certificatetest.NewAuthority(t, "ca")}
 	dir := t.TempDir()
-	d.Certs, d.Keys = []string{filepath.Join(dir, "tls.crt")}, []string{filepath.Join(dir, "tls.key")}
-	d.put(d.issue())
-	return d
+	f.Certs, f.Keys = []string{filepath.Join(dir, "tls.crt")}, []string{filepath.Join(dir, "tls.key")}
+	f.put(f.issue())
+	return f
 }
 
-func (d *desk) issue(changes ...func(*x509.Certificate)) certificatetest.Pair {
-	d.t.Helper()
-	return d.authority.Issue(d.t, pkix.Name{CommonName: "kafka"}, []string{"kafka.example"}, changes...)
+func (f *fixture) issue(changes ...func(*x509.Certificate)) certificatetest.Pair {
+	f.t.Helper()
+	return f.ca.Issue(f.t, pkix.Name{CommonName: "kafka"}, []string{"kafka.example"}, changes...)
 }
 
-func (d *desk) put(p certificatetest.Pair) {
-	d.t.Helper()
-	p.Write(d.t, filepath.Dir(d.Certs[0]))
+func (f *fixture) put(p certificatetest.Pair) {
+	f.t.Helper()
+	p.Write(f.t, filepath.Dir(f.Certs[0]))
 }
 
-// trust makes a bundle of authorities of clients.
-func (d *desk) trust(bundle []byte) {
-	d.ClientCA = filepath.Join(filepath.Dir(d.Certs[0]), "ca.crt")
-	d.write(d.ClientCA, bundle)
+// trust writes the client CA file.
+func (f *fixture) trust(bundle []byte) {
+	f.ClientCA = filepath.Join(filepath.Dir(f.Certs[0]), "ca.crt")
+	f.write(f.ClientCA, bundle)
 }
 
-func (d *desk) write(path string, data []byte) {
-	d.t.Helper()
+func (f *fixture) write(path string, data []byte) {
+	f.t.Helper()
 	if err := os.WriteFile(path, data, 0o600); err != nil {
-		d.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 }
 
-func (d *desk) read(path string) []byte {
-	d.t.Helper()
+func (f *fixture) read(path string) []byte {
+	f.t.Helper()
 	data, err := os.ReadFile(path)
 	if err != nil {
-		d.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	return data
 }
 
-// mark puts a mark of byte order in front, as some editors of Windows do.
-func (d *desk) mark(path string) { d.write(path, append([]byte("\uFEFF"), d.read(path)...)) }
+func (f *fixture) addBOM(path string) { f.write(path, append([]byte("\uFEFF"), f.read(path)...)) }
 
-// cut leaves the half of a file.
-func (d *desk) cut(path string) {
-	data := d.read(path)
-	d.write(path, data[:len(data)/2])
+// truncate cuts a file in half.
+func (f *fixture) truncate(path string) {
+	data := f.read(path)
+	f.write(path, data[:len(data)/2])
 }
 
-func (d *desk) open() (*Store, error) { return d.openLogged(zap.NewNop(), nil) }
+func (f *fixture) open() (*Store, error) { return f.openLogged(zap.NewNop(), nil) }
 
-func (d *desk) openLogged(log *zap.Logger, reg prometheus.Registerer) (*Store, error) {
+func (f *fixture) openLogged(log *zap.Logger, reg prometheus.Registerer) (*Store, error) {
 	o := DefaultOptions()
-	o.Files, o.Watch.Quiet = d.Files, 20*time.Millisecond
+	o.Files, o.Watch.Debounce = f.Files, 20*time.Millisecond
 	return Open(o, log, reg)
 }
 
-func (d *desk) mustOpen() *Store {
-	d.t.Helper()
-	s, err := d.open()
+func (f *fixture) mustOpen() *Store {
+	f.t.Helper()
+	s, err := f.open()
 	if err != nil {
-		d.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	return s
 }
 
-// serial is the number of the certificate that the next handshake shows.
+// serial returns the serial number of the active certificate.
 func serial(s *Store) string { return s.For(None).Config().Certificates[0].Leaf.SerialNumber.String() }
 
-func TestOpenNamesWhatIsWrong(t *testing.T) {
+func TestOpenErrors(t *testing.T) {
 	encrypted := pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte{1}})
 	old := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Headers: map[string]string{"Proc-Type": "4,ENCRYPTED"}, Bytes: []byte{1}})
 	damaged := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("no certificate")})
 	tests := map[string]struct {
-		spoil func(d *desk)
-		want  string
+		corrupt func(f *fixture)
+		want    string
 	}{
-		"no certificate": {func(d *desk) { os.Remove(d.Certs[0]) }, "tls.cert.file: CERT: no such file or directory"},
-		"no key":         {func(d *desk) { os.Remove(d.Keys[0]) }, "tls.key.file: KEY: no such file or directory"},
-		"nothing there": {func(d *desk) {
-			os.RemoveAll(filepath.Dir(d.Certs[0]))
-			d.ClientCA = filepath.Join(filepath.Dir(d.Certs[0]), "ca.crt")
+		"no certificate": {func(f *fixture) { os.Remove(f.Certs[0]) }, "tls.cert.file: CERT: no such file or directory"},
+		"no key":         {func(f *fixture) { os.Remove(f.Keys[0]) }, "tls.key.file: KEY: no such file or directory"},
+		"all files missing": {func(f *fixture) {
+			os.RemoveAll(filepath.Dir(f.Certs[0]))
+			f.ClientCA = filepath.Join(filepath.Dir(f.Certs[0]), "ca.crt")
 		},
 			"tls.cert.file: CERT: no such file or directory; tls.key.file: KEY: no such file or directory; tls.client.ca.file: CA: no such file or directory"},
-		"one file for both":    {func(d *desk) { os.Remove(d.Keys[0]); d.Certs[0] = d.Keys[0] }, "tls.cert.file: KEY: no such file or directory; tls.key.file: KEY: no such file or directory"},
-		"key not set":          {func(d *desk) { d.Keys = nil }, "tls.key.file: required: CERT holds no private key"},
-		"a folder":             {func(d *desk) { os.Remove(d.Keys[0]); os.Mkdir(d.Keys[0], 0o700) }, "tls.key.file: KEY: not a regular file"},
-		"too large":            {func(d *desk) { d.write(d.Certs[0], make([]byte, maxSize+1)) }, "tls.cert.file: CERT: more than 1048576 bytes"},
-		"empty":                {func(d *desk) { d.write(d.Certs[0], nil) }, "tls.cert.file: CERT: no certificate found (expected PEM, PKCS12 or JKS)"},
-		"damaged":              {func(d *desk) { d.write(d.Certs[0], damaged) }, "tls.cert.file: CERT: line 1: x509: malformed certificate"},
-		"key of another":       {func(d *desk) { d.write(d.Keys[0], d.issue().Key) }, "tls.key.file: KEY: the private key does not match the first certificate in CERT"},
-		"files the wrong way":  {func(d *desk) { d.Certs, d.Keys = d.Keys, d.Certs }, "tls.cert.file: KEY: no certificate found (expected PEM, PKCS12 or JKS)"},
-		"no key in it":         {func(d *desk) { d.write(d.Keys[0], []byte("hush")) }, "tls.key.file: KEY: no private key found (expected PEM with BEGIN PRIVATE KEY)"},
-		"encrypted key":        {func(d *desk) { d.write(d.Keys[0], encrypted) }, "tls.key.file: KEY: encrypted PEM keys are not supported (decrypt with openssl pkey -in FILE -out tls.key, or use a PKCS12 store)"},
-		"encrypted, old style": {func(d *desk) { d.write(d.Keys[0], old) }, "tls.key.file: KEY: encrypted PEM keys are not supported (decrypt with openssl pkey -in FILE -out tls.key, or use a PKCS12 store)"},
-		"chain damaged":        {func(d *desk) { d.write(d.Certs[0], append(d.issue().Cert, damaged...)) }, "tls.cert.file: CERT: line N: x509: malformed certificate"},
-		"no authority":         {func(d *desk) { d.trust([]byte("# none\n")) }, "tls.client.ca.file: CA: no certificate found (expected PEM, PKCS12 or JKS)"},
-		"authority damaged":    {func(d *desk) { d.trust(append(d.authority.Cert, damaged...)) }, "tls.client.ca.file: CA: line N: x509: malformed certificate"},
-		"a mark in front":      {func(d *desk) { d.mark(d.Certs[0]); d.mark(d.Keys[0]); d.mark(d.Certs[0]) }, "<nil>"},
-		"cut off":              {func(d *desk) { d.cut(d.Certs[0]) }, "tls.cert.file: CERT: line 1: PEM block has no END line (is the file truncated?)"},
-		"key cut off":          {func(d *desk) { d.cut(d.Keys[0]) }, "tls.key.file: KEY: line 1: PEM block has no END line (is the file truncated?)"},
-		"chain cut off":        {func(d *desk) { d.write(d.Certs[0], append(d.read(d.Certs[0]), d.authority.Cert[:200]...)) }, "tls.cert.file: CERT: line N: PEM block has no END line (is the file truncated?)"},
-		"authorities cut off":  {func(d *desk) { d.trust(append(d.authority.Cert, d.authority.Cert[:200]...)) }, "tls.client.ca.file: CA: line N: PEM block has no END line (is the file truncated?)"},
-		"authorities with a mark between": {func(d *desk) { d.trust(append(append(d.read(d.Certs[0]), "\uFEFF"...), damaged...)) },
+		"one file for both":    {func(f *fixture) { os.Remove(f.Keys[0]); f.Certs[0] = f.Keys[0] }, "tls.cert.file: KEY: no such file or directory; tls.key.file: KEY: no such file or directory"},
+		"key not set":          {func(f *fixture) { f.Keys = nil }, "tls.key.file: required: CERT holds no private key"},
+		"directory":            {func(f *fixture) { os.Remove(f.Keys[0]); os.Mkdir(f.Keys[0], 0o700) }, "tls.key.file: KEY: not a regular file"},
+		"too large":            {func(f *fixture) { f.write(f.Certs[0], make([]byte, maxSize+1)) }, "tls.cert.file: CERT: more than 1048576 bytes"},
+		"empty":                {func(f *fixture) { f.write(f.Certs[0], nil) }, "tls.cert.file: CERT: no certificate found (expected PEM, PKCS12 or JKS)"},
+		"damaged":              {func(f *fixture) { f.write(f.Certs[0], damaged) }, "tls.cert.file: CERT: line 1: x509: malformed certificate"},
+		"mismatched key":       {func(f *fixture) { f.write(f.Keys[0], f.issue().Key) }, "tls.key.file: KEY: the private key does not match the first certificate in CERT"},
+		"swapped files":        {func(f *fixture) { f.Certs, f.Keys = f.Keys, f.Certs }, "tls.cert.file: KEY: no certificate found (expected PEM, PKCS12 or JKS)"},
+		"no key in it":         {func(f *fixture) { f.write(f.Keys[0], []byte("hush")) }, "tls.key.file: KEY: no private key found (expected PEM with BEGIN PRIVATE KEY)"},
+		"encrypted key":        {func(f *fixture) { f.write(f.Keys[0], encrypted) }, "tls.key.file: KEY: encrypted PEM keys are not supported (decrypt with openssl pkey -in FILE -out tls.key, or use a PKCS12 store)"},
+		"encrypted, old style": {func(f *fixture) { f.write(f.Keys[0], old) }, "tls.key.file: KEY: encrypted PEM keys are not supported (decrypt with openssl pkey -in FILE -out tls.key, or use a PKCS12 store)"},
+		"chain damaged":        {func(f *fixture) { f.write(f.Certs[0], append(f.issue().Cert, damaged...)) }, "tls.cert.file: CERT: line N: x509: malformed certificate"},
+		"empty CA file":        {func(f *fixture) { f.trust([]byte("# none\n")) }, "tls.client.ca.file: CA: no certificate found (expected PEM, PKCS12 or JKS)"},
+		"corrupt CA":           {func(f *fixture) { f.trust(append(f.ca.Cert, damaged...)) }, "tls.client.ca.file: CA: line N: x509: malformed certificate"},
+		"byte order marks":     {func(f *fixture) { f.addBOM(f.Certs[0]); f.addBOM(f.Keys[0]); f.addBOM(f.Certs[0]) }, "<nil>"},
+		"cut off":              {func(f *fixture) { f.truncate(f.Certs[0]) }, "tls.cert.file: CERT: line 1: PEM block has no END line (is the file truncated?)"},
+		"key cut off":          {func(f *fixture) { f.truncate(f.Keys[0]) }, "tls.key.file: KEY: line 1: PEM block has no END line (is the file truncated?)"},
+		"chain cut off":        {func(f *fixture) { f.write(f.Certs[0], append(f.read(f.Certs[0]), f.ca.Cert[:200]...)) }, "tls.cert.file: CERT: line N: PEM block has no END line (is the file truncated?)"},
+		"truncated CA file":    {func(f *fixture) { f.trust(append(f.ca.Cert, f.ca.Cert[:200]...)) }, "tls.client.ca.file: CA: line N: PEM block has no END line (is the file truncated?)"},
+		"byte order mark between CAs": {func(f *fixture) { f.trust(append(append(f.read(f.Certs[0]), "\uFEFF"...), damaged...)) },
 			"tls.client.ca.file: CA: line N: x509: malformed certificate"},
-		"no base64": {func(d *desk) {
-			d.write(d.Certs[0], []byte("-----BEGIN CERTIFICATE-----\n(snip)\n-----END CERTIFICATE-----\n"))
+		"no base64": {func(f *fixture) {
+			f.write(f.Certs[0], []byte("-----BEGIN CERTIFICATE-----\n(snip)\n-----END CERTIFICATE-----\n"))
 		},
 			"tls.cert.file: CERT: line 1: PEM block is not valid base64"},
-		"joined without a line feed": {func(d *desk) { d.trust(append(bytes.TrimSpace(d.authority.Cert), d.authority.Cert...)) },
+		"joined without a line feed": {func(f *fixture) { f.trust(append(bytes.TrimSpace(f.ca.Cert), f.ca.Cert...)) },
 			"<nil>"},
-		"a comment in it": {func(d *desk) {
-			d.write(d.Certs[0], append([]byte("# -----BEGIN CERTIFICATE-----\n"), d.read(d.Certs[0])...))
+		"a comment in it": {func(f *fixture) {
+			f.write(f.Certs[0], append([]byte("# -----BEGIN CERTIFICATE-----\n"), f.read(f.Certs[0])...))
 		}, "<nil>"},
-		"key among authorities": {func(d *desk) { d.trust(append(d.authority.Cert, d.issue().Key...)) },
+		"key in CA file": {func(f *fixture) { f.trust(append(f.ca.Cert, f.issue().Key...)) },
 			`tls.client.ca.file: CA: line N: unexpected PEM block "PRIVATE KEY" (a CA bundle holds only certificates)`},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			d := newDesk(t)
-			cert, key := d.Certs[0], d.Keys[0]
-			test.spoil(d)
-			_, err := d.open()
+			f := newFixture(t)
+			cert, key := f.Certs[0], f.Keys[0]
+			test.corrupt(f)
+			_, err := f.open()
 			got := strings.NewReplacer(cert, "CERT", key, "KEY", filepath.Join(filepath.Dir(cert), "ca.crt"), "CA").Replace(fmt.Sprint(err))
 			// The line of the second block depends on the size of a random signature.
 			got = regexp.MustCompile(`line (9|1\d):`).ReplaceAllString(got, "line N:")
@@ -165,38 +164,38 @@ func TestOpenNamesWhatIsWrong(t *testing.T) {
 	}
 }
 
-func TestReloadStory(t *testing.T) {
-	d := newDesk(t)
+func TestReloadSequence(t *testing.T) {
+	f := newFixture(t)
 	core, logs := observer.New(zap.InfoLevel)
-	s, err := d.openLogged(zap.New(core), nil)
+	s, err := f.openLogged(zap.New(core), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	first, second := d.issue(), d.issue()
-	past := d.issue(certificatetest.Valid(time.Now().Add(-2*time.Hour), time.Now().Add(-time.Hour)))
-	future := d.issue(certificatetest.Valid(time.Now().Add(time.Hour), time.Now().Add(2*time.Hour)))
+	first, second := f.issue(), f.issue()
+	past := f.issue(certificatetest.Valid(time.Now().Add(-2*time.Hour), time.Now().Add(-time.Hour)))
+	future := f.issue(certificatetest.Valid(time.Now().Add(time.Hour), time.Now().Add(2*time.Hour)))
 	steps := []struct {
 		name    string
 		change  func()
 		outcome Outcome
-		shown   certificatetest.Pair
+		served  certificatetest.Pair
 		gauge   float64
 	}{
-		{"another pair", func() { d.put(first) }, Applied, first, 1},
+		{"another pair", func() { f.put(first) }, Applied, first, 1},
 		{"the same", func() {}, Unchanged, first, 1},
-		{"half of the next", func() { d.write(d.Certs[0], second.Cert) }, Failed, first, 0},
-		{"the other half", func() { d.write(d.Keys[0], second.Key) }, Applied, second, 1},
-		{"gone", func() { os.Remove(d.Keys[0]) }, Failed, second, 0},
-		{"back", func() { d.put(second) }, Unchanged, second, 1},
-		{"ended", func() { d.put(past) }, Failed, second, 0},
-		{"not begun", func() { d.put(future) }, Failed, second, 0},
-		{"damaged", func() { d.write(d.Certs[0], []byte("x")) }, Failed, second, 0},
-		{"good again", func() { d.put(first) }, Applied, first, 1},
+		{"half of the next", func() { f.write(f.Certs[0], second.Cert) }, Failed, first, 0},
+		{"the other half", func() { f.write(f.Keys[0], second.Key) }, Applied, second, 1},
+		{"gone", func() { os.Remove(f.Keys[0]) }, Failed, second, 0},
+		{"back", func() { f.put(second) }, Unchanged, second, 1},
+		{"expired", func() { f.put(past) }, Failed, second, 0},
+		{"not yet valid", func() { f.put(future) }, Failed, second, 0},
+		{"damaged", func() { f.write(f.Certs[0], []byte("x")) }, Failed, second, 0},
+		{"good again", func() { f.put(first) }, Applied, first, 1},
 	}
 	for _, step := range steps {
 		step.change()
 		r := s.Reload("signal")
-		if r.Outcome != step.outcome || (r.Err != nil) != (r.Outcome == Failed) || serial(s) != step.shown.Serial().String() {
+		if r.Outcome != step.outcome || (r.Err != nil) != (r.Outcome == Failed) || serial(s) != step.served.Serial().String() {
 			t.Errorf("%s: got %v and certificate %s, want %s", step.name, r, serial(s), step.outcome)
 		}
 		if got := testutil.ToFloat64(s.metrics.reloads.Successful); got != step.gauge {
@@ -218,15 +217,15 @@ func TestReloadStory(t *testing.T) {
 	}
 }
 
-// TestOneFaultIsOneLine: several files change, and are noticed one by one.
-func TestOneFaultIsOneLine(t *testing.T) {
-	d := newDesk(t)
+// Each changed file triggers its own reload.
+func TestRepeatedErrorIsLoggedOnce(t *testing.T) {
+	f := newFixture(t)
 	core, logs := observer.New(zap.ErrorLevel)
-	s, err := d.openLogged(zap.New(core), nil)
+	s, err := f.openLogged(zap.New(core), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	d.write(d.Keys[0], nil)
+	f.write(f.Keys[0], nil)
 	for _, c := range []struct {
 		trigger string
 		lines   int
@@ -235,90 +234,87 @@ func TestOneFaultIsOneLine(t *testing.T) {
 			t.Errorf("%s: %d lines, want %d", c.trigger, logs.Len(), c.lines)
 		}
 	}
-	d.write(d.Certs[0], nil)
+	f.write(f.Certs[0], nil)
 	if s.Reload("watch"); logs.Len() != 4 {
-		t.Errorf("another fault: %d lines, want 4", logs.Len())
+		t.Errorf("different error: %d lines, want 4", logs.Len())
 	}
 }
 
-// TestOpenServesWhatHasEnded: without a last good set, TLS listeners that
-// clients refuse are better than none of the listeners at all.
-func TestOpenServesWhatHasEnded(t *testing.T) {
-	d := newDesk(t)
-	past := d.issue(certificatetest.Valid(time.Now().Add(-2*time.Hour), time.Now().Add(-time.Hour)))
-	d.put(past)
+// Failing to start would also take down the listeners without TLS.
+func TestOpenServesExpiredCertificate(t *testing.T) {
+	f := newFixture(t)
+	past := f.issue(certificatetest.Valid(time.Now().Add(-2*time.Hour), time.Now().Add(-time.Hour)))
+	f.put(past)
 	core, logs := observer.New(zap.ErrorLevel)
-	s, err := d.openLogged(zap.New(core), nil)
+	s, err := f.openLogged(zap.New(core), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if serial(s) != past.Serial().String() || logs.Len() != 1 {
-		t.Errorf("got certificate %s and %d error lines, want it shown and one line", serial(s), logs.Len())
+		t.Errorf("got certificate %s and %d error lines, want the expired one and 1", serial(s), logs.Len())
 	}
 }
 
-// TestTheChainCounts: an intermediate that ends first ends the certificate.
-func TestTheChainCounts(t *testing.T) {
-	d := newDesk(t)
+func TestExpiryIncludesIntermediates(t *testing.T) {
+	f := newFixture(t)
 	soon := time.Now().Add(time.Hour).Truncate(time.Second)
-	d.write(d.Certs[0], append(append([]byte(nil), d.chain(soon)...), d.authority.Cert...))
+	f.write(f.Certs[0], append(append([]byte(nil), f.chain(soon)...), f.ca.Cert...))
 	reg := prometheus.NewRegistry()
-	s, err := d.openLogged(zap.NewNop(), reg)
+	s, err := f.openLogged(zap.NewNop(), reg)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if got := s.Status().NotAfter; !got.Equal(soon) {
-		t.Errorf("ends %v, want %v", got, soon)
+		t.Errorf("got expiry %v, want %v", got, soon)
 	}
-	if got := testutil.ToFloat64(s.metrics.notAfter.WithLabelValues(d.Certs[0])); got != float64(soon.Unix()) {
-		t.Errorf("metric says %v, want %d", got, soon.Unix())
+	if got := testutil.ToFloat64(s.metrics.notAfter.WithLabelValues(f.Certs[0])); got != float64(soon.Unix()) {
+		t.Errorf("got gauge %v, want %d", got, soon.Unix())
 	}
 }
 
-// chain is the certificate in the folder with one behind it that ends soon.
-func (d *desk) chain(soon time.Time) []byte {
-	cert, err := os.ReadFile(d.Certs[0])
+// chain returns the current certificate followed by one that expires at soon.
+func (f *fixture) chain(soon time.Time) []byte {
+	cert, err := os.ReadFile(f.Certs[0])
 	if err != nil {
-		d.t.Fatal(err)
+		f.t.Fatal(err)
 	}
-	return append(cert, d.issue(certificatetest.Valid(time.Now().Add(-time.Hour), soon)).Cert...)
+	return append(cert, f.issue(certificatetest.Valid(time.Now().Add(-time.Hour), soon)).Cert...)
 }
 
-// TestWhatHasNotBegunIsTriedAgain: its files do not change when it begins.
-func TestWhatHasNotBegunIsTriedAgain(t *testing.T) {
+func TestFutureCertificateIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
-		s := d.mustOpen()
-		s.watchers = nil // real events have no place here
-		begins := time.Now().Add(time.Hour).Truncate(time.Second)
-		next := d.issue(certificatetest.Valid(begins, begins.Add(24*time.Hour)))
-		d.put(next)
+		f := newFixture(t)
+		s := f.mustOpen()
+		s.watchers = nil
+		validFrom := time.Now().Add(time.Hour).Truncate(time.Second)
+		next := f.issue(certificatetest.Valid(validFrom, validFrom.Add(24*time.Hour)))
+		f.put(next)
 		if r := s.Reload("signal"); r.Outcome != Failed {
 			t.Fatalf("got %v", r)
 		}
 		ctx, stop := context.WithCancel(context.Background())
 		done := make(chan struct{})
 		go func() { s.Run(ctx); close(done) }()
-		time.Sleep(time.Until(begins) - time.Second)
+		time.Sleep(time.Until(validFrom) - time.Second)
 		if serial(s) == next.Serial().String() {
-			t.Error("in force before it has begun")
+			t.Error("active before it is valid")
 		}
-		time.Sleep(s.options.Watch.Look + 2*time.Second)
+		time.Sleep(s.options.Watch.PollInterval + 2*time.Second)
 		if serial(s) != next.Serial().String() {
-			t.Error("not in force after it has begun")
+			t.Error("not active although it is valid")
 		}
 		stop()
 		<-done
 	})
 }
 
-func TestClientAuthNeedsAuthorities(t *testing.T) {
-	d := newDesk(t)
-	if got := d.mustOpen().For(Required).Config(); got != nil {
-		t.Error("clients are trusted without authorities")
+func TestClientAuthRequiresCAs(t *testing.T) {
+	f := newFixture(t)
+	if got := f.mustOpen().For(Required).Config(); got != nil {
+		t.Error("got a client auth configuration without CAs")
 	}
-	d.trust(d.authority.Cert)
-	s := d.mustOpen()
+	f.trust(f.ca.Cert)
+	s := f.mustOpen()
 	for auth, want := range map[ClientAuth]tls.ClientAuthType{None: tls.NoClientCert, Requested: tls.VerifyClientCertIfGiven, Required: tls.RequireAndVerifyClientCert} {
 		if got := s.For(auth).Config(); got.ClientAuth != want || got.MinVersion != tls.VersionTLS12 {
 			t.Errorf("%s: %v from version %x", auth, got.ClientAuth, got.MinVersion)
@@ -340,22 +336,22 @@ func TestFilesValidate(t *testing.T) {
 	}
 }
 
-// follow runs the store on real events, without the help of the slow look.
-func (d *desk) follow() *Store {
-	d.t.Helper()
+// run starts a store that relies on file events, not polling.
+func (f *fixture) run() *Store {
+	f.t.Helper()
 	o := DefaultOptions()
-	o.Files, o.Watch.Quiet, o.Watch.Look = d.Files, 20*time.Millisecond, time.Hour
+	o.Files, o.Watch.Debounce, o.Watch.PollInterval = f.Files, 20*time.Millisecond, time.Hour
 	s, err := Open(o, zap.NewNop(), nil)
 	if err != nil {
-		d.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- s.Run(ctx) }()
-	d.t.Cleanup(func() {
+	f.t.Cleanup(func() {
 		stop()
 		if err := <-done; err != nil {
-			d.t.Error(err)
+			f.t.Error(err)
 		}
 	})
 	return s
@@ -370,40 +366,39 @@ func eventually(t *testing.T, what string, is func() bool) {
 		select {
 		case <-tick.C:
 		case <-deadline:
-			t.Fatalf("not seen: %s", what)
+			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
 }
 
-// TestRunFollowsTheFiles: replaced in place, by rename, and as Kubernetes does.
-func TestRunFollowsTheFiles(t *testing.T) {
+func TestRunReloadsChangedFiles(t *testing.T) {
 	dir := t.TempDir()
-	d := &desk{t: t, authority: certificatetest.NewAuthority(t, "ca")}
-	d.Certs, d.Keys = []string{filepath.Join(dir, "tls.crt")}, []string{filepath.Join(dir, "tls.key")}
+	f := &fixture{t: t, ca: certificatetest.NewAuthority(t, "ca")}
+	f.Certs, f.Keys = []string{filepath.Join(dir, "tls.crt")}, []string{filepath.Join(dir, "tls.key")}
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	d.put(d.issue())
-	s := d.follow()
+	f.put(f.issue())
+	s := f.run()
 	ways := []struct {
 		name string
 		put  func(p certificatetest.Pair)
 	}{
-		{"in place", d.put},
+		{"in place", f.put},
 		{"by rename", func(p certificatetest.Pair) {
 			cert, key := p.Write(t, t.TempDir())
-			must(os.Rename(cert, d.Certs[0]))
-			must(os.Rename(key, d.Keys[0]))
+			must(os.Rename(cert, f.Certs[0]))
+			must(os.Rename(key, f.Keys[0]))
 		}},
-		{"in place after the rename", d.put},
+		{"in place after the rename", f.put},
 		{"links to a volume", func(p certificatetest.Pair) {
 			must(os.Mkdir(filepath.Join(dir, "..one"), 0o700))
 			p.Write(t, filepath.Join(dir, "..one"))
 			must(os.Symlink("..one", filepath.Join(dir, "..data")))
-			for _, path := range []string{d.Certs[0], d.Keys[0]} {
+			for _, path := range []string{f.Certs[0], f.Keys[0]} {
 				must(os.Remove(path))
 				must(os.Symlink(filepath.Join("..data", filepath.Base(path)), path))
 			}
@@ -417,7 +412,7 @@ func TestRunFollowsTheFiles(t *testing.T) {
 		}},
 	}
 	for _, way := range ways {
-		next := d.issue()
+		next := f.issue()
 		way.put(next)
 		eventually(t, way.name, func() bool { return serial(s) == next.Serial().String() })
 	}

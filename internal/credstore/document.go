@@ -13,17 +13,16 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Document is a credentials file being edited. What an edit does not mean to
-// change stays as it is: fields that kaasd does not know, their order, the
-// notation of numbers.
+// Document is a credentials file being edited. Edits preserve unknown fields, field
+// order and number notation.
 type Document struct {
 	top   object
 	users []object
 }
 
-// Change is what to set in an entry. At most one of Scram, TLSCN and
-// ServiceAccount is given; it makes the entry one of that kind and removes
-// what another kind left in it, a readable password too.
+// Change describes an update to a user. At most one of Scram, TLSCN and ServiceAccount
+// may be set. It determines the authType and replaces all other credentials, including
+// plainPassword.
 type Change struct {
 	Scram          *kafka.ScramCredential
 	TLSCN          string
@@ -31,7 +30,7 @@ type Change struct {
 	Quotas         map[string]int64 // by Kafka's key; 0 removes the quota
 }
 
-// parseDocument reads a good file; no bytes are a file without users.
+// parseDocument parses a valid file. An empty file has no users.
 func parseDocument(data []byte) (*Document, error) {
 	if len(data) == 0 {
 		return &Document{top: object{{"version", json.RawMessage("1")}}}, nil
@@ -58,7 +57,7 @@ func parseDocument(data []byte) (*Document, error) {
 	return d, nil
 }
 
-// text is the whole file, indented by two spaces.
+// text returns the file as UTF-8, indented by two spaces.
 func (d *Document) text() ([]byte, error) {
 	users := []byte{'['}
 	for i, u := range d.users {
@@ -74,12 +73,12 @@ func (d *Document) text() ([]byte, error) {
 	}
 	b.WriteByte('\n')
 	if _, _, err := Parse(b.Bytes()); err != nil {
-		return nil, fmt.Errorf("the edit would make a bad file: %w", err)
+		return nil, fmt.Errorf("the edit would make the file invalid: %w", err)
 	}
 	return b.Bytes(), nil
 }
 
-// find is the index of the entry in force for the name: the last one, or -1.
+// find returns the index of the last entry for name, which is the effective one, or -1.
 func (d *Document) find(name string) int {
 	for i, u := range slices.Backward(d.users) {
 		var username string
@@ -90,7 +89,7 @@ func (d *Document) find(name string) int {
 	return -1
 }
 
-// Add adds an entry of the kind that the change gives.
+// Add adds a user.
 func (d *Document) Add(name string, c Change) error {
 	switch {
 	case name == "":
@@ -99,22 +98,22 @@ func (d *Document) Add(name string, c Change) error {
 		return fmt.Errorf("the user name %s is not UTF-8", strconv.Quote(name))
 	case d.find(name) >= 0:
 		return fmt.Errorf("user %s is in the file already (to change it: kaasd user set %s)", strconv.Quote(name), name)
-	case c.kinds() == 0:
+	case c.credentialCount() == 0:
 		return fmt.Errorf("user %s needs a password, a TLS name or a service account", strconv.Quote(name))
 	}
 	d.users = append(d.users, object{{"username", quoted(name)}})
 	return d.Set(name, c)
 }
 
-// Set changes an entry.
+// Set updates an existing user.
 func (d *Document) Set(name string, c Change) error {
 	i := d.find(name)
 	switch {
 	case i < 0:
 		return unknownUser(name)
-	case c.kinds() > 1:
+	case c.credentialCount() > 1:
 		return fmt.Errorf("user %s can be of one kind only: password, TLS name or service account", strconv.Quote(name))
-	case c.kinds() == 0 && len(c.Quotas) == 0:
+	case c.credentialCount() == 0 && len(c.Quotas) == 0:
 		return fmt.Errorf("nothing to change for user %s (a quota, a password or another kind of log-in)", strconv.Quote(name))
 	case !utf8.ValidString(c.TLSCN):
 		return fmt.Errorf("the TLS name %s is not UTF-8", strconv.Quote(c.TLSCN))
@@ -122,11 +121,11 @@ func (d *Document) Set(name string, c Change) error {
 	if owner, taken := d.owner(c.TLSCN); taken && owner != name {
 		return fmt.Errorf("the TLS name %s belongs to user %s, and would be taken away from there", strconv.Quote(c.TLSCN), strconv.Quote(owner))
 	}
-	c.kind(&d.users[i])
-	return c.quotas(&d.users[i])
+	c.applyCredential(&d.users[i])
+	return c.applyQuotas(&d.users[i])
 }
 
-// owner is the user whose certificates bear the name.
+// owner returns the user that has tlsCN.
 func (d *Document) owner(tlsCN string) (name string, ok bool) {
 	for _, u := range slices.Backward(d.users) {
 		var cn string
@@ -139,7 +138,7 @@ func (d *Document) owner(tlsCN string) (name string, ok bool) {
 	return "", false
 }
 
-// Remove removes every entry of the name.
+// Remove removes every entry for name.
 func (d *Document) Remove(name string) error {
 	if d.find(name) < 0 {
 		return unknownUser(name)
@@ -154,7 +153,7 @@ func unknownUser(name string) error {
 	return fmt.Errorf("there is no user %s in the file (kaasd user list shows who is, kaasd user add makes one)", strconv.Quote(name))
 }
 
-func (c Change) kinds() int {
+func (c Change) credentialCount() int {
 	n := 0
 	for _, given := range []bool{c.Scram != nil, c.TLSCN != "", c.ServiceAccount != nil} {
 		if given {
@@ -164,8 +163,8 @@ func (c Change) kinds() int {
 	return n
 }
 
-// kind makes the entry one of the kind given.
-func (c Change) kind(user *object) {
+// applyCredential sets the authType and its credential, if c has one.
+func (c Change) applyCredential(user *object) {
 	set := func(authType, field string, value json.RawMessage) {
 		user.set("authType", quoted(authType))
 		user.set(field, value)
@@ -182,11 +181,11 @@ func (c Change) kind(user *object) {
 	}
 }
 
-// scram is the keys as JSON, with the unknown fields of before.
+// scram encodes the credential, keeping the unknown fields of before.
 func (c Change) scram(before json.RawMessage) json.RawMessage {
 	var o object
 	if before != nil {
-		o, _ = parseObject(before) // the file was found good
+		o, _ = parseObject(before) // already validated
 	}
 	bytes64 := func(b []byte) json.RawMessage { return quoted(base64.StdEncoding.EncodeToString(b)) }
 	o.set("salt", bytes64(c.Scram.Salt))
@@ -196,11 +195,11 @@ func (c Change) scram(before json.RawMessage) json.RawMessage {
 	return o.text()
 }
 
-// quotas sets and removes the quotas given.
-func (c Change) quotas(user *object) error {
+// applyQuotas sets or removes each quota in c.
+func (c Change) applyQuotas(user *object) error {
 	var o object
 	if before := user.get("quotas"); before != nil {
-		o, _ = parseObject(before) // the file was found good
+		o, _ = parseObject(before) // already validated
 	}
 	left := len(c.Quotas)
 	for _, q := range quotaFields {
@@ -208,8 +207,8 @@ func (c Change) quotas(user *object) error {
 		switch {
 		case !given:
 			continue
-		case value < 0 || value > q.most:
-			return fmt.Errorf("%s=%d is not a quota: it must be from 0 (none) to %d", q.key, value, q.most)
+		case value < 0 || value > q.highest:
+			return fmt.Errorf("%s=%d is not a quota: it must be from 0 (none) to %d", q.key, value, q.highest)
 		case value == 0:
 			o.remove(q.name)
 		default:

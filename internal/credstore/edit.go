@@ -12,17 +12,15 @@ import (
 	"kaasd/internal/watch"
 )
 
-// ErrProjected refuses to edit a file that Kubernetes writes.
+// ErrProjected is returned by Edit for a file in a Kubernetes volume.
 var ErrProjected = errors.New("this file is projected by Kubernetes and would be overwritten: change the KafkaUser or the Secret")
 
-// ErrNoFile is an edit of a file that is not there.
+// ErrNoFile is returned by Edit for a missing file.
 var ErrNoFile = errors.New("there is no such credentials file")
 
-// Edit changes the file in one step: it appears under its name whole, with
-// the mode and owner it had, or stays as it was. A file behind a symbolic link
-// is changed where it is. With create, a file that is missing is made,
-// readable by its owner only. Edits wait for each other, for up to 5 s; what
-// others write meanwhile stays, and is an error here.
+// Edit applies change to the file atomically, keeping its mode and owner and following
+// symbolic links. With create, a missing file is created with mode 0600. Edit waits up
+// to 5 s for other edits, and fails if another program modifies the file meanwhile.
 func Edit(path string, create bool, change func(*Document) error) error {
 	for _, link := range watch.Links(path) {
 		if filepath.Base(link) == "..data" {
@@ -33,18 +31,18 @@ func Edit(path string, create bool, change func(*Document) error) error {
 	if err != nil {
 		return err
 	}
-	release, err := lockFolder(filepath.Dir(target))
+	release, err := lockDir(filepath.Dir(target))
 	if err != nil {
 		return err
 	}
 	defer release()
-	if now, err := resolve(path); err != nil || now != target { // a link was turned while this waited
-		return changedMeanwhile(path)
+	if now, err := resolve(path); err != nil || now != target { // a link changed while waiting for the lock
+		return concurrentChange(path)
 	}
 	return editLocked(path, target, create, change)
 }
 
-// editLocked is the edit, once no other one is under way in the target's folder.
+// editLocked requires the lock on the target's directory.
 func editLocked(path, target string, create bool, change func(*Document) error) error {
 	before, err := Read(target)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -63,7 +61,7 @@ func editLocked(path, target string, create bool, change func(*Document) error) 
 	return replace(target, before, after)
 }
 
-// resolve is where the path leads: the path itself where there is nothing.
+// resolve follows symbolic links. It returns path unchanged if nothing exists there.
 func resolve(path string) (string, error) {
 	target, err := filepath.EvalSymlinks(path)
 	if !errors.Is(err, fs.ErrNotExist) {
@@ -75,7 +73,7 @@ func resolve(path string) (string, error) {
 	return path, nil
 }
 
-// edited is the text of the file after the change.
+// edited returns the content of the file after change.
 func edited(path string, before []byte, change func(*Document) error) ([]byte, error) {
 	d, err := parseDocument(before)
 	if err != nil {
@@ -87,14 +85,14 @@ func edited(path string, before []byte, change func(*Document) error) ([]byte, e
 	return d.text()
 }
 
-// replace puts the new text in the place of the old, by way of a temporary
-// file in the same folder.
+// replace writes after to a temporary file and renames it over path, provided that path
+// still contains before.
 func replace(path string, before, after []byte) (err error) {
 	dir := filepath.Dir(path)
 	temp, err := os.CreateTemp(dir, "."+filepath.Base(path)+".*.tmp")
-	var told *fs.PathError
-	if errors.As(err, &told) { // the name of a temporary file says nothing to anybody
-		return &fs.PathError{Op: "write in folder", Path: dir, Err: told.Err}
+	var pathErr *fs.PathError
+	if errors.As(err, &pathErr) { // report the directory, not the random file name
+		return &fs.PathError{Op: "write in folder", Path: dir, Err: pathErr.Err}
 	}
 	if err != nil {
 		return err
@@ -118,20 +116,19 @@ func replace(path string, before, after []byte) (err error) {
 		return err
 	}
 	if now, err := Read(path); err != nil && !errors.Is(err, fs.ErrNotExist) || !bytes.Equal(now, before) {
-		return changedMeanwhile(path)
+		return concurrentChange(path)
 	}
 	if err := os.Rename(temp.Name(), path); err != nil {
 		return err
 	}
-	return syncFolder(dir)
+	return syncDir(dir)
 }
 
-func changedMeanwhile(path string) error {
+func concurrentChange(path string) error {
 	return fmt.Errorf("%s was changed by someone else meanwhile, nothing is written (try again)", path)
 }
 
-// inherit gives the new file the mode and the owner of the old one. A new
-// file keeps 0600 and who made it.
+// inherit copies the mode and owner of path to temp, if path exists.
 func inherit(path string, temp *os.File) error {
 	old, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -150,10 +147,10 @@ func inherit(path string, temp *os.File) error {
 			return fmt.Errorf("keep the owner of %s: %w", path, err)
 		}
 	}
-	return temp.Chmod(old.Mode().Perm()) // after the owner, which clears bits
+	return temp.Chmod(old.Mode().Perm()) // after chown, which clears mode bits
 }
 
-func syncFolder(dir string) error {
+func syncDir(dir string) error {
 	f, err := os.Open(dir)
 	if err != nil {
 		return err

@@ -24,7 +24,7 @@ func read(t *testing.T, path string) string {
 
 var someKeys = kafka.ScramCredential{Mechanism: kafka.ScramSHA512, Salt: []byte("salt"), StoredKey: []byte("stored"), ServerKey: []byte("server"), Iterations: 8192}
 
-func TestEditKeepsWhatItDoesNotMean(t *testing.T) {
+func TestEditPreservesOtherFields(t *testing.T) {
 	path := file(t)
 	write(t, path, `{"note":{"b":1,"a":[1.0, 2e3]}, "users":[{"username":"alice","z":"<&>","authType":"tls","tlsCN":"a","quotas":{"hint":1,"requestPercentage":5,"producerMaxByteRatePerBroker":1.5e6}},{"username":"bob","authType":"odd","plainPassword":"\u0078"}],"version":1}`)
 	err := Edit(path, false, func(d *Document) error {
@@ -67,7 +67,7 @@ func TestEditKeepsWhatItDoesNotMean(t *testing.T) {
 	}
 }
 
-func TestEditMakesAFile(t *testing.T) {
+func TestEditCreatesFile(t *testing.T) {
 	path := file(t)
 	add := func(d *Document) error {
 		return d.Add("alice", Change{Scram: &someKeys, Quotas: map[string]int64{kafka.ProducerByteRate: 1048576}})
@@ -110,7 +110,7 @@ func TestEditMakesAFile(t *testing.T) {
 	}
 }
 
-func TestEditChangesTheKind(t *testing.T) {
+func TestEditChangesAuthType(t *testing.T) {
 	const before = `{"users":[{"username":"u","authType":"scram-sha-256","scram":{"more":1,"salt":"","storedKey":"","serverKey":"","iterations":1},"plainPassword":"x","mine":true}]}`
 	for name, c := range map[string]struct {
 		change Change
@@ -136,15 +136,15 @@ func TestEditChangesTheKind(t *testing.T) {
 	}
 }
 
-func TestEditRefusals(t *testing.T) {
+func TestEditErrors(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(d *Document) error
 		want   string
 	}{
-		"add who is there":             {func(d *Document) error { return d.Add("a", Change{TLSCN: "x"}) }, `user "a" is in the file already (to change it: kaasd user set a)`},
-		"add without a kind":           {func(d *Document) error { return d.Add("n", Change{}) }, `user "n" needs a password, a TLS name or a service account`},
+		"add existing user":            {func(d *Document) error { return d.Add("a", Change{TLSCN: "x"}) }, `user "a" is in the file already (to change it: kaasd user set a)`},
+		"add without a credential":     {func(d *Document) error { return d.Add("n", Change{}) }, `user "n" needs a password, a TLS name or a service account`},
 		"add without a name":           {func(d *Document) error { return d.Add("", Change{TLSCN: "x"}) }, `the user name is empty`},
-		"add what is not UTF-8":        {func(d *Document) error { return d.Add("n\xff", Change{TLSCN: "x"}) }, `the user name "n\xff" is not UTF-8`},
+		"add invalid UTF-8":            {func(d *Document) error { return d.Add("n\xff", Change{TLSCN: "x"}) }, `the user name "n\xff" is not UTF-8`},
 		"a TLS name that is not UTF-8": {func(d *Document) error { return d.Set("a", Change{TLSCN: "n\xff"}) }, `the TLS name "n\xff" is not UTF-8`},
 		"another user's TLS name": {func(d *Document) error {
 			if err := d.Add("n", Change{TLSCN: "x"}); err != nil {
@@ -152,17 +152,17 @@ func TestEditRefusals(t *testing.T) {
 			}
 			return d.Set("a", Change{TLSCN: "x"})
 		}, `the TLS name "x" belongs to user "n", and would be taken away from there`},
-		"add two kinds":        {func(d *Document) error { return d.Add("n", Change{TLSCN: "x", Scram: &someKeys}) }, `user "n" can be of one kind only: password, TLS name or service account`},
-		"set who is not there": {func(d *Document) error { return d.Set("n", Change{TLSCN: "x"}) }, `there is no user "n" in the file (kaasd user list shows who is, kaasd user add makes one)`},
-		"set nothing":          {func(d *Document) error { return d.Set("a", Change{}) }, `nothing to change for user "a" (a quota, a password or another kind of log-in)`},
+		"add two credentials": {func(d *Document) error { return d.Add("n", Change{TLSCN: "x", Scram: &someKeys}) }, `user "n" can be of one kind only: password, TLS name or service account`},
+		"set unknown user":    {func(d *Document) error { return d.Set("n", Change{TLSCN: "x"}) }, `there is no user "n" in the file (kaasd user list shows who is, kaasd user add makes one)`},
+		"set nothing":         {func(d *Document) error { return d.Set("a", Change{}) }, `nothing to change for user "a" (a quota, a password or another kind of log-in)`},
 		"negative quota": {func(d *Document) error {
 			return d.Set("a", Change{Quotas: map[string]int64{kafka.ProducerByteRate: -1}})
 		}, `producer_byte_rate=-1 is not a quota: it must be from 0 (none) to 9223372036854775807`},
 		"percentage too large": {func(d *Document) error {
 			return d.Set("a", Change{Quotas: map[string]int64{kafka.RequestPercentage: 1 << 31}})
 		}, `request_percentage=2147483648 is not a quota: it must be from 0 (none) to 2147483647`},
-		"unknown quota":         {func(d *Document) error { return d.Set("a", Change{Quotas: map[string]int64{"bogus": 1}}) }, `a quota of the file is one of producer_byte_rate, consumer_byte_rate, request_percentage`},
-		"remove who's not here": {func(d *Document) error { return d.Remove("n") }, `there is no user "n" in the file (kaasd user list shows who is, kaasd user add makes one)`},
+		"unknown quota":       {func(d *Document) error { return d.Set("a", Change{Quotas: map[string]int64{"bogus": 1}}) }, `a quota of the file is one of producer_byte_rate, consumer_byte_rate, request_percentage`},
+		"remove unknown user": {func(d *Document) error { return d.Remove("n") }, `there is no user "n" in the file (kaasd user list shows who is, kaasd user add makes one)`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := file(t)
@@ -191,9 +191,9 @@ func TestEditOfABadFile(t *testing.T) {
 	}
 }
 
-func TestEditTakesTheLastOfTwins(t *testing.T) {
-	const twins = `{"users":[{"username":"a","authType":"tls"},{"username":"b","authType":"tls"},{"username":"a","authType":"tls"}]}`
-	d, err := parseDocument([]byte(twins))
+func TestEditOfDuplicateEntries(t *testing.T) {
+	const duplicates = `{"users":[{"username":"a","authType":"tls"},{"username":"b","authType":"tls"},{"username":"a","authType":"tls"}]}`
+	d, err := parseDocument([]byte(duplicates))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -223,7 +223,7 @@ func TestEditBehindALink(t *testing.T) {
 	}
 }
 
-func TestEditOfALinkToNowhere(t *testing.T) {
+func TestEditOfDanglingLink(t *testing.T) {
 	path := file(t)
 	if err := os.Symlink("gone.json", path); err != nil {
 		t.Fatal(err)
@@ -277,7 +277,7 @@ func TestEditKeepsModeAndOwner(t *testing.T) {
 	}
 }
 
-func TestEditGivesWayToAnother(t *testing.T) {
+func TestEditDetectsConcurrentWrite(t *testing.T) {
 	path := file(t)
 	write(t, path, names("a"))
 	err := Edit(path, false, func(d *Document) error {
@@ -288,14 +288,13 @@ func TestEditGivesWayToAnother(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	if got := read(t, path); got != names("a", "other") {
-		t.Errorf("the other's change is lost: %s", got)
+		t.Errorf("the concurrent change was lost: %s", got)
 	}
 	if entries, _ := os.ReadDir(filepath.Dir(path)); len(entries) != 1 {
 		t.Errorf("left behind: %v", entries)
 	}
 }
 
-// What user add writes, a log-in accepts.
 func TestNewScram(t *testing.T) {
 	password := NewPassword()
 	if len(password) != 24 || password == NewPassword() {
@@ -303,11 +302,11 @@ func TestNewScram(t *testing.T) {
 	}
 	path := file(t)
 	for _, m := range []kafka.ScramMechanism{kafka.ScramSHA256, kafka.ScramSHA512} {
-		made, err := NewScram(m, password)
+		created, err := NewScram(m, password)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := Edit(path, true, func(d *Document) error { return d.Add(m.String(), Change{Scram: &made}) }); err != nil {
+		if err := Edit(path, true, func(d *Document) error { return d.Add(m.String(), Change{Scram: &created}) }); err != nil {
 			t.Fatal(err)
 		}
 		s, _, err := Parse([]byte(read(t, path)))
@@ -315,20 +314,20 @@ func TestNewScram(t *testing.T) {
 			t.Fatal(err)
 		}
 		got, ok := s.Scram(m.String(), m)
-		if diff := cmp.Diff(made, got); diff != "" || !ok {
+		if diff := cmp.Diff(created, got); diff != "" || !ok {
 			t.Error(diff)
 		}
 		again, err := kafka.NewScramCredential(m, password, got.Salt, got.Iterations)
-		if diff := cmp.Diff(made, again); diff != "" || err != nil {
+		if diff := cmp.Diff(created, again); diff != "" || err != nil {
 			t.Error(diff, err)
 		}
 	}
 	if _, err := NewScram(kafka.ScramSHA512, ""); err == nil {
-		t.Error("an empty password is taken")
+		t.Error("an empty password was accepted")
 	}
 }
 
-// An edit of a good file gives a good file in which nobody else has changed.
+// Adding a user keeps the file valid and the other users unchanged.
 func FuzzEdit(f *testing.F) {
 	for _, c := range files {
 		f.Add([]byte(c.text))

@@ -8,12 +8,12 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// entry is one element of users on its way to a User.
+// entry is an element of users with its position.
 type entry struct {
 	index int
 	line  int
 	user  *User
-	bad   bool // something in it makes the file bad
+	bad   bool // it has a Bad finding
 }
 
 // entry reads one element of users.
@@ -29,7 +29,7 @@ func (r *reader) entry() (entry, bool) {
 	}
 	for _, field := range []string{"username", "authType"} {
 		if !seen[field] {
-			r.find(Bad, line, field, "is missing")
+			r.report(Bad, line, field, "is missing")
 		}
 	}
 	return entry{index: r.index, line: line, user: u}, true
@@ -40,7 +40,7 @@ func (r *reader) field(u *User, key string) {
 	case "username":
 		before := len(r.findings)
 		if u.Username = r.text(key, false); u.Username == "" && len(r.findings) == before {
-			r.find(Bad, r.here(), key, "is empty")
+			r.report(Bad, r.currentLine(), key, "is empty")
 		}
 	case "authType":
 		u.AuthType = r.text(key, false)
@@ -70,7 +70,7 @@ func (r *reader) scram() *kafka.ScramCredential {
 		case "serverKey":
 			c.ServerKey = r.base64(field)
 		case "iterations":
-			c.Iterations = int(r.whole(field, 1, math.MaxInt32, false))
+			c.Iterations = int(r.integer(field, 1, math.MaxInt32, false))
 		default:
 			r.unknown(field, field)
 		}
@@ -108,13 +108,13 @@ func (r *reader) complete(name string, required []string, read func(key string))
 	})
 	for _, field := range required {
 		if ok && !seen[field] {
-			r.find(Bad, line, name+"."+field, "is missing")
+			r.report(Bad, line, name+"."+field, "is missing")
 		}
 	}
 	return ok
 }
 
-// quotas reads the base quotas. Zero means none, as null and absent do.
+// quotas reads the base quotas. Zero, null and absent all mean no quota.
 func (r *reader) quotas(quotas map[string]float64) {
 	r.object("quotas", true, func(key string) {
 		field := "quotas." + key
@@ -122,7 +122,7 @@ func (r *reader) quotas(quotas map[string]float64) {
 			if q.name != key {
 				continue
 			}
-			if n := r.whole(field, 0, q.most, true); n > 0 {
+			if n := r.integer(field, 0, q.highest, true); n > 0 {
 				quotas[q.key] = float64(n)
 			}
 			return
@@ -138,17 +138,16 @@ func (r *reader) password(u *User) {
 	}
 	sum := sha256.Sum256([]byte(password))
 	u.password = &sum
-	r.find(Readable, r.here(), "plainPassword", "holds a readable password")
+	r.report(Plaintext, r.currentLine(), "plainPassword", "holds a readable password")
 }
 
-// settle makes the users of the entries: the last entry of a name or a tlsCN
-// wins.
-func (r *reader) settle(entries []entry) map[string]*User {
+// indexUsers maps names to users. The last entry with a given username or tlsCN wins.
+func (r *reader) indexUsers(entries []entry) map[string]*User {
 	users := map[string]*User{}
 	last := map[string]int{}
 	for i, e := range entries {
-		if _, twice := last[e.user.Username]; twice && e.user.Username != "" {
-			r.about(e, Repeated, "username", "was there before: this later entry wins")
+		if _, duplicate := last[e.user.Username]; duplicate && e.user.Username != "" {
+			r.reportEntry(e, Duplicate, "username", "was there before: this later entry wins")
 		}
 		last[e.user.Username] = i
 	}
@@ -157,8 +156,8 @@ func (r *reader) settle(entries []entry) map[string]*User {
 		if last[e.user.Username] != i {
 			continue
 		}
-		if before, twice := owner[e.user.TLSCN]; twice && e.user.TLSCN != "" {
-			r.about(e, Repeated, "tlsCN", "belonged to user "+fmt.Sprintf("%.256q", before.Username)+" before: this later entry wins")
+		if before, duplicate := owner[e.user.TLSCN]; duplicate && e.user.TLSCN != "" {
+			r.reportEntry(e, Duplicate, "tlsCN", "belonged to user "+fmt.Sprintf("%.256q", before.Username)+" before: this later entry wins")
 			before.TLSCN = ""
 		}
 		owner[e.user.TLSCN] = e.user
@@ -166,24 +165,24 @@ func (r *reader) settle(entries []entry) map[string]*User {
 	}
 	for i, e := range entries {
 		if last[e.user.Username] == i && !e.bad {
-			r.judge(e)
+			r.resolveLogin(e)
 		}
 	}
 	return users
 }
 
-func (r *reader) judge(e entry) {
+func (r *reader) resolveLogin(e entry) {
 	unused := e.user.password != nil
-	e.user.judge()
+	e.user.resolveLogin()
 	if ok, why := e.user.CanLogin(); !ok {
-		r.about(e, Inert, "", "cannot log in: "+why)
+		r.reportEntry(e, CannotLogIn, "", "cannot log in: "+why)
 	}
 	if unused && e.user.password == nil {
-		r.about(e, Inert, "plainPassword", "is not used: it needs authType plain or a SCRAM one")
+		r.reportEntry(e, CannotLogIn, "plainPassword", "is not used: it needs authType plain or a SCRAM one")
 	}
 }
 
-// about reports something that was seen only after the entry was read.
-func (r *reader) about(e entry, k Kind, field, text string) {
+// reportEntry adds a finding for an entry that has already been read.
+func (r *reader) reportEntry(e entry, k Kind, field, text string) {
 	r.findings = append(r.findings, Finding{Kind: k, Line: e.line, Index: e.index, Name: e.user.Username, Field: field, Text: text})
 }

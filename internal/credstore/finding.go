@@ -6,31 +6,30 @@ import (
 	"strings"
 )
 
-// Kind is what a finding means for the file.
+// Kind classifies a Finding.
 type Kind uint8
 
-// The kinds of findings. Bad makes the whole file bad; the others are
-// warnings.
+// The kinds of finding. All except Bad are warnings.
 const (
-	Bad      Kind = iota // the file is not used
-	Inert                // an entry cannot log in; its quotas count
-	Readable             // a readable password
-	Repeated             // the last of several entries wins
-	Newer                // a version this kaasd does not know
-	Unknown              // a field this kaasd does not know
+	Bad         Kind = iota // the file is rejected
+	CannotLogIn             // the user cannot log in, but its quotas apply
+	Plaintext               // a plaintext password
+	Duplicate               // a later entry overrides an earlier one
+	Newer                   // the file version is newer than this kaasd supports
+	Unknown                 // an ignored field
 )
 
-// Finding is something wrong with a file, told without any secret.
+// Finding is a problem in a file. It never contains a secret.
 type Finding struct {
 	Kind  Kind
-	Line  int    // counted from 1
-	Index int    // in users; -1 where it belongs to no entry
-	Name  string // of the entry, where it has one
-	Field string // such as scram.salt; "" where it belongs to no field
-	Text  string // what is wrong, to be read after the field
+	Line  int    // starts at 1
+	Index int    // index in users, or -1 outside an entry
+	Name  string // the entry's username, if any
+	Field string // such as scram.salt; may be empty
+	Text  string // the problem, worded to follow Field
 }
 
-// String is the finding without its line, such as
+// String formats the finding without its line:
 //
 //	users[1] "bob": scram.salt is not base64
 func (f Finding) String() string {
@@ -49,15 +48,15 @@ func (f Finding) String() string {
 	return b.String()
 }
 
-// Error is the finding with its line.
+// Error formats the finding with its line.
 func (f Finding) Error() string { return fmt.Sprintf("line %d: %s", f.Line, f.String()) }
 
-// In is the finding with file and line, for the command line:
+// In formats the finding with its file and line:
 //
 //	credentials.json:14: users[1] "bob": scram.salt is not base64
 func (f Finding) In(path string) string { return fmt.Sprintf("%s:%d: %s", path, f.Line, f.String()) }
 
-// fileError is a Finding that makes a file bad, told with the file's name.
+// fileError is a Bad finding with its file name.
 type fileError struct {
 	path    string
 	finding Finding
@@ -66,7 +65,7 @@ type fileError struct {
 func (e *fileError) Error() string { return e.finding.In(e.path) }
 func (e *fileError) Unwrap() error { return e.finding }
 
-// inFile says of which file an error of Read or Parse speaks.
+// inFile adds the file or setting name to an error from Read or Parse.
 func inFile(path string, err error) error {
 	var f Finding
 	if errors.As(err, &f) {

@@ -9,18 +9,17 @@ import (
 	"time"
 )
 
-// An edit holds its folder for milliseconds, with a slow disk for some more.
+// An edit normally holds the lock for a few milliseconds.
 const (
 	lockWait  = 5 * time.Second
 	lockRetry = 10 * time.Millisecond
 )
 
-// lockFolder keeps other edits out of a folder until release. It is the folder
-// that is locked because the file gives way to another one, and because that
-// leaves nothing behind. Where there is no folder, or its file system knows no
-// locks, nothing is held: the one is told by who writes there, and for the other
-// there is the comparison before the file is replaced.
-func lockFolder(dir string) (release func(), err error) {
+// lockDir excludes other edits in dir until release is called. Locking the directory
+// survives the replacement of the file and leaves no lock file behind. It succeeds
+// without a lock if dir is missing (the write reports that) or the file system has no
+// flock (replace still detects concurrent writes).
+func lockDir(dir string) (release func(), err error) {
 	f, err := os.OpenFile(dir, os.O_RDONLY|syscall.O_DIRECTORY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return func() {}, nil
@@ -35,8 +34,8 @@ func lockFolder(dir string) (release func(), err error) {
 	return func() { f.Close() }, nil
 }
 
-// waitForLock tries until nobody else holds the folder, but not for ever: whoever
-// may read a folder may hold it.
+// waitForLock gives up after lockWait, because any process that can read the directory
+// can hold its lock.
 func waitForLock(f *os.File) error {
 	end := time.After(lockWait)
 	again := time.NewTicker(lockRetry)
@@ -51,8 +50,8 @@ func waitForLock(f *os.File) error {
 	return nil
 }
 
-// isHeld tries to take the lock, and says whether somebody else has it. It is let
-// go when the file is closed, or the process ends.
+// isHeld tries to lock f and reports whether another holder prevented it. Closing f
+// releases the lock.
 func isHeld(f *os.File) bool {
 	for {
 		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)

@@ -15,21 +15,21 @@ func addTLS(name string) func(*Document) error {
 	return func(d *Document) error { return d.Add(name, Change{TLSCN: name}) }
 }
 
-// None of many edits at once is lost, whichever way they come to the file.
-func TestEditsAtOnce(t *testing.T) {
+// No edit is lost, even when edits reach the file through different links.
+func TestConcurrentEdits(t *testing.T) {
 	real := file(t)
 	link := file(t)
 	if err := os.Symlink(real, link); err != nil {
 		t.Fatal(err)
 	}
-	folder := filepath.Join(t.TempDir(), "folder")
-	if err := os.Symlink(filepath.Dir(real), folder); err != nil {
+	dir := filepath.Join(t.TempDir(), "dir")
+	if err := os.Symlink(filepath.Dir(real), dir); err != nil {
 		t.Fatal(err)
 	}
 	write(t, real, names("gone"))
-	paths := []string{real, link, filepath.Join(folder, filepath.Base(real))}
+	paths := []string{real, link, filepath.Join(dir, filepath.Base(real))}
 	const edits = 60
-	synctest.Test(t, func(t *testing.T) { // so that a slow disk is no wait
+	synctest.Test(t, func(t *testing.T) { // a slow disk does not advance the fake clock
 		var all sync.WaitGroup
 		for i := range edits {
 			all.Go(func() {
@@ -54,8 +54,7 @@ func TestEditsAtOnce(t *testing.T) {
 	}
 }
 
-// An edit waits for who holds the folder, and gives up with everything as it was.
-func TestEditsWait(t *testing.T) {
+func TestEditWaitsForLock(t *testing.T) {
 	for name, c := range map[string]struct {
 		held time.Duration
 		want string
@@ -67,7 +66,7 @@ func TestEditsWait(t *testing.T) {
 			path := file(t)
 			write(t, path, names("a"))
 			synctest.Test(t, func(t *testing.T) {
-				release, err := lockFolder(filepath.Dir(path))
+				release, err := lockDir(filepath.Dir(path))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -89,20 +88,19 @@ func TestEditsWait(t *testing.T) {
 	}
 }
 
-// What cannot be locked, as on some file systems, is not waited for.
+// Some file systems do not support flock.
 func TestNoLocks(t *testing.T) {
 	f, err := os.Open(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.Close() // no such descriptor: the lock fails, and nobody holds it
+	f.Close() // flock now fails with EBADF
 	if err := waitForLock(f); err != nil {
 		t.Error(err)
 	}
 }
 
-// A link that leads elsewhere after the wait is not what was asked for.
-func TestEditOfALinkThatTurns(t *testing.T) {
+func TestEditFailsIfLinkChanges(t *testing.T) {
 	old, next, link := file(t), file(t), file(t)
 	write(t, old, names("a"))
 	write(t, next, names("a"))
@@ -110,18 +108,18 @@ func TestEditOfALinkThatTurns(t *testing.T) {
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		release, err := lockFolder(filepath.Dir(old))
+		release, err := lockDir(filepath.Dir(old))
 		if err != nil {
 			t.Fatal(err)
 		}
-		var turner sync.WaitGroup
-		turner.Go(func() {
+		var relinker sync.WaitGroup
+		relinker.Go(func() {
 			time.Sleep(time.Second)
 			os.Remove(link)
 			os.Symlink(next, link)
 			release()
 		})
-		defer turner.Wait()
+		defer relinker.Wait()
 		if err := Edit(link, false, addTLS("b")); err == nil || !strings.Contains(err.Error(), "meanwhile") {
 			t.Errorf("got %v", err)
 		}

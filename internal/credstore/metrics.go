@@ -7,8 +7,8 @@ import (
 	"kaasd/internal/watch"
 )
 
-// otherAuthType is the label of the kinds of entry that have none of their
-// own: a file must not be able to mint series.
+// otherAuthType is the label for all remaining values of authType, which bounds
+// cardinality.
 const otherAuthType = "other"
 
 var countedAuthTypes = []string{AuthScramSHA512, AuthScramSHA256, AuthTLS, AuthServiceAccount, otherAuthType}
@@ -28,11 +28,11 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		reloads: watch.NewReloads(reg, "kaasd_credentials", "the credentials file"),
 		watching: f.NewGauge(prometheus.GaugeOpts{
 			Name: "kaasd_credentials_watch",
-			Help: "Whether changes of the credentials file are noticed at once; at 0 they are noticed within ten seconds.",
+			Help: "1 if file events report changes to the credentials file, 0 if it is only polled every 10 seconds.",
 		}),
 		users: f.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "kaasd_credentials_users",
-			Help: "Users in force.",
+			Help: "Number of users in the active credentials file.",
 		}, []string{"auth_type"}),
 	}
 	m.count(emptySnapshot())
@@ -47,12 +47,12 @@ func (m *metrics) watch(on bool) {
 	}
 }
 
-// count sets the users by kind.
+// count updates the users gauge.
 func (m *metrics) count(s *Snapshot) {
 	counts := map[string]int{}
 	for _, u := range s.Users {
 		kind := u.AuthType
-		if kind == AuthPlain || !known(kind) {
+		if kind == AuthPlain || !isKnownAuthType(kind) {
 			kind = otherAuthType
 		}
 		counts[kind]++

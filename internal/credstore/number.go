@@ -5,19 +5,19 @@ import (
 	"strings"
 )
 
-// fit is how a JSON number relates to the whole numbers of 64 bits.
+// fit describes whether a JSON number is representable as an int64.
 type fit uint8
 
 const (
 	fits fit = iota
-	notWhole
+	notInteger
 	tooSmall
 	tooLarge
 )
 
-// parseWhole reads a JSON number that stands for a whole number in any of its
-// notations. It works on the digits, so that 1e999999999 costs nothing.
-func parseWhole(s string) (int64, fit) {
+// parseInteger parses an integer in any JSON notation. It works on the digits, so
+// 1e999999999 is cheap.
+func parseInteger(s string) (int64, fit) {
 	s, negative := strings.CutPrefix(s, "-")
 	outside := tooLarge
 	if negative {
@@ -33,7 +33,7 @@ func parseWhole(s string) (int64, fit) {
 	if exponent != "" {
 		var err error
 		if shift, err = strconv.Atoi(exponent); err != nil && strings.HasPrefix(exponent, "-") {
-			return 0, notWhole
+			return 0, notInteger
 		} else if err != nil {
 			return 0, outside
 		}
@@ -42,7 +42,7 @@ func parseWhole(s string) (int64, fit) {
 	shift += len(digits) - len(trimmed) - len(fraction)
 	switch {
 	case shift < 0:
-		return 0, notWhole
+		return 0, notInteger
 	case shift > 19 || len(trimmed)+shift > 19:
 		return 0, outside
 	}

@@ -6,8 +6,7 @@ import (
 	"slices"
 )
 
-// object is a JSON object that keeps the order of its members and the text of
-// their values, so that an edit changes nothing that it does not mean.
+// object is a JSON object that preserves member order and the text of each value.
 type object []member
 
 type member struct {
@@ -15,7 +14,7 @@ type member struct {
 	value json.RawMessage
 }
 
-// parseObject reads an object from a document that Parse found good.
+// parseObject parses an object from a validated document.
 func parseObject(text []byte) (object, error) {
 	dec := json.NewDecoder(bytes.NewReader(text))
 	if _, err := dec.Token(); err != nil {
@@ -36,7 +35,7 @@ func parseObject(text []byte) (object, error) {
 	return o, nil
 }
 
-// get is the text of a member's value; nil where it is null or not there.
+// get returns a member's value, or nil if it is null or absent.
 func (o object) get(key string) json.RawMessage {
 	for _, m := range o {
 		if m.key == key && string(m.value) != "null" {
@@ -46,7 +45,7 @@ func (o object) get(key string) json.RawMessage {
 	return nil
 }
 
-// set changes a member in its place, or adds it at the end.
+// set replaces a member in place or appends it.
 func (o *object) set(key string, value json.RawMessage) {
 	for i := range *o {
 		if (*o)[i].key == key {
@@ -61,8 +60,8 @@ func (o *object) remove(keys ...string) {
 	*o = slices.DeleteFunc(*o, func(m member) bool { return slices.Contains(keys, m.key) })
 }
 
-// text is the object as JSON. It is not called String, since it may hold
-// secrets.
+// text encodes the object. It is not named String, so that fmt does not print secrets
+// through it.
 func (o object) text() json.RawMessage {
 	b := []byte{'{'}
 	for i, m := range o {
@@ -74,11 +73,11 @@ func (o object) text() json.RawMessage {
 	return append(b, '}')
 }
 
-// quoted is a string as JSON, without the escapes that HTML would need.
+// quoted encodes a JSON string without HTML escaping.
 func quoted(s string) json.RawMessage {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
-	e.Encode(s) // a string always encodes, into memory
+	e.Encode(s) // cannot fail
 	return bytes.TrimSuffix(b.Bytes(), []byte{'\n'})
 }

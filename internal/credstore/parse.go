@@ -15,13 +15,13 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// MaxSize is the largest file that is read, in bytes.
+// MaxSize is the file size limit in bytes.
 const MaxSize = 64 << 20
 
-// quotaField joins a quota of the file to the key it has in Kafka.
+// quotaField maps a field under "quotas" to Kafka's quota key.
 type quotaField struct {
 	name, key string
-	most      int64
+	highest   int64
 }
 
 var quotaFields = []quotaField{
@@ -30,8 +30,8 @@ var quotaFields = []quotaField{
 	{"requestPercentage", kafka.RequestPercentage, math.MaxInt32},
 }
 
-// Parse reads a file. Its warnings are in the order of the file. The error is
-// the first Finding that makes the file bad.
+// Parse parses a file and returns its warnings in line order. The error is the first Bad
+// finding.
 func Parse(data []byte) (*Snapshot, []Finding, error) {
 	s, findings := parse(data)
 	for _, f := range findings {
@@ -42,8 +42,7 @@ func Parse(data []byte) (*Snapshot, []Finding, error) {
 	return s, findings, nil
 }
 
-// Check tells everything that is wrong with a file, in the order of the file.
-// The file is good when none of it is Bad.
+// Check returns all findings in line order. The file is valid if none is Bad.
 func Check(data []byte) []Finding {
 	_, findings := parse(data)
 	return findings
@@ -80,7 +79,7 @@ func unreadable(data []byte) *Finding {
 	return nil
 }
 
-// invalidAt is the offset of the first byte that is not UTF-8.
+// invalidAt returns the offset of the first invalid UTF-8 sequence.
 func invalidAt(data []byte) int {
 	for i := 0; i < len(data); {
 		r, n := utf8.DecodeRune(data[i:])
@@ -112,21 +111,21 @@ func (r *reader) document() map[string]*User {
 		}
 	})
 	if ok && !listed {
-		r.find(Bad, line, "users", "is missing")
+		r.report(Bad, line, "users", "is missing")
 	}
-	return r.settle(entries)
+	return r.indexUsers(entries)
 }
 
 func (r *reader) version() {
-	if v := r.whole("version", 0, math.MaxInt64, false); v > 1 {
-		r.find(Newer, r.here(), "version", "%d is newer than 1: fields that this kaasd does not know are ignored", v)
+	if v := r.integer("version", 0, math.MaxInt64, false); v > 1 {
+		r.report(Newer, r.currentLine(), "version", "%d is newer than 1: fields that this kaasd does not know are ignored", v)
 	}
 }
 
 // unknown passes over a field that this kaasd does not know.
 func (r *reader) unknown(field, key string) {
-	r.find(Unknown, r.here(), "", "field %.128q is not known and ignored", field)
-	r.pass(r.next(), key)
+	r.report(Unknown, r.currentLine(), "", "field %.128q is not known and ignored", field)
+	r.skip(r.next(), key)
 }
 
 func (r *reader) users() []entry {

@@ -15,25 +15,25 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// keyed is a scram object with keys of n bytes.
-func keyed(n int) string {
+// scramJSON returns a scram object with keys of n bytes.
+func scramJSON(n int) string {
 	key := base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{7}, n))
 	return fmt.Sprintf(`{"salt":"c2FsdA==","storedKey":%q,"serverKey":%q,"iterations":8192}`, key, key)
 }
 
-// user is a file with one user a of type plain and more fields.
+// user returns a file with the PLAIN user "a", extended by fields.
 func user(fields string) string {
 	return `{"users":[{"username":"a","authType":"plain","plainPassword":"pw"` + fields + `}]}`
 }
 
-// files is the table of what is good and bad. want is the first error, or ""
-// for a good file; beyond says that a schema cannot say it.
+// files lists valid and invalid files. want is the first error, if any. skipSchema marks
+// cases that JSON Schema cannot express.
 var files = []struct {
 	name, text, want string
-	beyond           bool
+	skipSchema       bool
 }{
 	{name: "no users", text: `{"users":[]}`},
-	{name: "byte order mark", text: "\xef\xbb\xbf" + `{"users":[]}`, beyond: true},
+	{name: "byte order mark", text: "\xef\xbb\xbf" + `{"users":[]}`, skipSchema: true},
 	{name: "space around", text: " \r\n{\"users\":[]}\n\n"},
 	{name: "version 0", text: `{"version":0,"users":[]}`},
 	{name: "version 1", text: `{"version":1,"users":[]}`},
@@ -44,21 +44,21 @@ var files = []struct {
 	{name: "version null", text: `{"version":null,"users":[]}`, want: `line 1: version must be a whole number, not null`},
 	{name: "version text", text: `{"version":"1","users":[]}`, want: `line 1: version must be a whole number, not a string`},
 	{name: "empty object", text: `{}`, want: `line 1: users is missing`},
-	{name: "empty file", text: ``, want: `line 1: the file is empty`, beyond: true},
-	{name: "only space", text: ` `, want: `line 1: the file is not JSON: unexpected end of JSON input`, beyond: true},
+	{name: "empty file", text: ``, want: `line 1: the file is empty`, skipSchema: true},
+	{name: "only space", text: ` `, want: `line 1: the file is not JSON: unexpected end of JSON input`, skipSchema: true},
 	{name: "array", text: `[]`, want: `line 1: the document must be an object, not an array`},
 	{name: "null", text: `null`, want: `line 1: the document must be an object, not null`},
 	{name: "users null", text: `{"users":null}`, want: `line 1: users must be an array, not null`},
 	{name: "users object", text: `{"users":{"a":1}}`, want: `line 1: users must be an array, not an object`},
-	{name: "cut", text: "{\n\"users\":[", want: `line 2: the file is not JSON: unexpected end of JSON input`, beyond: true},
-	{name: "syntax", text: "{\n\"users\":\n[,]}", want: `line 3: the file is not JSON: invalid character ',' looking for beginning of value`, beyond: true},
-	{name: "trailing bytes", text: "{\"users\":[]}\nx", want: `line 2: the file is not JSON: invalid character 'x' after top-level value`, beyond: true},
-	{name: "two documents", text: `{"users":[]}{"users":[]}`, want: `line 1: the file is not JSON: invalid character '{' after top-level value`, beyond: true},
-	{name: "not UTF-8", text: "{\"users\":[],\n\"x\":\"\xff\"}", want: `line 2: the file is not UTF-8`, beyond: true},
-	{name: "users twice", text: `{"users":[],"users":[]}`, want: `line 1: the document has the key "users" twice`, beyond: true},
-	{name: "key twice in an entry", text: user(`,"authType":"plain"`), want: `line 1: users[0] "a": has the key "authType" twice`, beyond: true},
-	{name: "key twice in an unknown field", text: user(`,"x":{"y":[{"z":1,"z":2}]}`), want: `line 1: users[0] "a": x has the key "z" twice`, beyond: true},
-	{name: "key twice by escape", text: `{"users":[],"\u0075sers":[]}`, want: `line 1: the document has the key "users" twice`, beyond: true},
+	{name: "cut", text: "{\n\"users\":[", want: `line 2: the file is not JSON: unexpected end of JSON input`, skipSchema: true},
+	{name: "syntax", text: "{\n\"users\":\n[,]}", want: `line 3: the file is not JSON: invalid character ',' looking for beginning of value`, skipSchema: true},
+	{name: "trailing bytes", text: "{\"users\":[]}\nx", want: `line 2: the file is not JSON: invalid character 'x' after top-level value`, skipSchema: true},
+	{name: "two documents", text: `{"users":[]}{"users":[]}`, want: `line 1: the file is not JSON: invalid character '{' after top-level value`, skipSchema: true},
+	{name: "not UTF-8", text: "{\"users\":[],\n\"x\":\"\xff\"}", want: `line 2: the file is not UTF-8`, skipSchema: true},
+	{name: "users twice", text: `{"users":[],"users":[]}`, want: `line 1: the document has the key "users" twice`, skipSchema: true},
+	{name: "key twice in an entry", text: user(`,"authType":"plain"`), want: `line 1: users[0] "a": has the key "authType" twice`, skipSchema: true},
+	{name: "key twice in an unknown field", text: user(`,"x":{"y":[{"z":1,"z":2}]}`), want: `line 1: users[0] "a": x has the key "z" twice`, skipSchema: true},
+	{name: "key twice by escape", text: `{"users":[],"\u0075sers":[]}`, want: `line 1: the document has the key "users" twice`, skipSchema: true},
 
 	{name: "plain", text: user(``)},
 	{name: "unknown field", text: user(`,"x":{"y":[1,2,{"z":null}]}`)},
@@ -77,20 +77,20 @@ var files = []struct {
 	{name: "tlsCN null", text: `{"users":[{"username":"a","authType":"tls","tlsCN":null}]}`},
 	{name: "tlsCN list", text: user(`,"tlsCN":["a"]`), want: `line 1: users[0] "a": tlsCN must be a string, not an array`},
 
-	{name: "scram", text: user(`,"scram":` + keyed(64))},
-	{name: "scram of another length", text: user(`,"scram":` + keyed(32))},
+	{name: "scram", text: user(`,"scram":` + scramJSON(64))},
+	{name: "scram of another length", text: user(`,"scram":` + scramJSON(32))},
 	{name: "scram null", text: user(`,"scram":null`)},
 	{name: "scram text", text: user(`,"scram":"x"`), want: `line 1: users[0] "a": scram must be an object, not a string`},
 	{name: "scram empty", text: user(`,"scram":{}`), want: `line 1: users[0] "a": scram.salt is missing`},
 	{name: "scram without a key", text: user(`,"scram":{"salt":"","storedKey":"","iterations":1}`), want: `line 1: users[0] "a": scram.serverKey is missing`},
-	{name: "scram of nothing", text: user(`,"scram":{"salt":"","storedKey":"","serverKey":"","iterations":1}`)},
+	{name: "scram with empty values", text: user(`,"scram":{"salt":"","storedKey":"","serverKey":"","iterations":1}`)},
 	{name: "salt null", text: user(`,"scram":{"salt":null,"storedKey":"","serverKey":"","iterations":1}`), want: `line 1: users[0] "a": scram.salt must be a string, not null`},
 	{name: "salt not base64", text: user(`,"scram":{"salt":"ab!d","storedKey":"","serverKey":"","iterations":1}`), want: `line 1: users[0] "a": scram.salt is not base64 (character 3 is '!')`},
 	{name: "salt without padding", text: user(`,"scram":{"salt":"YQ","storedKey":"","serverKey":"","iterations":1}`), want: `line 1: users[0] "a": scram.salt is not base64 (the padding is wrong)`},
 	{name: "salt all padding", text: user(`,"scram":{"salt":"====","storedKey":"","serverKey":"","iterations":1}`), want: `line 1: users[0] "a": scram.salt is not base64 (the padding is wrong)`},
-	{name: "salt padded amid", text: user(`,"scram":{"salt":"YQ==YQ==","storedKey":"","serverKey":"","iterations":1}`), want: `line 1: users[0] "a": scram.salt is not base64 (character 3 is '=')`},
+	{name: "salt with inner padding", text: user(`,"scram":{"salt":"YQ==YQ==","storedKey":"","serverKey":"","iterations":1}`), want: `line 1: users[0] "a": scram.salt is not base64 (character 3 is '=')`},
 	{name: "salt with line feed", text: user(`,"scram":{"salt":"YWJj\n","storedKey":"","serverKey":"","iterations":1}`), want: `line 1: users[0] "a": scram.salt is not base64 (character 5 is '\n')`},
-	{name: "salt in URL letters", text: user(`,"scram":{"salt":"a-_d","storedKey":"","serverKey":"","iterations":1}`), want: `line 1: users[0] "a": scram.salt is not base64 (character 2 is '-')`},
+	{name: "salt in base64url", text: user(`,"scram":{"salt":"a-_d","storedKey":"","serverKey":"","iterations":1}`), want: `line 1: users[0] "a": scram.salt is not base64 (character 2 is '-')`},
 	{name: "salt with loose bits", text: user(`,"scram":{"salt":"YR==","storedKey":"","serverKey":"","iterations":1}`)},
 	{name: "iterations 0", text: user(`,"scram":{"salt":"","storedKey":"","serverKey":"","iterations":0}`), want: `line 1: users[0] "a": scram.iterations must not be below 1: it is 0`},
 	{name: "iterations 2^31", text: user(`,"scram":{"salt":"","storedKey":"","serverKey":"","iterations":2147483648}`), want: `line 1: users[0] "a": scram.iterations must not be above 2147483647: it is 2147483648`},
@@ -136,7 +136,6 @@ func TestParseTable(t *testing.T) {
 	}
 }
 
-// The schema and the loader agree on every file of the table.
 func TestSchemaAgrees(t *testing.T) {
 	document, err := jsonschema.UnmarshalJSON(bytes.NewReader(Schema))
 	if err != nil {
@@ -151,7 +150,7 @@ func TestSchemaAgrees(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range files {
-		if c.beyond {
+		if c.skipSchema {
 			continue
 		}
 		t.Run(c.name, func(t *testing.T) {
@@ -160,7 +159,7 @@ func TestSchemaAgrees(t *testing.T) {
 				err = schema.Validate(value)
 			}
 			if (err == nil) != (c.want == "") {
-				t.Errorf("the schema says %v, the loader %q", err, c.want)
+				t.Errorf("schema: %v, parser: %q", err, c.want)
 			}
 		})
 	}
@@ -191,7 +190,7 @@ const sample = `{
 
 func parseSample(t *testing.T) (*Snapshot, []Finding) {
 	t.Helper()
-	s, warnings, err := Parse(fmt.Appendf(nil, sample, keyed(64), keyed(32)))
+	s, warnings, err := Parse(fmt.Appendf(nil, sample, scramJSON(64), scramJSON(32)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -275,7 +274,7 @@ func TestLastEntryWins(t *testing.T) {
 	}
 }
 
-func TestCheckTellsAllAtOnce(t *testing.T) {
+func TestCheckReportsAllFindings(t *testing.T) {
 	var lines []string
 	for _, f := range Check([]byte(`{
  "version": "x", "extra": 1,
@@ -317,7 +316,6 @@ func TestTooLargeFile(t *testing.T) {
 	}
 }
 
-// TestReadTooLargeFile: it is told as Parse tells it, without being read to its end.
 func TestReadTooLargeFile(t *testing.T) {
 	path := file(t)
 	write(t, path, "")
@@ -340,18 +338,18 @@ func TestParseErrorIsAFinding(t *testing.T) {
 	}
 }
 
-func TestParseWhole(t *testing.T) {
+func TestParseInteger(t *testing.T) {
 	for text, want := range map[string]struct {
 		n   int64
 		fit fit
 	}{
 		"0": {0, fits}, "-0": {0, fits}, "0.000": {0, fits}, "0e99999999999999999999": {0, fits},
 		"1.0": {1, fits}, "1E3": {1000, fits}, "1.5e+1": {15, fits}, "100e-2": {1, fits}, "0.001e3": {1, fits},
-		"1e-1": {0, notWhole}, "1.5": {0, notWhole}, "15e-99999999999999999999": {0, notWhole},
+		"1e-1": {0, notInteger}, "1.5": {0, notInteger}, "15e-99999999999999999999": {0, notInteger},
 		"9223372036854775807": {9223372036854775807, fits}, "9223372036854775808": {0, tooLarge}, "-7": {-7, fits},
 		"1e99999999999999999999": {0, tooLarge}, "-1e30": {0, tooSmall}, "1e999999999": {0, tooLarge}, "1e19": {0, tooLarge}, "1e18": {1e18, fits},
 	} {
-		if n, f := parseWhole(text); n != want.n || f != want.fit {
+		if n, f := parseInteger(text); n != want.n || f != want.fit {
 			t.Errorf("%s: got %d %d, want %d %d", text, n, f, want.n, want.fit)
 		}
 	}
@@ -381,7 +379,7 @@ func TestSecretsOfASnapshot(t *testing.T) {
 	}
 }
 
-func TestExpelled(t *testing.T) {
+func TestRevoked(t *testing.T) {
 	of := func(text string) *Snapshot {
 		s, _, err := Parse([]byte(text))
 		if err != nil {
@@ -389,7 +387,7 @@ func TestExpelled(t *testing.T) {
 		}
 		return s
 	}
-	old := of(`{"users":[{"username":"gone","authType":"tls"},{"username":"other","authType":"tls"},{"username":"same","authType":"scram-sha-512","scram":` + keyed(64) + `}]}`)
+	old := of(`{"users":[{"username":"gone","authType":"tls"},{"username":"other","authType":"tls"},{"username":"same","authType":"scram-sha-512","scram":` + scramJSON(64) + `}]}`)
 	next := of(`{"users":[{"username":"new","authType":"tls"},{"username":"other","authType":"plain"},{"username":"same","authType":"scram-sha-512"}]}`)
 	if diff := cmp.Diff([]string{"gone", "other"}, Expelled(old, next)); diff != "" {
 		t.Error(diff)
@@ -413,11 +411,11 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// A reload is one Parse; what it must stay far below is the 200 ms of quiet.
+// Parsing should take much less than the 200 ms debounce delay.
 func BenchmarkParse1000Users(b *testing.B) {
 	var entries []string
 	for i := range 1000 {
-		entries = append(entries, fmt.Sprintf(`{"username":"user-%d","authType":"scram-sha-512","scram":%s,"quotas":{"producerMaxByteRatePerBroker":%d}}`, i, keyed(64), i))
+		entries = append(entries, fmt.Sprintf(`{"username":"user-%d","authType":"scram-sha-512","scram":%s,"quotas":{"producerMaxByteRatePerBroker":%d}}`, i, scramJSON(64), i))
 	}
 	data := []byte(`{"users":[` + strings.Join(entries, ",\n") + `]}`)
 	b.SetBytes(int64(len(data)))

@@ -8,7 +8,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// NewScram makes the keys of a password, with a salt of its own.
+// NewScram derives a credential from a password with a random salt.
 func NewScram(m kafka.ScramMechanism, password string) (kafka.ScramCredential, error) {
 	if password == "" {
 		return kafka.ScramCredential{}, errors.New("the password is empty")
@@ -18,18 +18,18 @@ func NewScram(m kafka.ScramMechanism, password string) (kafka.ScramCredential, e
 	return kafka.NewScramCredential(m, password, salt, kafka.ScramIterations)
 }
 
-// passwordLetters leaves out what looks alike.
+// passwordLetters omits characters that are easily confused.
 const passwordLetters = "ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz23456789"
 
-// passwordSize gives 139 bits.
+// passwordSize yields 139 bits of entropy.
 const passwordSize = 24
 
-// NewPassword makes a password nobody could guess.
+// NewPassword returns a random password.
 func NewPassword() string {
 	password := make([]byte, passwordSize)
 	for i := range password {
 		n, err := rand.Int(rand.Reader, big.NewInt(int64(len(passwordLetters))))
-		if err != nil { // rand.Reader ends the process rather than fail
+		if err != nil { // unreachable: rand.Reader does not return errors
 			panic("credstore: no randomness: " + err.Error())
 		}
 		password[i] = passwordLetters[n.Int64()]

@@ -8,14 +8,13 @@ import (
 	"strings"
 )
 
-// reader walks the tokens of a document that is known to be well-formed JSON
-// and gathers findings. Where a value has the wrong type it is passed over, so
-// that the walk goes on behind it.
+// reader walks the tokens of well-formed JSON and collects findings. It skips a value of
+// the wrong type and continues.
 type reader struct {
 	data     []byte
 	dec      *json.Decoder
-	at, line int // lines are counted up to at
-	index    int // the entry of users being read, or -1
+	at, line int // line is the line number at offset at
+	index    int // current index in users, or -1
 	findings []Finding
 }
 
@@ -28,28 +27,28 @@ func newReader(data []byte) *reader {
 func (r *reader) next() json.Token {
 	token, err := r.dec.Token()
 	if err != nil {
-		panic("credstore: a checked document does not read: " + err.Error())
+		panic("credstore: decode validated JSON: " + err.Error())
 	}
 	return token
 }
 
-// here is the line of the last token: no token spans lines.
-func (r *reader) here() int {
+// currentLine returns the line of the last token.
+func (r *reader) currentLine() int {
 	end := int(r.dec.InputOffset())
 	r.line += bytes.Count(r.data[r.at:end], []byte{'\n'})
 	r.at = end
 	return r.line
 }
 
-func (r *reader) find(k Kind, line int, field, format string, args ...any) {
+func (r *reader) report(k Kind, line int, field, format string, args ...any) {
 	r.findings = append(r.findings, Finding{Kind: k, Line: line, Index: r.index, Field: field, Text: fmt.Sprintf(format, args...)})
 }
 
-// wrongType reports a value of another type than wanted and passes over it.
-// The value is not told: it may be a secret.
+// wrongType reports and skips a value of the wrong type. It does not quote the value,
+// which may be a secret.
 func (r *reader) wrongType(token json.Token, field, want string) {
-	r.find(Bad, r.here(), field, "must be %s, not %s", want, typeOf(token))
-	r.pass(token, field)
+	r.report(Bad, r.currentLine(), field, "must be %s, not %s", want, typeOf(token))
+	r.skip(token, field)
 }
 
 func typeOf(token json.Token) string {
@@ -69,28 +68,27 @@ func typeOf(token json.Token) string {
 	return "null"
 }
 
-// pass takes the rest of the value that began with token. What is in it does
-// not matter, but duplicate keys do.
-func (r *reader) pass(token json.Token, field string) {
+// skip consumes the rest of the value that starts with token, checking only for
+// duplicate keys.
+func (r *reader) skip(token json.Token, field string) {
 	switch token {
 	case json.Delim('{'):
-		r.members(field, func(string) { r.pass(r.next(), field) })
+		r.members(field, func(string) { r.skip(r.next(), field) })
 	case json.Delim('['):
 		for r.dec.More() {
-			r.pass(r.next(), field)
+			r.skip(r.next(), field)
 		}
 		r.next()
 	}
 }
 
-// members reads the members of an object whose brace is taken. read must take
-// the member's value.
+// members reads an object after its opening brace. read must consume each value.
 func (r *reader) members(field string, read func(key string)) {
 	seen := map[string]bool{}
 	for r.dec.More() {
 		key := r.next().(string)
 		if seen[key] {
-			r.find(Bad, r.here(), field, "has the key %.64q twice", key)
+			r.report(Bad, r.currentLine(), field, "has the key %.64q twice", key)
 		}
 		seen[key] = true
 		read(key)
@@ -98,8 +96,8 @@ func (r *reader) members(field string, read func(key string)) {
 	r.next()
 }
 
-// object reads a value that must be an object. It says whether there is one
-// and on which line it begins; null stands for none where that is allowed.
+// object reads an object and returns its first line. ok is false for null or another
+// type.
 func (r *reader) object(field string, nullable bool, read func(key string)) (line int, ok bool) {
 	token := r.next()
 	if token == nil && nullable {
@@ -109,12 +107,12 @@ func (r *reader) object(field string, nullable bool, read func(key string)) (lin
 		r.wrongType(token, field, "an object")
 		return 0, false
 	}
-	line = r.here()
+	line = r.currentLine()
 	r.members(field, read)
 	return line, true
 }
 
-// text reads a value that must be a string.
+// text reads a string.
 func (r *reader) text(field string, nullable bool) string {
 	token := r.next()
 	s, ok := token.(string)
@@ -124,9 +122,9 @@ func (r *reader) text(field string, nullable bool) string {
 	return s
 }
 
-// whole reads a value that must be a whole number from least to most. As in
-// JSON Schema, 1.0 and 1e3 are whole numbers.
-func (r *reader) whole(field string, least, most int64, nullable bool) int64 {
+// integer reads an integer in [lowest, highest]. As in JSON Schema, 1.0 and 1e3 are
+// integers.
+func (r *reader) integer(field string, lowest, highest int64, nullable bool) int64 {
 	token := r.next()
 	number, ok := token.(json.Number)
 	if !ok {
@@ -135,21 +133,21 @@ func (r *reader) whole(field string, least, most int64, nullable bool) int64 {
 		}
 		return 0
 	}
-	n, fault := parseWhole(number.String())
+	n, problem := parseInteger(number.String())
 	switch {
-	case fault == notWhole:
-		r.find(Bad, r.here(), field, "must be a whole number, not %.40s", number)
-	case fault == tooSmall || fault == fits && n < least:
-		r.find(Bad, r.here(), field, "must not be below %d: it is %.40s", least, number)
-	case fault == tooLarge || n > most:
-		r.find(Bad, r.here(), field, "must not be above %d: it is %.40s", most, number)
+	case problem == notInteger:
+		r.report(Bad, r.currentLine(), field, "must be a whole number, not %.40s", number)
+	case problem == tooSmall || problem == fits && n < lowest:
+		r.report(Bad, r.currentLine(), field, "must not be below %d: it is %.40s", lowest, number)
+	case problem == tooLarge || n > highest:
+		r.report(Bad, r.currentLine(), field, "must not be above %d: it is %.40s", highest, number)
 	default:
 		return n
 	}
 	return 0
 }
 
-// base64 reads a value that must be standard base64 with padding.
+// base64 reads a string in padded standard base64.
 func (r *reader) base64(field string) []byte {
 	token := r.next()
 	s, ok := token.(string)
@@ -158,16 +156,15 @@ func (r *reader) base64(field string) []byte {
 		return nil
 	}
 	raw, err := base64.StdEncoding.DecodeString(s)
-	if err != nil || strings.ContainsAny(s, "\r\n") { // which the decoder passes over
-		r.find(Bad, r.here(), field, "is not base64 (%s)", base64Fault(s))
+	if err != nil || strings.ContainsAny(s, "\r\n") { // the decoder ignores line breaks
+		r.report(Bad, r.currentLine(), field, "is not base64 (%s)", base64Problem(s))
 		return nil
 	}
 	return raw
 }
 
-// base64Fault says what is wrong with a text that is not base64, and of the
-// text no more than the one character that does not belong.
-func base64Fault(s string) string {
+// base64Problem explains why s is not base64, quoting only the offending character.
+func base64Problem(s string) string {
 	for i, c := range strings.TrimRight(s, "=") {
 		if !strings.ContainsRune("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/", c) {
 			return fmt.Sprintf("character %d is %q", i+1, c)

@@ -140,10 +140,10 @@ func (s *Store) warn(warnings []Finding) {
 		kind    Kind
 		message string
 	}{
-		{Inert, "credentials: entries that cannot log in"},
-		{Repeated, "credentials: entries that come twice, the last one wins"},
+		{CannotLogIn, "credentials: entries that cannot log in"},
+		{Duplicate, "credentials: entries that come twice, the last one wins"},
 		{Newer, "credentials: the file has a newer version than this kaasd knows"},
-		{Readable, "credentials: users with a readable password"},
+		{Plaintext, "credentials: users with a readable password"},
 		{Unknown, "credentials: fields that are not known and ignored"},
 	} {
 		if count[k.kind] == 0 {

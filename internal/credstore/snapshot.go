@@ -8,13 +8,12 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Snapshot is the content of one good file. It is shared and must not be
-// changed.
+// Snapshot is the immutable content of a valid file.
 type Snapshot struct {
-	Users  map[string]*User // by name, byte for byte
-	SHA256 string           // of the file, in hex; "" where there is none
+	Users  map[string]*User // by exact name
+	SHA256 string           // hex digest of the file; empty if there is no file
 
-	byCN map[string]*User // of type tls, by tlsCN
+	byCN map[string]*User // users with authType tls, by tlsCN
 }
 
 func emptySnapshot() *Snapshot { return newSnapshot(map[string]*User{}, "") }
@@ -29,12 +28,12 @@ func newSnapshot(users map[string]*User, sha256 string) *Snapshot {
 	return s
 }
 
-// Sorted is the users by name.
+// Sorted returns the users in name order.
 func (s *Snapshot) Sorted() []*User {
 	return slices.SortedFunc(maps.Values(s.Users), func(a, b *User) int { return strings.Compare(a.Username, b.Username) })
 }
 
-// Scram is the user's credential for the mechanism.
+// Scram returns the user's credential for the mechanism.
 func (s *Snapshot) Scram(user string, m kafka.ScramMechanism) (kafka.ScramCredential, bool) {
 	u, ok := s.Users[user]
 	if !ok || u.Scram == nil || u.Scram.Mechanism != m {
@@ -43,8 +42,7 @@ func (s *Snapshot) Scram(user string, m kafka.ScramMechanism) (kafka.ScramCreden
 	return *u.Scram, true
 }
 
-// Plain is the check of the user's password, where the user may log in with
-// SASL/PLAIN.
+// Plain returns a password check if the user may log in with PLAIN.
 func (s *Snapshot) Plain(user string) (check func(password string) bool, ok bool) {
 	u, ok := s.Users[user]
 	if !ok || u.password == nil {
@@ -53,15 +51,15 @@ func (s *Snapshot) Plain(user string) (check func(password string) bool, ok bool
 	return u.checkPassword, true
 }
 
-// ByTLSCN is the user of type tls whose certificates bear the name.
+// ByTLSCN returns the TLS user whose tlsCN is name.
 func (s *Snapshot) ByTLSCN(name string) (*User, bool) {
 	u, ok := s.byCN[name]
 	return u, ok
 }
 
-// Expelled is the users of old whose sessions end with the change to next:
-// they have left the file or changed their authType. New keys are no reason,
-// since operators write new salts for the same password.
+// Revoked returns the users whose connections must be closed: those that next removes or
+// gives another authType. Changed keys do not count, because Kubernetes operators
+// generate new salts for an unchanged password.
 func Expelled(old, next *Snapshot) []string {
 	var names []string
 	for name, u := range old.Users {
@@ -73,7 +71,7 @@ func Expelled(old, next *Snapshot) []string {
 	return names
 }
 
-// change is what the log says of a swap.
+// change counts the users that differ between two snapshots.
 type change struct{ added, removed, quotas int }
 
 func compare(old, next *Snapshot) change {

@@ -19,8 +19,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// house is a store with its file, log and metrics.
-type house struct {
+// fixture is a Store with its file, log and metrics.
+type fixture struct {
 	t     *testing.T
 	path  string
 	store *Store
@@ -30,17 +30,17 @@ type house struct {
 
 func file(t *testing.T) string { return filepath.Join(t.TempDir(), "credentials.json") }
 
-func open(t *testing.T, path string) *house {
+func open(t *testing.T, path string) *fixture {
 	t.Helper()
 	core, logs := observer.New(zapcore.DebugLevel)
 	reg := prometheus.NewRegistry()
 	o := DefaultOptions()
-	o.Watch.Quiet = 20 * time.Millisecond
+	o.Watch.Debounce = 20 * time.Millisecond
 	s, err := Open(path, o, zap.New(core), reg)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &house{t, path, s, logs, reg}
+	return &fixture{t, path, s, logs, reg}
 }
 
 func write(t *testing.T, path, text string) {
@@ -50,7 +50,7 @@ func write(t *testing.T, path, text string) {
 	}
 }
 
-// names is a file of users without anything.
+// names returns a file of TLS users without quotas.
 func names(users ...string) string {
 	var entries []string
 	for _, u := range users {
@@ -59,21 +59,21 @@ func names(users ...string) string {
 	return `{"users":[` + strings.Join(entries, ",\n") + `]}`
 }
 
-func (h *house) users() string {
+func (fx *fixture) users() string {
 	var users []string
-	for _, u := range h.store.Snapshot().Sorted() {
+	for _, u := range fx.store.Snapshot().Sorted() {
 		users = append(users, u.Username)
 	}
 	return strings.Join(users, " ")
 }
 
-// gauge is kaasd_credentials_last_reload_successful.
-func (h *house) gauge() float64 { return testutil.ToFloat64(h.store.metrics.reloads.Successful) }
+// gauge returns kaasd_credentials_last_reload_successful.
+func (fx *fixture) gauge() float64 { return testutil.ToFloat64(fx.store.metrics.reloads.Successful) }
 
-// lines is what was logged above debug since the last call.
-func (h *house) lines() []string {
+// lines returns the entries above Debug since the last call.
+func (fx *fixture) lines() []string {
 	var lines []string
-	for _, e := range h.logs.TakeAll() {
+	for _, e := range fx.logs.TakeAll() {
 		if e.Level > zap.DebugLevel {
 			lines = append(lines, e.Level.String()+" "+e.Message)
 		}
@@ -81,9 +81,9 @@ func (h *house) lines() []string {
 	return lines
 }
 
-func TestReloadStory(t *testing.T) {
+func TestReloadSequence(t *testing.T) {
 	path := file(t)
-	h := open(t, path)
+	fx := open(t, path)
 	const (
 		kept   = "error credentials not reloaded, the last good file stays in force"
 		loaded = "info credentials reloaded"
@@ -108,30 +108,30 @@ func TestReloadStory(t *testing.T) {
 		{"back, unchanged", func() { write(t, path, names("a", "b")) }, Unchanged, "a b", 1, []string{"info credentials file is there and unchanged"}},
 		{"missing again", func() { os.Remove(path) }, Failed, "a b", 0, []string{kept}},
 		{"back, other content", func() { write(t, path, names("b", "c")) }, Applied, "b c", 1, []string{loaded}},
-		{"a folder", func() { os.Remove(path); os.Mkdir(path, 0o700) }, Failed, "b c", 0, []string{kept}},
+		{"directory", func() { os.Remove(path); os.Mkdir(path, 0o700) }, Failed, "b c", 0, []string{kept}},
 		{"no users", func() { os.Remove(path); write(t, path, `{"users":[]}`) }, Applied, "", 1, []string{loaded}},
 		{"bad after no users", func() { write(t, path, `{}`) }, Failed, "", 0, []string{kept}},
 	}
-	if diff := cmp.Diff([]string{"warn credentials file is missing or empty: there are no users until it has content, which is picked up when it appears"}, h.lines()); diff != "" {
+	if diff := cmp.Diff([]string{"warn credentials file is missing or empty: there are no users until it has content, which is picked up when it appears"}, fx.lines()); diff != "" {
 		t.Error(diff)
 	}
 	for _, s := range steps {
 		s.change()
-		r := h.store.Reload(TriggerSignal)
+		r := fx.store.Reload(TriggerSignal)
 		if r.Outcome != s.outcome || (r.Err != nil) != (s.outcome == Failed) {
 			t.Errorf("%s: got %v, want %s", s.name, r, s.outcome)
 		}
-		if got := h.users(); got != s.users {
+		if got := fx.users(); got != s.users {
 			t.Errorf("%s: users %q, want %q", s.name, got, s.users)
 		}
-		if got := h.gauge(); got != s.gauge {
+		if got := fx.gauge(); got != s.gauge {
 			t.Errorf("%s: gauge %v, want %v", s.name, got, s.gauge)
 		}
-		if diff := cmp.Diff(s.lines, h.lines()); diff != "" {
+		if diff := cmp.Diff(s.lines, fx.lines()); diff != "" {
 			t.Errorf("%s: log %s", s.name, diff)
 		}
-		if got := h.store.Status().Error; (got != "") != (s.outcome == Failed) {
-			t.Errorf("%s: status says %q", s.name, got)
+		if got := fx.store.Status().Error; (got != "") != (s.outcome == Failed) {
+			t.Errorf("%s: status error %q", s.name, got)
 		}
 	}
 }
@@ -139,24 +139,24 @@ func TestReloadStory(t *testing.T) {
 func TestReloadResult(t *testing.T) {
 	path := file(t)
 	write(t, path, names("a", "b"))
-	h := open(t, path)
+	fx := open(t, path)
 	write(t, path, `{"users":[{"username":"b","authType":"tls","quotas":{"requestPercentage":5}},{"username":"c","authType":"plain","plainPassword":"hush"}]}`)
-	r := h.store.Reload(TriggerHTTP)
+	r := fx.store.Reload(TriggerHTTP)
 	if got, want := r.String(), "credentials reloaded: 2 users, 1 added, 1 removed, 1 with changed quotas"; got != want {
 		t.Errorf("got %s", got)
 	}
 	write(t, path, "{\"users\":[\n{\"username\":\"c\",\"authType\":\"plain\",\"plainPassword\":777000111}]}")
-	if got, want := h.store.Reload(TriggerHTTP).String(),
+	if got, want := fx.store.Reload(TriggerHTTP).String(),
 		`credentials not reloaded, the last good file stays in force: line 2: users[0] "c": plainPassword must be a string, not a number`; got != want {
 		t.Errorf("got %s", got)
 	}
-	reloads := h.store.metrics.reloads.Total
+	reloads := fx.store.metrics.reloads.Total
 	for labels, want := range map[[2]string]float64{{"start", "applied"}: 1, {"http", "applied"}: 1, {"http", "failed"}: 1, {"http", "unchanged"}: 0, {"signal", "failed"}: 0} {
 		if got := testutil.ToFloat64(reloads.WithLabelValues(labels[0], labels[1])); got != want {
 			t.Errorf("%v: %v, want %v", labels, got, want)
 		}
 	}
-	for _, e := range h.logs.All() {
+	for _, e := range fx.logs.All() {
 		if text := fmt.Sprint(e.Message, e.ContextMap()); strings.Contains(text, "hush") || strings.Contains(text, "777000111") {
 			t.Errorf("a password in the log: %s", text)
 		}
@@ -166,23 +166,23 @@ func TestReloadResult(t *testing.T) {
 func TestReloadLogLine(t *testing.T) {
 	path := file(t)
 	write(t, path, names("a"))
-	h := open(t, path)
-	h.store.Subscribe(func(old, next *Snapshot) []zap.Field { return []zap.Field{zap.Int("hidden_by_override", 3)} })
-	h.lines()
+	fx := open(t, path)
+	fx.store.Subscribe(func(old, next *Snapshot) []zap.Field { return []zap.Field{zap.Int("hidden_by_override", 3)} })
+	fx.lines()
 	write(t, path, names("a", "b"))
-	h.store.Reload(TriggerWatch)
-	got := h.logs.TakeAll()[0].ContextMap()
+	fx.store.Reload(TriggerWatch)
+	got := fx.logs.TakeAll()[0].ContextMap()
 	delete(got, "took")
 	resolved, _ := filepath.EvalSymlinks(path)
 	if diff := cmp.Diff(map[string]any{
 		"trigger": "watch", "users": int64(2), "added": int64(1), "removed": int64(0), "quotas_changed": int64(0),
-		"sha256": h.store.Snapshot().SHA256[:6], "hidden_by_override": int64(3), "file": resolved,
+		"sha256": fx.store.Snapshot().SHA256[:6], "hidden_by_override": int64(3), "file": resolved,
 	}, got); diff != "" {
 		t.Error(diff)
 	}
 	write(t, path, "{")
-	h.store.Reload(TriggerWatch)
-	got = h.logs.TakeAll()[0].ContextMap()
+	fx.store.Reload(TriggerWatch)
+	got = fx.logs.TakeAll()[0].ContextMap()
 	delete(got, "in_force_since")
 	if diff := cmp.Diff(map[string]any{"trigger": "watch", "file": path, "error": "line 1: the file is not JSON: unexpected end of JSON input"}, got); diff != "" {
 		t.Error(diff)
@@ -206,7 +206,7 @@ func TestWarningsAreOneLineForEachKind(t *testing.T) {
 	}
 }
 
-func TestOpenRefusesABadFile(t *testing.T) {
+func TestOpenRejectsInvalidFile(t *testing.T) {
 	path := file(t)
 	for text, want := range map[string]string{
 		"{\n":          path + ":1: the file is not JSON: unexpected end of JSON input",
@@ -220,21 +220,21 @@ func TestOpenRefusesABadFile(t *testing.T) {
 		}
 	}
 	if _, err := Open(filepath.Dir(path), DefaultOptions(), zap.NewNop(), nil); err == nil {
-		t.Error("a folder is taken")
+		t.Error("a directory was accepted")
 	}
 }
 
 func TestWithoutAFile(t *testing.T) {
-	h := open(t, "")
-	if r := h.store.Reload(TriggerSignal); r.Outcome != Unchanged || h.users() != "" || h.gauge() != 1 {
-		t.Errorf("got %v, gauge %v", r, h.gauge())
+	fx := open(t, "")
+	if r := fx.store.Reload(TriggerSignal); r.Outcome != Unchanged || fx.users() != "" || fx.gauge() != 1 {
+		t.Errorf("got %v, gauge %v", r, fx.gauge())
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	if err := h.store.Run(ctx); err != nil {
+	if err := fx.store.Run(ctx); err != nil {
 		t.Error(err)
 	}
-	if diff := cmp.Diff([]string(nil), h.lines()); diff != "" {
+	if diff := cmp.Diff([]string(nil), fx.lines()); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -246,16 +246,16 @@ func TestStatus(t *testing.T) {
 	if err := os.Symlink(path, link); err != nil {
 		t.Fatal(err)
 	}
-	h := open(t, link)
+	fx := open(t, link)
 	write(t, path, "{}")
-	h.store.Reload(TriggerPoll)
-	got := h.store.Status()
+	fx.store.Reload(TriggerPoll)
+	got := fx.store.Status()
 	resolved, _ := filepath.EvalSymlinks(path)
 	if got.InForce.IsZero() || got.LastGood.Before(got.InForce) || !got.LastTry.After(got.LastGood) {
 		t.Errorf("times %v", got)
 	}
 	got.InForce, got.LastGood, got.LastTry = time.Time{}, time.Time{}, time.Time{}
-	want := Status{File: link, Resolved: resolved, SHA256: h.store.Snapshot().SHA256, Users: 1, Error: "line 1: users is missing"}
+	want := Status{File: link, Resolved: resolved, SHA256: fx.store.Snapshot().SHA256, Users: 1, Error: "line 1: users is missing"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
@@ -263,10 +263,10 @@ func TestStatus(t *testing.T) {
 
 func TestMetrics(t *testing.T) {
 	path := file(t)
-	write(t, path, fmt.Sprintf(sample, keyed(64), keyed(32)))
-	h := open(t, path)
+	write(t, path, fmt.Sprintf(sample, scramJSON(64), scramJSON(32)))
+	fx := open(t, path)
 	want := `
-# HELP kaasd_credentials_users Users in force.
+# HELP kaasd_credentials_users Number of users in the active credentials file.
 # TYPE kaasd_credentials_users gauge
 kaasd_credentials_users{auth_type="kubernetes-serviceaccount"} 1
 kaasd_credentials_users{auth_type="other"} 1
@@ -274,19 +274,18 @@ kaasd_credentials_users{auth_type="scram-sha-256"} 1
 kaasd_credentials_users{auth_type="scram-sha-512"} 2
 kaasd_credentials_users{auth_type="tls"} 1
 `
-	if err := testutil.GatherAndCompare(h.reg, strings.NewReader(want), "kaasd_credentials_users"); err != nil {
+	if err := testutil.GatherAndCompare(fx.reg, strings.NewReader(want), "kaasd_credentials_users"); err != nil {
 		t.Error(err)
 	}
-	if problems, err := testutil.GatherAndLint(h.reg); err != nil || len(problems) > 0 {
+	if problems, err := testutil.GatherAndLint(fx.reg); err != nil || len(problems) > 0 {
 		t.Errorf("%v %v", problems, err)
 	}
 }
 
-// follow runs the store with real file events and gives the users of each
-// swap.
-func (h *house) follow() <-chan string {
+// run starts the store and returns a channel with the usernames of each new snapshot.
+func (fx *fixture) run() <-chan string {
 	swaps := make(chan string, 100)
-	h.store.Subscribe(func(_, next *Snapshot) []zap.Field {
+	fx.store.Subscribe(func(_, next *Snapshot) []zap.Field {
 		var users []string
 		for _, u := range next.Sorted() {
 			users = append(users, u.Username)
@@ -294,14 +293,14 @@ func (h *house) follow() <-chan string {
 		swaps <- strings.Join(users, " ")
 		return nil
 	})
-	<-swaps // the content in force
+	<-swaps // the initial snapshot
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- h.store.Run(ctx) }()
-	h.t.Cleanup(func() {
+	go func() { done <- fx.store.Run(ctx) }()
+	fx.t.Cleanup(func() {
 		cancel()
 		if err := <-done; err != nil {
-			h.t.Error(err)
+			fx.t.Error(err)
 		}
 	})
 	return swaps
@@ -317,17 +316,16 @@ func await(t *testing.T, swaps <-chan string, want string) {
 				return
 			}
 		case <-deadline:
-			t.Fatalf("users %q never came", want)
+			t.Fatalf("timed out waiting for users %q", want)
 		}
 	}
 }
 
-// The last of fifty versions is the one that stays, after a few swaps.
 func TestRunFollowsRenames(t *testing.T) {
 	path := file(t)
 	write(t, path, names("a"))
-	h := open(t, path)
-	swaps := h.follow()
+	fx := open(t, path)
+	swaps := fx.run()
 	for i := range 50 {
 		write(t, path+".tmp", names("a", fmt.Sprintf("b%d", i)))
 		if err := os.Rename(path+".tmp", path); err != nil {
@@ -340,14 +338,13 @@ func TestRunFollowsRenames(t *testing.T) {
 	}
 }
 
-// A user whose entry does not change can log in at every moment of a save
-// that truncates the file first.
+// Many editors truncate a file before writing it.
 func TestRunNeverDropsUnchangedUsers(t *testing.T) {
 	path := file(t)
-	v1 := `{"users":[{"username":"a","authType":"scram-sha-512","scram":` + keyed(64) + `}`
+	v1 := `{"users":[{"username":"a","authType":"scram-sha-512","scram":` + scramJSON(64) + `}`
 	write(t, path, v1+`]}`)
-	h := open(t, path)
-	swaps := h.follow()
+	fx := open(t, path)
+	swaps := fx.run()
 	stop, failed := make(chan struct{}), make(chan bool, 1)
 	go func() {
 		missed := false
@@ -357,7 +354,7 @@ func TestRunNeverDropsUnchangedUsers(t *testing.T) {
 				failed <- missed
 				return
 			default:
-				_, ok := h.store.Scram("a", kafka.ScramSHA512)
+				_, ok := fx.store.Scram("a", kafka.ScramSHA512)
 				missed = missed || !ok
 			}
 		}
@@ -372,14 +369,14 @@ func TestRunNeverDropsUnchangedUsers(t *testing.T) {
 	}
 	close(stop)
 	if <-failed {
-		t.Error("a was refused at some moment")
+		t.Error("user a was missing during a reload")
 	}
 }
 
-func TestRunComesBackAfterBadAndMissing(t *testing.T) {
+func TestRunRecoversFromErrors(t *testing.T) {
 	path := file(t)
-	h := open(t, path)
-	swaps := h.follow()
+	fx := open(t, path)
+	swaps := fx.run()
 	write(t, path, names("a"))
 	await(t, swaps, "a")
 	write(t, path, "{")

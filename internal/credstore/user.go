@@ -8,8 +8,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// The kinds of entry that kaasd knows. Entries of other kinds keep their
-// quotas and cannot log in.
+// The known values of authType. Users with another value keep their quotas but cannot
+// log in.
 const (
 	AuthScramSHA512    = "scram-sha-512"
 	AuthScramSHA256    = "scram-sha-256"
@@ -18,36 +18,36 @@ const (
 	AuthServiceAccount = "kubernetes-serviceaccount"
 )
 
-// User is one entry of the file. It is shared and must not be changed.
+// User is one immutable entry of the file.
 type User struct {
 	Username       string
 	AuthType       string
-	Scram          *kafka.ScramCredential // nil where there are no usable keys
-	TLSCN          string                 // "" is none
+	Scram          *kafka.ScramCredential // nil without usable keys
+	TLSCN          string
 	ServiceAccount *ServiceAccount
-	Quotas         map[string]float64 // by Kafka's key; a key that is not there has no base quota
+	Quotas         map[string]float64 // base quotas by Kafka's key; users with equal quotas share the map
 
-	password *[sha256.Size]byte // digest of plainPassword; nil is none
-	inert    string             // why no log-in is possible, or ""
+	password     *[sha256.Size]byte // digest of plainPassword, or nil
+	loginProblem string             // why the user cannot log in, or ""
 }
 
-// ServiceAccount names an account of a Kubernetes cluster.
+// ServiceAccount identifies a Kubernetes service account.
 type ServiceAccount struct{ Name, Namespace string }
 
-// CanLogin says whether any log-in is possible for the entry, or why not.
-func (u *User) CanLogin() (bool, string) { return u.inert == "", u.inert }
+// CanLogin reports whether the user can authenticate and, if not, why.
+func (u *User) CanLogin() (bool, string) { return u.loginProblem == "", u.loginProblem }
 
-// HasPlainPassword says whether the user may log in with SASL/PLAIN.
+// HasPlainPassword reports whether the user may log in with PLAIN.
 func (u *User) HasPlainPassword() bool { return u.password != nil }
 
-// checkPassword compares in a time that does not depend on where the
-// passwords differ, nor on the length of the right one.
+// checkPassword compares digests, so timing reveals neither the content nor the length
+// of the password.
 func (u *User) checkPassword(password string) bool {
 	sum := sha256.Sum256([]byte(password))
 	return subtle.ConstantTimeCompare(sum[:], u.password[:]) == 1
 }
 
-// mechanism is the SCRAM mechanism that an authType stands for.
+// mechanism returns the SCRAM mechanism of an authType, or ScramUnknown.
 func mechanism(authType string) kafka.ScramMechanism {
 	switch authType {
 	case AuthScramSHA512:
@@ -58,7 +58,6 @@ func mechanism(authType string) kafka.ScramMechanism {
 	return kafka.ScramUnknown
 }
 
-// scramAuthType is the authType of a mechanism.
 func scramAuthType(m kafka.ScramMechanism) string {
 	if m == kafka.ScramSHA256 {
 		return AuthScramSHA256
@@ -66,8 +65,7 @@ func scramAuthType(m kafka.ScramMechanism) string {
 	return AuthScramSHA512
 }
 
-// known says whether kaasd knows the kind of entry.
-func known(authType string) bool {
+func isKnownAuthType(authType string) bool {
 	switch authType {
 	case AuthScramSHA512, AuthScramSHA256, AuthTLS, AuthPlain, AuthServiceAccount:
 		return true
@@ -75,12 +73,12 @@ func known(authType string) bool {
 	return false
 }
 
-// judge decides how the user can log in. It drops SCRAM keys that are of no
-// use and a password that the kind of entry has no use for.
-func (u *User) judge() {
+// resolveLogin drops credentials that do not fit the authType, and sets loginProblem if
+// none remain.
+func (u *User) resolveLogin() {
 	m := mechanism(u.AuthType)
-	fault := scramFault(m, u.Scram)
-	if fault != "" {
+	problem := scramProblem(m, u.Scram)
+	if problem != "" {
 		u.Scram = nil
 	}
 	if m == kafka.ScramUnknown && u.AuthType != AuthPlain {
@@ -89,20 +87,21 @@ func (u *User) judge() {
 	switch {
 	case u.password != nil || u.Scram != nil:
 	case u.AuthType == AuthPlain:
-		u.inert = "plainPassword is missing"
+		u.loginProblem = "plainPassword is missing"
 	case u.AuthType == AuthTLS && u.TLSCN == "":
-		u.inert = "tlsCN is missing"
+		u.loginProblem = "tlsCN is missing"
 	case u.AuthType == AuthServiceAccount:
-		u.inert = "there is no log-in through service accounts yet"
-	case !known(u.AuthType):
-		u.inert = fmt.Sprintf("authType %.64q is not known", u.AuthType)
+		u.loginProblem = "there is no log-in through service accounts yet"
+	case !isKnownAuthType(u.AuthType):
+		u.loginProblem = fmt.Sprintf("authType %.64q is not known", u.AuthType)
 	case m != kafka.ScramUnknown:
-		u.inert = fault
+		u.loginProblem = problem
 	}
 }
 
-// scramFault says why the keys are of no use for the mechanism, or "".
-func scramFault(m kafka.ScramMechanism, c *kafka.ScramCredential) string {
+// scramProblem returns why c is unusable for m. If c is usable, it sets c.Mechanism and
+// returns "".
+func scramProblem(m kafka.ScramMechanism, c *kafka.ScramCredential) string {
 	switch {
 	case m == kafka.ScramUnknown:
 		return "not a SCRAM entry"

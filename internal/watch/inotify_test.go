@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// volume is a folder as Kubernetes makes it of a Secret.
+// volume imitates a Kubernetes Secret volume.
 type volume struct {
-	t    *testing.T
-	dir  string
-	turn int
+	t          *testing.T
+	dir        string
+	generation int
 }
 
 func (v *volume) file() string { return filepath.Join(v.dir, "c.json") }
@@ -27,9 +27,9 @@ func (v *volume) must(err error) {
 // project swaps the volume's content.
 func (v *volume) project(text string) {
 	v.t.Helper()
-	v.turn++
+	v.generation++
 	before, _ := os.Readlink(filepath.Join(v.dir, "..data"))
-	name := ".." + string(rune('a'+v.turn))
+	name := ".." + string(rune('a'+v.generation))
 	v.must(os.Mkdir(filepath.Join(v.dir, name), 0o700))
 	write(v.t, filepath.Join(v.dir, name, "c.json"), text)
 	v.must(os.Symlink(name, filepath.Join(v.dir, "..data_tmp")))
@@ -41,8 +41,7 @@ func (v *volume) project(text string) {
 	}
 }
 
-// await follows the path with real events and no help of the slow look, and
-// waits until the file has been read with the text wanted.
+// await waits for an event after which the file contains want.
 func await(t *testing.T, w *Watcher, path, want string) {
 	t.Helper()
 	deadline := time.After(10 * time.Second)
@@ -61,7 +60,7 @@ func await(t *testing.T, w *Watcher, path, want string) {
 func start(t *testing.T, path string) *Watcher {
 	t.Helper()
 	armed := make(chan struct{}, 1)
-	w := New(path, Options{Quiet: 5 * time.Millisecond, Most: time.Second, Look: time.Hour, Watching: func(err error) {
+	w := New(path, Options{Debounce: 5 * time.Millisecond, MaxDelay: time.Second, PollInterval: time.Hour, Watching: func(err error) {
 		if err != nil {
 			t.Errorf("no watch: %v", err)
 		}
@@ -100,7 +99,7 @@ func TestEventsOfARealFile(t *testing.T) {
 			v.must(os.Symlink(path+".real", path))
 		}},
 		{"behind the link", func(text string) { write(t, path+".real", text) }},
-		{"folder replaced", func(text string) {
+		{"directory replaced", func(text string) {
 			dir := filepath.Dir(path)
 			v.must(os.Rename(dir, dir+".old"))
 			v.must(os.Mkdir(dir, 0o700))
@@ -123,7 +122,7 @@ func TestEventsOfAKubernetesVolume(t *testing.T) {
 	}
 }
 
-func TestEventsOfAFileThatComesLater(t *testing.T) {
+func TestFileCreatedLater(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a", "b")
 	path := filepath.Join(dir, "c.json")
 	w := start(t, path)
@@ -134,7 +133,7 @@ func TestEventsOfAFileThatComesLater(t *testing.T) {
 	await(t, w, path, "here")
 }
 
-func TestEventsBehindALinkToTheFolder(t *testing.T) {
+func TestDirectorySymlinkSwap(t *testing.T) {
 	root := t.TempDir()
 	v := &volume{t: t}
 	for _, name := range []string{"one", "two"} {

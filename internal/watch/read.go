@@ -9,32 +9,31 @@ import (
 	"syscall"
 )
 
-// Read reads a file that may change meanwhile. One with more than limit bytes is an
-// error, and so is what would be waited for: a pipe, a device, a file of the kernel
-// that has nothing to tell yet. An error begins with the path.
+// Read reads a regular file of at most limit bytes. It fails instead of blocking on a
+// pipe, a device or a kernel file without data. Errors start with the path.
 func Read(path string, limit int64) ([]byte, error) {
 	data, err := read(path, limit)
-	var told *fs.PathError
-	if errors.As(err, &told) {
-		err = told.Err
+	var cause *fs.PathError
+	if errors.As(err, &cause) {
+		err = cause.Err
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, withReader(err, os.Geteuid()))
+		return nil, fmt.Errorf("%s: %w", path, withUID(err, os.Geteuid()))
 	}
 	return data, nil
 }
 
-// withReader says who it was that may not read: a file that somebody else has made,
-// as root for the user of a container, looks right to who made it.
-func withReader(err error, uid int) error {
+// withUID adds the process's user ID to a permission error. In a container it often
+// differs from the user who created the file.
+func withUID(err error, uid int) error {
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("%w (it must be readable for user id %d)", err, uid)
 	}
 	return err
 }
 
-// read opens the file before it looks what it is: another could be in its place by
-// then. Without O_NONBLOCK a pipe would be waited for until somebody writes.
+// read checks the file type after opening, because the path may be replaced in between.
+// O_NONBLOCK keeps the open from waiting for the writer of a pipe.
 func read(path string, limit int64) ([]byte, error) {
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
@@ -56,7 +55,7 @@ func readAll(f *os.File, limit int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err := io.ReadAll(io.LimitReader(prompt{raw}, limit+1))
+	data, err := io.ReadAll(io.LimitReader(nonblockingReader{raw}, limit+1))
 	if err != nil {
 		return nil, err
 	}
@@ -66,24 +65,24 @@ func readAll(f *os.File, limit int64) ([]byte, error) {
 	return data, nil
 }
 
-var errNothingYet = errors.New("nothing is there to read yet, and it is not waited for (a regular file is needed)")
+var errWouldBlock = errors.New("reading would block (a regular file is required)")
 
-// prompt reads a file without waiting. An os.File waits for as long as there is
-// nothing in what can be polled, and /proc/kmsg can, which says to be regular.
-type prompt struct{ raw syscall.RawConn }
+// nonblockingReader returns errWouldBlock where os.File would wait. Some pollable files,
+// such as /proc/kmsg, claim to be regular.
+type nonblockingReader struct{ raw syscall.RawConn }
 
-func (p prompt) Read(b []byte) (n int, err error) {
-	told := p.raw.Read(func(fd uintptr) bool {
+func (p nonblockingReader) Read(b []byte) (n int, err error) {
+	cause := p.raw.Read(func(fd uintptr) bool {
 		for err = syscall.EINTR; err == syscall.EINTR; {
 			n, err = syscall.Read(int(fd), b)
 		}
 		return true
 	})
 	switch {
-	case told != nil:
-		return 0, told
+	case cause != nil:
+		return 0, cause
 	case err == syscall.EAGAIN:
-		return 0, errNothingYet
+		return 0, errWouldBlock
 	case err != nil:
 		return 0, err
 	case n == 0:

@@ -18,7 +18,7 @@ func TestRead(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := errors.Join(os.Symlink("full", "link"), os.Mkdir("folder", 0o700), syscall.Mkfifo("pipe", 0o600)); err != nil {
+	if err := errors.Join(os.Symlink("full", "link"), os.Mkdir("dir", 0o700), syscall.Mkfifo("pipe", 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	for _, tt := range []struct {
@@ -31,25 +31,25 @@ func TestRead(t *testing.T) {
 		{"link", 10_000, ""},
 		{"large", 0, "large: more than 10000 bytes"},
 		{"nowhere", 0, "nowhere: no such file or directory"},
-		{"folder", 0, "folder: not a regular file"},
+		{"dir", 0, "dir: not a regular file"},
 		{"pipe", 0, "pipe: not a regular file"},
 		{"/dev/zero", 0, "/dev/zero: not a regular file"},
 		{"full/below", 0, "full/below: not a directory"},
 	} {
 		t.Run(tt.path, func(t *testing.T) {
 			data, err := Read(tt.path, 10_000)
-			if told := errorText(err); told != tt.want || len(data) != tt.size {
-				t.Errorf("got %d bytes, %q; want %d, %q", len(data), told, tt.size, tt.want)
+			if got := errorText(err); got != tt.want || len(data) != tt.size {
+				t.Errorf("got %d bytes, %q; want %d, %q", len(data), got, tt.size, tt.want)
 			}
 		})
 	}
 	if _, err := Read("nowhere", 1); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("%v does not say that there is no file", err)
+		t.Errorf("got %v, want fs.ErrNotExist", err)
 	}
 }
 
-// TestReadNamesTheReader: root may read everything, and so this cannot be tried by it.
-func TestReadNamesTheReader(t *testing.T) {
+// Tests may run as root, so the permission error is simulated.
+func TestPermissionErrorNamesUID(t *testing.T) {
 	for _, c := range []struct {
 		err  error
 		want string
@@ -57,7 +57,7 @@ func TestReadNamesTheReader(t *testing.T) {
 		{syscall.EACCES, "permission denied (it must be readable for user id 65532)"},
 		{syscall.ENOENT, "no such file or directory"},
 	} {
-		if err := withReader(c.err, 65532); err.Error() != c.want || !errors.Is(err, c.err) {
+		if err := withUID(c.err, 65532); err.Error() != c.want || !errors.Is(err, c.err) {
 			t.Errorf("got %v, want %s", err, c.want)
 		}
 	}
@@ -70,9 +70,7 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-// TestReadWhatIsSwapped: a pipe may come into the file's place at any moment, and is
-// not waited for.
-func TestReadWhatIsSwapped(t *testing.T) {
+func TestReadWhileReplacedByPipe(t *testing.T) {
 	dir := t.TempDir()
 	file, pipe, path := filepath.Join(dir, "file"), filepath.Join(dir, "pipe"), filepath.Join(dir, "path")
 	if err := errors.Join(os.WriteFile(file, []byte("a"), 0o600), syscall.Mkfifo(pipe, 0o600), os.Link(file, path)); err != nil {
@@ -107,8 +105,7 @@ func TestReadWhatIsSwapped(t *testing.T) {
 	}
 }
 
-// TestReadDoesNotWait: a file of the kernel such as /proc/kmsg says to be regular,
-// and what reads it waits for as long as there is nothing in it.
+// The empty pipe simulates /proc/kmsg.
 func TestReadDoesNotWait(t *testing.T) {
 	quiet, other, err := os.Pipe()
 	if err != nil {
@@ -116,7 +113,7 @@ func TestReadDoesNotWait(t *testing.T) {
 	}
 	defer quiet.Close()
 	defer other.Close()
-	if _, err := readAll(quiet, 10); err != errNothingYet {
-		t.Errorf("got %v, want %v", err, errNothingYet)
+	if _, err := readAll(quiet, 10); err != errWouldBlock {
+		t.Errorf("got %v, want %v", err, errWouldBlock)
 	}
 }

@@ -7,25 +7,25 @@ import (
 	"strings"
 )
 
-// trail is the way from a path to its file: where something can change so
-// that the path leads to other content.
-type trail struct {
-	names map[string]bool        // full paths of the file and of the links on the way
-	dirs  map[string]os.FileInfo // folders that hold them, as they were
-	file  os.FileInfo            // nil where there is none
-	links []string               // the links, in the order they are followed
+// resolution records how a path resolves, and thus where a change can affect its
+// content.
+type resolution struct {
+	names map[string]bool        // absolute paths of the file and the links leading to it
+	dirs  map[string]os.FileInfo // the directories that contain names
+	file  os.FileInfo            // nil if the file does not exist
+	links []string               // in the order followed
 }
 
-// maxLinks is how many links are followed, as in the kernel.
+// maxLinks is the kernel's limit on symbolic links in one path.
 const maxLinks = 40
 
-// follow walks the path. Where a part of it is missing, the trail ends in the
-// folder in which that part would appear.
-func follow(path string) trail {
-	t := trail{names: map[string]bool{}, dirs: map[string]os.FileInfo{}}
+// resolve walks path. If a component is missing, it stops at the directory where that
+// component would be created.
+func resolve(path string) resolution {
+	r := resolution{names: map[string]bool{}, dirs: map[string]os.FileInfo{}}
 	path, err := filepath.Abs(path)
 	if err != nil {
-		return t
+		return r
 	}
 	at, rest := "/", parts(path)
 	for len(rest) > 0 {
@@ -34,49 +34,49 @@ func follow(path string) trail {
 		info, err := os.Lstat(next)
 		switch {
 		case err != nil:
-			t.stop(at, next)
-			return t
+			r.add(at, next)
+			return r
 		case info.Mode()&os.ModeSymlink != 0:
-			t.stop(at, next)
-			t.links = append(t.links, next)
+			r.add(at, next)
+			r.links = append(r.links, next)
 			target, err := os.Readlink(next)
-			if err != nil || len(t.links) > maxLinks {
-				return t
+			if err != nil || len(r.links) > maxLinks {
+				return r
 			}
 			if filepath.IsAbs(target) {
 				at = "/"
 			}
 			rest = slices.Concat(parts(target), rest)
 		case len(rest) == 0:
-			t.stop(at, next)
-			t.file = info
+			r.add(at, next)
+			r.file = info
 		default:
 			at = next
 		}
 	}
-	return t
+	return r
 }
 
-// stop notes that a change of name in the folder dir matters.
-func (t *trail) stop(dir, name string) {
-	t.names[name] = true
+// add records that name in dir must be watched.
+func (r *resolution) add(dir, name string) {
+	r.names[name] = true
 	if info, err := os.Stat(dir); err == nil {
-		t.dirs[dir] = info
+		r.dirs[dir] = info
 	}
 }
 
-// same says whether a watch set for o is right for t: the same names in the
-// same folders, and none of the folders replaced.
-func (t trail) same(o trail) bool {
-	if len(t.names) != len(o.names) || len(t.dirs) != len(o.dirs) {
+// same reports whether both have the same names in the same directory inodes, so that
+// they need the same watches.
+func (r resolution) same(o resolution) bool {
+	if len(r.names) != len(o.names) || len(r.dirs) != len(o.dirs) {
 		return false
 	}
-	for name := range t.names {
+	for name := range r.names {
 		if !o.names[name] {
 			return false
 		}
 	}
-	for dir, info := range t.dirs {
+	for dir, info := range r.dirs {
 		if before, ok := o.dirs[dir]; !ok || !os.SameFile(info, before) {
 			return false
 		}
@@ -84,21 +84,19 @@ func (t trail) same(o trail) bool {
 	return true
 }
 
-// changed says whether the file is another one or has other content, as far
-// as size, time and inode can tell.
-func (t trail) changed(o trail) bool {
-	if t.file == nil || o.file == nil {
-		return (t.file == nil) != (o.file == nil)
+// changed reports whether the file's existence, inode, size or modification time
+// differs.
+func (r resolution) changed(o resolution) bool {
+	if r.file == nil || o.file == nil {
+		return (r.file == nil) != (o.file == nil)
 	}
-	return !os.SameFile(t.file, o.file) || t.file.Size() != o.file.Size() || !t.file.ModTime().Equal(o.file.ModTime())
+	return !os.SameFile(r.file, o.file) || r.file.Size() != o.file.Size() || !r.file.ModTime().Equal(o.file.ModTime())
 }
 
-// parts is the elements of a path; ".." stays, since the folder before it may
-// be a link.
+// parts splits a path. It keeps "..", because the preceding component may be a link.
 func parts(path string) []string {
 	return slices.DeleteFunc(strings.Split(path, "/"), func(s string) bool { return s == "" || s == "." })
 }
 
-// Links is the symbolic links that the path leads through, in the order they
-// are followed.
-func Links(path string) []string { return follow(path).links }
+// Links returns the symbolic links followed in resolving path, in order.
+func Links(path string) []string { return resolve(path).links }

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestFollow(t *testing.T) {
+func TestResolve(t *testing.T) {
 	root, err := filepath.EvalSymlinks(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -54,12 +54,12 @@ func TestFollow(t *testing.T) {
 		"other/into-loop/..x": {[]string{"loop", "other/into-loop"}, []string{"", "other"}, false},
 	} {
 		t.Run(path, func(t *testing.T) {
-			got := follow(filepath.Join(root, path))
+			got := resolve(filepath.Join(root, path))
 			if diff := cmp.Diff(want.names, under(root, maps.Keys(got.names))); diff != "" {
 				t.Errorf("names: %s", diff)
 			}
 			if diff := cmp.Diff(want.dirs, under(root, maps.Keys(got.dirs))); diff != "" {
-				t.Errorf("folders: %s", diff)
+				t.Errorf("directories: %s", diff)
 			}
 			if (got.file != nil) != want.found {
 				t.Errorf("found %v, want %v", got.file != nil, want.found)
@@ -83,7 +83,7 @@ func TestLinks(t *testing.T) {
 	}
 }
 
-// under gives sorted paths relative to root.
+// under returns the paths relative to root, sorted.
 func under(root string, paths func(func(string) bool)) []string {
 	var names []string
 	for path := range paths {

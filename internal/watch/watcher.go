@@ -7,20 +7,20 @@ import (
 	"github.com/fsnotify/fsnotify"
 )
 
-// Options are how closely a path is watched.
+// Options configures a Watcher.
 type Options struct {
-	Quiet time.Duration // how long nothing must happen before a burst of events counts
-	Most  time.Duration // how long a burst is at the most: who writes without a pause is read nevertheless
-	Look  time.Duration // how often size, time and inode are looked at
+	Debounce     time.Duration // quiet period that ends a burst of events
+	MaxDelay     time.Duration // longest burst, so that continuous writes cannot postpone a reload
+	PollInterval time.Duration // interval between checks of size, modification time and inode
 
-	// Watching is told when file events begin to arrive (nil) and when
-	// there are none to be had (why). It is called from Run. Nil is nobody.
+	// Watching, if set, is called from Run with nil when file events become available,
+	// and with the cause when they become unavailable.
 	Watching func(err error)
 }
 
-// DefaultOptions are 200 ms of quiet, bursts of half a second, and a look every 10 s.
+// DefaultOptions returns the options that the broker uses.
 func DefaultOptions() Options {
-	return Options{Quiet: 200 * time.Millisecond, Most: 500 * time.Millisecond, Look: 10 * time.Second}
+	return Options{Debounce: 200 * time.Millisecond, MaxDelay: 500 * time.Millisecond, PollInterval: 10 * time.Second}
 }
 
 // The triggers of an Event.
@@ -29,7 +29,7 @@ const (
 	TriggerPoll  = "poll"  // the slow look
 )
 
-// Event says that the file should be read again.
+// Event means that the file may have changed.
 type Event struct{ Trigger string }
 
 // Watcher watches one path.
@@ -39,16 +39,16 @@ type Watcher struct {
 	events  chan Event
 	open    func() (notifier, error)
 
-	last  trail     // as it was when the last event was sent
-	begun time.Time // when the burst did; zero: there is none
+	last       resolution // at the time of the last Event
+	burstStart time.Time  // zero outside a burst
 
-	armed    notifier // nil while no events are to be had
-	set      trail    // what it is armed for
-	told     bool     // Watching was told
-	watching bool     // what it was told
+	armed    notifier   // nil while file events are unavailable
+	armedFor resolution // what armed watches
+	reported bool       // Watching has been called
+	watching bool       // the last state passed to Watching
 }
 
-// notifier is the events of folders: fsnotify, or a test.
+// notifier delivers directory events. Tests replace fsnotify with a fake.
 type notifier interface {
 	Add(dir string) error
 	Close() error
@@ -69,22 +69,22 @@ func openInotify() (notifier, error) {
 	return inotify{w}, nil
 }
 
-// New makes a watcher that starts from the file as it is now: whatever
-// changes between New and Run is an event.
+// New records the current state of the file, so Run also reports a change made before it
+// starts.
 func New(path string, o Options) *Watcher {
-	return &Watcher{path: path, options: o, events: make(chan Event, 1), open: openInotify, last: follow(path)}
+	return &Watcher{path: path, options: o, events: make(chan Event, 1), open: openInotify, last: resolve(path)}
 }
 
-// C is the events. One that is not taken stands for all that come after it.
+// C returns the event channel. Unreceived events are coalesced.
 func (w *Watcher) C() <-chan Event { return w.events }
 
 // Run watches until the context ends.
 func (w *Watcher) Run(ctx context.Context) error {
 	defer w.disarm()
-	w.look()
-	looks := time.NewTicker(w.options.Look)
-	defer looks.Stop()
-	quiet := time.NewTimer(w.options.Quiet)
+	w.poll()
+	polls := time.NewTicker(w.options.PollInterval)
+	defer polls.Stop()
+	quiet := time.NewTimer(w.options.Debounce)
 	quiet.Stop()
 	defer quiet.Stop()
 	for {
@@ -94,14 +94,14 @@ func (w *Watcher) Run(ctx context.Context) error {
 			if !ok {
 				w.disarm()
 			} else if w.matters(e) {
-				quiet.Reset(w.pause(time.Now()))
+				quiet.Reset(w.debounceDelay(time.Now()))
 			}
 		case <-errors: // events were lost
-			quiet.Reset(w.pause(time.Now()))
+			quiet.Reset(w.debounceDelay(time.Now()))
 		case <-quiet.C:
-			w.burst()
-		case <-looks.C:
-			w.look()
+			w.endBurst()
+		case <-polls.C:
+			w.poll()
 		case <-ctx.Done():
 			return nil
 		}
@@ -115,31 +115,31 @@ func (w *Watcher) sources() (<-chan fsnotify.Event, <-chan error) {
 	return w.armed.events(), w.armed.errors()
 }
 
-// matters says whether an event is about the path: about a name on its way,
-// or about a folder that holds one.
+// matters reports whether e concerns the file, a link leading to it, or one of their
+// directories.
 func (w *Watcher) matters(e fsnotify.Event) bool {
-	_, folder := w.set.dirs[e.Name]
-	return folder || w.set.names[e.Name]
+	_, isDir := w.armedFor.dirs[e.Name]
+	return isDir || w.armedFor.names[e.Name]
 }
 
-// pause is how long nothing must happen after an event for its burst to end.
-func (w *Watcher) pause(now time.Time) time.Duration {
-	if w.begun.IsZero() {
-		w.begun = now
+// debounceDelay returns the time until the burst ends, given an event at now.
+func (w *Watcher) debounceDelay(now time.Time) time.Duration {
+	if w.burstStart.IsZero() {
+		w.burstStart = now
 	}
-	return min(w.options.Quiet, w.begun.Add(w.options.Most).Sub(now))
+	return min(w.options.Debounce, w.burstStart.Add(w.options.MaxDelay).Sub(now))
 }
 
-// burst ends a burst of events. The watch is set before the event is sent, so
-// that what changes after the receiver's read is seen.
-func (w *Watcher) burst() {
-	w.begun = time.Time{}
+// endBurst updates the watches before it sends the Event, so that no change after the
+// receiver's read is missed.
+func (w *Watcher) endBurst() {
+	w.burstStart = time.Time{}
 	w.last = w.rearm()
 	w.send(TriggerWatch)
 }
 
-// look finds what sent no event.
-func (w *Watcher) look() {
+// poll detects changes that produced no event.
+func (w *Watcher) poll() {
 	now := w.rearm()
 	if now.changed(w.last) {
 		w.last = now
@@ -150,41 +150,41 @@ func (w *Watcher) look() {
 func (w *Watcher) send(trigger string) {
 	select {
 	case w.events <- Event{trigger}:
-	default: // one that waits to be taken will do
+	default: // an event is already pending
 	}
 }
 
-// rearm sets the watch anew if the path leads elsewhere than it is set for,
-// and returns the way as it is once the watch is set. A way that changes under
-// its feet is walked again a few times; the next look does the rest.
-func (w *Watcher) rearm() trail {
-	now := follow(w.path)
-	for try := 0; try < 3 && (w.armed == nil || !now.same(w.set)); try++ {
+// rearm moves the watches if the path resolves differently now, and returns the
+// resolution afterwards. If the path keeps changing, it gives up after three attempts
+// until the next poll.
+func (w *Watcher) rearm() resolution {
+	now := resolve(w.path)
+	for try := 0; try < 3 && (w.armed == nil || !now.same(w.armedFor)); try++ {
 		if w.arm(now); w.armed == nil {
 			return now
 		}
-		now = follow(w.path)
+		now = resolve(w.path)
 	}
 	return now
 }
 
-// arm begins to watch the folders of t, all of them or none.
-func (w *Watcher) arm(t trail) {
+// arm watches all directories of t, or none on error.
+func (w *Watcher) arm(t resolution) {
 	w.disarm()
 	n, err := w.open()
 	if err != nil {
-		w.tell(err)
+		w.report(err)
 		return
 	}
 	for dir := range t.dirs {
 		if err := n.Add(dir); err != nil {
 			n.Close()
-			w.tell(err)
+			w.report(err)
 			return
 		}
 	}
-	w.armed, w.set = n, t
-	w.tell(nil)
+	w.armed, w.armedFor = n, t
+	w.report(nil)
 }
 
 func (w *Watcher) disarm() {
@@ -194,12 +194,12 @@ func (w *Watcher) disarm() {
 	}
 }
 
-// tell passes on whether there are events, when that changes.
-func (w *Watcher) tell(err error) {
-	if w.told && w.watching == (err == nil) {
+// report calls Options.Watching if the availability of events has changed.
+func (w *Watcher) report(err error) {
+	if w.reported && w.watching == (err == nil) {
 		return
 	}
-	w.told, w.watching = true, err == nil
+	w.reported, w.watching = true, err == nil
 	if w.options.Watching != nil {
 		w.options.Watching(err)
 	}

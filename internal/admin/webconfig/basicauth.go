@@ -62,7 +62,7 @@ func (g *Guard) logIn(w http.ResponseWriter, r *http.Request, cfg *config, user,
 	}
 	switch {
 	case g.isCached(t.key):
-	case g.limiter.Held(t.host, time.Now()) > 0: // the time bcrypt takes would reveal that the limiter knows this user
+	case g.limiter.AddressWait(t.host, time.Now()) > 0: // the time bcrypt takes would reveal that the limiter knows this user
 		g.fail(w, t)
 		return false
 	case !g.verify(w, r, t, hash, password):

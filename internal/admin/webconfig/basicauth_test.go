@@ -109,7 +109,7 @@ func TestRecentUserBypassesAddressLimit(t *testing.T) {
 	for range 20 {
 		request(g, "GET", "/metrics", "nobody", "wrong")
 	}
-	if later := time.Now().Add(time.Second); g.limiter.Held("192.0.2.1", later) != 0 || g.limiter.Wait("192.0.2.1", "nobody", later) == 0 {
+	if later := time.Now().Add(time.Second); g.limiter.AddressWait("192.0.2.1", later) != 0 || g.limiter.Wait("192.0.2.1", "nobody", later) == 0 {
 		t.Error("rate-limited attempts must count against the name and not the address")
 	}
 }

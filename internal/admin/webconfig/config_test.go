@@ -72,7 +72,7 @@ func TestInvalidFiles(t *testing.T) {
 
 // Reading a pipe or a device could block a reload forever.
 func TestOnlyRegularFilesAreRead(t *testing.T) {
-	issuer := certificatetest.NewAuthority(t, "pages")
+	issuer := certificatetest.NewAuthority(t, "ca")
 	dir := t.TempDir()
 	issuer.Issue(t, pkix.Name{}, nil).Write(t, dir)
 	put(t, filepath.Join(dir, "ca.crt"), string(issuer.Cert))

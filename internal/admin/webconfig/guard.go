@@ -157,7 +157,7 @@ func (g *Guard) follow(ctx context.Context, files []string) {
 
 // await has a certificate read again once it has begun: its file does not change then.
 func (g *Guard) await(ctx context.Context, changed chan<- string) {
-	looks := time.NewTicker(g.watch.Look)
+	looks := time.NewTicker(g.watch.PollInterval)
 	defer looks.Stop()
 	for {
 		select {

@@ -67,7 +67,7 @@ func request(g *Guard, method, target, user, password string) *httptest.Response
 // web.yml next to them.
 func besideCertificates(t *testing.T) string {
 	t.Helper()
-	issuer := certificatetest.NewAuthority(t, "pages")
+	issuer := certificatetest.NewAuthority(t, "ca")
 	dir := t.TempDir()
 	issuer.Issue(t, pkix.Name{}, nil).Write(t, dir)
 	put(t, filepath.Join(dir, "ca.crt"), string(issuer.Cert))

@@ -40,7 +40,7 @@ func serial(t *testing.T, address string, roots *x509.CertPool) (string, error) 
 }
 
 func TestCertificateRotation(t *testing.T) {
-	issuer := certificatetest.NewAuthority(t, "pages")
+	issuer := certificatetest.NewAuthority(t, "ca")
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(issuer.Cert)
 	dir := t.TempDir()
@@ -154,7 +154,7 @@ func TestBOMAndCRLF(t *testing.T) {
 // An expired or future certificate is rejected on reload. At startup it is served, with
 // an error in the log.
 func TestKeyPairValidity(t *testing.T) {
-	issuer := certificatetest.NewAuthority(t, "pages")
+	issuer := certificatetest.NewAuthority(t, "ca")
 	issue := func(from, until time.Duration) certificatetest.Pair {
 		return issuer.Issue(t, pkix.Name{}, nil, certificatetest.Valid(time.Now().Add(from), time.Now().Add(until)))
 	}
@@ -199,14 +199,14 @@ func TestClientCAValidity(t *testing.T) {
 	newCA := func(name string, from, until time.Duration) string {
 		return string(certificatetest.NewAuthority(t, name, certificatetest.Valid(time.Now().Add(from), time.Now().Add(until))).Cert)
 	}
-	expired, early, good := newCA("ended", -2*time.Hour, -time.Hour), newCA("early", time.Hour, 2*time.Hour), newCA("good", -time.Hour, 2*time.Hour)
+	expired, early, good := newCA("expired", -2*time.Hour, -time.Hour), newCA("early", time.Hour, 2*time.Hour), newCA("good", -time.Hour, 2*time.Hour)
 	const template = "tls_server_config: {cert_file: tls.crt, key_file: tls.key, client_ca_file: ca.crt, client_auth_type: %s}\n"
 	for _, test := range []struct {
 		name, trusted, auth string
 		wantErr             string // the reload error
 		logged              string // at startup
 	}{
-		{"ended", expired, "RequireAndVerifyClientCert", "all CA certificates have expired, the last at ", "no valid client CA; all client certificates are rejected"},
+		{"expired", expired, "RequireAndVerifyClientCert", "all CA certificates have expired, the last at ", "no valid client CA; all client certificates are rejected"},
 		{"not yet valid", early, "VerifyClientCertIfGiven", "no CA certificate is valid before ", "no valid client CA; all client certificates are rejected"},
 		{"one of two", expired + good, "RequireAndVerifyClientCert", "", "some client CAs have expired; certificates they issued are rejected"},
 		{"unused", expired, "RequireAnyClientCert", "", ""},
@@ -253,7 +253,7 @@ func TestClientCAValidity(t *testing.T) {
 func TestUnusedCAsAreCheckedWhenEnabled(t *testing.T) {
 	path := besideCertificates(t)
 	const template = "tls_server_config: {cert_file: tls.crt, key_file: tls.key, client_ca_file: ca.crt, client_auth_type: %s}\n"
-	expired := certificatetest.NewAuthority(t, "ended", certificatetest.Valid(time.Now().Add(-2*time.Hour), time.Now().Add(-time.Hour)))
+	expired := certificatetest.NewAuthority(t, "expired", certificatetest.Valid(time.Now().Add(-2*time.Hour), time.Now().Add(-time.Hour)))
 	put(t, filepath.Join(filepath.Dir(path), "ca.crt"), string(expired.Cert))
 	put(t, path, fmt.Sprintf(template, "RequestClientCert"))
 	g := mustOpen(t, path, zap.NewNop())
@@ -265,7 +265,7 @@ func TestUnusedCAsAreCheckedWhenEnabled(t *testing.T) {
 
 func TestFutureCertificateIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		issuer := certificatetest.NewAuthority(t, "pages")
+		issuer := certificatetest.NewAuthority(t, "ca")
 		dir := t.TempDir()
 		issuer.Issue(t, pkix.Name{}, nil).Write(t, dir)
 		path := filepath.Join(dir, "web.yml")
@@ -280,7 +280,7 @@ func TestFutureCertificateIsRetried(t *testing.T) {
 		ctx, stop := context.WithCancel(context.Background())
 		done, changed := make(chan struct{}), make(chan string)
 		go func() { g.await(ctx, changed); close(done) }()
-		if got := <-changed; got != "poll" || time.Now().Before(validFrom) || time.Since(validFrom) > g.watch.Look+time.Second {
+		if got := <-changed; got != "poll" || time.Now().Before(validFrom) || time.Since(validFrom) > g.watch.PollInterval+time.Second {
 			t.Errorf("%q, %v after it has begun", got, time.Since(validFrom))
 		}
 		if _, err := g.Reload("poll"); err != nil || g.current.Load() == active {
@@ -292,7 +292,7 @@ func TestFutureCertificateIsRetried(t *testing.T) {
 }
 
 func TestClientCertificateRequired(t *testing.T) {
-	issuer := certificatetest.NewAuthority(t, "pages")
+	issuer := certificatetest.NewAuthority(t, "ca")
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(issuer.Cert)
 	dir := t.TempDir()
@@ -307,7 +307,7 @@ func TestClientCertificateRequired(t *testing.T) {
 }
 
 func TestResumedSessionsAreVerified(t *testing.T) {
-	issuer, other := certificatetest.NewAuthority(t, "pages"), certificatetest.NewAuthority(t, "other")
+	issuer, other := certificatetest.NewAuthority(t, "ca"), certificatetest.NewAuthority(t, "other")
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(issuer.Cert)
 	dir := t.TempDir()

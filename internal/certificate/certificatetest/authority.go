@@ -1,4 +1,4 @@
-// Package certificatetest makes authorities and certificates for tests, in PEM.
+// Package certificatetest creates CAs and certificates for tests.
 package certificatetest
 
 import (
@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// Authority signs certificates.
+// Authority is a certificate authority.
 type Authority struct {
 	Cert []byte // PEM
 	leaf *x509.Certificate
@@ -27,8 +27,8 @@ type Authority struct {
 
 var serials atomic.Int64
 
-// NewAuthority makes one that signs itself, good for 30 days. Changes may bend it
-// before it is signed.
+// NewAuthority returns a self-signed CA valid for 30 days. changes modify the template
+// before signing.
 func NewAuthority(t testing.TB, name string, changes ...func(*x509.Certificate)) *Authority {
 	t.Helper()
 	template := &x509.Certificate{
@@ -37,15 +37,15 @@ func NewAuthority(t testing.TB, name string, changes ...func(*x509.Certificate))
 	for _, change := range changes {
 		change(template)
 	}
-	made := sign(t, template, nil)
-	leaf, err := x509.ParseCertificate(made.der)
+	pair := sign(t, template, nil)
+	leaf, err := x509.ParseCertificate(pair.der)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &Authority{Cert: made.Cert, leaf: leaf, key: made.key}
+	return &Authority{Cert: pair.Cert, leaf: leaf, key: pair.key}
 }
 
-// TLS is the authority as a client shows it.
+// TLS returns the CA's own certificate and key.
 func (a *Authority) TLS() tls.Certificate {
 	return tls.Certificate{Certificate: [][]byte{a.leaf.Raw}, PrivateKey: a.key}
 }
@@ -59,15 +59,15 @@ type Pair struct {
 	key    *ecdsa.PrivateKey
 }
 
-// Serial is the number of the certificate; no other that a process makes has it.
+// Serial returns the serial number, which is unique within the process.
 func (p Pair) Serial() *big.Int { return p.serial }
 
-// TLS is the pair as a client shows it.
+// TLS returns the pair for use in a tls.Config.
 func (p Pair) TLS() tls.Certificate {
 	return tls.Certificate{Certificate: [][]byte{p.der}, PrivateKey: p.key}
 }
 
-// Write puts the pair into files of a folder, in place, and gives their names.
+// Write overwrites tls.crt and tls.key in dir and returns their paths.
 func (p Pair) Write(t testing.TB, dir string) (cert, key string) {
 	t.Helper()
 	cert, key = filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key")
@@ -79,8 +79,8 @@ func (p Pair) Write(t testing.TB, dir string) (cert, key string) {
 	return cert, key
 }
 
-// Issue makes a certificate for both ends of a connection, good for 30 days, for
-// localhost, 127.0.0.1 and the names. Changes may bend it before it is signed.
+// Issue returns a client and server certificate for localhost, 127.0.0.1 and names,
+// valid for 30 days. changes modify the template before signing.
 func (a *Authority) Issue(t testing.TB, subject pkix.Name, names []string, changes ...func(*x509.Certificate)) Pair {
 	t.Helper()
 	template := &x509.Certificate{
@@ -94,7 +94,7 @@ func (a *Authority) Issue(t testing.TB, subject pkix.Name, names []string, chang
 	return sign(t, template, a)
 }
 
-// Pool holds the authorities.
+// Pool returns a pool of the CAs.
 func Pool(all ...*Authority) *x509.CertPool {
 	pool := x509.NewCertPool()
 	for _, a := range all {
@@ -103,13 +103,13 @@ func Pool(all ...*Authority) *x509.CertPool {
 	return pool
 }
 
-// Valid is the change that makes a certificate good from one moment to another.
+// Valid returns a change that sets the validity period.
 func Valid(from, until time.Time) func(*x509.Certificate) {
 	return func(c *x509.Certificate) { c.NotBefore, c.NotAfter = from, until }
 }
 
-// sign makes a certificate; without an authority it signs itself. It need not be
-// one that anybody can read.
+// sign creates a certificate, self-signed if by is nil. It does not parse the result, so
+// tests can create malformed certificates.
 func sign(t testing.TB, template *x509.Certificate, by *Authority) Pair {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
