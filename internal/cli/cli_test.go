@@ -13,7 +13,7 @@ import (
 func TestLongValues(t *testing.T) {
 	long := strings.Repeat("\u00e9", 300_000)
 	for _, tt := range []struct{ name, file, flag, variable, back string }{
-		{name: "file", file: "node.id: " + long, back: `é" is not a whole number`},
+		{name: "file", file: "node.id: " + long, back: `é" is not an integer`},
 		{name: "flag", flag: "--log-level=" + long, back: `é" is not one of debug, info, warn, error`},
 		{name: "variable", variable: "KAASD_QUOTA_IDLE=" + long, back: `é" is not a duration (such as 500ms, 30s or 1h)`},
 		{name: "whole configuration", flag: "--http-listen=" + long, back: `é" is not host:port with a port of 0 to 65535`},

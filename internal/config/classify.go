@@ -27,7 +27,7 @@ func (l *loader) classify(entries []entry) {
 
 var (
 	propertyKey = regexp.MustCompile(`^([a-z][a-z0-9]*(\.[\w-]+)+|port)$`)
-	yamlKey     = regexp.MustCompile(`^[a-zA-Z][\w.-]*$`)
+	yamlKey     = regexp.MustCompile(`^\pL[\pL\w.-]*$`)
 )
 
 // isPlausibleKey reports whether an unrecognized file key is safe to print. When

@@ -157,6 +157,9 @@ func (m match) resolve(e entry) (entry, error) {
 		}
 		e.text = strings.Join(e.items, cmp.Or(m.setting.separator, ","))
 	}
+	if e.source == fromFile && !e.yaml && !m.setting.Secret && strings.IndexAny(e.text, `"'`) == 0 {
+		return e, e.errorf("quotes are part of the value in a properties file (remove them)")
+	}
 	return e, checkJoinedLines(e, m.setting.Secret)
 }
 

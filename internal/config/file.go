@@ -28,7 +28,9 @@ func (l *loader) readFile() []entry {
 	}
 	l.File = path
 	entries, err := parseFile(path, data)
-	l.check(err)
+	if l.check(err) && len(entries) == 0 {
+		l.warnf("%s contains no settings", path)
+	}
 	return entries
 }
 

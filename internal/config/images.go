@@ -92,7 +92,7 @@ func (l *loader) readSecretFile(e entry, want string) entry {
 var jvmVariables = []string{"KAFKA_OPTS", "EXTRA_ARGS", "JAVA_TOOL_OPTIONS"}
 
 var (
-	jaasOption = regexp.MustCompile(`-Djava\.security\.auth\.login\.config==?["']?(?:file:(?://)?)?([^\s"']+)`)
+	jaasOption = regexp.MustCompile(`-Djava\.security\.auth\.login\.config==?("[^"]*"|'[^']*'|\S+)`)
 	// tlsOption matches system properties that restrict what a TLS server accepts.
 	tlsOption = regexp.MustCompile(`-D(java\.security\.properties|jdk\.tls\.(server\.\w+|disabledAlgorithms|namedGroups)|com\.sun\.net\.ssl\.checkRevocation)=`)
 )
@@ -101,7 +101,8 @@ var (
 func (l *loader) jaasFile() entry {
 	for _, name := range jvmVariables {
 		if all := jaasOption.FindAllStringSubmatch(l.sources.Env[name], -1); all != nil {
-			return entry{name: name, text: all[len(all)-1][1]}
+			path := strings.Trim(all[len(all)-1][1], `"'`)
+			return entry{name: name, text: strings.TrimPrefix(path, "file:")}
 		}
 	}
 	return entry{name: "Bitnami config directory", text: l.bitnamiFile("kafka_jaas.conf")}

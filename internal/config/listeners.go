@@ -22,7 +22,7 @@ var ProtocolNames = []string{"PLAINTEXT", "SASL_PLAINTEXT", "SASL_SSL", "SSL"}
 // listener.security.protocol.map and controller.listener.names.
 func (l *loader) resolveListeners() error {
 	l.Listeners = nil
-	l.controllers = append(SplitList(strings.ToUpper(l.values["controller.listener.names"].text), ","), "CONTROLLER")
+	l.resolveControllers()
 	boundEntry, advertisedEntry := l.values["listeners"], l.values["advertised.listeners"]
 	boundEntry.text = cmp.Or(boundEntry.text, defaultListeners)
 	bound, boundErr := parseEndpoints(boundEntry)
@@ -59,6 +59,16 @@ func (l *loader) resolveListeners() error {
 		}
 	}
 	return nil
+}
+
+// resolveControllers rejects malformed names. Such a name would match no listener
+// and leave the controller's port open to clients.
+func (l *loader) resolveControllers() {
+	e := l.values["controller.listener.names"]
+	l.controllers = append(SplitList(strings.ToUpper(e.text), ","), "CONTROLLER")
+	if slices.ContainsFunc(l.controllers, func(name string) bool { return strings.ContainsAny(name, " \t\"'#:;[") }) {
+		l.check(e.errorf("%q is not a comma-separated list of listener names", e.text))
+	}
 }
 
 // listenerNames returns the names of all listeners, including controller listeners.
