@@ -83,7 +83,7 @@ func (c ACLDeleted) adds(m *Image) (sort entries, bytes int) {
 
 // bytes is what an ACL counts.
 func (f aclForm) bytes() int {
-	return bounds[aclEntries].around + len(f.Name) + len(f.Principal) + len(f.Host)
+	return entryOverhead[aclEntries] + len(f.Name) + len(f.Principal) + len(f.Host)
 }
 
 func (c ACLCreated) checkSize(m *Image) error {

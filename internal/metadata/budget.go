@@ -1,6 +1,11 @@
 package metadata
 
-import "kaasd/internal/kafka"
+import (
+	"cmp"
+
+	"kaasd/internal/kafka"
+	"kaasd/internal/limit"
+)
 
 // entries are a sort of entries that has a bound of its own. Whoever has the right
 // to make SCRAM credentials or ACLs could make any number of them, and all are in
@@ -13,16 +18,24 @@ const (
 	sorts
 )
 
-// bounds are how many bytes the entries of a sort may count together. Each counts
-// those of its names and salt, and around, which its structures and its places in
-// maps and the index of ACLs come to.
-var bounds = [sorts]struct {
-	most, around int
-	full         string // what a client is told who wants more
-}{
-	scramEntries: {16 << 20, 512, "all SCRAM credentials set through the API would take more than %d bytes (%d each, and the user's name and the salt): remove some, or put users into the credentials file"},
-	aclEntries:   {24 << 20, 768, "all ACLs would take more than %d bytes (%d each, and the names in it): delete some, or let one with a prefix or * stand for many"},
+// entryOverhead is the estimated size of an entry's structs, map slots and ACL
+// index slots. Names and salts count in addition.
+var entryOverhead = [sorts]int{scramEntries: 512, aclEntries: 768}
+
+// budgetErrors are format strings that take the budget and the entry overhead.
+var budgetErrors = [sorts]string{
+	scramEntries: "SCRAM credentials set through the API would exceed their memory budget of %d bytes (each takes %d plus its user name and salt): delete some, or move users to the credentials file",
+	aclEntries:   "ACLs would exceed their memory budget of %d bytes (each takes %d plus its names): delete some, or use prefixed or wildcard ACLs",
 }
+
+func (o *Options) budget(kind entries) int {
+	if kind == scramEntries {
+		return int(cmp.Or(o.SCRAMBudget, defaultBudgets.SCRAM))
+	}
+	return int(cmp.Or(o.ACLBudget, defaultBudgets.ACLs))
+}
+
+var defaultBudgets = limit.NewBudgets(0)
 
 // entryChange is a change of one entry that counts.
 type entryChange interface {
@@ -49,8 +62,8 @@ func (m *Image) checkRoom(changes []Change) error {
 		more[sort] += bytes
 	}
 	for sort, bytes := range more {
-		if b := bounds[sort]; bytes > 0 && m.held[sort]+bytes > b.most {
-			return kafka.Errorf(kafka.PolicyViolation, b.full, b.most, b.around)
+		if budget := m.env.budget(entries(sort)); bytes > 0 && m.held[sort]+bytes > budget {
+			return kafka.Errorf(kafka.PolicyViolation, budgetErrors[sort], budget, entryOverhead[sort])
 		}
 	}
 	return nil

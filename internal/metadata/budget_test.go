@@ -12,7 +12,7 @@ import (
 // its bound.
 func many(sort entries, length int) []Change {
 	var changes []Change
-	for i := range bounds[sort].most/(bounds[sort].around+length) + 1 {
+	for i := range new(Options).budget(sort)/(entryOverhead[sort]+length) + 1 {
 		name := fmt.Sprintf("%d%s", i, strings.Repeat("x", length))
 		if sort == aclEntries {
 			changes = append(changes, NewACLCreated(rule(name, "User:u", "*")))
@@ -43,11 +43,11 @@ func TestEntriesAreBounded(t *testing.T) {
 					made++
 					continue
 				}
-				if kafka.CodeOf(err) != kafka.PolicyViolation || !strings.Contains(kafka.MessageOf(err), name) || !strings.Contains(kafka.MessageOf(err), fmt.Sprint(bounds[sort].most)) {
+				if kafka.CodeOf(err) != kafka.PolicyViolation || !strings.Contains(kafka.MessageOf(err), name) || !strings.Contains(kafka.MessageOf(err), fmt.Sprint(new(Options).budget(sort))) {
 					t.Fatalf("got %v, want 44 that names %s and the bound", err, name)
 				}
 			}
-			if least := bounds[sort].most / (bounds[sort].around + 4000 + 20); made < least || made >= len(all) || len(d.changes) != made {
+			if least := new(Options).budget(sort) / (entryOverhead[sort] + 4000 + 20); made < least || made >= len(all) || len(d.changes) != made {
 				t.Errorf("%d of %d were made, want %d or some more", made, len(all), least)
 			}
 			if err := d.Add(writersAnd(sort)...); err != nil {
@@ -68,7 +68,7 @@ func writersAnd(sort entries) []Change {
 // What belongs together is made together or not at all.
 func TestTogetherOrNotAtAll(t *testing.T) {
 	d := newImage(&Options{}).edit()
-	d.held[scramEntries] = bounds[scramEntries].most - bounds[scramEntries].around - 10
+	d.held[scramEntries] = new(Options).budget(scramEntries) - entryOverhead[scramEntries] - 10
 	err := d.Add(scramOf("u", kafka.ScramSHA256), scramOf("u", kafka.ScramSHA512))
 	if kafka.CodeOf(err) != kafka.PolicyViolation || d.HasScram("u") || len(d.changes) != 0 {
 		t.Errorf("two credentials where there is room for one: %v, some are there: %v", err, d.HasScram("u"))
@@ -78,16 +78,22 @@ func TestTogetherOrNotAtAll(t *testing.T) {
 	}
 }
 
-// A start takes more than the bound.
-func TestStartAboveTheBound(t *testing.T) {
+func TestEntriesAboveBudgetStillLoad(t *testing.T) {
 	log := &memoryLog{}
-	acls := many(aclEntries, 50_000)
-	if err := open(t, log).write(t.Context(), acls); err != nil {
+	want := commit(t, open(t, log), NewACLCreated(readers), scramOf("u", kafka.ScramSHA256), NewACLCreated(writers))
+	// Earlier versions did not limit the length of names.
+	long := rule(strings.Repeat("n", 2*kafka.MaxName), "User:u", "*")
+	if err := open(t, log).write(t.Context(), []Change{NewACLCreated(long)}); err != nil {
 		t.Fatal(err)
 	}
-	m := open(t, log).Image()
-	if got := len(m.ACLs()); got != len(acls) || m.held[aclEntries] <= bounds[aclEntries].most {
-		t.Errorf("%d ACLs of %d bytes are read back, want %d of more than %d", got, m.held[aclEntries], len(acls), bounds[aclEntries].most)
+	s := openLog(t, log, Options{NodeID: 1, SCRAMBudget: 100, ACLBudget: 100})
+	if got := commit(t, s, NewACLDeleted(long)); sketch(got) != sketch(want) {
+		t.Errorf("got:\n%s\nwant:\n%s", sketch(got), sketch(want))
+	}
+	for _, c := range []Change{NewACLCreated(rule("t", "User:v", "*")), scramOf("v", kafka.ScramSHA256)} {
+		if _, err := s.Commit(t.Context(), c); kafka.CodeOf(err) != kafka.PolicyViolation {
+			t.Errorf("%s: got %v, want POLICY_VIOLATION", c.kind(), err)
+		}
 	}
 }
 
@@ -102,7 +108,7 @@ func TestAboveTheBound(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	d.held = [sorts]int{scramEntries: bounds[scramEntries].most + 100, aclEntries: bounds[aclEntries].most + 100}
+	d.held = [sorts]int{scramEntries: new(Options).budget(scramEntries) + 100, aclEntries: new(Options).budget(aclEntries) + 100}
 	for _, step := range []struct {
 		name    string
 		code    kafka.Code
@@ -137,11 +143,11 @@ func TestHeldIsWhatIsThere(t *testing.T) {
 	log := &memoryLog{}
 	s := open(t, log)
 	commit(t, s, NewACLCreated(readers), NewACLCreated(readers), scramOf("u", kafka.ScramSHA256), scramOf("u", kafka.ScramSHA256))
-	want := [sorts]int{scramEntries: bounds[scramEntries].around + len("u") + len("salt"), aclEntries: bounds[aclEntries].around + len("a\xff") + len("User:u\xff") + len("*")}
+	want := [sorts]int{scramEntries: entryOverhead[scramEntries] + len("u") + len("salt"), aclEntries: entryOverhead[aclEntries] + len("a\xff") + len("User:u\xff") + len("*")}
 	if got := s.Image().held; got != want {
 		t.Errorf("held are %v, want %v", got, want)
 	}
-	if err := s.rewrite(t.Context()); err != nil {
+	if err := s.snapshot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	s = open(t, log)

@@ -75,8 +75,20 @@ func openOn(fs vfs.FS) (s *Store, stop func(), err error) {
 	return openIn(fs, "/data", cfg)
 }
 
-// openIn opens the metadata of any folder. The store of logs runs until stop.
+// openIn opens the store in any directory.
 func openIn(fs vfs.FS, dir string, cfg storage.Config) (s *Store, stop func(), err error) {
+	log, stop, err := openSegmentLog(fs, dir, cfg)
+	if err != nil {
+		return nil, nil, err
+	}
+	if s, err = Open(context.Background(), log, Options{NodeID: 1}, zap.NewNop(), prometheus.NewRegistry()); err != nil {
+		stop()
+	}
+	return s, stop, err
+}
+
+// openSegmentLog opens the metadata log. stop closes the segment store.
+func openSegmentLog(fs vfs.FS, dir string, cfg storage.Config) (log storage.Log, stop func(), err error) {
 	o := segment.DefaultOptions()
 	o.FS, o.Dir, o.DiskReserve = fs, dir, 0
 	logs, err := segment.Open(o, zap.NewNop(), prometheus.NewRegistry())
@@ -88,15 +100,10 @@ func openIn(fs vfs.FS, dir string, cfg storage.Config) (s *Store, stop func(), e
 		cancel()
 		_ = logs.Run(done) // the file system may be gone
 	}
-	log, err := logs.Open(LogPartition, LogID, cfg)
-	if err == nil {
-		s, err = Open(context.Background(), log, Options{NodeID: 1}, zap.NewNop(), prometheus.NewRegistry())
-	}
-	if err != nil {
+	if log, err = logs.Open(LogPartition, LogID, cfg); err != nil {
 		stop()
-		return nil, nil, err
 	}
-	return s, stop, nil
+	return log, stop, err
 }
 
 // tell runs the saga until it is over or the file system is cut off.
@@ -133,9 +140,7 @@ func tell(fs vfs.FS) saga {
 
 // rewriteNow rewrites the log, whatever it holds.
 func rewriteNow(s *Store) error {
-	<-s.turn
-	defer func() { s.turn <- struct{}{} }()
-	return s.rewrite(context.Background())
+	return s.snapshot(context.Background())
 }
 
 // check opens what is left: every acknowledged commit is there, and of the one
@@ -211,8 +216,8 @@ func TestEveryCutOfAStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	commit(t, s, orders)
-	s.limit = 1 << 40 // as before there were rewrites
-	spoil(t, s, limitFor(0))
+	s.log.SetLiveSize(1 << 40) // as before there were rewrites
+	spoil(t, s, logOptions.Slack)
 	told := saga{acked: sketch(s.Image())}
 	stop()
 	start := func(f *vfs.Crash) error {

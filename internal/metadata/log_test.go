@@ -105,3 +105,5 @@ func (r rawRecords) WriteTo(w io.Writer) (int64, error) {
 }
 
 var errDisk = errors.New("the disk is gone")
+
+func (l *memoryLog) Sync(ctx context.Context) error { return l.Wait(ctx, l.Offsets().End) }

@@ -49,6 +49,9 @@ type Options struct {
 	// what topics get that ask for nothing stronger.
 	Flush         storage.Flush
 	FlushInterval time.Duration
+	// SCRAMBudget and ACLBudget limit the memory of SCRAM credentials and ACLs,
+	// in bytes. Zero selects the default from package limit.
+	SCRAMBudget, ACLBudget int64
 	// RepeatPlans makes Store.Update run every plan twice, so that tests can
 	// check that their plans are repeatable.
 	RepeatPlans bool

@@ -7,7 +7,6 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/record"
-	"kaasd/internal/storage"
 )
 
 // replay is the reading of the log at a start.
@@ -24,16 +23,16 @@ type replay struct {
 // replay applies the whole log to an image.
 func (s *Store) replay(ctx context.Context, empty *Image) (*Image, error) {
 	r := replay{s: s, draft: empty.edit(), start: s.log.Offsets().Start}
-	next, err := storage.Replay(ctx, s.log, r.record)
+	next, err := s.log.Replay(ctx, r.record)
 	if err == nil {
 		err = r.ends(next)
 	}
 	if err != nil {
 		return nil, err
 	}
-	s.limit = limitFor(r.image)
-	if s.foreign > 0 {
-		s.logger.Warn("the metadata log has changes of a newer version in it: it is not made smaller until that version runs again", zap.Int("changes", s.foreign))
+	s.log.SetLiveSize(r.image)
+	if s.unknownRecords > 0 {
+		s.logger.Warn("the metadata log has changes of a newer version in it: it is not made smaller until that version runs again", zap.Int("changes", s.unknownRecords))
 	}
 	return r.draft.done(), nil
 }
@@ -75,16 +74,14 @@ func (r *replay) record(rec record.Record) error {
 
 // count notes what a rewrite depends on. An image begins it anew.
 func (r *replay) count(c Change, whole bool, rec record.Record) {
-	weight := weigh(rec.Key, rec.Value)
 	if began, ok := c.(imageBegan); ok {
-		r.s.weight, r.s.foreign, r.image, r.left = 0, 0, 0, began.Changes+1
+		r.s.unknownRecords, r.image, r.left = 0, 0, began.Changes+1
 	}
 	if r.left > 0 {
 		r.left--
-		r.image += weight
+		r.image += r.s.log.RecordSize(rec.Key, rec.Value)
 	}
-	r.s.weight += weight
 	if !whole {
-		r.s.foreign++
+		r.s.unknownRecords++
 	}
 }

@@ -2,28 +2,22 @@ package metadata
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
 	"go.uber.org/zap"
+
+	"kaasd/internal/storage/statelog"
 )
 
-// The log is rewritten when what a start must read weighs more than spare times
-// the last image and spareWeight. The first makes a rewrite cost no more than
-// what was committed since the last, so that a large image is written seldom. The
-// second is some 2,000 alterations of a quota, which a start reads in 10 to 20 ms,
-// so that a small image is not written all the time, with a handful of syncs each.
-const (
-	spare       = 2
-	spareWeight = 512 << 10
-)
-
-// around is what a record weighs besides its key and value: the header of its
-// batch, where it is alone in it, and as much again for the work of reading it.
-const around = 128
-
-func weigh(key, value []byte) int64 { return int64(around + len(key) + len(value)) }
+var logOptions = statelog.Options{
+	Name: "metadata log",
+	// A batch header, and as much again for the cost of decoding the record.
+	RecordOverhead: 128,
+	// About 2,000 quota changes, which replay in 10 to 20 ms.
+	Slack:  512 << 10,
+	Serial: true,
+}
 
 // imageBegan says that what came before in the log does not count any more: the
 // changes that follow it, in the same batch, lead to the image as it was then.
@@ -61,41 +55,25 @@ func (m *Image) whole() []Change {
 	return changes
 }
 
-// shrink rewrites the log if that is worth it. It needs the turn.
-func (s *Store) shrink(ctx context.Context) {
-	if s.weight <= s.limit || s.foreign > 0 {
+// snapshotIfDue requires s.writer.
+func (s *Store) snapshotIfDue(ctx context.Context) {
+	if !s.log.NeedsSnapshot() || s.unknownRecords > 0 {
 		return
 	}
-	before := s.weight
-	err := s.rewrite(ctx)
-	s.limit = limitFor(s.weight)
-	if err != nil {
-		s.logger.Warn("the metadata log grows, it could not be rewritten", zap.Error(err))
+	before := s.log.Size()
+	if err := s.snapshot(context.WithoutCancel(ctx)); err != nil {
+		s.logger.Warn("cannot write a snapshot; the metadata log keeps growing", zap.Error(err))
 		return
 	}
-	s.logger.Debug("metadata log rewritten", zap.Int64("weight_before", before), zap.Int64("weight_after", s.weight))
+	s.logger.Debug("metadata log snapshot written", zap.Int64("weight_before", before), zap.Int64("weight_after", s.log.Size()))
 }
 
-// limitFor is the weight to rewrite a log at that had this weight when it was
-// rewritten, or could not be.
-func limitFor(weight int64) int64 { return spare*weight + spareWeight }
-
-// rewrite writes the whole image behind the log's end, as one batch, and lets go
-// of what lies before it once that is synced. It needs the turn. With the batch
-// or without it the log says the same, so that an error leaves nothing in doubt; a
-// failed sync is final for the log, whoever asked for it.
-func (s *Store) rewrite(ctx context.Context) error {
-	before := s.weight
-	at, err := s.append(ctx, s.Image().whole())
-	if err != nil {
+// snapshot appends the image as one batch and truncates the log before it. The
+// log yields the same image with or without that batch, so a failure is harmless.
+// It requires s.writer.
+func (s *Store) snapshot(ctx context.Context) error {
+	return s.log.Snapshot(ctx, func() error {
+		_, err := s.append(ctx, s.Image().whole())
 		return err
-	}
-	if err := s.log.Wait(context.WithoutCancel(ctx), at.NextOffset); err != nil {
-		return fmt.Errorf("sync the metadata log: %w", err)
-	}
-	if _, err := s.log.DeleteRecords(ctx, at.BaseOffset); err != nil {
-		return fmt.Errorf("shorten the metadata log: %w", err)
-	}
-	s.weight -= before
-	return nil
+	})
 }

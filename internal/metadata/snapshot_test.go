@@ -3,13 +3,12 @@ package metadata
 import (
 	"fmt"
 	"maps"
-	"math"
 	"math/rand/v2"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -20,6 +19,7 @@ import (
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/statelog"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -136,11 +136,7 @@ func TestWholeImage(t *testing.T) {
 		}
 		log := &memoryLog{}
 		changes := d.whole()
-		batch, _, err := encode(changes, time.Time{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := log.Append(batch, time.Time{}); err != nil {
+		if err := open(t, log).write(t.Context(), changes); err != nil {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(d.done(), openLog(t, log, Options{NodeID: 1}).Image(), sameImage); diff != "" {
@@ -164,7 +160,7 @@ func TestWholeImage(t *testing.T) {
 // records counts what a start reads.
 func records(t *testing.T, log storage.Log) (n int) {
 	t.Helper()
-	if _, err := storage.Replay(t.Context(), log, func(record.Record) error { n++; return nil }); err != nil {
+	if _, err := statelog.New(log, logOptions).Replay(t.Context(), func(record.Record) error { n++; return nil }); err != nil {
 		t.Fatal(err)
 	}
 	return n
@@ -184,19 +180,20 @@ func spoil(t *testing.T, s *Store, weight int64) {
 // TestLogStaysSmall: what is altered again and again takes no more room, and no
 // longer to read.
 func TestLogStaysSmall(t *testing.T) {
-	s, stop, err := openIn(vfs.Memory(), "/data", LogConfig())
+	log, stop, err := openSegmentLog(vfs.Memory(), "/data", LogConfig())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer stop()
+	s := open(t, log)
 	commit(t, s, orders, NewACLCreated(readers))
-	alterations, largest, end := 100_000, int64(0), int64(0)
-	if testing.Short() {
-		alterations = 10_000
+	alterations, largest, end := 12_000, int64(0), int64(0)
+	if os.Getenv("SOAK") == "1" {
+		alterations = 100_000
 	}
 	for i := range alterations {
-		commit(t, s, quotaOf(kafka.UserEntity("alice"), float64(i+1)))
-		largest = max(largest, s.log.Size())
+		commit(t, s, quotaOf(kafka.UserEntity(strings.Repeat("a", 300)), float64(i+1)))
+		largest = max(largest, log.Size())
 		if next := s.End(); next > end {
 			end = next
 		} else {
@@ -206,15 +203,15 @@ func TestLogStaysSmall(t *testing.T) {
 	if largest > 3<<20 {
 		t.Errorf("the log had %d bytes", largest)
 	}
-	if n := records(t, s.log); n > 2_500 {
+	if n := records(t, log); n > 2_500 {
 		t.Errorf("a start reads %d records", n)
 	}
-	again := openLog(t, s.log, Options{NodeID: 1})
+	again := openLog(t, log, Options{NodeID: 1})
 	if diff := cmp.Diff(sketch(s.Image()), sketch(again.Image())); diff != "" {
 		t.Error(diff)
 	}
-	if again.weight != s.weight || again.limit != s.limit {
-		t.Errorf("a log of %d to be rewritten at %d is one of %d and %d after a start", s.weight, s.limit, again.weight, again.limit)
+	if got, want := again.log.Size(), s.log.Size(); got != want || again.End() != end {
+		t.Errorf("after a restart got size %d and end %d, want %d and %d", got, again.End(), want, end)
 	}
 }
 
@@ -233,6 +230,9 @@ func TestNeededLogIsRewrittenSeldom(t *testing.T) {
 	if rewritten > s.End()/2 || rewritten == 0 {
 		t.Errorf("%d of %d records were rewritten", rewritten, s.End())
 	}
+	if want, got := s.End(), open(t, log).End(); got != want {
+		t.Errorf("a restart moved the log end from %d to %d", want, got)
+	}
 }
 
 // TestStartRewrites: a log that an earlier version let grow gets small at once.
@@ -240,8 +240,8 @@ func TestStartRewrites(t *testing.T) {
 	log := &memoryLog{}
 	s := open(t, log)
 	commit(t, s, orders)
-	s.limit = 1 << 40
-	spoil(t, s, limitFor(0))
+	s.log.SetLiveSize(1 << 40)
+	spoil(t, s, logOptions.Slack)
 	want, end := sketch(s.Image()), log.end
 	for i := range 2 {
 		if got := sketch(open(t, log).Image()); got != want {
@@ -273,19 +273,19 @@ func TestChangesOfLaterVersions(t *testing.T) {
 			if logs.FilterMessageSnippet("of a newer version").Len() != 1 {
 				t.Errorf("got %v", logs.All())
 			}
-			spoil(t, s, limitFor(0))
+			spoil(t, s, logOptions.Slack)
 			if s = open(t, log); log.start != 0 {
 				t.Error("the log was rewritten")
 			}
 			if err := rewriteNow(s); err != nil { // as that version may
 				t.Fatal(err)
 			}
-			if s = open(t, log); s.foreign != 0 {
-				t.Errorf("%d changes are foreign", s.foreign)
+			if s = open(t, log); s.unknownRecords != 0 {
+				t.Errorf("%d changes are foreign", s.unknownRecords)
 			}
 			appendRaw(log, c.kind, c.value)
-			if s = open(t, log); s.foreign != 1 {
-				t.Errorf("%d changes are foreign", s.foreign)
+			if s = open(t, log); s.unknownRecords != 1 {
+				t.Errorf("%d changes are foreign", s.unknownRecords)
 			}
 		})
 	}
@@ -306,21 +306,19 @@ func TestFailingRewrite(t *testing.T) {
 			log := &memoryLog{}
 			s := open(t, log)
 			commit(t, s, orders)
-			spoil(t, s, limitFor(0)/2)
+			spoil(t, s, logOptions.Slack/2)
 			c.set(log, errDisk)
-			s.limit = 0
-			<-s.turn
-			s.shrink(t.Context())
-			s.turn <- struct{}{}
+			s.log.SetLiveSize(-logOptions.Slack) // makes a snapshot due
+			s.snapshotIfDue(t.Context())
 			c.set(log, nil)
-			if log.start != 0 || s.limit <= s.weight {
-				t.Errorf("the log begins at %d; at %d it is to be rewritten, and is %d", log.start, s.limit, s.weight)
+			if log.start != 0 || s.log.NeedsSnapshot() {
+				t.Errorf("got log start %d and snapshot due=%v, want 0 and false", log.start, s.log.NeedsSnapshot())
 			}
 			commit(t, s, TopicDeleted{ID: orders.ID})
 			if diff := cmp.Diff(sketch(s.Image()), sketch(open(t, log).Image())); diff != "" {
 				t.Error(diff)
 			}
-			spoil(t, s, s.limit)
+			spoil(t, s, s.log.Size()+logOptions.Slack)
 			if log.start == 0 {
 				t.Error("the log is not rewritten any more")
 			}
@@ -433,22 +431,22 @@ func BenchmarkRewrite(b *testing.B) {
 // 100,000 times: as it is now, and as it was when all of it was kept.
 func BenchmarkReplayAlterations(b *testing.B) {
 	for _, c := range []struct {
-		name  string
-		limit int64
-	}{{"rewritten", limitFor(0)}, {"kept", math.MaxInt64}} {
+		name     string
+		liveSize int64
+	}{{"snapshots", 0}, {"no snapshots", 1 << 40}} {
 		b.Run(c.name, func(b *testing.B) {
 			s, stop, err := openIn(vfs.Memory(), "/data", LogConfig())
 			if err != nil {
 				b.Fatal(err)
 			}
 			defer stop()
-			s.limit = c.limit
+			s.log.SetLiveSize(c.liveSize)
 			for i := range 100_000 {
 				if _, err := s.Commit(b.Context(), quotaOf(kafka.UserEntity("alice"), float64(i+1))); err != nil {
 					b.Fatal(err)
 				}
 			}
-			for s.weight < s.limit-1000 && c.limit < math.MaxInt64 { // the worst moment
+			for s.log.Size() < logOptions.Slack-1000 { // the worst moment
 				if _, err := s.Commit(b.Context(), quotaOf(kafka.UserEntity("alice"), 1)); err != nil {
 					b.Fatal(err)
 				}

@@ -12,25 +12,24 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
+	"golang.org/x/sync/semaphore"
 
-	"kaasd/internal/codec/record"
 	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/statelog"
 )
 
-// Store keeps the image and the log behind it. All methods may be called
-// together.
+// Store holds the current image and the log behind it. It is safe for concurrent
+// use.
 type Store struct {
-	log    storage.Log
+	log    *statelog.Log
 	logger *zap.Logger
 	image  atomic.Pointer[Image]
 
-	turn    chan struct{} // holds one token; who has it may commit
-	broken  error         // under turn, as what follows: why nothing can be committed any more
-	weight  int64         // of what a start reads of the log
-	limit   int64         // the weight that the log is rewritten at
-	foreign int           // changes in the log that this version cannot write again: it is not rewritten
+	writer         *semaphore.Weighted // held for a whole commit; guards the next two fields
+	broken         error               // set when a sync fails; rejects all further commits
+	unknownRecords int                 // records from a newer version, which prevent snapshots
 
 	mu          sync.Mutex
 	subscribers []func(old, new *Image)
@@ -39,7 +38,7 @@ type Store struct {
 // Open reads the metadata log back and makes the store of it. A log that
 // holds what cannot be understood is an error that names the offset.
 func Open(ctx context.Context, log storage.Log, o Options, logger *zap.Logger, reg prometheus.Registerer) (*Store, error) {
-	s := &Store{log: log, logger: logger.Named("metadata"), turn: make(chan struct{}, 1)}
+	s := &Store{log: statelog.New(log, logOptions), logger: logger.Named("metadata"), writer: semaphore.NewWeighted(1)}
 	o.Properties = maps.Clone(o.Properties)
 	if o.Properties == nil {
 		o.Properties = map[string]string{}
@@ -50,8 +49,7 @@ func Open(ctx context.Context, log storage.Log, o Options, logger *zap.Logger, r
 		return nil, fmt.Errorf("read the metadata log: %w", err)
 	}
 	s.image.Store(image)
-	s.shrink(ctx)
-	s.turn <- struct{}{}
+	s.snapshotIfDue(ctx)
 	s.register(reg)
 	return s, nil
 }
@@ -89,12 +87,10 @@ func (s *Store) Commit(ctx context.Context, changes ...Change) (*Image, error) {
 // changes is no commit.
 func (s *Store) Update(ctx context.Context, plan func(*Draft) error) (*Image, error) {
 	defer fatal.OnPanic()
-	select {
-	case <-s.turn:
-		defer func() { s.turn <- struct{}{} }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := s.writer.Acquire(ctx, 1); err != nil {
+		return nil, err
 	}
+	defer s.writer.Release(1)
 	old := s.Image()
 	if old.env.RepeatPlans {
 		if err := plan(old.edit()); err != nil {
@@ -110,7 +106,7 @@ func (s *Store) Update(ctx context.Context, plan func(*Draft) error) (*Image, er
 	}
 	next := d.done()
 	s.publish(old, next)
-	s.shrink(ctx)
+	s.snapshotIfDue(ctx)
 	return next, nil
 }
 
@@ -122,60 +118,35 @@ func (s *Store) write(ctx context.Context, changes []Change) error {
 	if s.broken != nil {
 		return kafka.Hide(kafka.KafkaStorageError, s.broken)
 	}
-	at, err := s.append(ctx, changes)
+	next, err := s.append(ctx, changes)
 	if err != nil {
 		return err
 	}
 	// From here on the batch may be on disk, so that a caller who goes away
 	// may no longer end the wait: what the restart would read must be
 	// published.
-	if err := s.log.Wait(context.WithoutCancel(ctx), at.NextOffset); err != nil {
-		s.broken = fmt.Errorf("sync the metadata log: %w", err)
+	if err := s.log.Wait(context.WithoutCancel(ctx), next); err != nil {
+		s.broken = err
 		s.logger.Error("metadata cannot be changed until restart", zap.Error(s.broken))
 		return kafka.Hide(kafka.KafkaStorageError, s.broken)
 	}
 	return nil
 }
 
-// append writes the changes as one batch. What is before it must be synced: of two
-// batches that are not, a power cut may take the first alone, and no start gets past
-// the hole.
-func (s *Store) append(ctx context.Context, changes []Change) (storage.Appended, error) {
-	if err := s.log.Wait(ctx, s.log.Offsets().End); err != nil {
-		return storage.Appended{}, kafka.Hide(kafka.KafkaStorageError, fmt.Errorf("sync the metadata log: %w", err))
-	}
-	now := time.Now()
-	batch, weight, err := encode(changes, now)
-	if err != nil {
-		return storage.Appended{}, err
-	}
-	at, err := s.log.Append(batch, now)
-	if err != nil {
-		return at, kafka.Hide(kafka.KafkaStorageError, fmt.Errorf("append to the metadata log: %w", err))
-	}
-	s.weight += weight
-	return at, nil
-}
-
-// maxBatch is how large a batch may become, in bytes: the format ends at twice
-// that.
-const maxBatch = 1 << 30
-
-// encode makes the batch of some changes, and says what it weighs.
-func encode(changes []Change, now time.Time) (batch record.Batch, weight int64, err error) {
-	b := record.NewBuilder(record.None)
-	for _, c := range changes {
-		key := []byte(c.kind())
+// append writes the changes as one batch and returns the offset to wait for.
+func (s *Store) append(ctx context.Context, changes []Change) (next int64, err error) {
+	records := make([]statelog.Record, len(changes))
+	for i, c := range changes {
 		value, err := json.Marshal(c)
 		if err != nil {
-			return nil, 0, fmt.Errorf("encode a %s: %w", key, err)
+			return 0, fmt.Errorf("encode %s: %w", c.kind(), err)
 		}
-		if weight += weigh(key, value); weight > maxBatch {
-			return nil, 0, fmt.Errorf("%d changes are too large for one batch of %d bytes", len(changes), maxBatch)
-		}
-		b.Add(now.UnixMilli(), key, value)
+		records[i] = statelog.Record{Key: []byte(c.kind()), Value: value}
 	}
-	return b.Batch(), weight, nil
+	if next, err = s.log.Append(ctx, time.Now(), records...); err != nil {
+		return 0, kafka.Hide(kafka.KafkaStorageError, err)
+	}
+	return next, nil
 }
 
 func (s *Store) publish(old, next *Image) {

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/codec/record"
+	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 )
@@ -228,6 +229,29 @@ func TestPlansSeeWhatTheyAdded(t *testing.T) {
 	if err != nil || len(m.Topics()) != 2 {
 		t.Errorf("got %v, %d topics", err, len(m.Topics()))
 	}
+}
+
+func TestOnlyLastRunOfPlanIsCommitted(t *testing.T) {
+	log := &memoryLog{}
+	s, runs := openLog(t, log, Options{NodeID: 1, RepeatPlans: true}), 0
+	m, err := s.Update(t.Context(), func(d *Draft) error {
+		runs++
+		return d.Add(orders, ProducerIDsReserved{Next: d.NextProducerID + 1000})
+	})
+	if err != nil || runs != 2 || m.NextProducerID != 1000 || log.end != 2 {
+		t.Errorf("got %v, %d runs, next producer ID %d, %d records, want nil, 2, 1000, 2", err, runs, m.NextProducerID, log.end)
+	}
+}
+
+func TestPanicDuringCommitIsFatal(t *testing.T) {
+	s := open(t, &memoryLog{})
+	s.Subscribe(func(_, _ *Image) { panic("injected") })
+	defer func() {
+		if v := recover(); !fatal.Is(v) {
+			t.Errorf("recovered %v, want a fatal panic", v)
+		}
+	}()
+	commit(t, s, orders)
 }
 
 func appendRaw(log *memoryLog, kind, value string) {
