@@ -22,8 +22,8 @@ import (
 	"kaasd/internal/quota"
 )
 
-// house is what a broker would answer, to be bent by a test.
-func house() Deps {
+// fakeDeps returns fixed data for every endpoint.
+func fakeDeps() Deps {
 	at := time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC)
 	limit := 1048576.0
 	client := "loadgen"
@@ -58,7 +58,7 @@ func house() Deps {
 	}
 }
 
-func ask(t *testing.T, o Options, d Deps, method, target string) *http.Response {
+func doRequest(t *testing.T, o Options, d Deps, method, target string) *http.Response {
 	t.Helper()
 	w := httptest.NewRecorder()
 	New(o, d, zap.NewNop()).ServeHTTP(w, httptest.NewRequest(method, target, nil))
@@ -74,25 +74,25 @@ func body(t *testing.T, r *http.Response) string {
 	return string(b)
 }
 
-func TestPages(t *testing.T) {
-	bent := func(bend func(*Deps)) Deps { d := house(); bend(&d); return d }
-	unready := bent(func(d *Deps) {
+func TestEndpoints(t *testing.T) {
+	modified := func(modify func(*Deps)) Deps { d := fakeDeps(); modify(&d); return d }
+	unready := modified(func(d *Deps) {
 		d.Checks = func() []Check {
-			return []Check{{Name: "listeners", OK: true}, {Name: "recovery", Detail: "41 of 60 partitions"}, {Name: "credentials", Aside: true, Detail: "line 3"}}
+			return []Check{{Name: "listeners", OK: true}, {Name: "recovery", Detail: "41 of 60 partitions"}, {Name: "credentials", Advisory: true, Detail: "line 3"}}
 		}
 	})
-	full := bent(func(d *Deps) {
+	full := modified(func(d *Deps) {
 		d.Checks = func() []Check {
-			return []Check{{Name: "storage", Aside: true, Word: "full", Detail: "writes are refused"}}
+			return []Check{{Name: "storage", Advisory: true, State: "full", Detail: "writes are rejected"}}
 		}
 	})
-	stale := bent(func(d *Deps) {
+	stale := modified(func(d *Deps) {
 		d.Checks = func() []Check {
-			return []Check{{Name: "listeners", OK: true}, {Name: "credentials", Aside: true, Detail: "line 3"}}
+			return []Check{{Name: "listeners", OK: true}, {Name: "credentials", Advisory: true, Detail: "line 3"}}
 		}
 	})
-	broken := bent(func(d *Deps) { d.Alive = func() error { return errors.New("storage refuses to write") } })
-	bad := bent(func(d *Deps) {
+	broken := modified(func(d *Deps) { d.Alive = func() error { return errors.New("fsync failed") } })
+	bad := modified(func(d *Deps) {
 		d.Reload = func(context.Context) (string, error) { return "", errors.New("line 14: users[1]") }
 	})
 	open := Options{Lifecycle: true, Pprof: true}
@@ -103,44 +103,44 @@ func TestPages(t *testing.T) {
 		code                 int
 		want                 string // a part of the body
 	}{
-		{"index", "GET", "/", Options{}, house(), 200, "/v1/quotas/resolve"},
-		{"index with the reload", "GET", "/", open, house(), 200, "/-/reload"},
-		{"live", "GET", "/livez", Options{}, house(), 200, "ok\n"},
-		{"live by its other name", "GET", "/healthz", Options{}, house(), 200, "ok\n"},
-		{"not live", "GET", "/livez", Options{}, broken, 500, "a restart is needed: storage refuses to write\n"},
-		{"ready", "GET", "/readyz", Options{}, house(), 200, "ready\n"},
+		{"index", "GET", "/", Options{}, fakeDeps(), 200, "/v1/quotas/resolve"},
+		{"index with the reload", "GET", "/", open, fakeDeps(), 200, "/-/reload"},
+		{"live", "GET", "/livez", Options{}, fakeDeps(), 200, "ok\n"},
+		{"healthz alias", "GET", "/healthz", Options{}, fakeDeps(), 200, "ok\n"},
+		{"not live", "GET", "/livez", Options{}, broken, 500, "a restart is needed: fsync failed\n"},
+		{"ready", "GET", "/readyz", Options{}, fakeDeps(), 200, "ready\n"},
 		{"not ready", "GET", "/readyz", Options{}, unready, 503, "not ready: recovery 41 of 60 partitions\n"},
 		{"verbose", "GET", "/readyz?verbose", Options{}, unready, 503, "listeners    ok\nrecovery     no    41 of 60 partitions\ncredentials  stale line 3\n"},
-		{"full disk is ready", "GET", "/readyz?verbose", Options{}, full, 200, "ready\nstorage      full  writes are refused\n"},
+		{"full disk is ready", "GET", "/readyz?verbose", Options{}, full, 200, "ready\nstorage      full  writes are rejected\n"},
 		{"stale credentials are ready", "GET", "/readyz", Options{}, stale, 200, "ready\n"},
-		{"metrics", "GET", "/metrics", Options{}, house(), 200, ""},
-		{"post to a page", "POST", "/livez", Options{}, house(), 405, "POST is not for /livez (GET, HEAD)\n"},
-		{"get of the reload", "GET", "/-/reload", open, house(), 405, "(POST)"},
-		{"reload off", "POST", "/-/reload", Options{}, house(), 403, "http.enable.lifecycle"},
-		{"reload", "POST", "/-/reload", open, house(), 200, "credentials reloaded: 2 users\n"},
+		{"metrics", "GET", "/metrics", Options{}, fakeDeps(), 200, ""},
+		{"POST to a GET endpoint", "POST", "/livez", Options{}, fakeDeps(), 405, "method POST is not allowed for /livez (use GET, HEAD)\n"},
+		{"GET to a POST endpoint", "GET", "/-/reload", open, fakeDeps(), 405, "(use POST)"},
+		{"reload off", "POST", "/-/reload", Options{}, fakeDeps(), 403, "http.enable.lifecycle"},
+		{"reload", "POST", "/-/reload", open, fakeDeps(), 200, "credentials reloaded: 2 users\n"},
 		{"reload of a bad file", "POST", "/-/reload", open, bad, 422, "line 14: users[1]\n"},
-		{"pprof off", "GET", "/debug/pprof/", Options{}, house(), 404, "no page /debug/pprof/; there are:"},
-		{"pprof", "GET", "/debug/pprof/", open, house(), 200, "goroutine"},
-		{"a profile", "GET", "/debug/pprof/goroutine?debug=1", open, house(), 200, "goroutine profile"},
-		{"arguments stay here", "GET", "/debug/pprof/cmdline", open, house(), 404, "not served"},
-		{"unknown", "GET", "/v1/nothing", Options{}, house(), 404, "no page /v1/nothing; there are:\n  /livez"},
-		{"filter misspelt", "GET", "/v1/quotas?usr=a", Options{}, house(), 400, `unknown parameter "usr"`},
-		{"filter with a bad limit", "GET", "/v1/quotas?limit=0", Options{}, house(), 400, `limit="0" is not a whole number above zero`},
-		{"filter with a bad switch", "GET", "/v1/quotas?throttled=2", Options{}, house(), 400, `throttled="2" is not true or false`},
-		{"unknown sort order", "GET", "/v1/quotas?sort=size", Options{}, house(), 400, `sort="size" must be use, rate, throttle or user`},
-		{"search without sort", "GET", "/v1/quotas?search=a", Options{}, house(), 400, "requires sort"},
-		{"control characters in JSON", "GET", "/v1/quotas/resolve?user=%1B%C2%9B%E2%80%AE", Options{}, house(), 200, `"user":"\u001b\u009b\u202e"`},
-		{"control characters in a path", "GET", "/%1B", Options{}, house(), 404, "/%1B"},
-		{"filter said twice", "GET", "/v1/quotas?user=a&user=b", Options{}, house(), 400, "parameter user stands twice\n"},
-		{"filter badly escaped", "GET", "/v1/quotas?user=%zz", Options{}, house(), 400, `the parameters are badly escaped: invalid URL escape "%zz"`},
-		{"resolve", "GET", "/v1/quotas/resolve?user=alice&client_id=b", Options{}, house(), 200, `"shared_by":"all clients of alice"`},
-		{"resolve nobody", "GET", "/v1/quotas/resolve", Options{}, house(), 400, "whose limits? (user=, client_id= or ip=)\n"},
-		{"resolve misspelt", "GET", "/v1/quotas/resolve?client-id=b", Options{}, house(), 400, `unknown parameter "client-id" (known: user, client_id, ip)`},
-		{"resolve no address", "GET", "/v1/quotas/resolve?ip=nowhere", Options{}, house(), 400, "\"nowhere\" is not an IP address\n"},
+		{"pprof off", "GET", "/debug/pprof/", Options{}, fakeDeps(), 404, "/debug/pprof/ not found"},
+		{"pprof", "GET", "/debug/pprof/", open, fakeDeps(), 200, "goroutine"},
+		{"a profile", "GET", "/debug/pprof/goroutine?debug=1", open, fakeDeps(), 200, "goroutine profile"},
+		{"cmdline is hidden", "GET", "/debug/pprof/cmdline", open, fakeDeps(), 404, "not served"},
+		{"unknown", "GET", "/v1/nothing", Options{}, fakeDeps(), 404, "/v1/nothing not found; available endpoints:\n  /livez"},
+		{"filter misspelt", "GET", "/v1/quotas?usr=a", Options{}, fakeDeps(), 400, `unknown parameter "usr"`},
+		{"filter with a bad limit", "GET", "/v1/quotas?limit=0", Options{}, fakeDeps(), 400, `limit="0" must be a positive integer`},
+		{"filter with a bad boolean", "GET", "/v1/quotas?throttled=2", Options{}, fakeDeps(), 400, `throttled="2" must be true or false`},
+		{"unknown sort order", "GET", "/v1/quotas?sort=size", Options{}, fakeDeps(), 400, `sort="size" must be use, rate, throttle or user`},
+		{"search without sort", "GET", "/v1/quotas?search=a", Options{}, fakeDeps(), 400, "requires sort"},
+		{"control characters in JSON", "GET", "/v1/quotas/resolve?user=%1B%C2%9B%E2%80%AE", Options{}, fakeDeps(), 200, `"user":"\u001b\u009b\u202e"`},
+		{"control characters in a path", "GET", "/%1B", Options{}, fakeDeps(), 404, "/%1B"},
+		{"duplicate filter", "GET", "/v1/quotas?user=a&user=b", Options{}, fakeDeps(), 400, "duplicate parameter user\n"},
+		{"filter badly escaped", "GET", "/v1/quotas?user=%zz", Options{}, fakeDeps(), 400, `invalid query string: invalid URL escape "%zz"`},
+		{"resolve", "GET", "/v1/quotas/resolve?user=alice&client_id=b", Options{}, fakeDeps(), 200, `"shared_by":"all clients of alice"`},
+		{"resolve without parameters", "GET", "/v1/quotas/resolve", Options{}, fakeDeps(), 400, "at least one of user, client_id and ip is required\n"},
+		{"resolve misspelt", "GET", "/v1/quotas/resolve?client-id=b", Options{}, fakeDeps(), 400, `unknown parameter "client-id" (known: user, client_id, ip)`},
+		{"resolve an invalid address", "GET", "/v1/quotas/resolve?ip=nowhere", Options{}, fakeDeps(), 400, "\"nowhere\" is not an IP address\n"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			r := ask(t, tt.o, tt.deps, tt.method, tt.target)
+			r := doRequest(t, tt.o, tt.deps, tt.method, tt.target)
 			if got := body(t, r); r.StatusCode != tt.code || !strings.Contains(got, tt.want) {
 				t.Errorf("%s %s = %d %q, want %d with %q", tt.method, tt.target, r.StatusCode, got, tt.code, tt.want)
 			}
@@ -155,7 +155,7 @@ func TestQuotasDocument(t *testing.T) {
 	want := `{"as_of":"2026-11-30T12:00:00Z","window_seconds":11,"entities":[{"entity":{"client_id":"loadgen"},"level":"client-id","muted_connections":1,` +
 		`"quotas":{"produce":{"limit":1048576,"source":"override","unit":"bytes/s","enforced":true,"rate":1047552,"utilisation":0.999,"debt":0,` +
 		`"muted_connections":1,"requests":20,"throttled_requests":14,"throttle_seconds":13.6,"last_throttle_ms":940,"last_throttled_at":"2026-11-30T12:00:00Z"}}}]}` + "\n"
-	if diff := cmp.Diff(want, body(t, ask(t, Options{}, house(), "GET", "/v1/quotas"))); diff != "" {
+	if diff := cmp.Diff(want, body(t, doRequest(t, Options{}, fakeDeps(), "GET", "/v1/quotas"))); diff != "" {
 		t.Errorf("/v1/quotas (-want +got):\n%s", diff)
 	}
 }
@@ -170,7 +170,7 @@ func TestResolveDocument(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.query, func(t *testing.T) {
-			if diff := cmp.Diff(tt.want+"\n", body(t, ask(t, Options{}, house(), "GET", "/v1/quotas/resolve?"+tt.query))); diff != "" {
+			if diff := cmp.Diff(tt.want+"\n", body(t, doRequest(t, Options{}, fakeDeps(), "GET", "/v1/quotas/resolve?"+tt.query))); diff != "" {
 				t.Errorf("(-want +got):\n%s", diff)
 			}
 		})
@@ -179,9 +179,9 @@ func TestResolveDocument(t *testing.T) {
 
 func TestQuotasFilter(t *testing.T) {
 	var got quota.StatusFilter
-	d := house()
+	d := fakeDeps()
 	d.Quotas = func(f quota.StatusFilter, _ time.Time) Quotas { got = f; return Quotas{} }
-	r := ask(t, Options{}, d, "GET", "/v1/quotas?user=CN%3Da%2CO%3Dx&client_id=&ip=::1&throttled=true&limit=5&sort=rate&search=a+b")
+	r := doRequest(t, Options{}, d, "GET", "/v1/quotas?user=CN%3Da%2CO%3Dx&client_id=&ip=::1&throttled=true&limit=5&sort=rate&search=a+b")
 	if text := body(t, r); !strings.Contains(text, `"entities":[]`) {
 		t.Errorf("no entities = %s, want an empty list", text)
 	}
@@ -197,7 +197,7 @@ func TestStatusDocument(t *testing.T) {
 		`"data":{"dir":"./kaasd-data","size_bytes":42},` +
 		`"credentials":{"file":"c.json","resolved":"","sha256":"","users":2,"last_good":"2026-11-30T12:00:00Z","last_try":null,"error":""},` +
 		`"counts":{"connections":3,"topics":1,"partitions":8,"quotas":2}}` + "\n"
-	if diff := cmp.Diff(want, body(t, ask(t, Options{}, house(), "GET", "/v1/status"))); diff != "" {
+	if diff := cmp.Diff(want, body(t, doRequest(t, Options{}, fakeDeps(), "GET", "/v1/status"))); diff != "" {
 		t.Errorf("/v1/status (-want +got):\n%s", diff)
 	}
 }
@@ -206,13 +206,13 @@ func TestMetrics(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	ready := false
 	RegisterMetrics(reg, Build{Version: "0.3.0", Revision: "3f1c2d9"}, func() bool { return ready })
-	d := house()
+	d := fakeDeps()
 	d.Metrics = reg
-	if got := body(t, ask(t, Options{}, d, "GET", "/metrics")); !strings.Contains(got, "kaasd_ready 0\n") || !strings.Contains(got, `version="0.3.0"} 1`) {
+	if got := body(t, doRequest(t, Options{}, d, "GET", "/metrics")); !strings.Contains(got, "kaasd_ready 0\n") || !strings.Contains(got, `version="0.3.0"} 1`) {
 		t.Errorf("metrics while not ready:\n%s", got)
 	}
 	ready = true
-	if got := body(t, ask(t, Options{}, d, "GET", "/metrics")); !strings.Contains(got, "kaasd_ready 1\n") {
+	if got := body(t, doRequest(t, Options{}, d, "GET", "/metrics")); !strings.Contains(got, "kaasd_ready 1\n") {
 		t.Errorf("metrics while ready:\n%s", got)
 	}
 	families, err := reg.Gather()
@@ -228,14 +228,14 @@ func TestOpenMetrics(t *testing.T) {
 	w := httptest.NewRecorder()
 	r := httptest.NewRequest("GET", "/metrics", nil)
 	r.Header.Set("Accept", string(expfmt.NewFormat(expfmt.TypeOpenMetrics)))
-	New(Options{}, house(), zap.NewNop()).ServeHTTP(w, r)
+	New(Options{}, fakeDeps(), zap.NewNop()).ServeHTTP(w, r)
 	if got := w.Header().Get("Content-Type"); !strings.HasPrefix(got, "application/openmetrics-text") {
 		t.Errorf("Content-Type = %q", got)
 	}
 }
 
 func TestRun(t *testing.T) {
-	s := New(Options{Listen: "127.0.0.1:0"}, house(), zap.NewNop())
+	s := New(Options{Listen: "127.0.0.1:0"}, fakeDeps(), zap.NewNop())
 	if err := s.Listen(); err != nil {
 		t.Fatal(err)
 	}
@@ -256,21 +256,21 @@ func TestRun(t *testing.T) {
 	}
 }
 
-func TestTakenPort(t *testing.T) {
+func TestPortInUse(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
 	_, port, _ := net.SplitHostPort(l.Addr().String())
-	err = New(Options{Listen: l.Addr().String()}, house(), zap.NewNop()).Listen()
+	err = New(Options{Listen: l.Addr().String()}, fakeDeps(), zap.NewNop()).Listen()
 	if want := "http.listen: port " + port + " on 127.0.0.1 is in use"; err == nil || err.Error() != want {
 		t.Errorf("Listen = %v, want %s", err, want)
 	}
 }
 
-func TestOff(t *testing.T) {
-	s := New(Options{}, house(), zap.NewNop())
+func TestEmptyAddressDisablesHTTP(t *testing.T) {
+	s := New(Options{}, fakeDeps(), zap.NewNop())
 	if err := s.Listen(); err != nil || s.Addr() != nil {
 		t.Errorf("Listen = %v, Addr = %v", err, s.Addr())
 	}
@@ -281,15 +281,14 @@ func TestOff(t *testing.T) {
 	}
 }
 
-// What is off is not listed.
-func TestIndexListsWhatIsThere(t *testing.T) {
-	body, err := io.ReadAll(ask(t, Options{}, house(), "GET", "/").Body)
+func TestIndexOmitsDisabledEndpoints(t *testing.T) {
+	body, err := io.ReadAll(doRequest(t, Options{}, fakeDeps(), "GET", "/").Body)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, off := range []string{"/-/reload", "/debug/pprof/"} {
 		if strings.Contains(string(body), off) {
-			t.Errorf("%s is off and listed:\n%s", off, body)
+			t.Errorf("%s is disabled but listed:\n%s", off, body)
 		}
 	}
 }

@@ -6,21 +6,21 @@ import (
 	"strings"
 )
 
-// Check is one part of readiness.
+// Check is one readiness check.
 type Check struct {
-	Name   string // listeners, recovery, storage, credentials
-	OK     bool
-	Aside  bool   // shown, but clients may come although it is not OK
-	Word   string // what one that is Aside and not OK is called; empty: stale
-	Detail string // "41 of 60 partitions"; empty when there is nothing to say
+	Name     string // for example "storage"
+	OK       bool
+	Advisory bool   // a failure is shown but does not affect readiness
+	State    string // shown for a failed advisory check; default "stale"
+	Detail   string // optional, for example "41 of 60 partitions"
 }
 
 func (s *Server) livez(w http.ResponseWriter, _ *http.Request) {
 	if err := s.deps.Alive(); err != nil {
-		text(w, http.StatusInternalServerError, "a restart is needed: "+err.Error()+"\n")
+		writeText(w, http.StatusInternalServerError, "a restart is needed: "+err.Error()+"\n")
 		return
 	}
-	text(w, http.StatusOK, "ok\n")
+	writeText(w, http.StatusOK, "ok\n")
 }
 
 func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
@@ -29,21 +29,21 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Query().Has("verbose") {
 		line += verbose(checks)
 	}
-	text(w, code, line)
+	writeText(w, code, line)
 }
 
-// readiness is one line with the checks that fail.
+// readiness returns the status code and a line that names the failed checks.
 func readiness(checks []Check) (code int, line string) {
-	var missing []string
+	var failed []string
 	for _, c := range checks {
-		if !c.OK && !c.Aside {
-			missing = append(missing, strings.TrimSpace(c.Name+" "+c.Detail))
+		if !c.OK && !c.Advisory {
+			failed = append(failed, strings.TrimSpace(c.Name+" "+c.Detail))
 		}
 	}
-	if missing == nil {
+	if failed == nil {
 		return http.StatusOK, "ready\n"
 	}
-	return http.StatusServiceUnavailable, "not ready: " + strings.Join(missing, ", ") + "\n"
+	return http.StatusServiceUnavailable, "not ready: " + strings.Join(failed, ", ") + "\n"
 }
 
 func verbose(checks []Check) string {
@@ -51,9 +51,9 @@ func verbose(checks []Check) string {
 	for _, c := range checks {
 		mark := "ok"
 		switch {
-		case !c.OK && c.Aside:
-			if mark = "stale"; c.Word != "" {
-				mark = c.Word
+		case !c.OK && c.Advisory:
+			if mark = "stale"; c.State != "" {
+				mark = c.State
 			}
 		case !c.OK:
 			mark = "no"

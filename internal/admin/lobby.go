@@ -11,123 +11,119 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/server"
+	"kaasd/internal/limit"
 )
 
-// MaxConnections is how many connections to the pages there are at once where
-// nothing else is said.
+// MaxConnections is the default of Options.MaxConnections.
 const MaxConnections = 256
 
-// lobby is a listener with a bound on open connections. Once it is full a newcomer
-// takes the place of another: of the address that has most, of those the one that
-// has waited longest without a request, else the one with the oldest request. So
-// somebody who opens connections and keeps them pushes out himself, and a scrape
-// finds a place.
-type lobby struct {
+// connLimiter is a listener that limits open connections. At the limit, a new connection
+// evicts one from the address that has the most: the longest idle, or else the one with
+// the oldest request. A client that holds many connections thus evicts its own and
+// cannot block a scrape.
+type connLimiter struct {
 	net.Listener
-	limit int
-	log   *zap.Logger
+	maxConns int
+	log      *zap.Logger
 
-	mu     sync.Mutex
-	guests map[*guest]struct{}
-	told   server.Repeats
+	mu         sync.Mutex
+	conns      map[*limitedConn]struct{}
+	logLimiter limit.LogLimiter
 }
 
-func newLobby(l net.Listener, limit int, log *zap.Logger) *lobby {
-	return &lobby{Listener: l, limit: limit, log: log, guests: map[*guest]struct{}{}}
+func newConnLimiter(l net.Listener, maxConns int, log *zap.Logger) *connLimiter {
+	return &connLimiter{Listener: l, maxConns: maxConns, log: log, conns: map[*limitedConn]struct{}{}}
 }
 
-// guest is one connection.
-type guest struct {
+type limitedConn struct {
 	net.Conn
-	lobby *lobby
-	from  netip.Prefix // not valid: no address
-	busy  bool         // a request is read or answered
-	since time.Time    // it is so
+	limiter *connLimiter
+	from    netip.Prefix // invalid for a non-IP peer
+	busy    bool         // a request is in progress
+	since   time.Time    // last change of state
 }
 
-// Accept waits for a connection.
-func (l *lobby) Accept() (net.Conn, error) {
+// Accept implements net.Listener.
+func (l *connLimiter) Accept() (net.Conn, error) {
 	nc, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}
 	addr, _ := netip.ParseAddr(hostOf(nc.RemoteAddr().String()))
-	g := &guest{Conn: nc, lobby: l, from: kafka.Network(addr), since: time.Now()}
-	if last := l.enter(g); last != nil {
-		last.Close()
-		if suppressed, ok := l.told.Allow("full", "", g.since); ok {
-			l.log.Warn("http connection closed for a new one (http.max.connections)", zap.Stringer("peer", last.RemoteAddr()),
-				zap.Int("http.max.connections", l.limit), zap.Int("suppressed", suppressed))
+	c := &limitedConn{Conn: nc, limiter: l, from: kafka.Network(addr), since: time.Now()}
+	if victim := l.add(c); victim != nil {
+		victim.Close()
+		if suppressed, ok := l.logLimiter.Allow("", "", c.since); ok {
+			l.log.Warn("closed an HTTP connection to stay within http.max.connections", zap.Stringer("peer", victim.RemoteAddr()),
+				zap.Int("http.max.connections", l.maxConns), zap.Int("suppressed", suppressed))
 		}
 	}
-	return g, nil
+	return c, nil
 }
 
-// enter takes a guest in, and gives the one who has to go.
-func (l *lobby) enter(g *guest) (last *guest) {
+// add registers c and returns the connection to close, if any.
+func (l *connLimiter) add(c *limitedConn) (victim *limitedConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.guests) >= l.limit {
-		last = l.last(g.from)
-		delete(l.guests, last)
+	if len(l.conns) >= l.maxConns {
+		victim = l.pickVictim(c.from)
+		delete(l.conns, victim)
 	}
-	l.guests[g] = struct{}{}
-	return last
+	l.conns[c] = struct{}{}
+	return victim
 }
 
-// last is who goes first, where one more comes from an address.
-func (l *lobby) last(from netip.Prefix) *guest {
-	crowd := map[netip.Prefix]int{from: 1}
-	for g := range l.guests {
-		crowd[g.from]++
+// pickVictim selects the connection to evict for a new one from the given network.
+func (l *connLimiter) pickVictim(from netip.Prefix) *limitedConn {
+	perNetwork := map[netip.Prefix]int{from: 1}
+	for c := range l.conns {
+		perNetwork[c.from]++
 	}
-	var last *guest
-	for g := range l.guests {
-		if last == nil || g.before(last, crowd) {
-			last = g
+	var victim *limitedConn
+	for c := range l.conns {
+		if victim == nil || c.evictsBefore(victim, perNetwork) {
+			victim = c
 		}
 	}
-	return last
+	return victim
 }
 
-// before says whether a guest goes before another.
-func (g *guest) before(other *guest, crowd map[netip.Prefix]int) bool {
-	if here, there := crowd[g.from], crowd[other.from]; here != there {
-		return here > there
+func (c *limitedConn) evictsBefore(other *limitedConn, perNetwork map[netip.Prefix]int) bool {
+	if mine, theirs := perNetwork[c.from], perNetwork[other.from]; mine != theirs {
+		return mine > theirs
 	}
-	if g.busy != other.busy {
+	if c.busy != other.busy {
 		return other.busy
 	}
-	return g.since.Before(other.since)
+	return c.since.Before(other.since)
 }
 
-// Close lets the guest go.
-func (g *guest) Close() error {
-	g.lobby.mu.Lock()
-	delete(g.lobby.guests, g)
-	g.lobby.mu.Unlock()
-	return g.Conn.Close()
+// Close closes the connection and frees its slot.
+func (c *limitedConn) Close() error {
+	c.limiter.mu.Lock()
+	delete(c.limiter.conns, c)
+	c.limiter.mu.Unlock()
+	return c.Conn.Close()
 }
 
-// moved is told what becomes of connections.
-func (l *lobby) moved(nc net.Conn, state http.ConnState) {
+// onStateChange is the http.Server.ConnState hook.
+func (l *connLimiter) onStateChange(nc net.Conn, state http.ConnState) {
 	if t, ok := nc.(*tls.Conn); ok {
 		nc = t.NetConn()
 	}
-	if m, ok := nc.(*modestConn); ok {
+	if m, ok := nc.(*handshakeConn); ok {
 		if state == http.StateActive {
-			m.greeted()
+			m.markEstablished()
 		}
 		nc = m.Conn
 	}
-	g, ok := nc.(*guest)
+	c, ok := nc.(*limitedConn)
 	if !ok || state != http.StateActive && state != http.StateIdle {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	g.busy, g.since = state == http.StateActive, time.Now()
+	c.busy, c.since = state == http.StateActive, time.Now()
 }
 
 func hostOf(address string) string {

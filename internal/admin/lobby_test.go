@@ -15,62 +15,60 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 )
 
-// from is a connection of an address that is not there.
-type from struct {
+// fakeConn is a connection with an arbitrary remote address.
+type fakeConn struct {
 	net.Conn
 	address string
 	closed  bool
 }
 
-func (f *from) RemoteAddr() net.Addr { return name(f.address) }
-func (f *from) Close() error         { f.closed = true; return nil }
+func (f *fakeConn) RemoteAddr() net.Addr { return fakeAddr(f.address) }
+func (f *fakeConn) Close() error         { f.closed = true; return nil }
 
-type name string
+type fakeAddr string
 
-func (name) Network() string  { return "tcp" }
-func (n name) String() string { return string(n) }
+func (fakeAddr) Network() string  { return "tcp" }
+func (n fakeAddr) String() string { return string(n) }
 
-// queue is a listener of connections that are there already.
-type queue chan net.Conn
+// chanListener accepts connections from a channel.
+type chanListener chan net.Conn
 
-func (q queue) Accept() (net.Conn, error) {
+func (q chanListener) Accept() (net.Conn, error) {
 	nc, ok := <-q
 	if !ok {
 		return nil, net.ErrClosed
 	}
 	return nc, nil
 }
-func (q queue) Close() error   { close(q); return nil }
-func (q queue) Addr() net.Addr { return name("queue") }
+func (q chanListener) Close() error   { close(q); return nil }
+func (q chanListener) Addr() net.Addr { return fakeAddr("queue") }
 
-// A newcomer takes the place of one of the address that has most, longest without a
-// request first.
-func TestWhoGoesForANewcomer(t *testing.T) {
+func TestEvictionOrder(t *testing.T) {
 	for title, c := range map[string]struct {
-		open  []string // a host, with ! while it has a request; the first is the oldest
-		comes string
-		goes  int
+		open     []string // hosts, oldest first; "!" marks a request in progress
+		incoming string
+		evicted  int
 	}{
-		"the address that has most":        {[]string{"10.0.0.1", "10.0.0.2", "10.0.0.2"}, "10.0.0.3", 1},
-		"longest without a request":        {[]string{"10.0.0.2!", "10.0.0.2", "10.0.0.2"}, "10.0.0.3", 1},
-		"the oldest request":               {[]string{"10.0.0.1", "10.0.0.2!", "10.0.0.2!"}, "10.0.0.3", 1},
-		"who comes counts too":             {[]string{"10.0.0.1", "10.0.0.2", "10.0.0.3!"}, "10.0.0.3", 2},
-		"networks of IPv6":                 {[]string{"10.0.0.1", "2001:db8::1", "2001:db8::2"}, "10.0.0.3", 1},
-		"everybody has one: the oldest":    {[]string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}, "10.0.0.4", 0},
-		"one address: not with a request":  {[]string{"10.0.0.1!", "10.0.0.1!", "10.0.0.1"}, "10.0.0.1", 2},
-		"what is no address is one crowd":  {[]string{"10.0.0.1", "pipe", "@"}, "10.0.0.2", 1},
-		"an IPv4 address in that of IPv6":  {[]string{"10.0.0.1", "::ffff:10.0.0.2", "10.0.0.2"}, "10.0.0.3", 1},
-		"networks of IPv4 are of many":     {[]string{"10.0.0.1", "10.0.0.2", "10.0.0.3!"}, "10.0.0.4", 0},
-		"addresses of an IPv6 /64 are one": {[]string{"2001:db8:0:1::1", "2001:db8::1", "2001:db8::ffff:1"}, "2001:db8:0:2::", 1},
+		"address with most connections": {[]string{"10.0.0.1", "10.0.0.2", "10.0.0.2"}, "10.0.0.3", 1},
+		"longest idle":                  {[]string{"10.0.0.2!", "10.0.0.2", "10.0.0.2"}, "10.0.0.3", 1},
+		"the oldest request":            {[]string{"10.0.0.1", "10.0.0.2!", "10.0.0.2!"}, "10.0.0.3", 1},
+		"the new connection counts":     {[]string{"10.0.0.1", "10.0.0.2", "10.0.0.3!"}, "10.0.0.3", 2},
+		"IPv6 network":                  {[]string{"10.0.0.1", "2001:db8::1", "2001:db8::2"}, "10.0.0.3", 1},
+		"oldest on a tie":               {[]string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}, "10.0.0.4", 0},
+		"idle before busy":              {[]string{"10.0.0.1!", "10.0.0.1!", "10.0.0.1"}, "10.0.0.1", 2},
+		"non-IP peers form one group":   {[]string{"10.0.0.1", "pipe", "@"}, "10.0.0.2", 1},
+		"IPv4-mapped address":           {[]string{"10.0.0.1", "::ffff:10.0.0.2", "10.0.0.2"}, "10.0.0.3", 1},
+		"IPv4 addresses are separate":   {[]string{"10.0.0.1", "10.0.0.2", "10.0.0.3!"}, "10.0.0.4", 0},
+		"an IPv6 /64 is one group":      {[]string{"2001:db8:0:1::1", "2001:db8::1", "2001:db8::ffff:1"}, "2001:db8:0:2::", 1},
 	} {
 		t.Run(title, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				core, lines := observer.New(zap.WarnLevel)
-				q := make(queue, 1)
-				l := newLobby(q, 3, zap.New(core))
-				var all []*from
-				come := func(host string) net.Conn {
-					nc := &from{address: net.JoinHostPort(host, "4711")}
+				q := make(chanListener, 1)
+				l := newConnLimiter(q, 3, zap.New(core))
+				var all []*fakeConn
+				connect := func(host string) net.Conn {
+					nc := &fakeConn{address: net.JoinHostPort(host, "4711")}
 					all = append(all, nc)
 					q <- nc
 					in, err := l.Accept()
@@ -81,30 +79,28 @@ func TestWhoGoesForANewcomer(t *testing.T) {
 					return in
 				}
 				for _, host := range c.open {
-					in := come(strings.TrimSuffix(host, "!"))
+					in := connect(strings.TrimSuffix(host, "!"))
 					if strings.HasSuffix(host, "!") {
-						l.moved(in, http.StateActive)
+						l.onStateChange(in, http.StateActive)
 					}
 				}
-				come(c.comes)
+				connect(c.incoming)
 				for i, nc := range all {
-					if nc.closed != (i == c.goes) {
-						t.Errorf("%d, %s, is closed: %v", i, nc.address, nc.closed)
+					if nc.closed != (i == c.evicted) {
+						t.Errorf("connection %d from %s: unexpected closed=%v", i, nc.address, nc.closed)
 					}
 				}
-				if len(l.guests) != 3 || lines.Len() != 1 {
-					t.Errorf("%d are in, and the log has %d lines", len(l.guests), lines.Len())
+				if len(l.conns) != 3 || lines.Len() != 1 {
+					t.Errorf("%d connections and %d log lines, want 3 and 1", len(l.conns), lines.Len())
 				}
 			})
 		})
 	}
 }
 
-// One who opens connections and says nothing does not keep a scrape out, also from
-// the same address.
-func TestIdleConnectionsKeepNobodyOut(t *testing.T) {
+func TestIdleConnectionsDoNotBlockScrapes(t *testing.T) {
 	const limit = 8
-	s := New(Options{Listen: "127.0.0.1:0", MaxConnections: limit}, house(), zap.NewNop())
+	s := New(Options{Listen: "127.0.0.1:0", MaxConnections: limit}, fakeDeps(), zap.NewNop())
 	address := running(t, s)
 	scraper := &http.Client{Transport: &http.Transport{}}
 	defer scraper.CloseIdleConnections()
@@ -115,7 +111,7 @@ func TestIdleConnectionsKeepNobodyOut(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer nc.Close()
-			fmt.Fprint(nc, "GET /metrics HTTP/1.1\r\n") // and no more
+			fmt.Fprint(nc, "GET /metrics HTTP/1.1\r\n") // an incomplete request
 		}
 		resp, err := scraper.Get("http://" + address + "/metrics")
 		if err != nil {
@@ -126,82 +122,80 @@ func TestIdleConnectionsKeepNobodyOut(t *testing.T) {
 			t.Errorf("got %d", resp.StatusCode)
 		}
 		s.listener.mu.Lock()
-		if n := len(s.listener.guests); n > limit {
+		if n := len(s.listener.conns); n > limit {
 			t.Errorf("%d connections are open", n)
 		}
 		s.listener.mu.Unlock()
 	}
 }
 
-// What counts is when a connection last had a request, not when it came.
-func TestWhoHasAskedStays(t *testing.T) {
+func TestEvictionUsesTimeOfLastRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := New(Options{}, house(), zap.NewNop())
-		q := make(queue)
-		s.listener = newLobby(q, 2, zap.NewNop())
-		h := s.receiver()
-		go h.Serve(s.doorway())
-		come := func() net.Conn {
+		s := New(Options{}, fakeDeps(), zap.NewNop())
+		q := make(chanListener)
+		s.listener = newConnLimiter(q, 2, zap.NewNop())
+		h := s.httpServer()
+		go h.Serve(s.wrappedListener())
+		connect := func() net.Conn {
 			near, far := net.Pipe()
 			q <- far
 			synctest.Wait()
 			time.Sleep(time.Second)
 			return near
 		}
-		asks, silent := come(), come()
-		go io.WriteString(asks, "GET /livez HTTP/1.1\r\nHost: a\r\n\r\n")
-		if _, err := http.ReadResponse(bufio.NewReader(asks), nil); err != nil {
+		active, silent := connect(), connect()
+		go io.WriteString(active, "GET /livez HTTP/1.1\r\nHost: a\r\n\r\n")
+		if _, err := http.ReadResponse(bufio.NewReader(active), nil); err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait()
 		began := time.Now()
-		late := come()
+		late := connect()
 		if _, err := silent.Read(make([]byte, 1)); err != io.EOF || time.Since(began) > time.Second {
-			t.Errorf("who never asked: %v, after %v", err, time.Since(began))
+			t.Errorf("silent connection: got %v after %v, want EOF within 1s", err, time.Since(began))
 		}
-		asks.Close()
+		active.Close()
 		late.Close()
 		h.Close()
 	})
 }
 
-// Who is slow is waited for so long and no longer, whatever the step.
-func TestTimeOfAConnection(t *testing.T) {
+func TestConnectionTimeouts(t *testing.T) {
 	for title, c := range map[string]struct {
-		say    string
-		hear   bool   // the answer is read
-		answer string // what it begins with
-		after  time.Duration
+		request  string
+		reads    bool   // the client reads the response
+		response string // expected prefix
+		after    time.Duration
 	}{
-		"says nothing":               {"", true, "", headerTimeout},
-		"headers without an end":     {"GET /livez HTTP/1.1\r\nHost: a\r\nX: ", true, "", headerTimeout},
-		"a body that does not come":  {"POST /-/reload HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\n", true, "HTTP/1.1 403", headerTimeout},
+		"sends nothing":              {"", true, "", headerTimeout},
+		"incomplete headers":         {"GET /livez HTTP/1.1\r\nHost: a\r\nX: ", true, "", headerTimeout},
+		"missing body":               {"POST /-/reload HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\n", true, "HTTP/1.1 403", headerTimeout},
 		"no second request":          {"GET /livez HTTP/1.1\r\nHost: a\r\n\r\n", true, "HTTP/1.1 200", idleTimeout},
-		"does not take the answer":   {"GET /livez HTTP/1.1\r\nHost: a\r\n\r\n", false, "", answerTimeout},
+		"does not read the response": {"GET /livez HTTP/1.1\r\nHost: a\r\n\r\n", false, "", writeTimeout},
 		"headers that are too large": {"GET /livez HTTP/1.1\r\nHost: a\r\nX: " + strings.Repeat("x", headerBytes+8192) + "\r\n\r\n", true, "HTTP/1.1 431", time.Second},
 	} {
 		t.Run(title, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := New(Options{}, house(), zap.NewNop())
-				q := make(queue)
-				s.listener = newLobby(q, 2, zap.NewNop())
-				h := s.receiver()
-				go h.Serve(s.doorway())
+				s := New(Options{}, fakeDeps(), zap.NewNop())
+				q := make(chanListener)
+				s.listener = newConnLimiter(q, 2, zap.NewNop())
+				h := s.httpServer()
+				go h.Serve(s.wrappedListener())
 				near, far := net.Pipe()
 				q <- far
 				began := time.Now()
-				go near.Write([]byte(c.say))
-				if !c.hear {
+				go near.Write([]byte(c.request))
+				if !c.reads {
 					synctest.Wait()
-					time.Sleep(answerTimeout + time.Second)
-				} else if got, _ := io.ReadAll(bufio.NewReader(near)); !strings.HasPrefix(string(got), c.answer) || (c.answer == "") != (len(got) == 0) {
-					t.Errorf("the answer is %.40q", got)
+					time.Sleep(writeTimeout + time.Second)
+				} else if got, _ := io.ReadAll(bufio.NewReader(near)); !strings.HasPrefix(string(got), c.response) || (c.response == "") != (len(got) == 0) {
+					t.Errorf("unexpected response %.40q", got)
 				}
 				if took := time.Since(began); took > c.after+time.Second {
 					t.Errorf("closed after %v, want %v", took, c.after)
 				}
 				synctest.Wait()
-				if n := len(s.listener.guests); n != 0 {
+				if n := len(s.listener.conns); n != 0 {
 					t.Errorf("%d connections are open", n)
 				}
 				near.Close()

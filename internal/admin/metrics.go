@@ -6,15 +6,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Build says which kaasd this is, for kaasd_build_info.
+// Build holds the labels of kaasd_build_info.
 type Build struct{ Version, Revision, Branch, Tags string }
 
-// RegisterMetrics adds kaasd_build_info and kaasd_ready, which asks ready at
-// each scrape.
+// RegisterMetrics registers kaasd_build_info and kaasd_ready. Each scrape calls ready.
 func RegisterMetrics(reg prometheus.Registerer, b Build, ready func() bool) {
 	info := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "kaasd_build_info",
-		Help: "Always 1; the labels say which kaasd this is.",
+		Help: "Always 1. The labels identify the kaasd build.",
 		ConstLabels: prometheus.Labels{
 			"version": b.Version, "revision": b.Revision, "branch": b.Branch, "tags": b.Tags,
 			"goversion": runtime.Version(), "goos": runtime.GOOS, "goarch": runtime.GOARCH,

@@ -1,92 +1,97 @@
 package admin
 
 import (
+	"context"
 	"errors"
 	"net"
-	"runtime"
 	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
+
+	"kaasd/internal/limit"
 )
 
-// modestBytes is above what a client has to send before something is answered: its
-// part of a handshake with a chain of certificates, or a request's headers.
-const modestBytes = 64 << 10
+// maxPendingBytes limits what a client may send before the server writes. It exceeds
+// both a handshake with a certificate chain and the headers of a request.
+const maxPendingBytes = 64 << 10
 
-var errImmodest = errors.New("more bytes than any request to these pages has")
+var errTooManyBytes = errors.New("client sent more than 64 KiB without completing a TLS handshake or request")
 
-// modest is a listener whose connections end when they are sent too much that
-// nothing is answered to: TLS gathers messages of a handshake, before it ends and
-// after, until they are whole. Until their first request they calculate in turns,
-// which leave half of the processors to others.
-type modest struct {
+// handshakeLimiter is a listener that bounds the cost of TLS. Handshakes use at most
+// half of the CPUs. Reads fail after maxPendingBytes, because crypto/tls buffers
+// incomplete handshake messages, even after the handshake.
+type handshakeLimiter struct {
 	net.Listener
-	turns chan struct{}
+	slots *semaphore.Weighted
 }
 
-func newModest(l net.Listener) modest {
-	return modest{l, make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
+func newHandshakeLimiter(l net.Listener) handshakeLimiter {
+	return handshakeLimiter{l, limit.NewCPUSemaphore()}
 }
 
-// Accept waits for a connection.
-func (m modest) Accept() (net.Conn, error) {
-	nc, err := m.Listener.Accept()
+// Accept implements net.Listener.
+func (l handshakeLimiter) Accept() (net.Conn, error) {
+	nc, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}
-	return &modestConn{Conn: nc, turns: m.turns}, nil
+	return &handshakeConn{Conn: nc, slots: l.slots}, nil
 }
 
-// modestConn counts what has come since something was last written. A turn begins
-// when something has come, and ends when more is wanted or an answer is there: nobody
-// waits for a peer in it, so it is over soon.
-type modestConn struct {
+// handshakeConn holds a CPU slot from the arrival of handshake data until the next Read
+// or Write. It never holds one while waiting for the peer.
+type handshakeConn struct {
 	net.Conn
-	unanswered atomic.Int64
+	readSinceWrite atomic.Int64
 
-	turns  chan struct{}
-	turn   atomic.Bool // it has one
-	past   atomic.Bool // there is a request: the handshake is over
-	closed atomic.Bool
+	slots       *semaphore.Weighted
+	hasSlot     atomic.Bool
+	established atomic.Bool // the handshake is complete
+	closed      atomic.Bool
 }
 
-func (c *modestConn) Read(p []byte) (int, error) {
-	c.rest()
-	if c.unanswered.Load() >= modestBytes {
-		return 0, errImmodest
+func (c *handshakeConn) Read(p []byte) (int, error) {
+	c.release()
+	if c.readSinceWrite.Load() >= maxPendingBytes {
+		return 0, errTooManyBytes
 	}
 	n, err := c.Conn.Read(p)
-	c.unanswered.Add(int64(n))
-	if n > 0 && !c.past.Load() {
-		c.turns <- struct{}{}
-		c.turn.Store(true)
-		if c.closed.Load() { // while it waited, and nobody will call again
-			c.rest()
+	c.readSinceWrite.Add(int64(n))
+	if n > 0 && !c.established.Load() {
+		if err := c.slots.Acquire(context.Background(), 1); err != nil {
+			return n, err
+		}
+		c.hasSlot.Store(true)
+		if c.closed.Load() { // closed during the wait, so no later call releases the slot
+			c.release()
 		}
 	}
 	return n, err
 }
 
-func (c *modestConn) Write(p []byte) (int, error) {
-	c.rest()
-	c.unanswered.Store(0)
+func (c *handshakeConn) Write(p []byte) (int, error) {
+	c.release()
+	c.readSinceWrite.Store(0)
 	return c.Conn.Write(p)
 }
 
-// Close ends the connection, and its turn.
-func (c *modestConn) Close() error {
+// Close closes the connection and releases its slot.
+func (c *handshakeConn) Close() error {
 	c.closed.Store(true)
-	c.rest()
+	c.release()
 	return c.Conn.Close()
 }
 
-// greeted is called at each request: from the first on nothing takes turns.
-func (c *modestConn) greeted() {
-	c.past.Store(true)
-	c.rest()
+// markEstablished exempts the connection from the semaphore. It is called for each
+// request.
+func (c *handshakeConn) markEstablished() {
+	c.established.Store(true)
+	c.release()
 }
 
-// rest gives the turn back, if there is one.
-func (c *modestConn) rest() {
-	if c.turn.CompareAndSwap(true, false) {
-		<-c.turns
+// release frees the slot if the connection holds one.
+func (c *handshakeConn) release() {
+	if c.hasSlot.CompareAndSwap(true, false) {
+		c.slots.Release(1)
 	}
 }

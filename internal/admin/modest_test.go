@@ -13,27 +13,29 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+	"golang.org/x/sync/semaphore"
 
 	"kaasd/internal/certificate/certificatetest"
+	"kaasd/internal/limit"
 )
 
-// TestHandshakesTakeTurns: while one connection calculates another waits, until the
-// first wants more, answers, is closed or has a request.
-func TestHandshakesTakeTurns(t *testing.T) {
+// With one slot, a second handshake waits until the first reads, writes, closes or
+// starts a request.
+func TestHandshakeConcurrencyIsLimited(t *testing.T) {
 	buffer := make([]byte, 1)
-	for name, end := range map[string]func(c *modestConn){
-		"wants more":                func(c *modestConn) { go c.Read(buffer) },
-		"answers":                   func(c *modestConn) { go c.Write(buffer) },
-		"is closed":                 func(c *modestConn) { c.Close() },
-		"has a request":             func(c *modestConn) { c.greeted() },
-		"has a request, and closes": func(c *modestConn) { c.greeted(); c.Close() },
+	for name, end := range map[string]func(c *handshakeConn){
+		"reads":                     func(c *handshakeConn) { go c.Read(buffer) },
+		"writes":                    func(c *handshakeConn) { go c.Write(buffer) },
+		"is closed":                 func(c *handshakeConn) { c.Close() },
+		"has a request":             func(c *handshakeConn) { c.markEstablished() },
+		"has a request, and closes": func(c *handshakeConn) { c.markEstablished(); c.Close() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				turns := make(chan struct{}, 1)
-				begin := func() (*modestConn, net.Conn, chan struct{}) {
+				slots := semaphore.NewWeighted(1)
+				begin := func() (*handshakeConn, net.Conn, chan struct{}) {
 					near, far := net.Pipe()
-					c, read := &modestConn{Conn: near, turns: turns}, make(chan struct{})
+					c, read := &handshakeConn{Conn: near, slots: slots}, make(chan struct{})
 					go func() {
 						_, _ = c.Read(make([]byte, 1))
 						close(read)
@@ -47,14 +49,14 @@ func TestHandshakesTakeTurns(t *testing.T) {
 				second, secondPeer, read := begin()
 				select {
 				case <-read:
-					t.Error("both calculate at once")
+					t.Error("both handshakes run at once")
 				default:
 				}
 				end(first)
-				<-read // or the bubble is stuck, and the test fails
+				<-read // synctest reports a deadlock if the slot is not released
 				second.Close()
-				if len(turns) != 0 {
-					t.Error("a turn is kept")
+				if !slots.TryAcquire(1) {
+					t.Error("the slot was not released")
 				}
 				first.Close()
 				firstPeer.Close()
@@ -64,59 +66,56 @@ func TestHandshakesTakeTurns(t *testing.T) {
 	}
 }
 
-// TestClosedWhileItWaitsForATurn: nobody reads or writes then, so the turn is given
-// back at once.
-func TestClosedWhileItWaitsForATurn(t *testing.T) {
+func TestCloseDuringWaitReleasesSlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
-		c := &modestConn{Conn: near, turns: make(chan struct{}, 1)}
-		c.turns <- struct{}{} // another's
+		c := &handshakeConn{Conn: near, slots: semaphore.NewWeighted(1)}
+		c.slots.TryAcquire(1) // held by another connection
 		go c.Read(make([]byte, 1))
 		_, _ = far.Write([]byte{1})
 		synctest.Wait()
 		c.Close()
-		<-c.turns
+		c.slots.Release(1)
 		synctest.Wait()
-		if len(c.turns) != 0 {
-			t.Error("the turn is kept")
+		if !c.slots.TryAcquire(1) {
+			t.Error("the slot was not released")
 		}
 	})
 }
 
-// TestRequestsTakeNoTurns: while requests are answered, more of them than there are
-// processors, others shake hands.
-func TestRequestsTakeNoTurns(t *testing.T) {
-	authority := certificatetest.NewAuthority(t, "pages")
+// Handshakes succeed while more requests are in progress than there are slots.
+func TestRequestsHoldNoHandshakeSlot(t *testing.T) {
+	ca := certificatetest.NewAuthority(t, "test CA")
 	dir := t.TempDir()
-	authority.Issue(t, pkix.Name{}, nil).Write(t, dir)
+	ca.Issue(t, pkix.Name{}, nil).Write(t, dir)
 	path := filepath.Join(dir, "web.yml")
 	put(t, path, "tls_server_config:\n  cert_file: tls.crt\n  key_file: tls.key\n")
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(authority.Cert)
+	roots.AppendCertsFromPEM(ca.Cert)
 	config := &tls.Config{RootCAs: roots, ServerName: "localhost"}
-	deps, address, deep := house(), "", cap(newModest(nil).turns)
+	deps, address, remaining := fakeDeps(), "", limit.CPUSlots()
 	post := func() {
-		deep--
+		remaining--
 		conn, err := tls.DialWithDialer(&net.Dialer{Timeout: 10 * time.Second}, "tcp", address, config)
 		if err != nil {
 			t.Error(err)
 			return
 		}
 		defer conn.Close()
-		fmt.Fprint(conn, "POST /-/reload HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\nConnection: close\r\n\r\n") // and the body does not come, which would end a turn
+		fmt.Fprint(conn, "POST /-/reload HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\nConnection: close\r\n\r\n") // no body follows, so no read releases a slot
 		if _, err := conn.Read(make([]byte, 1)); err != nil {
 			t.Error(err)
 		}
 	}
-	deps.Reload = func(context.Context) (string, error) { // each is asked for while the one before is answered
-		if deep >= 0 {
+	deps.Reload = func(context.Context) (string, error) { // each request starts the next before it responds
+		if remaining >= 0 {
 			post()
 		}
 		return "", nil
 	}
 	address = running(t, New(Options{Listen: "127.0.0.1:0", Lifecycle: true, WebConfig: mustOpen(t, path, zap.NewNop())}, deps, zap.NewNop()))
 	post()
-	if deep >= 0 {
-		t.Errorf("%d more were to be asked for", deep+1)
+	if remaining >= 0 {
+		t.Errorf("%d requests were not sent", remaining+1)
 	}
 }

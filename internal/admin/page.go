@@ -11,33 +11,33 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// page is one path and what answers it.
-type page struct {
-	path  string // one that ends in / below the root stands for what is under it
-	post  bool   // POST instead of GET and HEAD
-	about string
-	serve http.HandlerFunc
+// route maps a path to its handler.
+type route struct {
+	path        string // a trailing slash matches the subtree
+	post        bool   // POST instead of GET and HEAD
+	description string
+	serve       http.HandlerFunc
 }
 
-// index is every page, in the order people see them.
-func (s *Server) index() []page {
-	pages := []page{
-		{"/livez", false, "200 while a restart would not help", s.livez},
-		{"/healthz", false, "the same", s.livez},
-		{"/readyz", false, "200 when clients should come; ?verbose lists the checks", s.readyz},
+// buildRoutes returns the routes in the order of the index page.
+func (s *Server) buildRoutes() []route {
+	routes := []route{
+		{"/livez", false, "liveness probe", s.livez},
+		{"/healthz", false, "alias of /livez", s.livez},
+		{"/readyz", false, "readiness probe; ?verbose lists the checks", s.readyz},
 		{"/metrics", false, "Prometheus metrics", s.metrics()},
-		{"/v1/status", false, "what runs here", s.status},
-		{"/v1/quotas", false, "quota entities and their use; ?user= ?client_id= ?ip= ?throttled=true ?limit= ?sort= ?search=", s.quotas},
-		{"/v1/quotas/resolve", false, "which limits hold, and why; ?user= ?client_id= ?ip=", s.resolve},
-		{"/-/reload", true, "POST: read again what is live: credentials, certificates, http config", s.reload},
+		{"/v1/status", false, "broker version, listeners and reload status", s.status},
+		{"/v1/quotas", false, "quotas and usage by entity; ?user= ?client_id= ?ip= ?throttled=true ?limit= ?sort= ?search=", s.quotas},
+		{"/v1/quotas/resolve", false, "effective quotas of a client and their origin; ?user= ?client_id= ?ip=", s.resolve},
+		{"/-/reload", true, "POST: reload credentials, certificates and the HTTP config", s.reload},
 	}
 	if s.o.Pprof {
-		pages = append(pages, page{"/debug/pprof/", false, "Go's profiles", profile})
+		routes = append(routes, route{"/debug/pprof/", false, "Go runtime profiles", profile})
 	}
-	return pages
+	return routes
 }
 
-// ServeHTTP finds the page of a request.
+// ServeHTTP authenticates and routes a request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for name, value := range securityHeaders {
 		w.Header().Set(name, value)
@@ -46,55 +46,55 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if r.URL.Path == "/" {
-		s.answer(w, r, page{serve: s.root})
+		s.dispatch(w, r, route{serve: s.root})
 		return
 	}
-	for _, p := range s.pages {
+	for _, p := range s.routes {
 		if r.URL.Path == p.path || strings.HasSuffix(p.path, "/") && strings.HasPrefix(r.URL.Path, p.path) {
-			s.answer(w, r, p)
+			s.dispatch(w, r, p)
 			return
 		}
 	}
-	text(w, http.StatusNotFound, fmt.Sprintf("no page %s; there are:\n%s", r.URL.EscapedPath(), s.list()))
+	writeText(w, http.StatusNotFound, fmt.Sprintf("%s not found; available endpoints:\n%s", r.URL.EscapedPath(), s.list()))
 }
 
-func (s *Server) answer(w http.ResponseWriter, r *http.Request, p page) {
+func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, p route) {
 	allowed := "GET, HEAD"
-	fits := r.Method == http.MethodGet || r.Method == http.MethodHead
+	methodOK := r.Method == http.MethodGet || r.Method == http.MethodHead
 	if p.post {
-		allowed, fits = "POST", r.Method == http.MethodPost
+		allowed, methodOK = "POST", r.Method == http.MethodPost
 	}
-	if !fits {
+	if !methodOK {
 		w.Header().Set("Allow", allowed)
-		text(w, http.StatusMethodNotAllowed, fmt.Sprintf("%s is not for %s (%s)\n", r.Method, r.URL.EscapedPath(), allowed))
+		writeText(w, http.StatusMethodNotAllowed, fmt.Sprintf("method %s is not allowed for %s (use %s)\n", r.Method, r.URL.EscapedPath(), allowed))
 		return
 	}
-	if p.post && fromPage(r) {
-		text(w, http.StatusForbidden, "a page in a browser must not ask for this\n")
+	if p.post && fromWebPage(r) {
+		writeText(w, http.StatusForbidden, "this endpoint does not accept requests from web pages\n")
 		return
 	}
 	p.serve(w, r)
 }
 
-// fromPage says whether a page in a browser sends a request. Those of kaasd send none
-// that does something, so it is another site's, also where its name leads here (DNS
-// rebinding): then the browser takes it for one of ours.
-func fromPage(r *http.Request) bool {
+// fromWebPage reports whether a browser sent r on behalf of a web page. kaasd serves no
+// page that sends a POST, so even a same-origin request comes from another site, through
+// DNS rebinding.
+func fromWebPage(r *http.Request) bool {
 	site := r.Header.Get("Sec-Fetch-Site")
 	return r.Header.Get("Origin") != "" || site != "" && site != "none"
 }
 
 func (s *Server) root(w http.ResponseWriter, _ *http.Request) {
-	text(w, http.StatusOK, "kaasd\n\n"+s.list())
+	writeText(w, http.StatusOK, "kaasd\n\n"+s.list())
 }
 
 func (s *Server) list() string {
 	var b strings.Builder
-	for _, p := range s.pages {
+	for _, p := range s.routes {
 		if p.post && !s.o.Lifecycle {
-			continue // it says what turns it on to who asks for it
+			continue // disabled; its handler explains how to enable it
 		}
-		fmt.Fprintf(&b, "  %-20s %s\n", p.path, p.about)
+		fmt.Fprintf(&b, "  %-20s %s\n", p.path, p.description)
 	}
 	return b.String()
 }
@@ -102,8 +102,8 @@ func (s *Server) list() string {
 func profile(w http.ResponseWriter, r *http.Request) {
 	switch strings.TrimPrefix(r.URL.Path, "/debug/pprof/") {
 	case "cmdline":
-		// The arguments name files; nothing needs them remotely.
-		text(w, http.StatusNotFound, "not served\n")
+		// The command line reveals file paths.
+		writeText(w, http.StatusNotFound, "not served\n")
 	case "profile":
 		pprof.Profile(w, r)
 	case "symbol":
@@ -115,14 +115,14 @@ func profile(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func text(w http.ResponseWriter, code int, body string) {
+func writeText(w http.ResponseWriter, code int, body string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(code)
 	io.WriteString(w, body)
 }
 
-// document writes v as JSON; the encoder ends it with a line feed.
-func document(w http.ResponseWriter, v any) {
+// writeJSON writes v and a trailing newline.
+func writeJSON(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	enc := json.NewEncoder(escapingWriter{w})
 	enc.SetEscapeHTML(false)

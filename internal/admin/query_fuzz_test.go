@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// FuzzFilter: the query of /v1/quotas is understood as a whole or refused.
+// FuzzFilter checks that a /v1/quotas query is either parsed completely or rejected.
 func FuzzFilter(f *testing.F) {
 	for _, q := range []string{"", "user=alice&limit=5", "user=&client_id=%00", "throttled=true", "throttled=maybe", "limit=-1", "limit=99999999999999999999", "user=a&user=b", "x=y", "sort=use&search=a+b", "sort=", "a;b", "%zz", "ip=::1&&"} {
 		f.Add(q)
@@ -17,14 +17,14 @@ func FuzzFilter(f *testing.F) {
 		}
 		values, err := url.ParseQuery(query)
 		if err != nil {
-			t.Fatalf("taken, and cannot be read: %v", err)
+			t.Fatalf("accepted a malformed query: %v", err)
 		}
 		if filter.Limit < 0 || values.Has("limit") != (filter.Limit > 0) {
-			t.Errorf("limit %d of %q", filter.Limit, query)
+			t.Errorf("wrong limit %d for %q", filter.Limit, query)
 		}
 		for name, got := range map[string]*string{"user": filter.User, "client_id": filter.ClientID, "ip": filter.IP} {
 			if values.Has(name) != (got != nil) || got != nil && *got != values.Get(name) {
-				t.Errorf("%s of %q", name, query)
+				t.Errorf("wrong %s for %q", name, query)
 			}
 		}
 	})

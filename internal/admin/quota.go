@@ -15,16 +15,16 @@ import (
 	"kaasd/internal/quota"
 )
 
-// Quotas is the document of /v1/quotas.
+// Quotas is the response of /v1/quotas.
 type Quotas struct {
 	AsOf          time.Time            `json:"as_of"`
-	WindowSeconds float64              `json:"window_seconds"` // what a rate is taken over
+	WindowSeconds float64              `json:"window_seconds"` // period over which rates are measured
 	Entities      []quota.EntityStatus `json:"entities"`
 	Summary       *quota.Summary       `json:"summary,omitempty"` // only with the sort parameter
 }
 
-// Resolution is the document of /v1/quotas/resolve: what holds for a user with
-// a client id, for an address, or for both.
+// Resolution is the response of /v1/quotas/resolve: the quotas of a user and client ID,
+// of an IP address, or both.
 type Resolution struct {
 	User     *string            `json:"user,omitempty"`
 	ClientID *string            `json:"client_id,omitempty"`
@@ -35,18 +35,18 @@ type Resolution struct {
 func (s *Server) quotas(w http.ResponseWriter, r *http.Request) {
 	f, err := parseFilter(r.URL.RawQuery)
 	if err != nil {
-		text(w, http.StatusBadRequest, err.Error()+"\n")
+		writeText(w, http.StatusBadRequest, err.Error()+"\n")
 		return
 	}
 	q := s.deps.Quotas(f, time.Now().UTC())
 	if q.Entities == nil {
 		q.Entities = []quota.EntityStatus{}
 	}
-	document(w, q)
+	writeJSON(w, q)
 }
 
 func parseFilter(query string) (quota.StatusFilter, error) {
-	q, err := parameters(query, "user", "client_id", "ip", "throttled", "limit", "sort", "search")
+	q, err := parseQuery(query, "user", "client_id", "ip", "throttled", "limit", "sort", "search")
 	if err != nil {
 		return quota.StatusFilter{}, err
 	}
@@ -54,14 +54,14 @@ func parseFilter(query string) (quota.StatusFilter, error) {
 	if v := param(q, "throttled"); v != nil {
 		b, err := strconv.ParseBool(*v)
 		if err != nil {
-			return f, fmt.Errorf("throttled=%q is not true or false", *v)
+			return f, fmt.Errorf("throttled=%q must be true or false", *v)
 		}
 		f.Throttled = b
 	}
 	if v := param(q, "limit"); v != nil {
 		n, err := strconv.Atoi(*v)
 		if err != nil || n < 1 {
-			return f, fmt.Errorf("limit=%q is not a whole number above zero", *v)
+			return f, fmt.Errorf("limit=%q must be a positive integer", *v)
 		}
 		f.Limit = n
 	}
@@ -75,19 +75,19 @@ func parseFilter(query string) (quota.StatusFilter, error) {
 	return f, nil
 }
 
-// parameters refuses what is misspelt, said twice or badly escaped: a filter
-// that is ignored shows everything and looks like an answer.
-func parameters(query string, known ...string) (url.Values, error) {
+// parseQuery rejects unknown, repeated and malformed parameters. Ignoring a filter would
+// return everything and look like a valid result.
+func parseQuery(query string, known ...string) (url.Values, error) {
 	q, err := url.ParseQuery(query)
 	if err != nil {
-		return nil, fmt.Errorf("the parameters are badly escaped: %w", err)
+		return nil, fmt.Errorf("invalid query string: %w", err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(q)) {
 		switch {
 		case !slices.Contains(known, name):
 			return nil, fmt.Errorf("unknown parameter %q (known: %s)", name, strings.Join(known, ", "))
 		case len(q[name]) > 1:
-			return nil, fmt.Errorf("parameter %s stands twice", name)
+			return nil, fmt.Errorf("duplicate parameter %s", name)
 		}
 	}
 	return q, nil
@@ -104,22 +104,22 @@ func param(q url.Values, name string) *string {
 func (s *Server) resolve(w http.ResponseWriter, r *http.Request) {
 	resolution, err := s.resolution(r.URL.RawQuery)
 	if err != nil {
-		text(w, http.StatusBadRequest, err.Error()+"\n")
+		writeText(w, http.StatusBadRequest, err.Error()+"\n")
 		return
 	}
-	document(w, resolution)
+	writeJSON(w, resolution)
 }
 
-// resolution is of a user with a client id when either is named: the user is
-// that of clients without a log-in, the client id an empty one, if it is not.
+// resolution resolves the quotas named in query. The user defaults to ANONYMOUS if only
+// a client ID is given, and the client ID defaults to empty.
 func (s *Server) resolution(query string) (Resolution, error) {
-	q, err := parameters(query, "user", "client_id", "ip")
+	q, err := parseQuery(query, "user", "client_id", "ip")
 	if err != nil {
 		return Resolution{}, err
 	}
 	r := Resolution{User: param(q, "user"), ClientID: param(q, "client_id"), IP: param(q, "ip"), Quotas: []quota.Resolution{}}
 	if r.User == nil && r.ClientID == nil && r.IP == nil {
-		return r, errors.New("whose limits? (user=, client_id= or ip=)")
+		return r, errors.New("at least one of user, client_id and ip is required")
 	}
 	if r.ClientID != nil && r.User == nil {
 		anonymous := kafka.Anonymous.Name

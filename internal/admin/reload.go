@@ -2,17 +2,17 @@ package admin
 
 import "net/http"
 
-// reload waits for the result and gives it back: 200, or 422 when the file is
-// bad and the last good one stays in force.
+// reload waits for the reload and responds with 200, or with 422 if a file is invalid.
+// The last valid version then remains active.
 func (s *Server) reload(w http.ResponseWriter, r *http.Request) {
 	if !s.o.Lifecycle {
-		text(w, http.StatusForbidden, "reloading over http is off (http.enable.lifecycle turns it on)\n")
+		writeText(w, http.StatusForbidden, "reloading over HTTP is disabled; set http.enable.lifecycle=true to enable it\n")
 		return
 	}
 	result, err := s.deps.Reload(r.Context())
 	if err != nil {
-		text(w, http.StatusUnprocessableEntity, err.Error()+"\n")
+		writeText(w, http.StatusUnprocessableEntity, err.Error()+"\n")
 		return
 	}
-	text(w, http.StatusOK, result+"\n")
+	writeText(w, http.StatusOK, result+"\n")
 }

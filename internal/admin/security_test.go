@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 	"golang.org/x/crypto/bcrypt"
+	"golang.org/x/sync/semaphore"
 
 	"kaasd/internal/admin/webconfig"
 	"kaasd/internal/auth"
@@ -63,7 +64,7 @@ func mustOpen(t *testing.T, path string, log *zap.Logger) *webconfig.Guard {
 // serving starts a server on loopback and returns its address.
 func serving(t *testing.T, g *webconfig.Guard) string {
 	t.Helper()
-	return running(t, New(Options{Listen: "127.0.0.1:0", WebConfig: g}, house(), zap.NewNop()))
+	return running(t, New(Options{Listen: "127.0.0.1:0", WebConfig: g}, fakeDeps(), zap.NewNop()))
 }
 
 func running(t *testing.T, s *Server) string {
@@ -85,7 +86,7 @@ func running(t *testing.T, s *Server) string {
 
 // Same-origin requests are rejected too, because of DNS rebinding.
 func TestBrowserPostsAreRejected(t *testing.T) {
-	s := New(Options{Lifecycle: true}, house(), zap.NewNop())
+	s := New(Options{Lifecycle: true}, fakeDeps(), zap.NewNop())
 	for sent, want := range map[string]int{
 		"": 200, "Sec-Fetch-Site: none": 200, "Origin: http://example.com": 403, "Origin: http://evil.example": 403, "Origin: null": 403,
 		"Sec-Fetch-Site: same-origin": 403, "Sec-Fetch-Site: same-site": 403, "Sec-Fetch-Site: cross-site": 403,
@@ -104,7 +105,7 @@ func TestBrowserPostsAreRejected(t *testing.T) {
 
 func TestSecurityHeaders(t *testing.T) {
 	for _, target := range []string{"/", "/metrics", "/v1/status", "/nowhere", "/-/reload"} {
-		r := ask(t, Options{}, house(), "GET", target)
+		r := doRequest(t, Options{}, fakeDeps(), "GET", target)
 		for name, want := range securityHeaders {
 			if got := r.Header.Get(name); got != want {
 				t.Errorf("%s of %s is %q", name, target, got)
@@ -172,7 +173,7 @@ func TestTLSReadLimit(t *testing.T) {
 		resp.Body.Close()
 	}
 
-	server := New(Options{Listen: "127.0.0.1:0", WebConfig: mustOpen(t, path, zap.NewNop())}, house(), zap.NewNop())
+	server := New(Options{Listen: "127.0.0.1:0", WebConfig: mustOpen(t, path, zap.NewNop())}, fakeDeps(), zap.NewNop())
 	if err := server.Listen(); err != nil {
 		t.Fatal(err)
 	}
@@ -182,26 +183,26 @@ func TestTLSReadLimit(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	accepted, err := server.doorway().Accept()
+	accepted, err := server.wrappedListener().Accept()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer accepted.Close()
-	if _, ok := accepted.(*tls.Conn).NetConn().(*modestConn); !ok {
+	if _, ok := accepted.(*tls.Conn).NetConn().(*handshakeConn); !ok {
 		t.Error("the connection under TLS has no read limit")
 	}
-	server.listener.moved(accepted, http.StateActive)
-	for g := range server.listener.guests {
+	server.listener.onStateChange(accepted, http.StateActive)
+	for g := range server.listener.conns {
 		if !g.busy {
 			t.Error("the TLS connection is not marked busy")
 		}
 	}
 	near, far := net.Pipe()
-	c := &modestConn{Conn: near, turns: make(chan struct{}, 1)}
-	go far.Write(make([]byte, 2*modestBytes))
+	c := &handshakeConn{Conn: near, slots: semaphore.NewWeighted(1)}
+	go far.Write(make([]byte, 2*maxPendingBytes))
 	n, err := io.Copy(io.Discard, c)
 	far.Close()
-	if !errors.Is(err, errImmodest) || n < modestBytes || n >= 2*modestBytes {
+	if !errors.Is(err, errTooManyBytes) || n < maxPendingBytes || n >= 2*maxPendingBytes {
 		t.Errorf("read %d bytes, then %v", n, err)
 	}
 }

@@ -19,53 +19,53 @@ import (
 	"kaasd/internal/quota"
 )
 
-// Options are how the HTTP side is run.
+// Options configures a Server. No option can be changed at run time.
 type Options struct {
-	Listen string // host:port; empty: off; port 0 takes a free one (http.listen)
-	// MaxConnections is how many connections are open at once; 0: MaxConnections
-	// (http.max.connections).
+	Listen string // host:port; empty disables HTTP; port 0 picks a free port (http.listen)
+	// MaxConnections limits open connections (http.max.connections). 0 selects the
+	// constant of the same name.
 	MaxConnections int
 	Lifecycle      bool             // POST /-/reload is served (http.enable.lifecycle)
 	Pprof          bool             // /debug/pprof/ is served (http.enable.pprof)
 	WebConfig      *webconfig.Guard // TLS and basic authentication; nil for neither (http.config.file)
 }
 
-// Deps is where the answers come from. Functions may be called together, at
-// any time after Listen.
+// Deps supplies the data of the endpoints. The functions must be safe for concurrent use
+// from Listen on.
 type Deps struct {
-	// Alive is an error when a restart would help.
+	// Alive returns an error if the broker needs a restart.
 	Alive func() error
-	// Checks are what readiness is made of, in the order to show them.
+	// Checks returns the readiness checks in display order.
 	Checks func() []Check
 	Status func() Status
 	Quotas func(f quota.StatusFilter, now time.Time) Quotas
-	// Resolve says which limits hold for a client, ResolveAddress which for
-	// the connections of an address; its error is about the text.
+	// Resolve returns the quotas that apply to a client, and ResolveAddress those of an
+	// IP address. ResolveAddress fails only on invalid input.
 	Resolve        func(user, clientID string) []quota.Resolution
 	ResolveAddress func(ip string) ([]quota.Resolution, error)
-	// Reload reads the credentials file again and gives the result in words.
+	// Reload reloads the watched files and describes the result.
 	Reload  func(ctx context.Context) (string, error)
 	Metrics prometheus.Gatherer
 }
 
-// Server serves the pages.
+// Server serves the HTTP endpoints.
 type Server struct {
 	o        Options
 	deps     Deps
 	log      *zap.Logger
-	pages    []page
-	listener *lobby // nil: the HTTP side is off
+	routes   []route
+	listener *connLimiter // nil if HTTP is disabled
 }
 
-// New makes a server that is not bound yet.
+// New returns a Server. Call Listen and then Run.
 func New(o Options, deps Deps, log *zap.Logger) *Server {
 	s := &Server{o: o, deps: deps, log: log.Named("admin")}
-	s.pages = s.index()
+	s.routes = s.buildRoutes()
 	return s
 }
 
-// Listen binds the address, so that a taken port is known before anything
-// else begins. With an empty address it does nothing.
+// Listen binds the address, so that a port conflict is reported early in startup. It
+// does nothing if the address is empty.
 func (s *Server) Listen() error {
 	if s.o.Listen == "" {
 		return nil
@@ -74,9 +74,9 @@ func (s *Server) Listen() error {
 	if err != nil {
 		return listenError(s.o.Listen, err)
 	}
-	s.listener = newLobby(l, cmp.Or(s.o.MaxConnections, MaxConnections), s.log)
-	if a, ok := l.Addr().(*net.TCPAddr); ok && !a.IP.IsLoopback() && s.o.WebConfig == nil { // an open gate has told
-		s.log.Info("http pages are readable by anyone who can reach them", zap.Stringer("address", a))
+	s.listener = newConnLimiter(l, cmp.Or(s.o.MaxConnections, MaxConnections), s.log)
+	if a, ok := l.Addr().(*net.TCPAddr); ok && !a.IP.IsLoopback() && s.o.WebConfig == nil { // a web config logs its own warning
+		s.log.Info("HTTP endpoints are reachable without authentication; set http.config.file to protect them", zap.Stringer("address", a))
 	}
 	return nil
 }
@@ -96,7 +96,7 @@ func listenError(address string, err error) error {
 	return fmt.Errorf("http.listen: %s: %w", address, err)
 }
 
-// Addr is the bound address; nil when the HTTP side is off.
+// Addr returns the bound address, or nil if HTTP is disabled.
 func (s *Server) Addr() net.Addr {
 	if s.listener == nil {
 		return nil
@@ -104,12 +104,11 @@ func (s *Server) Addr() net.Addr {
 	return s.listener.Addr()
 }
 
-// The limits of one connection. Answers are small; a profile of a minute and a
-// half is the longest. A scraper that comes once a minute finds its connection
-// again.
+// Per-connection limits. writeTimeout allows a 90 s profile, and idleTimeout keeps the
+// connection of a scraper that polls once a minute.
 const (
-	headerTimeout = 5 * time.Second // for TLS, for the headers, and for the body with them
-	answerTimeout = 2 * time.Minute
+	headerTimeout = 5 * time.Second // TLS handshake, headers and body
+	writeTimeout  = 2 * time.Minute
 	idleTimeout   = 3 * time.Minute
 	headerBytes   = 16 << 10
 	closeTimeout  = time.Second
@@ -121,49 +120,50 @@ func (s *Server) Run(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
-	h := s.receiver()
-	var own sync.WaitGroup
-	defer own.Wait()
+	h := s.httpServer()
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	own.Go(func() {
+	wg.Go(func() {
 		<-ctx.Done()
 		closeHTTP(h)
 	})
 	if s.o.WebConfig != nil {
-		own.Go(func() { s.o.WebConfig.Run(ctx) })
+		wg.Go(func() { s.o.WebConfig.Run(ctx) })
 	}
-	if err := h.Serve(s.doorway()); !errors.Is(err, http.ErrServerClosed) {
+	if err := h.Serve(s.wrappedListener()); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serve http: %w", err)
 	}
 	return nil
 }
 
-func (s *Server) receiver() *http.Server {
+func (s *Server) httpServer() *http.Server {
 	return &http.Server{
 		Handler:           s,
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       headerTimeout,
-		WriteTimeout:      answerTimeout,
+		WriteTimeout:      writeTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    headerBytes,
 		ConnContext:       webconfig.ConnContext,
-		ConnState:         s.listener.moved,
+		ConnState:         s.listener.onStateChange,
 		ErrorLog:          zap.NewStdLog(s.log.WithOptions(zap.IncreaseLevel(zap.ErrorLevel))),
 
-		DisableGeneralOptionsHandler: true, // which answers OPTIONS * without our headers, before the Gate
+		DisableGeneralOptionsHandler: true, // it would bypass authentication and the security headers
 	}
 }
 
-// doorway is the listener, with TLS where there is to be TLS.
-func (s *Server) doorway() net.Listener {
+// wrappedListener returns the listener, wrapped in TLS if that is configured.
+func (s *Server) wrappedListener() net.Listener {
 	if s.o.WebConfig == nil || !s.o.WebConfig.TLS() {
 		return s.listener
 	}
-	return tls.NewListener(newModest(s.listener), s.o.WebConfig.TLSConfig())
+	return tls.NewListener(newHandshakeLimiter(s.listener), s.o.WebConfig.TLSConfig())
 }
 
-// closeHTTP lets answers in flight finish for a moment, then cuts them.
+// closeHTTP gives requests in flight closeTimeout to finish and then closes their
+// connections.
 func closeHTTP(h *http.Server) {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Status is what runs here: the document of /v1/status.
+// Status is the response of /v1/status.
 type Status struct {
 	Version      string        `json:"version"`
 	Started      time.Time     `json:"started"`
@@ -15,12 +15,12 @@ type Status struct {
 	Listeners    []Listener    `json:"listeners"`
 	Data         Data          `json:"data"`
 	Credentials  Credentials   `json:"credentials"`
-	Certificates *Certificates `json:"certificates,omitempty"` // where a listener has TLS
-	HTTPConfig   *HTTPConfig   `json:"http_config,omitempty"`  // where there is an http.config.file
+	Certificates *Certificates `json:"certificates,omitempty"` // only with a TLS listener
+	HTTPConfig   *HTTPConfig   `json:"http_config,omitempty"`  // only with http.config.file
 	Counts       Counts        `json:"counts"`
 }
 
-// Listener is where clients connect and what they are told.
+// Listener is a Kafka listener's bound and advertised address.
 type Listener struct {
 	Name       string `json:"name"`
 	Protocol   string `json:"protocol"`
@@ -28,7 +28,7 @@ type Listener struct {
 	Advertised string `json:"advertised"`
 }
 
-// Data is the data folder.
+// Data describes the data directory.
 type Data struct {
 	Dir       string `json:"dir"`
 	SizeBytes int64  `json:"size_bytes"`
@@ -36,37 +36,37 @@ type Data struct {
 
 // Credentials is the state of the credentials file.
 type Credentials struct {
-	File     string     `json:"file"`     // as set; empty: none
-	Resolved string     `json:"resolved"` // after links
-	SHA256   string     `json:"sha256"`   // of the content in force
+	File     string     `json:"file"`     // as configured; empty if there is none
+	Resolved string     `json:"resolved"` // with symlinks resolved
+	SHA256   string     `json:"sha256"`   // of the active content
 	Users    int        `json:"users"`
 	LastGood *time.Time `json:"last_good"`
 	LastTry  *time.Time `json:"last_try"`
-	Error    string     `json:"error"` // of the last try; empty: it was good
+	Error    string     `json:"error"` // of the last reload; empty on success
 }
 
-// Certificates is the state of the files of TLS listeners.
+// Certificates is the state of the TLS listeners' certificate files.
 type Certificates struct {
-	NotAfter     time.Time `json:"not_after"` // of the first that ends
+	NotAfter     time.Time `json:"not_after"` // earliest expiry
 	InForceSince time.Time `json:"in_force_since"`
-	Error        string    `json:"error"` // of the last try; empty: it was good
+	Error        string    `json:"error"` // of the last reload; empty on success
 }
 
 // HTTPConfig is the state of http.config.file and of the files that it names.
 type HTTPConfig struct {
-	NotAfter     *time.Time `json:"not_after,omitempty"` // of the pages' certificate, or the authorities of clients, if they end first; not there: the pages are served in the clear
+	NotAfter     *time.Time `json:"not_after,omitempty"` // earliest expiry of the certificate and client CAs; nil without TLS
 	InForceSince time.Time  `json:"in_force_since"`
-	Error        string     `json:"error"` // of the last try; empty: it was good
+	Error        string     `json:"error"` // of the last reload; empty on success
 }
 
-// Counts are what a broker is full of.
+// Counts holds the numbers of the broker's objects.
 type Counts struct {
 	Connections int `json:"connections"`
 	Topics      int `json:"topics"`
 	Partitions  int `json:"partitions"`
-	Quotas      int `json:"quotas"` // entities with a setting
+	Quotas      int `json:"quotas"` // entities with a base quota or an override
 }
 
 func (s *Server) status(w http.ResponseWriter, _ *http.Request) {
-	document(w, s.deps.Status())
+	writeJSON(w, s.deps.Status())
 }

@@ -10,14 +10,13 @@ import (
 	"kaasd/internal/quota"
 )
 
-// pages are what the admin side asks. They may be asked while the data folder
-// is being recovered.
-func (b *Broker) pages() admin.Deps {
+// adminDeps supplies the HTTP endpoints, which are already served during log recovery.
+func (b *Broker) adminDeps() admin.Deps {
 	return admin.Deps{
 		Alive:          b.alive,
 		Checks:         b.checks,
 		Status:         b.status,
-		Quotas:         b.quotaPage,
+		Quotas:         b.quotaStatus,
 		Resolve:        b.quotas.Resolve,
 		ResolveAddress: b.quotas.ResolveAddress,
 		Reload:         func(context.Context) (string, error) { return b.ReloadFiles(credstore.TriggerHTTP) },
@@ -33,24 +32,24 @@ func (b *Broker) alive() error {
 }
 
 func (b *Broker) checks() []admin.Check {
-	credentials := admin.Check{Name: "credentials", OK: true, Aside: true}
+	credentials := admin.Check{Name: "credentials", OK: true, Advisory: true}
 	if s := b.credentials.Status(); s.Error != "" {
 		credentials.OK, credentials.Detail = false, s.Error
 	}
 	all := []admin.Check{{Name: "listeners", OK: b.serving.Load()}, b.recoveryCheck(), b.storageCheck(), credentials}
 	if b.certificates != nil {
-		fault := b.certificates.Status().Error
-		all = append(all, admin.Check{Name: "certificates", OK: fault == "", Aside: true, Detail: fault})
+		reloadErr := b.certificates.Status().Error
+		all = append(all, admin.Check{Name: "certificates", OK: reloadErr == "", Advisory: true, Detail: reloadErr})
 	}
 	if b.gate != nil {
-		fault := b.gate.Fault()
-		all = append(all, admin.Check{Name: "http config", OK: fault == "", Aside: true, Detail: fault})
+		reloadErr := b.gate.Fault()
+		all = append(all, admin.Check{Name: "http config", OK: reloadErr == "", Advisory: true, Detail: reloadErr})
 	}
 	return all
 }
 
-// storageCheck fails when a restart would help. A disk that is full keeps
-// nobody away: reading goes on.
+// storageCheck fails if storage needs a restart. A full disk is only advisory, because
+// reads still work.
 func (b *Broker) storageCheck() admin.Check {
 	c := admin.Check{Name: "storage", OK: true}
 	if !b.opened.Load() {
@@ -61,8 +60,8 @@ func (b *Broker) storageCheck() admin.Check {
 		return c
 	}
 	if free, reserve, err := b.store.Room(); err == nil && free < reserve {
-		c.OK, c.Aside, c.Word = false, true, "full"
-		c.Detail = fmt.Sprintf("writes are refused: %d bytes are free, log.disk.reserve=%d stays free", free, reserve)
+		c.OK, c.Advisory, c.State = false, true, "full"
+		c.Detail = fmt.Sprintf("writes are rejected: %d bytes free is below log.disk.reserve=%d", free, reserve)
 	}
 	return c
 }
@@ -80,7 +79,7 @@ func (b *Broker) status() admin.Status {
 		Version: b.cfg.Build.Version, Started: b.started.UTC(), NodeID: int32(b.cfg.NodeID), QuotaModel: b.cfg.Quota.Model,
 		Data:        admin.Data{Dir: b.cfg.DataDir},
 		Counts:      admin.Counts{Quotas: b.quotas.Count()},
-		Credentials: credentialsPage(b.credentials.Status()),
+		Credentials: credentialsStatus(b.credentials.Status()),
 		Listeners:   []admin.Listener{},
 	}
 	if b.certificates != nil {
@@ -103,21 +102,21 @@ func (b *Broker) status() admin.Status {
 	return s
 }
 
-func credentialsPage(s credstore.Status) admin.Credentials {
-	c := admin.Credentials{File: s.File, Resolved: s.Resolved, SHA256: s.SHA256, Users: s.Users, Error: s.Error}
-	for _, at := range []struct {
-		from time.Time
-		to   **time.Time
-	}{{s.LastGood, &c.LastGood}, {s.LastTry, &c.LastTry}} {
-		if !at.from.IsZero() {
-			utc := at.from.UTC()
-			*at.to = &utc
-		}
+func credentialsStatus(s credstore.Status) admin.Credentials {
+	return admin.Credentials{
+		File: s.File, Resolved: s.Resolved, SHA256: s.SHA256, Users: s.Users, Error: s.Error,
+		LastGood: utcOrNil(s.LastGood), LastTry: utcOrNil(s.LastTry),
 	}
-	return c
 }
 
-func (b *Broker) quotaPage(f quota.StatusFilter, now time.Time) admin.Quotas {
+func utcOrNil(t time.Time) *time.Time {
+	if t.IsZero() {
+		return nil
+	}
+	return new(t.UTC())
+}
+
+func (b *Broker) quotaStatus(f quota.StatusFilter, now time.Time) admin.Quotas {
 	q := admin.Quotas{AsOf: now, WindowSeconds: quota.RateWindow.Seconds()}
 	if f.Sort == "" {
 		q.Entities = b.quotas.Status(now, f)

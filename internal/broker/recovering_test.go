@@ -25,7 +25,7 @@ func TestPagesWhileRecovering(t *testing.T) {
 		{Name: "listeners"},
 		{Name: "recovery", Detail: "41 of 60 partitions, reading orders-3"},
 		{Name: "storage", OK: true},
-		{Name: "credentials", OK: true, Aside: true},
+		{Name: "credentials", OK: true, Advisory: true},
 	}
 	if diff := cmp.Diff(want, b.checks()); diff != "" {
 		t.Errorf("checks (-want +got):\n%s", diff)
