@@ -73,7 +73,7 @@ kafka_tools() {
   has "$v: kafka-broker-api-versions" "$(quick api-versions --bootstrap-server "$plain" 2>&1)" 'AlterClientQuotas\(49\): 0 to 1'
   has "$v: kafka-cluster cluster-id" "$(quick cluster cluster-id --bootstrap-server "$plain" 2>&1)" 'Cluster ID: [A-Za-z0-9_-]{22}'
   quick topics --bootstrap-server "$plain" --delete --topic "$topic" >/dev/null 2>&1
-  has "$v: kafka-topics --delete" "[$(quick topics --bootstrap-server "$plain" --list 2>&1 | grep -x "$topic")]" '^\[\]$'
+  unlisted "$v: kafka-topics --delete" "$topic" quick topics --bootstrap-server "$plain" --list
   for c in gzip snappy lz4 zstd none; do
     quick producer-perf --topic "java-$v-$c" --num-records 500 --record-size 500 --throughput -1 \
       --producer-props bootstrap.servers="$plain" compression.type=$c >/dev/null 2>&1
@@ -227,10 +227,12 @@ X
 for v in $kafka_versions; do kafka_tools "$v"; done
 one_jvm 4.4.0
 java_only
+# Auto-creation outlasts linger.ms, and librdkafka then sends a lone record uncompressed.
+for topic in {kcat,rdk}-{none,gzip,snappy,lz4,zstd}; do quick topics --bootstrap-server "$plain" --create --topic "$topic" >/dev/null; done
 kcat_client
 confluent >"$work/out" 2>&1 || echo "FAIL  librdkafka ended with an error" >>"$work/out"; count "$work/out"
 each_codec "librdkafka" rdk none gzip snappy lz4 zstd
-kafka_python >"$work/out" 2>&1; count "$work/out"
+kafka_python >"$work/out" 2>&1 || echo "FAIL  kafka-python ended with an error" >>"$work/out"; count "$work/out"
 stop_broker && pass "the broker stops with 0" || fail "the broker stops with 0"
 "$kaasd" storage verify "$data" >"$work/out" 2>&1 && pass "kaasd storage verify finds nothing wrong" || fail "kaasd storage verify finds nothing wrong" "$(tail -3 "$work/out")"
 total

@@ -33,7 +33,7 @@ kafka_tools() {
   has "$v: --delete-offsets" "$(groups --delete-offsets --group "$g" --topic "$topic:0")" 'Successful'
   same "$v: and only that one is gone" '1 150 200 50' "$(describe "$g")"
   has "$v: --delete" "$(groups --delete --group "$g")" 'successful'
-  has "$v: and it is gone" "[$(groups --list | grep -x "$g")]" '^\[\]$'
+  unlisted "$v: and it is gone" "$g" groups --list
   live "$topic" "live-$v"
 }
 

@@ -26,6 +26,11 @@ silent() {
   local out
   if out=$("${@:2}"); then same "$1" "" "$out"; else fail "$1" "exit $?: $(head -c 600 <<<"$out")"; fi
 }
+# unlisted NAME LINE COMMAND...: the command exits with 0 and does not print LINE.
+unlisted() {
+  local out
+  if out=$("${@:3}") && ! grep -qxF -- "$2" <<<"$out"; then pass "$1"; else fail "$1" "$(head -c 600 <<<"$out")"; fi
+}
 as_set() {
   python3 -c 'import re,sys
 for line in sorted(re.sub(r"( are )(.*)", lambda m: m[1] + ", ".join(sorted(m[2].split(", "))), l.strip()) for l in sys.argv[1].splitlines() if l.strip()): print(line)' "$1"
