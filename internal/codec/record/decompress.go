@@ -10,6 +10,8 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
+
+	"kaasd/internal/codec/inflate"
 )
 
 const (
@@ -40,6 +42,7 @@ type decoder struct {
 	input
 	buf        []byte
 	gzip       gzip.Reader
+	inflate    inflate.Decoder
 	lz4        *lz4.Reader
 	zstd       *zstd.Decoder
 	zstdBuffer *zstd.Decoder // see openZstd
@@ -91,7 +94,7 @@ func (d *decoder) open(c Codec, src []byte) {
 	case None:
 		d.pending = src
 	case Gzip:
-		d.stream, d.err = &d.gzip, d.gzip.Reset(&d.src)
+		d.err = d.openGzip(src)
 	case Snappy:
 		d.err = d.openSnappy(src)
 	case LZ4:
