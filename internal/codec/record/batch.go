@@ -8,11 +8,11 @@ import (
 // The layout of a batch of magic 2 (KIP-98).
 const (
 	HeaderSize  = 61 // bytes before the records
-	LogOverhead = 12 // bytes before what the length field counts
+	LogOverhead = 12 // base offset and length, which the length field excludes
 	Magic2      = 2
 )
 
-// The bits of the attributes.
+// Attribute bits.
 const (
 	codecMask         = 0x07
 	attrAppendTime    = 1 << 3
@@ -32,8 +32,8 @@ func (b Batch) int64(at int) int64 { return int64(binary.BigEndian.Uint64(b[at:]
 // BaseOffset is the offset of the first record.
 func (b Batch) BaseOffset() int64 { return b.int64(0) }
 
-// Size is the size the header claims for the whole batch, in bytes; it may
-// be negative or larger than the slice when the header is damaged.
+// Size returns the batch size in bytes according to the header. In a corrupt batch it
+// may be negative or exceed len(b).
 func (b Batch) Size() int64 { return int64(b.int32(8)) + LogOverhead }
 
 // LeaderEpoch is the epoch stamped by the broker.
@@ -42,28 +42,29 @@ func (b Batch) LeaderEpoch() int32 { return b.int32(12) }
 // Magic is the format's version.
 func (b Batch) Magic() int8 { return int8(b[16]) }
 
-// CRC is the stored checksum, CRC-32C of everything behind it.
+// CRC returns the stored CRC-32C, which covers all bytes after it.
 func (b Batch) CRC() uint32 { return binary.BigEndian.Uint32(b[17:]) }
 
-// Attributes are the raw bits.
+// Attributes returns the raw attribute bits.
 func (b Batch) Attributes() int16 { return int16(binary.BigEndian.Uint16(b[21:])) }
 
-// Codec is how the records are compressed; values above Zstd are not valid.
+// Codec returns the compression codec. Values above Zstd are invalid.
 func (b Batch) Codec() Codec { return Codec(b.Attributes() & codecMask) }
 
-// AppendTime says whether MaxTimestamp holds for every record.
+// AppendTime reports whether the timestamp type is LogAppendTime, in which case
+// MaxTimestamp applies to every record.
 func (b Batch) AppendTime() bool { return b.Attributes()&attrAppendTime != 0 }
 
-// Transactional says whether the batch belongs to a transaction.
+// Transactional reports whether the batch belongs to a transaction.
 func (b Batch) Transactional() bool { return b.Attributes()&attrTransactional != 0 }
 
-// Control says whether the batch is a marker of the broker.
+// Control reports whether this is a control batch, such as a transaction marker.
 func (b Batch) Control() bool { return b.Attributes()&attrControl != 0 }
 
 // LastOffsetDelta is the last record's offset, relative to the first.
 func (b Batch) LastOffsetDelta() int32 { return b.int32(23) }
 
-// BaseTimestamp is what the records' timestamps count from, in ms.
+// BaseTimestamp is the base of the records' timestamp deltas, in Unix milliseconds.
 func (b Batch) BaseTimestamp() int64 { return b.int64(27) }
 
 // MaxTimestamp is the largest timestamp of the records, in ms.
@@ -90,18 +91,17 @@ func (b Batch) LastSequence() int32 {
 	return int32((int64(b.BaseSequence()) + int64(b.LastOffsetDelta())) & 0x7fffffff)
 }
 
-// Sum computes the checksum anew, over the whole batch.
+// Sum computes the checksum. It needs the whole batch.
 func (b Batch) Sum() uint32 { return crc32.Checksum(b[21:], castagnoli) }
 
-// Stamp writes what the broker gives a batch. Neither field is covered by the
-// checksum.
+// Stamp sets the base offset and leader epoch, which the checksum does not cover.
 func (b Batch) Stamp(base int64, epoch int32) {
 	binary.BigEndian.PutUint64(b[0:], uint64(base))
 	binary.BigEndian.PutUint32(b[12:], uint32(epoch))
 }
 
-// StampAppendTime makes now, in ms, the timestamp of every record, and
-// computes the checksum anew.
+// StampAppendTime marks the batch as LogAppendTime at now (Unix milliseconds) and
+// updates the checksum.
 func (b Batch) StampAppendTime(now int64) {
 	binary.BigEndian.PutUint16(b[21:], uint16(b.Attributes())|attrAppendTime)
 	binary.BigEndian.PutUint64(b[35:], uint64(now))

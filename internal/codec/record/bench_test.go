@@ -9,7 +9,7 @@ func batchOf(n, size int) Batch {
 	b := NewBuilder(None)
 	value := make([]byte, size)
 	for range n {
-		b.Add(fair.Now, nil, value)
+		b.Add(defaultLimits.Now, nil, value)
 	}
 	return b.Batch()
 }
@@ -24,7 +24,7 @@ func BenchmarkValidate(bench *testing.B) {
 			bench.SetBytes(int64(len(b)))
 			bench.ReportAllocs()
 			for bench.Loop() {
-				if _, _, err := Validate(b, fair); err != nil {
+				if _, _, err := Validate(b, defaultLimits); err != nil {
 					bench.Fatal(err)
 				}
 			}

@@ -5,23 +5,23 @@ import (
 	"slices"
 )
 
-// Builder makes one batch out of records, as a producer would.
+// Builder encodes records into a batch, as a producer does.
 type Builder struct {
-	codec      Codec
-	raw        []byte // the records, encoded
-	count      int32
-	base, last int64 // timestamps in ms: of the first record, and the largest
-	id         int64
-	epoch      int16
-	sequence   int32
+	codec         Codec
+	raw           []byte // encoded records
+	count         int32
+	base, largest int64 // first and largest timestamp
+	id            int64
+	epoch         int16
+	sequence      int32
 }
 
-// NewBuilder begins a batch of that codec, by no producer.
+// NewBuilder starts a batch with the given codec and no producer ID.
 func NewBuilder(c Codec) *Builder {
 	return &Builder{codec: c, id: -1, epoch: -1, sequence: -1}
 }
 
-// Producer makes the batch one of an idempotent producer (KIP-98).
+// Producer sets the idempotent producer fields (KIP-98).
 func (b *Builder) Producer(id int64, epoch int16, sequence int32) *Builder {
 	b.id, b.epoch, b.sequence = id, epoch, sequence
 	return b
@@ -30,9 +30,9 @@ func (b *Builder) Producer(id int64, epoch int16, sequence int32) *Builder {
 // Add appends a record with a timestamp in ms; a nil key or value is null.
 func (b *Builder) Add(ts int64, key, value []byte, headers ...Header) *Builder {
 	if b.count == 0 {
-		b.base, b.last = ts, ts
+		b.base, b.largest = ts, ts
 	}
-	b.last = max(b.last, ts)
+	b.largest = max(b.largest, ts)
 	body := []byte{0} // attributes
 	body = binary.AppendVarint(body, ts-b.base)
 	body = binary.AppendVarint(body, int64(b.count))
@@ -57,8 +57,7 @@ func appendField(dst, field []byte) []byte {
 	return append(binary.AppendVarint(dst, int64(len(field))), field...)
 }
 
-// Batch is what was added so far, at base offset 0; it shares nothing with the
-// builder.
+// Batch returns the records added so far as a new batch at base offset 0.
 func (b *Builder) Batch() Batch {
 	batch := Batch(compress(make([]byte, HeaderSize, HeaderSize+len(b.raw)), b.codec, b.raw))
 	batch[16] = Magic2
@@ -66,7 +65,7 @@ func (b *Builder) Batch() Batch {
 	binary.BigEndian.PutUint16(batch[21:], uint16(b.codec))
 	binary.BigEndian.PutUint32(batch[23:], uint32(b.count-1))
 	binary.BigEndian.PutUint64(batch[27:], uint64(b.base))
-	binary.BigEndian.PutUint64(batch[35:], uint64(b.last))
+	binary.BigEndian.PutUint64(batch[35:], uint64(b.largest))
 	binary.BigEndian.PutUint64(batch[43:], uint64(b.id))
 	binary.BigEndian.PutUint16(batch[51:], uint16(b.epoch))
 	binary.BigEndian.PutUint32(batch[53:], uint32(b.sequence))
@@ -75,7 +74,7 @@ func (b *Builder) Batch() Batch {
 	return batch
 }
 
-// seal writes the length and the checksum of what the batch now is.
+// seal updates the length and checksum fields.
 func (b Batch) seal() {
 	binary.BigEndian.PutUint32(b[8:], uint32(len(b)-LogOverhead))
 	binary.BigEndian.PutUint32(b[17:], b.Sum())

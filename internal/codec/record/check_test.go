@@ -42,7 +42,7 @@ func TestCheck(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if err := b.Check(); err == nil {
-				t.Error("passes")
+				t.Error("Check succeeded, want an error")
 			}
 		})
 	}

@@ -1,6 +1,6 @@
 package record
 
-// Codec is how the records of a batch are compressed.
+// Codec is the compression codec of a batch.
 type Codec uint8
 
 // The codecs, by their number in the attributes.
@@ -14,8 +14,8 @@ const (
 
 var codecNames = [...]string{None: "none", Gzip: "gzip", Snappy: "snappy", LZ4: "lz4", Zstd: "zstd"}
 
-// CodecOf finds a codec by its name in compression.type. "uncompressed" is
-// what that config calls None.
+// CodecOf returns the codec for a value of compression.type, where None is called
+// "uncompressed". It returns false for "producer".
 func CodecOf(name string) (Codec, bool) {
 	if name == "uncompressed" {
 		return None, true
@@ -28,7 +28,7 @@ func CodecOf(name string) (Codec, bool) {
 	return None, false
 }
 
-// known says whether the format has such a codec; the numbers 5 to 7 are free.
+// known reports whether c is defined. The values 5 to 7 are unassigned.
 func (c Codec) known() bool { return int(c) < len(codecNames) }
 
 // String is the codec's name, or "unknown".

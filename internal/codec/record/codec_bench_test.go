@@ -11,7 +11,7 @@ func jsonBatch(c Codec, n int) Batch {
 	b, rng := NewBuilder(c), rand.New(rand.NewPCG(1, 2))
 	events := []string{"view", "click", "purchase", "logout"}
 	for i := range n {
-		b.Add(fair.Now+int64(i/50), nil, fmt.Appendf(nil,
+		b.Add(defaultLimits.Now+int64(i/50), nil, fmt.Appendf(nil,
 			`{"id":%d,"user":"user-%d","event":%q,"session":"%016x","path":"/products/%d","amount":%.2f,"currency":"EUR"}`,
 			1_000_000+i, rng.IntN(10_000), events[rng.IntN(len(events))], rng.Uint64(), rng.IntN(500), 100*rng.Float64()))
 	}
@@ -20,7 +20,7 @@ func jsonBatch(c Codec, n int) Batch {
 
 // BenchmarkValidateCodec reports throughput in uncompressed bytes.
 func BenchmarkValidateCodec(bench *testing.B) {
-	limits := fair
+	limits := defaultLimits
 	limits.ValidateCompressed = true
 	for c := None; c <= Zstd; c++ {
 		for _, n := range []int{1, 500, 5000} {

@@ -26,13 +26,13 @@ func withData(b Batch, c Codec, data []byte) Batch {
 }
 
 func validateAll() Limits {
-	l := fair
+	l := defaultLimits
 	l.ValidateCompressed = true
 	return l
 }
 
 func recompressTo(c Codec) Limits {
-	l := fair
+	l := defaultLimits
 	l.Recompress, l.Codec = true, c
 	return l
 }
@@ -66,7 +66,7 @@ func checkSlotsReleased(t *testing.T) {
 }
 
 func TestValidateDerivesMaxTimestamp(t *testing.T) {
-	now := fair.Now
+	now := defaultLimits.Now
 	for c := None; c <= Zstd; c++ {
 		for _, tt := range []struct {
 			name           string
@@ -74,13 +74,13 @@ func TestValidateDerivesMaxTimestamp(t *testing.T) {
 			limits         Limits
 			want           kafka.Code
 		}{
-			{"unset", -1, now + 5, fair, kafka.NoError},
-			{"zero", 0, now + 5, fair, kafka.NoError},
-			{"below the first record", now - 1, now + 5, fair, kafka.NoError},
+			{"unset", -1, now + 5, defaultLimits, kafka.NoError},
+			{"zero", 0, now + 5, defaultLimits, kafka.NoError},
+			{"below the first record", now - 1, now + 5, defaultLimits, kafka.NoError},
 			{"too low", now, now + 5, validateAll(), kafka.NoError},
 			{"too high", now + 9, now + 5, validateAll(), kafka.NoError},
 			{"recompressed", now, now + 5, recompressTo((c + 1) % (Zstd + 1)), kafka.NoError},
-			{"unset with a future record", -1, now + 24*hour, fair, kafka.InvalidTimestamp},
+			{"unset with a future record", -1, now + 24*hour, defaultLimits, kafka.InvalidTimestamp},
 		} {
 			b := NewBuilder(c).Add(now, nil, nil).Add(tt.second, nil, nil).Add(now, nil, nil).Batch()
 			b.setCreateTime(tt.header)

@@ -1,6 +1,6 @@
-// Package record is the record batch: the same bytes on the wire and on disk.
-// Nothing above it looks into records; what passes through here is checked
-// once at the door and copied as bytes from then on.
+// Package record reads, validates and builds record batches. A batch has the
+// same format on the wire and on disk, so the broker validates it once, on
+// produce, and then treats it as opaque bytes.
 //
 // A batch of magic 2 (KIP-98), big-endian:
 //
@@ -15,25 +15,21 @@
 //	   | id     |epoch | sequence |      | compressed block  |
 //	---+--------+------+----------+------+-------------------+
 //
-// len counts what lies behind it, so a batch has len+12 bytes. The checksum is
-// CRC-32C over everything from attr on; base offset and epoch are the
-// broker's to write, which is why they lie before it. The bits of attr:
+// len counts the bytes after it, so a batch has len+12 bytes. crc is the CRC-32C
+// of everything from attr on, which lets the broker set the base offset and the
+// leader epoch without recomputing it. The bits of attr are:
 //
 //	0-2 codec   3 append time   4 transactional   5 control   6 delete horizon
 //
-// One record, in zigzag varints but for attr (one byte, unused):
+// The numbers in a record are zigzag varints, except for the unused attr byte:
 //
 //	size | attr | time delta | offset delta | key size, key | value size, value | headers
 //	headers: count, then for each: key size, key | value size, value
 //
-// A size of -1 is null, for keys, values and header values. With the append
-// time bit every record has the batch's max time.
+// A key, value or header value of size -1 is null.
 //
-// Promises: no function panics on any bytes; Validate does not copy or keep
-// what it is given, and allocates only for errors and for a compressed batch
-// that must be opened. What a batch opens to is bounded (maxOpened) whatever
-// the input claims, and so is the memory for it: where only the records' places
-// and times matter they are read as they come out of the decompressor (skim.go),
-// half as many batches are open at a time as there are processors, and of those
-// that need more than 8 MiB for it one (open.go).
+// Malformed records never cause a panic. Validate does not retain its input, and
+// normally allocates only for errors and recompression. Validate and Batch.Times
+// hold a bounded part of a decompressed batch in memory; pool.go defines the
+// limits on size and concurrency.
 package record

@@ -5,15 +5,14 @@ import (
 	"testing"
 )
 
-// FuzzValidate holds that nothing panics, and that what is accepted passes its
-// own check and, where it is not compressed, can be read to its end.
+// FuzzValidate checks that every accepted batch passes Check and can be read.
 func FuzzValidate(f *testing.F) {
 	for _, r := range loadRecorded(f) {
 		f.Add([]byte(r.bytes(f)), true)
 	}
 	f.Fuzz(func(t *testing.T, records []byte, seal bool) {
 		if seal && len(records) >= HeaderSize {
-			Batch(records).seal() // else nearly everything ends at the checksum
+			Batch(records).seal() // otherwise almost every input fails the checksum
 		}
 		l := Limits{MaxBytes: 1 << 20, Before: -1, After: -1, ZstdAllowed: true, ValidateCompressed: true}
 		b, _, err := Validate(records, l)
@@ -39,7 +38,7 @@ func FuzzValidate(f *testing.F) {
 	})
 }
 
-// FuzzDecompress holds that no input makes more bytes than allowed.
+// FuzzDecompress checks that the output never exceeds the limit.
 func FuzzDecompress(f *testing.F) {
 	for c := None; c <= Zstd; c++ {
 		f.Add(uint8(c), compress(nil, c, bytes.Repeat([]byte("seed "), 50)))

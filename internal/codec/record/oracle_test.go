@@ -11,9 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestOtherClientReadsBatches gives batches to franz-go, which knows nothing
-// of this package.
-func TestOtherClientReadsBatches(t *testing.T) {
+func TestFranzGoReadsBatches(t *testing.T) {
 	for c := None; c <= Zstd; c++ {
 		t.Run(c.String(), func(t *testing.T) {
 			b := sample(c).Batch()
@@ -39,8 +37,7 @@ func TestOtherClientReadsBatches(t *testing.T) {
 	}
 }
 
-// TestHeaderAgainstOtherDecoder compares named header fields on random bytes.
-func TestHeaderAgainstOtherDecoder(t *testing.T) {
+func TestHeaderMatchesKmsg(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
 		b := Batch(make([]byte, HeaderSize))
@@ -64,9 +61,8 @@ func TestHeaderAgainstOtherDecoder(t *testing.T) {
 	}
 }
 
-// texts are what the codecs are tried on: little, much of the same,
-// and what does not compress.
-func texts() map[string][]byte {
+// compressionInputs returns short, repetitive and incompressible data.
+func compressionInputs() map[string][]byte {
 	noise := make([]byte, 300_000)
 	rng := rand.New(rand.NewPCG(3, 4))
 	for i := range noise {
@@ -77,27 +73,26 @@ func texts() map[string][]byte {
 	}
 }
 
-// codecsOfOther are franz-go's, in the order of ours.
-var codecsOfOther = map[Codec]kgo.CompressionCodec{
+var franzCodecs = map[Codec]kgo.CompressionCodec{
 	Gzip: kgo.GzipCompression(), Snappy: kgo.SnappyCompression(), LZ4: kgo.Lz4Compression(), Zstd: kgo.ZstdCompression(),
 }
 
-func TestCompressionAgainstOtherClient(t *testing.T) {
-	for c, other := range codecsOfOther {
+func TestCompressionInteroperatesWithFranzGo(t *testing.T) {
+	for c, other := range franzCodecs {
 		compressor, err := kgo.DefaultCompressor(other)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for name, text := range texts() {
+		for name, text := range compressionInputs() {
 			t.Run(c.String()+"/"+name, func(t *testing.T) {
 				got, err := kgo.DefaultDecompressor().Decompress(compress(nil, c, text), kgo.CompressionCodecType(c))
 				if err != nil || !bytes.Equal(got, text) {
-					t.Errorf("theirs gives %d bytes of ours, want %d (%v)", len(got), len(text), err)
+					t.Errorf("franz-go decompressed %d bytes, want %d (%v)", len(got), len(text), err)
 				}
 				theirs, _ := compressor.Compress(new(bytes.Buffer), text)
 				got, err = Decompress(c, theirs, maxDecompressed)
 				if err != nil || !bytes.Equal(got, text) {
-					t.Errorf("ours gives %d bytes of theirs, want %d (%v)", len(got), len(text), err)
+					t.Errorf("Decompress returned %d bytes, want %d (%v)", len(got), len(text), err)
 				}
 			})
 		}
@@ -117,7 +112,7 @@ func TestSnappyForms(t *testing.T) {
 			}
 			for cut := range len(src) {
 				if got, err := Decompress(Snappy, src[:cut], len(text)); err == nil && len(got) == len(text) {
-					t.Fatalf("cut after %d bytes it still gives everything", cut)
+					t.Fatalf("input truncated to %d bytes decompressed completely", cut)
 				}
 			}
 		})
@@ -164,7 +159,7 @@ func TestCodecNames(t *testing.T) {
 		}
 	}
 	if _, ok := CodecOf("brotli"); ok {
-		t.Error("brotli is a codec")
+		t.Error("CodecOf accepted brotli")
 	}
 	if got := Codec(7).String(); got != "unknown" || Codec(7).known() {
 		t.Errorf("codec 7 is %q", got)

@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// collect opens a batch and fails the test when it cannot.
+// collect returns the records of b and fails the test on an error.
 func collect(t *testing.T, b Batch) []Record {
 	t.Helper()
 	var all []Record
@@ -62,7 +62,7 @@ func TestBuilderRoundTrip(t *testing.T) {
 	}
 }
 
-func TestAppendTimeIsEveryRecordsTime(t *testing.T) {
+func TestAppendTimeAppliesToEveryRecord(t *testing.T) {
 	b := sample(Gzip).Batch()
 	b.StampAppendTime(9999)
 	if err := b.Check(); err != nil {

@@ -15,9 +15,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// recorded is one line of testdata/record-batches.jsonl: a batch that went
-// between a real client and Apache Kafka 4.4.0, and what an independent decoder
-// read in it.
+// recorded is one line of testdata/record-batches.jsonl: a batch captured between a real
+// client and Apache Kafka 4.4.0, with the fields found by an independent decoder.
 type recorded struct {
 	Client, Job, Source, Codec, Note string
 	Magic                            int8
@@ -113,20 +112,20 @@ func checkRecordedRecords(t *testing.T, line int, r recorded, b Batch) {
 		want *recordedRecord
 		got  Record
 	}{{r.First, all[0]}, {r.Last, all[len(all)-1]}} {
-		if diff := cmp.Diff(*end.want, b.spell(end.got)); diff != "" {
+		if diff := cmp.Diff(*end.want, b.toRecorded(end.got)); diff != "" {
 			t.Errorf("line %d (%s, %s): %s", line, r.Client, r.Job, diff)
 		}
 	}
 }
 
-// spell writes a record in the words of the recording.
-func (b Batch) spell(r Record) recordedRecord {
-	out := recordedRecord{Offset: r.Offset - b.BaseOffset(), Key: spellBytes(r.Key), Value: spellBytes(r.Value)}
+// toRecorded converts a record to the fixture's format.
+func (b Batch) toRecorded(r Record) recordedRecord {
+	out := recordedRecord{Offset: r.Offset - b.BaseOffset(), Key: recordedBytes(r.Key), Value: recordedBytes(r.Value)}
 	if !b.AppendTime() {
 		out.Time = r.Timestamp - b.BaseTimestamp()
 	}
 	for _, h := range r.Headers {
-		value := spellBytes(h.Value)
+		value := recordedBytes(h.Value)
 		if value == nil {
 			word := "null"
 			value = &word
@@ -136,7 +135,7 @@ func (b Batch) spell(r Record) recordedRecord {
 	return out
 }
 
-func spellBytes(b []byte) *string {
+func recordedBytes(b []byte) *string {
 	if b == nil {
 		return nil
 	}
@@ -147,17 +146,16 @@ func spellBytes(b []byte) *string {
 	return &s
 }
 
-// TestRecordedProduceIsJudgedAsByKafka replays what producers sent. Kafka's
-// answer is in the note of those that it refused for the batch itself.
-func TestRecordedProduceIsJudgedAsByKafka(t *testing.T) {
-	refused := map[string]kafka.Code{
+// The note of a captured batch holds Kafka's error code if Kafka rejected it.
+func TestValidateMatchesKafkaOnRecordedBatches(t *testing.T) {
+	rejected := map[string]kafka.Code{
 		"answered with error 87": kafka.InvalidRecord,
 		"answered with error 2":  kafka.CorruptMessage,
 		"answered with error 10": kafka.MessageTooLarge,
 		"answered with error 76": kafka.UnsupportedCompressionType,
 		"answered with error 32": kafka.InvalidTimestamp,
 		"bad crc":                kafka.CorruptMessage,
-		"answered with error -1": kafka.InvalidRecord, // records that cannot be opened
+		"answered with error -1": kafka.InvalidRecord, // data that does not decompress
 	}
 	for i, r := range loadRecorded(t) {
 		if !strings.HasPrefix(r.Source, "produce") {
@@ -172,13 +170,13 @@ func TestRecordedProduceIsJudgedAsByKafka(t *testing.T) {
 			l.Now -= 2 * hour
 		}
 		want := kafka.NoError
-		for words, code := range refused {
+		for words, code := range rejected {
 			if strings.HasSuffix(r.Note, words) {
 				want = code
 			}
 		}
 		if strings.Contains(r.Note, "two batches") {
-			continue // the line holds one of them
+			continue // the fixture contains only one of the two
 		}
 		if _, _, err := Validate(r.bytes(t), l); kafka.CodeOf(err) != want {
 			t.Errorf("line %d (%s, %s, %s): got %v, want %v", i+1, r.Client, r.Job, r.Note, err, want)

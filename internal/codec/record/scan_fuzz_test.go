@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// FuzzTimes: whatever a batch holds, what is read as it is decompressed is what
-// is there when it is opened whole, and both find fault with the same batches.
+// FuzzTimes checks that Times and Records agree on results and errors.
 func FuzzTimes(f *testing.F) {
 	for c := None; c <= Zstd; c++ {
 		f.Add([]byte(sample(c).Batch()))
@@ -44,6 +43,6 @@ func FuzzSpanningRecords(f *testing.F) {
 	f.Add([]byte(good[HeaderSize:]), uint8(0))
 	f.Fuzz(func(t *testing.T, raw []byte, blockSize uint8) {
 		plain := withData(good, None, raw[:min(len(raw), 4096)])
-		checkSameResult(t, plain, splitBatch(plain, 1+int(blockSize)), fair)
+		checkSameResult(t, plain, splitBatch(plain, 1+int(blockSize)), defaultLimits)
 	})
 }

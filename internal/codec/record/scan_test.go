@@ -89,7 +89,7 @@ func TestValidationDoesNotDependOnCompression(t *testing.T) {
 		case 1:
 			raw = append(raw, 0)
 		}
-		limits := fair
+		limits := defaultLimits
 		limits.Compacted = random.IntN(2) == 0
 		plain, codec := withData(good, None, raw), Codec(1+random.IntN(int(Zstd)))
 		checkSameResult(t, plain, withData(good, codec, compress(nil, codec, raw)), limits)
