@@ -9,46 +9,44 @@ import (
 	"go.uber.org/zap"
 )
 
-// The accept loop's pause after an error, such as no free descriptor.
+// Backoff of the accept loop after an error, such as EMFILE.
 const (
-	firstPause = 5 * time.Millisecond
-	lastPause  = time.Second
+	minAcceptBackoff = 5 * time.Millisecond
+	maxAcceptBackoff = time.Second
 )
 
-// refusedTurn is how many connections a door refuses for the quota between two rests, in
-// which others are heard: a thousand come back at once when a second is over.
-const refusedTurn = 16
+const rejectBatch = 16
 
-// accept takes connections from a door until it is closed. Where they begin
-// with a handshake, the seat for it comes first: without one, connections wait
-// in the kernel's queue.
-func (s *Server) accept(d *door) {
-	pause, seated := firstPause, d.TLS == nil
+// accept runs a listener's accept loop until the listener closes. A TLS listener
+// acquires a handshake slot first, so that excess connections wait in the kernel's
+// backlog.
+func (s *Server) accept(d *acceptor) {
+	backoff, hasSlot := minAcceptBackoff, d.TLS == nil
 	for {
-		if !seated && !s.takeSeat() {
+		if !hasSlot && !s.takeSeat() {
 			return
 		}
-		seated = true
+		hasSlot = true
 		nc, err := d.socket.Accept()
 		switch {
 		case err == nil:
-			pause = firstPause
-			served := s.welcome(d, nc)
-			seated = d.TLS == nil || !served // the handshake gives it back
+			backoff = minAcceptBackoff
+			served := s.startConn(d, nc)
+			hasSlot = d.TLS == nil || !served // the handshake releases the slot
 		case s.stopped.Load() != nil || errors.Is(err, net.ErrClosed):
 			return
 		default:
 			s.logLimited(zap.WarnLevel, "cannot accept connections", d.Name, zap.String("listener", d.Name), zap.Error(err))
-			if !s.pause(pause) {
+			if !s.sleep(backoff) {
 				return
 			}
-			pause = min(2*pause, lastPause)
+			backoff = min(2*backoff, maxAcceptBackoff)
 		}
 	}
 }
 
-// pause waits and says whether the server still runs.
-func (s *Server) pause(d time.Duration) bool {
+// sleep waits for d. It returns false if the server stops first.
+func (s *Server) sleep(d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
@@ -59,16 +57,16 @@ func (s *Server) pause(d time.Duration) bool {
 	}
 }
 
-// welcome starts serving a connection, or closes it and says no.
-func (s *Server) welcome(d *door, nc net.Conn) bool {
+// startConn serves or rejects a connection, and reports whether it is served.
+func (s *Server) startConn(d *acceptor, nc net.Conn) bool {
 	host := hostOf(nc.RemoteAddr())
 	if !s.admit(d, nc, host) {
 		return false
 	}
 	c := newConn(s, d, nc, host, time.Now())
-	if why, err := s.enter(c); err != nil {
+	if reason, err := s.register(c); err != nil {
 		c.cancel(err)
-		s.rejected(d, host, why, err) // before the peer knows
+		s.rejected(d, host, reason, err) // update metrics before the client sees the close
 		nc.Close()
 		return false
 	}
@@ -78,9 +76,9 @@ func (s *Server) welcome(d *door, nc net.Conn) bool {
 	return true
 }
 
-// admit asks the admitter and waits as it says. A refused connection is held
-// unread, or closed when that cannot be.
-func (s *Server) admit(d *door, nc net.Conn, host string) bool {
+// admit applies the Admitter's decision. A rejected connection goes to the close queue,
+// or is closed immediately if that is full.
+func (s *Server) admit(d *acceptor, nc net.Conn, host string) bool {
 	if s.options.Admitter == nil {
 		return true
 	}
@@ -88,31 +86,31 @@ func (s *Server) admit(d *door, nc net.Conn, host string) bool {
 	a := s.options.Admitter.Admit(d.Name, nc.RemoteAddr(), now)
 	if a.Refuse == nil {
 		if a.Wait > 0 {
-			s.pause(a.Wait) // a stop meanwhile is seen by enter
+			s.sleep(a.Wait) // register detects a shutdown during the wait
 		}
 		return true
 	}
-	s.rejected(d, host, byQuota, a.Refuse)
-	if a.Wait <= 0 || !s.porch.hold(nc, now.Add(a.Wait)) {
+	s.rejected(d, host, rejectedByQuota, a.Refuse)
+	if a.Wait <= 0 || !s.closeQueue.add(nc, now.Add(a.Wait)) {
 		nc.Close()
 	}
-	if d.refused++; d.refused%refusedTurn == 0 {
-		s.pause(closingRest)
+	if d.rejected++; d.rejected%rejectBatch == 0 {
+		s.sleep(pacingPause)
 	}
 	return false
 }
 
-// enter adds the connection to the set when there is room for it.
-func (s *Server) enter(c *conn) (rejection, error) {
+// register adds c to the open connections unless that would exceed a limit.
+func (s *Server) register(c *conn) (rejection, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case s.stopped.Load() != nil:
-		return byDraining, errStopping
+		return rejectedByShutdown, errStopping
 	case len(s.conns) >= s.maxConns:
-		return byLimit, fmt.Errorf("%d connections are open, as many as max.connections, memory.limit and the descriptor limit allow", s.maxConns)
+		return rejectedByLimit, fmt.Errorf("connection limit of %d reached (check max.connections, memory.limit and the file descriptor limit)", s.maxConns)
 	case s.byHost[c.host] >= s.options.MaxConnectionsPerIP:
-		return byLimit, fmt.Errorf("%d connections from this address, as many as max.connections.per.ip allows", s.options.MaxConnectionsPerIP)
+		return rejectedByLimit, fmt.Errorf("max.connections.per.ip limit of %d reached", s.options.MaxConnectionsPerIP)
 	}
 	s.conns[c.id] = c
 	s.byHost[c.host]++
@@ -120,8 +118,7 @@ func (s *Server) enter(c *conn) (rejection, error) {
 	return "", nil
 }
 
-// leave removes a connection that is gone.
-func (s *Server) leave(c *conn) {
+func (s *Server) unregister(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.conns, c.id)
@@ -131,14 +128,14 @@ func (s *Server) leave(c *conn) {
 }
 
 // rejected counts and logs a connection that is not served.
-func (s *Server) rejected(d *door, host string, why rejection, err error) {
-	d.metrics.rejected[why].Inc()
-	if why != byDraining {
-		s.logLimited(zap.WarnLevel, "connection refused", host, zap.String("listener", d.Name), zap.String("peer", host), zap.Error(err))
+func (s *Server) rejected(d *acceptor, host string, reason rejection, err error) {
+	d.metrics.rejected[reason].Inc()
+	if reason != rejectedByShutdown {
+		s.logLimited(zap.WarnLevel, "connection rejected", host, zap.String("listener", d.Name), zap.String("peer", host), zap.Error(err))
 	}
 }
 
-// hostOf is the address without the port: what counts and logs per peer.
+// hostOf returns the IP address used for per-host limits and logging.
 func hostOf(a net.Addr) string {
 	if tcp, ok := a.(*net.TCPAddr); ok {
 		return tcp.AddrPort().Addr().Unmap().String()

@@ -16,10 +16,10 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 )
 
-// refusing is an Admitter that refuses every second connection.
-type refusing struct{ asked atomic.Int32 }
+// alternatingAdmitter rejects every second connection.
+type alternatingAdmitter struct{ asked atomic.Int32 }
 
-func (a *refusing) Admit(string, net.Addr, time.Time) Admission {
+func (a *alternatingAdmitter) Admit(string, net.Addr, time.Time) Admission {
 	if a.asked.Add(1)%2 == 0 {
 		return Admission{Wait: time.Millisecond, Refuse: errors.New("connection rate of 127.0.0.1 exceeded")}
 	}
@@ -33,7 +33,7 @@ func TestLimitsAtAccept(t *testing.T) {
 	}{
 		"max.connections":        {func(o *Options) { o.MaxConnections = 1 }, "limit"},
 		"max.connections.per.ip": {func(o *Options) { o.MaxConnectionsPerIP = 1 }, "limit"},
-		"admitter":               {func(o *Options) { o.Admitter = &refusing{} }, "quota"},
+		"admitter":               {func(o *Options) { o.Admitter = &alternatingAdmitter{} }, "quota"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -52,11 +52,11 @@ func TestLimitsAtAccept(t *testing.T) {
 			first := r.dial()
 			first.send(framed([]byte("a")))
 			first.receive()
-			r.dial().closed()
+			r.dial().expectClosed()
 			first.send(framed([]byte("b")))
 			first.receive()
 			first.Close()
-			eventually(t, "the place is free again", func() bool { return r.open() == 0 })
+			eventually(t, "the connection is closed", func() bool { return r.open() == 0 })
 			again := r.dial()
 			again.send(framed([]byte("c")))
 			again.receive()
@@ -70,27 +70,26 @@ func TestLimitsAtAccept(t *testing.T) {
 	}
 }
 
-// exhausted is a listener that has no descriptors for a while.
-type exhausted struct {
-	*pipes
+// exhaustedListener fails its first Accept calls with EMFILE.
+type exhaustedListener struct {
+	*pipeListener
 	fails atomic.Int32
 }
 
-func (e *exhausted) Accept() (net.Conn, error) {
+func (e *exhaustedListener) Accept() (net.Conn, error) {
 	if e.fails.Add(-1) >= 0 {
 		return nil, &net.OpError{Op: "accept", Err: syscall.EMFILE}
 	}
-	return e.pipes.Accept()
+	return e.pipeListener.Accept()
 }
 
-// TestAcceptSurvivesExhaustion: the loop pauses and goes on.
 func TestAcceptSurvivesExhaustion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		core, logs := observer.New(zapcore.WarnLevel)
 		r := prepare(t, testOptions(), &handler{serve: echo}, zap.New(core))
-		socket := &exhausted{pipes: &pipes{conns: make(chan net.Conn), done: make(chan struct{})}}
+		socket := &exhaustedListener{pipeListener: &pipeListener{conns: make(chan net.Conn), done: make(chan struct{})}}
 		socket.fails.Store(20)
-		r.doors[0].bound(socket)
+		r.acceptors[0].setSocket(socket)
 		r.run()
 		near, far := net.Pipe()
 		socket.conns <- far
@@ -105,7 +104,7 @@ func TestAcceptSurvivesExhaustion(t *testing.T) {
 	})
 }
 
-// panicking panics in the place it is told to.
+// panicking is a Handler and Session that panics at the named step.
 type panicking struct {
 	session
 	where string
@@ -126,7 +125,7 @@ func (p *panicking) Admit(int, []byte) (Mute, error) { p.panicAt("admit"); retur
 func (p *panicking) Sent(time.Duration)              { p.panicAt("sent") }
 func (p *panicking) End()                            { p.panicAt("end") }
 
-func (p *panicking) Serve(ctx context.Context, r *Request) (Answer, error) {
+func (p *panicking) Serve(ctx context.Context, r *Request) (Response, error) {
 	p.panicAt("serve")
 	a, err := echo(ctx, r)
 	a.Payload = &panickingPayload{a.Payload, p}
@@ -156,7 +155,7 @@ func TestPanicsEndOneConnection(t *testing.T) {
 				core, logs := observer.New(zapcore.ErrorLevel)
 				h := &panicking{session{handler: &handler{}}, where}
 				r := prepare(t, testOptions(), h, zap.New(core))
-				r.doors[0].bound(&pipes{conns: make(chan net.Conn), done: make(chan struct{})})
+				r.acceptors[0].setSocket(&pipeListener{conns: make(chan net.Conn), done: make(chan struct{})})
 				r.run()
 				c := r.pipe()
 				go c.Write(framed(make([]byte, 700)))

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// constant is an answer that costs nothing to make.
+// constant is a Payload that does not allocate.
 type constant []byte
 
 func (p constant) Size() int { return len(p) }
@@ -24,14 +24,14 @@ func (p constant) WriteTo(w io.Writer) (int64, error) {
 
 func (p constant) Release() {}
 
-// BenchmarkRoundTrip sends a request and reads its answer over loopback; the
-// peer allocates nothing, so allocations are the server's.
+// BenchmarkRoundTrip runs over loopback. The client does not allocate, so all
+// allocations are the server's.
 func BenchmarkRoundTrip(b *testing.B) {
 	for _, size := range []int{100, 4 << 10, 64 << 10, 1 << 20} {
 		b.Run(fmt.Sprintf("%d", size), func(b *testing.B) {
-			var answer Payload = constant(framed(make([]byte, 100)))
-			r := start(b, testOptions(), &handler{serve: func(context.Context, *Request) (Answer, error) {
-				return Answer{Payload: answer, Alone: true}, nil
+			var response Payload = constant(framed(make([]byte, 100)))
+			r := start(b, testOptions(), &handler{serve: func(context.Context, *Request) (Response, error) {
+				return Response{Payload: response, Alone: true}, nil
 			}})
 			c := r.dial()
 			request, got := framed(make([]byte, size)), make([]byte, 104)
@@ -49,15 +49,14 @@ func BenchmarkRoundTrip(b *testing.B) {
 	}
 }
 
-// BenchmarkParts writes an answer of many small parts and a large one, as a
-// fetch does.
+// BenchmarkParts writes a response shaped like a fetch response.
 func BenchmarkParts(b *testing.B) {
-	var answer Payload = parts{make([]byte, 64<<10)}
-	r := start(b, testOptions(), &handler{serve: func(context.Context, *Request) (Answer, error) {
-		return Answer{Payload: answer, Alone: true}, nil
+	var response Payload = parts{make([]byte, 64<<10)}
+	r := start(b, testOptions(), &handler{serve: func(context.Context, *Request) (Response, error) {
+		return Response{Payload: response, Alone: true}, nil
 	}})
 	c := r.dial()
-	request, got := framed([]byte("fetch")), make([]byte, answer.Size())
+	request, got := framed([]byte("fetch")), make([]byte, response.Size())
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, err := c.Write(request); err != nil {
@@ -69,7 +68,7 @@ func BenchmarkParts(b *testing.B) {
 	}
 }
 
-// parts is ten small parts, each followed by records of which one is large.
+// parts is a Payload of twenty small writes and a large one.
 type parts struct{ records []byte }
 
 func (p parts) Size() int { return 10*(50+200) + len(p.records) }
@@ -89,22 +88,21 @@ func (p parts) WriteTo(w io.Writer) (int64, error) {
 
 func (p parts) Release() {}
 
-// BenchmarkMuted has 1,000 connections from a second process muted again and
-// again for half a second on average; one iteration is one second of it. It
-// reports the server's CPU in percent of a core, and how late mutes end.
+// BenchmarkMuted repeatedly mutes 1,000 connections of a child process for 500 ms on
+// average. An iteration lasts a second. It reports CPU use and how late mutes end.
 func BenchmarkMuted(b *testing.B) {
 	var late lateness
-	r := start(b, testOptions(), &handler{serve: func(_ context.Context, q *Request) (Answer, error) {
+	r := start(b, testOptions(), &handler{serve: func(_ context.Context, q *Request) (Response, error) {
 		d := time.Duration(binary.BigEndian.Uint32(q.Frame)) * time.Millisecond
-		return Answer{Payload: constant(framed(nil)), Alone: true, Mute: &timedMute{until: q.Received.Add(d), late: &late}}, nil
+		return Response{Payload: constant(framed(nil)), Alone: true, Mute: &timedMute{until: q.Received.Add(d), late: &late}}, nil
 	}})
-	clients(b, "muted", 1000, r.Listeners()[0].Address)
+	startClients(b, "muted", 1000, r.Listeners()[0].Address)
 	reportCPU(b)
 	b.ReportMetric(float64(late.p99().Microseconds()), "us-late-p99")
 }
 
-// BenchmarkMutedBare has the same traffic answered by bare loops of read, write
-// and sleep: what no server of one goroutine per connection goes below.
+// BenchmarkMutedBare is the baseline for BenchmarkMuted: a plain read, write and sleep
+// loop per connection.
 func BenchmarkMutedBare(b *testing.B) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -117,29 +115,29 @@ func BenchmarkMutedBare(b *testing.B) {
 			if err != nil {
 				return
 			}
-			go answerAndSleep(nc)
+			go respondAndSleep(nc)
 		}
 	}()
-	clients(b, "muted", 1000, l.Addr().String())
+	startClients(b, "muted", 1000, l.Addr().String())
 	reportCPU(b)
 }
 
-// answerAndSleep serves what ask sends.
-func answerAndSleep(nc net.Conn) {
+// respondAndSleep serves the requests of requestMute.
+func respondAndSleep(nc net.Conn) {
 	defer nc.Close()
-	request, answer := make([]byte, 8), framed(nil)
+	request, response := make([]byte, 8), framed(nil)
 	for {
 		if _, err := io.ReadFull(nc, request); err != nil {
 			return
 		}
-		if _, err := nc.Write(answer); err != nil {
+		if _, err := nc.Write(response); err != nil {
 			return
 		}
 		time.Sleep(time.Duration(binary.BigEndian.Uint32(request[4:])) * time.Millisecond)
 	}
 }
 
-// reportCPU lets seconds pass and reports the processor time of this process.
+// reportCPU waits one second per iteration and reports the process's CPU use.
 func reportCPU(b *testing.B) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -150,27 +148,26 @@ func reportCPU(b *testing.B) {
 	b.ReportMetric(100*(cpu(b)-began).Seconds()/b.Elapsed().Seconds(), "%core")
 }
 
-// BenchmarkLookOut looks once at 1,000 connections that do not read: those that
-// are registered, and those that have to be peeked at.
-func BenchmarkLookOut(b *testing.B) {
+// BenchmarkDisconnectScan scans 1,000 paused connections, with epoll and by peeking.
+func BenchmarkDisconnectScan(b *testing.B) {
 	for name, watched := range map[string]bool{"watched": true, "peeked": false} {
 		b.Run(name, func(b *testing.B) {
 			r := start(b, testOptions(), &handler{serve: echo})
-			clients(b, "idle", 1000, r.Listeners()[0].Address)
+			startClients(b, "idle", 1000, r.Listeners()[0].Address)
 			for _, c := range r.connections() {
 				c.watched = c.watched && watched
-				c.still.Store(true)
+				c.paused.Store(true)
 			}
-			var l lookout
+			var l disconnectScan
 			b.ReportAllocs()
 			for b.Loop() {
-				r.look(&l)
+				r.scanDisconnects(&l)
 			}
 		})
 	}
 }
 
-// timedMute notes how long after its end it is done.
+// timedMute records how late Done is called.
 type timedMute struct {
 	until time.Time
 	late  *lateness
@@ -180,7 +177,7 @@ func (m *timedMute) Remaining(now time.Time) time.Duration { return m.until.Sub(
 func (m *timedMute) Changed() <-chan struct{}              { return nil }
 func (m *timedMute) Done()                                 { m.late.add(time.Since(m.until)) }
 
-// lateness counts by 100 us, up to 100 ms.
+// lateness is a histogram with 100 us buckets, up to 100 ms.
 type lateness struct {
 	mu     sync.Mutex
 	counts [1000]int
@@ -189,7 +186,7 @@ type lateness struct {
 
 func (l *lateness) add(d time.Duration) {
 	if d < 0 {
-		return // ended by the stop
+		return // ended by shutdown
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

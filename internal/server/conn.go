@@ -18,73 +18,73 @@ import (
 	"go.uber.org/zap"
 )
 
-// restBytes is the read buffer of a connection.
-const restBytes = 512
+// readBufferSize is small because every idle connection keeps a read buffer.
+const readBufferSize = 512
 
-// errFinished ends a connection that has done what it was there for.
-var errFinished = errors.New("the connection is finished")
+// errCloseRequested ends a connection after a response with Close set.
+var errCloseRequested = errors.New("connection closed by the request handler")
 
-// unwelcome is why the handler has no session for a connection.
-type unwelcome struct{ cause error }
+// connectError wraps an error from Handler.Connect.
+type connectError struct{ cause error }
 
-func (e *unwelcome) Error() string { return e.cause.Error() }
-func (e *unwelcome) Unwrap() error { return e.cause }
+func (e *connectError) Error() string { return e.cause.Error() }
+func (e *connectError) Unwrap() error { return e.cause }
 
-// conn is one connection. Its goroutine reads, serves and writes; a flusher
-// writes instead while answers are outstanding.
+// conn is a client connection. One goroutine reads, serves and writes. While responses
+// are pipelined, the pipeline's goroutine writes instead.
 type conn struct {
-	server   *Server
-	door     *door
-	nc       net.Conn        // what is read and written: the socket, or TLS over it
-	socket   net.Conn        // what was accepted
-	wire     *wire           // between TLS and the socket; nil without TLS
-	config   *tls.Config     // of the handshake, as long as it lasts
-	raw      syscall.RawConn // of the socket; nil when the transport has none
-	id       uint64
-	host     string
-	accepted time.Time
+	server    *Server
+	acceptor  *acceptor
+	nc        net.Conn        // socket, or the TLS connection over it
+	socket    net.Conn        // the accepted TCP connection
+	transport *tlsTransport   // nil without TLS
+	tlsConfig *tls.Config     // nil after the handshake
+	raw       syscall.RawConn // nil if the transport has no file descriptor
+	id        uint64
+	host      string
+	accepted  time.Time
 
-	context context.Context // ends with the connection
-	cancel  context.CancelCauseFunc
-	session atomic.Pointer[Session]
-	parked  atomic.Pointer[pause]  // nil: no request is
-	serving atomic.Bool            // a request is being answered
-	ending  atomic.Bool            // closed after the answer in flight
-	still   atomic.Bool            // not reading: the lookout watches the peer
-	watched bool                   // by hangups; set before the first still
-	gone    atomic.Bool            // hangups has heard the peer go
-	noticed bool                   // the lookout has: it ends the connection
-	lender  atomic.Pointer[memory] // the pool of the last frame that may have taken memory
-	gaining atomic.Int64           // since when a frame with memory waits for its next hurryBytes, ns since the epoch; 0: none does
-	giving  atomic.Int64           // since when the answer to such a frame waits until the peer takes the next piece of it; 0: none does
+	ctx           context.Context // canceled when the connection ends
+	cancel        context.CancelCauseFunc
+	session       atomic.Pointer[Session]
+	parked        atomic.Pointer[pause]  // nil unless a request is parked
+	serving       atomic.Bool            // a request is in progress
+	ending        atomic.Bool            // close after the current response
+	paused        atomic.Bool            // not reading, so the monitor checks for a disconnect
+	watched       bool                   // registered with hangupPoller; set before paused
+	disconnected  atomic.Bool            // reported by hangupPoller
+	abortQueued   bool                   // queued for abort; owned by the monitor
+	pool          atomic.Pointer[memory] // pool of the latest reservation
+	readProgress  atomic.Int64           // Unix ns of the last progress on a frame that holds memory, or 0
+	writeProgress atomic.Int64           // the same for the response to such a frame
 
-	request Request
-	outlet  outlet
-	taken   uint64 // bytes that the peer had acknowledged when a write was last looked at
-	outbox  outbox
-	copies  bool // answers may be outstanding: frames must not lie in rest
+	request    Request
+	writer     responseWriter
+	acked      uint64 // bytes acknowledged by the peer at the last write check
+	pipeline   pipeline
+	copyFrames bool // responses may be pipelined, so frames must not alias buf
 
-	// reading
-	active     time.Time     // end of the last request
-	due        time.Time     // when the read in progress is given up
-	armed      time.Time     // the deadline of the socket, due or earlier
-	work       time.Duration // the most that reads since then were work
-	turn       time.Time     // since when the goroutine has not waited
-	first, end int           // what is read and not yet served: rest[first:end]
-	rest       [restBytes]byte
+	// Read state, owned by the connection's goroutine.
+	lastActive     time.Time     // end of the last request
+	readDeadline   time.Time     // logical read deadline
+	socketDeadline time.Time     // deadline set on the socket; never after readDeadline
+	work           time.Duration // upper bound of CPU time in reads since lastActive
+	sliceStart     time.Time     // when the goroutine last blocked or yielded
+	first, end     int           // buf[first:end] is read but not yet consumed
+	buf            [readBufferSize]byte
 }
 
-func newConn(s *Server, d *door, nc net.Conn, host string, now time.Time) *conn {
-	c := &conn{server: s, door: d, nc: nc, socket: nc, id: s.ids.Add(1), host: host, accepted: now, active: now}
-	c.context, c.cancel = context.WithCancelCause(context.Background())
+func newConn(s *Server, d *acceptor, nc net.Conn, host string, now time.Time) *conn {
+	c := &conn{server: s, acceptor: d, nc: nc, socket: nc, id: s.ids.Add(1), host: host, accepted: now, lastActive: now}
+	c.ctx, c.cancel = context.WithCancelCause(context.Background())
 	if socket, ok := nc.(syscall.Conn); ok {
 		c.raw, _ = socket.SyscallConn()
 	}
-	nc.SetWriteDeadline(c.nextGlance(now, now))
+	nc.SetWriteDeadline(c.nextWriteCheck(now, now))
 	if d.TLS != nil {
-		c.encrypt(d.TLS.Config())
+		c.enableTLS(d.TLS.Config())
 	}
-	c.outlet.conn = c
+	c.writer.conn = c
 	c.request.park, c.request.reserve = c.park, c.reserve
 	return c
 }
@@ -97,111 +97,109 @@ func (c *conn) run() {
 }
 
 func (c *conn) serveAll() (err error) {
-	defer c.survive(&err)
-	met := Conn{ID: c.id, Listener: c.door.Listener, Remote: c.socket.RemoteAddr(), Local: c.socket.LocalAddr()}
-	if c.wire != nil {
-		if err := c.handshake(&met); err != nil {
+	defer c.recoverPanic(&err)
+	info := Conn{ID: c.id, Listener: c.acceptor.Listener, Remote: c.socket.RemoteAddr(), Local: c.socket.LocalAddr()}
+	if c.transport != nil {
+		if err := c.handshake(&info); err != nil {
 			return err
 		}
 	}
-	session, err := c.server.handler.Connect(met)
+	session, err := c.server.handler.Connect(info)
 	if err != nil {
-		return &unwelcome{err}
+		return &connectError{err}
 	}
 	c.session.Store(&session)
 	for {
-		bytes, f, err := c.next(session)
+		bytes, f, err := c.readRequest(session)
 		if err != nil {
 			return err
 		}
 		if c.ending.Load() {
 			f.free()
-			return errEnded
+			return errSessionClosed
 		}
-		if err := c.answer(session, bytes, f); err != nil {
+		if err := c.handle(session, bytes, f); err != nil {
 			return err
 		}
 	}
 }
 
-// How long a connection is served before others get their turn: between requests,
-// and between the reads of a large one, which takes about as long for a MiB.
+// A connection yields the CPU after running this long: between requests, and between the
+// reads of a large frame (500 us is about 1 MiB).
 const (
-	turnTime  = 50 * time.Microsecond
-	largeTurn = 500 * time.Microsecond
+	requestSlice = 50 * time.Microsecond
+	readSlice    = 500 * time.Microsecond
 )
 
-// giveWay lets others go on where the connection has not waited for long. A peer
-// that sends requests without waiting for answers, or large ones as fast as they are
-// read, never makes the goroutine wait, and a thousand of those would each keep a
-// processor for the 10 ms after which Go takes it away, before anybody else is
-// answered. It gives the time when the connection goes on.
-func (c *conn) giveWay(now time.Time, turn time.Duration) time.Time {
-	if now.Sub(c.turn) < turn {
+// yield lets other goroutines run if the connection has used up its time slice, and
+// returns the time at which it continues. A client that pipelines requests never blocks
+// the goroutine, which would otherwise run for 10 ms until preempted.
+func (c *conn) yield(now time.Time, slice time.Duration) time.Time {
+	if now.Sub(c.sliceStart) < slice {
 		return now
 	}
 	runtime.Gosched()
-	c.turn = time.Now()
-	return c.turn
+	c.sliceStart = time.Now()
+	return c.sliceStart
 }
 
-// close ends everything the connection has and says why it ended.
-func (c *conn) close(why error) {
-	c.outbox.flush() // what is outstanding still goes out
-	if cause := context.Cause(c.context); cause != nil {
-		why = cause
-	} else if errors.Is(why, errStopping) || errors.Is(why, errFinished) || errors.Is(why, errEnded) {
+// close releases the connection's resources and logs the reason.
+func (c *conn) close(reason error) {
+	c.pipeline.flush() // pipelined responses are still sent
+	if cause := context.Cause(c.ctx); cause != nil {
+		reason = cause
+	} else if errors.Is(reason, errStopping) || errors.Is(reason, errCloseRequested) || errors.Is(reason, errSessionClosed) {
 		c.linger()
 	}
-	c.cancel(why)
-	c.endTLS()
-	c.server.closing.Take()
-	defer c.server.closing.Pass()
-	c.logEnd(why) // which counts, before the peer knows
+	c.cancel(reason)
+	c.closeNotify()
+	c.server.closePacer.Take()
+	defer c.server.closePacer.Pass()
+	c.logClose(reason) // update metrics before the client sees the close
 	c.socket.Close()
 	if session := c.session.Load(); session != nil {
 		c.endSession(*session)
 	}
-	c.server.leave(c)
-	c.door.metrics.open.Dec()
+	c.server.unregister(c)
+	c.acceptor.metrics.open.Dec()
 	if !c.stopping() {
-		c.server.closing.rest(c.server.ids.Load())
+		c.server.closePacer.pace(c.server.ids.Load())
 	}
 }
 
 func (c *conn) endSession(session Session) {
 	var err error
-	defer c.survive(&err)
+	defer c.recoverPanic(&err)
 	session.End()
 }
 
-func (c *conn) logEnd(why error) {
-	var bad *badFrame
-	var shake *badHandshake
-	var no *unwelcome
+func (c *conn) logClose(reason error) {
+	var frameErr *frameError
+	var handshakeErr *handshakeError
+	var connectErr *connectError
 	switch {
-	case errors.As(why, &shake) && shake.foreign: // and a failure of another kind must not hide it
-		c.server.logLimited(zap.InfoLevel, "not a client of TLS, connection closed", c.host, c.fields(why)...)
-	case errors.As(why, &shake):
-		c.server.logLimited(zap.InfoLevel, "TLS handshake failed", c.host, c.fields(why)...)
-	case errors.As(why, &no):
-		c.server.logLimited(zap.WarnLevel, "connection refused", c.host, c.fields(why)...)
-	case errors.As(why, &bad):
-		c.door.metrics.badFrames.Inc()
-		c.server.logLimited(zap.InfoLevel, "not a frame of Kafka, connection closed", c.host, c.fields(why)...)
+	case errors.As(reason, &handshakeErr) && handshakeErr.notTLS: // a separate message has its own rate limit
+		c.server.logLimited(zap.InfoLevel, "non-TLS data on a TLS listener, connection closed", c.host, c.fields(reason)...)
+	case errors.As(reason, &handshakeErr):
+		c.server.logLimited(zap.InfoLevel, "TLS handshake failed", c.host, c.fields(reason)...)
+	case errors.As(reason, &connectErr):
+		c.server.logLimited(zap.WarnLevel, "connection rejected", c.host, c.fields(reason)...)
+	case errors.As(reason, &frameErr):
+		c.acceptor.metrics.badFrames.Inc()
+		c.server.logLimited(zap.InfoLevel, "invalid request frame, connection closed", c.host, c.fields(reason)...)
 	default:
 		if entry := c.server.log.Check(zap.DebugLevel, "connection closed"); entry != nil {
-			entry.Write(c.fields(why)...)
+			entry.Write(c.fields(reason)...)
 		}
 	}
 }
 
 func (c *conn) fields(err error) []zap.Field {
-	return []zap.Field{zap.String("listener", c.door.Name), zap.Stringer("peer", c.socket.RemoteAddr()), zap.Error(err)}
+	return []zap.Field{zap.String("listener", c.acceptor.Name), zap.Stringer("peer", c.socket.RemoteAddr()), zap.Error(err)}
 }
 
-// survive turns a panic into an error: one request must not end the others.
-func (c *conn) survive(err *error) {
+// recoverPanic turns a panic into an error, so that it ends only this connection.
+func (c *conn) recoverPanic(err *error) {
 	if p := recover(); p != nil {
 		*err = fmt.Errorf("panic: %v", p)
 		c.server.log.Error("panic while serving a connection",
@@ -209,106 +207,105 @@ func (c *conn) survive(err *error) {
 	}
 }
 
-// interrupt tells the connection that the server stops: what waits ends, and
-// what is written must go out soon.
+// interrupt starts shutdown: it ends reads and parked requests and shortens the write
+// deadline.
 func (c *conn) interrupt(now time.Time) {
 	c.nc.SetReadDeadline(now)
-	c.nc.SetWriteDeadline(c.nextGlance(now, now))
+	c.nc.SetWriteDeadline(c.nextWriteCheck(now, now))
 	c.unpark()
 }
 
-// abort ends the connection at once.
-func (c *conn) abort(why error) {
-	c.cancel(why)
-	c.socket.Close() // TLS would send its end first, and wait for a peer that takes nothing
+// abort closes the connection immediately.
+func (c *conn) abort(reason error) {
+	c.cancel(reason)
+	c.socket.Close() // closing nc could block on sending close_notify
 }
 
-// dismissTime is how long the answer in flight may take of a connection that is
-// closed for who it belongs to: within a second of the change, which is known some
-// 200 ms after a file was written.
-const dismissTime = 700 * time.Millisecond
+// closeGrace is the time that CloseSessions allows for an in-flight response. With the
+// 200 ms reload delay, a removed user is disconnected within a second.
+const closeGrace = 700 * time.Millisecond
 
-// dismiss ends the connection: at once where it works on no answer, else after
-// that, and after what waits for commits.
-func (c *conn) dismiss() {
+// closeGracefully closes an idle or waiting connection immediately, and a busy one after
+// its in-flight responses or closeGrace.
+func (c *conn) closeGracefully() {
 	c.ending.Store(true)
-	if c.serving.Load() && !c.still.Load() || c.outbox.pending() {
-		time.AfterFunc(dismissTime, func() { c.abort(errEnded) })
+	if c.serving.Load() && !c.paused.Load() || c.pipeline.pending() {
+		time.AfterFunc(closeGrace, func() { c.abort(errSessionClosed) })
 		return
 	}
-	c.abort(errEnded)
+	c.abort(errSessionClosed)
 }
 
 func (c *conn) stopping() bool { return c.server.stopped.Load() != nil }
 
-// answer serves one frame and sees its answer on the way.
-func (c *conn) answer(session Session, bytes []byte, f *frame) error {
+// handle serves one request and dispatches its response.
+func (c *conn) handle(session Session, bytes []byte, f *frame) error {
 	c.serving.Store(true)
 	defer c.serving.Store(false)
 	if !isProduce(bytes) {
-		if err := c.outbox.flush(); err != nil {
+		if err := c.pipeline.flush(); err != nil {
 			f.free()
 			return err
 		}
 	}
 	c.request.Frame, c.request.frame = bytes, f
-	a, err := c.serve(session)
-	d := delivery{answer: a, frame: c.request.frame}
+	resp, err := c.serve(session)
+	d := delivery{response: resp, frame: c.request.frame}
 	c.request.Frame, c.request.frame = nil, nil
 	if err != nil {
 		d.drop()
 		return err
 	}
 	err = c.dispatch(d)
-	c.active = time.Now()
+	c.lastActive = time.Now()
 	return err
 }
 
-// dispatch delivers an answer, or leaves that to the flusher.
+// dispatch sends a response or adds it to the pipeline.
 func (c *conn) dispatch(d delivery) error {
-	if c.mayWait(d) {
-		return c.outbox.add(c, d)
+	if c.canPipeline(d) {
+		return c.pipeline.add(c, d)
 	}
-	if err := c.outbox.flush(); err != nil {
+	if err := c.pipeline.flush(); err != nil {
 		d.drop()
 		return err
 	}
-	c.copies = c.copies || d.answer.Wait != nil
+	c.copyFrames = c.copyFrames || d.response.Wait != nil
 	return c.deliver(d)
 }
 
-func (c *conn) serve(session Session) (a Answer, err error) {
-	defer c.survive(&err)
+func (c *conn) serve(session Session) (resp Response, err error) {
+	defer c.recoverPanic(&err)
 	now := time.Now()
-	between := now.Sub(c.active)
-	if between >= turnTime {
-		c.turn = now
+	between := now.Sub(c.lastActive)
+	if between >= requestSlice {
+		c.sliceStart = now
 	}
 	c.request.Read = min(between, c.work)
 	c.work = 0
-	c.request.Received = c.giveWay(now, turnTime) // others' turns are no work of this one
-	return session.Serve(c.context, &c.request)
+	c.request.Received = c.yield(now, requestSlice) // time spent yielding is not charged to the request
+	return session.Serve(c.ctx, &c.request)
 }
 
-// mayWait says whether the answer may be outstanding while the connection
-// reads on. A frame that lies in the read buffer cannot: it would be
-// overwritten. From the first such answer on frames are copied.
-func (c *conn) mayWait(d delivery) bool {
-	a := d.answer
-	if a.Alone || a.Close || a.Mute != nil || a.Delay > 0 {
+// canPipeline reports whether the connection may read on before the response is sent.
+// That would overwrite a frame in the read buffer, so the first response with Wait is
+// sent synchronously and later frames are copied.
+func (c *conn) canPipeline(d delivery) bool {
+	resp := d.response
+	if resp.Alone || resp.Close || resp.Mute != nil || resp.Delay > 0 {
 		return false
 	}
-	if a.Wait != nil {
+	if resp.Wait != nil {
 		return d.frame != nil
 	}
-	return c.outbox.pending()
+	return c.pipeline.pending()
 }
 
-// isProduce peeks at the api key of a frame: only Produce may be served
-// while answers are outstanding.
+// isProduce reports whether frame is a Produce request, the only kind that is served
+// while responses are pipelined.
 func isProduce(frame []byte) bool { return keyOf(frame) == kafka.KeyProduce }
 
-// keyOf is the api key at the start of a frame; -1 where there is none.
+// keyOf returns the API key of a frame, or -1 if the frame is too short.
 func keyOf(frame []byte) kafka.APIKey {
 	if len(frame) < 2 {
 		return -1
@@ -316,64 +313,61 @@ func keyOf(frame []byte) kafka.APIKey {
 	return kafka.APIKey(binary.BigEndian.Uint16(frame))
 }
 
-// delivery is an answer on its way, with the frame it answers.
+// delivery is a pending response and the frame of its request.
 type delivery struct {
-	answer Answer
-	frame  *frame
+	response Response
+	frame    *frame
 }
 
-// deliver waits as the answer asks, writes it, and mutes a connection that goes
-// on.
+// deliver sends the response and then applies its Close or Mute.
 func (c *conn) deliver(d delivery) error {
-	if d.answer.Mute != nil {
-		defer d.answer.Mute.Done()
+	if d.response.Mute != nil {
+		defer d.response.Mute.Done()
 	}
 	if err := c.send(d); err != nil {
 		return err
 	}
 	switch {
-	case d.answer.Close:
-		return errFinished
-	case d.answer.Mute != nil:
-		return c.mute(d.answer.Mute)
+	case d.response.Close:
+		return errCloseRequested
+	case d.response.Mute != nil:
+		return c.mute(d.response.Mute)
 	}
 	return nil
 }
 
-// send waits as the answer asks and writes it; the frame and the payload are
-// gone afterwards.
+// send applies Wait and Delay, writes the payload and releases the delivery.
 func (c *conn) send(d delivery) error {
 	defer d.release()
-	if d.answer.Wait != nil {
-		if err := d.answer.Wait(c.context); err != nil {
-			return fmt.Errorf("wait for the commit of an answer: %w", err)
+	if d.response.Wait != nil {
+		if err := d.response.Wait(c.ctx); err != nil {
+			return fmt.Errorf("wait for commit before responding: %w", err)
 		}
 	}
-	if d.answer.Delay > 0 {
-		if err := c.delay(d.answer.Delay); err != nil {
+	if d.response.Delay > 0 {
+		if err := c.delay(d.response.Delay); err != nil {
 			return err
 		}
 	}
-	if d.answer.Payload == nil {
+	if d.response.Payload == nil {
 		return nil
 	}
-	err := c.outlet.write(d.answer.Payload, d.frame.lender() != nil)
-	(*c.session.Load()).Sent(c.outlet.work)
+	err := c.writer.write(d.response.Payload, d.frame.lender() != nil)
+	(*c.session.Load()).Sent(c.writer.work)
 	return err
 }
 
-// release gives back the memory of the answer and its frame.
 func (d delivery) release() {
-	if d.answer.Payload != nil {
-		d.answer.Payload.Release()
+	if d.response.Payload != nil {
+		d.response.Payload.Release()
 	}
 	d.frame.free()
 }
 
-// drop ends a delivery that will not be made.
+// drop discards a response without sending it.
 func (d delivery) drop() {
 	d.release()
-	if d.answer.Mute != nil {
-		d.answer.Mute.Done()
+	if d.response.Mute != nil {
+		d.response.Mute.Done()
 	}
 }

@@ -12,104 +12,102 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// How long a handshake may keep its seat while another waits for one. What counts
-// of those of a crowd is the time in which nothing is done here: it is the peer
-// that has to go on.
+// Handshake time limits that apply only while an accept loop waits for a slot.
 const (
-	// hurried is for all, from accept on.
-	hurried = 3 * time.Second
-	// helloTime is for the first message. Clients send it with the packet that
-	// opens the connection, however far away they are.
-	helloTime = 250 * time.Millisecond
-	// replyTime is for what follows our first answer: one round trip, or two (TLS
-	// 1.2, another group of keys), or some for a long chain of certificates. Four
-	// of 300 ms are in it.
-	replyTime = 1500 * time.Millisecond
+	// handshakeGrace applies to every handshake, from accept.
+	handshakeGrace = 3 * time.Second
+	// helloTimeout is the peer time of a busy network for the ClientHello, which clients
+	// send right after connecting.
+	helloTimeout = 250 * time.Millisecond
+	// replyTimeout is the peer time of a busy network after the server's first message.
+	// It covers four round trips of 300 ms, enough for TLS 1.2, a HelloRetryRequest or a
+	// long certificate chain.
+	replyTimeout = 1500 * time.Millisecond
 )
 
-// crowded is the part of all seats, 1 in so many, from which on an address is a
-// crowd; leastCrowd is the least number.
+// A network is busy if it holds 1/busyDivisor of the slots, and at least minBusy.
 const (
-	crowded    = 16
-	leastCrowd = 2
+	busyDivisor = 16
+	minBusy     = 2
 )
 
 var (
-	errHurried = errors.New("the handshake was not finished in 3 s, and others were waiting")
-	errCrowded = errors.New("the handshake was slow, others were waiting, and many more of its address had seats")
+	errSlowHandshake = errors.New("handshake took more than 3s while other connections were waiting")
+	errBusyNetwork   = errors.New("slow handshake from an address with many pending handshakes while other connections were waiting")
 )
 
-// crowd knows the handshakes that go on, by address.
-type crowd struct {
-	large int // so many handshakes make an address a crowd
-	mu    sync.Mutex
-	rows  map[netip.Prefix][]*conn // those of an address, in the order they began
+// handshakeLimiter bounds concurrent TLS handshakes and evicts slow ones when
+// connections are waiting.
+type handshakeLimiter struct {
+	busy      int // handshakes that make a network busy
+	mu        sync.Mutex
+	byNetwork map[netip.Prefix][]*conn // oldest first
 }
 
-func newCrowd(seats int) crowd {
-	return crowd{large: max(seats/crowded, leastCrowd), rows: map[netip.Prefix][]*conn{}}
+func newHandshakeLimiter(slots int) handshakeLimiter {
+	return handshakeLimiter{busy: max(slots/busyDivisor, minBusy), byNetwork: map[netip.Prefix][]*conn{}}
 }
 
-func (w *crowd) enter(c *conn) {
-	at := networkOf(c.socket.RemoteAddr())
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.rows[at] = append(w.rows[at], c)
+func (l *handshakeLimiter) track(c *conn) {
+	network := networkOf(c.socket.RemoteAddr())
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.byNetwork[network] = append(l.byNetwork[network], c)
 }
 
-func (w *crowd) leave(c *conn) {
-	at := networkOf(c.socket.RemoteAddr())
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.remove(at, c)
+func (l *handshakeLimiter) untrack(c *conn) {
+	network := networkOf(c.socket.RemoteAddr())
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.remove(network, c)
 }
 
-// remove forgets a handshake, which may have been forgotten already.
-func (w *crowd) remove(at netip.Prefix, c *conn) {
-	row := w.rows[at]
-	if i := slices.Index(row, c); i >= 0 {
-		row = slices.Delete(row, i, i+1)
+// remove is a no-op for a handshake that was already evicted. The caller holds mu.
+func (l *handshakeLimiter) remove(network netip.Prefix, c *conn) {
+	conns := l.byNetwork[network]
+	if i := slices.Index(conns, c); i >= 0 {
+		conns = slices.Delete(conns, i, i+1)
 	}
-	if len(row) == 0 {
-		delete(w.rows, at)
+	if len(conns) == 0 {
+		delete(l.byNetwork, network)
 		return
 	}
-	w.rows[at] = row
+	l.byNetwork[network] = conns
 }
 
-// pick takes out the handshake that gives its seat to another, and says why it
-// has to; nil where none has. It is the oldest slow one of the largest crowd, or
-// else the oldest of all that are hurried. Its work is one step for each address
-// and each handshake of crowds.
-func (w *crowd) pick(now time.Time) (*conn, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+// pickVictim removes and returns the handshake to evict, with the reason, or nil. It
+// prefers the oldest slow handshake of the busiest network, then the oldest handshake
+// past handshakeGrace.
+func (l *handshakeLimiter) pickVictim(now time.Time) (*conn, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	var slow, oldest *conn
-	var of, from netip.Prefix
-	most, then := w.large-1, now.Add(-hurried)
-	for at, row := range w.rows {
-		if first := row[0]; first.accepted.Before(then) {
-			oldest, from, then = first, at, first.accepted
+	var slowNetwork, oldestNetwork netip.Prefix
+	busiest, cutoff := l.busy-1, now.Add(-handshakeGrace)
+	for network, conns := range l.byNetwork {
+		if first := conns[0]; first.accepted.Before(cutoff) {
+			oldest, oldestNetwork, cutoff = first, network, first.accepted
 		}
-		if len(row) <= most {
+		if len(conns) <= busiest {
 			continue
 		}
-		if i := slices.IndexFunc(row, func(c *conn) bool { return c.wire.peer.slow(now) }); i >= 0 {
-			slow, of, most = row[i], at, len(row)
+		if i := slices.IndexFunc(conns, func(c *conn) bool { return c.transport.peer.expired(now) }); i >= 0 {
+			slow, slowNetwork, busiest = conns[i], network, len(conns)
 		}
 	}
 	switch {
 	case slow != nil:
-		w.remove(of, slow)
-		return slow, errCrowded
+		l.remove(slowNetwork, slow)
+		return slow, errBusyNetwork
 	case oldest != nil:
-		w.remove(from, oldest)
-		return oldest, errHurried
+		l.remove(oldestNetwork, oldest)
+		return oldest, errSlowHandshake
 	}
 	return nil, nil
 }
 
-// networkOf is what counts as one address of a peer; all that have none are one.
+// networkOf returns the peer's IPv4 address or IPv6 /64, or the zero prefix for other
+// transports.
 func networkOf(a net.Addr) netip.Prefix {
 	if tcp, ok := a.(*net.TCPAddr); ok {
 		return kafka.Network(tcp.AddrPort().Addr())
@@ -117,21 +115,20 @@ func networkOf(a net.Addr) netip.Prefix {
 	return netip.Prefix{}
 }
 
-// peerTime is the time a peer has in its handshake. It runs while we wait for
-// bytes, and stands while we calculate or wait for a turn to.
-type peerTime struct {
-	left time.Duration // at the last start; only the handshake's goroutine asks
-	ends atomic.Int64  // ns since the epoch; 0: it stands
+// peerTimer counts down the time that a handshake may wait for the peer. It is paused
+// while the server computes or waits for a CPU slot.
+type peerTimer struct {
+	left     time.Duration // at the last resume; owned by the handshake's goroutine
+	deadline atomic.Int64  // Unix ns; 0 while paused
 }
 
-func (p *peerTime) run() { p.ends.Store(time.Now().Add(p.left).UnixNano()) }
+func (p *peerTimer) resume() { p.deadline.Store(time.Now().Add(p.left).UnixNano()) }
 
-func (p *peerTime) stand() {
-	p.left = time.Duration(p.ends.Swap(0) - time.Now().UnixNano())
+func (p *peerTimer) pause() {
+	p.left = time.Duration(p.deadline.Swap(0) - time.Now().UnixNano())
 }
 
-// slow says whether the time has run out.
-func (p *peerTime) slow(now time.Time) bool {
-	ends := p.ends.Load()
+func (p *peerTimer) expired(now time.Time) bool {
+	ends := p.deadline.Load()
 	return ends != 0 && ends <= now.UnixNano()
 }

@@ -15,39 +15,38 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// hailing is a connection from an address.
-type hailing struct {
+// addrConn overrides a connection's remote address.
+type addrConn struct {
 	net.Conn
 	from netip.Addr
 }
 
-func (h *hailing) RemoteAddr() net.Addr {
+func (h *addrConn) RemoteAddr() net.Addr {
 	return net.TCPAddrFromAddrPort(netip.AddrPortFrom(h.from, 1234))
 }
 
-// pipeFrom connects a client of the address inside a bubble, once it is accepted.
-func (r *rig) pipeFrom(from netip.Addr) *client {
+// pipeFrom is pipe with a remote address. It blocks until the connection is accepted.
+func (r *testServer) pipeFrom(from netip.Addr) *client {
 	r.t.Helper()
 	near, far := net.Pipe()
 	r.t.Cleanup(func() { near.Close() })
-	r.doors[0].socket.(*pipes).conns <- &hailing{far, from}
+	r.acceptors[0].socket.(*pipeListener).conns <- &addrConn{far, from}
 	return &client{near, r.t}
 }
 
 var (
-	crowdAddr = netip.MustParseAddr("192.0.2.1")
+	busyAddr  = netip.MustParseAddr("192.0.2.1")
 	otherAddr = netip.MustParseAddr("192.0.2.2")
 )
 
-// distant is a connection over which every byte comes later by a round trip: what
-// the other side does in between is a pipe's, which takes no time.
-type distant struct {
+// latencyConn delays the first read after each write by one round trip.
+type latencyConn struct {
 	net.Conn
 	trip time.Duration
-	late bool // bytes of this flight have been waited for
+	late bool // the current flight was already delayed
 }
 
-func (d *distant) Read(p []byte) (int, error) {
+func (d *latencyConn) Read(p []byte) (int, error) {
 	if !d.late {
 		time.Sleep(d.trip)
 		d.late = true
@@ -55,31 +54,30 @@ func (d *distant) Read(p []byte) (int, error) {
 	return d.Conn.Read(p)
 }
 
-func (d *distant) Write(p []byte) (int, error) {
+func (d *latencyConn) Write(p []byte) (int, error) {
 	d.late = false
 	return d.Conn.Write(p)
 }
 
-// TestCrowdGivesWay: 2,000 connections of one address on which nothing more comes
-// do not hold up the next client of another four times 3 s, and cost those of other
-// addresses that are slow nothing.
-func TestCrowdGivesWay(t *testing.T) {
+// Stalled handshakes from one address are evicted early, and slow clients from other
+// addresses are not.
+func TestBusyNetworkIsEvictedFirst(t *testing.T) {
 	const flood = 2000
-	o, config := secret(t)
-	says := func(what string) func(net.Conn) {
+	o, config := tlsOptions(t)
+	sends := func(what string) func(net.Conn) {
 		return func(c net.Conn) { c.Write([]byte(what)) }
 	}
 	tests := map[string]struct {
 		begin func(net.Conn)
 		most  time.Duration // 512 at a time
 	}{
-		"silent":               {func(net.Conn) {}, time.Second},
-		"half a hello":         {says("\x16\x03\x01\x01\x00\x01"), time.Second},
-		"a hello, and no more": {func(c net.Conn) { tls.Client(&hasty{c}, config).Handshake() }, 6 * time.Second},
+		"silent":       {func(net.Conn) {}, time.Second},
+		"half a hello": {sends("\x16\x03\x01\x01\x00\x01"), time.Second},
+		"hello only":   {func(c net.Conn) { tls.Client(&writeOnlyConn{c}, config).Handshake() }, 6 * time.Second},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *rig) {
+			bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
 				slow := make([]*client, 20)
 				for i := range slow {
 					slow[i] = r.pipeFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(i)}))
@@ -87,13 +85,13 @@ func TestCrowdGivesWay(t *testing.T) {
 				var peers sync.WaitGroup
 				defer peers.Wait()
 				for range flood {
-					peers.Go(func() { test.begin(r.pipeFrom(crowdAddr)) })
+					peers.Go(func() { test.begin(r.pipeFrom(busyAddr)) })
 				}
 				synctest.Wait()
 				began := time.Now()
 				for _, s := range slow {
 					peers.Go(func() {
-						time.Sleep(hurried / 2)
+						time.Sleep(handshakeGrace / 2)
 						s = s.encrypted(config)
 						s.send(framed([]byte("b")))
 						s.receive()
@@ -103,27 +101,26 @@ func TestCrowdGivesWay(t *testing.T) {
 				c.send(framed([]byte("a")))
 				c.receive()
 				if took := time.Since(began); took > test.most {
-					t.Errorf("answered after %v, want %v at the most", took, test.most)
+					t.Errorf("got a response after %v, want at most %v", took, test.most)
 				}
 			})
 		})
 	}
 }
 
-// TestCrowdOfHonestClients: clients behind one address that all come back at once
-// from far away get through, however slow the line makes them.
-func TestCrowdOfHonestClients(t *testing.T) {
+// Distant clients behind one NAT address all reconnect at once.
+func TestReconnectBurstIsNotEvicted(t *testing.T) {
 	const clients, trip = 1200, 300 * time.Millisecond
 	for name, version := range map[string]uint16{"1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13} {
 		t.Run(name, func(t *testing.T) {
-			o, config := secret(t)
+			o, config := tlsOptions(t)
 			config.MaxVersion = version
-			bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *rig) {
+			bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
 				var failed atomic.Int32
 				var peers sync.WaitGroup
 				for range clients {
 					peers.Go(func() {
-						far := &distant{Conn: r.pipeFrom(crowdAddr), trip: trip}
+						far := &latencyConn{Conn: r.pipeFrom(busyAddr), trip: trip}
 						if tls.Client(far, config).Handshake() != nil {
 							failed.Add(1)
 						}
@@ -132,22 +129,21 @@ func TestCrowdOfHonestClients(t *testing.T) {
 				peers.Wait()
 				synctest.Wait()
 				if n := r.value("kaasd_tls_handshakes_total", "SSL", "failure"); n > 0 || failed.Load() > 0 {
-					t.Errorf("%v of %d handshakes failed here and %d there", n, clients, failed.Load())
+					t.Errorf("%v of %d handshakes failed on the server and %d on the client", n, clients, failed.Load())
 				}
 			})
 		})
 	}
 }
 
-// TestDribblesGainNoTime: a byte now and then is not progress.
-func TestDribblesGainNoTime(t *testing.T) {
-	o, _ := secret(t)
+func TestTrickledBytesDoNotResetPeerTimer(t *testing.T) {
+	o, _ := tlsOptions(t)
 	o.Handshakes = 2
-	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *rig) {
+	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
 		began := time.Now()
 		var peers sync.WaitGroup
 		for range 2 {
-			c := r.pipeFrom(crowdAddr)
+			c := r.pipeFrom(busyAddr)
 			c.send([]byte("\x16\x03\x01\x01\x00"))
 			peers.Go(func() {
 				for {
@@ -159,26 +155,24 @@ func TestDribblesGainNoTime(t *testing.T) {
 			})
 		}
 		r.pipeFrom(otherAddr)
-		if took := time.Since(began); took < helloTime || took > helloTime+2*yieldEvery {
-			t.Errorf("accepted after %v, want some %v", took, helloTime)
+		if took := time.Since(began); took < helloTimeout || took > helloTimeout+2*evictInterval {
+			t.Errorf("accepted after %v, want about %v", took, helloTimeout)
 		}
 		r.end()
 		peers.Wait()
 	})
 }
 
-// TestWaitingForATurnIsNotSlow: what a handshake waits for here is no time of its
-// peer's.
-func TestWaitingForATurnIsNotSlow(t *testing.T) {
-	o, config := secret(t)
+func TestCPUWaitPausesPeerTimer(t *testing.T) {
+	o, config := tlsOptions(t)
 	o.Handshakes = 2
-	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *rig) {
+	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
 		for range cap(r.shaking) {
 			r.shaking.Take()
 		}
 		var peers sync.WaitGroup
 		for range 2 {
-			c := r.pipeFrom(crowdAddr).encrypted(config)
+			c := r.pipeFrom(busyAddr).encrypted(config)
 			peers.Go(func() {
 				c.Write(framed([]byte("a")))
 				if got, err := readFrame(c); string(got) != "a" {
@@ -187,7 +181,7 @@ func TestWaitingForATurnIsNotSlow(t *testing.T) {
 			})
 		}
 		peers.Go(func() { r.pipeFrom(otherAddr) })
-		time.Sleep(hurried - time.Second)
+		time.Sleep(handshakeGrace - time.Second)
 		for range cap(r.shaking) {
 			r.shaking.Pass()
 		}
@@ -195,21 +189,21 @@ func TestWaitingForATurnIsNotSlow(t *testing.T) {
 	})
 }
 
-// seated is the crowd of so many seats with handshakes of the addresses, as many as
-// each says, that began when the time was then.
-func seated(seats int, then time.Time, many map[netip.Addr]int) *crowd {
-	w := newCrowd(seats)
+// limiterWith returns a limiter with the given number of handshakes per address, all
+// started at then.
+func limiterWith(slots int, then time.Time, many map[netip.Addr]int) *handshakeLimiter {
+	w := newHandshakeLimiter(slots)
 	for from, n := range many {
 		for range n {
-			c := &conn{socket: &hailing{from: from}, accepted: then, wire: &wire{}}
-			c.wire.peer.ends.Store(then.Add(helloTime).UnixNano())
-			w.enter(c)
+			c := &conn{socket: &addrConn{from: from}, accepted: then, transport: &tlsTransport{}}
+			c.transport.peer.deadline.Store(then.Add(helloTimeout).UnixNano())
+			w.track(c)
 		}
 	}
 	return &w
 }
 
-func TestPick(t *testing.T) {
+func TestPickVictim(t *testing.T) {
 	a, b := netip.MustParseAddr("192.0.2.7"), netip.MustParseAddr("::ffff:192.0.2.8")
 	many := func(n int) map[netip.Addr]int { return map[netip.Addr]int{a: n, b: 1} }
 	network := map[netip.Addr]int{}
@@ -222,19 +216,19 @@ func TestPick(t *testing.T) {
 		from netip.Addr
 		want error
 	}{
-		"a crowd":               {many(32), helloTime, a, errCrowded},
-		"a crowd of quick ones": {many(32), helloTime - 1, netip.Addr{}, nil},
-		"too few for a crowd":   {many(31), hurried, netip.Addr{}, nil},
-		"too few, but long":     {map[netip.Addr]int{a: 31}, hurried + 1, a, errHurried},
-		"the larger of two":     {map[netip.Addr]int{a: 40, b: 41}, helloTime, b, errCrowded},
-		"a network of IPv6":     {network, helloTime, netip.MustParseAddr("2001:db8::"), errCrowded},
-		"nobody":                {nil, 0, netip.Addr{}, nil},
+		"busy and slow":                   {many(32), helloTimeout, a, errBusyNetwork},
+		"busy and fast":                   {many(32), helloTimeout - 1, netip.Addr{}, nil},
+		"not busy":                        {many(31), handshakeGrace, netip.Addr{}, nil},
+		"not busy, past the grace period": {map[netip.Addr]int{a: 31}, handshakeGrace + 1, a, errSlowHandshake},
+		"the larger of two":               {map[netip.Addr]int{a: 40, b: 41}, helloTimeout, b, errBusyNetwork},
+		"IPv6 network":                    {network, helloTimeout, netip.MustParseAddr("2001:db8::"), errBusyNetwork},
+		"empty":                           {nil, 0, netip.Addr{}, nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			now := time.Now()
-			w := seated(512, now.Add(-test.age), test.many)
-			c, err := w.pick(now)
+			w := limiterWith(512, now.Add(-test.age), test.many)
+			c, err := w.pickVictim(now)
 			if !errors.Is(err, test.want) || (c == nil) != (err == nil) {
 				t.Fatalf("got %v and %v, want %v", c, err, test.want)
 			}
@@ -243,70 +237,65 @@ func TestPick(t *testing.T) {
 			}
 			from := kafka.Network(test.from)
 			if got := networkOf(c.socket.RemoteAddr()); got != from {
-				t.Errorf("got one of %v, want of %v", got, from)
+				t.Errorf("got a victim from %v, want %v", got, from)
 			}
-			before := len(w.rows[from])
-			if w.leave(c); len(w.rows[from]) != before {
-				t.Error("it was still there")
+			before := len(w.byNetwork[from])
+			if w.untrack(c); len(w.byNetwork[from]) != before {
+				t.Error("the victim was not removed")
 			}
 		})
 	}
 }
 
-// TestPickTheOldest: of addresses that are no crowds the handshake gives way that
-// lasts longest.
-func TestPickTheOldest(t *testing.T) {
+func TestPickVictimPrefersOldest(t *testing.T) {
 	now := time.Now()
-	w := newCrowd(512)
+	w := newHandshakeLimiter(512)
 	for i := range 50 {
-		age := hurried + time.Duration(1+i*7%50)*time.Second
-		w.enter(&conn{socket: &hailing{from: netip.AddrFrom4([4]byte{10, 0, 0, byte(i)})}, accepted: now.Add(-age), wire: &wire{}})
+		age := handshakeGrace + time.Duration(1+i*7%50)*time.Second
+		w.track(&conn{socket: &addrConn{from: netip.AddrFrom4([4]byte{10, 0, 0, byte(i)})}, accepted: now.Add(-age), transport: &tlsTransport{}})
 	}
 	for i := 50; i > 0; i-- {
-		c, err := w.pick(now)
-		if !errors.Is(err, errHurried) || now.Sub(c.accepted) != hurried+time.Duration(i)*time.Second {
-			t.Fatalf("got %v, want the one that lasts %v", err, hurried+time.Duration(i)*time.Second)
+		c, err := w.pickVictim(now)
+		if !errors.Is(err, errSlowHandshake) || now.Sub(c.accepted) != handshakeGrace+time.Duration(i)*time.Second {
+			t.Fatalf("got %v, want the handshake of age %v", err, handshakeGrace+time.Duration(i)*time.Second)
 		}
 	}
 }
 
-// BenchmarkPick finds who gives way among 512, or that nobody has to.
 func BenchmarkPick(b *testing.B) {
 	each := map[netip.Addr]int{}
 	for i := range 512 {
 		each[netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)})] = 1
 	}
 	now := time.Now()
-	for name, many := range map[string]map[netip.Addr]int{"one address": {crowdAddr: 512}, "512 addresses": each} {
+	for name, many := range map[string]map[netip.Addr]int{"one address": {busyAddr: 512}, "512 addresses": each} {
 		b.Run(name, func(b *testing.B) {
-			w := seated(512, now, many)
+			w := limiterWith(512, now, many)
 			for b.Loop() {
-				if c, _ := w.pick(now); c != nil {
-					b.Fatal("somebody gives way")
+				if c, _ := w.pickVictim(now); c != nil {
+					b.Fatal("unexpected victim")
 				}
 			}
 		})
 	}
 }
 
-// TestMoreAnswersGainNoTime: the time for what follows our first answer is had once,
-// however often a peer makes us answer.
-func TestMoreAnswersGainNoTime(t *testing.T) {
+func TestLaterWritesDoNotResetPeerTimer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer far.Close()
 		go io.Copy(io.Discard, near)
-		w := &wire{Conn: far}
-		for _, want := range []time.Duration{replyTime, replyTime * 2 / 3, replyTime / 3} {
-			if _, err := w.Write([]byte("an answer")); err != nil {
+		w := &tlsTransport{Conn: far}
+		for _, want := range []time.Duration{replyTimeout, replyTimeout * 2 / 3, replyTimeout / 3} {
+			if _, err := w.Write([]byte("server message")); err != nil {
 				t.Fatal(err)
 			}
 			if w.peer.left != want {
 				t.Errorf("the peer has %v left, want %v", w.peer.left, want)
 			}
-			w.peer.run()
-			time.Sleep(replyTime / 3)
-			w.peer.stand()
+			w.peer.resume()
+			time.Sleep(replyTimeout / 3)
+			w.peer.pause()
 		}
 	})
 }

@@ -5,13 +5,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// budget raises the soft limit of open descriptors to the hard one and keeps
-// a quarter of them, and some, for the log's files and the porch: connections
-// beyond the rest are refused before accepting fails for want of a descriptor.
-func (s *Server) budget() {
+// applyDescriptorLimit raises the soft RLIMIT_NOFILE to the hard limit and caps
+// connections so that accept does not fail with EMFILE. A quarter of the descriptors
+// remain for log files and the close queue.
+func (s *Server) applyDescriptorLimit() {
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil {
-		s.log.Warn("descriptor limit unknown", zap.Error(err))
+		s.log.Warn("cannot read the file descriptor limit", zap.Error(err))
 		return
 	}
 	if limit.Cur < limit.Max {
@@ -20,26 +20,24 @@ func (s *Server) budget() {
 			limit = raised
 		}
 	}
-	s.porch.room = refusedOf(limit.Cur)
-	s.maxConns = min(s.maxConns, connectionsOf(limit.Cur))
-	if s.maxConns < s.options.MaxConnections && s.options.bounded() {
-		s.log.Warn("fewer connections than max.connections: raise the descriptor limit",
+	s.closeQueue.capacity = closeQueueCapacity(limit.Cur)
+	s.maxConns = min(s.maxConns, connectionsForDescriptors(limit.Cur))
+	if s.maxConns < s.options.MaxConnections && s.options.hasMaxConnections() {
+		s.log.Warn("file descriptor limit is too low for max.connections; raise it with ulimit -n or LimitNOFILE",
 			zap.Int("max.connections", s.options.MaxConnections), zap.Int("connections", s.maxConns), zap.Uint64("descriptors", limit.Cur))
 	}
 }
 
-// leastRefused is how many sockets stand on the porch where descriptors are few.
-const leastRefused = 16
+const minCloseQueue = 16
 
-// refusedOf is how many refused connections may be held with so many
-// descriptors: at most a quarter of those that connections leave.
-func refusedOf(descriptors uint64) int {
-	return int(max(min(descriptors/16, mostRefused), leastRefused))
+// closeQueueCapacity allots the close queue a quarter of the descriptors that
+// connections cannot use.
+func closeQueueCapacity(descriptors uint64) int {
+	return int(max(min(descriptors/16, maxCloseQueue), minCloseQueue))
 }
 
-// connectionsOf is how many connections so many descriptors allow.
-func connectionsOf(descriptors uint64) int {
-	const most = 1 << 30
-	n := int(min(descriptors, most))
+func connectionsForDescriptors(descriptors uint64) int {
+	const maximum = 1 << 30
+	n := int(min(descriptors, maximum))
 	return max(n-n/4-32, 8)
 }

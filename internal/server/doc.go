@@ -1,11 +1,11 @@
 // Package server holds the sockets: it accepts connections, cuts the byte
 // stream into frames, hands each frame to the session of its connection, and
-// writes the answers in the order of the requests.
+// writes the responses in the order of the requests.
 //
 // One goroutine serves a connection, one request at a time: read, serve,
-// write, and if the answer mutes, do not read until the mute has passed. A
+// write, and if the response mutes, do not read until the mute has passed. A
 // peer that sends more meanwhile fills its socket and is pushed back by TCP.
-// The one exception are answers that only wait for a commit (Answer.Wait): up
+// The one exception are responses that only wait for a commit (Response.Wait): up
 // to Options.Outstanding of them wait in order while the connection reads on.
 //
 // # At the door
@@ -13,7 +13,7 @@
 // The Admitter judges a connection once TCP has accepted it. Where the rate of
 // the listener is exceeded its acceptor waits, and the kernel's queue with it;
 // the other listeners and what is being served do not. A refused connection
-// goes to the porch: its socket is neither read nor answered, counts in no
+// goes to the porch: its socket is neither read nor responded, counts in no
 // limit and no gauge, and one goroutine closes each when it is due, so that a
 // client which comes back at once does not turn a refusal into a storm. The
 // porch holds a sixteenth of the descriptors, 16 to 4,096; beyond it sockets
@@ -77,9 +77,9 @@
 //
 // # Work
 //
-// A session learns what reading its frames and writing its answers cost
+// A session learns what reading its frames and writing its responses cost
 // (Request.Read, Session.Sent). The time is taken between moments that are known
-// anyway and one more per answer, and is bounded by calls and bytes: waiting
+// anyway and one more per response, and is bounded by calls and bytes: waiting
 // for a slow peer looks the same from outside, and is nobody's work.
 //
 // # Memory
@@ -100,13 +100,13 @@
 // There are three pools: an eighth, 256 KiB at the least, for the frames of those who
 // are not logged in when they begin, a quarter for what others ask, the rest for Produce.
 // A pool knows nothing of the others: what strangers hold and wait for delays nobody who
-// is logged in, and answers that nobody takes delay no records. What follows is true of
+// is logged in, and responses that nobody takes delay no records. What follows is true of
 // each.
 //
 // A frame that is neither Produce nor a log-in counts sixteenfold: what it is decoded
-// to, and its answer, have their share.
+// to, and its response, have their share.
 //
-// Answers that are long beside their requests, such as that of Metadata about all topics,
+// Responses that are long beside their requests, such as that of Metadata about all topics,
 // take their memory before they are made (Request.Reserve), and so does a Fetch of more
 // partitions than its frame names.
 //
@@ -126,11 +126,11 @@
 // what some of them take to finish or to be ended, once for each step of a frame.
 //
 // While somebody waits the lookout looks every 25 ms for those who hold up the others.
-// A frame keeps its memory until its answer is written; while somebody waits, a peer
+// A frame keeps its memory until its response is written; while somebody waits, a peer
 // must take a piece of that (64 KiB, or all of a shorter one) in each second. A request
 // that waits for others (Request.Park) either gives it back before (Request.DropFrame:
 // JoinGroup, SyncGroup), or its wait ends when somebody waits for memory (Fetch, which keeps
-// no more than it needs to wait (Request.Keep), answers with what there is, and drops its
+// no more than it needs to wait (Request.Keep), responses with what there is, and drops its
 // frame then: records may take long). Which ones end at a look (recall):
 //
 //	the one in the seat, which is for those who go on
@@ -142,17 +142,17 @@
 // are decoded are lent their memory before they are read: the bytes of ten thousand that
 // wait would be more than the pool.
 //
-// Records of an answer need no memory where the peer is on a plain socket: the
+// Records of an response need no memory where the peer is on a plain socket: the
 // kernel sends them from the file (outlet.SendFile). Any other transport, such as
 // one that encrypts, is given the bytes.
 //
 // # Time limits
 //
-//	a connection at rest, or a small frame begun    Options.IdleTimeout since the last answer
+//	a connection at rest, or a small frame begun    Options.IdleTimeout since the last response
 //	not past handshake and authentication           Options.LoginTimeout since accept
 //	a frame above 4 KiB                             160 KiB in each 10 s
 //	a smaller one that was lent memory unread       100 ms, then it gives it back and has its time
-//	an answer                                       Options.WriteTimeout without a byte taken
+//	an response                                       Options.WriteTimeout without a byte taken
 //
 // Deadlines of the sockets are armed lazily: one that fires early is compared
 // with what is due and armed again, so that a request costs no timer. Those of
@@ -169,7 +169,7 @@
 // While nothing is read (a parked request, a mute, a wait for memory) one
 // goroutine, the lookout, asks every 750 ms whose peers have gone. An end of file or
 // a reset ends the connection's context, also when requests wait in the socket
-// before it: nobody is there to take their answers, and they must cost the user
+// before it: nobody is there to take their responses, and they must cost the user
 // nothing. Where thousands have gone, 32 end every 2 ms. On Linux every connection
 // is registered once with an epoll instance that hears of nothing else, so a look
 // costs one system call however many are muted. Elsewhere, and where registering
@@ -179,7 +179,7 @@
 // # Stopping
 //
 // When the context of Run ends, listeners and refused connections close, mutes
-// and parked requests end, answers in flight are finished with a shorter
+// and parked requests end, responses in flight are finished with a shorter
 // patience for peers that take no bytes, 2 s from then (2.25 s at the most), and
 // every connection closes. Peers that take some have until Options.DrainTimeout;
 // what is left then is cut.

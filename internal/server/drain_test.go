@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// everything is a handler whose first byte after the api key says what to do.
-type everything struct {
+// scriptedHandler runs the action named after the API key in each frame.
+type scriptedHandler struct {
 	handler
 	mute     *mute
 	commit   chan error
@@ -21,9 +21,9 @@ type everything struct {
 	finished atomic.Int32
 }
 
-func newEverything() *everything {
-	h := &everything{mute: newMute(time.Hour), commit: make(chan error)}
-	h.serve = func(ctx context.Context, r *Request) (Answer, error) {
+func newScriptedHandler() *scriptedHandler {
+	h := &scriptedHandler{mute: newMute(time.Hour), commit: make(chan error)}
+	h.serve = func(ctx context.Context, r *Request) (Response, error) {
 		a := reply(append([]byte(nil), r.Frame...))
 		switch string(r.Frame[2:]) {
 		case "mute":
@@ -49,10 +49,10 @@ func newEverything() *everything {
 	return h
 }
 
-// TestDrain stops a server in the middle of everything.
+// TestDrain shuts down a server with a connection in every state.
 func TestDrain(t *testing.T) {
-	bubble(t, testOptions(), &handler{}, func(t *testing.T, r *rig) {
-		h := newEverything()
+	bubble(t, testOptions(), &handler{}, func(t *testing.T, r *testServer) {
+		h := newScriptedHandler()
 		r.handler = h
 		idle, half, muted := r.pipe(), r.pipe(), r.pipe()
 		parked, working, delayed := r.pipe(), r.pipe(), r.pipe()
@@ -79,9 +79,9 @@ func TestDrain(t *testing.T) {
 		}
 		for want, c := range map[string]*client{"park": parked, "work": working, "commit": committing} {
 			if got := string(c.receive()[2:]); got != want {
-				t.Errorf("got %q, want the answer in flight %q", got, want)
+				t.Errorf("got %q, want the in-flight response %q", got, want)
 			}
-			c.closed()
+			c.expectClosed()
 		}
 		if err := r.end(); err != nil {
 			t.Error(err)
@@ -98,9 +98,9 @@ func TestDrain(t *testing.T) {
 	})
 }
 
-func TestDrainFlushesOutstandingAnswers(t *testing.T) {
-	bubble(t, testOptions(), &handler{}, func(t *testing.T, r *rig) {
-		h := newEverything()
+func TestDrainFlushesPipelinedResponses(t *testing.T) {
+	bubble(t, testOptions(), &handler{}, func(t *testing.T, r *testServer) {
+		h := newScriptedHandler()
 		r.handler = h
 		c := r.pipe()
 		c.send(produceFrame("commit"))
@@ -115,22 +115,22 @@ func TestDrainFlushesOutstandingAnswers(t *testing.T) {
 			h.commit <- nil
 			c.receive()
 		}
-		c.closed()
+		c.expectClosed()
 	})
 }
 
-func TestDrainCutsWhatTakesTooLong(t *testing.T) {
+func TestDrainTimeoutAbortsConnections(t *testing.T) {
 	o := testOptions()
 	o.DrainTimeout = 5 * time.Second
-	bubble(t, o, &handler{}, func(t *testing.T, r *rig) {
-		r.handler = newEverything()
+	bubble(t, o, &handler{}, func(t *testing.T, r *testServer) {
+		r.handler = newScriptedHandler()
 		c := r.pipe()
 		c.send(framed([]byte("\x00\x03stuck")))
 		synctest.Wait()
 		began := time.Now()
 		err := r.end()
-		if err == nil || !strings.HasPrefix(err.Error(), "1 connections were not finished within 5s") {
-			t.Errorf("got %v, want the number that was cut", err)
+		if err == nil || !strings.HasPrefix(err.Error(), "1 connections did not finish within 5s") {
+			t.Errorf("got %v, want the number of aborted connections", err)
 		}
 		if took := time.Since(began); took != 5*time.Second {
 			t.Errorf("stopped after %v, want 5s", took)
@@ -138,18 +138,18 @@ func TestDrainCutsWhatTakesTooLong(t *testing.T) {
 	})
 }
 
-// TestStalledReaders: a peer that takes nothing has 30 s, at a stop 2 s.
+// The write timeout is 30 s, and 2 s during shutdown.
 func TestStalledReaders(t *testing.T) {
 	tests := map[string]struct {
 		stopAfter, want time.Duration
 	}{
-		"running":          {0, 30 * time.Second},
-		"stopped meantime": {5 * time.Second, 7 * time.Second},
+		"running":         {0, 30 * time.Second},
+		"during shutdown": {5 * time.Second, 7 * time.Second},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *rig) {
-				time.Sleep(12345 * time.Millisecond) // the deadline armed at accept is no longer the right one
+			bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *testServer) {
+				time.Sleep(12345 * time.Millisecond) // misalign the deadline set at accept
 				c := r.pipe()
 				time.Sleep(6789 * time.Millisecond)
 				began := time.Now()
@@ -169,18 +169,18 @@ func TestStalledReaders(t *testing.T) {
 	}
 }
 
-// stallOf are the clients that ask for an answer of 100 KiB, take some of it, and
-// then nothing: without TLS and with it.
-func stallOf(t *testing.T, f func(t *testing.T, r *rig, c *client)) {
+// withStalledReader runs f, with and without TLS, for a client that has read 20 KiB of a
+// 100 KiB response.
+func withStalledReader(t *testing.T, f func(t *testing.T, r *testServer, c *client)) {
 	t.Helper()
-	encrypting, config := secret(t)
+	encrypting, config := tlsOptions(t)
 	body := bytes.Repeat([]byte("x"), 100<<10)
-	h := &handler{serve: func(context.Context, *Request) (Answer, error) { return reply(body), nil }}
+	h := &handler{serve: func(context.Context, *Request) (Response, error) { return reply(body), nil }}
 	for name, o := range map[string]Options{"plain": testOptions(), "TLS": encrypting} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, o, h, func(t *testing.T, r *rig) {
+			bubble(t, o, h, func(t *testing.T, r *testServer) {
 				c := r.pipe()
-				if o.encrypted() > 0 {
+				if o.tlsListeners() > 0 {
 					c = c.encrypted(config)
 				}
 				c.send(framed(nil))
@@ -193,41 +193,37 @@ func stallOf(t *testing.T, f func(t *testing.T, r *rig, c *client)) {
 	}
 }
 
-// TestStalledSinceBeforeTheStop: what a peer has taken before the stop is no sign
-// that it takes anything now.
-func TestStalledSinceBeforeTheStop(t *testing.T) {
-	stallOf(t, func(t *testing.T, r *rig, c *client) {
+// Progress before shutdown does not extend the shutdown timeout.
+func TestStalledReaderAtShutdown(t *testing.T) {
+	withStalledReader(t, func(t *testing.T, r *testServer, c *client) {
 		time.Sleep(3 * time.Second)
 		began := time.Now()
 		if err := r.end(); err != nil {
 			t.Error(err)
 		}
-		if took := time.Since(began); took < stopPatience || took > stopPatience+stopPatience/glances {
-			t.Errorf("stopped after %v, want some %v", took, stopPatience)
+		if took := time.Since(began); took < shutdownWriteTimeout || took > shutdownWriteTimeout+shutdownWriteTimeout/writeChecks {
+			t.Errorf("stopped after %v, want about %v", took, shutdownWriteTimeout)
 		}
 	})
 }
 
-// TestStalledInTheMiddle: the patience begins with the last byte, not with the end
-// of the call that has moved it.
-func TestStalledInTheMiddle(t *testing.T) {
-	stallOf(t, func(t *testing.T, r *rig, c *client) {
+func TestWriteTimeoutStartsAtLastProgress(t *testing.T) {
+	withStalledReader(t, func(t *testing.T, r *testServer, c *client) {
 		began, want := time.Now(), r.options.WriteTimeout
 		for r.open() > 0 {
 			time.Sleep(10 * time.Millisecond)
 		}
-		if took := time.Since(began); took < want || took > want+want/glances+20*time.Millisecond {
-			t.Errorf("closed after %v, want some %v", took, want)
+		if took := time.Since(began); took < want || took > want+want/writeChecks+20*time.Millisecond {
+			t.Errorf("closed after %v, want about %v", took, want)
 		}
 	})
 }
 
-// TestSlowReaderAtTheStop: who takes bytes gets its answer.
-func TestSlowReaderAtTheStop(t *testing.T) {
-	stallOf(t, func(t *testing.T, r *rig, c *client) {
+func TestSlowReaderFinishesDuringShutdown(t *testing.T) {
+	withStalledReader(t, func(t *testing.T, r *testServer, c *client) {
 		r.stop()
 		for at := 20 << 10; at < 4+100<<10; {
-			time.Sleep(stopPatience * 3 / 8) // TLS takes records of 16 KiB from the pipe
+			time.Sleep(shutdownWriteTimeout * 3 / 8) // TLS reads 16 KiB records from the pipe
 			n, err := c.Read(make([]byte, 8<<10))
 			if err != nil {
 				t.Fatalf("after %d bytes: %v", at, err)
@@ -240,32 +236,28 @@ func TestSlowReaderAtTheStop(t *testing.T) {
 	})
 }
 
-// TestStalledOverTLSAtTheEnd: a peer whose requests wait, and that takes nothing,
-// is not waited for with the end of TLS.
-func TestStalledOverTLSAtTheEnd(t *testing.T) {
-	o, config := secret(t)
-	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *rig) {
+func TestCloseNotifyDoesNotWaitForStalledPeer(t *testing.T) {
+	o, config := tlsOptions(t)
+	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
 		c := r.pipe().encrypted(config)
 		c.send(framed(nil))
 		c.receive()
 		synctest.Wait()
 		for _, served := range r.connections() {
 			began := time.Now()
-			served.sayGoodbye()
+			served.halfClose()
 			if took := time.Since(began); took > 2*lingerTime {
-				t.Errorf("said after %v, want %v at the most", took, 2*lingerTime)
+				t.Errorf("halfClose took %v, want at most %v", took, 2*lingerTime)
 			}
 		}
 	})
 }
 
-// open is how many connections the server has.
-func (r *rig) open() int { return len(r.connections()) }
+// open returns the number of open connections.
+func (r *testServer) open() int { return len(r.connections()) }
 
-// TestSlowReaderIsKept: a peer that takes some bytes every 20 s is slow, not
-// stalled.
 func TestSlowReaderIsKept(t *testing.T) {
-	bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *rig) {
+	bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *testServer) {
 		c := r.pipe()
 		c.send(framed(make([]byte, 300)))
 		got := 0
@@ -281,8 +273,8 @@ func TestSlowReaderIsKept(t *testing.T) {
 }
 
 func TestCloseSessions(t *testing.T) {
-	bubble(t, testOptions(), &handler{}, func(t *testing.T, r *rig) {
-		h := newEverything()
+	bubble(t, testOptions(), &handler{}, func(t *testing.T, r *testServer) {
+		h := newScriptedHandler()
 		r.handler = h
 		muted, parked, kept := r.pipe(), r.pipe(), r.pipe()
 		muted.send(framed([]byte("\x00\x03mute")))
@@ -291,8 +283,8 @@ func TestCloseSessions(t *testing.T) {
 		synctest.Wait()
 		began := time.Now()
 		r.CloseSessions(func(s Session) bool { return s.(*session).conn.ID <= 2 })
-		muted.closed()
-		parked.closed()
+		muted.expectClosed()
+		parked.expectClosed()
 		if took := time.Since(began); took != 0 {
 			t.Errorf("closed after %v, want at once", took)
 		}
@@ -301,13 +293,12 @@ func TestCloseSessions(t *testing.T) {
 	})
 }
 
-// TestCloseSessionsAfterTheAnswer: the answer in flight still arrives, and no
-// request after it is served; one that takes too long is cut.
-func TestCloseSessionsAfterTheAnswer(t *testing.T) {
-	bubble(t, testOptions(), &handler{}, func(t *testing.T, r *rig) {
-		h := newEverything()
+// Later requests are not served, and a stuck request is aborted.
+func TestCloseSessionsSendsInFlightResponse(t *testing.T) {
+	bubble(t, testOptions(), &handler{}, func(t *testing.T, r *testServer) {
+		h := newScriptedHandler()
 		short := h.serve
-		h.serve = func(ctx context.Context, q *Request) (Answer, error) {
+		h.serve = func(ctx context.Context, q *Request) (Response, error) {
 			if string(q.Frame[2:]) == "brief" {
 				time.Sleep(time.Second / 4)
 				h.finished.Add(1)
@@ -324,14 +315,14 @@ func TestCloseSessionsAfterTheAnswer(t *testing.T) {
 		r.CloseSessions(func(Session) bool { return true })
 		go func() { time.Sleep(time.Second / 2); h.commit <- nil }()
 		if got := string(brief.receive()[2:]); got != "brief" {
-			t.Errorf("got %q, want the answer in flight", got)
+			t.Errorf("got %q, want the in-flight response", got)
 		}
 		if got := string(committing.receive()[2:]); got != "commit" {
-			t.Errorf("got %q, want the answer that waited for its commit", got)
+			t.Errorf("got %q, want the response that waited for its commit", got)
 		}
-		brief.closed()
-		stuck.closed()
-		committing.closed()
+		brief.expectClosed()
+		stuck.expectClosed()
+		committing.expectClosed()
 		if took := time.Since(began); took > time.Second {
 			t.Errorf("closed after %v", took)
 		}
@@ -342,11 +333,11 @@ func TestCloseSessionsAfterTheAnswer(t *testing.T) {
 	})
 }
 
-func TestConnectionAfterTheStopIsRefused(t *testing.T) {
-	bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *rig) {
+func TestConnectionAfterShutdownIsRejected(t *testing.T) {
+	bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *testServer) {
 		r.end()
 		near, far := net.Pipe()
-		r.welcome(r.doors[0], far)
+		r.startConn(r.acceptors[0], far)
 		if _, err := near.Read(make([]byte, 1)); err != io.EOF {
 			t.Errorf("got %v, want it closed", err)
 		}
@@ -356,11 +347,10 @@ func TestConnectionAfterTheStopIsRefused(t *testing.T) {
 	})
 }
 
-// TestLastAnswerArrives: requests that are still in the socket at a stop do
-// not turn the answer before them into a reset.
-func TestLastAnswerArrives(t *testing.T) {
+// Unread requests at shutdown must not cause a reset that loses the last response.
+func TestLastResponseArrives(t *testing.T) {
 	begun, finish := make(chan struct{}), make(chan struct{})
-	r := start(t, testOptions(), &handler{serve: func(ctx context.Context, r *Request) (Answer, error) {
+	r := start(t, testOptions(), &handler{serve: func(ctx context.Context, r *Request) (Response, error) {
 		close(begun)
 		<-finish
 		return echo(ctx, r)

@@ -51,14 +51,14 @@ func (b *buffer) free() {
 // frame is the memory of one request in progress that does not lie in the
 // connection's own read buffer.
 type frame struct {
-	memory *memory
-	buffer *buffer
-	loan   loan
-	weight int64 // bytes of the loan for one of the frame
+	pool        *memory
+	buffer      *buffer
+	reservation loan
+	weight      int64 // bytes of the loan for one of the frame
 }
 
 // decodedWeight is what a frame takes, in times its bytes, that is decoded to a message,
-// and that to an answer: names of a few bytes become some hundred each.
+// and that to an response: names of a few bytes become some hundred each.
 const decodedWeight = 16
 
 // weightOf is how often a frame counts, by its first bytes. Records are used where they
@@ -76,7 +76,7 @@ var frames = sync.Pool{New: func() any { return new(frame) }}
 // newFrame is one of a session that begins with these bytes.
 func (c *conn) newFrame(session Session, head []byte) *frame {
 	f := frames.Get().(*frame)
-	f.memory, f.weight, f.loan.owner = c.server.memory.of(session, head), weightOf(head), c.owner(session)
+	f.pool, f.weight, f.reservation.owner = c.server.pools.of(session, head), weightOf(head), c.owner(session)
 	return f
 }
 
@@ -100,10 +100,10 @@ func (f *frame) grow(have, n int) {
 
 // lender is the pool that the frame holds memory of; nil: it holds none.
 func (f *frame) lender() *memory {
-	if f == nil || f.loan.held == 0 {
+	if f == nil || f.reservation.held == 0 {
 		return nil
 	}
-	return f.memory
+	return f.pool
 }
 
 // empty gives back what the frame holds; nil holds nothing, and neither does it
@@ -114,7 +114,7 @@ func (f *frame) empty() {
 	}
 	f.buffer.free()
 	f.buffer = nil
-	f.memory.give(&f.loan)
+	f.pool.give(&f.reservation)
 }
 
 // keep gives back what the frame holds above so many bytes; nil holds nothing.
@@ -124,7 +124,7 @@ func (f *frame) keep(bytes int64) {
 	}
 	f.buffer.free()
 	f.buffer = nil
-	f.memory.shrink(&f.loan, bytes)
+	f.pool.shrink(&f.reservation, bytes)
 }
 
 // free empties the frame and gives it back itself.

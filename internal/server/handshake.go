@@ -10,24 +10,24 @@ import (
 	"time"
 )
 
-// yieldEvery is how often a waiting acceptor looks for a handshake that has to give
+// evictInterval is how often a waiting acceptor looks for a handshake that has to give
 // up its seat, besides at once.
-const yieldEvery = 25 * time.Millisecond
+const evictInterval = 25 * time.Millisecond
 
 // handshakeRecord is the first byte of a client that begins TLS, RFC 8446
 // section 5.1.
 const handshakeRecord = 0x16
 
-var errShaking = errors.New("the handshake was not finished within the time")
+var errHandshakeTimeout = errors.New("handshake timed out")
 
-// badHandshake is what went wrong with a handshake.
-type badHandshake struct {
-	cause   error
-	foreign bool // the peer does not speak TLS
+// handshakeError is a failed TLS handshake.
+type handshakeError struct {
+	cause  error
+	notTLS bool // the peer does not speak TLS
 }
 
-func (e *badHandshake) Error() string { return e.cause.Error() }
-func (e *badHandshake) Unwrap() error { return e.cause }
+func (e *handshakeError) Error() string { return e.cause.Error() }
+func (e *handshakeError) Unwrap() error { return e.cause }
 
 // seats are the handshakes that may go on at a time.
 type seats chan struct{}
@@ -42,7 +42,7 @@ func (s *Server) takeSeat() bool {
 		return true
 	default:
 	}
-	ticker := time.NewTicker(yieldEvery)
+	ticker := time.NewTicker(evictInterval)
 	defer ticker.Stop()
 	for {
 		s.yield()
@@ -58,97 +58,97 @@ func (s *Server) takeSeat() bool {
 
 // yield ends the handshake that has to give up its seat, if there is one.
 func (s *Server) yield() {
-	if c, why := s.crowd.pick(time.Now()); c != nil {
-		c.abort(&badHandshake{cause: why})
+	if c, reason := s.handshakes.pickVictim(time.Now()); c != nil {
+		c.abort(&handshakeError{cause: reason})
 	}
 }
 
-// encrypt puts TLS over the socket.
-func (c *conn) encrypt(config *tls.Config) {
-	c.wire = &wire{Conn: c.socket, conn: c, left: handshakeBytes(config), turns: c.server.shaking}
-	c.wire.peer.left = helloTime
-	c.config = config
-	c.nc = tls.Server(c.wire, config)
+// enableTLS wraps the socket in a TLS connection.
+func (c *conn) enableTLS(config *tls.Config) {
+	c.transport = &tlsTransport{Conn: c.socket, conn: c, left: handshakeBytes(config), cpu: c.server.shaking}
+	c.transport.peer.left = helloTimeout
+	c.tlsConfig = config
+	c.nc = tls.Server(c.transport, config)
 }
 
-// handshake makes the connection one of TLS and tells what it found out. The
-// seat for it is given back.
-func (c *conn) handshake(met *Conn) error {
-	secret := c.nc.(*tls.Conn)
-	err := c.shake(secret)
+// handshake performs the TLS handshake and records the result in info.
+func (c *conn) handshake(info *Conn) error {
+	tlsConn := c.nc.(*tls.Conn)
+	err := c.runHandshake(tlsConn)
 	if err != nil {
 		return c.handshakeFailed(err)
 	}
-	c.door.metrics.shaken[true].Inc()
-	state := secret.ConnectionState()
-	met.TLS = &state
-	if !met.Listener.Pinned && holds(c.config, state.ServerName) {
-		met.Listener.Host = state.ServerName
+	c.acceptor.metrics.handshakes[true].Inc()
+	state := tlsConn.ConnectionState()
+	info.TLS = &state
+	if !info.Listener.Pinned && coversHost(c.tlsConfig, state.ServerName) {
+		info.Listener.Host = state.ServerName
 	}
-	c.config = nil
+	c.tlsConfig = nil
 	return nil
 }
 
-// shake is the handshake, within the time to log in.
-func (c *conn) shake(secret *tls.Conn) error {
+// runHandshake runs the handshake within LoginTimeout and releases its slot.
+func (c *conn) runHandshake(tlsConn *tls.Conn) error {
 	defer c.server.seats.leave()
-	c.server.crowd.enter(c)
-	defer c.server.crowd.leave(c)
-	defer c.wire.calculated()
-	c.wire.peer.run()
-	c.due = c.accepted.Add(c.server.options.LoginTimeout)
-	c.arm()
-	err := secret.Handshake()
+	c.server.handshakes.track(c)
+	defer c.server.handshakes.untrack(c)
+	defer c.transport.endHandshake()
+	c.transport.peer.resume()
+	c.readDeadline = c.accepted.Add(c.server.options.LoginTimeout)
+	c.applyReadDeadline()
+	err := tlsConn.Handshake()
 	switch {
 	case !errors.Is(err, os.ErrDeadlineExceeded):
 		return err
 	case c.stopping():
 		return errStopping
 	}
-	return errShaking
+	return errHandshakeTimeout
 }
 
-// calculated ends the part of a connection that takes turns.
-func (w *wire) calculated() {
-	w.passTurn()
-	w.turns = nil
+// endHandshake stops limiting the connection's CPU use.
+func (w *tlsTransport) endHandshake() {
+	w.releaseCPU()
+	w.cpu = nil
 }
 
-// handshakeFailed counts and names a handshake that failed.
+// handshakeFailed counts a failed handshake and classifies its error. Shutdown and TCP
+// health checks are not failures.
 func (c *conn) handshakeFailed(err error) error {
-	left := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
-	if errors.Is(err, errStopping) || left && !c.wire.heard {
+	disconnected := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
+	if errors.Is(err, errStopping) || disconnected && !c.transport.received {
 		return err
 	}
-	c.door.metrics.shaken[false].Inc()
-	var strange tls.RecordHeaderError
+	c.acceptor.metrics.handshakes[false].Inc()
+	var headerErr tls.RecordHeaderError
 	switch {
-	case errors.As(err, &strange):
-		return &badHandshake{fmt.Errorf("%s: %w", spoken(strange.RecordHeader), err), strange.RecordHeader[0] != handshakeRecord}
-	case left:
-		err = errors.New("the peer went away in the middle of it")
-	case !errors.Is(err, errShaking) && c.context.Err() == nil:
-		c.sayGoodbye() // so that a reset does not overtake the alert
+	case errors.As(err, &headerErr):
+		return &handshakeError{fmt.Errorf("%s: %w", describeNonTLS(headerErr.RecordHeader), err), headerErr.RecordHeader[0] != handshakeRecord}
+	case disconnected:
+		err = errors.New("client disconnected during the handshake")
+	case !errors.Is(err, errHandshakeTimeout) && c.ctx.Err() == nil:
+		c.halfClose() // so that a reset does not overtake the alert
 	}
-	return &badHandshake{cause: err}
+	return &handshakeError{cause: err}
 }
 
-// spoken names what a peer speaks instead of TLS, by its first bytes.
-func spoken(head [5]byte) string {
+// describeNonTLS guesses the client's mistake from an invalid record header.
+func describeNonTLS(head [5]byte) string {
 	if head[0] == handshakeRecord {
-		return "a record that is none of TLS"
+		return "invalid TLS record"
 	}
-	if what := foreign([sizeBytes]byte(head[:])); what != "" {
+	if what := wrongProtocol([sizeBytes]byte(head[:])); what != "" {
 		return what
 	}
 	if head[0] == 0 {
-		return "a client without TLS on a port with TLS (security.protocol of the client)"
+		return "plaintext client on a TLS listener (check the client's security.protocol)"
 	}
-	return "something else than TLS"
+	return "unknown protocol"
 }
 
-// holds says whether one of the certificates is for the name.
-func holds(config *tls.Config, name string) bool {
+// coversHost reports whether a server certificate is valid for name.
+func coversHost(config *tls.Config, name string) bool {
 	if name == "" {
 		return false
 	}

@@ -2,31 +2,28 @@ package server
 
 import "golang.org/x/sys/unix"
 
-// hangups hears of peers that close their side, from one epoll instance that
-// every connection is registered with once. The end of a stream is heard
-// whatever waits in the socket before it; bytes that arrive are not.
-type hangups struct {
+// hangupPoller detects disconnects with one epoll instance for all connections.
+// EPOLLRDHUP fires even if unread data precedes the EOF, and not for data alone.
+type hangupPoller struct {
 	epoll  int
 	events [128]unix.EpollEvent
 }
 
-// newHangups says nil where there can be none.
-func newHangups() *hangups {
+// newHangupPoller returns nil if epoll is unavailable.
+func newHangupPoller() *hangupPoller {
 	epoll, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
 		return nil
 	}
-	return &hangups{epoll: epoll}
+	return &hangupPoller{epoll: epoll}
 }
 
-// watch registers a connection until its socket is closed, and says whether
-// it could.
-func (h *hangups) watch(c *conn) bool {
+// watch registers c until its socket closes and reports whether that succeeded.
+func (h *hangupPoller) watch(c *conn) bool {
 	if h == nil || c.raw == nil {
 		return false
 	}
-	// Edge triggered, so that a peer that has closed its side and is still
-	// served is heard of once.
+	// Edge triggering reports a half-closed connection only once.
 	event := unix.EpollEvent{Events: unix.EPOLLRDHUP | unix.EPOLLET, Fd: int32(c.id), Pad: int32(c.id >> 32)}
 	var err error
 	failed := c.raw.Control(func(fd uintptr) {
@@ -35,9 +32,8 @@ func (h *hangups) watch(c *conn) bool {
 	return failed == nil && err == nil
 }
 
-// heard appends the ids of the connections whose peers have closed their side
-// or reset since the last call.
-func (h *hangups) heard(to []uint64) []uint64 {
+// poll appends the IDs of connections closed or reset by the peer since the last call.
+func (h *hangupPoller) poll(to []uint64) []uint64 {
 	if h == nil {
 		return to
 	}
@@ -55,21 +51,20 @@ func (h *hangups) heard(to []uint64) []uint64 {
 	}
 }
 
-// close comes after every watch.
-func (h *hangups) close() {
+// close must not run before or during a call to watch.
+func (h *hangupPoller) close() {
 	if h != nil {
 		unix.Close(h.epoll)
 	}
 }
 
-// hungUp says whether the peer has closed its side, whatever still waits in the
-// socket.
+// hungUp reports whether the peer has closed its side, even if data is unread.
 func (c *conn) hungUp() bool {
 	gone := false
 	_ = c.raw.Control(func(fd uintptr) {
-		look := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
-		if n, err := unix.Poll(look, 0); err == nil && n > 0 {
-			gone = look[0].Revents&(unix.POLLRDHUP|unix.POLLHUP|unix.POLLERR) != 0
+		fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
+		if n, err := unix.Poll(fds, 0); err == nil && n > 0 {
+			gone = fds[0].Revents&(unix.POLLRDHUP|unix.POLLHUP|unix.POLLERR) != 0
 		}
 	})
 	return gone

@@ -2,14 +2,13 @@
 
 package server
 
-// hangups hears of nothing here: the lookout peeks instead.
-type hangups struct{}
+// hangupPoller needs epoll. On other systems the monitor peeks at each socket.
+type hangupPoller struct{}
 
-func newHangups() *hangups                    { return nil }
-func (h *hangups) watch(*conn) bool           { return false }
-func (h *hangups) heard(to []uint64) []uint64 { return to }
-func (h *hangups) close()                     {}
+func newHangupPoller() *hangupPoller              { return nil }
+func (h *hangupPoller) watch(*conn) bool          { return false }
+func (h *hangupPoller) poll(to []uint64) []uint64 { return to }
+func (h *hangupPoller) close()                    {}
 
-// hungUp cannot be told here: what waits in the socket hides an end of file
-// behind it until it is read.
+// hungUp returns false, because an EOF after unread data is not detectable here.
 func (c *conn) hungUp() bool { return false }

@@ -7,17 +7,16 @@ import (
 	"time"
 )
 
-// A mute of Admit passes before the frame is read, within one frame and longer
-// than the idle limit.
-func TestHoldComesBeforeTheFrame(t *testing.T) {
+// The mute is longer than the idle timeout, which must not fire.
+func TestAdmitMuteDelaysFrameBody(t *testing.T) {
 	h := &handler{serve: echo}
-	bubble(t, testOptions(), h, func(t *testing.T, r *rig) {
+	bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
 		m := newMute(time.Hour)
-		h.hold = func() Mute { return m }
+		h.admitMute = func() Mute { return m }
 		c := r.pipe()
 		began := time.Now()
 		large := make([]byte, 100_000)
-		c.send(framed(large)) // a pipe takes nothing that is not read
+		c.send(framed(large)) // blocks until the server reads
 		if got := c.receive(); len(got) != len(large) {
 			t.Errorf("got %d bytes back, want %d", len(got), len(large))
 		}
@@ -30,13 +29,11 @@ func TestHoldComesBeforeTheFrame(t *testing.T) {
 	})
 }
 
-// A client that leaves requests behind and goes is found while it is muted, and
-// they are not served.
-func TestMutedPeerLeavesRequestsBehind(t *testing.T) {
+func TestRequestsOfDisconnectedMutedClientAreDropped(t *testing.T) {
 	m := newMute(time.Hour)
 	muted := muting(m)
 	var served atomic.Int32
-	h := &handler{serve: func(ctx context.Context, r *Request) (Answer, error) {
+	h := &handler{serve: func(ctx context.Context, r *Request) (Response, error) {
 		served.Add(1)
 		return muted.serve(ctx, r)
 	}}

@@ -17,13 +17,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// helperEnv makes the test binary a second process of clients: "what count
+// helperEnv makes the test binary run as a client process. Its value is "mode count
 // address".
 const helperEnv = "KAASD_TEST_CLIENTS"
 
 func TestMain(m *testing.M) {
 	if order := os.Getenv(helperEnv); order != "" {
-		if err := beClients(order); err != nil {
+		if err := runClients(order); err != nil {
 			fmt.Println(err)
 			os.Exit(1)
 		}
@@ -32,10 +32,9 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// beClients opens connections, says "ready", and keeps them until its input
-// ends. "idle" ones are silent, "muted" ones ask for mutes of half a second
-// on average, again and again.
-func beClients(order string) error {
+// runClients opens connections, prints "ready" and holds them until stdin closes. In
+// mode "muted" they keep requesting mutes; in mode "idle" they are silent.
+func runClients(order string) error {
 	var what, address string
 	var n int
 	if _, err := fmt.Sscan(order, &what, &n, &address); err != nil {
@@ -47,12 +46,12 @@ func beClients(order string) error {
 		if err != nil {
 			return err
 		}
-		if err := ask(nc, 0); err != nil { // the connection has been in use
+		if err := requestMute(nc, 0); err != nil { // measure connections that have served a request
 			return err
 		}
 		held[i] = nc
 		if what == "muted" {
-			go askAgain(nc, uint32(i))
+			go requestMutes(nc, uint32(i))
 		}
 	}
 	fmt.Println("ready")
@@ -61,15 +60,15 @@ func beClients(order string) error {
 	return nil
 }
 
-// askAgain asks for mutes of 0 to 999 ms, in an order of its own.
-func askAgain(nc net.Conn, ms uint32) {
-	for ask(nc, ms) == nil {
+// requestMutes requests pseudo-random mutes of 0 to 999 ms until an error.
+func requestMutes(nc net.Conn, ms uint32) {
+	for requestMute(nc, ms) == nil {
 		ms = (ms*37 + 11) % 1000
 	}
 }
 
-// ask sends a request of four bytes and reads the answer.
-func ask(nc net.Conn, ms uint32) error {
+// requestMute sends a mute duration and reads the response.
+func requestMute(nc net.Conn, ms uint32) error {
 	if _, err := nc.Write(framed(binary.BigEndian.AppendUint32(nil, ms))); err != nil {
 		return err
 	}
@@ -77,9 +76,8 @@ func ask(nc net.Conn, ms uint32) error {
 	return err
 }
 
-// clients starts the second process and waits until its connections are
-// there.
-func clients(t testing.TB, what string, n int, address string) {
+// startClients starts the client process and waits until it is connected.
+func startClients(t testing.TB, what string, n int, address string) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%s %d %s", helperEnv, what, n, address))
@@ -100,12 +98,11 @@ func clients(t testing.TB, what string, n int, address string) {
 	})
 	line, _ := bufio.NewReader(out).ReadString('\n')
 	if line != "ready\n" {
-		t.Fatalf("the second process says %q", line)
+		t.Fatalf("client process printed %q, want ready", line)
 	}
 }
 
-// resident is the resident memory of this process in bytes, after a
-// collection that gives back what is free.
+// resident returns the process's RSS in bytes after a garbage collection.
 func resident(t *testing.T) int {
 	t.Helper()
 	debug.FreeOSMemory()
@@ -120,9 +117,8 @@ func resident(t *testing.T) int {
 	return pages * os.Getpagesize()
 }
 
-// TestIdleConnections: 10,000 idle connections, or what the descriptors
-// allow, cost little, and a peer beside them is answered.
-func TestIdleConnections(t *testing.T) {
+// The test opens 10,000 connections, or as many as the descriptor limit allows.
+func TestIdleConnectionsUseLittleMemory(t *testing.T) {
 	r := start(t, testOptions(), &handler{serve: echo})
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil {
@@ -130,13 +126,13 @@ func TestIdleConnections(t *testing.T) {
 	}
 	n := min(10_000, r.maxConns-16, int(min(limit.Cur, 1<<20))-128)
 	before := resident(t)
-	clients(t, "idle", n, r.Listeners()[0].Address)
+	startClients(t, "idle", n, r.Listeners()[0].Address)
 	perConnection := (resident(t) - before) / n
 	t.Logf("%d connections, %d bytes resident each", n, perConnection)
 	if r.open() != n {
 		t.Fatalf("got %d connections open, want %d", r.open(), n)
 	}
-	if perConnection > 16<<10 && !raced {
+	if perConnection > 16<<10 && !raceEnabled {
 		t.Errorf("got %d bytes resident per connection, want at most 16 KiB", perConnection)
 	}
 	c := r.dial()

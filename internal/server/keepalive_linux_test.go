@@ -6,9 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestVanishedPeersAreFound: a peer that goes without a word, as when its network
-// does, is asked for by the kernel after minutes at the latest.
-func TestVanishedPeersAreFound(t *testing.T) {
+func TestTCPKeepaliveIsEnabled(t *testing.T) {
 	r := start(t, testOptions(), &handler{serve: echo})
 	c := r.dial()
 	c.send(framed([]byte("a")))
@@ -28,7 +26,7 @@ func TestVanishedPeersAreFound(t *testing.T) {
 				seconds += n * times
 			}
 			if seconds > 300 {
-				t.Errorf("given up after %d s", seconds)
+				t.Errorf("keepalive detects a dead peer after %d s, want at most 300", seconds)
 			}
 		})
 		if err != nil {

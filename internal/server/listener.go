@@ -6,38 +6,35 @@ import (
 	"strconv"
 )
 
-// Listener is one address the server accepts on.
+// Listener configures one listening address.
 type Listener struct {
-	Name     string // as in listeners: PLAINTEXT, INTERNAL, ...
+	Name     string // name in the listeners setting, such as INTERNAL
 	Protocol Protocol
-	Address  string // host:port to bind; port 0 takes a free one
-	// Host and Port are what clients of this listener are told to come
-	// back to; a Port of 0 means the port that was bound.
+	Address  string // host:port to bind; port 0 picks a free port
+	// Host and Port are the advertised address. Port 0 means the bound port.
 	Host string
 	Port int
-	// Pinned says that Host is what the operator wants clients to be told. Else
-	// a client of TLS that named a server which the certificate is for
-	// (server name indication, RFC 6066 section 3) is told that name.
+	// Pinned means that the operator set Host. Otherwise the server advertises a TLS
+	// client's SNI name (RFC 6066 section 3) if the certificate covers it.
 	Pinned bool
-	// TLS is what handshakes are made with; nil where the protocol has none.
+	// TLS is nil unless Protocol uses TLS.
 	TLS TLSSource
 }
 
-// TLSSource gives the configurations of TLS handshakes.
+// TLSSource supplies the current TLS configuration.
 type TLSSource interface {
-	// Config is the configuration for the next handshake: another one once the
-	// certificates have changed, the same one as long as they have not, so that
-	// sessions can be resumed. Its certificates have their Leaf. Nobody may change it.
+	// Config returns a read-only configuration whose certificates have Leaf set. It
+	// returns the same value until the certificates change, so that sessions can resume.
 	Config() *tls.Config
 }
 
-// Advertised is host:port as clients are told.
+// Advertised returns the advertised host:port.
 func (l Listener) Advertised() string { return net.JoinHostPort(l.Host, strconv.Itoa(l.Port)) }
 
-// Protocol is a security protocol of Kafka.
+// Protocol is a Kafka security protocol.
 type Protocol string
 
-// The protocols.
+// Security protocols.
 const (
 	Plaintext     Protocol = "PLAINTEXT"
 	SASLPlaintext Protocol = "SASL_PLAINTEXT"
@@ -45,8 +42,8 @@ const (
 	SASLSSL       Protocol = "SASL_SSL"
 )
 
-// SASL says whether clients of the protocol must log in.
+// SASL reports whether the protocol requires SASL authentication.
 func (p Protocol) SASL() bool { return p == SASLPlaintext || p == SASLSSL }
 
-// TLS says whether connections of the protocol begin with a TLS handshake.
+// TLS reports whether the protocol uses TLS.
 func (p Protocol) TLS() bool { return p == SSL || p == SASLSSL }

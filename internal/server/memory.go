@@ -21,15 +21,15 @@ const (
 
 // pools are the request memory. Whoever can connect can fill the part of the
 // strangers, and delays nobody who is logged in; whoever asks for much and takes no
-// answer can fill that of the questions, and delays no records.
+// response can fill that of the questions, and delays no records.
 type pools struct {
-	strangers, records, questions *memory
-	wanted                        chan struct{} // holds a token once somebody waits
+	unauthenticated, produce, other *memory
+	wanted                          chan struct{} // holds a token once somebody waits
 }
 
 func newPools(limit int64) pools {
-	strangers, questions := max(limit/strangersPart, piece), limit/questionsPart
-	p := pools{newMemory(strangers), newMemory(limit - strangers - questions), newMemory(questions), make(chan struct{}, 1)}
+	unauthenticated, other := max(limit/strangersPart, piece), limit/questionsPart
+	p := pools{newMemory(unauthenticated), newMemory(limit - unauthenticated - other), newMemory(other), make(chan struct{}, 1)}
 	for _, m := range p.all() {
 		m.wanted = p.wanted
 	}
@@ -37,17 +37,17 @@ func newPools(limit int64) pools {
 }
 
 // all are the pools.
-func (p pools) all() [3]*memory { return [3]*memory{p.strangers, p.records, p.questions} }
+func (p pools) all() [3]*memory { return [3]*memory{p.unauthenticated, p.produce, p.other} }
 
 // of is the pool that a frame of a session belongs to, by its first bytes.
 func (p pools) of(session Session, head []byte) *memory {
 	switch {
 	case !session.Established():
-		return p.strangers
+		return p.unauthenticated
 	case isProduce(head):
-		return p.records
+		return p.produce
 	}
-	return p.questions
+	return p.other
 }
 
 // memory is a pool that frames in progress share. It counts bytes and owns none.

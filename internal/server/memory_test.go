@@ -7,7 +7,7 @@ import (
 
 const kib = 1 << 10
 
-// ready says whether a waiting loan has got its memory.
+// ready reports whether a queued reservation was granted.
 func ready(l *loan) bool {
 	select {
 	case <-l.ready:
@@ -17,40 +17,40 @@ func ready(l *loan) bool {
 	}
 }
 
-func TestMemoryLeavesRoomForOthers(t *testing.T) {
+func TestPoolLimitsEachReservation(t *testing.T) {
 	m := newMemory(1024 * kib)
 	var first, second, third loan
 	if !m.tryTake(&first, 256*kib) {
-		t.Fatal("a frame did not get its share")
+		t.Fatal("a reservation within the per-request limit was queued")
 	}
 	if m.tryTake(&first, 256*kib); !ready(&first) {
-		t.Error("the only frame that waits did not get the seat")
+		t.Error("the only waiter did not get the overflow slot")
 	}
 	if m.used != 0 || m.seat != &first {
-		t.Errorf("got %d bytes used, want the frame in the seat not counted", m.used)
+		t.Errorf("got %d bytes used, want the overflow reservation excluded", m.used)
 	}
 	if !m.tryTake(&first, 4096*kib) {
-		t.Error("the frame in the seat had to wait")
+		t.Error("the overflow reservation was queued")
 	}
 	m.tryTake(&second, 256*kib)
 	if m.tryTake(&second, kib) || ready(&second) {
-		t.Error("a second frame was let over its share")
+		t.Error("a second reservation exceeded the per-request limit")
 	}
 	if !m.tryTake(&third, 256*kib) {
-		t.Error("a frame within its share waits for one that is over it")
+		t.Error("a reservation that fits was queued behind one that does not")
 	}
 	m.give(&first)
 	if !ready(&second) || m.seat != &second {
-		t.Error("the seat was not given on")
+		t.Error("the next waiter did not get the overflow slot")
 	}
 	m.give(&second)
 	m.give(&third)
 	if m.used != 0 || m.seat != nil {
-		t.Errorf("got %d bytes used after all were given back", m.used)
+		t.Errorf("got %d bytes used after releasing everything, want 0", m.used)
 	}
 }
 
-func TestMemoryLeavesRoomForSmallFrames(t *testing.T) {
+func TestPoolKeepsHeadroomForSmallReservations(t *testing.T) {
 	m := newMemory(4096 * kib)
 	for i := range 12 {
 		if !m.tryTake(&loan{large: true}, 256*kib) {
@@ -60,10 +60,10 @@ func TestMemoryLeavesRoomForSmallFrames(t *testing.T) {
 	var seated, waits loan
 	seated.large, waits.large = true, true
 	if m.tryTake(&seated, 256*kib); m.seat != &seated {
-		t.Fatal("the pool is empty for large frames, and nobody has the seat")
+		t.Fatal("a large reservation that does not fit did not get the overflow slot")
 	}
 	if m.tryTake(&waits, 256*kib) || ready(&waits) {
-		t.Error("a large frame got what is left to the small ones")
+		t.Error("a large reservation used the headroom for small ones")
 	}
 	for i := range 4 {
 		if !m.tryTake(&loan{}, 256*kib) {
@@ -71,36 +71,36 @@ func TestMemoryLeavesRoomForSmallFrames(t *testing.T) {
 		}
 	}
 	if m.tryTake(&loan{}, 256*kib) {
-		t.Error("there was more than the limit")
+		t.Error("reservations exceeded the limit")
 	}
 }
 
-func TestMemorySeatsTheOldest(t *testing.T) {
+func TestOldestWaiterGetsOverflowSlot(t *testing.T) {
 	m := newMemory(512 * kib)
 	var oldest, young, seated loan
 	m.tryTake(&oldest, 256*kib)
 	m.tryTake(&young, kib)
 	m.tryTake(&seated, 255*kib)
 	if m.tryTake(&seated, kib); m.seat != &seated {
-		t.Fatal("the pool is empty and nobody has the seat")
+		t.Fatal("the pool is full but the overflow slot is free")
 	}
 	if m.tryTake(&young, 256*kib) || m.tryTake(&oldest, kib) {
-		t.Fatal("frames got more than there is")
+		t.Fatal("reservations exceeded the limit")
 	}
 	m.give(&seated)
 	if m.seat != &oldest || !ready(&oldest) {
-		t.Error("the seat did not go to the oldest frame that waits")
+		t.Error("the oldest waiter did not get the overflow slot")
 	}
 	if ready(&young) {
-		t.Error("a frame over its share got memory")
+		t.Error("a reservation exceeded the per-request limit")
 	}
 	m.give(&oldest)
 	if !ready(&young) {
-		t.Error("the seat was not given on")
+		t.Error("the next waiter did not get the overflow slot")
 	}
 }
 
-func TestMemoryWaitEnds(t *testing.T) {
+func TestWaitEndsOnCancellation(t *testing.T) {
 	m := newMemory(512 * kib)
 	var seated, l loan
 	m.tryTake(&seated, 512*kib)
@@ -110,9 +110,9 @@ func TestMemoryWaitEnds(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancelCause(t.Context())
 	m.tryTake(&l, kib)
-	cancel(errGone)
-	if err := m.wait(ctx, nil, &l); err != errGone {
-		t.Errorf("got %v, want %v", err, errGone)
+	cancel(errDisconnected)
+	if err := m.wait(ctx, nil, &l); err != errDisconnected {
+		t.Errorf("got %v, want %v", err, errDisconnected)
 	}
 	stop := make(chan struct{})
 	close(stop)
@@ -125,7 +125,7 @@ func TestMemoryWaitEnds(t *testing.T) {
 	}
 }
 
-func TestSteps(t *testing.T) {
+func TestNextBufferSize(t *testing.T) {
 	tests := []struct{ have, size, want, tight int }{
 		{0, 4097, 8 * kib, 4 * kib},
 		{0, 200 * kib, 256 * kib, 4 * kib},
@@ -149,14 +149,12 @@ func TestSteps(t *testing.T) {
 	}
 }
 
-// TestMemoryServesWhoHoldsLeast: who asks for more than there is waits behind others
-// that ask for little, for the seat too; among those who hold as much the oldest is first.
-func TestMemoryServesWhoHoldsLeast(t *testing.T) {
+func TestOwnerWithLeastMemoryGoesFirst(t *testing.T) {
 	m := newMemory(1024 * kib)
 	alice, bob := owner{name: "alice"}, owner{name: "bob"}
 	seated := loan{owner: alice}
 	m.tryTake(&seated, 256*kib)
-	m.tryTake(&seated, kib) // takes the seat
+	m.tryTake(&seated, kib) // takes the overflow slot
 	held, more := make([]loan, 4), make([]loan, 3)
 	for i := range held {
 		held[i].owner = alice
@@ -170,15 +168,15 @@ func TestMemoryServesWhoHoldsLeast(t *testing.T) {
 	m.tryTake(&much, 512*kib)
 	m.tryTake(&little, 128*kib)
 	if ready(&more[0]) || ready(&little) || ready(&much) {
-		t.Fatal("there was more than the limit")
+		t.Fatal("reservations exceeded the limit")
 	}
 	m.give(&held[0])
 	if !ready(&little) || ready(&more[0]) {
-		t.Error("who holds nothing waits behind who holds all")
+		t.Error("an owner without memory waits behind the owner of all of it")
 	}
 	m.give(&seated)
 	if m.seat != &much || !ready(&much) {
-		t.Error("the seat went to who holds more")
+		t.Error("the owner with more memory got the overflow slot")
 	}
 	m.give(&held[1])
 	if !ready(&more[0]) || ready(&more[1]) {
@@ -188,13 +186,11 @@ func TestMemoryServesWhoHoldsLeast(t *testing.T) {
 		m.give(l)
 	}
 	if m.used != 0 || len(m.holders) != 0 || m.waiting != 0 {
-		t.Errorf("in the end %d bytes are used, %d owners are known, %d wait", m.used, len(m.holders), m.waiting)
+		t.Errorf("got %d bytes used, %d owners and %d waiters, want none", m.used, len(m.holders), m.waiting)
 	}
 }
 
-// TestMemoryLooksBehind: who waits behind as many as are looked at gets what there is
-// when some of them leave.
-func TestMemoryLooksBehind(t *testing.T) {
+func TestCanceledWaiterAdvancesLookahead(t *testing.T) {
 	m := newMemory(4096 * kib)
 	full := make([]loan, 16)
 	for i := range full {
@@ -202,7 +198,7 @@ func TestMemoryLooksBehind(t *testing.T) {
 		m.tryTake(&full[i], 256*kib)
 	}
 	large := make([]loan, 1+lookahead)
-	for i := range large { // the first has the seat
+	for i := range large { // the first takes the overflow slot
 		large[i].large = true
 		m.tryTake(&large[i], 256*kib)
 	}
@@ -210,10 +206,10 @@ func TestMemoryLooksBehind(t *testing.T) {
 	m.tryTake(&small, 256*kib)
 	m.give(&full[15])
 	if ready(&small) {
-		t.Fatalf("more than %d are looked at", lookahead)
+		t.Fatalf("more than %d waiters were scanned", lookahead)
 	}
 	m.leave(&large[1])
 	if !ready(&small) {
-		t.Error("it waits on though there is room for it, and nobody before it who could take it")
+		t.Error("a waiter that fits was not granted after moving into the lookahead")
 	}
 }

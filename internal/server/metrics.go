@@ -2,26 +2,25 @@ package server
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// rejection is why a connection was closed at accept.
+// rejection is the reason label of a connection closed at accept.
 type rejection string
 
 const (
-	byLimit    rejection = "limit"
-	byQuota    rejection = "quota"
-	byDraining rejection = "draining"
+	rejectedByLimit    rejection = "limit"
+	rejectedByQuota    rejection = "quota"
+	rejectedByShutdown rejection = "draining"
 )
 
-// metrics counts what happens to the connections of one listener.
+// metrics holds the series of one listener.
 type metrics struct {
-	open      prometheus.Gauge
-	accepted  prometheus.Counter
-	rejected  map[rejection]prometheus.Counter
-	shaken    map[bool]prometheus.Counter // handshakes by success; nil where there are none
-	badFrames prometheus.Counter
+	open       prometheus.Gauge
+	accepted   prometheus.Counter
+	rejected   map[rejection]prometheus.Counter
+	handshakes map[bool]prometheus.Counter // keyed by success; nil without TLS
+	badFrames  prometheus.Counter
 }
 
-// newMetrics registers the families and makes every series of the listeners,
-// so that all exist with 0 from the start.
+// newMetrics registers the metrics and initializes every series to 0.
 func newMetrics(reg prometheus.Registerer, listeners []Listener) []metrics {
 	if reg == nil {
 		reg = prometheus.NewRegistry()
@@ -34,9 +33,9 @@ func newMetrics(reg prometheus.Registerer, listeners []Listener) []metrics {
 	rejected := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "kaasd_connections_rejected_total", Help: "Connections closed at accept, by reason."}, []string{"listener", "reason"})
 	badFrames := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "kaasd_bad_frames_total", Help: "Frames that were not Kafka's, too large or cut off."}, label)
+		Name: "kaasd_bad_frames_total", Help: "Request frames that were malformed, too large, truncated or timed out."}, label)
 	handshakes := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "kaasd_tls_handshakes_total", Help: "TLS handshakes that ended. A peer that left before its first byte did not begin one."}, []string{"listener", "result"})
+		Name: "kaasd_tls_handshakes_total", Help: "Finished TLS handshakes, by result. Excludes clients that disconnect without sending data."}, []string{"listener", "result"})
 	reg.MustRegister(open, accepted, rejected, badFrames, handshakes)
 
 	all := make([]metrics, len(listeners))
@@ -47,11 +46,11 @@ func newMetrics(reg prometheus.Registerer, listeners []Listener) []metrics {
 			rejected:  map[rejection]prometheus.Counter{},
 			badFrames: badFrames.WithLabelValues(l.Name),
 		}
-		for _, why := range []rejection{byLimit, byQuota, byDraining} {
-			all[i].rejected[why] = rejected.WithLabelValues(l.Name, string(why))
+		for _, reason := range []rejection{rejectedByLimit, rejectedByQuota, rejectedByShutdown} {
+			all[i].rejected[reason] = rejected.WithLabelValues(l.Name, string(reason))
 		}
 		if l.Protocol.TLS() {
-			all[i].shaken = map[bool]prometheus.Counter{
+			all[i].handshakes = map[bool]prometheus.Counter{
 				true: handshakes.WithLabelValues(l.Name, "success"), false: handshakes.WithLabelValues(l.Name, "failure"),
 			}
 		}

@@ -12,31 +12,30 @@ import (
 	"kaasd/internal/limit"
 )
 
-// Options are the limits of a server. None changes while it runs.
+// Options configures a Server. No option is reloadable.
 type Options struct {
 	Listeners []Listener // listeners; at least one
 
-	MaxConnections      int // max.connections; the default is what half of Memory has room for
+	MaxConnections      int // max.connections; by default derived from ConnectionMemory
 	MaxConnectionsPerIP int // max.connections.per.ip
-	Handshakes          int // TLS handshakes at a time, over all listeners
+	Handshakes          int // concurrent TLS handshakes across all listeners
 
 	IdleTimeout  time.Duration // connections.max.idle.ms; 0 is no limit
-	LoginTimeout time.Duration // from accept until Session.Established, and for the handshake
+	LoginTimeout time.Duration // from accept until Session.Established, including the TLS handshake
 	WriteTimeout time.Duration // connections.write.timeout.ms
 	DrainTimeout time.Duration // shutdown.timeout
 
 	MaxRequestBytes  int   // socket.request.max.bytes; Session.Admit may be stricter
 	MaxLoginBytes    int   // sasl.server.max.receive.size, until Session.Established
-	RequestMemory    int64 // queued.max.request.bytes, for all frames in progress (pools)
+	RequestMemory    int64 // queued.max.request.bytes
 	ConnectionMemory int64 // limit.Budgets.Connections; 0 is unlimited
 
-	Outstanding int // answers of one connection that may wait for a commit
+	MaxPipelined int // responses per connection that may wait for fsync
 
-	Admitter Admitter // judges at accept; nil admits everybody
+	Admitter Admitter // nil admits every connection
 }
 
-// DefaultOptions are Kafka's defaults where Kafka has the setting. The
-// listeners are left to the caller.
+// DefaultOptions returns the defaults, without listeners.
 func DefaultOptions() Options {
 	return Options{
 		MaxConnections:      math.MaxInt32,
@@ -49,47 +48,47 @@ func DefaultOptions() Options {
 		MaxRequestBytes:     100 << 20,
 		MaxLoginBytes:       512 << 10,
 		RequestMemory:       limit.NewBudgets(0).Requests,
-		Outstanding:         5,
+		MaxPipelined:        5,
 	}
 }
 
-// What a connection keeps, in bytes, rounded up: one with TLS that has sent requests
-// of some records between what it holds at first and at the worst.
+// Estimated memory per connection in bytes. The TLS value lies between that of an idle
+// connection and the worst case.
 const (
-	plainCost     = 8 << 10
-	encryptedCost = 32 << 10
+	plaintextConnBytes = 8 << 10
+	tlsConnBytes       = 32 << 10
 )
 
-// leastConnections is how many there may be however little memory there is.
-const leastConnections = 64
+// minConnections are allowed regardless of ConnectionMemory.
+const minConnections = 64
 
-// bounded says whether somebody has said how many connections there may be.
-func (o Options) bounded() bool { return o.MaxConnections != DefaultOptions().MaxConnections }
+func (o Options) hasMaxConnections() bool { return o.MaxConnections != DefaultOptions().MaxConnections }
 
-// mostConnections is how many there may be as far as memory goes.
-func (o Options) mostConnections() int {
-	if o.bounded() || o.ConnectionMemory == 0 {
+// connectionLimit returns max.connections if set, and otherwise the number that fits in
+// ConnectionMemory.
+func (o Options) connectionLimit() int {
+	if o.hasMaxConnections() || o.ConnectionMemory == 0 {
 		return o.MaxConnections
 	}
-	cost := int64(plainCost)
-	if o.encrypted() > 0 {
-		cost = encryptedCost
+	cost := int64(plaintextConnBytes)
+	if o.tlsListeners() > 0 {
+		cost = tlsConnBytes
 	}
-	return int(min(max(o.ConnectionMemory/cost, leastConnections), int64(o.MaxConnections)))
+	return int(min(max(o.ConnectionMemory/cost, minConnections), int64(o.MaxConnections)))
 }
 
-// Validate reports every fault of the options, joined.
+// Validate reports every invalid option.
 func (o Options) Validate() error {
-	faults := o.validateListeners()
+	errs := o.validateListeners()
 	for _, c := range []struct {
-		name  string
-		value int64
-		least int64
+		name    string
+		value   int64
+		minimum int64
 	}{
 		{"max.connections", int64(o.MaxConnections), 1},
 		{"max.connections.per.ip", int64(o.MaxConnectionsPerIP), 1},
-		// The acceptor of each listener sits on one while it waits.
-		{"handshakes at a time", int64(o.Handshakes), int64(max(o.encrypted(), 1))},
+		// Each TLS accept loop holds a slot while it waits.
+		{"concurrent handshakes", int64(o.Handshakes), int64(max(o.tlsListeners(), 1))},
 		{"connections.max.idle.ms", o.IdleTimeout.Milliseconds(), 0},
 		{"login timeout in ms", o.LoginTimeout.Milliseconds(), 1},
 		{"connections.write.timeout.ms", o.WriteTimeout.Milliseconds(), 1},
@@ -98,19 +97,18 @@ func (o Options) Validate() error {
 		{"sasl.server.max.receive.size", int64(o.MaxLoginBytes), 1},
 		{"queued.max.request.bytes", o.RequestMemory, 1 << 20},
 		{"memory.limit", o.ConnectionMemory, 0},
-		{"outstanding answers", int64(o.Outstanding), 1},
+		{"pipelined responses", int64(o.MaxPipelined), 1},
 	} {
-		if c.value < c.least {
-			faults = append(faults, fmt.Errorf("%s %d: must be at least %d", c.name, c.value, c.least))
+		if c.value < c.minimum {
+			errs = append(errs, fmt.Errorf("%s %d: must be at least %d", c.name, c.value, c.minimum))
 		}
 	}
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }
 
 var protocols = []Protocol{Plaintext, SASLPlaintext, SSL, SASLSSL}
 
-// encrypted is how many listeners have TLS.
-func (o Options) encrypted() int {
+func (o Options) tlsListeners() int {
 	n := 0
 	for _, l := range o.Listeners {
 		if l.Protocol.TLS() {
@@ -124,27 +122,27 @@ func (o Options) validateListeners() []error {
 	if len(o.Listeners) == 0 {
 		return []error{errors.New("listeners: at least one is needed")}
 	}
-	var faults []error
+	var errs []error
 	seen := map[string]bool{}
 	for _, l := range o.Listeners {
 		if l.Name == "" {
-			faults = append(faults, fmt.Errorf("listeners: %q has no name", l.Address))
+			errs = append(errs, fmt.Errorf("listeners: %q has no name", l.Address))
 		}
 		if seen[l.Name] {
-			faults = append(faults, fmt.Errorf("listeners: the name %s is there twice", l.Name))
+			errs = append(errs, fmt.Errorf("listeners: duplicate name %s", l.Name))
 		}
 		seen[l.Name] = true
 		if !slices.Contains(protocols, l.Protocol) {
-			faults = append(faults, fmt.Errorf("listeners: %s: protocol %q is not one of %v", l.Name, l.Protocol, protocols))
+			errs = append(errs, fmt.Errorf("listeners: %s: protocol %q is not one of %v", l.Name, l.Protocol, protocols))
 		}
 		if l.Protocol.TLS() != (l.TLS != nil) {
-			faults = append(faults, fmt.Errorf("listeners: %s: %s and its certificates do not go together", l.Name, l.Protocol))
+			errs = append(errs, fmt.Errorf("listeners: %s: certificates must be set for TLS protocols and only for those (protocol is %s)", l.Name, l.Protocol))
 		}
 		if err := checkAddress(l.Address); err != nil {
-			faults = append(faults, fmt.Errorf("listeners: %s: %w", l.Name, err))
+			errs = append(errs, fmt.Errorf("listeners: %s: %w", l.Name, err))
 		}
 	}
-	return faults
+	return errs
 }
 
 func checkAddress(address string) error {

@@ -20,7 +20,7 @@ func TestValidate(t *testing.T) {
 		"no name":                  {func(o *Options) { o.Listeners[0].Name = "" }, `listeners: "localhost:9092" has no name`},
 		"same name twice": {
 			func(o *Options) { o.Listeners = append(o.Listeners, good) },
-			"listeners: the name PLAINTEXT is there twice",
+			"listeners: duplicate name PLAINTEXT",
 		},
 		"protocol": {
 			func(o *Options) { o.Listeners[0].Protocol = "QUIC" },
@@ -28,19 +28,19 @@ func TestValidate(t *testing.T) {
 		},
 		"without certificates": {
 			func(o *Options) { o.Listeners[0].Protocol = SSL },
-			`listeners: PLAINTEXT: SSL and its certificates do not go together`,
+			`listeners: PLAINTEXT: certificates must be set for TLS protocols and only for those (protocol is SSL)`,
 		},
-		"certificates for nobody": {
-			func(o *Options) { o.Listeners[0].TLS = fixed{} },
-			`listeners: PLAINTEXT: PLAINTEXT and its certificates do not go together`,
+		"certificates without TLS": {
+			func(o *Options) { o.Listeners[0].TLS = staticTLS{} },
+			`listeners: PLAINTEXT: certificates must be set for TLS protocols and only for those (protocol is PLAINTEXT)`,
 		},
 		"fewer handshakes than listeners": {
 			func(o *Options) {
-				o.Listeners[0].Protocol, o.Listeners[0].TLS = SSL, fixed{}
-				o.Listeners = append(o.Listeners, Listener{Name: "B", Protocol: SASLSSL, Address: "localhost:0", TLS: fixed{}})
+				o.Listeners[0].Protocol, o.Listeners[0].TLS = SSL, staticTLS{}
+				o.Listeners = append(o.Listeners, Listener{Name: "B", Protocol: SASLSSL, Address: "localhost:0", TLS: staticTLS{}})
 				o.Handshakes = 1
 			},
-			`handshakes at a time 1: must be at least 2`,
+			`concurrent handshakes 1: must be at least 2`,
 		},
 		"no port": {
 			func(o *Options) { o.Listeners[0].Address = "localhost" },
@@ -50,9 +50,9 @@ func TestValidate(t *testing.T) {
 			func(o *Options) { o.Listeners[0].Address = "localhost:65536" },
 			`listeners: PLAINTEXT: port "65536" of "localhost:65536" is not between 0 and 65535`,
 		},
-		"every fault at once": {
-			func(o *Options) { o.MaxConnections, o.Outstanding, o.RequestMemory = 0, -1, 1000 },
-			"max.connections 0: must be at least 1\nqueued.max.request.bytes 1000: must be at least 1048576\noutstanding answers -1: must be at least 1",
+		"several errors": {
+			func(o *Options) { o.MaxConnections, o.MaxPipelined, o.RequestMemory = 0, -1, 1000 },
+			"max.connections 0: must be at least 1\nqueued.max.request.bytes 1000: must be at least 1048576\npipelined responses -1: must be at least 1",
 		},
 	}
 	for name, test := range tests {
@@ -71,15 +71,15 @@ func TestValidate(t *testing.T) {
 	}
 }
 
-func TestListenSaysWhatIsWrong(t *testing.T) {
+func TestListenErrors(t *testing.T) {
 	taken := start(t, testOptions(), &handler{serve: echo})
 	address := taken.Listeners()[0].Address
 	port := address[strings.LastIndex(address, ":")+1:]
 	tests := map[string]struct{ address, want string }{
-		"in use":      {address, "port " + port + " on 127.0.0.1 is in use"},
-		"not ours":    {"192.0.2.1:0", "192.0.2.1 is not an address of this machine"},
-		"not a host":  {"invalid..host:0", "host invalid..host is not known"},
-		"second door": {address, "port " + port + " on 127.0.0.1 is in use"},
+		"in use":            {address, "port " + port + " on 127.0.0.1 is in use"},
+		"non-local address": {"192.0.2.1:0", "192.0.2.1 is not an address of this machine"},
+		"invalid host":      {"invalid..host:0", "cannot resolve host invalid..host"},
+		"second listener":   {address, "port " + port + " on 127.0.0.1 is in use"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -94,7 +94,7 @@ func TestListenSaysWhatIsWrong(t *testing.T) {
 	}
 }
 
-func TestListenersTellTheBoundPort(t *testing.T) {
+func TestListenersReportBoundPort(t *testing.T) {
 	o := testOptions()
 	o.Listeners = append(o.Listeners, Listener{
 		Name: "EXTERNAL", Protocol: SASLPlaintext, Address: "127.0.0.1:0", Host: "broker.example.com", Port: 30092})
@@ -112,41 +112,39 @@ func TestConnectionsLeaveDescriptors(t *testing.T) {
 	for descriptors, want := range map[uint64]int{
 		0: 8, 64: 16, 1024: 736, 20000: 14968, 1 << 63: 805306336,
 	} {
-		if got := connectionsOf(descriptors); got != want {
+		if got := connectionsForDescriptors(descriptors); got != want {
 			t.Errorf("%d descriptors: got %d connections, want %d", descriptors, got, want)
 		}
 	}
 }
 
-// TestConnectionsFitIntoMemory: unless somebody says how many connections there may
-// be, half of the memory is enough for them.
 func TestConnectionsFitIntoMemory(t *testing.T) {
 	plain := []Listener{{Protocol: Plaintext}, {Protocol: SASLPlaintext}}
-	secret := append(plain, Listener{Protocol: SASLSSL})
-	unsaid := DefaultOptions().MaxConnections
+	withTLS := append(plain, Listener{Protocol: SASLSSL})
+	unset := DefaultOptions().MaxConnections
 	for _, c := range []struct {
-		listeners []Listener
-		memory    int64
-		said      int
-		want      int
+		listeners  []Listener
+		memory     int64
+		configured int
+		want       int
 	}{
-		{plain, 0, unsaid, unsaid},
-		{plain, 224 << 20, unsaid, 14336},
-		{secret, 224 << 20, unsaid, 3584},
-		{secret, 1 << 20, unsaid, leastConnections},
-		{plain, 1 << 60, unsaid, unsaid},
-		{secret, 224 << 20, 100_000, 100_000},
+		{plain, 0, unset, unset},
+		{plain, 224 << 20, unset, 14336},
+		{withTLS, 224 << 20, unset, 3584},
+		{withTLS, 1 << 20, unset, minConnections},
+		{plain, 1 << 60, unset, unset},
+		{withTLS, 224 << 20, 100_000, 100_000},
 		{plain, 224 << 20, 10, 10},
 	} {
-		o := Options{Listeners: c.listeners, ConnectionMemory: c.memory / 2, MaxConnections: c.said}
-		if got := o.mostConnections(); got != c.want {
-			t.Errorf("%d listeners, %d bytes, max.connections %d: got %d, want %d", len(c.listeners), c.memory, c.said, got, c.want)
+		o := Options{Listeners: c.listeners, ConnectionMemory: c.memory / 2, MaxConnections: c.configured}
+		if got := o.connectionLimit(); got != c.want {
+			t.Errorf("%d listeners, %d bytes, max.connections %d: got %d, want %d", len(c.listeners), c.memory, c.configured, got, c.want)
 		}
 	}
 	o := testOptions()
 	o.ConnectionMemory = 1
-	if r := start(t, o, &handler{serve: echo}); r.maxConns != leastConnections {
-		t.Errorf("with next to no memory there may be %d connections, want %d", r.maxConns, leastConnections)
+	if r := start(t, o, &handler{serve: echo}); r.maxConns != minConnections {
+		t.Errorf("got a limit of %d connections with a tiny budget, want %d", r.maxConns, minConnections)
 	}
 }
 
@@ -178,13 +176,13 @@ func TestRunAfterListenFailed(t *testing.T) {
 	}
 }
 
-func TestPorchLeavesDescriptors(t *testing.T) {
+func TestCloseQueueLeavesDescriptors(t *testing.T) {
 	for descriptors, want := range map[uint64]int{0: 16, 256: 16, 1024: 64, 20000: 1250, 1 << 63: 4096} {
-		if got := refusedOf(descriptors); got != want {
-			t.Errorf("%d descriptors: got room for %d refused connections, want %d", descriptors, got, want)
+		if got := closeQueueCapacity(descriptors); got != want {
+			t.Errorf("%d descriptors: got close queue capacity %d, want %d", descriptors, got, want)
 		}
-		if keep := int(min(descriptors, 1<<30)) - connectionsOf(descriptors); descriptors >= 256 && 2*refusedOf(descriptors) > keep {
-			t.Errorf("%d descriptors: the porch takes more than half of the %d that connections leave", descriptors, keep)
+		if keep := int(min(descriptors, 1<<30)) - connectionsForDescriptors(descriptors); descriptors >= 256 && 2*closeQueueCapacity(descriptors) > keep {
+			t.Errorf("%d descriptors: the close queue takes more than half of the %d reserved ones", descriptors, keep)
 		}
 	}
 }

@@ -2,96 +2,95 @@ package server
 
 import "sync"
 
-// outbox holds the answers of one connection that wait for a commit. Its
-// goroutine, the flusher, lives while there are any.
-type outbox struct {
-	mu      sync.Mutex
-	queue   []delivery // in order; the flusher works on the first
-	running bool
-	failed  error
-	moved   chan struct{} // the flusher has finished one; capacity 1
+// pipeline holds a connection's responses that wait for fsync. Its goroutine runs only
+// while the queue is not empty.
+type pipeline struct {
+	mu       sync.Mutex
+	queue    []delivery // queue[0] is being sent
+	running  bool
+	failed   error
+	progress chan struct{} // signaled after each delivery; capacity 1
 }
 
-// add queues a delivery once there is room, and starts the flusher.
-func (o *outbox) add(c *conn, d delivery) error {
-	if err := o.wait(c.server.options.Outstanding - 1); err != nil {
+// add queues a response, blocking while the pipeline is full.
+func (p *pipeline) add(c *conn, d delivery) error {
+	if err := p.wait(c.server.options.MaxPipelined - 1); err != nil {
 		d.drop()
 		return err
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.moved == nil {
-		o.moved = make(chan struct{}, 1)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.progress == nil {
+		p.progress = make(chan struct{}, 1)
 	}
-	o.queue = append(o.queue, d)
-	if !o.running {
-		o.running = true
+	p.queue = append(p.queue, d)
+	if !p.running {
+		p.running = true
 		c.server.running.Add(1)
-		go o.run(c)
+		go p.run(c)
 	}
 	return nil
 }
 
-// flush waits until no answer is outstanding.
-func (o *outbox) flush() error { return o.wait(0) }
+// flush blocks until the pipeline is empty.
+func (p *pipeline) flush() error { return p.wait(0) }
 
-// wait waits until at most n answers are outstanding. Only the goroutine of
-// the connection calls it.
-func (o *outbox) wait(n int) error {
+// wait blocks until at most n responses are queued. Only the connection's goroutine may
+// call it.
+func (p *pipeline) wait(n int) error {
 	for {
-		o.mu.Lock()
-		have, err := len(o.queue), o.failed
-		o.mu.Unlock()
+		p.mu.Lock()
+		have, err := len(p.queue), p.failed
+		p.mu.Unlock()
 		if have <= n {
 			return err
 		}
-		<-o.moved
+		<-p.progress
 	}
 }
 
-// pending says whether answers are outstanding.
-func (o *outbox) pending() bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return len(o.queue) > 0
+func (p *pipeline) pending() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.queue) > 0
 }
 
-// run delivers until the queue is empty. A failure ends the connection, and
-// the deliveries after it are dropped.
-func (o *outbox) run(c *conn) {
+// run sends responses until the queue is empty. After a failure it aborts the connection
+// and drops the rest.
+func (p *pipeline) run(c *conn) {
 	defer c.server.running.Done()
 	for {
-		o.mu.Lock()
-		d, failed := o.queue[0], o.failed
-		o.mu.Unlock()
+		p.mu.Lock()
+		d, failed := p.queue[0], p.failed
+		p.mu.Unlock()
 		if failed != nil {
 			d.drop()
-		} else if failed = o.deliver(c, d); failed != nil {
+		} else if failed = p.deliver(c, d); failed != nil {
 			c.abort(failed)
 		}
-		if !o.done(failed) {
+		if !p.pop(failed) {
 			return
 		}
 	}
 }
 
-func (o *outbox) deliver(c *conn, d delivery) (err error) {
-	defer c.survive(&err)
+func (p *pipeline) deliver(c *conn, d delivery) (err error) {
+	defer c.recoverPanic(&err)
 	return c.send(d)
 }
 
-// done takes the first delivery off and says whether there are more.
-func (o *outbox) done(failed error) bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.failed = failed
-	n := copy(o.queue, o.queue[1:])
-	o.queue[n] = delivery{}
-	o.queue = o.queue[:n]
-	o.running = n > 0
+// pop removes the first response and reports whether more are queued.
+func (p *pipeline) pop(failed error) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.failed = failed
+	n := copy(p.queue, p.queue[1:])
+	p.queue[n] = delivery{}
+	p.queue = p.queue[:n]
+	p.running = n > 0
 	select {
-	case o.moved <- struct{}{}:
+	case p.progress <- struct{}{}:
 	default:
 	}
-	return o.running
+	return p.running
 }

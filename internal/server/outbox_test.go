@@ -10,21 +10,20 @@ import (
 	"time"
 )
 
-// produceFrame is a frame whose api key is that of Produce.
+// produceFrame returns a frame with the Produce API key.
 func produceFrame(body string) []byte { return framed(append([]byte{0, 0}, body...)) }
 
-// committing answers Produce frames when commit hands out a result for each,
-// and others at once.
-type committing struct {
+// commitHandler makes each Produce response wait for a value from commit.
+type commitHandler struct {
 	handler
 	commit   chan error
 	served   atomic.Int32
 	released atomic.Int32
 }
 
-func newCommitting() *committing {
-	h := &committing{}
-	h.serve = func(_ context.Context, r *Request) (Answer, error) {
+func newCommitHandler() *commitHandler {
+	h := &commitHandler{}
+	h.serve = func(_ context.Context, r *Request) (Response, error) {
 		h.served.Add(1)
 		a := reply(append([]byte(nil), r.Frame...))
 		a.Payload.(*bytesPayload).released = &h.released
@@ -45,12 +44,12 @@ func newCommitting() *committing {
 	return h
 }
 
-func TestOutstandingAnswersKeepTheOrder(t *testing.T) {
-	h := newCommitting()
-	bubble(t, testOptions(), h, func(t *testing.T, r *rig) {
+func TestPipelinedResponsesKeepTheOrder(t *testing.T) {
+	h := newCommitHandler()
+	bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
 		h.commit = make(chan error)
 		c := r.pipe()
-		c.send(produceFrame("first")) // the first one is waited for: its frame lies in the read buffer
+		c.send(produceFrame("first")) // not pipelined, because its frame aliases the read buffer
 		h.commit <- nil
 		c.receive()
 		go func() {
@@ -61,16 +60,16 @@ func TestOutstandingAnswersKeepTheOrder(t *testing.T) {
 		}()
 		synctest.Wait()
 		if got := h.served.Load(); got != 7 {
-			t.Errorf("got %d served, want 1 and 5 outstanding and 1 that waits for room", got)
+			t.Errorf("got %d requests served, want 1 finished, 5 pipelined and 1 blocked", got)
 		}
 		for i := range 9 {
 			h.commit <- nil
 			if got, want := string(c.receive()[2:]), string(rune('a'+i)); got != want {
-				t.Fatalf("answer %d: got %q, want %q", i, got, want)
+				t.Fatalf("response %d: got %q, want %q", i, got, want)
 			}
 		}
 		if got := c.receive(); got[1] != 3 {
-			t.Errorf("got %x, want the other request's answer", got)
+			t.Errorf("got %x, want the other request's response", got)
 		}
 	})
 	if got := h.released.Load(); got != 11 {
@@ -78,10 +77,9 @@ func TestOutstandingAnswersKeepTheOrder(t *testing.T) {
 	}
 }
 
-// TestOtherRequestsWaitForOutstandingAnswers: they are not even served.
-func TestOtherRequestsWaitForOutstandingAnswers(t *testing.T) {
-	h := newCommitting()
-	bubble(t, testOptions(), h, func(t *testing.T, r *rig) {
+func TestOtherRequestsWaitForPipelinedResponses(t *testing.T) {
+	h := newCommitHandler()
+	bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
 		h.commit = make(chan error)
 		c := r.pipe()
 		c.send(produceFrame("first"))
@@ -102,8 +100,8 @@ func TestOtherRequestsWaitForOutstandingAnswers(t *testing.T) {
 }
 
 func TestFailedCommitClosesTheConnection(t *testing.T) {
-	h := newCommitting()
-	bubble(t, testOptions(), h, func(t *testing.T, r *rig) {
+	h := newCommitHandler()
+	bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
 		h.commit = make(chan error)
 		c := r.pipe()
 		c.send(produceFrame("first"))
@@ -113,25 +111,24 @@ func TestFailedCommitClosesTheConnection(t *testing.T) {
 			c.send(produceFrame("next"))
 		}
 		h.commit <- errors.New("the log is broken")
-		c.closed()
+		c.expectClosed()
 		synctest.Wait()
 		if got := h.released.Load(); got != 4 {
 			t.Errorf("got %d payloads released, want 4", got)
 		}
-		if used, _ := r.memory.members(); used != 0 {
-			t.Errorf("got %d bytes still taken", used)
+		if used, _ := r.pools.authenticatedUsage(); used != 0 {
+			t.Errorf("got %d bytes still reserved, want 0", used)
 		}
 	})
 }
 
-// TestMuteOfAnOutstandingAnswer: it begins when that answer has gone out.
-func TestMuteOfAnOutstandingAnswer(t *testing.T) {
-	h := newCommitting()
+func TestMuteStartsAfterPipelinedResponse(t *testing.T) {
+	h := newCommitHandler()
 	commit := h.serve
-	bubble(t, testOptions(), h, func(t *testing.T, r *rig) {
+	bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
 		h.commit = make(chan error)
 		m := newMute(time.Minute)
-		h.serve = func(ctx context.Context, r *Request) (Answer, error) {
+		h.serve = func(ctx context.Context, r *Request) (Response, error) {
 			a, err := commit(ctx, r)
 			if string(r.Frame[2:]) == "mute" {
 				a.Mute = m

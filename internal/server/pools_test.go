@@ -28,29 +28,27 @@ func (m *memory) lent() (bytes int64) {
 	return bytes
 }
 
-// members is that of what is not for strangers.
-func (p pools) members() (used int64, waiting int) {
-	records, first := p.records.state()
-	questions, second := p.questions.state()
-	return records + questions, first + second
+// authenticatedUsage is that of what is not for strangers.
+func (p pools) authenticatedUsage() (used int64, waiting int) {
+	records, first := p.produce.state()
+	other, second := p.other.state()
+	return records + other, first + second
 }
 
-func TestPools(t *testing.T) {
+func TestPoolSizes(t *testing.T) {
 	for limit, want := range map[int64][3]int64{1 << 20: {256 << 10, 512 << 10, 256 << 10}, 64 << 20: {8 << 20, 40 << 20, 16 << 20}} {
 		p := newPools(limit)
-		if got := [3]int64{p.strangers.limit, p.records.limit, p.questions.limit}; got != want {
-			t.Errorf("of %d: %d for strangers, records and questions, want %d", limit, got, want)
+		if got := [3]int64{p.unauthenticated.limit, p.produce.limit, p.other.limit}; got != want {
+			t.Errorf("limit %d: got %d for the unauthenticated, produce and other pools, want %d", limit, got, want)
 		}
 	}
 }
 
-// TestStrangersDelayNobody: who is not logged in fills a pool that is not the others',
-// and what waits for memory there has those alone give way that hold some of it.
-func TestStrangersDelayNobody(t *testing.T) {
-	var strange atomic.Bool
+func TestUnauthenticatedPoolIsIsolated(t *testing.T) {
+	var unauthenticated atomic.Bool
 	var ended atomic.Int32 // parked requests
-	h := &handler{strange: strange.Load}
-	h.serve = func(ctx context.Context, r *Request) (Answer, error) {
+	h := &handler{unauthenticated: unauthenticated.Load}
+	h.serve = func(ctx context.Context, r *Request) (Response, error) {
 		if r.Frame[2] == 'p' {
 			parked, resume := r.Park(ctx)
 			defer resume()
@@ -59,118 +57,112 @@ func TestStrangersDelayNobody(t *testing.T) {
 		}
 		return reply([]byte("done")), nil
 	}
-	bubble(t, testOptions(), h, func(t *testing.T, r *rig) {
+	bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
 		parked, stalled := r.pipe(), r.pipe()
 		parked.send(framed(append([]byte("\x00\x01p"), make([]byte, 200<<10)...)))
 		stalled.send(framed(make([]byte, 600<<10))[:1000])
 		synctest.Wait()
 		began := time.Now()
-		strange.Store(true)
+		unauthenticated.Store(true)
 		for range 60 {
 			go r.pipe().Write(framed(make([]byte, 512<<10))[:300<<10])
 		}
 		synctest.Wait()
-		if _, waiting := r.memory.strangers.state(); waiting == 0 {
-			t.Error("the strangers have memory for all that they began")
+		if _, waiting := r.pools.unauthenticated.state(); waiting == 0 {
+			t.Error("no unauthenticated request is waiting for memory")
 		}
-		strange.Store(false)
+		unauthenticated.Store(false)
 		c := r.pipe()
 		c.send(framed(make([]byte, 600<<10)))
 		c.receive()
 		if took := time.Since(began); took != 0 {
-			t.Errorf("a frame of somebody who is logged in took %v", took)
+			t.Errorf("an authenticated request took %v, want no delay", took)
 		}
-		stalled.closed()
+		stalled.expectClosed()
 		if took := time.Since(began); took != paceWindow {
-			t.Errorf("a frame that stalls where nobody waits for memory was ended after %v, want %v", took, paceWindow)
+			t.Errorf("a stalled frame in a pool without waiters was closed after %v, want %v", took, paceWindow)
 		}
-		if used, _ := r.memory.members(); ended.Load() > 0 || used != decodedWeight*256<<10 {
-			t.Errorf("%d parked requests were ended, %d bytes are taken, want none, and its piece", ended.Load(), used)
+		if used, _ := r.pools.authenticatedUsage(); ended.Load() > 0 || used != decodedWeight*256<<10 {
+			t.Errorf("%d parked requests canceled and %d bytes used, want the parked request untouched", ended.Load(), used)
 		}
 	})
 }
 
-// TestQuestionsOfOthers: beside somebody whose hundreds of connections take no answers,
-// others wait for memory a few times as long as one of them may hold it: once for each
-// step in which their frame gets it.
-func TestQuestionsOfOthers(t *testing.T) {
+// Another user waits at most one contendedWriteTimeout per growth step of its frame.
+func TestUnreadResponsesDoNotStarveOtherUsers(t *testing.T) {
 	var name atomic.Value
 	name.Store("mallory")
 	h := &handler{serve: echo, name: func() string { return name.Load().(string) }}
-	bubble(t, testOptions(), h, func(t *testing.T, r *rig) {
-		question := func(size int) []byte {
+	bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
+		request := func(size int) []byte {
 			return framed(append([]byte{0, byte(kafka.KeyMetadata)}, make([]byte, size)...))
 		}
 		for range 300 {
-			go r.pipe().Write(question(255 << 10))
+			go r.pipe().Write(request(255 << 10))
 		}
 		synctest.Wait()
-		if _, waiting := r.memory.questions.state(); waiting < 100 {
-			t.Fatalf("%d wait for memory", waiting)
+		if _, waiting := r.pools.other.state(); waiting < 100 {
+			t.Fatalf("got %d waiters, want at least 100", waiting)
 		}
 		name.Store("alice")
 		began := time.Now()
 		c := r.pipe()
-		c.send(question(100 << 10))
+		c.send(request(100 << 10))
 		c.receive()
-		if took := time.Since(began); took > 3*takenIn {
-			t.Errorf("a question of somebody else took %v", took)
+		if took := time.Since(began); took > 3*contendedWriteTimeout {
+			t.Errorf("another user's request took %v", took)
 		}
 	})
 }
 
-// TestBegunFramesHoldNothing: who stalls in a small frame that came while nobody waited
-// holds no memory.
-func TestBegunFramesHoldNothing(t *testing.T) {
-	bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *rig) {
-		question := framed(append([]byte{0, byte(kafka.KeyMetadata)}, make([]byte, smallFrame-2)...))
+func TestPartialSmallFramesReserveNothing(t *testing.T) {
+	bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *testServer) {
+		request := framed(append([]byte{0, byte(kafka.KeyMetadata)}, make([]byte, smallFrame-2)...))
 		for range 400 {
-			r.pipe().send(question[:1000])
+			r.pipe().send(request[:1000])
 		}
 		synctest.Wait()
-		if used, waiting := r.memory.members(); used != 0 || waiting != 0 {
-			t.Errorf("frames that are begun hold %d bytes, %d wait", used, waiting)
+		if used, waiting := r.pools.authenticatedUsage(); used != 0 || waiting != 0 {
+			t.Errorf("partial frames hold %d bytes with %d waiters, want none", used, waiting)
 		}
 		began := time.Now()
 		c := r.pipe()
-		c.send(question)
+		c.send(request)
 		c.receive()
 		if took := time.Since(began); took != 0 {
-			t.Errorf("a whole one took %v", took)
+			t.Errorf("a complete request took %v, want no delay", took)
 		}
 	})
 }
 
-// TestFramesWaitUnread: a small frame that waits for memory behind others is not read
-// before it has it; and one that stalls then holds it for a moment only, and is served when
-// it is there.
-func TestFramesWaitUnread(t *testing.T) {
-	question := framed(append([]byte{0, byte(kafka.KeyMetadata)}, make([]byte, smallFrame-2)...))
+// A frame that stalls after getting memory releases it and is served once complete.
+func TestSmallFrameWaitsForMemoryUnread(t *testing.T) {
+	request := framed(append([]byte{0, byte(kafka.KeyMetadata)}, make([]byte, smallFrame-2)...))
 	var free chan struct{}
-	h := &handler{serve: func(ctx context.Context, r *Request) (Answer, error) {
+	h := &handler{serve: func(ctx context.Context, r *Request) (Response, error) {
 		if r.Frame[2] == 'f' {
 			<-free
 		}
 		return reply([]byte("done")), nil
 	}}
-	bubble(t, testOptions(), h, func(t *testing.T, r *rig) {
+	bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
 		free = make(chan struct{})
-		for range r.memory.questions.limit/(smallFrame*(decodedWeight-1)) + 2 { // one more is seated, and one waits
+		for range r.pools.other.limit/(smallFrame*(decodedWeight-1)) + 2 { // plus the overflow slot and one waiter
 			c := r.pipe()
 			go c.Write(framed(append([]byte{0, byte(kafka.KeyMetadata), 'f'}, make([]byte, smallFrame-3)...)))
 			go io.Copy(io.Discard, c)
 		}
 		synctest.Wait()
-		if _, waiting := r.memory.questions.state(); waiting == 0 {
-			t.Error("nobody waits for memory")
+		if _, waiting := r.pools.other.state(); waiting == 0 {
+			t.Error("no request is waiting for memory")
 		}
 		whole, stalled := r.pipe(), r.pipe()
 		var written atomic.Bool
 		go func() {
-			whole.Write(question)
+			whole.Write(request)
 			written.Store(true)
 		}()
-		go stalled.Write(question[:1000])
+		go stalled.Write(request[:1000])
 		time.Sleep(time.Second)
 		synctest.Wait()
 		if written.Load() {
@@ -181,34 +173,33 @@ func TestFramesWaitUnread(t *testing.T) {
 		if got := string(whole.receive()); got != "done" {
 			t.Errorf("got %q", got)
 		}
-		if r.memory.questions.lent() == 0 {
-			t.Error("the frame that stalls was lent nothing")
+		if r.pools.other.lent() == 0 {
+			t.Error("the stalled frame has no reservation")
 		}
-		time.Sleep(smallTime)
+		time.Sleep(contendedSmallTimeout)
 		synctest.Wait()
-		if lent := r.memory.questions.lent(); lent != 0 {
-			t.Errorf("it holds %d bytes after %v", lent, smallTime)
+		if lent := r.pools.other.lent(); lent != 0 {
+			t.Errorf("the stalled frame holds %d bytes after %v, want 0", lent, contendedSmallTimeout)
 		}
-		go stalled.Write(question[1000:])
+		go stalled.Write(request[1000:])
 		if got := string(stalled.receive()); got != "done" {
-			t.Errorf("when it was there: %q", got)
+			t.Errorf("got %q after completing the frame, want done", got)
 		}
 	})
 }
 
-// TestSlowFramesOfWeightOne: what holds no memory may stall as long as where nobody waits.
-func TestSlowFramesOfWeightOne(t *testing.T) {
+func TestUncountedFramesIgnoreMemoryPressure(t *testing.T) {
 	for _, key := range []kafka.APIKey{kafka.KeyProduce, kafka.KeySASLAuthenticate} {
-		bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *rig) {
+		bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *testServer) {
 			frame := framed(append([]byte{0, byte(key)}, make([]byte, 2000)...))
-			m := r.memory.of(&session{handler: &handler{}}, frame[sizeBytes:])
+			m := r.pools.of(&session{handler: &handler{}}, frame[sizeBytes:])
 			for !m.short() {
 				m.tryTake(&loan{}, m.share)
 			}
 			c := r.pipe()
 			go func() {
 				c.Write(frame[:1000])
-				time.Sleep(10 * smallTime)
+				time.Sleep(10 * contendedSmallTimeout)
 				c.Write(frame[1000:])
 			}()
 			if _, err := readFrame(c); err != nil {
@@ -218,10 +209,8 @@ func TestSlowFramesOfWeightOne(t *testing.T) {
 	}
 }
 
-// TestKeep: a request that waits gives back what it does not need for that, and no more
-// than its frame holds.
-func TestKeep(t *testing.T) {
-	h := &handler{serve: func(ctx context.Context, r *Request) (Answer, error) {
+func TestKeepShrinksReservation(t *testing.T) {
+	h := &handler{serve: func(ctx context.Context, r *Request) (Response, error) {
 		r.Keep(10 << 10)
 		parked, resume := r.Park(ctx)
 		defer resume()
@@ -229,11 +218,11 @@ func TestKeep(t *testing.T) {
 		return reply(nil), nil
 	}}
 	for size, want := range map[int]int64{headBytes: 0, 4 << 10: 10 << 10, 200 << 10: 10 << 10} {
-		bubble(t, testOptions(), h, func(t *testing.T, r *rig) {
+		bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
 			go r.pipe().Write(framed(append([]byte{0, byte(kafka.KeyFetch)}, make([]byte, size-2)...)))
 			synctest.Wait()
-			if used, _ := r.memory.members(); used != want {
-				t.Errorf("of a frame of %d bytes %d are kept, want %d", size, used, want)
+			if used, _ := r.pools.authenticatedUsage(); used != want {
+				t.Errorf("frame of %d bytes: %d bytes reserved, want %d", size, used, want)
 			}
 		})
 	}

@@ -7,101 +7,99 @@ import (
 	"time"
 )
 
-// mostRefused is how many sockets stand on the porch at most, however many
-// descriptors there are: each costs the kernel some KiB.
-const mostRefused = 4096
+// maxCloseQueue bounds kernel memory, of which each socket takes a few KiB.
+const maxCloseQueue = 4096
 
-// porch is where refused connections stand until their time is over: sockets
-// that nobody reads. Its goroutine closes them in the order they are due.
-type porch struct {
-	mu      sync.Mutex
-	room    int       // how many it holds
-	refused []refused // the first is due first
-	closed  bool
-	sooner  chan struct{} // another one is due first; capacity 1
+// closeQueue holds rejected connections and closes each at its deadline. The delay keeps
+// clients from reconnecting in a tight loop.
+type closeQueue struct {
+	mu       sync.Mutex
+	capacity int
+	entries  []rejectedConn // sorted by deadline
+	closed   bool
+	wake     chan struct{} // the earliest deadline changed; capacity 1
 }
 
-// refused is a connection that is not served.
-type refused struct {
-	socket net.Conn
-	due    time.Time
+type rejectedConn struct {
+	socket   net.Conn
+	deadline time.Time
 }
 
-func newPorch(room int) *porch {
-	return &porch{room: room, sooner: make(chan struct{}, 1)}
+func newCloseQueue(capacity int) *closeQueue {
+	return &closeQueue{capacity: capacity, wake: make(chan struct{}, 1)}
 }
 
-// hold keeps a socket until it is due, or says that it has no room for it.
-func (p *porch) hold(socket net.Conn, due time.Time) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.closed || len(p.refused) >= p.room {
+// add schedules a socket to be closed. It returns false if the queue is full or closed.
+func (q *closeQueue) add(socket net.Conn, deadline time.Time) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.closed || len(q.entries) >= q.capacity {
 		return false
 	}
-	// Behind all that are due at the same time: mostly at the end.
-	at, _ := slices.BinarySearchFunc(p.refused, due, func(r refused, due time.Time) int {
-		if r.due.After(due) {
+	// Insert after equal deadlines, which is usually at the end.
+	at, _ := slices.BinarySearchFunc(q.entries, deadline, func(r rejectedConn, deadline time.Time) int {
+		if r.deadline.After(deadline) {
 			return 1
 		}
 		return -1
 	})
-	p.refused = slices.Insert(p.refused, at, refused{socket, due})
+	q.entries = slices.Insert(q.entries, at, rejectedConn{socket, deadline})
 	if at == 0 {
 		select {
-		case p.sooner <- struct{}{}:
+		case q.wake <- struct{}{}:
 		default:
 		}
 	}
 	return true
 }
 
-// run closes what is due, and everything when stop is closed.
-func (p *porch) run(stop <-chan struct{}) {
+// run closes sockets at their deadlines, and all of them once stop is closed.
+func (q *closeQueue) run(stop <-chan struct{}) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	var over []refused
+	var expired []rejectedConn
 	for {
 		select {
 		case <-timer.C:
-		case <-p.sooner:
+		case <-q.wake:
 		case <-stop:
-			closeAll(p.close())
+			closeAll(q.close())
 			return
 		}
 		var next time.Duration
-		over, next = p.take(over[:0], time.Now())
-		closeAll(over)
-		clear(over)
+		expired, next = q.popExpired(expired[:0], time.Now())
+		closeAll(expired)
+		clear(expired)
 		timer.Reset(next)
 	}
 }
 
-// take appends those that are due, and says how long the others have.
-func (p *porch) take(to []refused, now time.Time) (over []refused, next time.Duration) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+// popExpired appends the expired entries and returns the time until the next deadline.
+func (q *closeQueue) popExpired(to []rejectedConn, now time.Time) (expired []rejectedConn, next time.Duration) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
 	n := 0
-	for n < len(p.refused) && !p.refused[n].due.After(now) {
+	for n < len(q.entries) && !q.entries[n].deadline.After(now) {
 		n++
 	}
-	to = append(to, p.refused[:n]...)
-	p.refused = slices.Delete(p.refused, 0, n)
-	if len(p.refused) == 0 {
+	to = append(to, q.entries[:n]...)
+	q.entries = slices.Delete(q.entries, 0, n)
+	if len(q.entries) == 0 {
 		return to, time.Hour
 	}
-	return to, p.refused[0].due.Sub(now)
+	return to, q.entries[0].deadline.Sub(now)
 }
 
-// close takes all, and lets no other in.
-func (p *porch) close() []refused {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	all := p.refused
-	p.refused, p.closed = nil, true
+// close empties the queue and makes later calls to add fail.
+func (q *closeQueue) close() []rejectedConn {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	all := q.entries
+	q.entries, q.closed = nil, true
 	return all
 }
 
-func closeAll(all []refused) {
+func closeAll(all []rejectedConn) {
 	for _, r := range all {
 		r.socket.Close()
 	}

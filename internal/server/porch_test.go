@@ -18,58 +18,58 @@ import (
 
 var errTooMany = errors.New("too many connections a second")
 
-// admitting is an Admitter that says next of every connection.
-type admitting struct{ next atomic.Pointer[Admission] }
+// fakeAdmitter returns next for every connection.
+type fakeAdmitter struct{ next atomic.Pointer[Admission] }
 
-func (a *admitting) Admit(string, net.Addr, time.Time) Admission { return *a.next.Load() }
+func (a *fakeAdmitter) Admit(string, net.Addr, time.Time) Admission { return *a.next.Load() }
 
-func (a *admitting) say(wait time.Duration, refuse error) {
-	a.next.Store(&Admission{Wait: wait, Refuse: refuse})
+func (a *fakeAdmitter) set(wait time.Duration, reject error) {
+	a.next.Store(&Admission{Wait: wait, Refuse: reject})
 }
 
-// guarded is a bubble with an admitter, and room for so many on the porch.
-func guarded(t *testing.T, o Options, room int, f func(t *testing.T, r *rig, a *admitting)) {
+// withAdmitter is bubble with a fakeAdmitter and the given close queue capacity.
+func withAdmitter(t *testing.T, o Options, capacity int, f func(t *testing.T, r *testServer, a *fakeAdmitter)) {
 	t.Helper()
-	a := &admitting{}
-	a.say(0, nil)
+	a := &fakeAdmitter{}
+	a.set(0, nil)
 	o.Admitter = a
-	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *rig) {
-		r.porch.mu.Lock()
-		r.porch.room = room
-		r.porch.mu.Unlock()
+	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
+		r.closeQueue.mu.Lock()
+		r.closeQueue.capacity = capacity
+		r.closeQueue.mu.Unlock()
 		f(t, r, a)
 	})
 }
 
-// noted is a connection that notes when the server closes it.
-type noted struct {
+// closeRecorder records when the server closes the connection.
+type closeRecorder struct {
 	net.Conn
 	closed time.Time
 }
 
-func (n *noted) Close() error {
+func (n *closeRecorder) Close() error {
 	n.closed = time.Now()
 	return n.Conn.Close()
 }
 
-// knock brings a connection whose peer does nothing to the server's first door.
-func (r *rig) knock() (*noted, net.Conn) {
+// connectIdle connects a silent client to the first listener.
+func (r *testServer) connectIdle() (*closeRecorder, net.Conn) {
 	near, far := net.Pipe()
-	n := &noted{Conn: far}
-	r.doors[0].socket.(*pipes).conns <- n
+	n := &closeRecorder{Conn: far}
+	r.acceptors[0].socket.(*pipeListener).conns <- n
 	synctest.Wait()
 	return n, near
 }
 
-func TestRefusedConnectionIsHeldUnread(t *testing.T) {
+func TestRejectedConnectionIsHeldUnread(t *testing.T) {
 	core, logs := observer.New(zapcore.WarnLevel)
-	a := &admitting{}
-	a.say(time.Second, errTooMany)
+	a := &fakeAdmitter{}
+	a.set(time.Second, errTooMany)
 	o := testOptions()
 	o.Admitter = a
 	synctest.Test(t, func(t *testing.T) {
 		r := prepare(t, o, &handler{serve: echo}, zap.New(core))
-		r.doors[0].bound(&pipes{conns: make(chan net.Conn), done: make(chan struct{})})
+		r.acceptors[0].setSocket(&pipeListener{conns: make(chan net.Conn), done: make(chan struct{})})
 		r.run()
 		began := time.Now()
 		for range 3 {
@@ -79,9 +79,9 @@ func TestRefusedConnectionIsHeldUnread(t *testing.T) {
 				_, err := c.Write(framed([]byte("hello")))
 				wrote <- err
 			}()
-			c.closed()
+			c.expectClosed()
 			if err := <-wrote; !errors.Is(err, io.ErrClosedPipe) {
-				t.Errorf("what a refused client writes ends with %v, want it unread", err)
+				t.Errorf("rejected client's write returned %v, want it unread", err)
 			}
 		}
 		if took := time.Since(began); took != 3*time.Second {
@@ -95,30 +95,29 @@ func TestRefusedConnectionIsHeldUnread(t *testing.T) {
 		if got := r.value("kaasd_connections_rejected_total", "PLAINTEXT", "quota"); got != 3 {
 			t.Errorf("got %v counted, want 3", got)
 		}
-		if got := logs.FilterMessage("connection refused").Len(); got != 1 {
+		if got := logs.FilterMessage("connection rejected").Len(); got != 1 {
 			t.Errorf("got %d log lines, want one per 10 s", got)
 		}
 		r.end()
 	})
 }
 
-// TestStormOfRefusedConnections: they close when each is due, cost no
-// goroutine and no connection of those there may be, and a connection that is
-// served does not notice.
-func TestStormOfRefusedConnections(t *testing.T) {
+// Rejected connections close on time, use no goroutines or connection slots, and do not
+// delay others.
+func TestStormOfRejectedConnections(t *testing.T) {
 	const storm = 2000
 	o := testOptions()
 	o.MaxConnections, o.MaxConnectionsPerIP = 2, 2
-	guarded(t, o, storm, func(t *testing.T, r *rig, a *admitting) {
+	withAdmitter(t, o, storm, func(t *testing.T, r *testServer, a *fakeAdmitter) {
 		served := r.pipe()
 		served.send(framed([]byte("before")))
 		served.receive()
 		goroutines := runtime.NumGoroutine()
-		held, due := make([]*noted, storm), make([]time.Time, storm)
+		held, due := make([]*closeRecorder, storm), make([]time.Time, storm)
 		for i := range held {
 			wait := time.Duration(1+i*337%1000) * time.Millisecond
-			a.say(wait, errTooMany)
-			held[i], _ = r.knock()
+			a.set(wait, errTooMany)
+			held[i], _ = r.connectIdle()
 			due[i] = time.Now().Add(wait)
 			if i%50 == 49 {
 				asked := time.Now()
@@ -133,9 +132,9 @@ func TestStormOfRefusedConnections(t *testing.T) {
 		if got := runtime.NumGoroutine(); got > goroutines {
 			t.Errorf("got %d goroutines with %d sockets held, %d without", got, storm, goroutines)
 		}
-		a.say(0, nil)
+		a.set(0, nil)
 		second := r.pipe()
-		second.send(framed([]byte("there is room for a second one")))
+		second.send(framed([]byte("second connection")))
 		second.receive()
 		time.Sleep(time.Second)
 		synctest.Wait()
@@ -150,23 +149,22 @@ func TestStormOfRefusedConnections(t *testing.T) {
 	})
 }
 
-// TestPorchIsFull: what has no room is closed at once, and a peer that leaves
-// early gives its place back when it is due.
-func TestPorchIsFull(t *testing.T) {
-	guarded(t, testOptions(), 2, func(t *testing.T, r *rig, a *admitting) {
-		a.say(time.Second, errTooMany)
+// A client that disconnects early keeps its entry until the deadline.
+func TestFullCloseQueueClosesImmediately(t *testing.T) {
+	withAdmitter(t, testOptions(), 2, func(t *testing.T, r *testServer, a *fakeAdmitter) {
+		a.set(time.Second, errTooMany)
 		began := time.Now()
-		first, peer := r.knock()
+		first, peer := r.connectIdle()
 		peer.Close()
-		second, _ := r.knock()
-		third, _ := r.knock()
+		second, _ := r.connectIdle()
+		third, _ := r.connectIdle()
 		time.Sleep(time.Second)
 		synctest.Wait()
-		fourth, _ := r.knock()
+		fourth, _ := r.connectIdle()
 		time.Sleep(time.Second)
 		synctest.Wait()
 		var got []time.Duration
-		for _, n := range []*noted{first, second, third, fourth} {
+		for _, n := range []*closeRecorder{first, second, third, fourth} {
 			got = append(got, n.closed.Sub(began))
 		}
 		if want := []time.Duration{time.Second, time.Second, 0, 2 * time.Second}; !slices.Equal(got, want) {
@@ -176,11 +174,11 @@ func TestPorchIsFull(t *testing.T) {
 }
 
 func TestStopWhileConnectionsAreHeld(t *testing.T) {
-	guarded(t, testOptions(), 10, func(t *testing.T, r *rig, a *admitting) {
-		a.say(time.Hour, errTooMany)
-		var held []*noted
+	withAdmitter(t, testOptions(), 10, func(t *testing.T, r *testServer, a *fakeAdmitter) {
+		a.set(time.Hour, errTooMany)
+		var held []*closeRecorder
 		for range 5 {
-			n, _ := r.knock()
+			n, _ := r.connectIdle()
 			held = append(held, n)
 		}
 		began := time.Now()
@@ -196,25 +194,23 @@ func TestStopWhileConnectionsAreHeld(t *testing.T) {
 			t.Errorf("stopped after %v, want at once", took)
 		}
 		near, far := net.Pipe()
-		r.welcome(r.doors[0], far) // one that was accepted just before
+		r.startConn(r.acceptors[0], far) // accepted just before shutdown
 		if _, err := near.Read(make([]byte, 1)); err != io.EOF {
 			t.Errorf("got %v, want it closed", err)
 		}
 	})
 }
 
-// TestPauseOfAnAcceptor: a connection over the rate of its listener is served
-// late; the ones behind it wait, and nobody else.
-func TestPauseOfAnAcceptor(t *testing.T) {
-	a := &admitting{}
-	a.say(0, nil)
+func TestAdmissionWaitDelaysOnlyItsListener(t *testing.T) {
+	a := &fakeAdmitter{}
+	a.set(0, nil)
 	o := testOptions()
 	o.Admitter = onListener{"PLAINTEXT", a}
 	o.Listeners = append(o.Listeners, Listener{Name: "OTHER", Protocol: Plaintext, Address: "127.0.0.1:0"})
 	synctest.Test(t, func(t *testing.T) {
 		r := prepare(t, o, &handler{serve: echo}, zap.NewNop())
-		for _, d := range r.doors {
-			d.bound(&pipes{conns: make(chan net.Conn), done: make(chan struct{})})
+		for _, d := range r.acceptors {
+			d.setSocket(&pipeListener{conns: make(chan net.Conn), done: make(chan struct{})})
 		}
 		r.run()
 		ping := func(c *client) {
@@ -223,11 +219,11 @@ func TestPauseOfAnAcceptor(t *testing.T) {
 		}
 		served := r.pipe()
 		ping(served)
-		a.say(time.Second, nil)
+		a.set(time.Second, nil)
 		began := time.Now()
 		late := r.pipe()
 		other, far := net.Pipe()
-		r.doors[1].socket.(*pipes).conns <- far
+		r.acceptors[1].socket.(*pipeListener).conns <- far
 		ping(&client{other, t})
 		ping(served)
 		if took := time.Since(began); took != 0 {
@@ -237,21 +233,21 @@ func TestPauseOfAnAcceptor(t *testing.T) {
 		if took := time.Since(began); took != time.Second {
 			t.Errorf("served after %v, want 1s", took)
 		}
-		a.say(time.Hour, nil)
-		r.knock()
+		a.set(time.Hour, nil)
+		r.connectIdle()
 		began = time.Now()
 		r.end()
 		if took := time.Since(began); took != 0 {
-			t.Errorf("the stop waited %v for the acceptor", took)
+			t.Errorf("shutdown waited %v for the accept loop", took)
 		}
 		if got := r.value("kaasd_connections_rejected_total", "PLAINTEXT", "draining"); got != 1 {
-			t.Errorf("got %v closed for the stop, want the one that waited", got)
+			t.Errorf("got %v connections rejected as draining, want 1", got)
 		}
 		other.Close()
 	})
 }
 
-// onListener admits all on other listeners.
+// onListener applies an Admitter to one listener only.
 type onListener struct {
 	name string
 	Admitter
@@ -264,17 +260,15 @@ func (o onListener) Admit(listener string, remote net.Addr, now time.Time) Admis
 	return o.Admitter.Admit(listener, remote, now)
 }
 
-// TestRestsBetweenRefusals: of thousands that come back at once not all are refused before
-// anybody else is heard.
-func TestRestsBetweenRefusals(t *testing.T) {
-	guarded(t, testOptions(), 100, func(t *testing.T, r *rig, a *admitting) {
-		a.say(time.Second, errTooMany)
+func TestRejectionsArePaced(t *testing.T) {
+	withAdmitter(t, testOptions(), 100, func(t *testing.T, r *testServer, a *fakeAdmitter) {
+		a.set(time.Second, errTooMany)
 		began := time.Now()
-		for range 4*refusedTurn + 1 {
+		for range 4*rejectBatch + 1 {
 			r.pipe()
 		}
-		if took := time.Since(began); took != 4*closingRest {
-			t.Errorf("%d were refused in %v, want a rest of %v after each %d", 4*refusedTurn, took, closingRest, refusedTurn)
+		if took := time.Since(began); took != 4*pacingPause {
+			t.Errorf("%d rejections took %v, want a pause of %v after every %d", 4*rejectBatch, took, pacingPause, rejectBatch)
 		}
 	})
 }

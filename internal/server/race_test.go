@@ -2,6 +2,5 @@
 
 package server
 
-// raced says that the race detector is in: memory then costs several times
-// as much.
-const raced = true
+// raceEnabled disables memory checks, since the race detector multiplies memory use.
+const raceEnabled = true

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// The least a frame above 4 KiB must gain in a window.
+// A frame must complete, or advance by paceBytes, in every paceWindow.
 const (
 	paceWindow = 10 * time.Second
 	paceBytes  = 160 << 10
@@ -17,189 +17,187 @@ const (
 
 // A frame that holds memory which others wait for must gain its part of finished
 // in each hurried, paceBytes at the most and at the least what paceWindow asks for:
-// clients wait 30 s for an answer (request.timeout.ms), so one that is slower has
+// clients wait 30 s for an response (request.timeout.ms), so one that is slower has
 // no use for it. A frame of 1 MiB may come at 35 KiB/s.
 const (
 	finished   = 30 * time.Second
-	leastHurry = paceBytes * int(hurried) / int(paceWindow)
+	leastHurry = paceBytes * int(handshakeGrace) / int(paceWindow)
 
-	hurryEvery = 25 * time.Millisecond  // how often such are looked for while somebody waits
-	smallTime  = 100 * time.Millisecond // how long a small frame may take to arrive that holds memory
-	takenIn    = time.Second            // how long a peer may take for a piece of an answer (heldStep) while others wait
+	reclaimInterval       = 25 * time.Millisecond  // how often such are looked for while somebody waits
+	contendedSmallTimeout = 100 * time.Millisecond // how long a small frame may take to arrive that holds memory
+	contendedWriteTimeout = time.Second            // how long a peer may take for a piece of an response (heldStep) while others wait
 )
 
-// hurryBytes is what a frame of the size must gain in each hurried.
-func hurryBytes(size int) int {
-	return min(max(size/int(finished/hurried), leastHurry), paceBytes)
+// contendedReadBytes is what a frame of the size must gain in each hurried.
+func contendedReadBytes(size int) int {
+	return min(max(size/int(finished/handshakeGrace), leastHurry), paceBytes)
 }
 
-// sizeBytes is the length of the size before each frame.
+// sizeBytes is the length of a frame's size prefix.
 const sizeBytes = 4
 
-// headBytes is how much of a frame is there before it is admitted: what the read
-// buffer has room for. Less would depend on how the peer cuts its bytes.
-const headBytes = restBytes - sizeBytes
+// headBytes is how much of a frame Session.Admit sees. A fixed amount makes admission
+// independent of TCP segmentation.
+const headBytes = readBufferSize - sizeBytes
 
 var (
-	errIdle  = errors.New("idle for too long")
-	errLogin = errors.New("not logged in within the time")
-	errDue   = errors.New("a read has taken too long")
+	errIdle         = errors.New("idle timeout (connections.max.idle.ms)")
+	errLoginTimeout = errors.New("authentication timed out")
+	errReadTimeout  = errors.New("read timed out")
 
-	errLingering = errors.New("an answer was taken too slowly, and others were waiting for the memory of its request")
+	errLingering = errors.New("an response was taken too slowly, and others were waiting for the memory of its request")
 )
 
-// badFrame is what is wrong with bytes that make no frame.
-type badFrame struct{ cause error }
+// frameError reports a malformed, oversized or incomplete frame.
+type frameError struct{ cause error }
 
-func (e *badFrame) Error() string { return e.cause.Error() }
-func (e *badFrame) Unwrap() error { return e.cause }
+func (e *frameError) Error() string { return e.cause.Error() }
+func (e *frameError) Unwrap() error { return e.cause }
 
-func badFramef(format string, args ...any) error {
-	return &badFrame{fmt.Errorf(format, args...)}
+func frameErrorf(format string, args ...any) error {
+	return &frameError{fmt.Errorf(format, args...)}
 }
 
-// next reads one frame. Its bytes lie in the read buffer, or in memory of the
-// frame that comes with them.
-func (c *conn) next(session Session) ([]byte, *frame, error) {
+// readRequest reads one frame. If the *frame is nil, the bytes alias the read buffer.
+func (c *conn) readRequest(session Session) ([]byte, *frame, error) {
 	switch {
 	case c.stopping():
 		return nil, nil, errStopping
 	case c.ending.Load():
-		return nil, nil, errEnded
+		return nil, nil, errSessionClosed
 	}
-	limit, late := c.patience(session)
-	c.until(limit)
-	size, err := c.size(session)
+	deadline, timeoutErr := c.requestDeadline(session)
+	c.setReadDeadline(deadline)
+	size, err := c.readHead(session)
 	if err != nil {
-		return nil, nil, c.whyEnded(err, late)
+		return nil, nil, c.readError(err, timeoutErr)
 	}
-	bytes, f, err := c.body(session, size, limit)
+	bytes, f, err := c.readBody(session, size, deadline)
 	if err != nil {
 		f.free()
-		return nil, nil, c.whyEnded(err, late)
+		return nil, nil, c.readError(err, timeoutErr)
 	}
 	return bytes, f, nil
 }
 
-// patience is until when the next frame must be there, and what is wrong if
-// it is not.
-func (c *conn) patience(session Session) (time.Time, error) {
-	limit := c.active.Add(c.server.options.IdleTimeout)
+// requestDeadline returns the deadline for the next request and the error to report when
+// it expires.
+func (c *conn) requestDeadline(session Session) (time.Time, error) {
+	deadline := c.lastActive.Add(c.server.options.IdleTimeout)
 	if c.server.options.IdleTimeout == 0 {
-		limit = c.active.Add(time.Hour * 24 * 365 * 10)
+		deadline = c.lastActive.Add(time.Hour * 24 * 365 * 10)
 	}
 	if !session.Established() {
-		if login := c.accepted.Add(c.server.options.LoginTimeout); login.Before(limit) {
-			return login, errLogin
+		if login := c.accepted.Add(c.server.options.LoginTimeout); login.Before(deadline) {
+			return login, errLoginTimeout
 		}
 	}
-	return limit, errIdle
+	return deadline, errIdle
 }
 
-// whyEnded names the end of a read.
-func (c *conn) whyEnded(err, late error) error {
-	begun := c.end > c.first
+// readError distinguishes a failure inside a frame from one between frames.
+func (c *conn) readError(err, timeoutErr error) error {
+	partial := c.end > c.first
 	switch {
-	case begun:
-		return cutOff(err)
-	case errors.Is(err, errDue):
-		return late
+	case partial:
+		return partialFrameError(err)
+	case errors.Is(err, errReadTimeout):
+		return timeoutErr
 	}
 	return err
 }
 
-// size reads and judges the size of the next frame, with the head of the
-// frame as far as it names the request.
-func (c *conn) size(session Session) (int, error) {
-	if err := c.need(sizeBytes); err != nil {
+// readHead reads and admits the start of the next frame and returns its size.
+func (c *conn) readHead(session Session) (int, error) {
+	if err := c.ensureBuffered(sizeBytes); err != nil {
 		return 0, err
 	}
-	size := int(int32(binary.BigEndian.Uint32(c.rest[c.first:])))
-	if err := c.judge(session, size); err != nil {
+	size := int(int32(binary.BigEndian.Uint32(c.buf[c.first:])))
+	if err := c.checkSize(session, size); err != nil {
 		return 0, err
 	}
-	if err := c.need(sizeBytes + min(size, headBytes)); err != nil {
+	if err := c.ensureBuffered(sizeBytes + min(size, headBytes)); err != nil {
 		return 0, err
 	}
-	head := c.rest[c.first+sizeBytes:][:min(size, headBytes)]
+	head := c.buf[c.first+sizeBytes:][:min(size, headBytes)]
 	mute, err := session.Admit(size, head)
 	if err != nil {
-		return 0, &badFrame{err}
+		return 0, &frameError{err}
 	}
 	if mute != nil {
-		return size, c.hold(session, mute)
+		return size, c.muteBeforeBody(session, mute)
 	}
 	return size, nil
 }
 
-// hold lets a mute pass within a frame.
-func (c *conn) hold(session Session, m Mute) error {
+// muteBeforeBody waits for a mute from Session.Admit and restarts the idle timeout.
+func (c *conn) muteBeforeBody(session Session, m Mute) error {
 	defer m.Done()
 	if err := c.mute(m); err != nil {
 		return err
 	}
 	if c.peerGone() {
-		return errGone // it left its frame behind
+		return errDisconnected // do not serve a disconnected client
 	}
-	c.active = time.Now()
-	limit, _ := c.patience(session)
-	c.until(limit)
+	c.lastActive = time.Now()
+	deadline, _ := c.requestDeadline(session)
+	c.setReadDeadline(deadline)
 	return nil
 }
 
-// judge refuses what cannot be a frame whatever follows.
-func (c *conn) judge(session Session, size int) error {
-	head := [sizeBytes]byte(c.rest[c.first:])
-	if what := foreign(head); what != "" {
-		return badFramef("%s", what)
+// checkSize validates the size prefix.
+func (c *conn) checkSize(session Session, size int) error {
+	head := [sizeBytes]byte(c.buf[c.first:])
+	if what := wrongProtocol(head); what != "" {
+		return frameErrorf("%s", what)
 	}
 	if size < 0 {
-		return badFramef("frame of %d bytes", size)
+		return frameErrorf("invalid frame size %d", size)
 	}
 	if size > c.server.options.MaxRequestBytes {
-		return badFramef("frame of %d bytes is larger than socket.request.max.bytes %d", size, c.server.options.MaxRequestBytes)
+		return frameErrorf("frame of %d bytes is larger than socket.request.max.bytes %d", size, c.server.options.MaxRequestBytes)
 	}
 	if size > c.server.options.MaxLoginBytes && !session.Established() {
-		return badFramef("frame of %d bytes before the login is larger than sasl.server.max.receive.size %d", size, c.server.options.MaxLoginBytes)
+		return frameErrorf("frame of %d bytes before authentication is larger than sasl.server.max.receive.size %d", size, c.server.options.MaxLoginBytes)
 	}
 	return nil
 }
 
-// foreign names another protocol by its first four bytes, and the way out.
-func foreign(head [sizeBytes]byte) string {
+// wrongProtocol returns a hint if head starts an HTTP request or a TLS handshake.
+func wrongProtocol(head [sizeBytes]byte) string {
 	switch string(head[:]) {
 	case "GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI", "PATC", "CONN", "PRI ":
-		return "HTTP on a port of Kafka (http.listen is the one for browsers)"
+		return "HTTP request on a Kafka listener (use the http.listen address)"
 	}
 	if head[0] == handshakeRecord && head[1] == 3 {
-		return "TLS on a port without TLS (security.protocol of the client)"
+		return "TLS client on a plaintext listener (check the client's security.protocol)"
 	}
 	return ""
 }
 
-// body takes the frame whose size and head have been read.
-func (c *conn) body(session Session, size int, limit time.Time) ([]byte, *frame, error) {
-	if size <= restBytes-sizeBytes {
-		return c.smallBody(session, size)
+// readBody reads the rest of the frame after readHead.
+func (c *conn) readBody(session Session, size int, deadline time.Time) ([]byte, *frame, error) {
+	if size <= readBufferSize-sizeBytes {
+		return c.readInline(session, size)
 	}
 	c.first += sizeBytes
-	f := c.newFrame(session, c.rest[c.first:c.end])
+	f := c.newFrame(session, c.buf[c.first:c.end])
 	if size <= smallFrame {
-		return c.middleBody(session, f, size)
+		return c.readSmall(session, f, size)
 	}
-	return c.largeBody(f, size, limit)
+	return c.readLarge(f, size, deadline)
 }
 
-// smallBody serves from the read buffer, or from a copy when answers may be
-// outstanding.
-func (c *conn) smallBody(session Session, size int) ([]byte, *frame, error) {
-	if err := c.need(sizeBytes + size); err != nil {
+// readInline returns a frame that fits in the read buffer. It copies the frame if
+// responses may be pipelined.
+func (c *conn) readInline(session Session, size int) ([]byte, *frame, error) {
+	if err := c.ensureBuffered(sizeBytes + size); err != nil {
 		return nil, nil, err
 	}
 	from := c.first + sizeBytes
 	c.first = from + size
-	bytes := c.rest[from:c.first:c.first]
-	if !c.copies {
+	bytes := c.buf[from:c.first:c.first]
+	if !c.copyFrames {
 		return bytes, nil, nil
 	}
 	f := c.newFrame(session, bytes)
@@ -208,150 +206,148 @@ func (c *conn) smallBody(session Session, size int) ([]byte, *frame, error) {
 	return f.buffer.bytes[:size:size], f, nil
 }
 
-// middleBody reads a frame that has no room in the read buffer. Where others wait for
-// memory it is lent what it is decoded to before its bytes are read: the frames of
-// thousands who wait would take more than what they wait for. One that stalls then gives
-// it back, and is lent again when it is there.
-func (c *conn) middleBody(session Session, f *frame, size int) ([]byte, *frame, error) {
-	if f.memory.short() {
-		if err := c.lendDecoded(f, size); err != nil {
+// readSmall reads a frame of up to smallFrame bytes, whose buffer is not counted. If the
+// pool has waiters, it reserves the decoding memory before it allocates the buffer;
+// otherwise thousands of waiting buffers could exceed the pool. A frame that then stalls
+// releases the reservation until it is complete.
+func (c *conn) readSmall(session Session, f *frame, size int) ([]byte, *frame, error) {
+	if f.pool.short() {
+		if err := c.reserveDecoded(f, size); err != nil {
 			return nil, f, err
 		}
-		if f.loan.held > 0 {
-			c.active = time.Now() // until now it could do nothing
-			c.until(c.active.Add(smallTime))
+		if f.reservation.held > 0 {
+			c.lastActive = time.Now() // the wait for memory is not idle time
+			c.setReadDeadline(c.lastActive.Add(contendedSmallTimeout))
 		}
 	}
 	f.grow(0, size)
-	have := c.takeRest(f.buffer.bytes[:size])
+	have := c.takeBuffered(f.buffer.bytes[:size])
 	for have < size {
 		c.limitPartialFrame()
 		n, err := c.fill(f.buffer.bytes[have:size])
-		if errors.Is(err, errDue) && f.loan.held > 0 {
-			f.memory.give(&f.loan)
-			limit, _ := c.patience(session)
-			c.until(limit)
+		if errors.Is(err, errReadTimeout) && f.reservation.held > 0 {
+			f.pool.give(&f.reservation)
+			deadline, _ := c.requestDeadline(session)
+			c.setReadDeadline(deadline)
 			continue
 		}
 		if err != nil {
-			return nil, f, cutOff(err)
+			return nil, f, partialFrameError(err)
 		}
 		have += n
 	}
-	return f.buffer.bytes[:size:size], f, c.lendDecoded(f, size)
+	return f.buffer.bytes[:size:size], f, c.reserveDecoded(f, size)
 }
 
-// largeBody reads a frame into memory that grows as its bytes arrive, as
-// long as they arrive fast enough.
-func (c *conn) largeBody(f *frame, size int, limit time.Time) ([]byte, *frame, error) {
-	f.loan.large = int64(size)*f.weight > piece
-	c.lender.Store(f.memory)
-	defer c.gaining.Store(0)
-	have, gained, paced := 0, 0, 0
+// readLarge grows the buffer as data arrives and enforces the minimum read rate.
+func (c *conn) readLarge(f *frame, size int, deadline time.Time) ([]byte, *frame, error) {
+	f.reservation.large = int64(size)*f.weight > piece
+	c.pool.Store(f.pool)
+	defer c.readProgress.Store(0)
+	have, windowBytes, progressBytes := 0, 0, 0
 	for have < size {
 		if f.buffer == nil || have == len(f.buffer.bytes) {
-			if err := c.lend(f, have, size); err != nil {
+			if err := c.growFrame(f, have, size); err != nil {
 				return nil, f, err
 			}
-			gained, paced = 0, 0
-			c.until(c.window(limit))
-			c.gaining.Store(time.Now().UnixNano())
+			windowBytes, progressBytes = 0, 0
+			c.setReadDeadline(c.paceDeadline(deadline))
+			c.readProgress.Store(time.Now().UnixNano())
 		}
-		room := f.buffer.bytes[have:min(size, len(f.buffer.bytes))]
-		n := c.takeRest(room)
+		dst := f.buffer.bytes[have:min(size, len(f.buffer.bytes))]
+		n := c.takeBuffered(dst)
 		if n == 0 {
 			var err error
-			n, err = c.fill(room)
-			if errors.Is(err, errDue) && gained >= paceBytes {
-				gained = 0
-				c.until(c.window(limit))
+			n, err = c.fill(dst)
+			if errors.Is(err, errReadTimeout) && windowBytes >= paceBytes {
+				windowBytes = 0
+				c.setReadDeadline(c.paceDeadline(deadline))
 				continue
 			}
 			if err != nil {
-				return nil, f, cutOff(err)
+				return nil, f, partialFrameError(err)
 			}
-			c.giveWay(time.Now(), largeTurn)
+			c.yield(time.Now(), readSlice)
 		}
-		have, gained, paced = have+n, gained+n, paced+n
-		if paced >= hurryBytes(size) {
-			paced = 0
-			c.gaining.Store(time.Now().UnixNano())
+		have, windowBytes, progressBytes = have+n, windowBytes+n, progressBytes+n
+		if progressBytes >= contendedReadBytes(size) {
+			progressBytes = 0
+			c.readProgress.Store(time.Now().UnixNano())
 		}
 	}
 	return f.buffer.bytes[:size:size], f, nil
 }
 
-// window is the end of the time in which a large frame must gain its bytes.
-// A connection that is not logged in has no more time than it had.
-func (c *conn) window(limit time.Time) time.Time {
+// paceDeadline returns the end of the next paceWindow, capped by the authentication
+// deadline.
+func (c *conn) paceDeadline(deadline time.Time) time.Time {
 	end := time.Now().Add(paceWindow)
-	if limit.Before(end) && limit.Equal(c.accepted.Add(c.server.options.LoginTimeout)) {
-		return limit
+	if deadline.Before(end) && deadline.Equal(c.accepted.Add(c.server.options.LoginTimeout)) {
+		return deadline
 	}
 	return end
 }
 
-// lend takes the memory for the next step of a large frame and grows it.
-func (c *conn) lend(f *frame, have, size int) error {
-	next := step(have, size, f.memory.tight())
-	want := int64(0) // a frame that is still small is not counted
+// growFrame reserves and allocates the next buffer size of a large frame.
+func (c *conn) growFrame(f *frame, have, size int) error {
+	next := step(have, size, f.pool.tight())
+	want := int64(0) // small buffers are not counted
 	if next > smallFrame {
 		want = int64(next) * f.weight
 	}
-	if err := c.borrow(f, want); err != nil {
+	if err := c.reserveTotal(f, want); err != nil {
 		return err
 	}
 	f.grow(have, next)
 	return nil
 }
 
-// lendDecoded takes the memory for what a small frame is decoded to, unless the frame
-// holds it. The frame itself is not counted.
-func (c *conn) lendDecoded(f *frame, size int) error {
+// reserveDecoded reserves the memory for decoding a small frame.
+func (c *conn) reserveDecoded(f *frame, size int) error {
 	decoded := int64(size) * (f.weight - 1)
 	if decoded == 0 {
 		return nil
 	}
-	c.lender.Store(f.memory)
-	return c.borrow(f, decoded)
+	c.pool.Store(f.pool)
+	return c.reserveTotal(f, decoded)
 }
 
-// borrow takes memory for a frame until it holds as much as is wanted: all at once,
-// for those who wait with a part of what they need keep it from each other.
-func (c *conn) borrow(f *frame, want int64) error {
-	if f.loan.held >= want || f.memory.tryTake(&f.loan, want-f.loan.held) {
+// reserveTotal grows the frame's reservation to want bytes. It does so in one step,
+// because waiters with partial reservations would block each other.
+func (c *conn) reserveTotal(f *frame, want int64) error {
+	if f.reservation.held >= want || f.pool.tryTake(&f.reservation, want-f.reservation.held) {
 		return nil
 	}
-	c.gaining.Store(0)
-	c.still.Store(true)
-	defer c.still.Store(false)
-	if err := f.memory.wait(c.context, c.server.stopping, &f.loan); err != nil {
+	c.readProgress.Store(0)
+	c.paused.Store(true)
+	defer c.paused.Store(false)
+	if err := f.pool.wait(c.ctx, c.server.stopping, &f.reservation); err != nil {
 		return err
 	}
 	if c.peerGone() {
-		return errGone // while it waited, perhaps for long
+		return errDisconnected // disconnected during the wait
 	}
 	return nil
 }
 
-// reserve is Request.Reserve for this connection. A request that lies in the read
-// buffer gets a frame that holds nothing but the memory.
+// reserve implements Request.Reserve. A request in the read buffer gets a frame without
+// a buffer to hold the reservation.
 func (c *conn) reserve(bytes int64) error {
 	f := c.request.frame
 	if f == nil {
 		f = c.newFrame(*c.session.Load(), c.request.Frame)
 		c.request.frame = f
 	}
-	c.lender.Store(f.memory)
-	f.loan.large = f.loan.large || bytes > piece
-	return c.borrow(f, bytes)
+	c.pool.Store(f.pool)
+	f.reservation.large = f.reservation.large || bytes > piece
+	return c.reserveTotal(f, bytes)
 }
 
 // hurryAll hurries those who hold memory of the pools that somebody waits for, one look
 // for all who wait; false: nobody does.
 func (s *Server) hurryAll(now time.Time) bool {
 	some := false
-	for _, m := range s.memory.all() {
+	for _, m := range s.pools.all() {
 		if m.short() {
 			some = true
 			s.hurry(m, now)
@@ -363,54 +359,54 @@ func (s *Server) hurryAll(now time.Time) bool {
 // hurry frees memory of a pool for those who wait for it: it ends the wait of some
 // requests whose frames hold any, and the connections whose frames hold some and
 // have not gained their hurryBytes for some time, or whose peers have taken nothing of
-// the answer.
+// the response.
 func (s *Server) hurry(m *memory, now time.Time) {
-	then, recall := now.Add(-hurried).UnixNano(), m.recall(now)
+	then, recall := now.Add(-handshakeGrace).UnixNano(), m.recall(now)
 	for _, c := range s.connections() {
 		if p := c.parked.Load(); p != nil && p.lender == m && recall.wants(p) {
 			p.end()
 		}
-		if c.lender.Load() != m {
+		if c.pool.Load() != m {
 			continue
 		}
-		if since := c.gaining.Load(); since != 0 && since < then {
-			c.abort(badFramef("a frame arrived too slowly, and others were waiting for its memory"))
+		if since := c.readProgress.Load(); since != 0 && since < then {
+			c.abort(frameErrorf("a frame arrived too slowly, and others were waiting for its memory"))
 		}
-		if since := c.giving.Load(); since != 0 && since < now.Add(-takenIn).UnixNano() {
+		if since := c.writeProgress.Load(); since != 0 && since < now.Add(-contendedWriteTimeout).UnixNano() {
 			c.abort(errLingering)
 		}
 	}
 }
 
-// cutOff is err, where an end of file is in the middle of a frame.
-func cutOff(err error) error {
+// partialFrameError converts an EOF or a timeout inside a frame to a frameError.
+func partialFrameError(err error) error {
 	switch {
 	case errors.Is(err, io.EOF):
-		return &badFrame{io.ErrUnexpectedEOF}
-	case errors.Is(err, errDue):
-		return badFramef("a frame arrives too slowly")
+		return &frameError{io.ErrUnexpectedEOF}
+	case errors.Is(err, errReadTimeout):
+		return frameErrorf("timed out waiting for the rest of the frame")
 	}
 	return err
 }
 
-// takeRest moves what the read buffer has into p.
-func (c *conn) takeRest(p []byte) int {
-	n := copy(p, c.rest[c.first:c.end])
+// takeBuffered moves bytes from the read buffer to p.
+func (c *conn) takeBuffered(p []byte) int {
+	n := copy(p, c.buf[c.first:c.end])
 	c.first += n
 	return n
 }
 
-// need reads until n bytes are in the read buffer.
-func (c *conn) need(n int) error {
+// ensureBuffered reads until the read buffer holds n bytes.
+func (c *conn) ensureBuffered(n int) error {
 	for c.end-c.first < n {
 		if c.first > 0 {
-			c.end = copy(c.rest[:], c.rest[c.first:c.end])
+			c.end = copy(c.buf[:], c.buf[c.first:c.end])
 			c.first = 0
 		}
 		if c.end > 0 {
 			c.limitPartialFrame()
 		}
-		got, err := c.fill(c.rest[c.end:])
+		got, err := c.fill(c.buf[c.end:])
 		if err != nil {
 			return err
 		}
@@ -423,24 +419,24 @@ func (c *conn) need(n int) error {
 // the head of a large one. It never extends the deadline, so trickling bytes
 // gains no time.
 func (c *conn) limitPartialFrame() {
-	if due := time.Now().Add(paceWindow); due.Before(c.due) {
-		c.until(due)
+	if due := time.Now().Add(paceWindow); due.Before(c.readDeadline) {
+		c.setReadDeadline(due)
 	}
 }
 
-// until says when reads are given up. The deadline of the socket is moved
-// only when it would fire too late.
-func (c *conn) until(due time.Time) {
-	c.due = due
-	if c.armed.IsZero() || c.armed.After(due) {
-		c.arm()
+// setReadDeadline updates the socket only if its deadline would fire too late. fill
+// handles one that fires early.
+func (c *conn) setReadDeadline(due time.Time) {
+	c.readDeadline = due
+	if c.socketDeadline.IsZero() || c.socketDeadline.After(due) {
+		c.applyReadDeadline()
 	}
 }
 
-func (c *conn) arm() {
-	c.armed = c.due
-	c.nc.SetReadDeadline(c.due)
-	if c.stopping() { // interrupt may have come before
+func (c *conn) applyReadDeadline() {
+	c.socketDeadline = c.readDeadline
+	c.nc.SetReadDeadline(c.readDeadline)
+	if c.stopping() { // do not undo a concurrent interrupt
 		c.nc.SetReadDeadline(time.Now())
 	}
 }
@@ -448,23 +444,23 @@ func (c *conn) arm() {
 // fill reads at least one byte.
 func (c *conn) fill(p []byte) (int, error) {
 	for {
-		if c.wire != nil {
-			c.wire.left = recordBytes
+		if c.transport != nil {
+			c.transport.left = recordBytes
 		}
 		n, err := c.nc.Read(p)
 		switch {
 		case n > 0:
-			c.work += mostWork(readWork, n)
+			c.work += maxWork(readWork, n)
 			return n, nil
 		case err == nil:
 		case !errors.Is(err, os.ErrDeadlineExceeded):
 			return 0, err
 		case c.stopping():
 			return 0, errStopping
-		case !time.Now().Before(c.due):
-			return 0, errDue
+		case !time.Now().Before(c.readDeadline):
+			return 0, errReadTimeout
 		default:
-			c.arm()
+			c.applyReadDeadline()
 		}
 	}
 }

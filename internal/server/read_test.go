@@ -18,21 +18,21 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 )
 
-// badFrames are first bytes that get a connection closed.
+// badFrames are inputs that close the connection.
 var badFrames = map[string]struct {
-	send string
-	why  string
+	send   string
+	reason string
 }{
-	"negative size":   {"\xff\xff\xff\xff", "frame of -1 bytes"},
-	"smallest size":   {"\x80\x00\x00\x00", "frame of -2147483648 bytes"},
-	"size alone":      {"\x06\x40\x00\x01", "frame of 104857601 bytes is larger than socket.request.max.bytes 104857600"},
-	"HTTP":            {"GET / HTTP/1.1\r\nHost: broker:9092\r\n\r\n", "HTTP on a port of Kafka (http.listen is the one for browsers)"},
-	"HTTP/2":          {"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "HTTP on a port of Kafka (http.listen is the one for browsers)"},
-	"TLS hello":       {"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", "TLS on a port without TLS (security.protocol of the client)"},
-	"refused by head": {"\x00\x00\x00\x08\x7f\xff\x00\x00rest", "api key 32767 is not served"},
+	"negative size":     {"\xff\xff\xff\xff", "invalid frame size -1"},
+	"smallest size":     {"\x80\x00\x00\x00", "invalid frame size -2147483648"},
+	"too large":         {"\x06\x40\x00\x01", "frame of 104857601 bytes is larger than socket.request.max.bytes 104857600"},
+	"HTTP":              {"GET / HTTP/1.1\r\nHost: broker:9092\r\n\r\n", "HTTP request on a Kafka listener (use the http.listen address)"},
+	"HTTP/2":            {"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "HTTP request on a Kafka listener (use the http.listen address)"},
+	"TLS hello":         {"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", "TLS client on a plaintext listener (check the client's security.protocol)"},
+	"rejected by Admit": {"\x00\x00\x00\x08\x7f\xff\x00\x00rest", "api key 32767 is not served"},
 }
 
-func refuseHead(_ int, head []byte) error {
+func rejectHead(_ int, head []byte) error {
 	if bytes.HasPrefix(head, []byte{0x7f, 0xff}) {
 		return errors.New("api key 32767 is not served")
 	}
@@ -43,7 +43,7 @@ func TestBadFrames(t *testing.T) {
 	for name, test := range badFrames {
 		t.Run(name, func(t *testing.T) {
 			core, logs := observer.New(zapcore.InfoLevel)
-			r := prepare(t, testOptions(), &handler{serve: echo, admit: refuseHead}, zap.New(core))
+			r := prepare(t, testOptions(), &handler{serve: echo, admit: rejectHead}, zap.New(core))
 			if err := r.Listen(); err != nil {
 				t.Fatal(err)
 			}
@@ -51,25 +51,25 @@ func TestBadFrames(t *testing.T) {
 			for range 3 {
 				c := r.dial()
 				c.send([]byte(test.send))
-				c.closed()
+				c.expectClosed()
 			}
 			r.end()
 			if got := r.value("kaasd_bad_frames_total", "PLAINTEXT"); got != 3 {
 				t.Errorf("got %v bad frames counted, want 3", got)
 			}
-			lines := logs.FilterMessage("not a frame of Kafka, connection closed").All()
+			lines := logs.FilterMessage("invalid request frame, connection closed").All()
 			if len(lines) != 1 {
 				t.Fatalf("got %d log lines, want 1", len(lines))
 			}
 			fields := lines[0].ContextMap()
-			if got := fields["error"]; got != test.why {
-				t.Errorf("got %q, want %q", got, test.why)
+			if got := fields["error"]; got != test.reason {
+				t.Errorf("got %q, want %q", got, test.reason)
 			}
 		})
 	}
 }
 
-func TestCutOffFrames(t *testing.T) {
+func TestTruncatedFrames(t *testing.T) {
 	whole := framed(bytes.Repeat([]byte("x"), 9000))
 	for name, n := range map[string]int{"in the size": 3, "in the head": 6, "in the rest": 400, "in a large frame": 8000} {
 		t.Run(name, func(t *testing.T) {
@@ -77,7 +77,7 @@ func TestCutOffFrames(t *testing.T) {
 			c := r.dial()
 			c.send(whole[:n])
 			c.Conn.(interface{ CloseWrite() error }).CloseWrite()
-			c.closed()
+			c.expectClosed()
 			r.end()
 			if got := r.value("kaasd_bad_frames_total", "PLAINTEXT"); got != 1 {
 				t.Errorf("got %v bad frames counted, want 1", got)
@@ -88,16 +88,15 @@ func TestCutOffFrames(t *testing.T) {
 
 func TestSizesBeforeLogin(t *testing.T) {
 	o := testOptions()
-	r := start(t, o, &handler{serve: echo, strange: func() bool { return true }})
+	r := start(t, o, &handler{serve: echo, unauthenticated: func() bool { return true }})
 	c := r.dial()
 	go c.Write(framed(make([]byte, o.MaxLoginBytes)))
 	c.receive()
 	c.send([]byte{0, 8, 0, 1})
-	c.closed()
+	c.expectClosed()
 }
 
-// TestOneBytePerSecond: a small frame has the idle limit, a large one must
-// gain something, and neither disturbs the peer beside it.
+// A trickling client is disconnected and does not affect others.
 func TestOneBytePerSecond(t *testing.T) {
 	tests := map[string]struct {
 		size   int
@@ -110,7 +109,7 @@ func TestOneBytePerSecond(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			o := testOptions()
 			o.IdleTimeout = time.Minute
-			bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *rig) {
+			bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
 				slow, good := r.pipe(), r.pipe()
 				began := time.Now()
 				frame := framed(make([]byte, test.size))
@@ -121,7 +120,7 @@ func TestOneBytePerSecond(t *testing.T) {
 					}
 					good.send(framed([]byte("ping")))
 					if got := string(good.receive()); got != "ping" {
-						t.Fatalf("got %q beside the slow peer", got)
+						t.Fatalf("the other client got %q, want ping", got)
 					}
 					time.Sleep(time.Second)
 				}
@@ -137,7 +136,7 @@ func TestStalledFrameClosesConnection(t *testing.T) {
 	for _, tt := range []struct{ size, sent int }{
 		{1 << 20, 1}, {1 << 20, 4}, {1 << 20, 100}, {1 << 20, 511}, {1 << 20, 512}, {100, 50}, {4000, 600},
 	} {
-		bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *rig) {
+		bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *testServer) {
 			c, frame := r.pipe(), framed(make([]byte, tt.size))
 			// A frame that arrives in two parts must not shorten the idle timeout.
 			c.send(frame[:tt.sent])
@@ -147,7 +146,7 @@ func TestStalledFrameClosesConnection(t *testing.T) {
 
 			began := time.Now()
 			c.send(frame[:tt.sent])
-			c.closed()
+			c.expectClosed()
 			if took := time.Since(began); took != paceWindow {
 				t.Errorf("%+v: closed after %v, want %v", tt, took, paceWindow)
 			}
@@ -159,7 +158,7 @@ func TestStalledFrameClosesConnection(t *testing.T) {
 }
 
 func TestSteadyLargeFramePasses(t *testing.T) {
-	bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *rig) {
+	bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *testServer) {
 		c := r.pipe()
 		frame := framed(make([]byte, 2<<20))
 		for len(frame) > 0 { // 20 KiB/s
@@ -174,23 +173,21 @@ func TestSteadyLargeFramePasses(t *testing.T) {
 	})
 }
 
-// TestHeadIsWhole: a frame is judged by as much of its head as there is room for,
-// however the peer cuts its bytes.
-func TestHeadIsWhole(t *testing.T) {
+func TestAdmitSeesWholeHead(t *testing.T) {
 	for _, size := range []int{1, 4, 300, 508, 509, 100_000} {
 		var heads [][]byte
 		h := &handler{serve: echo, admit: func(_ int, head []byte) error {
 			heads = append(heads, bytes.Clone(head))
 			return nil
 		}}
-		bubble(t, testOptions(), h, func(t *testing.T, r *rig) {
+		bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
 			c, frame := r.pipe(), framed(bytes.Repeat([]byte("0123456789"), size)[:size])
 			for i := 0; i < len(frame); i += 100 {
 				c.send(frame[i:min(i+100, len(frame))])
 			}
 			c.receive()
 			if want := frame[4:][:min(size, 508)]; len(heads) != 1 || !bytes.Equal(heads[0], want) {
-				t.Errorf("%d bytes: admitted by %d heads, the first of %d bytes, want one of %d", size, len(heads), len(heads[0]), len(want))
+				t.Errorf("frame of %d bytes: %d Admit calls, the first with %d bytes, want one with %d", size, len(heads), len(heads[0]), len(want))
 			}
 		})
 	}
@@ -199,65 +196,62 @@ func TestHeadIsWhole(t *testing.T) {
 func TestIdleLimit(t *testing.T) {
 	o := testOptions()
 	o.IdleTimeout = time.Minute
-	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *rig) {
+	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
 		c := r.pipe()
 		time.Sleep(50 * time.Second)
 		c.send(framed([]byte("a")))
 		c.receive()
 		began := time.Now()
-		c.closed()
+		c.expectClosed()
 		if took := time.Since(began); took != time.Minute {
-			t.Errorf("closed after %v, want the limit after the last answer", took)
+			t.Errorf("closed %v after the last response, want the idle timeout", took)
 		}
 	})
 }
 
 func TestLoginLimit(t *testing.T) {
-	bubble(t, testOptions(), &handler{serve: echo, strange: func() bool { return true }}, func(t *testing.T, r *rig) {
+	bubble(t, testOptions(), &handler{serve: echo, unauthenticated: func() bool { return true }}, func(t *testing.T, r *testServer) {
 		c := r.pipe()
 		began := time.Now()
 		time.Sleep(20 * time.Second)
 		c.send(framed([]byte("a")))
 		c.receive()
 		c.send(framed(make([]byte, 100<<10))[:50<<10])
-		c.closed()
+		c.expectClosed()
 		if took := time.Since(began); took != 30*time.Second {
 			t.Errorf("closed after %v, want 30s", took)
 		}
 	})
 }
 
-// TestMemoryPool: frames that the pool has no room for wait unread, the
-// oldest of them goes on, and all are answered in the end.
-func TestMemoryPool(t *testing.T) {
+func TestFramesWaitForMemory(t *testing.T) {
 	o := testOptions()
 	o.RequestMemory = 1 << 20
-	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *rig) {
+	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
 		frame := framed(make([]byte, 600<<10))
 		var all sync.WaitGroup
 		for range 8 {
 			c := r.pipe()
 			all.Go(func() {
 				go c.Write(frame)
-				time.Sleep(time.Second) // answers wait, and with them the memory
+				time.Sleep(time.Second) // unread responses keep their memory
 				if got := len(c.receive()); got != 600<<10 {
 					t.Errorf("got %d bytes", got)
 				}
 			})
 		}
 		synctest.Wait()
-		if used, waiting := r.memory.members(); used > 1<<20 || waiting == 0 {
+		if used, waiting := r.pools.authenticatedUsage(); used > 1<<20 || waiting == 0 {
 			t.Errorf("got %d bytes used and %d waiting", used, waiting)
 		}
 		all.Wait()
 		synctest.Wait()
-		if used, _ := r.memory.members(); used != 0 {
+		if used, _ := r.pools.authenticatedUsage(); used != 0 {
 			t.Errorf("got %d bytes used in the end", used)
 		}
 	})
 }
 
-// TestDecodedFramesWeighMore: what becomes messages counts with what they take.
 func TestDecodedFramesWeighMore(t *testing.T) {
 	o := testOptions()
 	o.RequestMemory = 256 << 20
@@ -277,29 +271,27 @@ func TestDecodedFramesWeighMore(t *testing.T) {
 		{kafka.KeyProduce, 4 << 10, 0},
 		{kafka.KeySASLAuthenticate, 512 << 10, 512 << 10},
 	} {
-		bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *rig) {
+		bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
 			body := make([]byte, c.size)
 			body[1] = byte(c.key)
 			go r.pipe().Write(framed(body))
-			synctest.Wait() // the answer waits, and with it the memory
-			if used, _ := r.memory.members(); used != c.want {
+			synctest.Wait() // the unread response keeps its memory
+			if used, _ := r.pools.authenticatedUsage(); used != c.want {
 				t.Errorf("%s: a frame of %d bytes counts as %d, want %d", c.key, len(body), used, c.want)
 			}
 		})
 	}
 }
 
-// TestAnswersThatNobodyTakes: a request whose answer is not taken keeps its memory for
-// as long as nobody waits for it, and then a second.
-func TestAnswersThatNobodyTakes(t *testing.T) {
-	const many, size = 12, 256 << 10 // of which 4 MiB are counted each, of 16
-	bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *rig) {
+func TestUnreadResponsesAreEvictedUnderPressure(t *testing.T) {
+	const many, size = 12, 256 << 10 // each reserves 4 of the pool's 16 MiB
+	bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *testServer) {
 		body := make([]byte, size)
 		body[1] = byte(kafka.KeyMetadata)
 		go r.pipe().Write(framed(body))
 		time.Sleep(20 * time.Second)
 		if n := r.Connections(); n != 1 {
-			t.Fatalf("%d connections, want the one whose memory nobody waits for", n)
+			t.Fatalf("got %d connections, want 1 while the pool has no waiters", n)
 		}
 		for range many {
 			go r.pipe().Write(framed(body))
@@ -310,24 +302,23 @@ func TestAnswersThatNobodyTakes(t *testing.T) {
 		records.send(framed(make([]byte, 600<<10)))
 		records.receive()
 		if took := time.Since(began); took != 0 {
-			t.Errorf("a Produce beside them took %v", took)
+			t.Errorf("a concurrent Produce took %v, want no delay", took)
 		}
 		c := r.pipe()
 		c.send(framed(body))
 		if got := len(c.receive()); got != size {
 			t.Errorf("got %d bytes", got)
 		}
-		if took := time.Since(began); took > many*takenIn {
-			t.Errorf("a request behind %d whose answers nobody takes took %v", many, took)
+		if took := time.Since(began); took > many*contendedWriteTimeout {
+			t.Errorf("a request behind %d unread responses took %v", many, took)
 		}
 	})
 }
 
-// TestAnswersThatAreTakenSlowly: while others wait for its memory, a peer is given the
-// time to take 64 KiB in a second.
-func TestAnswersThatAreTakenSlowly(t *testing.T) {
+// Reading 64 KiB per second is enough, even while the pool has waiters.
+func TestSlowReaderSurvivesPressure(t *testing.T) {
 	const size, step = 512 << 10, 80 << 10
-	bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *rig) {
+	bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *testServer) {
 		body := make([]byte, size)
 		body[1] = byte(kafka.KeyMetadata)
 		slow := r.pipe()
@@ -345,11 +336,11 @@ func TestAnswersThatAreTakenSlowly(t *testing.T) {
 	})
 }
 
-// TestSmallFramesPassAFullPool: heartbeats do not wait behind large frames.
+// Heartbeats must not wait behind large frames.
 func TestSmallFramesPassAFullPool(t *testing.T) {
 	o := testOptions()
 	o.RequestMemory = 1 << 20
-	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *rig) {
+	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
 		for range 8 {
 			r.pipe().send(framed(make([]byte, 600<<10))[:256<<10])
 		}
@@ -361,15 +352,13 @@ func TestSmallFramesPassAFullPool(t *testing.T) {
 	})
 }
 
-// TestFramesPassBegunOnes: a frame of 200 KiB is served at once while others are
-// begun and stall. What is announced as large leaves room for it; and of the pool
-// no more than half is lent in advance, however many there are.
-func TestFramesPassBegunOnes(t *testing.T) {
+// Large frames leave headroom, and at most half of a pool is reserved ahead of data.
+func TestStalledFramesDoNotBlockOthers(t *testing.T) {
 	o := testOptions()
 	o.RequestMemory = 4 << 20
-	for name, begun := range map[string]struct{ number, size int }{"large": {40, 600 << 10}, "as large": {100, 200 << 10}} {
+	for name, begun := range map[string]struct{ number, size int }{"large": {40, 600 << 10}, "same size": {100, 200 << 10}} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *rig) {
+			bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
 				for range begun.number {
 					r.pipe().send(framed(make([]byte, begun.size))[:1000])
 				}
@@ -386,23 +375,20 @@ func TestFramesPassBegunOnes(t *testing.T) {
 	}
 }
 
-// TestHurry: under pressure a frame may be as slow as lets it finish in 30 s.
-func TestHurry(t *testing.T) {
+func TestContendedReadBytes(t *testing.T) {
 	for size, want := range map[int]int{5 << 10: 48 << 10, 256 << 10: 48 << 10, 1 << 20: 1 << 20 / 10, 100 << 20: 160 << 10} {
-		if got := hurryBytes(size); got != want {
-			t.Errorf("a frame of %d bytes must gain %d, want %d", size, got, want)
+		if got := contendedReadBytes(size); got != want {
+			t.Errorf("contendedReadBytes(%d) = %d, want %d", size, got, want)
 		}
 	}
 }
 
-// TestStalledFramesGiveWay: frames that hold memory and do not arrive lose it
-// soon when others wait for it, and keep their 10 s when nobody does. Those that
-// keep the pace stay.
-func TestStalledFramesGiveWay(t *testing.T) {
+// Frames that keep the minimum rate survive. Without waiters, paceWindow applies.
+func TestStalledFramesAreEvictedUnderPressure(t *testing.T) {
 	o := testOptions()
 	o.RequestMemory = 1 << 20
 	stalled := framed(make([]byte, 600<<10))[:1000]
-	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *rig) {
+	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
 		paced, frame := r.pipe(), framed(make([]byte, 250<<10))
 		var writing sync.WaitGroup
 		defer writing.Wait()
@@ -414,36 +400,36 @@ func TestStalledFramesGiveWay(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 		})
-		synctest.Wait() // it is lent all of its memory at once
+		synctest.Wait() // the frame reserves its full size
 		for range 4 {
 			r.pipe().send(stalled)
 		}
 		synctest.Wait()
 		began := time.Now()
-		for range 4 { // the last of them finds no memory
+		for range 4 { // the last one has to wait
 			c := r.pipe()
 			c.send(framed(make([]byte, 200<<10)))
 			c.receive()
 		}
-		if took := time.Since(began); took > hurried+2*hurryEvery {
+		if took := time.Since(began); took > handshakeGrace+2*reclaimInterval {
 			t.Errorf("others waited %v", took)
 		}
 		if got := len(paced.receive()); got != 250<<10 {
-			t.Errorf("the frame that kept the pace: %d bytes", got)
+			t.Errorf("the steady frame returned %d bytes", got)
 		}
 	})
-	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *rig) {
+	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
 		began := time.Now()
 		c := r.pipe()
 		c.send(stalled)
-		c.closed()
+		c.expectClosed()
 		if took := time.Since(began); took != paceWindow {
 			t.Errorf("closed after %v, want %v", took, paceWindow)
 		}
 	})
 }
 
-// FuzzStream: however the bytes of a stream are cut, the frames are the same.
+// FuzzStream checks that framing does not depend on how the stream is split.
 func FuzzStream(f *testing.F) {
 	f.Add([]byte("\x00\x00\x00\x04abcd\x00\x00\x00\x00\x00\x00\x00\x01x"), uint16(3))
 	f.Add(append(framed(bytes.Repeat([]byte("y"), 700)), "\x00\x00\x12\x00rest"...), uint16(511))
@@ -452,13 +438,13 @@ func FuzzStream(f *testing.F) {
 		want := splitFrames(stream)
 		got := [][]byte{}
 		var mu sync.Mutex
-		h := &handler{serve: func(_ context.Context, r *Request) (Answer, error) {
+		h := &handler{serve: func(_ context.Context, r *Request) (Response, error) {
 			mu.Lock()
 			defer mu.Unlock()
 			got = append(got, bytes.Clone(r.Frame))
-			return Answer{Alone: true}, nil
+			return Response{Alone: true}, nil
 		}}
-		bubble(t, testOptions(), h, func(t *testing.T, r *rig) {
+		bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
 			c := r.pipe()
 			for rest := stream; len(rest) > 0; {
 				n := min(int(cut)+1, len(rest))
@@ -481,7 +467,7 @@ func FuzzStream(f *testing.F) {
 	})
 }
 
-// splitFrames is the plain way to cut a stream, up to what is refused.
+// splitFrames is the reference implementation. It stops at the first invalid frame.
 func splitFrames(stream []byte) (all [][]byte) {
 	r := bytes.NewReader(stream)
 	for r.Len() >= 4 {

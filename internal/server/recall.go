@@ -32,13 +32,13 @@ func (m *memory) recall(now time.Time) *recall {
 
 // poorest is the least that an owner who waits will hold with what it waits for.
 func (m *memory) poorest() int64 {
-	least := m.limit
+	minimum := m.limit
 	for _, h := range m.holders {
 		if len(h.waiting) > 0 {
-			least = min(least, h.held+h.waiting[0].need)
+			minimum = min(minimum, h.held+h.waiting[0].need)
 		}
 	}
-	return least
+	return minimum
 }
 
 // wants says whether a request's wait is to end. That of who holds the seat always is:

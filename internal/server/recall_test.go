@@ -12,14 +12,14 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// parkers serves requests that wait until their wait is ended, counted by whose they are.
-type parkers struct {
+// parkingHandler parks every request until it is canceled.
+type parkingHandler struct {
 	name          atomic.Value
-	alice, others atomic.Int32 // ended
+	alice, others atomic.Int32 // canceled requests
 }
 
-func (p *parkers) handler() *handler {
-	return &handler{name: func() string { return p.name.Load().(string) }, serve: func(ctx context.Context, r *Request) (Answer, error) {
+func (p *parkingHandler) handler() *handler {
+	return &handler{name: func() string { return p.name.Load().(string) }, serve: func(ctx context.Context, r *Request) (Response, error) {
 		alices := string(r.Frame[2:7]) == "alice"
 		parked, resume := r.Park(ctx)
 		defer resume()
@@ -33,14 +33,14 @@ func (p *parkers) handler() *handler {
 	}}
 }
 
-// parkedSize is a frame of the requests that park, and parkedBytes what each holds.
+// Frame size and reservation of each parked request.
 const (
 	parkedSize  = 4 << 10
 	parkedBytes = parkedSize * (decodedWeight - 1)
 )
 
-// park sends so many requests that wait, of somebody.
-func (p *parkers) park(r *rig, name string, number int) {
+// park sends requests as the named user.
+func (p *parkingHandler) park(r *testServer, name string, number int) {
 	p.name.Store(name)
 	frame := append(append([]byte{0, 1}, name...), make([]byte, parkedSize)...)[:parkedSize]
 	for range number {
@@ -51,59 +51,53 @@ func (p *parkers) park(r *rig, name string, number int) {
 	synctest.Wait()
 }
 
-// TestRecallAmongEquals: where the same one asks for more than there is, requests wait
-// for at least as long as consumers in general do, but for that of who has the seat, and
-// then end little by little: each that goes on is work.
-func TestRecallAmongEquals(t *testing.T) {
-	var p parkers
-	bubble(t, testOptions(), p.handler(), func(t *testing.T, r *rig) {
+// Within one owner, only the overflow slot is reclaimed before ReclaimAge.
+func TestReclaimWithinOneOwnerIsGradual(t *testing.T) {
+	var p parkingHandler
+	bubble(t, testOptions(), p.handler(), func(t *testing.T, r *testServer) {
 		p.park(r, "mallory", 400)
-		if _, waiting := r.memory.members(); waiting == 0 {
-			t.Fatal("there is memory for all")
+		if _, waiting := r.pools.authenticatedUsage(); waiting == 0 {
+			t.Fatal("no request is waiting for memory")
 		}
 		time.Sleep(recallAfter)
 		synctest.Wait()
 		before := p.others.Load()
-		if looks := int32(recallAfter / hurryEvery); before > looks {
-			t.Errorf("%d ended within %v, want one at each of %d looks", before, recallAfter, looks)
+		if passes := int32(recallAfter / reclaimInterval); before > passes {
+			t.Errorf("%d requests canceled within %v, want at most one in each of %d passes", before, recallAfter, passes)
 		}
-		time.Sleep(4 * hurryEvery)
+		time.Sleep(4 * reclaimInterval)
 		synctest.Wait()
 		each := int32(recallOld/parkedBytes + 1)
 		if n := p.others.Load() - before; n < 3*each || n > 4*(each+1) {
-			t.Errorf("%d ended in four looks, want %d in each, and the seated one", n, each)
+			t.Errorf("%d requests canceled in four passes, want %d per pass plus the overflow slot", n, each)
 		}
 	})
 }
 
-// TestRecallFromWhoHoldsMore: somebody who waits for memory has it soon from one who holds
-// more, and until they hold as much as each other; then they do not end each other, but
-// for who has the seat.
-func TestRecallFromWhoHoldsMore(t *testing.T) {
-	var p parkers
-	bubble(t, testOptions(), p.handler(), func(t *testing.T, r *rig) {
-		all := int(r.memory.questions.limit / parkedBytes)
+func TestReclaimBalancesOwners(t *testing.T) {
+	var p parkingHandler
+	bubble(t, testOptions(), p.handler(), func(t *testing.T, r *testServer) {
+		all := int(r.pools.other.limit / parkedBytes)
 		p.park(r, "mallory", 2*all)
 		p.park(r, "alice", 2*all)
-		time.Sleep(hurryEvery)
+		time.Sleep(reclaimInterval)
 		synctest.Wait()
 		each := recallUnfair/parkedBytes + 1
 		if n := int(p.others.Load()); n < each-1 || n > each+1 {
-			t.Errorf("%d ended at the first look, want %d, and the seated one", n, each)
+			t.Errorf("%d requests canceled in the first pass, want %d plus the overflow slot", n, each)
 		}
-		time.Sleep(recallAfter - 2*hurryEvery)
+		time.Sleep(recallAfter - 2*reclaimInterval)
 		synctest.Wait()
-		looks := int(recallAfter / hurryEvery)
-		if n, alices := int(p.others.Load()), int(p.alice.Load()); n < all/2-each || n > all/2+looks*each/2 || alices > looks*each/2 {
-			t.Errorf("%d of %d of who held all have ended, and %d of who held nothing, want half and few", n, all, alices)
+		passes := int(recallAfter / reclaimInterval)
+		if n, alices := int(p.others.Load()), int(p.alice.Load()); n < all/2-each || n > all/2+passes*each/2 || alices > passes*each/2 {
+			t.Errorf("canceled %d of the first owner's %d requests and %d of the second's, want half and few", n, all, alices)
 		}
 	})
 }
 
-// TestRecallFromTheSeat: beside requests of the same one that wait for half a minute, and
-// come again as soon as they are answered, a large one waits for a second or two.
-func TestRecallFromTheSeat(t *testing.T) {
-	h := &handler{serve: func(ctx context.Context, r *Request) (Answer, error) {
+// Continuous long polls must not starve a large request of the same owner.
+func TestReclaimFreesOverflowSlot(t *testing.T) {
+	h := &handler{serve: func(ctx context.Context, r *Request) (Response, error) {
 		if r.Frame[1] == byte(kafka.KeyFetch) {
 			parked, resume := r.Park(ctx)
 			defer resume()
@@ -114,7 +108,7 @@ func TestRecallFromTheSeat(t *testing.T) {
 		}
 		return reply(nil), nil
 	}}
-	bubble(t, testOptions(), h, func(t *testing.T, r *rig) {
+	bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
 		fetch := framed(append([]byte{0, byte(kafka.KeyFetch)}, make([]byte, parkedSize-2)...))
 		for range 500 {
 			c := r.pipe()
@@ -134,13 +128,13 @@ func TestRecallFromTheSeat(t *testing.T) {
 		c := r.pipe()
 		go c.Write(framed(append([]byte{0, byte(kafka.KeyMetadata)}, make([]byte, 200<<10)...)))
 		if _, err := readFrame(c); err != nil || time.Since(began) > 2*recallAfter {
-			t.Errorf("a question of 200 KiB took %v: %v", time.Since(began), err)
+			t.Errorf("a request of 200 KiB took %v: %v", time.Since(began), err)
 		}
 	})
 }
 
-// crammed is a pool of which owners hold loans of the same size each, and all of it.
-func crammed(owners, loans int) (*memory, []*pause) {
+// fullPool returns a pool filled with parked reservations of equal size.
+func fullPool(owners, loans int) (*memory, []*pause) {
 	const size = 16 << 10
 	m := newMemory(int64(owners * loans * size))
 	var all []*pause
@@ -155,8 +149,8 @@ func crammed(owners, loans int) (*memory, []*pause) {
 	return m, all
 }
 
-// recalled is how many bytes a look takes.
-func recalled(m *memory, all []*pause) (bytes int64) {
+// reclaimed returns the bytes that one pass reclaims.
+func reclaimed(m *memory, all []*pause) (bytes int64) {
 	r := m.recall(time.Now())
 	for _, p := range all {
 		if r.wants(p) {
@@ -166,40 +160,35 @@ func recalled(m *memory, all []*pause) (bytes int64) {
 	return bytes
 }
 
-// TestRecallForThePoorest: that somebody waits for more than anybody may hold keeps
-// nothing from who waits for little.
-func TestRecallForThePoorest(t *testing.T) {
-	m, all := crammed(1, 100)
+func TestReclaimServesSmallestWaiter(t *testing.T) {
+	m, all := fullPool(1, 100)
 	m.tryTake(&loan{owner: owner{name: "frank"}}, m.limit)
-	if got := recalled(m, all); got != 0 {
-		t.Errorf("%d bytes are taken from one for another who will hold more", got)
+	if got := reclaimed(m, all); got != 0 {
+		t.Errorf("reclaimed %d bytes for an owner that would hold more, want 0", got)
 	}
 	m.tryTake(&loan{owner: owner{name: "alice"}}, kib)
-	if got := recalled(m, all); got != recallUnfair {
-		t.Errorf("%d bytes are taken, want %d", got, recallUnfair)
+	if got := reclaimed(m, all); got != recallUnfair {
+		t.Errorf("reclaimed %d bytes, want %d", got, recallUnfair)
 	}
 }
 
-// TestRecallUntilEqual: at one look no more is taken from somebody than leaves as much as
-// the other one will hold.
-func TestRecallUntilEqual(t *testing.T) {
-	m, all := crammed(1, 10)
+func TestReclaimStopsAtEqualShares(t *testing.T) {
+	m, all := fullPool(1, 10)
 	m.tryTake(&loan{owner: owner{name: "alice"}}, 48*kib)
-	if got, want := recalled(m, all), m.limit-48*kib; got != want {
-		t.Errorf("%d bytes are taken of %d, want %d", got, m.limit, want)
+	if got, want := reclaimed(m, all), m.limit-48*kib; got != want {
+		t.Errorf("reclaimed %d of %d bytes, want %d", got, m.limit, want)
 	}
 }
 
-// TestRecallFromMany: whoever holds more gives some back, however many there are.
-func TestRecallFromMany(t *testing.T) {
-	m, all := crammed(100, 2)
+func TestReclaimFromManyOwners(t *testing.T) {
+	m, all := fullPool(100, 2)
 	m.tryTake(&loan{owner: owner{name: "alice"}}, kib)
-	if got := recalled(m, all); got != recallUnfair {
-		t.Errorf("%d bytes are taken, want %d", got, recallUnfair)
+	if got := reclaimed(m, all); got != recallUnfair {
+		t.Errorf("reclaimed %d bytes, want %d", got, recallUnfair)
 	}
-	m, all = crammed(100, 1)
+	m, all = fullPool(100, 1)
 	m.tryTake(&loan{owner: owner{name: "alice"}}, 16*kib)
-	if got := recalled(m, all); got != 0 {
-		t.Errorf("%d bytes are taken from those who hold no more", got)
+	if got := reclaimed(m, all); got != 0 {
+		t.Errorf("reclaimed %d bytes from owners with an equal share, want 0", got)
 	}
 }

@@ -18,36 +18,36 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 )
 
-// tap is a connection that keeps what passes.
-type tap struct {
+// recordingConn records the data in both directions.
+type recordingConn struct {
 	net.Conn
 	in, out bytes.Buffer
 }
 
-func (t *tap) Read(p []byte) (int, error) {
+func (t *recordingConn) Read(p []byte) (int, error) {
 	n, err := t.Conn.Read(p)
 	t.in.Write(p[:n])
 	return n, err
 }
 
-func (t *tap) Write(p []byte) (int, error) {
+func (t *recordingConn) Write(p []byte) (int, error) {
 	t.out.Write(p)
 	return t.Conn.Write(p)
 }
 
-// sealer writes records of a TLS 1.2 connection that crypto/tls would not: it
-// takes over from a client that has shaken hands and sent nothing yet.
+// sealer encrypts arbitrary TLS 1.2 records on behalf of a client that has just
+// completed its handshake.
 type sealer struct {
 	gcm      cipher.AEAD
 	salt     []byte
 	sequence uint64
 }
 
-// takeOver learns the keys of the client's side (RFC 5246 section 6.3), for
-// TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256.
-func takeOver(t *testing.T, passed *tap, keyLog string) *sealer {
+// newSealer derives the client's keys for TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 (RFC
+// 5246 section 6.3).
+func newSealer(t *testing.T, passed *recordingConn, keyLog string) *sealer {
 	t.Helper()
-	const random = 5 + 4 + 2 // behind the heads of record and message, and the version
+	const random = 5 + 4 + 2 // after the record header, message header and version
 	client, server := passed.out.Bytes()[random:][:32], passed.in.Bytes()[random:][:32]
 	words := strings.Fields(keyLog) // CLIENT_RANDOM, the random, the master secret
 	master, err := hex.DecodeString(words[len(words)-1])
@@ -82,7 +82,7 @@ func expand(secret, seed []byte, n int) []byte {
 	return out[:n]
 }
 
-// record seals one (RFC 5288 section 3).
+// record encrypts one record (RFC 5288 section 3).
 func (s *sealer) record(kind byte, content []byte) []byte {
 	explicit := binary.BigEndian.AppendUint64(nil, s.sequence)
 	s.sequence++
@@ -92,28 +92,28 @@ func (s *sealer) record(kind byte, content []byte) []byte {
 	return append(append([]byte{kind, 3, 3, byte(n >> 8), byte(n)}, explicit...), sealed...)
 }
 
-// TestRenegotiationIsRefused: a second ClientHello ends the connection, where
-// the same bytes as data, sealed alike, are answered.
-func TestRenegotiationIsRefused(t *testing.T) {
+// The "data" case sends the same bytes as application data, to show that the sealer
+// works.
+func TestRenegotiationIsRejected(t *testing.T) {
 	const data, handshake = 23, 22
 	for name, again := range map[string]bool{"data": false, "hello again": true} {
 		t.Run(name, func(t *testing.T) {
-			o, config := secret(t)
+			o, config := tlsOptions(t)
 			var keyLog strings.Builder
 			config.MaxVersion, config.KeyLogWriter = tls.VersionTLS12, &keyLog
 			config.CipherSuites = []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256}
 			h := &handler{serve: echo}
 			r := start(t, o, h)
-			passed := &tap{Conn: r.dial().Conn}
+			passed := &recordingConn{Conn: r.dial().Conn}
 			if err := tls.Client(passed, config).Handshake(); err != nil {
 				t.Fatal(err)
 			}
 			hello := passed.out.Bytes()[5:][:binary.BigEndian.Uint16(passed.out.Bytes()[3:])]
-			s := takeOver(t, passed, keyLog.String())
+			s := newSealer(t, passed, keyLog.String())
 			if !again {
 				passed.Conn.Write(s.record(data, framed(hello)))
 				if _, err := io.ReadFull(passed.Conn, make([]byte, 5+8+4+len(hello)+16)); err != nil {
-					t.Errorf("no answer: %v", err)
+					t.Errorf("no response: %v", err)
 				}
 				return
 			}
@@ -123,7 +123,7 @@ func TestRenegotiationIsRefused(t *testing.T) {
 			if _, err := io.ReadFull(passed.Conn, head); err != nil || head[0] != 21 {
 				t.Errorf("got a record of type %d and %v, want an alert", head[0], err)
 			}
-			eventually(t, "it is gone", func() bool { return r.Connections() == 0 })
+			eventually(t, "the connection is closed", func() bool { return r.Connections() == 0 })
 			if n := r.value("kaasd_tls_handshakes_total", "SSL", "success"); n != 1 {
 				t.Errorf("got %v handshakes, want 1", n)
 			}
@@ -131,103 +131,100 @@ func TestRenegotiationIsRefused(t *testing.T) {
 	}
 }
 
-// TestOversizedRecord: one that is too long ends a connection past its
-// handshake, before its bytes are waited for.
+// The record header alone must close the connection.
 func TestOversizedRecord(t *testing.T) {
-	o, config := secret(t)
+	o, config := tlsOptions(t)
 	r := start(t, o, &handler{serve: echo})
 	c := r.dial()
 	if err := tls.Client(c.Conn, config).Handshake(); err != nil {
 		t.Fatal(err)
 	}
-	c.send([]byte{23, 3, 3, 0x60, 0}) // 24 KiB; 16 KiB and some are allowed
+	c.send([]byte{23, 3, 3, 0x60, 0}) // 24 KiB; the limit is just over 16 KiB
 	io.Copy(io.Discard, c)
-	eventually(t, "it is gone", func() bool { return r.Connections() == 0 })
+	eventually(t, "the connection is closed", func() bool { return r.Connections() == 0 })
 }
 
-// hoarded is the start of a message of a handshake, a chain of certificates of 256
-// KiB.
-func hoarded(n int) []byte { return append([]byte{11, 3, 255, 255}, make([]byte, n-4)...) }
+// hugeCertificatePrefix returns the first n bytes of a 256 KiB Certificate message.
+func hugeCertificatePrefix(n int) []byte {
+	return append([]byte{11, 3, 255, 255}, make([]byte, n-4)...)
+}
 
-// TestMessageThatFillsMemory: TLS gathers a message until it is whole, before and
-// after the handshake, so a long one ends the connection long before.
-func TestMessageThatFillsMemory(t *testing.T) {
+func TestHugeHandshakeMessageClosesConnection(t *testing.T) {
 	const handshake, size = 22, 16000
 	t.Run("after the handshake", func(t *testing.T) {
-		o, config := secret(t)
+		o, config := tlsOptions(t)
 		var keyLog strings.Builder
 		config.MaxVersion, config.KeyLogWriter = tls.VersionTLS12, &keyLog
 		config.CipherSuites = []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256}
-		r, logs := logged(t, o, &handler{serve: echo})
-		passed := &tap{Conn: r.dial().Conn}
+		r, logs := startObserved(t, o, &handler{serve: echo})
+		passed := &recordingConn{Conn: r.dial().Conn}
 		if err := tls.Client(passed, config).Handshake(); err != nil {
 			t.Fatal(err)
 		}
-		s := takeOver(t, passed, keyLog.String())
-		for message := hoarded(4 * size); len(message) > 0; message = message[size:] {
+		s := newSealer(t, passed, keyLog.String())
+		for message := hugeCertificatePrefix(4 * size); len(message) > 0; message = message[size:] {
 			passed.Conn.Write(s.record(handshake, message[:size]))
 		}
-		told(t, logs, "not a frame of Kafka, connection closed", errHoarding)
+		expectLogged(t, logs, "invalid request frame, connection closed", errTLSReadLimit)
 	})
-	t.Run("within it", func(t *testing.T) {
-		o, config := secret(t)
-		r, logs := logged(t, o, &handler{serve: echo})
+	t.Run("during the handshake", func(t *testing.T) {
+		o, config := tlsOptions(t)
+		r, logs := startObserved(t, o, &handler{serve: echo})
 		config.MaxVersion = tls.VersionTLS12
 		c := r.dial()
-		tls.Client(&hasty{c.Conn}, config).Handshake() // says hello
+		tls.Client(&writeOnlyConn{c.Conn}, config).Handshake() // sends only the ClientHello
 		for range 6 {
-			c.Write(append([]byte{handshake, 3, 3, size >> 8, size & 255}, hoarded(size)...))
+			c.Write(append([]byte{handshake, 3, 3, size >> 8, size & 255}, hugeCertificatePrefix(size)...))
 		}
-		told(t, logs, "TLS handshake failed", errHoarding)
+		expectLogged(t, logs, "TLS handshake failed", errTLSReadLimit)
 	})
 }
 
-// TestLongHello: where clients are asked for certificates a first message may be
-// long, since the ticket of an earlier connection has them in it. Elsewhere a client
-// with that much to say is not one of Kafka.
+// Only mutual TLS allows a long ClientHello, since its session ticket contains the
+// client's certificates.
 func TestLongHello(t *testing.T) {
 	tests := map[string]struct {
-		asks tls.ClientAuthType
-		size int
-		why  error
+		asks   tls.ClientAuthType
+		size   int
+		reason error
 	}{
-		"16 KB":                     {tls.NoClientCert, 16_000, nil},
-		"24 KB":                     {tls.NoClientCert, 24_000, errHoarding},
-		"48 KB, certificates asked": {tls.RequestClientCert, 48_000, nil},
+		"16 KB":             {tls.NoClientCert, 16_000, nil},
+		"24 KB":             {tls.NoClientCert, 24_000, errTLSReadLimit},
+		"48 KB, mutual TLS": {tls.RequestClientCert, 48_000, nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			o, config := secret(t)
+			o, config := tlsOptions(t)
 			asking := o.Listeners[0].TLS.Config().Clone()
 			asking.ClientAuth = test.asks
-			o.Listeners[0].TLS = fixed{asking}
-			r, logs := logged(t, o, &handler{serve: echo})
+			o.Listeners[0].TLS = staticTLS{asking}
+			r, logs := startObserved(t, o, &handler{serve: echo})
 			for len(config.NextProtos) < test.size/100 {
 				config.NextProtos = append(config.NextProtos, strings.Repeat("x", 99))
 			}
 			c := r.dial().encrypted(config)
 			err := c.Conn.(*tls.Conn).Handshake()
-			if (err != nil) != (test.why != nil) {
+			if (err != nil) != (test.reason != nil) {
 				t.Errorf("the handshake ended with %v", err)
 			}
-			if test.why != nil {
-				told(t, logs, "TLS handshake failed", test.why)
+			if test.reason != nil {
+				expectLogged(t, logs, "TLS handshake failed", test.reason)
 			}
 		})
 	}
 }
 
-// told waits for the one line of the log with the message, and looks at its error.
-func told(t *testing.T, logs *observer.ObservedLogs, message string, why error) {
+// expectLogged waits for one log line with the given message and error.
+func expectLogged(t *testing.T, logs *observer.ObservedLogs, message string, reason error) {
 	t.Helper()
 	eventually(t, message, func() bool { return logs.FilterMessage(message).Len() > 0 })
-	if diff := cmp.Diff([]string{why.Error()}, reasons(logs, message)); diff != "" {
+	if diff := cmp.Diff([]string{reason.Error()}, loggedErrors(logs, message)); diff != "" {
 		t.Error(diff)
 	}
 }
 
-// hasty is a connection that does not wait for answers, and stays open.
-type hasty struct{ net.Conn }
+// writeOnlyConn fails reads and ignores Close.
+type writeOnlyConn struct{ net.Conn }
 
-func (h *hasty) Read([]byte) (int, error) { return 0, io.EOF }
-func (h *hasty) Close() error             { return nil }
+func (h *writeOnlyConn) Read([]byte) (int, error) { return 0, io.EOF }
+func (h *writeOnlyConn) Close() error             { return nil }

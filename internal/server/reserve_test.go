@@ -11,31 +11,29 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// TestReserve: what a request reserves is taken of the pool, whatever its frame is in,
-// before its answer is made, and goes back with it.
-func TestReserve(t *testing.T) {
+func TestReserveHoldsMemoryUntilResponseIsSent(t *testing.T) {
 	for name, size := range map[string]int{"in the read buffer": 8, "small": 2 << 10, "counted": 100 << 10} {
 		t.Run(name, func(t *testing.T) {
 			const each = 4 << 20
 			ask := make([]byte, size)
 			ask[1] = byte(kafka.KeyMetadata)
 			var made atomic.Int64
-			h := &handler{serve: func(_ context.Context, r *Request) (Answer, error) {
+			h := &handler{serve: func(_ context.Context, r *Request) (Response, error) {
 				if err := r.Reserve(each); err != nil {
-					return Answer{}, err
+					return Response{}, err
 				}
 				made.Add(1)
 				return reply(make([]byte, 300<<10)), nil
 			}}
-			bubble(t, testOptions(), h, func(t *testing.T, r *rig) {
+			bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
 				const many = 40
 				for range many {
 					go r.pipe().Write(framed(ask))
 				}
 				synctest.Wait()
-				used, waiting := r.memory.members()
-				if used > r.memory.questions.limit || waiting == 0 || made.Load() > 8 {
-					t.Errorf("%d bytes used of %d, %d wait, %d answers were made", used, r.memory.questions.limit, waiting, made.Load())
+				used, waiting := r.pools.authenticatedUsage()
+				if used > r.pools.other.limit || waiting == 0 || made.Load() > 8 {
+					t.Errorf("%d of %d bytes used, %d waiters, %d responses built", used, r.pools.other.limit, waiting, made.Load())
 				}
 				began := time.Now()
 				c := r.pipe()
@@ -43,25 +41,24 @@ func TestReserve(t *testing.T) {
 				if got := len(c.receive()); got != 300<<10 {
 					t.Errorf("got %d bytes", got)
 				}
-				if took := time.Since(began); took > many*takenIn {
-					t.Errorf("an answer behind %d that nobody takes took %v", many, took)
+				if took := time.Since(began); took > many*contendedWriteTimeout {
+					t.Errorf("a request behind %d unread responses took %v", many, took)
 				}
 				r.end()
-				if used, waiting := r.memory.members(); used != 0 || waiting != 0 {
-					t.Errorf("%d bytes are used and %d wait in the end", used, waiting)
+				if used, waiting := r.pools.authenticatedUsage(); used != 0 || waiting != 0 {
+					t.Errorf("got %d bytes used and %d waiters after shutdown, want none", used, waiting)
 				}
 			})
 		})
 	}
 }
 
-// TestReserveMoreThanThereIs: one answer at a time may be larger than the pool.
-func TestReserveMoreThanThereIs(t *testing.T) {
-	h := &handler{serve: func(_ context.Context, r *Request) (Answer, error) {
+func TestReserveMayExceedPool(t *testing.T) {
+	h := &handler{serve: func(_ context.Context, r *Request) (Response, error) {
 		err := r.Reserve(1 << 30)
 		return reply(r.Frame), err
 	}}
-	bubble(t, testOptions(), h, func(t *testing.T, r *rig) {
+	bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
 		for range 3 {
 			c := r.pipe()
 			c.send(framed([]byte("abcdefgh")))
@@ -72,21 +69,19 @@ func TestReserveMoreThanThereIs(t *testing.T) {
 	})
 }
 
-// TestWhoLeftWhileItWaitedIsNotServed: memory that is there at last is for those who
-// still are.
-func TestWhoLeftWhileItWaitedIsNotServed(t *testing.T) {
-	for name, leave := range leaving {
+func TestReserveFailsAfterDisconnect(t *testing.T) {
+	for name, leave := range disconnects {
 		t.Run(name, func(t *testing.T) {
 			got := make(chan error, 1)
-			h := &handler{serve: func(_ context.Context, r *Request) (Answer, error) {
+			h := &handler{serve: func(_ context.Context, r *Request) (Response, error) {
 				err := r.Reserve(1 << 20)
 				got <- err
 				return reply(r.Frame), err
 			}}
 			r := start(t, testOptions(), h)
-			m := r.memory.questions
+			m := r.pools.other
 			var seated loan
-			m.tryTake(&seated, m.limit+1) // is outside the pool
+			m.tryTake(&seated, m.limit+1) // takes the overflow slot
 			full := make([]loan, m.limit/m.share)
 			for i := range full {
 				m.tryTake(&full[i], m.share)
@@ -98,8 +93,8 @@ func TestWhoLeftWhileItWaitedIsNotServed(t *testing.T) {
 			leave(t, c)
 			eventually(t, "the peer is seen to be gone", served.peerGone)
 			m.give(&full[0])
-			if err := <-got; !errors.Is(err, errGone) {
-				t.Errorf("it goes on with %v, want %v", err, errGone)
+			if err := <-got; !errors.Is(err, errDisconnected) {
+				t.Errorf("Reserve returned %v, want %v", err, errDisconnected)
 			}
 		})
 	}

@@ -8,43 +8,42 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// SendFile sends size bytes of an open file from pos on without bringing them
-// into memory. What was gathered before goes out first. It is
-// errors.ErrUnsupported, and nothing of the file is sent, where the transport is
-// no plain socket (TLS has to see the bytes) or the file cannot be sent from.
-func (o *outlet) SendFile(fd uintptr, pos, size int64) (int64, error) {
-	if _, plain := o.conn.nc.(*net.TCPConn); !plain || o.conn.raw == nil {
+// SendFile flushes buffered data and then sends a file range with sendfile(2). It
+// returns errors.ErrUnsupported, without sending any of the range, on a TLS connection
+// or if the file does not support sendfile.
+func (w *responseWriter) SendFile(fd uintptr, pos, size int64) (int64, error) {
+	if _, plain := w.conn.nc.(*net.TCPConn); !plain || w.conn.raw == nil {
 		return 0, errors.ErrUnsupported
 	}
-	if size > int64(o.left) {
-		return 0, o.tooLong(size)
+	if size > int64(w.left) {
+		return 0, w.tooLong(size)
 	}
-	if err := o.flush(); err != nil {
+	if err := w.flush(); err != nil {
 		return 0, err
 	}
-	sent, err := o.sendFile(int(fd), pos, size)
-	o.left -= int(sent)
+	sent, err := w.sendFile(int(fd), pos, size)
+	w.left -= int(sent)
 	return sent, err
 }
 
-// sendFile sends all of the range.
-func (o *outlet) sendFile(fd int, pos, size int64) (sent int64, err error) {
-	progress := o.clock
-	defer func() { o.worked(int(sent)) }()
+// sendFile sends the whole range, retrying while the peer makes progress.
+func (w *responseWriter) sendFile(fd int, pos, size int64) (sent int64, err error) {
+	progress := w.clock
+	defer func() { w.chargeWork(int(sent)) }()
 	for {
-		n, err := o.conn.sendFile(fd, pos+sent, size-sent)
+		n, err := w.conn.sendFile(fd, pos+sent, size-sent)
 		sent += n
-		if err == nil || sent == 0 && cannotSend(err) {
+		if err == nil || sent == 0 && sendfileUnsupported(err) {
 			return sent, err
 		}
-		if err := o.conn.goOn(err, n > 0, &progress); err != nil {
+		if err := w.conn.retryWrite(err, n > 0, &progress); err != nil {
 			return sent, err
 		}
 	}
 }
 
-// sendFile is one call, as a Write is: it ends with all bytes sent, a deadline
-// or an error.
+// sendFile blocks like Write: until the range is sent, the deadline fires or an error
+// occurs.
 func (c *conn) sendFile(fd int, pos, size int64) (sent int64, err error) {
 	at := pos
 	waited := c.raw.Write(func(socket uintptr) (done bool) {
@@ -58,7 +57,7 @@ func (c *conn) sendFile(fd int, pos, size int64) (sent int64, err error) {
 				err = nil
 			case err == nil && n == 0:
 				err = io.ErrUnexpectedEOF
-			case err != nil && cannotSend(err):
+			case err != nil && sendfileUnsupported(err):
 				err = errors.ErrUnsupported
 			}
 		}
@@ -70,7 +69,6 @@ func (c *conn) sendFile(fd int, pos, size int64) (sent int64, err error) {
 	return at - pos, err
 }
 
-// cannotSend says whether a file has to be read instead.
-func cannotSend(err error) bool {
+func sendfileUnsupported(err error) bool {
 	return err == unix.EINVAL || err == unix.ENOSYS || err == unix.EOPNOTSUPP || err == errors.ErrUnsupported
 }

@@ -13,24 +13,24 @@ import (
 	"time"
 )
 
-// ranges is an answer of heads, each followed by a range of a file.
+// ranges is a Payload of headers, each followed by a file range.
 type ranges struct {
-	file  *os.File
-	heads [][]byte
-	sizes []int
-	said  int // what Size says beyond the truth
-	sent  *atomic.Int32
+	file      *os.File
+	heads     [][]byte
+	sizes     []int
+	sizeError int // added to the true size
+	sent      *atomic.Int32
 }
 
 func (p *ranges) Size() int {
-	n := p.said
+	n := p.sizeError
 	for i := range p.heads {
 		n += len(p.heads[i]) + p.sizes[i]
 	}
 	return n
 }
 
-// WriteTo has the ranges sent, or reads those that cannot be.
+// WriteTo uses SendFile and falls back to copying.
 func (p *ranges) WriteTo(w io.Writer) (int64, error) {
 	pos := int64(0)
 	for i, head := range p.heads {
@@ -38,7 +38,7 @@ func (p *ranges) WriteTo(w io.Writer) (int64, error) {
 			return 0, err
 		}
 		size := int64(p.sizes[i])
-		_, err := w.(*outlet).SendFile(p.file.Fd(), pos, size)
+		_, err := w.(*responseWriter).SendFile(p.file.Fd(), pos, size)
 		switch {
 		case errors.Is(err, errors.ErrUnsupported):
 			_, err = io.Copy(struct{ io.Writer }{w}, io.NewSectionReader(p.file, pos, size))
@@ -59,8 +59,8 @@ func (p *ranges) Release() {}
 func fileOf(t testing.TB, size int) (*os.File, []byte) {
 	t.Helper()
 	data := make([]byte, size)
-	dice := rand.NewChaCha8([32]byte{1})
-	dice.Read(data)
+	rng := rand.NewChaCha8([32]byte{1})
+	rng.Read(data)
 	name := filepath.Join(t.TempDir(), "segment")
 	if err := os.WriteFile(name, data, 0o600); err != nil {
 		t.Fatal(err)
@@ -73,13 +73,13 @@ func fileOf(t testing.TB, size int) (*os.File, []byte) {
 	return f, data
 }
 
-// answered serves an answer to everybody.
-func answered(p Payload) *handler {
-	return &handler{serve: func(context.Context, *Request) (Answer, error) { return Answer{Payload: p, Alone: true}, nil }}
+// respondWith returns a handler that always responds with p.
+func respondWith(p Payload) *handler {
+	return &handler{serve: func(context.Context, *Request) (Response, error) { return Response{Payload: p, Alone: true}, nil }}
 }
 
-// inRanges is an answer with ranges of many sizes, as a frame, and its bytes.
-func inRanges(t *testing.T, sent *atomic.Int32) (*ranges, []byte) {
+// mixedRanges returns a payload with ranges of various sizes, and its expected body.
+func mixedRanges(t *testing.T, sent *atomic.Int32) (*ranges, []byte) {
 	t.Helper()
 	f, data := fileOf(t, 12<<20)
 	p := &ranges{file: f, sent: sent}
@@ -96,12 +96,10 @@ func inRanges(t *testing.T, sent *atomic.Int32) (*ranges, []byte) {
 	return p, frame[4:]
 }
 
-// TestFileIsSent: what a socket sends from a file itself arrives as if it had
-// been written, in order with what is gathered before and after.
-func TestFileIsSent(t *testing.T) {
+func TestSendFileKeepsOrder(t *testing.T) {
 	var sent atomic.Int32
-	p, want := inRanges(t, &sent)
-	h := answered(p)
+	p, want := mixedRanges(t, &sent)
+	h := respondWith(p)
 	var work atomic.Int64
 	h.sent = func(d time.Duration) { work.Add(int64(d)) }
 	r := start(t, testOptions(), h)
@@ -115,17 +113,15 @@ func TestFileIsSent(t *testing.T) {
 	eventually(t, "every range is sent", func() bool { return int(sent.Load()) == 3*len(p.sizes) })
 	var heads time.Duration
 	for _, head := range p.heads {
-		heads += mostWork(writeWork, len(head))
+		heads += maxWork(writeWork, len(head))
 	}
-	eventually(t, "sending is work too", func() bool { return time.Duration(work.Load()) > 3*heads })
+	eventually(t, "sendfile time is charged", func() bool { return time.Duration(work.Load()) > 3*heads })
 }
 
-// TestFileIsReadWithoutSocket: a transport that is no plain socket, such as one
-// that encrypts, must see the bytes.
-func TestFileIsReadWithoutSocket(t *testing.T) {
+func TestSendFileRequiresTCPSocket(t *testing.T) {
 	var sent atomic.Int32
-	p, want := inRanges(t, &sent)
-	bubble(t, testOptions(), answered(p), func(t *testing.T, r *rig) {
+	p, want := mixedRanges(t, &sent)
+	bubble(t, testOptions(), respondWith(p), func(t *testing.T, r *testServer) {
 		c := r.pipe()
 		c.send(framed([]byte("fetch")))
 		if got := c.receive(); !bytes.Equal(got, want) {
@@ -137,55 +133,53 @@ func TestFileIsReadWithoutSocket(t *testing.T) {
 	}
 }
 
-// TestFileThatCannotBeSent is read.
-func TestFileThatCannotBeSent(t *testing.T) {
+func TestSendFileReportsUnsupportedFile(t *testing.T) {
 	dir, err := os.Open(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer dir.Close()
-	told := make(chan error, 1)
-	r := start(t, testOptions(), answered(&odd{dir, told}))
+	result := make(chan error, 1)
+	r := start(t, testOptions(), respondWith(&unsendable{dir, result}))
 	c := r.dial()
 	c.send(framed([]byte("fetch")))
 	if got := c.receive(); string(got) != "instead" {
 		t.Errorf("got %q", got)
 	}
-	if err := <-told; !errors.Is(err, errors.ErrUnsupported) {
-		t.Errorf("a folder is sent: %v", err)
+	if err := <-result; !errors.Is(err, errors.ErrUnsupported) {
+		t.Errorf("SendFile of a directory returned %v, want ErrUnsupported", err)
 	}
 }
 
-// odd tries to send what cannot be sent.
-type odd struct {
-	file *os.File
-	told chan error
+// unsendable calls SendFile on a file that does not support it.
+type unsendable struct {
+	file   *os.File
+	result chan error
 }
 
-func (p *odd) Size() int { return 11 }
+func (p *unsendable) Size() int { return 11 }
 
-func (p *odd) WriteTo(w io.Writer) (int64, error) {
-	_, err := w.(*outlet).SendFile(p.file.Fd(), 0, 7)
-	p.told <- err
+func (p *unsendable) WriteTo(w io.Writer) (int64, error) {
+	_, err := w.(*responseWriter).SendFile(p.file.Fd(), 0, 7)
+	p.result <- err
 	n, err := w.Write(framed([]byte("instead")))
 	return int64(n), err
 }
 
-func (p *odd) Release() {}
+func (p *unsendable) Release() {}
 
-// TestSendingFails: an answer that cannot be finished closes the connection.
-func TestSendingFails(t *testing.T) {
+func TestFailedSendClosesConnection(t *testing.T) {
 	f, _ := fileOf(t, 8<<20)
 	for name, p := range map[string]*ranges{
-		"a file that ends early":        {file: f, heads: [][]byte{make([]byte, 4)}, sizes: []int{9 << 20}},
-		"more than the answer's size":   {file: f, heads: [][]byte{make([]byte, 4)}, sizes: []int{100}, said: -1},
-		"less than the answer's size":   {file: f, heads: [][]byte{make([]byte, 4)}, sizes: []int{100}, said: 1},
-		"a peer that takes nothing":     {file: f, heads: [][]byte{make([]byte, 4), make([]byte, 4)}, sizes: []int{8 << 20, 0}},
-		"a peer that takes nothing new": {file: f, heads: [][]byte{make([]byte, 4), make([]byte, 4), make([]byte, 4)}, sizes: []int{1 << 10, 7 << 20, 0}},
+		"a file that ends early":              {file: f, heads: [][]byte{make([]byte, 4)}, sizes: []int{9 << 20}},
+		"more than the response's size":       {file: f, heads: [][]byte{make([]byte, 4)}, sizes: []int{100}, sizeError: -1},
+		"less than the response's size":       {file: f, heads: [][]byte{make([]byte, 4)}, sizes: []int{100}, sizeError: 1},
+		"client does not read":                {file: f, heads: [][]byte{make([]byte, 4), make([]byte, 4)}, sizes: []int{8 << 20, 0}},
+		"client stalls after the first range": {file: f, heads: [][]byte{make([]byte, 4), make([]byte, 4), make([]byte, 4)}, sizes: []int{1 << 10, 7 << 20, 0}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p.sent = new(atomic.Int32)
-			h := answered(p)
+			h := respondWith(p)
 			o := testOptions()
 			o.WriteTimeout = 20 * time.Millisecond
 			r := start(t, o, h)
@@ -197,14 +191,14 @@ func TestSendingFails(t *testing.T) {
 	}
 }
 
-// BenchmarkFile answers with ranges of a file, sent by the kernel or copied.
+// BenchmarkFile compares sendfile with copying.
 func BenchmarkFile(b *testing.B) {
 	const size = 1 << 20
 	f, _ := fileOf(b, size)
 	p := &ranges{file: f, heads: [][]byte{framed(make([]byte, size))[:4]}, sizes: []int{size}, sent: new(atomic.Int32)}
-	for name, answer := range map[string]Payload{"sent": p, "copied": copied{p}} {
+	for name, response := range map[string]Payload{"sent": p, "copied": copied{p}} {
 		b.Run(name, func(b *testing.B) {
-			r := start(b, testOptions(), answered(answer))
+			r := start(b, testOptions(), respondWith(response))
 			c := r.dial()
 			request, got := framed([]byte("fetch")), make([]byte, size+4)
 			b.SetBytes(size)
@@ -220,8 +214,7 @@ func BenchmarkFile(b *testing.B) {
 	}
 }
 
-// copied reads the one range of an answer through a buffer, as where it cannot
-// be sent.
+// copied writes a single range through a buffer.
 type copied struct{ *ranges }
 
 var bufferOfCopied [256 << 10]byte

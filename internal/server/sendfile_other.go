@@ -4,5 +4,7 @@ package server
 
 import "errors"
 
-// SendFile is not there: files are read.
-func (o *outlet) SendFile(uintptr, int64, int64) (int64, error) { return 0, errors.ErrUnsupported }
+// SendFile is only supported on Linux. The caller falls back to Write.
+func (w *responseWriter) SendFile(uintptr, int64, int64) (int64, error) {
+	return 0, errors.ErrUnsupported
+}

@@ -18,10 +18,10 @@ import (
 )
 
 var (
-	errStopping = errors.New("the server is stopping")
-	errEnded    = errors.New("the session was ended")
-	errGone     = errors.New("the peer went away")
-	errCut      = errors.New("the time to stop has run out")
+	errStopping      = errors.New("server is shutting down")
+	errSessionClosed = errors.New("session closed by the broker")
+	errDisconnected  = errors.New("client disconnected")
+	errDrainTimeout  = errors.New("shutdown timed out")
 )
 
 // Server accepts connections on its listeners and serves them.
@@ -30,76 +30,76 @@ type Server struct {
 	handler    Handler
 	log        *zap.Logger
 	logLimiter limit.LogLimiter
-	memory     pools
-	doors      []*door
-	porch      *porch
+	pools      pools
+	acceptors  []*acceptor
+	closeQueue *closeQueue
 	seats      seats
-	crowd      crowd // of handshakes
-	shaking    Turns // handshakes that calculate
-	closing    closings
+	handshakes handshakeLimiter // of handshakes
+	shaking    Turns            // handshakes that calculate
+	closePacer closePacer
 
-	// stopping is closed when Run is asked to stop, stopped is set before.
+	// At shutdown, stopped is set and then stopping is closed.
 	stopping chan struct{}
 	stopped  atomic.Pointer[time.Time]
-	running  sync.WaitGroup // connections and their flushers
-	hangups  *hangups       // nil where peers have to be peeked at
+	running  sync.WaitGroup // connection and pipeline goroutines
+	hangups  *hangupPoller  // nil without epoll
 
 	ids      atomic.Uint64
-	maxConns int // Options.MaxConnections, or what memory has room for, within the descriptors there are
+	maxConns int // effective limit from max.connections, memory and file descriptors
 
 	mu     sync.Mutex
 	conns  map[uint64]*conn
 	byHost map[string]int
 }
 
-// door is a listener with its socket and its counters.
-type door struct {
+// acceptor is the runtime state of a Listener.
+type acceptor struct {
 	Listener
-	socket  net.Listener
-	metrics metrics
-	refused int // connections, for the quota; its accept loop counts
+	socket   net.Listener
+	metrics  metrics
+	rejected int // connections rejected by the Admitter; owned by the accept loop
 }
 
-// New makes a server; it binds and starts nothing. The options must be valid.
+// New creates a server from valid options. Call Listen and then Run.
 func New(o Options, h Handler, log *zap.Logger, reg prometheus.Registerer) *Server {
 	s := &Server{
-		options:  o,
-		handler:  h,
-		log:      log.Named("server"),
-		memory:   newPools(o.RequestMemory),
-		porch:    newPorch(leastRefused),
-		seats:    make(seats, o.Handshakes),
-		crowd:    newCrowd(o.Handshakes),
-		shaking:  NewTurns(),
-		closing:  closings{Turns: NewTurns()},
-		stopping: make(chan struct{}),
-		maxConns: o.mostConnections(),
-		conns:    map[uint64]*conn{},
-		byHost:   map[string]int{},
+		options:    o,
+		handler:    h,
+		log:        log.Named("server"),
+		pools:      newPools(o.RequestMemory),
+		closeQueue: newCloseQueue(minCloseQueue),
+		seats:      make(seats, o.Handshakes),
+		handshakes: newHandshakeLimiter(o.Handshakes),
+		shaking:    NewTurns(),
+		closePacer: closePacer{Turns: NewTurns()},
+		stopping:   make(chan struct{}),
+		maxConns:   o.connectionLimit(),
+		conns:      map[uint64]*conn{},
+		byHost:     map[string]int{},
 	}
 	for i, m := range newMetrics(reg, o.Listeners) {
-		s.doors = append(s.doors, &door{Listener: o.Listeners[i], metrics: m})
+		s.acceptors = append(s.acceptors, &acceptor{Listener: o.Listeners[i], metrics: m})
 	}
 	return s
 }
 
-// Listen binds every listener, or none: an error names the address that
-// cannot be had. It raises the limit of open descriptors as far as it goes.
+// Listen binds all listeners, or none if one fails. It also raises the file descriptor
+// limit.
 func (s *Server) Listen() error {
-	s.budget()
-	for _, d := range s.doors {
+	s.applyDescriptorLimit()
+	for _, d := range s.acceptors {
 		socket, err := net.Listen("tcp", d.Address)
 		if err != nil {
-			s.closeDoors()
+			s.closeListeners()
 			return bindError(d.Address, err)
 		}
-		d.bound(socket)
+		d.setSocket(socket)
 	}
 	return nil
 }
 
-// Probe finds out whether the listeners could be bound, and binds none: so that
-// an address in use is known before anything else is touched.
+// Probe checks that the listeners can be bound and closes them again. It lets startup
+// fail before the data directory is opened.
 func Probe(listeners []Listener) error {
 	for _, l := range listeners {
 		socket, err := net.Listen("tcp", l.Address)
@@ -111,8 +111,8 @@ func Probe(listeners []Listener) error {
 	return nil
 }
 
-// bound takes the socket and learns the port it got.
-func (d *door) bound(socket net.Listener) {
+// setSocket stores the listening socket and records its port.
+func (d *acceptor) setSocket(socket net.Listener) {
 	d.socket = socket
 	tcp, ok := socket.Addr().(*net.TCPAddr)
 	if !ok {
@@ -126,7 +126,7 @@ func (d *door) bound(socket net.Listener) {
 	}
 }
 
-// bindError says in an operator's words why an address cannot be had.
+// bindError explains common listen errors.
 func bindError(address string, err error) error {
 	host, port, _ := net.SplitHostPort(address)
 	if host == "" {
@@ -141,70 +141,68 @@ func bindError(address string, err error) error {
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return fmt.Errorf("%s is not an address of this machine", host)
 	case errors.As(err, &unknown):
-		return fmt.Errorf("host %s is not known", host)
+		return fmt.Errorf("cannot resolve host %s", host)
 	}
 	return fmt.Errorf("listen on %s: %w", address, err)
 }
 
-// Listeners are the listeners of the options; after Listen with the ports
-// that were bound.
+// Listeners returns the configured listeners, with their bound ports after Listen.
 func (s *Server) Listeners() []Listener {
-	all := make([]Listener, len(s.doors))
-	for i, d := range s.doors {
+	all := make([]Listener, len(s.acceptors))
+	for i, d := range s.acceptors {
 		all[i] = d.Listener
 	}
 	return all
 }
 
-// Connections is how many are open.
+// Connections returns the number of open connections.
 func (s *Server) Connections() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.conns)
 }
 
-// Run serves until the context ends, then stops as the package comment says.
-// When it returns, every goroutine it started has ended. The error says that
-// connections had to be cut. A server runs once.
+// Run serves until ctx is canceled, then drains connections and waits for its
+// goroutines. It returns an error if the drain timed out. Run may be called once.
 func (s *Server) Run(ctx context.Context) error {
-	s.hangups = newHangups()
+	s.hangups = newHangupPoller()
 	defer s.hangups.close()
-	var own sync.WaitGroup // accept loops, the lookout and the porch
-	for _, d := range s.doors {
+	var background sync.WaitGroup // accept loops, monitor and close queue
+	for _, d := range s.acceptors {
 		if d.socket == nil || ctx.Err() != nil {
-			continue // Listen failed, and Run is there to close what it got
+			continue // startup failed; Run only cleans up
 		}
 		s.log.Info("listening", zap.String("listener", d.Name), zap.String("address", d.Address))
-		own.Go(func() { s.accept(d) })
+		background.Go(func() { s.accept(d) })
 	}
-	own.Go(s.lookOut)
-	own.Go(func() { s.porch.run(s.stopping) })
+	background.Go(s.monitor)
+	background.Go(func() { s.closeQueue.run(s.stopping) })
 	<-ctx.Done()
 	s.stop()
-	own.Wait()
+	background.Wait()
 	return s.drain()
 }
 
-// stop closes the doors and tells every connection.
+// stop closes the listeners and interrupts every connection.
 func (s *Server) stop() {
 	now := time.Now()
 	s.stopped.Store(&now)
 	close(s.stopping)
-	s.closeDoors()
+	s.closeListeners()
 	for _, c := range s.connections() {
 		c.interrupt(now)
 	}
 }
 
-func (s *Server) closeDoors() {
-	for _, d := range s.doors {
+func (s *Server) closeListeners() {
+	for _, d := range s.acceptors {
 		if d.socket != nil {
 			d.socket.Close()
 		}
 	}
 }
 
-// drain waits for the connections and cuts those that take too long.
+// drain waits for connections to finish and aborts them after DrainTimeout.
 func (s *Server) drain() error {
 	done := make(chan struct{})
 	go func() {
@@ -220,19 +218,19 @@ func (s *Server) drain() error {
 	}
 	left := s.connections()
 	for _, c := range left {
-		c.abort(errCut)
+		c.abort(errDrainTimeout)
 	}
 	<-done
-	return fmt.Errorf("%d connections were not finished within %v and were cut", len(left), s.options.DrainTimeout)
+	return fmt.Errorf("%d connections did not finish within %v and were aborted", len(left), s.options.DrainTimeout)
 }
 
-// CloseSessions closes the connections whose session matches, within a second:
-// at once, or after the answer that is being worked on. What is parked or muted
-// gets none. match is called while the sessions serve.
+// CloseSessions closes the connections of matching sessions within a second. A response
+// in progress is still sent, but not that of a parked request. match runs concurrently
+// with the session's methods.
 func (s *Server) CloseSessions(match func(Session) bool) {
 	for _, c := range s.connections() {
 		if session := c.session.Load(); session != nil && match(*session) {
-			c.dismiss()
+			c.closeGracefully()
 		}
 	}
 }

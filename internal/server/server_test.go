@@ -17,7 +17,7 @@ import (
 	"go.uber.org/zap/zaptest"
 )
 
-// bytesPayload is an answer in memory.
+// bytesPayload is an in-memory Payload.
 type bytesPayload struct {
 	bytes    []byte
 	released *atomic.Int32
@@ -36,24 +36,24 @@ func (p *bytesPayload) Release() {
 	}
 }
 
-// framed is a body with its size before it.
+// framed adds the size prefix to body.
 func framed(body []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), body...)
 }
 
-// reply is an answer that is written at once, alone.
-func reply(body []byte) Answer {
-	return Answer{Payload: &bytesPayload{bytes: framed(body)}, Alone: true}
+// reply returns a response that is not pipelined.
+func reply(body []byte) Response {
+	return Response{Payload: &bytesPayload{bytes: framed(body)}, Alone: true}
 }
 
-// handler serves every session with one function; the rest can be set.
+// handler is a fake Handler. All hooks except serve are optional.
 type handler struct {
-	serve   func(ctx context.Context, r *Request) (Answer, error)
-	admit   func(size int, head []byte) error
-	hold    func() Mute // of Admit
-	strange func() bool // not established while it says so
-	sent    func(work time.Duration)
-	name    func() string // whose frames are that come now
+	serve           func(ctx context.Context, r *Request) (Response, error)
+	admit           func(size int, head []byte) error
+	admitMute       func() Mute // result of Admit
+	unauthenticated func() bool // negated result of Established
+	sent            func(work time.Duration)
+	name            func() string // result of Name
 
 	connected, ended atomic.Int32
 }
@@ -69,8 +69,8 @@ type session struct {
 }
 
 func (s *session) Admit(size int, head []byte) (Mute, error) {
-	if s.handler.hold != nil {
-		return s.handler.hold(), nil
+	if s.handler.admitMute != nil {
+		return s.handler.admitMute(), nil
 	}
 	if s.handler.admit != nil {
 		return nil, s.handler.admit(size, head)
@@ -78,11 +78,13 @@ func (s *session) Admit(size int, head []byte) (Mute, error) {
 	return nil, nil
 }
 
-func (s *session) Serve(ctx context.Context, r *Request) (Answer, error) {
+func (s *session) Serve(ctx context.Context, r *Request) (Response, error) {
 	return s.handler.serve(ctx, r)
 }
 
-func (s *session) Established() bool { return s.handler.strange == nil || !s.handler.strange() }
+func (s *session) Established() bool {
+	return s.handler.unauthenticated == nil || !s.handler.unauthenticated()
+}
 func (s *session) Sent(work time.Duration) {
 	if s.handler.sent != nil {
 		s.handler.sent(work)
@@ -96,13 +98,13 @@ func (s *session) Name() string {
 }
 func (s *session) End() { s.handler.ended.Add(1) }
 
-// echo answers every frame with itself.
-func echo(_ context.Context, r *Request) (Answer, error) {
+// echo responds with the request's frame.
+func echo(_ context.Context, r *Request) (Response, error) {
 	return reply(append([]byte(nil), r.Frame...)), nil
 }
 
-// rig is a server that runs for one test.
-type rig struct {
+// testServer is a Server that runs for one test.
+type testServer struct {
 	*Server
 	t    testing.TB
 	reg  *prometheus.Registry
@@ -119,7 +121,7 @@ func testOptions() Options {
 }
 
 // start runs a server on loopback until the test ends.
-func start(t testing.TB, o Options, h Handler) *rig {
+func start(t testing.TB, o Options, h Handler) *testServer {
 	t.Helper()
 	r := prepare(t, o, h, zaptest.NewLogger(t, zaptest.Level(zap.WarnLevel)))
 	if err := r.Listen(); err != nil {
@@ -129,16 +131,16 @@ func start(t testing.TB, o Options, h Handler) *rig {
 	return r
 }
 
-func prepare(t testing.TB, o Options, h Handler, log *zap.Logger) *rig {
+func prepare(t testing.TB, o Options, h Handler, log *zap.Logger) *testServer {
 	t.Helper()
 	if err := o.Validate(); err != nil {
 		t.Fatal(err)
 	}
 	reg := prometheus.NewRegistry()
-	return &rig{Server: New(o, h, log, reg), t: t, reg: reg, done: make(chan error, 1)}
+	return &testServer{Server: New(o, h, log, reg), t: t, reg: reg, done: make(chan error, 1)}
 }
 
-func (r *rig) run() {
+func (r *testServer) run() {
 	ctx, stop := context.WithCancel(context.Background())
 	r.stop = stop
 	go func() { r.done <- r.Run(ctx) }()
@@ -146,7 +148,7 @@ func (r *rig) run() {
 }
 
 // end stops the server and waits for it.
-func (r *rig) end() error {
+func (r *testServer) end() error {
 	r.once.Do(func() {
 		r.stop()
 		r.err = <-r.done
@@ -154,13 +156,13 @@ func (r *rig) end() error {
 	return r.err
 }
 
-// client is a peer that speaks in frames.
+// client sends and receives frames.
 type client struct {
 	net.Conn
 	t testing.TB
 }
 
-func (r *rig) dial() *client {
+func (r *testServer) dial() *client {
 	r.t.Helper()
 	nc, err := net.Dial("tcp", r.Listeners()[0].Address)
 	if err != nil {
@@ -196,8 +198,8 @@ func readFrame(r io.Reader) ([]byte, error) {
 	return body, err
 }
 
-// closed waits until the server has closed the connection, without a byte.
-func (c *client) closed() {
+// expectClosed waits for the server to close the connection without sending data.
+func (c *client) expectClosed() {
 	c.t.Helper()
 	n, err := io.Copy(io.Discard, c)
 	if n > 0 {
@@ -205,14 +207,14 @@ func (c *client) closed() {
 	}
 }
 
-// pipes is a listener without a network, for bubbles.
-type pipes struct {
+// pipeListener is an in-memory net.Listener for synctest.
+type pipeListener struct {
 	conns chan net.Conn
 	once  sync.Once
 	done  chan struct{}
 }
 
-func (p *pipes) Accept() (net.Conn, error) {
+func (p *pipeListener) Accept() (net.Conn, error) {
 	select {
 	case c := <-p.conns:
 		return c, nil
@@ -221,19 +223,19 @@ func (p *pipes) Accept() (net.Conn, error) {
 	}
 }
 
-func (p *pipes) Close() error {
+func (p *pipeListener) Close() error {
 	p.once.Do(func() { close(p.done) })
 	return nil
 }
 
-func (p *pipes) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
+func (p *pipeListener) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
 
-// bubble runs f in fake time with a server that takes pipes.
-func bubble(t *testing.T, o Options, h Handler, f func(t *testing.T, r *rig)) {
+// bubble runs f in a synctest bubble with a server on a pipeListener.
+func bubble(t *testing.T, o Options, h Handler, f func(t *testing.T, r *testServer)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		r := prepare(t, o, h, zap.NewNop())
-		r.doors[0].bound(&pipes{conns: make(chan net.Conn), done: make(chan struct{})})
+		r.acceptors[0].setSocket(&pipeListener{conns: make(chan net.Conn), done: make(chan struct{})})
 		r.run()
 		f(t, r)
 		r.end()
@@ -241,16 +243,16 @@ func bubble(t *testing.T, o Options, h Handler, f func(t *testing.T, r *rig)) {
 }
 
 // pipe connects a client inside a bubble.
-func (r *rig) pipe() *client {
+func (r *testServer) pipe() *client {
 	r.t.Helper()
 	near, far := net.Pipe()
-	r.doors[0].socket.(*pipes).conns <- far
+	r.acceptors[0].socket.(*pipeListener).conns <- far
 	r.t.Cleanup(func() { near.Close() })
 	return &client{near, r.t}
 }
 
 // value reads one series of the server's metrics.
-func (r *rig) value(name string, labels ...string) float64 {
+func (r *testServer) value(name string, labels ...string) float64 {
 	r.t.Helper()
 	families, err := r.reg.Gather()
 	if err != nil {
@@ -285,13 +287,13 @@ func TestEchoSizes(t *testing.T) {
 		go c.Write(framed(body))
 		got := c.receive()
 		if string(got) != string(body) {
-			t.Errorf("frame of %d bytes came back as %d other bytes", size, len(got))
+			t.Errorf("frame of %d bytes was echoed as %d different bytes", size, len(got))
 		}
 	}
 	if err := r.end(); err != nil {
 		t.Error(err)
 	}
-	if held, _ := r.memory.members(); held != 0 {
-		t.Errorf("got %d bytes still taken, want 0", held)
+	if held, _ := r.pools.authenticatedUsage(); held != 0 {
+		t.Errorf("got %d bytes still reserved, want 0", held)
 	}
 }

@@ -2,8 +2,7 @@ package server
 
 import "golang.org/x/sys/unix"
 
-// acknowledged is how many bytes the peer has acknowledged since the connection
-// began; 0 where the kernel does not say.
+// acknowledged returns the total bytes that the peer has acknowledged, or 0 if unknown.
 func (c *conn) acknowledged() uint64 {
 	if c.raw == nil {
 		return 0

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// fillSocket writes as much as the kernel takes at once.
+// fillSocket fills the kernel's send buffer.
 func (c *conn) fillSocket() {
 	_ = c.raw.Control(func(fd uintptr) {
 		for {
@@ -19,31 +19,30 @@ func (c *conn) fillSocket() {
 	})
 }
 
-// TestTaken: that the kernel had room is not mistaken for a peer that takes bytes.
-func TestTaken(t *testing.T) {
+func TestFillingSendBufferIsNotProgress(t *testing.T) {
 	var served *conn
-	met := make(chan bool)
+	info := make(chan bool)
 	h := &handler{}
 	r := start(t, testOptions(), h)
-	h.serve = func(context.Context, *Request) (Answer, error) {
+	h.serve = func(context.Context, *Request) (Response, error) {
 		served = r.connections()[0]
-		met <- true
-		<-met
-		return Answer{Alone: true}, nil
+		info <- true
+		<-info
+		return Response{Alone: true}, nil
 	}
 	c := r.dial()
 	c.send(framed(nil))
-	<-met
+	<-info
 	served.fillSocket()
-	eventually(t, "the peer has taken some", func() bool { return served.acknowledged() > 0 })
-	if served.took(true) {
-		t.Error("the first look has something to compare with")
+	eventually(t, "the peer acknowledges data", func() bool { return served.acknowledged() > 0 })
+	if served.peerProgressed(true) {
+		t.Error("the first check reported progress")
 	}
-	eventually(t, "the peer takes no more", func() bool {
+	eventually(t, "progress stops", func() bool {
 		served.fillSocket()
-		return !served.took(true)
+		return !served.peerProgressed(true)
 	})
 	go io.Copy(io.Discard, c)
-	eventually(t, "the peer takes some", func() bool { return served.took(false) })
-	met <- true
+	eventually(t, "progress resumes", func() bool { return served.peerProgressed(false) })
+	info <- true
 }

@@ -2,5 +2,5 @@
 
 package server
 
-// acknowledged is not known here.
+// acknowledged returns 0 (unknown), because it needs Linux's TCP_INFO.
 func (c *conn) acknowledged() uint64 { return 0 }

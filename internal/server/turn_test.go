@@ -12,15 +12,14 @@ import (
 	"go.uber.org/zap"
 )
 
-// ceaseless is a connection whose peer has sent all its requests and takes every
-// answer at once, so that nothing on it ever waits.
-type ceaseless struct {
+// nonBlockingConn always has a request ready and accepts every write.
+type nonBlockingConn struct {
 	net.Conn
 	left int
 	body []byte
 }
 
-func (c *ceaseless) Read(p []byte) (int, error) {
+func (c *nonBlockingConn) Read(p []byte) (int, error) {
 	if c.left == 0 {
 		return 0, io.EOF
 	}
@@ -28,58 +27,52 @@ func (c *ceaseless) Read(p []byte) (int, error) {
 	return copy(p, c.body), nil
 }
 
-func (c *ceaseless) Write(p []byte) (int, error) { return len(p), nil }
+func (c *nonBlockingConn) Write(p []byte) (int, error) { return len(p), nil }
 
-// ceaseless runs the server, with one such connection of so many requests.
-func (r *rig) ceaseless(t *testing.T, requests int) {
-	door := &pipes{conns: make(chan net.Conn), done: make(chan struct{})}
-	r.doors[0].bound(door)
+// serveNonBlocking runs the server with one nonBlockingConn.
+func (r *testServer) serveNonBlocking(t *testing.T, requests int) {
+	acceptor := &pipeListener{conns: make(chan net.Conn), done: make(chan struct{})}
+	r.acceptors[0].setSocket(acceptor)
 	r.run()
 	near, far := net.Pipe()
 	t.Cleanup(func() { near.Close() })
-	door.conns <- &ceaseless{far, requests, framed([]byte("abcdefgh"))}
+	acceptor.conns <- &nonBlockingConn{far, requests, framed([]byte("abcdefgh"))}
 }
 
-// TestWhoNeverWaitsLetsOthersGo: on one processor, others get a turn between the
-// requests of a connection on which hundreds more lie ready.
-func TestWhoNeverWaitsLetsOthersGo(t *testing.T) {
+func TestBusyConnectionYields(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	const many, work = 200, turnTime / 10
+	const many, work = 200, requestSlice / 10
 	var served, went, most atomic.Int64
-	r := prepare(t, testOptions(), &handler{serve: func(_ context.Context, r *Request) (Answer, error) {
+	r := prepare(t, testOptions(), &handler{serve: func(_ context.Context, r *Request) (Response, error) {
 		most.Store(max(most.Load(), served.Add(1)-went.Load()))
 		go went.Add(1)
 		for begun := time.Now(); time.Since(begun) < work; {
 		}
 		return reply(r.Frame), nil
 	}}, zap.NewNop())
-	r.ceaseless(t, many)
+	r.serveNonBlocking(t, many)
 	eventually(t, "all are served", func() bool { return served.Load() == many && went.Load() == many })
 	if got := most.Load(); got > many/10 {
-		t.Errorf("%d were served at a stretch", got)
+		t.Errorf("%d requests served without yielding", got)
 	}
 }
 
-// TestGiveWay: who has had a turn begins another one when it goes on, and not before:
-// what passes meanwhile is work of others.
-func TestGiveWay(t *testing.T) {
+func TestYieldStartsNewSlice(t *testing.T) {
 	began := time.Now().Add(-time.Hour)
-	c := conn{turn: began}
-	if got := c.giveWay(began.Add(turnTime-1), turnTime); got != began.Add(turnTime-1) || c.turn != began {
-		t.Errorf("within its turn it goes on at %v, with the turn of %v", got, c.turn)
+	c := conn{sliceStart: began}
+	if got := c.yield(began.Add(requestSlice-1), requestSlice); got != began.Add(requestSlice-1) || c.sliceStart != began {
+		t.Errorf("within the slice: got time %v and slice start %v, want both unchanged", got, c.sliceStart)
 	}
-	if got := c.giveWay(began.Add(turnTime), turnTime); got.Sub(began) < time.Hour || c.turn != got {
-		t.Errorf("after its turn it goes on %v after that began, with one of %v", got.Sub(began), c.turn.Sub(began))
+	if got := c.yield(began.Add(requestSlice), requestSlice); got.Sub(began) < time.Hour || c.sliceStart != got {
+		t.Errorf("after the slice: time advanced by %v and slice start by %v, want both to be now", got.Sub(began), c.sliceStart.Sub(began))
 	}
 }
 
-// TestOthersTurnsAreNoWork: a request was received when its connection goes on, not
-// before others had their turn, or their work would be charged to its owner.
-func TestOthersTurnsAreNoWork(t *testing.T) {
+func TestYieldTimeIsNotCharged(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	const many = 200
 	work := func() {
-		for begun := time.Now(); time.Since(begun) < turnTime; {
+		for begun := time.Now(); time.Since(begun) < requestSlice; {
 		}
 	}
 	var served, went, last, charged atomic.Int64
@@ -88,7 +81,7 @@ func TestOthersTurnsAreNoWork(t *testing.T) {
 		last.Store(time.Now().UnixNano())
 		went.Add(1)
 	}
-	r := prepare(t, testOptions(), &handler{serve: func(_ context.Context, r *Request) (Answer, error) {
+	r := prepare(t, testOptions(), &handler{serve: func(_ context.Context, r *Request) (Response, error) {
 		if r.Received.UnixNano() < last.Load() {
 			charged.Add(1)
 		}
@@ -97,9 +90,9 @@ func TestOthersTurnsAreNoWork(t *testing.T) {
 		served.Add(1)
 		return reply(r.Frame), nil
 	}}, zap.NewNop())
-	r.ceaseless(t, many)
+	r.serveNonBlocking(t, many)
 	eventually(t, "all are served", func() bool { return served.Load() == many && went.Load() == many })
-	if got := charged.Load(); got > many/10 { // Go may take the processor away in between
-		t.Errorf("%d of %d requests were received before others had their turn", got, many)
+	if got := charged.Load(); got > many/10 { // allow for preemption
+		t.Errorf("%d of %d requests have a Received time before the yield", got, many)
 	}
 }

@@ -5,13 +5,11 @@ import (
 	"testing/synctest"
 )
 
-// TestClosingTakesTurns: peers that all go at the same moment are put away in turn,
-// and who is still there is served meanwhile.
-func TestClosingTakesTurns(t *testing.T) {
+func TestConcurrentClosesAreLimited(t *testing.T) {
 	const many = 100
-	bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *rig) {
-		for range cap(r.closing.Turns) {
-			r.closing.Take()
+	bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *testServer) {
+		for range cap(r.closePacer.Turns) {
+			r.closePacer.Take()
 		}
 		stays := r.pipe()
 		for range many {
@@ -19,14 +17,14 @@ func TestClosingTakesTurns(t *testing.T) {
 		}
 		synctest.Wait()
 		if n := r.open(); n != many+1 {
-			t.Errorf("%d connections are open without a turn to close them, want %d", n, many+1)
+			t.Errorf("got %d open connections while no slot is free, want %d", n, many+1)
 		}
 		go stays.send(framed([]byte("abcdefgh")))
 		if got := string(stays.receive()); got != "abcdefgh" {
 			t.Errorf("got %q", got)
 		}
-		for range cap(r.closing.Turns) {
-			r.closing.Pass()
+		for range cap(r.closePacer.Turns) {
+			r.closePacer.Pass()
 		}
 		synctest.Wait()
 		if n := r.open(); n != 1 {
@@ -35,17 +33,16 @@ func TestClosingTakesTurns(t *testing.T) {
 	})
 }
 
-// TestNoTurnForSlowPeers: who waits for a peer to take the end of TLS has none.
-func TestNoTurnForSlowPeers(t *testing.T) {
-	o, config := secret(t)
-	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *rig) {
+func TestCloseNotifyHoldsNoSlot(t *testing.T) {
+	o, config := tlsOptions(t)
+	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
 		c := r.pipe().encrypted(config)
 		go c.send(framed([]byte("abcdefgh")))
 		c.receive()
-		go c.send([]byte{0xff, 0xff, 0xff, 0xff}) // the connection ends, and c takes nothing any more
+		go c.send([]byte{0xff, 0xff, 0xff, 0xff}) // an invalid frame; the client then stops reading
 		synctest.Wait()
-		if n := r.open(); n != 1 || len(r.closing.Turns) != 0 {
-			t.Errorf("%d connections are open, want 1 that says the end of TLS, with %d turns taken", n, len(r.closing.Turns))
+		if n := r.open(); n != 1 || len(r.closePacer.Turns) != 0 {
+			t.Errorf("got %d open connections and %d slots in use, want 1 and 0", n, len(r.closePacer.Turns))
 		}
 	})
 }

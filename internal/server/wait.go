@@ -9,16 +9,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lingerTime is how long a peer has to take its last answer and close.
+// lingerTime is how long a peer has to read the last response and close.
 const lingerTime = 500 * time.Millisecond
 
-// mute does not read until the mute has passed.
+// mute blocks until m expires.
 func (c *conn) mute(m Mute) error {
-	c.still.Store(true)
-	defer c.still.Store(false)
+	c.paused.Store(true)
+	defer c.paused.Store(false)
 	var timer *time.Timer
 	for {
-		changed := m.Changed() // before Remaining: a change between the two is seen
+		changed := m.Changed() // before Remaining, so that no change is missed
 		left := m.Remaining(time.Now())
 		if left <= 0 {
 			return nil
@@ -32,25 +32,25 @@ func (c *conn) mute(m Mute) error {
 		select {
 		case <-timer.C:
 		case <-changed:
-		case <-c.context.Done():
-			return context.Cause(c.context)
+		case <-c.ctx.Done():
+			return context.Cause(c.ctx)
 		case <-c.server.stopping:
 			return errStopping
 		}
 	}
 }
 
-// delay holds an answer back.
+// delay implements Response.Delay.
 func (c *conn) delay(d time.Duration) error {
-	c.still.Store(true)
-	defer c.still.Store(false)
+	c.paused.Store(true)
+	defer c.paused.Store(false)
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
 		return nil
-	case <-c.context.Done():
-		return context.Cause(c.context)
+	case <-c.ctx.Done():
+		return context.Cause(c.ctx)
 	case <-c.server.stopping:
 		return errStopping
 	}
@@ -67,21 +67,21 @@ type pause struct {
 	holds  int64   // bytes of it
 }
 
-// park is Request.Park for this connection.
+// park implements Request.Park.
 func (c *conn) park(ctx context.Context) (context.Context, func()) {
 	parked, cancel := context.WithCancel(ctx)
 	p := &pause{end: cancel, since: time.Now(), lender: c.request.frame.lender()}
 	if p.lender != nil {
-		p.loan = &c.request.frame.loan
+		p.loan = &c.request.frame.reservation
 		p.holder, p.holds = p.loan.holder, p.loan.held
 	}
 	c.parked.Store(p)
-	c.still.Store(true)
-	if c.stopping() { // interrupt may have come before
+	c.paused.Store(true)
+	if c.stopping() { // interrupt may have missed this request
 		cancel()
 	}
 	return parked, func() {
-		c.still.Store(false)
+		c.paused.Store(false)
 		c.parked.Store(nil)
 		cancel()
 	}
@@ -94,8 +94,7 @@ func (c *conn) unpark() {
 	}
 }
 
-// peerGone looks for an end of file or a reset, also behind requests that wait
-// in the socket: those of a client that has left are not served.
+// peerGone checks for an EOF or a reset, even after unread requests.
 func (c *conn) peerGone() bool {
 	n, err := c.peek()
 	if n > 0 {
@@ -104,8 +103,8 @@ func (c *conn) peerGone() bool {
 	return err == nil && n == 0 || err != nil && err != unix.EAGAIN && err != unix.EINTR
 }
 
-// peek looks for one byte in the socket without taking it or waiting for it.
-// A transport without a socket never has one.
+// peek does a non-blocking MSG_PEEK of one byte. Without a file descriptor it returns
+// EAGAIN.
 func (c *conn) peek() (n int, err error) {
 	if c.raw == nil {
 		return 0, unix.EAGAIN
@@ -120,17 +119,17 @@ func (c *conn) peek() (n int, err error) {
 	return n, err
 }
 
-// linger lets the last answer arrive when requests wait unread: closing the
-// socket over them would send a reset, which may overtake the answer.
+// linger protects the last response. Closing a socket with unread data sends a reset,
+// which can make the peer discard that response.
 func (c *conn) linger() {
 	if n, _ := c.peek(); n > 0 {
-		c.sayGoodbye()
+		c.halfClose()
 	}
 }
 
-// sayGoodbye closes our side and waits, not for long, until the peer closes its.
-func (c *conn) sayGoodbye() {
-	c.endTLS()
+// halfClose shuts down the write side and discards input until EOF or lingerTime.
+func (c *conn) halfClose() {
+	c.closeNotify()
 	half, ok := c.socket.(interface{ CloseWrite() error })
 	if !ok || half.CloseWrite() != nil {
 		return
@@ -139,10 +138,10 @@ func (c *conn) sayGoodbye() {
 	io.Copy(io.Discard, c.socket)
 }
 
-// endTLS tells the peer that nothing follows, which an alert may have done already.
-func (c *conn) endTLS() {
-	if secret, ok := c.nc.(*tls.Conn); ok {
-		c.wire.last.Store(true)
-		_ = secret.CloseWrite()
+// closeNotify sends the TLS close_notify alert, if the connection uses TLS.
+func (c *conn) closeNotify() {
+	if tlsConn, ok := c.nc.(*tls.Conn); ok {
+		c.transport.closing.Store(true)
+		_ = tlsConn.CloseWrite()
 	}
 }

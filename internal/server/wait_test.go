@@ -46,11 +46,12 @@ func (m *mute) move(until time.Time) {
 	m.changed = make(chan struct{})
 }
 
-// muting answers every frame with itself and mutes; "silent" has no answer.
+// muting echoes requests and mutes after "mute". After "silent" it mutes without a
+// response.
 func muting(m *mute) *handler {
-	return &handler{serve: func(ctx context.Context, r *Request) (Answer, error) {
+	return &handler{serve: func(ctx context.Context, r *Request) (Response, error) {
 		if string(r.Frame) == "silent" {
-			return Answer{Mute: m}, nil
+			return Response{Mute: m}, nil
 		}
 		a, _ := echo(ctx, r)
 		if string(r.Frame) == "mute" {
@@ -60,8 +61,8 @@ func muting(m *mute) *handler {
 	}}
 }
 
-func TestMuteComesAfterTheAnswer(t *testing.T) {
-	bubble(t, testOptions(), &handler{}, func(t *testing.T, r *rig) {
+func TestMuteComesAfterTheResponse(t *testing.T) {
+	bubble(t, testOptions(), &handler{}, func(t *testing.T, r *testServer) {
 		m := newMute(time.Hour) // longer than the idle limit
 		r.handler.(*handler).serve = muting(m).serve
 		c, other := r.pipe(), r.pipe()
@@ -69,11 +70,11 @@ func TestMuteComesAfterTheAnswer(t *testing.T) {
 		c.send(framed([]byte("mute")))
 		c.receive()
 		if took := time.Since(began); took != 0 {
-			t.Errorf("the answer came after %v, want at once", took)
+			t.Errorf("the response came after %v, want at once", took)
 		}
 		other.send(framed([]byte("other")))
 		other.receive()
-		c.send(framed([]byte("next"))) // a pipe takes nothing that is not read
+		c.send(framed([]byte("next"))) // blocks until the server reads
 		if took := time.Since(began); took != time.Hour {
 			t.Errorf("read again after %v, want 1h", took)
 		}
@@ -84,8 +85,8 @@ func TestMuteComesAfterTheAnswer(t *testing.T) {
 	})
 }
 
-func TestMuteWithoutAnswer(t *testing.T) {
-	bubble(t, testOptions(), &handler{}, func(t *testing.T, r *rig) {
+func TestMuteWithoutResponse(t *testing.T) {
+	bubble(t, testOptions(), &handler{}, func(t *testing.T, r *testServer) {
 		m := newMute(9 * time.Second)
 		r.handler.(*handler).serve = muting(m).serve
 		c := r.pipe()
@@ -93,15 +94,15 @@ func TestMuteWithoutAnswer(t *testing.T) {
 		c.send(framed([]byte("silent")))
 		c.send(framed([]byte("next")))
 		if got, took := string(c.receive()), time.Since(began); got != "next" || took != 9*time.Second {
-			t.Errorf("got %q after %v, want the next answer after 9s", got, took)
+			t.Errorf("got %q after %v, want the next response after 9s", got, took)
 		}
 	})
 }
 
-func TestWhoIsClosedIsNotMutedFirst(t *testing.T) {
-	bubble(t, testOptions(), &handler{}, func(t *testing.T, r *rig) {
+func TestCloseSkipsMute(t *testing.T) {
+	bubble(t, testOptions(), &handler{}, func(t *testing.T, r *testServer) {
 		m := newMute(time.Hour)
-		r.handler.(*handler).serve = func(context.Context, *Request) (Answer, error) { return Answer{Mute: m, Close: true}, nil }
+		r.handler.(*handler).serve = func(context.Context, *Request) (Response, error) { return Response{Mute: m, Close: true}, nil }
 		c := r.pipe()
 		began := time.Now()
 		c.send(framed([]byte("acks=0")))
@@ -115,8 +116,8 @@ func TestWhoIsClosedIsNotMutedFirst(t *testing.T) {
 	})
 }
 
-func TestMuteIsAskedAgain(t *testing.T) {
-	bubble(t, testOptions(), &handler{}, func(t *testing.T, r *rig) {
+func TestMuteFollowsQuotaChanges(t *testing.T) {
+	bubble(t, testOptions(), &handler{}, func(t *testing.T, r *testServer) {
 		m := newMute(time.Hour)
 		r.handler.(*handler).serve = muting(m).serve
 		c := r.pipe()
@@ -124,9 +125,9 @@ func TestMuteIsAskedAgain(t *testing.T) {
 		c.send(framed([]byte("mute")))
 		c.receive()
 		time.Sleep(time.Second)
-		m.move(began.Add(2 * time.Hour)) // a lower limit
+		m.move(began.Add(2 * time.Hour)) // quota lowered
 		time.Sleep(time.Second)
-		m.move(began.Add(3 * time.Second)) // a higher one
+		m.move(began.Add(3 * time.Second)) // quota raised
 		c.send(framed([]byte("next")))
 		if took := time.Since(began); took != 3*time.Second {
 			t.Errorf("read again after %v, want 3s", took)
@@ -135,8 +136,8 @@ func TestMuteIsAskedAgain(t *testing.T) {
 	})
 }
 
-func TestMuteIsDoneWhenTheAnswerCannotBeWritten(t *testing.T) {
-	bubble(t, testOptions(), &handler{}, func(t *testing.T, r *rig) {
+func TestMuteIsDoneWhenTheResponseCannotBeWritten(t *testing.T) {
+	bubble(t, testOptions(), &handler{}, func(t *testing.T, r *testServer) {
 		m := newMute(time.Hour)
 		r.handler.(*handler).serve = muting(m).serve
 		c := r.pipe()
@@ -149,8 +150,8 @@ func TestMuteIsDoneWhenTheAnswerCannotBeWritten(t *testing.T) {
 	})
 }
 
-// leaving are the ways in which a peer goes.
-var leaving = map[string]func(t *testing.T, c *client){
+// disconnects lists the ways a client can disconnect.
+var disconnects = map[string]func(t *testing.T, c *client){
 	"close": func(_ *testing.T, c *client) { c.Close() },
 	"reset": func(t *testing.T, c *client) {
 		if err := c.Conn.(*net.TCPConn).SetLinger(0); err != nil {
@@ -158,16 +159,15 @@ var leaving = map[string]func(t *testing.T, c *client){
 		}
 		c.Close()
 	},
-	"close its side": func(t *testing.T, c *client) {
+	"half close": func(t *testing.T, c *client) {
 		if err := c.Conn.(*net.TCPConn).CloseWrite(); err != nil {
 			t.Fatal(err)
 		}
 	},
 }
 
-// TestPeerGoneWhileMuted uses real sockets: within a second.
 func TestPeerGoneWhileMuted(t *testing.T) {
-	for name, leave := range leaving {
+	for name, leave := range disconnects {
 		t.Run(name, func(t *testing.T) {
 			m := newMute(time.Hour)
 			h := muting(m)
@@ -176,40 +176,38 @@ func TestPeerGoneWhileMuted(t *testing.T) {
 			c.send(framed([]byte("mute")))
 			c.receive()
 			leave(t, c)
-			eventually(t, "the connection of a muted peer that went away ends", func() bool {
+			eventually(t, "the muted connection closes", func() bool {
 				return h.ended.Load() == 1 && m.done.Load() == 1
 			})
 		})
 	}
 }
 
-// TestPeerGoneBeforeTheMute: it was heard while the request was served, which
-// goes on, and ends the mute after it.
+// A disconnect during a request lets it finish and then ends the mute.
 func TestPeerGoneBeforeTheMute(t *testing.T) {
 	m := newMute(time.Hour)
 	h := muting(m)
-	answer := h.serve
+	response := h.serve
 	begun, finish := make(chan struct{}), make(chan struct{})
-	h.serve = func(ctx context.Context, r *Request) (Answer, error) {
+	h.serve = func(ctx context.Context, r *Request) (Response, error) {
 		close(begun)
 		<-finish
-		return answer(ctx, r)
+		return response(ctx, r)
 	}
 	r := start(t, testOptions(), h)
 	c := r.dial()
 	c.send(framed([]byte("mute")))
 	<-begun
-	leaving["close its side"](t, c)
+	disconnects["half close"](t, c)
 	served := r.connections()[0]
-	eventually(t, "the peer is known to be gone", func() bool { return served.gone.Load() || !served.watched })
+	eventually(t, "the peer is known to be gone", func() bool { return served.disconnected.Load() || !served.watched })
 	close(finish)
 	c.receive()
 	eventually(t, "the connection ends", func() bool { return h.ended.Load() == 1 && m.done.Load() == 1 })
 }
 
-// TestPeek finds the end of a stream in a socket that is looked at alone.
-func TestPeek(t *testing.T) {
-	for name, leave := range leaving {
+func TestPeerGoneDetectsDisconnect(t *testing.T) {
+	for name, leave := range disconnects {
 		t.Run(name, func(t *testing.T) {
 			m := newMute(time.Hour)
 			r := start(t, testOptions(), muting(m))
@@ -218,7 +216,7 @@ func TestPeek(t *testing.T) {
 			c.receive()
 			served := r.connections()[0]
 			if served.peerGone() {
-				t.Error("a peer that is there was taken for gone")
+				t.Error("peerGone = true for a connected client")
 			}
 			leave(t, c)
 			eventually(t, "the peer is seen to be gone", served.peerGone)
@@ -226,9 +224,9 @@ func TestPeek(t *testing.T) {
 	}
 }
 
-// TestMutedPeerWithBytesIsKept: the next request must not look like an end.
+// A pending request must not be mistaken for a disconnect.
 func TestMutedPeerWithBytesIsKept(t *testing.T) {
-	m := newMute(2 * lookEvery)
+	m := newMute(2 * disconnectInterval)
 	r := start(t, testOptions(), muting(m))
 	c := r.dial()
 	c.send(framed([]byte("mute")))
@@ -239,7 +237,7 @@ func TestMutedPeerWithBytesIsKept(t *testing.T) {
 	}
 }
 
-// eventually waits for real time to make it true.
+// eventually polls a condition in real time.
 func eventually(t *testing.T, what string, is func() bool) {
 	t.Helper()
 	deadline := time.After(20 * time.Second)
@@ -249,14 +247,14 @@ func eventually(t *testing.T, what string, is func() bool) {
 		select {
 		case <-tick.C:
 		case <-deadline:
-			t.Fatalf("not seen: %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
 
-// parking parks on "park" until the context ends and says why it did.
+// parking parks "park" requests and sends the cancellation cause to ended.
 func parking(ended chan error) *handler {
-	return &handler{serve: func(ctx context.Context, r *Request) (Answer, error) {
+	return &handler{serve: func(ctx context.Context, r *Request) (Response, error) {
 		if string(r.Frame) == "park" {
 			parked, resume := r.Park(ctx)
 			select {
@@ -277,39 +275,35 @@ func TestPeerGoneWhileParked(t *testing.T) {
 	c := r.dial()
 	c.send(framed([]byte("park")))
 	c.Close()
-	if err := <-ended; !errors.Is(err, errGone) {
-		t.Errorf("got %v, want %v", err, errGone)
+	if err := <-ended; !errors.Is(err, errDisconnected) {
+		t.Errorf("got %v, want %v", err, errDisconnected)
 	}
 }
 
-// TestGoneEndLittleByLittle: of thousands that wait, and whose peers have all gone, only
-// some end at a time.
-func TestGoneEndLittleByLittle(t *testing.T) {
-	const many = 3 * abortTurn
+func TestDisconnectsAreAbortedInBatches(t *testing.T) {
+	const many = 3 * abortBatch
 	ended := make(chan error, many)
-	bubble(t, testOptions(), parking(ended), func(t *testing.T, r *rig) {
+	bubble(t, testOptions(), parking(ended), func(t *testing.T, r *testServer) {
 		for range many {
 			r.pipe().send(framed([]byte("park")))
 		}
 		synctest.Wait()
 		for _, c := range r.connections() {
-			c.gone.Store(true)
+			c.disconnected.Store(true)
 		}
-		time.Sleep(lookEvery - abortEvery)
-		for i := range 1 + many/abortTurn {
+		time.Sleep(disconnectInterval - abortInterval)
+		for i := range 1 + many/abortBatch {
 			synctest.Wait()
-			if got := len(ended); got != i*abortTurn {
-				t.Errorf("%d have ended after %d times, want %d at a time", got, i, abortTurn)
+			if got := len(ended); got != i*abortBatch {
+				t.Errorf("%d connections aborted after %d intervals, want %d per interval", got, i, abortBatch)
 			}
-			time.Sleep(abortEvery)
+			time.Sleep(abortInterval)
 		}
 	})
 }
 
-// TestParkedRequestKeepsTheOrder: requests pipelined behind a parked one are
-// answered after it, none is lost, and other connections go on.
 func TestParkedRequestKeepsTheOrder(t *testing.T) {
-	bubble(t, testOptions(), parking(nil), func(t *testing.T, r *rig) {
+	bubble(t, testOptions(), parking(nil), func(t *testing.T, r *testServer) {
 		c, other := r.pipe(), r.pipe()
 		began := time.Now()
 		var stream []byte
@@ -328,11 +322,11 @@ func TestParkedRequestKeepsTheOrder(t *testing.T) {
 		}
 		for i, body := range want {
 			if got := string(c.receive()); got != body {
-				t.Fatalf("answer %d: got %q, want %q", i, got, body)
+				t.Fatalf("response %d: got %q, want %q", i, got, body)
 			}
 		}
 		if took := time.Since(began); took != time.Minute {
-			t.Errorf("answered after %v, want the parked minute", took)
+			t.Errorf("responded after %v, want the parked minute", took)
 		}
 	})
 }
@@ -346,20 +340,20 @@ func TestParkWithoutServer(t *testing.T) {
 	}
 }
 
-func TestDelayHoldsTheAnswer(t *testing.T) {
-	h := &handler{serve: func(ctx context.Context, r *Request) (Answer, error) {
+func TestDelayHoldsTheResponse(t *testing.T) {
+	h := &handler{serve: func(ctx context.Context, r *Request) (Response, error) {
 		a, err := echo(ctx, r)
 		a.Delay, a.Close = time.Second, true
 		return a, err
 	}}
-	bubble(t, testOptions(), h, func(t *testing.T, r *rig) {
+	bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
 		c := r.pipe()
 		began := time.Now()
 		c.send(framed([]byte("wrong password")))
 		c.receive()
 		if took := time.Since(began); took != time.Second {
-			t.Errorf("answered after %v, want 1s", took)
+			t.Errorf("responded after %v, want 1s", took)
 		}
-		c.closed()
+		c.expectClosed()
 	})
 }

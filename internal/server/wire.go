@@ -7,18 +7,17 @@ import (
 	"time"
 )
 
-// The most that TLS may take in, in bytes, before anything comes of it. It gathers
-// messages of a handshake until they are whole, of up to 256 KiB, takes them after
-// the handshake, too, and keeps the memory for as long as the connection lasts. Only
-// where clients are asked for certificates they have much to say: a chain, of which
-// those in Java send 32 KiB, or a ticket with the chain in it. Else nothing takes more
-// than a record of 16 KiB and some small ones before it.
+// Limits on the bytes that TLS may read without yielding application data. crypto/tls
+// buffers handshake messages of up to 256 KiB, even after the handshake, and keeps that
+// buffer until the connection closes. Clients need one 16 KiB record and a few small
+// ones. With mutual TLS they also send a certificate chain (up to 32 KiB in Java) or a
+// session ticket that contains it.
 const (
 	chainBytes  = 64 << 10
 	recordBytes = 20 << 10
 )
 
-// handshakeBytes is what a handshake of the configuration may take.
+// handshakeBytes returns the read limit for a handshake.
 func handshakeBytes(config *tls.Config) int {
 	if config.ClientAuth == tls.NoClientCert {
 		return recordBytes
@@ -26,61 +25,61 @@ func handshakeBytes(config *tls.Config) int {
 	return chainBytes
 }
 
-// wire is the socket below TLS. A write that runs into its deadline spoils a TLS
-// connection for good, so deadlines that fire while the peer still takes bytes
-// are dealt with here, where outlet does it on a plain connection.
-type wire struct {
+// tlsTransport wraps the socket under a tls.Conn. It retries writes whose deadline fires
+// early, because a timeout permanently breaks a tls.Conn. It also limits buffered input
+// and the CPU use of handshakes.
+type tlsTransport struct {
 	net.Conn
-	conn  *conn
-	heard bool        // a byte has come; before the handshake ends only its goroutine asks
-	left  int         // bytes that may still come; only the goroutine that reads asks
-	turns Turns       // for what a handshake calculates; nil once it has ended
-	taken bool        // a turn
-	peer  peerTime    // of the handshake
-	spoke bool        // something was written
-	last  atomic.Bool // only the end of TLS is written from now on: nobody waits long for it
-	ended error       // why nothing is written any more
+	conn     *conn
+	received bool  // the peer has sent data
+	left     int   // remaining read limit; owned by the reading goroutine
+	cpu      Turns // nil after the handshake
+	holdsCPU bool
+	peer     peerTimer
+	wrote    bool        // the server has sent data
+	closing  atomic.Bool // only close_notify remains, which gets a short deadline
+	writeErr error       // fails all later writes
 }
 
-var errHoarding = badFramef("more bytes of TLS than anybody needs, of which nothing comes")
+var errTLSReadLimit = frameErrorf("too much TLS data without application data")
 
-// Read notes that there was something. What a handshake calculates of it takes a
-// turn, which ends where it reads again.
-func (w *wire) Read(p []byte) (int, error) {
-	w.passTurn()
+// Read enforces the read limit. During the handshake it acquires a CPU slot for
+// processing the data and holds it until the next Read or Write.
+func (w *tlsTransport) Read(p []byte) (int, error) {
+	w.releaseCPU()
 	if w.left <= 0 {
-		return 0, errHoarding
+		return 0, errTLSReadLimit
 	}
 	n, err := w.Conn.Read(p[:min(len(p), w.left)])
 	w.left -= n
-	w.heard = w.heard || n > 0
-	if n > 0 && w.turns != nil {
-		w.peer.stand()
-		w.turns.Take()
-		w.taken = true
+	w.received = w.received || n > 0
+	if n > 0 && w.cpu != nil {
+		w.peer.pause()
+		w.cpu.Take()
+		w.holdsCPU = true
 	}
 	return n, err
 }
 
-func (w *wire) passTurn() {
-	if w.taken {
-		w.taken = false
-		w.turns.Pass()
-		w.peer.run()
+func (w *tlsTransport) releaseCPU() {
+	if w.holdsCPU {
+		w.holdsCPU = false
+		w.cpu.Pass()
+		w.peer.resume()
 	}
 }
 
-// Write sends all of p, as long as the peer takes bytes. A turn ends here, since
-// one that takes none may keep us.
-func (w *wire) Write(p []byte) (int, error) {
-	if !w.spoke {
-		w.spoke, w.peer.left = true, replyTime
+// Write sends all of p unless the peer stalls. It releases the CPU slot first, because
+// it may block.
+func (w *tlsTransport) Write(p []byte) (int, error) {
+	if !w.wrote {
+		w.wrote, w.peer.left = true, replyTimeout
 	}
-	w.passTurn()
-	if w.ended != nil {
-		return 0, w.ended // to a peer that takes nothing not even the end of TLS
+	w.releaseCPU()
+	if w.writeErr != nil {
+		return 0, w.writeErr // a stalled peer gets no close_notify either
 	}
-	if w.last.Load() {
+	if w.closing.Load() {
 		w.Conn.SetWriteDeadline(time.Now().Add(lingerTime))
 		return w.Conn.Write(p)
 	}
@@ -91,8 +90,8 @@ func (w *wire) Write(p []byte) (int, error) {
 		if err == nil {
 			return sent, nil
 		}
-		if w.ended = w.conn.goOn(err, n > 0, &progress); w.ended != nil {
-			return sent, w.ended
+		if w.writeErr = w.conn.retryWrite(err, n > 0, &progress); w.writeErr != nil {
+			return sent, w.writeErr
 		}
 	}
 }

@@ -9,16 +9,16 @@ import (
 	"time"
 )
 
-// ledger notes the work that a session is told of.
-type ledger struct {
+// workRecorder records the I/O time reported to a session.
+type workRecorder struct {
 	handler
 	mu         sync.Mutex
 	read, sent []time.Duration
 }
 
-func newLedger(serve func(context.Context, *Request) (Answer, error)) *ledger {
-	l := &ledger{}
-	l.handler.serve = func(ctx context.Context, r *Request) (Answer, error) {
+func newWorkRecorder(serve func(context.Context, *Request) (Response, error)) *workRecorder {
+	l := &workRecorder{}
+	l.handler.serve = func(ctx context.Context, r *Request) (Response, error) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.read = append(l.read, r.Read)
@@ -32,55 +32,54 @@ func newLedger(serve func(context.Context, *Request) (Answer, error)) *ledger {
 	return l
 }
 
-// is compares what was noted since the last time.
-func (l *ledger) is(t *testing.T, read, sent []time.Duration) {
+// expect checks and resets the recorded times.
+func (l *workRecorder) expect(t *testing.T, read, sent []time.Duration) {
 	t.Helper()
 	synctest.Wait()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !slices.Equal(l.read, read) || !slices.Equal(l.sent, sent) {
-		t.Errorf("got work of reads %v and writes %v, want %v and %v", l.read, l.sent, read, sent)
+		t.Errorf("got read times %v and write times %v, want %v and %v", l.read, l.sent, read, sent)
 	}
 	l.read, l.sent = nil, nil
 }
 
-func TestWorkOfReads(t *testing.T) {
-	l := newLedger(echo)
-	bubble(t, testOptions(), l, func(t *testing.T, r *rig) {
+func TestReadTimeIsCapped(t *testing.T) {
+	l := newWorkRecorder(echo)
+	bubble(t, testOptions(), l, func(t *testing.T, r *testServer) {
 		c := r.pipe()
 		frame := framed(make([]byte, 100))
-		once := []time.Duration{mostWork(readWork, len(frame))}
+		once := []time.Duration{maxWork(readWork, len(frame))}
 		none := []time.Duration{0}
 
-		c.send(frame) // at once, and a bubble has no time but waiting
+		c.send(frame) // no fake time passes
 		c.receive()
-		l.is(t, none, none)
+		l.expect(t, none, none)
 
 		time.Sleep(time.Minute)
 		c.send(frame)
 		c.receive()
-		l.is(t, once, none) // a silent minute is not work
+		l.expect(t, once, none) // idle time is not charged
 
 		time.Sleep(time.Minute)
 		c.send(slices.Concat(frame, frame))
 		c.receive()
 		c.receive()
-		l.is(t, []time.Duration{mostWork(readWork, 2*len(frame)), 0}, []time.Duration{0, 0})
+		l.expect(t, []time.Duration{maxWork(readWork, 2*len(frame)), 0}, []time.Duration{0, 0})
 
 		for _, b := range frame {
 			time.Sleep(50 * time.Millisecond)
 			c.send([]byte{b})
 		}
 		c.receive()
-		l.is(t, []time.Duration{time.Duration(len(frame)) * mostWork(readWork, 1)}, none)
+		l.expect(t, []time.Duration{time.Duration(len(frame)) * maxWork(readWork, 1)}, none)
 	})
 }
 
-// TestWorkOfALargeFrame: a client that takes 51 s to bring a frame is
-// charged for the reads.
-func TestWorkOfALargeFrame(t *testing.T) {
-	l := newLedger(func(context.Context, *Request) (Answer, error) { return Answer{}, nil })
-	bubble(t, testOptions(), l, func(t *testing.T, r *rig) {
+// A frame that takes 51 s to arrive is charged only for its reads.
+func TestLargeFrameReadTimeIsCapped(t *testing.T) {
+	l := newWorkRecorder(func(context.Context, *Request) (Response, error) { return Response{}, nil })
+	bubble(t, testOptions(), l, func(t *testing.T, r *testServer) {
 		c := r.pipe()
 		frame := framed(make([]byte, 1<<20))
 		for part := range slices.Chunk(frame, 20<<10) {
@@ -88,23 +87,22 @@ func TestWorkOfALargeFrame(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		synctest.Wait()
-		least, most := mostWork(52*readWork, len(frame)), mostWork(60*readWork, len(frame))
-		if len(l.read) != 1 || l.read[0] < least || l.read[0] > most {
-			t.Errorf("got %v, want one between %v and %v", l.read, least, most)
+		minimum, most := maxWork(52*readWork, len(frame)), maxWork(60*readWork, len(frame))
+		if len(l.read) != 1 || l.read[0] < minimum || l.read[0] > most {
+			t.Errorf("got %v, want one between %v and %v", l.read, minimum, most)
 		}
 		if len(l.sent) != 0 {
-			t.Errorf("got %v for a request without an answer", l.sent)
+			t.Errorf("got %v for a request without a response", l.sent)
 		}
 	})
 }
 
-// TestWorkOfWrites: a peer that takes its answer slowly does not pay for the
-// time.
-func TestWorkOfWrites(t *testing.T) {
-	l := newLedger(func(context.Context, *Request) (Answer, error) {
-		return Answer{Payload: parts{make([]byte, 8<<10)}, Alone: true}, nil
+// Waiting for a slow reader is not charged.
+func TestWriteTimeIsCapped(t *testing.T) {
+	l := newWorkRecorder(func(context.Context, *Request) (Response, error) {
+		return Response{Payload: parts{make([]byte, 8<<10)}, Alone: true}, nil
 	})
-	bubble(t, testOptions(), l, func(t *testing.T, r *rig) {
+	bubble(t, testOptions(), l, func(t *testing.T, r *testServer) {
 		c := r.pipe()
 		size := parts{make([]byte, 8<<10)}.Size()
 		c.send(framed(nil))
@@ -116,14 +114,12 @@ func TestWorkOfWrites(t *testing.T) {
 			}
 			left -= n
 		}
-		l.is(t, []time.Duration{0}, []time.Duration{mostWork(writeWork, size)})
+		l.expect(t, []time.Duration{0}, []time.Duration{maxWork(writeWork, size)})
 	})
 }
 
-// TestWorkOfOutstandingAnswers is told from beside Serve, one answer after the
-// other, and before the end of the session.
-func TestWorkOfOutstandingAnswers(t *testing.T) {
-	h := newCommitting()
+func TestSentIsCalledForPipelinedResponses(t *testing.T) {
+	h := newCommitHandler()
 	var mu sync.Mutex
 	sent, early := 0, 0
 	h.sent = func(time.Duration) {
@@ -133,7 +129,7 @@ func TestWorkOfOutstandingAnswers(t *testing.T) {
 			early++
 		}
 	}
-	bubble(t, testOptions(), h, func(t *testing.T, r *rig) {
+	bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
 		h.commit = make(chan error)
 		c := r.pipe()
 		for i := range 4 {
@@ -147,11 +143,11 @@ func TestWorkOfOutstandingAnswers(t *testing.T) {
 			h.commit <- nil
 			c.receive()
 		}
-		c.Close() // the last answer cannot be written
+		c.Close() // the last write fails
 		h.commit <- nil
 		synctest.Wait()
 		if sent != 4 || early != 4 || h.ended.Load() != 1 {
-			t.Errorf("got %d answers told, %d of them before the end, want 4", sent, early)
+			t.Errorf("got %d Sent calls, %d of them before End, want 4", sent, early)
 		}
 	})
 }

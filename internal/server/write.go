@@ -9,217 +9,211 @@ import (
 )
 
 const (
-	gatherBytes = 16 << 10 // small parts of an answer are written together
+	gatherBytes = 16 << 10 // buffer for coalescing small writes
 	smallPart   = 4 << 10
-	heldStep    = 64 << 10 // how much of an answer must be taken at a time while others wait for memory
+	writeStep   = 64 << 10 // unit of write progress for a request that holds memory
 
-	stopPatience = 2 * time.Second // with a peer that takes nothing, at a stop
+	shutdownWriteTimeout = 2 * time.Second // write timeout during shutdown
 
-	// glances is how often a write that waits is looked at within its patience:
-	// what a call has moved, and when, is not known before it ends.
-	glances = 8
+	// writeChecks is how often a blocked write is interrupted per timeout. Its progress
+	// is only visible when the call returns.
+	writeChecks = 8
 )
 
-var errStalled = errors.New("the peer takes no bytes")
+var errStalled = errors.New("write timed out because the client is not reading")
 
-// outlet is the writer a payload goes to. Small parts are gathered and leave
-// with the large part after them in one call.
-type outlet struct {
-	conn   *conn
-	left   int           // bytes of the payload still to come
-	clock  time.Time     // when the last write ended, or the payload was begun
-	work   time.Duration // of the payload so far
-	held   bool          // the frame that the payload answers holds memory
-	gather *buffer       // nil when nothing is gathered
-	filled int
-	parts  [2][]byte
-	vector net.Buffers
+// responseWriter writes a Payload to the connection. It buffers small parts and sends
+// them together with the next large part.
+type responseWriter struct {
+	conn        *conn
+	left        int           // payload bytes not yet written
+	clock       time.Time     // end of the last write, or start of the payload
+	work        time.Duration // time charged for this payload
+	holdsMemory bool          // the request holds pooled memory
+	gather      *buffer       // allocated on first use
+	filled      int
+	parts       [2][]byte
+	vector      net.Buffers
 }
 
-// patience is how long a write may go without progress.
-func patience(timeout time.Duration, stopping bool) time.Duration {
+// writeTimeout returns how long a write may go without progress.
+func writeTimeout(timeout time.Duration, stopping bool) time.Duration {
 	if stopping {
-		return min(timeout, stopPatience)
+		return min(timeout, shutdownWriteTimeout)
 	}
 	return timeout
 }
 
-// write writes a payload; held says whether the frame that it answers holds memory
-// meanwhile.
-func (o *outlet) write(p Payload, held bool) error {
-	o.left, o.clock, o.work, o.held = p.Size(), time.Now(), 0, held
-	o.gave()
-	defer o.reset()
-	if _, err := p.WriteTo(o); err != nil {
-		return fmt.Errorf("write an answer: %w", err)
+func (w *responseWriter) write(p Payload, holdsMemory bool) error {
+	w.left, w.clock, w.work, w.holdsMemory = p.Size(), time.Now(), 0, holdsMemory
+	w.markProgress()
+	defer w.reset()
+	if _, err := p.WriteTo(w); err != nil {
+		return fmt.Errorf("write response: %w", err)
 	}
-	if o.left != 0 {
-		return fmt.Errorf("an answer lacks %d of its %d bytes", o.left, p.Size())
+	if w.left != 0 {
+		return fmt.Errorf("response is missing %d of its %d bytes", w.left, p.Size())
 	}
 	return nil
 }
 
-// gave notes that the peer has taken what was written until now.
-func (o *outlet) gave() {
-	if o.held {
-		o.conn.giving.Store(o.clock.UnixNano())
+// markProgress publishes the time of the last write for the monitor.
+func (w *responseWriter) markProgress() {
+	if w.holdsMemory {
+		w.conn.writeProgress.Store(w.clock.UnixNano())
 	}
 }
 
-func (o *outlet) reset() {
-	o.conn.giving.Store(0)
-	o.gather.free()
-	o.gather, o.filled, o.left = nil, 0, 0
+func (w *responseWriter) reset() {
+	w.conn.writeProgress.Store(0)
+	w.gather.free()
+	w.gather, w.filled, w.left = nil, 0, 0
 }
 
-// Write sends p, or keeps it for the next part when it is small and not the
-// last.
-func (o *outlet) Write(p []byte) (int, error) {
-	if len(p) > o.left {
-		return 0, o.tooLong(int64(len(p)))
+// Write sends p, or buffers it if it is small and more parts follow.
+func (w *responseWriter) Write(p []byte) (int, error) {
+	if len(p) > w.left {
+		return 0, w.tooLong(int64(len(p)))
 	}
-	o.left -= len(p)
-	if o.left > 0 && len(p) < smallPart && o.filled+len(p) <= gatherBytes {
-		if o.gather == nil {
-			o.gather = newBuffer(gatherBytes)
+	w.left -= len(p)
+	if w.left > 0 && len(p) < smallPart && w.filled+len(p) <= gatherBytes {
+		if w.gather == nil {
+			w.gather = newBuffer(gatherBytes)
 		}
-		o.filled += copy(o.gather.bytes[o.filled:], p)
+		w.filled += copy(w.gather.bytes[w.filled:], p)
 		return len(p), nil
 	}
-	if o.held && len(p) > heldStep {
-		if err := o.flush(); err != nil {
+	if w.holdsMemory && len(p) > writeStep {
+		if err := w.flush(); err != nil {
 			return 0, err
 		}
 	}
-	if o.filled == 0 {
-		return o.send(p)
+	if w.filled == 0 {
+		return w.send(p)
 	}
-	o.parts = [2][]byte{o.gather.bytes[:o.filled], p}
-	o.vector, o.filled = o.parts[:], 0
-	err := o.sendAll(&o.vector)
-	o.parts = [2][]byte{}
+	w.parts = [2][]byte{w.gather.bytes[:w.filled], p}
+	w.vector, w.filled = w.parts[:], 0
+	err := w.sendAll(&w.vector)
+	w.parts = [2][]byte{}
 	if err != nil {
 		return 0, err
 	}
 	return len(p), nil
 }
 
-func (o *outlet) tooLong(part int64) error {
-	return fmt.Errorf("the answer is longer than it said, by %d bytes", part-int64(o.left))
+func (w *responseWriter) tooLong(part int64) error {
+	return fmt.Errorf("response exceeds its declared size by %d bytes", part-int64(w.left))
 }
 
-// flush sends what is gathered.
-func (o *outlet) flush() error {
-	if o.filled == 0 {
+func (w *responseWriter) flush() error {
+	if w.filled == 0 {
 		return nil
 	}
-	gathered := o.gather.bytes[:o.filled]
-	o.filled = 0
-	_, err := o.send(gathered)
+	gathered := w.gather.bytes[:w.filled]
+	w.filled = 0
+	_, err := w.send(gathered)
 	return err
 }
 
-// send sends all of p, and where memory is held meanwhile in steps, since that the
-// peer has taken some is known after each.
-func (o *outlet) send(p []byte) (sent int, err error) {
-	for o.held && err == nil && len(p)-sent > heldStep {
+// send writes all of p. If the request holds memory, it writes in steps so that the
+// monitor sees progress.
+func (w *responseWriter) send(p []byte) (sent int, err error) {
+	for w.holdsMemory && err == nil && len(p)-sent > writeStep {
 		var n int
-		n, err = o.sendStep(p[sent:][:heldStep])
+		n, err = w.sendStep(p[sent:][:writeStep])
 		sent += n
 	}
 	if err != nil {
 		return sent, err
 	}
-	n, err := o.sendStep(p[sent:])
+	n, err := w.sendStep(p[sent:])
 	return sent + n, err
 }
 
-func (o *outlet) sendStep(p []byte) (int, error) {
-	progress, sent := o.clock, 0
+func (w *responseWriter) sendStep(p []byte) (int, error) {
+	progress, sent := w.clock, 0
 	for {
-		n, err := o.conn.nc.Write(p[sent:])
+		n, err := w.conn.nc.Write(p[sent:])
 		sent += n
 		if err == nil {
-			o.worked(sent)
+			w.chargeWork(sent)
 			return sent, nil
 		}
-		if err := o.conn.goOn(err, n > 0, &progress); err != nil {
-			o.worked(sent)
+		if err := w.conn.retryWrite(err, n > 0, &progress); err != nil {
+			w.chargeWork(sent)
 			return sent, err
 		}
 	}
 }
 
-// sendAll sends all parts in one call, or as many as it takes.
-func (o *outlet) sendAll(v *net.Buffers) error {
-	progress, sent := o.clock, 0
+// sendAll writes v with vectored I/O.
+func (w *responseWriter) sendAll(v *net.Buffers) error {
+	progress, sent := w.clock, 0
 	for {
-		n, err := v.WriteTo(o.conn.nc)
+		n, err := v.WriteTo(w.conn.nc)
 		sent += int(n)
 		if err == nil {
-			o.worked(sent)
+			w.chargeWork(sent)
 			return nil
 		}
-		if err := o.conn.goOn(err, n > 0, &progress); err != nil {
-			o.worked(sent)
+		if err := w.conn.retryWrite(err, n > 0, &progress); err != nil {
+			w.chargeWork(sent)
 			return err
 		}
 	}
 }
 
-// worked adds the time since the last write, with the making of what was
-// written now, as far as it can have been work.
-func (o *outlet) worked(bytes int) {
+// chargeWork charges the time since the last write, up to maxWork.
+func (w *responseWriter) chargeWork(bytes int) {
 	now := time.Now()
-	o.work += min(now.Sub(o.clock), mostWork(writeWork, bytes))
-	o.clock = now
-	o.gave()
+	w.work += min(now.Sub(w.clock), maxWork(writeWork, bytes))
+	w.clock = now
+	w.markProgress()
 }
 
-// goOn judges a write that did not finish: a deadline that fired is armed
-// again while the peer still takes bytes or has time left to.
-func (c *conn) goOn(err error, moved bool, progress *time.Time) error {
+// retryWrite handles a write error. If only the deadline fired and the peer has not
+// stalled, it sets a new deadline and returns nil.
+func (c *conn) retryWrite(err error, moved bool, progress *time.Time) error {
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
 		return err
 	}
 	now := time.Now()
-	if c.took(moved) {
+	if c.peerProgressed(moved) {
 		*progress = now
 	}
-	if !now.Before(c.writeDue(*progress)) {
+	if !now.Before(c.writeDeadline(*progress)) {
 		return errStalled
 	}
-	c.nc.SetWriteDeadline(c.nextGlance(now, *progress))
-	if c.stopping() { // interrupt may have come before
-		c.nc.SetWriteDeadline(c.nextGlance(now, *progress))
+	c.nc.SetWriteDeadline(c.nextWriteCheck(now, *progress))
+	if c.stopping() { // do not undo a concurrent interrupt
+		c.nc.SetWriteDeadline(c.nextWriteCheck(now, *progress))
 	}
 	return nil
 }
 
-// took says whether the peer has taken bytes since a write was last looked at: by
-// what it has acknowledged, where the kernel says. That a call has moved some may
-// only mean that there was room for them in the kernel. The first look has nothing
-// to compare with.
-func (c *conn) took(moved bool) bool {
-	before := c.taken
-	c.taken = c.acknowledged()
-	if c.taken == 0 {
+// peerProgressed reports whether the peer has received data since the last check. It
+// prefers TCP acknowledgements to moved, since a write can succeed just by filling the
+// kernel's buffer. The first check only sets the baseline.
+func (c *conn) peerProgressed(moved bool) bool {
+	before := c.acked
+	c.acked = c.acknowledged()
+	if c.acked == 0 {
 		return moved
 	}
-	return before != 0 && c.taken != before
+	return before != 0 && c.acked != before
 }
 
-// nextGlance is when a write that waits is looked at again.
-func (c *conn) nextGlance(now, progress time.Time) time.Time {
-	next := now.Add(patience(c.server.options.WriteTimeout, c.stopping()) / glances)
-	if due := c.writeDue(progress); due.Before(next) {
+// nextWriteCheck returns the next socket deadline for a blocked write.
+func (c *conn) nextWriteCheck(now, progress time.Time) time.Time {
+	next := now.Add(writeTimeout(c.server.options.WriteTimeout, c.stopping()) / writeChecks)
+	if due := c.writeDeadline(progress); due.Before(next) {
 		return due
 	}
 	return next
 }
 
-// writeDue is when a write without progress since then is given up.
-func (c *conn) writeDue(progress time.Time) time.Time {
+// writeDeadline returns when a write fails, given the time of its last progress.
+func (c *conn) writeDeadline(progress time.Time) time.Time {
 	timeout := c.server.options.WriteTimeout
 	stopped := c.server.stopped.Load()
 	if stopped == nil {
@@ -228,5 +222,5 @@ func (c *conn) writeDue(progress time.Time) time.Time {
 	if progress.Before(*stopped) {
 		progress = *stopped
 	}
-	return progress.Add(patience(timeout, true))
+	return progress.Add(writeTimeout(timeout, true))
 }
