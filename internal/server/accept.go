@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -15,28 +16,26 @@ const (
 	maxAcceptBackoff = time.Second
 )
 
-const rejectBatch = 16
-
 // accept runs a listener's accept loop until the listener closes. A TLS listener
 // acquires a handshake slot first, so that excess connections wait in the kernel's
 // backlog.
-func (s *Server) accept(d *acceptor) {
-	backoff, hasSlot := minAcceptBackoff, d.TLS == nil
+func (s *Server) accept(ctx context.Context, a *acceptor) {
+	backoff, hasSlot := minAcceptBackoff, a.TLS == nil
 	for {
-		if !hasSlot && !s.takeSeat() {
+		if !hasSlot && !s.handshakes.acquire(ctx) {
 			return
 		}
 		hasSlot = true
-		nc, err := d.socket.Accept()
+		nc, err := a.socket.Accept()
 		switch {
 		case err == nil:
 			backoff = minAcceptBackoff
-			served := s.startConn(d, nc)
-			hasSlot = d.TLS == nil || !served // the handshake releases the slot
+			served := s.startConn(a, nc)
+			hasSlot = a.TLS == nil || !served // the handshake releases the slot
 		case s.stopped.Load() != nil || errors.Is(err, net.ErrClosed):
 			return
 		default:
-			s.logLimited(zap.WarnLevel, "cannot accept connections", d.Name, zap.String("listener", d.Name), zap.Error(err))
+			s.logLimited(zap.WarnLevel, "cannot accept connections", a.Name, zap.String("listener", a.Name), zap.Error(err))
 			if !s.sleep(backoff) {
 				return
 			}
@@ -58,45 +57,43 @@ func (s *Server) sleep(d time.Duration) bool {
 }
 
 // startConn serves or rejects a connection, and reports whether it is served.
-func (s *Server) startConn(d *acceptor, nc net.Conn) bool {
+func (s *Server) startConn(a *acceptor, nc net.Conn) bool {
 	host := hostOf(nc.RemoteAddr())
-	if !s.admit(d, nc, host) {
+	if !s.admit(a, nc, host) {
 		return false
 	}
-	c := newConn(s, d, nc, host, time.Now())
+	c := newConn(s, a, nc, host, time.Now())
 	if reason, err := s.register(c); err != nil {
 		c.cancel(err)
-		s.rejected(d, host, reason, err) // update metrics before the client sees the close
+		s.rejected(a, host, reason, err) // update metrics before the client sees the close
 		nc.Close()
 		return false
 	}
-	d.metrics.accepted.Inc()
-	d.metrics.open.Inc()
+	a.metrics.accepted.Inc()
+	a.metrics.open.Inc()
 	go c.run()
 	return true
 }
 
 // admit applies the Admitter's decision. A rejected connection goes to the close queue,
 // or is closed immediately if that is full.
-func (s *Server) admit(d *acceptor, nc net.Conn, host string) bool {
+func (s *Server) admit(a *acceptor, nc net.Conn, host string) bool {
 	if s.options.Admitter == nil {
 		return true
 	}
 	now := time.Now()
-	a := s.options.Admitter.Admit(d.Name, nc.RemoteAddr(), now)
-	if a.Refuse == nil {
-		if a.Wait > 0 {
-			s.sleep(a.Wait) // register detects a shutdown during the wait
+	decision := s.options.Admitter.Admit(a.Name, nc.RemoteAddr(), now)
+	if decision.Refuse == nil {
+		if decision.Wait > 0 {
+			s.sleep(decision.Wait) // register detects a shutdown during the wait
 		}
 		return true
 	}
-	s.rejected(d, host, rejectedByQuota, a.Refuse)
-	if a.Wait <= 0 || !s.closeQueue.add(nc, now.Add(a.Wait)) {
+	s.rejected(a, host, rejectedByQuota, decision.Refuse)
+	if decision.Wait <= 0 || !s.closeQueue.add(nc, now.Add(decision.Wait)) {
 		nc.Close()
 	}
-	if d.rejected++; d.rejected%rejectBatch == 0 {
-		s.sleep(pacingPause)
-	}
+	s.paceRejections(a)
 	return false
 }
 
@@ -128,10 +125,10 @@ func (s *Server) unregister(c *conn) {
 }
 
 // rejected counts and logs a connection that is not served.
-func (s *Server) rejected(d *acceptor, host string, reason rejection, err error) {
-	d.metrics.rejected[reason].Inc()
+func (s *Server) rejected(a *acceptor, host string, reason rejection, err error) {
+	a.metrics.rejected[reason].Inc()
 	if reason != rejectedByShutdown {
-		s.logLimited(zap.WarnLevel, "connection rejected", host, zap.String("listener", d.Name), zap.String("peer", host), zap.Error(err))
+		s.logLimited(zap.WarnLevel, "connection rejected", host, zap.String("listener", a.Name), zap.String("peer", host), zap.Error(err))
 	}
 }
 

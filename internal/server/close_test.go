@@ -3,13 +3,17 @@ package server
 import (
 	"testing"
 	"testing/synctest"
+
+	"golang.org/x/sync/semaphore"
+
+	"kaasd/internal/limit"
 )
 
 func TestConcurrentClosesAreLimited(t *testing.T) {
 	const many = 100
 	bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *testServer) {
-		for range cap(r.closePacer.Turns) {
-			r.closePacer.Take()
+		for range limit.CPUSlots() {
+			acquireCPU(r.closePacer.cpu)
 		}
 		stays := r.pipe()
 		for range many {
@@ -23,8 +27,8 @@ func TestConcurrentClosesAreLimited(t *testing.T) {
 		if got := string(stays.receive()); got != "abcdefgh" {
 			t.Errorf("got %q", got)
 		}
-		for range cap(r.closePacer.Turns) {
-			r.closePacer.Pass()
+		for range limit.CPUSlots() {
+			r.closePacer.cpu.Release(1)
 		}
 		synctest.Wait()
 		if n := r.open(); n != 1 {
@@ -41,8 +45,18 @@ func TestCloseNotifyHoldsNoSlot(t *testing.T) {
 		c.receive()
 		go c.send([]byte{0xff, 0xff, 0xff, 0xff}) // an invalid frame; the client then stops reading
 		synctest.Wait()
-		if n := r.open(); n != 1 || len(r.closePacer.Turns) != 0 {
-			t.Errorf("got %d open connections and %d slots in use, want 1 and 0", n, len(r.closePacer.Turns))
+		if n := r.open(); n != 1 || slotsInUse(r.closePacer.cpu) != 0 {
+			t.Errorf("got %d open connections and %d slots in use, want 1 and 0", n, slotsInUse(r.closePacer.cpu))
 		}
 	})
+}
+
+// slotsInUse returns how many slots of a CPU semaphore are held.
+func slotsInUse(cpu *semaphore.Weighted) int64 {
+	free := limit.CPUSlots()
+	for free > 0 && !cpu.TryAcquire(free) {
+		free--
+	}
+	cpu.Release(free)
+	return limit.CPUSlots() - free
 }

@@ -3,19 +3,17 @@ package server
 import (
 	"context"
 	"crypto/tls"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
-	"runtime"
 	"runtime/debug"
 	"sync/atomic"
 	"syscall"
 	"time"
 
-	"kaasd/internal/kafka"
-
 	"go.uber.org/zap"
+
+	"kaasd/internal/server/mempool"
 )
 
 // readBufferSize is small because every idle connection keeps a read buffer.
@@ -47,16 +45,16 @@ type conn struct {
 	ctx           context.Context // canceled when the connection ends
 	cancel        context.CancelCauseFunc
 	session       atomic.Pointer[Session]
-	parked        atomic.Pointer[pause]  // nil unless a request is parked
-	serving       atomic.Bool            // a request is in progress
-	ending        atomic.Bool            // close after the current response
-	paused        atomic.Bool            // not reading, so the monitor checks for a disconnect
-	watched       bool                   // registered with hangupPoller; set before paused
-	disconnected  atomic.Bool            // reported by hangupPoller
-	abortQueued   bool                   // queued for abort; owned by the monitor
-	pool          atomic.Pointer[memory] // pool of the latest reservation
-	readProgress  atomic.Int64           // Unix ns of the last progress on a frame that holds memory, or 0
-	writeProgress atomic.Int64           // the same for the response to such a frame
+	parked        atomic.Pointer[parkedRequest] // nil unless a request is parked
+	serving       atomic.Bool                   // a request is in progress
+	ending        atomic.Bool                   // close after the current response
+	paused        atomic.Bool                   // not reading, so the monitor checks for a disconnect
+	watched       bool                          // registered with hangupPoller; set before paused
+	disconnected  atomic.Bool                   // reported by hangupPoller
+	abortQueued   bool                          // queued for abort; owned by the monitor
+	pool          atomic.Pointer[mempool.Pool]  // pool of the latest reservation
+	readProgress  atomic.Int64                  // Unix ns of the last progress on a frame that holds memory, or 0
+	writeProgress atomic.Int64                  // the same for the response to such a frame
 
 	request    Request
 	writer     responseWriter
@@ -74,15 +72,15 @@ type conn struct {
 	buf            [readBufferSize]byte
 }
 
-func newConn(s *Server, d *acceptor, nc net.Conn, host string, now time.Time) *conn {
-	c := &conn{server: s, acceptor: d, nc: nc, socket: nc, id: s.ids.Add(1), host: host, accepted: now, lastActive: now}
+func newConn(s *Server, a *acceptor, nc net.Conn, host string, now time.Time) *conn {
+	c := &conn{server: s, acceptor: a, nc: nc, socket: nc, id: s.ids.Add(1), host: host, accepted: now, lastActive: now}
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
 	if socket, ok := nc.(syscall.Conn); ok {
 		c.raw, _ = socket.SyscallConn()
 	}
 	nc.SetWriteDeadline(c.nextWriteCheck(now, now))
-	if d.TLS != nil {
-		c.enableTLS(d.TLS.Config())
+	if a.TLS != nil {
+		c.enableTLS(a.TLS.Config())
 	}
 	c.writer.conn = c
 	c.request.park, c.request.reserve = c.park, c.reserve
@@ -124,25 +122,6 @@ func (c *conn) serveAll() (err error) {
 	}
 }
 
-// A connection yields the CPU after running this long: between requests, and between the
-// reads of a large frame (500 us is about 1 MiB).
-const (
-	requestSlice = 50 * time.Microsecond
-	readSlice    = 500 * time.Microsecond
-)
-
-// yield lets other goroutines run if the connection has used up its time slice, and
-// returns the time at which it continues. A client that pipelines requests never blocks
-// the goroutine, which would otherwise run for 10 ms until preempted.
-func (c *conn) yield(now time.Time, slice time.Duration) time.Time {
-	if now.Sub(c.sliceStart) < slice {
-		return now
-	}
-	runtime.Gosched()
-	c.sliceStart = time.Now()
-	return c.sliceStart
-}
-
 // close releases the connection's resources and logs the reason.
 func (c *conn) close(reason error) {
 	c.pipeline.flush() // pipelined responses are still sent
@@ -153,8 +132,8 @@ func (c *conn) close(reason error) {
 	}
 	c.cancel(reason)
 	c.closeNotify()
-	c.server.closePacer.Take()
-	defer c.server.closePacer.Pass()
+	acquireCPU(c.server.closePacer.cpu)
+	defer c.server.closePacer.cpu.Release(1)
 	c.logClose(reason) // update metrics before the client sees the close
 	c.socket.Close()
 	if session := c.session.Load(); session != nil {
@@ -237,137 +216,3 @@ func (c *conn) closeGracefully() {
 }
 
 func (c *conn) stopping() bool { return c.server.stopped.Load() != nil }
-
-// handle serves one request and dispatches its response.
-func (c *conn) handle(session Session, bytes []byte, f *frame) error {
-	c.serving.Store(true)
-	defer c.serving.Store(false)
-	if !isProduce(bytes) {
-		if err := c.pipeline.flush(); err != nil {
-			f.free()
-			return err
-		}
-	}
-	c.request.Frame, c.request.frame = bytes, f
-	resp, err := c.serve(session)
-	d := delivery{response: resp, frame: c.request.frame}
-	c.request.Frame, c.request.frame = nil, nil
-	if err != nil {
-		d.drop()
-		return err
-	}
-	err = c.dispatch(d)
-	c.lastActive = time.Now()
-	return err
-}
-
-// dispatch sends a response or adds it to the pipeline.
-func (c *conn) dispatch(d delivery) error {
-	if c.canPipeline(d) {
-		return c.pipeline.add(c, d)
-	}
-	if err := c.pipeline.flush(); err != nil {
-		d.drop()
-		return err
-	}
-	c.copyFrames = c.copyFrames || d.response.Wait != nil
-	return c.deliver(d)
-}
-
-func (c *conn) serve(session Session) (resp Response, err error) {
-	defer c.recoverPanic(&err)
-	now := time.Now()
-	between := now.Sub(c.lastActive)
-	if between >= requestSlice {
-		c.sliceStart = now
-	}
-	c.request.Read = min(between, c.work)
-	c.work = 0
-	c.request.Received = c.yield(now, requestSlice) // time spent yielding is not charged to the request
-	return session.Serve(c.ctx, &c.request)
-}
-
-// canPipeline reports whether the connection may read on before the response is sent.
-// That would overwrite a frame in the read buffer, so the first response with Wait is
-// sent synchronously and later frames are copied.
-func (c *conn) canPipeline(d delivery) bool {
-	resp := d.response
-	if resp.Alone || resp.Close || resp.Mute != nil || resp.Delay > 0 {
-		return false
-	}
-	if resp.Wait != nil {
-		return d.frame != nil
-	}
-	return c.pipeline.pending()
-}
-
-// isProduce reports whether frame is a Produce request, the only kind that is served
-// while responses are pipelined.
-func isProduce(frame []byte) bool { return keyOf(frame) == kafka.KeyProduce }
-
-// keyOf returns the API key of a frame, or -1 if the frame is too short.
-func keyOf(frame []byte) kafka.APIKey {
-	if len(frame) < 2 {
-		return -1
-	}
-	return kafka.APIKey(binary.BigEndian.Uint16(frame))
-}
-
-// delivery is a pending response and the frame of its request.
-type delivery struct {
-	response Response
-	frame    *frame
-}
-
-// deliver sends the response and then applies its Close or Mute.
-func (c *conn) deliver(d delivery) error {
-	if d.response.Mute != nil {
-		defer d.response.Mute.Done()
-	}
-	if err := c.send(d); err != nil {
-		return err
-	}
-	switch {
-	case d.response.Close:
-		return errCloseRequested
-	case d.response.Mute != nil:
-		return c.mute(d.response.Mute)
-	}
-	return nil
-}
-
-// send applies Wait and Delay, writes the payload and releases the delivery.
-func (c *conn) send(d delivery) error {
-	defer d.release()
-	if d.response.Wait != nil {
-		if err := d.response.Wait(c.ctx); err != nil {
-			return fmt.Errorf("wait for commit before responding: %w", err)
-		}
-	}
-	if d.response.Delay > 0 {
-		if err := c.delay(d.response.Delay); err != nil {
-			return err
-		}
-	}
-	if d.response.Payload == nil {
-		return nil
-	}
-	err := c.writer.write(d.response.Payload, d.frame.lender() != nil)
-	(*c.session.Load()).Sent(c.writer.work)
-	return err
-}
-
-func (d delivery) release() {
-	if d.response.Payload != nil {
-		d.response.Payload.Release()
-	}
-	d.frame.free()
-}
-
-// drop discards a response without sending it.
-func (d delivery) drop() {
-	d.release()
-	if d.response.Mute != nil {
-		d.response.Mute.Done()
-	}
-}

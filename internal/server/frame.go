@@ -1,133 +1,78 @@
 package server
 
 import (
-	"math/bits"
+	"errors"
 	"sync"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/server/mempool"
 )
 
-const (
-	smallFrame  = 4 << 10 // bytes; up to here a frame is not counted, but for what it is decoded to
-	largestPool = 1 << 20 // bytes; buffers above are dropped after use
-)
+// smallFrame is the largest frame whose buffer is not counted against a pool.
+const smallFrame = mempool.MinBuffer
 
-// buffer is pooled memory of one size class.
-type buffer struct{ bytes []byte }
-
-// buffers holds a pool per size class, 4 KiB to 1 MiB by powers of two.
-var buffers [9]sync.Pool
-
-// class is the size class of n bytes, which are at most largestPool.
-func class(n int) int {
-	return max(bits.Len(uint(max(n, 1)-1))-12, 0)
-}
-
-// capacity is how many bytes a buffer for n bytes really has.
-func capacity(n int) int {
-	if n > largestPool {
-		return n
-	}
-	return smallFrame << class(n)
-}
-
-// newBuffer borrows a buffer of capacity(n) bytes; its content is undefined.
-func newBuffer(n int) *buffer {
-	if n > largestPool {
-		return &buffer{bytes: make([]byte, n)}
-	}
-	if b, ok := buffers[class(n)].Get().(*buffer); ok {
-		return b
-	}
-	return &buffer{bytes: make([]byte, capacity(n))}
-}
-
-func (b *buffer) free() {
-	if b != nil && len(b.bytes) <= largestPool {
-		buffers[class(len(b.bytes))].Put(b)
-	}
-}
-
-// frame is the memory of one request in progress that does not lie in the
-// connection's own read buffer.
-type frame struct {
-	pool        *memory
-	buffer      *buffer
-	reservation loan
-	weight      int64 // bytes of the loan for one of the frame
-}
-
-// decodedWeight is what a frame takes, in times its bytes, that is decoded to a message,
-// and that to an response: names of a few bytes become some hundred each.
+// decodedWeight estimates the memory per frame byte for the decoded request and
+// its response. A name of a few bytes can become hundreds.
 const decodedWeight = 16
 
-// weightOf is how often a frame counts, by its first bytes. Records are used where they
-// lie, and so are the tokens of log-ins.
-func weightOf(head []byte) int64 {
-	switch keyOf(head) {
-	case kafka.KeyProduce, kafka.KeySASLAuthenticate:
-		return 1
-	}
-	return decodedWeight
+// frame holds the buffer and the memory reservation of a request. A request that
+// is served from the connection's read buffer has a nil *frame.
+type frame struct {
+	pool        *mempool.Pool
+	buffer      *mempool.Buffer
+	reservation mempool.Reservation
+	weight      int64 // reserved bytes per frame byte
 }
 
 var frames = sync.Pool{New: func() any { return new(frame) }}
 
-// newFrame is one of a session that begins with these bytes.
+// newFrame returns an empty frame for a request that starts with head.
 func (c *conn) newFrame(session Session, head []byte) *frame {
 	f := frames.Get().(*frame)
-	f.pool, f.weight, f.reservation.owner = c.server.pools.of(session, head), weightOf(head), c.owner(session)
+	f.pool, f.weight = c.server.pools.of(session, head), decodedWeight
+	if key := keyOf(head); key == kafka.KeyProduce || key == kafka.KeySASLAuthenticate {
+		f.weight = 1 // records and SASL tokens are not copied
+	}
+	owner := &f.reservation.Owner
+	if owner.Name = session.Name(); owner.Name == "" {
+		owner.Network = networkOf(c.socket.RemoteAddr())
+	}
 	return f
 }
 
-// owner is whose the frames of the connection are.
-func (c *conn) owner(session Session) owner {
-	if name := session.Name(); name != "" {
-		return owner{name: name}
-	}
-	return owner{network: networkOf(c.socket.RemoteAddr())}
-}
-
-// grow moves the first have bytes into a buffer for n bytes.
+// grow moves the first have bytes to a buffer of at least n bytes.
 func (f *frame) grow(have, n int) {
-	next := newBuffer(n)
+	next := mempool.NewBuffer(n)
 	if f.buffer != nil {
-		copy(next.bytes, f.buffer.bytes[:have])
-		f.buffer.free()
+		copy(next.Bytes, f.buffer.Bytes[:have])
+		f.buffer.Free()
 	}
 	f.buffer = next
 }
 
-// lender is the pool that the frame holds memory of; nil: it holds none.
-func (f *frame) lender() *memory {
-	if f == nil || f.reservation.held == 0 {
-		return nil
-	}
-	return f.pool
-}
+func (f *frame) holdsMemory() bool { return f != nil && f.reservation.Held() > 0 }
 
-// empty gives back what the frame holds; nil holds nothing, and neither does it
-// afterwards.
+// empty releases the buffer and the reservation. It is idempotent.
 func (f *frame) empty() {
 	if f == nil {
 		return
 	}
-	f.buffer.free()
+	f.buffer.Free()
 	f.buffer = nil
-	f.pool.give(&f.reservation)
+	f.pool.Release(&f.reservation)
 }
 
-// keep gives back what the frame holds above so many bytes; nil holds nothing.
+// keep releases the buffer and shrinks the reservation to the given bytes.
 func (f *frame) keep(bytes int64) {
 	if f == nil {
 		return
 	}
-	f.buffer.free()
+	f.buffer.Free()
 	f.buffer = nil
-	f.pool.shrink(&f.reservation, bytes)
+	f.pool.Shrink(&f.reservation, bytes)
 }
 
-// free empties the frame and gives it back itself.
+// free empties and recycles f, which must not be used afterwards.
 func (f *frame) free() {
 	if f == nil {
 		return
@@ -137,17 +82,59 @@ func (f *frame) free() {
 	frames.Put(f)
 }
 
-// step is the capacity a frame of size bytes needs next when have of them
-// have arrived: a quarter of it, or half of it above 1 MiB, is really there. The
-// first 256 KiB are taken in advance, unless memory is tight.
-func step(have, size int, tight bool) int {
-	switch {
-	case have < piece && tight:
-		return capacity(min(size, max(4*have, smallFrame), piece))
-	case have < piece:
-		return capacity(min(size, piece))
-	case have < largestPool:
-		return capacity(min(size, 4*have, largestPool))
+// growFrame reserves and allocates the next buffer size of a large frame.
+func (c *conn) growFrame(f *frame, have, size int) error {
+	next := f.pool.NextBufferSize(have, size)
+	want := int64(0) // small buffers are not counted
+	if next > smallFrame {
+		want = int64(next) * f.weight
 	}
-	return capacity(min(size, 2*have))
+	if err := c.reserveTotal(f, want); err != nil {
+		return err
+	}
+	f.grow(have, next)
+	return nil
+}
+
+// reserveDecoded reserves the memory for decoding a small frame.
+func (c *conn) reserveDecoded(f *frame, size int) error {
+	decoded := int64(size) * (f.weight - 1)
+	if decoded == 0 {
+		return nil
+	}
+	c.pool.Store(f.pool)
+	return c.reserveTotal(f, decoded)
+}
+
+// reserveTotal grows the frame's reservation to want bytes. It does so in one step,
+// because waiters with partial reservations would block each other.
+func (c *conn) reserveTotal(f *frame, want int64) error {
+	if f.reservation.Held() >= want || f.pool.Reserve(&f.reservation, want-f.reservation.Held()) {
+		return nil
+	}
+	c.readProgress.Store(0)
+	c.paused.Store(true)
+	defer c.paused.Store(false)
+	switch err := f.pool.Wait(c.ctx, c.server.stopping, &f.reservation); {
+	case errors.Is(err, mempool.ErrStopped):
+		return errStopping
+	case err != nil:
+		return err
+	case c.peerGone():
+		return errDisconnected // disconnected during the wait
+	}
+	return nil
+}
+
+// reserve implements Request.Reserve. A request in the read buffer gets a frame without
+// a buffer to hold the reservation.
+func (c *conn) reserve(bytes int64) error {
+	f := c.request.frame
+	if f == nil {
+		f = c.newFrame(*c.session.Load(), c.request.Frame)
+		c.request.frame = f
+	}
+	c.pool.Store(f.pool)
+	f.reservation.Large = f.reservation.Large || bytes > mempool.LargeBytes
+	return c.reserveTotal(f, bytes)
 }

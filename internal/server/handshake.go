@@ -7,12 +7,7 @@ import (
 	"io"
 	"os"
 	"syscall"
-	"time"
 )
-
-// evictInterval is how often a waiting acceptor looks for a handshake that has to give
-// up its seat, besides at once.
-const evictInterval = 25 * time.Millisecond
 
 // handshakeRecord is the first byte of a client that begins TLS, RFC 8446
 // section 5.1.
@@ -29,43 +24,9 @@ type handshakeError struct {
 func (e *handshakeError) Error() string { return e.cause.Error() }
 func (e *handshakeError) Unwrap() error { return e.cause }
 
-// seats are the handshakes that may go on at a time.
-type seats chan struct{}
-
-func (s seats) leave() { <-s }
-
-// takeSeat waits for a seat and says whether the server still runs. While there
-// is none, a handshake that is slow gives up its own.
-func (s *Server) takeSeat() bool {
-	select {
-	case s.seats <- struct{}{}:
-		return true
-	default:
-	}
-	ticker := time.NewTicker(evictInterval)
-	defer ticker.Stop()
-	for {
-		s.yield()
-		select {
-		case s.seats <- struct{}{}:
-			return true
-		case <-ticker.C:
-		case <-s.stopping:
-			return false
-		}
-	}
-}
-
-// yield ends the handshake that has to give up its seat, if there is one.
-func (s *Server) yield() {
-	if c, reason := s.handshakes.pickVictim(time.Now()); c != nil {
-		c.abort(&handshakeError{cause: reason})
-	}
-}
-
 // enableTLS wraps the socket in a TLS connection.
 func (c *conn) enableTLS(config *tls.Config) {
-	c.transport = &tlsTransport{Conn: c.socket, conn: c, left: handshakeBytes(config), cpu: c.server.shaking}
+	c.transport = &tlsTransport{Conn: c.socket, conn: c, left: handshakeBytes(config), cpu: c.server.handshakes.cpu}
 	c.transport.peer.left = helloTimeout
 	c.tlsConfig = config
 	c.nc = tls.Server(c.transport, config)
@@ -90,7 +51,7 @@ func (c *conn) handshake(info *Conn) error {
 
 // runHandshake runs the handshake within LoginTimeout and releases its slot.
 func (c *conn) runHandshake(tlsConn *tls.Conn) error {
-	defer c.server.seats.leave()
+	defer c.server.handshakes.slots.Release(1)
 	c.server.handshakes.track(c)
 	defer c.server.handshakes.untrack(c)
 	defer c.transport.endHandshake()
@@ -105,12 +66,6 @@ func (c *conn) runHandshake(tlsConn *tls.Conn) error {
 		return errStopping
 	}
 	return errHandshakeTimeout
-}
-
-// endHandshake stops limiting the connection's CPU use.
-func (w *tlsTransport) endHandshake() {
-	w.releaseCPU()
-	w.cpu = nil
 }
 
 // handshakeFailed counts a failed handshake and classifies its error. Shutdown and TCP

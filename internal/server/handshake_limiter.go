@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"net"
 	"net/netip"
@@ -9,7 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit"
 )
 
 // Handshake time limits that apply only while an accept loop waits for a slot.
@@ -39,13 +43,39 @@ var (
 // handshakeLimiter bounds concurrent TLS handshakes and evicts slow ones when
 // connections are waiting.
 type handshakeLimiter struct {
-	busy      int // handshakes that make a network busy
+	slots *semaphore.Weighted // held from before accept until the handshake ends
+	cpu   *semaphore.Weighted // held while a handshake computes
+	busy  int                 // handshakes that make a network busy
+
 	mu        sync.Mutex
 	byNetwork map[netip.Prefix][]*conn // oldest first
 }
 
 func newHandshakeLimiter(slots int) handshakeLimiter {
-	return handshakeLimiter{busy: max(slots/busyDivisor, minBusy), byNetwork: map[netip.Prefix][]*conn{}}
+	return handshakeLimiter{
+		slots:     semaphore.NewWeighted(int64(slots)),
+		cpu:       limit.NewCPUSemaphore(),
+		busy:      max(slots/busyDivisor, minBusy),
+		byNetwork: map[netip.Prefix][]*conn{},
+	}
+}
+
+// evictInterval is how often a waiting accept loop looks for a slow handshake.
+const evictInterval = 25 * time.Millisecond
+
+// acquire takes a slot, evicting slow handshakes while none is free. It returns
+// false if ctx is canceled while it waits.
+func (l *handshakeLimiter) acquire(ctx context.Context) bool {
+	acquired := l.slots.TryAcquire(1)
+	for !acquired && ctx.Err() == nil {
+		if c, reason := l.pickVictim(time.Now()); c != nil {
+			c.abort(&handshakeError{cause: reason})
+		}
+		attempt, cancel := context.WithTimeout(ctx, evictInterval)
+		acquired = l.slots.Acquire(attempt, 1) == nil
+		cancel()
+	}
+	return acquired
 }
 
 func (l *handshakeLimiter) track(c *conn) {

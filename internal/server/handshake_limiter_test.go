@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit"
 )
 
 // addrConn overrides a connection's remote address.
@@ -167,8 +168,8 @@ func TestCPUWaitPausesPeerTimer(t *testing.T) {
 	o, config := tlsOptions(t)
 	o.Handshakes = 2
 	bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
-		for range cap(r.shaking) {
-			r.shaking.Take()
+		for range limit.CPUSlots() {
+			acquireCPU(r.handshakes.cpu)
 		}
 		var peers sync.WaitGroup
 		for range 2 {
@@ -182,8 +183,8 @@ func TestCPUWaitPausesPeerTimer(t *testing.T) {
 		}
 		peers.Go(func() { r.pipeFrom(otherAddr) })
 		time.Sleep(handshakeGrace - time.Second)
-		for range cap(r.shaking) {
-			r.shaking.Pass()
+		for range limit.CPUSlots() {
+			r.handshakes.cpu.Release(1)
 		}
 		peers.Wait()
 	})

@@ -5,94 +5,89 @@ import (
 	"time"
 )
 
-// disconnectInterval is how often the peers of connections that do not read are looked
-// at: within a second means before it has passed.
-const disconnectInterval = 750 * time.Millisecond
-
-// Peers that have gone by the thousand are ended little by little: all at once would be
-// in the way of every request.
 const (
-	abortBatch    = 32 // connections at a time
-	abortInterval = 2 * time.Millisecond
+	disconnectInterval = 750 * time.Millisecond // detects a disconnect within a second
+	reclaimInterval    = 25 * time.Millisecond  // while a pool has waiters
 )
 
-// monitor ends the connections that do not read and whose peer is gone, and hurries
-// those who hold memory that others wait for, until the server stops.
+// monitor aborts paused connections whose client has disconnected, and reclaims
+// request memory. It runs until the server stops.
 func (s *Server) monitor() {
-	gone, slow, ends := time.NewTicker(disconnectInterval), newAlarm(), newAlarm()
-	defer gone.Stop()
-	defer slow.Stop()
-	defer ends.Stop()
-	var l disconnectScan
+	ticker := time.NewTicker(disconnectInterval)
+	defer ticker.Stop()
+	var scan disconnectScan
+	var reclaim, abort <-chan time.Time // nil unless scheduled
 	for {
+		contended := false
 		select {
-		case <-gone.C:
-			s.scanDisconnects(&l)
-		case <-s.pools.wanted:
-			slow.in(reclaimInterval)
-		case now := <-slow.C:
-			slow.rang()
-			s.scanDisconnects(&l) // who has gone needs none
-			if s.hurryAll(now) {
-				slow.in(reclaimInterval)
-			}
-		case <-ends.C:
-			ends.rang()
-			l.endSome()
+		case <-ticker.C:
+			s.scanDisconnects(&scan)
+		case <-s.pools.contended:
+			contended = true
+		case now := <-reclaim:
+			s.scanDisconnects(&scan) // disconnected clients need no memory
+			reclaim, contended = nil, s.reclaimMemory(now)
+		case <-abort:
+			abort = nil
+			scan.abortBatch()
 		case <-s.stopping:
 			return
 		}
-		if len(l.gone) > 0 {
-			ends.in(abortInterval)
+		if contended && reclaim == nil {
+			reclaim = time.After(reclaimInterval)
+		}
+		if len(scan.toAbort) > 0 && abort == nil {
+			abort = time.After(abortInterval)
 		}
 	}
 }
 
-// disconnectScan is what the lookout has seen, and memory that it uses again.
+// disconnectScan is the monitor's state between scans.
 type disconnectScan struct {
-	heard []uint64
-	still []*conn
-	gone  []*conn // whose end is still to come
+	toAbort []*conn
+
+	// Scratch space.
+	hungUp []uint64
+	paused []*conn
 }
 
-// scanDisconnects looks once at all connections that do not read, and ends some of those whose
-// peers have gone.
-func (s *Server) scanDisconnects(l *disconnectScan) {
-	l.heard = s.hangups.poll(l.heard[:0])
-	l.still = s.pausedConns(l.still[:0], l.heard)
-	for _, c := range l.still {
+// scanDisconnects queues the paused connections of disconnected clients and
+// aborts the first batch.
+func (s *Server) scanDisconnects(scan *disconnectScan) {
+	scan.hungUp = s.hangups.poll(scan.hungUp[:0])
+	scan.paused = s.pausedConns(scan.paused[:0], scan.hungUp)
+	for _, c := range scan.paused {
 		if !c.abortQueued && (c.disconnected.Load() || !c.watched && c.peerGone()) {
 			c.abortQueued = true
-			l.gone = append(l.gone, c)
+			scan.toAbort = append(scan.toAbort, c)
 		}
 	}
-	clear(l.still)
-	l.endSome()
+	clear(scan.paused)
+	scan.abortBatch()
 }
 
-// endSome ends connections whose peers have gone.
-func (l *disconnectScan) endSome() {
-	some := l.gone[:min(abortBatch, len(l.gone))]
-	for _, c := range some {
+func (d *disconnectScan) abortBatch() {
+	n := min(abortBatch, len(d.toAbort))
+	for _, c := range d.toAbort[:n] {
 		c.abort(errDisconnected)
 	}
-	l.gone = slices.Delete(l.gone, 0, len(some))
+	d.toAbort = slices.Delete(d.toAbort, 0, n)
 }
 
-// pausedConns notes whose peers were heard to go, and appends the connections that
-// do not read.
-func (s *Server) pausedConns(to []*conn, heard []uint64) []*conn {
+// pausedConns marks the hungUp connections as disconnected and appends all
+// paused connections to dst.
+func (s *Server) pausedConns(dst []*conn, hungUp []uint64) []*conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, id := range heard {
+	for _, id := range hungUp {
 		if c := s.conns[id]; c != nil {
 			c.disconnected.Store(true)
 		}
 	}
 	for _, c := range s.conns {
 		if c.paused.Load() {
-			to = append(to, c)
+			dst = append(dst, c)
 		}
 	}
-	return to
+	return dst
 }

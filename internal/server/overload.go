@@ -1,35 +1,73 @@
 package server
 
 import (
+	"context"
+	"runtime"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 )
 
-// How connections are put away. Go asks the network who has sent something when a
-// processor has nothing else to do, else every 10 ms: where thousands end at once there
-// are rests, in which others are heard.
+// The Go runtime polls the network when a processor is idle, and otherwise only
+// every 10 ms. To keep request latency low, bursts of connection work are split
+// into batches with pauses between them.
 const (
-	closeBatch  = 16 // connections from one rest to the next, 25 us each or more
 	pacingPause = time.Millisecond
-	closeSample = 256 // connections after which it is seen whether others come
+	rejectBatch = 16  // rejections per pause, on one listener
+	closeBatch  = 16  // closes per pause; each takes 25 us or more
+	closeSample = 256 // closes between comparisons with the accept rate
+
+	abortBatch    = 32 // disconnected clients that the monitor aborts at once
+	abortInterval = 2 * time.Millisecond
 )
 
-// closePacer are the turns in which connections that have ended are put away.
-type closePacer struct {
-	Turns
-	left    atomic.Uint64 // connections that were put away
-	came    atomic.Uint64 // that had been accepted, at the last view
-	enabled atomic.Bool   // there were few of those since the view before
+// acquireCPU waits for a slot of a CPU semaphore. Holders never wait for a
+// peer, so the wait needs no cancellation.
+func acquireCPU(cpu *semaphore.Weighted) { _ = cpu.Acquire(context.Background(), 1) }
+
+// paceRejections is called by an accept loop after each quota rejection.
+func (s *Server) paceRejections(a *acceptor) {
+	if a.rejected++; a.rejected%rejectBatch == 0 {
+		s.sleep(pacingPause)
+	}
 }
 
-// pace comes after a connection was put away, so many having been accepted until now.
-// There is none while others come about as fast: those who leave would be more and more.
-func (c *closePacer) pace(accepted uint64) {
-	left := c.left.Add(1)
-	if left%closeSample == 0 {
-		c.enabled.Store(accepted-c.came.Swap(accepted) < closeSample/4)
+// closePacer spreads out the cleanup after a mass disconnect.
+type closePacer struct {
+	cpu      *semaphore.Weighted // held while closing a connection
+	closed   atomic.Uint64
+	accepted atomic.Uint64 // at the last sample
+	enabled  atomic.Bool
+}
+
+// pace is called after each close, with the total of accepted connections. It
+// pauses only while closes far outnumber accepts; otherwise a backlog would grow.
+func (p *closePacer) pace(accepted uint64) {
+	closed := p.closed.Add(1)
+	if closed%closeSample == 0 {
+		p.enabled.Store(accepted-p.accepted.Swap(accepted) < closeSample/4)
 	}
-	if left%closeBatch == 0 && c.enabled.Load() {
+	if closed%closeBatch == 0 && p.enabled.Load() {
 		time.Sleep(pacingPause)
 	}
+}
+
+// A connection yields the CPU after running this long: between requests, and between the
+// reads of a large frame (500 us is about 1 MiB).
+const (
+	requestSlice = 50 * time.Microsecond
+	readSlice    = 500 * time.Microsecond
+)
+
+// yield lets other goroutines run if the connection has used up its time slice, and
+// returns the time at which it continues. A client that pipelines requests never blocks
+// the goroutine, which would otherwise run for 10 ms until preempted.
+func (c *conn) yield(now time.Time, slice time.Duration) time.Time {
+	if now.Sub(c.sliceStart) < slice {
+		return now
+	}
+	runtime.Gosched()
+	c.sliceStart = time.Now()
+	return c.sliceStart
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"kaasd/internal/server/mempool"
 )
 
 // longPollHandler responds to Produce immediately and parks other requests for an hour,
@@ -86,7 +88,7 @@ func TestDropFrameReleasesMemoryOnce(t *testing.T) {
 			if got := string(c.receive()); got != "waited" {
 				t.Errorf("a frame of %d bytes: %s", size, got)
 			}
-			first, second := newBuffer(size), newBuffer(size)
+			first, second := mempool.NewBuffer(size), mempool.NewBuffer(size)
 			if first == second {
 				t.Errorf("frame of %d bytes: buffer freed twice", size)
 			}

@@ -9,36 +9,25 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/server/mempool"
 )
 
-// state is what of a pool is used, and how many frames wait for more.
-func (m *memory) state() (used int64, waiting int) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.used, m.waiting
-}
-
-// lent is what all hold, who is outside the pool among them.
-func (m *memory) lent() (bytes int64) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, h := range m.holders {
-		bytes += h.held
-	}
-	return bytes
-}
-
-// authenticatedUsage is that of what is not for strangers.
+// authenticatedUsage sums the two pools of authenticated connections.
 func (p pools) authenticatedUsage() (used int64, waiting int) {
-	records, first := p.produce.state()
-	other, second := p.other.state()
-	return records + other, first + second
+	produce, other := p.produce.Stats(), p.other.Stats()
+	return produce.Used + other.Used, produce.Waiting + other.Waiting
+}
+
+// reservedBytes includes the overflow slot.
+func reservedBytes(p *mempool.Pool) int64 {
+	s := p.Stats()
+	return s.Used + s.Overflow
 }
 
 func TestPoolSizes(t *testing.T) {
 	for limit, want := range map[int64][3]int64{1 << 20: {256 << 10, 512 << 10, 256 << 10}, 64 << 20: {8 << 20, 40 << 20, 16 << 20}} {
 		p := newPools(limit)
-		if got := [3]int64{p.unauthenticated.limit, p.produce.limit, p.other.limit}; got != want {
+		if got := [3]int64{p.unauthenticated.Stats().Limit, p.produce.Stats().Limit, p.other.Stats().Limit}; got != want {
 			t.Errorf("limit %d: got %d for the unauthenticated, produce and other pools, want %d", limit, got, want)
 		}
 	}
@@ -68,7 +57,7 @@ func TestUnauthenticatedPoolIsIsolated(t *testing.T) {
 			go r.pipe().Write(framed(make([]byte, 512<<10))[:300<<10])
 		}
 		synctest.Wait()
-		if _, waiting := r.pools.unauthenticated.state(); waiting == 0 {
+		if waiting := r.pools.unauthenticated.Stats().Waiting; waiting == 0 {
 			t.Error("no unauthenticated request is waiting for memory")
 		}
 		unauthenticated.Store(false)
@@ -101,7 +90,7 @@ func TestUnreadResponsesDoNotStarveOtherUsers(t *testing.T) {
 			go r.pipe().Write(request(255 << 10))
 		}
 		synctest.Wait()
-		if _, waiting := r.pools.other.state(); waiting < 100 {
+		if waiting := r.pools.other.Stats().Waiting; waiting < 100 {
 			t.Fatalf("got %d waiters, want at least 100", waiting)
 		}
 		name.Store("alice")
@@ -147,13 +136,13 @@ func TestSmallFrameWaitsForMemoryUnread(t *testing.T) {
 	}}
 	bubble(t, testOptions(), h, func(t *testing.T, r *testServer) {
 		free = make(chan struct{})
-		for range r.pools.other.limit/(smallFrame*(decodedWeight-1)) + 2 { // plus the overflow slot and one waiter
+		for range r.pools.other.Stats().Limit/(smallFrame*(decodedWeight-1)) + 2 { // plus the overflow slot and one waiter
 			c := r.pipe()
 			go c.Write(framed(append([]byte{0, byte(kafka.KeyMetadata), 'f'}, make([]byte, smallFrame-3)...)))
 			go io.Copy(io.Discard, c)
 		}
 		synctest.Wait()
-		if _, waiting := r.pools.other.state(); waiting == 0 {
+		if waiting := r.pools.other.Stats().Waiting; waiting == 0 {
 			t.Error("no request is waiting for memory")
 		}
 		whole, stalled := r.pipe(), r.pipe()
@@ -173,13 +162,13 @@ func TestSmallFrameWaitsForMemoryUnread(t *testing.T) {
 		if got := string(whole.receive()); got != "done" {
 			t.Errorf("got %q", got)
 		}
-		if r.pools.other.lent() == 0 {
+		if reservedBytes(r.pools.other) == 0 {
 			t.Error("the stalled frame has no reservation")
 		}
 		time.Sleep(contendedSmallTimeout)
 		synctest.Wait()
-		if lent := r.pools.other.lent(); lent != 0 {
-			t.Errorf("the stalled frame holds %d bytes after %v, want 0", lent, contendedSmallTimeout)
+		if held := reservedBytes(r.pools.other); held != 0 {
+			t.Errorf("the stalled frame holds %d bytes after %v, want 0", held, contendedSmallTimeout)
 		}
 		go stalled.Write(request[1000:])
 		if got := string(stalled.receive()); got != "done" {
@@ -193,8 +182,8 @@ func TestUncountedFramesIgnoreMemoryPressure(t *testing.T) {
 		bubble(t, testOptions(), &handler{serve: echo}, func(t *testing.T, r *testServer) {
 			frame := framed(append([]byte{0, byte(key)}, make([]byte, 2000)...))
 			m := r.pools.of(&session{handler: &handler{}}, frame[sizeBytes:])
-			for !m.short() {
-				m.tryTake(&loan{}, m.share)
+			for m.Stats().Waiting == 0 {
+				m.Reserve(&mempool.Reservation{}, m.Stats().Limit/4)
 			}
 			c := r.pipe()
 			go func() {

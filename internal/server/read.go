@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"time"
+
+	"kaasd/internal/server/mempool"
 )
 
 // A frame must complete, or advance by paceBytes, in every paceWindow.
@@ -14,24 +16,6 @@ const (
 	paceWindow = 10 * time.Second
 	paceBytes  = 160 << 10
 )
-
-// A frame that holds memory which others wait for must gain its part of finished
-// in each hurried, paceBytes at the most and at the least what paceWindow asks for:
-// clients wait 30 s for an response (request.timeout.ms), so one that is slower has
-// no use for it. A frame of 1 MiB may come at 35 KiB/s.
-const (
-	finished   = 30 * time.Second
-	leastHurry = paceBytes * int(handshakeGrace) / int(paceWindow)
-
-	reclaimInterval       = 25 * time.Millisecond  // how often such are looked for while somebody waits
-	contendedSmallTimeout = 100 * time.Millisecond // how long a small frame may take to arrive that holds memory
-	contendedWriteTimeout = time.Second            // how long a peer may take for a piece of an response (heldStep) while others wait
-)
-
-// contendedReadBytes is what a frame of the size must gain in each hurried.
-func contendedReadBytes(size int) int {
-	return min(max(size/int(finished/handshakeGrace), leastHurry), paceBytes)
-}
 
 // sizeBytes is the length of a frame's size prefix.
 const sizeBytes = 4
@@ -44,8 +28,6 @@ var (
 	errIdle         = errors.New("idle timeout (connections.max.idle.ms)")
 	errLoginTimeout = errors.New("authentication timed out")
 	errReadTimeout  = errors.New("read timed out")
-
-	errLingering = errors.New("an response was taken too slowly, and others were waiting for the memory of its request")
 )
 
 // frameError reports a malformed, oversized or incomplete frame.
@@ -202,8 +184,8 @@ func (c *conn) readInline(session Session, size int) ([]byte, *frame, error) {
 	}
 	f := c.newFrame(session, bytes)
 	f.grow(0, size)
-	copy(f.buffer.bytes, bytes)
-	return f.buffer.bytes[:size:size], f, nil
+	copy(f.buffer.Bytes, bytes)
+	return f.buffer.Bytes[:size:size], f, nil
 }
 
 // readSmall reads a frame of up to smallFrame bytes, whose buffer is not counted. If the
@@ -211,22 +193,22 @@ func (c *conn) readInline(session Session, size int) ([]byte, *frame, error) {
 // otherwise thousands of waiting buffers could exceed the pool. A frame that then stalls
 // releases the reservation until it is complete.
 func (c *conn) readSmall(session Session, f *frame, size int) ([]byte, *frame, error) {
-	if f.pool.short() {
+	if f.pool.Stats().Waiting > 0 {
 		if err := c.reserveDecoded(f, size); err != nil {
 			return nil, f, err
 		}
-		if f.reservation.held > 0 {
+		if f.reservation.Held() > 0 {
 			c.lastActive = time.Now() // the wait for memory is not idle time
 			c.setReadDeadline(c.lastActive.Add(contendedSmallTimeout))
 		}
 	}
 	f.grow(0, size)
-	have := c.takeBuffered(f.buffer.bytes[:size])
+	have := c.takeBuffered(f.buffer.Bytes[:size])
 	for have < size {
 		c.limitPartialFrame()
-		n, err := c.fill(f.buffer.bytes[have:size])
-		if errors.Is(err, errReadTimeout) && f.reservation.held > 0 {
-			f.pool.give(&f.reservation)
+		n, err := c.fill(f.buffer.Bytes[have:size])
+		if errors.Is(err, errReadTimeout) && f.reservation.Held() > 0 {
+			f.pool.Release(&f.reservation)
 			deadline, _ := c.requestDeadline(session)
 			c.setReadDeadline(deadline)
 			continue
@@ -236,17 +218,17 @@ func (c *conn) readSmall(session Session, f *frame, size int) ([]byte, *frame, e
 		}
 		have += n
 	}
-	return f.buffer.bytes[:size:size], f, c.reserveDecoded(f, size)
+	return f.buffer.Bytes[:size:size], f, c.reserveDecoded(f, size)
 }
 
 // readLarge grows the buffer as data arrives and enforces the minimum read rate.
 func (c *conn) readLarge(f *frame, size int, deadline time.Time) ([]byte, *frame, error) {
-	f.reservation.large = int64(size)*f.weight > piece
+	f.reservation.Large = int64(size)*f.weight > mempool.LargeBytes
 	c.pool.Store(f.pool)
 	defer c.readProgress.Store(0)
 	have, windowBytes, progressBytes := 0, 0, 0
 	for have < size {
-		if f.buffer == nil || have == len(f.buffer.bytes) {
+		if f.buffer == nil || have == len(f.buffer.Bytes) {
 			if err := c.growFrame(f, have, size); err != nil {
 				return nil, f, err
 			}
@@ -254,7 +236,7 @@ func (c *conn) readLarge(f *frame, size int, deadline time.Time) ([]byte, *frame
 			c.setReadDeadline(c.paceDeadline(deadline))
 			c.readProgress.Store(time.Now().UnixNano())
 		}
-		dst := f.buffer.bytes[have:min(size, len(f.buffer.bytes))]
+		dst := f.buffer.Bytes[have:min(size, len(f.buffer.Bytes))]
 		n := c.takeBuffered(dst)
 		if n == 0 {
 			var err error
@@ -275,7 +257,7 @@ func (c *conn) readLarge(f *frame, size int, deadline time.Time) ([]byte, *frame
 			c.readProgress.Store(time.Now().UnixNano())
 		}
 	}
-	return f.buffer.bytes[:size:size], f, nil
+	return f.buffer.Bytes[:size:size], f, nil
 }
 
 // paceDeadline returns the end of the next paceWindow, capped by the authentication
@@ -286,96 +268,6 @@ func (c *conn) paceDeadline(deadline time.Time) time.Time {
 		return deadline
 	}
 	return end
-}
-
-// growFrame reserves and allocates the next buffer size of a large frame.
-func (c *conn) growFrame(f *frame, have, size int) error {
-	next := step(have, size, f.pool.tight())
-	want := int64(0) // small buffers are not counted
-	if next > smallFrame {
-		want = int64(next) * f.weight
-	}
-	if err := c.reserveTotal(f, want); err != nil {
-		return err
-	}
-	f.grow(have, next)
-	return nil
-}
-
-// reserveDecoded reserves the memory for decoding a small frame.
-func (c *conn) reserveDecoded(f *frame, size int) error {
-	decoded := int64(size) * (f.weight - 1)
-	if decoded == 0 {
-		return nil
-	}
-	c.pool.Store(f.pool)
-	return c.reserveTotal(f, decoded)
-}
-
-// reserveTotal grows the frame's reservation to want bytes. It does so in one step,
-// because waiters with partial reservations would block each other.
-func (c *conn) reserveTotal(f *frame, want int64) error {
-	if f.reservation.held >= want || f.pool.tryTake(&f.reservation, want-f.reservation.held) {
-		return nil
-	}
-	c.readProgress.Store(0)
-	c.paused.Store(true)
-	defer c.paused.Store(false)
-	if err := f.pool.wait(c.ctx, c.server.stopping, &f.reservation); err != nil {
-		return err
-	}
-	if c.peerGone() {
-		return errDisconnected // disconnected during the wait
-	}
-	return nil
-}
-
-// reserve implements Request.Reserve. A request in the read buffer gets a frame without
-// a buffer to hold the reservation.
-func (c *conn) reserve(bytes int64) error {
-	f := c.request.frame
-	if f == nil {
-		f = c.newFrame(*c.session.Load(), c.request.Frame)
-		c.request.frame = f
-	}
-	c.pool.Store(f.pool)
-	f.reservation.large = f.reservation.large || bytes > piece
-	return c.reserveTotal(f, bytes)
-}
-
-// hurryAll hurries those who hold memory of the pools that somebody waits for, one look
-// for all who wait; false: nobody does.
-func (s *Server) hurryAll(now time.Time) bool {
-	some := false
-	for _, m := range s.pools.all() {
-		if m.short() {
-			some = true
-			s.hurry(m, now)
-		}
-	}
-	return some
-}
-
-// hurry frees memory of a pool for those who wait for it: it ends the wait of some
-// requests whose frames hold any, and the connections whose frames hold some and
-// have not gained their hurryBytes for some time, or whose peers have taken nothing of
-// the response.
-func (s *Server) hurry(m *memory, now time.Time) {
-	then, recall := now.Add(-handshakeGrace).UnixNano(), m.recall(now)
-	for _, c := range s.connections() {
-		if p := c.parked.Load(); p != nil && p.lender == m && recall.wants(p) {
-			p.end()
-		}
-		if c.pool.Load() != m {
-			continue
-		}
-		if since := c.readProgress.Load(); since != 0 && since < then {
-			c.abort(frameErrorf("a frame arrived too slowly, and others were waiting for its memory"))
-		}
-		if since := c.writeProgress.Load(); since != 0 && since < now.Add(-contendedWriteTimeout).UnixNano() {
-			c.abort(errLingering)
-		}
-	}
 }
 
 // partialFrameError converts an EOF or a timeout inside a frame to a frameError.

@@ -11,11 +11,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"kaasd/internal/kafka"
-
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
+
+	"kaasd/internal/kafka"
 )
 
 // badFrames are inputs that close the connection.
@@ -411,7 +411,7 @@ func TestStalledFramesAreEvictedUnderPressure(t *testing.T) {
 			c.send(framed(make([]byte, 200<<10)))
 			c.receive()
 		}
-		if took := time.Since(began); took > handshakeGrace+2*reclaimInterval {
+		if took := time.Since(began); took > contendedReadWindow+2*reclaimInterval {
 			t.Errorf("others waited %v", took)
 		}
 		if got := len(paced.receive()); got != 250<<10 {

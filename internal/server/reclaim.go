@@ -1,67 +1,64 @@
 package server
 
-import "time"
+import (
+	"errors"
+	"time"
 
-// What is recalled at a look, in bytes: to go on is work for each request whose wait
-// ends, and those who wait for memory may be ten thousand.
-const (
-	recallUnfair = 512 << 10 // from owners who hold more than somebody who waits
-	recallOld    = 128 << 10 // from the others, of requests that have waited for recallAfter
-
-	// recallAfter is above what consumers wait for records in general
-	// (fetch.max.wait.ms is 500), so that those who are alone do not end each other.
-	recallAfter = time.Second
+	"kaasd/internal/server/mempool"
 )
 
-// recall is which of the requests that wait give their memory back at a look, for those
-// who wait for it.
-type recall struct {
-	memory       *memory
-	old          time.Time         // who waits since before has waited for long
-	seat         bool              // the seat was recalled
-	poorest      int64             // the least that an owner who waits for memory will hold with it
-	unfair, aged int64             // bytes that were recalled
-	from         map[*holder]int64 // the same, by owner: they hold them until they go on
+// These stricter limits apply to requests that hold memory of a pool with waiters.
+const (
+	contendedReadWindow   = 3 * time.Second        // per contendedReadBytes of a large frame
+	contendedSmallTimeout = 100 * time.Millisecond // for a small frame; see readSmall
+	contendedWriteTimeout = time.Second            // per writeStep of a response
+)
+
+var (
+	errSlowRequest  = frameErrorf("request arrived too slowly while other requests were waiting for memory")
+	errSlowResponse = errors.New("response was read too slowly while other requests were waiting for memory")
+)
+
+// contendedReadBytes returns the progress that a frame must make per
+// contendedReadWindow: enough to finish within the clients' default
+// request.timeout.ms, but between 48 and 160 KiB.
+func contendedReadBytes(size int) int {
+	const (
+		windows = int(30 * time.Second / contendedReadWindow)
+		minimum = paceBytes * int(contendedReadWindow) / int(paceWindow)
+	)
+	return min(max(size/windows, minimum), paceBytes)
 }
 
-func (m *memory) recall(now time.Time) *recall {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return &recall{memory: m, old: now.Add(-recallAfter), poorest: m.poorest(), from: map[*holder]int64{}}
-}
-
-// poorest is the least that an owner who waits will hold with what it waits for.
-func (m *memory) poorest() int64 {
-	minimum := m.limit
-	for _, h := range m.holders {
-		if len(h.waiting) > 0 {
-			minimum = min(minimum, h.held+h.waiting[0].need)
+// reclaimMemory runs one pass over each pool with waiters and reports whether
+// there was any.
+func (s *Server) reclaimMemory(now time.Time) (contended bool) {
+	for _, pool := range s.pools.all() {
+		if pool.Stats().Waiting > 0 {
+			contended = true
+			s.reclaimFrom(pool, now)
 		}
 	}
-	return minimum
+	return contended
 }
 
-// wants says whether a request's wait is to end. That of who holds the seat always is:
-// the seat is for those who go on.
-func (r *recall) wants(p *pause) bool {
-	seated, held := r.memory.standing(p)
-	switch {
-	case seated && !r.seat:
-		r.seat = true
-	case r.unfair < recallUnfair && held-r.from[p.holder]-p.holds >= r.poorest:
-		r.unfair += p.holds
-	case r.aged < recallOld && p.since.Before(r.old):
-		r.aged += p.holds
-	default:
-		return false
+// reclaimFrom wakes some parked requests and aborts connections that hold
+// memory without making progress.
+func (s *Server) reclaimFrom(pool *mempool.Pool, now time.Time) {
+	stalled := func(progress int64, timeout time.Duration) bool {
+		return progress != 0 && now.UnixNano()-progress > int64(timeout)
 	}
-	r.from[p.holder] += p.holds
-	return true
-}
-
-// standing is whether a request that waits has the seat, and how much its owner holds.
-func (m *memory) standing(p *pause) (seated bool, held int64) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.seat == p.loan, p.holder.held
+	reclaimer := pool.NewReclaimer(now)
+	for _, c := range s.connections() {
+		if p := c.parked.Load(); p != nil && reclaimer.Select(p.memory) {
+			p.cancel()
+		}
+		switch {
+		case c.pool.Load() != pool:
+		case stalled(c.readProgress.Load(), contendedReadWindow):
+			c.abort(errSlowRequest)
+		case stalled(c.writeProgress.Load(), contendedWriteTimeout):
+			c.abort(errSlowResponse)
+		}
+	}
 }

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"sync/atomic"
 	"testing"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/server/mempool"
 )
 
 // parkingHandler parks every request until it is canceled.
@@ -59,15 +59,15 @@ func TestReclaimWithinOneOwnerIsGradual(t *testing.T) {
 		if _, waiting := r.pools.authenticatedUsage(); waiting == 0 {
 			t.Fatal("no request is waiting for memory")
 		}
-		time.Sleep(recallAfter)
+		time.Sleep(mempool.ReclaimAge)
 		synctest.Wait()
 		before := p.others.Load()
-		if passes := int32(recallAfter / reclaimInterval); before > passes {
-			t.Errorf("%d requests canceled within %v, want at most one in each of %d passes", before, recallAfter, passes)
+		if passes := int32(mempool.ReclaimAge / reclaimInterval); before > passes {
+			t.Errorf("%d requests canceled within %v, want at most one in each of %d passes", before, mempool.ReclaimAge, passes)
 		}
 		time.Sleep(4 * reclaimInterval)
 		synctest.Wait()
-		each := int32(recallOld/parkedBytes + 1)
+		each := int32(mempool.ReclaimOldBytes/parkedBytes + 1)
 		if n := p.others.Load() - before; n < 3*each || n > 4*(each+1) {
 			t.Errorf("%d requests canceled in four passes, want %d per pass plus the overflow slot", n, each)
 		}
@@ -77,18 +77,18 @@ func TestReclaimWithinOneOwnerIsGradual(t *testing.T) {
 func TestReclaimBalancesOwners(t *testing.T) {
 	var p parkingHandler
 	bubble(t, testOptions(), p.handler(), func(t *testing.T, r *testServer) {
-		all := int(r.pools.other.limit / parkedBytes)
+		all := int(r.pools.other.Stats().Limit / parkedBytes)
 		p.park(r, "mallory", 2*all)
 		p.park(r, "alice", 2*all)
 		time.Sleep(reclaimInterval)
 		synctest.Wait()
-		each := recallUnfair/parkedBytes + 1
+		each := mempool.ReclaimUnfairBytes/parkedBytes + 1
 		if n := int(p.others.Load()); n < each-1 || n > each+1 {
 			t.Errorf("%d requests canceled in the first pass, want %d plus the overflow slot", n, each)
 		}
-		time.Sleep(recallAfter - 2*reclaimInterval)
+		time.Sleep(mempool.ReclaimAge - 2*reclaimInterval)
 		synctest.Wait()
-		passes := int(recallAfter / reclaimInterval)
+		passes := int(mempool.ReclaimAge / reclaimInterval)
 		if n, alices := int(p.others.Load()), int(p.alice.Load()); n < all/2-each || n > all/2+passes*each/2 || alices > passes*each/2 {
 			t.Errorf("canceled %d of the first owner's %d requests and %d of the second's, want half and few", n, all, alices)
 		}
@@ -127,68 +127,8 @@ func TestReclaimFreesOverflowSlot(t *testing.T) {
 		began := time.Now()
 		c := r.pipe()
 		go c.Write(framed(append([]byte{0, byte(kafka.KeyMetadata)}, make([]byte, 200<<10)...)))
-		if _, err := readFrame(c); err != nil || time.Since(began) > 2*recallAfter {
+		if _, err := readFrame(c); err != nil || time.Since(began) > 2*mempool.ReclaimAge {
 			t.Errorf("a request of 200 KiB took %v: %v", time.Since(began), err)
 		}
 	})
-}
-
-// fullPool returns a pool filled with parked reservations of equal size.
-func fullPool(owners, loans int) (*memory, []*pause) {
-	const size = 16 << 10
-	m := newMemory(int64(owners * loans * size))
-	var all []*pause
-	for i := range owners {
-		for range loans {
-			l := &loan{owner: owner{name: fmt.Sprint("hog ", i)}}
-			m.tryTake(l, size)
-			all = append(all, &pause{since: time.Now(), lender: m, loan: l, holder: l.holder, holds: size})
-		}
-	}
-	m.tryTake(&loan{owner: owner{name: "seated"}}, size)
-	return m, all
-}
-
-// reclaimed returns the bytes that one pass reclaims.
-func reclaimed(m *memory, all []*pause) (bytes int64) {
-	r := m.recall(time.Now())
-	for _, p := range all {
-		if r.wants(p) {
-			bytes += p.holds
-		}
-	}
-	return bytes
-}
-
-func TestReclaimServesSmallestWaiter(t *testing.T) {
-	m, all := fullPool(1, 100)
-	m.tryTake(&loan{owner: owner{name: "frank"}}, m.limit)
-	if got := reclaimed(m, all); got != 0 {
-		t.Errorf("reclaimed %d bytes for an owner that would hold more, want 0", got)
-	}
-	m.tryTake(&loan{owner: owner{name: "alice"}}, kib)
-	if got := reclaimed(m, all); got != recallUnfair {
-		t.Errorf("reclaimed %d bytes, want %d", got, recallUnfair)
-	}
-}
-
-func TestReclaimStopsAtEqualShares(t *testing.T) {
-	m, all := fullPool(1, 10)
-	m.tryTake(&loan{owner: owner{name: "alice"}}, 48*kib)
-	if got, want := reclaimed(m, all), m.limit-48*kib; got != want {
-		t.Errorf("reclaimed %d of %d bytes, want %d", got, m.limit, want)
-	}
-}
-
-func TestReclaimFromManyOwners(t *testing.T) {
-	m, all := fullPool(100, 2)
-	m.tryTake(&loan{owner: owner{name: "alice"}}, kib)
-	if got := reclaimed(m, all); got != recallUnfair {
-		t.Errorf("reclaimed %d bytes, want %d", got, recallUnfair)
-	}
-	m, all = fullPool(100, 1)
-	m.tryTake(&loan{owner: owner{name: "alice"}}, 16*kib)
-	if got := reclaimed(m, all); got != 0 {
-		t.Errorf("reclaimed %d bytes from owners with an equal share, want 0", got)
-	}
 }

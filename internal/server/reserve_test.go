@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/server/mempool"
 )
 
 func TestReserveHoldsMemoryUntilResponseIsSent(t *testing.T) {
@@ -32,8 +33,8 @@ func TestReserveHoldsMemoryUntilResponseIsSent(t *testing.T) {
 				}
 				synctest.Wait()
 				used, waiting := r.pools.authenticatedUsage()
-				if used > r.pools.other.limit || waiting == 0 || made.Load() > 8 {
-					t.Errorf("%d of %d bytes used, %d waiters, %d responses built", used, r.pools.other.limit, waiting, made.Load())
+				if used > r.pools.other.Stats().Limit || waiting == 0 || made.Load() > 8 {
+					t.Errorf("%d of %d bytes used, %d waiters, %d responses built", used, r.pools.other.Stats().Limit, waiting, made.Load())
 				}
 				began := time.Now()
 				c := r.pipe()
@@ -80,19 +81,19 @@ func TestReserveFailsAfterDisconnect(t *testing.T) {
 			}}
 			r := start(t, testOptions(), h)
 			m := r.pools.other
-			var seated loan
-			m.tryTake(&seated, m.limit+1) // takes the overflow slot
-			full := make([]loan, m.limit/m.share)
+			var overflowing mempool.Reservation
+			m.Reserve(&overflowing, m.Stats().Limit+1) // takes the overflow slot
+			full := make([]mempool.Reservation, 4)
 			for i := range full {
-				m.tryTake(&full[i], m.share)
+				m.Reserve(&full[i], m.Stats().Limit/4)
 			}
 			c := r.dial()
 			c.send(framed([]byte("\x00\x03efgh")))
-			eventually(t, "the request waits", func() bool { _, waiting := m.state(); return waiting == 1 })
+			eventually(t, "the request waits", func() bool { return m.Stats().Waiting == 1 })
 			served := r.connections()[0]
 			leave(t, c)
 			eventually(t, "the peer is seen to be gone", served.peerGone)
-			m.give(&full[0])
+			m.Release(&full[0])
 			if err := <-got; !errors.Is(err, errDisconnected) {
 				t.Errorf("Reserve returned %v, want %v", err, errDisconnected)
 			}

@@ -33,9 +33,7 @@ type Server struct {
 	pools      pools
 	acceptors  []*acceptor
 	closeQueue *closeQueue
-	seats      seats
-	handshakes handshakeLimiter // of handshakes
-	shaking    Turns            // handshakes that calculate
+	handshakes handshakeLimiter
 	closePacer closePacer
 
 	// At shutdown, stopped is set and then stopping is closed.
@@ -68,10 +66,8 @@ func New(o Options, h Handler, log *zap.Logger, reg prometheus.Registerer) *Serv
 		log:        log.Named("server"),
 		pools:      newPools(o.RequestMemory),
 		closeQueue: newCloseQueue(minCloseQueue),
-		seats:      make(seats, o.Handshakes),
 		handshakes: newHandshakeLimiter(o.Handshakes),
-		shaking:    NewTurns(),
-		closePacer: closePacer{Turns: NewTurns()},
+		closePacer: closePacer{cpu: limit.NewCPUSemaphore()},
 		stopping:   make(chan struct{}),
 		maxConns:   o.connectionLimit(),
 		conns:      map[uint64]*conn{},
@@ -87,13 +83,13 @@ func New(o Options, h Handler, log *zap.Logger, reg prometheus.Registerer) *Serv
 // limit.
 func (s *Server) Listen() error {
 	s.applyDescriptorLimit()
-	for _, d := range s.acceptors {
-		socket, err := net.Listen("tcp", d.Address)
+	for _, a := range s.acceptors {
+		socket, err := net.Listen("tcp", a.Address)
 		if err != nil {
 			s.closeListeners()
-			return bindError(d.Address, err)
+			return bindError(a.Address, err)
 		}
-		d.setSocket(socket)
+		a.setSocket(socket)
 	}
 	return nil
 }
@@ -112,17 +108,17 @@ func Probe(listeners []Listener) error {
 }
 
 // setSocket stores the listening socket and records its port.
-func (d *acceptor) setSocket(socket net.Listener) {
-	d.socket = socket
+func (a *acceptor) setSocket(socket net.Listener) {
+	a.socket = socket
 	tcp, ok := socket.Addr().(*net.TCPAddr)
 	if !ok {
 		return
 	}
-	if host, _, err := net.SplitHostPort(d.Address); err == nil {
-		d.Address = net.JoinHostPort(host, strconv.Itoa(tcp.Port))
+	if host, _, err := net.SplitHostPort(a.Address); err == nil {
+		a.Address = net.JoinHostPort(host, strconv.Itoa(tcp.Port))
 	}
-	if d.Port == 0 {
-		d.Port = tcp.Port
+	if a.Port == 0 {
+		a.Port = tcp.Port
 	}
 }
 
@@ -149,8 +145,8 @@ func bindError(address string, err error) error {
 // Listeners returns the configured listeners, with their bound ports after Listen.
 func (s *Server) Listeners() []Listener {
 	all := make([]Listener, len(s.acceptors))
-	for i, d := range s.acceptors {
-		all[i] = d.Listener
+	for i, a := range s.acceptors {
+		all[i] = a.Listener
 	}
 	return all
 }
@@ -168,12 +164,12 @@ func (s *Server) Run(ctx context.Context) error {
 	s.hangups = newHangupPoller()
 	defer s.hangups.close()
 	var background sync.WaitGroup // accept loops, monitor and close queue
-	for _, d := range s.acceptors {
-		if d.socket == nil || ctx.Err() != nil {
+	for _, a := range s.acceptors {
+		if a.socket == nil || ctx.Err() != nil {
 			continue // startup failed; Run only cleans up
 		}
-		s.log.Info("listening", zap.String("listener", d.Name), zap.String("address", d.Address))
-		background.Go(func() { s.accept(d) })
+		s.log.Info("listening", zap.String("listener", a.Name), zap.String("address", a.Address))
+		background.Go(func() { s.accept(ctx, a) })
 	}
 	background.Go(s.monitor)
 	background.Go(func() { s.closeQueue.run(s.stopping) })
@@ -195,9 +191,9 @@ func (s *Server) stop() {
 }
 
 func (s *Server) closeListeners() {
-	for _, d := range s.acceptors {
-		if d.socket != nil {
-			d.socket.Close()
+	for _, a := range s.acceptors {
+		if a.socket != nil {
+			a.socket.Close()
 		}
 	}
 }

@@ -23,6 +23,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
+
+	"kaasd/internal/limit"
 )
 
 // staticTLS is a TLSSource that never changes.
@@ -208,15 +210,15 @@ func TestHandshakeHoldsCPUSlotOnlyWhileComputing(t *testing.T) {
 			o, config := tlsOptions(t)
 			config.MaxVersion = version
 			bubble(t, o, &handler{serve: echo}, func(t *testing.T, r *testServer) {
-				for range 2 * cap(r.shaking) {
+				for range 2 * limit.CPUSlots() {
 					r.pipe().send([]byte("\x16\x03\x01\x01\x00")) // then stalls
 				}
 				synctest.Wait()
-				if n := len(r.shaking); n != 0 {
+				if n := slotsInUse(r.handshakes.cpu); n != 0 {
 					t.Errorf("%d CPU slots held by handshakes that wait for the peer, want 0", n)
 				}
-				for range cap(r.shaking) {
-					r.shaking.Take()
+				for range limit.CPUSlots() {
+					acquireCPU(r.handshakes.cpu)
 				}
 				c := r.pipe().encrypted(config)
 				responded := make(chan string, 1)
@@ -228,11 +230,11 @@ func TestHandshakeHoldsCPUSlotOnlyWhileComputing(t *testing.T) {
 				if n := r.value("kaasd_tls_handshakes_total", "SSL", "success"); n != 0 {
 					t.Errorf("%v handshakes finished without a CPU slot", n)
 				}
-				for range cap(r.shaking) {
-					r.shaking.Pass()
+				for range limit.CPUSlots() {
+					r.handshakes.cpu.Release(1)
 				}
-				if got := <-responded; got != "secret" || len(r.shaking) != 0 {
-					t.Errorf("got %q with %d CPU slots in use", got, len(r.shaking))
+				if got := <-responded; got != "secret" || slotsInUse(r.handshakes.cpu) != 0 {
+					t.Errorf("got %q with %d CPU slots in use", got, slotsInUse(r.handshakes.cpu))
 				}
 			})
 		})
@@ -306,7 +308,7 @@ func TestBlockedHandshakeWriteHoldsNoCPUSlot(t *testing.T) {
 		defer peers.Wait()
 		until := make(chan struct{})
 		defer close(until)
-		for range cap(r.shaking) {
+		for range limit.CPUSlots() {
 			d := &blockedReader{r.pipe(), until}
 			peers.Go(func() { _ = tls.Client(d, config).Handshake() })
 			synctest.Wait()

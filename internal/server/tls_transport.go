@@ -5,6 +5,8 @@ import (
 	"net"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 )
 
 // Limits on the bytes that TLS may read without yielding application data. crypto/tls
@@ -31,9 +33,9 @@ func handshakeBytes(config *tls.Config) int {
 type tlsTransport struct {
 	net.Conn
 	conn     *conn
-	received bool  // the peer has sent data
-	left     int   // remaining read limit; owned by the reading goroutine
-	cpu      Turns // nil after the handshake
+	received bool                // the peer has sent data
+	left     int                 // remaining read limit; owned by the reading goroutine
+	cpu      *semaphore.Weighted // nil after the handshake
 	holdsCPU bool
 	peer     peerTimer
 	wrote    bool        // the server has sent data
@@ -45,53 +47,59 @@ var errTLSReadLimit = frameErrorf("too much TLS data without application data")
 
 // Read enforces the read limit. During the handshake it acquires a CPU slot for
 // processing the data and holds it until the next Read or Write.
-func (w *tlsTransport) Read(p []byte) (int, error) {
-	w.releaseCPU()
-	if w.left <= 0 {
+func (t *tlsTransport) Read(p []byte) (int, error) {
+	t.releaseCPU()
+	if t.left <= 0 {
 		return 0, errTLSReadLimit
 	}
-	n, err := w.Conn.Read(p[:min(len(p), w.left)])
-	w.left -= n
-	w.received = w.received || n > 0
-	if n > 0 && w.cpu != nil {
-		w.peer.pause()
-		w.cpu.Take()
-		w.holdsCPU = true
+	n, err := t.Conn.Read(p[:min(len(p), t.left)])
+	t.left -= n
+	t.received = t.received || n > 0
+	if n > 0 && t.cpu != nil {
+		t.peer.pause()
+		acquireCPU(t.cpu)
+		t.holdsCPU = true
 	}
 	return n, err
 }
 
-func (w *tlsTransport) releaseCPU() {
-	if w.holdsCPU {
-		w.holdsCPU = false
-		w.cpu.Pass()
-		w.peer.resume()
+func (t *tlsTransport) releaseCPU() {
+	if t.holdsCPU {
+		t.holdsCPU = false
+		t.cpu.Release(1)
+		t.peer.resume()
 	}
 }
 
 // Write sends all of p unless the peer stalls. It releases the CPU slot first, because
 // it may block.
-func (w *tlsTransport) Write(p []byte) (int, error) {
-	if !w.wrote {
-		w.wrote, w.peer.left = true, replyTimeout
+func (t *tlsTransport) Write(p []byte) (int, error) {
+	if !t.wrote {
+		t.wrote, t.peer.left = true, replyTimeout
 	}
-	w.releaseCPU()
-	if w.writeErr != nil {
-		return 0, w.writeErr // a stalled peer gets no close_notify either
+	t.releaseCPU()
+	if t.writeErr != nil {
+		return 0, t.writeErr // a stalled peer gets no close_notify either
 	}
-	if w.closing.Load() {
-		w.Conn.SetWriteDeadline(time.Now().Add(lingerTime))
-		return w.Conn.Write(p)
+	if t.closing.Load() {
+		t.Conn.SetWriteDeadline(time.Now().Add(lingerTime))
+		return t.Conn.Write(p)
 	}
 	progress, sent := time.Now(), 0
 	for {
-		n, err := w.Conn.Write(p[sent:])
+		n, err := t.Conn.Write(p[sent:])
 		sent += n
 		if err == nil {
 			return sent, nil
 		}
-		if w.writeErr = w.conn.retryWrite(err, n > 0, &progress); w.writeErr != nil {
-			return sent, w.writeErr
+		if t.writeErr = t.conn.retryWrite(err, n > 0, &progress); t.writeErr != nil {
+			return sent, t.writeErr
 		}
 	}
+}
+
+// endHandshake stops limiting the connection's CPU use.
+func (t *tlsTransport) endHandshake() {
+	t.releaseCPU()
+	t.cpu = nil
 }

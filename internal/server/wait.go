@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"kaasd/internal/server/mempool"
 )
 
 // lingerTime is how long a peer has to read the last response and close.
@@ -56,24 +58,18 @@ func (c *conn) delay(d time.Duration) error {
 	}
 }
 
-// pause is the wait of a parked request, with what its frame held when it began: by the
-// time somebody looks, the frame may be another's.
-type pause struct {
-	end    context.CancelFunc
-	since  time.Time
-	lender *memory // the pool that the request's frame holds memory of; nil: none
-	loan   *loan   // that of the frame
-	holder *holder // whose it is there
-	holds  int64   // bytes of it
+// parkedRequest lets the monitor and shutdown wake a parked request.
+type parkedRequest struct {
+	cancel context.CancelFunc
+	memory mempool.Parked
 }
 
 // park implements Request.Park.
 func (c *conn) park(ctx context.Context) (context.Context, func()) {
 	parked, cancel := context.WithCancel(ctx)
-	p := &pause{end: cancel, since: time.Now(), lender: c.request.frame.lender()}
-	if p.lender != nil {
-		p.loan = &c.request.frame.reservation
-		p.holder, p.holds = p.loan.holder, p.loan.held
+	p := &parkedRequest{cancel: cancel}
+	if f := c.request.frame; f.holdsMemory() {
+		p.memory = f.pool.Park(&f.reservation, time.Now())
 	}
 	c.parked.Store(p)
 	c.paused.Store(true)
@@ -90,7 +86,7 @@ func (c *conn) park(ctx context.Context) (context.Context, func()) {
 // unpark ends the wait of a parked request.
 func (c *conn) unpark() {
 	if p := c.parked.Load(); p != nil {
-		p.end()
+		p.cancel()
 	}
 }
 

@@ -167,6 +167,7 @@ var disconnects = map[string]func(t *testing.T, c *client){
 }
 
 func TestPeerGoneWhileMuted(t *testing.T) {
+	t.Parallel()
 	for name, leave := range disconnects {
 		t.Run(name, func(t *testing.T) {
 			m := newMute(time.Hour)
@@ -185,6 +186,7 @@ func TestPeerGoneWhileMuted(t *testing.T) {
 
 // A disconnect during a request lets it finish and then ends the mute.
 func TestPeerGoneBeforeTheMute(t *testing.T) {
+	t.Parallel()
 	m := newMute(time.Hour)
 	h := muting(m)
 	response := h.serve
@@ -226,6 +228,7 @@ func TestPeerGoneDetectsDisconnect(t *testing.T) {
 
 // A pending request must not be mistaken for a disconnect.
 func TestMutedPeerWithBytesIsKept(t *testing.T) {
+	t.Parallel()
 	m := newMute(2 * disconnectInterval)
 	r := start(t, testOptions(), muting(m))
 	c := r.dial()
@@ -270,6 +273,7 @@ func parking(ended chan error) *handler {
 }
 
 func TestPeerGoneWhileParked(t *testing.T) {
+	t.Parallel()
 	ended := make(chan error, 1)
 	r := start(t, testOptions(), parking(ended))
 	c := r.dial()

@@ -6,6 +6,8 @@ import (
 	"net"
 	"os"
 	"time"
+
+	"kaasd/internal/server/mempool"
 )
 
 const (
@@ -26,11 +28,11 @@ var errStalled = errors.New("write timed out because the client is not reading")
 // them together with the next large part.
 type responseWriter struct {
 	conn        *conn
-	left        int           // payload bytes not yet written
-	clock       time.Time     // end of the last write, or start of the payload
-	work        time.Duration // time charged for this payload
-	holdsMemory bool          // the request holds pooled memory
-	gather      *buffer       // allocated on first use
+	left        int             // payload bytes not yet written
+	clock       time.Time       // end of the last write, or start of the payload
+	work        time.Duration   // time charged for this payload
+	holdsMemory bool            // the request holds pooled memory
+	gather      *mempool.Buffer // allocated on first use
 	filled      int
 	parts       [2][]byte
 	vector      net.Buffers
@@ -66,7 +68,7 @@ func (w *responseWriter) markProgress() {
 
 func (w *responseWriter) reset() {
 	w.conn.writeProgress.Store(0)
-	w.gather.free()
+	w.gather.Free()
 	w.gather, w.filled, w.left = nil, 0, 0
 }
 
@@ -78,9 +80,9 @@ func (w *responseWriter) Write(p []byte) (int, error) {
 	w.left -= len(p)
 	if w.left > 0 && len(p) < smallPart && w.filled+len(p) <= gatherBytes {
 		if w.gather == nil {
-			w.gather = newBuffer(gatherBytes)
+			w.gather = mempool.NewBuffer(gatherBytes)
 		}
-		w.filled += copy(w.gather.bytes[w.filled:], p)
+		w.filled += copy(w.gather.Bytes[w.filled:], p)
 		return len(p), nil
 	}
 	if w.holdsMemory && len(p) > writeStep {
@@ -91,7 +93,7 @@ func (w *responseWriter) Write(p []byte) (int, error) {
 	if w.filled == 0 {
 		return w.send(p)
 	}
-	w.parts = [2][]byte{w.gather.bytes[:w.filled], p}
+	w.parts = [2][]byte{w.gather.Bytes[:w.filled], p}
 	w.vector, w.filled = w.parts[:], 0
 	err := w.sendAll(&w.vector)
 	w.parts = [2][]byte{}
@@ -109,7 +111,7 @@ func (w *responseWriter) flush() error {
 	if w.filled == 0 {
 		return nil
 	}
-	gathered := w.gather.bytes[:w.filled]
+	gathered := w.gather.Bytes[:w.filled]
 	w.filled = 0
 	_, err := w.send(gathered)
 	return err

@@ -1,0 +1,62 @@
+package mempool
+
+import (
+	"math/bits"
+	"sync"
+)
+
+const (
+	// MinBuffer is the smallest size class.
+	MinBuffer = 4 << 10
+	// maxPooled is the largest size class. Larger buffers are not reused.
+	maxPooled = 1 << 20
+)
+
+// Buffer is reusable memory.
+type Buffer struct{ Bytes []byte }
+
+// buffers has one pool per power of two from MinBuffer to maxPooled.
+var buffers [9]sync.Pool
+
+func sizeClass(n int) int { return bits.Len(uint(max(n, 1)-1) / MinBuffer) }
+
+// capacity returns the size of the buffer that NewBuffer(n) returns.
+func capacity(n int) int {
+	if n > maxPooled {
+		return n
+	}
+	return MinBuffer << sizeClass(n)
+}
+
+// NewBuffer returns a buffer of at least n bytes with undefined content.
+func NewBuffer(n int) *Buffer {
+	if n <= maxPooled {
+		if b, ok := buffers[sizeClass(n)].Get().(*Buffer); ok {
+			return b
+		}
+	}
+	return &Buffer{Bytes: make([]byte, capacity(n))}
+}
+
+// Free makes the buffer available for reuse. b may be nil.
+func (b *Buffer) Free() {
+	if b != nil && len(b.Bytes) <= maxPooled {
+		buffers[sizeClass(len(b.Bytes))].Put(b)
+	}
+}
+
+// NextBufferSize returns the next buffer size for a frame of size bytes, of
+// which have bytes have arrived. Buffers grow fourfold, and twofold above 1 MiB,
+// so announcing a large frame costs little. The first 256 KiB are allocated at
+// once, unless more than half of the pool is in use.
+func (p *Pool) NextBufferSize(have, size int) int {
+	switch {
+	case have >= maxPooled:
+		return capacity(min(size, 2*have))
+	case have >= LargeBytes:
+		return capacity(min(size, 4*have, maxPooled))
+	case p.Stats().Used > p.limit/2:
+		return capacity(min(size, 4*have, LargeBytes))
+	}
+	return capacity(min(size, LargeBytes))
+}

@@ -1,0 +1,253 @@
+package mempool
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+	"sync"
+)
+
+// LargeBytes is the size above which a reservation is large.
+const LargeBytes = 256 << 10
+
+// lookahead is how many waiters per owner are scanned for one that fits.
+const lookahead = 64
+
+// ErrStopped is returned by Wait when its stop channel is closed.
+var ErrStopped = errors.New("stopped waiting for request memory")
+
+// Owner is the unit of fair sharing.
+type Owner struct {
+	Name    string
+	Network netip.Prefix // for clients without a name
+}
+
+// Reservation is the memory of one request. The zero value holds nothing. It
+// is used by one goroutine at a time and must not be copied while in use.
+type Reservation struct {
+	Owner Owner
+	Large bool // the final size exceeds LargeBytes
+
+	account *account // nil before the first Reserve
+	held    int64
+	seq     uint64 // order of the first Reserve
+	need    int64  // additional bytes, while waiting
+	ready   chan struct{}
+}
+
+// Held returns the reserved bytes. The reservation must not be waiting.
+func (r *Reservation) Held() int64 { return r.held }
+
+// account aggregates the reservations of one owner.
+type account struct {
+	held         int64
+	reservations int
+	waiting      []*Reservation // sorted by seq
+}
+
+// Pool is a memory budget shared by requests. It is safe for concurrent use.
+type Pool struct {
+	limit      int64
+	perRequest int64
+	headroom   int64 // unavailable to large reservations
+	contended  chan<- struct{}
+
+	mu       sync.Mutex
+	used     int64        // excludes overflow
+	overflow *Reservation // holder of the overflow slot
+	waiting  int
+	seq      uint64
+	accounts map[Owner]*account
+	free     []*account // reused to avoid an allocation per request
+}
+
+// New returns a pool of limit bytes. Whenever a reservation starts to wait, the
+// pool does a non-blocking send on contended, which may be nil.
+func New(limit int64, contended chan<- struct{}) *Pool {
+	return &Pool{limit: limit, perRequest: max(limit/4, LargeBytes), headroom: limit / 4, contended: contended, accounts: map[Owner]*account{}}
+}
+
+// Stats is a snapshot of a Pool.
+type Stats struct {
+	Limit    int64
+	Used     int64 // bytes counted against Limit
+	Overflow int64 // bytes held in the overflow slot
+	Waiting  int   // queued reservations
+}
+
+// Stats returns the current usage.
+func (p *Pool) Stats() Stats {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := Stats{Limit: p.limit, Used: p.used, Waiting: p.waiting}
+	if p.overflow != nil {
+		s.Overflow = p.overflow.held
+	}
+	return s
+}
+
+// Reserve adds n bytes to r and returns true, or queues r and returns false.
+// In that case the caller must call Wait.
+func (p *Pool) Reserve(r *Reservation, n int64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if r.account == nil {
+		p.register(r)
+	}
+	if p.fits(r, n) {
+		p.add(r, n)
+		return true
+	}
+	r.need, r.ready = n, make(chan struct{})
+	i, _ := r.queueIndex()
+	r.account.waiting = slices.Insert(r.account.waiting, i, r)
+	p.waiting++
+	select {
+	case p.contended <- struct{}{}:
+	default:
+	}
+	p.grant()
+	return false
+}
+
+// Wait blocks until a queued reservation is granted, ctx is canceled or stop is
+// closed. The caller must call Release even after an error.
+func (p *Pool) Wait(ctx context.Context, stop <-chan struct{}, r *Reservation) error {
+	select {
+	case <-r.ready:
+		return nil
+	case <-ctx.Done():
+		p.cancel(r)
+		return context.Cause(ctx)
+	case <-stop:
+		p.cancel(r)
+		return ErrStopped
+	}
+}
+
+// Shrink reduces r to at most the given bytes.
+func (p *Pool) Shrink(r *Reservation, bytes int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if r.held > bytes {
+		p.add(r, bytes-r.held)
+		p.grant()
+	}
+}
+
+// Release returns all of r's memory and resets r for reuse by the same owner.
+func (p *Pool) Release(r *Reservation) {
+	if r.account == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	freed := r.held > 0 || r == p.overflow
+	p.add(r, -r.held)
+	if r == p.overflow {
+		p.overflow = nil
+	}
+	if r.account.reservations--; r.account.reservations == 0 {
+		delete(p.accounts, r.Owner)
+		p.free = append(p.free, r.account)
+	}
+	*r = Reservation{Owner: r.Owner}
+	if freed { // skips the scan when thousands of empty waiters disconnect
+		p.grant()
+	}
+}
+
+func (p *Pool) register(r *Reservation) {
+	p.seq++
+	r.seq, r.account = p.seq, p.accounts[r.Owner]
+	if r.account == nil {
+		if last := len(p.free) - 1; last >= 0 {
+			r.account, p.free = p.free[last], p.free[:last]
+		} else {
+			r.account = &account{}
+		}
+		p.accounts[r.Owner] = r.account
+	}
+	r.account.reservations++
+}
+
+func (p *Pool) fits(r *Reservation, n int64) bool {
+	limit := p.limit
+	if r.Large {
+		limit -= p.headroom
+	}
+	return r == p.overflow || (p.used+n <= limit && r.held+n <= p.perRequest)
+}
+
+func (p *Pool) add(r *Reservation, n int64) {
+	r.held += n
+	r.account.held += n
+	if r != p.overflow {
+		p.used += n
+	}
+}
+
+// grant assigns the overflow slot if it is free, and wakes the waiters that fit.
+func (p *Pool) grant() {
+	if p.overflow == nil && p.waiting > 0 {
+		p.overflow = p.nextWaiter(func(*Reservation) bool { return true })
+		p.used -= p.overflow.held
+	}
+	for p.waiting > 0 {
+		r := p.nextWaiter(func(r *Reservation) bool { return p.fits(r, r.need) })
+		if r == nil {
+			return
+		}
+		p.dequeue(r)
+		p.add(r, r.need)
+		r.need = 0
+		close(r.ready)
+	}
+}
+
+// nextWaiter returns the oldest eligible waiter of the owner that holds the
+// least memory, or nil.
+func (p *Pool) nextWaiter(eligible func(*Reservation) bool) *Reservation {
+	var best *Reservation
+	for _, a := range p.accounts {
+		if len(a.waiting) == 0 || best != nil && a.held > best.account.held {
+			continue
+		}
+		i := slices.IndexFunc(a.waiting[:min(len(a.waiting), lookahead)], eligible)
+		if i < 0 {
+			continue
+		}
+		if r := a.waiting[i]; best == nil || a.held < best.account.held || r.seq < best.seq {
+			best = r
+		}
+	}
+	return best
+}
+
+// cancel removes r from the queue. Memory that was granted concurrently stays
+// reserved until Release.
+func (p *Pool) cancel(r *Reservation) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.dequeue(r) {
+		p.grant()
+	}
+}
+
+// dequeue removes r if it is queued, and reports whether that moved another
+// waiter into the lookahead.
+func (p *Pool) dequeue(r *Reservation) bool {
+	i, queued := r.queueIndex()
+	if !queued {
+		return false
+	}
+	r.account.waiting = slices.Delete(r.account.waiting, i, i+1)
+	p.waiting--
+	return i < lookahead && len(r.account.waiting) >= lookahead
+}
+
+func (r *Reservation) queueIndex() (i int, queued bool) {
+	return slices.BinarySearchFunc(r.account.waiting, r.seq, func(w *Reservation, seq uint64) int { return cmp.Compare(w.seq, seq) })
+}

@@ -1,0 +1,143 @@
+package server
+
+import (
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"kaasd/internal/kafka"
+)
+
+// handle serves one request and dispatches its response.
+func (c *conn) handle(session Session, bytes []byte, f *frame) error {
+	c.serving.Store(true)
+	defer c.serving.Store(false)
+	if !isProduce(bytes) {
+		if err := c.pipeline.flush(); err != nil {
+			f.free()
+			return err
+		}
+	}
+	c.request.Frame, c.request.frame = bytes, f
+	resp, err := c.serve(session)
+	d := delivery{response: resp, frame: c.request.frame}
+	c.request.Frame, c.request.frame = nil, nil
+	if err != nil {
+		d.drop()
+		return err
+	}
+	err = c.dispatch(d)
+	c.lastActive = time.Now()
+	return err
+}
+
+// dispatch sends a response or adds it to the pipeline.
+func (c *conn) dispatch(d delivery) error {
+	if c.canPipeline(d) {
+		return c.pipeline.add(c, d)
+	}
+	if err := c.pipeline.flush(); err != nil {
+		d.drop()
+		return err
+	}
+	c.copyFrames = c.copyFrames || d.response.Wait != nil
+	return c.deliver(d)
+}
+
+func (c *conn) serve(session Session) (resp Response, err error) {
+	defer c.recoverPanic(&err)
+	now := time.Now()
+	between := now.Sub(c.lastActive)
+	if between >= requestSlice {
+		c.sliceStart = now
+	}
+	c.request.Read = min(between, c.work)
+	c.work = 0
+	c.request.Received = c.yield(now, requestSlice) // time spent yielding is not charged to the request
+	return session.Serve(c.ctx, &c.request)
+}
+
+// canPipeline reports whether the connection may read on before the response is sent.
+// That would overwrite a frame in the read buffer, so the first response with Wait is
+// sent synchronously and later frames are copied.
+func (c *conn) canPipeline(d delivery) bool {
+	resp := d.response
+	if resp.Alone || resp.Close || resp.Mute != nil || resp.Delay > 0 {
+		return false
+	}
+	if resp.Wait != nil {
+		return d.frame != nil
+	}
+	return c.pipeline.pending()
+}
+
+// isProduce reports whether frame is a Produce request, the only kind that is served
+// while responses are pipelined.
+func isProduce(frame []byte) bool { return keyOf(frame) == kafka.KeyProduce }
+
+// keyOf returns the API key of a frame, or -1 if the frame is too short.
+func keyOf(frame []byte) kafka.APIKey {
+	if len(frame) < 2 {
+		return -1
+	}
+	return kafka.APIKey(binary.BigEndian.Uint16(frame))
+}
+
+// delivery is a pending response and the frame of its request.
+type delivery struct {
+	response Response
+	frame    *frame
+}
+
+// deliver sends the response and then applies its Close or Mute.
+func (c *conn) deliver(d delivery) error {
+	if d.response.Mute != nil {
+		defer d.response.Mute.Done()
+	}
+	if err := c.send(d); err != nil {
+		return err
+	}
+	switch {
+	case d.response.Close:
+		return errCloseRequested
+	case d.response.Mute != nil:
+		return c.mute(d.response.Mute)
+	}
+	return nil
+}
+
+// send applies Wait and Delay, writes the payload and releases the delivery.
+func (c *conn) send(d delivery) error {
+	defer d.release()
+	if d.response.Wait != nil {
+		if err := d.response.Wait(c.ctx); err != nil {
+			return fmt.Errorf("wait for commit before responding: %w", err)
+		}
+	}
+	if d.response.Delay > 0 {
+		if err := c.delay(d.response.Delay); err != nil {
+			return err
+		}
+	}
+	if d.response.Payload == nil {
+		return nil
+	}
+	err := c.writer.write(d.response.Payload, d.frame.holdsMemory())
+	(*c.session.Load()).Sent(c.writer.work)
+	return err
+}
+
+func (d delivery) release() {
+	if d.response.Payload != nil {
+		d.response.Payload.Release()
+	}
+	d.frame.free()
+}
+
+// drop discards a response without sending it.
+func (d delivery) drop() {
+	d.release()
+	if d.response.Mute != nil {
+		d.response.Mute.Done()
+	}
+}
