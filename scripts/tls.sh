@@ -121,9 +121,9 @@ kcat_client() {
   has "who shows the certificate of a user is that user" "$(curl -s "http://$http/metrics")" '^kaasd_quota_entity_bytes_total\{client_id="",quota="produce",user="carol"\} [1-9]'
   has "kcat refuses a broker of another authority" "$(timeout 10 kcat -b "$ssl" -L -m 5 -X security.protocol=ssl -X ssl.ca.location="$pki/stranger.crt" 2>&1)" 'certificate verify failed'
   has "kcat without TLS on a port with TLS goes nowhere" "[$(timeout 10 kcat -b "$ssl" -L -m 3 2>&1)]" 'Failed to acquire metadata|Disconnected|timed out|Transport'
-  has "and the log says why" "$(cat "$broker_log")" 'a client without TLS on a port with TLS'
+  has "and the log says why" "$(cat "$broker_log")" 'plaintext client on a TLS listener'
   timeout 10 kcat -b "$plain" -L -m 3 "${trust[@]}" >/dev/null 2>&1
-  has "TLS on a port without it is named in the log" "$(cat "$broker_log")" 'TLS on a port without TLS'
+  has "TLS on a port without it is named in the log" "$(cat "$broker_log")" 'TLS client on a plaintext listener'
 }
 
 python_clients() {

@@ -11,9 +11,6 @@ import (
 	"kaasd/internal/limit"
 )
 
-// Repeats is the former name of limit.LogLimiter.
-type Repeats = limit.LogLimiter
-
 // logLimited logs a message at most once per host and limit.LogInterval.
 func (s *Server) logLimited(level zapcore.Level, message, host string, fields ...zap.Field) {
 	if suppressed, ok := s.logLimiter.Allow(message+" "+logGroup(host), host, time.Now()); ok {

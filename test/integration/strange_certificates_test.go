@@ -77,7 +77,7 @@ func (s *stranger) visit(t *testing.T, n *notary) {
 	}
 	message, counter := "TLS handshake failed", []string{"kaasd_tls_handshakes_total", "listener", "SSL", "result", "failure"}
 	if s.known {
-		message, counter = "connection refused", []string{"kaasd_authentications_total", "listener", "SSL", "mechanism", "TLS", "result", "failure"}
+		message, counter = "connection rejected", []string{"kaasd_authentications_total", "listener", "SSL", "mechanism", "TLS", "result", "failure"}
 	}
 	if got != "refused" {
 		t.Errorf("got in as %.100q", got)
@@ -114,7 +114,7 @@ func TestStrangeCertificates(t *testing.T) {
 		cn := asn1.ObjectIdentifier{2, 5, 4, 3}
 		c.RawSubject, _ = asn1.Marshal(pkix.RDNSequence{{{Type: cn, Value: "alice"}}, {{Type: cn, Value: "evil"}}})
 	}
-	const hoarding, unread = "more bytes of TLS than anybody needs", "failed to parse client certificate"
+	const hoarding, unread = "too much TLS data", "failed to parse client certificate"
 	for _, s := range []stranger{
 		{name: "a user's", shows: signed(), want: "User:carol"},
 		{name: "the same in another encoding", shows: signed(commonName(asn1.TagBMPString, "\x00a\x00l\x00i\x00c\x00e")), want: "User:carol"},

@@ -257,7 +257,7 @@ func TestWhoseCertificate(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", subject, got, want)
 		}
 	}
-	eventually(t, "it is told", func() bool { return lines.FilterMessage("connection refused").Len() == 1 })
+	eventually(t, "it is told", func() bool { return lines.FilterMessage("connection rejected").Len() == 1 })
 }
 
 // TestCertificatesWhereClientsLogIn: Kafka asks for them only where the listener's
