@@ -42,7 +42,7 @@ func (b *Broker) checks() []admin.Check {
 		all = append(all, admin.Check{Name: "certificates", OK: reloadErr == "", Advisory: true, Detail: reloadErr})
 	}
 	if b.gate != nil {
-		reloadErr := b.gate.Fault()
+		reloadErr := b.gate.Status().Error
 		all = append(all, admin.Check{Name: "http config", OK: reloadErr == "", Advisory: true, Detail: reloadErr})
 	}
 	return all
@@ -84,11 +84,11 @@ func (b *Broker) status() admin.Status {
 	}
 	if b.certificates != nil {
 		c := b.certificates.Status()
-		s.Certificates = &admin.Certificates{NotAfter: c.NotAfter.UTC(), InForceSince: c.InForce.UTC(), Error: c.Error}
+		s.Certificates = &admin.Certificates{NotAfter: c.NotAfter.UTC(), InForceSince: c.ActiveSince.UTC(), Error: c.Error}
 	}
 	if b.gate != nil {
-		c := admin.HTTPConfig(b.gate.Status())
-		s.HTTPConfig = &c
+		c := b.gate.Status()
+		s.HTTPConfig = &admin.HTTPConfig{NotAfter: c.NotAfter, InForceSince: c.ActiveSince.UTC(), Error: c.Error}
 	}
 	if !b.opened.Load() {
 		return s

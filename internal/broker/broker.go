@@ -17,6 +17,7 @@ import (
 	"kaasd/internal/credstore"
 	"kaasd/internal/group"
 	"kaasd/internal/handlers"
+	"kaasd/internal/limit"
 	"kaasd/internal/metadata"
 	"kaasd/internal/partition"
 	"kaasd/internal/quota"
@@ -82,7 +83,9 @@ func New(cfg Config, log *zap.Logger) (*Broker, error) {
 }
 
 func (b *Broker) openCredentials() error {
-	store, err := credstore.Open(b.cfg.CredentialsFile, credstore.DefaultOptions(), b.log, b.reg)
+	o := credstore.DefaultOptions()
+	o.ReloadMemory = limit.CredentialsReload(b.cfg.MemoryLimit)
+	store, err := credstore.Open(b.cfg.CredentialsFile, o, b.log, b.reg)
 	if err != nil {
 		return &BadFile{err}
 	}

@@ -4,55 +4,30 @@ import (
 	"errors"
 	"strings"
 
-	"kaasd/internal/credstore"
+	"kaasd/internal/watch"
 )
 
-// Reload reads the credentials file again.
-func (b *Broker) Reload(t credstore.Trigger) credstore.Result { return b.credentials.Reload(t) }
+// Reload reloads the credentials file.
+func (b *Broker) Reload(t watch.Trigger) watch.Result { return b.credentials.Reload(t) }
 
-// ReloadFiles reads every file again that a running broker follows, and gives a
-// line for each. The error says which were not usable, in the same words; their
-// last good content stays in force.
-func (b *Broker) ReloadFiles(t credstore.Trigger) (string, error) {
-	var lines []string
-	var faults []error
-	for _, reload := range b.reloads() {
-		line, failed := reload(t)
-		lines = append(lines, line)
-		if failed {
-			faults = append(faults, errors.New(line))
-		}
-	}
-	return strings.Join(lines, "\n"), errors.Join(faults...)
-}
-
-// reloads reads one file, or the files of one kind, each: what became of it, and
-// whether it is not usable.
-func (b *Broker) reloads() []func(credstore.Trigger) (line string, failed bool) {
-	all := []func(credstore.Trigger) (string, bool){b.reloadCredentials}
+// ReloadFiles reloads the credentials, certificates and web config, and returns
+// one line for each. The error repeats the lines of those that failed; their
+// previous versions stay active.
+func (b *Broker) ReloadFiles(t watch.Trigger) (string, error) {
+	results := []watch.Result{b.Reload(t)}
 	if b.certificates != nil {
-		all = append(all, b.reloadCertificates)
+		results = append(results, b.certificates.Reload(t))
 	}
 	if b.gate != nil {
-		all = append(all, b.reloadGate)
+		results = append(results, b.gate.Reload(t))
 	}
-	return all
-}
-
-func (b *Broker) reloadCredentials(t credstore.Trigger) (string, bool) {
-	r := b.Reload(t)
-	return r.String(), r.Err != nil
-}
-
-func (b *Broker) reloadCertificates(t credstore.Trigger) (string, bool) {
-	r := b.certificates.Reload(string(t))
-	return r.String(), r.Err != nil
-}
-
-func (b *Broker) reloadGate(t credstore.Trigger) (string, bool) {
-	line, err := b.gate.Reload(string(t))
-	if err != nil {
-		return err.Error(), true
+	var lines []string
+	var errs []error
+	for _, r := range results {
+		lines = append(lines, r.Summary)
+		if r.Err != nil {
+			errs = append(errs, errors.New(r.Summary))
+		}
 	}
-	return line, false
+	return strings.Join(lines, "\n"), errors.Join(errs...)
 }

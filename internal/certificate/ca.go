@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"kaasd/internal/watch"
 )
 
 // CABundle is an immutable set of trusted certificates. The zero value is empty.
@@ -70,7 +72,7 @@ func (b CABundle) CheckValidity(now time.Time) error {
 	}
 	switch {
 	case !from.IsZero():
-		return &notYetValidError{b.origin.wrap(fmt.Errorf("no CA certificate is valid before %s (check the system clock)", formatTime(from))), from}
+		return &watch.RetryError{Err: b.origin.wrap(fmt.Errorf("no CA certificate is valid before %s (check the system clock)", formatTime(from))), At: from}
 	case !last.IsZero():
 		return b.origin.wrap(fmt.Errorf("all CA certificates have expired, the last at %s", formatTime(last)))
 	}

@@ -19,6 +19,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/certificate/certificatetest"
+	"kaasd/internal/watch"
 )
 
 // hours sets the validity period in hours from now.
@@ -85,7 +86,7 @@ func TestReloadRejectsBundleWithoutValidCA(t *testing.T) {
 		} {
 			f.trust(bundle(step.trusted...))
 			r := s.Reload("signal")
-			if want := "tls.client.ca.file: " + f.ClientCA + ": " + step.want; r.Outcome != Failed || r.Err.Error() != want || s.Status().Error != want {
+			if want := "tls.client.ca.file: " + f.ClientCA + ": " + step.want; r.Outcome != watch.Failed || r.Err.Error() != want || s.Status().Error != want {
 				t.Errorf("%s: got %v, status %+v, want %s", step.name, r, s.Status(), want)
 			}
 			if !accepts(t, s, clientCert(t, good)) || testutil.ToFloat64(s.metrics.reloads.Successful) != 0 {
@@ -106,7 +107,7 @@ func TestExpiredCADoesNotBlockRenewal(t *testing.T) {
 		time.Sleep(2 * time.Hour)
 		next := f.issue()
 		f.put(next)
-		if r := s.Reload("signal"); r.Outcome != Applied || serial(s) != next.Serial().String() {
+		if r := s.Reload("signal"); r.Outcome != watch.Applied || serial(s) != next.Serial().String() {
 			t.Errorf("got %v", r)
 		}
 	})
@@ -119,7 +120,7 @@ func TestExpiredKeyPairDoesNotBlockCAChange(t *testing.T) {
 	s := f.mustOpen()
 	second := certificatetest.NewAuthority(t, "second")
 	f.trust(second.Cert)
-	if r := s.Reload("signal"); r.Outcome != Applied || !accepts(t, s, clientCert(t, second)) {
+	if r := s.Reload("signal"); r.Outcome != watch.Applied || !accepts(t, s, clientCert(t, second)) {
 		t.Errorf("got %v", r)
 	}
 }
@@ -129,10 +130,9 @@ func TestFutureCAIsRetried(t *testing.T) {
 		f := newFixture(t)
 		f.trust(f.ca.Cert)
 		s := f.mustOpen()
-		s.watchers = nil
 		next := certificatetest.NewAuthority(t, "next", hours(1, 24))
 		f.trust(next.Cert)
-		if r := s.Reload("signal"); r.Outcome != Failed {
+		if r := s.Reload("signal"); r.Outcome != watch.Failed {
 			t.Fatalf("got %v", r)
 		}
 		ctx, stop := context.WithCancel(context.Background())
@@ -258,8 +258,8 @@ func TestCAExpiry(t *testing.T) {
 				}
 			}
 			want := now.Add(test.first * time.Hour)
-			if got, r := s.Status().NotAfter, s.Reload("signal"); !got.Equal(want) || !r.NotAfter.Equal(want) {
-				t.Errorf("got status %v and result %v, want %v", got, r.NotAfter, want)
+			if got, r := s.Status().NotAfter, s.Reload("signal"); !got.Equal(want) || !strings.HasSuffix(r.Summary, formatTime(want)) {
+				t.Errorf("got status %v and result %v, want %v", got, r, want)
 			}
 		})
 	}

@@ -1,36 +1,20 @@
-// Package certificate holds what TLS listeners show and trust: certificates
-// with their private keys, and the authorities whose client certificates count.
-// It keeps the last good set of the files and follows their changes. What is a
-// good pair is said in one place (Pair), which the pages ask too.
+// Package certificate parses TLS key pairs and CAs in PEM, PKCS12 and JKS format,
+// and reloads those of the Kafka listeners.
 //
-// What passes through: PEM files in, a *tls.Config out, one for each ClientAuth,
-// which is never changed once it is published. A handshake takes the one in
-// force when its connection comes; connections that stand are left alone.
+// A Store publishes an immutable tls.Config for each ClientAuth policy. Handshakes
+// read it without a lock, and reloads do not affect established connections. With
+// several key pairs, a handshake uses the first that suits the client's server
+// name and algorithms, or else the first.
 //
-// What it promises:
+// Guarantees:
 //
-//   - The files are one set: all of them are read, fit together and are in force
-//     from one moment on, or the last good set stays. The log, the metrics and
-//     Status say so, and the next good version is taken by itself.
-//   - A set does not fit when a file is damaged or missing, a key belongs to
-//     another certificate, or a certificate has ended or not begun; of authorities
-//     when all of them have, for one of many is told of and holds nothing up. What
-//     has not begun is tried again when it has. What is in force already is not
-//     judged again. At the start there is no last good set: a certificate that has
-//     ended is served, with an error in the log, rather than taking the listeners
-//     without TLS down with it.
-//   - The same content is not swapped, so that TLS sessions go on being resumed.
-//     With other content none is: tickets belong to a set, and nobody who holds
-//     one escapes a change of the authorities.
-//   - A block of PEM that cannot be read is an error, not passed over: a file that
-//     is cut off would be a shorter chain. Marks of byte order do not count.
-//   - No byte of a key is in an error, a log line or a metric.
-//
-// Of several certificates each handshake takes the first that fits the name and
-// the algorithms the client asks for, or the first.
-//
-// One lock, Store.mu, covers a whole reload. Handshakes take no lock.
-//
-// Left to others: noticing that a file changed (watch), the handshake (server),
-// and whose name a client certificate is (auth).
+//   - All files are applied together. If one is missing or invalid, the previous
+//     set stays active, and the log, the metrics and Status report the error.
+//   - A reload rejects a new certificate outside its validity period, and a new CA
+//     bundle with no valid CA. One that is not yet valid is retried when it becomes
+//     valid. At startup these problems are only logged, so that listeners without
+//     TLS still come up.
+//   - Unchanged files keep their tls.Config, so sessions can be resumed. Any change
+//     invalidates all session tickets, so no client outlasts the removal of its CA.
+//   - Errors, logs and metrics contain no key or password.
 package certificate

@@ -103,14 +103,14 @@ func (f Files) paths() []string {
 }
 
 // read reads each file once and reports every file that cannot be read.
-func (f Files) read() (content, error) {
+func (f Files) read(readFile watch.ReadFunc) (content, error) {
 	c := content{}
 	var errs readErrors
 	for _, in := range f.onDisk() {
 		if _, ok := c[in.File]; ok {
 			continue
 		}
-		data, err := watch.Read(in.File, maxSize)
+		data, err := readFile(in.File, maxSize)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", in.Setting, err))
 			continue

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"kaasd/internal/watch"
 )
 
 // KeyPair is an immutable certificate chain with its private key.
@@ -98,7 +100,7 @@ func (p *KeyPair) Equal(other *KeyPair) bool {
 // CheckValidity returns an error if the chain has expired or is not yet valid.
 func (p *KeyPair) CheckValidity(now time.Time) error {
 	if from := p.TLS.Leaf.NotBefore; now.Before(from) {
-		return &notYetValidError{p.origin.wrap(fmt.Errorf("the certificate is not valid before %s (check the system clock)", formatTime(from))), from}
+		return &watch.RetryError{Err: p.origin.wrap(fmt.Errorf("the certificate is not valid before %s (check the system clock)", formatTime(from))), At: from}
 	}
 	if now.After(p.NotAfter) {
 		return p.origin.wrap(fmt.Errorf("a certificate in the chain expired at %s", formatTime(p.NotAfter)))

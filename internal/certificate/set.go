@@ -29,6 +29,7 @@ var clientAuths = map[ClientAuth]tls.ClientAuthType{
 // set is the immutable, parsed content of all files.
 type set struct {
 	sum       [sha256.Size]byte
+	loaded    time.Time
 	pairs     []*KeyPair
 	clientCAs CABundle
 	configs   map[ClientAuth]*tls.Config // has only None if there are no client CAs
@@ -91,21 +92,21 @@ func (s *set) logProblems(log *zap.Logger, now time.Time) {
 }
 
 // expiries returns the earliest expiry in each file or inline setting.
-func (s *set) expiries(loaded time.Time) map[string]time.Time {
+func (s *set) expiries() map[string]time.Time {
 	all := map[string]time.Time{}
 	for _, p := range s.pairs {
 		all[p.origin.name()] = earlier(all[p.origin.name()], p.NotAfter)
 	}
 	if name := s.clientCAs.origin.name(); name != "" {
-		all[name] = earlier(all[name], s.clientCAs.NotAfter(loaded))
+		all[name] = earlier(all[name], s.clientCAs.NotAfter(s.loaded))
 	}
 	return all
 }
 
 // notAfter returns the earliest expiry in the set.
-func (s *set) notAfter(loaded time.Time) time.Time {
+func (s *set) notAfter() time.Time {
 	var first time.Time
-	for _, t := range s.expiries(loaded) {
+	for _, t := range s.expiries() {
 		first = earlier(first, t)
 	}
 	return first

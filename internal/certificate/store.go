@@ -3,7 +3,6 @@ package certificate
 import (
 	"context"
 	"crypto/tls"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -13,124 +12,103 @@ import (
 	"kaasd/internal/watch"
 )
 
-// Options are what a store holds and how it follows it.
+// Options configures a Store. Changes require a restart.
 type Options struct {
 	Files
-	MinVersion uint16 // tls.VersionTLS12 or tls.VersionTLS13 (tls.min.version)
+	MinVersion uint16 // tls.VersionTLS12 (default) or tls.VersionTLS13 (tls.min.version)
 	MaxVersion uint16 // 0 allows the newest version (ssl.enabled.protocols)
 	Watch      watch.Options
 }
 
-// DefaultOptions are those of a broker, without files.
+// DefaultOptions returns the broker's defaults, without files.
 func DefaultOptions() Options {
 	return Options{MinVersion: tls.VersionTLS12, Watch: watch.DefaultOptions()}
 }
 
-// Store is the set in force.
+// Store holds the active key pairs and client CAs. It is safe for concurrent use.
 type Store struct {
 	options  Options
 	log      *zap.Logger
 	metrics  *metrics
-	watchers []*watch.Watcher
+	reloader *watch.Reloader
 	current  atomic.Pointer[set]
-
-	mu     sync.Mutex // held over a whole reload
-	status Status
-	begins time.Time // when to read again what has not begun; zero: nothing is awaited
 }
 
-// Status is how a store stands.
+// Status describes the active certificates and the last reload.
 type Status struct {
-	NotAfter time.Time // when the first certificate in force ends
-	InForce  time.Time // since when the set is in force
-	Error    string    // what was wrong at the last read, or ""
+	watch.Status
+	NotAfter time.Time // the earliest expiry
 }
 
-// Open reads the files for the first time. What does not fit together is an
-// error: there is no last good set to stand on.
+// Open loads the files, and fails if they are invalid.
 func Open(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) {
 	s := &Store{options: o, log: log.Named("certificate"), metrics: newMetrics(reg)}
-	for _, path := range o.paths() {
-		w := o.Watch
-		w.Watching = func(err error) { s.watching(path, err) }
-		s.watchers = append(s.watchers, watch.New(path, w)) // before the first read, so that no change falls between
-	}
-	if r := s.Reload(watch.TriggerStart); r.Err != nil {
-		return nil, r.Err
+	var err error
+	s.reloader, err = watch.NewReloader(watch.Source{Name: "certificates", Metrics: s.metrics.reloads, Load: s.load}, o.Watch, s.log)
+	if err != nil {
+		return nil, err
 	}
 	return s, nil
 }
 
-func (s *Store) watching(path string, err error) {
-	if err != nil {
-		s.log.Warn("certificate file cannot be watched, changes are noticed by a slow look", zap.String("file", path), zap.Error(err))
-	}
+// Run reloads changed files until ctx ends.
+func (s *Store) Run(ctx context.Context) error { return s.reloader.Run(ctx) }
+
+// Reload reads the files and applies them if they are valid.
+func (s *Store) Reload(t watch.Trigger) watch.Result { return s.reloader.Reload(t) }
+
+// Status returns the current status.
+func (s *Store) Status() (status Status) {
+	s.reloader.Locked(func(r watch.Status) { status = Status{r, s.current.Load().notAfter()} })
+	return status
 }
 
-// Source is the store as listeners of one ClientAuth see it.
+// Source provides the TLS configuration for one ClientAuth policy.
 type Source struct {
 	store *Store
 	auth  ClientAuth
 }
 
-// For is what listeners take that ask clients for certificates so. Other than
-// None it needs Files.ClientCA.
+// For returns the Source for a policy. Policies other than None require client CAs.
 func (s *Store) For(auth ClientAuth) Source { return Source{s, auth} }
 
-// Config is the configuration in force, for the next handshake.
+// Config returns the active configuration, which must not be modified.
 func (s Source) Config() *tls.Config { return s.store.current.Load().configs[s.auth] }
 
-// Status is how the store stands.
-func (s *Store) Status() Status {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	status := s.status
-	status.NotAfter = s.current.Load().notAfter(status.InForce)
-	return status
-}
-
-// Run follows the files until the context ends.
-func (s *Store) Run(ctx context.Context) error {
-	var own sync.WaitGroup
-	for _, w := range s.watchers {
-		own.Go(func() { w.Run(ctx) })
-		own.Go(func() { s.follow(ctx, w) })
+func (s *Store) load(a watch.Attempt) (changed bool, detail string, err error) {
+	files, err := s.options.read(a.Read)
+	if err != nil {
+		return false, "", err
 	}
-	own.Go(func() { s.await(ctx) })
-	own.Wait()
-	return nil
-}
-
-func (s *Store) follow(ctx context.Context, w *watch.Watcher) {
-	for {
-		select {
-		case event := <-w.C():
-			s.Reload(event.Trigger)
-		case <-ctx.Done():
-			return
-		}
+	active := s.current.Load()
+	if active != nil && active.sum == s.options.sum(files) {
+		return false, "valid until " + formatTime(active.notAfter()), nil
 	}
-}
-
-// await reads certificates again once they have begun: their files do not
-// change then.
-func (s *Store) await(ctx context.Context) {
-	looks := time.NewTicker(s.options.Watch.PollInterval)
-	defer looks.Stop()
-	for {
-		select {
-		case now := <-looks.C:
-			if s.begun(now) {
-				s.Reload(watch.TriggerPoll)
-			}
-		case <-ctx.Done():
-			return
-		}
+	next, err := parse(s.options.Files, files, s.options.MinVersion, s.options.MaxVersion)
+	if err == nil && active != nil {
+		err = next.checkValidity(active, a.Now)
 	}
+	if err != nil {
+		return false, "", err
+	}
+	s.apply(a, next)
+	return true, "valid until " + formatTime(next.notAfter()), nil
 }
 
-func (s *Store) begun(now time.Time) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return !s.begins.IsZero() && now.After(s.begins)
+func (s *Store) apply(a watch.Attempt, next *set) {
+	next.loaded = a.Now
+	s.current.Store(next)
+	for file, t := range next.expiries() {
+		s.metrics.notAfter.WithLabelValues(file).Set(float64(t.Unix()))
+	}
+	next.logProblems(s.log, a.Now)
+	message := "certificates reloaded"
+	if a.Trigger == watch.TriggerStart {
+		message = "certificates loaded"
+	}
+	for _, p := range next.pairs {
+		s.log.Info(message, zap.String("trigger", string(a.Trigger)), zap.String("file", p.origin.name()),
+			zap.String("serial", p.TLS.Leaf.SerialNumber.Text(16)), zap.Strings("names", p.TLS.Leaf.DNSNames),
+			zap.Time("not_after", p.NotAfter.UTC()), zap.Int("client_authorities", next.clientCAs.Count()))
+	}
 }

@@ -22,6 +22,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/certificate/certificatetest"
+	"kaasd/internal/watch"
 )
 
 // fixture is a directory of certificate files and the CA that issues them.
@@ -84,7 +85,7 @@ func (f *fixture) open() (*Store, error) { return f.openLogged(zap.NewNop(), nil
 
 func (f *fixture) openLogged(log *zap.Logger, reg prometheus.Registerer) (*Store, error) {
 	o := DefaultOptions()
-	o.Files, o.Watch.Debounce = f.Files, 20*time.Millisecond
+	o.Files, o.Watch.PollOnly = f.Files, true
 	return Open(o, log, reg)
 }
 
@@ -118,7 +119,7 @@ func TestOpenErrors(t *testing.T) {
 		"one file for both":    {func(f *fixture) { os.Remove(f.Keys[0]); f.Certs[0] = f.Keys[0] }, "tls.cert.file: KEY: no such file or directory; tls.key.file: KEY: no such file or directory"},
 		"key not set":          {func(f *fixture) { f.Keys = nil }, "tls.key.file: required: CERT holds no private key"},
 		"directory":            {func(f *fixture) { os.Remove(f.Keys[0]); os.Mkdir(f.Keys[0], 0o700) }, "tls.key.file: KEY: not a regular file"},
-		"too large":            {func(f *fixture) { f.write(f.Certs[0], make([]byte, maxSize+1)) }, "tls.cert.file: CERT: more than 1048576 bytes"},
+		"too large":            {func(f *fixture) { f.write(f.Certs[0], make([]byte, maxSize+1)) }, "tls.cert.file: CERT: more than 1048576 bytes (file too large)"},
 		"empty":                {func(f *fixture) { f.write(f.Certs[0], nil) }, "tls.cert.file: CERT: no certificate found (expected PEM, PKCS12 or JKS)"},
 		"damaged":              {func(f *fixture) { f.write(f.Certs[0], damaged) }, "tls.cert.file: CERT: line 1: x509: malformed certificate"},
 		"mismatched key":       {func(f *fixture) { f.write(f.Keys[0], f.issue().Key) }, "tls.key.file: KEY: the private key does not match the first certificate in CERT"},
@@ -177,31 +178,31 @@ func TestReloadSequence(t *testing.T) {
 	steps := []struct {
 		name    string
 		change  func()
-		outcome Outcome
+		outcome watch.Outcome
 		served  certificatetest.Pair
 		gauge   float64
 	}{
-		{"another pair", func() { f.put(first) }, Applied, first, 1},
-		{"the same", func() {}, Unchanged, first, 1},
-		{"half of the next", func() { f.write(f.Certs[0], second.Cert) }, Failed, first, 0},
-		{"the other half", func() { f.write(f.Keys[0], second.Key) }, Applied, second, 1},
-		{"gone", func() { os.Remove(f.Keys[0]) }, Failed, second, 0},
-		{"back", func() { f.put(second) }, Unchanged, second, 1},
-		{"expired", func() { f.put(past) }, Failed, second, 0},
-		{"not yet valid", func() { f.put(future) }, Failed, second, 0},
-		{"damaged", func() { f.write(f.Certs[0], []byte("x")) }, Failed, second, 0},
-		{"good again", func() { f.put(first) }, Applied, first, 1},
+		{"another pair", func() { f.put(first) }, watch.Applied, first, 1},
+		{"the same", func() {}, watch.Unchanged, first, 1},
+		{"half of the next", func() { f.write(f.Certs[0], second.Cert) }, watch.Failed, first, 0},
+		{"the other half", func() { f.write(f.Keys[0], second.Key) }, watch.Applied, second, 1},
+		{"gone", func() { os.Remove(f.Keys[0]) }, watch.Failed, second, 0},
+		{"back", func() { f.put(second) }, watch.Unchanged, second, 1},
+		{"expired", func() { f.put(past) }, watch.Failed, second, 0},
+		{"not yet valid", func() { f.put(future) }, watch.Failed, second, 0},
+		{"damaged", func() { f.write(f.Certs[0], []byte("x")) }, watch.Failed, second, 0},
+		{"good again", func() { f.put(first) }, watch.Applied, first, 1},
 	}
 	for _, step := range steps {
 		step.change()
 		r := s.Reload("signal")
-		if r.Outcome != step.outcome || (r.Err != nil) != (r.Outcome == Failed) || serial(s) != step.served.Serial().String() {
+		if r.Outcome != step.outcome || (r.Err != nil) != (r.Outcome == watch.Failed) || serial(s) != step.served.Serial().String() {
 			t.Errorf("%s: got %v and certificate %s, want %s", step.name, r, serial(s), step.outcome)
 		}
 		if got := testutil.ToFloat64(s.metrics.reloads.Successful); got != step.gauge {
 			t.Errorf("%s: gauge %v, want %v", step.name, got, step.gauge)
 		}
-		if status := s.Status(); (status.Error != "") != (r.Outcome == Failed) || !status.NotAfter.Equal(r.NotAfter) {
+		if status := s.Status(); (status.Error != "") != (r.Outcome == watch.Failed) || r.Err == nil && !strings.HasSuffix(r.Summary, formatTime(status.NotAfter)) {
 			t.Errorf("%s: status %+v after %v", step.name, status, r)
 		}
 	}
@@ -227,7 +228,7 @@ func TestRepeatedErrorIsLoggedOnce(t *testing.T) {
 	}
 	f.write(f.Keys[0], nil)
 	for _, c := range []struct {
-		trigger string
+		trigger watch.Trigger
 		lines   int
 	}{{"watch", 1}, {"watch", 1}, {"poll", 1}, {"signal", 2}, {"http", 3}, {"watch", 3}} {
 		if s.Reload(c.trigger); logs.Len() != c.lines {
@@ -285,11 +286,10 @@ func TestFutureCertificateIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		s := f.mustOpen()
-		s.watchers = nil
 		validFrom := time.Now().Add(time.Hour).Truncate(time.Second)
 		next := f.issue(certificatetest.Valid(validFrom, validFrom.Add(24*time.Hour)))
 		f.put(next)
-		if r := s.Reload("signal"); r.Outcome != Failed {
+		if r := s.Reload("signal"); r.Outcome != watch.Failed {
 			t.Fatalf("got %v", r)
 		}
 		ctx, stop := context.WithCancel(context.Background())

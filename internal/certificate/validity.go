@@ -1,23 +1,8 @@
 package certificate
 
 import (
-	"errors"
 	"time"
 )
-
-// notYetValidError reports a certificate whose validity starts in the future.
-type notYetValidError struct {
-	error
-	from time.Time
-}
-
-// Begins returns when the certificate that err reports becomes valid, or zero.
-func Begins(err error) time.Time {
-	if early, ok := errors.AsType[*notYetValidError](err); ok {
-		return early.from
-	}
-	return time.Time{}
-}
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 

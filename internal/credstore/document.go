@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/textfile"
 )
 
 // Document is a credentials file being edited. Edits preserve unknown fields, field
@@ -32,13 +33,17 @@ type Change struct {
 
 // parseDocument parses a valid file. An empty file has no users.
 func parseDocument(data []byte) (*Document, error) {
-	if len(data) == 0 {
+	if isEmpty(data) {
 		return &Document{top: object{{"version", json.RawMessage("1")}}}, nil
 	}
 	if _, _, err := Parse(data); err != nil {
 		return nil, err
 	}
-	top, err := parseObject(bytes.TrimPrefix(data, []byte("\xef\xbb\xbf")))
+	text, err := textfile.Decode(data)
+	if err != nil {
+		return nil, err
+	}
+	top, err := parseObject(text)
 	if err != nil {
 		return nil, err
 	}

@@ -335,7 +335,7 @@ func FuzzEdit(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		before, _, err := Parse(data)
 		d, failure := parseDocument(data)
-		if len(data) == 0 {
+		if isEmpty(data) {
 			return
 		}
 		if (err == nil) != (failure == nil) {

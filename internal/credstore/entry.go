@@ -18,7 +18,7 @@ type entry struct {
 
 // entry reads one element of users.
 func (r *reader) entry() (entry, bool) {
-	u := &User{Quotas: map[string]float64{}}
+	u := &User{Quotas: r.quotaMap(quotaValues{})}
 	seen := map[string]bool{}
 	line, ok := r.object("", false, func(key string) {
 		seen[key] = true
@@ -51,11 +51,15 @@ func (r *reader) field(u *User, key string) {
 	case "serviceAccount":
 		u.ServiceAccount = r.serviceAccount()
 	case "quotas":
-		r.quotas(u.Quotas)
+		u.Quotas = r.quotas()
 	case "plainPassword":
 		r.password(u)
 	default:
-		r.unknown(key, key)
+		if isMisplacedQuota(key) {
+			r.unknownQuota(key)
+		} else {
+			r.unknown(key)
+		}
 	}
 }
 
@@ -72,7 +76,7 @@ func (r *reader) scram() *kafka.ScramCredential {
 		case "iterations":
 			c.Iterations = int(r.integer(field, 1, math.MaxInt32, false))
 		default:
-			r.unknown(field, field)
+			r.unknown(field)
 		}
 	})
 	if !ok {
@@ -90,7 +94,7 @@ func (r *reader) serviceAccount() *ServiceAccount {
 		case "namespace":
 			a.Namespace = r.text(field, false)
 		default:
-			r.unknown(field, field)
+			r.unknown(field)
 		}
 	})
 	if !ok {
@@ -112,23 +116,6 @@ func (r *reader) complete(name string, required []string, read func(key string))
 		}
 	}
 	return ok
-}
-
-// quotas reads the base quotas. Zero, null and absent all mean no quota.
-func (r *reader) quotas(quotas map[string]float64) {
-	r.object("quotas", true, func(key string) {
-		field := "quotas." + key
-		for _, q := range quotaFields {
-			if q.name != key {
-				continue
-			}
-			if n := r.integer(field, 0, q.highest, true); n > 0 {
-				quotas[q.key] = float64(n)
-			}
-			return
-		}
-		r.unknown(field, field)
-	})
 }
 
 func (r *reader) password(u *User) {
@@ -184,5 +171,5 @@ func (r *reader) resolveLogin(e entry) {
 
 // reportEntry adds a finding for an entry that has already been read.
 func (r *reader) reportEntry(e entry, k Kind, field, text string) {
-	r.findings = append(r.findings, Finding{Kind: k, Line: e.line, Index: e.index, Name: e.user.Username, Field: field, Text: text})
+	r.add(Finding{Kind: k, Line: e.line, Index: e.index, Name: e.user.Username, Field: field, Text: text})
 }

@@ -11,12 +11,13 @@ type Kind uint8
 
 // The kinds of finding. All except Bad are warnings.
 const (
-	Bad         Kind = iota // the file is rejected
-	CannotLogIn             // the user cannot log in, but its quotas apply
-	Plaintext               // a plaintext password
-	Duplicate               // a later entry overrides an earlier one
-	Newer                   // the file version is newer than this kaasd supports
-	Unknown                 // an ignored field
+	Bad          Kind = iota // the file is rejected
+	CannotLogIn              // the user cannot log in, but its quotas apply
+	Plaintext                // a plaintext password
+	Duplicate                // a later entry overrides an earlier one
+	Newer                    // the file version is newer than this kaasd supports
+	Unknown                  // an ignored field
+	UnknownQuota             // an ignored field that was meant as a quota
 )
 
 // Finding is a problem in a file. It never contains a secret.

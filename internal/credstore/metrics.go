@@ -14,7 +14,7 @@ const otherAuthType = "other"
 var countedAuthTypes = []string{AuthScramSHA512, AuthScramSHA256, AuthTLS, AuthServiceAccount, otherAuthType}
 
 type metrics struct {
-	reloads  *watch.Reloads
+	reloads  *watch.Metrics
 	watching prometheus.Gauge
 	users    *prometheus.GaugeVec // auth_type
 }
@@ -25,7 +25,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	}
 	f := promauto.With(reg)
 	m := &metrics{
-		reloads: watch.NewReloads(reg, "kaasd_credentials", "the credentials file"),
+		reloads: watch.NewMetrics(reg, "kaasd_credentials", "the credentials file"),
 		watching: f.NewGauge(prometheus.GaugeOpts{
 			Name: "kaasd_credentials_watch",
 			Help: "1 if file events report changes to the credentials file, 0 if it is only polled every 10 seconds.",

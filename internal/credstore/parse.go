@@ -9,31 +9,27 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"unicode/utf8"
 
-	"kaasd/internal/kafka"
+	"kaasd/internal/textfile"
+	"kaasd/internal/watch"
 )
 
 // MaxSize is the file size limit in bytes.
 const MaxSize = 64 << 20
 
-// quotaField maps a field under "quotas" to Kafka's quota key.
-type quotaField struct {
-	name, key string
-	highest   int64
-}
+// Read returns the raw content of a credentials file. Errors start with the path.
+func Read(path string) ([]byte, error) { return watch.Read(path, MaxSize) }
 
-var quotaFields = []quotaField{
-	{"producerMaxByteRatePerBroker", kafka.ProducerByteRate, math.MaxInt64},
-	{"consumerMaxByteRatePerBroker", kafka.ConsumerByteRate, math.MaxInt64},
-	{"requestPercentage", kafka.RequestPercentage, math.MaxInt32},
-}
+// Parse parses a file and returns its warnings in line order. The error is the
+// first Bad finding.
+func Parse(data []byte) (*Snapshot, []Finding, error) { return parseWithin(data, 0) }
 
-// Parse parses a file and returns its warnings in line order. The error is the first Bad
-// finding.
-func Parse(data []byte) (*Snapshot, []Finding, error) {
-	s, findings := parse(data)
+// parseWithin is Parse with a limit on the estimated reload memory; 0 is unlimited.
+func parseWithin(data []byte, budget int64) (*Snapshot, []Finding, error) {
+	s, findings := parse(data, budget)
 	for _, f := range findings {
 		if f.Kind == Bad {
 			return nil, nil, f
@@ -44,39 +40,77 @@ func Parse(data []byte) (*Snapshot, []Finding, error) {
 
 // Check returns all findings in line order. The file is valid if none is Bad.
 func Check(data []byte) []Finding {
-	_, findings := parse(data)
+	_, findings := parse(data, 0)
 	return findings
 }
 
-func parse(data []byte) (*Snapshot, []Finding) {
-	sum := sha256.Sum256(data)
-	if f := unreadable(data); f != nil {
-		return nil, []Finding{*f}
+func parse(data []byte, budget int64) (*Snapshot, []Finding) {
+	sum := digest(data)
+	text, problem := decodeJSON(data)
+	if problem != nil {
+		return nil, []Finding{*problem}
 	}
-	r := newReader(bytes.TrimPrefix(data, []byte("\xef\xbb\xbf")))
-	users := r.document()
+	r := newReader(text, budget)
+	s := newSnapshot(r.document(), sum)
+	if r.overBudget() {
+		return nil, []Finding{*badFile(r.currentLine(), overBudgetError(budget).Error())}
+	}
+	s.reloadMemory = r.memory
 	slices.SortStableFunc(r.findings, func(a, b Finding) int { return cmp.Compare(a.Line, b.Line) })
-	return newSnapshot(users, hex.EncodeToString(sum[:])), r.findings
+	return s, r.findings
 }
 
-// unreadable says why the bytes are not one JSON text, or nil.
-func unreadable(data []byte) *Finding {
-	bad := func(line int, text string) *Finding { return &Finding{Line: line, Index: -1, Text: text} }
-	switch {
-	case len(data) > MaxSize:
-		return bad(1, fmt.Sprintf("more than %d bytes", MaxSize)) // as Read says
-	case len(data) == 0:
-		return bad(1, "the file is empty")
-	case !utf8.Valid(data):
-		return bad(lineOf(data, invalidAt(data)), "the file is not UTF-8")
+func digest(data []byte) string {
+	sum := sha256.Sum256(data)
+	return hex.EncodeToString(sum[:])
+}
+
+// isEmpty reports whether a file holds at most a byte order mark.
+func isEmpty(data []byte) bool {
+	if len(data) > len("\uFEFF") {
+		return false
 	}
-	data = bytes.TrimPrefix(data, []byte("\xef\xbb\xbf"))
-	var syntax *json.SyntaxError
-	err := json.Unmarshal(data, new(json.RawMessage))
-	if errors.As(err, &syntax) {
-		return bad(lineOf(data, int(syntax.Offset)-1), "the file is not JSON: "+syntax.Error())
+	text, err := textfile.Decode(data)
+	return err == nil && len(text) == 0
+}
+
+func badFile(line int, text string) *Finding {
+	return &Finding{Kind: Bad, Line: line, Index: -1, Text: text}
+}
+
+// wrongKind returns a finding if data is another well-known kind of file.
+func wrongKind(data []byte) *Finding {
+	if err := textfile.Mismatch(data, "a credentials file", textfile.Credentials); err != nil {
+		return badFile(1, err.Error())
 	}
 	return nil
+}
+
+// quotedLetter matches the letter or digit in a JSON syntax error, which may be
+// part of an unquoted password.
+var quotedLetter = regexp.MustCompile(`character '[\pL\pN]'`)
+
+// decodeJSON converts a file to UTF-8 and checks that it is one JSON value.
+func decodeJSON(data []byte) ([]byte, *Finding) {
+	if len(data) > MaxSize {
+		return nil, badFile(1, fmt.Sprintf("more than %d bytes", MaxSize))
+	}
+	text, err := textfile.Decode(data)
+	switch {
+	case err != nil:
+		return nil, badFile(1, err.Error())
+	case len(text) == 0:
+		return nil, badFile(1, "the file is empty")
+	case !utf8.Valid(text):
+		return nil, cmp.Or(wrongKind(text), badFile(lineOf(text, invalidAt(text)), "the file is not UTF-8"))
+	case json.Valid(text):
+		return text, nil
+	}
+	line, err := 1, json.Unmarshal(text, new(struct{}))
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		line = lineOf(text, int(syntax.Offset)-1)
+	}
+	return nil, cmp.Or(wrongKind(text), badFile(line, "the file is not JSON: "+quotedLetter.ReplaceAllString(err.Error(), "character")))
 }
 
 // invalidAt returns the offset of the first invalid UTF-8 sequence.
@@ -107,11 +141,14 @@ func (r *reader) document() map[string]*User {
 			listed = true
 			entries = append(entries, r.users()...)
 		default:
-			r.unknown(key, key)
+			r.unknown(key)
 		}
 	})
 	if ok && !listed {
 		r.report(Bad, line, "users", "is missing")
+		if f := wrongKind(r.data); f != nil {
+			r.findings = []Finding{*f}
+		}
 	}
 	return r.indexUsers(entries)
 }
@@ -122,10 +159,11 @@ func (r *reader) version() {
 	}
 }
 
-// unknown passes over a field that this kaasd does not know.
-func (r *reader) unknown(field, key string) {
-	r.report(Unknown, r.currentLine(), "", "field %.128q is not known and ignored", field)
-	r.skip(r.next(), key)
+// unknown reports and skips an unknown field.
+func (r *reader) unknown(field string) {
+	field = textfile.SafeName(field)
+	r.report(Unknown, r.currentLine(), "", "unknown field %q is ignored", field)
+	r.skip(r.next(), field)
 }
 
 func (r *reader) users() []entry {
@@ -135,13 +173,14 @@ func (r *reader) users() []entry {
 		return nil
 	}
 	var entries []entry
-	for r.index = 0; r.dec.More(); r.index++ {
+	for r.index = 0; r.more(); r.index++ {
 		first := len(r.findings)
 		if e, ok := r.entry(); ok {
 			for i := range r.findings[first:] {
 				r.findings[first+i].Name = e.user.Username
 				e.bad = e.bad || r.findings[first+i].Kind == Bad
 			}
+			r.memory += e.user.reloadMemory()
 			entries = append(entries, e)
 		}
 	}

@@ -52,7 +52,7 @@ var files = []struct {
 	{name: "users object", text: `{"users":{"a":1}}`, want: `line 1: users must be an array, not an object`},
 	{name: "cut", text: "{\n\"users\":[", want: `line 2: the file is not JSON: unexpected end of JSON input`, skipSchema: true},
 	{name: "syntax", text: "{\n\"users\":\n[,]}", want: `line 3: the file is not JSON: invalid character ',' looking for beginning of value`, skipSchema: true},
-	{name: "trailing bytes", text: "{\"users\":[]}\nx", want: `line 2: the file is not JSON: invalid character 'x' after top-level value`, skipSchema: true},
+	{name: "trailing bytes", text: "{\"users\":[]}\nx", want: `line 2: the file is not JSON: invalid character after top-level value`, skipSchema: true},
 	{name: "two documents", text: `{"users":[]}{"users":[]}`, want: `line 1: the file is not JSON: invalid character '{' after top-level value`, skipSchema: true},
 	{name: "not UTF-8", text: "{\"users\":[],\n\"x\":\"\xff\"}", want: `line 2: the file is not UTF-8`, skipSchema: true},
 	{name: "users twice", text: `{"users":[],"users":[]}`, want: `line 1: the document has the key "users" twice`, skipSchema: true},
@@ -290,14 +290,14 @@ func TestCheckReportsAllFindings(t *testing.T) {
 	}
 	if diff := cmp.Diff([]string{
 		`line 2: version must be a whole number, not a string`,
-		`line 2: field "extra" is not known and ignored`,
+		`line 2: unknown field "extra" is ignored`,
 		`line 4: users[0] "bob": authType must be a string, not a number`,
 		`line 5: users[0] "bob": scram.salt is not base64 (character 2 is '!')`,
 		`line 5: users[0] "bob": scram.iterations must not be below 1: it is 0`,
-		`line 5: users[0] "bob": field "scram.more" is not known and ignored`,
+		`line 5: users[0] "bob": unknown field "scram.more" is ignored`,
 		`line 5: users[0] "bob": scram.storedKey is missing`,
 		`line 5: users[0] "bob": scram.serverKey is missing`,
-		`line 7: users[1]: field "hint" is not known and ignored`,
+		`line 7: users[1]: unknown field "hint" is ignored`,
 		`line 7: users[1]: username is missing`,
 		`line 8: users[2]: must be an object, not a number`,
 	}, lines); diff != "" {
@@ -322,7 +322,7 @@ func TestReadTooLargeFile(t *testing.T) {
 	if err := os.Truncate(path, MaxSize+1); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Read(path); err == nil || err.Error() != path+": more than 67108864 bytes" {
+	if _, err := Read(path); err == nil || err.Error() != path+": more than 67108864 bytes (file too large)" {
 		t.Errorf("got %v", err)
 	}
 }
@@ -404,7 +404,7 @@ func FuzzParse(f *testing.F) {
 			t.Fatalf("snapshot %v and error %v", s, err)
 		}
 		for _, finding := range Check(data) {
-			if finding.Line < 1 || finding.Line > 1+bytes.Count(data, []byte{'\n'}) {
+			if finding.Line < 1 || finding.Line > 1+bytes.Count(data, []byte{'\n'})+bytes.Count(data, []byte{'\r'}) {
 				t.Fatalf("line %d of %q", finding.Line, data)
 			}
 		}

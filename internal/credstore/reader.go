@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+
+	"kaasd/internal/textfile"
 )
 
 // reader walks the tokens of well-formed JSON and collects findings. It skips a value of
@@ -16,12 +18,27 @@ type reader struct {
 	at, line int // line is the line number at offset at
 	index    int // current index in users, or -1
 	findings []Finding
+
+	quotaMaps map[quotaValues]map[string]float64
+	memory    int64 // estimated reload memory so far
+	budget    int64 // limit for memory; 0 is unlimited
 }
 
-func newReader(data []byte) *reader {
+func newReader(data []byte, budget int64) *reader {
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.UseNumber()
-	return &reader{data: data, dec: dec, line: 1, index: -1}
+	return &reader{data: data, dec: dec, line: 1, index: -1, quotaMaps: map[quotaValues]map[string]float64{}, memory: int64(len(data)), budget: budget}
+}
+
+func (r *reader) overBudget() bool { return r.budget > 0 && r.memory > r.budget }
+
+// more reports whether the current array or object has another element. Once the
+// budget is exceeded it returns false, which ends every loop of the walk.
+func (r *reader) more() bool { return !r.overBudget() && r.dec.More() }
+
+func (r *reader) add(f Finding) {
+	r.findings = append(r.findings, f)
+	r.memory += findingBytes + int64(len(f.Text))
 }
 
 func (r *reader) next() json.Token {
@@ -41,7 +58,7 @@ func (r *reader) currentLine() int {
 }
 
 func (r *reader) report(k Kind, line int, field, format string, args ...any) {
-	r.findings = append(r.findings, Finding{Kind: k, Line: line, Index: r.index, Field: field, Text: fmt.Sprintf(format, args...)})
+	r.add(Finding{Kind: k, Line: line, Index: r.index, Field: field, Text: fmt.Sprintf(format, args...)})
 }
 
 // wrongType reports and skips a value of the wrong type. It does not quote the value,
@@ -75,7 +92,7 @@ func (r *reader) skip(token json.Token, field string) {
 	case json.Delim('{'):
 		r.members(field, func(string) { r.skip(r.next(), field) })
 	case json.Delim('['):
-		for r.dec.More() {
+		for r.more() {
 			r.skip(r.next(), field)
 		}
 		r.next()
@@ -85,10 +102,10 @@ func (r *reader) skip(token json.Token, field string) {
 // members reads an object after its opening brace. read must consume each value.
 func (r *reader) members(field string, read func(key string)) {
 	seen := map[string]bool{}
-	for r.dec.More() {
+	for r.more() {
 		key := r.next().(string)
 		if seen[key] {
-			r.report(Bad, r.currentLine(), field, "has the key %.64q twice", key)
+			r.report(Bad, r.currentLine(), field, "has the key %.64q twice", textfile.SafeName(key))
 		}
 		seen[key] = true
 		read(key)

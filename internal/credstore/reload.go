@@ -2,166 +2,113 @@ package credstore
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
+
+	"kaasd/internal/watch"
 )
 
-// errMissing is a file that was there before.
 var errMissing = errors.New("the file is missing")
 
-// Reload reads the file and puts it in force if it is good. It returns when
-// every subscriber has taken the new content.
-func (s *Store) Reload(t Trigger) Result {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	started := time.Now()
-	s.status.LastTry = started
-	r := s.reload(t, started)
-	r.Users, r.SHA256 = len(s.Snapshot().Users), s.Snapshot().SHA256
-	s.metrics.reloads.Count(string(t), r.Outcome, started)
-	if r.Outcome == Failed {
-		s.status.Error = r.Err.Error()
-	} else {
-		s.status.Error, s.status.LastGood = "", started
-	}
-	return r
-}
-
-func (s *Store) reload(t Trigger, started time.Time) Result {
-	if s.path == "" {
-		return Result{Outcome: Unchanged}
-	}
-	s.resolve()
-	data, err := Read(s.path)
-	switch {
-	case s.absent(data, err):
-		return s.stayEmpty(t, started)
-	case errors.Is(err, fs.ErrNotExist):
-		return s.fail(t, errMissing)
-	case err != nil:
-		return s.fail(t, err)
-	}
-	next, warnings, err := Parse(data)
-	if err != nil {
-		return s.fail(t, err)
-	}
-	back := s.gone
-	s.gone = false
-	if s.loaded && next.SHA256 == s.Snapshot().SHA256 {
-		return s.keep(t, back)
-	}
-	return s.swap(t, started, next, warnings)
-}
-
-// resolve notes where the path leads: an operator whose file never changes
-// sees here that it is mounted by itself.
-func (s *Store) resolve() {
-	s.status.Resolved, _ = filepath.EvalSymlinks(s.path)
-}
-
-// absent says whether there is no file yet.
-func (s *Store) absent(data []byte, err error) bool {
-	return !s.loaded && (errors.Is(err, fs.ErrNotExist) || err == nil && len(data) == 0)
-}
-
-func (s *Store) stayEmpty(t Trigger, started time.Time) Result {
-	if t != TriggerStart {
-		return Result{Outcome: Unchanged}
-	}
-	s.status.InForce = started
-	s.log.Warn("credentials file is missing or empty: there are no users until it has content, which is picked up when it appears", zap.String("file", s.path))
-	return Result{Outcome: Applied}
-}
-
-// fail leaves the last good content in force. A file that stays away is told
-// of once.
-func (s *Store) fail(t Trigger, err error) Result {
-	missing := errors.Is(err, errMissing)
-	level := zap.ErrorLevel
-	if t == TriggerStart || missing && s.gone { // the start's error goes to who starts
-		level = zap.DebugLevel
-	}
-	s.gone = missing
-	s.log.Log(level, "credentials not reloaded, the last good file stays in force",
-		zap.String("trigger", string(t)), zap.String("file", s.path), zap.String("error", err.Error()),
-		zap.Time("in_force_since", s.status.InForce.UTC()))
-	return Result{Outcome: Failed, Err: err}
-}
-
-// keep finds the content in force once more.
-func (s *Store) keep(t Trigger, back bool) Result {
-	level := zap.DebugLevel
-	if back {
-		level = zap.InfoLevel
-	}
-	s.log.Log(level, "credentials file is there and unchanged", zap.String("trigger", string(t)), zap.String("file", s.path))
-	return Result{Outcome: Unchanged}
-}
-
-// swap puts the content in force.
-func (s *Store) swap(t Trigger, started time.Time, next *Snapshot, warnings []Finding) Result {
+// load implements watch.Source.Load.
+func (s *Store) load(a watch.Attempt) (changed bool, detail string, err error) {
 	old := s.Snapshot()
+	unchanged := fmt.Sprintf("%d users", len(old.Users))
+	if s.path == "" {
+		return false, unchanged, nil
+	}
+	s.resolved, _ = filepath.EvalSymlinks(s.path)
+	budget := s.budget
+	if a.Trigger == watch.TriggerStart {
+		budget = 0
+	}
+	data, err := readWithin(a.Read, s.path, budget)
+	missing := errors.Is(err, fs.ErrNotExist)
+	switch {
+	case old.SHA256 == "" && (missing || err == nil && isEmpty(data)):
+		if a.Trigger == watch.TriggerStart {
+			s.log.Warn("credentials file is missing or empty: there are no users until it has content, which is picked up when it appears", zap.String("file", s.path))
+		}
+		return false, unchanged, nil
+	case missing:
+		return false, "", errMissing
+	case err != nil:
+		return false, "", err
+	case digest(data) == old.SHA256:
+		return false, unchanged, nil
+	}
+	next, warnings, err := parseWithin(data, budget)
+	if err != nil {
+		return false, "", err
+	}
+	c := s.apply(a, old, next)
+	s.logWarnings(warnings)
+	return true, fmt.Sprintf("%d users, %d added, %d removed, %d with changed quotas", len(next.Users), c.added, c.removed, c.quotas), nil
+}
+
+// apply activates next and passes it to the subscribers.
+func (s *Store) apply(a watch.Attempt, old, next *Snapshot) change {
 	s.current.Store(next)
-	s.loaded = true
-	s.status.InForce = started
 	s.metrics.count(next)
 	c := compare(old, next)
-	var more []zap.Field
+	var extra []zap.Field
 	for _, f := range s.subscribers {
-		more = append(more, f(old, next)...)
+		extra = append(extra, f(old, next)...)
 	}
-	r := Result{Outcome: Applied, Added: c.added, Removed: c.removed, QuotasChanged: c.quotas, Took: time.Since(started)}
 	message := "credentials reloaded"
-	if t == TriggerStart {
+	if a.Trigger == watch.TriggerStart {
 		message = "credentials loaded"
 	}
 	s.log.Info(message, append([]zap.Field{
-		zap.String("trigger", string(t)), zap.Int("users", len(next.Users)), zap.Int("added", c.added), zap.Int("removed", c.removed),
-		zap.Int("quotas_changed", c.quotas), zap.String("sha256", next.SHA256[:6]), zap.Duration("took", r.Took),
-		zap.String("file", s.status.Resolved),
-	}, more...)...)
-	s.warn(warnings)
-	return r
+		zap.String("trigger", string(a.Trigger)), zap.Int("users", len(next.Users)), zap.Int("added", c.added), zap.Int("removed", c.removed),
+		zap.Int("quotas_changed", c.quotas), zap.String("sha256", next.SHA256[:6]), zap.Duration("took", time.Since(a.Now)),
+		zap.String("file", s.resolved),
+	}, extra...)...)
+	if s.budget > 0 && next.reloadMemory > s.budget {
+		s.log.Warn("credentials file is too large to reload; changes will be rejected until memory.limit is raised",
+			zap.String("file", s.path), zap.Int64("needed_bytes", next.reloadMemory), zap.Int64("budget_bytes", s.budget))
+	}
+	return c
 }
 
-// warn tells what is odd about a good file: one line for each kind, so that a
-// file with a thousand odd entries does not fill the log.
-func (s *Store) warn(warnings []Finding) {
+var warningMessages = [...]string{
+	CannotLogIn:  "credentials: entries that cannot log in",
+	Plaintext:    "credentials: users with a readable password",
+	Duplicate:    "credentials: entries that come twice, the last one wins",
+	Newer:        "credentials: the file has a newer version than this kaasd knows",
+	Unknown:      "credentials: unknown fields are ignored",
+	UnknownQuota: "credentials: unknown quota fields are not enforced",
+}
+
+// maxLoggedFields bounds the distinct quota fields that one warning lists.
+const maxLoggedFields = 32
+
+// logWarnings logs one line per kind, so that a large file cannot flood the log.
+func (s *Store) logWarnings(warnings []Finding) {
 	first, count := map[Kind]Finding{}, map[Kind]int{}
+	var quotaProblems []string
 	for _, f := range warnings {
 		if count[f.Kind]++; count[f.Kind] == 1 {
 			first[f.Kind] = f
 		}
-	}
-	for _, k := range []struct {
-		kind    Kind
-		message string
-	}{
-		{CannotLogIn, "credentials: entries that cannot log in"},
-		{Duplicate, "credentials: entries that come twice, the last one wins"},
-		{Newer, "credentials: the file has a newer version than this kaasd knows"},
-		{Plaintext, "credentials: users with a readable password"},
-		{Unknown, "credentials: fields that are not known and ignored"},
-	} {
-		if count[k.kind] == 0 {
-			continue
+		if f.Kind == UnknownQuota && len(quotaProblems) < maxLoggedFields && !slices.Contains(quotaProblems, f.Text) {
+			quotaProblems = append(quotaProblems, f.Text)
 		}
-		level := zap.WarnLevel
-		if k.kind == Unknown {
+	}
+	for _, kind := range slices.Sorted(maps.Keys(first)) {
+		level, fields := zap.WarnLevel, []zap.Field{zap.Int("count", count[kind]), zap.String("first", first[kind].Error())}
+		switch kind {
+		case Unknown:
 			level = zap.DebugLevel
+		case UnknownQuota:
+			fields = append(fields, zap.Strings("fields", quotaProblems))
 		}
-		s.log.Log(level, k.message, zap.Int("count", count[k.kind]), zap.String("first", first[k.kind].Error()))
-	}
-}
-
-// watching is told whether changes of the file are noticed at once.
-func (s *Store) watching(err error) {
-	s.watched.Store(err == nil)
-	s.metrics.watch(err == nil)
-	if err != nil {
-		s.log.Warn("credentials file cannot be watched, changes are noticed by a slow look", zap.String("file", s.path), zap.Error(err))
+		s.log.Log(level, warningMessages[kind], fields...)
 	}
 }

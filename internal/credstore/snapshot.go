@@ -13,7 +13,8 @@ type Snapshot struct {
 	Users  map[string]*User // by exact name
 	SHA256 string           // hex digest of the file; empty if there is no file
 
-	byCN map[string]*User // users with authType tls, by tlsCN
+	byCN         map[string]*User // users with authType tls, by tlsCN
+	reloadMemory int64            // estimated peak bytes of reloading this file
 }
 
 func emptySnapshot() *Snapshot { return newSnapshot(map[string]*User{}, "") }

@@ -2,9 +2,7 @@ package credstore
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
@@ -13,105 +11,93 @@ import (
 	"kaasd/internal/watch"
 )
 
-// Options are how the store follows its file.
+// Options configures a Store.
 type Options struct {
 	Watch watch.Options
+	// ReloadMemory limits the estimated peak memory of a reload, in bytes; 0 is
+	// unlimited. A larger file is rejected on reload but still loads at startup.
+	ReloadMemory int64
 }
 
-// DefaultOptions are the options of a broker.
+// DefaultOptions returns the broker's defaults.
 func DefaultOptions() Options { return Options{Watch: watch.DefaultOptions()} }
 
-// Subscriber is told of each new snapshot, in order, before the reload is
-// reported done. What it returns stands in the reload's log line. It must not
-// call the store's Reload, Subscribe or Status.
+// Subscriber receives each new snapshot, in order, before the reload returns. Its
+// result is added to the reload's log line. It must not call Reload, Subscribe or
+// Status.
 type Subscriber func(old, next *Snapshot) []zap.Field
 
-// Store is the credentials file in force.
+// Store holds the active credentials. It is safe for concurrent use.
 type Store struct {
-	path    string // "" is none
-	log     *zap.Logger
-	metrics *metrics
-	watcher *watch.Watcher // nil where there is no file
-	current atomic.Pointer[Snapshot]
-	watched atomic.Bool // changes are noticed at once
+	path     string
+	budget   int64
+	log      *zap.Logger
+	metrics  *metrics
+	reloader *watch.Reloader
+	current  atomic.Pointer[Snapshot]
 
-	mu          sync.Mutex // held over a whole reload
+	// Guarded by the reloader's lock.
 	subscribers []Subscriber
-	status      Status
-	loaded      bool // there was content once: from then on a missing file is a fault
-	gone        bool // the file was missing at the last read, after it was there
+	resolved    string
 }
 
-// Open reads the file for the first time. A file that is missing or has no
-// bytes is an empty store; a bad or unreadable one is an error, since there is
-// no last good one to stand on. With path "" there is no file and never any
-// user.
+// Status describes the active file and the last reload.
+type Status struct {
+	watch.Status
+	File     string // empty if no file is configured
+	Resolved string // File after following links; reveals a subPath mount, which is never updated
+	SHA256   string // hex digest of the active file; empty before there is one
+	Users    int
+}
+
+// Open loads the file, and fails if it is invalid or unreadable. A missing or
+// empty file has no users until it appears. An empty path means no file.
 func Open(path string, o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) {
-	s := &Store{path: path, log: log.Named("credstore"), metrics: newMetrics(reg)}
+	s := &Store{path: path, budget: o.ReloadMemory, log: log.Named("credstore"), metrics: newMetrics(reg)}
 	s.current.Store(emptySnapshot())
-	s.status.File = path
-	if path == "" {
-		s.metrics.reloads.Count(watch.TriggerStart, Applied, time.Now())
-		s.watching(nil)
-		return s, nil
-	}
-	o.Watch.Watching = s.watching
-	s.watcher = watch.New(path, o.Watch) // before the first read, so that no change falls between
-	if r := s.Reload(TriggerStart); r.Err != nil {
-		return nil, inFile(path, r.Err)
+	s.metrics.watch(path == "")
+	o.Watch.Watching = func(err error) { s.metrics.watch(err == nil) }
+	var err error
+	s.reloader, err = watch.NewReloader(watch.Source{Name: "credentials", File: path, Metrics: s.metrics.reloads, Load: s.load}, o.Watch, s.log)
+	if err != nil {
+		return nil, inFile(path, err)
 	}
 	return s, nil
 }
 
-// Snapshot is the content in force.
+// Run reloads the file when it changes, until ctx ends.
+func (s *Store) Run(ctx context.Context) error { return s.reloader.Run(ctx) }
+
+// Reload reads the file and applies it if it is valid.
+func (s *Store) Reload(t watch.Trigger) watch.Result { return s.reloader.Reload(t) }
+
+// Snapshot returns the active snapshot.
 func (s *Store) Snapshot() *Snapshot { return s.current.Load() }
 
-// Scram is the user's credential in the content in force.
+// Scram calls Scram on the active snapshot.
 func (s *Store) Scram(user string, m kafka.ScramMechanism) (kafka.ScramCredential, bool) {
 	return s.Snapshot().Scram(user, m)
 }
 
-// Plain is the user's password check in the content in force.
+// Plain calls Plain on the active snapshot.
 func (s *Store) Plain(user string) (check func(password string) bool, ok bool) {
 	return s.Snapshot().Plain(user)
 }
 
-// Subscribe calls f with the content in force, as a change from nothing, and
-// from then on with every change.
+// Subscribe calls f now, with an empty old snapshot, and after every change.
 func (s *Store) Subscribe(f Subscriber) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.subscribers = append(s.subscribers, f)
-	f(emptySnapshot(), s.Snapshot())
+	s.reloader.Locked(func(watch.Status) {
+		s.subscribers = append(s.subscribers, f)
+		f(emptySnapshot(), s.Snapshot())
+	})
 }
 
-// Status is how the store stands.
-func (s *Store) Status() Status {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	status := s.status
-	status.SHA256, status.Users = s.Snapshot().SHA256, len(s.Snapshot().Users)
-	status.Watching = s.watched.Load()
+// Status returns the current status, which is zero if no file is configured.
+func (s *Store) Status() (status Status) {
+	if s.path != "" {
+		s.reloader.Locked(func(r watch.Status) {
+			status = Status{Status: r, File: s.path, Resolved: s.resolved, SHA256: s.Snapshot().SHA256, Users: len(s.Snapshot().Users)}
+		})
+	}
 	return status
-}
-
-// Run follows the file until the context ends.
-func (s *Store) Run(ctx context.Context) error {
-	if s.watcher == nil {
-		<-ctx.Done()
-		return nil
-	}
-	var done sync.WaitGroup
-	defer done.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	done.Go(func() { s.watcher.Run(ctx) })
-	for {
-		select {
-		case event := <-s.watcher.C():
-			s.Reload(Trigger(event.Trigger))
-		case <-ctx.Done():
-			return nil
-		}
-	}
 }

@@ -17,6 +17,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/watch"
 )
 
 // fixture is a Store with its file, log and metrics.
@@ -91,34 +92,34 @@ func TestReloadSequence(t *testing.T) {
 	steps := []struct {
 		name    string
 		change  func()
-		outcome Outcome
+		outcome watch.Outcome
 		users   string
 		gauge   float64
 		lines   []string
 	}{
-		{"still missing", func() {}, Unchanged, "", 1, nil},
-		{"no bytes yet", func() { write(t, path, "") }, Unchanged, "", 1, nil},
-		{"first content", func() { write(t, path, names("a", "b")) }, Applied, "a b", 1, []string{loaded}},
-		{"same content", func() {}, Unchanged, "a b", 1, nil},
-		{"bad", func() { write(t, path, `{"users":[`) }, Failed, "a b", 0, []string{kept}},
-		{"old content after bad", func() { write(t, path, names("a", "b")) }, Unchanged, "a b", 1, nil},
-		{"no bytes", func() { write(t, path, "") }, Failed, "a b", 0, []string{kept}},
-		{"missing", func() { os.Remove(path) }, Failed, "a b", 0, []string{kept}},
-		{"still missing", func() {}, Failed, "a b", 0, nil},
-		{"back, unchanged", func() { write(t, path, names("a", "b")) }, Unchanged, "a b", 1, []string{"info credentials file is there and unchanged"}},
-		{"missing again", func() { os.Remove(path) }, Failed, "a b", 0, []string{kept}},
-		{"back, other content", func() { write(t, path, names("b", "c")) }, Applied, "b c", 1, []string{loaded}},
-		{"directory", func() { os.Remove(path); os.Mkdir(path, 0o700) }, Failed, "b c", 0, []string{kept}},
-		{"no users", func() { os.Remove(path); write(t, path, `{"users":[]}`) }, Applied, "", 1, []string{loaded}},
-		{"bad after no users", func() { write(t, path, `{}`) }, Failed, "", 0, []string{kept}},
+		{"still missing", func() {}, watch.Unchanged, "", 1, nil},
+		{"no bytes yet", func() { write(t, path, "") }, watch.Unchanged, "", 1, nil},
+		{"first content", func() { write(t, path, names("a", "b")) }, watch.Applied, "a b", 1, []string{loaded}},
+		{"same content", func() {}, watch.Unchanged, "a b", 1, nil},
+		{"bad", func() { write(t, path, `{"users":[`) }, watch.Failed, "a b", 0, []string{kept}},
+		{"old content after bad", func() { write(t, path, names("a", "b")) }, watch.Unchanged, "a b", 1, []string{"info credentials unchanged"}},
+		{"no bytes", func() { write(t, path, "") }, watch.Failed, "a b", 0, []string{kept}},
+		{"missing", func() { os.Remove(path) }, watch.Failed, "a b", 0, []string{kept}},
+		{"still missing", func() {}, watch.Failed, "a b", 0, nil},
+		{"back, unchanged", func() { write(t, path, names("a", "b")) }, watch.Unchanged, "a b", 1, []string{"info credentials unchanged"}},
+		{"missing again", func() { os.Remove(path) }, watch.Failed, "a b", 0, []string{kept}},
+		{"back, other content", func() { write(t, path, names("b", "c")) }, watch.Applied, "b c", 1, []string{loaded}},
+		{"directory", func() { os.Remove(path); os.Mkdir(path, 0o700) }, watch.Failed, "b c", 0, []string{kept}},
+		{"no users", func() { os.Remove(path); write(t, path, `{"users":[]}`) }, watch.Applied, "", 1, []string{loaded}},
+		{"bad after no users", func() { write(t, path, `{}`) }, watch.Failed, "", 0, []string{kept}},
 	}
 	if diff := cmp.Diff([]string{"warn credentials file is missing or empty: there are no users until it has content, which is picked up when it appears"}, fx.lines()); diff != "" {
 		t.Error(diff)
 	}
 	for _, s := range steps {
 		s.change()
-		r := fx.store.Reload(TriggerSignal)
-		if r.Outcome != s.outcome || (r.Err != nil) != (s.outcome == Failed) {
+		r := fx.store.Reload(watch.TriggerWatch)
+		if r.Outcome != s.outcome || (r.Err != nil) != (s.outcome == watch.Failed) {
 			t.Errorf("%s: got %v, want %s", s.name, r, s.outcome)
 		}
 		if got := fx.users(); got != s.users {
@@ -130,7 +131,7 @@ func TestReloadSequence(t *testing.T) {
 		if diff := cmp.Diff(s.lines, fx.lines()); diff != "" {
 			t.Errorf("%s: log %s", s.name, diff)
 		}
-		if got := fx.store.Status().Error; (got != "") != (s.outcome == Failed) {
+		if got := fx.store.Status().Error; (got != "") != (s.outcome == watch.Failed) {
 			t.Errorf("%s: status error %q", s.name, got)
 		}
 	}
@@ -141,12 +142,12 @@ func TestReloadResult(t *testing.T) {
 	write(t, path, names("a", "b"))
 	fx := open(t, path)
 	write(t, path, `{"users":[{"username":"b","authType":"tls","quotas":{"requestPercentage":5}},{"username":"c","authType":"plain","plainPassword":"hush"}]}`)
-	r := fx.store.Reload(TriggerHTTP)
+	r := fx.store.Reload(watch.TriggerHTTP)
 	if got, want := r.String(), "credentials reloaded: 2 users, 1 added, 1 removed, 1 with changed quotas"; got != want {
 		t.Errorf("got %s", got)
 	}
 	write(t, path, "{\"users\":[\n{\"username\":\"c\",\"authType\":\"plain\",\"plainPassword\":777000111}]}")
-	if got, want := fx.store.Reload(TriggerHTTP).String(),
+	if got, want := fx.store.Reload(watch.TriggerHTTP).String(),
 		`credentials not reloaded, the last good file stays in force: line 2: users[0] "c": plainPassword must be a string, not a number`; got != want {
 		t.Errorf("got %s", got)
 	}
@@ -170,7 +171,7 @@ func TestReloadLogLine(t *testing.T) {
 	fx.store.Subscribe(func(old, next *Snapshot) []zap.Field { return []zap.Field{zap.Int("hidden_by_override", 3)} })
 	fx.lines()
 	write(t, path, names("a", "b"))
-	fx.store.Reload(TriggerWatch)
+	fx.store.Reload(watch.TriggerWatch)
 	got := fx.logs.TakeAll()[0].ContextMap()
 	delete(got, "took")
 	resolved, _ := filepath.EvalSymlinks(path)
@@ -181,7 +182,7 @@ func TestReloadLogLine(t *testing.T) {
 		t.Error(diff)
 	}
 	write(t, path, "{")
-	fx.store.Reload(TriggerWatch)
+	fx.store.Reload(watch.TriggerWatch)
 	got = fx.logs.TakeAll()[0].ContextMap()
 	delete(got, "in_force_since")
 	if diff := cmp.Diff(map[string]any{"trigger": "watch", "file": path, "error": "line 1: the file is not JSON: unexpected end of JSON input"}, got); diff != "" {
@@ -199,8 +200,8 @@ func TestWarningsAreOneLineForEachKind(t *testing.T) {
 	if diff := cmp.Diff([]string{
 		"info credentials loaded",
 		"warn credentials: entries that cannot log in",
-		"warn credentials: the file has a newer version than this kaasd knows",
 		"warn credentials: users with a readable password",
+		"warn credentials: the file has a newer version than this kaasd knows",
 	}, open(t, path).lines()); diff != "" {
 		t.Error(diff)
 	}
@@ -226,7 +227,7 @@ func TestOpenRejectsInvalidFile(t *testing.T) {
 
 func TestWithoutAFile(t *testing.T) {
 	fx := open(t, "")
-	if r := fx.store.Reload(TriggerSignal); r.Outcome != Unchanged || fx.users() != "" || fx.gauge() != 1 {
+	if r := fx.store.Reload(watch.TriggerSignal); r.Outcome != watch.Unchanged || fx.users() != "" || fx.gauge() != 1 {
 		t.Errorf("got %v, gauge %v", r, fx.gauge())
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -248,14 +249,14 @@ func TestStatus(t *testing.T) {
 	}
 	fx := open(t, link)
 	write(t, path, "{}")
-	fx.store.Reload(TriggerPoll)
+	fx.store.Reload(watch.TriggerPoll)
 	got := fx.store.Status()
 	resolved, _ := filepath.EvalSymlinks(path)
-	if got.InForce.IsZero() || got.LastGood.Before(got.InForce) || !got.LastTry.After(got.LastGood) {
+	if got.ActiveSince.IsZero() || got.LastGood.Before(got.ActiveSince) || !got.LastTry.After(got.LastGood) {
 		t.Errorf("times %v", got)
 	}
-	got.InForce, got.LastGood, got.LastTry = time.Time{}, time.Time{}, time.Time{}
-	want := Status{File: link, Resolved: resolved, SHA256: fx.store.Snapshot().SHA256, Users: 1, Error: "line 1: users is missing"}
+	got.ActiveSince, got.LastGood, got.LastTry = time.Time{}, time.Time{}, time.Time{}
+	want := Status{File: link, Resolved: resolved, SHA256: fx.store.Snapshot().SHA256, Users: 1, Status: watch.Status{Error: "line 1: users is missing"}}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}

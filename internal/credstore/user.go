@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/textfile"
 )
 
 // The known values of authType. Users with another value keep their quotas but cannot
@@ -93,7 +94,7 @@ func (u *User) resolveLogin() {
 	case u.AuthType == AuthServiceAccount:
 		u.loginProblem = "there is no log-in through service accounts yet"
 	case !isKnownAuthType(u.AuthType):
-		u.loginProblem = fmt.Sprintf("authType %.64q is not known", u.AuthType)
+		u.loginProblem = fmt.Sprintf("authType %.64q is not known", textfile.SafeName(u.AuthType))
 	case m != kafka.ScramUnknown:
 		u.loginProblem = problem
 	}

@@ -92,3 +92,8 @@ func NewInMemoryBudgets(memoryLimit int64) Budgets {
 	b.InMemoryData = memoryLimit / 2
 	return b
 }
+
+// CredentialsReload returns the peak memory that reloading the credentials file may
+// use; 0 is unlimited. It is not part of Budgets, because the operator controls the
+// file and the peak is brief. The value equals the garbage collector's soft limit.
+func CredentialsReload(memoryLimit int64) int64 { return memoryLimit / 5 * 4 }

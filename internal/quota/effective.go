@@ -74,6 +74,7 @@ func (e *Enforcer) hidden(entity kafka.Entity, k *key) (float64, bool) {
 // SetBase atomically replaces the quotas from the credentials file. Live buckets have
 // their new rates when it returns. It returns the number of users whose base quotas
 // changed, and the number with a base quota hidden by an override.
+// The caller must not modify the Limits afterwards.
 func (e *Enforcer) SetBase(users map[string]Limits) (changed, hidden int) {
 	now := e.ticksOf(time.Now())
 	next := e.readBase(users)
@@ -122,6 +123,9 @@ func (e *Enforcer) readBase(users map[string]Limits) map[kafka.Entity]Limits {
 				continue
 			}
 			limits[name] = values[name]
+		}
+		if len(limits) == len(values) {
+			limits = values // many users share one map
 		}
 		if len(limits) > 0 {
 			base[kafka.UserEntity(user)] = limits

@@ -1,17 +1,25 @@
 package watch
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 	"syscall"
 )
+
+// ErrTooLarge is wrapped by the error for a file above the size limit.
+var ErrTooLarge = errors.New("file too large")
 
 // Read reads a regular file of at most limit bytes. It fails instead of blocking on a
 // pipe, a device or a kernel file without data. Errors start with the path.
 func Read(path string, limit int64) ([]byte, error) {
+	if err := checkPath(path); err != nil {
+		return nil, err
+	}
 	data, err := read(path, limit)
 	var cause *fs.PathError
 	if errors.As(err, &cause) {
@@ -22,6 +30,17 @@ func Read(path string, limit int64) ([]byte, error) {
 	}
 	return data, nil
 }
+
+// checkPath keeps a private key that was pasted in place of a path out of errors
+// and logs.
+func checkPath(path string) error {
+	if strings.Contains(path, "-----BEGIN ") {
+		return errors.New("expected a file path, not inline PEM")
+	}
+	return nil
+}
+
+func tooLarge(limit int64) error { return fmt.Errorf("more than %d bytes (%w)", limit, ErrTooLarge) }
 
 // withUID adds the process's user ID to a permission error. In a container it often
 // differs from the user who created the file.
@@ -47,22 +66,27 @@ func read(path string, limit int64) ([]byte, error) {
 	if !info.Mode().IsRegular() {
 		return nil, errors.New("not a regular file")
 	}
-	return readAll(f, limit)
+	if info.Size() > limit {
+		return nil, tooLarge(limit)
+	}
+	return readAll(f, info.Size(), limit)
 }
 
-func readAll(f *os.File, limit int64) ([]byte, error) {
+// readAll allocates once if the file still has the expected size.
+func readAll(f *os.File, size, limit int64) ([]byte, error) {
 	raw, err := f.SyscallConn()
 	if err != nil {
 		return nil, err
 	}
-	data, err := io.ReadAll(io.LimitReader(nonblockingReader{raw}, limit+1))
+	buf := bytes.NewBuffer(make([]byte, 0, size+bytes.MinRead))
+	n, err := buf.ReadFrom(io.LimitReader(nonblockingReader{raw}, limit+1))
 	if err != nil {
 		return nil, err
 	}
-	if int64(len(data)) > limit {
-		return nil, fmt.Errorf("more than %d bytes", limit)
+	if n > limit {
+		return nil, tooLarge(limit)
 	}
-	return data, nil
+	return buf.Bytes(), nil
 }
 
 var errWouldBlock = errors.New("reading would block (a regular file is required)")

@@ -29,7 +29,7 @@ func TestRead(t *testing.T) {
 		{"empty", 0, ""},
 		{"full", 10_000, ""},
 		{"link", 10_000, ""},
-		{"large", 0, "large: more than 10000 bytes"},
+		{"large", 0, "large: more than 10000 bytes (file too large)"},
 		{"nowhere", 0, "nowhere: no such file or directory"},
 		{"dir", 0, "dir: not a regular file"},
 		{"pipe", 0, "pipe: not a regular file"},
@@ -113,7 +113,7 @@ func TestReadDoesNotWait(t *testing.T) {
 	}
 	defer quiet.Close()
 	defer other.Close()
-	if _, err := readAll(quiet, 10); err != errWouldBlock {
+	if _, err := readAll(quiet, 0, 10); err != errWouldBlock {
 		t.Errorf("got %v, want %v", err, errWouldBlock)
 	}
 }

@@ -12,6 +12,7 @@ type Options struct {
 	Debounce     time.Duration // quiet period that ends a burst of events
 	MaxDelay     time.Duration // longest burst, so that continuous writes cannot postpone a reload
 	PollInterval time.Duration // interval between checks of size, modification time and inode
+	PollOnly     bool          // disables file events, which cannot be used under testing/synctest
 
 	// Watching, if set, is called from Run with nil when file events become available,
 	// and with the cause when they become unavailable.
@@ -23,14 +24,8 @@ func DefaultOptions() Options {
 	return Options{Debounce: 200 * time.Millisecond, MaxDelay: 500 * time.Millisecond, PollInterval: 10 * time.Second}
 }
 
-// The triggers of an Event.
-const (
-	TriggerWatch = "watch" // file events
-	TriggerPoll  = "poll"  // the slow look
-)
-
 // Event means that the file may have changed.
-type Event struct{ Trigger string }
+type Event struct{ Trigger Trigger }
 
 // Watcher watches one path.
 type Watcher struct {
@@ -147,7 +142,7 @@ func (w *Watcher) poll() {
 	}
 }
 
-func (w *Watcher) send(trigger string) {
+func (w *Watcher) send(trigger Trigger) {
 	select {
 	case w.events <- Event{trigger}:
 	default: // an event is already pending
@@ -170,6 +165,9 @@ func (w *Watcher) rearm() resolution {
 
 // arm watches all directories of t, or none on error.
 func (w *Watcher) arm(t resolution) {
+	if w.options.PollOnly {
+		return
+	}
 	w.disarm()
 	n, err := w.open()
 	if err != nil {

@@ -70,7 +70,7 @@ func (s *fixture) event(name string) {
 }
 
 // advance sleeps for d and returns the trigger of the pending event, or "".
-func (s *fixture) advance(d time.Duration) string {
+func (s *fixture) advance(d time.Duration) Trigger {
 	<-time.After(d)
 	synctest.Wait()
 	select {
@@ -81,7 +81,7 @@ func (s *fixture) advance(d time.Duration) string {
 	}
 }
 
-func (s *fixture) expect(what, got, want string) {
+func (s *fixture) expect(what string, got, want Trigger) {
 	s.t.Helper()
 	if got != want {
 		s.t.Errorf("%s: got event %q, want %q", what, got, want)

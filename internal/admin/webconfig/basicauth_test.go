@@ -241,7 +241,7 @@ func TestRevocationDuringVerification(t *testing.T) {
 				go func() { status <- request(g, "GET", "/metrics", "prom", "right").Code }()
 				synctest.Wait()
 				put(t, path, "basic_auth_users:\n"+next)
-				if _, err := g.Reload("watch"); err != nil {
+				if _, err := reload(g, "watch"); err != nil {
 					t.Fatal(err)
 				}
 				<-g.hashing

@@ -8,19 +8,18 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/prometheus/exporter-toolkit/web"
 	"golang.org/x/crypto/bcrypt"
 
 	"kaasd/internal/certificate"
+	"kaasd/internal/textfile"
 	"kaasd/internal/watch"
 )
 
 // config is the immutable, parsed content of a web config and the files it names.
 type config struct {
-	sum       [sha256.Size]byte // of all files
-	files     []string
+	sum       [sha256.Size]byte    // of all files
 	blank     bool                 // the file is empty
 	tls       *tls.Config          // nil for plain HTTP
 	pair      *certificate.KeyPair // nil for plain HTTP
@@ -34,9 +33,18 @@ type config struct {
 // maxSize is the size limit of each file, in bytes.
 const maxSize = 1 << 20
 
+func readText(read watch.ReadFunc, path string) ([]byte, error) {
+	data, err := read(path, maxSize)
+	if err != nil {
+		return nil, err
+	}
+	text, err := textfile.Decode(data)
+	return text, textfile.WithPath(path, err)
+}
+
 // readConfig reads a web config and the files it names.
-func readConfig(path string) (*config, error) {
-	content, err := watch.Read(path, maxSize)
+func readConfig(read watch.ReadFunc, path string) (*config, error) {
+	content, err := readText(read, path)
 	if err != nil {
 		return nil, err
 	}
@@ -48,25 +56,10 @@ func readConfig(path string) (*config, error) {
 	if err := c.loadUsers(file); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	if err := c.loadTLS(path, content, &file.TLSConfig); err != nil {
+	if err := c.loadTLS(read, content, &file.TLSConfig); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return c, nil
-}
-
-// next is what the file holds now, if it may take the place of this one.
-func (c *config) next(path string, now time.Time) (*config, error) {
-	read, err := readConfig(path)
-	if err != nil {
-		return nil, err
-	}
-	if err := c.checkTransition(read); err != nil {
-		return nil, err
-	}
-	if err := read.checkValidity(c, now); err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	return read, nil
 }
 
 // Changes that require a restart.
@@ -143,7 +136,7 @@ func (c *config) openReason() string {
 // Certificate returns the server certificate that the web config at path names, or nil
 // if it does not enable TLS.
 func Certificate(path string) (*x509.Certificate, error) {
-	content, err := watch.Read(path, maxSize)
+	content, err := readText(watch.Read, path)
 	if err != nil {
 		return nil, err
 	}
@@ -152,7 +145,7 @@ func Certificate(path string) (*x509.Certificate, error) {
 		return nil, err
 	}
 	var c config
-	if err := c.loadTLS(path, content, &file.TLSConfig); err != nil {
+	if err := c.loadTLS(watch.Read, content, &file.TLSConfig); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return c.pair.TLS.Leaf, nil
@@ -169,7 +162,7 @@ func (c *config) loadUsers(file *web.Config) error {
 	for name, hash := range file.Users {
 		cost, err := bcrypt.Cost([]byte(hash))
 		if err != nil {
-			return fmt.Errorf("basic_auth_users: the password of %q is no bcrypt hash (htpasswd -nBC 10 NAME makes one)", name)
+			return fmt.Errorf("basic_auth_users: the password of %q is no bcrypt hash (htpasswd -nBC 10 NAME makes one)", textfile.SafeName(name))
 		}
 		if cost > maxCost {
 			return fmt.Errorf("basic_auth_users: the password of %q has the cost %d, and above %d nobody gets in while one is looked at (htpasswd -nBC 10 NAME makes one of 10)", name, cost, maxCost)

@@ -56,6 +56,19 @@ func TestInvalidFiles(t *testing.T) {
 		{"another value of a header", "http_server_config:\n  headers: {X-Frame-Options: ALLOW}\n", `headers: X-Frame-Options is "ALLOW" (deny or sameorigin)`},
 		{"no certificate", "tls_server_config:\n  cert_file: a.pem\n  key_file: b.pem\n", "a.pem"},
 		{"a header that may not be set", "http_server_config:\n  headers:\n    Set-Cookie: a\n", "Set-Cookie"},
+		{"second document", "http_server_config: {}\n---\nbasic_auth_users: {prom: hunter2}\n", "web.yml:2: only one YAML document"},
+		{"password read as an alias", "basic_auth_users:\n  prom: *hunter2\n", "not a known YAML alias"},
+		{"password with a tag", "basic_auth_users:\n  prom: !!int hunter2\n", "web.yml:2: basic_auth_users:"},
+		{"password with a null tag", "tls_server_config:\n  key: !!null hunter2\n", "YAML tag"},
+		{"no space after the colon", "basic_auth_users: {prom:hunter2}\n", `"prom..."`},
+		{"literal backslash-n", `basic_auth_users:\n  prom:hunter2\nhttp_server_config: {}`, `unknown field "basic_auth_users..."`},
+		{"continued version", "tls_server_config:\n  min_version: TLS13\n    prom:hunter2\n", "TLS13..."},
+		{"continued path", "tls_server_config:\n  key_file: a\n    prom:hunter2\n", "web.yml:2: key_file: the value includes other content"},
+		{"key as a path", "tls_server_config:\n  key_file: -----BEGIN PRIVATE KEY----- hunter2\n", "not inline PEM"},
+		{"broker properties", "log.dirs=/data\nssl.key.password=hunter2\n", "properties"},
+		{"KafkaUser", "kind: KafkaUser\n", "kaasd user add"},
+		{"JKS", "\xfe\xed\xfe\xedhunter2", "keytool"},
+		{"truncated UTF-16", "\xff\xfea\x00b", "UTF-16"},
 		{"rate limit", "rate_limit:\n  burst: 5\n  interval: 1s\n", "web.yml:1: rate_limit is not known here"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -90,7 +103,7 @@ func TestOnlyRegularFilesAreRead(t *testing.T) {
 		for _, files := range [][3]string{{odd, "tls.key", "ca.crt"}, {"tls.crt", odd, "ca.crt"}, {"tls.crt", "tls.key", odd}} {
 			write(files[0], files[1], files[2])
 			want := odd + ": not a regular file"
-			if _, err := g.Reload("watch"); err == nil || !strings.Contains(err.Error(), want) {
+			if _, err := reload(g, "watch"); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("a reload of %v: %v", files, err)
 			}
 			if _, err := Open(path, auth.AddressTries, zap.NewNop(), prometheus.NewRegistry()); err == nil || !strings.Contains(err.Error(), want) {
@@ -124,14 +137,14 @@ func TestReloadChangesPasswords(t *testing.T) {
 	}
 	expect(200, 401)
 	put(t, path, "basic_auth_users:\n  prom: x\n")
-	if line, err := g.Reload("signal"); err == nil || g.Fault() == "" {
-		t.Errorf("invalid file: %q, status %q", line, g.Fault())
+	if line, err := reload(g, "signal"); err == nil || g.Status().Error == "" {
+		t.Errorf("invalid file: %q, status %q", line, g.Status().Error)
 	}
 	expect(200, 401)
 	for _, nothing := range []string{"", "\n"} {
 		put(t, path, nothing)
-		if line, err := g.Reload("signal"); !errors.Is(err, errEmptied) || g.Fault() == "" {
-			t.Errorf("emptied file: %q, %v, status %q", line, err, g.Fault())
+		if line, err := reload(g, "signal"); !errors.Is(err, errEmptied) || g.Status().Error == "" {
+			t.Errorf("emptied file: %q, %v, status %q", line, err, g.Status().Error)
 		}
 		if got := request(g, "GET", "/", "", "").Code; got != 401 {
 			t.Errorf("emptied file: got %d, want 401", got)
@@ -139,14 +152,14 @@ func TestReloadChangesPasswords(t *testing.T) {
 	}
 	expect(200, 401)
 	put(t, path, "basic_auth_users:\n"+hashed(t, "prom", "new")+"http_server_config:\n  headers:\n    Strict-Transport-Security: max-age=1\n")
-	if line, err := g.Reload("signal"); err != nil || line != "http config reloaded: 1 users" || g.Fault() != "" {
-		t.Errorf("got %q, %v, status %q", line, err, g.Fault())
+	if line, err := reload(g, "signal"); err != nil || line != "http config reloaded: 1 users" || g.Status().Error != "" {
+		t.Errorf("got %q, %v, status %q", line, err, g.Status().Error)
 	}
 	expect(401, 200)
 	if got := request(g, "GET", "/", "prom", "new").Header().Get("Strict-Transport-Security"); got != "max-age=1" {
 		t.Errorf("the header is %q", got)
 	}
-	if line, err := g.Reload("signal"); err != nil || line != "http config unchanged" {
+	if line, err := reload(g, "signal"); err != nil || line != "http config unchanged" {
 		t.Errorf("got %q, %v", line, err)
 	}
 }
@@ -190,13 +203,13 @@ func TestReloadCannotWeakenAccessControl(t *testing.T) {
 			g := mustOpen(t, path, zap.New(core))
 			active := g.current.Load()
 			put(t, path, c.next)
-			_, err := g.Reload("watch")
+			_, err := reload(g, "watch")
 			if !errors.Is(err, c.want) || (c.want == nil) != (err == nil) {
 				t.Fatalf("got %v, want %v", err, c.want)
 			}
 			failed := testutil.ToFloat64(g.reloads.Total.WithLabelValues("watch", "failed"))
-			if rejected := c.want != nil; rejected != (g.current.Load() == active) || rejected != (g.Fault() != "") || rejected != (failed == 1) || rejected != (lines.Len() == 1) {
-				t.Errorf("status %q, %v failures counted, %d log lines", g.Fault(), failed, lines.Len())
+			if rejected := c.want != nil; rejected != (g.current.Load() == active) || rejected != (g.Status().Error != "") || rejected != (failed == 1) || rejected != (lines.Len() == 1) {
+				t.Errorf("status %q, %v failures counted, %d log lines", g.Status().Error, failed, lines.Len())
 			}
 			if _, err := Open(path, auth.AddressTries, zap.NewNop(), prometheus.NewRegistry()); err != nil {
 				t.Errorf("rejected at startup: %v", err)
@@ -239,5 +252,27 @@ func TestOpenWarnsOfUnrestrictedAccess(t *testing.T) {
 				t.Errorf("got %q, want %q", got, want)
 			}
 		})
+	}
+}
+
+func TestFileLayouts(t *testing.T) {
+	text := "basic_auth_users:\n" + hashed(t, "prom", "right")
+	for name, saved := range map[string]string{
+		"CR":              strings.ReplaceAll(text, "\n", "\r"),
+		"UTF-16":          "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00",
+		"empty documents": "---\n# generated\n---\n" + text + "---\n",
+	} {
+		g := mustOpen(t, configFile(t, saved), zap.NewNop())
+		if without, with := request(g, "GET", "/", "", "").Code, request(g, "GET", "/", "prom", "right").Code; without != 401 || with != 200 {
+			t.Errorf("%s: got %d without and %d with the password, want 401 and 200", name, without, with)
+		}
+	}
+}
+
+func TestKeyStoreErrorExplainsConversion(t *testing.T) {
+	store := configFile(t, "\xfe\xed\xfe\xed")
+	_, err := Certificate(configFile(t, "tls_server_config:\n  cert_file: "+store))
+	if err == nil || !strings.Contains(err.Error(), "keytool") {
+		t.Errorf("got %v, want the keytool command", err)
 	}
 }

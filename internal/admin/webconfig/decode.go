@@ -1,9 +1,12 @@
 package webconfig
 
 import (
+	"bytes"
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"path/filepath"
 	"reflect"
@@ -13,6 +16,8 @@ import (
 
 	"github.com/prometheus/exporter-toolkit/web"
 	"go.yaml.in/yaml/v3"
+
+	"kaasd/internal/textfile"
 )
 
 // validator checks a YAML tree against exporter-toolkit's types. The YAML library's own
@@ -50,7 +55,7 @@ func (v validator) check(key string, n *yaml.Node, typ reflect.Type) error {
 			return v.errorAt(name, key, "rate_limit is not known here: failed log-ins are limited by themselves")
 		case !known:
 			delete(fields, "rate_limit")
-			return v.errorAt(name, key, fmt.Sprintf("unknown field %q (known are %s)", name.Value, strings.Join(slices.Sorted(maps.Keys(fields)), ", ")))
+			return v.errorAt(name, key, fmt.Sprintf("unknown field %q (known are %s)", textfile.SafeName(name.Value), strings.Join(slices.Sorted(maps.Keys(fields)), ", ")))
 		case seen[name.Value] > 0:
 			return v.errorAt(name, key, fmt.Sprintf("field %q stands on line %d already", name.Value, seen[name.Value]))
 		}
@@ -72,6 +77,13 @@ func fieldsOf(typ reflect.Type) map[string]reflect.Type {
 	return all
 }
 
+// Errors quote the values of the keys that singleLine matches. runOn matches such a
+// value if it has absorbed a following line, which may hold a secret.
+var (
+	singleLine = regexp.MustCompile(`_(file|type): $`)
+	runOn      = regexp.MustCompile(`\\n|\n|\s\S+:|\$2[aby]\$`)
+)
+
 // checkValue validates a value by decoding it.
 func (v validator) checkValue(key string, n *yaml.Node, typ reflect.Type) error {
 	value := reflect.New(typ)
@@ -80,10 +92,15 @@ func (v validator) checkValue(key string, n *yaml.Node, typ reflect.Type) error 
 	switch {
 	case err == nil && typ == usersType && value.Elem().Len() == 0:
 		return v.errorAt(n, key, noUser)
+	case err == nil && singleLine.MatchString(key) && runOn.MatchString(n.Value):
+		return v.errorAt(n, key, "the value includes other content (check line breaks and indentation)")
 	case err == nil:
 		return nil
 	case !errors.As(err, &typed):
-		return v.errorAt(n, key, err.Error())
+		// exporter-toolkit reports "unknown cipher: NAME" and the like.
+		if what, name, _ := strings.Cut(err.Error(), ": "); strings.HasPrefix(what, "unknown ") {
+			return v.errorAt(n, key, what+": "+textfile.SafeName(name))
+		}
 	case strings.Contains(typed.Errors[0], "already defined"):
 		_, text, _ := strings.Cut(typed.Errors[0], ": ") // drop the library's line number
 		return v.errorAt(n, key, text)
@@ -105,6 +122,9 @@ var tabError = regexp.MustCompile("cannot start any token|tab character")
 // syntaxError rewords a YAML parse error.
 func (v validator) syntaxError(content []byte, err error) error {
 	text := strings.TrimPrefix(err.Error(), "yaml: ")
+	if strings.Contains(text, "unknown anchor") { // the library quotes the value
+		text = "a value starts with * but is not a known YAML alias (quote it)"
+	}
 	for i, line := range strings.Split(string(content), "\n") {
 		if tabError.MatchString(text) && strings.HasPrefix(strings.TrimLeft(line, " "), "\t") {
 			return fmt.Errorf("%s:%d: the line begins with a tab (YAML takes spaces alone)", v.path, i+1)
@@ -128,9 +148,9 @@ func checkHeaders(path string, given map[string]string) error {
 		values, known := allowedHeaders[name]
 		switch {
 		case !known:
-			return fmt.Errorf("%s: headers: %q cannot be set (only %s)", path, name, strings.Join(slices.Sorted(maps.Keys(allowedHeaders)), ", "))
+			return fmt.Errorf("%s: headers: %q cannot be set (only %s)", path, textfile.SafeName(name), strings.Join(slices.Sorted(maps.Keys(allowedHeaders)), ", "))
 		case values != nil && !slices.Contains(values, given[name]):
-			return fmt.Errorf("%s: headers: %s is %q (%s)", path, name, given[name], strings.Join(values, " or "))
+			return fmt.Errorf("%s: headers: %s is %q (%s)", path, name, textfile.SafeName(given[name]), strings.Join(values, " or "))
 		}
 	}
 	return nil
@@ -148,18 +168,38 @@ var expected = map[reflect.Kind]string{
 // decode parses a web config and applies exporter-toolkit's defaults.
 func decode(path string, content []byte) (*web.Config, error) {
 	file := &web.Config{TLSConfig: web.TLSConfig{MinVersion: tls.VersionTLS12, MaxVersion: tls.VersionTLS13}}
-	var doc yaml.Node
-	if err := yaml.Unmarshal(content, &doc); err != nil {
-		return nil, validator{path}.syntaxError(content, err)
+	v := validator{path}
+	root, err := v.document(content)
+	if err == nil && root != nil {
+		err = v.check("", root, reflect.TypeFor[web.Config]())
 	}
-	for _, root := range doc.Content {
-		if err := (validator{path}).check("", root, reflect.TypeOf(*file)); err != nil {
-			return nil, err
-		}
-		if err := root.Decode(file); err != nil {
-			return nil, fmt.Errorf("%s: %w", path, err)
-		}
+	if err != nil {
+		wrongKind := textfile.Mismatch(content, "a Prometheus web configuration", textfile.WebConfig)
+		return nil, cmp.Or(textfile.WithPath(path, wrongKind), err)
+	}
+	if root != nil && root.Decode(file) != nil {
+		return nil, v.errorAt(root, "", "a value does not match its YAML tag or alias")
 	}
 	file.TLSConfig.SetDirectory(filepath.Dir(path))
 	return file, checkHeaders(path, file.HTTPConfig.Header)
+}
+
+// document returns the root of the only non-empty YAML document, or nil if there
+// is none.
+func (v validator) document(content []byte) (root *yaml.Node, err error) {
+	dec := yaml.NewDecoder(bytes.NewReader(content))
+	for {
+		var doc yaml.Node
+		switch err := dec.Decode(&doc); {
+		case errors.Is(err, io.EOF):
+			return root, nil
+		case err != nil:
+			return nil, v.syntaxError(content, err)
+		case doc.Content[0].Kind == yaml.ScalarNode && doc.Content[0].ShortTag() == "!!null":
+		case root != nil:
+			return nil, v.errorAt(&doc, "", "only one YAML document is allowed (remove the --- line)")
+		default:
+			root = doc.Content[0]
+		}
+	}
 }

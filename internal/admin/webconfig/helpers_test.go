@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
@@ -16,6 +17,7 @@ import (
 
 	"kaasd/internal/auth"
 	"kaasd/internal/certificate/certificatetest"
+	"kaasd/internal/watch"
 )
 
 // hashed returns an entry of basic_auth_users.
@@ -45,7 +47,7 @@ func put(t *testing.T, path, content string) {
 
 func mustOpen(t *testing.T, path string, log *zap.Logger) *Guard {
 	t.Helper()
-	g, err := Open(path, auth.AddressTries, log, prometheus.NewRegistry())
+	g, err := open(path, auth.AddressTries, watch.Options{PollInterval: time.Second, PollOnly: true}, log, prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -95,4 +97,9 @@ func serving(t *testing.T, g *Guard) string {
 	s.Start()
 	t.Cleanup(s.Close)
 	return s.Listener.Addr().String()
+}
+
+func reload(g *Guard, t watch.Trigger) (summary string, err error) {
+	r := g.Reload(t)
+	return r.Summary, r.Err
 }

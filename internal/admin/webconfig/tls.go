@@ -15,6 +15,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/certificate"
+	"kaasd/internal/textfile"
 	"kaasd/internal/watch"
 )
 
@@ -22,10 +23,9 @@ import (
 type tlsInputs struct{ cert, key, clientCAs certificate.Input }
 
 // readInputs reads the TLS files and sets the checksum of the config.
-func (c *config) readInputs(path string, content []byte, settings *web.TLSConfig) (tlsInputs, error) {
+func (c *config) readInputs(read watch.ReadFunc, content []byte, settings *web.TLSConfig) (tlsInputs, error) {
 	h := sha256.New()
 	h.Write(content)
-	c.files = []string{path}
 	var in tlsInputs
 	for _, p := range []struct {
 		setting, inline, file string
@@ -39,13 +39,16 @@ func (c *config) readInputs(path string, content []byte, settings *web.TLSConfig
 			*p.into = certificate.Input{Setting: p.setting, Data: []byte(p.inline)}
 			continue
 		}
-		data, err := watch.Read(p.file, maxSize)
+		data, err := read(p.file, maxSize)
 		if err != nil {
 			return in, fmt.Errorf("%s_file: %w", p.setting, err)
 		}
+		// The format has no field for a store password.
+		if kind := textfile.Detect(data); kind == textfile.JKS || kind == textfile.PKCS12 {
+			return in, fmt.Errorf("%s_file: %s: expected PEM, but %s", p.setting, p.file, kind.Hint())
+		}
 		fmt.Fprintf(h, "%d ", len(data))
 		h.Write(data)
-		c.files = append(c.files, p.file)
 		*p.into = certificate.Input{Setting: p.setting + "_file", File: p.file, Data: data}
 	}
 	h.Sum(c.sum[:0])
@@ -55,8 +58,8 @@ func (c *config) readInputs(path string, content []byte, settings *web.TLSConfig
 // loadTLS builds the TLS configuration, if TLS is enabled. Unlike exporter-toolkit it
 // does not reread the key pair for each handshake, so a partly replaced pair breaks
 // nothing.
-func (c *config) loadTLS(path string, content []byte, settings *web.TLSConfig) error {
-	in, err := c.readInputs(path, content, settings)
+func (c *config) loadTLS(read watch.ReadFunc, content []byte, settings *web.TLSConfig) error {
+	in, err := c.readInputs(read, content, settings)
 	if err != nil || !settings.IsEnabled() {
 		return err
 	}

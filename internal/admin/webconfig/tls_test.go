@@ -1,7 +1,6 @@
 package webconfig
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -74,18 +73,18 @@ func TestCertificateRotation(t *testing.T) {
 	}
 	expect(first)
 	put(t, filepath.Join(dir, "tls.crt"), string(second.Cert))
-	if _, err := g.Reload("signal"); err == nil {
+	if _, err := reload(g, "signal"); err == nil {
 		t.Error("a certificate without its key was accepted")
 	}
 	expect(first)
 	second.Write(t, dir)
-	if line, err := g.Reload("signal"); err != nil {
+	if line, err := reload(g, "signal"); err != nil {
 		t.Errorf("%s: %v", line, err)
 	}
 	expect(second)
 	for content, want := range map[string]error{"": errEmptied, "{}": errTLSToggled} {
 		put(t, path, content)
-		if _, err := g.Reload("signal"); !errors.Is(err, want) {
+		if _, err := reload(g, "signal"); !errors.Is(err, want) {
 			t.Errorf("%q: got %v, want %v", content, err, want)
 		}
 	}
@@ -170,8 +169,8 @@ func TestKeyPairValidity(t *testing.T) {
 			g := mustOpen(t, path, zap.NewNop())
 			active := g.current.Load()
 			next.Write(t, dir)
-			if _, err := g.Reload("watch"); err == nil || !strings.Contains(err.Error(), "cert_file: "+filepath.Join(dir, "tls.crt")+": "+want) || g.Fault() == "" {
-				t.Errorf("got %v, status %q", err, g.Fault())
+			if _, err := reload(g, "watch"); err == nil || !strings.Contains(err.Error(), "cert_file: "+filepath.Join(dir, "tls.crt")+": "+want) || g.Status().Error == "" {
+				t.Errorf("got %v, status %q", err, g.Status().Error)
 			}
 			if good := testutil.ToFloat64(g.reloads.Successful); g.current.Load() != active || good != 0 {
 				t.Errorf("the config was replaced, or the success gauge is %v", good)
@@ -182,11 +181,11 @@ func TestKeyPairValidity(t *testing.T) {
 			if logged := lines.FilterMessage("the pages show a certificate that clients refuse").All(); len(logged) != 1 || !strings.Contains(fmt.Sprint(logged[0].ContextMap()), want) {
 				t.Errorf("logged at startup: %v", lines.All())
 			}
-			if line, err := g.Reload("signal"); err != nil || line != "http config unchanged" {
+			if line, err := reload(g, "signal"); err != nil || line != "http config unchanged" {
 				t.Errorf("the same: %q, %v", line, err)
 			}
 			put(t, path, served+"basic_auth_users:\n"+hashed(t, "prom", "right"))
-			if _, err := g.Reload("signal"); err != nil {
+			if _, err := reload(g, "signal"); err != nil {
 				t.Errorf("the active certificate blocks other changes: %v", err)
 			}
 		})
@@ -219,7 +218,7 @@ func TestClientCAValidity(t *testing.T) {
 			g := mustOpen(t, path, zap.NewNop())
 			active := g.current.Load()
 			put(t, ca, test.trusted)
-			_, err := g.Reload("watch")
+			_, err := reload(g, "watch")
 			if got := fmt.Sprint(err); (err != nil) != (test.wantErr != "") || !strings.Contains(got, test.wantErr) || err != nil && !strings.Contains(got, "client_ca_file: "+ca) {
 				t.Errorf("got %v, want %q", err, test.wantErr)
 			}
@@ -237,7 +236,7 @@ func TestClientCAValidity(t *testing.T) {
 				t.Errorf("logged at startup: %q, want %q", got, test.logged)
 			}
 			put(t, ca, good)
-			g.Reload("signal")
+			reload(g, "signal")
 			served := g.current.Load()
 			first := served.pair.NotAfter
 			if served.verifiesClients() {
@@ -258,7 +257,7 @@ func TestUnusedCAsAreCheckedWhenEnabled(t *testing.T) {
 	put(t, path, fmt.Sprintf(template, "RequestClientCert"))
 	g := mustOpen(t, path, zap.NewNop())
 	put(t, path, fmt.Sprintf(template, "VerifyClientCertIfGiven"))
-	if _, err := g.Reload("watch"); err == nil || !strings.Contains(err.Error(), "all CA certificates have expired") {
+	if _, err := reload(g, "watch"); err == nil || !strings.Contains(err.Error(), "all CA certificates have expired") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -273,21 +272,19 @@ func TestFutureCertificateIsRetried(t *testing.T) {
 		g := mustOpen(t, path, zap.NewNop())
 		validFrom := time.Now().Add(time.Hour).Truncate(time.Second)
 		issuer.Issue(t, pkix.Name{}, nil, certificatetest.Valid(validFrom, validFrom.Add(time.Hour))).Write(t, dir)
-		if _, err := g.Reload("signal"); err == nil {
+		if _, err := reload(g, "signal"); err == nil {
 			t.Fatal("accepted before it is valid")
 		}
 		active := g.current.Load()
-		ctx, stop := context.WithCancel(context.Background())
-		done, changed := make(chan struct{}), make(chan string)
-		go func() { g.await(ctx, changed); close(done) }()
-		if got := <-changed; got != "poll" || time.Now().Before(validFrom) || time.Since(validFrom) > g.watch.PollInterval+time.Second {
-			t.Errorf("%q, %v after it has begun", got, time.Since(validFrom))
+		go g.Run(t.Context())
+		time.Sleep(time.Until(validFrom) - time.Second)
+		if g.current.Load() != active {
+			t.Error("active before it is valid")
 		}
-		if _, err := g.Reload("poll"); err != nil || g.current.Load() == active {
-			t.Errorf("not taken after it has begun: %v", err)
+		time.Sleep(3 * time.Second)
+		if g.current.Load() == active {
+			t.Error("not active although it is valid")
 		}
-		stop()
-		<-done
 	})
 }
 
@@ -336,7 +333,7 @@ func TestResumedSessionsAreVerified(t *testing.T) {
 				}
 			}
 			put(t, path, next)
-			if _, err := g.Reload("watch"); err != nil {
+			if _, err := reload(g, "watch"); err != nil {
 				t.Fatal(err)
 			}
 			if _, err := handshake(address, config); err == nil {

@@ -1,0 +1,10 @@
+// Package webconfig protects the HTTP endpoints with TLS and basic authentication.
+// It reads http.config.file, which has the format of Prometheus' exporter-toolkit.
+//
+// The file and the certificates it names are reloaded when they change. The
+// previous version stays active if the new one is invalid, turns TLS on or off,
+// or weakens access control; the last two require a restart.
+//
+// Failed logins are rate-limited like SASL logins. Errors and logs contain no
+// password, hash or key.
+package webconfig

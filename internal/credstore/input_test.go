@@ -1,0 +1,143 @@
+package credstore
+
+import (
+	"fmt"
+	"runtime"
+	"strings"
+	"testing"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+	"golang.org/x/text/encoding/unicode"
+
+	"kaasd/internal/watch"
+)
+
+func TestIgnoredQuotasAreLogged(t *testing.T) {
+	path := file(t)
+	write(t, path, user(`,"request_percentage":5,"quotas":{"producerByteRate":1,"consumer_byte_rate":2,"controllerMutationRate":3}`))
+	got := ""
+	for _, e := range open(t, path).logs.FilterLevelExact(zap.WarnLevel).All() {
+		got += fmt.Sprint(e.ContextMap())
+	}
+	for _, want := range []string{
+		`"request_percentage" is ignored (did you mean quotas.requestPercentage?)`,
+		`"quotas.producerByteRate" is ignored (did you mean quotas.producerMaxByteRatePerBroker?)`,
+		`"quotas.consumer_byte_rate" is ignored (did you mean quotas.consumerMaxByteRatePerBroker?)`,
+		`"quotas.controllerMutationRate" is ignored`,
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("got warnings %s, want %s", got, want)
+		}
+	}
+}
+
+func TestEncodings(t *testing.T) {
+	for text, want := range map[string]string{names("a", "\u00fc"): "a b \u00fc", "": "b"} {
+		text = "\uFEFF" + strings.ReplaceAll(text, "\n", "\r\n")
+		little, _ := unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM).NewEncoder().String(text)
+		big, _ := unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM).NewEncoder().String(text)
+		for _, saved := range []string{text, little, big} {
+			path := file(t)
+			write(t, path, saved)
+			fx := open(t, path)
+			if err := Edit(path, false, addTLS("b")); err != nil {
+				t.Fatal(err)
+			}
+			if r := fx.store.Reload(watch.TriggerSignal); fx.users() != want {
+				t.Errorf("%q: got users %q (%v), want %q", saved, fx.users(), r, want)
+			}
+		}
+	}
+}
+
+func TestFindingsNameTheCauseWithoutSecrets(t *testing.T) {
+	for text, want := range map[string]string{
+		"log.dirs=/data\nssl.key.password=hunter2\n":         "properties",
+		"kind: KafkaUser\npassword: hunter2\n":               "KafkaUser",
+		`{"kind":"KafkaUser","spec":{"password":"hunter2"}}`: "KafkaUser",
+		"\xfe\xed\xfe\xed\x00\x00\x00\x02hunter2":            "keytool",
+		"\xff\xfe{\x00}": "UTF-16",
+		`{"users":[],"plainPassword: hunter2":1}`:             `"plainPassword..."`,
+		`{"users":[{"plainPassword":hunter2}]}`:               "invalid character looking for",
+		`{"users":[{"username":"a","authType":"x hunter2"}]}`: `"x..."`,
+	} {
+		got := Check([]byte(text))
+		if len(got) != 1 || !strings.Contains(got[0].Error(), want) || strings.Contains(got[0].Error(), "hunter2") {
+			t.Errorf("%q: got %v, want one finding with %s and no password", text, got, want)
+		}
+	}
+}
+
+// manyUsers returns a file of n SCRAM users with a number of distinct quotas.
+func manyUsers(n, distinct int) string {
+	entries := make([]string, n)
+	for i := range entries {
+		entries[i] = fmt.Sprintf(`{"username":"user-%d","authType":"scram-sha-512","scram":%s,"quotas":{"producerMaxByteRatePerBroker":%d}}`, i, scramJSON(64), 1+i%distinct)
+	}
+	return `{"users":[` + strings.Join(entries, ",\n") + `]}`
+}
+
+func TestReloadMemoryBudget(t *testing.T) {
+	path := file(t)
+	write(t, path, manyUsers(1500, 1))
+	core, logs := observer.New(zap.WarnLevel)
+	o := DefaultOptions()
+	o.ReloadMemory = 2 << 20 // 1% of the budget under memory.limit=256MiB
+	s, err := Open(path, o, zap.New(core), nil)
+	if err != nil || logs.FilterMessageSnippet("too large to reload").Len() != 1 {
+		t.Fatalf("startup: got %v and log %v, want only a warning", err, logs.All())
+	}
+	write(t, path, manyUsers(1000, 10))
+	if r := s.Reload(watch.TriggerSignal); r.Outcome != watch.Applied {
+		t.Fatal(r)
+	}
+	for name, text := range map[string]string{
+		"many users":    manyUsers(1500, 10),
+		"large file":    manyUsers(5000, 10),
+		"many findings": `{"users":[` + strings.Repeat(`{"scram":{}},`, 20_000) + `{}]}`,
+	} {
+		write(t, path, text)
+		if r := s.Reload(watch.TriggerSignal); !strings.Contains(r.Summary, "memory.limit") || len(s.Snapshot().Users) != 1000 {
+			t.Errorf("%s: got %q and %d users, want a rejection and 1000", name, r, len(s.Snapshot().Users))
+		}
+	}
+}
+
+func TestMemoryEstimateCoversSnapshot(t *testing.T) {
+	const users = 3000
+	heap := func() int64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int64(m.HeapAlloc)
+	}
+	for _, distinct := range []int{1, users} {
+		data := []byte(manyUsers(users, distinct))
+		before := heap()
+		s, _, err := Parse(data)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := heap() - before
+		if estimate := (s.reloadMemory - int64(len(data)) - users*enforcerBytes) / 2; got > estimate {
+			t.Errorf("%d distinct quotas: the snapshot takes %d bytes, estimated %d", distinct, got, estimate)
+		}
+		runtime.KeepAlive(data)
+		runtime.KeepAlive(s)
+	}
+}
+
+// Parsing can stop at any token when the budget runs out.
+func TestEveryBudgetIsEnforced(t *testing.T) {
+	data := []byte(user(`,"x":[{"y":1}],"quotas":{"z":{},"requestPercentage":1},"scram":` + scramJSON(64)))
+	full, _, err := Parse(data)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for budget := full.reloadMemory; budget > 0; budget -= 25 {
+		if _, _, err := parseWithin(data, budget); (err == nil) != (budget == full.reloadMemory) {
+			t.Errorf("budget %d of %d: got %v", budget, full.reloadMemory, err)
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package credstore
+
+import (
+	"errors"
+	"fmt"
+
+	"kaasd/internal/watch"
+)
+
+// Estimated heap sizes in bytes. At the peak of a reload the process holds the
+// file, the findings, the old and new snapshots, and the quota enforcer's state.
+// The estimate assumes that both snapshots are equally large, so whether a file
+// fits does not depend on the previous one.
+const (
+	userBytes     = 200 // a User and its index entries
+	scramBytes    = 130 // a SCRAM credential, without its salt and keys
+	quotaMapBytes = 300 // one distinct User.Quotas map
+	enforcerBytes = 400 // the enforcer's state for a user with quotas
+	findingBytes  = 200 // a Finding and spare slice capacity, without its text
+)
+
+// reloadMemory estimates the user's share of a reload, apart from the quota map.
+func (u *User) reloadMemory() int64 {
+	size := userBytes + len(u.Username) + len(u.AuthType) + len(u.TLSCN)
+	if c := u.Scram; c != nil {
+		size += scramBytes + len(c.Salt) + len(c.StoredKey) + len(c.ServerKey)
+	}
+	if a := u.ServiceAccount; a != nil {
+		size += len(a.Name) + len(a.Namespace)
+	}
+	if len(u.Quotas) > 0 {
+		return 2*int64(size) + enforcerBytes
+	}
+	return 2 * int64(size)
+}
+
+func overBudgetError(budget int64) error {
+	return fmt.Errorf("reloading the file needs more than its memory budget of %d MiB (raise memory.limit and restart, or remove users)", budget>>20)
+}
+
+// readWithin reads the file unless its size alone rules out a reload. Decoding
+// may copy the file, so it can use half of the budget.
+func readWithin(read watch.ReadFunc, path string, budget int64) ([]byte, error) {
+	if budget == 0 || budget/2 >= MaxSize {
+		return read(path, MaxSize)
+	}
+	data, err := read(path, budget/2)
+	if errors.Is(err, watch.ErrTooLarge) {
+		return nil, overBudgetError(budget)
+	}
+	return data, err
+}
