@@ -266,7 +266,7 @@ func (h *house) pages() {
 			h.said["page "+path] += fmt.Sprint(response.Status, response.Header) + string(body)
 		}
 	}
-	h.await(`"msg":"http log-in failed"`)
+	h.await(`"msg":"http login failed"`)
 }
 
 // badFiles puts secrets where they do not belong, and has them read.

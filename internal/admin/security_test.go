@@ -54,7 +54,7 @@ func put(t *testing.T, path, content string) {
 
 func mustOpen(t *testing.T, path string, log *zap.Logger) *webconfig.Guard {
 	t.Helper()
-	g, err := webconfig.Open(path, auth.AddressTries, log, prometheus.NewRegistry())
+	g, err := webconfig.Open(path, auth.DefaultFailuresPerIP, log, prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,19 +23,19 @@ type Authorizer interface {
 
 	// AuthorizeByType reports whether the caller may perform op on at least one resource
 	// of type t, existing or not.
-	Anywhere(caller Caller, op kafka.Operation, t kafka.ResourceType) bool
+	AuthorizeByType(caller Caller, op kafka.Operation, t kafka.ResourceType) bool
 }
 
 // AllowAll is the Authorizer of a broker without authorizer.class.name.
-type Everyone struct{}
+type AllowAll struct{}
 
-var _ Authorizer = Everyone{}
+var _ Authorizer = AllowAll{}
 
 // Authorize returns true.
-func (Everyone) Authorize(Caller, kafka.Operation, kafka.Resource) bool { return true }
+func (AllowAll) Authorize(Caller, kafka.Operation, kafka.Resource) bool { return true }
 
 // AuthorizeByType returns true.
-func (Everyone) Anywhere(Caller, kafka.Operation, kafka.ResourceType) bool { return true }
+func (AllowAll) AuthorizeByType(Caller, kafka.Operation, kafka.ResourceType) bool { return true }
 
 // Standard is an Authorizer with the rules of Kafka's StandardAuthorizer.
 type Standard struct {
@@ -83,6 +83,6 @@ func (s *Standard) Authorize(caller Caller, op kafka.Operation, r kafka.Resource
 
 // AuthorizeByType implements Authorizer. Like Kafka, it first tries an arbitrary name,
 // which represents the resources that have no ACL of their own.
-func (s *Standard) Anywhere(caller Caller, op kafka.Operation, t kafka.ResourceType) bool {
+func (s *Standard) AuthorizeByType(caller Caller, op kafka.Operation, t kafka.ResourceType) bool {
 	return s.Authorize(caller, op, kafka.Resource{Type: t, Name: "hardcode"}) || s.index.Load().allowsAny(caller, op, t)
 }

@@ -43,7 +43,7 @@ func TestSuperUsers(t *testing.T) {
 			if got := s.Authorize(Caller{Principal: c.principal}, kafka.OpAlterConfigs, kafka.Cluster); got != c.want {
 				t.Errorf("got %v, want %v", got, c.want)
 			}
-			if got := s.Anywhere(Caller{Principal: c.principal}, kafka.OpWrite, kafka.ResourceTopic); got != c.want {
+			if got := s.AuthorizeByType(Caller{Principal: c.principal}, kafka.OpWrite, kafka.ResourceTopic); got != c.want {
 				t.Errorf("by type: got %v, want %v", got, c.want)
 			}
 		})
@@ -59,7 +59,7 @@ func TestSuperUsersMalformed(t *testing.T) {
 }
 
 func TestAllowAll(t *testing.T) {
-	if !(Everyone{}).Authorize(alice, kafka.OpWrite, kafka.TopicResource("t")) || !(Everyone{}).Anywhere(alice, kafka.OpWrite, kafka.ResourceTopic) {
+	if !(AllowAll{}).Authorize(alice, kafka.OpWrite, kafka.TopicResource("t")) || !(AllowAll{}).AuthorizeByType(alice, kafka.OpWrite, kafka.ResourceTopic) {
 		t.Error("denied")
 	}
 }
@@ -186,7 +186,7 @@ func TestAuthorizeByType(t *testing.T) {
 			for _, words := range c.acls {
 				acls = append(acls, acl(t, words))
 			}
-			if got := standard(t, "", false, acls...).Anywhere(alice, kafka.OpWrite, kafka.ResourceTopic); got != c.want {
+			if got := standard(t, "", false, acls...).AuthorizeByType(alice, kafka.OpWrite, kafka.ResourceTopic); got != c.want {
 				t.Errorf("got %v", got)
 			}
 		})

@@ -22,10 +22,10 @@ func distinguishedName(der []byte) (string, error) {
 	var name []relativeNameSET
 	rest, err := asn1.Unmarshal(der, &name)
 	if err != nil {
-		return "", fmt.Errorf("read a distinguished name: %w", err)
+		return "", fmt.Errorf("parse distinguished name: %w", err)
 	}
 	if len(rest) > 0 {
-		return "", errors.New("read a distinguished name: bytes after its end")
+		return "", errors.New("parse distinguished name: trailing data")
 	}
 	var parts []string
 	for _, relative := range slices.Backward(name) {
@@ -78,7 +78,7 @@ var keywords = map[string]string{
 func (a nameAttribute) text() (string, error) {
 	var oid x509.OID
 	if err := oid.UnmarshalBinary(a.Type.Bytes); err != nil || a.Type.Tag != asn1.TagOID {
-		return "", errors.New("read a distinguished name: the type of an attribute is not an object identifier")
+		return "", errors.New("parse distinguished name: the type of an attribute is not an object identifier")
 	}
 	word, known := keywords[oid.String()]
 	switch {

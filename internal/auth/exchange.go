@@ -36,16 +36,16 @@ type Options struct {
 
 	// Admit, if set, is called before the password or proof is verified. An error
 	// rejects the login.
-	Gate func(user string) *kafka.Error
+	Admit func(user string) *kafka.Error
 	// Static holds the users from the configuration that this listener accepts.
 	Static StaticUsers
 }
 
 func (o Options) admit(user string) *kafka.Error {
-	if o.Gate == nil {
+	if o.Admit == nil {
 		return nil
 	}
-	return o.Gate(user)
+	return o.Admit(user)
 }
 
 func (o Options) profiles(m kafka.ScramMechanism) *ScramProfiles {
@@ -135,7 +135,7 @@ func ParseMechanisms(list string) ([]string, error) {
 
 // InvalidCredentials returns the error for both an unknown user and a wrong password,
 // which clients must not be able to distinguish.
-func Refused() *kafka.Error {
+func InvalidCredentials() *kafka.Error {
 	return kafka.Errorf(kafka.SASLAuthenticationFailed, "authentication failed: unknown user or wrong password")
 }
 

@@ -28,7 +28,7 @@ func compileJava(pattern string) (*javaPattern, error) {
 	}
 	tree, err := syntax.Parse(pattern, syntax.Perl)
 	if err != nil {
-		return nil, fmt.Errorf("pattern: %w (Go's syntax of regular expressions holds, which knows no lookaround, no references to groups and no possessive repetition)", err)
+		return nil, fmt.Errorf("pattern: %w (lookaround, backreferences and possessive repetition are not supported)", err)
 	}
 	walk(tree, useJavaDot)
 	p := &javaPattern{names: tree.CapNames()}
@@ -84,16 +84,16 @@ func checkPortable(pattern string) error {
 		case class >= 0 && rest[0] == ']' && i > class+1:
 			class = -1
 		case class >= 0 && (rest[0] == '[' || strings.HasPrefix(rest, "&&")):
-			return errors.New("a class inside of a class, or &&, is not known here (write the class out, and a plain [ as \\[)")
+			return errors.New("nested character classes and && are not supported (expand the class, and write a literal [ as \\[)")
 		case class < 0 && rest[0] == '[':
 			class = i
 			if strings.HasPrefix(rest, "[^") {
 				class, i = i+1, i+1
 			}
 		case class < 0 && rest[0] == '{' && !repetition.MatchString(rest):
-			return errors.New("{ begins a repetition such as {2,3} (write a plain one as \\{)")
+			return errors.New("{ begins a repetition such as {2,3} (write a literal { as \\{)")
 		case class < 0 && flagU.MatchString(rest):
-			return errors.New("the flag U is not known here")
+			return errors.New("the flag U is not supported")
 		}
 	}
 	return nil
@@ -115,7 +115,7 @@ func checkEscape(rest string) (int, error) {
 		return 0, errors.New("trailing backslash")
 	}
 	if c := rest[1]; c == 'v' || c >= '1' && c <= '9' {
-		return 0, fmt.Errorf(`\%c is not known here`, c)
+		return 0, fmt.Errorf(`\%c is not supported`, c)
 	}
 	return 2, nil
 }

@@ -24,7 +24,7 @@ const (
 )
 
 // DefaultFailuresPerIP is the default of max.failed.logins.per.ip, per minute.
-const AddressTries = 200
+const DefaultFailuresPerIP = 200
 
 // LoginLimiter rate-limits failed logins per address, and per user and address, to slow
 // down password guessing. A user is never blocked at all addresses. IPv6 addresses are
@@ -40,7 +40,7 @@ const AddressTries = 200
 //     rejected attempt, and both count only against the user. Otherwise they would
 //     reveal which users exist.
 //   - Recent users have their own table, so failures cannot evict them.
-type Tries struct {
+type LoginLimiter struct {
 	seed       maphash.Seed
 	perAddress float64 // 0 means no limit
 	logs       limit.LogLimiter
@@ -69,13 +69,13 @@ type failureCount struct {
 
 // NewLoginLimiter returns a limiter that allows perAddress failures per minute from one
 // address. 0 disables the address limit.
-func NewTries(perAddress int) *Tries {
-	return &Tries{seed: maphash.MakeSeed(), perAddress: float64(perAddress), failed: map[loginKey]*failureCount{}, recent: map[loginKey]*recentUser{}}
+func NewLoginLimiter(perAddress int) *LoginLimiter {
+	return &LoginLimiter{seed: maphash.MakeSeed(), perAddress: float64(perAddress), failed: map[loginKey]*failureCount{}, recent: map[loginKey]*recentUser{}}
 }
 
 // Wait returns how long user must wait before logging in from host. A host that is not
 // an IP address is never limited.
-func (l *Tries) Wait(host, user string, now time.Time) time.Duration {
+func (l *LoginLimiter) Wait(host, user string, now time.Time) time.Duration {
 	addrKey, userKey, ok := l.keys(host, user)
 	if !ok {
 		return 0
@@ -90,7 +90,7 @@ func (l *Tries) Wait(host, user string, now time.Time) time.Duration {
 }
 
 // AddressWait returns how long host is blocked for all but its recent users.
-func (l *Tries) AddressWait(host string, now time.Time) time.Duration {
+func (l *LoginLimiter) AddressWait(host string, now time.Time) time.Duration {
 	addrKey, _, ok := l.keys(host, "")
 	if !ok {
 		return 0
@@ -103,7 +103,7 @@ func (l *Tries) AddressWait(host string, now time.Time) time.Duration {
 // Fail records a failed login; user may be empty. If wait is positive, the address is
 // blocked and the caller must respond as it does for Reject. shouldLog is true once per
 // address and limit.LogInterval, and suppressed counts the failures not logged since.
-func (l *Tries) Fail(host, user string, now time.Time) (wait time.Duration, shouldLog bool, suppressed int) {
+func (l *LoginLimiter) Fail(host, user string, now time.Time) (wait time.Duration, shouldLog bool, suppressed int) {
 	addrKey, userKey, ok := l.keys(host, user)
 	if !ok {
 		return 0, true, 0
@@ -124,7 +124,7 @@ func (l *Tries) Fail(host, user string, now time.Time) (wait time.Duration, shou
 
 // Reject records an attempt that was rejected without verification. The results are as
 // for Fail.
-func (l *Tries) Refuse(host, user string, now time.Time) (shouldLog bool, suppressed int) {
+func (l *LoginLimiter) Reject(host, user string, now time.Time) (shouldLog bool, suppressed int) {
 	addrKey, userKey, ok := l.keys(host, user)
 	if !ok {
 		return true, 0
@@ -139,7 +139,7 @@ func (l *Tries) Refuse(host, user string, now time.Time) (shouldLog bool, suppre
 }
 
 // Succeed resets the failures of user at host and marks the user as recent.
-func (l *Tries) Succeed(host, user string, now time.Time) {
+func (l *LoginLimiter) Succeed(host, user string, now time.Time) {
 	_, userKey, ok := l.keys(host, user)
 	if !ok {
 		return
@@ -159,7 +159,7 @@ func (l *Tries) Succeed(host, user string, now time.Time) {
 }
 
 // recentUser returns the unexpired entry for a key, or nil.
-func (l *Tries) recentUser(userKey loginKey, now time.Time) *recentUser {
+func (l *LoginLimiter) recentUser(userKey loginKey, now time.Time) *recentUser {
 	f := l.recent[userKey]
 	if f != nil && now.Sub(f.last) > recentPeriod {
 		delete(l.recent, userKey)
@@ -168,14 +168,14 @@ func (l *Tries) recentUser(userKey loginKey, now time.Time) *recentUser {
 	return f
 }
 
-func (l *Tries) addressWait(addrKey loginKey, now time.Time) time.Duration {
+func (l *LoginLimiter) addressWait(addrKey loginKey, now time.Time) time.Duration {
 	if l.perAddress <= 0 {
 		return 0
 	}
 	return l.failed[addrKey].wait(l.perAddress, now)
 }
 
-func (l *Tries) keys(host, user string) (addrKey, userKey loginKey, ok bool) {
+func (l *LoginLimiter) keys(host, user string) (addrKey, userKey loginKey, ok bool) {
 	addr, err := netip.ParseAddr(host)
 	network := kafka.Network(addr)
 	// The low bit keeps a user's key distinct from the address key.
@@ -183,7 +183,7 @@ func (l *Tries) keys(host, user string) (addrKey, userKey loginKey, ok bool) {
 }
 
 // entry returns the counter for k. Creating one in a full table evicts another.
-func (l *Tries) entry(k loginKey, now time.Time) *failureCount {
+func (l *LoginLimiter) entry(k loginKey, now time.Time) *failureCount {
 	e := l.failed[k]
 	if e == nil {
 		if len(l.failed) >= maxFailed {
@@ -211,7 +211,7 @@ func evict[V any](table map[loginKey]V, weigh func(loginKey, V) float64) {
 	delete(table, least)
 }
 
-func (l *Tries) limitOf(k loginKey) float64 {
+func (l *LoginLimiter) limitOf(k loginKey) float64 {
 	if k.user == 0 {
 		return l.perAddress
 	}

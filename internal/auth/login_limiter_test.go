@@ -12,7 +12,7 @@ import (
 func TestUserLimit(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
 	const host, other = "10.0.0.7", "10.0.0.8"
-	limiter := NewTries(AddressTries)
+	limiter := NewLoginLimiter(DefaultFailuresPerIP)
 	for i := range userFailures {
 		if wait := limiter.Wait(host, "alice", now); wait != 0 {
 			t.Fatalf("try %d waits %v", i, wait)
@@ -50,8 +50,8 @@ func TestUserLimit(t *testing.T) {
 // A success does not reset the address limit.
 func TestAddressLimit(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
-	limiter := NewTries(AddressTries)
-	for i := range AddressTries {
+	limiter := NewLoginLimiter(DefaultFailuresPerIP)
+	for i := range DefaultFailuresPerIP {
 		limiter.Fail("2001:db8::1", fmt.Sprintf("user-%d", i), now)
 	}
 	limiter.Succeed("2001:db8::1", "user-0", now)
@@ -65,19 +65,19 @@ func TestAddressLimit(t *testing.T) {
 			t.Errorf("%s waits %v", host, wait)
 		}
 	}
-	if got, want := limiter.Wait("2001:db8::1", "another", now), failureWindow/AddressTries; got != want {
+	if got, want := limiter.Wait("2001:db8::1", "another", now), failureWindow/DefaultFailuresPerIP; got != want {
 		t.Errorf("waits %v, want %v", got, want)
 	}
 }
 
 func TestFailureCountIsCapped(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
-	limiter := NewTries(AddressTries)
+	limiter := NewLoginLimiter(DefaultFailuresPerIP)
 	limiter.Succeed("10.0.0.7", "recent", now)
-	for range 10 * AddressTries {
+	for range 10 * DefaultFailuresPerIP {
 		limiter.Fail("10.0.0.7", "recent", now)
 		limiter.Fail("10.0.0.7", "unknown", now)
-		limiter.Refuse("10.0.0.7", "another", now)
+		limiter.Reject("10.0.0.7", "another", now)
 	}
 	for _, name := range []string{"recent", "unknown", "another"} {
 		if got, want := limiter.Wait("10.0.0.7", name, now), failureWindow/userFailures; got != want {
@@ -88,7 +88,7 @@ func TestFailureCountIsCapped(t *testing.T) {
 
 func TestFailureTableIsBounded(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
-	limiter := NewTries(AddressTries)
+	limiter := NewLoginLimiter(DefaultFailuresPerIP)
 	for range userFailures {
 		limiter.Fail("10.0.0.7", "alice", now)
 	}
@@ -105,36 +105,36 @@ func TestFailureTableIsBounded(t *testing.T) {
 
 func TestFailureLoggingIsLimited(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
-	limiter := NewTries(AddressTries)
+	limiter := NewLoginLimiter(DefaultFailuresPerIP)
 	for i, want := range []bool{true, false, false} {
 		if _, shouldLog, _ := limiter.Fail("10.0.0.7", "alice", now.Add(time.Duration(i)*time.Second)); shouldLog != want {
 			t.Errorf("failure %d logged: %v", i, shouldLog)
 		}
 	}
-	if shouldLog, suppressed := limiter.Refuse("10.0.0.7", "alice", now.Add(limit.LogInterval)); !shouldLog || suppressed != 2 {
+	if shouldLog, suppressed := limiter.Reject("10.0.0.7", "alice", now.Add(limit.LogInterval)); !shouldLog || suppressed != 2 {
 		t.Errorf("got %v, %d, want true, 2", shouldLog, suppressed)
 	}
-	if shouldLog, suppressed := limiter.Refuse("10.0.0.7", "alice", now.Add(2*limit.LogInterval)); !shouldLog || suppressed != 0 {
+	if shouldLog, suppressed := limiter.Reject("10.0.0.7", "alice", now.Add(2*limit.LogInterval)); !shouldLog || suppressed != 0 {
 		t.Errorf("got %v, %d, want true, 0", shouldLog, suppressed)
 	}
 }
 
 // blockAddress records failures until host is blocked.
-func blockAddress(t *testing.T, limiter *Tries, host string, now time.Time) {
+func blockAddress(t *testing.T, limiter *LoginLimiter, host string, now time.Time) {
 	t.Helper()
-	for i := range AddressTries {
+	for i := range DefaultFailuresPerIP {
 		if wait, _, _ := limiter.Fail(host, fmt.Sprintf("user-%d", i), now); wait != 0 {
 			t.Fatalf("failure %d: the address is blocked for %v", i, wait)
 		}
 	}
-	if limiter.AddressWait(host, now) != failureWindow/AddressTries {
+	if limiter.AddressWait(host, now) != failureWindow/DefaultFailuresPerIP {
 		t.Fatalf("blocked for %v", limiter.AddressWait(host, now))
 	}
 }
 
 func TestRecentUserBypassesAddressLimit(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
-	limiter := NewTries(AddressTries)
+	limiter := NewLoginLimiter(DefaultFailuresPerIP)
 	limiter.Succeed("2001:db8::1", "alice", now)
 	blockAddress(t, limiter, "2001:db8::2", now)
 	for _, c := range []struct {
@@ -174,7 +174,7 @@ func TestRecentUserBypassesAddressLimit(t *testing.T) {
 
 func TestSuccessesDoNotAllowUnlimitedGuesses(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
-	limiter := NewTries(0)
+	limiter := NewLoginLimiter(0)
 	guesses := 0
 	for range 10 * recentUserFailures {
 		limiter.Succeed("10.0.0.7", "alice", now)
@@ -193,12 +193,12 @@ func TestRecentAndUnknownUsersCountAlike(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
 	var waits [2][]time.Duration
 	for i, name := range []string{"recent", "unknown"} {
-		limiter := NewTries(AddressTries)
+		limiter := NewLoginLimiter(DefaultFailuresPerIP)
 		limiter.Succeed("10.0.0.7", "recent", now)
 		blockAddress(t, limiter, "10.0.0.7", now)
 		for range userFailures / 2 {
 			if limiter.Wait("10.0.0.7", name, now) > 0 {
-				limiter.Refuse("10.0.0.7", name, now)
+				limiter.Reject("10.0.0.7", name, now)
 			} else {
 				limiter.Fail("10.0.0.7", name, now)
 			}
@@ -213,14 +213,14 @@ func TestRecentAndUnknownUsersCountAlike(t *testing.T) {
 	}
 }
 
-func mustKey(t *Tries, user string) loginKey {
+func mustKey(t *LoginLimiter, user string) loginKey {
 	_, own, _ := t.keys("10.0.0.7", user)
 	return own
 }
 
 func TestRecentTableIsBounded(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
-	limiter := NewTries(AddressTries)
+	limiter := NewLoginLimiter(DefaultFailuresPerIP)
 	limiter.Succeed("10.0.0.7", "alice", now.Add(time.Minute))
 	blockAddress(t, limiter, "10.0.0.7", now)
 	for i := range 3 * maxRecent {
@@ -242,8 +242,8 @@ func TestRecentTableIsBounded(t *testing.T) {
 
 func TestUserLimitWithoutAddressLimit(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
-	limiter := NewTries(0)
-	for i := range 10 * AddressTries {
+	limiter := NewLoginLimiter(0)
+	for i := range 10 * DefaultFailuresPerIP {
 		limiter.Fail("10.0.0.7", fmt.Sprintf("user-%d", i), now)
 	}
 	for range userFailures {

@@ -39,7 +39,7 @@ func ParseMappingRules(text string) (*MappingRules, error) {
 	for rest := text; rest != ""; {
 		found := oneRule.FindStringSubmatch(rest)
 		if found == nil {
-			return nil, fmt.Errorf("%q is not a rule (expected DEFAULT or RULE:pattern/replacement/ with L, U or nothing after it, and a comma between rules)", strings.TrimSpace(rest))
+			return nil, fmt.Errorf("%q is not a rule (expected DEFAULT or RULE:pattern/replacement/ with an optional L or U, separated by commas)", strings.TrimSpace(rest))
 		}
 		parsed, err := parseRule(found)
 		if err != nil {
@@ -49,7 +49,7 @@ func ParseMappingRules(text string) (*MappingRules, error) {
 		rest = rest[len(found[0]):]
 	}
 	if len(m.rules) == 0 {
-		return nil, errors.New("there is no rule, so that no certificate would be good for anybody (DEFAULT takes names as they are)")
+		return nil, errors.New("at least one rule is required (DEFAULT uses the subject unchanged)")
 	}
 	return m, nil
 }
@@ -92,9 +92,9 @@ func (m *MappingRules) Principal(cert *x509.Certificate) (name string, err error
 	case !ok:
 		return "", fmt.Errorf("no rule of ssl.principal.mapping.rules matches the certificate's subject %.256q", subject)
 	case name == "":
-		return "", fmt.Errorf("the name made of the certificate's subject %.256q is empty", subject)
+		return "", fmt.Errorf("the principal name for certificate subject %.256q is empty", subject)
 	case len(name) > kafka.MaxName:
-		return "", fmt.Errorf("the name made of the certificate's subject %.256q has %d bytes (at most %d; a rule of ssl.principal.mapping.rules can make it shorter)", subject, len(name), kafka.MaxName)
+		return "", fmt.Errorf("the principal name for certificate subject %.256q has %d bytes (at most %d; shorten it with ssl.principal.mapping.rules)", subject, len(name), kafka.MaxName)
 	}
 	return name, nil
 }

@@ -105,20 +105,20 @@ func TestRulesMatchKafka(t *testing.T) {
 
 func TestInvalidRules(t *testing.T) {
 	for _, c := range []struct{ rules, want string }{
-		{"", "there is no rule"},
-		{" , ,", "there is no rule"},
+		{"", "at least one rule"},
+		{" , ,", "at least one rule"},
 		{"RULE:^CN=(.*)$/$1/,RULE:^CN=(.*)$/$1/l", `"RULE:^CN=(.*)$/$1/l" is not a rule`},
 		{"DEFAULT,RULE:(?=a)/x/", `rule "RULE:(?=a)/x/"`},
-		{`RULE:(a)\1/x/`, `\1 is not known here`},
-		{`RULE:\v/x/`, `\v is not known here`},
+		{`RULE:(a)\1/x/`, `\1 is not supported`},
+		{`RULE:\v/x/`, `\v is not supported`},
 		{"RULE:a++/x/", "repetition"},
-		{"RULE:[a-z&&[^b]]/x/", "class inside of a class"},
-		{"RULE:[[:alpha:]]/x/", "class inside of a class"},
+		{"RULE:[a-z&&[^b]]/x/", "nested character classes"},
+		{"RULE:[[:alpha:]]/x/", "nested character classes"},
 		{"RULE:a{,3}/x/", "repetition such as {2,3}"},
 		{"RULE:(?U)a/x/", "flag U"},
 		{`RULE:\p{Alnum}/x/`, "p{Alnum}"},
 		{`RULE:a\Z/x/`, `\Z`},
-		{"RULE:(a)/$2/", "$2 names a group, of which the pattern has 1"},
+		{"RULE:(a)/$2/", "$2 refers to a missing group; the pattern has 1"},
 		{"RULE:(a)/$/", "number of a group"},
 		{"RULE:(?<a>a)/${b}/", `called "b"`},
 		{"RULE:(?<a>a)/${a/", `called "a"`},
@@ -179,7 +179,7 @@ func TestPrincipal(t *testing.T) {
 		{"too long", parse("RULE:CN=alice/" + strings.Repeat("a", kafka.MaxName+1) + "/"), alice, "", "has 4097 bytes"},
 		{"maximum length", parse("RULE:CN=alice/" + strings.Repeat("a", kafka.MaxName) + "/"), alice, strings.Repeat("a", kafka.MaxName), ""},
 		{"not DER", DefaultMapping(), named("31"), "", "distinguished name"},
-		{"trailing data", DefaultMapping(), named("300000"), "", "after its end"},
+		{"trailing data", DefaultMapping(), named("300000"), "", "trailing data"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, err := c.rules.Principal(c.cert)

@@ -46,7 +46,7 @@ func (p *plainLogin) step(token []byte) ([]byte, bool, *kafka.Error) {
 		match, p.static = staticMatch, true
 	}
 	if !match {
-		return nil, false, Refused()
+		return nil, false, InvalidCredentials()
 	}
 	return []byte{}, true, nil
 }

@@ -52,13 +52,13 @@ func parseGroup(s string, p *javaPattern) (group int, rest string, err error) {
 		name, after, closed := strings.Cut(s[1:], "}")
 		group = slices.Index(p.names, name)
 		if !closed || name == "" || group < 0 {
-			return 0, "", fmt.Errorf("the pattern has no group that is called %q", name)
+			return 0, "", fmt.Errorf("the pattern has no group called %q", name)
 		}
 		return group, after, nil
 	}
 	digits := len(s) - len(strings.TrimLeft(s, "0123456789"))
 	if digits == 0 {
-		return 0, "", errors.New("after $ comes the number of a group or {name} (write a plain one as \\$)")
+		return 0, "", errors.New("$ must be followed by the number of a group or {name} (write a literal $ as \\$)")
 	}
 	// Like Java, use the longest prefix of the digits that is a valid group.
 	for n := digits; n > 0; n-- {
@@ -66,7 +66,7 @@ func parseGroup(s string, p *javaPattern) (group int, rest string, err error) {
 			return group, s[n:], nil
 		}
 	}
-	return 0, "", fmt.Errorf("$%s names a group, of which the pattern has %d", s[:digits], len(p.names)-1)
+	return 0, "", fmt.Errorf("$%s refers to a missing group; the pattern has %d", s[:digits], len(p.names)-1)
 }
 
 // write appends the replacement of a match.

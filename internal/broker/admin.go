@@ -8,6 +8,7 @@ import (
 	"kaasd/internal/admin"
 	"kaasd/internal/credstore"
 	"kaasd/internal/quota"
+	"kaasd/internal/watch"
 )
 
 // adminDeps supplies the HTTP endpoints, which are already served during log recovery.
@@ -19,7 +20,7 @@ func (b *Broker) adminDeps() admin.Deps {
 		Quotas:         b.quotaStatus,
 		Resolve:        b.quotas.Resolve,
 		ResolveAddress: b.quotas.ResolveAddress,
-		Reload:         func(context.Context) (string, error) { return b.ReloadFiles(credstore.TriggerHTTP) },
+		Reload:         func(context.Context) (string, error) { return b.ReloadFiles(watch.TriggerHTTP) },
 		Metrics:        b.reg,
 	}
 }
@@ -41,8 +42,8 @@ func (b *Broker) checks() []admin.Check {
 		reloadErr := b.certificates.Status().Error
 		all = append(all, admin.Check{Name: "certificates", OK: reloadErr == "", Advisory: true, Detail: reloadErr})
 	}
-	if b.gate != nil {
-		reloadErr := b.gate.Status().Error
+	if b.webConfig != nil {
+		reloadErr := b.webConfig.Status().Error
 		all = append(all, admin.Check{Name: "http config", OK: reloadErr == "", Advisory: true, Detail: reloadErr})
 	}
 	return all
@@ -86,8 +87,8 @@ func (b *Broker) status() admin.Status {
 		c := b.certificates.Status()
 		s.Certificates = &admin.Certificates{NotAfter: c.NotAfter.UTC(), InForceSince: c.ActiveSince.UTC(), Error: c.Error}
 	}
-	if b.gate != nil {
-		c := b.gate.Status()
+	if b.webConfig != nil {
+		c := b.webConfig.Status()
 		s.HTTPConfig = &admin.HTTPConfig{NotAfter: c.NotAfter, InForceSince: c.ActiveSince.UTC(), Error: c.Error}
 	}
 	if !b.opened.Load() {

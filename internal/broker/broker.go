@@ -35,7 +35,7 @@ type Broker struct {
 
 	credentials  *credstore.Store
 	certificates *certificate.Store // nil without a TLS listener
-	gate         *webconfig.Guard   // nil without a web config file
+	webConfig    *webconfig.Guard   // nil without a web config file
 	fs           vfs.FS             // holds the data directory
 	store        *segment.Store
 	metadata     *metadata.Store
@@ -75,7 +75,7 @@ func New(cfg Config, log *zap.Logger) (*Broker, error) {
 	if err := b.openWebConfig(); err != nil {
 		return nil, err
 	}
-	b.admin = admin.New(admin.Options{Listen: cfg.HTTP.Listen, MaxConnections: cfg.HTTP.MaxConnections, Lifecycle: cfg.HTTP.Lifecycle, Pprof: cfg.HTTP.Pprof, WebConfig: b.gate}, b.adminDeps(), log)
+	b.admin = admin.New(admin.Options{Listen: cfg.HTTP.Listen, MaxConnections: cfg.HTTP.MaxConnections, Lifecycle: cfg.HTTP.Lifecycle, Pprof: cfg.HTTP.Pprof, WebConfig: b.webConfig}, b.adminDeps(), log)
 	if err := b.admin.Listen(); err != nil {
 		return nil, &BadSetting{"http.listen", err}
 	}
@@ -98,11 +98,11 @@ func (b *Broker) openWebConfig() error {
 	if b.cfg.HTTP.File == "" || b.cfg.HTTP.Listen == "" {
 		return nil
 	}
-	gate, err := webconfig.Open(b.cfg.HTTP.File, b.cfg.Network.FailedLoginsPerIP, b.log, b.reg)
+	guard, err := webconfig.Open(b.cfg.HTTP.File, b.cfg.Network.FailedLoginsPerIP, b.log, b.reg)
 	if err != nil {
 		return &BadFile{err}
 	}
-	b.gate = gate
+	b.webConfig = guard
 	return nil
 }
 

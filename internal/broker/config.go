@@ -219,7 +219,7 @@ func defaultNetwork() Network {
 	return Network{
 		MaxConnections:      unlimited,
 		MaxConnectionsPerIP: unlimited,
-		FailedLoginsPerIP:   auth.AddressTries,
+		FailedLoginsPerIP:   auth.DefaultFailuresPerIP,
 		IdleTimeout:         10 * time.Minute,
 		WriteTimeout:        30 * time.Second,
 		MaxRequest:          100 << 20,

@@ -161,7 +161,7 @@ func (b *Broker) logDir() string {
 // authorizer returns the configured authorizer and subscribes it to ACL changes.
 func (b *Broker) authorizer() (auth.Authorizer, error) {
 	if !b.cfg.Access.Enabled {
-		return auth.Everyone{}, nil
+		return auth.AllowAll{}, nil
 	}
 	a, err := auth.NewStandard(strings.Join(b.cfg.Access.SuperUsers, ";"), b.cfg.Access.AllowEveryoneIfNoACL)
 	if err != nil {

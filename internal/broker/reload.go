@@ -18,8 +18,8 @@ func (b *Broker) ReloadFiles(t watch.Trigger) (string, error) {
 	if b.certificates != nil {
 		results = append(results, b.certificates.Reload(t))
 	}
-	if b.gate != nil {
-		results = append(results, b.gate.Reload(t))
+	if b.webConfig != nil {
+		results = append(results, b.webConfig.Reload(t))
 	}
 	var lines []string
 	var errs []error

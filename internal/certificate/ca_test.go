@@ -93,7 +93,7 @@ func TestReloadRejectsBundleWithoutValidCA(t *testing.T) {
 				t.Errorf("%s: the previous CAs are not active, or the gauge reports success", step.name)
 			}
 		}
-		if got := logs.FilterMessage("certificates not reloaded, the last good ones stay in force").FilterLevelExact(zap.ErrorLevel).Len(); got != 3 || logs.Len() != 3 {
+		if got := logs.FilterMessage("certificates not reloaded, the previous version stays active").FilterLevelExact(zap.ErrorLevel).Len(); got != 3 || logs.Len() != 3 {
 			t.Errorf("logged %v", logs.All())
 		}
 	})

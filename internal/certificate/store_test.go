@@ -206,7 +206,7 @@ func TestReloadSequence(t *testing.T) {
 			t.Errorf("%s: status %+v after %v", step.name, status, r)
 		}
 	}
-	if got, want := logs.FilterMessage("certificates not reloaded, the last good ones stay in force").Len(), 5; got != want {
+	if got, want := logs.FilterMessage("certificates not reloaded, the previous version stays active").Len(), 5; got != want {
 		t.Errorf("got %d error lines, want %d", got, want)
 	}
 	for _, e := range logs.All() {

@@ -19,8 +19,8 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/config"
-	"kaasd/internal/credstore"
 	"kaasd/internal/storage"
+	"kaasd/internal/watch"
 )
 
 func newStart(a *app) *cobra.Command {
@@ -223,7 +223,7 @@ func (d *daemon) logStorage(b *broker.Broker) {
 // reload handles SIGHUP. It reloads the watched files, applies live settings and
 // logs the changed settings that need a restart.
 func (d *daemon) reload(b *broker.Broker) {
-	_, _ = b.ReloadFiles(credstore.TriggerSignal) // the broker logs each result
+	_, _ = b.ReloadFiles(watch.TriggerSignal) // the broker logs each result
 	d.cfg.WarnAboutUsers(d.log)
 	next, err := d.app.loadConfig(d.command)
 	if err != nil {

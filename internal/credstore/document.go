@@ -102,7 +102,7 @@ func (d *Document) Add(name string, c Change) error {
 	case !utf8.ValidString(name):
 		return fmt.Errorf("the user name %s is not UTF-8", strconv.Quote(name))
 	case d.find(name) >= 0:
-		return fmt.Errorf("user %s is in the file already (to change it: kaasd user set %s)", strconv.Quote(name), name)
+		return fmt.Errorf("user %s already exists (change it with kaasd user set %s)", strconv.Quote(name), name)
 	case c.credentialCount() == 0:
 		return fmt.Errorf("user %s needs a password, a TLS name or a service account", strconv.Quote(name))
 	}
@@ -117,14 +117,14 @@ func (d *Document) Set(name string, c Change) error {
 	case i < 0:
 		return unknownUser(name)
 	case c.credentialCount() > 1:
-		return fmt.Errorf("user %s can be of one kind only: password, TLS name or service account", strconv.Quote(name))
+		return fmt.Errorf("user %s can have only one credential: password, TLS name or service account", strconv.Quote(name))
 	case c.credentialCount() == 0 && len(c.Quotas) == 0:
-		return fmt.Errorf("nothing to change for user %s (a quota, a password or another kind of log-in)", strconv.Quote(name))
+		return fmt.Errorf("nothing to change for user %s (specify a quota or a credential)", strconv.Quote(name))
 	case !utf8.ValidString(c.TLSCN):
 		return fmt.Errorf("the TLS name %s is not UTF-8", strconv.Quote(c.TLSCN))
 	}
 	if owner, taken := d.owner(c.TLSCN); taken && owner != name {
-		return fmt.Errorf("the TLS name %s belongs to user %s, and would be taken away from there", strconv.Quote(c.TLSCN), strconv.Quote(owner))
+		return fmt.Errorf("the TLS name %s belongs to user %s (remove it there first)", strconv.Quote(c.TLSCN), strconv.Quote(owner))
 	}
 	c.applyCredential(&d.users[i])
 	return c.applyQuotas(&d.users[i])
@@ -155,7 +155,7 @@ func (d *Document) Remove(name string) error {
 }
 
 func unknownUser(name string) error {
-	return fmt.Errorf("there is no user %s in the file (kaasd user list shows who is, kaasd user add makes one)", strconv.Quote(name))
+	return fmt.Errorf("there is no user %s in the file (see kaasd user list, or create it with kaasd user add)", strconv.Quote(name))
 }
 
 func (c Change) credentialCount() int {
@@ -213,7 +213,7 @@ func (c Change) applyQuotas(user *object) error {
 		case !given:
 			continue
 		case value < 0 || value > q.highest:
-			return fmt.Errorf("%s=%d is not a quota: it must be from 0 (none) to %d", q.key, value, q.highest)
+			return fmt.Errorf("%s=%d is out of range: it must be from 0 (no quota) to %d", q.key, value, q.highest)
 		case value == 0:
 			o.remove(q.name)
 		default:
@@ -223,7 +223,7 @@ func (c Change) applyQuotas(user *object) error {
 	}
 	switch {
 	case left > 0:
-		return errors.New("a quota of the file is one of producer_byte_rate, consumer_byte_rate, request_percentage")
+		return errors.New("the credentials file supports only producer_byte_rate, consumer_byte_rate and request_percentage")
 	case len(o) > 0:
 		user.set("quotas", o.text())
 	case len(c.Quotas) > 0:

@@ -16,7 +16,7 @@ import (
 var ErrProjected = errors.New("this file is projected by Kubernetes and would be overwritten: change the KafkaUser or the Secret")
 
 // ErrNoFile is returned by Edit for a missing file.
-var ErrNoFile = errors.New("there is no such credentials file")
+var ErrNoFile = errors.New("credentials file not found")
 
 // Edit applies change to the file atomically, keeping its mode and owner and following
 // symbolic links. With create, a missing file is created with mode 0600. Edit waits up
@@ -68,7 +68,7 @@ func resolve(path string) (string, error) {
 		return target, err
 	}
 	if _, err := os.Lstat(path); err == nil {
-		return "", fmt.Errorf("%s is a link that leads nowhere", path)
+		return "", fmt.Errorf("%s is a dangling symbolic link", path)
 	}
 	return path, nil
 }
@@ -92,7 +92,7 @@ func replace(path string, before, after []byte) (err error) {
 	temp, err := os.CreateTemp(dir, "."+filepath.Base(path)+".*.tmp")
 	var pathErr *fs.PathError
 	if errors.As(err, &pathErr) { // report the directory, not the random file name
-		return &fs.PathError{Op: "write in folder", Path: dir, Err: pathErr.Err}
+		return &fs.PathError{Op: "write to directory", Path: dir, Err: pathErr.Err}
 	}
 	if err != nil {
 		return err
@@ -125,7 +125,7 @@ func replace(path string, before, after []byte) (err error) {
 }
 
 func concurrentChange(path string) error {
-	return fmt.Errorf("%s was changed by someone else meanwhile, nothing is written (try again)", path)
+	return fmt.Errorf("%s was modified by another process; nothing was written (try again)", path)
 }
 
 // inherit copies the mode and owner of path to temp, if path exists.

@@ -141,7 +141,7 @@ func TestEditErrors(t *testing.T) {
 		change func(d *Document) error
 		want   string
 	}{
-		"add existing user":            {func(d *Document) error { return d.Add("a", Change{TLSCN: "x"}) }, `user "a" is in the file already (to change it: kaasd user set a)`},
+		"add existing user":            {func(d *Document) error { return d.Add("a", Change{TLSCN: "x"}) }, `user "a" already exists (change it with kaasd user set a)`},
 		"add without a credential":     {func(d *Document) error { return d.Add("n", Change{}) }, `user "n" needs a password, a TLS name or a service account`},
 		"add without a name":           {func(d *Document) error { return d.Add("", Change{TLSCN: "x"}) }, `the user name is empty`},
 		"add invalid UTF-8":            {func(d *Document) error { return d.Add("n\xff", Change{TLSCN: "x"}) }, `the user name "n\xff" is not UTF-8`},
@@ -151,18 +151,18 @@ func TestEditErrors(t *testing.T) {
 				return err
 			}
 			return d.Set("a", Change{TLSCN: "x"})
-		}, `the TLS name "x" belongs to user "n", and would be taken away from there`},
-		"add two credentials": {func(d *Document) error { return d.Add("n", Change{TLSCN: "x", Scram: &someKeys}) }, `user "n" can be of one kind only: password, TLS name or service account`},
-		"set unknown user":    {func(d *Document) error { return d.Set("n", Change{TLSCN: "x"}) }, `there is no user "n" in the file (kaasd user list shows who is, kaasd user add makes one)`},
-		"set nothing":         {func(d *Document) error { return d.Set("a", Change{}) }, `nothing to change for user "a" (a quota, a password or another kind of log-in)`},
+		}, `the TLS name "x" belongs to user "n" (remove it there first)`},
+		"add two credentials": {func(d *Document) error { return d.Add("n", Change{TLSCN: "x", Scram: &someKeys}) }, `user "n" can have only one credential: password, TLS name or service account`},
+		"set unknown user":    {func(d *Document) error { return d.Set("n", Change{TLSCN: "x"}) }, `there is no user "n" in the file (see kaasd user list, or create it with kaasd user add)`},
+		"set nothing":         {func(d *Document) error { return d.Set("a", Change{}) }, `nothing to change for user "a" (specify a quota or a credential)`},
 		"negative quota": {func(d *Document) error {
 			return d.Set("a", Change{Quotas: map[string]int64{kafka.ProducerByteRate: -1}})
-		}, `producer_byte_rate=-1 is not a quota: it must be from 0 (none) to 9223372036854775807`},
+		}, `producer_byte_rate=-1 is out of range: it must be from 0 (no quota) to 9223372036854775807`},
 		"percentage too large": {func(d *Document) error {
 			return d.Set("a", Change{Quotas: map[string]int64{kafka.RequestPercentage: 1 << 31}})
-		}, `request_percentage=2147483648 is not a quota: it must be from 0 (none) to 2147483647`},
-		"unknown quota":       {func(d *Document) error { return d.Set("a", Change{Quotas: map[string]int64{"bogus": 1}}) }, `a quota of the file is one of producer_byte_rate, consumer_byte_rate, request_percentage`},
-		"remove unknown user": {func(d *Document) error { return d.Remove("n") }, `there is no user "n" in the file (kaasd user list shows who is, kaasd user add makes one)`},
+		}, `request_percentage=2147483648 is out of range: it must be from 0 (no quota) to 2147483647`},
+		"unknown quota":       {func(d *Document) error { return d.Set("a", Change{Quotas: map[string]int64{"bogus": 1}}) }, `the credentials file supports only producer_byte_rate, consumer_byte_rate and request_percentage`},
+		"remove unknown user": {func(d *Document) error { return d.Remove("n") }, `there is no user "n" in the file (see kaasd user list, or create it with kaasd user add)`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := file(t)
@@ -229,7 +229,7 @@ func TestEditOfDanglingLink(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := Edit(path, true, func(d *Document) error { return d.Add("a", Change{TLSCN: "a"}) })
-	if want := path + " is a link that leads nowhere"; err == nil || err.Error() != want {
+	if want := path + " is a dangling symbolic link"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }
@@ -284,7 +284,7 @@ func TestEditDetectsConcurrentWrite(t *testing.T) {
 		write(t, path, names("a", "other"))
 		return d.Remove("a")
 	})
-	if err == nil || !strings.Contains(err.Error(), "meanwhile") {
+	if err == nil || !strings.Contains(err.Error(), "modified by another process") {
 		t.Errorf("got %v", err)
 	}
 	if got := read(t, path); got != names("a", "other") {

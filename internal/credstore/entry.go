@@ -125,7 +125,7 @@ func (r *reader) password(u *User) {
 	}
 	sum := sha256.Sum256([]byte(password))
 	u.password = &sum
-	r.report(Plaintext, r.currentLine(), "plainPassword", "holds a readable password")
+	r.report(Plaintext, r.currentLine(), "plainPassword", "holds a plaintext password")
 }
 
 // indexUsers maps names to users. The last entry with a given username or tlsCN wins.
@@ -134,7 +134,7 @@ func (r *reader) indexUsers(entries []entry) map[string]*User {
 	last := map[string]int{}
 	for i, e := range entries {
 		if _, duplicate := last[e.user.Username]; duplicate && e.user.Username != "" {
-			r.reportEntry(e, Duplicate, "username", "was there before: this later entry wins")
+			r.reportEntry(e, Duplicate, "username", "is a duplicate; this entry takes precedence")
 		}
 		last[e.user.Username] = i
 	}
@@ -144,7 +144,7 @@ func (r *reader) indexUsers(entries []entry) map[string]*User {
 			continue
 		}
 		if before, duplicate := owner[e.user.TLSCN]; duplicate && e.user.TLSCN != "" {
-			r.reportEntry(e, Duplicate, "tlsCN", "belonged to user "+fmt.Sprintf("%.256q", before.Username)+" before: this later entry wins")
+			r.reportEntry(e, Duplicate, "tlsCN", "is also set for user "+fmt.Sprintf("%.256q", before.Username)+"; this entry takes precedence")
 			before.TLSCN = ""
 		}
 		owner[e.user.TLSCN] = e.user
@@ -165,7 +165,7 @@ func (r *reader) resolveLogin(e entry) {
 		r.reportEntry(e, CannotLogIn, "", "cannot log in: "+why)
 	}
 	if unused && e.user.password == nil {
-		r.reportEntry(e, CannotLogIn, "plainPassword", "is not used: it needs authType plain or a SCRAM one")
+		r.reportEntry(e, CannotLogIn, "plainPassword", "is ignored: it requires authType plain, scram-sha-256 or scram-sha-512")
 	}
 }
 

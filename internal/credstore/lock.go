@@ -44,7 +44,7 @@ func waitForLock(f *os.File) error {
 		select {
 		case <-again.C:
 		case <-end:
-			return fmt.Errorf("the folder %s is locked by another process for %v, nothing is written (lslocks shows by which one; try again)", f.Name(), lockWait)
+			return fmt.Errorf("directory %s is locked by another process; gave up after %v (find the holder with lslocks, or try again)", f.Name(), lockWait)
 		}
 	}
 	return nil

@@ -60,7 +60,7 @@ func TestEditWaitsForLock(t *testing.T) {
 		want string
 	}{
 		"a while":  {lockWait - time.Second, ""},
-		"too long": {lockWait + time.Second, " is locked by another process for 5s, nothing is written (lslocks shows by which one; try again)"},
+		"too long": {lockWait + time.Second, " is locked by another process; gave up after 5s (find the holder with lslocks, or try again)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := file(t)
@@ -77,7 +77,7 @@ func TestEditWaitsForLock(t *testing.T) {
 				})
 				defer holder.Wait()
 				err = Edit(path, false, addTLS("b"))
-				if c.want == "" && err != nil || c.want != "" && (err == nil || err.Error() != "the folder "+filepath.Dir(path)+c.want) {
+				if c.want == "" && err != nil || c.want != "" && (err == nil || err.Error() != "directory "+filepath.Dir(path)+c.want) {
 					t.Errorf("got %v", err)
 				}
 			})
@@ -120,7 +120,7 @@ func TestEditFailsIfLinkChanges(t *testing.T) {
 			release()
 		})
 		defer relinker.Wait()
-		if err := Edit(link, false, addTLS("b")); err == nil || !strings.Contains(err.Error(), "meanwhile") {
+		if err := Edit(link, false, addTLS("b")); err == nil || !strings.Contains(err.Error(), "modified by another process") {
 			t.Errorf("got %v", err)
 		}
 	})

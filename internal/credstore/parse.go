@@ -155,7 +155,7 @@ func (r *reader) document() map[string]*User {
 
 func (r *reader) version() {
 	if v := r.integer("version", 0, math.MaxInt64, false); v > 1 {
-		r.report(Newer, r.currentLine(), "version", "%d is newer than 1: fields that this kaasd does not know are ignored", v)
+		r.report(Newer, r.currentLine(), "version", "%d is newer than 1: unknown fields are ignored", v)
 	}
 }
 

@@ -40,9 +40,9 @@ var files = []struct {
 	{name: "version 2", text: `{"version":2,"users":[]}`},
 	{name: "version 1.0", text: `{"version":1.0,"users":[]}`},
 	{name: "version -1", text: `{"version":-1,"users":[]}`, want: `line 1: version must not be below 0: it is -1`},
-	{name: "version 1.5", text: `{"version":1.5,"users":[]}`, want: `line 1: version must be a whole number, not 1.5`},
-	{name: "version null", text: `{"version":null,"users":[]}`, want: `line 1: version must be a whole number, not null`},
-	{name: "version text", text: `{"version":"1","users":[]}`, want: `line 1: version must be a whole number, not a string`},
+	{name: "version 1.5", text: `{"version":1.5,"users":[]}`, want: `line 1: version must be an integer, not 1.5`},
+	{name: "version null", text: `{"version":null,"users":[]}`, want: `line 1: version must be an integer, not null`},
+	{name: "version text", text: `{"version":"1","users":[]}`, want: `line 1: version must be an integer, not a string`},
 	{name: "empty object", text: `{}`, want: `line 1: users is missing`},
 	{name: "empty file", text: ``, want: `line 1: the file is empty`, skipSchema: true},
 	{name: "only space", text: ` `, want: `line 1: the file is not JSON: unexpected end of JSON input`, skipSchema: true},
@@ -95,7 +95,7 @@ var files = []struct {
 	{name: "iterations 0", text: user(`,"scram":{"salt":"","storedKey":"","serverKey":"","iterations":0}`), want: `line 1: users[0] "a": scram.iterations must not be below 1: it is 0`},
 	{name: "iterations 2^31", text: user(`,"scram":{"salt":"","storedKey":"","serverKey":"","iterations":2147483648}`), want: `line 1: users[0] "a": scram.iterations must not be above 2147483647: it is 2147483648`},
 	{name: "iterations 2^31-1", text: user(`,"scram":{"salt":"","storedKey":"","serverKey":"","iterations":2147483647}`)},
-	{name: "iterations null", text: user(`,"scram":{"salt":"","storedKey":"","serverKey":"","iterations":null}`), want: `line 1: users[0] "a": scram.iterations must be a whole number, not null`},
+	{name: "iterations null", text: user(`,"scram":{"salt":"","storedKey":"","serverKey":"","iterations":null}`), want: `line 1: users[0] "a": scram.iterations must be an integer, not null`},
 
 	{name: "service account", text: user(`,"serviceAccount":{"name":"n","namespace":"s"}`)},
 	{name: "service account null", text: user(`,"serviceAccount":null`)},
@@ -108,13 +108,13 @@ var files = []struct {
 	{name: "quota in another notation", text: user(`,"quotas":{"producerMaxByteRatePerBroker":1.5e6}`)},
 	{name: "quota -0", text: user(`,"quotas":{"producerMaxByteRatePerBroker":-0}`)},
 	{name: "quota negative", text: user(`,"quotas":{"producerMaxByteRatePerBroker":-1}`), want: `line 1: users[0] "a": quotas.producerMaxByteRatePerBroker must not be below 0: it is -1`},
-	{name: "quota fraction", text: user(`,"quotas":{"consumerMaxByteRatePerBroker":0.5}`), want: `line 1: users[0] "a": quotas.consumerMaxByteRatePerBroker must be a whole number, not 0.5`},
-	{name: "quota tiny", text: user(`,"quotas":{"consumerMaxByteRatePerBroker":1e-400}`), want: `line 1: users[0] "a": quotas.consumerMaxByteRatePerBroker must be a whole number, not 1e-400`},
+	{name: "quota fraction", text: user(`,"quotas":{"consumerMaxByteRatePerBroker":0.5}`), want: `line 1: users[0] "a": quotas.consumerMaxByteRatePerBroker must be an integer, not 0.5`},
+	{name: "quota tiny", text: user(`,"quotas":{"consumerMaxByteRatePerBroker":1e-400}`), want: `line 1: users[0] "a": quotas.consumerMaxByteRatePerBroker must be an integer, not 1e-400`},
 	{name: "quota 2^63-1", text: user(`,"quotas":{"consumerMaxByteRatePerBroker":9223372036854775807}`)},
 	{name: "quota 2^63", text: user(`,"quotas":{"consumerMaxByteRatePerBroker":9223372036854775808}`), want: `line 1: users[0] "a": quotas.consumerMaxByteRatePerBroker must not be above 9223372036854775807: it is 9223372036854775808`},
 	{name: "quota huge", text: user(`,"quotas":{"consumerMaxByteRatePerBroker":1e400}`), want: `line 1: users[0] "a": quotas.consumerMaxByteRatePerBroker must not be above 9223372036854775807: it is 1e400`},
 	{name: "percentage 2^31", text: user(`,"quotas":{"requestPercentage":2147483648}`), want: `line 1: users[0] "a": quotas.requestPercentage must not be above 2147483647: it is 2147483648`},
-	{name: "quota text", text: user(`,"quotas":{"requestPercentage":"5"}`), want: `line 1: users[0] "a": quotas.requestPercentage must be a whole number, not a string`},
+	{name: "quota text", text: user(`,"quotas":{"requestPercentage":"5"}`), want: `line 1: users[0] "a": quotas.requestPercentage must be an integer, not a string`},
 	{name: "quotas list", text: user(`,"quotas":[]`), want: `line 1: users[0] "a": quotas must be an object, not an array`},
 }
 
@@ -214,10 +214,10 @@ func TestParseSample(t *testing.T) {
 	want := map[string]seen{
 		"alice": {AuthScramSHA512, "", map[string]float64{kafka.ProducerByteRate: 1048576, kafka.RequestPercentage: 25}, true, false, ""},
 		"carol": {AuthTLS, "carol.example", none, false, false, ""},
-		"job":   {AuthServiceAccount, "", none, false, false, "there is no log-in through service accounts yet"},
+		"job":   {AuthServiceAccount, "", none, false, false, "service account authentication is not supported"},
 		"dev":   {AuthScramSHA256, "", none, false, true, ""},
 		"old":   {"kerberos", "", map[string]float64{kafka.ConsumerByteRate: 7}, false, false, `authType "kerberos" is not known`},
-		"short": {AuthScramSHA512, "", none, false, false, "scram.storedKey has 32 bytes, SCRAM-SHA-512 has 64"},
+		"short": {AuthScramSHA512, "", none, false, false, "scram.storedKey has 32 bytes, SCRAM-SHA-512 requires 64"},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
@@ -227,12 +227,12 @@ func TestParseSample(t *testing.T) {
 		lines = append(lines, w.Error())
 	}
 	if diff := cmp.Diff([]string{
-		`line 15: users[2] "job": cannot log in: there is no log-in through service accounts yet`,
-		`line 17: users[3] "dev": plainPassword holds a readable password`,
-		`line 18: users[4] "old": plainPassword holds a readable password`,
+		`line 15: users[2] "job": cannot log in: service account authentication is not supported`,
+		`line 17: users[3] "dev": plainPassword holds a plaintext password`,
+		`line 18: users[4] "old": plainPassword holds a plaintext password`,
 		`line 18: users[4] "old": cannot log in: authType "kerberos" is not known`,
-		`line 18: users[4] "old": plainPassword is not used: it needs authType plain or a SCRAM one`,
-		`line 19: users[5] "short": cannot log in: scram.storedKey has 32 bytes, SCRAM-SHA-512 has 64`,
+		`line 18: users[4] "old": plainPassword is ignored: it requires authType plain, scram-sha-256 or scram-sha-512`,
+		`line 19: users[5] "short": cannot log in: scram.storedKey has 32 bytes, SCRAM-SHA-512 requires 64`,
 	}, lines); diff != "" {
 		t.Error(diff)
 	}
@@ -267,8 +267,8 @@ func TestLastEntryWins(t *testing.T) {
 	}
 	if diff := cmp.Diff([]string{
 		`line 3: users[1] "b": cannot log in: tlsCN is missing`,
-		`line 4: users[2] "c": tlsCN belonged to user "b" before: this later entry wins`,
-		`line 5: users[3] "a": username was there before: this later entry wins`,
+		`line 4: users[2] "c": tlsCN is also set for user "b"; this entry takes precedence`,
+		`line 5: users[3] "a": username is a duplicate; this entry takes precedence`,
 	}, lines); diff != "" {
 		t.Error(diff)
 	}
@@ -289,7 +289,7 @@ func TestCheckReportsAllFindings(t *testing.T) {
 		lines = append(lines, f.Error())
 	}
 	if diff := cmp.Diff([]string{
-		`line 2: version must be a whole number, not a string`,
+		`line 2: version must be an integer, not a string`,
 		`line 2: unknown field "extra" is ignored`,
 		`line 4: users[0] "bob": authType must be a string, not a number`,
 		`line 5: users[0] "bob": scram.salt is not base64 (character 2 is '!')`,
@@ -389,7 +389,7 @@ func TestRevoked(t *testing.T) {
 	}
 	old := of(`{"users":[{"username":"gone","authType":"tls"},{"username":"other","authType":"tls"},{"username":"same","authType":"scram-sha-512","scram":` + scramJSON(64) + `}]}`)
 	next := of(`{"users":[{"username":"new","authType":"tls"},{"username":"other","authType":"plain"},{"username":"same","authType":"scram-sha-512"}]}`)
-	if diff := cmp.Diff([]string{"gone", "other"}, Expelled(old, next)); diff != "" {
+	if diff := cmp.Diff([]string{"gone", "other"}, Revoked(old, next)); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -146,14 +146,14 @@ func (r *reader) integer(field string, lowest, highest int64, nullable bool) int
 	number, ok := token.(json.Number)
 	if !ok {
 		if token != nil || !nullable {
-			r.wrongType(token, field, "a whole number")
+			r.wrongType(token, field, "an integer")
 		}
 		return 0
 	}
 	n, problem := parseInteger(number.String())
 	switch {
 	case problem == notInteger:
-		r.report(Bad, r.currentLine(), field, "must be a whole number, not %.40s", number)
+		r.report(Bad, r.currentLine(), field, "must be an integer, not %.40s", number)
 	case problem == tooSmall || problem == fits && n < lowest:
 		r.report(Bad, r.currentLine(), field, "must not be below %d: it is %.40s", lowest, number)
 	case problem == tooLarge || n > highest:

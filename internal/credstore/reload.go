@@ -33,7 +33,7 @@ func (s *Store) load(a watch.Attempt) (changed bool, detail string, err error) {
 	switch {
 	case old.SHA256 == "" && (missing || err == nil && isEmpty(data)):
 		if a.Trigger == watch.TriggerStart {
-			s.log.Warn("credentials file is missing or empty: there are no users until it has content, which is picked up when it appears", zap.String("file", s.path))
+			s.log.Warn("credentials file is missing or empty; its users are loaded when it appears", zap.String("file", s.path))
 		}
 		return false, unchanged, nil
 	case missing:
@@ -78,10 +78,10 @@ func (s *Store) apply(a watch.Attempt, old, next *Snapshot) change {
 }
 
 var warningMessages = [...]string{
-	CannotLogIn:  "credentials: entries that cannot log in",
-	Plaintext:    "credentials: users with a readable password",
-	Duplicate:    "credentials: entries that come twice, the last one wins",
-	Newer:        "credentials: the file has a newer version than this kaasd knows",
+	CannotLogIn:  "credentials: some users cannot log in",
+	Plaintext:    "credentials: some users have a plaintext password",
+	Duplicate:    "credentials: duplicate entries; the last one applies",
+	Newer:        "credentials: the file version is newer than this kaasd supports",
 	Unknown:      "credentials: unknown fields are ignored",
 	UnknownQuota: "credentials: unknown quota fields are not enforced",
 }

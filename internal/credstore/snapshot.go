@@ -61,7 +61,7 @@ func (s *Snapshot) ByTLSCN(name string) (*User, bool) {
 // Revoked returns the users whose connections must be closed: those that next removes or
 // gives another authType. Changed keys do not count, because Kubernetes operators
 // generate new salts for an unchanged password.
-func Expelled(old, next *Snapshot) []string {
+func Revoked(old, next *Snapshot) []string {
 	var names []string
 	for name, u := range old.Users {
 		if n, ok := next.Users[name]; !ok || n.AuthType != u.AuthType {

@@ -86,7 +86,7 @@ func TestReloadSequence(t *testing.T) {
 	path := file(t)
 	fx := open(t, path)
 	const (
-		kept   = "error credentials not reloaded, the last good file stays in force"
+		kept   = "error credentials not reloaded, the previous version stays active"
 		loaded = "info credentials reloaded"
 	)
 	steps := []struct {
@@ -113,7 +113,7 @@ func TestReloadSequence(t *testing.T) {
 		{"no users", func() { os.Remove(path); write(t, path, `{"users":[]}`) }, watch.Applied, "", 1, []string{loaded}},
 		{"bad after no users", func() { write(t, path, `{}`) }, watch.Failed, "", 0, []string{kept}},
 	}
-	if diff := cmp.Diff([]string{"warn credentials file is missing or empty: there are no users until it has content, which is picked up when it appears"}, fx.lines()); diff != "" {
+	if diff := cmp.Diff([]string{"warn credentials file is missing or empty; its users are loaded when it appears"}, fx.lines()); diff != "" {
 		t.Error(diff)
 	}
 	for _, s := range steps {
@@ -148,7 +148,7 @@ func TestReloadResult(t *testing.T) {
 	}
 	write(t, path, "{\"users\":[\n{\"username\":\"c\",\"authType\":\"plain\",\"plainPassword\":777000111}]}")
 	if got, want := fx.store.Reload(watch.TriggerHTTP).String(),
-		`credentials not reloaded, the last good file stays in force: line 2: users[0] "c": plainPassword must be a string, not a number`; got != want {
+		`credentials not reloaded, the previous version stays active: line 2: users[0] "c": plainPassword must be a string, not a number`; got != want {
 		t.Errorf("got %s", got)
 	}
 	reloads := fx.store.metrics.reloads.Total
@@ -199,9 +199,9 @@ func TestWarningsAreOneLineForEachKind(t *testing.T) {
 	write(t, path, `{"version":3,"users":[`+strings.Join(entries, ",")+`]}`)
 	if diff := cmp.Diff([]string{
 		"info credentials loaded",
-		"warn credentials: entries that cannot log in",
-		"warn credentials: users with a readable password",
-		"warn credentials: the file has a newer version than this kaasd knows",
+		"warn credentials: some users cannot log in",
+		"warn credentials: some users have a plaintext password",
+		"warn credentials: the file version is newer than this kaasd supports",
 	}, open(t, path).lines()); diff != "" {
 		t.Error(diff)
 	}

@@ -92,7 +92,7 @@ func (u *User) resolveLogin() {
 	case u.AuthType == AuthTLS && u.TLSCN == "":
 		u.loginProblem = "tlsCN is missing"
 	case u.AuthType == AuthServiceAccount:
-		u.loginProblem = "there is no log-in through service accounts yet"
+		u.loginProblem = "service account authentication is not supported"
 	case !isKnownAuthType(u.AuthType):
 		u.loginProblem = fmt.Sprintf("authType %.64q is not known", textfile.SafeName(u.AuthType))
 	case m != kafka.ScramUnknown:
@@ -111,9 +111,9 @@ func scramProblem(m kafka.ScramMechanism, c *kafka.ScramCredential) string {
 	case len(c.Salt) == 0:
 		return "scram.salt is empty"
 	case len(c.StoredKey) != m.KeySize():
-		return fmt.Sprintf("scram.storedKey has %d bytes, %s has %d", len(c.StoredKey), m, m.KeySize())
+		return fmt.Sprintf("scram.storedKey has %d bytes, %s requires %d", len(c.StoredKey), m, m.KeySize())
 	case len(c.ServerKey) != m.KeySize():
-		return fmt.Sprintf("scram.serverKey has %d bytes, %s has %d", len(c.ServerKey), m, m.KeySize())
+		return fmt.Sprintf("scram.serverKey has %d bytes, %s requires %d", len(c.ServerKey), m, m.KeySize())
 	}
 	c.Mechanism = m
 	return ""

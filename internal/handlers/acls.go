@@ -15,7 +15,7 @@ func (c *call) authorizeACLs(op kafka.Operation) error {
 	if err := c.authorize(op, kafka.Cluster); err != nil {
 		return err
 	}
-	if _, none := c.h.Authorizer.(auth.Everyone); none {
+	if _, none := c.h.Authorizer.(auth.AllowAll); none {
 		return kafka.Errorf(kafka.SecurityDisabled, "no authorizer is configured: set authorizer.class.name to use ACLs")
 	}
 	return nil

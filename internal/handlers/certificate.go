@@ -81,7 +81,7 @@ func (s *session) identityChanged(users *credstore.Snapshot) bool {
 //   - those whose certificate now maps to a different user
 func (h *Handlers) RevokedSessions(old, next *credstore.Snapshot) func(server.Session) bool {
 	revoked := map[string]bool{}
-	for _, name := range credstore.Expelled(old, next) {
+	for _, name := range credstore.Revoked(old, next) {
 		revoked[name] = !h.Metadata.Image().HasScram(name)
 	}
 	return func(s server.Session) bool {

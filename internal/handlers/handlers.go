@@ -62,7 +62,7 @@ func DefaultOptions() Options {
 		Mechanisms:         []string{auth.ScramSHA512},
 		CertificateNames:   auth.DefaultMapping(),
 		FailedLoginDelay:   100 * time.Millisecond,
-		FailedLoginsPerIP:  auth.AddressTries,
+		FailedLoginsPerIP:  auth.DefaultFailuresPerIP,
 		MaxRequest:         100 << 20,
 		FetchSessionMemory: limit.NewBudgets(0).FetchSessions,
 	}
@@ -93,7 +93,7 @@ type Handlers struct {
 	Options
 	Dependencies
 	fetchSessions *fetchsession.Cache
-	loginLimiter  *auth.Tries
+	loginLimiter  *auth.LoginLimiter
 	failureLog    limit.LogLimiter
 	denialLog     limit.LogLimiter
 	rejectionLog  limit.LogLimiter
@@ -115,7 +115,7 @@ func New(o Options, deps Dependencies, log *zap.Logger, reg prometheus.Registere
 	h.routes = indexRoutes(h.table())
 	h.metrics = newMetrics(reg, h.routes, o)
 	h.fetchSessions = fetchsession.NewCache(o.FetchSessionMemory)
-	h.loginLimiter = auth.NewTries(o.FailedLoginsPerIP)
+	h.loginLimiter = auth.NewLoginLimiter(o.FailedLoginsPerIP)
 	h.responseSlots, h.fetchSlots = limit.NewCPUSemaphore(), limit.NewCPUSemaphore()
 	return h
 }

@@ -36,7 +36,7 @@ func (h *Handlers) newProducerID(c *call, req *message.InitProducerIdRequest) (i
 	}
 	// Write permission on any topic implies IdempotentWrite (KIP-679). Check that first,
 	// because authorize would log a denial.
-	if !c.h.Authorizer.Anywhere(c.caller(), kafka.OpWrite, kafka.ResourceTopic) {
+	if !c.h.Authorizer.AuthorizeByType(c.caller(), kafka.OpWrite, kafka.ResourceTopic) {
 		if err := c.authorize(kafka.OpIdempotentWrite, kafka.Cluster); err != nil {
 			return 0, err
 		}

@@ -84,7 +84,7 @@ type setup struct {
 
 func newRig(t testing.TB, choose ...func(*setup)) *rig {
 	t.Helper()
-	s := setup{Options: DefaultOptions(), authorizer: auth.Everyone{}, credentials: `{"users":[]}`,
+	s := setup{Options: DefaultOptions(), authorizer: auth.AllowAll{}, credentials: `{"users":[]}`,
 		flush: storage.FlushInterval, fs: vfs.Memory()}
 	s.SASL.SaltKey = []byte("0123456789abcdef")
 	s.Mechanisms = []string{auth.ScramSHA512, auth.ScramSHA256, auth.Plain}
@@ -271,8 +271,8 @@ func (list only) Authorize(_ auth.Caller, op kafka.Operation, r kafka.Resource) 
 	return false
 }
 
-// Anywhere looks for the operation on any resource of the type.
-func (list only) Anywhere(_ auth.Caller, op kafka.Operation, t kafka.ResourceType) bool {
+// AuthorizeByType looks for the operation on any resource of the type.
+func (list only) AuthorizeByType(_ auth.Caller, op kafka.Operation, t kafka.ResourceType) bool {
 	for _, allowed := range list {
 		if strings.HasPrefix(allowed, op.String()+" "+t.String()+":") {
 			return true

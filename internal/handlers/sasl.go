@@ -78,7 +78,7 @@ func (s *session) beginSASL(mechanism string) error {
 		return kafka.Errorf(kafka.UnsupportedSASLMechanism, "SASL mechanism %.64q is not enabled on this listener", mechanism)
 	}
 	o := s.h.SASL
-	o.Gate, o.Static = s.checkLoginLimit, s.staticUsers()
+	o.Admit, o.Static = s.checkLoginLimit, s.staticUsers()
 	exchange, err := auth.NewExchange(mechanism, s.h.Secrets, o)
 	if err != nil {
 		return err
@@ -119,7 +119,7 @@ func (s *session) completeLogin(p kafka.Principal) error {
 		return nil
 	}
 	s.login.Store(nil)
-	return auth.Refused()
+	return auth.InvalidCredentials()
 }
 
 var errOtherUser = kafka.Errorf(kafka.SASLAuthenticationFailed, "authentication failed: re-authentication cannot change the user (open a new connection)")
@@ -128,7 +128,7 @@ var errOtherUser = kafka.Errorf(kafka.SASLAuthenticationFailed, "authentication 
 // handshake. Users with a SCRAM credential in the metadata are not affected.
 func (s *session) revokedDuringLogin(user string) bool {
 	now := s.h.Credentials()
-	return now != s.sasl.credentials && slices.Contains(credstore.Expelled(s.sasl.credentials, now), user) && !s.h.Metadata.Image().HasScram(user)
+	return now != s.sasl.credentials && slices.Contains(credstore.Revoked(s.sasl.credentials, now), user) && !s.h.Metadata.Image().HasScram(user)
 }
 
 // mechanisms returns the SASL mechanisms that a listener offers.

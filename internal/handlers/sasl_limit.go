@@ -27,7 +27,7 @@ var errTooManyFailures = kafka.Errorf(kafka.SASLAuthenticationFailed, "authentic
 func (s *session) loginFailed(err error) (result error) {
 	user, now := s.sasl.exchange.User(), time.Now()
 	if errors.Is(err, errTooManyFailures) {
-		warn, suppressed := s.h.loginLimiter.Refuse(s.host, user, now)
+		warn, suppressed := s.h.loginLimiter.Reject(s.host, user, now)
 		s.logLoginFailure(err, user, warn, suppressed)
 		return err
 	}

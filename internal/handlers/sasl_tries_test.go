@@ -109,7 +109,7 @@ func TestOneWhoFailsDoesNotLockOutAnAddress(t *testing.T) {
 			t.Fatalf("alice: %s", got.ErrorCode)
 		}
 		time.Sleep(time.Hour)
-		for i := range auth.AddressTries {
+		for i := range auth.DefaultFailuresPerIP {
 			if got := r.tryPlain(fmt.Sprintf("u%d", i), "guess"); *got.ErrorMessage == errTooManyFailures.Message {
 				t.Fatalf("failure %d is held back", i)
 			}

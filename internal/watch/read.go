@@ -46,7 +46,7 @@ func tooLarge(limit int64) error { return fmt.Errorf("more than %d bytes (%w)", 
 // differs from the user who created the file.
 func withUID(err error, uid int) error {
 	if errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("%w (it must be readable for user id %d)", err, uid)
+		return fmt.Errorf("%w (the file must be readable by user ID %d)", err, uid)
 	}
 	return err
 }

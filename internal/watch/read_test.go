@@ -54,7 +54,7 @@ func TestPermissionErrorNamesUID(t *testing.T) {
 		err  error
 		want string
 	}{
-		{syscall.EACCES, "permission denied (it must be readable for user id 65532)"},
+		{syscall.EACCES, "permission denied (the file must be readable by user ID 65532)"},
 		{syscall.ENOENT, "no such file or directory"},
 	} {
 		if err := withUID(c.err, 65532); err.Error() != c.want || !errors.Is(err, c.err) {

@@ -12,8 +12,8 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
-	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
+	"kaasd/internal/watch"
 )
 
 // disturbers do what they are for, each again and again, until all are stopped.
@@ -59,7 +59,7 @@ func crowd(t *testing.T, model func(*broker.Config)) {
 		if err := os.WriteFile(path, []byte(crowdFile(1000+i)), 0o600); err != nil {
 			t.Error(err)
 		}
-		b.Reload(credstore.TriggerSignal)
+		b.Reload(watch.TriggerSignal)
 	})
 	d.start(func(int) {
 		for _, p := range []string{"/metrics", "/v1/quotas", "/v1/status", "/v1/quotas/resolve?user=alice"} {

@@ -11,7 +11,7 @@ import (
 	"kaasd/internal/admin"
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
-	"kaasd/internal/credstore"
+	"kaasd/internal/watch"
 )
 
 // webFile lets prom in with a password.
@@ -60,7 +60,7 @@ func TestPagesFollowTheirFile(t *testing.T) {
 		t.Errorf("the first password: %d", got)
 	}
 	rewrite(t, path, "basic_auth_users: [")
-	if line, err := b.ReloadFiles(credstore.TriggerSignal); err == nil || !strings.Contains(line, "http config not reloaded") {
+	if line, err := b.ReloadFiles(watch.TriggerSignal); err == nil || !strings.Contains(line, "http config not reloaded") {
 		t.Errorf("got %q, %v", line, err)
 	}
 	if got := visit("/metrics", "second"); got != 200 {
@@ -78,7 +78,7 @@ func TestPagesTellOfTheirFile(t *testing.T) {
 		gauge          float64
 	}{{"", "", 1}, {"basic_auth: {}\n", "basic_auth", 0}, {"http_server_config: {}\n", "", 1}} {
 		rewrite(t, path, c.content)
-		_, _ = b.ReloadFiles(credstore.TriggerSignal)
+		_, _ = b.ReloadFiles(watch.TriggerSignal)
 		if got := document[admin.Status](t, b, "/v1/status").HTTPConfig; got == nil || (got.Error == "") != (c.fault == "") || !strings.Contains(got.Error, c.fault) ||
 			got.NotAfter != nil {
 			t.Errorf("with %q the status says %+v", c.content, got)

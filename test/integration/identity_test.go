@@ -11,8 +11,8 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/certificate"
-	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
+	"kaasd/internal/watch"
 )
 
 // tlsUser is an entry of the credentials file.
@@ -82,7 +82,7 @@ func TestScramLoginsDuringStormsOfReloads(t *testing.T) {
 		p := dial(t, b.SASL)
 		all, _ := logInBy(p, carol.as(), func() {
 			rewrite(t, path, content)
-			if r := b.Reload(credstore.TriggerSignal); r.Err != nil {
+			if r := b.Reload(watch.TriggerSignal); r.Err != nil {
 				t.Error(r.Err)
 			}
 		})

@@ -13,8 +13,8 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
-	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
+	"kaasd/internal/watch"
 )
 
 // fileQuota is a credentials file of two users, one with a quota.
@@ -27,7 +27,7 @@ func fileQuota(produce string) string {
 func newFile(t *testing.T, b *brokertest.Broker, path, content string) {
 	t.Helper()
 	rewrite(t, path, content)
-	if r := b.Reload(credstore.TriggerSignal); r.Err != nil {
+	if r := b.Reload(watch.TriggerSignal); r.Err != nil {
 		t.Fatalf("reload: %v", r.Err)
 	}
 }

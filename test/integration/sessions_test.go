@@ -8,8 +8,8 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
-	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
+	"kaasd/internal/watch"
 )
 
 var (
@@ -101,7 +101,7 @@ func TestBadFilesTakeNothingAway(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			harm()
-			if r := b.Reload(credstore.TriggerSignal); r.Err == nil {
+			if r := b.Reload(watch.TriggerSignal); r.Err == nil {
 				t.Error("the reload reports no error")
 			}
 			if got := gauge(); got != 0 {
@@ -192,9 +192,9 @@ func TestLoginsDuringStormsOfReloads(t *testing.T) {
 		defer close(done)
 		for i := range versions {
 			write(path, "")
-			b.Reload(credstore.TriggerSignal)
+			b.Reload(watch.TriggerSignal)
 			write(path, good[:i+1])
-			b.Reload(credstore.TriggerSignal)
+			b.Reload(watch.TriggerSignal)
 			write(path, good)
 			write(path+".next", versions[i])
 			if err := os.Rename(path+".next", path); err != nil {

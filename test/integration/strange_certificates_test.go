@@ -18,7 +18,7 @@ import (
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/certificate"
 	"kaasd/internal/certificate/certificatetest"
-	"kaasd/internal/credstore"
+	"kaasd/internal/watch"
 )
 
 // commonName makes a subject of a common name as ASN.1 of some kind, which need
@@ -164,7 +164,7 @@ func TestPairsOutOfTime(t *testing.T) {
 		"the certificate is not valid before":   func() { hour(1, 2) },
 	} {
 		renew()
-		if text, err := b.ReloadFiles(credstore.TriggerSignal); err == nil || !strings.Contains(err.Error(), want) {
+		if text, err := b.ReloadFiles(watch.TriggerSignal); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %s, %v, want %q", text, err, want)
 		}
 		if got := shown(t, b, n.client()); got != before {
@@ -173,7 +173,7 @@ func TestPairsOutOfTime(t *testing.T) {
 		if got := scrape(t, b).sum("kaasd_tls_last_reload_successful"); got != 0 {
 			t.Errorf("%s: the gauge says %v", want, got)
 		}
-		told := lines.FilterMessage("certificates not reloaded, the last good ones stay in force").Filter(func(e observer.LoggedEntry) bool {
+		told := lines.FilterMessage("certificates not reloaded, the previous version stays active").Filter(func(e observer.LoggedEntry) bool {
 			return strings.Contains(fmt.Sprint(e.ContextMap()["error"]), want)
 		})
 		if told.Len() == 0 {

@@ -27,9 +27,9 @@ import (
 	"kaasd/internal/certificate"
 	"kaasd/internal/certificate/certificatetest"
 	"kaasd/internal/codec/message"
-	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
 	"kaasd/internal/server"
+	"kaasd/internal/watch"
 )
 
 // notary is who signs for a broker and its clients, with the broker's files.
@@ -302,7 +302,7 @@ func TestCertificatesAreLive(t *testing.T) {
 		}
 	}
 	signal := func() {
-		if line, err := b.ReloadFiles(credstore.TriggerSignal); err != nil {
+		if line, err := b.ReloadFiles(watch.TriggerSignal); err != nil {
 			t.Errorf("got %s, %v", line, err)
 		}
 	}
@@ -321,11 +321,11 @@ func TestMisfitsStayOut(t *testing.T) {
 	before := shown(t, b, n.client())
 	next := n.Issue(t, pkix.Name{CommonName: "kafka"}, nil)
 	rewrite(t, n.path("tls.crt"), string(next.Cert))
-	text, err := b.ReloadFiles(credstore.TriggerSignal)
+	text, err := b.ReloadFiles(watch.TriggerSignal)
 	if err == nil || !strings.Contains(err.Error(), "the private key does not match the first certificate") {
 		t.Errorf("got %v", err)
 	}
-	if want := "certificates not reloaded, the last good ones stay in force: "; !strings.Contains(text, want) || !strings.HasPrefix(text, "credentials ") {
+	if want := "certificates not reloaded, the previous version stays active: "; !strings.Contains(text, want) || !strings.HasPrefix(text, "credentials ") {
 		t.Errorf("got %q, want a line for each file", text)
 	}
 	if got := shown(t, b, n.client()); got != before {
@@ -372,7 +372,7 @@ func TestHandshakesWhileCertificatesChange(t *testing.T) {
 	var last certificatetest.Pair
 	for range 50 {
 		last = n.renew()
-		_, _ = b.ReloadFiles(credstore.TriggerSignal) // or the watch was faster, or in between
+		_, _ = b.ReloadFiles(watch.TriggerSignal) // or the watch was faster, or in between
 	}
 	eventually(t, "the last pair is shown", func() bool { return shown(t, b, n.client()) == last.Serial().String() })
 	close(done)
@@ -397,7 +397,7 @@ func TestTicketsEndWithTheAuthority(t *testing.T) {
 		}
 	}
 	n.trust(next.Cert)
-	if text, err := b.ReloadFiles(credstore.TriggerSignal); err != nil {
+	if text, err := b.ReloadFiles(watch.TriggerSignal); err != nil {
 		t.Fatal(text, err)
 	}
 	p, err := dialTLS(t, b.SSL, config)

@@ -40,7 +40,7 @@ func (g *Guard) Authorize(w http.ResponseWriter, r *http.Request) (ok bool) {
 	}
 	user, password, given := r.BasicAuth()
 	if !given {
-		unauthorized(w, "a user and a password are needed")
+		unauthorized(w, "authentication required")
 		return false
 	}
 	return g.logIn(w, r, cfg, user, password)
@@ -118,7 +118,7 @@ func (g *Guard) verify(w http.ResponseWriter, r *http.Request, t attempt, hash [
 
 // reject responds to a rate-limited attempt whose password was not verified.
 func (g *Guard) reject(w http.ResponseWriter, t attempt, wait time.Duration) {
-	shouldLog, suppressed := g.limiter.Refuse(t.host, t.user, time.Now())
+	shouldLog, suppressed := g.limiter.Reject(t.host, t.user, time.Now())
 	g.logFailure(t, shouldLog, suppressed)
 	tooMany(w, wait)
 }
@@ -144,16 +144,16 @@ func (g *Guard) logFailure(t attempt, shouldLog bool, suppressed int) {
 	if t.known {
 		fields = append(fields, zap.String("user", t.user))
 	}
-	g.log.Warn("http log-in failed", fields...)
+	g.log.Warn("http login failed", fields...)
 }
 
 func tooMany(w http.ResponseWriter, wait time.Duration) {
 	w.Header().Set("Retry-After", strconv.Itoa(int(wait/time.Second)+1))
-	http.Error(w, "too many failed log-ins from this address", http.StatusTooManyRequests)
+	http.Error(w, "too many failed logins from this address", http.StatusTooManyRequests)
 }
 
 // invalidCredentials does not reveal whether the user exists.
-const invalidCredentials = "a user of that name and password is not known"
+const invalidCredentials = "invalid username or password"
 
 func unauthorized(w http.ResponseWriter, why string) {
 	w.Header().Set("WWW-Authenticate", `Basic realm="kaasd", charset="UTF-8"`)

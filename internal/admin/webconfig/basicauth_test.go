@@ -46,7 +46,7 @@ func TestBasicAuth(t *testing.T) {
 		if w.Code != c.want {
 			t.Errorf("%s %s as %q: got %d, want %d", c.method, c.target, c.user, w.Code, c.want)
 		}
-		if why := map[bool]string{true: "a user and a password are needed\n", false: "a user of that name and password is not known\n"}[c.user == ""]; c.want == 401 && w.Body.String() != why {
+		if why := map[bool]string{true: "authentication required\n", false: "invalid username or password\n"}[c.user == ""]; c.want == 401 && w.Body.String() != why {
 			t.Errorf("%s %s as %q: %s", c.method, c.target, c.user, w.Body)
 		}
 		if asks := w.Header().Get("WWW-Authenticate") != ""; asks != (c.want == 401) {
@@ -73,7 +73,7 @@ func TestFailedLoginsAreLimited(t *testing.T) {
 	if w := request(g, "GET", "/", "other", "right"); w.Code != 200 {
 		t.Errorf("another user: %d", w.Code)
 	}
-	logged := lines.FilterMessage("http log-in failed").All()
+	logged := lines.FilterMessage("http login failed").All()
 	if len(logged) != 1 || logged[0].ContextMap()["user"] != "prom" {
 		t.Errorf("logged %v", logged)
 	}
@@ -90,7 +90,7 @@ func TestRecentUserBypassesAddressLimit(t *testing.T) {
 	if w := request(g, "GET", "/metrics", "prom", "right"); w.Code != 200 {
 		t.Fatalf("got %d", w.Code)
 	}
-	for i := range auth.AddressTries {
+	for i := range auth.DefaultFailuresPerIP {
 		if wait, _, _ := g.limiter.Fail("192.0.2.1", fmt.Sprintf("u%d", i), time.Now()); wait != 0 {
 			t.Fatalf("failure %d is rate-limited", i)
 		}
@@ -190,7 +190,7 @@ func TestCanceledRequestIsNotAFailure(t *testing.T) {
 		if busy {
 			g.hashing <- struct{}{}
 		}
-		for range 2 * auth.AddressTries {
+		for range 2 * auth.DefaultFailuresPerIP {
 			r := httptest.NewRequest("GET", "/metrics", nil).WithContext(ctx)
 			r.SetBasicAuth("prom", "wrong")
 			s.ServeHTTP(httptest.NewRecorder(), r)

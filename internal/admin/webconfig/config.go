@@ -64,11 +64,11 @@ func readConfig(read watch.ReadFunc, path string) (*config, error) {
 
 // Changes that require a restart.
 var (
-	errTLSToggled       = errors.New("TLS cannot be turned on or off while running (a restart does it)")
-	errEmptied          = errors.New("the file is empty, as it is while it is written or where the disk is full (a restart takes it so)")
-	errNoUsers          = errors.New("basic_auth_users is not there any more, as where the file is half written: running pages are not opened (a restart does it)")
-	errWeakerClientAuth = errors.New("client_auth_type asks less of clients than before, as where the file is half written: running pages are not opened (a restart does it)")
-	errNoSANs           = errors.New("client_allowed_sans is not there any more, as where the file is half written: running pages are not opened (a restart does it)")
+	errTLSToggled       = errors.New("turning TLS on or off requires a restart")
+	errEmptied          = errors.New("the file is empty and may be partly written (restart to apply an empty file)")
+	errNoUsers          = errors.New("removing basic_auth_users requires a restart (is the file partly written?)")
+	errWeakerClientAuth = errors.New("weakening client_auth_type requires a restart (is the file partly written?)")
+	errNoSANs           = errors.New("removing client_allowed_sans requires a restart (is the file partly written?)")
 )
 
 // checkTransition rejects a reload that weakens access control. A partly written file is
@@ -118,19 +118,19 @@ func (c *config) restricted() bool { return len(c.users) > 0 || c.certPolicy() =
 
 // openReason explains why access is unrestricted, or returns "".
 func (c *config) openReason() string {
-	const noUsers = "basic_auth_users is not in it"
+	const noUsers = "basic_auth_users is not set"
 	const noAuth = "client_auth_type is not RequireAndVerifyClientCert, and " + noUsers
 	switch {
 	case c.restricted():
 		return ""
 	case c.blank:
-		return "nobody is asked for a password or a certificate: it is empty"
+		return "no password or certificate is required: the file is empty"
 	case c.certPolicy() == anyCert:
-		return "a certificate that anybody can make is enough: " + noAuth
+		return "self-signed client certificates are accepted: " + noAuth
 	case c.tls != nil && c.tls.ClientAuth != tls.NoClientCert:
-		return "nobody needs the certificate that is asked for: " + noAuth
+		return "client certificates are optional: " + noAuth
 	}
-	return "nobody is asked for a password or a certificate: " + noUsers
+	return "no password or certificate is required: " + noUsers
 }
 
 // Certificate returns the server certificate that the web config at path names, or nil
@@ -162,10 +162,10 @@ func (c *config) loadUsers(file *web.Config) error {
 	for name, hash := range file.Users {
 		cost, err := bcrypt.Cost([]byte(hash))
 		if err != nil {
-			return fmt.Errorf("basic_auth_users: the password of %q is no bcrypt hash (htpasswd -nBC 10 NAME makes one)", textfile.SafeName(name))
+			return fmt.Errorf("basic_auth_users: the password of %q is not a bcrypt hash (create one with htpasswd -nBC 10 NAME)", textfile.SafeName(name))
 		}
 		if cost > maxCost {
-			return fmt.Errorf("basic_auth_users: the password of %q has the cost %d, and above %d nobody gets in while one is looked at (htpasswd -nBC 10 NAME makes one of 10)", name, cost, maxCost)
+			return fmt.Errorf("basic_auth_users: user %q: bcrypt cost %d exceeds the maximum of %d (rehash with htpasswd -nBC 10 NAME)", name, cost, maxCost)
 		}
 		slowest = max(slowest, cost)
 		c.users[name] = []byte(hash)

@@ -20,38 +20,38 @@ import (
 
 func TestInvalidFiles(t *testing.T) {
 	for _, c := range []struct{ name, content, want string }{
-		{"unknown key", "# a\nbasic_auth: {}\n", `web.yml:2: unknown field "basic_auth" (known are basic_auth_users, http_server_config, tls_server_config)`},
-		{"unknown key of TLS", "tls_server_config:\n  key_file: a\n  cert: {}\n  hunter: 2\n", `web.yml:3: cert: a text is wanted`},
-		{"unknown keys below", "http_server_config: {hunter: 2}\n", `web.yml:1: http_server_config: unknown field "hunter" (known are headers, http2)`},
-		{"not a map", "- hunter2\n", "web.yml:1: keys with values are wanted"},
-		{"a password alone", "hunter2\n", "web.yml:1: keys with values are wanted"},
-		{"a password for users", "basic_auth_users: hunter2\n", "web.yml:1: basic_auth_users: users are wanted, with a bcrypt hash for each"},
-		{"a list of users", "basic_auth_users:\n- hunter2\n", "web.yml:2: basic_auth_users: users are wanted, with a bcrypt hash for each"},
-		{"a user with keys", "basic_auth_users:\n  prom: {password: hunter2}\n", "web.yml:2: basic_auth_users: users are wanted, with a bcrypt hash for each"},
+		{"unknown key", "# a\nbasic_auth: {}\n", `web.yml:2: unknown field "basic_auth" (valid fields: basic_auth_users, http_server_config, tls_server_config)`},
+		{"unknown key of TLS", "tls_server_config:\n  key_file: a\n  cert: {}\n  hunter: 2\n", `web.yml:3: cert: expected a string`},
+		{"unknown keys below", "http_server_config: {hunter: 2}\n", `web.yml:1: http_server_config: unknown field "hunter" (valid fields: headers, http2)`},
+		{"not a map", "- hunter2\n", "web.yml:1: expected a mapping"},
+		{"a password alone", "hunter2\n", "web.yml:1: expected a mapping"},
+		{"a password for users", "basic_auth_users: hunter2\n", "web.yml:1: basic_auth_users: expected a mapping of usernames to bcrypt hashes"},
+		{"a list of users", "basic_auth_users:\n- hunter2\n", "web.yml:2: basic_auth_users: expected a mapping of usernames to bcrypt hashes"},
+		{"a user with keys", "basic_auth_users:\n  prom: {password: hunter2}\n", "web.yml:2: basic_auth_users: expected a mapping of usernames to bcrypt hashes"},
 		{"a user twice", "basic_auth_users:\n  prom: a\n  prom: b\n", `web.yml:2: basic_auth_users: mapping key "prom" already defined at line 2`},
-		{"a key twice", "http_server_config: {}\n\nhttp_server_config: {}\n", `web.yml:3: field "http_server_config" stands on line 1 already`},
-		{"a key in an alias", "basic_auth_users: &hunter2 [x]\ntls_server_config: {key: *hunter2}\n", "web.yml:1: basic_auth_users: users are wanted"},
-		{"boolean for TLS", "tls_server_config: yes\n", "web.yml:1: tls_server_config: keys with values are wanted"},
-		{"two files", "tls_server_config:\n  cert_file: [a, b]\n", "web.yml:2: cert_file: a text is wanted"},
+		{"a key twice", "http_server_config: {}\n\nhttp_server_config: {}\n", `web.yml:3: field "http_server_config" is already set on line 1`},
+		{"a key in an alias", "basic_auth_users: &hunter2 [x]\ntls_server_config: {key: *hunter2}\n", "web.yml:1: basic_auth_users: expected a mapping"},
+		{"boolean for TLS", "tls_server_config: yes\n", "web.yml:1: tls_server_config: expected a mapping"},
+		{"two files", "tls_server_config:\n  cert_file: [a, b]\n", "web.yml:2: cert_file: expected a string"},
 		{"no such version", "tls_server_config:\n  min_version: TLS9\n", "web.yml:2: min_version: unknown TLS version: TLS9"},
-		{"several versions", "tls_server_config:\n  min_version: [TLS12]\n", "web.yml:2: min_version: a name is wanted"},
+		{"several versions", "tls_server_config:\n  min_version: [TLS12]\n", "web.yml:2: min_version: expected a TLS version such as TLS13"},
 		{"no such cipher", "tls_server_config:\n  cipher_suites: [A]\n", "web.yml:2: cipher_suites: unknown cipher: A"},
-		{"one cipher", "tls_server_config:\n  cipher_suites: A\n", "web.yml:2: cipher_suites: a list of words is wanted"},
-		{"invalid boolean", "http_server_config:\n  http2: maybe\n", "web.yml:2: http2: true or false is wanted"},
-		{"a header alone", "http_server_config:\n  headers: x\n", "web.yml:2: headers: names are wanted, with a text for each"},
+		{"one cipher", "tls_server_config:\n  cipher_suites: A\n", "web.yml:2: cipher_suites: expected a list of strings"},
+		{"invalid boolean", "http_server_config:\n  http2: maybe\n", "web.yml:2: http2: expected true or false"},
+		{"a header alone", "http_server_config:\n  headers: x\n", "web.yml:2: headers: expected a mapping of names to strings"},
 		{"no YAML", "a: b: c\n", "web.yml: mapping values are not allowed in this context"},
-		{"a readable password", "basic_auth_users:\n  prom: hunter2-hunter2\n", `web.yml: basic_auth_users: the password of "prom" is no bcrypt hash (htpasswd -nBC 10 NAME makes one)`},
-		{"the example's password", "basic_auth_users:\n  prom: $2y$10$...\n", `the password of "prom" is no bcrypt hash`},
-		{"excessive cost", "basic_auth_users:\n  prom: $2y$31$" + strings.Repeat("a", 53) + "\n", `the password of "prom" has the cost 31`},
-		{"null users", "# users\nbasic_auth_users:\n", "web.yml:2: basic_auth_users: no user is in it, and nobody would be asked for a password: add one (htpasswd -nBC 10 NAME), or remove the key"},
-		{"users in braces", "basic_auth_users: {}\n", "web.yml:1: basic_auth_users: no user is in it"},
-		{"users of an alias", "http_server_config: {headers: &none {}}\nbasic_auth_users: *none\n", "web.yml:1: basic_auth_users: no user is in it"},
-		{"null SANs", "tls_server_config:\n  client_allowed_sans:\n", "web.yml:2: client_allowed_sans: no name is in it, and every name would do: add one, or remove the key"},
-		{"a tab", "basic_auth_users:\n\tprom: hunter2\n", "web.yml:2: the line begins with a tab (YAML takes spaces alone)"},
-		{"a tab behind spaces", "tls_server_config:\n  cert_file: a\n \tkey_file: b\n", "web.yml:3: the line begins with a tab (YAML takes spaces alone)"},
+		{"a readable password", "basic_auth_users:\n  prom: hunter2-hunter2\n", `web.yml: basic_auth_users: the password of "prom" is not a bcrypt hash (create one with htpasswd -nBC 10 NAME)`},
+		{"the example's password", "basic_auth_users:\n  prom: $2y$10$...\n", `the password of "prom" is not a bcrypt hash`},
+		{"excessive cost", "basic_auth_users:\n  prom: $2y$31$" + strings.Repeat("a", 53) + "\n", `user "prom": bcrypt cost 31 exceeds`},
+		{"null users", "# users\nbasic_auth_users:\n", "web.yml:2: basic_auth_users: an empty value would disable authentication (add a user with htpasswd -nBC 10 NAME, or remove the key)"},
+		{"users in braces", "basic_auth_users: {}\n", "web.yml:1: basic_auth_users: an empty value"},
+		{"users of an alias", "http_server_config: {headers: &none {}}\nbasic_auth_users: *none\n", "web.yml:1: basic_auth_users: an empty value"},
+		{"null SANs", "tls_server_config:\n  client_allowed_sans:\n", "web.yml:2: client_allowed_sans: an empty value would allow every name (add a name or remove the key)"},
+		{"a tab", "basic_auth_users:\n\tprom: hunter2\n", "web.yml:2: the line begins with a tab (indent YAML with spaces)"},
+		{"a tab behind spaces", "tls_server_config:\n  cert_file: a\n \tkey_file: b\n", "web.yml:3: the line begins with a tab (indent YAML with spaces)"},
 		{"no key", "tls_server_config:\n  cert_file: /dev/null\n", "not a regular file"},
-		{"a certificate alone", "tls_server_config:\n  cert: hunter2\n", "tls_server_config: key_file is missing, the key to the certificate"},
-		{"a key alone", "tls_server_config:\n  key: hunter2\n", "tls_server_config: cert_file is missing, the certificate"},
+		{"a certificate alone", "tls_server_config:\n  cert: hunter2\n", "tls_server_config: key_file is required"},
+		{"a key alone", "tls_server_config:\n  key: hunter2\n", "tls_server_config: cert_file is required"},
 		{"no certificate in it", "tls_server_config: {cert: hunter2, key: hunter2}\n", "web.yml: cert: no certificate found (expected PEM, PKCS12 or JKS)"},
 		{"another value of a header", "http_server_config:\n  headers: {X-Frame-Options: ALLOW}\n", `headers: X-Frame-Options is "ALLOW" (deny or sameorigin)`},
 		{"no certificate", "tls_server_config:\n  cert_file: a.pem\n  key_file: b.pem\n", "a.pem"},
@@ -69,16 +69,16 @@ func TestInvalidFiles(t *testing.T) {
 		{"KafkaUser", "kind: KafkaUser\n", "kaasd user add"},
 		{"JKS", "\xfe\xed\xfe\xedhunter2", "keytool"},
 		{"truncated UTF-16", "\xff\xfea\x00b", "UTF-16"},
-		{"rate limit", "rate_limit:\n  burst: 5\n  interval: 1s\n", "web.yml:1: rate_limit is not known here"},
+		{"rate limit", "rate_limit:\n  burst: 5\n  interval: 1s\n", "web.yml:1: rate_limit is not supported"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, err := Open(configFile(t, c.content), auth.AddressTries, zap.NewNop(), prometheus.NewRegistry())
+			_, err := Open(configFile(t, c.content), auth.DefaultFailuresPerIP, zap.NewNop(), prometheus.NewRegistry())
 			if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "hunter2") {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
 		})
 	}
-	if _, err := Open(filepath.Join(t.TempDir(), "web.yml"), auth.AddressTries, zap.NewNop(), prometheus.NewRegistry()); err == nil {
+	if _, err := Open(filepath.Join(t.TempDir(), "web.yml"), auth.DefaultFailuresPerIP, zap.NewNop(), prometheus.NewRegistry()); err == nil {
 		t.Error("a missing file was accepted")
 	}
 }
@@ -106,7 +106,7 @@ func TestOnlyRegularFilesAreRead(t *testing.T) {
 			if _, err := reload(g, "watch"); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("a reload of %v: %v", files, err)
 			}
-			if _, err := Open(path, auth.AddressTries, zap.NewNop(), prometheus.NewRegistry()); err == nil || !strings.Contains(err.Error(), want) {
+			if _, err := Open(path, auth.DefaultFailuresPerIP, zap.NewNop(), prometheus.NewRegistry()); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("a start with %v: %v", files, err)
 			}
 			if _, err := Certificate(path); err == nil || !strings.Contains(err.Error(), want) {
@@ -211,7 +211,7 @@ func TestReloadCannotWeakenAccessControl(t *testing.T) {
 			if rejected := c.want != nil; rejected != (g.current.Load() == active) || rejected != (g.Status().Error != "") || rejected != (failed == 1) || rejected != (lines.Len() == 1) {
 				t.Errorf("status %q, %v failures counted, %d log lines", g.Status().Error, failed, lines.Len())
 			}
-			if _, err := Open(path, auth.AddressTries, zap.NewNop(), prometheus.NewRegistry()); err != nil {
+			if _, err := Open(path, auth.DefaultFailuresPerIP, zap.NewNop(), prometheus.NewRegistry()); err != nil {
 				t.Errorf("rejected at startup: %v", err)
 			}
 		})
@@ -223,11 +223,11 @@ func TestOpenWarnsOfUnrestrictedAccess(t *testing.T) {
 	const served = "tls_server_config:\n  cert_file: tls.crt\n  key_file: tls.key\n"
 	const ca = "  client_ca_file: ca.crt\n"
 	const sans = "  client_allowed_sans: [scrape.example]\n"
-	const noUsers = "nobody is asked for a password or a certificate: basic_auth_users is not in it"
-	const noNeed = "nobody needs the certificate that is asked for: client_auth_type is not RequireAndVerifyClientCert, and basic_auth_users is not in it"
-	const selfSigned = "a certificate that anybody can make is enough: client_auth_type is not RequireAndVerifyClientCert, and basic_auth_users is not in it"
+	const noUsers = "no password or certificate is required: basic_auth_users is not set"
+	const noNeed = "client certificates are optional: client_auth_type is not RequireAndVerifyClientCert, and basic_auth_users is not set"
+	const selfSigned = "self-signed client certificates are accepted: client_auth_type is not RequireAndVerifyClientCert, and basic_auth_users is not set"
 	for name, c := range map[string]struct{ content, want string }{
-		"empty":                   {" \n", "nobody is asked for a password or a certificate: it is empty"},
+		"empty":                   {" \n", "no password or certificate is required: the file is empty"},
 		"a comment":               {"# to be written\n", noUsers},
 		"TLS":                     {served, noUsers},
 		"no certificates":         {served + "  client_auth_type: NoClientCert\n", noUsers},

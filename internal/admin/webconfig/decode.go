@@ -38,13 +38,13 @@ func (v validator) check(key string, n *yaml.Node, typ reflect.Type) error {
 	case n.ShortTag() == "!!null" && typ == usersType:
 		return v.errorAt(n, key, noUser)
 	case n.ShortTag() == "!!null" && key == "client_allowed_sans: ":
-		return v.errorAt(n, key, "no name is in it, and every name would do: add one, or remove the key")
+		return v.errorAt(n, key, "an empty value would allow every name (add a name or remove the key)")
 	case n.ShortTag() == "!!null":
 		return nil
 	case typ.Kind() != reflect.Struct:
 		return v.checkValue(key, n, typ)
 	case n.Kind != yaml.MappingNode:
-		return v.errorAt(n, key, "keys with values are wanted")
+		return v.errorAt(n, key, "expected a mapping")
 	}
 	fields, seen := fieldsOf(typ), map[string]int{}
 	for i := 0; i+1 < len(n.Content); i += 2 {
@@ -52,12 +52,12 @@ func (v validator) check(key string, n *yaml.Node, typ reflect.Type) error {
 		field, known := fields[name.Value]
 		switch {
 		case name.Value == "rate_limit":
-			return v.errorAt(name, key, "rate_limit is not known here: failed log-ins are limited by themselves")
+			return v.errorAt(name, key, "rate_limit is not supported (see max.failed.logins.per.ip)")
 		case !known:
 			delete(fields, "rate_limit")
-			return v.errorAt(name, key, fmt.Sprintf("unknown field %q (known are %s)", textfile.SafeName(name.Value), strings.Join(slices.Sorted(maps.Keys(fields)), ", ")))
+			return v.errorAt(name, key, fmt.Sprintf("unknown field %q (valid fields: %s)", textfile.SafeName(name.Value), strings.Join(slices.Sorted(maps.Keys(fields)), ", ")))
 		case seen[name.Value] > 0:
-			return v.errorAt(name, key, fmt.Sprintf("field %q stands on line %d already", name.Value, seen[name.Value]))
+			return v.errorAt(name, key, fmt.Sprintf("field %q is already set on line %d", name.Value, seen[name.Value]))
 		}
 		seen[name.Value] = name.Line
 		if err := v.check(name.Value+": ", n.Content[i+1], field); err != nil {
@@ -105,7 +105,7 @@ func (v validator) checkValue(key string, n *yaml.Node, typ reflect.Type) error 
 		_, text, _ := strings.Cut(typed.Errors[0], ": ") // drop the library's line number
 		return v.errorAt(n, key, text)
 	case typ == usersType:
-		return v.errorAt(n, key, "users are wanted, with a bcrypt hash for each")
+		return v.errorAt(n, key, "expected a mapping of usernames to bcrypt hashes")
 	}
 	return v.errorAt(n, key, expected[typ.Kind()])
 }
@@ -114,7 +114,7 @@ func (v validator) checkValue(key string, n *yaml.Node, typ reflect.Type) error 
 // disable authentication.
 var usersType = reflect.TypeOf(web.Config{}.Users)
 
-const noUser = "no user is in it, and nobody would be asked for a password: add one (htpasswd -nBC 10 NAME), or remove the key"
+const noUser = "an empty value would disable authentication (add a user with htpasswd -nBC 10 NAME, or remove the key)"
 
 // tabError matches the YAML errors that indenting with tabs can cause.
 var tabError = regexp.MustCompile("cannot start any token|tab character")
@@ -127,7 +127,7 @@ func (v validator) syntaxError(content []byte, err error) error {
 	}
 	for i, line := range strings.Split(string(content), "\n") {
 		if tabError.MatchString(text) && strings.HasPrefix(strings.TrimLeft(line, " "), "\t") {
-			return fmt.Errorf("%s:%d: the line begins with a tab (YAML takes spaces alone)", v.path, i+1)
+			return fmt.Errorf("%s:%d: the line begins with a tab (indent YAML with spaces)", v.path, i+1)
 		}
 	}
 	return fmt.Errorf("%s: %s", v.path, text)
@@ -158,11 +158,11 @@ func checkHeaders(path string, given map[string]string) error {
 
 // expected holds the error text for a value of the wrong kind.
 var expected = map[reflect.Kind]string{
-	reflect.Map:    "names are wanted, with a text for each",
-	reflect.Slice:  "a list of words is wanted",
-	reflect.Bool:   "true or false is wanted",
-	reflect.String: "a text is wanted",
-	reflect.Uint16: "a name is wanted",
+	reflect.Map:    "expected a mapping of names to strings",
+	reflect.Slice:  "expected a list of strings",
+	reflect.Bool:   "expected true or false",
+	reflect.String: "expected a string",
+	reflect.Uint16: "expected a TLS version such as TLS13",
 }
 
 // decode parses a web config and applies exporter-toolkit's defaults.

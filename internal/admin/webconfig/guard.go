@@ -20,7 +20,7 @@ import (
 type Guard struct {
 	path     string
 	log      *zap.Logger
-	limiter  *auth.Tries
+	limiter  *auth.LoginLimiter
 	hashing  chan struct{} // a cancelable mutex, held while bcrypt runs
 	reloader *watch.Reloader
 	reloads  *watch.Metrics
@@ -48,7 +48,7 @@ func open(path string, failedPerIP int, o watch.Options, log *zap.Logger, reg pr
 	g := &Guard{
 		path:     path,
 		log:      log.Named("admin"),
-		limiter:  auth.NewTries(failedPerIP),
+		limiter:  auth.NewLoginLimiter(failedPerIP),
 		hashing:  make(chan struct{}, 1),
 		reloads:  watch.NewMetrics(reg, "kaasd_http_config", "http.config.file and its certificates"),
 		notAfter: certificate.NotAfter(reg),
@@ -60,7 +60,7 @@ func open(path string, failedPerIP int, o watch.Options, log *zap.Logger, reg pr
 		return nil, fmt.Errorf("http.config.file: %w", err)
 	}
 	if reason := g.current.Load().openReason(); reason != "" {
-		g.log.Warn("http.config.file leaves the pages open to anyone who can reach them", zap.String("file", path), zap.String("reason", reason))
+		g.log.Warn("http.config.file does not restrict access to the HTTP endpoints", zap.String("file", path), zap.String("reason", reason))
 	}
 	return g, nil
 }

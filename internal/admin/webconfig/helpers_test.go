@@ -47,7 +47,7 @@ func put(t *testing.T, path, content string) {
 
 func mustOpen(t *testing.T, path string, log *zap.Logger) *Guard {
 	t.Helper()
-	g, err := open(path, auth.AddressTries, watch.Options{PollInterval: time.Second, PollOnly: true}, log, prometheus.NewRegistry())
+	g, err := open(path, auth.DefaultFailuresPerIP, watch.Options{PollInterval: time.Second, PollOnly: true}, log, prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
 	}

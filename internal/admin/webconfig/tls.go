@@ -89,15 +89,15 @@ func (c *config) loadTLS(read watch.ReadFunc, content []byte, settings *web.TLSC
 func validateTLS(settings *web.TLSConfig) error {
 	switch {
 	case cmp.Or(settings.TLSCertPath, settings.TLSCert) == "":
-		return errors.New("tls_server_config: cert_file is missing, the certificate")
+		return errors.New("tls_server_config: cert_file is required")
 	case cmp.Or(settings.TLSKeyPath, string(settings.TLSKey)) == "":
-		return errors.New("tls_server_config: key_file is missing, the key to the certificate")
+		return errors.New("tls_server_config: key_file is required")
 	case cmp.Or(settings.ClientCAs, settings.ClientCAsText) != "" && (settings.ClientAuth == "" || settings.ClientAuth == "NoClientCert"):
-		return errors.New("client_ca_file: nobody is asked for a certificate (client_auth_type: RequireAndVerifyClientCert asks everybody)")
+		return errors.New("client_ca_file: has no effect without client certificates (set client_auth_type: RequireAndVerifyClientCert)")
 	case cmp.Or(settings.ClientCAs, settings.ClientCAsText) != "":
 		return nil
 	case settings.ClientAuth == "RequireAndVerifyClientCert", settings.ClientAuth == "VerifyClientCertIfGiven":
-		return fmt.Errorf("client_auth_type: %s needs client_ca_file, the authorities of the clients: without it those that this machine trusts would count, that is nearly anybody's", settings.ClientAuth)
+		return fmt.Errorf("client_auth_type: %s requires client_ca_file (otherwise every public CA would be trusted)", settings.ClientAuth)
 	}
 	return nil
 }
@@ -154,14 +154,14 @@ func (c *config) logProblems(log *zap.Logger, path string, now time.Time) {
 		return
 	}
 	if err := c.pair.CheckValidity(now); err != nil {
-		log.Error("the pages show a certificate that clients refuse", zap.String("file", path), zap.Error(err))
+		log.Error("the HTTP endpoints serve a certificate that clients will reject", zap.String("file", path), zap.Error(err))
 	}
 	if c.verifiesClients() {
 		c.clientCAs.LogProblems(log.With(zap.String("config", path)), now)
 	}
 }
 
-var errNoName = errors.New("a certificate with one of client_allowed_sans is needed")
+var errNoName = errors.New("client_allowed_sans requires a client certificate")
 
 // verifyOnResume makes client_allowed_sans apply to resumed sessions. crypto/tls skips
 // VerifyPeerCertificate for them, so a removed name would keep access until its ticket

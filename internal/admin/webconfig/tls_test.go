@@ -49,7 +49,7 @@ func TestCertificateRotation(t *testing.T) {
 	put(t, path, "tls_server_config:\n  cert_file: tls.crt\n  key_file: tls.key\n")
 	reg := prometheus.NewRegistry()
 	ends := certificate.NotAfter(reg) // already registered, as with a TLS listener
-	g, err := Open(path, auth.AddressTries, zap.NewNop(), reg)
+	g, err := Open(path, auth.DefaultFailuresPerIP, zap.NewNop(), reg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,9 +114,9 @@ func TestTLSErrors(t *testing.T) {
 		"not there":             {ca: "other.crt", auth: required, want: "web.yml: client_ca_file: DIR/other.crt: no such file or directory"},
 		"empty CA file":         {file: "ca.crt", ca: "ca.crt", auth: required, want: "web.yml: client_ca_file: DIR/ca.crt: no certificate found (expected PEM, PKCS12 or JKS)"},
 		"required without CA": {auth: required,
-			want: "web.yml: client_auth_type: RequireAndVerifyClientCert needs client_ca_file, the authorities of the clients: without it those that this machine trusts would count, that is nearly anybody's"},
+			want: "web.yml: client_auth_type: RequireAndVerifyClientCert requires client_ca_file (otherwise every public CA would be trusted)"},
 		"optional without CA": {auth: "VerifyClientCertIfGiven",
-			want: "web.yml: client_auth_type: VerifyClientCertIfGiven needs client_ca_file, the authorities of the clients: without it those that this machine trusts would count, that is nearly anybody's"},
+			want: "web.yml: client_auth_type: VerifyClientCertIfGiven requires client_ca_file (otherwise every public CA would be trusted)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := besideCertificates(t)
@@ -125,7 +125,7 @@ func TestTLSErrors(t *testing.T) {
 				put(t, filepath.Join(dir, c.file), c.content)
 			}
 			put(t, path, fmt.Sprintf("tls_server_config: {cert_file: tls.crt, key_file: tls.key, client_ca_file: %q, client_auth_type: %q}\n", c.ca, c.auth))
-			_, err := Open(path, auth.AddressTries, zap.NewNop(), prometheus.NewRegistry())
+			_, err := Open(path, auth.DefaultFailuresPerIP, zap.NewNop(), prometheus.NewRegistry())
 			got := strings.ReplaceAll(strings.TrimPrefix(fmt.Sprint(err), "http.config.file: "+dir+"/"), dir, "DIR")
 			if got != c.want {
 				t.Errorf("got  %s\nwant %s", got, c.want)
@@ -178,7 +178,7 @@ func TestKeyPairValidity(t *testing.T) {
 
 			core, lines := observer.New(zap.ErrorLevel)
 			g = mustOpen(t, path, zap.New(core))
-			if logged := lines.FilterMessage("the pages show a certificate that clients refuse").All(); len(logged) != 1 || !strings.Contains(fmt.Sprint(logged[0].ContextMap()), want) {
+			if logged := lines.FilterMessage("the HTTP endpoints serve a certificate that clients will reject").All(); len(logged) != 1 || !strings.Contains(fmt.Sprint(logged[0].ContextMap()), want) {
 				t.Errorf("logged at startup: %v", lines.All())
 			}
 			if line, err := reload(g, "signal"); err != nil || line != "http config unchanged" {
