@@ -60,7 +60,7 @@ func (b *Broker) storageCheck() admin.Check {
 		c.OK, c.Detail = false, err.Error()
 		return c
 	}
-	if free, reserve, err := b.store.Room(); err == nil && free < reserve {
+	if free, reserve, err := b.store.FreeSpace(); err == nil && free < reserve {
 		c.OK, c.Advisory, c.State = false, true, "full"
 		c.Detail = fmt.Sprintf("writes are rejected: %d bytes free is below log.disk.reserve=%d", free, reserve)
 	}

@@ -26,7 +26,7 @@ func TestDiskReserveIsLogged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if free, reserve, err := s.Room(); free != 1020 || reserve != 1000 || err != nil {
+	if free, reserve, err := s.FreeSpace(); free != 1020 || reserve != 1000 || err != nil {
 		t.Errorf("FreeSpace = %d, %d, %v; want 1020, 1000", free, reserve, err)
 	}
 	d := &workload{flush: storage.FlushInterval}

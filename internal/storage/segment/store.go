@@ -174,7 +174,7 @@ func (s *Store) Healthy() error {
 
 // FreeSpace returns the free disk space and log.disk.reserve in bytes. Writes are
 // rejected while free is below reserve.
-func (s *Store) Room() (free, reserve int64, err error) {
+func (s *Store) FreeSpace() (free, reserve int64, err error) {
 	free, err = s.o.FS.Free(s.o.Dir)
 	return free, s.o.DiskReserve, err
 }
@@ -190,7 +190,7 @@ func (s *Store) Disk() (total, free int64, err error) {
 
 // warnIfLowOnSpace warns at startup if appends would be rejected.
 func (s *Store) warnIfLowOnSpace() {
-	free, reserve, err := s.Room()
+	free, reserve, err := s.FreeSpace()
 	if err != nil || free >= reserve {
 		return
 	}
