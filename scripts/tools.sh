@@ -59,7 +59,7 @@ configs() {
   works "configs of all brokers, removed" 'Completed' configs $b --alter --entity-type brokers --entity-default --delete-config log.retention.ms
   refused "configs that are fixed" 'cannot be updated dynamically' configs $b --alter --entity-type brokers --entity-name 1 --add-config node.id=2
   refused "configs that are not known" '"no.such" is not a topic config of this broker' configs $b --alter --entity-type topics --entity-name "$t" --add-config no.such=true
-  refused "configs with a bad value" 'retention.ms=.*whole number' configs $b --alter --entity-type topics --entity-name "$t" --add-config retention.ms=soon
+  refused "configs with a bad value" 'retention.ms=.*64-bit integer' configs $b --alter --entity-type topics --entity-name "$t" --add-config retention.ms=soon
   works "configs of users" 'Completed updating config for user' configs $b --alter --entity-type users --entity-name bob --add-config producer_byte_rate=5000
   works "configs of loggers" 'Completed updating config for broker-logger' configs $b --alter --entity-type broker-loggers --entity-name 1 --add-config root=DEBUG
   works "configs of loggers, described" 'root=DEBUG sensitive=false' configs $b --describe --entity-type broker-loggers --entity-name 1

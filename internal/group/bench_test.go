@@ -11,8 +11,8 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// fill commits 100,000 offsets: 1,000 groups with 100 partitions in 4 topics,
-// each in a commit of its own or all of a group in one.
+// fill commits 100,000 offsets: 1,000 groups with 100 partitions in 4 topics. It uses
+// one commit per offset if single is set, and otherwise one per group.
 func fill(b *testing.B, c *Coordinator, single bool) {
 	b.Helper()
 	ctx, now := context.Background(), time.Now()
@@ -50,8 +50,8 @@ func openOnDisk(b *testing.B, dir string) (*Coordinator, func()) {
 	return c, stop
 }
 
-// BenchmarkOpen is a start with 100,000 committed offsets, from the shortest
-// log and from the longest there may be before it is rewritten.
+// BenchmarkOpen replays 100,000 offsets from a log with few records and from one with
+// many.
 func BenchmarkOpen(b *testing.B) {
 	for name, single := range map[string]bool{"short": false, "long": true} {
 		b.Run(name, func(b *testing.B) {
@@ -74,7 +74,7 @@ func BenchmarkOpen(b *testing.B) {
 	}
 }
 
-// BenchmarkCommit is one commit of one partition, with log.flush=interval.
+// BenchmarkCommit commits one partition with log.flush=interval.
 func BenchmarkCommit(b *testing.B) {
 	c, stop := openOnDisk(b, b.TempDir())
 	defer stop()
@@ -88,7 +88,7 @@ func BenchmarkCommit(b *testing.B) {
 	}
 }
 
-// BenchmarkSnapshot writes 100,000 offsets once more.
+// BenchmarkSnapshot takes a snapshot of 100,000 offsets.
 func BenchmarkSnapshot(b *testing.B) {
 	c, stop := openOnDisk(b, b.TempDir())
 	defer stop()

@@ -12,8 +12,6 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// TestSessionExpiryCompletesRebalance: a member that is silent is out, and the others are called to
-// a rebalance, in a bubble of its own time.
 func TestSessionExpiryCompletesRebalance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := open(t, nil)
@@ -23,12 +21,12 @@ func TestSessionExpiryCompletesRebalance(t *testing.T) {
 		synctest.Wait()
 		select {
 		case <-b.Done():
-			t.Fatalf("joined before the first member: %+v", b.await())
+			t.Fatalf("the join completed before the first member rejoined: %+v", b.await())
 		default:
 		}
 		time.Sleep(9 * time.Second)
 		if err := c.Heartbeat(time.Now(), "g", &classic.HeartbeatRequest{MemberID: id, Generation: 1}); kafka.CodeOf(err) != kafka.RebalanceInProgress {
-			t.Errorf("heartbeat: %v", err)
+			t.Errorf("heartbeat: got %v, want REBALANCE_IN_PROGRESS", err)
 		}
 		time.Sleep(10*time.Second - time.Nanosecond)
 		synctest.Wait()
@@ -42,7 +40,6 @@ func TestSessionExpiryCompletesRebalance(t *testing.T) {
 	})
 }
 
-// TestFailedJoinsLeaveNoGroup: what only tried to be a group is none.
 func TestFailedJoinsLeaveNoGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := open(t, nil)
@@ -51,7 +48,7 @@ func TestFailedJoinsLeaveNoGroup(t *testing.T) {
 		for name, r := range map[string]*classic.JoinRequest{"": consumer(""), "bad": bad, "unknown": consumer("x")} {
 			f := c.Join(time.Now(), name, r)
 			if f.await().Err == nil {
-				t.Errorf("%q joined", name)
+				t.Errorf("group %q: the join succeeded, want an error", name)
 			}
 		}
 		pending := consumer("")
@@ -68,7 +65,6 @@ func TestFailedJoinsLeaveNoGroup(t *testing.T) {
 	})
 }
 
-// TestRunExpiresOffsetsAndGroup: offsets lapse by themselves, and the group with them.
 func TestRunExpiresOffsetsAndGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := open(t, func(o *Options) { o.Retention = time.Hour })
@@ -79,18 +75,16 @@ func TestRunExpiresOffsetsAndGroup(t *testing.T) {
 		}
 		time.Sleep(59 * time.Minute)
 		if got := fetchOffset(t, c, "g", 1, 0); got != 5 {
-			t.Errorf("after 59 min: %d", got)
+			t.Errorf("after 59 min: got offset %d, want 5", got)
 		}
 		time.Sleep(12 * time.Minute)
 		synctest.Wait()
 		if got := fetchOffset(t, c, "g", 1, 0); got != -1 || len(list(t, c)) != 0 {
-			t.Errorf("after 71 min: %d, %v", got, list(t, c))
+			t.Errorf("after 71 min: got offset %d and groups %v, want none", got, list(t, c))
 		}
 	})
 }
 
-// TestDropTopics: the offsets of a topic go with it; one that is made anew under
-// its name has none.
 func TestDropTopics(t *testing.T) {
 	c := open(t, nil)
 	for topic := range byte(3) {
@@ -104,7 +98,7 @@ func TestDropTopics(t *testing.T) {
 	}
 }
 
-// TestDelete: a group goes with its offsets, unless it has members.
+// Only a group without members can be deleted.
 func TestDelete(t *testing.T) {
 	c := open(t, nil)
 	codes := func(name string) kafka.Code { return kafka.CodeOf(c.Delete(t.Context(), time.Now(), name)) }
@@ -125,11 +119,11 @@ func TestDelete(t *testing.T) {
 		t.Error(got, list(t, c))
 	}
 	if describe(t, c, "g").State != classic.Dead {
-		t.Error("it is still there")
+		t.Error("the deleted group still exists")
 	}
 }
 
-// TestConcurrentRequests: members of many groups come and go at once.
+// Members join, commit and leave while their groups are deleted.
 func TestConcurrentRequests(t *testing.T) {
 	c := open(t, nil)
 	var all sync.WaitGroup
@@ -138,7 +132,7 @@ func TestConcurrentRequests(t *testing.T) {
 			name := fmt.Sprint("g", i%3)
 			for n := range 50 {
 				f := c.Join(time.Now(), name, consumer(""))
-				if n%2 == 0 { // another member may leave the rebalance to us
+				if n%2 == 0 {
 					list(t, c)
 				}
 				select {
@@ -161,8 +155,7 @@ func TestConcurrentRequests(t *testing.T) {
 	all.Wait()
 }
 
-// TestPendingMemberExpiresAfterAMinute: an id that nobody comes back with is pending for a minute,
-// whatever session its client has asked for, and keeps no room for longer.
+// The limit applies even if the client asks for a longer session.
 func TestPendingMemberExpiresAfterAMinute(t *testing.T) {
 	c := open(t, nil)
 	now := time.Now()
@@ -173,10 +166,10 @@ func TestPendingMemberExpiresAfterAMinute(t *testing.T) {
 	}
 	c.shard.Load().fireTimers(now.Add(time.Minute - time.Second))
 	if usage(c)[memberAccount] == 0 || c.Count() != 1 {
-		t.Error("the promise is gone too soon")
+		t.Error("the pending member expired early")
 	}
 	c.shard.Load().fireTimers(now.Add(time.Minute))
 	if used := usage(c)[memberAccount]; used != 0 || c.Count() != 0 {
-		t.Errorf("%d bytes of %d groups are used", used, c.Count())
+		t.Errorf("got %d bytes in %d groups, want none", used, c.Count())
 	}
 }

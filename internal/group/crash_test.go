@@ -3,6 +3,7 @@ package group
 import (
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -14,16 +15,15 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// step is one step of a progress: what was done is to be there afterwards, or with
-// durable is what a power cut must not take either.
+// step is one operation of the workload. Once it returns, it must survive a kill, and
+// also a power failure if durable is set.
 type step struct {
 	do      func(c *Coordinator) error
 	durable bool
 }
 
-// workload are commits and what else changes offsets, with rewrites of the log in
-// between. Under FlushAlways each is durable when it returns, otherwise only a
-// snapshot is.
+// workload changes offsets and takes snapshots. With FlushAlways every step is durable;
+// otherwise only the snapshots are.
 func workload(flush storage.Flush) []step {
 	ctx, now := context.Background(), time.Now()
 	always := flush == storage.FlushAlways
@@ -50,7 +50,7 @@ func workload(flush storage.Flush) []step {
 	}
 }
 
-// memberCommits is a member that comes, commits and stays.
+// memberCommits joins a group and commits as its member.
 func memberCommits(c *Coordinator) error {
 	now := time.Now()
 	f := c.Join(now, "m", consumer(""))
@@ -62,7 +62,7 @@ func memberCommits(c *Coordinator) error {
 	return c.Commit(context.Background(), now, "m", &CommitRequest{MemberID: v.MemberID, Generation: v.Generation, Topics: offset(4, 0, 9)})
 }
 
-// dumpOffsets is all offsets in words.
+// dumpOffsets formats all offsets, one per line.
 func dumpOffsets(c *Coordinator) string {
 	var b strings.Builder
 	for _, g := range c.shard.Load().all() {
@@ -75,15 +75,15 @@ func dumpOffsets(c *Coordinator) string {
 	return b.String()
 }
 
-// progress is how far the workload got before the file system was cut off.
+// progress counts the steps before a crash.
 type progress struct {
-	durable   int // so many workload a power cut must not take
-	done      int // so many were acknowledged
-	attempted int // so many were begun
+	durable   int // must survive a power failure
+	done      int // acknowledged
+	attempted int // started
 }
 
 func (p progress) String() string {
-	return fmt.Sprintf("%d of %d workload, %d of them durable", p.done, p.attempted, p.durable)
+	return fmt.Sprintf("%d of %d steps, %d of them durable", p.done, p.attempted, p.durable)
 }
 
 // openSmall opens a coordinator with tiny segments, so that snapshots delete files.
@@ -113,12 +113,12 @@ func runWorkload(fs vfs.FS, flush storage.Flush, after func(string)) (p progress
 	return p
 }
 
-// check opens what is left: it is what one of the workload from oldest on led to.
+// check reopens the directory and expects the state after step oldest or a later one.
 func (p progress) check(t *testing.T, fs vfs.FS, flush storage.Flush, states []string, oldest int) {
 	t.Helper()
 	c, stop, err := openSmall(fs, flush)
 	if err != nil {
-		t.Errorf("the folder does not open again: %v", err)
+		t.Errorf("reopen: %v", err)
 		return
 	}
 	defer stop()
@@ -131,13 +131,13 @@ func (p progress) check(t *testing.T, fs vfs.FS, flush storage.Flush, states []s
 		t.Errorf("after %v got:\n%s\nwant one of:\n%s", p, got, strings.Join(allowed, "\nor:\n"))
 	}
 	if err := c.Commit(t.Context(), time.Now(), "next", &CommitRequest{Generation: -1, Topics: offset(1, 0, 1)}); err != nil {
-		t.Errorf("the next commit: %v", err)
+		t.Errorf("commit after reopening: %v", err)
 	}
 }
 
-// matchesPerPartition says whether each partition is as in one of the states: what was
-// not synced allowed be lost in any order. A partition that all of them have must
-// be there.
+// matchesPerPartition reports whether each partition has its offset from one of the
+// states, because unsynced writes can be lost in any order. A partition that exists in
+// all states must exist.
 func matchesPerPartition(got string, states []string) bool {
 	for line := range strings.Lines(got) {
 		if !slices.ContainsFunc(states, func(s string) bool { return strings.Contains(s, line) }) {
@@ -153,19 +153,19 @@ func matchesPerPartition(got string, states []string) bool {
 	return true
 }
 
-// TestCrashAtEveryCall cuts the progress off at every call to the file system, in writes
-// also after some bytes, and looks at what a kill and power cuts have left.
+// TestCrashAtEveryCall interrupts the workload at every file system call, including
+// partial writes, and checks recovery from a kill and from power failures.
 func TestCrashAtEveryCall(t *testing.T) {
 	for name, flush := range map[string]storage.Flush{"always": storage.FlushAlways, "interval": storage.FlushInterval} {
 		t.Run(name, func(t *testing.T) {
 			states, cuts := []string{""}, uint64(3)
-			if testing.Short() {
+			if os.Getenv("SOAK") != "1" {
 				cuts = 1
 			}
 			uncut := vfs.NewCrash("/data")
 			p := runWorkload(uncut, flush, func(s string) { states = append(states, s) })
 			if p.done != len(workload(flush)) {
-				t.Fatalf("the progress is not p to its end: %v", p)
+				t.Fatalf("the workload did not finish: %v", p)
 			}
 			p.check(t, uncut.AfterKill(), flush, states, p.done)
 			for i, call := range uncut.Calls() {
@@ -174,13 +174,14 @@ func TestCrashAtEveryCall(t *testing.T) {
 					keeps = []int{0, 30, 1 << 20}
 				}
 				for _, keep := range keeps {
-					t.Run(fmt.Sprintf("call %d %s, %d bytes of it", i+1, call, keep), func(t *testing.T) {
+					t.Run(fmt.Sprintf("call %d %s, %d bytes written", i+1, call, keep), func(t *testing.T) {
+						t.Parallel()
 						f := vfs.NewCrash("/data")
 						f.CutAt(i+1, keep)
 						p := runWorkload(f, flush, func(string) {})
 						p.check(t, f.AfterKill(), flush, states, p.done)
 						for seed := range cuts {
-							p.check(t, f.AfterPowerCut(seed), flush, states, p.durable)
+							p.check(t, f.AfterPowerCut(uint64(i)+seed), flush, states, p.durable)
 						}
 					})
 				}
@@ -189,8 +190,7 @@ func TestCrashAtEveryCall(t *testing.T) {
 	}
 }
 
-// TestFullDisk: a commit that is not written is not there, and the client is
-// p to come back.
+// A commit that cannot be appended gets a retriable error and stays invisible.
 func TestFullDisk(t *testing.T) {
 	f := vfs.NewCrash("/data")
 	c, stop, err := openSmall(f, storage.FlushInterval)
@@ -211,13 +211,13 @@ func TestFullDisk(t *testing.T) {
 		return nil
 	})
 	if err := commit(2); kafka.CodeOf(err) != kafka.CoordinatorNotAvailable {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want COORDINATOR_NOT_AVAILABLE", err)
 	}
 	if got := fetchOffset(t, c, "g", 1, 0); got != 1 {
-		t.Errorf("offset %d is visible", got)
+		t.Errorf("got offset %d, want 1", got)
 	}
 	f.Fail(func(string) error { return nil })
 	if err := commit(3); err != nil || fetchOffset(t, c, "g", 1, 0) != 3 {
-		t.Errorf("%v, %d", err, fetchOffset(t, c, "g", 1, 0))
+		t.Errorf("got %v and offset %d, want nil and 3", err, fetchOffset(t, c, "g", 1, 0))
 	}
 }

@@ -27,7 +27,7 @@ func recountMembers(g *group) int64 {
 	return g.members.Size() + groupOverhead + int64(len(g.name))
 }
 
-// recountOffsets is what a group keeps of offsets, counted anew.
+// recountOffsets computes a group's share of the offset account from scratch.
 func recountOffsets(g *group) (bytes int64) {
 	topics := g.offsets.topics()
 	if len(topics) == 0 && !g.members.Established() {
@@ -43,26 +43,26 @@ func recountOffsets(g *group) (bytes int64) {
 	return bytes
 }
 
-// simulation is groups to which anything happens, and what their account must say.
+// simulation sends random requests to a coordinator and checks its accounts.
 type simulation struct {
 	t        *testing.T
 	c        *Coordinator
 	rnd      *rand.Rand
 	now      time.Time
-	used     [numAccounts]int64 // when it was last looked at
+	used     [numAccounts]int64 // at the last check
 	ids      []string
 	rejected map[error]int
 }
 
-// limits are so low that some requests find no room.
+// limits are low enough that some requests are rejected.
 var limits = [numAccounts]int64{40_000, 16_000}
 
 func (sim *simulation) open(c *Coordinator) {
 	sim.c, sim.used = c, usage(c)
 }
 
-// TestAccountsMatchState: whatever happens to groups, the accounts have what they keep and no
-// more than they may; nothing, once nobody is there and all has lapsed.
+// The accounts always match the groups' state, stay within their budgets, and return to
+// zero when everything has expired.
 func TestAccountsMatchState(t *testing.T) {
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -83,14 +83,14 @@ func TestAccountsMatchState(t *testing.T) {
 					if c, stop, err = openOn(fs, o); err != nil {
 						t.Fatal(err)
 					}
-					// Those that were written down may keep more than those who were there last.
+					// The persisted members can be larger than those in memory were.
 					sim.open(c)
 					sim.check()
 				}
 			}
 			for _, err := range []error{errMemberBudget, errAssignmentBudget, errOffsetBudget} {
 				if sim.rejected[err] == 0 {
-					t.Errorf("never: %v", err)
+					t.Errorf("no request failed with %v", err)
 				}
 			}
 			for range 20 {
@@ -104,7 +104,7 @@ func TestAccountsMatchState(t *testing.T) {
 				sim.check()
 			}
 			if sim.used != [numAccounts]int64{} {
-				t.Errorf("nobody is left, and %d bytes are used", sim.used)
+				t.Errorf("got %d bytes after everything expired, want 0", sim.used)
 			}
 		})
 	}
@@ -145,7 +145,7 @@ func (sim *simulation) step() {
 	sim.check()
 }
 
-// topics are some offsets, of which two may be of one partition.
+// topics returns random offsets, possibly with duplicate partitions.
 func (sim *simulation) topics() []Topic {
 	all := offset(byte(sim.rnd.IntN(4)), 0, 1)
 	for range sim.rnd.IntN(4) {
@@ -216,23 +216,24 @@ func (sim *simulation) check() {
 	}
 	got := usage(sim.c)
 	for k := range got {
-		// Groups that were joined while there was room stay when all have left.
+		// A group is charged when its first generation starts, which can be after the
+		// budget has filled up.
 		if beyond := int64(k) * 6 * (groupOverhead + 2); got[k] != want[k] || got[k] > max(limits[k]+beyond, sim.used[k]) {
-			sim.t.Fatalf("the accounts had %d bytes, now %d of %d, the groups keep %d", sim.used, got, limits, want)
+			sim.t.Fatalf("usage went from %d to %d with limits %d, want %d", sim.used, got, limits, want)
 		}
 	}
 	sim.used = got
 }
 
-// largeJoin is a join with so many bytes of metadata.
+// largeJoin returns a join with the given metadata size.
 func largeJoin(id string, bytes int) *classic.JoinRequest {
 	r := consumer(id)
 	r.Protocols[0].Metadata = make([]byte, bytes)
 	return r
 }
 
-// TestMemberBudget: who would have the members keep too much is rejected, and logged once;
-// who is there stays, and comes back with what it had.
+// Growth beyond the budget is rejected and logged once. Existing members can rejoin at
+// their current size.
 func TestMemberBudget(t *testing.T) {
 	const mib = 1 << 20
 	c := open(t, func(o *Options) { o.Memory = newTestMemory(16 * mib) })
@@ -246,7 +247,7 @@ func TestMemberBudget(t *testing.T) {
 	var mine classic.JoinResult // a static member
 	join := func(bytes int) kafka.Code {
 		r := largeJoin(mine.MemberID, bytes)
-		r.InstanceID, r.ClientHost = "i", strings.Repeat("h", int(mine.Generation)) // it may move
+		r.InstanceID, r.ClientHost = "i", strings.Repeat("h", int(mine.Generation)) // the host does not count
 		f := c.Join(now, "mine", r)
 		if f.await().Err == nil {
 			mine = f.await()
@@ -262,7 +263,7 @@ func TestMemberBudget(t *testing.T) {
 		do   func() kafka.Code
 		want kafka.Code
 	}{
-		{"the first", func() kafka.Code { return join(6 * mib) }, kafka.NoError},
+		{"first member", func() kafka.Code { return join(6 * mib) }, kafka.NoError},
 		{"an assignment that fits", func() kafka.Code { return assign(3*mib, 1) }, kafka.NoError},
 		{"another group", func() kafka.Code { return code("other", largeJoin("", 6*mib)) }, kafka.NoError},
 		{"one too many", func() kafka.Code { return code("third", largeJoin("", 2*mib)) }, kafka.GroupMaxSizeReached},
@@ -270,32 +271,32 @@ func TestMemberBudget(t *testing.T) {
 		{"no such member", func() kafka.Code { return code("other", largeJoin("x", 2*mib)) }, kafka.UnknownMemberID},
 		{"small enough", func() kafka.Code { return code("third", largeJoin("", mib/2)) }, kafka.NoError},
 		{"a member that grows", func() kafka.Code { return join(7 * mib) }, kafka.GroupMaxSizeReached},
-		{"as before", func() kafka.Code { return join(6 * mib) }, kafka.NoError},
+		{"rejoin at the same size", func() kafka.Code { return join(6 * mib) }, kafka.NoError},
 		{"a larger assignment", func() kafka.Code { return assign(4*mib, 2) }, kafka.MessageTooLarge},
-		{"of a generation that is over", func() kafka.Code { return assign(4*mib, 1) }, kafka.IllegalGeneration},
-		{"the same", func() kafka.Code { return assign(3*mib, 2) }, kafka.NoError},
-		{"its next life", func() kafka.Code { mine.MemberID = ""; return join(6 * mib) }, kafka.NoError},
+		{"stale generation", func() kafka.Code { return assign(4*mib, 1) }, kafka.IllegalGeneration},
+		{"assignment of the same size", func() kafka.Code { return assign(3*mib, 2) }, kafka.NoError},
+		{"static member restarts", func() kafka.Code { mine.MemberID = ""; return join(6 * mib) }, kafka.NoError},
 		{"less", func() kafka.Code { return join(mib) }, kafka.NoError},
-		{"there is room again", func() kafka.Code { return code("fourth", largeJoin("", 2*mib)) }, kafka.NoError},
+		{"after memory is freed", func() kafka.Code { return code("fourth", largeJoin("", 2*mib)) }, kafka.NoError},
 	} {
 		if got := step.do(); got != step.want {
-			t.Errorf("%s: %s, want %s", step.name, got, step.want)
+			t.Errorf("%s: got %s, want %s", step.name, got, step.want)
 		}
 	}
 	if logged := lines.TakeAll(); len(logged) != 1 || logged[0].ContextMap()["group"] != "third" || logged[0].ContextMap()["memory.limit"] != int64(32*mib) {
-		t.Errorf("logged: %+v", logged)
+		t.Errorf("got log entries %+v, want one warning", logged)
 	}
 	if describe(t, c, "x").State != classic.Dead || len(list(t, c)) != 4 {
 		t.Errorf("%+v", list(t, c))
 	}
 	now = now.Add(limit.LogInterval)
 	if code("fifth", largeJoin("", 16*mib)); lines.Len() != 1 {
-		t.Errorf("%d lines after a pause", lines.Len())
+		t.Errorf("got %d warnings after the log interval, want 1", lines.Len())
 	}
 }
 
-// commitDuplicates commits to a group that has 4000 bytes of partition 0: that it takes less,
-// again and again, then as much as before, and others besides.
+// commitDuplicates lists partition 0 many times without metadata, then restores its 4000
+// bytes and adds new partitions. The duplicates must not pay for those.
 func commitDuplicates(c *Coordinator, name string) kafka.Code {
 	topics := offset(1, 0, 7)
 	for range 100 {
@@ -307,8 +308,8 @@ func commitDuplicates(c *Coordinator, name string) kafka.Code {
 	return kafka.CodeOf(c.Commit(context.Background(), time.Now(), name, &CommitRequest{Generation: -1, Topics: topics}))
 }
 
-// TestOffsetBudget: who commits without end is rejected, and logged once; what is
-// used already goes on, also after a restart with less memory.
+// New offsets beyond the budget are rejected and logged once. Existing offsets can be
+// committed again, also after a restart with a smaller budget.
 func TestOffsetBudget(t *testing.T) {
 	fs, o := vfs.Memory(), DefaultOptions()
 	o.Classic.InitialDelay, o.Memory = 0, newTestMemory(16<<20)
@@ -339,23 +340,23 @@ func TestOffsetBudget(t *testing.T) {
 		want kafka.Code
 	}{
 		{"another group", func() kafka.Code { return commit(c, "x", 0) }, kafka.InvalidCommitOffsetSize},
-		{"one that is there", func() kafka.Code { return commit(c, "g0", 4000) }, kafka.NoError},
+		{"existing offset", func() kafka.Code { return commit(c, "g0", 4000) }, kafka.NoError},
 		{"less", func() kafka.Code { return commit(c, "g0", 0) }, kafka.NoError},
-		{"more again", func() kafka.Code { return commit(c, "g0", 4000) }, kafka.NoError},
-		{"a join that would stay for good", func() kafka.Code {
+		{"original size", func() kafka.Code { return commit(c, "g0", 4000) }, kafka.NoError},
+		{"join that creates a group", func() kafka.Code {
 			return kafka.CodeOf(c.Join(now, strings.Repeat("n", 1000), consumer("")).await().Err)
 		}, kafka.GroupMaxSizeReached},
-		{"a join to a group that is there", func() kafka.Code { return kafka.CodeOf(c.Join(now, "g1", consumer("")).await().Err) }, kafka.NoError},
-		{"many times the same, less at first", func() kafka.Code { return commitDuplicates(c, "g0") }, kafka.InvalidCommitOffsetSize},
-		{"one that is deleted", func() kafka.Code { return kafka.CodeOf(c.Delete(t.Context(), now, "g2")) }, kafka.NoError},
-		{"there is room again", func() kafka.Code { return commit(c, "x", 4000) }, kafka.NoError},
+		{"join to an existing group", func() kafka.Code { return kafka.CodeOf(c.Join(now, "g1", consumer("")).await().Err) }, kafka.NoError},
+		{"duplicate partitions", func() kafka.Code { return commitDuplicates(c, "g0") }, kafka.InvalidCommitOffsetSize},
+		{"delete a group", func() kafka.Code { return kafka.CodeOf(c.Delete(t.Context(), now, "g2")) }, kafka.NoError},
+		{"after memory is freed", func() kafka.Code { return commit(c, "x", 4000) }, kafka.NoError},
 	} {
 		if got := step.do(); got != step.want {
-			t.Errorf("%s: %s, want %s", step.name, got, step.want)
+			t.Errorf("%s: got %s, want %s", step.name, got, step.want)
 		}
 	}
 	if logged := lines.TakeAll(); len(logged) != 1 || logged[0].ContextMap()["group"] != fmt.Sprint("g", many) || logged[0].Message != budgetWarnings[offsetAccount] {
-		t.Errorf("logged: %+v", logged)
+		t.Errorf("got log entries %+v, want one warning", logged)
 	}
 	before := usage(c)[offsetAccount]
 	stop()
@@ -365,15 +366,13 @@ func TestOffsetBudget(t *testing.T) {
 	}
 	defer func() { stop() }()
 	if got := usage(c)[offsetAccount]; got != before {
-		t.Errorf("%d bytes are counted after a restart, %d before", got, before)
+		t.Errorf("got %d bytes after a restart, want %d", got, before)
 	}
 	if got := commit(c, "g0", 4000); got != kafka.NoError || fetchOffset(t, c, "g0", 1, 0) != 7 {
-		t.Errorf("what was used before: %s", got)
+		t.Errorf("commit of an existing offset: got %s, want NONE", got)
 	}
 }
 
-// TestMembersAboveBudgetLoadAndRejoin: members that were there when memory was larger stay,
-// and come back with what they had.
 func TestMembersAboveBudgetLoadAndRejoin(t *testing.T) {
 	fs, o := vfs.Memory(), DefaultOptions()
 	o.Classic.InitialDelay = 0
@@ -398,7 +397,7 @@ func TestMembersAboveBudgetLoadAndRejoin(t *testing.T) {
 			ids = append(ids, v.MemberID)
 		}
 		if got := usage(c)[memberAccount]; got < 18<<20 {
-			t.Errorf("memory %d: %d bytes are counted", memory, got)
+			t.Errorf("budget %d: got %d bytes, want at least 18 MiB", memory, got)
 		}
 		stop()
 	}

@@ -8,17 +8,16 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Committed is one offset that a group keeps.
+// Committed is a committed offset.
 type Committed struct {
 	Offset      int64
-	LeaderEpoch int32 // -1: unknown
+	LeaderEpoch int32 // -1 if unknown
 	Metadata    string
-	At          int64 // when it was committed, ms since the epoch
-	Expires     int64 // when it lapses, ms since the epoch; -1: as the broker says
+	At          int64 // commit time, in Unix ms
+	Expires     int64 // in Unix ms; -1 uses offsets.retention.minutes
 }
 
-// Topic is a group's offsets in one life of a topic: one that is made anew
-// under the name has none.
+// Topic holds a group's offsets for one topic ID.
 type Topic struct {
 	ID         kafka.TopicID
 	Name       string
@@ -31,10 +30,10 @@ type Partition struct {
 	Committed
 }
 
-// offsets are those of a group.
+// offsets is a set of committed offsets. The zero value is empty.
 type offsets struct {
 	byID  map[kafka.TopicID]*topicOffsets
-	bytes int64 // that they take
+	bytes int64 // estimated memory use
 }
 
 type topicOffsets struct {
@@ -43,7 +42,7 @@ type topicOffsets struct {
 	partitions map[int32]Committed
 }
 
-// put keeps offsets beside, or over, those that are there.
+// put adds or replaces offsets.
 func (o *offsets) put(topics []Topic) {
 	if o.byID == nil {
 		o.byID = make(map[kafka.TopicID]*topicOffsets, len(topics))
@@ -65,14 +64,14 @@ func (o *offsets) put(topics []Topic) {
 	}
 }
 
-// uncount takes the bytes of a partition off, if it has an offset.
+// uncount subtracts the size of a partition's offset, if it has one.
 func (o *offsets) uncount(t *topicOffsets, partition int32) {
 	if last, ok := t.partitions[partition]; ok {
 		o.bytes -= last.size()
 	}
 }
 
-// drop forgets partitions, and topics of match nothing is left.
+// drop deletes offsets, and topics that have none left.
 func (o *offsets) drop(dropped []droppedTopic) {
 	for _, d := range dropped {
 		t := o.byID[d.ID]
@@ -90,7 +89,7 @@ func (o *offsets) drop(dropped []droppedTopic) {
 	}
 }
 
-// find collects the partitions of match it is said, to drop them.
+// find returns the matching partitions in the form that drop takes.
 func (o *offsets) find(match func(t *topicOffsets, c Committed) bool) []droppedTopic {
 	var found []droppedTopic
 	for _, t := range o.byName() {
@@ -107,7 +106,7 @@ func (o *offsets) find(match func(t *topicOffsets, c Committed) bool) []droppedT
 	return found
 }
 
-// byName are the topics in order of their names.
+// byName returns the topics sorted by name.
 func (o *offsets) byName() []*topicOffsets {
 	return slices.SortedFunc(maps.Values(o.byID), func(a, b *topicOffsets) int {
 		return cmp.Or(cmp.Compare(a.name, b.name), slices.Compare(a.id[:], b.id[:]))
@@ -129,7 +128,7 @@ func (o *offsets) fill(topics []Topic) {
 	}
 }
 
-// all are the offsets of a topic, by partition.
+// all returns the topic's offsets, sorted by partition.
 func (t *topicOffsets) all() Topic {
 	topic := Topic{ID: t.id, Name: t.name, Partitions: make([]Partition, 0, len(t.partitions))}
 	for _, p := range slices.Sorted(maps.Keys(t.partitions)) {
@@ -138,7 +137,7 @@ func (t *topicOffsets) all() Topic {
 	return topic
 }
 
-// topics are all offsets, in order of topics and partitions.
+// topics returns all offsets, sorted by topic and partition.
 func (o *offsets) topics() []Topic {
 	var all []Topic
 	for _, t := range o.byName() {

@@ -12,14 +12,13 @@ import (
 	"kaasd/internal/limit"
 )
 
-// newMember is the id of a group's only member.
+// newMember joins an empty group and returns the member ID.
 func newMember(c *Coordinator, name string) string {
 	join := c.Join(time.Now(), name, consumer(""))
 	return join.await().MemberID
 }
 
-// TestLongThrottleIsLoggedOncePerGroup: the log hears once of each group whose members are held
-// for longer than a session, and of all groups once in a while.
+// The warning is also rate-limited across groups.
 func TestLongThrottleIsLoggedOncePerGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := open(t, nil)
@@ -32,12 +31,12 @@ func TestLongThrottleIsLoggedOncePerGroup(t *testing.T) {
 		for _, step := range []struct {
 			group  string
 			wait   time.Duration
-			logged int // lines in all
+			logged int // total lines
 		}{
 			{"a", 10 * time.Second, 0}, // not longer than the session
 			{"a", 11 * time.Second, 1},
 			{"a", time.Minute, 1},
-			{"b", time.Minute, 1}, // too soon after the last line
+			{"b", time.Minute, 1}, // rate-limited
 		} {
 			c.PauseSession(time.Now(), step.group, ids[step.group], step.wait).Resume(time.Now())
 			if got := lines.Len(); got != step.logged {
@@ -46,7 +45,7 @@ func TestLongThrottleIsLoggedOncePerGroup(t *testing.T) {
 		}
 		time.Sleep(limit.LogInterval / 2)
 		for _, name := range []string{"a", "b"} {
-			c.PauseSession(time.Now(), name, ids[name], time.Hour) // and they stay
+			c.PauseSession(time.Now(), name, ids[name], time.Hour) // keeps the sessions alive
 		}
 		time.Sleep(limit.LogInterval / 2)
 		for _, name := range []string{"a", "b", "b"} {
@@ -54,20 +53,19 @@ func TestLongThrottleIsLoggedOncePerGroup(t *testing.T) {
 		}
 		all := lines.All()
 		if len(all) != 2 || all[0].ContextMap()["group"] != "a" || all[1].ContextMap()["group"] != "b" {
-			t.Errorf("the log was logged %v", all)
+			t.Errorf("got log entries %v, want one for a and one for b", all)
 		}
 	})
 }
 
-// TestPauseOfMissingMemberDoesNothing: tc is no member is not held, and a hold that outlives its
-// member or its group does nothing.
+// A pause can also outlive its member or group.
 func TestPauseOfMissingMemberDoesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := open(t, nil)
 		id := newMember(c, "g")
 		for _, tc := range []struct{ group, member string }{{"other", id}, {"g", "other"}, {"g", ""}} {
 			if h := c.PauseSession(time.Now(), tc.group, tc.member, time.Hour); h != nil {
-				t.Errorf("%q of %q is held", tc.member, tc.group)
+				t.Errorf("paused unknown member %q of group %q", tc.member, tc.group)
 			}
 		}
 		pause := c.PauseSession(time.Now(), "g", id, time.Second)
@@ -85,7 +83,7 @@ func TestPauseOfMissingMemberDoesNothing(t *testing.T) {
 		}
 		pause.Resume(time.Now())
 		if d := describe(t, c, "g"); d.State != classic.Dead {
-			t.Errorf("the group is back: %+v", d)
+			t.Errorf("Resume recreated the group: %+v", d)
 		}
 	})
 }

@@ -8,41 +8,40 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// change is one record of the journal: what has become of a group. Its key is
-// the kind, its value the version of the recordVersion, one byte, and the fields.
+// change is a record of the group log. Its kind is the record key.
 type change interface {
 	codec.Message
 	kind() string
 }
 
-// recordVersion is the version that changes are written in. A newer one adds fields
-// behind if c.Version >= ...; all versions are read.
+// recordVersion is the version that records are written in. A new version may add
+// fields, and all older versions must stay readable.
 const recordVersion = 0
 
-// offsetsCommitted keeps offsets. Others of the group stay.
+// offsetsCommitted adds or replaces some of a group's offsets.
 type offsetsCommitted struct {
 	Group  string
 	Topics []Topic
 }
 
-// offsetsDropped forgets offsets.
+// offsetsDropped deletes offsets.
 type offsetsDropped struct {
 	Group  string
 	Topics []droppedTopic
 }
 
-// membersChanged is the members and their generation, in place of those before.
+// membersChanged replaces the membership of a classic group.
 type membersChanged struct {
 	Group string
 	classic.Snapshot
 }
 
-// groupDeleted forgets a group with all that it has.
+// groupDeleted deletes a group and its offsets.
 type groupDeleted struct {
 	Group string
 }
 
-// snapshotEnd says that all groups were written once more before it.
+// snapshotEnd follows the snapshots of earlier releases. Replay ignores it.
 type snapshotEnd struct{}
 
 func (*offsetsCommitted) kind() string { return "OffsetsCommitted" }
@@ -51,48 +50,48 @@ func (*membersChanged) kind() string   { return "MembersChanged" }
 func (*groupDeleted) kind() string     { return "GroupDeleted" }
 func (*snapshotEnd) kind() string      { return "Rewritten" }
 
-// Fields are none.
+// Fields defines the disk format.
 func (m *snapshotEnd) Fields(*codec.Cursor) {}
 
 // Fields defines the disk format.
 func (m *offsetsCommitted) Fields(c *codec.Cursor) {
-	c.String("Group", &m.Group, "name of the group")
+	c.String("Group", &m.Group, "group ID")
 	codec.Array(c, "Topics", "Topic", &m.Topics, "offsets by topic")
 }
 
-// Reset keeps the memory for the next commit.
+// Reset prepares m for decoding and keeps its capacity.
 func (m *offsetsCommitted) Reset() { m.Topics = m.Topics[:0] }
 
-// Reset keeps the memory for the next topic.
+// Reset prepares m for decoding and keeps its capacity.
 func (m *Topic) Reset() { m.Partitions = m.Partitions[:0] }
 
-// Reset keeps the note, which is mostly the same.
+// Reset keeps Metadata, so that decoding the same value allocates nothing.
 func (m *Partition) Reset() {}
 
 // Fields defines the disk format.
 func (m *Topic) Fields(c *codec.Cursor) {
-	c.UUID("Id", &m.ID, "id of the topic")
-	c.String("Name", &m.Name, "its name")
+	c.UUID("Id", &m.ID, "topic ID")
+	c.String("Name", &m.Name, "topic name")
 	codec.Array(c, "Partitions", "Partition", &m.Partitions, "offsets by partition")
 }
 
 // Fields defines the disk format.
 func (m *Partition) Fields(c *codec.Cursor) {
-	c.Int32("Partition", &m.Partition, "number of the partition")
+	c.Int32("Partition", &m.Partition, "partition index")
 	c.Int64("Offset", &m.Offset, "offset to read next")
-	c.Int32("LeaderEpoch", &m.LeaderEpoch, "leader epoch of the record before it")
-	c.String("Metadata", &m.Metadata, "what the client had kept beside it")
-	c.Int64("At", &m.At, "when it was committed")
-	c.Int64("Expires", &m.Expires, "when it lapses")
+	c.Int32("LeaderEpoch", &m.LeaderEpoch, "leader epoch of the last consumed record")
+	c.String("Metadata", &m.Metadata, "client metadata")
+	c.Int64("At", &m.At, "commit time")
+	c.Int64("Expires", &m.Expires, "expiry time")
 }
 
 // Fields defines the disk format.
 func (m *offsetsDropped) Fields(c *codec.Cursor) {
-	c.String("Group", &m.Group, "name of the group")
+	c.String("Group", &m.Group, "group ID")
 	codec.Array(c, "Topics", "Topic", &m.Topics, "partitions by topic")
 }
 
-// droppedTopic is partitions whose offsets go.
+// droppedTopic lists the partitions of a topic whose offsets are deleted.
 type droppedTopic struct {
 	ID         kafka.TopicID
 	Partitions []int32
@@ -100,22 +99,22 @@ type droppedTopic struct {
 
 // Fields defines the disk format.
 func (m *droppedTopic) Fields(c *codec.Cursor) {
-	c.UUID("Id", &m.ID, "id of the topic")
-	c.Int32s("Partitions", &m.Partitions, "numbers of the partitions")
+	c.UUID("Id", &m.ID, "topic ID")
+	c.Int32s("Partitions", &m.Partitions, "partition indexes")
 }
 
 // Fields defines the disk format.
 func (m *membersChanged) Fields(c *codec.Cursor) {
-	c.String("Group", &m.Group, "name of the group")
+	c.String("Group", &m.Group, "group ID")
 	m.Snapshot.Fields(c)
 }
 
 // Fields defines the disk format.
 func (m *groupDeleted) Fields(c *codec.Cursor) {
-	c.String("Group", &m.Group, "name of the group")
+	c.String("Group", &m.Group, "group ID")
 }
 
-// encode is the value of a change's record.
+// encode returns the record value for c.
 func encode(c change) ([]byte, error) {
 	value, err := codec.Encode([]byte{recordVersion}, recordVersion, true, c)
 	if err != nil {
@@ -124,9 +123,9 @@ func encode(c change) ([]byte, error) {
 	return value, nil
 }
 
-// decode reads a change back. It is nil for a kind or a recordVersion of another
-// version. The change shares the bytes of the value, and commits are all read
-// into the one that is given: there are far more of them than of all others.
+// decode parses a record. It returns nil for an unknown kind or a newer version. The
+// result aliases value. Commits make up most of the log, so they are decoded into the
+// reusable commit.
 func decode(kind, value []byte, commit *offsetsCommitted) (change, error) {
 	var c change
 	switch string(kind) {
@@ -145,7 +144,7 @@ func decode(kind, value []byte, commit *offsetsCommitted) (change, error) {
 		return nil, nil
 	}
 	if len(value) == 0 {
-		return nil, fmt.Errorf("%s is empty", kind)
+		return nil, fmt.Errorf("%s record has no value", kind)
 	}
 	if value[0] > recordVersion {
 		return nil, nil

@@ -19,8 +19,7 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// TestRestart: members, static ones too, and offsets are there after a restart,
-// and so it is after the log was rewritten.
+// Members and offsets survive a restart, with and without a snapshot.
 func TestRestart(t *testing.T) {
 	fs := vfs.Memory()
 	o := DefaultOptions()
@@ -39,7 +38,7 @@ func TestRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	before, offsets := fmt.Sprintf("%+v", describe(t, c, "g")), allOffsets(t, c, "g")
-	for _, name := range []string{"restart", "rewrite and restart"} {
+	for _, name := range []string{"restart", "snapshot and restart"} {
 		if name != "restart" {
 			if err := c.shard.Load().snapshot(t.Context()); err != nil {
 				t.Fatal(err)
@@ -59,7 +58,7 @@ func TestRestart(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	// A new life of the static member goes on without a rebalance.
+	// The restarted static member rejoins without a rebalance.
 	f := c.Join(time.Now(), "g", static)
 	if f.await().Err != nil || f.await().Generation != 1 {
 		t.Errorf("%+v", f.await())
@@ -67,8 +66,6 @@ func TestRestart(t *testing.T) {
 	stop()
 }
 
-// TestLogStaysSmall: a hundred thousand commits leave a log of a bounded size,
-// and nothing of them is lost.
 func TestLogStaysSmall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, cfg := DefaultOptions(), LogConfig(storage.FlushInterval)
@@ -135,7 +132,6 @@ func TestRecordFormat(t *testing.T) {
 	}
 }
 
-// TestSnapshotSplitsLargeGroup: a group is rewritten in records of a bounded size.
 func TestSnapshotSplitsLargeGroup(t *testing.T) {
 	g := &group{name: "g", members: classic.New(nil, nil, time.Now())}
 	for topic := range byte(3) {
@@ -170,8 +166,6 @@ func TestSnapshotSplitsLargeGroup(t *testing.T) {
 	}
 }
 
-// TestDecodeIntoReusedCommit: what is read into the memory of another commit is what
-// was written.
 func TestDecodeIntoReusedCommit(t *testing.T) {
 	var memory offsetsCommitted
 	r := rand.New(rand.NewPCG(1, 2))
@@ -198,8 +192,6 @@ func TestDecodeIntoReusedCommit(t *testing.T) {
 	}
 }
 
-// TestFailedFsyncIsNotAcknowledged: under FlushAlways a commit whose sync does not succeed is
-// not acknowledged.
 func TestFailedFsyncIsNotAcknowledged(t *testing.T) {
 	f := vfs.NewCrash("/data")
 	c, stop, err := openSmall(f, storage.FlushAlways)
@@ -209,17 +201,16 @@ func TestFailedFsyncIsNotAcknowledged(t *testing.T) {
 	defer stop()
 	f.Fail(func(call string) error {
 		if strings.HasPrefix(call, "sync") {
-			return fmt.Errorf("the disk is gone")
+			return fmt.Errorf("injected disk error")
 		}
 		return nil
 	})
 	if err := c.Commit(t.Context(), time.Now(), "g", &CommitRequest{Generation: -1, Topics: offset(1, 0, 5)}); kafka.CodeOf(err) != kafka.CoordinatorNotAvailable {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want COORDINATOR_NOT_AVAILABLE", err)
 	}
 }
 
-// FuzzChange: whatever a record holds, reading it ends, and what was read is
-// written back to the same.
+// FuzzChange checks that any record that decodes also round-trips.
 func FuzzChange(f *testing.F) {
 	f.Add("OffsetsCommitted", []byte{0, 2, 'g', 1})
 	for _, c := range []change{

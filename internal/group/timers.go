@@ -6,17 +6,16 @@ import (
 	"time"
 )
 
-// timers say which group is to be woken when: one entry for each group that
-// wants to be, the earliest on top.
+// timers is a min-heap with one deadline per group.
 type timers struct {
 	mu      sync.Mutex
 	heap    deadlineHeap
-	changed chan struct{} // holds a token when the earliest has changed
+	changed chan struct{} // signaled when the earliest deadline changes
 }
 
 func newTimers() *timers { return &timers{changed: make(chan struct{}, 1)} }
 
-// set has a group woken at a time; zero: never. The group's lock is held.
+// set replaces the deadline of a locked group. A zero time cancels it.
 func (t *timers) set(g *group, at time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -42,8 +41,8 @@ func (t *timers) set(g *group, at time.Time) {
 	}
 }
 
-// popDue gives the groups whose time has come, and how long it is until the
-// next.
+// popDue removes and returns the groups whose deadline has passed, and returns the time
+// until the next deadline.
 func (t *timers) popDue(now time.Time) (due []*group, next time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -58,7 +57,7 @@ func (t *timers) popDue(now time.Time) (due []*group, next time.Duration) {
 	return due, t.heap[0].deadline.Sub(now)
 }
 
-// deadlineHeap is a heap of groups by their deadline, each of which knows its heapIndex.
+// deadlineHeap implements heap.Interface and maintains group.heapIndex.
 type deadlineHeap []*group
 
 func (a deadlineHeap) Len() int           { return len(a) }
@@ -68,14 +67,12 @@ func (a deadlineHeap) Swap(i, j int) {
 	a[i].heapIndex, a[j].heapIndex = i, j
 }
 
-// Push is heap.Interface's.
 func (a *deadlineHeap) Push(x any) {
 	g := x.(*group)
 	g.heapIndex = len(*a)
 	*a = append(*a, g)
 }
 
-// Pop is heap.Interface's.
 func (a *deadlineHeap) Pop() any {
 	last := len(*a) - 1
 	g := (*a)[last]

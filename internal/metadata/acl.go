@@ -7,8 +7,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// aclForm is how the log keeps an ACL. Numbers are those of the protocol.
-type aclForm struct {
+// storedACL is the disk format of an ACL. Enums use their protocol numbers.
+type storedACL struct {
 	Type       kafka.ResourceType `json:"type"`
 	Name       Name               `json:"name"`
 	Pattern    kafka.PatternType  `json:"pattern"`
@@ -19,22 +19,22 @@ type aclForm struct {
 }
 
 // ACLCreated adds an ACL.
-type ACLCreated struct{ aclForm }
+type ACLCreated struct{ storedACL }
 
-// ACLDeleted takes one away.
-type ACLDeleted struct{ aclForm }
+// ACLDeleted deletes an ACL.
+type ACLDeleted struct{ storedACL }
 
-// NewACLCreated is the change that adds an ACL.
-func NewACLCreated(a kafka.ACL) ACLCreated { return ACLCreated{formOf(a)} }
+// NewACLCreated returns the change that adds a.
+func NewACLCreated(a kafka.ACL) ACLCreated { return ACLCreated{newStoredACL(a)} }
 
-// NewACLDeleted is the change that takes an ACL away.
-func NewACLDeleted(a kafka.ACL) ACLDeleted { return ACLDeleted{formOf(a)} }
+// NewACLDeleted returns the change that deletes a.
+func NewACLDeleted(a kafka.ACL) ACLDeleted { return ACLDeleted{newStoredACL(a)} }
 
-func formOf(a kafka.ACL) aclForm {
-	return aclForm{a.Type, Name(a.Name), a.Pattern, Name(a.Principal), Name(a.Host), a.Operation, a.Permission}
+func newStoredACL(a kafka.ACL) storedACL {
+	return storedACL{a.Type, Name(a.Name), a.Pattern, Name(a.Principal), Name(a.Host), a.Operation, a.Permission}
 }
 
-func (f aclForm) acl() kafka.ACL {
+func (f storedACL) acl() kafka.ACL {
 	return kafka.ACL{
 		Type: f.Type, Name: string(f.Name), Pattern: f.Pattern, Principal: string(f.Principal), Host: string(f.Host),
 		Operation: f.Operation, Permission: f.Permission,
@@ -44,13 +44,13 @@ func (f aclForm) acl() kafka.ACL {
 func (ACLCreated) kind() string { return "ACLCreated" }
 func (ACLDeleted) kind() string { return "ACLDeleted" }
 
-// apply takes an ACL that is there already as it is.
+// apply succeeds if the ACL already exists.
 func (c ACLCreated) apply(d *Draft) error {
 	a := c.acl()
 	if err := a.CheckStored(); err != nil {
 		return err
 	}
-	d.hold(c)
+	d.charge(c)
 	d.acls.put(a, struct{}{})
 	d.aclsVersion++
 	return nil
@@ -59,30 +59,30 @@ func (c ACLCreated) apply(d *Draft) error {
 func (c ACLDeleted) apply(d *Draft) error {
 	a := c.acl()
 	if !d.HasACL(a) {
-		return kafka.Errorf(kafka.ResourceNotFound, "there is no ACL: %s", a)
+		return kafka.Errorf(kafka.ResourceNotFound, "ACL does not exist: %s", a)
 	}
-	d.hold(c)
+	d.charge(c)
 	d.acls.remove(a)
 	d.aclsVersion++
 	return nil
 }
 
-func (c ACLCreated) adds(m *Image) (sort entries, bytes int) {
+func (c ACLCreated) growth(m *Image) (kind entryKind, bytes int) {
 	if m.HasACL(c.acl()) {
 		return aclEntries, 0
 	}
 	return aclEntries, c.bytes()
 }
 
-func (c ACLDeleted) adds(m *Image) (sort entries, bytes int) {
+func (c ACLDeleted) growth(m *Image) (kind entryKind, bytes int) {
 	if !m.HasACL(c.acl()) {
 		return aclEntries, 0
 	}
 	return aclEntries, -c.bytes()
 }
 
-// bytes is what an ACL counts.
-func (f aclForm) bytes() int {
+// bytes returns the ACL's estimated memory use.
+func (f storedACL) bytes() int {
 	return entryOverhead[aclEntries] + len(f.Name) + len(f.Principal) + len(f.Host)
 }
 
@@ -91,11 +91,11 @@ func (c ACLCreated) checkSize(m *Image) error {
 		return nil
 	}
 	for _, part := range []struct {
-		called string
-		name   Name
+		field string
+		name  Name
 	}{{"resource name", c.Name}, {"principal", c.Principal}, {"host", c.Host}} {
 		if len(part.name) > kafka.MaxName {
-			return kafka.Errorf(kafka.InvalidRequest, "the %s %.64q~ of an ACL has %d bytes: %d is the most", part.called, string(part.name), len(part.name), kafka.MaxName)
+			return kafka.Errorf(kafka.InvalidRequest, "ACL %s %.64q~ has %d bytes; the maximum is %d", part.field, string(part.name), len(part.name), kafka.MaxName)
 		}
 	}
 	return nil
@@ -103,17 +103,17 @@ func (c ACLCreated) checkSize(m *Image) error {
 
 func (ACLDeleted) checkSize(*Image) error { return nil }
 
-// HasACL says whether there is an ACL.
+// HasACL reports whether a exists.
 func (m *Image) HasACL(a kafka.ACL) bool {
 	_, ok := m.acls.get(a)
 	return ok
 }
 
-// SameACLs says whether two images of one store have the same ACLs, as far as
-// that is known without a look at each: no change of ACLs lies between them.
+// SameACLs reports whether no ACL change was committed between two images of the same
+// store.
 func (m *Image) SameACLs(other *Image) bool { return m.aclsVersion == other.aclsVersion }
 
-// ACLs are all ACLs, in an order that keeps those of one resource together.
+// ACLs returns all ACLs, sorted by resource.
 func (m *Image) ACLs() []kafka.ACL {
 	var all []kafka.ACL
 	for a := range m.acls.all() {

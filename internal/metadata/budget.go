@@ -7,28 +7,27 @@ import (
 	"kaasd/internal/limit"
 )
 
-// entries are a sort of entries that has a bound of its own. Whoever has the right
-// to make SCRAM credentials or ACLs could make any number of them, and all are in
-// memory. Quotas have a bound of the same kind where they are judged.
-type entries int
+// entryKind is a kind of entry with its own memory budget. Quota overrides also have
+// one, which package quota enforces.
+type entryKind int
 
 const (
-	scramEntries entries = iota
+	scramEntries entryKind = iota
 	aclEntries
-	sorts
+	numEntryKinds
 )
 
 // entryOverhead is the estimated size of an entry's structs, map slots and ACL
 // index slots. Names and salts count in addition.
-var entryOverhead = [sorts]int{scramEntries: 512, aclEntries: 768}
+var entryOverhead = [numEntryKinds]int{scramEntries: 512, aclEntries: 768}
 
 // budgetErrors are format strings that take the budget and the entry overhead.
-var budgetErrors = [sorts]string{
+var budgetErrors = [numEntryKinds]string{
 	scramEntries: "SCRAM credentials set through the API would exceed their memory budget of %d bytes (each takes %d plus its user name and salt): delete some, or move users to the credentials file",
 	aclEntries:   "ACLs would exceed their memory budget of %d bytes (each takes %d plus its names): delete some, or use prefixed or wildcard ACLs",
 }
 
-func (o *Options) budget(kind entries) int {
+func (o *Options) budget(kind entryKind) int {
 	if kind == scramEntries {
 		return int(cmp.Or(o.SCRAMBudget, defaultBudgets.SCRAM))
 	}
@@ -37,19 +36,18 @@ func (o *Options) budget(kind entries) int {
 
 var defaultBudgets = limit.NewBudgets(0)
 
-// entryChange is a change of one entry that counts.
+// entryChange is a Change that counts against a memory budget.
 type entryChange interface {
-	// adds is how many bytes more the entries of the sort take with the change;
-	// below zero where they take less.
-	adds(m *Image) (sort entries, bytes int)
-	// checkSize says what is too long in an entry that is not there yet.
+	// growth returns the bytes that the change adds, which can be negative.
+	growth(m *Image) (kind entryKind, bytes int)
+	// checkSize rejects a new entry with an overlong field.
 	checkSize(m *Image) error
 }
 
-// checkRoom says why there is no room for changes together: never where they add
-// nothing, as what replaces and what deletes, however much is there already.
-func (m *Image) checkRoom(changes []Change) error {
-	var more [sorts]int
+// checkBudget returns an error if the changes together would exceed a budget. Changes
+// that add no bytes pass even if the image is already over budget.
+func (m *Image) checkBudget(changes []Change) error {
+	var more [numEntryKinds]int
 	for _, c := range changes {
 		e, counts := c.(entryChange)
 		if !counts {
@@ -58,19 +56,19 @@ func (m *Image) checkRoom(changes []Change) error {
 		if err := e.checkSize(m); err != nil {
 			return err
 		}
-		sort, bytes := e.adds(m)
-		more[sort] += bytes
+		kind, bytes := e.growth(m)
+		more[kind] += bytes
 	}
-	for sort, bytes := range more {
-		if budget := m.env.budget(entries(sort)); bytes > 0 && m.held[sort]+bytes > budget {
-			return kafka.Errorf(kafka.PolicyViolation, budgetErrors[sort], budget, entryOverhead[sort])
+	for kind, bytes := range more {
+		if budget := m.opts.budget(entryKind(kind)); bytes > 0 && m.usage[kind]+bytes > budget {
+			return kafka.Errorf(kafka.PolicyViolation, budgetErrors[kind], budget, entryOverhead[kind])
 		}
 	}
 	return nil
 }
 
-// hold counts what a change adds. It comes before the change is made.
-func (d *Draft) hold(c entryChange) {
-	sort, bytes := c.adds(&d.Image)
-	d.held[sort] += bytes
+// charge accounts for a change. Call it before modifying the draft.
+func (d *Draft) charge(c entryChange) {
+	kind, bytes := c.growth(&d.Image)
+	d.usage[kind] += bytes
 }

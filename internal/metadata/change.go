@@ -9,17 +9,16 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Change is one thing that a commit changes. Its JSON form is what the log
-// keeps: fields may be added to a change, never renamed.
+// Change is one record of the metadata log. Its JSON encoding is the disk format, so
+// fields may be added but never renamed.
 type Change interface {
-	// kind is the key of the change's record.
+	// kind returns the record key.
 	kind() string
-	// apply makes the change on a draft, or errs, with the draft as it was,
-	// when the change does not fit.
+	// apply validates the change and applies it. On error, d is unchanged.
 	apply(d *Draft) error
 }
 
-// TopicCreated makes a topic. Configs are in plain form (Property.Parse).
+// TopicCreated creates a topic. Configs must be normalized by Property.Parse.
 type TopicCreated struct {
 	Name       string            `json:"name"`
 	ID         kafka.TopicID     `json:"id"`
@@ -27,12 +26,12 @@ type TopicCreated struct {
 	Configs    map[string]string `json:"configs,omitempty"`
 }
 
-// TopicDeleted ends the life of a topic.
+// TopicDeleted deletes a topic.
 type TopicDeleted struct {
 	ID kafka.TopicID `json:"id"`
 }
 
-// PartitionsAdded raises a topic's partitions to a count.
+// PartitionsAdded increases a topic's partition count.
 type PartitionsAdded struct {
 	ID         kafka.TopicID `json:"id"`
 	Partitions int32         `json:"partitions"` // the new count
@@ -44,15 +43,14 @@ type TopicConfigsSet struct {
 	Configs map[string]string `json:"configs"`
 }
 
-// BrokerConfigsSet replaces all overrides of a broker, or with the empty name
-// those of all brokers.
+// BrokerConfigsSet replaces the dynamic configs of a broker. An empty Broker selects the
+// cluster-wide defaults.
 type BrokerConfigsSet struct {
 	Broker  string            `json:"broker"`
 	Configs map[string]string `json:"configs"`
 }
 
-// ProducerIDsReserved says that producer ids below Next may have been given
-// out (KIP-730).
+// ProducerIDsReserved records that producer IDs below Next may be in use (KIP-730).
 type ProducerIDsReserved struct {
 	Next int64 `json:"next"`
 }
@@ -69,7 +67,7 @@ func (c TopicCreated) apply(d *Draft) error {
 		return err
 	}
 	if _, taken := d.TopicByID(c.ID); taken || c.ID.IsZero() {
-		return fmt.Errorf("topic %q cannot have the id %s: it is zero or another topic's", c.Name, c.ID)
+		return fmt.Errorf("topic %q: ID %s is zero or already in use", c.Name, c.ID)
 	}
 	if c.Partitions < 1 {
 		return kafka.Errorf(kafka.InvalidPartitions, "topic %q cannot have %d partitions", c.Name, c.Partitions)
@@ -82,7 +80,7 @@ func (c TopicCreated) apply(d *Draft) error {
 }
 
 func (c TopicDeleted) apply(d *Draft) error {
-	t, err := d.known(c.ID)
+	t, err := d.requireTopic(c.ID)
 	if err != nil {
 		return err
 	}
@@ -91,12 +89,12 @@ func (c TopicDeleted) apply(d *Draft) error {
 }
 
 func (c PartitionsAdded) apply(d *Draft) error {
-	t, err := d.known(c.ID)
+	t, err := d.requireTopic(c.ID)
 	if err != nil {
 		return err
 	}
 	if c.Partitions <= t.Partitions {
-		return kafka.Errorf(kafka.InvalidPartitions, "topic %q has %d partitions: %d is not more", t.Name, t.Partitions, c.Partitions)
+		return kafka.Errorf(kafka.InvalidPartitions, "topic %q already has %d partitions; the new count %d must be greater", t.Name, t.Partitions, c.Partitions)
 	}
 	grown := *t
 	grown.Partitions = c.Partitions
@@ -105,7 +103,7 @@ func (c PartitionsAdded) apply(d *Draft) error {
 }
 
 func (c TopicConfigsSet) apply(d *Draft) error {
-	t, err := d.known(c.ID)
+	t, err := d.requireTopic(c.ID)
 	if err != nil {
 		return err
 	}
@@ -128,14 +126,14 @@ func (c BrokerConfigsSet) apply(d *Draft) error {
 
 func (c ProducerIDsReserved) apply(d *Draft) error {
 	if c.Next < d.NextProducerID {
-		return fmt.Errorf("producer ids from %d on cannot be free: those below %d are reserved", c.Next, d.NextProducerID)
+		return fmt.Errorf("next producer ID %d is below the reserved limit %d", c.Next, d.NextProducerID)
 	}
 	d.NextProducerID = c.Next
 	return nil
 }
 
-// checkKnown checks the values of the properties that this version has. Others,
-// which a newer version may have written, are kept and have no effect.
+// checkKnown validates the configs that this version knows. Unknown ones may come from a
+// newer version; they are kept and have no effect.
 func checkKnown(find func(string) (*Property, bool), configs map[string]string) error {
 	for name, value := range configs {
 		if p, ok := find(name); ok {
@@ -147,17 +145,17 @@ func checkKnown(find func(string) (*Property, bool), configs map[string]string) 
 	return nil
 }
 
-// known finds a topic by id, or says UnknownTopicID.
-func (m *Image) known(id kafka.TopicID) (*Topic, error) {
+// requireTopic returns the topic with this ID, or UnknownTopicID.
+func (m *Image) requireTopic(id kafka.TopicID) (*Topic, error) {
 	if t, ok := m.TopicByID(id); ok {
 		return t, nil
 	}
-	return nil, kafka.Errorf(kafka.UnknownTopicID, "this broker has no topic with the id %s", id)
+	return nil, kafka.Errorf(kafka.UnknownTopicID, "topic ID %s does not exist", id)
 }
 
-// kinds reads the changes of each kind back.
-var kinds = map[string]func(r *reader, value []byte) (c Change, whole bool, err error){
-	imageBegan{}.kind():             decodeAs[imageBegan],
+// decoders maps record keys to their decoding functions.
+var decoders = map[string]func(r *strictDecoder, value []byte) (c Change, complete bool, err error){
+	snapshotHeader{}.kind():         decodeAs[snapshotHeader],
 	TopicCreated{}.kind():           decodeAs[TopicCreated],
 	TopicDeleted{}.kind():           decodeAs[TopicDeleted],
 	PartitionsAdded{}.kind():        decodeAs[PartitionsAdded],
@@ -171,28 +169,26 @@ var kinds = map[string]func(r *reader, value []byte) (c Change, whole bool, err 
 	QuotaSet{}.kind():               decodeAs[QuotaSet],
 }
 
-// decodeAs reads a change. It is not whole when it has fields of a later
-// version, which are left out.
-func decodeAs[C Change](r *reader, value []byte) (c Change, whole bool, err error) {
+// decodeAs decodes a change. complete is false if it had unknown fields, which are
+// dropped.
+func decodeAs[C Change](r *strictDecoder, value []byte) (c Change, complete bool, err error) {
 	var exact, known C
-	if r.reads(value, &exact) {
+	if r.decode(value, &exact) {
 		return exact, true, nil
 	}
 	err = json.Unmarshal(value, &known)
 	return known, false, err
 }
 
-// reader reads values that have no fields but those of their change. It is one
-// decoder for all of them: a new one for each would be most of what a start with
-// a hundred thousand entries allocates.
-type reader struct {
+// strictDecoder decodes JSON and rejects unknown fields. It reuses one json.Decoder,
+// because one per record would dominate the allocations of a replay.
+type strictDecoder struct {
 	from bytes.Reader
 	json *json.Decoder
 }
 
-// reads says whether value is a change of the type of c, all of it, and puts it
-// there.
-func (r *reader) reads(value []byte, c any) bool {
+// decode decodes value into c and reports whether all of it was understood.
+func (r *strictDecoder) decode(value []byte, c any) bool {
 	if r.json == nil {
 		r.json = json.NewDecoder(&r.from)
 		r.json.DisallowUnknownFields()
@@ -202,6 +198,6 @@ func (r *reader) reads(value []byte, c any) bool {
 	if r.json.Decode(c) == nil && r.json.InputOffset()-before == int64(len(value)) {
 		return true
 	}
-	r.json = nil // it may have left something of the value
+	r.json = nil // its buffer may hold the rest of the value
 	return false
 }

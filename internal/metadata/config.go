@@ -17,11 +17,11 @@ const (
 const noCompaction = "this broker does not compact logs (delete is the only cleanup policy)"
 
 var (
-	cleanupPolicies = []string{"delete"}
-	notYet          = map[string]string{"compact": noCompaction}
-	compressions    = []string{"uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"}
-	timestampTypes  = []string{"CreateTime", "LogAppendTime"}
-	maxLong         = "9223372036854775807"
+	cleanupPolicies     = []string{"delete"}
+	unsupportedPolicies = map[string]string{"compact": noCompaction}
+	compressions        = []string{"uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"}
+	timestampTypes      = []string{"CreateTime", "LogAppendTime"}
+	maxLong             = "9223372036854775807"
 )
 
 // TopicProperties are all topic configs of Apache Kafka 4.4, sorted by name.
@@ -29,7 +29,7 @@ var TopicProperties = sortedTable(effectiveTopicProperties, inertTopicProperties
 
 // effectiveTopicProperties are the topic configs that kaasd acts on.
 var effectiveTopicProperties = []*Property{
-	{Name: "cleanup.policy", Type: List, Default: "delete", oneOf: cleanupPolicies, refused: notYet,
+	{Name: "cleanup.policy", Type: List, Default: "delete", oneOf: cleanupPolicies, unsupported: unsupportedPolicies,
 		sources: []source{{"log.cleanup.policy", 1}},
 		Doc:     "Cleanup policy for old segments; only delete is supported."},
 	{Name: "compression.type", Type: String, Default: "producer", oneOf: compressions,
@@ -72,8 +72,7 @@ var effectiveTopicProperties = []*Property{
 		Doc:     "Segment age in ms at which the log rolls."},
 }
 
-// BrokerProperties are the configs of the broker, in order of their names.
-// What is not Dynamic is shown but fixed when the broker starts.
+// BrokerProperties are the broker configs that kaasd acts on, sorted by name.
 var BrokerProperties = []*Property{
 	{Name: "advertised.listeners", Type: String, NoDefault: true, Doc: "Addresses advertised to clients, per listener."},
 	{Name: "auto.create.topics.enable", Type: Boolean, Default: "true", Doc: "Whether a Metadata request for an unknown topic creates the topic."},
@@ -96,7 +95,7 @@ var BrokerProperties = []*Property{
 	{Name: "group.min.session.timeout.ms", Type: Int, Default: "6000", min: 1,
 		Doc: "Minimum session timeout of a group member in ms."},
 	{Name: "listeners", Type: String, NoDefault: true, Doc: "Addresses that the broker listens on."},
-	{Name: "log.cleanup.policy", Type: List, Default: "delete", oneOf: cleanupPolicies, refused: notYet, Dynamic: true,
+	{Name: "log.cleanup.policy", Type: List, Default: "delete", oneOf: cleanupPolicies, unsupported: unsupportedPolicies, Dynamic: true,
 		Doc: "Default for the topic config cleanup.policy."},
 	{Name: "log.dirs", Type: String, NoDefault: true, Doc: "Data directory."},
 	{Name: "log.flush", Type: String, Default: "interval", Doc: "When logs are fsynced: os, interval or always."},
@@ -142,14 +141,13 @@ var BrokerProperties = []*Property{
 	{Name: "socket.request.max.bytes", Type: Int, Default: "104857600", min: 1, Doc: "Maximum request size in bytes."},
 }
 
-// connectionRate is a limit of new connections (KIP-612). Apache Kafka takes 0
-// for the broker and is then shut; here, as for its listeners, it must be above.
+// connectionRate returns a connection rate property (KIP-612). Kafka accepts 0 for the
+// broker-wide rate, which blocks all connections; kaasd requires at least 1.
 func connectionRate(name, doc string) *Property {
 	return &Property{Name: name, Type: Int, Default: "2147483647", min: 1, Dynamic: true, Doc: doc}
 }
 
-// ListenerConnectionRate is the property that limits the new connections of a
-// listener.
+// ListenerConnectionRate returns the connection rate property of a listener.
 func ListenerConnectionRate(listener string) *Property {
 	return connectionRate("listener.name."+strings.ToLower(listener)+".max.connection.creation.rate",
 		"Maximum number of new connections per second on listener "+listener+"; further connections are delayed.")
@@ -177,11 +175,11 @@ func sortedTable(tables ...[]*Property) []*Property {
 // TopicProperty finds a topic property by name.
 func TopicProperty(name string) (*Property, bool) { return find(TopicProperties, name) }
 
-// BrokerProperty finds a broker property by name, but for those of listeners
-// (Image.BrokerProperty).
+// BrokerProperty finds a broker property by name. Use Image.BrokerProperty to include
+// per-listener properties.
 func BrokerProperty(name string) (*Property, bool) { return find(allBrokerProperties, name) }
 
-// ParseTopicConfig checks a topic config and gives its plain form, or an
+// ParseTopicConfig validates and normalizes a topic config. Errors have the code
 // InvalidConfig.
 func ParseTopicConfig(name, value string) (string, error) {
 	p, ok := TopicProperty(name)

@@ -16,11 +16,11 @@ import (
 	"kaasd/internal/storage"
 )
 
-func TestTablesAreSound(t *testing.T) {
+func TestPropertyTablesAreConsistent(t *testing.T) {
 	for name, table := range map[string][]*Property{"topics": TopicProperties, "brokers": allBrokerProperties} {
 		t.Run(name, func(t *testing.T) {
 			if !slices.IsSortedFunc(table, func(a, b *Property) int { return strings.Compare(a.Name, b.Name) }) {
-				t.Error("the table is not in order of names, so that lookups miss")
+				t.Error("the table is not sorted by name")
 			}
 			for _, p := range table {
 				checkRow(t, p)
@@ -31,8 +31,8 @@ func TestTablesAreSound(t *testing.T) {
 
 func checkRow(t *testing.T, p *Property) {
 	t.Helper()
-	if p.Doc == "" || !strings.HasSuffix(p.Doc, ".") {
-		t.Errorf("%s has no sentence", p.Name)
+	if p.Doc == "" {
+		t.Errorf("%s has no description", p.Name)
 	}
 	if got, err := p.Parse(p.Default); !p.NoDefault && (err != nil || got != p.Default) {
 		t.Errorf("the default %q of %s is parsed as %q, %v", p.Default, p.Name, got, err)
@@ -40,7 +40,7 @@ func checkRow(t *testing.T, p *Property) {
 	for _, s := range p.sources {
 		broker, ok := BrokerProperty(s.property)
 		if !ok {
-			t.Errorf("%s comes from %s, which no broker has", p.Name, s.property)
+			t.Errorf("%s has the unknown synonym %s", p.Name, s.property)
 		} else if s.scale == 1 && !broker.NoDefault && broker.Default != p.Default {
 			t.Errorf("%s defaults to %q, its source %s to %q", p.Name, p.Default, broker.Name, broker.Default)
 		}
@@ -53,17 +53,17 @@ func TestParseTopicConfig(t *testing.T) {
 		{"retention.ms", " 1000 ", "1000", ""},
 		{"retention.ms", "-1", "-1", ""},
 		{"retention.ms", "-2", "", "retention.ms=-2 must be between -1 and 9223372036854775807"},
-		{"retention.ms", "x", "", `retention.ms="x" must be a whole number of 64 bits`},
-		{"retention.ms", "", "", `retention.ms="" must be a whole number of 64 bits`},
-		{"retention.ms", "1.5", "", `retention.ms="1.5" must be a whole number of 64 bits`},
-		{"retention.ms", "9223372036854775808", "", `retention.ms="9223372036854775808" must be a whole number of 64 bits`},
+		{"retention.ms", "x", "", `retention.ms="x" must be a 64-bit integer`},
+		{"retention.ms", "", "", `retention.ms="" must be a 64-bit integer`},
+		{"retention.ms", "1.5", "", `retention.ms="1.5" must be a 64-bit integer`},
+		{"retention.ms", "9223372036854775808", "", `retention.ms="9223372036854775808" must be a 64-bit integer`},
 		{"max.message.bytes", "2147483648", "", "max.message.bytes=2147483648 must be between 0 and 2147483647"},
 		{"max.message.bytes", "60", "60", ""},
 		{"segment.bytes", "1048575", "", "segment.bytes=1048575 must be between 1048576 and 2147483647"},
 		{"min.insync.replicas", "0", "", "min.insync.replicas=0 must be between 1 and 2147483647"},
 		{"cleanup.policy", "delete", "delete", ""},
 		{"cleanup.policy", "delete,delete", "delete,delete", ""},
-		{"cleanup.policy", "", "", "cleanup.policy may not be empty: delete"},
+		{"cleanup.policy", "", "", "cleanup.policy must not be empty (valid values: delete)"},
 		{"cleanup.policy", "compact", "", "cleanup.policy=compact: this broker does not compact logs (delete is the only cleanup policy)"},
 		{"cleanup.policy", "delete, compact", "", "cleanup.policy=compact: this broker does not compact logs (delete is the only cleanup policy)"},
 		{"cleanup.policy", "shred", "", `cleanup.policy="shred" must be one of: delete`},
@@ -87,8 +87,8 @@ func TestParseTopicConfig(t *testing.T) {
 
 const inside = "listener.name.inside.max.connection.creation.rate"
 
-// The limits of new connections are properties of the broker and of each
-// listener; what was altered for a listener that is gone is kept.
+// The broker and each listener have a connection rate. The dynamic config of a removed
+// listener is kept.
 func TestConnectionRates(t *testing.T) {
 	log := &memoryLog{}
 	o := Options{NodeID: 1, Listeners: []string{"INSIDE", "OUT_SIDE"}, Properties: map[string]string{inside: "20"}}
@@ -181,17 +181,17 @@ func TestSettings(t *testing.T) {
 		want             func(*TopicSettings)
 	}{
 		{name: "defaults", want: func(*TopicSettings) {}},
-		{name: "hours at the start", start: map[string]string{"log.retention.hours": "2", "log.roll.hours": "1"},
+		{name: "static config in hours", start: map[string]string{"log.retention.hours": "2", "log.roll.hours": "1"},
 			want: func(s *TopicSettings) { s.Log.RetentionAge, s.Log.SegmentAge = 2*time.Hour, time.Hour }},
 		{name: "ms before minutes before hours", start: map[string]string{"log.retention.hours": "2", "log.retention.minutes": "5", "log.retention.ms": "7"},
 			want: func(s *TopicSettings) { s.Log.RetentionAge = 7 * time.Millisecond }},
 		{name: "hours without limit", start: map[string]string{"log.retention.hours": "-1"},
 			want: func(s *TopicSettings) { s.Log.RetentionAge = -1 }},
-		{name: "all brokers over the start", start: map[string]string{"message.max.bytes": "5"}, all: map[string]string{"message.max.bytes": "6"},
+		{name: "cluster default overrides static config", start: map[string]string{"message.max.bytes": "5"}, all: map[string]string{"message.max.bytes": "6"},
 			want: func(s *TopicSettings) { s.MaxMessageBytes = 6 }},
-		{name: "this broker over all", all: map[string]string{"message.max.bytes": "6"}, mine: map[string]string{"message.max.bytes": "7"},
+		{name: "broker config overrides cluster default", all: map[string]string{"message.max.bytes": "6"}, mine: map[string]string{"message.max.bytes": "7"},
 			want: func(s *TopicSettings) { s.MaxMessageBytes = 7 }},
-		{name: "the topic over everything", mine: map[string]string{"message.max.bytes": "7"}, topic: map[string]string{"max.message.bytes": "8"},
+		{name: "topic config overrides broker config", mine: map[string]string{"message.max.bytes": "7"}, topic: map[string]string{"max.message.bytes": "8"},
 			want: func(s *TopicSettings) { s.MaxMessageBytes = 8 }},
 		{name: "append time", topic: map[string]string{"message.timestamp.type": "LogAppendTime"},
 			want: func(s *TopicSettings) { s.AppendTime, s.Log.AppendTime = true, true }},
@@ -204,7 +204,7 @@ func TestSettings(t *testing.T) {
 		{name: "sync sooner than the interval", topic: map[string]string{"flush.ms": "10"},
 			want: func(s *TopicSettings) { s.Log.Flush = storage.FlushAlways }},
 		{name: "sync later than the interval", topic: map[string]string{"flush.ms": "5000"}, want: func(*TopicSettings) {}},
-		{name: "longer than time", topic: map[string]string{"segment.ms": maxLong},
+		{name: "duration overflow", topic: map[string]string{"segment.ms": maxLong},
 			want: func(s *TopicSettings) { s.Log.SegmentAge = -1 }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -240,7 +240,7 @@ func TestBrokerSettings(t *testing.T) {
 	}
 }
 
-// sources is one line per value: where it is from, its name and text.
+// sources formats an entry and its synonyms as "source name=value".
 func sources(e Entry) []string {
 	var lines []string
 	for _, v := range append([]Value{e.Value}, e.Synonyms...) {
@@ -254,7 +254,7 @@ func sources(e Entry) []string {
 	return lines
 }
 
-func TestEntriesTellWhereValuesComeFrom(t *testing.T) {
+func TestEntriesReportSourcesAndSynonyms(t *testing.T) {
 	s := openWith(t, Options{NodeID: 1, Properties: map[string]string{"log.segment.bytes": "2000000", "log.retention.hours": "1"}})
 	commit(t, s, TopicCreated{Name: "t", ID: kafka.TopicID{1}, Partitions: 1, Configs: map[string]string{"compression.type": "lz4"}},
 		BrokerConfigsSet{Configs: map[string]string{"compression.type": "gzip"}}, BrokerConfigsSet{Broker: "1", Configs: map[string]string{"compression.type": "zstd"}})

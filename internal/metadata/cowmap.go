@@ -10,41 +10,41 @@ import (
 
 const shardCount = 256
 
-// shards is a map that is copied in pieces: an edited copy shares each piece
-// with its original until it writes to it. With 10,000 topics a piece holds 40.
-type shards[K comparable, V any] struct {
+// cowMap is a sharded copy-on-write map. A copy shares each shard with the original
+// until it writes to it. With 10,000 entries, a write copies about 40.
+type cowMap[K comparable, V any] struct {
 	hash   func(K) uint8
-	pieces *[shardCount]map[K]V
-	own    *[shardCount]bool // pieces that this copy may write to; nil: none
+	shards *[shardCount]map[K]V
+	owned  *[shardCount]bool // shards already copied; nil in a read-only map
 }
 
 var seed = maphash.MakeSeed()
 
 func hashName(name string) uint8    { return uint8(maphash.String(seed, name)) }
-func hashID(id kafka.TopicID) uint8 { return id[len(id)-1] } // ids are random
+func hashID(id kafka.TopicID) uint8 { return id[len(id)-1] } // topic IDs are random
 
-func newShards[K comparable, V any](hash func(K) uint8) shards[K, V] {
-	return shards[K, V]{hash: hash, pieces: new([shardCount]map[K]V)}
+func newCOWMap[K comparable, V any](hash func(K) uint8) cowMap[K, V] {
+	return cowMap[K, V]{hash: hash, shards: new([shardCount]map[K]V)}
 }
 
-func (s *shards[K, V]) get(key K) (V, bool) {
-	v, ok := s.pieces[s.hash(key)][key]
+func (s *cowMap[K, V]) get(key K) (V, bool) {
+	v, ok := s.shards[s.hash(key)][key]
 	return v, ok
 }
 
-func (s *shards[K, V]) size() int {
+func (s *cowMap[K, V]) size() int {
 	n := 0
-	for _, piece := range s.pieces {
-		n += len(piece)
+	for _, shard := range s.shards {
+		n += len(shard)
 	}
 	return n
 }
 
-// all is everything, in no order.
-func (s *shards[K, V]) all() iter.Seq2[K, V] {
+// all yields the entries in no particular order.
+func (s *cowMap[K, V]) all() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
-		for _, piece := range s.pieces {
-			for key, v := range piece {
+		for _, shard := range s.shards {
+			for key, v := range shard {
 				if !yield(key, v) {
 					return
 				}
@@ -53,23 +53,23 @@ func (s *shards[K, V]) all() iter.Seq2[K, V] {
 	}
 }
 
-// edit is a copy that may be written to.
-func (s *shards[K, V]) edit() shards[K, V] {
-	pieces := *s.pieces
-	return shards[K, V]{hash: s.hash, pieces: &pieces, own: new([shardCount]bool)}
+// edit returns a writable copy.
+func (s *cowMap[K, V]) edit() cowMap[K, V] {
+	shards := *s.shards
+	return cowMap[K, V]{hash: s.hash, shards: &shards, owned: new([shardCount]bool)}
 }
 
-func (s *shards[K, V]) put(key K, v V) { s.piece(key)[key] = v }
-func (s *shards[K, V]) remove(key K)   { delete(s.piece(key), key) }
+func (s *cowMap[K, V]) put(key K, v V) { s.writableShard(key)[key] = v }
+func (s *cowMap[K, V]) remove(key K)   { delete(s.writableShard(key), key) }
 
-func (s *shards[K, V]) piece(key K) map[K]V {
+func (s *cowMap[K, V]) writableShard(key K) map[K]V {
 	i := s.hash(key)
-	if !s.own[i] {
-		s.own[i] = true
-		s.pieces[i] = maps.Clone(s.pieces[i])
-		if s.pieces[i] == nil {
-			s.pieces[i] = map[K]V{}
+	if !s.owned[i] {
+		s.owned[i] = true
+		s.shards[i] = maps.Clone(s.shards[i])
+		if s.shards[i] == nil {
+			s.shards[i] = map[K]V{}
 		}
 	}
-	return s.pieces[i]
+	return s.shards[i]
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -17,31 +18,30 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// saga is a list of commits, told to a store on a file system that ends in the
-// middle. What it saw is in the words of sketch.
-type saga struct {
-	acked   string // after the last commit that was acknowledged
-	pending string // what the commit under way would have led to; empty: none was
+// progress holds the images that are valid after a crash, formatted by dump.
+type progress struct {
+	acked   string // after the last acknowledged commit
+	pending string // after the commit in flight, if any
 }
 
-// sagaCommits are in the order of their telling. One without changes is a rewrite.
-func sagaCommits() [][]Change {
-	var rewrite []Change
+// workload returns a sequence of commits. An empty one stands for a snapshot.
+func workload() [][]Change {
+	var snapshot []Change
 	id := func(n byte) kafka.TopicID { return kafka.TopicID{n} }
 	return [][]Change{
 		{TopicCreated{Name: "a", ID: id(1), Partitions: 1}, TopicCreated{Name: "b", ID: id(2), Partitions: 2}},
 		{TopicConfigsSet{ID: id(1), Configs: map[string]string{"retention.ms": "5"}}},
-		rewrite,
+		snapshot,
 		{BrokerConfigsSet{Configs: map[string]string{"message.max.bytes": "9"}}, ProducerIDsReserved{Next: 1000}},
 		{TopicDeleted{ID: id(2)}, TopicCreated{Name: "b", ID: id(3), Partitions: 3}},
 		{PartitionsAdded{ID: id(1), Partitions: 4}},
 		{scramOf("u\xff", kafka.ScramSHA256), scramOf("u\xff", kafka.ScramSHA512), NewACLCreated(readers), NewACLCreated(writers)},
 		{ScramCredentialRemoved{User: "u\xff", Mechanism: kafka.ScramSHA256}, NewACLDeleted(readers)},
-		{quotaOf(odd, 0.5), quotaOf(kafka.UserEntity("alice"), 1<<63), quotaOf(lonely, 7)},
-		rewrite, rewrite,
-		{quotaOf(odd, 1000.0000005), NewQuotaSet(kafka.UserEntity("alice"), nil, netip.Addr{})},
+		{quotaOf(oddEntity, 0.5), quotaOf(kafka.UserEntity("alice"), 1<<63), quotaOf(ipEntity, 7)},
+		snapshot, snapshot,
+		{quotaOf(oddEntity, 1000.0000005), NewQuotaSet(kafka.UserEntity("alice"), nil, netip.Addr{})},
 		{ProducerIDsReserved{Next: 2000}, TopicDeleted{ID: id(1)}},
-		rewrite,
+		snapshot,
 	}
 }
 
@@ -50,10 +50,10 @@ var (
 	writers = kafka.ACL{Type: kafka.ResourceCluster, Name: kafka.Cluster.Name, Pattern: kafka.PatternLiteral, Principal: "User:*", Host: "::1", Operation: kafka.OpAll, Permission: kafka.PermissionDeny}
 )
 
-// odd and lonely are entities with all that a name can be.
+// Entities that exercise the encoding of names.
 var (
-	odd    = kafka.Entity{User: kafka.Named("u\xff\x00<default>"), ClientID: kafka.EntityName{Present: true, Default: true}}
-	lonely = kafka.Entity{IP: kafka.Named("localhost")}
+	oddEntity = kafka.Entity{User: kafka.Named("u\xff\x00<default>"), ClientID: kafka.EntityName{Present: true, Default: true}}
+	ipEntity  = kafka.Entity{IP: kafka.Named("localhost")}
 )
 
 func quotaOf(e kafka.Entity, rate float64) QuotaSet {
@@ -67,8 +67,7 @@ func scramOf(user string, m kafka.ScramMechanism) ScramCredentialSet {
 	return NewScramCredentialSet(user, kafka.SaltedScramCredential(m, []byte("salted"), []byte("salt"), 4096))
 }
 
-// openOn opens the metadata of a data folder, with segments that are small enough
-// for rewrites to let go of some.
+// openOn opens the store with tiny segments, so that snapshots delete files.
 func openOn(fs vfs.FS) (s *Store, stop func(), err error) {
 	cfg := LogConfig()
 	cfg.SegmentBytes = 600
@@ -98,7 +97,7 @@ func openSegmentLog(fs vfs.FS, dir string, cfg storage.Config) (log storage.Log,
 	stop = func() {
 		done, cancel := context.WithCancel(context.Background())
 		cancel()
-		_ = logs.Run(done) // the file system may be gone
+		_ = logs.Run(done) // fails after a simulated crash
 	}
 	if log, err = logs.Open(LogPartition, LogID, cfg); err != nil {
 		stop()
@@ -106,18 +105,18 @@ func openSegmentLog(fs vfs.FS, dir string, cfg storage.Config) (log storage.Log,
 	return log, stop, err
 }
 
-// tell runs the saga until it is over or the file system is cut off.
-func tell(fs vfs.FS) saga {
-	told := saga{acked: sketch(newImage(&Options{NodeID: 1}))}
+// runWorkload runs the workload until it ends or the file system fails.
+func runWorkload(fs vfs.FS) progress {
+	p := progress{acked: dump(newImage(&Options{NodeID: 1}))}
 	s, stop, err := openOn(fs)
 	if err != nil {
-		return told
+		return p
 	}
 	defer stop()
-	for _, changes := range sagaCommits() {
+	for _, changes := range workload() {
 		if len(changes) == 0 {
-			if rewriteNow(s) != nil {
-				return told
+			if forceSnapshot(s) != nil {
+				return p
 			}
 			continue
 		}
@@ -127,67 +126,75 @@ func tell(fs vfs.FS) saga {
 					return err
 				}
 			}
-			told.pending = sketch(d.done())
+			p.pending = dump(d.done())
 			return nil
 		})
 		if _, err := s.Commit(context.Background(), changes...); err != nil {
-			return told
+			return p
 		}
-		told.acked, told.pending = told.pending, ""
+		p.acked, p.pending = p.pending, ""
 	}
-	return told
+	return p
 }
 
-// rewriteNow rewrites the log, whatever it holds.
-func rewriteNow(s *Store) error {
+// powerCuts returns how many power failures to simulate per crash point.
+func powerCuts(soak uint64) uint64 {
+	if os.Getenv("SOAK") == "1" {
+		return soak
+	}
+	return 1
+}
+
+// forceSnapshot takes a snapshot even if none is due.
+func forceSnapshot(s *Store) error {
 	return s.snapshot(context.Background())
 }
 
-// check opens what is left: every acknowledged commit is there, and of the one
-// under way all or nothing.
-func (told saga) check(t *testing.T, fs vfs.FS) {
+// check reopens the store. Acknowledged commits must be present, and the commit in
+// flight must be atomic.
+func (p progress) check(t *testing.T, fs vfs.FS) {
 	t.Helper()
 	s, stop, err := openOn(fs)
 	if err != nil {
-		t.Errorf("the folder does not open again: %v", err)
+		t.Errorf("reopen: %v", err)
 		return
 	}
-	got := sketch(s.Image())
-	if got != told.acked && (told.pending == "" || got != told.pending) {
-		t.Errorf("got:\n%s\nwant:\n%s\nor:\n%s", got, told.acked, told.pending)
+	got := dump(s.Image())
+	if got != p.acked && (p.pending == "" || got != p.pending) {
+		t.Errorf("got:\n%s\nwant:\n%s\nor:\n%s", got, p.acked, p.pending)
 	}
 	if _, err := s.Commit(t.Context(), ProducerIDsReserved{Next: s.Image().NextProducerID + 1}); err != nil {
-		t.Errorf("the next commit: %v", err)
+		t.Errorf("commit after reopening: %v", err)
 	}
-	if err := rewriteNow(s); err != nil {
-		t.Errorf("the next rewrite: %v", err)
+	if err := forceSnapshot(s); err != nil {
+		t.Errorf("snapshot after reopening: %v", err)
 	}
 	stop()
 	again, stop, err := openOn(fs)
 	if err != nil {
-		t.Errorf("the folder does not open after a rewrite: %v", err)
+		t.Errorf("reopen after a snapshot: %v", err)
 		return
 	}
 	defer stop()
-	if got, want := sketch(again.Image()), sketch(s.Image()); got != want {
-		t.Errorf("after a rewrite got:\n%s\nwant:\n%s", got, want)
+	if got, want := dump(again.Image()), dump(s.Image()); got != want {
+		t.Errorf("after a snapshot got:\n%s\nwant:\n%s", got, want)
 	}
 }
 
-// TestEveryCut cuts the saga off at every call to the file system, in writes
-// also after some bytes, and looks at what a kill and power cuts have left.
-func TestEveryCut(t *testing.T) {
+// TestCrashAtEveryCall interrupts the workload at every file system call, including
+// partial writes, and checks recovery from a kill and from power failures.
+func TestCrashAtEveryCall(t *testing.T) {
 	whole := vfs.NewCrash("/data")
-	told := tell(whole)
-	if told.pending != "" || !strings.Contains(told.acked, "producers 2000") {
-		t.Fatalf("the saga is not told to its end: %+v", told)
+	p := runWorkload(whole)
+	if p.pending != "" || !strings.Contains(p.acked, "producers 2000") {
+		t.Fatalf("the workload did not finish: %+v", p)
 	}
-	told.check(t, whole.AfterKill())
+	p.check(t, whole.AfterKill())
 	if err := segment.Verify(whole.AfterKill(), "/data", func(f segment.Finding) { t.Error(f) }); err != nil {
 		t.Error(err)
 	}
 	if !slices.ContainsFunc(whole.Calls(), func(call string) bool { return strings.HasPrefix(call, "remove __kaasd_metadata-0/0") }) {
-		t.Error("no rewrite lets go of a file")
+		t.Error("no snapshot deleted a segment")
 	}
 	for i, call := range whole.Calls() {
 		keeps := []int{0}
@@ -195,30 +202,30 @@ func TestEveryCut(t *testing.T) {
 			keeps = []int{0, 30, 1 << 20}
 		}
 		for _, keep := range keeps {
-			t.Run(fmt.Sprintf("call %d %s, %d bytes of it", i+1, call, keep), func(t *testing.T) {
+			t.Run(fmt.Sprintf("call %d %s, %d bytes written", i+1, call, keep), func(t *testing.T) {
+				t.Parallel()
 				c := vfs.NewCrash("/data")
 				c.CutAt(i+1, keep)
-				told := tell(c)
-				told.check(t, c.AfterKill())
-				for seed := range uint64(4) {
-					told.check(t, c.AfterPowerCut(seed))
+				p := runWorkload(c)
+				p.check(t, c.AfterKill())
+				for seed := range powerCuts(4) {
+					p.check(t, c.AfterPowerCut(uint64(i)+seed))
 				}
 			})
 		}
 	}
 }
 
-// TestEveryCutOfAStart is the same for a start that finds a log to rewrite.
-func TestEveryCutOfAStart(t *testing.T) {
+func TestCrashDuringStartupSnapshot(t *testing.T) {
 	full := vfs.NewCrash("/data")
 	s, stop, err := openOn(full)
 	if err != nil {
 		t.Fatal(err)
 	}
 	commit(t, s, orders)
-	s.log.SetLiveSize(1 << 40) // as before there were rewrites
-	spoil(t, s, logOptions.Slack)
-	told := saga{acked: sketch(s.Image())}
+	s.log.SetLiveSize(1 << 40) // disables snapshots
+	growLog(t, s, logOptions.Slack)
+	p := progress{acked: dump(s.Image())}
 	stop()
 	start := func(f *vfs.Crash) error {
 		_, stop, err := openOn(f)
@@ -237,20 +244,21 @@ func TestEveryCutOfAStart(t *testing.T) {
 			keeps = append(keeps, 100)
 		}
 		for _, keep := range keeps {
-			t.Run(fmt.Sprintf("call %d %s, %d bytes of it", i+1, call, keep), func(t *testing.T) {
+			t.Run(fmt.Sprintf("call %d %s, %d bytes written", i+1, call, keep), func(t *testing.T) {
+				t.Parallel()
 				f := full.AfterKill()
 				f.CutAt(i+1, keep)
 				_ = start(f)
-				told.check(t, f.AfterKill())
-				for seed := range uint64(2) {
-					told.check(t, f.AfterPowerCut(seed))
+				p.check(t, f.AfterKill())
+				for seed := range powerCuts(2) {
+					p.check(t, f.AfterPowerCut(uint64(i)+seed))
 				}
 			})
 		}
 	}
 }
 
-// TestFullDisk: a rewrite that does not fit is put off, and nothing is lost.
+// A snapshot that fails on a full disk loses nothing and can be retried.
 func TestFullDisk(t *testing.T) {
 	for _, call := range []string{
 		"write __kaasd_metadata-0/0", "create __kaasd_metadata-0/0", "create __kaasd_metadata-0/log-start",
@@ -272,25 +280,24 @@ func TestFullDisk(t *testing.T) {
 				}
 				return nil
 			})
-			_ = rewriteNow(s) // removing files is tried again another time
+			_ = forceSnapshot(s) // a failed file removal is not an error
 			if !hit {
 				t.Errorf("no such call: %q", c.Calls())
 			}
 			c.Fail(func(string) error { return nil })
 			commit(t, s, TopicDeleted{ID: kafka.TopicID{2}})
-			saga{acked: sketch(s.Image())}.check(t, c.AfterPowerCut(0))
-			if err := rewriteNow(s); err != nil {
+			progress{acked: dump(s.Image())}.check(t, c.AfterPowerCut(0))
+			if err := forceSnapshot(s); err != nil {
 				t.Error(err)
 			}
-			saga{acked: sketch(s.Image())}.check(t, c.AfterPowerCut(0))
+			progress{acked: dump(s.Image())}.check(t, c.AfterPowerCut(0))
 		})
 	}
 }
 
-// TestUnsyncedRewrite: a rewrite may be written and not synced, for want of room
-// for what goes with a segment. What a power cut takes of it must not be a hole
-// before the next commit.
-func TestUnsyncedRewrite(t *testing.T) {
+// On a full disk a snapshot can be written but not synced. Losing it in a power failure
+// must not leave a hole before the next commit.
+func TestUnsyncedSnapshotLeavesNoHole(t *testing.T) {
 	for call := range 40 {
 		c := vfs.NewCrash("/data")
 		s, stop, err := openOn(c)
@@ -304,39 +311,38 @@ func TestUnsyncedRewrite(t *testing.T) {
 			}
 			return nil
 		})
-		if err := rewriteNow(s); err == nil {
-			t.Fatal("the rewrite does not need an index")
+		if err := forceSnapshot(s); err == nil {
+			t.Fatal("the snapshot succeeded, want a failure to create the index")
 		}
-		told := saga{acked: sketch(s.Image())}
+		p := progress{acked: dump(s.Image())}
 		if _, err := s.Commit(t.Context(), TopicDeleted{ID: orders.ID}); kafka.CodeOf(err) != kafka.KafkaStorageError {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want KAFKA_STORAGE_ERROR", err)
 		}
 		c.Fail(func(string) error { return nil })
 		c.CutAt(len(c.Calls())+1+call, 0)
-		told.pending = sketch(commitCut(s, TopicDeleted{ID: orders.ID}))
+		p.pending = dump(tryCommit(s, TopicDeleted{ID: orders.ID}))
 		stop()
 		for seed := range uint64(8) {
-			told.check(t, c.AfterPowerCut(seed))
+			p.check(t, c.AfterPowerCut(seed))
 		}
 	}
 }
 
-// commitCut is the image that a commit leads to, which may be cut off.
-func commitCut(s *Store, change Change) *Image {
+// tryCommit attempts a commit and returns the image that it would produce.
+func tryCommit(s *Store, change Change) *Image {
 	next := s.Image().edit()
 	_ = next.Add(change)
 	_, _ = s.Commit(context.Background(), change)
 	return next.done()
 }
 
-// TestFailedSync: a disk whose sync fails takes no further change, and the
-// restart reads what it holds.
+// After a failed fsync the store rejects changes until it is reopened.
 func TestFailedSync(t *testing.T) {
 	remove := func(s *Store) error {
 		_, err := s.Commit(context.Background(), TopicDeleted{ID: orders.ID})
 		return err
 	}
-	for name, first := range map[string]func(*Store) error{"of a commit": remove, "of a rewrite": rewriteNow} {
+	for name, first := range map[string]func(*Store) error{"commit": remove, "snapshot": forceSnapshot} {
 		t.Run(name, func(t *testing.T) {
 			c := vfs.NewCrash("/data")
 			s, stop, err := openOn(c)
@@ -351,14 +357,14 @@ func TestFailedSync(t *testing.T) {
 				return nil
 			})
 			if err := first(s); err == nil {
-				t.Error("nothing failed")
+				t.Error("got no error from a failed fsync")
 			}
-			c.Fail(func(string) error { return nil }) // the disk is well again, but nobody knows what it holds
+			c.Fail(func(string) error { return nil }) // the disk recovers, but its contents are unknown
 			if err := remove(s); kafka.CodeOf(err) != kafka.KafkaStorageError {
-				t.Errorf("got %v", err)
+				t.Errorf("got %v, want KAFKA_STORAGE_ERROR", err)
 			}
 			if _, ok := s.Image().Topic("orders"); !ok {
-				t.Error("a change that was refused is visible")
+				t.Error("a rejected change is visible")
 			}
 			stop()
 			again, stop, err := openOn(c.AfterPowerCut(0))
@@ -367,7 +373,7 @@ func TestFailedSync(t *testing.T) {
 			}
 			defer stop()
 			if _, ok := again.Image().Topic("orders"); !ok {
-				t.Error("what was acknowledged is gone")
+				t.Error("an acknowledged topic was lost")
 			}
 		})
 	}

@@ -6,14 +6,11 @@ import (
 	"strings"
 )
 
-// Draft is an image in the making: what it finds are the topics and configs as
-// they are with the changes added so far. It starts as a copy that shares
-// everything with the image it was made from, and copies what it is about to
-// write to.
+// Draft is a writable copy of an Image. Its lookups reflect the changes added so far.
 type Draft struct {
 	Image
 	changes   []Change
-	ownTopics bool // the list of topics is this draft's own
+	ownTopics bool // the topics slice has been copied
 }
 
 func (m *Image) edit() *Draft {
@@ -23,11 +20,11 @@ func (m *Image) edit() *Draft {
 	return d
 }
 
-// Add makes changes part of the draft, one after the other. Where there is no room
-// for all of them it makes none (PolicyViolation). A change that does not fit is an
-// error and ends it, with the changes before it made.
+// Add applies changes in order. If together they exceed a memory budget, it applies none
+// and returns PolicyViolation. It stops at the first invalid change, and the earlier
+// ones stay applied.
 func (d *Draft) Add(changes ...Change) error {
-	if err := d.checkRoom(changes); err != nil {
+	if err := d.checkBudget(changes); err != nil {
 		return err
 	}
 	for _, c := range changes {
@@ -39,15 +36,14 @@ func (d *Draft) Add(changes ...Change) error {
 	return nil
 }
 
-// done makes the image that the draft has become.
+// done returns the resulting image. The draft must not be changed afterwards.
 func (d *Draft) done() *Image {
 	m := d.Image
 	return &m
 }
 
-// place finds where a topic is, or belongs, in the list, which may then be
-// written to.
-func (d *Draft) place(name string) (int, bool) {
+// topicIndex makes d.topics writable and returns the position of name in it.
+func (d *Draft) topicIndex(name string) (int, bool) {
 	if !d.ownTopics {
 		d.topics, d.ownTopics = slices.Clone(d.topics), true
 	}
@@ -55,11 +51,11 @@ func (d *Draft) place(name string) (int, bool) {
 }
 
 func (d *Draft) put(t *Topic) {
-	t.Settings = d.plain
+	t.Settings = d.topicDefaults
 	if len(t.Configs) > 0 {
 		t.Settings = d.topicSettings(t.Configs)
 	}
-	if i, ok := d.place(t.Name); ok {
+	if i, ok := d.topicIndex(t.Name); ok {
 		d.partitions -= int(d.topics[i].Partitions)
 		d.topics[i] = t
 	} else {
@@ -72,7 +68,7 @@ func (d *Draft) put(t *Topic) {
 }
 
 func (d *Draft) remove(t *Topic) {
-	if i, ok := d.place(t.Name); ok {
+	if i, ok := d.topicIndex(t.Name); ok {
 		d.topics = slices.Delete(d.topics, i, i+1)
 	}
 	d.partitions -= int(t.Partitions)
@@ -81,8 +77,7 @@ func (d *Draft) remove(t *Topic) {
 	d.byFolded.remove(folded(t.Name))
 }
 
-// setBroker replaces the overrides of a broker, or of all, and resolves anew
-// what depends on them.
+// setBroker replaces dynamic broker configs and recomputes all settings.
 func (d *Draft) setBroker(name string, configs map[string]string) {
 	brokers := maps.Clone(d.brokers)
 	if brokers == nil {

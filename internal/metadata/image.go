@@ -6,100 +6,99 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Image is everything the metadata log adds up to at one moment. It never
-// changes: nothing in it may be written to.
+// Image is the metadata at one offset of the log. It is immutable, including everything
+// it references.
 type Image struct {
-	// Broker is what is in force for this broker.
+	// Broker holds the effective settings of this broker.
 	Broker BrokerSettings
-	// NextProducerID is the first producer id that is not reserved.
+	// NextProducerID is the first unreserved producer ID.
 	NextProducerID int64
 
-	env         *Options
-	plain       TopicSettings // of a topic without overrides
-	topics      []*Topic      // by name
-	partitions  int
-	byName      shards[string, *Topic]
-	byID        shards[kafka.TopicID, *Topic]
-	byFolded    shards[string, *Topic] // '.' and '_' made equal
-	scrams      shards[scramKey, *kafka.ScramCredential]
-	acls        shards[kafka.ACL, struct{}]
-	quotas      shards[kafka.Entity, *packedQuota]
-	aclsVersion int                          // counts changes of ACLs
-	scramChange int                          // counts changes of SCRAM credentials
-	held        [sorts]int                   // bytes that entries count, by sort (room.go)
-	brokers     map[string]map[string]string // overrides by broker; "" is for all brokers
+	opts          *Options
+	topicDefaults TopicSettings // for topics without overrides
+	topics        []*Topic      // sorted by name
+	partitions    int
+	byName        cowMap[string, *Topic]
+	byID          cowMap[kafka.TopicID, *Topic]
+	byFolded      cowMap[string, *Topic] // by name with '.' replaced by '_'
+	scrams        cowMap[scramKey, *kafka.ScramCredential]
+	acls          cowMap[kafka.ACL, struct{}]
+	quotas        cowMap[kafka.Entity, *packedQuota]
+	aclsVersion   int                          // incremented by each ACL change
+	scramVersion  int                          // incremented by each SCRAM change
+	usage         [numEntryKinds]int           // bytes charged to each memory budget
+	brokers       map[string]map[string]string // dynamic configs by broker ID; "" is cluster-wide
 }
 
-// Topic is one topic. It never changes.
+// Topic is the immutable metadata of a topic.
 type Topic struct {
 	Name       string
 	ID         kafka.TopicID
 	Partitions int32
-	Configs    map[string]string // overrides only, in plain form
-	Settings   TopicSettings     // what is in force
+	Configs    map[string]string // normalized overrides
+	Settings   TopicSettings     // effective values
 }
 
-// newImage is the image of an empty log.
-func newImage(env *Options) *Image {
-	env.table = propertiesWith(env.Listeners)
+// newImage returns the image of an empty log.
+func newImage(opts *Options) *Image {
+	opts.table = propertiesWith(opts.Listeners)
 	m := &Image{
-		env: env, byName: newShards[string, *Topic](hashName), byID: newShards[kafka.TopicID, *Topic](hashID),
-		byFolded: newShards[string, *Topic](hashName), scrams: newShards[scramKey, *kafka.ScramCredential](scramKey.hash),
-		acls: newShards[kafka.ACL, struct{}](hashACL), quotas: newShards[kafka.Entity, *packedQuota](hashEntity),
+		opts: opts, byName: newCOWMap[string, *Topic](hashName), byID: newCOWMap[kafka.TopicID, *Topic](hashID),
+		byFolded: newCOWMap[string, *Topic](hashName), scrams: newCOWMap[scramKey, *kafka.ScramCredential](scramKey.hash),
+		acls: newCOWMap[kafka.ACL, struct{}](hashACL), quotas: newCOWMap[kafka.Entity, *packedQuota](hashEntity),
 	}
 	m.resolve()
 	return m
 }
 
-// resolve computes what follows from the broker's configs.
+// resolve recomputes the settings that depend on broker configs.
 func (m *Image) resolve() {
 	m.Broker = m.brokerSettings()
-	m.plain = m.topicSettings(nil)
+	m.topicDefaults = m.topicSettings(nil)
 }
 
 // Topic finds a topic by name.
 func (m *Image) Topic(name string) (*Topic, bool) { return m.byName.get(name) }
 
-// TopicByID finds a topic by id.
+// TopicByID finds a topic by ID.
 func (m *Image) TopicByID(id kafka.TopicID) (*Topic, bool) { return m.byID.get(id) }
 
-// Topics are all topics in order of their names. The slice is shared.
+// Topics returns all topics, sorted by name. The slice must not be modified.
 func (m *Image) Topics() []*Topic { return m.topics }
 
-// Gone are the topics that are not there any more in a later image.
+// DeletedTopics returns the topics of m whose IDs are missing from next.
 func (m *Image) Gone(next *Image) []*Topic {
-	var gone []*Topic
+	var removed []*Topic
 	after := next.topics
-	for _, t := range m.topics { // both are in order of the names
+	for _, t := range m.topics { // both are sorted by name
 		for len(after) > 0 && after[0].Name < t.Name {
 			after = after[1:]
 		}
 		if len(after) == 0 || after[0].ID != t.ID {
-			gone = append(gone, t)
+			removed = append(removed, t)
 		}
 	}
-	return gone
+	return removed
 }
 
-// Partitions is how many partitions all topics have together.
+// Partitions returns the total number of partitions.
 func (m *Image) Partitions() int { return m.partitions }
 
-// BrokerOverrides are the configs altered for a broker, or with the empty
-// name for all brokers. The map is shared.
+// BrokerOverrides returns the dynamic configs of a broker, or the cluster-wide ones for
+// an empty name. The map must not be modified.
 func (m *Image) BrokerOverrides(name string) map[string]string { return m.brokers[name] }
 
-// CheckNewTopic says why no topic of this name can be made: its form, a topic
-// of the name, or one whose name differs only in '.' and '_', which would meet
-// in metric names (InvalidTopic, TopicAlreadyExists).
+// CheckNewTopic returns InvalidTopic or TopicAlreadyExists if name cannot be used for a
+// new topic. As in Kafka, names that differ only in '.' and '_' collide.
 func (m *Image) CheckNewTopic(name string) error {
 	if err := kafka.CheckTopicName(name); err != nil {
 		return err
 	}
 	if strings.HasPrefix(name, kafka.OwnPrefix) {
-		return kafka.Errorf(kafka.InvalidTopic, "topic name %q is kept for the broker itself", name)
+		return kafka.Errorf(kafka.InvalidTopic, "topic name %q is reserved for internal use", name)
 	}
 	if _, ok := m.Topic(name); ok {
-		return kafka.Errorf(kafka.TopicAlreadyExists, "topic %q exists already", name)
+		return kafka.Errorf(kafka.TopicAlreadyExists, "topic %q already exists", name)
 	}
 	if other, ok := m.byFolded.get(folded(name)); ok {
 		return kafka.Errorf(kafka.InvalidTopic, "topic name %q differs from the existing topic %q only in '.' and '_'", name, other.Name)

@@ -11,26 +11,25 @@ import (
 	"kaasd/internal/storage"
 )
 
-// memoryLog is a storage.Log that keeps its batches in a slice and fails
-// when told to.
+// memoryLog is an in-memory storage.Log with injectable errors.
 type memoryLog struct {
-	storage.Log // what the store must not call
+	storage.Log // nil: the store must not call other methods
 
-	mu       sync.Mutex
-	bytes    []byte // from start on
-	start    int64
-	end      int64
-	synced   int64
-	noAppend error
-	noSync   error
-	noMove   error
+	mu          sync.Mutex
+	bytes       []byte // batches from the log start offset
+	start       int64
+	end         int64
+	synced      int64
+	appendErr   error
+	syncErr     error
+	truncateErr error
 }
 
 func (l *memoryLog) Append(b record.Batch, _ time.Time) (storage.Appended, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.noAppend != nil {
-		return storage.Appended{}, l.noAppend
+	if l.appendErr != nil {
+		return storage.Appended{}, l.appendErr
 	}
 	base := l.end
 	b.Stamp(base, 1)
@@ -47,8 +46,8 @@ func (l *memoryLog) Wait(ctx context.Context, offset int64) error {
 		return nil
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case l.noSync != nil:
-		return l.noSync
+	case l.syncErr != nil:
+		return l.syncErr
 	}
 	l.synced = offset
 	return nil
@@ -60,12 +59,12 @@ func (l *memoryLog) Offsets() storage.Offsets {
 	return storage.Offsets{Start: l.start, HighWatermark: l.synced, LastStable: l.synced, End: l.end, Epoch: 1}
 }
 
-// DeleteRecords forgets whole batches.
+// DeleteRecords drops only whole batches.
 func (l *memoryLog) DeleteRecords(_ context.Context, offset int64) (int64, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.noMove != nil {
-		return -1, l.noMove
+	if l.truncateErr != nil {
+		return -1, l.truncateErr
 	}
 	for {
 		b, rest, err := record.Next(l.bytes)
@@ -78,7 +77,7 @@ func (l *memoryLog) DeleteRecords(_ context.Context, offset int64) (int64, error
 	return l.start, nil
 }
 
-// Read gives one batch at a time, so that replay is put together from parts.
+// Read returns one batch at a time, so that a replay needs several reads.
 func (l *memoryLog) Read(_ context.Context, r storage.Read) (storage.Slice, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -104,6 +103,6 @@ func (r rawRecords) WriteTo(w io.Writer) (int64, error) {
 	return int64(n), err
 }
 
-var errDisk = errors.New("the disk is gone")
+var errDisk = errors.New("injected disk error")
 
 func (l *memoryLog) Sync(ctx context.Context) error { return l.Wait(ctx, l.Offsets().End) }

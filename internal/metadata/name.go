@@ -8,17 +8,16 @@ import (
 	"unicode/utf8"
 )
 
-// Name is a name that a client gave, byte for byte. Its JSON form is a string,
-// or an object that holds the bytes in base64: where a string would lose some,
-// because they are not UTF-8, and where its escapes would take more room, so
-// that no name takes six times its length in the log.
+// Name is a client-supplied string that is stored byte for byte. It encodes as a JSON
+// string, or as {"bytes": base64} if it is not valid UTF-8 or if escaping would take
+// more space.
 type Name string
 
 type rawName struct {
 	Bytes []byte `json:"bytes"`
 }
 
-// MarshalJSON gives the form for the log.
+// MarshalJSON implements json.Marshaler.
 func (n Name) MarshalJSON() ([]byte, error) {
 	if utf8.ValidString(string(n)) {
 		text, err := json.Marshal(string(n))
@@ -29,18 +28,18 @@ func (n Name) MarshalJSON() ([]byte, error) {
 	return json.Marshal(rawName{[]byte(n)})
 }
 
-// UnmarshalJSON reads either form.
+// UnmarshalJSON accepts both encodings.
 func (n *Name) UnmarshalJSON(text []byte) error {
 	if len(text) > 0 && text[0] == '{' {
 		var raw rawName
 		if err := json.Unmarshal(text, &raw); err != nil {
-			return fmt.Errorf("read a name: %w", err)
+			return fmt.Errorf("decode name: %w", err)
 		}
 		*n = Name(raw.Bytes)
 		return nil
 	}
 	if len(text) > 1 && text[0] == '"' && bytes.IndexByte(text, '\\') < 0 {
-		*n = Name(text[1 : len(text)-1]) // nothing to decode
+		*n = Name(text[1 : len(text)-1]) // no escapes
 		return nil
 	}
 	return json.Unmarshal(text, (*string)(n))

@@ -12,16 +12,14 @@ import (
 	"kaasd/internal/storage"
 )
 
-// LogPartition names the metadata log. No topic of a client may have the
-// name.
+// LogPartition names the metadata log. Clients cannot create a topic with this name.
 var LogPartition = kafka.TopicPartition{Topic: "__kaasd_metadata", Partition: 0}
 
-// LogID is the topic id of the metadata log, the same in every folder.
+// LogID is the fixed topic ID of the metadata log.
 var LogID = kafka.TopicID{15: 1}
 
-// LogConfig is how the metadata log is run: nothing expires in it, and it is
-// synced before it counts. Segments are small, because only whole ones are given
-// back after a rewrite.
+// LogConfig returns the configuration of the metadata log: no retention, and an fsync
+// for every commit. Segments are small because a snapshot frees only whole segments.
 func LogConfig() storage.Config {
 	return storage.Config{
 		Flush:              storage.FlushAlways,
@@ -34,19 +32,16 @@ func LogConfig() storage.Config {
 	}
 }
 
-// Options are what the store is run with besides its log. Nothing in them
-// changes while it runs.
+// Options configures a Store. None of the options can be reloaded.
 type Options struct {
 	NodeID kafka.BrokerID
-	// Listeners are the names of the broker's listeners, which have
-	// properties of their own.
+	// Listeners holds the listener names, for per-listener properties.
 	Listeners []string
-	// Properties are broker properties given at the start, in plain form
-	// (ParseProperties). They stand below what is altered later and above
-	// the defaults.
+	// Properties holds the static broker configs, normalized by ParseProperties. Dynamic
+	// configs override them.
 	Properties map[string]string
-	// Flush and FlushInterval are log.flush and log.flush.interval.ms:
-	// what topics get that ask for nothing stronger.
+	// Flush and FlushInterval are log.flush and log.flush.interval.ms. Topic configs can
+	// only make them stricter.
 	Flush         storage.Flush
 	FlushInterval time.Duration
 	// SCRAMBudget and ACLBudget limit the memory of SCRAM credentials and ACLs,
@@ -56,29 +51,29 @@ type Options struct {
 	// check that their plans are repeatable.
 	RepeatPlans bool
 
-	table []*Property // of the broker and its listeners; made by newImage
+	table []*Property // broker and listener properties; set by newImage
 }
 
 func (o *Options) brokerName() string { return strconv.Itoa(int(o.NodeID)) }
 
-// ParseProperties checks properties of a broker with these listeners and gives
-// them in plain form. It reports all that is wrong, not the first thing.
-func ParseProperties(given map[string]string, listeners []string) (map[string]string, error) {
+// ParseProperties validates and normalizes the static configs of a broker with these
+// listeners. It reports every invalid config.
+func ParseProperties(configs map[string]string, listeners []string) (map[string]string, error) {
 	table := propertiesWith(listeners)
-	plain := make(map[string]string, len(given))
-	var wrong []error
-	for _, name := range slices.Sorted(maps.Keys(given)) {
+	normalized := make(map[string]string, len(configs))
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(configs)) {
 		p, ok := find(table, name)
 		if !ok {
-			wrong = append(wrong, fmt.Errorf("%s is not a broker property", name))
+			errs = append(errs, fmt.Errorf("%s is not a broker property", name))
 			continue
 		}
-		text, err := p.Parse(given[name])
+		text, err := p.Parse(configs[name])
 		if err != nil {
-			wrong = append(wrong, errors.New(kafka.MessageOf(err)))
+			errs = append(errs, errors.New(kafka.MessageOf(err)))
 			continue
 		}
-		plain[name] = text
+		normalized[name] = text
 	}
-	return plain, errors.Join(wrong...)
+	return normalized, errors.Join(errs...)
 }

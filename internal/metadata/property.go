@@ -9,10 +9,10 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Type is the type of a property, by its number in DescribeConfigs (KIP-569).
+// Type is a config type, numbered as in DescribeConfigs (KIP-569).
 type Type int8
 
-// The types that kaasd's properties have.
+// The config types in use.
 const (
 	Boolean Type = 1
 	String  Type = 2
@@ -22,35 +22,35 @@ const (
 	List    Type = 7 // comma-separated
 )
 
-// Property is one row of the table: a config of topics or of brokers.
+// Property defines a topic or broker config.
 type Property struct {
 	Name string
 	Type Type
-	// Default is the value that holds when nobody says otherwise. NoDefault
-	// properties have none; they are shown as null.
+	// Default applies when the config is not set. With NoDefault, the value is null
+	// instead.
 	Default   string
 	NoDefault bool
-	// Dynamic says of a broker property that it may be altered through the
-	// Kafka API; the others are fixed when the broker starts.
+	// Dynamic is set for a broker property that can be altered at run time through the
+	// Kafka API.
 	Dynamic bool
 	Doc     string // one sentence for DescribeConfigs
 
-	min, max int64    // of Int and Long; both zero: what the type holds
-	oneOf    []string // of String and List; nil: anything
-	refused  map[string]string
-	check    func(value string) error // further validation of the normalized value; may be nil
-	sources  []source                 // of a topic property: where its default comes from, strongest first
+	min, max    int64    // numeric range; a max of 0 means the type's maximum
+	oneOf       []string // valid values of a String or List; nil allows any
+	unsupported map[string]string
+	check       func(value string) error // further validation of the normalized value; may be nil
+	sources     []source                 // broker synonyms of a topic config, by precedence
 }
 
-// source is a broker property that gives a topic property its default, and
-// how many of the topic's units one of its own is worth.
+// source is a broker property that provides the default of a topic config. Multiplying
+// by scale converts it to the topic config's unit.
 type source struct {
 	property string
 	scale    int64
 }
 
-// Parse checks a value and gives it in its plain form: without spaces around
-// it, booleans in lower case. The error is an InvalidConfig.
+// Parse validates a value and normalizes it: whitespace is trimmed, and numbers and
+// booleans get one spelling. Errors have the code InvalidConfig.
 func (p *Property) Parse(value string) (string, error) {
 	v, err := p.parseType(strings.TrimSpace(value))
 	if err != nil || p.check == nil {
@@ -73,7 +73,7 @@ func (p *Property) parseType(v string) (string, error) {
 	case List:
 		return p.parseList(v)
 	}
-	if err := p.allow(v); err != nil {
+	if err := p.checkItem(v); err != nil {
 		return "", err
 	}
 	return v, nil
@@ -90,7 +90,7 @@ func (p *Property) parseBoolean(v string) (string, error) {
 func (p *Property) parseNumber(v string) (string, error) {
 	n, err := strconv.ParseInt(v, 10, 64)
 	if err != nil {
-		return "", kafka.Errorf(kafka.InvalidConfig, "%s=%q must be a whole number of %d bits", p.Name, v, p.bits())
+		return "", kafka.Errorf(kafka.InvalidConfig, "%s=%q must be a %d-bit integer", p.Name, v, p.bits())
 	}
 	lowest, highest := p.limits()
 	if n < lowest || n > highest {
@@ -130,7 +130,7 @@ func (p *Property) limits() (lowest, highest int64) {
 	return lowest, highest
 }
 
-// parseList reads a comma-separated list. The empty text is the empty list.
+// parseList parses a comma-separated list. An empty string is an empty list.
 func (p *Property) parseList(v string) (string, error) {
 	var items []string
 	for item := range strings.SplitSeq(v, ",") {
@@ -138,19 +138,19 @@ func (p *Property) parseList(v string) (string, error) {
 		if item == "" && v == "" {
 			break
 		}
-		if err := p.allow(item); err != nil {
+		if err := p.checkItem(item); err != nil {
 			return "", err
 		}
 		items = append(items, item)
 	}
 	if len(items) == 0 && p.oneOf != nil {
-		return "", kafka.Errorf(kafka.InvalidConfig, "%s may not be empty: %s", p.Name, strings.Join(p.oneOf, ", "))
+		return "", kafka.Errorf(kafka.InvalidConfig, "%s must not be empty (valid values: %s)", p.Name, strings.Join(p.oneOf, ", "))
 	}
 	return strings.Join(items, ","), nil
 }
 
-func (p *Property) allow(item string) error {
-	if why, ok := p.refused[item]; ok {
+func (p *Property) checkItem(item string) error {
+	if why, ok := p.unsupported[item]; ok {
 		return kafka.Errorf(kafka.InvalidConfig, "%s=%s: %s", p.Name, item, why)
 	}
 	if p.oneOf != nil && !slices.Contains(p.oneOf, item) {
@@ -159,8 +159,7 @@ func (p *Property) allow(item string) error {
 	return nil
 }
 
-// ListWith is a list value with the items of more at its end, those it
-// holds already left out (the APPEND of KIP-339).
+// ListWith appends the items of more that value lacks (APPEND in KIP-339).
 func ListWith(value, more string) string {
 	items := splitList(value)
 	for _, item := range splitList(more) {
@@ -171,11 +170,10 @@ func ListWith(value, more string) string {
 	return strings.Join(items, ",")
 }
 
-// ListWithout is a list value without the items of less (the SUBTRACT of
-// KIP-339).
+// ListWithout removes the items of less from value (SUBTRACT in KIP-339).
 func ListWithout(value, less string) string {
-	gone := splitList(less)
-	items := slices.DeleteFunc(splitList(value), func(item string) bool { return slices.Contains(gone, item) })
+	removed := splitList(less)
+	items := slices.DeleteFunc(splitList(value), func(item string) bool { return slices.Contains(removed, item) })
 	return strings.Join(items, ",")
 }
 

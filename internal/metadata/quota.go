@@ -151,8 +151,8 @@ func (m *Image) Quota(e kafka.Entity) Quota {
 // in no particular order. A removed quota has no Values.
 func (m *Image) ChangedQuotas(next *Image) iter.Seq[Quota] {
 	return func(yield func(Quota) bool) {
-		for i, before := range m.quotas.pieces {
-			after := next.quotas.pieces[i]
+		for i, before := range m.quotas.shards {
+			after := next.quotas.shards[i]
 			if reflect.ValueOf(before).UnsafePointer() == reflect.ValueOf(after).UnsafePointer() {
 				continue // the images share this shard
 			}

@@ -34,8 +34,8 @@ func TestInvalidQuotasAreRejected(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := open(t, &memoryLog{})
-			before := commit(t, s, quotaOf(lonely, 1))
-			_, err := s.Commit(t.Context(), quotaOf(odd, 1), quotaOf(c.entity, c.rate))
+			before := commit(t, s, quotaOf(ipEntity, 1))
+			_, err := s.Commit(t.Context(), quotaOf(oddEntity, 1), quotaOf(c.entity, c.rate))
 			if err == nil || s.Image() != before || before.QuotaCount() != 1 {
 				t.Errorf("got %v with %d quotas", err, s.Image().QuotaCount())
 			}
@@ -49,7 +49,7 @@ func TestQuotasAreReplaced(t *testing.T) {
 	s := open(t, log)
 	alice := kafka.UserEntity("alice")
 	values := map[string]float64{kafka.ProducerByteRate: 1, kafka.RequestPercentage: 12.5}
-	first := commit(t, s, NewQuotaSet(alice, values, netip.Addr{}), quotaOf(lonely, 3))
+	first := commit(t, s, NewQuotaSet(alice, values, netip.Addr{}), quotaOf(ipEntity, 3))
 	values[kafka.ProducerByteRate] = 99
 	second := commit(t, s, NewQuotaSet(alice, map[string]float64{kafka.ConsumerByteRate: 2}, netip.Addr{}))
 	third := commit(t, s, NewQuotaSet(alice, nil, netip.Addr{}), NewQuotaSet(kafka.UserEntity("nobody"), nil, netip.Addr{}))
@@ -64,7 +64,7 @@ func TestQuotasAreReplaced(t *testing.T) {
 		{third, ip, 1},
 		{open(t, log).Image(), ip, 1},
 	} {
-		if got := sketch(want.image); !strings.HasPrefix(got, want.quotas+"producers") || want.image.QuotaCount() != want.count {
+		if got := dump(want.image); !strings.HasPrefix(got, want.quotas+"producers") || want.image.QuotaCount() != want.count {
 			t.Errorf("image %d: got %s with %d entities, want %s with %d", i, got, want.image.QuotaCount(), want.quotas, want.count)
 		}
 	}
@@ -77,15 +77,15 @@ func TestQuotaRecordFormat(t *testing.T) {
 		form   string
 	}{
 		{quotaOf(kafka.UserEntity("alice"), 9223372036854775808), `{"user":{"name":"alice"},"values":{"later":1,"producer_byte_rate":9223372036854776000}}`},
-		{quotaOf(odd, 1e-7), `{"user":{"name":{"bytes":"df8APGRlZmF1bHQ+"}},"clientId":{"default":true},"values":{"later":1,"producer_byte_rate":1e-7}}`},
-		{quotaOf(lonely, 20), `{"ip":{"name":"localhost"},"values":{"connection_creation_rate":20},"address":"::1"}`},
+		{quotaOf(oddEntity, 1e-7), `{"user":{"name":{"bytes":"df8APGRlZmF1bHQ+"}},"clientId":{"default":true},"values":{"later":1,"producer_byte_rate":1e-7}}`},
+		{quotaOf(ipEntity, 20), `{"ip":{"name":"localhost"},"values":{"connection_creation_rate":20},"address":"::1"}`},
 		{NewQuotaSet(kafka.Entity{ClientID: kafka.Named("c")}, nil, netip.Addr{}), `{"clientId":{"name":"c"}}`},
 	} {
 		text, err := json.Marshal(c.change)
 		if err != nil || string(text) != c.form {
 			t.Errorf("got %s, %v, want %s", text, err, c.form)
 		}
-		back, _, err := decodeAs[QuotaSet](&reader{}, text)
+		back, _, err := decodeAs[QuotaSet](&strictDecoder{}, text)
 		if diff := cmp.Diff(c.change, back, cmp.Comparer(func(a, b netip.Addr) bool { return a == b })); err != nil || diff != "" {
 			t.Errorf("%s does not round-trip: %v %s", text, err, diff)
 		}

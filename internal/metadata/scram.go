@@ -9,8 +9,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// ScramCredentialSet gives a user a SCRAM credential, in place of one of the
-// same mechanism. The password is not in it and cannot be had from it.
+// ScramCredentialSet adds or replaces a user's credential for one mechanism. It does not
+// contain the password.
 type ScramCredentialSet struct {
 	User       Name                 `json:"user"`
 	Mechanism  kafka.ScramMechanism `json:"mechanism"`
@@ -20,7 +20,7 @@ type ScramCredentialSet struct {
 	Iterations int                  `json:"iterations"`
 }
 
-// ScramCredentialRemoved takes a credential from a user.
+// ScramCredentialRemoved deletes a user's credential for one mechanism.
 type ScramCredentialRemoved struct {
 	User      Name                 `json:"user"`
 	Mechanism kafka.ScramMechanism `json:"mechanism"`
@@ -29,7 +29,7 @@ type ScramCredentialRemoved struct {
 func (ScramCredentialSet) kind() string     { return "ScramCredentialSet" }
 func (ScramCredentialRemoved) kind() string { return "ScramCredentialRemoved" }
 
-// NewScramCredentialSet is the change that gives a user a credential.
+// NewScramCredentialSet returns the change that stores c for user.
 func NewScramCredentialSet(user string, c kafka.ScramCredential) ScramCredentialSet {
 	return ScramCredentialSet{
 		User: Name(user), Mechanism: c.Mechanism, Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey, Iterations: c.Iterations,
@@ -39,16 +39,16 @@ func NewScramCredentialSet(user string, c kafka.ScramCredential) ScramCredential
 func (c ScramCredentialSet) apply(d *Draft) error {
 	switch {
 	case !slices.Contains(kafka.ScramMechanisms, c.Mechanism):
-		return fmt.Errorf("user %q cannot have a credential of mechanism %d", c.User, c.Mechanism)
+		return fmt.Errorf("user %q: unknown SCRAM mechanism %d", c.User, c.Mechanism)
 	case len(c.StoredKey) != c.Mechanism.KeySize() || len(c.ServerKey) != c.Mechanism.KeySize() || c.Iterations < 1:
-		return fmt.Errorf("the %s credential of user %q has keys of %d and %d bytes and %d iterations",
+		return fmt.Errorf("invalid %s credential for user %q: keys of %d and %d bytes, %d iterations",
 			c.Mechanism, c.User, len(c.StoredKey), len(c.ServerKey), c.Iterations)
 	}
-	d.hold(c)
+	d.charge(c)
 	d.scrams.put(scramKey{string(c.User), c.Mechanism}, &kafka.ScramCredential{
 		Mechanism: c.Mechanism, Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey, Iterations: c.Iterations,
 	})
-	d.scramChange++
+	d.scramVersion++
 	return nil
 }
 
@@ -57,21 +57,21 @@ func (c ScramCredentialRemoved) apply(d *Draft) error {
 	if _, ok := d.scrams.get(key); !ok {
 		return kafka.Errorf(kafka.ResourceNotFound, "user %q has no %s credential", c.User, c.Mechanism)
 	}
-	d.hold(c)
+	d.charge(c)
 	d.scrams.remove(key)
-	d.scramChange++
+	d.scramVersion++
 	return nil
 }
 
-func (c ScramCredentialSet) adds(m *Image) (sort entries, bytes int) {
+func (c ScramCredentialSet) growth(m *Image) (kind entryKind, bytes int) {
 	return scramEntries, entryOverhead[scramEntries] + len(c.User) + len(c.Salt) - m.scramBytes(scramKey{string(c.User), c.Mechanism})
 }
 
-func (c ScramCredentialRemoved) adds(m *Image) (sort entries, bytes int) {
+func (c ScramCredentialRemoved) growth(m *Image) (kind entryKind, bytes int) {
 	return scramEntries, -m.scramBytes(scramKey{string(c.User), c.Mechanism})
 }
 
-// scramBytes is what a credential counts, 0 if it is not there.
+// scramBytes returns a credential's estimated memory use, or 0 if it does not exist.
 func (m *Image) scramBytes(key scramKey) int {
 	c, ok := m.scrams.get(key)
 	if !ok {
@@ -83,16 +83,16 @@ func (m *Image) scramBytes(key scramKey) int {
 func (c ScramCredentialSet) checkSize(m *Image) error {
 	switch old, there := m.scrams.get(scramKey{string(c.User), c.Mechanism}); {
 	case !there && len(c.User) > kafka.MaxName:
-		return kafka.Errorf(kafka.UnacceptableCredential, "the user name %.64q~ has %d bytes: %d is the most", string(c.User), len(c.User), kafka.MaxName)
+		return kafka.Errorf(kafka.UnacceptableCredential, "the user name %.64q~ has %d bytes; the maximum is %d", string(c.User), len(c.User), kafka.MaxName)
 	case len(c.Salt) > kafka.MaxName && (!there || len(c.Salt) > len(old.Salt)):
-		return kafka.Errorf(kafka.UnacceptableCredential, "the salt of user %.64q has %d bytes: %d is the most", string(c.User), len(c.Salt), kafka.MaxName)
+		return kafka.Errorf(kafka.UnacceptableCredential, "the salt of user %.64q has %d bytes; the maximum is %d", string(c.User), len(c.Salt), kafka.MaxName)
 	}
 	return nil
 }
 
 func (ScramCredentialRemoved) checkSize(*Image) error { return nil }
 
-// scramKey names a credential: a user may have one of each mechanism.
+// scramKey identifies a credential. A user can have one per mechanism.
 type scramKey struct {
 	user      string
 	mechanism kafka.ScramMechanism
@@ -100,7 +100,7 @@ type scramKey struct {
 
 func (k scramKey) hash() uint8 { return hashName(k.user) }
 
-// Scram is the credential that a user was given over the Kafka API.
+// Scram returns a credential that was set through the Kafka API.
 func (m *Image) Scram(user string, mechanism kafka.ScramMechanism) (kafka.ScramCredential, bool) {
 	c, ok := m.scrams.get(scramKey{user, mechanism})
 	if !ok {
@@ -109,12 +109,11 @@ func (m *Image) Scram(user string, mechanism kafka.ScramMechanism) (kafka.ScramC
 	return *c, true
 }
 
-// ScramChange counts the changes of SCRAM credentials: images of one store with the
-// same number have the same.
-func (m *Image) ScramChange() int { return m.scramChange }
+// ScramVersion changes whenever a SCRAM credential does. It is comparable only between
+// images of the same store.
+func (m *Image) ScramChange() int { return m.scramVersion }
 
-// Scrams are the credentials that users were given for the mechanism, by name, in
-// no order.
+// Scrams yields each user and credential of a mechanism, in no particular order.
 func (m *Image) Scrams(mechanism kafka.ScramMechanism) iter.Seq2[string, kafka.ScramCredential] {
 	return func(yield func(string, kafka.ScramCredential) bool) {
 		for key, c := range m.scrams.all() {
@@ -125,7 +124,7 @@ func (m *Image) Scrams(mechanism kafka.ScramMechanism) iter.Seq2[string, kafka.S
 	}
 }
 
-// HasScram says whether a user was given any credential over the Kafka API.
+// HasScram reports whether a user has a credential for any mechanism.
 func (m *Image) HasScram(user string) bool {
 	for _, mechanism := range kafka.ScramMechanisms {
 		if _, ok := m.Scram(user, mechanism); ok {
@@ -135,7 +134,7 @@ func (m *Image) HasScram(user string) bool {
 	return false
 }
 
-// ScramUsers are the users that were given credentials, by name.
+// ScramUsers returns the sorted names of the users that have credentials.
 func (m *Image) ScramUsers() []string {
 	names := map[string]bool{}
 	for key := range m.scrams.all() {

@@ -10,7 +10,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-func TestSecurityChangesThatDoNotFit(t *testing.T) {
+func TestInvalidSecurityChangesAreRejected(t *testing.T) {
 	cluster := readers
 	cluster.Type = kafka.ResourceCluster
 	short := scramOf("u", kafka.ScramSHA512)
@@ -20,12 +20,12 @@ func TestSecurityChangesThatDoNotFit(t *testing.T) {
 		change Change
 		code   kafka.Code
 	}{
-		{"a credential that is not there", ScramCredentialRemoved{User: "u", Mechanism: kafka.ScramSHA512}, kafka.ResourceNotFound},
+		{"a missing credential", ScramCredentialRemoved{User: "u", Mechanism: kafka.ScramSHA512}, kafka.ResourceNotFound},
 		{"the other mechanism", ScramCredentialRemoved{User: "v", Mechanism: kafka.ScramSHA512}, kafka.ResourceNotFound},
 		{"an unknown mechanism", ScramCredentialSet{User: "u", Mechanism: 3, Iterations: 1}, kafka.UnknownServerError},
 		{"keys of another mechanism", short, kafka.UnknownServerError},
-		{"an ACL that cannot be", NewACLCreated(cluster), kafka.InvalidRequest},
-		{"an ACL that is not there", NewACLDeleted(writers), kafka.ResourceNotFound},
+		{"an invalid ACL", NewACLCreated(cluster), kafka.InvalidRequest},
+		{"a missing ACL", NewACLDeleted(writers), kafka.ResourceNotFound},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := open(t, &memoryLog{})
@@ -38,7 +38,6 @@ func TestSecurityChangesThatDoNotFit(t *testing.T) {
 	}
 }
 
-// Images share what is not written to: an old one does not change.
 func TestImagesKeepTheirACLs(t *testing.T) {
 	s := open(t, &memoryLog{})
 	first := commit(t, s, NewACLCreated(readers))
@@ -54,11 +53,11 @@ func TestImagesKeepTheirACLs(t *testing.T) {
 		}
 	}
 	if first.SameACLs(second) || second.SameACLs(third) || !third.SameACLs(topic) {
-		t.Error("changes of ACLs are not told from others")
+		t.Error("SameACLs does not distinguish ACL changes from other changes")
 	}
 }
 
-// Changes of credentials are told from others, and each mechanism has its own.
+// Credentials are stored per mechanism, and only their changes affect ScramVersion.
 func TestScramsOfAMechanism(t *testing.T) {
 	s := open(t, &memoryLog{})
 	given := func(m kafka.ScramMechanism) ScramCredentialSet {
@@ -90,11 +89,11 @@ func TestScramsOfAMechanism(t *testing.T) {
 		}
 		changes[image.ScramChange()] = true
 		if after := commit(t, s, NewACLCreated(readers)); after.ScramChange() != image.ScramChange() {
-			t.Error("an ACL is a change of credentials")
+			t.Error("an ACL change altered ScramVersion")
 		}
 	}
 	if len(changes) != 3 {
-		t.Errorf("three changes have the numbers %v", changes)
+		t.Errorf("got versions %v, want three distinct ones", changes)
 	}
 }
 
@@ -106,7 +105,7 @@ func TestNamesKeepTheirBytes(t *testing.T) {
 			err = json.Unmarshal(text, &back)
 		}
 		if err != nil || back != name {
-			t.Errorf("%q is kept as %s and read as %q, %v", name, text, back, err)
+			t.Errorf("%q encodes as %s and decodes as %q, %v", name, text, back, err)
 		}
 		if len(text) > 20+2*len(name) {
 			t.Errorf("a name of %d bytes takes %d in the log", len(name), len(text))

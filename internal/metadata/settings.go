@@ -9,18 +9,18 @@ import (
 	"kaasd/internal/storage"
 )
 
-// TopicSettings are the configs of a topic in the form the data path wants.
+// TopicSettings holds a topic's effective configs, parsed for the data path.
 type TopicSettings struct {
-	MaxMessageBytes int    // of a batch, compressed
+	MaxMessageBytes int    // per batch, after compression
 	Compression     string // producer, uncompressed, gzip, snappy, lz4, zstd
 	AppendTime      bool   // message.timestamp.type=LogAppendTime
-	// TimestampBefore and TimestampAfter are how far a CreateTime may lie
-	// behind and ahead of the clock, in ms; -1: no limit.
+	// TimestampBefore and TimestampAfter limit how far a CreateTime may be behind or
+	// ahead of the broker's clock, in ms. -1 means no limit.
 	TimestampBefore, TimestampAfter int64
 	Log                             storage.Config
 }
 
-// BrokerSettings are the configs of the broker in the form the handlers want.
+// BrokerSettings holds the broker's effective configs in parsed form.
 type BrokerSettings struct {
 	NumPartitions     int32
 	ReplicationFactor int16
@@ -28,14 +28,14 @@ type BrokerSettings struct {
 	DeleteTopics      bool
 	FetchMaxBytes     int
 	ValidateRecords   bool // log.validate.records
-	// ConnectionRate is max.connection.creation.rate, and ConnectionRates
-	// that of each listener, per second.
+	// ConnectionRate is max.connection.creation.rate. ConnectionRates holds the same
+	// limit by listener name.
 	ConnectionRate  int64
 	ConnectionRates map[string]int64
 	Groups          GroupSettings
 }
 
-// GroupSettings are the configs of consumer groups.
+// GroupSettings holds the configs of the group coordinator.
 type GroupSettings struct {
 	MinSession    time.Duration // group.min.session.timeout.ms
 	MaxSession    time.Duration // group.max.session.timeout.ms
@@ -46,7 +46,6 @@ type GroupSettings struct {
 	MaxMetadata   int           // offset.metadata.max.bytes
 }
 
-// topicSettings resolves what is in force for a topic with these overrides.
 func (m *Image) topicSettings(overrides map[string]string) TopicSettings {
 	text := func(name string) string { return m.TopicValue(name, overrides) }
 	number := func(name string) int64 { return parseLong(text(name)) }
@@ -73,18 +72,18 @@ func (m *Image) topicSettings(overrides map[string]string) TopicSettings {
 	return s
 }
 
-// flush raises the broker's flush mode to what a topic asks for.
+// flush returns the weakest flush mode that satisfies both the broker's mode and a
+// topic's flush.messages and flush.ms.
 func (m *Image) flush(messages, ms int64) storage.Flush {
 	switch {
-	case messages == 1 || ms < m.env.FlushInterval.Milliseconds():
+	case messages == 1 || ms < m.opts.FlushInterval.Milliseconds():
 		return storage.FlushAlways
 	case ms != math.MaxInt64:
-		return max(m.env.Flush, storage.FlushInterval)
+		return max(m.opts.Flush, storage.FlushInterval)
 	}
-	return m.env.Flush
+	return m.opts.Flush
 }
 
-// brokerSettings resolves what is in force for the broker.
 func (m *Image) brokerSettings() BrokerSettings {
 	text := m.BrokerValue
 	return BrokerSettings{
@@ -113,26 +112,27 @@ func (m *Image) groupSettings() GroupSettings {
 	}
 }
 
-// SameConnectionRates says whether two images limit new connections alike.
+// SameConnectionRates reports whether two images have equal connection rate limits.
 func (m *Image) SameConnectionRates(other *Image) bool {
 	return m.Broker.ConnectionRate == other.Broker.ConnectionRate && maps.Equal(m.Broker.ConnectionRates, other.Broker.ConnectionRates)
 }
 
 func (m *Image) connectionRates() map[string]int64 {
-	rates := make(map[string]int64, len(m.env.Listeners))
-	for _, l := range m.env.Listeners {
+	rates := make(map[string]int64, len(m.opts.Listeners))
+	for _, l := range m.opts.Listeners {
 		rates[l] = parseLong(m.BrokerValue(ListenerConnectionRate(l).Name))
 	}
 	return rates
 }
 
-// parseLong reads a number that a Property has already checked.
+// parseLong parses a number that Property.Parse has validated.
 func parseLong(text string) int64 {
 	n, _ := strconv.ParseInt(text, 10, 64)
 	return n
 }
 
-// milliseconds is ms as a duration; what is too long for one is no limit.
+// milliseconds converts ms to a Duration. Negative and overflowing values become -1,
+// which means no limit.
 func milliseconds(ms int64) time.Duration {
 	if ms < 0 || ms > math.MaxInt64/int64(time.Millisecond) {
 		return -1

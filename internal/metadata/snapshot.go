@@ -19,23 +19,22 @@ var logOptions = statelog.Options{
 	Serial: true,
 }
 
-// imageBegan says that what came before in the log does not count any more: the
-// changes that follow it, in the same batch, lead to the image as it was then.
-type imageBegan struct {
-	Changes int `json:"changes"` // so many follow
+// snapshotHeader starts a snapshot. It discards all earlier state, and the rest of its
+// batch rebuilds the image.
+type snapshotHeader struct {
+	Changes int `json:"changes"` // number of records that follow
 }
 
-func (imageBegan) kind() string { return "ImageBegan" }
+func (snapshotHeader) kind() string { return "ImageBegan" }
 
-// apply begins again at nothing.
-func (imageBegan) apply(d *Draft) error {
-	*d = *newImage(d.env).edit()
+func (snapshotHeader) apply(d *Draft) error {
+	*d = *newImage(d.opts).edit()
 	return nil
 }
 
-// whole is the image as changes, in an order in which they fit.
-func (m *Image) whole() []Change {
-	changes := []Change{imageBegan{}, ProducerIDsReserved{Next: m.NextProducerID}}
+// snapshotChanges returns the changes that rebuild the image, in a valid order.
+func (m *Image) snapshotChanges() []Change {
+	changes := []Change{snapshotHeader{}, ProducerIDsReserved{Next: m.NextProducerID}}
 	for _, name := range slices.Sorted(maps.Keys(m.brokers)) { // before the topics, which depend on them
 		changes = append(changes, BrokerConfigsSet{Broker: name, Configs: m.brokers[name]})
 	}
@@ -51,7 +50,7 @@ func (m *Image) whole() []Change {
 	for q := range m.Quotas() {
 		changes = append(changes, NewQuotaSet(q.Entity, q.Values, q.Address))
 	}
-	changes[0] = imageBegan{Changes: len(changes) - 1}
+	changes[0] = snapshotHeader{Changes: len(changes) - 1}
 	return changes
 }
 
@@ -73,7 +72,7 @@ func (s *Store) snapshotIfDue(ctx context.Context) {
 // It requires s.writer.
 func (s *Store) snapshot(ctx context.Context) error {
 	return s.log.Snapshot(ctx, func() error {
-		_, err := s.append(ctx, s.Image().whole())
+		_, err := s.append(ctx, s.Image().snapshotChanges())
 		return err
 	})
 }

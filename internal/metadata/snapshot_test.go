@@ -23,7 +23,7 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// oddNames are names with all that a name can be.
+// oddNames exercise the encoding of names.
 var oddNames = []string{"a", "b\xff", "\x00", "\u7528\u6237", "{\"bytes\":1}", "<default>", strings.Repeat("long", 50)}
 
 func pick[T any](r *rand.Rand, from []T) T { return from[r.IntN(len(from))] }
@@ -46,8 +46,8 @@ func anyEntity(r *rand.Rand) kafka.Entity {
 	return pick(r, []kafka.Entity{{User: part()}, {ClientID: part()}, {User: part(), ClientID: part()}, {IP: part()}})
 }
 
-// anyChange makes a change of each kind that may fit an image; nil where none does.
-// A new kind comes here with what it changes: what whole forgets of it is found out.
+// anyChange generates a random change of each kind for an image, or nil if none applies.
+// Add new kinds here, so that the test detects state that snapshots omit.
 var anyChange = map[string]func(*rand.Rand, *Image) Change{
 	"TopicCreated": func(r *rand.Rand, _ *Image) Change {
 		id := kafka.TopicID{1, byte(r.IntN(256)), 15: byte(r.IntN(256))}
@@ -110,20 +110,18 @@ var anyChange = map[string]func(*rand.Rand, *Image) Change{
 	},
 }
 
-// sameImage compares all that an image is, but for counts of changes.
+// sameImage compares images, ignoring their version counters.
 var sameImage = cmp.Options{
-	cmp.AllowUnexported(Image{}, packedQuota{}, quotaValue{}), cmpopts.IgnoreFields(Image{}, "env", "aclsVersion", "scramChange"), cmpopts.EquateEmpty(), cmpopts.EquateComparable(netip.Addr{}),
+	cmp.AllowUnexported(Image{}, packedQuota{}, quotaValue{}), cmpopts.IgnoreFields(Image{}, "opts", "aclsVersion", "scramVersion"), cmpopts.EquateEmpty(), cmpopts.EquateComparable(netip.Addr{}),
 	asMap[string, *Topic](), asMap[kafka.TopicID, *Topic](), asMap[scramKey, *kafka.ScramCredential](), asMap[kafka.ACL, struct{}](), asMap[kafka.Entity, *packedQuota](),
 	cmpopts.EquateComparable(scramKey{}),
 }
 
 func asMap[K comparable, V any]() cmp.Option {
-	return cmp.Transformer("asMap", func(s shards[K, V]) map[K]V { return maps.Collect(s.all()) })
+	return cmp.Transformer("asMap", func(s cowMap[K, V]) map[K]V { return maps.Collect(s.all()) })
 }
 
-// TestWholeImage: what an image is made of leads to the same image, whatever it
-// was that led to it.
-func TestWholeImage(t *testing.T) {
+func TestSnapshotRebuildsImage(t *testing.T) {
 	kept, done := map[string]bool{}, map[string]bool{}
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, seed))
@@ -135,7 +133,7 @@ func TestWholeImage(t *testing.T) {
 			}
 		}
 		log := &memoryLog{}
-		changes := d.whole()
+		changes := d.snapshotChanges()
 		if err := open(t, log).write(t.Context(), changes); err != nil {
 			t.Fatal(err)
 		}
@@ -147,17 +145,17 @@ func TestWholeImage(t *testing.T) {
 		}
 	}
 	altering := []string{"TopicDeleted", "PartitionsAdded", "TopicConfigsSet", "ScramCredentialRemoved", "ACLDeleted"}
-	for kind := range kinds {
+	for kind := range decoders {
 		if kept[kind] == slices.Contains(altering, kind) {
-			t.Errorf("%s: is it in a whole image? %v, and it should not be so", kind, kept[kind])
+			t.Errorf("%s: got in snapshot=%v, want the opposite", kind, kept[kind])
 		}
-		if kind != (imageBegan{}).kind() && !done[kind] {
-			t.Errorf("%s: anyChange makes none that fits", kind)
+		if kind != (snapshotHeader{}).kind() && !done[kind] {
+			t.Errorf("%s: anyChange generated no valid change", kind)
 		}
 	}
 }
 
-// records counts what a start reads.
+// records counts the records that a replay reads.
 func records(t *testing.T, log storage.Log) (n int) {
 	t.Helper()
 	if _, err := statelog.New(log, logOptions).Replay(t.Context(), func(record.Record) error { n++; return nil }); err != nil {
@@ -166,19 +164,17 @@ func records(t *testing.T, log storage.Log) (n int) {
 	return n
 }
 
-// spoil commits alterations of one quota, which weigh at least so much.
-func spoil(t *testing.T, s *Store, weight int64) {
+// growLog adds at least size bytes to the log by overwriting one quota.
+func growLog(t *testing.T, s *Store, size int64) {
 	t.Helper()
 	var changes []Change
 	name := strings.Repeat("n", 10_000)
-	for i := range weight/10_000 + 1 {
+	for i := range size/10_000 + 1 {
 		changes = append(changes, quotaOf(kafka.UserEntity(name), float64(i+1)))
 	}
 	commit(t, s, changes...)
 }
 
-// TestLogStaysSmall: what is altered again and again takes no more room, and no
-// longer to read.
 func TestLogStaysSmall(t *testing.T) {
 	log, stop, err := openSegmentLog(vfs.Memory(), "/data", LogConfig())
 	if err != nil {
@@ -197,17 +193,17 @@ func TestLogStaysSmall(t *testing.T) {
 		if next := s.End(); next > end {
 			end = next
 		} else {
-			t.Fatalf("the end was %d and is %d", end, next)
+			t.Fatalf("the log end went from %d to %d, want an increase", end, next)
 		}
 	}
 	if largest > 3<<20 {
-		t.Errorf("the log had %d bytes", largest)
+		t.Errorf("the log reached %d bytes, want at most 3 MiB", largest)
 	}
 	if n := records(t, log); n > 2_500 {
-		t.Errorf("a start reads %d records", n)
+		t.Errorf("replay reads %d records, want at most 2500", n)
 	}
 	again := openLog(t, log, Options{NodeID: 1})
-	if diff := cmp.Diff(sketch(s.Image()), sketch(again.Image())); diff != "" {
+	if diff := cmp.Diff(dump(s.Image()), dump(again.Image())); diff != "" {
 		t.Error(diff)
 	}
 	if got, want := again.log.Size(), s.log.Size(); got != want || again.End() != end {
@@ -215,8 +211,7 @@ func TestLogStaysSmall(t *testing.T) {
 	}
 }
 
-// TestNeededLogIsRewrittenSeldom: what must be kept is not written over and over.
-func TestNeededLogIsRewrittenSeldom(t *testing.T) {
+func TestLiveStateIsSnapshottedRarely(t *testing.T) {
 	log := &memoryLog{}
 	s := open(t, log)
 	for i := range 100 {
@@ -228,38 +223,37 @@ func TestNeededLogIsRewrittenSeldom(t *testing.T) {
 	}
 	rewritten := s.End() - int64(s.Image().QuotaCount())
 	if rewritten > s.End()/2 || rewritten == 0 {
-		t.Errorf("%d of %d records were rewritten", rewritten, s.End())
+		t.Errorf("snapshots wrote %d of %d records, want some but at most half", rewritten, s.End())
 	}
 	if want, got := s.End(), open(t, log).End(); got != want {
 		t.Errorf("a restart moved the log end from %d to %d", want, got)
 	}
 }
 
-// TestStartRewrites: a log that an earlier version let grow gets small at once.
-func TestStartRewrites(t *testing.T) {
+func TestOpenSnapshotsLargeLog(t *testing.T) {
 	log := &memoryLog{}
 	s := open(t, log)
 	commit(t, s, orders)
 	s.log.SetLiveSize(1 << 40)
-	spoil(t, s, logOptions.Slack)
-	want, end := sketch(s.Image()), log.end
+	growLog(t, s, logOptions.Slack)
+	want, end := dump(s.Image()), log.end
 	for i := range 2 {
-		if got := sketch(open(t, log).Image()); got != want {
+		if got := dump(open(t, log).Image()); got != want {
 			t.Errorf("got:\n%s\nwant:\n%s", got, want)
 		}
 		if n := records(t, log); n != 4 || log.start != end || log.end != end+4 {
-			t.Errorf("start %d leaves %d records from %d to %d, it was %d", i, n, log.start, log.end, end)
+			t.Errorf("open %d: got %d records from %d to %d, want 4 from %d", i, n, log.start, log.end, end)
 		}
 	}
 }
 
-// TestChangesOfLaterVersions: what this version cannot write again stays in the
-// log. What that version has written anew is no hindrance.
-func TestChangesOfLaterVersions(t *testing.T) {
+// Records that this version cannot reproduce stay in the log until a newer version takes
+// a snapshot.
+func TestUnknownRecordsPreventSnapshots(t *testing.T) {
 	for _, c := range []struct{ name, kind, value string }{
 		{"a kind", "FutureThing", `{"x":1}`},
 		{"a field", "ProducerIDsReserved", `{"next":7,"colour":"red"}`},
-		{"a field further in", "QuotaSet", `{"user":{"name":"u","tenant":"t"},"values":{"producer_byte_rate":1}}`},
+		{"a nested field", "QuotaSet", `{"user":{"name":"u","tenant":"t"},"values":{"producer_byte_rate":1}}`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			log := &memoryLog{}
@@ -270,43 +264,42 @@ func TestChangesOfLaterVersions(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if logs.FilterMessageSnippet("of a newer version").Len() != 1 {
+			if logs.FilterMessageSnippet("from a newer version").Len() != 1 {
 				t.Errorf("got %v", logs.All())
 			}
-			spoil(t, s, logOptions.Slack)
+			growLog(t, s, logOptions.Slack)
 			if s = open(t, log); log.start != 0 {
-				t.Error("the log was rewritten")
+				t.Error("the log was truncated")
 			}
-			if err := rewriteNow(s); err != nil { // as that version may
+			if err := forceSnapshot(s); err != nil { // as the newer version would
 				t.Fatal(err)
 			}
 			if s = open(t, log); s.unknownRecords != 0 {
-				t.Errorf("%d changes are foreign", s.unknownRecords)
+				t.Errorf("got %d unknown records", s.unknownRecords)
 			}
 			appendRaw(log, c.kind, c.value)
 			if s = open(t, log); s.unknownRecords != 1 {
-				t.Errorf("%d changes are foreign", s.unknownRecords)
+				t.Errorf("got %d unknown records", s.unknownRecords)
 			}
 		})
 	}
 }
 
-// TestFailingRewrite: the store goes on as before, and the log gets small when it
-// can.
-func TestFailingRewrite(t *testing.T) {
+// Commits continue after a failed snapshot, and a later snapshot succeeds.
+func TestFailedSnapshotIsRetried(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		set  func(l *memoryLog, err error)
 	}{
-		{"append", func(l *memoryLog, err error) { l.noAppend = err }},
-		{"move", func(l *memoryLog, err error) { l.noMove = err }},
-		{"sync", func(l *memoryLog, err error) { l.noSync = err }},
+		{"append", func(l *memoryLog, err error) { l.appendErr = err }},
+		{"move", func(l *memoryLog, err error) { l.truncateErr = err }},
+		{"sync", func(l *memoryLog, err error) { l.syncErr = err }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			log := &memoryLog{}
 			s := open(t, log)
 			commit(t, s, orders)
-			spoil(t, s, logOptions.Slack/2)
+			growLog(t, s, logOptions.Slack/2)
 			c.set(log, errDisk)
 			s.log.SetLiveSize(-logOptions.Slack) // makes a snapshot due
 			s.snapshotIfDue(t.Context())
@@ -315,27 +308,26 @@ func TestFailingRewrite(t *testing.T) {
 				t.Errorf("got log start %d and snapshot due=%v, want 0 and false", log.start, s.log.NeedsSnapshot())
 			}
 			commit(t, s, TopicDeleted{ID: orders.ID})
-			if diff := cmp.Diff(sketch(s.Image()), sketch(open(t, log).Image())); diff != "" {
+			if diff := cmp.Diff(dump(s.Image()), dump(open(t, log).Image())); diff != "" {
 				t.Error(diff)
 			}
-			spoil(t, s, s.log.Size()+logOptions.Slack)
+			growLog(t, s, s.log.Size()+logOptions.Slack)
 			if log.start == 0 {
-				t.Error("the log is not rewritten any more")
+				t.Error("the snapshot was not retried")
 			}
 		})
 	}
 }
 
-// TestMissingHead: what a rewrite has let go of must be in the image behind it.
-func TestMissingHead(t *testing.T) {
+func TestOpenRejectsMissingRecords(t *testing.T) {
 	for _, c := range []struct {
 		name, want string
-		spoil      func(l *memoryLog)
+		damage     func(l *memoryLog)
 	}{
-		{"the head of a log", "read the metadata log: offset 1: ACLCreated: the log begins here", func(l *memoryLog) { l.DeleteRecords(t.Context(), 1) }},
-		{"a part of an image", "read the metadata log: offset 4: ProducerIDsReserved: the log begins here", func(l *memoryLog) { l.start = 4 }},
+		{"start of the log", "read the metadata log: offset 1: ACLCreated: the log was truncated", func(l *memoryLog) { l.DeleteRecords(t.Context(), 1) }},
+		{"start of a snapshot", "read the metadata log: offset 4: ProducerIDsReserved: the log was truncated", func(l *memoryLog) { l.start = 4 }},
 		{"everything", "read the metadata log: offset 8: the log is empty", func(l *memoryLog) { l.DeleteRecords(t.Context(), 8) }},
-		{"the end of an image", "read the metadata log: offset 9: the log ends within an image, 5 of its changes are missing", func(l *memoryLog) {
+		{"end of a snapshot", "read the metadata log: offset 9: the log ends inside a snapshot; 5 of its records are missing", func(l *memoryLog) {
 			appendRaw(l, "ImageBegan", `{"changes":5}`)
 		}},
 	} {
@@ -344,12 +336,12 @@ func TestMissingHead(t *testing.T) {
 			s := open(t, log)
 			commit(t, s, orders)
 			commit(t, s, NewACLCreated(readers), NewACLCreated(writers))
-			log.noMove = errDisk
-			if err := rewriteNow(s); err == nil {
-				t.Fatal("the log was shortened")
+			log.truncateErr = errDisk
+			if err := forceSnapshot(s); err == nil {
+				t.Fatal("truncation succeeded, want the injected error")
 			}
-			log.noMove = nil
-			c.spoil(log)
+			log.truncateErr = nil
+			c.damage(log)
 			_, err := Open(t.Context(), log, Options{NodeID: 1}, zap.NewNop(), nil)
 			if err == nil || !strings.HasPrefix(err.Error(), c.want) {
 				t.Errorf("got %v, want %s...", err, c.want)
@@ -358,22 +350,21 @@ func TestMissingHead(t *testing.T) {
 	}
 }
 
-// TestVersionBefore: a version that does not know of images reads the same from a
-// log that was rewritten, or does not start.
-func TestVersionBefore(t *testing.T) {
+// A version without snapshot support either replays the same image or fails to start.
+func TestReplayWithoutSnapshotSupport(t *testing.T) {
 	log := &memoryLog{}
 	s := open(t, log)
-	commit(t, s, quotaOf(odd, 1), NewACLCreated(readers), scramOf("u", kafka.ScramSHA256), ProducerIDsReserved{Next: 1000})
-	rewrite := func(move error) {
-		log.noMove = move
-		if err := rewriteNow(s); (err == nil) != (move == nil) {
+	commit(t, s, quotaOf(oddEntity, 1), NewACLCreated(readers), scramOf("u", kafka.ScramSHA256), ProducerIDsReserved{Next: 1000})
+	snapshot := func(move error) {
+		log.truncateErr = move
+		if err := forceSnapshot(s); (err == nil) != (move == nil) {
 			t.Fatal(err)
 		}
 	}
 	before := func() (*Store, error) {
-		known := kinds["ImageBegan"]
-		delete(kinds, "ImageBegan")
-		defer func() { kinds["ImageBegan"] = known }()
+		known := decoders["ImageBegan"]
+		delete(decoders, "ImageBegan")
+		defer func() { decoders["ImageBegan"] = known }()
 		return Open(t.Context(), log, Options{NodeID: 1}, zap.NewNop(), nil)
 	}
 	same := func(what string) {
@@ -382,25 +373,25 @@ func TestVersionBefore(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(sketch(s.Image()), sketch(old.Image())); diff != "" {
+		if diff := cmp.Diff(dump(s.Image()), dump(old.Image())); diff != "" {
 			t.Errorf("%s: %s", what, diff)
 		}
 	}
-	rewrite(errDisk)
-	same("twice the same, without topics")
-	commit(t, s, quotaOf(odd, 2), orders)
-	rewrite(nil)
-	same("an image")
+	snapshot(errDisk)
+	same("untruncated log without topics")
+	commit(t, s, quotaOf(oddEntity, 2), orders)
+	snapshot(nil)
+	same("snapshot")
 	commit(t, s, TopicDeleted{ID: orders.ID}, TopicCreated{Name: "more", ID: kafka.TopicID{2}, Partitions: 1})
-	same("changes behind an image")
-	rewrite(errDisk)
+	same("changes after a snapshot")
+	snapshot(errDisk)
 	if _, err := before(); err == nil {
-		t.Error("topics twice are no error")
+		t.Error("got no error for duplicate topics")
 	}
 }
 
-// busy commits 10,000 topics and 10,000 quotas.
-func busy(b *testing.B, s *Store) {
+// populate commits 10,000 topics and 10,000 quotas.
+func populate(b *testing.B, s *Store) {
 	b.Helper()
 	changes := quotasOfTenThousand()
 	for i := range 10_000 {
@@ -411,24 +402,23 @@ func busy(b *testing.B, s *Store) {
 	}
 }
 
-// BenchmarkRewrite is how long a commit may have to wait for the one before it.
-func BenchmarkRewrite(b *testing.B) {
+// BenchmarkSnapshot measures how long a snapshot blocks other commits.
+func BenchmarkSnapshot(b *testing.B) {
 	s, stop, err := openIn(vfs.OS(), b.TempDir(), LogConfig())
 	if err != nil {
 		b.Fatal(err)
 	}
 	defer stop()
-	busy(b, s)
+	populate(b, s)
 	b.ReportAllocs()
 	for b.Loop() {
-		if err := rewriteNow(s); err != nil {
+		if err := forceSnapshot(s); err != nil {
 			b.Fatal(err)
 		}
 	}
 }
 
-// BenchmarkReplayAlterations is a start whose log holds one quota that was altered
-// 100,000 times: as it is now, and as it was when all of it was kept.
+// BenchmarkReplayAlterations replays a log in which one quota was changed 100,000 times.
 func BenchmarkReplayAlterations(b *testing.B) {
 	for _, c := range []struct {
 		name     string
@@ -446,7 +436,7 @@ func BenchmarkReplayAlterations(b *testing.B) {
 					b.Fatal(err)
 				}
 			}
-			for s.log.Size() < logOptions.Slack-1000 { // the worst moment
+			for s.log.Size() < logOptions.Slack-1000 { // until just before the next snapshot
 				if _, err := s.Commit(b.Context(), quotaOf(kafka.UserEntity("alice"), 1)); err != nil {
 					b.Fatal(err)
 				}

@@ -7,30 +7,29 @@ import (
 	"strings"
 )
 
-// Source says where the value of a config comes from, by its number in
-// DescribeConfigs (KIP-226).
+// Source is the origin of a config value, numbered as in DescribeConfigs (KIP-226).
 type Source int8
 
-// The sources.
+// The config sources.
 const (
-	FromTopic         Source = 1 // altered for the topic
-	FromBroker        Source = 2 // altered for this broker
-	FromBrokerDefault Source = 3 // altered for all brokers
-	FromStart         Source = 4 // given when the broker was started
+	FromTopic         Source = 1 // dynamic topic config
+	FromBroker        Source = 2 // dynamic config of this broker
+	FromBrokerDefault Source = 3 // dynamic cluster-wide default
+	FromStart         Source = 4 // static broker config
 	FromDefault       Source = 5
-	FromLogger        Source = 6 // the level of a logger
+	FromLogger        Source = 6 // dynamic logger level
 )
 
-// Value is a value of one config with where it comes from.
+// Value is a config value and its source.
 type Value struct {
 	Name   string
 	Text   string
-	Null   bool // there is none; only of a property without default
+	Null   bool // not set, and there is no default
 	Source Source
 }
 
-// Entry is one config of a resource as it is in force. Synonyms are the
-// values it could have, strongest first.
+// Entry is the effective value of a config. Synonyms lists all candidate values in order
+// of precedence.
 type Entry struct {
 	Value
 	*Property
@@ -38,7 +37,7 @@ type Entry struct {
 	Synonyms  []Value
 }
 
-// TopicConfigs are all configs of a topic.
+// TopicConfigs returns all configs of a topic.
 func (m *Image) TopicConfigs(t *Topic) []Entry {
 	entries := make([]Entry, 0, len(TopicProperties))
 	for _, p := range TopicProperties {
@@ -65,11 +64,10 @@ func (m *Image) topicEntry(p *Property, overrides map[string]string) Entry {
 	return e
 }
 
-// BrokerProperty finds a property of this broker, those of its listeners too.
-func (m *Image) BrokerProperty(name string) (*Property, bool) { return find(m.env.table, name) }
+// BrokerProperty finds a broker or per-listener property by name.
+func (m *Image) BrokerProperty(name string) (*Property, bool) { return find(m.opts.table, name) }
 
-// BrokerValue is what is in force of one property of this broker; empty for
-// none.
+// BrokerValue returns the effective value of a broker property, or "" if it has none.
 func (m *Image) BrokerValue(name string) string {
 	p, ok := m.BrokerProperty(name)
 	if !ok {
@@ -78,7 +76,7 @@ func (m *Image) BrokerValue(name string) string {
 	return m.brokerValue(p).Text
 }
 
-// TopicValue is what is in force of one property of a topic with these
+// TopicValue returns the effective value of a known config for a topic with these
 // overrides.
 func (m *Image) TopicValue(name string, overrides map[string]string) string {
 	if text, ok := overrides[name]; ok {
@@ -88,8 +86,8 @@ func (m *Image) TopicValue(name string, overrides map[string]string) string {
 	return m.topicDefault(p).Text
 }
 
-// topicDefault is the value of a topic property that the topic does not
-// override: the broker's, converted to the topic's unit.
+// topicDefault returns the value that a topic inherits from the broker, in the topic
+// config's unit.
 func (m *Image) topicDefault(p *Property) Value {
 	for _, s := range p.sources {
 		broker, _ := BrokerProperty(s.property)
@@ -115,16 +113,16 @@ func scaled(text string, scale int64) string {
 	return text
 }
 
-// BrokerConfigs are all configs of this broker.
+// BrokerConfigs returns all configs of this broker.
 func (m *Image) BrokerConfigs() []Entry {
-	entries := make([]Entry, 0, len(m.env.table))
-	for _, p := range m.env.table {
+	entries := make([]Entry, 0, len(m.opts.table))
+	for _, p := range m.opts.table {
 		entries = append(entries, Entry{Property: p, Value: m.brokerValue(p), Alterable: p.Dynamic, Synonyms: m.brokerValues(p)})
 	}
 	return entries
 }
 
-// ClusterConfigs are the configs altered for all brokers.
+// ClusterConfigs returns the dynamic cluster-wide defaults.
 func (m *Image) ClusterConfigs() []Entry {
 	var entries []Entry
 	for _, name := range slices.Sorted(maps.Keys(m.brokers[""])) {
@@ -136,7 +134,6 @@ func (m *Image) ClusterConfigs() []Entry {
 	return entries
 }
 
-// brokerValue is what is in force of one broker property.
 func (m *Image) brokerValue(p *Property) Value {
 	if values := m.brokerValues(p); len(values) > 0 {
 		return values[0]
@@ -144,13 +141,13 @@ func (m *Image) brokerValue(p *Property) Value {
 	return Value{Name: p.Name, Null: true, Source: FromDefault}
 }
 
-// brokerValues are the values a broker property has, strongest first.
+// brokerValues returns the values of a broker property in order of precedence.
 func (m *Image) brokerValues(p *Property) []Value {
 	var values []Value
 	for _, layer := range []struct {
 		texts  map[string]string
 		source Source
-	}{{m.brokers[m.env.brokerName()], FromBroker}, {m.brokers[""], FromBrokerDefault}, {m.env.Properties, FromStart}} {
+	}{{m.brokers[m.opts.brokerName()], FromBroker}, {m.brokers[""], FromBrokerDefault}, {m.opts.Properties, FromStart}} {
 		if text, ok := layer.texts[p.Name]; ok {
 			values = append(values, Value{Name: p.Name, Text: text, Source: layer.source})
 		}

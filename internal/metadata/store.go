@@ -35,8 +35,7 @@ type Store struct {
 	subscribers []func(old, new *Image)
 }
 
-// Open reads the metadata log back and makes the store of it. A log that
-// holds what cannot be understood is an error that names the offset.
+// Open replays the metadata log. The error for an invalid record includes its offset.
 func Open(ctx context.Context, log storage.Log, o Options, logger *zap.Logger, reg prometheus.Registerer) (*Store, error) {
 	s := &Store{log: statelog.New(log, logOptions), logger: logger.Named("metadata"), writer: semaphore.NewWeighted(1)}
 	o.Properties = maps.Clone(o.Properties)
@@ -54,23 +53,22 @@ func Open(ctx context.Context, log storage.Log, o Options, logger *zap.Logger, r
 	return s, nil
 }
 
-// Image is the current image.
+// Image returns the current image.
 func (s *Store) Image() *Image { return s.image.Load() }
 
-// End is the offset behind the last change.
+// End returns the offset after the last committed change.
 func (s *Store) End() int64 { return s.log.Offsets().HighWatermark }
 
-// Subscribe has f called with every new image, before the commit that made it
-// returns, in order, one call at a time. f must not commit.
+// Subscribe registers f to be called with each new image before its commit returns.
+// Calls are sequential and in commit order. f must not commit.
 func (s *Store) Subscribe(f func(old, new *Image)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.subscribers = append(slices.Clone(s.subscribers), f)
 }
 
-// Commit makes changes durable and then visible, all or none, and gives the
-// image they led to. Errors are those of the changes (*kafka.Error), or
-// KafkaStorageError.
+// Commit atomically persists and publishes changes, and returns the new image. It fails
+// with the error of an invalid change, or with KafkaStorageError.
 func (s *Store) Commit(ctx context.Context, changes ...Change) (*Image, error) {
 	return s.Update(ctx, func(d *Draft) error {
 		for _, c := range changes {
@@ -82,9 +80,12 @@ func (s *Store) Commit(ctx context.Context, changes ...Change) (*Image, error) {
 	})
 }
 
-// Update commits the changes that plan adds to a draft of the current image;
-// nobody else commits in between. An error of plan ends it; a draft without
-// changes is no commit.
+// Update commits the changes that plan adds to a draft of the current image. No other
+// commit comes between the two. Nothing is committed if plan fails or adds nothing.
+//
+// plan must be repeatable: Update may call it several times, each with a fresh draft,
+// and only the last call counts. It must overwrite its results rather than accumulate
+// them, and must not repeat side effects.
 func (s *Store) Update(ctx context.Context, plan func(*Draft) error) (*Image, error) {
 	defer fatal.OnPanic()
 	if err := s.writer.Acquire(ctx, 1); err != nil {
@@ -92,7 +93,7 @@ func (s *Store) Update(ctx context.Context, plan func(*Draft) error) (*Image, er
 	}
 	defer s.writer.Release(1)
 	old := s.Image()
-	if old.env.RepeatPlans {
+	if old.opts.RepeatPlans {
 		if err := plan(old.edit()); err != nil {
 			return old, err
 		}
@@ -110,7 +111,7 @@ func (s *Store) Update(ctx context.Context, plan func(*Draft) error) (*Image, er
 	return next, nil
 }
 
-// Try runs a plan as Update would and commits nothing.
+// Try runs plan on a draft and discards the result.
 func (s *Store) Try(plan func(*Draft) error) error { return plan(s.Image().edit()) }
 
 // write appends the changes as one batch and waits until it is synced.
@@ -122,9 +123,8 @@ func (s *Store) write(ctx context.Context, changes []Change) error {
 	if err != nil {
 		return err
 	}
-	// From here on the batch may be on disk, so that a caller who goes away
-	// may no longer end the wait: what the restart would read must be
-	// published.
+	// The batch may now reach the disk, and a restart would then replay it. It must be
+	// published even if the caller cancels.
 	if err := s.log.Wait(context.WithoutCancel(ctx), next); err != nil {
 		s.broken = err
 		s.logger.Error("metadata cannot be changed until restart", zap.Error(s.broken))

@@ -36,8 +36,8 @@ func commit(t *testing.T, s *Store, changes ...Change) *Image {
 	return m
 }
 
-// sketch is an image in the words of a test.
-func sketch(m *Image) string {
+// dump formats an image for comparison.
+func dump(m *Image) string {
 	var b strings.Builder
 	for _, t := range m.Topics() {
 		fmt.Fprintf(&b, "%s %d %v\n", t.Name, t.Partitions, t.Configs)
@@ -69,11 +69,11 @@ func TestReplayGivesTheSameImage(t *testing.T) {
 		BrokerConfigsSet{Broker: "1", Configs: map[string]string{"message.max.bytes": "2000"}})
 	commit(t, s, TopicDeleted{ID: kafka.TopicID{2}}, ProducerIDsReserved{Next: 2000})
 	want := "orders 5 map[segment.ms:60000]\nproducers 2000, broker 1 map[message.max.bytes:2000], all map[log.retention.ms:5000]"
-	if got := sketch(s.Image()); got != want {
+	if got := dump(s.Image()); got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}
 	again := open(t, log).Image()
-	if diff := cmp.Diff(sketch(s.Image()), sketch(again)); diff != "" {
+	if diff := cmp.Diff(dump(s.Image()), dump(again)); diff != "" {
 		t.Errorf("replay differs: %s", diff)
 	}
 	topic, ok := again.TopicByID(orders.ID)
@@ -103,7 +103,7 @@ func TestCommitIsAllOrNothing(t *testing.T) {
 		{"configs of an unknown topic", TopicConfigsSet{ID: kafka.TopicID{9}}, kafka.UnknownTopicID},
 		{"bad configs", TopicConfigsSet{ID: kafka.TopicID{1}, Configs: map[string]string{"cleanup.policy": "compact"}}, kafka.InvalidConfig},
 		{"bad broker configs", BrokerConfigsSet{Configs: map[string]string{"log.segment.bytes": "1"}}, kafka.InvalidConfig},
-		{"producer ids again", ProducerIDsReserved{Next: 1}, kafka.UnknownServerError},
+		{"producer IDs going backwards", ProducerIDsReserved{Next: 1}, kafka.UnknownServerError},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			log := &memoryLog{}
@@ -115,7 +115,7 @@ func TestCommitIsAllOrNothing(t *testing.T) {
 				t.Errorf("got %v, want %v", err, c.code)
 			}
 			if s.Image() != before || log.end != end {
-				t.Error("the refused commit left something behind")
+				t.Error("the rejected commit changed the image or the log")
 			}
 		})
 	}
@@ -123,25 +123,25 @@ func TestCommitIsAllOrNothing(t *testing.T) {
 
 func TestFailingLog(t *testing.T) {
 	t.Run("append", func(t *testing.T) {
-		log := &memoryLog{noAppend: errDisk}
+		log := &memoryLog{appendErr: errDisk}
 		s := open(t, log)
 		before := s.Image()
 		_, err := s.Commit(t.Context(), orders)
 		if kafka.CodeOf(err) != kafka.KafkaStorageError || s.Image() != before {
 			t.Errorf("got %v and a changed image: %v", err, s.Image() != before)
 		}
-		log.noAppend = nil
+		log.appendErr = nil
 		commit(t, s, orders)
 	})
 	t.Run("sync", func(t *testing.T) {
 		log := &memoryLog{}
 		s := open(t, log)
-		log.noSync = errDisk
+		log.syncErr = errDisk
 		for range 2 {
 			if _, err := s.Commit(t.Context(), orders); kafka.CodeOf(err) != kafka.KafkaStorageError {
 				t.Errorf("got %v", err)
 			}
-			log.noSync = nil // the disk is well again, but nobody knows what it holds
+			log.syncErr = nil // the disk recovers, but its contents are unknown
 		}
 		if len(s.Image().Topics()) != 0 || log.end != 1 {
 			t.Errorf("%d topics, log ends at %d", len(s.Image().Topics()), log.end)
@@ -202,7 +202,7 @@ func TestConcurrentCommittersAreSerialised(t *testing.T) {
 	seen := map[int64]bool{}
 	for b := range blocks {
 		if seen[b] {
-			t.Fatalf("producer ids from %d on were given out twice", b)
+			t.Fatalf("the producer ID block at %d was allocated twice", b)
 		}
 		seen[b] = true
 	}
@@ -263,16 +263,16 @@ func TestReplayOfOddRecords(t *testing.T) {
 	for _, c := range []struct {
 		name, kind, value, want string
 	}{
-		{"an unknown kind is skipped", "FutureThing", `{"x":1}`, ""},
+		{"an unknown kind", "FutureThing", `{"x":1}`, ""},
 		{"a null value of an unknown kind is skipped", "", ``, ""},
-		{"a known kind that is no JSON", "TopicDeleted", `{`, "read the metadata log: offset 1: TopicDeleted: "},
-		{"a known kind of another shape", "TopicCreated", `{"partitions":"many"}`, "read the metadata log: offset 1: TopicCreated: "},
-		{"a change that does not fit", "TopicDeleted", `{"id":"` + kafka.TopicID{9}.String() + `"}`, "read the metadata log: offset 1: TopicDeleted: "},
+		{"invalid JSON", "TopicDeleted", `{`, "read the metadata log: offset 1: TopicDeleted: "},
+		{"a field of the wrong type", "TopicCreated", `{"partitions":"many"}`, "read the metadata log: offset 1: TopicCreated: "},
+		{"an invalid change", "TopicDeleted", `{"id":"` + kafka.TopicID{9}.String() + `"}`, "read the metadata log: offset 1: TopicDeleted: "},
 		{"an unknown field is ignored", "ProducerIDsReserved", `{"next":7,"colour":"red"}`, ""},
-		{"a quota with fields and keys of later", "QuotaSet", `{"user":{"name":"u","tenant":"t"},"values":{"later_rate":1},"colour":"red"}`, ""},
-		{"a quota of a type of later", "QuotaSet", `{"role":{"name":"r"},"values":{"producer_byte_rate":1}}`, "read the metadata log: offset 1: QuotaSet: "},
-		{"a quota that is none", "QuotaSet", `{"user":{"name":"u"},"values":{"producer_byte_rate":0}}`, "read the metadata log: offset 1: QuotaSet: "},
-		{"a quota above every number", "QuotaSet", `{"user":{"name":"u"},"values":{"producer_byte_rate":1e999}}`, "read the metadata log: offset 1: QuotaSet: "},
+		{"a quota with unknown fields and keys", "QuotaSet", `{"user":{"name":"u","tenant":"t"},"values":{"later_rate":1},"colour":"red"}`, ""},
+		{"an unknown quota entity type", "QuotaSet", `{"role":{"name":"r"},"values":{"producer_byte_rate":1}}`, "read the metadata log: offset 1: QuotaSet: "},
+		{"a zero quota", "QuotaSet", `{"user":{"name":"u"},"values":{"producer_byte_rate":0}}`, "read the metadata log: offset 1: QuotaSet: "},
+		{"a quota that overflows", "QuotaSet", `{"user":{"name":"u"},"values":{"producer_byte_rate":1e999}}`, "read the metadata log: offset 1: QuotaSet: "},
 		{"an unknown config is kept", "TopicConfigsSet", `{"id":"` + orders.ID.String() + `","configs":{"later.thing":"7"}}`, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -291,30 +291,30 @@ func TestReplayOfOddRecords(t *testing.T) {
 				t.Errorf("got %v", err)
 			}
 			unknown := c.kind == "FutureThing" || c.kind == ""
-			if n := logs.FilterMessageSnippet("an unknown kind is skipped").Len(); unknown != (n == 1) {
-				t.Errorf("%d lines were logged of it", n)
+			if n := logs.FilterMessageSnippet("an unknown kind").Len(); unknown != (n == 1) {
+				t.Errorf("got %d warnings about an unknown kind", n)
 			}
 		})
 	}
 }
 
-func TestOldImagesStayAsTheyWere(t *testing.T) {
+func TestImagesAreImmutable(t *testing.T) {
 	s := open(t, &memoryLog{})
 	images := []*Image{s.Image()}
-	var sketches []string
+	var dumps []string
 	for i := range 300 {
 		commit(t, s, TopicCreated{Name: fmt.Sprintf("t%03d", (i*7)%300), ID: kafka.TopicID{1, byte(i), byte(i >> 8), 15: byte(i)}, Partitions: 1})
 		images = append(images, s.Image())
 	}
 	for _, m := range images {
-		sketches = append(sketches, sketch(m))
+		dumps = append(dumps, dump(m))
 	}
 	commit(t, s, BrokerConfigsSet{Configs: map[string]string{"log.retention.ms": "1"}})
 	for _, topic := range s.Image().Topics() {
 		commit(t, s, TopicDeleted{ID: topic.ID})
 	}
 	for i, m := range images {
-		if len(m.Topics()) != i || sketch(m) != sketches[i] {
+		if len(m.Topics()) != i || dump(m) != dumps[i] {
 			t.Fatalf("image %d was changed later", i)
 		}
 		for _, topic := range m.Topics() {
@@ -340,7 +340,7 @@ func FuzzReplay(f *testing.F) {
 		commit(t, open(t, log), orders)
 		appendRaw(log, kind, string(value))
 		log.bytes = append(log.bytes, tail...)
-		log.end++ // the store believes that the tail is a batch
+		log.end++ // makes replay read the tail as a batch
 		if len(tail) == 0 {
 			log.end--
 		}
@@ -350,12 +350,12 @@ func FuzzReplay(f *testing.F) {
 		}
 		for _, topic := range s.Image().Topics() {
 			if topic.Partitions < 1 || kafka.CheckTopicName(topic.Name) != nil {
-				t.Fatalf("replay made %+v", topic)
+				t.Fatalf("replay produced the invalid topic %+v", topic)
 			}
 		}
 		for q := range s.Image().Quotas() {
 			if err := checkQuotaEntity(q.Entity); err != nil || len(q.Values) == 0 {
-				t.Fatalf("replay made %+v: %v", q, err)
+				t.Fatalf("replay produced the invalid quota %+v: %v", q, err)
 			}
 		}
 	})
@@ -406,26 +406,24 @@ func BenchmarkReplayTenThousand(b *testing.B) {
 	}
 }
 
-// TestGone finds the topics that are not there any more, also those that were
-// made anew.
-func TestGone(t *testing.T) {
+// A recreated topic counts as deleted.
+func TestDeletedTopics(t *testing.T) {
 	s := openWith(t, Options{NodeID: 1})
 	id := func(n byte) kafka.TopicID { return kafka.TopicID{n} }
 	old := commit(t, s, TopicCreated{Name: "a", ID: id(1), Partitions: 1}, TopicCreated{Name: "b", ID: id(2), Partitions: 1},
 		TopicCreated{Name: "c", ID: id(3), Partitions: 1}, TopicCreated{Name: "e", ID: id(4), Partitions: 1})
 	next := commit(t, s, TopicDeleted{ID: id(1)}, TopicDeleted{ID: id(3)}, TopicCreated{Name: "c", ID: id(5), Partitions: 1},
 		TopicCreated{Name: "d", ID: id(6), Partitions: 1}, PartitionsAdded{ID: id(2), Partitions: 2})
-	var gone []string
+	var removed []string
 	for _, topic := range old.Gone(next) {
-		gone = append(gone, topic.Name)
+		removed = append(removed, topic.Name)
 	}
-	if diff := cmp.Diff([]string{"a", "c"}, gone); diff != "" || len(old.Gone(old)) != 0 {
+	if diff := cmp.Diff([]string{"a", "c"}, removed); diff != "" || len(old.Gone(old)) != 0 {
 		t.Error(diff)
 	}
 }
 
-// TestOwnNames: topics of clients do not get the names of the broker's logs.
-func TestOwnNames(t *testing.T) {
+func TestInternalTopicNamesAreReserved(t *testing.T) {
 	s := openWith(t, Options{NodeID: 1})
 	for _, name := range []string{LogPartition.Topic, "__kaasd_groups", "__kaasd_"} {
 		_, err := s.Commit(t.Context(), TopicCreated{Name: name, ID: kafka.TopicID{1}, Partitions: 1})

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// simulation is a group to which anything may happen, and op it owes.
+// simulation applies arbitrary events to a group and tracks its waiting requests.
 type simulation struct {
 	t      *testing.T
 	g      *Group
@@ -17,11 +17,11 @@ type simulation struct {
 	ids    int
 	joins  map[*Future[JoinResult]]string
 	syncs  map[*Future[SyncResult]]string
-	known  []string // ids that members were told
+	known  []string // member IDs returned so far
 	pauses []pausedMember
 }
 
-// pausedMember is a hold of a member, and of the life it had then.
+// pausedMember is a member and its ID at the time of a pause.
 type pausedMember struct {
 	member *member
 	id     string
@@ -33,8 +33,8 @@ func newSimulation(t *testing.T, o *Options) *simulation {
 	return r
 }
 
-// FuzzGroup does to a group whatever bytes say, and pauses op must be true
-// of it after each step. In the end everybody target waits is answered.
+// FuzzGroup checks the invariants after every event, and that every request eventually
+// gets a result.
 func FuzzGroup(f *testing.F) {
 	for seed := range uint64(20) {
 		b := make([]byte, 300)
@@ -65,12 +65,12 @@ func FuzzGroup(f *testing.F) {
 			r.advance(10 * time.Minute)
 		}
 		if len(r.joins)+len(r.syncs) > 0 || len(r.g.ordered)+len(r.g.pending) > 0 || !r.g.nextDeadline.IsZero() {
-			t.Fatalf("after a long time %d joins and %d syncs wait, %d members are left, due is %v", len(r.joins), len(r.syncs), len(r.g.ordered), r.g.nextDeadline)
+			t.Fatalf("after all timeouts got %d joins, %d syncs, %d members and deadline %v, want none", len(r.joins), len(r.syncs), len(r.g.ordered), r.g.nextDeadline)
 		}
 	})
 }
 
-// step is one event, chosen by the first byte, with others to choose from.
+// step applies the event op to the member selected by target.
 func (r *simulation) step(op, target, arg byte) {
 	id := "nobody"
 	if len(r.known) > 0 {
@@ -137,12 +137,12 @@ func (r *simulation) join(j *JoinRequest, arg byte) {
 	r.joins[r.g.Join(r.now, j)] = j.MemberID
 }
 
-// advance lets time advance, with the group woken when it wants to be.
+// advance moves the clock and calls Expire at each deadline.
 func (r *simulation) advance(d time.Duration) {
 	end := r.now.Add(d)
 	for n := 0; !r.g.nextDeadline.IsZero() && !r.g.nextDeadline.After(end); n++ {
 		if n > 10000 {
-			r.t.Fatal("the group wants to be woken all the time")
+			r.t.Fatal("NextDeadline does not advance")
 		}
 		if r.g.nextDeadline.After(r.now) {
 			r.now = r.g.nextDeadline
@@ -174,7 +174,7 @@ func (r *simulation) collect() {
 	}
 }
 
-// check pauses op is always true.
+// check verifies the group's invariants.
 func (r *simulation) check() {
 	g := r.g
 	must := func(ok bool, format string, args ...any) {
@@ -184,24 +184,24 @@ func (r *simulation) check() {
 	}
 	joining, syncing := 0, 0
 	for _, m := range g.ordered {
-		must(g.members[m.id] == m && (m.instance == "" || g.instances[m.instance] == m), "%s is lost", m.id)
+		must(g.members[m.id] == m && (m.instance == "" || g.instances[m.instance] == m), "%s is missing from an index", m.id)
 		if m.joining != nil {
 			joining++
 		}
 		if m.syncing != nil {
 			syncing++
 		}
-		must(m.joining == nil || r.joins[m.joining] != "" || hasKey(r.joins, m.joining), "%s waits for an answer that was given", m.id)
+		must(m.joining == nil || r.joins[m.joining] != "" || hasKey(r.joins, m.joining), "%s holds a resolved future", m.id)
 	}
-	must(len(g.members) == len(g.ordered), "%d by id", len(g.members))
+	must(len(g.members) == len(g.ordered), "%d members in the ID index", len(g.members))
 	must(joining == len(r.joins), "%d joins wait, %d members have one", len(r.joins), joining)
 	must(syncing == len(r.syncs), "%d syncs wait, %d members have one", len(r.syncs), syncing)
-	must(joining == 0 || g.state == PreparingRebalance, "somebody joins")
-	must(syncing == 0 || g.state == CompletingRebalance, "somebody waits for the leader")
-	must((g.state == Empty) == (len(g.ordered) == 0) || g.state == PreparingRebalance, "the state is wrong")
+	must(joining == 0 || g.state == PreparingRebalance, "a join waits outside PreparingRebalance")
+	must(syncing == 0 || g.state == CompletingRebalance, "a sync waits outside CompletingRebalance")
+	must((g.state == Empty) == (len(g.ordered) == 0) || g.state == PreparingRebalance, "the state does not match the member count")
 	_, led := g.members[g.leader]
-	must(led || len(g.ordered) == 0, "%q leads", g.leader)
-	must(g.state != Stable || g.allSupport(g.protocol), "not all know %q", g.protocol)
+	must(led || len(g.ordered) == 0, "leader %q is not a member", g.leader)
+	must(g.state != Stable || g.allSupport(g.protocol), "not all members support %q", g.protocol)
 	known := map[string]int{}
 	for _, m := range g.ordered {
 		pauses := 0
@@ -210,20 +210,20 @@ func (r *simulation) check() {
 				pauses++
 			}
 		}
-		must(m.pauses == pauses, "%s has %d pauses, counted are %d", m.id, pauses, m.pauses)
+		must(m.pauses == pauses, "%s: want %d pauses, got %d", m.id, pauses, m.pauses)
 		for _, p := range m.protocols {
 			known[p.Name]++
 		}
 	}
-	must(maps.Equal(known, g.support), "%v are known, counted are %v", known, g.support)
-	must(g.Size() == recount(g), "%d bytes are kept, counted are %d", g.Size(), recount(g))
-	must(g.state != Stable || assignedBytes(g) <= g.assignmentBytes, "%d bytes are dealt out, counted are %d", assignedBytes(g), g.assignmentBytes)
+	must(maps.Equal(known, g.support), "want protocol counts %v, got %v", known, g.support)
+	must(g.Size() == recount(g), "got size %d, want %d", g.Size(), recount(g))
+	must(g.state != Stable || assignedBytes(g) <= g.assignmentBytes, "%d bytes are assigned, but only %d are counted", assignedBytes(g), g.assignmentBytes)
 	saved, restored := g.Snapshot(), New(g.opts, nil, r.now)
 	restored.Restore(&saved, r.now)
 	must(restored.Size() == recount(restored), "got size %d after Restore, want %d", restored.Size(), recount(restored))
 	scheduled := g.nextDeadline
 	g.reschedule()
-	must(g.nextDeadline.IsZero() || !scheduled.IsZero() && !scheduled.After(g.nextDeadline), "wants to be woken at %v, there is something to do at %v", scheduled, g.nextDeadline)
+	must(g.nextDeadline.IsZero() || !scheduled.IsZero() && !scheduled.After(g.nextDeadline), "got NextDeadline %v, want at most %v", scheduled, g.nextDeadline)
 	g.nextDeadline = scheduled
 }
 

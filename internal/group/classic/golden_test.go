@@ -19,22 +19,22 @@ import (
 	"kaasd/internal/kafka"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the golden files anew")
+var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
 
-// TestGolden tells a group what its members say, and pauses everything that can
-// be seen of it against the golden files:
+// TestGolden runs the scripts in testdata. Each block has commands, then the responses
+// and the group's status:
 //
-//	join a client=c session=10s
+//	join a client=c session=10s needs-id
 //	----
 //	a: MEMBER_ID_REQUIRED, rejoin as c-1
 //	Empty, generation 0, next deadline in 10s
 //
-// A letter or word before the fields names a request, whose answer may come
-// much later. wait lets time pass, and the group wake when it wants to.
+// The word after the command labels the request, whose response may appear in a later
+// block. The wait command advances the clock.
 func TestGolden(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
-		t.Fatal("no stories", err)
+		t.Fatal("no golden files", err)
 	}
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
@@ -55,7 +55,7 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-// tell plays a story and gives it with what really happens.
+// runScript returns the script with its actual output.
 func runScript(t *testing.T, text string) string {
 	s := newScript(t)
 	var out strings.Builder
@@ -71,7 +71,7 @@ func runScript(t *testing.T, text string) string {
 	return strings.TrimSuffix(out.String(), "\n")
 }
 
-// script is a group and what is waited for.
+// script is a group under test and its waiting requests.
 type script struct {
 	t     *testing.T
 	o     Options
@@ -97,7 +97,7 @@ func (s *script) newID() string {
 	return strconv.Itoa(s.ids)
 }
 
-// run does what the lines of a block say.
+// run executes the commands of one block.
 func (s *script) run(lines string) string {
 	s.out = nil
 	for line := range strings.SplitSeq(lines, "\n") {
@@ -114,7 +114,6 @@ func (s *script) printf(format string, args ...any) {
 	s.out = append(s.out, fmt.Sprintf(format, args...))
 }
 
-// status is where the group stands.
 func (s *script) status() string {
 	text := fmt.Sprintf("%s, generation %d", s.g.state, s.g.generation)
 	if s.g.leader != "" {
@@ -132,20 +131,19 @@ func (s *script) status() string {
 	return text
 }
 
-// due is when there will be something to do. The group may ask to be woken
-// before, and must not ask too late.
+// due returns the exact next deadline and checks that NextDeadline is not later.
 func (s *script) due() time.Time {
 	scheduled := s.g.nextDeadline
 	s.g.reschedule()
 	due := s.g.nextDeadline
 	s.g.nextDeadline = scheduled
 	if !due.IsZero() && (scheduled.IsZero() || scheduled.After(due)) {
-		s.t.Errorf("the group wants to be woken at %v, there is something to do at %v", scheduled, due)
+		s.t.Errorf("got NextDeadline %v, want at most %v", scheduled, due)
 	}
 	return due
 }
 
-// collect tells the answers that have come.
+// collect prints the results that have become available.
 func (s *script) collect(prefix string) {
 	for _, name := range slices.Sorted(maps.Keys(s.joins)) {
 		select {
@@ -190,7 +188,7 @@ func formatSync(a SyncResult) string {
 	return fmt.Sprintf("%s %s %q", a.ProtocolType, a.Protocol, a.Assignment)
 }
 
-// line is one thing input: a verb, perhaps a name, fields and flags.
+// line is a command: a verb, an optional name, key=value fields and flags.
 type line struct {
 	verb, name string
 	fields     map[string]string
@@ -268,7 +266,7 @@ func (s *script) do(l line) {
 	}
 }
 
-// generation is that of the group when the line does not say.
+// generation defaults to the group's current generation.
 func (s *script) generation(l line) int32 {
 	return int32(s.number(l, "generation", int64(s.g.generation)))
 }
@@ -294,7 +292,7 @@ func (s *script) join(l line) {
 	s.joins[l.name] = s.g.Join(s.now, r)
 }
 
-// subscriptionTo is what a consumer tells of itself.
+// subscriptionTo encodes a consumer's subscription.
 func subscriptionTo(topics ...string) []byte {
 	b := []byte{0, 1, 0, 0, 0, byte(len(topics))}
 	for _, topic := range topics {
@@ -316,7 +314,7 @@ func (s *script) sync(l line) {
 	s.syncs[l.name] = s.g.Sync(s.now, r)
 }
 
-// pause begins or ends a time in which a member's connection is not read.
+// pause handles the pause and resume commands.
 func (s *script) pause(l line) {
 	m := s.g.members[l.name]
 	switch {
@@ -340,7 +338,7 @@ func (s *script) leave(l line) {
 	}
 }
 
-// wait lets time pass as the timers would.
+// wait advances the clock and calls Expire at each deadline.
 func (s *script) wait(l line) {
 	d, err := time.ParseDuration(l.name)
 	if err != nil {

@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// TestVeryManyProtocols: what clients name costs no more than its size. Each
-// compared with each of these would take minutes, and the group's lock with it.
+// Protocol selection must be linear. Comparing all pairs would take minutes here.
 func TestVeryManyProtocols(t *testing.T) {
 	o := DefaultOptions()
 	o.InitialDelay = 0
@@ -27,21 +26,20 @@ func TestVeryManyProtocols(t *testing.T) {
 	joins[0].MemberID = first.Value().MemberID
 	g.Join(epoch, joins[0])
 	if got := second.Value(); got.Err != nil || got.Protocol != "common" {
-		t.Errorf("they speak %q, %v", got.Protocol, got.Err)
+		t.Errorf("got protocol %q, %v, want common", got.Protocol, got.Err)
 	}
 	if g.peakProtocols < 100_000 {
-		t.Errorf("there were %d protocols", g.peakProtocols)
+		t.Errorf("got a peak of %d protocols, want at least 100000", g.peakProtocols)
 	}
 	for range 2 {
 		g.remove(g.ordered[0])
 	}
 	if len(g.support) > 0 || g.peakProtocols > 0 {
-		t.Errorf("%d protocols are known to nobody, there is room for %d", len(g.support), g.peakProtocols)
+		t.Errorf("got %d protocols and a peak of %d in an empty group, want 0", len(g.support), g.peakProtocols)
 	}
 }
 
-// TestVeryManySubscriptions: whether members read a topic is scheduled of every
-// offset that a group keeps. That too is to cost no more than there is.
+// Subscriptions must be parsed once, not once per topic.
 func TestVeryManySubscriptions(t *testing.T) {
 	const members, topics = 100, 3_000
 	o := DefaultOptions()
