@@ -2,10 +2,10 @@ package kafka
 
 import "strconv"
 
-// APIKey is the number that names an API in a request header.
+// APIKey identifies an API in a request header.
 type APIKey int16
 
-// The APIs that kaasd serves or means to serve.
+// The API keys that kaasd knows. It does not implement all of them.
 const (
 	KeyProduce                      APIKey = 0
 	KeyFetch                        APIKey = 1
@@ -120,7 +120,7 @@ var apiNames = map[APIKey]string{
 	KeyDescribeTopicPartitions:      "DescribeTopicPartitions",
 }
 
-// String is the API's name in Kafka's message definitions, or its number.
+// String returns the API's name in Kafka's message definitions, or its number.
 func (k APIKey) String() string {
 	if name, ok := apiNames[k]; ok {
 		return name

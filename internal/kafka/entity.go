@@ -22,22 +22,21 @@ const (
 // The literal name "<default>" is an ordinary name.
 type EntityName struct {
 	Present bool
-	Default bool   // with Present: the default entity of the type, Name is empty
-	Name    string // byte for byte
+	Default bool   // the default entity of its type; Name is empty
+	Name    string // raw bytes, not necessarily UTF-8
 }
 
-// Named is the component of that name.
+// Named returns the component with the given name.
 func Named(name string) EntityName { return EntityName{Present: true, Name: name} }
 
-// Entity is the owner of a quota: a set of components, comparable, so that
-// it is a map key. The order of components on the wire does not matter.
+// Entity is what a client quota applies to. It can be used as a map key.
 type Entity struct{ User, ClientID, IP EntityName }
 
-// UserEntity is the entity of one named user.
+// UserEntity returns the entity of a named user.
 func UserEntity(name string) Entity { return Entity{User: Named(name)} }
 
-// String names the entity for logs and messages: "user alice, client-id c1",
-// "user-default".
+// String formats the entity for logs and errors, for example "user alice, client-id c1"
+// or "user-default".
 func (e Entity) String() string {
 	var parts []string
 	for _, c := range []struct {

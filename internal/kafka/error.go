@@ -6,26 +6,25 @@ import (
 	"unicode/utf8"
 )
 
-// Error is a failure a client may be told about.
+// Error is an error that can be returned to a client.
 type Error struct {
 	Code    Code
-	Message string // for the client; never a path or a secret of this house
-	cause   error  // for the log
+	Message string // sent to the client; must not contain file paths or secrets
+	cause   error  // only logged
 }
 
-// maxMessage is the longest message, in bytes. Messages quote names that clients
-// send, each up to 32 KiB and quoted four times that; the answer's field holds
-// 32767 bytes.
+// maxMessage is the maximum message length in bytes. A quoted client-supplied name can
+// reach 128 KiB, but a response field holds only 32767 bytes.
 const maxMessage = 4096
 
-// Errorf makes an Error; a %w verb keeps its operand as the cause. A message that is
-// too long ends with ~.
+// Errorf returns an Error with a formatted message. The operand of %w becomes its cause.
+// A long message is truncated and ends in "~".
 func Errorf(code Code, format string, args ...any) *Error {
 	err := fmt.Errorf(format, args...)
-	return &Error{Code: code, Message: bounded(err.Error()), cause: errors.Unwrap(err)}
+	return &Error{Code: code, Message: truncateMessage(err.Error()), cause: errors.Unwrap(err)}
 }
 
-func bounded(message string) string {
+func truncateMessage(message string) string {
 	if len(message) <= maxMessage {
 		return message
 	}
@@ -36,13 +35,13 @@ func bounded(message string) string {
 	return message[:cut] + "~"
 }
 
-// Hide makes an Error whose message says only what the code means, while the
-// cause stays in the house for the log.
+// Hide returns an Error that shows the client only the code's generic text. The cause is
+// kept for logging.
 func Hide(code Code, cause error) *Error {
 	return &Error{Code: code, Message: code.Text(), cause: cause}
 }
 
-// Error is the code's name and the message, with the cause when it is hidden.
+// Error returns the code's name, the message and any hidden cause.
 func (e *Error) Error() string {
 	text := e.Code.String()
 	if e.Message != "" {
@@ -54,11 +53,11 @@ func (e *Error) Error() string {
 	return text
 }
 
-// Unwrap is what caused the error, for errors.Is and errors.As.
+// Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.cause }
 
-// CodeOf is the code a client is told for err: NoError for nil, and
-// UnknownServerError for an error that carries no code.
+// CodeOf returns the code to send for err: NoError for nil, and UnknownServerError if
+// err has no code.
 func CodeOf(err error) Code {
 	if err == nil {
 		return NoError
@@ -70,8 +69,8 @@ func CodeOf(err error) Code {
 	return UnknownServerError
 }
 
-// MessageOf is the text a client is told for err. The text of an error
-// without a code stays in the house.
+// MessageOf returns the message to send for err. An error without a code gets a generic
+// message, so that internal details do not leak.
 func MessageOf(err error) string {
 	if err == nil {
 		return ""

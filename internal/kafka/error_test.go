@@ -7,11 +7,11 @@ import (
 	"unicode/utf8"
 )
 
-// TestLongMessages: what a client sent is quoted in the answer, which must hold it.
-func TestLongMessages(t *testing.T) {
+// A message that quotes client input must still fit in a response field.
+func TestLongMessagesAreTruncated(t *testing.T) {
 	for name, long := range map[string]string{
 		"plain": strings.Repeat("x", 32000), "zeros": strings.Repeat("\x00", 32000), "two bytes each": strings.Repeat("ü", 16000),
-		"no UTF-8": strings.Repeat("\x80", 32000),
+		"invalid UTF-8": strings.Repeat("\x80", 32000),
 	} {
 		err := Errorf(InvalidRequest, "%s and %q", long, long)
 		if got := MessageOf(err); len(got) > maxMessage || len(got) < maxMessage-utf8.UTFMax || !strings.HasSuffix(got, "~") || utf8.ValidString(got) != utf8.ValidString(long) {

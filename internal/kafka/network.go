@@ -2,15 +2,15 @@ package kafka
 
 import "net/netip"
 
-// Network is what counts as one address where clients are limited: an address of
-// IPv4, also where it is written as one of IPv6, and the /64 of others, since who has
-// one address of it has them all. Of no address it is not valid.
+// Network returns the prefix that per-client limits apply to: a /32 for IPv4, including
+// IPv4-mapped addresses, and a /64 for IPv6, because one host can use a whole /64. An
+// invalid address yields an invalid prefix.
 func Network(a netip.Addr) netip.Prefix {
 	a = a.Unmap()
 	bits := a.BitLen()
 	if a.Is6() {
 		bits = 64
 	}
-	network, _ := a.Prefix(bits) // fails only beyond BitLen
+	network, _ := a.Prefix(bits) // fails only if bits exceeds BitLen
 	return network
 }

@@ -2,11 +2,11 @@ package kafka
 
 import "strconv"
 
-// ResourceType is a kind of thing that access is granted to, by its number
-// in the protocol (KIP-11, KIP-290).
+// ResourceType is the type of an ACL resource, numbered as in the protocol (KIP-11,
+// KIP-290).
 type ResourceType int8
 
-// The resource types. Zero is unknown, one stands for any in a filter.
+// The resource types. ResourceAny is valid only in filters.
 const (
 	ResourceUnknown         ResourceType = 0
 	ResourceAny             ResourceType = 1
@@ -20,13 +20,13 @@ const (
 
 var resourceTypeNames = []string{"UNKNOWN", "ANY", "TOPIC", "GROUP", "CLUSTER", "TRANSACTIONAL_ID", "DELEGATION_TOKEN", "USER"}
 
-// String is Kafka's name of the type, or its number.
+// String returns Kafka's name for the type, or its number.
 func (t ResourceType) String() string { return nameOf(resourceTypeNames, int(t)) }
 
-// Operation is something done to a resource, by its number in the protocol.
+// Operation is an ACL operation, numbered as in the protocol.
 type Operation int8
 
-// The operations. Zero is unknown, one stands for any in a filter.
+// The operations. OpAny is valid only in filters.
 const (
 	OpUnknown         Operation = 0
 	OpAny             Operation = 1
@@ -49,26 +49,25 @@ const (
 var operationNames = []string{"UNKNOWN", "ANY", "ALL", "READ", "WRITE", "CREATE", "DELETE", "ALTER", "DESCRIBE", "CLUSTER_ACTION",
 	"DESCRIBE_CONFIGS", "ALTER_CONFIGS", "IDEMPOTENT_WRITE", "CREATE_TOKENS", "DESCRIBE_TOKENS", "TWO_PHASE_COMMIT"}
 
-// String is Kafka's name of the operation, or its number.
+// String returns Kafka's name for the operation, or its number.
 func (o Operation) String() string { return nameOf(operationNames, int(o)) }
 
-// Resource is one thing that access is granted to.
+// Resource is the target of an authorization check.
 type Resource struct {
 	Type ResourceType
-	Name string // byte for byte
+	Name string // raw bytes, not necessarily UTF-8
 }
 
-// Cluster is the resource that stands for the cluster as a whole, under the
-// name Kafka gives it.
+// Cluster is the single resource of type ResourceCluster.
 var Cluster = Resource{Type: ResourceCluster, Name: "kafka-cluster"}
 
-// TopicResource is the resource of a topic.
+// TopicResource returns the resource of a topic.
 func TopicResource(name string) Resource { return Resource{Type: ResourceTopic, Name: name} }
 
-// GroupResource is the resource of a consumer group.
+// GroupResource returns the resource of a group.
 func GroupResource(name string) Resource { return Resource{Type: ResourceGroup, Name: name} }
 
-// String is Kafka's notation, such as TOPIC:orders.
+// String returns Kafka's notation, such as TOPIC:orders.
 func (r Resource) String() string { return r.Type.String() + ":" + r.Name }
 
 func nameOf(names []string, i int) string {

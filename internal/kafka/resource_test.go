@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestOperationsAreKafkas(t *testing.T) {
+func TestOperationsMatchKmsg(t *testing.T) {
 	for o := OpAny; o <= OpDescribeTokens; o++ { // kmsg does not know TWO_PHASE_COMMIT yet
 		theirs, err := kmsg.ParseACLOperation(o.String())
 		if err != nil || int8(theirs) != int8(o) {
@@ -15,7 +15,7 @@ func TestOperationsAreKafkas(t *testing.T) {
 	}
 }
 
-func TestResourceTypesAreKafkas(t *testing.T) {
+func TestResourceTypesMatchKmsg(t *testing.T) {
 	for r := ResourceAny; r <= ResourceUser; r++ {
 		theirs, err := kmsg.ParseACLResourceType(r.String())
 		if err != nil || int8(theirs) != int8(r) {

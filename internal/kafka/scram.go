@@ -9,7 +9,7 @@ import (
 	"hash"
 )
 
-// ScramMechanism is a SCRAM variant by its number in the protocol (KIP-554).
+// ScramMechanism is a SCRAM variant, numbered as in the protocol (KIP-554).
 type ScramMechanism int8
 
 // The SCRAM mechanisms.
@@ -19,22 +19,22 @@ const (
 	ScramSHA512  ScramMechanism = 2
 )
 
-// ScramMechanisms are those kaasd knows, in order of their numbers.
+// ScramMechanisms lists the supported mechanisms in numeric order.
 var ScramMechanisms = []ScramMechanism{ScramSHA256, ScramSHA512}
 
-// What a SCRAM credential set over the Kafka API may be made with (KIP-554).
+// The iteration counts that AlterUserScramCredentials accepts (KIP-554).
 const (
 	MinScramIterations = 4096
 	MaxScramIterations = 16384
 )
 
-// What a new SCRAM credential is made with.
+// The parameters of credentials that kaasd generates.
 const (
 	ScramIterations = 8192
 	ScramSaltSize   = 24 // bytes
 )
 
-// String is the mechanism's SASL name.
+// String returns the mechanism's SASL name.
 func (m ScramMechanism) String() string {
 	switch m {
 	case ScramSHA256:
@@ -45,7 +45,7 @@ func (m ScramMechanism) String() string {
 	return "UNKNOWN"
 }
 
-// Hash makes the hash function H of the mechanism.
+// Hash returns a new instance of the mechanism's hash function H.
 func (m ScramMechanism) Hash() hash.Hash {
 	if m == ScramSHA256 {
 		return sha256.New()
@@ -53,25 +53,25 @@ func (m ScramMechanism) Hash() hash.Hash {
 	return sha512.New()
 }
 
-// Sum is H(data).
+// Sum returns H(data).
 func (m ScramMechanism) Sum(data []byte) []byte {
 	h := m.Hash()
 	h.Write(data)
 	return h.Sum(nil)
 }
 
-// HMAC is HMAC(key, text) with the mechanism's hash.
+// HMAC returns HMAC(key, text) with the mechanism's hash.
 func (m ScramMechanism) HMAC(key []byte, text string) []byte {
 	mac := hmac.New(m.Hash, key)
 	mac.Write([]byte(text))
 	return mac.Sum(nil)
 }
 
-// KeySize is the length of the mechanism's keys in bytes.
+// KeySize returns the length of the mechanism's keys in bytes.
 func (m ScramMechanism) KeySize() int { return m.Hash().Size() }
 
-// ScramCredential is what a broker keeps of a password (RFC 5802): enough to
-// verify a login, not enough to log in.
+// ScramCredential is the stored form of a password (RFC 5802). It can verify a login but
+// cannot be used to log in.
 type ScramCredential struct {
 	Mechanism  ScramMechanism
 	Salt       []byte
@@ -80,8 +80,8 @@ type ScramCredential struct {
 	Iterations int
 }
 
-// NewScramCredential derives the credential of a password (RFC 5802 section
-// 3). The password is taken byte for byte, without SASLprep, as Kafka does.
+// NewScramCredential derives a credential from a password (RFC 5802 section 3). Like
+// Kafka, it does not apply SASLprep.
 func NewScramCredential(m ScramMechanism, password string, salt []byte, iterations int) (ScramCredential, error) {
 	salted, err := pbkdf2.Key(m.Hash, password, salt, iterations, m.KeySize())
 	if err != nil {
@@ -90,8 +90,8 @@ func NewScramCredential(m ScramMechanism, password string, salt []byte, iteratio
 	return SaltedScramCredential(m, salted, salt, iterations), nil
 }
 
-// SaltedScramCredential derives the credential of a password that was salted
-// and hashed before: what a broker gets instead of the password (KIP-554).
+// SaltedScramCredential derives a credential from the SaltedPassword that clients send
+// in AlterUserScramCredentials (KIP-554).
 func SaltedScramCredential(m ScramMechanism, salted, salt []byte, iterations int) ScramCredential {
 	return ScramCredential{
 		Mechanism:  m,
@@ -102,7 +102,7 @@ func SaltedScramCredential(m ScramMechanism, salted, salt []byte, iterations int
 	}
 }
 
-// String names the kind of credential and none of its keys.
+// String describes the credential without revealing its keys.
 func (c ScramCredential) String() string {
 	return fmt.Sprintf("%s, %d iterations", c.Mechanism, c.Iterations)
 }

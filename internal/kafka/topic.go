@@ -6,52 +6,52 @@ import (
 	"strings"
 )
 
-// BrokerID is the number of a broker (node.id).
+// BrokerID identifies a broker (node.id).
 type BrokerID int32
 
-// TopicPartition names one log.
+// TopicPartition identifies a partition.
 type TopicPartition struct {
 	Topic     string
 	Partition int32
 }
 
-// String is the name of the partition's folder, such as orders-3.
+// String returns the name of the partition's directory, such as orders-3.
 func (tp TopicPartition) String() string {
 	return tp.Topic + "-" + strconv.Itoa(int(tp.Partition))
 }
 
-// OwnPrefix begins the names of the logs that a broker keeps for itself. No
-// topic of a client may have such a name.
+// InternalPrefix starts the names of the broker's internal logs. Clients cannot create
+// topics with this prefix.
 const OwnPrefix = "__kaasd_"
 
-// IsOwn says whether the log is one that the broker keeps for itself.
+// IsInternal reports whether tp is one of the broker's internal logs.
 func (tp TopicPartition) IsOwn() bool { return strings.HasPrefix(tp.Topic, OwnPrefix) }
 
-// TopicID is the UUID of a topic's life: a topic that is deleted and created
-// again has another one (KIP-516). The zero value means none.
+// TopicID is a topic's UUID (KIP-516). A recreated topic gets a new one. The zero value
+// means no topic.
 type TopicID [16]byte
 
-// String is Kafka's notation: 22 characters of unpadded URL-safe base64.
+// String returns Kafka's notation: 22 characters of unpadded URL-safe base64.
 func (id TopicID) String() string { return base64.RawURLEncoding.EncodeToString(id[:]) }
 
-// IsZero says whether the id names no topic.
+// IsZero reports whether id is the zero value.
 func (id TopicID) IsZero() bool { return id == TopicID{} }
 
-// ParseTopicID reads what TopicID.String writes.
+// ParseTopicID parses the output of TopicID.String.
 func ParseTopicID(s string) (TopicID, error) {
 	var id TopicID
 	raw, err := base64.RawURLEncoding.Strict().DecodeString(s)
 	if err != nil || len(raw) != len(id) {
-		return TopicID{}, Errorf(InvalidRequest, "%q is not a topic id: 22 characters of URL-safe base64 are expected", s)
+		return TopicID{}, Errorf(InvalidRequest, "invalid topic ID %q: expected 22 characters of URL-safe base64", s)
 	}
 	copy(id[:], raw)
 	return id, nil
 }
 
-// MarshalText writes the id as String does.
+// MarshalText encodes the ID as String does.
 func (id TopicID) MarshalText() ([]byte, error) { return []byte(id.String()), nil }
 
-// UnmarshalText reads what MarshalText writes.
+// UnmarshalText parses the output of MarshalText.
 func (id *TopicID) UnmarshalText(text []byte) error {
 	parsed, err := ParseTopicID(string(text))
 	*id = parsed
@@ -61,25 +61,24 @@ func (id *TopicID) UnmarshalText(text []byte) error {
 // MaxTopicName is the longest topic name Kafka allows, in bytes.
 const MaxTopicName = 249
 
-// CheckTopicName says what is wrong with a topic's name, as an
-// InvalidTopic error, or nil.
+// CheckTopicName returns an InvalidTopic error if name is not a legal topic name.
 func CheckTopicName(name string) error {
 	switch {
 	case name == "":
-		return Errorf(InvalidTopic, "a topic name may not be empty")
+		return Errorf(InvalidTopic, "the topic name is empty")
 	case name == "." || name == "..":
-		return Errorf(InvalidTopic, "topic name %q may not be . or ..", name)
+		return Errorf(InvalidTopic, "topic name %q is not allowed", name)
 	case len(name) > MaxTopicName:
-		return Errorf(InvalidTopic, "topic name of %d characters is longer than %d", len(name), MaxTopicName)
+		return Errorf(InvalidTopic, "topic name has %d characters; the maximum is %d", len(name), MaxTopicName)
 	}
 	for i := range len(name) {
-		if !topicByte(name[i]) {
-			return Errorf(InvalidTopic, "topic name %q holds %q: only ASCII letters, digits, '.', '_' and '-' are allowed", name, name[i:i+1])
+		if !validTopicByte(name[i]) {
+			return Errorf(InvalidTopic, "topic name %q contains %q: only ASCII letters, digits, '.', '_' and '-' are allowed", name, name[i:i+1])
 		}
 	}
 	return nil
 }
 
-func topicByte(c byte) bool {
+func validTopicByte(c byte) bool {
 	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '.' || c == '_' || c == '-'
 }
