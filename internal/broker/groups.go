@@ -37,7 +37,7 @@ func (b *Broker) openGroups() error {
 func (b *Broker) groupOptions() group.Options {
 	o, s := group.DefaultOptions(), b.metadata.Image().Broker.Groups
 	o.Classic = classic.Options{MinSession: s.MinSession, MaxSession: s.MaxSession, InitialDelay: s.InitialDelay, MaxSize: s.MaxSize}
-	o.Retention, o.RetentionInterval, o.MaxMetadata = s.Retention, s.RetentionPass, s.MaxMetadata
+	o.Retention, o.RetentionInterval, o.MaxMetadata = s.Retention, s.RetentionInterval, s.MaxMetadata
 	o.Memory = group.NewMemory(b.cfg.Budgets(), b.cfg.MemoryLimit)
 	o.Metrics = group.NewMetrics(o.Memory, b.cfg.Quota.MaxEntities, b.partitionOffsets)
 	return o
@@ -46,7 +46,7 @@ func (b *Broker) groupOptions() group.Options {
 // dropOffsets deletes the offsets of the topics deleted between two images.
 func (b *Broker) dropOffsets(old, next *metadata.Image) {
 	deleted := map[kafka.TopicID]bool{}
-	for _, t := range old.Gone(next) {
+	for _, t := range old.DeletedTopics(next) {
 		deleted[t.ID] = true
 	}
 	if len(deleted) > 0 {

@@ -106,7 +106,7 @@ func (b *Broker) checkMetadata(log storage.Log) error {
 		return nil
 	}
 	for _, p := range b.store.Partitions() {
-		if !p.IsOwn() {
+		if !p.IsInternal() {
 			return fmt.Errorf("data directory %s: %s is empty, but topic logs such as %s exist (restore it from a backup, or use another directory)",
 				b.cfg.DataDir, metadata.LogPartition, p.TopicPartition)
 		}

@@ -67,8 +67,8 @@ func (s *secrets) profiles(m kafka.ScramMechanism) *auth.ScramProfiles {
 	image, file := s.metadata.Image(), s.file.Snapshot()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.cached == nil || s.cached.apiVersion != image.ScramChange() || s.cached.fileHash != file.SHA256 {
-		s.cached = &profileCache{image.ScramChange(), file.SHA256, map[kafka.ScramMechanism]*auth.ScramProfiles{}}
+	if s.cached == nil || s.cached.apiVersion != image.ScramVersion() || s.cached.fileHash != file.SHA256 {
+		s.cached = &profileCache{image.ScramVersion(), file.SHA256, map[kafka.ScramMechanism]*auth.ScramProfiles{}}
 		for _, m := range kafka.ScramMechanisms {
 			s.cached.profiles[m] = auth.NewScramProfiles(s.active(image, file, m))
 		}

@@ -49,7 +49,7 @@ func TestLogsFollowTheirTopics(t *testing.T) {
 		}
 		var left []string
 		for _, known := range r.store.Partitions() {
-			if !known.IsOwn() {
+			if !known.IsInternal() {
 				left = append(left, known.Topic)
 			}
 		}

@@ -22,10 +22,10 @@ func (tp TopicPartition) String() string {
 
 // InternalPrefix starts the names of the broker's internal logs. Clients cannot create
 // topics with this prefix.
-const OwnPrefix = "__kaasd_"
+const InternalPrefix = "__kaasd_"
 
 // IsInternal reports whether tp is one of the broker's internal logs.
-func (tp TopicPartition) IsOwn() bool { return strings.HasPrefix(tp.Topic, OwnPrefix) }
+func (tp TopicPartition) IsInternal() bool { return strings.HasPrefix(tp.Topic, InternalPrefix) }
 
 // TopicID is a topic's UUID (KIP-516). A recreated topic gets a new one. The zero value
 // means no topic.

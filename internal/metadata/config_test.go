@@ -233,7 +233,7 @@ func TestBrokerSettings(t *testing.T) {
 	s := openWith(t, Options{NodeID: 3, Properties: map[string]string{"num.partitions": "8", "auto.create.topics.enable": "false"}})
 	want := BrokerSettings{NumPartitions: 8, ReplicationFactor: 1, DeleteTopics: true, ValidateRecords: true, FetchMaxBytes: 57671680,
 		Groups: GroupSettings{MinSession: 6 * time.Second, MaxSession: 30 * time.Minute, InitialDelay: 3 * time.Second, MaxSize: math.MaxInt32,
-			Retention: 7 * 24 * time.Hour, RetentionPass: 10 * time.Minute, MaxMetadata: 4096},
+			Retention: 7 * 24 * time.Hour, RetentionInterval: 10 * time.Minute, MaxMetadata: 4096},
 		ConnectionRate: math.MaxInt32, ConnectionRates: map[string]int64{}}
 	if diff := cmp.Diff(want, s.Image().Broker); diff != "" {
 		t.Error(diff)
@@ -248,7 +248,7 @@ func sources(e Entry) []string {
 		if v.Null {
 			text = "null"
 		}
-		lines = append(lines, map[Source]string{FromTopic: "topic", FromBroker: "broker", FromBrokerDefault: "all", FromStart: "start", FromDefault: "default"}[v.Source]+
+		lines = append(lines, map[Source]string{FromTopic: "topic", FromBroker: "broker", FromBrokerDefault: "all", FromStatic: "start", FromDefault: "default"}[v.Source]+
 			" "+v.Name+"="+text)
 	}
 	return lines

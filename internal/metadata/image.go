@@ -67,7 +67,7 @@ func (m *Image) TopicByID(id kafka.TopicID) (*Topic, bool) { return m.byID.get(i
 func (m *Image) Topics() []*Topic { return m.topics }
 
 // DeletedTopics returns the topics of m whose IDs are missing from next.
-func (m *Image) Gone(next *Image) []*Topic {
+func (m *Image) DeletedTopics(next *Image) []*Topic {
 	var removed []*Topic
 	after := next.topics
 	for _, t := range m.topics { // both are sorted by name
@@ -94,7 +94,7 @@ func (m *Image) CheckNewTopic(name string) error {
 	if err := kafka.CheckTopicName(name); err != nil {
 		return err
 	}
-	if strings.HasPrefix(name, kafka.OwnPrefix) {
+	if strings.HasPrefix(name, kafka.InternalPrefix) {
 		return kafka.Errorf(kafka.InvalidTopic, "topic name %q is reserved for internal use", name)
 	}
 	if _, ok := m.Topic(name); ok {

@@ -111,7 +111,7 @@ func (m *Image) Scram(user string, mechanism kafka.ScramMechanism) (kafka.ScramC
 
 // ScramVersion changes whenever a SCRAM credential does. It is comparable only between
 // images of the same store.
-func (m *Image) ScramChange() int { return m.scramVersion }
+func (m *Image) ScramVersion() int { return m.scramVersion }
 
 // Scrams yields each user and credential of a mechanism, in no particular order.
 func (m *Image) Scrams(mechanism kafka.ScramMechanism) iter.Seq2[string, kafka.ScramCredential] {

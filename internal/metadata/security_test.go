@@ -87,8 +87,8 @@ func TestScramsOfAMechanism(t *testing.T) {
 				t.Errorf("%s: %s", m, diff)
 			}
 		}
-		changes[image.ScramChange()] = true
-		if after := commit(t, s, NewACLCreated(readers)); after.ScramChange() != image.ScramChange() {
+		changes[image.ScramVersion()] = true
+		if after := commit(t, s, NewACLCreated(readers)); after.ScramVersion() != image.ScramVersion() {
 			t.Error("an ACL change altered ScramVersion")
 		}
 	}

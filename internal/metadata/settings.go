@@ -37,13 +37,13 @@ type BrokerSettings struct {
 
 // GroupSettings holds the configs of the group coordinator.
 type GroupSettings struct {
-	MinSession    time.Duration // group.min.session.timeout.ms
-	MaxSession    time.Duration // group.max.session.timeout.ms
-	InitialDelay  time.Duration // group.initial.rebalance.delay.ms
-	MaxSize       int           // group.max.size
-	Retention     time.Duration // offsets.retention.minutes
-	RetentionPass time.Duration // offsets.retention.check.interval.ms
-	MaxMetadata   int           // offset.metadata.max.bytes
+	MinSession        time.Duration // group.min.session.timeout.ms
+	MaxSession        time.Duration // group.max.session.timeout.ms
+	InitialDelay      time.Duration // group.initial.rebalance.delay.ms
+	MaxSize           int           // group.max.size
+	Retention         time.Duration // offsets.retention.minutes
+	RetentionInterval time.Duration // offsets.retention.check.interval.ms
+	MaxMetadata       int           // offset.metadata.max.bytes
 }
 
 func (m *Image) topicSettings(overrides map[string]string) TopicSettings {
@@ -102,13 +102,13 @@ func (m *Image) brokerSettings() BrokerSettings {
 func (m *Image) groupSettings() GroupSettings {
 	number := func(name string) int64 { return parseLong(m.BrokerValue(name)) }
 	return GroupSettings{
-		MinSession:    milliseconds(number("group.min.session.timeout.ms")),
-		MaxSession:    milliseconds(number("group.max.session.timeout.ms")),
-		InitialDelay:  milliseconds(number("group.initial.rebalance.delay.ms")),
-		MaxSize:       int(number("group.max.size")),
-		Retention:     time.Duration(number("offsets.retention.minutes")) * time.Minute,
-		RetentionPass: milliseconds(number("offsets.retention.check.interval.ms")),
-		MaxMetadata:   int(number("offset.metadata.max.bytes")),
+		MinSession:        milliseconds(number("group.min.session.timeout.ms")),
+		MaxSession:        milliseconds(number("group.max.session.timeout.ms")),
+		InitialDelay:      milliseconds(number("group.initial.rebalance.delay.ms")),
+		MaxSize:           int(number("group.max.size")),
+		Retention:         time.Duration(number("offsets.retention.minutes")) * time.Minute,
+		RetentionInterval: milliseconds(number("offsets.retention.check.interval.ms")),
+		MaxMetadata:       int(number("offset.metadata.max.bytes")),
 	}
 }
 

@@ -15,7 +15,7 @@ const (
 	FromTopic         Source = 1 // dynamic topic config
 	FromBroker        Source = 2 // dynamic config of this broker
 	FromBrokerDefault Source = 3 // dynamic cluster-wide default
-	FromStart         Source = 4 // static broker config
+	FromStatic        Source = 4 // static broker config
 	FromDefault       Source = 5
 	FromLogger        Source = 6 // dynamic logger level
 )
@@ -147,7 +147,7 @@ func (m *Image) brokerValues(p *Property) []Value {
 	for _, layer := range []struct {
 		texts  map[string]string
 		source Source
-	}{{m.brokers[m.opts.brokerName()], FromBroker}, {m.brokers[""], FromBrokerDefault}, {m.opts.Properties, FromStart}} {
+	}{{m.brokers[m.opts.brokerName()], FromBroker}, {m.brokers[""], FromBrokerDefault}, {m.opts.Properties, FromStatic}} {
 		if text, ok := layer.texts[p.Name]; ok {
 			values = append(values, Value{Name: p.Name, Text: text, Source: layer.source})
 		}

@@ -415,10 +415,10 @@ func TestDeletedTopics(t *testing.T) {
 	next := commit(t, s, TopicDeleted{ID: id(1)}, TopicDeleted{ID: id(3)}, TopicCreated{Name: "c", ID: id(5), Partitions: 1},
 		TopicCreated{Name: "d", ID: id(6), Partitions: 1}, PartitionsAdded{ID: id(2), Partitions: 2})
 	var removed []string
-	for _, topic := range old.Gone(next) {
+	for _, topic := range old.DeletedTopics(next) {
 		removed = append(removed, topic.Name)
 	}
-	if diff := cmp.Diff([]string{"a", "c"}, removed); diff != "" || len(old.Gone(old)) != 0 {
+	if diff := cmp.Diff([]string{"a", "c"}, removed); diff != "" || len(old.DeletedTopics(old)) != 0 {
 		t.Error(diff)
 	}
 }

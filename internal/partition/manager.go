@@ -39,7 +39,7 @@ func Open(store storage.Store, meta *metadata.Store, log *zap.Logger, reg promet
 // has lost its topic ID is assumed to belong to the topic of the same name.
 func (m *Manager) deleteOrphans(image *metadata.Image) {
 	for _, p := range m.store.Partitions() {
-		if p.IsOwn() {
+		if p.IsInternal() {
 			continue
 		}
 		if t, ok := image.Topic(p.Topic); ok && (t.ID == p.ID || p.ID.IsZero()) {

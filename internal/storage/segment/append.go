@@ -57,7 +57,7 @@ func (l *Log) append(b record.Batch, now time.Time, grown *int64) (storage.Appen
 		return storage.Appended{}, errStopped
 	}
 	cfg := l.cfg.Load()
-	if int64(len(b)) > cfg.SegmentBytes && !l.tp.IsOwn() { // a metadata snapshot is one batch of any size
+	if int64(len(b)) > cfg.SegmentBytes && !l.tp.IsInternal() { // a metadata snapshot is one batch of any size
 		return storage.Appended{}, kafka.Errorf(kafka.RecordListTooLarge, "batch of %d bytes exceeds the topic's segment.bytes of %d", len(b), cfg.SegmentBytes)
 	}
 	dup, isDup, err := l.producers.Check(b)

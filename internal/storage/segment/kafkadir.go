@@ -52,7 +52,7 @@ func kafkaEvidence(names []string, meta []byte) string {
 	// Earlier releases took over directories that Kafka had formatted but not
 	// filled. Kafka's leftover files must not lock kaasd out of its own data.
 	claimed := keys["leader.epoch"]
-	if claimed && slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, kafka.OwnPrefix) }) {
+	if claimed && slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, kafka.InternalPrefix) }) {
 		return ""
 	}
 	for _, name := range names {

@@ -82,7 +82,7 @@ func testOversizedBatch(f *fixture) {
 	equal(f, "offset of a batch that just fits", f.commit(batch("a")).BaseOffset, 0)
 
 	var err error
-	f.log, err = f.store.Open(kafka.TopicPartition{Topic: kafka.OwnPrefix + "state"}, otherID, f.config)
+	f.log, err = f.store.Open(kafka.TopicPartition{Topic: kafka.InternalPrefix + "state"}, otherID, f.config)
 	f.must(err)
 	equal(f, "end of an internal log", f.commit(batch("ab")).NextOffset, 2)
 }
