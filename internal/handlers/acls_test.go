@@ -14,19 +14,19 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// withACLs is a rig of the users below, with admin as its super user.
+// withACLs enables ACLs for aclUsers, with admin as the super user.
 func withACLs(s *setup) { s.credentials, s.superUsers = aclUsers, "User:admin" }
 
 const aclUsers = `{"users":[{"username":"admin","authType":"plain","plainPassword":"admin-secret"},
 	{"username":"alice","authType":"plain","plainPassword":"alice-secret"}]}`
 
-// rule is an ACL of a request: allow, every host, literal.
-func rule(principal string, op kafka.Operation, t kafka.ResourceType, name string, bend ...func(*message.CreateAclsCreation)) message.CreateAclsCreation {
+// rule returns a literal ALLOW ACL for all hosts, modified by opts.
+func rule(principal string, op kafka.Operation, t kafka.ResourceType, name string, opts ...func(*message.CreateAclsCreation)) message.CreateAclsCreation {
 	a := message.CreateAclsCreation{
 		ResourceType: int8(t), ResourceName: name, ResourcePatternType: int8(kafka.PatternLiteral), Principal: principal, Host: "*",
 		Operation: int8(op), PermissionType: int8(kafka.PermissionAllow),
 	}
-	for _, b := range bend {
+	for _, b := range opts {
 		b(&a)
 	}
 	return a
@@ -35,8 +35,8 @@ func rule(principal string, op kafka.Operation, t kafka.ResourceType, name strin
 func prefixed(a *message.CreateAclsCreation) { a.ResourcePatternType = int8(kafka.PatternPrefixed) }
 func deny(a *message.CreateAclsCreation)     { a.PermissionType = int8(kafka.PermissionDeny) }
 
-// create sends ACLs and gives the codes.
-func create(c *peer, acls ...message.CreateAclsCreation) []kafka.Code {
+// createACLs sends CreateAcls and returns the error codes.
+func createACLs(c *peer, acls ...message.CreateAclsCreation) []kafka.Code {
 	c.t.Helper()
 	var resp message.CreateAclsResponse
 	c.get(kafka.KeyCreateAcls, 3, &message.CreateAclsRequest{Creations: acls}, &resp)
@@ -50,11 +50,11 @@ func create(c *peer, acls ...message.CreateAclsCreation) []kafka.Code {
 	return codes
 }
 
-// everyACL is the filter that finds all.
+// everyACL is the filter that matches all ACLs.
 var everyACL = message.DescribeAclsRequest{ResourceTypeFilter: 1, PatternTypeFilter: 1, Operation: 1, PermissionType: 1}
 
-// list gives a line for each ACL, after one for an error.
-func list(c *peer, filter message.DescribeAclsRequest) []string {
+// listACLs returns the error code, if any, and one line per matching ACL.
+func listACLs(c *peer, filter message.DescribeAclsRequest) []string {
 	c.t.Helper()
 	var resp message.DescribeAclsResponse
 	c.get(kafka.KeyDescribeAcls, 3, &filter, &resp)
@@ -73,7 +73,7 @@ func list(c *peer, filter message.DescribeAclsRequest) []string {
 func TestACLs(t *testing.T) {
 	fs := vfs.Memory()
 	on := func(s *setup) { withACLs(s); s.fs = fs }
-	r := newRig(t, on)
+	r := newFixture(t, on)
 	c := r.connectAs("admin")
 	good := []message.CreateAclsCreation{
 		rule("User:alice", kafka.OpRead, kafka.ResourceTopic, "orders"),
@@ -81,22 +81,22 @@ func TestACLs(t *testing.T) {
 		rule("User:alice", kafka.OpWrite, kafka.ResourceTopic, "ord\xff", prefixed),
 		rule("User:*", kafka.OpDescribe, kafka.ResourceCluster, kafka.Cluster.Name),
 		rule("User:bob", kafka.OpAll, kafka.ResourceGroup, "*"),
-		rule("User:alice", kafka.OpRead, kafka.ResourceTopic, "orders"), // again
+		rule("User:alice", kafka.OpRead, kafka.ResourceTopic, "orders"), // duplicate
 	}
-	if diff := cmp.Diff(make([]kafka.Code, 6), create(c, good...)); diff != "" {
+	if diff := cmp.Diff(make([]kafka.Code, 6), createACLs(c, good...)); diff != "" {
 		t.Error(diff)
 	}
 	all := []string{
 		"2 orders 3: User:alice * 3 2", "2 orders 3: User:alice * 3 3", "2 ord\xff 4: User:alice * 4 3",
 		"3 * 3: User:bob * 2 3", "4 kafka-cluster 3: User:* * 8 3",
 	}
-	if diff := cmp.Diff(all, list(c, everyACL)); diff != "" {
+	if diff := cmp.Diff(all, listACLs(c, everyACL)); diff != "" {
 		t.Error(diff)
 	}
 	r.stop()
-	r = newRig(t, on)
+	r = newFixture(t, on)
 	c = r.connectAs("admin")
-	if diff := cmp.Diff(all, list(c, everyACL)); diff != "" {
+	if diff := cmp.Diff(all, listACLs(c, everyACL)); diff != "" {
 		t.Errorf("after a restart: %s", diff)
 	}
 	var gone message.DeleteAclsResponse
@@ -113,25 +113,23 @@ func TestACLs(t *testing.T) {
 	if diff := cmp.Diff([]string{"NONE 1", "NONE 3", "INVALID_REQUEST 0", "NONE 0"}, found); diff != "" {
 		t.Error(diff)
 	}
-	if diff := cmp.Diff(all[3:], list(c, everyACL)); diff != "" {
+	if diff := cmp.Diff(all[3:], listACLs(c, everyACL)); diff != "" {
 		t.Errorf("after the removal: %s", diff)
 	}
 	if n := r.lines.FilterLoggerName("audit").Len(); n != 4 {
-		t.Errorf("%d audit lines for 3 ACLs and a refusal", n)
+		t.Errorf("got %d audit lines, want 4: three deletions and one rejection", n)
 	}
 }
 
-// Filters that together match more than an answer may take memory for remove
-// nothing.
-func TestFiltersThatMatchTooMuch(t *testing.T) {
-	c := newRig(t, withACLs).connectAs("admin")
+func TestDeleteACLsLimitsMatches(t *testing.T) {
+	c := newFixture(t, withACLs).connectAs("admin")
 	const acls = 501
-	create(c, many(acls, func(i int) message.CreateAclsCreation {
+	createACLs(c, many(acls, func(i int) message.CreateAclsCreation {
 		return rule("User:alice", kafka.OpRead, kafka.ResourceTopic, fmt.Sprint("t", i))
 	})...)
 	remove := func(filters int) (codes map[kafka.Code]int) {
 		codes = map[kafka.Code]int{}
-		resp := c.ask(kafka.KeyDeleteAcls, 3, &message.DeleteAclsRequest{Filters: many(filters, func(int) message.DeleteAclsFilter {
+		resp := c.send(kafka.KeyDeleteAcls, 3, &message.DeleteAclsRequest{Filters: many(filters, func(int) message.DeleteAclsFilter {
 			return message.DeleteAclsFilter{ResourceTypeFilter: 1, PatternTypeFilter: 1, Operation: 1, PermissionType: 1}
 		})}).message.(*message.DeleteAclsResponse)
 		for _, f := range resp.FilterResults {
@@ -143,7 +141,7 @@ func TestFiltersThatMatchTooMuch(t *testing.T) {
 	if diff := cmp.Diff(map[kafka.Code]int{kafka.InvalidRequest: filters}, remove(filters)); diff != "" {
 		t.Errorf("too many: %s", diff)
 	}
-	if n := len(list(c, everyACL)); n != acls {
+	if n := len(listACLs(c, everyACL)); n != acls {
 		t.Errorf("%d of %d ACLs are left", n, acls)
 	}
 	if diff := cmp.Diff(map[kafka.Code]int{kafka.NoError: 2 * (1 + acls)}, remove(2)); diff != "" {
@@ -152,11 +150,11 @@ func TestFiltersThatMatchTooMuch(t *testing.T) {
 }
 
 func TestBadACLs(t *testing.T) {
-	c := newRig(t, withACLs).connectAs("admin")
+	c := newFixture(t, withACLs).connectAs("admin")
 	number := func(f func(*message.CreateAclsCreation)) message.CreateAclsCreation {
 		return rule("User:alice", kafka.OpRead, kafka.ResourceTopic, "t", f)
 	}
-	got := create(c,
+	got := createACLs(c,
 		rule("alice", kafka.OpRead, kafka.ResourceTopic, "t"), rule("User:alice", kafka.OpRead, kafka.ResourceTopic, ""),
 		rule("User:alice", kafka.OpRead, kafka.ResourceCluster, "wrong"), rule("User:alice", kafka.OpRead, kafka.ResourceTopic, "good"),
 		number(func(a *message.CreateAclsCreation) { a.ResourceType = 1 }), number(func(a *message.CreateAclsCreation) { a.ResourcePatternType = 2 }),
@@ -166,64 +164,62 @@ func TestBadACLs(t *testing.T) {
 	if diff := cmp.Diff([]kafka.Code{42, 42, 42, 0, 42, 42, 42, 42, 42, 42}, got); diff != "" {
 		t.Error(diff)
 	}
-	if got := list(c, message.DescribeAclsRequest{ResourceTypeFilter: 1, PatternTypeFilter: 0, Operation: 1, PermissionType: 1}); got[0] != "INVALID_REQUEST" {
+	if got := listACLs(c, message.DescribeAclsRequest{ResourceTypeFilter: 1, PatternTypeFilter: 0, Operation: 1, PermissionType: 1}); got[0] != "INVALID_REQUEST" {
 		t.Errorf("a filter of an unknown pattern type: %v", got)
 	}
-	if got := list(c, everyACL); len(got) != 1 {
-		t.Errorf("there are %v", got)
+	if got := listACLs(c, everyACL); len(got) != 1 {
+		t.Errorf("got ACLs %v, want only the valid one", got)
 	}
 }
 
-// There are not any number of ACLs. One that is there can be made again, and be
-// deleted, which makes room.
+// At the memory budget, creating an existing ACL still succeeds, and a deletion frees
+// capacity.
 func TestACLsAreBounded(t *testing.T) {
-	c := newRig(t, withACLs).connectAs("admin")
+	c := newFixture(t, withACLs).connectAs("admin")
 	long := func(i int) message.CreateAclsCreation {
 		x := strings.Repeat("x", 4000)
 		return rule(fmt.Sprintf("User:%06d%s", i, x), kafka.OpRead, kafka.ResourceTopic, fmt.Sprintf("%06d%s", i, x), func(a *message.CreateAclsCreation) { a.Host = x })
 	}
-	made := 0
+	created := 0
 	for full := false; !full; {
 		all := make([]message.CreateAclsCreation, 400)
 		for i := range all {
-			all[i] = long(made + i)
+			all[i] = long(created + i)
 		}
-		codes := create(c, all...)
+		codes := createACLs(c, all...)
 		if i := slices.Index(codes, kafka.PolicyViolation); i >= 0 {
 			codes, full = codes[:i], true
 		}
-		made += len(codes)
+		created += len(codes)
 	}
-	if got := create(c, long(0), long(made), rule("User:u", kafka.OpRead, kafka.ResourceTopic, strings.Repeat("n", 4097))); !slices.Equal(got, []kafka.Code{0, 44, 42}) {
-		t.Errorf("one that is there, another, and one with a name of 4097 bytes: %v, want 0, 44, 42", got)
+	if got := createACLs(c, long(0), long(created), rule("User:u", kafka.OpRead, kafka.ResourceTopic, strings.Repeat("n", 4097))); !slices.Equal(got, []kafka.Code{0, 44, 42}) {
+		t.Errorf("existing ACL, new ACL, 4097-byte name: got %v, want 0, 44, 42", got)
 	}
 	first := long(0).ResourceName
 	var gone message.DeleteAclsResponse
 	c.get(kafka.KeyDeleteAcls, 3, &message.DeleteAclsRequest{Filters: []message.DeleteAclsFilter{{
 		ResourceTypeFilter: 1, ResourceNameFilter: &first, PatternTypeFilter: 1, Operation: 1, PermissionType: 1}}}, &gone)
-	if got := create(c, long(made)); got[0] != 0 {
-		t.Errorf("where one was deleted: %v, want 0", got)
+	if got := createACLs(c, long(created)); got[0] != 0 {
+		t.Errorf("after a deletion: got %v, want 0", got)
 	}
 }
 
-// Without an authorizer there are no ACLs; with one they are for who may alter
-// and describe the cluster.
-func TestACLsAreGuarded(t *testing.T) {
+func TestACLAPIsRequireAuthorizerAndPermission(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		code kafka.Code
 		c    *peer
 	}{
-		{"no authorizer", kafka.SecurityDisabled, newRig(t).connect(plainListener)},
-		{"no right", kafka.ClusterAuthorizationFailed, newRig(t, withACLs).connectAs("alice")},
-		{"another right", kafka.ClusterAuthorizationFailed, newRig(t, withAuthorizer("ALTER_CONFIGS CLUSTER:kafka-cluster")).connect(plainListener)},
+		{"no authorizer", kafka.SecurityDisabled, newFixture(t).connect(plainListener)},
+		{"no permission", kafka.ClusterAuthorizationFailed, newFixture(t, withACLs).connectAs("alice")},
+		{"unrelated permission", kafka.ClusterAuthorizationFailed, newFixture(t, withAuthorizer("ALTER_CONFIGS CLUSTER:kafka-cluster")).connect(plainListener)},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			some := rule("User:alice", kafka.OpAll, kafka.ResourceCluster, kafka.Cluster.Name)
-			if diff := cmp.Diff([]kafka.Code{c.code, c.code}, create(c.c, some, some)); diff != "" {
+			if diff := cmp.Diff([]kafka.Code{c.code, c.code}, createACLs(c.c, some, some)); diff != "" {
 				t.Error(diff)
 			}
-			if diff := cmp.Diff([]string{c.code.String()}, list(c.c, everyACL)); diff != "" {
+			if diff := cmp.Diff([]string{c.code.String()}, listACLs(c.c, everyACL)); diff != "" {
 				t.Error(diff)
 			}
 			var gone message.DeleteAclsResponse
@@ -235,9 +231,8 @@ func TestACLsAreGuarded(t *testing.T) {
 	}
 }
 
-// A new ACL is in force for connections that are open, before the answer.
-func TestACLsAreLive(t *testing.T) {
-	r := newRig(t, withACLs)
+func TestACLsApplyToOpenConnections(t *testing.T) {
+	r := newFixture(t, withACLs)
 	r.topic("orders", 1)
 	admin, alice := r.connectAs("admin"), r.connectAs("alice")
 	seen := func() int {
@@ -254,33 +249,31 @@ func TestACLsAreLive(t *testing.T) {
 		{rule("User:*", kafka.OpDescribe, kafka.ResourceTopic, "*", deny, func(a *message.CreateAclsCreation) { a.Host = "10.0.0.8" }), 1},
 		{rule("User:*", kafka.OpDescribe, kafka.ResourceTopic, "*", deny, func(a *message.CreateAclsCreation) { a.Host = "::ffff:10.0.0.7" }), 0},
 	} {
-		create(admin, step.acl)
+		createACLs(admin, step.acl)
 		if got := seen(); got != step.want {
 			t.Errorf("with %v: %d topics", step.acl, got)
 		}
 	}
 }
 
-// Who may write to some topic may get a producer id (KIP-679).
+// Write permission on any topic implies IdempotentWrite (KIP-679).
 func TestIdempotentWrite(t *testing.T) {
 	for right, want := range map[string]kafka.Code{
 		"WRITE TOPIC:x": 0, "IDEMPOTENT_WRITE CLUSTER:kafka-cluster": 0, "READ TOPIC:x": 31, "WRITE CLUSTER:kafka-cluster": 31,
 	} {
 		var resp message.InitProducerIdResponse
-		newRig(t, withAuthorizer(right)).connect(plainListener).get(kafka.KeyInitProducerID, 4, &message.InitProducerIdRequest{ProducerID: -1, ProducerEpoch: -1}, &resp)
+		newFixture(t, withAuthorizer(right)).connect(plainListener).get(kafka.KeyInitProducerID, 4, &message.InitProducerIdRequest{ProducerID: -1, ProducerEpoch: -1}, &resp)
 		if resp.ErrorCode != want {
 			t.Errorf("with %s: %s", right, resp.ErrorCode)
 		}
 	}
 }
 
-// A denied request gets the same answer whether or not the topic it names
-// exists.
-func TestDenialsLeakNothing(t *testing.T) {
-	r := newRig(t, withACLs)
+func TestDenialsHideTopicExistence(t *testing.T) {
+	r := newFixture(t, withACLs)
 	r.topic("exists", 1)
 	c := r.connectAs("alice")
-	for name, ask := range map[string]func(topic string) (kafka.APIKey, int16, codec.Message){
+	for name, request := range map[string]func(topic string) (kafka.APIKey, int16, codec.Message){
 		"produce": func(topic string) (kafka.APIKey, int16, codec.Message) {
 			return kafka.KeyProduce, 9, produceTo(topic, kafka.TopicID{}, 0, 1, batch("a"))
 		},
@@ -319,31 +312,30 @@ func TestDenialsLeakNothing(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var answers []string
+			var responses []string
 			for _, topic := range []string{"exists", "absent"} {
-				frame, err := c.exchange(c.frame(ask(topic)))
+				frame, err := c.exchange(c.frame(request(topic)))
 				if err != nil {
 					t.Fatal(err)
 				}
-				answer := string(frame[4:]) // without the correlation id
-				if !strings.Contains(answer, "\x00\x1d") {
-					t.Errorf("%s: no 29 in %x", topic, answer)
+				response := string(frame[4:]) // without the correlation id
+				if !strings.Contains(response, "\x00\x1d") {
+					t.Errorf("%s: no TOPIC_AUTHORIZATION_FAILED in %x", topic, response)
 				}
-				answers = append(answers, strings.ReplaceAll(answer, topic, "NAME"))
+				responses = append(responses, strings.ReplaceAll(response, topic, "NAME"))
 			}
-			if answers[0] != answers[1] {
-				t.Errorf("a topic that exists gives\n%x, one that does not\n%x", answers[0], answers[1])
+			if responses[0] != responses[1] {
+				t.Errorf("responses differ:\nexisting topic %x\nmissing topic  %x", responses[0], responses[1])
 			}
 		})
 	}
-	if _, made := r.Metadata.Image().Topic("absent"); made {
-		t.Error("the topic was made")
+	if _, created := r.Metadata.Image().Topic("absent"); created {
+		t.Error("a denied request created the topic")
 	}
 }
 
-// Who names a topic by its id and may not use it is not told its name.
-func TestDenialsTellNoName(t *testing.T) {
-	r := newRig(t, withACLs)
+func TestDenialsByIDHideTopicName(t *testing.T) {
+	r := newFixture(t, withACLs)
 	id := r.topic("secret", 1).ID
 	p := r.connectAs("alice")
 	for _, c := range []struct {
@@ -356,26 +348,24 @@ func TestDenialsTellNoName(t *testing.T) {
 		{kafka.KeyMetadata, 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{TopicID: id}}}},
 		{kafka.KeyDeleteTopics, 6, &message.DeleteTopicsRequest{Topics: []message.DeleteTopicsTopic{{TopicID: id}}}},
 	} {
-		answer, err := p.exchange(p.frame(c.key, c.version, c.req))
+		response, err := p.exchange(p.frame(c.key, c.version, c.req))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !strings.Contains(string(answer), "\x00\x1d") || strings.Contains(string(answer), "secret") {
-			t.Errorf("%s: %q", c.key, answer)
+		if !strings.Contains(string(response), "\x00\x1d") || strings.Contains(string(response), "secret") {
+			t.Errorf("%s: %q", c.key, response)
 		}
 	}
 }
 
-// A denied administrator gets the same answer whether or not there is something
-// to see or to change.
-func TestDenialsOfAdministration(t *testing.T) {
+func TestAdminDenialsHideResourceExistence(t *testing.T) {
 	type exchange = func(name string) (kafka.APIKey, int16, codec.Message)
-	r := newRig(t, withACLs, withKafkaModel)
+	r := newFixture(t, withACLs, withKafkaModel)
 	r.set(entry("user=exists", kafka.ProducerByteRate, 5.0))
 	admin, alice := r.connectAs("admin"), r.connectAs("alice")
 	alterScram(admin, scramOps("exists:1"))
-	create(admin, rule("User:exists", kafka.OpRead, kafka.ResourceTopic, "orders"))
-	for name, ask := range map[string]exchange{
+	createACLs(admin, rule("User:exists", kafka.OpRead, kafka.ResourceTopic, "orders"))
+	for name, request := range map[string]exchange{
 		"describe quotas": func(user string) (kafka.APIKey, int16, codec.Message) {
 			return kafka.KeyDescribeClientQuotas, 1, &message.DescribeClientQuotasRequest{Components: []message.DescribeClientQuotasComponent{component("user=" + user)}}
 		},
@@ -407,24 +397,24 @@ func TestDenialsOfAdministration(t *testing.T) {
 			return kafka.KeyAlterConfigs, 2, &message.AlterConfigsRequest{Resources: []message.AlterConfigsResource{{ResourceType: configBroker, ResourceName: broker}}}
 		},
 	} {
-		var answers []string
+		var responses []string
 		names := []string{"exists", "absent"}
 		if strings.Contains(name, "broker") {
 			names = []string{"1", "2"}
 		}
 		for _, subject := range names {
-			frame, err := alice.exchange(alice.frame(ask(subject)))
+			frame, err := alice.exchange(alice.frame(request(subject)))
 			if err != nil {
 				t.Fatal(name, err)
 			}
-			answer := string(frame[4:]) // without the correlation id
-			if !strings.Contains(answer, "\x00\x1f") {
-				t.Errorf("%s: no 31 in %x", name, answer)
+			response := string(frame[4:]) // without the correlation id
+			if !strings.Contains(response, "\x00\x1f") {
+				t.Errorf("%s: no CLUSTER_AUTHORIZATION_FAILED in %x", name, response)
 			}
-			answers = append(answers, strings.ReplaceAll(answer, subject, "NAME"))
+			responses = append(responses, strings.ReplaceAll(response, subject, "NAME"))
 		}
-		if answers[0] != answers[1] {
-			t.Errorf("%s: what exists gives\n%x, what does not\n%x", name, answers[0], answers[1])
+		if responses[0] != responses[1] {
+			t.Errorf("%s: responses differ:\nexisting resource %x\nmissing resource  %x", name, responses[0], responses[1])
 		}
 	}
 }

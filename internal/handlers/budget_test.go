@@ -11,7 +11,7 @@ import (
 	"kaasd/internal/server"
 )
 
-// many is n elements, made of their places.
+// many builds a slice of n elements from their indexes.
 func many[T any](n int, element func(i int) T) []T {
 	all := make([]T, n)
 	for i := range all {
@@ -20,9 +20,8 @@ func many[T any](n int, element func(i int) T) []T {
 	return all
 }
 
-// The largest requests of clients are within what decoding may take, and far
-// from what a request may name: all partitions there can be, ten to a topic, and
-// changes of 10,000 names.
+// The decode budget fits the largest legitimate requests: all possible partitions, or
+// changes to 10,000 resources.
 func TestLargeRequestsAreDecoded(t *testing.T) {
 	const topics, each = maxPartitions / 10, 10
 	name := func(i int) string { return fmt.Sprintf("a-topic-with-name-%d", i) }
@@ -59,21 +58,21 @@ func TestLargeRequestsAreDecoded(t *testing.T) {
 			return message.DescribeConfigsResource{ResourceType: configTopic, ResourceName: name(i), ConfigurationKeys: []string{retention, "segment.ms"}}
 		})}},
 		{kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: many(10_000, func(i int) message.IncrementalAlterConfigsResource {
-			return increment(configTopic, name(i), "retention.ms=1", "segment.ms=2", "-retention.bytes")
+			return configOps(configTopic, name(i), "retention.ms=1", "segment.ms=2", "-retention.bytes")
 		})}},
 		{kafka.KeyAlterClientQuotas, 1, &message.AlterClientQuotasRequest{Entries: many(10_000, func(i int) message.AlterClientQuotasEntry {
 			return entry("user="+name(i)+" client-id="+name(i), kafka.ProducerByteRate, 1.0, kafka.ConsumerByteRate, 2.0, "-"+kafka.RequestPercentage)
 		})}},
 	} {
-		p := newRig(t).connect(plainListener)
+		p := newFixture(t).connect(plainListener)
 		frame := p.frame(c.key, c.version, c.req)
 		api, _ := message.Lookup(c.key)
 		header, body, err := codec.ParseHeader(frame, api.IsFlexible(c.version))
 		if err != nil {
 			t.Fatal(err)
 		}
-		asked := p.session.(*session).newCall(p.ctx, header, &server.Request{Frame: frame, Received: time.Now()}, nil)
-		if err := codec.Decode(body, c.version, api.IsFlexible(c.version), api.NewRequest(), asked.decodeBudget()); err != nil || len(frame) > maxFrame {
+		requested := p.session.(*session).newCall(p.ctx, header, &server.Request{Frame: frame, Received: time.Now()}, nil)
+		if err := codec.Decode(body, c.version, api.IsFlexible(c.version), api.NewRequest(), requested.decodeBudget()); err != nil || len(frame) > maxFrame {
 			t.Errorf("%s in %d bytes: %v", c.key, len(frame), err)
 		}
 	}

@@ -33,8 +33,8 @@ func dial(t *testing.T, address string, o ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// A client that was not written by us does what an administrator does, in the
-// highest versions and in old ones.
+// TestAdministration manages a topic with franz-go, using the newest and the oldest API
+// versions.
 func TestAdministration(t *testing.T) {
 	b := brokertest.Start(t)
 	for name, o := range map[string][]kgo.Opt{"newest": nil, "old": {kgo.MaxVersions(oldVersions())}} {
@@ -45,7 +45,7 @@ func TestAdministration(t *testing.T) {
 				t.Fatal(err)
 			}
 			if _, err := admin.CreateTopic(t.Context(), 3, 1, nil, topic); !errors.Is(err, kerr.TopicAlreadyExists) {
-				t.Errorf("made twice: %v", err)
+				t.Errorf("second creation: got %v, want TOPIC_ALREADY_EXISTS", err)
 			}
 			details, err := admin.ListTopics(t.Context(), topic)
 			if err != nil || len(details[topic].Partitions) != 3 || details[topic].Partitions[2].Leader != 1 {
@@ -88,16 +88,15 @@ func dynamicConfigs(t *testing.T, admin *kadm.Client, topic string) map[string]s
 	return dynamic
 }
 
-// A user's quota, as an administrator of another client sees it.
 func TestQuotaAdministration(t *testing.T) {
 	admin := kadm.NewClient(dial(t, brokertest.Start(t).Plain))
 	alice := kadm.ClientQuotaEntity{{Type: "user", Name: kadm.StringPtr("alice")}}
 	alter := func(entity kadm.ClientQuotaEntity, ops ...kadm.AlterClientQuotaOp) error {
-		answers, err := admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{Entity: entity, Ops: ops}})
-		if err != nil || len(answers) != 1 {
-			t.Fatal(err, answers)
+		responses, err := admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{Entity: entity, Ops: ops}})
+		if err != nil || len(responses) != 1 {
+			t.Fatal(err, responses)
 		}
-		return answers[0].Err
+		return responses[0].Err
 	}
 	if err := alter(alice, kadm.AlterClientQuotaOp{Key: "producer_byte_rate", Value: 1048576}, kadm.AlterClientQuotaOp{Key: "request_percentage", Value: 12.5}); err != nil {
 		t.Error(err)
@@ -115,8 +114,7 @@ func TestQuotaAdministration(t *testing.T) {
 	}
 }
 
-// credentialsFile holds one user for each mechanism, all with the password
-// "right".
+// credentialsFile writes a file with one user per mechanism. All passwords are "right".
 func credentialsFile(t *testing.T) string {
 	t.Helper()
 	entry := func(user, authType string, m kafka.ScramMechanism) string {
@@ -170,8 +168,8 @@ func TestLogins(t *testing.T) {
 	}
 }
 
-// oldVersions are the lowest versions of what an administrator needs. Metadata
-// below 4 would make the topic that it asks for.
+// oldVersions selects the oldest supported admin API versions. Metadata stays at v4,
+// because older versions always auto-create topics.
 func oldVersions() *kversion.Versions {
 	v := kversion.Stable()
 	for key, version := range map[int16]int16{3: 4, 19: 2, 20: 1, 32: 1, 33: 0, 37: 0} {

@@ -22,7 +22,7 @@ func (twoBrokers) Endpoint(broker kafka.BrokerID, local cluster.Endpoint) cluste
 }
 
 func TestResponsesDescribeTheCluster(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.Cluster = twoBrokers{cluster.NewSingleNode("two", 2, 7)}
 	r.topic("a", 1)
 	p := r.connect(plainListener)

@@ -16,8 +16,8 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// operation is "retention.ms=5" (set), "-retention.ms" (delete), "x+=y"
-// (append), "x-=y" (subtract); a set without '=' has no value.
+// operation parses "k=v" (set), "-k" (delete), "k+=v" (append), "k-=v" (subtract) or "k"
+// (set to null).
 func operation(s string) message.IncrementalAlterConfigsConfig {
 	if name, ok := strings.CutPrefix(s, "-"); ok {
 		return message.IncrementalAlterConfigsConfig{Name: name, ConfigOperation: configDelete}
@@ -34,8 +34,8 @@ func operation(s string) message.IncrementalAlterConfigsConfig {
 	return message.IncrementalAlterConfigsConfig{Name: name, Value: &value}
 }
 
-// increment is the changes of one resource.
-func increment(kind int8, name string, ops ...string) message.IncrementalAlterConfigsResource {
+// configOps builds the operations on one resource.
+func configOps(kind int8, name string, ops ...string) message.IncrementalAlterConfigsResource {
 	r := message.IncrementalAlterConfigsResource{ResourceType: kind, ResourceName: name}
 	for _, op := range ops {
 		r.Configs = append(r.Configs, operation(op))
@@ -46,39 +46,39 @@ func increment(kind int8, name string, ops ...string) message.IncrementalAlterCo
 func TestIncrementalAlterConfigs(t *testing.T) {
 	type resources = []message.IncrementalAlterConfigsResource
 	for _, c := range []struct {
-		name  string
-		setup func(*setup)
-		ask   resources
-		want  []string // code per entry
-		after string   // overrides of topic a, then of broker 1, then of all
+		name    string
+		setup   func(*setup)
+		request resources
+		want    []string // code per entry
+		after   string   // overrides of topic a, then of broker 1, then of all
 	}{
-		{"set", nil, resources{increment(2, "a", "segment.ms= 7 ")}, []string{"0"}, "map[retention.ms:1000 segment.ms:7] map[] map[]"},
-		{"delete", nil, resources{increment(2, "a", "-retention.ms")}, []string{"0"}, "map[] map[] map[]"},
-		{"delete what is not set or not known", nil, resources{increment(2, "a", "-segment.ms", "-bogus")}, []string{"0"}, "map[retention.ms:1000] map[] map[]"},
-		{"unknown key", nil, resources{increment(2, "a", "segment.ms=7", "bogus=1")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
-		{"bad value", nil, resources{increment(2, "a", "retention.ms=abc")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
-		{"no value", nil, resources{increment(2, "a", "retention.ms")}, []string{"42"}, "map[retention.ms:1000] map[] map[]"},
-		{"key twice", nil, resources{increment(2, "a", "retention.ms=5", "-retention.ms")}, []string{"42"}, "map[retention.ms:1000] map[] map[]"},
-		{"resource twice", nil, resources{increment(2, "a", "retention.ms=5"), increment(2, "a", "segment.ms=5")}, []string{"42", "42"}, "map[retention.ms:1000] map[] map[]"},
-		{"append to no list", nil, resources{increment(2, "a", "retention.ms+=5")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
-		{"append to the default", nil, resources{increment(2, "a", "cleanup.policy+=delete")}, []string{"0"}, "map[cleanup.policy:delete retention.ms:1000] map[] map[]"},
-		{"append compact", nil, resources{increment(2, "a", "cleanup.policy+=compact")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
-		{"subtract everything", nil, resources{increment(2, "a", "cleanup.policy-=delete")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
-		{"unknown topic", nil, resources{increment(2, "x", "retention.ms=5"), increment(2, "a", "retention.ms=5")}, []string{"3", "0"}, "map[retention.ms:5] map[] map[]"},
-		{"unknown topic, bad value", nil, resources{increment(2, "x", "retention.ms=abc")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
-		{"unknown topic, delete", nil, resources{increment(2, "x", "-retention.ms")}, []string{"3"}, "map[retention.ms:1000] map[] map[]"},
-		{"other types", nil, resources{increment(0, "a", "a=1"), increment(1, "a", "a=1"), increment(8, "1", "a=1"), increment(16, "m", "a=1"), increment(32, "g", "a=1"), increment(99, "z", "a=1")},
+		{"set", nil, resources{configOps(2, "a", "segment.ms= 7 ")}, []string{"0"}, "map[retention.ms:1000 segment.ms:7] map[] map[]"},
+		{"delete", nil, resources{configOps(2, "a", "-retention.ms")}, []string{"0"}, "map[] map[] map[]"},
+		{"delete unset and unknown keys", nil, resources{configOps(2, "a", "-segment.ms", "-bogus")}, []string{"0"}, "map[retention.ms:1000] map[] map[]"},
+		{"unknown key", nil, resources{configOps(2, "a", "segment.ms=7", "bogus=1")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
+		{"bad value", nil, resources{configOps(2, "a", "retention.ms=abc")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
+		{"no value", nil, resources{configOps(2, "a", "retention.ms")}, []string{"42"}, "map[retention.ms:1000] map[] map[]"},
+		{"key twice", nil, resources{configOps(2, "a", "retention.ms=5", "-retention.ms")}, []string{"42"}, "map[retention.ms:1000] map[] map[]"},
+		{"resource twice", nil, resources{configOps(2, "a", "retention.ms=5"), configOps(2, "a", "segment.ms=5")}, []string{"42", "42"}, "map[retention.ms:1000] map[] map[]"},
+		{"append to a non-list", nil, resources{configOps(2, "a", "retention.ms+=5")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
+		{"append to the default", nil, resources{configOps(2, "a", "cleanup.policy+=delete")}, []string{"0"}, "map[cleanup.policy:delete retention.ms:1000] map[] map[]"},
+		{"append compact", nil, resources{configOps(2, "a", "cleanup.policy+=compact")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
+		{"subtract everything", nil, resources{configOps(2, "a", "cleanup.policy-=delete")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
+		{"unknown topic", nil, resources{configOps(2, "x", "retention.ms=5"), configOps(2, "a", "retention.ms=5")}, []string{"3", "0"}, "map[retention.ms:5] map[] map[]"},
+		{"unknown topic, bad value", nil, resources{configOps(2, "x", "retention.ms=abc")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
+		{"unknown topic, delete", nil, resources{configOps(2, "x", "-retention.ms")}, []string{"3"}, "map[retention.ms:1000] map[] map[]"},
+		{"other types", nil, resources{configOps(0, "a", "a=1"), configOps(1, "a", "a=1"), configOps(8, "1", "a=1"), configOps(16, "m", "a=1"), configOps(32, "g", "a=1"), configOps(99, "z", "a=1")},
 			[]string{"42", "42", "42", "42", "42", "42"}, "map[retention.ms:1000] map[] map[]"},
-		{"broker", nil, resources{increment(4, "1", "log.retention.ms=9"), increment(4, "", "message.max.bytes=8")}, []string{"0", "0"}, "map[retention.ms:1000] map[log.retention.ms:9] map[message.max.bytes:8]"},
-		{"broker faults", nil, resources{increment(4, "99", "log.retention.ms=9"), increment(4, "abc", "log.retention.ms=9"), increment(4, "1", "node.id=2"), increment(4, "", "log.segment.bytes=abc")},
+		{"broker", nil, resources{configOps(4, "1", "log.retention.ms=9"), configOps(4, "", "message.max.bytes=8")}, []string{"0", "0"}, "map[retention.ms:1000] map[log.retention.ms:9] map[message.max.bytes:8]"},
+		{"invalid broker requests", nil, resources{configOps(4, "99", "log.retention.ms=9"), configOps(4, "abc", "log.retention.ms=9"), configOps(4, "1", "node.id=2"), configOps(4, "", "log.segment.bytes=abc")},
 			[]string{"42", "42", "42", "42"}, "map[retention.ms:1000] map[] map[]"},
-		{"unknown broker property", nil, resources{increment(4, "1", "bogus=2")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
-		{"broker without limit", nil, resources{increment(4, "1", "log.retention.ms=-5")}, []string{"0"}, "map[retention.ms:1000] map[log.retention.ms:-5] map[]"},
-		{"not allowed", withAuthorizer("ALTER_CONFIGS TOPIC:a"), resources{increment(2, "a", "retention.ms=5"), increment(2, "b", "retention.ms=5"), increment(4, "1", "log.retention.ms=9")},
+		{"unknown broker property", nil, resources{configOps(4, "1", "bogus=2")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
+		{"broker without limit", nil, resources{configOps(4, "1", "log.retention.ms=-5")}, []string{"0"}, "map[retention.ms:1000] map[log.retention.ms:-5] map[]"},
+		{"not allowed", withAuthorizer("ALTER_CONFIGS TOPIC:a"), resources{configOps(2, "a", "retention.ms=5"), configOps(2, "b", "retention.ms=5"), configOps(4, "1", "log.retention.ms=9")},
 			[]string{"0", "29", "31"}, "map[retention.ms:5] map[] map[]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newRig(t, func(s *setup) {
+			r := newFixture(t, func(s *setup) {
 				if c.setup != nil {
 					c.setup(s)
 				}
@@ -88,11 +88,11 @@ func TestIncrementalAlterConfigs(t *testing.T) {
 			before := r.Metadata.Image()
 			for _, validate := range []bool{true, false} {
 				var resp message.IncrementalAlterConfigsResponse
-				r.connect(plainListener).get(kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: c.ask, ValidateOnly: validate}, &resp)
+				r.connect(plainListener).get(kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: c.request, ValidateOnly: validate}, &resp)
 				var got []string
 				for i, result := range resp.Responses {
 					got = append(got, fmt.Sprint(int16(result.ErrorCode)))
-					if result.ResourceName != c.ask[i].ResourceName || result.ResourceType != c.ask[i].ResourceType || (result.ErrorMessage == nil) != (result.ErrorCode == 0) {
+					if result.ResourceName != c.request[i].ResourceName || result.ResourceType != c.request[i].ResourceType || (result.ErrorMessage == nil) != (result.ErrorCode == 0) {
 						t.Errorf("got %+v", result)
 					}
 				}
@@ -122,13 +122,13 @@ func TestAlterConfigsReplaces(t *testing.T) {
 		return r
 	}
 	for _, c := range []struct {
-		name  string
-		ask   message.AlterConfigsResource
-		code  kafka.Code
-		after string
+		name    string
+		request message.AlterConfigsResource
+		code    kafka.Code
+		after   string
 	}{
 		{"a topic", set(2, "a", "segment.bytes=2000000"), 0, "map[segment.bytes:2000000] map[log.retention.ms:9]"},
-		{"a topic of everything", set(2, "a"), 0, "map[] map[log.retention.ms:9]"},
+		{"reset a topic", set(2, "a"), 0, "map[] map[log.retention.ms:9]"},
 		{"a broker", set(4, "1", "message.max.bytes=7"), 0, "map[retention.ms:1000] map[message.max.bytes:7]"},
 		{"unknown key", set(2, "a", "bogus=1"), 40, "map[retention.ms:1000] map[log.retention.ms:9]"},
 		{"no value", set(2, "a", "retention.ms"), 42, "map[retention.ms:1000] map[log.retention.ms:9]"},
@@ -137,13 +137,13 @@ func TestAlterConfigsReplaces(t *testing.T) {
 	} {
 		for version := range int16(3) {
 			t.Run(fmt.Sprintf("%s, version %d", c.name, version), func(t *testing.T) {
-				r := newRig(t)
+				r := newFixture(t)
 				r.topic("a", 1, "retention.ms", "1000")
 				if _, err := r.Metadata.Commit(t.Context(), metadata.BrokerConfigsSet{Broker: "1", Configs: map[string]string{"log.retention.ms": "9"}}); err != nil {
 					t.Fatal(err)
 				}
 				var resp message.AlterConfigsResponse
-				r.connect(plainListener).get(kafka.KeyAlterConfigs, version, &message.AlterConfigsRequest{Resources: []message.AlterConfigsResource{c.ask}}, &resp)
+				r.connect(plainListener).get(kafka.KeyAlterConfigs, version, &message.AlterConfigsRequest{Resources: []message.AlterConfigsResource{c.request}}, &resp)
 				if got := resp.Responses[0].ErrorCode; got != c.code {
 					t.Errorf("got %d, want %d: %s", got, c.code, deref(resp.Responses[0].ErrorMessage))
 				}
@@ -157,9 +157,8 @@ func TestAlterConfigsReplaces(t *testing.T) {
 	}
 }
 
-// A change is in force when it is answered: in the settings that produce reads.
-func TestConfigsAreInForceAtOnce(t *testing.T) {
-	r := newRig(t)
+func TestConfigsApplyBeforeResponse(t *testing.T) {
+	r := newFixture(t)
 	r.topic("a", 1)
 	c := r.connect(plainListener)
 	settings := func() metadata.TopicSettings {
@@ -167,12 +166,12 @@ func TestConfigsAreInForceAtOnce(t *testing.T) {
 		return topic.Settings
 	}
 	c.get(kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsResource{
-		increment(4, "", "message.max.bytes=500", "log.roll.ms=60000")}}, &message.IncrementalAlterConfigsResponse{})
+		configOps(4, "", "message.max.bytes=500", "log.roll.ms=60000")}}, &message.IncrementalAlterConfigsResponse{})
 	if got := settings(); got.MaxMessageBytes != 500 || got.Log.SegmentAge != time.Minute {
 		t.Errorf("got %+v", got)
 	}
 	c.get(kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsResource{
-		increment(2, "a", "max.message.bytes=600")}}, &message.IncrementalAlterConfigsResponse{})
+		configOps(2, "a", "max.message.bytes=600")}}, &message.IncrementalAlterConfigsResponse{})
 	if got := settings(); got.MaxMessageBytes != 600 {
 		t.Errorf("got %+v", got)
 	}
@@ -181,10 +180,10 @@ func TestConfigsAreInForceAtOnce(t *testing.T) {
 func TestDescribeConfigs(t *testing.T) {
 	type resource = message.DescribeConfigsResource
 	for _, c := range []struct {
-		name  string
-		setup func(*setup)
-		ask   []resource
-		want  []string // code, then name=value(source,type)
+		name    string
+		setup   func(*setup)
+		request []resource
+		want    []string // code, then name=value(source,type)
 	}{
 		{"a topic", nil, []resource{{ResourceType: 2, ResourceName: "a", ConfigurationKeys: []string{"retention.ms", "bogus", "cleanup.policy", "retention.ms"}}},
 			[]string{"0 cleanup.policy=delete(5,7) retention.ms=1000(1,5)"}},
@@ -202,7 +201,7 @@ func TestDescribeConfigs(t *testing.T) {
 		{"nothing", nil, []resource{}, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newRig(t, func(s *setup) {
+			r := newFixture(t, func(s *setup) {
 				if c.setup != nil {
 					c.setup(s)
 				}
@@ -213,7 +212,7 @@ func TestDescribeConfigs(t *testing.T) {
 				t.Fatal(err)
 			}
 			var resp message.DescribeConfigsResponse
-			r.connect(plainListener).get(kafka.KeyDescribeConfigs, 4, &message.DescribeConfigsRequest{Resources: c.ask}, &resp)
+			r.connect(plainListener).get(kafka.KeyDescribeConfigs, 4, &message.DescribeConfigsRequest{Resources: c.request}, &resp)
 			var got []string
 			for _, result := range resp.Results {
 				got = append(got, describeLine(result))
@@ -241,7 +240,7 @@ func describeLine(r message.DescribeConfigsResponseResult) string {
 }
 
 func TestDescribeConfigsInFull(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.topic("a", 1, "compression.type", "zstd")
 	c := r.connect(plainListener)
 	for version := int16(1); version <= 4; version++ {
@@ -257,8 +256,8 @@ func TestDescribeConfigsInFull(t *testing.T) {
 		if diff := cmp.Diff(want, configs[i].Synonyms); diff != "" {
 			t.Error(diff)
 		}
-		if told := configs[i].Documentation != nil; told != (version >= 3) {
-			t.Errorf("version %d tells what the config is for: %v", version, told)
+		if reported := configs[i].Documentation != nil; reported != (version >= 3) {
+			t.Errorf("version %d: has documentation = %v", version, reported)
 		}
 	}
 	var broker message.DescribeConfigsResponse
@@ -269,48 +268,45 @@ func TestDescribeConfigsInFull(t *testing.T) {
 	}
 }
 
-// TestConfigsEndWithTheirTopic: a topic of the same name begins with none, at
-// once and after restarts.
-func TestConfigsEndWithTheirTopic(t *testing.T) {
+func TestRecreatedTopicHasNoConfigs(t *testing.T) {
 	fs := vfs.Memory()
-	overrides := func(r *rig) map[string]string {
+	overrides := func(r *fixture) map[string]string {
 		topic, ok := r.Metadata.Image().Topic("a")
 		if !ok {
-			t.Fatal("the topic is not there")
+			t.Fatal("the topic does not exist")
 		}
 		return topic.Configs
 	}
-	r := newRig(t, onDisk(fs))
+	r := newFixture(t, onDisk(fs))
 	first := r.topic("a", 1, "retention.ms", "1000")
 	r.commit(metadata.TopicConfigsSet{ID: first.ID, Configs: map[string]string{"retention.ms": "2000", "segment.ms": "7"}})
 	r.stop()
-	r = newRig(t, onDisk(fs))
+	r = newFixture(t, onDisk(fs))
 	if got := overrides(r); len(got) != 2 {
 		t.Errorf("after a restart: %v", got)
 	}
 	r.commit(metadata.TopicDeleted{ID: first.ID})
 	r.stop()
-	r = newRig(t, onDisk(fs))
+	r = newFixture(t, onDisk(fs))
 	r.topic("a", 1)
 	if got := overrides(r); len(got) != 0 {
-		t.Errorf("made again: %v", got)
+		t.Errorf("recreated topic has configs %v", got)
 	}
 	r.stop()
-	if got := overrides(newRig(t, onDisk(fs))); len(got) != 0 {
-		t.Errorf("made again, after a restart: %v", got)
+	if got := overrides(newFixture(t, onDisk(fs))); len(got) != 0 {
+		t.Errorf("recreated topic has configs %v after a restart", got)
 	}
 }
 
-// TestLogLevel: the level of the log is a config, in force at once.
 func TestLogLevel(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	level := zap.NewAtomicLevelAt(zap.InfoLevel)
 	r.LogLevel = &level
 	p := r.connect(plainListener)
 	alter := func(validateOnly bool, name string, ops ...string) kafka.Code {
 		resp := new(message.IncrementalAlterConfigsResponse)
 		p.get(kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{
-			Resources: []message.IncrementalAlterConfigsResource{increment(configBrokerLogger, name, ops...)}, ValidateOnly: validateOnly}, resp)
+			Resources: []message.IncrementalAlterConfigsResource{configOps(configBrokerLogger, name, ops...)}, ValidateOnly: validateOnly}, resp)
 		return resp.Responses[0].ErrorCode
 	}
 	for _, c := range []struct {
@@ -340,8 +336,8 @@ func TestLogLevel(t *testing.T) {
 	if diff := cmp.Diff(want, resp.Results[0].Configs); diff != "" {
 		t.Error(diff)
 	}
-	r.Authorizer = only{}
+	r.Authorizer = allowList{}
 	if got := alter(false, "1", "root=DEBUG"); got != kafka.ClusterAuthorizationFailed || level.Level() != zap.WarnLevel {
-		t.Errorf("without the right: %v, %s", got, level)
+		t.Errorf("without permission: got %v and level %s", got, level)
 	}
 }

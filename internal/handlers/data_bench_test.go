@@ -11,8 +11,8 @@ import (
 	"kaasd/internal/server"
 )
 
-// serve is a request without the reading of its answer. The frame is given
-// as it was read: a broker writes offsets into the batches in it.
+// serve handles a request and discards the response. It restores the frame first,
+// because Produce writes offsets into it.
 func (p *peer) serve(request *server.Request, frame []byte) {
 	own := request.Frame
 	copy(own, frame)
@@ -31,9 +31,8 @@ func requestOf(frame []byte) *server.Request {
 	return &server.Request{Frame: bytes.Clone(frame), Received: time.Now()}
 }
 
-// dataFrames are the requests whose cost is held: a producer's and a
-// consumer's, inside a session and outside.
-func dataFrames(t testing.TB, r *rig, p *peer, size int) map[string][]byte {
+// dataFrames returns the Produce and Fetch requests to measure.
+func dataFrames(t testing.TB, r *fixture, p *peer, size int) map[string][]byte {
 	id := r.topic("orders", 1).ID
 	p.produce(13, "", id, sized(size))
 	in := fetchFrom("", id, 0, 0)
@@ -46,18 +45,18 @@ func dataFrames(t testing.TB, r *rig, p *peer, size int) map[string][]byte {
 	}
 }
 
-// TestAllocations holds that a request allocates at most ten times, its codec
-// included, and no more for more record bytes.
+// A Produce or Fetch request allocates at most ten times, including the codec,
+// regardless of the batch size.
 func TestAllocations(t *testing.T) {
 	most := 10.0
-	if raced { // pools then drop some of what they hold
+	if raceEnabled { // sync.Pool drops items under the race detector
 		most *= 1.5
 	}
 	for _, size := range []int{200, 1000} {
-		plain, charged := newRig(t), newRig(t, withKafkaModel)
+		plain, charged := newFixture(t), newFixture(t, withKafkaModel)
 		plain.limit(1e12, 1e12)
 		charged.set(everyQuota())
-		for _, r := range []*rig{plain, charged} {
+		for _, r := range []*fixture{plain, charged} {
 			p := r.connect(plainListener)
 			for name, frame := range dataFrames(t, r, p, size) {
 				request := requestOf(frame)
@@ -72,14 +71,14 @@ func TestAllocations(t *testing.T) {
 
 func BenchmarkData(b *testing.B) {
 	for _, size := range []int{1 << 10, 64 << 10} {
-		benchData(b, newRig(b), size, "")
-		r := newRig(b, withKafkaModel)
+		benchData(b, newFixture(b), size, "")
+		r := newFixture(b, withKafkaModel)
 		r.set(everyQuota())
 		benchData(b, r, size, "/charged")
 	}
 }
 
-func benchData(b *testing.B, r *rig, size int, suffix string) {
+func benchData(b *testing.B, r *fixture, size int, suffix string) {
 	p := r.connect(plainListener)
 	for name, frame := range dataFrames(b, r, p, size) {
 		b.Run(name+"/"+sizeName(size)+suffix, func(b *testing.B) {
@@ -93,7 +92,7 @@ func benchData(b *testing.B, r *rig, size int, suffix string) {
 	}
 }
 
-// everyQuota limits whoever comes to more than there is.
+// everyQuota sets default quotas that are too high to throttle.
 func everyQuota() message.AlterClientQuotasEntry {
 	return entry("user client-id", kafka.ProducerByteRate, 1e15, kafka.ConsumerByteRate, 1e15, kafka.RequestPercentage, 1e9, kafka.ControllerMutationRate, 1e9)
 }

@@ -13,10 +13,9 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// counted are the lengths of the arrays of an answer that are named, by walking
-// from one to the next: "Groups" or "Topics.Partitions", where the second is the
-// sum.
-func counted(m codec.Message, path string) []int {
+// arrayLengths follows a path of nested arrays, such as "Topics.Partitions", and returns
+// the total number of elements at each level.
+func arrayLengths(m codec.Message, path string) []int {
 	at := []reflect.Value{reflect.ValueOf(m).Elem()}
 	var lengths []int
 	for name := range strings.SplitSeq(path, ".") {
@@ -32,12 +31,11 @@ func counted(m codec.Message, path string) []int {
 	return lengths
 }
 
-// What a request names twice is answered once, whatever else it names.
-func TestNamedTwiceIsAnsweredOnce(t *testing.T) {
-	r := newRig(t)
+func TestDuplicateItemsGetOneResult(t *testing.T) {
+	r := newFixture(t)
 	topic := r.topic("a", 3)
 	p := r.connect(plainListener)
-	p.ask(kafka.KeyOffsetCommit, 2, &message.OffsetCommitRequest{GroupID: "kept", GenerationIDOrMemberEpoch: -1, RetentionTimeMs: -1,
+	p.send(kafka.KeyOffsetCommit, 2, &message.OffsetCommitRequest{GroupID: "kept", GenerationIDOrMemberEpoch: -1, RetentionTimeMs: -1,
 		Topics: []message.OffsetCommitTopic{{Name: "a", Partitions: []message.OffsetCommitPartition{{PartitionIndex: 0}}}}})
 	one, two, three := []int32{0}, []int32{0, 0}, []int32{1, 0, 1, 2}
 	for _, c := range []struct {
@@ -98,16 +96,16 @@ func TestNamedTwiceIsAnsweredOnce(t *testing.T) {
 			Cursor: &message.DescribeTopicPartitionsCursor{TopicName: "b"}}, "Topics", []int{1}},
 	} {
 		t.Run(fmt.Sprint(c.key, " ", c.version), func(t *testing.T) {
-			if diff := cmp.Diff(c.want, counted(p.ask(c.key, c.version, c.req).message, c.path)); diff != "" {
+			if diff := cmp.Diff(c.want, arrayLengths(p.send(c.key, c.version, c.req).message, c.path)); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", c.path, diff)
 			}
 		})
 	}
 }
 
-// A request that names more than an answer may take memory for ends the
-// connection; naming the same as often is fine.
-func TestNamesOfARequestAreBounded(t *testing.T) {
+// A request with more than maxRequestItems items closes the connection. Describe
+// requests count duplicates once.
+func TestRequestItemsAreBounded(t *testing.T) {
 	numbers := make([]int32, maxRequestItems+1)
 	groups := make([]string, maxRequestItems+1)
 	for i := range numbers {
@@ -117,7 +115,7 @@ func TestNamesOfARequestAreBounded(t *testing.T) {
 	offsets := func(group string, numbers []int32) message.OffsetFetchGroup {
 		return message.OffsetFetchGroup{GroupID: group, MemberEpoch: -1, Topics: []message.OffsetFetchTopic{{Name: "a", PartitionIndexes: numbers}}}
 	}
-	r := newRig(t)
+	r := newFixture(t)
 	r.topic("a", 1)
 	for _, c := range []struct {
 		name    string
@@ -132,7 +130,7 @@ func TestNamesOfARequestAreBounded(t *testing.T) {
 		{"all partitions", kafka.KeyOffsetFetch, 9, &message.OffsetFetchRequest{Groups: []message.OffsetFetchGroup{{GroupID: "g", MemberEpoch: -1, Topics: many(maxPartitions, func(i int) message.OffsetFetchTopic {
 			return message.OffsetFetchTopic{Name: groups[i], PartitionIndexes: numbers[:1:1]}
 		})}}}, true},
-		{"topics to make", kafka.KeyCreateTopics, 5, &message.CreateTopicsRequest{Topics: make([]message.CreateTopicsTopic, maxRequestItems+1)}, false},
+		{"topics to create", kafka.KeyCreateTopics, 5, &message.CreateTopicsRequest{Topics: make([]message.CreateTopicsTopic, maxRequestItems+1)}, false},
 		{"topics to delete", kafka.KeyDeleteTopics, 5, &message.DeleteTopicsRequest{TopicNames: groups}, false},
 		{"partitions", kafka.KeyOffsetFetch, 9, &message.OffsetFetchRequest{Groups: []message.OffsetFetchGroup{offsets("g", numbers)}}, false},
 		{"partitions of two groups", kafka.KeyOffsetFetch, 9, &message.OffsetFetchRequest{Groups: []message.OffsetFetchGroup{offsets("g", half), offsets("h", half)}}, false},

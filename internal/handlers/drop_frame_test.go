@@ -21,18 +21,18 @@ import (
 	"kaasd/internal/server"
 )
 
-// begin serves a request that waits, in a bubble, and has its frame overwritten as
-// soon as the server has it back. finish gives the answer.
+// begin starts a request that blocks, checks that its frame is released, and overwrites
+// the frame. finish waits for the response. It must run under synctest.
 func (p *peer) begin(key kafka.APIKey, version int16, req codec.Message) (finish func(resp codec.Message)) {
 	p.t.Helper()
 	frame := p.frame(key, version, req)
 	r, served := &server.Request{Frame: frame, Received: time.Now()}, make(chan error, 1)
 	var wire bytes.Buffer
 	go func() {
-		answer, err := p.session.Serve(p.ctx, r)
+		response, err := p.session.Serve(p.ctx, r)
 		if err == nil {
-			_, err = answer.Payload.WriteTo(&wire)
-			answer.Payload.Release()
+			_, err = response.Payload.WriteTo(&wire)
+			response.Payload.Release()
 		}
 		served <- err
 	}()
@@ -52,16 +52,14 @@ func (p *peer) begin(key kafka.APIKey, version int16, req codec.Message) (finish
 	}
 }
 
-// TestMembersThatWaitDropTheirFrames: the memory of requests is for those that go on.
-// What the group knows of the members is not in it.
-func TestMembersThatWaitDropTheirFrames(t *testing.T) {
+func TestWaitingMembersReleaseFrames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newFixture(t)
 		first, second := r.connect(plainListener), r.connect(plainListener)
-		leader := first.newMember(9, reader("g", "")).MemberID
-		asked := second.ask(kafka.KeyJoinGroup, 9, reader("g", "")).message.(*message.JoinGroupResponse)
-		joining := second.begin(kafka.KeyJoinGroup, 9, reader("g", asked.MemberID))
-		led := first.newMember(9, reader("g", leader))
+		leader := first.newMember(9, joinRequest("g", "")).MemberID
+		requested := second.send(kafka.KeyJoinGroup, 9, joinRequest("g", "")).message.(*message.JoinGroupResponse)
+		joining := second.begin(kafka.KeyJoinGroup, 9, joinRequest("g", requested.MemberID))
+		led := first.newMember(9, joinRequest("g", leader))
 		var joined message.JoinGroupResponse
 		if joining(&joined); joined.ErrorCode != kafka.NoError || joined.GenerationID != led.GenerationID {
 			t.Fatalf("%+v", joined)
@@ -70,8 +68,8 @@ func TestMembersThatWaitDropTheirFrames(t *testing.T) {
 			t.Fatalf("%+v", led)
 		}
 		for _, m := range led.Members {
-			if want := reader("g", "").Protocols[0].Metadata; !bytes.Equal(m.Metadata, want) {
-				t.Errorf("the group knows %s by %x, want %x", m.MemberID, m.Metadata, want)
+			if want := joinRequest("g", "").Protocols[0].Metadata; !bytes.Equal(m.Metadata, want) {
+				t.Errorf("member %s has metadata %x, want %x", m.MemberID, m.Metadata, want)
 			}
 		}
 		sync := &message.SyncGroupRequest{GroupID: "g", GenerationID: led.GenerationID, MemberID: joined.MemberID,
@@ -79,7 +77,7 @@ func TestMembersThatWaitDropTheirFrames(t *testing.T) {
 		syncing := second.begin(kafka.KeySyncGroup, 5, sync)
 		sync.MemberID = leader
 		sync.Assignments = []message.SyncGroupAssignment{{MemberID: joined.MemberID, Assignment: []byte("partition 7")}}
-		first.ask(kafka.KeySyncGroup, 5, sync)
+		first.send(kafka.KeySyncGroup, 5, sync)
 		var synced message.SyncGroupResponse
 		if syncing(&synced); synced.ErrorCode != kafka.NoError || string(synced.Assignment) != "partition 7" {
 			t.Errorf("%+v", synced)
@@ -87,14 +85,13 @@ func TestMembersThatWaitDropTheirFrames(t *testing.T) {
 	})
 }
 
-// TestFetchesThatWaitGiveWay: beside large fetches that wait for ever others get
-// memory, the fetches with what there is.
-func TestFetchesThatWaitGiveWay(t *testing.T) {
-	r := newRig(t)
+// Large waiting fetches return early when other requests need their memory.
+func TestWaitingFetchesYieldMemory(t *testing.T) {
+	r := newFixture(t)
 	id := r.topic("orders", 2).ID
 	address := r.listen(1 << 20)
-	answered := make(chan error, 6)
-	for range cap(answered) {
+	responded := make(chan error, 6)
+	for range cap(responded) {
 		req := fetchFrom("", id, 0, 0)
 		req.MaxWaitMs, req.MinBytes, req.SessionEpoch = math.MaxInt32, 1, -1
 		req.RackID = strings.Repeat("x", 30_000)
@@ -102,9 +99,9 @@ func TestFetchesThatWaitGiveWay(t *testing.T) {
 			req.ForgottenTopicsData = append(req.ForgottenTopicsData, message.FetchForgottenTopic{})
 		}
 		frame := r.connect(plainListener).frame(kafka.KeyFetch, 13, req)
-		go func() { answered <- roundTrip(address, frame) }()
+		go func() { responded <- roundTrip(address, frame) }()
 	}
-	if err := <-answered; err != nil { // there is memory for four of them
+	if err := <-responded; err != nil { // only four fit in the request memory
 		t.Fatal(err)
 	}
 	if err := roundTrip(address, r.connect(plainListener).frame(kafka.KeyProduce, 13, produceTo("", id, 1, -1, sized(600_000)))); err != nil {
@@ -112,8 +109,8 @@ func TestFetchesThatWaitGiveWay(t *testing.T) {
 	}
 }
 
-// listen has the rig served by a server on loopback, and gives its address.
-func (r *rig) listen(memory int64) string {
+// listen starts a server for the fixture on loopback and returns its address.
+func (r *fixture) listen(memory int64) string {
 	r.t.Helper()
 	o := server.DefaultOptions()
 	o.RequestMemory = memory
@@ -132,14 +129,14 @@ func (r *rig) listen(memory int64) string {
 	return s.Listeners()[0].Address
 }
 
-// roundTrip sends a frame and takes its answer, on a connection of its own.
+// roundTrip sends a frame on a new connection and reads the response.
 func roundTrip(address string, frame []byte) error {
 	nc, err := net.Dial("tcp", address)
 	if err != nil {
 		return err
 	}
 	defer nc.Close()
-	nc.SetDeadline(time.Now().Add(20 * time.Second)) // against a test that hangs
+	nc.SetDeadline(time.Now().Add(20 * time.Second))
 	if _, err := nc.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(frame))), frame...)); err != nil {
 		return err
 	}
@@ -151,17 +148,16 @@ func roundTrip(address string, frame []byte) error {
 	return err
 }
 
-// TestFetchesDropTheirFrames: records may be on their way for long, and a peer that
-// takes them slowly holds no memory that others wait for.
+// A slow consumer must not hold request memory while its records are sent.
 func TestFetchesDropTheirFrames(t *testing.T) {
-	p := newRig(t).connect(plainListener)
+	p := newFixture(t).connect(plainListener)
 	r := &server.Request{Frame: p.frame(kafka.KeyFetch, 12, &message.FetchRequest{ReplicaID: -1, SessionEpoch: -1}), Received: time.Now()}
-	answer, err := p.session.Serve(p.ctx, r)
+	response, err := p.session.Serve(p.ctx, r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer answer.Payload.Release()
+	defer response.Payload.Release()
 	if r.Frame != nil {
-		t.Error("a Fetch holds its frame while it is answered")
+		t.Error("Fetch still holds its frame when the response is ready")
 	}
 }

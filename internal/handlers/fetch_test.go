@@ -17,12 +17,11 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// TestFencedFetchTellsTheLeader: who asks with an epoch that is over is told the
-// current one, and where its leader is, from version 16 on.
-func TestFencedFetchTellsTheLeader(t *testing.T) {
+// From v16, a fenced fetch returns the current leader, epoch and address (KIP-951).
+func TestFencedFetchReturnsLeader(t *testing.T) {
 	fs := vfs.Memory()
-	newRig(t, onDisk(fs)).stop()
-	r := newRig(t, onDisk(fs))
+	newFixture(t, onDisk(fs)).stop()
+	r := newFixture(t, onDisk(fs))
 	id := r.topic("orders", 1).ID
 	p := r.connect(plainListener)
 	for _, version := range []int16{12, 15, 16, 18} {
@@ -33,7 +32,7 @@ func TestFencedFetchTellsTheLeader(t *testing.T) {
 		leader, endpoints := resp.Responses[0].Partitions[0].CurrentLeader, resp.NodeEndpoints
 		if version < 16 {
 			if leader != nil || endpoints != nil {
-				t.Errorf("v%d: told %v, %v", version, leader, endpoints)
+				t.Errorf("v%d: got leader %v and endpoints %v, want none", version, leader, endpoints)
 			}
 			continue
 		}
@@ -48,8 +47,8 @@ func TestFencedFetchTellsTheLeader(t *testing.T) {
 
 func TestFetchCodes(t *testing.T) {
 	fs := vfs.Memory()
-	newRig(t, onDisk(fs)).stop() // the next start has epoch 1
-	r := newRig(t, onDisk(fs))
+	newFixture(t, onDisk(fs)).stop() // the next start has epoch 1
+	r := newFixture(t, onDisk(fs))
 	id := r.topic("orders", 1).ID
 	p := r.connect(plainListener)
 	p.produce(13, "", id, batch("a"))
@@ -69,15 +68,15 @@ func TestFetchCodes(t *testing.T) {
 		{"unknown partition by id", 13, fetchFrom("", id, 1, 0), kafka.UnknownTopicOrPartition},
 		{"unknown id", 13, fetchFrom("", kafka.TopicID{9}, 0, 0), kafka.UnknownTopicID},
 		{"zero id", 18, fetchFrom("orders", kafka.TopicID{}, 0, 0), kafka.UnknownTopicID},
-		{"behind the end", 12, fetchFrom("orders", id, 0, 2), kafka.OffsetOutOfRange},
+		{"beyond the end", 12, fetchFrom("orders", id, 0, 2), kafka.OffsetOutOfRange},
 		{"below the start", 12, fetchFrom("orders", id, 0, -1), kafka.OffsetOutOfRange},
-		{"an epoch that is over", 12, epoch(fetchFrom("orders", id, 0, 0), now-1), kafka.FencedLeaderEpoch},
-		{"an epoch to come", 12, epoch(fetchFrom("orders", id, 0, 0), now+1), kafka.UnknownLeaderEpoch},
-		{"the epoch", 12, epoch(fetchFrom("orders", id, 0, 0), now), kafka.NoError},
-		{"the end", 12, fetchFrom("orders", id, 0, 1), kafka.NoError},
+		{"stale epoch", 12, epoch(fetchFrom("orders", id, 0, 0), now-1), kafka.FencedLeaderEpoch},
+		{"future epoch", 12, epoch(fetchFrom("orders", id, 0, 0), now+1), kafka.UnknownLeaderEpoch},
+		{"current epoch", 12, epoch(fetchFrom("orders", id, 0, 0), now), kafka.NoError},
+		{"at the end", 12, fetchFrom("orders", id, 0, 1), kafka.NoError},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			got := r.connect(plainListener).fetched(tt.version, tt.req)
+			got := r.connect(plainListener).fetchOne(tt.version, tt.req)
 			if got.ErrorCode != tt.want {
 				t.Fatalf("got %v", got.ErrorCode)
 			}
@@ -92,7 +91,7 @@ func TestFetchCodes(t *testing.T) {
 	}
 }
 
-func (r *rig) epochOf(t *testing.T, topic string) int32 {
+func (r *fixture) epochOf(t *testing.T, topic string) int32 {
 	t.Helper()
 	found, _ := r.Metadata.Image().Topic(topic)
 	log, err := r.Partitions.Get(found, 0)
@@ -102,15 +101,15 @@ func (r *rig) epochOf(t *testing.T, topic string) int32 {
 	return log.Offsets().Epoch
 }
 
-func TestFetchHandsOutWholeBatches(t *testing.T) {
-	r := newRig(t)
+func TestFetchReturnsWholeBatches(t *testing.T) {
+	r := newFixture(t)
 	id := r.topic("orders", 2).ID
 	p := r.connect(plainListener)
 	for range 3 {
 		p.produce(13, "", id, sized(1000))
 	}
 	req := produceTo("", id, 1, 1, sized(1000))
-	p.ask(kafka.KeyProduce, 13, req)
+	p.send(kafka.KeyProduce, 13, req)
 	fetch := func(total, each int32) (sizes []int) {
 		req := fetchFrom("", id, 0, 0)
 		req.MaxBytes = total
@@ -119,7 +118,7 @@ func TestFetchHandsOutWholeBatches(t *testing.T) {
 		for i := range req.Topics[0].Partitions {
 			req.Topics[0].Partitions[i].PartitionMaxBytes = each
 		}
-		for _, out := range p.ask(kafka.KeyFetch, 13, req).message.(*message.FetchResponse).Responses[0].Partitions {
+		for _, out := range p.send(kafka.KeyFetch, 13, req).message.(*message.FetchResponse).Responses[0].Partitions {
 			sizes = append(sizes, len(out.Records.Bytes))
 		}
 		return sizes
@@ -129,12 +128,12 @@ func TestFetchHandsOutWholeBatches(t *testing.T) {
 		total, each int32
 		want        []int
 	}{
-		{"room for all", 1 << 20, 1 << 20, []int{3000, 1000}},
+		{"everything fits", 1 << 20, 1 << 20, []int{3000, 1000}},
 		{"the first batch is larger than both limits", 10, 10, []int{1000, 0}},
-		{"nothing asked", 0, 0, []int{1000, 0}},
+		{"zero limits", 0, 0, []int{1000, 0}},
 		{"negative", -1, -1, []int{1000, 0}},
-		{"by partition", 1 << 20, 2500, []int{2000, 1000}},
-		{"by request", 3500, 1 << 20, []int{3000, 0}},
+		{"partition limit", 1 << 20, 2500, []int{2000, 1000}},
+		{"request limit", 3500, 1 << 20, []int{3000, 0}},
 		{"the second partition gets what is left", 3000, 2000, []int{2000, 1000}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -145,7 +144,7 @@ func TestFetchHandsOutWholeBatches(t *testing.T) {
 	}
 	t.Run("inside a batch", func(t *testing.T) {
 		p.produce(13, "", id, batch("a", "b", "c"))
-		got := p.fetched(13, fetchFrom("", id, 0, 5))
+		got := p.fetchOne(13, fetchFrom("", id, 0, 5))
 		if diff := cmp.Diff([]string{"a", "b", "c"}, values(t, got.Records.Bytes)); diff != "" {
 			t.Error(diff)
 		}
@@ -153,15 +152,15 @@ func TestFetchHandsOutWholeBatches(t *testing.T) {
 	t.Run("read committed", func(t *testing.T) {
 		req := fetchFrom("", id, 0, 0)
 		req.IsolationLevel = 1
-		got := p.fetched(13, req)
+		got := p.fetchOne(13, req)
 		if got.AbortedTransactions == nil || len(got.AbortedTransactions) > 0 || len(got.Records.Bytes) == 0 {
 			t.Errorf("aborted %v, %d bytes", got.AbortedTransactions, len(got.Records.Bytes))
 		}
 	})
 }
 
-// waiting is a fetch of one partition that waits.
-func waiting(id kafka.TopicID, offset int64, wait time.Duration, least int32) *message.FetchRequest {
+// longPoll returns a fetch of partition 0 with max_wait_ms and min_bytes.
+func longPoll(id kafka.TopicID, offset int64, wait time.Duration, least int32) *message.FetchRequest {
 	req := fetchFrom("", id, 0, offset)
 	req.MaxWaitMs, req.MinBytes = int32(wait.Milliseconds()), least
 	return req
@@ -171,31 +170,31 @@ func TestFetchWaits(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		least int32
-		// after does something each second, until it says that it is done.
-		after func(t *testing.T, r *rig, id kafka.TopicID, second int)
+		// after runs once per second while the fetch waits.
+		after func(t *testing.T, r *fixture, id kafka.TopicID, second int)
 		want  time.Duration
 		bytes int
 		code  kafka.Code
 	}{
-		{name: "until the wait is over", least: 1, want: 5 * time.Second},
-		{name: "until something comes", least: 1, want: 2 * time.Second, bytes: 600,
-			after: func(t *testing.T, r *rig, id kafka.TopicID, second int) {
+		{name: "until the timeout", least: 1, want: 5 * time.Second},
+		{name: "until records arrive", least: 1, want: 2 * time.Second, bytes: 600,
+			after: func(t *testing.T, r *fixture, id kafka.TopicID, second int) {
 				if second == 2 {
 					r.connect(plainListener).produce(13, "", id, sized(600))
 				}
 			}},
-		{name: "until enough comes", least: 1000, want: 2 * time.Second, bytes: 1200,
-			after: func(t *testing.T, r *rig, id kafka.TopicID, second int) {
+		{name: "until min_bytes arrive", least: 1000, want: 2 * time.Second, bytes: 1200,
+			after: func(t *testing.T, r *fixture, id kafka.TopicID, second int) {
 				r.connect(plainListener).produce(13, "", id, sized(600))
 			}},
-		{name: "until the wait is over, with too little", least: 1000, want: 5 * time.Second, bytes: 600,
-			after: func(t *testing.T, r *rig, id kafka.TopicID, second int) {
+		{name: "until the timeout, below min_bytes", least: 1000, want: 5 * time.Second, bytes: 600,
+			after: func(t *testing.T, r *fixture, id kafka.TopicID, second int) {
 				if second == 1 {
 					r.connect(plainListener).produce(13, "", id, sized(600))
 				}
 			}},
 		{name: "until the topic is deleted", least: 1, want: 3 * time.Second, code: kafka.UnknownTopicID,
-			after: func(t *testing.T, r *rig, id kafka.TopicID, second int) {
+			after: func(t *testing.T, r *fixture, id kafka.TopicID, second int) {
 				if second == 3 {
 					r.commit(metadata.TopicDeleted{ID: id})
 				}
@@ -204,14 +203,14 @@ func TestFetchWaits(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newRig(t)
+				r := newFixture(t)
 				id := r.topic("orders", 1).ID
-				began, done := time.Now(), make(chan message.FetchResponsePartition)
-				go func() { done <- r.connect(plainListener).fetched(13, waiting(id, 0, 5*time.Second, tt.least)) }()
+				start, done := time.Now(), make(chan message.FetchResponsePartition)
+				go func() { done <- r.connect(plainListener).fetchOne(13, longPoll(id, 0, 5*time.Second, tt.least)) }()
 				for second := 1; ; second++ {
 					select {
 					case got := <-done:
-						if took := time.Since(began); took != tt.want || len(got.Records.Bytes) != tt.bytes || got.ErrorCode != tt.code {
+						if took := time.Since(start); took != tt.want || len(got.Records.Bytes) != tt.bytes || got.ErrorCode != tt.code {
 							t.Errorf("after %v: %d bytes, %v", took, len(got.Records.Bytes), got.ErrorCode)
 						}
 						return
@@ -227,16 +226,16 @@ func TestFetchWaits(t *testing.T) {
 }
 
 func TestFetchSessionCodes(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	id := r.topic("orders", 1).ID
 	p := r.connect(plainListener)
 	p.produce(13, "", id, batch("a"))
-	ask := func(version int16, session, epoch int32) *message.FetchResponse {
+	request := func(version int16, session, epoch int32) *message.FetchResponse {
 		req := fetchFrom("orders", id, 0, 0)
 		req.SessionID, req.SessionEpoch = session, epoch
-		return p.ask(kafka.KeyFetch, version, req).message.(*message.FetchResponse)
+		return p.send(kafka.KeyFetch, version, req).message.(*message.FetchResponse)
 	}
-	open := ask(13, 0, 0).SessionID
+	open := request(13, 0, 0).SessionID
 	if open == 0 {
 		t.Fatal("no session")
 	}
@@ -250,17 +249,17 @@ func TestFetchSessionCodes(t *testing.T) {
 		{"kafka-go's", 10, -1, -1, kafka.NoError, 1},
 		{"librdkafka's", 11, 0, -1, kafka.NoError, 1},
 		{"unknown", 13, open + 1, 5, kafka.FetchSessionIDNotFound, 0},
-		{"none, with an epoch", 13, 0, 1, kafka.FetchSessionIDNotFound, 0},
+		{"epoch without a session", 13, 0, 1, kafka.FetchSessionIDNotFound, 0},
 		{"wrong epoch", 13, open, 2, kafka.InvalidFetchSessionEpoch, 0},
 		{"below version 13", 12, open, 1, kafka.FetchSessionTopicIDError, 0},
 		{"right", 13, open, 1, kafka.NoError, 1},
-		{"right, repeated", 13, open, 1, kafka.InvalidFetchSessionEpoch, 0},
-		{"the next", 13, open, 2, kafka.NoError, 1},
+		{"repeated epoch", 13, open, 1, kafka.InvalidFetchSessionEpoch, 0},
+		{"next epoch", 13, open, 2, kafka.NoError, 1},
 		{"ended", 13, open, -1, kafka.NoError, 1},
 		{"gone", 13, open, 3, kafka.FetchSessionIDNotFound, 0},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			got := ask(tt.version, tt.session, tt.epoch)
+			got := request(tt.version, tt.session, tt.epoch)
 			if got.ErrorCode != tt.want || len(got.Responses) != tt.topics {
 				t.Errorf("got %v with %d topics", got.ErrorCode, len(got.Responses))
 			}
@@ -271,9 +270,8 @@ func TestFetchSessionCodes(t *testing.T) {
 	}
 }
 
-// TestFetchSessionTellsWhatChanged holds trap 21.
-func TestFetchSessionTellsWhatChanged(t *testing.T) {
-	r := newRig(t)
+func TestIncrementalFetchReturnsOnlyChanges(t *testing.T) {
+	r := newFixture(t)
 	id := r.topic("orders", 3).ID
 	p := r.connect(plainListener)
 	req := fetchFrom("", id, 0, 0)
@@ -283,21 +281,21 @@ func TestFetchSessionTellsWhatChanged(t *testing.T) {
 		req.Topics[0].Partitions[i].Partition = i
 	}
 	var session int32
-	// next asks in the session and gives the partitions told, in order.
-	next := func(req *message.FetchRequest) (told []int32) {
+	// next sends a request in the session and returns the partitions of the response.
+	next := func(req *message.FetchRequest) (reported []int32) {
 		t.Helper()
 		req.SessionID = session
-		resp := p.ask(kafka.KeyFetch, 13, req).message.(*message.FetchResponse)
+		resp := p.send(kafka.KeyFetch, 13, req).message.(*message.FetchResponse)
 		if resp.ErrorCode != kafka.NoError {
 			t.Fatal(resp.ErrorCode)
 		}
 		session = resp.SessionID
 		for _, topic := range resp.Responses {
 			for _, out := range topic.Partitions {
-				told = append(told, out.PartitionIndex)
+				reported = append(reported, out.PartitionIndex)
 			}
 		}
-		return told
+		return reported
 	}
 	expect := func(what string, got []int32, want ...int32) {
 		t.Helper()
@@ -306,7 +304,7 @@ func TestFetchSessionTellsWhatChanged(t *testing.T) {
 		}
 	}
 	append1 := func(partition int32) {
-		p.ask(kafka.KeyProduce, 13, produceTo("", id, partition, 1, batch("a")))
+		p.send(kafka.KeyProduce, 13, produceTo("", id, partition, 1, batch("a")))
 	}
 	change := func(epoch int32, partitions ...message.FetchPartition) *message.FetchRequest {
 		out := &message.FetchRequest{MaxBytes: 1 << 20, SessionEpoch: epoch}
@@ -322,13 +320,13 @@ func TestFetchSessionTellsWhatChanged(t *testing.T) {
 	expect("nothing new", next(change(1)))
 	append1(1)
 	expect("records in one", next(change(2)), 1)
-	expect("not moved on", next(change(3)), 1)
-	expect("moved on", next(change(4, at(1, 1))))
+	expect("same offset", next(change(3)), 1)
+	expect("advanced offset", next(change(4, at(1, 1))))
 	append1(0)
 	append1(1)
-	expect("the one that was served comes last", next(change(5)), 0, 1)
+	expect("partition with records moves last", next(change(5)), 0, 1)
 	append1(2)
-	expect("and so on", next(change(6)), 2, 0, 1)
+	expect("second rotation", next(change(6)), 2, 0, 1)
 	forget := change(7, at(0, 1))
 	forget.ForgottenTopicsData = []message.FetchForgottenTopic{{TopicID: id, Partitions: []int32{1, 2, 5}}}
 	expect("forgotten", next(forget))
@@ -336,89 +334,87 @@ func TestFetchSessionTellsWhatChanged(t *testing.T) {
 	append1(0)
 	expect("one is left", next(change(8)), 0)
 	r.commit(metadata.TopicDeleted{ID: id})
-	resp := p.ask(kafka.KeyFetch, 13, &message.FetchRequest{MaxBytes: 1 << 20, SessionID: session, SessionEpoch: 9}).message.(*message.FetchResponse)
+	resp := p.send(kafka.KeyFetch, 13, &message.FetchRequest{MaxBytes: 1 << 20, SessionID: session, SessionEpoch: 9}).message.(*message.FetchResponse)
 	if got := resp.Responses[0].Partitions[0].ErrorCode; got != kafka.UnknownTopicID {
 		t.Errorf("deleted topic: %v", got)
 	}
 	last := &message.FetchRequest{MaxBytes: 1 << 20, SessionID: session, SessionEpoch: 10,
 		ForgottenTopicsData: []message.FetchForgottenTopic{{TopicID: id, Partitions: []int32{0}}}}
-	if resp := p.ask(kafka.KeyFetch, 13, last).message.(*message.FetchResponse); resp.SessionID != 0 || len(resp.Responses) > 0 {
-		t.Errorf("an empty session lives on: %+v", resp)
+	if resp := p.send(kafka.KeyFetch, 13, last).message.(*message.FetchResponse); resp.SessionID != 0 || len(resp.Responses) > 0 {
+		t.Errorf("empty session was not closed: %+v", resp)
 	}
 	if sessions, partitions := r.fetchSessions.Size(); sessions != 0 || partitions != 0 {
 		t.Errorf("%d sessions with %d partitions remain", sessions, partitions)
 	}
 }
 
-// TestFetchSessionsKeepNoInventedNames: of what is not there, or may not be read, there
-// is no session; one that is told of such ends, and the client begins anew.
-func TestFetchSessionsKeepNoInventedNames(t *testing.T) {
-	r := newRig(t)
+// An unknown partition prevents a new session and closes an existing one.
+func TestFetchSessionsExcludeUnknownPartitions(t *testing.T) {
+	r := newFixture(t)
 	r.topic("orders", 2)
 	p := r.connect(plainListener)
-	ask := func(session, epoch int32, topic string, partition int32) *message.FetchResponse {
+	request := func(session, epoch int32, topic string, partition int32) *message.FetchResponse {
 		req := fetchFrom(topic, kafka.TopicID{}, partition, 0)
 		req.SessionID, req.SessionEpoch, req.MaxWaitMs = session, epoch, 0
-		return p.ask(kafka.KeyFetch, 12, req).message.(*message.FetchResponse)
+		return p.send(kafka.KeyFetch, 12, req).message.(*message.FetchResponse)
 	}
-	if got := ask(0, fetchsession.InitialEpoch, strings.Repeat("x", 30_000), 0); got.SessionID != 0 || got.Responses[0].Partitions[0].ErrorCode == kafka.NoError {
-		t.Errorf("a topic that is not there: session %d", got.SessionID)
+	if got := request(0, fetchsession.InitialEpoch, strings.Repeat("x", 30_000), 0); got.SessionID != 0 || got.Responses[0].Partitions[0].ErrorCode == kafka.NoError {
+		t.Errorf("unknown topic: got session %d, want 0 and an error", got.SessionID)
 	}
-	if got := ask(0, fetchsession.InitialEpoch, "orders", 2); got.SessionID != 0 {
-		t.Errorf("a partition that is not there: session %d", got.SessionID)
+	if got := request(0, fetchsession.InitialEpoch, "orders", 2); got.SessionID != 0 {
+		t.Errorf("unknown partition: got session %d, want 0", got.SessionID)
 	}
-	open := ask(0, fetchsession.InitialEpoch, "orders", 0).SessionID
-	if got := ask(open, 1, "orders", 1); got.ErrorCode != kafka.NoError {
-		t.Fatalf("a partition that is there: %s", got.ErrorCode)
+	open := request(0, fetchsession.InitialEpoch, "orders", 0).SessionID
+	if got := request(open, 1, "orders", 1); got.ErrorCode != kafka.NoError {
+		t.Fatalf("adding an existing partition: got %s", got.ErrorCode)
 	}
-	if got := ask(open, 2, "nothing", 0); got.SessionID != 0 || len(got.Responses) != 2 || got.Responses[1].Partitions[0].ErrorCode != kafka.UnknownTopicOrPartition {
-		t.Errorf("one that is not: %+v", got)
+	if got := request(open, 2, "nothing", 0); got.SessionID != 0 || len(got.Responses) != 2 || got.Responses[1].Partitions[0].ErrorCode != kafka.UnknownTopicOrPartition {
+		t.Errorf("adding an unknown topic: got %+v", got)
 	}
-	code := ask(open, 3, "orders", 0).ErrorCode
+	code := request(open, 3, "orders", 0).ErrorCode
 	if sessions, partitions := r.fetchSessions.Size(); code != kafka.FetchSessionIDNotFound || sessions != 0 || partitions != 0 {
 		t.Errorf("%d sessions of %d partitions are left", sessions, partitions)
 	}
 }
 
-func TestFetchEndsWithItsPeer(t *testing.T) {
+func TestFetchEndsOnDisconnect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newFixture(t)
 		id := r.topic("orders", 1).ID
 		p := r.connect(plainListener)
 		ctx, cancel := context.WithCancel(context.Background())
 		p.ctx = ctx
 		failed := make(chan error)
 		go func() {
-			_, err := p.try(kafka.KeyFetch, 13, waiting(id, 0, time.Hour, 1))
+			_, err := p.try(kafka.KeyFetch, 13, longPoll(id, 0, time.Hour, 1))
 			failed <- err
 		}()
 		synctest.Wait()
 		cancel()
 		if err := <-failed; err == nil {
-			t.Error("a fetch whose peer is gone is answered")
+			t.Error("fetch succeeded after a disconnect, want an error")
 		}
 	})
 }
 
-// TestFetchAcrossSegments: what lies behind the end of a segment is worth an
-// answer at once, since a read ends there.
+// A read stops at a segment boundary, so the fetch must not wait for min_bytes there.
 func TestFetchAcrossSegments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newFixture(t)
 		id := r.topic("orders", 1, "segment.bytes", "1048576").ID
 		for range 3 {
 			fill(t, r, id, 1, 700_000)
 		}
-		began := time.Now()
-		got := r.connect(plainListener).fetched(13, waiting(id, 0, 5*time.Second, 1<<20))
-		if took := time.Since(began); took > 0 || len(got.Records.Bytes) > 700_000 {
+		start := time.Now()
+		got := r.connect(plainListener).fetchOne(13, longPoll(id, 0, 5*time.Second, 1<<20))
+		if took := time.Since(start); took > 0 || len(got.Records.Bytes) > 700_000 {
 			t.Errorf("after %v: %d bytes", took, len(got.Records.Bytes))
 		}
 	})
 }
 
 func TestSequentialReader(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	id := r.topic("orders", 1).ID
 	p := r.connect(plainListener)
 	for range 50 {
@@ -428,7 +424,7 @@ func TestSequentialReader(t *testing.T) {
 	for offset := int64(0); offset < 100; {
 		req := fetchFrom("", id, 0, offset)
 		req.Topics[0].Partitions[0].PartitionMaxBytes = 500
-		n := len(values(t, p.fetched(13, req).Records.Bytes))
+		n := len(values(t, p.fetchOne(13, req).Records.Bytes))
 		got, offset = got+n, offset+int64(n)
 	}
 	if got != 100 {

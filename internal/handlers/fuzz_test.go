@@ -6,8 +6,8 @@ import (
 	"kaasd/internal/codec/message"
 )
 
-// FuzzSession lets a stranger send two frames on a connection, on both kinds of
-// listener: whatever they hold, nothing panics and nobody is logged in.
+// FuzzSession sends two arbitrary frames to a plaintext or SASL listener. They must not
+// cause a panic or a login without valid credentials.
 func FuzzSession(f *testing.F) {
 	seeds := &peer{t: new(testing.T), clientID: "fuzz"}
 	for _, api := range message.APIs() {
@@ -17,7 +17,7 @@ func FuzzSession(f *testing.F) {
 	}
 	f.Add([]byte{0, 17, 0, 0, 0, 0, 0, 1, 0xff, 0xff, 0, 5, 'P', 'L', 'A', 'I', 'N'}, []byte("\x00alice\x00wrong"), true)
 	f.Fuzz(func(t *testing.T, first, second []byte, sasl bool) {
-		r := newRig(t, withUsers)
+		r := newFixture(t, withUsers)
 		listener := plainListener
 		if sasl {
 			listener = saslListener

@@ -17,16 +17,16 @@ import (
 	"kaasd/internal/metadata"
 )
 
-// reader is a join of a consumer that reads a topic.
-func reader(name, id string) *message.JoinGroupRequest {
+// joinRequest returns the JoinGroup request of a consumer of the topic "orders".
+func joinRequest(name, id string) *message.JoinGroupRequest {
 	return &message.JoinGroupRequest{GroupID: name, MemberID: id, SessionTimeoutMs: 10000, RebalanceTimeoutMs: 60000, ProtocolType: "consumer",
 		Protocols: []message.JoinGroupProtocol{{Name: "range", Metadata: []byte("\x00\x01\x00\x00\x00\x01\x00\x06orders\xff\xff\xff\xff")}}}
 }
 
-// newMember makes a member, with as many requests as that takes.
+// newMember joins a group, retrying once on MEMBER_ID_REQUIRED.
 func (p *peer) newMember(version int16, req *message.JoinGroupRequest) *message.JoinGroupResponse {
 	p.t.Helper()
-	resp := p.ask(kafka.KeyJoinGroup, version, req).message.(*message.JoinGroupResponse)
+	resp := p.send(kafka.KeyJoinGroup, version, req).message.(*message.JoinGroupResponse)
 	if resp.ErrorCode != kafka.MemberIDRequired {
 		return resp
 	}
@@ -34,45 +34,45 @@ func (p *peer) newMember(version int16, req *message.JoinGroupRequest) *message.
 		p.t.Errorf("v%d: %+v", version, resp)
 	}
 	req.MemberID = resp.MemberID
-	return p.ask(kafka.KeyJoinGroup, version, req).message.(*message.JoinGroupResponse)
+	return p.send(kafka.KeyJoinGroup, version, req).message.(*message.JoinGroupResponse)
 }
 
-// TestGroupJourney: one member's life, in every version of every API.
-func TestGroupJourney(t *testing.T) {
+// TestGroupLifecycle takes one member from joining to leaving, in each API version.
+func TestGroupLifecycle(t *testing.T) {
 	for level := range int16(10) {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			r := newRig(t)
+			r := newFixture(t)
 			r.topic("orders", 3)
-			j := &journey{peer: r.connect(plainListener), level: level}
-			joined := j.newMember(j.version(kafka.KeyJoinGroup), reader("g", ""))
+			j := &groupClient{peer: r.connect(plainListener), level: level}
+			joined := j.newMember(j.version(kafka.KeyJoinGroup), joinRequest("g", ""))
 			if joined.ErrorCode != 0 || joined.GenerationID != 1 || joined.Leader != joined.MemberID || len(joined.Members) != 1 || deref(joined.ProtocolName) != "range" {
 				t.Fatalf("%+v", joined)
 			}
-			j.member(joined.MemberID)
-			j.offsets(joined.MemberID)
-			j.looks()
-			j.ends(joined.MemberID)
+			j.syncAndHeartbeat(joined.MemberID)
+			j.commitAndFetch(joined.MemberID)
+			j.checkAdminAPIs()
+			j.leaveAndDelete(joined.MemberID)
 		})
 	}
 }
 
-// journey is a peer that speaks each API as high as it can up to a level.
-type journey struct {
+// groupClient uses the version of each API that is closest to level.
+type groupClient struct {
 	*peer
 	level int16
 }
 
-func (j *journey) version(key kafka.APIKey) int16 {
+func (j *groupClient) version(key kafka.APIKey) int16 {
 	api, _ := message.Lookup(key)
 	return max(min(j.level, api.Max), api.Min)
 }
 
-func (j *journey) do(key kafka.APIKey, req codec.Message) codec.Message {
+func (j *groupClient) do(key kafka.APIKey, req codec.Message) codec.Message {
 	j.t.Helper()
-	return j.ask(key, j.version(key), req).message
+	return j.send(key, j.version(key), req).message
 }
 
-func (j *journey) member(id string) {
+func (j *groupClient) syncAndHeartbeat(id string) {
 	j.t.Helper()
 	s := &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: id, ProtocolType: ptr("consumer"), ProtocolName: ptr("range"),
 		Assignments: []message.SyncGroupAssignment{{MemberID: id, Assignment: []byte("all")}}}
@@ -86,7 +86,7 @@ func (j *journey) member(id string) {
 	}
 }
 
-func (j *journey) offsets(id string) {
+func (j *groupClient) commitAndFetch(id string) {
 	j.t.Helper()
 	commit := &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: 1, MemberID: id, RetentionTimeMs: -1, Topics: []message.OffsetCommitTopic{
 		{Name: "orders", Partitions: []message.OffsetCommitPartition{{PartitionIndex: 1, CommittedOffset: 7, CommittedLeaderEpoch: 0, CommittedMetadata: ptr("note")},
@@ -99,8 +99,8 @@ func (j *journey) offsets(id string) {
 	if diff := cmp.Diff(want, got.Topics); diff != "" {
 		j.t.Error(diff)
 	}
-	asked := []message.OffsetFetchTopic{{Name: "orders", PartitionIndexes: []int32{1, 0, 9}}, {Name: "nope", PartitionIndexes: []int32{0}}}
-	if got, want := j.fetchOffsets("g", asked), "orders/1:7 note orders/0:-1  orders/9:-1  nope/0:-1 "; got != want {
+	requested := []message.OffsetFetchTopic{{Name: "orders", PartitionIndexes: []int32{1, 0, 9}}, {Name: "nope", PartitionIndexes: []int32{0}}}
+	if got, want := j.fetchOffsets("g", requested), "orders/1:7 note orders/0:-1  orders/9:-1  nope/0:-1 "; got != want {
 		j.t.Errorf("got %q, want %q", got, want)
 	}
 	if j.version(kafka.KeyOffsetFetch) >= 2 {
@@ -110,10 +110,10 @@ func (j *journey) offsets(id string) {
 	}
 }
 
-// fetchOffsets gives what is kept in words.
-func (j *journey) fetchOffsets(name string, asked []message.OffsetFetchTopic) string {
+// fetchOffsets returns the committed offsets as text.
+func (j *groupClient) fetchOffsets(name string, requested []message.OffsetFetchTopic) string {
 	j.t.Helper()
-	req := &message.OffsetFetchRequest{GroupID: name, Topics: asked, Groups: []message.OffsetFetchGroup{{GroupID: name, MemberEpoch: -1, Topics: asked}}}
+	req := &message.OffsetFetchRequest{GroupID: name, Topics: requested, Groups: []message.OffsetFetchGroup{{GroupID: name, MemberEpoch: -1, Topics: requested}}}
 	resp := j.do(kafka.KeyOffsetFetch, req).(*message.OffsetFetchResponse)
 	topics, code := resp.Topics, resp.ErrorCode
 	if j.version(kafka.KeyOffsetFetch) >= 8 {
@@ -122,17 +122,17 @@ func (j *journey) fetchOffsets(name string, asked []message.OffsetFetchTopic) st
 	if code != 0 {
 		return code.String()
 	}
-	var words []string
+	var parts []string
 	for _, t := range topics {
 		for _, p := range t.Partitions {
-			words = append(words, fmt.Sprintf("%s/%d:%d %s", t.Name, p.PartitionIndex, p.CommittedOffset, deref(p.Metadata)))
+			parts = append(parts, fmt.Sprintf("%s/%d:%d %s", t.Name, p.PartitionIndex, p.CommittedOffset, deref(p.Metadata)))
 		}
 	}
-	return strings.Join(words, " ")
+	return strings.Join(parts, " ")
 }
 
-// looks: what administrators see.
-func (j *journey) looks() {
+// checkAdminAPIs checks DescribeGroups, ListGroups and OffsetDelete on the stable group.
+func (j *groupClient) checkAdminAPIs() {
 	j.t.Helper()
 	got := j.do(kafka.KeyDescribeGroups, &message.DescribeGroupsRequest{Groups: []string{"g", "nope"}, IncludeAuthorizedOperations: true}).(*message.DescribeGroupsResponse)
 	g, nope := got.Groups[0], got.Groups[1]
@@ -157,7 +157,7 @@ func (j *journey) looks() {
 	}
 }
 
-func (j *journey) ends(id string) {
+func (j *groupClient) leaveAndDelete(id string) {
 	j.t.Helper()
 	remove := func() kafka.Code {
 		return j.do(kafka.KeyDeleteGroups, &message.DeleteGroupsRequest{GroupsNames: []string{"g"}}).(*message.DeleteGroupsResponse).Results[0].ErrorCode
@@ -180,10 +180,8 @@ func (j *journey) ends(id string) {
 	}
 }
 
-// TestFindCoordinator: it is always this broker, and there is none of
-// transactions and of share groups.
 func TestFindCoordinator(t *testing.T) {
-	p := newRig(t).connect(plainListener)
+	p := newFixture(t).connect(plainListener)
 	for version := range int16(7) {
 		for kind, want := range map[cluster.CoordinatorType]kafka.Code{cluster.GroupCoordinator: 0, cluster.TransactionCoordinator: kafka.UnsupportedVersion, cluster.ShareCoordinator: kafka.InvalidRequest, 3: kafka.InvalidRequest} {
 			if version == 0 && kind != cluster.GroupCoordinator {
@@ -194,11 +192,11 @@ func TestFindCoordinator(t *testing.T) {
 			}
 			var resp message.FindCoordinatorResponse
 			p.get(kafka.KeyFindCoordinator, version, &message.FindCoordinatorRequest{Key: "a", KeyType: int8(kind), CoordinatorKeys: []string{"a", ""}}, &resp)
-			answers := resp.Coordinators
+			responses := resp.Coordinators
 			if version < 4 {
-				answers = []message.FindCoordinatorResponseCoordinator{{NodeID: resp.NodeID, Host: resp.Host, Port: resp.Port, ErrorCode: resp.ErrorCode}}
+				responses = []message.FindCoordinatorResponseCoordinator{{NodeID: resp.NodeID, Host: resp.Host, Port: resp.Port, ErrorCode: resp.ErrorCode}}
 			}
-			for _, a := range answers {
+			for _, a := range responses {
 				found := a.NodeID == 1 && a.Host == "inside" && a.Port == 9092
 				if a.ErrorCode != want || found != (want == 0) {
 					t.Errorf("v%d, type %d: %+v", version, kind, a)
@@ -209,11 +207,11 @@ func TestFindCoordinator(t *testing.T) {
 }
 
 func TestListGroupsFilters(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.topic("orders", 1)
 	p := r.connect(plainListener)
-	p.newMember(0, reader("joining", ""))
-	p.ask(kafka.KeyOffsetCommit, 2, &message.OffsetCommitRequest{GroupID: "empty", GenerationIDOrMemberEpoch: -1, RetentionTimeMs: -1,
+	p.newMember(0, joinRequest("joining", ""))
+	p.send(kafka.KeyOffsetCommit, 2, &message.OffsetCommitRequest{GroupID: "empty", GenerationIDOrMemberEpoch: -1, RetentionTimeMs: -1,
 		Topics: []message.OffsetCommitTopic{{Name: "orders", Partitions: make([]message.OffsetCommitPartition, 1)}}})
 	for _, tt := range []struct {
 		states, types []string
@@ -227,43 +225,42 @@ func TestListGroupsFilters(t *testing.T) {
 	} {
 		var resp message.ListGroupsResponse
 		p.get(kafka.KeyListGroups, 5, &message.ListGroupsRequest{StatesFilter: tt.states, TypesFilter: tt.types}, &resp)
-		var words []string
+		var parts []string
 		for _, g := range resp.Groups {
-			words = append(words, fmt.Sprintf("%s/%s/%s/%s", g.GroupID, g.ProtocolType, g.GroupState, g.GroupType))
+			parts = append(parts, fmt.Sprintf("%s/%s/%s/%s", g.GroupID, g.ProtocolType, g.GroupState, g.GroupType))
 		}
-		if got := strings.Join(words, " "); got != tt.want {
+		if got := strings.Join(parts, " "); got != tt.want {
 			t.Errorf("%v %v: got %q, want %q", tt.states, tt.types, got, tt.want)
 		}
 	}
 }
 
-// TestJoinWaits: a join is answered when the others have joined; a peer that
-// goes away, or a server that stops, ends the wait and not the membership.
+// A join waits for the other members. A disconnect ends the wait but not the membership.
 func TestJoinWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		a := r.connect(plainListener).newMember(0, reader("g", ""))
+		r := newFixture(t)
+		a := r.connect(plainListener).newMember(0, joinRequest("g", ""))
 		p := r.connect(plainListener)
 		ctx, cancel := context.WithCancel(context.Background())
 		p.ctx = ctx
 		failed := make(chan error)
 		go func() {
-			_, err := p.try(kafka.KeyJoinGroup, 0, reader("g", ""))
+			_, err := p.try(kafka.KeyJoinGroup, 0, joinRequest("g", ""))
 			failed <- err
 		}()
 		synctest.Wait()
 		cancel()
 		if err := <-failed; err == nil {
-			t.Error("a join whose peer is gone is answered")
+			t.Error("join succeeded after a disconnect, want an error")
 		}
 		d, _ := r.groups.Describe(t.Context(), "g")
 		if len(d.Members) != 2 {
 			t.Errorf("%+v", d)
 		}
 		again := make(chan *message.JoinGroupResponse)
-		go func() { again <- r.connect(plainListener).newMember(0, reader("g", d.Members[1].ID)) }()
+		go func() { again <- r.connect(plainListener).newMember(0, joinRequest("g", d.Members[1].ID)) }()
 		synctest.Wait()
-		if got := r.connect(plainListener).newMember(0, reader("g", a.MemberID)); got.GenerationID != 2 || len(got.Members) != 2 {
+		if got := r.connect(plainListener).newMember(0, joinRequest("g", a.MemberID)); got.GenerationID != 2 || len(got.Members) != 2 {
 			t.Errorf("%+v", got)
 		}
 		if got := <-again; got.GenerationID != 2 || got.Leader != a.MemberID || len(got.Members) != 0 {
@@ -272,20 +269,18 @@ func TestJoinWaits(t *testing.T) {
 	})
 }
 
-// TestSyncSaysItsProtocol: from version 5 on it must (KIP-559).
-func TestSyncSaysItsProtocol(t *testing.T) {
+func TestSyncGroupV5RequiresProtocol(t *testing.T) {
 	var resp message.SyncGroupResponse
-	newRig(t).connect(plainListener).get(kafka.KeySyncGroup, 5, &message.SyncGroupRequest{GroupID: "g", MemberID: "nobody"}, &resp)
+	newFixture(t).connect(plainListener).get(kafka.KeySyncGroup, 5, &message.SyncGroupRequest{GroupID: "g", MemberID: "nobody"}, &resp)
 	if resp.ErrorCode != kafka.InconsistentGroupProtocol {
 		t.Error(resp.ErrorCode)
 	}
 }
 
-// TestOffsetsOfAnotherLife: a topic that is made anew has no offsets, also when
-// nobody told the groups that the old one is gone.
-func TestOffsetsOfAnotherLife(t *testing.T) {
-	r := newRig(t)
-	j := &journey{peer: r.connect(plainListener), level: 9}
+// A recreated topic has no offsets, even if the coordinator missed the deletion.
+func TestRecreatedTopicHasNoOffsets(t *testing.T) {
+	r := newFixture(t)
+	j := &groupClient{peer: r.connect(plainListener), level: 9}
 	old := r.topic("orders", 1)
 	commit := &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: -1, Topics: []message.OffsetCommitTopic{
 		{Name: "orders", Partitions: []message.OffsetCommitPartition{{CommittedOffset: 7}}}}}
@@ -300,19 +295,17 @@ func TestOffsetsOfAnotherLife(t *testing.T) {
 	}
 }
 
-// TestOffsetsByTopicID: from version 10 on ids stand in place of names, also of
-// all offsets of a group. One that is not known is an error, a topic that may
-// not be seen is one too.
+// From v10, offset requests use topic IDs. Unknown and unauthorized IDs are errors.
 func TestOffsetsByTopicID(t *testing.T) {
-	r := newRig(t, withACLs)
+	r := newFixture(t, withACLs)
 	mine, orders, unknown := r.topic("mine", 2).ID, r.topic("orders", 1).ID, kafka.TopicID{9}
 	admin, alice := r.connectAs("admin"), r.connectAs("alice")
-	create(admin, rule("User:alice", kafka.OpRead, kafka.ResourceGroup, "g"), rule("User:alice", kafka.OpRead, kafka.ResourceTopic, "mine"))
+	createACLs(admin, rule("User:alice", kafka.OpRead, kafka.ResourceGroup, "g"), rule("User:alice", kafka.OpRead, kafka.ResourceTopic, "mine"))
 	commit := &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: -1}
 	for _, id := range []kafka.TopicID{mine, orders, unknown, {}} {
 		commit.Topics = append(commit.Topics, message.OffsetCommitTopic{TopicID: id, Partitions: []message.OffsetCommitPartition{{CommittedOffset: 7}, {PartitionIndex: 5}}})
 	}
-	committed := alice.ask(kafka.KeyOffsetCommit, 10, commit).message.(*message.OffsetCommitResponse)
+	committed := alice.send(kafka.KeyOffsetCommit, 10, commit).message.(*message.OffsetCommitResponse)
 	var got strings.Builder
 	for _, topic := range committed.Topics {
 		fmt.Fprintf(&got, "%s:%s,%s ", topic.TopicID, topic.Partitions[0].ErrorCode, topic.Partitions[1].ErrorCode)
@@ -322,13 +315,13 @@ func TestOffsetsByTopicID(t *testing.T) {
 	if got.String() != want {
 		t.Errorf("commit:\n%s, want\n%s", got.String(), want)
 	}
-	admin.ask(kafka.KeyOffsetCommit, 10, commit)
-	for i, name := range []string{"mine", "orders"} { // by which members subscribe
+	admin.send(kafka.KeyOffsetCommit, 10, commit)
+	for i, name := range []string{"mine", "orders"} { // names are stored too, because subscriptions use them
 		if got, err := r.groups.FetchAllOffsets(t.Context(), "g"); err != nil || len(got) != 2 || got[i].Name != name {
-			t.Errorf("the group keeps %+v", got)
+			t.Errorf("got committed offsets %+v", got)
 		}
 	}
-	all := alice.ask(kafka.KeyOffsetFetch, 10, &message.OffsetFetchRequest{Groups: []message.OffsetFetchGroup{{GroupID: "g", MemberEpoch: -1},
+	all := alice.send(kafka.KeyOffsetFetch, 10, &message.OffsetFetchRequest{Groups: []message.OffsetFetchGroup{{GroupID: "g", MemberEpoch: -1},
 		{GroupID: "g", MemberEpoch: -1, Topics: []message.OffsetFetchTopic{{TopicID: mine, PartitionIndexes: []int32{0, 1, 9}}, {TopicID: orders, PartitionIndexes: []int32{0}}, {TopicID: unknown, PartitionIndexes: []int32{0}}}}}})
 	got.Reset()
 	for _, g := range all.message.(*message.OffsetFetchResponse).Groups {
@@ -345,63 +338,60 @@ func TestOffsetsByTopicID(t *testing.T) {
 	}
 }
 
-// TestDeletedGroups: from version 3 on a denial says what is denied; what a
-// client has words for has none, and success neither.
-func TestDeletedGroups(t *testing.T) {
-	r := newRig(t, withACLs)
+// Only authorization errors have a message, from v3.
+func TestDeleteGroupsErrorMessages(t *testing.T) {
+	r := newFixture(t, withACLs)
 	r.topic("orders", 1)
 	admin, alice := r.connectAs("admin"), r.connectAs("alice")
 	for version := range int16(4) {
-		admin.ask(kafka.KeyOffsetCommit, 2, &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: -1, RetentionTimeMs: -1,
+		admin.send(kafka.KeyOffsetCommit, 2, &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: -1, RetentionTimeMs: -1,
 			Topics: []message.OffsetCommitTopic{{Name: "orders", Partitions: make([]message.OffsetCommitPartition, 1)}}})
 		req := &message.DeleteGroupsRequest{GroupsNames: []string{"g", "nope"}}
-		denied := alice.ask(kafka.KeyDeleteGroups, version, req).message.(*message.DeleteGroupsResponse).Results[0]
+		denied := alice.send(kafka.KeyDeleteGroups, version, req).message.(*message.DeleteGroupsResponse).Results[0]
 		if denied.ErrorCode != kafka.GroupAuthorizationFailed || (version >= 3) != strings.Contains(deref(denied.ErrorMessage), "User:alice") {
 			t.Errorf("v%d: %+v", version, denied)
 		}
 		want := []message.DeleteGroupsResponseResult{{GroupID: "g"}, {GroupID: "nope", ErrorCode: kafka.GroupIDNotFound}}
-		if diff := cmp.Diff(want, admin.ask(kafka.KeyDeleteGroups, version, req).message.(*message.DeleteGroupsResponse).Results); diff != "" {
+		if diff := cmp.Diff(want, admin.send(kafka.KeyDeleteGroups, version, req).message.(*message.DeleteGroupsResponse).Results); diff != "" {
 			t.Errorf("v%d: %s", version, diff)
 		}
 	}
 }
 
-// TestGroupDenials: who may not use a group is told the same whether or not
-// there is one.
-func TestGroupDenials(t *testing.T) {
-	r := newRig(t, withACLs)
+func TestDenialsHideGroupExistence(t *testing.T) {
+	r := newFixture(t, withACLs)
 	r.topic("orders", 1)
 	admin, alice := r.connectAs("admin"), r.connectAs("alice")
-	member := admin.newMember(3, reader("exists", ""))
-	for key, ask := range groupRequests(member.MemberID) {
+	member := admin.newMember(3, joinRequest("exists", ""))
+	for key, request := range groupRequests(member.MemberID) {
 		api, _ := message.Lookup(key)
 		for version := api.Min; version <= api.Max; version++ {
-			var answers []string
+			var responses []string
 			for _, name := range []string{"exists", "absent"} {
-				answer, err := alice.exchange(alice.frame(key, version, ask(name)))
+				response, err := alice.exchange(alice.frame(key, version, request(name)))
 				if err != nil {
 					t.Fatal(err)
 				}
-				text := string(answer[4:]) // without the correlation id
+				text := string(response[4:]) // without the correlation id
 				if !strings.Contains(text, "\x00\x1e") && key != kafka.KeyListGroups {
-					t.Errorf("%s v%d: no 30 in %x", key, version, text)
+					t.Errorf("%s v%d: no GROUP_AUTHORIZATION_FAILED in %x", key, version, text)
 				}
-				answers = append(answers, strings.ReplaceAll(text, name, "NAME"))
+				responses = append(responses, strings.ReplaceAll(text, name, "NAME"))
 			}
-			if answers[0] != answers[1] {
-				t.Errorf("%s v%d: a group that exists gives\n%x, one that does not\n%x", key, version, answers[0], answers[1])
+			if responses[0] != responses[1] {
+				t.Errorf("%s v%d: responses differ:\nexisting group %x\nmissing group  %x", key, version, responses[0], responses[1])
 			}
 		}
 	}
 }
 
-// groupRequests are one request of each API about a group.
+// groupRequests returns a request constructor for each group API.
 func groupRequests(member string) map[kafka.APIKey]func(name string) codec.Message {
 	return map[kafka.APIKey]func(name string) codec.Message{
 		kafka.KeyFindCoordinator: func(name string) codec.Message {
 			return &message.FindCoordinatorRequest{Key: name, CoordinatorKeys: []string{name}}
 		},
-		kafka.KeyJoinGroup: func(name string) codec.Message { return reader(name, "") },
+		kafka.KeyJoinGroup: func(name string) codec.Message { return joinRequest(name, "") },
 		kafka.KeySyncGroup: func(name string) codec.Message {
 			return &message.SyncGroupRequest{GroupID: name, GenerationID: 1, MemberID: member, ProtocolType: ptr("consumer"), ProtocolName: ptr("range")}
 		},
@@ -415,8 +405,8 @@ func groupRequests(member string) map[kafka.APIKey]func(name string) codec.Messa
 			return &message.OffsetCommitRequest{GroupID: name, GenerationIDOrMemberEpoch: -1, Topics: []message.OffsetCommitTopic{{Name: "orders", Partitions: make([]message.OffsetCommitPartition, 1)}}}
 		},
 		kafka.KeyOffsetFetch: func(name string) codec.Message {
-			asked := []message.OffsetFetchTopic{{Name: "orders", PartitionIndexes: []int32{0}}}
-			return &message.OffsetFetchRequest{GroupID: name, Topics: asked, Groups: []message.OffsetFetchGroup{{GroupID: name}}}
+			requested := []message.OffsetFetchTopic{{Name: "orders", PartitionIndexes: []int32{0}}}
+			return &message.OffsetFetchRequest{GroupID: name, Topics: requested, Groups: []message.OffsetFetchGroup{{GroupID: name}}}
 		},
 		kafka.KeyDescribeGroups: func(name string) codec.Message {
 			return &message.DescribeGroupsRequest{Groups: []string{name}, IncludeAuthorizedOperations: true}
@@ -431,23 +421,23 @@ func groupRequests(member string) map[kafka.APIKey]func(name string) codec.Messa
 	}
 }
 
-// TestGroupTopicDenials: with the group alone, offsets of topics stay hidden,
-// whether or not there is such a topic.
+// Permission on a group does not grant access to the offsets of a topic, or reveal
+// whether the topic exists.
 func TestGroupTopicDenials(t *testing.T) {
-	r := newRig(t, withACLs)
+	r := newFixture(t, withACLs)
 	r.topic("orders", 1)
 	r.topic("mine", 1)
-	admin, alice := r.connectAs("admin"), &journey{r.connectAs("alice"), 9}
-	create(admin, rule("User:alice", kafka.OpRead, kafka.ResourceGroup, "g"), rule("User:alice", kafka.OpDelete, kafka.ResourceGroup, "g"),
+	admin, alice := r.connectAs("admin"), &groupClient{r.connectAs("alice"), 9}
+	createACLs(admin, rule("User:alice", kafka.OpRead, kafka.ResourceGroup, "g"), rule("User:alice", kafka.OpDelete, kafka.ResourceGroup, "g"),
 		rule("User:alice", kafka.OpRead, kafka.ResourceTopic, "mine"))
-	commit := func(p *journey) *message.OffsetCommitResponse {
+	commit := func(p *groupClient) *message.OffsetCommitResponse {
 		req := &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: -1}
 		for _, name := range []string{"orders", "absent", "mine"} {
 			req.Topics = append(req.Topics, message.OffsetCommitTopic{Name: name, Partitions: []message.OffsetCommitPartition{{CommittedOffset: 5}}})
 		}
 		return p.do(kafka.KeyOffsetCommit, req).(*message.OffsetCommitResponse)
 	}
-	commit(&journey{admin, 9})
+	commit(&groupClient{admin, 9})
 	for i, want := range []kafka.Code{kafka.TopicAuthorizationFailed, kafka.TopicAuthorizationFailed, 0} {
 		if got := commit(alice).Topics[i].Partitions[0].ErrorCode; got != want {
 			t.Errorf("commit %d: %s", i, got)
@@ -456,8 +446,8 @@ func TestGroupTopicDenials(t *testing.T) {
 	if got := alice.fetchOffsets("g", nil); got != "mine/0:5 " {
 		t.Error(got)
 	}
-	asked := []message.OffsetFetchTopic{{Name: "orders", PartitionIndexes: []int32{0}}, {Name: "absent", PartitionIndexes: []int32{0}}}
-	resp := alice.do(kafka.KeyOffsetFetch, &message.OffsetFetchRequest{Groups: []message.OffsetFetchGroup{{GroupID: "g", Topics: asked}}}).(*message.OffsetFetchResponse)
+	requested := []message.OffsetFetchTopic{{Name: "orders", PartitionIndexes: []int32{0}}, {Name: "absent", PartitionIndexes: []int32{0}}}
+	resp := alice.do(kafka.KeyOffsetFetch, &message.OffsetFetchRequest{Groups: []message.OffsetFetchGroup{{GroupID: "g", Topics: requested}}}).(*message.OffsetFetchResponse)
 	for _, topic := range resp.Groups[0].Topics {
 		if p := topic.Partitions[0]; p.ErrorCode != kafka.TopicAuthorizationFailed || p.CommittedOffset != -1 {
 			t.Errorf("%+v", topic)
@@ -474,7 +464,7 @@ func TestGroupTopicDenials(t *testing.T) {
 	if diff := cmp.Diff(want, dropped.Topics); diff != "" {
 		t.Error(diff)
 	}
-	if got := (&journey{admin, 9}).fetchOffsets("g", nil); got != "orders/0:5 " {
+	if got := (&groupClient{admin, 9}).fetchOffsets("g", nil); got != "orders/0:5 " {
 		t.Error(got)
 	}
 	if list := alice.do(kafka.KeyListGroups, new(message.ListGroupsRequest)).(*message.ListGroupsResponse); len(list.Groups) != 1 {
@@ -482,13 +472,13 @@ func TestGroupTopicDenials(t *testing.T) {
 	}
 }
 
-// TestCommitRetention: a client of old says itself how long.
+// Up to v4, the client can set the retention time of its offsets.
 func TestCommitRetention(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.topic("orders", 1)
 	p := r.connect(plainListener)
 	before := time.Now().UnixMilli()
-	p.ask(kafka.KeyOffsetCommit, 4, &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: -1, RetentionTimeMs: 60000,
+	p.send(kafka.KeyOffsetCommit, 4, &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: -1, RetentionTimeMs: 60000,
 		Topics: []message.OffsetCommitTopic{{Name: "orders", Partitions: make([]message.OffsetCommitPartition, 1)}}})
 	topics, err := r.groups.FetchAllOffsets(t.Context(), "g")
 	if err != nil {

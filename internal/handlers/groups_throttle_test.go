@@ -17,16 +17,16 @@ import (
 	"kaasd/internal/server"
 )
 
-// wire is a connection as the server serves it: one request at a time, in order,
-// and none while it is muted.
-type wire struct {
+// serialConn simulates a server connection: it handles requests in order and pauses
+// while muted.
+type serialConn struct {
 	peer    *peer
 	waiting chan func()
-	longest time.Duration // of its mutes
+	longest time.Duration // longest mute
 }
 
-func (r *rig) wire(running *sync.WaitGroup) *wire {
-	w := &wire{peer: r.connect(plainListener), waiting: make(chan func(), 100)}
+func (r *fixture) connectSerial(running *sync.WaitGroup) *serialConn {
+	w := &serialConn{peer: r.connect(plainListener), waiting: make(chan func(), 100)}
 	running.Go(func() {
 		for serve := range w.waiting {
 			serve()
@@ -36,72 +36,70 @@ func (r *rig) wire(running *sync.WaitGroup) *wire {
 	return w
 }
 
-// do sends a request at once, and returns when its answer is there.
-func (w *wire) do(key kafka.APIKey, version int16, req codec.Message) codec.Message {
-	answer := make(chan codec.Message, 1)
+// do queues a request and waits for its response.
+func (w *serialConn) do(key kafka.APIKey, version int16, req codec.Message) codec.Message {
+	response := make(chan codec.Message, 1)
 	w.waiting <- func() {
-		got := w.peer.ask(key, version, req)
-		answer <- got.message
+		got := w.peer.send(key, version, req)
+		response <- got.message
 		w.longest = max(w.longest, got.muted())
 		if got.Mute != nil {
-			wait(got.Mute)
+			waitOut(got.Mute)
 		}
 	}
-	return <-answer
+	return <-response
 }
 
-// groupLife is a throttled group, and what its clients are like.
-type groupLife struct {
-	setup   func(*setup)
-	entity  []setting // what is limited
-	key     string
-	batch   int           // bytes
-	shared  bool          // heartbeats and fetches go over one connection
-	session time.Duration // of every member
-	reading time.Duration // what each request costs besides
-	span    time.Duration
+// groupScenario describes a throttled consumer group and the expected outcome.
+type groupScenario struct {
+	setup    func(*setup)
+	entity   []setting // quotas to set
+	key      string
+	batch    int           // bytes
+	shared   bool          // heartbeats and fetches go over one connection
+	session  time.Duration // session timeout
+	readTime time.Duration // simulated read time per request
+	span     time.Duration
 
-	longest time.Duration // the most that a mute may last
-	delayed time.Duration // the most that a heartbeat may take
-	rate    float64       // bytes a second that they get, within a tenth; 0: does not matter
-	warned  int           // lines of the log
+	longest time.Duration // maximum mute
+	delayed time.Duration // maximum heartbeat latency
+	rate    float64       // total bytes per second, within 10%; 0 skips the check
+	warned  int           // number of logged warnings
 }
 
-// TestThrottledGroupStaysTogether holds O-b04, in virtual time: three members
-// that take no notice of throttle_time_ms read a backlog under a quota that is far
-// too small, and no one of them is ever told to join again. A mute is as long as
-// the debt of one batch, or of one for each of them: those whose turns have come may
-// read in the same moment.
-func TestThrottledGroupStaysTogether(t *testing.T) {
+// Three members ignore throttle_time_ms and read a backlog under a small quota. The
+// group must never rebalance. A mute can cover one batch per member, because all members
+// may fetch at the same instant.
+func TestThrottledGroupDoesNotRebalance(t *testing.T) {
 	bytes := kafka.ConsumerByteRate
-	for name, l := range map[string]groupLife{
-		"own connection": {entity: []setting{{theUser, 100e3}}, key: bytes, batch: 16_000, session: 6 * time.Second, span: 5 * time.Minute,
+	for name, l := range map[string]groupScenario{
+		"separate connections": {entity: []setting{{theUser, 100e3}}, key: bytes, batch: 16_000, session: 6 * time.Second, span: 5 * time.Minute,
 			longest: 5 * time.Second, rate: 100e3},
-		"own connection, large batches": {entity: []setting{{theUser, 100e3}}, key: bytes, batch: 1_000_000, session: 6 * time.Second, span: 5 * time.Minute,
+		"separate connections, large batches": {entity: []setting{{theUser, 100e3}}, key: bytes, batch: 1_000_000, session: 6 * time.Second, span: 5 * time.Minute,
 			longest: 31 * time.Second, rate: 100e3},
 		"one connection": {entity: []setting{{theUser, 100e3}}, key: bytes, batch: 100_000, shared: true, session: 6 * time.Second, span: 5 * time.Minute,
 			longest: 5 * time.Second, delayed: 10 * time.Second, rate: 100e3},
-		"one connection, throttles above the session": {entity: []setting{{theUser, 50e3}}, key: bytes, batch: 1_000_000, shared: true,
+		"one connection, throttle exceeds the session timeout": {entity: []setting{{theUser, 50e3}}, key: bytes, batch: 1_000_000, shared: true,
 			session: 10 * time.Second, span: 20 * time.Minute, longest: 61 * time.Second, delayed: 122 * time.Second, rate: 50e3, warned: 1},
-		"a percent of a thread": {setup: withKafkaModel, entity: []setting{{theUser, 1}}, key: kafka.RequestPercentage, batch: 1000,
-			session: 6 * time.Second, reading: 10 * time.Millisecond, span: 5 * time.Minute, longest: time.Second, delayed: time.Second},
-		"a percent of a thread, one connection": {setup: withKafkaModel, entity: []setting{{theUser, 1}}, key: kafka.RequestPercentage, batch: 1000, shared: true,
-			session: 6 * time.Second, reading: 10 * time.Millisecond, span: 5 * time.Minute, longest: time.Second, delayed: 2 * time.Second},
+		"request quota": {setup: withKafkaModel, entity: []setting{{theUser, 1}}, key: kafka.RequestPercentage, batch: 1000,
+			session: 6 * time.Second, readTime: 10 * time.Millisecond, span: 5 * time.Minute, longest: time.Second, delayed: time.Second},
+		"request quota, one connection": {setup: withKafkaModel, entity: []setting{{theUser, 1}}, key: kafka.RequestPercentage, batch: 1000, shared: true,
+			session: 6 * time.Second, readTime: 10 * time.Millisecond, span: 5 * time.Minute, longest: time.Second, delayed: 2 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { l.live(t) })
+			synctest.Test(t, func(t *testing.T) { l.run(t) })
 		})
 	}
 }
 
-func (l *groupLife) live(t *testing.T) {
-	r := newRig(t, func(s *setup) {
-		s.patience = time.Second
+func (l *groupScenario) run(t *testing.T) {
+	r := newFixture(t, func(s *setup) {
+		s.initialDelay = time.Second
 		if l.setup != nil {
 			l.setup(s)
 		}
 	})
-	stop := r.attendGroups()
+	stop := r.runGroups()
 	defer stop()
 	id := r.topic("orders", 1).ID
 	fill(t, r, id, 2, l.batch)
@@ -115,19 +113,19 @@ func (l *groupLife) live(t *testing.T) {
 	var running sync.WaitGroup
 	members := make([]*throttledMember, 3)
 	for i := range members {
-		m := &throttledMember{groupLife: l, t: t, group: r.wire(&running)}
+		m := &throttledMember{groupScenario: l, t: t, group: r.connectSerial(&running)}
 		m.fetches = m.group
 		if !l.shared {
-			m.fetches = r.wire(&running)
+			m.fetches = r.connectSerial(&running)
 		}
-		m.group.peer.reading, m.fetches.peer.reading = l.reading, l.reading
+		m.group.peer.readTime, m.fetches.peer.readTime = l.readTime, l.readTime
 		members[i] = m
 	}
 	generation := joinAll(t, members)
 	var alive sync.WaitGroup
 	for _, m := range members {
-		alive.Go(func() { m.heartbeats(generation) })
-		alive.Go(func() { m.consumes(oneBatch(id, l.batch)) })
+		alive.Go(func() { m.heartbeatLoop(generation) })
+		alive.Go(func() { m.fetchLoop(oneBatch(id, l.batch)) })
 	}
 	alive.Wait()
 	for _, m := range members {
@@ -137,18 +135,18 @@ func (l *groupLife) live(t *testing.T) {
 		}
 	}
 	running.Wait()
-	l.judge(t, r, members)
+	l.check(t, r, members)
 }
 
-// oneBatch asks for a batch of a size and no more.
+// oneBatch returns a fetch of at most size bytes.
 func oneBatch(id kafka.TopicID, size int) *message.FetchRequest {
 	req := fetchFrom("", id, 0, 0)
 	req.MaxBytes = int32(size)
 	return req
 }
 
-// attendGroups has the groups wake when their time has come, until stop.
-func (r *rig) attendGroups() (stop func()) {
+// runGroups runs the coordinator's timers until stop is called.
+func (r *fixture) runGroups() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error)
 	go func() { ended <- r.groups.Run(ctx) }()
@@ -158,7 +156,7 @@ func (r *rig) attendGroups() (stop func()) {
 	}
 }
 
-func (l *groupLife) judge(t *testing.T, r *rig, members []*throttledMember) {
+func (l *groupScenario) check(t *testing.T, r *fixture, members []*throttledMember) {
 	t.Helper()
 	read := 0
 	for i, m := range members {
@@ -174,7 +172,7 @@ func (l *groupLife) judge(t *testing.T, r *rig, members []*throttledMember) {
 		}
 	}
 	if got := float64(read) / l.span.Seconds(); l.rate > 0 && (got < 0.9*l.rate || got > 1.1*l.rate) {
-		t.Errorf("they got %.0f bytes/s, want %.0f", got, l.rate)
+		t.Errorf("got %.0f bytes/s, want %.0f", got, l.rate)
 	}
 	if got := r.lines.FilterMessageSnippet("longer than the session timeout").Len(); got != l.warned {
 		t.Errorf("%d warnings, want %d", got, l.warned)
@@ -183,16 +181,16 @@ func (l *groupLife) judge(t *testing.T, r *rig, members []*throttledMember) {
 
 // throttledMember is a member with its connections.
 type throttledMember struct {
-	*groupLife
+	*groupScenario
 	t              *testing.T
-	group, fetches *wire
+	group, fetches *serialConn
 	id             string
 	end            time.Time
 	beats, read    int
-	delayed        time.Duration // the longest that a heartbeat took
+	delayed        time.Duration // maximum heartbeat latency
 }
 
-// joinAll makes the members a group, and gives its generation.
+// joinAll joins and syncs the members and returns the generation.
 func joinAll(t *testing.T, members []*throttledMember) int32 {
 	t.Helper()
 	for _, m := range members {
@@ -200,12 +198,12 @@ func joinAll(t *testing.T, members []*throttledMember) int32 {
 		m.id = first.MemberID
 	}
 	var joining sync.WaitGroup
-	answers := make([]*message.JoinGroupResponse, len(members))
+	responses := make([]*message.JoinGroupResponse, len(members))
 	for i, m := range members {
 		joining.Go(func() {
-			answers[i] = m.group.do(kafka.KeyJoinGroup, 5, m.join()).(*message.JoinGroupResponse)
-			sync := &message.SyncGroupRequest{GroupID: "g", GenerationID: answers[i].GenerationID, MemberID: m.id}
-			if m.id == answers[i].Leader {
+			responses[i] = m.group.do(kafka.KeyJoinGroup, 5, m.join()).(*message.JoinGroupResponse)
+			sync := &message.SyncGroupRequest{GroupID: "g", GenerationID: responses[i].GenerationID, MemberID: m.id}
+			if m.id == responses[i].Leader {
 				for _, m := range members {
 					sync.Assignments = append(sync.Assignments, message.SyncGroupAssignment{MemberID: m.id, Assignment: []byte("some")})
 				}
@@ -217,25 +215,24 @@ func joinAll(t *testing.T, members []*throttledMember) int32 {
 		})
 	}
 	joining.Wait()
-	if slices.ContainsFunc(answers, func(a *message.JoinGroupResponse) bool { return a.GenerationID != answers[0].GenerationID }) {
-		t.Fatalf("generations differ: %+v %+v %+v", answers[0], answers[1], answers[2])
+	if slices.ContainsFunc(responses, func(a *message.JoinGroupResponse) bool { return a.GenerationID != responses[0].GenerationID }) {
+		t.Fatalf("generations differ: %+v %+v %+v", responses[0], responses[1], responses[2])
 	}
-	return answers[0].GenerationID
+	return responses[0].GenerationID
 }
 
 func (m *throttledMember) join() *message.JoinGroupRequest {
-	req := reader("g", m.id)
+	req := joinRequest("g", m.id)
 	req.SessionTimeoutMs = int32(m.session.Milliseconds())
 	return req
 }
 
-// heartbeats says three times a session that the member is alive, one after the
-// other, and commits as often.
-func (m *throttledMember) heartbeats(generation int32) {
+// heartbeatLoop sends a heartbeat and a commit three times per session timeout.
+func (m *throttledMember) heartbeatLoop(generation int32) {
 	for time.Now().Before(m.end) {
-		began := time.Now()
+		start := time.Now()
 		got := m.group.do(kafka.KeyHeartbeat, 3, &message.HeartbeatRequest{GroupID: "g", MemberID: m.id, GenerationID: generation}).(*message.HeartbeatResponse)
-		m.delayed, m.beats = max(m.delayed, time.Since(began)), m.beats+1
+		m.delayed, m.beats = max(m.delayed, time.Since(start)), m.beats+1
 		if got.ErrorCode != 0 {
 			m.t.Errorf("heartbeat %d: %s", m.beats, got.ErrorCode)
 			return
@@ -245,12 +242,12 @@ func (m *throttledMember) heartbeats(generation int32) {
 		if got := m.group.do(kafka.KeyOffsetCommit, 7, commit).(*message.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode; got != 0 {
 			m.t.Errorf("commit %d: %s", m.beats, got)
 		}
-		time.Sleep(time.Until(began.Add(m.session / 3)))
+		time.Sleep(time.Until(start.Add(m.session / 3)))
 	}
 }
 
-// consumes fetches without a pause.
-func (m *throttledMember) consumes(req *message.FetchRequest) {
+// fetchLoop fetches continuously.
+func (m *throttledMember) fetchLoop(req *message.FetchRequest) {
 	for time.Now().Before(m.end) {
 		got := m.fetches.do(kafka.KeyFetch, 13, req).(*message.FetchResponse)
 		for _, topic := range got.Responses {
@@ -260,95 +257,96 @@ func (m *throttledMember) consumes(req *message.FetchRequest) {
 	}
 }
 
-// TestHoldEndsWithTheConnection: a member is not held any longer than the broker
-// keeps it from speaking, and of a connection that speaks for very many members
-// only the last ones are, and none with very long names.
-func TestHoldEndsWithTheConnection(t *testing.T) {
+// Session timeouts resume when the mute ends. They are paused only for the most recently
+// active members, and not for those with very long IDs.
+func TestSessionTimeoutResumesAfterMute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		defer r.attendGroups()()
+		r := newFixture(t)
+		defer r.runGroups()()
 		id := r.topic("orders", 1).ID
 		p := r.connect(plainListener)
-		first := "" // speaks all the time
+		first := "" // stays active throughout
 		names := ""
 		for i := range maxMemberships + 2 {
-			req := reader(string(rune('a'+i)), "")
+			req := joinRequest(string(rune('a'+i)), "")
 			names += req.GroupID
 			id := p.newMember(5, req).MemberID
-			p.ask(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: req.GroupID, GenerationID: 1, MemberID: id})
+			p.send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: req.GroupID, GenerationID: 1, MemberID: id})
 			if first == "" {
 				first = id
 			}
-			p.ask(kafka.KeyHeartbeat, 3, &message.HeartbeatRequest{GroupID: "a", GenerationID: 1, MemberID: first})
+			p.send(kafka.KeyHeartbeat, 3, &message.HeartbeatRequest{GroupID: "a", GenerationID: 1, MemberID: first})
 		}
-		p.newMember(5, reader(strings.Repeat("long", maxMemberBytes/4), ""))
+		p.newMember(5, joinRequest(strings.Repeat("long", maxMemberBytes/4), ""))
 		held := "a" + names[len("abc"):]
 		r.limit(1, 0)
-		muted := p.ask(kafka.KeyProduce, 13, produceTo("", id, 0, 1, sized(100_000)))
+		muted := p.send(kafka.KeyProduce, 13, produceTo("", id, 0, 1, sized(100_000)))
 		time.Sleep(time.Minute)
-		if got, want := r.inGroups(), held; got != want {
-			t.Errorf("after a minute of a mute there are members in %q, want %q", got, want)
+		if got, want := r.nonEmptyGroups(), held; got != want {
+			t.Errorf("after a one-minute mute: groups with members are %q, want %q", got, want)
 		}
-		muted.Mute.Done() // the peer is gone
+		muted.Mute.Done() // the client disconnects
 		time.Sleep(9 * time.Second)
-		if got, want := r.inGroups(), held; got != want {
-			t.Errorf("before the session's end there are members in %q, want %q", got, want)
+		if got, want := r.nonEmptyGroups(), held; got != want {
+			t.Errorf("before the session timeout: groups with members are %q, want %q", got, want)
 		}
 		time.Sleep(2 * time.Second)
-		if got := r.inGroups(); got != "" {
-			t.Errorf("after the session's end there are members in %q", got)
+		if got := r.nonEmptyGroups(); got != "" {
+			t.Errorf("after the session timeout: groups %q still have members", got)
 		}
-		if got := p.ask(kafka.KeyProduce, 13, produceTo("", id, 0, 1, sized(100))).Mute; got == nil {
+		if got := p.send(kafka.KeyProduce, 13, produceTo("", id, 0, 1, sized(100))).Mute; got == nil {
 			t.Error("the next throttle does not mute")
 		} else if _, held := got.(*memberMute); held {
-			t.Error("members that are gone are held")
+			t.Error("the mute pauses members that have left")
 		}
 	})
 }
 
-// TestHeldWhateverAMemberSaid: any word of a member makes a connection its own,
-// and so does any mute of it hold the member: one before a frame is read too.
-func TestHeldWhateverAMemberSaid(t *testing.T) {
+// Any successful group request associates a member with the connection. Any mute then
+// pauses its session timeout, including a mute on admission.
+func TestMutePausesSessionTimeout(t *testing.T) {
 	for name, c := range map[string]struct {
-		say  func(p *peer, id string) codec.Message
+		send func(p *peer, id string) codec.Message
 		held string
 	}{
-		"nothing": {say: func(*peer, string) codec.Message { return nil }},
-		"join":    {held: "g", say: func(p *peer, id string) codec.Message { return p.ask(kafka.KeyJoinGroup, 5, reader("g", id)).message }},
-		"sync": {held: "g", say: func(p *peer, id string) codec.Message {
-			return p.ask(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: id}).message
+		"nothing": {send: func(*peer, string) codec.Message { return nil }},
+		"join": {held: "g", send: func(p *peer, id string) codec.Message {
+			return p.send(kafka.KeyJoinGroup, 5, joinRequest("g", id)).message
 		}},
-		"heartbeat": {held: "g", say: func(p *peer, id string) codec.Message {
-			return p.ask(kafka.KeyHeartbeat, 3, &message.HeartbeatRequest{GroupID: "g", GenerationID: 1, MemberID: id}).message
+		"sync": {held: "g", send: func(p *peer, id string) codec.Message {
+			return p.send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: id}).message
 		}},
-		"commit": {held: "g", say: func(p *peer, id string) codec.Message {
-			return p.ask(kafka.KeyOffsetCommit, 7, &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: 1, MemberID: id,
+		"heartbeat": {held: "g", send: func(p *peer, id string) codec.Message {
+			return p.send(kafka.KeyHeartbeat, 3, &message.HeartbeatRequest{GroupID: "g", GenerationID: 1, MemberID: id}).message
+		}},
+		"commit": {held: "g", send: func(p *peer, id string) codec.Message {
+			return p.send(kafka.KeyOffsetCommit, 7, &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: 1, MemberID: id,
 				Topics: []message.OffsetCommitTopic{{Name: "orders", Partitions: []message.OffsetCommitPartition{{CommittedOffset: 7}}}}}).message
 		}},
-		"heartbeat of another generation": {say: func(p *peer, id string) codec.Message {
-			return p.ask(kafka.KeyHeartbeat, 3, &message.HeartbeatRequest{GroupID: "g", GenerationID: 9, MemberID: id}).message
+		"heartbeat of another generation": {send: func(p *peer, id string) codec.Message {
+			return p.send(kafka.KeyHeartbeat, 3, &message.HeartbeatRequest{GroupID: "g", GenerationID: 9, MemberID: id}).message
 		}},
 	} {
 		for _, before := range []bool{false, true} {
-			t.Run(fmt.Sprint(name, ", held before a frame ", before), func(t *testing.T) {
+			t.Run(fmt.Sprint(name, ", muted on admission ", before), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					r := newRig(t)
-					defer r.attendGroups()()
+					r := newFixture(t)
+					defer r.runGroups()()
 					id := r.topic("orders", 1).ID
 					first, p := r.connect(plainListener), r.connect(plainListener)
-					m := first.newMember(5, reader("g", "")).MemberID
-					first.ask(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: m})
-					c.say(p, m)
-					first.ask(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 2, MemberID: m}) // where it joined again
+					m := first.newMember(5, joinRequest("g", "")).MemberID
+					first.send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: m})
+					c.send(p, m)
+					first.send(kafka.KeySyncGroup, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 2, MemberID: m}) // needed if the member rejoined
 					r.limit(1, 0)
 					if before {
-						defer r.inDebt(p, id).Done()
+						defer r.admissionMute(p, id).Done()
 					} else {
-						defer p.ask(kafka.KeyProduce, 13, produceTo("", id, 0, 1, sized(100_000))).Mute.Done()
+						defer p.send(kafka.KeyProduce, 13, produceTo("", id, 0, 1, sized(100_000))).Mute.Done()
 					}
 					time.Sleep(time.Minute)
-					if got := r.inGroups(); got != c.held {
-						t.Errorf("after a minute of a mute there are members in %q, want %q", got, c.held)
+					if got := r.nonEmptyGroups(); got != c.held {
+						t.Errorf("after a one-minute mute: groups with members are %q, want %q", got, c.held)
 					}
 				})
 			})
@@ -356,12 +354,13 @@ func TestHeldWhateverAMemberSaid(t *testing.T) {
 	}
 }
 
-// inDebt is the mute of a connection that would be one too many in a debt.
-func (r *rig) inDebt(p *peer, id kafka.TopicID) server.Mute {
+// admissionMute puts the quota in debt, uses up the allowance for new connections, and
+// returns the mute of p.
+func (r *fixture) admissionMute(p *peer, id kafka.TopicID) server.Mute {
 	r.t.Helper()
 	req := produceTo("", id, 0, 1, sized(100_000))
-	r.connect(plainListener).ask(kafka.KeyProduce, 13, req)
-	for !r.connect(plainListener).join(req) {
+	r.connect(plainListener).send(kafka.KeyProduce, 13, req)
+	for !r.connect(plainListener).produceIfAdmitted(req) {
 	}
 	frame := p.frame(kafka.KeyProduce, 13, req)
 	mute, err := p.session.Admit(len(frame), head(frame))
@@ -371,8 +370,8 @@ func (r *rig) inDebt(p *peer, id kafka.TopicID) server.Mute {
 	return mute
 }
 
-// inGroups are the names of the groups that have members.
-func (r *rig) inGroups() (names string) {
+// nonEmptyGroups returns the concatenated IDs of the groups with members.
+func (r *fixture) nonEmptyGroups() (names string) {
 	groups, err := r.groups.List(r.t.Context())
 	if err != nil {
 		r.t.Fatal(err)

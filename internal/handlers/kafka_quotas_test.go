@@ -12,10 +12,10 @@ import (
 	"kaasd/internal/quota"
 )
 
-// Entities come back as they were sent: their parts in the same order, their
-// names byte for byte, one answer for each in the order of first appearance.
+// The response echoes each entity once, in request order, with its components and names
+// unchanged.
 func TestAlterEchoesEntities(t *testing.T) {
-	p := newRig(t, withKafkaModel).connect(plainListener)
+	p := newFixture(t, withKafkaModel).connect(plainListener)
 	const rate = kafka.ProducerByteRate
 	got := alter(p, false, entry("client-id=c user=u", rate, 5.0), entry("user client-id", rate, 5.0), entry("client-id=<default> user", rate, 5.0),
 		entry("ip=0:0:0:0:0:0:0:1", kafka.ConnectionCreationRate, 5.0), entry("ip=::1", kafka.ConnectionCreationRate, 5.0), entry("user=\xff\x00", rate, 5.0),
@@ -25,7 +25,7 @@ func TestAlterEchoesEntities(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
-	all := described(describe(p, false))
+	all := quotaLines(describe(p, false))
 	want = []string{"user=\xff\x00 producer_byte_rate=5", "user=(null)client-id=<default> producer_byte_rate=5", "user=(null)client-id=(null) producer_byte_rate=5",
 		"ip=0:0:0:0:0:0:0:1 connection_creation_rate=5", "ip=::1 connection_creation_rate=5"}
 	if diff := cmp.Diff(want, all); diff != "" {
@@ -33,14 +33,13 @@ func TestAlterEchoesEntities(t *testing.T) {
 	}
 }
 
-// What is altered is kept before it is answered, all entries of a request
-// together; what is only checked is not.
-func TestAlterIsKept(t *testing.T) {
-	r := newRig(t, withKafkaModel)
+// The valid entries of a request are persisted together, except with validate_only.
+func TestAlterQuotasPersists(t *testing.T) {
+	r := newFixture(t, withKafkaModel)
 	p := r.connect(plainListener)
 	alter(p, true, entry("user=a", kafka.ProducerByteRate, 5.0))
 	if len(r.journal.kept) != 0 {
-		t.Errorf("a check is kept: %v", r.journal.kept)
+		t.Errorf("validate_only persisted %v", r.journal.kept)
 	}
 	alter(p, false, entry("user=a", kafka.ProducerByteRate, 5.0), entry("user=b", kafka.ProducerByteRate, -5.0), entry("client-id", kafka.ControllerMutationRate, 0.5))
 	alter(p, false, entry("user=a", "-"+kafka.ProducerByteRate))
@@ -58,19 +57,18 @@ func sameSetting(a, b quota.Setting) bool {
 	return a.Entity == b.Entity && a.Address == b.Address && maps.Equal(a.Limits, b.Limits)
 }
 
-// When nothing can be kept, every entry that was good says so, and the limits
-// are what they were.
-func TestAlterThatCannotBeKept(t *testing.T) {
-	r := newRig(t, withKafkaModel)
+// If persisting fails, the valid entries report the error and the quotas are unchanged.
+func TestAlterQuotasStorageFailure(t *testing.T) {
+	r := newFixture(t, withKafkaModel)
 	p := r.connect(plainListener)
 	alter(p, false, entry("user=a", kafka.ProducerByteRate, 5.0))
-	before := described(describe(p, false))
+	before := quotaLines(describe(p, false))
 	r.journal.fails = kafka.Hide(kafka.KafkaStorageError, os.ErrPermission)
 	got := alter(p, false, entry("user=a", kafka.ProducerByteRate, 6.0), entry("user=b", kafka.ProducerByteRate, -5.0), entry("user=c", kafka.ProducerByteRate, 5.0))
 	if diff := cmp.Diff([]string{"user=a 56", "user=b 42", "user=c 56"}, got); diff != "" {
 		t.Error(diff)
 	}
-	if diff := cmp.Diff(before, described(describe(p, false))); diff != "" {
+	if diff := cmp.Diff(before, quotaLines(describe(p, false))); diff != "" {
 		t.Error(diff)
 	}
 	r.journal.fails = nil
@@ -79,9 +77,9 @@ func TestAlterThatCannotBeKept(t *testing.T) {
 	}
 }
 
-// T5 and T6: permission is asked for before anything is looked at.
+// Authorization precedes validation.
 func TestKafkaQuotasNeedPermission(t *testing.T) {
-	p := newRig(t, withKafkaModel, withAuthorizer()).connect(plainListener)
+	p := newFixture(t, withKafkaModel, withAuthorizer()).connect(plainListener)
 	resp := describe(p, false, "group=x", "user:exact")
 	if resp.ErrorCode != kafka.ClusterAuthorizationFailed || resp.ErrorMessage != nil || resp.Entries != nil {
 		t.Errorf("got %+v", resp)
@@ -92,10 +90,9 @@ func TestKafkaQuotasNeedPermission(t *testing.T) {
 	}
 }
 
-// An entry is echoed in both versions.
 func TestAlterByVersion(t *testing.T) {
 	for v := int16(0); v <= 1; v++ {
-		p := newRig(t, withKafkaModel).connect(plainListener)
+		p := newFixture(t, withKafkaModel).connect(plainListener)
 		var resp message.AlterClientQuotasResponse
 		p.get(kafka.KeyAlterClientQuotas, v, &message.AlterClientQuotasRequest{Entries: []message.AlterClientQuotasEntry{entry("user client-id=c", kafka.RequestPercentage, 0.5)}}, &resp)
 		want := message.AlterClientQuotasResponse{Entries: []message.AlterClientQuotasResponseEntry{{
@@ -105,7 +102,7 @@ func TestAlterByVersion(t *testing.T) {
 		}
 		var all message.DescribeClientQuotasResponse
 		p.get(kafka.KeyDescribeClientQuotas, v, &message.DescribeClientQuotasRequest{Components: []message.DescribeClientQuotasComponent{component("user:default")}}, &all)
-		if diff := cmp.Diff([]string{"user=(null)client-id=c request_percentage=0.5"}, described(&all)); diff != "" {
+		if diff := cmp.Diff([]string{"user=(null)client-id=c request_percentage=0.5"}, quotaLines(&all)); diff != "" {
 			t.Errorf("v%d: %s", v, diff)
 		}
 	}

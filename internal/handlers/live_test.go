@@ -11,30 +11,30 @@ import (
 	"kaasd/internal/server"
 )
 
-// Entities of all connections of the rig, who are anonymous testers.
+// The quota entities of the fixture's default connections.
 const (
 	theUser   = "user=ANONYMOUS"
 	theClient = "client-id=tester"
 	thePair   = "user=ANONYMOUS client-id=tester"
 )
 
-// liveChanges are the kinds of change that free a muted connection. Each has the
-// limits that mute and the alterations that follow; 0 removes.
+// liveChanges are quota changes that unmute a connection. The before settings cause the
+// mute, and the value 0 removes a quota.
 var liveChanges = map[string]struct{ before, after []setting }{
-	"raised":                       {[]setting{{theUser, low}}, []setting{{theUser, high}}},
-	"raised and lowered":           {[]setting{{"user", low}}, []setting{{"user", high}, {"user", low}}},
-	"removed":                      {[]setting{{theUser, low}}, []setting{{theUser, 0}}},
-	"a default removed":            {[]setting{{"client-id", low}}, []setting{{"client-id", 0}}},
-	"removed before a higher one":  {[]setting{{thePair, low}, {"user client-id", high}}, []setting{{thePair, 0}}},
-	"raised by a stronger level":   {[]setting{{"user", low}}, []setting{{theUser, high}}},
-	"raised by the client's own":   {[]setting{{"client-id", low}}, []setting{{theClient, high}}},
-	"from the user to the pair":    {[]setting{{theUser, low}}, []setting{{thePair, high}}},
-	"from the client to the pair":  {[]setting{{theClient, low}}, []setting{{thePair, high}}},
-	"from the client to the user":  {[]setting{{theClient, low}}, []setting{{theUser, high}}},
-	"from clients to users":        {[]setting{{"client-id", low}}, []setting{{"user", high}}},
-	"from the user to any pair":    {[]setting{{theUser, low}}, []setting{{"user=ANONYMOUS client-id", high}}},
-	"from users to the client's":   {[]setting{{"user", low}}, []setting{{"user " + theClient, high}}},
-	"to a bucket that is low, too": {[]setting{{theUser, low}}, []setting{{thePair, low}}},
+	"raised":                              {[]setting{{theUser, low}}, []setting{{theUser, high}}},
+	"raised and lowered":                  {[]setting{{"user", low}}, []setting{{"user", high}, {"user", low}}},
+	"removed":                             {[]setting{{theUser, low}}, []setting{{theUser, 0}}},
+	"a default removed":                   {[]setting{{"client-id", low}}, []setting{{"client-id", 0}}},
+	"removed, exposing a higher default":  {[]setting{{thePair, low}, {"user client-id", high}}, []setting{{thePair, 0}}},
+	"user quota overrides the default":    {[]setting{{"user", low}}, []setting{{theUser, high}}},
+	"client quota overrides the default":  {[]setting{{"client-id", low}}, []setting{{theClient, high}}},
+	"from the user to the pair":           {[]setting{{theUser, low}}, []setting{{thePair, high}}},
+	"from the client to the pair":         {[]setting{{theClient, low}}, []setting{{thePair, high}}},
+	"from the client to the user":         {[]setting{{theClient, low}}, []setting{{theUser, high}}},
+	"from clients to users":               {[]setting{{"client-id", low}}, []setting{{"user", high}}},
+	"from the user to any pair":           {[]setting{{theUser, low}}, []setting{{"user=ANONYMOUS client-id", high}}},
+	"from the default user to its client": {[]setting{{"user", low}}, []setting{{"user " + theClient, high}}},
+	"to another low quota":                {[]setting{{theUser, low}}, []setting{{thePair, low}}},
 }
 
 const low, high = 1.0, 1e12
@@ -44,24 +44,24 @@ type setting struct {
 	value  float64
 }
 
-// liveKinds are the requests that each quota mutes.
+// liveKinds holds, for each kind of mute, a request that causes it.
 var liveKinds = map[string]struct {
-	key string
-	ask func(p *peer, id kafka.TopicID) server.Mute
+	key     string
+	request func(p *peer, id kafka.TopicID) server.Mute
 }{
 	"produce": {kafka.ProducerByteRate, func(p *peer, id kafka.TopicID) server.Mute {
-		return p.ask(kafka.KeyProduce, 13, produceTo("", id, 0, 1, sized(1000))).Mute
+		return p.send(kafka.KeyProduce, 13, produceTo("", id, 0, 1, sized(1000))).Mute
 	}},
 	"fetch": {kafka.ConsumerByteRate, func(p *peer, id kafka.TopicID) server.Mute {
-		return p.ask(kafka.KeyFetch, 13, fetchFrom("", id, 0, 0)).Mute
+		return p.send(kafka.KeyFetch, 13, fetchFrom("", id, 0, 0)).Mute
 	}},
 	"request": {kafka.RequestPercentage, func(p *peer, _ kafka.TopicID) server.Mute {
-		p.reading = time.Second
-		return p.ask(kafka.KeyMetadata, 12, &message.MetadataRequest{}).Mute
+		p.readTime = time.Second
+		return p.send(kafka.KeyMetadata, 12, &message.MetadataRequest{}).Mute
 	}},
 	"mutation": {kafka.ControllerMutationRate, func(p *peer, _ kafka.TopicID) server.Mute {
 		one := newTopic(newTopicID().String(), 1, 1)
-		return p.ask(kafka.KeyCreateTopics, 5, &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{one}}).Mute
+		return p.send(kafka.KeyCreateTopics, 5, &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{one}}).Mute
 	}},
 	"new connections": {kafka.ProducerByteRate, func(p *peer, id kafka.TopicID) server.Mute {
 		frame := p.frame(kafka.KeyProduce, 13, produceTo("", id, 0, 1, sized(1000)))
@@ -69,17 +69,16 @@ var liveKinds = map[string]struct {
 		if err != nil {
 			p.t.Error(err)
 		}
-		if mute == nil { // one of those who may join
-			return p.ask(kafka.KeyProduce, 13, produceTo("", id, 0, 1, sized(1000))).Mute
+		if mute == nil { // admitted without a mute
+			return p.send(kafka.KeyProduce, 13, produceTo("", id, 0, 1, sized(1000))).Mute
 		}
 		return mute
 	}},
 }
 
-// TestChangeOnAThousandConnections: an alteration is in force on all muted
-// connections at once, whatever kind it is of and whatever mutes them, and when
-// their client pays from another bucket while the old one keeps its limit.
-func TestChangeOnAThousandConnections(t *testing.T) {
+// A quota change wakes all muted connections immediately, even if it only moves them to
+// another token bucket.
+func TestQuotaChangeWakesMutedConnections(t *testing.T) {
 	conns := 100
 	if soak {
 		conns = 1000
@@ -88,7 +87,7 @@ func TestChangeOnAThousandConnections(t *testing.T) {
 		for kind, k := range liveKinds {
 			t.Run(change+"/"+kind, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					r := newRig(t, withKafkaModel)
+					r := newFixture(t, withKafkaModel)
 					id := r.topic("orders", 1).ID
 					fill(t, r, id, 1, 1000)
 					for _, s := range c.before {
@@ -97,9 +96,9 @@ func TestChangeOnAThousandConnections(t *testing.T) {
 					held := 0
 					var muted sync.WaitGroup
 					for range conns {
-						if m := k.ask(r.connect(plainListener), id); m != nil {
+						if m := k.request(r.connect(plainListener), id); m != nil {
 							held++
-							muted.Go(func() { wait(m) })
+							muted.Go(func() { waitOut(m) })
 						}
 					}
 					if held < conns-20 {
@@ -116,7 +115,7 @@ func TestChangeOnAThousandConnections(t *testing.T) {
 					}
 					muted.Wait()
 					if took := time.Since(begin); took > time.Millisecond {
-						t.Errorf("the last one wakes after %v", took)
+						t.Errorf("the last connection woke after %v, want at most 1ms", took)
 					}
 				})
 			})
@@ -124,8 +123,8 @@ func TestChangeOnAThousandConnections(t *testing.T) {
 	}
 }
 
-// wait is a muted connection, as the server mutes it.
-func wait(m server.Mute) {
+// waitOut blocks for the duration of a mute, as the server does.
+func waitOut(m server.Mute) {
 	defer m.Done()
 	for {
 		changed := m.Changed()

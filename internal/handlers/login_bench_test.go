@@ -10,13 +10,12 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// BenchmarkScramLogin is a whole log-in as the handlers see it: the handshake and
-// two tokens. What the client computes for its proof is in it too, without the
-// hashing of the password, which a client does once.
+// BenchmarkScramLogin measures the handshake and both SCRAM steps. It includes the
+// client's proof but not the password hashing.
 func BenchmarkScramLogin(b *testing.B) {
 	for _, m := range kafka.ScramMechanisms {
 		b.Run(m.String(), func(b *testing.B) {
-			r := newRig(b)
+			r := newFixture(b)
 			c, err := kafka.NewScramCredential(m, "secret", testSalt, 8192)
 			if err != nil {
 				b.Fatal(err)
@@ -36,7 +35,7 @@ func BenchmarkScramLogin(b *testing.B) {
 	}
 }
 
-// oneScram knows a single credential.
+// oneScram is a credential source with a single user.
 type oneScram struct {
 	user       string
 	credential kafka.ScramCredential
@@ -50,7 +49,7 @@ func (o oneScram) Scram(user string, m kafka.ScramMechanism) (kafka.ScramCredent
 
 func (o oneScram) Plain(string) (func(string) bool, bool) { return nil, false }
 
-// scramClient holds what a client keeps between log-ins.
+// scramClient caches the keys that a client derives from its password.
 type scramClient struct {
 	mechanism         kafka.ScramMechanism
 	clientKey, stored []byte
@@ -66,7 +65,8 @@ func newScramClient(t testing.TB, m kafka.ScramMechanism, password string, salt 
 	return scramClient{m, key, m.Sum(key)}
 }
 
-// final answers the server's first message to n,,n=alice,r=abc.
+// final returns the client-final message of an exchange that started with
+// "n,,n=alice,r=abc".
 func (c scramClient) final(serverFirst string) string {
 	nonce, _, _ := strings.Cut(serverFirst, ",")
 	without := "c=biws," + nonce

@@ -12,7 +12,7 @@ import (
 )
 
 func TestLogsFollowTheirTopics(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	id := r.topic("orders", 2).ID
 	other := r.topic("other", 1).ID
 	p := r.connect(plainListener)
@@ -31,21 +31,21 @@ func TestLogsFollowTheirTopics(t *testing.T) {
 		if _, err := r.Metadata.Commit(context.Background(), metadata.PartitionsAdded{ID: id, Partitions: 5}); err != nil {
 			t.Fatal(err)
 		}
-		got := p.ask(kafka.KeyProduce, 13, produceTo("", id, 4, 1, batch("a")))
+		got := p.send(kafka.KeyProduce, 13, produceTo("", id, 4, 1, batch("a")))
 		_, used := r.store.Lookup(kafka.TopicPartition{Topic: "orders", Partition: 4}, id)
 		_, unused := r.store.Lookup(kafka.TopicPartition{Topic: "orders", Partition: 3}, id)
 		if got.Close || !used || unused {
 			t.Error("the new partition was not opened, or another one was")
 		}
 	})
-	t.Run("the end", func(t *testing.T) {
+	t.Run("deletion", func(t *testing.T) {
 		found, _ := r.Metadata.Image().TopicByID(id)
 		r.commit(metadata.TopicDeleted{ID: id})
 		if got := p.produce(13, "", id, batch("c")).ErrorCode; got != kafka.UnknownTopicID {
 			t.Errorf("produce: %v", got)
 		}
 		if _, err := r.Partitions.Get(found, 0); kafka.CodeOf(err) != kafka.UnknownTopicOrPartition {
-			t.Errorf("a log of a deleted topic opens again: %v", err)
+			t.Errorf("partition of a deleted topic: got %v, want UNKNOWN_TOPIC_OR_PARTITION", err)
 		}
 		var left []string
 		for _, known := range r.store.Partitions() {
@@ -57,25 +57,25 @@ func TestLogsFollowTheirTopics(t *testing.T) {
 			t.Error(diff)
 		}
 	})
-	t.Run("another life", func(t *testing.T) {
+	t.Run("recreation", func(t *testing.T) {
 		again := r.topic("orders", 1).ID
 		if got := p.produce(13, "", again, batch("d")); got.ErrorCode != kafka.NoError || got.BaseOffset != 0 {
 			t.Errorf("%v at %d", got.ErrorCode, got.BaseOffset)
 		}
-		if got := p.fetched(13, fetchFrom("", id, 0, 0)).ErrorCode; got != kafka.UnknownTopicID {
+		if got := p.fetchOne(13, fetchFrom("", id, 0, 0)).ErrorCode; got != kafka.UnknownTopicID {
 			t.Errorf("the old id: %v", got)
 		}
 	})
 }
 
 func TestTrafficIsCountedByTopic(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	id := r.topic("orders", 1).ID
 	p := r.connect(plainListener)
 	size := len(sized(500))
 	p.produce(13, "", id, sized(500))
-	p.fetched(13, fetchFrom("", id, 0, 0))
-	p.fetched(13, fetchFrom("", id, 0, 0))
+	p.fetchOne(13, fetchFrom("", id, 0, 0))
+	p.fetchOne(13, fetchFrom("", id, 0, 0))
 	if got := r.metric("kaasd_received_bytes_total", "topic=orders"); got != float64(size) {
 		t.Errorf("received %v bytes, want %d", got, size)
 	}

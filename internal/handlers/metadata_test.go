@@ -10,7 +10,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// named asks for topics by name.
+// named builds the topic list of a Metadata request.
 func named(names ...string) []message.MetadataRequestTopic {
 	topics := []message.MetadataRequestTopic{}
 	for _, name := range names {
@@ -19,8 +19,8 @@ func named(names ...string) []message.MetadataRequestTopic {
 	return topics
 }
 
-// told is one line per topic of an answer: name, code and partition count.
-func told(resp *message.MetadataResponse) []string {
+// topicLines returns the name, error code and partition count of each topic.
+func topicLines(resp *message.MetadataResponse) []string {
 	lines := []string{}
 	for _, t := range resp.Topics {
 		lines = append(lines, fmt.Sprintf("%s %d %d", deref(t.Name), t.ErrorCode, len(t.Partitions)))
@@ -41,10 +41,10 @@ func TestMetadataTopics(t *testing.T) {
 		{name: "v1 empty is none", version: 1, req: message.MetadataRequest{Topics: named()}, want: []string{}},
 		{name: "v1 null is all", version: 1, want: []string{"a 0 1", "b 0 3"}},
 		{name: "v13 null is all", version: 13, want: []string{"a 0 1", "b 0 3"}},
-		{name: "twice is once", version: 9, req: message.MetadataRequest{Topics: named("b", "a", "b")}, want: []string{"b 0 3", "a 0 1"}},
+		{name: "duplicates", version: 9, req: message.MetadataRequest{Topics: named("b", "a", "b")}, want: []string{"b 0 3", "a 0 1"}},
 		{name: "unknown", version: 9, req: message.MetadataRequest{Topics: named("x")}, want: []string{"x 3 0"}},
 		{name: "bad names", version: 9, req: message.MetadataRequest{Topics: named("a b", "", "..")}, want: []string{"a b 17 0", " 17 0", ".. 17 0"}},
-		{name: "made when asked for", version: 9, req: message.MetadataRequest{Topics: named("x", "y"), AllowAutoTopicCreation: true},
+		{name: "auto-creation", version: 9, req: message.MetadataRequest{Topics: named("x", "y"), AllowAutoTopicCreation: true},
 			want: []string{"x 3 0", "y 3 0"}, retry: []string{"x 0 4", "y 0 4"}},
 		{name: "always allowed before v4", version: 3, req: message.MetadataRequest{Topics: named("x")}, want: []string{"x 3 0"}, retry: []string{"x 0 4"}},
 		{name: "a collision", version: 9, req: message.MetadataRequest{Topics: named("x.y", "x_y"), AllowAutoTopicCreation: true},
@@ -52,18 +52,18 @@ func TestMetadataTopics(t *testing.T) {
 		{name: "creation is off", version: 9, req: message.MetadataRequest{Topics: named("x"), AllowAutoTopicCreation: true},
 			setup: func(s *setup) { s.properties = map[string]string{"auto.create.topics.enable": "false"} }, want: []string{"x 3 0"}},
 		{name: "may describe, not create", version: 9, req: message.MetadataRequest{Topics: named("x", "a", "b"), AllowAutoTopicCreation: true},
-			setup: func(s *setup) { s.authorizer = only{"DESCRIBE TOPIC:x", "DESCRIBE TOPIC:a"} }, want: []string{"x 29 0", "a 0 1", "b 29 0"}},
+			setup: func(s *setup) { s.authorizer = allowList{"DESCRIBE TOPIC:x", "DESCRIBE TOPIC:a"} }, want: []string{"x 29 0", "a 0 1", "b 29 0"}},
 		{name: "may create this one", version: 9, req: message.MetadataRequest{Topics: named("x"), AllowAutoTopicCreation: true},
-			setup: func(s *setup) { s.authorizer = only{"DESCRIBE TOPIC:x", "CREATE TOPIC:x"} }, want: []string{"x 3 0"}, retry: []string{"x 0 4"}},
-		{name: "all leaves out what may not be seen", version: 9,
-			setup: func(s *setup) { s.authorizer = only{"DESCRIBE TOPIC:b"} }, want: []string{"b 0 3"}},
+			setup: func(s *setup) { s.authorizer = allowList{"DESCRIBE TOPIC:x", "CREATE TOPIC:x"} }, want: []string{"x 3 0"}, retry: []string{"x 0 4"}},
+		{name: "all omits unauthorized topics", version: 9,
+			setup: func(s *setup) { s.authorizer = allowList{"DESCRIBE TOPIC:b"} }, want: []string{"b 0 3"}},
 		{name: "by unknown id", version: 12, req: message.MetadataRequest{Topics: []message.MetadataRequestTopic{{TopicID: kafka.TopicID{9}}}}, want: []string{"(null) 100 0"}},
-		{name: "by neither", version: 12, req: message.MetadataRequest{Topics: []message.MetadataRequestTopic{{}}}, want: []string{"(null) 100 0"}},
+		{name: "neither name nor ID", version: 12, req: message.MetadataRequest{Topics: []message.MetadataRequestTopic{{}}}, want: []string{"(null) 100 0"}},
 		{name: "by id before v12", version: 10, req: message.MetadataRequest{Topics: []message.MetadataRequestTopic{{TopicID: kafka.TopicID{9}, Name: ptr("a")}, {}}},
 			want: []string{"a 42 0", " 42 0"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newRig(t, func(s *setup) {
+			r := newFixture(t, func(s *setup) {
 				s.properties = map[string]string{"num.partitions": "4"}
 				if c.setup != nil {
 					c.setup(s)
@@ -77,7 +77,7 @@ func TestMetadataTopics(t *testing.T) {
 			for i, want := range [][]string{c.want, c.retry} {
 				var resp message.MetadataResponse
 				r.connect(plainListener).get(kafka.KeyMetadata, c.version, &c.req, &resp)
-				if diff := cmp.Diff(want, told(&resp)); diff != "" {
+				if diff := cmp.Diff(want, topicLines(&resp)); diff != "" {
 					t.Errorf("response %d: %s", i, diff)
 				}
 			}
@@ -86,8 +86,8 @@ func TestMetadataTopics(t *testing.T) {
 }
 
 func TestMetadataDescribesThisBroker(t *testing.T) {
-	r := newRig(t)
-	made := r.topic("a", 2)
+	r := newFixture(t)
+	created := r.topic("a", 2)
 	for _, l := range []struct {
 		name string
 		conn *peer
@@ -96,12 +96,12 @@ func TestMetadataDescribesThisBroker(t *testing.T) {
 	}{{"inside", r.connect(plainListener), "inside", 9092}, {"outside", loggedIn(t, r), "outside", 19095}} {
 		t.Run(l.name, func(t *testing.T) {
 			var resp message.MetadataResponse
-			l.conn.get(kafka.KeyMetadata, 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{TopicID: made.ID}}}, &resp)
+			l.conn.get(kafka.KeyMetadata, 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{TopicID: created.ID}}}, &resp)
 			want := message.MetadataResponse{
 				Brokers:   []message.MetadataResponseBroker{{NodeID: 1, Host: l.host, Port: l.port}},
 				ClusterID: ptr("cluster-of-the-test-xx"), ControllerID: 1, ClusterAuthorizedOperations: message.NoOperations,
 				Topics: []message.MetadataResponseTopic{{
-					Name: ptr("a"), TopicID: made.ID, TopicAuthorizedOperations: message.NoOperations,
+					Name: ptr("a"), TopicID: created.ID, TopicAuthorizedOperations: message.NoOperations,
 					Partitions: []message.MetadataResponsePartition{
 						{PartitionIndex: 0, LeaderID: 1, LeaderEpoch: r.store.Epoch(), ReplicaNodes: []int32{1}, IsrNodes: []int32{1}, OfflineReplicas: []int32{}},
 						{PartitionIndex: 1, LeaderID: 1, LeaderEpoch: r.store.Epoch(), ReplicaNodes: []int32{1}, IsrNodes: []int32{1}, OfflineReplicas: []int32{}},
@@ -111,18 +111,18 @@ func TestMetadataDescribesThisBroker(t *testing.T) {
 			if diff := cmp.Diff(want, resp); diff != "" {
 				t.Error(diff)
 			}
-			// Fetch and ListOffsets compare what was told here with the log.
-			log, err := r.Partitions.Get(made, 1)
+			// Fetch and ListOffsets check the advertised epoch against the log's.
+			log, err := r.Partitions.Get(created, 1)
 			if err != nil || log.Offsets().Epoch != r.store.Epoch() {
-				t.Errorf("the log is at leader epoch %d, the answer tells %d: %v", log.Offsets().Epoch, r.store.Epoch(), err)
+				t.Errorf("the log has leader epoch %d, the response has %d: %v", log.Offsets().Epoch, r.store.Epoch(), err)
 			}
 		})
 	}
 }
 
 func TestAuthorizedOperations(t *testing.T) {
-	r := newRig(t, func(s *setup) {
-		s.authorizer = only{"DESCRIBE TOPIC:a", "READ TOPIC:a", "ALTER_CONFIGS CLUSTER:kafka-cluster", "DESCRIBE CLUSTER:kafka-cluster"}
+	r := newFixture(t, func(s *setup) {
+		s.authorizer = allowList{"DESCRIBE TOPIC:a", "READ TOPIC:a", "ALTER_CONFIGS CLUSTER:kafka-cluster", "DESCRIBE CLUSTER:kafka-cluster"}
 	})
 	r.topic("a", 1)
 	c := r.connect(plainListener)
@@ -159,7 +159,7 @@ func TestDescribeCluster(t *testing.T) {
 			Brokers: []message.DescribeClusterResponseBroker{}, ClusterAuthorizedOperations: message.NoOperations}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newRig(t)
+			r := newFixture(t)
 			var resp message.DescribeClusterResponse
 			r.connect(plainListener).get(kafka.KeyDescribeCluster, c.version, &message.DescribeClusterRequest{EndpointType: c.kind}, &resp)
 			if diff := cmp.Diff(c.want, resp); diff != "" {

@@ -20,7 +20,7 @@ import (
 )
 
 func TestTable(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	if !slices.IsSortedFunc(r.routes.inOrder, func(a, b *route) int { return int(a.Key) - int(b.Key) }) {
 		t.Error("the table is not in key order")
 	}
@@ -38,7 +38,7 @@ func TestTable(t *testing.T) {
 }
 
 func TestApiVersions(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	for version := range int16(5) {
 		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {
 			var resp message.ApiVersionsResponse
@@ -62,12 +62,12 @@ func TestApiVersions(t *testing.T) {
 	}
 }
 
-// Traps 4 and 5: the answer to a version above ours is in the layout of version
-// 0 and names key 18 alone, whatever the body holds.
-func TestApiVersionsOfAnotherAge(t *testing.T) {
+// An unknown version gets a v0 response that lists only ApiVersions, whatever the
+// request body contains.
+func TestApiVersionsWithUnknownVersion(t *testing.T) {
 	for _, version := range []int16{5, 6, 99, 32767, -1} {
 		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {
-			c := newRig(t).connect(plainListener)
+			c := newFixture(t).connect(plainListener)
 			got, err := c.exchange(versionsFrame(version, 77))
 			want := []byte{0, 0, 0, 77, 0, 35, 0, 0, 0, 1, 0, 18, 0, 0, 0, 4}
 			if err != nil || !bytes.Equal(got, want) || c.last.Close {
@@ -76,15 +76,15 @@ func TestApiVersionsOfAnotherAge(t *testing.T) {
 			c.get(kafka.KeyApiVersions, 4, &message.ApiVersionsRequest{ClientSoftwareName: "a", ClientSoftwareVersion: "1"}, &message.ApiVersionsResponse{})
 		})
 	}
-	t.Run("a cut header", func(t *testing.T) {
-		if _, err := newRig(t).connect(plainListener).exchange(versionsFrame(5, 1)[:10]); err == nil {
-			t.Error("was answered")
+	t.Run("truncated header", func(t *testing.T) {
+		if _, err := newFixture(t).connect(plainListener).exchange(versionsFrame(5, 1)[:10]); err == nil {
+			t.Error("request succeeded, want an error")
 		}
 	})
 }
 
 func TestApiVersionsHeaderIsNeverFlexible(t *testing.T) {
-	c := newRig(t).connect(plainListener)
+	c := newFixture(t).connect(plainListener)
 	frame, err := c.exchange(c.frame(kafka.KeyApiVersions, 3, &message.ApiVersionsRequest{ClientSoftwareName: "a", ClientSoftwareVersion: "1"}))
 	if err != nil || binary.BigEndian.Uint16(frame[4:]) != 0 || frame[6] != 46 { // error 0, then 45 keys
 		t.Errorf("got %x, %v", frame[:8], err)
@@ -92,7 +92,7 @@ func TestApiVersionsHeaderIsNeverFlexible(t *testing.T) {
 }
 
 func TestUnsupportedRequestsCloseTheConnection(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	for _, c := range []struct {
 		key     kafka.APIKey
 		version int16
@@ -101,7 +101,7 @@ func TestUnsupportedRequestsCloseTheConnection(t *testing.T) {
 			frame := binary.BigEndian.AppendUint16(nil, uint16(c.key))
 			frame = binary.BigEndian.AppendUint16(frame, uint16(c.version))
 			if _, err := r.connect(plainListener).exchange(append(frame, 0, 0, 0, 1, 0xff, 0xff, 0, 0, 0, 0)); err == nil {
-				t.Error("was answered")
+				t.Error("request succeeded, want an error")
 			}
 		})
 	}
@@ -117,27 +117,27 @@ func TestBodiesThatDoNotDecode(t *testing.T) {
 		version int16
 		body    []byte
 	}{
-		{"cut off", 1, []byte{0, 0, 0, 9}},
-		{"an array bomb", 1, bomb},
-		{"a tag bomb", 9, []byte{0, 1, 0, 0, 0xff, 0xff, 0xff, 0xff, 0x0f}},
-		{"a negative string", 1, []byte{0, 0, 0, 1, 0xff, 0xfe}},
+		{"truncated", 1, []byte{0, 0, 0, 9}},
+		{"huge array length", 1, bomb},
+		{"huge tag count", 9, []byte{0, 1, 0, 0, 0xff, 0xff, 0xff, 0xff, 0x0f}},
+		{"negative string length", 1, []byte{0, 0, 0, 1, 0xff, 0xfe}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			conn := newRig(t).connect(plainListener)
+			conn := newFixture(t).connect(plainListener)
 			frame := []byte{0, 3, 0, byte(c.version), 0, 0, 0, 1, 0xff, 0xff}
 			if c.version >= 9 {
 				frame = append(frame, 0)
 			}
 			if _, err := conn.exchange(append(frame, c.body...)); err == nil {
-				t.Error("was answered")
+				t.Error("request succeeded, want an error")
 			}
 		})
 	}
 }
 
-// panicking is a rig whose Metadata route does something else.
-func panicking(t *testing.T, do func()) *rig {
-	r := newRig(t)
+// panicking returns a fixture whose Metadata handler calls do.
+func panicking(t *testing.T, do func()) *fixture {
+	r := newFixture(t)
 	r.routes.find(kafka.KeyMetadata).handle = func(*call, []byte) (codec.Message, error) {
 		do()
 		return nil, nil
@@ -148,10 +148,10 @@ func panicking(t *testing.T, do func()) *rig {
 func TestPanics(t *testing.T) {
 	t.Run("in a handler", func(t *testing.T) {
 		r := panicking(t, func() { panic("boom") })
-		r.crash = func(any) { t.Error("the process ends") }
+		r.crash = func(any) { t.Error("the panic was treated as fatal") }
 		got, err := r.connect(plainListener).try(kafka.KeyMetadata, 1, &message.MetadataRequest{})
 		if got.message != nil || err == nil {
-			t.Errorf("answered %v, %v", got.message, err)
+			t.Errorf("got response %v and error %v, want only an error", got.message, err)
 		}
 		if got := testutil.ToFloat64(r.metrics.errors.WithLabelValues("Metadata", "UNKNOWN_SERVER_ERROR")); got != 1 {
 			t.Errorf("%v were counted", got)
@@ -161,7 +161,7 @@ func TestPanics(t *testing.T) {
 			t.Errorf("got %v", logged)
 		}
 	})
-	t.Run("in the metadata", func(t *testing.T) {
+	t.Run("in a metadata commit", func(t *testing.T) {
 		var crashed any
 		r := panicking(t, nil)
 		r.routes.find(kafka.KeyMetadata).handle = func(c *call, _ []byte) (codec.Message, error) {
@@ -177,7 +177,7 @@ func TestPanics(t *testing.T) {
 }
 
 func TestRequestMetrics(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	c := r.connect(plainListener)
 	c.get(kafka.KeyMetadata, 9, &message.MetadataRequest{Topics: named("x", "y", "a b")}, &message.MetadataResponse{})
 	c.get(kafka.KeyDescribeCluster, 0, &message.DescribeClusterRequest{}, &message.DescribeClusterResponse{})
@@ -209,15 +209,14 @@ func TestRequestMetrics(t *testing.T) {
 	}
 }
 
-// What a fetch waits for records is not in the time that requests take.
-func TestRequestDurationIsWork(t *testing.T) {
+func TestRequestDurationExcludesLongPoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newFixture(t)
 		id := r.topic("orders", 1).ID
-		began := time.Now()
-		r.connect(plainListener).ask(kafka.KeyFetch, 13, waiting(id, 0, time.Hour, 1))
-		if got := time.Since(began); got != time.Hour {
-			t.Fatalf("it waited for %v", got)
+		start := time.Now()
+		r.connect(plainListener).send(kafka.KeyFetch, 13, longPoll(id, 0, time.Hour, 1))
+		if got := time.Since(start); got != time.Hour {
+			t.Fatalf("the fetch waited for %v, want 1h", got)
 		}
 		families, err := r.registry.Gather()
 		if err != nil {
@@ -226,7 +225,7 @@ func TestRequestDurationIsWork(t *testing.T) {
 		for _, f := range families {
 			for _, m := range f.GetMetric() {
 				if sum := m.GetHistogram().GetSampleSum(); f.GetName() == "kaasd_request_duration_seconds" && sum != 0 {
-					t.Errorf("%v take %g s", m.GetLabel(), sum)
+					t.Errorf("%v: got a duration of %g s, want 0", m.GetLabel(), sum)
 				}
 			}
 		}
@@ -237,10 +236,10 @@ func TestRequestDurationIsWork(t *testing.T) {
 }
 
 func TestQuotaClientFollowsTheClientID(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	s := r.connect(plainListener).session.(*session)
 	a := s.quotaClient("a")
 	if s.quotaClient("a") != a || s.quotaClient("") == a || s.quotaClient("a") == nil {
-		t.Error("the quota client is not that of the client id")
+		t.Error("the cached quota client does not follow the client ID")
 	}
 }

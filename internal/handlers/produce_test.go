@@ -17,7 +17,7 @@ import (
 )
 
 func TestProduceThenFetchInEveryVersion(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	id := r.topic("orders", 1).ID
 	p := r.connect(plainListener)
 	for v := int16(3); v <= 13; v++ {
@@ -34,7 +34,7 @@ func TestProduceThenFetchInEveryVersion(t *testing.T) {
 		}
 	}
 	for v := int16(4); v <= 18; v++ {
-		got := p.fetched(v, fetchFrom("orders", id, 0, 20))
+		got := p.fetchOne(v, fetchFrom("orders", id, 0, 20))
 		if got.ErrorCode != kafka.NoError || got.HighWatermark != 22 || got.LastStableOffset != 22 || got.PreferredReadReplica != -1 {
 			t.Errorf("v%d: %+v", v, got)
 		}
@@ -48,7 +48,7 @@ func TestProduceThenFetchInEveryVersion(t *testing.T) {
 }
 
 func TestProduceCodes(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	id := r.topic("orders", 1).ID
 	small := r.topic("small", 1, "max.message.bytes", "100").ID
 	internal := r.topic("__consumer_offsets", 1).ID
@@ -57,7 +57,7 @@ func TestProduceCodes(t *testing.T) {
 	late := record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil, nil).Add(time.Now().Add(2*time.Hour).UnixMilli(), nil, nil).Batch()
 	transactional := batch("a")
 	transactional[22] |= 1 << 4
-	reseal(transactional)
+	updateCRC(transactional)
 	with := func(req *message.ProduceRequest, txn string) *message.ProduceRequest {
 		req.TransactionalID = &txn
 		return req
@@ -84,12 +84,12 @@ func TestProduceCodes(t *testing.T) {
 		{"null", 7, produceTo("orders", id, 0, 1, nil), kafka.InvalidRecord},
 		{"empty", 9, produceTo("orders", id, 0, 1, []byte{}), kafka.InvalidRecord},
 		{"two batches", 9, produceTo("orders", id, 0, 1, append(batch("a"), batch("b")...)), kafka.InvalidRecord},
-		{"too late", 9, produceTo("orders", id, 0, 1, late), kafka.InvalidTimestamp},
+		{"future timestamp", 9, produceTo("orders", id, 0, 1, late), kafka.InvalidTimestamp},
 		{"transactional without id", 9, produceTo("orders", id, 0, 1, transactional), kafka.TransactionalIDAuthorizationFailed},
 		{"transactional", 9, with(produceTo("orders", id, 0, 1, transactional), "t"), kafka.InvalidTxnState},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			resp := r.connect(plainListener).ask(kafka.KeyProduce, tt.version, tt.req).message.(*message.ProduceResponse)
+			resp := r.connect(plainListener).send(kafka.KeyProduce, tt.version, tt.req).message.(*message.ProduceResponse)
 			got := resp.Responses[0].PartitionResponses[0]
 			if got.ErrorCode != tt.want || got.Index != tt.req.TopicData[0].PartitionData[0].Index {
 				t.Errorf("got %v for partition %d", got.ErrorCode, got.Index)
@@ -108,7 +108,7 @@ func TestProduceCodes(t *testing.T) {
 			t.Errorf("got %+v", got.RecordErrors)
 		}
 	})
-	t.Run("the broker's own client id", func(t *testing.T) {
+	t.Run("admin client ID", func(t *testing.T) {
 		p := r.connect(plainListener)
 		p.clientID = "__admin_client"
 		if got := p.produce(13, "", internal, batch("a")); got.ErrorCode != kafka.NoError {
@@ -117,11 +117,11 @@ func TestProduceCodes(t *testing.T) {
 	})
 }
 
-// reseal makes the checksum fit.
-func reseal(b record.Batch) { binary.BigEndian.PutUint32(b[17:], b.Sum()) }
+// updateCRC recomputes the checksum of a modified batch.
+func updateCRC(b record.Batch) { binary.BigEndian.PutUint32(b[17:], b.Sum()) }
 
 func TestProduceErrorsStayInTheirPartition(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.topic("orders", 2)
 	req := &message.ProduceRequest{Acks: 1, TopicData: []message.ProduceTopic{
 		{Name: "orders", PartitionData: []message.ProducePartition{
@@ -129,7 +129,7 @@ func TestProduceErrorsStayInTheirPartition(t *testing.T) {
 			{Index: 0, Records: codec.Records{}}, {Index: 1, Records: codec.Records{Bytes: batch("c")}}}},
 		{Name: "other", PartitionData: []message.ProducePartition{{Index: 3, Records: codec.Records{Bytes: batch("d")}}}},
 	}}
-	resp := r.connect(plainListener).ask(kafka.KeyProduce, 9, req).message.(*message.ProduceResponse)
+	resp := r.connect(plainListener).send(kafka.KeyProduce, 9, req).message.(*message.ProduceResponse)
 	type line struct {
 		topic     string
 		partition int32
@@ -151,25 +151,25 @@ func TestProduceErrorsStayInTheirPartition(t *testing.T) {
 	}
 }
 
-func TestProduceWithoutAnswer(t *testing.T) {
-	r := newRig(t)
+func TestProduceWithAcksZero(t *testing.T) {
+	r := newFixture(t)
 	id := r.topic("orders", 1).ID
 	p := r.connect(plainListener)
-	good := p.ask(kafka.KeyProduce, 9, produceTo("orders", id, 0, 0, batch("a")))
+	good := p.send(kafka.KeyProduce, 9, produceTo("orders", id, 0, 0, batch("a")))
 	if good.message != nil || good.Close {
-		t.Errorf("acks=0: answer %v, close %v", good.message, good.Close)
+		t.Errorf("acks=0: response %v, close %v", good.message, good.Close)
 	}
-	if got := values(t, p.fetched(12, fetchFrom("orders", id, 0, 0)).Records.Bytes); len(got) != 1 {
+	if got := values(t, p.fetchOne(12, fetchFrom("orders", id, 0, 0)).Records.Bytes); len(got) != 1 {
 		t.Errorf("stored %q", got)
 	}
-	bad := p.ask(kafka.KeyProduce, 9, produceTo("other", id, 0, 0, batch("a")))
+	bad := p.send(kafka.KeyProduce, 9, produceTo("other", id, 0, 0, batch("a")))
 	if bad.message != nil || !bad.Close {
-		t.Errorf("acks=0 to an unknown topic: answer %v, close %v", bad.message, bad.Close)
+		t.Errorf("acks=0 to an unknown topic: response %v, close %v", bad.message, bad.Close)
 	}
 }
 
 func TestProduceSequences(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	id := r.topic("orders", 1).ID
 	p := r.connect(plainListener)
 	for _, s := range []struct {
@@ -181,11 +181,11 @@ func TestProduceSequences(t *testing.T) {
 	}{
 		{1, 0, 0, kafka.NoError, 0},
 		{1, 0, 1, kafka.NoError, 1},
-		{1, 0, 0, kafka.NoError, 0}, // again
+		{1, 0, 0, kafka.NoError, 0}, // duplicate
 		{1, 0, 5, kafka.OutOfOrderSequenceNumber, -1},
 		{1, 1, 0, kafka.NoError, 2},
 		{1, 0, 2, kafka.InvalidProducerEpoch, -1},
-		{2, 0, math.MaxInt32, kafka.NoError, 3}, // the first one is any
+		{2, 0, math.MaxInt32, kafka.NoError, 3}, // a new producer may start at any sequence
 		{2, 0, 0, kafka.NoError, 4},
 	} {
 		b := record.NewBuilder(record.None).Producer(s.producer, s.epoch, s.sequence).Add(time.Now().UnixMilli(), nil, nil).Batch()
@@ -198,7 +198,7 @@ func TestProduceSequences(t *testing.T) {
 
 func TestProduceAppendTime(t *testing.T) {
 	for c := record.None; c <= record.Zstd; c++ {
-		r := newRig(t)
+		r := newFixture(t)
 		id := r.topic("orders", 1, "message.timestamp.type", "LogAppendTime").ID
 		p := r.connect(plainListener)
 		before := time.Now().UnixMilli()
@@ -206,7 +206,7 @@ func TestProduceAppendTime(t *testing.T) {
 		if got.LogAppendTimeMs < before || got.LogAppendTimeMs > time.Now().UnixMilli() {
 			t.Fatalf("%v: append time %d", c, got.LogAppendTimeMs)
 		}
-		stored := record.Batch(p.fetched(12, fetchFrom("orders", id, 0, 0)).Records.Bytes)
+		stored := record.Batch(p.fetchOne(12, fetchFrom("orders", id, 0, 0)).Records.Bytes)
 		if err := stored.Check(); err != nil || !stored.AppendTime() || stored.Codec() != c || stored.MaxTimestamp() != got.LogAppendTimeMs {
 			t.Errorf("%v: stored as %v, append time %v %d: %v", c, stored.Codec(), stored.AppendTime(), stored.MaxTimestamp(), err)
 		}
@@ -214,7 +214,7 @@ func TestProduceAppendTime(t *testing.T) {
 }
 
 func TestProduceRecompresses(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	for name, want := range map[string]record.Codec{"producer": record.Gzip, "uncompressed": record.None, "zstd": record.Zstd, "gzip": record.Gzip, "snappy": record.Snappy, "lz4": record.LZ4} {
 		id := r.topic("t-"+name, 1, "compression.type", name).ID
 		p := r.connect(plainListener)
@@ -222,7 +222,7 @@ func TestProduceRecompresses(t *testing.T) {
 		if got.ErrorCode != kafka.NoError {
 			t.Fatalf("%s: %v", name, got.ErrorCode)
 		}
-		stored := p.fetched(13, fetchFrom("", id, 0, 0)).Records.Bytes
+		stored := p.fetchOne(13, fetchFrom("", id, 0, 0)).Records.Bytes
 		if codec := record.Batch(stored).Codec(); codec != want {
 			t.Errorf("%s: stored as %v", name, codec)
 		}
@@ -230,7 +230,7 @@ func TestProduceRecompresses(t *testing.T) {
 			t.Error(diff)
 		}
 	}
-	t.Run("the size is judged again", func(t *testing.T) {
+	t.Run("size is checked after recompression", func(t *testing.T) {
 		id := r.topic("plain", 1, "compression.type", "uncompressed", "max.message.bytes", "200").ID
 		b := record.NewBuilder(record.Gzip).Add(time.Now().UnixMilli(), nil, make([]byte, 1000)).Batch()
 		if got := r.connect(plainListener).produce(13, "", id, b); got.ErrorCode != kafka.MessageTooLarge {
@@ -240,27 +240,27 @@ func TestProduceRecompresses(t *testing.T) {
 }
 
 func TestProduceWaitsForTheDisk(t *testing.T) {
-	r := newRig(t, func(s *setup) { s.flush = storage.FlushAlways })
+	r := newFixture(t, func(s *setup) { s.flush = storage.FlushAlways })
 	a, b := r.topic("a", 1).ID, r.topic("b", 1).ID
 	req := produceTo("", a, 0, 1, batch("a"))
 	req.TopicData = append(req.TopicData, produceTo("", b, 0, 1, batch("b")).TopicData...)
 	p := r.connect(plainListener)
-	got := p.ask(kafka.KeyProduce, 13, req)
+	got := p.send(kafka.KeyProduce, 13, req)
 	if got.Wait == nil || got.Alone {
 		t.Fatalf("wait %v, alone %v", got.Wait != nil, got.Alone)
 	}
 	for _, id := range []kafka.TopicID{a, b} {
-		if out := p.fetched(13, fetchFrom("", id, 0, 0)); out.HighWatermark != 1 {
+		if out := p.fetchOne(13, fetchFrom("", id, 0, 0)); out.HighWatermark != 1 {
 			t.Errorf("high watermark %d after the wait", out.HighWatermark)
 		}
 	}
-	if got := p.ask(kafka.KeyProduce, 13, produceTo("", a, 0, 0, batch("c"))); got.Wait == nil {
-		t.Error("acks=0 does not see its records committed")
+	if got := p.send(kafka.KeyProduce, 13, produceTo("", a, 0, 0, batch("c"))); got.Wait == nil {
+		t.Error("acks=0 does not wait for the commit")
 	}
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	p.ctx = ended
 	if got, err := p.try(kafka.KeyProduce, 13, produceTo("", a, 0, 1, batch("d"))); err == nil && got.message == nil {
-		t.Error("an ended wait is an answer")
+		t.Error("a canceled wait returned neither a response nor an error")
 	}
 }

@@ -14,9 +14,9 @@ import (
 	"kaasd/internal/quota"
 )
 
-// entry is one entity of AlterClientQuotas in short: components are
-// "user=alice", "client-id" for the default, operations "producer_byte_rate=5"
-// or "-producer_byte_rate".
+// entry builds an AlterClientQuotas entry. Components are written as "user=alice", or
+// "user" for the default. An operation is a key followed by its value, or "-key" to
+// remove it.
 func entry(components string, ops ...any) message.AlterClientQuotasEntry {
 	var e message.AlterClientQuotasEntry
 	for part := range strings.FieldsSeq(components) {
@@ -39,7 +39,7 @@ func entry(components string, ops ...any) message.AlterClientQuotasEntry {
 	return e
 }
 
-// alter sends entries and gives one line for each answer: entity and code.
+// alter sends AlterClientQuotas and returns the entity and error code of each result.
 func alter(c *peer, validateOnly bool, entries ...message.AlterClientQuotasEntry) []string {
 	c.t.Helper()
 	var resp message.AlterClientQuotasResponse
@@ -61,8 +61,8 @@ func alter(c *peer, validateOnly bool, entries ...message.AlterClientQuotasEntry
 	return lines
 }
 
-// component is one filter component: "user=alice" exact, "user:default",
-// "user:any", or with a number the match type itself.
+// component parses a filter component: "user=alice", or "user:<match type>" with an
+// optional "=name".
 func component(s string) message.DescribeClientQuotasComponent {
 	if kind, match, ok := strings.Cut(s, ":"); ok {
 		types := map[string]int8{"exact": 0, "default": 1, "any": 2, "seven": 7, "below": -1}
@@ -88,8 +88,8 @@ func describe(c *peer, strict bool, components ...string) *message.DescribeClien
 	return resp
 }
 
-// described is one line per entry of an answer.
-func described(resp *message.DescribeClientQuotasResponse) []string {
+// quotaLines formats each entry of a response as one line.
+func quotaLines(resp *message.DescribeClientQuotasResponse) []string {
 	lines := []string{}
 	for _, e := range resp.Entries {
 		line := ""
@@ -104,9 +104,9 @@ func described(resp *message.DescribeClientQuotasResponse) []string {
 	return lines
 }
 
-// withBase is a rig whose credentials file gives alice and bob quotas.
-func withBase(t *testing.T, choose ...func(*setup)) (*rig, *peer) {
-	r := newRig(t, choose...)
+// withBase returns a fixture with base quotas for alice and bob, and a connection.
+func withBase(t *testing.T, opts ...func(*setup)) (*fixture, *peer) {
+	r := newFixture(t, opts...)
 	r.Quotas.SetBase(map[string]quota.Limits{
 		"alice": {kafka.ProducerByteRate: 1000, kafka.ConsumerByteRate: 2000},
 		"bob":   {kafka.RequestPercentage: 50},
@@ -126,7 +126,7 @@ func TestUserModelDescribes(t *testing.T) {
 	}{
 		{"exact", []string{"user=alice"}, false, []string{aliceBase}},
 		{"exact and strict", []string{"user=alice"}, true, []string{aliceBase}},
-		{"exact, case counts", []string{"user=Alice"}, false, []string{}},
+		{"exact is case-sensitive", []string{"user=Alice"}, false, []string{}},
 		{"exact, empty name", []string{"user="}, false, []string{}},
 		{"any", []string{"user:any"}, false, []string{aliceBase, bobBase}},
 		{"any and strict", []string{"user:any"}, true, []string{aliceBase, bobBase}},
@@ -145,7 +145,7 @@ func TestUserModelDescribes(t *testing.T) {
 			if resp.ErrorCode != 0 || deref(resp.ErrorMessage) != "" || resp.Entries == nil {
 				t.Errorf("got %d %q, entries %v", resp.ErrorCode, deref(resp.ErrorMessage), resp.Entries)
 			}
-			if diff := cmp.Diff(f.want, described(resp)); diff != "" {
+			if diff := cmp.Diff(f.want, quotaLines(resp)); diff != "" {
 				t.Error(diff)
 			}
 		})
@@ -167,7 +167,7 @@ func TestMalformedFilters(t *testing.T) {
 		{"a type twice", []string{"user=alice", "user=bob"}, 42},
 		{"unknown match type", []string{"user:seven"}, 42},
 		{"negative match type", []string{"user:below=alice"}, 42},
-		{"the first fault decides", []string{"user=alice", "group=a", "user=bob"}, 35},
+		{"first error wins", []string{"user=alice", "group=a", "user=bob"}, 35},
 	} {
 		t.Run(f.name, func(t *testing.T) {
 			resp := describe(c, false, f.components...)
@@ -198,15 +198,15 @@ func TestUserModelAlters(t *testing.T) {
 		{"bad values", entries{entry("user=a", key, 0.0), entry("user=b", key, -1.0), entry("user=c", key, 1.5), entry("user=d", key, math.NaN()), entry("user=e", key, math.Inf(1)),
 			entry("user=f", key, 1e300), entry("user=g", kafka.RequestPercentage, -0.5), entry("user=h", kafka.RequestPercentage, math.NaN())},
 			[]string{"user=a 42", "user=b 42", "user=c 42", "user=d 42", "user=e 42", "user=f 42", "user=g 42", "user=h 42"}, []string{aliceBase, bobBase}},
-		{"values at the edge", entries{entry("user=c", key, 1000.0000005), entry("user=d", kafka.RequestPercentage, 250.0)}, []string{"user=c 0", "user=d 0"},
+		{"boundary values", entries{entry("user=c", key, 1000.0000005), entry("user=d", kafka.RequestPercentage, 250.0)}, []string{"user=c 0", "user=d 0"},
 			[]string{aliceBase, bobBase, "user=c producer_byte_rate=1000.0000005", "user=d request_percentage=250"}},
 		{"an entry is all or nothing", entries{entry("user=c", key, 5.0, "bogus", 1.0), entry("user=d", key, 5.0)}, []string{"user=c 40", "user=d 0"},
 			[]string{aliceBase, bobBase, "user=d producer_byte_rate=5"}},
-		{"the entity before the operations", entries{entry("client-id=c", "bogus", 0.0)}, []string{"client-id=c 42"}, []string{aliceBase, bobBase}},
-		{"the key before the value", entries{entry("user=c", "bogus", -1.0)}, []string{"user=c 40"}, []string{aliceBase, bobBase}},
+		{"entity is checked before operations", entries{entry("client-id=c", "bogus", 0.0)}, []string{"client-id=c 42"}, []string{aliceBase, bobBase}},
+		{"key is checked before value", entries{entry("user=c", "bogus", -1.0)}, []string{"user=c 40"}, []string{aliceBase, bobBase}},
 		{"merged with the file", entries{entry("user=alice", key, 5.0)}, []string{"user=alice 0"}, []string{"user=alice consumer_byte_rate=2000 producer_byte_rate=5", bobBase}},
 		{"one key of the file removed", entries{entry("user=alice", "-"+key)}, []string{"user=alice 0"}, []string{"user=alice consumer_byte_rate=2000", bobBase}},
-		{"the last key removed shows the file", entries{entry("user=bob", "-"+kafka.RequestPercentage)}, []string{"user=bob 0"}, []string{aliceBase, bobBase}},
+		{"removing the last key restores the base quota", entries{entry("user=bob", "-"+kafka.RequestPercentage)}, []string{"user=bob 0"}, []string{aliceBase, bobBase}},
 		{"an unset key removed", entries{entry("user=c", "-"+key)}, []string{"user=c 0"}, []string{aliceBase, bobBase}},
 		{"an entity twice", entries{entry("user=c", key, 5.0), entry("user=d", key, 5.0), entry("user=c", key, 6.0)}, []string{"user=c 42", "user=d 0"},
 			[]string{aliceBase, bobBase, "user=d producer_byte_rate=5"}},
@@ -215,42 +215,41 @@ func TestUserModelAlters(t *testing.T) {
 	} {
 		t.Run(a.name, func(t *testing.T) {
 			_, c := withBase(t)
-			before := described(describe(c, false))
+			before := quotaLines(describe(c, false))
 			if diff := cmp.Diff(a.want, alter(c, true, a.entries...)); diff != "" {
 				t.Error("validate only: ", diff)
 			}
-			if diff := cmp.Diff(before, described(describe(c, false))); diff != "" {
+			if diff := cmp.Diff(before, quotaLines(describe(c, false))); diff != "" {
 				t.Error("validate only changed something: ", diff)
 			}
 			if diff := cmp.Diff(a.want, alter(c, false, a.entries...)); diff != "" {
 				t.Error(diff)
 			}
-			if diff := cmp.Diff(a.after, described(describe(c, false))); diff != "" {
+			if diff := cmp.Diff(a.after, quotaLines(describe(c, false))); diff != "" {
 				t.Error(diff)
 			}
 		})
 	}
 }
 
-// The override stands for the user as a whole until its last key goes; a file
-// that changes meanwhile changes nothing.
+// An override hides all base quotas of its user, including later changes, until its last
+// key is removed.
 func TestOverrideOverFile(t *testing.T) {
 	r, c := withBase(t)
 	alter(c, false, entry("user=alice", kafka.ProducerByteRate, 5.0))
 	r.Quotas.SetBase(map[string]quota.Limits{"alice": {kafka.ConsumerByteRate: 7}})
-	if diff := cmp.Diff([]string{"user=alice consumer_byte_rate=2000 producer_byte_rate=5"}, described(describe(c, false, "user=alice"))); diff != "" {
+	if diff := cmp.Diff([]string{"user=alice consumer_byte_rate=2000 producer_byte_rate=5"}, quotaLines(describe(c, false, "user=alice"))); diff != "" {
 		t.Error(diff)
 	}
 	alter(c, false, entry("user=alice", "-"+kafka.ProducerByteRate, "-"+kafka.ConsumerByteRate))
-	if diff := cmp.Diff([]string{"user=alice consumer_byte_rate=7"}, described(describe(c, false, "user=alice"))); diff != "" {
+	if diff := cmp.Diff([]string{"user=alice consumer_byte_rate=7"}, quotaLines(describe(c, false, "user=alice"))); diff != "" {
 		t.Error(diff)
 	}
 }
 
-// A changed quota is in force on the bucket of a connection that is already
-// there, before the answer.
+// A quota change applies to existing connections before the response is sent.
 func TestAlterReachesLiveBuckets(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	c := r.connect(plainListener)
 	payer := c.session.(*session).quotaClient("tester")
 	if throttle := payer.Charge(quota.Produce, 1<<20, time.Now()); throttle.Muted() {
@@ -258,19 +257,18 @@ func TestAlterReachesLiveBuckets(t *testing.T) {
 	}
 	alter(c, false, entry("user=ANONYMOUS", kafka.ProducerByteRate, 1000.0))
 	if throttle := payer.Charge(quota.Produce, 11000, time.Now()); throttle.Millis() < 9000 || throttle.Millis() > 10000 {
-		t.Errorf("throttled for %d ms, about 10000 are right", throttle.Millis())
+		t.Errorf("throttled for %d ms, want about 10000", throttle.Millis())
 	}
 	alter(c, false, entry("user=ANONYMOUS", "-"+kafka.ProducerByteRate))
 	if throttle := payer.Charge(quota.Produce, 1<<20, time.Now()); throttle.Muted() {
-		t.Error("throttled by a quota that is gone")
+		t.Error("throttled by a removed quota")
 	}
 }
 
 func TestQuotasNeedPermission(t *testing.T) {
-	r := newRig(t, withAuthorizer())
+	r := newFixture(t, withAuthorizer())
 	c := r.connect(plainListener)
-	// The filter is malformed: permission is asked for first. No message, null
-	// entries.
+	// The filter is malformed, but authorization comes first.
 	resp := describe(c, false, "group=x")
 	if resp.ErrorCode != kafka.ClusterAuthorizationFailed || resp.ErrorMessage != nil || resp.Entries != nil {
 		t.Errorf("got %+v", resp)
@@ -282,10 +280,10 @@ func TestQuotasNeedPermission(t *testing.T) {
 	if got := alter(c, false); got != nil {
 		t.Errorf("got %v", got)
 	}
-	if n := r.lines.FilterMessage("quota change rejected").Len(); n != 2 { // one of the two that are the same
+	if n := r.lines.FilterMessage("quota change rejected").Len(); n != 2 { // the duplicate is suppressed
 		t.Errorf("%d lines in the audit log, want 2", n)
 	}
-	half := newRig(t, withAuthorizer("DESCRIBE_CONFIGS CLUSTER:kafka-cluster")).connect(plainListener)
+	half := newFixture(t, withAuthorizer("DESCRIBE_CONFIGS CLUSTER:kafka-cluster")).connect(plainListener)
 	if resp := describe(half, false); resp.ErrorCode != 0 {
 		t.Errorf("got %d", resp.ErrorCode)
 	}
@@ -301,7 +299,7 @@ func TestDescribeUserScramCredentials(t *testing.T) {
 		{"username":"sha512","authType":"scram-sha-512","scram":{"salt":"c2FsdA==","storedKey":%q,"serverKey":%q,"iterations":8192}},
 		{"username":"sha256","authType":"scram-sha-256","scram":{"salt":"c2FsdA==","storedKey":%q,"serverKey":%q,"iterations":4096}},
 		{"username":"plain","authType":"plain","plainPassword":"secret"}]}`, key64, key64, key32, key32)
-	ask := func(c *peer, names ...string) []string {
+	request := func(c *peer, names ...string) []string {
 		req := &message.DescribeUserScramCredentialsRequest{}
 		for _, name := range names {
 			req.Users = append(req.Users, message.DescribeUserScramCredentialsUser{Name: name})
@@ -314,7 +312,7 @@ func TestDescribeUserScramCredentials(t *testing.T) {
 		}
 		return lines
 	}
-	c := newRig(t, func(s *setup) { s.credentials = file }).connect(plainListener)
+	c := newFixture(t, func(s *setup) { s.credentials = file }).connect(plainListener)
 	for _, d := range []struct {
 		name  string
 		users []string
@@ -325,13 +323,13 @@ func TestDescribeUserScramCredentials(t *testing.T) {
 		{"twice", []string{"sha512", "sha256", "sha512"}, []string{"0 ", "sha512 92 []", "sha256 0 [{1 4096}]"}},
 	} {
 		t.Run(d.name, func(t *testing.T) {
-			if diff := cmp.Diff(d.want, ask(c, d.users...)); diff != "" {
+			if diff := cmp.Diff(d.want, request(c, d.users...)); diff != "" {
 				t.Error(diff)
 			}
 		})
 	}
 	t.Run("not allowed", func(t *testing.T) {
-		if diff := cmp.Diff([]string{"31 (null)"}, ask(newRig(t, withAuthorizer()).connect(plainListener), "x")); diff != "" {
+		if diff := cmp.Diff([]string{"31 (null)"}, request(newFixture(t, withAuthorizer()).connect(plainListener), "x")); diff != "" {
 			t.Error(diff)
 		}
 	})

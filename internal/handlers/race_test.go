@@ -2,5 +2,5 @@
 
 package handlers
 
-// raced says that the race detector is in.
-const raced = true
+// raceEnabled reports whether the race detector is enabled.
+const raceEnabled = true

@@ -15,16 +15,16 @@ import (
 	"kaasd/internal/codec/message"
 )
 
-type exchanged struct{ request, response []byte }
+type recording struct{ request, response []byte }
 
-// recordedAnswers are the exchanges that the codec is tested with.
-var recordedAnswers = sync.OnceValues(func() (map[string]exchanged, error) {
+// recordings loads the codec's recorded exchanges with Apache Kafka 4.4.0.
+var recordings = sync.OnceValues(func() (map[string]recording, error) {
 	f, err := os.Open("../codec/message/testdata/recorded.jsonl")
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	all := map[string]exchanged{}
+	all := map[string]recording{}
 	for d := json.NewDecoder(f); d.More(); {
 		var r struct {
 			ID       string
@@ -34,7 +34,7 @@ var recordedAnswers = sync.OnceValues(func() (map[string]exchanged, error) {
 		if err := d.Decode(&r); err != nil {
 			return nil, err
 		}
-		var e exchanged
+		var e recording
 		if e.request, err = hex.DecodeString(r.Request); err == nil {
 			e.response, err = hex.DecodeString(r.Response)
 		}
@@ -46,22 +46,22 @@ var recordedAnswers = sync.OnceValues(func() (map[string]exchanged, error) {
 	return all, nil
 })
 
-// compareRecorded sends a recorded request and holds the answer against that of
-// Apache Kafka 4.4.0, but for the words and the fields named.
-func compareRecorded(t *testing.T, p *peer, name string, but ...string) {
+// compareRecorded replays a recorded request and compares the response with Kafka's,
+// except for error messages and the fields in ignore.
+func compareRecorded(t *testing.T, p *peer, name string, ignore ...string) {
 	t.Helper()
-	answers, err := recordedAnswers()
+	responses, err := recordings()
 	if err != nil {
 		t.Fatal(err)
 	}
-	recorded, ok := answers[name]
+	recorded, ok := responses[name]
 	if !ok {
 		t.Errorf("%s is not recorded", name)
 		return
 	}
 	key, version, _ := codec.PeekKey(recorded.request)
 	api, _ := message.Lookup(key)
-	answer, err := p.exchange(recorded.request)
+	response, err := p.exchange(recorded.request)
 	if err != nil {
 		t.Errorf("%s: %v", name, err)
 		return
@@ -79,9 +79,9 @@ func compareRecorded(t *testing.T, p *peer, name string, but ...string) {
 	}
 	ignored := cmp.FilterPath(func(path cmp.Path) bool {
 		field, ok := path.Last().(cmp.StructField)
-		return ok && (field.Name() == "ErrorMessage" || slices.Contains(but, field.Name()))
+		return ok && (field.Name() == "ErrorMessage" || slices.Contains(ignore, field.Name()))
 	}, cmp.Ignore())
-	if diff := cmp.Diff(read(recorded.response), read(answer), ignored, cmpopts.EquateEmpty()); diff != "" {
-		t.Errorf("%s: Kafka's answer (-) and ours (+) differ: %s", name, diff)
+	if diff := cmp.Diff(read(recorded.response), read(response), ignored, cmpopts.EquateEmpty()); diff != "" {
+		t.Errorf("%s: response differs (-Kafka +kaasd): %s", name, diff)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// batch is records with the given values, of no producer, now.
+// batch returns a non-idempotent batch with the given values and the current time.
 func batch(values ...string) record.Batch {
 	b := record.NewBuilder(record.None)
 	for _, v := range values {
@@ -19,7 +19,7 @@ func batch(values ...string) record.Batch {
 	return b.Batch()
 }
 
-// sized is a batch of about n bytes, never more.
+// sized returns a batch of at most, and close to, n bytes.
 func sized(n int) record.Batch {
 	value := make([]byte, n)
 	for {
@@ -31,21 +31,20 @@ func sized(n int) record.Batch {
 	}
 }
 
-// produceTo is a request for one partition.
+// produceTo returns a Produce request for one partition.
 func produceTo(topic string, id kafka.TopicID, partition int32, acks int16, records []byte) *message.ProduceRequest {
 	return &message.ProduceRequest{Acks: acks, TimeoutMs: 1000, TopicData: []message.ProduceTopic{{Name: topic, TopicID: id,
 		PartitionData: []message.ProducePartition{{Index: partition, Records: codec.Records{Bytes: records}}}}}}
 }
 
-// fetchFrom is a request for one partition, without a session, that does not
-// wait.
+// fetchFrom returns a sessionless Fetch request for one partition that does not wait.
 func fetchFrom(topic string, id kafka.TopicID, partition int32, offset int64) *message.FetchRequest {
 	return &message.FetchRequest{ReplicaID: -1, MinBytes: 1, MaxBytes: 1 << 20, SessionEpoch: -1,
 		Topics: []message.FetchTopic{{Topic: topic, TopicID: id, Partitions: []message.FetchPartition{{
 			Partition: partition, CurrentLeaderEpoch: -1, FetchOffset: offset, LastFetchedEpoch: -1, LogStartOffset: -1, PartitionMaxBytes: 1 << 20}}}}}
 }
 
-// values are those of all records in some batches.
+// values returns the values of all records in a sequence of batches.
 func values(t testing.TB, records []byte) []string {
 	t.Helper()
 	var all []string

@@ -27,10 +27,9 @@ import (
 	"kaasd/internal/txn"
 )
 
-// rig is the handlers with real collaborators, in memory and without sockets.
-// Nothing of it runs in the background, so that it lives in bubbles and under
-// benchmarks, and the folder can be opened again.
-type rig struct {
+// fixture is a Handlers with real dependencies, in memory and without sockets. It starts
+// no background tasks, so it works under synctest and in benchmarks.
+type fixture struct {
 	*Handlers
 	t        testing.TB
 	store    *segment.Store
@@ -38,8 +37,8 @@ type rig struct {
 	registry *prometheus.Registry
 	lines    *observer.ObservedLogs
 	users    *credstore.Snapshot
-	closed   []func(server.Session) bool // what CloseSessions was asked
-	journal  journal                     // of the kafka model
+	closed   []func(server.Session) bool // arguments of CloseSessions
+	journal  journal                     // used by the kafka quota model
 }
 
 // journal is an in-memory quota.Store that can be slow or fail.
@@ -69,29 +68,29 @@ func (j *journal) Update(_ context.Context, plan quota.Plan) error {
 	return nil
 }
 
-// setup is what a test may choose of its rig.
+// setup holds the options of a fixture.
 type setup struct {
 	Options
-	windows     *quota.Windows // nil: the user model
-	authorizer  auth.Authorizer
-	superUsers  string // with any, ACLs are on
-	properties  map[string]string
-	credentials string
-	flush       storage.Flush
-	fs          vfs.FS        // what the store is on
-	patience    time.Duration // of a new group with members that are still to come
+	windows      *quota.Windows // nil selects the user quota model
+	authorizer   auth.Authorizer
+	superUsers   string // enables ACLs if set
+	properties   map[string]string
+	credentials  string
+	flush        storage.Flush
+	fs           vfs.FS        // holds the data directory
+	initialDelay time.Duration // group.initial.rebalance.delay.ms
 }
 
-func newRig(t testing.TB, choose ...func(*setup)) *rig {
+func newFixture(t testing.TB, opts ...func(*setup)) *fixture {
 	t.Helper()
 	s := setup{Options: DefaultOptions(), authorizer: auth.AllowAll{}, credentials: `{"users":[]}`,
 		flush: storage.FlushInterval, fs: vfs.Memory()}
 	s.SASL.SaltKey = []byte("0123456789abcdef")
 	s.Mechanisms = []string{auth.ScramSHA512, auth.ScramSHA256, auth.Plain}
-	for _, c := range choose {
+	for _, c := range opts {
 		c(&s)
 	}
-	r := &rig{t: t, registry: prometheus.NewRegistry()}
+	r := &fixture{t: t, registry: prometheus.NewRegistry()}
 	core, lines := observer.New(zap.DebugLevel)
 	log := zap.New(core)
 	r.lines = lines
@@ -107,7 +106,7 @@ func newRig(t testing.TB, choose ...func(*setup)) *rig {
 	r.Handlers = New(s.Options, Dependencies{
 		Cluster: cluster.NewSingleNode("cluster-of-the-test-xx", 1, r.store.Epoch()), DiskSpace: r.store.Disk,
 		Partitions: partition.Open(r.store, meta, log, r.registry), ProducerIDs: txn.NewProducerIDs(meta),
-		Metadata: meta, Groups: r.groups, Authorizer: s.authorizer, Secrets: secretsOf{r, meta},
+		Metadata: meta, Groups: r.groups, Authorizer: s.authorizer, Secrets: testSecrets{r, meta},
 		Quotas:        r.newQuotas(s, log),
 		Credentials:   func() *credstore.Snapshot { return r.users },
 		CloseSessions: func(match func(server.Session) bool) { r.closed = append(r.closed, match) },
@@ -115,7 +114,7 @@ func newRig(t testing.TB, choose ...func(*setup)) *rig {
 	return r
 }
 
-func (r *rig) newQuotas(s setup, log *zap.Logger) *quota.Enforcer {
+func (r *fixture) newQuotas(s setup, log *zap.Logger) *quota.Enforcer {
 	if s.windows == nil {
 		return quota.New(quota.UserModel(), quota.DefaultOptions(), log, r.registry)
 	}
@@ -130,8 +129,8 @@ func withKafkaModel(s *setup) {
 	s.windows = &w
 }
 
-// set alters quotas, as an answer does.
-func (r *rig) set(entries ...message.AlterClientQuotasEntry) {
+// set alters quotas without sending a request.
+func (r *fixture) set(entries ...message.AlterClientQuotasEntry) {
 	r.t.Helper()
 	req := &message.AlterClientQuotasRequest{Entries: entries}
 	for _, result := range r.Quotas.Alter(r.t.Context(), time.Now(), alterations(req), false) {
@@ -141,8 +140,8 @@ func (r *rig) set(entries ...message.AlterClientQuotasEntry) {
 	}
 }
 
-// open opens the store and the metadata in it.
-func (r *rig) open(s setup, log *zap.Logger) *metadata.Store {
+// open opens the store, the metadata and the group coordinator.
+func (r *fixture) open(s setup, log *zap.Logger) *metadata.Store {
 	r.t.Helper()
 	o := segment.DefaultOptions()
 	o.FS, o.Dir, o.NodeID, o.DiskReserve = s.fs, "/data", 1, 0
@@ -164,11 +163,10 @@ func (r *rig) open(s setup, log *zap.Logger) *metadata.Store {
 	return meta
 }
 
-// openGroups has a first rebalance wait for nobody, unless the test wants it to.
-func (r *rig) openGroups(s setup, log *zap.Logger) *group.Coordinator {
+func (r *fixture) openGroups(s setup, log *zap.Logger) *group.Coordinator {
 	r.t.Helper()
 	o := group.DefaultOptions()
-	o.Classic.InitialDelay = s.patience
+	o.Classic.InitialDelay = s.initialDelay
 	groupLog, err := r.store.Open(group.LogPartition, group.LogID, group.LogConfig(s.flush))
 	if err != nil {
 		r.t.Fatal(err)
@@ -180,8 +178,8 @@ func (r *rig) openGroups(s setup, log *zap.Logger) *group.Coordinator {
 	return groups
 }
 
-// stop ends the store, so that another rig can have its folder.
-func (r *rig) stop() {
+// stop closes the store, so that another fixture can open its directory.
+func (r *fixture) stop() {
 	r.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -190,25 +188,25 @@ func (r *rig) stop() {
 	}
 }
 
-// onDisk has a rig keep its store in a place that outlives it.
+// onDisk stores the data in fs, which lets a test simulate a restart.
 func onDisk(fs vfs.FS) func(*setup) { return func(s *setup) { s.fs = fs } }
 
-// secretsOf joins the metadata and the credentials file as the broker does.
-type secretsOf struct {
-	rig  *rig
-	meta *metadata.Store
+// testSecrets combines the metadata and the credentials file, as the broker does.
+type testSecrets struct {
+	fixture *fixture
+	meta    *metadata.Store
 }
 
-func (s secretsOf) Scram(user string, m kafka.ScramMechanism) (kafka.ScramCredential, bool) {
+func (s testSecrets) Scram(user string, m kafka.ScramMechanism) (kafka.ScramCredential, bool) {
 	if c, ok := s.meta.Image().Scram(user, m); ok {
 		return c, true
 	}
-	return s.rig.users.Scram(user, m)
+	return s.fixture.users.Scram(user, m)
 }
 
-func (s secretsOf) Plain(user string) (func(string) bool, bool) { return s.rig.users.Plain(user) }
+func (s testSecrets) Plain(user string) (func(string) bool, bool) { return s.fixture.users.Plain(user) }
 
-// followACLs is the authorizer that a broker has.
+// followACLs returns an authorizer that uses the ACLs in meta.
 func followACLs(t testing.TB, superUsers string, meta *metadata.Store) auth.Authorizer {
 	t.Helper()
 	a, err := auth.NewStandard(superUsers, false)
@@ -225,8 +223,8 @@ var (
 	saslListener  = server.Listener{Name: "OUTSIDE", Protocol: server.SASLPlaintext, Address: "127.0.0.1:9095", Host: "outside", Port: 19095}
 )
 
-// topic makes a topic, with pairs of configs.
-func (r *rig) topic(name string, partitions int32, configs ...string) *metadata.Topic {
+// topic creates a topic. configs alternates between names and values.
+func (r *fixture) topic(name string, partitions int32, configs ...string) *metadata.Topic {
 	r.t.Helper()
 	c := metadata.TopicCreated{Name: name, ID: newTopicID(), Partitions: partitions, Configs: map[string]string{}}
 	for i := 0; i < len(configs); i += 2 {
@@ -238,7 +236,7 @@ func (r *rig) topic(name string, partitions int32, configs ...string) *metadata.
 }
 
 // commit changes the metadata.
-func (r *rig) commit(changes ...metadata.Change) *metadata.Image {
+func (r *fixture) commit(changes ...metadata.Change) *metadata.Image {
 	r.t.Helper()
 	m, err := r.Metadata.Commit(r.t.Context(), changes...)
 	if err != nil {
@@ -247,8 +245,8 @@ func (r *rig) commit(changes ...metadata.Change) *metadata.Image {
 	return m
 }
 
-// limit gives everybody a quota, in bytes per second; 0 is none.
-func (r *rig) limit(produce, fetch float64) {
+// limit sets the byte rate quotas of the anonymous user. 0 means unlimited.
+func (r *fixture) limit(produce, fetch float64) {
 	limits := quota.Limits{}
 	if produce > 0 {
 		limits[kafka.ProducerByteRate] = produce
@@ -259,10 +257,11 @@ func (r *rig) limit(produce, fetch float64) {
 	r.Quotas.SetBase(map[string]quota.Limits{kafka.Anonymous.Name: limits})
 }
 
-// only allows what it lists, such as "ALTER_CONFIGS CLUSTER:kafka-cluster".
-type only []string
+// allowList is an authorizer that allows only its entries, such as "ALTER_CONFIGS
+// CLUSTER:kafka-cluster".
+type allowList []string
 
-func (list only) Authorize(_ auth.Caller, op kafka.Operation, r kafka.Resource) bool {
+func (list allowList) Authorize(_ auth.Caller, op kafka.Operation, r kafka.Resource) bool {
 	for _, allowed := range list {
 		if allowed == op.String()+" "+r.String() {
 			return true
@@ -271,8 +270,8 @@ func (list only) Authorize(_ auth.Caller, op kafka.Operation, r kafka.Resource) 
 	return false
 }
 
-// AuthorizeByType looks for the operation on any resource of the type.
-func (list only) AuthorizeByType(_ auth.Caller, op kafka.Operation, t kafka.ResourceType) bool {
+// AuthorizeByType reports whether op is allowed on any resource of type t.
+func (list allowList) AuthorizeByType(_ auth.Caller, op kafka.Operation, t kafka.ResourceType) bool {
 	for _, allowed := range list {
 		if strings.HasPrefix(allowed, op.String()+" "+t.String()+":") {
 			return true

@@ -17,8 +17,8 @@ func withLifetime(s *setup) {
 	s.credentials = `{"users":[{"username":"alice","authType":"plain","plainPassword":"alice-secret"},{"username":"bob","authType":"plain","plainPassword":"bob-secret"}]}`
 }
 
-// renewing is a connection of alice that is inside its second log-in.
-func renewing(t *testing.T, r *rig) *peer {
+// startReauth returns a connection of alice after a re-authentication handshake.
+func startReauth(t *testing.T, r *fixture) *peer {
 	t.Helper()
 	c := r.connectAs("alice")
 	time.Sleep(2 * time.Second)
@@ -33,10 +33,9 @@ func metadataOf(c *peer) error {
 	return err
 }
 
-// A client that logs in again in time keeps its connection for ever.
-func TestRenewedLogins(t *testing.T) {
+func TestReauthenticationExtendsSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newRig(t, withLifetime).connectAs("alice")
+		c := newFixture(t, withLifetime).connectAs("alice")
 		for range 5 {
 			time.Sleep(lifetime - time.Second)
 			if err := metadataOf(c); err != nil {
@@ -51,18 +50,17 @@ func TestRenewedLogins(t *testing.T) {
 	})
 }
 
-// Once the log-in is over, a handshake is all that is in order.
-func TestLoginsThatAreOver(t *testing.T) {
+func TestExpiredSessionAllowsOnlyHandshake(t *testing.T) {
 	for _, c := range []struct {
-		name string
-		ask  func(*peer) error
+		name    string
+		request func(*peer) error
 	}{
 		{"metadata", metadataOf},
 		{"versions", func(p *peer) error {
 			_, err := p.try(kafka.KeyApiVersions, 0, &message.ApiVersionsRequest{})
 			return err
 		}},
-		{"versions of the future", func(p *peer) error { _, err := p.exchange(versionsFrame(7, 5)); return err }},
+		{"unknown ApiVersions version", func(p *peer) error { _, err := p.exchange(versionsFrame(7, 5)); return err }},
 		{"a token", func(p *peer) error {
 			_, err := p.try(kafka.KeySASLAuthenticate, 1, &message.SaslAuthenticateRequest{AuthBytes: []byte("\x00alice\x00alice-secret")})
 			return err
@@ -70,15 +68,15 @@ func TestLoginsThatAreOver(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newRig(t, withLifetime)
+				r := newFixture(t, withLifetime)
 				over, late := r.connectAs("alice"), r.connectAs("alice")
 				time.Sleep(lifetime)
-				if err := c.ask(over); err == nil {
-					t.Error("answered")
+				if err := c.request(over); err == nil {
+					t.Error("request succeeded, want an error")
 				}
 				handshake(late, 1, auth.Plain)
 				if resp := authenticate(late, 2, "\x00alice\x00alice-secret"); resp.ErrorCode != kafka.NoError {
-					t.Errorf("a late log-in: %s", resp.ErrorCode)
+					t.Errorf("re-authentication after expiry: got %s", resp.ErrorCode)
 				}
 				if err := metadataOf(late); err != nil {
 					t.Error(err)
@@ -88,10 +86,11 @@ func TestLoginsThatAreOver(t *testing.T) {
 	}
 }
 
-// The log-in of a client that cannot be told its end ends all the same.
-func TestRawLoginsAreOver(t *testing.T) {
+// A session from a v0 handshake expires too, although the client never learns its
+// lifetime.
+func TestRawLoginExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newRig(t, withLifetime).connect(saslListener)
+		c := newFixture(t, withLifetime).connect(saslListener)
 		handshake(c, 0, auth.Plain)
 		if _, err := c.exchange([]byte("\x00alice\x00alice-secret")); err != nil {
 			t.Fatal(err)
@@ -101,17 +100,16 @@ func TestRawLoginsAreOver(t *testing.T) {
 		}
 		time.Sleep(lifetime)
 		if err := metadataOf(c); err == nil {
-			t.Error("answered")
+			t.Error("request succeeded, want an error")
 		}
 	})
 }
 
-// What does not fit into a second log-in: answered or not, the connection ends.
-func TestRenewalsThatFail(t *testing.T) {
+func TestFailedReauthenticationClosesConnection(t *testing.T) {
 	for _, c := range []struct {
-		name string
-		ask  func(*peer) kafka.Code
-		want kafka.Code
+		name    string
+		request func(*peer) kafka.Code
+		want    kafka.Code
 	}{
 		{"another user", func(p *peer) kafka.Code { return authenticate(p, 2, "\x00bob\x00bob-secret").ErrorCode }, kafka.SASLAuthenticationFailed},
 		{"a wrong password", func(p *peer) kafka.Code { return authenticate(p, 2, "\x00alice\x00x").ErrorCode }, kafka.SASLAuthenticationFailed},
@@ -119,8 +117,8 @@ func TestRenewalsThatFail(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := renewing(t, newRig(t, withLifetime))
-				if got := c.ask(p); got != c.want || !p.last.Close {
+				p := startReauth(t, newFixture(t, withLifetime))
+				if got := c.request(p); got != c.want || !p.last.Close {
 					t.Errorf("got %s, closed %v", got, p.last.Close)
 				}
 			})
@@ -128,14 +126,14 @@ func TestRenewalsThatFail(t *testing.T) {
 	}
 	t.Run("another request", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			if err := metadataOf(renewing(t, newRig(t, withLifetime))); err == nil {
-				t.Error("answered")
+			if err := metadataOf(startReauth(t, newFixture(t, withLifetime))); err == nil {
+				t.Error("request succeeded, want an error")
 			}
 		})
 	})
 	t.Run("another mechanism", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			p := newRig(t, withLifetime).connectAs("alice")
+			p := newFixture(t, withLifetime).connectAs("alice")
 			time.Sleep(time.Second)
 			if got := handshake(p, 1, auth.ScramSHA512).ErrorCode; got != kafka.IllegalSASLState || !p.last.Close {
 				t.Errorf("got %s, closed %v", got, p.last.Close)
@@ -144,12 +142,12 @@ func TestRenewalsThatFail(t *testing.T) {
 	})
 }
 
-// The first new log-in may come at once, as in Kafka; from there on it is one a
-// second, counted from handshake to handshake.
-func TestRenewalsInARow(t *testing.T) {
+// The first re-authentication may start immediately, as in Kafka. Later handshakes must
+// be a second apart.
+func TestReauthenticationIsRateLimited(t *testing.T) {
 	const loggingIn = time.Millisecond
 	synctest.Test(t, func(t *testing.T) {
-		c := newRig(t, withLifetime).connectAs("alice")
+		c := newFixture(t, withLifetime).connectAs("alice")
 		for i, step := range []struct {
 			after time.Duration
 			want  kafka.Code
@@ -171,15 +169,15 @@ func TestRenewalsInARow(t *testing.T) {
 			}
 			time.Sleep(loggingIn)
 			if resp := authenticate(c, 2, "\x00alice\x00alice-secret"); resp.ErrorCode != kafka.NoError {
-				t.Fatalf("log-in %d: %s", i, resp.ErrorCode)
+				t.Fatalf("login %d: %s", i, resp.ErrorCode)
 			}
 		}
 	})
 }
 
-// By a client that cannot know, or where log-ins have no end: refused, and the
-// connection stays.
-func TestRenewalsOutOfPlace(t *testing.T) {
+// Re-authentication needs handshake v1 and a session lifetime. Otherwise it is rejected,
+// and the connection stays open.
+func TestReauthenticationUnavailable(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		life    time.Duration
@@ -187,11 +185,11 @@ func TestRenewalsOutOfPlace(t *testing.T) {
 		version int16
 	}{
 		{"version 0", lifetime, 2 * time.Second, 0},
-		{"no end", 0, time.Hour, 1},
+		{"no session lifetime", 0, time.Hour, 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := newRig(t, withLifetime, func(s *setup) { s.SessionLifetime = c.life }).connectAs("alice")
+				p := newFixture(t, withLifetime, func(s *setup) { s.SessionLifetime = c.life }).connectAs("alice")
 				time.Sleep(c.after)
 				if got := handshake(p, c.version, auth.Plain).ErrorCode; got != kafka.IllegalSASLState || p.last.Close {
 					t.Errorf("got %s, closed %v", got, p.last.Close)

@@ -14,7 +14,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// lookups counts what is looked up for log-ins.
+// lookups counts credential lookups.
 type lookups struct {
 	auth.Secrets
 	n int
@@ -30,8 +30,8 @@ func (a *lookups) Plain(user string) (func(string) bool, bool) {
 	return a.Secrets.Plain(user)
 }
 
-// tryPlain logs in with PLAIN on a connection of its own.
-func (r *rig) tryPlain(user, password string) *message.SaslAuthenticateResponse {
+// tryPlain attempts a PLAIN login on a new connection.
+func (r *fixture) tryPlain(user, password string) *message.SaslAuthenticateResponse {
 	r.t.Helper()
 	c := r.connect(saslListener)
 	handshake(c, 1, auth.Plain)
@@ -42,11 +42,11 @@ func (r *rig) tryPlain(user, password string) *message.SaslAuthenticateResponse 
 	return resp
 }
 
-// After twenty failures the log-ins of a name are refused unseen, whichever the
-// password, for as long as it takes a try to come back. Other names go on.
+// After 20 failures, a user's logins are rejected without checking the password until
+// the limiter refills. Other users are not affected.
 func TestTooManyFailedLogins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, func(s *setup) {
+		r := newFixture(t, func(s *setup) {
 			s.credentials = `{"users":[{"username":"alice","authType":"plain","plainPassword":"right"},{"username":"bob","authType":"plain","plainPassword":"right"}]}`
 		})
 		count := &lookups{Secrets: r.Secrets}
@@ -63,7 +63,7 @@ func TestTooManyFailedLogins(t *testing.T) {
 			}
 		}
 		if count.n != before {
-			t.Errorf("secrets were looked up %d times for log-ins that were refused unseen", count.n-before)
+			t.Errorf("got %d credential lookups for rate-limited logins, want 0", count.n-before)
 		}
 		if got := r.tryPlain("bob", "right"); got.ErrorCode != kafka.NoError {
 			t.Errorf("bob: %s", got.ErrorCode)
@@ -75,11 +75,10 @@ func TestTooManyFailedLogins(t *testing.T) {
 	})
 }
 
-// The gate stands before the proof is looked at: exchanges that were begun before
-// are stopped too.
+// The limit is checked before the SCRAM proof, so it also stops exchanges in progress.
 func TestTooManyFailuresDuringALogin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, withUsers)
+		r := newFixture(t, withUsers)
 		c := r.connect(saslListener)
 		handshake(c, 1, auth.ScramSHA256)
 		first := authenticate(c, 2, "n,,n=alice,r=abc")
@@ -97,12 +96,11 @@ func TestTooManyFailuresDuringALogin(t *testing.T) {
 	})
 }
 
-// Somebody who fails for all names that there are holds back the log-ins of an
-// address, but not of those who have logged in from there; and is not told who that
-// is.
-func TestOneWhoFailsDoesNotLockOutAnAddress(t *testing.T) {
+// Failures across many names block an address, except for users who have logged in from
+// it. The errors do not reveal who those users are.
+func TestAddressLimitExemptsKnownUsers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, func(s *setup) {
+		r := newFixture(t, func(s *setup) {
 			s.credentials = `{"users":[{"username":"alice","authType":"plain","plainPassword":"right"},{"username":"bob","authType":"plain","plainPassword":"right"}]}`
 		})
 		if got := r.tryPlain("alice", "right"); got.ErrorCode != kafka.NoError {
@@ -111,7 +109,7 @@ func TestOneWhoFailsDoesNotLockOutAnAddress(t *testing.T) {
 		time.Sleep(time.Hour)
 		for i := range auth.DefaultFailuresPerIP {
 			if got := r.tryPlain(fmt.Sprintf("u%d", i), "guess"); *got.ErrorMessage == errTooManyFailures.Message {
-				t.Fatalf("failure %d is held back", i)
+				t.Fatalf("failure %d was rate-limited", i)
 			}
 		}
 		if got := r.tryPlain("alice", "right"); got.ErrorCode != kafka.NoError {
@@ -134,11 +132,11 @@ func TestOneWhoFailsDoesNotLockOutAnAddress(t *testing.T) {
 	})
 }
 
-// One failure of an address in ten seconds is told of, with the name where it is
-// a user's: what else is typed there may be a password.
-func TestFailedLoginsAreTold(t *testing.T) {
+// Failures are logged once per address and 10 s. Only the names of existing users are
+// included.
+func TestFailedLoginsAreLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, withUsers)
+		r := newFixture(t, withUsers)
 		warned := func() []map[string]any {
 			var all []map[string]any
 			for _, line := range r.lines.TakeAll() {
@@ -161,9 +159,9 @@ func TestFailedLoginsAreTold(t *testing.T) {
 	})
 }
 
-// No line of any level holds what was typed as a name that nobody has.
+// An unknown user name may be a password, so it is not logged at any level.
 func TestUnknownNamesAreNotLogged(t *testing.T) {
-	r := newRig(t, withUsers)
+	r := newFixture(t, withUsers)
 	for range 25 {
 		r.tryPlain("hunter2", "x")
 	}

@@ -17,8 +17,8 @@ import (
 
 var testSalt, testSalted = []byte("salt of the test"), bytes.Repeat([]byte("salted password."), 4)
 
-// scramOps makes a request of words: "alice:1" sets a credential, "-alice:1"
-// removes it, "alice:1:100" sets one with as many iterations.
+// scramOps builds a request. "alice:1" sets a credential for mechanism 1, "alice:1:5000"
+// also sets the iterations, and "-alice:1" deletes it.
 func scramOps(ops ...string) *message.AlterUserScramCredentialsRequest {
 	req := &message.AlterUserScramCredentialsRequest{}
 	for _, op := range ops {
@@ -37,7 +37,7 @@ func scramOps(ops ...string) *message.AlterUserScramCredentialsRequest {
 	return req
 }
 
-// alterScram sends a request and gives one line for each answer.
+// alterScram sends a request and returns the user and error code of each result.
 func alterScram(c *peer, req *message.AlterUserScramCredentialsRequest) []string {
 	c.t.Helper()
 	var resp message.AlterUserScramCredentialsResponse
@@ -52,7 +52,7 @@ func alterScram(c *peer, req *message.AlterUserScramCredentialsRequest) []string
 	return lines
 }
 
-// scrams is what key 50 tells of all users.
+// scrams lists the SCRAM credentials of all users.
 func scrams(c *peer) []string {
 	c.t.Helper()
 	var resp message.DescribeUserScramCredentialsResponse
@@ -64,8 +64,6 @@ func scrams(c *peer) []string {
 	return lines
 }
 
-// TestAlterScram holds the checks one by one. Both mechanisms in one request are
-// T45.
 func TestAlterScram(t *testing.T) {
 	noPassword := scramOps("a:1")
 	noPassword.Upsertions[0].SaltedPassword = []byte{}
@@ -80,13 +78,13 @@ func TestAlterScram(t *testing.T) {
 		{"replaced", scramOps("there:1:5000"), []string{"there 0"}, []string{"there [{1 5000}]"}},
 		{"one removed, the other set", scramOps("-there:1", "there:2"), []string{"there 0"}, []string{"there [{2 4096}]"}},
 		{"removed", scramOps("-there:1"), []string{"there 0"}, []string{}},
-		{"what is not there", scramOps("-there:2", "-nobody:1"), []string{"there 91", "nobody 91"}, []string{"there [{1 4096}]"}},
+		{"delete missing credentials", scramOps("-there:2", "-nobody:1"), []string{"there 91", "nobody 91"}, []string{"there [{1 4096}]"}},
 		{"a mechanism twice", scramOps("a:1", "b:1", "a:1:5000"), []string{"a 92", "b 0"}, []string{"b [{1 4096}]", "there [{1 4096}]"}},
 		{"removed and set", scramOps("-there:1", "there:1:5000"), []string{"there 92"}, []string{"there [{1 4096}]"}},
 		{"removed twice", scramOps("-there:1", "-there:1"), []string{"there 92"}, []string{"there [{1 4096}]"}},
-		{"the first fault decides", scramOps("a:9", "a:9", "b:1:1", "b:1"), []string{"a 33", "b 93"}, []string{"there [{1 4096}]"}},
-		{"a fault spoils the user", scramOps("a:1", "a:2:16385"), []string{"a 93"}, []string{"there [{1 4096}]"}},
-		{"a missing one spoils the user", scramOps("-there:2", "there:1:5000"), []string{"there 91"}, []string{"there [{1 4096}]"}},
+		{"first error wins", scramOps("a:9", "a:9", "b:1:1", "b:1"), []string{"a 33", "b 93"}, []string{"there [{1 4096}]"}},
+		{"invalid upsertion fails the whole user", scramOps("a:1", "a:2:16385"), []string{"a 93"}, []string{"there [{1 4096}]"}},
+		{"invalid deletion fails the whole user", scramOps("-there:2", "there:1:5000"), []string{"there 91"}, []string{"there [{1 4096}]"}},
 		{"bounds of the iterations", scramOps("a:1:4095", "b:1:4096", "c:1:16384", "d:1:16385"), []string{"a 93", "b 0", "c 0", "d 93"},
 			[]string{"b [{1 4096}]", "c [{1 16384}]", "there [{1 4096}]"}},
 		{"no name", scramOps(":9:1", "-:1"), []string{" 93"}, []string{"there [{1 4096}]"}},
@@ -94,10 +92,10 @@ func TestAlterScram(t *testing.T) {
 		{"deletions come first", scramOps("z:1", "-there:1"), []string{"there 0", "z 0"}, []string{"z [{1 4096}]"}},
 	} {
 		t.Run(a.name, func(t *testing.T) {
-			c := newRig(t).connect(plainListener)
+			c := newFixture(t).connect(plainListener)
 			alterScram(c, scramOps("there:1"))
 			if diff := cmp.Diff(a.want, alterScram(c, a.req)); diff != "" {
-				t.Errorf("answers: %s", diff)
+				t.Errorf("results: %s", diff)
 			}
 			if diff := cmp.Diff(a.after, scrams(c)); diff != "" {
 				t.Errorf("afterwards: %s", diff)
@@ -107,21 +105,20 @@ func TestAlterScram(t *testing.T) {
 }
 
 func TestAlterScramIsDenied(t *testing.T) {
-	r := newRig(t, withAuthorizer("DESCRIBE CLUSTER:kafka-cluster"))
+	r := newFixture(t, withAuthorizer("DESCRIBE CLUSTER:kafka-cluster"))
 	c := r.connect(plainListener)
 	got := alterScram(c, scramOps("z:1", "-y:1", "b:9:0", "z:2", ":1"))
 	if diff := cmp.Diff([]string{" 31", "b 31", "y 31", "z 31"}, got); diff != "" {
 		t.Error(diff)
 	}
 	if got := scrams(c); len(got) != 0 {
-		t.Errorf("there is %v", got)
+		t.Errorf("got credentials %v, want none", got)
 	}
 }
 
-// There are not any number of credentials. A user of whom all does not fit gets
-// nothing, and loses nothing.
+// At the memory budget, a user's changes are still applied atomically.
 func TestScramsAreBounded(t *testing.T) {
-	c := newRig(t).connect(plainListener)
+	c := newFixture(t).connect(plainListener)
 	alterScram(c, scramOps("there:1"))
 	for i, full := 0, false; !full; i++ {
 		req := &message.AlterUserScramCredentialsRequest{}
@@ -133,7 +130,7 @@ func TestScramsAreBounded(t *testing.T) {
 		}
 		full = slices.ContainsFunc(alterScram(c, req), func(line string) bool { return strings.HasSuffix(line, " 44") })
 	}
-	for i := range 20 { // what is left is too little for a long salt
+	for i := range 20 { // use up the rest of the budget
 		req := scramOps(fmt.Sprint("last", i, ":1"))
 		req.Upsertions[0].Salt = bytes.Repeat([]byte("s"), 2000)
 		alterScram(c, req)
@@ -141,26 +138,26 @@ func TestScramsAreBounded(t *testing.T) {
 	longer := scramOps("-there:1", "there:2")
 	longer.Upsertions[0].Salt = bytes.Repeat([]byte("s"), 4096)
 	if got := alterScram(c, longer); got[0] != "there 44" || !slices.Contains(scrams(c), "there [{1 4096}]") {
-		t.Errorf("a user who would take more: %v, want 44 and what was there", got)
+		t.Errorf("larger credential: got %v, want 44 and no change", got)
 	}
 	if got := alterScram(c, scramOps("there:1:5000")); got[0] != "there 0" {
-		t.Errorf("a credential in place of one: %v, want 0", got)
+		t.Errorf("replacing a credential: got %v, want 0", got)
 	}
 	if got := alterScram(c, scramOps("-there:1", "other:1")); strings.Join(got, ", ") != "there 0, other 0" && strings.Join(got, ", ") != "other 0, there 0" {
-		t.Errorf("a user in place of another: %v, want 0", got)
+		t.Errorf("replacing a user: got %v, want 0", got)
 	}
 	if got := alterScram(c, scramOps(strings.Repeat("n", 4097)+":1")); !strings.HasSuffix(got[0], " 93") {
 		t.Errorf("a name of 4097 bytes: %v, want 93", got[0][4090:])
 	}
 }
 
-// A credential set over the API stands over the file's until it is removed; what
-// the file gives cannot be removed.
-func TestScramOverTheFile(t *testing.T) {
+// A credential set through the API overrides the file until it is deleted. The file's
+// credential cannot be deleted.
+func TestScramOverridesFile(t *testing.T) {
 	const file = `{"users":[{"username":"f","authType":"scram-sha-256","plainPassword":"f-secret",
 		"scram":{"salt":"AAAA","storedKey":"%[1]s","serverKey":"%[1]s","iterations":7777}}]}`
 	key := strings.Repeat("A", 43) + "="
-	r := newRig(t, func(s *setup) { s.credentials = fmt.Sprintf(file, key) })
+	r := newFixture(t, func(s *setup) { s.credentials = fmt.Sprintf(file, key) })
 	c := r.connect(plainListener)
 	for _, step := range []struct {
 		ops   []string
@@ -184,12 +181,11 @@ func TestScramOverTheFile(t *testing.T) {
 	}
 }
 
-// Removed users stay removed over a restart, and the others stay, whatever
-// bytes their names have.
+// Credentials and deletions survive restarts, even for names that are not UTF-8.
 func TestScramSurvivesRestarts(t *testing.T) {
 	fs := vfs.Memory()
 	on := func(s *setup) { s.fs = fs }
-	r := newRig(t, on)
+	r := newFixture(t, on)
 	c := r.connect(plainListener)
 	var ops, gone []string
 	want := []string{}
@@ -207,7 +203,7 @@ func TestScramSurvivesRestarts(t *testing.T) {
 	before, _ := r.Secrets.Scram("n7\xff", kafka.ScramSHA256)
 	for range 2 {
 		r.stop()
-		r = newRig(t, on)
+		r = newFixture(t, on)
 		if diff := cmp.Diff(want, scrams(r.connect(plainListener))); diff != "" {
 			t.Error(diff)
 		}
@@ -218,9 +214,9 @@ func TestScramSurvivesRestarts(t *testing.T) {
 	}
 }
 
-// Every user of a request is one line, and no line has a secret.
+// The audit log has one line per user and no secrets.
 func TestScramAudit(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	alterScram(r.connect(plainListener), scramOps("a:1", "a:2", "b:9", "-c:1"))
 	lines := r.lines.FilterLoggerName("audit").All()
 	if len(lines) != 3 {
@@ -238,6 +234,6 @@ func TestScramAudit(t *testing.T) {
 		}
 	}
 	if r.lines.FilterField(zap.Stringer("code", kafka.UnsupportedSASLMechanism)).Len() != 1 {
-		t.Error("the refusal has no line with its code")
+		t.Error("no audit line has the error code of the rejection")
 	}
 }

@@ -17,10 +17,10 @@ const recordedDir = "/tmp/kraft-combined-logs"
 
 func inRecordedDir(s *setup) { s.LogDir = recordedDir }
 
-// TestRecordedTools: what tools asked Apache Kafka 4.4.0 gets the same answer
-// here, on topics of the same names.
+// TestRecordedTools replays admin tool requests and compares the responses with those of
+// Apache Kafka 4.4.0.
 func TestRecordedTools(t *testing.T) {
-	r := newRig(t, inRecordedDir)
+	r := newFixture(t, inRecordedDir)
 	for _, topic := range []string{"t400-a", "t440-a", "raw-t", "sw0-a", "sw1-a", "sw2-a", "sw3-a", "sw4-a", "sw5-a", "d400-ja", "d400-jb", "d440-ja",
 		"kgo1-a", "kgo1-b", "kgs-a", "sa280-a", "sa400-a", "ptf-a"} {
 		partitions := map[string]int32{"kgo1-a": 3, "d400-ja": 2, "d440-ja": 2, "raw-t": 2, "t440-a": 2, "t400-a": 2, "kgo1-b": 2, "sa280-a": 2, "sa400-a": 2}
@@ -41,7 +41,7 @@ func TestRecordedTools(t *testing.T) {
 	for _, name := range []string{"55.2-1", "55.2-2"} {
 		compareRecorded(t, p, name, "LeaderEpoch", "HighWatermark", "LogEndOffset", "LastFetchTimestamp", "LastCaughtUpTimestamp", "Nodes")
 	}
-	denied := newRig(t, withAuthorizer()).connect(plainListener)
+	denied := newFixture(t, withAuthorizer()).connect(plainListener)
 	for _, name := range []string{"35.4-2", "75.0-2"} {
 		compareRecorded(t, denied, name)
 	}
@@ -57,10 +57,9 @@ func pageOf(p *peer, limit int32, cursor *message.DescribeTopicPartitionsCursor,
 	return resp
 }
 
-// TestPages: however small the pages are, together they hold every partition
-// once, in order.
-func TestPages(t *testing.T) {
-	r := newRig(t)
+// For any page size, the pages contain every partition once, in order.
+func TestDescribeTopicPartitionsPagination(t *testing.T) {
+	r := newFixture(t)
 	want := []string{}
 	for _, name := range []string{"a", "b", "c"} {
 		topic := r.topic(name, int32(len(want)+2))
@@ -94,8 +93,8 @@ func TestPages(t *testing.T) {
 	}
 }
 
-func TestCursors(t *testing.T) {
-	r := newRig(t)
+func TestDescribeTopicPartitionsCursors(t *testing.T) {
+	r := newFixture(t)
 	r.topic("b", 2)
 	p := r.connect(plainListener)
 	for _, c := range []struct {
@@ -104,18 +103,18 @@ func TestCursors(t *testing.T) {
 		topics []string
 		want   []string
 	}{
-		{"below the first", message.DescribeTopicPartitionsCursor{TopicName: "b", PartitionIndex: -1}, []string{"b"}, []string{"b 42 0"}},
-		{"of another topic", message.DescribeTopicPartitionsCursor{TopicName: "x"}, []string{"b", "c"}, []string{"b 42 0", "c 42 0"}},
-		{"of a deleted topic", message.DescribeTopicPartitionsCursor{TopicName: "a", PartitionIndex: 1}, nil, []string{"b 0 2"}},
-		{"behind the last", message.DescribeTopicPartitionsCursor{TopicName: "b", PartitionIndex: 9}, nil, []string{"b 0 0"}},
-		{"far behind the last", message.DescribeTopicPartitionsCursor{TopicName: "b", PartitionIndex: math.MaxInt32}, nil, []string{"b 0 0"}},
-		{"behind all", message.DescribeTopicPartitionsCursor{TopicName: "z"}, nil, nil},
-		{"twice and unknown", message.DescribeTopicPartitionsCursor{TopicName: "b", PartitionIndex: 1}, []string{"c", "b", "a b", "b"}, []string{"b 0 1", "c 3 0"}},
+		{"negative partition", message.DescribeTopicPartitionsCursor{TopicName: "b", PartitionIndex: -1}, []string{"b"}, []string{"b 42 0"}},
+		{"topic not requested", message.DescribeTopicPartitionsCursor{TopicName: "x"}, []string{"b", "c"}, []string{"b 42 0", "c 42 0"}},
+		{"deleted topic", message.DescribeTopicPartitionsCursor{TopicName: "a", PartitionIndex: 1}, nil, []string{"b 0 2"}},
+		{"past the last partition", message.DescribeTopicPartitionsCursor{TopicName: "b", PartitionIndex: 9}, nil, []string{"b 0 0"}},
+		{"maximum partition index", message.DescribeTopicPartitionsCursor{TopicName: "b", PartitionIndex: math.MaxInt32}, nil, []string{"b 0 0"}},
+		{"past the last topic", message.DescribeTopicPartitionsCursor{TopicName: "z"}, nil, nil},
+		{"duplicate and unknown topics", message.DescribeTopicPartitionsCursor{TopicName: "b", PartitionIndex: 1}, []string{"c", "b", "a b", "b"}, []string{"b 0 1", "c 3 0"}},
 	} {
 		var got []string
 		page := pageOf(p, 2000, &c.cursor, c.topics...)
 		if page.NextCursor != nil {
-			t.Errorf("%s: goes on at %+v", c.name, *page.NextCursor)
+			t.Errorf("%s: got next cursor %+v, want none", c.name, *page.NextCursor)
 		}
 		for _, topic := range page.Topics {
 			got = append(got, fmt.Sprint(*topic.Name, " ", int(topic.ErrorCode), " ", len(topic.Partitions)))
@@ -125,17 +124,17 @@ func TestCursors(t *testing.T) {
 		}
 	}
 	if got := pageOf(p, 2000, nil, "a b").Topics[0].ErrorCode; got != kafka.InvalidTopic {
-		t.Errorf("a name that cannot be: %v", got)
+		t.Errorf("invalid topic name: got %v", got)
 	}
 }
 
-// producedBy is a batch of one record.
+// producedBy returns a one-record batch of an idempotent producer.
 func producedBy(id int64, epoch int16, sequence int32, at time.Time) record.Batch {
 	return record.NewBuilder(record.None).Producer(id, epoch, sequence).Add(at.UnixMilli(), nil, []byte("x")).Batch()
 }
 
 func TestDescribeProducers(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	topic := r.topic("t", 2)
 	log, err := r.store.Open(kafka.TopicPartition{Topic: "t", Partition: 0}, topic.ID, topic.Settings.Log)
 	if err != nil {
@@ -166,7 +165,7 @@ func TestDescribeProducers(t *testing.T) {
 }
 
 func TestLogDirs(t *testing.T) {
-	r := newRig(t, inRecordedDir)
+	r := newFixture(t, inRecordedDir)
 	topic := r.topic("t", 2)
 	log, err := r.store.Open(kafka.TopicPartition{Topic: "t", Partition: 1}, topic.ID, topic.Settings.Log)
 	if err != nil {
@@ -199,16 +198,15 @@ func TestLogDirs(t *testing.T) {
 	}
 }
 
-// TestToolsAskForRights: without the right nothing is told and nothing done.
-func TestToolsAskForRights(t *testing.T) {
-	r := newRig(t, withAuthorizer())
+func TestAdminAPIsRequirePermission(t *testing.T) {
+	r := newFixture(t, withAuthorizer())
 	r.topic("t", 1)
 	p := r.connect(plainListener)
 	one := []int32{0}
 	for _, c := range []struct {
-		key  kafka.APIKey
-		ask  func() (kafka.Code, kafka.Code) // of the whole, of the partition
-		want [2]kafka.Code
+		key     kafka.APIKey
+		request func() (kafka.Code, kafka.Code) // top-level and partition-level codes
+		want    [2]kafka.Code
 	}{
 		{kafka.KeyElectLeaders, func() (kafka.Code, kafka.Code) {
 			resp := new(message.ElectLeadersResponse)
@@ -256,16 +254,15 @@ func TestToolsAskForRights(t *testing.T) {
 			return kafka.Code(len(pageOf(p, 9, nil).Topics)), pageOf(p, 9, nil, "t").Topics[0].ErrorCode
 		}, [2]kafka.Code{0, 29}},
 	} {
-		whole, part := c.ask()
+		whole, part := c.request()
 		if got := [2]kafka.Code{whole, part}; got != c.want {
 			t.Errorf("%s: got %v, want %v", c.key, got, c.want)
 		}
 	}
 }
 
-// TestListConfigResources: the broker and its topics have configs.
 func TestListConfigResources(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.topic("b", 1)
 	r.topic("a", 1)
 	p := r.connect(plainListener)

@@ -18,11 +18,11 @@ func withProperties(properties map[string]string) func(*setup) {
 }
 
 func withAuthorizer(allowed ...string) func(*setup) {
-	return func(s *setup) { s.authorizer = only(allowed) }
+	return func(s *setup) { s.authorizer = allowList(allowed) }
 }
 
-// newTopic is a topic as a request asks for it: configs are name=value, a bare
-// name has no value.
+// newTopic builds a CreateTopics entry. Each config is "name=value", or "name" for a
+// null value.
 func newTopic(name string, partitions int32, factor int16, configs ...string) message.CreateTopicsTopic {
 	t := message.CreateTopicsTopic{Name: name, NumPartitions: partitions, ReplicationFactor: factor}
 	for _, c := range configs {
@@ -36,8 +36,9 @@ func newTopic(name string, partitions int32, factor int16, configs ...string) me
 	return t
 }
 
-// placed is a topic with a manual assignment of partition to brokers.
-func placed(name string, partitions int32, factor int16, brokers ...[]int32) message.CreateTopicsTopic {
+// assignedTopic adds a manual assignment. Each slice is a partition index followed by
+// its brokers.
+func assignedTopic(name string, partitions int32, factor int16, brokers ...[]int32) message.CreateTopicsTopic {
 	t := newTopic(name, partitions, factor)
 	for _, b := range brokers {
 		t.Assignments = append(t.Assignments, message.CreateTopicsAssignment{PartitionIndex: b[0], BrokerIDs: b[1:]})
@@ -59,7 +60,7 @@ func TestCreateTopics(t *testing.T) {
 		{"too many partitions", nil, []message.CreateTopicsTopic{newTopic("x", 1<<31-1, 1)}, []string{"x 37 -1 -1"}},
 		{"other factors", nil, []message.CreateTopicsTopic{newTopic("x", 1, 0), newTopic("y", 1, -2), newTopic("z", 1, 3)},
 			[]string{"x 38 -1 -1", "y 38 -1 -1", "z 38 -1 -1"}},
-		{"exists before counts", nil, []message.CreateTopicsTopic{newTopic("there", 0, 7)}, []string{"there 36 -1 -1"}},
+		{"existence is checked before counts", nil, []message.CreateTopicsTopic{newTopic("there", 0, 7)}, []string{"there 36 -1 -1"}},
 		{"names", nil, []message.CreateTopicsTopic{newTopic("", 1, 1), newTopic("a b", 1, 1), newTopic("..", 1, 1), newTopic(strings.Repeat("x", 250), 1, 1), newTopic("__kaasd_metadata", 1, 1)},
 			[]string{" 17 -1 -1", "a b 17 -1 -1", ".. 17 -1 -1", strings.Repeat("x", 250) + " 17 -1 -1", "__kaasd_metadata 17 -1 -1"}},
 		{"collisions", nil, []message.CreateTopicsTopic{newTopic("dot.ted", 1, 1), newTopic("p.q_r", 1, 1), newTopic("p_q.r", 1, 1)},
@@ -69,11 +70,11 @@ func TestCreateTopics(t *testing.T) {
 			newTopic("n", 1, 1, "retention.ms"), newTopic("c", 1, 1, "cleanup.policy=compact"), newTopic("cd", 1, 1, "cleanup.policy=compact,delete")},
 			[]string{"x 0 1 1", "y 40 -1 -1", "z 40 -1 -1", "n 40 -1 -1", "c 40 -1 -1", "cd 40 -1 -1"}},
 		{"a config twice", nil, []message.CreateTopicsTopic{newTopic("x", 1, 1, "retention.ms=1", "retention.ms=2")}, []string{"x 0 1 1"}},
-		{"assignment", nil, []message.CreateTopicsTopic{placed("x", -1, -1, []int32{1, 1}, []int32{0, 1})}, []string{"x 0 2 1"}},
-		{"assignment with counts", nil, []message.CreateTopicsTopic{placed("x", 1, -1, []int32{0, 1}), placed("y", -1, 1, []int32{0, 1})}, []string{"x 42 -1 -1", "y 42 -1 -1"}},
+		{"assignment", nil, []message.CreateTopicsTopic{assignedTopic("x", -1, -1, []int32{1, 1}, []int32{0, 1})}, []string{"x 0 2 1"}},
+		{"assignment with counts", nil, []message.CreateTopicsTopic{assignedTopic("x", 1, -1, []int32{0, 1}), assignedTopic("y", -1, 1, []int32{0, 1})}, []string{"x 42 -1 -1", "y 42 -1 -1"}},
 		{"bad assignments", nil, []message.CreateTopicsTopic{
-			placed("gap", -1, -1, []int32{0, 1}, []int32{2, 1}), placed("twice", -1, -1, []int32{0, 1}, []int32{0, 1}),
-			placed("elsewhere", -1, -1, []int32{0, 2}), placed("two", -1, -1, []int32{0, 1, 1}), placed("none", -1, -1, []int32{0}), placed("below", -1, -1, []int32{-1, 1})},
+			assignedTopic("gap", -1, -1, []int32{0, 1}, []int32{2, 1}), assignedTopic("twice", -1, -1, []int32{0, 1}, []int32{0, 1}),
+			assignedTopic("elsewhere", -1, -1, []int32{0, 2}), assignedTopic("two", -1, -1, []int32{0, 1, 1}), assignedTopic("none", -1, -1, []int32{0}), assignedTopic("below", -1, -1, []int32{-1, 1})},
 			[]string{"gap 39 -1 -1", "twice 39 -1 -1", "elsewhere 39 -1 -1", "two 39 -1 -1", "none 39 -1 -1", "below 39 -1 -1"}},
 		{"not allowed", withAuthorizer("CREATE TOPIC:x", "DESCRIBE_CONFIGS TOPIC:x", "CREATE TOPIC:blind"),
 			[]message.CreateTopicsTopic{newTopic("x", 1, 1), newTopic("y", 1, 1), newTopic("blind", 1, 1)}, []string{"x 0 1 1", "y 29 -1 -1", "blind 0 -1 -1"}},
@@ -81,7 +82,7 @@ func TestCreateTopics(t *testing.T) {
 	} {
 		for _, validate := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, validate only %v", c.name, validate), func(t *testing.T) {
-				r := newRig(t, func(s *setup) {
+				r := newFixture(t, func(s *setup) {
 					if c.setup != nil {
 						c.setup(s)
 					}
@@ -93,11 +94,11 @@ func TestCreateTopics(t *testing.T) {
 				got := []string{}
 				for _, topic := range resp.Topics {
 					got = append(got, fmt.Sprintf("%s %d %d %d", topic.Name, topic.ErrorCode, topic.NumPartitions, topic.ReplicationFactor))
-					made, ok := r.Metadata.Image().Topic(topic.Name)
+					created, ok := r.Metadata.Image().Topic(topic.Name)
 					if want := topic.ErrorCode == 0 && !validate || topic.ErrorCode == 36 || topic.Name == "dot_ted"; ok != want {
-						t.Errorf("%s: there %v, want %v", topic.Name, ok, want)
-					} else if ok && topic.ErrorCode == 0 && made.ID != topic.TopicID {
-						t.Errorf("%s: the answer tells another id", topic.Name)
+						t.Errorf("%s: exists = %v, want %v", topic.Name, ok, want)
+					} else if ok && topic.ErrorCode == 0 && created.ID != topic.TopicID {
+						t.Errorf("%s: the response has the wrong topic ID", topic.Name)
 					}
 					if (topic.ErrorMessage == nil) != (topic.ErrorCode == 0) {
 						t.Errorf("%s: code %d with the message %q", topic.Name, topic.ErrorCode, deref(topic.ErrorMessage))
@@ -111,13 +112,13 @@ func TestCreateTopics(t *testing.T) {
 	}
 }
 
-func TestCreateTopicsTellsConfigs(t *testing.T) {
-	r := newRig(t)
+func TestCreateTopicsReturnsConfigs(t *testing.T) {
+	r := newFixture(t)
 	var resp message.CreateTopicsResponse
 	r.connect(plainListener).get(kafka.KeyCreateTopics, 5, &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{newTopic("x", 1, 1, "retention.ms= 5 ")}}, &resp)
 	configs := resp.Topics[0].Configs
 	if len(configs) != len(metadata.TopicProperties)-1 { // internal.segment.bytes is hidden
-		t.Fatalf("%d configs are told", len(configs))
+		t.Fatalf("got %d configs", len(configs))
 	}
 	for _, config := range configs {
 		want, source := "", int8(metadata.FromDefault)
@@ -132,7 +133,7 @@ func TestCreateTopicsTellsConfigs(t *testing.T) {
 		}
 	}
 	var blind message.CreateTopicsResponse
-	newRig(t, withAuthorizer("CREATE TOPIC:x")).connect(plainListener).get(kafka.KeyCreateTopics, 5,
+	newFixture(t, withAuthorizer("CREATE TOPIC:x")).connect(plainListener).get(kafka.KeyCreateTopics, 5,
 		&message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{newTopic("x", 1, 1)}}, &blind)
 	if got := blind.Topics[0]; got.ErrorCode != 0 || got.TopicConfigErrorCode != kafka.TopicAuthorizationFailed || len(got.Configs) != 0 {
 		t.Errorf("got %+v", got)
@@ -166,12 +167,12 @@ func TestDeleteTopics(t *testing.T) {
 		{"both", 6, nil, message.DeleteTopicsRequest{Topics: []message.DeleteTopicsTopic{{Name: ptr("b"), TopicID: id}}}, []string{"b 42"}, []string{"a", "b", "c"}},
 		{"neither", 6, nil, message.DeleteTopicsRequest{Topics: []message.DeleteTopicsTopic{{}, {}}}, []string{"(null) 42", "(null) 42"}, []string{"a", "b", "c"}},
 		{"disabled", 6, withProperties(map[string]string{"delete.topic.enable": "false"}), message.DeleteTopicsRequest{Topics: byName("a", "x")}, []string{"a 73", "x 3"}, []string{"a", "b", "c"}},
-		{"disabled, of old", 2, withProperties(map[string]string{"delete.topic.enable": "false"}), message.DeleteTopicsRequest{TopicNames: []string{"a"}}, []string{"a 42"}, []string{"a", "b", "c"}},
+		{"disabled, before v3", 2, withProperties(map[string]string{"delete.topic.enable": "false"}), message.DeleteTopicsRequest{TopicNames: []string{"a"}}, []string{"a 42"}, []string{"a", "b", "c"}},
 		{"not allowed", 6, withAuthorizer("DELETE TOPIC:a"), message.DeleteTopicsRequest{Topics: append(byName("a", "c", "x"), message.DeleteTopicsTopic{TopicID: id})},
 			[]string{"a 0", "c 29", "x 29", "(null) 29"}, []string{"b", "c"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newRig(t, func(s *setup) {
+			r := newFixture(t, func(s *setup) {
 				if c.setup != nil {
 					c.setup(s)
 				}
@@ -200,9 +201,8 @@ func TestDeleteTopics(t *testing.T) {
 	}
 }
 
-// A topic that is made again is another topic, and its old log is gone.
-func TestTopicsMadeAgain(t *testing.T) {
-	r := newRig(t)
+func TestRecreatedTopicHasNewLog(t *testing.T) {
+	r := newFixture(t)
 	c := r.connect(plainListener)
 	first := r.topic("a", 1)
 	if _, err := r.Partitions.Get(first, 0); err != nil {
@@ -214,7 +214,7 @@ func TestTopicsMadeAgain(t *testing.T) {
 	}
 	second := r.topic("a", 1)
 	if second.ID == first.ID {
-		t.Error("the topic has the id of the one before")
+		t.Error("the recreated topic has the old ID")
 	}
 	if _, err := r.Partitions.Get(second, 0); err != nil {
 		t.Error(err)
@@ -222,7 +222,7 @@ func TestTopicsMadeAgain(t *testing.T) {
 }
 
 func TestCreatePartitions(t *testing.T) {
-	ask := func(name string, count int32, brokers ...int32) message.CreatePartitionsTopic {
+	request := func(name string, count int32, brokers ...int32) message.CreatePartitionsTopic {
 		topic := message.CreatePartitionsTopic{Name: name, Count: count}
 		for _, b := range brokers {
 			topic.Assignments = append(topic.Assignments, message.CreatePartitionsAssignment{BrokerIDs: []int32{b}})
@@ -235,18 +235,18 @@ func TestCreatePartitions(t *testing.T) {
 		topics []message.CreatePartitionsTopic
 		want   []string // name, code, count afterwards
 	}{
-		{"more", nil, []message.CreatePartitionsTopic{ask("a", 5)}, []string{"a 0 5"}},
-		{"as many, fewer", nil, []message.CreatePartitionsTopic{ask("a", 2), ask("b", 1)}, []string{"a 37 2", "b 37 2"}},
-		{"too many", nil, []message.CreatePartitionsTopic{ask("a", 1<<31-1)}, []string{"a 37 2"}},
-		{"unknown", nil, []message.CreatePartitionsTopic{ask("x", 5), ask("a", 3)}, []string{"x 3 0", "a 0 3"}},
-		{"assigned", nil, []message.CreatePartitionsTopic{ask("a", 4, 1, 1)}, []string{"a 0 4"}},
-		{"assigned in part", nil, []message.CreatePartitionsTopic{ask("a", 4, 1)}, []string{"a 39 2"}},
-		{"assigned elsewhere", nil, []message.CreatePartitionsTopic{ask("a", 3, 2)}, []string{"a 39 2"}},
-		{"twice", nil, []message.CreatePartitionsTopic{ask("a", 3), ask("a", 4)}, []string{"a 42 2"}},
-		{"not allowed", withAuthorizer("ALTER TOPIC:a"), []message.CreatePartitionsTopic{ask("a", 3), ask("b", 3), ask("x", 3)}, []string{"a 0 3", "b 29 2", "x 29 0"}},
+		{"more", nil, []message.CreatePartitionsTopic{request("a", 5)}, []string{"a 0 5"}},
+		{"same or lower count", nil, []message.CreatePartitionsTopic{request("a", 2), request("b", 1)}, []string{"a 37 2", "b 37 2"}},
+		{"too many", nil, []message.CreatePartitionsTopic{request("a", 1<<31-1)}, []string{"a 37 2"}},
+		{"unknown", nil, []message.CreatePartitionsTopic{request("x", 5), request("a", 3)}, []string{"x 3 0", "a 0 3"}},
+		{"assigned", nil, []message.CreatePartitionsTopic{request("a", 4, 1, 1)}, []string{"a 0 4"}},
+		{"assigned in part", nil, []message.CreatePartitionsTopic{request("a", 4, 1)}, []string{"a 39 2"}},
+		{"assigned elsewhere", nil, []message.CreatePartitionsTopic{request("a", 3, 2)}, []string{"a 39 2"}},
+		{"twice", nil, []message.CreatePartitionsTopic{request("a", 3), request("a", 4)}, []string{"a 42 2"}},
+		{"not allowed", withAuthorizer("ALTER TOPIC:a"), []message.CreatePartitionsTopic{request("a", 3), request("b", 3), request("x", 3)}, []string{"a 0 3", "b 29 2", "x 29 0"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newRig(t, func(s *setup) {
+			r := newFixture(t, func(s *setup) {
 				if c.setup != nil {
 					c.setup(s)
 				}
@@ -276,9 +276,8 @@ func TestCreatePartitions(t *testing.T) {
 	}
 }
 
-// A log that is open follows the partitions and configs of its topic.
-func TestOpenLogsFollowTheirTopic(t *testing.T) {
-	r := newRig(t, func(s *setup) { s.flush = storage.FlushInterval })
+func TestAddedPartitionsCanBeOpened(t *testing.T) {
+	r := newFixture(t, func(s *setup) { s.flush = storage.FlushInterval })
 	topic := r.topic("a", 1)
 	if _, err := r.Partitions.Get(topic, 1); kafka.CodeOf(err) != kafka.UnknownTopicOrPartition {
 		t.Errorf("got %v", err)
@@ -293,14 +292,13 @@ func TestOpenLogsFollowTheirTopic(t *testing.T) {
 	}
 }
 
-// As many names as a request has room for are judged in one pass; in pairs they
-// would take an hour, and this test would not end.
-func TestNamesInOnePass(t *testing.T) {
+// A quadratic algorithm would take minutes on the largest request.
+func TestDuplicateDetectionIsLinear(t *testing.T) {
 	const n = maxRequestItems
-	names, words := make([]string, n), make([]message.DeleteTopicsTopic, n)
+	names, parts := make([]string, n), make([]message.DeleteTopicsTopic, n)
 	for i := range names {
 		names[i] = fmt.Sprint(n + i/2) // each one twice
-		words[i].Name = &names[i]
+		parts[i].Name = &names[i]
 	}
 	if got := len(duplicateNames(names)); got != n/2 {
 		t.Errorf("%d names are repeated, want %d", got, n/2)
@@ -309,15 +307,15 @@ func TestNamesInOnePass(t *testing.T) {
 	for range firstOccurrences(names) {
 		distinct++
 	}
-	for _, gone := range rejectDuplicates(words) {
+	for _, gone := range rejectDuplicates(parts) {
 		if gone.err == nil {
-			t.Fatal("a name that stands twice is not refused")
+			t.Fatal("a duplicate name was not rejected")
 		}
 		if gone.duplicate {
 			again++
 		}
 	}
 	if distinct != n/2 || again != n/2 {
-		t.Errorf("%d distinct names and %d that stood before, want %d of each", distinct, again, n/2)
+		t.Errorf("got %d distinct names and %d duplicates, want %d of each", distinct, again, n/2)
 	}
 }

@@ -13,16 +13,16 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// TestLongAnswersTakeTurns: those that tell of all partitions wait while others make
-// theirs, short ones, records and fetches do not, and each gives its turn back.
-func TestLongAnswersTakeTurns(t *testing.T) {
+// Large responses wait for a CPU slot and release it. Small responses, Produce and Fetch
+// do not need one of these slots.
+func TestLargeResponsesNeedCPUSlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newFixture(t)
 		r.topic("orders", 2000)
 		r.responseSlots = semaphore.NewWeighted(1)
 		r.responseSlots.TryAcquire(1)
-		var answered atomic.Int32
-		for key, asked := range map[kafka.APIKey]struct {
+		var responded atomic.Int32
+		for key, requested := range map[kafka.APIKey]struct {
 			version int16
 			req     codec.Message
 		}{
@@ -32,28 +32,28 @@ func TestLongAnswersTakeTurns(t *testing.T) {
 		} {
 			p := r.connect(plainListener)
 			go func() {
-				p.ask(key, asked.version, asked.req)
-				answered.Add(1)
+				p.send(key, requested.version, requested.req)
+				responded.Add(1)
 			}()
 			synctest.Wait()
 		}
 		p := r.connect(plainListener)
-		p.ask(kafka.KeyFetch, 12, wideFetch("orders", 2000))
-		p.ask(kafka.KeyProduce, 9, produceTo("orders", kafka.TopicID{}, 0, 1, batch("a")))
-		p.ask(kafka.KeyMetadata, 9, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: ptr("none")}}})
+		p.send(kafka.KeyFetch, 12, wideFetch("orders", 2000))
+		p.send(kafka.KeyProduce, 9, produceTo("orders", kafka.TopicID{}, 0, 1, batch("a")))
+		p.send(kafka.KeyMetadata, 9, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: ptr("none")}}})
 		synctest.Wait()
-		if n := answered.Load(); n != 0 {
-			t.Errorf("%d long answers were made without a turn", n)
+		if n := responded.Load(); n != 0 {
+			t.Errorf("%d large responses were built without a slot", n)
 		}
 		r.responseSlots.Release(1)
 		synctest.Wait()
-		if n := answered.Load(); n != 3 || !isFree(r.responseSlots) {
+		if n := responded.Load(); n != 3 || !isFree(r.responseSlots) {
 			t.Errorf("got %d responses and free slot = %t, want 3 and true", n, isFree(r.responseSlots))
 		}
 	})
 }
 
-// wideFetch asks for all partitions of a topic, and does not wait.
+// wideFetch returns a fetch of many partitions that does not wait.
 func wideFetch(topic string, partitions int32) *message.FetchRequest {
 	req := fetchFrom(topic, kafka.TopicID{}, 0, 0)
 	for i := int32(1); i < partitions; i++ {
@@ -64,35 +64,35 @@ func wideFetch(topic string, partitions int32) *message.FetchRequest {
 	return req
 }
 
-// TestWideFetchesTakeTurns: those of many partitions are made ready in turn, wait for
-// records without one, and give it back; others take none.
-func TestWideFetchesTakeTurns(t *testing.T) {
+// Only a fetch of many partitions needs a CPU slot, and it releases the slot while it
+// waits for records.
+func TestWideFetchesNeedCPUSlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newFixture(t)
 		r.topic("orders", 2000)
 		r.fetchSlots = semaphore.NewWeighted(1)
 		r.fetchSlots.TryAcquire(1)
-		r.connect(plainListener).ask(kafka.KeyFetch, 12, wideFetch("orders", 10))
-		var answered atomic.Bool
+		r.connect(plainListener).send(kafka.KeyFetch, 12, wideFetch("orders", 10))
+		var responded atomic.Bool
 		p := r.connect(plainListener)
 		go func() {
 			req := wideFetch("orders", 2000)
 			req.MaxWaitMs = 10_000
-			p.ask(kafka.KeyFetch, 12, req)
-			answered.Store(true)
+			p.send(kafka.KeyFetch, 12, req)
+			responded.Store(true)
 		}()
 		synctest.Wait()
-		if answered.Load() {
-			t.Error("a wide fetch was answered without a turn")
+		if responded.Load() {
+			t.Error("a wide fetch completed without a slot")
 		}
 		r.fetchSlots.Release(1)
 		synctest.Wait()
-		if answered.Load() || !isFree(r.fetchSlots) {
+		if responded.Load() || !isFree(r.fetchSlots) {
 			t.Error("the fetch does not wait for records, or holds its slot while waiting")
 		}
 		time.Sleep(11 * time.Second)
-		if !answered.Load() || !isFree(r.fetchSlots) {
-			t.Errorf("responded = %t, free slot = %t, want both", answered.Load(), isFree(r.fetchSlots))
+		if !responded.Load() || !isFree(r.fetchSlots) {
+			t.Errorf("responded = %t, free slot = %t, want both", responded.Load(), isFree(r.fetchSlots))
 		}
 	})
 }

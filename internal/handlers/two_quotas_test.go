@@ -11,9 +11,9 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// metric is the value of a series, or how many values a histogram has; -1 when
-// there is none.
-func (r *rig) metric(name string, labels ...string) float64 {
+// metric returns the value of a series, the sample count of a histogram, or -1 if the
+// series does not exist.
+func (r *fixture) metric(name string, labels ...string) float64 {
 	r.t.Helper()
 	families, err := r.registry.Gather()
 	if err != nil {
@@ -40,18 +40,17 @@ func (r *rig) metric(name string, labels ...string) float64 {
 	return -1
 }
 
-// TestTwoQuotasOnOneRequest holds T35: the longer wait is announced and muted
-// for, once, and only its quota counts a throttle.
+// Only the longer throttle is reported, mutes the connection and is counted.
 func TestTwoQuotasOnOneRequest(t *testing.T) {
 	const rate = 1000 // bytes per second: a bucket of 10,000
 	for _, c := range []struct {
 		name   string
 		bytes  int
-		byWork bool // is the longer
-	}{{"work is longer", 10_200, true}, {"bytes are longer", 12_000, false}} {
+		byWork bool // the request quota has the longer throttle
+	}{{"request throttle is longer", 10_200, true}, {"byte throttle is longer", 12_000, false}} {
 		for _, kind := range []string{"produce", "fetch"} {
 			t.Run(kind+": "+c.name, func(t *testing.T) {
-				onePercent(t, func(t *testing.T, r *rig) {
+				runWithRequestQuota(t, func(t *testing.T, r *fixture) {
 					id := r.topic("orders", 1).ID
 					p := r.connect(plainListener)
 					p.produce(13, "", id, sized(c.bytes))
@@ -60,19 +59,19 @@ func TestTwoQuotasOnOneRequest(t *testing.T) {
 						key, req = kafka.KeyProduce, produceTo("", id, 0, 1, sized(c.bytes))
 					}
 					r.set(entry("user=ANONYMOUS", kafka.ProducerByteRate, float64(rate), kafka.ConsumerByteRate, float64(rate)))
-					p.reading = tooMuch // which takes no time here, so that both waits begin together
-					got := p.ask(key, 13, req)
+					p.readTime = overBurst // no time passes, so both throttles start together
+					got := p.send(key, 13, req)
 					charged := got.request
 					if kind == "fetch" {
 						charged = got.size
 					}
-					byBytes, _ := owed(float64(charged-10*rate), rate)
+					byBytes, _ := throttleFor(float64(charged-10*rate), rate)
 					want, winner, loser := byBytes, kind, "request"
-					if fourHundred > byBytes {
-						want, winner, loser = fourHundred, "request", kind
+					if overBurstThrottle > byBytes {
+						want, winner, loser = overBurstThrottle, "request", kind
 					}
 					if (winner == "request") != c.byWork {
-						t.Fatalf("%v by bytes", byBytes)
+						t.Fatalf("bad test case: the byte throttle is %v", byBytes)
 					}
 					if ms := throttleOf(got.message); !about(got.muted(), want) || !about(time.Duration(ms)*time.Millisecond, want) {
 						t.Errorf("%d ms, muted for %v, want %v", ms, got.muted(), want)
@@ -89,7 +88,7 @@ func TestTwoQuotasOnOneRequest(t *testing.T) {
 					if n := r.metric("kaasd_quota_muted_connections", "quota="+winner); n != 0 {
 						t.Errorf("%v connections stay muted", n)
 					}
-					// The one that was not announced is owed all the same.
+					// Both quotas are in debt, although only one throttle is reported.
 					for _, quota := range []string{winner, loser} {
 						if n := r.metric("kaasd_quota_checks_total", "level="+levelOf(quota), "outcome=throttled", "quota="+quota); n != 1 {
 							t.Errorf("%v requests found %s in debt", n, quota)
@@ -101,7 +100,7 @@ func TestTwoQuotasOnOneRequest(t *testing.T) {
 	}
 }
 
-// levelOf is where the quotas of TestTwoQuotasOnOneRequest are set.
+// levelOf returns the level label of a quota in TestTwoQuotasOnOneRequest.
 func levelOf(quota string) string {
 	if quota == "request" {
 		return "user-default"

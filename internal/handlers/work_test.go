@@ -18,9 +18,8 @@ import (
 	"kaasd/internal/metadata"
 )
 
-// works has the requests of an API take so long before they are answered as
-// ever.
-func (r *rig) works(key kafka.APIKey, d time.Duration) {
+// slowDown adds d to the handling time of an API.
+func (r *fixture) slowDown(key kafka.APIKey, d time.Duration) {
 	route := r.routes.find(key)
 	handle := route.handle
 	route.handle = func(c *call, body []byte) (codec.Message, error) {
@@ -29,46 +28,44 @@ func (r *rig) works(key kafka.APIKey, d time.Duration) {
 	}
 }
 
-// onePercent is a rig in virtual time where everybody together has 10 ms of work
-// a second: a bucket of 100 ms.
-func onePercent(t *testing.T, f func(t *testing.T, r *rig), choose ...func(*setup)) {
+// runWithRequestQuota runs f in virtual time with request_percentage=1: 10 ms per
+// second, with a burst of 100 ms.
+func runWithRequestQuota(t *testing.T, f func(t *testing.T, r *fixture), opts ...func(*setup)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, append(choose, withKafkaModel)...)
+		r := newFixture(t, append(opts, withKafkaModel)...)
 		r.set(entry("user", kafka.RequestPercentage, 1.0))
 		f(t, r)
 	})
 }
 
-// tooMuch is work that leaves 4 ms of debt in the bucket of onePercent, which
-// take fourHundred to pay.
+// overBurst is a handling time that exceeds that burst by 4 ms, which causes a throttle
+// of overBurstThrottle.
 const (
-	tooMuch     = 104 * time.Millisecond
-	fourHundred = 400 * time.Millisecond
+	overBurst         = 104 * time.Millisecond
+	overBurstThrottle = 400 * time.Millisecond
 )
 
 func about(got, want time.Duration) bool { return (got - want).Abs() <= time.Millisecond }
 
-// TestEveryRequestIsCharged holds that a request of any API and version is
-// charged the time it took, that its answer says the throttle where it has the
-// field, and that its connection is muted in any case.
+// Every API version is charged and muted, and reports the throttle if it has the field.
 func TestEveryRequestIsCharged(t *testing.T) {
-	for _, route := range newRig(t).routes.inOrder {
+	for _, route := range newFixture(t).routes.inOrder {
 		for v := route.low; v <= route.high; v++ {
 			t.Run(fmt.Sprintf("%s v%d", route.Name, v), func(t *testing.T) {
-				onePercent(t, func(t *testing.T, r *rig) {
-					r.works(route.Key, tooMuch)
+				runWithRequestQuota(t, func(t *testing.T, r *fixture) {
+					r.slowDown(route.Key, overBurst)
 					p := r.connect(plainListener)
-					answer, err := p.exchange(p.frame(route.Key, v, minimalRequest(route.API)))
+					response, err := p.exchange(p.frame(route.Key, v, minimalRequest(route.API)))
 					if err != nil {
 						t.Fatal(err)
 					}
-					if got := muteOf(p.last); !about(got, fourHundred) {
-						t.Errorf("muted for %v, want %v", got, fourHundred)
+					if got := muteOf(p.last); !about(got, overBurstThrottle) {
+						t.Errorf("muted for %v, want %v", got, overBurstThrottle)
 					}
-					got, has := throttleIn(t, route.Key, v, answer[4:])
+					got, has := throttleIn(t, route.Key, v, response[4:])
 					if has && (got < 400 || got > 401) || !has && got != 0 {
-						t.Errorf("a throttle of %d ms is announced (the version has the field: %v)", got, has)
+						t.Errorf("got throttle_time_ms %d (the version has the field: %v)", got, has)
 					}
 				})
 			})
@@ -76,7 +73,7 @@ func TestEveryRequestIsCharged(t *testing.T) {
 	}
 }
 
-// minimalRequest is a request that is answered.
+// minimalRequest returns the smallest request that gets a response.
 func minimalRequest(api message.API) codec.Message {
 	req := api.NewRequest()
 	if p, ok := req.(*message.ProduceRequest); ok {
@@ -85,8 +82,8 @@ func minimalRequest(api message.API) codec.Message {
 	return req
 }
 
-// throttleIn is the throttle that another reader finds in a response, and
-// whether its version has the field. header is what is left of the header.
+// throttleIn decodes a response with kmsg and returns its throttle and whether the
+// version has that field. rest starts after the correlation ID.
 func throttleIn(t *testing.T, key kafka.APIKey, version int16, rest []byte) (ms int32, has bool) {
 	t.Helper()
 	api, _ := message.Lookup(key)
@@ -109,14 +106,13 @@ func throttleIn(t *testing.T, key kafka.APIKey, version int16, rest []byte) (ms 
 	return int32(field.Int()), has
 }
 
-// Every answer that can say a throttle is told one.
-func TestEveryThrottleFieldIsKnown(t *testing.T) {
-	for _, route := range newRig(t).routes.inOrder {
+func TestEveryThrottleFieldHasSetter(t *testing.T) {
+	for _, route := range newFixture(t).routes.inOrder {
 		resp := route.NewResponse()
 		field := reflect.ValueOf(resp).Elem().FieldByName("ThrottleTimeMs")
 		setter, known := resp.(throttled)
 		if field.IsValid() != known {
-			t.Errorf("%s: it has the field: %v, it can be told: %v", route.Name, field.IsValid(), known)
+			t.Errorf("%s: has ThrottleTimeMs = %v, has SetThrottle = %v", route.Name, field.IsValid(), known)
 		}
 		if known {
 			if setter.SetThrottle(7); field.Int() != 7 {
@@ -126,29 +122,28 @@ func TestEveryThrottleFieldIsKnown(t *testing.T) {
 	}
 }
 
-// Who may do nothing pays for being told so.
-func TestRefusedRequestsAreCharged(t *testing.T) {
+func TestDeniedRequestsAreCharged(t *testing.T) {
 	for _, key := range []kafka.APIKey{kafka.KeyDescribeClientQuotas, kafka.KeyAlterClientQuotas, kafka.KeyCreateAcls, kafka.KeyDescribeAcls} {
-		onePercent(t, func(t *testing.T, r *rig) {
-			r.Authorizer = only(nil)
-			r.works(key, tooMuch)
+		runWithRequestQuota(t, func(t *testing.T, r *fixture) {
+			r.Authorizer = allowList(nil)
+			r.slowDown(key, overBurst)
 			p := r.connect(plainListener)
 			api, _ := message.Lookup(key)
-			if got := p.ask(key, api.Max, api.NewRequest()); !about(got.muted(), fourHundred) {
+			if got := p.send(key, api.Max, api.NewRequest()); !about(got.muted(), overBurstThrottle) {
 				t.Errorf("%s: muted for %v", key, got.muted())
 			}
 		})
 	}
 }
 
-// The connections of a client share what is owed; each throttle is at most one
-// window, and what is owed is not forgotten meanwhile (T34).
-func TestThrottleOfWorkIsBounded(t *testing.T) {
-	onePercent(t, func(t *testing.T, r *rig) {
-		r.works(kafka.KeyDescribeCluster, 125*time.Millisecond) // 2.5 s to pay
-		r.connect(plainListener).ask(kafka.KeyDescribeCluster, 0, &message.DescribeClusterRequest{})
+// Each throttle is capped at one window. The remaining debt carries over and is shared
+// by the client's connections.
+func TestRequestThrottleIsCapped(t *testing.T) {
+	runWithRequestQuota(t, func(t *testing.T, r *fixture) {
+		r.slowDown(kafka.KeyDescribeCluster, 125*time.Millisecond) // 2.5 s to pay
+		r.connect(plainListener).send(kafka.KeyDescribeCluster, 0, &message.DescribeClusterRequest{})
 		for _, want := range []time.Duration{time.Second, time.Second, 500 * time.Millisecond, 0} {
-			if got := r.connect(plainListener).ask(kafka.KeyMetadata, 9, &message.MetadataRequest{}); !about(got.muted(), want) {
+			if got := r.connect(plainListener).send(kafka.KeyMetadata, 9, &message.MetadataRequest{}); !about(got.muted(), want) {
 				t.Errorf("muted for %v, want %v", got.muted(), want)
 			}
 			time.Sleep(time.Second)
@@ -156,18 +151,17 @@ func TestThrottleOfWorkIsBounded(t *testing.T) {
 	})
 }
 
-// What is spent waiting is not charged.
-func TestWaitingIsNoWork(t *testing.T) {
+func TestWaitingIsNotCharged(t *testing.T) {
 	t.Run("for records", func(t *testing.T) {
-		onePercent(t, func(t *testing.T, r *rig) {
+		runWithRequestQuota(t, func(t *testing.T, r *fixture) {
 			id := r.topic("orders", 1).ID
-			if got := r.connect(plainListener).ask(kafka.KeyFetch, 13, waiting(id, 0, time.Hour, 1)); got.Mute != nil {
+			if got := r.connect(plainListener).send(kafka.KeyFetch, 13, longPoll(id, 0, time.Hour, 1)); got.Mute != nil {
 				t.Errorf("muted for %v", got.muted())
 			}
 		})
 	})
-	t.Run("for others' changes", func(t *testing.T) {
-		onePercent(t, func(t *testing.T, r *rig) {
+	t.Run("for the commit lock", func(t *testing.T) {
+		runWithRequestQuota(t, func(t *testing.T, r *fixture) {
 			held := make(chan struct{})
 			hold := sync.OnceFunc(func() {
 				close(held)
@@ -179,13 +173,13 @@ func TestWaitingIsNoWork(t *testing.T) {
 			})
 			<-held
 			p := r.connect(plainListener)
-			if got := p.ask(kafka.KeyCreateTopics, 7, &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{newTopic("a", 1, 1)}}); got.Mute != nil {
+			if got := p.send(kafka.KeyCreateTopics, 7, &message.CreateTopicsRequest{Topics: []message.CreateTopicsTopic{newTopic("a", 1, 1)}}); got.Mute != nil {
 				t.Errorf("muted for %v", got.muted())
 			}
 		})
 	})
-	t.Run("for the journal of the quotas", func(t *testing.T) {
-		onePercent(t, func(t *testing.T, r *rig) {
+	t.Run("for the quota store", func(t *testing.T) {
+		runWithRequestQuota(t, func(t *testing.T, r *fixture) {
 			r.journal.takes = time.Hour
 			p := r.connect(plainListener)
 			if alter(p, false, entry("client-id=x", kafka.RequestPercentage, 1.0)); p.last.Mute != nil {
@@ -195,89 +189,86 @@ func TestWaitingIsNoWork(t *testing.T) {
 	})
 }
 
-// slow is a response that takes long to encode.
+// slow is a response that is slow to encode.
 type slow struct {
 	codec.Message
 	by time.Duration
 }
 
-// Fields is that of the message, later.
+// Fields sleeps on its first call and then encodes the message.
 func (s *slow) Fields(c *codec.Cursor) {
 	time.Sleep(s.by)
 	s.by = 0
 	s.Message.Fields(c)
 }
 
-// Encoding is work that the next request pays: the throttle stands in the answer.
-func TestEncodingIsWork(t *testing.T) {
-	onePercent(t, func(t *testing.T, r *rig) {
+func TestEncodingIsChargedToNextRequest(t *testing.T) {
+	runWithRequestQuota(t, func(t *testing.T, r *fixture) {
 		route := r.routes.find(kafka.KeyMetadata)
 		handle := route.handle
 		route.handle = func(c *call, body []byte) (codec.Message, error) {
 			m, err := handle(c, body)
-			return &slow{m, tooMuch}, err
+			return &slow{m, overBurst}, err
 		}
 		p := r.connect(plainListener)
-		first := p.ask(kafka.KeyMetadata, 9, &message.MetadataRequest{})
+		first := p.send(kafka.KeyMetadata, 9, &message.MetadataRequest{})
 		route.handle = handle
-		if second := p.ask(kafka.KeyMetadata, 9, &message.MetadataRequest{}); first.Mute != nil || !about(second.muted(), fourHundred) {
+		if second := p.send(kafka.KeyMetadata, 9, &message.MetadataRequest{}); first.Mute != nil || !about(second.muted(), overBurstThrottle) {
 			t.Errorf("muted for %v, then for %v", first.muted(), second.muted())
 		}
 	})
 }
 
-// Reading and writing are work: the one is charged at once, the other with the
-// next request.
-func TestReadingAndWritingIsWork(t *testing.T) {
-	ask := func(p *peer) time.Duration {
-		return p.ask(kafka.KeyMetadata, 9, &message.MetadataRequest{}).muted()
+// Read time is charged immediately, and write time with the next request.
+func TestSocketTimeIsCharged(t *testing.T) {
+	request := func(p *peer) time.Duration {
+		return p.send(kafka.KeyMetadata, 9, &message.MetadataRequest{}).muted()
 	}
-	onePercent(t, func(t *testing.T, r *rig) {
+	runWithRequestQuota(t, func(t *testing.T, r *fixture) {
 		p := r.connect(plainListener)
-		p.reading = tooMuch
-		if got := ask(p); !about(got, fourHundred) {
+		p.readTime = overBurst
+		if got := request(p); !about(got, overBurstThrottle) {
 			t.Errorf("reading: muted for %v", got)
 		}
 	})
-	onePercent(t, func(t *testing.T, r *rig) {
+	runWithRequestQuota(t, func(t *testing.T, r *fixture) {
 		p := r.connect(plainListener)
-		ask(p)
-		p.session.Sent(tooMuch)
-		if got := ask(r.connect(plainListener)); got != 0 {
+		request(p)
+		p.session.Sent(overBurst)
+		if got := request(r.connect(plainListener)); got != 0 {
 			t.Errorf("writing: another connection is muted for %v", got)
 		}
-		if got := ask(p); !about(got, fourHundred) {
+		if got := request(p); !about(got, overBurstThrottle) {
 			t.Errorf("writing: muted for %v", got)
 		}
 	})
-	onePercent(t, func(t *testing.T, r *rig) {
+	runWithRequestQuota(t, func(t *testing.T, r *fixture) {
 		p := r.connect(plainListener)
-		ask(p)
-		p.session.Sent(tooMuch)
+		request(p)
+		p.session.Sent(overBurst)
 		p.session.End()
-		if got := ask(r.connect(plainListener)); !about(got, fourHundred) {
-			t.Errorf("writing to who leaves: the next is muted for %v", got)
+		if got := request(r.connect(plainListener)); !about(got, overBurstThrottle) {
+			t.Errorf("write before a disconnect: the next connection is muted for %v", got)
 		}
 	})
 }
 
-// An ApiVersions in a version that is not known has an answer and a price.
 func TestUnknownVersionIsCharged(t *testing.T) {
-	onePercent(t, func(t *testing.T, r *rig) {
+	runWithRequestQuota(t, func(t *testing.T, r *fixture) {
 		p := r.connect(plainListener)
-		p.reading = tooMuch
-		if _, err := p.exchange(versionsFrame(99, 1)); err != nil || !about(muteOf(p.last), fourHundred) {
+		p.readTime = overBurst
+		if _, err := p.exchange(versionsFrame(99, 1)); err != nil || !about(muteOf(p.last), overBurstThrottle) {
 			t.Errorf("muted for %v, %v", muteOf(p.last), err)
 		}
 	})
 }
 
-// The log-in is never throttled; the first request after it pays for it.
+// Authentication requests are never throttled.
 func TestLoginIsChargedToTheFirstRequest(t *testing.T) {
-	onePercent(t, func(t *testing.T, r *rig) {
-		r.works(kafka.KeyApiVersions, tooMuch/4)
-		r.works(kafka.KeySASLHandshake, tooMuch/4)
-		r.works(kafka.KeySASLAuthenticate, tooMuch/4)
+	runWithRequestQuota(t, func(t *testing.T, r *fixture) {
+		r.slowDown(kafka.KeyApiVersions, overBurst/4)
+		r.slowDown(kafka.KeySASLHandshake, overBurst/4)
+		r.slowDown(kafka.KeySASLAuthenticate, overBurst/4)
 		p := r.connect(saslListener)
 		p.get(kafka.KeyApiVersions, 4, &message.ApiVersionsRequest{ClientSoftwareName: "a", ClientSoftwareVersion: "1"}, &message.ApiVersionsResponse{})
 		mutes := []any{p.last.Mute}
@@ -288,81 +279,79 @@ func TestLoginIsChargedToTheFirstRequest(t *testing.T) {
 		}
 		for i, mute := range append(mutes, p.last.Mute) {
 			if mute != nil {
-				t.Errorf("request %d of the log-in is muted", i)
+				t.Errorf("request %d of the login is muted", i)
 			}
 		}
-		p.session.Sent(tooMuch / 4)
-		if got := p.ask(kafka.KeyMetadata, 9, &message.MetadataRequest{}).muted(); !about(got, fourHundred) {
+		p.session.Sent(overBurst / 4)
+		if got := p.send(kafka.KeyMetadata, 9, &message.MetadataRequest{}).muted(); !about(got, overBurstThrottle) {
 			t.Errorf("the first request is muted for %v", got)
 		}
 	}, withUsers)
 }
 
-// So do the tokens of a log-in that come without a header, as old clients send them.
+// Tokens after a v0 handshake are also charged to the first request.
 func TestRawTokensAreCharged(t *testing.T) {
-	onePercent(t, func(t *testing.T, r *rig) {
+	runWithRequestQuota(t, func(t *testing.T, r *fixture) {
 		p := r.connect(saslListener)
 		handshake(p, 0, auth.Plain)
-		p.reading = tooMuch
+		p.readTime = overBurst
 		if _, err := p.exchange([]byte("\x00alice\x00alice-secret")); err != nil || p.last.Mute != nil {
 			t.Fatalf("%v, muted for %v", err, muteOf(p.last))
 		}
-		p.reading = 0
-		if got := p.ask(kafka.KeyMetadata, 9, &message.MetadataRequest{}).muted(); !about(got, fourHundred) {
+		p.readTime = 0
+		if got := p.send(kafka.KeyMetadata, 9, &message.MetadataRequest{}).muted(); !about(got, overBurstThrottle) {
 			t.Errorf("the first request is muted for %v", got)
 		}
 	}, withUsers)
 }
 
-// A produce without an answer works for nobody (T26); its bytes are charged.
-func TestProduceWithoutAnswerIsExempt(t *testing.T) {
-	onePercent(t, func(t *testing.T, r *rig) {
+// Produce with acks=0 is exempt from the request quota.
+func TestAcksZeroIsExempt(t *testing.T) {
+	runWithRequestQuota(t, func(t *testing.T, r *fixture) {
 		id := r.topic("orders", 1).ID
-		r.works(kafka.KeyProduce, tooMuch)
+		r.slowDown(kafka.KeyProduce, overBurst)
 		p := r.connect(plainListener)
-		if got := p.ask(kafka.KeyProduce, 13, produceTo("", id, 0, 0, batch("a"))); got.Mute != nil || got.message != nil {
+		if got := p.send(kafka.KeyProduce, 13, produceTo("", id, 0, 0, batch("a"))); got.Mute != nil || got.message != nil {
 			t.Errorf("muted for %v", got.muted())
 		}
-		if got := p.ask(kafka.KeyMetadata, 9, &message.MetadataRequest{}); got.Mute != nil {
+		if got := p.send(kafka.KeyMetadata, 9, &message.MetadataRequest{}); got.Mute != nil {
 			t.Errorf("the next request is muted for %v", got.muted())
 		}
-		if got := p.ask(kafka.KeyProduce, 13, produceTo("", id, 0, 1, batch("a"))); !about(got.muted(), fourHundred) {
-			t.Errorf("with an answer: muted for %v", got.muted())
+		if got := p.send(kafka.KeyProduce, 13, produceTo("", id, 0, 1, batch("a"))); !about(got.muted(), overBurstThrottle) {
+			t.Errorf("acks=1: muted for %v", got.muted())
 		}
 	})
 }
 
-// A fetch that is throttled for its work still hands out its records; only the
-// byte quota makes it empty. One that says it is a follower's pays as well
-// (T46).
-func TestFetchThrottledForWorkIsFull(t *testing.T) {
+// Only the fetch quota empties a response. A replica ID does not exempt a fetch.
+func TestRequestThrottleKeepsFetchedRecords(t *testing.T) {
 	for _, replica := range []int32{-1, 1} {
-		onePercent(t, func(t *testing.T, r *rig) {
+		runWithRequestQuota(t, func(t *testing.T, r *fixture) {
 			id := r.topic("orders", 1).ID
 			p := r.connect(plainListener)
 			p.produce(13, "", id, batch("a", "b"))
-			r.works(kafka.KeyFetch, tooMuch)
+			r.slowDown(kafka.KeyFetch, overBurst)
 			req := fetchFrom("orders", id, 0, 0)
 			req.ReplicaID = replica
-			got := p.ask(kafka.KeyFetch, 11, req)
+			got := p.send(kafka.KeyFetch, 11, req)
 			resp := got.message.(*message.FetchResponse)
 			if len(resp.Responses) != 1 || len(values(t, resp.Responses[0].Partitions[0].Records.Bytes)) != 2 {
 				t.Errorf("replica %d: %+v", replica, resp)
 			}
-			if !about(got.muted(), fourHundred) || resp.ThrottleTimeMs < 400 || resp.ThrottleTimeMs > 401 {
+			if !about(got.muted(), overBurstThrottle) || resp.ThrottleTimeMs < 400 || resp.ThrottleTimeMs > 401 {
 				t.Errorf("replica %d: %d ms, muted for %v", replica, resp.ThrottleTimeMs, got.muted())
 			}
 		})
 	}
 }
 
-// The user model keeps request_percentage and does not enforce it.
-func TestUserModelDoesNotChargeWork(t *testing.T) {
+// The user model stores request_percentage but does not enforce it.
+func TestUserModelIgnoresRequestQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newFixture(t)
 		r.set(entry("user=ANONYMOUS", kafka.RequestPercentage, 1.0))
-		r.works(kafka.KeyMetadata, time.Hour)
-		if got := r.connect(plainListener).ask(kafka.KeyMetadata, 9, &message.MetadataRequest{}); got.Mute != nil {
+		r.slowDown(kafka.KeyMetadata, time.Hour)
+		if got := r.connect(plainListener).send(kafka.KeyMetadata, 9, &message.MetadataRequest{}); got.Mute != nil {
 			t.Errorf("muted for %v", got.muted())
 		}
 	})
