@@ -21,7 +21,7 @@ func TestUnansweredProducesLeaveNoByte(t *testing.T) {
 		req.TopicData[0].TopicID = id
 		all = append(all, p.frame(int16(3+i%11), req)...)
 	}
-	p.raw(all)
+	p.writeRaw(all)
 	if answer, _ := p.produce("t", batch(10)); answer.ErrorCode != kafka.NoError || answer.BaseOffset != 1000 {
 		t.Errorf("the one that is answered: %s at offset %d, want 1000", answer.ErrorCode, answer.BaseOffset)
 	}
@@ -34,7 +34,7 @@ func TestEveryUnansweredErrorEndsTheConnection(t *testing.T) {
 	b := brokertest.Start(t)
 	client := newBeside(t, b)
 	client.newTopic("t")
-	client.newTopic("small", config("max.message.bytes", "1000"))
+	client.newTopic("small", topicConfig("max.message.bytes", "1000"))
 	broken := batch(10)
 	broken[len(broken)-1]++
 	byID := func(id kafka.TopicID) *message.ProduceRequest {
@@ -63,14 +63,14 @@ func TestEveryUnansweredErrorEndsTheConnection(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := dial(t, b.Plain)
-			before := endOffset(client.peer, "t")
-			p.raw(p.frame(c.version, c.req))
+			before := endOffset(client.rawClient, "t")
+			p.writeRaw(p.frame(c.version, c.req))
 			if i == 7 { // the first sequence of a producer is any
 				p.versions()
 			} else {
-				p.mustEnd()
+				p.expectClosed()
 			}
-			if got := endOffset(client.peer, "t") - before; got != c.stored {
+			if got := endOffset(client.rawClient, "t") - before; got != c.stored {
 				t.Errorf("%d records were stored, want %d", got, c.stored)
 			}
 			client.served(t)

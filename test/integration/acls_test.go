@@ -15,7 +15,7 @@ import (
 // A super user gives a team its rights with another client's admin; they are
 // felt at once by connections that are open, and outlive a restart.
 func TestRightsOfATeam(t *testing.T) {
-	folder, file := withFolder(t), withFile(t, credentials(t, alice, bob))
+	folder, file := withTempDataDir(t), withCredentials(t, credentials(t, alice, bob))
 	secured := func(c *broker.Config) {
 		c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:alice"}}
 	}

@@ -35,11 +35,11 @@ func TestAnnouncedSizesMakeNoMemory(t *testing.T) {
 		"600 KiB, closed at the size": {b.SASL, append(size(600<<10), header(18, 3)...)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			open := make([]*peer, 100)
+			open := make([]*rawClient, 100)
 			cost := allocated(func() {
 				for i := range open {
 					open[i] = dial(t, c.address)
-					open[i].raw(c.frame)
+					open[i].writeRaw(c.frame)
 				}
 				client.served(t)
 				for _, p := range open {
@@ -77,7 +77,7 @@ func TestCountsMakeNoMemory(t *testing.T) {
 			p := dial(t, b.Plain)
 			cost := allocated(func() {
 				_, _ = p.Write(c.frame) // which may end in its middle
-				p.mustEnd()
+				p.expectClosed()
 			})
 			const around = 1 << 20 // what the broker does meanwhile
 			if limit := uint64(c.times*len(c.frame) + around); cost > limit {

@@ -19,8 +19,8 @@ import (
 // logged in.
 func TestFailuresOfAnAddress(t *testing.T) {
 	web := filepath.Join(t.TempDir(), "web.yml")
-	rewrite(t, web, webFile(t, "p-secret"))
-	b, _ := startWithFile(t, credentials(t, bob, carol), func(c *broker.Config) {
+	replaceFile(t, web, webFile(t, "p-secret"))
+	b, _ := startWithCredentials(t, credentials(t, bob, carol), func(c *broker.Config) {
 		c.Network.FailedLoginsPerIP, c.HTTP.File = 2, web
 	})
 	visit := func(user, password string) int {
@@ -39,12 +39,12 @@ func TestFailuresOfAnAddress(t *testing.T) {
 	}
 	dialAs(t, b.SASL, "bob", "b-secret")
 	for _, name := range []string{"x", "y"} {
-		if got := dial(t, b.SASL).logIn(name, "guess"); got != kafka.SASLAuthenticationFailed {
+		if got := dial(t, b.SASL).login(name, "guess"); got != kafka.SASLAuthenticationFailed {
 			t.Errorf("%s: %s", name, got)
 		}
 	}
 	dialAs(t, b.SASL, "bob", "b-secret")
-	if got := dial(t, b.SASL).arrive(carol); got != kafka.SASLAuthenticationFailed {
+	if got := dial(t, b.SASL).loginAs(carol); got != kafka.SASLAuthenticationFailed {
 		t.Errorf("carol, who was not here before: %s", got)
 	}
 	for _, c := range []struct {

@@ -39,14 +39,14 @@ func TestReportedBombs(t *testing.T) {
 	for name, frame := range reported(t) {
 		cost := made(func() {
 			for range 3 {
-				var open []*peer
+				var open []*rawClient
 				for range 21 {
 					p := dial(t, b.Plain)
-					p.raw(frame)
+					p.writeRaw(frame)
 					open = append(open, p)
 				}
 				for _, p := range open {
-					if err := p.ended(); err != nil {
+					if err := p.waitClosed(); err != nil {
 						t.Errorf("%s: %v", name, err)
 					}
 					_ = p.Close()
@@ -73,8 +73,8 @@ func TestStrangeBeginnings(t *testing.T) {
 	} {
 		for _, address := range []string{b.Plain, b.SASL} {
 			p := dial(t, address)
-			p.raw(start)
-			p.mustEnd()
+			p.writeRaw(start)
+			p.expectClosed()
 		}
 	}
 	if got := scrape(t, b).sum("kaasd_bad_frames_total"); got != 12 {
@@ -82,7 +82,7 @@ func TestStrangeBeginnings(t *testing.T) {
 	}
 	for _, start := range [][]byte{{0, 0, 0}, size(20), slices.Concat(size(100<<20), header(0, 9))} {
 		p := dial(t, b.Plain)
-		p.raw(start)
+		p.writeRaw(start)
 		p.drain()
 		_ = p.Close()
 	}

@@ -24,7 +24,7 @@ func TestClientIDsOfEveryKind(t *testing.T) {
 			p := dial(t, b.Plain)
 			p.clientID = id
 			for version, req := range map[int16]*message.ProduceRequest{3: produceRequest("t", 1, batch(10)), 9: produceRequest("t", 1, batch(10))} {
-				if got := p.producedTo(version, req); got.ErrorCode != kafka.NoError {
+				if got := p.produceOne(version, req); got.ErrorCode != kafka.NoError {
 					t.Errorf("version %d: %s", version, got.ErrorCode)
 				}
 			}
@@ -46,7 +46,7 @@ func TestClientIDsOfEveryKind(t *testing.T) {
 		})
 	}
 	nameless := dial(t, b.Plain)
-	nameless.clientID, nameless.anonymous = "", true
+	nameless.clientID, nameless.nullClientID = "", true
 	if got := nameless.mustProduce("t", batch(10)); got != 0 {
 		t.Errorf("one without a name is throttled for %v by the others", got)
 	}

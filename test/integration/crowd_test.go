@@ -47,7 +47,7 @@ func TestCrowd(t *testing.T) { bothModels(t, crowd) }
 
 func crowd(t *testing.T, model func(*broker.Config)) {
 	path := filepath.Join(t.TempDir(), "credentials.json")
-	rewrite(t, path, crowdFile(1000))
+	replaceFile(t, path, crowdFile(1000))
 	b := brokertest.Start(t, model, func(c *broker.Config) { c.CredentialsFile = path })
 	admin := dial(t, b.Plain)
 	admin.clientID = "admin"
@@ -63,7 +63,7 @@ func crowd(t *testing.T, model func(*broker.Config)) {
 	})
 	d.start(func(int) {
 		for _, p := range []string{"/metrics", "/v1/quotas", "/v1/status", "/v1/quotas/resolve?user=alice"} {
-			if status, _ := page(t, b, p); status != http.StatusOK {
+			if status, _ := httpGet(t, b, p); status != http.StatusOK {
 				t.Errorf("%s: %d", p, status)
 			}
 		}
@@ -86,7 +86,7 @@ func crowdFile(quota int) string {
 
 // changeQuotas sets and removes quotas of users, and of all that limits
 // User:ANONYMOUS, most of which the user model refuses.
-func changeQuotas(p *peer) func(i int) {
+func changeQuotas(p *rawClient) func(i int) {
 	p.clientID = "admin"
 	entities := append(levels(), level{entity: entityOf(named(kafka.EntityUser, "alice"))})
 	return func(i int) {
@@ -99,7 +99,7 @@ func changeQuotas(p *peer) func(i int) {
 	}
 }
 
-func changeTopics(p *peer) func(int) {
+func changeTopics(p *rawClient) func(int) {
 	return func(int) {
 		p.newTopic("fleeting")
 		call[message.DeleteTopicsResponse](p, 5, &message.DeleteTopicsRequest{TimeoutMs: 30_000, TopicNames: []string{"fleeting"}})
@@ -111,7 +111,7 @@ func produceAndFetch(t *testing.T, b *brokertest.Broker) {
 	t.Helper()
 	var clients sync.WaitGroup
 	for range 3 {
-		for _, p := range []*peer{dial(t, b.Plain), dialAs(t, b.SASL, "alice", "a-secret")} {
+		for _, p := range []*rawClient{dial(t, b.Plain), dialAs(t, b.SASL, "alice", "a-secret")} {
 			clients.Go(func() {
 				for i := range 60 {
 					p.produce([]string{"t", "fleeting"}[i%2], batch(2000))
@@ -126,7 +126,7 @@ func produceAndFetch(t *testing.T, b *brokertest.Broker) {
 
 // liftAll removes what changeQuotas may have set. What only the file gives
 // cannot be removed.
-func (p *peer) liftAll() {
+func (p *rawClient) liftAll() {
 	p.t.Helper()
 	p.alter("alice", set(kafka.ProducerByteRate, 1), set(kafka.ConsumerByteRate, 1))
 	p.alter("alice", unset(kafka.ProducerByteRate), unset(kafka.ConsumerByteRate))

@@ -21,7 +21,7 @@ import (
 // batch before it, and goes on behind the last good one.
 func TestDamagedTails(t *testing.T) {
 	dir := t.TempDir()
-	b := brokertest.Start(t, inFolder(dir))
+	b := brokertest.Start(t, withDataDir(dir))
 	p := dial(t, b.Plain)
 	p.newTopic("t")
 	appendMany(t, p, "t", 5, 1000)
@@ -71,7 +71,7 @@ func TestDamagedTails(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(copied, segment), c.log, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			p := dial(t, brokertest.Start(t, inFolder(copied)).Plain)
+			p := dial(t, brokertest.Start(t, withDataDir(copied)).Plain)
 			if got := endOffset(p, "t"); got != c.left {
 				t.Errorf("the log ends at %d, want %d", got, c.left)
 			}
@@ -89,9 +89,9 @@ func TestDamagedTails(t *testing.T) {
 // at another offset or deleted early.
 func TestDamagedIndexes(t *testing.T) {
 	dir := t.TempDir()
-	b := brokertest.Start(t, inFolder(dir))
+	b := brokertest.Start(t, withDataDir(dir))
 	p := dial(t, b.Plain)
-	p.newTopic("t", config("segment.bytes", "1048576"), config("retention.ms", "3600000"), config("index.interval.bytes", "1024"))
+	p.newTopic("t", topicConfig("segment.bytes", "1048576"), topicConfig("retention.ms", "3600000"), topicConfig("index.interval.bytes", "1024"))
 	base := time.Now().UnixMilli() - 60_000
 	const n = 40
 	for i := range int64(n) {
@@ -125,7 +125,7 @@ func TestDamagedIndexes(t *testing.T) {
 			if harmed < 4 {
 				t.Fatalf("%d index files", harmed)
 			}
-			p := dial(t, brokertest.Start(t, inFolder(copied)).Plain)
+			p := dial(t, brokertest.Start(t, withDataDir(copied)).Plain)
 			if start, end := offsetAt(p, "t", -2).Offset, endOffset(p, "t"); start != 0 || end != n {
 				t.Errorf("the log goes from %d to %d", start, end)
 			}
@@ -158,7 +158,7 @@ func appendTo(path string, data []byte) error {
 // With log.flush=always answers wait for the disk, many at a time and in order.
 func TestAnswersThatWaitForTheDisk(t *testing.T) {
 	dir := t.TempDir()
-	always := func(c *broker.Config) { inFolder(dir)(c); c.Storage.Flush = storage.FlushAlways }
+	always := func(c *broker.Config) { withDataDir(dir)(c); c.Storage.Flush = storage.FlushAlways }
 	b := brokertest.Start(t, always)
 	p := dial(t, b.Plain)
 	p.newTopic("t")

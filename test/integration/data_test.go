@@ -17,12 +17,12 @@ import (
 	"kaasd/internal/kafka"
 )
 
-func config(name, value string) message.CreateTopicsConfig {
+func topicConfig(name, value string) message.CreateTopicsConfig {
 	return message.CreateTopicsConfig{Name: name, Value: &value}
 }
 
 // fetchOne fetches one partition without a session and gives its answer.
-func (p *peer) fetchOne(version int16, req *message.FetchRequest) message.FetchResponsePartition {
+func (p *rawClient) fetchOne(version int16, req *message.FetchRequest) message.FetchResponsePartition {
 	p.t.Helper()
 	return call[message.FetchResponse](p, version, req).Responses[0].Partitions[0]
 }
@@ -219,8 +219,8 @@ func TestTopicsAreTheirIDs(t *testing.T) {
 // What a topic's config asks of records.
 func TestTopicConfigsBindRecords(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
-	p.newTopic("small", config("max.message.bytes", "1000"))
-	p.newTopic("stamped", config("message.timestamp.type", "LogAppendTime"))
+	p.newTopic("small", topicConfig("max.message.bytes", "1000"))
+	p.newTopic("stamped", topicConfig("message.timestamp.type", "LogAppendTime"))
 	p.newTopic("strict")
 	if answer, _ := p.produce("small", batch(1000)); answer.ErrorCode != kafka.MessageTooLarge || answer.BaseOffset != -1 {
 		t.Errorf("a batch above the topic's limit: %s", answer.ErrorCode)
@@ -243,7 +243,7 @@ func TestTopicConfigsBindRecords(t *testing.T) {
 		t.Errorf("%d records were stored", got)
 	}
 	compacted := call[message.CreateTopicsResponse](p, 7, &message.CreateTopicsRequest{TimeoutMs: 30_000, Topics: []message.CreateTopicsTopic{{
-		Name: "compacted", NumPartitions: 1, ReplicationFactor: 1, Configs: []message.CreateTopicsConfig{config("cleanup.policy", "compact")},
+		Name: "compacted", NumPartitions: 1, ReplicationFactor: 1, Configs: []message.CreateTopicsConfig{topicConfig("cleanup.policy", "compact")},
 	}}})
 	if got := compacted.Topics[0].ErrorCode; got != kafka.InvalidConfig { // until there is compaction
 		t.Errorf("a compacted topic: %s", got)
@@ -298,8 +298,8 @@ func TestDeleteRecords(t *testing.T) {
 
 // Each listener tells its own address.
 func TestListenersTellTheirAddress(t *testing.T) {
-	b, _ := startWithFile(t, credentials(t, alice))
-	for address, p := range map[string]*peer{b.Plain: dial(t, b.Plain), b.SASL: dialAs(t, b.SASL, "alice", "a-secret")} {
+	b, _ := startWithCredentials(t, credentials(t, alice))
+	for address, p := range map[string]*rawClient{b.Plain: dial(t, b.Plain), b.SASL: dialAs(t, b.SASL, "alice", "a-secret")} {
 		meta := call[message.MetadataResponse](p, 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{}})
 		cluster := call[message.DescribeClusterResponse](p, 0, &message.DescribeClusterRequest{})
 		if got := hostPort(meta.Brokers[0].Host, meta.Brokers[0].Port); got != address || meta.ControllerID != 1 {

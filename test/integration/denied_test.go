@@ -12,7 +12,7 @@ import (
 // Who may not read a topic gets empty records and never null ones, in every
 // version, and no offset of it.
 func TestDeniedRecordsAreEmpty(t *testing.T) {
-	b := brokertest.Start(t, withFile(t, credentials(t, alice, bob)), func(c *broker.Config) {
+	b := brokertest.Start(t, withCredentials(t, credentials(t, alice, bob)), func(c *broker.Config) {
 		c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:alice"}}
 	})
 	admin, p := dialAs(t, b.SASL, "alice", "a-secret"), dialAs(t, b.SASL, "bob", "b-secret")

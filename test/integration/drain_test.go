@@ -51,7 +51,7 @@ func (a *acknowledged) produceUntilEnd(ctx context.Context, client *kgo.Client, 
 // and then lets go of nothing that it acknowledged.
 func TestStopUnderLoad(t *testing.T) {
 	t.Parallel()
-	folder := withFolder(t)
+	folder := withTempDataDir(t)
 	b := brokertest.Start(t, folder, func(c *broker.Config) { c.ShutdownDelay = 3 * time.Second })
 	dial(t, b.Plain).newTopic("t")
 	acks := &acknowledged{records: map[int64]uint64{}}
@@ -63,7 +63,7 @@ func TestStopUnderLoad(t *testing.T) {
 		producers.Go(func() { acks.produceUntilEnd(ctx, client, i<<32) })
 	}
 	eventually(t, "records are acknowledged", func() bool { return acks.count() > 100 })
-	if status, _ := page(t, b, "/readyz"); status != http.StatusOK {
+	if status, _ := httpGet(t, b, "/readyz"); status != http.StatusOK {
 		t.Errorf("/readyz is %d before the stop", status)
 	}
 
@@ -72,10 +72,10 @@ func TestStopUnderLoad(t *testing.T) {
 		b.Stop()
 		close(stopped)
 	}()
-	eventually(t, "/readyz is 503", func() bool { status, _ := page(t, b, "/readyz"); return status == http.StatusServiceUnavailable })
+	eventually(t, "/readyz is 503", func() bool { status, _ := httpGet(t, b, "/readyz"); return status == http.StatusServiceUnavailable })
 	before := acks.count()
 	eventually(t, "records are still taken", func() bool { return acks.count() > before+10 })
-	if status, _ := page(t, b, "/livez"); status != http.StatusOK {
+	if status, _ := httpGet(t, b, "/livez"); status != http.StatusOK {
 		t.Errorf("/livez is %d while the broker drains", status)
 	}
 	if got := scrape(t, b).sum("kaasd_ready"); got != 0 {
@@ -99,7 +99,7 @@ func TestStopUnderLoad(t *testing.T) {
 }
 
 // storedNumbers are the records of the topic by offset.
-func storedNumbers(t *testing.T, p *peer) map[int64]uint64 {
+func storedNumbers(t *testing.T, p *rawClient) map[int64]uint64 {
 	t.Helper()
 	stored := map[int64]uint64{}
 	for next, end := int64(0), endOffset(p, "t"); next < end; {
@@ -122,7 +122,7 @@ func storedNumbers(t *testing.T, p *peer) map[int64]uint64 {
 func TestStopWaitsForNobody(t *testing.T) { bothModels(t, stopWaitsForNobody) }
 
 func stopWaitsForNobody(t *testing.T, model func(*broker.Config)) {
-	b, admin := felt(t, model)
+	b, admin := startQuotaBroker(t, model)
 	admin.alter(anonymous, unset(kafka.ConsumerByteRate))
 	muted, parked, atRest := dial(t, b.Plain), dial(t, b.Plain), dial(t, b.Plain)
 	atRest.versions()
@@ -130,18 +130,18 @@ func stopWaitsForNobody(t *testing.T, model func(*broker.Config)) {
 	fetch := fetchRequest("idle", 0)
 	fetch.MaxWaitMs = 600_000
 	parked.send(12, fetch)
-	muted.overdraw("t")
+	muted.exceedQuota("t")
 	muted.send(9, produceRequest("t", 1, batch(10)))
 	awaitMuted(t, b, "produce", 1)
 	b.Stop() // fails the test when shutdown.timeout cuts it
-	muted.mustEnd()
-	atRest.mustEnd()
+	muted.expectClosed()
+	atRest.expectClosed()
 	var resp message.FetchResponse
 	parked.read(&resp) // a stop ends the wait, and the answer goes out
 	if resp.ErrorCode != kafka.NoError {
 		t.Errorf("the parked fetch is answered with %s", resp.ErrorCode)
 	}
-	parked.mustEnd()
+	parked.expectClosed()
 }
 
 // A peer that takes no bytes is given up soon after a stop.

@@ -97,7 +97,7 @@ func TestFacts(t *testing.T) {
 				f.shows(t, byID[id], id)
 			}
 			if f.do != nil {
-				f.do(t, brokertest.Start(t, kafkaModel, anyTime, withFile(t, recordedUsers)))
+				f.do(t, brokertest.Start(t, kafkaModel, anyTime, withCredentials(t, recordedUsers)))
 			}
 			if f.ids == "" && f.do == nil {
 				t.Error("nothing shows it")
@@ -125,15 +125,15 @@ func (f fact) shows(t *testing.T, r *recorded, id string) {
 
 func tooHighWithoutTags(t *testing.T, b *brokertest.Broker) {
 	p := dial(t, b.Plain)
-	p.raw(sized(header(18, 6)))
-	p.mustEnd()
+	p.writeRaw(sized(header(18, 6)))
+	p.expectClosed()
 }
 
 func clusterCheckIsAboveTheList(t *testing.T, b *brokertest.Broker) {
 	p := dial(t, b.Plain)
 	for _, r := range recordings(t) {
 		if strings.HasPrefix(r.ID, "18.5-") {
-			p.raw(sized(r.Request))
+			p.writeRaw(sized(r.Request))
 			if got := p.readFrame(); !bytes.HasPrefix(got[4:], []byte{0, byte(kafka.UnsupportedVersion)}) {
 				t.Errorf("%s is answered %x", r.ID, got)
 			}
@@ -145,7 +145,7 @@ func clusterCheckIsAboveTheList(t *testing.T, b *brokertest.Broker) {
 func nullRecords(t *testing.T, b *brokertest.Broker) {
 	p := dial(t, b.Plain)
 	p.newTopic("t")
-	if got := p.producedTo(7, produceRequest("t", 1, nil)); got.ErrorCode != kafka.InvalidRecord {
+	if got := p.produceOne(7, produceRequest("t", 1, nil)); got.ErrorCode != kafka.InvalidRecord {
 		t.Errorf("got %s", got.ErrorCode)
 	}
 	p.versions()
@@ -154,7 +154,7 @@ func nullRecords(t *testing.T, b *brokertest.Broker) {
 func javaLogin(t *testing.T, b *brokertest.Broker) {
 	p := dial(t, b.SASL)
 	first := p.versions()
-	if code := p.logIn("admin", "admin-pw"); code != kafka.NoError {
+	if code := p.login("admin", "admin-pw"); code != kafka.NoError {
 		t.Fatalf("log in: %s", code)
 	}
 	second := call[message.ApiVersionsResponse](p, 4, &message.ApiVersionsRequest{ClientSoftwareName: "apache-kafka-java", ClientSoftwareVersion: "4.4.0"})
@@ -167,9 +167,9 @@ func bareTokens(t *testing.T, b *brokertest.Broker) {
 	for password, ok := range map[string]bool{"admin-pw": true, "bad": false} {
 		p := dial(t, b.SASL)
 		call[message.SaslHandshakeResponse](p, 0, &message.SaslHandshakeRequest{Mechanism: "PLAIN"})
-		p.raw(sized([]byte("admin\x00admin\x00" + password)))
+		p.writeRaw(sized([]byte("admin\x00admin\x00" + password)))
 		if !ok {
-			p.mustEnd()
+			p.expectClosed()
 		} else if got := p.readFrame(); len(got) != 0 {
 			t.Errorf("got %x", got)
 		}
@@ -178,7 +178,7 @@ func bareTokens(t *testing.T, b *brokertest.Broker) {
 
 func repeatedNonce(t *testing.T, b *brokertest.Broker) {
 	who := account{"scram1", "x", kafka.ScramSHA256}
-	dial(t, b.Plain).give(who)
+	dial(t, b.Plain).upsertScram(who)
 	p := dial(t, b.SASL)
 	call[message.SaslHandshakeResponse](p, 1, &message.SaslHandshakeRequest{Mechanism: "SCRAM-SHA-256"})
 	first := call[message.SaslAuthenticateResponse](p, 1, &message.SaslAuthenticateRequest{AuthBytes: []byte("n,,n=scram1,r=mine")})
@@ -217,10 +217,10 @@ func lastWithNonceTwice(t *testing.T, who account, nonce, challenge string) stri
 
 func wrongPasswordEnds(t *testing.T, b *brokertest.Broker) {
 	p := dial(t, b.SASL)
-	if code := p.logIn("admin", "bad"); code != kafka.SASLAuthenticationFailed {
+	if code := p.login("admin", "bad"); code != kafka.SASLAuthenticationFailed {
 		t.Errorf("got %s", code)
 	}
-	p.mustEnd()
+	p.expectClosed()
 }
 
 func baseOffsets(t *testing.T, b *brokertest.Broker) {
@@ -246,12 +246,12 @@ func compressedGarbage(t *testing.T, _ *brokertest.Broker) {
 }
 
 // resend sends a recorded Produce and gives the answer of its partition.
-func resend(t *testing.T, p *peer, id string) message.ProduceResponsePartition {
+func resend(t *testing.T, p *rawClient, id string) message.ProduceResponsePartition {
 	t.Helper()
 	all := recordings(t)
 	r := all[slices.IndexFunc(all, func(r *recorded) bool { return r.ID == id })]
 	key, version, _ := codec.PeekKey(r.Request)
-	p.raw(sized(r.Request))
+	p.writeRaw(sized(r.Request))
 	_, body, err := codec.ParseResponseHeader(p.readFrame(), version >= 9)
 	if err != nil || key != kafka.KeyProduce {
 		t.Fatal(err, key)

@@ -10,7 +10,7 @@ import (
 
 // member is one of a group, by hand.
 type member struct {
-	*peer
+	*rawClient
 	id         string
 	instance   *string
 	generation int32
@@ -19,7 +19,7 @@ type member struct {
 
 func (m *member) join() kafka.Code {
 	m.t.Helper()
-	resp := call[message.JoinGroupResponse](m.peer, 7, m.joining())
+	resp := call[message.JoinGroupResponse](m.rawClient, 7, m.joining())
 	if resp.ErrorCode == kafka.NoError || resp.ErrorCode == kafka.MemberIDRequired {
 		m.id, m.generation, m.leads = resp.MemberID, resp.GenerationID, resp.Leader == resp.MemberID
 	}
@@ -37,22 +37,22 @@ func (m *member) sync() kafka.Code {
 	if m.leads {
 		req.Assignments = []message.SyncGroupAssignment{{MemberID: m.id, Assignment: []byte("all")}}
 	}
-	return call[message.SyncGroupResponse](m.peer, 3, req).ErrorCode
+	return call[message.SyncGroupResponse](m.rawClient, 3, req).ErrorCode
 }
 
 func (m *member) beat() kafka.Code {
 	m.t.Helper()
-	return call[message.HeartbeatResponse](m.peer, 3, &message.HeartbeatRequest{GroupID: "g", GenerationID: m.generation, MemberID: m.id, GroupInstanceID: m.instance}).ErrorCode
+	return call[message.HeartbeatResponse](m.rawClient, 3, &message.HeartbeatRequest{GroupID: "g", GenerationID: m.generation, MemberID: m.id, GroupInstanceID: m.instance}).ErrorCode
 }
 
 func (m *member) commit(offset int64) kafka.Code {
 	m.t.Helper()
-	return call[message.OffsetCommitResponse](m.peer, 7, &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: m.generation, MemberID: m.id, GroupInstanceID: m.instance,
+	return call[message.OffsetCommitResponse](m.rawClient, 7, &message.OffsetCommitRequest{GroupID: "g", GenerationIDOrMemberEpoch: m.generation, MemberID: m.id, GroupInstanceID: m.instance,
 		Topics: []message.OffsetCommitTopic{{Name: "t", Partitions: []message.OffsetCommitPartition{{CommittedOffset: offset, CommittedLeaderEpoch: -1}}}},
 	}).Topics[0].Partitions[0].ErrorCode
 }
 
-func (p *peer) group() message.DescribeGroupsResponseGroup {
+func (p *rawClient) group() message.DescribeGroupsResponseGroup {
 	p.t.Helper()
 	return call[message.DescribeGroupsResponse](p, 5, &message.DescribeGroupsRequest{Groups: []string{"g"}}).Groups[0]
 }
@@ -60,15 +60,15 @@ func (p *peer) group() message.DescribeGroupsResponseGroup {
 // Who joins without an id is given one and comes with it: two joins and one
 // member. One who never comes back is none.
 func TestMembersComeTwice(t *testing.T) {
-	b := brokertest.Start(t, atOnce)
-	m := &member{peer: dial(t, b.Plain)}
+	b := brokertest.Start(t, noRebalanceDelay)
+	m := &member{rawClient: dial(t, b.Plain)}
 	if code := m.join(); code != kafka.MemberIDRequired || m.id == "" {
 		t.Fatalf("the first join: %s, id %q", code, m.id)
 	}
 	if got := m.group(); len(got.Members) != 0 || got.GroupState == "PreparingRebalance" {
 		t.Errorf("one who has not come back: %+v", got)
 	}
-	ghost := &member{peer: dial(t, b.Plain)}
+	ghost := &member{rawClient: dial(t, b.Plain)}
 	if code := ghost.join(); code != kafka.MemberIDRequired || ghost.id == m.id {
 		t.Fatalf("another: %s, id %q", code, ghost.id)
 	}
@@ -92,8 +92,8 @@ func TestMembersComeTwice(t *testing.T) {
 // A static member's new life has the generation and the assignment of the old
 // one, which is told at its next word, whatever it says.
 func TestOldLifeIsFenced(t *testing.T) {
-	lives(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
-		old := &member{peer: dial(t, b.Plain), instance: ptr("one")}
+	withRestarts(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
+		old := &member{rawClient: dial(t, b.Plain), instance: ptr("one")}
 		old.newTopic("t")
 		if joined, synced := old.join(), old.sync(); joined != kafka.NoError || synced != kafka.NoError {
 			t.Fatal(joined, synced)
@@ -101,9 +101,9 @@ func TestOldLifeIsFenced(t *testing.T) {
 		for life := range 3 {
 			if life == 1 { // what is known of instances outlives the broker
 				b = again()
-				old.peer = dial(t, b.Plain)
+				old.rawClient = dial(t, b.Plain)
 			}
-			now := &member{peer: dial(t, b.Plain), instance: ptr("one")}
+			now := &member{rawClient: dial(t, b.Plain), instance: ptr("one")}
 			if joined, synced := now.join(), now.sync(); joined != kafka.NoError || synced != kafka.NoError || now.generation != 1 || now.id == old.id {
 				t.Fatalf("life %d: %s, %s, generation %d, id %s after %s", life, joined, synced, now.generation, now.id, old.id)
 			}
@@ -122,12 +122,12 @@ func TestOldLifeIsFenced(t *testing.T) {
 			}
 			old = now
 		}
-	}, atOnce)
+	}, noRebalanceDelay)
 }
 
 func (m *member) leave() kafka.Code {
 	m.t.Helper()
-	resp := call[message.LeaveGroupResponse](m.peer, 3, &message.LeaveGroupRequest{GroupID: "g",
+	resp := call[message.LeaveGroupResponse](m.rawClient, 3, &message.LeaveGroupRequest{GroupID: "g",
 		Members: []message.LeaveGroupMember{{MemberID: m.id, GroupInstanceID: m.instance}}})
 	if resp.ErrorCode != kafka.NoError {
 		return resp.ErrorCode
@@ -138,13 +138,13 @@ func (m *member) leave() kafka.Code {
 // Offsets are a group's own while it has members: from outside nothing is
 // committed (25), and what is not the generation is told so.
 func TestCommitsFromOutside(t *testing.T) {
-	b := brokertest.Start(t, atOnce)
-	outside := &member{peer: dial(t, b.Plain), generation: -1}
+	b := brokertest.Start(t, noRebalanceDelay)
+	outside := &member{rawClient: dial(t, b.Plain), generation: -1}
 	outside.newTopic("t")
 	if code := outside.commit(5); code != kafka.NoError {
 		t.Errorf("nobody is there: %s", code)
 	}
-	m := &member{peer: dial(t, b.Plain)}
+	m := &member{rawClient: dial(t, b.Plain)}
 	m.join()
 	m.join()
 	if code := m.commit(6); code != kafka.RebalanceInProgress {

@@ -45,14 +45,14 @@ func TestHalfOpenConnectionsTakeLittle(t *testing.T) {
 	b := brokertest.Start(t, func(c *broker.Config) { c.Network.IdleTimeout = 2 * time.Second })
 	before := inUse()
 	const n = 600
-	var open []*peer
+	var open []*rawClient
 	for i := range n {
 		p := dial(t, []string{b.Plain, b.SASL}[i%2])
 		switch i % 3 {
 		case 1:
-			p.raw(size(100_000))
+			p.writeRaw(size(100_000))
 		case 2:
-			p.raw(append(size(100_000), header(18, 0)...))
+			p.writeRaw(append(size(100_000), header(18, 0)...))
 		}
 		open = append(open, p)
 	}
@@ -60,7 +60,7 @@ func TestHalfOpenConnectionsTakeLittle(t *testing.T) {
 		t.Errorf("a connection takes %d bytes", each)
 	}
 	for _, p := range open {
-		p.mustEnd()
+		p.expectClosed()
 	}
 	newBeside(t, b).served(t)
 	onlyOpen(t, b)
@@ -74,7 +74,7 @@ func TestComingAndGoing(t *testing.T) {
 	for i := range 1000 {
 		p := dial(t, []string{b.Plain, b.SASL}[i%2])
 		if i%3 == 0 {
-			p.raw(size(1 << 20)[:1+i%4])
+			p.writeRaw(size(1 << 20)[:1+i%4])
 		}
 		_ = p.Close()
 	}
@@ -93,7 +93,7 @@ func TestStalledFramesDelayNobodyForLong(t *testing.T) {
 	client := newBeside(t, b)
 	for i := range 60 {
 		begun := append(size([]uint32{250 << 10, 90 << 20}[i%2]), header(0, 9)...)
-		dial(t, b.Plain).raw(append(begun, make([]byte, 2000)...))
+		dial(t, b.Plain).writeRaw(append(begun, make([]byte, 2000)...))
 	}
 	for range 10 {
 		answer, _ := client.produce("beside", batch(60<<10))
@@ -107,7 +107,7 @@ func TestStalledFramesDelayNobodyForLong(t *testing.T) {
 
 // Answers that nobody reads are in files and sockets, not in memory.
 func TestUnreadAnswersTakeLittle(t *testing.T) {
-	b := brokertest.Start(t, withFolder(t))
+	b := brokertest.Start(t, withTempDataDir(t))
 	client := newBeside(t, b)
 	client.newTopic("much")
 	large := batch(900 << 10)
@@ -146,9 +146,9 @@ func TestCompressionBombs(t *testing.T) {
 				var all sync.WaitGroup
 				for range 8 {
 					p := dial(t, b.Plain)
-					p.raw(frame)
+					p.writeRaw(frame)
 					all.Go(func() {
-						if _, err := p.frameOrEnd(); err != nil {
+						if _, err := p.tryReadFrame(); err != nil {
 							t.Error(err)
 						}
 					})
@@ -175,7 +175,7 @@ func TestLookingIntoABomb(t *testing.T) {
 	client.mustProduce("bomb", record.NewBuilder(record.Zstd).Add(now, nil, nil).Add(now+10, nil, make([]byte, 100<<20)).Batch())
 	cost := made(func() {
 		for range 4 {
-			got := call[message.ListOffsetsResponse](client.peer, 6, &message.ListOffsetsRequest{ReplicaID: -1, Topics: []message.ListOffsetsTopic{{
+			got := call[message.ListOffsetsResponse](client.rawClient, 6, &message.ListOffsetsRequest{ReplicaID: -1, Topics: []message.ListOffsetsTopic{{
 				Name: "bomb", Partitions: []message.ListOffsetsPartition{{CurrentLeaderEpoch: -1, Timestamp: now + 5}},
 			}}}).Topics[0].Partitions[0]
 			if got.ErrorCode != kafka.NoError || got.Offset != 1 {
@@ -211,7 +211,7 @@ func TestLargeBombsAfterTheLogin(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := dial(t, b.Plain)
 			cost := made(func() {
-				p.raw(frame)
+				p.writeRaw(frame)
 				p.drain()
 			})
 			// Its buffer grows, which makes twice the frame, and decoding may make
@@ -227,7 +227,7 @@ func TestLargeBombsAfterTheLogin(t *testing.T) {
 // Tokens and names as large as they may be before the log-in cost a few times
 // their bytes, and the next client logs in.
 func TestBombsBeforeTheLogin(t *testing.T) {
-	b := brokertest.Start(t, withFile(t, credentials(t, account{name: "alice", password: "secret"})))
+	b := brokertest.Start(t, withCredentials(t, credentials(t, account{name: "alice", password: "secret"})))
 	client := newBeside(t, b)
 	const bytes = 400 << 10
 	for name, token := range map[string][]byte{
@@ -239,7 +239,7 @@ func TestBombsBeforeTheLogin(t *testing.T) {
 			cost := made(func() {
 				p := dial(t, b.SASL)
 				call[message.SaslHandshakeResponse](p, 1, &message.SaslHandshakeRequest{Mechanism: "PLAIN"})
-				p.raw(p.frame(2, &message.SaslAuthenticateRequest{AuthBytes: token}))
+				p.writeRaw(p.frame(2, &message.SaslAuthenticateRequest{AuthBytes: token}))
 				p.drain()
 			})
 			if cost > 16*bytes {

@@ -28,7 +28,7 @@ func webFile(t *testing.T, password string) string {
 // away.
 func TestPagesFollowTheirFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "web.yml")
-	rewrite(t, path, webFile(t, "first"))
+	replaceFile(t, path, webFile(t, "first"))
 	b := brokertest.Start(t, func(c *broker.Config) { c.HTTP.File = path })
 	visit := func(target, password string) int {
 		t.Helper()
@@ -54,12 +54,12 @@ func TestPagesFollowTheirFile(t *testing.T) {
 			t.Errorf("%s with %q: %d, want %d", c.target, c.password, got, c.want)
 		}
 	}
-	rewrite(t, path, webFile(t, "second"))
+	replaceFile(t, path, webFile(t, "second"))
 	eventually(t, "the second password is good", func() bool { return visit("/metrics", "second") == 200 })
 	if got := visit("/metrics", "first"); got != 401 {
 		t.Errorf("the first password: %d", got)
 	}
-	rewrite(t, path, "basic_auth_users: [")
+	replaceFile(t, path, "basic_auth_users: [")
 	if line, err := b.ReloadFiles(watch.TriggerSignal); err == nil || !strings.Contains(line, "http config not reloaded") {
 		t.Errorf("got %q, %v", line, err)
 	}
@@ -71,15 +71,15 @@ func TestPagesFollowTheirFile(t *testing.T) {
 // Whether the file can be used is for operators to see.
 func TestPagesTellOfTheirFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "web.yml")
-	rewrite(t, path, "")
+	replaceFile(t, path, "")
 	b := brokertest.Start(t, func(c *broker.Config) { c.HTTP.File = path })
 	for _, c := range []struct {
 		content, fault string
 		gauge          float64
 	}{{"", "", 1}, {"basic_auth: {}\n", "basic_auth", 0}, {"http_server_config: {}\n", "", 1}} {
-		rewrite(t, path, c.content)
+		replaceFile(t, path, c.content)
 		_, _ = b.ReloadFiles(watch.TriggerSignal)
-		if got := document[admin.Status](t, b, "/v1/status").HTTPConfig; got == nil || (got.Error == "") != (c.fault == "") || !strings.Contains(got.Error, c.fault) ||
+		if got := getJSON[admin.Status](t, b, "/v1/status").HTTPConfig; got == nil || (got.Error == "") != (c.fault == "") || !strings.Contains(got.Error, c.fault) ||
 			got.NotAfter != nil {
 			t.Errorf("with %q the status says %+v", c.content, got)
 		}

@@ -22,7 +22,7 @@ const (
 // BenchmarkManyGroups tells how long after the last join all groups are stable
 // with all their members: a heartbeat is what calls a member to a rebalance.
 func BenchmarkManyGroups(b *testing.B) {
-	broker := brokertest.Start(b, atOnce)
+	broker := brokertest.Start(b, noRebalanceDelay)
 	for run := 0; b.Loop(); run++ {
 		var settled [crewGroups]atomic.Int64 // when, in ns; 0: not yet
 		var last atomic.Int64
@@ -31,7 +31,7 @@ func BenchmarkManyGroups(b *testing.B) {
 		for g := range crewGroups {
 			for range crewMembers {
 				p := dial(b, broker.Plain)
-				all.Go(func() { (&sailor{peer: p, name: fmt.Sprint("g", run, "-", g)}).live(&last, &settled[g], stop) })
+				all.Go(func() { (&sailor{rawClient: p, name: fmt.Sprint("g", run, "-", g)}).live(&last, &settled[g], stop) })
 			}
 		}
 		var end int64
@@ -49,7 +49,7 @@ func BenchmarkManyGroups(b *testing.B) {
 
 // sailor is one member.
 type sailor struct {
-	*peer
+	*rawClient
 	name, id string
 }
 
@@ -58,7 +58,7 @@ type sailor struct {
 func (s *sailor) live(last, settled *atomic.Int64, stop <-chan struct{}) {
 	last.Store(time.Now().UnixNano())
 	for {
-		j := call[message.JoinGroupResponse](s.peer, 3, &message.JoinGroupRequest{GroupID: s.name, MemberID: s.id, SessionTimeoutMs: 30000, RebalanceTimeoutMs: 30000,
+		j := call[message.JoinGroupResponse](s.rawClient, 3, &message.JoinGroupRequest{GroupID: s.name, MemberID: s.id, SessionTimeoutMs: 30000, RebalanceTimeoutMs: 30000,
 			ProtocolType: "consumer", Protocols: []message.JoinGroupProtocol{{Name: "range"}}})
 		if j.ErrorCode != kafka.NoError {
 			s.t.Errorf("join: %s", j.ErrorCode)
@@ -69,7 +69,7 @@ func (s *sailor) live(last, settled *atomic.Int64, stop <-chan struct{}) {
 		for _, m := range j.Members {
 			sync.Assignments = append(sync.Assignments, message.SyncGroupAssignment{MemberID: m.MemberID})
 		}
-		if call[message.SyncGroupResponse](s.peer, 3, sync).ErrorCode == kafka.NoError {
+		if call[message.SyncGroupResponse](s.rawClient, 3, sync).ErrorCode == kafka.NoError {
 			if len(j.Members) == crewMembers {
 				settled.Store(time.Now().UnixNano())
 			}
@@ -89,7 +89,7 @@ func (s *sailor) beat(generation int32, stop <-chan struct{}) bool {
 			return false
 		case <-time.After(crewBeat):
 		}
-		if call[message.HeartbeatResponse](s.peer, 3, &message.HeartbeatRequest{GroupID: s.name, GenerationID: generation, MemberID: s.id}).ErrorCode != kafka.NoError {
+		if call[message.HeartbeatResponse](s.rawClient, 3, &message.HeartbeatRequest{GroupID: s.name, GenerationID: generation, MemberID: s.id}).ErrorCode != kafka.NoError {
 			return true
 		}
 	}

@@ -21,8 +21,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// atOnce has a group's first rebalance wait for nobody.
-func atOnce(c *broker.Config) { c.Properties["group.initial.rebalance.delay.ms"] = "0" }
+// noRebalanceDelay has a group's first rebalance wait for nobody.
+func noRebalanceDelay(c *broker.Config) { c.Properties["group.initial.rebalance.delay.ms"] = "0" }
 
 // consumer is a member of a group that was not written by us.
 type consumer struct {
@@ -83,7 +83,7 @@ func TestGroupConsumers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := brokertest.Start(t, atOnce)
+			b := brokertest.Start(t, noRebalanceDelay)
 			admin := kadm.NewClient(newClient(t, b.Plain))
 			if _, err := admin.CreateTopic(t.Context(), 6, 1, nil, "orders"); err != nil {
 				t.Fatal(err)
@@ -150,7 +150,7 @@ func members(t *testing.T, admin *kadm.Client, n int) {
 // TestStaticMemberComesBack: a static member that is started again takes its
 // partitions back, and nobody else notices.
 func TestStaticMemberComesBack(t *testing.T) {
-	b := brokertest.Start(t, atOnce)
+	b := brokertest.Start(t, noRebalanceDelay)
 	admin := kadm.NewClient(newClient(t, b.Plain))
 	if _, err := admin.CreateTopic(t.Context(), 6, 1, nil, "orders"); err != nil {
 		t.Fatal(err)
@@ -201,7 +201,7 @@ func rebalances(t *testing.T, b *brokertest.Broker) string {
 
 // TestGroupsOutliveTheBroker: offsets, and members that come back in time.
 func TestGroupsOutliveTheBroker(t *testing.T) {
-	lives(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
+	withRestarts(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
 		admin := kadm.NewClient(newClient(t, b.Plain))
 		if _, err := admin.CreateTopics(t.Context(), 3, 1, nil, "orders", "gone"); err != nil {
 			t.Fatal(err)
@@ -244,7 +244,7 @@ func TestGroupsOutliveTheBroker(t *testing.T) {
 				t.Errorf("sync: %+v", got)
 			}
 		}
-	}, atOnce)
+	}, noRebalanceDelay)
 }
 
 // TestStopWhileJoining: a stop answers a join that waits, and does not wait for
@@ -270,7 +270,7 @@ func TestStopWhileJoining(t *testing.T) {
 // TestGroupsTakeTheirShareOfMemory: members with megabytes of metadata are refused
 // when memory.limit has no room for them, in however many groups, and so are offsets.
 func TestGroupsTakeTheirShareOfMemory(t *testing.T) {
-	b := brokertest.Start(t, atOnce, func(c *broker.Config) { c.MemoryLimit = 64 << 20 }) // members may keep 16 MiB
+	b := brokertest.Start(t, noRebalanceDelay, func(c *broker.Config) { c.MemoryLimit = 64 << 20 }) // members may keep 16 MiB
 	p := dial(t, b.Plain)
 	var got []kafka.Code
 	for i := range 3 {

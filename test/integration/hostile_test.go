@@ -19,7 +19,7 @@ import (
 // beside is a client that behaves, on a broker that is maltreated by others. It
 // must not notice.
 type beside struct {
-	*peer
+	*rawClient
 	next int64
 }
 
@@ -27,7 +27,7 @@ func newBeside(t *testing.T, b *brokertest.Broker) *beside {
 	t.Helper()
 	p := dial(t, b.Plain)
 	p.newTopic("beside")
-	return &beside{peer: p}
+	return &beside{rawClient: p}
 }
 
 // served appends a record and reads it back, on the connection it always had.
@@ -38,7 +38,7 @@ func (c *beside) served(t *testing.T) {
 	if answer.ErrorCode != kafka.NoError || answer.BaseOffset != c.next {
 		t.Fatalf("beside: got offset %d, %s; want %d", answer.BaseOffset, answer.ErrorCode, c.next)
 	}
-	fetched := call[message.FetchResponse](c.peer, 12, fetchRequest("beside", c.next))
+	fetched := call[message.FetchResponse](c.rawClient, 12, fetchRequest("beside", c.next))
 	if all := batches(t, fetched.Responses[0].Partitions[0].Records.Bytes); len(all) != 1 || all[0].BaseOffset() != c.next {
 		t.Fatalf("beside: got %d batches at %d", len(all), c.next)
 	}
@@ -115,8 +115,8 @@ func TestHostileFramesAreCutOff(t *testing.T) {
 				address = b.SASL
 			}
 			p := dial(t, address)
-			p.raw(c.bytes)
-			p.mustEnd()
+			p.writeRaw(c.bytes)
+			p.expectClosed()
 			client.served(t)
 		})
 	}
@@ -136,14 +136,14 @@ func TestBombsMakeNoMemory(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for range 20 {
-		var open []*peer
+		var open []*rawClient
 		for range 50 {
 			p := dial(t, b.Plain)
-			p.raw(sized(header(3, 1), bomb))
+			p.writeRaw(sized(header(3, 1), bomb))
 			open = append(open, p)
 		}
 		for _, p := range open {
-			p.mustEnd()
+			p.expectClosed()
 			_ = p.Close()
 		}
 	}
@@ -167,7 +167,7 @@ func TestRandomBodies(t *testing.T) {
 			for i := range body {
 				body[i] = byte(random.Uint32())
 			}
-			p.raw(sized(header(int16(api.Key), version), []byte{0}, body))
+			p.writeRaw(sized(header(int16(api.Key), version), []byte{0}, body))
 			p.drain()
 		}
 	}
@@ -180,8 +180,8 @@ func TestIdleConnectionsEnd(t *testing.T) {
 	b := brokertest.Start(t, func(c *broker.Config) { c.Network.IdleTimeout = 100 * ms })
 	for _, start := range [][]byte{nil, {0}, size(100), sized(header(18, 0))[:10]} {
 		p := dial(t, b.Plain)
-		p.raw(start)
-		p.mustEnd()
+		p.writeRaw(start)
+		p.expectClosed()
 	}
 }
 
@@ -195,11 +195,11 @@ func TestConnectionLimits(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := brokertest.Start(t, limit)
 			client := newBeside(t, b)
-			others := []*peer{dial(t, b.Plain), dial(t, b.Plain)}
+			others := []*rawClient{dial(t, b.Plain), dial(t, b.Plain)}
 			for _, p := range others {
 				p.versions()
 			}
-			dial(t, b.Plain).mustEnd()
+			dial(t, b.Plain).expectClosed()
 			client.served(t)
 			if got := scrape(t, b).sum("kaasd_connections_rejected_total", "reason", "limit"); got != 1 {
 				t.Errorf("%v connections were counted as rejected", got)
@@ -208,8 +208,8 @@ func TestConnectionLimits(t *testing.T) {
 			eventually(t, "another one is let in", func() bool {
 				p := dial(t, b.Plain)
 				defer func() { _ = p.Close() }()
-				p.raw(p.frame(0, &message.ApiVersionsRequest{}))
-				if err := p.SetReadDeadline(time.Now().Add(patience)); err != nil {
+				p.writeRaw(p.frame(0, &message.ApiVersionsRequest{}))
+				if err := p.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
 					t.Fatal(err)
 				}
 				_, err := p.Read(make([]byte, 1))
@@ -236,7 +236,7 @@ func TestBentRequests(t *testing.T) {
 			for body := frame[18:]; len(body) > 0 && random.IntN(4) > 0; {
 				body[random.IntN(len(body))] = edges[random.IntN(len(edges))]
 			}
-			p.raw(frame)
+			p.writeRaw(frame)
 			p.drain()
 		}
 	}

@@ -43,18 +43,18 @@ func TestSessionsOfTLSUsers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			n := newNotary(t)
-			b, path := startWithFile(t, usersFile(carol, dave), n.listeners, func(c *broker.Config) { c.TLS.ClientAuth = certificate.Required })
-			of := func(cn string) *peer { return mustDialTLS(t, b.SSL, n.client(pkix.Name{CommonName: cn})) }
+			n := newTestPKI(t)
+			b, path := startWithCredentials(t, usersFile(carol, dave), n.listeners, func(c *broker.Config) { c.TLS.ClientAuth = certificate.Required })
+			of := func(cn string) *rawClient { return mustDialTLS(t, b.SSL, n.client(pkix.Name{CommonName: cn})) }
 			stays, rests, parks := of("dave.example"), of("carol.example"), of("carol.example")
-			for _, p := range []*peer{stays, rests, parks} {
+			for _, p := range []*rawClient{stays, rests, parks} {
 				p.versions()
 			}
 			fetch := fetchRequest("t", 0)
 			fetch.MaxWaitMs, fetch.MinBytes = 600_000, 50<<20
 			parks.send(12, fetch)
-			newFile(t, b, path, next)
-			rests.mustEnd()
+			reloadCredentials(t, b, path, next)
+			rests.expectClosed()
 			eventually(t, "carol has no connections", func() bool {
 				return scrape(t, b).sum("kaasd_connections", "listener", "SSL") == 1
 			})
@@ -69,7 +69,7 @@ func TestSessionsOfTLSUsers(t *testing.T) {
 // has a reload between its two steps.
 func TestScramLoginsDuringStormsOfReloads(t *testing.T) {
 	t.Parallel()
-	b, path := startWithFile(t, credentials(t, carol))
+	b, path := startWithCredentials(t, credentials(t, carol))
 	next := make(chan string)
 	go func() {
 		defer close(next)
@@ -80,8 +80,8 @@ func TestScramLoginsDuringStormsOfReloads(t *testing.T) {
 	n := 0
 	for content := range next {
 		p := dial(t, b.SASL)
-		all, _ := logInBy(p, carol.as(), func() {
-			rewrite(t, path, content)
+		all, _ := authenticate(p, carol.as(), func() {
+			replaceFile(t, path, content)
 			if r := b.Reload(watch.TriggerSignal); r.Err != nil {
 				t.Error(r.Err)
 			}
@@ -101,7 +101,7 @@ func TestScramLoginsDuringStormsOfReloads(t *testing.T) {
 // it logs in again by itself, and loses nothing.
 func TestRealClientsLogInAgain(t *testing.T) {
 	t.Parallel()
-	b, _ := startWithFile(t, credentials(t, carol), func(c *broker.Config) { c.SessionLifetime = 1500 * time.Millisecond })
+	b, _ := startWithCredentials(t, credentials(t, carol), func(c *broker.Config) { c.SessionLifetime = 1500 * time.Millisecond })
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.SASL), kgo.DefaultProduceTopic("t"), kgo.ProducerLinger(0),
 		kgo.SASL(scram.Auth{User: carol.name, Pass: carol.password}.AsSha512Mechanism()))
 	if err != nil {

@@ -65,7 +65,7 @@ func TestCompressedRecordsAreOpenedOnRequest(t *testing.T) {
 func TestAppendTimeBitOfAClient(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("created")
-	p.newTopic("appended", config("message.timestamp.type", "LogAppendTime"))
+	p.newTopic("appended", topicConfig("message.timestamp.type", "LogAppendTime"))
 	for _, codec := range []record.Codec{record.None, record.Gzip, record.Snappy, record.LZ4, record.Zstd} {
 		for topic, stamps := range map[string]bool{"created": false, "appended": true} {
 			b := record.NewBuilder(codec).Add(1000, nil, []byte("v")).Batch()

@@ -13,7 +13,7 @@ import (
 
 // beginning is what the first answer of a log-in shows of a name: the salt and the
 // iterations.
-func (p *peer) beginning(name string, m kafka.ScramMechanism) (salt []byte, iterations string) {
+func (p *rawClient) beginning(name string, m kafka.ScramMechanism) (salt []byte, iterations string) {
 	p.t.Helper()
 	call[message.SaslHandshakeResponse](p, 1, &message.SaslHandshakeRequest{Mechanism: m.String()})
 	resp := call[message.SaslAuthenticateResponse](p, 2, &message.SaslAuthenticateRequest{AuthBytes: []byte("n,,n=" + name + ",r=abc")})
@@ -32,8 +32,8 @@ func (p *peer) beginning(name string, m kafka.ScramMechanism) (salt []byte, iter
 // users: those of the Kafka API as they are now, those of the file that they do not
 // stand over; and the same after a restart.
 func TestNamesOfNobodyLookLikeUsers(t *testing.T) {
-	folder := withFolder(t)
-	b, path := startWithFile(t, credentials(t), folder)
+	folder := withTempDataDir(t)
+	b, path := startWithCredentials(t, credentials(t), folder)
 	look := func(name string, m kafka.ScramMechanism) string {
 		salt, iterations := dial(t, b.SASL).beginning(name, m)
 		return fmt.Sprintf("%d %s", len(salt), iterations)
@@ -49,11 +49,11 @@ func TestNamesOfNobodyLookLikeUsers(t *testing.T) {
 	}
 	const made = "24 8192"
 	expect("without users", made, made)
-	newFile(t, b, path, strings.Replace(credentials(t, carol), `"iterations":8192`, `"iterations":7000`, 1))
+	reloadCredentials(t, b, path, strings.Replace(credentials(t, carol), `"iterations":8192`, `"iterations":7000`, 1))
 	inFile := look("carol", carol.mechanism)
 	expect("with the file", made, inFile)
 	given := account{"carol", "c", carol.mechanism}
-	dial(t, b.Plain).give(given)
+	dial(t, b.Plain).upsertScram(given)
 	inMetadata := look("carol", carol.mechanism)
 	if inMetadata == inFile || inFile == made {
 		t.Fatal("credentials do not differ, and nothing is tried")
@@ -67,6 +67,6 @@ func TestNamesOfNobodyLookLikeUsers(t *testing.T) {
 		t.Errorf("the salt was %x, and is %x; another's is %x", before, after, other)
 	}
 	expect("after a restart", made, inMetadata)
-	dial(t, b.Plain).take(given)
+	dial(t, b.Plain).deleteScram(given)
 	expect("without any", made, made)
 }

@@ -54,7 +54,7 @@ func TestMessageSetsAreRefused(t *testing.T) {
 			for version := int16(3); version <= 13; version++ {
 				req := produceRequest("t", 1, records)
 				req.TopicData[0].TopicID = id
-				answer := p.producedTo(version, req)
+				answer := p.produceOne(version, req)
 				if answer.ErrorCode != kafka.InvalidRecord || answer.BaseOffset != -1 {
 					t.Errorf("version %d: %s at %d", version, answer.ErrorCode, answer.BaseOffset)
 				}

@@ -44,7 +44,7 @@ func golden(t *testing.T, name string, lines []string) {
 
 // own are the families of kaasd, sorted, without those of Go and the process
 // and without the names of Kafka.
-func (s scraped) own() []*dto.MetricFamily {
+func (s metricFamilies) own() []*dto.MetricFamily {
 	var all []*dto.MetricFamily
 	for _, f := range s {
 		if strings.HasPrefix(f.GetName(), "kaasd_") {
@@ -60,10 +60,10 @@ func typeOf(f *dto.MetricFamily) string { return strings.ToLower(f.GetType().Str
 // used is a broker that has seen something of everything that is counted.
 func used(t *testing.T, changes ...func(*broker.Config)) *brokertest.Broker {
 	t.Helper()
-	n := newNotary(t)
+	n := newTestPKI(t)
 	web := filepath.Join(t.TempDir(), "web.yml")
-	rewrite(t, web, "")
-	b, _ := startWithFile(t, credentials(t, alice, carol), append(changes, n.listeners, func(c *broker.Config) { c.HTTP.File = web })...)
+	replaceFile(t, web, "")
+	b, _ := startWithCredentials(t, credentials(t, alice, carol), append(changes, n.listeners, func(c *broker.Config) { c.HTTP.File = web })...)
 	mustDialTLS(t, b.SSL, n.client())
 	p := dialAs(t, b.SASL, "alice", "a-secret")
 	admin := dial(t, b.Plain)
@@ -72,12 +72,12 @@ func used(t *testing.T, changes ...func(*broker.Config)) *brokertest.Broker {
 	admin.mustProduce("t", batch(1000))
 	admin.produce("none", batch(10))
 	call[message.FetchResponse](admin, 11, fetchRequest("t", 0))
-	p.overdraw("t")
-	dial(t, b.SASL).logIn("alice", "wrong")
-	dial(t, b.Plain).raw([]byte("GET / HTTP/1.1\r\n\r\n"))
+	p.exceedQuota("t")
+	dial(t, b.SASL).login("alice", "wrong")
+	dial(t, b.Plain).writeRaw([]byte("GET / HTTP/1.1\r\n\r\n"))
 	unserved := dial(t, b.Plain)
-	unserved.raw(sized(header(93, 0)))
-	unserved.mustEnd()
+	unserved.writeRaw(sized(header(93, 0)))
+	unserved.expectClosed()
 	awaitMuted(t, b, "produce", 1)
 	eventually(t, "closed connections are gone", func() bool {
 		all := scrape(t, b)
@@ -118,7 +118,7 @@ func usedOfKafka(t *testing.T) *brokertest.Broker {
 }
 
 // families are those whose names begin so, with their types and labels.
-func (s scraped) families(prefix string) []string {
+func (s metricFamilies) families(prefix string) []string {
 	var lines []string
 	for name, f := range s {
 		if !strings.HasPrefix(name, prefix) {
@@ -152,7 +152,7 @@ func TestMetricsExistFromTheStart(t *testing.T) {
 }
 
 func metricsExistFromTheStart(t *testing.T, name string, model func(*broker.Config)) {
-	b := brokertest.Start(t, model, newNotary(t).listeners)
+	b := brokertest.Start(t, model, newTestPKI(t).listeners)
 	all := scrape(t, b)
 	for _, k := range dial(t, b.Plain).versions().ApiKeys {
 		for _, name := range []string{"kaasd_requests_total", "kaasd_request_duration_seconds", "kaasd_request_errors_total"} {

@@ -75,7 +75,7 @@ func TestPartitionsHaveOneOwner(t *testing.T) {
 		"sticky": kgo.StickyBalancer(), "cooperative": kgo.CooperativeStickyBalancer()} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := brokertest.Start(t, atOnce, func(c *broker.Config) { c.Properties["group.min.session.timeout.ms"] = "100" })
+			b := brokertest.Start(t, noRebalanceDelay, func(c *broker.Config) { c.Properties["group.min.session.timeout.ms"] = "100" })
 			admin := kadm.NewClient(newClient(t, b.Plain))
 			if _, err := admin.CreateTopic(t.Context(), 6, 1, nil, "orders"); err != nil {
 				t.Fatal(err)

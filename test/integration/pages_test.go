@@ -14,10 +14,10 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// document reads a page of JSON.
-func document[T any](t *testing.T, b *brokertest.Broker, path string) T {
+// getJSON reads a page of JSON.
+func getJSON[T any](t *testing.T, b *brokertest.Broker, path string) T {
 	t.Helper()
-	status, body := page(t, b, path)
+	status, body := httpGet(t, b, path)
 	if status != http.StatusOK || !strings.HasSuffix(body, "}\n") {
 		t.Fatalf("%s: %d %s", path, status, body)
 	}
@@ -58,7 +58,7 @@ func TestEveryPage(t *testing.T) {
 		{"HEAD", "/readyz", 200, ""},
 	} {
 		t.Run(c.method+" "+c.path, func(t *testing.T) {
-			status, header, body := ask(t, b, c.method, c.path)
+			status, header, body := httpRequest(t, b, c.method, c.path)
 			if status != c.status || !strings.Contains(body, c.says) {
 				t.Errorf("got %d %q, want %d and %q in it", status, body, c.status, c.says)
 			}
@@ -72,13 +72,13 @@ func TestEveryPage(t *testing.T) {
 	}
 }
 
-func ask(t *testing.T, b *brokertest.Broker, method, path string) (int, http.Header, string) {
+func httpRequest(t *testing.T, b *brokertest.Broker, method, path string) (int, http.Header, string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, "http://"+b.HTTP+path, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := http.Client{Timeout: patience}
+	client := http.Client{Timeout: waitTimeout}
 	defer client.CloseIdleConnections()
 	resp, err := client.Do(req)
 	if err != nil {
@@ -93,10 +93,10 @@ func ask(t *testing.T, b *brokertest.Broker, method, path string) (int, http.Hea
 }
 
 func TestStatusPage(t *testing.T) {
-	b, path := startWithFile(t, fileQuota(`"producerMaxByteRatePerBroker":1234`))
+	b, path := startWithCredentials(t, fileQuota(`"producerMaxByteRatePerBroker":1234`))
 	p := dial(t, b.Plain)
 	p.mustProduce("t", batch(1000))
-	s := document[admin.Status](t, b, "/v1/status")
+	s := getJSON[admin.Status](t, b, "/v1/status")
 	if s.ClusterID != b.ClusterID() || s.NodeID != 1 || s.QuotaModel != "user" || s.Data.Dir != broker.InMemory || s.Data.SizeBytes < 1000 {
 		t.Errorf("got %+v", s)
 	}
@@ -117,25 +117,25 @@ func TestStatusPage(t *testing.T) {
 }
 
 func TestQuotaPages(t *testing.T) {
-	b, _ := startWithFile(t, fileQuota(`"producerMaxByteRatePerBroker":100`))
+	b, _ := startWithCredentials(t, fileQuota(`"producerMaxByteRatePerBroker":100`))
 	changes := dial(t, b.Plain)
 	changes.alter("carol", set(kafka.ConsumerByteRate, 7), set(kafka.RequestPercentage, 50))
-	throttle := dialAs(t, b.SASL, "alice", "a-secret").overdraw("t")
+	throttle := dialAs(t, b.SASL, "alice", "a-secret").exceedQuota("t")
 	awaitMuted(t, b, "produce", 1)
 
-	all := document[admin.Quotas](t, b, "/v1/quotas")
+	all := getJSON[admin.Quotas](t, b, "/v1/quotas")
 	if len(all.Entities) != 2 || all.WindowSeconds <= 0 || all.AsOf.IsZero() {
 		t.Fatalf("got %+v", all)
 	}
 	for path, want := range map[string]string{"/v1/quotas?user=alice": "alice", "/v1/quotas?throttled=true": "alice", "/v1/quotas?user=carol&limit=1": "carol"} {
-		if got := document[admin.Quotas](t, b, path).Entities; len(got) != 1 || deref(got[0].Entity.User) != want {
+		if got := getJSON[admin.Quotas](t, b, path).Entities; len(got) != 1 || deref(got[0].Entity.User) != want {
 			t.Errorf("%s: %+v", path, got)
 		}
 	}
-	if got := document[admin.Quotas](t, b, "/v1/quotas?user=nobody").Entities; len(got) != 0 {
+	if got := getJSON[admin.Quotas](t, b, "/v1/quotas?user=nobody").Entities; len(got) != 0 {
 		t.Errorf("nobody has %+v", got)
 	}
-	alice := document[admin.Quotas](t, b, "/v1/quotas?user=alice").Entities[0]
+	alice := getJSON[admin.Quotas](t, b, "/v1/quotas?user=alice").Entities[0]
 	produce := alice.Quotas["produce"]
 	if alice.Level != "user" || alice.MutedConnections != 1 || produce.Source != "base" || produce.ThrottledRequests != 1 || produce.LastThrottleMs != throttle.Milliseconds() {
 		t.Errorf("alice: %+v", alice)
@@ -145,7 +145,7 @@ func TestQuotaPages(t *testing.T) {
 	}
 
 	changes.alter("alice", set(kafka.ProducerByteRate, 200))
-	for _, q := range document[admin.Resolution](t, b, "/v1/quotas/resolve?user=alice&client_id=c").Quotas {
+	for _, q := range getJSON[admin.Resolution](t, b, "/v1/quotas/resolve?user=alice&client_id=c").Quotas {
 		switch {
 		case q.Quota == "produce" && (q.Limit == nil || *q.Limit != 200 || q.Source != "override" || q.Level != "user" || len(q.Hidden) != 1):
 			t.Errorf("produce is resolved as %+v", q)
@@ -157,25 +157,25 @@ func TestQuotaPages(t *testing.T) {
 
 // A reload that is asked for over HTTP is waited for and told.
 func TestReloadPage(t *testing.T) {
-	b, path := startWithFile(t, credentials(t, alice), func(c *broker.Config) { c.HTTP.Lifecycle, c.HTTP.Pprof = true, true })
-	rewrite(t, path, credentials(t, alice, bob))
-	if status, _, body := ask(t, b, "POST", "/-/reload"); status != http.StatusOK || body == "" {
+	b, path := startWithCredentials(t, credentials(t, alice), func(c *broker.Config) { c.HTTP.Lifecycle, c.HTTP.Pprof = true, true })
+	replaceFile(t, path, credentials(t, alice, bob))
+	if status, _, body := httpRequest(t, b, "POST", "/-/reload"); status != http.StatusOK || body == "" {
 		t.Errorf("got %d %q", status, body)
 	}
 	dialAs(t, b.SASL, "bob", "b-secret")
-	rewrite(t, path, "{}")
-	status, _, body := ask(t, b, "POST", "/-/reload")
+	replaceFile(t, path, "{}")
+	status, _, body := httpRequest(t, b, "POST", "/-/reload")
 	if status != http.StatusUnprocessableEntity || !strings.Contains(body, "users") {
 		t.Errorf("got %d %q", status, body)
 	}
-	if got := document[admin.Status](t, b, "/v1/status").Credentials.Error; !strings.Contains(got, "users") {
+	if got := getJSON[admin.Status](t, b, "/v1/status").Credentials.Error; !strings.Contains(got, "users") {
 		t.Errorf("the status tells of %q", got)
 	}
-	if status, body := page(t, b, "/readyz?verbose"); status != http.StatusOK || !strings.Contains(body, "credentials") {
+	if status, body := httpGet(t, b, "/readyz?verbose"); status != http.StatusOK || !strings.Contains(body, "credentials") {
 		t.Errorf("/readyz?verbose: %d %q", status, body)
 	}
 	dialAs(t, b.SASL, "bob", "b-secret")
-	if status, _ := page(t, b, "/debug/pprof/"); status != http.StatusOK {
+	if status, _ := httpGet(t, b, "/debug/pprof/"); status != http.StatusOK {
 		t.Errorf("profiles: %d", status)
 	}
 }

@@ -18,49 +18,49 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// patience is the deadline of everything that must happen. It is generous:
+// waitTimeout is the deadline of everything that must happen. It is generous:
 // what is waited for comes at once on an idle machine.
-const patience = 30 * time.Second
+const waitTimeout = 30 * time.Second
 
 // eventually waits until the condition holds.
 func eventually(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	look := time.NewTicker(2 * time.Millisecond)
 	defer look.Stop()
-	late := time.After(patience)
+	late := time.After(waitTimeout)
 	for !holds() {
 		select {
 		case <-look.C:
 		case <-late:
-			t.Fatalf("%s: not within %v", what, patience)
+			t.Fatalf("%s: not within %v", what, waitTimeout)
 		}
 	}
 }
 
-// peer is a client that says exactly what it is told to, by hand.
-type peer struct {
+// rawClient is a client that says exactly what it is told to, by hand.
+type rawClient struct {
 	t testing.TB
 	net.Conn
-	clientID    string
-	anonymous   bool // no client id at all
-	correlation int32
-	asked       []asked // what is still to be answered, in order
+	clientID     string
+	nullClientID bool // no client id at all
+	correlation  int32
+	pending      []pendingRequest // what is still to be answered, in order
 }
 
-type asked struct {
+type pendingRequest struct {
 	api         message.API
 	version     int16
 	correlation int32
 }
 
-func dial(t testing.TB, address string) *peer {
+func dial(t testing.TB, address string) *rawClient {
 	t.Helper()
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	return &peer{t: t, Conn: conn, clientID: "peer"}
+	return &rawClient{t: t, Conn: conn, clientID: "peer"}
 }
 
 // apiOf finds the API by the type of its request or response.
@@ -77,21 +77,21 @@ func apiOf(t testing.TB, m codec.Message) message.API {
 
 // send writes a request and does not wait for its answer. It gives the bytes
 // that a quota charges for it: the frame without its size.
-func (p *peer) send(version int16, m codec.Message) int {
+func (p *rawClient) send(version int16, m codec.Message) int {
 	p.t.Helper()
 	frame := p.frame(version, m)
 	api := apiOf(p.t, m)
-	p.asked = append(p.asked, asked{api: api, version: version, correlation: p.correlation})
-	p.raw(frame)
+	p.pending = append(p.pending, pendingRequest{api: api, version: version, correlation: p.correlation})
+	p.writeRaw(frame)
 	return len(frame) - 4
 }
 
 // frame makes the bytes of the next request.
-func (p *peer) frame(version int16, m codec.Message) []byte {
+func (p *rawClient) frame(version int16, m codec.Message) []byte {
 	p.t.Helper()
 	p.correlation++
 	api := apiOf(p.t, m)
-	h := codec.RequestHeader{Key: api.Key, Version: version, CorrelationID: p.correlation, ClientID: p.clientID, HasClientID: !p.anonymous}
+	h := codec.RequestHeader{Key: api.Key, Version: version, CorrelationID: p.correlation, ClientID: p.clientID, HasClientID: !p.nullClientID}
 	frame, err := codec.EncodeRequest(h, api.IsFlexible(version), m)
 	if err != nil {
 		p.t.Fatalf("encode %T version %d: %v", m, version, err)
@@ -99,11 +99,11 @@ func (p *peer) frame(version int16, m codec.Message) []byte {
 	return frame
 }
 
-// frameOf makes the bytes of the next request around a body.
-func (p *peer) frameOf(api message.API, version int16, body []byte) []byte {
+// frameWithBody makes the bytes of the next request around a body.
+func (p *rawClient) frameWithBody(api message.API, version int16, body []byte) []byte {
 	p.t.Helper()
 	p.correlation++
-	h := codec.RequestHeader{Key: api.Key, Version: version, CorrelationID: p.correlation, ClientID: p.clientID, HasClientID: !p.anonymous}
+	h := codec.RequestHeader{Key: api.Key, Version: version, CorrelationID: p.correlation, ClientID: p.clientID, HasClientID: !p.nullClientID}
 	head, err := codec.EncodeRequest(h, api.IsFlexible(version), noFields{})
 	if err != nil {
 		p.t.Fatalf("encode a header: %v", err)
@@ -121,9 +121,9 @@ type noFields struct{}
 
 func (noFields) Fields(*codec.Cursor) {}
 
-func (p *peer) raw(b []byte) {
+func (p *rawClient) writeRaw(b []byte) {
 	p.t.Helper()
-	if err := p.SetWriteDeadline(time.Now().Add(patience)); err != nil {
+	if err := p.SetWriteDeadline(time.Now().Add(waitTimeout)); err != nil {
 		p.t.Fatal(err)
 	}
 	if _, err := p.Write(b); err != nil {
@@ -131,18 +131,18 @@ func (p *peer) raw(b []byte) {
 	}
 }
 
-// forget says that the request that was sent last is not answered (acks=0).
-func (p *peer) forget() { p.asked = p.asked[:len(p.asked)-1] }
+// expectNoResponse says that the request that was sent last is not answered (acks=0).
+func (p *rawClient) expectNoResponse() { p.pending = p.pending[:len(p.pending)-1] }
 
 // read takes the answer to the oldest request that has none.
-func (p *peer) read(m codec.Message) {
+func (p *rawClient) read(m codec.Message) {
 	p.t.Helper()
-	next := p.asked[0]
-	p.asked = p.asked[1:]
+	next := p.pending[0]
+	p.pending = p.pending[1:]
 	if want := reflect.TypeOf(next.api.NewResponse()); reflect.TypeOf(m) != want {
 		p.t.Fatalf("the next answer is a %v, not a %T", want, m)
 	}
-	body := p.answer(next.correlation)
+	body := p.readResponse(next.correlation)
 	if next.api.FlexibleResponseHeader(next.version) {
 		if body[0] != 0 {
 			p.t.Fatalf("the header of the answer has %d tags", body[0])
@@ -154,8 +154,8 @@ func (p *peer) read(m codec.Message) {
 	}
 }
 
-// answer takes one frame and gives what follows the correlation id.
-func (p *peer) answer(correlation int32) []byte {
+// readResponse takes one frame and gives what follows the correlation id.
+func (p *rawClient) readResponse(correlation int32) []byte {
 	p.t.Helper()
 	frame := p.readFrame()
 	if len(frame) < 4 {
@@ -167,18 +167,18 @@ func (p *peer) answer(correlation int32) []byte {
 	return frame[4:]
 }
 
-func (p *peer) readFrame() []byte {
+func (p *rawClient) readFrame() []byte {
 	p.t.Helper()
-	frame, err := p.frameOrEnd()
+	frame, err := p.tryReadFrame()
 	if err != nil {
 		p.t.Fatalf("read an answer: %v", err)
 	}
 	return frame
 }
 
-// frameOrEnd takes one frame from a connection that may end.
-func (p *peer) frameOrEnd() ([]byte, error) {
-	if err := p.SetReadDeadline(time.Now().Add(patience)); err != nil {
+// tryReadFrame takes one frame from a connection that may end.
+func (p *rawClient) tryReadFrame() ([]byte, error) {
+	if err := p.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
 		return nil, err
 	}
 	var size [4]byte
@@ -192,9 +192,9 @@ func (p *peer) frameOrEnd() ([]byte, error) {
 	return frame, nil
 }
 
-// ended says that the broker closes the connection without another byte.
-func (p *peer) ended() error {
-	if err := p.SetReadDeadline(time.Now().Add(patience)); err != nil {
+// waitClosed says that the broker closes the connection without another byte.
+func (p *rawClient) waitClosed() error {
+	if err := p.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
 		return err
 	}
 	var one [1]byte
@@ -204,16 +204,16 @@ func (p *peer) ended() error {
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
 		return nil
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return fmt.Errorf("the connection was still open after %v", patience)
+		return fmt.Errorf("the connection was still open after %v", waitTimeout)
 	default:
 		return err
 	}
 }
 
-// mustEnd fails the test unless the broker closes the connection.
-func (p *peer) mustEnd() {
+// expectClosed fails the test unless the broker closes the connection.
+func (p *rawClient) expectClosed() {
 	p.t.Helper()
-	if err := p.ended(); err != nil {
+	if err := p.waitClosed(); err != nil {
 		p.t.Error(err)
 	}
 }
@@ -222,7 +222,7 @@ func (p *peer) mustEnd() {
 func call[Resp any, M interface {
 	*Resp
 	codec.Message
-}](p *peer, version int16, req codec.Message) *Resp {
+}](p *rawClient, version int16, req codec.Message) *Resp {
 	p.t.Helper()
 	p.send(version, req)
 	var resp Resp
@@ -233,19 +233,19 @@ func call[Resp any, M interface {
 func ptr[T any](v T) *T { return &v }
 
 // versions asks for the APIs, the request that is always in order.
-func (p *peer) versions() *message.ApiVersionsResponse {
+func (p *rawClient) versions() *message.ApiVersionsResponse {
 	p.t.Helper()
 	return call[message.ApiVersionsResponse](p, 0, &message.ApiVersionsRequest{})
 }
 
 // flexibleVersions asks for the APIs in a version that tells features too.
-func (p *peer) flexibleVersions() *message.ApiVersionsResponse {
+func (p *rawClient) flexibleVersions() *message.ApiVersionsResponse {
 	p.t.Helper()
 	return call[message.ApiVersionsResponse](p, 4, &message.ApiVersionsRequest{ClientSoftwareName: "peer", ClientSoftwareVersion: "1"})
 }
 
 // newTopic makes a topic of one partition and gives its id.
-func (p *peer) newTopic(name string, configs ...message.CreateTopicsConfig) kafka.TopicID {
+func (p *rawClient) newTopic(name string, configs ...message.CreateTopicsConfig) kafka.TopicID {
 	p.t.Helper()
 	resp := call[message.CreateTopicsResponse](p, 7, &message.CreateTopicsRequest{
 		Topics:    []message.CreateTopicsTopic{{Name: name, NumPartitions: 1, ReplicationFactor: 1, Configs: configs}},
@@ -264,10 +264,10 @@ func isReset(err error) bool {
 }
 
 // drain says no more, and takes whatever comes until the broker closes.
-func (p *peer) drain() {
+func (p *rawClient) drain() {
 	p.t.Helper()
 	_ = p.Conn.(*net.TCPConn).CloseWrite()
-	if err := p.SetReadDeadline(time.Now().Add(patience)); err != nil {
+	if err := p.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
 		p.t.Fatal(err)
 	}
 	if _, err := io.Copy(io.Discard, p); err != nil && !isReset(err) {

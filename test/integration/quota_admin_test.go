@@ -61,8 +61,8 @@ func TestAlterRefuses(t *testing.T) {
 	}{
 		{"client id", entityOf(named("client-id", "c")), nil, kafka.InvalidRequest, "quota.model"},
 		{"ip", entityOf(named("ip", "127.0.0.1")), nil, kafka.InvalidRequest, "quota.model"},
-		{"default user", entityOf(byDefault("user")), nil, kafka.InvalidRequest, "quota.model"},
-		{"default client id", entityOf(byDefault("client-id")), nil, kafka.InvalidRequest, "quota.model"},
+		{"default user", entityOf(defaultOf("user")), nil, kafka.InvalidRequest, "quota.model"},
+		{"default client id", entityOf(defaultOf("client-id")), nil, kafka.InvalidRequest, "quota.model"},
 		{"user and client id", entityOf(named("user", "a"), named("client-id", "c")), nil, kafka.InvalidRequest, "quota.model"},
 		{"no component", entityOf(), nil, kafka.InvalidRequest, ""},
 		{"unknown type", entityOf(named("group", "g")), nil, kafka.InvalidRequest, "group"},
@@ -291,7 +291,7 @@ func quotasOfManyWriters(t *testing.T, model func(*broker.Config)) {
 // A merge of the file's values and what is altered becomes the override; with
 // its last key the file's values show again.
 func TestOverrideAndFile(t *testing.T) {
-	b := brokertest.Start(t, withFile(t, `{"version":1,"users":[`+
+	b := brokertest.Start(t, withCredentials(t, `{"version":1,"users":[`+
 		`{"username":"alice","authType":"plain","plainPassword":"a","quotas":{"producerMaxByteRatePerBroker":1000,"consumerMaxByteRatePerBroker":2000}}]}`))
 	p := dial(t, b.Plain)
 	alice := func(step string, want map[string]float64) {
@@ -312,7 +312,7 @@ func TestOverrideAndFile(t *testing.T) {
 }
 
 func TestQuotasEndWithTheBroker(t *testing.T) {
-	onDisk := withFolder(t)
+	onDisk := withTempDataDir(t)
 	b := brokertest.Start(t, onDisk)
 	dial(t, b.Plain).alter("alice", set(kafka.ProducerByteRate, 5))
 	b.Stop()
@@ -324,7 +324,7 @@ func TestQuotasEndWithTheBroker(t *testing.T) {
 // With an authorizer only super users may look and alter; every entry is
 // refused, whatever it says.
 func TestQuotasNeedAuthorization(t *testing.T) {
-	b := brokertest.Start(t, withFile(t, `{"users":[{"username":"root","authType":"plain","plainPassword":"r"}]}`), func(c *broker.Config) {
+	b := brokertest.Start(t, withCredentials(t, `{"users":[{"username":"root","authType":"plain","plainPassword":"r"}]}`), func(c *broker.Config) {
 		c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:root"}}
 	})
 	p := dial(t, b.Plain)

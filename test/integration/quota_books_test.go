@@ -26,7 +26,7 @@ func charged(t *testing.T, b *brokertest.Broker, quota string) float64 {
 // A fetch is charged its answer, header and body; one that is answered empty
 // because of a debt is charged nothing, nor is one that is parked.
 func TestFetchIsChargedItsAnswer(t *testing.T) {
-	b, admin := felt(t)
+	b, admin := startQuotaBroker(t)
 	admin.alter(anonymous, unset(kafka.ProducerByteRate))
 	admin.newTopic("idle")
 	appendMany(t, admin, "t", 1, 20_000)
@@ -36,7 +36,7 @@ func TestFetchIsChargedItsAnswer(t *testing.T) {
 	parked.send(12, wait)
 
 	p := dial(t, b.Plain)
-	p.raw(p.frame(11, fetchRequest("t", 0)))
+	p.writeRaw(p.frame(11, fetchRequest("t", 0)))
 	answer := p.readFrame()
 	if got := charged(t, b, "fetch"); got != float64(len(answer)) {
 		t.Errorf("%v bytes were charged for an answer of %d", got, len(answer))
@@ -52,7 +52,7 @@ func TestFetchIsChargedItsAnswer(t *testing.T) {
 
 // A parked fetch holds nothing of the balance.
 func TestParkedFetchTakesNothing(t *testing.T) {
-	b, admin := felt(t)
+	b, admin := startQuotaBroker(t)
 	admin.alter(anonymous, unset(kafka.ProducerByteRate), unset(kafka.ConsumerByteRate))
 	admin.newTopic("idle")
 	appendMany(t, admin, "t", 1, 5000)
@@ -70,7 +70,7 @@ func TestParkedFetchTakesNothing(t *testing.T) {
 
 // request_percentage is kept and told, and throttles nobody.
 func TestRequestPercentageIsNotEnforced(t *testing.T) {
-	b, admin := felt(t)
+	b, admin := startQuotaBroker(t)
 	admin.alter(anonymous, unset(kafka.ProducerByteRate), unset(kafka.ConsumerByteRate), set(kafka.RequestPercentage, 1e-7))
 	p := dial(t, b.Plain)
 	for range 20 {
@@ -91,9 +91,9 @@ func TestMutedConnectionsAreNotIdle(t *testing.T) {
 	setUp.newTopic("t")
 	setUp.alter(anonymous, set(kafka.ProducerByteRate, 100))
 	muted := dial(t, b.Plain)
-	muted.overdraw("t")
+	muted.exceedQuota("t")
 	for range 2 { // idle limits of others pass meanwhile
-		dial(t, b.Plain).mustEnd()
+		dial(t, b.Plain).expectClosed()
 	}
 	muted.send(0, &message.ApiVersionsRequest{})
 	dial(t, b.Plain).alter(anonymous, unset(kafka.ProducerByteRate))
@@ -104,7 +104,7 @@ func TestMutedConnectionsAreNotIdle(t *testing.T) {
 // a consumer gets to the end.
 func TestLargeBatchesDoNotStarve(t *testing.T) {
 	t.Parallel()
-	b, admin := felt(t)
+	b, admin := startQuotaBroker(t)
 	admin.alter(anonymous, unset(kafka.ProducerByteRate), unset(kafka.ConsumerByteRate))
 	client := newClient(t, b.Plain, kgo.ProducerBatchCompression(kgo.NoCompression()))
 	produceN(t, client, "large", 5, 400_000)
@@ -120,7 +120,7 @@ func TestLargeBatchesDoNotStarve(t *testing.T) {
 // and new values or the reason.
 func TestAlterationsAreLogged(t *testing.T) {
 	core, lines := observer.New(zapcore.InfoLevel)
-	b := brokertest.StartLogged(t, zap.New(core), withFile(t, credentials(t, alice)))
+	b := brokertest.StartLogged(t, zap.New(core), withCredentials(t, credentials(t, alice)))
 	p := dialAs(t, b.SASL, "alice", "a-secret")
 	p.alter("bob", set(kafka.ProducerByteRate, 1000))
 	p.alter("bob", set(kafka.ProducerByteRate, 2000), set(kafka.RequestPercentage, 12.5))
@@ -168,7 +168,7 @@ func containsAll(text string, words []string) bool {
 // Key 50 is what kafka-configs asks after the quotas of users: who has
 // SCRAM credentials, never what they are.
 func TestScramUsersAreDescribed(t *testing.T) {
-	b, _ := startWithFile(t, credentials(t, alice, carol, account{"dave", "d-secret", kafka.ScramSHA256}))
+	b, _ := startWithCredentials(t, credentials(t, alice, carol, account{"dave", "d-secret", kafka.ScramSHA256}))
 	p := dial(t, b.Plain)
 	describe := func(names ...string) map[string]kafka.Code {
 		req := &message.DescribeUserScramCredentialsRequest{}

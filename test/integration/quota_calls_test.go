@@ -28,7 +28,7 @@ func named(kind, name string) message.AlterClientQuotasEntity {
 	return message.AlterClientQuotasEntity{EntityType: kind, EntityName: &name}
 }
 
-func byDefault(kind string) message.AlterClientQuotasEntity {
+func defaultOf(kind string) message.AlterClientQuotasEntity {
 	return message.AlterClientQuotasEntity{EntityType: kind}
 }
 
@@ -36,13 +36,13 @@ func entry(user string, ops ...message.AlterClientQuotasOp) message.AlterClientQ
 	return message.AlterClientQuotasEntry{Entity: entityOf(named(kafka.EntityUser, user)), Ops: ops}
 }
 
-func (p *peer) alterAll(version int16, validateOnly bool, entries ...message.AlterClientQuotasEntry) []message.AlterClientQuotasResponseEntry {
+func (p *rawClient) alterAll(version int16, validateOnly bool, entries ...message.AlterClientQuotasEntry) []message.AlterClientQuotasResponseEntry {
 	p.t.Helper()
 	return call[message.AlterClientQuotasResponse](p, version, &message.AlterClientQuotasRequest{Entries: entries, ValidateOnly: validateOnly}).Entries
 }
 
 // alter changes quotas of one user, which must work.
-func (p *peer) alter(user string, ops ...message.AlterClientQuotasOp) {
+func (p *rawClient) alter(user string, ops ...message.AlterClientQuotasOp) {
 	p.t.Helper()
 	for _, e := range p.alterAll(1, false, entry(user, ops...)) {
 		if e.ErrorCode != kafka.NoError {
@@ -51,13 +51,13 @@ func (p *peer) alter(user string, ops ...message.AlterClientQuotasOp) {
 	}
 }
 
-func (p *peer) describeAll(version int16, strict bool, components ...message.DescribeClientQuotasComponent) *message.DescribeClientQuotasResponse {
+func (p *rawClient) describeAll(version int16, strict bool, components ...message.DescribeClientQuotasComponent) *message.DescribeClientQuotasResponse {
 	p.t.Helper()
 	return call[message.DescribeClientQuotasResponse](p, version, &message.DescribeClientQuotasRequest{Components: components, Strict: strict})
 }
 
 // describe gives the quotas that match.
-func (p *peer) describe(components ...message.DescribeClientQuotasComponent) values {
+func (p *rawClient) describe(components ...message.DescribeClientQuotasComponent) values {
 	p.t.Helper()
 	resp := p.describeAll(1, false, components...)
 	if resp.ErrorCode != kafka.NoError {
@@ -66,7 +66,7 @@ func (p *peer) describe(components ...message.DescribeClientQuotasComponent) val
 	return p.valuesOf(resp)
 }
 
-func (p *peer) valuesOf(resp *message.DescribeClientQuotasResponse) values {
+func (p *rawClient) valuesOf(resp *message.DescribeClientQuotasResponse) values {
 	p.t.Helper()
 	all := values{}
 	for _, e := range resp.Entries {
@@ -98,8 +98,8 @@ func nameOf[C component](entity []C) string {
 	return strings.Join(parts, " ")
 }
 
-// everything is what is described of all entities, by entity.
-func (p *peer) everything() map[string]map[string]float64 {
+// allQuotas is what is described of all entities, by entity.
+func (p *rawClient) allQuotas() map[string]map[string]float64 {
 	p.t.Helper()
 	resp := p.describeAll(1, false)
 	if resp.ErrorCode != kafka.NoError {

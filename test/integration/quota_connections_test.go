@@ -21,14 +21,14 @@ func comesIn(t *testing.T, address string) bool {
 	p := dial(t, address)
 	defer p.Close()
 	frame := p.frame(0, &message.ApiVersionsRequest{})
-	_ = p.SetDeadline(time.Now().Add(patience))
+	_ = p.SetDeadline(time.Now().Add(waitTimeout))
 	if _, err := p.Write(frame); err != nil {
 		return false
 	}
 	var one [1]byte
 	n, err := p.Read(one[:])
 	if timeout, ok := err.(net.Error); ok && timeout.Timeout() {
-		t.Fatalf("a connection was neither served nor closed within %v", patience)
+		t.Fatalf("a connection was neither served nor closed within %v", waitTimeout)
 	}
 	return n == 1
 }
@@ -37,7 +37,7 @@ func comesIn(t *testing.T, address string) bool {
 // and is then shut out: its sockets are held, never read, and closed.
 func TestConnectionsOfAnAddress(t *testing.T) {
 	for _, entity := range [][]message.AlterClientQuotasEntity{
-		entityOf(named(kafka.EntityIP, "127.0.0.1")), entityOf(byDefault(kafka.EntityIP)), entityOf(named(kafka.EntityIP, "127.0.1")), entityOf(named(kafka.EntityIP, "localhost")),
+		entityOf(named(kafka.EntityIP, "127.0.0.1")), entityOf(defaultOf(kafka.EntityIP)), entityOf(named(kafka.EntityIP, "127.0.1")), entityOf(named(kafka.EntityIP, "localhost")),
 	} {
 		t.Run(deref(entity[0].EntityName), func(t *testing.T) {
 			b := brokertest.Start(t, kafkaModel)
@@ -111,7 +111,7 @@ func shutsOut(t *testing.T, b *brokertest.Broker) bool {
 func TestConnectionsOfAnAddressAfterARestart(t *testing.T) {
 	for _, name := range []string{"127.0.0.1", "127.0.1", "localhost"} {
 		t.Run(name, func(t *testing.T) {
-			folder := withFolder(t)
+			folder := withTempDataDir(t)
 			b := brokertest.Start(t, kafkaModel, folder)
 			dial(t, b.Plain).alterEntity(entityOf(named(kafka.EntityIP, name)), set(kafka.ConnectionCreationRate, 1))
 			b.Stop()
@@ -128,7 +128,7 @@ func TestConnectionRatesOfTheBroker(t *testing.T) {
 	const rate, more = 20, 30
 	for _, property := range []string{"max.connection.creation.rate", "listener.name.plaintext.max.connection.creation.rate"} {
 		t.Run(property, func(t *testing.T) {
-			folder := withFolder(t)
+			folder := withTempDataDir(t)
 			b := brokertest.Start(t, kafkaModel, folder)
 			p := dial(t, b.Plain)
 			alter := func(op int8, value *string) {

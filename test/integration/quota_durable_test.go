@@ -22,7 +22,7 @@ import (
 
 // Quotas of every kind of entity are there after a restart, and in force.
 func TestQuotasOutliveTheBroker(t *testing.T) {
-	lives(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
+	withRestarts(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
 		want := map[string]map[string]float64{}
 		admin := dial(t, b.Plain)
 		admin.clientID = "admin"
@@ -39,12 +39,12 @@ func TestQuotasOutliveTheBroker(t *testing.T) {
 		ip := entityOf(named(kafka.EntityIP, "::1"))
 		admin.alterEntity(ip, set(kafka.ConnectionCreationRate, 20))
 		want[nameOf(ip)] = map[string]float64{kafka.ConnectionCreationRate: 20}
-		for _, entity := range [][]message.AlterClientQuotasEntity{entityOf(byDefault(kafka.EntityUser)), entityOf(named(kafka.EntityUser, anonymous), named(kafka.EntityClientID, "peer"))} {
+		for _, entity := range [][]message.AlterClientQuotasEntity{entityOf(defaultOf(kafka.EntityUser)), entityOf(named(kafka.EntityUser, anonymous), named(kafka.EntityClientID, "peer"))} {
 			admin.alterEntity(entity, unset(kafka.ProducerByteRate))
 			delete(want[nameOf(entity)], kafka.ProducerByteRate)
 		}
 		for range 2 {
-			if diff := cmp.Diff(want, dial(t, b.Plain).everything()); diff != "" {
+			if diff := cmp.Diff(want, dial(t, b.Plain).allQuotas()); diff != "" {
 				t.Error(diff)
 			}
 			b = again()
@@ -58,19 +58,19 @@ func TestQuotasOutliveTheBroker(t *testing.T) {
 // The user model keeps what it finds, says how much it is, and adds nothing to
 // it.
 func TestUserModelOnAFolderWithQuotas(t *testing.T) {
-	folder := withFolder(t)
+	folder := withTempDataDir(t)
 	b := brokertest.Start(t, folder, kafkaModel)
 	admin := dial(t, b.Plain)
 	for _, l := range levels()[:3] {
 		admin.alterEntity(l.entity, set(kafka.ProducerByteRate, 100))
 	}
-	want := admin.everything()
+	want := admin.allQuotas()
 	b.Stop()
 
 	core, lines := observer.New(zapcore.WarnLevel)
 	b = brokertest.StartLogged(t, zap.New(core), folder, userModel)
 	admin = dial(t, b.Plain)
-	if got := admin.everything(); len(got) != 0 {
+	if got := admin.allQuotas(); len(got) != 0 {
 		t.Errorf("the user model has %v in force", got)
 	}
 	told := lines.FilterMessageSnippet("quota.model=kafka").All()
@@ -85,7 +85,7 @@ func TestUserModelOnAFolderWithQuotas(t *testing.T) {
 	}
 	b.Stop()
 
-	if got := dial(t, brokertest.Start(t, folder, kafkaModel).Plain).everything(); !cmp.Equal(want, got) {
+	if got := dial(t, brokertest.Start(t, folder, kafkaModel).Plain).allQuotas(); !cmp.Equal(want, got) {
 		t.Errorf("back in the kafka model: %v, want %v", got, want)
 	}
 }
@@ -100,7 +100,7 @@ func TestAlterOnAFullDisk(t *testing.T) {
 	admin.newTopic("t")
 	limited := entityOf(named(kafka.EntityClientID, "peer"))
 	admin.alterEntity(limited, set(kafka.ProducerByteRate, 100))
-	want := admin.everything()
+	want := admin.allQuotas()
 	disk.Fail(func(call string) error {
 		if strings.HasPrefix(call, "write") {
 			return fmt.Errorf("%s: %w", call, vfs.ErrFull)
@@ -119,7 +119,7 @@ func TestAlterOnAFullDisk(t *testing.T) {
 		if diff := cmp.Diff(map[string]kafka.Code{"peer": kafka.KafkaStorageError, "other": kafka.KafkaStorageError, "bad": kafka.InvalidRequest}, codes); diff != "" {
 			t.Error(diff)
 		}
-		if diff := cmp.Diff(want, admin.everything()); diff != "" {
+		if diff := cmp.Diff(want, admin.allQuotas()); diff != "" {
 			t.Errorf("described: %s", diff)
 		}
 	}
@@ -128,12 +128,12 @@ func TestAlterOnAFullDisk(t *testing.T) {
 		t.Errorf("to check only: %s", checked[0].ErrorCode)
 	}
 	disk.Fail(func(string) error { return nil })
-	dial(t, b.Plain).overdraw("t") // at the old limit
+	dial(t, b.Plain).exceedQuota("t") // at the old limit
 	admin.alterEntity(limited, set(kafka.ProducerByteRate, 200))
 	b.Stop()
 	again := dial(t, brokertest.Start(t, kafkaModel, func(c *broker.Config) { c.DataDir, c.Storage.FS = "/data", disk.AfterKill() }).Plain)
-	if got := again.everything()[nameOf(limited)][kafka.ProducerByteRate]; got != 200 || len(again.everything()) != 1 {
-		t.Errorf("after a restart: %v", again.everything())
+	if got := again.allQuotas()[nameOf(limited)][kafka.ProducerByteRate]; got != 200 || len(again.allQuotas()) != 1 {
+		t.Errorf("after a restart: %v", again.allQuotas())
 	}
 }
 
@@ -156,7 +156,7 @@ func TestAlterOnADiskThatFails(t *testing.T) {
 		}
 		disk.Fail(func(string) error { return nil })
 	}
-	if got := admin.everything()[`user="a"`][kafka.ProducerByteRate]; got != 100 {
+	if got := admin.allQuotas()[`user="a"`][kafka.ProducerByteRate]; got != 100 {
 		t.Errorf("the limit is %v", got)
 	}
 }
@@ -164,7 +164,7 @@ func TestAlterOnADiskThatFails(t *testing.T) {
 // Ten thousand values in one request are taken, and are there after a restart;
 // one more is not, nor is any other of that request.
 func TestTenThousandQuotasAtOnce(t *testing.T) {
-	folder := withFolder(t)
+	folder := withTempDataDir(t)
 	b := brokertest.Start(t, kafkaModel, folder)
 	admin := dial(t, b.Plain)
 	var entries []message.AlterClientQuotasEntry
@@ -190,11 +190,11 @@ func TestTenThousandQuotasAtOnce(t *testing.T) {
 			t.Fatalf("entry %d of 10000: %s", i, e.ErrorCode)
 		}
 	}
-	if got := admin.everything(); !maps.EqualFunc(want, got, maps.Equal) {
+	if got := admin.allQuotas(); !maps.EqualFunc(want, got, maps.Equal) {
 		t.Errorf("%d entities are described", len(got))
 	}
 	b.Stop()
-	if got := dial(t, brokertest.Start(t, kafkaModel, folder).Plain).everything(); !maps.EqualFunc(want, got, maps.Equal) {
+	if got := dial(t, brokertest.Start(t, kafkaModel, folder).Plain).allQuotas(); !maps.EqualFunc(want, got, maps.Equal) {
 		t.Errorf("%d entities are there after a restart", len(got))
 	}
 }
@@ -203,7 +203,7 @@ func TestTenThousandQuotasAtOnce(t *testing.T) {
 // taken whole and kept.
 func TestQuotasOfAHugeRequest(t *testing.T) {
 	const limit = 8 << 20
-	folder := withFolder(t)
+	folder := withTempDataDir(t)
 	small := func(c *broker.Config) { c.Network.MaxRequest = limit }
 	b := brokertest.Start(t, kafkaModel, folder, small)
 	admin := dial(t, b.Plain)
@@ -230,19 +230,19 @@ func TestQuotasOfAHugeRequest(t *testing.T) {
 			t.Fatalf("entry %d: %s %.200s", i, e.ErrorCode, deref(e.ErrorMessage))
 		}
 	}
-	want := admin.everything()
+	want := admin.allQuotas()
 	if len(want) != len(entries) {
 		t.Errorf("%d of %d entities are described", len(want), len(entries))
 	}
 	b.Stop()
 	b = brokertest.Start(t, kafkaModel, folder, small)
-	if got := dial(t, b.Plain).everything(); !maps.EqualFunc(want, got, maps.Equal) {
+	if got := dial(t, b.Plain).allQuotas(); !maps.EqualFunc(want, got, maps.Equal) {
 		t.Errorf("%d of %d entities are there after a restart", len(got), len(want))
 	}
 	entries[len(entries)-1] = entry(strings.Repeat("r", 2*name), set(kafka.ProducerByteRate, 1))
 	larger := dial(t, b.Plain)
-	larger.raw(larger.frame(1, &message.AlterClientQuotasRequest{Entries: entries})[:1000]) // the size is enough
-	larger.mustEnd()
+	larger.writeRaw(larger.frame(1, &message.AlterClientQuotasRequest{Entries: entries})[:1000]) // the size is enough
+	larger.expectClosed()
 }
 
 // Base and override stand key by key at one user, over a reload of the file;
@@ -251,7 +251,7 @@ func TestBaseAndOverridePerKey(t *testing.T) {
 	file := func(produce, fetch int) string {
 		return fileQuota(fmt.Sprintf(`"producerMaxByteRatePerBroker":%d,"consumerMaxByteRatePerBroker":%d`, produce, fetch))
 	}
-	b, path := startWithFile(t, file(1000, 2000), kafkaModel)
+	b, path := startWithCredentials(t, file(1000, 2000), kafkaModel)
 	p := dial(t, b.Plain)
 	alice := func(step string, produce, fetch float64) {
 		t.Helper()
@@ -269,7 +269,7 @@ func TestBaseAndOverridePerKey(t *testing.T) {
 	alice("from the file", 1000, 2000)
 	p.alter("alice", set(kafka.ConsumerByteRate, 5))
 	alice("one key altered", 1000, 5)
-	newFile(t, b, path, file(3000, 4000))
+	reloadCredentials(t, b, path, file(3000, 4000))
 	alice("a new file", 3000, 5)
 	refused := p.alterAll(1, false, entry("alice", unset(kafka.ProducerByteRate), set(kafka.ConsumerByteRate, 6)))[0]
 	if text := deref(refused.ErrorMessage); refused.ErrorCode != kafka.InvalidRequest || !strings.Contains(text, "producer_byte_rate of user alice comes from the credentials file") {
@@ -278,8 +278,8 @@ func TestBaseAndOverridePerKey(t *testing.T) {
 	alice("a refused removal", 3000, 5)
 	p.alter("alice", unset(kafka.ConsumerByteRate))
 	alice("the altered key removed", 3000, 4000)
-	newFile(t, b, path, fileQuota(""))
-	if got := p.everything(); len(got) != 0 {
+	reloadCredentials(t, b, path, fileQuota(""))
+	if got := p.allQuotas(); len(got) != 0 {
 		t.Errorf("without quotas in the file: %v", got)
 	}
 }
@@ -291,7 +291,7 @@ func BenchmarkStartWithTenThousandQuotas(b *testing.B) {
 		b.Run(fmt.Sprint(entities), func(b *testing.B) {
 			dir := folderWithQuotas(b, entities)
 			for b.Loop() {
-				started := brokertest.Start(b, kafkaModel, inFolder(dir))
+				started := brokertest.Start(b, kafkaModel, withDataDir(dir))
 				b.StopTimer()
 				started.Stop()
 				b.StartTimer()
@@ -306,7 +306,7 @@ func folderWithQuotas(b *testing.B, entities int) string {
 	if err != nil {
 		b.Fatal(err)
 	}
-	started := brokertest.Start(b, kafkaModel, inFolder(dir))
+	started := brokertest.Start(b, kafkaModel, withDataDir(dir))
 	defer started.Stop()
 	var entries []message.AlterClientQuotasEntry
 	for i := range entities {

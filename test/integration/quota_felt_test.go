@@ -33,9 +33,9 @@ func bothModels(t *testing.T, test func(t *testing.T, model func(*broker.Config)
 func userModel(c *broker.Config)  { c.Quota.Model = "user" }
 func kafkaModel(c *broker.Config) { c.Quota.Model = "kafka" }
 
-// overdraw brings the bucket of an account with 100 B/s into debt for more than
+// exceedQuota brings the bucket of an account with 100 B/s into debt for more than
 // 16 minutes, and the connection with it.
-func (p *peer) overdraw(topic string) time.Duration {
+func (p *rawClient) exceedQuota(topic string) time.Duration {
 	p.t.Helper()
 	throttle := p.mustProduce(topic, batch(100_000))
 	if throttle < longThrottle {
@@ -44,9 +44,9 @@ func (p *peer) overdraw(topic string) time.Duration {
 	return throttle
 }
 
-// felt is a broker with a topic, an account that is limited to 100 B/s in both
+// startQuotaBroker is a broker with a topic, an account that is limited to 100 B/s in both
 // directions, and a connection that may change that.
-func felt(t *testing.T, changes ...func(*broker.Config)) (b *brokertest.Broker, admin *peer) {
+func startQuotaBroker(t *testing.T, changes ...func(*broker.Config)) (b *brokertest.Broker, admin *rawClient) {
 	t.Helper()
 	b = brokertest.Start(t, changes...)
 	admin = dial(t, b.Plain)
@@ -58,9 +58,9 @@ func felt(t *testing.T, changes ...func(*broker.Config)) (b *brokertest.Broker, 
 func TestRaiseWakesAMutedConnection(t *testing.T) { bothModels(t, raiseWakesAMutedConnection) }
 
 func raiseWakesAMutedConnection(t *testing.T, model func(*broker.Config)) {
-	b, admin := felt(t, model)
+	b, admin := startQuotaBroker(t, model)
 	p := dial(t, b.Plain)
-	p.overdraw("t")
+	p.exceedQuota("t")
 	awaitMuted(t, b, "produce", 1)
 	p.send(0, &message.ApiVersionsRequest{})
 	admin.alter(anonymous, set(kafka.ProducerByteRate, 100e6))
@@ -73,9 +73,9 @@ func raiseWakesAMutedConnection(t *testing.T, model func(*broker.Config)) {
 func TestRemovalForgives(t *testing.T) { bothModels(t, removalForgives) }
 
 func removalForgives(t *testing.T, model func(*broker.Config)) {
-	b, admin := felt(t, model)
+	b, admin := startQuotaBroker(t, model)
 	p, other := dial(t, b.Plain), dial(t, b.Plain)
-	p.overdraw("t")
+	p.exceedQuota("t")
 	awaitMuted(t, b, "produce", 1)
 	p.send(9, produceRequest("t", -1, batch(10)))
 	admin.alter(anonymous, unset(kafka.ProducerByteRate), unset(kafka.ConsumerByteRate))
@@ -95,7 +95,7 @@ func removalForgives(t *testing.T, model func(*broker.Config)) {
 
 // A lower limit keeps a mute that was announced, and judges the next request.
 func TestLoweringKeepsTheMute(t *testing.T) {
-	b, admin := felt(t)
+	b, admin := startQuotaBroker(t)
 	admin.alter(anonymous, unset(kafka.ProducerByteRate)) // so that the next one starts with a full bucket
 	admin.alter(anonymous, set(kafka.ProducerByteRate, 100_000))
 	p := dial(t, b.Plain)
@@ -119,10 +119,10 @@ func TestLoweringKeepsTheMute(t *testing.T) {
 func TestConnectionsShareTheDebt(t *testing.T) { bothModels(t, connectionsShareTheDebt) }
 
 func connectionsShareTheDebt(t *testing.T, model func(*broker.Config)) {
-	b, admin := felt(t, model)
+	b, admin := startQuotaBroker(t, model)
 	first, second := dial(t, b.Plain), dial(t, b.Plain)
 	second.versions()
-	debt := first.overdraw("t")
+	debt := first.exceedQuota("t")
 	if got := second.mustProduce("t", batch(10)); got < longThrottle {
 		t.Errorf("the second connection was throttled for %v, the first for %v", got, debt)
 	}
@@ -148,7 +148,7 @@ func connectionsShareTheDebt(t *testing.T, model func(*broker.Config)) {
 func TestThrottledFetchIsEmpty(t *testing.T) { bothModels(t, throttledFetchIsEmpty) }
 
 func throttledFetchIsEmpty(t *testing.T, model func(*broker.Config)) {
-	b, admin := felt(t, model)
+	b, admin := startQuotaBroker(t, model)
 	p, other := dial(t, b.Plain), dial(t, b.Plain)
 	first := fetchRequest("t", 0)
 	first.SessionEpoch, first.MaxWaitMs = 0, 0
@@ -190,7 +190,7 @@ func throttledFetchIsEmpty(t *testing.T, model func(*broker.Config)) {
 }
 
 // appendMany appends batches of one record and gives their offsets.
-func appendMany(t *testing.T, p *peer, topic string, n, size int) []int64 {
+func appendMany(t *testing.T, p *rawClient, topic string, n, size int) []int64 {
 	t.Helper()
 	var offsets []int64
 	for range n {
@@ -209,7 +209,7 @@ func TestThrottledFirstFetchHasNoSession(t *testing.T) {
 }
 
 func throttledFirstFetchHasNoSession(t *testing.T, model func(*broker.Config)) {
-	b, admin := felt(t, model)
+	b, admin := startQuotaBroker(t, model)
 	admin.alter(anonymous, unset(kafka.ProducerByteRate))
 	appendMany(t, admin, "t", 1, 20_000)
 	if resp := call[message.FetchResponse](dial(t, b.Plain), 11, fetchRequest("t", 0)); resp.ThrottleTimeMs == 0 {
@@ -228,7 +228,7 @@ func throttledFirstFetchHasNoSession(t *testing.T, model func(*broker.Config)) {
 func TestEveryProduceVersionIsMuted(t *testing.T) { bothModels(t, everyProduceVersionIsMuted) }
 
 func everyProduceVersionIsMuted(t *testing.T, model func(*broker.Config)) {
-	b, admin := felt(t, model)
+	b, admin := startQuotaBroker(t, model)
 	id := topicID(admin, "t")
 	for version := int16(3); version <= 13; version++ {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
@@ -253,7 +253,7 @@ func everyProduceVersionIsMuted(t *testing.T, model func(*broker.Config)) {
 	}
 }
 
-func topicID(p *peer, name string) kafka.TopicID {
+func topicID(p *rawClient, name string) kafka.TopicID {
 	p.t.Helper()
 	resp := call[message.MetadataResponse](p, 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: &name}}})
 	return resp.Topics[0].TopicID
@@ -264,11 +264,11 @@ func topicID(p *peer, name string) kafka.TopicID {
 func TestUnansweredProduceIsMuted(t *testing.T) { bothModels(t, unansweredProduceIsMuted) }
 
 func unansweredProduceIsMuted(t *testing.T, model func(*broker.Config)) {
-	b, admin := felt(t, model)
+	b, admin := startQuotaBroker(t, model)
 	p := dial(t, b.Plain)
 	for range 3 {
 		p.send(9, produceRequest("t", 0, batch(50_000)))
-		p.forget()
+		p.expectNoResponse()
 	}
 	p.send(0, &message.ApiVersionsRequest{})
 	awaitMuted(t, b, "produce", 1)
@@ -282,12 +282,12 @@ func unansweredProduceIsMuted(t *testing.T, model func(*broker.Config)) {
 	}
 }
 
-func endOffset(p *peer, topic string) int64 {
+func endOffset(p *rawClient, topic string) int64 {
 	p.t.Helper()
 	return offsetAt(p, topic, -1).Offset
 }
 
-func offsetAt(p *peer, topic string, timestamp int64) message.ListOffsetsResponsePartition {
+func offsetAt(p *rawClient, topic string, timestamp int64) message.ListOffsetsResponsePartition {
 	p.t.Helper()
 	resp := call[message.ListOffsetsResponse](p, 7, &message.ListOffsetsRequest{ReplicaID: -1, Topics: []message.ListOffsetsTopic{{
 		Name: topic, Partitions: []message.ListOffsetsPartition{{CurrentLeaderEpoch: -1, Timestamp: timestamp}},
@@ -300,19 +300,19 @@ func offsetAt(p *peer, topic string, timestamp int64) message.ListOffsetsRespons
 func TestEveryRequestIsCharged(t *testing.T) { bothModels(t, everyRequestIsCharged) }
 
 func everyRequestIsCharged(t *testing.T, model func(*broker.Config)) {
-	b, admin := felt(t, model)
+	b, admin := startQuotaBroker(t, model)
 	for _, c := range []struct {
 		name  string
 		topic string
-		bend  func(*peer)
+		bend  func(*rawClient)
 		code  kafka.Code
 	}{
-		{"no client id", "t", func(p *peer) { p.anonymous, p.clientID = true, "" }, kafka.NoError},
-		{"empty client id", "t", func(p *peer) { p.clientID = "" }, kafka.NoError},
-		{"client id in UTF-8", "t", func(p *peer) { p.clientID = "\u00fc" }, kafka.NoError},
-		{"client id that is not UTF-8", "t", func(p *peer) { p.clientID = "\xff\xfea\"\n" }, kafka.NoError},
-		{"long client id", "t", func(p *peer) { p.clientID = string(make([]byte, 300)) }, kafka.NoError},
-		{"unknown topic", "none", func(*peer) {}, kafka.UnknownTopicOrPartition},
+		{"no client id", "t", func(p *rawClient) { p.nullClientID, p.clientID = true, "" }, kafka.NoError},
+		{"empty client id", "t", func(p *rawClient) { p.clientID = "" }, kafka.NoError},
+		{"client id in UTF-8", "t", func(p *rawClient) { p.clientID = "\u00fc" }, kafka.NoError},
+		{"client id that is not UTF-8", "t", func(p *rawClient) { p.clientID = "\xff\xfea\"\n" }, kafka.NoError},
+		{"long client id", "t", func(p *rawClient) { p.clientID = string(make([]byte, 300)) }, kafka.NoError},
+		{"unknown topic", "none", func(*rawClient) {}, kafka.UnknownTopicOrPartition},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			admin.alter(anonymous, unset(kafka.ProducerByteRate))
@@ -331,7 +331,7 @@ func everyRequestIsCharged(t *testing.T, model func(*broker.Config)) {
 func TestThrottleIsBoundByTheFieldOnly(t *testing.T) { bothModels(t, throttleIsBoundByTheFieldOnly) }
 
 func throttleIsBoundByTheFieldOnly(t *testing.T, model func(*broker.Config)) {
-	b, admin := felt(t, model)
+	b, admin := startQuotaBroker(t, model)
 	admin.alter(anonymous, set(kafka.ProducerByteRate, 1))
 	var last time.Duration
 	for range 4 {
@@ -348,7 +348,7 @@ func TestRateOfManyConnections(t *testing.T) { bothModels(t, rateOfManyConnectio
 
 func rateOfManyConnections(t *testing.T, model func(*broker.Config)) {
 	const rate = 2_000_000
-	b, admin := felt(t, model, func(c *broker.Config) { c.Quota.Windows.Num = 2 }) // one second's worth is a burst
+	b, admin := startQuotaBroker(t, model, func(c *broker.Config) { c.Quota.Windows.Num = 2 }) // one second's worth is a burst
 	admin.alter(anonymous, set(kafka.ProducerByteRate, rate))
 	type tally struct {
 		charged int

@@ -23,16 +23,16 @@ func fileQuota(produce string) string {
 		`{"username":"bob","authType":"plain","plainPassword":"b-secret"}]}`
 }
 
-// newFile puts a credentials file in force.
-func newFile(t *testing.T, b *brokertest.Broker, path, content string) {
+// reloadCredentials puts a credentials file in force.
+func reloadCredentials(t *testing.T, b *brokertest.Broker, path, content string) {
 	t.Helper()
-	rewrite(t, path, content)
+	replaceFile(t, path, content)
 	if r := b.Reload(watch.TriggerSignal); r.Err != nil {
 		t.Fatalf("reload: %v", r.Err)
 	}
 }
 
-func startWithFile(t *testing.T, content string, changes ...func(*broker.Config)) (*brokertest.Broker, string) {
+func startWithCredentials(t *testing.T, content string, changes ...func(*broker.Config)) (*brokertest.Broker, string) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "credentials.json")
 	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
@@ -51,15 +51,15 @@ func TestReloadReachesMutedConnections(t *testing.T) {
 		{"removal", ``},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			b, path := startWithFile(t, fileQuota(`"producerMaxByteRatePerBroker":100`))
+			b, path := startWithCredentials(t, fileQuota(`"producerMaxByteRatePerBroker":100`))
 			alice, bob := dialAs(t, b.SASL, "alice", "a-secret"), dialAs(t, b.SASL, "bob", "b-secret")
-			alice.overdraw("t")
+			alice.exceedQuota("t")
 			if got := bob.mustProduce("t", batch(100_000)); got != 0 {
 				t.Errorf("bob has no quota and was throttled for %v", got)
 			}
 			awaitMuted(t, b, "produce", 1)
 			alice.send(0, &message.ApiVersionsRequest{})
-			newFile(t, b, path, fileQuota(c.then))
+			reloadCredentials(t, b, path, fileQuota(c.then))
 			alice.read(&message.ApiVersionsResponse{})
 		})
 	}
@@ -67,16 +67,16 @@ func TestReloadReachesMutedConnections(t *testing.T) {
 
 // An override hides the file, also a new one, until its last key is removed.
 func TestOverrideHidesTheFile(t *testing.T) {
-	b, path := startWithFile(t, fileQuota(`"producerMaxByteRatePerBroker":100000000`))
+	b, path := startWithCredentials(t, fileQuota(`"producerMaxByteRatePerBroker":100000000`))
 	admin, alice := dial(t, b.Plain), dialAs(t, b.SASL, "alice", "a-secret")
 	if got := alice.mustProduce("t", batch(100_000)); got != 0 {
 		t.Fatalf("throttled for %v by the file", got)
 	}
 	admin.alter("alice", set(kafka.ProducerByteRate, 100))
-	alice.overdraw("t")
+	alice.exceedQuota("t")
 	awaitMuted(t, b, "produce", 1)
 	alice.send(0, &message.ApiVersionsRequest{})
-	newFile(t, b, path, fileQuota(`"producerMaxByteRatePerBroker":200000000`))
+	reloadCredentials(t, b, path, fileQuota(`"producerMaxByteRatePerBroker":200000000`))
 	awaitMuted(t, b, "produce", 1)
 	if got := admin.describe()["alice"][kafka.ProducerByteRate]; got != 100 {
 		t.Errorf("the file shows through the override: %v", got)
@@ -101,10 +101,10 @@ func reloadTellsWhatIsHidden(t *testing.T, model func(*broker.Config)) {
 		return `{"users":[` + user("alice", alice) + `,` + user("bob", bob) + `,` + user("carol", carol) + `]}`
 	}
 	path := filepath.Join(t.TempDir(), "credentials.json")
-	rewrite(t, path, file(1000, 2000, 3000))
+	replaceFile(t, path, file(1000, 2000, 3000))
 	b := brokertest.StartLogged(t, zap.New(core), model, func(c *broker.Config) { c.CredentialsFile = path })
 	dial(t, b.Plain).alter("alice", set(kafka.ProducerByteRate, 5))
-	newFile(t, b, path, file(1001, 2001, 3000))
+	reloadCredentials(t, b, path, file(1001, 2001, 3000))
 	all := lines.FilterMessage("credentials reloaded").All()
 	if len(all) == 0 {
 		t.Fatal("no line tells of the reload")
@@ -127,16 +127,16 @@ func TestOddNamesHaveTheirOwnBuckets(t *testing.T) {
 		}
 		file += fmt.Sprintf(`{"username":%q,"authType":"plain","plainPassword":"pw"}`, name)
 	}
-	b, path := startWithFile(t, file+"]}")
+	b, path := startWithCredentials(t, file+"]}")
 	admin := dial(t, b.Plain)
 	for _, name := range names {
 		if got := dialAs(t, b.SASL, name, "pw").mustProduce("t", batch(100_000)); got != 0 {
 			t.Errorf("%s: throttled for %v by a quota of another user", name, got)
 		}
 		admin.alter(name, set(kafka.ProducerByteRate, 100))
-		dialAs(t, b.SASL, name, "pw").overdraw("t")
+		dialAs(t, b.SASL, name, "pw").exceedQuota("t")
 	}
-	newFile(t, b, path, `{"users":[]}`)
+	reloadCredentials(t, b, path, `{"users":[]}`)
 	if got := admin.describe(); len(got) != len(names) {
 		t.Errorf("an altered quota left with its user's credentials: %d of %d are there", len(got), len(names))
 	}

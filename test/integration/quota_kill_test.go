@@ -19,7 +19,7 @@ type alterer struct {
 }
 
 // alterUntilCut gives the entity one value after the other.
-func (a *alterer) alterUntilCut(p *peer) {
+func (a *alterer) alterUntilCut(p *rawClient) {
 	for {
 		a.asked++
 		frame := p.frame(1, &message.AlterClientQuotasRequest{Entries: []message.AlterClientQuotasEntry{{
@@ -28,7 +28,7 @@ func (a *alterer) alterUntilCut(p *peer) {
 		if _, err := p.Write(frame); err != nil {
 			return
 		}
-		answer, err := p.frameOrEnd()
+		answer, err := p.tryReadFrame()
 		if err != nil {
 			return
 		}
@@ -50,7 +50,7 @@ func TestQuotasOutliveKills(t *testing.T) {
 	user, client := named(kafka.EntityUser, "u\xff"), named(kafka.EntityClientID, "c")
 	all := []*alterer{
 		{entity: entityOf(user)}, {entity: entityOf(client)}, {entity: entityOf(user, client)},
-		{entity: entityOf(byDefault(kafka.EntityUser), client)}, {entity: entityOf(byDefault(kafka.EntityClientID))},
+		{entity: entityOf(defaultOf(kafka.EntityUser), client)}, {entity: entityOf(defaultOf(kafka.EntityClientID))},
 	}
 	kills := killCount(t)
 	for range kills {
@@ -62,7 +62,7 @@ func TestQuotasOutliveKills(t *testing.T) {
 		<-time.After(time.Duration(rand.IntN(50)) * time.Millisecond)
 		k.KillAndRestart(t)
 		alterers.Wait()
-		got := dial(t, k.Address).everything()
+		got := dial(t, k.Address).allQuotas()
 		for _, a := range all {
 			a.check(t, got)
 		}

@@ -12,7 +12,7 @@ import (
 )
 
 // alterEntity changes the quotas of one entity, which must work.
-func (p *peer) alterEntity(entity []message.AlterClientQuotasEntity, ops ...message.AlterClientQuotasOp) {
+func (p *rawClient) alterEntity(entity []message.AlterClientQuotasEntity, ops ...message.AlterClientQuotasOp) {
 	p.t.Helper()
 	for _, e := range p.alterAll(1, false, message.AlterClientQuotasEntry{Entity: entity, Ops: ops}) {
 		if e.ErrorCode != kafka.NoError {
@@ -30,7 +30,7 @@ type level struct {
 // levels are all of them, the strongest first.
 func levels() []level {
 	user, client := named(kafka.EntityUser, anonymous), named(kafka.EntityClientID, "peer")
-	anyUser, anyClient := byDefault(kafka.EntityUser), byDefault(kafka.EntityClientID)
+	anyUser, anyClient := defaultOf(kafka.EntityUser), defaultOf(kafka.EntityClientID)
 	return []level{
 		{"user+client-id", entityOf(user, client)},
 		{"user+client-default", entityOf(user, anyClient)},
@@ -55,7 +55,7 @@ func TestRemovalAtEveryLevel(t *testing.T) {
 			admin.t = t
 			admin.alterEntity(l.entity, set(kafka.ProducerByteRate, 100))
 			p := dial(t, b.Plain)
-			p.overdraw("t")
+			p.exceedQuota("t")
 			awaitMuted(t, b, "produce", 1)
 			p.send(9, produceRequest("t", -1, batch(10)))
 			admin.alterEntity(l.entity, unset(kafka.ProducerByteRate))
@@ -114,7 +114,7 @@ type sharing struct {
 // One bucket is shared by those who have the same owner, and by nobody else.
 func TestWhoSharesABucket(t *testing.T) {
 	user, client := named(kafka.EntityUser, "alice"), named(kafka.EntityClientID, "c1")
-	anyUser, anyClient := byDefault(kafka.EntityUser), byDefault(kafka.EntityClientID)
+	anyUser, anyClient := defaultOf(kafka.EntityUser), defaultOf(kafka.EntityClientID)
 	c1, c2 := [2]string{"alice", "c1"}, [2]string{"alice", "c2"}
 	bob1, bob2 := [2]string{"bob", "c1"}, [2]string{"bob", "c2"}
 	for _, c := range []sharing{
@@ -128,17 +128,17 @@ func TestWhoSharesABucket(t *testing.T) {
 		{"client-default", entityOf(anyClient), [][2]string{c1, bob1}, [][2]string{c2, bob2}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			b, _ := startWithFile(t, fileQuota(""), kafkaModel)
+			b, _ := startWithCredentials(t, fileQuota(""), kafkaModel)
 			dial(t, b.Plain).alterEntity(c.entity, set(kafka.ProducerByteRate, 100))
-			as := func(who [2]string) *peer {
+			as := func(who [2]string) *rawClient {
 				p := dial(t, b.SASL)
 				p.clientID = who[1]
-				if code := p.logIn(who[0], who[0][:1]+"-secret"); code != kafka.NoError {
+				if code := p.login(who[0], who[0][:1]+"-secret"); code != kafka.NoError {
 					t.Fatal(code)
 				}
 				return p
 			}
-			as(c1).overdraw("t")
+			as(c1).exceedQuota("t")
 			for _, who := range c.pays {
 				if got := as(who).mustProduce("t", batch(10)); got < longThrottle {
 					t.Errorf("%v is throttled for %v", who, got)
@@ -182,12 +182,12 @@ func TestSlowClientOfAFastUser(t *testing.T) {
 	admin.alter(anonymous, set(kafka.ProducerByteRate, 10<<20), set(kafka.ConsumerByteRate, 10<<20))
 	admin.alterEntity(entityOf(named(kafka.EntityUser, anonymous), named(kafka.EntityClientID, "slow")),
 		set(kafka.ProducerByteRate, 100), set(kafka.ConsumerByteRate, 100))
-	as := func(client string) *peer {
+	as := func(client string) *rawClient {
 		p := dial(t, b.Plain)
 		p.clientID = client
 		return p
 	}
-	as("slow").overdraw("t")
+	as("slow").exceedQuota("t")
 	if resp := call[message.FetchResponse](as("slow"), 11, fetchRequest("t", 0)); resp.ThrottleTimeMs < int32(longThrottle.Milliseconds()) {
 		t.Errorf("fetch of the slow one is throttled for %d ms", resp.ThrottleTimeMs)
 	}
@@ -206,9 +206,9 @@ func TestSlowClientOfAFastUser(t *testing.T) {
 // bucket.
 func TestNoClientIDIsNoEscape(t *testing.T) {
 	for i, entity := range [][]message.AlterClientQuotasEntity{
-		entityOf(byDefault(kafka.EntityClientID)),
-		entityOf(named(kafka.EntityUser, anonymous), byDefault(kafka.EntityClientID)),
-		entityOf(byDefault(kafka.EntityUser), byDefault(kafka.EntityClientID)),
+		entityOf(defaultOf(kafka.EntityClientID)),
+		entityOf(named(kafka.EntityUser, anonymous), defaultOf(kafka.EntityClientID)),
+		entityOf(defaultOf(kafka.EntityUser), defaultOf(kafka.EntityClientID)),
 	} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			b := brokertest.Start(t, kafkaModel)
@@ -217,8 +217,8 @@ func TestNoClientIDIsNoEscape(t *testing.T) {
 			admin.alterEntity(entity, set(kafka.ProducerByteRate, 100))
 			empty, none := dial(t, b.Plain), dial(t, b.Plain)
 			empty.clientID = ""
-			none.clientID, none.anonymous = "", true
-			empty.overdraw("t")
+			none.clientID, none.nullClientID = "", true
+			empty.exceedQuota("t")
 			if got := none.mustProduce("t", batch(10)); got < longThrottle {
 				t.Errorf("throttled for %v", got)
 			}
@@ -237,7 +237,7 @@ func TestOddNamesAreLimited(t *testing.T) {
 	for _, name := range names {
 		accounts = append(accounts, account{name, "pw", kafka.ScramUnknown})
 	}
-	b, path := startWithFile(t, credentials(t, accounts...), kafkaModel)
+	b, path := startWithCredentials(t, credentials(t, accounts...), kafkaModel)
 	admin := dial(t, b.Plain)
 	for i, name := range names {
 		admin.alter(name, set(kafka.ProducerByteRate, float64(10*(i+1))))
@@ -251,7 +251,7 @@ func TestOddNamesAreLimited(t *testing.T) {
 			t.Errorf("%q at %d B/s is throttled for %v, want %v to %v", name, rate, got, least, most)
 		}
 	}
-	newFile(t, b, path, credentials(t, accounts[1:]...))
+	reloadCredentials(t, b, path, credentials(t, accounts[1:]...))
 	if got := admin.describe(match(kafka.EntityUser, exact, names[0]))[names[0]]; got[kafka.ProducerByteRate] != 10 {
 		t.Errorf("the quota went with the user: %v", got)
 	}
@@ -304,15 +304,15 @@ func TestRequestQuota(t *testing.T) {
 	admin.clientID = "admin"
 	limited := entityOf(named(kafka.EntityClientID, "peer"))
 	admin.alterEntity(limited, set(kafka.RequestPercentage, 1e-6))
-	for name, ask := range map[string]func(p *peer) int32{
-		"Metadata": func(p *peer) int32 {
+	for name, ask := range map[string]func(p *rawClient) int32{
+		"Metadata": func(p *rawClient) int32 {
 			return call[message.MetadataResponse](p, 12, &message.MetadataRequest{}).ThrottleTimeMs
 		},
-		"DescribeClientQuotas": func(p *peer) int32 { return p.describeAll(1, false).ThrottleTimeMs },
-		"ApiVersions": func(p *peer) int32 {
+		"DescribeClientQuotas": func(p *rawClient) int32 { return p.describeAll(1, false).ThrottleTimeMs },
+		"ApiVersions": func(p *rawClient) int32 {
 			return call[message.ApiVersionsResponse](p, 3, &message.ApiVersionsRequest{ClientSoftwareName: "a", ClientSoftwareVersion: "1"}).ThrottleTimeMs
 		},
-		"Produce": func(p *peer) int32 {
+		"Produce": func(p *rawClient) int32 {
 			_, throttle := p.produce("none", batch(10))
 			return int32(throttle.Milliseconds())
 		},
@@ -332,7 +332,7 @@ func TestRequestQuota(t *testing.T) {
 // Who may not write is told so for each partition, and throttled: the bytes
 // were read.
 func TestRefusedBytesAreCharged(t *testing.T) {
-	b, _ := startWithFile(t, credentials(t, alice, bob), kafkaModel, func(c *broker.Config) {
+	b, _ := startWithCredentials(t, credentials(t, alice, bob), kafkaModel, func(c *broker.Config) {
 		c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:" + anonymous, "User:alice"}}
 	})
 	dialAs(t, b.SASL, alice.name, alice.password).alter(bob.name, set(kafka.ProducerByteRate, 100))
@@ -353,7 +353,7 @@ func TestOneWindow(t *testing.T) {
 	for _, l := range levels() {
 		admin.alterEntity(l.entity, set(kafka.ProducerByteRate, 1e5), set(kafka.ConsumerByteRate, 1e5), set(kafka.RequestPercentage, 100), set(kafka.ControllerMutationRate, 1000))
 	}
-	admin.alterEntity(entityOf(byDefault(kafka.EntityIP)), set(kafka.ConnectionCreationRate, 1000))
+	admin.alterEntity(entityOf(defaultOf(kafka.EntityIP)), set(kafka.ConnectionCreationRate, 1000))
 	p := dial(t, b.Plain)
 	if got := p.mustProduce("t", batch(99_000)); got != 0 {
 		t.Errorf("99 kB at 100 kB/s are throttled for %v", got)

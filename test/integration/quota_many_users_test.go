@@ -13,7 +13,7 @@ import (
 func TestThrottledUserIsVisibleAmongTenThousand(t *testing.T) {
 	t.Parallel()
 	const users, throttled = 10_000, "user-9999"
-	b, _ := startWithFile(t, credentials(t, account{throttled, "pw", kafka.ScramUnknown}))
+	b, _ := startWithCredentials(t, credentials(t, account{throttled, "pw", kafka.ScramUnknown}))
 	var entries []message.AlterClientQuotasEntry
 	for i := range users {
 		entries = append(entries, entry(fmt.Sprint("user-", i), set(kafka.ProducerByteRate, 10)))
@@ -31,7 +31,7 @@ func TestThrottledUserIsVisibleAmongTenThousand(t *testing.T) {
 		}
 	}
 
-	_, body := page(t, b, "/v1/quotas?sort=throttle&limit=20")
+	_, body := httpGet(t, b, "/v1/quotas?sort=throttle&limit=20")
 	var top admin.Quotas
 	if err := json.Unmarshal([]byte(body), &top); err != nil {
 		t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 )
 
 // create asks for topics of so many partitions and gives their codes.
-func (p *peer) create(version int16, validateOnly bool, partitions map[string]int32, order ...string) ([]kafka.Code, time.Duration) {
+func (p *rawClient) create(version int16, validateOnly bool, partitions map[string]int32, order ...string) ([]kafka.Code, time.Duration) {
 	p.t.Helper()
 	req := &message.CreateTopicsRequest{TimeoutMs: 30_000, ValidateOnly: validateOnly}
 	for _, name := range order {

@@ -28,7 +28,7 @@ func TestComingBackDoesNotEscape(t *testing.T) {
 			if acks != 0 {
 				p.read(&message.ProduceResponse{})
 			} else {
-				p.forget()
+				p.expectNoResponse()
 			}
 			p.Close()
 		}

@@ -19,7 +19,7 @@ import (
 type scene struct {
 	t        *testing.T
 	b        *brokertest.Broker
-	admin    *peer
+	admin    *rawClient
 	r        *recorded
 	api      message.API
 	version  int16
@@ -83,8 +83,8 @@ func (s *scene) prepare() {
 		s.deny(s.r.User)
 	}
 	if s.r.throughLogIn() {
-		s.admin.give(account{"scram1", "x", kafka.ScramSHA256})
-		s.admin.give(account{"scram1", "x", kafka.ScramSHA512})
+		s.admin.upsertScram(account{"scram1", "x", kafka.ScramSHA256})
+		s.admin.upsertScram(account{"scram1", "x", kafka.ScramSHA512})
 	}
 	if s.asked == nil || s.recorded == nil && s.r.Outcome != "silent" {
 		return
@@ -176,13 +176,13 @@ func (s *scene) fill(topic string, partition int32, end, stamp int64) {
 	}
 	req := produceRequest(topic, -1, b.Batch())
 	req.TopicData[0].PartitionData[0].Index = partition
-	if got := s.admin.producedTo(9, req); got.ErrorCode != kafka.NoError {
+	if got := s.admin.produceOne(9, req); got.ErrorCode != kafka.NoError {
 		s.t.Fatalf("fill %s/%d: %s", topic, partition, got.ErrorCode)
 	}
 }
 
 // openSession opens the fetch session that the request goes on with.
-func (s *scene) openSession(p *peer) {
+func (s *scene) openSession(p *rawClient) {
 	m, ok := s.asked.(*message.FetchRequest)
 	if !ok || m.SessionEpoch <= 0 || s.code() != kafka.NoError {
 		return
@@ -204,7 +204,7 @@ func (s *scene) prepareAdmin() {
 	case *message.DescribeUserScramCredentialsResponse:
 		for _, user := range m.Results {
 			for _, c := range user.CredentialInfos {
-				s.admin.give(account{user.User, "x", kafka.ScramMechanism(c.Mechanism)})
+				s.admin.upsertScram(account{user.User, "x", kafka.ScramMechanism(c.Mechanism)})
 			}
 		}
 	case *message.AlterUserScramCredentialsResponse:
@@ -212,7 +212,7 @@ func (s *scene) prepareAdmin() {
 			if slices.ContainsFunc(m.Results, func(r message.AlterUserScramCredentialsResponseResult) bool {
 				return r.User == d.Name && r.ErrorCode == 0
 			}) {
-				s.admin.give(account{d.Name, "x", kafka.ScramMechanism(d.Mechanism)})
+				s.admin.upsertScram(account{d.Name, "x", kafka.ScramMechanism(d.Mechanism)})
 			}
 		}
 	case *message.DescribeAclsResponse:

@@ -92,9 +92,9 @@ func (r *recorded) replay(t *testing.T, byID map[string]*recorded) string {
 	key, version, _ := codec.PeekKey(r.Request)
 	ground := func(*broker.Config) {}
 	if key == kafka.KeyDescribeLogDirs {
-		ground = withFolder(t) // memory has no size
+		ground = withTempDataDir(t) // memory has no size
 	}
-	b := brokertest.Start(t, ground, kafkaModel, atOnce, withFile(t, recordedUsers), func(c *broker.Config) {
+	b := brokertest.Start(t, ground, kafkaModel, noRebalanceDelay, withCredentials(t, recordedUsers), func(c *broker.Config) {
 		anyTime(c)
 		c.Access.Enabled, c.Access.AllowEveryoneIfNoACL, c.Access.SuperUsers = true, true, []string{"User:admin", anonymousUser}
 	})
@@ -106,7 +106,7 @@ func (r *recorded) replay(t *testing.T, byID map[string]*recorded) string {
 	p := s.enter(byID)
 	defer p.Close()
 	s.openSession(p)
-	p.raw(sized(s.request()))
+	p.writeRaw(sized(s.request()))
 	return r.judge(p, s)
 }
 
@@ -117,17 +117,17 @@ func anyTime(c *broker.Config) {
 }
 
 // judge says how what comes differs from what came.
-func (r *recorded) judge(p *peer, s *scene) string {
+func (r *recorded) judge(p *rawClient, s *scene) string {
 	switch {
 	case r.Outcome == "closed" && len(r.Response) == 0:
-		if err := p.ended(); err != nil {
+		if err := p.waitClosed(); err != nil {
 			return err.Error()
 		}
 		return ""
 	case r.Outcome == "silent":
 		return p.silence()
 	}
-	frame, err := p.frameOrEnd()
+	frame, err := p.tryReadFrame()
 	switch {
 	case r.Outcome == "gone":
 		return ""
@@ -144,10 +144,10 @@ func (r *recorded) judge(p *peer, s *scene) string {
 }
 
 // silence asks for the versions after a request that gets no answer.
-func (p *peer) silence() string {
+func (p *rawClient) silence() string {
 	p.correlation = 1 << 20
-	p.raw(p.frame(0, &message.ApiVersionsRequest{}))
-	frame, err := p.frameOrEnd()
+	p.writeRaw(p.frame(0, &message.ApiVersionsRequest{}))
+	frame, err := p.tryReadFrame()
 	if err != nil {
 		return err.Error()
 	}
@@ -184,12 +184,12 @@ const recordedUsers = `{"users":[{"username":"admin","authType":"plain","plainPa
 const anonymousUser = "User:ANONYMOUS"
 
 // enter is the connection that the request comes by.
-func (s *scene) enter(byID map[string]*recorded) *peer {
+func (s *scene) enter(byID map[string]*recorded) *rawClient {
 	switch {
 	case s.r.throughLogIn():
 		p := dial(s.t, s.b.SASL)
 		for _, id := range s.r.Before {
-			p.raw(sized(byID[id].Request))
+			p.writeRaw(sized(byID[id].Request))
 			p.readFrame()
 		}
 		return p

@@ -23,20 +23,20 @@ func produceRequest(topic string, acks int16, b record.Batch) *message.ProduceRe
 
 // produce appends one batch and gives the answer of its partition, with the
 // throttle that came with it.
-func (p *peer) produce(topic string, b record.Batch) (message.ProduceResponsePartition, time.Duration) {
+func (p *rawClient) produce(topic string, b record.Batch) (message.ProduceResponsePartition, time.Duration) {
 	p.t.Helper()
 	resp := call[message.ProduceResponse](p, 9, produceRequest(topic, -1, b))
 	return resp.Responses[0].PartitionResponses[0], time.Duration(resp.ThrottleTimeMs) * time.Millisecond
 }
 
-// producedTo sends a request of one partition and gives that one's answer.
-func (p *peer) producedTo(version int16, req *message.ProduceRequest) message.ProduceResponsePartition {
+// produceOne sends a request of one partition and gives that one's answer.
+func (p *rawClient) produceOne(version int16, req *message.ProduceRequest) message.ProduceResponsePartition {
 	p.t.Helper()
 	return call[message.ProduceResponse](p, version, req).Responses[0].PartitionResponses[0]
 }
 
 // mustProduce appends one batch and gives the throttle.
-func (p *peer) mustProduce(topic string, b record.Batch) time.Duration {
+func (p *rawClient) mustProduce(topic string, b record.Batch) time.Duration {
 	p.t.Helper()
 	answer, throttle := p.produce(topic, b)
 	if answer.ErrorCode != kafka.NoError {

@@ -15,7 +15,7 @@ import (
 // The id of a topic that is gone is 100 for everybody who comes with it, and
 // its name leads to the new one, which begins with nothing.
 func TestOldIDsOfATopicMadeAgain(t *testing.T) {
-	lives(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
+	withRestarts(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
 		p := dial(t, b.Plain)
 		old := p.newTopic("t")
 		p.mustProduce("t", batch(10))
@@ -46,17 +46,17 @@ func TestOldIDsOfATopicMadeAgain(t *testing.T) {
 }
 
 // codesByID asks for the topic of an id, and appends to and reads from it.
-func (p *peer) codesByID(id kafka.TopicID) [3]kafka.Code {
+func (p *rawClient) codesByID(id kafka.TopicID) [3]kafka.Code {
 	p.t.Helper()
 	meta := call[message.MetadataResponse](p, 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{TopicID: id}}})
 	produce := produceRequest("", -1, batch(10))
 	produce.TopicData[0].TopicID = id
 	fetch := fetchRequest("", 0)
 	fetch.Topics[0].TopicID = id
-	return [3]kafka.Code{meta.Topics[0].ErrorCode, p.producedTo(13, produce).ErrorCode, p.fetchOne(13, fetch).ErrorCode}
+	return [3]kafka.Code{meta.Topics[0].ErrorCode, p.produceOne(13, produce).ErrorCode, p.fetchOne(13, fetch).ErrorCode}
 }
 
-func (p *peer) deleteTopic(name string) {
+func (p *rawClient) deleteTopic(name string) {
 	p.t.Helper()
 	resp := call[message.DeleteTopicsResponse](p, 5, &message.DeleteTopicsRequest{TimeoutMs: 30_000, TopicNames: []string{name}})
 	if got := resp.Responses[0].ErrorCode; got != kafka.NoError {

@@ -17,7 +17,7 @@ func TestUnansweredErrorEndsTheConnection(t *testing.T) {
 	client := newBeside(t, b)
 	p := dial(t, b.Plain)
 	p.send(9, produceRequest("none", 0, batch(10)))
-	p.mustEnd()
+	p.expectClosed()
 	client.served(t)
 }
 

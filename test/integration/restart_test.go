@@ -15,16 +15,16 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// lives runs a test over a restart of the broker: once after a clean stop, and
+// withRestarts runs a test over a restart of the broker: once after a clean stop, and
 // once on a copy of the folder as it was while the broker ran, which is what a
 // kill leaves.
-func lives(t *testing.T, test func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker), changes ...func(*broker.Config)) {
+func withRestarts(t *testing.T, test func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker), changes ...func(*broker.Config)) {
 	start := func(t *testing.T, folder func(*broker.Config)) *brokertest.Broker {
 		t.Helper()
 		return brokertest.Start(t, append([]func(*broker.Config){folder}, changes...)...)
 	}
 	t.Run("after a stop", func(t *testing.T) {
-		folder := withFolder(t)
+		folder := withTempDataDir(t)
 		b := start(t, folder)
 		test(t, b, func() *brokertest.Broker {
 			b.Stop()
@@ -34,14 +34,14 @@ func lives(t *testing.T, test func(t *testing.T, b *brokertest.Broker, again fun
 	})
 	t.Run("after a kill", func(t *testing.T) {
 		dir := t.TempDir()
-		b := start(t, inFolder(dir))
+		b := start(t, withDataDir(dir))
 		test(t, b, func() *brokertest.Broker {
 			next := t.TempDir()
 			if err := os.CopyFS(next, os.DirFS(dir)); err != nil {
 				t.Fatal(err)
 			}
 			b.Stop()
-			dir, b = next, start(t, inFolder(next))
+			dir, b = next, start(t, withDataDir(next))
 			return b
 		})
 	})
@@ -49,7 +49,7 @@ func lives(t *testing.T, test func(t *testing.T, b *brokertest.Broker, again fun
 
 // Topics keep their ids, partitions and configs, the broker its own.
 func TestTopicsOutliveTheBroker(t *testing.T) {
-	lives(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
+	withRestarts(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
 		told := func(b *brokertest.Broker) (any, any, string) {
 			admin := kadm.NewClient(newClient(t, b.Plain))
 			topics, err := admin.ListTopics(t.Context())
@@ -119,7 +119,7 @@ func TestTopicsOutliveTheBroker(t *testing.T) {
 // Records are there, at their offsets, and new ones come behind them; a start
 // that was moved stays moved.
 func TestRecordsOutliveTheBroker(t *testing.T) {
-	lives(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
+	withRestarts(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
 		newest := newClient(t, b.Plain)
 		produceN(t, newest, "t", 500, 100)
 		consumeN(t, b.Plain, "t", 500)
@@ -156,7 +156,7 @@ func idempotent(id int64, epoch int16, sequence int32) record.Batch {
 	return record.NewBuilder(record.None).Add(now, nil, []byte("a")).Add(now, nil, []byte("b")).Producer(id, epoch, sequence).Batch()
 }
 
-func (p *peer) newProducer() int64 {
+func (p *rawClient) newProducer() int64 {
 	p.t.Helper()
 	resp := call[message.InitProducerIdResponse](p, 4, &message.InitProducerIdRequest{ProducerID: -1, ProducerEpoch: -1})
 	if resp.ErrorCode != kafka.NoError || resp.ProducerEpoch != 0 {
@@ -168,7 +168,7 @@ func (p *peer) newProducer() int64 {
 // Producer ids never repeat, and a batch that is sent again gets the
 // offset it had, also after a restart.
 func TestProducersOutliveTheBroker(t *testing.T) {
-	lives(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
+	withRestarts(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
 		p := dial(t, b.Plain)
 		p.newTopic("t")
 		given := map[int64]bool{}
@@ -221,7 +221,7 @@ func TestProducersOutliveTheBroker(t *testing.T) {
 // The leader epoch is raised by every start, stamped into batches, and tells
 // where each life of the log ended.
 func TestLeaderEpochsOutliveTheBroker(t *testing.T) {
-	lives(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
+	withRestarts(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
 		dial(t, b.Plain).newTopic("t")
 		var epochs []int32
 		for life := range int64(3) {
@@ -279,7 +279,7 @@ func TestTimesOutliveTheBroker(t *testing.T) {
 		}
 		all[name] = []record.Batch{b.Batch()}
 	}
-	lives(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
+	withRestarts(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
 		p := dial(t, b.Plain)
 		for topic, batches := range all {
 			p.newTopic(topic)
@@ -307,7 +307,7 @@ func TestTimesOutliveTheBroker(t *testing.T) {
 
 // A folder belongs to one broker at a time.
 func TestFolderIsLocked(t *testing.T) {
-	folder := withFolder(t)
+	folder := withTempDataDir(t)
 	b := brokertest.Start(t, folder)
 	if err := startsNot(folder); err == nil {
 		t.Error("a second broker started on the folder")

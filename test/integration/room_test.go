@@ -13,7 +13,7 @@ import (
 // goes on.
 func TestFullDiskIsShown(t *testing.T) {
 	b := brokertest.Start(t, func(c *broker.Config) { c.DataDir, c.Storage.DiskReserve = t.TempDir(), 1<<62 })
-	status, body := page(t, b, "/readyz?verbose")
+	status, body := httpGet(t, b, "/readyz?verbose")
 	if want := "storage      full  writes are rejected: "; status != http.StatusOK || !strings.Contains(body, want) || !strings.Contains(body, "log.disk.reserve=4611686018427387904") {
 		t.Errorf("got %d %q, want %q in it", status, body, want)
 	}

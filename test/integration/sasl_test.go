@@ -74,7 +74,7 @@ func TestUsersAreWhoTheyLogInAs(t *testing.T) {
 		{"a,b", "p,=x", kafka.ScramSHA512}, {"a=b", "x", kafka.ScramSHA256}, {"a=2Cb", "=2C", kafka.ScramSHA512}, {"\u00fc", "\u00fc", kafka.ScramSHA512},
 		{"long", strings.Repeat("p", 200), kafka.ScramSHA512},
 	}
-	b, _ := startWithFile(t, credentials(t, accounts...))
+	b, _ := startWithCredentials(t, credentials(t, accounts...))
 	admin := dial(t, b.Plain)
 	for _, a := range accounts {
 		admin.alter(a.name, set(kafka.ProducerByteRate, 1e9))
@@ -88,7 +88,7 @@ func TestUsersAreWhoTheyLogInAs(t *testing.T) {
 
 func TestBadLogins(t *testing.T) {
 	accounts := []account{{"p", "p-secret", kafka.ScramUnknown}, {"s256", "256-secret", kafka.ScramSHA256}, {"s512", "512-secret", kafka.ScramSHA512}}
-	b, _ := startWithFile(t, credentials(t, accounts...))
+	b, _ := startWithCredentials(t, credentials(t, accounts...))
 	for _, a := range accounts {
 		for _, bad := range []account{{a.name, "wrong", a.mechanism}, {"nobody", a.password, a.mechanism}, {a.name, strings.ToUpper(a.password), a.mechanism}} {
 			err := newClient(t, b.SASL, kgo.SASL(bad.as())).Ping(t.Context())
@@ -99,9 +99,9 @@ func TestBadLogins(t *testing.T) {
 	}
 }
 
-// logInBy goes through an exchange as far as it is answered, and tells every
+// authenticate goes through an exchange as far as it is answered, and tells every
 // answer and how long the last one took.
-func logInBy(p *peer, m sasl.Mechanism, between func()) ([]*message.SaslAuthenticateResponse, time.Duration) {
+func authenticate(p *rawClient, m sasl.Mechanism, between func()) ([]*message.SaslAuthenticateResponse, time.Duration) {
 	p.t.Helper()
 	call[message.SaslHandshakeResponse](p, 1, &message.SaslHandshakeRequest{Mechanism: m.Name()})
 	exchange, token, err := m.Authenticate(p.t.Context(), "localhost")
@@ -133,16 +133,16 @@ func logInBy(p *peer, m sasl.Mechanism, between func()) ([]*message.SaslAuthenti
 // late, and then the end.
 func TestFailedLoginsLookAlike(t *testing.T) {
 	accounts := []account{{"p", "p-secret", kafka.ScramUnknown}, {"s256", "256-secret", kafka.ScramSHA256}, {"s512", "512-secret", kafka.ScramSHA512}}
-	b, _ := startWithFile(t, credentials(t, accounts...))
+	b, _ := startWithCredentials(t, credentials(t, accounts...))
 	for _, a := range accounts {
 		var last []*message.SaslAuthenticateResponse
 		for _, name := range []string{a.name, "nobody", "somebody"} {
 			p := dial(t, b.SASL)
-			all, took := logInBy(p, account{name, "wrong", a.mechanism}.as(), func() {})
+			all, took := authenticate(p, account{name, "wrong", a.mechanism}.as(), func() {})
 			if end := all[len(all)-1]; end.ErrorCode != kafka.SASLAuthenticationFailed || took < 100*ms {
 				t.Errorf("%s: %s after %v", name, end.ErrorCode, took)
 			}
-			p.mustEnd()
+			p.expectClosed()
 			if last != nil && len(last) != len(all) {
 				t.Errorf("%s: %d answers, %d for the one before", name, len(all), len(last))
 			}
@@ -161,7 +161,7 @@ func TestFailedLoginsLookAlike(t *testing.T) {
 
 // Messages that no client means end the log-in like a wrong password.
 func TestMalformedTokens(t *testing.T) {
-	b, _ := startWithFile(t, credentials(t, account{"s512", "512-secret", kafka.ScramSHA512}, account{"p", "p-secret", kafka.ScramUnknown}))
+	b, _ := startWithCredentials(t, credentials(t, account{"s512", "512-secret", kafka.ScramSHA512}, account{"p", "p-secret", kafka.ScramUnknown}))
 	for _, c := range []struct{ mechanism, token string }{
 		{"PLAIN", ""}, {"PLAIN", "p"}, {"PLAIN", "\x00p"}, {"PLAIN", "\x00p\x00"}, {"PLAIN", "\x00\x00p-secret"}, {"PLAIN", "q\x00p\x00p-secret"},
 		{"PLAIN", "\x00p\x00p-secret\x00"}, {"SCRAM-SHA-512", ""}, {"SCRAM-SHA-512", "n,,n=a=XXb,r=abc"}, {"SCRAM-SHA-512", "n,,n=a=,r=abc"},
@@ -174,7 +174,7 @@ func TestMalformedTokens(t *testing.T) {
 		if resp.ErrorCode != kafka.SASLAuthenticationFailed || resp.ErrorMessage == nil {
 			t.Errorf("%s %.20q: %s", c.mechanism, c.token, resp.ErrorCode)
 		}
-		p.mustEnd()
+		p.expectClosed()
 	}
 }
 
@@ -189,15 +189,15 @@ func TestMechanismThatIsNotOffered(t *testing.T) {
 		}, resp); diff != "" {
 			t.Error(diff)
 		}
-		p.mustEnd()
+		p.expectClosed()
 	}
 }
 
 // After the handshake of version 0 tokens come as they are, and a failure has
 // no answer.
 func TestRawTokens(t *testing.T) {
-	b, _ := startWithFile(t, credentials(t, account{"p", "p-secret", kafka.ScramUnknown}))
-	shaken := func() *peer {
+	b, _ := startWithCredentials(t, credentials(t, account{"p", "p-secret", kafka.ScramUnknown}))
+	shaken := func() *rawClient {
 		p := dial(t, b.SASL)
 		if resp := call[message.SaslHandshakeResponse](p, 0, &message.SaslHandshakeRequest{Mechanism: "PLAIN"}); resp.ErrorCode != kafka.NoError {
 			t.Fatal(resp.ErrorCode)
@@ -205,23 +205,23 @@ func TestRawTokens(t *testing.T) {
 		return p
 	}
 	p := shaken()
-	p.raw(sized([]byte("\x00p\x00p-secret")))
+	p.writeRaw(sized([]byte("\x00p\x00p-secret")))
 	if got := p.readFrame(); len(got) != 0 {
 		t.Errorf("the token is answered %x", got)
 	}
 	p.mustProduce("t", batch(10))
 	p = shaken()
-	p.raw(sized([]byte("\x00p\x00wrong")))
-	p.mustEnd()
+	p.writeRaw(sized([]byte("\x00p\x00wrong")))
+	p.expectClosed()
 }
 
 // Versions are told before and after the log-in, and nothing else is
 // in order before it.
 func TestOrderOfALogin(t *testing.T) {
-	b, _ := startWithFile(t, credentials(t, account{"p", "p-secret", kafka.ScramUnknown}))
+	b, _ := startWithCredentials(t, credentials(t, account{"p", "p-secret", kafka.ScramUnknown}))
 	p := dial(t, b.SASL)
 	before := p.versions()
-	if code := p.logIn("p", "p-secret"); code != kafka.NoError {
+	if code := p.login("p", "p-secret"); code != kafka.NoError {
 		t.Fatal(code)
 	}
 	if diff := cmp.Diff(before, p.versions()); diff != "" {
@@ -233,5 +233,5 @@ func TestOrderOfALogin(t *testing.T) {
 	p.versions()
 	p = dial(t, b.SASL)
 	p.send(1, &message.SaslAuthenticateRequest{AuthBytes: []byte("\x00p\x00p-secret")})
-	p.mustEnd()
+	p.expectClosed()
 }

@@ -14,10 +14,10 @@ import (
 	"kaasd/internal/broker/brokertest"
 )
 
-// page asks the admin side.
-func page(t *testing.T, b *brokertest.Broker, path string) (int, string) {
+// httpGet asks the admin side.
+func httpGet(t *testing.T, b *brokertest.Broker, path string) (int, string) {
 	t.Helper()
-	client := http.Client{Timeout: patience}
+	client := http.Client{Timeout: waitTimeout}
 	defer client.CloseIdleConnections()
 	resp, err := client.Get("http://" + b.HTTP + path)
 	if err != nil {
@@ -31,12 +31,12 @@ func page(t *testing.T, b *brokertest.Broker, path string) (int, string) {
 	return resp.StatusCode, string(body)
 }
 
-// scraped is what Prometheus sees.
-type scraped map[string]*dto.MetricFamily
+// metricFamilies is what Prometheus sees.
+type metricFamilies map[string]*dto.MetricFamily
 
-func scrape(t *testing.T, b *brokertest.Broker) scraped {
+func scrape(t *testing.T, b *brokertest.Broker) metricFamilies {
 	t.Helper()
-	status, body := page(t, b, "/metrics")
+	status, body := httpGet(t, b, "/metrics")
 	if status != http.StatusOK {
 		t.Fatalf("/metrics: %d", status)
 	}
@@ -50,7 +50,7 @@ func scrape(t *testing.T, b *brokertest.Broker) scraped {
 
 // sum adds up the series that have the labels, given as name and value in
 // turn. Of a histogram it is the count.
-func (s scraped) sum(name string, labels ...string) float64 {
+func (s metricFamilies) sum(name string, labels ...string) float64 {
 	var sum float64
 	for _, m := range s[name].GetMetric() {
 		if !has(m, labels) {

@@ -9,8 +9,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// give sets a credential over the Kafka API, as clients do.
-func (p *peer) give(a account) {
+// upsertScram sets a credential over the Kafka API, as clients do.
+func (p *rawClient) upsertScram(a account) {
 	p.t.Helper()
 	const iterations = 4096
 	salt := []byte("a salt of the test")
@@ -23,14 +23,14 @@ func (p *peer) give(a account) {
 	}}})
 }
 
-func (p *peer) take(a account) {
+func (p *rawClient) deleteScram(a account) {
 	p.t.Helper()
 	p.alterScram(&message.AlterUserScramCredentialsRequest{
 		Deletions: []message.AlterUserScramCredentialsDeletion{{Name: a.name, Mechanism: int8(a.mechanism)}},
 	})
 }
 
-func (p *peer) alterScram(req *message.AlterUserScramCredentialsRequest) {
+func (p *rawClient) alterScram(req *message.AlterUserScramCredentialsRequest) {
 	p.t.Helper()
 	for _, r := range call[message.AlterUserScramCredentialsResponse](p, 0, req).Results {
 		if r.ErrorCode != kafka.NoError {
@@ -39,33 +39,33 @@ func (p *peer) alterScram(req *message.AlterUserScramCredentialsRequest) {
 	}
 }
 
-// arrive logs in with SCRAM and gives the code of the last answer.
-func (p *peer) arrive(a account) kafka.Code {
+// loginAs logs in with SCRAM and gives the code of the last answer.
+func (p *rawClient) loginAs(a account) kafka.Code {
 	p.t.Helper()
-	all, _ := logInBy(p, a.as(), func() {})
+	all, _ := authenticate(p, a.as(), func() {})
 	return all[len(all)-1].ErrorCode
 }
 
 // A credential of the Kafka API is good at once, over the file's, and until it
 // is removed; then the file's is good again.
 func TestLoginByGivenCredentials(t *testing.T) {
-	b, _ := startWithFile(t, credentials(t, carol))
+	b, _ := startWithCredentials(t, credentials(t, carol))
 	admin := dial(t, b.Plain)
 	other := account{"carol", "another", kafka.ScramSHA512}
 	fresh := account{"fresh", "f-secret", kafka.ScramSHA256}
-	admin.give(other)
-	admin.give(fresh)
+	admin.upsertScram(other)
+	admin.upsertScram(fresh)
 	for who, want := range map[account]kafka.Code{carol: kafka.SASLAuthenticationFailed, other: kafka.NoError, fresh: kafka.NoError} {
-		if got := dial(t, b.SASL).arrive(who); got != want {
+		if got := dial(t, b.SASL).loginAs(who); got != want {
 			t.Errorf("%s with %s: %s", who.name, who.password, got)
 		}
 	}
 	session := dial(t, b.SASL)
-	session.arrive(other)
-	admin.take(other)
+	session.loginAs(other)
+	admin.deleteScram(other)
 	session.versions() // the file still knows her
 	for who, want := range map[account]kafka.Code{carol: kafka.NoError, other: kafka.SASLAuthenticationFailed} {
-		if got := dial(t, b.SASL).arrive(who); got != want {
+		if got := dial(t, b.SASL).loginAs(who); got != want {
 			t.Errorf("after the removal, %s with %s: %s", who.name, who.password, got)
 		}
 	}
@@ -77,35 +77,35 @@ func TestRemovedCredentialsEndSessions(t *testing.T) {
 	b := brokertest.Start(t)
 	admin := dial(t, b.Plain)
 	one, two := account{"u", "one", kafka.ScramSHA256}, account{"u", "two", kafka.ScramSHA512}
-	admin.give(one)
-	admin.give(two)
+	admin.upsertScram(one)
+	admin.upsertScram(two)
 	stays := dial(t, b.SASL)
-	admin.give(account{"v", "v", kafka.ScramSHA256})
-	stays.arrive(account{"v", "v", kafka.ScramSHA256})
+	admin.upsertScram(account{"v", "v", kafka.ScramSHA256})
+	stays.loginAs(account{"v", "v", kafka.ScramSHA256})
 	session, asks := dial(t, b.SASL), dial(t, b.SASL)
-	session.arrive(one)
-	asks.arrive(two)
-	admin.take(two)
+	session.loginAs(one)
+	asks.loginAs(two)
+	admin.deleteScram(two)
 	session.versions()
-	asks.take(one)
-	asks.mustEnd()
-	session.mustEnd()
+	asks.deleteScram(one)
+	asks.expectClosed()
+	session.expectClosed()
 	stays.versions()
 }
 
 // Users stay, and removed ones stay removed, over restarts.
 func TestGivenCredentialsSurviveRestarts(t *testing.T) {
-	folder := withFolder(t)
+	folder := withTempDataDir(t)
 	b := brokertest.Start(t, folder)
 	admin := dial(t, b.Plain)
 	stays, goes := account{"stays", "s", kafka.ScramSHA512}, account{"goes", "g", kafka.ScramSHA512}
-	admin.give(stays)
-	admin.give(goes)
-	admin.take(goes)
+	admin.upsertScram(stays)
+	admin.upsertScram(goes)
+	admin.deleteScram(goes)
 	b.Stop()
 	b = brokertest.Start(t, folder)
 	for who, want := range map[account]kafka.Code{stays: kafka.NoError, goes: kafka.SASLAuthenticationFailed} {
-		if got := dial(t, b.SASL).arrive(who); got != want {
+		if got := dial(t, b.SASL).loginAs(who); got != want {
 			t.Errorf("%s: %s", who.name, got)
 		}
 	}
@@ -114,16 +114,16 @@ func TestGivenCredentialsSurviveRestarts(t *testing.T) {
 // Who leaves the file and has a credential of the Kafka API can still log in, and
 // keeps the sessions.
 func TestGivenCredentialsOutliveTheFile(t *testing.T) {
-	b, path := startWithFile(t, credentials(t, carol, bob))
+	b, path := startWithCredentials(t, credentials(t, carol, bob))
 	given := account{"carol", "given", kafka.ScramSHA256}
-	dial(t, b.Plain).give(given)
+	dial(t, b.Plain).upsertScram(given)
 	session, gone := dial(t, b.SASL), dialAs(t, b.SASL, "bob", "b-secret")
-	session.arrive(given)
-	newFile(t, b, path, `{"users":[]}`)
-	gone.mustEnd()
+	session.loginAs(given)
+	reloadCredentials(t, b, path, `{"users":[]}`)
+	gone.expectClosed()
 	session.versions()
 	for who, want := range map[account]kafka.Code{carol: kafka.SASLAuthenticationFailed, given: kafka.NoError} {
-		if got := dial(t, b.SASL).arrive(who); got != want {
+		if got := dial(t, b.SASL).loginAs(who); got != want {
 			t.Errorf("%s with %s: %s", who.name, who.password, got)
 		}
 	}
@@ -135,11 +135,11 @@ func TestCredentialTakenDuringALogin(t *testing.T) {
 	b := brokertest.Start(t)
 	admin := dial(t, b.Plain)
 	given := account{"u", "u-secret", kafka.ScramSHA512}
-	admin.give(given)
+	admin.upsertScram(given)
 	p := dial(t, b.SASL)
-	all, _ := logInBy(p, given.as(), func() { admin.take(given) })
+	all, _ := authenticate(p, given.as(), func() { admin.deleteScram(given) })
 	if got := all[len(all)-1].ErrorCode; got != kafka.SASLAuthenticationFailed {
 		t.Errorf("got %s", got)
 	}
-	p.mustEnd()
+	p.expectClosed()
 }

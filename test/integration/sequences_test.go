@@ -16,7 +16,7 @@ func reseal(b record.Batch) { binary.BigEndian.PutUint32(b[17:], b.Sum()) }
 // Sequences go on with 0 behind 2^31-1, also inside a batch and after a
 // restart, and a batch over the edge that is sent again has the offset it had.
 func TestSequencesWrap(t *testing.T) {
-	lives(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
+	withRestarts(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
 		p := dial(t, b.Plain)
 		p.newTopic("inside")
 		p.newTopic("between")

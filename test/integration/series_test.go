@@ -16,7 +16,7 @@ import (
 )
 
 // perFamily is how many series each family has of one quota.
-func (s scraped) perFamily(quota string) map[string]int {
+func (s metricFamilies) perFamily(quota string) map[string]int {
 	n := map[string]int{}
 	for _, f := range s.own() {
 		if !strings.HasPrefix(f.GetName(), "kaasd_quota_entity_") {
@@ -63,7 +63,7 @@ func TestSeriesAreBounded(t *testing.T) {
 	if got := all.sum("kaasd_quota_configs", "source", "override"); got != users {
 		t.Errorf("%v settings, want %d", got, users)
 	}
-	if _, body := page(t, b, "/metrics"); len(body) > 5<<20 {
+	if _, body := httpGet(t, b, "/metrics"); len(body) > 5<<20 {
 		t.Errorf("a scrape has %d bytes", len(body))
 	}
 }
@@ -74,7 +74,7 @@ func TestFoldedTotalsAreExact(t *testing.T) {
 	for i := range 8 {
 		accounts = append(accounts, account{fmt.Sprintf("user-%d", i), "pw", kafka.ScramUnknown})
 	}
-	b, _ := startWithFile(t, credentials(t, accounts...), func(c *broker.Config) { c.Quota.MaxEntities = 3 })
+	b, _ := startWithCredentials(t, credentials(t, accounts...), func(c *broker.Config) { c.Quota.MaxEntities = 3 })
 	admin := dial(t, b.Plain)
 	var bytes, throttled, seconds float64
 	for _, a := range accounts {
@@ -153,7 +153,7 @@ func TestClientIDsUnderADefaultAreBounded(t *testing.T) {
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)
 	admin.newTopic("t")
-	admin.alterEntity(entityOf(byDefault(kafka.EntityClientID)), set(kafka.ProducerByteRate, 100), set(kafka.ConsumerByteRate, 1e9), set(kafka.RequestPercentage, 1e6))
+	admin.alterEntity(entityOf(defaultOf(kafka.EntityClientID)), set(kafka.ProducerByteRate, 100), set(kafka.ConsumerByteRate, 1e9), set(kafka.RequestPercentage, 1e6))
 	random := rand.New(rand.NewPCG(5, 6))
 	const clients, throttled = 10_000, 600
 	one := batch(10)
@@ -178,10 +178,10 @@ func TestClientIDsUnderADefaultAreBounded(t *testing.T) {
 	for i := range throttled {
 		late := dial(t, b.Plain)
 		late.clientID = fmt.Sprintf("late-%d", i)
-		late.overdraw("t")
+		late.exceedQuota("t")
 		_ = late.Close()
 	}
-	status, body := page(t, b, "/metrics")
+	status, body := httpGet(t, b, "/metrics")
 	if status != http.StatusOK || len(body) > 5<<20 {
 		t.Errorf("a scrape: %d, %d bytes", status, len(body))
 	}

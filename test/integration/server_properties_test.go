@@ -66,7 +66,7 @@ func trustTestStores(t *testing.T) *tls.Config {
 func TestConfiguredPasswordsWorkAndStayHidden(t *testing.T) {
 	core, logs := observer.New(zap.DebugLevel)
 	b := startFromProperties(t, zap.New(core), secureProperties, map[string]string{"KAFKA_CLIENT_USERS": "bob", "KAFKA_CLIENT_PASSWORDS": "env-secret"})
-	_, _, output := ask(t, b, http.MethodGet, "/v1/status")
+	_, _, output := httpRequest(t, b, http.MethodGet, "/v1/status")
 	for _, login := range []kgo.Opt{
 		kgo.SASL(plain.Auth{User: "alice", Pass: "jaas-secret"}.AsMechanism()),
 		kgo.SASL(scram.Auth{User: "bob", Pass: "env-secret"}.AsSha256Mechanism()),

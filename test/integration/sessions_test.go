@@ -21,7 +21,7 @@ var (
 // Who leaves the file leaves the broker: at rest, while a fetch is parked and
 // while muted; the others stay.
 func TestRemovedUsersAreExpelled(t *testing.T) {
-	b, path := startWithFile(t, credentials(t, alice, bob))
+	b, path := startWithCredentials(t, credentials(t, alice, bob))
 	admin := dial(t, b.Plain)
 	admin.alter("alice", set(kafka.ProducerByteRate, 100))
 	stays := dialAs(t, b.SASL, "bob", "b-secret")
@@ -29,18 +29,18 @@ func TestRemovedUsersAreExpelled(t *testing.T) {
 	fetch := fetchRequest("t", 0)
 	fetch.MaxWaitMs, fetch.MinBytes = 600_000, 50<<20
 	parks.send(12, fetch)
-	muted.overdraw("t")
+	muted.exceedQuota("t")
 	awaitMuted(t, b, "produce", 1)
-	newFile(t, b, path, credentials(t, bob))
-	for _, p := range []*peer{rests, muted} {
-		p.mustEnd()
+	reloadCredentials(t, b, path, credentials(t, bob))
+	for _, p := range []*rawClient{rests, muted} {
+		p.expectClosed()
 	}
 	// A parked fetch may be answered before the end, or not.
 	eventually(t, "alice has no connections", func() bool {
 		return scrape(t, b).sum("kaasd_connections", "listener", "SASL_PLAINTEXT") == 1
 	})
 	stays.mustProduce("t", batch(10))
-	if code := dial(t, b.SASL).logIn("alice", "a-secret"); code != kafka.SASLAuthenticationFailed {
+	if code := dial(t, b.SASL).login("alice", "a-secret"); code != kafka.SASLAuthenticationFailed {
 		t.Errorf("alice logs in again: %s", code)
 	}
 	awaitMuted(t, b, "produce", 0)
@@ -49,28 +49,28 @@ func TestRemovedUsersAreExpelled(t *testing.T) {
 // Another authType ends sessions, new keys do not: operators write new salts
 // for the same password.
 func TestNewKeysKeepSessions(t *testing.T) {
-	b, path := startWithFile(t, credentials(t, carol))
+	b, path := startWithCredentials(t, credentials(t, carol))
 	p := dial(t, b.SASL)
-	if all, _ := logInBy(p, carol.as(), func() {}); all[len(all)-1].ErrorCode != kafka.NoError {
+	if all, _ := authenticate(p, carol.as(), func() {}); all[len(all)-1].ErrorCode != kafka.NoError {
 		t.Fatal("carol cannot log in")
 	}
 	changed := account{"carol", "another", kafka.ScramSHA512}
-	newFile(t, b, path, credentials(t, changed))
+	reloadCredentials(t, b, path, credentials(t, changed))
 	p.mustProduce("t", batch(10))
 	for who, want := range map[account]kafka.Code{carol: kafka.SASLAuthenticationFailed, changed: kafka.NoError} {
-		if all, _ := logInBy(dial(t, b.SASL), who.as(), func() {}); all[len(all)-1].ErrorCode != want {
+		if all, _ := authenticate(dial(t, b.SASL), who.as(), func() {}); all[len(all)-1].ErrorCode != want {
 			t.Errorf("with password %s: %s", who.password, all[len(all)-1].ErrorCode)
 		}
 	}
-	newFile(t, b, path, credentials(t, account{"carol", "another", kafka.ScramSHA256}))
-	p.mustEnd()
+	reloadCredentials(t, b, path, credentials(t, account{"carol", "another", kafka.ScramSHA256}))
+	p.expectClosed()
 }
 
 // A log-in under way ends against the keys it began with.
 func TestReloadBetweenTheStepsOfALogin(t *testing.T) {
-	b, path := startWithFile(t, credentials(t, carol))
+	b, path := startWithCredentials(t, credentials(t, carol))
 	p := dial(t, b.SASL)
-	all, _ := logInBy(p, carol.as(), func() { newFile(t, b, path, credentials(t, carol, bob)) })
+	all, _ := authenticate(p, carol.as(), func() { reloadCredentials(t, b, path, credentials(t, carol, bob)) })
 	if got := all[len(all)-1].ErrorCode; got != kafka.NoError {
 		t.Errorf("got %s", got)
 	}
@@ -81,7 +81,7 @@ func TestReloadBetweenTheStepsOfALogin(t *testing.T) {
 // alarm.
 func TestBadFilesTakeNothingAway(t *testing.T) {
 	good := fileQuota(`"producerMaxByteRatePerBroker":1234`)
-	b, path := startWithFile(t, good)
+	b, path := startWithCredentials(t, good)
 	session, admin := dialAs(t, b.SASL, "alice", "a-secret"), dial(t, b.Plain)
 	gauge := func() float64 { return scrape(t, b).sum("kaasd_credentials_last_reload_successful") }
 	if got := gauge(); got != 1 {
@@ -93,11 +93,11 @@ func TestBadFilesTakeNothingAway(t *testing.T) {
 		}
 	}
 	for name, harm := range map[string]func(){
-		"cut off":         func() { rewrite(t, path, good[:40]) },
-		"empty":           func() { rewrite(t, path, "") },
-		"no users":        func() { rewrite(t, path, "{}") },
+		"cut off":         func() { replaceFile(t, path, good[:40]) },
+		"empty":           func() { replaceFile(t, path, "") },
+		"no users":        func() { replaceFile(t, path, "{}") },
 		"vanished":        vanish,
-		"not JSON at all": func() { rewrite(t, path, "users: []") },
+		"not JSON at all": func() { replaceFile(t, path, "users: []") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			harm()
@@ -112,10 +112,10 @@ func TestBadFilesTakeNothingAway(t *testing.T) {
 			if got := admin.describe()["alice"][kafka.ProducerByteRate]; got != 1234 {
 				t.Errorf("alice has %v", got)
 			}
-			if status, _ := page(t, b, "/readyz"); status != 200 {
+			if status, _ := httpGet(t, b, "/readyz"); status != 200 {
 				t.Errorf("/readyz is %d", status)
 			}
-			newFile(t, b, path, good)
+			reloadCredentials(t, b, path, good)
 			if got := gauge(); got != 1 {
 				t.Errorf("the gauge is %v with the old content", got)
 			}
@@ -151,7 +151,7 @@ func TestMountedSecretIsFollowed(t *testing.T) {
 	for i, version := range []string{"..2", "..3", "..4"} {
 		next := account{"user" + version, "pw", kafka.ScramUnknown}
 		swap(version, credentials(t, alice, next))
-		eventually(t, "the new user logs in", func() bool { return dial(t, b.SASL).logIn(next.name, next.password) == kafka.NoError })
+		eventually(t, "the new user logs in", func() bool { return dial(t, b.SASL).login(next.name, next.password) == kafka.NoError })
 		stays.versions()
 		if i == 0 {
 			if err := os.RemoveAll(filepath.Join(dir, "..1")); err != nil {
@@ -163,13 +163,13 @@ func TestMountedSecretIsFollowed(t *testing.T) {
 
 // A user who is removed while a log-in is under way does not get in to stay.
 func TestRemovalBetweenTheStepsOfALogin(t *testing.T) {
-	b, path := startWithFile(t, credentials(t, carol))
+	b, path := startWithCredentials(t, credentials(t, carol))
 	p := dial(t, b.SASL)
-	all, _ := logInBy(p, carol.as(), func() { newFile(t, b, path, credentials(t, bob)) })
+	all, _ := authenticate(p, carol.as(), func() { reloadCredentials(t, b, path, credentials(t, bob)) })
 	if got := all[len(all)-1].ErrorCode; got != kafka.SASLAuthenticationFailed {
 		t.Errorf("got %s", got)
 	}
-	p.mustEnd()
+	p.expectClosed()
 }
 
 // Log-ins of users that do not change never fail, whatever is done to the file
@@ -177,7 +177,7 @@ func TestRemovalBetweenTheStepsOfALogin(t *testing.T) {
 func TestLoginsDuringStormsOfReloads(t *testing.T) {
 	t.Parallel()
 	good := credentials(t, alice)
-	b, path := startWithFile(t, good)
+	b, path := startWithCredentials(t, good)
 	write := func(path, content string) {
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 			t.Error(err)
@@ -208,9 +208,9 @@ func TestLoginsDuringStormsOfReloads(t *testing.T) {
 			running = false
 		default:
 		}
-		if code := dial(t, b.SASL).logIn("alice", "a-secret"); code != kafka.NoError {
+		if code := dial(t, b.SASL).login("alice", "a-secret"); code != kafka.NoError {
 			t.Fatalf("alice cannot log in: %s", code)
 		}
 	}
-	eventually(t, "the last content is in force", func() bool { return dial(t, b.SASL).logIn("user-49", "pw") == kafka.NoError })
+	eventually(t, "the last content is in force", func() bool { return dial(t, b.SASL).login("user-49", "pw") == kafka.NoError })
 }

@@ -16,16 +16,16 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// withFile gives the broker a credentials file.
-func withFile(t *testing.T, content string) func(*broker.Config) {
+// withCredentials gives the broker a credentials file.
+func withCredentials(t *testing.T, content string) func(*broker.Config) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "credentials.json")
-	rewrite(t, path, content)
+	replaceFile(t, path, content)
 	return func(c *broker.Config) { c.CredentialsFile = path }
 }
 
-// rewrite puts content in place of a file in one step.
-func rewrite(t *testing.T, path, content string) {
+// replaceFile puts content in place of a file in one step.
+func replaceFile(t *testing.T, path, content string) {
 	t.Helper()
 	next := path + ".next"
 	if err := os.WriteFile(next, []byte(content), 0o600); err != nil {
@@ -36,27 +36,27 @@ func rewrite(t *testing.T, path, content string) {
 	}
 }
 
-// withFolder keeps the broker's data on disk, so that it can be started again.
-func withFolder(t *testing.T) func(*broker.Config) {
+// withTempDataDir keeps the broker's data on disk, so that it can be started again.
+func withTempDataDir(t *testing.T) func(*broker.Config) {
 	t.Helper()
-	return inFolder(t.TempDir())
+	return withDataDir(t.TempDir())
 }
 
-func inFolder(dir string) func(*broker.Config) {
+func withDataDir(dir string) func(*broker.Config) {
 	return func(c *broker.Config) { c.DataDir, c.Storage.DiskReserve = dir, 0 }
 }
 
 // dialAs is a peer that has logged in with SASL/PLAIN.
-func dialAs(t *testing.T, address, user, password string) *peer {
+func dialAs(t *testing.T, address, user, password string) *rawClient {
 	t.Helper()
 	p := dial(t, address)
-	if code := p.logIn(user, password); code != kafka.NoError {
+	if code := p.login(user, password); code != kafka.NoError {
 		t.Fatalf("log in as %s: %s", user, code)
 	}
 	return p
 }
 
-func (p *peer) logIn(user, password string) kafka.Code {
+func (p *rawClient) login(user, password string) kafka.Code {
 	p.t.Helper()
 	shake := call[message.SaslHandshakeResponse](p, 1, &message.SaslHandshakeRequest{Mechanism: "PLAIN"})
 	if shake.ErrorCode != kafka.NoError {

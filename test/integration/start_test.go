@@ -34,8 +34,8 @@ func TestStartNamesWhatIsWrong(t *testing.T) {
 	}{
 		{"a taken port", func(c *broker.Config) { c.Listeners[0].Address = taken.Addr().String() }, []string{"listeners", port, "in use"}, false},
 		{"a taken port of http", func(c *broker.Config) { c.HTTP.Listen = taken.Addr().String() }, []string{"http.listen", port, "in use"}, false},
-		{"bad credentials", withFile(t, "{\n\"users\":[{\"username\":\"bob\",\"authType\":\"scram-sha-512\",\"scram\":{\"salt\":\"!\"}}]}"), []string{".json:2:", "bob", "scram.salt"}, true},
-		{"credentials without users", withFile(t, "{}"), []string{"users"}, true},
+		{"bad credentials", withCredentials(t, "{\n\"users\":[{\"username\":\"bob\",\"authType\":\"scram-sha-512\",\"scram\":{\"salt\":\"!\"}}]}"), []string{".json:2:", "bob", "scram.salt"}, true},
+		{"credentials without users", withCredentials(t, "{}"), []string{"users"}, true},
 		{"an unknown model", func(c *broker.Config) { c.Quota.Model = "both" }, []string{"quota.model", "both"}, false},
 		{"an unknown property", func(c *broker.Config) { c.Properties["num.partition"] = "1" }, []string{"num.partition"}, false},
 		{"a bad value", func(c *broker.Config) { c.Properties["num.partitions"] = "many" }, []string{"num.partitions", "many"}, false},
@@ -61,14 +61,14 @@ func TestStartWithoutCredentials(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "credentials.json")
 	for _, empty := range []bool{false, true} {
 		if empty {
-			rewrite(t, path, "")
+			replaceFile(t, path, "")
 		}
 		b := brokertest.Start(t, func(c *broker.Config) { c.CredentialsFile = path })
-		if code := dial(t, b.SASL).logIn("alice", "a-secret"); code != kafka.SASLAuthenticationFailed {
+		if code := dial(t, b.SASL).login("alice", "a-secret"); code != kafka.SASLAuthenticationFailed {
 			t.Errorf("logged in without a file: %s", code)
 		}
-		rewrite(t, path, credentials(t, alice))
-		eventually(t, "the file is taken", func() bool { return dial(t, b.SASL).logIn("alice", "a-secret") == kafka.NoError })
+		replaceFile(t, path, credentials(t, alice))
+		eventually(t, "the file is taken", func() bool { return dial(t, b.SASL).login("alice", "a-secret") == kafka.NoError })
 		b.Stop()
 	}
 }
@@ -78,7 +78,7 @@ func TestStartWithoutCredentials(t *testing.T) {
 // is; it never takes topics for deleted.
 func TestEmptiedFiles(t *testing.T) {
 	dir := t.TempDir()
-	b := brokertest.Start(t, inFolder(dir))
+	b := brokertest.Start(t, withDataDir(dir))
 	p := dial(t, b.Plain)
 	id := p.newTopic("t")
 	p.mustProduce("t", idempotent(p.newProducer(), 0, 0))
@@ -97,7 +97,7 @@ func TestEmptiedFiles(t *testing.T) {
 				if err := os.Truncate(filepath.Join(copied, file), 0); err != nil {
 					t.Fatal(err)
 				}
-				b, err := brokertest.Try(t, zap.NewNop(), inFolder(copied))
+				b, err := brokertest.Try(t, zap.NewNop(), withDataDir(copied))
 				if err != nil {
 					if name := strings.Split(file, "/")[0]; !strings.Contains(err.Error(), name) {
 						t.Errorf("the error does not name %s: %v", name, err)
@@ -135,7 +135,7 @@ func filesOf(t *testing.T, dir string) []string {
 // and nothing in the folder is touched.
 func TestCutMetadata(t *testing.T) {
 	dir := t.TempDir()
-	b := brokertest.Start(t, inFolder(dir))
+	b := brokertest.Start(t, withDataDir(dir))
 	p := dial(t, b.Plain)
 	for _, topic := range []string{"a", "b", "c"} {
 		p.newTopic(topic)
@@ -152,7 +152,7 @@ func TestCutMetadata(t *testing.T) {
 			t.Fatal(err)
 		}
 		var bad *broker.BadFile
-		if _, err := brokertest.Try(t, zap.NewNop(), inFolder(dir)); !errors.As(err, &bad) || !strings.Contains(err.Error(), "__kaasd_metadata-0") {
+		if _, err := brokertest.Try(t, zap.NewNop(), withDataDir(dir)); !errors.As(err, &bad) || !strings.Contains(err.Error(), "__kaasd_metadata-0") {
 			t.Errorf("%d of %d bytes are left: %v", left, len(whole), err)
 		}
 	}
@@ -166,14 +166,14 @@ func TestCutMetadata(t *testing.T) {
 			_ = os.Remove(filepath.Join(dir, "clean"))
 		}
 		var bad *broker.BadFile
-		if _, err := brokertest.Try(t, zap.NewNop(), inFolder(dir)); !errors.As(err, &bad) || !strings.Contains(err.Error(), "__kaasd_metadata-0") {
+		if _, err := brokertest.Try(t, zap.NewNop(), withDataDir(dir)); !errors.As(err, &bad) || !strings.Contains(err.Error(), "__kaasd_metadata-0") {
 			t.Errorf("a bad batch before good ones, clean %v: %v", clean, err)
 		}
 	}
 	if err := os.WriteFile(log, whole, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p = dial(t, brokertest.Start(t, inFolder(dir)).Plain)
+	p = dial(t, brokertest.Start(t, withDataDir(dir)).Plain)
 	for _, topic := range []string{"a", "b", "c"} {
 		if got := endOffset(p, topic); got != 1 {
 			t.Errorf("%s ends at %d", topic, got)

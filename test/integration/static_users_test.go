@@ -20,7 +20,7 @@ func withInternalListener(c *broker.Config) {
 }
 
 func TestJAASUsersBelongToTheirListener(t *testing.T) {
-	b, _ := startWithFile(t, credentials(t, alice, bob), withInternalListener)
+	b, _ := startWithCredentials(t, credentials(t, alice, bob), withInternalListener)
 	external, internal := b.Listeners()[1], b.Listeners()[2]
 	for _, test := range []struct {
 		listener       server.Listener
@@ -35,18 +35,18 @@ func TestJAASUsersBelongToTheirListener(t *testing.T) {
 		{external, "alice", alice.password, kafka.NoError},
 		{internal, "bob", bob.password, kafka.NoError},
 	} {
-		if got := dial(t, test.listener.Advertised()).logIn(test.user, test.password); got != test.want {
+		if got := dial(t, test.listener.Advertised()).login(test.user, test.password); got != test.want {
 			t.Errorf("%s with %s on %s: got %s, want %s", test.user, test.password, test.listener.Name, got, test.want)
 		}
 	}
 }
 
 func TestJAASUsersSurviveCredentialsReload(t *testing.T) {
-	b, path := startWithFile(t, credentials(t, alice, bob), withInternalListener)
+	b, path := startWithCredentials(t, credentials(t, alice, bob), withInternalListener)
 	external, internal := b.Listeners()[1].Advertised(), b.Listeners()[2].Advertised()
 	fromJAAS, fromFile := dialAs(t, internal, "alice", "jaas-secret"), dialAs(t, external, "alice", alice.password)
-	newFile(t, b, path, credentials(t, bob))
-	fromFile.mustEnd()
+	reloadCredentials(t, b, path, credentials(t, bob))
+	fromFile.expectClosed()
 	fromJAAS.mustProduce("t", batch(10))
 	dialAs(t, internal, "alice", "jaas-secret").mustProduce("t", batch(10))
 }
@@ -60,19 +60,19 @@ func TestListenerOffersOnlyItsMechanisms(t *testing.T) {
 }
 
 func TestCredentialsFileOverridesStaticScramUser(t *testing.T) {
-	b, path := startWithFile(t, credentials(t, carol), func(c *broker.Config) { c.ScramUsers = map[string]string{"carol": "static"} })
-	login := func(a account, want kafka.Code) *peer {
+	b, path := startWithCredentials(t, credentials(t, carol), func(c *broker.Config) { c.ScramUsers = map[string]string{"carol": "static"} })
+	login := func(a account, want kafka.Code) *rawClient {
 		t.Helper()
 		p := dial(t, b.SASL)
-		if all, _ := logInBy(p, a.as(), func() {}); all[len(all)-1].ErrorCode != want {
+		if all, _ := authenticate(p, a.as(), func() {}); all[len(all)-1].ErrorCode != want {
 			t.Fatalf("%v: got %s, want %s", a, all[len(all)-1].ErrorCode, want)
 		}
 		return p
 	}
 	login(account{"carol", "static", kafka.ScramSHA512}, kafka.SASLAuthenticationFailed)
 	fromFile, static := login(carol, kafka.NoError), login(account{"carol", "static", kafka.ScramSHA256}, kafka.NoError)
-	newFile(t, b, path, credentials(t))
-	fromFile.mustEnd()
+	reloadCredentials(t, b, path, credentials(t))
+	fromFile.expectClosed()
 	static.mustProduce("t", batch(10))
 	login(account{"carol", "static", kafka.ScramSHA512}, kafka.NoError)
 }

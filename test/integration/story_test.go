@@ -118,10 +118,10 @@ func (s story) play(t *testing.T, model func(*broker.Config), all []difference) 
 	differing := stepsOf(all, s.Name)
 	changes := []func(*broker.Config){model}
 	if slices.ContainsFunc(s.Steps, func(step storyStep) bool { return step.Restart }) {
-		changes = append(changes, withFolder(t))
+		changes = append(changes, withTempDataDir(t))
 	}
 	if s.Config == "acl" {
-		changes = append(changes, withFile(t, storyUsers), func(c *broker.Config) {
+		changes = append(changes, withCredentials(t, storyUsers), func(c *broker.Config) {
 			c.Access.Enabled, c.Access.SuperUsers = true, []string{"User:admin"}
 		})
 	}
@@ -152,14 +152,14 @@ func (step storyStep) play(t *testing.T, b *brokertest.Broker) string {
 	p := dialFor(t, b, step.Principal)
 	defer p.Close()
 	api := apiNamed(t, step.API)
-	p.raw(p.frameOf(api, step.Version, unhex(t, step.RequestHex)))
+	p.writeRaw(p.frameWithBody(api, step.Version, unhex(t, step.RequestHex)))
 	if step.Outcome == "closed" {
-		if err := p.ended(); err != nil {
+		if err := p.waitClosed(); err != nil {
 			return err.Error()
 		}
 		return ""
 	}
-	got := p.answer(p.correlation)
+	got := p.readResponse(p.correlation)
 	switch {
 	case step.Ignore:
 		return ""
@@ -171,7 +171,7 @@ func (step storyStep) play(t *testing.T, b *brokertest.Broker) string {
 	return gocmp.Diff(asSet(t, api, step.Version, unhex(t, step.ResponseHex)), asSet(t, api, step.Version, got))
 }
 
-func dialFor(t *testing.T, b *brokertest.Broker, principal string) *peer {
+func dialFor(t *testing.T, b *brokertest.Broker, principal string) *rawClient {
 	t.Helper()
 	if principal == "" {
 		return dial(t, b.Plain)
@@ -247,7 +247,7 @@ func unordered(v reflect.Value) any {
 // answer to the byte: an entity without a type is refused and echoed.
 func TestSeedFrames(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
-	p.raw(unhex(t, "0000001f"+"0031000100000000000000"+"02020101000201"+"0000000000000000"+"0000000000"))
+	p.writeRaw(unhex(t, "0000001f"+"0031000100000000000000"+"02020101000201"+"0000000000000000"+"0000000000"))
 	got := p.readFrame()
 	if !bytes.HasPrefix(got, []byte{0, 0, 0, 0, 0, 0, 0, 0, 0, 2, 0, 42}) || !bytes.HasSuffix(got, []byte{2, 1, 1, 0, 0, 0}) {
 		t.Errorf("got %x", got)

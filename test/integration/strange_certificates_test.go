@@ -52,10 +52,10 @@ type stranger struct {
 
 // visit is who the broker takes a client for, and what that left in its log and
 // its metrics.
-func (s *stranger) visit(t *testing.T, n *notary) {
+func (s *stranger) visit(t *testing.T, n *testPKI) {
 	core, lines := observer.New(zapcore.InfoLevel)
 	b := brokertest.StartLogged(t, zap.New(core), n.listeners, func(c *broker.Config) { c.TLS.ClientAuth = certificate.Required },
-		withFile(t, `{"users":[{"username":"carol","authType":"tls","tlsCN":"alice"}]}`))
+		withCredentials(t, `{"users":[{"username":"carol","authType":"tls","tlsCN":"alice"}]}`))
 	config := n.client()
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &s.shows, nil }
 	got := "refused"
@@ -67,7 +67,7 @@ func (s *stranger) visit(t *testing.T, n *notary) {
 		if got != s.want {
 			t.Errorf("got %q, want %q", got, s.want)
 		}
-		_, metrics := page(t, b, "/metrics")
+		_, metrics := httpGet(t, b, "/metrics")
 		for result, n := range map[string]int{"success": 1, "failure": 0} {
 			if want := fmt.Sprintf("kaasd_authentications_total{listener=\"SSL\",mechanism=\"TLS\",result=%q} %d\n", result, n); !strings.Contains(metrics, want) {
 				t.Errorf("the metrics do not say %s", want)
@@ -94,7 +94,7 @@ func (s *stranger) visit(t *testing.T, n *notary) {
 // TestStrangeCertificates: whatever a trusted authority has signed, nobody is
 // taken for somebody else, and what is refused is told and counted.
 func TestStrangeCertificates(t *testing.T) {
-	n := newNotary(t)
+	n := newTestPKI(t)
 	alice := pkix.Name{CommonName: "alice"}
 	signed := func(changes ...func(*x509.Certificate)) tls.Certificate {
 		return n.Issue(t, alice, nil, changes...).TLS()
@@ -152,10 +152,10 @@ func TestStrangeCertificates(t *testing.T) {
 // TestPairsOutOfTime: what cannot be good yet or any more does not replace what
 // is; at the start it is served, and clients refuse it.
 func TestPairsOutOfTime(t *testing.T) {
-	n := newNotary(t)
+	n := newTestPKI(t)
 	core, lines := observer.New(zapcore.InfoLevel)
 	b := brokertest.StartLogged(t, zap.New(core), n.listeners)
-	before := shown(t, b, n.client())
+	before := serverCertificate(t, b, n.client())
 	hour := func(from, until time.Duration) {
 		n.renew(certificatetest.Valid(time.Now().Add(from*time.Hour), time.Now().Add(until*time.Hour)))
 	}
@@ -167,7 +167,7 @@ func TestPairsOutOfTime(t *testing.T) {
 		if text, err := b.ReloadFiles(watch.TriggerSignal); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %s, %v, want %q", text, err, want)
 		}
-		if got := shown(t, b, n.client()); got != before {
+		if got := serverCertificate(t, b, n.client()); got != before {
 			t.Errorf("%s: shows %s, want %s", want, got, before)
 		}
 		if got := scrape(t, b).sum("kaasd_tls_last_reload_successful"); got != 0 {

@@ -32,39 +32,39 @@ import (
 	"kaasd/internal/watch"
 )
 
-// notary is who signs for a broker and its clients, with the broker's files.
-type notary struct {
+// testPKI is who signs for a broker and its clients, with the broker's files.
+type testPKI struct {
 	*certificatetest.Authority
 	t   *testing.T
 	dir string
 }
 
-func newNotary(t *testing.T) *notary {
+func newTestPKI(t *testing.T) *testPKI {
 	t.Helper()
-	n := &notary{certificatetest.NewAuthority(t, "ca"), t, t.TempDir()}
+	n := &testPKI{certificatetest.NewAuthority(t, "ca"), t, t.TempDir()}
 	n.renew()
 	n.trust(n.Cert)
 	return n
 }
 
 // renew puts a new pair into the broker's files, in place.
-func (n *notary) renew(changes ...func(*x509.Certificate)) certificatetest.Pair {
+func (n *testPKI) renew(changes ...func(*x509.Certificate)) certificatetest.Pair {
 	n.t.Helper()
 	p := n.Issue(n.t, pkix.Name{CommonName: "kafka"}, []string{"kafka.example"}, changes...)
 	p.Write(n.t, n.dir)
 	return p
 }
 
-func (n *notary) path(name string) string { return filepath.Join(n.dir, name) }
+func (n *testPKI) path(name string) string { return filepath.Join(n.dir, name) }
 
 // trust makes the bundle of authorities of clients.
-func (n *notary) trust(bundle []byte) {
+func (n *testPKI) trust(bundle []byte) {
 	n.t.Helper()
-	rewrite(n.t, n.path("ca.crt"), string(bundle))
+	replaceFile(n.t, n.path("ca.crt"), string(bundle))
 }
 
 // listeners adds two with TLS.
-func (n *notary) listeners(c *broker.Config) {
+func (n *testPKI) listeners(c *broker.Config) {
 	c.Listeners = append(c.Listeners,
 		server.Listener{Name: "SSL", Protocol: server.SSL, Address: "127.0.0.1:0", Host: "127.0.0.1"},
 		server.Listener{Name: "SASL_SSL", Protocol: server.SASLSSL, Address: "127.0.0.1:0", Host: "127.0.0.1"})
@@ -73,7 +73,7 @@ func (n *notary) listeners(c *broker.Config) {
 
 // client is what a client of the broker needs, with a certificate for its
 // subject; without one it shows none.
-func (n *notary) client(subject ...pkix.Name) *tls.Config {
+func (n *testPKI) client(subject ...pkix.Name) *tls.Config {
 	n.t.Helper()
 	c := &tls.Config{RootCAs: certificatetest.Pool(n.Authority), ServerName: "localhost"}
 	for _, s := range subject {
@@ -83,7 +83,7 @@ func (n *notary) client(subject ...pkix.Name) *tls.Config {
 }
 
 // dialTLS is a peer that has shaken hands, as far as a client can tell.
-func dialTLS(t *testing.T, address string, config *tls.Config) (*peer, error) {
+func dialTLS(t *testing.T, address string, config *tls.Config) (*rawClient, error) {
 	t.Helper()
 	p := dial(t, address)
 	secret := tls.Client(p.Conn, config)
@@ -91,7 +91,7 @@ func dialTLS(t *testing.T, address string, config *tls.Config) (*peer, error) {
 	return p, secret.Handshake()
 }
 
-func mustDialTLS(t *testing.T, address string, config *tls.Config) *peer {
+func mustDialTLS(t *testing.T, address string, config *tls.Config) *rawClient {
 	t.Helper()
 	p, err := dialTLS(t, address, config)
 	if err != nil {
@@ -100,8 +100,8 @@ func mustDialTLS(t *testing.T, address string, config *tls.Config) *peer {
 	return p
 }
 
-// shown is the serial number of the certificate that the broker shows now.
-func shown(t *testing.T, b *brokertest.Broker, config *tls.Config) string {
+// serverCertificate is the serial number of the certificate that the broker shows now.
+func serverCertificate(t *testing.T, b *brokertest.Broker, config *tls.Config) string {
 	t.Helper()
 	p := mustDialTLS(t, b.SSL, config)
 	defer p.Close()
@@ -109,9 +109,9 @@ func shown(t *testing.T, b *brokertest.Broker, config *tls.Config) string {
 }
 
 func TestRealClientsOverTLS(t *testing.T) {
-	n := newNotary(t)
+	n := newTestPKI(t)
 	bob := account{"bob", "b-secret", kafka.ScramSHA512}
-	b, _ := startWithFile(t, credentials(t, bob), n.listeners)
+	b, _ := startWithCredentials(t, credentials(t, bob), n.listeners)
 	for name, version := range map[string]uint16{"1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13} {
 		config := n.client()
 		config.MinVersion, config.MaxVersion = version, version
@@ -133,7 +133,7 @@ func TestRealClientsOverTLS(t *testing.T) {
 }
 
 func TestMinVersion(t *testing.T) {
-	n := newNotary(t)
+	n := newTestPKI(t)
 	b := brokertest.Start(t, n.listeners, func(c *broker.Config) { c.TLS.MinVersion = "1.3" })
 	old := n.client()
 	old.MaxVersion = tls.VersionTLS12
@@ -145,10 +145,10 @@ func TestMinVersion(t *testing.T) {
 
 // TestClientsRefuseTheBroker: what a client sees of certificates it must not take.
 func TestClientsRefuseTheBroker(t *testing.T) {
-	n := newNotary(t)
+	n := newTestPKI(t)
 	var unknown x509.UnknownAuthorityError
 	b := brokertest.Start(t, n.listeners)
-	stranger := newNotary(t)
+	stranger := newTestPKI(t)
 	if _, err := dialTLS(t, b.SSL, stranger.client()); !errors.As(err, &unknown) {
 		t.Errorf("got %v, want an unknown authority", err)
 	}
@@ -170,7 +170,7 @@ func TestClientsRefuseTheBroker(t *testing.T) {
 }
 
 // principal is who the broker takes a client for, or why it has none.
-func principal(t *testing.T, p *peer, lines *observer.ObservedLogs) string {
+func principal(t *testing.T, p *rawClient, lines *observer.ObservedLogs) string {
 	t.Helper()
 	before := lines.FilterMessage("quota changed").Len()
 	p.t = t
@@ -178,17 +178,17 @@ func principal(t *testing.T, p *peer, lines *observer.ObservedLogs) string {
 	if _, err := p.Write(frame); err != nil {
 		return "refused"
 	}
-	if err := p.SetReadDeadline(time.Now().Add(patience)); err != nil {
+	if err := p.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := p.frameOrEnd(); err != nil {
+	if _, err := p.tryReadFrame(); err != nil {
 		return "refused"
 	}
 	return fmt.Sprint(lines.FilterMessage("quota changed").All()[before].ContextMap()["principal"])
 }
 
 func TestClientCertificates(t *testing.T) {
-	n, stranger := newNotary(t), newNotary(t)
+	n, stranger := newTestPKI(t), newTestPKI(t)
 	alice := pkix.Name{CommonName: "alice", OrganizationalUnit: []string{"dev"}, Organization: []string{"example"}}
 	foreign := n.client()
 	foreign.Certificates = stranger.client(alice).Certificates
@@ -239,14 +239,14 @@ func TestClientCertificates(t *testing.T) {
 
 // TestWhoseCertificate: rules, and users of the credentials file.
 func TestWhoseCertificate(t *testing.T) {
-	n := newNotary(t)
+	n := newTestPKI(t)
 	rules, err := auth.ParseMappingRules("RULE:^CN=([a-z]+),OU=dev$/$1/U,RULE:^CN=(robot-[0-9]+)$/$1/")
 	if err != nil {
 		t.Fatal(err)
 	}
 	core, lines := observer.New(zapcore.InfoLevel)
 	b := brokertest.StartLogged(t, zap.New(core), n.listeners, func(c *broker.Config) { c.TLS.ClientAuth, c.TLS.Names = certificate.Required, rules },
-		withFile(t, `{"users":[{"username":"carol","authType":"tls","tlsCN":"robot-7"}]}`))
+		withCredentials(t, `{"users":[{"username":"carol","authType":"tls","tlsCN":"robot-7"}]}`))
 	for subject, want := range map[string]string{"bob dev": "User:BOB", "robot-1": "User:robot-1", "robot-7": "User:carol", "nobody": "refused"} {
 		cn, ou, ok := strings.Cut(subject, " ")
 		name := pkix.Name{CommonName: cn}
@@ -263,17 +263,17 @@ func TestWhoseCertificate(t *testing.T) {
 // TestCertificatesWhereClientsLogIn: Kafka asks for them only where the listener's
 // own setting says so, and the log-in says who it is.
 func TestCertificatesWhereClientsLogIn(t *testing.T) {
-	n := newNotary(t)
+	n := newTestPKI(t)
 	asked := func(c *broker.Config) {
 		c.TLS.ListenerClientAuth = map[string]certificate.ClientAuth{"SASL_SSL": certificate.Required}
 	}
 	everywhere := func(c *broker.Config) { c.TLS.ClientAuth = certificate.Required }
-	own, _ := startWithFile(t, credentials(t, alice), n.listeners, asked)
-	all, _ := startWithFile(t, credentials(t, alice), n.listeners, everywhere)
-	if code := mustDialTLS(t, all.SASLSSL, n.client()).logIn("alice", "a-secret"); code != kafka.NoError {
+	own, _ := startWithCredentials(t, credentials(t, alice), n.listeners, asked)
+	all, _ := startWithCredentials(t, credentials(t, alice), n.listeners, everywhere)
+	if code := mustDialTLS(t, all.SASLSSL, n.client()).login("alice", "a-secret"); code != kafka.NoError {
 		t.Errorf("without a certificate: %s", code)
 	}
-	if code := mustDialTLS(t, own.SASLSSL, n.client(pkix.Name{CommonName: "bob"})).logIn("alice", "a-secret"); code != kafka.NoError {
+	if code := mustDialTLS(t, own.SASLSSL, n.client(pkix.Name{CommonName: "bob"})).login("alice", "a-secret"); code != kafka.NoError {
 		t.Errorf("with a certificate: %s", code)
 	}
 	p, err := dialTLS(t, own.SASLSSL, n.client())
@@ -287,7 +287,7 @@ func TestCertificatesWhereClientsLogIn(t *testing.T) {
 
 // TestCertificatesAreLive: every way to say it, and what connections see.
 func TestCertificatesAreLive(t *testing.T) {
-	n := newNotary(t)
+	n := newTestPKI(t)
 	b := brokertest.Start(t, n.listeners, func(c *broker.Config) { c.HTTP.Lifecycle = true })
 	stays := mustDialTLS(t, b.SSL, n.client())
 	post := func() {
@@ -309,18 +309,18 @@ func TestCertificatesAreLive(t *testing.T) {
 	for name, tell := range map[string]func(){"nobody tells": func() {}, "POST": post, "SIGHUP": signal} {
 		next := n.renew()
 		tell()
-		eventually(t, name, func() bool { return shown(t, b, n.client()) == next.Serial().String() })
+		eventually(t, name, func() bool { return serverCertificate(t, b, n.client()) == next.Serial().String() })
 	}
 	stays.versions()
 }
 
 // TestMisfitsStayOut: the old pair is shown as long as the new one does not fit.
 func TestMisfitsStayOut(t *testing.T) {
-	n := newNotary(t)
+	n := newTestPKI(t)
 	b := brokertest.Start(t, n.listeners)
-	before := shown(t, b, n.client())
+	before := serverCertificate(t, b, n.client())
 	next := n.Issue(t, pkix.Name{CommonName: "kafka"}, nil)
-	rewrite(t, n.path("tls.crt"), string(next.Cert))
+	replaceFile(t, n.path("tls.crt"), string(next.Cert))
 	text, err := b.ReloadFiles(watch.TriggerSignal)
 	if err == nil || !strings.Contains(err.Error(), "the private key does not match the first certificate") {
 		t.Errorf("got %v", err)
@@ -328,26 +328,26 @@ func TestMisfitsStayOut(t *testing.T) {
 	if want := "certificates not reloaded, the previous version stays active: "; !strings.Contains(text, want) || !strings.HasPrefix(text, "credentials ") {
 		t.Errorf("got %q, want a line for each file", text)
 	}
-	if got := shown(t, b, n.client()); got != before {
+	if got := serverCertificate(t, b, n.client()); got != before {
 		t.Errorf("shows %s, want %s", got, before)
 	}
 	if got := scrape(t, b).sum("kaasd_tls_last_reload_successful"); got != 0 {
 		t.Errorf("the gauge says %v", got)
 	}
-	if status, body := page(t, b, "/readyz?verbose"); status != http.StatusOK || !strings.Contains(body, "the key is not that") {
+	if status, body := httpGet(t, b, "/readyz?verbose"); status != http.StatusOK || !strings.Contains(body, "the key is not that") {
 		t.Errorf("ready: %d %s", status, body)
 	}
-	if got := document[admin.Status](t, b, "/v1/status").Certificates; got == nil || !strings.Contains(got.Error, "the key is not that") || got.NotAfter.Before(time.Now()) {
+	if got := getJSON[admin.Status](t, b, "/v1/status").Certificates; got == nil || !strings.Contains(got.Error, "the key is not that") || got.NotAfter.Before(time.Now()) {
 		t.Errorf("the status says %+v", got)
 	}
-	rewrite(t, n.path("tls.key"), string(next.Key))
-	eventually(t, "the other half", func() bool { return shown(t, b, n.client()) == next.Serial().String() })
+	replaceFile(t, n.path("tls.key"), string(next.Key))
+	eventually(t, "the other half", func() bool { return serverCertificate(t, b, n.client()) == next.Serial().String() })
 }
 
 // TestHandshakesWhileCertificatesChange: none fails, whatever the files hold at
 // the moment.
 func TestHandshakesWhileCertificatesChange(t *testing.T) {
-	n := newNotary(t)
+	n := newTestPKI(t)
 	b := brokertest.Start(t, n.listeners)
 	done := make(chan struct{})
 	var clients sync.WaitGroup
@@ -374,7 +374,7 @@ func TestHandshakesWhileCertificatesChange(t *testing.T) {
 		last = n.renew()
 		_, _ = b.ReloadFiles(watch.TriggerSignal) // or the watch was faster, or in between
 	}
-	eventually(t, "the last pair is shown", func() bool { return shown(t, b, n.client()) == last.Serial().String() })
+	eventually(t, "the last pair is shown", func() bool { return serverCertificate(t, b, n.client()) == last.Serial().String() })
 	close(done)
 	clients.Wait()
 	if got := scrape(t, b).sum("kaasd_tls_handshakes_total", "result", "failure"); got != 0 {
@@ -385,7 +385,7 @@ func TestHandshakesWhileCertificatesChange(t *testing.T) {
 // TestTicketsEndWithTheAuthority: a session is resumed while nothing changes; who
 // held a ticket does not escape the authorities of today.
 func TestTicketsEndWithTheAuthority(t *testing.T) {
-	n, next := newNotary(t), certificatetest.NewAuthority(t, "next")
+	n, next := newTestPKI(t), certificatetest.NewAuthority(t, "next")
 	b := brokertest.Start(t, n.listeners, func(c *broker.Config) { c.TLS.ClientAuth = certificate.Required })
 	config := n.client(pkix.Name{CommonName: "alice"})
 	config.ClientSessionCache = tls.NewLRUClientSessionCache(8)
@@ -411,7 +411,7 @@ func TestTicketsEndWithTheAuthority(t *testing.T) {
 
 // TestCertificatesByName: several pairs, and the name that clients are told.
 func TestCertificatesByName(t *testing.T) {
-	n := newNotary(t)
+	n := newTestPKI(t)
 	inside := n.Issue(t, pkix.Name{CommonName: "inside"}, []string{"*.inside.example"})
 	for name, data := range map[string][]byte{"in.crt": inside.Cert, "in.key": inside.Key} {
 		if err := os.WriteFile(n.path(name), data, 0o600); err != nil {
@@ -446,7 +446,7 @@ func TestCertificatesByName(t *testing.T) {
 }
 
 func TestStartsNotWithoutCertificates(t *testing.T) {
-	n := newNotary(t)
+	n := newTestPKI(t)
 	required := func(c *broker.Config) { c.TLS.ClientAuth, c.TLS.Files.ClientCA = certificate.Required, "" }
 	unnamed := func(c *broker.Config) { c.TLS.Files = certificate.Files{} }
 	for want, change := range map[string]func(*broker.Config){
@@ -457,7 +457,7 @@ func TestStartsNotWithoutCertificates(t *testing.T) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}
-	rewrite(t, n.path("tls.key"), "none")
+	replaceFile(t, n.path("tls.key"), "none")
 	var bad *broker.BadFile
 	if err := startsNot(n.listeners); !errors.As(err, &bad) {
 		t.Errorf("got %v, want a bad file", err)

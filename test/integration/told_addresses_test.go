@@ -13,12 +13,12 @@ import (
 // asked, in every version; an address of IPv6 comes without brackets, which
 // Java takes for a part of the name.
 func TestAddressesOfEachListener(t *testing.T) {
-	b := brokertest.Start(t, withFile(t, credentials(t, alice)), func(c *broker.Config) {
+	b := brokertest.Start(t, withCredentials(t, credentials(t, alice)), func(c *broker.Config) {
 		c.Listeners[0].Host, c.Listeners[0].Port = "::1", 9992
 		c.Listeners[1].Host, c.Listeners[1].Port = "broker.example.com", 19992
 	})
 	inside, outside := dial(t, b.Listeners()[0].Address), dialAs(t, b.Listeners()[1].Address, "alice", "a-secret")
-	for p, want := range map[*peer]string{inside: "[::1]:9992", outside: "broker.example.com:19992"} {
+	for p, want := range map[*rawClient]string{inside: "[::1]:9992", outside: "broker.example.com:19992"} {
 		told := map[string]string{}
 		for version := range int16(14) {
 			meta := call[message.MetadataResponse](p, version, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{}})

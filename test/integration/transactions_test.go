@@ -66,8 +66,8 @@ func TestFirstRequestsOfATransaction(t *testing.T) {
 	}
 	for _, key := range []int16{24, 25, 26, 28} { // what would follow
 		follows := dial(t, p.RemoteAddr().String())
-		follows.raw(sized(header(key, 0), make([]byte, 64)))
-		follows.mustEnd()
+		follows.writeRaw(sized(header(key, 0), make([]byte, 64)))
+		follows.expectClosed()
 	}
 }
 
@@ -80,7 +80,7 @@ func TestEverythingIsCommitted(t *testing.T) {
 	for id, want := range map[*string]kafka.Code{nil: kafka.TransactionalIDAuthorizationFailed, ptr("tx"): kafka.InvalidTxnState} {
 		req := produceRequest("t", -1, transactional())
 		req.TransactionalID = id
-		if got := p.producedTo(9, req); got.ErrorCode != want {
+		if got := p.produceOne(9, req); got.ErrorCode != want {
 			t.Errorf("a transactional batch of %q: %s, want %s", deref(id), got.ErrorCode, want)
 		}
 	}

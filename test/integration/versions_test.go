@@ -22,7 +22,7 @@ func TestVersionsOfAnotherAge(t *testing.T) {
 			sized(header(18, 99), []byte{0}),
 		} {
 			p := dial(t, address)
-			p.raw(request)
+			p.writeRaw(request)
 			if got, want := p.readFrame(), unhex(t, "00000007"+"0023"+"00000001"+"0012"+"0000"+"0004"); !bytes.Equal(got, want) {
 				t.Errorf("%x is answered %x, want %x", request, got, want)
 			}
