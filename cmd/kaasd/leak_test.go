@@ -19,7 +19,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -32,178 +31,156 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"kaasd/internal/certificate/certificatetest"
+	"kaasd/test/harness"
 )
 
-// house is a broker with everything that is secret, and all that was ever said
-// by it and about it.
-type house struct {
+// leakTest holds a broker, its secrets and all output collected so far.
+type leakTest struct {
 	t       *testing.T
 	dir     string
-	process *process
-	address map[string]string // of listeners by name, and of http
+	process *harness.Process
+	address map[string]string // as returned by startBroker
 	roots   *x509.CertPool
-	secrets map[string]string // what must not be seen, by what it is
+	secrets map[string]string // by description
 
-	said map[string]string // by where it was said
+	outputs map[string]string // by source
 }
 
-// TestSecretsStayInside runs a broker and the commands around it with known
-// secrets, through good and bad days, and looks for them in everything that comes
-// out: logs, pages, profiles, the dump of a crash, command lines and the output of
-// commands.
-func TestSecretsStayInside(t *testing.T) {
+// TestSecretsDoNotLeak exercises success and error paths with known secrets, then
+// searches for them in logs, HTTP responses, profiles, a goroutine dump, the
+// command line and the output of commands.
+func TestSecretsDoNotLeak(t *testing.T) {
 	t.Parallel()
-	h := &house{t: t, dir: t.TempDir(), address: map[string]string{}, secrets: map[string]string{}, said: map[string]string{}}
-	h.furnish()
-	h.start()
-	h.logIns()
-	h.pages()
-	h.badFiles()
-	h.commands()
-	h.crash()
-	h.search()
+	l := &leakTest{t: t, dir: t.TempDir(), address: map[string]string{}, secrets: map[string]string{}, outputs: map[string]string{}}
+	l.writeFiles()
+	l.start()
+	l.tryLogins()
+	l.requestEndpoints()
+	l.badFiles()
+	l.commands()
+	l.dumpGoroutines()
+	l.search()
 }
 
-func (h *house) path(name string) string { return filepath.Join(h.dir, name) }
+func (l *leakTest) path(name string) string { return filepath.Join(l.dir, name) }
 
-func (h *house) write(name, content string) {
-	h.t.Helper()
-	if err := os.WriteFile(h.path(name), []byte(content), 0o600); err != nil {
-		h.t.Fatal(err)
+func (l *leakTest) write(name, content string) {
+	l.t.Helper()
+	if err := os.WriteFile(l.path(name), []byte(content), 0o600); err != nil {
+		l.t.Fatal(err)
 	}
 }
 
-// secret notes a text, and what it looks like in other notations.
-func (h *house) secret(what, text string) string {
-	h.secrets[what] = text
-	h.secrets[what+" in base64"] = base64.StdEncoding.EncodeToString([]byte(text))
-	h.secrets[what+" in hex"] = hex.EncodeToString([]byte(text))
+// secret registers text and its base64 and hex encodings.
+func (l *leakTest) secret(what, text string) string {
+	l.secrets[what] = text
+	l.secrets[what+" in base64"] = base64.StdEncoding.EncodeToString([]byte(text))
+	l.secrets[what+" in hex"] = hex.EncodeToString([]byte(text))
 	return text
 }
 
-// furnish makes the files.
-func (h *house) furnish() {
-	authority := certificatetest.NewAuthority(h.t, "authority")
-	h.roots = x509.NewCertPool()
-	h.roots.AppendCertsFromPEM(authority.Cert)
-	pair := authority.Issue(h.t, pkix.Name{CommonName: "localhost"}, nil)
-	pair.Write(h.t, h.dir)
+func (l *leakTest) writeFiles() {
+	ca := certificatetest.NewAuthority(l.t, "ca")
+	l.roots = x509.NewCertPool()
+	l.roots.AppendCertsFromPEM(ca.Cert)
+	pair := ca.Issue(l.t, pkix.Name{CommonName: "localhost"}, nil)
+	pair.Write(l.t, l.dir)
 	block, _ := pem.Decode(pair.Key)
-	h.secret("the private key", string(block.Bytes))
-	h.secrets["a line of the private key"] = strings.Split(string(pair.Key), "\n")[2]
+	l.secret("the private key", string(block.Bytes))
+	l.secrets["a line of the private key"] = strings.Split(string(pair.Key), "\n")[2]
 
-	h.write("scram.txt", h.secret("the SCRAM password", "scram-password-3141"))
-	h.command("user add", "user", "add", "alice", "--file", h.path("credentials.json"), "--password-stdin")
-	h.keysOf("credentials.json")
-	file := h.read("credentials.json")
-	h.write("credentials.json", strings.Replace(file, `"users": [`,
-		`"users": [{"username":"bob","authType":"plain","plainPassword":"`+h.secret("the PLAIN password", "plain-password-2718")+`"},`, 1))
-	hash, err := bcrypt.GenerateFromPassword([]byte(h.secret("the password of the pages", "http-password-1618")), bcrypt.MinCost)
+	l.write("scram.txt", l.secret("the SCRAM password", "scram-password-3141"))
+	l.command("user add", "user", "add", "alice", "--file", l.path("credentials.json"), "--password-stdin")
+	l.addScramKeys("credentials.json")
+	file := l.read("credentials.json")
+	l.write("credentials.json", strings.Replace(file, `"users": [`,
+		`"users": [{"username":"bob","authType":"plain","plainPassword":"`+l.secret("the PLAIN password", "plain-password-2718")+`"},`, 1))
+	hash, err := bcrypt.GenerateFromPassword([]byte(l.secret("the HTTP password", "http-password-1618")), bcrypt.MinCost)
 	if err != nil {
-		h.t.Fatal(err)
+		l.t.Fatal(err)
 	}
-	h.secret("the hash of that", string(hash))
-	h.write("web.yml", fmt.Sprintf("basic_auth_users:\n  prom: '%s'\n", hash))
+	l.secret("the bcrypt hash", string(hash))
+	l.write("web.yml", fmt.Sprintf("basic_auth_users:\n  prom: '%s'\n", hash))
 }
 
-// keysOf notes the keys of a credentials file.
-func (h *house) keysOf(name string) {
+func (l *leakTest) addScramKeys(name string) {
 	var file struct {
 		Users []struct{ Scram map[string]any }
 	}
-	if err := json.Unmarshal([]byte(h.read(name)), &file); err != nil {
-		h.t.Fatal(err)
+	if err := json.Unmarshal([]byte(l.read(name)), &file); err != nil {
+		l.t.Fatal(err)
 	}
 	for _, key := range []string{"salt", "storedKey", "serverKey"} {
 		raw, err := base64.StdEncoding.DecodeString(file.Users[0].Scram[key].(string))
 		if err != nil {
-			h.t.Fatal(err)
+			l.t.Fatal(err)
 		}
-		h.secret("the "+key, string(raw))
+		l.secret("the "+key, string(raw))
 	}
 }
 
-func (h *house) read(name string) string {
-	h.t.Helper()
-	b, err := os.ReadFile(h.path(name))
+func (l *leakTest) read(name string) string {
+	l.t.Helper()
+	b, err := os.ReadFile(l.path(name))
 	if err != nil {
-		h.t.Fatal(err)
+		l.t.Fatal(err)
 	}
 	return string(b)
 }
 
-// start runs the broker, with its log as loud as it gets.
-func (h *house) start() {
-	cmd := exec.Command("kaasd", "start", "--log-format=json", "--log-level=debug", "--data-dir="+h.path("data"), "--log-disk-reserve=0",
+func (l *leakTest) start() {
+	var err error
+	l.process, l.address, err = startBroker(l.dir, "--log-level=debug",
 		"--listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0,SASL_SSL://127.0.0.1:0",
-		"--sasl-enabled-mechanisms=SCRAM-SHA-512,PLAIN", "--credentials-file="+h.path("credentials.json"),
-		"--tls-cert-file="+h.path("tls.crt"), "--tls-key-file="+h.path("tls.key"),
-		"--http-listen=127.0.0.1:0", "--http-config-file="+h.path("web.yml"), "--http-enable-pprof", "--http-enable-lifecycle")
-	stderr, err := cmd.StderrPipe()
+		"--sasl-enabled-mechanisms=SCRAM-SHA-512,PLAIN", "--credentials-file="+l.path("credentials.json"),
+		"--tls-cert-file="+l.path("tls.crt"), "--tls-key-file="+l.path("tls.key"),
+		"--http-listen=127.0.0.1:0", "--http-config-file="+l.path("web.yml"), "--http-enable-pprof", "--http-enable-lifecycle")
 	if err != nil {
-		h.t.Fatal(err)
+		l.t.Fatal(err)
 	}
-	h.process = &process{cmd: cmd, lines: &lines{}}
-	h.process.lines.more = sync.NewCond(&h.process.lines.mu)
-	if err := cmd.Start(); err != nil {
-		h.t.Fatal(err)
-	}
-	h.t.Cleanup(func() { _ = cmd.Process.Kill() })
-	go h.process.lines.read(stderr)
-	for line := range strings.Lines(h.await(`"msg":"http listener"`)) {
-		var l struct{ Msg, Listener, Address, Advertised string }
-		if json.Unmarshal([]byte(line), &l) == nil && l.Msg == "kafka listener" {
-			h.address[l.Listener] = l.Advertised
-		} else if l.Msg == "http listener" {
-			h.address["http"] = l.Address
-		}
-	}
-	for _, about := range []string{"cmdline", "environ"} {
-		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", cmd.Process.Pid, about))
-		if err == nil { // where there is a /proc
-			h.said[about] = string(b)
+	l.t.Cleanup(l.process.Kill)
+	for _, file := range []string{"cmdline", "environ"} {
+		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", l.process.PID(), file))
+		if err == nil { // only Linux has /proc
+			l.outputs[file] = string(b)
 		}
 	}
 }
 
-func (h *house) await(text string) string {
-	h.t.Helper()
-	log, ok := h.process.lines.await(text)
-	if !ok {
-		h.t.Fatalf("the log has no %q:\n%s", text, log)
+func (l *leakTest) await(text string) {
+	l.t.Helper()
+	if err := waitForLog(l.process, text); err != nil {
+		l.t.Fatal(err)
 	}
-	return log
 }
 
-// logIn tries to log in and gives what came of it.
-func (h *house) logIn(listener string, mechanism sasl.Mechanism) error {
-	opts := []kgo.Opt{kgo.SeedBrokers(h.address[listener]), kgo.SASL(mechanism), kgo.RetryTimeout(time.Second), kgo.RequestRetries(0)}
+func (l *leakTest) logIn(listener string, mechanism sasl.Mechanism) error {
+	opts := []kgo.Opt{kgo.SeedBrokers(l.address[listener]), kgo.SASL(mechanism), kgo.RetryTimeout(time.Second), kgo.RequestRetries(0)}
 	if listener == "SASL_SSL" {
-		opts = append(opts, kgo.DialTLSConfig(&tls.Config{RootCAs: h.roots, ServerName: "localhost"}))
+		opts = append(opts, kgo.DialTLSConfig(&tls.Config{RootCAs: l.roots, ServerName: "localhost"}))
 	}
 	client, err := kgo.NewClient(opts...)
 	if err != nil {
-		h.t.Fatal(err)
+		l.t.Fatal(err)
 	}
 	defer client.Close()
 	err = client.Ping(context.Background())
 	if err != nil {
-		h.said["the error of a log-in at "+listener] += err.Error() + "\n"
+		l.outputs["login error on "+listener] += err.Error() + "\n"
 	}
 	return err
 }
 
-// logIns are good ones and bad ones.
-func (h *house) logIns() {
-	tried := h.secret("a wrong password", "wrong-password-0577")
-	misplaced := h.secret("a password typed as a name", "misplaced-password-6931")
-	// The first failure is the one that is told of.
+func (l *leakTest) tryLogins() {
+	tried := l.secret("a wrong password", "wrong-password-0577")
+	misplaced := l.secret("a password typed as a name", "misplaced-password-6931")
+	// Failure logs are rate-limited, so try the password in the name field first.
 	for _, listener := range []string{"SASL_PLAINTEXT", "SASL_SSL"} {
 		for _, good := range []sasl.Mechanism{
 			scram.Auth{User: "alice", Pass: "scram-password-3141"}.AsSha512Mechanism(), plain.Auth{User: "bob", Pass: "plain-password-2718"}.AsMechanism(),
 		} {
-			if err := h.logIn(listener, good); err != nil {
-				h.t.Fatalf("%s at %s: %v", good.Name(), listener, err)
+			if err := l.logIn(listener, good); err != nil {
+				l.t.Fatalf("%s at %s: %v", good.Name(), listener, err)
 			}
 		}
 		for _, bad := range []sasl.Mechanism{
@@ -211,26 +188,25 @@ func (h *house) logIns() {
 			scram.Auth{User: "alice", Pass: tried}.AsSha512Mechanism(), plain.Auth{User: "bob", Pass: tried}.AsMechanism(),
 			plain.Auth{User: "bob", Pass: "x\x00" + tried}.AsMechanism(),
 		} {
-			if h.logIn(listener, bad) == nil {
-				h.t.Fatalf("a bad %s is good at %s", bad.Name(), listener)
+			if l.logIn(listener, bad) == nil {
+				l.t.Fatalf("invalid %s credentials were accepted on %s", bad.Name(), listener)
 			}
 		}
 	}
-	h.await(`"msg":"authentication failed"`)
-	h.giveCredential()
+	l.await(`"msg":"authentication failed"`)
+	l.upsertCredential()
 }
 
-// giveCredential sets one over the Kafka API.
-func (h *house) giveCredential() {
-	password, salt := h.secret("a password of the API", "api-password-4142"), h.secret("its salt", "a-salt-of-the-API-7320")
+func (l *leakTest) upsertCredential() {
+	password, salt := l.secret("the password set through the API", "api-password-4142"), l.secret("the API salt", "a-salt-of-the-API-7320")
 	salted, err := pbkdf2.Key(sha512.New, password, []byte(salt), 4096, sha512.Size)
 	if err != nil {
-		h.t.Fatal(err)
+		l.t.Fatal(err)
 	}
-	h.secret("its salted password", string(salted))
-	client, err := kgo.NewClient(kgo.SeedBrokers(h.address["PLAINTEXT"]))
+	l.secret("the API salted password", string(salted))
+	client, err := kgo.NewClient(kgo.SeedBrokers(l.address["PLAINTEXT"]))
 	if err != nil {
-		h.t.Fatal(err)
+		l.t.Fatal(err)
 	}
 	defer client.Close()
 	done, err := kadm.NewClient(client).AlterUserSCRAMs(context.Background(), nil, []kadm.UpsertSCRAM{
@@ -240,39 +216,39 @@ func (h *house) giveCredential() {
 		err = done.Error()
 	}
 	if err != nil {
-		h.t.Fatal(err)
+		l.t.Fatal(err)
 	}
-	h.await(`"msg":"SCRAM credentials changed"`)
+	l.await(`"msg":"SCRAM credentials changed"`)
 }
 
-// pages reads every page, with the right password and with a wrong one.
-func (h *house) pages() {
-	wrong := h.secret("a wrong password of the pages", "wrong-http-password-8284")
+// requestEndpoints requests each endpoint with a correct and a wrong password.
+func (l *leakTest) requestEndpoints() {
+	wrong := l.secret("a wrong HTTP password", "wrong-http-password-8284")
 	for _, password := range []string{"http-password-1618", wrong} {
 		for _, path := range []string{"/", "/metrics", "/v1/status", "/v1/quotas", "/readyz?verbose", "/nowhere", "/debug/pprof/goroutine?debug=2", "/debug/pprof/heap?debug=1", "/debug/pprof/cmdline"} {
-			request, err := http.NewRequest(http.MethodGet, "http://"+h.address["http"]+path, nil)
+			request, err := http.NewRequest(http.MethodGet, "http://"+l.address["http"]+path, nil)
 			if err != nil {
-				h.t.Fatal(err)
+				l.t.Fatal(err)
 			}
 			request.SetBasicAuth("prom", password)
 			response, err := http.DefaultClient.Do(request)
 			if err != nil {
-				h.t.Fatal(err)
+				l.t.Fatal(err)
 			}
 			body, err := io.ReadAll(response.Body)
 			if response.Body.Close(); err != nil {
-				h.t.Fatal(err)
+				l.t.Fatal(err)
 			}
-			h.said["page "+path] += fmt.Sprint(response.Status, response.Header) + string(body)
+			l.outputs["GET "+path] += fmt.Sprint(response.Status, response.Header) + string(body)
 		}
 	}
-	h.await(`"msg":"http login failed"`)
+	l.await(`"msg":"http login failed"`)
 }
 
-// badFiles puts secrets where they do not belong, and has them read.
-func (h *house) badFiles() {
-	stray := h.secret("a password in a bad file", "stray-password-5772")
-	for _, bad := range []struct{ name, content, told string }{
+// badFiles loads invalid files that contain secrets.
+func (l *leakTest) badFiles() {
+	stray := l.secret("a password in a bad file", "stray-password-5772")
+	for _, bad := range []struct{ name, content, want string }{
 		{"credentials.json", `{"users":[{"username":"a","authType":"scram-sha-512","scram":{"salt":"` + stray + `!","storedKey":"","serverKey":"","iterations":1}}]}`, "credentials not reloaded"},
 		{"credentials.json", `{"users":[{"username":"a","authType":"plain","plainPassword":["` + stray + `"]}]}`, "credentials not reloaded"},
 		{"credentials.json", `{"users":[` + stray + `]}`, "credentials not reloaded"},
@@ -282,92 +258,92 @@ func (h *house) badFiles() {
 		{"tls.key", stray, "certificates not reloaded"},
 		{"tls.key", "-----BEGIN PRIVATE KEY-----\n" + base64.StdEncoding.EncodeToString([]byte(stray)) + "\n-----END PRIVATE KEY-----\n", "certificates not reloaded"},
 	} {
-		good := h.read(bad.name)
-		h.write(bad.name, bad.content)
-		request, err := http.NewRequest(http.MethodPost, "http://"+h.address["http"]+"/-/reload", nil)
+		good := l.read(bad.name)
+		l.write(bad.name, bad.content)
+		request, err := http.NewRequest(http.MethodPost, "http://"+l.address["http"]+"/-/reload", nil)
 		if err != nil {
-			h.t.Fatal(err)
+			l.t.Fatal(err)
 		}
 		request.SetBasicAuth("prom", "http-password-1618")
 		response, err := http.DefaultClient.Do(request)
 		if err != nil {
-			h.t.Fatal(err)
+			l.t.Fatal(err)
 		}
 		body, err := io.ReadAll(response.Body)
 		if response.Body.Close(); err != nil {
-			h.t.Fatal(err)
+			l.t.Fatal(err)
 		}
-		if response.StatusCode != http.StatusUnprocessableEntity || !strings.Contains(string(body), bad.told) {
-			h.t.Errorf("%s with %q: %s %s", bad.name, bad.content, response.Status, body)
+		if response.StatusCode != http.StatusUnprocessableEntity || !strings.Contains(string(body), bad.want) {
+			l.t.Errorf("%s with %q: %s %s", bad.name, bad.content, response.Status, body)
 		}
-		h.said["the reload of a bad "+bad.name] += string(body)
-		h.said["the start on a bad "+bad.name] += h.output("start", "--data-dir=:memory:", "--listeners=SSL://127.0.0.1:0", "--http-listen=127.0.0.1:0",
-			"--credentials-file="+h.path("credentials.json"), "--tls-cert-file="+h.path("tls.crt"), "--tls-key-file="+h.path("tls.key"), "--http-config-file="+h.path("web.yml"))
-		h.said["validate"] += h.output("credentials", "validate", h.path("credentials.json"))
-		h.write(bad.name, good)
+		l.outputs["reload with invalid "+bad.name] += string(body)
+		l.outputs["startup with invalid "+bad.name] += l.output("start", "--data-dir=:memory:", "--listeners=SSL://127.0.0.1:0", "--http-listen=127.0.0.1:0",
+			"--credentials-file="+l.path("credentials.json"), "--tls-cert-file="+l.path("tls.crt"), "--tls-key-file="+l.path("tls.key"), "--http-config-file="+l.path("web.yml"))
+		l.outputs["validate"] += l.output("credentials", "validate", l.path("credentials.json"))
+		l.write(bad.name, good)
 	}
 }
 
-// commands are those that are given secrets.
-func (h *house) commands() {
-	h.write("wrong.txt", "wrong-password-0577")
-	h.write("client.properties", "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=x required username=\"bob\" password=\"wrong-password-0577\";\n")
-	h.write("broken.properties", "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=x required user=\"bob\" password=\"wrong-password-0577\";\n")
-	sasl, pages := "--bootstrap-server="+h.address["SASL_PLAINTEXT"], "--http=http://"+h.address["http"]
+func (l *leakTest) commands() {
+	l.write("wrong.txt", "wrong-password-0577")
+	l.write("client.properties", "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=x required username=\"bob\" password=\"wrong-password-0577\";\n")
+	l.write("broken.properties", "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=x required user=\"bob\" password=\"wrong-password-0577\";\n")
+	sasl, endpoint := "--bootstrap-server="+l.address["SASL_PLAINTEXT"], "--http=http://"+l.address["http"]
 	for _, args := range [][]string{
-		{"quota", "describe", sasl, "--sasl-user=alice", "--sasl-password-file=" + h.path("scram.txt")},
-		{"quota", "describe", sasl, "--sasl-user=alice", "--sasl-password-file=" + h.path("wrong.txt")},
-		{"quota", "describe", sasl, "--command-config=" + h.path("client.properties")},
-		{"quota", "describe", sasl, "--command-config=" + h.path("broken.properties")},
-		{"quota", "top", "--once", pages, "--http-user=prom", "--http-password-file=" + h.path("wrong.txt")},
-		{"quota", "top", "--once", "--http=http://prom:http-password-1618@" + h.address["http"]},
-		{"user", "list", "--file=" + h.path("credentials.json"), "-o", "json"},
-		{"user", "add", "alice", "--file=" + h.path("credentials.json"), "--password-stdin"},
-		{"config", "show", "--tls-key-file=" + h.path("tls.key")},
-		{"health", pages},
+		{"quota", "describe", sasl, "--sasl-user=alice", "--sasl-password-file=" + l.path("scram.txt")},
+		{"quota", "describe", sasl, "--sasl-user=alice", "--sasl-password-file=" + l.path("wrong.txt")},
+		{"quota", "describe", sasl, "--command-config=" + l.path("client.properties")},
+		{"quota", "describe", sasl, "--command-config=" + l.path("broken.properties")},
+		{"quota", "top", "--once", endpoint, "--http-user=prom", "--http-password-file=" + l.path("wrong.txt")},
+		{"quota", "top", "--once", "--http=http://prom:http-password-1618@" + l.address["http"]},
+		{"user", "list", "--file=" + l.path("credentials.json"), "-o", "json"},
+		{"user", "add", "alice", "--file=" + l.path("credentials.json"), "--password-stdin"},
+		{"config", "show", "--tls-key-file=" + l.path("tls.key")},
+		{"health", endpoint},
 	} {
-		h.command(strings.Join(args[:2], " "), args...)
+		l.command(strings.Join(args[:2], " "), args...)
 	}
 }
 
-// command runs one with the SCRAM password on stdin.
-func (h *house) command(what string, args ...string) { h.said["kaasd "+what] += h.output(args...) }
+// command collects the output of a command that has the SCRAM password on stdin.
+func (l *leakTest) command(what string, args ...string) {
+	l.outputs["kaasd "+what] += l.output(args...)
+}
 
-func (h *house) output(args ...string) string {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+func (l *leakTest) output(args ...string) string {
+	ctx, cancel := context.WithTimeout(context.Background(), outputTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "kaasd", args...)
-	cmd.Dir, cmd.Stdin = h.dir, strings.NewReader("scram-password-3141")
-	out, _ := cmd.CombinedOutput() // many fail, as they should
+	cmd.Dir, cmd.Stdin = l.dir, strings.NewReader("scram-password-3141")
+	cmd.Env = []string{}           // without inherited settings
+	out, _ := cmd.CombinedOutput() // many of the commands are expected to fail
 	return string(out)
 }
 
-// crash has the process print all that its goroutines are at.
-func (h *house) crash() {
-	if err := h.process.cmd.Process.Signal(syscall.SIGQUIT); err != nil {
-		h.t.Fatal(err)
+func (l *leakTest) dumpGoroutines() {
+	if err := syscall.Kill(l.process.PID(), syscall.SIGQUIT); err != nil {
+		l.t.Fatal(err)
 	}
-	h.said["the log and the dump"] = h.await("SIGQUIT: quit")
-	log, _ := h.process.lines.await("\x00") // all of it
-	h.said["the log and the dump"] = log
-	_ = h.process.cmd.Wait()
+	_ = l.process.Wait() // SIGQUIT always causes a nonzero exit
+	l.await("SIGQUIT: quit")
+	l.outputs["log"] = l.process.Output()
 }
 
-// search looks everywhere, after it has seen that there is something to look at.
-func (h *house) search() {
+// search checks that output was collected and that it contains no secret.
+func (l *leakTest) search() {
 	for where, want := range map[string]string{
-		"the log and the dump": "goroutine ", "page /metrics": "kaasd_authentications_total", "page /v1/status": "credentials",
-		"page /debug/pprof/goroutine?debug=2": "goroutine ", "kaasd user list": "alice", "kaasd quota describe": "refused the log-in", "kaasd config show": "tls.key.file",
-		"the start on a bad tls.key": "tls.key", "the start on a bad web.yml": "web.yml", "validate": "credentials.json",
+		"log": "goroutine ", "GET /metrics": "kaasd_authentications_total", "GET /v1/status": "credentials",
+		"GET /debug/pprof/goroutine?debug=2": "goroutine ", "kaasd user list": "alice", "kaasd quota describe": "rejected the login", "kaasd config show": "tls.key.file",
+		"startup with invalid tls.key": "tls.key", "startup with invalid web.yml": "web.yml", "validate": "credentials.json",
 	} {
-		if !strings.Contains(h.said[where], want) {
-			h.t.Errorf("%s does not hold %q: %.500s", where, want, h.said[where])
+		if !strings.Contains(l.outputs[where], want) {
+			l.t.Errorf("%s does not contain %q: %.500s", where, want, l.outputs[where])
 		}
 	}
-	for what, secret := range h.secrets {
-		for where, said := range h.said {
-			if i := strings.Index(said, secret); i >= 0 {
-				h.t.Errorf("%s is in %s: ...%q", what, where, bytes.ToValidUTF8([]byte(said[max(0, i-100):i]), nil))
+	for what, secret := range l.secrets {
+		for where, output := range l.outputs {
+			if i := strings.Index(output, secret); i >= 0 {
+				l.t.Errorf("%s is in %s: ...%q", what, where, bytes.ToValidUTF8([]byte(output[max(0, i-100):i]), nil))
 			}
 		}
 	}

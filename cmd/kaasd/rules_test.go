@@ -11,13 +11,12 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// knownMetrics are the names that a broker has exported, as its own test has
-// written them down.
+// knownMetrics returns the metric names in the golden files of the integration tests.
 func knownMetrics(t *testing.T) map[string]bool {
 	t.Helper()
 	lists, err := filepath.Glob(filepath.Join("..", "..", "test", "integration", "testdata", "metrics*.txt"))
 	if err != nil || len(lists) == 0 {
-		t.Fatalf("no lists of metrics: %v", err)
+		t.Fatalf("found no golden files: %v", err)
 	}
 	known := map[string]bool{"up": true}
 	for _, list := range lists {
@@ -34,9 +33,7 @@ func knownMetrics(t *testing.T) map[string]bool {
 	return known
 }
 
-// TestRules holds that the rules ask for what is exported or recorded, and
-// that each alert has its chapter.
-func TestRules(t *testing.T) {
+func TestAlertRulesUseKnownMetricsAndRunbooks(t *testing.T) {
 	var file struct {
 		Groups []struct {
 			Rules []struct {
@@ -52,7 +49,7 @@ func TestRules(t *testing.T) {
 	if err := yaml.Unmarshal(raw, &file); err != nil {
 		t.Fatal(err)
 	}
-	chapters, err := os.ReadFile(filepath.Join("..", "..", "docs", "alerts.md"))
+	runbook, err := os.ReadFile(filepath.Join("..", "..", "docs", "alerts.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +63,7 @@ func TestRules(t *testing.T) {
 			}
 			for _, name := range metricsIn(rule.Expr) {
 				if !known[name] {
-					t.Errorf("%s%s asks for %s, which nobody exports", rule.Alert, rule.Record, name)
+					t.Errorf("%s%s uses the unknown metric %s", rule.Alert, rule.Record, name)
 				}
 			}
 			if rule.Alert == "" {
@@ -75,18 +72,18 @@ func TestRules(t *testing.T) {
 			if want := "docs/alerts.md#" + strings.ToLower(rule.Alert); rule.Annotations["runbook"] != want {
 				t.Errorf("%s: runbook %q, want %q", rule.Alert, rule.Annotations["runbook"], want)
 			}
-			if !strings.Contains(string(chapters), "\n## "+rule.Alert+"\n") {
-				t.Errorf("docs/alerts.md has no chapter %s", rule.Alert)
+			if !strings.Contains(string(runbook), "\n## "+rule.Alert+"\n") {
+				t.Errorf("docs/alerts.md has no section %s", rule.Alert)
 			}
 		}
 	}
 	if rules < 10 {
-		t.Errorf("%d rules are found", rules)
+		t.Errorf("found %d rules, want at least 10", rules)
 	}
 }
 
-// metricsIn are the names of metrics in an expression: the words with an
-// underscore or a colon that stand outside of quotes and label lists.
+// metricsIn returns the metric names in a PromQL expression: words with an
+// underscore or colon outside strings and label lists.
 func metricsIn(expr string) []string {
 	expr = regexp.MustCompile(`"[^"]*"|\{[^}]*\}|(by|on) *\([^)]*\)|\[[^\]]*\]`).ReplaceAllString(expr, " ")
 	words := regexp.MustCompile(`[a-z_][a-z0-9_:]*`).FindAllString(expr, -1)

@@ -1,22 +1,19 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
+	"cmp"
 	"context"
 	"crypto/x509/pkix"
 	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -25,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/internal/certificate/certificatetest"
+	"kaasd/test/harness"
 )
 
 var rewrite = flag.Bool("rewrite", false, "update golden files")
@@ -33,184 +31,151 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"kaasd": main})
 }
 
-// TestScripts tells the command as an operator's sessions. Beside the usual
-// commands of testscript a script has:
+// TestScripts runs testdata/script. In addition to the commands of testscript and
+// terminalCommands, scripts can use:
 //
-//	up [FLAG...]   run "kaasd start" on free ports of 127.0.0.1, wait until it is
-//	               ready, and set BROKER (host:port, without a log-in if there
-//	               is such a listener), HTTP (a URL), HTTP_ADDRESS, and KAASD_BOOTSTRAP_SERVER
-//	               and KAASD_HTTP_LISTEN to the same addresses
-//	signal NAME    send the running broker a signal: TERM, INT, HUP
-//	down [CODE]    end the broker with SIGTERM and expect the exit code (0)
-//	log TEXT       wait until the broker's log holds TEXT
-//	produce TOPIC  produce one record over the listener without a log-in
-//	certificates   write ca.pem, tls.crt and tls.key of localhost, client.pem (CN=carol
-//	               with its key) and stranger.pem (an authority of nobody)
-func TestScripts(t *testing.T) { testscript.Run(t, scripts(t)) }
+//	up [FLAG...]   start a broker on free loopback ports and set $BROKER (preferably
+//	               the PLAINTEXT listener), $HTTP (a URL), $HTTP_ADDRESS,
+//	               $KAASD_BOOTSTRAP_SERVER and $KAASD_HTTP_LISTEN
+//	signal NAME    send TERM, INT, HUP or USR1 to the broker
+//	down [CODE]    stop the broker and check its exit code (default 0)
+//	log TEXT       wait until the broker's log contains TEXT
+//	produce TOPIC  produce one record to $BROKER
+//	certificates   write ca.pem, tls.crt and tls.key for localhost, client.pem with
+//	               a certificate and key for CN=carol, and an unrelated other-ca.pem
+func TestScripts(t *testing.T) {
+	t.Parallel()
+	testscript.Run(t, scriptParams(t))
+}
 
-func scripts(t *testing.T) testscript.Params {
+type commands = map[string]func(ts *testscript.TestScript, negated bool, args []string)
+
+func scriptParams(t *testing.T) testscript.Params {
+	cmds := commands{
+		"up": up, "signal": sendSignal, "down": down, "produce": produce,
+		"log": func(ts *testscript.TestScript, _ bool, args []string) {
+			ts.Check(waitForLog(state(ts).broker, args[0]))
+		},
+		"certificates": func(ts *testscript.TestScript, _ bool, _ []string) { writeCertificates(t, ts.Getenv("WORK")) },
+	}
+	maps.Copy(cmds, terminalCommands)
 	return testscript.Params{
 		Dir:                 "testdata/script",
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
 		UpdateScripts:       *rewrite,
-		Cmds:                scriptCommands(t),
+		Cmds:                cmds,
 		Setup: func(e *testscript.Env) error {
-			e.Values[daemonKey{}] = new(*process)
-			screenSetup(e)
+			e.Values[stateKey{}] = &scriptState{}
 			return nil
 		},
 	}
 }
 
-// screenCommands are there where terminals are made as on Linux.
-var (
-	screenCommands map[string]func(*testscript.TestScript, bool, []string)
-	screenSetup    = func(*testscript.Env) {}
-)
-
-func scriptCommands(t *testing.T) map[string]func(*testscript.TestScript, bool, []string) {
-	all := map[string]func(*testscript.TestScript, bool, []string){
-		"up": up, "signal": sendSignal, "down": down, "log": waitForLog, "produce": produce,
-		"certificates": func(ts *testscript.TestScript, _ bool, _ []string) { writeCertificates(t, ts.Getenv("WORK")) },
-	}
-	maps.Copy(all, screenCommands)
-	return all
+// scriptState holds the processes that a script started most recently.
+type scriptState struct {
+	broker   *harness.Process
+	terminal *terminal
 }
 
-type daemonKey struct{}
+type stateKey struct{}
 
-func running(ts *testscript.TestScript) **process { return ts.Value(daemonKey{}).(**process) }
+func state(ts *testscript.TestScript) *scriptState { return ts.Value(stateKey{}).(*scriptState) }
 
-// process is a "kaasd start" of a script.
-type process struct {
-	cmd   *exec.Cmd
-	lines *lines
+// outputTimeout limits the wait for output that a running process should print at once.
+const outputTimeout = 20 * time.Second
+
+func waitForLog(p *harness.Process, text string) error {
+	start := time.Now()
+	found := func() bool { return strings.Contains(p.Output(), text) }
+	if err := p.WaitUntil(func() bool { return found() || time.Since(start) > outputTimeout }); err != nil || found() {
+		return err
+	}
+	return fmt.Errorf("the log does not contain %q:\n%s", text, p.Output())
 }
 
-// lines are what the process has logged so far.
-type lines struct {
-	mu   sync.Mutex
-	more *sync.Cond
-	text strings.Builder
-	done bool
-}
-
-// read takes everything that r has to say.
-func (l *lines) read(r io.Reader) {
-	for scanner := bufio.NewScanner(r); scanner.Scan(); {
-		l.mu.Lock()
-		l.text.WriteString(scanner.Text() + "\n")
-		l.mu.Unlock()
-		l.more.Broadcast()
+// startBroker runs kaasd start in dir. It returns the advertised address of each
+// Kafka listener by name, and the HTTP address under "http".
+func startBroker(dir string, flags ...string) (*harness.Process, map[string]string, error) {
+	defaults := []string{"start", "--log-format=json", "--listeners=PLAINTEXT://127.0.0.1:0", "--http-listen=127.0.0.1:0",
+		"--data-dir=" + filepath.Join(dir, "data"), "--log-disk-reserve=0"}
+	cmd := harness.Command("kaasd", append(defaults, flags...)...)
+	cmd.Dir = dir
+	p, err := harness.Start(cmd)
+	if err != nil {
+		return nil, nil, err
 	}
-	l.mu.Lock()
-	l.done = true
-	l.mu.Unlock()
-	l.more.Broadcast()
-}
-
-// patience is how long a script waits for what will not come.
-const patience = 20 * time.Second
-
-// await is the log once it holds text, or has ended, or patience is at an end.
-func (l *lines) await(text string) (string, bool) {
-	end := time.Now().Add(patience)
-	defer time.AfterFunc(patience, l.more.Broadcast).Stop()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for !strings.Contains(l.text.String(), text) && !l.done && time.Now().Before(end) {
-		l.more.Wait()
+	if err := p.WaitForOutput(`"msg":"http listener"`); err != nil {
+		p.Kill()
+		return p, nil, err
 	}
-	return l.text.String(), strings.Contains(l.text.String(), text)
-}
-
-func up(ts *testscript.TestScript, neg bool, args []string) {
-	defaults := []string{"start", "--log-format=json", "--http-listen=127.0.0.1:0", "--data-dir=" + ts.MkAbs("data"), "--log-disk-reserve=0"}
-	if !strings.Contains(strings.Join(args, " "), "--listeners") {
-		defaults = append(defaults, "--listeners=PLAINTEXT://127.0.0.1:0")
-	}
-	cmd := exec.Command("kaasd", append(defaults, args...)...)
-	cmd.Dir, cmd.Env = ts.Getenv("WORK"), []string{"PATH=" + ts.Getenv("PATH")}
-	cmd.Path, _ = exec.LookPath("kaasd")
-	stderr, err := cmd.StderrPipe()
-	ts.Check(err)
-	p := &process{cmd: cmd, lines: &lines{}}
-	p.lines.more = sync.NewCond(&p.lines.mu)
-	ts.Check(cmd.Start())
-	go p.lines.read(stderr)
-	*running(ts) = p
-	ts.Setenv("BROKER", "")
-	ts.Defer(func() { _ = cmd.Process.Kill() })
-	log, ready := p.lines.await(`"msg":"http listener"`)
-	if ready == neg {
-		ts.Fatalf("ready: %v; the log:\n%s", ready, log)
-	}
-	if neg {
-		return
-	}
-	for line := range strings.Lines(log) {
-		noteAddress(ts, []byte(line))
-	}
-}
-
-// noteAddress takes the addresses from the start's log lines.
-func noteAddress(ts *testscript.TestScript, line []byte) {
-	var l struct{ Msg, Listener, Address, Advertised string }
-	if json.Unmarshal(line, &l) != nil {
-		return
-	}
-	switch l.Msg {
-	case "kafka listener":
-		if l.Listener == "PLAINTEXT" || ts.Getenv("BROKER") == "" {
-			ts.Setenv("BROKER", l.Advertised)
-			ts.Setenv("KAASD_BOOTSTRAP_SERVER", l.Advertised)
+	addresses := map[string]string{}
+	for line := range strings.Lines(p.Output()) {
+		var entry struct{ Msg, Listener, Address, Advertised string }
+		switch err := json.Unmarshal([]byte(line), &entry); {
+		case err != nil:
+		case entry.Msg == "kafka listener":
+			addresses[entry.Listener] = entry.Advertised
+		case entry.Msg == "http listener":
+			addresses["http"] = entry.Address
 		}
-	case "http listener":
-		ts.Setenv("HTTP", "http://"+l.Address)
-		ts.Setenv("HTTP_ADDRESS", l.Address)
-		ts.Setenv("KAASD_HTTP_LISTEN", l.Address)
 	}
+	return p, addresses, nil
+}
+
+func up(ts *testscript.TestScript, negated bool, args []string) {
+	p, addresses, err := startBroker(ts.Getenv("WORK"), args...)
+	if p != nil {
+		state(ts).broker = p
+		ts.Defer(p.Kill)
+	}
+	if p == nil || (err != nil) != negated {
+		ts.Fatalf("got error %v, want failure: %v", err, negated)
+	}
+	if negated {
+		return
+	}
+	first := slices.Sorted(maps.Keys(addresses))[0] // listener names are uppercase and sort before "http"
+	ts.Setenv("BROKER", cmp.Or(addresses["PLAINTEXT"], addresses[first]))
+	ts.Setenv("KAASD_BOOTSTRAP_SERVER", ts.Getenv("BROKER"))
+	ts.Setenv("HTTP", "http://"+addresses["http"])
+	ts.Setenv("HTTP_ADDRESS", addresses["http"])
+	ts.Setenv("KAASD_HTTP_LISTEN", addresses["http"])
 }
 
 func sendSignal(ts *testscript.TestScript, _ bool, args []string) {
-	signals := map[string]os.Signal{"TERM": syscall.SIGTERM, "INT": syscall.SIGINT, "HUP": syscall.SIGHUP, "USR1": syscall.SIGUSR1}
-	ts.Check((*running(ts)).cmd.Process.Signal(signals[args[0]]))
+	signals := map[string]syscall.Signal{"TERM": syscall.SIGTERM, "INT": syscall.SIGINT, "HUP": syscall.SIGHUP, "USR1": syscall.SIGUSR1}
+	ts.Check(syscall.Kill(state(ts).broker.PID(), signals[args[0]]))
 }
 
 func down(ts *testscript.TestScript, _ bool, args []string) {
-	p := *running(ts)
-	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		ts.Fatalf("%v", err)
-	}
-	log, _ := p.lines.await("\x00") // all of it
-	want, code := "0", 0
+	checkExitCode(ts, state(ts).broker.Stop(), args)
+}
+
+// checkExitCode compares the result of waiting for a process with an optional CODE argument.
+func checkExitCode(ts *testscript.TestScript, err error, args []string) {
+	got, want := 0, "0"
 	if len(args) > 0 {
 		want = args[0]
 	}
-	var exit *exec.ExitError
-	if err := p.cmd.Wait(); errors.As(err, &exit) {
-		code = exit.ExitCode()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		got = exit.ExitCode()
+	} else {
+		ts.Check(err)
 	}
-	if fmt.Sprint(code) != want {
-		ts.Fatalf("exit code %d, want %s; the log:\n%s", code, want, log)
-	}
-}
-
-func waitForLog(ts *testscript.TestScript, _ bool, args []string) {
-	if log, ok := (*running(ts)).lines.await(args[0]); !ok {
-		ts.Fatalf("the log has no %q:\n%s", args[0], bytes.TrimSpace([]byte(log)))
+	if fmt.Sprint(got) != want {
+		ts.Fatalf("got exit code %d, want %s: %v", got, want, err)
 	}
 }
 
 func writeCertificates(t *testing.T, dir string) {
-	authority := certificatetest.NewAuthority(t, "authority")
-	authority.Issue(t, pkix.Name{CommonName: "localhost"}, nil).Write(t, dir)
-	client := authority.Issue(t, pkix.Name{CommonName: "carol", Organization: []string{"Example"}}, nil)
+	ca := certificatetest.NewAuthority(t, "ca")
+	ca.Issue(t, pkix.Name{CommonName: "localhost"}, nil).Write(t, dir)
+	client := ca.Issue(t, pkix.Name{CommonName: "carol", Organization: []string{"Example"}}, nil)
 	for name, data := range map[string][]byte{
-		"ca.pem":       authority.Cert,
+		"ca.pem":       ca.Cert,
 		"client.pem":   slices.Concat(client.Cert, client.Key),
-		"stranger.pem": certificatetest.NewAuthority(t, "stranger").Cert,
+		"other-ca.pem": certificatetest.NewAuthority(t, "other").Cert,
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
 			t.Fatal(err)

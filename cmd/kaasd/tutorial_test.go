@@ -11,9 +11,9 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// tutorial turns the console blocks of a page into a script: what stands
-// behind "$ " is run by a shell, and prints the lines below it. A start takes
-// free ports instead of those of the page, and ends the broker that is there.
+// tutorial converts the console blocks of a Markdown page to a script. Each "$ "
+// line runs in a shell and must print the lines below it. "kaasd start" stops the
+// previous broker and uses free ports.
 func tutorial(page string) (script string, commands int) {
 	var files string
 	var lines []string
@@ -44,22 +44,21 @@ func tutorial(page string) (script string, commands int) {
 	return strings.Join(lines, "\n") + "\n" + files, commands
 }
 
-// TestTutorial types what docs/quotas.md tells to type, and compares what it
-// prints with what the page says.
-func TestTutorial(t *testing.T) {
+func TestQuotaTutorialOutput(t *testing.T) {
+	t.Parallel()
 	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "quotas.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	script, commands := tutorial(string(page))
 	if commands < 15 {
-		t.Fatalf("the page has %d commands", commands)
+		t.Fatalf("found %d commands, want at least 15", commands)
 	}
 	path := filepath.Join(t.TempDir(), "tutorial.txtar")
 	if err := os.WriteFile(path, []byte(script), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p := scripts(t)
+	p := scriptParams(t)
 	p.Dir, p.Files, p.UpdateScripts = "", []string{path}, false
 	testscript.Run(t, p)
 }

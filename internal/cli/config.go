@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/broker"
+	"kaasd/internal/cli/output"
 	"kaasd/internal/config"
 )
 
@@ -40,13 +41,13 @@ func newConfigCommand(a *app, use, short string, run func(*config.Config) error)
 func (a *app) showConfig(cfg *config.Config) error {
 	a.noteIgnored(cfg)
 	if a.json() {
-		return a.document(map[string]any{"settings": cfg.Values()})
+		return a.printJSON(map[string]any{"settings": cfg.Values()})
 	}
 	rows := [][]string{{"KEY", "VALUE", "SOURCE"}}
 	for _, v := range cfg.Values() {
 		rows = append(rows, []string{v.Key, cmp.Or(v.Value, "-"), v.Source})
 	}
-	table(a.out, "", rows)
+	output.Table(a.out, "", rows)
 	return nil
 }
 
@@ -63,23 +64,15 @@ func (a *app) validateConfig(cfg *config.Config) error {
 	}
 	cfg.Warn(log)
 	if a.json() {
-		return a.document(map[string]any{"valid": true, "file": cfg.File, "given": cfg.NumSet(), "ignored": append([]string{}, cfg.Ignored...)})
+		return a.printJSON(map[string]any{"valid": true, "file": cfg.File, "given": cfg.NumSet(), "ignored": append([]string{}, cfg.Ignored...)})
 	}
 	a.noteIgnored(cfg)
 	if cfg.File == "" {
-		a.printf("configuration is valid (no config file, %s from flags and variables)\n", count(cfg.NumSet(), "setting"))
+		a.printLine("configuration is valid (no config file, %s from flags and variables)", output.Count(cfg.NumSet(), "setting", "settings"))
 	} else {
-		a.printf("%s: valid, %s\n", cfg.File, count(cfg.NumSet(), "setting"))
+		a.printLine("%s: valid, %s", cfg.File, output.Count(cfg.NumSet(), "setting", "settings"))
 	}
 	return nil
-}
-
-// count formats n with a noun: "1 setting", "2 settings".
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }
 
 func newConfigTemplate(a *app, use, short string, template func() string) *cobra.Command {
@@ -89,9 +82,9 @@ func newConfigTemplate(a *app, use, short string, template func() string) *cobra
 		Args:  noArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if a.json() {
-				return a.document(map[string]any{"settings": describeSettings()})
+				return a.printJSON(map[string]any{"settings": describeSettings()})
 			}
-			a.printf("%s", template())
+			fmt.Fprint(a.out, template())
 			return nil
 		},
 	}

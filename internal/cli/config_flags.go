@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"kaasd/internal/cli/exit"
 	"kaasd/internal/config"
 )
 
@@ -47,12 +48,12 @@ func (a *app) loadConfig(c *cobra.Command) (*config.Config, error) {
 	hasArg := c.Flags().NArg() > 0
 	if hasArg {
 		if file.Changed && sources.File != c.Flags().Arg(0) {
-			return nil, usagef("FILE and --config name different files (only one configuration file is read)")
+			return nil, exit.Usagef("FILE and --config name different files (only one configuration file is read)")
 		}
 		sources.File = c.Flags().Arg(0)
 	}
 	if sources.File == "" && (hasArg || file.Changed) {
-		return nil, exitWith(exitInput, "the name of the configuration file is empty")
+		return nil, exit.Errorf(exit.Input, "the name of the configuration file is empty")
 	}
 	c.Flags().Visit(func(f *pflag.Flag) {
 		if v, ok := f.Value.(*settingFlag); ok {
@@ -76,9 +77,9 @@ func configError(err error) error {
 	case !errors.As(err, &e):
 		return err
 	case e.InFile:
-		return &exitError{code: exitInput, err: err}
+		return exit.Wrap(exit.Input, err)
 	}
-	return &exitError{code: exitUsage, err: err}
+	return exit.Wrap(exit.Usage, err)
 }
 
 func (a *app) variables() map[string]string {

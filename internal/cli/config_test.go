@@ -1,34 +1,21 @@
 package cli
 
 import (
-	"bytes"
-	"flag"
 	"fmt"
 	"os"
 	"strings"
 	"testing"
 
+	"kaasd/internal/cli/exit"
 	"kaasd/internal/config"
 )
-
-var rewrite = flag.Bool("rewrite", false, "update golden files")
-
-// try runs the command with its own environment.
-func try(env []string, args ...string) (code int, out, errs string) {
-	var stdout, stderr bytes.Buffer
-	a := &app{in: strings.NewReader(""), out: &stdout, err: &stderr, env: env}
-	root := newRoot(a)
-	root.SetArgs(args)
-	code = a.report(root.Execute())
-	return code, stdout.String(), stderr.String()
-}
 
 func TestEverySettingExceptSecretsHasAFlag(t *testing.T) {
 	for _, s := range config.Settings() {
 		name := "--" + strings.ReplaceAll(s.Key, ".", "-")
-		code, out, errs := try(nil, "config", "show", "-o", "json", name+"="+s.Default)
+		code, out, errs := run(nil, "config", "show", "-o", "json", name+"="+s.Default)
 		if s.Secret {
-			if code != exitUsage {
+			if code != exit.Usage {
 				t.Errorf("%s: got exit code %d, want a usage error", name, code)
 			}
 		} else if want := fmt.Sprintf(`{"key":%q,"value":%q,"source":"flag %s"}`, s.Key, s.Default, name); !strings.Contains(out, want) {
@@ -48,18 +35,18 @@ func TestConfigExitCodes(t *testing.T) {
 		env, args string
 		want      int
 	}{
-		{"", "config validate good.properties", exitOK},
-		{"", "config show good.properties", exitOK},
-		{"", "start bad.properties", exitInput},
-		{"", "start --config bad.properties", exitInput},
-		{"KAASD_CONFIG=bad.properties", "config validate", exitInput},
-		{"", "config validate --config=", exitInput},
-		{"", "config validate good.properties --config bad.properties", exitUsage},
-		{"", "config validate --node-id=x", exitUsage},
-		{"KAFKA_CFG_SSL_CIPHER_SUITES=A", "config validate", exitUsage},
-		{"KAASD_XYZ=1", "config validate", exitUsage},
+		{"", "config validate good.properties", exit.OK},
+		{"", "config show good.properties", exit.OK},
+		{"", "start bad.properties", exit.Input},
+		{"", "start --config bad.properties", exit.Input},
+		{"KAASD_CONFIG=bad.properties", "config validate", exit.Input},
+		{"", "config validate --config=", exit.Input},
+		{"", "config validate good.properties --config bad.properties", exit.Usage},
+		{"", "config validate --node-id=x", exit.Usage},
+		{"KAFKA_CFG_SSL_CIPHER_SUITES=A", "config validate", exit.Usage},
+		{"KAASD_XYZ=1", "config validate", exit.Usage},
 	} {
-		if got, _, errs := try(strings.Fields(tt.env), strings.Fields(tt.args)...); got != tt.want {
+		if got, _, errs := run(strings.Fields(tt.env), strings.Fields(tt.args)...); got != tt.want {
 			t.Errorf("%s kaasd %s: got exit code %d, want %d: %s", tt.env, tt.args, got, tt.want, errs)
 		}
 	}

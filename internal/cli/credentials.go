@@ -1,117 +1,101 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 
 	"github.com/spf13/cobra"
 
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
+	"kaasd/internal/config"
 	"kaasd/internal/credstore"
 )
 
 func newCredentials(a *app) *cobra.Command {
-	return group(a, "credentials", "check a credentials file", newCredentialsValidate(a), newCredentialsSchema(a))
+	return group(a, "credentials", "validate a credentials file or print its schema",
+		&cobra.Command{
+			Use:   "validate [FILE]",
+			Short: "report all errors and warnings in a credentials file",
+			Args:  atMostOne("FILE"),
+			RunE:  func(c *cobra.Command, _ []string) error { return a.validateCredentials(c.Flags().Arg(0)) },
+		},
+		&cobra.Command{
+			Use:   "schema",
+			Short: "print the JSON Schema for credentials files",
+			Args:  noArgs,
+			Run:   func(*cobra.Command, []string) { fmt.Fprintf(a.out, "%s", credstore.Schema) },
+		})
 }
 
-// credentialsPath is the file a command is about: as named, or the one a
-// broker with this machine's settings reads.
-func (a *app) credentialsPath(named string) (string, error) {
-	if named != "" {
-		return named, nil
+func addCredentialsFlag(c *cobra.Command, file *string) {
+	c.Flags().StringVar(file, "file", "", "credentials file (default from credentials.file, or "+config.DefaultCredentialsFile+")")
+}
+
+// credentialsPath returns file if it is set, and otherwise the path in the local
+// broker configuration.
+func (a *app) credentialsPath(file string) (string, error) {
+	if file != "" {
+		return file, nil
 	}
-	s, err := a.localConfig()
+	cfg, err := a.localConfig()
 	if err != nil {
 		return "", err
 	}
-	if s.CredentialsFile == "" {
-		return defaultCredentials, nil
-	}
-	return s.CredentialsFile, nil
+	return cmp.Or(cfg.CredentialsFile, config.DefaultCredentialsFile), nil
 }
 
-func newCredentialsValidate(a *app) *cobra.Command {
-	return &cobra.Command{
-		Use:   "validate [FILE]",
-		Short: "say everything that is wrong with a credentials file",
-		Args:  atMostOne("FILE"),
-		RunE: func(_ *cobra.Command, args []string) error {
-			path, err := a.credentialsPath(firstOf(args))
-			if err != nil {
-				return err
-			}
-			raw, err := credstore.Read(path)
-			if errors.Is(err, fs.ErrNotExist) {
-				return exitWith(exitInput, "%s: no such file (kaasd credentials validate FILE names another, kaasd user add makes one)", path)
-			}
-			if err != nil {
-				return &exitError{code: exitInput, err: err}
-			}
-			return a.showFindings(path, credstore.Check(raw))
-		},
+// readCredentials reads the file at credentialsPath. selector names the flag or
+// argument that file comes from.
+func (a *app) readCredentials(file, selector string) (path string, data []byte, err error) {
+	if path, err = a.credentialsPath(file); err != nil {
+		return "", nil, err
 	}
+	data, err = credstore.Read(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil, missingCredentials(path, selector)
+	}
+	return path, data, exit.Wrap(exit.Input, err)
 }
 
-func firstOf(args []string) string {
-	if len(args) == 0 {
-		return ""
-	}
-	return args[0]
+func missingCredentials(path, selector string) error {
+	return exit.Errorf(exit.Input, "%s: no such file (create it with kaasd user add, or select another with %s)", path, selector)
 }
 
-// finding is one remark for JSON.
-type finding struct {
+type credentialsFinding struct {
 	Severity string `json:"severity"`
 	Line     int    `json:"line"`
 	Text     string `json:"text"`
 }
 
-func (a *app) showFindings(path string, all []credstore.Finding) error {
-	found := []finding{}
-	bad := 0
-	for _, f := range all {
-		severity := "warning"
+func (a *app) validateCredentials(file string) error {
+	path, data, err := a.readCredentials(file, "the FILE argument")
+	if err != nil {
+		return err
+	}
+	findings := []credentialsFinding{}
+	var errs, warnings []string
+	for _, f := range credstore.Check(data) {
+		finding := credentialsFinding{"warning", f.Line, f.String()}
 		if f.Kind == credstore.Bad {
-			severity = "error"
-			bad++
+			finding.Severity = "error"
+			errs = append(errs, f.In(path))
+		} else {
+			warnings = append(warnings, "warning: "+finding.Text)
 		}
-		found = append(found, finding{severity, f.Line, f.String()})
+		findings = append(findings, finding)
+	}
+	if len(errs) > 0 {
+		err = exit.Silent(exit.Input)
 	}
 	if a.json() {
-		if err := a.document(map[string]any{"file": path, "valid": bad == 0, "findings": found}); err != nil {
-			return err
-		}
-	} else {
-		a.printFindings(path, found, bad)
+		return errors.Join(err, a.printJSON(map[string]any{"file": path, "valid": len(errs) == 0, "findings": findings}))
 	}
-	if bad > 0 {
-		return silent(exitInput)
+	for _, line := range append(errs, warnings...) {
+		a.printLine("%s", line)
 	}
-	return nil
-}
-
-// printFindings puts the errors before the warnings.
-func (a *app) printFindings(path string, found []finding, bad int) {
-	for _, f := range found {
-		if f.Severity == "error" {
-			a.printf("%s:%d: %s\n", path, f.Line, f.Text)
-		}
-	}
-	for _, f := range found {
-		if f.Severity == "warning" {
-			a.printf("warning: %s\n", f.Text)
-		}
-	}
-	a.printf("%s, %s\n", count(bad, "error"), count(len(found)-bad, "warning"))
-}
-
-func newCredentialsSchema(a *app) *cobra.Command {
-	return &cobra.Command{
-		Use:   "schema",
-		Short: "print the JSON Schema of credentials files",
-		Args:  noArgs,
-		RunE: func(*cobra.Command, []string) error {
-			a.printf("%s", credstore.Schema)
-			return nil
-		},
-	}
+	a.printLine("%s, %s", output.Count(len(errs), "error", "errors"), output.Count(len(warnings), "warning", "warnings"))
+	return err
 }

@@ -1,74 +1,67 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/exit"
 )
 
-// healthTimeout is short: whoever asks asks again.
+// healthTimeout is short because health checks are retried.
 const healthTimeout = 2 * time.Second
 
+type healthCommand struct {
+	*app
+	kafka    client.Options
+	http     client.HTTPOptions
+	useKafka bool
+}
+
 func newHealth(a *app) *cobra.Command {
-	var page pageFlag
-	var client clientFlags
-	var overKafka bool
-	c := &cobra.Command{
-		Use:   "health",
-		Short: "exit 0 if the broker is ready, 1 if it is not",
-		Args:  noArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			if overKafka {
-				return a.healthOverKafka(c, &client)
-			}
-			p, err := page.open(a)
-			if err != nil {
-				return err
-			}
-			got, err := p.get(c.Context(), "/readyz", healthTimeout)
-			if err != nil {
-				return unhealthy(err)
-			}
-			return a.showHealth(got.code == http.StatusOK, firstLine(got.body))
-		},
-	}
-	page.add(c)
-	client.add(c)
-	c.Flags().BoolVar(&overKafka, "kafka", false, "ask the Kafka port with ApiVersions instead")
+	h := &healthCommand{app: a}
+	c := &cobra.Command{Use: "health", Short: "exit with 0 if the broker is ready, and with 1 otherwise", Args: noArgs, RunE: h.run}
+	addHTTPFlags(c, &h.http)
+	addKafkaFlags(c, &h.kafka)
+	c.Flags().BoolVar(&h.useKafka, "kafka", false, "check the Kafka listener instead of /readyz")
 	return c
 }
 
-func (a *app) healthOverKafka(c *cobra.Command, client *clientFlags) error {
-	r, err := a.connect(c.Context(), client)
-	if err != nil {
-		return unhealthy(err)
-	}
-	r.Close()
-	return a.showHealth(true, "ready")
-}
-
-func (a *app) showHealth(ready bool, line string) error {
-	if a.json() {
-		if err := a.document(map[string]any{"ready": ready, "detail": line}); err != nil {
-			return err
-		}
-	} else {
-		a.printf("%s\n", line)
+func (h *healthCommand) run(c *cobra.Command, _ []string) error {
+	ready, detail, err := h.probe(c.Context())
+	switch {
+	case exit.Code(err) == exit.Unreachable: // Docker's HEALTHCHECK expects 0 or 1
+		return exit.Wrap(exit.Failed, err)
+	case err != nil:
+		return err
+	case h.json():
+		err = h.printJSON(map[string]any{"ready": ready, "detail": detail})
+	default:
+		h.printLine("%s", detail)
 	}
 	if !ready {
-		return silent(exitFailed)
-	}
-	return nil
-}
-
-// unhealthy is a broker that does not answer, for whoever watches over it:
-// HEALTHCHECK knows 0 and 1.
-func unhealthy(err error) error {
-	var e *exitError
-	if errors.As(err, &e) && e.code == exitUnreachable {
-		return &exitError{code: exitFailed, err: e.err}
+		return errors.Join(err, exit.Silent(exit.Failed))
 	}
 	return err
+}
+
+func (h *healthCommand) probe(ctx context.Context) (ready bool, detail string, err error) {
+	if h.useKafka {
+		cluster, err := h.connect(ctx, h.kafka)
+		if err != nil {
+			return false, "", err
+		}
+		cluster.Close()
+		return true, "ready", nil
+	}
+	endpoint, err := h.httpClient(h.http)
+	if err != nil {
+		return false, "", err
+	}
+	resp, err := endpoint.Get(ctx, "/readyz", healthTimeout)
+	return resp.Status == http.StatusOK, resp.Summary(), err
 }

@@ -19,7 +19,7 @@ func TestCommandsRejectKafkaDataDir(t *testing.T) {
 		{"config", "validate"},
 		{"storage", "verify", dir},
 	} {
-		code, _, stderr := try([]string{"KAFKA_LOG_DIRS=" + dir}, args...)
+		code, _, stderr := run([]string{"KAFKA_LOG_DIRS=" + dir}, args...)
 		if code != 3 || !strings.Contains(stderr, "belongs to Apache Kafka") {
 			t.Errorf("%v: got exit status %d, %q; want 3 and an error that names Kafka", args, code, stderr)
 		}

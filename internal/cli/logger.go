@@ -2,13 +2,13 @@ package cli
 
 import (
 	"io"
-	"os"
 	"strings"
 	"time"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
-	"golang.org/x/term"
+
+	"kaasd/internal/cli/output"
 )
 
 // newLogger returns a logger that writes console or JSON lines to w.
@@ -17,7 +17,7 @@ func newLogger(w io.Writer, level zapcore.LevelEnabler, console, color bool) *za
 	if console {
 		encoder = zapcore.NewConsoleEncoder(consoleEncoderConfig(color))
 	}
-	return zap.New(zapcore.NewCore(encoder, zapcore.Lock(zapcore.AddSync(seen{w})), level))
+	return zap.New(zapcore.NewCore(encoder, zapcore.Lock(zapcore.AddSync(output.EscapeJSON(w))), level))
 }
 
 func jsonEncoderConfig() zapcore.EncoderConfig {
@@ -72,16 +72,8 @@ func levelLabel(l zapcore.Level, color bool) string {
 func (a *app) logger(format string, level zapcore.LevelEnabler) (log *zap.Logger, console bool) {
 	terminal := isTerminal(a.err)
 	console = format == "console" || format == "auto" && terminal
-	return newLogger(a.err, level, console, terminal && a.colours()), console
+	return newLogger(a.err, level, console, terminal && a.colorEnabled()), console
 }
 
-// colours reports whether colored output is allowed (no-color.org).
-func (a *app) colours() bool { return !a.noColor && a.variables()["NO_COLOR"] == "" }
-
-func isTerminal(stream any) bool {
-	if s, ok := stream.(*stdout); ok {
-		stream = s.to
-	}
-	f, ok := stream.(*os.File)
-	return ok && term.IsTerminal(int(f.Fd()))
-}
+// colorEnabled reports whether colored output is allowed (no-color.org).
+func (a *app) colorEnabled() bool { return !a.noColor && a.variables()["NO_COLOR"] == "" }

@@ -1,107 +1,73 @@
 package cli
 
 import (
-	"fmt"
 	"io"
-	"os"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/exit"
 	"kaasd/internal/credstore"
+	"kaasd/internal/textfile"
 )
 
-// passwordFlags are the ways to give a password. None puts it on the command
-// line, where every user of the machine could read it.
+// passwordFlags select the source of a new password. No flag takes the password
+// itself, because command lines are visible to other users.
 type passwordFlags struct{ stdin, generate bool }
+
+const (
+	passwordHint    = "use --password-stdin or --generate, or enter it at the terminal prompt"
+	maxPasswordSize = 4 << 10
+	maxPasswordFile = 16 << 20 // large enough to recognize a file of the wrong kind
+)
 
 func (f *passwordFlags) add(c *cobra.Command) {
 	c.Flags().BoolVar(&f.stdin, "password-stdin", false, "read the password from stdin")
-	c.Flags().BoolVar(&f.generate, "generate", false, "make up a password and print it once")
+	c.Flags().BoolVar(&f.generate, "generate", false, "generate a random password and print it once")
 }
 
-func (f *passwordFlags) given() bool { return f.stdin || f.generate }
-
-// read gives the password, and again when it was made up here.
-func (f *passwordFlags) read(a *app, user string) (password, generated string, err error) {
+func (f *passwordFlags) read(a *app, user string) (password string, err error) {
 	switch {
 	case f.generate && f.stdin:
-		return "", "", usagef("--password-stdin and --generate exclude each other")
+		err = exit.Usagef("--password-stdin and --generate are mutually exclusive")
 	case f.generate:
 		password = credstore.NewPassword()
-		return password, password, nil
 	case f.stdin:
-		password, err = a.passwordFromStdin()
-		return password, "", err
+		if password, err = readPassword(a.in); err != nil {
+			err = exit.Errorf(exit.Input, "stdin: %w", err)
+		}
 	case isTerminal(a.in):
-		password, err = a.askPassword(user)
-		return password, "", err
+		password, err = a.promptPassword(user)
+	default:
+		err = exit.Usagef("%s needs a password (%s)", user, passwordHint)
 	}
-	return "", "", usagef("a password for %s is needed (--password-stdin, --generate, or a terminal to type it)", user)
+	if err != nil {
+		return "", err
+	}
+	return password, validatePassword(password)
 }
 
-// maxPassword is far above any sensible password: more is another file.
-const maxPassword = 4 << 10
-
-// byteOrderMark is what some editors and shells write before a text in UTF-8.
-const byteOrderMark = "\ufeff"
-
-// passwordFromStdin leaves out the mark before the text: nobody types it at a log-in.
-func (a *app) passwordFromStdin() (string, error) {
-	password, err := passwordFrom(a.in)
-	if rest, marked := strings.CutPrefix(password, byteOrderMark); err == nil && marked {
-		a.note("the byte order mark before the password on stdin is left out")
-		password = rest
+func readPassword(r io.Reader) (string, error) {
+	text, err := textfile.ReadAll(r, maxPasswordFile)
+	if err != nil {
+		return "", err
 	}
-	if err == nil {
-		err = checkPassword("the password on stdin", password)
-	}
-	return password, err
+	return client.ParsePassword(text)
 }
 
-// checkPassword refuses one that no client could log in with.
-func checkPassword(what, password string) error {
+// validatePassword rejects passwords that clients could not log in with.
+func validatePassword(password string) error {
 	switch {
 	case password == "":
-		return usagef("%s is empty (is the variable it comes from set? --generate makes one up)", what)
+		return exit.Usagef("the password is empty (check its source, or use --generate)")
+	case len(password) > maxPasswordSize:
+		return exit.Usagef("the password exceeds the limit of %d bytes", maxPasswordSize)
 	case strings.ContainsRune(password, 0):
-		return usagef("%s holds a zero byte, which PLAIN cannot carry (is it UTF-16? UTF-8 is expected)", what)
+		return exit.Usagef("the password contains a NUL byte, which SASL does not allow")
 	case !utf8.ValidString(password):
-		return usagef("%s is not UTF-8, which log-ins are", what)
+		return exit.Usagef("the password is not valid UTF-8")
 	}
 	return nil
-}
-
-// passwordFrom reads all of r, without the line end that echo adds.
-func passwordFrom(r io.Reader) (string, error) {
-	raw, err := io.ReadAll(io.LimitReader(r, maxPassword+1))
-	if err != nil {
-		return "", fmt.Errorf("read the password: %w", err)
-	}
-	if len(raw) > maxPassword {
-		return "", usagef("the password on stdin is longer than %d bytes", maxPassword)
-	}
-	return strings.TrimSuffix(strings.TrimSuffix(string(raw), "\n"), "\r"), nil
-}
-
-// askPassword asks twice, without an echo.
-func (a *app) askPassword(user string) (string, error) {
-	var typed [2]string
-	for i, question := range []string{"password for " + user + ": ", "once more: "} {
-		fmt.Fprint(a.err, printable(question))
-		raw, err := readHidden(a.in.(*os.File))
-		fmt.Fprintln(a.err)
-		if err != nil {
-			return "", fmt.Errorf("read the password: %w", err)
-		}
-		typed[i] = string(raw)
-	}
-	switch {
-	case typed[0] != typed[1]:
-		return "", usagef("the two passwords differ")
-	case typed[0] == "":
-		return "", usagef("the password is empty")
-	}
-	return typed[0], checkPassword("the password", typed[0])
 }

@@ -1,32 +1,75 @@
 package cli
 
 import (
+	"bufio"
+	"errors"
+	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"golang.org/x/term"
+
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
 )
 
-// readHidden reads a line that the terminal does not show. Who is interrupted gives
-// the terminal its echo back before it ends.
-func readHidden(in *os.File) ([]byte, error) {
+func isTerminal(stream any) bool {
+	f, ok := stream.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+// confirm asks for permission to perform an action such as "remove bob".
+func (a *app) confirm(action string) error {
+	if !isTerminal(a.in) {
+		return exit.Usagef("stdin is not a terminal: use --yes to %s", action)
+	}
+	fmt.Fprintf(a.err, "%s? [y/N] ", output.Printable(action))
+	line, err := bufio.NewReader(a.in).ReadString('\n')
+	if reply := strings.ToLower(strings.TrimSpace(line)); err != nil || reply != "y" && reply != "yes" {
+		return errors.New("canceled, nothing was changed")
+	}
+	return nil
+}
+
+// promptPassword asks for a password twice. Stdin must be a terminal.
+func (a *app) promptPassword(user string) (string, error) {
+	var typed [2]string
+	for i, prompt := range []string{"password for " + output.Printable(user) + ": ", "repeat password: "} {
+		fmt.Fprint(a.err, prompt)
+		line, err := readWithoutEcho(a.in.(*os.File))
+		fmt.Fprintln(a.err)
+		if err != nil {
+			return "", fmt.Errorf("read password: %w", err)
+		}
+		typed[i] = string(line)
+	}
+	if typed[0] != typed[1] {
+		return "", exit.Usagef("the passwords do not match")
+	}
+	return typed[0], nil
+}
+
+// readWithoutEcho reads a line. If a signal arrives, it turns the echo back on
+// before it lets the signal terminate the process.
+func readWithoutEcho(in *os.File) ([]byte, error) {
 	fd := int(in.Fd())
-	before, err := term.GetState(fd)
+	saved, err := term.GetState(fd)
 	if err != nil {
 		return nil, err
 	}
-	signals, read := make(chan os.Signal, 1), make(chan struct{})
+	signals, done := make(chan os.Signal, 1), make(chan struct{})
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer signal.Stop(signals)
-	defer close(read)
+	defer close(done)
 	go func() {
 		select {
 		case s := <-signals:
-			_ = term.Restore(fd, before)
+			_ = term.Restore(fd, saved)
 			signal.Reset(s)
 			_ = syscall.Kill(os.Getpid(), s.(syscall.Signal))
-		case <-read:
+		case <-done:
 		}
 	}()
 	return term.ReadPassword(fd)

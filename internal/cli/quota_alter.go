@@ -4,239 +4,189 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 
-	"kaasd/internal/kafka"
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/clientquota"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
+	"kaasd/internal/config"
 )
 
-// alteration is one change of one entity's quotas, as asked for.
-type alteration struct {
-	entity kadm.ClientQuotaEntity
-	ops    []kadm.AlterClientQuotaOp
-	old    map[string]float64 // what holds before it
-	new    map[string]float64 // what holds after it; nil: not known
+const quotaKeysHelp = `
+
+Each key has a short name and a Kafka name:
+  produce     producer_byte_rate        bytes per second: 1048576, 1MiB, 10MB (decimal)
+  fetch       consumer_byte_rate        bytes per second
+  request     request_percentage        percentage of one thread's time: 50%
+  mutation    controller_mutation_rate  partitions created or deleted per second: 10/s
+  connection  connection_creation_rate  new connections per second from one IP: 10/s
+
+By default kaasd enforces only the produce and fetch quotas of named users, and
+stores their request quota without enforcing it. For all keys and entities, start
+the broker with --quota-model kafka.`
+
+const dryRunUsage = "validate the changes without applying them"
+
+// quotaAlter implements quota set and quota unset.
+type quotaAlter struct {
+	*app
+	parse  func(arg string, e clientquota.Entity) (clientquota.Change, error)
+	kafka  client.Options
+	dryRun bool
 }
 
 func newQuotaSet(a *app) *cobra.Command {
-	return newQuotaAlter(a, "set KEY=VALUE...", "set quotas of one entity: produce=10MiB fetch=20MiB", parseSets)
+	q := &quotaAlter{app: a, parse: parseSet}
+	return q.bind(&cobra.Command{
+		Use:     "set KEY=VALUE...",
+		Short:   "set quotas for a user, client ID or IP address",
+		Long:    "Set quotas for a user, client ID or IP address." + quotaKeysHelp,
+		Example: "  kaasd quota set --user alice produce=10MiB fetch=20MiB",
+	})
 }
 
 func newQuotaUnset(a *app) *cobra.Command {
-	return newQuotaAlter(a, "unset KEY...", "lift quotas of one entity: produce fetch", parseUnsets)
+	q := &quotaAlter{app: a, parse: parseUnset}
+	return q.bind(&cobra.Command{
+		Use:     "unset KEY...",
+		Short:   "remove quotas from a user, client ID or IP address",
+		Long:    "Remove quotas from a user, client ID or IP address." + quotaKeysHelp,
+		Example: "  kaasd quota unset --user alice produce fetch",
+	})
 }
 
-func newQuotaAlter(a *app, use, short string, parse func([]string, kadm.ClientQuotaEntity) ([]kadm.AlterClientQuotaOp, error)) *cobra.Command {
-	var client clientFlags
-	var who entityFlags
-	var change alteration
-	var dryRun bool
-	c := &cobra.Command{Use: use, Short: short, Long: short + "\n\n" + quotaHelp, RunE: func(c *cobra.Command, args []string) (err error) {
-		if change.entity, err = who.oneEntity(c); err != nil {
-			return err
-		}
-		if change.ops, err = parse(args, change.entity); err != nil {
-			return err
-		}
-		r, err := a.connect(c.Context(), &client)
+func (q *quotaAlter) bind(c *cobra.Command) *cobra.Command {
+	addKafkaFlags(c, &q.kafka)
+	addEntityFlags(c)
+	c.Flags().BoolVar(&q.dryRun, "dry-run", false, dryRunUsage)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		alt, err := q.parseArgs(c, args)
 		if err != nil {
 			return err
 		}
-		defer r.Close()
-		return a.alter(c.Context(), r, change, dryRun)
-	}}
-	client.add(c)
-	who.add(c)
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "check, change nothing")
+		return q.apply(c.Context(), alt)
+	}
 	return c
 }
 
-// quotaHelp is the help of both commands.
-const quotaHelp = `Keys, by their short names or Kafka's:
-  produce     producer_byte_rate        bytes a second: 1048576, 1MiB, 10MB (decimal)
-  fetch       consumer_byte_rate        the same
-  request     request_percentage        percent of one thread: 50%
-  mutation    controller_mutation_rate  partitions made or deleted a second: 10/s
-  connection  connection_creation_rate  new connections a second, of an address: 10/s
-
-A user and a client id together name the pair; the defaults stand for all that
-have no quota of their own. Where the broker is kaasd, all but produce, fetch and
-request (which is only stored) of a named user needs quota.model=kafka.`
-
-func parseSets(args []string, e kadm.ClientQuotaEntity) ([]kadm.AlterClientQuotaOp, error) {
-	if len(args) == 0 {
-		return nil, usagef("set what? (produce=10MiB fetch=20MiB request=50%%)")
+func (q *quotaAlter) parseArgs(c *cobra.Command, args []string) (alt clientquota.Alteration, err error) {
+	switch alt.Entity, err = entityFromFlags(c); {
+	case err != nil:
+		return alt, err
+	case len(alt.Entity) == 0:
+		return alt, exit.Usagef("missing entity (use --user, --client-id, --ip, --user-default, --client-default or --ip-default)")
+	case len(args) == 0:
+		return alt, exit.Usagef("missing quota key (example: %s)", strings.TrimSpace(c.Example))
 	}
-	var ops []kadm.AlterClientQuotaOp
 	for _, arg := range args {
-		name, text, ok := strings.Cut(arg, "=")
-		if !ok {
-			return nil, usagef("%q is not KEY=VALUE (produce=10MiB)", arg)
-		}
-		k, err := findQuotaKey(name)
+		change, err := q.parse(arg, alt.Entity)
 		if err != nil {
-			return nil, err
+			return alt, exit.Wrap(exit.Usage, err)
 		}
-		v, err := k.parse(text)
-		if err != nil {
-			return nil, usagef("%s: %w", k.key, err)
+		if slices.ContainsFunc(alt.Changes, func(other clientquota.Change) bool { return other.Key == change.Key }) {
+			return alt, exit.Usagef("duplicate quota key %s", change.Key)
 		}
-		if v <= 0 {
-			return nil, usagef("%s=%s is not a quota: it must be above zero (to lift it: kaasd quota unset %s %s)", k.key, text, entityFlagsText(e), k.short)
-		}
-		ops = append(ops, kadm.AlterClientQuotaOp{Key: k.key, Value: v})
+		alt.Changes = append(alt.Changes, change)
 	}
-	return ops, onlyOnce(ops)
+	return alt, nil
 }
 
-func parseUnsets(args []string, _ kadm.ClientQuotaEntity) ([]kadm.AlterClientQuotaOp, error) {
-	if len(args) == 0 {
-		return nil, usagef("unset what? (produce, fetch, request, mutation, connection)")
+func parseSet(arg string, e clientquota.Entity) (change clientquota.Change, err error) {
+	name, text, ok := strings.Cut(arg, "=")
+	if !ok {
+		return change, fmt.Errorf("%q is not KEY=VALUE (such as produce=10MiB)", arg)
 	}
-	var ops []kadm.AlterClientQuotaOp
-	for _, arg := range args {
-		k, err := findQuotaKey(arg)
-		if err != nil {
-			return nil, err
-		}
-		ops = append(ops, kadm.AlterClientQuotaOp{Key: k.key, Remove: true})
+	key, err := parseQuotaKey(name)
+	if err != nil {
+		return change, err
 	}
-	return ops, onlyOnce(ops)
+	limit, err := key.Parse(text)
+	if err != nil {
+		return change, fmt.Errorf("%s: %w", key.Name, err)
+	}
+	if limit <= 0 {
+		return change, fmt.Errorf("%s=%s: a quota must be positive (to remove it, run kaasd quota unset %s %s)", key.Name, text, e.Flags(), key.Short)
+	}
+	return clientquota.Change{Key: key.Name, New: &limit}, nil
 }
 
-func onlyOnce(ops []kadm.AlterClientQuotaOp) error {
-	seen := map[string]bool{}
-	for _, op := range ops {
-		if seen[op.Key] {
-			return usagef("%s stands twice", op.Key)
-		}
-		seen[op.Key] = true
-	}
-	return nil
+func parseUnset(arg string, _ clientquota.Entity) (clientquota.Change, error) {
+	key, err := parseQuotaKey(arg)
+	return clientquota.Change{Key: key.Name}, err
 }
 
-// alter looks at what holds, changes it, and says both.
-func (a *app) alter(ctx context.Context, r *remote, change alteration, dryRun bool) error {
-	var err error
-	if change.old, err = r.values(ctx, change.entity); err != nil {
-		return err
+func parseQuotaKey(name string) (clientquota.Key, error) {
+	key, ok := clientquota.Lookup(name)
+	if ok {
+		return key, nil
 	}
-	refused, err := r.alter(ctx, []alteration{change}, dryRun)
+	var names []string
+	for _, k := range clientquota.Keys {
+		names = append(names, k.Short, k.Name)
+	}
+	return key, fmt.Errorf("unknown quota key %q%s", name, config.DidYouMean(name, names, "use produce, fetch, request, mutation or connection"))
+}
+
+// apply sends the alteration and prints the limits before and after it.
+func (q *quotaAlter) apply(ctx context.Context, alt clientquota.Alteration) error {
+	cluster, err := q.connect(ctx, q.kafka)
 	if err != nil {
 		return err
 	}
-	for _, err := range refused {
+	defer cluster.Close()
+	before, err := cluster.QuotaValues(ctx, alt.Entity)
+	if err != nil {
 		return err
 	}
-	if !dryRun {
-		if change.new, err = r.values(ctx, change.entity); err != nil {
+	if err := cluster.AlterQuota(ctx, alt, q.dryRun); err != nil {
+		return err
+	}
+	after := before
+	if !q.dryRun {
+		q.out.applied = fmt.Sprintf("the quotas of %s were changed", alt.Entity)
+		if after, err = cluster.QuotaValues(ctx, alt.Entity); err != nil {
 			return err
 		}
 	}
-	return a.showAlteration(change, dryRun)
-}
-
-// values are the quotas of one entity.
-func (r *remote) values(ctx context.Context, e kadm.ClientQuotaEntity) (map[string]float64, error) {
-	quotas, err := r.describe(ctx, e)
-	values := map[string]float64{}
-	for _, q := range quotas {
-		values = valuesOf(q)
-	}
-	return values, err
-}
-
-// alter sends changes in one request, and gives the refusals by entity.
-func (r *remote) alter(ctx context.Context, changes []alteration, dryRun bool) (map[kafka.Entity]error, error) {
-	var entries []kadm.AlterClientQuotaEntry
-	for _, c := range changes {
-		entries = append(entries, kadm.AlterClientQuotaEntry{Entity: c.entity, Ops: c.ops})
-	}
-	send := r.AlterClientQuotas
-	if dryRun {
-		send = r.ValidateAlterClientQuotas
-	}
-	results, err := send(ctx, entries)
-	if err != nil {
-		return nil, r.failed("the change", err)
-	}
-	refused := map[kafka.Entity]error{}
-	for _, result := range results {
-		if result.Err != nil {
-			refused[entityKey(result.Entity)] = refusedWith(r.address, "the change", result.Err, result.ErrMessage)
+	fromFile := map[string]bool{}
+	for i := range alt.Changes {
+		c := &alt.Changes[i]
+		c.Old = before.Get(c.Key)
+		// Removing an override can expose a base quota. An unchanged value is
+		// ignored, because other brokers apply changes asynchronously.
+		if v := after.Get(c.Key); c.New == nil && v != nil && *v != before[c.Key] {
+			c.New, fromFile[c.Key] = v, true
 		}
 	}
-	return refused, nil
-}
-
-// changed is one key of an alteration, for JSON; null is no quota.
-type changed struct {
-	Key string   `json:"key"`
-	Old *float64 `json:"old"`
-	New *float64 `json:"new"`
-
-	fromFile bool // what shows again where a value was removed
-}
-
-func (c alteration) changes() []changed {
-	var all []changed
-	for _, op := range c.ops {
-		change := changed{Key: op.Key}
-		if v, ok := c.old[op.Key]; ok {
-			change.Old = &v
-		}
-		if !op.Remove {
-			change.New = &op.Value
-		} else if v, shows := c.new[op.Key]; shows && v != c.old[op.Key] { // the same is what other brokers show for a moment
-			change.New, change.fromFile = &v, true
-		}
-		all = append(all, change)
+	if q.json() {
+		return q.printJSON(map[string]any{"entity": alt.Entity, "changes": alt.Changes, "applied": !q.dryRun})
 	}
-	return all
-}
-
-func (a *app) showAlteration(c alteration, dryRun bool) error {
-	if !dryRun {
-		a.done("the quotas of %s were changed", entityText(c.entity))
-	}
-	if a.json() {
-		return a.document(map[string]any{"entity": components(c.entity), "changes": c.changes(), "applied": !dryRun})
-	}
-	c.show(a.out, dryRun)
+	printAlteration(q.out, alt, q.dryRun, fromFile)
 	return nil
 }
 
-// show writes the entity and, below it, what its quotas become.
-func (c alteration) show(w io.Writer, dryRun bool) {
-	fmt.Fprintf(w, "%s\n", printable(entityText(c.entity)))
-	table(w, "  ", alterationRows(c.changes(), dryRun))
-}
-
-func alterationRows(all []changed, dryRun bool) [][]string {
-	widest := 0
-	for _, c := range all {
-		widest = max(widest, len(quotaOrNone(c.Key, c.Old)))
+// printAlteration prints the entity and one "old -> new" line per key. fromFile
+// holds the keys whose new value is a base quota.
+func printAlteration(w io.Writer, alt clientquota.Alteration, dryRun bool, fromFile map[string]bool) {
+	width := 0
+	for _, c := range alt.Changes {
+		width = max(width, len(formatLimit(c.Key, c.Old, "none")))
 	}
 	var rows [][]string
-	for _, c := range all {
-		old := quotaOrNone(c.Key, c.Old)
-		text := old + strings.Repeat(" ", widest-len(old)) + " -> " + quotaOrNone(c.Key, c.New)
+	for _, c := range alt.Changes {
+		text := fmt.Sprintf(" %-*s -> %s", width, formatLimit(c.Key, c.Old, "none"), formatLimit(c.Key, c.New, "none"))
 		switch {
 		case dryRun:
 			text += "   (not applied: --dry-run)"
-		case c.fromFile:
+		case fromFile[c.Key]:
 			text += "   (from the credentials file)"
 		}
-		rows = append(rows, []string{c.Key + " ", text})
+		rows = append(rows, []string{c.Key, text})
 	}
-	return rows
-}
-
-func quotaOrNone(key string, v *float64) string {
-	if v == nil {
-		return "none"
-	}
-	return formatQuota(key, *v)
+	fmt.Fprintln(w, output.Printable(alt.Entity.String()))
+	output.Table(w, "  ", rows)
 }

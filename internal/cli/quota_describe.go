@@ -2,172 +2,162 @@ package cli
 
 import (
 	"context"
-	"errors"
+	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
+
+	"kaasd/internal/admin"
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/clientquota"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
+	"kaasd/internal/kafka"
+	"kaasd/internal/quota"
 )
 
-func newQuota(a *app) *cobra.Command {
-	return group(a, "quota", "show and change quotas, of any Kafka cluster",
-		newQuotaDescribe(a), newQuotaSet(a), newQuotaUnset(a), newQuotaResolve(a),
-		newQuotaTop(a), newQuotaExport(a), newQuotaImport(a))
+type quotaDescribe struct {
+	*app
+	kafka     client.Options
+	http      client.HTTPOptions
+	allLevels bool
 }
 
 func newQuotaDescribe(a *app) *cobra.Command {
-	var client clientFlags
-	var who entityFlags
-	var page pageFlag
-	var allLevels bool
-	c := &cobra.Command{
-		Use:   "describe",
-		Short: "print quotas: of one entity, or all",
-		Args:  noArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			e, err := who.entity(c)
-			if err != nil {
-				return err
-			}
-			r, err := a.connect(c.Context(), &client)
-			if err != nil {
-				return err
-			}
-			defer r.Close()
-			quotas, err := r.describe(c.Context(), e)
-			if err != nil {
-				return err
-			}
-			if !allLevels || len(quotas) == 0 {
-				return a.showQuotas(quotas)
-			}
-			return a.describeLevels(c.Context(), r, page, quotas)
-		},
-	}
-	client.add(c)
-	who.add(c)
-	page.add(c)
-	c.Flags().BoolVar(&allLevels, "all-levels", false, "base and override in columns of their own; asks kaasd's pages too")
+	d := &quotaDescribe{app: a}
+	c := &cobra.Command{Use: "describe", Short: "list all quotas, or those of one entity", Args: noArgs, RunE: d.run}
+	addKafkaFlags(c, &d.kafka)
+	addHTTPFlags(c, &d.http)
+	addEntityFlags(c)
+	c.Flags().BoolVar(&d.allLevels, "all-levels", false, "also show the base (credentials file) and override (API) values; uses kaasd's HTTP endpoint")
 	return c
 }
 
-func (a *app) describeLevels(ctx context.Context, r *remote, page pageFlag, quotas kadm.DescribedClientQuotas) error {
-	p, err := page.open(a)
+func (d *quotaDescribe) run(c *cobra.Command, _ []string) error {
+	entity, err := entityFromFlags(c)
 	if err != nil {
 		return err
 	}
-	if err := r.hasPages(ctx, p); err != nil {
-		return err
-	}
-	all, err := levels(ctx, p, quotas)
+	cluster, err := d.connect(c.Context(), d.kafka)
 	if err != nil {
 		return err
 	}
-	return a.showLevels(quotas, all)
-}
-
-// describe asks for the quotas of one entity, or of all when it is empty.
-func (r *remote) describe(ctx context.Context, e kadm.ClientQuotaEntity) (kadm.DescribedClientQuotas, error) {
-	quotas, err := r.DescribeClientQuotas(ctx, len(e) > 0, exactly(e))
+	defer cluster.Close()
+	quotas, err := cluster.DescribeQuotas(c.Context(), entity)
 	if err != nil {
-		return nil, r.failed("the listing of quotas", err)
+		return err
 	}
-	slices.SortStableFunc(quotas, byEntity)
-	return quotas, nil
-}
-
-// failed puts the broker's own words before the general ones of its code.
-func (r *remote) failed(what string, err error) error {
-	var told *kadm.ErrAndMessage
-	if errors.As(err, &told) {
-		return refusedWith(r.address, what, told.Err, told.ErrMessage)
+	described := make([]describedQuota, len(quotas))
+	for i, q := range quotas {
+		described[i].Quota = q
 	}
-	return failure(r.address, what, err)
-}
-
-func byEntity(x, y kadm.DescribedClientQuota) int {
-	return strings.Compare(sortKey(x.Entity), sortKey(y.Entity))
-}
-
-// sortKey puts users before client ids before addresses, and names before
-// defaults.
-func sortKey(e kadm.ClientQuotaEntity) string {
-	var b strings.Builder
-	for _, c := range e {
-		if c.Name == nil {
-			b.WriteString("1")
+	if d.allLevels && len(quotas) > 0 {
+		if err := d.addSources(c.Context(), cluster, described); err != nil {
+			return err
 		}
 	}
-	for _, kind := range entityTypes {
-		i := slices.IndexFunc(e, func(c kadm.ClientQuotaEntityComponent) bool { return c.Type == kind })
-		switch {
-		case i < 0:
-			b.WriteString("\x01")
-		case e[i].Name == nil:
-			b.WriteString("\x00\x01")
-		default:
-			b.WriteString("\x00\x00" + *e[i].Name + "\x00")
-		}
+	switch {
+	case d.json():
+		return d.printJSON(map[string]any{"quotas": described})
+	case len(quotas) == 0:
+		d.note("no quotas")
+	default:
+		d.printTable(described)
 	}
-	return b.String()
-}
-
-// describedQuota is one entity with its values, for JSON.
-type describedQuota struct {
-	Entity []component        `json:"entity"`
-	Values map[string]float64 `json:"values"`
-}
-
-func (a *app) showQuotas(quotas kadm.DescribedClientQuotas) error {
-	if a.json() {
-		all := []describedQuota{}
-		for _, q := range quotas {
-			all = append(all, describedQuota{components(q.Entity), valuesOf(q)})
-		}
-		return a.document(map[string]any{"quotas": all})
-	}
-	if len(quotas) == 0 {
-		a.note("no quotas")
-		return nil
-	}
-	table(a.out, "", quotaRows(quotas))
 	return nil
 }
 
-func valuesOf(q kadm.DescribedClientQuota) map[string]float64 {
-	values := map[string]float64{}
-	for _, v := range q.Values {
-		values[v.Key] = v.Value
+// describedQuota adds the values by source, which are nil without --all-levels.
+type describedQuota struct {
+	clientquota.Quota
+	Base     clientquota.Values `json:"base,omitzero"`
+	Override clientquota.Values `json:"override,omitzero"`
+}
+
+// addSources uses the HTTP endpoint, because the Kafka API reports only
+// effective values.
+func (d *quotaDescribe) addSources(ctx context.Context, cluster *client.Cluster, quotas []describedQuota) error {
+	h, err := d.httpClient(d.http)
+	if err != nil {
+		return err
+	}
+	if err := checkSameCluster(ctx, cluster, h); err != nil {
+		return err
+	}
+	for i := range quotas {
+		q := &quotas[i]
+		q.Base, q.Override = clientquota.Values{}, q.Values
+		// Only named users can have base quotas.
+		if e := q.Entity; len(e) == 1 && e[0].Type == kafka.EntityUser && e[0].Name != nil {
+			var r admin.Resolution
+			if _, err := h.GetJSON(ctx, resolvePath+"?user="+url.QueryEscape(*e[0].Name), &r); err != nil {
+				return err
+			}
+			q.Base, q.Override = userLimits(r, sourceBase), userLimits(r, sourceOverride)
+		}
+	}
+	return nil
+}
+
+func checkSameCluster(ctx context.Context, cluster *client.Cluster, h *client.HTTP) error {
+	var status admin.Status
+	if _, err := h.GetJSON(ctx, "/v1/status", &status); err != nil {
+		return err
+	}
+	id, err := cluster.ID(ctx)
+	if err == nil && id != status.ClusterID {
+		return exit.Usagef("%s and %s belong to different clusters (set --http)", h.URL, cluster.Address)
+	}
+	return err
+}
+
+// userLimits returns the user-level limits from one source, including hidden ones.
+func userLimits(r admin.Resolution, source string) clientquota.Values {
+	values := clientquota.Values{}
+	for _, q := range r.Quotas {
+		key, known := clientquota.Lookup(q.Quota) // a newer broker may have more keys
+		limits := slices.Clone(q.Hidden)
+		if q.Limit != nil {
+			limits = append(limits, quota.Hidden{Limit: *q.Limit, Level: q.Level, Source: q.Source})
+		}
+		for _, l := range limits {
+			if known && l.Level == kafka.EntityUser && l.Source == source {
+				values[key.Name] = l.Limit
+			}
+		}
 	}
 	return values
 }
 
-// quotaRows are the table; the column of connection rates is there only when
-// an address has one.
-func quotaRows(quotas kadm.DescribedClientQuotas) [][]string {
-	keys := quotaKeys[:4]
+func (d *quotaDescribe) printTable(quotas []describedQuota) {
+	rows := [][]string{{"ENTITY"}}
 	for _, q := range quotas {
-		if _, ok := valuesOf(q)[quotaKeys[4].key]; ok {
-			keys = quotaKeys
+		rows = append(rows, []string{q.Entity.String()})
+	}
+	for _, k := range d.columns(quotas) {
+		rows[0] = append(rows[0], strings.ToUpper(k.Short))
+		if d.allLevels {
+			rows[0] = append(rows[0], "BASE", "OVERRIDE")
 		}
-	}
-	head := []string{"ENTITY"}
-	for _, k := range keys {
-		head = append(head, k.heading)
-	}
-	rows := [][]string{head}
-	for _, q := range quotas {
-		row := []string{entityText(q.Entity)}
-		values := valuesOf(q)
-		for _, k := range keys {
-			text := "-"
-			if v, ok := values[k.key]; ok {
-				text = k.format(v)
+		for i, q := range quotas {
+			rows[i+1] = append(rows[i+1], limitCell(k, q.Values))
+			if d.allLevels {
+				rows[i+1] = append(rows[i+1], limitCell(k, q.Base), limitCell(k, q.Override))
 			}
-			row = append(row, text)
 		}
-		rows = append(rows, row)
 	}
-	return rows
+	output.Table(d.out, "", rows)
+}
+
+// columns omits the less common keys if no entity uses them.
+func (d *quotaDescribe) columns(quotas []describedQuota) []clientquota.Key {
+	optional := []clientquota.Key{clientquota.Connection}
+	if d.allLevels {
+		optional = append(optional, clientquota.Request, clientquota.Mutation)
+	}
+	return slices.DeleteFunc(slices.Clone(clientquota.Keys), func(k clientquota.Key) bool {
+		uses := func(q describedQuota) bool { return q.Values.Get(k.Name) != nil || q.Base.Get(k.Name) != nil }
+		return slices.Contains(optional, k) && !slices.ContainsFunc(quotas, uses)
+	})
 }

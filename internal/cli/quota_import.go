@@ -2,241 +2,209 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
-	"os"
+	"maps"
 	"slices"
 
 	"github.com/spf13/cobra"
+
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/clientquota"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
+	"kaasd/internal/cli/quotafile"
+	"kaasd/internal/textfile"
 )
 
-// quotaImport is what the flags of quota import say.
 type quotaImport struct {
-	client                            clientFlags // the cluster to change
-	from                              clientFlags // the cluster to read, instead of a file
+	*app
+	source, target                    client.Options
 	replace, skipUnknown, dryRun, yes bool
 }
 
 func newQuotaImport(a *app) *cobra.Command {
-	var f quotaImport
+	q := &quotaImport{app: a}
 	c := &cobra.Command{
 		Use:   "import FILE|-",
-		Short: "bring the quotas of a file, or of another cluster, into this one",
-		Long: `Import shows what would change and applies it after a yes.
+		Short: "import quotas from a file or another cluster",
+		Long: `Import quotas from a file, stdin (-) or another cluster. The command lists the
+changes and asks for confirmation. Other quotas are kept unless --replace is set.
 
-FILE (or - for stdin) holds what kaasd quota export, rpk cluster quotas describe
---format json, kcl quota describe --format json or kafka-configs.sh --describe
-has printed. Quotas that it does not name stay, unless --replace is given.`,
-		Args: atMostOne("FILE"),
-		RunE: func(c *cobra.Command, args []string) error { return f.run(c.Context(), a, args) },
+The file is the output of one of these commands:
+  kaasd quota export
+  kafka-configs.sh --describe
+  rpk cluster quotas describe --format json (or yaml)
+  kcl quota describe --format json`,
+		Example: "  kaasd quota import quotas.json --dry-run\n  kaasd quota import --from-bootstrap old-kafka:9092",
+		Args:    atMostOne("FILE"),
+		RunE:    func(c *cobra.Command, args []string) error { return q.run(c.Context(), args) },
 	}
-	f.client.add(c)
-	c.Flags().StringVar(&f.from.bootstrap, "from-bootstrap", "", "read the quotas of this cluster, host:port, instead of a file")
-	c.Flags().StringVar(&f.from.commandConfig, "from-command-config", "", "a file of Kafka client properties for --from-bootstrap")
-	c.Flags().BoolVar(&f.replace, "replace", false, "also remove what the source does not name")
-	c.Flags().BoolVar(&f.skipUnknown, "skip-unknown", false, "leave out quota keys and entity types that are not known here")
-	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "check, change nothing")
-	c.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
+	addKafkaFlags(c, &q.target)
+	addInputFlag(c, &q.source.Bootstrap, "from-bootstrap", "host:port of a cluster to import from, instead of a file")
+	addInputFlag(c, &q.source.CommandConfig, "from-command-config", "Kafka client properties file for --from-bootstrap")
+	c.Flags().BoolVar(&q.replace, "replace", false, "also remove quotas that are not in the source")
+	c.Flags().BoolVar(&q.skipUnknown, "skip-unknown", false, "skip unknown quota keys and entity types")
+	c.Flags().BoolVar(&q.dryRun, "dry-run", false, dryRunUsage)
+	c.Flags().BoolVar(&q.yes, "yes", false, "do not ask for confirmation")
 	return c
 }
 
-func (f *quotaImport) run(ctx context.Context, a *app, args []string) error {
-	stated, err := f.source(ctx, a, args)
+func (q *quotaImport) run(ctx context.Context, args []string) error {
+	entries, err := q.readSource(ctx, args)
 	if err != nil {
 		return err
 	}
-	wanted, unknown, err := gather(stated)
+	desired, unknown, err := quotafile.Merge(entries)
 	if err != nil {
 		return err
 	}
-	if err := f.judge(a, unknown); err != nil {
+	if err := q.reportUnknown(unknown); err != nil {
 		return err
 	}
-	r, err := a.connect(ctx, &f.client)
+	cluster, err := q.connect(ctx, q.target)
 	if err != nil {
 		return err
 	}
-	defer r.Close()
-	hold, err := r.describe(ctx, nil)
+	defer cluster.Close()
+	current, err := cluster.DescribeQuotas(ctx, nil)
 	if err != nil {
 		return err
 	}
-	return f.apply(ctx, a, r, quotaChanges(hold, wanted, f.replace))
+	alterations := clientquota.Diff(current, desired, q.replace)
+	if err := q.preview(cluster, alterations); err != nil {
+		return err
+	}
+	results, err := q.send(ctx, cluster, alterations)
+	if q.json() { // also after a failure, to show how far the import got
+		err = errors.Join(err, q.printJSON(map[string]any{"changes": results, "applied": !q.dryRun}))
+	}
+	if err != nil {
+		return err
+	}
+	return q.summarize(results)
 }
 
-// source is what the file, stdin or the other cluster states.
-func (f *quotaImport) source(ctx context.Context, a *app, args []string) ([]statedQuota, error) {
-	switch {
-	case f.from.bootstrap != "" && len(args) > 0:
-		return nil, usagef("FILE and --from-bootstrap exclude each other")
-	case f.from.bootstrap != "":
-		return f.cluster(ctx, a)
-	case f.from.commandConfig != "":
-		return nil, usagef("--from-command-config needs --from-bootstrap")
+func (q *quotaImport) readSource(ctx context.Context, args []string) ([]quotafile.Entry, error) {
+	switch fromCluster := q.source.Bootstrap.Value != ""; {
+	case fromCluster && len(args) > 0:
+		return nil, exit.Usagef("FILE and --from-bootstrap are mutually exclusive")
+	case fromCluster:
+		return q.readCluster(ctx)
+	case q.source.CommandConfig.Value != "":
+		return nil, exit.Usagef("--from-command-config requires --from-bootstrap")
 	case len(args) == 0:
-		return nil, usagef("import from where? (FILE, - for stdin, or --from-bootstrap)")
-	case args[0] == "-":
-		return readQuotas("stdin", a.in)
+		return nil, exit.Usagef("missing source (FILE, - for stdin, or --from-bootstrap)")
 	}
-	file, err := os.Open(args[0])
-	if err != nil {
-		return nil, exitWith(exitInput, "%s: %w", args[0], pathCause(err))
-	}
-	defer file.Close()
-	return readQuotas(args[0], file)
+	return q.readFile(args[0])
 }
 
-// maxQuotaFile is far above what the quotas of any cluster take.
-const maxQuotaFile = 64 << 20
-
-func readQuotas(name string, r io.Reader) ([]statedQuota, error) {
-	raw, err := io.ReadAll(io.LimitReader(r, maxQuotaFile+1))
+func (q *quotaImport) readFile(name string) (entries []quotafile.Entry, err error) {
+	var text []byte
+	if name == "-" {
+		name = "stdin"
+		text, err = textfile.ReadAll(q.in, quotafile.MaxSize)
+		err = textfile.WithPath(name, err)
+	} else {
+		text, err = textfile.Read(name, quotafile.MaxSize)
+	}
 	if err != nil {
-		return nil, exitWith(exitInput, "%s: %w", name, pathCause(err))
+		return nil, exit.Wrap(exit.Input, err)
 	}
-	if len(raw) > maxQuotaFile {
-		return nil, exitWith(exitInput, "%s: is larger than %s", name, formatSize(maxQuotaFile))
+	switch entries, err = quotafile.Parse(name, text); {
+	case !errors.Is(err, quotafile.ErrNoList):
+		return entries, err
+	case q.replace:
+		return nil, exit.Errorf(exit.Input, `%s: %w (to remove all quotas with --replace, import {"quotas":[]})`, name, quotafile.ErrNoList)
 	}
-	return readQuotaFile(name, raw)
+	return nil, nil
 }
 
-func (f *quotaImport) cluster(ctx context.Context, a *app) ([]statedQuota, error) {
-	r, err := a.connect(ctx, &f.from)
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	quotas, err := r.describe(ctx, nil)
-	if err != nil {
-		return nil, err
-	}
-	var all []statedQuota
-	for _, q := range quotas {
-		for _, v := range q.Values {
-			all = append(all, statedQuota{r.address, q.Entity, v.Key, v.Value})
+func (q *quotaImport) readCluster(ctx context.Context) ([]quotafile.Entry, error) {
+	quotas, err := q.allQuotas(ctx, q.source)
+	var entries []quotafile.Entry
+	for _, quota := range quotas {
+		for _, key := range slices.Sorted(maps.Keys(quota.Values)) {
+			entries = append(entries, quotafile.Entry{Source: q.source.Bootstrap.Value, Entity: quota.Entity, Key: key, Value: quota.Values[key]})
 		}
 	}
-	return all, nil
+	return entries, err
 }
 
-// judge refuses what kaasd has no word for, or names it and goes on.
-func (f *quotaImport) judge(a *app, unknown []string) error {
-	if len(unknown) == 0 {
+func (q *quotaImport) reportUnknown(unknown []error) error {
+	var errs []error
+	for _, err := range unknown {
+		if q.skipUnknown {
+			q.note("skipped: %v", err)
+		} else {
+			errs = append(errs, fmt.Errorf("%w (use --skip-unknown to ignore it)", err))
+		}
+	}
+	return exit.Join(exit.Input, errs)
+}
+
+// preview prints the alterations and asks for confirmation if necessary. With
+// JSON output, it prints them only as part of the prompt.
+func (q *quotaImport) preview(cluster *client.Cluster, alterations []clientquota.Alteration) error {
+	ask := !q.yes && !q.dryRun && len(alterations) > 0
+	w := io.Discard
+	if !q.json() {
+		w = q.out
+	} else if ask {
+		w = q.err
+	}
+	for _, alt := range alterations {
+		printAlteration(w, alt, q.dryRun, nil)
+	}
+	if !ask {
 		return nil
 	}
-	if !f.skipUnknown {
-		return joinedLines(exitInput, unknown, "%s is not known here (--skip-unknown leaves it out)")
-	}
-	for _, text := range unknown {
-		a.note("skipped: %s", printable(text))
-	}
-	return nil
+	return q.confirm(fmt.Sprintf("change the quotas of %s on %s", countEntities(len(alterations)), cluster.Address))
 }
 
-// apply shows the changes, asks, sends them and says what became of them.
-func (f *quotaImport) apply(ctx context.Context, a *app, r *remote, changes []alteration) error {
-	if len(changes) == 0 && !a.json() {
-		a.note("nothing to change")
-		return nil
-	}
-	f.show(a, changes)
-	if err := f.confirm(a, r, changes); err != nil {
-		return err
-	}
-	imported, err := f.send(ctx, r, changes)
-	if a.json() {
-		if err := a.document(map[string]any{"changes": imported, "applied": !f.dryRun}); err != nil {
-			return err
-		}
-	}
-	if err != nil {
-		return err
-	}
-	return f.sum(a, imported)
+type importResult struct {
+	clientquota.Alteration
+	Applied bool   `json:"applied"`
+	Error   string `json:"error,omitempty"`
 }
 
-// show writes the changes where the answer goes; beside it when that is JSON
-// and somebody is to be asked.
-func (f *quotaImport) show(a *app, changes []alteration) {
-	w := a.out
-	if a.json() {
-		w = a.err
-		if f.yes || f.dryRun {
-			return
-		}
-	}
-	for _, c := range changes {
-		c.show(w, f.dryRun)
-	}
-}
+// importBatchSize is the number of entities per request.
+const importBatchSize = 1000
 
-func (f *quotaImport) confirm(a *app, r *remote, changes []alteration) error {
-	if len(changes) == 0 {
-		return nil
-	}
-	return a.confirm(f.yes || f.dryRun, fmt.Sprintf("change the quotas of %s of %s?", counted(len(changes), "entity", "entities"), r.address))
-}
-
-// imported is one entity of an import, for JSON.
-type imported struct {
-	Entity  []component `json:"entity"`
-	Changes []changed   `json:"changes"`
-	Applied bool        `json:"applied"`
-	Error   string      `json:"error,omitempty"`
-
-	name    string
-	refusal error
-}
-
-// importBatch is how many entities one request changes.
-const importBatch = 1000
-
-// send gives what became of each change that the broker has answered.
-func (f *quotaImport) send(ctx context.Context, r *remote, changes []alteration) ([]imported, error) {
-	done := []imported{}
-	for batch := range slices.Chunk(changes, importBatch) {
-		refused, err := r.alter(ctx, batch, f.dryRun)
-		if err != nil && len(done) > 0 {
-			err = fmt.Errorf("%w (after %s)", err, counted(len(done), "entity", "entities"))
-		}
+// send returns the results received so far even if a request fails.
+func (q *quotaImport) send(ctx context.Context, cluster *client.Cluster, alterations []clientquota.Alteration) ([]importResult, error) {
+	results := []importResult{}
+	for batch := range slices.Chunk(alterations, importBatchSize) {
+		rejected, err := cluster.AlterQuotas(ctx, batch, q.dryRun)
 		if err != nil {
-			return done, err
+			return results, fmt.Errorf("%w (after %d of %s)", err, len(results), countEntities(len(alterations)))
 		}
-		for _, c := range batch {
-			i := imported{name: printable(entityText(c.entity)), Entity: components(c.entity), Changes: c.changes(), refusal: refused[entityKey(c.entity)]}
-			i.Applied = i.refusal == nil && !f.dryRun
-			if i.refusal != nil {
-				i.Error = i.refusal.Error()
+		for _, alt := range batch {
+			r := importResult{Alteration: alt, Applied: !q.dryRun}
+			if err := rejected[alt.Entity.ID()]; err != nil {
+				r.Applied, r.Error = false, err.Error()
 			}
-			done = append(done, i)
+			results = append(results, r)
 		}
 	}
-	return done, nil
+	return results, nil
 }
 
-// sum says how much was done, and which entities the broker refused.
-func (f *quotaImport) sum(a *app, all []imported) error {
-	var refused []string
-	for _, i := range all {
-		if i.refusal != nil {
-			refused = append(refused, i.name+": "+i.Error)
+func (q *quotaImport) summarize(results []importResult) error {
+	var rejected []error
+	for _, r := range results {
+		if r.Error != "" {
+			rejected = append(rejected, fmt.Errorf("%s: %s", output.Printable(r.Entity.String()), r.Error))
 		}
 	}
 	switch {
-	case len(all) == 0:
-		a.note("nothing to change")
-	case !f.dryRun:
-		a.note("changed %d of %s", len(all)-len(refused), counted(len(all), "entity", "entities"))
+	case len(results) == 0:
+		q.note("nothing to change")
+	case !q.dryRun:
+		q.note("changed %d of %s", len(results)-len(rejected), countEntities(len(results)))
 	}
-	if len(refused) == 0 {
-		return nil
-	}
-	return joinedLines(exitRefused, refused, "%s")
+	return exit.Join(exit.Rejected, rejected)
 }
 
-func counted(n int, one, more string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, more)
-}
+func countEntities(n int) string { return output.Count(n, "entity", "entities") }

@@ -1,96 +1,110 @@
 package cli
 
 import (
-	"fmt"
+	"cmp"
+	"encoding/json"
 	"net/url"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"kaasd/internal/admin"
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/clientquota"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
 	"kaasd/internal/quota"
 )
 
+const (
+	resolvePath    = "/v1/quotas/resolve"
+	sourceBase     = "base"
+	sourceOverride = "override"
+	sourceLegend   = "base is from the credentials file; override is set through the Kafka API"
+)
+
 func newQuotaResolve(a *app) *cobra.Command {
-	var page pageFlag
+	var endpoint client.HTTPOptions
 	c := &cobra.Command{
 		Use:   "resolve",
-		Short: "say which limits hold for a user, client id or address, and why",
-		Args:  noArgs,
-		RunE:  func(c *cobra.Command, _ []string) error { return a.resolve(c, page) },
+		Short: "show which limits apply to a client, and why",
+		Long: `Show which limits apply to a client, and why.
+
+  LEVEL      the most specific entity that has a limit
+  SOURCE     ` + sourceLegend + `
+  SHARED BY  the connections that count against the same limit
+
+Lines that start with "hidden" list matching limits of lower precedence.`,
+		Example: "  kaasd quota resolve --user alice --client-id billing",
+		Args:    noArgs,
+		RunE:    func(c *cobra.Command, _ []string) error { return a.resolve(c, endpoint) },
 	}
-	page.add(c)
-	c.Flags().String("user", "", "the user (ANONYMOUS without a log-in)")
-	c.Flags().String("client-id", "", "the client id")
-	c.Flags().String("ip", "", "the address that connections come from")
+	addHTTPFlags(c, &endpoint)
+	c.Flags().String("user", "", "user name (ANONYMOUS for unauthenticated clients)")
+	c.Flags().String("client-id", "", "client ID")
+	c.Flags().String("ip", "", "client IP address")
 	return c
 }
 
-func (a *app) resolve(c *cobra.Command, page pageFlag) error {
-	whom := url.Values{}
+func (a *app) resolve(c *cobra.Command, endpoint client.HTTPOptions) error {
+	query := url.Values{}
 	for flag, parameter := range map[string]string{"user": "user", "client-id": "client_id", "ip": "ip"} {
-		if c.Flags().Changed(flag) {
-			whom.Set(parameter, c.Flag(flag).Value.String())
+		if f := c.Flag(flag); f.Changed {
+			query.Set(parameter, f.Value.String())
 		}
 	}
-	if len(whom) == 0 {
-		return usagef("for whom? (--user, --client-id, --ip)")
+	if len(query) == 0 {
+		return exit.Usagef("at least one of --user, --client-id and --ip is required")
 	}
-	p, err := page.open(a)
+	h, err := a.httpClient(endpoint)
 	if err != nil {
 		return err
 	}
 	var r admin.Resolution
-	raw, err := p.document(c.Context(), "/v1/quotas/resolve?"+whom.Encode(), &r)
+	body, err := h.GetJSON(c.Context(), resolvePath+"?"+query.Encode(), &r)
 	if err != nil {
 		return err
 	}
 	if a.json() {
-		a.printf("%s", raw)
-		return nil
+		return a.printJSON(json.RawMessage(body)) // keeps the fields of newer brokers
 	}
-	if !whom.Has("user") && whom.Has("client_id") {
-		a.note("of user %s (--user names another)", *r.User)
+	if !query.Has("user") && r.User != nil {
+		a.note("assuming user %s; use --user to change", *r.User)
 	}
-	a.showResolution(r)
+	a.printResolution(r)
 	return nil
 }
 
-func (a *app) showResolution(r admin.Resolution) {
+func (a *app) printResolution(r admin.Resolution) {
 	if len(r.Quotas) == 0 {
-		a.note("no quotas of addresses here (quota.model=kafka has them)")
+		a.note("IP quotas require starting the broker with --quota-model kafka")
 		return
 	}
 	rows := [][]string{{"QUOTA", "LIMIT", "LEVEL", "SOURCE", "SHARED BY"}}
-	var hidden string
 	for _, q := range r.Quotas {
-		rows = append(rows, []string{q.Quota, limitCell(q), orElse(q.Level, "-"), orElse(q.Source, "-"), orElse(q.SharedBy, "-")})
+		limit := formatLimit(q.Quota, q.Limit, "none")
+		if q.Limit != nil && !q.Enforced {
+			limit += " (stored, not enforced)"
+		}
+		rows = append(rows, []string{q.Quota, limit, cmp.Or(q.Level, "-"), cmp.Or(q.Source, "-"), cmp.Or(q.SharedBy, "-")})
+	}
+	output.Table(a.out, "", rows)
+	for _, q := range r.Quotas {
 		for _, h := range q.Hidden {
-			hidden += fmt.Sprintf("hidden: %s %s  %s  %s  (%s wins)\n", q.Quota, formatQuota(q.Quota, h.Limit), h.Level, h.Source, winner(q, h))
+			a.printLine("hidden: %s %s  %s  %s  (%s wins)", q.Quota, clientquota.Format(q.Quota, h.Limit), h.Level, h.Source, hiddenBy(q, h))
 		}
 	}
-	table(a.out, "", rows)
-	a.printf("%s", hidden)
+	if slices.ContainsFunc(r.Quotas, func(q quota.Resolution) bool { return q.Source != "" }) {
+		a.note("SOURCE: %s", sourceLegend)
+	}
 }
 
-// limitCell says so when a limit is kept and nobody is held to it.
-func limitCell(q quota.Resolution) string {
-	switch {
-	case q.Limit == nil:
-		return "none"
-	case !q.Enforced:
-		return formatQuota(q.Quota, *q.Limit) + " (stored, not enforced)"
-	}
-	return formatQuota(q.Quota, *q.Limit)
-}
-
-// winner is what keeps a value from applying: an override at its own level,
-// or the level that decides.
-func winner(q quota.Resolution, h quota.Hidden) string {
-	overridden := q.Limit == nil || q.Level == h.Level
-	for _, other := range q.Hidden {
-		overridden = overridden || other.Level == h.Level && other.Source != h.Source
-	}
-	if overridden && h.Source == "base" {
+// hiddenBy names what takes precedence over h: an override at the same level, or
+// a more specific level.
+func hiddenBy(q quota.Resolution, h quota.Hidden) string {
+	overridden := q.Limit == nil || q.Level == h.Level ||
+		slices.ContainsFunc(q.Hidden, func(other quota.Hidden) bool { return other.Level == h.Level && other.Source != h.Source })
+	if overridden && h.Source == sourceBase {
 		return "the override"
 	}
 	return q.Level

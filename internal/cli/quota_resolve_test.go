@@ -10,9 +10,7 @@ import (
 	"kaasd/internal/quota"
 )
 
-// TestShowResolution holds what is said of a limit that is kept and not
-// enforced, and of the values that do not apply.
-func TestShowResolution(t *testing.T) {
+func TestPrintResolution(t *testing.T) {
 	limit := func(v float64) *float64 { return &v }
 	alice, address := "alice", "::1"
 	r := admin.Resolution{User: &alice, IP: &address, Quotas: []quota.Resolution{
@@ -36,8 +34,8 @@ hidden: fetch 3 B/s  user  override  (user+client-id wins)
 hidden: fetch 2 B/s  user  base  (the override wins)
 `
 	var out, notes strings.Builder
-	(&app{out: &out, err: &notes}).showResolution(r)
-	if diff := cmp.Diff(want, out.String()); diff != "" || notes.Len() > 0 {
+	newApp(Options{Stdout: &out, Stderr: &notes}).printResolution(r)
+	if diff := cmp.Diff(want, out.String()); diff != "" || !strings.Contains(notes.String(), sourceLegend) {
 		t.Errorf("notes %q; (-want +got):\n%s", notes.String(), diff)
 	}
 }

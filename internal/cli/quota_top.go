@@ -1,101 +1,80 @@
 package cli
 
 import (
-	"context"
+	"os"
+	"os/signal"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"kaasd/internal/admin"
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/top"
 )
 
-// quotaTop is what the flags of quota top say.
+// minTopInterval limits the load that polling puts on the broker.
+const minTopInterval = 100 * time.Millisecond
+
 type quotaTop struct {
-	page     pageFlag
-	interval time.Duration
-	sort     string
-	limit    int
-	once     bool
+	*app
+	top.Options
+	http client.HTTPOptions
+	once bool
 }
 
 func newQuotaTop(a *app) *cobra.Command {
-	var f quotaTop
+	t := &quotaTop{app: a}
 	c := &cobra.Command{
 		Use:   "top",
-		Short: "show who uses how much of which quota, every second",
-		Args:  noArgs,
-		RunE:  func(c *cobra.Command, _ []string) error { return f.run(c.Context(), a) },
+		Short: "show live quota usage and throttling",
+		Long: `Show live quota usage and throttling.
+
+  RATE        average rate over the broker's quota window
+  USE         RATE as a percentage of LIMIT
+  THROTTLE/S  throttle time imposed per second, since the last refresh
+  REQ/S       requests per second, since the last refresh
+  MUTED       connections that are currently muted by a throttle`,
+		Example: "  kaasd quota top --once --sort throttle",
+		Args:    noArgs,
+		RunE:    t.run,
 	}
-	f.page.add(c)
-	c.Flags().DurationVar(&f.interval, "interval", time.Second, "how often to look, and what THROTTLE/S and REQ/S are taken over")
-	c.Flags().StringVar(&f.sort, "sort", topSorts[0], "the order: use, rate, throttle or user")
-	c.Flags().IntVar(&f.limit, "limit", 20, "at most so many lines")
-	c.Flags().BoolVar(&f.once, "once", false, "print one table (as it is done without a terminal, and for -o json)")
+	addHTTPFlags(c, &t.http)
+	c.Flags().DurationVar(&t.Interval, "interval", time.Second, "refresh interval")
+	c.Flags().StringVar(&t.Sort, "sort", top.SortOrders[0], "sort order: use, rate, throttle or user")
+	c.Flags().IntVar(&t.Limit, "limit", 20, "maximum number of rows")
+	c.Flags().BoolVar(&t.once, "once", false, "print one table and exit (implied by -o json, or without a terminal)")
 	return c
 }
 
-// minInterval keeps the question from becoming the load.
-const minInterval = 100 * time.Millisecond
-
-func (f *quotaTop) run(ctx context.Context, a *app) error {
+func (t *quotaTop) run(c *cobra.Command, _ []string) error {
 	switch {
-	case f.interval < minInterval:
-		return usagef("--interval: %v is too short (%v at least)", f.interval, minInterval)
-	case !slices.Contains(topSorts, f.sort):
-		return usagef("--sort: %q is not an order (use, rate, throttle or user)", f.sort)
-	case f.limit < 1:
-		return usagef("--limit: %d is not above zero", f.limit)
+	case t.Interval < minTopInterval:
+		return exit.Usagef("--interval: %v is below the minimum of %v", t.Interval, minTopInterval)
+	case !slices.Contains(top.SortOrders, t.Sort):
+		return exit.Usagef("--sort: %q is not one of use, rate, throttle, user", t.Sort)
+	case t.Limit < 1:
+		return exit.Usagef("--limit: %d is below the minimum of 1", t.Limit)
 	}
-	p, err := f.page.open(a)
+	h, err := t.httpClient(t.http)
 	if err != nil {
 		return err
 	}
-	if f.once || a.json() || !isTerminal(a.in) || !isTerminal(a.out) {
-		return f.table(ctx, a, p)
+	if !t.once && !t.json() && isTerminal(t.in) && isTerminal(t.out.w) {
+		ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
+		defer stop()
+		return top.Run(ctx, h, t.Options, t.in.(*os.File), t.out)
 	}
-	return f.screen(ctx, a, p)
-}
-
-// topSample is what the pages say at one moment.
-type topSample struct {
-	status admin.Status
-	quotas admin.Quotas
-}
-
-func takeSample(ctx context.Context, p *pages) (s topSample, err error) {
-	if _, err = p.document(ctx, "/v1/status", &s.status); err == nil {
-		_, err = p.document(ctx, "/v1/quotas", &s.quotas)
-	}
-	return s, err
-}
-
-// table looks twice and prints once.
-func (f *quotaTop) table(ctx context.Context, a *app, p *pages) error {
-	first, err := takeSample(ctx, p)
-	if err != nil {
+	switch report, err := top.Once(c.Context(), h, t.Options); {
+	case err != nil:
 		return err
-	}
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(f.interval):
-	}
-	second, err := takeSample(ctx, p)
-	if err != nil {
-		return err
-	}
-	v := topView{limit: f.limit, sort: f.sort, interval: f.interval}
-	v.take(first)
-	v.take(second)
-	rows := v.shown()
-	switch {
-	case a.json():
-		return a.document(map[string]any{"as_of": second.quotas.AsOf, "version": second.status.Version, "counts": v.counts, "rows": rows})
-	case len(rows) == 0:
-		a.note("no quotas in force")
+	case t.json():
+		return t.printJSON(report)
+	case len(report.Rows) == 0:
+		t.note("no active quotas")
 	default:
-		table(a.out, "", topTable(rows))
+		top.WriteTable(t.out, report.Rows)
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"kaasd/internal/broker"
+	"kaasd/internal/cli/exit"
 	"kaasd/internal/config"
 	"kaasd/internal/storage"
 	"kaasd/internal/watch"
@@ -75,7 +76,7 @@ func (d *daemon) run(ctx context.Context) error {
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	signal.Ignore(syscall.SIGUSR1, syscall.SIGUSR2)
 	defer signal.Stop(signals)
-	d.cfg.Build = thisBuild().ofBroker()
+	d.cfg.Build = d.app.build.forBroker()
 	d.cfg.ApplyMemoryLimit(d.app.variables())
 	d.logIgnored()
 	d.cfg.Level = &d.level
@@ -103,7 +104,7 @@ func (d *daemon) wait(b *broker.Broker, signals <-chan os.Signal, done <-chan er
 			case s == syscall.SIGHUP:
 				d.reload(b)
 			case stopping:
-				return silent(exitFailed)
+				return exit.Silent(exit.Failed)
 			default:
 				stopping = true
 				d.log.Info("stopping", zap.Stringer("signal", s))
@@ -153,14 +154,14 @@ func startError(err error) error {
 	err = withHint(err)
 	var bad *broker.BadFile
 	if errors.As(err, &bad) {
-		return &exitError{code: exitInput, err: err}
+		return exit.Wrap(exit.Input, err)
 	}
 	var setting *broker.BadSetting
 	if errors.As(err, &setting) && setting.Key == "tls.key.file" {
 		// Only the content of tls.cert.file reveals that this setting is missing.
-		return &exitError{code: exitUsage, err: err}
+		return exit.Wrap(exit.Usage, err)
 	}
-	return &exitError{code: exitFailed, err: err}
+	return exit.Wrap(exit.Failed, err)
 }
 
 func (d *daemon) logIgnored() {
@@ -183,7 +184,7 @@ func (d *daemon) info(text, message string, fields ...zap.Field) {
 
 // logReady logs the ready line, the addresses and any configuration warnings.
 func (d *daemon) logReady(b *broker.Broker) {
-	d.log.Info("kaasd ready", zap.String("version", thisBuild().Version), zap.Duration("took", time.Since(d.started)), zap.String("quota.model", d.cfg.Quota.Model))
+	d.log.Info("kaasd ready", zap.String("version", d.app.build.Version), zap.Duration("took", time.Since(d.started)), zap.String("quota.model", d.cfg.Quota.Model))
 	for _, l := range b.Listeners() {
 		advertised := net.JoinHostPort(l.Host, strconv.Itoa(l.Port))
 		d.info(fmt.Sprintf("kafka %s %s, advertised as %s", l.Name, l.Address, advertised), "kafka listener",
@@ -227,7 +228,7 @@ func (d *daemon) reload(b *broker.Broker) {
 	d.cfg.WarnAboutUsers(d.log)
 	next, err := d.app.loadConfig(d.command)
 	if err != nil {
-		d.log.Error("settings not reloaded", zap.String("error", strings.Join(errorLines(err), "; ")))
+		d.log.Error("settings not reloaded", zap.String("error", strings.Join(exit.Lines(err), "; ")))
 		return
 	}
 	d.level.SetLevel(levelOf(next.LogLevel))

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -8,66 +9,59 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"kaasd/internal/cli/exit"
 )
 
-// stdout is where the answer goes. A write never fails for the one who writes: the
-// command does its work to the end, and what could not be written is told then, once.
+// stdout defers write errors. A command finishes its work without checking each
+// write, and Run reports the first error afterwards.
 type stdout struct {
-	to    io.Writer
-	fault error // of the first write that failed
+	w   io.Writer
+	err error
 
-	what   string // what is written; "": the answer
-	done   string // what is in force whether or not it could be told; "": nothing
-	wayOut string // what to do about it
+	applied string // describes a change that took effect even if the output is lost
+	hint    string // how to recover from losing the output
 }
 
 var _ io.Writer = (*stdout)(nil)
 
-// Write writes until a write has failed.
+// Write never fails. It discards b after an earlier error.
 func (s *stdout) Write(b []byte) (int, error) {
-	if s.fault == nil {
-		_, s.fault = s.to.Write(b)
+	if s.err == nil {
+		_, s.err = s.w.Write(b)
 	}
 	return len(b), nil
 }
 
-// unwritten is what could not be written, or nil. A reader that has gone, such as
-// head, has seen what it wanted: that is told only where something was done.
-func (s *stdout) unwritten() error {
+// failure returns the deferred error. A closed pipe, as with "| head", prints no
+// message unless the command changed something.
+func (s *stdout) failure() error {
+	cause := cmp.Or(errors.Unwrap(s.err), s.err) // without "write /dev/stdout"
 	switch {
-	case s == nil || s.fault == nil:
+	case s.err == nil:
 		return nil
-	case s.done != "":
-		return exitWith(exitFailed, "%s, but %s could not be written to stdout: %w%s", s.done, orElse(s.what, "the answer"), pathCause(s.fault), s.wayOut)
-	case errors.Is(s.fault, syscall.EPIPE):
-		return silent(exitFailed)
+	case s.applied != "":
+		return fmt.Errorf("%s, but writing to stdout failed: %w%s", s.applied, cause, s.hint)
+	case errors.Is(s.err, syscall.EPIPE):
+		return exit.Silent(exit.Failed)
 	}
-	return exitWith(exitFailed, "the answer could not be written to stdout: %w", pathCause(s.fault))
+	return fmt.Errorf("write to stdout: %w", cause)
 }
 
-// done notes what is in force from here on, in case that it cannot be told.
-func (a *app) done(format string, args ...any) { a.stdout.done = fmt.Sprintf(format, args...) }
-
-// mustBeRead refuses to write where nobody reads, what cannot be had again. Go opens
-// the null device in the place of a stdout that is closed, for reading too, which no
-// ">/dev/null" does.
-func (a *app) mustBeRead(what string) error {
-	f, ok := a.stdout.to.(*os.File)
-	if !ok {
-		return nil
-	}
-	mode, err := unix.FcntlInt(f.Fd(), unix.F_GETFL, 0)
-	if err == nil && mode&unix.O_ACCMODE == unix.O_RDWR && isNull(f) {
-		return exitWith(exitFailed, "stdout is closed: nobody would read %s (nothing is done)", what)
+// requireOpen fails if the process was started with stdout closed. The Go runtime
+// then opens /dev/null read-write in its place, whereas a deliberate ">/dev/null"
+// is write-only.
+func (s *stdout) requireOpen(content string) error {
+	if f, ok := s.w.(*os.File); ok && isDevNull(f) {
+		if flags, err := unix.FcntlInt(f.Fd(), unix.F_GETFL, 0); err == nil && flags&unix.O_ACCMODE == unix.O_RDWR {
+			return fmt.Errorf("cannot print %s because stdout is closed", content)
+		}
 	}
 	return nil
 }
 
-func isNull(f *os.File) bool {
-	mine, err := f.Stat()
-	if err != nil {
-		return false
-	}
-	null, err := os.Stat(os.DevNull)
-	return err == nil && os.SameFile(mine, null)
+func isDevNull(f *os.File) bool {
+	info, err := f.Stat()
+	null, nullErr := os.Stat(os.DevNull)
+	return err == nil && nullErr == nil && os.SameFile(info, null)
 }

@@ -1,151 +1,89 @@
 package cli
 
 import (
-	"fmt"
+	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"kaasd/internal/cli/exit"
 )
 
-// closed is a stream that takes nothing.
-type closed struct{ err error }
+type failingWriter struct{ err error }
 
-func (c closed) Write([]byte) (int, error) {
-	return 0, &os.PathError{Op: "write", Path: "/dev/stdout", Err: c.err}
+func (w failingWriter) Write([]byte) (int, error) {
+	return 0, &os.PathError{Op: "write", Path: "/dev/stdout", Err: w.err}
 }
 
-// onto runs the command with a stdout that fails so.
-func onto(fault error, args ...string) (code int, errs string) {
-	var stderr strings.Builder
-	a := &app{in: strings.NewReader(""), out: closed{fault}, err: &stderr}
-	root := newRoot(a)
-	root.SetArgs(args)
-	code = a.report(root.Execute())
-	return code, stderr.String()
+// runWithStdout runs a command in which FILE is a credentials file with the user
+// al, and reports whether the file changed.
+func runWithStdout(t *testing.T, w io.Writer, env []string, command string) (code int, stderr string, changed bool) {
+	const credentials = `{"users":[{"username":"al","authType":"tls"}]}`
+	file := writeFile(t, credentials)
+	var errs strings.Builder
+	code = Run(t.Context(), withFile(command, file), Options{Stdout: w, Stderr: &errs, Env: env})
+	after, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return code, strings.ReplaceAll(errs.String(), file, "FILE"), string(after) != credentials
 }
 
-// TestUnwritten: an answer that nobody can have got is no success, whichever command
-// gives it.
-func TestUnwritten(t *testing.T) {
-	const full = "kaasd: the answer could not be written to stdout: no space left on device\n"
+func TestWriteErrorFailsCommand(t *testing.T) {
+	env := startBroker(t)
 	for _, command := range []string{
-		"config show", "config init", "config env", "config validate", "credentials schema", "credentials validate FILE",
-		"user list --file FILE", "version", "--version", "-h", "quota -h", "wire", "wire Fetch",
+		"config show", "config init", "config env", "config validate", "credentials schema", "credentials validate FILE", "user list --file FILE",
+		"version", "--version", "-h", "quota -h", "wire", "wire Fetch", "quota export", "quota set --user al produce=1 --dry-run",
 	} {
-		for _, form := range []string{"table", "json"} {
-			t.Run(command+" "+form, func(t *testing.T) {
-				args := strings.Fields(strings.ReplaceAll(command, "FILE", credentialsOf(t, "alice")))
-				code, errs := onto(syscall.ENOSPC, append(args, "-o", form)...)
-				if code != exitFailed || !strings.HasSuffix(errs, full) || strings.Count(errs, "could not") != 1 {
-					t.Errorf("= %d %q", code, errs)
-				}
-				if code, errs = onto(syscall.EPIPE, append(args, "-o", form)...); code != exitFailed || strings.Contains(errs, "kaasd:") {
-					t.Errorf("a reader that has gone: %d %q", code, errs)
-				}
-			})
+		for _, command := range []string{command, command + " -o json"} {
+			code, stderr, _ := runWithStdout(t, failingWriter{syscall.ENOSPC}, env, command)
+			if code != exit.Failed || strings.Count(stderr, "kaasd: write to stdout: no space left on device\n") != 1 {
+				t.Errorf("%s on a full disk: got exit %d, %q", command, code, stderr)
+			}
+			code, stderr, _ = runWithStdout(t, failingWriter{syscall.EPIPE}, env, command)
+			if code != exit.Failed || strings.Contains(stderr, "kaasd:") {
+				t.Errorf("%s on a closed pipe: got exit %d, %q", command, code, stderr)
+			}
 		}
 	}
 }
 
-func credentialsOf(t *testing.T, name string) string {
-	t.Helper()
-	file := filepath.Join(t.TempDir(), "credentials.json")
-	if code, _, errs := try(nil, "user", "add", name, "--generate", "--file", file); code != exitOK {
-		t.Fatal(errs)
+func TestWriteErrorReportsAppliedChange(t *testing.T) {
+	env := startBroker(t)
+	lost := func(user string) string {
+		return " (the new password is lost; run kaasd user set " + user + " --generate --file FILE)"
 	}
-	return file
-}
-
-// TestUnwrittenEdits: a file that is changed is not unchanged because nobody could be
-// told so.
-func TestUnwrittenEdits(t *testing.T) {
-	for _, tt := range []struct{ args, want string }{
-		{"user set al --generate --file FILE", `user "al" was changed in FILE, but the new password could not be written to stdout: WHY (kaasd user set al --generate --file FILE makes another)`},
-		{"user set al --generate --file FILE -o json", `user "al" was changed in FILE, but the new password could not be written to stdout: WHY (kaasd user set al --generate --file FILE makes another)`},
-		{"user add bo --generate --file FILE", `user "bo" was added to FILE, but the new password could not be written to stdout: WHY (kaasd user set bo --generate --file FILE makes another)`},
-		{"user set al --produce 1MiB --file FILE", `user "al" was changed in FILE, but the answer could not be written to stdout: WHY`},
-		{"user remove al --yes --file FILE", `user "al" was removed from FILE, but the answer could not be written to stdout: WHY`},
+	for _, tt := range []struct{ command, applied, hint string }{
+		{"user set al --generate --file FILE", `user "al" was changed in FILE`, lost("al")},
+		{"user add bo --generate --file FILE -o json", `user "bo" was added to FILE`, lost("bo")},
+		{"user set al --produce 1MiB --file FILE", `user "al" was changed in FILE`, ""},
+		{"user remove al --yes --file FILE", `user "al" was removed from FILE`, ""},
+		{"quota set --user al produce=1", "the quotas of user al were changed", ""},
 	} {
-		for _, fault := range []syscall.Errno{syscall.ENOSPC, syscall.EPIPE} {
-			t.Run(fmt.Sprint(tt.args, " ", fault), func(t *testing.T) {
-				file := credentialsOf(t, "al")
-				before, _ := os.ReadFile(file)
-				code, errs := onto(fault, strings.Fields(strings.ReplaceAll(tt.args, "FILE", file))...)
-				want := "kaasd: " + strings.NewReplacer("FILE", file, "WHY", fault.Error()).Replace(tt.want) + "\n"
-				if code != exitFailed || errs != want {
-					t.Errorf("= %d %q, want %q", code, errs, want)
-				}
-				if after, _ := os.ReadFile(file); string(after) == string(before) {
-					t.Error("the file is as before")
-				}
-			})
+		for _, cause := range []error{syscall.ENOSPC, syscall.EPIPE} {
+			code, stderr, changed := runWithStdout(t, failingWriter{cause}, env, tt.command)
+			want := "kaasd: " + tt.applied + ", but writing to stdout failed: " + cause.Error() + tt.hint + "\n"
+			if code != exit.Failed || stderr != want || changed != strings.Contains(tt.command, "FILE") {
+				t.Errorf("got exit %d, %q, file changed %v; want %q", code, stderr, changed, want)
+			}
 		}
 	}
 }
 
-// TestStdoutIsClosed: a password that is made up, and a backup, are not made where
-// nobody can get them. The null device is what Go puts in the place of a closed stdout.
-func TestStdoutIsClosed(t *testing.T) {
-	for _, tt := range []struct {
-		name string
-		mode int
-		code int
-		want string
-	}{
-		{"closed", os.O_RDWR, exitFailed, "kaasd: stdout is closed: nobody would read the password (nothing is done)\n"},
-		{"the null device", os.O_WRONLY, exitOK, ""},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			null, err := os.OpenFile(os.DevNull, tt.mode, 0)
-			if err != nil {
-				t.Fatal(err)
+func TestClosedStdout(t *testing.T) {
+	env := startBroker(t)
+	for mode, want := range map[int]int{os.O_RDWR: exit.Failed, os.O_WRONLY: exit.OK} {
+		null, err := os.OpenFile(os.DevNull, mode, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { null.Close() })
+		for _, command := range []string{"user set al --generate --file FILE", "quota export"} {
+			code, stderr, changed := runWithStdout(t, null, env, command)
+			if code != want || want == exit.Failed && (changed || !strings.Contains(stderr, "stdout is closed")) {
+				t.Errorf("%s: got exit %d, %q, file changed %v; want exit %d", command, code, stderr, changed, want)
 			}
-			defer null.Close()
-			file := filepath.Join(t.TempDir(), "credentials.json")
-			var stderr strings.Builder
-			a := &app{in: strings.NewReader(""), out: null, err: &stderr}
-			root := newRoot(a)
-			root.SetArgs([]string{"user", "add", "al", "--generate", "--file", file})
-			if code := a.report(root.Execute()); code != tt.code || stderr.String() != tt.want {
-				t.Errorf("= %d %q, want %d %q", code, stderr.String(), tt.code, tt.want)
-			}
-			if _, err := os.Stat(file); (err == nil) != (tt.code == exitOK) {
-				t.Errorf("the file: %v", err)
-			}
-			root.SetArgs([]string{"quota", "export", "--bootstrap-server", "127.0.0.1:1"})
-			if err := root.Execute(); strings.Contains(fmt.Sprint(err), "nobody would read the quotas") != (tt.code != exitOK) {
-				t.Errorf("a backup: %v", err)
-			}
-		})
-	}
-}
-
-// TestUnwrittenQuotas: a backup of which nothing was written is none, and quotas that
-// were changed are.
-func TestUnwrittenQuotas(t *testing.T) {
-	for _, tt := range []struct {
-		want string
-		run  func(*app) error
-	}{
-		{"kaasd: the answer could not be written to stdout: no space left on device\n", func(a *app) error { return a.export(nil) }},
-		{"kaasd: the quotas of user al were changed, but the answer could not be written to stdout: no space left on device\n", func(a *app) error {
-			al := "al"
-			return a.showAlteration(alteration{entity: kadm.ClientQuotaEntity{{Type: "user", Name: &al}}}, false)
-		}},
-		{"kaasd: the answer could not be written to stdout: no space left on device\n", func(a *app) error {
-			return a.showAlteration(alteration{}, true)
-		}},
-	} {
-		var stderr strings.Builder
-		a := &app{out: closed{syscall.ENOSPC}, err: &stderr}
-		newRoot(a)
-		a.format = "table"
-		if code := a.report(tt.run(a)); code != exitFailed || stderr.String() != tt.want {
-			t.Errorf("= %d %q, want %q", code, stderr.String(), tt.want)
 		}
 	}
 }

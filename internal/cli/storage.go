@@ -6,64 +6,65 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 )
 
 func newStorage(a *app) *cobra.Command {
-	return group(a, "storage", "look after a data folder", newStorageVerify(a))
+	return group(a, "storage", "inspect a data directory", newStorageVerify(a))
 }
 
-// storageProblem is one finding for JSON.
 type storageProblem struct {
 	File     string `json:"file"`
 	Position int64  `json:"position"` // in bytes
-	Offset   int64  `json:"offset"`   // -1: cannot be told
+	Offset   int64  `json:"offset"`   // -1 if unknown
 	Problem  string `json:"problem"`
 }
 
 func newStorageVerify(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify DIR",
-		Short: "read every batch of a data folder that no broker is using; nothing is changed",
+		Short: "check every record batch in the data directory of a stopped broker (read-only)",
 		Args:  oneArg("DIR"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			problems := []storageProblem{}
 			err := segment.Verify(vfs.OS(), args[0], func(f segment.Finding) {
 				problems = append(problems, storageProblem{f.File, f.Position, f.Offset, f.Problem})
 				if !a.json() {
-					a.printf("%s\n", f)
+					a.printLine("%s", f)
 				}
 			})
 			if err != nil {
 				return verifyError(args[0], err)
 			}
-			return a.showProblems(args[0], problems)
+			return a.printProblems(args[0], problems)
 		},
 	}
 }
 
 func verifyError(dir string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
-		return exitWith(exitInput, "%s: %w", dir, fs.ErrNotExist)
+		return exit.Errorf(exit.Input, "%s: %w", dir, fs.ErrNotExist)
 	}
-	var taken *vfs.LockedError
-	if errors.As(err, &taken) {
-		return exitWith(exitFailed, "%w (stop it first, or verify a copy: its files change while they are read)", err)
+	var locked *vfs.LockedError
+	if errors.As(err, &locked) {
+		return exit.Errorf(exit.Failed, "%w (stop the broker first, or verify a copy)", err)
 	}
-	return &exitError{code: exitInput, err: err}
+	return exit.Wrap(exit.Input, err)
 }
 
-func (a *app) showProblems(dir string, problems []storageProblem) error {
+func (a *app) printProblems(dir string, problems []storageProblem) error {
 	if a.json() {
-		if err := a.document(map[string]any{"dir": dir, "problems": problems}); err != nil {
+		if err := a.printJSON(map[string]any{"dir": dir, "problems": problems}); err != nil {
 			return err
 		}
 	} else {
-		a.printf("%s: %s\n", dir, count(len(problems), "problem"))
+		a.printLine("%s: %s", dir, output.Count(len(problems), "problem", "problems"))
 	}
 	if len(problems) > 0 {
-		return silent(exitFailed)
+		return exit.Silent(exit.Failed)
 	}
 	return nil
 }

@@ -7,162 +7,119 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
+	"kaasd/internal/config"
 )
 
-// newRoot is the tree of commands.
-func newRoot(a *app) *cobra.Command {
-	a.stdout = &stdout{to: a.out}
-	a.out = a.stdout
-	root := &cobra.Command{
-		Use:           "kaasd",
-		Short:         "a Kafka-compatible broker with client quotas",
-		SilenceUsage:  true,
-		SilenceErrors: true,
-		Args:          noSuchCommand,
-		RunE:          a.shortHelp,
-		PersistentPreRunE: func(*cobra.Command, []string) error {
-			return a.checkFormat()
-		},
-	}
-	root.SetOut(a.out)
-	root.SetErr(a.err)
-	root.SetFlagErrorFunc(flagError)
-	root.Version = thisBuild().String()
-	root.SetVersionTemplate("{{.Version}}\n")
-	root.PersistentFlags().StringVarP(&a.format, "output", "o", "table", "how the answer is written: table or json")
-	root.PersistentFlags().BoolVar(&a.noColor, "no-color", false, "no colours (NO_COLOR does the same)")
-	root.AddCommand(newStart(a), newDemo(a), newHealth(a), newQuota(a), newUser(a), newCredentials(a), newStorage(a), newWire(a), newConfig(a), newVersion(a))
-	return root
-}
-
-func (a *app) checkFormat() error {
-	if a.format != "table" && a.format != "json" {
-		return usagef("--output=%s is not a form (table or json)", a.format)
-	}
-	return nil
-}
-
-// group makes a command that only holds others.
+// group returns a command that only contains subcommands. Running it lists them
+// and is a usage error.
 func group(a *app, use, short string, children ...*cobra.Command) *cobra.Command {
-	c := &cobra.Command{Use: use, Short: short, Args: noSuchCommand, RunE: a.shortHelp}
+	c := &cobra.Command{Use: use, Short: short, Args: rejectUnknownCommand, RunE: a.listCommands}
 	c.AddCommand(children...)
 	return c
 }
 
-// shortHelp is what a command that needs a word more says.
-func (a *app) shortHelp(c *cobra.Command, _ []string) error {
-	fmt.Fprintf(a.err, "%s: %s\n\n", c.CommandPath(), c.Short)
-	rows := [][]string{}
+func (a *app) listCommands(c *cobra.Command, _ []string) error {
+	var rows [][]string
 	for _, child := range c.Commands() {
 		if child.IsAvailableCommand() {
 			rows = append(rows, []string{child.Name(), child.Short})
 		}
 	}
-	table(a.err, "  ", rows)
-	fmt.Fprintf(a.err, "\n%s COMMAND -h says more\n", c.CommandPath())
-	return silent(exitUsage)
+	fmt.Fprintf(a.err, "%s: %s\n\n", c.CommandPath(), c.Short)
+	output.Table(a.err, "  ", rows)
+	fmt.Fprintf(a.err, "\nRun \"%s COMMAND --help\" for details.\n", c.CommandPath())
+	return exit.Silent(exit.Usage)
 }
 
-func noSuchCommand(c *cobra.Command, args []string) error {
+func rejectUnknownCommand(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	var known []string
+	var names []string
 	for _, child := range c.Commands() {
 		if child.IsAvailableCommand() {
-			known = append(known, child.Name())
+			names = append(names, child.Name())
 		}
 	}
-	return usagef("unknown command %q%s", args[0], didYouMean(args[0], known, c.CommandPath()+" -h lists them"))
+	return exit.Usagef("unknown command %q%s", args[0], config.DidYouMean(args[0], names, seeHelp(c)))
 }
 
-// noArgs refuses arguments.
+func seeHelp(c *cobra.Command) string { return "see " + c.CommandPath() + " --help" }
+
 func noArgs(c *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return usagef("%s takes no argument, not %q", c.CommandPath(), args[0])
+		return exit.Usagef("unexpected argument %q (%s)", args[0], seeHelp(c))
 	}
 	return nil
 }
 
-// oneArg asks for exactly one argument, called name.
+// oneArg requires exactly one argument. Errors refer to it as name.
 func oneArg(name string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
-		switch {
-		case len(args) == 0:
-			return usagef("%s is missing (%s %s)", name, c.CommandPath(), name)
-		case len(args) > 1:
-			return usagef("%s takes one %s, not %q too", c.CommandPath(), name, args[1])
+		if len(args) == 0 {
+			return exit.Usagef("missing %s (usage: %s %s)", name, c.CommandPath(), name)
 		}
-		return nil
+		return atMostOne(name)(c, args)
 	}
 }
 
-// atMostOne allows one argument, called name.
 func atMostOne(name string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
 		if len(args) > 1 {
-			return usagef("%s takes one %s, not %q too", c.CommandPath(), name, args[1])
+			return exit.Usagef("unexpected argument %q (%s accepts one %s)", args[1], c.CommandPath(), name)
 		}
 		return nil
 	}
 }
 
-// flagError says in the house's manner what pflag found.
+// flagError rewords pflag's errors and suggests corrections.
 func flagError(c *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
-	var value *pflag.InvalidValueError
+	var invalid *pflag.InvalidValueError
 	var missing *pflag.ValueRequiredError
 	switch {
 	case errors.Is(err, pflag.ErrHelp):
 		return err
-	case errors.As(err, &unknown) && c.HasSubCommands() && c.Flags().NArg() > 0: // "quota sett --user a"
-		return noSuchCommand(c, c.Flags().Args())
 	case errors.As(err, &unknown):
-		return usagef("unknown flag %s%s", dashed(unknown), didYouMean(dashed(unknown), flagNames(c), c.CommandPath()+" -h lists them"))
-	case errors.As(err, &value):
-		return usagef("--%s: %s", value.GetFlag().Name, flagCause(value))
+		return unknownFlag(c, unknown)
+	case errors.As(err, &invalid):
+		return exit.Usagef("--%s: %s", invalid.GetFlag().Name, explainInvalidValue(invalid))
 	case errors.As(err, &missing):
-		return usagef("--%s needs a value", missing.GetFlag().Name)
+		return exit.Usagef("--%s requires a value", missing.GetFlag().Name)
 	}
-	return &exitError{code: exitUsage, err: err}
+	return exit.Wrap(exit.Usage, err)
 }
 
-func dashed(e *pflag.NotExistError) string {
-	if short := e.GetSpecifiedShortnames(); short != "" {
-		return "-" + e.GetSpecifiedName()
+func unknownFlag(c *cobra.Command, e *pflag.NotExistError) error {
+	// In "quota sett --user a", the mistake is the subcommand.
+	if c.HasSubCommands() && c.Flags().NArg() > 0 {
+		return rejectUnknownCommand(c, c.Flags().Args())
 	}
-	return "--" + e.GetSpecifiedName()
-}
-
-func flagNames(c *cobra.Command) []string {
+	flag := "--" + e.GetSpecifiedName()
+	if e.GetSpecifiedShortnames() != "" {
+		flag = flag[1:]
+	}
 	var names []string
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		if !f.Hidden {
 			names = append(names, "--"+f.Name)
 		}
 	})
-	return names
+	return exit.Usagef("unknown flag %s%s", flag, config.DidYouMean(flag, names, seeHelp(c)))
 }
 
-// flagCause is what is wrong with a flag's value. The errors of strconv speak
-// of its functions: they are said anew.
-func flagCause(e *pflag.InvalidValueError) string {
-	cause := e.Unwrap()
-	if cause == nil || strings.Contains(cause.Error(), "strconv.") || strings.Contains(cause.Error(), "time:") {
-		return fmt.Sprintf("%q is not a %s", e.GetValue(), kindOfFlag(e.GetFlag().Value.Type()))
+// explainInvalidValue replaces the errors of strconv and time, which name Go functions.
+func explainInvalidValue(e *pflag.InvalidValueError) string {
+	switch kind := e.GetFlag().Value.Type(); {
+	case strings.HasPrefix(kind, "int"):
+		return fmt.Sprintf("%q is not a valid integer", e.GetValue())
+	case kind == "duration":
+		return fmt.Sprintf("%q is not a duration (such as 500ms, 30s or 1h)", e.GetValue())
+	case kind == "bool":
+		return fmt.Sprintf("%q is not true or false", e.GetValue())
 	}
-	return cause.Error()
-}
-
-// kindOfFlag is what people call a type of pflag.
-func kindOfFlag(name string) string {
-	switch {
-	case strings.HasPrefix(name, "int"):
-		return "whole number"
-	case name == "duration":
-		return "duration (such as 500ms, 30s or 1h)"
-	case name == "bool":
-		return "switch (true or false)"
-	}
-	return name
+	return fmt.Sprint(e.Unwrap())
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
 	"runtime/debug"
@@ -11,12 +12,11 @@ import (
 	"kaasd/internal/admin"
 )
 
-// Set by the linker (-X main.version=...). Without it the build info of the
-// binary answers.
-var version, revision, buildDate string
+// Build holds the values set by the linker. Empty fields fall back to the build
+// information that Go embeds in the binary.
+type Build struct{ Version, Revision, Date string }
 
-// build says which kaasd this is.
-type build struct {
+type buildInfo struct {
 	Version   string   `json:"version"`
 	Revision  string   `json:"revision"`
 	Date      string   `json:"date"`
@@ -30,32 +30,31 @@ type module struct {
 	Version string `json:"version"`
 }
 
-// String is one line.
-func (b build) String() string {
+func (b buildInfo) String() string {
 	return fmt.Sprintf("kaasd %s (%s, %s, %s, %s)", b.Version, b.Revision, b.Date, b.GoVersion, b.Platform)
 }
 
-func thisBuild() build {
-	b := build{Version: version, Revision: revision, Date: buildDate, GoVersion: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+func newBuildInfo(linked Build) buildInfo {
+	b := buildInfo{Version: linked.Version, Revision: linked.Revision, Date: linked.Date, GoVersion: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	if info, ok := debug.ReadBuildInfo(); ok {
 		b.fill(info)
 	}
-	b.Version = orElse(b.Version, "devel")
-	b.Revision = orElse(b.Revision, "unknown")
-	b.Date = orElse(b.Date, "undated")
+	b.Version = cmp.Or(b.Version, "devel")
+	b.Revision = cmp.Or(b.Revision, "unknown")
+	b.Date = cmp.Or(b.Date, "undated")
 	return b
 }
 
-func (b *build) fill(info *debug.BuildInfo) {
+func (b *buildInfo) fill(info *debug.BuildInfo) {
 	if v := info.Main.Version; v != "(devel)" {
-		b.Version = orElse(b.Version, strings.TrimPrefix(v, "v"))
+		b.Version = cmp.Or(b.Version, strings.TrimPrefix(v, "v"))
 	}
 	for _, s := range info.Settings {
 		switch s.Key {
 		case "vcs.revision":
-			b.Revision = orElse(b.Revision, s.Value[:min(7, len(s.Value))])
+			b.Revision = cmp.Or(b.Revision, s.Value[:min(7, len(s.Value))])
 		case "vcs.time":
-			b.Date = orElse(b.Date, s.Value[:min(len("2006-01-02"), len(s.Value))])
+			b.Date = cmp.Or(b.Date, s.Value[:min(len("2006-01-02"), len(s.Value))])
 		}
 	}
 	for _, m := range info.Deps {
@@ -63,29 +62,20 @@ func (b *build) fill(info *debug.BuildInfo) {
 	}
 }
 
-// ofBroker is what a broker of this build calls itself.
-func (b build) ofBroker() admin.Build {
+func (b buildInfo) forBroker() admin.Build {
 	return admin.Build{Version: b.Version, Revision: b.Revision}
-}
-
-func orElse(s, otherwise string) string {
-	if s == "" {
-		return otherwise
-	}
-	return s
 }
 
 func newVersion(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
-		Short: "say which kaasd this is",
+		Short: "print version and build information",
 		Args:  noArgs,
 		RunE: func(*cobra.Command, []string) error {
-			b := thisBuild()
 			if a.json() {
-				return a.document(b)
+				return a.printJSON(a.build)
 			}
-			a.printf("%s\n", b)
+			a.printLine("%s", a.build)
 			return nil
 		},
 	}

@@ -2,16 +2,18 @@ package cli
 
 import (
 	"fmt"
-	"io"
 	"strconv"
 
 	"github.com/spf13/cobra"
 
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/wire"
+	"kaasd/internal/config"
+	"kaasd/internal/textfile"
 )
 
-// wireFlags say which frame to show.
 type wireFlags struct {
 	version  int16
 	response bool
@@ -23,29 +25,29 @@ func newWire(a *app) *cobra.Command {
 	var f wireFlags
 	c := &cobra.Command{
 		Use:   "wire [API]",
-		Short: "show a message byte by byte: from hex, or the smallest of an API",
+		Short: "decode a Kafka message, or print a minimal example",
 		Args:  atMostOne("API"),
-		RunE: func(c *cobra.Command, args []string) error {
+		RunE: func(c *cobra.Command, _ []string) error {
 			if !c.Flags().Changed("version") {
 				f.version = -1
 			}
-			return a.wire(f, firstOf(args))
+			return a.wire(f, c.Flags().Arg(0))
 		},
 	}
-	c.Flags().Int16Var(&f.version, "version", 0, "the version of the API (its highest)")
-	c.Flags().BoolVar(&f.response, "response", false, "the response, not the request")
-	c.Flags().StringVar(&f.hex, "hex", "", "the frame in hex; - reads it from stdin")
+	c.Flags().Int16Var(&f.version, "version", 0, "API version (default: the highest supported)")
+	c.Flags().BoolVar(&f.response, "response", false, "show a response instead of a request")
+	c.Flags().StringVar(&f.hex, "hex", "", "frame to decode, in hexadecimal; - reads it from stdin")
 	c.Flags().BoolVar(&f.schema, "schema", false, "print the fields of the API's messages as JSON")
 	return c
 }
 
 func (a *app) wire(f wireFlags, name string) error {
 	if name == "" {
-		return a.wireWithoutName(f)
+		return a.wireWithoutAPI(f)
 	}
 	api, err := wire.Find(name)
 	if err != nil {
-		return usagef("unknown API %q%s", name, didYouMean(name, apiNames(), "kaasd wire lists them"))
+		return exit.Usagef("unknown API %q%s", name, config.DidYouMean(name, apiNames(), "run kaasd wire for a list"))
 	}
 	if f.schema {
 		return wire.Schema(a.out, api)
@@ -54,26 +56,25 @@ func (a *app) wire(f wireFlags, name string) error {
 		f.version = api.Max
 	}
 	if err := wire.CheckVersion(api, f.version); err != nil {
-		return &exitError{code: exitUsage, err: err}
+		return exit.Wrap(exit.Usage, err)
 	}
 	frame, err := a.wireFrame(f, api)
 	if err != nil {
 		return err
 	}
 	if f.response {
-		return a.showPage(wire.Response(frame, api, f.version))
+		return a.printDump(wire.Response(frame, api, f.version))
 	}
-	return a.showPage(wire.Request(frame))
+	return a.printDump(wire.Request(frame))
 }
 
-// wireWithoutName shows a request, which says itself what it is, or lists
-// the APIs.
-func (a *app) wireWithoutName(f wireFlags) error {
+// wireWithoutAPI decodes a request, whose header identifies the API, or lists all APIs.
+func (a *app) wireWithoutAPI(f wireFlags) error {
 	switch {
 	case f.response && f.hex != "":
-		return usagef("a response does not say what it is (kaasd wire API --version N --response --hex -)")
+		return exit.Usagef("decoding a response requires its API and version (usage: kaasd wire API --version N --response --hex -)")
 	case f.schema:
-		return usagef("the schema of what? (kaasd wire --schema API)")
+		return exit.Usagef("missing API (usage: kaasd wire --schema API)")
 	case f.hex == "":
 		return a.listAPIs()
 	}
@@ -81,7 +82,7 @@ func (a *app) wireWithoutName(f wireFlags) error {
 	if err != nil {
 		return err
 	}
-	return a.showPage(wire.Request(frame))
+	return a.printDump(wire.Request(frame))
 }
 
 func apiNames() []string {
@@ -92,7 +93,6 @@ func apiNames() []string {
 	return names
 }
 
-// listedAPI is one API for JSON.
 type listedAPI struct {
 	Key      int16  `json:"key"`
 	Name     string `json:"name"`
@@ -113,13 +113,13 @@ func (a *app) listAPIs() error {
 		rows = append(rows, []string{strconv.Itoa(int(api.Key)), api.Name, fmt.Sprintf("%d-%d", api.Min, api.Max), flexible})
 	}
 	if a.json() {
-		return a.document(map[string]any{"apis": all})
+		return a.printJSON(map[string]any{"apis": all})
 	}
-	table(a.out, "", rows)
+	output.Table(a.out, "", rows)
 	return nil
 }
 
-// wireFrame is the frame as given, or the smallest of the API.
+// wireFrame returns the frame from --hex, or a minimal example.
 func (a *app) wireFrame(f wireFlags, api message.API) ([]byte, error) {
 	switch {
 	case f.hex != "":
@@ -130,36 +130,38 @@ func (a *app) wireFrame(f wireFlags, api message.API) ([]byte, error) {
 	return wire.SmallestRequest(api, f.version)
 }
 
-// maxHex is two digits and a blank for every byte of the largest frame that
-// is worth reading.
+// maxHex limits the input on stdin, in bytes.
 const maxHex = 64 << 20
 
 func (a *app) hexFrame(text string) ([]byte, error) {
 	if text == "-" {
-		raw, err := io.ReadAll(io.LimitReader(a.in, maxHex))
+		raw, err := textfile.ReadAll(a.in, maxHex)
+		if err == nil {
+			err = textfile.Mismatch(raw, "a frame in hexadecimal")
+		}
 		if err != nil {
-			return nil, fmt.Errorf("read stdin: %w", err)
+			return nil, exit.Errorf(exit.Input, "stdin: %w", err)
 		}
 		text = string(raw)
 	}
 	frame, err := wire.ParseHex(text)
 	if err != nil {
-		return nil, usagef("--hex: %w", err)
+		return nil, exit.Usagef("--hex: %w", err)
 	}
 	return frame, nil
 }
 
-// showPage prints the grid and the tree, as far as the bytes made sense.
-func (a *app) showPage(p *wire.Page) error {
-	show := p.Text
+// printDump prints the bytes and fields of a frame, up to the first decoding error.
+func (a *app) printDump(p *wire.Page) error {
+	write := p.Text
 	if a.json() {
-		show = p.JSON
+		write = p.JSON
 	}
-	if err := show(a.out); err != nil {
+	if err := write(output.EscapeJSON(a.out)); err != nil {
 		return err
 	}
 	if p.Err != nil {
-		return silent(exitInput)
+		return exit.Silent(exit.Input)
 	}
 	return nil
 }

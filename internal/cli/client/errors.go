@@ -1,0 +1,116 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"kaasd/internal/cli/exit"
+)
+
+// requestError classifies the result of a request as success (nil), a rejection
+// or a missing response.
+func (c *Cluster) requestError(request string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if e, ok := errors.AsType[*kadm.ErrAndMessage](err); ok {
+		return c.rejection(request, e.Err, e.ErrMessage)
+	}
+	code, ok := errors.AsType[*kerr.Error](err)
+	if !ok {
+		return exit.Errorf(exit.Unreachable, "%s did not respond to %s: %w", c.Address, request, err)
+	}
+	message := ""
+	if full := err.Error(); !strings.HasPrefix(full, code.Message) {
+		message = strings.TrimSuffix(full, ": "+code.Error())
+	}
+	return c.rejection(request, code, message)
+}
+
+// rejection reports a Kafka error code with the broker's message, or with the
+// code's description if there is no message.
+func (c *Cluster) rejection(request string, err error, message string) error {
+	code, _ := errors.AsType[*kerr.Error](err)
+	code = cmp.Or(code, kerr.UnknownServerError)
+	text := fmt.Sprintf("%s rejected %s: %s: %s%s", c.Address, request, code.Message, cmp.Or(message, code.Description), rejectionHints[code])
+	return exit.Wrap(exit.Rejected, &rejectionError{text, code})
+}
+
+var rejectionHints = map[*kerr.Error]string{
+	kerr.ClusterAuthorizationFailed: " (describing quotas requires DescribeConfigs on the cluster and changing them requires AlterConfigs; add an ACL or use a super user)",
+	kerr.SaslAuthenticationFailed:   " (check the user name, password and SASL mechanism; repeated failures are rate-limited)",
+}
+
+type rejectionError struct {
+	text string
+	code error
+}
+
+func (e *rejectionError) Error() string { return e.text }
+func (e *rejectionError) Unwrap() error { return e.code }
+
+const disconnectReason = "closed the connection and probably requires authentication or TLS (use --command-config, --sasl-user with --sasl-password-file, or --tls-ca)"
+
+func isDisconnect(err error) bool {
+	_, ok := errors.AsType[*kgo.ErrFirstReadEOF](err)
+	return ok || strings.Contains(err.Error(), "EOF")
+}
+
+func isTimeout(err error) bool {
+	e, ok := errors.AsType[net.Error](err)
+	return ok && e.Timeout() || errors.Is(err, context.DeadlineExceeded)
+}
+
+// isDown reports whether nothing accepted the connection or responded in time.
+func isDown(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial" || errors.Is(err, context.DeadlineExceeded)
+}
+
+// explainDialError returns the suffix of a "cannot reach" message.
+func explainDialError(err error) string {
+	const hint = " (check that the broker is running, or set --bootstrap-server)"
+	switch _, dns := errors.AsType[*net.DNSError](err); {
+	case dns:
+		return ": no such host" + hint
+	case isDown(err):
+		return hint
+	case isDisconnect(err):
+		return ": the broker " + disconnectReason
+	}
+	return ": " + err.Error() + hint
+}
+
+// explainTLSError describes a failed handshake. It returns "" for other errors.
+func explainTLSError(err error) string {
+	if e, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return explainCertificateError(e, "--tls-ca")
+	}
+	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
+		return "the listener does not use TLS (check the port and security.protocol)"
+	}
+	if _, ok := errors.AsType[tls.AlertError](err); ok || strings.Contains(err.Error(), "remote error: tls:") {
+		return err.Error() + " (if the listener requires a client certificate, set ssl.keystore.location in --command-config)"
+	}
+	return ""
+}
+
+func explainCertificateError(err *tls.CertificateVerificationError, caFlag string) string {
+	if e, ok := errors.AsType[x509.HostnameError](err); ok {
+		return fmt.Sprintf("%v (the broker needs a certificate that names %s in subjectAltName)", err, e.Host)
+	}
+	if _, ok := errors.AsType[x509.CertificateInvalidError](err); ok {
+		return err.Error()
+	}
+	return fmt.Sprintf("%v (pass the CA certificate with %s)", err, caFlag)
+}

@@ -1,0 +1,123 @@
+// Package client connects commands to a Kafka cluster and to kaasd's HTTP
+// endpoint. Its errors carry an exit code and name the flag or property to fix.
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"kaasd/internal/cli/exit"
+)
+
+const (
+	// timeout limits connecting to a cluster, and each HTTP request.
+	timeout = 5 * time.Second
+	// maxDisconnects is the number of connections closed without a response
+	// after which the listener is assumed to use another security protocol.
+	maxDisconnects = 3
+)
+
+// Cluster is a connection to any Kafka cluster. The caller must close it.
+type Cluster struct {
+	*kgo.Client
+	Address string // the comma-separated bootstrap servers
+}
+
+// Connect connects and authenticates. If the options allow several SASL
+// mechanisms, it tries each, because the user may have credentials for only one.
+func Connect(ctx context.Context, o Options) (*Cluster, error) {
+	s, err := o.resolve()
+	if err != nil {
+		return nil, err
+	}
+	opts := []kgo.Opt{kgo.ClientID(s.clientID), kgo.RequestTimeoutOverhead(timeout), kgo.RetryTimeout(2 * timeout)}
+	if s.tls != nil {
+		opts = append(opts, kgo.DialTLSConfig(s.tls))
+	}
+	if len(s.login.mechanisms) == 0 {
+		return Dial(ctx, s.address, opts...)
+	}
+	var failed, unsupported error
+	for _, name := range s.login.mechanisms {
+		c, err := Dial(ctx, s.address, append(slices.Clip(opts), kgo.SASL(s.login.mechanism(name)))...)
+		switch {
+		case errors.Is(err, kerr.SaslAuthenticationFailed):
+			failed = cmp.Or(failed, err)
+		case errors.Is(err, kerr.UnsupportedSaslMechanism):
+			unsupported = cmp.Or(unsupported, err)
+		default:
+			return c, err
+		}
+	}
+	return nil, cmp.Or(failed, unsupported)
+}
+
+// Dial creates a client with the given options and waits until a broker responds.
+func Dial(ctx context.Context, address string, opts ...kgo.Opt) (*Cluster, error) {
+	client, err := kgo.NewClient(append(slices.Clip(opts), kgo.SeedBrokers(strings.Split(address, ",")...))...)
+	if err != nil {
+		return nil, exit.Usagef("%s: %w", address, err)
+	}
+	c := &Cluster{client, address}
+	if err := c.waitReachable(ctx); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// waitReachable retries until the timeout, because the broker may be starting.
+// It does not retry SASL and TLS failures.
+func (c *Cluster) waitReachable(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var last error
+	for disconnects := 0; ; {
+		err := c.Ping(ctx)
+		if err == nil {
+			return nil
+		}
+		if _, ok := errors.AsType[*kerr.Error](err); ok {
+			return c.requestError("the login", err)
+		}
+		if reason := explainTLSError(err); reason != "" {
+			return exit.Errorf(exit.Unreachable, "cannot reach %s: %s", c.Address, reason)
+		}
+		if isDisconnect(err) {
+			if disconnects++; disconnects == maxDisconnects {
+				return exit.Errorf(exit.Unreachable, "%s %s", c.Address, disconnectReason)
+			}
+		}
+		// Prefer an earlier error to one caused by our own deadline.
+		if last == nil || ctx.Err() == nil && !isTimeout(err) {
+			last = err
+		}
+		select {
+		case <-ctx.Done():
+			return exit.Errorf(exit.Unreachable, "cannot reach %s in %v%s", c.Address, timeout, explainDialError(last))
+		case <-time.After(200 * time.Millisecond):
+		}
+	}
+}
+
+func (c *Cluster) admin() *kadm.Client { return kadm.NewClient(c.Client) }
+
+// ID returns the cluster ID.
+func (c *Cluster) ID(ctx context.Context) (string, error) {
+	metadata, err := c.admin().BrokerMetadata(ctx)
+	return metadata.Cluster, c.requestError("the metadata request", err)
+}
+
+// CreateTopics creates topics with one partition and one replica.
+func (c *Cluster) CreateTopics(ctx context.Context, topics ...string) error {
+	results, err := c.admin().CreateTopics(ctx, 1, 1, nil, topics...)
+	return c.requestError("the request to create topics", cmp.Or(err, results.Error()))
+}

@@ -1,0 +1,44 @@
+package client
+
+import (
+	"errors"
+	"strings"
+
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/textfile"
+)
+
+// ParsePassword returns the password in a file that textfile has decoded: its
+// content without trailing line breaks. Every command that sets or sends a
+// password uses it, so that they agree on what a file means.
+func ParsePassword(text []byte) (string, error) {
+	if err := textfile.Mismatch(text, "a password"); err != nil {
+		return "", err
+	}
+	return strings.TrimRight(string(text), "\n"), nil
+}
+
+// passwordFromFlags reads the password for a user flag and a password file flag,
+// which must be set together. It returns "" if neither is set.
+func passwordFromFlags(user, file Input) (string, error) {
+	switch {
+	case user.Value == "" && file.Value == "":
+		return "", nil
+	case user.Value == "":
+		return "", exit.Usagef("%s requires %s", file.Name, user.Name)
+	case file.Value == "":
+		return "", exit.Usagef("%s requires %s", user.Name, file.Name)
+	}
+	text, err := textfile.Read(file.Value, maxFileSize)
+	if err != nil {
+		return "", exit.Errorf(exit.Input, "%s: %w", file.Name, err)
+	}
+	password, err := ParsePassword(text)
+	if err == nil && password == "" {
+		err = errors.New("the file is empty")
+	}
+	if err != nil {
+		return "", exit.Errorf(exit.Input, "%s: %s: %w", file.Name, file.Value, err)
+	}
+	return password, nil
+}

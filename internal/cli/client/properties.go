@@ -1,0 +1,90 @@
+package client
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/textfile"
+)
+
+// maxFileSize limits properties files, key stores and password files.
+const maxFileSize = 16 << 20
+
+// properties is a client properties file.
+type properties struct {
+	path  string
+	byKey map[string]property
+}
+
+// property is one setting. Errors identify it by source and do not quote the
+// value, which can contain a password if a line break is missing.
+type property struct {
+	source string // "file:line: key"
+	value  string
+}
+
+func (p property) errorf(format string, args ...any) error {
+	return exit.Errorf(exit.Input, "%s: %w", p.source, fmt.Errorf(format, args...))
+}
+
+// get returns the first of keys that has a value. Callers list the Java name of
+// a setting before the librdkafka name.
+func (p properties) get(keys ...string) property {
+	for _, key := range keys {
+		if found := p.byKey[key]; found.value != "" {
+			return found
+		}
+	}
+	return property{source: p.path + ": " + keys[0]}
+}
+
+var (
+	// embeddedProperty matches a value that has swallowed the following lines.
+	embeddedProperty = regexp.MustCompile(`\s(security\.protocol|bootstrap\.servers|(sasl|ssl)\.[a-z.]+)\s*=`)
+	dottedKey        = regexp.MustCompile(`^[a-z]+(\.[a-z]+)+$`)
+)
+
+func readProperties(file Input) (properties, error) {
+	props := properties{file.Value, map[string]property{}}
+	if file.Value == "" {
+		return props, nil
+	}
+	text, err := textfile.Read(file.Value, maxFileSize)
+	if err != nil {
+		return props, exit.Errorf(exit.Input, "%s: %w", file.Name, err)
+	}
+	entries, err := textfile.ParseProperties(text)
+	for _, e := range entries {
+		// Kafka trims values with String.trim, which keeps Unicode spaces.
+		value := strings.TrimFunc(e.Value, func(r rune) bool { return r <= ' ' })
+		props.byKey[e.Key] = property{fmt.Sprintf("%s:%d: %s", file.Value, e.Line, e.Key), value}
+		if err == nil && embeddedProperty.MatchString(value) {
+			reason := "the value contains other properties (put each on its own line)"
+			if dottedKey.MatchString(e.Key) {
+				reason = e.Key + ": " + reason
+			}
+			err = &textfile.SyntaxError{Line: e.Line, Reason: reason}
+		}
+	}
+	// Almost any file parses as properties. Check the kind unless the file
+	// configures a client; it may configure a broker as well.
+	if props.get("security.protocol", "bootstrap.servers").value == "" {
+		if mismatch := textfile.Mismatch(text, "client properties", textfile.ClientProperties); mismatch != nil {
+			err = mismatch
+		}
+	}
+	return props, exit.Wrap(exit.Input, textfile.WithPath(file.Value, err))
+}
+
+// mayContainSecret reports whether a path or address seems to include other
+// properties, URL credentials or PEM.
+var mayContainSecret = regexp.MustCompile(`(?i)[=@"\n]|\.password[:\s]|-----`).MatchString
+
+func redact(text string) string {
+	if mayContainSecret(text) {
+		return "[redacted]"
+	}
+	return text
+}

@@ -1,0 +1,78 @@
+package client
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/textfile"
+)
+
+const (
+	mechanismPlain    = "PLAIN"
+	mechanismSCRAM256 = "SCRAM-SHA-256"
+	mechanismSCRAM512 = "SCRAM-SHA-512"
+)
+
+// login holds SASL credentials.
+type login struct {
+	mechanisms     []string // in the order to try; empty without SASL
+	user, password string
+}
+
+func (l login) mechanism(name string) sasl.Mechanism {
+	switch name {
+	case mechanismPlain:
+		return plain.Auth{User: l.user, Pass: l.password}.AsMechanism()
+	case mechanismSCRAM256:
+		return scram.Auth{User: l.user, Pass: l.password}.AsSha256Mechanism()
+	}
+	return scram.Auth{User: l.user, Pass: l.password}.AsSha512Mechanism()
+}
+
+// loginFromFlags includes PLAIN only over TLS, because PLAIN sends the password.
+func (o Options) loginFromFlags(encrypted bool) (login, error) {
+	password, err := passwordFromFlags(Input{"--sasl-user", o.SASLUser}, Input{"--sasl-password-file", o.SASLPasswordFile})
+	l := login{[]string{mechanismSCRAM512, mechanismSCRAM256}, o.SASLUser, password}
+	if encrypted {
+		l.mechanisms = append(l.mechanisms, mechanismPlain)
+	}
+	return l, err
+}
+
+func loginFromProperties(props properties) (login, error) {
+	const supported = "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"
+	p := props.get("sasl.mechanism", "sasl.mechanisms")
+	name := strings.ToUpper(p.value)
+	switch {
+	case name == "":
+		return login{}, exit.Errorf(exit.Input, "%s is missing (use %s)", p.source, supported)
+	case !slices.Contains([]string{mechanismPlain, mechanismSCRAM256, mechanismSCRAM512}, name):
+		return login{}, p.errorf("unsupported mechanism (use %s)", supported)
+	}
+	l := login{[]string{name}, props.get("sasl.username").value, props.get("sasl.password").value}
+	jaas := props.get("sasl.jaas.config")
+	if jaas.value == "" {
+		if l.user == "" || l.password == "" {
+			return login{}, exit.Errorf(exit.Input, "%s is missing (set it, or both sasl.username and sasl.password)", jaas.source)
+		}
+		return l, nil
+	}
+	modules, err := textfile.ParseJAAS(jaas.value)
+	if syntax, ok := errors.AsType[*textfile.SyntaxError](err); ok {
+		return login{}, jaas.errorf("%s", syntax.Reason)
+	}
+	if len(modules) != 1 {
+		return login{}, jaas.errorf("must contain exactly one login module")
+	}
+	l.user, l.password = modules[0].Options["username"], modules[0].Options["password"]
+	if l.user == "" || l.password == "" {
+		return login{}, jaas.errorf("the options username and password are required")
+	}
+	return l, nil
+}

@@ -1,0 +1,74 @@
+package clientquota
+
+import (
+	"maps"
+	"slices"
+)
+
+// Values maps Kafka's quota key names to limits.
+type Values map[string]float64
+
+// Get returns the limit for key, or nil if there is none.
+func (v Values) Get(key string) *float64 {
+	if limit, ok := v[key]; ok {
+		return &limit
+	}
+	return nil
+}
+
+// Quota holds the limits of one entity.
+type Quota struct {
+	Entity Entity `json:"entity"`
+	Values Values `json:"values"`
+}
+
+// Change is the change of one limit. A nil value means no limit.
+type Change struct {
+	Key string   `json:"key"`
+	Old *float64 `json:"old"`
+	New *float64 `json:"new"`
+}
+
+// Alteration holds the changes to one entity.
+type Alteration struct {
+	Entity  Entity   `json:"entity"`
+	Changes []Change `json:"changes"`
+}
+
+// Diff returns, in display order, the alterations that apply desired on top of
+// current. If replace is set, they also remove every limit that desired lacks.
+func Diff(current, desired []Quota, replace bool) []Alteration {
+	remaining := map[string]Values{}
+	for _, q := range current {
+		remaining[q.Entity.ID()] = q.Values
+	}
+	var alterations []Alteration
+	add := func(e Entity, values Values) {
+		if changes := diffValues(remaining[e.ID()], values, replace); len(changes) > 0 {
+			alterations = append(alterations, Alteration{e, changes})
+		}
+		delete(remaining, e.ID())
+	}
+	for _, q := range desired {
+		add(q.Entity, q.Values)
+	}
+	for _, q := range current {
+		add(q.Entity, nil)
+	}
+	slices.SortStableFunc(alterations, func(x, y Alteration) int { return x.Entity.Compare(y.Entity) })
+	return alterations
+}
+
+func diffValues(current, desired Values, replace bool) []Change {
+	union := Values{}
+	maps.Copy(union, current)
+	maps.Copy(union, desired)
+	var changes []Change
+	for _, key := range slices.SortedFunc(maps.Keys(union), CompareKeys) {
+		c := Change{key, current.Get(key), desired.Get(key)}
+		if c.New == nil && replace || c.New != nil && (c.Old == nil || *c.Old != *c.New) {
+			changes = append(changes, c)
+		}
+	}
+	return changes
+}

@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"context"
+	"net"
+
+	"github.com/spf13/cobra"
+
+	"kaasd/internal/admin/webconfig"
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/config"
+)
+
+const bootstrapVariable = "KAASD_BOOTSTRAP_SERVER"
+
+func addKafkaFlags(c *cobra.Command, o *client.Options) {
+	addInputFlag(c, &o.Bootstrap, "bootstrap-server", "comma-separated host:port of Kafka brokers (default $"+bootstrapVariable+" or localhost:9092)")
+	addInputFlag(c, &o.CommandConfig, "command-config", "Kafka client properties file with SASL and TLS settings")
+	c.Flags().StringVar(&o.SASLUser, "sasl-user", "", "SASL user name; the mechanism is detected")
+	c.Flags().StringVar(&o.SASLPasswordFile, "sasl-password-file", "", "file containing the SASL password")
+	c.Flags().StringVar(&o.CAFile, "tls-ca", "", "enable TLS and trust the CA certificates in this file")
+}
+
+func addInputFlag(c *cobra.Command, in *client.Input, name, usage string) {
+	in.Name = "--" + name
+	c.Flags().StringVar(&in.Value, name, "", usage)
+}
+
+func (a *app) connect(ctx context.Context, o client.Options) (*client.Cluster, error) {
+	if o.Bootstrap.Value == "" {
+		o.Bootstrap = client.Input{Name: bootstrapVariable, Value: a.variables()[bootstrapVariable]}
+	}
+	o.Warnf = a.note
+	return client.Connect(ctx, o)
+}
+
+func addHTTPFlags(c *cobra.Command, o *client.HTTPOptions) {
+	c.Flags().StringVar(&o.URL, "http", "", "URL of the broker's HTTP endpoint (default from http.listen, or http://localhost:9404)")
+	c.Flags().StringVar(&o.CAFile, "http-ca", "", "file of CA certificates to trust for HTTPS")
+	c.Flags().StringVar(&o.User, "http-user", "", "user name for HTTP basic authentication")
+	c.Flags().StringVar(&o.PasswordFile, "http-password-file", "", "file containing the password for HTTP basic authentication")
+}
+
+func (a *app) httpClient(o client.HTTPOptions) (*client.HTTP, error) {
+	if o.URL == "" {
+		if err := a.useLocalEndpoint(&o); err != nil {
+			return nil, err
+		}
+	}
+	return client.NewHTTP(o)
+}
+
+// useLocalEndpoint points o at the broker that the local configuration describes.
+// It pins the broker's certificate, which is rarely issued for localhost.
+func (a *app) useLocalEndpoint(o *client.HTTPOptions) error {
+	cfg, err := a.localConfig()
+	if err != nil {
+		return err
+	}
+	host, port, err := net.SplitHostPort(cfg.HTTP.Listen)
+	if err != nil {
+		return exit.Usagef("no local HTTP endpoint: http.listen is %q (set --http)", cfg.HTTP.Listen)
+	}
+	if config.IsWildcard(host) {
+		host = "localhost"
+	}
+	if cfg.HTTP.File != "" {
+		if o.Pinned, err = webconfig.Certificate(cfg.HTTP.File); err != nil {
+			return exit.Errorf(exit.Input, "http.config.file: %w", err)
+		}
+	}
+	scheme := "http://"
+	if o.Pinned != nil {
+		scheme = "https://"
+	}
+	o.URL = scheme + net.JoinHostPort(host, port)
+	return nil
+}

@@ -1,0 +1,164 @@
+// Package demo implements kaasd demo. It starts a temporary broker in this process
+// and measures the produce rate of three users: alice has a quota from the
+// credentials file, bob has one set through the Kafka API, and carol has none.
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"go.uber.org/zap"
+	"golang.org/x/sync/errgroup"
+
+	"kaasd/internal/admin"
+	"kaasd/internal/broker"
+	"kaasd/internal/cli/clientquota"
+	"kaasd/internal/credstore"
+	"kaasd/internal/kafka"
+	"kaasd/internal/server"
+)
+
+// BaseLimit is alice's produce quota in bytes per second.
+const BaseLimit = 1 << 20
+
+// Options configure a demo.
+type Options struct {
+	OverrideLimit float64 // bob's produce quota in bytes per second
+	Build         admin.Build
+}
+
+// Demo is a running broker with its users.
+type Demo struct {
+	Address     string // of the SASL_PLAINTEXT listener
+	HTTPAddress string
+
+	dir               string
+	alice, bob, carol *user
+}
+
+// Run starts the broker, sets up users, quotas and topics, and calls use. It then
+// stops the broker and deletes its files.
+func Run(ctx context.Context, o Options, log *zap.Logger, use func(*Demo) error) error {
+	dir, err := os.MkdirTemp("", "kaasd-demo-")
+	if err != nil {
+		return fmt.Errorf("create temporary directory: %w", err)
+	}
+	defer os.RemoveAll(dir)
+	d := &Demo{dir: dir, alice: newUser("alice", "base", BaseLimit), bob: newUser("bob", "override", o.OverrideLimit), carol: newUser("carol", "", 0)}
+	config := d.brokerConfig(o.Build)
+	if err := credstore.Edit(config.CredentialsFile, true, d.addUsers); err != nil {
+		return err
+	}
+	b, err := broker.New(config, log)
+	if err != nil {
+		return err
+	}
+	// After Ctrl-C the broker keeps running until its clients have stopped.
+	brokerCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer stop()
+	done := make(chan error, 1)
+	go func() { done <- b.Run(brokerCtx) }()
+	select {
+	case <-b.Ready():
+	case err := <-done:
+		return err
+	}
+	listener := b.Listeners()[0]
+	d.Address, d.HTTPAddress = net.JoinHostPort(listener.Host, strconv.Itoa(listener.Port)), b.HTTPAddr().String()
+	if err = interrupted(ctx, d.setUp(ctx)); err == nil {
+		err = use(d)
+	}
+	stop()
+	return errors.Join(err, <-done)
+}
+
+// interrupted replaces an error that cancellation has caused.
+func interrupted(ctx context.Context, err error) error {
+	if err != nil && ctx.Err() != nil {
+		return errors.New("interrupted")
+	}
+	return err
+}
+
+func (d *Demo) users() []*user { return []*user{d.alice, d.bob, d.carol} }
+
+func (d *Demo) brokerConfig(build admin.Build) broker.Config {
+	c := broker.Default()
+	c.Build = build
+	c.DataDir = filepath.Join(d.dir, "data")
+	c.CredentialsFile = filepath.Join(d.dir, "credentials.json")
+	c.Listeners = []server.Listener{{Name: "SASL_PLAINTEXT", Protocol: server.SASLPlaintext, Address: "127.0.0.1:0", Host: "127.0.0.1"}}
+	c.HTTP.Listen = "127.0.0.1:0"
+	c.Properties["group.initial.rebalance.delay.ms"] = "0" // for consumers that connect under --keep
+	return c
+}
+
+func (d *Demo) addUsers(doc *credstore.Document) error {
+	for _, u := range d.users() {
+		credential, err := credstore.NewScram(kafka.ScramSHA512, u.password)
+		if err != nil {
+			return err
+		}
+		change := credstore.Change{Scram: &credential}
+		if u == d.alice {
+			change.Quotas = map[string]int64{kafka.ProducerByteRate: BaseLimit}
+		}
+		if err := doc.Add(u.name, change); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// setUp sets bob's quota and creates a topic for each user.
+func (d *Demo) setUp(ctx context.Context) error {
+	c, err := d.carol.dial(ctx, d.Address)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	override := clientquota.Alteration{
+		Entity:  clientquota.User(d.bob.name),
+		Changes: []clientquota.Change{{Key: kafka.ProducerByteRate, New: &d.bob.limit}},
+	}
+	if err := c.AlterQuota(ctx, override, false); err != nil {
+		return err
+	}
+	return c.CreateTopics(ctx, d.alice.topic(), d.bob.topic(), d.carol.topic())
+}
+
+// Measure produces as all users at once for the given duration, then consumes
+// their records. It may be called once.
+func (d *Demo) Measure(ctx context.Context, duration time.Duration) ([]Result, error) {
+	var producers errgroup.Group
+	for _, u := range d.users() {
+		producers.Go(func() error { return u.produce(ctx, d.Address, duration) })
+	}
+	if err := producers.Wait(); err != nil {
+		return nil, interrupted(ctx, err)
+	}
+	var results []Result
+	for _, u := range d.users() {
+		if err := u.consume(ctx, d.Address); err != nil {
+			return nil, interrupted(ctx, err)
+		}
+		results = append(results, u.result())
+	}
+	return results, nil
+}
+
+// WriteClientProperties writes a --command-config file for bob and returns its path.
+func (d *Demo) WriteClientProperties() (string, error) {
+	const template = `security.protocol=SASL_PLAINTEXT
+sasl.mechanism=SCRAM-SHA-512
+sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=%q password=%q;
+`
+	path := filepath.Join(d.dir, "bob.properties")
+	return path, os.WriteFile(path, fmt.Appendf(nil, template, d.bob.name, d.bob.password), 0o600)
+}

@@ -1,0 +1,70 @@
+package demo
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+
+	"kaasd/internal/cli/clientquota"
+	"kaasd/internal/cli/output"
+)
+
+// Result is the measurement for one user.
+type Result struct {
+	User             string  `json:"user"`
+	Quota            string  `json:"quota"`
+	Source           string  `json:"source,omitempty"`
+	Limit            float64 `json:"limit,omitempty"` // bytes per second
+	Measured         float64 `json:"measured"`        // bytes per second
+	ThrottledSeconds float64 `json:"throttled_seconds"`
+	Records          int64   `json:"records"`
+	Fetched          int64   `json:"fetched"`
+	OK               bool    `json:"ok"`
+	Failure          string  `json:"fault,omitempty"`
+}
+
+func (u *user) result() Result {
+	rate, throttled := u.meter.read()
+	r := Result{
+		User: u.name, Quota: clientquota.Produce.Short, Source: u.source, Limit: u.limit,
+		Measured: rate, ThrottledSeconds: throttled.Seconds(), Records: u.acked.Load(), Fetched: u.fetched,
+	}
+	r.Failure = r.check()
+	r.OK = r.Failure == ""
+	return r
+}
+
+// check describes how the measurement contradicts the quota, or returns "".
+func (r Result) check() string {
+	switch {
+	case r.Fetched != r.Records:
+		return fmt.Sprintf("%s: fetched %d of %d records", r.User, r.Fetched, r.Records)
+	case r.Limit == 0 && r.ThrottledSeconds > 0:
+		return fmt.Sprintf("%s: throttled for %g s without a quota", r.User, r.ThrottledSeconds)
+	case r.Limit == 0:
+	case r.ThrottledSeconds == 0:
+		return r.User + ": never throttled"
+	case r.Measured < 0.9*r.Limit || r.Measured > 1.1*r.Limit:
+		return fmt.Sprintf("%s: %s/s is not within 10%% of %s", r.User, output.ApproxSize(r.Measured), clientquota.Produce.Format(r.Limit))
+	}
+	return ""
+}
+
+// WriteTable writes one row for each result.
+func WriteTable(w io.Writer, results []Result) {
+	rows := [][]string{{"USER", "QUOTA", "SOURCE", "LIMIT", "MEASURED", "THROTTLED", "ok"}}
+	for _, r := range results {
+		limit, throttled, ok := "-", "0 s", "no"
+		if r.Limit > 0 {
+			limit = output.ApproxSize(r.Limit) + "/s"
+		}
+		if r.ThrottledSeconds > 0 {
+			throttled = fmt.Sprintf("%.1f s", r.ThrottledSeconds)
+		}
+		if r.OK {
+			ok = "yes"
+		}
+		rows = append(rows, []string{r.User, r.Quota, cmp.Or(r.Source, "-"), limit, output.ApproxSize(r.Measured) + "/s", throttled, ok})
+	}
+	output.Table(w, "  ", rows)
+}

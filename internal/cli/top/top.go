@@ -1,0 +1,78 @@
+// Package top implements kaasd quota top. It polls the broker's HTTP endpoint and
+// shows quota usage, either once or continuously on a terminal.
+package top
+
+import (
+	"context"
+	"net/url"
+	"strconv"
+	"time"
+
+	"kaasd/internal/admin"
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/exit"
+)
+
+// SortOrders lists the values of Options.Sort, in the order that the s key cycles
+// through them.
+var SortOrders = []string{"use", "rate", "throttle", "user"}
+
+// Options select the rows and the polling interval.
+type Options struct {
+	Interval time.Duration
+	Sort     string
+	Limit    int // maximum number of rows
+}
+
+// Report is the result of Once.
+type Report struct {
+	AsOf    time.Time `json:"as_of"`
+	Counts  Counts    `json:"counts"`
+	Rows    []Row     `json:"rows"`
+	Version string    `json:"version"`
+}
+
+// Once reports the usage between two samples, taken one interval apart.
+func Once(ctx context.Context, h *client.HTTP, o Options) (Report, error) {
+	v := view{Options: o}
+	for _, delay := range []time.Duration{0, o.Interval} {
+		select {
+		case <-ctx.Done():
+			return Report{}, ctx.Err()
+		case <-time.After(delay):
+		}
+		s, err := fetchSample(ctx, h, v.query())
+		if err != nil {
+			return Report{}, err
+		}
+		v.update(s)
+	}
+	return Report{v.last.quotas.AsOf, v.counts, v.visibleRows(), v.last.status.Version}, nil
+}
+
+// sample is the broker's state at one time.
+type sample struct {
+	status admin.Status
+	quotas admin.Quotas
+}
+
+// query makes the broker sort, filter and truncate the entities. The full list
+// can be tens of megabytes.
+func (v *view) query() string {
+	q := url.Values{"sort": {v.Sort}, "limit": {strconv.Itoa(v.Limit)}}
+	if v.filter != "" {
+		q.Set("search", v.filter)
+	}
+	return q.Encode()
+}
+
+func fetchSample(ctx context.Context, h *client.HTTP, query string) (s sample, err error) {
+	if _, err := h.GetJSON(ctx, "/v1/status", &s.status); err != nil {
+		return s, err
+	}
+	_, err = h.GetJSON(ctx, "/v1/quotas?"+query, &s.quotas)
+	if exit.Code(err) == exit.Usage { // older brokers reject the parameters
+		_, err = h.GetJSON(ctx, "/v1/quotas", &s.quotas)
+	}
+	return s, err
+}

@@ -1,0 +1,160 @@
+package top
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"kaasd/internal/cli/clientquota"
+	"kaasd/internal/quota"
+)
+
+// Row is the usage of one quota of one entity.
+type Row struct {
+	Quota    string   `json:"quota"`
+	User     *string  `json:"user,omitempty"`
+	ClientID *string  `json:"client_id,omitempty"`
+	IP       *string  `json:"ip,omitempty"`
+	Limit    *float64 `json:"limit"` // nil if the quota has been removed
+	Unit     string   `json:"unit"`
+	Rate     float64  `json:"rate"`        // averaged over the broker's quota window
+	Use      float64  `json:"utilisation"` // Rate divided by Limit
+	Throttle float64  `json:"throttle_seconds_per_second"`
+	Requests float64  `json:"requests_per_second"`
+	Muted    int64    `json:"muted_connections"`
+}
+
+// Counts are totals for the whole broker.
+type Counts struct {
+	Connections int   `json:"connections"`
+	Muted       int64 `json:"muted_connections"`
+	Entities    int   `json:"entities"`
+	Throttled   int   `json:"throttled_entities"`
+}
+
+// view is the state of the display. It uses neither a terminal nor a clock.
+type view struct {
+	Options
+	last    *sample // nil before the first response
+	rows    []Row
+	counts  Counts
+	pollErr error // set while rows are stale
+	filter  string
+	editing bool // keys edit the filter
+	paused  bool
+}
+
+// update rebuilds the rows from s and the previous sample.
+func (v *view) update(s sample) {
+	previous, elapsed := map[string]quota.EntityStatus{}, 0.0
+	if v.last != nil {
+		elapsed = s.quotas.AsOf.Sub(v.last.quotas.AsOf).Seconds()
+		for _, e := range v.last.quotas.Entities {
+			previous[entityID(e.Entity)] = e
+		}
+	}
+	v.last, v.rows, v.counts = &s, []Row{}, Counts{Connections: s.status.Counts.Connections}
+	for _, e := range s.quotas.Entities {
+		rows := entityRows(e, previous[entityID(e.Entity)], elapsed)
+		v.rows = append(v.rows, rows...)
+		v.counts.Muted += e.MutedConnections
+		if len(rows) > 0 {
+			v.counts.Entities++
+		}
+		if e.MutedConnections > 0 || slices.ContainsFunc(rows, func(r Row) bool { return r.Throttle > 0 }) {
+			v.counts.Throttled++
+		}
+	}
+	// A broker that truncates the list also reports the totals.
+	if total := s.quotas.Summary; total != nil {
+		v.counts.Muted, v.counts.Entities, v.counts.Throttled = total.MutedConnections, total.Entities, total.ThrottledEntities
+	}
+}
+
+// entityRows computes rates over the elapsed seconds. A quota that was not in
+// the previous sample gets the broker's own averages.
+func entityRows(current, previous quota.EntityStatus, elapsed float64) []Row {
+	e := current.Entity
+	isDefault := e.UserDefault || e.ClientDefault || e.IPDefault
+	var rows []Row
+	for name, q := range current.Quotas {
+		if !q.Enforced || q.Requests == 0 && (q.Limit == nil || isDefault) {
+			continue
+		}
+		row := Row{
+			Quota: name, User: rowName(e.User, e.UserDefault), ClientID: rowName(e.ClientID, e.ClientDefault), IP: rowName(e.IP, e.IPDefault),
+			Limit: q.Limit, Unit: q.Unit, Rate: q.Rate, Use: q.Utilisation,
+			Throttle: q.ThrottleRate, Requests: q.RequestRate, Muted: q.MutedConnections,
+		}
+		if old, ok := previous.Quotas[name]; ok && elapsed > 0 {
+			row.Throttle = increase(old.ThrottleSeconds, q.ThrottleSeconds) / elapsed
+			row.Requests = increase(float64(old.Requests), float64(q.Requests)) / elapsed
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// rowName labels a default entity "(others)". It has traffic only when there are
+// too many clients for each to get its own token bucket.
+func rowName(name *string, isDefault bool) *string {
+	if isDefault {
+		return new("(others)")
+	}
+	return name
+}
+
+// increase returns the growth of a counter, which may have been reset.
+func increase(before, after float64) float64 {
+	if after < before {
+		return after
+	}
+	return after - before
+}
+
+func entityID(e quota.EntityName) string {
+	part := func(name *string, isDefault bool) string {
+		if name == nil {
+			return strconv.FormatBool(isDefault)
+		}
+		return strconv.Quote(*name)
+	}
+	return part(e.User, e.UserDefault) + part(e.ClientID, e.ClientDefault) + part(e.IP, e.IPDefault)
+}
+
+// visibleRows filters, sorts and truncates the rows. A row must contain every
+// word of the filter.
+func (v *view) visibleRows() []Row {
+	words := strings.Fields(v.filter)
+	rows := slices.DeleteFunc(slices.Clone(v.rows), func(r Row) bool {
+		text := r.Quota + " " + strings.Join(r.names(), " ")
+		return slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(text, word) })
+	})
+	slices.SortStableFunc(rows, v.compare)
+	return rows[:min(len(rows), v.Limit)]
+}
+
+func (v *view) compare(x, y Row) int {
+	order, byQuota := 0, clientquota.CompareKeys(x.Quota, y.Quota)
+	switch v.Sort {
+	case "use":
+		order = cmp.Compare(y.Use, x.Use)
+	case "rate": // rates of different quotas have different units
+		order = cmp.Or(byQuota, cmp.Compare(y.Rate, x.Rate))
+	case "throttle":
+		order = cmp.Compare(y.Throttle, x.Throttle)
+	}
+	return cmp.Or(order, slices.Compare(x.names(), y.names()), byQuota)
+}
+
+// names returns the USER, CLIENT-ID and IP cells.
+func (r Row) names() []string {
+	cell := func(name *string) string {
+		if name == nil {
+			return "-"
+		}
+		return cmp.Or(*name, `""`)
+	}
+	return []string{cell(r.User), cell(r.ClientID), cell(r.IP)}
+}

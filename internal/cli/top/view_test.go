@@ -1,0 +1,176 @@
+package top
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"kaasd/internal/admin"
+	"kaasd/internal/quota"
+)
+
+// samples returns two samples of one broker, two seconds apart.
+func samples() (first, second sample) {
+	at := time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC)
+	name := func(s string) *string { return &s }
+	limit := func(v float64) *float64 { return &v }
+	build := func(at time.Time, requests, fetches int64, throttle float64) sample {
+		return sample{
+			status: admin.Status{Version: "0.3.0", Started: time.Date(2026, 11, 30, 8, 48, 0, 0, time.UTC), Counts: admin.Counts{Connections: 42}},
+			quotas: admin.Quotas{AsOf: at, Entities: []quota.EntityStatus{
+				{Entity: quota.EntityName{ClientID: name("loadgen")}, MutedConnections: 2, Quotas: map[string]quota.QuotaStatus{
+					"produce": {Limit: limit(1 << 20), Unit: "bytes/s", Enforced: true, Rate: 1_047_600, Utilisation: 0.999, Requests: requests, ThrottleSeconds: throttle, MutedConnections: 2}}},
+				{Entity: quota.EntityName{User: name("alice")}, Quotas: map[string]quota.QuotaStatus{
+					"fetch":    {Limit: limit(20 << 20), Unit: "bytes/s", Enforced: true, Rate: 3.1 * (1 << 20), Utilisation: 0.155, Requests: fetches},
+					"request":  {Limit: limit(50), Unit: "percent", Enforced: true, Rate: 4.04, Utilisation: 0.0808, Requests: fetches},
+					"mutation": {Limit: limit(10), Unit: "partitions/s", Enforced: true, Rate: 0.25, Utilisation: 0.025}}},
+				{Entity: quota.EntityName{UserDefault: true}, Quotas: map[string]quota.QuotaStatus{
+					"produce": {Limit: limit(1 << 20), Unit: "bytes/s", Enforced: true}}},
+				{Entity: quota.EntityName{User: name("a\x1b[2J"), ClientID: name("")}, Quotas: map[string]quota.QuotaStatus{
+					"produce": {Unit: "bytes/s", Enforced: true, Rate: 5, Requests: 1},
+					"request": {Limit: limit(1), Unit: "percent"}}},
+			}},
+		}
+	}
+	return build(at, 10, 100, 5), build(at.Add(2*time.Second), 12, 124, 6.88)
+}
+
+func newView() *view {
+	first, second := samples()
+	v := &view{Options: Options{Sort: "use", Limit: 20, Interval: time.Second}}
+	v.update(first)
+	v.update(second)
+	return v
+}
+
+func TestRender(t *testing.T) {
+	tests := []struct {
+		name          string
+		keys          []string
+		width, height int
+		want          string
+	}{
+		{"by use", nil, 96, 8, `
+kaasd 0.3.0  up 3h12m  42 connections, 2 muted  1 of 3 entities throttled               every 1s
+QUOTA     USER      CLIENT-ID  LIMIT     RATE       USE   THROTTLE/S  REQ/S  MUTED
+produce   -         loadgen    1 MiB/s   1.0 MiB/s  100%  0.94 s      1      2
+fetch     alice     -          20 MiB/s  3.1 MiB/s   16%  0           12     0
+request   alice     -          50%       4%           8%  0           -      0
+mutation  alice     -          10/s      0.3/s        2%  0           0      0
+produce   a\x1b[2J  ""         none      5 B/s        -   0           0      0
+s sort: use   / filter   p pause   q quit`},
+		{"by rate", []string{"s"}, 83, 6, `
+kaasd 0.3.0  up 3h12m  42 connections, 2 muted  1 of 3 entities throttled  every 1s
+QUOTA     USER      CLIENT-ID  LIMIT     RATE       USE   THROTTLE/S  REQ/S  MUTED
+produce   -         loadgen    1 MiB/s   1.0 MiB/s  100%  0.94 s      1      2
+produce   a\x1b[2J  ""         none      5 B/s        -   0           0      0
+fetch     alice     -          20 MiB/s  3.1 MiB/s   16%  0           12     0
+s sort: rate   / filter   p pause   q quit`},
+		{"filter on a narrow screen", []string{"/al", "xx\x7f", "\b", "i\r", "sss"}, 20, 6, `
+kaasd 0.3.0  up 3h12
+QUOTA     USER   CLI
+fetch     alice  -  
+request   alice  -  
+mutation  alice  -  
+s sort: user   / fil`},
+		{"editing the filter", []string{"/m", "u"}, 60, 4, `
+kaasd 0.3.0  up 3h12m  42 connections, 2 muted  1 of 3 entit
+QUOTA     USER   CLIENT-ID  LIMIT  RATE   USE   THROTTLE/S  
+mutation  alice  -          10/s   0.3/s    2%  0           
+filter: mu_   Enter apply   Esc clear`},
+		{"escape clears the filter and arrow keys are ignored", []string{"/mu", "\x1b", "\x1b[A", "p"}, 100, 3, `
+kaasd 0.3.0  up 3h12m  42 connections, 2 muted  1 of 3 entities throttled                     paused
+QUOTA     USER      CLIENT-ID  LIMIT     RATE       USE   THROTTLE/S  REQ/S  MUTED
+s sort: use   / filter   p resume   q quit`},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			v := newView()
+			for _, keys := range tt.keys {
+				if v.handleKeys(keys) {
+					t.Fatalf("%q quit unexpectedly", keys)
+				}
+			}
+			if diff := cmp.Diff(strings.TrimPrefix(tt.want, "\n"), strings.Join(v.render(tt.width, tt.height), "\n")); diff != "" {
+				t.Errorf("(-want +got):\n%s", diff)
+			}
+		})
+	}
+}
+
+func TestRenderBeforeFirstSample(t *testing.T) {
+	v := &view{Options: Options{Sort: "use", Limit: 20, Interval: time.Second}}
+	want := []string{"waiting for the broker        every 1s", "QUOTA  USER  CLIENT-ID  LIMIT  RATE  U", "s sort: use   / filter   p pause   q q"}
+	got := v.render(38, 3)
+	if diff := cmp.Diff(want, []string{got[0], strings.TrimRight(got[1], " "), got[2]}); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestQuitKeys(t *testing.T) {
+	for _, keys := range []string{"q", "sq", "\x03", "/ab\x03", "/ab\rq"} {
+		if !newView().handleKeys(keys) {
+			t.Errorf("%q did not quit", keys)
+		}
+	}
+	if newView().handleKeys("/q") {
+		t.Error("q quit while editing the filter")
+	}
+}
+
+func TestDefaultEntityWithTrafficIsShown(t *testing.T) {
+	_, s := samples()
+	e := &s.quotas.Entities[2]
+	e.Quotas["produce"] = quota.QuotaStatus{Enforced: true, Requests: 1}
+	v := &view{Options: Options{Limit: 1}, filter: "others"}
+	v.update(s)
+	if rows := v.visibleRows(); len(rows) != 1 || *rows[0].User != "(others)" || v.counts.Entities != 4 {
+		t.Errorf("got rows %+v and counts %+v", rows, v.counts)
+	}
+}
+
+func TestCounterReset(t *testing.T) {
+	first, second := samples()
+	v := &view{}
+	v.update(second)
+	first.quotas.AsOf = second.quotas.AsOf.Add(10 * time.Second)
+	v.update(first)
+	if row := v.rows[0]; row.Throttle != 0.5 || row.Requests != 1 {
+		t.Errorf("got throttle rate %v and request rate %v, want 0.5 and 1", row.Throttle, row.Requests)
+	}
+}
+
+func TestIPColumn(t *testing.T) {
+	address, limit := "::1", 5.0
+	rows := []Row{{Quota: "connection", IP: &address, Limit: &limit, Rate: 4.2, Use: 0.84, Requests: 42, Muted: 1}}
+	var b strings.Builder
+	WriteTable(&b, rows)
+	want := "QUOTA       USER  CLIENT-ID  IP   LIMIT  RATE   USE   THROTTLE/S  REQ/S  MUTED\n" +
+		"connection  -     -          ::1  5/s    4.2/s   84%  0           42     1\n"
+	if diff := cmp.Diff(want, b.String()); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestFormatUptime(t *testing.T) {
+	tests := map[time.Duration]string{0: "0s", 12*time.Second + 1: "12s", 61 * time.Second: "1m1s", 3*time.Hour + 12*time.Minute + 59*time.Second: "3h12m", 52 * time.Hour: "2d4h"}
+	for d, want := range tests {
+		if got := formatUptime(d); got != want {
+			t.Errorf("formatUptime(%v) = %s, want %s", d, got, want)
+		}
+	}
+}
+
+func TestNewRowUsesBrokerAverages(t *testing.T) {
+	v := newView()
+	_, s := samples()
+	s.quotas.AsOf = s.quotas.AsOf.Add(time.Second)
+	s.quotas.Entities[0].Entity.ClientID = new("new")
+	s.quotas.Entities[0].Quotas["produce"] = quota.QuotaStatus{Enforced: true, Requests: 9000, RequestRate: 3, ThrottleRate: 0.5}
+	v.update(s)
+	if row := v.rows[0]; row.Throttle != 0.5 || row.Requests != 3 {
+		t.Errorf("got throttle rate %v and request rate %v, want 0.5 and 3", row.Throttle, row.Requests)
+	}
+}
