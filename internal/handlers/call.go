@@ -29,7 +29,7 @@ type call struct {
 	image   *metadata.Image // fixed for the whole request
 
 	// reply is returned to the server, with the encoded response as its payload.
-	reply server.Answer
+	reply server.Response
 	// throttle is reported in the response and mutes the connection.
 	throttle quota.Throttle
 	// If granted is set, grant is the fetch quota reserved at fetchTime. It is settled

@@ -55,18 +55,18 @@ func (s *session) checkFrameSize(size int, key kafka.APIKey, ok bool) error {
 }
 
 // Serve handles one frame.
-func (s *session) Serve(ctx context.Context, r *server.Request) (result server.Answer, err error) {
+func (s *session) Serve(ctx context.Context, r *server.Request) (result server.Response, err error) {
 	if s.sasl.raw() {
 		defer func() { s.deferTime(time.Since(r.Received) + r.Read) }()
 		return s.rawToken(r.Frame), nil
 	}
 	defer s.clearCall()
 	if err := s.recheckIdentity(); err != nil {
-		return server.Answer{}, err
+		return server.Response{}, err
 	}
 	key, version, ok := codec.PeekKey(r.Frame)
 	if !ok {
-		return server.Answer{}, fmt.Errorf("frame of %d bytes is too short for a request header", len(r.Frame))
+		return server.Response{}, fmt.Errorf("frame of %d bytes is too short for a request header", len(r.Frame))
 	}
 	route := s.h.routes.find(key)
 	if route == nil || !route.serves(version) {
@@ -74,7 +74,7 @@ func (s *session) Serve(ctx context.Context, r *server.Request) (result server.A
 	}
 	header, body, err := codec.ParseHeader(r.Frame, route.IsFlexible(version))
 	if err != nil {
-		return server.Answer{}, fmt.Errorf("%s %d: %w", key, version, err)
+		return server.Response{}, fmt.Errorf("%s %d: %w", key, version, err)
 	}
 	return s.dispatch(s.newCall(ctx, header, r, route), body)
 }
@@ -83,7 +83,7 @@ func (s *session) Serve(ctx context.Context, r *server.Request) (result server.A
 func (s *session) newCall(ctx context.Context, header codec.RequestHeader, r *server.Request, route *route) *call {
 	s.call = call{
 		session: s, ctx: ctx, header: header, size: len(r.Frame), now: r.Received, request: r, route: route, preAuth: !s.Established(),
-		image: s.h.Metadata.Image(), reply: server.Answer{Alone: header.Key != kafka.KeyProduce},
+		image: s.h.Metadata.Image(), reply: server.Response{Alone: header.Key != kafka.KeyProduce},
 	}
 	return &s.call
 }
@@ -93,7 +93,7 @@ func (s *session) newCall(ctx context.Context, header codec.RequestHeader, r *se
 func (s *session) clearCall() { s.call = call{} }
 
 // dispatch checks the SASL state, runs the handler and recovers from its panics.
-func (s *session) dispatch(c *call, body []byte) (result server.Answer, err error) {
+func (s *session) dispatch(c *call, body []byte) (result server.Response, err error) {
 	defer func() {
 		c.releaseSlot()
 		if p := recover(); p != nil {
@@ -110,7 +110,7 @@ func (s *session) dispatch(c *call, body []byte) (result server.Answer, err erro
 }
 
 // complete encodes the response and records the request metrics.
-func (s *session) complete(c *call, response codec.Message, err error) (server.Answer, error) {
+func (s *session) complete(c *call, response codec.Message, err error) (server.Response, error) {
 	if err == nil {
 		err = c.finish(response)
 	}
@@ -118,7 +118,7 @@ func (s *session) complete(c *call, response codec.Message, err error) (server.A
 	c.deferRemainingTime(now)
 	if err != nil {
 		c.refundGrant()
-		return server.Answer{}, fmt.Errorf("%s %d: %w", c.route.Name, c.header.Version, err)
+		return server.Response{}, fmt.Errorf("%s %d: %w", c.route.Name, c.header.Version, err)
 	}
 	c.route.requests.Inc()
 	c.route.duration.Observe((now.Sub(c.now) - c.parked).Seconds())
@@ -128,15 +128,15 @@ func (s *session) complete(c *call, response codec.Message, err error) (server.A
 // unsupported closes the connection, as Kafka does. The exception is ApiVersions: its
 // body is ignored, and a v0 response lists the supported versions (KIP-511). A negative
 // version is parsed with the non-flexible header.
-func (s *session) unsupported(ctx context.Context, key kafka.APIKey, version int16, r *server.Request) (server.Answer, error) {
+func (s *session) unsupported(ctx context.Context, key kafka.APIKey, version int16, r *server.Request) (server.Response, error) {
 	s.h.metrics.unsupported.Inc()
 	if key != kafka.KeyApiVersions || !s.sasl.allowsAPIVersions(s.Established()) || s.expired(r.Received) {
-		return server.Answer{}, fmt.Errorf("%s version %d is not supported", key, version)
+		return server.Response{}, fmt.Errorf("%s version %d is not supported", key, version)
 	}
 	route := s.h.routes.find(key)
 	header, _, err := codec.ParseHeader(r.Frame, route.IsFlexible(version))
 	if err != nil {
-		return server.Answer{}, fmt.Errorf("%s %d: %w", key, version, err)
+		return server.Response{}, fmt.Errorf("%s %d: %w", key, version, err)
 	}
 	header.Version = 0
 	return s.complete(s.newCall(ctx, header, r, route), &message.ApiVersionsResponse{

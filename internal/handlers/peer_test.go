@@ -22,8 +22,8 @@ type peer struct {
 	session  server.Session
 	clientID string
 	next     int32
-	last     server.Answer // the result of the last request
-	readTime time.Duration // simulated time to read each request
+	last     server.Response // the result of the last request
+	readTime time.Duration   // simulated time to read each request
 }
 
 func (r *fixture) connect(l server.Listener) *peer {
@@ -94,7 +94,7 @@ func (p *peer) frame(key kafka.APIKey, version int16, req codec.Message) []byte 
 
 // reply is a decoded response.
 type reply struct {
-	server.Answer
+	server.Response
 	message codec.Message // nil if no response was sent
 	size    int           // header and body, in bytes
 	request int           // size of the request
@@ -110,7 +110,7 @@ func (r reply) muted() time.Duration {
 }
 
 // muteOf returns the remaining duration of a response's mute.
-func muteOf(a server.Answer) time.Duration { return reply{Answer: a, at: time.Now()}.muted() }
+func muteOf(a server.Response) time.Duration { return reply{Response: a, at: time.Now()}.muted() }
 
 // send sends a request, waits for its commit and decodes the response, if any.
 func (p *peer) send(key kafka.APIKey, version int16, req codec.Message) reply {
@@ -127,7 +127,7 @@ func (p *peer) try(key kafka.APIKey, version int16, req codec.Message) (reply, e
 	p.t.Helper()
 	frame := p.frame(key, version, req)
 	response, err := p.exchange(frame)
-	r := reply{Answer: p.last, size: len(response), request: len(frame), at: time.Now()}
+	r := reply{Response: p.last, size: len(response), request: len(frame), at: time.Now()}
 	if err != nil || response == nil {
 		return r, err
 	}

@@ -150,12 +150,12 @@ func (s *session) countLogin(result string) {
 
 // rawToken handles a token after a v0 handshake. That protocol has no error response, so
 // a failure closes the connection after FailedLoginDelay.
-func (s *session) rawToken(token []byte) server.Answer {
+func (s *session) rawToken(token []byte) server.Response {
 	reply, err := s.stepSASL(token)
 	if err != nil {
-		return server.Answer{Alone: true, Delay: s.h.FailedLoginDelay, Close: true}
+		return server.Response{Alone: true, Delay: s.h.FailedLoginDelay, Close: true}
 	}
-	return server.Answer{Alone: true, Payload: rawReply(reply)}
+	return server.Response{Alone: true, Payload: rawReply(reply)}
 }
 
 // rawReply is a token that is written with only a size prefix.
