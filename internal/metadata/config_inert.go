@@ -71,7 +71,7 @@ var inertTopicProperties = []*Property{
 // InertBrokerProperties are the broker-level synonyms of topic configs that
 // kaasd accepts but does not act on, sorted by name.
 var InertBrokerProperties = withSynonyms(inertTopicProperties, []*Property{
-	{Name: "log.flush.scheduler.interval.ms", Type: Long, Default: maxLong, Doc: "No effect: use log.flush.interval.ms."},
+	{Name: "log.flush.scheduler.interval.ms", Type: Long, Default: maxLong, Doc: "Read at startup as an alias of log.flush.interval.ms."},
 	{Name: "log.roll.jitter.hours", Type: Int, Default: "0", Doc: docJitter},
 	{Name: "log.roll.jitter.ms", Type: Long, NoDefault: true, Dynamic: true, Doc: docJitter},
 })

@@ -221,9 +221,9 @@ func TestLiveStateIsSnapshottedRarely(t *testing.T) {
 		}
 		commit(t, s, changes...)
 	}
-	rewritten := s.End() - int64(s.Image().QuotaCount())
-	if rewritten > s.End()/2 || rewritten == 0 {
-		t.Errorf("snapshots wrote %d of %d records, want some but at most half", rewritten, s.End())
+	extra := s.End() - int64(s.Image().QuotaCount())
+	if extra > s.End()/2 || extra == 0 {
+		t.Errorf("snapshots wrote %d of %d records, want some but at most half", extra, s.End())
 	}
 	if want, got := s.End(), open(t, log).End(); got != want {
 		t.Errorf("a restart moved the log end from %d to %d", want, got)
