@@ -10,9 +10,9 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Requests of acks=0 leave no byte behind: after a thousand of them, in one go
-// and in every version, the next answer is that to the next request.
-func TestUnansweredProducesLeaveNoByte(t *testing.T) {
+// After 1,000 pipelined acks=0 requests in all versions, the first response on the
+// connection belongs to the next request.
+func TestAcksZeroSendsNoResponse(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	id := p.newTopic("t")
 	var all []byte
@@ -23,16 +23,16 @@ func TestUnansweredProducesLeaveNoByte(t *testing.T) {
 	}
 	p.writeRaw(all)
 	if answer, _ := p.produce("t", batch(10)); answer.ErrorCode != kafka.NoError || answer.BaseOffset != 1000 {
-		t.Errorf("the one that is answered: %s at offset %d, want 1000", answer.ErrorCode, answer.BaseOffset)
+		t.Errorf("acknowledged produce: %s at offset %d, want offset 1000", answer.ErrorCode, answer.BaseOffset)
 	}
 	p.versions()
 }
 
-// Whatever is wrong with a request of acks=0, its connection ends, since there
-// is no other way to tell; what was good before it stays.
-func TestEveryUnansweredErrorEndsTheConnection(t *testing.T) {
+// Closing the connection is the only way to report an error with acks=0. Valid
+// partitions of the request are still appended.
+func TestAcksZeroErrorClosesConnection(t *testing.T) {
 	b := brokertest.Start(t)
-	client := newBeside(t, b)
+	client := newHealthyClient(t, b)
 	client.newTopic("t")
 	client.newTopic("small", topicConfig("max.message.bytes", "1000"))
 	broken := batch(10)
@@ -51,21 +51,21 @@ func TestEveryUnansweredErrorEndsTheConnection(t *testing.T) {
 		stored  int64
 	}{
 		{"unknown topic", 3, produceRequest("none", 0, batch(10)), 0},
-		{"unknown partition beside a good one", 9, second, 1},
+		{"valid and unknown partition", 9, second, 1},
 		{"unknown id", 13, byID(kafka.TopicID{9}), 0},
 		{"zero id", 13, byID(kafka.TopicID{}), 0},
-		{"a checksum that is wrong", 9, produceRequest("t", 0, broken), 0},
+		{"bad CRC", 9, produceRequest("t", 0, broken), 0},
 		{"too large", 9, produceRequest("small", 0, batch(2000)), 0},
 		{"two batches", 9, produceRequest("t", 0, slices.Concat(batch(10), batch(10))), 0},
-		{"a sequence out of order", 9, produceRequest("t", 0, idempotent(77, 0, 40)), 2},
-		{"and once more", 9, produceRequest("t", 0, idempotent(77, 0, 60)), 0},
-		{"transactional", 9, produceRequest("t", 0, transactional()), 0},
+		{"first sequence of a producer", 9, produceRequest("t", 0, idempotent(77, 0, 40)), 2},
+		{"out-of-order sequence", 9, produceRequest("t", 0, idempotent(77, 0, 60)), 0},
+		{"transactional", 9, produceRequest("t", 0, transactionalBatch()), 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := dial(t, b.Plain)
 			before := endOffset(client.rawClient, "t")
 			p.writeRaw(p.frame(c.version, c.req))
-			if i == 7 { // the first sequence of a producer is any
+			if i == 7 { // a new producer may start at any sequence
 				p.versions()
 			} else {
 				p.expectClosed()
@@ -73,13 +73,13 @@ func TestEveryUnansweredErrorEndsTheConnection(t *testing.T) {
 			if got := endOffset(client.rawClient, "t") - before; got != c.stored {
 				t.Errorf("%d records were stored, want %d", got, c.stored)
 			}
-			client.served(t)
+			client.expectServed(t)
 		})
 	}
 }
 
-// transactional is a batch that claims to be part of a transaction.
-func transactional() record.Batch {
+// transactionalBatch returns a batch with the transactional attribute set.
+func transactionalBatch() record.Batch {
 	b := idempotent(5, 0, 0)
 	b[22] |= 1 << 4
 	reseal(b)

@@ -12,9 +12,9 @@ import (
 	"kaasd/internal/broker/brokertest"
 )
 
-// A super user gives a team its rights with another client's admin; they are
-// felt at once by connections that are open, and outlive a restart.
-func TestRightsOfATeam(t *testing.T) {
+// ACLs that a super user creates with franz-go take effect, survive a restart and can be
+// deleted.
+func TestACLLifecycle(t *testing.T) {
 	folder, file := withTempDataDir(t), withCredentials(t, credentials(t, alice, bob))
 	secured := func(c *broker.Config) {
 		c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:alice"}}
@@ -27,29 +27,29 @@ func TestRightsOfATeam(t *testing.T) {
 	}
 	write := func(c *kgo.Client) error { return c.ProduceSync(t.Context(), kgo.StringRecord("a record")).FirstErr() }
 	if err := write(client); !errors.Is(err, kerr.TopicAuthorizationFailed) && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
-		t.Errorf("without a rule: %v", err)
+		t.Errorf("produce without an ACL: got %v, want an authorization error", err)
 	}
 	rules := kadm.NewACLs().Topics("team-").ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpWrite, kadm.OpRead).Allow("User:bob").AllowHosts()
-	made, err := admin.CreateACLs(t.Context(), rules)
-	if err != nil || len(made) != 2 || made[0].Err != nil || made[1].Err != nil {
-		t.Fatalf("made %+v, %v", made, err)
+	created, err := admin.CreateACLs(t.Context(), rules)
+	if err != nil || len(created) != 2 || created[0].Err != nil || created[1].Err != nil {
+		t.Fatalf("CreateACLs = %+v, %v; want 2 created", created, err)
 	}
 	fresh := newClient(t, b.SASL, kgo.SASL(bob.as()), kgo.DefaultProduceTopic("team-orders"))
 	if err := write(fresh); err != nil {
-		t.Errorf("with the rule: %v", err)
+		t.Errorf("produce with an ACL: %v", err)
 	}
 	seen, err := kadm.NewClient(fresh).DescribeACLs(t.Context(), kadm.NewACLs().AnyResource().Allow().AllowHosts().Operations())
 	if err != nil || len(seen) != 1 || !errors.Is(seen[0].Err, kerr.ClusterAuthorizationFailed) {
-		t.Errorf("bob looks at the rules and sees %+v, %v", seen, err)
+		t.Errorf("DescribeACLs as bob = %+v, %v; want CLUSTER_AUTHORIZATION_FAILED", seen, err)
 	}
 	b.Stop()
 	b = brokertest.Start(t, folder, file, secured)
 	admin = kadm.NewClient(newClient(t, b.SASL, kgo.SASL(alice.as())))
-	gone, err := admin.DeleteACLs(t.Context(), rules)
-	if err != nil || len(gone) != 2 || len(gone[0].Deleted) != 1 || len(gone[1].Deleted) != 1 {
-		t.Fatalf("gone %+v, %v", gone, err)
+	deleted, err := admin.DeleteACLs(t.Context(), rules)
+	if err != nil || len(deleted) != 2 || len(deleted[0].Deleted) != 1 || len(deleted[1].Deleted) != 1 {
+		t.Fatalf("DeleteACLs = %+v, %v; want 2 deleted", deleted, err)
 	}
 	if err := write(newClient(t, b.SASL, kgo.SASL(bob.as()), kgo.DefaultProduceTopic("team-orders"))); err == nil {
-		t.Error("bob may still write")
+		t.Error("produce succeeded after the ACLs were deleted")
 	}
 }

@@ -8,11 +8,10 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Answers come in the order of the requests; a parked fetch holds back its own
-// connection alone.
-func TestAnswersComeInOrder(t *testing.T) {
+// A waiting fetch delays later responses on its own connection only.
+func TestResponsesKeepRequestOrder(t *testing.T) {
 	b := brokertest.Start(t)
-	client := newBeside(t, b)
+	client := newHealthyClient(t, b)
 	client.newTopic("t")
 	p := dial(t, b.Plain)
 	parked := fetchRequest("t", 0)
@@ -23,12 +22,12 @@ func TestAnswersComeInOrder(t *testing.T) {
 		p.send(9, produceRequest("t", 1, batch(10)))
 		p.send(9, produceRequest("none", 1, batch(10)))
 	}
-	client.served(t)
+	client.expectServed(t)
 	client.mustProduce("t", batch(10)) // wakes the fetch
 	var fetched message.FetchResponse
 	p.read(&fetched)
 	if n := len(batches(t, fetched.Responses[0].Partitions[0].Records.Bytes)); n != 1 {
-		t.Errorf("the fetch woke with %d batches", n)
+		t.Errorf("fetch returned %d batches, want 1", n)
 	}
 	for i := range int64(33) {
 		p.read(&message.ApiVersionsResponse{})
@@ -39,13 +38,13 @@ func TestAnswersComeInOrder(t *testing.T) {
 			t.Errorf("produce %d: offset %d", i, got)
 		}
 		if got := bad.Responses[0].PartitionResponses[0].ErrorCode; got != kafka.UnknownTopicOrPartition {
-			t.Errorf("produce %d to no topic: %s", i, got)
+			t.Errorf("produce %d: got %s, want UNKNOWN_TOPIC_OR_PARTITION", i, got)
 		}
 	}
 }
 
-// Records of a fetch are empty and never null: of an empty partition, one that
-// does not exist and an offset that is not there.
+// Records is empty, not null, for an empty partition, an out-of-range offset and an
+// unknown topic.
 func TestRecordsAreNeverNull(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	id := p.newTopic("t")
@@ -65,8 +64,7 @@ func TestRecordsAreNeverNull(t *testing.T) {
 	}
 }
 
-// Fetches that are parked on a topic end when it is deleted.
-func TestDeletedTopicEndsParkedFetches(t *testing.T) {
+func TestTopicDeletionCompletesWaitingFetch(t *testing.T) {
 	b := brokertest.Start(t)
 	admin, p := dial(t, b.Plain), dial(t, b.Plain)
 	admin.newTopic("t")
@@ -77,6 +75,6 @@ func TestDeletedTopicEndsParkedFetches(t *testing.T) {
 	var resp message.FetchResponse
 	p.read(&resp)
 	if got := resp.Responses[0].Partitions[0].ErrorCode; got != kafka.UnknownTopicOrPartition {
-		t.Errorf("got %s", got)
+		t.Errorf("got %s, want UNKNOWN_TOPIC_OR_PARTITION", got)
 	}
 }

@@ -14,16 +14,15 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Where many log-ins have failed, an address is held back as
-// max.failed.logins.per.ip says, at the listeners and at the pages, but not who has
-// logged in.
-func TestFailuresOfAnAddress(t *testing.T) {
+// max.failed.logins.per.ip applies to SASL and HTTP. Users who have already
+// authenticated from the address are exempt.
+func TestFailedLoginsPerIPLimit(t *testing.T) {
 	web := filepath.Join(t.TempDir(), "web.yml")
-	replaceFile(t, web, webFile(t, "p-secret"))
+	replaceFile(t, web, webConfig(t, "p-secret"))
 	b, _ := startWithCredentials(t, credentials(t, bob, carol), func(c *broker.Config) {
 		c.Network.FailedLoginsPerIP, c.HTTP.File = 2, web
 	})
-	visit := func(user, password string) int {
+	get := func(user, password string) int {
 		t.Helper()
 		r, err := http.NewRequest(http.MethodGet, "http://"+b.HTTP+"/v1/status", nil)
 		if err != nil {
@@ -45,22 +44,22 @@ func TestFailuresOfAnAddress(t *testing.T) {
 	}
 	dialAs(t, b.SASL, "bob", "b-secret")
 	if got := dial(t, b.SASL).loginAs(carol); got != kafka.SASLAuthenticationFailed {
-		t.Errorf("carol, who was not here before: %s", got)
+		t.Errorf("first login of carol: got %s, want SASL_AUTHENTICATION_FAILED", got)
 	}
 	for _, c := range []struct {
 		user, password string
 		want           int
 	}{{"prom", "p-secret", 200}, {"x", "guess", 401}, {"y", "guess", 401}, {"z", "guess", 429}, {"prom", "p-secret", 200}} {
-		if got := visit(c.user, c.password); got != c.want {
+		if got := get(c.user, c.password); got != c.want {
 			t.Errorf("%s: %d, want %d", c.user, got, c.want)
 		}
 	}
 }
 
-// There are as many connections to the pages as http.max.connections says.
-func TestConnectionsToThePages(t *testing.T) {
+// At http.max.connections, a new connection evicts an idle one.
+func TestHTTPConnectionLimit(t *testing.T) {
 	b := brokertest.Start(t, func(c *broker.Config) { c.HTTP.MaxConnections = 1 })
-	visit := func() (net.Conn, *bufio.Reader) {
+	get := func() (net.Conn, *bufio.Reader) {
 		t.Helper()
 		nc, err := net.Dial("tcp", b.HTTP)
 		if err != nil {
@@ -80,8 +79,8 @@ func TestConnectionsToThePages(t *testing.T) {
 		resp.Body.Close()
 		return nc, in
 	}
-	_, first := visit()
-	visit()
+	_, first := get()
+	get()
 	if _, err := first.ReadByte(); err != io.EOF {
 		t.Errorf("the first connection is still open: %v", err)
 	}

@@ -14,7 +14,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// fetchSizes keeps the sizes of the answers to a client's fetches.
+// fetchSizes is a franz-go hook that records the sizes of Fetch responses.
 type fetchSizes struct{ last, largest, count atomic.Int64 }
 
 func (f *fetchSizes) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, _ time.Duration, err error) {
@@ -26,15 +26,15 @@ func (f *fetchSizes) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _,
 	f.count.Add(1)
 }
 
-// takeBuffered makes room for the next fetch of a client, without waiting.
-func takeBuffered(c *kgo.Client) {
-	var now context.Context // none: what is there
-	c.PollFetches(now)
+// discardBuffered polls without blocking, so that the client sends its next fetch.
+func discardBuffered(c *kgo.Client) {
+	var noWait context.Context // a nil context makes PollFetches non-blocking
+	c.PollFetches(noWait)
 }
 
-// A consumer of 200 partitions of which one has something new is told of that
-// one, whatever the size of its session.
-func TestSessionsTellWhatChangedAlone(t *testing.T) {
+// The size of an incremental Fetch response does not depend on the number of partitions
+// in the session (KIP-227).
+func TestIncrementalFetchReturnsOnlyChanges(t *testing.T) {
 	const partitions = 200
 	b := brokertest.Start(t)
 	admin := kadm.NewClient(newClient(t, b.Plain))
@@ -62,8 +62,8 @@ func TestSessionsTellWhatChangedAlone(t *testing.T) {
 	}
 	consume(partitions)
 	const small = 250
-	eventually(t, "an answer of nothing new", func() bool {
-		takeBuffered(consumer)
+	eventually(t, "a Fetch response is empty", func() bool {
+		discardBuffered(consumer)
 		return sizes.last.Load() < small
 	})
 	for i := range int32(10) {
@@ -71,12 +71,12 @@ func TestSessionsTellWhatChangedAlone(t *testing.T) {
 		produce(7 * i)
 		consume(1)
 		before := sizes.count.Load()
-		eventually(t, "fetches go on", func() bool {
-			takeBuffered(consumer)
+		eventually(t, "two more fetches complete", func() bool {
+			discardBuffered(consumer)
 			return sizes.count.Load() > before+1
 		})
 		if got := sizes.largest.Load(); got > 2*small {
-			t.Errorf("an answer about partition %d has %d bytes", 7*i, got)
+			t.Errorf("the response for partition %d alone has %d bytes", 7*i, got)
 		}
 	}
 	for partition, n := range seen {

@@ -9,16 +9,15 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Whatever a client calls itself, it is served, limited, and counted without
-// harm to the page of metrics; none at all and the empty name are one.
-func TestClientIDsOfEveryKind(t *testing.T) {
+// Clients with unusual IDs are served and throttled, and /metrics stays parsable.
+func TestUnusualClientIDs(t *testing.T) {
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)
 	admin.newTopic("t")
 	for name, id := range map[string]string{
 		"empty": "", "UTF-8": "\u00fc\u6f22\U0001f600", "300 characters": strings.Repeat("n", 300), "4096 characters": strings.Repeat("n", 4096), "32000 characters": strings.Repeat("n", 32_000),
-		"not UTF-8": "a\xff\xfe", "zero bytes": "a\x00b", "a path": "../../etc/passwd", "quotes": `a"b\\c`, "a line": "a\nb{c=\"d\"} 1", "spaces": "  ",
-		"like a default": "<default>",
+		"not UTF-8": "a\xff\xfe", "NUL byte": "a\x00b", "a path": "../../etc/passwd", "quotes": `a"b\\c`, "newline": "a\nb{c=\"d\"} 1", "spaces": "  ",
+		"default placeholder": "<default>",
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := dial(t, b.Plain)
@@ -34,21 +33,21 @@ func TestClientIDsOfEveryKind(t *testing.T) {
 				t.Errorf("join: %s, id %.40q", joined.ErrorCode, joined.MemberID)
 			}
 			if id == "" || len(id) > 4096 {
-				return // nobody's name: the others would be limited too; or too long for a quota of its own
+				return // a quota on "" would affect the null ID below; entity names have a length limit
 			}
 			admin.alterEntity(entityOf(named(kafka.EntityClientID, id)), set(kafka.ProducerByteRate, 100))
 			p.mustProduce("t", batch(100_000))
 			again := dial(t, b.Plain)
 			again.clientID = id
 			if got := again.mustProduce("t", batch(10)); got < longThrottle {
-				t.Errorf("throttled for %v", got)
+				t.Errorf("throttle = %v, want at least longThrottle", got)
 			}
 		})
 	}
 	nameless := dial(t, b.Plain)
 	nameless.clientID, nameless.nullClientID = "", true
 	if got := nameless.mustProduce("t", batch(10)); got != 0 {
-		t.Errorf("one without a name is throttled for %v by the others", got)
+		t.Errorf("null client ID: throttle = %v, want 0", got)
 	}
-	scrape(t, b) // which parses all of it
+	scrape(t, b) // fails if the output does not parse
 }

@@ -8,9 +8,9 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Configs of a broker are those of this one, or of all: for another id the
-// answer is 42 in every version, whatever is asked.
-func TestConfigsOfAnotherBroker(t *testing.T) {
+// A broker resource names this broker or, if empty, the cluster default. Any other name
+// is INVALID_REQUEST.
+func TestConfigAPIsRejectOtherBrokerIDs(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	for name, want := range map[string]kafka.Code{"1": kafka.NoError, "": kafka.NoError, "2": kafka.InvalidRequest, "-1": kafka.InvalidRequest, "one": kafka.InvalidRequest} {
 		for version := int16(1); version <= 4; version++ {
@@ -18,7 +18,7 @@ func TestConfigsOfAnotherBroker(t *testing.T) {
 				Resources: []message.DescribeConfigsResource{{ResourceType: 4, ResourceName: name}}, IncludeSynonyms: true,
 			})
 			if got := resp.Results[0]; got.ErrorCode != want || got.ResourceName != name || want != kafka.NoError && len(got.Configs) > 0 {
-				t.Errorf("describe %d of %q: %s with %d configs", version, name, got.ErrorCode, len(got.Configs))
+				t.Errorf("DescribeConfigs v%d of %q: %s with %d configs", version, name, got.ErrorCode, len(got.Configs))
 			}
 		}
 		for version := range int16(2) {
@@ -27,7 +27,7 @@ func TestConfigsOfAnotherBroker(t *testing.T) {
 					Configs: []message.IncrementalAlterConfigsConfig{{Name: "log.retention.ms", Value: ptr("7200000")}}}},
 			})
 			if got := resp.Responses[0]; got.ErrorCode != want || got.ResourceName != name {
-				t.Errorf("alter %d of %q: %s", version, name, got.ErrorCode)
+				t.Errorf("IncrementalAlterConfigs v%d of %q: %s", version, name, got.ErrorCode)
 			}
 		}
 	}

@@ -16,47 +16,46 @@ import (
 	"kaasd/internal/watch"
 )
 
-// disturbers do what they are for, each again and again, until all are stopped.
-type disturbers struct {
+// workerGroup calls functions in a loop, one goroutine each, until it is stopped.
+type workerGroup struct {
 	done chan struct{}
 	wait sync.WaitGroup
 }
 
-func (d *disturbers) start(what func(i int)) {
+func (d *workerGroup) start(step func(i int)) {
 	d.wait.Go(func() {
 		for i := 0; ; i++ {
 			select {
 			case <-d.done:
 				return
 			default:
-				what(i)
+				step(i)
 			}
 		}
 	})
 }
 
-func (d *disturbers) stop() {
+func (d *workerGroup) stop() {
 	close(d.done)
 	d.wait.Wait()
 }
 
-// Everything at once: clients that produce and fetch under quotas that change
-// all the time, topics that come and go, reloads and scrapes. Afterwards nobody
-// is muted and nothing is left open.
-func TestCrowd(t *testing.T) { bothModels(t, crowd) }
+// Clients produce and fetch during quota changes, topic deletions, reloads and scrapes.
+// Afterwards no connection is muted or leaked.
+func TestTrafficDuringAdminChanges(t *testing.T) { bothModels(t, crowd) }
 
 func crowd(t *testing.T, model func(*broker.Config)) {
 	path := filepath.Join(t.TempDir(), "credentials.json")
-	replaceFile(t, path, crowdFile(1000))
+	replaceFile(t, path, credentialsWithProduceRate(1000))
 	b := brokertest.Start(t, model, func(c *broker.Config) { c.CredentialsFile = path })
 	admin := dial(t, b.Plain)
 	admin.clientID = "admin"
 	admin.newTopic("t")
-	d := &disturbers{done: make(chan struct{})}
+	d := &workerGroup{done: make(chan struct{})}
 	d.start(changeQuotas(dial(t, b.Plain)))
 	d.start(changeTopics(dial(t, b.Plain)))
 	d.start(func(i int) {
-		if err := os.WriteFile(path, []byte(crowdFile(1000+i)), 0o600); err != nil {
+		if err := os.WriteFile(path, []byte(credentialsWithProduceRate(1000+i)), 0o600); err != nil {
 			t.Error(err)
 		}
 		b.Reload(watch.TriggerSignal)
@@ -70,7 +69,7 @@ func crowd(t *testing.T, model func(*broker.Config)) {
 	})
 	produceAndFetch(t, b)
 	d.stop()
-	admin.liftAll()
+	admin.removeQuotas()
 	awaitMuted(t, b, "produce", 0)
 	awaitMuted(t, b, "fetch", 0)
 	eventually(t, "connections are closed", func() bool {
@@ -80,12 +79,12 @@ func crowd(t *testing.T, model func(*broker.Config)) {
 	admin.mustProduce("t", batch(10))
 }
 
-func crowdFile(quota int) string {
+func credentialsWithProduceRate(quota int) string {
 	return fileQuota(fmt.Sprintf(`"producerMaxByteRatePerBroker":%d`, quota))
 }
 
-// changeQuotas sets and removes quotas of users, and of all that limits
-// User:ANONYMOUS, most of which the user model refuses.
+// changeQuotas returns a function that sets or removes a quota at a random precedence
+// level. The user model rejects most levels.
 func changeQuotas(p *rawClient) func(i int) {
 	p.clientID = "admin"
 	entities := append(levels(), level{entity: entityOf(named(kafka.EntityUser, "alice"))})
@@ -106,7 +105,6 @@ func changeTopics(p *rawClient) func(int) {
 	}
 }
 
-// produceAndFetch is what the crowd is for.
 func produceAndFetch(t *testing.T, b *brokertest.Broker) {
 	t.Helper()
 	var clients sync.WaitGroup
@@ -124,9 +122,9 @@ func produceAndFetch(t *testing.T, b *brokertest.Broker) {
 	clients.Wait()
 }
 
-// liftAll removes what changeQuotas may have set. What only the file gives
-// cannot be removed.
-func (p *rawClient) liftAll() {
+// removeQuotas undoes changeQuotas. It sets alice's overrides first, because removing a
+// quota that exists only in the file is an error.
+func (p *rawClient) removeQuotas() {
 	p.t.Helper()
 	p.alter("alice", set(kafka.ProducerByteRate, 1), set(kafka.ConsumerByteRate, 1))
 	p.alter("alice", unset(kafka.ProducerByteRate), unset(kafka.ConsumerByteRate))

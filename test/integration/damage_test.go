@@ -17,9 +17,8 @@ import (
 	"kaasd/internal/storage"
 )
 
-// Whatever a crash has made of the end of a log, the broker starts, keeps every
-// batch before it, and goes on behind the last good one.
-func TestDamagedTails(t *testing.T) {
+// Recovery keeps the valid batches before a corrupt tail and appends after them.
+func TestRecoveryTruncatesCorruptTail(t *testing.T) {
 	dir := t.TempDir()
 	b := brokertest.Start(t, withDataDir(dir))
 	p := dial(t, b.Plain)
@@ -35,8 +34,8 @@ func TestDamagedTails(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	one := len(whole) / 5
-	last := len(whole) - one // where the last batch begins
+	batchSize := len(whole) / 5
+	last := len(whole) - batchSize // position of the last batch
 	inLast := func(at int, value ...byte) []byte {
 		damaged := slices.Clone(whole)
 		copy(damaged[last+at:], value)
@@ -45,16 +44,16 @@ func TestDamagedTails(t *testing.T) {
 	length := func(n int32) []byte { return inLast(8, binary.BigEndian.AppendUint32(nil, uint32(n))...) }
 	for name, c := range map[string]struct {
 		log  []byte
-		left int64 // batches that are good
+		left int64 // valid batches
 	}{
-		"cut by 1":                {whole[:len(whole)-1], 4},
-		"cut by 7":                {whole[:len(whole)-7], 4},
-		"cut by 60":               {whole[:len(whole)-60], 4},
-		"cut in the header":       {whole[:last+20], 4},
-		"zeros behind":            {append(slices.Clone(whole), make([]byte, 100)...), 5},
-		"half a batch behind":     {append(slices.Clone(whole), whole[:one/2]...), 5},
-		"an old batch behind":     {append(slices.Clone(whole), whole[:one]...), 5},
-		"a flipped byte":          {inLast(one-1, ^whole[len(whole)-1]), 4},
+		"truncated by 1":          {whole[:len(whole)-1], 4},
+		"truncated by 7":          {whole[:len(whole)-7], 4},
+		"truncated by 60":         {whole[:len(whole)-60], 4},
+		"truncated header":        {whole[:last+20], 4},
+		"trailing zeros":          {append(slices.Clone(whole), make([]byte, 100)...), 5},
+		"trailing partial batch":  {append(slices.Clone(whole), whole[:batchSize/2]...), 5},
+		"trailing old batch":      {append(slices.Clone(whole), whole[:batchSize]...), 5},
+		"a flipped byte":          {inLast(batchSize-1, ^whole[len(whole)-1]), 4},
 		"length 0":                {length(0), 4},
 		"length -1":               {length(-1), 4},
 		"length 2 GiB":            {length(1<<31 - 1), 4},
@@ -73,21 +72,20 @@ func TestDamagedTails(t *testing.T) {
 			}
 			p := dial(t, brokertest.Start(t, withDataDir(copied)).Plain)
 			if got := endOffset(p, "t"); got != c.left {
-				t.Errorf("the log ends at %d, want %d", got, c.left)
+				t.Errorf("log end offset = %d, want %d", got, c.left)
 			}
 			if answer, _ := p.produce("t", batch(10)); answer.BaseOffset != c.left || answer.ErrorCode != kafka.NoError {
-				t.Errorf("the next batch is at %d, %s", answer.BaseOffset, answer.ErrorCode)
+				t.Errorf("produce after recovery: offset %d, %s", answer.BaseOffset, answer.ErrorCode)
 			}
 			if got := batches(t, p.fetchOne(12, fetchRequest("t", 0)).Records.Bytes); len(got) != int(c.left)+1 {
-				t.Errorf("%d batches are read, want %d", len(got), c.left+1)
+				t.Errorf("fetched %d batches, want %d", len(got), c.left+1)
 			}
 		})
 	}
 }
 
-// Indexes are hints: with zeros at their end, or gone, nothing is lost, found
-// at another offset or deleted early.
-func TestDamagedIndexes(t *testing.T) {
+// A corrupt or missing index causes no data loss, wrong lookup or early retention.
+func TestRecoveryFromCorruptIndexes(t *testing.T) {
 	dir := t.TempDir()
 	b := brokertest.Start(t, withDataDir(dir))
 	p := dial(t, b.Plain)
@@ -99,8 +97,8 @@ func TestDamagedIndexes(t *testing.T) {
 	}
 	b.Stop()
 	for _, c := range []struct {
-		name string
-		harm func(path string) error
+		name    string
+		corrupt func(path string) error
 	}{
 		{"12 zeros", func(path string) error { return appendTo(path, make([]byte, 12)) }},
 		{"1200 zeros", func(path string) error { return appendTo(path, make([]byte, 1200)) }},
@@ -113,25 +111,25 @@ func TestDamagedIndexes(t *testing.T) {
 			if err := os.CopyFS(copied, os.DirFS(dir)); err != nil {
 				t.Fatal(err)
 			}
-			harmed := 0
+			corrupted := 0
 			for _, file := range filesOf(t, copied) {
 				if strings.HasSuffix(file, "index") && strings.HasPrefix(file, "t-0") {
-					harmed++
-					if err := c.harm(filepath.Join(copied, file)); err != nil {
+					corrupted++
+					if err := c.corrupt(filepath.Join(copied, file)); err != nil {
 						t.Fatal(err)
 					}
 				}
 			}
-			if harmed < 4 {
-				t.Fatalf("%d index files", harmed)
+			if corrupted < 4 {
+				t.Fatalf("found %d index files, want at least 4", corrupted)
 			}
 			p := dial(t, brokertest.Start(t, withDataDir(copied)).Plain)
 			if start, end := offsetAt(p, "t", -2).Offset, endOffset(p, "t"); start != 0 || end != n {
-				t.Errorf("the log goes from %d to %d", start, end)
+				t.Errorf("log start offset = %d, end offset = %d; want the whole log", start, end)
 			}
 			for i := range int64(n) {
 				if got := offsetAt(p, "t", base+i).Offset; got != i {
-					t.Errorf("time %d is found at %d", i, got)
+					t.Errorf("timestamp of record %d resolves to offset %d", i, got)
 				}
 				req := fetchRequest("t", i)
 				req.MaxBytes = 1
@@ -155,8 +153,8 @@ func appendTo(path string, data []byte) error {
 	return err
 }
 
-// With log.flush=always answers wait for the disk, many at a time and in order.
-func TestAnswersThatWaitForTheDisk(t *testing.T) {
+// With log.flush=always, responses that wait for fsync are pipelined in order.
+func TestFlushAlwaysPipelinesResponses(t *testing.T) {
 	dir := t.TempDir()
 	always := func(c *broker.Config) { withDataDir(dir)(c); c.Storage.Flush = storage.FlushAlways }
 	b := brokertest.Start(t, always)
@@ -171,15 +169,15 @@ func TestAnswersThatWaitForTheDisk(t *testing.T) {
 		var resp message.ProduceResponse
 		p.read(&resp)
 		if got := resp.Responses[0].PartitionResponses[0]; got.ErrorCode != kafka.NoError || got.BaseOffset != i {
-			t.Fatalf("answer %d: offset %d, %s", i, got.BaseOffset, got.ErrorCode)
+			t.Fatalf("response %d: offset %d, %s", i, got.BaseOffset, got.ErrorCode)
 		}
 	}
 	p.read(&message.ApiVersionsResponse{})
 	if got := endOffset(p, "t"); got != n {
-		t.Errorf("the topic ends at %d", got)
+		t.Errorf("log end offset = %d, want 50", got)
 	}
 	b.Stop()
 	if got := endOffset(dial(t, brokertest.Start(t, always).Plain), "t"); got != n {
-		t.Errorf("after a restart the topic ends at %d", got)
+		t.Errorf("log end offset after restart = %d, want 50", got)
 	}
 }

@@ -21,14 +21,14 @@ func topicConfig(name, value string) message.CreateTopicsConfig {
 	return message.CreateTopicsConfig{Name: name, Value: &value}
 }
 
-// fetchOne fetches one partition without a session and gives its answer.
+// fetchOne sends a Fetch request and returns the result of its first partition.
 func (p *rawClient) fetchOne(version int16, req *message.FetchRequest) message.FetchResponsePartition {
 	p.t.Helper()
 	return call[message.FetchResponse](p, version, req).Responses[0].Partitions[0]
 }
 
-// Null and empty are two things, and headers keep their order and doubles.
-func TestRecordsComeBackAsTheyWere(t *testing.T) {
+// Null stays distinct from empty, and headers keep their order and duplicates.
+func TestRecordsRoundTrip(t *testing.T) {
 	b := brokertest.Start(t)
 	var many []kgo.RecordHeader
 	for i := range 200 {
@@ -66,8 +66,7 @@ func TestRecordsComeBackAsTheyWere(t *testing.T) {
 	}
 }
 
-// Whatever leader epoch a producer writes is replaced by the broker's.
-func TestLeaderEpochIsTheBrokers(t *testing.T) {
+func TestProduceOverwritesLeaderEpoch(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("t")
 	for _, epoch := range []int32{-1, 0, 5, 1<<31 - 1} {
@@ -83,9 +82,9 @@ func TestLeaderEpochIsTheBrokers(t *testing.T) {
 	}
 }
 
-// The first batch is whole whatever the limits say, and the one that holds the
-// offset is whole too.
-func TestFirstBatchIsWhole(t *testing.T) {
+// The batch that contains the fetch offset is returned whole, even if it exceeds the
+// request's size limits (KIP-74).
+func TestFetchReturnsWholeFirstBatch(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("t")
 	b := record.NewBuilder(record.None)
@@ -98,28 +97,27 @@ func TestFirstBatchIsWhole(t *testing.T) {
 	req.MaxBytes, req.Topics[0].Partitions[0].PartitionMaxBytes = 1000, 1000
 	got := batches(t, p.fetchOne(12, req).Records.Bytes)
 	if len(got) != 1 || got[0].BaseOffset() != 0 || got[0].Count() != 9 {
-		t.Fatalf("got %d batches", len(got))
+		t.Fatalf("got %d batches, want the whole first batch only", len(got))
 	}
 	req.Topics[0].Partitions[0].FetchOffset = 9
 	if got := batches(t, p.fetchOne(12, req).Records.Bytes); len(got) != 1 || got[0].BaseOffset() != 9 {
-		t.Errorf("behind it: %d batches", len(got))
+		t.Errorf("offset 9: got %d batches, want the second batch only", len(got))
 	}
 }
 
-// A fetch waits for its bytes, no longer than it says, and then takes what
-// there is.
+// A fetch returns when MinBytes are available or MaxWaitMs has passed.
 func TestFetchWaits(t *testing.T) {
 	b := brokertest.Start(t)
 	p, producer := dial(t, b.Plain), dial(t, b.Plain)
 	p.newTopic("t")
-	waiting := func(least int32, limit time.Duration) *message.FetchRequest {
+	waiting := func(minBytes int32, limit time.Duration) *message.FetchRequest {
 		req := fetchRequest("t", 0)
-		req.MinBytes, req.MaxWaitMs = least, int32(limit.Milliseconds())
+		req.MinBytes, req.MaxWaitMs = minBytes, int32(limit.Milliseconds())
 		return req
 	}
 	sent := time.Now()
 	if got := p.fetchOne(12, waiting(1, 200*ms)); len(got.Records.Bytes) != 0 || time.Since(sent) < 200*ms {
-		t.Errorf("nothing to read: %d bytes after %v", len(got.Records.Bytes), time.Since(sent))
+		t.Errorf("empty partition: %d bytes after %v, want 0 after MaxWaitMs", len(got.Records.Bytes), time.Since(sent))
 	}
 	p.send(12, waiting(100_000, 10*time.Minute))
 	producer.mustProduce("t", batch(60_000))
@@ -127,20 +125,19 @@ func TestFetchWaits(t *testing.T) {
 	var resp message.FetchResponse
 	p.read(&resp)
 	if n := len(batches(t, resp.Responses[0].Partitions[0].Records.Bytes)); n != 2 {
-		t.Errorf("woke with %d batches, want 2", n)
+		t.Errorf("got %d batches, want 2", n)
 	}
 	sent = time.Now()
 	if got := p.fetchOne(12, waiting(1<<20, 200*ms)); len(batches(t, got.Records.Bytes)) != 2 || time.Since(sent) < 200*ms {
-		t.Errorf("too little to read: %d bytes after %v", len(got.Records.Bytes), time.Since(sent))
+		t.Errorf("below MinBytes: %d bytes after %v, want 2 batches after MaxWaitMs", len(got.Records.Bytes), time.Since(sent))
 	}
 }
 
-// Ids and epochs of sessions as clients use them.
-func TestFetchSessions(t *testing.T) {
+func TestFetchSessionIDsAndEpochs(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("t")
 	p.mustProduce("t", batch(10))
-	ask := func(id, epoch int32, full bool) *message.FetchResponse {
+	fetch := func(id, epoch int32, full bool) *message.FetchResponse {
 		req := fetchRequest("t", 0)
 		req.SessionID, req.SessionEpoch = id, epoch
 		if !full {
@@ -149,27 +146,27 @@ func TestFetchSessions(t *testing.T) {
 		return call[message.FetchResponse](p, 12, req)
 	}
 	for _, id := range []int32{-1, 0, 77} {
-		if resp := ask(id, -1, true); resp.ErrorCode != 0 || resp.SessionID != 0 || len(resp.Responses) != 1 {
+		if resp := fetch(id, -1, true); resp.ErrorCode != 0 || resp.SessionID != 0 || len(resp.Responses) != 1 {
 			t.Errorf("no session, id %d: %+v", id, resp)
 		}
 	}
-	if resp := ask(4711, 5, false); resp.ErrorCode != kafka.FetchSessionIDNotFound {
+	if resp := fetch(4711, 5, false); resp.ErrorCode != kafka.FetchSessionIDNotFound {
 		t.Errorf("an unknown id: %s", resp.ErrorCode)
 	}
-	opened := ask(0, 0, true)
+	opened := fetch(0, 0, true)
 	if opened.SessionID == 0 || len(opened.Responses) != 1 {
 		t.Fatalf("a new session: %+v", opened)
 	}
-	if resp := ask(opened.SessionID, 5, false); resp.ErrorCode != kafka.InvalidFetchSessionEpoch {
+	if resp := fetch(opened.SessionID, 5, false); resp.ErrorCode != kafka.InvalidFetchSessionEpoch {
 		t.Errorf("a wrong epoch: %s", resp.ErrorCode)
 	}
-	if resp := ask(opened.SessionID, 1, false); resp.ErrorCode != 0 || resp.SessionID != opened.SessionID {
+	if resp := fetch(opened.SessionID, 1, false); resp.ErrorCode != 0 || resp.SessionID != opened.SessionID {
 		t.Errorf("the next epoch: %+v", resp)
 	}
 }
 
-// Who opens sessions and never uses them pushes nobody out.
-func TestSessionsAreBounded(t *testing.T) {
+// A client that opens sessions and abandons them cannot evict an active session.
+func TestFetchSessionCacheIsBounded(t *testing.T) {
 	b := brokertest.Start(t)
 	p, wasteful := dial(t, b.Plain), dial(t, b.Plain)
 	p.newTopic("t")
@@ -183,7 +180,7 @@ func TestSessionsAreBounded(t *testing.T) {
 		}
 	}
 	if without < 400 {
-		t.Errorf("%d of 1500 sessions were refused", without)
+		t.Errorf("%d of 1500 fetches got no session, want at least 400", without)
 	}
 	next := &message.FetchRequest{ReplicaID: -1, MaxBytes: 1 << 20, SessionID: id, SessionEpoch: 1}
 	if resp := call[message.FetchResponse](p, 12, next); resp.ErrorCode != 0 || resp.SessionID != id {
@@ -191,8 +188,7 @@ func TestSessionsAreBounded(t *testing.T) {
 	}
 }
 
-// A topic that is made again is another one.
-func TestTopicsAreTheirIDs(t *testing.T) {
+func TestRecreatedTopicHasNewID(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	old := p.newTopic("t")
 	p.mustProduce("t", batch(10))
@@ -202,11 +198,11 @@ func TestTopicsAreTheirIDs(t *testing.T) {
 	if got := deleted.Responses[0]; got.ErrorCode != 0 || deref(got.Name) != "t" {
 		t.Fatalf("delete by id: %+v", got)
 	}
-	now := p.newTopic("t")
-	if now == old || now.IsZero() || topicID(p, "t") != now {
-		t.Errorf("the id was %s and is %s", old, now)
+	newID := p.newTopic("t")
+	if newID == old || newID.IsZero() || topicID(p, "t") != newID {
+		t.Errorf("old ID %s, new ID %s; want a different, nonzero ID", old, newID)
 	}
-	for id, want := range map[kafka.TopicID]kafka.Code{old: kafka.UnknownTopicID, now: kafka.NoError} {
+	for id, want := range map[kafka.TopicID]kafka.Code{old: kafka.UnknownTopicID, newID: kafka.NoError} {
 		req := fetchRequest("", 0)
 		req.Topics[0].TopicID = id
 		got := p.fetchOne(13, req)
@@ -216,8 +212,7 @@ func TestTopicsAreTheirIDs(t *testing.T) {
 	}
 }
 
-// What a topic's config asks of records.
-func TestTopicConfigsBindRecords(t *testing.T) {
+func TestProduceEnforcesTopicConfigs(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("small", topicConfig("max.message.bytes", "1000"))
 	p.newTopic("stamped", topicConfig("message.timestamp.type", "LogAppendTime"))
@@ -237,20 +232,20 @@ func TestTopicConfigsBindRecords(t *testing.T) {
 	late := record.NewBuilder(record.None).Add(before, nil, nil).Add(before+2*time.Hour.Milliseconds(), nil, nil).Batch()
 	answer, _ = p.produce("strict", late)
 	if answer.ErrorCode != kafka.InvalidTimestamp || len(answer.RecordErrors) != 1 || answer.RecordErrors[0].BatchIndex != 1 {
-		t.Errorf("a record of the future: %+v", answer)
+		t.Errorf("future timestamp: got %+v, want INVALID_TIMESTAMP for record 1", answer)
 	}
 	if got := endOffset(p, "strict"); got != 0 {
-		t.Errorf("%d records were stored", got)
+		t.Errorf("%d records were stored, want 0", got)
 	}
 	compacted := call[message.CreateTopicsResponse](p, 7, &message.CreateTopicsRequest{TimeoutMs: 30_000, Topics: []message.CreateTopicsTopic{{
 		Name: "compacted", NumPartitions: 1, ReplicationFactor: 1, Configs: []message.CreateTopicsConfig{topicConfig("cleanup.policy", "compact")},
 	}}})
-	if got := compacted.Topics[0].ErrorCode; got != kafka.InvalidConfig { // until there is compaction
+	if got := compacted.Topics[0].ErrorCode; got != kafka.InvalidConfig { // compaction is not supported
 		t.Errorf("a compacted topic: %s", got)
 	}
 }
 
-// Partitions are led by this broker alone.
+// A single broker accepts only replication factor 1 or the default.
 func TestReplicationFactors(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	for factor, want := range map[int16]kafka.Code{-1: kafka.NoError, 1: kafka.NoError, 0: kafka.InvalidReplicationFactor, 3: kafka.InvalidReplicationFactor} {
@@ -262,8 +257,8 @@ func TestReplicationFactors(t *testing.T) {
 	}
 }
 
-// Topics are made for who asks for them, unless that is turned off.
-func TestTopicsAreMadeOnDemand(t *testing.T) {
+// Auto-creation requires both the broker setting and the request's flag.
+func TestAutoCreateTopics(t *testing.T) {
 	for value, want := range map[string]bool{"true": true, "false": false} {
 		b := brokertest.Start(t, func(c *broker.Config) { c.Properties["auto.create.topics.enable"] = value })
 		client := newClient(t, b.Plain, kgo.RecordRetries(3), kgo.UnknownTopicRetries(1))
@@ -271,14 +266,14 @@ func TestTopicsAreMadeOnDemand(t *testing.T) {
 		if want && err != nil || !want && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 			t.Errorf("auto.create.topics.enable=%s: %v", value, err)
 		}
-		polite := call[message.MetadataResponse](dial(t, b.Plain), 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: ptr("other")}}})
-		if got := polite.Topics[0].ErrorCode; got != kafka.UnknownTopicOrPartition {
-			t.Errorf("who does not want a topic made gets %s", got)
+		resp := call[message.MetadataResponse](dial(t, b.Plain), 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: ptr("other")}}})
+		if got := resp.Topics[0].ErrorCode; got != kafka.UnknownTopicOrPartition {
+			t.Errorf("AllowAutoTopicCreation=false: got %s, want UNKNOWN_TOPIC_OR_PARTITION", got)
 		}
 	}
 }
 
-// DeleteRecords moves the start, to the end when asked so, and not beyond.
+// The log start offset never moves backwards or past the end. Offset -1 means the end.
 func TestDeleteRecords(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("t")
@@ -291,22 +286,21 @@ func TestDeleteRecords(t *testing.T) {
 			Name: "t", Partitions: []message.DeleteRecordsPartition{{Offset: c.to}},
 		}}}).Topics[0].Partitions[0]
 		if got.ErrorCode != c.code || got.LowWatermark != c.low {
-			t.Errorf("to %d: got %+v", c.to, got)
+			t.Errorf("delete before offset %d: got %+v", c.to, got)
 		}
 	}
 }
 
-// Each listener tells its own address.
-func TestListenersTellTheirAddress(t *testing.T) {
+func TestListenersAdvertiseOwnAddress(t *testing.T) {
 	b, _ := startWithCredentials(t, credentials(t, alice))
 	for address, p := range map[string]*rawClient{b.Plain: dial(t, b.Plain), b.SASL: dialAs(t, b.SASL, "alice", "a-secret")} {
 		meta := call[message.MetadataResponse](p, 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{}})
 		cluster := call[message.DescribeClusterResponse](p, 0, &message.DescribeClusterRequest{})
 		if got := hostPort(meta.Brokers[0].Host, meta.Brokers[0].Port); got != address || meta.ControllerID != 1 {
-			t.Errorf("metadata tells %s at %s", got, address)
+			t.Errorf("Metadata advertises %s, want %s", got, address)
 		}
 		if got := hostPort(cluster.Brokers[0].Host, cluster.Brokers[0].Port); got != address || cluster.ClusterID != b.ClusterID() {
-			t.Errorf("the cluster is told as %s at %s", got, address)
+			t.Errorf("DescribeCluster advertises %s, want %s", got, address)
 		}
 	}
 }

@@ -1,32 +1,32 @@
 package integration
 
-// differencesOfKafka are the steps in which the kafka model answers other than
-// Apache Kafka, on purpose; docs/kafka-differences.md says why at length.
-var differencesOfKafka = []difference{
-	{"acl-scram-describe-denied", []int{1, 2, 3}, "a refusal as a whole names no users, not even empty ones"},
-	{"alter-component-order", []int{5}, "an entity that is named twice has none of its entries applied"},
-	{"alter-duplicate-entity", []int{1}, "an entity that is named twice has none of its entries applied"},
+// kafkaModelDifferences lists the scenario steps in which the kafka quota model
+// deliberately differs from Apache Kafka. See docs/kafka-differences.md.
+var kafkaModelDifferences = []difference{
+	{"acl-scram-describe-denied", []int{1, 2, 3}, "a top-level error has no per-user results"},
+	{"alter-component-order", []int{5}, "no entry of a duplicate entity is applied"},
+	{"alter-duplicate-entity", []int{1}, "no entry of a duplicate entity is applied"},
 	{"alter-names-not-utf8", []int{0, 1}, "names are kept byte for byte"},
-	{"alter-values-connection-tiny", []int{0, 1}, "a rate of whole numbers that rounds to zero would shut the address out"},
-	{"configs-broker", []int{0, 1, 2, 3, 4, 6}, "properties of followers and thread pools are not here"},
-	{"configs-broker-faults", []int{1, 2, 4}, "a broker property that is not known is refused, not stored"},
-	{"configs-describe-faults", []int{10}, "what is named twice in a request is answered once"},
+	{"alter-values-connection-tiny", []int{0, 1}, "a connection rate that rounds to zero would block the address"},
+	{"configs-broker", []int{0, 1, 2, 3, 4, 6}, "replication and thread pool properties do not exist"},
+	{"configs-broker-faults", []int{1, 2, 4}, "an unknown broker property is rejected, not stored"},
+	{"configs-describe-faults", []int{10}, "a duplicate resource gets one result"},
 	{"configs-topic-describe-all", []int{2}, "min.insync.replicas has no cluster-wide override"},
 	{"configs-topic-incremental", []int{4, 5, 6, 7, 9}, "logs are not compacted"},
-	{"scram-duplicate-two-mechanisms", []int{0, 1}, "both mechanisms of a user may be set at once, as KIP-554 says"},
+	{"scram-duplicate-two-mechanisms", []int{0, 1}, "KIP-554 allows setting both mechanisms of a user in one request"},
 	{"scram-empty-password", []int{0}, "an empty salted password is an unacceptable credential, not an unknown error"},
 }
 
-// differencesOfUser are the steps that the user model's own rules decide, in
-// stories that it meets otherwise.
-var differencesOfUser = []difference{
-	{"alter-duplicate-op", []int{4}, "an unknown key is INVALID_CONFIG, and the first fault in order is the answer"},
-	{"configs-describe-faults", []int{10}, "what is named twice in a request is answered once"},
+// userModelDifferences lists the steps of userModelScenarios in which the user model
+// deliberately differs from Apache Kafka.
+var userModelDifferences = []difference{
+	{"alter-duplicate-op", []int{4}, "an unknown key is INVALID_CONFIG, and the first error is returned"},
+	{"configs-describe-faults", []int{10}, "a duplicate resource gets one result"},
 	{"describe-filter-match", []int{0}, "the default user has no quota"},
 }
 
-// metByUserModel are the stories that the user model meets.
-var metByUserModel = []string{
+// userModelScenarios lists the scenarios that also apply to the user model.
+var userModelScenarios = []string{
 	"acl-alter-configs",
 	"acl-alter-denied",
 	"acl-deny-wins",

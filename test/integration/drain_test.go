@@ -17,7 +17,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// acknowledged is what producers were told is stored, by offset.
+// acknowledged maps the offsets of acknowledged records to their values.
 type acknowledged struct {
 	mu      sync.Mutex
 	records map[int64]uint64
@@ -35,9 +35,8 @@ func (a *acknowledged) count() int {
 	return len(a.records)
 }
 
-// produceUntilEnd appends numbered records one after the other until the
-// connection ends.
-func (a *acknowledged) produceUntilEnd(ctx context.Context, client *kgo.Client, first uint64) {
+// produceUntilError produces numbered records one at a time until one fails.
+func (a *acknowledged) produceUntilError(ctx context.Context, client *kgo.Client, first uint64) {
 	for n := first; ; n++ {
 		r := &kgo.Record{Topic: "t", Value: binary.BigEndian.AppendUint64(nil, n)}
 		if err := client.ProduceSync(ctx, r).FirstErr(); err != nil {
@@ -47,9 +46,9 @@ func (a *acknowledged) produceUntilEnd(ctx context.Context, client *kgo.Client, 
 	}
 }
 
-// A broker that is asked to stop is unready at once, serves on for the delay,
-// and then lets go of nothing that it acknowledged.
-func TestStopUnderLoad(t *testing.T) {
+// On shutdown the broker reports not ready, keeps serving for the shutdown delay and
+// loses no acknowledged record.
+func TestShutdownUnderLoad(t *testing.T) {
 	t.Parallel()
 	folder := withTempDataDir(t)
 	b := brokertest.Start(t, folder, func(c *broker.Config) { c.ShutdownDelay = 3 * time.Second })
@@ -60,11 +59,11 @@ func TestStopUnderLoad(t *testing.T) {
 	var producers sync.WaitGroup
 	for i := range uint64(4) {
 		client := newClient(t, b.Plain, kgo.AllowIdempotentProduceCancellation())
-		producers.Go(func() { acks.produceUntilEnd(ctx, client, i<<32) })
+		producers.Go(func() { acks.produceUntilError(ctx, client, i<<32) })
 	}
 	eventually(t, "records are acknowledged", func() bool { return acks.count() > 100 })
 	if status, _ := httpGet(t, b, "/readyz"); status != http.StatusOK {
-		t.Errorf("/readyz is %d before the stop", status)
+		t.Errorf("/readyz before shutdown = %d, want 200", status)
 	}
 
 	stopped := make(chan struct{})
@@ -74,12 +73,12 @@ func TestStopUnderLoad(t *testing.T) {
 	}()
 	eventually(t, "/readyz is 503", func() bool { status, _ := httpGet(t, b, "/readyz"); return status == http.StatusServiceUnavailable })
 	before := acks.count()
-	eventually(t, "records are still taken", func() bool { return acks.count() > before+10 })
+	eventually(t, "more records are acknowledged", func() bool { return acks.count() > before+10 })
 	if status, _ := httpGet(t, b, "/livez"); status != http.StatusOK {
 		t.Errorf("/livez is %d while the broker drains", status)
 	}
 	if got := scrape(t, b).sum("kaasd_ready"); got != 0 {
-		t.Errorf("kaasd_ready is %v", got)
+		t.Errorf("kaasd_ready = %v, want 0", got)
 	}
 	<-stopped
 	cancel()
@@ -98,7 +97,7 @@ func TestStopUnderLoad(t *testing.T) {
 	}
 }
 
-// storedNumbers are the records of the topic by offset.
+// storedNumbers returns the record values of topic "t" by offset.
 func storedNumbers(t *testing.T, p *rawClient) map[int64]uint64 {
 	t.Helper()
 	stored := map[int64]uint64{}
@@ -117,15 +116,14 @@ func storedNumbers(t *testing.T, p *rawClient) map[int64]uint64 {
 	return stored
 }
 
-// Mutes of a quarter of an hour and fetches parked for ten minutes do not hold
-// a stop, nor does who is at rest or does not read its answers.
-func TestStopWaitsForNobody(t *testing.T) { bothModels(t, stopWaitsForNobody) }
+// Muted connections, idle connections and waiting fetches do not delay shutdown.
+func TestShutdownInterruptsWaits(t *testing.T) { bothModels(t, stopWaitsForNobody) }
 
 func stopWaitsForNobody(t *testing.T, model func(*broker.Config)) {
 	b, admin := startQuotaBroker(t, model)
 	admin.alter(anonymous, unset(kafka.ConsumerByteRate))
-	muted, parked, atRest := dial(t, b.Plain), dial(t, b.Plain), dial(t, b.Plain)
-	atRest.versions()
+	muted, parked, idle := dial(t, b.Plain), dial(t, b.Plain), dial(t, b.Plain)
+	idle.versions()
 	parked.newTopic("idle")
 	fetch := fetchRequest("idle", 0)
 	fetch.MaxWaitMs = 600_000
@@ -133,19 +131,18 @@ func stopWaitsForNobody(t *testing.T, model func(*broker.Config)) {
 	muted.exceedQuota("t")
 	muted.send(9, produceRequest("t", 1, batch(10)))
 	awaitMuted(t, b, "produce", 1)
-	b.Stop() // fails the test when shutdown.timeout cuts it
+	b.Stop() // fails the test if shutdown.timeout expires
 	muted.expectClosed()
-	atRest.expectClosed()
+	idle.expectClosed()
 	var resp message.FetchResponse
-	parked.read(&resp) // a stop ends the wait, and the answer goes out
+	parked.read(&resp) // shutdown completes the fetch
 	if resp.ErrorCode != kafka.NoError {
-		t.Errorf("the parked fetch is answered with %s", resp.ErrorCode)
+		t.Errorf("waiting fetch: got %s, want NONE", resp.ErrorCode)
 	}
 	parked.expectClosed()
 }
 
-// A peer that takes no bytes is given up soon after a stop.
-func TestStopGivesUpStalledReaders(t *testing.T) {
+func TestShutdownClosesStalledReaders(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t)
 	p := dial(t, b.Plain)
@@ -158,7 +155,7 @@ func TestStopGivesUpStalledReaders(t *testing.T) {
 		t.Fatal(err)
 	}
 	stalled.send(12, fetchRequest("t", 0))
-	eventually(t, "the fetch is being answered", func() bool {
+	eventually(t, "the broker is sending the response", func() bool {
 		return scrape(t, b).sum("kaasd_sent_bytes_total", "topic", "t") > 9_000_000
 	})
 	b.Stop()

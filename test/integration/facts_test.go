@@ -17,127 +17,124 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// fact is something about Kafka 4.4.0 or its clients that nobody would guess.
-type fact struct {
+// compatibilityCase is a non-obvious behavior of Kafka 4.4.0 or its clients.
+type compatibilityCase struct {
 	name string
-	// ids are recorded exchanges in which it shows, all of which say says,
-	// part of a shape; TestRecorded holds our answers against them.
-	ids, says string
-	do        func(t *testing.T, b *brokertest.Broker) // what one exchange cannot show
+	// ids lists recorded exchanges that show the behavior. The shape of each recorded
+	// response must contain want. TestRecordedExchanges compares kaasd with them.
+	ids, want string
+	check     func(t *testing.T, b *brokertest.Broker) // optional check against a live broker
 }
 
-// facts are those about keys that kaasd serves. What it answers other than
-// Kafka is said with the fact.
-var facts = []fact{
+var compatibilityCases = []compatibilityCase{
 	{name: "librdkafka and kafka-go send bytes after the body", ids: "3.1-3 29.3-8 51.0-8 51.0-9"},
-	{name: "tags that nobody knows are passed over", ids: "3.9-3", says: "Brokers=some"},
-	{name: "ApiVersions above the list and below zero is 35 in layout 0 with key 18 alone",
-		ids: "18.-1-1 18.6-1 18.6-2 18.7-1 18.7-2 18.127-1 18.127-2 18.32767-1 18.32767-2", says: "UNSUPPORTED_VERSION ApiKeys=some"},
-	{name: "a version above the list has a header with tags", do: tooHighWithoutTags},
-	{name: "a software name that is none is 42 in the layout of the request", ids: "18.3-4 18.3-6 18.3-7", says: "INVALID_REQUEST ApiKeys=empty"},
-	{name: "ApiVersions 5, which asks for a cluster, is above our list", do: clusterCheckIsAboveTheList},
-	{name: "franz-go commits by topic id in the classic protocol too", ids: "8.10-1 8.10-2 8.10-4", says: "ErrorCode=NONE"},
-	{name: "franz-go and Java 4.4 fetch offsets by topic id", ids: "9.10-1 9.10-2 9.10-4 9.10-5", says: "ErrorCode=NONE"},
-	{name: "success has an empty message where things are described", ids: "48.1-10 32.4-1 50.0-8 36.0-1 36.2-1", says: "ErrorMessage=empty"},
-	{name: "success has no message where things are altered", ids: "49.1-11 44.1-5 60.2-1", says: "ErrorMessage=null"},
-	{name: "errors of JoinGroup have an empty protocol up to version 6", ids: "11.0-2 11.1-2 11.2-2 11.3-2 11.4-1 11.5-1 11.6-1", says: "ProtocolName=empty"},
-	{name: "errors of JoinGroup have no protocol from version 7 on", ids: "11.7-1 11.8-1 11.9-1", says: "ProtocolName=null"},
-	{name: "records that are null: 87, and the connection stays", do: nullRecords},
-	{name: "a failed batch of acks 0 ends the connection", ids: "0.9-12 0.9-13"},
+	{name: "unknown tagged fields are skipped", ids: "3.9-3", want: "Brokers=some"},
+	{name: "unsupported ApiVersions version gets a v0 response",
+		ids: "18.-1-1 18.6-1 18.6-2 18.7-1 18.7-2 18.127-1 18.127-2 18.32767-1 18.32767-2", want: "UNSUPPORTED_VERSION ApiKeys=some"},
+	{name: "ApiVersions above the maximum needs a flexible header", check: tooHighWithoutTags},
+	{name: "invalid software name is rejected in the request's version", ids: "18.3-4 18.3-6 18.3-7", want: "INVALID_REQUEST ApiKeys=empty"},
+	{name: "ApiVersions v5 is unsupported in kaasd", check: apiVersionsV5Unsupported},
+	{name: "franz-go commits by topic id in the classic protocol too", ids: "8.10-1 8.10-2 8.10-4", want: "ErrorCode=NONE"},
+	{name: "franz-go and Java 4.4 fetch offsets by topic id", ids: "9.10-1 9.10-2 9.10-4 9.10-5", want: "ErrorCode=NONE"},
+	{name: "successful describe has an empty error message", ids: "48.1-10 32.4-1 50.0-8 36.0-1 36.2-1", want: "ErrorMessage=empty"},
+	{name: "successful alter has a null error message", ids: "49.1-11 44.1-5 60.2-1", want: "ErrorMessage=null"},
+	{name: "JoinGroup errors have an empty protocol up to v6", ids: "11.0-2 11.1-2 11.2-2 11.3-2 11.4-1 11.5-1 11.6-1", want: "ProtocolName=empty"},
+	{name: "JoinGroup errors have a null protocol from v7", ids: "11.7-1 11.8-1 11.9-1", want: "ProtocolName=null"},
+	{name: "null records are rejected without a disconnect", check: nullRecords},
+	{name: "failed acks=0 produce closes the connection", ids: "0.9-12 0.9-13"},
 
-	{name: "Java begins with version 0 and ends with another", do: javaLogin},
-	{name: "kafka-python 2.0.2 sends bare tokens, whose success is a frame of nothing", do: bareTokens},
-	{name: "librdkafka 2.0.2 repeats its nonce, and is let in here", do: repeatedNonce},
-	{name: "a wrong password is 58, then the connection ends", ids: "36.0-2 36.0-6 36.1-9 36.2-6 36.2-12 36.2-14", says: "SASL_AUTHENTICATION_FAILED", do: wrongPasswordEnds},
-	{name: "a token after success is 34", ids: "36.0-4 36.1-6 36.2-9", says: "ILLEGAL_SASL_STATE"},
-	{name: "another key before the log-in, twice ApiVersions, a token without handshake: closed", ids: "3.1-4 18.0-4 36.1-5 17.1-12"},
-	{name: "an authorization id that is not the user is 58, one that is is none", ids: "36.0-5 36.2-10", says: "SASL_AUTHENTICATION_FAILED"},
-	{name: "an authorization id that is the user is taken", ids: "36.1-1 36.2-11", says: "ErrorCode=NONE"},
+	{name: "Java sends ApiVersions before and after authentication", check: javaLogin},
+	{name: "kafka-python 2.0.2 sends raw SASL tokens and expects an empty frame", check: rawSASLTokens},
+	{name: "kaasd accepts the repeated nonce of librdkafka 2.0.2", check: repeatedNonce},
+	{name: "wrong password gets an error and a disconnect", ids: "36.0-2 36.0-6 36.1-9 36.2-6 36.2-12 36.2-14", want: "SASL_AUTHENTICATION_FAILED", check: wrongPasswordDisconnects},
+	{name: "SASL token after authentication is rejected", ids: "36.0-4 36.1-6 36.2-9", want: "ILLEGAL_SASL_STATE"},
+	{name: "unexpected request before authentication closes the connection", ids: "3.1-4 18.0-4 36.1-5 17.1-12"},
+	{name: "authorization ID other than the username is rejected", ids: "36.0-5 36.2-10", want: "SASL_AUTHENTICATION_FAILED"},
+	{name: "authorization ID equal to the username is accepted", ids: "36.1-1 36.2-11", want: "ErrorCode=NONE"},
 
-	{name: "the bit of append time is the client's to set", ids: "0.9-15", says: "ErrorCode=NONE"},
-	{name: "a base offset other than 0 is 87", do: baseOffsets},
-	{name: "compressed data that is none is 87 where it is looked at", do: compressedGarbage},
-	{name: "sequences: repeated, ahead, of an old epoch", do: sequences},
-	{name: "the first sequence of a producer may be any", do: firstSequence},
-	{name: "old message sets, no batch, two and half a one are 87", ids: "0.3-4 0.7-10 0.7-11 0.7-12", says: "INVALID_RECORD"},
-	{name: "zstd before version 7 is 76", ids: "0.6-3", says: "UNSUPPORTED_COMPRESSION_TYPE"},
+	{name: "clients may set the LogAppendTime attribute", ids: "0.9-15", want: "ErrorCode=NONE"},
+	{name: "nonzero base offset is rejected", check: baseOffsets},
+	{name: "invalid compressed data is rejected", check: compressedGarbage},
+	{name: "duplicate sequence, sequence gap and stale epoch", check: sequences},
+	{name: "new producer may start at any sequence", check: firstSequence},
+	{name: "Produce needs exactly one complete v2 batch", ids: "0.3-4 0.7-10 0.7-11 0.7-12", want: "INVALID_RECORD"},
+	{name: "zstd needs Produce v7", ids: "0.6-3", want: "UNSUPPORTED_COMPRESSION_TYPE"},
 
-	{name: "rates of bytes and connections are whole numbers", ids: "49.0-20 49.0-22 49.0-23 49.0-25 49.1-27 49.1-29 49.1-30 49.1-32", says: "INVALID_REQUEST"},
-	{name: "percentages and rates of mutations need not be", ids: "49.0-21 49.0-24 49.1-28 49.1-31", says: "ErrorCode=NONE"},
-	{name: "limits are finite and above zero",
+	{name: "byte and connection rates must be integers", ids: "49.0-20 49.0-22 49.0-23 49.0-25 49.1-27 49.1-29 49.1-30 49.1-32", want: "INVALID_REQUEST"},
+	{name: "request percentages and mutation rates may be fractions", ids: "49.0-21 49.0-24 49.1-28 49.1-31", want: "ErrorCode=NONE"},
+	{name: "quotas must be finite and positive",
 		ids:  "49.0-15 49.0-16 49.0-17 49.0-18 49.0-19 49.0-26 49.0-27 49.0-28 49.0-29 49.0-30 49.1-22 49.1-23 49.1-24 49.1-33 49.1-34 49.1-35 49.1-36 49.1-37",
-		says: "INVALID_REQUEST"},
-	{name: "rates of bytes fit 64 bits, of connections 32", ids: "49.0-31 49.0-33 49.0-36 49.1-38 49.1-40 49.1-43 49.1-44", says: "INVALID_REQUEST"},
-	{name: "2^63 is a rate of bytes", ids: "49.0-34 49.1-41", says: "ErrorCode=NONE"},
-	{name: "an entity that is named twice has one result", ids: "49.1-19", says: "INVALID_REQUEST"},
-	{name: "a key twice, or set and removed, is 42", ids: "49.0-13 49.0-14 49.1-20 49.1-21", says: "INVALID_REQUEST"},
-	{name: "a type twice in an entity is taken", ids: "49.0-44 49.1-51", says: "ErrorCode=NONE"},
-	{name: "removing what is not there, and doing nothing, succeed", ids: "49.0-40 49.0-50 49.1-47 49.1-57", says: "ErrorCode=NONE"},
-	{name: "<default> is a user like others", do: defaultIsAName},
-	{name: "a type that is not known is 35 in a description", ids: "48.0-21 48.1-28", says: "UNSUPPORTED_VERSION"},
-	{name: "what cannot be described together is 42",
-		ids: "48.0-10 48.0-22 48.0-23 48.0-24 48.1-18 48.1-29 48.1-30 48.1-31 48.1-32", says: "INVALID_REQUEST"},
-	{name: "both mechanisms of a user are set at once here, 92 in Kafka", do: bothMechanisms},
-	{name: "a config without a value is 40", ids: "19.7-18", says: "INVALID_CONFIG"},
-	{name: "that a topic exists is told before what is wrong with it", ids: "19.7-26 19.7-27", says: "TOPIC_ALREADY_EXISTS"},
-	{name: "ElectLeaders without topics is about all, and tells those that had no leader to elect", ids: "43.0-3 43.2-11", says: "ErrorCode=NONE"},
-	{name: "Metadata 10 and 11 by id: 42, and nothing about the cluster", ids: "3.10-2 3.11-2", says: "Brokers=empty ClusterID=null ControllerID=negative"},
-	{name: "a bad operation on configs is 42", ids: "44.1-11 44.1-12 44.1-13 44.1-14 44.1-15", says: "INVALID_REQUEST"},
+		want: "INVALID_REQUEST"},
+	{name: "byte rates must fit int64 and connection rates int32", ids: "49.0-31 49.0-33 49.0-36 49.1-38 49.1-40 49.1-43 49.1-44", want: "INVALID_REQUEST"},
+	{name: "2^63 is a valid byte rate", ids: "49.0-34 49.1-41", want: "ErrorCode=NONE"},
+	{name: "duplicate entity gets one result", ids: "49.1-19", want: "INVALID_REQUEST"},
+	{name: "duplicate quota key is rejected", ids: "49.0-13 49.0-14 49.1-20 49.1-21", want: "INVALID_REQUEST"},
+	{name: "duplicate entity type is accepted", ids: "49.0-44 49.1-51", want: "ErrorCode=NONE"},
+	{name: "removing an unset quota and an empty op list succeed", ids: "49.0-40 49.0-50 49.1-47 49.1-57", want: "ErrorCode=NONE"},
+	{name: "<default> is an ordinary username", check: literalDefaultUsername},
+	{name: "unknown entity type in a filter is rejected", ids: "48.0-21 48.1-28", want: "UNSUPPORTED_VERSION"},
+	{name: "invalid filter combination is rejected",
+		ids: "48.0-10 48.0-22 48.0-23 48.0-24 48.1-18 48.1-29 48.1-30 48.1-31 48.1-32", want: "INVALID_REQUEST"},
+	{name: "kaasd sets both SCRAM mechanisms at once, unlike Kafka", check: bothMechanisms},
+	{name: "null topic config value is rejected", ids: "19.7-18", want: "INVALID_CONFIG"},
+	{name: "TOPIC_ALREADY_EXISTS precedes validation errors", ids: "19.7-26 19.7-27", want: "TOPIC_ALREADY_EXISTS"},
+	{name: "ElectLeaders without topics covers all partitions", ids: "43.0-3 43.2-11", want: "ErrorCode=NONE"},
+	{name: "Metadata v10 and v11 by topic ID fail without cluster data", ids: "3.10-2 3.11-2", want: "Brokers=empty ClusterID=null ControllerID=negative"},
+	{name: "invalid config operation is rejected", ids: "44.1-11 44.1-12 44.1-13 44.1-14 44.1-15", want: "INVALID_REQUEST"},
 }
 
-// TestFacts: each fact shows in what was recorded, and holds here.
-func TestFacts(t *testing.T) {
+func TestCompatibilityCases(t *testing.T) {
 	byID := map[string]*recorded{}
 	for _, r := range recordings(t) {
 		byID[r.ID] = r
 	}
-	for _, f := range facts {
+	for _, f := range compatibilityCases {
 		t.Run(f.name, func(t *testing.T) {
 			for id := range strings.FieldsSeq(f.ids) {
-				f.shows(t, byID[id], id)
+				f.checkRecording(t, byID[id], id)
 			}
-			if f.do != nil {
-				f.do(t, brokertest.Start(t, kafkaModel, anyTime, withCredentials(t, recordedUsers)))
+			if f.check != nil {
+				f.check(t, brokertest.Start(t, kafkaModel, anyTime, withCredentials(t, recordedUsers)))
 			}
-			if f.ids == "" && f.do == nil {
-				t.Error("nothing shows it")
+			if f.ids == "" && f.check == nil {
+				t.Error("the case has neither recordings nor a check")
 			}
 		})
 	}
 }
 
-// shows: the exchange says it, and TestRecorded compares it.
-func (f fact) shows(t *testing.T, r *recorded, id string) {
+// checkRecording verifies that r shows the behavior and is not exempt from comparison.
+func (f compatibilityCase) checkRecording(t *testing.T, r *recorded, id string) {
 	t.Helper()
 	if r == nil || differsFromRecorded(id) != "" {
-		t.Errorf("%s is not compared", id)
+		t.Errorf("recording %s is missing or listed as a difference", id)
 		return
 	}
-	if f.says == "" {
+	if f.want == "" {
 		return
 	}
 	key, version, _ := codec.PeekKey(r.Request)
 	lines := strings.Join(shapeOf(newScene(t, brokertest.Start(t), r, key, version).recorded).lines(), "\n")
-	if !strings.Contains(lines, f.says) {
-		t.Errorf("%s does not say %q:\n%s", id, f.says, lines)
+	if !strings.Contains(lines, f.want) {
+		t.Errorf("shape of %s does not contain %q:\n%s", id, f.want, lines)
 	}
 }
 
 func tooHighWithoutTags(t *testing.T, b *brokertest.Broker) {
 	p := dial(t, b.Plain)
-	p.writeRaw(sized(header(18, 6)))
+	p.writeRaw(framed(header(18, 6)))
 	p.expectClosed()
 }
 
-func clusterCheckIsAboveTheList(t *testing.T, b *brokertest.Broker) {
+func apiVersionsV5Unsupported(t *testing.T, b *brokertest.Broker) {
 	p := dial(t, b.Plain)
 	for _, r := range recordings(t) {
 		if strings.HasPrefix(r.ID, "18.5-") {
-			p.writeRaw(sized(r.Request))
+			p.writeRaw(framed(r.Request))
 			if got := p.readFrame(); !bytes.HasPrefix(got[4:], []byte{0, byte(kafka.UnsupportedVersion)}) {
-				t.Errorf("%s is answered %x", r.ID, got)
+				t.Errorf("%s: got %x, want UNSUPPORTED_VERSION", r.ID, got)
 			}
-			call[message.ApiVersionsResponse](p, 4, &message.ApiVersionsRequest{ClientSoftwareName: "a", ClientSoftwareVersion: "1"}) // as clients do then
+			call[message.ApiVersionsResponse](p, 4, &message.ApiVersionsRequest{ClientSoftwareName: "a", ClientSoftwareVersion: "1"}) // clients retry with a lower version
 		}
 	}
 }
@@ -159,38 +156,38 @@ func javaLogin(t *testing.T, b *brokertest.Broker) {
 	}
 	second := call[message.ApiVersionsResponse](p, 4, &message.ApiVersionsRequest{ClientSoftwareName: "apache-kafka-java", ClientSoftwareVersion: "4.4.0"})
 	if !slices.Equal(first.ApiKeys, second.ApiKeys) {
-		t.Error("the lists differ")
+		t.Error("the API list changed after authentication")
 	}
 }
 
-func bareTokens(t *testing.T, b *brokertest.Broker) {
+func rawSASLTokens(t *testing.T, b *brokertest.Broker) {
 	for password, ok := range map[string]bool{"admin-pw": true, "bad": false} {
 		p := dial(t, b.SASL)
 		call[message.SaslHandshakeResponse](p, 0, &message.SaslHandshakeRequest{Mechanism: "PLAIN"})
-		p.writeRaw(sized([]byte("admin\x00admin\x00" + password)))
+		p.writeRaw(framed([]byte("admin\x00admin\x00" + password)))
 		if !ok {
 			p.expectClosed()
 		} else if got := p.readFrame(); len(got) != 0 {
-			t.Errorf("got %x", got)
+			t.Errorf("got %x, want an empty frame", got)
 		}
 	}
 }
 
 func repeatedNonce(t *testing.T, b *brokertest.Broker) {
-	who := account{"scram1", "x", kafka.ScramSHA256}
-	dial(t, b.Plain).upsertScram(who)
+	user := account{"scram1", "x", kafka.ScramSHA256}
+	dial(t, b.Plain).upsertScram(user)
 	p := dial(t, b.SASL)
 	call[message.SaslHandshakeResponse](p, 1, &message.SaslHandshakeRequest{Mechanism: "SCRAM-SHA-256"})
 	first := call[message.SaslAuthenticateResponse](p, 1, &message.SaslAuthenticateRequest{AuthBytes: []byte("n,,n=scram1,r=mine")})
-	last := lastWithNonceTwice(t, who, "mine", string(first.AuthBytes))
+	last := clientFinalWithRepeatedNonce(t, user, "mine", string(first.AuthBytes))
 	if got := call[message.SaslAuthenticateResponse](p, 1, &message.SaslAuthenticateRequest{AuthBytes: []byte(last)}); got.ErrorCode != kafka.NoError {
 		t.Errorf("got %s", got.ErrorCode)
 	}
 }
 
-// lastWithNonceTwice is the last message of a SCRAM log-in (RFC 5802), with the
-// client's nonce once more before the right one.
-func lastWithNonceTwice(t *testing.T, who account, nonce, challenge string) string {
+// clientFinalWithRepeatedNonce builds a SCRAM client-final-message (RFC 5802) with the
+// client nonce prepended to the combined nonce.
+func clientFinalWithRepeatedNonce(t *testing.T, user account, nonce, challenge string) string {
 	t.Helper()
 	fields := strings.Split(challenge, ",") // r=, s=, i=
 	salt, err := base64.StdEncoding.DecodeString(fields[1][2:])
@@ -201,21 +198,21 @@ func lastWithNonceTwice(t *testing.T, who account, nonce, challenge string) stri
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := who.mechanism
-	salted, err := pbkdf2.Key(m.Hash, who.password, salt, iterations, m.KeySize())
+	m := user.mechanism
+	salted, err := pbkdf2.Key(m.Hash, user.password, salt, iterations, m.KeySize())
 	if err != nil {
 		t.Fatal(err)
 	}
 	last := "c=biws,r=" + nonce + fields[0][2:]
 	key := m.HMAC(salted, "Client Key")
-	signature := m.HMAC(m.Sum(key), "n="+who.name+",r="+nonce+","+challenge+","+last)
+	signature := m.HMAC(m.Sum(key), "n="+user.name+",r="+nonce+","+challenge+","+last)
 	for i := range key {
 		key[i] ^= signature[i]
 	}
 	return last + ",p=" + base64.StdEncoding.EncodeToString(key)
 }
 
-func wrongPasswordEnds(t *testing.T, b *brokertest.Broker) {
+func wrongPasswordDisconnects(t *testing.T, b *brokertest.Broker) {
 	p := dial(t, b.SASL)
 	if code := p.login("admin", "bad"); code != kafka.SASLAuthenticationFailed {
 		t.Errorf("got %s", code)
@@ -233,8 +230,8 @@ func baseOffsets(t *testing.T, b *brokertest.Broker) {
 	}
 }
 
-// compressedGarbage: the recorded batches say that they are compressed and are
-// not. Kafka answers -1 to both.
+// compressedGarbage replays batches that name a codec but hold uncompressed data. Kafka
+// returns UNKNOWN_SERVER_ERROR for both.
 func compressedGarbage(t *testing.T, _ *brokertest.Broker) {
 	b := brokertest.Start(t, anyTime)
 	dial(t, b.Plain).newTopic("raw-t")
@@ -245,13 +242,13 @@ func compressedGarbage(t *testing.T, _ *brokertest.Broker) {
 	}
 }
 
-// resend sends a recorded Produce and gives the answer of its partition.
+// resend sends a recorded Produce request and returns its partition's result.
 func resend(t *testing.T, p *rawClient, id string) message.ProduceResponsePartition {
 	t.Helper()
 	all := recordings(t)
 	r := all[slices.IndexFunc(all, func(r *recorded) bool { return r.ID == id })]
 	key, version, _ := codec.PeekKey(r.Request)
-	p.writeRaw(sized(r.Request))
+	p.writeRaw(framed(r.Request))
 	_, body, err := codec.ParseResponseHeader(p.readFrame(), version >= 9)
 	if err != nil || key != kafka.KeyProduce {
 		t.Fatal(err, key)
@@ -263,7 +260,7 @@ func resend(t *testing.T, p *rawClient, id string) message.ProduceResponsePartit
 	return resp.Responses[0].PartitionResponses[0]
 }
 
-// sequences are those that one producer of the recordings sent.
+// sequences replays the recorded batches of one idempotent producer.
 func sequences(t *testing.T, b *brokertest.Broker) {
 	p := dial(t, b.Plain)
 	call[message.CreateTopicsResponse](p, 7, &message.CreateTopicsRequest{TimeoutMs: 1000, Topics: []message.CreateTopicsTopic{{Name: "raw-t", NumPartitions: 2, ReplicationFactor: 1}}})
@@ -291,7 +288,7 @@ func firstSequence(t *testing.T, b *brokertest.Broker) {
 	p.mustProduce("t", record.NewBuilder(record.None).Producer(4711, 0, 4).Add(time.Now().UnixMilli(), nil, []byte("v")).Batch())
 }
 
-func defaultIsAName(t *testing.T, b *brokertest.Broker) {
+func literalDefaultUsername(t *testing.T, b *brokertest.Broker) {
 	p := dial(t, b.Plain)
 	p.alterEntity(entityOf(named(kafka.EntityUser, "<default>")), set(kafka.ProducerByteRate, 100))
 	all := p.describeAll(1, false).Entries

@@ -14,8 +14,8 @@ import (
 	"kaasd/internal/watch"
 )
 
-// webFile lets prom in with a password.
-func webFile(t *testing.T, password string) string {
+// webConfig returns a web config file with the basic auth user "prom".
+func webConfig(t *testing.T, password string) string {
 	t.Helper()
 	hash, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.MinCost)
 	if err != nil {
@@ -24,13 +24,12 @@ func webFile(t *testing.T, password string) string {
 	return "basic_auth_users:\n  prom: '" + string(hash) + "'\n"
 }
 
-// The pages follow their file without being asked, and a bad one takes nothing
-// away.
-func TestPagesFollowTheirFile(t *testing.T) {
+// The web config reloads automatically. An invalid file leaves the previous one active.
+func TestWebConfigReload(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "web.yml")
-	replaceFile(t, path, webFile(t, "first"))
+	replaceFile(t, path, webConfig(t, "first"))
 	b := brokertest.Start(t, func(c *broker.Config) { c.HTTP.File = path })
-	visit := func(target, password string) int {
+	get := func(target, password string) int {
 		t.Helper()
 		r, err := http.NewRequest(http.MethodGet, "http://"+b.HTTP+target, nil)
 		if err != nil {
@@ -50,41 +49,40 @@ func TestPagesFollowTheirFile(t *testing.T) {
 		target, password string
 		want             int
 	}{{"/metrics", "", 401}, {"/metrics", "second", 401}, {"/metrics", "first", 200}, {"/readyz", "", 200}, {"/v1/status", "", 401}} {
-		if got := visit(c.target, c.password); got != c.want {
+		if got := get(c.target, c.password); got != c.want {
 			t.Errorf("%s with %q: %d, want %d", c.target, c.password, got, c.want)
 		}
 	}
-	replaceFile(t, path, webFile(t, "second"))
-	eventually(t, "the second password is good", func() bool { return visit("/metrics", "second") == 200 })
-	if got := visit("/metrics", "first"); got != 401 {
-		t.Errorf("the first password: %d", got)
+	replaceFile(t, path, webConfig(t, "second"))
+	eventually(t, "the new password is accepted", func() bool { return get("/metrics", "second") == 200 })
+	if got := get("/metrics", "first"); got != 401 {
+		t.Errorf("old password: status %d, want 401", got)
 	}
 	replaceFile(t, path, "basic_auth_users: [")
 	if line, err := b.ReloadFiles(watch.TriggerSignal); err == nil || !strings.Contains(line, "http config not reloaded") {
 		t.Errorf("got %q, %v", line, err)
 	}
-	if got := visit("/metrics", "second"); got != 200 {
-		t.Errorf("with a bad file: %d", got)
+	if got := get("/metrics", "second"); got != 200 {
+		t.Errorf("after an invalid file: status %d, want 200", got)
 	}
 }
 
-// Whether the file can be used is for operators to see.
-func TestPagesTellOfTheirFile(t *testing.T) {
+func TestWebConfigReloadStatus(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "web.yml")
 	replaceFile(t, path, "")
 	b := brokertest.Start(t, func(c *broker.Config) { c.HTTP.File = path })
 	for _, c := range []struct {
-		content, fault string
-		gauge          float64
+		content, wantErr string
+		gauge            float64
 	}{{"", "", 1}, {"basic_auth: {}\n", "basic_auth", 0}, {"http_server_config: {}\n", "", 1}} {
 		replaceFile(t, path, c.content)
 		_, _ = b.ReloadFiles(watch.TriggerSignal)
-		if got := getJSON[admin.Status](t, b, "/v1/status").HTTPConfig; got == nil || (got.Error == "") != (c.fault == "") || !strings.Contains(got.Error, c.fault) ||
+		if got := getJSON[admin.Status](t, b, "/v1/status").HTTPConfig; got == nil || (got.Error == "") != (c.wantErr == "") || !strings.Contains(got.Error, c.wantErr) ||
 			got.NotAfter != nil {
-			t.Errorf("with %q the status says %+v", c.content, got)
+			t.Errorf("file %q: status = %+v", c.content, got)
 		}
 		if got := scrape(t, b).sum("kaasd_http_config_last_reload_successful"); got != c.gauge {
-			t.Errorf("with %q the gauge says %v", c.content, got)
+			t.Errorf("file %q: reload gauge = %v", c.content, got)
 		}
 	}
 }

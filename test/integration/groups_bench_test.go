@@ -12,26 +12,25 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// crew is 200 groups of 5 members, each on a connection of its own.
 const (
-	crewGroups  = 200
-	crewMembers = 5
-	crewBeat    = time.Second // between heartbeats
+	benchGroups            = 200
+	benchGroupSize         = 5
+	benchHeartbeatInterval = time.Second
 )
 
-// BenchmarkManyGroups tells how long after the last join all groups are stable
-// with all their members: a heartbeat is what calls a member to a rebalance.
+// BenchmarkManyGroups measures the time from the last join until all groups are stable.
+// Members learn of a rebalance from heartbeats, so the interval is part of the result.
 func BenchmarkManyGroups(b *testing.B) {
 	broker := brokertest.Start(b, noRebalanceDelay)
 	for run := 0; b.Loop(); run++ {
-		var settled [crewGroups]atomic.Int64 // when, in ns; 0: not yet
+		var settled [benchGroups]atomic.Int64 // Unix nanoseconds; 0 until the group is stable
 		var last atomic.Int64
 		var all sync.WaitGroup
 		stop := make(chan struct{})
-		for g := range crewGroups {
-			for range crewMembers {
+		for g := range benchGroups {
+			for range benchGroupSize {
 				p := dial(b, broker.Plain)
-				all.Go(func() { (&sailor{rawClient: p, name: fmt.Sprint("g", run, "-", g)}).live(&last, &settled[g], stop) })
+				all.Go(func() { (&benchMember{rawClient: p, name: fmt.Sprint("g", run, "-", g)}).run(&last, &settled[g], stop) })
 			}
 		}
 		var end int64
@@ -47,15 +46,15 @@ func BenchmarkManyGroups(b *testing.B) {
 	}
 }
 
-// sailor is one member.
-type sailor struct {
+// benchMember is a group member with its own connection.
+type benchMember struct {
 	*rawClient
 	name, id string
 }
 
-// live joins, and joins again when it is called, until it is told to stop. The
-// leader of a whole crew notes when its assignment was taken.
-func (s *sailor) live(last, settled *atomic.Int64, stop <-chan struct{}) {
+// run joins the group and rejoins on each rebalance until stop is closed. The leader of
+// a full group stores the time of its SyncGroup response in settled.
+func (s *benchMember) run(last, settled *atomic.Int64, stop <-chan struct{}) {
 	last.Store(time.Now().UnixNano())
 	for {
 		j := call[message.JoinGroupResponse](s.rawClient, 3, &message.JoinGroupRequest{GroupID: s.name, MemberID: s.id, SessionTimeoutMs: 30000, RebalanceTimeoutMs: 30000,
@@ -70,24 +69,23 @@ func (s *sailor) live(last, settled *atomic.Int64, stop <-chan struct{}) {
 			sync.Assignments = append(sync.Assignments, message.SyncGroupAssignment{MemberID: m.MemberID})
 		}
 		if call[message.SyncGroupResponse](s.rawClient, 3, sync).ErrorCode == kafka.NoError {
-			if len(j.Members) == crewMembers {
+			if len(j.Members) == benchGroupSize {
 				settled.Store(time.Now().UnixNano())
 			}
-			if !s.beat(j.GenerationID, stop) {
+			if !s.heartbeat(j.GenerationID, stop) {
 				return
 			}
 		}
 	}
 }
 
-// beat sends heartbeats until one calls the member to join; false: it is to
-// stop.
-func (s *sailor) beat(generation int32, stop <-chan struct{}) bool {
+// heartbeat returns true when the member must rejoin, or false when stop is closed.
+func (s *benchMember) heartbeat(generation int32, stop <-chan struct{}) bool {
 	for {
 		select {
 		case <-stop:
 			return false
-		case <-time.After(crewBeat):
+		case <-time.After(benchHeartbeatInterval):
 		}
 		if call[message.HeartbeatResponse](s.rawClient, 3, &message.HeartbeatRequest{GroupID: s.name, GenerationID: generation, MemberID: s.id}).ErrorCode != kafka.NoError {
 			return true

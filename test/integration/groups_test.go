@@ -21,10 +21,9 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// noRebalanceDelay has a group's first rebalance wait for nobody.
 func noRebalanceDelay(c *broker.Config) { c.Properties["group.initial.rebalance.delay.ms"] = "0" }
 
-// consumer is a member of a group that was not written by us.
+// consumer is a franz-go group consumer of the topic "orders".
 type consumer struct {
 	*kgo.Client
 	mu   sync.Mutex
@@ -45,8 +44,7 @@ func newConsumer(t *testing.T, address, name string, o ...kgo.Opt) *consumer {
 	return c
 }
 
-// consume keeps what it sees and commits it before a partition can go to
-// somebody else.
+// consume collects record values and commits them before it allows a rebalance.
 func (c *consumer) consume(ctx context.Context) {
 	defer close(c.done)
 	for ctx.Err() == nil {
@@ -60,7 +58,7 @@ func (c *consumer) consume(ctx context.Context) {
 	}
 }
 
-// leave ends the member as a program that ends well does.
+// leave shuts the consumer down cleanly.
 func (c *consumer) leave() {
 	c.stop()
 	<-c.done
@@ -73,8 +71,7 @@ func (c *consumer) count() int {
 	return len(c.seen)
 }
 
-// TestGroupConsumers: members come and go, and every record is seen once, with
-// each way to assign.
+// With each assignor, every record is consumed once while members join and leave.
 func TestGroupConsumers(t *testing.T) {
 	for name, o := range map[string][]kgo.Opt{
 		"cooperative": nil,
@@ -110,20 +107,20 @@ func TestGroupConsumers(t *testing.T) {
 			for range 3 {
 				all = append(all, newConsumer(t, b.Plain, "g", o...))
 				produce(60)
-				eventually(t, "all is seen", func() bool { return total() >= sent })
+				eventually(t, "all records are consumed", func() bool { return total() >= sent })
 			}
-			members(t, admin, 3)
+			awaitMembers(t, admin, 3)
 			all[0].leave()
 			produce(60)
-			eventually(t, "all is seen by two", func() bool { return total() >= sent })
-			members(t, admin, 2)
+			eventually(t, "the remaining members consume all records", func() bool { return total() >= sent })
+			awaitMembers(t, admin, 2)
 			var seen []string
 			for _, c := range all {
 				seen = append(seen, c.seen...)
 			}
 			slices.Sort(seen)
 			if once := slices.Compact(slices.Clone(seen)); len(once) != sent || len(seen) != sent {
-				t.Errorf("%d sent, %d seen, %d of them different", sent, len(seen), len(once))
+				t.Errorf("produced %d records, consumed %d, %d distinct", sent, len(seen), len(once))
 			}
 			eventually(t, "there is no lag", func() bool {
 				lags, err := admin.Lag(t.Context(), "g")
@@ -134,8 +131,9 @@ func TestGroupConsumers(t *testing.T) {
 	}
 }
 
-// members waits until the group has so many, each with partitions.
-func members(t *testing.T, admin *kadm.Client, n int) {
+// awaitMembers waits until the group is stable with n members and all partitions
+// assigned.
+func awaitMembers(t *testing.T, admin *kadm.Client, n int) {
 	t.Helper()
 	eventually(t, fmt.Sprint(n, " members are stable"), func() bool {
 		described, err := admin.DescribeGroups(t.Context(), "g")
@@ -147,38 +145,36 @@ func members(t *testing.T, admin *kadm.Client, n int) {
 	})
 }
 
-// TestStaticMemberComesBack: a static member that is started again takes its
-// partitions back, and nobody else notices.
-func TestStaticMemberComesBack(t *testing.T) {
+func TestStaticMemberRejoinsWithoutRebalance(t *testing.T) {
 	b := brokertest.Start(t, noRebalanceDelay)
 	admin := kadm.NewClient(newClient(t, b.Plain))
 	if _, err := admin.CreateTopic(t.Context(), 6, 1, nil, "orders"); err != nil {
 		t.Fatal(err)
 	}
-	eager := kgo.Balancers(kgo.RangeBalancer()) // one rebalance when somebody comes, not two
+	eager := kgo.Balancers(kgo.RangeBalancer()) // one rebalance per join; cooperative needs two
 	first := newConsumer(t, b.Plain, "g", kgo.InstanceID("one"), eager)
 	newConsumer(t, b.Plain, "g", kgo.InstanceID("two"), eager)
-	members(t, admin, 2)
+	awaitMembers(t, admin, 2)
 	before := rebalances(t, b)
 	id, _ := first.GroupMetadata()
-	first.leave() // which a static member does not tell
+	first.leave() // a static member sends no LeaveGroup
 	newConsumer(t, b.Plain, "g", kgo.InstanceID("one"), eager)
-	eventually(t, "the new life has joined", func() bool {
+	eventually(t, "the restarted member has joined", func() bool {
 		described, err := admin.DescribeGroups(t.Context(), "g")
 		return err == nil && !slices.ContainsFunc(described["g"].Members, func(m kadm.DescribedGroupMember) bool {
 			return m.MemberID == id
 		})
 	})
-	members(t, admin, 2)
+	awaitMembers(t, admin, 2)
 	if after := rebalances(t, b); after != before {
-		t.Errorf("rebalances: %s, then %s", before, after)
+		t.Errorf("rebalance count changed from %s to %s", before, after)
 	}
 	if _, err := admin.LeaveGroup(t.Context(), kadm.LeaveGroup("g").InstanceIDs("one")); err != nil {
 		t.Error(err)
 	}
 }
 
-// rebalances is the line of the metrics that counts them.
+// rebalances returns the /metrics line that counts the rebalances of group "g".
 func rebalances(t *testing.T, b *brokertest.Broker) string {
 	t.Helper()
 	resp, err := http.Get("http://" + b.HTTP + "/metrics")
@@ -195,13 +191,13 @@ func rebalances(t *testing.T, b *brokertest.Broker) string {
 			return line
 		}
 	}
-	t.Fatal("there is no such metric")
+	t.Fatal("kaasd_group_rebalances_total is missing")
 	return ""
 }
 
-// TestGroupsOutliveTheBroker: offsets, and members that come back in time.
-func TestGroupsOutliveTheBroker(t *testing.T) {
-	withRestarts(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
+// Offsets, members and assignments survive a restart. Offsets of deleted topics do not.
+func TestGroupsSurviveRestart(t *testing.T) {
+	withRestarts(t, func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker) {
 		admin := kadm.NewClient(newClient(t, b.Plain))
 		if _, err := admin.CreateTopics(t.Context(), 3, 1, nil, "orders", "gone"); err != nil {
 			t.Fatal(err)
@@ -223,7 +219,7 @@ func TestGroupsOutliveTheBroker(t *testing.T) {
 		call[message.SyncGroupResponse](p, 3, &message.SyncGroupRequest{GroupID: "g", GenerationID: 1, MemberID: member.MemberID,
 			Assignments: []message.SyncGroupAssignment{{MemberID: member.MemberID, Assignment: []byte("all")}}})
 		for range 2 {
-			b = again()
+			b = restart()
 			admin = kadm.NewClient(newClient(t, b.Plain))
 			got, err := admin.FetchOffsets(t.Context(), "simple")
 			if err != nil {
@@ -247,9 +243,7 @@ func TestGroupsOutliveTheBroker(t *testing.T) {
 	}, noRebalanceDelay)
 }
 
-// TestStopWhileJoining: a stop answers a join that waits, and does not wait for
-// it.
-func TestStopWhileJoining(t *testing.T) {
+func TestShutdownCompletesPendingJoin(t *testing.T) {
 	b := brokertest.Start(t) // the first rebalance waits for more members
 	p := dial(t, b.Plain)
 	p.send(3, &message.JoinGroupRequest{GroupID: "g", SessionTimeoutMs: 30000, RebalanceTimeoutMs: 30000, ProtocolType: "consumer",
@@ -267,9 +261,9 @@ func TestStopWhileJoining(t *testing.T) {
 	}
 }
 
-// TestGroupsTakeTheirShareOfMemory: members with megabytes of metadata are refused
-// when memory.limit has no room for them, in however many groups, and so are offsets.
-func TestGroupsTakeTheirShareOfMemory(t *testing.T) {
+// Member metadata and offsets each have a budget, derived from memory.limit, that all
+// groups share.
+func TestGroupMemoryBudgets(t *testing.T) {
 	b := brokertest.Start(t, noRebalanceDelay, func(c *broker.Config) { c.MemoryLimit = 64 << 20 }) // members may keep 16 MiB
 	p := dial(t, b.Plain)
 	var got []kafka.Code
@@ -289,6 +283,6 @@ func TestGroupsTakeTheirShareOfMemory(t *testing.T) {
 	for i := 0; i < 4000 && commit(fmt.Sprint("c", i)) == kafka.NoError; i++ {
 	}
 	if first, another := commit("c0"), commit("another"); first != kafka.NoError || another != kafka.InvalidCommitOffsetSize {
-		t.Errorf("offsets that are there: %s, others: %s", first, another)
+		t.Errorf("commit to an existing group: %s, to a new group: %s; want NONE, INVALID_COMMIT_OFFSET_SIZE", first, another)
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"kaasd/internal/watch"
 )
 
-// tlsUser is an entry of the credentials file.
+// tlsUser returns a credentials file entry for a user with a client certificate.
 func tlsUser(name, cn string) string {
 	return fmt.Sprintf(`{"username":%q,"authType":"tls","tlsCN":%q}`, name, cn)
 }
@@ -31,43 +31,42 @@ func usersFile(entries ...string) string {
 	return file + "]}"
 }
 
-// A session that a certificate gave ends when the certificate means somebody
-// else, also while it is parked; sessions of other certificates stay.
-func TestSessionsOfTLSUsers(t *testing.T) {
+// A reload that maps a certificate to another principal closes its connections, even
+// during a fetch. Other connections stay open.
+func TestReloadClosesRemappedTLSConnections(t *testing.T) {
 	carol, dave := tlsUser("carol", "carol.example"), tlsUser("dave", "dave.example")
 	for name, next := range map[string]string{
-		"removed":          usersFile(dave),
-		"another tlsCN":    usersFile(tlsUser("carol", "caroline.example"), dave),
-		"another authType": usersFile(`{"username":"carol","authType":"plain","plainPassword":"p","tlsCN":"carol.example"}`, dave),
-		"another user's":   usersFile(tlsUser("eve", "carol.example"), dave),
+		"removed":                  usersFile(dave),
+		"another tlsCN":            usersFile(tlsUser("carol", "caroline.example"), dave),
+		"another authType":         usersFile(`{"username":"carol","authType":"plain","plainPassword":"p","tlsCN":"carol.example"}`, dave),
+		"CN moved to another user": usersFile(tlsUser("eve", "carol.example"), dave),
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := newTestPKI(t)
 			b, path := startWithCredentials(t, usersFile(carol, dave), n.listeners, func(c *broker.Config) { c.TLS.ClientAuth = certificate.Required })
-			of := func(cn string) *rawClient { return mustDialTLS(t, b.SSL, n.client(pkix.Name{CommonName: cn})) }
-			stays, rests, parks := of("dave.example"), of("carol.example"), of("carol.example")
-			for _, p := range []*rawClient{stays, rests, parks} {
+			dialCN := func(cn string) *rawClient { return mustDialTLS(t, b.SSL, n.client(pkix.Name{CommonName: cn})) }
+			unaffected, idle, fetching := dialCN("dave.example"), dialCN("carol.example"), dialCN("carol.example")
+			for _, p := range []*rawClient{unaffected, idle, fetching} {
 				p.versions()
 			}
 			fetch := fetchRequest("t", 0)
 			fetch.MaxWaitMs, fetch.MinBytes = 600_000, 50<<20
-			parks.send(12, fetch)
+			fetching.send(12, fetch)
 			reloadCredentials(t, b, path, next)
-			rests.expectClosed()
+			idle.expectClosed()
 			eventually(t, "carol has no connections", func() bool {
 				return scrape(t, b).sum("kaasd_connections", "listener", "SSL") == 1
 			})
-			stays.mustProduce("t", batch(10))
-			again := of("carol.example") // as whoever the certificate is now
+			unaffected.mustProduce("t", batch(10))
+			again := dialCN("carol.example") // authenticates as the new principal
 			again.versions()
 		})
 	}
 }
 
-// Log-ins that are under way while the file changes fifty times never fail: each
-// has a reload between its two steps.
-func TestScramLoginsDuringStormsOfReloads(t *testing.T) {
+// Each SCRAM exchange has a credentials reload between its two steps.
+func TestScramLoginSurvivesReload(t *testing.T) {
 	t.Parallel()
 	b, path := startWithCredentials(t, credentials(t, carol))
 	next := make(chan string)
@@ -87,19 +86,19 @@ func TestScramLoginsDuringStormsOfReloads(t *testing.T) {
 			}
 		})
 		if got := all[len(all)-1].ErrorCode; got != kafka.NoError {
-			t.Fatalf("log-in %d: %s", n, got)
+			t.Fatalf("login %d: %s", n, got)
 		}
 		p.versions()
 		n++
 	}
 	if n != 50 {
-		t.Errorf("%d log-ins", n)
+		t.Errorf("got %d logins, want 50", n)
 	}
 }
 
-// Another team's client stays connected although its log-in lasts a moment only:
-// it logs in again by itself, and loses nothing.
-func TestRealClientsLogInAgain(t *testing.T) {
+// With a short session lifetime, franz-go reauthenticates without losing records
+// (KIP-368).
+func TestClientReauthenticates(t *testing.T) {
 	t.Parallel()
 	b, _ := startWithCredentials(t, credentials(t, carol), func(c *broker.Config) { c.SessionLifetime = 1500 * time.Millisecond })
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.SASL), kgo.DefaultProduceTopic("t"), kgo.ProducerLinger(0),
@@ -122,6 +121,6 @@ func TestRealClientsLogInAgain(t *testing.T) {
 		return logins() >= 5
 	})
 	if got := scrape(t, b).sum("kaasd_authentications_total", "result", "failure"); got != 0 {
-		t.Errorf("%v log-ins failed", got)
+		t.Errorf("%v logins failed", got)
 	}
 }

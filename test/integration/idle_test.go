@@ -11,11 +11,10 @@ import (
 	"kaasd/internal/broker/brokertest"
 )
 
-// A client whose connections were closed because it was silent comes back
-// without a word: its next records are produced and read, once.
-func TestIdleClientsComeBack(t *testing.T) {
+// Clients reconnect after the idle timeout without losing or duplicating records.
+func TestIdleClientsReconnect(t *testing.T) {
 	t.Parallel()
-	b := brokertest.Start(t, func(c *broker.Config) { c.Network.IdleTimeout = time.Second }) // between the two requests of a new connection too
+	b := brokertest.Start(t, func(c *broker.Config) { c.Network.IdleTimeout = time.Second }) // must exceed the gap between a new connection's requests
 	client := newClient(t, b.Plain, kgo.DefaultProduceTopic("t"))
 	consumer := newClient(t, b.Plain, kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	for i := range 5 {
@@ -31,8 +30,7 @@ func TestIdleClientsComeBack(t *testing.T) {
 	}
 }
 
-// A fetch that waits longer than the idle limit is not idle.
-func TestParkedFetchesAreNotIdle(t *testing.T) {
+func TestWaitingFetchIsNotIdle(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t, func(c *broker.Config) { c.Network.IdleTimeout = time.Second })
 	p := dial(t, b.Plain)

@@ -17,7 +17,7 @@ func newClient(t *testing.T, address string, o ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(address), kgo.AllowAutoTopicCreation()}, o...)...)
 	if err != nil {
-		t.Fatalf("make a client: %v", err)
+		t.Fatalf("create client: %v", err)
 	}
 	t.Cleanup(client.Close)
 	return client
@@ -71,7 +71,7 @@ func TestClientProducesAndConsumesWithEveryCodec(t *testing.T) {
 	}
 }
 
-func TestQuotaSetOverTheAPIIsFelt(t *testing.T) {
+func TestAlteredQuotaThrottlesClient(t *testing.T) {
 	b := brokertest.Start(t)
 	throttled := make(chan time.Duration, 1000)
 	client := newClient(t, b.Plain, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.WithHooks(throttleHook(throttled)))
@@ -99,14 +99,14 @@ func (h throttleHook) OnBrokerThrottle(_ kgo.BrokerMetadata, d time.Duration, _ 
 
 func setQuota(t *testing.T, admin *kadm.Client, user, key string, value float64) {
 	t.Helper()
-	answers, err := admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
+	results, err := admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
 		Entity: kadm.ClientQuotaEntity{{Type: kafka.EntityUser, Name: &user}},
 		Ops:    []kadm.AlterClientQuotaOp{{Key: key, Value: value}},
 	}})
 	if err != nil {
 		t.Fatalf("alter quotas: %v", err)
 	}
-	for _, a := range answers {
+	for _, a := range results {
 		if a.Err != nil {
 			t.Fatalf("alter the quota of %s: %v", user, a.Err)
 		}

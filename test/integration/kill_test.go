@@ -24,14 +24,14 @@ func runKillable(t *testing.T, quotaModel string) *harness.Broker {
 		"--num-partitions", strconv.Itoa(killPartitions), "--quota-model", quotaModel)
 }
 
-// ledger is what one producer sent, and what was acknowledged of it.
-type ledger struct {
+// ackTracker records what one producer sent and which records were acknowledged.
+type ackTracker struct {
 	sent  atomic.Uint64
 	mu    sync.Mutex
 	acked []uint64
 }
 
-func (l *ledger) ack(n uint64) {
+func (l *ackTracker) ack(n uint64) {
 	l.mu.Lock()
 	l.acked = append(l.acked, n)
 	l.mu.Unlock()
@@ -39,7 +39,7 @@ func (l *ledger) ack(n uint64) {
 
 const killTopic, killPartitions = "killed", 4
 
-// killCount is how often the broker is killed in a test.
+// killCount returns how many times a test kills the broker. KAASD_KILLS overrides it.
 func killCount(t *testing.T) int {
 	t.Helper()
 	text := os.Getenv("KAASD_KILLS")
@@ -59,39 +59,39 @@ func TestKill(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
-	ledgers := make([]*ledger, killPartitions)
+	trackers := make([]*ackTracker, killPartitions)
 	stop := make(chan struct{})
 	var producers sync.WaitGroup
-	defer producers.Wait() // after a failure too: they report to t
+	defer producers.Wait() // the producers use t, so wait even after a failure
 	defer cancel()
-	for p := range ledgers {
-		ledgers[p] = &ledger{}
-		producers.Go(func() { produceUntil(ctx, t, k.Address, int32(p), ledgers[p], stop) })
+	for p := range trackers {
+		trackers[p] = &ackTracker{}
+		producers.Go(func() { produceUntil(ctx, t, k.Address, int32(p), trackers[p], stop) })
 	}
 	for range kills {
-		waitForAcks(ctx, t, ledgers)
+		waitForAcks(ctx, t, trackers)
 		<-time.After(time.Duration(rand.IntN(200)) * time.Millisecond)
 		k.KillAndRestart(t)
 	}
-	waitForAcks(ctx, t, ledgers)
+	waitForAcks(ctx, t, trackers)
 	close(stop)
 	producers.Wait()
 
 	total := 0
-	for p, l := range ledgers {
-		checkLedger(t, p, l, consumeAll(ctx, t, k.Address, int32(p), l.acked[len(l.acked)-1]))
+	for p, l := range trackers {
+		checkAcknowledged(t, p, l, consumeAll(ctx, t, k.Address, int32(p), l.acked[len(l.acked)-1]))
 		total += len(l.acked)
 	}
-	t.Logf("%d kills, %d acknowledged records, none lost, doubled or out of order", kills, total)
+	t.Logf("%d kills, %d acknowledged records, none lost, duplicated or reordered", kills, total)
 }
 
-// produceUntil sends numbered records, as many in flight as an idempotent
-// producer may have, until stop is closed and all are answered.
-func produceUntil(ctx context.Context, t *testing.T, address string, partition int32, l *ledger, stop <-chan struct{}) {
+// produceUntil sends numbered records with an idempotent producer until stop is closed,
+// then flushes.
+func produceUntil(ctx context.Context, t *testing.T, address string, partition int32, l *ackTracker, stop <-chan struct{}) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.AllowAutoTopicCreation(),
 		kgo.RecordRetries(1<<30), kgo.UnknownTopicRetries(-1), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
 		kgo.ProducerLinger(0), kgo.MetadataMinAge(50*time.Millisecond), kgo.MaxBufferedRecords(500), kgo.RetryTimeout(4*time.Minute), kgo.ConnIdleTimeout(time.Minute),
-		kgo.AlwaysRetryEOF()) // a kill right after a connection was made is no sign of a missing log-in
+		kgo.AlwaysRetryEOF()) // otherwise franz-go treats an early EOF as missing SASL
 	if err != nil {
 		t.Errorf("producer: %v", err)
 		return
@@ -125,22 +125,22 @@ func numbered(partition int32, n uint64) *kgo.Record {
 	return &kgo.Record{Topic: killTopic, Partition: partition, Value: append(value, make([]byte, 200)...)}
 }
 
-// waitForAcks waits until every producer has had an answer since the call.
-func waitForAcks(ctx context.Context, t *testing.T, ledgers []*ledger) {
+// waitForAcks waits for 50 more acknowledgements per producer.
+func waitForAcks(ctx context.Context, t *testing.T, trackers []*ackTracker) {
 	t.Helper()
-	for _, l := range ledgers {
+	for _, l := range trackers {
 		had := l.count()
 		for tick := time.NewTicker(5 * time.Millisecond); l.count() < had+50; {
 			select {
 			case <-tick.C:
 			case <-ctx.Done():
-				t.Fatal("a producer gets no more answers")
+				t.Fatal("timed out waiting for acknowledgements")
 			}
 		}
 	}
 }
 
-func (l *ledger) count() int {
+func (l *ackTracker) count() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.acked)
@@ -166,20 +166,20 @@ func consumeAll(ctx context.Context, t *testing.T, address string, partition int
 	return got
 }
 
-func checkLedger(t *testing.T, partition int, l *ledger, got []uint64) {
+func checkAcknowledged(t *testing.T, partition int, l *ackTracker, got []uint64) {
 	t.Helper()
-	there := make(map[uint64]bool, len(got))
+	seen := make(map[uint64]bool, len(got))
 	for i, n := range got {
-		if there[n] {
-			t.Fatalf("partition %d: record %d is there twice", partition, n)
+		if seen[n] {
+			t.Fatalf("partition %d: record %d is duplicated", partition, n)
 		}
 		if i > 0 && n < got[i-1] {
-			t.Fatalf("partition %d: record %d stands behind %d", partition, n, got[i-1])
+			t.Fatalf("partition %d: record %d follows record %d", partition, n, got[i-1])
 		}
-		there[n] = true
+		seen[n] = true
 	}
 	for _, n := range l.acked {
-		if !there[n] {
+		if !seen[n] {
 			t.Fatalf("partition %d: record %d was acknowledged and is lost", partition, n)
 		}
 	}

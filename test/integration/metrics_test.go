@@ -76,7 +76,7 @@ func used(t *testing.T, changes ...func(*broker.Config)) *brokertest.Broker {
 	dial(t, b.SASL).login("alice", "wrong")
 	dial(t, b.Plain).writeRaw([]byte("GET / HTTP/1.1\r\n\r\n"))
 	unserved := dial(t, b.Plain)
-	unserved.writeRaw(sized(header(93, 0)))
+	unserved.writeRaw(framed(header(93, 0)))
 	unserved.expectClosed()
 	awaitMuted(t, b, "produce", 1)
 	eventually(t, "closed connections are gone", func() bool {

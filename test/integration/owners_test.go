@@ -92,9 +92,9 @@ func TestPartitionsHaveOneOwner(t *testing.T) {
 			victim := new(killable)
 			killed := start(victim)
 			others := []*consumer{start(new(killable))}
-			members(t, admin, 2)
+			awaitMembers(t, admin, 2)
 			others = append(others, start(new(killable)))
-			members(t, admin, 3)
+			awaitMembers(t, admin, 3)
 			producer := newClient(t, b.Plain, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 			sent := 0
 			produce := func() {
@@ -109,7 +109,7 @@ func TestPartitionsHaveOneOwner(t *testing.T) {
 			eventually(t, "the victim reads", func() bool { return killed.count() > 0 })
 			victim.kill()
 			produce()
-			members(t, admin, 2)
+			awaitMembers(t, admin, 2)
 			produce()
 			eventually(t, "every record is read", func() bool {
 				seen := map[string]bool{}

@@ -22,17 +22,17 @@ import (
 // what is waited for comes at once on an idle machine.
 const waitTimeout = 30 * time.Second
 
-// eventually waits until the condition holds.
-func eventually(t *testing.T, what string, holds func() bool) {
+// eventually polls condition until it is true, and fails the test after waitTimeout.
+func eventually(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	look := time.NewTicker(2 * time.Millisecond)
-	defer look.Stop()
-	late := time.After(waitTimeout)
-	for !holds() {
+	ticker := time.NewTicker(2 * time.Millisecond)
+	defer ticker.Stop()
+	deadline := time.After(waitTimeout)
+	for !condition() {
 		select {
-		case <-look.C:
-		case <-late:
-			t.Fatalf("%s: not within %v", what, waitTimeout)
+		case <-ticker.C:
+		case <-deadline:
+			t.Fatalf("waiting until %s: timed out after %v", what, waitTimeout)
 		}
 	}
 }
@@ -42,9 +42,9 @@ type rawClient struct {
 	t testing.TB
 	net.Conn
 	clientID     string
-	nullClientID bool // no client id at all
+	nullClientID bool
 	correlation  int32
-	pending      []pendingRequest // what is still to be answered, in order
+	pending      []pendingRequest // requests awaiting a response, oldest first
 }
 
 type pendingRequest struct {
@@ -63,7 +63,7 @@ func dial(t testing.TB, address string) *rawClient {
 	return &rawClient{t: t, Conn: conn, clientID: "peer"}
 }
 
-// apiOf finds the API by the type of its request or response.
+// apiOf returns the API that a request or response belongs to.
 func apiOf(t testing.TB, m codec.Message) message.API {
 	t.Helper()
 	for _, api := range message.APIs() {
@@ -71,12 +71,12 @@ func apiOf(t testing.TB, m codec.Message) message.API {
 			return api
 		}
 	}
-	t.Fatalf("%T is no message of an API", m)
+	t.Fatalf("%T belongs to no API", m)
 	return message.API{}
 }
 
-// send writes a request and does not wait for its answer. It gives the bytes
-// that a quota charges for it: the frame without its size.
+// send writes a request without waiting for the response. It returns the size that
+// quotas charge: the frame without its length prefix.
 func (p *rawClient) send(version int16, m codec.Message) int {
 	p.t.Helper()
 	frame := p.frame(version, m)
@@ -86,7 +86,7 @@ func (p *rawClient) send(version int16, m codec.Message) int {
 	return len(frame) - 4
 }
 
-// frame makes the bytes of the next request.
+// frame encodes a request with the next correlation ID.
 func (p *rawClient) frame(version int16, m codec.Message) []byte {
 	p.t.Helper()
 	p.correlation++
@@ -109,14 +109,14 @@ func (p *rawClient) frameWithBody(api message.API, version int16, body []byte) [
 		p.t.Fatalf("encode a header: %v", err)
 	}
 	if api.IsFlexible(version) {
-		head = head[:len(head)-1] // the tags of the empty body
+		head = head[:len(head)-1] // drop the empty body's tagged fields
 	}
 	frame := append(head, body...)
 	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
 	return frame
 }
 
-// noFields is the message of an empty body.
+// noFields is an empty request body.
 type noFields struct{}
 
 func (noFields) Fields(*codec.Cursor) {}
@@ -134,18 +134,18 @@ func (p *rawClient) writeRaw(b []byte) {
 // expectNoResponse says that the request that was sent last is not answered (acks=0).
 func (p *rawClient) expectNoResponse() { p.pending = p.pending[:len(p.pending)-1] }
 
-// read takes the answer to the oldest request that has none.
+// read decodes the response to the oldest pending request into m.
 func (p *rawClient) read(m codec.Message) {
 	p.t.Helper()
 	next := p.pending[0]
 	p.pending = p.pending[1:]
 	if want := reflect.TypeOf(next.api.NewResponse()); reflect.TypeOf(m) != want {
-		p.t.Fatalf("the next answer is a %v, not a %T", want, m)
+		p.t.Fatalf("the next response is a %v, not a %T", want, m)
 	}
 	body := p.readResponse(next.correlation)
 	if next.api.FlexibleResponseHeader(next.version) {
 		if body[0] != 0 {
-			p.t.Fatalf("the header of the answer has %d tags", body[0])
+			p.t.Fatalf("response header has %d tagged fields, want 0", body[0])
 		}
 		body = body[1:]
 	}
@@ -159,10 +159,10 @@ func (p *rawClient) readResponse(correlation int32) []byte {
 	p.t.Helper()
 	frame := p.readFrame()
 	if len(frame) < 4 {
-		p.t.Fatalf("the answer has %d bytes", len(frame))
+		p.t.Fatalf("response has %d bytes, want at least 4", len(frame))
 	}
 	if got := int32(binary.BigEndian.Uint32(frame)); got != correlation {
-		p.t.Fatalf("got the answer to request %d, want that to %d", got, correlation)
+		p.t.Fatalf("correlation ID = %d, want %d", got, correlation)
 	}
 	return frame[4:]
 }
@@ -171,7 +171,7 @@ func (p *rawClient) readFrame() []byte {
 	p.t.Helper()
 	frame, err := p.tryReadFrame()
 	if err != nil {
-		p.t.Fatalf("read an answer: %v", err)
+		p.t.Fatalf("read response: %v", err)
 	}
 	return frame
 }
@@ -183,11 +183,11 @@ func (p *rawClient) tryReadFrame() ([]byte, error) {
 	}
 	var size [4]byte
 	if _, err := io.ReadFull(p, size[:]); err != nil {
-		return nil, fmt.Errorf("the size: %w", err)
+		return nil, fmt.Errorf("read length prefix: %w", err)
 	}
 	frame := make([]byte, binary.BigEndian.Uint32(size[:]))
 	if _, err := io.ReadFull(p, frame); err != nil {
-		return nil, fmt.Errorf("%d bytes: %w", len(frame), err)
+		return nil, fmt.Errorf("read %d-byte frame: %w", len(frame), err)
 	}
 	return frame, nil
 }
@@ -200,7 +200,7 @@ func (p *rawClient) waitClosed() error {
 	var one [1]byte
 	switch n, err := p.Read(one[:]); {
 	case n > 0:
-		return fmt.Errorf("got byte %#x, want the end of the connection", one[0])
+		return fmt.Errorf("got byte %#x, want EOF", one[0])
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
 		return nil
 	case errors.Is(err, os.ErrDeadlineExceeded):
@@ -218,7 +218,7 @@ func (p *rawClient) expectClosed() {
 	}
 }
 
-// call sends a request and waits for its answer.
+// call sends a request and returns its response.
 func call[Resp any, M interface {
 	*Resp
 	codec.Message
@@ -232,19 +232,19 @@ func call[Resp any, M interface {
 
 func ptr[T any](v T) *T { return &v }
 
-// versions asks for the APIs, the request that is always in order.
+// versions sends ApiVersions v0. Tests use it to check that a connection works.
 func (p *rawClient) versions() *message.ApiVersionsResponse {
 	p.t.Helper()
 	return call[message.ApiVersionsResponse](p, 0, &message.ApiVersionsRequest{})
 }
 
-// flexibleVersions asks for the APIs in a version that tells features too.
+// flexibleVersions sends ApiVersions v4, whose response includes features.
 func (p *rawClient) flexibleVersions() *message.ApiVersionsResponse {
 	p.t.Helper()
 	return call[message.ApiVersionsResponse](p, 4, &message.ApiVersionsRequest{ClientSoftwareName: "peer", ClientSoftwareVersion: "1"})
 }
 
-// newTopic makes a topic of one partition and gives its id.
+// newTopic creates a topic with one partition and returns its ID.
 func (p *rawClient) newTopic(name string, configs ...message.CreateTopicsConfig) kafka.TopicID {
 	p.t.Helper()
 	resp := call[message.CreateTopicsResponse](p, 7, &message.CreateTopicsRequest{
@@ -257,13 +257,12 @@ func (p *rawClient) newTopic(name string, configs ...message.CreateTopicsConfig)
 	return resp.Topics[0].TopicID
 }
 
-// isReset says whether a connection was closed before everything sent to it was
-// read.
+// isReset reports whether the broker closed the connection with unread data.
 func isReset(err error) bool {
 	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
-// drain says no more, and takes whatever comes until the broker closes.
+// drain half-closes the connection and discards input until the broker closes it.
 func (p *rawClient) drain() {
 	p.t.Helper()
 	_ = p.Conn.(*net.TCPConn).CloseWrite()

@@ -387,7 +387,7 @@ func rateOfManyConnections(t *testing.T, model func(*broker.Config)) {
 // Records come back whole through both quotas, also for clients that expect the
 // broker to wait before it answers.
 func TestThrottledClientsLoseNothing(t *testing.T) {
-	for _, c := range clientGenerations() {
+	for _, c := range clientVersions() {
 		t.Run(c.name, func(t *testing.T) {
 			b := brokertest.Start(t)
 			dial(t, b.Plain).alter(anonymous, set(kafka.ProducerByteRate, 1_000_000), set(kafka.ConsumerByteRate, 1_000_000))

@@ -106,7 +106,7 @@ func (r *recorded) replay(t *testing.T, byID map[string]*recorded) string {
 	p := s.enter(byID)
 	defer p.Close()
 	s.openSession(p)
-	p.writeRaw(sized(s.request()))
+	p.writeRaw(framed(s.request()))
 	return r.judge(p, s)
 }
 
@@ -189,7 +189,7 @@ func (s *scene) enter(byID map[string]*recorded) *rawClient {
 	case s.r.throughLogIn():
 		p := dial(s.t, s.b.SASL)
 		for _, id := range s.r.Before {
-			p.writeRaw(sized(byID[id].Request))
+			p.writeRaw(framed(byID[id].Request))
 			p.readFrame()
 		}
 		return p

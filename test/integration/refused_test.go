@@ -14,11 +14,11 @@ import (
 // An error of acks=0 can only be told by closing the connection.
 func TestUnansweredErrorEndsTheConnection(t *testing.T) {
 	b := brokertest.Start(t)
-	client := newBeside(t, b)
+	client := newHealthyClient(t, b)
 	p := dial(t, b.Plain)
 	p.send(9, produceRequest("none", 0, batch(10)))
 	p.expectClosed()
-	client.served(t)
+	client.expectServed(t)
 }
 
 // Topic ids that are not known are 100, the zero id among them.

@@ -205,13 +205,13 @@ func TestRawTokens(t *testing.T) {
 		return p
 	}
 	p := shaken()
-	p.writeRaw(sized([]byte("\x00p\x00p-secret")))
+	p.writeRaw(framed([]byte("\x00p\x00p-secret")))
 	if got := p.readFrame(); len(got) != 0 {
 		t.Errorf("the token is answered %x", got)
 	}
 	p.mustProduce("t", batch(10))
 	p = shaken()
-	p.writeRaw(sized([]byte("\x00p\x00wrong")))
+	p.writeRaw(framed([]byte("\x00p\x00wrong")))
 	p.expectClosed()
 }
 

@@ -46,7 +46,7 @@ func withDataDir(dir string) func(*broker.Config) {
 	return func(c *broker.Config) { c.DataDir, c.Storage.DiskReserve = dir, 0 }
 }
 
-// dialAs is a peer that has logged in with SASL/PLAIN.
+// dialAs connects and authenticates with SASL/PLAIN.
 func dialAs(t *testing.T, address, user, password string) *rawClient {
 	t.Helper()
 	p := dial(t, address)

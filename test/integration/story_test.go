@@ -91,7 +91,7 @@ func TestStoriesOfTheKafkaModel(t *testing.T) {
 		t.Fatalf("%d stories, want 78", len(all))
 	}
 	for _, s := range all {
-		t.Run(s.Name, func(t *testing.T) { s.play(t, kafkaModel, differencesOfKafka) })
+		t.Run(s.Name, func(t *testing.T) { s.play(t, kafkaModel, kafkaModelDifferences) })
 	}
 }
 
@@ -99,12 +99,12 @@ func TestStoriesOfTheKafkaModel(t *testing.T) {
 // for what stands in differencesOfUser.
 func TestStoriesOfTheUserModel(t *testing.T) {
 	left := map[string]bool{}
-	for _, name := range metByUserModel {
+	for _, name := range userModelScenarios {
 		left[name] = true
 	}
 	for _, s := range stories(t) {
 		if left[s.Name] {
-			t.Run(s.Name, func(t *testing.T) { s.play(t, func(*broker.Config) {}, differencesOfUser) })
+			t.Run(s.Name, func(t *testing.T) { s.play(t, func(*broker.Config) {}, userModelDifferences) })
 			delete(left, s.Name)
 		}
 	}
@@ -260,7 +260,7 @@ func TestDifferencesAreTold(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, d := range differencesOfKafka {
+	for _, d := range kafkaModelDifferences {
 		if d.why == "" || !strings.Contains(string(page), "`"+d.story+"`") {
 			t.Errorf("docs/kafka-differences.md does not name %s", d.story)
 		}

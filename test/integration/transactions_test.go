@@ -66,7 +66,7 @@ func TestFirstRequestsOfATransaction(t *testing.T) {
 	}
 	for _, key := range []int16{24, 25, 26, 28} { // what would follow
 		follows := dial(t, p.RemoteAddr().String())
-		follows.writeRaw(sized(header(key, 0), make([]byte, 64)))
+		follows.writeRaw(framed(header(key, 0), make([]byte, 64)))
 		follows.expectClosed()
 	}
 }
@@ -78,7 +78,7 @@ func TestEverythingIsCommitted(t *testing.T) {
 	p.newTopic("t")
 	p.mustProduce("t", batch(10))
 	for id, want := range map[*string]kafka.Code{nil: kafka.TransactionalIDAuthorizationFailed, ptr("tx"): kafka.InvalidTxnState} {
-		req := produceRequest("t", -1, transactional())
+		req := produceRequest("t", -1, transactionalBatch())
 		req.TransactionalID = id
 		if got := p.produceOne(9, req); got.ErrorCode != want {
 			t.Errorf("a transactional batch of %q: %s, want %s", deref(id), got.ErrorCode, want)

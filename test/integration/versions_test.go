@@ -17,9 +17,9 @@ func TestVersionsOfAnotherAge(t *testing.T) {
 	for _, address := range []string{b.Plain, b.SASL} {
 		for _, request := range [][]byte{
 			unhex(t, "00000013"+"0012"+"0063"+"00000007"+"0003616263"+"00"+"0278"+"0231"+"00"),
-			sized(header(18, 5), []byte{0, 2, 'x', 2, '1', 0, 0xff, 0xff}),
-			sized(header(18, 6), []byte{0}, bytes.Repeat([]byte{0xff}, 40)),
-			sized(header(18, 99), []byte{0}),
+			framed(header(18, 5), []byte{0, 2, 'x', 2, '1', 0, 0xff, 0xff}),
+			framed(header(18, 6), []byte{0}, bytes.Repeat([]byte{0xff}, 40)),
+			framed(header(18, 99), []byte{0}),
 		} {
 			p := dial(t, address)
 			p.writeRaw(request)
