@@ -23,7 +23,7 @@ func encodings(t *testing.T, text string) map[string]string {
 	}
 	return map[string]string{
 		"BOM and CRLF": "\ufeff" + crlf, "CR": strings.ReplaceAll(text, "\n", "\r"), "UTF-16": utf16,
-		"blank last line": text + "\n", "no final newline": strings.TrimSuffix(text, "\n"),
+		"blank last line": text + "\n  \n", "no final newline": strings.TrimSuffix(text, "\n"),
 	}
 }
 
@@ -43,6 +43,10 @@ func TestLoginWithAnyEncoding(t *testing.T) {
 		properties := "security.protocol=SASL_PLAINTEXT \nsasl.mechanism=SCRAM-SHA-512\n" +
 			"sasl.jaas.config=ScramLoginModule required username='" + user + "' password='" + password + "';\n"
 		mustRun(t, env, "quota", "describe", "--command-config", writeFile(t, encodings(t, properties)[user]))
+	}
+	code, _, stderr := run(env, "quota", "describe", "--sasl-user", "CR", "--sasl-password-file", writeFile(t, password+" "))
+	if code != exit.Rejected || !strings.Contains(stderr, "whitespace") {
+		t.Errorf("password with an extra space: got exit %d, %q", code, stderr)
 	}
 }
 

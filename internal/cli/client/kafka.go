@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -56,6 +57,9 @@ func Connect(ctx context.Context, o Options) (*Cluster, error) {
 		default:
 			return c, err
 		}
+	}
+	if failed != nil && s.login.password != strings.TrimSpace(s.login.password) {
+		failed = fmt.Errorf("%w; the password starts or ends with whitespace", failed)
 	}
 	return nil, cmp.Or(failed, unsupported)
 }

@@ -139,6 +139,8 @@ func TestInvalidProperties(t *testing.T) {
 		"a=b\nc=\\usecret":                                         `file:2: \u must`,
 		"node.id=1\nssl.key.password=secret":                       "broker properties",
 		"KafkaClient {\n a required password=secret;\n};":          "JAAS",
+		`security.protocol="SSL"`:                                  "remove the quotes",
+		strings.ReplaceAll(aliceLogin, " ", "\u00a0"):              "no-break space",
 		"security.protocol=SASL_SSL":                               "sasl.mechanism is missing",
 		useSCRAM:                                                   "sasl.jaas.config is missing",
 		useSCRAM + "sasl.mechanism=secret":                         "file:3: sasl.mechanism: unsupported",

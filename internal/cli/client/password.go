@@ -2,20 +2,22 @@ package client
 
 import (
 	"errors"
-	"strings"
+	"regexp"
 
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/textfile"
 )
 
+var trailingLines = regexp.MustCompile(`\n\s*$`)
+
 // ParsePassword returns the password in a file that textfile has decoded: its
-// content without trailing line breaks. Every command that sets or sends a
+// content without trailing blank lines. Every command that sets or sends a
 // password uses it, so that they agree on what a file means.
 func ParsePassword(text []byte) (string, error) {
 	if err := textfile.Mismatch(text, "a password"); err != nil {
 		return "", err
 	}
-	return strings.TrimRight(string(text), "\n"), nil
+	return trailingLines.ReplaceAllString(string(text), ""), nil
 }
 
 // passwordFromFlags reads the password for a user flag and a password file flag,

@@ -25,8 +25,16 @@ type property struct {
 	value  string
 }
 
+// errorf reports an invalid value and points out causes that are easy to overlook.
 func (p property) errorf(format string, args ...any) error {
-	return exit.Errorf(exit.Input, "%s: %w", p.source, fmt.Errorf(format, args...))
+	hint := ""
+	switch {
+	case strings.IndexAny(p.value, `"'`) == 0:
+		hint = "; remove the quotes around the value"
+	case strings.Contains(p.value, "\u00a0"):
+		hint = "; the value contains a no-break space"
+	}
+	return exit.Errorf(exit.Input, "%s: %w%s", p.source, fmt.Errorf(format, args...), hint)
 }
 
 // get returns the first of keys that has a value. Callers list the Java name of

@@ -62,7 +62,7 @@ func readStore(location, inline property) (data []byte, origin property, err err
 		}
 		return []byte(inline.value), inline, nil
 	}
-	origin = property{source: location.source + ": " + redact(location.value)}
+	origin = property{location.source + ": " + redact(location.value), location.value}
 	data, err = textfile.Read(location.value, maxFileSize)
 	switch {
 	case err != nil:

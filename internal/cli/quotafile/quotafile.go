@@ -42,7 +42,12 @@ type Entry struct {
 	Value  float64
 }
 
-var yamlMarker = regexp.MustCompile(`(?m)^(---| *["']?quotas["']? *:)`)
+var (
+	yamlMarker = regexp.MustCompile(`(?m)^(---|( *quotas|["']quotas["']) *:)`)
+	// pastedSeparator matches a name that has swallowed the next component because
+	// copying from a web page replaced the space between them.
+	pastedSeparator = regexp.MustCompile(`,\xa0(user=|client-id[= \xa0])|', client-id\xa0'`)
+)
 
 // Parse detects the format of text, which textfile has decoded, and returns its
 // entries. Errors start with name and have the code exit.Input.
@@ -58,6 +63,8 @@ func Parse(name string, text []byte) ([]Entry, error) {
 		p.parseJSON(text)
 	case yamlMarker.Match(text):
 		p.parseYAML(text)
+	case bytes.Contains(text, []byte(`"quotas":`)):
+		p.fail(1, errors.New("unexpected text before the JSON object"))
 	default:
 		p.parseKafkaConfigs(string(text))
 	}
@@ -128,6 +135,8 @@ func validateEntity(entity clientquota.Entity) error {
 			return fmt.Errorf("duplicate entity type %s", c.Type)
 		case c.Name != nil && *c.Name == "":
 			return fmt.Errorf("empty %s name", c.Type)
+		case c.Name != nil && pastedSeparator.MatchString(*c.Name):
+			return errors.New("the entity contains a no-break space (replace it with a space)")
 		}
 		seen[c.Type] = true
 	}

@@ -99,6 +99,10 @@ func TestParseErrors(t *testing.T) {
 		{list(`"entity":"{a}","key":"k","value":1`), "{type=name}"},
 		{list(`"entity":"{user=a}","key":"k"`), "k has no value"},
 
+		{"// secret\n{\n \"quotas\": []}", "f:1: unexpected text before the JSON object"},
+		{list(`"entity":"{client-id=c,\u00a0user=a}","key":"k","value":1`), "no-break space"},
+		{"Configs for user-principal 'a',\u00a0client-id 'c' are k=1", "no-break space"},
+
 		{"quotas: *secret", "invalid YAML"},
 		{"quotas: secret", `f:1: "quotas" must be a list`},
 		{"quotas: []\nquotas: []", `a single "quotas" key`},
