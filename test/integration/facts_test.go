@@ -84,7 +84,7 @@ var compatibilityCases = []compatibilityCase{
 }
 
 func TestCompatibilityCases(t *testing.T) {
-	byID := map[string]*recorded{}
+	byID := map[string]*exchange{}
 	for _, r := range recordings(t) {
 		byID[r.ID] = r
 	}
@@ -104,9 +104,9 @@ func TestCompatibilityCases(t *testing.T) {
 }
 
 // checkRecording verifies that r shows the behavior and is not exempt from comparison.
-func (f compatibilityCase) checkRecording(t *testing.T, r *recorded, id string) {
+func (f compatibilityCase) checkRecording(t *testing.T, r *exchange, id string) {
 	t.Helper()
-	if r == nil || differsFromRecorded(id) != "" {
+	if r == nil || differenceReason(id) != "" {
 		t.Errorf("recording %s is missing or listed as a difference", id)
 		return
 	}
@@ -114,7 +114,7 @@ func (f compatibilityCase) checkRecording(t *testing.T, r *recorded, id string) 
 		return
 	}
 	key, version, _ := codec.PeekKey(r.Request)
-	lines := strings.Join(shapeOf(newScene(t, brokertest.Start(t), r, key, version).recorded).lines(), "\n")
+	lines := strings.Join(shapeOf(newReplayFixture(t, brokertest.Start(t), r, key, version).recorded).lines(), "\n")
 	if !strings.Contains(lines, f.want) {
 		t.Errorf("shape of %s does not contain %q:\n%s", id, f.want, lines)
 	}
@@ -246,7 +246,7 @@ func compressedGarbage(t *testing.T, _ *brokertest.Broker) {
 func resend(t *testing.T, p *rawClient, id string) message.ProduceResponsePartition {
 	t.Helper()
 	all := recordings(t)
-	r := all[slices.IndexFunc(all, func(r *recorded) bool { return r.ID == id })]
+	r := all[slices.IndexFunc(all, func(r *exchange) bool { return r.ID == id })]
 	key, version, _ := codec.PeekKey(r.Request)
 	p.writeRaw(framed(r.Request))
 	_, body, err := codec.ParseResponseHeader(p.readFrame(), version >= 9)
@@ -292,7 +292,7 @@ func literalDefaultUsername(t *testing.T, b *brokertest.Broker) {
 	p := dial(t, b.Plain)
 	p.alterEntity(entityOf(named(kafka.EntityUser, "<default>")), set(kafka.ProducerByteRate, 100))
 	all := p.describeAll(1, false).Entries
-	if len(all) != 1 || text(all[0].Entity[0].EntityName) != "<default>" {
+	if len(all) != 1 || stringOrEmpty(all[0].Entity[0].EntityName) != "<default>" {
 		t.Errorf("got %+v", all)
 	}
 }

@@ -15,8 +15,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Topics cannot use up the machine together, however they come to be.
-func TestPartitionsInAll(t *testing.T) {
+// The broker-wide partition limit applies to CreateTopics and CreatePartitions.
+func TestBrokerPartitionLimit(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	create := func(name string, partitions int32) kafka.Code {
 		return call[message.CreateTopicsResponse](p, 7, &message.CreateTopicsRequest{
@@ -41,9 +41,8 @@ func TestPartitionsInAll(t *testing.T) {
 	}
 }
 
-// Compressed records are opened only where that is asked for (INVALID_RECORD then),
-// and kept as they were produced elsewhere.
-func TestCompressedRecordsAreOpenedOnRequest(t *testing.T) {
+// Compressed records are decompressed and validated only with log.validate.records=true.
+func TestValidateRecordsSetting(t *testing.T) {
 	for validate, want := range map[string]kafka.Code{"false": kafka.NoError, "true": kafka.InvalidRecord} {
 		b := brokertest.Start(t, func(c *broker.Config) { c.Properties = map[string]string{"log.validate.records": validate} })
 		p := dial(t, b.Plain)
@@ -60,9 +59,9 @@ func TestCompressedRecordsAreOpenedOnRequest(t *testing.T) {
 	}
 }
 
-// A client may say itself that the broker's time counts (Kafka 4.4.0 takes that):
-// where it does not, the batch is taken, and its times are the producer's.
-func TestAppendTimeBitOfAClient(t *testing.T) {
+// Like Kafka 4.4.0, the broker accepts a batch with the LogAppendTime attribute. The
+// topic config still decides whose timestamps are stored.
+func TestProduceWithLogAppendTimeAttribute(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("created")
 	p.newTopic("appended", topicConfig("message.timestamp.type", "LogAppendTime"))
@@ -83,12 +82,11 @@ func TestAppendTimeBitOfAClient(t *testing.T) {
 	}
 }
 
-// Connections cannot use up the memory: where nobody says how many there may be, half
-// of it is enough for them.
-func TestConnectionsWithinMemory(t *testing.T) {
+// Without max.connections, memory.limit determines the connection limit.
+func TestConnectionLimitFollowsMemoryLimit(t *testing.T) {
 	b := brokertest.Start(t, func(c *broker.Config) { c.MemoryLimit = 1 << 20 })
-	const room = 64 // the least
-	for range room {
+	const maxConnections = 64 // the minimum
+	for range maxConnections {
 		p := dial(t, b.Plain)
 		call[message.ApiVersionsResponse](p, 0, &message.ApiVersionsRequest{})
 	}
@@ -99,6 +97,6 @@ func TestConnectionsWithinMemory(t *testing.T) {
 	defer nc.Close()
 	nc.SetReadDeadline(time.Now().Add(10 * time.Second))
 	if _, err := nc.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("connection %d was let in: %v", room+1, err)
+		t.Errorf("connection %d was accepted: %v", maxConnections+1, err)
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// oldMessage is a message as it was before record batches, of magic 0 or 1.
-func oldMessage(magic byte, value []byte) []byte {
+// legacyMessageSet encodes one message with magic 0 or 1.
+func legacyMessageSet(magic byte, value []byte) []byte {
 	body := []byte{magic, 0}
 	if magic == 1 {
 		body = binary.BigEndian.AppendUint64(body, uint64(time.Now().UnixMilli()))
@@ -27,27 +27,27 @@ func oldMessage(magic byte, value []byte) []byte {
 	return append(set, message...)
 }
 
-// Message sets of old are refused in every version (KIP-724), and so is what is
-// near to one batch but not one.
-func TestMessageSetsAreRefused(t *testing.T) {
+// Every Produce version rejects legacy message sets (KIP-724) and anything else that is
+// not exactly one record batch.
+func TestProduceRequiresOneRecordBatch(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	id := p.newTopic("t")
 	good := batch(20)
 	moved := batch(20)
 	moved.Stamp(1, -1)
 	for name, records := range map[string]record.Batch{
-		"magic 0":                   oldMessage(0, []byte("a value that is long enough to be one")),
-		"magic 1":                   oldMessage(1, []byte("a value that is long enough to be one")),
-		"magic 1, two":              slices.Concat(oldMessage(1, make([]byte, 50)), oldMessage(1, make([]byte, 50))),
-		"magic 1, short":            oldMessage(1, nil),
-		"a batch and an old one":    slices.Concat(good, oldMessage(1, make([]byte, 50))),
-		"two batches":               slices.Concat(good, good),
-		"a batch and a byte":        slices.Concat(good, []byte{0}),
-		"a batch without its end":   good[:len(good)-1],
-		"nothing":                   {},
-		"an offset other than 0":    moved,
-		"a header, and no more":     good[:61],
-		"twelve bytes, and no more": good[:12],
+		"magic 0":                  legacyMessageSet(0, []byte("a value that is long enough to be one")),
+		"magic 1":                  legacyMessageSet(1, []byte("a value that is long enough to be one")),
+		"magic 1, two":             slices.Concat(legacyMessageSet(1, make([]byte, 50)), legacyMessageSet(1, make([]byte, 50))),
+		"magic 1, short":           legacyMessageSet(1, nil),
+		"batch and legacy message": slices.Concat(good, legacyMessageSet(1, make([]byte, 50))),
+		"two batches":              slices.Concat(good, good),
+		"a batch and a byte":       slices.Concat(good, []byte{0}),
+		"truncated batch":          good[:len(good)-1],
+		"nothing":                  {},
+		"nonzero base offset":      moved,
+		"header only":              good[:61],
+		"offset and length only":   good[:12],
 	} {
 		t.Run(name, func(t *testing.T) {
 			p.t = t
@@ -56,13 +56,13 @@ func TestMessageSetsAreRefused(t *testing.T) {
 				req.TopicData[0].TopicID = id
 				answer := p.produceOne(version, req)
 				if answer.ErrorCode != kafka.InvalidRecord || answer.BaseOffset != -1 {
-					t.Errorf("version %d: %s at %d", version, answer.ErrorCode, answer.BaseOffset)
+					t.Errorf("version %d: %s at offset %d, want INVALID_RECORD at -1", version, answer.ErrorCode, answer.BaseOffset)
 				}
 			}
 		})
 	}
 	p.t = t
 	if got := endOffset(p, "t"); got != 0 {
-		t.Errorf("%d records were stored", got)
+		t.Errorf("%d records were stored, want 0", got)
 	}
 }

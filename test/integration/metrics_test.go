@@ -21,9 +21,9 @@ import (
 	"kaasd/internal/kafka"
 )
 
-var rewriteGolden = flag.Bool("rewrite", false, "write what is found into the golden files")
+var rewriteGolden = flag.Bool("rewrite", false, "update the golden files")
 
-// golden compares lines with a file of testdata.
+// golden compares lines with a file in testdata.
 func golden(t *testing.T, name string, lines []string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
@@ -42,9 +42,8 @@ func golden(t *testing.T, name string, lines []string) {
 	}
 }
 
-// own are the families of kaasd, sorted, without those of Go and the process
-// and without the names of Kafka.
-func (s metricFamilies) own() []*dto.MetricFamily {
+// kaasdFamilies returns the families with the kaasd_ prefix, sorted by name.
+func (s metricFamilies) kaasdFamilies() []*dto.MetricFamily {
 	var all []*dto.MetricFamily
 	for _, f := range s {
 		if strings.HasPrefix(f.GetName(), "kaasd_") {
@@ -57,8 +56,8 @@ func (s metricFamilies) own() []*dto.MetricFamily {
 
 func typeOf(f *dto.MetricFamily) string { return strings.ToLower(f.GetType().String()) }
 
-// used is a broker that has seen something of everything that is counted.
-func used(t *testing.T, changes ...func(*broker.Config)) *brokertest.Broker {
+// startExercisedBroker starts a broker and sends traffic that touches every metric.
+func startExercisedBroker(t *testing.T, changes ...func(*broker.Config)) *brokertest.Broker {
 	t.Helper()
 	n := newTestPKI(t)
 	web := filepath.Join(t.TempDir(), "web.yml")
@@ -75,9 +74,9 @@ func used(t *testing.T, changes ...func(*broker.Config)) *brokertest.Broker {
 	p.exceedQuota("t")
 	dial(t, b.SASL).login("alice", "wrong")
 	dial(t, b.Plain).writeRaw([]byte("GET / HTTP/1.1\r\n\r\n"))
-	unserved := dial(t, b.Plain)
-	unserved.writeRaw(framed(header(93, 0)))
-	unserved.expectClosed()
+	unsupported := dial(t, b.Plain)
+	unsupported.writeRaw(framed(header(93, 0)))
+	unsupported.expectClosed()
 	awaitMuted(t, b, "produce", 1)
 	eventually(t, "closed connections are gone", func() bool {
 		all := scrape(t, b)
@@ -86,38 +85,37 @@ func used(t *testing.T, changes ...func(*broker.Config)) *brokertest.Broker {
 	return b
 }
 
-// The names, types and labels are what dashboards and alerts are made of: a
-// change here is one that operators notice.
-func TestMetricsAreTheListed(t *testing.T) {
-	user := scrape(t, used(t))
+// Dashboards and alerts depend on metric names, types and labels, so changing a golden
+// file is a user-visible change.
+func TestMetricFamilies(t *testing.T) {
+	user := scrape(t, startExercisedBroker(t))
 	golden(t, "metrics.txt", user.families("kaasd_"))
 	for _, name := range []string{"go_goroutines", "go_memstats_heap_alloc_bytes", "process_open_fds", "process_resident_memory_bytes", "process_start_time_seconds"} {
 		if user[name] == nil {
 			t.Errorf("%s is missing", name)
 		}
 	}
-	all := scrape(t, usedOfKafka(t))
+	all := scrape(t, startExercisedKafkaBroker(t))
 	golden(t, "metrics-kafka.txt", all.families("kaasd_"))
 	golden(t, "metrics-kafka-names.txt", all.families("kafka_server_"))
 }
 
-// usedOfKafka is a broker of the kafka model that has seen what only that
-// counts as well.
-func usedOfKafka(t *testing.T) *brokertest.Broker {
+// startExercisedKafkaBroker also touches the metrics specific to the kafka quota model.
+func startExercisedKafkaBroker(t *testing.T) *brokertest.Broker {
 	t.Helper()
-	b := used(t, kafkaModel)
+	b := startExercisedBroker(t, kafkaModel)
 	admin := dial(t, b.Plain)
 	admin.alterEntity(entityOf(named(kafka.EntityUser, anonymous), named(kafka.EntityClientID, "busy")), set(kafka.ProducerByteRate, 100),
 		set(kafka.ConsumerByteRate, 100), set(kafka.RequestPercentage, 1e-6), set(kafka.ControllerMutationRate, 1e-6))
 	for range 2 {
 		p := dial(t, b.Plain)
 		p.clientID = "busy"
-		p.create(7, false, map[string]int32{"made": 1}, "made")
+		p.createTopics(7, false, map[string]int32{"made": 1}, "made")
 	}
 	return b
 }
 
-// families are those whose names begin so, with their types and labels.
+// families returns the name, type and labels of each family with the prefix.
 func (s metricFamilies) families(prefix string) []string {
 	var lines []string
 	for name, f := range s {
@@ -136,15 +134,14 @@ func (s metricFamilies) families(prefix string) []string {
 	return lines
 }
 
-// Kafka's names are there unless they are turned off.
-func TestKafkaNamesCanBeTurnedOff(t *testing.T) {
-	b := used(t, kafkaModel, func(c *broker.Config) { c.Quota.KafkaNames = false })
+func TestKafkaMetricNamesCanBeDisabled(t *testing.T) {
+	b := startExercisedBroker(t, kafkaModel, func(c *broker.Config) { c.Quota.KafkaNames = false })
 	if got := scrape(t, b).families("kafka_"); len(got) != 0 {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want no kafka_ metrics", got)
 	}
 }
 
-// Series whose labels are known beforehand are there from the start with 0.
+// Series with known label values are exported before any traffic.
 func TestMetricsExistFromTheStart(t *testing.T) {
 	for name, model := range map[string]func(*broker.Config){"metrics-start.txt": userModel, "metrics-kafka-start.txt": kafkaModel} {
 		t.Run(name, func(t *testing.T) { metricsExistFromTheStart(t, name, model) })
@@ -157,12 +154,12 @@ func metricsExistFromTheStart(t *testing.T, name string, model func(*broker.Conf
 	for _, k := range dial(t, b.Plain).versions().ApiKeys {
 		for _, name := range []string{"kaasd_requests_total", "kaasd_request_duration_seconds", "kaasd_request_errors_total"} {
 			if !slices.ContainsFunc(all[name].GetMetric(), func(m *dto.Metric) bool { return has(m, []string{"api", k.ApiKey.String()}) }) {
-				t.Errorf("%s of %s is not there from the start", name, k.ApiKey)
+				t.Errorf("%s has no series for %s at startup", name, k.ApiKey)
 			}
 		}
 	}
 	var lines []string
-	for _, f := range all.own() {
+	for _, f := range all.kaasdFamilies() {
 		for _, m := range f.GetMetric() {
 			if slices.ContainsFunc(m.GetLabel(), func(l *dto.LabelPair) bool { return l.GetName() == "api" }) {
 				continue
@@ -183,13 +180,13 @@ func metricsExistFromTheStart(t *testing.T, name string, model func(*broker.Conf
 }
 
 func TestMetricsPassTheLinter(t *testing.T) {
-	t.Run("user", func(t *testing.T) { metricsPassTheLinter(t, used(t)) })
-	t.Run("kafka", func(t *testing.T) { metricsPassTheLinter(t, usedOfKafka(t)) })
+	t.Run("user", func(t *testing.T) { metricsPassTheLinter(t, startExercisedBroker(t)) })
+	t.Run("kafka", func(t *testing.T) { metricsPassTheLinter(t, startExercisedKafkaBroker(t)) })
 }
 
 func metricsPassTheLinter(t *testing.T, b *brokertest.Broker) {
 	all := scrape(t, b)
-	problems, err := promlint.NewWithMetricFamilies(all.own()).Lint()
+	problems, err := promlint.NewWithMetricFamilies(all.kaasdFamilies()).Lint()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -212,9 +209,8 @@ func metricsPassTheLinter(t *testing.T, b *brokertest.Broker) {
 	}
 }
 
-// What was done is what is told.
-func TestMetricsTellWhatWasDone(t *testing.T) {
-	all := scrape(t, used(t))
+func TestMetricValues(t *testing.T) {
+	all := scrape(t, startExercisedBroker(t))
 	for _, c := range []struct {
 		name   string
 		labels []string
@@ -240,7 +236,7 @@ func TestMetricsTellWhatWasDone(t *testing.T) {
 		{"kaasd_credentials_users", []string{"auth_type", "scram-sha-512"}, 1},
 		{"kaasd_authentications_total", []string{"listener", "SASL_PLAINTEXT", "mechanism", "PLAIN", "result", "success"}, 1},
 		{"kaasd_authentications_total", []string{"listener", "SASL_PLAINTEXT", "mechanism", "PLAIN", "result", "failure"}, 1},
-		{"kaasd_connections", []string{"listener", "PLAINTEXT"}, 2}, // that of the topic and that of the quotas
+		{"kaasd_connections", []string{"listener", "PLAINTEXT"}, 2}, // one created the topic, one altered the quotas
 		{"kaasd_unsupported_requests_total", nil, 1},
 		{"kaasd_requests_total", []string{"api", "Produce"}, 3},
 		{"kaasd_request_duration_seconds", []string{"api", "Produce"}, 3},

@@ -17,34 +17,34 @@ import (
 	"kaasd/internal/broker/brokertest"
 )
 
-// owners is who was given which partition in which generation of a group.
-type owners struct {
-	mu    sync.Mutex
-	given map[string]string // generation and partition: member
-	twice []string
+// assignmentLog detects partitions assigned to two members in one generation.
+type assignmentLog struct {
+	mu        sync.Mutex
+	owner     map[string]string // member ID by "generation/partition"
+	conflicts []string
 }
 
-func (o *owners) add(member string, generation int32, partitions map[string][]int32) {
+func (o *assignmentLog) add(member string, generation int32, partitions map[string][]int32) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, p := range partitions["orders"] {
-		what := fmt.Sprint(generation, "/", p)
-		if other, ok := o.given[what]; ok && other != member {
-			o.twice = append(o.twice, fmt.Sprintf("%s: %s and %s", what, other, member))
+		key := fmt.Sprint(generation, "/", p)
+		if other, ok := o.owner[key]; ok && other != member {
+			o.conflicts = append(o.conflicts, fmt.Sprintf("%s: %s and %s", key, other, member))
 		}
-		o.given[what] = member
+		o.owner[key] = member
 	}
 }
 
-// killable are the connections of a client whose process can be killed: they
-// end, no word is said, and there are no new ones.
-type killable struct {
+// killableDialer simulates a client crash: kill closes all connections and makes later
+// dials fail.
+type killableDialer struct {
 	mu   sync.Mutex
 	dead bool
 	all  []net.Conn
 }
 
-func (k *killable) dial(ctx context.Context, network, address string) (net.Conn, error) {
+func (k *killableDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, network, address)
 	if err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func (k *killable) dial(ctx context.Context, network, address string) (net.Conn,
 	return conn, nil
 }
 
-func (k *killable) kill() {
+func (k *killableDialer) kill() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.dead = true
@@ -67,9 +67,8 @@ func (k *killable) kill() {
 	}
 }
 
-// With each assignor: a third member comes, one of them is killed, and its
-// partitions move when its session ends. In no generation has a partition two
-// owners, and every record is read.
+// One of three members crashes, and its partitions move when its session expires. No
+// partition has two owners in a generation, and every record is consumed.
 func TestPartitionsHaveOneOwner(t *testing.T) {
 	for name, o := range map[string]kgo.GroupBalancer{"range": kgo.RangeBalancer(), "round robin": kgo.RoundRobinBalancer(),
 		"sticky": kgo.StickyBalancer(), "cooperative": kgo.CooperativeStickyBalancer()} {
@@ -80,20 +79,20 @@ func TestPartitionsHaveOneOwner(t *testing.T) {
 			if _, err := admin.CreateTopic(t.Context(), 6, 1, nil, "orders"); err != nil {
 				t.Fatal(err)
 			}
-			all := &owners{given: map[string]string{}}
-			start := func(k *killable) *consumer {
-				given := func(_ context.Context, c *kgo.Client, partitions map[string][]int32) {
+			all := &assignmentLog{owner: map[string]string{}}
+			start := func(k *killableDialer) *consumer {
+				onAssigned := func(_ context.Context, c *kgo.Client, partitions map[string][]int32) {
 					id, generation := c.GroupMetadata()
 					all.add(id, generation, partitions)
 				}
-				return newConsumer(t, b.Plain, "g", kgo.Balancers(o), kgo.Dialer(k.dial), kgo.OnPartitionsAssigned(given),
+				return newConsumer(t, b.Plain, "g", kgo.Balancers(o), kgo.Dialer(k.dial), kgo.OnPartitionsAssigned(onAssigned),
 					kgo.SessionTimeout(2*time.Second), kgo.RequestRetries(1), kgo.RetryTimeout(time.Second))
 			}
-			victim := new(killable)
+			victim := new(killableDialer)
 			killed := start(victim)
-			others := []*consumer{start(new(killable))}
+			others := []*consumer{start(new(killableDialer))}
 			awaitMembers(t, admin, 2)
-			others = append(others, start(new(killable)))
+			others = append(others, start(new(killableDialer)))
 			awaitMembers(t, admin, 3)
 			producer := newClient(t, b.Plain, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 			sent := 0
@@ -124,8 +123,8 @@ func TestPartitionsHaveOneOwner(t *testing.T) {
 			})
 			all.mu.Lock()
 			defer all.mu.Unlock()
-			if len(all.twice) > 0 {
-				t.Error("owned twice:", strings.Join(all.twice, "; "))
+			if len(all.conflicts) > 0 {
+				t.Error("owned twice:", strings.Join(all.conflicts, "; "))
 			}
 		})
 	}

@@ -14,7 +14,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// getJSON reads a page of JSON.
+// getJSON decodes the response of an HTTP endpoint and rejects unknown fields.
 func getJSON[T any](t *testing.T, b *brokertest.Broker, path string) T {
 	t.Helper()
 	status, body := httpGet(t, b, path)
@@ -30,12 +30,12 @@ func getJSON[T any](t *testing.T, b *brokertest.Broker, path string) T {
 	return doc
 }
 
-func TestEveryPage(t *testing.T) {
+func TestHTTPRoutes(t *testing.T) {
 	b := brokertest.Start(t)
 	for _, c := range []struct {
 		method, path string
 		status       int
-		says         string
+		wantText     string
 	}{
 		{"GET", "/", 200, "/v1/quotas"},
 		{"GET", "/livez", 200, ""},
@@ -59,8 +59,8 @@ func TestEveryPage(t *testing.T) {
 	} {
 		t.Run(c.method+" "+c.path, func(t *testing.T) {
 			status, header, body := httpRequest(t, b, c.method, c.path)
-			if status != c.status || !strings.Contains(body, c.says) {
-				t.Errorf("got %d %q, want %d and %q in it", status, body, c.status, c.says)
+			if status != c.status || !strings.Contains(body, c.wantText) {
+				t.Errorf("got %d %q, want %d and %q in it", status, body, c.status, c.wantText)
 			}
 			if got := header.Get("Cache-Control"); got != "no-store" {
 				t.Errorf("Cache-Control is %q", got)
@@ -92,7 +92,7 @@ func httpRequest(t *testing.T, b *brokertest.Broker, method, path string) (int, 
 	return resp.StatusCode, resp.Header, string(body)
 }
 
-func TestStatusPage(t *testing.T) {
+func TestStatusEndpoint(t *testing.T) {
 	b, path := startWithCredentials(t, fileQuota(`"producerMaxByteRatePerBroker":1234`))
 	p := dial(t, b.Plain)
 	p.mustProduce("t", batch(1000))
@@ -116,10 +116,10 @@ func TestStatusPage(t *testing.T) {
 	}
 }
 
-func TestQuotaPages(t *testing.T) {
+func TestQuotaEndpoints(t *testing.T) {
 	b, _ := startWithCredentials(t, fileQuota(`"producerMaxByteRatePerBroker":100`))
-	changes := dial(t, b.Plain)
-	changes.alter("carol", set(kafka.ConsumerByteRate, 7), set(kafka.RequestPercentage, 50))
+	p := dial(t, b.Plain)
+	p.alter("carol", set(kafka.ConsumerByteRate, 7), set(kafka.RequestPercentage, 50))
 	throttle := dialAs(t, b.SASL, "alice", "a-secret").exceedQuota("t")
 	awaitMuted(t, b, "produce", 1)
 
@@ -133,7 +133,7 @@ func TestQuotaPages(t *testing.T) {
 		}
 	}
 	if got := getJSON[admin.Quotas](t, b, "/v1/quotas?user=nobody").Entities; len(got) != 0 {
-		t.Errorf("nobody has %+v", got)
+		t.Errorf("unknown user: got %+v, want no entities", got)
 	}
 	alice := getJSON[admin.Quotas](t, b, "/v1/quotas?user=alice").Entities[0]
 	produce := alice.Quotas["produce"]
@@ -141,10 +141,10 @@ func TestQuotaPages(t *testing.T) {
 		t.Errorf("alice: %+v", alice)
 	}
 	if produce.Limit == nil || *produce.Limit != 100 || produce.Debt < 90_000 || produce.Unit != "bytes/s" || produce.LastThrottledAt == nil {
-		t.Errorf("alice produces: %+v", produce)
+		t.Errorf("produce quota of alice: %+v", produce)
 	}
 
-	changes.alter("alice", set(kafka.ProducerByteRate, 200))
+	p.alter("alice", set(kafka.ProducerByteRate, 200))
 	for _, q := range getJSON[admin.Resolution](t, b, "/v1/quotas/resolve?user=alice&client_id=c").Quotas {
 		switch {
 		case q.Quota == "produce" && (q.Limit == nil || *q.Limit != 200 || q.Source != "override" || q.Level != "user" || len(q.Hidden) != 1):
@@ -155,8 +155,8 @@ func TestQuotaPages(t *testing.T) {
 	}
 }
 
-// A reload that is asked for over HTTP is waited for and told.
-func TestReloadPage(t *testing.T) {
+// POST /-/reload waits for the reload and reports its result.
+func TestReloadEndpoint(t *testing.T) {
 	b, path := startWithCredentials(t, credentials(t, alice), func(c *broker.Config) { c.HTTP.Lifecycle, c.HTTP.Pprof = true, true })
 	replaceFile(t, path, credentials(t, alice, bob))
 	if status, _, body := httpRequest(t, b, "POST", "/-/reload"); status != http.StatusOK || body == "" {
@@ -169,13 +169,13 @@ func TestReloadPage(t *testing.T) {
 		t.Errorf("got %d %q", status, body)
 	}
 	if got := getJSON[admin.Status](t, b, "/v1/status").Credentials.Error; !strings.Contains(got, "users") {
-		t.Errorf("the status tells of %q", got)
+		t.Errorf("credentials error in /v1/status = %q, want it to mention users", got)
 	}
 	if status, body := httpGet(t, b, "/readyz?verbose"); status != http.StatusOK || !strings.Contains(body, "credentials") {
 		t.Errorf("/readyz?verbose: %d %q", status, body)
 	}
 	dialAs(t, b.SASL, "bob", "b-secret")
 	if status, _ := httpGet(t, b, "/debug/pprof/"); status != http.StatusOK {
-		t.Errorf("profiles: %d", status)
+		t.Errorf("/debug/pprof/ = %d, want 200", status)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"kaasd/internal/broker/brokertest"
 )
 
-func TestBrokerConfigsShowWhatItWasStartedWith(t *testing.T) {
+func TestDescribeStaticBrokerConfigs(t *testing.T) {
 	b := brokertest.Start(t, func(c *broker.Config) {
 		c.Network.MaxConnections = 77
 		c.Quota.Windows.Num, c.Quota.Windows.MutationSize = 5, 3*time.Second
@@ -39,7 +39,7 @@ func TestBrokerConfigsShowWhatItWasStartedWith(t *testing.T) {
 		t.Run(tt.key, func(t *testing.T) {
 			c, ok := got[tt.key]
 			if !ok || c.MaybeValue() != tt.value || c.Source.String() != tt.source {
-				t.Errorf("%s = %q from %s (there: %t), want %q from %s", tt.key, c.MaybeValue(), c.Source, ok, tt.value, tt.source)
+				t.Errorf("%s = %q from %s (present: %t), want %q from %s", tt.key, c.MaybeValue(), c.Source, ok, tt.value, tt.source)
 			}
 		})
 	}

@@ -15,13 +15,13 @@ import (
 	"kaasd/internal/kafka"
 )
 
-func TestQuotaLife(t *testing.T) { bothModels(t, quotaLife) }
+func TestQuotaLifecycle(t *testing.T) { bothModels(t, quotaLife) }
 
 func quotaLife(t *testing.T, model func(*broker.Config)) {
 	for version := range int16(2) {
 		t.Run(fmt.Sprintf("version %d", version), func(t *testing.T) {
 			p := dial(t, brokertest.Start(t, model).Plain)
-			step := func(want values, ops ...message.AlterClientQuotasOp) {
+			step := func(want userQuotas, ops ...message.AlterClientQuotasOp) {
 				t.Helper()
 				answers := p.alterAll(version, false, entry("alice", ops...))
 				if diff := cmp.Diff([]message.AlterClientQuotasResponseEntry{{
@@ -33,31 +33,30 @@ func quotaLife(t *testing.T, model func(*broker.Config)) {
 					t.Error(diff)
 				}
 			}
-			step(values{"alice": {"producer_byte_rate": 10000, "consumer_byte_rate": 20000}},
+			step(userQuotas{"alice": {"producer_byte_rate": 10000, "consumer_byte_rate": 20000}},
 				set(kafka.ProducerByteRate, 10000), set(kafka.ConsumerByteRate, 20000))
-			step(values{"alice": {"producer_byte_rate": 15000, "consumer_byte_rate": 20000}}, set(kafka.ProducerByteRate, 15000))
-			step(values{"alice": {"consumer_byte_rate": 20000}}, unset(kafka.ProducerByteRate))
-			step(values{"alice": {"consumer_byte_rate": 20000}}, unset(kafka.RequestPercentage))
-			step(values{"alice": {"consumer_byte_rate": 20000}})
-			step(values{"alice": {"producer_byte_rate": 20000, "request_percentage": 12.3}},
+			step(userQuotas{"alice": {"producer_byte_rate": 15000, "consumer_byte_rate": 20000}}, set(kafka.ProducerByteRate, 15000))
+			step(userQuotas{"alice": {"consumer_byte_rate": 20000}}, unset(kafka.ProducerByteRate))
+			step(userQuotas{"alice": {"consumer_byte_rate": 20000}}, unset(kafka.RequestPercentage))
+			step(userQuotas{"alice": {"consumer_byte_rate": 20000}})
+			step(userQuotas{"alice": {"producer_byte_rate": 20000, "request_percentage": 12.3}},
 				set(kafka.ProducerByteRate, 20000), unset(kafka.ConsumerByteRate), set(kafka.RequestPercentage, 12.3))
-			step(values{}, unset(kafka.ProducerByteRate), unset(kafka.RequestPercentage))
-			step(values{}, unset(kafka.ProducerByteRate))
+			step(userQuotas{}, unset(kafka.ProducerByteRate), unset(kafka.RequestPercentage))
+			step(userQuotas{}, unset(kafka.ProducerByteRate))
 		})
 	}
 }
 
-// One fault refuses the entry as a whole, names itself, and leaves the other
-// entries of the request alone.
-func TestAlterRefuses(t *testing.T) {
+// An error rejects the whole entry and names its cause. Other entries still apply.
+func TestAlterRejectsInvalidEntries(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	alice := entityOf(named("user", "alice"))
 	for _, c := range []struct {
-		name   string
-		entity []message.AlterClientQuotasEntity
-		ops    []message.AlterClientQuotasOp
-		code   kafka.Code
-		says   string // in the message
+		name     string
+		entity   []message.AlterClientQuotasEntity
+		ops      []message.AlterClientQuotasOp
+		code     kafka.Code
+		wantText string // substring of the error message
 	}{
 		{"client id", entityOf(named("client-id", "c")), nil, kafka.InvalidRequest, "quota.model"},
 		{"ip", entityOf(named("ip", "127.0.0.1")), nil, kafka.InvalidRequest, "quota.model"},
@@ -81,14 +80,14 @@ func TestAlterRefuses(t *testing.T) {
 		{"unknown key", alice, ops(set("bogus", 1)), kafka.InvalidConfig, "bogus"},
 		{"unknown key removed", alice, ops(unset("bogus")), kafka.InvalidConfig, "bogus"},
 		{"a SCRAM mechanism", alice, ops(set("SCRAM-SHA-256", 1)), kafka.InvalidConfig, "SCRAM-SHA-256"},
-		{"a key of addresses", alice, ops(set(kafka.ConnectionCreationRate, 5)), kafka.InvalidConfig, kafka.ConnectionCreationRate},
-		{"a key of the other model", alice, ops(set(kafka.ControllerMutationRate, 2.5)), kafka.InvalidConfig, kafka.ControllerMutationRate},
+		{"IP quota key", alice, ops(set(kafka.ConnectionCreationRate, 5)), kafka.InvalidConfig, kafka.ConnectionCreationRate},
+		{"key of the kafka model", alice, ops(set(kafka.ControllerMutationRate, 2.5)), kafka.InvalidConfig, kafka.ControllerMutationRate},
 		{"key twice", alice, ops(set(kafka.ProducerByteRate, 1), unset(kafka.ProducerByteRate)), kafka.InvalidRequest, ""},
 		{"a good op before a bad one", alice, ops(set(kafka.ProducerByteRate, 5), set("bogus", 1)), kafka.InvalidConfig, "bogus"},
-		{"a good op behind a bad one", alice, ops(set("bogus", 1), set(kafka.ProducerByteRate, 5)), kafka.InvalidConfig, "bogus"},
-		{"the entity before its ops", entityOf(named("client-id", "c")), ops(set("bogus", 1)), kafka.InvalidRequest, "quota.model"},
-		{"key before value", alice, ops(set("bogus", -1)), kafka.InvalidConfig, "bogus"},
-		{"the first op before the second", alice, ops(set(kafka.ProducerByteRate, -1), set("bogus", 1)), kafka.InvalidRequest, "producer_byte_rate"},
+		{"a good op after a bad one", alice, ops(set("bogus", 1), set(kafka.ProducerByteRate, 5)), kafka.InvalidConfig, "bogus"},
+		{"entity is checked before ops", entityOf(named("client-id", "c")), ops(set("bogus", 1)), kafka.InvalidRequest, "quota.model"},
+		{"key is checked before value", alice, ops(set("bogus", -1)), kafka.InvalidConfig, "bogus"},
+		{"ops are checked in order", alice, ops(set(kafka.ProducerByteRate, -1), set("bogus", 1)), kafka.InvalidRequest, "producer_byte_rate"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			for _, validateOnly := range []bool{true, false} {
@@ -96,17 +95,17 @@ func TestAlterRefuses(t *testing.T) {
 				answers := p.alterAll(1, validateOnly, entry("before", set(kafka.ProducerByteRate, 7)),
 					message.AlterClientQuotasEntry{Entity: c.entity, Ops: c.ops}, entry("behind", set(kafka.ConsumerByteRate, 9)))
 				if len(answers) != 3 || answers[0].ErrorCode != 0 || answers[2].ErrorCode != 0 {
-					t.Fatalf("answers %+v", answers)
+					t.Fatalf("got %+v, want 3 results with the first and last successful", answers)
 				}
 				got := answers[1]
-				if got.ErrorCode != c.code || got.ErrorMessage == nil || !strings.Contains(*got.ErrorMessage, c.says) {
-					t.Errorf("got %s, %v; want %s and the message to name %q", got.ErrorCode, deref(got.ErrorMessage), c.code, c.says)
+				if got.ErrorCode != c.code || got.ErrorMessage == nil || !strings.Contains(*got.ErrorMessage, c.wantText) {
+					t.Errorf("got %s, %v; want %s and the message to name %q", got.ErrorCode, deref(got.ErrorMessage), c.code, c.wantText)
 				}
-				if diff := cmp.Diff(echo(c.entity), got.Entity); diff != "" {
+				if diff := cmp.Diff(responseEntity(c.entity), got.Entity); diff != "" {
 					t.Errorf("entity: %s", diff)
 				}
 			}
-			want := values{"before": {"producer_byte_rate": 7}, "behind": {"consumer_byte_rate": 9}}
+			want := userQuotas{"before": {"producer_byte_rate": 7}, "behind": {"consumer_byte_rate": 9}}
 			if diff := cmp.Diff(want, p.describe()); diff != "" {
 				t.Error(diff)
 			}
@@ -114,7 +113,7 @@ func TestAlterRefuses(t *testing.T) {
 	}
 }
 
-func TestAlterAcceptsOddValues(t *testing.T) { bothModels(t, alterAcceptsOddValues) }
+func TestAlterAcceptsBoundaryValues(t *testing.T) { bothModels(t, alterAcceptsOddValues) }
 
 func alterAcceptsOddValues(t *testing.T, model func(*broker.Config)) {
 	p := dial(t, brokertest.Start(t, model).Plain)
@@ -126,22 +125,21 @@ func alterAcceptsOddValues(t *testing.T, model func(*broker.Config)) {
 		{kafka.RequestPercentage, 0.5}, {kafka.RequestPercentage, 1e-7}, {kafka.RequestPercentage, 12345.678},
 	} {
 		p.alter("alice", set(c.key, c.value))
-		if got := p.describe(match("user", exact, "alice"))["alice"][c.key]; got != c.value {
+		if got := p.describe(match("user", matchExact, "alice"))["alice"][c.key]; got != c.value {
 			t.Errorf("%s: got %v back, want %v", c.key, got, c.value)
 		}
 	}
 }
 
-// An entity named twice has one answer, and none of its entries applies; its
-// components may come in any order.
-func TestAlterNamesAnEntityTwice(t *testing.T) { bothModels(t, alterNamesAnEntityTwice) }
+// A duplicate entity, in any component order, gets one result and is not altered.
+func TestAlterRejectsDuplicateEntity(t *testing.T) { bothModels(t, alterNamesAnEntityTwice) }
 
 func alterNamesAnEntityTwice(t *testing.T, model func(*broker.Config)) {
 	p := dial(t, brokertest.Start(t, model).Plain)
 	answers := p.alterAll(1, false, entry("twice", set(kafka.ProducerByteRate, 1)), entry("once", set(kafka.ProducerByteRate, 2)),
 		entry("twice", set(kafka.ConsumerByteRate, 3)))
 	if len(answers) != 2 {
-		t.Fatalf("got %d answers for two entities", len(answers))
+		t.Fatalf("got %d results, want 2", len(answers))
 	}
 	codes := map[string]kafka.Code{}
 	for _, a := range answers {
@@ -150,7 +148,7 @@ func alterNamesAnEntityTwice(t *testing.T, model func(*broker.Config)) {
 	if diff := cmp.Diff(map[string]kafka.Code{"twice": kafka.InvalidRequest, "once": kafka.NoError}, codes); diff != "" {
 		t.Error(diff)
 	}
-	if diff := cmp.Diff(values{"once": {"producer_byte_rate": 2}}, p.describe()); diff != "" {
+	if diff := cmp.Diff(userQuotas{"once": {"producer_byte_rate": 2}}, p.describe()); diff != "" {
 		t.Error(diff)
 	}
 	answers = p.alterAll(1, false,
@@ -174,9 +172,9 @@ func validateOnlyChangesNothing(t *testing.T, model func(*broker.Config)) {
 		}
 	}
 	if got := p.alterAll(1, false); len(got) != 0 {
-		t.Errorf("no entries: %d answers", len(got))
+		t.Errorf("empty request: got %d results, want 0", len(got))
 	}
-	if diff := cmp.Diff(values{"alice": {"producer_byte_rate": 1}}, p.describe()); diff != "" {
+	if diff := cmp.Diff(userQuotas{"alice": {"producer_byte_rate": 1}}, p.describe()); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -185,35 +183,35 @@ func TestDescribeFilters(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	p.alter("a", set(kafka.ProducerByteRate, 1))
 	p.alter("b", set(kafka.RequestPercentage, 2))
-	a, both := values{"a": {"producer_byte_rate": 1}}, values{"a": {"producer_byte_rate": 1}, "b": {"request_percentage": 2}}
+	a, both := userQuotas{"a": {"producer_byte_rate": 1}}, userQuotas{"a": {"producer_byte_rate": 1}, "b": {"request_percentage": 2}}
 	for _, c := range []struct {
 		name   string
 		filter []message.DescribeClientQuotasComponent
-		want   values // nil: an error
+		want   userQuotas // nil if an error is expected
 		code   kafka.Code
 	}{
 		{"nothing", nil, both, 0},
-		{"one user", filter(match("user", exact, "a")), a, 0},
-		{"an unknown user", filter(match("user", exact, "c")), values{}, 0},
-		{"an empty name", filter(match("user", exact, "")), values{}, 0},
-		{"another letter case", filter(match("user", exact, "A")), values{}, 0},
-		{"any user", filter(match("user", anyone)), both, 0},
-		{"the default user", filter(match("user", normal)), values{}, 0},
-		{"a client id", filter(match("client-id", exact, "a")), values{}, 0},
-		{"any client id", filter(match("client-id", anyone)), values{}, 0},
-		{"any address", filter(match("ip", anyone)), values{}, 0},
-		{"user and client id", filter(match("user", exact, "a"), match("client-id", anyone)), values{}, 0},
-		{"user and address", filter(match("user", exact, "a"), match("ip", anyone)), values{}, 0},
-		{"empty type", filter(match("", exact, "a")), nil, kafka.InvalidRequest},
-		{"unknown type", filter(match("group", exact, "a")), nil, kafka.UnsupportedVersion},
-		{"type twice", filter(match("user", exact, "a"), match("user", exact, "b")), nil, kafka.InvalidRequest},
-		{"exact without a name", filter(match("user", exact)), nil, kafka.InvalidRequest},
-		{"default with a name", filter(match("user", normal, "a")), nil, kafka.InvalidRequest},
-		{"default with an empty name", filter(match("client-id", normal, "")), nil, kafka.InvalidRequest},
-		{"any with a name", filter(match("user", anyone, "a")), nil, kafka.InvalidRequest},
+		{"one user", filter(match("user", matchExact, "a")), a, 0},
+		{"an unknown user", filter(match("user", matchExact, "c")), userQuotas{}, 0},
+		{"an empty name", filter(match("user", matchExact, "")), userQuotas{}, 0},
+		{"another letter case", filter(match("user", matchExact, "A")), userQuotas{}, 0},
+		{"any user", filter(match("user", matchAny)), both, 0},
+		{"the default user", filter(match("user", matchDefault)), userQuotas{}, 0},
+		{"a client id", filter(match("client-id", matchExact, "a")), userQuotas{}, 0},
+		{"any client id", filter(match("client-id", matchAny)), userQuotas{}, 0},
+		{"any address", filter(match("ip", matchAny)), userQuotas{}, 0},
+		{"user and client id", filter(match("user", matchExact, "a"), match("client-id", matchAny)), userQuotas{}, 0},
+		{"user and address", filter(match("user", matchExact, "a"), match("ip", matchAny)), userQuotas{}, 0},
+		{"empty type", filter(match("", matchExact, "a")), nil, kafka.InvalidRequest},
+		{"unknown type", filter(match("group", matchExact, "a")), nil, kafka.UnsupportedVersion},
+		{"type twice", filter(match("user", matchExact, "a"), match("user", matchExact, "b")), nil, kafka.InvalidRequest},
+		{"exact without a name", filter(match("user", matchExact)), nil, kafka.InvalidRequest},
+		{"default with a name", filter(match("user", matchDefault, "a")), nil, kafka.InvalidRequest},
+		{"default with an empty name", filter(match("client-id", matchDefault, "")), nil, kafka.InvalidRequest},
+		{"any with a name", filter(match("user", matchAny, "a")), nil, kafka.InvalidRequest},
 		{"unknown match", filter(match("user", 3)), nil, kafka.InvalidRequest},
 		{"negative match", filter(match("user", -1)), nil, kafka.InvalidRequest},
-		{"the first fault wins", filter(match("group", 9), match("", 0)), nil, kafka.UnsupportedVersion},
+		{"first error wins", filter(match("group", 9), match("", 0)), nil, kafka.UnsupportedVersion},
 	} {
 		for version := range int16(2) {
 			for _, strict := range []bool{false, true} {
@@ -238,13 +236,12 @@ func TestDescribeFilters(t *testing.T) {
 	}
 }
 
-// Names come back byte for byte.
-func TestQuotaNamesAreKept(t *testing.T) { bothModels(t, quotaNamesAreKept) }
+func TestQuotaNamesRoundTrip(t *testing.T) { bothModels(t, quotaNamesAreKept) }
 
 func quotaNamesAreKept(t *testing.T, model func(*broker.Config)) {
 	p := dial(t, brokertest.Start(t, model).Plain)
 	names := []string{"CN=app1", "CN=app1,O=x", "a/b", "a%2Fb", "a b", "\u00fc", "*", "<default>", "../x", "a\x00b", " ", strings.Repeat("n", 4096)}
-	want := values{}
+	want := userQuotas{}
 	for i, name := range names {
 		p.alter(name, set(kafka.ProducerByteRate, float64(i+1)))
 		want[name] = map[string]float64{"producer_byte_rate": float64(i + 1)}
@@ -253,13 +250,13 @@ func quotaNamesAreKept(t *testing.T, model func(*broker.Config)) {
 		t.Error(diff)
 	}
 	for i, name := range names {
-		if got := p.describe(match("user", exact, name)); len(got) != 1 || got[name]["producer_byte_rate"] != float64(i+1) {
+		if got := p.describe(match("user", matchExact, name)); len(got) != 1 || got[name]["producer_byte_rate"] != float64(i+1) {
 			t.Errorf("%.20q: got %v", name, got)
 		}
 	}
 }
 
-func TestQuotasOfManyWriters(t *testing.T) { bothModels(t, quotasOfManyWriters) }
+func TestConcurrentQuotaAlterations(t *testing.T) { bothModels(t, quotasOfManyWriters) }
 
 func quotasOfManyWriters(t *testing.T, model func(*broker.Config)) {
 	b := brokertest.Start(t, model)
@@ -288,15 +285,15 @@ func quotasOfManyWriters(t *testing.T, model func(*broker.Config)) {
 	}
 }
 
-// A merge of the file's values and what is altered becomes the override; with
-// its last key the file's values show again.
-func TestOverrideAndFile(t *testing.T) {
+// In the user model, an alteration copies the file's quotas into an override. Removing
+// the override's last key restores the file's quotas.
+func TestUserModelOverrideCopiesBase(t *testing.T) {
 	b := brokertest.Start(t, withCredentials(t, `{"version":1,"users":[`+
 		`{"username":"alice","authType":"plain","plainPassword":"a","quotas":{"producerMaxByteRatePerBroker":1000,"consumerMaxByteRatePerBroker":2000}}]}`))
 	p := dial(t, b.Plain)
 	alice := func(step string, want map[string]float64) {
 		t.Helper()
-		if diff := cmp.Diff(want, p.describe(match("user", exact, "alice"))["alice"]); diff != "" {
+		if diff := cmp.Diff(want, p.describe(match("user", matchExact, "alice"))["alice"]); diff != "" {
 			t.Errorf("%s: %s", step, diff)
 		}
 	}
@@ -311,18 +308,18 @@ func TestOverrideAndFile(t *testing.T) {
 	alice("one of the file's keys removed", map[string]float64{"producer_byte_rate": 1000})
 }
 
-func TestQuotasEndWithTheBroker(t *testing.T) {
+func TestUserModelOverridesAreNotPersisted(t *testing.T) {
 	onDisk := withTempDataDir(t)
 	b := brokertest.Start(t, onDisk)
 	dial(t, b.Plain).alter("alice", set(kafka.ProducerByteRate, 5))
 	b.Stop()
 	if got := dial(t, brokertest.Start(t, onDisk).Plain).describe(); len(got) != 0 {
-		t.Errorf("quotas of the user model are kept in memory, got %v", got)
+		t.Errorf("quotas after restart = %v, want none", got)
 	}
 }
 
-// With an authorizer only super users may look and alter; every entry is
-// refused, whatever it says.
+// Authorization precedes validation: even invalid entries get
+// CLUSTER_AUTHORIZATION_FAILED.
 func TestQuotasNeedAuthorization(t *testing.T) {
 	b := brokertest.Start(t, withCredentials(t, `{"users":[{"username":"root","authType":"plain","plainPassword":"r"}]}`), func(c *broker.Config) {
 		c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:root"}}
@@ -331,7 +328,7 @@ func TestQuotasNeedAuthorization(t *testing.T) {
 	for version := range int16(2) {
 		answers := p.alterAll(version, false, entry("a", set("bogus", -1)), entry("a"), entry("", set(kafka.ProducerByteRate, 1)))
 		if len(answers) != 3 {
-			t.Fatalf("%d answers to 3 entries", len(answers))
+			t.Fatalf("got %d results, want 3", len(answers))
 		}
 		for i, a := range answers {
 			if a.ErrorCode != kafka.ClusterAuthorizationFailed || deref(a.ErrorMessage) == "" {
@@ -346,6 +343,6 @@ func TestQuotasNeedAuthorization(t *testing.T) {
 	root := dialAs(t, b.SASL, "root", "r")
 	root.alter("a", set(kafka.ProducerByteRate, 1))
 	if got := root.describe(); len(got) != 1 {
-		t.Errorf("root sees %v", got)
+		t.Errorf("describe as super user = %v, want one entity", got)
 	}
 }

@@ -17,15 +17,15 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// charged is what an account was charged so far.
+// charged returns the bytes charged to the anonymous user's quota.
 func charged(t *testing.T, b *brokertest.Broker, quota string) float64 {
 	t.Helper()
 	return scrape(t, b).sum("kaasd_quota_entity_bytes_total", "quota", quota, "user", anonymous)
 }
 
-// A fetch is charged its answer, header and body; one that is answered empty
-// because of a debt is charged nothing, nor is one that is parked.
-func TestFetchIsChargedItsAnswer(t *testing.T) {
+// A fetch is charged for its response header and body. Waiting fetches and empty
+// throttled responses are free.
+func TestFetchIsChargedResponseSize(t *testing.T) {
 	b, admin := startQuotaBroker(t)
 	admin.alter(anonymous, unset(kafka.ProducerByteRate))
 	admin.newTopic("idle")
@@ -39,19 +39,18 @@ func TestFetchIsChargedItsAnswer(t *testing.T) {
 	p.writeRaw(p.frame(11, fetchRequest("t", 0)))
 	answer := p.readFrame()
 	if got := charged(t, b, "fetch"); got != float64(len(answer)) {
-		t.Errorf("%v bytes were charged for an answer of %d", got, len(answer))
+		t.Errorf("charged %v bytes, want the response size %d", got, len(answer))
 	}
 	other := dial(t, b.Plain)
 	if resp := call[message.FetchResponse](other, 11, fetchRequest("t", 0)); resp.ThrottleTimeMs == 0 || len(resp.Responses) != 0 {
 		t.Fatalf("in debt: %+v", resp)
 	}
 	if got := charged(t, b, "fetch"); got != float64(len(answer)) {
-		t.Errorf("the empty answer was charged: %v bytes in all", got)
+		t.Errorf("the empty response was charged: total %v bytes", got)
 	}
 }
 
-// A parked fetch holds nothing of the balance.
-func TestParkedFetchTakesNothing(t *testing.T) {
+func TestWaitingFetchReservesNoTokens(t *testing.T) {
 	b, admin := startQuotaBroker(t)
 	admin.alter(anonymous, unset(kafka.ProducerByteRate), unset(kafka.ConsumerByteRate))
 	admin.newTopic("idle")
@@ -64,18 +63,17 @@ func TestParkedFetchTakesNothing(t *testing.T) {
 	}
 	resp := call[message.FetchResponse](dial(t, b.Plain), 11, fetchRequest("t", 0))
 	if resp.ThrottleTimeMs != 0 || len(resp.Responses) != 1 || len(batches(t, resp.Responses[0].Partitions[0].Records.Bytes)) != 1 {
-		t.Errorf("beside parked fetches: %d topics, throttle %d ms", len(resp.Responses), resp.ThrottleTimeMs)
+		t.Errorf("got %d topics and a throttle of %d ms, want one unthrottled batch", len(resp.Responses), resp.ThrottleTimeMs)
 	}
 }
 
-// request_percentage is kept and told, and throttles nobody.
-func TestRequestPercentageIsNotEnforced(t *testing.T) {
+func TestUserModelDoesNotEnforceRequestPercentage(t *testing.T) {
 	b, admin := startQuotaBroker(t)
 	admin.alter(anonymous, unset(kafka.ProducerByteRate), unset(kafka.ConsumerByteRate), set(kafka.RequestPercentage, 1e-7))
 	p := dial(t, b.Plain)
 	for range 20 {
 		if got := p.mustProduce("t", batch(100_000)); got != 0 {
-			t.Fatalf("throttled for %v", got)
+			t.Fatalf("throttle = %v, want 0", got)
 		}
 	}
 	if resp := call[message.FetchResponse](p, 12, fetchRequest("t", 0)); resp.ThrottleTimeMs != 0 {
@@ -83,7 +81,6 @@ func TestRequestPercentageIsNotEnforced(t *testing.T) {
 	}
 }
 
-// The idle limit does not close a connection that the broker does not read.
 func TestMutedConnectionsAreNotIdle(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t, func(c *broker.Config) { c.Network.IdleTimeout = 500 * ms })
@@ -92,7 +89,7 @@ func TestMutedConnectionsAreNotIdle(t *testing.T) {
 	setUp.alter(anonymous, set(kafka.ProducerByteRate, 100))
 	muted := dial(t, b.Plain)
 	muted.exceedQuota("t")
-	for range 2 { // idle limits of others pass meanwhile
+	for range 2 { // wait for two idle timeouts
 		dial(t, b.Plain).expectClosed()
 	}
 	muted.send(0, &message.ApiVersionsRequest{})
@@ -100,8 +97,7 @@ func TestMutedConnectionsAreNotIdle(t *testing.T) {
 	muted.read(&message.ApiVersionsResponse{})
 }
 
-// Batches that are larger than a second's worth are handed out one by one, and
-// a consumer gets to the end.
+// A consumer makes progress when each batch is larger than the token bucket.
 func TestLargeBatchesDoNotStarve(t *testing.T) {
 	t.Parallel()
 	b, admin := startQuotaBroker(t)
@@ -116,8 +112,8 @@ func TestLargeBatchesDoNotStarve(t *testing.T) {
 	}
 }
 
-// Every entry of an alteration is a line: who, from where, which entity, old
-// and new values or the reason.
+// Each entry logs the principal, client address and entity, with the old and new values
+// or the error.
 func TestAlterationsAreLogged(t *testing.T) {
 	core, lines := observer.New(zapcore.InfoLevel)
 	b := brokertest.StartLogged(t, zap.New(core), withCredentials(t, credentials(t, alice)))
@@ -129,15 +125,15 @@ func TestAlterationsAreLogged(t *testing.T) {
 	before := lines.Len()
 	p.alterAll(1, true, entry("bob", set(kafka.ProducerByteRate, 9)))
 	if lines.Len() > before+1 {
-		t.Errorf("an alteration that was only checked is %d lines", lines.Len()-before)
+		t.Errorf("a validate-only request logged %d lines, want at most 1", lines.Len()-before)
 	}
-	var told []string
+	var logged []string
 	for _, l := range lines.All() {
 		text, err := json.Marshal(l.ContextMap())
 		if err != nil {
 			t.Fatal(err)
 		}
-		told = append(told, l.Message+" "+string(text))
+		logged = append(logged, l.Message+" "+string(text))
 	}
 	peer := p.LocalAddr().String()
 	for _, words := range [][]string{
@@ -147,11 +143,11 @@ func TestAlterationsAreLogged(t *testing.T) {
 		{"quota", "alice", peer, "carol", "7"},
 	} {
 		found := false
-		for _, line := range told {
+		for _, line := range logged {
 			found = found || containsAll(line, words)
 		}
 		if !found {
-			t.Errorf("no line says %q:\n%s", words, strings.Join(told, "\n"))
+			t.Errorf("no log line contains %q:\n%s", words, strings.Join(logged, "\n"))
 		}
 	}
 }
@@ -165,8 +161,7 @@ func containsAll(text string, words []string) bool {
 	return true
 }
 
-// Key 50 is what kafka-configs asks after the quotas of users: who has
-// SCRAM credentials, never what they are.
+// kafka-configs.sh sends DescribeUserScramCredentials when it describes user quotas.
 func TestScramUsersAreDescribed(t *testing.T) {
 	b, _ := startWithCredentials(t, credentials(t, alice, carol, account{"dave", "d-secret", kafka.ScramSHA256}))
 	p := dial(t, b.Plain)
@@ -179,19 +174,19 @@ func TestScramUsersAreDescribed(t *testing.T) {
 		if resp.ErrorCode != kafka.NoError {
 			t.Fatalf("%v: %s", names, resp.ErrorCode)
 		}
-		told := map[string]kafka.Code{}
+		codes := map[string]kafka.Code{}
 		for _, r := range resp.Results {
-			told[r.User] = r.ErrorCode
+			codes[r.User] = r.ErrorCode
 			for _, c := range r.CredentialInfos {
 				if want := map[string]int8{"dave": 1, "carol": 2}[r.User]; c.Mechanism != want || c.Iterations < 4096 {
 					t.Errorf("%s: mechanism %d, %d iterations", r.User, c.Mechanism, c.Iterations)
 				}
 			}
 		}
-		return told
+		return codes
 	}
 	if got := describe(); len(got) != 2 || got["carol"] != 0 || got["dave"] != 0 {
-		t.Errorf("everybody: %v", got)
+		t.Errorf("all users: got %v, want carol and dave", got)
 	}
 	const noSuch = kafka.Code(91) // RESOURCE_NOT_FOUND
 	if got := describe("carol", "alice", "nobody"); len(got) != 3 || got["carol"] != 0 || got["alice"] != noSuch || got["nobody"] != noSuch {

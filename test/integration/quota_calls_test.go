@@ -9,8 +9,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// values are the quotas of users, as described.
-type values map[string]map[string]float64
+// userQuotas holds quota values by username and key.
+type userQuotas map[string]map[string]float64
 
 func set(key string, value float64) message.AlterClientQuotasOp {
 	return message.AlterClientQuotasOp{Key: key, Value: value}
@@ -41,7 +41,7 @@ func (p *rawClient) alterAll(version int16, validateOnly bool, entries ...messag
 	return call[message.AlterClientQuotasResponse](p, version, &message.AlterClientQuotasRequest{Entries: entries, ValidateOnly: validateOnly}).Entries
 }
 
-// alter changes quotas of one user, which must work.
+// alter changes a user's quotas and fails the test on error.
 func (p *rawClient) alter(user string, ops ...message.AlterClientQuotasOp) {
 	p.t.Helper()
 	for _, e := range p.alterAll(1, false, entry(user, ops...)) {
@@ -56,8 +56,8 @@ func (p *rawClient) describeAll(version int16, strict bool, components ...messag
 	return call[message.DescribeClientQuotasResponse](p, version, &message.DescribeClientQuotasRequest{Components: components, Strict: strict})
 }
 
-// describe gives the quotas that match.
-func (p *rawClient) describe(components ...message.DescribeClientQuotasComponent) values {
+// describe returns the user quotas that match the filter.
+func (p *rawClient) describe(components ...message.DescribeClientQuotasComponent) userQuotas {
 	p.t.Helper()
 	resp := p.describeAll(1, false, components...)
 	if resp.ErrorCode != kafka.NoError {
@@ -66,12 +66,12 @@ func (p *rawClient) describe(components ...message.DescribeClientQuotasComponent
 	return p.valuesOf(resp)
 }
 
-func (p *rawClient) valuesOf(resp *message.DescribeClientQuotasResponse) values {
+func (p *rawClient) valuesOf(resp *message.DescribeClientQuotasResponse) userQuotas {
 	p.t.Helper()
-	all := values{}
+	all := userQuotas{}
 	for _, e := range resp.Entries {
 		if len(e.Entity) != 1 || e.Entity[0].EntityType != kafka.EntityUser || e.Entity[0].EntityName == nil {
-			p.t.Fatalf("described entity %+v", e.Entity)
+			p.t.Fatalf("got entity %+v, want a named user", e.Entity)
 		}
 		user := map[string]float64{}
 		for _, v := range e.Values {
@@ -82,12 +82,12 @@ func (p *rawClient) valuesOf(resp *message.DescribeClientQuotasResponse) values 
 	return all
 }
 
-// component is one of an entity in any message.
+// component is an entity component of a request or response.
 type component interface {
 	message.AlterClientQuotasEntity | message.DescribeClientQuotasResponseEntity
 }
 
-// nameOf is an entity as one text, whatever the order of its components.
+// nameOf formats an entity, with its components sorted.
 func nameOf[C component](entity []C) string {
 	var parts []string
 	for _, c := range entity {
@@ -98,7 +98,7 @@ func nameOf[C component](entity []C) string {
 	return strings.Join(parts, " ")
 }
 
-// allQuotas is what is described of all entities, by entity.
+// allQuotas returns the quotas of all entities, keyed by nameOf.
 func (p *rawClient) allQuotas() map[string]map[string]float64 {
 	p.t.Helper()
 	resp := p.describeAll(1, false)
@@ -117,13 +117,13 @@ func (p *rawClient) allQuotas() map[string]map[string]float64 {
 }
 
 const (
-	exact  = int8(0)
-	normal = int8(1)
-	anyone = int8(2)
+	matchExact   = int8(0)
+	matchDefault = int8(1)
+	matchAny     = int8(2)
 )
 
-func match(kind string, how int8, name ...string) message.DescribeClientQuotasComponent {
-	c := message.DescribeClientQuotasComponent{EntityType: kind, MatchType: how}
+func match(kind string, matchType int8, name ...string) message.DescribeClientQuotasComponent {
+	c := message.DescribeClientQuotasComponent{EntityType: kind, MatchType: matchType}
 	if len(name) > 0 {
 		c.Match = &name[0]
 	}
@@ -132,7 +132,7 @@ func match(kind string, how int8, name ...string) message.DescribeClientQuotasCo
 
 func ops(ops ...message.AlterClientQuotasOp) []message.AlterClientQuotasOp { return ops }
 
-func echo(entity []message.AlterClientQuotasEntity) []message.AlterClientQuotasResponseEntity {
+func responseEntity(entity []message.AlterClientQuotasEntity) []message.AlterClientQuotasResponseEntity {
 	out := []message.AlterClientQuotasResponseEntity{}
 	for _, c := range entity {
 		out = append(out, message.AlterClientQuotasResponseEntity(c))

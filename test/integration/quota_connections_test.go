@@ -15,8 +15,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// comesIn says whether a new connection is served, and lets it go.
-func comesIn(t *testing.T, address string) bool {
+// connectionAccepted reports whether the broker serves a new connection.
+func connectionAccepted(t *testing.T, address string) bool {
 	t.Helper()
 	p := dial(t, address)
 	defer p.Close()
@@ -33,9 +33,9 @@ func comesIn(t *testing.T, address string) bool {
 	return n == 1
 }
 
-// An address that opens more connections than its quota lets it has the burst,
-// and is then shut out: its sockets are held, never read, and closed.
-func TestConnectionsOfAnAddress(t *testing.T) {
+// Once an address has used its burst, a new connection is held unread for the throttle
+// time and then closed (KIP-612).
+func TestIPConnectionQuota(t *testing.T) {
 	for _, entity := range [][]message.AlterClientQuotasEntity{
 		entityOf(named(kafka.EntityIP, "127.0.0.1")), entityOf(defaultOf(kafka.EntityIP)), entityOf(named(kafka.EntityIP, "127.0.1")), entityOf(named(kafka.EntityIP, "localhost")),
 	} {
@@ -43,12 +43,12 @@ func TestConnectionsOfAnAddress(t *testing.T) {
 			b := brokertest.Start(t, kafkaModel)
 			admin := dial(t, b.Plain)
 			admin.alterEntity(entity, set(kafka.ConnectionCreationRate, 1))
-			began, in := time.Now(), 0
-			for comesIn(t, b.Plain) {
-				in++
+			began, accepted := time.Now(), 0
+			for connectionAccepted(t, b.Plain) {
+				accepted++
 			}
-			if most := 11 + int(time.Since(began).Seconds()); in < 10 || in > most {
-				t.Errorf("%d connections came in, want 10 to %d", in, most)
+			if most := 11 + int(time.Since(began).Seconds()); accepted < 10 || accepted > most {
+				t.Errorf("%d connections were accepted, want 10 to %d", accepted, most)
 			}
 			all := scrape(t, b)
 			for name, labels := range map[string][]string{
@@ -58,73 +58,71 @@ func TestConnectionsOfAnAddress(t *testing.T) {
 					t.Errorf("%s is %v, want 1", name, got)
 				}
 			}
-			if got := all.sum("kaasd_connections_accepted_total", "listener", "PLAINTEXT"); got != float64(1+in) {
-				t.Errorf("%v connections are told as accepted, %d were", got, 1+in)
+			if got := all.sum("kaasd_connections_accepted_total", "listener", "PLAINTEXT"); got != float64(1+accepted) {
+				t.Errorf("kaasd_connections_accepted_total = %v, want %d", got, 1+accepted)
 			}
-			if !comesIn(t, b.Plain) {
-				t.Error("the one that was refused was closed before there was room for the next")
+			if !connectionAccepted(t, b.Plain) {
+				t.Error("the rejected connection was closed before its throttle time had passed")
 			}
 			admin.alterEntity(entity, unset(kafka.ConnectionCreationRate))
 			for range 50 {
-				if !comesIn(t, b.Plain) {
-					t.Fatal("shut out without a quota")
+				if !connectionAccepted(t, b.Plain) {
+					t.Fatal("connection rejected after the quota was removed")
 				}
 			}
 		})
 	}
 }
 
-// Two names of one address: the lower limit is enforced, and removing one name
-// leaves the limit of the other.
-func TestTwoNamesOfOneAddress(t *testing.T) {
+// Two entity names can resolve to one address. Removing one keeps the other's quota.
+func TestIPQuotaAliases(t *testing.T) {
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)
 	first, second := entityOf(named(kafka.EntityIP, "127.0.0.1")), entityOf(named(kafka.EntityIP, "127.0.1"))
 	admin.alterEntity(first, set(kafka.ConnectionCreationRate, 1))
 	admin.alterEntity(second, set(kafka.ConnectionCreationRate, 1e6))
-	resp := admin.describeAll(1, true, match(kafka.EntityIP, anyone))
+	resp := admin.describeAll(1, true, match(kafka.EntityIP, matchAny))
 	if len(resp.Entries) != 2 {
 		t.Errorf("%d entities are described, want both names", len(resp.Entries))
 	}
 	admin.alterEntity(second, unset(kafka.ConnectionCreationRate))
-	if !shutsOut(t, b) {
-		t.Error("the limit of the other name is gone")
+	if !rejectsConnections(t, b) {
+		t.Error("removing one name also removed the other's quota")
 	}
 	admin.alterEntity(first, unset(kafka.ConnectionCreationRate))
-	if !comesIn(t, b.Plain) {
-		t.Error("shut out without a quota")
+	if !connectionAccepted(t, b.Plain) {
+		t.Error("connection rejected after the quota was removed")
 	}
 }
 
-// shutsOut says whether one of many new connections is refused.
-func shutsOut(t *testing.T, b *brokertest.Broker) bool {
+// rejectsConnections reports whether any of 200 consecutive connections is rejected.
+func rejectsConnections(t *testing.T, b *brokertest.Broker) bool {
 	t.Helper()
 	for range 200 {
-		if !comesIn(t, b.Plain) {
+		if !connectionAccepted(t, b.Plain) {
 			return true
 		}
 	}
 	return false
 }
 
-// What a name of an address meant when it was set holds over a restart.
-func TestConnectionsOfAnAddressAfterARestart(t *testing.T) {
+func TestIPQuotaSurvivesRestart(t *testing.T) {
 	for _, name := range []string{"127.0.0.1", "127.0.1", "localhost"} {
 		t.Run(name, func(t *testing.T) {
 			folder := withTempDataDir(t)
 			b := brokertest.Start(t, kafkaModel, folder)
 			dial(t, b.Plain).alterEntity(entityOf(named(kafka.EntityIP, name)), set(kafka.ConnectionCreationRate, 1))
 			b.Stop()
-			if !shutsOut(t, brokertest.Start(t, kafkaModel, folder)) {
-				t.Error("everybody comes in")
+			if !rejectsConnections(t, brokertest.Start(t, kafkaModel, folder)) {
+				t.Error("the quota is not enforced after the restart")
 			}
 		})
 	}
 }
 
-// The rates of the broker and of a listener slow the accepting down and refuse
-// nobody; they are altered while the broker runs and hold over a restart.
-func TestConnectionRatesOfTheBroker(t *testing.T) {
+// Broker and listener connection rates delay connections and never reject them. They are
+// dynamic configs and survive a restart.
+func TestBrokerConnectionRate(t *testing.T) {
 	const rate, more = 20, 30
 	for _, property := range []string{"max.connection.creation.rate", "listener.name.plaintext.max.connection.creation.rate"} {
 		t.Run(property, func(t *testing.T) {
@@ -141,28 +139,28 @@ func TestConnectionRatesOfTheBroker(t *testing.T) {
 				}
 			}
 			alter(0, ptr(fmt.Sprint(rate)))
-			slowed := func(b *brokertest.Broker) {
+			expectDelayed := func(b *brokertest.Broker) {
 				t.Helper()
 				began := time.Now()
-				for range rate*10 + more { // ten seconds' worth comes in at once
-					if !comesIn(t, b.Plain) {
-						t.Fatal("a connection was refused")
+				for range rate*10 + more { // the burst is ten seconds of quota
+					if !connectionAccepted(t, b.Plain) {
+						t.Fatal("a connection was rejected")
 					}
 				}
 				if took, least := time.Since(began), time.Second*(more-2)/rate; took < least {
-					t.Errorf("%d connections came in within %v, at %d a second they take %v", rate*10+more, took, rate, least)
+					t.Errorf("%d connections took %v at %d per second, want at least %v", rate*10+more, took, rate, least)
 				}
 			}
-			slowed(b)
+			expectDelayed(b)
 			b.Stop()
 			b = brokertest.Start(t, kafkaModel, folder)
-			slowed(b)
+			expectDelayed(b)
 			p = dial(t, b.Plain)
 			alter(1, nil)
 			began := time.Now()
 			for range 100 {
-				if !comesIn(t, b.Plain) {
-					t.Fatal("a connection was refused")
+				if !connectionAccepted(t, b.Plain) {
+					t.Fatal("a connection was rejected")
 				}
 			}
 			t.Logf("100 connections without a limit took %v", time.Since(began))
@@ -170,14 +168,13 @@ func TestConnectionRatesOfTheBroker(t *testing.T) {
 	}
 }
 
-// The listener's property is there for the listeners that there are, and is
-// checked like any other.
+// The per-listener property is validated and exists only for configured listeners.
 func TestConnectionRateProperties(t *testing.T) {
 	b := brokertest.Start(t, func(c *broker.Config) {
 		c.Properties = map[string]string{"listener.name.sasl_plaintext.max.connection.creation.rate": "77"}
 	})
 	admin := kadm.NewClient(newClient(t, b.Plain))
-	told := func() map[string]string {
+	describe := func() map[string]string {
 		configs, err := admin.DescribeBrokerConfigs(t.Context(), 1)
 		if err != nil {
 			t.Fatal(err)
@@ -203,14 +200,14 @@ func TestConnectionRateProperties(t *testing.T) {
 	}
 	for _, bad := range [][2]string{{plain, "0"}, {plain, "x"}, {"max.connection.creation.rate", "-1"}, {"listener.name.other.max.connection.creation.rate", "5"}} {
 		if err := alter(bad[0], bad[1]); err == nil {
-			t.Errorf("%s=%s is taken", bad[0], bad[1])
+			t.Errorf("%s=%s was accepted, want an error", bad[0], bad[1])
 		}
 	}
 	want := map[string]string{
 		"max.connection.creation.rate": "2147483647 DEFAULT_CONFIG", plain: "5000 DYNAMIC_BROKER_CONFIG", sasl: "77 STATIC_BROKER_CONFIG",
 	}
 	for key, value := range want {
-		if got := told()[key]; got != value {
+		if got := describe()[key]; got != value {
 			t.Errorf("%s is %q, want %q", key, got, value)
 		}
 	}

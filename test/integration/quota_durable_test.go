@@ -20,9 +20,8 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// Quotas of every kind of entity are there after a restart, and in force.
-func TestQuotasOutliveTheBroker(t *testing.T) {
-	withRestarts(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
+func TestQuotasSurviveRestart(t *testing.T) {
+	withRestarts(t, func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker) {
 		want := map[string]map[string]float64{}
 		admin := dial(t, b.Plain)
 		admin.clientID = "admin"
@@ -47,17 +46,17 @@ func TestQuotasOutliveTheBroker(t *testing.T) {
 			if diff := cmp.Diff(want, dial(t, b.Plain).allQuotas()); diff != "" {
 				t.Error(diff)
 			}
-			b = again()
+			b = restart()
 		}
 		if got := dial(t, b.Plain).mustProduce("t", batch(100_000)); got < longThrottle/2 {
-			t.Errorf("after the restart throttled for %v", got)
+			t.Errorf("throttle after restart = %v, want at least longThrottle/2", got)
 		}
 	}, kafkaModel)
 }
 
-// The user model keeps what it finds, says how much it is, and adds nothing to
-// it.
-func TestUserModelOnAFolderWithQuotas(t *testing.T) {
+// The user model warns about quotas that the kafka model stored, and neither applies nor
+// changes them.
+func TestUserModelIgnoresStoredQuotas(t *testing.T) {
 	folder := withTempDataDir(t)
 	b := brokertest.Start(t, folder, kafkaModel)
 	admin := dial(t, b.Plain)
@@ -71,17 +70,17 @@ func TestUserModelOnAFolderWithQuotas(t *testing.T) {
 	b = brokertest.StartLogged(t, zap.New(core), folder, userModel)
 	admin = dial(t, b.Plain)
 	if got := admin.allQuotas(); len(got) != 0 {
-		t.Errorf("the user model has %v in force", got)
+		t.Errorf("active quotas in the user model = %v, want none", got)
 	}
-	told := lines.FilterMessageSnippet("quota.model=kafka").All()
-	if len(told) != 1 || told[0].ContextMap()["entities"] != int64(3) {
-		t.Errorf("told: %+v", told)
+	warnings := lines.FilterMessageSnippet("quota.model=kafka").All()
+	if len(warnings) != 1 || warnings[0].ContextMap()["entities"] != int64(3) {
+		t.Errorf("got warnings %+v, want one with entities=3", warnings)
 	}
 	for _, user := range []string{"alice", "bob"} {
 		admin.alter(user, set(kafka.ProducerByteRate, 7))
 	}
-	if told := lines.FilterMessageSnippet("kept in memory and lost on restart").Len(); told != 1 {
-		t.Errorf("two alterations that will be gone are warned of %d times", told)
+	if warnings := lines.FilterMessageSnippet("kept in memory and lost on restart").Len(); warnings != 1 {
+		t.Errorf("got %d warnings about in-memory quotas, want 1", warnings)
 	}
 	b.Stop()
 
@@ -90,8 +89,8 @@ func TestUserModelOnAFolderWithQuotas(t *testing.T) {
 	}
 }
 
-// A disk that takes nothing refuses an alteration and keeps the limit that was;
-// when it does again, so does the broker.
+// On a full disk an alteration fails and the old quota stays active. Alterations work
+// again once there is space.
 func TestAlterOnAFullDisk(t *testing.T) {
 	disk := vfs.NewCrash("/data")
 	b := brokertest.Start(t, kafkaModel, func(c *broker.Config) { c.DataDir, c.Storage.FS = "/data", disk })
@@ -113,7 +112,7 @@ func TestAlterOnAFullDisk(t *testing.T) {
 		for _, a := range answers {
 			codes[deref(a.Entity[0].EntityName)] = a.ErrorCode
 			if deref(a.ErrorMessage) == "" {
-				t.Errorf("%s has no text", a.ErrorCode)
+				t.Errorf("%s has no error message", a.ErrorCode)
 			}
 		}
 		if diff := cmp.Diff(map[string]kafka.Code{"peer": kafka.KafkaStorageError, "other": kafka.KafkaStorageError, "bad": kafka.InvalidRequest}, codes); diff != "" {
@@ -125,7 +124,7 @@ func TestAlterOnAFullDisk(t *testing.T) {
 	}
 	checked := admin.alterAll(1, true, message.AlterClientQuotasEntry{Entity: limited, Ops: ops(set(kafka.ProducerByteRate, 7))})
 	if checked[0].ErrorCode != kafka.NoError {
-		t.Errorf("to check only: %s", checked[0].ErrorCode)
+		t.Errorf("validate only: %s", checked[0].ErrorCode)
 	}
 	disk.Fail(func(string) error { return nil })
 	dial(t, b.Plain).exceedQuota("t") // at the old limit
@@ -137,33 +136,32 @@ func TestAlterOnAFullDisk(t *testing.T) {
 	}
 }
 
-// A disk whose sync fails leaves open what it holds: nothing more is altered
-// until the restart, and the old limit stays.
-func TestAlterOnADiskThatFails(t *testing.T) {
+// After a failed fsync the log's contents are unknown, so alterations fail until a
+// restart and the old quota stays active.
+func TestAlterAfterFsyncFailure(t *testing.T) {
 	disk := vfs.NewCrash("/data")
 	onDisk := func(c *broker.Config) { c.DataDir, c.Storage.FS = "/data", disk }
 	admin := dial(t, startDoomed(t, kafkaModel, onDisk))
 	admin.alter("a", set(kafka.ProducerByteRate, 100))
 	disk.Fail(func(call string) error {
 		if strings.HasPrefix(call, "sync") && strings.Contains(call, "metadata") {
-			return errors.New("the disk is gone")
+			return errors.New("injected fsync failure")
 		}
 		return nil
 	})
 	for range 2 {
 		if got := admin.alterAll(1, false, entry("a", set(kafka.ProducerByteRate, 5)))[0].ErrorCode; got != kafka.KafkaStorageError {
-			t.Errorf("got %s", got)
+			t.Errorf("got %s, want KAFKA_STORAGE_ERROR", got)
 		}
 		disk.Fail(func(string) error { return nil })
 	}
 	if got := admin.allQuotas()[`user="a"`][kafka.ProducerByteRate]; got != 100 {
-		t.Errorf("the limit is %v", got)
+		t.Errorf("quota = %v, want 100", got)
 	}
 }
 
-// Ten thousand values in one request are taken, and are there after a restart;
-// one more is not, nor is any other of that request.
-func TestTenThousandQuotasAtOnce(t *testing.T) {
+// A request may alter 10,000 values. With one more, all of its entries are rejected.
+func TestAlterValueCountLimit(t *testing.T) {
 	folder := withTempDataDir(t)
 	b := brokertest.Start(t, kafkaModel, folder)
 	admin := dial(t, b.Plain)
@@ -191,17 +189,17 @@ func TestTenThousandQuotasAtOnce(t *testing.T) {
 		}
 	}
 	if got := admin.allQuotas(); !maps.EqualFunc(want, got, maps.Equal) {
-		t.Errorf("%d entities are described", len(got))
+		t.Errorf("described quotas differ: got %d entities, want 10000", len(got))
 	}
 	b.Stop()
 	if got := dial(t, brokertest.Start(t, kafkaModel, folder).Plain).allQuotas(); !maps.EqualFunc(want, got, maps.Equal) {
-		t.Errorf("%d entities are there after a restart", len(got))
+		t.Errorf("quotas differ after restart: got %d entities, want 10000", len(got))
 	}
 }
 
-// A request of nearly the size that is read, of names without meaning, is
-// taken whole and kept.
-func TestQuotasOfAHugeRequest(t *testing.T) {
+// A request just below the size limit, with binary entity names, is applied and
+// persisted.
+func TestAlterAtRequestSizeLimit(t *testing.T) {
 	const limit = 8 << 20
 	folder := withTempDataDir(t)
 	small := func(c *broker.Config) { c.Network.MaxRequest = limit }
@@ -237,16 +235,16 @@ func TestQuotasOfAHugeRequest(t *testing.T) {
 	b.Stop()
 	b = brokertest.Start(t, kafkaModel, folder, small)
 	if got := dial(t, b.Plain).allQuotas(); !maps.EqualFunc(want, got, maps.Equal) {
-		t.Errorf("%d of %d entities are there after a restart", len(got), len(want))
+		t.Errorf("quotas differ after restart: got %d entities, want %d", len(got), len(want))
 	}
 	entries[len(entries)-1] = entry(strings.Repeat("r", 2*name), set(kafka.ProducerByteRate, 1))
 	larger := dial(t, b.Plain)
-	larger.writeRaw(larger.frame(1, &message.AlterClientQuotasRequest{Entries: entries})[:1000]) // the size is enough
+	larger.writeRaw(larger.frame(1, &message.AlterClientQuotasRequest{Entries: entries})[:1000]) // the length prefix causes the rejection
 	larger.expectClosed()
 }
 
-// Base and override stand key by key at one user, over a reload of the file;
-// what only the file gives cannot be removed over the API.
+// In the kafka model, overrides apply per key and survive a reload. The API cannot
+// remove a base quota.
 func TestBaseAndOverridePerKey(t *testing.T) {
 	file := func(produce, fetch int) string {
 		return fileQuota(fmt.Sprintf(`"producerMaxByteRatePerBroker":%d,"consumerMaxByteRatePerBroker":%d`, produce, fetch))
@@ -256,7 +254,7 @@ func TestBaseAndOverridePerKey(t *testing.T) {
 	alice := func(step string, produce, fetch float64) {
 		t.Helper()
 		want := map[string]float64{kafka.ProducerByteRate: produce, kafka.ConsumerByteRate: fetch}
-		if diff := cmp.Diff(want, p.describe(match(kafka.EntityUser, exact, "alice"))["alice"]); diff != "" {
+		if diff := cmp.Diff(want, p.describe(match(kafka.EntityUser, matchExact, "alice"))["alice"]); diff != "" {
 			t.Errorf("%s: %s", step, diff)
 		}
 		all := scrape(t, b)
@@ -271,11 +269,11 @@ func TestBaseAndOverridePerKey(t *testing.T) {
 	alice("one key altered", 1000, 5)
 	reloadCredentials(t, b, path, file(3000, 4000))
 	alice("a new file", 3000, 5)
-	refused := p.alterAll(1, false, entry("alice", unset(kafka.ProducerByteRate), set(kafka.ConsumerByteRate, 6)))[0]
-	if text := deref(refused.ErrorMessage); refused.ErrorCode != kafka.InvalidRequest || !strings.Contains(text, "producer_byte_rate of user alice comes from the credentials file") {
-		t.Errorf("removing the file's key: %s %q", refused.ErrorCode, text)
+	rejected := p.alterAll(1, false, entry("alice", unset(kafka.ProducerByteRate), set(kafka.ConsumerByteRate, 6)))[0]
+	if text := deref(rejected.ErrorMessage); rejected.ErrorCode != kafka.InvalidRequest || !strings.Contains(text, "producer_byte_rate of user alice comes from the credentials file") {
+		t.Errorf("removing the file's key: %s %q", rejected.ErrorCode, text)
 	}
-	alice("a refused removal", 3000, 5)
+	alice("rejected removal", 3000, 5)
 	p.alter("alice", unset(kafka.ConsumerByteRate))
 	alice("the altered key removed", 3000, 4000)
 	reloadCredentials(t, b, path, fileQuota(""))
@@ -284,12 +282,11 @@ func TestBaseAndOverridePerKey(t *testing.T) {
 	}
 }
 
-// BenchmarkStartWithTenThousandQuotas is a start on a folder that holds as
-// many, until clients are served.
+// BenchmarkStartWithTenThousandQuotas measures the time until the broker is ready.
 func BenchmarkStartWithTenThousandQuotas(b *testing.B) {
 	for _, entities := range []int{0, 10_000} {
 		b.Run(fmt.Sprint(entities), func(b *testing.B) {
-			dir := folderWithQuotas(b, entities)
+			dir := dataDirWithQuotas(b, entities)
 			for b.Loop() {
 				started := brokertest.Start(b, kafkaModel, withDataDir(dir))
 				b.StopTimer()
@@ -300,7 +297,7 @@ func BenchmarkStartWithTenThousandQuotas(b *testing.B) {
 	}
 }
 
-func folderWithQuotas(b *testing.B, entities int) string {
+func dataDirWithQuotas(b *testing.B, entities int) string {
 	b.Helper()
 	dir, err := os.MkdirTemp(b.TempDir(), "")
 	if err != nil {

@@ -14,13 +14,13 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// longThrottle is less than what an overdraw is announced, and far longer than
-// any test waits: what ends such a mute is not the clock.
+// longThrottle is a lower bound on the throttle that exceedQuota causes. It far exceeds
+// waitTimeout, so such a mute cannot expire during a test.
 const longThrottle = 15 * time.Minute
 
 const anonymous = "ANONYMOUS"
 
-// bothModels runs a test of what the models have in common.
+// bothModels runs test once per quota model.
 func bothModels(t *testing.T, test func(t *testing.T, model func(*broker.Config))) {
 	t.Helper()
 	for _, model := range []func(*broker.Config){userModel, kafkaModel} {
@@ -33,8 +33,8 @@ func bothModels(t *testing.T, test func(t *testing.T, model func(*broker.Config)
 func userModel(c *broker.Config)  { c.Quota.Model = "user" }
 func kafkaModel(c *broker.Config) { c.Quota.Model = "kafka" }
 
-// exceedQuota brings the bucket of an account with 100 B/s into debt for more than
-// 16 minutes, and the connection with it.
+// exceedQuota produces 100 kB, which mutes the connection for over 16 minutes at a quota
+// of 100 B/s. It returns the throttle time.
 func (p *rawClient) exceedQuota(topic string) time.Duration {
 	p.t.Helper()
 	throttle := p.mustProduce(topic, batch(100_000))
@@ -44,8 +44,8 @@ func (p *rawClient) exceedQuota(topic string) time.Duration {
 	return throttle
 }
 
-// startQuotaBroker is a broker with a topic, an account that is limited to 100 B/s in both
-// directions, and a connection that may change that.
+// startQuotaBroker starts a broker with topic "t" and produce and fetch quotas of 100
+// B/s for the anonymous user.
 func startQuotaBroker(t *testing.T, changes ...func(*broker.Config)) (b *brokertest.Broker, admin *rawClient) {
 	t.Helper()
 	b = brokertest.Start(t, changes...)
@@ -55,7 +55,7 @@ func startQuotaBroker(t *testing.T, changes ...func(*broker.Config)) (b *brokert
 	return b, admin
 }
 
-func TestRaiseWakesAMutedConnection(t *testing.T) { bothModels(t, raiseWakesAMutedConnection) }
+func TestRaisingQuotaUnmutes(t *testing.T) { bothModels(t, raiseWakesAMutedConnection) }
 
 func raiseWakesAMutedConnection(t *testing.T, model func(*broker.Config)) {
 	b, admin := startQuotaBroker(t, model)
@@ -68,9 +68,8 @@ func raiseWakesAMutedConnection(t *testing.T, model func(*broker.Config)) {
 	awaitMuted(t, b, "produce", 0)
 }
 
-// Removal forgives the debt of those who are muted and of those who come
-// later; a quota that is set again starts with a full bucket.
-func TestRemovalForgives(t *testing.T) { bothModels(t, removalForgives) }
+// Removing a quota clears its debt. Setting it again starts with a full bucket.
+func TestRemovingQuotaClearsDebt(t *testing.T) { bothModels(t, removalForgives) }
 
 func removalForgives(t *testing.T, model func(*broker.Config)) {
 	b, admin := startQuotaBroker(t, model)
@@ -93,8 +92,8 @@ func removalForgives(t *testing.T, model func(*broker.Config)) {
 	}
 }
 
-// A lower limit keeps a mute that was announced, and judges the next request.
-func TestLoweringKeepsTheMute(t *testing.T) {
+// Lowering a quota leaves a running mute unchanged and applies to the next request.
+func TestLoweringQuotaKeepsMute(t *testing.T) {
 	b, admin := startQuotaBroker(t)
 	admin.alter(anonymous, unset(kafka.ProducerByteRate)) // so that the next one starts with a full bucket
 	admin.alter(anonymous, set(kafka.ProducerByteRate, 100_000))
@@ -106,7 +105,7 @@ func TestLoweringKeepsTheMute(t *testing.T) {
 	}
 	admin.alter(anonymous, set(kafka.ProducerByteRate, 1))
 	p.versions()
-	if took := time.Since(sent); took < throttle-ms { // what is announced is rounded up
+	if took := time.Since(sent); took < throttle-ms { // the reported throttle is rounded up
 		t.Errorf("the mute of %v ended after %v", throttle, took)
 	}
 	if got := p.mustProduce("t", batch(10)); got < time.Second {
@@ -114,8 +113,8 @@ func TestLoweringKeepsTheMute(t *testing.T) {
 	}
 }
 
-// Connections of one account share its debt, also new ones: who reconnects
-// does not escape, and who produces is not thereby kept from fetching.
+// All connections of a user share a bucket, including new ones. Produce debt does not
+// throttle fetches.
 func TestConnectionsShareTheDebt(t *testing.T) { bothModels(t, connectionsShareTheDebt) }
 
 func connectionsShareTheDebt(t *testing.T, model func(*broker.Config)) {
@@ -131,20 +130,20 @@ func connectionsShareTheDebt(t *testing.T, model func(*broker.Config)) {
 	third := dial(t, b.Plain)
 	fetched := call[message.FetchResponse](third, 11, fetchRequest("none", 0))
 	if fetched.ThrottleTimeMs != 0 {
-		t.Errorf("the fetch pays %d ms for what was produced", fetched.ThrottleTimeMs)
+		t.Errorf("produce debt throttled a fetch for %d ms", fetched.ThrottleTimeMs)
 	}
 	if got := third.mustProduce("t", batch(10)); got < longThrottle {
 		t.Errorf("a new connection was throttled for %v", got)
 	}
-	admin.alter("somebody else", set(kafka.ProducerByteRate, 100e6))
-	awaitMuted(t, b, "produce", 1) // the two that left are no longer counted
+	admin.alter("another-user", set(kafka.ProducerByteRate, 100e6))
+	awaitMuted(t, b, "produce", 1) // closed connections no longer count
 	eventually(t, "the closed connections are noticed", func() bool {
 		return scrape(t, b).sum("kaasd_connections", "listener", "PLAINTEXT") == 2
 	})
 }
 
-// A bucket in debt answers fetches without topics, keeps their session, and
-// loses no record.
+// While the bucket is in debt, Fetch returns no topics. The session stays valid and no
+// record is skipped.
 func TestThrottledFetchIsEmpty(t *testing.T) { bothModels(t, throttledFetchIsEmpty) }
 
 func throttledFetchIsEmpty(t *testing.T, model func(*broker.Config)) {
@@ -159,37 +158,37 @@ func throttledFetchIsEmpty(t *testing.T, model func(*broker.Config)) {
 	admin.alter(anonymous, unset(kafka.ProducerByteRate))
 	want := appendMany(t, admin, "t", 5, 20_000)
 
-	// The first batch is larger than the balance: handed out whole, the rest
-	// is debt.
+	// The first batch exceeds the balance. It is returned whole and puts the bucket in
+	// debt.
 	resp := call[message.FetchResponse](other, 11, fetchRequest("t", 0))
 	if n := len(batches(t, resp.Responses[0].Partitions[0].Records.Bytes)); n != 1 || resp.ThrottleTimeMs < 60_000 {
 		t.Fatalf("got %d batches and a throttle of %d ms", n, resp.ThrottleTimeMs)
 	}
 
-	again := &message.FetchRequest{ReplicaID: -1, MaxBytes: 50 << 20, MinBytes: 1, MaxWaitMs: 30_000, SessionID: opened.SessionID, SessionEpoch: 1}
-	empty := call[message.FetchResponse](p, 12, again)
+	incremental := &message.FetchRequest{ReplicaID: -1, MaxBytes: 50 << 20, MinBytes: 1, MaxWaitMs: 30_000, SessionID: opened.SessionID, SessionEpoch: 1}
+	empty := call[message.FetchResponse](p, 12, incremental)
 	if empty.SessionID != opened.SessionID || empty.ErrorCode != 0 || len(empty.Responses) != 0 || empty.ThrottleTimeMs < 60_000 {
 		t.Fatalf("in debt: session %d of %d, error %s, %d topics, throttle %d ms", empty.SessionID, opened.SessionID, empty.ErrorCode, len(empty.Responses), empty.ThrottleTimeMs)
 	}
 	awaitMuted(t, b, "fetch", 2)
 	admin.alter(anonymous, set(kafka.ConsumerByteRate, 100e6))
 	var got []int64
-	for again.SessionEpoch = 2; len(got) < len(want); again.SessionEpoch++ {
-		resp := call[message.FetchResponse](p, 12, again)
+	for incremental.SessionEpoch = 2; len(got) < len(want); incremental.SessionEpoch++ {
+		resp := call[message.FetchResponse](p, 12, incremental)
 		if resp.SessionID != opened.SessionID || resp.ErrorCode != 0 {
 			t.Fatalf("session %d, error %s", resp.SessionID, resp.ErrorCode)
 		}
 		for _, b := range batches(t, resp.Responses[0].Partitions[0].Records.Bytes) {
 			got = append(got, b.BaseOffset())
 		}
-		again.Topics = fetchRequest("t", int64(len(got))).Topics // where a client goes on
+		incremental.Topics = fetchRequest("t", int64(len(got))).Topics // advance the fetch offset
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
 }
 
-// appendMany appends batches of one record and gives their offsets.
+// appendMany produces n single-record batches and returns their offsets.
 func appendMany(t *testing.T, p *rawClient, topic string, n, size int) []int64 {
 	t.Helper()
 	var offsets []int64
@@ -203,7 +202,6 @@ func appendMany(t *testing.T, p *rawClient, topic string, n, size int) []int64 {
 	return offsets
 }
 
-// A throttled first fetch of a session has none.
 func TestThrottledFirstFetchHasNoSession(t *testing.T) {
 	bothModels(t, throttledFirstFetchHasNoSession)
 }
@@ -223,8 +221,8 @@ func throttledFirstFetchHasNoSession(t *testing.T, model func(*broker.Config)) {
 	}
 }
 
-// The answer to a produce request in debt comes at once, in every version; a
-// request that was sent with it waits, and its answer comes behind.
+// In every version, the broker responds to a throttled Produce immediately and delays
+// the next pipelined request.
 func TestEveryProduceVersionIsMuted(t *testing.T) { bothModels(t, everyProduceVersionIsMuted) }
 
 func everyProduceVersionIsMuted(t *testing.T, model func(*broker.Config)) {
@@ -259,9 +257,7 @@ func topicID(p *rawClient, name string) kafka.TopicID {
 	return resp.Topics[0].TopicID
 }
 
-// Nothing is written for acks=0, and the connection is muted all the same; the
-// next answer is that to the next request.
-func TestUnansweredProduceIsMuted(t *testing.T) { bothModels(t, unansweredProduceIsMuted) }
+func TestAcksZeroProduceIsMuted(t *testing.T) { bothModels(t, unansweredProduceIsMuted) }
 
 func unansweredProduceIsMuted(t *testing.T, model func(*broker.Config)) {
 	b, admin := startQuotaBroker(t, model)
@@ -273,12 +269,12 @@ func unansweredProduceIsMuted(t *testing.T, model func(*broker.Config)) {
 	p.send(0, &message.ApiVersionsRequest{})
 	awaitMuted(t, b, "produce", 1)
 	if got := endOffset(admin, "t"); got != 1 {
-		t.Errorf("%d batches were taken before the mute", got)
+		t.Errorf("%d batches were appended before the mute, want 1", got)
 	}
 	admin.alter(anonymous, unset(kafka.ProducerByteRate))
 	p.read(&message.ApiVersionsResponse{})
 	if got := endOffset(admin, "t"); got != 3 {
-		t.Errorf("the topic ends at %d, want 3", got)
+		t.Errorf("log end offset = %d, want 3", got)
 	}
 }
 
@@ -295,8 +291,7 @@ func offsetAt(p *rawClient, topic string, timestamp int64) message.ListOffsetsRe
 	return resp.Topics[0].Partitions[0]
 }
 
-// Every byte of a request counts, whatever became of its records and whatever
-// the client calls itself.
+// A Produce request is charged regardless of its client ID and its result.
 func TestEveryRequestIsCharged(t *testing.T) { bothModels(t, everyRequestIsCharged) }
 
 func everyRequestIsCharged(t *testing.T, model func(*broker.Config)) {
@@ -304,7 +299,7 @@ func everyRequestIsCharged(t *testing.T, model func(*broker.Config)) {
 	for _, c := range []struct {
 		name  string
 		topic string
-		bend  func(*rawClient)
+		setup func(*rawClient)
 		code  kafka.Code
 	}{
 		{"no client id", "t", func(p *rawClient) { p.nullClientID, p.clientID = true, "" }, kafka.NoError},
@@ -318,7 +313,7 @@ func everyRequestIsCharged(t *testing.T, model func(*broker.Config)) {
 			admin.alter(anonymous, unset(kafka.ProducerByteRate))
 			admin.alter(anonymous, set(kafka.ProducerByteRate, 100))
 			p := dial(t, b.Plain)
-			c.bend(p)
+			c.setup(p)
 			answer, throttle := p.produce(c.topic, batch(100_000))
 			if answer.ErrorCode != c.code || throttle < longThrottle {
 				t.Errorf("got %s and a throttle of %v", answer.ErrorCode, throttle)
@@ -327,8 +322,8 @@ func everyRequestIsCharged(t *testing.T, model func(*broker.Config)) {
 	}
 }
 
-// The announced throttle is the whole debt, and only the field bounds it.
-func TestThrottleIsBoundByTheFieldOnly(t *testing.T) { bothModels(t, throttleIsBoundByTheFieldOnly) }
+// The throttle time covers the whole debt, up to the range of throttle_time_ms.
+func TestThrottleIsCappedAtMaxInt32(t *testing.T) { bothModels(t, throttleIsBoundByTheFieldOnly) }
 
 func throttleIsBoundByTheFieldOnly(t *testing.T, model func(*broker.Config)) {
 	b, admin := startQuotaBroker(t, model)
@@ -342,13 +337,13 @@ func throttleIsBoundByTheFieldOnly(t *testing.T, model func(*broker.Config)) {
 	}
 }
 
-// The books balance: what was charged is never more than the burst and the rate
-// over the time until the last throttle has passed.
-func TestRateOfManyConnections(t *testing.T) { bothModels(t, rateOfManyConnections) }
+// Across all connections, charged bytes never exceed burst + rate * time, measured until
+// the last throttle expires.
+func TestRateHoldsAcrossConnections(t *testing.T) { bothModels(t, rateOfManyConnections) }
 
 func rateOfManyConnections(t *testing.T, model func(*broker.Config)) {
 	const rate = 2_000_000
-	b, admin := startQuotaBroker(t, model, func(c *broker.Config) { c.Quota.Windows.Num = 2 }) // one second's worth is a burst
+	b, admin := startQuotaBroker(t, model, func(c *broker.Config) { c.Quota.Windows.Num = 2 }) // a burst of one second
 	admin.alter(anonymous, set(kafka.ProducerByteRate, rate))
 	type tally struct {
 		charged int
@@ -377,15 +372,14 @@ func rateOfManyConnections(t *testing.T, model func(*broker.Config)) {
 		}
 	}
 	if most := rate + rate*all.end.Sub(start).Seconds(); float64(all.charged) > most {
-		t.Errorf("%d bytes were charged in %v, at most %.0f may be", all.charged, all.end.Sub(start), most)
+		t.Errorf("%d bytes were charged in %v, want at most %.0f", all.charged, all.end.Sub(start), most)
 	}
 	if got := scrape(t, b).sum("kaasd_quota_entity_bytes_total", "quota", "produce", "user", anonymous); got != float64(all.charged) {
-		t.Errorf("%v bytes are told, %d were sent", got, all.charged)
+		t.Errorf("kaasd_quota_entity_bytes_total = %v, want %d", got, all.charged)
 	}
 }
 
-// Records come back whole through both quotas, also for clients that expect the
-// broker to wait before it answers.
+// Throttling loses no records, even for clients from before KIP-219.
 func TestThrottledClientsLoseNothing(t *testing.T) {
 	for _, c := range clientVersions() {
 		t.Run(c.name, func(t *testing.T) {

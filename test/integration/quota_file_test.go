@@ -17,13 +17,14 @@ import (
 	"kaasd/internal/watch"
 )
 
-// fileQuota is a credentials file of two users, one with a quota.
+// fileQuota returns a credentials file with alice, who has the given quota fields, and
+// bob.
 func fileQuota(produce string) string {
 	return `{"version":1,"users":[{"username":"alice","authType":"plain","plainPassword":"a-secret","quotas":{` + produce + `}},` +
 		`{"username":"bob","authType":"plain","plainPassword":"b-secret"}]}`
 }
 
-// reloadCredentials puts a credentials file in force.
+// reloadCredentials replaces the credentials file and waits until it is applied.
 func reloadCredentials(t *testing.T, b *brokertest.Broker, path, content string) {
 	t.Helper()
 	replaceFile(t, path, content)
@@ -43,8 +44,7 @@ func startWithCredentials(t *testing.T, content string, changes ...func(*broker.
 	return b, path
 }
 
-// A new credentials file re-rates live buckets: a raise wakes, a removal
-// forgives, and a user's quota is nobody else's.
+// A reload that raises or removes a quota unmutes its connections.
 func TestReloadReachesMutedConnections(t *testing.T) {
 	for _, c := range []struct{ name, then string }{
 		{"raise", `"producerMaxByteRatePerBroker":100000000`},
@@ -65,7 +65,8 @@ func TestReloadReachesMutedConnections(t *testing.T) {
 	}
 }
 
-// An override hides the file, also a new one, until its last key is removed.
+// An override takes precedence over the file, across reloads, until its last key is
+// removed.
 func TestOverrideHidesTheFile(t *testing.T) {
 	b, path := startWithCredentials(t, fileQuota(`"producerMaxByteRatePerBroker":100000000`))
 	admin, alice := dial(t, b.Plain), dialAs(t, b.SASL, "alice", "a-secret")
@@ -79,18 +80,17 @@ func TestOverrideHidesTheFile(t *testing.T) {
 	reloadCredentials(t, b, path, fileQuota(`"producerMaxByteRatePerBroker":200000000`))
 	awaitMuted(t, b, "produce", 1)
 	if got := admin.describe()["alice"][kafka.ProducerByteRate]; got != 100 {
-		t.Errorf("the file shows through the override: %v", got)
+		t.Errorf("quota = %v, want the override's 100", got)
 	}
 	admin.alter("alice", unset(kafka.ProducerByteRate))
 	alice.read(&message.ApiVersionsResponse{})
 	if got := admin.describe()["alice"][kafka.ProducerByteRate]; got != 200_000_000 {
-		t.Errorf("after the override: %v", got)
+		t.Errorf("quota after removing the override = %v, want the file's 200000000", got)
 	}
 }
 
-// The line of a reload says how many users' quotas are in force, how many of them
-// changed, and how many an override hides.
-func TestReloadTellsWhatIsHidden(t *testing.T) { bothModels(t, reloadTellsWhatIsHidden) }
+// The reload log line counts active, changed and overridden base quotas.
+func TestReloadLogsQuotaCounts(t *testing.T) { bothModels(t, reloadTellsWhatIsHidden) }
 
 func reloadTellsWhatIsHidden(t *testing.T, model func(*broker.Config)) {
 	core, lines := observer.New(zapcore.InfoLevel)
@@ -107,18 +107,17 @@ func reloadTellsWhatIsHidden(t *testing.T, model func(*broker.Config)) {
 	reloadCredentials(t, b, path, file(1001, 2001, 3000))
 	all := lines.FilterMessage("credentials reloaded").All()
 	if len(all) == 0 {
-		t.Fatal("no line tells of the reload")
+		t.Fatal("the reload was not logged")
 	}
-	told := all[len(all)-1].ContextMap()
+	fields := all[len(all)-1].ContextMap()
 	for field, want := range map[string]int64{"quotas_in_force": 3, "quotas_applied": 2, "hidden_by_overrides": 1} {
-		if told[field] != want {
-			t.Errorf("%s is %v, want %d", field, told[field], want)
+		if fields[field] != want {
+			t.Errorf("%s is %v, want %d", field, fields[field], want)
 		}
 	}
 }
 
-// Odd names are owners of their own.
-func TestOddNamesHaveTheirOwnBuckets(t *testing.T) {
+func TestUnusualUsernamesHaveSeparateBuckets(t *testing.T) {
 	names := []string{"CN=app1", "CN=app1,O=x", "a/b", "a%2Fb", "a b", "\u00fc", "*", "<default>"}
 	file := `{"users":[`
 	for i, name := range names {
@@ -138,6 +137,6 @@ func TestOddNamesHaveTheirOwnBuckets(t *testing.T) {
 	}
 	reloadCredentials(t, b, path, `{"users":[]}`)
 	if got := admin.describe(); len(got) != len(names) {
-		t.Errorf("an altered quota left with its user's credentials: %d of %d are there", len(got), len(names))
+		t.Errorf("after removing the users: got %d overrides, want %d", len(got), len(names))
 	}
 }

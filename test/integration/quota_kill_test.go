@@ -10,20 +10,19 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// alterer alters the quotas of one entity, again and again, until its
-// connection ends.
+// alterer repeatedly alters the quotas of one entity.
 type alterer struct {
-	entity       []message.AlterClientQuotasEntity
-	asked, acked float64 // the last value that was sent, and that was answered
-	answers      int
+	entity      []message.AlterClientQuotasEntity
+	sent, acked float64 // last value sent and last value acknowledged
+	acks        int
 }
 
-// alterUntilCut gives the entity one value after the other.
-func (a *alterer) alterUntilCut(p *rawClient) {
+// alterUntilClosed sets increasing values until the connection fails.
+func (a *alterer) alterUntilClosed(p *rawClient) {
 	for {
-		a.asked++
+		a.sent++
 		frame := p.frame(1, &message.AlterClientQuotasRequest{Entries: []message.AlterClientQuotasEntry{{
-			Entity: a.entity, Ops: ops(set(kafka.ProducerByteRate, a.asked), set(kafka.RequestPercentage, a.asked+0.5)),
+			Entity: a.entity, Ops: ops(set(kafka.ProducerByteRate, a.sent), set(kafka.RequestPercentage, a.sent+0.5)),
 		}}})
 		if _, err := p.Write(frame); err != nil {
 			return
@@ -32,20 +31,20 @@ func (a *alterer) alterUntilCut(p *rawClient) {
 		if err != nil {
 			return
 		}
-		// correlation id, tags, throttle, one entry, its code
+		// The error code follows the correlation ID, tags, throttle time and entry
+		// count.
 		if code := kafka.Code(int16(answer[10])<<8 | int16(answer[11])); code != kafka.NoError {
-			p.t.Errorf("alter to %v: %s", a.asked, code)
+			p.t.Errorf("alter to %v: %s", a.sent, code)
 			return
 		}
-		a.acked = a.asked
-		a.answers++
+		a.acked = a.sent
+		a.acks++
 	}
 }
 
-// TestQuotasOutliveKills kills the broker while quotas of all kinds of entities
-// are altered: what was answered is there, and of what was under way all or
-// nothing.
-func TestQuotasOutliveKills(t *testing.T) {
+// After SIGKILL, acknowledged alterations are present, and one in flight is applied
+// completely or not at all.
+func TestQuotasSurviveKill(t *testing.T) {
 	k := runKillable(t, "kafka")
 	user, client := named(kafka.EntityUser, "u\xff"), named(kafka.EntityClientID, "c")
 	all := []*alterer{
@@ -57,7 +56,7 @@ func TestQuotasOutliveKills(t *testing.T) {
 		var alterers sync.WaitGroup
 		for _, a := range all {
 			p := dial(t, k.Address)
-			alterers.Go(func() { a.alterUntilCut(p) })
+			alterers.Go(func() { a.alterUntilClosed(p) })
 		}
 		<-time.After(time.Duration(rand.IntN(50)) * time.Millisecond)
 		k.KillAndRestart(t)
@@ -67,24 +66,23 @@ func TestQuotasOutliveKills(t *testing.T) {
 			a.check(t, got)
 		}
 	}
-	answers := 0
+	acks := 0
 	for _, a := range all {
-		answers += a.answers
+		acks += a.acks
 	}
-	if answers == 0 {
-		t.Error("no alteration was answered before a kill")
+	if acks == 0 {
+		t.Error("no alteration was acknowledged before a kill")
 	}
-	t.Logf("%d alterations answered over %d kills, none lost", answers, kills)
+	t.Logf("%d alterations acknowledged over %d kills, none lost", acks, kills)
 }
 
-// check says that what is there is what was answered last, or asked last, as a
-// whole, and goes on from there.
+// check verifies that both keys come from the last acknowledged or last sent request.
 func (a *alterer) check(t *testing.T, got map[string]map[string]float64) {
 	t.Helper()
 	name := nameOf(a.entity)
 	rate, percent := got[name][kafka.ProducerByteRate], got[name][kafka.RequestPercentage]
-	if rate != a.acked && rate != a.asked || rate != 0 && percent != rate+0.5 {
-		t.Errorf("%s has %v, %v was answered and %v asked", name, got[name], a.acked, a.asked)
+	if rate != a.acked && rate != a.sent || rate != 0 && percent != rate+0.5 {
+		t.Errorf("%s has %v, want %v (acknowledged) or %v (in flight)", name, got[name], a.acked, a.sent)
 	}
 	a.acked = rate
 }

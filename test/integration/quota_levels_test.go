@@ -11,23 +11,24 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// alterEntity changes the quotas of one entity, which must work.
+// alterEntity changes an entity's quotas and fails the test on error.
 func (p *rawClient) alterEntity(entity []message.AlterClientQuotasEntity, ops ...message.AlterClientQuotasOp) {
 	p.t.Helper()
 	for _, e := range p.alterAll(1, false, message.AlterClientQuotasEntry{Entity: entity, Ops: ops}) {
 		if e.ErrorCode != kafka.NoError {
-			p.t.Fatalf("alter quotas of %v: %s %s", echo(entity), e.ErrorCode, deref(e.ErrorMessage))
+			p.t.Fatalf("alter quotas of %v: %s %s", responseEntity(entity), e.ErrorCode, deref(e.ErrorMessage))
 		}
 	}
 }
 
-// level is an entity whose quota reaches the client "peer" of User:ANONYMOUS.
+// level is a precedence level, with an entity that matches the anonymous user and
+// rawClient's default client ID, "peer".
 type level struct {
 	name   string
 	entity []message.AlterClientQuotasEntity
 }
 
-// levels are all of them, the strongest first.
+// levels returns all levels, highest precedence first.
 func levels() []level {
 	user, client := named(kafka.EntityUser, anonymous), named(kafka.EntityClientID, "peer")
 	anyUser, anyClient := defaultOf(kafka.EntityUser), defaultOf(kafka.EntityClientID)
@@ -43,8 +44,7 @@ func levels() []level {
 	}
 }
 
-// Whatever level limits a client: with the quota the limit is gone at once, on
-// the connection that was muted by it, and nothing is left over.
+// Removing a quota at any level unmutes the connection and clears the debt.
 func TestRemovalAtEveryLevel(t *testing.T) {
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)
@@ -65,7 +65,7 @@ func TestRemovalAtEveryLevel(t *testing.T) {
 				t.Errorf("throttled for %d ms without a quota", resp.ThrottleTimeMs)
 			}
 			if got := p.mustProduce("t", batch(1_000_000)); got != 0 {
-				t.Errorf("then throttled for %v", got)
+				t.Errorf("throttle after removal = %v, want 0", got)
 			}
 			if got := scrape(t, b).sum("kaasd_quota_checks_total", "quota", "produce", "level", l.name, "outcome", "throttled"); got != 1 {
 				t.Errorf("%v requests were throttled at level %s", got, l.name)
@@ -74,9 +74,8 @@ func TestRemovalAtEveryLevel(t *testing.T) {
 	}
 }
 
-// The strongest level that has a value for the key decides, and the next one
-// takes over when it goes.
-func TestLevelsInTheirOrder(t *testing.T) {
+// The highest level with a value applies. Removing it activates the next one.
+func TestQuotaPrecedence(t *testing.T) {
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)
 	admin.clientID = "admin"
@@ -86,13 +85,12 @@ func TestLevelsInTheirOrder(t *testing.T) {
 	}
 	const size = 100_000
 	for i, l := range levels() {
-		// Each on a bucket of its own making: the burst of ten seconds and
-		// the rate make the throttle.
+		// A new bucket holds a burst of ten seconds.
 		p := dial(t, b.Plain)
 		rate := 10 * (i + 1)
 		throttle := p.mustProduce("t", batch(size))
 		least, most := time.Duration(size/rate-10)*time.Second, time.Duration((size+1000)/rate-10)*time.Second
-		shared := i > 0 // a bucket may have been used by the level before
+		shared := i > 0 // the bucket may carry debt from the previous level
 		if throttle < least || throttle > most && !shared {
 			t.Errorf("%s: throttled for %v at %d B/s", l.name, throttle, rate)
 		}
@@ -103,21 +101,20 @@ func TestLevelsInTheirOrder(t *testing.T) {
 	}
 }
 
-// sharing is who pays together with whom.
-type sharing struct {
-	name   string
-	entity []message.AlterClientQuotasEntity
-	// alice's client c1 is in debt; these are too, or are not.
-	pays, free [][2]string // user, client id
+// sharingCase lists the clients that do and do not share the bucket of alice's client
+// c1.
+type sharingCase struct {
+	name             string
+	entity           []message.AlterClientQuotasEntity
+	shared, separate [][2]string // user, client id
 }
 
-// One bucket is shared by those who have the same owner, and by nobody else.
-func TestWhoSharesABucket(t *testing.T) {
+func TestBucketSharing(t *testing.T) {
 	user, client := named(kafka.EntityUser, "alice"), named(kafka.EntityClientID, "c1")
 	anyUser, anyClient := defaultOf(kafka.EntityUser), defaultOf(kafka.EntityClientID)
 	c1, c2 := [2]string{"alice", "c1"}, [2]string{"alice", "c2"}
 	bob1, bob2 := [2]string{"bob", "c1"}, [2]string{"bob", "c2"}
-	for _, c := range []sharing{
+	for _, c := range []sharingCase{
 		{"user+client-id", entityOf(user, client), [][2]string{c1}, [][2]string{c2, bob1}},
 		{"user+client-default", entityOf(user, anyClient), [][2]string{c1}, [][2]string{c2, bob1}},
 		{"user", entityOf(user), [][2]string{c1, c2}, [][2]string{bob1}},
@@ -130,30 +127,30 @@ func TestWhoSharesABucket(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			b, _ := startWithCredentials(t, fileQuota(""), kafkaModel)
 			dial(t, b.Plain).alterEntity(c.entity, set(kafka.ProducerByteRate, 100))
-			as := func(who [2]string) *rawClient {
+			as := func(identity [2]string) *rawClient {
 				p := dial(t, b.SASL)
-				p.clientID = who[1]
-				if code := p.login(who[0], who[0][:1]+"-secret"); code != kafka.NoError {
+				p.clientID = identity[1]
+				if code := p.login(identity[0], identity[0][:1]+"-secret"); code != kafka.NoError {
 					t.Fatal(code)
 				}
 				return p
 			}
 			as(c1).exceedQuota("t")
-			for _, who := range c.pays {
-				if got := as(who).mustProduce("t", batch(10)); got < longThrottle {
-					t.Errorf("%v is throttled for %v", who, got)
+			for _, identity := range c.shared {
+				if got := as(identity).mustProduce("t", batch(10)); got < longThrottle {
+					t.Errorf("%v: throttle = %v, want at least longThrottle", identity, got)
 				}
 			}
-			for _, who := range c.free {
-				if got := as(who).mustProduce("t", batch(10)); got != 0 {
-					t.Errorf("%v is throttled for %v by the debt of another", who, got)
+			for _, identity := range c.separate {
+				if got := as(identity).mustProduce("t", batch(10)); got != 0 {
+					t.Errorf("%v: throttle = %v, want 0", identity, got)
 				}
 			}
 		})
 	}
 }
 
-// A level that has only one key leaves the others to the next.
+// Precedence is resolved separately for each quota key.
 func TestLevelsArePerKey(t *testing.T) {
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)
@@ -171,9 +168,8 @@ func TestLevelsArePerKey(t *testing.T) {
 	}
 }
 
-// A pair limits its client, and the user's other clients are not slowed by it,
-// to produce and to fetch.
-func TestSlowClientOfAFastUser(t *testing.T) {
+// A (user, client-id) quota does not throttle the user's other clients.
+func TestClientQuotaDoesNotAffectOtherClients(t *testing.T) {
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)
 	admin.clientID = "admin"
@@ -189,22 +185,21 @@ func TestSlowClientOfAFastUser(t *testing.T) {
 	}
 	as("slow").exceedQuota("t")
 	if resp := call[message.FetchResponse](as("slow"), 11, fetchRequest("t", 0)); resp.ThrottleTimeMs < int32(longThrottle.Milliseconds()) {
-		t.Errorf("fetch of the slow one is throttled for %d ms", resp.ThrottleTimeMs)
+		t.Errorf("slow client: fetch throttle = %d ms, want at least longThrottle", resp.ThrottleTimeMs)
 	}
 	fast := as("fast")
 	for range 5 {
 		if got := fast.mustProduce("t", batch(900_000)); got != 0 {
-			t.Errorf("the fast one is throttled for %v", got)
+			t.Errorf("fast client: produce throttle = %v, want 0", got)
 		}
 	}
 	if resp := call[message.FetchResponse](fast, 11, fetchRequest("t", 0)); resp.ThrottleTimeMs != 0 || len(resp.Responses) == 0 {
-		t.Errorf("fetch of the fast one: %d topics, throttled for %d ms", len(resp.Responses), resp.ThrottleTimeMs)
+		t.Errorf("fast client: fetched %d topics with a throttle of %d ms", len(resp.Responses), resp.ThrottleTimeMs)
 	}
 }
 
-// Who has no client id, or an empty one, falls under the defaults, in one
-// bucket.
-func TestNoClientIDIsNoEscape(t *testing.T) {
+// Null and empty client IDs match the default entity and share one bucket.
+func TestMissingClientIDUsesDefaultQuota(t *testing.T) {
 	for i, entity := range [][]message.AlterClientQuotasEntity{
 		entityOf(defaultOf(kafka.EntityClientID)),
 		entityOf(named(kafka.EntityUser, anonymous), defaultOf(kafka.EntityClientID)),
@@ -223,15 +218,14 @@ func TestNoClientIDIsNoEscape(t *testing.T) {
 				t.Errorf("throttled for %v", got)
 			}
 			if got := admin.mustProduce("t", batch(10)); got != 0 {
-				t.Errorf("a client with an id is throttled for %v by those without", got)
+				t.Errorf("named client: throttle = %v, want 0", got)
 			}
 		})
 	}
 }
 
-// Names are taken byte for byte, in the quota and at the log-in, and what was
-// altered stays when a user leaves the file.
-func TestOddNamesAreLimited(t *testing.T) {
+// Usernames match byte for byte, and an override outlives its user's credentials.
+func TestUnusualUsernamesAreThrottled(t *testing.T) {
 	names := []string{"CN=app1", "CN=app1,O=x", "a/b", "a%2Fb", "a b", "\u00fc", "*", "<default>"}
 	var accounts []account
 	for _, name := range names {
@@ -252,8 +246,8 @@ func TestOddNamesAreLimited(t *testing.T) {
 		}
 	}
 	reloadCredentials(t, b, path, credentials(t, accounts[1:]...))
-	if got := admin.describe(match(kafka.EntityUser, exact, names[0]))[names[0]]; got[kafka.ProducerByteRate] != 10 {
-		t.Errorf("the quota went with the user: %v", got)
+	if got := admin.describe(match(kafka.EntityUser, matchExact, names[0]))[names[0]]; got[kafka.ProducerByteRate] != 10 {
+		t.Errorf("override after removing the user = %v, want 10 B/s", got)
 	}
 	admin.alter(names[1], unset(kafka.ProducerByteRate))
 	if got := dialAs(t, b.SASL, names[1], "pw").mustProduce("t", batch(100)); got != 0 {
@@ -261,9 +255,9 @@ func TestOddNamesAreLimited(t *testing.T) {
 	}
 }
 
-// Two quotas on one request: the larger throttle is announced, the connection
-// is muted once, and the other quota tells nothing of it.
-func TestTheLargerThrottleIsTheOne(t *testing.T) {
+// When a request exceeds two quotas, only the longer throttle is applied and counted for
+// the entity.
+func TestLongerThrottleApplies(t *testing.T) {
 	for _, c := range []struct {
 		name            string
 		bytesPerSecond  float64
@@ -284,10 +278,10 @@ func TestTheLargerThrottleIsTheOne(t *testing.T) {
 			all := scrape(t, b)
 			for quota, want := range map[string]float64{c.larger: 1, c.smaller: 0} {
 				if got := all.sum("kaasd_quota_entity_throttled_requests_total", "quota", quota, "client_id", "peer"); got != want {
-					t.Errorf("%v requests are told as throttled by %s", got, quota)
+					t.Errorf("got %v throttled requests for quota %s", got, quota)
 				}
 				if got := all.sum("kaasd_quota_checks_total", "quota", quota, "outcome", "throttled"); got != 1 {
-					t.Errorf("%v decisions of %s were to throttle", got, quota)
+					t.Errorf("got %v throttled checks for quota %s, want 1", got, quota)
 				}
 			}
 			admin.alterEntity(limited, unset(kafka.ProducerByteRate), unset(kafka.RequestPercentage))
@@ -296,15 +290,14 @@ func TestTheLargerThrottleIsTheOne(t *testing.T) {
 	}
 }
 
-// A tiny request quota mutes for a window at most, whatever is owed, and every
-// API pays for its work.
+// The request quota applies to every API, and its throttle is capped at one window.
 func TestRequestQuota(t *testing.T) {
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)
 	admin.clientID = "admin"
 	limited := entityOf(named(kafka.EntityClientID, "peer"))
 	admin.alterEntity(limited, set(kafka.RequestPercentage, 1e-6))
-	for name, ask := range map[string]func(p *rawClient) int32{
+	for name, send := range map[string]func(p *rawClient) int32{
 		"Metadata": func(p *rawClient) int32 {
 			return call[message.MetadataResponse](p, 12, &message.MetadataRequest{}).ThrottleTimeMs
 		},
@@ -317,7 +310,7 @@ func TestRequestQuota(t *testing.T) {
 			return int32(throttle.Milliseconds())
 		},
 	} {
-		if got := ask(dial(t, b.Plain)); got != 1000 {
+		if got := send(dial(t, b.Plain)); got != 1000 {
 			t.Errorf("%s is throttled for %d ms, want 1000", name, got)
 		}
 	}
@@ -325,13 +318,12 @@ func TestRequestQuota(t *testing.T) {
 	admin.alterEntity(limited, unset(kafka.RequestPercentage))
 	awaitMuted(t, b, "request", 0)
 	if got := scrape(t, b).sum("kaasd_quota_throttle_seconds", "quota", "request"); got != 4 {
-		t.Errorf("%v throttles are told", got)
+		t.Errorf("got %v throttle observations, want 4", got)
 	}
 }
 
-// Who may not write is told so for each partition, and throttled: the bytes
-// were read.
-func TestRefusedBytesAreCharged(t *testing.T) {
+// An unauthorized Produce request is charged, because the broker has read its bytes.
+func TestUnauthorizedProduceIsCharged(t *testing.T) {
 	b, _ := startWithCredentials(t, credentials(t, alice, bob), kafkaModel, func(c *broker.Config) {
 		c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:" + anonymous, "User:alice"}}
 	})
@@ -342,9 +334,8 @@ func TestRefusedBytesAreCharged(t *testing.T) {
 	}
 }
 
-// With one window a full bucket holds what that is worth: what comes on top is
-// owed, and everything comes through.
-func TestOneWindow(t *testing.T) {
+// With quota.window.num=1 the burst is one window, and clients still make progress.
+func TestSingleQuotaWindow(t *testing.T) {
 	b := brokertest.Start(t, kafkaModel, func(c *broker.Config) { c.Quota.Windows.Num, c.Quota.Windows.MutationNum = 1, 1 })
 	admin := dial(t, b.Plain)
 	admin.clientID = "admin"
@@ -358,7 +349,7 @@ func TestOneWindow(t *testing.T) {
 	if got := p.mustProduce("t", batch(99_000)); got != 0 {
 		t.Errorf("99 kB at 100 kB/s are throttled for %v", got)
 	}
-	if got := p.mustProduce("t", batch(51_000)); got == 0 || got > 510*ms { // less what was earned meanwhile
+	if got := p.mustProduce("t", batch(51_000)); got == 0 || got > 510*ms { // less any refill since the first request
 		t.Errorf("51 kB more are throttled for %v", got)
 	}
 	want = append(want, 3, 4)
@@ -377,7 +368,7 @@ func TestOneWindow(t *testing.T) {
 			}
 		}
 	}
-	if codes, _ := p.create(7, false, map[string]int32{"made": 3}, "made"); codes[0] != kafka.NoError {
-		t.Errorf("a topic: %s", codes[0])
+	if codes, _ := p.createTopics(7, false, map[string]int32{"made": 3}, "made"); codes[0] != kafka.NoError {
+		t.Errorf("create topic: %s", codes[0])
 	}
 }

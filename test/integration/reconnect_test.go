@@ -10,8 +10,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// A client that comes back for every request gets no more than one that stays, whether it waits for its answers or not.
-func TestComingBackDoesNotEscape(t *testing.T) {
+// A client that reconnects for every request stays within its quota, even with acks=0.
+func TestReconnectingDoesNotBypassQuota(t *testing.T) {
 	t.Parallel()
 	const limit, size = 500_000, 50_000
 	for _, acks := range []int16{1, 0} {
@@ -33,8 +33,7 @@ func TestComingBackDoesNotEscape(t *testing.T) {
 			p.Close()
 		}
 		took := time.Since(began).Seconds()
-		// The burst, what the time is worth, those who may join a debt, and
-		// what was under way.
+		// Allow the burst, the refill, and 25 requests admitted in debt or in flight.
 		most := limit*(1+took) + 25*size
 		if got := float64(endOffset(dial(t, b.Plain), "t")) * size; got > most {
 			t.Errorf("acks=%d: %.0f bytes in %.1f s, want at most %.0f", acks, got, took, most)

@@ -8,22 +8,22 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// givenMember is a member of a group that a recorded exchange tells of.
-type givenMember struct {
+// memberFixture is a group member that a recorded exchange requires.
+type memberFixture struct {
 	group, protocolType string
 	instance            *string
 	protocols           []message.JoinGroupProtocol
 	unsynced            bool
 }
 
-// joined is what the broker calls it.
-type joined struct {
+// membership is what kaasd assigned to a member.
+type membership struct {
 	id         string
 	generation int32
 }
 
-// join makes the member, and with an assignment unless it is to have none yet.
-func (s *scene) join(m givenMember) joined {
+// join adds the member to its group, and syncs it unless m.unsynced is set.
+func (s *replayFixture) join(m memberFixture) membership {
 	if m.protocolType == "" {
 		m.protocolType = "consumer"
 	}
@@ -45,16 +45,16 @@ func (s *scene) join(m givenMember) joined {
 		call[message.SyncGroupResponse](p, 5, &message.SyncGroupRequest{GroupID: m.group, GenerationID: resp.GenerationID, MemberID: resp.MemberID, GroupInstanceID: m.instance,
 			ProtocolType: &m.protocolType, ProtocolName: resp.ProtocolName, Assignments: []message.SyncGroupAssignment{{MemberID: resp.MemberID, Assignment: []byte("x")}}})
 	}
-	return joined{resp.MemberID, resp.GenerationID}
+	return membership{resp.MemberID, resp.GenerationID}
 }
 
-// prepareGroups makes the groups that are told of, and puts our members in the
-// request.
-func (s *scene) prepareGroups() {
-	switch m := s.asked.(type) {
+// prepareGroups creates the groups that the response implies and substitutes their
+// member IDs in the request.
+func (s *replayFixture) prepareGroups() {
+	switch m := s.req.(type) {
 	case *message.JoinGroupRequest:
 		if s.code() == kafka.NoError && m.MemberID != "" {
-			s.bend(&m.MemberID, nil, s.join(givenMember{group: m.GroupID, protocolType: m.ProtocolType, instance: m.GroupInstanceID, protocols: m.Protocols}))
+			s.substituteMember(&m.MemberID, nil, s.join(memberFixture{group: m.GroupID, protocolType: m.ProtocolType, instance: m.GroupInstanceID, protocols: m.Protocols}))
 		}
 	case *message.SyncGroupRequest:
 		if s.code() == kafka.NoError {
@@ -62,9 +62,9 @@ func (s *scene) prepareGroups() {
 		}
 	case *message.HeartbeatRequest:
 		if code := s.code(); code == kafka.NoError || code == kafka.RebalanceInProgress {
-			s.bend(&m.MemberID, &m.GenerationID, s.join(givenMember{group: m.GroupID, instance: m.GroupInstanceID}))
+			s.substituteMember(&m.MemberID, &m.GenerationID, s.join(memberFixture{group: m.GroupID, instance: m.GroupInstanceID}))
 			if code == kafka.RebalanceInProgress {
-				s.arrive(m.GroupID)
+				s.startRebalance(m.GroupID)
 			}
 		}
 	case *message.LeaveGroupRequest:
@@ -72,21 +72,21 @@ func (s *scene) prepareGroups() {
 	case *message.OffsetCommitRequest:
 		switch code := firstCode(s.recorded); {
 		case m.MemberID != "" && code == kafka.NoError:
-			s.bend(&m.MemberID, &m.GenerationIDOrMemberEpoch, s.join(givenMember{group: m.GroupID, instance: m.GroupInstanceID}))
+			s.substituteMember(&m.MemberID, &m.GenerationIDOrMemberEpoch, s.join(memberFixture{group: m.GroupID, instance: m.GroupInstanceID}))
 		case code == kafka.UnknownMemberID:
-			s.join(givenMember{group: m.GroupID})
+			s.join(memberFixture{group: m.GroupID})
 		}
 	case *message.OffsetFetchRequest:
 		s.prepareOffsets(m)
 	case *message.DeleteGroupsRequest:
 		for _, r := range s.recorded.(*message.DeleteGroupsResponse).Results {
 			if state := map[kafka.Code]string{0: "Empty", kafka.NonEmptyGroup: "Stable"}[r.ErrorCode]; state != "" {
-				s.makeGroup(r.GroupID, state, "", nil)
+				s.createGroup(r.GroupID, state, "", nil)
 			}
 		}
 	case *message.OffsetDeleteRequest:
 		if s.recorded.(*message.OffsetDeleteResponse).ErrorCode == kafka.NoError {
-			s.makeGroup(m.GroupID, "Empty", "", nil)
+			s.createGroup(m.GroupID, "Empty", "", nil)
 		}
 	case *message.DescribeGroupsRequest:
 		for _, g := range s.recorded.(*message.DescribeGroupsResponse).Groups {
@@ -94,56 +94,56 @@ func (s *scene) prepareGroups() {
 			for _, member := range g.Members {
 				instance = member.GroupInstanceID
 			}
-			s.makeGroup(g.GroupID, g.GroupState, g.ProtocolType, instance)
+			s.createGroup(g.GroupID, g.GroupState, g.ProtocolType, instance)
 		}
 	case *message.ListGroupsRequest:
 		for _, g := range s.recorded.(*message.ListGroupsResponse).Groups {
-			s.makeGroup(g.GroupID, g.GroupState, g.ProtocolType, nil)
+			s.createGroup(g.GroupID, g.GroupState, g.ProtocolType, nil)
 		}
 	}
 }
 
-// arrive has a second member wait for the first to join again.
-func (s *scene) arrive(group string) {
+// startRebalance joins a second member, which leaves the group in PreparingRebalance.
+func (s *replayFixture) startRebalance(group string) {
 	p := dial(s.t, s.b.Plain)
 	p.send(3, &message.JoinGroupRequest{GroupID: group, SessionTimeoutMs: 30_000, RebalanceTimeoutMs: 30_000, ProtocolType: "consumer",
 		Protocols: []message.JoinGroupProtocol{{Name: "range", Metadata: []byte("x")}}})
-	eventually(s.t, "the second member", func() bool {
+	eventually(s.t, "the group is rebalancing", func() bool {
 		return call[message.DescribeGroupsResponse](s.admin, 5, &message.DescribeGroupsRequest{Groups: []string{group}}).Groups[0].GroupState == "PreparingRebalance"
 	})
 }
 
-// code is the error of the whole answer.
-func (s *scene) code() kafka.Code {
+// code returns the top-level error code of the recorded response.
+func (s *replayFixture) code() kafka.Code {
 	return reflect.ValueOf(s.recorded).Elem().FieldByName("ErrorCode").Interface().(kafka.Code)
 }
 
-// firstCode is the first error inside an answer.
+// firstCode returns the first error code at any depth of a response.
 func firstCode(answer any) kafka.Code {
 	var t givenTopic
 	t.look(reflect.ValueOf(answer).Elem())
 	return t.codes[0]
 }
 
-// bend puts our member in the request.
-func (s *scene) bend(id *string, generation *int32, ours joined) {
-	*id, s.bent = ours.id, true
+// substituteMember overwrites the request's member ID and, if not nil, its generation.
+func (s *replayFixture) substituteMember(id *string, generation *int32, ours membership) {
+	*id, s.modified = ours.id, true
 	if generation != nil {
 		*generation = ours.generation
 	}
 }
 
-// prepareSync makes a member that is to sync: a leader that assigns, or a
-// follower whose leader has done so.
-func (s *scene) prepareSync(m *message.SyncGroupRequest) {
+// prepareSync creates the sender of a SyncGroup request: a leader that has yet to
+// assign, or a member that already has an assignment.
+func (s *replayFixture) prepareSync(m *message.SyncGroupRequest) {
 	var protocols []message.JoinGroupProtocol
 	if m.ProtocolName != nil {
 		protocols = []message.JoinGroupProtocol{{Name: *m.ProtocolName, Metadata: []byte("x")}}
 	}
-	leads := slices.ContainsFunc(m.Assignments, func(a message.SyncGroupAssignment) bool { return a.MemberID == m.MemberID })
+	isLeader := slices.ContainsFunc(m.Assignments, func(a message.SyncGroupAssignment) bool { return a.MemberID == m.MemberID })
 	recorded := m.MemberID
-	ours := s.join(givenMember{group: m.GroupID, protocolType: text(m.ProtocolType), instance: m.GroupInstanceID, protocols: protocols, unsynced: leads})
-	s.bend(&m.MemberID, &m.GenerationID, ours)
+	ours := s.join(memberFixture{group: m.GroupID, protocolType: stringOrEmpty(m.ProtocolType), instance: m.GroupInstanceID, protocols: protocols, unsynced: isLeader})
+	s.substituteMember(&m.MemberID, &m.GenerationID, ours)
 	for i := range m.Assignments {
 		if m.Assignments[i].MemberID == recorded {
 			m.Assignments[i].MemberID = ours.id
@@ -151,33 +151,32 @@ func (s *scene) prepareSync(m *message.SyncGroupRequest) {
 	}
 }
 
-func (s *scene) prepareLeave(m *message.LeaveGroupRequest) {
+func (s *replayFixture) prepareLeave(m *message.LeaveGroupRequest) {
 	if m.Members == nil && s.code() == kafka.NoError {
-		s.bend(&m.MemberID, nil, s.join(givenMember{group: m.GroupID}))
+		s.substituteMember(&m.MemberID, nil, s.join(memberFixture{group: m.GroupID}))
 		return
 	}
-	for i, answered := range s.recorded.(*message.LeaveGroupResponse).Members {
-		if answered.ErrorCode != kafka.NoError {
+	for i, result := range s.recorded.(*message.LeaveGroupResponse).Members {
+		if result.ErrorCode != kafka.NoError {
 			continue
 		}
 		left := &m.Members[i]
 		named := left.MemberID != ""
-		ours := s.join(givenMember{group: m.GroupID, instance: left.GroupInstanceID})
+		ours := s.join(memberFixture{group: m.GroupID, instance: left.GroupInstanceID})
 		if named {
-			s.bend(&left.MemberID, nil, ours)
+			s.substituteMember(&left.MemberID, nil, ours)
 		}
-		return // a second one would wait for this one to join again
+		return // a second join would block on the rebalance
 	}
 }
 
-// makeGroup makes a group in a state, with the protocol of members that it has
-// or had.
-func (s *scene) makeGroup(name, state, protocol string, instance *string) {
-	m := givenMember{group: name, protocolType: protocol, instance: instance}
+// createGroup creates a group with the given state and protocol type.
+func (s *replayFixture) createGroup(name, state, protocol string, instance *string) {
+	m := memberFixture{group: name, protocolType: protocol, instance: instance}
 	switch state {
-	case "Empty", "": // old versions do not tell
+	case "Empty", "": // old versions omit the state
 		if protocol == "" {
-			s.makeTopic(&givenTopic{name: "offsets-of-" + name, partitions: 1})
+			s.createTopic(&givenTopic{name: "offsets-of-" + name, partitions: 1})
 			s.commit(name, "offsets-of-"+name, message.OffsetFetchResponsePartition{})
 			return
 		}
@@ -191,8 +190,8 @@ func (s *scene) makeGroup(name, state, protocol string, instance *string) {
 	}
 }
 
-// commit keeps an offset for a group without members.
-func (s *scene) commit(group, topic string, p message.OffsetFetchResponsePartition) {
+// commit commits an offset for a group without members.
+func (s *replayFixture) commit(group, topic string, p message.OffsetFetchResponsePartition) {
 	resp := call[message.OffsetCommitResponse](s.admin, 9, &message.OffsetCommitRequest{GroupID: group, GenerationIDOrMemberEpoch: -1, Topics: []message.OffsetCommitTopic{
 		{Name: topic, Partitions: []message.OffsetCommitPartition{{PartitionIndex: p.PartitionIndex, CommittedOffset: p.CommittedOffset,
 			CommittedLeaderEpoch: p.CommittedLeaderEpoch, CommittedMetadata: p.Metadata}}}}})
@@ -201,8 +200,8 @@ func (s *scene) commit(group, topic string, p message.OffsetFetchResponsePartiti
 	}
 }
 
-// prepareOffsets commits what is told as committed.
-func (s *scene) prepareOffsets(m *message.OffsetFetchRequest) {
+// prepareOffsets commits the offsets in the recorded response.
+func (s *replayFixture) prepareOffsets(m *message.OffsetFetchRequest) {
 	resp := s.recorded.(*message.OffsetFetchResponse)
 	s.commitAll(m.GroupID, resp.Topics)
 	for _, g := range resp.Groups {
@@ -210,7 +209,7 @@ func (s *scene) prepareOffsets(m *message.OffsetFetchRequest) {
 	}
 }
 
-func (s *scene) commitAll(group string, topics []message.OffsetFetchResponseTopic) {
+func (s *replayFixture) commitAll(group string, topics []message.OffsetFetchResponseTopic) {
 	for _, t := range topics {
 		for _, p := range t.Partitions {
 			if p.CommittedOffset >= 0 {
@@ -220,7 +219,7 @@ func (s *scene) commitAll(group string, topics []message.OffsetFetchResponseTopi
 	}
 }
 
-func text(s *string) string {
+func stringOrEmpty(s *string) string {
 	if s == nil {
 		return ""
 	}

@@ -13,27 +13,27 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// scene is a broker in which a recorded answer can be true: what the answer
-// tells of is made before the request comes. What the broker gives a name to,
-// topic ids, members, generations and sessions, has its own in the request.
-type scene struct {
-	t        *testing.T
-	b        *brokertest.Broker
-	admin    *rawClient
-	r        *recorded
-	api      message.API
-	version  int16
-	answered int16         // the version of the answer
-	asked    codec.Message // nil when it cannot be read
-	recorded codec.Message // nil when there is none
-	bent     bool          // asked is no more what was recorded
-	topics   []*givenTopic
+// replayFixture creates the broker state that a recorded response implies. It also
+// rewrites the broker-assigned values in the request: topic IDs, member IDs, generations
+// and fetch sessions.
+type replayFixture struct {
+	t               *testing.T
+	b               *brokertest.Broker
+	admin           *rawClient
+	r               *exchange
+	api             message.API
+	version         int16
+	responseVersion int16
+	req             codec.Message // nil if the request does not decode
+	recorded        codec.Message // Kafka's response, or nil
+	modified        bool          // req differs from the recorded bytes
+	topics          []*givenTopic
 }
 
-func newScene(t *testing.T, b *brokertest.Broker, r *recorded, key kafka.APIKey, version int16) *scene {
-	s := &scene{t: t, b: b, admin: dial(t, b.Plain), r: r, version: version, answered: version}
+func newReplayFixture(t *testing.T, b *brokertest.Broker, r *exchange, key kafka.APIKey, version int16) *replayFixture {
+	s := &replayFixture{t: t, b: b, admin: dial(t, b.Plain), r: r, version: version, responseVersion: version}
 	if r.ResponseVersion != nil {
-		s.answered = *r.ResponseVersion
+		s.responseVersion = *r.ResponseVersion
 	}
 	api, ok := message.Lookup(key)
 	s.api = api
@@ -42,9 +42,9 @@ func newScene(t *testing.T, b *brokertest.Broker, r *recorded, key kafka.APIKey,
 	}
 	if len(r.Response) > 0 {
 		s.recorded = api.NewResponse()
-		_, body, err := codec.ParseResponseHeader(r.Response, api.FlexibleResponseHeader(s.answered))
+		_, body, err := codec.ParseResponseHeader(r.Response, api.FlexibleResponseHeader(s.responseVersion))
 		if err == nil {
-			err = codec.Decode(body, s.answered, api.IsFlexible(s.answered), s.recorded, 1<<30)
+			err = codec.Decode(body, s.responseVersion, api.IsFlexible(s.responseVersion), s.recorded, 1<<30)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -53,49 +53,49 @@ func newScene(t *testing.T, b *brokertest.Broker, r *recorded, key kafka.APIKey,
 	if version < api.Min || version > api.Max {
 		return s
 	}
-	asked := api.NewRequest()
+	req := api.NewRequest()
 	_, body, err := codec.ParseHeader(r.Request, api.IsFlexible(version))
-	if err == nil && codec.Decode(body, version, api.IsFlexible(version), asked, 1<<30) == nil {
-		s.asked = asked
+	if err == nil && codec.Decode(body, version, api.IsFlexible(version), req, 1<<30) == nil {
+		s.req = req
 	}
 	return s
 }
 
-// request is the frame to send: the recorded one, unless it had to be bent.
-func (s *scene) request() []byte {
-	if !s.bent {
+// request returns the frame to send. It is re-encoded only if it was modified.
+func (s *replayFixture) request() []byte {
+	if !s.modified {
 		return s.r.Request
 	}
 	h, _, err := codec.ParseHeader(s.r.Request, s.api.IsFlexible(s.version))
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	frame, err := codec.EncodeRequest(h, s.api.IsFlexible(s.version), s.asked)
+	frame, err := codec.EncodeRequest(h, s.api.IsFlexible(s.version), s.req)
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	return frame[4:]
 }
 
-// prepare makes what the answer tells of.
-func (s *scene) prepare() {
+// prepare creates the state that the recorded response implies.
+func (s *replayFixture) prepare() {
 	if s.r.User != "" {
 		s.deny(s.r.User)
 	}
-	if s.r.throughLogIn() {
+	if s.r.needsSASL() {
 		s.admin.upsertScram(account{"scram1", "x", kafka.ScramSHA256})
 		s.admin.upsertScram(account{"scram1", "x", kafka.ScramSHA512})
 	}
-	if s.asked == nil || s.recorded == nil && s.r.Outcome != "silent" {
+	if s.req == nil || s.recorded == nil && s.r.Outcome != "silent" {
 		return
 	}
-	s.makeTopics()
+	s.createTopics()
 	s.prepareGroups()
 	s.prepareAdmin()
 }
 
-// deny takes everything from a user.
-func (s *scene) deny(user string) {
+// deny creates ACLs that deny the user every operation.
+func (s *replayFixture) deny(user string) {
 	req := &message.CreateAclsRequest{}
 	for kind, name := range map[kafka.ResourceType]string{kafka.ResourceTopic: "*", kafka.ResourceGroup: "*", kafka.ResourceTransactionalID: "*", kafka.ResourceCluster: "kafka-cluster"} {
 		req.Creations = append(req.Creations, message.CreateAclsCreation{
@@ -106,35 +106,35 @@ func (s *scene) deny(user string) {
 	s.createACLs(req)
 }
 
-func (s *scene) createACLs(req *message.CreateAclsRequest) {
+func (s *replayFixture) createACLs(req *message.CreateAclsRequest) {
 	for _, r := range call[message.CreateAclsResponse](s.admin, 2, req).Results {
 		if r.ErrorCode != kafka.NoError {
-			s.t.Fatalf("create a rule: %s", r.ErrorCode)
+			s.t.Fatalf("create ACL: %s", r.ErrorCode)
 		}
 	}
 }
 
-// makeTopics makes the topics that are told of, with as many records as are
-// told of, and puts our ids in the request.
-func (s *scene) makeTopics() {
-	s.topics = topicsOf(s.asked, s.recorded)
+// createTopics creates and fills the exchange's topics and substitutes their IDs in the
+// request.
+func (s *replayFixture) createTopics() {
+	s.topics = topicsOf(s.req, s.recorded)
 	ids := map[kafka.TopicID]kafka.TopicID{}
 	for _, t := range s.topics {
 		if !t.exists() {
 			continue
 		}
-		id := s.makeTopic(t)
+		id := s.createTopic(t)
 		if !t.id.IsZero() {
 			ids[t.id] = id
 		}
 	}
-	if replaceIDs(s.asked, ids) {
-		s.bent = true
+	if replaceIDs(s.req, ids) {
+		s.modified = true
 	}
 }
 
-// nameOf is the name of a topic that was recorded by name or by id.
-func (s *scene) nameOf(name string, id kafka.TopicID) string {
+// nameOf resolves a recorded topic name or ID to the name of the created topic.
+func (s *replayFixture) nameOf(name string, id kafka.TopicID) string {
 	for _, t := range s.topics {
 		if t.name == name || !id.IsZero() && t.id == id {
 			return t.name
@@ -144,13 +144,13 @@ func (s *scene) nameOf(name string, id kafka.TopicID) string {
 	return ""
 }
 
-func (s *scene) makeTopic(t *givenTopic) kafka.TopicID {
+func (s *replayFixture) createTopic(t *givenTopic) kafka.TopicID {
 	resp := call[message.CreateTopicsResponse](s.admin, 7, &message.CreateTopicsRequest{TimeoutMs: 30_000,
 		Topics: []message.CreateTopicsTopic{{Name: t.name, NumPartitions: t.partitions, ReplicationFactor: 1, Configs: t.configs()}}})
 	if got := resp.Topics[0]; got.ErrorCode == kafka.InvalidTopic {
-		return kafka.TopicID{} // its name collides with that of another, which is the point
+		return kafka.TopicID{} // the exchange tests a name collision
 	} else if got.ErrorCode != kafka.NoError {
-		s.t.Fatalf("create topic %s of %d: %s", t.name, t.partitions, got.ErrorCode)
+		s.t.Fatalf("create topic %s with %d partitions: %s", t.name, t.partitions, got.ErrorCode)
 	}
 	for _, partition := range slices.Sorted(maps.Keys(t.ends)) {
 		s.fill(t.name, partition, t.ends[partition], t.stamps[partition])
@@ -158,21 +158,20 @@ func (s *scene) makeTopic(t *givenTopic) kafka.TopicID {
 	return resp.Topics[0].TopicID
 }
 
-// fill puts records into a partition until it ends where it should; the last of
-// them has the timestamp.
-func (s *scene) fill(topic string, partition int32, end, stamp int64) {
+// fill produces records up to offset end. The last record has the given timestamp.
+func (s *replayFixture) fill(topic string, partition int32, end, timestamp int64) {
 	if end <= 0 {
 		return
 	}
-	if stamp <= 0 {
-		stamp = time.Now().UnixMilli()
+	if timestamp <= 0 {
+		timestamp = time.Now().UnixMilli()
 	}
 	b := record.NewBuilder(record.None)
 	if s.api.Key == kafka.KeyDescribeProducers {
 		b.Producer(1, 0, 0)
 	}
 	for i := range end {
-		b.Add(stamp-end+i+1, nil, []byte("v"))
+		b.Add(timestamp-end+i+1, nil, []byte("v"))
 	}
 	req := produceRequest(topic, -1, b.Batch())
 	req.TopicData[0].PartitionData[0].Index = partition
@@ -181,21 +180,21 @@ func (s *scene) fill(topic string, partition int32, end, stamp int64) {
 	}
 }
 
-// openSession opens the fetch session that the request goes on with.
-func (s *scene) openSession(p *rawClient) {
-	m, ok := s.asked.(*message.FetchRequest)
+// openSession opens a fetch session if the request is an incremental fetch.
+func (s *replayFixture) openSession(p *rawClient) {
+	m, ok := s.req.(*message.FetchRequest)
 	if !ok || m.SessionEpoch <= 0 || s.code() != kafka.NoError {
 		return
 	}
 	first := fetchRequest("", 0)
-	first.SessionEpoch, first.MinBytes, first.Topics[0].TopicID = 0, 0, s.makeTopic(&givenTopic{name: "of-the-session", partitions: 1})
+	first.SessionEpoch, first.MinBytes, first.Topics[0].TopicID = 0, 0, s.createTopic(&givenTopic{name: "of-the-session", partitions: 1})
 	opened := call[message.FetchResponse](p, s.version, first)
-	m.SessionID, m.SessionEpoch, s.bent = opened.SessionID, 1, true
+	m.SessionID, m.SessionEpoch, s.modified = opened.SessionID, 1, true
 }
 
-// prepareAdmin makes the quotas, credentials, rules and configs that are told
-// of.
-func (s *scene) prepareAdmin() {
+// prepareAdmin creates the quotas, credentials, ACLs, producers and configs in the
+// recorded response.
+func (s *replayFixture) prepareAdmin() {
 	switch m := s.recorded.(type) {
 	case *message.DescribeClientQuotasResponse:
 		for _, e := range m.Entries {
@@ -208,7 +207,7 @@ func (s *scene) prepareAdmin() {
 			}
 		}
 	case *message.AlterUserScramCredentialsResponse:
-		for _, d := range s.asked.(*message.AlterUserScramCredentialsRequest).Deletions {
+		for _, d := range s.req.(*message.AlterUserScramCredentialsRequest).Deletions {
 			if slices.ContainsFunc(m.Results, func(r message.AlterUserScramCredentialsResponseResult) bool {
 				return r.User == d.Name && r.ErrorCode == 0
 			}) {
@@ -242,7 +241,7 @@ func (s *scene) prepareAdmin() {
 	}
 }
 
-func (s *scene) setQuotas(e message.DescribeClientQuotasResponseEntry) {
+func (s *replayFixture) setQuotas(e message.DescribeClientQuotasResponseEntry) {
 	var entity []message.AlterClientQuotasEntity
 	for _, c := range e.Entity {
 		entity = append(entity, message.AlterClientQuotasEntity(c))
@@ -254,8 +253,8 @@ func (s *scene) setQuotas(e message.DescribeClientQuotasResponseEntry) {
 	s.admin.alterEntity(entity, ops...)
 }
 
-// setConfigs sets what is told as set for the topic.
-func (s *scene) setConfigs(r message.DescribeConfigsResponseResult) {
+// setConfigs applies the dynamic topic configs in r.
+func (s *replayFixture) setConfigs(r message.DescribeConfigsResponseResult) {
 	const dynamicTopic = 1
 	resource := message.IncrementalAlterConfigsResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName}
 	for _, c := range r.Configs {

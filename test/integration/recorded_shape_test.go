@@ -11,8 +11,9 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// shape is what is in an answer apart from its values: at each place all kinds
-// of structs that stand there. Arrays are sets.
+// shape is a response without its concrete values. It maps each field path to the set of
+// structs found there, with fields reduced to an error code or a class such as "null",
+// "empty" or "negative".
 type shape map[string]map[string]bool
 
 func shapeOf(m codec.Message) shape {
@@ -21,25 +22,25 @@ func shapeOf(m codec.Message) shape {
 	return s
 }
 
-// valueOnly are fields whose values say nothing about the shape.
-var valueOnly = map[string]bool{"ThrottleTimeMs": true, "Documentation": true}
+// ignoredFields are not part of a shape.
+var ignoredFields = map[string]bool{"ThrottleTimeMs": true, "Documentation": true}
 
-func (s shape) add(place string, v reflect.Value) {
+func (s shape) add(path string, v reflect.Value) {
 	var kinds []string
 	failed := hasFailed(v)
 	for i := range v.NumField() {
 		name := v.Type().Field(i).Name
-		if valueOnly[name] || failed && strings.HasSuffix(name, "Message") {
-			continue // the texts of errors are our own
+		if ignoredFields[name] || failed && strings.HasSuffix(name, "Message") {
+			continue // kaasd has its own error messages
 		}
-		if kind := s.field(place+"."+name, v.Field(i)); kind != "" {
+		if kind := s.field(path+"."+name, v.Field(i)); kind != "" {
 			kinds = append(kinds, name+"="+kind)
 		}
 	}
-	if s[place] == nil {
-		s[place] = map[string]bool{}
+	if s[path] == nil {
+		s[path] = map[string]bool{}
 	}
-	s[place][strings.Join(kinds, " ")] = true
+	s[path][strings.Join(kinds, " ")] = true
 }
 
 func hasFailed(v reflect.Value) bool {
@@ -47,9 +48,8 @@ func hasFailed(v reflect.Value) bool {
 	return code.IsValid() && code.Interface().(kafka.Code) != kafka.NoError
 }
 
-// field is the kind of one value; what is inside an array or a struct has a
-// place of its own.
-func (s shape) field(place string, v reflect.Value) string {
+// field returns the class of a value and adds nested structs under their own path.
+func (s shape) field(path string, v reflect.Value) string {
 	switch x := v.Interface().(type) {
 	case kafka.Code:
 		return x.String()
@@ -65,11 +65,11 @@ func (s shape) field(place string, v reflect.Value) string {
 		if v.IsNil() {
 			return "null"
 		}
-		return s.field(place, v.Elem())
+		return s.field(path, v.Elem())
 	case reflect.Slice:
-		return s.slice(place, v)
+		return s.slice(path, v)
 	case reflect.Struct:
-		s.add(place, v)
+		s.add(path, v)
 	case reflect.String:
 		return kindOf(false, v.Len())
 	case reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
@@ -81,10 +81,10 @@ func (s shape) field(place string, v reflect.Value) string {
 	return ""
 }
 
-func (s shape) slice(place string, v reflect.Value) string {
+func (s shape) slice(path string, v reflect.Value) string {
 	if v.Type().Elem().Kind() == reflect.Struct {
 		for i := range v.Len() {
-			s.add(place, v.Index(i))
+			s.add(path, v.Index(i))
 		}
 	}
 	return kindOf(v.IsNil(), v.Len())
@@ -100,17 +100,17 @@ func kindOf(null bool, size int) string {
 	return "some"
 }
 
-// diff is empty when both shapes are the same.
+// diff returns the differences between Kafka's shape s and ours, or "" if they match.
 func (s shape) diff(ours shape) string {
-	kafkas, our := s.lines(), ours.lines()
+	want, got := s.lines(), ours.lines()
 	var diff strings.Builder
-	for _, line := range kafkas {
-		if !slices.Contains(our, line) && !strings.Contains(line, ".Configs: ") { // it has configs that we do not list
+	for _, line := range want {
+		if !slices.Contains(got, line) && !strings.Contains(line, ".Configs: ") { // Kafka has more configs than kaasd
 			diff.WriteString("\n- " + line)
 		}
 	}
-	for _, line := range our {
-		if !slices.Contains(kafkas, line) {
+	for _, line := range got {
+		if !slices.Contains(want, line) {
 			diff.WriteString("\n+ " + line)
 		}
 	}
@@ -119,9 +119,9 @@ func (s shape) diff(ours shape) string {
 
 func (s shape) lines() []string {
 	var lines []string
-	for _, place := range slices.Sorted(maps.Keys(s)) {
-		for _, kinds := range slices.Sorted(maps.Keys(s[place])) {
-			lines = append(lines, fmt.Sprintf("%s: %s", place, kinds))
+	for _, path := range slices.Sorted(maps.Keys(s)) {
+		for _, kinds := range slices.Sorted(maps.Keys(s[path])) {
+			lines = append(lines, fmt.Sprintf("%s: %s", path, kinds))
 		}
 	}
 	return lines

@@ -15,36 +15,35 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// recorded is one exchange of a real client with Apache Kafka 4.4.0. The codec
-// is tested with the same ones.
-type recorded struct {
+// exchange is a request and response recorded between a client and Apache Kafka 4.4.0.
+// The codec tests use the same recordings.
+type exchange struct {
 	ID              string
-	User            string // who asks; empty: somebody who may do everything
+	User            string // empty for a super user
 	Before          []string
 	Request         hexText `json:"request_hex"`
 	Response        hexText `json:"response_hex"`
 	ResponseVersion *int16  `json:"response_version"`
-	// Outcome is closed when the connection was closed without an answer,
-	// silent when none came and it stayed open, and gone when the client had
-	// left before it.
+	// Outcome explains a missing response: "closed" by the broker, "silent" with the
+	// connection open, or "gone" if the client disconnected first.
 	Outcome string
 }
 
-// throughLogIn says whether the exchange is part of a log-in, or of what is not
-// one. Before are the exchanges that came first on its connection.
-func (r *recorded) throughLogIn() bool { return r.Before != nil }
+// needsSASL reports whether the exchange tests the authentication phase. Before then
+// lists the earlier exchanges on its connection.
+func (r *exchange) needsSASL() bool { return r.Before != nil }
 
-// recordings are all exchanges, in order of keys and versions.
-func recordings(t *testing.T) []*recorded {
+// recordings returns all exchanges, ordered by API key and version.
+func recordings(t *testing.T) []*exchange {
 	t.Helper()
 	f, err := os.Open("../../internal/codec/message/testdata/recorded.jsonl")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	var all []*recorded
+	var all []*exchange
 	for lines := json.NewDecoder(f); lines.More(); {
-		var r recorded
+		var r exchange
 		if err := lines.Decode(&r); err != nil {
 			t.Fatal(err)
 		}
@@ -70,7 +69,7 @@ func TestRecorded(t *testing.T) {
 	if len(all) != 1535 {
 		t.Fatalf("%d exchanges, want 1535", len(all))
 	}
-	byID := map[string]*recorded{}
+	byID := map[string]*exchange{}
 	for _, r := range all {
 		byID[r.ID] = r
 	}
@@ -78,7 +77,7 @@ func TestRecorded(t *testing.T) {
 		t.Run(r.ID, func(t *testing.T) {
 			t.Parallel()
 			diff := r.replay(t, byID)
-			if why := differsFromRecorded(r.ID); why == "" && diff != "" {
+			if why := differenceReason(r.ID); why == "" && diff != "" {
 				t.Errorf("Kafka (-) and we (+) differ: %s", diff)
 			} else if why != "" && diff == "" {
 				t.Errorf("is listed as different (%s) and is not", why)
@@ -88,7 +87,7 @@ func TestRecorded(t *testing.T) {
 }
 
 // replay says how our answer differs.
-func (r *recorded) replay(t *testing.T, byID map[string]*recorded) string {
+func (r *exchange) replay(t *testing.T, byID map[string]*exchange) string {
 	key, version, _ := codec.PeekKey(r.Request)
 	ground := func(*broker.Config) {}
 	if key == kafka.KeyDescribeLogDirs {
@@ -98,7 +97,7 @@ func (r *recorded) replay(t *testing.T, byID map[string]*recorded) string {
 		anyTime(c)
 		c.Access.Enabled, c.Access.AllowEveryoneIfNoACL, c.Access.SuperUsers = true, true, []string{"User:admin", anonymousUser}
 	})
-	s := newScene(t, b, r, key, version)
+	s := newReplayFixture(t, b, r, key, version)
 	if s.api.NewRequest == nil {
 		r.Outcome = "closed" // as by Kafka a key that it does not know
 	}
@@ -117,7 +116,7 @@ func anyTime(c *broker.Config) {
 }
 
 // judge says how what comes differs from what came.
-func (r *recorded) judge(p *rawClient, s *scene) string {
+func (r *exchange) judge(p *rawClient, s *replayFixture) string {
 	switch {
 	case r.Outcome == "closed" && len(r.Response) == 0:
 		if err := p.waitClosed(); err != nil {
@@ -161,17 +160,17 @@ func (p *rawClient) silence() string {
 var errTrailing = errors.New("bytes after the body of the answer")
 
 // read decodes an answer in the layout of the recorded one.
-func (s *scene) read(frame []byte) (codec.Message, error) {
-	_, body, err := codec.ParseResponseHeader(frame, s.api.FlexibleResponseHeader(s.answered))
+func (s *replayFixture) read(frame []byte) (codec.Message, error) {
+	_, body, err := codec.ParseResponseHeader(frame, s.api.FlexibleResponseHeader(s.responseVersion))
 	if err != nil {
 		return nil, err
 	}
 	m := s.api.NewResponse()
-	flexible := s.api.IsFlexible(s.answered)
-	if err := codec.Decode(body, s.answered, flexible, m, 1<<30); err != nil {
+	flexible := s.api.IsFlexible(s.responseVersion)
+	if err := codec.Decode(body, s.responseVersion, flexible, m, 1<<30); err != nil {
 		return nil, err
 	}
-	again, err := codec.Encode(nil, s.answered, flexible, m)
+	again, err := codec.Encode(nil, s.responseVersion, flexible, m)
 	if err == nil && len(again) != len(body) {
 		err = errTrailing
 	}
@@ -184,9 +183,9 @@ const recordedUsers = `{"users":[{"username":"admin","authType":"plain","plainPa
 const anonymousUser = "User:ANONYMOUS"
 
 // enter is the connection that the request comes by.
-func (s *scene) enter(byID map[string]*recorded) *rawClient {
+func (s *replayFixture) enter(byID map[string]*exchange) *rawClient {
 	switch {
-	case s.r.throughLogIn():
+	case s.r.needsSASL():
 		p := dial(s.t, s.b.SASL)
 		for _, id := range s.r.Before {
 			p.writeRaw(framed(byID[id].Request))

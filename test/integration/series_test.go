@@ -18,7 +18,7 @@ import (
 // perFamily is how many series each family has of one quota.
 func (s metricFamilies) perFamily(quota string) map[string]int {
 	n := map[string]int{}
-	for _, f := range s.own() {
+	for _, f := range s.kaasdFamilies() {
 		if !strings.HasPrefix(f.GetName(), "kaasd_quota_entity_") {
 			continue
 		}
@@ -116,7 +116,7 @@ func TestClientsCannotMintSeries(t *testing.T) {
 	p.produce("none", batch(10))
 	series := func() int {
 		n := 0
-		for _, f := range scrape(t, b).own() {
+		for _, f := range scrape(t, b).kaasdFamilies() {
 			n += len(f.GetMetric())
 		}
 		return n
