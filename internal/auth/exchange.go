@@ -2,8 +2,6 @@ package auth
 
 import (
 	"crypto/rand"
-	"fmt"
-	"strings"
 
 	"kaasd/internal/kafka"
 )
@@ -112,26 +110,6 @@ func (e *Exchange) Principal() kafka.Principal { return e.principal }
 // Static reports whether the login used a credential from Options.Static, which
 // cannot be revoked.
 func (e *Exchange) Static() bool { return e.machine.isStatic() }
-
-// ParseMechanisms parses the comma-separated sasl.enabled.mechanisms, keeping the order
-// and dropping duplicates.
-func ParseMechanisms(list string) ([]string, error) {
-	var mechanisms []string
-	seen := map[string]bool{}
-	for name := range strings.SplitSeq(list, ",") {
-		name = strings.TrimSpace(name)
-		switch name {
-		case Plain, ScramSHA256, ScramSHA512:
-		default:
-			return nil, fmt.Errorf("unknown SASL mechanism %q (known: %s, %s, %s)", name, ScramSHA512, ScramSHA256, Plain)
-		}
-		if !seen[name] {
-			seen[name] = true
-			mechanisms = append(mechanisms, name)
-		}
-	}
-	return mechanisms, nil
-}
 
 // InvalidCredentials returns the error for both an unknown user and a wrong password,
 // which clients must not be able to distinguish.

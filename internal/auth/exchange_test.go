@@ -166,18 +166,6 @@ func TestPlainTokens(t *testing.T) {
 	}
 }
 
-func TestParseMechanisms(t *testing.T) {
-	got, err := ParseMechanisms("SCRAM-SHA-512, PLAIN,SCRAM-SHA-512")
-	if diff := cmp.Diff([]string{ScramSHA512, Plain}, got); diff != "" || err != nil {
-		t.Error(diff, err)
-	}
-	for _, bad := range []string{"", "PLAIN,", "plain", "GSSAPI"} {
-		if _, err := ParseMechanisms(bad); err == nil {
-			t.Errorf("%q was accepted", bad)
-		}
-	}
-}
-
 func FuzzExchange(f *testing.F) {
 	f.Add(uint8(0), []byte("\x00alice\x00secret"), []byte{})
 	f.Add(uint8(1), []byte("n,,n=alice,r=abc"), []byte("c=biws,r=abc,p=AAAA"))

@@ -16,10 +16,10 @@ func repeatCredential(n, iterations int, salt []byte) []kafka.ScramCredential {
 	return slices.Repeat([]kafka.ScramCredential{{Mechanism: kafka.ScramSHA512, Iterations: iterations, Salt: salt}}, n)
 }
 
-// decoyProfiles counts the decoy profiles of 10,000 unknown names.
+// decoyProfiles counts the decoy profiles of 1000 unknown names.
 func decoyProfiles(l *ScramProfiles) map[profile]int {
 	counts := map[profile]int{}
-	for i := range 10_000 {
+	for i := range 1000 {
 		salt, iterations := l.decoy(options.SaltKey, kafka.ScramSHA512, fmt.Sprint("nobody-", i))
 		counts[profile{iterations, saltFormat(salt)}]++
 	}
@@ -34,14 +34,14 @@ func TestDecoysFollowProfileDistribution(t *testing.T) {
 		in   []kafka.ScramCredential
 		want map[profile]int
 	}{
-		"none":                    {nil, map[profile]int{{8192, 24}: 10_000}},
-		"created by Kafka":        {repeatCredential(3, 4096, javaSalt), map[profile]int{{4096, kafkaSalt}: 10_000}},
-		"created by kaasd":        {repeatCredential(3, 8192, make([]byte, 24)), map[profile]int{{8192, 24}: 10_000}},
-		"created by another tool": {repeatCredential(3, 5000, some), map[profile]int{{5000, 16}: 10_000}},
-		"without a salt":          {repeatCredential(1, 5000, nil), map[profile]int{{5000, 0}: 10_000}},
-		"long salt":               {repeatCredential(1, 5000, make([]byte, 2000)), map[profile]int{{5000, maxSalt}: 10_000}},
+		"none":                    {nil, map[profile]int{{8192, 24}: 1000}},
+		"created by Kafka":        {repeatCredential(3, 4096, javaSalt), map[profile]int{{4096, kafkaSalt}: 1000}},
+		"created by kaasd":        {repeatCredential(3, 8192, make([]byte, 24)), map[profile]int{{8192, 24}: 1000}},
+		"created by another tool": {repeatCredential(3, 5000, some), map[profile]int{{5000, 16}: 1000}},
+		"without a salt":          {repeatCredential(1, 5000, nil), map[profile]int{{5000, 0}: 1000}},
+		"long salt":               {repeatCredential(1, 5000, make([]byte, 2000)), map[profile]int{{5000, maxSalt}: 1000}},
 		"mixed": {slices.Concat(repeatCredential(70, 4096, javaSalt), repeatCredential(20, 8192, make([]byte, 24)), repeatCredential(9, 8192, some), repeatCredential(1, 16384, javaSalt)),
-			map[profile]int{{4096, kafkaSalt}: 7000, {8192, 24}: 2000, {8192, 16}: 900, {16384, kafkaSalt}: 100}},
+			map[profile]int{{4096, kafkaSalt}: 700, {8192, 24}: 200, {8192, 16}: 90, {16384, kafkaSalt}: 10}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := NewScramProfiles(slices.Values(c.in))

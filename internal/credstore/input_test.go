@@ -88,9 +88,11 @@ func TestReloadMemoryBudget(t *testing.T) {
 	if err != nil || logs.FilterMessageSnippet("too large to reload").Len() != 1 {
 		t.Fatalf("startup: got %v and log %v, want only a warning", err, logs.All())
 	}
-	write(t, path, manyUsers(1000, 10))
-	if r := s.Reload(watch.TriggerSignal); r.Outcome != watch.Applied {
-		t.Fatal(r)
+	for _, users := range []int{500, 1000} {
+		write(t, path, manyUsers(users, 10))
+		if r := s.Reload(watch.TriggerSignal); r.Outcome != watch.Applied {
+			t.Fatal(r)
+		}
 	}
 	for name, text := range map[string]string{
 		"many users":    manyUsers(1500, 10),

@@ -3,14 +3,14 @@ package credstore
 import (
 	"errors"
 	"fmt"
+	"runtime/debug"
 
 	"kaasd/internal/watch"
 )
 
 // Estimated heap sizes in bytes. At the peak of a reload the process holds the
 // file, the findings, the old and new snapshots, and the quota enforcer's state.
-// The estimate assumes that both snapshots are equally large, so whether a file
-// fits does not depend on the previous one.
+// The estimate assumes that both snapshots are equally large.
 const (
 	userBytes     = 200 // a User and its index entries
 	scramBytes    = 130 // a SCRAM credential, without its salt and keys
@@ -49,4 +49,12 @@ func readWithin(read watch.ReadFunc, path string, budget int64) ([]byte, error) 
 		return nil, overBudgetError(budget)
 	}
 	return data, err
+}
+
+// collectIfLarge frees garbage between the phases of a large reload. Each phase
+// allocates faster than a concurrent collection frees, and would overshoot the limit.
+func (s *Store) collectIfLarge(snapshot *Snapshot) {
+	if s.budget > 0 && snapshot.reloadMemory > s.budget/4 {
+		debug.FreeOSMemory()
+	}
 }

@@ -13,8 +13,7 @@ import (
 // reader walks the tokens of well-formed JSON and collects findings. It skips a value of
 // the wrong type and continues.
 type reader struct {
-	data     []byte
-	dec      *json.Decoder
+	tokenizer
 	at, line int // line is the line number at offset at
 	index    int // current index in users, or -1
 	findings []Finding
@@ -25,33 +24,23 @@ type reader struct {
 }
 
 func newReader(data []byte, budget int64) *reader {
-	dec := json.NewDecoder(bytes.NewReader(data))
-	dec.UseNumber()
-	return &reader{data: data, dec: dec, line: 1, index: -1, quotaMaps: map[quotaValues]map[string]float64{}, memory: int64(len(data)), budget: budget}
+	return &reader{tokenizer: tokenizer{data: data}, line: 1, index: -1, quotaMaps: map[quotaValues]map[string]float64{}, memory: int64(len(data)), budget: budget}
 }
 
 func (r *reader) overBudget() bool { return r.budget > 0 && r.memory > r.budget }
 
 // more reports whether the current array or object has another element. Once the
 // budget is exceeded it returns false, which ends every loop of the walk.
-func (r *reader) more() bool { return !r.overBudget() && r.dec.More() }
+func (r *reader) more() bool { return !r.overBudget() && r.peek() != '}' && r.peek() != ']' }
 
 func (r *reader) add(f Finding) {
 	r.findings = append(r.findings, f)
 	r.memory += findingBytes + int64(len(f.Text))
 }
 
-func (r *reader) next() json.Token {
-	token, err := r.dec.Token()
-	if err != nil {
-		panic("credstore: decode validated JSON: " + err.Error())
-	}
-	return token
-}
-
 // currentLine returns the line of the last token.
 func (r *reader) currentLine() int {
-	end := int(r.dec.InputOffset())
+	end := r.offset
 	r.line += bytes.Count(r.data[r.at:end], []byte{'\n'})
 	r.at = end
 	return r.line

@@ -27,7 +27,11 @@ func (s *Store) load(a watch.Attempt) (changed bool, detail string, err error) {
 	budget := s.budget
 	if a.Trigger == watch.TriggerStart {
 		budget = 0
+	} else if budget > 0 && old.reloadMemory > budget {
+		// An oversized file was loaded at startup and leaves less for the new one.
+		budget = max(2*budget-old.reloadMemory, budget/4)
 	}
+	s.collectIfLarge(old)
 	data, err := readWithin(a.Read, s.path, budget)
 	missing := errors.Is(err, fs.ErrNotExist)
 	switch {
@@ -47,6 +51,7 @@ func (s *Store) load(a watch.Attempt) (changed bool, detail string, err error) {
 	if err != nil {
 		return false, "", err
 	}
+	s.collectIfLarge(next)
 	c := s.apply(a, old, next)
 	s.logWarnings(warnings)
 	return true, fmt.Sprintf("%d users, %d added, %d removed, %d with changed quotas", len(next.Users), c.added, c.removed, c.quotas), nil

@@ -82,7 +82,7 @@ func (e *Enforcer) SetBase(users map[string]Limits) (changed, hidden int) {
 	defer e.mu.Unlock()
 	last := e.base
 	e.base = next
-	var differ []kafka.Entity
+	differ := make([]kafka.Entity, 0, len(next))
 	for entity, limits := range next {
 		if e.hides(entity) {
 			hidden++
@@ -112,20 +112,17 @@ func (e *Enforcer) hides(entity kafka.Entity) bool {
 func (e *Enforcer) readBase(users map[string]Limits) map[kafka.Entity]Limits {
 	base := make(map[kafka.Entity]Limits, len(users))
 	for user, values := range users {
-		limits := Limits{}
-		for _, name := range values.keys() {
-			k, known := e.model.key(name)
-			if !known || k.forIP || values[name] == 0 {
-				continue
-			}
-			if err := k.check(values[name]); err != nil {
+		limits := values // copied only to drop a key, because many users share one map
+		for name, value := range values {
+			if k, known := e.model.key(name); known && !k.forIP && value != 0 {
+				err := k.check(value)
+				if err == nil {
+					continue
+				}
 				e.log.Warn("base quota ignored", zap.String("principal", user), zap.String("error", err.Message))
-				continue
 			}
-			limits[name] = values[name]
-		}
-		if len(limits) == len(values) {
-			limits = values // many users share one map
+			limits = maps.Clone(limits)
+			delete(limits, name)
 		}
 		if len(limits) > 0 {
 			base[kafka.UserEntity(user)] = limits

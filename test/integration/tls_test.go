@@ -334,10 +334,10 @@ func TestMisfitsStayOut(t *testing.T) {
 	if got := scrape(t, b).sum("kaasd_tls_last_reload_successful"); got != 0 {
 		t.Errorf("the gauge says %v", got)
 	}
-	if status, body := httpGet(t, b, "/readyz?verbose"); status != http.StatusOK || !strings.Contains(body, "the key is not that") {
+	if status, body := httpGet(t, b, "/readyz?verbose"); status != http.StatusOK || !strings.Contains(body, "the private key does not match") {
 		t.Errorf("ready: %d %s", status, body)
 	}
-	if got := getJSON[admin.Status](t, b, "/v1/status").Certificates; got == nil || !strings.Contains(got.Error, "the key is not that") || got.NotAfter.Before(time.Now()) {
+	if got := getJSON[admin.Status](t, b, "/v1/status").Certificates; got == nil || !strings.Contains(got.Error, "the private key does not match") || got.NotAfter.Before(time.Now()) {
 		t.Errorf("the status says %+v", got)
 	}
 	replaceFile(t, n.path("tls.key"), string(next.Key))

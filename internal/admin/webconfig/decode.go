@@ -126,6 +126,12 @@ func (v validator) syntaxError(content []byte, err error) error {
 		text = "a value starts with * but is not a known YAML alias (quote it)"
 	}
 	for i, line := range strings.Split(string(content), "\n") {
+		if strings.Contains(line, ":\u00a0") {
+			return fmt.Errorf("%s:%d: a non-breaking space follows the colon (use a plain space)", v.path, i+1)
+		}
+		if strings.HasPrefix(line, "```") {
+			return fmt.Errorf("%s:%d: remove the Markdown code fence", v.path, i+1)
+		}
 		if tabError.MatchString(text) && strings.HasPrefix(strings.TrimLeft(line, " "), "\t") {
 			return fmt.Errorf("%s:%d: the line begins with a tab (indent YAML with spaces)", v.path, i+1)
 		}

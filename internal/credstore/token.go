@@ -1,0 +1,63 @@
+package credstore
+
+import (
+	"bytes"
+	"encoding/json"
+)
+
+// tokenizer splits JSON that has passed json.Valid into the tokens of
+// json.Decoder with UseNumber. The Decoder itself produces about ten times the
+// file's size in garbage, which pushes a large reload past memory.limit.
+type tokenizer struct {
+	data   []byte
+	offset int
+}
+
+// peek skips white space and separators, and returns the first byte of the next
+// token. There must be one.
+func (t *tokenizer) peek() byte {
+	for c := t.data[t.offset]; c <= ' ' || c == ',' || c == ':'; c = t.data[t.offset] {
+		t.offset++
+	}
+	return t.data[t.offset]
+}
+
+// next consumes one token. There must be one.
+func (t *tokenizer) next() json.Token {
+	switch c := t.peek(); c {
+	case '{', '}', '[', ']':
+		t.offset++
+		return json.Delim(c)
+	case '"':
+		return t.nextString()
+	}
+	literal := t.data[t.offset:]
+	if end := bytes.IndexAny(literal, ",]} \t\r\n"); end >= 0 {
+		literal = literal[:end]
+	}
+	t.offset += len(literal)
+	switch literal[0] {
+	case 'n':
+		return nil
+	case 't', 'f':
+		return literal[0] == 't'
+	}
+	return json.Number(literal)
+}
+
+func (t *tokenizer) nextString() string {
+	start, escaped := t.offset, false
+	for t.offset++; t.data[t.offset] != '"'; t.offset++ {
+		if t.data[t.offset] == '\\' {
+			escaped = true
+			t.offset++
+		}
+	}
+	t.offset++
+	if !escaped {
+		return string(t.data[start+1 : t.offset-1])
+	}
+	var s string
+	_ = json.Unmarshal(t.data[start:t.offset], &s) // already validated
+	return s
+}
