@@ -4,8 +4,12 @@ import (
 	"errors"
 	"strings"
 
+	"kaasd/internal/credstore"
 	"kaasd/internal/watch"
 )
+
+// Credentials returns the active content of the credentials file.
+func (b *Broker) Credentials() *credstore.Snapshot { return b.credentials.Snapshot() }
 
 // Reload reloads the credentials file.
 func (b *Broker) Reload(t watch.Trigger) watch.Result { return b.credentials.Reload(t) }

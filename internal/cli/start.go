@@ -194,7 +194,8 @@ func (d *daemon) logReady(b *broker.Broker) {
 		d.info(fmt.Sprintf("http %s  /metrics /readyz /v1/quotas", addr), "http listener", zap.Stringer("address", addr))
 	}
 	d.logStorage(b)
-	d.cfg.Warn(d.log)
+	d.cfg.WarnAboutSettings(d.log)
+	d.cfg.WarnAboutUsers(d.log, b.Credentials())
 }
 
 func (d *daemon) logStorage(b *broker.Broker) {
@@ -225,7 +226,7 @@ func (d *daemon) logStorage(b *broker.Broker) {
 // logs the changed settings that need a restart.
 func (d *daemon) reload(b *broker.Broker) {
 	_, _ = b.ReloadFiles(watch.TriggerSignal) // the broker logs each result
-	d.cfg.WarnAboutUsers(d.log)
+	d.cfg.WarnAboutUsers(d.log, b.Credentials())
 	next, err := d.app.loadConfig(d.command)
 	if err != nil {
 		d.log.Error("settings not reloaded", zap.String("error", strings.Join(exit.Lines(err), "; ")))

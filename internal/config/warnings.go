@@ -15,12 +15,23 @@ import (
 	"kaasd/internal/server"
 )
 
-// Warn logs what is valid in the configuration but probably unintended.
+// Warn logs what is valid but probably unintended in the configuration and its
+// credentials file. It leaves errors in the file for the broker to report.
 func (c *Config) Warn(log *zap.Logger) {
+	c.WarnAboutSettings(log)
+	if data, err := credstore.Read(c.CredentialsFile); err == nil {
+		if users, _, err := credstore.Parse(data); err == nil {
+			c.WarnAboutUsers(log, users)
+		}
+	}
+}
+
+// WarnAboutSettings is Warn without the credentials file. A running broker passes
+// its snapshot to WarnAboutUsers, because a second copy may not fit in memory.
+func (c *Config) WarnAboutSettings(log *zap.Logger) {
 	for _, text := range append(c.accessWarnings(), c.settingWarnings()...) {
 		log.Warn(text)
 	}
-	c.WarnAboutUsers(log)
 }
 
 func (c *Config) settingWarnings() []string {
@@ -114,21 +125,6 @@ func isExposed(address string) bool {
 	return err == nil && !strings.EqualFold(host, "localhost") && !net.ParseIP(host).IsLoopback()
 }
 
-// WarnAboutUsers logs the users in the credentials file that no listener can
-// authenticate. It leaves errors in the file for the broker to report.
-func (c *Config) WarnAboutUsers(log *zap.Logger) {
-	if c.CredentialsFile == "" {
-		return
-	}
-	data, err := credstore.Read(c.CredentialsFile)
-	if err != nil {
-		return
-	}
-	if users, _, err := credstore.Parse(data); err == nil {
-		c.warnAboutUsers(log, users)
-	}
-}
-
 const maxLoggedUsers = 10
 
 // enableAuthType is the fix for each authType that no listener supports.
@@ -139,7 +135,11 @@ var enableAuthType = map[string]string{
 	credstore.AuthTLS:         "set ssl.client.auth on an SSL listener",
 }
 
-func (c *Config) warnAboutUsers(log *zap.Logger, file *credstore.Snapshot) {
+// WarnAboutUsers logs the users in the credentials file that no listener can authenticate.
+func (c *Config) WarnAboutUsers(log *zap.Logger, file *credstore.Snapshot) {
+	if file.SHA256 == "" {
+		return // no file is loaded
+	}
 	sasl := c.anyListener(usesSASL)
 	if !sasl && !c.RequestsClientCertificates() {
 		return // covered by accessWarnings

@@ -15,7 +15,7 @@ const (
 	userBytes     = 200 // a User and its index entries
 	scramBytes    = 130 // a SCRAM credential, without its salt and keys
 	quotaMapBytes = 300 // one distinct User.Quotas map
-	enforcerBytes = 400 // the enforcer's state for a user with quotas
+	enforcerBytes = 650 // the enforcer's state for a user with quotas
 	findingBytes  = 200 // a Finding and spare slice capacity, without its text
 )
 
