@@ -22,8 +22,8 @@ func TestAcksZeroSendsNoResponse(t *testing.T) {
 		all = append(all, p.frame(int16(3+i%11), req)...)
 	}
 	p.writeRaw(all)
-	if answer, _ := p.produce("t", batch(10)); answer.ErrorCode != kafka.NoError || answer.BaseOffset != 1000 {
-		t.Errorf("acknowledged produce: %s at offset %d, want offset 1000", answer.ErrorCode, answer.BaseOffset)
+	if result, _ := p.produce("t", batch(10)); result.ErrorCode != kafka.NoError || result.BaseOffset != 1000 {
+		t.Errorf("acknowledged produce: %s at offset %d, want offset 1000", result.ErrorCode, result.BaseOffset)
 	}
 	p.versions()
 }
@@ -57,8 +57,8 @@ func TestAcksZeroErrorClosesConnection(t *testing.T) {
 		{"bad CRC", 9, produceRequest("t", 0, broken), 0},
 		{"too large", 9, produceRequest("small", 0, batch(2000)), 0},
 		{"two batches", 9, produceRequest("t", 0, slices.Concat(batch(10), batch(10))), 0},
-		{"first sequence of a producer", 9, produceRequest("t", 0, idempotent(77, 0, 40)), 2},
-		{"out-of-order sequence", 9, produceRequest("t", 0, idempotent(77, 0, 60)), 0},
+		{"first sequence of a producer", 9, produceRequest("t", 0, idempotentBatch(77, 0, 40)), 2},
+		{"out-of-order sequence", 9, produceRequest("t", 0, idempotentBatch(77, 0, 60)), 0},
 		{"transactional", 9, produceRequest("t", 0, transactionalBatch()), 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -80,8 +80,8 @@ func TestAcksZeroErrorClosesConnection(t *testing.T) {
 
 // transactionalBatch returns a batch with the transactional attribute set.
 func transactionalBatch() record.Batch {
-	b := idempotent(5, 0, 0)
+	b := idempotentBatch(5, 0, 0)
 	b[22] |= 1 << 4
-	reseal(b)
+	updateCRC(b)
 	return b
 }

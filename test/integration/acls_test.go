@@ -15,13 +15,13 @@ import (
 // ACLs that a super user creates with franz-go take effect, survive a restart and can be
 // deleted.
 func TestACLLifecycle(t *testing.T) {
-	folder, file := withTempDataDir(t), withCredentials(t, credentials(t, alice, bob))
+	dataDir, file := withTempDataDir(t), withCredentials(t, credentials(t, alice, bob))
 	secured := func(c *broker.Config) {
 		c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:alice"}}
 	}
-	b := brokertest.Start(t, folder, file, secured)
-	admin := kadm.NewClient(newClient(t, b.SASL, kgo.SASL(alice.as())))
-	client := newClient(t, b.SASL, kgo.SASL(bob.as()), kgo.DefaultProduceTopic("team-orders"))
+	b := brokertest.Start(t, dataDir, file, secured)
+	admin := kadm.NewClient(newClient(t, b.SASL, kgo.SASL(alice.saslMechanism())))
+	client := newClient(t, b.SASL, kgo.SASL(bob.saslMechanism()), kgo.DefaultProduceTopic("team-orders"))
 	if _, err := admin.CreateTopic(t.Context(), 1, 1, nil, "team-orders"); err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +34,7 @@ func TestACLLifecycle(t *testing.T) {
 	if err != nil || len(created) != 2 || created[0].Err != nil || created[1].Err != nil {
 		t.Fatalf("CreateACLs = %+v, %v; want 2 created", created, err)
 	}
-	fresh := newClient(t, b.SASL, kgo.SASL(bob.as()), kgo.DefaultProduceTopic("team-orders"))
+	fresh := newClient(t, b.SASL, kgo.SASL(bob.saslMechanism()), kgo.DefaultProduceTopic("team-orders"))
 	if err := write(fresh); err != nil {
 		t.Errorf("produce with an ACL: %v", err)
 	}
@@ -43,13 +43,13 @@ func TestACLLifecycle(t *testing.T) {
 		t.Errorf("DescribeACLs as bob = %+v, %v; want CLUSTER_AUTHORIZATION_FAILED", seen, err)
 	}
 	b.Stop()
-	b = brokertest.Start(t, folder, file, secured)
-	admin = kadm.NewClient(newClient(t, b.SASL, kgo.SASL(alice.as())))
+	b = brokertest.Start(t, dataDir, file, secured)
+	admin = kadm.NewClient(newClient(t, b.SASL, kgo.SASL(alice.saslMechanism())))
 	deleted, err := admin.DeleteACLs(t.Context(), rules)
 	if err != nil || len(deleted) != 2 || len(deleted[0].Deleted) != 1 || len(deleted[1].Deleted) != 1 {
 		t.Fatalf("DeleteACLs = %+v, %v; want 2 deleted", deleted, err)
 	}
-	if err := write(newClient(t, b.SASL, kgo.SASL(bob.as()), kgo.DefaultProduceTopic("team-orders"))); err == nil {
+	if err := write(newClient(t, b.SASL, kgo.SASL(bob.saslMechanism()), kgo.DefaultProduceTopic("team-orders"))); err == nil {
 		t.Error("produce succeeded after the ACLs were deleted")
 	}
 }

@@ -14,9 +14,9 @@ func TestResponsesKeepRequestOrder(t *testing.T) {
 	client := newHealthyClient(t, b)
 	client.newTopic("t")
 	p := dial(t, b.Plain)
-	parked := fetchRequest("t", 0)
-	parked.MaxWaitMs = 600_000
-	p.send(12, parked)
+	waiting := fetchRequest("t", 0)
+	waiting.MaxWaitMs = 600_000
+	p.send(12, waiting)
 	for range 33 {
 		p.send(0, &message.ApiVersionsRequest{})
 		p.send(9, produceRequest("t", 1, batch(10)))

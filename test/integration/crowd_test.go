@@ -100,8 +100,8 @@ func changeQuotas(p *rawClient) func(i int) {
 
 func changeTopics(p *rawClient) func(int) {
 	return func(int) {
-		p.newTopic("fleeting")
-		call[message.DeleteTopicsResponse](p, 5, &message.DeleteTopicsRequest{TimeoutMs: 30_000, TopicNames: []string{"fleeting"}})
+		p.newTopic("temporary")
+		call[message.DeleteTopicsResponse](p, 5, &message.DeleteTopicsRequest{TimeoutMs: 30_000, TopicNames: []string{"temporary"}})
 	}
 }
 
@@ -112,8 +112,8 @@ func produceAndFetch(t *testing.T, b *brokertest.Broker) {
 		for _, p := range []*rawClient{dial(t, b.Plain), dialAs(t, b.SASL, "alice", "a-secret")} {
 			clients.Go(func() {
 				for i := range 60 {
-					p.produce([]string{"t", "fleeting"}[i%2], batch(2000))
-					call[message.FetchResponse](p, 12, fetchRequest([]string{"t", "fleeting"}[i%2], 0))
+					p.produce([]string{"t", "temporary"}[i%2], batch(2000))
+					call[message.FetchResponse](p, 12, fetchRequest([]string{"t", "temporary"}[i%2], 0))
 				}
 				_ = p.Close()
 			})

@@ -74,8 +74,8 @@ func TestRecoveryTruncatesCorruptTail(t *testing.T) {
 			if got := endOffset(p, "t"); got != c.left {
 				t.Errorf("log end offset = %d, want %d", got, c.left)
 			}
-			if answer, _ := p.produce("t", batch(10)); answer.BaseOffset != c.left || answer.ErrorCode != kafka.NoError {
-				t.Errorf("produce after recovery: offset %d, %s", answer.BaseOffset, answer.ErrorCode)
+			if result, _ := p.produce("t", batch(10)); result.BaseOffset != c.left || result.ErrorCode != kafka.NoError {
+				t.Errorf("produce after recovery: offset %d, %s", result.BaseOffset, result.ErrorCode)
 			}
 			if got := batches(t, p.fetchOne(12, fetchRequest("t", 0)).Records.Bytes); len(got) != int(c.left)+1 {
 				t.Errorf("fetched %d batches, want %d", len(got), c.left+1)

@@ -217,22 +217,22 @@ func TestProduceEnforcesTopicConfigs(t *testing.T) {
 	p.newTopic("small", topicConfig("max.message.bytes", "1000"))
 	p.newTopic("stamped", topicConfig("message.timestamp.type", "LogAppendTime"))
 	p.newTopic("strict")
-	if answer, _ := p.produce("small", batch(1000)); answer.ErrorCode != kafka.MessageTooLarge || answer.BaseOffset != -1 {
-		t.Errorf("a batch above the topic's limit: %s", answer.ErrorCode)
+	if result, _ := p.produce("small", batch(1000)); result.ErrorCode != kafka.MessageTooLarge || result.BaseOffset != -1 {
+		t.Errorf("a batch above the topic's limit: %s", result.ErrorCode)
 	}
 	before := time.Now().UnixMilli()
-	answer, _ := p.produce("stamped", record.NewBuilder(record.Zstd).Add(1, nil, []byte("v")).Batch())
-	if answer.ErrorCode != 0 || answer.LogAppendTimeMs < before {
-		t.Errorf("append time: %+v", answer)
+	result, _ := p.produce("stamped", record.NewBuilder(record.Zstd).Add(1, nil, []byte("v")).Batch())
+	if result.ErrorCode != 0 || result.LogAppendTimeMs < before {
+		t.Errorf("append time: %+v", result)
 	}
 	stamped := batches(t, p.fetchOne(12, fetchRequest("stamped", 0)).Records.Bytes)[0]
-	if !stamped.AppendTime() || stamped.MaxTimestamp() != answer.LogAppendTimeMs {
+	if !stamped.AppendTime() || stamped.MaxTimestamp() != result.LogAppendTimeMs {
 		t.Errorf("append time %v, %d", stamped.AppendTime(), stamped.MaxTimestamp())
 	}
 	late := record.NewBuilder(record.None).Add(before, nil, nil).Add(before+2*time.Hour.Milliseconds(), nil, nil).Batch()
-	answer, _ = p.produce("strict", late)
-	if answer.ErrorCode != kafka.InvalidTimestamp || len(answer.RecordErrors) != 1 || answer.RecordErrors[0].BatchIndex != 1 {
-		t.Errorf("future timestamp: got %+v, want INVALID_TIMESTAMP for record 1", answer)
+	result, _ = p.produce("strict", late)
+	if result.ErrorCode != kafka.InvalidTimestamp || len(result.RecordErrors) != 1 || result.RecordErrors[0].BatchIndex != 1 {
+		t.Errorf("future timestamp: got %+v, want INVALID_TIMESTAMP for record 1", result)
 	}
 	if got := endOffset(p, "strict"); got != 0 {
 		t.Errorf("%d records were stored, want 0", got)

@@ -50,8 +50,8 @@ func (a *acknowledged) produceUntilError(ctx context.Context, client *kgo.Client
 // loses no acknowledged record.
 func TestShutdownUnderLoad(t *testing.T) {
 	t.Parallel()
-	folder := withTempDataDir(t)
-	b := brokertest.Start(t, folder, func(c *broker.Config) { c.ShutdownDelay = 3 * time.Second })
+	dataDir := withTempDataDir(t)
+	b := brokertest.Start(t, dataDir, func(c *broker.Config) { c.ShutdownDelay = 3 * time.Second })
 	dial(t, b.Plain).newTopic("t")
 	acks := &acknowledged{records: map[int64]uint64{}}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -88,7 +88,7 @@ func TestShutdownUnderLoad(t *testing.T) {
 		t.Error("the port is still open")
 	}
 
-	p := dial(t, brokertest.Start(t, folder).Plain)
+	p := dial(t, brokertest.Start(t, dataDir).Plain)
 	stored := storedNumbers(t, p)
 	for offset, number := range acks.records {
 		if stored[offset] != number {
@@ -122,12 +122,12 @@ func TestShutdownInterruptsWaits(t *testing.T) { bothModels(t, stopWaitsForNobod
 func stopWaitsForNobody(t *testing.T, model func(*broker.Config)) {
 	b, admin := startQuotaBroker(t, model)
 	admin.alter(anonymous, unset(kafka.ConsumerByteRate))
-	muted, parked, idle := dial(t, b.Plain), dial(t, b.Plain), dial(t, b.Plain)
+	muted, waiting, idle := dial(t, b.Plain), dial(t, b.Plain), dial(t, b.Plain)
 	idle.versions()
-	parked.newTopic("idle")
+	waiting.newTopic("idle")
 	fetch := fetchRequest("idle", 0)
 	fetch.MaxWaitMs = 600_000
-	parked.send(12, fetch)
+	waiting.send(12, fetch)
 	muted.exceedQuota("t")
 	muted.send(9, produceRequest("t", 1, batch(10)))
 	awaitMuted(t, b, "produce", 1)
@@ -135,11 +135,11 @@ func stopWaitsForNobody(t *testing.T, model func(*broker.Config)) {
 	muted.expectClosed()
 	idle.expectClosed()
 	var resp message.FetchResponse
-	parked.read(&resp) // shutdown completes the fetch
+	waiting.read(&resp) // shutdown completes the fetch
 	if resp.ErrorCode != kafka.NoError {
 		t.Errorf("waiting fetch: got %s, want NONE", resp.ErrorCode)
 	}
-	parked.expectClosed()
+	waiting.expectClosed()
 }
 
 func TestShutdownClosesStalledReaders(t *testing.T) {

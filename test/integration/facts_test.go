@@ -94,7 +94,7 @@ func TestCompatibilityCases(t *testing.T) {
 				f.checkRecording(t, byID[id], id)
 			}
 			if f.check != nil {
-				f.check(t, brokertest.Start(t, kafkaModel, anyTime, withCredentials(t, recordedUsers)))
+				f.check(t, brokertest.Start(t, kafkaModel, acceptAnyTimestamp, withCredentials(t, recordedUsers)))
 			}
 			if f.ids == "" && f.check == nil {
 				t.Error("the case has neither recordings nor a check")
@@ -233,7 +233,7 @@ func baseOffsets(t *testing.T, b *brokertest.Broker) {
 // compressedGarbage replays batches that name a codec but hold uncompressed data. Kafka
 // returns UNKNOWN_SERVER_ERROR for both.
 func compressedGarbage(t *testing.T, _ *brokertest.Broker) {
-	b := brokertest.Start(t, anyTime)
+	b := brokertest.Start(t, acceptAnyTimestamp)
 	dial(t, b.Plain).newTopic("raw-t")
 	for id, want := range map[string]kafka.Code{"0.9-5": kafka.InvalidRecord, "0.9-14": kafka.InvalidRecord} {
 		if got := resend(t, dial(t, b.Plain), id); got.ErrorCode != want {

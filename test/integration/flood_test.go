@@ -96,9 +96,9 @@ func TestStalledFramesDoNotBlockOtherClients(t *testing.T) {
 		dial(t, b.Plain).writeRaw(append(begun, make([]byte, 2000)...))
 	}
 	for range 10 {
-		answer, _ := client.produce("beside", batch(60<<10))
-		if answer.ErrorCode != kafka.NoError || answer.BaseOffset != client.next {
-			t.Fatalf("got offset %d, %s; want %d", answer.BaseOffset, answer.ErrorCode, client.next)
+		result, _ := client.produce("healthy", batch(60<<10))
+		if result.ErrorCode != kafka.NoError || result.BaseOffset != client.next {
+			t.Fatalf("got offset %d, %s; want %d", result.BaseOffset, result.ErrorCode, client.next)
 		}
 		client.next++
 	}
@@ -108,16 +108,16 @@ func TestStalledFramesDoNotBlockOtherClients(t *testing.T) {
 func TestUnreadResponsesUseLittleMemory(t *testing.T) {
 	b := brokertest.Start(t, withTempDataDir(t))
 	client := newHealthyClient(t, b)
-	client.newTopic("much")
+	client.newTopic("large")
 	large := batch(900 << 10)
 	for range 20 {
-		client.mustProduce("much", large)
+		client.mustProduce("large", large)
 	}
 	before := memoryInUse()
 	for range 40 {
 		p := dial(t, b.Plain)
 		for range 3 {
-			p.send(12, fetchRequest("much", 0))
+			p.send(12, fetchRequest("large", 0))
 		}
 	}
 	client.expectServed(t)
@@ -139,7 +139,7 @@ func TestCompressionBombs(t *testing.T) {
 	client := newHealthyClient(t, b)
 	for codec, size := range map[record.Codec]int{record.Gzip: 60 << 20, record.Snappy: 8 << 20, record.LZ4: 60 << 20, record.Zstd: 60 << 20} {
 		t.Run(codec.String(), func(t *testing.T) {
-			frame := client.frame(9, produceRequest("beside", -1, futureCompressedBatch(codec, size)))
+			frame := client.frame(9, produceRequest("healthy", -1, futureCompressedBatch(codec, size)))
 			cost := allocatedBytes(func() {
 				var all sync.WaitGroup
 				for range 8 {

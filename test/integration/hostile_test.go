@@ -26,7 +26,7 @@ type healthyClient struct {
 func newHealthyClient(t *testing.T, b *brokertest.Broker) *healthyClient {
 	t.Helper()
 	p := dial(t, b.Plain)
-	p.newTopic("beside")
+	p.newTopic("healthy")
 	return &healthyClient{rawClient: p}
 }
 
@@ -34,11 +34,11 @@ func newHealthyClient(t *testing.T, b *brokertest.Broker) *healthyClient {
 func (c *healthyClient) expectServed(t *testing.T) {
 	t.Helper()
 	c.t = t
-	answer, _ := c.produce("beside", batch(100))
-	if answer.ErrorCode != kafka.NoError || answer.BaseOffset != c.next {
-		t.Fatalf("healthy client: got offset %d, %s; want %d", answer.BaseOffset, answer.ErrorCode, c.next)
+	result, _ := c.produce("healthy", batch(100))
+	if result.ErrorCode != kafka.NoError || result.BaseOffset != c.next {
+		t.Fatalf("healthy client: got offset %d, %s; want %d", result.BaseOffset, result.ErrorCode, c.next)
 	}
-	fetched := call[message.FetchResponse](c.rawClient, 12, fetchRequest("beside", c.next))
+	fetched := call[message.FetchResponse](c.rawClient, 12, fetchRequest("healthy", c.next))
 	if all := batches(t, fetched.Responses[0].Partitions[0].Records.Bytes); len(all) != 1 || all[0].BaseOffset() != c.next {
 		t.Fatalf("healthy client: got %d batches at offset %d, want 1", len(all), c.next)
 	}

@@ -79,7 +79,7 @@ func TestScramLoginSurvivesReload(t *testing.T) {
 	n := 0
 	for content := range next {
 		p := dial(t, b.SASL)
-		all, _ := authenticate(p, carol.as(), func() {
+		all, _ := authenticate(p, carol.saslMechanism(), func() {
 			replaceFile(t, path, content)
 			if r := b.Reload(watch.TriggerSignal); r.Err != nil {
 				t.Error(r.Err)

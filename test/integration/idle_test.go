@@ -21,7 +21,7 @@ func TestIdleClientsReconnect(t *testing.T) {
 		if err := client.ProduceSync(t.Context(), kgo.StringRecord(fmt.Sprint(i))).FirstErr(); err != nil {
 			t.Errorf("record %d: %v", i, err)
 		}
-		if got := take(t, consumer, 1); len(got) != 1 || got[0] != fmt.Sprint(i) {
+		if got := pollValues(t, consumer, 1); len(got) != 1 || got[0] != fmt.Sprint(i) {
 			t.Errorf("record %d: read %v", i, got)
 		}
 		consumer.PauseFetchTopics("t")

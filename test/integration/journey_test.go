@@ -77,7 +77,7 @@ func TestAlteredQuotaThrottlesClient(t *testing.T) {
 	client := newClient(t, b.Plain, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.WithHooks(throttleHook(throttled)))
 	admin := kadm.NewClient(client)
 	setQuota(t, admin, "ANONYMOUS", kafka.ProducerByteRate, 100_000)
-	produceN(t, client, "felt", 15, 10_000) // half a second over the burst
+	produceN(t, client, "t", 15, 10_000) // half a second over the burst
 	select {
 	case d := <-throttled:
 		if d <= 0 || d > 2*time.Second {

@@ -69,12 +69,12 @@ func TestProduceWithLogAppendTimeAttribute(t *testing.T) {
 		for topic, stamps := range map[string]bool{"created": false, "appended": true} {
 			b := record.NewBuilder(codec).Add(1000, nil, []byte("v")).Batch()
 			b[22] |= 1 << 3
-			reseal(b)
-			answer, _ := p.produce(topic, b)
-			if answer.ErrorCode != kafka.NoError || (answer.LogAppendTimeMs > 1000) != stamps {
-				t.Errorf("%s, %v: %s, append time %d", topic, codec, answer.ErrorCode, answer.LogAppendTimeMs)
+			updateCRC(b)
+			result, _ := p.produce(topic, b)
+			if result.ErrorCode != kafka.NoError || (result.LogAppendTimeMs > 1000) != stamps {
+				t.Errorf("%s, %v: %s, append time %d", topic, codec, result.ErrorCode, result.LogAppendTimeMs)
 			}
-			stored := batches(t, p.fetchOne(12, fetchRequest(topic, answer.BaseOffset)).Records.Bytes)[0]
+			stored := batches(t, p.fetchOne(12, fetchRequest(topic, result.BaseOffset)).Records.Bytes)[0]
 			if stored.Codec() != codec || (stored.MaxTimestamp() > 1000) != stamps || stamps && !stored.AppendTime() {
 				t.Errorf("%s, %v: stored with %v, time %d", topic, codec, stored.Codec(), stored.MaxTimestamp())
 			}

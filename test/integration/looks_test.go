@@ -32,8 +32,8 @@ func (p *rawClient) scramChallenge(name string, m kafka.ScramMechanism) (salt []
 // length and iterations of the active credentials, and a salt that is stable across
 // restarts.
 func TestScramChallengeHidesUnknownUsers(t *testing.T) {
-	folder := withTempDataDir(t)
-	b, path := startWithCredentials(t, credentials(t), folder)
+	dataDir := withTempDataDir(t)
+	b, path := startWithCredentials(t, credentials(t), dataDir)
 	parameters := func(name string, m kafka.ScramMechanism) string {
 		salt, iterations := dial(t, b.SASL).scramChallenge(name, m)
 		return fmt.Sprintf("%d %s", len(salt), iterations)
@@ -62,7 +62,7 @@ func TestScramChallengeHidesUnknownUsers(t *testing.T) {
 	before, _ := dial(t, b.SASL).scramChallenge("nobody", carol.mechanism)
 	other, _ := dial(t, b.SASL).scramChallenge("somebody", carol.mechanism)
 	b.Stop()
-	b = brokertest.Start(t, folder)
+	b = brokertest.Start(t, dataDir)
 	if after, _ := dial(t, b.SASL).scramChallenge("nobody", carol.mechanism); string(after) != string(before) || string(after) == string(other) {
 		t.Errorf("salt before restart %x, after %x, of another name %x; want a stable salt per name", before, after, other)
 	}

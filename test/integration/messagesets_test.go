@@ -54,9 +54,9 @@ func TestProduceRequiresOneRecordBatch(t *testing.T) {
 			for version := int16(3); version <= 13; version++ {
 				req := produceRequest("t", 1, records)
 				req.TopicData[0].TopicID = id
-				answer := p.produceOne(version, req)
-				if answer.ErrorCode != kafka.InvalidRecord || answer.BaseOffset != -1 {
-					t.Errorf("version %d: %s at offset %d, want INVALID_RECORD at -1", version, answer.ErrorCode, answer.BaseOffset)
+				result := p.produceOne(version, req)
+				if result.ErrorCode != kafka.InvalidRecord || result.BaseOffset != -1 {
+					t.Errorf("version %d: %s at offset %d, want INVALID_RECORD at -1", version, result.ErrorCode, result.BaseOffset)
 				}
 			}
 		})

@@ -57,12 +57,12 @@ func (s metricFamilies) kaasdFamilies() []*dto.MetricFamily {
 func typeOf(f *dto.MetricFamily) string { return strings.ToLower(f.GetType().String()) }
 
 // startExercisedBroker starts a broker and sends traffic that touches every metric.
-func startExercisedBroker(t *testing.T, changes ...func(*broker.Config)) *brokertest.Broker {
+func startExercisedBroker(t *testing.T, options ...func(*broker.Config)) *brokertest.Broker {
 	t.Helper()
 	n := newTestPKI(t)
 	web := filepath.Join(t.TempDir(), "web.yml")
 	replaceFile(t, web, "")
-	b, _ := startWithCredentials(t, credentials(t, alice, carol), append(changes, n.listeners, func(c *broker.Config) { c.HTTP.File = web })...)
+	b, _ := startWithCredentials(t, credentials(t, alice, carol), append(options, n.listeners, func(c *broker.Config) { c.HTTP.File = web })...)
 	mustDialTLS(t, b.SSL, n.client())
 	p := dialAs(t, b.SASL, "alice", "a-secret")
 	admin := dial(t, b.Plain)
@@ -110,7 +110,7 @@ func startExercisedKafkaBroker(t *testing.T) *brokertest.Broker {
 	for range 2 {
 		p := dial(t, b.Plain)
 		p.clientID = "busy"
-		p.createTopics(7, false, map[string]int32{"made": 1}, "made")
+		p.createTopics(7, false, map[string]int32{"created": 1}, "created")
 	}
 	return b
 }
@@ -153,7 +153,7 @@ func metricsExistFromTheStart(t *testing.T, name string, model func(*broker.Conf
 	all := scrape(t, b)
 	for _, k := range dial(t, b.Plain).versions().ApiKeys {
 		for _, name := range []string{"kaasd_requests_total", "kaasd_request_duration_seconds", "kaasd_request_errors_total"} {
-			if !slices.ContainsFunc(all[name].GetMetric(), func(m *dto.Metric) bool { return has(m, []string{"api", k.ApiKey.String()}) }) {
+			if !slices.ContainsFunc(all[name].GetMetric(), func(m *dto.Metric) bool { return hasLabels(m, []string{"api", k.ApiKey.String()}) }) {
 				t.Errorf("%s has no series for %s at startup", name, k.ApiKey)
 			}
 		}

@@ -18,8 +18,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// waitTimeout is the deadline of everything that must happen. It is generous:
-// what is waited for comes at once on an idle machine.
+// waitTimeout bounds every wait. It is generous so that a slow machine does not fail a
+// test.
 const waitTimeout = 30 * time.Second
 
 // eventually polls condition until it is true, and fails the test after waitTimeout.
@@ -37,7 +37,8 @@ func eventually(t *testing.T, what string, condition func() bool) {
 	}
 }
 
-// rawClient is a client that says exactly what it is told to, by hand.
+// rawClient is a single connection that sends exactly the requests and versions a test
+// specifies, without retries or client-side throttling.
 type rawClient struct {
 	t testing.TB
 	net.Conn
@@ -99,7 +100,7 @@ func (p *rawClient) frame(version int16, m codec.Message) []byte {
 	return frame
 }
 
-// frameWithBody makes the bytes of the next request around a body.
+// frameWithBody is like frame for a body that is already encoded.
 func (p *rawClient) frameWithBody(api message.API, version int16, body []byte) []byte {
 	p.t.Helper()
 	p.correlation++
@@ -131,7 +132,7 @@ func (p *rawClient) writeRaw(b []byte) {
 	}
 }
 
-// expectNoResponse says that the request that was sent last is not answered (acks=0).
+// expectNoResponse marks the last request as one without a response (acks=0).
 func (p *rawClient) expectNoResponse() { p.pending = p.pending[:len(p.pending)-1] }
 
 // read decodes the response to the oldest pending request into m.
@@ -154,7 +155,7 @@ func (p *rawClient) read(m codec.Message) {
 	}
 }
 
-// readResponse takes one frame and gives what follows the correlation id.
+// readResponse reads a frame, checks its correlation ID and returns the rest.
 func (p *rawClient) readResponse(correlation int32) []byte {
 	p.t.Helper()
 	frame := p.readFrame()
@@ -176,7 +177,6 @@ func (p *rawClient) readFrame() []byte {
 	return frame
 }
 
-// tryReadFrame takes one frame from a connection that may end.
 func (p *rawClient) tryReadFrame() ([]byte, error) {
 	if err := p.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
 		return nil, err
@@ -192,7 +192,7 @@ func (p *rawClient) tryReadFrame() ([]byte, error) {
 	return frame, nil
 }
 
-// waitClosed says that the broker closes the connection without another byte.
+// waitClosed returns nil if the broker closes the connection without sending more data.
 func (p *rawClient) waitClosed() error {
 	if err := p.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
 		return err

@@ -23,10 +23,10 @@ func quotaLife(t *testing.T, model func(*broker.Config)) {
 			p := dial(t, brokertest.Start(t, model).Plain)
 			step := func(want userQuotas, ops ...message.AlterClientQuotasOp) {
 				t.Helper()
-				answers := p.alterAll(version, false, entry("alice", ops...))
+				results := p.alterAll(version, false, entry("alice", ops...))
 				if diff := cmp.Diff([]message.AlterClientQuotasResponseEntry{{
 					Entity: []message.AlterClientQuotasResponseEntity{{EntityType: "user", EntityName: ptr("alice")}},
-				}}, answers); diff != "" {
+				}}, results); diff != "" {
 					t.Error(diff)
 				}
 				if diff := cmp.Diff(want, p.valuesOf(p.describeAll(version, false))); diff != "" {
@@ -92,12 +92,12 @@ func TestAlterRejectsInvalidEntries(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			for _, validateOnly := range []bool{true, false} {
 				p.t = t
-				answers := p.alterAll(1, validateOnly, entry("before", set(kafka.ProducerByteRate, 7)),
-					message.AlterClientQuotasEntry{Entity: c.entity, Ops: c.ops}, entry("behind", set(kafka.ConsumerByteRate, 9)))
-				if len(answers) != 3 || answers[0].ErrorCode != 0 || answers[2].ErrorCode != 0 {
-					t.Fatalf("got %+v, want 3 results with the first and last successful", answers)
+				results := p.alterAll(1, validateOnly, entry("before", set(kafka.ProducerByteRate, 7)),
+					message.AlterClientQuotasEntry{Entity: c.entity, Ops: c.ops}, entry("after", set(kafka.ConsumerByteRate, 9)))
+				if len(results) != 3 || results[0].ErrorCode != 0 || results[2].ErrorCode != 0 {
+					t.Fatalf("got %+v, want 3 results with the first and last successful", results)
 				}
-				got := answers[1]
+				got := results[1]
 				if got.ErrorCode != c.code || got.ErrorMessage == nil || !strings.Contains(*got.ErrorMessage, c.wantText) {
 					t.Errorf("got %s, %v; want %s and the message to name %q", got.ErrorCode, deref(got.ErrorMessage), c.code, c.wantText)
 				}
@@ -105,7 +105,7 @@ func TestAlterRejectsInvalidEntries(t *testing.T) {
 					t.Errorf("entity: %s", diff)
 				}
 			}
-			want := userQuotas{"before": {"producer_byte_rate": 7}, "behind": {"consumer_byte_rate": 9}}
+			want := userQuotas{"before": {"producer_byte_rate": 7}, "after": {"consumer_byte_rate": 9}}
 			if diff := cmp.Diff(want, p.describe()); diff != "" {
 				t.Error(diff)
 			}
@@ -136,13 +136,13 @@ func TestAlterRejectsDuplicateEntity(t *testing.T) { bothModels(t, alterNamesAnE
 
 func alterNamesAnEntityTwice(t *testing.T, model func(*broker.Config)) {
 	p := dial(t, brokertest.Start(t, model).Plain)
-	answers := p.alterAll(1, false, entry("twice", set(kafka.ProducerByteRate, 1)), entry("once", set(kafka.ProducerByteRate, 2)),
+	results := p.alterAll(1, false, entry("twice", set(kafka.ProducerByteRate, 1)), entry("once", set(kafka.ProducerByteRate, 2)),
 		entry("twice", set(kafka.ConsumerByteRate, 3)))
-	if len(answers) != 2 {
-		t.Fatalf("got %d results, want 2", len(answers))
+	if len(results) != 2 {
+		t.Fatalf("got %d results, want 2", len(results))
 	}
 	codes := map[string]kafka.Code{}
-	for _, a := range answers {
+	for _, a := range results {
 		codes[*a.Entity[0].EntityName] = a.ErrorCode
 	}
 	if diff := cmp.Diff(map[string]kafka.Code{"twice": kafka.InvalidRequest, "once": kafka.NoError}, codes); diff != "" {
@@ -151,11 +151,11 @@ func alterNamesAnEntityTwice(t *testing.T, model func(*broker.Config)) {
 	if diff := cmp.Diff(userQuotas{"once": {"producer_byte_rate": 2}}, p.describe()); diff != "" {
 		t.Error(diff)
 	}
-	answers = p.alterAll(1, false,
+	results = p.alterAll(1, false,
 		message.AlterClientQuotasEntry{Entity: entityOf(named("user", "a"), named("client-id", "b")), Ops: ops(set(kafka.ProducerByteRate, 1))},
 		message.AlterClientQuotasEntry{Entity: entityOf(named("client-id", "b"), named("user", "a")), Ops: ops(set(kafka.ProducerByteRate, 1))})
-	if len(answers) != 1 || answers[0].ErrorCode != kafka.InvalidRequest {
-		t.Errorf("one entity in two orders: %+v", answers)
+	if len(results) != 1 || results[0].ErrorCode != kafka.InvalidRequest {
+		t.Errorf("one entity in two orders: %+v", results)
 	}
 }
 
@@ -326,11 +326,11 @@ func TestQuotasNeedAuthorization(t *testing.T) {
 	})
 	p := dial(t, b.Plain)
 	for version := range int16(2) {
-		answers := p.alterAll(version, false, entry("a", set("bogus", -1)), entry("a"), entry("", set(kafka.ProducerByteRate, 1)))
-		if len(answers) != 3 {
-			t.Fatalf("got %d results, want 3", len(answers))
+		results := p.alterAll(version, false, entry("a", set("bogus", -1)), entry("a"), entry("", set(kafka.ProducerByteRate, 1)))
+		if len(results) != 3 {
+			t.Fatalf("got %d results, want 3", len(results))
 		}
-		for i, a := range answers {
+		for i, a := range results {
 			if a.ErrorCode != kafka.ClusterAuthorizationFailed || deref(a.ErrorMessage) == "" {
 				t.Errorf("entry %d: got %s", i, a.ErrorCode)
 			}

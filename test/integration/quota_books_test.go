@@ -30,22 +30,22 @@ func TestFetchIsChargedResponseSize(t *testing.T) {
 	admin.alter(anonymous, unset(kafka.ProducerByteRate))
 	admin.newTopic("idle")
 	appendMany(t, admin, "t", 1, 20_000)
-	parked := dial(t, b.Plain)
+	waiting := dial(t, b.Plain)
 	wait := fetchRequest("idle", 0)
 	wait.MaxWaitMs = 600_000
-	parked.send(12, wait)
+	waiting.send(12, wait)
 
 	p := dial(t, b.Plain)
 	p.writeRaw(p.frame(11, fetchRequest("t", 0)))
-	answer := p.readFrame()
-	if got := charged(t, b, "fetch"); got != float64(len(answer)) {
-		t.Errorf("charged %v bytes, want the response size %d", got, len(answer))
+	result := p.readFrame()
+	if got := charged(t, b, "fetch"); got != float64(len(result)) {
+		t.Errorf("charged %v bytes, want the response size %d", got, len(result))
 	}
 	other := dial(t, b.Plain)
 	if resp := call[message.FetchResponse](other, 11, fetchRequest("t", 0)); resp.ThrottleTimeMs == 0 || len(resp.Responses) != 0 {
 		t.Fatalf("in debt: %+v", resp)
 	}
-	if got := charged(t, b, "fetch"); got != float64(len(answer)) {
+	if got := charged(t, b, "fetch"); got != float64(len(result)) {
 		t.Errorf("the empty response was charged: total %v bytes", got)
 	}
 }

@@ -43,11 +43,11 @@ func TestIPConnectionQuota(t *testing.T) {
 			b := brokertest.Start(t, kafkaModel)
 			admin := dial(t, b.Plain)
 			admin.alterEntity(entity, set(kafka.ConnectionCreationRate, 1))
-			began, accepted := time.Now(), 0
+			startTime, accepted := time.Now(), 0
 			for connectionAccepted(t, b.Plain) {
 				accepted++
 			}
-			if most := 11 + int(time.Since(began).Seconds()); accepted < 10 || accepted > most {
+			if most := 11 + int(time.Since(startTime).Seconds()); accepted < 10 || accepted > most {
 				t.Errorf("%d connections were accepted, want 10 to %d", accepted, most)
 			}
 			all := scrape(t, b)
@@ -109,11 +109,11 @@ func rejectsConnections(t *testing.T, b *brokertest.Broker) bool {
 func TestIPQuotaSurvivesRestart(t *testing.T) {
 	for _, name := range []string{"127.0.0.1", "127.0.1", "localhost"} {
 		t.Run(name, func(t *testing.T) {
-			folder := withTempDataDir(t)
-			b := brokertest.Start(t, kafkaModel, folder)
+			dataDir := withTempDataDir(t)
+			b := brokertest.Start(t, kafkaModel, dataDir)
 			dial(t, b.Plain).alterEntity(entityOf(named(kafka.EntityIP, name)), set(kafka.ConnectionCreationRate, 1))
 			b.Stop()
-			if !rejectsConnections(t, brokertest.Start(t, kafkaModel, folder)) {
+			if !rejectsConnections(t, brokertest.Start(t, kafkaModel, dataDir)) {
 				t.Error("the quota is not enforced after the restart")
 			}
 		})
@@ -126,8 +126,8 @@ func TestBrokerConnectionRate(t *testing.T) {
 	const rate, more = 20, 30
 	for _, property := range []string{"max.connection.creation.rate", "listener.name.plaintext.max.connection.creation.rate"} {
 		t.Run(property, func(t *testing.T) {
-			folder := withTempDataDir(t)
-			b := brokertest.Start(t, kafkaModel, folder)
+			dataDir := withTempDataDir(t)
+			b := brokertest.Start(t, kafkaModel, dataDir)
 			p := dial(t, b.Plain)
 			alter := func(op int8, value *string) {
 				t.Helper()
@@ -141,29 +141,29 @@ func TestBrokerConnectionRate(t *testing.T) {
 			alter(0, ptr(fmt.Sprint(rate)))
 			expectDelayed := func(b *brokertest.Broker) {
 				t.Helper()
-				began := time.Now()
+				startTime := time.Now()
 				for range rate*10 + more { // the burst is ten seconds of quota
 					if !connectionAccepted(t, b.Plain) {
 						t.Fatal("a connection was rejected")
 					}
 				}
-				if took, least := time.Since(began), time.Second*(more-2)/rate; took < least {
+				if took, least := time.Since(startTime), time.Second*(more-2)/rate; took < least {
 					t.Errorf("%d connections took %v at %d per second, want at least %v", rate*10+more, took, rate, least)
 				}
 			}
 			expectDelayed(b)
 			b.Stop()
-			b = brokertest.Start(t, kafkaModel, folder)
+			b = brokertest.Start(t, kafkaModel, dataDir)
 			expectDelayed(b)
 			p = dial(t, b.Plain)
 			alter(1, nil)
-			began := time.Now()
+			startTime := time.Now()
 			for range 100 {
 				if !connectionAccepted(t, b.Plain) {
 					t.Fatal("a connection was rejected")
 				}
 			}
-			t.Logf("100 connections without a limit took %v", time.Since(began))
+			t.Logf("100 connections without a limit took %v", time.Since(startTime))
 		})
 	}
 }

@@ -57,8 +57,8 @@ func TestQuotasSurviveRestart(t *testing.T) {
 // The user model warns about quotas that the kafka model stored, and neither applies nor
 // changes them.
 func TestUserModelIgnoresStoredQuotas(t *testing.T) {
-	folder := withTempDataDir(t)
-	b := brokertest.Start(t, folder, kafkaModel)
+	dataDir := withTempDataDir(t)
+	b := brokertest.Start(t, dataDir, kafkaModel)
 	admin := dial(t, b.Plain)
 	for _, l := range levels()[:3] {
 		admin.alterEntity(l.entity, set(kafka.ProducerByteRate, 100))
@@ -67,7 +67,7 @@ func TestUserModelIgnoresStoredQuotas(t *testing.T) {
 	b.Stop()
 
 	core, lines := observer.New(zapcore.WarnLevel)
-	b = brokertest.StartLogged(t, zap.New(core), folder, userModel)
+	b = brokertest.StartLogged(t, zap.New(core), dataDir, userModel)
 	admin = dial(t, b.Plain)
 	if got := admin.allQuotas(); len(got) != 0 {
 		t.Errorf("active quotas in the user model = %v, want none", got)
@@ -84,7 +84,7 @@ func TestUserModelIgnoresStoredQuotas(t *testing.T) {
 	}
 	b.Stop()
 
-	if got := dial(t, brokertest.Start(t, folder, kafkaModel).Plain).allQuotas(); !cmp.Equal(want, got) {
+	if got := dial(t, brokertest.Start(t, dataDir, kafkaModel).Plain).allQuotas(); !cmp.Equal(want, got) {
 		t.Errorf("back in the kafka model: %v, want %v", got, want)
 	}
 }
@@ -107,9 +107,9 @@ func TestAlterOnAFullDisk(t *testing.T) {
 		return nil
 	})
 	for _, op := range []message.AlterClientQuotasOp{set(kafka.ProducerByteRate, 1e9), unset(kafka.ProducerByteRate)} {
-		answers := admin.alterAll(1, false, message.AlterClientQuotasEntry{Entity: limited, Ops: ops(op)}, entry("other", set(kafka.ProducerByteRate, 5)), entry("bad", set(kafka.ProducerByteRate, -5)))
+		results := admin.alterAll(1, false, message.AlterClientQuotasEntry{Entity: limited, Ops: ops(op)}, entry("other", set(kafka.ProducerByteRate, 5)), entry("bad", set(kafka.ProducerByteRate, -5)))
 		codes := map[string]kafka.Code{}
-		for _, a := range answers {
+		for _, a := range results {
 			codes[deref(a.Entity[0].EntityName)] = a.ErrorCode
 			if deref(a.ErrorMessage) == "" {
 				t.Errorf("%s has no error message", a.ErrorCode)
@@ -162,8 +162,8 @@ func TestAlterAfterFsyncFailure(t *testing.T) {
 
 // A request may alter 10,000 values. With one more, all of its entries are rejected.
 func TestAlterValueCountLimit(t *testing.T) {
-	folder := withTempDataDir(t)
-	b := brokertest.Start(t, kafkaModel, folder)
+	dataDir := withTempDataDir(t)
+	b := brokertest.Start(t, kafkaModel, dataDir)
 	admin := dial(t, b.Plain)
 	var entries []message.AlterClientQuotasEntry
 	want := map[string]map[string]float64{}
@@ -192,7 +192,7 @@ func TestAlterValueCountLimit(t *testing.T) {
 		t.Errorf("described quotas differ: got %d entities, want 10000", len(got))
 	}
 	b.Stop()
-	if got := dial(t, brokertest.Start(t, kafkaModel, folder).Plain).allQuotas(); !maps.EqualFunc(want, got, maps.Equal) {
+	if got := dial(t, brokertest.Start(t, kafkaModel, dataDir).Plain).allQuotas(); !maps.EqualFunc(want, got, maps.Equal) {
 		t.Errorf("quotas differ after restart: got %d entities, want 10000", len(got))
 	}
 }
@@ -201,9 +201,9 @@ func TestAlterValueCountLimit(t *testing.T) {
 // persisted.
 func TestAlterAtRequestSizeLimit(t *testing.T) {
 	const limit = 8 << 20
-	folder := withTempDataDir(t)
+	dataDir := withTempDataDir(t)
 	small := func(c *broker.Config) { c.Network.MaxRequest = limit }
-	b := brokertest.Start(t, kafkaModel, folder, small)
+	b := brokertest.Start(t, kafkaModel, dataDir, small)
 	admin := dial(t, b.Plain)
 	var entries []message.AlterClientQuotasEntry
 	size := func() int { return len(admin.frame(1, &message.AlterClientQuotasRequest{Entries: entries})) - 4 }
@@ -233,7 +233,7 @@ func TestAlterAtRequestSizeLimit(t *testing.T) {
 		t.Errorf("%d of %d entities are described", len(want), len(entries))
 	}
 	b.Stop()
-	b = brokertest.Start(t, kafkaModel, folder, small)
+	b = brokertest.Start(t, kafkaModel, dataDir, small)
 	if got := dial(t, b.Plain).allQuotas(); !maps.EqualFunc(want, got, maps.Equal) {
 		t.Errorf("quotas differ after restart: got %d entities, want %d", len(got), len(want))
 	}

@@ -46,9 +46,9 @@ func (p *rawClient) exceedQuota(topic string) time.Duration {
 
 // startQuotaBroker starts a broker with topic "t" and produce and fetch quotas of 100
 // B/s for the anonymous user.
-func startQuotaBroker(t *testing.T, changes ...func(*broker.Config)) (b *brokertest.Broker, admin *rawClient) {
+func startQuotaBroker(t *testing.T, options ...func(*broker.Config)) (b *brokertest.Broker, admin *rawClient) {
 	t.Helper()
-	b = brokertest.Start(t, changes...)
+	b = brokertest.Start(t, options...)
 	admin = dial(t, b.Plain)
 	admin.newTopic("t")
 	admin.alter(anonymous, set(kafka.ProducerByteRate, 100), set(kafka.ConsumerByteRate, 100))
@@ -193,11 +193,11 @@ func appendMany(t *testing.T, p *rawClient, topic string, n, size int) []int64 {
 	t.Helper()
 	var offsets []int64
 	for range n {
-		answer, _ := p.produce(topic, batch(size))
-		if answer.ErrorCode != kafka.NoError {
-			t.Fatalf("produce: %s", answer.ErrorCode)
+		result, _ := p.produce(topic, batch(size))
+		if result.ErrorCode != kafka.NoError {
+			t.Fatalf("produce: %s", result.ErrorCode)
 		}
-		offsets = append(offsets, answer.BaseOffset)
+		offsets = append(offsets, result.BaseOffset)
 	}
 	return offsets
 }
@@ -314,9 +314,9 @@ func everyRequestIsCharged(t *testing.T, model func(*broker.Config)) {
 			admin.alter(anonymous, set(kafka.ProducerByteRate, 100))
 			p := dial(t, b.Plain)
 			c.setup(p)
-			answer, throttle := p.produce(c.topic, batch(100_000))
-			if answer.ErrorCode != c.code || throttle < longThrottle {
-				t.Errorf("got %s and a throttle of %v", answer.ErrorCode, throttle)
+			result, throttle := p.produce(c.topic, batch(100_000))
+			if result.ErrorCode != c.code || throttle < longThrottle {
+				t.Errorf("got %s and a throttle of %v", result.ErrorCode, throttle)
 			}
 		})
 	}

@@ -33,13 +33,13 @@ func reloadCredentials(t *testing.T, b *brokertest.Broker, path, content string)
 	}
 }
 
-func startWithCredentials(t *testing.T, content string, changes ...func(*broker.Config)) (*brokertest.Broker, string) {
+func startWithCredentials(t *testing.T, content string, options ...func(*broker.Config)) (*brokertest.Broker, string) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "credentials.json")
 	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	b := brokertest.Start(t, append(changes, func(c *broker.Config) { c.CredentialsFile = path })...)
+	b := brokertest.Start(t, append(options, func(c *broker.Config) { c.CredentialsFile = path })...)
 	dial(t, b.Plain).newTopic("t")
 	return b, path
 }

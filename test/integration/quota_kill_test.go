@@ -27,13 +27,13 @@ func (a *alterer) alterUntilClosed(p *rawClient) {
 		if _, err := p.Write(frame); err != nil {
 			return
 		}
-		answer, err := p.tryReadFrame()
+		result, err := p.tryReadFrame()
 		if err != nil {
 			return
 		}
 		// The error code follows the correlation ID, tags, throttle time and entry
 		// count.
-		if code := kafka.Code(int16(answer[10])<<8 | int16(answer[11])); code != kafka.NoError {
+		if code := kafka.Code(int16(result[10])<<8 | int16(result[11])); code != kafka.NoError {
 			p.t.Errorf("alter to %v: %s", a.sent, code)
 			return
 		}

@@ -328,9 +328,9 @@ func TestUnauthorizedProduceIsCharged(t *testing.T) {
 		c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:" + anonymous, "User:alice"}}
 	})
 	dialAs(t, b.SASL, alice.name, alice.password).alter(bob.name, set(kafka.ProducerByteRate, 100))
-	answer, throttle := dialAs(t, b.SASL, bob.name, bob.password).produce("t", batch(100_000))
-	if answer.ErrorCode != kafka.TopicAuthorizationFailed || throttle < longThrottle {
-		t.Errorf("got %s and a throttle of %v", answer.ErrorCode, throttle)
+	result, throttle := dialAs(t, b.SASL, bob.name, bob.password).produce("t", batch(100_000))
+	if result.ErrorCode != kafka.TopicAuthorizationFailed || throttle < longThrottle {
+		t.Errorf("got %s and a throttle of %v", result.ErrorCode, throttle)
 	}
 }
 
@@ -368,7 +368,7 @@ func TestSingleQuotaWindow(t *testing.T) {
 			}
 		}
 	}
-	if codes, _ := p.createTopics(7, false, map[string]int32{"made": 3}, "made"); codes[0] != kafka.NoError {
+	if codes, _ := p.createTopics(7, false, map[string]int32{"created": 3}, "created"); codes[0] != kafka.NoError {
 		t.Errorf("create topic: %s", codes[0])
 	}
 }

@@ -19,8 +19,8 @@ func TestReconnectingDoesNotBypassQuota(t *testing.T) {
 		admin := dial(t, b.Plain)
 		admin.newTopic("t")
 		admin.alter(anonymous, set(kafka.ProducerByteRate, limit))
-		began := time.Now()
-		for time.Since(began) < 3*time.Second {
+		startTime := time.Now()
+		for time.Since(startTime) < 3*time.Second {
 			p := dial(t, b.Plain)
 			p.send(8, &message.ProduceRequest{Acks: acks, TopicData: []message.ProduceTopic{{Name: "t", PartitionData: []message.ProducePartition{
 				{Records: codec.Records{Bytes: batch(size)}},
@@ -32,7 +32,7 @@ func TestReconnectingDoesNotBypassQuota(t *testing.T) {
 			}
 			p.Close()
 		}
-		took := time.Since(began).Seconds()
+		took := time.Since(startTime).Seconds()
 		// Allow the burst, the refill, and 25 requests admitted in debt or in flight.
 		most := limit*(1+took) + 25*size
 		if got := float64(endOffset(dial(t, b.Plain), "t")) * size; got > most {

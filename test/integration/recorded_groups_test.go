@@ -119,9 +119,9 @@ func (s *replayFixture) code() kafka.Code {
 }
 
 // firstCode returns the first error code at any depth of a response.
-func firstCode(answer any) kafka.Code {
-	var t givenTopic
-	t.look(reflect.ValueOf(answer).Elem())
+func firstCode(result any) kafka.Code {
+	var t topicFixture
+	t.scan(reflect.ValueOf(result).Elem())
 	return t.codes[0]
 }
 
@@ -176,7 +176,7 @@ func (s *replayFixture) createGroup(name, state, protocol string, instance *stri
 	switch state {
 	case "Empty", "": // old versions omit the state
 		if protocol == "" {
-			s.createTopic(&givenTopic{name: "offsets-of-" + name, partitions: 1})
+			s.createTopic(&topicFixture{name: "offsets-of-" + name, partitions: 1})
 			s.commit(name, "offsets-of-"+name, message.OffsetFetchResponsePartition{})
 			return
 		}

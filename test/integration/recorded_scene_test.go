@@ -27,7 +27,7 @@ type replayFixture struct {
 	req             codec.Message // nil if the request does not decode
 	recorded        codec.Message // Kafka's response, or nil
 	modified        bool          // req differs from the recorded bytes
-	topics          []*givenTopic
+	topics          []*topicFixture
 }
 
 func newReplayFixture(t *testing.T, b *brokertest.Broker, r *exchange, key kafka.APIKey, version int16) *replayFixture {
@@ -144,7 +144,7 @@ func (s *replayFixture) nameOf(name string, id kafka.TopicID) string {
 	return ""
 }
 
-func (s *replayFixture) createTopic(t *givenTopic) kafka.TopicID {
+func (s *replayFixture) createTopic(t *topicFixture) kafka.TopicID {
 	resp := call[message.CreateTopicsResponse](s.admin, 7, &message.CreateTopicsRequest{TimeoutMs: 30_000,
 		Topics: []message.CreateTopicsTopic{{Name: t.name, NumPartitions: t.partitions, ReplicationFactor: 1, Configs: t.configs()}}})
 	if got := resp.Topics[0]; got.ErrorCode == kafka.InvalidTopic {
@@ -153,7 +153,7 @@ func (s *replayFixture) createTopic(t *givenTopic) kafka.TopicID {
 		s.t.Fatalf("create topic %s with %d partitions: %s", t.name, t.partitions, got.ErrorCode)
 	}
 	for _, partition := range slices.Sorted(maps.Keys(t.ends)) {
-		s.fill(t.name, partition, t.ends[partition], t.stamps[partition])
+		s.fill(t.name, partition, t.ends[partition], t.timestamps[partition])
 	}
 	return resp.Topics[0].TopicID
 }
@@ -187,7 +187,7 @@ func (s *replayFixture) openSession(p *rawClient) {
 		return
 	}
 	first := fetchRequest("", 0)
-	first.SessionEpoch, first.MinBytes, first.Topics[0].TopicID = 0, 0, s.createTopic(&givenTopic{name: "of-the-session", partitions: 1})
+	first.SessionEpoch, first.MinBytes, first.Topics[0].TopicID = 0, 0, s.createTopic(&topicFixture{name: "of-the-session", partitions: 1})
 	opened := call[message.FetchResponse](p, s.version, first)
 	m.SessionID, m.SessionEpoch, s.modified = opened.SessionID, 1, true
 }

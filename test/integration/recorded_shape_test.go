@@ -18,7 +18,7 @@ type shape map[string]map[string]bool
 
 func shapeOf(m codec.Message) shape {
 	s := shape{}
-	s.add("answer", reflect.ValueOf(m).Elem())
+	s.add("response", reflect.ValueOf(m).Elem())
 	return s
 }
 

@@ -60,11 +60,9 @@ func (h *hexText) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
-// TestRecorded sends every recorded request to a broker in which the recorded
-// answer can be true, and holds the answer against it: who is closed or gets
-// none, errors, what is null, empty or there, which numbers are below zero. The
-// exchanges in which we differ are in differencesOfRecorded.
-func TestRecorded(t *testing.T) {
+// TestRecordedExchanges replays each recorded request and compares the outcome and the
+// shape of the response with Kafka's. differenceReason lists the exceptions.
+func TestRecordedExchanges(t *testing.T) {
 	all := recordings(t)
 	if len(all) != 1535 {
 		t.Fatalf("%d exchanges, want 1535", len(all))
@@ -78,45 +76,44 @@ func TestRecorded(t *testing.T) {
 			t.Parallel()
 			diff := r.replay(t, byID)
 			if why := differenceReason(r.ID); why == "" && diff != "" {
-				t.Errorf("Kafka (-) and we (+) differ: %s", diff)
+				t.Errorf("response mismatch (-Kafka +kaasd): %s", diff)
 			} else if why != "" && diff == "" {
-				t.Errorf("is listed as different (%s) and is not", why)
+				t.Errorf("matches Kafka but is listed as a difference (%s)", why)
 			}
 		})
 	}
 }
 
-// replay says how our answer differs.
+// replay sends the request to a new broker and returns how the response differs, or "".
 func (r *exchange) replay(t *testing.T, byID map[string]*exchange) string {
 	key, version, _ := codec.PeekKey(r.Request)
-	ground := func(*broker.Config) {}
+	dataDir := func(*broker.Config) {}
 	if key == kafka.KeyDescribeLogDirs {
-		ground = withTempDataDir(t) // memory has no size
+		dataDir = withTempDataDir(t) // in-memory storage reports no volume size
 	}
-	b := brokertest.Start(t, ground, kafkaModel, noRebalanceDelay, withCredentials(t, recordedUsers), func(c *broker.Config) {
-		anyTime(c)
+	b := brokertest.Start(t, dataDir, kafkaModel, noRebalanceDelay, withCredentials(t, recordedUsers), func(c *broker.Config) {
+		acceptAnyTimestamp(c)
 		c.Access.Enabled, c.Access.AllowEveryoneIfNoACL, c.Access.SuperUsers = true, true, []string{"User:admin", anonymousUser}
 	})
 	s := newReplayFixture(t, b, r, key, version)
 	if s.api.NewRequest == nil {
-		r.Outcome = "closed" // as by Kafka a key that it does not know
+		r.Outcome = "closed" // an unknown API key closes the connection
 	}
 	s.prepare()
-	p := s.enter(byID)
+	p := s.connect(byID)
 	defer p.Close()
 	s.openSession(p)
 	p.writeRaw(framed(s.request()))
-	return r.judge(p, s)
+	return r.compare(p, s)
 }
 
-// anyTime has records of any time taken, so that it does not matter what day it
-// is when the recordings are played.
-func anyTime(c *broker.Config) {
+// acceptAnyTimestamp makes replays independent of the current date.
+func acceptAnyTimestamp(c *broker.Config) {
 	c.Properties["log.message.timestamp.after.max.ms"] = "9223372036854775807"
 }
 
-// judge says how what comes differs from what came.
-func (r *exchange) judge(p *rawClient, s *replayFixture) string {
+// compare reads the outcome from p and returns how it differs from the recording, or "".
+func (r *exchange) compare(p *rawClient, s *replayFixture) string {
 	switch {
 	case r.Outcome == "closed" && len(r.Response) == 0:
 		if err := p.waitClosed(); err != nil {
@@ -124,7 +121,7 @@ func (r *exchange) judge(p *rawClient, s *replayFixture) string {
 		}
 		return ""
 	case r.Outcome == "silent":
-		return p.silence()
+		return p.checkNoResponse()
 	}
 	frame, err := p.tryReadFrame()
 	switch {
@@ -133,7 +130,7 @@ func (r *exchange) judge(p *rawClient, s *replayFixture) string {
 	case err != nil:
 		return err.Error()
 	case len(frame) < 4 || binary.BigEndian.Uint32(frame) != binary.BigEndian.Uint32(r.Request[4:]):
-		return "the correlation id is another"
+		return "wrong correlation ID"
 	}
 	ours, err := s.read(frame)
 	if err != nil {
@@ -142,8 +139,8 @@ func (r *exchange) judge(p *rawClient, s *replayFixture) string {
 	return shapeOf(s.recorded).diff(shapeOf(ours))
 }
 
-// silence asks for the versions after a request that gets no answer.
-func (p *rawClient) silence() string {
+// checkNoResponse sends ApiVersions and returns "" if its response is the next frame.
+func (p *rawClient) checkNoResponse() string {
 	p.correlation = 1 << 20
 	p.writeRaw(p.frame(0, &message.ApiVersionsRequest{}))
 	frame, err := p.tryReadFrame()
@@ -151,15 +148,14 @@ func (p *rawClient) silence() string {
 		return err.Error()
 	}
 	if binary.BigEndian.Uint32(frame) != 1<<20+1 {
-		return "there is an answer"
+		return "got a response, want none"
 	}
 	return ""
 }
 
-// errTrailing is an answer with more bytes than its version has.
-var errTrailing = errors.New("bytes after the body of the answer")
+var errTrailing = errors.New("trailing bytes after the response body")
 
-// read decodes an answer in the layout of the recorded one.
+// read decodes a response in the version of the recorded one.
 func (s *replayFixture) read(frame []byte) (codec.Message, error) {
 	_, body, err := codec.ParseResponseHeader(frame, s.api.FlexibleResponseHeader(s.responseVersion))
 	if err != nil {
@@ -170,20 +166,20 @@ func (s *replayFixture) read(frame []byte) (codec.Message, error) {
 	if err := codec.Decode(body, s.responseVersion, flexible, m, 1<<30); err != nil {
 		return nil, err
 	}
-	again, err := codec.Encode(nil, s.responseVersion, flexible, m)
-	if err == nil && len(again) != len(body) {
+	encoded, err := codec.Encode(nil, s.responseVersion, flexible, m)
+	if err == nil && len(encoded) != len(body) {
 		err = errTrailing
 	}
 	return m, err
 }
 
-// recordedUsers are those of the recordings.
+// recordedUsers is a credentials file with the users of the recordings.
 const recordedUsers = `{"users":[{"username":"admin","authType":"plain","plainPassword":"admin-pw"},{"username":"mallory","authType":"plain","plainPassword":"mallory-pw"}]}`
 
 const anonymousUser = "User:ANONYMOUS"
 
-// enter is the connection that the request comes by.
-func (s *replayFixture) enter(byID map[string]*exchange) *rawClient {
+// connect returns a connection in the authentication state that the request needs.
+func (s *replayFixture) connect(byID map[string]*exchange) *rawClient {
 	switch {
 	case s.r.needsSASL():
 		p := dial(s.t, s.b.SASL)

@@ -11,20 +11,19 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// givenTopic is a topic of which a recorded exchange tells.
-type givenTopic struct {
+// topicFixture is a topic inferred from a recorded exchange.
+type topicFixture struct {
 	name       string
 	id         kafka.TopicID // as recorded
-	byID       bool          // and nothing else names it
+	byID       bool          // the exchange has only the ID
 	codes      []kafka.Code
 	partitions int32
-	ends       map[int32]int64 // offsets where partitions end
-	stamps     map[int32]int64 // timestamps of their last records, in ms
+	ends       map[int32]int64 // log end offset by partition
+	timestamps map[int32]int64 // timestamp of the last record by partition, in ms
 }
 
-// configs make the topic refuse what is told to be too large, or of a time that
-// is not now.
-func (t *givenTopic) configs() []message.CreateTopicsConfig {
+// configs returns topic configs that reproduce a recorded size or timestamp error.
+func (t *topicFixture) configs() []message.CreateTopicsConfig {
 	switch {
 	case slices.Contains(t.codes, kafka.MessageTooLarge):
 		return []message.CreateTopicsConfig{{Name: "max.message.bytes", Value: ptr("60")}}
@@ -34,49 +33,50 @@ func (t *givenTopic) configs() []message.CreateTopicsConfig {
 	return nil
 }
 
-// unknown are the errors of what is not there, or must not be seen.
-var unknown = []kafka.Code{kafka.UnknownTopicOrPartition, kafka.InvalidTopic, kafka.TopicAuthorizationFailed, kafka.UnknownTopicID, kafka.InvalidRequest}
+// absentTopicCodes are the errors that do not imply that a topic exists.
+var absentTopicCodes = []kafka.Code{kafka.UnknownTopicOrPartition, kafka.InvalidTopic, kafka.TopicAuthorizationFailed, kafka.UnknownTopicID, kafka.InvalidRequest}
 
-// exists says whether something of the topic was there.
-func (t *givenTopic) exists() bool {
+// exists reports whether the topic existed on the recorded broker.
+func (t *topicFixture) exists() bool {
 	return slices.ContainsFunc(t.codes, func(c kafka.Code) bool {
-		return !slices.Contains(unknown, c) || c == kafka.UnknownTopicOrPartition && t.byID
+		return !slices.Contains(absentTopicCodes, c) || c == kafka.UnknownTopicOrPartition && t.byID
 	})
 }
 
-// topicsOf are the topics of which a request and its answer tell.
-func topicsOf(asked, answered codec.Message) []*givenTopic {
-	var found topics
-	if answered != nil {
-		found.add(reflect.ValueOf(answered), true)
+// topicsOf infers the topics of an exchange. resp may be nil.
+func topicsOf(req, resp codec.Message) []*topicFixture {
+	var found topicSet
+	if resp != nil {
+		found.add(reflect.ValueOf(resp), true)
 	}
-	found.add(reflect.ValueOf(asked), answered == nil)
+	found.add(reflect.ValueOf(req), resp == nil)
 	for _, t := range found.all {
-		t.amend(asked)
+		t.amend(req)
 	}
 	return found.all
 }
 
-type topics struct{ all []*givenTopic }
+type topicSet struct{ all []*topicFixture }
 
-// add collects topics; told says that what is named without an error is there.
-func (all *topics) add(v reflect.Value, told bool) {
+// add collects the topics in v. If inferState is set, v also determines whether they
+// exist and what they contain.
+func (all *topicSet) add(v reflect.Value, inferState bool) {
 	switch v.Kind() {
 	case reflect.Pointer:
 		if !v.IsNil() {
-			all.add(v.Elem(), told)
+			all.add(v.Elem(), inferState)
 		}
 	case reflect.Slice:
 		for i := range v.Len() {
-			all.add(v.Index(i), told)
+			all.add(v.Index(i), inferState)
 		}
 	case reflect.Struct:
 		if isTopic(v) {
-			all.topic(v, told)
+			all.topic(v, inferState)
 			return
 		}
 		for i := range v.NumField() {
-			all.add(v.Field(i), told)
+			all.add(v.Field(i), inferState)
 		}
 	}
 }
@@ -89,17 +89,17 @@ func isTopic(v reflect.Value) bool {
 	return strings.HasSuffix(name, "Topic") || name == "CreatePartitionsResponseResult"
 }
 
-func (all *topics) topic(v reflect.Value, told bool) {
+func (all *topicSet) topic(v reflect.Value, inferState bool) {
 	t := all.find(textOf(v, "Name", "Topic", "TopicName", "ResourceName"), idOf(v))
-	if told {
-		t.look(v)
+	if inferState {
+		t.scan(v)
 		if len(t.codes) == 0 {
 			t.codes = append(t.codes, kafka.NoError)
 		}
 	}
 }
 
-func (all *topics) find(name string, id kafka.TopicID) *givenTopic {
+func (all *topicSet) find(name string, id kafka.TopicID) *topicFixture {
 	for _, t := range all.all {
 		if name != "" && t.name == name || !id.IsZero() && t.id == id {
 			if t.id.IsZero() {
@@ -112,17 +112,17 @@ func (all *topics) find(name string, id kafka.TopicID) *givenTopic {
 	if byID {
 		name = fmt.Sprintf("recorded-%d", len(all.all))
 	}
-	t := &givenTopic{name: name, id: id, byID: byID, partitions: 1, ends: map[int32]int64{}, stamps: map[int32]int64{}}
+	t := &topicFixture{name: name, id: id, byID: byID, partitions: 1, ends: map[int32]int64{}, timestamps: map[int32]int64{}}
 	all.all = append(all.all, t)
 	return t
 }
 
-// look takes codes, partitions and ends out of an answer.
-func (t *givenTopic) look(v reflect.Value) {
+// scan collects error codes, partitions and end offsets from a response.
+func (t *topicFixture) scan(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Slice:
 		for i := range v.Len() {
-			t.look(v.Index(i))
+			t.scan(v.Index(i))
 		}
 	case reflect.Struct:
 		t.partition(v)
@@ -130,14 +130,14 @@ func (t *givenTopic) look(v reflect.Value) {
 			if code, ok := v.Field(i).Interface().(kafka.Code); ok && v.Type().Field(i).Name == "ErrorCode" {
 				t.codes = append(t.codes, code)
 			}
-			t.look(v.Field(i))
+			t.scan(v.Field(i))
 		}
 	}
 }
 
-func (t *givenTopic) partition(v reflect.Value) {
+func (t *topicFixture) partition(v reflect.Value) {
 	index, ok := intOf(v, "PartitionIndex", "Partition", "Index", "PartitionID")
-	if code := v.FieldByName("ErrorCode"); !ok || code.IsValid() && slices.Contains(unknown, code.Interface().(kafka.Code)) {
+	if code := v.FieldByName("ErrorCode"); !ok || code.IsValid() && slices.Contains(absentTopicCodes, code.Interface().(kafka.Code)) {
 		return
 	}
 	t.partitions = max(t.partitions, int32(index)+1)
@@ -145,14 +145,14 @@ func (t *givenTopic) partition(v reflect.Value) {
 		t.ends[int32(index)] = end
 	}
 	if stamp, ok := intOf(v, "Timestamp"); ok && stamp >= 0 {
-		t.stamps[int32(index)] = stamp
-		t.ends[int32(index)]++ // the record is there
+		t.timestamps[int32(index)] = stamp
+		t.ends[int32(index)]++ // the offset is that of a record, not the log end
 	}
 }
 
-// amend is what cannot be read from the shape of a request.
-func (t *givenTopic) amend(asked codec.Message) {
-	switch m := asked.(type) {
+// amend applies API-specific corrections to the inferred state.
+func (t *topicFixture) amend(req codec.Message) {
+	switch m := req.(type) {
 	case *message.CreateTopicsRequest:
 		if !slices.Contains(t.codes, kafka.TopicAlreadyExists) {
 			t.codes = nil
@@ -165,17 +165,17 @@ func (t *givenTopic) amend(asked codec.Message) {
 		}
 	case *message.FetchRequest:
 		if len(t.codes) == 0 {
-			t.codes = []kafka.Code{kafka.NoError} // there is nothing new
+			t.codes = []kafka.Code{kafka.NoError} // incremental fetches omit unchanged topics
 		}
 	case *message.MetadataRequest:
 		if slices.Contains(t.codes, kafka.LeaderNotAvailable) {
-			t.codes = nil // it is made because it is asked for
+			t.codes = nil // the request auto-creates the topic
 		}
 	}
 }
 
-// replaceIDs puts our ids in a request and says whether there was one.
-func replaceIDs(asked codec.Message, ids map[kafka.TopicID]kafka.TopicID) (replaced bool) {
+// replaceIDs maps the topic IDs in req through ids and reports whether any changed.
+func replaceIDs(req codec.Message, ids map[kafka.TopicID]kafka.TopicID) (replaced bool) {
 	var walk func(v reflect.Value)
 	walk = func(v reflect.Value) {
 		switch v.Kind() {
@@ -198,7 +198,7 @@ func replaceIDs(asked codec.Message, ids map[kafka.TopicID]kafka.TopicID) (repla
 			}
 		}
 	}
-	walk(reflect.ValueOf(asked))
+	walk(reflect.ValueOf(req))
 	return replaced
 }
 

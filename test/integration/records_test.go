@@ -10,7 +10,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// batch is one record of size bytes, in a batch by no producer.
+// batch returns a non-idempotent batch with one record whose value has size bytes.
 func batch(size int) record.Batch {
 	return record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil, make([]byte, size)).Batch()
 }
@@ -21,26 +21,25 @@ func produceRequest(topic string, acks int16, b record.Batch) *message.ProduceRe
 	}}}
 }
 
-// produce appends one batch and gives the answer of its partition, with the
-// throttle that came with it.
+// produce sends one batch and returns its partition's result and the throttle time.
 func (p *rawClient) produce(topic string, b record.Batch) (message.ProduceResponsePartition, time.Duration) {
 	p.t.Helper()
 	resp := call[message.ProduceResponse](p, 9, produceRequest(topic, -1, b))
 	return resp.Responses[0].PartitionResponses[0], time.Duration(resp.ThrottleTimeMs) * time.Millisecond
 }
 
-// produceOne sends a request of one partition and gives that one's answer.
+// produceOne sends req and returns the result of its first partition.
 func (p *rawClient) produceOne(version int16, req *message.ProduceRequest) message.ProduceResponsePartition {
 	p.t.Helper()
 	return call[message.ProduceResponse](p, version, req).Responses[0].PartitionResponses[0]
 }
 
-// mustProduce appends one batch and gives the throttle.
+// mustProduce is like produce but fails the test on error. It returns the throttle time.
 func (p *rawClient) mustProduce(topic string, b record.Batch) time.Duration {
 	p.t.Helper()
-	answer, throttle := p.produce(topic, b)
-	if answer.ErrorCode != kafka.NoError {
-		p.t.Fatalf("produce to %s: %s", topic, answer.ErrorCode)
+	result, throttle := p.produce(topic, b)
+	if result.ErrorCode != kafka.NoError {
+		p.t.Fatalf("produce to %s: %s", topic, result.ErrorCode)
 	}
 	return throttle
 }
@@ -54,14 +53,14 @@ func fetchRequest(topic string, offset int64) *message.FetchRequest {
 	}
 }
 
-// batches cuts the records of an answer into the batches they are made of.
+// batches splits fetched records into batches and validates each.
 func batches(t *testing.T, records []byte) []record.Batch {
 	t.Helper()
 	var all []record.Batch
 	for len(records) > 0 {
 		first, rest, err := record.Next(records)
 		if err != nil {
-			t.Fatalf("records of an answer: %v", err)
+			t.Fatalf("split fetched records: %v", err)
 		}
 		if err := first.Check(); err != nil {
 			t.Fatalf("batch at offset %d: %v", first.BaseOffset(), err)

@@ -12,10 +12,10 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// The id of a topic that is gone is 100 for everybody who comes with it, and
-// its name leads to the new one, which begins with nothing.
-func TestOldIDsOfATopicMadeAgain(t *testing.T) {
-	withRestarts(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
+// After a topic is recreated, its old ID gets UNKNOWN_TOPIC_ID and its name resolves to
+// the new, empty topic.
+func TestRecreatedTopicRejectsOldID(t *testing.T) {
+	withRestarts(t, func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker) {
 		p := dial(t, b.Plain)
 		old := p.newTopic("t")
 		p.mustProduce("t", batch(10))
@@ -23,29 +23,29 @@ func TestOldIDsOfATopicMadeAgain(t *testing.T) {
 		req.Topics[0].TopicID, req.SessionEpoch = old, 0
 		session := call[message.FetchResponse](p, 13, req).SessionID
 		p.deleteTopic("t")
-		now := p.newTopic("t")
-		gone := call[message.FetchResponse](p, 13, &message.FetchRequest{ReplicaID: -1, MaxBytes: 1 << 20, SessionID: session, SessionEpoch: 1})
-		if len(gone.Responses) != 1 || gone.Responses[0].Partitions[0].ErrorCode != kafka.UnknownTopicID {
-			t.Errorf("the session of the old topic: %+v", gone)
+		newID := p.newTopic("t")
+		stale := call[message.FetchResponse](p, 13, &message.FetchRequest{ReplicaID: -1, MaxBytes: 1 << 20, SessionID: session, SessionEpoch: 1})
+		if len(stale.Responses) != 1 || stale.Responses[0].Partitions[0].ErrorCode != kafka.UnknownTopicID {
+			t.Errorf("the session of the old topic: %+v", stale)
 		}
 		for range 2 {
-			for id, want := range map[kafka.TopicID]kafka.Code{old: kafka.UnknownTopicID, now: kafka.NoError} {
+			for id, want := range map[kafka.TopicID]kafka.Code{old: kafka.UnknownTopicID, newID: kafka.NoError} {
 				if got := p.codesByID(id); got != [3]kafka.Code{want, want, want} {
 					t.Errorf("id %s: %v, want %s", id, got, want)
 				}
 			}
-			if got := topicID(p, "t"); got != now {
-				t.Errorf("the topic is %s, want %s", got, now)
+			if got := topicID(p, "t"); got != newID {
+				t.Errorf("topic ID = %s, want %s", got, newID)
 			}
-			p = dial(t, again().Plain)
+			p = dial(t, restart().Plain)
 		}
 		if start, end := offsetAt(p, "t", -2).Offset, endOffset(p, "t"); start != 0 || end != 2 {
-			t.Errorf("the new topic goes from %d to %d, want 0 to 2", start, end)
+			t.Errorf("offset range = %d to %d, want 0 to 2", start, end)
 		}
 	})
 }
 
-// codesByID asks for the topic of an id, and appends to and reads from it.
+// codesByID returns the error codes of Metadata, Produce and Fetch for a topic ID.
 func (p *rawClient) codesByID(id kafka.TopicID) [3]kafka.Code {
 	p.t.Helper()
 	meta := call[message.MetadataResponse](p, 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{TopicID: id}}})
@@ -64,9 +64,8 @@ func (p *rawClient) deleteTopic(name string) {
 	}
 }
 
-// A client that holds an id that is gone learns of it, lets the topic go and
-// takes the new one up, without being made anew.
-func TestClientTakesUpATopicMadeAgain(t *testing.T) {
+// A client with a stale topic ID gets an error, purges the topic and uses the new one.
+func TestClientRecoversFromRecreatedTopic(t *testing.T) {
 	b := brokertest.Start(t, func(c *broker.Config) { c.Properties["auto.create.topics.enable"] = "false" })
 	client := newClient(t, b.Plain, kgo.ConsumeTopics("t"), kgo.MetadataMinAge(10*ms), kgo.UnknownTopicRetries(1),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))

@@ -11,7 +11,6 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// An error of acks=0 can only be told by closing the connection.
 func TestUnansweredErrorEndsTheConnection(t *testing.T) {
 	b := brokertest.Start(t)
 	client := newHealthyClient(t, b)
@@ -21,7 +20,6 @@ func TestUnansweredErrorEndsTheConnection(t *testing.T) {
 	client.expectServed(t)
 }
 
-// Topic ids that are not known are 100, the zero id among them.
 func TestUnknownTopicIDs(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	for _, id := range []kafka.TopicID{{}, {1, 2, 3}} {
@@ -40,9 +38,8 @@ func TestUnknownTopicIDs(t *testing.T) {
 	}
 }
 
-// Whatever byte of a batch is flipped, it is refused or stored as it is meant,
-// and the broker lives.
-func TestFlippedBytes(t *testing.T) {
+// Corrupting any byte of a batch, except the leader epoch, causes its rejection.
+func TestProduceRejectsCorruptBatch(t *testing.T) {
 	b := brokertest.Start(t)
 	p := dial(t, b.Plain)
 	p.newTopic("t")
@@ -50,18 +47,18 @@ func TestFlippedBytes(t *testing.T) {
 	for i := range good {
 		bad := slices.Clone(good)
 		bad[i] ^= 0xff
-		answer, _ := p.produce("t", bad)
+		result, _ := p.produce("t", bad)
 		switch {
-		case i >= 12 && i < 16: // the leader epoch is the broker's to write
-			if answer.ErrorCode != kafka.NoError {
-				t.Errorf("byte %d: %s", i, answer.ErrorCode)
+		case i >= 12 && i < 16: // the broker overwrites the leader epoch
+			if result.ErrorCode != kafka.NoError {
+				t.Errorf("byte %d: %s", i, result.ErrorCode)
 			}
-		case i == 22: // the bit of transactions, which is looked at before the batch is checked
-			if answer.ErrorCode != kafka.TransactionalIDAuthorizationFailed {
-				t.Errorf("byte %d: %s", i, answer.ErrorCode)
+		case i == 22: // the transactional bit is checked before the CRC
+			if result.ErrorCode != kafka.TransactionalIDAuthorizationFailed {
+				t.Errorf("byte %d: %s", i, result.ErrorCode)
 			}
-		case answer.ErrorCode != kafka.CorruptMessage && answer.ErrorCode != kafka.InvalidRecord:
-			t.Errorf("byte %d: %s", i, answer.ErrorCode)
+		case result.ErrorCode != kafka.CorruptMessage && result.ErrorCode != kafka.InvalidRecord:
+			t.Errorf("byte %d: %s", i, result.ErrorCode)
 		}
 	}
 	if got := endOffset(p, "t"); got != 4 {
@@ -69,8 +66,7 @@ func TestFlippedBytes(t *testing.T) {
 	}
 }
 
-// One batch of magic 2 is what a partition of Produce holds; a fault of one
-// partition is its own.
+// Each partition needs exactly one v2 batch, and errors are reported per partition.
 func TestOneBatchPerPartition(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("t")

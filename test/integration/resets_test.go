@@ -11,8 +11,8 @@ import (
 	"kaasd/internal/broker/brokertest"
 )
 
-// take reads n records of a client and gives what is in them.
-func take(t *testing.T, c *kgo.Client, n int) []string {
+// pollValues consumes at least n records and returns their values.
+func pollValues(t *testing.T, c *kgo.Client, n int) []string {
 	t.Helper()
 	var all []string
 	for len(all) < n {
@@ -25,9 +25,9 @@ func take(t *testing.T, c *kgo.Client, n int) []string {
 	return all
 }
 
-// A consumer whose offset was deleted goes on at the new start, which lies inside
-// a batch; one that begins inside a batch gets what is behind it alone.
-func TestConsumersGoOnBehindDeletedRecords(t *testing.T) {
+// Consumers can start in the middle of a batch, either explicitly or by resetting to a
+// log start offset that DeleteRecords moved there.
+func TestConsumerStartsWithinBatch(t *testing.T) {
 	for codec, o := range map[string]kgo.CompressionCodec{"none": kgo.NoCompression(), "zstd": kgo.ZstdCompression()} {
 		b := brokertest.Start(t)
 		producer := newClient(t, b.Plain, kgo.ProducerBatchCompression(o), kgo.DefaultProduceTopic("t"), kgo.ManualFlushing())
@@ -42,7 +42,7 @@ func TestConsumersGoOnBehindDeletedRecords(t *testing.T) {
 		from := func(at, reset kgo.Offset) *kgo.Client {
 			return newClient(t, b.Plain, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"t": {0: at}}), kgo.ConsumeResetOffset(reset))
 		}
-		if diff := cmp.Diff(want[3:], take(t, from(kgo.NewOffset().At(3), kgo.NoResetOffset()), 7)); diff != "" {
+		if diff := cmp.Diff(want[3:], pollValues(t, from(kgo.NewOffset().At(3), kgo.NoResetOffset()), 7)); diff != "" {
 			t.Errorf("%s, from inside the batch: %s", codec, diff)
 		}
 		var to kadm.Offsets
@@ -50,7 +50,7 @@ func TestConsumersGoOnBehindDeletedRecords(t *testing.T) {
 		if got, err := kadm.NewClient(producer).DeleteRecords(t.Context(), to); err != nil || got["t"][0].LowWatermark != 6 {
 			t.Fatalf("%+v, %v", got, err)
 		}
-		if diff := cmp.Diff(want[6:], take(t, from(kgo.NewOffset().At(2), kgo.NewOffset().AtStart()), 4)); diff != "" {
+		if diff := cmp.Diff(want[6:], pollValues(t, from(kgo.NewOffset().At(2), kgo.NewOffset().AtStart()), 4)); diff != "" {
 			t.Errorf("%s, from below the start: %s", codec, diff)
 		}
 	}

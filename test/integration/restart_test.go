@@ -15,20 +15,19 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// withRestarts runs a test over a restart of the broker: once after a clean stop, and
-// once on a copy of the folder as it was while the broker ran, which is what a
-// kill leaves.
-func withRestarts(t *testing.T, test func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker), changes ...func(*broker.Config)) {
-	start := func(t *testing.T, folder func(*broker.Config)) *brokertest.Broker {
+// withRestarts runs test twice: with clean restarts, and with restarts on a copy of the
+// running broker's data directory, which simulates SIGKILL.
+func withRestarts(t *testing.T, test func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker), options ...func(*broker.Config)) {
+	start := func(t *testing.T, dataDir func(*broker.Config)) *brokertest.Broker {
 		t.Helper()
-		return brokertest.Start(t, append([]func(*broker.Config){folder}, changes...)...)
+		return brokertest.Start(t, append([]func(*broker.Config){dataDir}, options...)...)
 	}
 	t.Run("after a stop", func(t *testing.T) {
-		folder := withTempDataDir(t)
-		b := start(t, folder)
+		dataDir := withTempDataDir(t)
+		b := start(t, dataDir)
 		test(t, b, func() *brokertest.Broker {
 			b.Stop()
-			b = start(t, folder)
+			b = start(t, dataDir)
 			return b
 		})
 	})
@@ -47,18 +46,18 @@ func withRestarts(t *testing.T, test func(t *testing.T, b *brokertest.Broker, ag
 	})
 }
 
-// Topics keep their ids, partitions and configs, the broker its own.
-func TestTopicsOutliveTheBroker(t *testing.T) {
-	withRestarts(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
-		told := func(b *brokertest.Broker) (any, any, string) {
+// Topic IDs, partition counts, configs and the cluster ID are persistent.
+func TestTopicsSurviveRestart(t *testing.T) {
+	withRestarts(t, func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker) {
+		describe := func(b *brokertest.Broker) (any, any, string) {
 			admin := kadm.NewClient(newClient(t, b.Plain))
 			topics, err := admin.ListTopics(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
-			facts := map[string]any{}
+			layout := map[string]any{}
 			for _, topic := range topics {
-				facts[topic.Topic] = []any{topic.ID, len(topic.Partitions)}
+				layout[topic.Topic] = []any{topic.ID, len(topic.Partitions)}
 			}
 			configs := map[string]string{}
 			for _, describe := range []func() (kadm.ResourceConfigs, error){
@@ -72,13 +71,13 @@ func TestTopicsOutliveTheBroker(t *testing.T) {
 				for _, resource := range all {
 					for _, c := range resource.Configs {
 						if c.Key == "log.dirs" {
-							continue // a copy lies elsewhere
+							continue // differs for a copied directory
 						}
 						configs[resource.Name+" "+c.Key] = c.MaybeValue() + " " + c.Source.String()
 					}
 				}
 			}
-			return facts, configs, b.ClusterID()
+			return layout, configs, b.ClusterID()
 		}
 		admin := kadm.NewClient(newClient(t, b.Plain))
 		for _, topic := range []string{"a", "b", "gone"} {
@@ -100,9 +99,9 @@ func TestTopicsOutliveTheBroker(t *testing.T) {
 		if got, err := admin.AlterBrokerConfigs(t.Context(), broker, 1); err != nil || got[0].Err != nil {
 			t.Fatal(err, got)
 		}
-		topics, configs, cluster := told(b)
+		topics, configs, cluster := describe(b)
 		for range 2 {
-			gotTopics, gotConfigs, gotCluster := told(again())
+			gotTopics, gotConfigs, gotCluster := describe(restart())
 			if diff := cmp.Diff(topics, gotTopics); diff != "" {
 				t.Error("topics:", diff)
 			}
@@ -110,18 +109,17 @@ func TestTopicsOutliveTheBroker(t *testing.T) {
 				t.Error("configs:", diff)
 			}
 			if gotCluster != cluster {
-				t.Errorf("the cluster was %s and is %s", cluster, gotCluster)
+				t.Errorf("cluster ID changed from %s to %s", cluster, gotCluster)
 			}
 		}
 	})
 }
 
-// Records are there, at their offsets, and new ones come behind them; a start
-// that was moved stays moved.
-func TestRecordsOutliveTheBroker(t *testing.T) {
-	withRestarts(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
-		newest := newClient(t, b.Plain)
-		produceN(t, newest, "t", 500, 100)
+// Records and the log start and end offsets are persistent.
+func TestRecordsSurviveRestart(t *testing.T) {
+	withRestarts(t, func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker) {
+		producer := newClient(t, b.Plain)
+		produceN(t, producer, "t", 500, 100)
 		consumeN(t, b.Plain, "t", 500)
 		p := dial(t, b.Plain)
 		p.newTopic("cut")
@@ -132,26 +130,26 @@ func TestRecordsOutliveTheBroker(t *testing.T) {
 		if got := deleted.Topics[0].Partitions[0]; got.ErrorCode != 0 || got.LowWatermark != 2 {
 			t.Fatalf("got %+v", got)
 		}
-		for life := range int64(2) {
-			b = again()
+		for run := range int64(2) {
+			b = restart()
 			consumeN(t, b.Plain, "t", 500)
 			p = dial(t, b.Plain)
-			if start, end := offsetAt(p, "cut", -2).Offset, endOffset(p, "cut"); start != 2 || end != 5+life {
-				t.Errorf("the topic goes from %d to %d, want 2 to %d", start, end, 5+life)
+			if start, end := offsetAt(p, "cut", -2).Offset, endOffset(p, "cut"); start != 2 || end != 5+run {
+				t.Errorf("offset range = %d to %d, want 2 to %d", start, end, 5+run)
 			}
 			below := call[message.FetchResponse](p, 11, fetchRequest("cut", 1))
 			if got := below.Responses[0].Partitions[0].ErrorCode; got != kafka.OffsetOutOfRange {
-				t.Errorf("below the start: %s", got)
+				t.Errorf("fetch below the log start: got %s, want OFFSET_OUT_OF_RANGE", got)
 			}
-			if answer, _ := p.produce("cut", batch(10)); answer.BaseOffset != 5+life || answer.LogStartOffset != 2 {
-				t.Errorf("got offset %d, start %d", answer.BaseOffset, answer.LogStartOffset)
+			if result, _ := p.produce("cut", batch(10)); result.BaseOffset != 5+run || result.LogStartOffset != 2 {
+				t.Errorf("got offset %d, start %d", result.BaseOffset, result.LogStartOffset)
 			}
 		}
 	})
 }
 
-// idempotent is a batch of two records of a producer.
-func idempotent(id int64, epoch int16, sequence int32) record.Batch {
+// idempotentBatch returns a two-record batch of an idempotent producer.
+func idempotentBatch(id int64, epoch int16, sequence int32) record.Batch {
 	now := time.Now().UnixMilli()
 	return record.NewBuilder(record.None).Add(now, nil, []byte("a")).Add(now, nil, []byte("b")).Producer(id, epoch, sequence).Batch()
 }
@@ -165,108 +163,107 @@ func (p *rawClient) newProducer() int64 {
 	return resp.ProducerID
 }
 
-// Producer ids never repeat, and a batch that is sent again gets the
-// offset it had, also after a restart.
-func TestProducersOutliveTheBroker(t *testing.T) {
-	withRestarts(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
+// Across restarts, producer IDs are never reused and a duplicate batch gets its original
+// offset.
+func TestProducerStateSurvivesRestart(t *testing.T) {
+	withRestarts(t, func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker) {
 		p := dial(t, b.Plain)
 		p.newTopic("t")
-		given := map[int64]bool{}
+		allocated := map[int64]bool{}
 		id := p.newProducer()
-		given[id] = true
+		allocated[id] = true
 		want := func(sequence int32, offset int64, code kafka.Code) {
 			t.Helper()
-			answer, _ := p.produce("t", idempotent(id, 0, sequence))
-			if answer.BaseOffset != offset || answer.ErrorCode != code {
-				t.Errorf("sequence %d: got offset %d, %s; want %d, %s", sequence, answer.BaseOffset, answer.ErrorCode, offset, code)
+			result, _ := p.produce("t", idempotentBatch(id, 0, sequence))
+			if result.BaseOffset != offset || result.ErrorCode != code {
+				t.Errorf("sequence %d: got offset %d, %s; want %d, %s", sequence, result.BaseOffset, result.ErrorCode, offset, code)
 			}
 		}
 		for i := range int64(6) {
 			want(int32(2*i), 2*i, kafka.NoError)
 		}
-		for life := range int64(2) {
-			b = again()
+		for run := range int64(2) {
+			b = restart()
 			p = dial(t, b.Plain)
 			for range 3 {
-				if next := p.newProducer(); given[next] {
-					t.Errorf("id %d was given twice", next)
+				if next := p.newProducer(); allocated[next] {
+					t.Errorf("producer ID %d was allocated twice", next)
 				} else {
-					given[next] = true
+					allocated[next] = true
 				}
 			}
-			last := 10 + 2*life
-			for s := last - 8; s <= last; s += 2 { // the five that are remembered
+			last := 10 + 2*run
+			for s := last - 8; s <= last; s += 2 { // the last five batches are deduplicated
 				want(int32(s), s, kafka.NoError)
 			}
 			want(int32(last-10), -1, kafka.OutOfOrderSequenceNumber)
 			want(int32(last+4), -1, kafka.OutOfOrderSequenceNumber)
 			want(int32(last+2), last+2, kafka.NoError)
 			if got := endOffset(p, "t"); got != last+4 {
-				t.Errorf("the topic ends at %d, want %d", got, last+4)
+				t.Errorf("log end offset = %d, want %d", got, last+4)
 			}
 		}
-		if answer, _ := p.produce("t", idempotent(id, 1, 0)); answer.ErrorCode != kafka.NoError {
-			t.Errorf("a new epoch: %s", answer.ErrorCode)
+		if result, _ := p.produce("t", idempotentBatch(id, 1, 0)); result.ErrorCode != kafka.NoError {
+			t.Errorf("a new epoch: %s", result.ErrorCode)
 		}
-		if answer, _ := p.produce("t", idempotent(id, 0, 16)); answer.ErrorCode != kafka.InvalidProducerEpoch {
-			t.Errorf("the old epoch: %s", answer.ErrorCode)
+		if result, _ := p.produce("t", idempotentBatch(id, 0, 16)); result.ErrorCode != kafka.InvalidProducerEpoch {
+			t.Errorf("the old epoch: %s", result.ErrorCode)
 		}
 		p.newTopic("new")
-		if answer, _ := p.produce("new", idempotent(id, 0, 77)); answer.ErrorCode != kafka.NoError {
-			t.Errorf("a sequence of a producer that the log does not know: %s", answer.ErrorCode)
+		if result, _ := p.produce("new", idempotentBatch(id, 0, 77)); result.ErrorCode != kafka.NoError {
+			t.Errorf("first batch in a new partition: %s", result.ErrorCode)
 		}
 	})
 }
 
-// The leader epoch is raised by every start, stamped into batches, and tells
-// where each life of the log ended.
-func TestLeaderEpochsOutliveTheBroker(t *testing.T) {
-	withRestarts(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
+// Each start increases the leader epoch. Batches carry it, OffsetForLeaderEpoch returns
+// where each epoch ends, and Fetch validates it.
+func TestLeaderEpochsSurviveRestart(t *testing.T) {
+	withRestarts(t, func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker) {
 		dial(t, b.Plain).newTopic("t")
 		var epochs []int32
-		for life := range int64(3) {
-			if life > 0 {
-				b = again()
+		for run := range int64(3) {
+			if run > 0 {
+				b = restart()
 			}
 			p := dial(t, b.Plain)
 			meta := call[message.MetadataResponse](p, 9, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: ptr("t")}}})
 			epoch := meta.Topics[0].Partitions[0].LeaderEpoch
-			if life > 0 && epoch <= epochs[life-1] {
-				t.Errorf("epoch %d follows %d", epoch, epochs[life-1])
+			if run > 0 && epoch <= epochs[run-1] {
+				t.Errorf("epoch %d follows %d", epoch, epochs[run-1])
 			}
 			epochs = append(epochs, epoch)
 			appendMany(t, p, "t", 2, 10)
 			for i, e := range epochs {
-				told := call[message.OffsetForLeaderEpochResponse](p, 4, &message.OffsetForLeaderEpochRequest{ReplicaID: -1, Topics: []message.OffsetForLeaderEpochTopic{{
+				got := call[message.OffsetForLeaderEpochResponse](p, 4, &message.OffsetForLeaderEpochRequest{ReplicaID: -1, Topics: []message.OffsetForLeaderEpochTopic{{
 					Topic: "t", Partitions: []message.OffsetForLeaderEpochPartition{{CurrentLeaderEpoch: -1, LeaderEpoch: e}},
 				}}}).Topics[0].Partitions[0]
-				if told.ErrorCode != 0 || told.LeaderEpoch != e || told.EndOffset != int64(2*i+2) {
-					t.Errorf("life %d, epoch %d: got %+v, want its end at %d", life, e, told, 2*i+2)
+				if got.ErrorCode != 0 || got.LeaderEpoch != e || got.EndOffset != int64(2*i+2) {
+					t.Errorf("run %d, epoch %d: got %+v, want end offset %d", run, e, got, 2*i+2)
 				}
 			}
 			fetched := call[message.FetchResponse](p, 12, fetchRequest("t", 0)).Responses[0].Partitions[0]
 			for i, b := range batches(t, fetched.Records.Bytes) {
 				if b.LeaderEpoch() != epochs[i/2] {
-					t.Errorf("life %d: batch %d has epoch %d, want %d", life, i, b.LeaderEpoch(), epochs[i/2])
+					t.Errorf("run %d: batch %d has epoch %d, want %d", run, i, b.LeaderEpoch(), epochs[i/2])
 				}
 			}
 			for known, want := range map[int32]kafka.Code{epoch: kafka.NoError, epoch - 1: kafka.FencedLeaderEpoch, epoch + 1: kafka.UnknownLeaderEpoch} {
 				if known < 0 {
-					continue // means none
+					continue // -1 disables the check
 				}
 				req := fetchRequest("t", 0)
 				req.Topics[0].Partitions[0].CurrentLeaderEpoch = known
 				if got := call[message.FetchResponse](p, 12, req).Responses[0].Partitions[0].ErrorCode; got != want {
-					t.Errorf("life %d: a fetch that knows epoch %d: %s, want %s", life, known, got, want)
+					t.Errorf("run %d: fetch with leader epoch %d: got %s, want %s", run, known, got, want)
 				}
 			}
 		}
 	})
 }
 
-// The first record at or behind a time is found, inside of batches too, before
-// and after a restart.
-func TestTimesOutliveTheBroker(t *testing.T) {
+// ListOffsets finds the first record at or after a timestamp, even within a batch.
+func TestTimestampLookupSurvivesRestart(t *testing.T) {
 	base := time.Now().UnixMilli() - 1000
 	all := map[string][]record.Batch{}
 	for _, ts := range []int64{2, 4, 6, 8} {
@@ -279,7 +276,7 @@ func TestTimesOutliveTheBroker(t *testing.T) {
 		}
 		all[name] = []record.Batch{b.Batch()}
 	}
-	withRestarts(t, func(t *testing.T, b *brokertest.Broker, again func() *brokertest.Broker) {
+	withRestarts(t, func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker) {
 		p := dial(t, b.Plain)
 		for topic, batches := range all {
 			p.newTopic(topic)
@@ -287,30 +284,29 @@ func TestTimesOutliveTheBroker(t *testing.T) {
 				p.mustProduce(topic, b)
 			}
 		}
-		for life := range 2 {
+		for run := range 2 {
 			for topic := range all {
 				for ts, want := range []int64{0, 0, 0, 1, 1, 2, 2, 3, 3, -1} {
 					if got := offsetAt(p, topic, base+int64(ts)); got.Offset != want || got.ErrorCode != 0 {
-						t.Errorf("life %d, %s, time %d: offset %d, want %d", life, topic, ts, got.Offset, want)
+						t.Errorf("run %d, %s, timestamp +%d: offset %d, want %d", run, topic, ts, got.Offset, want)
 					}
 				}
 				for special, want := range map[int64]int64{-1: 4, -2: 0, -3: 3} {
 					if got := offsetAt(p, topic, special); got.Offset != want {
-						t.Errorf("life %d, %s, special time %d: offset %d, want %d", life, topic, special, got.Offset, want)
+						t.Errorf("run %d, %s, timestamp %d: offset %d, want %d", run, topic, special, got.Offset, want)
 					}
 				}
 			}
-			p = dial(t, again().Plain)
+			p = dial(t, restart().Plain)
 		}
 	})
 }
 
-// A folder belongs to one broker at a time.
-func TestFolderIsLocked(t *testing.T) {
-	folder := withTempDataDir(t)
-	b := brokertest.Start(t, folder)
-	if err := startsNot(folder); err == nil {
-		t.Error("a second broker started on the folder")
+func TestDataDirIsLocked(t *testing.T) {
+	dataDir := withTempDataDir(t)
+	b := brokertest.Start(t, dataDir)
+	if err := startsNot(dataDir); err == nil {
+		t.Error("a second broker started on the same data directory")
 	}
 	dial(t, b.Plain).versions()
 }

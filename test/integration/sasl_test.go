@@ -24,7 +24,7 @@ import (
 // account is an entry of a credentials file.
 type account struct {
 	name, password string
-	mechanism      kafka.ScramMechanism // ScramUnknown: plain
+	mechanism      kafka.ScramMechanism // ScramUnknown means PLAIN
 }
 
 func (a account) entry(t *testing.T) map[string]any {
@@ -42,7 +42,7 @@ func (a account) entry(t *testing.T) map[string]any {
 	}}
 }
 
-func (a account) as() sasl.Mechanism {
+func (a account) saslMechanism() sasl.Mechanism {
 	switch a.mechanism {
 	case kafka.ScramSHA256:
 		return scram.Auth{User: a.name, Pass: a.password}.AsSha256Mechanism()
@@ -52,7 +52,8 @@ func (a account) as() sasl.Mechanism {
 	return plain.Auth{User: a.name, Pass: a.password}.AsMechanism()
 }
 
-// credentials is a file of accounts. SCRAM keys have a new salt each time.
+// credentials returns the content of a credentials file. Each call generates new SCRAM
+// salts.
 func credentials(t *testing.T, accounts ...account) string {
 	t.Helper()
 	users := []any{}
@@ -66,9 +67,8 @@ func credentials(t *testing.T, accounts ...account) string {
 	return string(file)
 }
 
-// Names and passwords with the characters that SCRAM escapes, and others, are
-// taken as they are; the user who logs in is the one who is charged.
-func TestUsersAreWhoTheyLogInAs(t *testing.T) {
+// Quotas are charged to the authenticated user, even if SCRAM escapes part of the name.
+func TestAuthenticatedUserIsCharged(t *testing.T) {
 	accounts := []account{
 		{"p", "p-secret", kafka.ScramUnknown}, {"s256", "256-secret", kafka.ScramSHA256}, {"s512", "512-secret", kafka.ScramSHA512},
 		{"a,b", "p,=x", kafka.ScramSHA512}, {"a=b", "x", kafka.ScramSHA256}, {"a=2Cb", "=2C", kafka.ScramSHA512}, {"\u00fc", "\u00fc", kafka.ScramSHA512},
@@ -78,7 +78,7 @@ func TestUsersAreWhoTheyLogInAs(t *testing.T) {
 	admin := dial(t, b.Plain)
 	for _, a := range accounts {
 		admin.alter(a.name, set(kafka.ProducerByteRate, 1e9))
-		client := newClient(t, b.SASL, kgo.SASL(a.as()))
+		client := newClient(t, b.SASL, kgo.SASL(a.saslMechanism()))
 		produceN(t, client, "t", 1, 10)
 		if got := scrape(t, b).sum("kaasd_quota_entity_bytes_total", "quota", "produce", "user", a.name); got == 0 {
 			t.Errorf("nothing was charged to %q", a.name)
@@ -91,7 +91,7 @@ func TestBadLogins(t *testing.T) {
 	b, _ := startWithCredentials(t, credentials(t, accounts...))
 	for _, a := range accounts {
 		for _, bad := range []account{{a.name, "wrong", a.mechanism}, {"nobody", a.password, a.mechanism}, {a.name, strings.ToUpper(a.password), a.mechanism}} {
-			err := newClient(t, b.SASL, kgo.SASL(bad.as())).Ping(t.Context())
+			err := newClient(t, b.SASL, kgo.SASL(bad.saslMechanism())).Ping(t.Context())
 			if !errors.Is(err, kerr.SaslAuthenticationFailed) {
 				t.Errorf("%s with %q: got %v", bad.name, bad.password, err)
 			}
@@ -99,8 +99,8 @@ func TestBadLogins(t *testing.T) {
 	}
 }
 
-// authenticate goes through an exchange as far as it is answered, and tells every
-// answer and how long the last one took.
+// authenticate runs a SASL exchange and calls between after each step but the last. It
+// returns all responses and the latency of the last one.
 func authenticate(p *rawClient, m sasl.Mechanism, between func()) ([]*message.SaslAuthenticateResponse, time.Duration) {
 	p.t.Helper()
 	call[message.SaslHandshakeResponse](p, 1, &message.SaslHandshakeRequest{Mechanism: m.Name()})
@@ -129,22 +129,21 @@ func authenticate(p *rawClient, m sasl.Mechanism, between func()) ([]*message.Sa
 	}
 }
 
-// Nobody can find out whether a user exists: as many steps, the same answer, as
-// late, and then the end.
-func TestFailedLoginsLookAlike(t *testing.T) {
+// Known and unknown users fail with the same steps, response and minimum delay.
+func TestFailedLoginsAreIndistinguishable(t *testing.T) {
 	accounts := []account{{"p", "p-secret", kafka.ScramUnknown}, {"s256", "256-secret", kafka.ScramSHA256}, {"s512", "512-secret", kafka.ScramSHA512}}
 	b, _ := startWithCredentials(t, credentials(t, accounts...))
 	for _, a := range accounts {
 		var last []*message.SaslAuthenticateResponse
 		for _, name := range []string{a.name, "nobody", "somebody"} {
 			p := dial(t, b.SASL)
-			all, took := authenticate(p, account{name, "wrong", a.mechanism}.as(), func() {})
+			all, took := authenticate(p, account{name, "wrong", a.mechanism}.saslMechanism(), func() {})
 			if end := all[len(all)-1]; end.ErrorCode != kafka.SASLAuthenticationFailed || took < 100*ms {
 				t.Errorf("%s: %s after %v", name, end.ErrorCode, took)
 			}
 			p.expectClosed()
 			if last != nil && len(last) != len(all) {
-				t.Errorf("%s: %d answers, %d for the one before", name, len(all), len(last))
+				t.Errorf("%s: %d responses, want %d as for the previous user", name, len(all), len(last))
 			}
 			if last != nil {
 				if diff := cmp.Diff(last[len(last)-1], all[len(all)-1]); diff != "" {
@@ -159,7 +158,7 @@ func TestFailedLoginsLookAlike(t *testing.T) {
 	}
 }
 
-// Messages that no client means end the log-in like a wrong password.
+// A malformed token fails in the same way as a wrong password.
 func TestMalformedTokens(t *testing.T) {
 	b, _ := startWithCredentials(t, credentials(t, account{"s512", "512-secret", kafka.ScramSHA512}, account{"p", "p-secret", kafka.ScramUnknown}))
 	for _, c := range []struct{ mechanism, token string }{
@@ -178,8 +177,8 @@ func TestMalformedTokens(t *testing.T) {
 	}
 }
 
-// A mechanism that is not offered is answered with those that are.
-func TestMechanismThatIsNotOffered(t *testing.T) {
+// The error response lists the enabled mechanisms.
+func TestUnsupportedSASLMechanism(t *testing.T) {
 	b := brokertest.Start(t)
 	for version := range int16(2) {
 		p := dial(t, b.SASL)
@@ -193,31 +192,30 @@ func TestMechanismThatIsNotOffered(t *testing.T) {
 	}
 }
 
-// After the handshake of version 0 tokens come as they are, and a failure has
-// no answer.
+// After SaslHandshake v0, tokens have no request header and a failure gets no response.
 func TestRawTokens(t *testing.T) {
 	b, _ := startWithCredentials(t, credentials(t, account{"p", "p-secret", kafka.ScramUnknown}))
-	shaken := func() *rawClient {
+	handshake := func() *rawClient {
 		p := dial(t, b.SASL)
 		if resp := call[message.SaslHandshakeResponse](p, 0, &message.SaslHandshakeRequest{Mechanism: "PLAIN"}); resp.ErrorCode != kafka.NoError {
 			t.Fatal(resp.ErrorCode)
 		}
 		return p
 	}
-	p := shaken()
+	p := handshake()
 	p.writeRaw(framed([]byte("\x00p\x00p-secret")))
 	if got := p.readFrame(); len(got) != 0 {
-		t.Errorf("the token is answered %x", got)
+		t.Errorf("got %x, want an empty frame", got)
 	}
 	p.mustProduce("t", batch(10))
-	p = shaken()
+	p = handshake()
 	p.writeRaw(framed([]byte("\x00p\x00wrong")))
 	p.expectClosed()
 }
 
-// Versions are told before and after the log-in, and nothing else is
-// in order before it.
-func TestOrderOfALogin(t *testing.T) {
+// ApiVersions works before and after authentication. A second handshake, or a token
+// without a handshake, is an error.
+func TestSASLRequestOrder(t *testing.T) {
 	b, _ := startWithCredentials(t, credentials(t, account{"p", "p-secret", kafka.ScramUnknown}))
 	p := dial(t, b.SASL)
 	before := p.versions()

@@ -14,7 +14,7 @@ import (
 	"kaasd/internal/broker/brokertest"
 )
 
-// httpGet asks the admin side.
+// httpGet returns the status and body of an HTTP endpoint.
 func httpGet(t *testing.T, b *brokertest.Broker, path string) (int, string) {
 	t.Helper()
 	client := http.Client{Timeout: waitTimeout}
@@ -31,7 +31,7 @@ func httpGet(t *testing.T, b *brokertest.Broker, path string) (int, string) {
 	return resp.StatusCode, string(body)
 }
 
-// metricFamilies is what Prometheus sees.
+// metricFamilies is a parsed /metrics response, keyed by family name.
 type metricFamilies map[string]*dto.MetricFamily
 
 func scrape(t *testing.T, b *brokertest.Broker) metricFamilies {
@@ -48,12 +48,12 @@ func scrape(t *testing.T, b *brokertest.Broker) metricFamilies {
 	return families
 }
 
-// sum adds up the series that have the labels, given as name and value in
-// turn. Of a histogram it is the count.
+// sum adds the series that match labels, given as name-value pairs. A histogram
+// contributes its sample count.
 func (s metricFamilies) sum(name string, labels ...string) float64 {
 	var sum float64
 	for _, m := range s[name].GetMetric() {
-		if !has(m, labels) {
+		if !hasLabels(m, labels) {
 			continue
 		}
 		sum += m.GetCounter().GetValue() + m.GetGauge().GetValue() + float64(m.GetHistogram().GetSampleCount())
@@ -61,7 +61,7 @@ func (s metricFamilies) sum(name string, labels ...string) float64 {
 	return sum
 }
 
-func has(m *dto.Metric, labels []string) bool {
+func hasLabels(m *dto.Metric, labels []string) bool {
 	for i := 0; i < len(labels); i += 2 {
 		found := false
 		for _, l := range m.GetLabel() {
@@ -74,10 +74,10 @@ func has(m *dto.Metric, labels []string) bool {
 	return true
 }
 
-// awaitMuted waits until so many connections are muted for a quota.
+// awaitMuted waits until the quota type mutes exactly n connections.
 func awaitMuted(t *testing.T, b *brokertest.Broker, quota string, n int) {
 	t.Helper()
-	eventually(t, "muted connections", func() bool {
+	eventually(t, "the expected connections are muted", func() bool {
 		return scrape(t, b).sum("kaasd_quota_muted_connections", "quota", quota) == float64(n)
 	})
 }

@@ -9,7 +9,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// upsertScram sets a credential over the Kafka API, as clients do.
+// upsertScram sets a credential with AlterUserScramCredentials.
 func (p *rawClient) upsertScram(a account) {
 	p.t.Helper()
 	const iterations = 4096
@@ -39,107 +39,102 @@ func (p *rawClient) alterScram(req *message.AlterUserScramCredentialsRequest) {
 	}
 }
 
-// loginAs logs in with SCRAM and gives the code of the last answer.
+// loginAs authenticates as a and returns the final error code.
 func (p *rawClient) loginAs(a account) kafka.Code {
 	p.t.Helper()
-	all, _ := authenticate(p, a.as(), func() {})
+	all, _ := authenticate(p, a.saslMechanism(), func() {})
 	return all[len(all)-1].ErrorCode
 }
 
-// A credential of the Kafka API is good at once, over the file's, and until it
-// is removed; then the file's is good again.
-func TestLoginByGivenCredentials(t *testing.T) {
+// A credential set through the API takes precedence over the file until it is deleted.
+func TestAPICredentialOverridesFile(t *testing.T) {
 	b, _ := startWithCredentials(t, credentials(t, carol))
 	admin := dial(t, b.Plain)
 	other := account{"carol", "another", kafka.ScramSHA512}
 	fresh := account{"fresh", "f-secret", kafka.ScramSHA256}
 	admin.upsertScram(other)
 	admin.upsertScram(fresh)
-	for who, want := range map[account]kafka.Code{carol: kafka.SASLAuthenticationFailed, other: kafka.NoError, fresh: kafka.NoError} {
-		if got := dial(t, b.SASL).loginAs(who); got != want {
-			t.Errorf("%s with %s: %s", who.name, who.password, got)
+	for user, want := range map[account]kafka.Code{carol: kafka.SASLAuthenticationFailed, other: kafka.NoError, fresh: kafka.NoError} {
+		if got := dial(t, b.SASL).loginAs(user); got != want {
+			t.Errorf("%s with %s: %s", user.name, user.password, got)
 		}
 	}
 	session := dial(t, b.SASL)
 	session.loginAs(other)
 	admin.deleteScram(other)
-	session.versions() // the file still knows her
-	for who, want := range map[account]kafka.Code{carol: kafka.NoError, other: kafka.SASLAuthenticationFailed} {
-		if got := dial(t, b.SASL).loginAs(who); got != want {
-			t.Errorf("after the removal, %s with %s: %s", who.name, who.password, got)
+	session.versions() // carol is still in the file
+	for user, want := range map[account]kafka.Code{carol: kafka.NoError, other: kafka.SASLAuthenticationFailed} {
+		if got := dial(t, b.SASL).loginAs(user); got != want {
+			t.Errorf("after the removal, %s with %s: %s", user.name, user.password, got)
 		}
 	}
 }
 
-// Whose last credential is removed loses the sessions; the one who asks for it
-// himself gets the answer first.
-func TestRemovedCredentialsEndSessions(t *testing.T) {
+// Deleting a user's last credential closes the user's connections. The connection that
+// sent the request gets its response first.
+func TestDeletingLastCredentialClosesConnections(t *testing.T) {
 	b := brokertest.Start(t)
 	admin := dial(t, b.Plain)
 	one, two := account{"u", "one", kafka.ScramSHA256}, account{"u", "two", kafka.ScramSHA512}
 	admin.upsertScram(one)
 	admin.upsertScram(two)
-	stays := dial(t, b.SASL)
+	kept := dial(t, b.SASL)
 	admin.upsertScram(account{"v", "v", kafka.ScramSHA256})
-	stays.loginAs(account{"v", "v", kafka.ScramSHA256})
-	session, asks := dial(t, b.SASL), dial(t, b.SASL)
+	kept.loginAs(account{"v", "v", kafka.ScramSHA256})
+	session, requester := dial(t, b.SASL), dial(t, b.SASL)
 	session.loginAs(one)
-	asks.loginAs(two)
+	requester.loginAs(two)
 	admin.deleteScram(two)
 	session.versions()
-	asks.deleteScram(one)
-	asks.expectClosed()
+	requester.deleteScram(one)
+	requester.expectClosed()
 	session.expectClosed()
-	stays.versions()
+	kept.versions()
 }
 
-// Users stay, and removed ones stay removed, over restarts.
-func TestGivenCredentialsSurviveRestarts(t *testing.T) {
-	folder := withTempDataDir(t)
-	b := brokertest.Start(t, folder)
+func TestAPICredentialsSurviveRestart(t *testing.T) {
+	dataDir := withTempDataDir(t)
+	b := brokertest.Start(t, dataDir)
 	admin := dial(t, b.Plain)
-	stays, goes := account{"stays", "s", kafka.ScramSHA512}, account{"goes", "g", kafka.ScramSHA512}
-	admin.upsertScram(stays)
-	admin.upsertScram(goes)
-	admin.deleteScram(goes)
+	kept, deleted := account{"stays", "s", kafka.ScramSHA512}, account{"goes", "g", kafka.ScramSHA512}
+	admin.upsertScram(kept)
+	admin.upsertScram(deleted)
+	admin.deleteScram(deleted)
 	b.Stop()
-	b = brokertest.Start(t, folder)
-	for who, want := range map[account]kafka.Code{stays: kafka.NoError, goes: kafka.SASLAuthenticationFailed} {
-		if got := dial(t, b.SASL).loginAs(who); got != want {
-			t.Errorf("%s: %s", who.name, got)
+	b = brokertest.Start(t, dataDir)
+	for user, want := range map[account]kafka.Code{kept: kafka.NoError, deleted: kafka.SASLAuthenticationFailed} {
+		if got := dial(t, b.SASL).loginAs(user); got != want {
+			t.Errorf("%s: %s", user.name, got)
 		}
 	}
 }
 
-// Who leaves the file and has a credential of the Kafka API can still log in, and
-// keeps the sessions.
-func TestGivenCredentialsOutliveTheFile(t *testing.T) {
+// A user who is removed from the file but has an API credential stays connected.
+func TestAPICredentialSurvivesRemovalFromFile(t *testing.T) {
 	b, path := startWithCredentials(t, credentials(t, carol, bob))
-	given := account{"carol", "given", kafka.ScramSHA256}
-	dial(t, b.Plain).upsertScram(given)
-	session, gone := dial(t, b.SASL), dialAs(t, b.SASL, "bob", "b-secret")
-	session.loginAs(given)
+	apiUser := account{"carol", "given", kafka.ScramSHA256}
+	dial(t, b.Plain).upsertScram(apiUser)
+	session, removed := dial(t, b.SASL), dialAs(t, b.SASL, "bob", "b-secret")
+	session.loginAs(apiUser)
 	reloadCredentials(t, b, path, `{"users":[]}`)
-	gone.expectClosed()
+	removed.expectClosed()
 	session.versions()
-	for who, want := range map[account]kafka.Code{carol: kafka.SASLAuthenticationFailed, given: kafka.NoError} {
-		if got := dial(t, b.SASL).loginAs(who); got != want {
-			t.Errorf("%s with %s: %s", who.name, who.password, got)
+	for user, want := range map[account]kafka.Code{carol: kafka.SASLAuthenticationFailed, apiUser: kafka.NoError} {
+		if got := dial(t, b.SASL).loginAs(user); got != want {
+			t.Errorf("%s with %s: %s", user.name, user.password, got)
 		}
 	}
 }
 
-// A credential that is removed between the steps of a log-in is not good for it
-// any more.
-func TestCredentialTakenDuringALogin(t *testing.T) {
+func TestCredentialDeletionFailsPendingLogin(t *testing.T) {
 	b := brokertest.Start(t)
 	admin := dial(t, b.Plain)
-	given := account{"u", "u-secret", kafka.ScramSHA512}
-	admin.upsertScram(given)
+	apiUser := account{"u", "u-secret", kafka.ScramSHA512}
+	admin.upsertScram(apiUser)
 	p := dial(t, b.SASL)
-	all, _ := authenticate(p, given.as(), func() { admin.deleteScram(given) })
+	all, _ := authenticate(p, apiUser.saslMechanism(), func() { admin.deleteScram(apiUser) })
 	if got := all[len(all)-1].ErrorCode; got != kafka.SASLAuthenticationFailed {
-		t.Errorf("got %s", got)
+		t.Errorf("got %s, want SASL_AUTHENTICATION_FAILED", got)
 	}
 	p.expectClosed()
 }

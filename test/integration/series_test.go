@@ -15,7 +15,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// perFamily is how many series each family has of one quota.
+// perFamily counts a quota type's series in each per-entity metric family.
 func (s metricFamilies) perFamily(quota string) map[string]int {
 	n := map[string]int{}
 	for _, f := range s.kaasdFamilies() {
@@ -23,7 +23,7 @@ func (s metricFamilies) perFamily(quota string) map[string]int {
 			continue
 		}
 		for _, m := range f.GetMetric() {
-			if has(m, []string{"quota", quota}) {
+			if hasLabels(m, []string{"quota", quota}) {
 				n[f.GetName()]++
 			}
 		}
@@ -31,7 +31,7 @@ func (s metricFamilies) perFamily(quota string) map[string]int {
 	return n
 }
 
-// Ten thousand users have five hundred series and one more for the rest.
+// Each family exports at most 500 entities, plus one "_other" series.
 func TestSeriesAreBounded(t *testing.T) {
 	b := brokertest.Start(t)
 	admin := dial(t, b.Plain)
@@ -61,14 +61,14 @@ func TestSeriesAreBounded(t *testing.T) {
 		}
 	}
 	if got := all.sum("kaasd_quota_configs", "source", "override"); got != users {
-		t.Errorf("%v settings, want %d", got, users)
+		t.Errorf("kaasd_quota_configs = %v, want %d", got, users)
 	}
 	if _, body := httpGet(t, b, "/metrics"); len(body) > 5<<20 {
 		t.Errorf("a scrape has %d bytes", len(body))
 	}
 }
 
-// Totals are exact, whatever is folded.
+// Aggregating entities into "_other" preserves the totals.
 func TestFoldedTotalsAreExact(t *testing.T) {
 	var accounts []account
 	for i := range 8 {
@@ -95,19 +95,19 @@ func TestFoldedTotalsAreExact(t *testing.T) {
 		}
 	}
 	if got := all.sum("kaasd_quota_entity_throttle_seconds_total", "quota", "produce"); math.Abs(got-seconds) > throttled*0.001 {
-		t.Errorf("%v s of throttle are told, %v were announced", got, seconds)
+		t.Errorf("throttle metric = %v s, responses reported %v s", got, seconds)
 	}
 	if n := all.perFamily("produce")["kaasd_quota_entity_bytes_total"]; n != 4 {
-		t.Errorf("%d series, want three and the rest", n)
+		t.Errorf("got %d series, want 3 plus _other", n)
 	}
 	if got := all.sum("kaasd_quota_entity_bytes_total", "user", "_other", "client_id", "_other"); got == 0 {
-		t.Error("the rest is not told")
+		t.Error("the _other series is missing or zero")
 	}
 }
 
-// Clients cannot mint series: not with client ids, topics that do not exist or
-// names of users.
-func TestClientsCannotMintSeries(t *testing.T) {
+// In the user model, client IDs and unknown topics add no series. Long usernames are
+// truncated in labels.
+func TestClientsCannotCreateSeries(t *testing.T) {
 	b := brokertest.Start(t)
 	p := dial(t, b.Plain)
 	p.newTopic("t")
@@ -147,8 +147,8 @@ func TestClientsCannotMintSeries(t *testing.T) {
 	}
 }
 
-// Under a default quota every client id has a bucket of its own, and all of
-// them together no more series than are set; what was charged adds up.
+// Under a default quota each client ID has its own bucket, but the number of series
+// stays bounded and the totals exact.
 func TestClientIDsUnderADefaultAreBounded(t *testing.T) {
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)
@@ -170,7 +170,7 @@ func TestClientIDsUnderADefaultAreBounded(t *testing.T) {
 				var resp message.ProduceResponse
 				p.read(&resp)
 				if resp.ThrottleTimeMs != 0 {
-					t.Fatalf("a client that comes for the first time is throttled for %d ms", resp.ThrottleTimeMs)
+					t.Fatalf("new client: throttle = %d ms, want 0", resp.ThrottleTimeMs)
 				}
 			}
 		}
@@ -197,18 +197,18 @@ func TestClientIDsUnderADefaultAreBounded(t *testing.T) {
 		}
 	}
 	if got := all.sum("kaasd_quota_entity_throttled_requests_total", "quota", "produce"); got != throttled {
-		t.Errorf("%v throttled requests are told, there were %d", got, throttled)
+		t.Errorf("throttled requests = %v, want %d", got, throttled)
 	}
 	if got := all.sum("kaasd_quota_checks_total", "quota", "produce", "level", "client-default"); got != clients+throttled {
-		t.Errorf("%v decisions at the level of the default, there were %d", got, clients+throttled)
+		t.Errorf("checks at level client-default = %v, want %d", got, clients+throttled)
 	}
-	if got := all.sum("kaasd_quota_tracked_entities", "quota", "produce"); got != clients+throttled+1 { // and the admin's
-		t.Errorf("%v buckets, there are %d clients", got, clients+throttled+1)
+	if got := all.sum("kaasd_quota_tracked_entities", "quota", "produce"); got != clients+throttled+1 { // including the admin client
+		t.Errorf("tracked entities = %v, want %d", got, clients+throttled+1)
 	}
 }
 
 // Topics beyond a thousand share a series.
-func TestSeriesOfTopicsAreBounded(t *testing.T) {
+func TestTopicSeriesAreBounded(t *testing.T) {
 	const topics = 1100
 	b := brokertest.Start(t)
 	p := dial(t, b.Plain)
@@ -237,17 +237,16 @@ func TestSeriesOfTopicsAreBounded(t *testing.T) {
 	}
 }
 
-// A quota that goes takes its limit with it.
-func TestLimitGoesWithTheQuota(t *testing.T) {
+func TestRemovingQuotaRemovesLimitSeries(t *testing.T) {
 	b := brokertest.Start(t)
 	p := dial(t, b.Plain)
 	p.alter("alice", set(kafka.ProducerByteRate, 5))
 	const name = "kaasd_quota_entity_limit_bytes_per_second"
 	if got := scrape(t, b).sum(name, "user", "alice"); got != 5 {
-		t.Errorf("the limit is %v", got)
+		t.Errorf("limit = %v, want 5", got)
 	}
 	p.alter("alice", unset(kafka.ProducerByteRate))
 	if got := scrape(t, b)[name]; got != nil {
-		t.Errorf("the limit is still told: %v", got)
+		t.Errorf("the limit is still exported: %v", got)
 	}
 }

@@ -18,114 +18,114 @@ var (
 	carol = account{"carol", "c-secret", kafka.ScramSHA512}
 )
 
-// Who leaves the file leaves the broker: at rest, while a fetch is parked and
-// while muted; the others stay.
-func TestRemovedUsersAreExpelled(t *testing.T) {
+// Removing a user closes that user's idle, fetching and muted connections, and no
+// others.
+func TestRemovingUserClosesConnections(t *testing.T) {
 	b, path := startWithCredentials(t, credentials(t, alice, bob))
 	admin := dial(t, b.Plain)
 	admin.alter("alice", set(kafka.ProducerByteRate, 100))
-	stays := dialAs(t, b.SASL, "bob", "b-secret")
-	rests, parks, muted := dialAs(t, b.SASL, "alice", "a-secret"), dialAs(t, b.SASL, "alice", "a-secret"), dialAs(t, b.SASL, "alice", "a-secret")
+	unaffected := dialAs(t, b.SASL, "bob", "b-secret")
+	idle, fetching, muted := dialAs(t, b.SASL, "alice", "a-secret"), dialAs(t, b.SASL, "alice", "a-secret"), dialAs(t, b.SASL, "alice", "a-secret")
 	fetch := fetchRequest("t", 0)
 	fetch.MaxWaitMs, fetch.MinBytes = 600_000, 50<<20
-	parks.send(12, fetch)
+	fetching.send(12, fetch)
 	muted.exceedQuota("t")
 	awaitMuted(t, b, "produce", 1)
 	reloadCredentials(t, b, path, credentials(t, bob))
-	for _, p := range []*rawClient{rests, muted} {
+	for _, p := range []*rawClient{idle, muted} {
 		p.expectClosed()
 	}
-	// A parked fetch may be answered before the end, or not.
+	// The waiting fetch may get a response before its connection closes.
 	eventually(t, "alice has no connections", func() bool {
 		return scrape(t, b).sum("kaasd_connections", "listener", "SASL_PLAINTEXT") == 1
 	})
-	stays.mustProduce("t", batch(10))
+	unaffected.mustProduce("t", batch(10))
 	if code := dial(t, b.SASL).login("alice", "a-secret"); code != kafka.SASLAuthenticationFailed {
-		t.Errorf("alice logs in again: %s", code)
+		t.Errorf("login after removal: got %s, want SASL_AUTHENTICATION_FAILED", code)
 	}
 	awaitMuted(t, b, "produce", 0)
 }
 
-// Another authType ends sessions, new keys do not: operators write new salts
-// for the same password.
+// Changing authType closes connections. Changing SCRAM keys does not, because operators
+// regenerate salts for unchanged passwords.
 func TestNewKeysKeepSessions(t *testing.T) {
 	b, path := startWithCredentials(t, credentials(t, carol))
 	p := dial(t, b.SASL)
-	if all, _ := authenticate(p, carol.as(), func() {}); all[len(all)-1].ErrorCode != kafka.NoError {
+	if all, _ := authenticate(p, carol.saslMechanism(), func() {}); all[len(all)-1].ErrorCode != kafka.NoError {
 		t.Fatal("carol cannot log in")
 	}
 	changed := account{"carol", "another", kafka.ScramSHA512}
 	reloadCredentials(t, b, path, credentials(t, changed))
 	p.mustProduce("t", batch(10))
-	for who, want := range map[account]kafka.Code{carol: kafka.SASLAuthenticationFailed, changed: kafka.NoError} {
-		if all, _ := authenticate(dial(t, b.SASL), who.as(), func() {}); all[len(all)-1].ErrorCode != want {
-			t.Errorf("with password %s: %s", who.password, all[len(all)-1].ErrorCode)
+	for user, want := range map[account]kafka.Code{carol: kafka.SASLAuthenticationFailed, changed: kafka.NoError} {
+		if all, _ := authenticate(dial(t, b.SASL), user.saslMechanism(), func() {}); all[len(all)-1].ErrorCode != want {
+			t.Errorf("with password %s: %s", user.password, all[len(all)-1].ErrorCode)
 		}
 	}
 	reloadCredentials(t, b, path, credentials(t, account{"carol", "another", kafka.ScramSHA256}))
 	p.expectClosed()
 }
 
-// A log-in under way ends against the keys it began with.
-func TestReloadBetweenTheStepsOfALogin(t *testing.T) {
+// A SCRAM exchange finishes with the keys it started with.
+func TestPendingLoginKeepsOldKeys(t *testing.T) {
 	b, path := startWithCredentials(t, credentials(t, carol))
 	p := dial(t, b.SASL)
-	all, _ := authenticate(p, carol.as(), func() { reloadCredentials(t, b, path, credentials(t, carol, bob)) })
+	all, _ := authenticate(p, carol.saslMechanism(), func() { reloadCredentials(t, b, path, credentials(t, carol, bob)) })
 	if got := all[len(all)-1].ErrorCode; got != kafka.NoError {
 		t.Errorf("got %s", got)
 	}
 	p.mustProduce("t", batch(10))
 }
 
-// A bad, empty or vanished file takes nothing away; the old content clears the
-// alarm.
-func TestBadFilesTakeNothingAway(t *testing.T) {
+// An invalid, empty or missing file leaves the previous credentials active. Restoring
+// the file resets the reload gauge.
+func TestFailedReloadKeepsCredentials(t *testing.T) {
 	good := fileQuota(`"producerMaxByteRatePerBroker":1234`)
 	b, path := startWithCredentials(t, good)
 	session, admin := dialAs(t, b.SASL, "alice", "a-secret"), dial(t, b.Plain)
 	gauge := func() float64 { return scrape(t, b).sum("kaasd_credentials_last_reload_successful") }
 	if got := gauge(); got != 1 {
-		t.Fatalf("the gauge is %v at the start", got)
+		t.Fatalf("reload gauge at startup = %v, want 1", got)
 	}
-	vanish := func() {
+	remove := func() {
 		if err := os.Remove(path); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for name, harm := range map[string]func(){
-		"cut off":         func() { replaceFile(t, path, good[:40]) },
+	for name, corrupt := range map[string]func(){
+		"truncated":       func() { replaceFile(t, path, good[:40]) },
 		"empty":           func() { replaceFile(t, path, "") },
 		"no users":        func() { replaceFile(t, path, "{}") },
-		"vanished":        vanish,
+		"vanished":        remove,
 		"not JSON at all": func() { replaceFile(t, path, "users: []") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			harm()
+			corrupt()
 			if r := b.Reload(watch.TriggerSignal); r.Err == nil {
 				t.Error("the reload reports no error")
 			}
 			if got := gauge(); got != 0 {
-				t.Errorf("the gauge is %v", got)
+				t.Errorf("reload gauge = %v, want 0", got)
 			}
 			session.versions()
 			dialAs(t, b.SASL, "bob", "b-secret")
 			if got := admin.describe()["alice"][kafka.ProducerByteRate]; got != 1234 {
-				t.Errorf("alice has %v", got)
+				t.Errorf("quota of alice = %v, want 1234", got)
 			}
 			if status, _ := httpGet(t, b, "/readyz"); status != 200 {
 				t.Errorf("/readyz is %d", status)
 			}
 			reloadCredentials(t, b, path, good)
 			if got := gauge(); got != 1 {
-				t.Errorf("the gauge is %v with the old content", got)
+				t.Errorf("reload gauge after restoring the file = %v, want 1", got)
 			}
 		})
 	}
 }
 
-// A mounted Secret changes by the swap of a link; it is noticed without being
-// asked, every time.
-func TestMountedSecretIsFollowed(t *testing.T) {
+// Kubernetes updates a mounted Secret by swapping a symlink. Every swap triggers a
+// reload.
+func TestMountedSecretIsReloaded(t *testing.T) {
 	dir := t.TempDir()
 	swap := func(version, content string) {
 		t.Helper()
@@ -147,12 +147,12 @@ func TestMountedSecretIsFollowed(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := brokertest.Start(t, func(c *broker.Config) { c.CredentialsFile = path })
-	stays := dialAs(t, b.SASL, "alice", "a-secret")
+	unaffected := dialAs(t, b.SASL, "alice", "a-secret")
 	for i, version := range []string{"..2", "..3", "..4"} {
 		next := account{"user" + version, "pw", kafka.ScramUnknown}
 		swap(version, credentials(t, alice, next))
 		eventually(t, "the new user logs in", func() bool { return dial(t, b.SASL).login(next.name, next.password) == kafka.NoError })
-		stays.versions()
+		unaffected.versions()
 		if i == 0 {
 			if err := os.RemoveAll(filepath.Join(dir, "..1")); err != nil {
 				t.Fatal(err)
@@ -161,20 +161,19 @@ func TestMountedSecretIsFollowed(t *testing.T) {
 	}
 }
 
-// A user who is removed while a log-in is under way does not get in to stay.
-func TestRemovalBetweenTheStepsOfALogin(t *testing.T) {
+func TestUserRemovalFailsPendingLogin(t *testing.T) {
 	b, path := startWithCredentials(t, credentials(t, carol))
 	p := dial(t, b.SASL)
-	all, _ := authenticate(p, carol.as(), func() { reloadCredentials(t, b, path, credentials(t, bob)) })
+	all, _ := authenticate(p, carol.saslMechanism(), func() { reloadCredentials(t, b, path, credentials(t, bob)) })
 	if got := all[len(all)-1].ErrorCode; got != kafka.SASLAuthenticationFailed {
 		t.Errorf("got %s", got)
 	}
 	p.expectClosed()
 }
 
-// Log-ins of users that do not change never fail, whatever is done to the file
-// meanwhile, and its last content wins.
-func TestLoginsDuringStormsOfReloads(t *testing.T) {
+// An unchanged user can always log in while the file is rewritten, and the final content
+// becomes active.
+func TestLoginsDuringRepeatedReloads(t *testing.T) {
 	t.Parallel()
 	good := credentials(t, alice)
 	b, path := startWithCredentials(t, good)
@@ -212,5 +211,5 @@ func TestLoginsDuringStormsOfReloads(t *testing.T) {
 			t.Fatalf("alice cannot log in: %s", code)
 		}
 	}
-	eventually(t, "the last content is in force", func() bool { return dial(t, b.SASL).login("user-49", "pw") == kafka.NoError })
+	eventually(t, "the final content is active", func() bool { return dial(t, b.SASL).login("user-49", "pw") == kafka.NoError })
 }

@@ -16,7 +16,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// withCredentials gives the broker a credentials file.
+// withCredentials configures a credentials file with the given content.
 func withCredentials(t *testing.T, content string) func(*broker.Config) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "credentials.json")
@@ -24,7 +24,7 @@ func withCredentials(t *testing.T, content string) func(*broker.Config) {
 	return func(c *broker.Config) { c.CredentialsFile = path }
 }
 
-// replaceFile puts content in place of a file in one step.
+// replaceFile atomically creates or replaces a file.
 func replaceFile(t *testing.T, path, content string) {
 	t.Helper()
 	next := path + ".next"
@@ -36,7 +36,7 @@ func replaceFile(t *testing.T, path, content string) {
 	}
 }
 
-// withTempDataDir keeps the broker's data on disk, so that it can be started again.
+// withTempDataDir stores data on disk. Reuse the option to restart on the same data.
 func withTempDataDir(t *testing.T) func(*broker.Config) {
 	t.Helper()
 	return withDataDir(t.TempDir())
@@ -67,10 +67,10 @@ func (p *rawClient) login(user, password string) kafka.Code {
 }
 
 // startsNot gives the error of a broker that cannot be made.
-func startsNot(changes ...func(*broker.Config)) error {
+func startsNot(options ...func(*broker.Config)) error {
 	c := broker.Default()
 	c.Listeners[0].Address, c.HTTP.Listen = "127.0.0.1:0", ""
-	for _, change := range changes {
+	for _, change := range options {
 		change(&c)
 	}
 	b, err := broker.New(c, zap.NewNop())
@@ -84,11 +84,11 @@ func startsNot(changes ...func(*broker.Config)) error {
 
 // startDoomed runs a broker that cannot end well, until the test ends, and gives
 // the address of its first listener.
-func startDoomed(t *testing.T, changes ...func(*broker.Config)) string {
+func startDoomed(t *testing.T, options ...func(*broker.Config)) string {
 	t.Helper()
 	c := broker.Default()
 	c.Listeners[0].Address, c.HTTP.Listen = "127.0.0.1:0", ""
-	for _, change := range changes {
+	for _, change := range options {
 		change(&c)
 	}
 	b, err := broker.New(c, zap.NewNop())

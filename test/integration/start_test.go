@@ -17,8 +17,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// What a broker cannot start from is named.
-func TestStartNamesWhatIsWrong(t *testing.T) {
+func TestStartupErrorsNameTheCause(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -27,13 +26,13 @@ func TestStartNamesWhatIsWrong(t *testing.T) {
 	_, port, _ := net.SplitHostPort(taken.Addr().String())
 	inMemory := func(c *broker.Config) { c.DataDir = broker.InMemory }
 	for _, c := range []struct {
-		name    string
-		change  func(*broker.Config)
-		says    []string
-		badFile bool
+		name     string
+		change   func(*broker.Config)
+		wantText []string
+		badFile  bool
 	}{
-		{"a taken port", func(c *broker.Config) { c.Listeners[0].Address = taken.Addr().String() }, []string{"listeners", port, "in use"}, false},
-		{"a taken port of http", func(c *broker.Config) { c.HTTP.Listen = taken.Addr().String() }, []string{"http.listen", port, "in use"}, false},
+		{"listener port in use", func(c *broker.Config) { c.Listeners[0].Address = taken.Addr().String() }, []string{"listeners", port, "in use"}, false},
+		{"HTTP port in use", func(c *broker.Config) { c.HTTP.Listen = taken.Addr().String() }, []string{"http.listen", port, "in use"}, false},
 		{"bad credentials", withCredentials(t, "{\n\"users\":[{\"username\":\"bob\",\"authType\":\"scram-sha-512\",\"scram\":{\"salt\":\"!\"}}]}"), []string{".json:2:", "bob", "scram.salt"}, true},
 		{"credentials without users", withCredentials(t, "{}"), []string{"users"}, true},
 		{"an unknown model", func(c *broker.Config) { c.Quota.Model = "both" }, []string{"quota.model", "both"}, false},
@@ -46,17 +45,17 @@ func TestStartNamesWhatIsWrong(t *testing.T) {
 			if err == nil || errors.As(err, &bad) != c.badFile {
 				t.Fatalf("got %v", err)
 			}
-			for _, word := range c.says {
+			for _, word := range c.wantText {
 				if !strings.Contains(err.Error(), word) {
-					t.Errorf("%q does not say %q", err, word)
+					t.Errorf("error %q does not contain %q", err, word)
 				}
 			}
 		})
 	}
 }
 
-// A credentials file that is missing or empty at the start is an empty store,
-// and is taken when it comes.
+// The broker starts with a missing or empty credentials file and loads it once it
+// appears.
 func TestStartWithoutCredentials(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "credentials.json")
 	for _, empty := range []bool{false, true} {
@@ -68,20 +67,19 @@ func TestStartWithoutCredentials(t *testing.T) {
 			t.Errorf("logged in without a file: %s", code)
 		}
 		replaceFile(t, path, credentials(t, alice))
-		eventually(t, "the file is taken", func() bool { return dial(t, b.SASL).login("alice", "a-secret") == kafka.NoError })
+		eventually(t, "the file is loaded", func() bool { return dial(t, b.SASL).login("alice", "a-secret") == kafka.NoError })
 		b.Stop()
 	}
 }
 
-// After a loss of power a small file may be there with no bytes. Whichever it
-// is, the broker starts and has its topics and records, or says which file it
-// is; it never takes topics for deleted.
-func TestEmptiedFiles(t *testing.T) {
+// A power failure can leave any file empty. The broker then either starts with its
+// topics intact or fails with an error that names the file.
+func TestStartWithEmptyFile(t *testing.T) {
 	dir := t.TempDir()
 	b := brokertest.Start(t, withDataDir(dir))
 	p := dial(t, b.Plain)
 	id := p.newTopic("t")
-	p.mustProduce("t", idempotent(p.newProducer(), 0, 0))
+	p.mustProduce("t", idempotentBatch(p.newProducer(), 0, 0))
 	killed := t.TempDir()
 	if err := os.CopyFS(killed, os.DirFS(dir)); err != nil {
 		t.Fatal(err)
@@ -106,10 +104,10 @@ func TestEmptiedFiles(t *testing.T) {
 				}
 				p := dial(t, b.Plain)
 				if got := topicID(p, "t"); got != id {
-					t.Errorf("the topic was %s and is %s", id, got)
+					t.Errorf("topic ID changed from %s to %s", id, got)
 				}
 				if got := endOffset(p, "t"); got != 2 && !strings.HasPrefix(file, "t-0/0") {
-					t.Errorf("the topic ends at %d, want 2", got)
+					t.Errorf("log end offset = %d, want 2", got)
 				}
 			})
 		}
@@ -131,9 +129,8 @@ func filesOf(t *testing.T, dir string) []string {
 	return files
 }
 
-// A metadata log that has lost what was on disk, or holds damage, ends the start as a bad file,
-// and nothing in the folder is touched.
-func TestCutMetadata(t *testing.T) {
+// A truncated or corrupt metadata log fails startup and leaves topic data untouched.
+func TestCorruptMetadataFailsStartup(t *testing.T) {
 	dir := t.TempDir()
 	b := brokertest.Start(t, withDataDir(dir))
 	p := dial(t, b.Plain)
@@ -153,11 +150,11 @@ func TestCutMetadata(t *testing.T) {
 		}
 		var bad *broker.BadFile
 		if _, err := brokertest.Try(t, zap.NewNop(), withDataDir(dir)); !errors.As(err, &bad) || !strings.Contains(err.Error(), "__kaasd_metadata-0") {
-			t.Errorf("%d of %d bytes are left: %v", left, len(whole), err)
+			t.Errorf("truncated to %d of %d bytes: got %v, want an error naming the metadata log", left, len(whole), err)
 		}
 	}
 	damaged := bytes.Clone(whole)
-	damaged[80] ^= 0xff // in the first batch, with good ones behind it
+	damaged[80] ^= 0xff // in the first batch; valid batches follow
 	for _, clean := range []bool{true, false} {
 		if err := os.WriteFile(log, damaged, 0o600); err != nil {
 			t.Fatal(err)
@@ -167,7 +164,7 @@ func TestCutMetadata(t *testing.T) {
 		}
 		var bad *broker.BadFile
 		if _, err := brokertest.Try(t, zap.NewNop(), withDataDir(dir)); !errors.As(err, &bad) || !strings.Contains(err.Error(), "__kaasd_metadata-0") {
-			t.Errorf("a bad batch before good ones, clean %v: %v", clean, err)
+			t.Errorf("corrupt first batch, clean shutdown %v: got %v, want an error naming the metadata log", clean, err)
 		}
 	}
 	if err := os.WriteFile(log, whole, 0o600); err != nil {
@@ -176,7 +173,7 @@ func TestCutMetadata(t *testing.T) {
 	p = dial(t, brokertest.Start(t, withDataDir(dir)).Plain)
 	for _, topic := range []string{"a", "b", "c"} {
 		if got := endOffset(p, topic); got != 1 {
-			t.Errorf("%s ends at %d", topic, got)
+			t.Errorf("log end offset of %s = %d, want 1", topic, got)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func TestCredentialsFileOverridesStaticScramUser(t *testing.T) {
 	login := func(a account, want kafka.Code) *rawClient {
 		t.Helper()
 		p := dial(t, b.SASL)
-		if all, _ := authenticate(p, a.as(), func() {}); all[len(all)-1].ErrorCode != want {
+		if all, _ := authenticate(p, a.saslMechanism(), func() {}); all[len(all)-1].ErrorCode != want {
 			t.Fatalf("%v: got %s, want %s", a, all[len(all)-1].ErrorCode, want)
 		}
 		return p

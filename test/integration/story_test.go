@@ -21,38 +21,38 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// story is what Apache Kafka 4.4.0 answered to a list of requests, recorded.
-type story struct {
+// scenario is a recorded sequence of admin requests and Apache Kafka 4.4.0's responses.
+type scenario struct {
 	Name   string
 	Why    string
-	Config string // acl: with an authorizer whose super user is admin
-	Steps  []storyStep
+	Config string // "acl" enables the authorizer, with super user admin
+	Steps  []scenarioStep
 }
 
-type storyStep struct {
+type scenarioStep struct {
 	Restart     bool
-	Principal   string // who asks; empty: somebody without a log-in
+	Principal   string // empty for an unauthenticated client
 	API         string
 	Version     int16
 	RequestHex  string `json:"request_hex"`
 	ResponseHex string `json:"response_hex"`
-	// Outcome is closed when the connection was closed without an answer, and
-	// silent when none came and it stayed open.
+	// Outcome explains a missing response: "closed" by the broker, or "silent" with the
+	// connection open.
 	Outcome string
-	Ignore  bool // the step only prepares
+	Ignore  bool // a setup step whose response is not compared
 	Note    string
 }
 
-func stories(t *testing.T) []story {
+func scenarios(t *testing.T) []scenario {
 	t.Helper()
 	f, err := os.Open("testdata/stories.jsonl")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	var all []story
+	var all []scenario
 	for lines := json.NewDecoder(f); lines.More(); {
-		var s story
+		var s scenario
 		if err := lines.Decode(&s); err != nil {
 			t.Fatal(err)
 		}
@@ -61,18 +61,18 @@ func stories(t *testing.T) []story {
 	return all
 }
 
-// difference is where kaasd answers other than Apache Kafka 4.4.0, on purpose.
+// difference lists scenario steps in which kaasd deliberately differs from Kafka.
 type difference struct {
-	story string
-	steps []int // counted from 0
-	why   string
+	scenario string
+	steps    []int // zero-based
+	why      string
 }
 
-// stepsOf are the steps of one story that differ.
-func stepsOf(all []difference, story string) map[int]bool {
+// differingSteps returns the steps of a scenario that are expected to differ.
+func differingSteps(all []difference, scenario string) map[int]bool {
 	steps := map[int]bool{}
 	for _, d := range all {
-		if d.story != story {
+		if d.scenario != scenario {
 			continue
 		}
 		for _, step := range d.steps {
@@ -82,72 +82,68 @@ func stepsOf(all []difference, story string) map[int]bool {
 	return steps
 }
 
-// TestStoriesOfTheKafkaModel plays every recording: codes, entities and values
-// are Kafka's, but for what stands in differencesOfKafka. Arrays are sets, texts
-// are our own.
-func TestStoriesOfTheKafkaModel(t *testing.T) {
-	all := stories(t)
+// Responses must equal Kafka's, ignoring array order and error messages.
+func TestKafkaModelScenarios(t *testing.T) {
+	all := scenarios(t)
 	if len(all) != 78 {
-		t.Fatalf("%d stories, want 78", len(all))
+		t.Fatalf("got %d scenarios, want 78", len(all))
 	}
 	for _, s := range all {
-		t.Run(s.Name, func(t *testing.T) { s.play(t, kafkaModel, kafkaModelDifferences) })
+		t.Run(s.Name, func(t *testing.T) { s.replay(t, kafkaModel, kafkaModelDifferences) })
 	}
 }
 
-// TestStoriesOfTheUserModel plays those that the user model meets as well, but
-// for what stands in differencesOfUser.
-func TestStoriesOfTheUserModel(t *testing.T) {
+func TestUserModelScenarios(t *testing.T) {
 	left := map[string]bool{}
 	for _, name := range userModelScenarios {
 		left[name] = true
 	}
-	for _, s := range stories(t) {
+	for _, s := range scenarios(t) {
 		if left[s.Name] {
-			t.Run(s.Name, func(t *testing.T) { s.play(t, func(*broker.Config) {}, userModelDifferences) })
+			t.Run(s.Name, func(t *testing.T) { s.replay(t, func(*broker.Config) {}, userModelDifferences) })
 			delete(left, s.Name)
 		}
 	}
 	if len(left) > 0 {
-		t.Errorf("there are no stories %v", left)
+		t.Errorf("unknown scenarios: %v", left)
 	}
 }
 
-// play tells a story to a broker of its own.
-func (s story) play(t *testing.T, model func(*broker.Config), all []difference) {
-	differing := stepsOf(all, s.Name)
-	changes := []func(*broker.Config){model}
-	if slices.ContainsFunc(s.Steps, func(step storyStep) bool { return step.Restart }) {
-		changes = append(changes, withTempDataDir(t))
+// replay runs the scenario against a new broker.
+func (s scenario) replay(t *testing.T, model func(*broker.Config), all []difference) {
+	differing := differingSteps(all, s.Name)
+	options := []func(*broker.Config){model}
+	if slices.ContainsFunc(s.Steps, func(step scenarioStep) bool { return step.Restart }) {
+		options = append(options, withTempDataDir(t))
 	}
 	if s.Config == "acl" {
-		changes = append(changes, withCredentials(t, storyUsers), func(c *broker.Config) {
+		options = append(options, withCredentials(t, scenarioUsers), func(c *broker.Config) {
 			c.Access.Enabled, c.Access.SuperUsers = true, []string{"User:admin"}
 		})
 	}
-	b := brokertest.Start(t, changes...)
+	b := brokertest.Start(t, options...)
 	for i, step := range s.Steps {
 		if step.Restart {
 			b.Stop()
-			b = brokertest.Start(t, changes...)
+			b = brokertest.Start(t, options...)
 			continue
 		}
-		diff := step.play(t, b)
+		diff := step.replay(t, b)
 		if differs := differing[i]; diff != "" && !differs {
-			t.Errorf("step %d %s: Kafka (-) and we (+) differ: %s", i, step.Note, diff)
+			t.Errorf("step %d %s: response mismatch (-Kafka +kaasd): %s", i, step.Note, diff)
 		} else if diff == "" && differs {
-			t.Errorf("step %d %s: is listed as different and is not", i, step.Note)
+			t.Errorf("step %d %s: matches Kafka but is listed as a difference", i, step.Note)
 		}
 	}
 }
 
-const storyUsers = `{"users":[{"username":"admin","authType":"plain","plainPassword":"admin-secret"},
+const scenarioUsers = `{"users":[{"username":"admin","authType":"plain","plainPassword":"admin-secret"},
 	{"username":"alice","authType":"plain","plainPassword":"alice-secret"},{"username":"bob","authType":"plain","plainPassword":"bob-secret"},
 	{"username":"carol","authType":"plain","plainPassword":"carol-secret"},{"username":"dave","authType":"plain","plainPassword":"dave-secret"}]}`
 
-// play sends the step's request on a connection of its own and says how the
-// answer differs from Kafka's.
-func (step storyStep) play(t *testing.T, b *brokertest.Broker) string {
+// replay sends the request on a new connection and returns how the response differs from
+// Kafka's, or "".
+func (step scenarioStep) replay(t *testing.T, b *brokertest.Broker) string {
 	t.Helper()
 	p := dialFor(t, b, step.Principal)
 	defer p.Close()
@@ -164,11 +160,11 @@ func (step storyStep) play(t *testing.T, b *brokertest.Broker) string {
 	case step.Ignore:
 		return ""
 	case step.Outcome == "silent":
-		return "we answer"
+		return "got a response, want none"
 	case api.FlexibleResponseHeader(step.Version):
 		got = got[1:]
 	}
-	return gocmp.Diff(asSet(t, api, step.Version, unhex(t, step.ResponseHex)), asSet(t, api, step.Version, got))
+	return gocmp.Diff(normalizeResponse(t, api, step.Version, unhex(t, step.ResponseHex)), normalizeResponse(t, api, step.Version, got))
 }
 
 func dialFor(t *testing.T, b *brokertest.Broker, principal string) *rawClient {
@@ -199,8 +195,9 @@ func unhex(t *testing.T, text string) []byte {
 	return b
 }
 
-// asSet is a response as nested sets of text, without what is not compared.
-func asSet(t *testing.T, api message.API, version int16, body []byte) any {
+// normalizeResponse decodes a response, sorts its arrays and drops the notCompared
+// fields.
+func normalizeResponse(t *testing.T, api message.API, version int16, body []byte) any {
 	t.Helper()
 	resp := api.NewResponse()
 	if err := codec.Decode(body, version, api.IsFlexible(version), resp, 1<<30); err != nil {
@@ -243,9 +240,8 @@ func unordered(v reflect.Value) any {
 	return v.Interface()
 }
 
-// TestSeedFrames sends the smallest AlterClientQuotas request and holds its
-// answer to the byte: an entity without a type is refused and echoed.
-func TestSeedFrames(t *testing.T) {
+// The response to an entity with an empty type is INVALID_REQUEST and echoes the entity.
+func TestMinimalAlterClientQuotasFrame(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	p.writeRaw(unhex(t, "0000001f"+"0031000100000000000000"+"02020101000201"+"0000000000000000"+"0000000000"))
 	got := p.readFrame()
@@ -254,15 +250,14 @@ func TestSeedFrames(t *testing.T) {
 	}
 }
 
-// TestDifferencesAreTold holds the page about them to the table.
 func TestDifferencesAreTold(t *testing.T) {
 	page, err := os.ReadFile("../../docs/kafka-differences.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, d := range kafkaModelDifferences {
-		if d.why == "" || !strings.Contains(string(page), "`"+d.story+"`") {
-			t.Errorf("docs/kafka-differences.md does not name %s", d.story)
+		if d.why == "" || !strings.Contains(string(page), "`"+d.scenario+"`") {
+			t.Errorf("docs/kafka-differences.md does not name %s", d.scenario)
 		}
 	}
 }

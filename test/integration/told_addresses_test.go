@@ -9,21 +9,20 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Every answer that names a broker tells the address of the listener that was
-// asked, in every version; an address of IPv6 comes without brackets, which
-// Java takes for a part of the name.
-func TestAddressesOfEachListener(t *testing.T) {
+// Every response advertises the listener that received the request. IPv6 hosts have no
+// brackets, which the Java client would treat as part of the name.
+func TestAdvertisedAddresses(t *testing.T) {
 	b := brokertest.Start(t, withCredentials(t, credentials(t, alice)), func(c *broker.Config) {
 		c.Listeners[0].Host, c.Listeners[0].Port = "::1", 9992
 		c.Listeners[1].Host, c.Listeners[1].Port = "broker.example.com", 19992
 	})
 	inside, outside := dial(t, b.Listeners()[0].Address), dialAs(t, b.Listeners()[1].Address, "alice", "a-secret")
 	for p, want := range map[*rawClient]string{inside: "[::1]:9992", outside: "broker.example.com:19992"} {
-		told := map[string]string{}
+		advertised := map[string]string{}
 		for version := range int16(14) {
 			meta := call[message.MetadataResponse](p, version, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{}})
-			told["Metadata"] = hostPort(meta.Brokers[0].Host, meta.Brokers[0].Port)
-			if len(meta.Brokers) != 1 || told["Metadata"] != want || version > 0 && meta.ControllerID != meta.Brokers[0].NodeID {
+			advertised["Metadata"] = hostPort(meta.Brokers[0].Host, meta.Brokers[0].Port)
+			if len(meta.Brokers) != 1 || advertised["Metadata"] != want || version > 0 && meta.ControllerID != meta.Brokers[0].NodeID {
 				t.Errorf("Metadata %d: %+v, controller %d", version, meta.Brokers, meta.ControllerID)
 			}
 		}

@@ -14,9 +14,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// A transactional producer is told that there are no transactions, at its first
-// request and by a code that it does not try again for.
-func TestTransactionsAreNotServed(t *testing.T) {
+// A transactional producer fails on its first request with a non-retriable error.
+func TestTransactionalProducerFailsFast(t *testing.T) {
 	b := brokertest.Start(t)
 	client := newClient(t, b.Plain, kgo.TransactionalID("tx"))
 	err := client.BeginTransaction()
@@ -24,19 +23,18 @@ func TestTransactionsAreNotServed(t *testing.T) {
 		err = client.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr()
 	}
 	if !errors.Is(err, kerr.UnsupportedVersion) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want UNSUPPORTED_VERSION", err)
 	}
-	for _, tried := range []kafka.Code{kafka.CoordinatorNotAvailable, kafka.NotCoordinator, kafka.CoordinatorLoadInProgress} {
-		if got := scrape(t, b).sum("kaasd_request_errors_total", "error", tried.String()); got != 0 {
-			t.Errorf("%v answers were %s, which clients come back for", got, tried)
+	for _, retriable := range []kafka.Code{kafka.CoordinatorNotAvailable, kafka.NotCoordinator, kafka.CoordinatorLoadInProgress} {
+		if got := scrape(t, b).sum("kaasd_request_errors_total", "error", retriable.String()); got != 0 {
+			t.Errorf("got %v responses with the retriable error %s", got, retriable)
 		}
 	}
 }
 
-// What a transactional client may ask first, in every version, is refused by a
-// code that ends it: Java comes back for a minute for 14, 15 and 16, and
-// librdkafka, which finds coordinators in version 2, for all but 53 and 31.
-func TestFirstRequestsOfATransaction(t *testing.T) {
+// The errors must be fatal to clients. Java retries coordinator errors for a minute.
+// librdkafka, which uses FindCoordinator v2, retries all but authorization errors.
+func TestTransactionRequestsGetFatalErrors(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("t")
 	for version := range int16(7) {
@@ -64,16 +62,15 @@ func TestFirstRequestsOfATransaction(t *testing.T) {
 			t.Errorf("InitProducerId %d: %+v", version, resp)
 		}
 	}
-	for _, key := range []int16{24, 25, 26, 28} { // what would follow
-		follows := dial(t, p.RemoteAddr().String())
-		follows.writeRaw(framed(header(key, 0), make([]byte, 64)))
-		follows.expectClosed()
+	for _, key := range []int16{24, 25, 26, 28} { // AddPartitionsToTxn, AddOffsetsToTxn, EndTxn, TxnOffsetCommit
+		conn := dial(t, p.RemoteAddr().String())
+		conn.writeRaw(framed(header(key, 0), make([]byte, 64)))
+		conn.expectClosed()
 	}
 }
 
-// No transaction can be open, so that read_committed is told of everything: the
-// last stable offset is the end, and nothing is aborted.
-func TestEverythingIsCommitted(t *testing.T) {
+// Without transactions, the last stable offset is the log end and nothing is aborted.
+func TestReadCommittedSeesAllRecords(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("t")
 	p.mustProduce("t", batch(10))

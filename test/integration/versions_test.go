@@ -10,9 +10,9 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// ApiVersions above ours is answered in version 0 with the range of that key,
-// whatever its body; the connection stays.
-func TestVersionsOfAnotherAge(t *testing.T) {
+// An unsupported version gets a v0 response with the range of ApiVersions, whatever its
+// body. The connection stays open.
+func TestUnsupportedApiVersionsVersion(t *testing.T) {
 	b := brokertest.Start(t)
 	for _, address := range []string{b.Plain, b.SASL} {
 		for _, request := range [][]byte{
@@ -24,11 +24,11 @@ func TestVersionsOfAnotherAge(t *testing.T) {
 			p := dial(t, address)
 			p.writeRaw(request)
 			if got, want := p.readFrame(), unhex(t, "00000007"+"0023"+"00000001"+"0012"+"0000"+"0004"); !bytes.Equal(got, want) {
-				t.Errorf("%x is answered %x, want %x", request, got, want)
+				t.Errorf("request %x: got %x, want %x", request, got, want)
 			}
 			for version := int16(3); version <= 4; version++ {
 				if address == b.SASL && version == 4 {
-					break // once before the log-in
+					break // only one is allowed before authentication
 				}
 				resp := call[message.ApiVersionsResponse](p, version, &message.ApiVersionsRequest{ClientSoftwareName: "peer", ClientSoftwareVersion: "1"})
 				if resp.ErrorCode != 0 || len(resp.ApiKeys) < len(clientKeys) {
@@ -39,8 +39,7 @@ func TestVersionsOfAnotherAge(t *testing.T) {
 	}
 }
 
-// clientKeys are what producers, consumers and the tools for topics, configs and
-// quotas cannot do without.
+// clientKeys are the APIs that producers, consumers and the admin tools require.
 var clientKeys = []kafka.APIKey{
 	kafka.KeyProduce, kafka.KeyFetch, kafka.KeyListOffsets, kafka.KeyMetadata, kafka.KeySASLHandshake, kafka.KeyApiVersions,
 	kafka.KeyCreateTopics, kafka.KeyDeleteTopics, kafka.KeyDeleteRecords, kafka.KeyInitProducerID, kafka.KeyOffsetForLeaderEpoch,
@@ -49,9 +48,7 @@ var clientKeys = []kafka.APIKey{
 	kafka.KeyDescribeUserScramCredentials, kafka.KeyDescribeCluster,
 }
 
-// What clients look for is listed, and every version that is listed is
-// answered.
-func TestWhatIsListedIsServed(t *testing.T) {
+func TestAdvertisedVersionsAreServed(t *testing.T) {
 	b := brokertest.Start(t)
 	p := dial(t, b.Plain)
 	listed := map[kafka.APIKey]bool{}
@@ -62,7 +59,7 @@ func TestWhatIsListedIsServed(t *testing.T) {
 			t.Fatalf("%s is listed up to %d, known up to %d", k.ApiKey, k.MaxVersion, api.Max)
 		}
 		if k.ApiKey == kafka.KeyProduce && k.MinVersion == 0 {
-			k.MinVersion = 3 // listed for old clients that look for their codecs there
+			k.MinVersion = 3 // v0-v2 are advertised only so that old librdkafka enables compression
 		}
 		for version := k.MinVersion; version <= k.MaxVersion; version++ {
 			req := api.NewRequest()
@@ -81,8 +78,8 @@ func TestWhatIsListedIsServed(t *testing.T) {
 	}
 }
 
-// A bad software name is refused and the connection stays.
-func TestSoftwareNames(t *testing.T) {
+// An invalid name is rejected without closing the connection.
+func TestInvalidClientSoftwareName(t *testing.T) {
 	p := dial(t, brokertest.Start(t).Plain)
 	for _, name := range []string{"", "-a", "a b", "a_b", "\u00fc"} {
 		resp := call[message.ApiVersionsResponse](p, 3, &message.ApiVersionsRequest{ClientSoftwareName: name, ClientSoftwareVersion: "1"})

@@ -1,6 +1,5 @@
-// Package brokertest is a whole broker on loopback for tests, what httptest is
-// to net/http: real sockets on free ports, its log in memory or in a
-// temporary folder, ended with the test.
+// Package brokertest runs a complete broker inside a test, like net/http/httptest. The
+// broker listens on free loopback ports and stops when the test ends.
 package brokertest
 
 import (
@@ -17,38 +16,38 @@ import (
 // Broker is a running broker.
 type Broker struct {
 	*broker.Broker
-	Plain   string // host:port of the listener without a log-in
-	SASL    string // host:port of the listener with one
-	SSL     string // host:port of a listener with TLS, if a change adds one
-	SASLSSL string // host:port of one with TLS and a log-in, if a change adds one
-	HTTP    string // host:port of the admin side
+	Plain   string // host:port of the PLAINTEXT listener
+	SASL    string // host:port of the SASL_PLAINTEXT listener
+	SSL     string // host:port of the SSL listener, if an option adds one
+	SASLSSL string // host:port of the SASL_SSL listener, if an option adds one
+	HTTP    string // host:port of the HTTP endpoints
 
 	stop func()
 }
 
-// Stop ends the broker before the test does, as a signal would, and returns
-// when it has ended.
+// Stop shuts the broker down gracefully and fails the test on error. It may be called
+// repeatedly.
 func (b *Broker) Stop() { b.stop() }
 
-// Start runs a broker in memory until the test ends. Each change may bend its
-// configuration before it starts.
-func Start(t testing.TB, changes ...func(*broker.Config)) *Broker {
+// Start runs a broker until the test ends. By default it stores data in memory. The
+// options modify its configuration, in order.
+func Start(t testing.TB, options ...func(*broker.Config)) *Broker {
 	t.Helper()
-	return StartLogged(t, zap.NewNop(), changes...)
+	return StartLogged(t, zap.NewNop(), options...)
 }
 
-// StartLogged is Start of a broker that logs to log.
-func StartLogged(t testing.TB, log *zap.Logger, changes ...func(*broker.Config)) *Broker {
+// StartLogged is like Start with a logger.
+func StartLogged(t testing.TB, log *zap.Logger, options ...func(*broker.Config)) *Broker {
 	t.Helper()
-	b, err := Try(t, log, changes...)
+	b, err := Try(t, log, options...)
 	if err != nil {
-		t.Fatalf("make a broker: %v", err)
+		t.Fatalf("start broker: %v", err)
 	}
 	return b
 }
 
-// Try is StartLogged of a broker that may not start.
-func Try(t testing.TB, log *zap.Logger, changes ...func(*broker.Config)) (*Broker, error) {
+// Try is like StartLogged but returns the startup error.
+func Try(t testing.TB, log *zap.Logger, options ...func(*broker.Config)) (*Broker, error) {
 	t.Helper()
 	cfg := broker.Default()
 	cfg.DataDir = broker.InMemory
@@ -58,25 +57,25 @@ func Try(t testing.TB, log *zap.Logger, changes ...func(*broker.Config)) (*Broke
 		{Name: "PLAINTEXT", Protocol: server.Plaintext, Address: "127.0.0.1:0", Host: "127.0.0.1"},
 		{Name: "SASL_PLAINTEXT", Protocol: server.SASLPlaintext, Address: "127.0.0.1:0", Host: "127.0.0.1"},
 	}
-	for _, change := range changes {
-		change(&cfg)
+	for _, option := range options {
+		option(&cfg)
 	}
 	b, err := broker.New(cfg, log)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- b.Run(ctx) }()
+	runErr := make(chan error, 1)
+	go func() { runErr <- b.Run(ctx) }()
 	select {
 	case <-b.Ready():
-	case err := <-ended:
+	case err := <-runErr:
 		cancel()
 		return nil, err
 	}
 	stop := sync.OnceFunc(func() {
 		cancel()
-		if err := <-ended; err != nil {
+		if err := <-runErr; err != nil {
 			t.Errorf("stop the broker: %v", err)
 		}
 	})
@@ -87,7 +86,7 @@ func Try(t testing.TB, log *zap.Logger, changes ...func(*broker.Config)) (*Broke
 func newBroker(b *broker.Broker, stop func()) *Broker {
 	started := &Broker{Broker: b, stop: stop}
 	for _, l := range b.Listeners() {
-		*started.place(l.Protocol) = l.Address
+		*started.addressField(l.Protocol) = l.Address
 	}
 	if addr := b.HTTPAddr(); addr != nil {
 		started.HTTP = addr.String()
@@ -95,8 +94,8 @@ func newBroker(b *broker.Broker, stop func()) *Broker {
 	return started
 }
 
-// place is where the address of a listener is told.
-func (b *Broker) place(p server.Protocol) *string {
+// addressField returns the field that holds the address of a listener with protocol p.
+func (b *Broker) addressField(p server.Protocol) *string {
 	switch p {
 	case server.SASLPlaintext:
 		return &b.SASL
