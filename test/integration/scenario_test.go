@@ -45,7 +45,7 @@ type scenarioStep struct {
 
 func scenarios(t *testing.T) []scenario {
 	t.Helper()
-	f, err := os.Open("testdata/stories.jsonl")
+	f, err := os.Open("testdata/scenarios.jsonl")
 	if err != nil {
 		t.Fatal(err)
 	}
