@@ -66,17 +66,17 @@ func (r *reader) field(u *User, key string) {
 func (r *reader) scram() *kafka.ScramCredential {
 	var c kafka.ScramCredential
 	ok := r.complete("scram", []string{"salt", "storedKey", "serverKey", "iterations"}, func(key string) {
-		switch field := "scram." + key; key {
+		switch key {
 		case "salt":
-			c.Salt = r.base64(field)
+			c.Salt = r.base64("scram.salt")
 		case "storedKey":
-			c.StoredKey = r.base64(field)
+			c.StoredKey = r.base64("scram.storedKey")
 		case "serverKey":
-			c.ServerKey = r.base64(field)
+			c.ServerKey = r.base64("scram.serverKey")
 		case "iterations":
-			c.Iterations = int(r.integer(field, 1, math.MaxInt32, false))
+			c.Iterations = int(r.integer("scram.iterations", 1, math.MaxInt32, false))
 		default:
-			r.unknown(field)
+			r.unknown("scram." + key)
 		}
 	})
 	if !ok {
@@ -130,17 +130,16 @@ func (r *reader) password(u *User) {
 
 // indexUsers maps names to users. The last entry with a given username or tlsCN wins.
 func (r *reader) indexUsers(entries []entry) map[string]*User {
-	users := map[string]*User{}
-	last := map[string]int{}
-	for i, e := range entries {
-		if _, duplicate := last[e.user.Username]; duplicate && e.user.Username != "" {
+	users := make(map[string]*User, len(entries))
+	for _, e := range entries {
+		if _, duplicate := users[e.user.Username]; duplicate && e.user.Username != "" {
 			r.reportEntry(e, Duplicate, "username", "is a duplicate; this entry takes precedence")
 		}
-		last[e.user.Username] = i
+		users[e.user.Username] = e.user
 	}
 	owner := map[string]*User{}
-	for i, e := range entries {
-		if last[e.user.Username] != i {
+	for _, e := range entries {
+		if users[e.user.Username] != e.user {
 			continue
 		}
 		if before, duplicate := owner[e.user.TLSCN]; duplicate && e.user.TLSCN != "" {
@@ -148,10 +147,9 @@ func (r *reader) indexUsers(entries []entry) map[string]*User {
 			before.TLSCN = ""
 		}
 		owner[e.user.TLSCN] = e.user
-		users[e.user.Username] = e.user
 	}
-	for i, e := range entries {
-		if last[e.user.Username] == i && !e.bad {
+	for _, e := range entries {
+		if users[e.user.Username] == e.user && !e.bad {
 			r.resolveLogin(e)
 		}
 	}

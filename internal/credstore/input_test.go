@@ -88,7 +88,7 @@ func TestReloadMemoryBudget(t *testing.T) {
 	if err != nil || logs.FilterMessageSnippet("too large to reload").Len() != 1 {
 		t.Fatalf("startup: got %v and log %v, want only a warning", err, logs.All())
 	}
-	for _, users := range []int{500, 1000} {
+	for _, users := range []int{200, 1000} {
 		write(t, path, manyUsers(users, 10))
 		if r := s.Reload(watch.TriggerSignal); r.Outcome != watch.Applied {
 			t.Fatal(r)

@@ -14,7 +14,7 @@ import (
 const (
 	userBytes     = 200 // a User and its index entries
 	scramBytes    = 130 // a SCRAM credential, without its salt and keys
-	quotaMapBytes = 300 // one distinct User.Quotas map
+	quotaMapBytes = 450 // one distinct User.Quotas map, with heap fragmentation
 	enforcerBytes = 650 // the enforcer's state for a user with quotas
 	findingBytes  = 200 // a Finding and spare slice capacity, without its text
 )

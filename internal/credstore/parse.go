@@ -139,7 +139,7 @@ func (r *reader) document() map[string]*User {
 			r.version()
 		case "users":
 			listed = true
-			entries = append(entries, r.users()...)
+			entries = r.users()
 		default:
 			r.unknown(key)
 		}

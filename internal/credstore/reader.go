@@ -155,18 +155,18 @@ func (r *reader) integer(field string, lowest, highest int64, nullable bool) int
 
 // base64 reads a string in padded standard base64.
 func (r *reader) base64(field string) []byte {
-	token := r.next()
-	s, ok := token.(string)
-	if !ok {
-		r.wrongType(token, field, "a string")
+	if r.peek() != '"' {
+		r.wrongType(r.next(), field, "a string")
 		return nil
 	}
-	raw, err := base64.StdEncoding.DecodeString(s)
-	if err != nil || strings.ContainsAny(s, "\r\n") { // the decoder ignores line breaks
-		r.report(Bad, r.currentLine(), field, "is not base64 (%s)", base64Problem(s))
+	text := r.nextBytes()
+	var buf [128]byte // decode on the stack, then allocate the exact size
+	raw, err := base64.StdEncoding.AppendDecode(buf[:0], text)
+	if err != nil || bytes.ContainsAny(text, "\r\n") { // the decoder ignores line breaks
+		r.report(Bad, r.currentLine(), field, "is not base64 (%s)", base64Problem(string(text)))
 		return nil
 	}
-	return raw
+	return bytes.Clone(raw)
 }
 
 // base64Problem explains why s is not base64, quoting only the offending character.

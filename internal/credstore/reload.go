@@ -29,7 +29,7 @@ func (s *Store) load(a watch.Attempt) (changed bool, detail string, err error) {
 		budget = 0
 	} else if budget > 0 && old.reloadMemory > budget {
 		// An oversized file was loaded at startup and leaves less for the new one.
-		budget = max(2*budget-old.reloadMemory, budget/4)
+		budget = max(budget-2*(old.reloadMemory-budget), budget/4)
 	}
 	s.collectIfLarge(old)
 	data, err := readWithin(a.Read, s.path, budget)

@@ -9,8 +9,9 @@ import (
 // json.Decoder with UseNumber. The Decoder itself produces about ten times the
 // file's size in garbage, which pushes a large reload past memory.limit.
 type tokenizer struct {
-	data   []byte
-	offset int
+	data    []byte
+	offset  int
+	strings map[string]json.Token // the first short strings, which include the field names
 }
 
 // peek skips white space and separators, and returns the first byte of the next
@@ -45,7 +46,30 @@ func (t *tokenizer) next() json.Token {
 	return json.Number(literal)
 }
 
-func (t *tokenizer) nextString() string {
+// Limits of tokenizer.strings.
+const (
+	maxInterned       = 256
+	maxInternedLength = 32
+)
+
+func (t *tokenizer) nextString() json.Token {
+	text := t.nextBytes()
+	token, ok := t.strings[string(text)]
+	if ok {
+		return token
+	}
+	token = string(text)
+	if t.strings == nil {
+		t.strings = map[string]json.Token{}
+	}
+	if len(t.strings) < maxInterned && len(text) <= maxInternedLength {
+		t.strings[string(text)] = token
+	}
+	return token
+}
+
+// nextBytes consumes the string that peek found. The result may alias t.data.
+func (t *tokenizer) nextBytes() []byte {
 	start, escaped := t.offset, false
 	for t.offset++; t.data[t.offset] != '"'; t.offset++ {
 		if t.data[t.offset] == '\\' {
@@ -55,9 +79,9 @@ func (t *tokenizer) nextString() string {
 	}
 	t.offset++
 	if !escaped {
-		return string(t.data[start+1 : t.offset-1])
+		return t.data[start+1 : t.offset-1]
 	}
 	var s string
 	_ = json.Unmarshal(t.data[start:t.offset], &s) // already validated
-	return s
+	return []byte(s)
 }
