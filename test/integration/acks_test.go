@@ -13,6 +13,7 @@ import (
 // After 1,000 pipelined acks=0 requests in all versions, the first response on the
 // connection belongs to the next request.
 func TestAcksZeroSendsNoResponse(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	id := p.newTopic("t")
 	var all []byte
@@ -31,6 +32,7 @@ func TestAcksZeroSendsNoResponse(t *testing.T) {
 // Closing the connection is the only way to report an error with acks=0. Valid
 // partitions of the request are still appended.
 func TestAcksZeroErrorClosesConnection(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	client := newHealthyClient(t, b)
 	client.newTopic("t")

@@ -10,6 +10,7 @@ import (
 )
 
 func TestACLWithCIDRHost(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, func(c *broker.Config) { c.Access = broker.Access{Enabled: true, AllowEveryoneIfNoACL: true} })
 	p := dial(t, b.Plain)
 	p.newTopic("orders")

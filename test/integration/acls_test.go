@@ -15,6 +15,7 @@ import (
 // ACLs that a super user creates with franz-go take effect, survive a restart and can be
 // deleted.
 func TestACLLifecycle(t *testing.T) {
+	t.Parallel()
 	dataDir, file := withTempDataDir(t), withCredentials(t, credentials(t, alice, bob))
 	secured := func(c *broker.Config) {
 		c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:alice"}}

@@ -12,6 +12,7 @@ import (
 // Every response advertises the listener that received the request. IPv6 hosts have no
 // brackets, which the Java client would treat as part of the name.
 func TestAdvertisedAddresses(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, withCredentials(t, credentials(t, alice)), func(c *broker.Config) {
 		c.Listeners[0].Host, c.Listeners[0].Port = "::1", 9992
 		c.Listeners[1].Host, c.Listeners[1].Port = "broker.example.com", 19992
@@ -41,6 +42,21 @@ func TestAdvertisedAddresses(t *testing.T) {
 			if got := cluster.Brokers[0]; len(cluster.Brokers) != 1 || hostPort(got.Host, got.Port) != want || cluster.ControllerID != got.BrokerID {
 				t.Errorf("DescribeCluster %d: %+v, controller %d", version, cluster.Brokers, cluster.ControllerID)
 			}
+		}
+	}
+}
+
+func TestListenersAdvertiseOwnAddress(t *testing.T) {
+	t.Parallel()
+	b, _ := startWithCredentials(t, credentials(t, alice))
+	for address, p := range map[string]*rawClient{b.Plain: dial(t, b.Plain), b.SASL: dialAs(t, b.SASL, "alice", "a-secret")} {
+		meta := call[message.MetadataResponse](p, 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{}})
+		cluster := call[message.DescribeClusterResponse](p, 0, &message.DescribeClusterRequest{})
+		if got := hostPort(meta.Brokers[0].Host, meta.Brokers[0].Port); got != address || meta.ControllerID != 1 {
+			t.Errorf("Metadata advertises %s, want %s", got, address)
+		}
+		if got := hostPort(cluster.Brokers[0].Host, cluster.Brokers[0].Port); got != address || cluster.ClusterID != b.ClusterID() {
+			t.Errorf("DescribeCluster advertises %s, want %s", got, address)
 		}
 	}
 }

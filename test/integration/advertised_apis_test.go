@@ -34,6 +34,7 @@ var probedVersions = []struct {
 }
 
 func TestProbedVersionsAreAdvertised(t *testing.T) {
+	t.Parallel()
 	type span struct{ low, high int16 }
 	listed := map[kafka.APIKey]span{}
 	for _, k := range dial(t, brokertest.Start(t).Plain).versions().ApiKeys {
@@ -52,6 +53,7 @@ func TestProbedVersionsAreAdvertised(t *testing.T) {
 // Clients use any advertised API: librdkafka and Java would push telemetry, and
 // transactions would fail halfway.
 func TestUnsupportedAPIsAreNotAdvertised(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	unsupported := map[kafka.APIKey]string{
 		24: "AddPartitionsToTxn", 25: "AddOffsetsToTxn", 26: "EndTxn", 28: "TxnOffsetCommit", 65: "DescribeTransactions", 66: "ListTransactions",

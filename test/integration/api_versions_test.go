@@ -13,6 +13,7 @@ import (
 // An unsupported version gets a v0 response with the range of ApiVersions, whatever its
 // body. The connection stays open.
 func TestUnsupportedApiVersionsVersion(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	for _, address := range []string{b.Plain, b.SASL} {
 		for _, request := range [][]byte{
@@ -49,6 +50,7 @@ var clientKeys = []kafka.APIKey{
 }
 
 func TestAdvertisedVersionsAreServed(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	p := dial(t, b.Plain)
 	listed := map[kafka.APIKey]bool{}
@@ -80,6 +82,7 @@ func TestAdvertisedVersionsAreServed(t *testing.T) {
 
 // An invalid name is rejected without closing the connection.
 func TestInvalidClientSoftwareName(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	for _, name := range []string{"", "-a", "a b", "a_b", "\u00fc"} {
 		resp := call[message.ApiVersionsResponse](p, 3, &message.ApiVersionsRequest{ClientSoftwareName: name, ClientSoftwareVersion: "1"})

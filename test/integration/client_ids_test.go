@@ -11,6 +11,7 @@ import (
 
 // Clients with unusual IDs are served and throttled, and /metrics stays parsable.
 func TestUnusualClientIDs(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)
 	admin.newTopic("t")

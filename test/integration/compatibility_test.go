@@ -84,6 +84,7 @@ var compatibilityCases = []compatibilityCase{
 }
 
 func TestCompatibilityCases(t *testing.T) {
+	t.Parallel()
 	byID := map[string]*exchange{}
 	for _, r := range recordings(t) {
 		byID[r.ID] = r

@@ -42,9 +42,11 @@ func (d *workerGroup) stop() {
 
 // Clients produce and fetch during quota changes, topic deletions, reloads and scrapes.
 // Afterwards no connection is muted or leaked.
-func TestTrafficDuringAdminChanges(t *testing.T) { bothModels(t, crowd) }
+func TestTrafficDuringAdminChanges(t *testing.T) {
+	bothModels(t, testTrafficDuringAdminChanges)
+}
 
-func crowd(t *testing.T, model func(*broker.Config)) {
+func testTrafficDuringAdminChanges(t *testing.T, model func(*broker.Config)) {
 	path := filepath.Join(t.TempDir(), "credentials.json")
 	replaceFile(t, path, credentialsWithProduceRate(1000))
 	b := brokertest.Start(t, model, func(c *broker.Config) { c.CredentialsFile = path })
@@ -111,7 +113,7 @@ func produceAndFetch(t *testing.T, b *brokertest.Broker) {
 	for range 3 {
 		for _, p := range []*rawClient{dial(t, b.Plain), dialAs(t, b.SASL, "alice", "a-secret")} {
 			clients.Go(func() {
-				for i := range 60 {
+				for i := range repetitions(12, 60) {
 					p.produce([]string{"t", "temporary"}[i%2], batch(2000))
 					call[message.FetchResponse](p, 12, fetchRequest([]string{"t", "temporary"}[i%2], 0))
 				}

@@ -11,6 +11,7 @@ import (
 // A broker resource names this broker or, if empty, the cluster default. Any other name
 // is INVALID_REQUEST.
 func TestConfigAPIsRejectOtherBrokerIDs(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	for name, want := range map[string]kafka.Code{"1": kafka.NoError, "": kafka.NoError, "2": kafka.InvalidRequest, "-1": kafka.InvalidRequest, "one": kafka.InvalidRequest} {
 		for version := int16(1); version <= 4; version++ {

@@ -21,6 +21,7 @@ var (
 // Removing a user closes that user's idle, fetching and muted connections, and no
 // others.
 func TestRemovingUserClosesConnections(t *testing.T) {
+	t.Parallel()
 	b, path := startWithCredentials(t, credentials(t, alice, bob))
 	admin := dial(t, b.Plain)
 	admin.alter("alice", set(kafka.ProducerByteRate, 100))
@@ -49,6 +50,7 @@ func TestRemovingUserClosesConnections(t *testing.T) {
 // Changing authType closes connections. Changing SCRAM keys does not, because operators
 // regenerate salts for unchanged passwords.
 func TestNewKeysKeepSessions(t *testing.T) {
+	t.Parallel()
 	b, path := startWithCredentials(t, credentials(t, carol))
 	p := dial(t, b.SASL)
 	if all, _ := authenticate(p, carol.saslMechanism(), func() {}); all[len(all)-1].ErrorCode != kafka.NoError {
@@ -68,6 +70,7 @@ func TestNewKeysKeepSessions(t *testing.T) {
 
 // A SCRAM exchange finishes with the keys it started with.
 func TestPendingLoginKeepsOldKeys(t *testing.T) {
+	t.Parallel()
 	b, path := startWithCredentials(t, credentials(t, carol))
 	p := dial(t, b.SASL)
 	all, _ := authenticate(p, carol.saslMechanism(), func() { reloadCredentials(t, b, path, credentials(t, carol, bob)) })
@@ -80,6 +83,7 @@ func TestPendingLoginKeepsOldKeys(t *testing.T) {
 // An invalid, empty or missing file leaves the previous credentials active. Restoring
 // the file resets the reload gauge.
 func TestFailedReloadKeepsCredentials(t *testing.T) {
+	t.Parallel()
 	good := fileQuota(`"producerMaxByteRatePerBroker":1234`)
 	b, path := startWithCredentials(t, good)
 	session, admin := dialAs(t, b.SASL, "alice", "a-secret"), dial(t, b.Plain)
@@ -126,6 +130,7 @@ func TestFailedReloadKeepsCredentials(t *testing.T) {
 // Kubernetes updates a mounted Secret by swapping a symlink. Every swap triggers a
 // reload.
 func TestMountedSecretIsReloaded(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	swap := func(version, content string) {
 		t.Helper()
@@ -162,6 +167,7 @@ func TestMountedSecretIsReloaded(t *testing.T) {
 }
 
 func TestUserRemovalFailsPendingLogin(t *testing.T) {
+	t.Parallel()
 	b, path := startWithCredentials(t, credentials(t, carol))
 	p := dial(t, b.SASL)
 	all, _ := authenticate(p, carol.saslMechanism(), func() { reloadCredentials(t, b, path, credentials(t, bob)) })
@@ -212,4 +218,19 @@ func TestLoginsDuringRepeatedReloads(t *testing.T) {
 		}
 	}
 	eventually(t, "the final content is active", func() bool { return dial(t, b.SASL).login("user-49", "pw") == kafka.NoError })
+}
+
+// Each SCRAM exchange has a credentials reload between its two steps.
+func TestScramLoginSurvivesReload(t *testing.T) {
+	t.Parallel()
+	b, path := startWithCredentials(t, credentials(t, carol))
+	for i := range repetitions(3, 50) {
+		next := credentials(t, carol, account{fmt.Sprint("user-", i), "pw", kafka.ScramUnknown})
+		p := dial(t, b.SASL)
+		all, _ := authenticate(p, carol.saslMechanism(), func() { reloadCredentials(t, b, path, next) })
+		if got := all[len(all)-1].ErrorCode; got != kafka.NoError {
+			t.Fatalf("login %d: %s", i, got)
+		}
+		p.versions()
+	}
 }

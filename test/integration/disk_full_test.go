@@ -11,6 +11,7 @@ import (
 
 // The broker reports a full disk but stays ready, because it still serves reads.
 func TestReadinessReportsFullDisk(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, func(c *broker.Config) { c.DataDir, c.Storage.DiskReserve = t.TempDir(), 1<<62 })
 	status, body := httpGet(t, b, "/readyz?verbose")
 	if want := "storage      full  writes are rejected: "; status != http.StatusOK || !strings.Contains(body, want) || !strings.Contains(body, "log.disk.reserve=4611686018427387904") {

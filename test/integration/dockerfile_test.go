@@ -10,6 +10,7 @@ import (
 // BuildKit lets an ARG default override the target platform, which would put an amd64
 // binary into an arm64 image.
 func TestDockerfileBuildsForTargetPlatform(t *testing.T) {
+	t.Parallel()
 	dockerfile, err := os.ReadFile("../../Dockerfile")
 	if err != nil {
 		t.Fatal(err)

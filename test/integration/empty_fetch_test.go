@@ -11,6 +11,7 @@ import (
 
 // An unauthorized fetch returns empty, non-null records and reveals no offsets.
 func TestUnauthorizedFetchIsEmpty(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, withCredentials(t, credentials(t, alice, bob)), func(c *broker.Config) {
 		c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:alice"}}
 	})
@@ -31,6 +32,7 @@ func TestUnauthorizedFetchIsEmpty(t *testing.T) {
 }
 
 func TestIdleFetchSessionReturnsNoNulls(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("t")
 	req := fetchRequest("t", 0)

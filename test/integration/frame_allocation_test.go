@@ -3,20 +3,10 @@ package integration
 import (
 	"bytes"
 	"encoding/binary"
-	"runtime"
 	"testing"
 
 	"kaasd/internal/broker/brokertest"
 )
-
-// allocated is what the process has made while do ran, in bytes.
-func allocated(do func()) uint64 {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	do()
-	runtime.ReadMemStats(&after)
-	return after.TotalAlloc - before.TotalAlloc
-}
 
 // Buffers grow with the bytes received, not with the frame's length prefix.
 func TestLengthPrefixDoesNotAllocate(t *testing.T) {
@@ -35,7 +25,7 @@ func TestLengthPrefixDoesNotAllocate(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			open := make([]*rawClient, 100)
-			cost := allocated(func() {
+			cost := allocatedBytes(func() {
 				for i := range open {
 					open[i] = dial(t, c.address)
 					open[i].writeRaw(c.frame)
@@ -73,12 +63,12 @@ func TestArrayLengthAllocationIsBounded(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := dial(t, b.Plain)
-			cost := allocated(func() {
+			cost := allocatedBytes(func() {
 				_, _ = p.Write(c.frame) // the broker may close the connection mid-write
 				p.expectClosed()
 			})
 			const slack = 1 << 20 // allowance for background work
-			if limit := uint64(c.times*len(c.frame) + slack); cost > limit {
+			if limit := int64(c.times*len(c.frame) + slack); cost > limit {
 				t.Errorf("a %d-byte frame allocated %d bytes, want at most %d", len(c.frame), cost, limit)
 			}
 			client.expectServed(t)

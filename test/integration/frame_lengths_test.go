@@ -65,6 +65,7 @@ func TestHugeLengthsAllocateLittle(t *testing.T) {
 // An invalid length prefix closes the connection immediately. A connection with an
 // incomplete frame is released when the client disconnects.
 func TestInvalidAndIncompleteFrames(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	client := newHealthyClient(t, b)
 	for _, start := range [][]byte{

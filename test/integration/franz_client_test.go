@@ -15,7 +15,8 @@ import (
 
 func newClient(t *testing.T, address string, o ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(address), kgo.AllowAutoTopicCreation()}, o...)...)
+	// By default franz-go may wait 5 s before it discovers an auto-created topic.
+	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(address), kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(50 * ms)}, o...)...)
 	if err != nil {
 		t.Fatalf("create client: %v", err)
 	}
@@ -42,6 +43,7 @@ func consumeN(t *testing.T, address, topic string, n int, o ...kgo.Opt) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	client := newClient(t, address, append([]kgo.Opt{kgo.ConsumeTopics(topic)}, o...)...)
+	defer client.Close()
 	for got := 0; got < n; {
 		fetches := client.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
@@ -57,6 +59,7 @@ func consumeN(t *testing.T, address, topic string, n int, o ...kgo.Opt) {
 }
 
 func TestClientProducesAndConsumesWithEveryCodec(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	codecs := map[string]kgo.CompressionCodec{
 		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
@@ -72,18 +75,19 @@ func TestClientProducesAndConsumesWithEveryCodec(t *testing.T) {
 }
 
 func TestAlteredQuotaThrottlesClient(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	throttled := make(chan time.Duration, 1000)
 	client := newClient(t, b.Plain, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.WithHooks(throttleHook(throttled)))
 	admin := kadm.NewClient(client)
 	setQuota(t, admin, "ANONYMOUS", kafka.ProducerByteRate, 100_000)
-	produceN(t, client, "t", 15, 10_000) // half a second over the burst
+	produceN(t, client, "t", 1, 150_000) // half a second over the burst
 	select {
 	case d := <-throttled:
 		if d <= 0 || d > 2*time.Second {
 			t.Errorf("throttled for %v", d)
 		}
-	default:
+	case <-time.After(waitTimeout):
 		t.Error("150 kB at 100 kB/s were not throttled")
 	}
 }

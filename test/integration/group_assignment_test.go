@@ -70,6 +70,7 @@ func (k *killableDialer) kill() {
 // One of three members crashes, and its partitions move when its session expires. No
 // partition has two owners in a generation, and every record is consumed.
 func TestPartitionsHaveOneOwner(t *testing.T) {
+	t.Parallel()
 	for name, o := range map[string]kgo.GroupBalancer{"range": kgo.RangeBalancer(), "round robin": kgo.RoundRobinBalancer(),
 		"sticky": kgo.StickyBalancer(), "cooperative": kgo.CooperativeStickyBalancer()} {
 		t.Run(name, func(t *testing.T) {

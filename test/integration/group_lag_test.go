@@ -10,6 +10,7 @@ import (
 )
 
 func TestGroupLagExcludesDeletedRecords(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	client := newClient(t, b.Plain)
 	admin := kadm.NewClient(client)

@@ -60,6 +60,7 @@ func (p *rawClient) describeGroup() message.DescribeGroupsResponseGroup {
 // The first join only assigns a member ID (KIP-394). A client that never rejoins with
 // its ID does not become a member.
 func TestJoinRequiresMemberID(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, noRebalanceDelay)
 	m := &member{rawClient: dial(t, b.Plain)}
 	if code := m.join(); code != kafka.MemberIDRequired || m.id == "" {
@@ -92,6 +93,7 @@ func TestJoinRequiresMemberID(t *testing.T) {
 // A restarted static member keeps its generation, and every request with the old member
 // ID gets FENCED_INSTANCE_ID (KIP-345).
 func TestReplacedStaticMemberIsFenced(t *testing.T) {
+	t.Parallel()
 	withRestarts(t, func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker) {
 		old := &member{rawClient: dial(t, b.Plain), instance: ptr("one")}
 		old.newTopic("t")
@@ -137,6 +139,7 @@ func (m *member) leave() kafka.Code {
 
 // While a group has members, only members of the current generation may commit.
 func TestOffsetCommitChecksMembership(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, noRebalanceDelay)
 	nonMember := &member{rawClient: dial(t, b.Plain), generation: -1}
 	nonMember.newTopic("t")

@@ -19,9 +19,8 @@ import (
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit"
 )
-
-func noRebalanceDelay(c *broker.Config) { c.Properties["group.initial.rebalance.delay.ms"] = "0" }
 
 // consumer is a franz-go group consumer of the topic "orders".
 type consumer struct {
@@ -73,6 +72,7 @@ func (c *consumer) count() int {
 
 // With each assignor, every record is consumed once while members join and leave.
 func TestGroupConsumers(t *testing.T) {
+	t.Parallel()
 	for name, o := range map[string][]kgo.Opt{
 		"cooperative": nil,
 		"range":       {kgo.Balancers(kgo.RangeBalancer())},
@@ -146,6 +146,7 @@ func awaitMembers(t *testing.T, admin *kadm.Client, n int) {
 }
 
 func TestStaticMemberRejoinsWithoutRebalance(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, noRebalanceDelay)
 	admin := kadm.NewClient(newClient(t, b.Plain))
 	if _, err := admin.CreateTopic(t.Context(), 6, 1, nil, "orders"); err != nil {
@@ -197,6 +198,7 @@ func rebalances(t *testing.T, b *brokertest.Broker) string {
 
 // Offsets, members and assignments survive a restart. Offsets of deleted topics do not.
 func TestGroupsSurviveRestart(t *testing.T) {
+	t.Parallel()
 	withRestarts(t, func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker) {
 		admin := kadm.NewClient(newClient(t, b.Plain))
 		if _, err := admin.CreateTopics(t.Context(), 3, 1, nil, "orders", "gone"); err != nil {
@@ -244,6 +246,7 @@ func TestGroupsSurviveRestart(t *testing.T) {
 }
 
 func TestShutdownCompletesPendingJoin(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t) // the first rebalance waits for more members
 	p := dial(t, b.Plain)
 	p.send(3, &message.JoinGroupRequest{GroupID: "g", SessionTimeoutMs: 30000, RebalanceTimeoutMs: 30000, ProtocolType: "consumer",
@@ -264,23 +267,25 @@ func TestShutdownCompletesPendingJoin(t *testing.T) {
 // Member metadata and offsets each have a budget, derived from memory.limit, that all
 // groups share.
 func TestGroupMemoryBudgets(t *testing.T) {
-	b := brokertest.Start(t, noRebalanceDelay, func(c *broker.Config) { c.MemoryLimit = 64 << 20 }) // members may keep 16 MiB
+	t.Parallel()
+	b := brokertest.Start(t, noRebalanceDelay, func(c *broker.Config) { c.MemoryLimit = 64 << 20 })
+	budgets := limit.NewInMemoryBudgets(64 << 20)
 	p := dial(t, b.Plain)
 	var got []kafka.Code
 	for i := range 3 {
 		got = append(got, call[message.JoinGroupResponse](p, 3, &message.JoinGroupRequest{GroupID: fmt.Sprint("g", i), SessionTimeoutMs: 30000, RebalanceTimeoutMs: 30000,
-			ProtocolType: "consumer", Protocols: []message.JoinGroupProtocol{{Name: "range", Metadata: make([]byte, 7<<20)}}}).ErrorCode)
+			ProtocolType: "consumer", Protocols: []message.JoinGroupProtocol{{Name: "range", Metadata: make([]byte, budgets.GroupMembers*2/5)}}}).ErrorCode)
 	}
 	if want := []kafka.Code{kafka.NoError, kafka.NoError, kafka.GroupMaxSizeReached}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 	p.newTopic("t")
-	commit := func(name string) kafka.Code { // offsets may keep 16 MiB
+	commit := func(name string) kafka.Code {
 		metadata := strings.Repeat("m", 4096)
 		return call[message.OffsetCommitResponse](p, 7, &message.OffsetCommitRequest{GroupID: name, GenerationIDOrMemberEpoch: -1, RetentionTimeMs: -1,
 			Topics: []message.OffsetCommitTopic{{Name: "t", Partitions: []message.OffsetCommitPartition{{CommittedMetadata: &metadata}}}}}).Topics[0].Partitions[0].ErrorCode
 	}
-	for i := 0; i < 4000 && commit(fmt.Sprint("c", i)) == kafka.NoError; i++ {
+	for i := 0; i < int(budgets.GroupOffsets/4096) && commit(fmt.Sprint("c", i)) == kafka.NoError; i++ {
 	}
 	if first, another := commit("c0"), commit("another"); first != kafka.NoError || another != kafka.InvalidCommitOffsetSize {
 		t.Errorf("commit to an existing group: %s, to a new group: %s; want NONE, INVALID_COMMIT_OFFSET_SIZE", first, another)

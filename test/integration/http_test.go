@@ -1,8 +1,9 @@
 package integration
 
 import (
-	"encoding/json"
+	"bufio"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -14,23 +15,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// getJSON decodes the response of an HTTP endpoint and rejects unknown fields.
-func getJSON[T any](t *testing.T, b *brokertest.Broker, path string) T {
-	t.Helper()
-	status, body := httpGet(t, b, path)
-	if status != http.StatusOK || !strings.HasSuffix(body, "}\n") {
-		t.Fatalf("%s: %d %s", path, status, body)
-	}
-	var doc T
-	decoder := json.NewDecoder(strings.NewReader(body))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&doc); err != nil {
-		t.Fatalf("%s: %v", path, err)
-	}
-	return doc
-}
-
 func TestHTTPRoutes(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	for _, c := range []struct {
 		method, path string
@@ -72,27 +58,8 @@ func TestHTTPRoutes(t *testing.T) {
 	}
 }
 
-func httpRequest(t *testing.T, b *brokertest.Broker, method, path string) (int, http.Header, string) {
-	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), method, "http://"+b.HTTP+path, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	client := http.Client{Timeout: waitTimeout}
-	defer client.CloseIdleConnections()
-	resp, err := client.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = resp.Body.Close() }()
-	body, err := io.ReadAll(resp.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return resp.StatusCode, resp.Header, string(body)
-}
-
 func TestStatusEndpoint(t *testing.T) {
+	t.Parallel()
 	b, path := startWithCredentials(t, fileQuota(`"producerMaxByteRatePerBroker":1234`))
 	p := dial(t, b.Plain)
 	p.mustProduce("t", batch(1000))
@@ -117,6 +84,7 @@ func TestStatusEndpoint(t *testing.T) {
 }
 
 func TestQuotaEndpoints(t *testing.T) {
+	t.Parallel()
 	b, _ := startWithCredentials(t, fileQuota(`"producerMaxByteRatePerBroker":100`))
 	p := dial(t, b.Plain)
 	p.alter("carol", set(kafka.ConsumerByteRate, 7), set(kafka.RequestPercentage, 50))
@@ -157,6 +125,7 @@ func TestQuotaEndpoints(t *testing.T) {
 
 // POST /-/reload waits for the reload and reports its result.
 func TestReloadEndpoint(t *testing.T) {
+	t.Parallel()
 	b, path := startWithCredentials(t, credentials(t, alice), func(c *broker.Config) { c.HTTP.Lifecycle, c.HTTP.Pprof = true, true })
 	replaceFile(t, path, credentials(t, alice, bob))
 	if status, _, body := httpRequest(t, b, "POST", "/-/reload"); status != http.StatusOK || body == "" {
@@ -177,5 +146,36 @@ func TestReloadEndpoint(t *testing.T) {
 	dialAs(t, b.SASL, "bob", "b-secret")
 	if status, _ := httpGet(t, b, "/debug/pprof/"); status != http.StatusOK {
 		t.Errorf("/debug/pprof/ = %d, want 200", status)
+	}
+}
+
+// At http.max.connections, a new connection evicts an idle one.
+func TestHTTPConnectionLimit(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, func(c *broker.Config) { c.HTTP.MaxConnections = 1 })
+	get := func() (net.Conn, *bufio.Reader) {
+		t.Helper()
+		nc, err := net.Dial("tcp", b.HTTP)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { nc.Close() })
+		if err := nc.SetDeadline(time.Now().Add(time.Minute)); err != nil {
+			t.Fatal(err)
+		}
+		io.WriteString(nc, "GET /livez HTTP/1.1\r\nHost: a\r\n\r\n")
+		in := bufio.NewReader(nc)
+		resp, err := http.ReadResponse(in, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		io.Copy(io.Discard, resp.Body)
+		resp.Body.Close()
+		return nc, in
+	}
+	_, first := get()
+	get()
+	if _, err := first.ReadByte(); err != io.EOF {
+		t.Errorf("the first connection is still open: %v", err)
 	}
 }

@@ -35,6 +35,7 @@ func discardBuffered(c *kgo.Client) {
 // The size of an incremental Fetch response does not depend on the number of partitions
 // in the session (KIP-227).
 func TestIncrementalFetchReturnsOnlyChanges(t *testing.T) {
+	t.Parallel()
 	const partitions = 200
 	b := brokertest.Start(t)
 	admin := kadm.NewClient(newClient(t, b.Plain))

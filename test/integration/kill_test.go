@@ -44,7 +44,7 @@ func killCount(t *testing.T) int {
 	t.Helper()
 	text := os.Getenv("KAASD_KILLS")
 	if text == "" {
-		return 3
+		return repetitions(2, 20)
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 
 // The broker-wide partition limit applies to CreateTopics and CreatePartitions.
 func TestBrokerPartitionLimit(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	create := func(name string, partitions int32) kafka.Code {
 		return call[message.CreateTopicsResponse](p, 7, &message.CreateTopicsRequest{
@@ -43,6 +44,7 @@ func TestBrokerPartitionLimit(t *testing.T) {
 
 // Compressed records are decompressed and validated only with log.validate.records=true.
 func TestValidateRecordsSetting(t *testing.T) {
+	t.Parallel()
 	for validate, want := range map[string]kafka.Code{"false": kafka.NoError, "true": kafka.InvalidRecord} {
 		b := brokertest.Start(t, func(c *broker.Config) { c.Properties = map[string]string{"log.validate.records": validate} })
 		p := dial(t, b.Plain)
@@ -62,6 +64,7 @@ func TestValidateRecordsSetting(t *testing.T) {
 // Like Kafka 4.4.0, the broker accepts a batch with the LogAppendTime attribute. The
 // topic config still decides whose timestamps are stored.
 func TestProduceWithLogAppendTimeAttribute(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("created")
 	p.newTopic("appended", topicConfig("message.timestamp.type", "LogAppendTime"))
@@ -84,6 +87,7 @@ func TestProduceWithLogAppendTimeAttribute(t *testing.T) {
 
 // Without max.connections, memory.limit determines the connection limit.
 func TestConnectionLimitFollowsMemoryLimit(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, func(c *broker.Config) { c.MemoryLimit = 1 << 20 })
 	const maxConnections = 64 // the minimum
 	for range maxConnections {

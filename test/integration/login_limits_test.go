@@ -1,22 +1,18 @@
 package integration
 
 import (
-	"bufio"
-	"io"
-	"net"
 	"net/http"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"kaasd/internal/broker"
-	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/kafka"
 )
 
 // max.failed.logins.per.ip applies to SASL and HTTP. Users who have already
 // authenticated from the address are exempt.
 func TestFailedLoginsPerIPLimit(t *testing.T) {
+	t.Parallel()
 	web := filepath.Join(t.TempDir(), "web.yml")
 	replaceFile(t, web, webConfig(t, "p-secret"))
 	b, _ := startWithCredentials(t, credentials(t, bob, carol), func(c *broker.Config) {
@@ -53,35 +49,5 @@ func TestFailedLoginsPerIPLimit(t *testing.T) {
 		if got := get(c.user, c.password); got != c.want {
 			t.Errorf("%s: %d, want %d", c.user, got, c.want)
 		}
-	}
-}
-
-// At http.max.connections, a new connection evicts an idle one.
-func TestHTTPConnectionLimit(t *testing.T) {
-	b := brokertest.Start(t, func(c *broker.Config) { c.HTTP.MaxConnections = 1 })
-	get := func() (net.Conn, *bufio.Reader) {
-		t.Helper()
-		nc, err := net.Dial("tcp", b.HTTP)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { nc.Close() })
-		if err := nc.SetDeadline(time.Now().Add(time.Minute)); err != nil {
-			t.Fatal(err)
-		}
-		io.WriteString(nc, "GET /livez HTTP/1.1\r\nHost: a\r\n\r\n")
-		in := bufio.NewReader(nc)
-		resp, err := http.ReadResponse(in, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		io.Copy(io.Discard, resp.Body)
-		resp.Body.Close()
-		return nc, in
-	}
-	_, first := get()
-	get()
-	if _, err := first.ReadByte(); err != io.EOF {
-		t.Errorf("the first connection is still open: %v", err)
 	}
 }

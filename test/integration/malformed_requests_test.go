@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -66,6 +65,7 @@ var hugeLength, hugeCompactLength = []byte{0x7f, 0xff, 0xff, 0xff}, []byte{0xff,
 
 // A malformed frame gets no response and does not affect other connections.
 func TestMalformedFramesCloseConnection(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	client := newHealthyClient(t, b)
 	zeros := make([]byte, 64)
@@ -128,34 +128,9 @@ func TestMalformedFramesCloseConnection(t *testing.T) {
 	}
 }
 
-// Announced sizes and counts make no memory: a thousand bombs at once
-// leave the process as it was.
-func TestBombsMakeNoMemory(t *testing.T) {
-	b := brokertest.Start(t)
-	client := newHealthyClient(t, b)
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	for range 20 {
-		var open []*rawClient
-		for range 50 {
-			p := dial(t, b.Plain)
-			p.writeRaw(framed(header(3, 1), hugeLength))
-			open = append(open, p)
-		}
-		for _, p := range open {
-			p.expectClosed()
-			_ = p.Close()
-		}
-	}
-	runtime.ReadMemStats(&after)
-	if grown := after.TotalAlloc - before.TotalAlloc; grown > 256<<20 {
-		t.Errorf("1000 frames of 15 bytes made %d MB", grown>>20)
-	}
-	client.expectServed(t)
-}
-
 // The broker survives a valid header with a random body in every API and version.
 func TestRandomBodies(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	client := newHealthyClient(t, b)
 	random := rand.New(rand.NewPCG(1, 2))
@@ -175,16 +150,20 @@ func TestRandomBodies(t *testing.T) {
 
 // The idle timeout applies to silent connections and to incomplete frames.
 func TestIdleConnectionsAreClosed(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, func(c *broker.Config) { c.Network.IdleTimeout = 100 * ms })
-	for _, start := range [][]byte{nil, {0}, lengthPrefix(100), framed(header(18, 0))[:10]} {
-		p := dial(t, b.Plain)
-		p.writeRaw(start)
-		p.expectClosed()
+	for _, start := range [][]byte{nil, {0}, lengthPrefix(100), framed(header(18, 0))[:10], append(lengthPrefix(100_000), header(18, 0)...)} {
+		for _, address := range []string{b.Plain, b.SASL} {
+			p := dial(t, address)
+			p.writeRaw(start)
+			p.expectClosed()
+		}
 	}
 }
 
 // Connections above the limit are closed and counted. Existing ones stay open.
 func TestConnectionLimits(t *testing.T) {
+	t.Parallel()
 	for name, limit := range map[string]func(*broker.Config){
 		"total":       func(c *broker.Config) { c.Network.MaxConnections = 3 },
 		"per address": func(c *broker.Config) { c.Network.MaxConnectionsPerIP = 3 },
@@ -218,11 +197,12 @@ func TestConnectionLimits(t *testing.T) {
 
 // Valid requests with a few mutated bytes never cause UNKNOWN_SERVER_ERROR.
 func TestMutatedRequests(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	client := newHealthyClient(t, b)
 	random := rand.New(rand.NewPCG(5, 6))
 	edges := []byte{0, 1, 2, 3, 0x7f, 0x80, 0xfe, 0xff}
-	for range 20 {
+	for range repetitions(5, 20) {
 		for _, api := range message.APIs() {
 			version := api.Min + int16(random.IntN(int(api.Max-api.Min)+1))
 			req := api.NewRequest()

@@ -30,6 +30,7 @@ func legacyMessageSet(magic byte, value []byte) []byte {
 // Every Produce version rejects legacy message sets (KIP-724) and anything else that is
 // not exactly one record batch.
 func TestProduceRequiresOneRecordBatch(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	id := p.newTopic("t")
 	good := batch(20)

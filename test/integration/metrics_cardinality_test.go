@@ -33,6 +33,7 @@ func (s metricFamilies) perFamily(quota string) map[string]int {
 
 // Each family exports at most 500 entities, plus one "_other" series.
 func TestSeriesAreBounded(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	admin := dial(t, b.Plain)
 	const users = 10_000
@@ -70,6 +71,7 @@ func TestSeriesAreBounded(t *testing.T) {
 
 // Aggregating entities into "_other" preserves the totals.
 func TestFoldedTotalsAreExact(t *testing.T) {
+	t.Parallel()
 	var accounts []account
 	for i := range 8 {
 		accounts = append(accounts, account{fmt.Sprintf("user-%d", i), "pw", kafka.ScramUnknown})
@@ -108,6 +110,7 @@ func TestFoldedTotalsAreExact(t *testing.T) {
 // In the user model, client IDs and unknown topics add no series. Long usernames are
 // truncated in labels.
 func TestClientsCannotCreateSeries(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	p := dial(t, b.Plain)
 	p.newTopic("t")
@@ -122,7 +125,7 @@ func TestClientsCannotCreateSeries(t *testing.T) {
 		return n
 	}
 	before, random := series(), rand.New(rand.NewPCG(3, 4))
-	for range 500 {
+	for range repetitions(50, 500) {
 		id := make([]byte, 1+random.IntN(200))
 		for i := range id {
 			id[i] = byte(random.Uint32())
@@ -150,12 +153,14 @@ func TestClientsCannotCreateSeries(t *testing.T) {
 // Under a default quota each client ID has its own bucket, but the number of series
 // stays bounded and the totals exact.
 func TestClientIDsUnderADefaultAreBounded(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)
 	admin.newTopic("t")
 	admin.alterEntity(entityOf(defaultOf(kafka.EntityClientID)), set(kafka.ProducerByteRate, 100), set(kafka.ConsumerByteRate, 1e9), set(kafka.RequestPercentage, 1e6))
 	random := rand.New(rand.NewPCG(5, 6))
-	const clients, throttled = 10_000, 600
+	const throttled = 600
+	clients := repetitions(1000, 10_000)
 	one := batch(10)
 	p := dial(t, b.Plain)
 	for i := range clients {
@@ -178,7 +183,7 @@ func TestClientIDsUnderADefaultAreBounded(t *testing.T) {
 	for i := range throttled {
 		late := dial(t, b.Plain)
 		late.clientID = fmt.Sprintf("late-%d", i)
-		late.exceedQuota("t")
+		late.mustProduce("t", batch(5000)) // five times the burst
 		_ = late.Close()
 	}
 	status, body := httpGet(t, b, "/metrics")
@@ -199,16 +204,17 @@ func TestClientIDsUnderADefaultAreBounded(t *testing.T) {
 	if got := all.sum("kaasd_quota_entity_throttled_requests_total", "quota", "produce"); got != throttled {
 		t.Errorf("throttled requests = %v, want %d", got, throttled)
 	}
-	if got := all.sum("kaasd_quota_checks_total", "quota", "produce", "level", "client-default"); got != clients+throttled {
+	if got := all.sum("kaasd_quota_checks_total", "quota", "produce", "level", "client-default"); got != float64(clients+throttled) {
 		t.Errorf("checks at level client-default = %v, want %d", got, clients+throttled)
 	}
-	if got := all.sum("kaasd_quota_tracked_entities", "quota", "produce"); got != clients+throttled+1 { // including the admin client
+	if got := all.sum("kaasd_quota_tracked_entities", "quota", "produce"); got != float64(clients+throttled+1) { // including the admin client
 		t.Errorf("tracked entities = %v, want %d", got, clients+throttled+1)
 	}
 }
 
 // Topics beyond a thousand share a series.
 func TestTopicSeriesAreBounded(t *testing.T) {
+	t.Parallel()
 	const topics = 1100
 	b := brokertest.Start(t)
 	p := dial(t, b.Plain)
@@ -238,6 +244,7 @@ func TestTopicSeriesAreBounded(t *testing.T) {
 }
 
 func TestRemovingQuotaRemovesLimitSeries(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	p := dial(t, b.Plain)
 	p.alter("alice", set(kafka.ProducerByteRate, 5))

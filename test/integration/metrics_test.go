@@ -88,6 +88,7 @@ func startExercisedBroker(t *testing.T, options ...func(*broker.Config)) *broker
 // Dashboards and alerts depend on metric names, types and labels, so changing a golden
 // file is a user-visible change.
 func TestMetricFamilies(t *testing.T) {
+	t.Parallel()
 	user := scrape(t, startExercisedBroker(t))
 	golden(t, "metrics.txt", user.families("kaasd_"))
 	for _, name := range []string{"go_goroutines", "go_memstats_heap_alloc_bytes", "process_open_fds", "process_resident_memory_bytes", "process_start_time_seconds"} {
@@ -135,6 +136,7 @@ func (s metricFamilies) families(prefix string) []string {
 }
 
 func TestKafkaMetricNamesCanBeDisabled(t *testing.T) {
+	t.Parallel()
 	b := startExercisedBroker(t, kafkaModel, func(c *broker.Config) { c.Quota.KafkaNames = false })
 	if got := scrape(t, b).families("kafka_"); len(got) != 0 {
 		t.Errorf("got %q, want no kafka_ metrics", got)
@@ -143,6 +145,7 @@ func TestKafkaMetricNamesCanBeDisabled(t *testing.T) {
 
 // Series with known label values are exported before any traffic.
 func TestMetricsExistFromTheStart(t *testing.T) {
+	t.Parallel()
 	for name, model := range map[string]func(*broker.Config){"metrics-start.txt": userModel, "metrics-kafka-start.txt": kafkaModel} {
 		t.Run(name, func(t *testing.T) { metricsExistFromTheStart(t, name, model) })
 	}
@@ -180,6 +183,7 @@ func metricsExistFromTheStart(t *testing.T, name string, model func(*broker.Conf
 }
 
 func TestMetricsPassTheLinter(t *testing.T) {
+	t.Parallel()
 	t.Run("user", func(t *testing.T) { metricsPassTheLinter(t, startExercisedBroker(t)) })
 	t.Run("kafka", func(t *testing.T) { metricsPassTheLinter(t, startExercisedKafkaBroker(t)) })
 }
@@ -210,6 +214,7 @@ func metricsPassTheLinter(t *testing.T, b *brokertest.Broker) {
 }
 
 func TestMetricValues(t *testing.T) {
+	t.Parallel()
 	all := scrape(t, startExercisedBroker(t))
 	for _, c := range []struct {
 		name   string

@@ -28,6 +28,7 @@ func pollValues(t *testing.T, c *kgo.Client, n int) []string {
 // Consumers can start in the middle of a batch, either explicitly or by resetting to a
 // log start offset that DeleteRecords moved there.
 func TestConsumerStartsWithinBatch(t *testing.T) {
+	t.Parallel()
 	for codec, o := range map[string]kgo.CompressionCodec{"none": kgo.NoCompression(), "zstd": kgo.ZstdCompression()} {
 		b := brokertest.Start(t)
 		producer := newClient(t, b.Plain, kgo.ProducerBatchCompression(o), kgo.DefaultProduceTopic("t"), kgo.ManualFlushing())

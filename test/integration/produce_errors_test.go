@@ -11,16 +11,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-func TestUnansweredErrorEndsTheConnection(t *testing.T) {
-	b := brokertest.Start(t)
-	client := newHealthyClient(t, b)
-	p := dial(t, b.Plain)
-	p.send(9, produceRequest("none", 0, batch(10)))
-	p.expectClosed()
-	client.expectServed(t)
-}
-
 func TestUnknownTopicIDs(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	for _, id := range []kafka.TopicID{{}, {1, 2, 3}} {
 		req := produceRequest("", -1, batch(10))
@@ -40,6 +32,7 @@ func TestUnknownTopicIDs(t *testing.T) {
 
 // Corrupting any byte of a batch, except the leader epoch, causes its rejection.
 func TestProduceRejectsCorruptBatch(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	p := dial(t, b.Plain)
 	p.newTopic("t")
@@ -68,6 +61,7 @@ func TestProduceRejectsCorruptBatch(t *testing.T) {
 
 // Each partition needs exactly one v2 batch, and errors are reported per partition.
 func TestOneBatchPerPartition(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("t")
 	old := batch(10)

@@ -21,14 +21,9 @@ func topicConfig(name, value string) message.CreateTopicsConfig {
 	return message.CreateTopicsConfig{Name: name, Value: &value}
 }
 
-// fetchOne sends a Fetch request and returns the result of its first partition.
-func (p *rawClient) fetchOne(version int16, req *message.FetchRequest) message.FetchResponsePartition {
-	p.t.Helper()
-	return call[message.FetchResponse](p, version, req).Responses[0].Partitions[0]
-}
-
 // Null stays distinct from empty, and headers keep their order and duplicates.
 func TestRecordsRoundTrip(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	var many []kgo.RecordHeader
 	for i := range 200 {
@@ -67,6 +62,7 @@ func TestRecordsRoundTrip(t *testing.T) {
 }
 
 func TestProduceOverwritesLeaderEpoch(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("t")
 	for _, epoch := range []int32{-1, 0, 5, 1<<31 - 1} {
@@ -85,6 +81,7 @@ func TestProduceOverwritesLeaderEpoch(t *testing.T) {
 // The batch that contains the fetch offset is returned whole, even if it exceeds the
 // request's size limits (KIP-74).
 func TestFetchReturnsWholeFirstBatch(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("t")
 	b := record.NewBuilder(record.None)
@@ -107,6 +104,7 @@ func TestFetchReturnsWholeFirstBatch(t *testing.T) {
 
 // A fetch returns when MinBytes are available or MaxWaitMs has passed.
 func TestFetchWaits(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	p, producer := dial(t, b.Plain), dial(t, b.Plain)
 	p.newTopic("t")
@@ -134,6 +132,7 @@ func TestFetchWaits(t *testing.T) {
 }
 
 func TestFetchSessionIDsAndEpochs(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("t")
 	p.mustProduce("t", batch(10))
@@ -167,6 +166,7 @@ func TestFetchSessionIDsAndEpochs(t *testing.T) {
 
 // A client that opens sessions and abandons them cannot evict an active session.
 func TestFetchSessionCacheIsBounded(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	p, wasteful := dial(t, b.Plain), dial(t, b.Plain)
 	p.newTopic("t")
@@ -189,6 +189,7 @@ func TestFetchSessionCacheIsBounded(t *testing.T) {
 }
 
 func TestRecreatedTopicHasNewID(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	old := p.newTopic("t")
 	p.mustProduce("t", batch(10))
@@ -213,6 +214,7 @@ func TestRecreatedTopicHasNewID(t *testing.T) {
 }
 
 func TestProduceEnforcesTopicConfigs(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("small", topicConfig("max.message.bytes", "1000"))
 	p.newTopic("stamped", topicConfig("message.timestamp.type", "LogAppendTime"))
@@ -247,6 +249,7 @@ func TestProduceEnforcesTopicConfigs(t *testing.T) {
 
 // A single broker accepts only replication factor 1 or the default.
 func TestReplicationFactors(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	for factor, want := range map[int16]kafka.Code{-1: kafka.NoError, 1: kafka.NoError, 0: kafka.InvalidReplicationFactor, 3: kafka.InvalidReplicationFactor} {
 		resp := call[message.CreateTopicsResponse](p, 7, &message.CreateTopicsRequest{TimeoutMs: 30_000, ValidateOnly: true,
@@ -259,6 +262,7 @@ func TestReplicationFactors(t *testing.T) {
 
 // Auto-creation requires both the broker setting and the request's flag.
 func TestAutoCreateTopics(t *testing.T) {
+	t.Parallel()
 	for value, want := range map[string]bool{"true": true, "false": false} {
 		b := brokertest.Start(t, func(c *broker.Config) { c.Properties["auto.create.topics.enable"] = value })
 		client := newClient(t, b.Plain, kgo.RecordRetries(3), kgo.UnknownTopicRetries(1))
@@ -275,6 +279,7 @@ func TestAutoCreateTopics(t *testing.T) {
 
 // The log start offset never moves backwards or past the end. Offset -1 means the end.
 func TestDeleteRecords(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("t")
 	appendMany(t, p, "t", 5, 10)
@@ -287,20 +292,6 @@ func TestDeleteRecords(t *testing.T) {
 		}}}).Topics[0].Partitions[0]
 		if got.ErrorCode != c.code || got.LowWatermark != c.low {
 			t.Errorf("delete before offset %d: got %+v", c.to, got)
-		}
-	}
-}
-
-func TestListenersAdvertiseOwnAddress(t *testing.T) {
-	b, _ := startWithCredentials(t, credentials(t, alice))
-	for address, p := range map[string]*rawClient{b.Plain: dial(t, b.Plain), b.SASL: dialAs(t, b.SASL, "alice", "a-secret")} {
-		meta := call[message.MetadataResponse](p, 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{}})
-		cluster := call[message.DescribeClusterResponse](p, 0, &message.DescribeClusterRequest{})
-		if got := hostPort(meta.Brokers[0].Host, meta.Brokers[0].Port); got != address || meta.ControllerID != 1 {
-			t.Errorf("Metadata advertises %s, want %s", got, address)
-		}
-		if got := hostPort(cluster.Brokers[0].Host, cluster.Brokers[0].Port); got != address || cluster.ClusterID != b.ClusterID() {
-			t.Errorf("DescribeCluster advertises %s, want %s", got, address)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 )
 
 func TestListOffsetsFindsBatchProducedWithoutMaxTimestamp(t *testing.T) {
+	t.Parallel()
 	for _, validate := range []string{"true", "false"} {
 		b := brokertest.Start(t, func(c *broker.Config) { c.Properties = map[string]string{"log.validate.records": validate} })
 		p := dial(t, b.Plain)
@@ -38,6 +39,7 @@ func TestListOffsetsFindsBatchProducedWithoutMaxTimestamp(t *testing.T) {
 }
 
 func TestDecompressionBudgetFollowsMemoryLimit(t *testing.T) {
+	t.Parallel()
 	// One raw snappy block needs all of its 9 MiB in memory.
 	plain := record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil, make([]byte, 9<<20)).Batch()
 	large := append(plain[:record.HeaderSize:record.HeaderSize], snappy.Encode(nil, plain[record.HeaderSize:])...)

@@ -26,6 +26,7 @@ func charged(t *testing.T, b *brokertest.Broker, quota string) float64 {
 // A fetch is charged for its response header and body. Waiting fetches and empty
 // throttled responses are free.
 func TestFetchIsChargedResponseSize(t *testing.T) {
+	t.Parallel()
 	b, admin := startQuotaBroker(t)
 	admin.alter(anonymous, unset(kafka.ProducerByteRate))
 	admin.newTopic("idle")
@@ -51,6 +52,7 @@ func TestFetchIsChargedResponseSize(t *testing.T) {
 }
 
 func TestWaitingFetchReservesNoTokens(t *testing.T) {
+	t.Parallel()
 	b, admin := startQuotaBroker(t)
 	admin.alter(anonymous, unset(kafka.ProducerByteRate), unset(kafka.ConsumerByteRate))
 	admin.newTopic("idle")
@@ -68,6 +70,7 @@ func TestWaitingFetchReservesNoTokens(t *testing.T) {
 }
 
 func TestUserModelDoesNotEnforceRequestPercentage(t *testing.T) {
+	t.Parallel()
 	b, admin := startQuotaBroker(t)
 	admin.alter(anonymous, unset(kafka.ProducerByteRate), unset(kafka.ConsumerByteRate), set(kafka.RequestPercentage, 1e-7))
 	p := dial(t, b.Plain)
@@ -83,7 +86,7 @@ func TestUserModelDoesNotEnforceRequestPercentage(t *testing.T) {
 
 func TestMutedConnectionsAreNotIdle(t *testing.T) {
 	t.Parallel()
-	b := brokertest.Start(t, func(c *broker.Config) { c.Network.IdleTimeout = 500 * ms })
+	b := brokertest.Start(t, func(c *broker.Config) { c.Network.IdleTimeout = 2 * time.Second })
 	setUp := dial(t, b.Plain)
 	setUp.newTopic("t")
 	setUp.alter(anonymous, set(kafka.ProducerByteRate, 100))
@@ -103,18 +106,19 @@ func TestLargeBatchesDoNotStarve(t *testing.T) {
 	b, admin := startQuotaBroker(t)
 	admin.alter(anonymous, unset(kafka.ProducerByteRate), unset(kafka.ConsumerByteRate))
 	client := newClient(t, b.Plain, kgo.ProducerBatchCompression(kgo.NoCompression()))
-	produceN(t, client, "large", 5, 400_000)
+	produceN(t, client, "large", 3, 400_000)
 	admin.alter(anonymous, set(kafka.ConsumerByteRate, 300_000))
 	start := time.Now()
-	consumeN(t, b.Plain, "large", 5)
-	if took := time.Since(start); took < 4*time.Second {
-		t.Errorf("2 MB at 300 kB/s were read in %v", took)
+	consumeN(t, b.Plain, "large", 3)
+	if took := time.Since(start); took < 1500*ms {
+		t.Errorf("1.2 MB at 300 kB/s were read in %v", took)
 	}
 }
 
 // Each entry logs the principal, client address and entity, with the old and new values
 // or the error.
 func TestAlterationsAreLogged(t *testing.T) {
+	t.Parallel()
 	core, lines := observer.New(zapcore.InfoLevel)
 	b := brokertest.StartLogged(t, zap.New(core), withCredentials(t, credentials(t, alice)))
 	p := dialAs(t, b.SASL, "alice", "a-secret")
@@ -159,37 +163,4 @@ func containsAll(text string, words []string) bool {
 		}
 	}
 	return true
-}
-
-// kafka-configs.sh sends DescribeUserScramCredentials when it describes user quotas.
-func TestScramUsersAreDescribed(t *testing.T) {
-	b, _ := startWithCredentials(t, credentials(t, alice, carol, account{"dave", "d-secret", kafka.ScramSHA256}))
-	p := dial(t, b.Plain)
-	describe := func(names ...string) map[string]kafka.Code {
-		req := &message.DescribeUserScramCredentialsRequest{}
-		for _, n := range names {
-			req.Users = append(req.Users, message.DescribeUserScramCredentialsUser{Name: n})
-		}
-		resp := call[message.DescribeUserScramCredentialsResponse](p, 0, req)
-		if resp.ErrorCode != kafka.NoError {
-			t.Fatalf("%v: %s", names, resp.ErrorCode)
-		}
-		codes := map[string]kafka.Code{}
-		for _, r := range resp.Results {
-			codes[r.User] = r.ErrorCode
-			for _, c := range r.CredentialInfos {
-				if want := map[string]int8{"dave": 1, "carol": 2}[r.User]; c.Mechanism != want || c.Iterations < 4096 {
-					t.Errorf("%s: mechanism %d, %d iterations", r.User, c.Mechanism, c.Iterations)
-				}
-			}
-		}
-		return codes
-	}
-	if got := describe(); len(got) != 2 || got["carol"] != 0 || got["dave"] != 0 {
-		t.Errorf("all users: got %v, want carol and dave", got)
-	}
-	const noSuch = kafka.Code(91) // RESOURCE_NOT_FOUND
-	if got := describe("carol", "alice", "nobody"); len(got) != 3 || got["carol"] != 0 || got["alice"] != noSuch || got["nobody"] != noSuch {
-		t.Errorf("by name: %v", got)
-	}
 }

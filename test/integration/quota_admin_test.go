@@ -15,9 +15,12 @@ import (
 	"kaasd/internal/kafka"
 )
 
-func TestQuotaLifecycle(t *testing.T) { bothModels(t, quotaLife) }
+func TestQuotaLifecycle(t *testing.T) {
+	t.Parallel()
+	bothModels(t, testQuotaLifecycle)
+}
 
-func quotaLife(t *testing.T, model func(*broker.Config)) {
+func testQuotaLifecycle(t *testing.T, model func(*broker.Config)) {
 	for version := range int16(2) {
 		t.Run(fmt.Sprintf("version %d", version), func(t *testing.T) {
 			p := dial(t, brokertest.Start(t, model).Plain)
@@ -49,6 +52,7 @@ func quotaLife(t *testing.T, model func(*broker.Config)) {
 
 // An error rejects the whole entry and names its cause. Other entries still apply.
 func TestAlterRejectsInvalidEntries(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	alice := entityOf(named("user", "alice"))
 	for _, c := range []struct {
@@ -113,9 +117,12 @@ func TestAlterRejectsInvalidEntries(t *testing.T) {
 	}
 }
 
-func TestAlterAcceptsBoundaryValues(t *testing.T) { bothModels(t, alterAcceptsOddValues) }
+func TestAlterAcceptsBoundaryValues(t *testing.T) {
+	t.Parallel()
+	bothModels(t, testAlterAcceptsBoundaryValues)
+}
 
-func alterAcceptsOddValues(t *testing.T, model func(*broker.Config)) {
+func testAlterAcceptsBoundaryValues(t *testing.T, model func(*broker.Config)) {
 	p := dial(t, brokertest.Start(t, model).Plain)
 	for _, c := range []struct {
 		key   string
@@ -132,9 +139,12 @@ func alterAcceptsOddValues(t *testing.T, model func(*broker.Config)) {
 }
 
 // A duplicate entity, in any component order, gets one result and is not altered.
-func TestAlterRejectsDuplicateEntity(t *testing.T) { bothModels(t, alterNamesAnEntityTwice) }
+func TestAlterRejectsDuplicateEntity(t *testing.T) {
+	t.Parallel()
+	bothModels(t, testAlterRejectsDuplicateEntity)
+}
 
-func alterNamesAnEntityTwice(t *testing.T, model func(*broker.Config)) {
+func testAlterRejectsDuplicateEntity(t *testing.T, model func(*broker.Config)) {
 	p := dial(t, brokertest.Start(t, model).Plain)
 	results := p.alterAll(1, false, entry("twice", set(kafka.ProducerByteRate, 1)), entry("once", set(kafka.ProducerByteRate, 2)),
 		entry("twice", set(kafka.ConsumerByteRate, 3)))
@@ -159,9 +169,12 @@ func alterNamesAnEntityTwice(t *testing.T, model func(*broker.Config)) {
 	}
 }
 
-func TestValidateOnlyChangesNothing(t *testing.T) { bothModels(t, validateOnlyChangesNothing) }
+func TestValidateOnlyChangesNothing(t *testing.T) {
+	t.Parallel()
+	bothModels(t, testValidateOnlyChangesNothing)
+}
 
-func validateOnlyChangesNothing(t *testing.T, model func(*broker.Config)) {
+func testValidateOnlyChangesNothing(t *testing.T, model func(*broker.Config)) {
 	p := dial(t, brokertest.Start(t, model).Plain)
 	p.alter("alice", set(kafka.ProducerByteRate, 1))
 	for _, o := range [][]message.AlterClientQuotasOp{
@@ -180,6 +193,7 @@ func validateOnlyChangesNothing(t *testing.T, model func(*broker.Config)) {
 }
 
 func TestDescribeFilters(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	p.alter("a", set(kafka.ProducerByteRate, 1))
 	p.alter("b", set(kafka.RequestPercentage, 2))
@@ -236,9 +250,12 @@ func TestDescribeFilters(t *testing.T) {
 	}
 }
 
-func TestQuotaNamesRoundTrip(t *testing.T) { bothModels(t, quotaNamesAreKept) }
+func TestQuotaNamesRoundTrip(t *testing.T) {
+	t.Parallel()
+	bothModels(t, testQuotaNamesRoundTrip)
+}
 
-func quotaNamesAreKept(t *testing.T, model func(*broker.Config)) {
+func testQuotaNamesRoundTrip(t *testing.T, model func(*broker.Config)) {
 	p := dial(t, brokertest.Start(t, model).Plain)
 	names := []string{"CN=app1", "CN=app1,O=x", "a/b", "a%2Fb", "a b", "\u00fc", "*", "<default>", "../x", "a\x00b", " ", strings.Repeat("n", 4096)}
 	want := userQuotas{}
@@ -256,9 +273,12 @@ func quotaNamesAreKept(t *testing.T, model func(*broker.Config)) {
 	}
 }
 
-func TestConcurrentQuotaAlterations(t *testing.T) { bothModels(t, quotasOfManyWriters) }
+func TestConcurrentQuotaAlterations(t *testing.T) {
+	t.Parallel()
+	bothModels(t, testConcurrentQuotaAlterations)
+}
 
-func quotasOfManyWriters(t *testing.T, model func(*broker.Config)) {
+func testConcurrentQuotaAlterations(t *testing.T, model func(*broker.Config)) {
 	b := brokertest.Start(t, model)
 	var writers sync.WaitGroup
 	for w := range 20 {
@@ -288,6 +308,7 @@ func quotasOfManyWriters(t *testing.T, model func(*broker.Config)) {
 // In the user model, an alteration copies the file's quotas into an override. Removing
 // the override's last key restores the file's quotas.
 func TestUserModelOverrideCopiesBase(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, withCredentials(t, `{"version":1,"users":[`+
 		`{"username":"alice","authType":"plain","plainPassword":"a","quotas":{"producerMaxByteRatePerBroker":1000,"consumerMaxByteRatePerBroker":2000}}]}`))
 	p := dial(t, b.Plain)
@@ -309,6 +330,7 @@ func TestUserModelOverrideCopiesBase(t *testing.T) {
 }
 
 func TestUserModelOverridesAreNotPersisted(t *testing.T) {
+	t.Parallel()
 	onDisk := withTempDataDir(t)
 	b := brokertest.Start(t, onDisk)
 	dial(t, b.Plain).alter("alice", set(kafka.ProducerByteRate, 5))
@@ -321,6 +343,7 @@ func TestUserModelOverridesAreNotPersisted(t *testing.T) {
 // Authorization precedes validation: even invalid entries get
 // CLUSTER_AUTHORIZATION_FAILED.
 func TestQuotasNeedAuthorization(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, withCredentials(t, `{"users":[{"username":"root","authType":"plain","plainPassword":"r"}]}`), func(c *broker.Config) {
 		c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:root"}}
 	})

@@ -36,10 +36,12 @@ func connectionAccepted(t *testing.T, address string) bool {
 // Once an address has used its burst, a new connection is held unread for the throttle
 // time and then closed (KIP-612).
 func TestIPConnectionQuota(t *testing.T) {
+	t.Parallel()
 	for _, entity := range [][]message.AlterClientQuotasEntity{
 		entityOf(named(kafka.EntityIP, "127.0.0.1")), entityOf(defaultOf(kafka.EntityIP)), entityOf(named(kafka.EntityIP, "127.0.1")), entityOf(named(kafka.EntityIP, "localhost")),
 	} {
 		t.Run(deref(entity[0].EntityName), func(t *testing.T) {
+			t.Parallel()
 			b := brokertest.Start(t, kafkaModel)
 			admin := dial(t, b.Plain)
 			admin.alterEntity(entity, set(kafka.ConnectionCreationRate, 1))
@@ -76,6 +78,7 @@ func TestIPConnectionQuota(t *testing.T) {
 
 // Two entity names can resolve to one address. Removing one keeps the other's quota.
 func TestIPQuotaAliases(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)
 	first, second := entityOf(named(kafka.EntityIP, "127.0.0.1")), entityOf(named(kafka.EntityIP, "127.0.1"))
@@ -107,8 +110,10 @@ func rejectsConnections(t *testing.T, b *brokertest.Broker) bool {
 }
 
 func TestIPQuotaSurvivesRestart(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"127.0.0.1", "127.0.1", "localhost"} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			dataDir := withTempDataDir(t)
 			b := brokertest.Start(t, kafkaModel, dataDir)
 			dial(t, b.Plain).alterEntity(entityOf(named(kafka.EntityIP, name)), set(kafka.ConnectionCreationRate, 1))
@@ -123,9 +128,11 @@ func TestIPQuotaSurvivesRestart(t *testing.T) {
 // Broker and listener connection rates delay connections and never reject them. They are
 // dynamic configs and survive a restart.
 func TestBrokerConnectionRate(t *testing.T) {
+	t.Parallel()
 	const rate, more = 20, 30
 	for _, property := range []string{"max.connection.creation.rate", "listener.name.plaintext.max.connection.creation.rate"} {
 		t.Run(property, func(t *testing.T) {
+			t.Parallel()
 			dataDir := withTempDataDir(t)
 			b := brokertest.Start(t, kafkaModel, dataDir)
 			p := dial(t, b.Plain)
@@ -170,6 +177,7 @@ func TestBrokerConnectionRate(t *testing.T) {
 
 // The per-listener property is validated and exists only for configured listeners.
 func TestConnectionRateProperties(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, func(c *broker.Config) {
 		c.Properties = map[string]string{"listener.name.sasl_plaintext.max.connection.creation.rate": "77"}
 	})

@@ -2,7 +2,6 @@ package integration
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -14,7 +13,6 @@ import (
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
-	"kaasd/internal/watch"
 )
 
 // fileQuota returns a credentials file with alice, who has the given quota fields, and
@@ -24,28 +22,9 @@ func fileQuota(produce string) string {
 		`{"username":"bob","authType":"plain","plainPassword":"b-secret"}]}`
 }
 
-// reloadCredentials replaces the credentials file and waits until it is applied.
-func reloadCredentials(t *testing.T, b *brokertest.Broker, path, content string) {
-	t.Helper()
-	replaceFile(t, path, content)
-	if r := b.Reload(watch.TriggerSignal); r.Err != nil {
-		t.Fatalf("reload: %v", r.Err)
-	}
-}
-
-func startWithCredentials(t *testing.T, content string, options ...func(*broker.Config)) (*brokertest.Broker, string) {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "credentials.json")
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	b := brokertest.Start(t, append(options, func(c *broker.Config) { c.CredentialsFile = path })...)
-	dial(t, b.Plain).newTopic("t")
-	return b, path
-}
-
 // A reload that raises or removes a quota unmutes its connections.
 func TestReloadReachesMutedConnections(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ name, then string }{
 		{"raise", `"producerMaxByteRatePerBroker":100000000`},
 		{"removal", ``},
@@ -68,6 +47,7 @@ func TestReloadReachesMutedConnections(t *testing.T) {
 // An override takes precedence over the file, across reloads, until its last key is
 // removed.
 func TestOverrideHidesTheFile(t *testing.T) {
+	t.Parallel()
 	b, path := startWithCredentials(t, fileQuota(`"producerMaxByteRatePerBroker":100000000`))
 	admin, alice := dial(t, b.Plain), dialAs(t, b.SASL, "alice", "a-secret")
 	if got := alice.mustProduce("t", batch(100_000)); got != 0 {
@@ -90,9 +70,12 @@ func TestOverrideHidesTheFile(t *testing.T) {
 }
 
 // The reload log line counts active, changed and overridden base quotas.
-func TestReloadLogsQuotaCounts(t *testing.T) { bothModels(t, reloadTellsWhatIsHidden) }
+func TestReloadLogsQuotaCounts(t *testing.T) {
+	t.Parallel()
+	bothModels(t, testReloadLogsQuotaCounts)
+}
 
-func reloadTellsWhatIsHidden(t *testing.T, model func(*broker.Config)) {
+func testReloadLogsQuotaCounts(t *testing.T, model func(*broker.Config)) {
 	core, lines := observer.New(zapcore.InfoLevel)
 	file := func(alice, bob, carol int) string {
 		user := func(name string, rate int) string {
@@ -118,6 +101,7 @@ func reloadTellsWhatIsHidden(t *testing.T, model func(*broker.Config)) {
 }
 
 func TestUnusualUsernamesHaveSeparateBuckets(t *testing.T) {
+	t.Parallel()
 	names := []string{"CN=app1", "CN=app1,O=x", "a/b", "a%2Fb", "a b", "\u00fc", "*", "<default>"}
 	file := `{"users":[`
 	for i, name := range names {

@@ -3,6 +3,7 @@ package integration
 import (
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 type alterer struct {
 	entity      []message.AlterClientQuotasEntity
 	sent, acked float64 // last value sent and last value acknowledged
-	acks        int
+	acks        atomic.Int64
 }
 
 // alterUntilClosed sets increasing values until the connection fails.
@@ -38,7 +39,7 @@ func (a *alterer) alterUntilClosed(p *rawClient) {
 			return
 		}
 		a.acked = a.sent
-		a.acks++
+		a.acks.Add(1)
 	}
 }
 
@@ -55,8 +56,9 @@ func TestQuotasSurviveKill(t *testing.T) {
 	for range kills {
 		var alterers sync.WaitGroup
 		for _, a := range all {
-			p := dial(t, k.Address)
+			p, before := dial(t, k.Address), a.acks.Load()
 			alterers.Go(func() { a.alterUntilClosed(p) })
+			eventually(t, "an alteration is acknowledged", func() bool { return a.acks.Load() > before })
 		}
 		<-time.After(time.Duration(rand.IntN(50)) * time.Millisecond)
 		k.KillAndRestart(t)
@@ -68,10 +70,7 @@ func TestQuotasSurviveKill(t *testing.T) {
 	}
 	acks := 0
 	for _, a := range all {
-		acks += a.acks
-	}
-	if acks == 0 {
-		t.Error("no alteration was acknowledged before a kill")
+		acks += int(a.acks.Load())
 	}
 	t.Logf("%d alterations acknowledged over %d kills, none lost", acks, kills)
 }

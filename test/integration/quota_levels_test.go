@@ -46,6 +46,7 @@ func levels() []level {
 
 // Removing a quota at any level unmutes the connection and clears the debt.
 func TestRemovalAtEveryLevel(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)
 	admin.clientID = "admin"
@@ -76,6 +77,7 @@ func TestRemovalAtEveryLevel(t *testing.T) {
 
 // The highest level with a value applies. Removing it activates the next one.
 func TestQuotaPrecedence(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)
 	admin.clientID = "admin"
@@ -110,6 +112,7 @@ type sharingCase struct {
 }
 
 func TestBucketSharing(t *testing.T) {
+	t.Parallel()
 	user, client := named(kafka.EntityUser, "alice"), named(kafka.EntityClientID, "c1")
 	anyUser, anyClient := defaultOf(kafka.EntityUser), defaultOf(kafka.EntityClientID)
 	c1, c2 := [2]string{"alice", "c1"}, [2]string{"alice", "c2"}
@@ -152,6 +155,7 @@ func TestBucketSharing(t *testing.T) {
 
 // Precedence is resolved separately for each quota key.
 func TestLevelsArePerKey(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)
 	admin.clientID = "admin"
@@ -170,6 +174,7 @@ func TestLevelsArePerKey(t *testing.T) {
 
 // A (user, client-id) quota does not throttle the user's other clients.
 func TestClientQuotaDoesNotAffectOtherClients(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)
 	admin.clientID = "admin"
@@ -200,6 +205,7 @@ func TestClientQuotaDoesNotAffectOtherClients(t *testing.T) {
 
 // Null and empty client IDs match the default entity and share one bucket.
 func TestMissingClientIDUsesDefaultQuota(t *testing.T) {
+	t.Parallel()
 	for i, entity := range [][]message.AlterClientQuotasEntity{
 		entityOf(defaultOf(kafka.EntityClientID)),
 		entityOf(named(kafka.EntityUser, anonymous), defaultOf(kafka.EntityClientID)),
@@ -226,6 +232,7 @@ func TestMissingClientIDUsesDefaultQuota(t *testing.T) {
 
 // Usernames match byte for byte, and an override outlives its user's credentials.
 func TestUnusualUsernamesAreThrottled(t *testing.T) {
+	t.Parallel()
 	names := []string{"CN=app1", "CN=app1,O=x", "a/b", "a%2Fb", "a b", "\u00fc", "*", "<default>"}
 	var accounts []account
 	for _, name := range names {
@@ -258,6 +265,7 @@ func TestUnusualUsernamesAreThrottled(t *testing.T) {
 // When a request exceeds two quotas, only the longer throttle is applied and counted for
 // the entity.
 func TestLongerThrottleApplies(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name            string
 		bytesPerSecond  float64
@@ -292,11 +300,12 @@ func TestLongerThrottleApplies(t *testing.T) {
 
 // The request quota applies to every API, and its throttle is capped at one window.
 func TestRequestQuota(t *testing.T) {
-	b := brokertest.Start(t, kafkaModel)
+	t.Parallel()
+	b := brokertest.Start(t, kafkaModel, func(c *broker.Config) { c.Quota.Windows.Size = time.Minute })
 	admin := dial(t, b.Plain)
 	admin.clientID = "admin"
 	limited := entityOf(named(kafka.EntityClientID, "peer"))
-	admin.alterEntity(limited, set(kafka.RequestPercentage, 1e-6))
+	admin.alterEntity(limited, set(kafka.RequestPercentage, 1e-9))
 	for name, send := range map[string]func(p *rawClient) int32{
 		"Metadata": func(p *rawClient) int32 {
 			return call[message.MetadataResponse](p, 12, &message.MetadataRequest{}).ThrottleTimeMs
@@ -310,8 +319,8 @@ func TestRequestQuota(t *testing.T) {
 			return int32(throttle.Milliseconds())
 		},
 	} {
-		if got := send(dial(t, b.Plain)); got != 1000 {
-			t.Errorf("%s is throttled for %d ms, want 1000", name, got)
+		if got := send(dial(t, b.Plain)); got != 60000 {
+			t.Errorf("%s is throttled for %d ms, want 60000", name, got)
 		}
 	}
 	awaitMuted(t, b, "request", 4)
@@ -324,6 +333,7 @@ func TestRequestQuota(t *testing.T) {
 
 // An unauthorized Produce request is charged, because the broker has read its bytes.
 func TestUnauthorizedProduceIsCharged(t *testing.T) {
+	t.Parallel()
 	b, _ := startWithCredentials(t, credentials(t, alice, bob), kafkaModel, func(c *broker.Config) {
 		c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:" + anonymous, "User:alice"}}
 	})
@@ -336,6 +346,7 @@ func TestUnauthorizedProduceIsCharged(t *testing.T) {
 
 // With quota.window.num=1 the burst is one window, and clients still make progress.
 func TestSingleQuotaWindow(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, kafkaModel, func(c *broker.Config) { c.Quota.Windows.Num, c.Quota.Windows.MutationNum = 1, 1 })
 	admin := dial(t, b.Plain)
 	admin.clientID = "admin"
@@ -349,8 +360,8 @@ func TestSingleQuotaWindow(t *testing.T) {
 	if got := p.mustProduce("t", batch(99_000)); got != 0 {
 		t.Errorf("99 kB at 100 kB/s are throttled for %v", got)
 	}
-	if got := p.mustProduce("t", batch(51_000)); got == 0 || got > 510*ms { // less any refill since the first request
-		t.Errorf("51 kB more are throttled for %v", got)
+	if got := p.mustProduce("t", batch(101_000)); got == 0 || got > 1010*ms { // less any refill since the first request
+		t.Errorf("101 kB more are throttled for %v", got)
 	}
 	want = append(want, 3, 4)
 	var got []int64

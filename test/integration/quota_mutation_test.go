@@ -32,6 +32,7 @@ func (p *rawClient) createTopics(version int16, validateOnly bool, partitions ma
 // While the bucket is in debt, CreateTopics v6+ rejects topics. Older versions create
 // them and throttle (KIP-599).
 func TestMutationQuota(t *testing.T) {
+	t.Parallel()
 	sizes := map[string]int32{"large": 30, "small": 1, "next": 1}
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)
@@ -68,6 +69,7 @@ func TestMutationQuota(t *testing.T) {
 
 // DeleteTopics is charged per deleted partition, CreatePartitions per added partition.
 func TestDeleteTopicsAndCreatePartitionsAreCharged(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, kafkaModel)
 	admin := dial(t, b.Plain)
 	admin.clientID = "admin"

@@ -21,6 +21,7 @@ import (
 )
 
 func TestQuotasSurviveRestart(t *testing.T) {
+	t.Parallel()
 	withRestarts(t, func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker) {
 		want := map[string]map[string]float64{}
 		admin := dial(t, b.Plain)
@@ -57,6 +58,7 @@ func TestQuotasSurviveRestart(t *testing.T) {
 // The user model warns about quotas that the kafka model stored, and neither applies nor
 // changes them.
 func TestUserModelIgnoresStoredQuotas(t *testing.T) {
+	t.Parallel()
 	dataDir := withTempDataDir(t)
 	b := brokertest.Start(t, dataDir, kafkaModel)
 	admin := dial(t, b.Plain)
@@ -92,6 +94,7 @@ func TestUserModelIgnoresStoredQuotas(t *testing.T) {
 // On a full disk an alteration fails and the old quota stays active. Alterations work
 // again once there is space.
 func TestAlterOnAFullDisk(t *testing.T) {
+	t.Parallel()
 	disk := vfs.NewCrash("/data")
 	b := brokertest.Start(t, kafkaModel, func(c *broker.Config) { c.DataDir, c.Storage.FS = "/data", disk })
 	admin := dial(t, b.Plain)
@@ -139,9 +142,11 @@ func TestAlterOnAFullDisk(t *testing.T) {
 // After a failed fsync the log's contents are unknown, so alterations fail until a
 // restart and the old quota stays active.
 func TestAlterAfterFsyncFailure(t *testing.T) {
+	t.Parallel()
 	disk := vfs.NewCrash("/data")
 	onDisk := func(c *broker.Config) { c.DataDir, c.Storage.FS = "/data", disk }
-	admin := dial(t, startDoomed(t, kafkaModel, onDisk))
+	b := brokertest.Start(t, kafkaModel, onDisk)
+	admin := dial(t, b.Plain)
 	admin.alter("a", set(kafka.ProducerByteRate, 100))
 	disk.Fail(func(call string) error {
 		if strings.HasPrefix(call, "sync") && strings.Contains(call, "metadata") {
@@ -158,10 +163,14 @@ func TestAlterAfterFsyncFailure(t *testing.T) {
 	if got := admin.allQuotas()[`user="a"`][kafka.ProducerByteRate]; got != 100 {
 		t.Errorf("quota = %v, want 100", got)
 	}
+	if err := b.TryStop(); err == nil {
+		t.Error("shutdown succeeded, want the fsync error")
+	}
 }
 
 // A request may alter 10,000 values. With one more, all of its entries are rejected.
 func TestAlterValueCountLimit(t *testing.T) {
+	t.Parallel()
 	dataDir := withTempDataDir(t)
 	b := brokertest.Start(t, kafkaModel, dataDir)
 	admin := dial(t, b.Plain)
@@ -200,6 +209,7 @@ func TestAlterValueCountLimit(t *testing.T) {
 // A request just below the size limit, with binary entity names, is applied and
 // persisted.
 func TestAlterAtRequestSizeLimit(t *testing.T) {
+	t.Parallel()
 	const limit = 8 << 20
 	dataDir := withTempDataDir(t)
 	small := func(c *broker.Config) { c.Network.MaxRequest = limit }
@@ -208,7 +218,7 @@ func TestAlterAtRequestSizeLimit(t *testing.T) {
 	var entries []message.AlterClientQuotasEntry
 	size := func() int { return len(admin.frame(1, &message.AlterClientQuotasRequest{Entries: entries})) - 4 }
 	const name = 4096
-	for i := range limit / (name + 100) {
+	for i := range limit / (name + 42) { // an entry has about 40 bytes besides its name
 		odd := make([]byte, name)
 		for j := range odd {
 			odd[j] = byte(i * j)
@@ -246,6 +256,7 @@ func TestAlterAtRequestSizeLimit(t *testing.T) {
 // In the kafka model, overrides apply per key and survive a reload. The API cannot
 // remove a base quota.
 func TestBaseAndOverridePerKey(t *testing.T) {
+	t.Parallel()
 	file := func(produce, fetch int) string {
 		return fileQuota(fmt.Sprintf(`"producerMaxByteRatePerBroker":%d,"consumerMaxByteRatePerBroker":%d`, produce, fetch))
 	}

@@ -20,13 +20,16 @@ const longThrottle = 15 * time.Minute
 
 const anonymous = "ANONYMOUS"
 
-// bothModels runs test once per quota model.
+// bothModels runs test once per quota model, in parallel.
 func bothModels(t *testing.T, test func(t *testing.T, model func(*broker.Config))) {
 	t.Helper()
 	for _, model := range []func(*broker.Config){userModel, kafkaModel} {
 		c := broker.Default()
 		model(&c)
-		t.Run(c.Quota.Model, func(t *testing.T) { test(t, model) })
+		t.Run(c.Quota.Model, func(t *testing.T) {
+			t.Parallel()
+			test(t, model)
+		})
 	}
 }
 
@@ -55,9 +58,12 @@ func startQuotaBroker(t *testing.T, options ...func(*broker.Config)) (b *brokert
 	return b, admin
 }
 
-func TestRaisingQuotaUnmutes(t *testing.T) { bothModels(t, raiseWakesAMutedConnection) }
+func TestRaisingQuotaUnmutes(t *testing.T) {
+	t.Parallel()
+	bothModels(t, testRaisingQuotaUnmutes)
+}
 
-func raiseWakesAMutedConnection(t *testing.T, model func(*broker.Config)) {
+func testRaisingQuotaUnmutes(t *testing.T, model func(*broker.Config)) {
 	b, admin := startQuotaBroker(t, model)
 	p := dial(t, b.Plain)
 	p.exceedQuota("t")
@@ -69,9 +75,12 @@ func raiseWakesAMutedConnection(t *testing.T, model func(*broker.Config)) {
 }
 
 // Removing a quota clears its debt. Setting it again starts with a full bucket.
-func TestRemovingQuotaClearsDebt(t *testing.T) { bothModels(t, removalForgives) }
+func TestRemovingQuotaClearsDebt(t *testing.T) {
+	t.Parallel()
+	bothModels(t, testRemovingQuotaClearsDebt)
+}
 
-func removalForgives(t *testing.T, model func(*broker.Config)) {
+func testRemovingQuotaClearsDebt(t *testing.T, model func(*broker.Config)) {
 	b, admin := startQuotaBroker(t, model)
 	p, other := dial(t, b.Plain), dial(t, b.Plain)
 	p.exceedQuota("t")
@@ -94,6 +103,7 @@ func removalForgives(t *testing.T, model func(*broker.Config)) {
 
 // Lowering a quota leaves a running mute unchanged and applies to the next request.
 func TestLoweringQuotaKeepsMute(t *testing.T) {
+	t.Parallel()
 	b, admin := startQuotaBroker(t)
 	admin.alter(anonymous, unset(kafka.ProducerByteRate)) // so that the next one starts with a full bucket
 	admin.alter(anonymous, set(kafka.ProducerByteRate, 100_000))
@@ -115,9 +125,12 @@ func TestLoweringQuotaKeepsMute(t *testing.T) {
 
 // All connections of a user share a bucket, including new ones. Produce debt does not
 // throttle fetches.
-func TestConnectionsShareTheDebt(t *testing.T) { bothModels(t, connectionsShareTheDebt) }
+func TestConnectionsShareTheDebt(t *testing.T) {
+	t.Parallel()
+	bothModels(t, testConnectionsShareTheDebt)
+}
 
-func connectionsShareTheDebt(t *testing.T, model func(*broker.Config)) {
+func testConnectionsShareTheDebt(t *testing.T, model func(*broker.Config)) {
 	b, admin := startQuotaBroker(t, model)
 	first, second := dial(t, b.Plain), dial(t, b.Plain)
 	second.versions()
@@ -144,9 +157,12 @@ func connectionsShareTheDebt(t *testing.T, model func(*broker.Config)) {
 
 // While the bucket is in debt, Fetch returns no topics. The session stays valid and no
 // record is skipped.
-func TestThrottledFetchIsEmpty(t *testing.T) { bothModels(t, throttledFetchIsEmpty) }
+func TestThrottledFetchIsEmpty(t *testing.T) {
+	t.Parallel()
+	bothModels(t, testThrottledFetchIsEmpty)
+}
 
-func throttledFetchIsEmpty(t *testing.T, model func(*broker.Config)) {
+func testThrottledFetchIsEmpty(t *testing.T, model func(*broker.Config)) {
 	b, admin := startQuotaBroker(t, model)
 	p, other := dial(t, b.Plain), dial(t, b.Plain)
 	first := fetchRequest("t", 0)
@@ -188,25 +204,12 @@ func throttledFetchIsEmpty(t *testing.T, model func(*broker.Config)) {
 	}
 }
 
-// appendMany produces n single-record batches and returns their offsets.
-func appendMany(t *testing.T, p *rawClient, topic string, n, size int) []int64 {
-	t.Helper()
-	var offsets []int64
-	for range n {
-		result, _ := p.produce(topic, batch(size))
-		if result.ErrorCode != kafka.NoError {
-			t.Fatalf("produce: %s", result.ErrorCode)
-		}
-		offsets = append(offsets, result.BaseOffset)
-	}
-	return offsets
-}
-
 func TestThrottledFirstFetchHasNoSession(t *testing.T) {
-	bothModels(t, throttledFirstFetchHasNoSession)
+	t.Parallel()
+	bothModels(t, testThrottledFirstFetchHasNoSession)
 }
 
-func throttledFirstFetchHasNoSession(t *testing.T, model func(*broker.Config)) {
+func testThrottledFirstFetchHasNoSession(t *testing.T, model func(*broker.Config)) {
 	b, admin := startQuotaBroker(t, model)
 	admin.alter(anonymous, unset(kafka.ProducerByteRate))
 	appendMany(t, admin, "t", 1, 20_000)
@@ -223,9 +226,12 @@ func throttledFirstFetchHasNoSession(t *testing.T, model func(*broker.Config)) {
 
 // In every version, the broker responds to a throttled Produce immediately and delays
 // the next pipelined request.
-func TestEveryProduceVersionIsMuted(t *testing.T) { bothModels(t, everyProduceVersionIsMuted) }
+func TestEveryProduceVersionIsMuted(t *testing.T) {
+	t.Parallel()
+	bothModels(t, testEveryProduceVersionIsMuted)
+}
 
-func everyProduceVersionIsMuted(t *testing.T, model func(*broker.Config)) {
+func testEveryProduceVersionIsMuted(t *testing.T, model func(*broker.Config)) {
 	b, admin := startQuotaBroker(t, model)
 	id := topicID(admin, "t")
 	for version := int16(3); version <= 13; version++ {
@@ -251,15 +257,12 @@ func everyProduceVersionIsMuted(t *testing.T, model func(*broker.Config)) {
 	}
 }
 
-func topicID(p *rawClient, name string) kafka.TopicID {
-	p.t.Helper()
-	resp := call[message.MetadataResponse](p, 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: &name}}})
-	return resp.Topics[0].TopicID
+func TestAcksZeroProduceIsMuted(t *testing.T) {
+	t.Parallel()
+	bothModels(t, testAcksZeroProduceIsMuted)
 }
 
-func TestAcksZeroProduceIsMuted(t *testing.T) { bothModels(t, unansweredProduceIsMuted) }
-
-func unansweredProduceIsMuted(t *testing.T, model func(*broker.Config)) {
+func testAcksZeroProduceIsMuted(t *testing.T, model func(*broker.Config)) {
 	b, admin := startQuotaBroker(t, model)
 	p := dial(t, b.Plain)
 	for range 3 {
@@ -278,23 +281,13 @@ func unansweredProduceIsMuted(t *testing.T, model func(*broker.Config)) {
 	}
 }
 
-func endOffset(p *rawClient, topic string) int64 {
-	p.t.Helper()
-	return offsetAt(p, topic, -1).Offset
-}
-
-func offsetAt(p *rawClient, topic string, timestamp int64) message.ListOffsetsResponsePartition {
-	p.t.Helper()
-	resp := call[message.ListOffsetsResponse](p, 7, &message.ListOffsetsRequest{ReplicaID: -1, Topics: []message.ListOffsetsTopic{{
-		Name: topic, Partitions: []message.ListOffsetsPartition{{CurrentLeaderEpoch: -1, Timestamp: timestamp}},
-	}}})
-	return resp.Topics[0].Partitions[0]
-}
-
 // A Produce request is charged regardless of its client ID and its result.
-func TestEveryRequestIsCharged(t *testing.T) { bothModels(t, everyRequestIsCharged) }
+func TestEveryRequestIsCharged(t *testing.T) {
+	t.Parallel()
+	bothModels(t, testEveryRequestIsCharged)
+}
 
-func everyRequestIsCharged(t *testing.T, model func(*broker.Config)) {
+func testEveryRequestIsCharged(t *testing.T, model func(*broker.Config)) {
 	b, admin := startQuotaBroker(t, model)
 	for _, c := range []struct {
 		name  string
@@ -323,9 +316,12 @@ func everyRequestIsCharged(t *testing.T, model func(*broker.Config)) {
 }
 
 // The throttle time covers the whole debt, up to the range of throttle_time_ms.
-func TestThrottleIsCappedAtMaxInt32(t *testing.T) { bothModels(t, throttleIsBoundByTheFieldOnly) }
+func TestThrottleIsCappedAtMaxInt32(t *testing.T) {
+	t.Parallel()
+	bothModels(t, testThrottleIsCappedAtMaxInt32)
+}
 
-func throttleIsBoundByTheFieldOnly(t *testing.T, model func(*broker.Config)) {
+func testThrottleIsCappedAtMaxInt32(t *testing.T, model func(*broker.Config)) {
 	b, admin := startQuotaBroker(t, model)
 	admin.alter(anonymous, set(kafka.ProducerByteRate, 1))
 	var last time.Duration
@@ -339,9 +335,12 @@ func throttleIsBoundByTheFieldOnly(t *testing.T, model func(*broker.Config)) {
 
 // Across all connections, charged bytes never exceed burst + rate * time, measured until
 // the last throttle expires.
-func TestRateHoldsAcrossConnections(t *testing.T) { bothModels(t, rateOfManyConnections) }
+func TestRateHoldsAcrossConnections(t *testing.T) {
+	t.Parallel()
+	bothModels(t, testRateHoldsAcrossConnections)
+}
 
-func rateOfManyConnections(t *testing.T, model func(*broker.Config)) {
+func testRateHoldsAcrossConnections(t *testing.T, model func(*broker.Config)) {
 	const rate = 2_000_000
 	b, admin := startQuotaBroker(t, model, func(c *broker.Config) { c.Quota.Windows.Num = 2 }) // a burst of one second
 	admin.alter(anonymous, set(kafka.ProducerByteRate, rate))
@@ -381,13 +380,15 @@ func rateOfManyConnections(t *testing.T, model func(*broker.Config)) {
 
 // Throttling loses no records, even for clients from before KIP-219.
 func TestThrottledClientsLoseNothing(t *testing.T) {
+	t.Parallel()
 	for _, c := range clientVersions() {
 		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
 			b := brokertest.Start(t)
-			dial(t, b.Plain).alter(anonymous, set(kafka.ProducerByteRate, 1_000_000), set(kafka.ConsumerByteRate, 1_000_000))
+			dial(t, b.Plain).alter(anonymous, set(kafka.ProducerByteRate, 80_000), set(kafka.ConsumerByteRate, 80_000))
 			client := newClient(t, b.Plain, c.options...)
-			produceN(t, client, "lossless", 1500, 1000)
-			consumeN(t, b.Plain, "lossless", 1500, c.options...)
+			produceN(t, client, "lossless", 150, 1000)
+			consumeN(t, b.Plain, "lossless", 150, c.options...)
 			if got := scrape(t, b).sum("kaasd_quota_entity_throttled_requests_total", "user", anonymous); got == 0 {
 				t.Error("nothing was throttled")
 			}

@@ -25,15 +25,12 @@ const waitTimeout = 30 * time.Second
 // eventually polls condition until it is true, and fails the test after waitTimeout.
 func eventually(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	ticker := time.NewTicker(2 * time.Millisecond)
-	defer ticker.Stop()
-	deadline := time.After(waitTimeout)
-	for !condition() {
-		select {
-		case <-ticker.C:
-		case <-deadline:
+	deadline := time.Now().Add(waitTimeout)
+	for delay := 2 * ms; !condition(); delay = min(2*delay, 100*ms) {
+		if time.Now().After(deadline) {
 			t.Fatalf("waiting until %s: timed out after %v", what, waitTimeout)
 		}
+		time.Sleep(delay)
 	}
 }
 

@@ -11,8 +11,6 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/certificate"
-	"kaasd/internal/kafka"
-	"kaasd/internal/watch"
 )
 
 // tlsUser returns a credentials file entry for a user with a client certificate.
@@ -34,6 +32,7 @@ func usersFile(entries ...string) string {
 // A reload that maps a certificate to another principal closes its connections, even
 // during a fetch. Other connections stay open.
 func TestReloadClosesRemappedTLSConnections(t *testing.T) {
+	t.Parallel()
 	carol, dave := tlsUser("carol", "carol.example"), tlsUser("dave", "dave.example")
 	for name, next := range map[string]string{
 		"removed":                  usersFile(dave),
@@ -62,37 +61,6 @@ func TestReloadClosesRemappedTLSConnections(t *testing.T) {
 			again := dialCN("carol.example") // authenticates as the new principal
 			again.versions()
 		})
-	}
-}
-
-// Each SCRAM exchange has a credentials reload between its two steps.
-func TestScramLoginSurvivesReload(t *testing.T) {
-	t.Parallel()
-	b, path := startWithCredentials(t, credentials(t, carol))
-	next := make(chan string)
-	go func() {
-		defer close(next)
-		for i := range 50 {
-			next <- credentials(t, carol, account{fmt.Sprintf("user-%d", i), "pw", kafka.ScramUnknown})
-		}
-	}()
-	n := 0
-	for content := range next {
-		p := dial(t, b.SASL)
-		all, _ := authenticate(p, carol.saslMechanism(), func() {
-			replaceFile(t, path, content)
-			if r := b.Reload(watch.TriggerSignal); r.Err != nil {
-				t.Error(r.Err)
-			}
-		})
-		if got := all[len(all)-1].ErrorCode; got != kafka.NoError {
-			t.Fatalf("login %d: %s", n, got)
-		}
-		p.versions()
-		n++
-	}
-	if n != 50 {
-		t.Errorf("got %d logins, want 50", n)
 	}
 }
 

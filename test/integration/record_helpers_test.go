@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"encoding/binary"
 	"testing"
 	"time"
 
@@ -68,4 +69,52 @@ func batches(t *testing.T, records []byte) []record.Batch {
 		all, records = append(all, first), rest
 	}
 	return all
+}
+
+// appendMany produces n single-record batches and returns their offsets.
+func appendMany(t *testing.T, p *rawClient, topic string, n, size int) []int64 {
+	t.Helper()
+	var offsets []int64
+	for range n {
+		result, _ := p.produce(topic, batch(size))
+		if result.ErrorCode != kafka.NoError {
+			t.Fatalf("produce: %s", result.ErrorCode)
+		}
+		offsets = append(offsets, result.BaseOffset)
+	}
+	return offsets
+}
+
+func topicID(p *rawClient, name string) kafka.TopicID {
+	p.t.Helper()
+	resp := call[message.MetadataResponse](p, 12, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: &name}}})
+	return resp.Topics[0].TopicID
+}
+
+func endOffset(p *rawClient, topic string) int64 {
+	p.t.Helper()
+	return offsetAt(p, topic, -1).Offset
+}
+
+func offsetAt(p *rawClient, topic string, timestamp int64) message.ListOffsetsResponsePartition {
+	p.t.Helper()
+	resp := call[message.ListOffsetsResponse](p, 7, &message.ListOffsetsRequest{ReplicaID: -1, Topics: []message.ListOffsetsTopic{{
+		Name: topic, Partitions: []message.ListOffsetsPartition{{CurrentLeaderEpoch: -1, Timestamp: timestamp}},
+	}}})
+	return resp.Topics[0].Partitions[0]
+}
+
+// idempotentBatch returns a two-record batch of an idempotent producer.
+func idempotentBatch(id int64, epoch int16, sequence int32) record.Batch {
+	now := time.Now().UnixMilli()
+	return record.NewBuilder(record.None).Add(now, nil, []byte("a")).Add(now, nil, []byte("b")).Producer(id, epoch, sequence).Batch()
+}
+
+// updateCRC recomputes the checksum of a modified batch.
+func updateCRC(b record.Batch) { binary.BigEndian.PutUint32(b[17:], b.Sum()) }
+
+// fetchOne sends a Fetch request and returns the result of its first partition.
+func (p *rawClient) fetchOne(version int16, req *message.FetchRequest) message.FetchResponsePartition {
+	p.t.Helper()
+	return call[message.FetchResponse](p, version, req).Responses[0].Partitions[0]
 }

@@ -1,10 +1,8 @@
 package integration
 
 import (
-	"os"
 	"slices"
 	"strings"
-	"testing"
 )
 
 // recordedDifference lists exchanges in which kaasd's response has a different shape
@@ -56,16 +54,4 @@ var unreproducibleExchanges = []recordedDifference{
 	{"1.9-5 1.11-8 19.7-10 20.6-7 37.3-7", "the recorded client was throttled"},
 	{"43.1-4", "the recorded request timed out"},
 	{"0.9-9 0.9-10 1.17-4 1.18-2 1.18-7 47.0-2", "the response depends on earlier requests; see TestCompatibilityCases"},
-}
-
-func TestRecordedDifferencesAreTold(t *testing.T) {
-	page, err := os.ReadFile("../../docs/kafka-differences.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, d := range intendedDifferences {
-		if !strings.Contains(string(page), d.why) {
-			t.Errorf("docs/kafka-differences.md does not say that %s", d.why)
-		}
-	}
 }

@@ -1,11 +1,13 @@
 package integration
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"os"
+	"sync"
 	"testing"
 
 	"kaasd/internal/broker"
@@ -33,23 +35,33 @@ type exchange struct {
 // lists the earlier exchanges on its connection.
 func (r *exchange) needsSASL() bool { return r.Before != nil }
 
-// recordings returns all exchanges, ordered by API key and version.
+// recordings returns all exchanges, ordered by API key and version. Tests share them
+// and must not modify them.
 func recordings(t *testing.T) []*exchange {
 	t.Helper()
-	f, err := os.Open("../../internal/codec/message/testdata/recorded.jsonl")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	var all []*exchange
-	for lines := json.NewDecoder(f); lines.More(); {
-		var r exchange
-		if err := lines.Decode(&r); err != nil {
-			t.Fatal(err)
-		}
-		all = append(all, &r)
-	}
+	all, err := loadRecordings()
+	noErrors(t, err)
 	return all
+}
+
+var loadRecordings = sync.OnceValues(func() ([]*exchange, error) {
+	return readJSONLines[*exchange]("../../internal/codec/message/testdata/recorded.jsonl")
+})
+
+func readJSONLines[T any](path string) ([]T, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	var all []T
+	for lines := json.NewDecoder(bytes.NewReader(data)); lines.More(); {
+		var value T
+		if err := lines.Decode(&value); err != nil {
+			return nil, err
+		}
+		all = append(all, value)
+	}
+	return all, nil
 }
 
 type hexText []byte
@@ -63,6 +75,7 @@ func (h *hexText) UnmarshalText(text []byte) (err error) {
 // TestRecordedExchanges replays each recorded request and compares the outcome and the
 // shape of the response with Kafka's. differenceReason lists the exceptions.
 func TestRecordedExchanges(t *testing.T) {
+	t.Parallel()
 	all := recordings(t)
 	if len(all) != 1535 {
 		t.Fatalf("%d exchanges, want 1535", len(all))
@@ -86,6 +99,7 @@ func TestRecordedExchanges(t *testing.T) {
 
 // replay sends the request to a new broker and returns how the response differs, or "".
 func (r *exchange) replay(t *testing.T, byID map[string]*exchange) string {
+	r = new(*r) // Outcome may change below
 	key, version, _ := codec.PeekKey(r.Request)
 	dataDir := func(*broker.Config) {}
 	if key == kafka.KeyDescribeLogDirs {

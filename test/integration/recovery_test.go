@@ -19,6 +19,7 @@ import (
 
 // Recovery keeps the valid batches before a corrupt tail and appends after them.
 func TestRecoveryTruncatesCorruptTail(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	b := brokertest.Start(t, withDataDir(dir))
 	p := dial(t, b.Plain)
@@ -86,6 +87,7 @@ func TestRecoveryTruncatesCorruptTail(t *testing.T) {
 
 // A corrupt or missing index causes no data loss, wrong lookup or early retention.
 func TestRecoveryFromCorruptIndexes(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	b := brokertest.Start(t, withDataDir(dir))
 	p := dial(t, b.Plain)
@@ -155,6 +157,7 @@ func appendTo(path string, data []byte) error {
 
 // With log.flush=always, responses that wait for fsync are pipelined in order.
 func TestFlushAlwaysPipelinesResponses(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	always := func(c *broker.Config) { withDataDir(dir)(c); c.Storage.Flush = storage.FlushAlways }
 	b := brokertest.Start(t, always)

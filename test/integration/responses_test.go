@@ -10,6 +10,7 @@ import (
 
 // A waiting fetch delays later responses on its own connection only.
 func TestResponsesKeepRequestOrder(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	client := newHealthyClient(t, b)
 	client.newTopic("t")
@@ -46,6 +47,7 @@ func TestResponsesKeepRequestOrder(t *testing.T) {
 // Records is empty, not null, for an empty partition, an out-of-range offset and an
 // unknown topic.
 func TestRecordsAreNeverNull(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	id := p.newTopic("t")
 	for version := int16(4); version <= 18; version++ {
@@ -65,6 +67,7 @@ func TestRecordsAreNeverNull(t *testing.T) {
 }
 
 func TestTopicDeletionCompletesWaitingFetch(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	admin, p := dial(t, b.Plain), dial(t, b.Plain)
 	admin.newTopic("t")

@@ -48,6 +48,7 @@ func withRestarts(t *testing.T, test func(t *testing.T, b *brokertest.Broker, re
 
 // Topic IDs, partition counts, configs and the cluster ID are persistent.
 func TestTopicsSurviveRestart(t *testing.T) {
+	t.Parallel()
 	withRestarts(t, func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker) {
 		describe := func(b *brokertest.Broker) (any, any, string) {
 			admin := kadm.NewClient(newClient(t, b.Plain))
@@ -117,6 +118,7 @@ func TestTopicsSurviveRestart(t *testing.T) {
 
 // Records and the log start and end offsets are persistent.
 func TestRecordsSurviveRestart(t *testing.T) {
+	t.Parallel()
 	withRestarts(t, func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker) {
 		producer := newClient(t, b.Plain)
 		produceN(t, producer, "t", 500, 100)
@@ -148,12 +150,6 @@ func TestRecordsSurviveRestart(t *testing.T) {
 	})
 }
 
-// idempotentBatch returns a two-record batch of an idempotent producer.
-func idempotentBatch(id int64, epoch int16, sequence int32) record.Batch {
-	now := time.Now().UnixMilli()
-	return record.NewBuilder(record.None).Add(now, nil, []byte("a")).Add(now, nil, []byte("b")).Producer(id, epoch, sequence).Batch()
-}
-
 func (p *rawClient) newProducer() int64 {
 	p.t.Helper()
 	resp := call[message.InitProducerIdResponse](p, 4, &message.InitProducerIdRequest{ProducerID: -1, ProducerEpoch: -1})
@@ -166,6 +162,7 @@ func (p *rawClient) newProducer() int64 {
 // Across restarts, producer IDs are never reused and a duplicate batch gets its original
 // offset.
 func TestProducerStateSurvivesRestart(t *testing.T) {
+	t.Parallel()
 	withRestarts(t, func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker) {
 		p := dial(t, b.Plain)
 		p.newTopic("t")
@@ -219,6 +216,7 @@ func TestProducerStateSurvivesRestart(t *testing.T) {
 // Each start increases the leader epoch. Batches carry it, OffsetForLeaderEpoch returns
 // where each epoch ends, and Fetch validates it.
 func TestLeaderEpochsSurviveRestart(t *testing.T) {
+	t.Parallel()
 	withRestarts(t, func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker) {
 		dial(t, b.Plain).newTopic("t")
 		var epochs []int32
@@ -264,6 +262,7 @@ func TestLeaderEpochsSurviveRestart(t *testing.T) {
 
 // ListOffsets finds the first record at or after a timestamp, even within a batch.
 func TestTimestampLookupSurvivesRestart(t *testing.T) {
+	t.Parallel()
 	base := time.Now().UnixMilli() - 1000
 	all := map[string][]record.Batch{}
 	for _, ts := range []int64{2, 4, 6, 8} {
@@ -303,9 +302,10 @@ func TestTimestampLookupSurvivesRestart(t *testing.T) {
 }
 
 func TestDataDirIsLocked(t *testing.T) {
+	t.Parallel()
 	dataDir := withTempDataDir(t)
 	b := brokertest.Start(t, dataDir)
-	if err := startsNot(dataDir); err == nil {
+	if err := startError(t, dataDir); err == nil {
 		t.Error("a second broker started on the same data directory")
 	}
 	dial(t, b.Plain).versions()

@@ -69,6 +69,7 @@ func credentials(t *testing.T, accounts ...account) string {
 
 // Quotas are charged to the authenticated user, even if SCRAM escapes part of the name.
 func TestAuthenticatedUserIsCharged(t *testing.T) {
+	t.Parallel()
 	accounts := []account{
 		{"p", "p-secret", kafka.ScramUnknown}, {"s256", "256-secret", kafka.ScramSHA256}, {"s512", "512-secret", kafka.ScramSHA512},
 		{"a,b", "p,=x", kafka.ScramSHA512}, {"a=b", "x", kafka.ScramSHA256}, {"a=2Cb", "=2C", kafka.ScramSHA512}, {"\u00fc", "\u00fc", kafka.ScramSHA512},
@@ -87,6 +88,7 @@ func TestAuthenticatedUserIsCharged(t *testing.T) {
 }
 
 func TestBadLogins(t *testing.T) {
+	t.Parallel()
 	accounts := []account{{"p", "p-secret", kafka.ScramUnknown}, {"s256", "256-secret", kafka.ScramSHA256}, {"s512", "512-secret", kafka.ScramSHA512}}
 	b, _ := startWithCredentials(t, credentials(t, accounts...))
 	for _, a := range accounts {
@@ -131,6 +133,7 @@ func authenticate(p *rawClient, m sasl.Mechanism, between func()) ([]*message.Sa
 
 // Known and unknown users fail with the same steps, response and minimum delay.
 func TestFailedLoginsAreIndistinguishable(t *testing.T) {
+	t.Parallel()
 	accounts := []account{{"p", "p-secret", kafka.ScramUnknown}, {"s256", "256-secret", kafka.ScramSHA256}, {"s512", "512-secret", kafka.ScramSHA512}}
 	b, _ := startWithCredentials(t, credentials(t, accounts...))
 	for _, a := range accounts {
@@ -160,6 +163,7 @@ func TestFailedLoginsAreIndistinguishable(t *testing.T) {
 
 // A malformed token fails in the same way as a wrong password.
 func TestMalformedTokens(t *testing.T) {
+	t.Parallel()
 	b, _ := startWithCredentials(t, credentials(t, account{"s512", "512-secret", kafka.ScramSHA512}, account{"p", "p-secret", kafka.ScramUnknown}))
 	for _, c := range []struct{ mechanism, token string }{
 		{"PLAIN", ""}, {"PLAIN", "p"}, {"PLAIN", "\x00p"}, {"PLAIN", "\x00p\x00"}, {"PLAIN", "\x00\x00p-secret"}, {"PLAIN", "q\x00p\x00p-secret"},
@@ -179,6 +183,7 @@ func TestMalformedTokens(t *testing.T) {
 
 // The error response lists the enabled mechanisms.
 func TestUnsupportedSASLMechanism(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	for version := range int16(2) {
 		p := dial(t, b.SASL)
@@ -194,6 +199,7 @@ func TestUnsupportedSASLMechanism(t *testing.T) {
 
 // After SaslHandshake v0, tokens have no request header and a failure gets no response.
 func TestRawTokens(t *testing.T) {
+	t.Parallel()
 	b, _ := startWithCredentials(t, credentials(t, account{"p", "p-secret", kafka.ScramUnknown}))
 	handshake := func() *rawClient {
 		p := dial(t, b.SASL)
@@ -216,6 +222,7 @@ func TestRawTokens(t *testing.T) {
 // ApiVersions works before and after authentication. A second handshake, or a token
 // without a handshake, is an error.
 func TestSASLRequestOrder(t *testing.T) {
+	t.Parallel()
 	b, _ := startWithCredentials(t, credentials(t, account{"p", "p-secret", kafka.ScramUnknown}))
 	p := dial(t, b.SASL)
 	before := p.versions()

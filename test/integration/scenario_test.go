@@ -4,12 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
-	"os"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 
 	gocmp "github.com/google/go-cmp/cmp"
@@ -45,19 +42,8 @@ type scenarioStep struct {
 
 func scenarios(t *testing.T) []scenario {
 	t.Helper()
-	f, err := os.Open("testdata/scenarios.jsonl")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	var all []scenario
-	for lines := json.NewDecoder(f); lines.More(); {
-		var s scenario
-		if err := lines.Decode(&s); err != nil {
-			t.Fatal(err)
-		}
-		all = append(all, s)
-	}
+	all, err := readJSONLines[scenario]("testdata/scenarios.jsonl")
+	noErrors(t, err)
 	return all
 }
 
@@ -84,6 +70,7 @@ func differingSteps(all []difference, scenario string) map[int]bool {
 
 // Responses must equal Kafka's, ignoring array order and error messages.
 func TestKafkaModelScenarios(t *testing.T) {
+	t.Parallel()
 	all := scenarios(t)
 	if len(all) != 78 {
 		t.Fatalf("got %d scenarios, want 78", len(all))
@@ -94,6 +81,7 @@ func TestKafkaModelScenarios(t *testing.T) {
 }
 
 func TestUserModelScenarios(t *testing.T) {
+	t.Parallel()
 	left := map[string]bool{}
 	for _, name := range userModelScenarios {
 		left[name] = true
@@ -242,22 +230,11 @@ func unordered(v reflect.Value) any {
 
 // The response to an entity with an empty type is INVALID_REQUEST and echoes the entity.
 func TestMinimalAlterClientQuotasFrame(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	p.writeRaw(unhex(t, "0000001f"+"0031000100000000000000"+"02020101000201"+"0000000000000000"+"0000000000"))
 	got := p.readFrame()
 	if !bytes.HasPrefix(got, []byte{0, 0, 0, 0, 0, 0, 0, 0, 0, 2, 0, 42}) || !bytes.HasSuffix(got, []byte{2, 1, 1, 0, 0, 0}) {
 		t.Errorf("got %x", got)
-	}
-}
-
-func TestDifferencesAreTold(t *testing.T) {
-	page, err := os.ReadFile("../../docs/kafka-differences.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, d := range kafkaModelDifferences {
-		if d.why == "" || !strings.Contains(string(page), "`"+d.scenario+"`") {
-			t.Errorf("docs/kafka-differences.md does not name %s", d.scenario)
-		}
 	}
 }

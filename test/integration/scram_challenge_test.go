@@ -32,6 +32,7 @@ func (p *rawClient) scramChallenge(name string, m kafka.ScramMechanism) (salt []
 // length and iterations of the active credentials, and a salt that is stable across
 // restarts.
 func TestScramChallengeHidesUnknownUsers(t *testing.T) {
+	t.Parallel()
 	dataDir := withTempDataDir(t)
 	b, path := startWithCredentials(t, credentials(t), dataDir)
 	parameters := func(name string, m kafka.ScramMechanism) string {

@@ -48,6 +48,7 @@ func (p *rawClient) loginAs(a account) kafka.Code {
 
 // A credential set through the API takes precedence over the file until it is deleted.
 func TestAPICredentialOverridesFile(t *testing.T) {
+	t.Parallel()
 	b, _ := startWithCredentials(t, credentials(t, carol))
 	admin := dial(t, b.Plain)
 	other := account{"carol", "another", kafka.ScramSHA512}
@@ -73,6 +74,7 @@ func TestAPICredentialOverridesFile(t *testing.T) {
 // Deleting a user's last credential closes the user's connections. The connection that
 // sent the request gets its response first.
 func TestDeletingLastCredentialClosesConnections(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	admin := dial(t, b.Plain)
 	one, two := account{"u", "one", kafka.ScramSHA256}, account{"u", "two", kafka.ScramSHA512}
@@ -93,6 +95,7 @@ func TestDeletingLastCredentialClosesConnections(t *testing.T) {
 }
 
 func TestAPICredentialsSurviveRestart(t *testing.T) {
+	t.Parallel()
 	dataDir := withTempDataDir(t)
 	b := brokertest.Start(t, dataDir)
 	admin := dial(t, b.Plain)
@@ -111,6 +114,7 @@ func TestAPICredentialsSurviveRestart(t *testing.T) {
 
 // A user who is removed from the file but has an API credential stays connected.
 func TestAPICredentialSurvivesRemovalFromFile(t *testing.T) {
+	t.Parallel()
 	b, path := startWithCredentials(t, credentials(t, carol, bob))
 	apiUser := account{"carol", "given", kafka.ScramSHA256}
 	dial(t, b.Plain).upsertScram(apiUser)
@@ -127,6 +131,7 @@ func TestAPICredentialSurvivesRemovalFromFile(t *testing.T) {
 }
 
 func TestCredentialDeletionFailsPendingLogin(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	admin := dial(t, b.Plain)
 	apiUser := account{"u", "u-secret", kafka.ScramSHA512}
@@ -137,4 +142,38 @@ func TestCredentialDeletionFailsPendingLogin(t *testing.T) {
 		t.Errorf("got %s, want SASL_AUTHENTICATION_FAILED", got)
 	}
 	p.expectClosed()
+}
+
+// kafka-configs.sh sends DescribeUserScramCredentials when it describes user quotas.
+func TestScramUsersAreDescribed(t *testing.T) {
+	t.Parallel()
+	b, _ := startWithCredentials(t, credentials(t, alice, carol, account{"dave", "d-secret", kafka.ScramSHA256}))
+	p := dial(t, b.Plain)
+	describe := func(names ...string) map[string]kafka.Code {
+		req := &message.DescribeUserScramCredentialsRequest{}
+		for _, n := range names {
+			req.Users = append(req.Users, message.DescribeUserScramCredentialsUser{Name: n})
+		}
+		resp := call[message.DescribeUserScramCredentialsResponse](p, 0, req)
+		if resp.ErrorCode != kafka.NoError {
+			t.Fatalf("%v: %s", names, resp.ErrorCode)
+		}
+		codes := map[string]kafka.Code{}
+		for _, r := range resp.Results {
+			codes[r.User] = r.ErrorCode
+			for _, c := range r.CredentialInfos {
+				if want := map[string]int8{"dave": 1, "carol": 2}[r.User]; c.Mechanism != want || c.Iterations < 4096 {
+					t.Errorf("%s: mechanism %d, %d iterations", r.User, c.Mechanism, c.Iterations)
+				}
+			}
+		}
+		return codes
+	}
+	if got := describe(); len(got) != 2 || got["carol"] != 0 || got["dave"] != 0 {
+		t.Errorf("all users: got %v, want carol and dave", got)
+	}
+	const noSuch = kafka.Code(91) // RESOURCE_NOT_FOUND
+	if got := describe("carol", "alice", "nobody"); len(got) != 3 || got["carol"] != 0 || got["alice"] != noSuch || got["nobody"] != noSuch {
+		t.Errorf("by name: %v", got)
+	}
 }

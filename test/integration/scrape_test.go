@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"encoding/json"
 	"io"
 	"net/http"
 	"strings"
@@ -17,18 +18,8 @@ import (
 // httpGet returns the status and body of an HTTP endpoint.
 func httpGet(t *testing.T, b *brokertest.Broker, path string) (int, string) {
 	t.Helper()
-	client := http.Client{Timeout: waitTimeout}
-	defer client.CloseIdleConnections()
-	resp, err := client.Get("http://" + b.HTTP + path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = resp.Body.Close() }()
-	body, err := io.ReadAll(resp.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return resp.StatusCode, string(body)
+	status, _, body := httpRequest(t, b, http.MethodGet, path)
+	return status, body
 }
 
 // metricFamilies is a parsed /metrics response, keyed by family name.
@@ -83,3 +74,39 @@ func awaitMuted(t *testing.T, b *brokertest.Broker, quota string, n int) {
 }
 
 const ms = time.Millisecond
+
+// getJSON decodes the response of an HTTP endpoint and rejects unknown fields.
+func getJSON[T any](t *testing.T, b *brokertest.Broker, path string) T {
+	t.Helper()
+	status, body := httpGet(t, b, path)
+	if status != http.StatusOK || !strings.HasSuffix(body, "}\n") {
+		t.Fatalf("%s: %d %s", path, status, body)
+	}
+	var doc T
+	decoder := json.NewDecoder(strings.NewReader(body))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&doc); err != nil {
+		t.Fatalf("%s: %v", path, err)
+	}
+	return doc
+}
+
+func httpRequest(t *testing.T, b *brokertest.Broker, method, path string) (int, http.Header, string) {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), method, "http://"+b.HTTP+path, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	client := http.Client{Timeout: waitTimeout}
+	defer client.CloseIdleConnections()
+	resp, err := client.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	body, err := io.ReadAll(resp.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return resp.StatusCode, resp.Header, string(body)
+}

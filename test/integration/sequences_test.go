@@ -1,21 +1,17 @@
 package integration
 
 import (
-	"encoding/binary"
 	"math"
 	"testing"
 
 	"kaasd/internal/broker/brokertest"
-	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
 )
-
-// updateCRC recomputes the checksum of a modified batch.
-func updateCRC(b record.Batch) { binary.BigEndian.PutUint32(b[17:], b.Sum()) }
 
 // Sequence numbers wrap from 2^31-1 to 0, within or between batches. Deduplication works
 // across the wrap and across a restart.
 func TestSequencesWrap(t *testing.T) {
+	t.Parallel()
 	withRestarts(t, func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker) {
 		p := dial(t, b.Plain)
 		p.newTopic("inside")
@@ -47,6 +43,7 @@ func TestSequencesWrap(t *testing.T) {
 
 // A new epoch must start at sequence 0 and fences older epochs.
 func TestProducerEpochs(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("t")
 	for _, s := range []struct {

@@ -64,6 +64,7 @@ func trustTestStores(t *testing.T) *tls.Config {
 }
 
 func TestConfiguredPasswordsWorkAndStayHidden(t *testing.T) {
+	t.Parallel()
 	core, logs := observer.New(zap.DebugLevel)
 	b := startFromProperties(t, zap.New(core), secureProperties, map[string]string{"KAFKA_CLIENT_USERS": "bob", "KAFKA_CLIENT_PASSWORDS": "env-secret"})
 	_, _, output := httpRequest(t, b, http.MethodGet, "/v1/status")
@@ -90,6 +91,7 @@ func TestConfiguredPasswordsWorkAndStayHidden(t *testing.T) {
 }
 
 func TestEnabledProtocolsLimitTLSVersions(t *testing.T) {
+	t.Parallel()
 	versions := map[string]uint16{"TLSv1.2": tls.VersionTLS12, "TLSv1.3": tls.VersionTLS13}
 	for enabled := range versions {
 		b := startFromProperties(t, zap.NewNop(), secureProperties, map[string]string{"KAFKA_SSL_ENABLED_PROTOCOLS": enabled})
@@ -108,6 +110,7 @@ func TestEnabledProtocolsLimitTLSVersions(t *testing.T) {
 }
 
 func TestRetentionCheckIntervalIsConfigurable(t *testing.T) {
+	t.Parallel()
 	b := startFromProperties(t, zap.NewNop(), "listeners=PLAINTEXT://127.0.0.1:0\nlog.retention.ms=1\n", map[string]string{
 		"KAFKA_LOG_RETENTION_CHECK_INTERVAL_MS": "20",
 		"KAFKA_LOG_FLUSH_INTERVAL_MS":           "9223372036854775807",

@@ -1,19 +1,19 @@
 package integration
 
 import (
-	"context"
 	"net"
 	"os"
 	"path/filepath"
 	"strconv"
 	"testing"
-	"time"
 
 	"go.uber.org/zap"
 
 	"kaasd/internal/broker"
+	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/internal/watch"
 )
 
 // withCredentials configures a credentials file with the given content.
@@ -66,48 +66,44 @@ func (p *rawClient) login(user, password string) kafka.Code {
 	return call[message.SaslAuthenticateResponse](p, 2, &message.SaslAuthenticateRequest{AuthBytes: token}).ErrorCode
 }
 
-// startsNot gives the error of a broker that cannot be made.
-func startsNot(options ...func(*broker.Config)) error {
-	c := broker.Default()
-	c.Listeners[0].Address, c.HTTP.Listen = "127.0.0.1:0", ""
-	for _, change := range options {
-		change(&c)
-	}
-	b, err := broker.New(c, zap.NewNop())
-	if err != nil {
-		return err
-	}
-	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
-	defer stop()
-	return b.Run(ctx)
-}
-
-// startDoomed runs a broker that cannot end well, until the test ends, and gives
-// the address of its first listener.
-func startDoomed(t *testing.T, options ...func(*broker.Config)) string {
+// startError starts a broker and returns the startup error, if any.
+func startError(t *testing.T, options ...func(*broker.Config)) error {
 	t.Helper()
-	c := broker.Default()
-	c.Listeners[0].Address, c.HTTP.Listen = "127.0.0.1:0", ""
-	for _, change := range options {
-		change(&c)
-	}
-	b, err := broker.New(c, zap.NewNop())
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- b.Run(ctx) }()
-	t.Cleanup(func() {
-		stop()
-		if err := <-ended; err == nil {
-			t.Error("the broker ended well")
-		}
-	})
-	<-b.Ready()
-	return b.Listeners()[0].Address
+	_, err := brokertest.Try(t, zap.NewNop(), options...)
+	return err
 }
 
 func hostPort(host string, port int32) string {
 	return net.JoinHostPort(host, strconv.Itoa(int(port)))
 }
+
+func noErrors(t *testing.T, errs ...error) {
+	t.Helper()
+	for _, err := range errs {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func startWithCredentials(t *testing.T, content string, options ...func(*broker.Config)) (*brokertest.Broker, string) {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "credentials.json")
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	b := brokertest.Start(t, append(options, func(c *broker.Config) { c.CredentialsFile = path })...)
+	dial(t, b.Plain).newTopic("t")
+	return b, path
+}
+
+// reloadCredentials replaces the credentials file and waits until it is applied.
+func reloadCredentials(t *testing.T, b *brokertest.Broker, path, content string) {
+	t.Helper()
+	replaceFile(t, path, content)
+	if r := b.Reload(watch.TriggerSignal); r.Err != nil {
+		t.Fatalf("reload: %v", r.Err)
+	}
+}
+
+func noRebalanceDelay(c *broker.Config) { c.Properties["group.initial.rebalance.delay.ms"] = "0" }

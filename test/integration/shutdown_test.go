@@ -117,9 +117,12 @@ func storedNumbers(t *testing.T, p *rawClient) map[int64]uint64 {
 }
 
 // Muted connections, idle connections and waiting fetches do not delay shutdown.
-func TestShutdownInterruptsWaits(t *testing.T) { bothModels(t, stopWaitsForNobody) }
+func TestShutdownInterruptsWaits(t *testing.T) {
+	t.Parallel()
+	bothModels(t, testShutdownInterruptsWaits)
+}
 
-func stopWaitsForNobody(t *testing.T, model func(*broker.Config)) {
+func testShutdownInterruptsWaits(t *testing.T, model func(*broker.Config)) {
 	b, admin := startQuotaBroker(t, model)
 	admin.alter(anonymous, unset(kafka.ConsumerByteRate))
 	muted, waiting, idle := dial(t, b.Plain), dial(t, b.Plain), dial(t, b.Plain)

@@ -18,13 +18,13 @@ import (
 )
 
 func TestStartupErrorsNameTheCause(t *testing.T) {
+	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = taken.Close() }()
 	_, port, _ := net.SplitHostPort(taken.Addr().String())
-	inMemory := func(c *broker.Config) { c.DataDir = broker.InMemory }
 	for _, c := range []struct {
 		name     string
 		change   func(*broker.Config)
@@ -40,7 +40,7 @@ func TestStartupErrorsNameTheCause(t *testing.T) {
 		{"a bad value", func(c *broker.Config) { c.Properties["num.partitions"] = "many" }, []string{"num.partitions", "many"}, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			err := startsNot(inMemory, c.change)
+			err := startError(t, c.change)
 			var bad *broker.BadFile
 			if err == nil || errors.As(err, &bad) != c.badFile {
 				t.Fatalf("got %v", err)
@@ -57,6 +57,7 @@ func TestStartupErrorsNameTheCause(t *testing.T) {
 // The broker starts with a missing or empty credentials file and loads it once it
 // appears.
 func TestStartWithoutCredentials(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "credentials.json")
 	for _, empty := range []bool{false, true} {
 		if empty {
@@ -75,6 +76,7 @@ func TestStartWithoutCredentials(t *testing.T) {
 // A power failure can leave any file empty. The broker then either starts with its
 // topics intact or fails with an error that names the file.
 func TestStartWithEmptyFile(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	b := brokertest.Start(t, withDataDir(dir))
 	p := dial(t, b.Plain)
@@ -131,6 +133,7 @@ func filesOf(t *testing.T, dir string) []string {
 
 // A truncated or corrupt metadata log fails startup and leaves topic data untouched.
 func TestCorruptMetadataFailsStartup(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	b := brokertest.Start(t, withDataDir(dir))
 	p := dial(t, b.Plain)

@@ -11,6 +11,7 @@ import (
 )
 
 func TestDescribeStaticBrokerConfigs(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, func(c *broker.Config) {
 		c.Network.MaxConnections = 77
 		c.Quota.Windows.Num, c.Quota.Windows.MutationSize = 5, 3*time.Second

@@ -20,6 +20,7 @@ func withInternalListener(c *broker.Config) {
 }
 
 func TestJAASUsersBelongToTheirListener(t *testing.T) {
+	t.Parallel()
 	b, _ := startWithCredentials(t, credentials(t, alice, bob), withInternalListener)
 	external, internal := b.Listeners()[1], b.Listeners()[2]
 	for _, test := range []struct {
@@ -42,6 +43,7 @@ func TestJAASUsersBelongToTheirListener(t *testing.T) {
 }
 
 func TestJAASUsersSurviveCredentialsReload(t *testing.T) {
+	t.Parallel()
 	b, path := startWithCredentials(t, credentials(t, alice, bob), withInternalListener)
 	external, internal := b.Listeners()[1].Advertised(), b.Listeners()[2].Advertised()
 	fromJAAS, fromFile := dialAs(t, internal, "alice", "jaas-secret"), dialAs(t, external, "alice", alice.password)
@@ -52,6 +54,7 @@ func TestJAASUsersSurviveCredentialsReload(t *testing.T) {
 }
 
 func TestListenerOffersOnlyItsMechanisms(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, withInternalListener)
 	got := call[message.SaslHandshakeResponse](dial(t, b.Listeners()[2].Advertised()), 1, &message.SaslHandshakeRequest{Mechanism: "SCRAM-SHA-512"})
 	if got.ErrorCode != kafka.UnsupportedSASLMechanism || !slices.Equal(got.Mechanisms, []string{"PLAIN"}) {
@@ -60,6 +63,7 @@ func TestListenerOffersOnlyItsMechanisms(t *testing.T) {
 }
 
 func TestCredentialsFileOverridesStaticScramUser(t *testing.T) {
+	t.Parallel()
 	b, path := startWithCredentials(t, credentials(t, carol), func(c *broker.Config) { c.ScramUsers = map[string]string{"carol": "static"} })
 	login := func(a account, want kafka.Code) *rawClient {
 		t.Helper()

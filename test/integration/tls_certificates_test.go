@@ -93,6 +93,7 @@ func (s *clientCertCase) run(t *testing.T, n *testPKI) {
 // No certificate from a trusted CA can impersonate another principal. Rejections are
 // logged and counted.
 func TestUnusualClientCertificates(t *testing.T) {
+	t.Parallel()
 	n := newTestPKI(t)
 	alice := pkix.Name{CommonName: "alice"}
 	signed := func(options ...func(*x509.Certificate)) tls.Certificate {
@@ -151,6 +152,7 @@ func TestUnusualClientCertificates(t *testing.T) {
 // A reload rejects a certificate that is expired or not yet valid. At startup the broker
 // serves it and logs an error.
 func TestCertificateValidityPeriod(t *testing.T) {
+	t.Parallel()
 	n := newTestPKI(t)
 	core, lines := observer.New(zapcore.InfoLevel)
 	b := brokertest.StartLogged(t, zap.New(core), n.listeners)

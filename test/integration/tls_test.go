@@ -112,6 +112,7 @@ func serverCertSerial(t *testing.T, b *brokertest.Broker, config *tls.Config) st
 }
 
 func TestRealClientsOverTLS(t *testing.T) {
+	t.Parallel()
 	pki := newTestPKI(t)
 	bob := account{"bob", "b-secret", kafka.ScramSHA512}
 	b, _ := startWithCredentials(t, credentials(t, bob), pki.listeners)
@@ -120,13 +121,13 @@ func TestRealClientsOverTLS(t *testing.T) {
 		config.MinVersion, config.MaxVersion = version, version
 		t.Run("SSL "+name, func(t *testing.T) {
 			topic := "ssl-" + name
-			produceN(t, newClient(t, b.SSL, kgo.DialTLSConfig(config)), topic, 2000, 2000)
-			consumeN(t, b.SSL, topic, 2000, kgo.DialTLSConfig(config))
+			produceN(t, newClient(t, b.SSL, kgo.DialTLSConfig(config)), topic, repetitions(200, 2000), 2000)
+			consumeN(t, b.SSL, topic, repetitions(200, 2000), kgo.DialTLSConfig(config))
 		})
 		t.Run("SASL_SSL "+name, func(t *testing.T) {
 			topic := "sasl-" + name
-			produceN(t, newClient(t, b.SASLSSL, kgo.DialTLSConfig(config), kgo.SASL(bob.saslMechanism())), topic, 2000, 2000)
-			consumeN(t, b.SASLSSL, topic, 2000, kgo.DialTLSConfig(config), kgo.SASL(bob.saslMechanism()))
+			produceN(t, newClient(t, b.SASLSSL, kgo.DialTLSConfig(config), kgo.SASL(bob.saslMechanism())), topic, repetitions(200, 2000), 2000)
+			consumeN(t, b.SASLSSL, topic, repetitions(200, 2000), kgo.DialTLSConfig(config), kgo.SASL(bob.saslMechanism()))
 		})
 	}
 	all := scrape(t, b)
@@ -136,6 +137,7 @@ func TestRealClientsOverTLS(t *testing.T) {
 }
 
 func TestTLSMinVersion(t *testing.T) {
+	t.Parallel()
 	pki := newTestPKI(t)
 	b := brokertest.Start(t, pki.listeners, func(c *broker.Config) { c.TLS.MinVersion = "1.3" })
 	old := pki.client()
@@ -147,6 +149,7 @@ func TestTLSMinVersion(t *testing.T) {
 }
 
 func TestClientsRejectInvalidServerCertificate(t *testing.T) {
+	t.Parallel()
 	pki := newTestPKI(t)
 	var unknown x509.UnknownAuthorityError
 	b := brokertest.Start(t, pki.listeners)
@@ -191,6 +194,7 @@ func principal(t *testing.T, p *rawClient, lines *observer.ObservedLogs) string 
 }
 
 func TestClientCertificates(t *testing.T) {
+	t.Parallel()
 	pki, untrusted := newTestPKI(t), newTestPKI(t)
 	alice := pkix.Name{CommonName: "alice", OrganizationalUnit: []string{"dev"}, Organization: []string{"example"}}
 	foreign := pki.client()
@@ -242,6 +246,7 @@ func TestClientCertificates(t *testing.T) {
 
 // A tlsCN in the credentials file takes precedence over the mapping rules.
 func TestPrincipalMapping(t *testing.T) {
+	t.Parallel()
 	pki := newTestPKI(t)
 	rules, err := auth.ParseMappingRules("RULE:^CN=([a-z]+),OU=dev$/$1/U,RULE:^CN=(robot-[0-9]+)$/$1/")
 	if err != nil {
@@ -266,6 +271,7 @@ func TestPrincipalMapping(t *testing.T) {
 // As in Kafka, a SASL_SSL listener requires client certificates only through its own
 // ssl.client.auth setting (KIP-684).
 func TestClientAuthOnSASLListener(t *testing.T) {
+	t.Parallel()
 	pki := newTestPKI(t)
 	perListener := func(c *broker.Config) {
 		c.TLS.ListenerClientAuth = map[string]certificate.ClientAuth{"SASL_SSL": certificate.Required}
@@ -290,6 +296,7 @@ func TestClientAuthOnSASLListener(t *testing.T) {
 
 // Each trigger reloads the certificate, and existing connections stay open.
 func TestCertificateReload(t *testing.T) {
+	t.Parallel()
 	pki := newTestPKI(t)
 	b := brokertest.Start(t, pki.listeners, func(c *broker.Config) { c.HTTP.Lifecycle = true })
 	existing := mustDialTLS(t, b.SSL, pki.client())
@@ -319,6 +326,7 @@ func TestCertificateReload(t *testing.T) {
 
 // The old pair stays active while the new certificate and key do not match.
 func TestReloadRejectsMismatchedKey(t *testing.T) {
+	t.Parallel()
 	pki := newTestPKI(t)
 	b := brokertest.Start(t, pki.listeners)
 	before := serverCertSerial(t, b, pki.client())
@@ -348,6 +356,7 @@ func TestReloadRejectsMismatchedKey(t *testing.T) {
 }
 
 func TestHandshakesWhileCertificatesChange(t *testing.T) {
+	t.Parallel()
 	pki := newTestPKI(t)
 	b := brokertest.Start(t, pki.listeners)
 	done := make(chan struct{})
@@ -371,7 +380,7 @@ func TestHandshakesWhileCertificatesChange(t *testing.T) {
 		})
 	}
 	var last certificatetest.Pair
-	for range 50 {
+	for range repetitions(10, 50) {
 		last = pki.renew()
 		_, _ = b.ReloadFiles(watch.TriggerSignal) // races with the file watcher
 	}
@@ -385,6 +394,7 @@ func TestHandshakesWhileCertificatesChange(t *testing.T) {
 
 // A session ticket must not let a client bypass a changed client CA bundle.
 func TestClientCAChangeInvalidatesTickets(t *testing.T) {
+	t.Parallel()
 	pki, next := newTestPKI(t), certificatetest.NewAuthority(t, "next")
 	b := brokertest.Start(t, pki.listeners, func(c *broker.Config) { c.TLS.ClientAuth = certificate.Required })
 	config := pki.client(pkix.Name{CommonName: "alice"})
@@ -411,6 +421,7 @@ func TestClientCAChangeInvalidatesTickets(t *testing.T) {
 
 // SNI selects the certificate, and the advertised host unless the listener pins one.
 func TestSNI(t *testing.T) {
+	t.Parallel()
 	pki := newTestPKI(t)
 	inside := pki.Issue(t, pkix.Name{CommonName: "inside"}, []string{"*.inside.example"})
 	for name, data := range map[string][]byte{"in.crt": inside.Cert, "in.key": inside.Key} {
@@ -446,6 +457,7 @@ func TestSNI(t *testing.T) {
 }
 
 func TestStartupRequiresTLSFiles(t *testing.T) {
+	t.Parallel()
 	pki := newTestPKI(t)
 	required := func(c *broker.Config) { c.TLS.ClientAuth, c.TLS.Files.ClientCA = certificate.Required, "" }
 	unnamed := func(c *broker.Config) { c.TLS.Files = certificate.Files{} }
@@ -453,13 +465,13 @@ func TestStartupRequiresTLSFiles(t *testing.T) {
 		"tls.client.ca.file: required because listener SSL has ssl.client.auth=required":                         required,
 		"tls.cert.file: a TLS listener requires a certificate (PEM with tls.key.file, or a PKCS12 or JKS store)": unnamed,
 	} {
-		if err := startsNot(pki.listeners, change); err == nil || err.Error() != want {
+		if err := startError(t, pki.listeners, change); err == nil || err.Error() != want {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}
 	replaceFile(t, pki.path("tls.key"), "none")
 	var bad *broker.BadFile
-	if err := startsNot(pki.listeners); !errors.As(err, &bad) {
+	if err := startError(t, pki.listeners); !errors.As(err, &bad) {
 		t.Errorf("got %v, want a bad file", err)
 	}
 }

@@ -15,6 +15,7 @@ import (
 // After a topic is recreated, its old ID gets UNKNOWN_TOPIC_ID and its name resolves to
 // the new, empty topic.
 func TestRecreatedTopicRejectsOldID(t *testing.T) {
+	t.Parallel()
 	withRestarts(t, func(t *testing.T, b *brokertest.Broker, restart func() *brokertest.Broker) {
 		p := dial(t, b.Plain)
 		old := p.newTopic("t")
@@ -66,6 +67,7 @@ func (p *rawClient) deleteTopic(name string) {
 
 // A client with a stale topic ID gets an error, purges the topic and uses the new one.
 func TestClientRecoversFromRecreatedTopic(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, func(c *broker.Config) { c.Properties["auto.create.topics.enable"] = "false" })
 	client := newClient(t, b.Plain, kgo.ConsumeTopics("t"), kgo.MetadataMinAge(10*ms), kgo.UnknownTopicRetries(1),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))

@@ -16,6 +16,7 @@ import (
 
 // A transactional producer fails on its first request with a non-retriable error.
 func TestTransactionalProducerFailsFast(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t)
 	client := newClient(t, b.Plain, kgo.TransactionalID("tx"))
 	err := client.BeginTransaction()
@@ -35,6 +36,7 @@ func TestTransactionalProducerFailsFast(t *testing.T) {
 // The errors must be fatal to clients. Java retries coordinator errors for a minute.
 // librdkafka, which uses FindCoordinator v2, retries all but authorization errors.
 func TestTransactionRequestsGetFatalErrors(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("t")
 	for version := range int16(7) {
@@ -71,6 +73,7 @@ func TestTransactionRequestsGetFatalErrors(t *testing.T) {
 
 // Without transactions, the last stable offset is the log end and nothing is aborted.
 func TestReadCommittedSeesAllRecords(t *testing.T) {
+	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	p.newTopic("t")
 	p.mustProduce("t", batch(10))

@@ -28,6 +28,7 @@ const releasesDir = "testdata/releases"
 // TestUpgrade opens data directories written by earlier releases. Each NAME.zip is a
 // directory, and NAME.txt is the state that the release itself reported for it.
 func TestUpgrade(t *testing.T) {
+	t.Parallel()
 	if *recordRelease != "" {
 		writeUpgradeFixture(t, *recordRelease+"-stopped", (*harness.Process).Stop)
 		writeUpgradeFixture(t, *recordRelease+"-killed", func(p *harness.Process) error { p.Kill(); return nil })
@@ -69,15 +70,6 @@ func TestUpgrade(t *testing.T) {
 				t.Errorf("produce as alice: got offset %d, error %v, want offset 10", r.Offset, err)
 			}
 		})
-	}
-}
-
-func noErrors(t *testing.T, errs ...error) {
-	t.Helper()
-	for _, err := range errs {
-		if err != nil {
-			t.Fatal(err)
-		}
 	}
 }
 

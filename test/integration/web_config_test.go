@@ -26,6 +26,7 @@ func webConfig(t *testing.T, password string) string {
 
 // The web config reloads automatically. An invalid file leaves the previous one active.
 func TestWebConfigReload(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "web.yml")
 	replaceFile(t, path, webConfig(t, "first"))
 	b := brokertest.Start(t, func(c *broker.Config) { c.HTTP.File = path })
@@ -68,6 +69,7 @@ func TestWebConfigReload(t *testing.T) {
 }
 
 func TestWebConfigReloadStatus(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "web.yml")
 	replaceFile(t, path, "")
 	b := brokertest.Start(t, func(c *broker.Config) { c.HTTP.File = path })

@@ -22,12 +22,25 @@ type Broker struct {
 	SASLSSL string // host:port of the SASL_SSL listener, if an option adds one
 	HTTP    string // host:port of the HTTP endpoints
 
-	stop func()
+	t        testing.TB
+	stopOnce sync.Once
+	stop     func() error
 }
 
 // Stop shuts the broker down gracefully and fails the test on error. It may be called
 // repeatedly.
-func (b *Broker) Stop() { b.stop() }
+func (b *Broker) Stop() {
+	if err := b.TryStop(); err != nil {
+		b.t.Errorf("stop broker: %v", err)
+	}
+}
+
+// TryStop is like Stop but returns the error. It returns nil if the broker was
+// already stopped.
+func (b *Broker) TryStop() (err error) {
+	b.stopOnce.Do(func() { err = b.stop() })
+	return err
+}
 
 // Start runs a broker until the test ends. By default it stores data in memory. The
 // options modify its configuration, in order.
@@ -73,25 +86,18 @@ func Try(t testing.TB, log *zap.Logger, options ...func(*broker.Config)) (*Broke
 		cancel()
 		return nil, err
 	}
-	stop := sync.OnceFunc(func() {
+	started := &Broker{Broker: b, t: t, stop: func() error {
 		cancel()
-		if err := <-runErr; err != nil {
-			t.Errorf("stop the broker: %v", err)
-		}
-	})
-	t.Cleanup(stop)
-	return newBroker(b, stop), nil
-}
-
-func newBroker(b *broker.Broker, stop func()) *Broker {
-	started := &Broker{Broker: b, stop: stop}
+		return <-runErr
+	}}
+	t.Cleanup(started.Stop)
 	for _, l := range b.Listeners() {
 		*started.addressField(l.Protocol) = l.Address
 	}
 	if addr := b.HTTPAddr(); addr != nil {
 		started.HTTP = addr.String()
 	}
-	return started
+	return started, nil
 }
 
 // addressField returns the field that holds the address of a listener with protocol p.
