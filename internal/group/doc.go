@@ -36,8 +36,12 @@
 // with their topic or group, by OffsetDelete, or after offsets.retention.minutes
 // without use (KIP-211).
 //
+// Offsets that are committed in a transaction stay pending until the transaction
+// coordinator ends it (txn_api.go). Until then their partitions are unstable and
+// do not expire.
+//
 // # Lock order
 //
-// group.mu comes first. shard.mu and timers.mu are leaves. No lock is held while
-// waiting for a member or for the log.
+// group.mu comes first. shard.mu, timers.mu and guards.mu are leaves. No lock is
+// held while waiting for a member or for the log.
 package group

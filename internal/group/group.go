@@ -15,6 +15,7 @@ type group struct {
 	mu             sync.Mutex
 	members        *classic.Group
 	offsets        offsets
+	pending        pendingOffsets
 	charged        [numAccounts]int64 // bytes charged to each memory account
 	removed        bool               // no longer in shard.groups
 	warnedThrottle bool               // a throttle longer than a session was logged
@@ -38,4 +39,6 @@ func (g *group) read(f func()) {
 }
 
 // unused reports whether the group has neither members nor offsets.
-func (g *group) unused() bool { return !g.members.InUse() && len(g.offsets.byID) == 0 }
+func (g *group) unused() bool { return !g.members.InUse() && !g.hasOffsets() }
+
+func (g *group) hasOffsets() bool { return len(g.offsets.byID) > 0 || len(g.pending) > 0 }

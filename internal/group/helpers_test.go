@@ -122,7 +122,7 @@ func consumer(id string) *classic.JoinRequest {
 // offset returns one offset, committed now. Topics are named a, b, c and so on.
 func offset(topic byte, partition int32, value int64) []Topic {
 	committed := Committed{Offset: value, LeaderEpoch: -1, At: time.Now().UnixMilli(), Expires: -1}
-	return []Topic{{ID: kafka.TopicID{topic}, Name: string('a' + rune(topic)), Partitions: []Partition{{partition, committed}}}}
+	return []Topic{{ID: kafka.TopicID{topic}, Name: string('a' + rune(topic)), Partitions: []Partition{{Partition: partition, Committed: committed}}}}
 }
 
 func wantCode(t *testing.T, what string, err error, want kafka.Code) {

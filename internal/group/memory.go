@@ -117,8 +117,8 @@ func (g *group) sizes() (sizes [numAccounts]int64) {
 	if n := g.members.Size(); n > 0 {
 		sizes[memberAccount] = n + g.overhead()
 	}
-	if g.members.Established() || len(g.offsets.byID) > 0 {
-		sizes[offsetAccount] = g.offsets.bytes + g.overhead()
+	if g.members.Established() || g.hasOffsets() {
+		sizes[offsetAccount] = g.offsets.bytes + g.pending.size() + g.overhead()
 	}
 	return sizes
 }

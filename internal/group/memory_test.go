@@ -149,7 +149,7 @@ func (sim *simulation) step() {
 func (sim *simulation) topics() []Topic {
 	all := offset(byte(sim.rnd.IntN(4)), 0, 1)
 	for range sim.rnd.IntN(4) {
-		all[0].Partitions = append(all[0].Partitions, Partition{int32(sim.rnd.IntN(3)), Committed{Metadata: string(sim.bytes(300)), At: sim.now.UnixMilli(), Expires: -1}})
+		all[0].Partitions = append(all[0].Partitions, Partition{Partition: int32(sim.rnd.IntN(3)), Committed: Committed{Metadata: string(sim.bytes(300)), At: sim.now.UnixMilli(), Expires: -1}})
 	}
 	return all
 }
@@ -303,7 +303,7 @@ func commitDuplicates(c *Coordinator, name string) kafka.Code {
 		topics[0].Partitions = append(topics[0].Partitions, Partition{Committed: Committed{Offset: 7, Expires: -1}})
 	}
 	for p := range int32(50) {
-		topics[0].Partitions = append(topics[0].Partitions, Partition{p, Committed{Offset: 7, Expires: -1, Metadata: strings.Repeat("m", 4000)}})
+		topics[0].Partitions = append(topics[0].Partitions, Partition{Partition: p, Committed: Committed{Offset: 7, Expires: -1, Metadata: strings.Repeat("m", 4000)}})
 	}
 	return kafka.CodeOf(c.Commit(context.Background(), time.Now(), name, &CommitRequest{Generation: -1, Topics: topics}))
 }

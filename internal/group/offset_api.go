@@ -12,7 +12,7 @@ var (
 	errSubscribed    = kafka.Errorf(kafka.GroupSubscribedToTopic, "the group is subscribed to the topic")
 )
 
-// CommitRequest is an OffsetCommit request.
+// CommitRequest is an OffsetCommit or TxnOffsetCommit request.
 type CommitRequest struct {
 	MemberID, InstanceID string
 	Generation           int32 // negative for a client that is not a member
@@ -22,24 +22,31 @@ type CommitRequest struct {
 	Topics           []Topic
 }
 
-// Commit stores offsets atomically. A commit by a non-member creates the group.
-func (c *Coordinator) Commit(ctx context.Context, now time.Time, name string, r *CommitRequest) error {
-	var ifMissing error
+// ifMissing returns the error for a group that does not exist, or nil if the
+// request creates the group.
+func (r *CommitRequest) ifMissing() error {
 	switch {
 	case r.Generation < 0:
+		return nil
 	case r.SupportsNotFound:
-		ifMissing = errNoGroup
-	default:
-		ifMissing = errNoGroupLegacy
+		return errNoGroup
 	}
+	return errNoGroupLegacy
+}
+
+// Commit stores offsets atomically. A commit by a non-member creates the group.
+func (c *Coordinator) Commit(ctx context.Context, now time.Time, name string, r *CommitRequest) error {
 	s := c.shard.Load()
 	var next int64
-	err := s.update(now, name, ifMissing, func(g *group) (err error) {
+	err := s.update(now, name, r.ifMissing(), func(g *group) (err error) {
 		if err := g.members.AdmitCommit(now, r.MemberID, r.InstanceID, r.Generation); err != nil || len(r.Topics) == 0 {
 			return err
 		}
 		if !s.reserve(now, g, offsetAccount, "OffsetCommit", g.withOverhead(offsetAccount, g.offsets.growth(r.Topics))) {
 			return errOffsetBudget
+		}
+		if len(g.pending) > 0 {
+			g.orderWrites(r.Topics)
 		}
 		if next, err = s.append(now, &offsetsCommitted{Group: name, Topics: r.Topics}); err == nil {
 			g.offsets.put(r.Topics)
@@ -62,7 +69,10 @@ func (c *Coordinator) FetchOffsets(ctx context.Context, name string, topics []To
 		}
 	}
 	g := s.find(name)
-	g.read(func() { g.offsets.fill(topics) })
+	g.read(func() {
+		g.offsets.fill(topics)
+		g.pending.markUnstable(topics)
+	})
 	return s.waitAll(ctx)
 }
 
@@ -70,7 +80,10 @@ func (c *Coordinator) FetchOffsets(ctx context.Context, name string, topics []To
 func (c *Coordinator) FetchAllOffsets(ctx context.Context, name string) (topics []Topic, err error) {
 	s := c.shard.Load()
 	g := s.find(name)
-	g.read(func() { topics = g.offsets.topics() })
+	g.read(func() {
+		topics = g.offsets.topics()
+		g.pending.markUnstable(topics)
+	})
 	return topics, s.waitAll(ctx)
 }
 
@@ -113,12 +126,39 @@ func (c *Coordinator) DropTopics(now time.Time, deleted func(kafka.TopicID) bool
 	s := c.shard.Load()
 	for _, g := range s.all() {
 		s.apply(now, g, func() {
-			dropped := g.offsets.find(func(t *topicOffsets, _ Committed) bool { return deleted(t.id) })
+			dropped := g.findOffsets(func(t *topicOffsets, _ Partition) bool { return deleted(t.id) })
 			if err := s.dropOffsets(now, g, dropped); err != nil {
 				s.logError(now, "cannot delete the offsets of a deleted topic; retrying at the next startup", g, err)
 			}
 		})
 	}
+}
+
+// LowerOffsets durably moves offsets that lie beyond the end of their log back to
+// that end. After a power failure, consumers would otherwise skip new records.
+func (c *Coordinator) LowerOffsets(ctx context.Context, now time.Time, offsetsOf PartitionOffsets) (err error) {
+	s := c.shard.Load()
+	for _, g := range s.all() {
+		s.apply(now, g, func() { err = s.lowerOffsets(now, g, offsetsOf) })
+		if err != nil {
+			return err
+		}
+	}
+	return c.SyncLog(ctx)
+}
+
+func (s *shard) lowerOffsets(now time.Time, g *group, offsetsOf PartitionOffsets) error {
+	topics, changed := g.offsets.topics(), false
+	for id, p := range partitionsOf(topics) {
+		if log, ok := offsetsOf(id, p.Partition); ok && p.Offset > log.End {
+			p.Offset, p.LeaderEpoch, changed = log.End, -1, true
+		}
+	}
+	if !changed {
+		return nil
+	}
+	g.offsets.put(topics)
+	return s.appendGroup(g)
 }
 
 // dropOffsets records and applies the deletion of offsets from a locked group.
@@ -129,7 +169,7 @@ func (s *shard) dropOffsets(now time.Time, g *group, dropped []droppedTopic) err
 	if _, err := s.append(now, &offsetsDropped{Group: g.name, Topics: dropped}); err != nil {
 		return err
 	}
-	g.offsets.drop(dropped)
+	g.dropOffsets(dropped)
 	return nil
 }
 
@@ -150,9 +190,10 @@ func (s *shard) expireOffsets(now time.Time) {
 
 func (g *group) expiredOffsets(now time.Time, retention time.Duration) []droppedTopic {
 	canExpire, since := g.members.OffsetExpiry()
-	return g.offsets.find(func(t *topicOffsets, c Committed) bool {
+	return g.offsets.find(func(t *topicOffsets, c Partition) bool {
+		_, unstable := g.pending.latest(t.id, c.Partition)
 		switch {
-		case !canExpire(t.name):
+		case unstable || !canExpire(t.name):
 			return false
 		case c.Expires >= 0:
 			return now.UnixMilli() >= c.Expires

@@ -2,6 +2,7 @@ package group
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 
@@ -28,6 +29,20 @@ type Topic struct {
 type Partition struct {
 	Partition int32
 	Committed
+	Unstable bool // set by fetches: an open transaction has an offset pending (KIP-447)
+}
+
+// partitionsOf yields every partition in topics with its topic ID.
+func partitionsOf(topics []Topic) iter.Seq2[kafka.TopicID, *Partition] {
+	return func(yield func(kafka.TopicID, *Partition) bool) {
+		for _, t := range topics {
+			for i := range t.Partitions {
+				if !yield(t.ID, &t.Partitions[i]) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // offsets is a set of committed offsets. The zero value is empty.
@@ -40,6 +55,13 @@ type topicOffsets struct {
 	id         kafka.TopicID
 	name       string
 	partitions map[int32]Committed
+}
+
+func (o *offsets) get(topic kafka.TopicID, partition int32) (c Committed, ok bool) {
+	if t := o.byID[topic]; t != nil {
+		c, ok = t.partitions[partition]
+	}
+	return c, ok
 }
 
 // put adds or replaces offsets.
@@ -90,12 +112,12 @@ func (o *offsets) drop(dropped []droppedTopic) {
 }
 
 // find returns the matching partitions in the form that drop takes.
-func (o *offsets) find(match func(t *topicOffsets, c Committed) bool) []droppedTopic {
+func (o *offsets) find(match func(*topicOffsets, Partition) bool) []droppedTopic {
 	var found []droppedTopic
 	for _, t := range o.byName() {
 		var partitions []int32
 		for _, p := range slices.Sorted(maps.Keys(t.partitions)) {
-			if match(t, t.partitions[p]) {
+			if match(t, Partition{Partition: p, Committed: t.partitions[p]}) {
 				partitions = append(partitions, p)
 			}
 		}
@@ -132,7 +154,7 @@ func (o *offsets) fill(topics []Topic) {
 func (t *topicOffsets) all() Topic {
 	topic := Topic{ID: t.id, Name: t.name, Partitions: make([]Partition, 0, len(t.partitions))}
 	for _, p := range slices.Sorted(maps.Keys(t.partitions)) {
-		topic.Partitions = append(topic.Partitions, Partition{p, t.partitions[p]})
+		topic.Partitions = append(topic.Partitions, Partition{Partition: p, Committed: t.partitions[p]})
 	}
 	return topic
 }

@@ -134,6 +134,10 @@ func decode(kind, value []byte, commit *offsetsCommitted) (change, error) {
 		c = commit
 	case "OffsetsDropped":
 		c = new(offsetsDropped)
+	case "OffsetsPending":
+		c = new(offsetsPending)
+	case "TransactionEnded":
+		c = new(transactionEnded)
 	case "MembersChanged":
 		c = new(membersChanged)
 	case "GroupDeleted":

@@ -49,7 +49,11 @@ func (s *shard) replayRecord(now time.Time, r record.Record, scratch *offsetsCom
 	case *offsetsCommitted:
 		s.findOrCreate(now, c.Group).offsets.put(c.Topics)
 	case *offsetsDropped:
-		s.findOrCreate(now, c.Group).offsets.drop(c.Topics)
+		s.findOrCreate(now, c.Group).dropOffsets(c.Topics)
+	case *offsetsPending:
+		s.findOrCreate(now, c.Group).addPending(c)
+	case *transactionEnded:
+		s.findOrCreate(now, c.Group).endPending(c)
 	case *membersChanged:
 		s.findOrCreate(now, c.Group).members.Restore(&c.Snapshot, now)
 	case *groupDeleted:

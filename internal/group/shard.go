@@ -24,6 +24,7 @@ type shard struct {
 	opts       *Options
 	log        *statelog.Log
 	timers     *timers
+	guards     guards
 	logger     *zap.Logger
 	logLimiter limit.LogLimiter
 

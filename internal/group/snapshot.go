@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"kaasd/internal/kafka"
 )
 
 // maxSnapshotOffsets is the maximum number of offsets in one snapshot record.
@@ -58,6 +60,12 @@ func (g *group) records() iter.Seq[change] {
 	return func(yield func(change) bool) {
 		if g.members.Established() && !yield(g.membersRecord()) {
 			return
+		}
+		for id, txn := range g.pending {
+			p := kafka.Producer{ID: id, Epoch: txn.epoch}
+			if !yield(&offsetsPending{Group: g.name, Producer: p, First: txn.first, Topics: txn.offsets.topics()}) {
+				return
+			}
 		}
 		next := &offsetsCommitted{Group: g.name}
 		n := 0

@@ -13,7 +13,7 @@ import (
 // without an error. An unknown topic ID is an error.
 //
 // Differs from Kafka: the member ID and epoch of v9 are ignored, because classic groups
-// do not use them. Without transactions, no offset is ever unstable.
+// do not use them.
 func (h *Handlers) offsetFetch(c *call, req *message.OffsetFetchRequest) (*message.OffsetFetchResponse, error) {
 	if err := deduplicateOffsetFetch(req); err != nil {
 		return nil, err
@@ -22,12 +22,12 @@ func (h *Handlers) offsetFetch(c *call, req *message.OffsetFetchRequest) (*messa
 		resp := &message.OffsetFetchResponse{Groups: make([]message.OffsetFetchResponseGroup, len(req.Groups))}
 		for i := range req.Groups {
 			g := &req.Groups[i]
-			topics, err := c.offsets(g.GroupID, g.Topics)
+			topics, err := c.offsets(g.GroupID, g.Topics, req.RequireStable)
 			resp.Groups[i] = message.OffsetFetchResponseGroup{GroupID: g.GroupID, Topics: topics, ErrorCode: c.code(err)}
 		}
 		return resp, nil
 	}
-	topics, err := c.offsets(req.GroupID, req.Topics)
+	topics, err := c.offsets(req.GroupID, req.Topics, req.RequireStable)
 	resp := &message.OffsetFetchResponse{Topics: topics, ErrorCode: c.code(err)}
 	if err != nil && c.header.Version < 2 { // v1 has no top-level error code
 		resp.Topics = failedOffsets(req.Topics, resp.ErrorCode)
@@ -87,12 +87,12 @@ func mergeGroups(groups []message.OffsetFetchGroup) []message.OffsetFetchGroup {
 
 // offsets returns a group's committed offsets. If topics is nil, it covers all topics
 // that the client may describe.
-func (c *call) offsets(name string, topics []message.OffsetFetchTopic) ([]message.OffsetFetchResponseTopic, error) {
+func (c *call) offsets(name string, topics []message.OffsetFetchTopic, requireStable bool) ([]message.OffsetFetchResponseTopic, error) {
 	if err := c.authorize(kafka.OpDescribe, kafka.GroupResource(name)); err != nil {
 		return nil, err
 	}
 	if topics == nil {
-		return c.allOffsets(name)
+		return c.allOffsets(name, requireStable)
 	}
 	out := make([]message.OffsetFetchResponseTopic, len(topics))
 	wanted := make([]group.Topic, len(topics))
@@ -114,7 +114,7 @@ func (c *call) offsets(name string, topics []message.OffsetFetchTopic) ([]messag
 			out[i] = failedOffsets(topics[i:i+1], c.code(err))[0]
 			continue
 		}
-		out[i] = describeOffsets(t.Name, t.TopicID, wanted[i].Partitions)
+		out[i] = describeOffsets(t.Name, t.TopicID, wanted[i].Partitions, requireStable)
 	}
 	return out, nil
 }
@@ -135,7 +135,7 @@ func (c *call) offsetTopicID(requested *message.OffsetFetchTopic) (kafka.TopicID
 // byTopicID reports whether an OffsetCommit or OffsetFetch request uses topic IDs.
 func (c *call) byTopicID() bool { return c.header.Version >= 10 }
 
-func (c *call) allOffsets(name string) ([]message.OffsetFetchResponseTopic, error) {
+func (c *call) allOffsets(name string, requireStable bool) ([]message.OffsetFetchResponseTopic, error) {
 	start := time.Now()
 	topics, err := c.h.Groups.FetchAllOffsets(c.ctx, name)
 	c.addCommitWait(start)
@@ -146,18 +146,21 @@ func (c *call) allOffsets(name string) ([]message.OffsetFetchResponseTopic, erro
 	for _, t := range topics {
 		known, ok := c.image.TopicByID(t.ID)
 		if ok && c.isAuthorized(kafka.OpDescribe, kafka.TopicResource(known.Name)) {
-			out = append(out, describeOffsets(known.Name, t.ID, t.Partitions))
+			out = append(out, describeOffsets(known.Name, t.ID, t.Partitions, requireStable))
 		}
 	}
 	return out, nil
 }
 
-func describeOffsets(name string, id kafka.TopicID, partitions []group.Partition) message.OffsetFetchResponseTopic {
+func describeOffsets(name string, id kafka.TopicID, partitions []group.Partition, requireStable bool) message.OffsetFetchResponseTopic {
 	out := message.OffsetFetchResponseTopic{Name: name, TopicID: id, Partitions: make([]message.OffsetFetchResponsePartition, len(partitions))}
 	for i := range partitions {
-		p := &partitions[i]
+		p, code := &partitions[i], kafka.NoError
+		if requireStable && p.Unstable {
+			p.Committed, code = group.Committed{Offset: -1, LeaderEpoch: -1}, kafka.UnstableOffsetCommit
+		}
 		out.Partitions[i] = message.OffsetFetchResponsePartition{
-			PartitionIndex: p.Partition, CommittedOffset: p.Offset, CommittedLeaderEpoch: p.LeaderEpoch, Metadata: &p.Metadata,
+			PartitionIndex: p.Partition, CommittedOffset: p.Offset, CommittedLeaderEpoch: p.LeaderEpoch, Metadata: &p.Metadata, ErrorCode: code,
 		}
 	}
 	return out

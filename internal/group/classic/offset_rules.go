@@ -27,6 +27,16 @@ func (g *Group) AdmitCommit(now time.Time, memberID, instanceID string, generati
 	return nil
 }
 
+// AdmitTxnCommit checks that a producer may commit offsets in a transaction.
+// Producers that predate KIP-447 name no member and are always admitted.
+func (g *Group) AdmitTxnCommit(memberID, instanceID string, generation int32) error {
+	if generation < 0 && (g.state == Empty || memberID == "" && instanceID == "") {
+		return nil
+	}
+	_, err := g.findCurrent(memberID, instanceID, generation)
+	return err
+}
+
 // CheckOffsetDelete returns an error if no offsets may be deleted, because the
 // members are not consumers and their subscriptions are unknown.
 func (g *Group) CheckOffsetDelete() error {

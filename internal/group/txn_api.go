@@ -1,0 +1,151 @@
+package group
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"kaasd/internal/kafka"
+)
+
+var errTxnEnding = kafka.Errorf(kafka.ConcurrentTransactions, "a transaction of the producer ended while its offsets were being verified")
+
+// CommitPending handles TxnOffsetCommit. The offsets take effect when EndTxn
+// commits them. verify must check that the group is part of the producer's open
+// transaction, and is called without locks.
+func (c *Coordinator) CommitPending(ctx context.Context, now time.Time, name string, p kafka.Producer, r *CommitRequest, verify func() error) error {
+	s := c.shard.Load()
+	key := guardKey{name, p.ID}
+	guard := s.guards.acquire(key)
+	defer s.guards.release(key, guard)
+	if err := verify(); err != nil {
+		return err
+	}
+	var next int64
+	err := s.update(now, name, r.ifMissing(), func(g *group) (err error) {
+		if !s.guards.valid(key, guard) {
+			return errTxnEnding
+		}
+		if err := g.members.AdmitTxnCommit(r.MemberID, r.InstanceID, r.Generation); err != nil {
+			return err
+		}
+		if !s.reserve(now, g, offsetAccount, "TxnOffsetCommit", g.withOverhead(offsetAccount, g.pending.growth(p.ID, r.Topics))) {
+			return errOffsetBudget
+		}
+		g.orderWrites(r.Topics)
+		record := &offsetsPending{Group: name, Producer: p, First: s.log.Offsets().End, Topics: r.Topics}
+		if txn := g.pending[p.ID]; txn != nil {
+			record.First = txn.first
+		}
+		if next, err = s.append(now, record); err == nil {
+			g.addPending(record)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return s.wait(ctx, next)
+}
+
+// PrepareTxn rejects the producer's CommitPending calls in progress. It returns
+// a log offset above the producer's pending offsets, once those are committed.
+func (c *Coordinator) PrepareTxn(ctx context.Context, name string, producerID int64) (end int64, err error) {
+	s := c.shard.Load()
+	s.guards.revoke(guardKey{name, producerID})
+	s.find(name).read(func() {}) // waits for a call that has already checked its guard
+	end = s.log.Offsets().End
+	return end, s.wait(ctx, end)
+}
+
+// EndTxn commits or discards a producer's pending offsets. It ignores a
+// transaction with a later epoch, or one that began at or after the log offset
+// before, so a repeated or delayed call is harmless.
+func (c *Coordinator) EndTxn(ctx context.Context, now time.Time, name string, p kafka.Producer, before int64, commit bool) error {
+	s := c.shard.Load()
+	s.guards.revoke(guardKey{name, p.ID})
+	err := s.update(now, name, nil, func(g *group) error {
+		if txn := g.pending[p.ID]; txn == nil || txn.epoch > p.Epoch || txn.first >= before {
+			return nil
+		}
+		record := &transactionEnded{Group: name, ProducerID: p.ID, Commit: commit}
+		_, err := s.append(now, record)
+		if err == nil {
+			g.endPending(record)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return s.waitAll(ctx)
+}
+
+// SyncLog makes all records so far durable, in any flush mode.
+func (c *Coordinator) SyncLog(ctx context.Context) error {
+	if err := c.shard.Load().waitAll(ctx); err != nil {
+		return err
+	}
+	return c.log.Sync(ctx)
+}
+
+// OpenTxns returns the producers that have pending offsets, by group.
+func (c *Coordinator) OpenTxns() map[string][]kafka.Producer {
+	open := map[string][]kafka.Producer{}
+	for _, g := range c.shard.Load().all() {
+		g.read(func() {
+			for id, txn := range g.pending {
+				open[g.name] = append(open[g.name], kafka.Producer{ID: id, Epoch: txn.epoch})
+			}
+		})
+	}
+	return open
+}
+
+// guards detects a transaction that ends between the verification of its offsets
+// and their append. Such offsets would stay pending forever.
+type guards struct {
+	mu     sync.Mutex
+	active map[guardKey]*guard
+}
+
+type guardKey struct {
+	group      string
+	producerID int64
+}
+
+// guard is shared by the requests in progress for one key.
+type guard struct{ holders int }
+
+func (gs *guards) acquire(key guardKey) *guard {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	if gs.active == nil {
+		gs.active = map[guardKey]*guard{}
+	}
+	if gs.active[key] == nil {
+		gs.active[key] = new(guard)
+	}
+	gs.active[key].holders++
+	return gs.active[key]
+}
+
+func (gs *guards) release(key guardKey, g *guard) {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	if g.holders--; g.holders == 0 && gs.active[key] == g {
+		delete(gs.active, key)
+	}
+}
+
+func (gs *guards) revoke(key guardKey) {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	delete(gs.active, key)
+}
+
+func (gs *guards) valid(key guardKey, g *guard) bool {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	return gs.active[key] == g
+}

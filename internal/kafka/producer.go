@@ -1,0 +1,10 @@
+package kafka
+
+// Producer is a producer ID with one of its epochs (KIP-98).
+type Producer struct {
+	ID    int64
+	Epoch int16
+}
+
+// NoProducer is the protocol's value for an absent producer.
+var NoProducer = Producer{ID: -1, Epoch: -1}
