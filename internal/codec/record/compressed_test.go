@@ -45,7 +45,9 @@ func writeAndClose(t *testing.T, w io.WriteCloser, raw []byte) {
 	}
 }
 
-// allocated returns the bytes that f allocates, including garbage.
+// allocated returns the bytes that f allocates, including garbage. It cannot
+// measure LZ4 compression under the race detector, which makes the library's
+// sync.Pool drop a hash table every few blocks.
 func allocated(f func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -203,7 +205,7 @@ func TestLargeRecordIsStreamed(t *testing.T) {
 			}
 		}
 		check("validate", kafka.NoError, func() { _, _, err = Validate(b, validateAll()) })
-		check("convert to lz4", kafka.NoError, func() { _, _, err = Validate(b, recompressTo(LZ4)) })
+		check("convert to gzip", kafka.NoError, func() { _, _, err = Validate(b, recompressTo(Gzip)) })
 		check("convert to none", kafka.MessageTooLarge, func() { _, _, err = Validate(b, recompressTo(None)) })
 		check("times", kafka.NoError, func() {
 			for _, err = range b.Times() {
@@ -213,21 +215,21 @@ func TestLargeRecordIsStreamed(t *testing.T) {
 }
 
 func TestDecompressedSizeIsLimited(t *testing.T) {
-	// 200 records of 1 MiB, as concatenated gzip members. The zeros are the
+	// 200 records of 1 MiB, as concatenated zstd frames. The zeros are the
 	// value and the header count.
-	zeros := compress(nil, Gzip, make([]byte, 1<<20+1))
+	zeros := compress(nil, Zstd, make([]byte, 1<<20+1))
 	var many []byte
 	for i := range int64(200) {
 		head := binary.AppendVarint(append(binary.AppendVarint([]byte{0, 0}, i), 1), 1<<20)
 		head = append(binary.AppendVarint(nil, int64(len(head))+1<<20+1), head...)
-		many = append(compress(many, Gzip, head), zeros...)
+		many = append(compress(many, Zstd, head), zeros...)
 	}
 	for name, b := range map[string]Batch{
-		"many records": withData(batchOf(200, 0), Gzip, many),
-		"one record":   withData(batchOf(1, 0), Gzip, compress(nil, Gzip, binary.AppendVarint(nil, maxDecompressed+1))),
+		"many records": withData(batchOf(200, 0), Zstd, many),
+		"one record":   withData(batchOf(1, 0), Zstd, compress(nil, Zstd, binary.AppendVarint(nil, maxDecompressed+1))),
 	} {
 		var err error
-		n := allocated(func() { _, _, err = Validate(b, recompressTo(LZ4)) })
+		n := allocated(func() { _, _, err = Validate(b, recompressTo(Gzip)) })
 		if kafka.CodeOf(err) != kafka.InvalidRecord || !errors.Is(err, errTooLarge) || n > 12<<20 {
 			t.Errorf("%s: allocated %d MiB with error %v, want at most 12 MiB and %v", name, n>>20, err, errTooLarge)
 		}
