@@ -109,7 +109,7 @@ func (a admitter) Admit(listener string, remote net.Addr, now time.Time) server.
 	}
 	decision := a.quotas.Admit(listener, tcp.AddrPort().Addr(), now)
 	if decision.Rejected {
-		return server.Admission{Wait: decision.Wait, Refuse: errConnectionRate}
+		return server.Admission{Wait: decision.Wait, Reject: errConnectionRate}
 	}
 	return server.Admission{Wait: decision.Wait}
 }

@@ -83,13 +83,13 @@ func (s *Server) admit(a *acceptor, nc net.Conn, host string) bool {
 	}
 	now := time.Now()
 	decision := s.options.Admitter.Admit(a.Name, nc.RemoteAddr(), now)
-	if decision.Refuse == nil {
+	if decision.Reject == nil {
 		if decision.Wait > 0 {
 			s.sleep(decision.Wait) // register detects a shutdown during the wait
 		}
 		return true
 	}
-	s.rejected(a, host, rejectedByQuota, decision.Refuse)
+	s.rejected(a, host, rejectedByQuota, decision.Reject)
 	if decision.Wait <= 0 || !s.closeQueue.add(nc, now.Add(decision.Wait)) {
 		nc.Close()
 	}

@@ -24,7 +24,7 @@ type fakeAdmitter struct{ next atomic.Pointer[Admission] }
 func (a *fakeAdmitter) Admit(string, net.Addr, time.Time) Admission { return *a.next.Load() }
 
 func (a *fakeAdmitter) set(wait time.Duration, reject error) {
-	a.next.Store(&Admission{Wait: wait, Refuse: reject})
+	a.next.Store(&Admission{Wait: wait, Reject: reject})
 }
 
 // withAdmitter is bubble with a fakeAdmitter and the given close queue capacity.

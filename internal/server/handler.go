@@ -169,7 +169,7 @@ type Admission struct {
 	// connection it delays only the close.
 	Wait time.Duration
 
-	// Refuse, if set, rejects the connection and is logged as the reason. The socket is
+	// Reject, if set, rejects the connection and is logged as the reason. The socket is
 	// closed unread after Wait, or immediately if the close queue is full.
-	Refuse error
+	Reject error
 }

@@ -27,6 +27,3 @@ func logGroup(host string) string {
 	}
 	return kafka.Network(addr).String()
 }
-
-// Answer is the former name of Response.
-type Answer = Response
