@@ -7,8 +7,8 @@ const (
 
 // Estimated sizes that convert a budget to a number of entries.
 const (
-	FetchSessionPartitionBytes = 192 // one partition of a fetch session
-	QuotaClientBytes           = 512 // the token buckets of one client under a default quota
+	FetchSessionPartitionBytes = 192  // one partition of a fetch session
+	QuotaClientBytes           = 1024 // the token buckets of one client under a default quota
 )
 
 const (
@@ -18,10 +18,13 @@ const (
 	// minShared keeps the budgets usable under a limit below the documented
 	// minimum of memory.limit.
 	minShared = 8*mib - fixedTables
+	// minRequests is the minimum of queued.max.request.bytes.
+	minRequests = mib
 )
 
 // Budgets holds the maximum size in bytes of each kind of state that clients
 // can grow. The budgets add up to no more than memory.limit.
+// docs/memory.md lists the memory that they do not cover.
 //
 // A budget restricts growth only. Stored state that exceeds its budget must
 // still load, and can be replaced or deleted.
@@ -81,6 +84,10 @@ func NewBudgets(memoryLimit int64) Budgets {
 	}
 	for _, row := range table {
 		*row.budget = row.preferred * available / total // at most 2^30 * 2^32
+	}
+	if short := minRequests - b.Requests; short > 0 {
+		b.Requests += short
+		b.QuotaClients -= short // the largest budget under such a limit
 	}
 	return b
 }

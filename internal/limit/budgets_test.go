@@ -41,7 +41,7 @@ func TestBudgetsHavePreferredSizesWithEnoughMemory(t *testing.T) {
 		want := Budgets{
 			Connections: tt.limit / 2, Requests: 64 * mib, Decompression: 128 * mib, FetchSessions: 48 * mib,
 			GroupMembers: tt.members, GroupOffsets: tt.offsets, Producers: tt.members, IndexCache: 32 * mib,
-			ReadBuffers: 16 * mib, QuotaOverrides: 32 * mib, QuotaClients: 51_200_000, SCRAM: 16 * mib, ACLs: 24 * mib,
+			ReadBuffers: 16 * mib, QuotaOverrides: 32 * mib, QuotaClients: 102_400_000, SCRAM: 16 * mib, ACLs: 24 * mib,
 		}
 		if diff := cmp.Diff(want, NewBudgets(tt.limit)); diff != "" {
 			t.Errorf("limit %d (-want +got):\n%s", tt.limit, diff)
