@@ -17,7 +17,7 @@ var layers = [][]string{
 	{"metadata", "cluster"},
 	{"partition"},
 	{"group", "txn"},
-	{"handlers", "admin"},
+	{"handlers", "admin", "kube"},
 	{"broker"},
 	{"config"},
 	{"cli"},
@@ -27,18 +27,18 @@ var layers = [][]string{
 // confined maps a library's import prefix to the only trees whose non-test code
 // may import it.
 var confined = map[string][]string{
-	"github.com/spf13/cobra":                     {"cli", "cmd"},
-	"github.com/spf13/pflag":                     {"cli", "config", "cmd"},
-	"github.com/twmb/franz-go":                   {"cli", "test", "cmd"},
+	"github.com/spf13/cobra":                     {"cli"},
+	"github.com/spf13/pflag":                     {"cli", "config"},
+	"github.com/twmb/franz-go":                   {"cli", "test"},
 	"github.com/prometheus/exporter-toolkit":     {"admin"},
 	"github.com/fsnotify/fsnotify":               {"watch"},
 	"github.com/klauspost/compress":              {"codec"},
 	"github.com/pierrec/lz4":                     {"codec"},
-	"go.yaml.in/yaml":                            {"textfile", "admin", "config", "cli", "cmd"},
+	"go.yaml.in/yaml":                            {"textfile", "admin", "config", "cli"},
 	"golang.org/x/crypto/":                       {"admin", "certificate"},
-	"golang.org/x/term":                          {"cli", "cmd"},
+	"golang.org/x/term":                          {"cli"},
 	"golang.org/x/text/":                         {"auth", "textfile"},
-	"net/http":                                   {"admin", "cli", "test", "cmd"},
+	"net/http":                                   {"admin", "cli", "test"},
 	"github.com/santhosh-tekuri/jsonschema":      {},
 	"github.com/rogpeppe/go-internal/testscript": {},
 }
