@@ -115,7 +115,7 @@ func (f compatibilityCase) checkRecording(t *testing.T, r *exchange, id string) 
 		return
 	}
 	key, version, _ := codec.PeekKey(r.Request)
-	lines := strings.Join(shapeOf(newReplayFixture(t, brokertest.Start(t), r, key, version).recorded).lines(), "\n")
+	lines := strings.Join(shapeOf(newReplayFixture(t, r, key, version).recorded).lines(), "\n")
 	if !strings.Contains(lines, f.want) {
 		t.Errorf("shape of %s does not contain %q:\n%s", id, f.want, lines)
 	}

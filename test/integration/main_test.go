@@ -6,7 +6,10 @@
 package integration
 
 import (
+	"context"
+	"errors"
 	"flag"
+	"net"
 	"os"
 	"testing"
 	"time"
@@ -15,6 +18,11 @@ import (
 func TestMain(m *testing.M) {
 	// A local zone other than UTC exposes timestamps that are not converted to UTC.
 	time.Local = time.FixedZone("IST", 5*60*60+30*60)
+	// The broker resolves the names of IP quota entities. Use only the hosts file, so
+	// that no test depends on a DNS server.
+	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+		return nil, errors.New("DNS is disabled in tests")
+	}}
 	// Many tests wait for broker timers, so run more of them than there are CPUs.
 	// m.Run parses the command line later, so -parallel still takes precedence.
 	if err := flag.Set("test.parallel", "12"); err != nil {
@@ -29,4 +37,13 @@ func repetitions(normal, soak int) int {
 		return soak
 	}
 	return normal
+}
+
+// scaled returns n, or n/8 with -short. The race detector runs with -short: it needs
+// the same code paths, and leaves checks that depend on volume to the normal run.
+func scaled(n int) int {
+	if testing.Short() {
+		return n / 8
+	}
+	return n
 }

@@ -142,6 +142,7 @@ func TestCompressionBombs(t *testing.T) {
 	connections := repetitions(2, 8)
 	for codec, size := range map[record.Codec]int{record.Gzip: 60 << 20, record.Snappy: 8 << 20, record.LZ4: 60 << 20, record.Zstd: 60 << 20} {
 		t.Run(codec.String(), func(t *testing.T) {
+			size := scaled(size)
 			frame := client.frame(9, produceRequest("healthy", -1, futureCompressedBatch(codec, size)))
 			cost := allocatedBytes(func() {
 				var all sync.WaitGroup
@@ -173,7 +174,7 @@ func TestListOffsetsStreamsCompressedBatch(t *testing.T) {
 	client := newHealthyClient(t, b)
 	client.newTopic("bomb")
 	now := time.Now().UnixMilli()
-	client.mustProduce("bomb", record.NewBuilder(record.Zstd).Add(now, nil, nil).Add(now+10, nil, make([]byte, 100<<20)).Batch())
+	client.mustProduce("bomb", record.NewBuilder(record.Zstd).Add(now, nil, nil).Add(now+10, nil, make([]byte, scaled(100<<20))).Batch())
 	lookups := repetitions(1, 4)
 	cost := allocatedBytes(func() {
 		for range lookups {

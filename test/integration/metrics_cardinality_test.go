@@ -36,7 +36,7 @@ func TestSeriesAreBounded(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t)
 	admin := dial(t, b.Plain)
-	const users = 10_000
+	users := repetitions(1000, 10_000)
 	for first := 0; first < users; first += 1000 {
 		var entries []message.AlterClientQuotasEntry
 		for i := range 1000 {
@@ -56,12 +56,12 @@ func TestSeriesAreBounded(t *testing.T) {
 			}
 		}
 	}
-	for state, want := range map[string]float64{"exported": 500, "folded": users - 500} {
+	for state, want := range map[string]float64{"exported": 500, "folded": float64(users - 500)} {
 		if got := all.sum("kaasd_quota_entity_series", "state", state); got != want {
 			t.Errorf("%v entities are %s, want %v", got, state, want)
 		}
 	}
-	if got := all.sum("kaasd_quota_configs", "source", "override"); got != users {
+	if got := all.sum("kaasd_quota_configs", "source", "override"); got != float64(users) {
 		t.Errorf("kaasd_quota_configs = %v, want %d", got, users)
 	}
 	if _, body := httpGet(t, b, "/metrics"); len(body) > 5<<20 {

@@ -174,9 +174,16 @@ func TestFetchSessionCacheIsBounded(t *testing.T) {
 	req.SessionEpoch, req.MinBytes = 0, 0
 	id := call[message.FetchResponse](p, 12, req).SessionID
 	without := 0
-	for range 1500 {
-		if call[message.FetchResponse](wasteful, 12, req).SessionID == 0 {
-			without++
+	for range 15 {
+		for range 100 {
+			wasteful.send(12, req)
+		}
+		for range 100 {
+			var resp message.FetchResponse
+			wasteful.read(&resp)
+			if resp.SessionID == 0 {
+				without++
+			}
 		}
 	}
 	if without < 400 {

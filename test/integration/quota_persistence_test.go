@@ -210,7 +210,7 @@ func TestAlterValueCountLimit(t *testing.T) {
 // persisted.
 func TestAlterAtRequestSizeLimit(t *testing.T) {
 	t.Parallel()
-	const limit = 8 << 20
+	limit := scaled(8 << 20)
 	dataDir := withTempDataDir(t)
 	small := func(c *broker.Config) { c.Network.MaxRequest = limit }
 	b := brokertest.Start(t, kafkaModel, dataDir, small)

@@ -61,17 +61,23 @@ func dial(t testing.TB, address string) *rawClient {
 	return &rawClient{t: t, Conn: conn, clientID: "peer"}
 }
 
-// apiOf returns the API that a request or response belongs to.
+// apiOf returns the API that a request belongs to.
 func apiOf(t testing.TB, m codec.Message) message.API {
 	t.Helper()
-	for _, api := range message.APIs() {
-		if kind := reflect.TypeOf(m); kind == reflect.TypeOf(api.NewRequest()) || kind == reflect.TypeOf(api.NewResponse()) {
-			return api
-		}
+	api, ok := apisByRequest[reflect.TypeOf(m)]
+	if !ok {
+		t.Fatalf("%T is not a request", m)
 	}
-	t.Fatalf("%T belongs to no API", m)
-	return message.API{}
+	return api
 }
+
+var apisByRequest = func() map[reflect.Type]message.API {
+	apis := map[reflect.Type]message.API{}
+	for _, api := range message.APIs() {
+		apis[reflect.TypeOf(api.NewRequest())] = api
+	}
+	return apis
+}()
 
 // send writes a request without waiting for the response. It returns the size that
 // quotas charge: the frame without its length prefix.

@@ -30,8 +30,9 @@ type replayFixture struct {
 	topics          []*topicFixture
 }
 
-func newReplayFixture(t *testing.T, b *brokertest.Broker, r *exchange, key kafka.APIKey, version int16) *replayFixture {
-	s := &replayFixture{t: t, b: b, admin: dial(t, b.Plain), r: r, version: version, responseVersion: version}
+// newReplayFixture decodes the exchange.
+func newReplayFixture(t *testing.T, r *exchange, key kafka.APIKey, version int16) *replayFixture {
+	s := &replayFixture{t: t, r: r, version: version, responseVersion: version}
 	if r.ResponseVersion != nil {
 		s.responseVersion = *r.ResponseVersion
 	}
@@ -78,7 +79,8 @@ func (s *replayFixture) request() []byte {
 }
 
 // prepare creates the state that the recorded response implies.
-func (s *replayFixture) prepare() {
+func (s *replayFixture) prepare(b *brokertest.Broker) {
+	s.b, s.admin = b, dial(s.t, b.Plain)
 	if s.r.User != "" {
 		s.deny(s.r.User)
 	}

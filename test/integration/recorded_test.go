@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"strings"
 	"sync"
 	"testing"
 
@@ -84,7 +85,14 @@ func TestRecordedExchanges(t *testing.T) {
 	for _, r := range all {
 		byID[r.ID] = r
 	}
+	seen := map[string]bool{}
 	for _, r := range all {
+		// With -short, replay one exchange per API version. IDs are "key.version-n".
+		apiVersion := r.ID[:strings.LastIndexByte(r.ID, '-')]
+		if testing.Short() && seen[apiVersion] {
+			continue
+		}
+		seen[apiVersion] = true
 		t.Run(r.ID, func(t *testing.T) {
 			t.Parallel()
 			diff := r.replay(t, byID)
@@ -109,11 +117,11 @@ func (r *exchange) replay(t *testing.T, byID map[string]*exchange) string {
 		acceptAnyTimestamp(c)
 		c.Access.Enabled, c.Access.AllowEveryoneIfNoACL, c.Access.SuperUsers = true, true, []string{"User:admin", anonymousUser}
 	})
-	s := newReplayFixture(t, b, r, key, version)
+	s := newReplayFixture(t, r, key, version)
 	if s.api.NewRequest == nil {
 		r.Outcome = "closed" // an unknown API key closes the connection
 	}
-	s.prepare()
+	s.prepare(b)
 	p := s.connect(byID)
 	defer p.Close()
 	s.openSession(p)

@@ -97,7 +97,8 @@ func httpRequest(t *testing.T, b *brokertest.Broker, method, path string) (int, 
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := http.Client{Timeout: waitTimeout}
+	// A private transport keeps CloseIdleConnections from affecting parallel tests.
+	client := http.Client{Timeout: waitTimeout, Transport: &http.Transport{}}
 	defer client.CloseIdleConnections()
 	resp, err := client.Do(req)
 	if err != nil {

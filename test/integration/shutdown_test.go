@@ -150,8 +150,9 @@ func TestShutdownClosesStalledReaders(t *testing.T) {
 	b := brokertest.Start(t)
 	p := dial(t, b.Plain)
 	p.newTopic("t", message.CreateTopicsConfig{Name: "max.message.bytes", Value: ptr("10000000")})
+	large := batch(9_000_000)
 	for range 4 {
-		p.mustProduce("t", batch(9_000_000))
+		p.mustProduce("t", large)
 	}
 	stalled := dial(t, b.Plain)
 	if err := stalled.Conn.(*net.TCPConn).SetReadBuffer(4096); err != nil {
