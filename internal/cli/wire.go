@@ -152,7 +152,7 @@ func (a *app) hexFrame(text string) ([]byte, error) {
 }
 
 // printDump prints the bytes and fields of a frame, up to the first decoding error.
-func (a *app) printDump(p *wire.Page) error {
+func (a *app) printDump(p *wire.Dump) error {
 	write := p.Text
 	if a.json() {
 		write = p.JSON

@@ -5,29 +5,28 @@ import (
 	"unsafe"
 )
 
-// Walker is a pointer to a struct that has fields.
+// Walker constrains a type to a pointer to T that implements Message.
 type Walker[T any] interface {
 	*T
 	Message
 }
 
-// Array is an array of structs that may not be null. kind is the name of the
-// struct in Kafka's schema.
+// Array visits a non-nullable array of structs. kind is the struct's name in Kafka's
+// schema.
 func Array[T any, P Walker[T]](c *Cursor, name, kind string, v *[]T, about string) {
 	NullArray[T, P](c, name, kind, never, v, about)
 }
 
-// NullArray is an array that may be null, which is nil, from version since
-// on; below it nil encodes as empty.
-//
-// Decoding takes the capacity that the slice already has.
+// NullArray visits an array of structs that is nullable starting at version since. A nil
+// slice encodes as null, or as empty in earlier versions. Decoding reuses the slice's
+// capacity.
 func NullArray[T any, P Walker[T]](c *Cursor, name, kind string, since int16, v *[]T, about string) {
 	switch c.mode {
 	case encoding:
 		c.putCount(len(*v), *v == nil, since)
 		for i := range *v {
 			walk(c, P(&(*v)[i]))
-			c.mayCut()
+			c.flushIfFull()
 		}
 	case decoding:
 		decodeArray[T, P](c, name, kind, since, v, about)
@@ -54,7 +53,7 @@ func decodeArray[T any, P Walker[T]](c *Cursor, name, kind string, since int16, 
 	*v = grow(*v, n)
 	c.push(name)
 	for i := 0; i < n && c.err == nil; i++ {
-		c.set(i)
+		c.setIndex(i)
 		if c.trace != nil {
 			c.trace.element(c, kind, i)
 		}
@@ -66,16 +65,14 @@ func decodeArray[T any, P Walker[T]](c *Cursor, name, kind string, since int16, 
 	c.pop()
 }
 
-// Resetter is a message that keeps memory for the next one that is decoded
-// into it.
+// Resetter is a message whose memory can be reused by the next Decode.
 type Resetter interface {
-	// Reset forgets the values and keeps the arrays, and at most strings
-	// that Fields overwrites in every version.
+	// Reset clears the message but retains slice capacity. It may retain strings that
+	// Fields overwrites in every version.
 	Reset()
 }
 
-// grow gives n empty elements, in the array of s when it is large enough. The
-// slice is never nil.
+// grow returns a non-nil slice of n cleared elements, reusing s if it is large enough.
 func grow[T any](s []T, n int) []T {
 	if s == nil || n > cap(s) {
 		return make([]T, n)
@@ -94,7 +91,7 @@ func grow[T any](s []T, n int) []T {
 	return s
 }
 
-// walk is one struct and its tag section.
+// walk visits one struct and its tag section.
 func walk(c *Cursor, m Message) {
 	outer := c.tags
 	c.tags = tagSection{}
@@ -103,7 +100,7 @@ func walk(c *Cursor, m Message) {
 	c.tags = outer
 }
 
-// Struct is a struct that is there once.
+// Struct visits a non-nullable nested struct.
 func Struct[T any, P Walker[T]](c *Cursor, name, kind string, v *T, about string) {
 	switch c.mode {
 	case encoding:
@@ -123,8 +120,8 @@ func Struct[T any, P Walker[T]](c *Cursor, name, kind string, v *T, about string
 	}
 }
 
-// NullStruct is a struct that may be null, which is nil: a byte before it says
-// whether it is there.
+// NullStruct visits a nullable struct, which is preceded by a presence byte. A nil
+// pointer is null.
 func NullStruct[T any, P Walker[T]](c *Cursor, name, kind string, v **T, about string) {
 	switch c.mode {
 	case encoding:
@@ -144,8 +141,8 @@ func NullStruct[T any, P Walker[T]](c *Cursor, name, kind string, v **T, about s
 	}
 }
 
-// What stands before a struct that may be null. Every number below zero is
-// null and every other one is not; these two are written.
+// Presence bytes of a nullable struct. Decoding treats any negative value as null and
+// any other as present.
 const (
 	absent  = 0xff
 	present = 1
@@ -164,7 +161,7 @@ func decodeNullStruct[T any, P Walker[T]](c *Cursor, name, kind string, v **T, a
 		c.trace.leaf(c, 1, Node{Name: "present", Type: "int8", Value: int8(b[0])})
 		defer c.trace.close(c)
 	}
-	if isNull || !c.spend(at, name, int(unsafe.Sizeof(**v))) {
+	if isNull || !c.charge(at, name, int(unsafe.Sizeof(**v))) {
 		*v = nil
 		return
 	}
@@ -174,8 +171,7 @@ func decodeNullStruct[T any, P Walker[T]](c *Cursor, name, kind string, v **T, a
 	c.pop()
 }
 
-// count reads the length of an array whose elements take size bytes of
-// memory each.
+// count reads an array length and charges size bytes per element to the memory budget.
 func (c *Cursor) count(name string, since int16, size int) int {
 	at := c.off
 	n := c.length(name, 4)
@@ -183,9 +179,9 @@ func (c *Cursor) count(name string, since int16, size int) int {
 	case c.err != nil:
 		return 0
 	case n == null && c.Version < since:
-		c.fail(at, name, "null where null is not allowed")
+		c.fail(at, name, "null in a non-nullable field")
 		return 0
-	case n > 0 && !c.spend(at, name, n*size):
+	case n > 0 && !c.charge(at, name, n*size):
 		return 0
 	}
 	return n
@@ -198,13 +194,12 @@ func (c *Cursor) putCount(n int, isNil bool, since int16) {
 	c.putLength(n, 4)
 }
 
-// Int32s is an array of int32 that may not be null.
+// Int32s visits a non-nullable int32 array.
 func (c *Cursor) Int32s(name string, v *[]int32, about string) {
 	c.NullInt32s(name, never, v, about)
 }
 
-// NullInt32s is an array of int32 that may be null, which is nil, from version
-// since on.
+// NullInt32s visits an int32 array that is nullable (nil) starting at version since.
 func (c *Cursor) NullInt32s(name string, since int16, v *[]int32, about string) {
 	switch c.mode {
 	case encoding:
@@ -240,7 +235,7 @@ func (c *Cursor) decodeInt32s(name string, since int16, v *[]int32, about string
 	}
 }
 
-// Int8s is an array of int8 that may not be null.
+// Int8s visits a non-nullable int8 array.
 func (c *Cursor) Int8s(name string, v *[]int8, about string) {
 	switch c.mode {
 	case encoding:
@@ -272,13 +267,12 @@ func (c *Cursor) decodeInt8s(name string, v *[]int8, about string) {
 	}
 }
 
-// Strings is an array of strings that may not be null.
+// Strings visits a non-nullable string array.
 func (c *Cursor) Strings(name string, v *[]string, about string) {
 	c.NullStrings(name, never, v, about)
 }
 
-// NullStrings is an array of strings that may be null, which is nil, from
-// version since on.
+// NullStrings visits a string array that is nullable (nil) starting at version since.
 func (c *Cursor) NullStrings(name string, since int16, v *[]string, about string) {
 	switch c.mode {
 	case encoding:
@@ -308,7 +302,7 @@ func (c *Cursor) decodeStrings(name string, since int16, v *[]string, about stri
 	*v = grow(*v, n)
 	c.push(name)
 	for i := 0; i < n && c.err == nil; i++ {
-		c.set(i)
+		c.setIndex(i)
 		c.stringElement(name, &(*v)[i], i)
 	}
 	c.pop()
@@ -317,7 +311,7 @@ func (c *Cursor) decodeStrings(name string, since int16, v *[]string, about stri
 func (c *Cursor) stringElement(name string, v *string, i int) {
 	at := c.off
 	b := c.takeString("", never)
-	if b == nil || !c.spend(at, "", len(b)) {
+	if b == nil || !c.charge(at, "", len(b)) {
 		return
 	}
 	*v = string(b)

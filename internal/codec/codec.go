@@ -7,9 +7,9 @@ import (
 	"math"
 )
 
-// Decode reads a body into m, which is zero or a Resetter that has been reset. budget is the
-// memory that decoding may make, in bytes; records and byte arrays are slices
-// of the body and cost nothing. Bytes after the body are ignored.
+// Decode parses a body into m, which must be zero or freshly Reset. It allocates at most
+// budget bytes. Records and byte arrays alias body and do not count against the budget.
+// Trailing bytes are ignored.
 func Decode(body []byte, version int16, flexible bool, m Message, budget int) error {
 	c := newCursor(decoding, version, flexible)
 	defer c.free()
@@ -18,51 +18,50 @@ func Decode(body []byte, version int16, flexible bool, m Message, budget int) er
 	return c.failure()
 }
 
-// Encode appends a body, without a frame around it, as Decode reads it. Records
-// must be bytes, not sources.
+// Encode appends the body of m, without size prefix or header. It does not support
+// Records.Source.
 func Encode(to []byte, version int16, flexible bool, m Message) ([]byte, error) {
 	c := newCursor(encoding, version, flexible)
 	defer c.free()
 	c.buf = to
 	walk(c, m)
 	if len(c.parts) > 0 {
-		return nil, errors.New("encode a body: its records are not bytes")
+		return nil, errors.New("encode body: streamed records are not supported")
 	}
 	return c.buf, c.failure()
 }
 
-// EncodeResponse makes the frame of an answer. headerFlexible is false for
-// ApiVersions, whose header never has tags. The frame owns the records'
-// sources, which are released at once on an error.
+// EncodeResponse encodes a response frame. headerFlexible is false for ApiVersions,
+// whose header never has tags. The frame takes ownership of the record sources in m; on
+// error they are released immediately.
 func EncodeResponse(correlationID int32, version int16, flexible, headerFlexible bool, m Message) (*Frame, error) {
-	return encodeAnswer(answer{ResponseHeader{correlationID}, headerFlexible, version, flexible, m}, 0)
+	return encodeFrame(response{ResponseHeader{correlationID}, headerFlexible, version, flexible, m}, 0)
 }
 
-// EncodeResponseInPieces is EncodeResponse for an answer without sources of records,
-// that may be long: one of more than 256 KiB is encoded when the frame is written, of
-// which some 64 KiB are in memory at a time. Until the frame is released m must not
-// change.
-func EncodeResponseInPieces(correlationID int32, version int16, flexible, headerFlexible bool, m Message) (*Frame, error) {
-	return encodeAnswer(answer{ResponseHeader{correlationID}, headerFlexible, version, flexible, m}, wholeBytes)
+// EncodeResponseChunked is EncodeResponse for a potentially large response without
+// record sources. A response above 256 KiB is encoded as the frame is written, about 64
+// KiB at a time. m must not change until the frame is released.
+func EncodeResponseChunked(correlationID int32, version int16, flexible, headerFlexible bool, m Message) (*Frame, error) {
+	return encodeFrame(response{ResponseHeader{correlationID}, headerFlexible, version, flexible, m}, chunkThreshold)
 }
 
-// encodeAnswer makes the frame of an answer, of which bytes above so many are only
-// counted; 0: all are there.
-func encodeAnswer(a answer, whole int) (*Frame, error) {
+// encodeFrame encodes a response. Beyond threshold bytes it only measures the size and
+// leaves encoding to Frame.WriteTo. A threshold of 0 disables chunking.
+func encodeFrame(resp response, threshold int) (*Frame, error) {
 	f := frames.Get().(*Frame)
 	c := newCursor(encoding, 0, false)
 	defer c.free()
-	c.buf, c.parts, c.pieces = f.head[:0], f.parts[:0], pieces{most: whole}
-	f.answer = a
-	c.walkAnswer(&f.answer)
+	c.buf, c.parts, c.chunks = f.head[:0], f.parts[:0], chunkState{limit: threshold}
+	f.response = resp
+	c.walkResponse(&f.response)
 	f.head, f.parts = c.buf, c.parts
-	f.size = c.pieces.gone + len(f.head)
+	f.size = c.chunks.flushed + len(f.head)
 	for _, p := range f.parts {
 		f.size += p.source.Size()
 	}
 	c.checkSize(f.size)
-	if f.inPieces = c.pieces.gone > 0; !f.inPieces {
-		f.answer = answer{}
+	if f.chunked = c.chunks.flushed > 0; !f.chunked {
+		f.response = response{}
 		putSize(f.head, f.size)
 	}
 	if err := c.failure(); err != nil {
@@ -72,8 +71,8 @@ func encodeAnswer(a answer, whole int) (*Frame, error) {
 	return f, nil
 }
 
-// EncodeRequest makes the frame of a request, size prefix included. Records
-// must be bytes, not sources.
+// EncodeRequest encodes a request frame, including the size prefix. It does not support
+// Records.Source.
 func EncodeRequest(h RequestHeader, flexible bool, m Message) ([]byte, error) {
 	c := newCursor(encoding, headerVersion(flexible, 1), false)
 	defer c.free()
@@ -82,7 +81,7 @@ func EncodeRequest(h RequestHeader, flexible bool, m Message) ([]byte, error) {
 	c.Version, c.flexible = h.Version, flexible
 	walk(c, m)
 	if len(c.parts) > 0 {
-		return nil, fmt.Errorf("encode %s request: its records are not bytes", h.Key)
+		return nil, fmt.Errorf("encode %s request: streamed records are not supported", h.Key)
 	}
 	c.checkSize(len(c.buf))
 	putSize(c.buf, len(c.buf))
@@ -92,10 +91,9 @@ func EncodeRequest(h RequestHeader, flexible bool, m Message) ([]byte, error) {
 	return c.buf, nil
 }
 
-// checkSize refuses a frame that is longer than its prefix can say.
 func (c *Cursor) checkSize(size int) {
 	if size > math.MaxInt32 {
-		c.fail(0, "size", "frame of %d bytes is longer than its prefix can say", size)
+		c.fail(0, "size", "frame of %d bytes exceeds the protocol limit of 2 GiB", size)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// order is a message of every verb.
+// order is a test message that covers the common field types.
 type order struct {
 	Flag    bool
 	Tiny    int8
@@ -29,17 +29,17 @@ type order struct {
 	Raw     []byte
 	Records codec.Records
 	Items   []item
-	More    []item // null from version 1 on
+	More    []item // nullable since version 1
 	Numbers []int32
 	Words   []string
-	Names   []string // null from version 1 on
+	Names   []string // nullable since version 1
 	Leader  *item
 	Epoch   *int64
 }
 
 type item struct {
 	Key   string
-	Extra []item // a tag
+	Extra []item // tagged
 }
 
 func (m *order) Fields(c *codec.Cursor) {
@@ -78,7 +78,7 @@ func (m *item) Fields(c *codec.Cursor) {
 	}
 }
 
-// body is a response's bytes after size and correlation id.
+// body encodes a response and strips the size and correlation ID.
 func body(t *testing.T, version int16, flexible bool, m codec.Message) []byte {
 	t.Helper()
 	f, err := codec.EncodeResponse(7, version, flexible, false, m)
@@ -105,7 +105,7 @@ func full() *order {
 }
 
 func TestRoundTrip(t *testing.T) {
-	plain := full() // what has no tags keeps none
+	plain := full() // non-flexible versions drop tagged fields
 	plain.Leader, plain.Epoch = nil, nil
 	below := &order{Raw: []byte{}, Items: []item{}, More: []item{}, Numbers: []int32{}, Words: []string{}, Names: []string{}, Note: new(string)}
 	null := &order{Raw: []byte{}, Items: []item{}, Numbers: []int32{}, Words: []string{}}
@@ -119,8 +119,8 @@ func TestRoundTrip(t *testing.T) {
 		{"not flexible", 1, false, full(), plain},
 		{"nil is null", 1, true, &order{}, null},
 		{"nil is null, not flexible", 1, false, &order{}, null},
-		{"nil is empty before null was allowed", 0, true, &order{}, below},
-		{"the same, not flexible", 0, false, &order{}, below},
+		{"nil is empty in non-nullable versions", 0, true, &order{}, below},
+		{"nil is empty in non-nullable versions, not flexible", 0, false, &order{}, below},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var got order
@@ -134,8 +134,7 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// TestErrors: what is wrong is said with the offset and the path of the field.
-func TestErrors(t *testing.T) {
+func TestErrorsReportOffsetAndField(t *testing.T) {
 	head := strings.Repeat("\x00", 1+1+2+2+4+8+8+16)
 	for _, c := range []struct {
 		name     string
@@ -144,19 +143,19 @@ func TestErrors(t *testing.T) {
 		body     string
 		want     string
 	}{
-		{"nothing", 1, true, "", "offset 0x0000, field Flag: 1 bytes are needed, 0 are left"},
-		{"null name", 1, true, head + "\x00", "offset 0x002a, field Name: null where null is not allowed"},
-		{"null name, not compact", 1, false, head + "\xff\xff", "offset 0x002a, field Name: null where null is not allowed"},
+		{"nothing", 1, true, "", "offset 0x0000, field Flag: unexpected end of input: have 0 of 1 bytes"},
+		{"null name", 1, true, head + "\x00", "offset 0x002a, field Name: null in a non-nullable field"},
+		{"null name, not compact", 1, false, head + "\xff\xff", "offset 0x002a, field Name: null in a non-nullable field"},
 		{"length -2", 1, false, head + "\xff\xfe", "offset 0x002a, field Name: length -2 is negative"},
-		{"length of more than is there", 1, true, head + "\x09abc", "offset 0x002a, field Name: length 8 is more than the 3 bytes left"},
-		{"null note too early", 0, true, head + "\x01\x00", "offset 0x002b, field Note: null where null is not allowed"},
-		{"null bytes", 1, true, head + "\x01\x00\x00", "offset 0x002c, field Raw: null where null is not allowed"},
-		{"second item", 1, true, head + "\x01\x00\x01\x00\x03\x02a\x00\x05a", "offset 0x0032, field Items[1].Key: length 4 is more than the 1 bytes left"},
-		{"third word", 1, true, head + "\x01\x00\x01\x00\x01\x00\x01\x04\x01\x01\x00", "offset 0x0034, field Words[2]: null where null is not allowed"},
+		{"length exceeds input", 1, true, head + "\x09abc", "offset 0x002a, field Name: length 8 exceeds the remaining 3 bytes"},
+		{"null note in non-nullable version", 0, true, head + "\x01\x00", "offset 0x002b, field Note: null in a non-nullable field"},
+		{"null bytes", 1, true, head + "\x01\x00\x00", "offset 0x002c, field Raw: null in a non-nullable field"},
+		{"second item", 1, true, head + "\x01\x00\x01\x00\x03\x02a\x00\x05a", "offset 0x0032, field Items[1].Key: length 4 exceeds the remaining 1 bytes"},
+		{"third word", 1, true, head + "\x01\x00\x01\x00\x01\x00\x01\x04\x01\x01\x00", "offset 0x0034, field Words[2]: null in a non-nullable field"},
 		{"long varint", 1, true, head + "\xff\xff\xff\xff\x7f", "offset 0x002a, field Name: varint is longer than 32 bits"},
-		{"too many tags", 1, true, head + "\x01\x00\x01\x00\x01\x00\x01\x01\x00\x05\x00\x00", "offset 0x0033, field tagged_fields: 5 tags are more than the 2 bytes left"},
-		{"tag too long", 1, true, head + "\x01\x00\x01\x00\x01\x00\x01\x01\x00\x01\x00\x05abc", "offset 0x0035, field tagged_fields: tag of 5 bytes is more than the 3 bytes left"},
-		{"tag too short", 1, true, head + "\x01\x00\x01\x00\x01\x00\x01\x01\x00\x01\x03\x02ab", "offset 0x0036, field Epoch: 8 bytes are needed, 2 are left"},
+		{"too many tags", 1, true, head + "\x01\x00\x01\x00\x01\x00\x01\x01\x00\x05\x00\x00", "offset 0x0033, field tagged_fields: tag count 5 exceeds the remaining 2 bytes"},
+		{"tag too long", 1, true, head + "\x01\x00\x01\x00\x01\x00\x01\x01\x00\x01\x00\x05abc", "offset 0x0035, field tagged_fields: tag of 5 bytes exceeds the remaining 3 bytes"},
+		{"tag too short", 1, true, head + "\x01\x00\x01\x00\x01\x00\x01\x01\x00\x01\x03\x02ab", "offset 0x0036, field Epoch: unexpected end of input: have 2 of 8 bytes"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			err := codec.Decode([]byte(c.body), c.version, c.flexible, new(order), 1<<20)
@@ -170,8 +169,7 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-// TestUnknownTags: tags that the message does not name are skipped, wherever
-// they stand, and so are bytes after the body.
+// Unknown tags in any position and trailing bytes are skipped.
 func TestUnknownTags(t *testing.T) {
 	in := &order{Epoch: new(int64)}
 	b := body(t, 1, true, in)
@@ -202,9 +200,8 @@ func TestBudget(t *testing.T) {
 	}
 }
 
-// TestAlias: bytes and records are slices of the body that cannot grow into
-// what follows.
-func TestAlias(t *testing.T) {
+// Decoded slices have their capacity clipped, so append cannot overwrite the next field.
+func TestDecodedBytesAliasInput(t *testing.T) {
 	b := body(t, 1, true, full())
 	var m order
 	if err := codec.Decode(b, 1, true, &m, 1<<20); err != nil {
@@ -218,7 +215,7 @@ func TestAlias(t *testing.T) {
 	}
 }
 
-func TestTooLong(t *testing.T) {
+func TestEncodeRejectsLongString(t *testing.T) {
 	m := &order{Items: []item{{}, {Key: strings.Repeat("a", 1<<15)}}, Records: codec.Records{Source: new(source)}}
 	_, err := codec.EncodeResponse(1, 1, true, true, m)
 	if err == nil || !strings.Contains(err.Error(), "string of 32768 bytes is longer than 32767") {
@@ -229,15 +226,15 @@ func TestTooLong(t *testing.T) {
 	}
 }
 
-// source is records that come late.
+// source is a fake RecordSource.
 type source struct {
-	text     string
-	claims   int // more bytes than it has
-	err      error
-	released int
+	text      string
+	extraSize int // added to the size that Size reports
+	err       error
+	released  int
 }
 
-func (s *source) Size() int { return len(s.text) + s.claims }
+func (s *source) Size() int { return len(s.text) + s.extraSize }
 
 func (s *source) WriteTo(w io.Writer) (int64, error) {
 	if s.err != nil {
@@ -260,7 +257,7 @@ func TestSources(t *testing.T) {
 		t.Fatalf("released %d times", s.released)
 	}
 	if _, err := codec.EncodeRequest(codec.RequestHeader{Key: kafka.KeyProduce}, true, streamed); err == nil {
-		t.Fatal("a request took records that are not bytes")
+		t.Fatal("EncodeRequest accepted streamed records")
 	}
 }
 
@@ -271,7 +268,7 @@ func TestBadSources(t *testing.T) {
 		s    source
 		want error
 	}{
-		{"short", source{text: "abc", claims: 1}, io.ErrShortWrite},
+		{"short", source{text: "abc", extraSize: 1}, io.ErrShortWrite},
 		{"failing", source{err: gone}, gone},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -301,11 +298,11 @@ func TestHeader(t *testing.T) {
 		{"flexible, with a tag", "\x00\x03\x00\x09\x00\x00\x00\x07\x00\x02id\x01\x05\x01xbody", true,
 			codec.RequestHeader{Key: 3, Version: 9, CorrelationID: 7, ClientID: "id", HasClientID: true}, "body", ""},
 		{"no client id", "\x00\x03\x00\x01\x00\x00\x00\x07", false,
-			codec.RequestHeader{Key: 3, Version: 1, CorrelationID: 7}, "", "offset 0x0008, field client_id: 2 bytes are needed, 0 are left"},
+			codec.RequestHeader{Key: 3, Version: 1, CorrelationID: 7}, "", "offset 0x0008, field client_id: unexpected end of input: have 0 of 2 bytes"},
 		{"HTTP", "GET / HTTP/1.1\r\n", false,
-			codec.RequestHeader{Key: 'G'<<8 | 'E', Version: 'T'<<8 | ' ', CorrelationID: '/'<<24 | ' '<<16 | 'H'<<8 | 'T'}, "/1.1\r\n", "offset 0x0008, field client_id: length 21584 is more than the 6 bytes left"},
+			codec.RequestHeader{Key: 'G'<<8 | 'E', Version: 'T'<<8 | ' ', CorrelationID: '/'<<24 | ' '<<16 | 'H'<<8 | 'T'}, "/1.1\r\n", "offset 0x0008, field client_id: length 21584 exceeds the remaining 6 bytes"},
 		{"no tags", "\x00\x12\x7f\xff\x00\x00\x00\x07\xff\xff", true,
-			codec.RequestHeader{Key: 18, Version: 0x7fff, CorrelationID: 7}, "", "offset 0x000a, field tagged_fields: 1 bytes are needed, 0 are left"},
+			codec.RequestHeader{Key: 18, Version: 0x7fff, CorrelationID: 7}, "", "offset 0x000a, field tagged_fields: unexpected end of input: have 0 of 1 bytes"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h, body, err := codec.ParseHeader([]byte(c.frame), c.flexible)
@@ -319,7 +316,7 @@ func TestHeader(t *testing.T) {
 				t.Fatalf("body %q, want %q", body, c.body)
 			}
 			if err == nil {
-				again, err := codec.EncodeRequest(h, c.flexible, nothing{})
+				again, err := codec.EncodeRequest(h, c.flexible, emptyMessage{})
 				if err != nil || !strings.HasPrefix(c.frame, string(again[4:12])) {
 					t.Fatalf("encodes to %q, %v", again, err)
 				}
@@ -328,9 +325,9 @@ func TestHeader(t *testing.T) {
 	}
 }
 
-type nothing struct{}
+type emptyMessage struct{}
 
-func (nothing) Fields(*codec.Cursor) {}
+func (emptyMessage) Fields(*codec.Cursor) {}
 
 func TestPeekClientID(t *testing.T) {
 	frame := func(length int16, id string) []byte {
@@ -343,7 +340,7 @@ func TestPeekClientID(t *testing.T) {
 		ok   bool
 	}{
 		{frame(3, "abcrest"), "abc", true},
-		{frame(5, "abc"), "abc", true}, // the rest is still to come
+		{frame(5, "abc"), "abc", true}, // partially received
 		{frame(0, "rest"), "", true},
 		{frame(-1, "rest"), "", true},
 		{frame(3, "")[:9], "", false},
@@ -357,7 +354,7 @@ func TestPeekClientID(t *testing.T) {
 
 func TestPeekKey(t *testing.T) {
 	if _, _, ok := codec.PeekKey([]byte{0, 1, 0}); ok {
-		t.Error("three bytes gave a key")
+		t.Error("PeekKey succeeded on three bytes")
 	}
 	if key, version, ok := codec.PeekKey([]byte{0, 1, 0xff, 0xff, 9}); key != kafka.KeyFetch || version != -1 || !ok {
 		t.Errorf("got %v %d %v", key, version, ok)

@@ -7,10 +7,9 @@ import (
 	"sync"
 )
 
-// Message is a request, a response or a part of one.
+// Message is a request, a response or a struct nested in one.
 type Message interface {
-	// Fields names every field of the version c.Version, in wire order,
-	// tagged fields last.
+	// Fields visits every field of version c.Version in wire order, tagged fields last.
 	Fields(c *Cursor)
 }
 
@@ -19,15 +18,15 @@ type mode uint8
 const (
 	decoding mode = iota
 	encoding
-	shaping
+	describing
 )
 
-// maxDepth is how deep arrays and structs nest in the deepest message; a
-// deeper one only loses the end of its error paths.
+// maxDepth is the nesting depth tracked for errors. Deeper field paths are truncated.
 const maxDepth = 8
 
-// Cursor is one walk over one message. A message reads Version and calls the
-// verbs; everything else is the cursor's.
+// Cursor holds the state of one traversal of a message. A Fields method reads Version
+// and calls one visitor per field, passing the field's schema name, its address and the
+// description that kaasd wire prints.
 type Cursor struct {
 	Version int16
 
@@ -36,24 +35,24 @@ type Cursor struct {
 
 	buf    []byte // decoding: the input; encoding: the output
 	off    int    // decoding: the next byte of buf
-	base   int    // what offsets in errors and traces count from
-	budget int    // bytes of memory that decoding may still make
+	base   int    // added to offsets in errors and traces
+	budget int    // decoding: remaining allocation budget in bytes
 	err    *Error
 	tags   tagSection
-	parts  []part // encoding: records that are streamed
-	pieces pieces // encoding: how it is cut
+	parts  []part     // encoding: records that are streamed
+	chunks chunkState // encoding: state of chunked output
 	trace  *trace
 	schema *schema
-	batch  []byte // shaping: what goes into records fields
-	path   [maxDepth]step
+	batch  []byte // describing: the value for records fields
+	path   [maxDepth]pathElement
 	depth  int
 
-	request  RequestHeader // here, so that a header costs no allocation
+	request  RequestHeader // stored inline to avoid an allocation per header
 	response ResponseHeader
 }
 
-// step is one name of the path to a field; index is negative outside arrays.
-type step struct {
+// pathElement is one component of a field path. index is negative outside arrays.
+type pathElement struct {
 	name  string
 	index int
 }
@@ -66,13 +65,13 @@ func newCursor(m mode, version int16, flexible bool) *Cursor {
 	return c
 }
 
-// free gives the cursor back; what it has pointed to is the caller's.
+// free returns the cursor to the pool. The caller retains its buffers.
 func (c *Cursor) free() {
 	*c = Cursor{}
 	cursors.Put(c)
 }
 
-// failure is the sticky error as an error value.
+// failure returns the first error, avoiding a typed nil.
 func (c *Cursor) failure() error {
 	if c.err == nil {
 		return nil
@@ -80,7 +79,8 @@ func (c *Cursor) failure() error {
 	return c.err
 }
 
-// fail keeps the first error, at the offset of the field it belongs to.
+// fail records an error for the field at the given offset, unless one is already
+// recorded.
 func (c *Cursor) fail(at int, name, format string, args ...any) {
 	if c.err == nil {
 		c.err = &Error{Offset: c.base + at, Field: c.pathTo(name), Reason: fmt.Sprintf(format, args...)}
@@ -100,15 +100,15 @@ func (c *Cursor) pathTo(name string) string {
 	return strings.TrimSuffix(b.String(), ".")
 }
 
-// push and pop keep the path; set moves its last step on.
+// push descends into a field of the error path.
 func (c *Cursor) push(name string) {
 	if c.depth < maxDepth {
-		c.path[c.depth] = step{name, -1}
+		c.path[c.depth] = pathElement{name, -1}
 	}
 	c.depth++
 }
 
-func (c *Cursor) set(index int) {
+func (c *Cursor) setIndex(index int) {
 	if c.depth <= maxDepth {
 		c.path[c.depth-1].index = index
 	}
@@ -116,15 +116,15 @@ func (c *Cursor) set(index int) {
 
 func (c *Cursor) pop() { c.depth-- }
 
-func (c *Cursor) left() int { return len(c.buf) - c.off }
+func (c *Cursor) remaining() int { return len(c.buf) - c.off }
 
-// take gives the next n bytes of the input, or nil once there is an error.
+// take consumes n bytes of input. It returns nil after any error.
 func (c *Cursor) take(name string, n int) []byte {
 	if c.err != nil {
 		return nil
 	}
-	if n > c.left() {
-		c.fail(c.off, name, "%d bytes are needed, %d are left", n, c.left())
+	if n > c.remaining() {
+		c.fail(c.off, name, "unexpected end of input: have %d of %d bytes", c.remaining(), n)
 		return nil
 	}
 	b := c.buf[c.off : c.off+n : c.off+n]
@@ -132,18 +132,18 @@ func (c *Cursor) take(name string, n int) []byte {
 	return b
 }
 
-// spend takes n bytes of memory from the budget.
-func (c *Cursor) spend(at int, name string, n int) bool {
+// charge deducts n bytes from the memory budget and reports whether they fit.
+func (c *Cursor) charge(at int, name string, n int) bool {
 	if n > c.budget {
-		c.fail(at, name, "decoding would take more memory than a frame of this kind may")
+		c.fail(at, name, "decoded message exceeds the memory limit for this frame")
 		return false
 	}
 	c.budget -= n
 	return true
 }
 
-// Default gives a field that the version lacks, or a tag that is not there,
-// the schema's default. Encoding never writes into a message.
+// Default sets a field that is absent from the input to its schema default. It does
+// nothing when encoding, which never modifies a message.
 func Default[T any](c *Cursor, v *T, value T) {
 	if c.mode != encoding {
 		*v = value

@@ -1,35 +1,32 @@
-// Package codec is the wire: frames, headers, and one engine that turns bytes
-// into message structs and back. The messages are in codec/message, the record
-// batches, which this package carries unopened, in codec/record.
+// Package codec encodes and decodes Kafka frames, headers and message bodies. Package
+// message defines the messages. Record batches are opaque here; package record parses
+// them.
 //
-// A message says its fields once, in wire order, in its Fields method. The
-// Cursor it is given decides what the walk does:
+// A message lists its fields once, in wire order, in its Fields method. The mode of the
+// Cursor determines the effect:
 //
-//	decode    bytes become fields; with a trace also the tree of kaasd wire
-//	encode    fields become bytes, with record ranges kept as sources; an answer of
-//	          more than 256 KiB only as it is written, 64 KiB at a time
-//	shape     one element in every array: the smallest instance, the schema
+//	decoding    parses the fields; Trace also builds the tree for kaasd wire
+//	encoding    serializes the fields; records and large responses can be streamed
+//	describing  visits one element per array to build a schema or minimal message
 //
-// What the engine promises of bytes from outside:
+// Decoding is safe for untrusted input:
 //
-//   - A count is held against the bytes left and against the budget of decoded
-//     memory before anything is made for it.
-//   - Every loop ends with the bytes, tag sections included.
-//   - Record bytes are neither copied nor looked into.
-//   - The first error sticks, with its offset and the path of its field, and
-//     nothing is decoded after it.
-//   - Bytes after the body are ignored, as Apache Kafka does.
+//   - Counts are checked against the remaining input and the memory budget before
+//     allocating.
+//   - Every loop, including those over tags, is bounded by the input length.
+//   - Record bytes are neither copied nor inspected.
+//   - Decoding stops at the first error and reports its offset and field path.
+//   - Trailing bytes are ignored, as in Apache Kafka.
 //
-// A frame on the wire:
+// Frame layout:
 //
 //	size int32 | header | body
 //
-//	request header v1   api key int16, version int16, correlation id int32, client id string
-//	request header v2   the same and a tag section (flexible versions, KIP-482)
-//	response header v0  correlation id int32
-//	response header v1  the same and a tag section; never for ApiVersions
+//	request header v1   API key int16, version int16, correlation ID int32, client ID string
+//	request header v2   v1 plus a tag section (flexible versions, KIP-482)
+//	response header v0  correlation ID int32
+//	response header v1  v0 plus a tag section; never used for ApiVersions
 //
-// A tag section is a count and then, for each tag, its number, its size and
-// its bytes. Tags a message does not know are skipped, and lost when it is
-// encoded again.
+// A tag section is a count followed by the number, size and data of each tag. Unknown
+// tags are skipped and do not survive re-encoding.
 package codec

@@ -5,21 +5,21 @@ import (
 	"sync"
 )
 
-// maxPooled is the largest head that is kept for the next frame, in bytes.
+// maxPooled is the largest buffer returned to the pool, in bytes.
 const maxPooled = 1 << 20
 
-// Frame is an encoded message with its size prefix. Record bytes that come
-// from a source are read only when it is written.
+// Frame is an encoded message with its size prefix. Record sources are not read until
+// WriteTo.
 type Frame struct {
 	head  []byte
 	parts []part
 	size  int
 
-	answer   answer // where it is encoded in pieces
-	inPieces bool
+	response response // set only if chunked
+	chunked  bool
 }
 
-// part is a source that belongs before head[at:].
+// part is a record source to write before head[at:].
 type part struct {
 	at     int
 	source RecordSource
@@ -27,20 +27,20 @@ type part struct {
 
 var frames = sync.Pool{New: func() any { return new(Frame) }}
 
-// Size is the bytes WriteTo will write.
+// Size returns the number of bytes WriteTo writes.
 func (f *Frame) Size() int { return f.size }
 
-// Head is the encoded bytes without the records that come from sources, up to
-// the first of which offsets in it are those of the frame. It may be changed
-// until the frame is written. A frame in pieces has none.
+// Head returns the encoded bytes without streamed records. Its offsets match the frame's
+// up to the first record source. The caller may modify it before WriteTo. It is not
+// valid for a chunked frame.
 func (f *Frame) Head() []byte { return f.head }
 
-// WriteTo writes the frame: one Write for each run of bytes between the
-// sources. A source that gives fewer or more bytes than it said is an error,
-// and w is then beyond use.
+// WriteTo writes the frame, with one Write per run of bytes between record sources. It
+// fails if a source writes more or less than its Size; the stream is then corrupt and
+// must be closed.
 func (f *Frame) WriteTo(w io.Writer) (int64, error) {
-	if f.inPieces {
-		return f.writePieces(w)
+	if f.chunked {
+		return f.writeChunks(w)
 	}
 	var total int64
 	from := 0
@@ -67,15 +67,15 @@ func (f *Frame) WriteTo(w io.Writer) (int64, error) {
 	return total + int64(n), err
 }
 
-// Release releases the sources and gives the head's memory back. The frame
-// must not be used after it.
+// Release releases the record sources and recycles the buffer. The frame must not be
+// used afterwards.
 func (f *Frame) Release() {
 	for i, p := range f.parts {
 		p.source.Release()
 		f.parts[i] = part{}
 	}
 	f.parts, f.head, f.size = f.parts[:0], f.head[:0], 0
-	f.answer, f.inPieces = answer{}, false
+	f.response, f.chunked = response{}, false
 	if cap(f.head) <= maxPooled {
 		frames.Put(f)
 	}

@@ -6,35 +6,36 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// RequestHeader is what comes before every request.
+// RequestHeader precedes every request body.
 type RequestHeader struct {
 	Key           kafka.APIKey
 	Version       int16
 	CorrelationID int32
-	ClientID      string // empty when null: the two mean the same
+	ClientID      string // empty if null
 	HasClientID   bool
 }
 
-// Fields is header version 1 or 2. The client id is never compact.
+// Fields implements Message for header versions 1 and 2. The client ID is never a
+// compact string.
 func (h *RequestHeader) Fields(c *Cursor) {
-	c.Int16("api_key", (*int16)(&h.Key), "which API is asked")
+	c.Int16("api_key", (*int16)(&h.Key), "request type")
 	if c.trace != nil && c.err == nil {
-		c.trace.remark(h.Key.String())
+		c.trace.annotate(h.Key.String())
 	}
-	c.Int16("api_version", &h.Version, "version of the body's layout")
-	c.Int32("correlation_id", &h.CorrelationID, "the answer carries the same number")
-	c.optionalString("client_id", &h.ClientID, &h.HasClientID, "what the client calls itself; null and empty mean the same")
+	c.Int16("api_version", &h.Version, "version of the request schema")
+	c.Int32("correlation_id", &h.CorrelationID, "echoed in the response")
+	c.optionalString("client_id", &h.ClientID, &h.HasClientID, "name chosen by the client; null is treated as empty")
 	c.flexible = c.Version >= 2
 }
 
-// ResponseHeader is what comes before every response.
+// ResponseHeader precedes every response body.
 type ResponseHeader struct {
 	CorrelationID int32
 }
 
-// Fields is header version 0 or 1.
+// Fields implements Message for header versions 0 and 1.
 func (h *ResponseHeader) Fields(c *Cursor) {
-	c.Int32("correlation_id", &h.CorrelationID, "the number the request carried")
+	c.Int32("correlation_id", &h.CorrelationID, "copied from the request")
 	c.flexible = c.Version >= 1
 }
 
@@ -74,16 +75,15 @@ func PeekKey(head []byte) (kafka.APIKey, int16, bool) {
 	return kafka.APIKey(binary.BigEndian.Uint16(head)), int16(binary.BigEndian.Uint16(head[2:])), true
 }
 
-// headerClientID is where the length of the client id stands in a request
-// frame, behind key, version and correlation id.
-const headerClientID = 8
+// clientIDOffset is the position of the client ID's length in a request header.
+const clientIDOffset = 8
 
-// PeekClientID reads the client id at the start of a request frame; of a long
-// one what the head holds of it. A null one is empty.
+// PeekClientID returns the client ID from the start of a request frame, truncated if
+// head ends inside it. A null ID is returned as empty.
 func PeekClientID(head []byte) ([]byte, bool) {
-	if len(head) < headerClientID+2 {
+	if len(head) < clientIDOffset+2 {
 		return nil, false
 	}
-	length, rest := int16(binary.BigEndian.Uint16(head[headerClientID:])), head[headerClientID+2:]
+	length, rest := int16(binary.BigEndian.Uint16(head[clientIDOffset:])), head[clientIDOffset+2:]
 	return rest[:min(max(int(length), 0), len(rest))], true
 }

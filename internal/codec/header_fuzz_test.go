@@ -7,8 +7,8 @@ import (
 	"kaasd/internal/codec"
 )
 
-// FuzzHeader: whatever the bytes, the body of a frame is what lies behind its
-// header, and what is peeked at is what is read.
+// FuzzHeader checks that the body is a suffix of the frame and that the Peek functions
+// agree with ParseHeader.
 func FuzzHeader(f *testing.F) {
 	f.Add([]byte("\x00\x03\x00\x01\x00\x00\x00\x07\x00\x03abc\x00\x00\x00\x00"), false)
 	f.Add([]byte("\x00\x12\x00\x03\x00\x00\x00\x07\x00\x03abc\x00\x02a\x021\x00"), true)
@@ -18,10 +18,10 @@ func FuzzHeader(f *testing.F) {
 	f.Fuzz(func(t *testing.T, frame []byte, flexible bool) {
 		h, body, err := codec.ParseHeader(frame, flexible)
 		if !bytes.HasSuffix(frame, body) {
-			t.Fatalf("%d bytes of body are not the end of the frame", len(body))
+			t.Fatalf("request body of %d bytes is not a suffix of the frame", len(body))
 		}
 		if _, rest, err := codec.ParseResponseHeader(frame, flexible); err == nil && !bytes.HasSuffix(frame, rest) {
-			t.Fatalf("%d bytes of a response's body are not the end of the frame", len(rest))
+			t.Fatalf("response body of %d bytes is not a suffix of the frame", len(rest))
 		}
 		key, version, known := codec.PeekKey(frame)
 		id, whole := codec.PeekClientID(frame)

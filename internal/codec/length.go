@@ -2,7 +2,7 @@ package codec
 
 import "encoding/binary"
 
-// null is the length of what is not there.
+// null is the length that encodes a null value.
 const null = -1
 
 // uvarint reads an unsigned LEB128 number of at most 32 bits.
@@ -26,9 +26,9 @@ func (c *Cursor) uvarint(name string) uint32 {
 	return 0
 }
 
-// length reads the length before a string (2 bytes where not compact) or
-// before bytes, records and arrays (4 bytes). It is never below -1, and never
-// above the bytes left: whatever is counted takes at least one byte.
+// length reads a length prefix: a varint in flexible versions, otherwise width bytes (2
+// for strings, 4 for the rest). The result is between -1 and the remaining input size,
+// since every element takes at least one byte.
 func (c *Cursor) length(name string, width int) int {
 	n, at := 0, c.off
 	if c.flexible {
@@ -46,14 +46,14 @@ func (c *Cursor) length(name string, width int) int {
 	case n < null:
 		c.fail(at, name, "length %d is negative", n)
 		return 0
-	case n > c.left():
-		c.fail(at, name, "length %d is more than the %d bytes left", n, c.left())
+	case n > c.remaining():
+		c.fail(at, name, "length %d exceeds the remaining %d bytes", n, c.remaining())
 		return 0
 	}
 	return n
 }
 
-// putLength writes what length reads; n is -1 for null.
+// putLength writes a length prefix; n is -1 for null.
 func (c *Cursor) putLength(n, width int) {
 	switch {
 	case c.flexible:

@@ -3,14 +3,14 @@ package codec
 import "io"
 
 const (
-	// wholeBytes is how long an answer may get before it is encoded in pieces.
-	wholeBytes = 256 << 10
-	// pieceBytes is how much of a longer one is in memory at a time.
-	pieceBytes = 64 << 10
+	// chunkThreshold is the response size at which chunked encoding starts.
+	chunkThreshold = 256 << 10
+	// chunkSize is the amount of a chunked response that is buffered before each write.
+	chunkSize = 64 << 10
 )
 
-// answer is what a frame is encoded from.
-type answer struct {
+// response holds everything needed to encode a response frame.
+type response struct {
 	header         ResponseHeader
 	headerFlexible bool
 	version        int16
@@ -18,8 +18,8 @@ type answer struct {
 	message        Message
 }
 
-// walkAnswer writes the whole answer, with room for the size before it.
-func (c *Cursor) walkAnswer(a *answer) {
+// walkResponse encodes a placeholder for the size prefix, the header and the body.
+func (c *Cursor) walkResponse(a *response) {
 	c.buf = append(c.buf, 0, 0, 0, 0)
 	c.Version, c.flexible = headerVersion(a.headerFlexible, 0), false
 	walk(c, &a.header)
@@ -27,72 +27,72 @@ func (c *Cursor) walkAnswer(a *answer) {
 	walk(c, a.message)
 }
 
-// pieces is how an encoding goes on that is cut. The zero value cuts nothing.
-type pieces struct {
-	most int       // bytes of the buffer from which on it is cut; 0: never
-	gone int       // bytes that were cut off
-	to   io.Writer // where they go; nil: they are counted
-	size int       // of the frame, for its prefix, where they go somewhere
-	err  error     // of to
-	tags int       // open tags: their size is written when they end, so nothing may be gone
+// chunkState tracks chunked encoding, which takes two passes: one to measure the frame
+// and one to write it. The zero value disables chunking.
+type chunkState struct {
+	limit   int       // buffer size that triggers a flush; 0 means never
+	flushed int       // bytes flushed so far
+	w       io.Writer // nil in the measuring pass
+	size    int       // frame size found by the measuring pass
+	err     error     // first write error
+	tags    int       // open tags; they block flushing until their size is patched in
 }
 
-// cutting says whether the buffer may be cut here.
-func (c *Cursor) cutting() bool {
-	return c.pieces.most > 0 && c.pieces.tags == 0 && len(c.parts) == 0
+func (c *Cursor) canFlush() bool {
+	return c.chunks.limit > 0 && c.chunks.tags == 0 && len(c.parts) == 0
 }
 
-// mayCut cuts the buffer once it is long. It is called between elements.
-func (c *Cursor) mayCut() {
-	if c.cutting() && len(c.buf) >= c.pieces.most {
-		c.cut(c.buf)
+// flushIfFull is called between array elements.
+func (c *Cursor) flushIfFull() {
+	if c.canFlush() && len(c.buf) >= c.chunks.limit {
+		c.flush(c.buf)
 		c.buf = c.buf[:0]
 	}
 }
 
-// cut sends bytes on their way, or counts them.
-func (c *Cursor) cut(b []byte) {
-	p := &c.pieces
-	if p.to != nil && p.err == nil && len(b) > 0 {
-		if p.gone == 0 {
+// flush writes b, or only counts it in the measuring pass.
+func (c *Cursor) flush(b []byte) {
+	p := &c.chunks
+	if p.w != nil && p.err == nil && len(b) > 0 {
+		if p.flushed == 0 {
 			putSize(b, p.size)
 		}
-		_, p.err = p.to.Write(b)
+		_, p.err = p.w.Write(b)
 	}
-	p.gone += len(b)
-	p.most = pieceBytes
+	p.flushed += len(b)
+	p.limit = chunkSize
 }
 
-// putBytes appends bytes, or has long ones pass by the buffer.
+// putBytes appends b. A large slice bypasses the buffer if flushing is possible.
 func (c *Cursor) putBytes(b []byte) {
-	if len(b) < pieceBytes || !c.cutting() {
+	if len(b) < chunkSize || !c.canFlush() {
 		c.buf = append(c.buf, b...)
 		return
 	}
-	c.cut(c.buf)
+	c.flush(c.buf)
 	c.buf = c.buf[:0]
-	c.cut(b)
+	c.flush(b)
 }
 
-// sizeBytes is the length of the size before each frame.
+// sizeBytes is the length of a frame's size prefix.
 const sizeBytes = 4
 
-// writePieces encodes the answer a second time, onto w.
-func (f *Frame) writePieces(w io.Writer) (int64, error) {
+// writeChunks runs the second encoding pass, writing to w.
+func (f *Frame) writeChunks(w io.Writer) (int64, error) {
 	c := newCursor(encoding, 0, false)
 	defer c.free()
-	c.buf, c.pieces = f.head[:0], pieces{most: pieceBytes, to: w, size: f.size}
-	c.walkAnswer(&f.answer)
-	c.cut(c.buf)
+	c.buf, c.chunks = f.head[:0], chunkState{limit: chunkSize, w: w, size: f.size}
+	c.walkResponse(&f.response)
+	c.flush(c.buf)
 	f.head = c.buf
-	switch p := &c.pieces; {
+	switch p := &c.chunks; {
 	case p.err != nil:
-		return int64(p.gone), p.err
+		return int64(p.flushed), p.err
 	case c.err != nil:
-		return int64(p.gone), c.err
-	case p.gone != f.size:
-		return int64(p.gone), io.ErrShortWrite
+		return int64(p.flushed), c.err
+	case p.flushed != f.size:
+		return int64(p.flushed), io.ErrShortWrite
 	default:
-		return int64(p.gone), nil
+		return int64(p.flushed), nil
 	}
 }

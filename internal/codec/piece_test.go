@@ -11,26 +11,25 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// pieceMost is the most that is in memory at a time of what is cut, but for the
-// element it ends with.
-const pieceMost = 64 << 10
+// chunkSize bounds a chunk, excluding its last element.
+const chunkSize = 64 << 10
 
-// taker takes what is written, and remembers the longest write.
-type taker struct {
+// recordingWriter buffers its input and tracks the longest write.
+type recordingWriter struct {
 	bytes.Buffer
 	longest int
-	fails   error // after some bytes
+	err     error // returned after 100 KiB
 }
 
-func (w *taker) Write(p []byte) (int, error) {
-	if w.fails != nil && w.Len() > 100<<10 {
-		return 0, w.fails
+func (w *recordingWriter) Write(p []byte) (int, error) {
+	if w.err != nil && w.Len() > 100<<10 {
+		return 0, w.err
 	}
 	w.longest = max(w.longest, len(p))
 	return w.Buffer.Write(p)
 }
 
-// items are so many, the keys of which are of some bytes and which hold tags.
+// items returns n items with tagged fields and keys of varying length.
 func items(n int) []item {
 	all := make([]item, n)
 	for i := range all {
@@ -43,21 +42,20 @@ func longOrder(n, raw int) *order {
 	epoch := int64(7)
 	return &order{
 		Name: "n", Raw: bytes.Repeat([]byte("r"), raw), Items: items(n), More: items(n / 2), Numbers: make([]int32, 10), Words: []string{"w"},
-		Leader: &item{Key: "l", Extra: items(n / 3)}, Epoch: &epoch, // what is in a tag cannot be cut
+		Leader: &item{Key: "l", Extra: items(n / 3)}, Epoch: &epoch, // tagged fields cannot be split
 	}
 }
 
-// TestPieces: an answer in pieces is the same bytes, whatever its length.
-func TestPieces(t *testing.T) {
+func TestChunkedMatchesBuffered(t *testing.T) {
 	for _, c := range []struct {
-		name   string
-		m      *order
-		cut    bool
-		inTags int // bytes of the longest tag
+		name    string
+		m       *order
+		chunked bool
+		inTags  int // bytes of the longest tag
 	}{
 		{"empty", &order{}, false, 0},
 		{"short", longOrder(10, 10), false, 0},
-		{"just whole", longOrder(0, 63<<10), false, 0},
+		{"below threshold", longOrder(0, 63<<10), false, 0},
 		{"long", longOrder(3000, 10), true, 400 << 10},
 		{"long bytes", longOrder(10, 8<<20), true, 8 << 20},
 		{"both", longOrder(5000, 1<<20), true, 1 << 20},
@@ -68,20 +66,20 @@ func TestPieces(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				var want, got taker
+				var want, got recordingWriter
 				if _, err := whole.WriteTo(&want); err != nil {
 					t.Fatal(err)
 				}
-				f, err := codec.EncodeResponseInPieces(7, version, flexible, flexible, c.m)
+				f, err := codec.EncodeResponseChunked(7, version, flexible, flexible, c.m)
 				if err != nil {
 					t.Fatal(err)
 				}
 				n, err := f.WriteTo(&got)
 				if err != nil || int(n) != want.Len() || f.Size() != want.Len() || !bytes.Equal(got.Bytes(), want.Bytes()) {
-					t.Errorf("%s, version %d, flexible %v: %d bytes of %d, said %d, %v", c.name, version, flexible, n, want.Len(), f.Size(), err)
+					t.Errorf("%s, version %d, flexible %v: wrote %d bytes, want %d; Size = %d, error %v", c.name, version, flexible, n, want.Len(), f.Size(), err)
 				}
-				if most := max(c.inTags, 1<<10) + pieceMost; c.cut && got.longest > most || c.cut == (got.longest == want.Len()) {
-					t.Errorf("%s, version %d, flexible %v: up to %d bytes of %d in a piece, want %d", c.name, version, flexible, got.longest, want.Len(), most)
+				if limit := max(c.inTags, 1<<10) + chunkSize; c.chunked && got.longest > limit || c.chunked == (got.longest == want.Len()) {
+					t.Errorf("%s, version %d, flexible %v: largest chunk is %d of %d bytes, want at most %d", c.name, version, flexible, got.longest, want.Len(), limit)
 				}
 				whole.Release()
 				f.Release()
@@ -90,45 +88,43 @@ func TestPieces(t *testing.T) {
 	}
 }
 
-func TestPiecesThatCannotBeWritten(t *testing.T) {
-	gone := errors.New("gone")
+func TestChunkedWriteErrors(t *testing.T) {
+	errWrite := errors.New("gone")
 	m := longOrder(5000, 10)
-	f, err := codec.EncodeResponseInPieces(7, 1, true, true, m)
+	f, err := codec.EncodeResponseChunked(7, 1, true, true, m)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Release()
-	if _, err := f.WriteTo(&taker{fails: gone}); !errors.Is(err, gone) {
-		t.Errorf("a writer that fails: got %v", err)
+	if _, err := f.WriteTo(&recordingWriter{err: errWrite}); !errors.Is(err, errWrite) {
+		t.Errorf("failing writer: got %v", err)
 	}
 	m.Items = m.Items[1:]
 	if _, err := f.WriteTo(io.Discard); !errors.Is(err, io.ErrShortWrite) {
-		t.Errorf("an answer that has changed: got %v", err)
+		t.Errorf("modified response: got %v", err)
 	}
 	m.Items[0].Key = strings.Repeat("k", 1<<15)
 	if _, err := f.WriteTo(io.Discard); err == nil {
-		t.Error("an answer that cannot be encoded any more was written")
+		t.Error("WriteTo succeeded with an oversized string")
 	}
 }
 
-// TestPiecesOfAFrameThatIsTooLong: a frame has no more than 2^31-1 bytes, which is known
-// before any of them is written.
-func TestPiecesOfAFrameThatIsTooLong(t *testing.T) {
+// The size limit is checked before any byte is written.
+func TestChunkedRejectsOversizedFrame(t *testing.T) {
 	m, key := &order{Items: make([]item, 1<<16+8)}, strings.Repeat("k", 1<<15-1)
 	for i := range m.Items {
 		m.Items[i].Key = key
 	}
-	if _, err := codec.EncodeResponseInPieces(7, 1, true, true, m); err == nil || !strings.Contains(err.Error(), "longer than its prefix can say") {
+	if _, err := codec.EncodeResponseChunked(7, 1, true, true, m); err == nil || !strings.Contains(err.Error(), "exceeds the protocol limit") {
 		t.Errorf("got %v", err)
 	}
 }
 
-// TestPiecesHoldNoSources: records are not where they were when an answer is encoded
-// again.
-func TestPiecesHoldNoSources(t *testing.T) {
+// Record source positions would not survive the second encoding pass.
+func TestChunkedRejectsRecordSources(t *testing.T) {
 	s := &source{text: "records"}
-	if _, err := codec.EncodeResponseInPieces(7, 1, true, true, &order{Records: codec.Records{Source: s}}); err == nil {
-		t.Error("an answer in pieces has a source of records")
+	if _, err := codec.EncodeResponseChunked(7, 1, true, true, &order{Records: codec.Records{Source: s}}); err == nil {
+		t.Error("chunked encoding accepted a record source")
 	}
 	if s.released != 1 {
 		t.Errorf("the source was released %d times", s.released)

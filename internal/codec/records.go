@@ -4,19 +4,18 @@ import "io"
 
 // Records is the records field of a message.
 type Records struct {
-	// Bytes is what was decoded, a slice of the frame whose capacity ends
-	// with it: nil for null. Encoding copies it into the frame.
+	// Bytes is nil for null. After decoding it aliases the frame, with its capacity
+	// clipped. Encoding copies it.
 	Bytes []byte
-	// Source, when set, is what encoding streams instead. The frame releases
-	// it.
+	// Source, if set, is streamed in place of Bytes. The frame releases it.
 	Source RecordSource
 }
 
-// RecordSource is record bytes that are read only when the frame is written.
+// RecordSource supplies record bytes when the frame is written.
 type RecordSource interface {
 	Size() int // bytes WriteTo will write
 	io.WriterTo
-	Release() // once
+	Release() // called exactly once
 }
 
 // size is -1 for null.
@@ -30,13 +29,13 @@ func (r *Records) size() int {
 	return len(r.Bytes)
 }
 
-// Records is record bytes as an answer holds them: none encode as empty,
-// never as null, which some clients take for a damaged answer (KAFKA-18646).
+// Records visits the records field of a response. Nil encodes as empty, because some
+// clients treat null as a corrupt response (KAFKA-18646).
 func (c *Cursor) Records(name string, r *Records, about string) {
 	c.records(name, r, max(r.size(), 0), about)
 }
 
-// NullRecords is record bytes as a request holds them: nil encodes as null.
+// NullRecords visits the records field of a request. Nil encodes as null.
 func (c *Cursor) NullRecords(name string, r *Records, about string) {
 	c.records(name, r, r.size(), about)
 }
@@ -47,8 +46,8 @@ func (c *Cursor) records(name string, r *Records, size int, about string) {
 		c.putLength(size, 4)
 		c.buf = append(c.buf, r.Bytes...)
 		if r.Source != nil {
-			if c.pieces.most > 0 {
-				c.fail(len(c.buf), name, "a source of records in an answer that may be cut")
+			if c.chunks.limit > 0 {
+				c.fail(len(c.buf), name, "streamed records are not supported in a chunked response")
 			}
 			c.parts = append(c.parts, part{at: len(c.buf), source: r.Source})
 		}

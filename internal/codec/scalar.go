@@ -7,7 +7,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// Bool is one byte; everything but zero is true.
+// Bool visits a one-byte boolean. Any nonzero value is true.
 func (c *Cursor) Bool(name string, v *bool, about string) {
 	switch c.mode {
 	case encoding:
@@ -31,7 +31,7 @@ func bit(v bool) byte {
 	return 0
 }
 
-// Int8 is one byte.
+// Int8 visits an int8.
 func (c *Cursor) Int8(name string, v *int8, about string) {
 	switch c.mode {
 	case encoding:
@@ -48,7 +48,7 @@ func (c *Cursor) Int8(name string, v *int8, about string) {
 	}
 }
 
-// Int16 is two bytes, the high one first, as in all that follow.
+// Int16 visits a big-endian int16.
 func (c *Cursor) Int16(name string, v *int16, about string) {
 	switch c.mode {
 	case encoding:
@@ -65,7 +65,7 @@ func (c *Cursor) Int16(name string, v *int16, about string) {
 	}
 }
 
-// Uint16 is two bytes without a sign.
+// Uint16 visits a big-endian uint16.
 func (c *Cursor) Uint16(name string, v *uint16, about string) {
 	switch c.mode {
 	case encoding:
@@ -82,15 +82,15 @@ func (c *Cursor) Uint16(name string, v *uint16, about string) {
 	}
 }
 
-// ErrorCode is an int16 whose meaning is told in the tree.
+// ErrorCode visits an int16 error code. Traces show the error's name.
 func (c *Cursor) ErrorCode(name string, v *kafka.Code, about string) {
 	c.Int16(name, (*int16)(v), about)
 	if c.trace != nil && c.err == nil && *v != kafka.NoError {
-		c.trace.remark(v.String())
+		c.trace.annotate(v.String())
 	}
 }
 
-// Int32 is four bytes.
+// Int32 visits a big-endian int32.
 func (c *Cursor) Int32(name string, v *int32, about string) {
 	switch c.mode {
 	case encoding:
@@ -107,7 +107,7 @@ func (c *Cursor) Int32(name string, v *int32, about string) {
 	}
 }
 
-// Int64 is eight bytes.
+// Int64 visits a big-endian int64.
 func (c *Cursor) Int64(name string, v *int64, about string) {
 	switch c.mode {
 	case encoding:
@@ -124,7 +124,7 @@ func (c *Cursor) Int64(name string, v *int64, about string) {
 	}
 }
 
-// Float64 is eight bytes of IEEE 754; every bit pattern passes.
+// Float64 visits an IEEE 754 double. NaN and infinities are accepted.
 func (c *Cursor) Float64(name string, v *float64, about string) {
 	switch c.mode {
 	case encoding:
@@ -141,7 +141,7 @@ func (c *Cursor) Float64(name string, v *float64, about string) {
 	}
 }
 
-// UUID is sixteen bytes.
+// UUID visits a 16-byte UUID.
 func (c *Cursor) UUID(name string, v *kafka.TopicID, about string) {
 	switch c.mode {
 	case encoding:

@@ -2,27 +2,27 @@ package codec
 
 import "slices"
 
-// Field is one field of a message over all its versions.
+// Field describes a message field across all versions.
 type Field struct {
 	Name     string
 	Type     string
 	About    string
-	Tag      int     // number of the tag, -1 when it is never tagged
-	Versions []int16 // that have the field, rising
-	Nullable []int16 // that allow null
-	Tagged   []int16 // that have it as a tagged field
+	Tag      int     // tag number, or -1 if never tagged
+	Versions []int16 // versions that have the field, ascending
+	Nullable []int16 // versions that allow null
+	Tagged   []int16 // versions in which it is tagged
 	Fields   []*Field
 
-	nullable bool // in the version walked
+	nullable bool // in the current version
 }
 
-// Describe walks a message in each of its versions, the highest first, and
-// joins what it finds: a field that newer versions replaced stands before what
-// replaced it. Versions from flexible on have tag sections.
+// Describe merges the fields of all versions of a message. It starts with the highest,
+// so that a retired field is listed before its replacement. flexible is the first
+// flexible version.
 func Describe(lowest, highest, flexible int16, message func() Message) []*Field {
 	root := new(Field)
 	for v := highest; v >= lowest; v-- {
-		c := newCursor(shaping, v, v >= flexible)
+		c := newCursor(describing, v, v >= flexible)
 		c.schema = &schema{level: root, tagged: -1}
 		walk(c, message())
 		c.free()
@@ -30,30 +30,30 @@ func Describe(lowest, highest, flexible int16, message func() Message) []*Field 
 	return root.Fields
 }
 
-// Fill makes m the smallest instance of its kind: one element in every array,
-// batch in every records field, nothing null, no tags.
+// Fill populates m as a minimal message: one element per array, batch in every records
+// field, no nulls and no tags.
 func Fill(version int16, flexible bool, batch []byte, m Message) {
-	c := newCursor(shaping, version, flexible)
+	c := newCursor(describing, version, flexible)
 	defer c.free()
 	c.batch = batch
 	walk(c, m)
 }
 
-// schema is where a walk stands in the description. A nil schema describes
-// nothing.
+// schema is the current position in the tree that Describe builds. It is nil during
+// Fill.
 type schema struct {
-	level  *Field // whose fields are named now
-	next   int    // where a field that is new goes, among level.Fields
+	level  *Field // parent of the fields being visited
+	next   int    // insertion index in level.Fields
 	tagged int    // number of the open tag, or -1
 }
 
-// place is what open left, for close.
-type place struct {
+// schemaPosition is saved by open and restored by close.
+type schemaPosition struct {
 	level *Field
 	next  int
 }
 
-// declare notes a field of the version walked.
+// declare records that the current version has field f.
 func (c *Cursor) declare(f Field) *Field {
 	s := c.schema
 	if s == nil {
@@ -67,12 +67,12 @@ func (c *Cursor) declare(f Field) *Field {
 		*fields = slices.Insert(*fields, at, &f)
 	}
 	known := (*fields)[at]
-	known.note(c.Version, f.nullable, s.tagged)
+	known.addVersion(c.Version, f.nullable, s.tagged)
 	s.next, s.tagged = at+1, -1
 	return known
 }
 
-func (f *Field) note(version int16, nullable bool, tag int) {
+func (f *Field) addVersion(version int16, nullable bool, tag int) {
 	f.Versions = slices.Insert(f.Versions, 0, version)
 	if nullable {
 		f.Nullable = slices.Insert(f.Nullable, 0, version)
@@ -84,23 +84,23 @@ func (f *Field) note(version int16, nullable bool, tag int) {
 }
 
 // open declares a field whose own fields follow.
-func (c *Cursor) open(f Field) place {
+func (c *Cursor) open(f Field) schemaPosition {
 	known := c.declare(f)
 	if known == nil {
-		return place{}
+		return schemaPosition{}
 	}
-	outer := place{c.schema.level, c.schema.next}
+	outer := schemaPosition{c.schema.level, c.schema.next}
 	c.schema.level, c.schema.next = known, 0
 	return outer
 }
 
-func (c *Cursor) close(outer place) {
+func (c *Cursor) close(outer schemaPosition) {
 	if c.schema != nil {
 		c.schema.level, c.schema.next = outer.level, outer.next
 	}
 }
 
-// tag makes the next field a tagged one. The smallest instance has none.
+// tag marks the next field as tagged. It returns false during Fill, which omits tags.
 func (s *schema) tag(number uint32) bool {
 	if s == nil {
 		return false

@@ -6,28 +6,28 @@ import (
 	"unsafe"
 )
 
-// tagSection is where the walk of one struct stands with its tagged fields.
+// tagSection tracks the tagged fields of the current struct.
 type tagSection struct {
 	opened bool
-	at     int    // encoding: the count's byte; decoding: the first entry
+	at     int    // offset of the count (encoding) or the first entry (decoding)
 	end    int    // decoding: the byte after the section
 	count  int    // entries
-	sizeAt int    // encoding: the size's byte of the open tag
-	whole  []byte // decoding: the input while buf ends with the open tag
+	sizeAt int    // encoding: offset of the open tag's size
+	whole  []byte // decoding: the full input, while buf is limited to the open tag
 	node   *Node  // tracing: the section
 }
 
-// Tag begins a tagged field and says whether it is there: while encoding when
-// present is true, while decoding when the bytes hold it. The verb of the
-// field and EndTag follow inside the if:
+// Tag begins a tagged field and reports whether to visit it. Encoding uses present;
+// decoding looks for the tag in the input. If Tag returns true, visit the field and call
+// EndTag:
 //
 //	if c.Version >= 15 && c.Tag(1, m.ReplicaState != nil) {
 //		codec.Struct(c, "ReplicaState", ...)
 //		c.EndTag()
 //	}
 //
-// A field that equals its default is not present. Tags come last in Fields,
-// in rising order.
+// Pass present=false for a field that equals its default. Tags come last in Fields, in
+// ascending order.
 func (c *Cursor) Tag(number uint32, present bool) bool {
 	if !c.flexible {
 		return false
@@ -45,7 +45,7 @@ func (c *Cursor) Tag(number uint32, present bool) bool {
 	return c.schema.tag(number)
 }
 
-// EndTag ends what Tag began.
+// EndTag ends the field started by Tag.
 func (c *Cursor) EndTag() {
 	switch c.mode {
 	case encoding:
@@ -58,7 +58,7 @@ func (c *Cursor) EndTag() {
 	}
 }
 
-// endTags ends a struct, whether or not it has named tags.
+// endTags completes a struct's tag section, even if the struct declares no tags.
 func (c *Cursor) endTags() {
 	if !c.flexible {
 		return
@@ -76,24 +76,24 @@ func (c *Cursor) endTags() {
 	}
 }
 
-// beginTag writes the tag's number and leaves one byte for its size. No
-// message has more than 127 tags, so that the count is one byte too.
+// beginTag writes the tag number and reserves one byte for the size. The count always
+// fits one byte because no message has more than 127 tags.
 func (c *Cursor) beginTag(number uint32) {
 	if !c.tags.opened {
 		c.tags.opened, c.tags.at = true, len(c.buf)
 		c.buf = append(c.buf, 0)
 	}
-	c.pieces.tags++
+	c.chunks.tags++
 	c.buf[c.tags.at]++
 	c.buf = binary.AppendUvarint(c.buf, uint64(number))
 	c.tags.sizeAt = len(c.buf)
 	c.buf = append(c.buf, 0)
 }
 
-// patchSize writes the size of the open tag, and moves the tag when the size
-// takes more than the byte left for it.
+// patchSize fills in the size of the open tag, shifting its data if the size needs more
+// than one byte.
 func (c *Cursor) patchSize() {
-	c.pieces.tags--
+	c.chunks.tags--
 	at := c.tags.sizeAt
 	size := len(c.buf) - at - 1
 	if size < 0x80 {
@@ -105,9 +105,8 @@ func (c *Cursor) patchSize() {
 	c.buf = slices.Replace(c.buf, at, at+1, b[:n]...)
 }
 
-// openTags runs over the whole section once, so that it ends inside the bytes
-// before any tag is looked at. The loop ends with the bytes: every entry takes
-// two of them.
+// openTags checks the bounds of the whole section before any tag is decoded. Each entry
+// takes at least two bytes, which bounds the count.
 func (c *Cursor) openTags() {
 	t := &c.tags
 	if t.opened || c.err != nil {
@@ -117,16 +116,16 @@ func (c *Cursor) openTags() {
 	start := c.off
 	count := c.uvarint("tagged_fields")
 	t.at, t.count = c.off, int(count)
-	if t.count > c.left()/2 {
-		c.fail(start, "tagged_fields", "%d tags are more than the %d bytes left", count, c.left())
+	if t.count > c.remaining()/2 {
+		c.fail(start, "tagged_fields", "tag count %d exceeds the remaining %d bytes", count, c.remaining())
 		return
 	}
 	for range t.count {
 		c.uvarint("tag")
 		at := c.off
 		size := c.uvarint("size")
-		if int64(size) > int64(c.left()) {
-			c.fail(at, "tagged_fields", "tag of %d bytes is more than the %d bytes left", size, c.left())
+		if int64(size) > int64(c.remaining()) {
+			c.fail(at, "tagged_fields", "tag of %d bytes exceeds the remaining %d bytes", size, c.remaining())
 		}
 		if c.err != nil {
 			return
@@ -142,10 +141,10 @@ func (c *Cursor) openTags() {
 // tagEntry is one entry of a section.
 type tagEntry struct {
 	number          uint32
-	start, at, size int // of the entry, of its bytes, and how many
+	start, at, size int // entry offset, data offset, data length
 }
 
-// entries yields what openTags has checked.
+// entries iterates over a section that openTags has validated.
 func (c *Cursor) entries(yield func(tagEntry) bool) {
 	off := c.tags.at
 	for range c.tags.count {
@@ -178,14 +177,14 @@ func (c *Cursor) findTag(number uint32) bool {
 	return false
 }
 
-// Make gives the pointer behind a tagged field that is nil when absent, and
-// makes what it points to unless encoding.
+// Make returns the pointer of an optional tagged field, allocating its value unless
+// encoding.
 func Make[T any](c *Cursor, v **T) *T {
 	switch c.mode {
 	case decoding:
-		c.spend(c.off, "tag", int(unsafe.Sizeof(**v)))
+		c.charge(c.off, "tag", int(unsafe.Sizeof(**v)))
 		*v = new(T)
-	case shaping:
+	case describing:
 		*v = new(T)
 	}
 	return *v

@@ -2,18 +2,17 @@ package codec
 
 import "math"
 
-// never is a version that no message reaches.
+// never is the first nullable version of a non-nullable field.
 const never = math.MaxInt16
 
-// String is a string that may not be null. A field that holds the very text
-// already, in a message that is used again, costs no memory.
+// String visits a non-nullable string.
 func (c *Cursor) String(name string, v *string, about string) {
 	switch c.mode {
 	case encoding:
 		c.putString(name, *v)
 	case decoding:
 		at := c.off
-		if b := c.takeString(name, never); b != nil && c.spend(at, name, len(b)) {
+		if b := c.takeString(name, never); b != nil && c.charge(at, name, len(b)) {
 			setString(v, b)
 			c.traceText(at, name, b, about)
 		}
@@ -22,15 +21,15 @@ func (c *Cursor) String(name string, v *string, about string) {
 	}
 }
 
-// setString keeps the string that a message decoded before it had already.
+// setString avoids an allocation if a reused message already holds the same string.
 func setString(v *string, b []byte) {
 	if *v != string(b) {
 		*v = string(b)
 	}
 }
 
-// NullString is a string that may be null from version since on; below it
-// nil encodes as empty.
+// NullString visits a string that is nullable starting at version since. In earlier
+// versions nil encodes as empty.
 func (c *Cursor) NullString(name string, since int16, v **string, about string) {
 	switch c.mode {
 	case encoding:
@@ -39,7 +38,7 @@ func (c *Cursor) NullString(name string, since int16, v **string, about string) 
 		at := c.off
 		b := c.takeString(name, since)
 		*v = nil
-		if b != nil && c.spend(at, name, len(b)+16) {
+		if b != nil && c.charge(at, name, len(b)+16) {
 			s := string(b)
 			*v = &s
 		}
@@ -50,8 +49,7 @@ func (c *Cursor) NullString(name string, since int16, v **string, about string) 
 	}
 }
 
-// optionalString is a string that may be null, where null and empty mean the
-// same.
+// optionalString visits a nullable string stored as a value and a presence flag.
 func (c *Cursor) optionalString(name string, v *string, has *bool, about string) {
 	switch c.mode {
 	case encoding:
@@ -70,8 +68,7 @@ func (c *Cursor) optionalString(name string, v *string, has *bool, about string)
 	}
 }
 
-// takeString gives the bytes of a string: nil when it is null or there is an
-// error.
+// takeString consumes a string and returns its bytes, or nil for null or on error.
 func (c *Cursor) takeString(name string, since int16) []byte {
 	at := c.off
 	n := c.length(name, 2)
@@ -79,7 +76,7 @@ func (c *Cursor) takeString(name string, since int16) []byte {
 	case c.err != nil:
 		return nil
 	case n == null && c.Version < since:
-		c.fail(at, name, "null where null is not allowed")
+		c.fail(at, name, "null in a non-nullable field")
 		return nil
 	case n == null:
 		return nil
@@ -116,8 +113,7 @@ func (c *Cursor) traceText(at int, name string, b []byte, about string) {
 	}
 }
 
-// Bytes is a byte array that may not be null. Decoded, it is a slice of the
-// frame.
+// Bytes visits a non-nullable byte array. The decoded slice aliases the frame.
 func (c *Cursor) Bytes(name string, v *[]byte, about string) {
 	switch c.mode {
 	case encoding:
@@ -127,7 +123,7 @@ func (c *Cursor) Bytes(name string, v *[]byte, about string) {
 		at := c.off
 		n := c.length(name, 4)
 		if n == null {
-			c.fail(at, name, "null where null is not allowed")
+			c.fail(at, name, "null in a non-nullable field")
 			return
 		}
 		*v = c.take(name, n)

@@ -7,14 +7,14 @@ import (
 	"strconv"
 )
 
-// Node is one line of the tree that a trace makes of a decoded message.
+// Node is one field in the tree that Trace builds.
 type Node struct {
 	Name  string
 	Type  string
 	Value any    // nil for null, and for a struct
 	Null  bool   // the value is null
-	Note  string // how the value is written, or what it means
-	About string // one line about the field
+	Note  string // encoding detail or symbolic name of the value
+	About string // one-line field description
 
 	Offset int // in bytes, from the start of the frame
 	Size   int // in bytes
@@ -22,15 +22,15 @@ type Node struct {
 	Children []*Node
 }
 
-// Count is the value of an array: its elements.
+// Count is the Node value of an array: its length.
 type Count int
 
-// Raw is the value of a records field: its bytes, unopened.
+// Raw is the Node value of a records field: its unparsed bytes.
 type Raw []byte
 
-// Trace decodes like Decode, without a limit, and gives the tree as far as it
-// got. base is the offset of the body in its frame. The root is for the caller
-// to name; it ends where the body does.
+// Trace is Decode without a memory budget. It returns the field tree, which is partial
+// on error. base is the offset of the body in its frame. The root is unnamed and spans
+// the decoded bytes.
 func Trace(body []byte, base int, version int16, flexible bool, m Message) (*Node, error) {
 	c := newCursor(decoding, version, flexible)
 	defer c.free()
@@ -42,8 +42,7 @@ func Trace(body []byte, base int, version int16, flexible bool, m Message) (*Nod
 	return root, c.failure()
 }
 
-// trace is the tree under construction; the last of the stack is the parent
-// of the next node.
+// trace builds the tree. The top of the stack is the parent of the next node.
 type trace struct {
 	stack []*Node
 	last  *Node
@@ -63,8 +62,8 @@ func (t *trace) leaf(c *Cursor, size int, n Node) {
 	t.add(n)
 }
 
-// remark says what the last field's value means.
-func (t *trace) remark(note string) { t.last.Note = note }
+// annotate sets the note of the last node added.
+func (t *trace) annotate(note string) { t.last.Note = note }
 
 // begin adds a node whose children follow; close ends it.
 func (t *trace) begin(c *Cursor, n Node) *Node {
@@ -80,7 +79,7 @@ func (t *trace) close(c *Cursor) {
 	t.stack = t.stack[:len(t.stack)-1]
 }
 
-// open begins an array whose length has just been read, from at on.
+// open begins an array whose length was just read at offset at.
 func (t *trace) open(c *Cursor, at, n int, node Node) {
 	node.Value, node.Null = Count(n), n == null
 	size := c.off - at
@@ -89,8 +88,8 @@ func (t *trace) open(c *Cursor, at, n int, node Node) {
 	t.length(c, at, n, size)
 }
 
-// length adds the length before an array or records, which took size bytes: a
-// varint may be longer than it needs to be.
+// length adds a length prefix. Its size is passed in because a varint need not be
+// minimally encoded.
 func (t *trace) length(c *Cursor, at, n, size int) {
 	node := Node{Name: "length", Type: "int32", Value: n, Offset: c.base + at, Size: size}
 	if c.flexible {
@@ -105,7 +104,7 @@ func (t *trace) element(c *Cursor, kind string, i int) {
 
 func elementName(name string, i int) string { return name + "[" + strconv.Itoa(i) + "]" }
 
-// text adds a string that was read from at on.
+// text adds a string that starts at offset at.
 func (t *trace) text(c *Cursor, at int, b []byte, node Node) {
 	node.Value, node.Null = string(b), b == nil
 	node.Note = lengthNote(c, len(b), b == nil)
@@ -130,7 +129,7 @@ func (t *trace) blob(c *Cursor, at int, b []byte, node Node) {
 	t.add(node)
 }
 
-// records adds a records field; what is in it is not this package's.
+// records adds a records field without parsing its batches.
 func (t *trace) records(c *Cursor, at int, b []byte, node Node) {
 	node.Value, node.Null = Raw(b), b == nil
 	n := len(b)
@@ -165,7 +164,7 @@ func numbers[T any](t *trace, c *Cursor, at, n, size int, v []T, kind string, no
 // tags adds a section that runs from start to the cursor.
 func (t *trace) tags(c *Cursor, start, count int) *Node {
 	return t.add(Node{
-		Name: "tagged_fields", Type: "uvarint", Value: count, About: "fields that are there only when set",
+		Name: "tagged_fields", Type: "uvarint", Value: count, About: "number of tagged fields",
 		Offset: c.base + start, Size: c.off - start,
 	})
 }
@@ -188,7 +187,7 @@ func tagNode(c *Cursor, e tagEntry) *Node {
 	}
 }
 
-// unknownTags adds the entries that the message did not ask for.
+// unknownTags adds the entries that Fields did not visit.
 func (t *trace) unknownTags(c *Cursor) {
 	if c.err != nil {
 		return
@@ -202,7 +201,7 @@ func (t *trace) unknownTags(c *Cursor) {
 		node := tagNode(c, e)
 		node.Children = []*Node{{
 			Name: "unknown", Type: "bytes", Value: c.buf[e.at : e.at+e.size],
-			About:  "a tag this version of the message does not name",
+			About:  "tag not defined in this message version",
 			Offset: c.base + e.at, Size: e.size,
 		}}
 		section.Children = append(section.Children, node)

@@ -116,7 +116,7 @@ func (c *call) encode(m codec.Message) error {
 	if t, ok := m.(throttled); ok && c.throttle.Muted() {
 		t.SetThrottle(c.throttle.Millis())
 	}
-	v, encode := c.header.Version, codec.EncodeResponseInPieces
+	v, encode := c.header.Version, codec.EncodeResponseChunked
 	if c.header.Key == kafka.KeyFetch { // refers to file ranges, and settleGrant patches it
 		encode = codec.EncodeResponse
 	}

@@ -11,22 +11,22 @@ type AlterClientQuotasRequest struct {
 	ValidateOnly bool
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterClientQuotasRequest) Fields(c *codec.Cursor) {
 	codec.Array(c, "Entries", "EntryData", &m.Entries, "quota changes, one per entity")
-	c.Bool("ValidateOnly", &m.ValidateOnly, "check everything, change nothing")
+	c.Bool("ValidateOnly", &m.ValidateOnly, "validate the request without applying it")
 }
 
-// AlterClientQuotasEntry is the change of one entity.
+// AlterClientQuotasEntry holds the quota changes for one entity.
 type AlterClientQuotasEntry struct {
 	Entity []AlterClientQuotasEntity
 	Ops    []AlterClientQuotasOp
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterClientQuotasEntry) Fields(c *codec.Cursor) {
 	codec.Array(c, "Entity", "EntityData", &m.Entity, "components of the entity")
-	codec.Array(c, "Ops", "OpData", &m.Ops, "what to set and remove")
+	codec.Array(c, "Ops", "OpData", &m.Ops, "quotas to set or remove")
 }
 
 // AlterClientQuotasEntity is one component of an entity.
@@ -35,10 +35,10 @@ type AlterClientQuotasEntity struct {
 	EntityName *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterClientQuotasEntity) Fields(c *codec.Cursor) {
-	c.String("EntityType", &m.EntityType, "type of the component: user, client-id or ip")
-	c.NullString("EntityName", 0, &m.EntityName, "its name; null: the default")
+	c.String("EntityType", &m.EntityType, "entity type: user, client-id or ip")
+	c.NullString("EntityName", 0, &m.EntityName, "entity name; null: the default entity")
 }
 
 // AlterClientQuotasOp sets or removes one quota.
@@ -48,40 +48,40 @@ type AlterClientQuotasOp struct {
 	Remove bool
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterClientQuotasOp) Fields(c *codec.Cursor) {
-	c.String("Key", &m.Key, "which quota")
+	c.String("Key", &m.Key, "quota key, such as producer_byte_rate")
 	c.Float64("Value", &m.Value, "value to set")
-	c.Bool("Remove", &m.Remove, "remove the quota instead")
+	c.Bool("Remove", &m.Remove, "remove the quota and ignore Value")
 }
 
-// AlterClientQuotasResponse answers for each entity.
+// AlterClientQuotasResponse holds a result for each entity.
 type AlterClientQuotasResponse struct {
 	ThrottleTimeMs int32
 	Entries        []AlterClientQuotasResponseEntry
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterClientQuotasResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	codec.Array(c, "Entries", "EntryData", &m.Entries, "one answer per entity")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	codec.Array(c, "Entries", "EntryData", &m.Entries, "results by entity")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *AlterClientQuotasResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// AlterClientQuotasResponseEntry answers for one entity.
+// AlterClientQuotasResponseEntry is the result for one entity.
 type AlterClientQuotasResponseEntry struct {
 	ErrorCode    kafka.Code
 	ErrorMessage *string
 	Entity       []AlterClientQuotasResponseEntity
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterClientQuotasResponseEntry) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this entity")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
-	codec.Array(c, "Entity", "EntityData", &m.Entity, "components of the entity, as asked")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this entity")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	codec.Array(c, "Entity", "EntityData", &m.Entity, "entity from the request")
 }
 
 // AlterClientQuotasResponseEntity is one component of an entity.
@@ -90,8 +90,8 @@ type AlterClientQuotasResponseEntity struct {
 	EntityName *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterClientQuotasResponseEntity) Fields(c *codec.Cursor) {
-	c.String("EntityType", &m.EntityType, "type of the component")
-	c.NullString("EntityName", 0, &m.EntityName, "its name; null: the default")
+	c.String("EntityType", &m.EntityType, "entity type")
+	c.NullString("EntityName", 0, &m.EntityName, "entity name; null: the default entity")
 }

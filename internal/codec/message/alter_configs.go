@@ -11,10 +11,10 @@ type AlterConfigsRequest struct {
 	ValidateOnly bool
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterConfigsRequest) Fields(c *codec.Cursor) {
-	codec.Array(c, "Resources", "AlterConfigsResource", &m.Resources, "whose configs to replace")
-	c.Bool("ValidateOnly", &m.ValidateOnly, "check everything, change nothing")
+	codec.Array(c, "Resources", "AlterConfigsResource", &m.Resources, "resources to reconfigure")
+	c.Bool("ValidateOnly", &m.ValidateOnly, "validate the request without applying it")
 }
 
 // AlterConfigsResource is one topic or broker.
@@ -24,11 +24,11 @@ type AlterConfigsResource struct {
 	Configs      []AlterConfigsConfig
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterConfigsResource) Fields(c *codec.Cursor) {
 	c.Int8("ResourceType", &m.ResourceType, "2 topic, 4 broker, 8 broker logger, 16 client metrics, 32 group")
-	c.String("ResourceName", &m.ResourceName, "name of the resource")
-	codec.Array(c, "Configs", "AlterableConfig", &m.Configs, "all its configs; those not named are reset")
+	c.String("ResourceName", &m.ResourceName, "resource name")
+	codec.Array(c, "Configs", "AlterableConfig", &m.Configs, "complete set of configs; omitted configs are reset")
 }
 
 // AlterConfigsConfig is one config.
@@ -37,28 +37,28 @@ type AlterConfigsConfig struct {
 	Value *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterConfigsConfig) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the config")
-	c.NullString("Value", 0, &m.Value, "value of the config")
+	c.String("Name", &m.Name, "config name")
+	c.NullString("Value", 0, &m.Value, "config value")
 }
 
-// AlterConfigsResponse answers for each resource.
+// AlterConfigsResponse holds a result for each resource.
 type AlterConfigsResponse struct {
 	ThrottleTimeMs int32
 	Responses      []AlterConfigsResponseResource
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterConfigsResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	codec.Array(c, "Responses", "AlterConfigsResourceResponse", &m.Responses, "one answer per resource")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	codec.Array(c, "Responses", "AlterConfigsResourceResponse", &m.Responses, "results by resource")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *AlterConfigsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// AlterConfigsResponseResource answers for one resource.
+// AlterConfigsResponseResource is the result for one resource.
 type AlterConfigsResponseResource struct {
 	ErrorCode    kafka.Code
 	ErrorMessage *string
@@ -66,10 +66,10 @@ type AlterConfigsResponseResource struct {
 	ResourceName string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterConfigsResponseResource) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this resource")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
-	c.Int8("ResourceType", &m.ResourceType, "type of the resource")
-	c.String("ResourceName", &m.ResourceName, "name of the resource")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this resource")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.Int8("ResourceType", &m.ResourceType, "resource type")
+	c.String("ResourceName", &m.ResourceName, "resource name")
 }

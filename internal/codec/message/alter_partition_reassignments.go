@@ -12,27 +12,27 @@ type AlterPartitionReassignmentsRequest struct {
 	Topics                       []AlterPartitionReassignmentsTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterPartitionReassignmentsRequest) Fields(c *codec.Cursor) {
-	c.Int32("TimeoutMs", &m.TimeoutMs, "how long to wait for the answer, in ms")
+	c.Int32("TimeoutMs", &m.TimeoutMs, "request timeout in ms")
 	if c.Version >= 1 {
-		c.Bool("AllowReplicationFactorChange", &m.AllowReplicationFactorChange, "partitions may get more or fewer replicas")
+		c.Bool("AllowReplicationFactorChange", &m.AllowReplicationFactorChange, "allow the number of replicas to change")
 	} else {
 		codec.Default(c, &m.AllowReplicationFactorChange, true)
 	}
 	codec.Array(c, "Topics", "ReassignableTopic", &m.Topics, "partitions by topic")
 }
 
-// AlterPartitionReassignmentsTopic is the partitions of one topic.
+// AlterPartitionReassignmentsTopic holds the partitions of one topic.
 type AlterPartitionReassignmentsTopic struct {
 	Name       string
 	Partitions []AlterPartitionReassignmentsPartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterPartitionReassignmentsTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
-	codec.Array(c, "Partitions", "ReassignablePartition", &m.Partitions, "partitions to move")
+	c.String("Name", &m.Name, "topic name")
+	codec.Array(c, "Partitions", "ReassignablePartition", &m.Partitions, "partitions to reassign")
 }
 
 // AlterPartitionReassignmentsPartition is one partition to move.
@@ -41,13 +41,13 @@ type AlterPartitionReassignmentsPartition struct {
 	Replicas       []int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterPartitionReassignmentsPartition) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
-	c.NullInt32s("Replicas", 0, &m.Replicas, "brokers that shall hold it; null: stop moving it")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
+	c.NullInt32s("Replicas", 0, &m.Replicas, "target replicas; null: cancel the reassignment")
 }
 
-// AlterPartitionReassignmentsResponse tells which moves were begun.
+// AlterPartitionReassignmentsResponse reports which reassignments started.
 type AlterPartitionReassignmentsResponse struct {
 	ThrottleTimeMs               int32
 	AllowReplicationFactorChange bool
@@ -56,44 +56,44 @@ type AlterPartitionReassignmentsResponse struct {
 	Responses                    []AlterPartitionReassignmentsResponseTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterPartitionReassignmentsResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	if c.Version >= 1 {
-		c.Bool("AllowReplicationFactorChange", &m.AllowReplicationFactorChange, "as it was asked")
+		c.Bool("AllowReplicationFactorChange", &m.AllowReplicationFactorChange, "copied from the request")
 	} else {
 		codec.Default(c, &m.AllowReplicationFactorChange, true)
 	}
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the whole request")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
-	codec.Array(c, "Responses", "ReassignableTopicResponse", &m.Responses, "answers by topic")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	codec.Array(c, "Responses", "ReassignableTopicResponse", &m.Responses, "results by topic")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *AlterPartitionReassignmentsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// AlterPartitionReassignmentsResponseTopic answers for one topic.
+// AlterPartitionReassignmentsResponseTopic is the result for one topic.
 type AlterPartitionReassignmentsResponseTopic struct {
 	Name       string
 	Partitions []AlterPartitionReassignmentsResponsePartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterPartitionReassignmentsResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
-	codec.Array(c, "Partitions", "ReassignablePartitionResponse", &m.Partitions, "answers by partition")
+	c.String("Name", &m.Name, "topic name")
+	codec.Array(c, "Partitions", "ReassignablePartitionResponse", &m.Partitions, "results by partition")
 }
 
-// AlterPartitionReassignmentsResponsePartition answers for one partition.
+// AlterPartitionReassignmentsResponsePartition is the result for one partition.
 type AlterPartitionReassignmentsResponsePartition struct {
 	PartitionIndex int32
 	ErrorCode      kafka.Code
 	ErrorMessage   *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterPartitionReassignmentsResponsePartition) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this partition")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this partition")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 }

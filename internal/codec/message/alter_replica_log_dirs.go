@@ -5,75 +5,75 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// AlterReplicaLogDirsRequest moves partitions to other folders (key 34, KIP-113).
+// AlterReplicaLogDirsRequest moves partitions between log directories (key 34, KIP-113).
 type AlterReplicaLogDirsRequest struct {
 	Dirs []AlterReplicaLogDirsDir
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterReplicaLogDirsRequest) Fields(c *codec.Cursor) {
-	codec.Array(c, "Dirs", "AlterReplicaLogDir", &m.Dirs, "what is to be where")
+	codec.Array(c, "Dirs", "AlterReplicaLogDir", &m.Dirs, "partitions by target log directory")
 }
 
-// AlterReplicaLogDirsDir is what shall be in one folder.
+// AlterReplicaLogDirsDir lists the partitions to move to one log directory.
 type AlterReplicaLogDirsDir struct {
 	Path   string
 	Topics []AlterReplicaLogDirsTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterReplicaLogDirsDir) Fields(c *codec.Cursor) {
-	c.String("Path", &m.Path, "absolute path of the folder")
+	c.String("Path", &m.Path, "absolute path of the log directory")
 	codec.Array(c, "Topics", "AlterReplicaLogDirTopic", &m.Topics, "partitions by topic")
 }
 
-// AlterReplicaLogDirsTopic names partitions of one topic.
+// AlterReplicaLogDirsTopic lists partitions of one topic.
 type AlterReplicaLogDirsTopic struct {
 	Name       string
 	Partitions []int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterReplicaLogDirsTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
-	c.Int32s("Partitions", &m.Partitions, "their numbers")
+	c.String("Name", &m.Name, "topic name")
+	c.Int32s("Partitions", &m.Partitions, "partition indexes")
 }
 
-// AlterReplicaLogDirsResponse tells which moves were begun.
+// AlterReplicaLogDirsResponse reports which moves started.
 type AlterReplicaLogDirsResponse struct {
 	ThrottleTimeMs int32
 	Results        []AlterReplicaLogDirsResponseTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterReplicaLogDirsResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	codec.Array(c, "Results", "AlterReplicaLogDirTopicResult", &m.Results, "answers by topic")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	codec.Array(c, "Results", "AlterReplicaLogDirTopicResult", &m.Results, "results by topic")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *AlterReplicaLogDirsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// AlterReplicaLogDirsResponseTopic answers for one topic.
+// AlterReplicaLogDirsResponseTopic is the result for one topic.
 type AlterReplicaLogDirsResponseTopic struct {
 	TopicName  string
 	Partitions []AlterReplicaLogDirsResponsePartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterReplicaLogDirsResponseTopic) Fields(c *codec.Cursor) {
-	c.String("TopicName", &m.TopicName, "name of the topic")
-	codec.Array(c, "Partitions", "AlterReplicaLogDirPartitionResult", &m.Partitions, "answers by partition")
+	c.String("TopicName", &m.TopicName, "topic name")
+	codec.Array(c, "Partitions", "AlterReplicaLogDirPartitionResult", &m.Partitions, "results by partition")
 }
 
-// AlterReplicaLogDirsResponsePartition answers for one partition.
+// AlterReplicaLogDirsResponsePartition is the result for one partition.
 type AlterReplicaLogDirsResponsePartition struct {
 	PartitionIndex int32
 	ErrorCode      kafka.Code
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterReplicaLogDirsResponsePartition) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this partition")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this partition")
 }

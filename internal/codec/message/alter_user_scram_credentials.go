@@ -5,13 +5,14 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// AlterUserScramCredentialsRequest sets and removes SCRAM credentials of users (key 51, KIP-554).
+// AlterUserScramCredentialsRequest sets and removes SCRAM credentials of users (key 51,
+// KIP-554).
 type AlterUserScramCredentialsRequest struct {
 	Deletions  []AlterUserScramCredentialsDeletion
 	Upsertions []AlterUserScramCredentialsUpsertion
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterUserScramCredentialsRequest) Fields(c *codec.Cursor) {
 	codec.Array(c, "Deletions", "ScramCredentialDeletion", &m.Deletions, "credentials to remove")
 	codec.Array(c, "Upsertions", "ScramCredentialUpsertion", &m.Upsertions, "credentials to set")
@@ -23,14 +24,14 @@ type AlterUserScramCredentialsDeletion struct {
 	Mechanism int8
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterUserScramCredentialsDeletion) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the user")
+	c.String("Name", &m.Name, "user name")
 	c.Int8("Mechanism", &m.Mechanism, "1 SCRAM-SHA-256, 2 SCRAM-SHA-512")
 }
 
-// AlterUserScramCredentialsUpsertion sets one credential. The password itself
-// is not in it.
+// AlterUserScramCredentialsUpsertion sets one credential. It carries a hash, never the
+// password.
 type AlterUserScramCredentialsUpsertion struct {
 	Name           string
 	Mechanism      int8
@@ -39,40 +40,40 @@ type AlterUserScramCredentialsUpsertion struct {
 	SaltedPassword []byte
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterUserScramCredentialsUpsertion) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the user")
+	c.String("Name", &m.Name, "user name")
 	c.Int8("Mechanism", &m.Mechanism, "1 SCRAM-SHA-256, 2 SCRAM-SHA-512")
-	c.Int32("Iterations", &m.Iterations, "how often the password was hashed")
-	c.Bytes("Salt", &m.Salt, "the salt it was hashed with")
-	c.Bytes("SaltedPassword", &m.SaltedPassword, "what came of it")
+	c.Int32("Iterations", &m.Iterations, "PBKDF2 iteration count")
+	c.Bytes("Salt", &m.Salt, "PBKDF2 salt")
+	c.Bytes("SaltedPassword", &m.SaltedPassword, "PBKDF2 hash of the password")
 }
 
-// AlterUserScramCredentialsResponse answers for each user.
+// AlterUserScramCredentialsResponse holds a result for each user.
 type AlterUserScramCredentialsResponse struct {
 	ThrottleTimeMs int32
 	Results        []AlterUserScramCredentialsResponseResult
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterUserScramCredentialsResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	codec.Array(c, "Results", "AlterUserScramCredentialsResult", &m.Results, "one answer per user")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	codec.Array(c, "Results", "AlterUserScramCredentialsResult", &m.Results, "results by user")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *AlterUserScramCredentialsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// AlterUserScramCredentialsResponseResult answers for one user.
+// AlterUserScramCredentialsResponseResult is the result for one user.
 type AlterUserScramCredentialsResponseResult struct {
 	User         string
 	ErrorCode    kafka.Code
 	ErrorMessage *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *AlterUserScramCredentialsResponseResult) Fields(c *codec.Cursor) {
-	c.String("User", &m.User, "name of the user")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this user")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
+	c.String("User", &m.User, "user name")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this user")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 }

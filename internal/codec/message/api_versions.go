@@ -5,17 +5,17 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// ApiVersionsRequest asks what a broker speaks (key 18, KIP-35).
+// ApiVersionsRequest queries the API versions a broker supports (key 18, KIP-35).
 type ApiVersionsRequest struct {
 	ClientSoftwareName    string
 	ClientSoftwareVersion string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ApiVersionsRequest) Fields(c *codec.Cursor) {
 	if c.Version >= 3 {
-		c.String("ClientSoftwareName", &m.ClientSoftwareName, "name of the client's software")
-		c.String("ClientSoftwareVersion", &m.ClientSoftwareVersion, "version of the client's software")
+		c.String("ClientSoftwareName", &m.ClientSoftwareName, "client library name")
+		c.String("ClientSoftwareVersion", &m.ClientSoftwareVersion, "client library version")
 	}
 }
 
@@ -30,15 +30,15 @@ type ApiVersionsResponse struct {
 	ZkMigrationReady       bool
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ApiVersionsResponse) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the whole request")
-	codec.Array(c, "ApiKeys", "ApiVersion", &m.ApiKeys, "the APIs the broker serves, by key")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
+	codec.Array(c, "ApiKeys", "ApiVersion", &m.ApiKeys, "supported APIs, by key")
 	if c.Version >= 1 {
-		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
+		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	}
 	if c.Tag(0, len(m.SupportedFeatures) > 0) {
-		codec.Array(c, "SupportedFeatures", "SupportedFeatureKey", &m.SupportedFeatures, "features the broker could use (KIP-584)")
+		codec.Array(c, "SupportedFeatures", "SupportedFeatureKey", &m.SupportedFeatures, "features this broker supports (KIP-584)")
 		c.EndTag()
 	}
 	if c.Tag(1, m.FinalizedFeaturesEpoch != nil) {
@@ -46,16 +46,16 @@ func (m *ApiVersionsResponse) Fields(c *codec.Cursor) {
 		c.EndTag()
 	}
 	if c.Tag(2, len(m.FinalizedFeatures) > 0) {
-		codec.Array(c, "FinalizedFeatures", "FinalizedFeatureKey", &m.FinalizedFeatures, "features the cluster uses")
+		codec.Array(c, "FinalizedFeatures", "FinalizedFeatureKey", &m.FinalizedFeatures, "features enabled in the cluster")
 		c.EndTag()
 	}
 	if c.Tag(3, m.ZkMigrationReady) {
-		c.Bool("ZkMigrationReady", &m.ZkMigrationReady, "a migration from ZooKeeper could begin")
+		c.Bool("ZkMigrationReady", &m.ZkMigrationReady, "ready to migrate from ZooKeeper")
 		c.EndTag()
 	}
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *ApiVersionsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
 // ApiVersionsResponseKey is one API.
@@ -65,37 +65,37 @@ type ApiVersionsResponseKey struct {
 	MaxVersion int16
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ApiVersionsResponseKey) Fields(c *codec.Cursor) {
-	c.Int16("ApiKey", (*int16)(&m.ApiKey), "number of the API")
-	c.Int16("MinVersion", &m.MinVersion, "lowest version served")
-	c.Int16("MaxVersion", &m.MaxVersion, "highest version served")
+	c.Int16("ApiKey", (*int16)(&m.ApiKey), "API key")
+	c.Int16("MinVersion", &m.MinVersion, "lowest supported version")
+	c.Int16("MaxVersion", &m.MaxVersion, "highest supported version")
 }
 
-// ApiVersionsResponseSupportedFeature is a feature that could be turned on.
+// ApiVersionsResponseSupportedFeature is a feature the broker supports.
 type ApiVersionsResponseSupportedFeature struct {
 	Name       string
 	MinVersion int16
 	MaxVersion int16
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ApiVersionsResponseSupportedFeature) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the feature")
+	c.String("Name", &m.Name, "feature name")
 	c.Int16("MinVersion", &m.MinVersion, "lowest level supported")
 	c.Int16("MaxVersion", &m.MaxVersion, "highest level supported")
 }
 
-// ApiVersionsResponseFinalizedFeature is a feature that is turned on.
+// ApiVersionsResponseFinalizedFeature is a feature enabled in the cluster.
 type ApiVersionsResponseFinalizedFeature struct {
 	Name            string
 	MaxVersionLevel int16
 	MinVersionLevel int16
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ApiVersionsResponseFinalizedFeature) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the feature")
+	c.String("Name", &m.Name, "feature name")
 	c.Int16("MaxVersionLevel", &m.MaxVersionLevel, "highest level in use")
 	c.Int16("MinVersionLevel", &m.MinVersionLevel, "lowest level in use")
 }

@@ -7,8 +7,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// API is one kind of request with its response, over the versions that kaasd
-// can decode.
+// API describes a request and response pair and the versions kaasd can decode.
 type API struct {
 	Key         kafka.APIKey
 	Name        string
@@ -21,13 +20,12 @@ type API struct {
 // Never is the first flexible version of an API that has none.
 const Never = math.MaxInt16
 
-// IsFlexible says whether the bodies and the request header of a version are
-// flexible.
+// IsFlexible reports whether the bodies and the request header of a version are flexible.
 func (a API) IsFlexible(version int16) bool { return version >= a.Flexible }
 
-// FlexibleResponseHeader says whether the response header of a version has a
-// tag section. That of ApiVersions never has, so that a client can read an
-// answer in a version it did not ask for (KIP-511).
+// FlexibleResponseHeader reports whether the response header has tagged fields. The
+// ApiVersions header never does, so that a client can parse a response in a version it did not
+// request (KIP-511).
 func (a API) FlexibleResponseHeader(version int16) bool {
 	return a.IsFlexible(version) && a.Key != kafka.KeyApiVersions
 }

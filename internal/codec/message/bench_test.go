@@ -24,8 +24,7 @@ func produce(partitions int) *message.ProduceRequest {
 	return m
 }
 
-// BenchmarkProduceDecode reads header and body of version 9, into a new
-// message and into one that is used again.
+// BenchmarkProduceDecode decodes a v9 header and body into a new and a reused message.
 func BenchmarkProduceDecode(b *testing.B) {
 	for _, n := range sizes {
 		h := codec.RequestHeader{Key: kafka.KeyProduce, Version: 9, ClientID: "producer-1", HasClientID: true}
@@ -36,7 +35,7 @@ func BenchmarkProduceDecode(b *testing.B) {
 		read := func(b *testing.B, m *message.ProduceRequest) {
 			_, body, err := codec.ParseHeader(frame[4:], true)
 			if err == nil {
-				err = codec.Decode(body, 9, true, m, plenty)
+				err = codec.Decode(body, 9, true, m, largeBudget)
 			}
 			if err != nil {
 				b.Fatal(err)
@@ -59,18 +58,17 @@ func BenchmarkProduceDecode(b *testing.B) {
 	}
 }
 
-// BenchmarkFetchDecode reads the body of version 12 into a message that is
-// used again.
+// BenchmarkFetchDecode decodes a v12 body into a reused message.
 func BenchmarkFetchDecode(b *testing.B) {
 	for _, n := range sizes {
 		b.Run(strconv.Itoa(n), func(b *testing.B) {
 			b.ReportAllocs()
-			a := named(b, "Fetch")
+			a := apiByName(b, "Fetch")
 			m := &message.FetchRequest{Topics: []message.FetchTopic{{Topic: "orders", Partitions: make([]message.FetchPartition, n)}}}
 			body := encode(b, a, 12, m)
 			for b.Loop() {
 				m.Reset()
-				if err := codec.Decode(body, 12, true, m, plenty); err != nil {
+				if err := codec.Decode(body, 12, true, m, largeBudget); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -78,7 +76,7 @@ func BenchmarkFetchDecode(b *testing.B) {
 	}
 }
 
-// source is records of which no byte is in memory before they are written.
+// source is an in-memory RecordSource.
 type source struct{ b []byte }
 
 func (s *source) Size() int { return len(s.b) }
@@ -90,8 +88,8 @@ func (s *source) WriteTo(w io.Writer) (int64, error) {
 
 func (s *source) Release() {}
 
-// BenchmarkFetchEncode makes, writes and releases an answer of version 12
-// whose records are streamed.
+// BenchmarkFetchEncode encodes, writes and releases a v12 response with streamed
+// records.
 func BenchmarkFetchEncode(b *testing.B) {
 	for _, n := range sizes {
 		b.Run(strconv.Itoa(n), func(b *testing.B) {
@@ -115,19 +113,18 @@ func BenchmarkFetchEncode(b *testing.B) {
 	}
 }
 
-// TestAllocations: what decoding costs does not grow with the record bytes,
-// and a message that is used again costs next to nothing.
+// Allocations do not depend on the record size, and a reused message needs none.
 func TestAllocations(t *testing.T) {
-	a := named(t, "Produce")
+	a := apiByName(t, "Produce")
 	m := produce(1)
 	body := encode(t, a, 9, m)
 	big := produce(1)
 	big.TopicData[0].PartitionData[0].Records.Bytes = bytes.Repeat([]byte{1}, 1<<20)
 	for _, c := range []struct {
-		name string
-		body []byte
-		most float64
-		m    func() *message.ProduceRequest
+		name  string
+		body  []byte
+		limit float64
+		m     func() *message.ProduceRequest
 	}{
 		{"new", body, 4, func() *message.ProduceRequest { return new(message.ProduceRequest) }},
 		{"new, 1 MiB of records", encode(t, a, 9, big), 4, func() *message.ProduceRequest { return new(message.ProduceRequest) }},
@@ -135,12 +132,12 @@ func TestAllocations(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := testing.AllocsPerRun(100, func() {
-				if err := codec.Decode(c.body, 9, true, c.m(), plenty); err != nil {
+				if err := codec.Decode(c.body, 9, true, c.m(), largeBudget); err != nil {
 					t.Fatal(err)
 				}
 			})
-			if got > c.most {
-				t.Fatalf("%v allocations, want at most %v", got, c.most)
+			if got > c.limit {
+				t.Fatalf("%v allocations, want at most %v", got, c.limit)
 			}
 		})
 	}

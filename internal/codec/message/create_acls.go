@@ -10,7 +10,7 @@ type CreateAclsRequest struct {
 	Creations []CreateAclsCreation
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *CreateAclsRequest) Fields(c *codec.Cursor) {
 	codec.Array(c, "Creations", "AclCreation", &m.Creations, "ACLs to add")
 }
@@ -26,40 +26,40 @@ type CreateAclsCreation struct {
 	PermissionType      int8
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *CreateAclsCreation) Fields(c *codec.Cursor) {
-	c.Int8("ResourceType", &m.ResourceType, "type of the resource")
-	c.String("ResourceName", &m.ResourceName, "name of the resource, or what it begins with")
+	c.Int8("ResourceType", &m.ResourceType, "resource type")
+	c.String("ResourceName", &m.ResourceName, "resource name or prefix")
 	c.Int8("ResourcePatternType", &m.ResourcePatternType, "3 literal, 4 prefixed")
-	c.String("Principal", &m.Principal, "who, such as User:alice; User:*: everybody")
-	c.String("Host", &m.Host, "from where; *: anywhere")
-	c.Int8("Operation", &m.Operation, "what is done; 2: everything")
+	c.String("Principal", &m.Principal, "principal, such as User:alice; User:* matches all users")
+	c.String("Host", &m.Host, "client address; *: any host")
+	c.Int8("Operation", &m.Operation, "ACL operation code; 2: all operations")
 	c.Int8("PermissionType", &m.PermissionType, "2 deny, 3 allow")
 }
 
-// CreateAclsResponse answers for each ACL, in the order asked.
+// CreateAclsResponse holds a result for each ACL, in request order.
 type CreateAclsResponse struct {
 	ThrottleTimeMs int32
 	Results        []CreateAclsResponseResult
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *CreateAclsResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	codec.Array(c, "Results", "AclCreationResult", &m.Results, "one answer per ACL")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	codec.Array(c, "Results", "AclCreationResult", &m.Results, "results by ACL")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *CreateAclsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// CreateAclsResponseResult answers for one ACL.
+// CreateAclsResponseResult is the result for one ACL.
 type CreateAclsResponseResult struct {
 	ErrorCode    kafka.Code
 	ErrorMessage *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *CreateAclsResponseResult) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this ACL")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this ACL")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 }

@@ -12,62 +12,62 @@ type CreatePartitionsRequest struct {
 	ValidateOnly bool
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *CreatePartitionsRequest) Fields(c *codec.Cursor) {
-	codec.Array(c, "Topics", "CreatePartitionsTopic", &m.Topics, "topics to grow")
-	c.Int32("TimeoutMs", &m.TimeoutMs, "how long to wait until they are there, in ms")
-	c.Bool("ValidateOnly", &m.ValidateOnly, "check everything, make nothing")
+	codec.Array(c, "Topics", "CreatePartitionsTopic", &m.Topics, "topics to add partitions to")
+	c.Int32("TimeoutMs", &m.TimeoutMs, "creation timeout in ms")
+	c.Bool("ValidateOnly", &m.ValidateOnly, "validate the request without applying it")
 }
 
-// CreatePartitionsTopic is one topic to grow.
+// CreatePartitionsTopic sets the new partition count of one topic.
 type CreatePartitionsTopic struct {
 	Name        string
 	Count       int32
 	Assignments []CreatePartitionsAssignment
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *CreatePartitionsTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
-	c.Int32("Count", &m.Count, "how many partitions it shall have")
-	codec.NullArray(c, "Assignments", "CreatePartitionsAssignment", 0, &m.Assignments, "which brokers hold each new partition; null: the broker decides")
+	c.String("Name", &m.Name, "topic name")
+	c.Int32("Count", &m.Count, "new total partition count")
+	codec.NullArray(c, "Assignments", "CreatePartitionsAssignment", 0, &m.Assignments, "replicas of each new partition; null: automatic assignment")
 }
 
-// CreatePartitionsAssignment places one new partition.
+// CreatePartitionsAssignment lists the replicas of one new partition.
 type CreatePartitionsAssignment struct {
 	BrokerIDs []int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *CreatePartitionsAssignment) Fields(c *codec.Cursor) {
-	c.Int32s("BrokerIds", &m.BrokerIDs, "brokers that hold it")
+	c.Int32s("BrokerIds", &m.BrokerIDs, "broker IDs of the replicas")
 }
 
-// CreatePartitionsResponse answers for each topic.
+// CreatePartitionsResponse holds a result for each topic.
 type CreatePartitionsResponse struct {
 	ThrottleTimeMs int32
 	Results        []CreatePartitionsResponseResult
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *CreatePartitionsResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	codec.Array(c, "Results", "CreatePartitionsTopicResult", &m.Results, "one answer per topic")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	codec.Array(c, "Results", "CreatePartitionsTopicResult", &m.Results, "results by topic")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *CreatePartitionsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// CreatePartitionsResponseResult answers for one topic.
+// CreatePartitionsResponseResult is the result for one topic.
 type CreatePartitionsResponseResult struct {
 	Name         string
 	ErrorCode    kafka.Code
 	ErrorMessage *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *CreatePartitionsResponseResult) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this topic")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
+	c.String("Name", &m.Name, "topic name")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this topic")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 }

@@ -5,21 +5,21 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// CreateTopicsRequest makes topics (key 19).
+// CreateTopicsRequest creates topics (key 19).
 type CreateTopicsRequest struct {
 	Topics       []CreateTopicsTopic
 	TimeoutMs    int32
 	ValidateOnly bool
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *CreateTopicsRequest) Fields(c *codec.Cursor) {
-	codec.Array(c, "Topics", "CreatableTopic", &m.Topics, "topics to make")
-	c.Int32("timeoutMs", &m.TimeoutMs, "how long to wait until they are there, in ms")
-	c.Bool("validateOnly", &m.ValidateOnly, "check everything, make nothing")
+	codec.Array(c, "Topics", "CreatableTopic", &m.Topics, "topics to create")
+	c.Int32("timeoutMs", &m.TimeoutMs, "creation timeout in ms")
+	c.Bool("validateOnly", &m.ValidateOnly, "validate the request without applying it")
 }
 
-// CreateTopicsTopic is one topic to make.
+// CreateTopicsTopic is one topic to create.
 type CreateTopicsTopic struct {
 	Name              string
 	NumPartitions     int32
@@ -28,25 +28,25 @@ type CreateTopicsTopic struct {
 	Configs           []CreateTopicsConfig
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *CreateTopicsTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
-	c.Int32("NumPartitions", &m.NumPartitions, "how many partitions; -1: the broker's default, or as assigned")
-	c.Int16("ReplicationFactor", &m.ReplicationFactor, "how many replicas of each; -1: the broker's default, or as assigned")
-	codec.Array(c, "Assignments", "CreatableReplicaAssignment", &m.Assignments, "which brokers hold which partition; empty: the broker decides")
+	c.String("Name", &m.Name, "topic name")
+	c.Int32("NumPartitions", &m.NumPartitions, "partition count; -1: broker default or taken from Assignments")
+	c.Int16("ReplicationFactor", &m.ReplicationFactor, "replicas per partition; -1: broker default or taken from Assignments")
+	codec.Array(c, "Assignments", "CreatableReplicaAssignment", &m.Assignments, "replicas by partition; empty: automatic assignment")
 	codec.Array(c, "Configs", "CreatableTopicConfig", &m.Configs, "configs of the topic")
 }
 
-// CreateTopicsAssignment places one partition.
+// CreateTopicsAssignment lists the replicas of one partition.
 type CreateTopicsAssignment struct {
 	PartitionIndex int32
 	BrokerIDs      []int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *CreateTopicsAssignment) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
-	c.Int32s("BrokerIds", &m.BrokerIDs, "brokers that hold it")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
+	c.Int32s("BrokerIds", &m.BrokerIDs, "broker IDs of the replicas")
 }
 
 // CreateTopicsConfig is one config of a new topic.
@@ -55,28 +55,28 @@ type CreateTopicsConfig struct {
 	Value *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *CreateTopicsConfig) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the config")
-	c.NullString("Value", 0, &m.Value, "value of the config")
+	c.String("Name", &m.Name, "config name")
+	c.NullString("Value", 0, &m.Value, "config value")
 }
 
-// CreateTopicsResponse tells which topics were made.
+// CreateTopicsResponse holds a result for each topic.
 type CreateTopicsResponse struct {
 	ThrottleTimeMs int32
 	Topics         []CreateTopicsResponseTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *CreateTopicsResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	codec.Array(c, "Topics", "CreatableTopicResult", &m.Topics, "one answer per topic")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	codec.Array(c, "Topics", "CreatableTopicResult", &m.Topics, "results by topic")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *CreateTopicsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// CreateTopicsResponseTopic answers for one topic.
+// CreateTopicsResponseTopic is the result for one topic.
 type CreateTopicsResponseTopic struct {
 	Name                 string
 	TopicID              kafka.TopicID
@@ -88,24 +88,24 @@ type CreateTopicsResponseTopic struct {
 	TopicConfigErrorCode kafka.Code
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *CreateTopicsResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
+	c.String("Name", &m.Name, "topic name")
 	if c.Version >= 7 {
-		c.UUID("TopicId", &m.TopicID, "id of the topic; zero with an error")
+		c.UUID("TopicId", &m.TopicID, "topic ID; zero on error")
 	}
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this topic")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this topic")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 	if c.Version >= 5 {
-		c.Int32("NumPartitions", &m.NumPartitions, "how many partitions it has; -1 with an error")
-		c.Int16("ReplicationFactor", &m.ReplicationFactor, "how many replicas of each; -1 with an error")
-		codec.NullArray(c, "Configs", "CreatableTopicConfigs", 5, &m.Configs, "configs of the topic; null with an error")
+		c.Int32("NumPartitions", &m.NumPartitions, "partition count; -1 on error")
+		c.Int16("ReplicationFactor", &m.ReplicationFactor, "replicas per partition; -1 on error")
+		codec.NullArray(c, "Configs", "CreatableTopicConfigs", 5, &m.Configs, "configs of the topic; null on error")
 	} else {
 		codec.Default(c, &m.NumPartitions, -1)
 		codec.Default(c, &m.ReplicationFactor, -1)
 	}
 	if c.Tag(0, m.TopicConfigErrorCode != kafka.NoError) {
-		c.ErrorCode("TopicConfigErrorCode", &m.TopicConfigErrorCode, "why the configs are not told")
+		c.ErrorCode("TopicConfigErrorCode", &m.TopicConfigErrorCode, "error that prevented returning the configs")
 		c.EndTag()
 	}
 }
@@ -119,11 +119,11 @@ type CreateTopicsResponseConfig struct {
 	IsSensitive  bool
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *CreateTopicsResponseConfig) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the config")
-	c.NullString("Value", 0, &m.Value, "value of the config")
-	c.Bool("ReadOnly", &m.ReadOnly, "it cannot be changed")
-	c.Int8("ConfigSource", &m.ConfigSource, "where the value comes from: 1 topic, 2 broker, 3 broker default, 4 static, 5 default")
-	c.Bool("IsSensitive", &m.IsSensitive, "the value is secret and not told")
+	c.String("Name", &m.Name, "config name")
+	c.NullString("Value", 0, &m.Value, "config value")
+	c.Bool("ReadOnly", &m.ReadOnly, "the config cannot be altered")
+	c.Int8("ConfigSource", &m.ConfigSource, "source of the value: 1 topic, 2 broker, 3 broker default, 4 static, 5 default")
+	c.Bool("IsSensitive", &m.IsSensitive, "the value is secret and is omitted")
 }

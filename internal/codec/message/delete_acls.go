@@ -10,9 +10,9 @@ type DeleteAclsRequest struct {
 	Filters []DeleteAclsFilter
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DeleteAclsRequest) Fields(c *codec.Cursor) {
-	codec.Array(c, "Filters", "DeleteAclsFilter", &m.Filters, "what to remove")
+	codec.Array(c, "Filters", "DeleteAclsFilter", &m.Filters, "filters that select the ACLs to delete")
 }
 
 // DeleteAclsFilter matches ACLs.
@@ -26,43 +26,43 @@ type DeleteAclsFilter struct {
 	PermissionType     int8
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DeleteAclsFilter) Fields(c *codec.Cursor) {
-	c.Int8("ResourceTypeFilter", &m.ResourceTypeFilter, "type of the resource; 1: any")
-	c.NullString("ResourceNameFilter", 0, &m.ResourceNameFilter, "name of the resource; null: any")
-	c.Int8("PatternTypeFilter", &m.PatternTypeFilter, "1 any, 2 whatever applies to the name, 3 literal, 4 prefixed")
-	c.NullString("PrincipalFilter", 0, &m.PrincipalFilter, "who; null: any")
-	c.NullString("HostFilter", 0, &m.HostFilter, "from where; null: any")
-	c.Int8("Operation", &m.Operation, "what is done; 1: any")
+	c.Int8("ResourceTypeFilter", &m.ResourceTypeFilter, "resource type; 1: any")
+	c.NullString("ResourceNameFilter", 0, &m.ResourceNameFilter, "resource name; null: any")
+	c.Int8("PatternTypeFilter", &m.PatternTypeFilter, "1 any, 2 all patterns that match the name, 3 literal, 4 prefixed")
+	c.NullString("PrincipalFilter", 0, &m.PrincipalFilter, "principal; null: any")
+	c.NullString("HostFilter", 0, &m.HostFilter, "client address; null: any")
+	c.Int8("Operation", &m.Operation, "ACL operation code; 1: any")
 	c.Int8("PermissionType", &m.PermissionType, "1 any, 2 deny, 3 allow")
 }
 
-// DeleteAclsResponse answers for each filter, in the order asked.
+// DeleteAclsResponse holds a result for each filter, in request order.
 type DeleteAclsResponse struct {
 	ThrottleTimeMs int32
 	FilterResults  []DeleteAclsResponseFilterResult
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DeleteAclsResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	codec.Array(c, "FilterResults", "DeleteAclsFilterResult", &m.FilterResults, "one answer per filter")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	codec.Array(c, "FilterResults", "DeleteAclsFilterResult", &m.FilterResults, "results by filter")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *DeleteAclsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// DeleteAclsResponseFilterResult is what one filter removed.
+// DeleteAclsResponseFilterResult lists the ACLs that one filter deleted.
 type DeleteAclsResponseFilterResult struct {
 	ErrorCode    kafka.Code
 	ErrorMessage *string
 	MatchingACLs []DeleteAclsResponseMatchingACL
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DeleteAclsResponseFilterResult) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this filter")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this filter")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 	codec.Array(c, "MatchingAcls", "DeleteAclsMatchingAcl", &m.MatchingACLs, "ACLs that the filter matched")
 }
 
@@ -79,15 +79,15 @@ type DeleteAclsResponseMatchingACL struct {
 	PermissionType int8
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DeleteAclsResponseMatchingACL) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "why it was not removed")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
-	c.Int8("ResourceType", &m.ResourceType, "type of the resource")
-	c.String("ResourceName", &m.ResourceName, "name of the resource, or what it begins with")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this ACL")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.Int8("ResourceType", &m.ResourceType, "resource type")
+	c.String("ResourceName", &m.ResourceName, "resource name or prefix")
 	c.Int8("PatternType", &m.PatternType, "3 literal, 4 prefixed")
-	c.String("Principal", &m.Principal, "who")
-	c.String("Host", &m.Host, "from where; *: anywhere")
-	c.Int8("Operation", &m.Operation, "what is done")
+	c.String("Principal", &m.Principal, "principal the ACL applies to")
+	c.String("Host", &m.Host, "client address; *: any host")
+	c.Int8("Operation", &m.Operation, "ACL operation code")
 	c.Int8("PermissionType", &m.PermissionType, "2 deny, 3 allow")
 }

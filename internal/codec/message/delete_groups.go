@@ -10,38 +10,38 @@ type DeleteGroupsRequest struct {
 	GroupsNames []string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DeleteGroupsRequest) Fields(c *codec.Cursor) {
-	c.Strings("GroupsNames", &m.GroupsNames, "names of the groups")
+	c.Strings("GroupsNames", &m.GroupsNames, "group IDs")
 }
 
-// DeleteGroupsResponse tells which groups were removed.
+// DeleteGroupsResponse reports which groups were removed.
 type DeleteGroupsResponse struct {
 	ThrottleTimeMs int32
 	Results        []DeleteGroupsResponseResult
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DeleteGroupsResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	codec.Array(c, "Results", "DeletableGroupResult", &m.Results, "one answer per group")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	codec.Array(c, "Results", "DeletableGroupResult", &m.Results, "results by group")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *DeleteGroupsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// DeleteGroupsResponseResult answers for one group.
+// DeleteGroupsResponseResult is the result for one group.
 type DeleteGroupsResponseResult struct {
 	GroupID      string
 	ErrorCode    kafka.Code
 	ErrorMessage *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DeleteGroupsResponseResult) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "name of the group")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this group")
+	c.String("GroupId", &m.GroupID, "group ID")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this group")
 	if c.Version >= 3 {
-		c.NullString("ErrorMessage", 3, &m.ErrorMessage, "what is wrong, for people")
+		c.NullString("ErrorMessage", 3, &m.ErrorMessage, "human-readable error detail")
 	}
 }

@@ -11,73 +11,73 @@ type DeleteRecordsRequest struct {
 	TimeoutMs int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DeleteRecordsRequest) Fields(c *codec.Cursor) {
 	codec.Array(c, "Topics", "DeleteRecordsTopic", &m.Topics, "partitions by topic")
-	c.Int32("TimeoutMs", &m.TimeoutMs, "how long to wait until they are gone, in ms")
+	c.Int32("TimeoutMs", &m.TimeoutMs, "deletion timeout in ms")
 }
 
-// DeleteRecordsTopic is the partitions of one topic.
+// DeleteRecordsTopic holds the partitions of one topic.
 type DeleteRecordsTopic struct {
 	Name       string
 	Partitions []DeleteRecordsPartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DeleteRecordsTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
-	codec.Array(c, "Partitions", "DeleteRecordsPartition", &m.Partitions, "partitions to cut")
+	c.String("Name", &m.Name, "topic name")
+	codec.Array(c, "Partitions", "DeleteRecordsPartition", &m.Partitions, "partitions to delete records from")
 }
 
-// DeleteRecordsPartition is one partition to cut.
+// DeleteRecordsPartition sets the new log start offset of one partition.
 type DeleteRecordsPartition struct {
 	PartitionIndex int32
 	Offset         int64
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DeleteRecordsPartition) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
 	c.Int64("Offset", &m.Offset, "first offset to keep; -1: the high watermark")
 }
 
-// DeleteRecordsResponse tells where the logs begin now.
+// DeleteRecordsResponse reports the new log start offsets.
 type DeleteRecordsResponse struct {
 	ThrottleTimeMs int32
 	Topics         []DeleteRecordsResponseTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DeleteRecordsResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	codec.Array(c, "Topics", "DeleteRecordsTopicResult", &m.Topics, "answers by topic")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	codec.Array(c, "Topics", "DeleteRecordsTopicResult", &m.Topics, "results by topic")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *DeleteRecordsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// DeleteRecordsResponseTopic answers for one topic.
+// DeleteRecordsResponseTopic is the result for one topic.
 type DeleteRecordsResponseTopic struct {
 	Name       string
 	Partitions []DeleteRecordsResponsePartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DeleteRecordsResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
-	codec.Array(c, "Partitions", "DeleteRecordsPartitionResult", &m.Partitions, "answers by partition")
+	c.String("Name", &m.Name, "topic name")
+	codec.Array(c, "Partitions", "DeleteRecordsPartitionResult", &m.Partitions, "results by partition")
 }
 
-// DeleteRecordsResponsePartition answers for one partition.
+// DeleteRecordsResponsePartition is the result for one partition.
 type DeleteRecordsResponsePartition struct {
 	PartitionIndex int32
 	LowWatermark   int64
 	ErrorCode      kafka.Code
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DeleteRecordsResponsePartition) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
-	c.Int64("LowWatermark", &m.LowWatermark, "first offset of the log; -1 with an error")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this partition")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
+	c.Int64("LowWatermark", &m.LowWatermark, "log start offset; -1 on error")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this partition")
 }

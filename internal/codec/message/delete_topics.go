@@ -12,15 +12,15 @@ type DeleteTopicsRequest struct {
 	TimeoutMs  int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DeleteTopicsRequest) Fields(c *codec.Cursor) {
 	if c.Version >= 6 {
-		codec.Array(c, "Topics", "DeleteTopicState", &m.Topics, "topics to remove")
+		codec.Array(c, "Topics", "DeleteTopicState", &m.Topics, "topics to delete")
 	}
 	if c.Version <= 5 {
-		c.Strings("TopicNames", &m.TopicNames, "names of the topics to remove")
+		c.Strings("TopicNames", &m.TopicNames, "names of the topics to delete")
 	}
-	c.Int32("TimeoutMs", &m.TimeoutMs, "how long to wait until they are gone, in ms")
+	c.Int32("TimeoutMs", &m.TimeoutMs, "deletion timeout in ms")
 }
 
 // DeleteTopicsTopic is one topic to remove.
@@ -29,28 +29,28 @@ type DeleteTopicsTopic struct {
 	TopicID kafka.TopicID
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DeleteTopicsTopic) Fields(c *codec.Cursor) {
-	c.NullString("Name", 6, &m.Name, "name of the topic; null: given by id")
-	c.UUID("TopicId", &m.TopicID, "id of the topic; zero: given by name")
+	c.NullString("Name", 6, &m.Name, "topic name; null: identified by ID")
+	c.UUID("TopicId", &m.TopicID, "topic ID; zero: identified by name")
 }
 
-// DeleteTopicsResponse tells which topics were removed.
+// DeleteTopicsResponse reports which topics were removed.
 type DeleteTopicsResponse struct {
 	ThrottleTimeMs int32
 	Responses      []DeleteTopicsResponseTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DeleteTopicsResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	codec.Array(c, "Responses", "DeletableTopicResult", &m.Responses, "one answer per topic")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	codec.Array(c, "Responses", "DeletableTopicResult", &m.Responses, "results by topic")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *DeleteTopicsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// DeleteTopicsResponseTopic answers for one topic.
+// DeleteTopicsResponseTopic is the result for one topic.
 type DeleteTopicsResponseTopic struct {
 	Name         *string
 	TopicID      kafka.TopicID
@@ -58,14 +58,14 @@ type DeleteTopicsResponseTopic struct {
 	ErrorMessage *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DeleteTopicsResponseTopic) Fields(c *codec.Cursor) {
-	c.NullString("Name", 6, &m.Name, "name of the topic; null: unknown")
+	c.NullString("Name", 6, &m.Name, "topic name; null: unknown")
 	if c.Version >= 6 {
-		c.UUID("TopicId", &m.TopicID, "id of the topic; zero: unknown")
+		c.UUID("TopicId", &m.TopicID, "topic ID; zero: unknown")
 	}
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this topic")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this topic")
 	if c.Version >= 5 {
-		c.NullString("ErrorMessage", 5, &m.ErrorMessage, "what is wrong, for people")
+		c.NullString("ErrorMessage", 5, &m.ErrorMessage, "human-readable error detail")
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// DescribeAclsRequest asks for the ACLs that a filter matches (key 29, KIP-140, KIP-290).
+// DescribeAclsRequest queries the ACLs that a filter matches (key 29, KIP-140, KIP-290).
 type DescribeAclsRequest struct {
 	ResourceTypeFilter int8
 	ResourceNameFilter *string
@@ -16,14 +16,14 @@ type DescribeAclsRequest struct {
 	PermissionType     int8
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeAclsRequest) Fields(c *codec.Cursor) {
-	c.Int8("ResourceTypeFilter", &m.ResourceTypeFilter, "type of the resource; 1: any")
-	c.NullString("ResourceNameFilter", 0, &m.ResourceNameFilter, "name of the resource; null: any")
-	c.Int8("PatternTypeFilter", &m.PatternTypeFilter, "1 any, 2 whatever applies to the name, 3 literal, 4 prefixed")
-	c.NullString("PrincipalFilter", 0, &m.PrincipalFilter, "who; null: any")
-	c.NullString("HostFilter", 0, &m.HostFilter, "from where; null: any")
-	c.Int8("Operation", &m.Operation, "what is done; 1: any")
+	c.Int8("ResourceTypeFilter", &m.ResourceTypeFilter, "resource type; 1: any")
+	c.NullString("ResourceNameFilter", 0, &m.ResourceNameFilter, "resource name; null: any")
+	c.Int8("PatternTypeFilter", &m.PatternTypeFilter, "1 any, 2 all patterns that match the name, 3 literal, 4 prefixed")
+	c.NullString("PrincipalFilter", 0, &m.PrincipalFilter, "principal; null: any")
+	c.NullString("HostFilter", 0, &m.HostFilter, "client address; null: any")
+	c.Int8("Operation", &m.Operation, "ACL operation code; 1: any")
 	c.Int8("PermissionType", &m.PermissionType, "1 any, 2 deny, 3 allow")
 }
 
@@ -35,15 +35,15 @@ type DescribeAclsResponse struct {
 	Resources      []DescribeAclsResponseResource
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeAclsResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the whole request")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 	codec.Array(c, "Resources", "DescribeAclsResource", &m.Resources, "resources that have matching ACLs")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *DescribeAclsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
 // DescribeAclsResponseResource is one resource pattern with its ACLs.
@@ -54,12 +54,12 @@ type DescribeAclsResponseResource struct {
 	ACLs         []DescribeAclsResponseACL
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeAclsResponseResource) Fields(c *codec.Cursor) {
-	c.Int8("ResourceType", &m.ResourceType, "type of the resource")
-	c.String("ResourceName", &m.ResourceName, "name of the resource, or what it begins with")
+	c.Int8("ResourceType", &m.ResourceType, "resource type")
+	c.String("ResourceName", &m.ResourceName, "resource name or prefix")
 	c.Int8("PatternType", &m.PatternType, "3 literal, 4 prefixed")
-	codec.Array(c, "Acls", "AclDescription", &m.ACLs, "its ACLs")
+	codec.Array(c, "Acls", "AclDescription", &m.ACLs, "ACLs of the resource")
 }
 
 // DescribeAclsResponseACL is one ACL.
@@ -70,10 +70,10 @@ type DescribeAclsResponseACL struct {
 	PermissionType int8
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeAclsResponseACL) Fields(c *codec.Cursor) {
-	c.String("Principal", &m.Principal, "who")
-	c.String("Host", &m.Host, "from where; *: anywhere")
-	c.Int8("Operation", &m.Operation, "what is done")
+	c.String("Principal", &m.Principal, "principal the ACL applies to")
+	c.String("Host", &m.Host, "client address; *: any host")
+	c.Int8("Operation", &m.Operation, "ACL operation code")
 	c.Int8("PermissionType", &m.PermissionType, "2 deny, 3 allow")
 }

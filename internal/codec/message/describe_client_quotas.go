@@ -5,16 +5,16 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// DescribeClientQuotasRequest asks for the quotas of entities (key 48, KIP-546).
+// DescribeClientQuotasRequest queries the quotas of entities (key 48, KIP-546).
 type DescribeClientQuotasRequest struct {
 	Components []DescribeClientQuotasComponent
 	Strict     bool
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeClientQuotasRequest) Fields(c *codec.Cursor) {
-	codec.Array(c, "Components", "ComponentData", &m.Components, "what an entity must be made of")
-	c.Bool("Strict", &m.Strict, "leave out entities with further components")
+	codec.Array(c, "Components", "ComponentData", &m.Components, "filters that an entity must match")
+	c.Bool("Strict", &m.Strict, "exclude entities that have additional components")
 }
 
 // DescribeClientQuotasComponent is a condition on one component of an entity.
@@ -24,11 +24,11 @@ type DescribeClientQuotasComponent struct {
 	Match      *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeClientQuotasComponent) Fields(c *codec.Cursor) {
-	c.String("EntityType", &m.EntityType, "type of the component: user, client-id or ip")
-	c.Int8("MatchType", &m.MatchType, "0: that name; 1: the default; 2: any name")
-	c.NullString("Match", 0, &m.Match, "the name; null for the default and any")
+	c.String("EntityType", &m.EntityType, "entity type: user, client-id or ip")
+	c.Int8("MatchType", &m.MatchType, "0: exact name; 1: the default entity; 2: any name")
+	c.NullString("Match", 0, &m.Match, "name to match; null for match types 1 and 2")
 }
 
 // DescribeClientQuotasResponse lists entities with their quotas.
@@ -39,15 +39,15 @@ type DescribeClientQuotasResponse struct {
 	Entries        []DescribeClientQuotasResponseEntry
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeClientQuotasResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the whole request")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
-	codec.NullArray(c, "Entries", "EntryData", 0, &m.Entries, "the entities; null with an error")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	codec.NullArray(c, "Entries", "EntryData", 0, &m.Entries, "matching entities; null on error")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *DescribeClientQuotasResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
 // DescribeClientQuotasResponseEntry is one entity.
@@ -56,7 +56,7 @@ type DescribeClientQuotasResponseEntry struct {
 	Values []DescribeClientQuotasResponseValue
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeClientQuotasResponseEntry) Fields(c *codec.Cursor) {
 	codec.Array(c, "Entity", "EntityData", &m.Entity, "components of the entity")
 	codec.Array(c, "Values", "ValueData", &m.Values, "quotas of the entity")
@@ -68,10 +68,10 @@ type DescribeClientQuotasResponseEntity struct {
 	EntityName *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeClientQuotasResponseEntity) Fields(c *codec.Cursor) {
-	c.String("EntityType", &m.EntityType, "type of the component")
-	c.NullString("EntityName", 0, &m.EntityName, "its name; null: the default")
+	c.String("EntityType", &m.EntityType, "entity type")
+	c.NullString("EntityName", 0, &m.EntityName, "entity name; null: the default entity")
 }
 
 // DescribeClientQuotasResponseValue is one quota.
@@ -80,8 +80,8 @@ type DescribeClientQuotasResponseValue struct {
 	Value float64
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeClientQuotasResponseValue) Fields(c *codec.Cursor) {
-	c.String("Key", &m.Key, "which quota")
-	c.Float64("Value", &m.Value, "its value")
+	c.String("Key", &m.Key, "quota key, such as producer_byte_rate")
+	c.Float64("Value", &m.Value, "quota value")
 }

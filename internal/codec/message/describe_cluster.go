@@ -5,27 +5,27 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// DescribeClusterRequest asks for the brokers of the cluster (key 60, KIP-700).
+// DescribeClusterRequest queries the brokers of the cluster (key 60, KIP-700).
 type DescribeClusterRequest struct {
 	IncludeClusterAuthorizedOperations bool
 	EndpointType                       int8
 	IncludeFencedBrokers               bool
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeClusterRequest) Fields(c *codec.Cursor) {
-	c.Bool("IncludeClusterAuthorizedOperations", &m.IncludeClusterAuthorizedOperations, "tell what the caller may do with the cluster")
+	c.Bool("IncludeClusterAuthorizedOperations", &m.IncludeClusterAuthorizedOperations, "return the client's authorized cluster operations")
 	if c.Version >= 1 {
 		c.Int8("EndpointType", &m.EndpointType, "1: brokers; 2: controllers")
 	} else {
 		codec.Default(c, &m.EndpointType, 1)
 	}
 	if c.Version >= 2 {
-		c.Bool("IncludeFencedBrokers", &m.IncludeFencedBrokers, "tell brokers that are fenced too")
+		c.Bool("IncludeFencedBrokers", &m.IncludeFencedBrokers, "also return fenced brokers")
 	}
 }
 
-// DescribeClusterResponse tells the brokers.
+// DescribeClusterResponse lists the brokers.
 type DescribeClusterResponse struct {
 	ThrottleTimeMs              int32
 	ErrorCode                   kafka.Code
@@ -37,23 +37,23 @@ type DescribeClusterResponse struct {
 	ClusterAuthorizedOperations int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeClusterResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the whole request")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 	if c.Version >= 1 {
 		c.Int8("EndpointType", &m.EndpointType, "1: brokers; 2: controllers")
 	} else {
 		codec.Default(c, &m.EndpointType, 1)
 	}
-	c.String("ClusterId", &m.ClusterID, "id of the cluster")
-	c.Int32("ControllerId", &m.ControllerID, "broker that takes admin requests; -1: none")
-	codec.Array(c, "Brokers", "DescribeClusterBroker", &m.Brokers, "every broker, as clients of this listener reach it")
-	c.Int32("ClusterAuthorizedOperations", &m.ClusterAuthorizedOperations, "bits of what the caller may do with the cluster; int32 minimum: not asked")
+	c.String("ClusterId", &m.ClusterID, "cluster ID")
+	c.Int32("ControllerId", &m.ControllerID, "broker that handles admin requests; -1: none")
+	codec.Array(c, "Brokers", "DescribeClusterBroker", &m.Brokers, "brokers with their advertised addresses for this listener")
+	c.Int32("ClusterAuthorizedOperations", &m.ClusterAuthorizedOperations, "bit set of authorized cluster operations; int32 minimum: not requested")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *DescribeClusterResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
 // DescribeClusterResponseBroker is one broker.
@@ -65,13 +65,13 @@ type DescribeClusterResponseBroker struct {
 	IsFenced bool
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeClusterResponseBroker) Fields(c *codec.Cursor) {
-	c.Int32("BrokerId", &m.BrokerID, "number of the broker")
+	c.Int32("BrokerId", &m.BrokerID, "broker ID")
 	c.String("Host", &m.Host, "host name to connect to")
 	c.Int32("Port", &m.Port, "port to connect to")
-	c.NullString("Rack", 0, &m.Rack, "rack of the broker")
+	c.NullString("Rack", 0, &m.Rack, "broker rack")
 	if c.Version >= 2 {
-		c.Bool("IsFenced", &m.IsFenced, "it may not lead partitions yet")
+		c.Bool("IsFenced", &m.IsFenced, "the broker is fenced and cannot lead partitions")
 	}
 }

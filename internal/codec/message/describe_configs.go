@@ -5,19 +5,19 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// DescribeConfigsRequest asks for configs of topics and brokers (key 32, KIP-133).
+// DescribeConfigsRequest queries configs of topics and brokers (key 32, KIP-133).
 type DescribeConfigsRequest struct {
 	Resources            []DescribeConfigsResource
 	IncludeSynonyms      bool
 	IncludeDocumentation bool
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeConfigsRequest) Fields(c *codec.Cursor) {
-	codec.Array(c, "Resources", "DescribeConfigsResource", &m.Resources, "whose configs to tell")
-	c.Bool("IncludeSynonyms", &m.IncludeSynonyms, "tell where else the value could come from")
+	codec.Array(c, "Resources", "DescribeConfigsResource", &m.Resources, "resources to describe")
+	c.Bool("IncludeSynonyms", &m.IncludeSynonyms, "return every source of each value")
 	if c.Version >= 3 {
-		c.Bool("IncludeDocumentation", &m.IncludeDocumentation, "tell what each config is for")
+		c.Bool("IncludeDocumentation", &m.IncludeDocumentation, "return the description of each config")
 	}
 }
 
@@ -28,29 +28,29 @@ type DescribeConfigsResource struct {
 	ConfigurationKeys []string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeConfigsResource) Fields(c *codec.Cursor) {
 	c.Int8("ResourceType", &m.ResourceType, "2 topic, 4 broker, 8 broker logger, 16 client metrics, 32 group")
-	c.String("ResourceName", &m.ResourceName, "name of the resource")
-	c.NullStrings("ConfigurationKeys", 0, &m.ConfigurationKeys, "configs asked for; null: all")
+	c.String("ResourceName", &m.ResourceName, "resource name")
+	c.NullStrings("ConfigurationKeys", 0, &m.ConfigurationKeys, "config names to describe; null: all")
 }
 
-// DescribeConfigsResponse tells configs.
+// DescribeConfigsResponse lists configs.
 type DescribeConfigsResponse struct {
 	ThrottleTimeMs int32
 	Results        []DescribeConfigsResponseResult
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeConfigsResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	codec.Array(c, "Results", "DescribeConfigsResult", &m.Results, "one answer per resource")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	codec.Array(c, "Results", "DescribeConfigsResult", &m.Results, "results by resource")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *DescribeConfigsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// DescribeConfigsResponseResult answers for one resource.
+// DescribeConfigsResponseResult is the result for one resource.
 type DescribeConfigsResponseResult struct {
 	ErrorCode    kafka.Code
 	ErrorMessage *string
@@ -59,13 +59,13 @@ type DescribeConfigsResponseResult struct {
 	Configs      []DescribeConfigsResponseConfig
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeConfigsResponseResult) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this resource")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
-	c.Int8("ResourceType", &m.ResourceType, "type of the resource")
-	c.String("ResourceName", &m.ResourceName, "name of the resource")
-	codec.Array(c, "Configs", "DescribeConfigsResourceResult", &m.Configs, "its configs")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this resource")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.Int8("ResourceType", &m.ResourceType, "resource type")
+	c.String("ResourceName", &m.ResourceName, "resource name")
+	codec.Array(c, "Configs", "DescribeConfigsResourceResult", &m.Configs, "configs of the resource")
 }
 
 // DescribeConfigsResponseConfig is one config.
@@ -80,30 +80,30 @@ type DescribeConfigsResponseConfig struct {
 	Documentation *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeConfigsResponseConfig) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the config")
-	c.NullString("Value", 0, &m.Value, "its value; null: none, or secret")
-	c.Bool("ReadOnly", &m.ReadOnly, "it cannot be changed")
-	c.Int8("ConfigSource", &m.ConfigSource, "where the value comes from: 1 topic, 2 broker, 3 broker default, 4 static, 5 default")
-	c.Bool("IsSensitive", &m.IsSensitive, "the value is secret and not told")
-	codec.Array(c, "Synonyms", "DescribeConfigsSynonym", &m.Synonyms, "where the value could come from, the one in force first")
+	c.String("Name", &m.Name, "config name")
+	c.NullString("Value", 0, &m.Value, "config value; null: unset or sensitive")
+	c.Bool("ReadOnly", &m.ReadOnly, "the config cannot be altered")
+	c.Int8("ConfigSource", &m.ConfigSource, "source of the value: 1 topic, 2 broker, 3 broker default, 4 static, 5 default")
+	c.Bool("IsSensitive", &m.IsSensitive, "the value is secret and is omitted")
+	codec.Array(c, "Synonyms", "DescribeConfigsSynonym", &m.Synonyms, "sources of the value, highest precedence first")
 	if c.Version >= 3 {
 		c.Int8("ConfigType", &m.ConfigType, "1 boolean, 2 string, 3 int, 4 short, 5 long, 6 double, 7 list, 8 class, 9 password")
-		c.NullString("Documentation", 0, &m.Documentation, "what the config is for")
+		c.NullString("Documentation", 0, &m.Documentation, "description of the config")
 	}
 }
 
-// DescribeConfigsResponseSynonym is one place a value comes from.
+// DescribeConfigsResponseSynonym is one source of a config value.
 type DescribeConfigsResponseSynonym struct {
 	Name   string
 	Value  *string
 	Source int8
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeConfigsResponseSynonym) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the config there")
-	c.NullString("Value", 0, &m.Value, "its value there; null: secret")
-	c.Int8("Source", &m.Source, "which place, as ConfigSource")
+	c.String("Name", &m.Name, "config name in this source")
+	c.NullString("Value", 0, &m.Value, "value in this source; null: sensitive")
+	c.Int8("Source", &m.Source, "source, encoded like ConfigSource")
 }

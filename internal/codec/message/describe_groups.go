@@ -5,35 +5,35 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// DescribeGroupsRequest asks for groups and their members (key 15).
+// DescribeGroupsRequest queries groups and their members (key 15).
 type DescribeGroupsRequest struct {
 	Groups                      []string
 	IncludeAuthorizedOperations bool
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeGroupsRequest) Fields(c *codec.Cursor) {
-	c.Strings("Groups", &m.Groups, "names of the groups")
+	c.Strings("Groups", &m.Groups, "group IDs")
 	if c.Version >= 3 {
-		c.Bool("IncludeAuthorizedOperations", &m.IncludeAuthorizedOperations, "tell what the client may do to the groups")
+		c.Bool("IncludeAuthorizedOperations", &m.IncludeAuthorizedOperations, "return the client's authorized group operations")
 	}
 }
 
-// DescribeGroupsResponse tells groups and their members.
+// DescribeGroupsResponse lists groups and their members.
 type DescribeGroupsResponse struct {
 	ThrottleTimeMs int32
 	Groups         []DescribeGroupsResponseGroup
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeGroupsResponse) Fields(c *codec.Cursor) {
 	if c.Version >= 1 {
-		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
+		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	}
-	codec.Array(c, "Groups", "DescribedGroup", &m.Groups, "one answer per group")
+	codec.Array(c, "Groups", "DescribedGroup", &m.Groups, "results by group")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *DescribeGroupsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
 // DescribeGroupsResponseGroup is one group.
@@ -48,19 +48,19 @@ type DescribeGroupsResponseGroup struct {
 	AuthorizedOperations int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeGroupsResponseGroup) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this group")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this group")
 	if c.Version >= 6 {
-		c.NullString("ErrorMessage", 6, &m.ErrorMessage, "what is wrong, for people")
+		c.NullString("ErrorMessage", 6, &m.ErrorMessage, "human-readable error detail")
 	}
-	c.String("GroupId", &m.GroupID, "name of the group")
+	c.String("GroupId", &m.GroupID, "group ID")
 	c.String("GroupState", &m.GroupState, "Empty, PreparingRebalance, CompletingRebalance, Stable or Dead")
-	c.String("ProtocolType", &m.ProtocolType, "what the group is for, such as consumer")
-	c.String("ProtocolData", &m.ProtocolData, "assignor of the generation, while Stable")
-	codec.Array(c, "Members", "DescribedGroupMember", &m.Members, "its members")
+	c.String("ProtocolType", &m.ProtocolType, "protocol type, such as consumer")
+	c.String("ProtocolData", &m.ProtocolData, "selected assignor; set while the group is Stable")
+	codec.Array(c, "Members", "DescribedGroupMember", &m.Members, "group members")
 	if c.Version >= 3 {
-		c.Int32("AuthorizedOperations", &m.AuthorizedOperations, "what the client may do, a bit for each operation")
+		c.Int32("AuthorizedOperations", &m.AuthorizedOperations, "bit set of authorized group operations")
 	} else {
 		codec.Default(c, &m.AuthorizedOperations, NoOperations)
 	}
@@ -76,14 +76,14 @@ type DescribeGroupsResponseMember struct {
 	MemberAssignment []byte
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeGroupsResponseMember) Fields(c *codec.Cursor) {
-	c.String("MemberId", &m.MemberID, "id of the member")
+	c.String("MemberId", &m.MemberID, "member ID")
 	if c.Version >= 4 {
-		c.NullString("GroupInstanceId", 4, &m.GroupInstanceID, "name of a static member; null: a dynamic one")
+		c.NullString("GroupInstanceId", 4, &m.GroupInstanceID, "static member's instance ID; null: dynamic member")
 	}
-	c.String("ClientId", &m.ClientID, "client id of its last join")
-	c.String("ClientHost", &m.ClientHost, "where that came from")
-	c.Bytes("MemberMetadata", &m.MemberMetadata, "what the assignor knows of the member, while Stable")
-	c.Bytes("MemberAssignment", &m.MemberAssignment, "what the member got, while Stable")
+	c.String("ClientId", &m.ClientID, "client ID of the member's last JoinGroup")
+	c.String("ClientHost", &m.ClientHost, "client address of the member's last JoinGroup")
+	c.Bytes("MemberMetadata", &m.MemberMetadata, "member's subscription; set while the group is Stable")
+	c.Bytes("MemberAssignment", &m.MemberAssignment, "member's assignment; set while the group is Stable")
 }

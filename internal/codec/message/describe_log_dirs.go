@@ -5,48 +5,48 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// DescribeLogDirsRequest asks how large partitions are on disk (key 35, KIP-113).
+// DescribeLogDirsRequest queries the disk usage of partitions (key 35, KIP-113).
 type DescribeLogDirsRequest struct {
 	Topics []DescribeLogDirsTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeLogDirsRequest) Fields(c *codec.Cursor) {
-	codec.NullArray(c, "Topics", "DescribableLogDirTopic", 0, &m.Topics, "partitions asked for; null: all")
+	codec.NullArray(c, "Topics", "DescribableLogDirTopic", 0, &m.Topics, "requested partitions; null: all")
 }
 
-// DescribeLogDirsTopic names partitions of one topic.
+// DescribeLogDirsTopic lists partitions of one topic.
 type DescribeLogDirsTopic struct {
 	Topic      string
 	Partitions []int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeLogDirsTopic) Fields(c *codec.Cursor) {
-	c.String("Topic", &m.Topic, "name of the topic")
-	c.Int32s("Partitions", &m.Partitions, "their numbers")
+	c.String("Topic", &m.Topic, "topic name")
+	c.Int32s("Partitions", &m.Partitions, "partition indexes")
 }
 
-// DescribeLogDirsResponse tells the folders that hold logs.
+// DescribeLogDirsResponse lists the log directories.
 type DescribeLogDirsResponse struct {
 	ThrottleTimeMs int32
 	ErrorCode      kafka.Code
 	Results        []DescribeLogDirsResponseResult
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeLogDirsResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	if c.Version >= 3 {
-		c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the whole request")
+		c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
 	}
-	codec.Array(c, "Results", "DescribeLogDirsResult", &m.Results, "one for each folder")
+	codec.Array(c, "Results", "DescribeLogDirsResult", &m.Results, "results by log directory")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *DescribeLogDirsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// DescribeLogDirsResponseResult is one folder.
+// DescribeLogDirsResponseResult is one log directory.
 type DescribeLogDirsResponseResult struct {
 	ErrorCode   kafka.Code
 	LogDir      string
@@ -56,36 +56,36 @@ type DescribeLogDirsResponseResult struct {
 	IsCordoned  bool
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeLogDirsResponseResult) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this folder")
-	c.String("LogDir", &m.LogDir, "absolute path of the folder")
-	codec.Array(c, "Topics", "DescribeLogDirsTopic", &m.Topics, "what it holds, by topic")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this log directory")
+	c.String("LogDir", &m.LogDir, "absolute path of the log directory")
+	codec.Array(c, "Topics", "DescribeLogDirsTopic", &m.Topics, "stored partitions by topic")
 	if c.Version >= 4 {
-		c.Int64("TotalBytes", &m.TotalBytes, "size of the disk, in bytes; -1: unknown")
+		c.Int64("TotalBytes", &m.TotalBytes, "volume size in bytes; -1: unknown")
 	} else {
 		codec.Default(c, &m.TotalBytes, -1)
 	}
 	if c.Version >= 4 {
-		c.Int64("UsableBytes", &m.UsableBytes, "what is free of it, in bytes; -1: unknown")
+		c.Int64("UsableBytes", &m.UsableBytes, "free space in bytes; -1: unknown")
 	} else {
 		codec.Default(c, &m.UsableBytes, -1)
 	}
 	if c.Version >= 5 {
-		c.Bool("IsCordoned", &m.IsCordoned, "it takes no new partitions")
+		c.Bool("IsCordoned", &m.IsCordoned, "the directory accepts no new partitions")
 	}
 }
 
-// DescribeLogDirsResponseTopic is the partitions of one topic.
+// DescribeLogDirsResponseTopic holds the partitions of one topic.
 type DescribeLogDirsResponseTopic struct {
 	Name       string
 	Partitions []DescribeLogDirsResponsePartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeLogDirsResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
-	codec.Array(c, "Partitions", "DescribeLogDirsPartition", &m.Partitions, "its partitions")
+	c.String("Name", &m.Name, "topic name")
+	codec.Array(c, "Partitions", "DescribeLogDirsPartition", &m.Partitions, "partitions of the topic")
 }
 
 // DescribeLogDirsResponsePartition is one partition.
@@ -96,10 +96,10 @@ type DescribeLogDirsResponsePartition struct {
 	IsFutureKey    bool
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeLogDirsResponsePartition) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
-	c.Int64("PartitionSize", &m.PartitionSize, "size of its segments, in bytes")
-	c.Int64("OffsetLag", &m.OffsetLag, "how many offsets it is behind; 0 where it leads")
-	c.Bool("IsFutureKey", &m.IsFutureKey, "it is a copy on its way to another folder")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
+	c.Int64("PartitionSize", &m.PartitionSize, "total segment size in bytes")
+	c.Int64("OffsetLag", &m.OffsetLag, "replica lag in offsets; 0 on the leader")
+	c.Bool("IsFutureKey", &m.IsFutureKey, "future replica created by a log directory move")
 }

@@ -5,56 +5,56 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// DescribeProducersRequest asks who writes to partitions (key 61, KIP-664).
+// DescribeProducersRequest queries the producer state of partitions (key 61, KIP-664).
 type DescribeProducersRequest struct {
 	Topics []DescribeProducersTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeProducersRequest) Fields(c *codec.Cursor) {
 	codec.Array(c, "Topics", "TopicRequest", &m.Topics, "partitions by topic")
 }
 
-// DescribeProducersTopic names partitions of one topic.
+// DescribeProducersTopic lists partitions of one topic.
 type DescribeProducersTopic struct {
 	Name             string
 	PartitionIndexes []int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeProducersTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
-	c.Int32s("PartitionIndexes", &m.PartitionIndexes, "their numbers")
+	c.String("Name", &m.Name, "topic name")
+	c.Int32s("PartitionIndexes", &m.PartitionIndexes, "partition indexes")
 }
 
-// DescribeProducersResponse tells the producers that are remembered.
+// DescribeProducersResponse lists the active producers.
 type DescribeProducersResponse struct {
 	ThrottleTimeMs int32
 	Topics         []DescribeProducersResponseTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeProducersResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	codec.Array(c, "Topics", "TopicResponse", &m.Topics, "answers by topic")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	codec.Array(c, "Topics", "TopicResponse", &m.Topics, "results by topic")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *DescribeProducersResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// DescribeProducersResponseTopic answers for one topic.
+// DescribeProducersResponseTopic is the result for one topic.
 type DescribeProducersResponseTopic struct {
 	Name       string
 	Partitions []DescribeProducersResponsePartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeProducersResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
-	codec.Array(c, "Partitions", "PartitionResponse", &m.Partitions, "answers by partition")
+	c.String("Name", &m.Name, "topic name")
+	codec.Array(c, "Partitions", "PartitionResponse", &m.Partitions, "results by partition")
 }
 
-// DescribeProducersResponsePartition answers for one partition.
+// DescribeProducersResponsePartition is the result for one partition.
 type DescribeProducersResponsePartition struct {
 	PartitionIndex  int32
 	ErrorCode       kafka.Code
@@ -62,12 +62,12 @@ type DescribeProducersResponsePartition struct {
 	ActiveProducers []DescribeProducersResponseProducer
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeProducersResponsePartition) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this partition")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
-	codec.Array(c, "ActiveProducers", "ProducerState", &m.ActiveProducers, "its producers")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this partition")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	codec.Array(c, "ActiveProducers", "ProducerState", &m.ActiveProducers, "active producers")
 }
 
 // DescribeProducersResponseProducer is one producer.
@@ -80,12 +80,12 @@ type DescribeProducersResponseProducer struct {
 	CurrentTxnStartOffset int64
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeProducersResponseProducer) Fields(c *codec.Cursor) {
-	c.Int64("ProducerId", &m.ProducerID, "id of the producer")
-	c.Int32("ProducerEpoch", &m.ProducerEpoch, "its epoch")
-	c.Int32("LastSequence", &m.LastSequence, "sequence of the last record it wrote; -1: none")
-	c.Int64("LastTimestamp", &m.LastTimestamp, "time of that, in ms; -1: none")
-	c.Int32("CoordinatorEpoch", &m.CoordinatorEpoch, "epoch of the coordinator that wrote its last marker; -1: none")
-	c.Int64("CurrentTxnStartOffset", &m.CurrentTxnStartOffset, "where its open transaction begins; -1: none is open")
+	c.Int64("ProducerId", &m.ProducerID, "producer ID")
+	c.Int32("ProducerEpoch", &m.ProducerEpoch, "producer epoch")
+	c.Int32("LastSequence", &m.LastSequence, "last sequence number written; -1: none")
+	c.Int64("LastTimestamp", &m.LastTimestamp, "timestamp of the last write in ms; -1: none")
+	c.Int32("CoordinatorEpoch", &m.CoordinatorEpoch, "coordinator epoch of the last transaction marker; -1: none")
+	c.Int64("CurrentTxnStartOffset", &m.CurrentTxnStartOffset, "first offset of the open transaction; -1: none")
 }

@@ -5,40 +5,39 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// DescribeQuorumRequest asks who keeps the metadata (key 55, KIP-595, KIP-836,
-// KIP-853).
+// DescribeQuorumRequest queries the metadata quorum (key 55, KIP-595, KIP-836, KIP-853).
 type DescribeQuorumRequest struct {
 	Topics []DescribeQuorumTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeQuorumRequest) Fields(c *codec.Cursor) {
 	codec.Array(c, "Topics", "TopicData", &m.Topics, "partitions by topic")
 }
 
-// DescribeQuorumTopic names partitions of one topic.
+// DescribeQuorumTopic lists partitions of one topic.
 type DescribeQuorumTopic struct {
 	TopicName  string
 	Partitions []DescribeQuorumPartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeQuorumTopic) Fields(c *codec.Cursor) {
-	c.String("TopicName", &m.TopicName, "name of the topic")
-	codec.Array(c, "Partitions", "PartitionData", &m.Partitions, "its partitions")
+	c.String("TopicName", &m.TopicName, "topic name")
+	codec.Array(c, "Partitions", "PartitionData", &m.Partitions, "partitions of the topic")
 }
 
-// DescribeQuorumPartition names one partition.
+// DescribeQuorumPartition identifies one partition.
 type DescribeQuorumPartition struct {
 	PartitionIndex int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeQuorumPartition) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
 }
 
-// DescribeQuorumResponse tells the voters and observers of a quorum.
+// DescribeQuorumResponse lists the voters and observers of a quorum.
 type DescribeQuorumResponse struct {
 	ErrorCode    kafka.Code
 	ErrorMessage *string
@@ -46,31 +45,31 @@ type DescribeQuorumResponse struct {
 	Nodes        []DescribeQuorumResponseNode
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeQuorumResponse) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the whole request")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
 	if c.Version >= 2 {
-		c.NullString("ErrorMessage", 2, &m.ErrorMessage, "what is wrong, for people")
+		c.NullString("ErrorMessage", 2, &m.ErrorMessage, "human-readable error detail")
 	}
-	codec.Array(c, "Topics", "TopicData", &m.Topics, "answers by topic")
+	codec.Array(c, "Topics", "TopicData", &m.Topics, "results by topic")
 	if c.Version >= 2 {
-		codec.Array(c, "Nodes", "Node", &m.Nodes, "where the voters listen")
+		codec.Array(c, "Nodes", "Node", &m.Nodes, "voter endpoints")
 	}
 }
 
-// DescribeQuorumResponseTopic answers for one topic.
+// DescribeQuorumResponseTopic is the result for one topic.
 type DescribeQuorumResponseTopic struct {
 	TopicName  string
 	Partitions []DescribeQuorumResponsePartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeQuorumResponseTopic) Fields(c *codec.Cursor) {
-	c.String("TopicName", &m.TopicName, "name of the topic")
-	codec.Array(c, "Partitions", "PartitionData", &m.Partitions, "answers by partition")
+	c.String("TopicName", &m.TopicName, "topic name")
+	codec.Array(c, "Partitions", "PartitionData", &m.Partitions, "results by partition")
 }
 
-// DescribeQuorumResponsePartition answers for one partition.
+// DescribeQuorumResponsePartition is the result for one partition.
 type DescribeQuorumResponsePartition struct {
 	PartitionIndex int32
 	ErrorCode      kafka.Code
@@ -82,18 +81,18 @@ type DescribeQuorumResponsePartition struct {
 	Observers      []DescribeQuorumResponseReplica
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeQuorumResponsePartition) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this partition")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this partition")
 	if c.Version >= 2 {
-		c.NullString("ErrorMessage", 2, &m.ErrorMessage, "what is wrong, for people")
+		c.NullString("ErrorMessage", 2, &m.ErrorMessage, "human-readable error detail")
 	}
-	c.Int32("LeaderId", &m.LeaderID, "node that leads")
-	c.Int32("LeaderEpoch", &m.LeaderEpoch, "epoch of that leader")
-	c.Int64("HighWatermark", &m.HighWatermark, "offset up to which all is settled")
-	codec.Array(c, "CurrentVoters", "ReplicaState", &m.CurrentVoters, "nodes that vote")
-	codec.Array(c, "Observers", "ReplicaState", &m.Observers, "nodes that follow without a vote")
+	c.Int32("LeaderId", &m.LeaderID, "node ID of the leader")
+	c.Int32("LeaderEpoch", &m.LeaderEpoch, "leader epoch")
+	c.Int64("HighWatermark", &m.HighWatermark, "end of the committed log")
+	codec.Array(c, "CurrentVoters", "ReplicaState", &m.CurrentVoters, "voting replicas")
+	codec.Array(c, "Observers", "ReplicaState", &m.Observers, "non-voting replicas")
 }
 
 // DescribeQuorumResponseReplica is one node of a quorum.
@@ -105,35 +104,35 @@ type DescribeQuorumResponseReplica struct {
 	LastCaughtUpTimestamp int64
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeQuorumResponseReplica) Fields(c *codec.Cursor) {
-	c.Int32("ReplicaId", &m.ReplicaID, "number of the node")
+	c.Int32("ReplicaId", &m.ReplicaID, "node ID")
 	if c.Version >= 2 {
-		c.UUID("ReplicaDirectoryId", &m.ReplicaDirectoryID, "id of the folder it keeps the log in; zero: none")
+		c.UUID("ReplicaDirectoryId", &m.ReplicaDirectoryID, "log directory ID; zero: none")
 	}
-	c.Int64("LogEndOffset", &m.LogEndOffset, "end of its log; -1: unknown")
+	c.Int64("LogEndOffset", &m.LogEndOffset, "replica's log end offset; -1: unknown")
 	if c.Version >= 1 {
-		c.Int64("LastFetchTimestamp", &m.LastFetchTimestamp, "when it last fetched, in ms; -1: unknown")
+		c.Int64("LastFetchTimestamp", &m.LastFetchTimestamp, "time of the last fetch in ms; -1: unknown")
 	} else {
 		codec.Default(c, &m.LastFetchTimestamp, -1)
 	}
 	if c.Version >= 1 {
-		c.Int64("LastCaughtUpTimestamp", &m.LastCaughtUpTimestamp, "when it last had all there was, in ms; -1: unknown")
+		c.Int64("LastCaughtUpTimestamp", &m.LastCaughtUpTimestamp, "time the replica last caught up with the leader, in ms; -1: unknown")
 	} else {
 		codec.Default(c, &m.LastCaughtUpTimestamp, -1)
 	}
 }
 
-// DescribeQuorumResponseNode is where one node listens.
+// DescribeQuorumResponseNode lists the endpoints of one node.
 type DescribeQuorumResponseNode struct {
 	NodeID    int32
 	Listeners []DescribeQuorumResponseListener
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeQuorumResponseNode) Fields(c *codec.Cursor) {
-	c.Int32("NodeId", &m.NodeID, "number of the node")
-	codec.Array(c, "Listeners", "Listener", &m.Listeners, "its listeners")
+	c.Int32("NodeId", &m.NodeID, "node ID")
+	codec.Array(c, "Listeners", "Listener", &m.Listeners, "listeners of the node")
 }
 
 // DescribeQuorumResponseListener is one listener.
@@ -143,9 +142,9 @@ type DescribeQuorumResponseListener struct {
 	Port uint16
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeQuorumResponseListener) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the listener")
+	c.String("Name", &m.Name, "listener name")
 	c.String("Host", &m.Host, "host name to connect to")
 	c.Uint16("Port", &m.Port, "port to connect to")
 }

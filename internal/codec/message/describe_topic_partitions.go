@@ -5,58 +5,57 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// DescribeTopicPartitionsRequest asks for topics, as many partitions at a time as the
-// client likes (key 75, KIP-966).
+// DescribeTopicPartitionsRequest queries topic metadata with pagination (key 75, KIP-966).
 type DescribeTopicPartitionsRequest struct {
 	Topics                 []DescribeTopicPartitionsTopic
 	ResponsePartitionLimit int32
 	Cursor                 *DescribeTopicPartitionsCursor
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeTopicPartitionsRequest) Fields(c *codec.Cursor) {
-	codec.Array(c, "Topics", "TopicRequest", &m.Topics, "topics asked for; empty: all")
-	c.Int32("ResponsePartitionLimit", &m.ResponsePartitionLimit, "most partitions of the answer")
-	codec.NullStruct(c, "Cursor", "Cursor", &m.Cursor, "where to go on; null: at the beginning")
+	codec.Array(c, "Topics", "TopicRequest", &m.Topics, "requested topics; empty: all")
+	c.Int32("ResponsePartitionLimit", &m.ResponsePartitionLimit, "maximum partitions in the response")
+	codec.NullStruct(c, "Cursor", "Cursor", &m.Cursor, "start of the page; null: first page")
 }
 
-// DescribeTopicPartitionsTopic names one topic.
+// DescribeTopicPartitionsTopic identifies one topic.
 type DescribeTopicPartitionsTopic struct {
 	Name string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeTopicPartitionsTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
+	c.String("Name", &m.Name, "topic name")
 }
 
-// DescribeTopicPartitionsCursor is a partition to go on with.
+// DescribeTopicPartitionsCursor identifies the first partition of a page.
 type DescribeTopicPartitionsCursor struct {
 	TopicName      string
 	PartitionIndex int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeTopicPartitionsCursor) Fields(c *codec.Cursor) {
-	c.String("TopicName", &m.TopicName, "name of the topic")
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
+	c.String("TopicName", &m.TopicName, "topic name")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
 }
 
-// DescribeTopicPartitionsResponse tells topics in the order of their names.
+// DescribeTopicPartitionsResponse lists topics sorted by name.
 type DescribeTopicPartitionsResponse struct {
 	ThrottleTimeMs int32
 	Topics         []DescribeTopicPartitionsResponseTopic
 	NextCursor     *DescribeTopicPartitionsCursor
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeTopicPartitionsResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	codec.Array(c, "Topics", "DescribeTopicPartitionsResponseTopic", &m.Topics, "topics, with the partitions that fit")
-	codec.NullStruct(c, "NextCursor", "Cursor", &m.NextCursor, "what did not fit begins here; null: all did")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	codec.Array(c, "Topics", "DescribeTopicPartitionsResponseTopic", &m.Topics, "topics and partitions in this page")
+	codec.NullStruct(c, "NextCursor", "Cursor", &m.NextCursor, "start of the next page; null: last page")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *DescribeTopicPartitionsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
 // DescribeTopicPartitionsResponseTopic is one topic.
@@ -69,14 +68,14 @@ type DescribeTopicPartitionsResponseTopic struct {
 	TopicAuthorizedOperations int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeTopicPartitionsResponseTopic) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this topic")
-	c.NullString("Name", 0, &m.Name, "name of the topic")
-	c.UUID("TopicId", &m.TopicID, "id of the topic; zero: none")
-	c.Bool("IsInternal", &m.IsInternal, "the topic is the broker's own")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this topic")
+	c.NullString("Name", 0, &m.Name, "topic name")
+	c.UUID("TopicId", &m.TopicID, "topic ID; zero: none")
+	c.Bool("IsInternal", &m.IsInternal, "the topic is internal to the cluster")
 	codec.Array(c, "Partitions", "DescribeTopicPartitionsResponsePartition", &m.Partitions, "partitions of the topic")
-	c.Int32("TopicAuthorizedOperations", &m.TopicAuthorizedOperations, "bits of what the caller may do with the topic")
+	c.Int32("TopicAuthorizedOperations", &m.TopicAuthorizedOperations, "bit set of authorized topic operations")
 }
 
 // DescribeTopicPartitionsResponsePartition is one partition.
@@ -92,15 +91,15 @@ type DescribeTopicPartitionsResponsePartition struct {
 	OfflineReplicas        []int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeTopicPartitionsResponsePartition) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this partition")
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
-	c.Int32("LeaderId", &m.LeaderID, "broker that leads it; -1: none")
-	c.Int32("LeaderEpoch", &m.LeaderEpoch, "epoch of that leader")
-	c.Int32s("ReplicaNodes", &m.ReplicaNodes, "brokers that hold it")
-	c.Int32s("IsrNodes", &m.IsrNodes, "brokers that hold all of it")
-	c.NullInt32s("EligibleLeaderReplicas", 0, &m.EligibleLeaderReplicas, "brokers that may lead it besides; null: unknown")
-	c.NullInt32s("LastKnownElr", 0, &m.LastKnownELR, "brokers that could do so last; null: unknown")
-	c.Int32s("OfflineReplicas", &m.OfflineReplicas, "brokers that hold it and are away")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this partition")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
+	c.Int32("LeaderId", &m.LeaderID, "broker ID of the leader; -1: none")
+	c.Int32("LeaderEpoch", &m.LeaderEpoch, "leader epoch")
+	c.Int32s("ReplicaNodes", &m.ReplicaNodes, "broker IDs of the replicas")
+	c.Int32s("IsrNodes", &m.IsrNodes, "in-sync replicas")
+	c.NullInt32s("EligibleLeaderReplicas", 0, &m.EligibleLeaderReplicas, "replicas outside the ISR that can become leader; null: unknown")
+	c.NullInt32s("LastKnownElr", 0, &m.LastKnownELR, "last known eligible leader replicas; null: unknown")
+	c.Int32s("OfflineReplicas", &m.OfflineReplicas, "replicas that are offline")
 }

@@ -5,27 +5,28 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// DescribeUserScramCredentialsRequest asks which users have SCRAM credentials (key 50, KIP-554).
+// DescribeUserScramCredentialsRequest queries which users have SCRAM credentials (key 50,
+// KIP-554).
 type DescribeUserScramCredentialsRequest struct {
 	Users []DescribeUserScramCredentialsUser
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeUserScramCredentialsRequest) Fields(c *codec.Cursor) {
-	codec.NullArray(c, "Users", "UserName", 0, &m.Users, "users asked for; null or empty: all")
+	codec.NullArray(c, "Users", "UserName", 0, &m.Users, "requested users; null or empty: all")
 }
 
-// DescribeUserScramCredentialsUser names one user.
+// DescribeUserScramCredentialsUser identifies one user.
 type DescribeUserScramCredentialsUser struct {
 	Name string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeUserScramCredentialsUser) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the user")
+	c.String("Name", &m.Name, "user name")
 }
 
-// DescribeUserScramCredentialsResponse tells mechanisms and iterations, never secrets.
+// DescribeUserScramCredentialsResponse lists mechanisms and iterations, never secrets.
 type DescribeUserScramCredentialsResponse struct {
 	ThrottleTimeMs int32
 	ErrorCode      kafka.Code
@@ -33,18 +34,18 @@ type DescribeUserScramCredentialsResponse struct {
 	Results        []DescribeUserScramCredentialsResponseResult
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeUserScramCredentialsResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the whole request")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
-	codec.Array(c, "Results", "DescribeUserScramCredentialsResult", &m.Results, "one answer per user")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	codec.Array(c, "Results", "DescribeUserScramCredentialsResult", &m.Results, "results by user")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *DescribeUserScramCredentialsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// DescribeUserScramCredentialsResponseResult answers for one user.
+// DescribeUserScramCredentialsResponseResult is the result for one user.
 type DescribeUserScramCredentialsResponseResult struct {
 	User            string
 	ErrorCode       kafka.Code
@@ -52,11 +53,11 @@ type DescribeUserScramCredentialsResponseResult struct {
 	CredentialInfos []DescribeUserScramCredentialsResponseCredential
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeUserScramCredentialsResponseResult) Fields(c *codec.Cursor) {
-	c.String("User", &m.User, "name of the user")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this user")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
+	c.String("User", &m.User, "user name")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this user")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 	codec.Array(c, "CredentialInfos", "CredentialInfo", &m.CredentialInfos, "credentials of the user")
 }
 
@@ -66,8 +67,8 @@ type DescribeUserScramCredentialsResponseCredential struct {
 	Iterations int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *DescribeUserScramCredentialsResponseCredential) Fields(c *codec.Cursor) {
 	c.Int8("Mechanism", &m.Mechanism, "1 SCRAM-SHA-256, 2 SCRAM-SHA-512")
-	c.Int32("Iterations", &m.Iterations, "how often the password is hashed")
+	c.Int32("Iterations", &m.Iterations, "PBKDF2 iteration count")
 }

@@ -1,19 +1,18 @@
-// Package message holds the requests and responses of every API that kaasd
-// speaks: one file per API, one struct per request, response and part of one,
-// each with a Fields method that names its fields in wire order. The names
-// are those of Kafka's schema, with Go's initials.
+// Package message defines the requests and responses of every supported API,
+// one file per API. Each struct has a Fields method that lists its fields in
+// wire order. Names follow Kafka's schema, with Go initialisms.
 //
-//	Kafka             Go                   nothing there
-//	string            string               ""
-//	nullable string   *string              nil
-//	array             []T                  empty
-//	nullable array    []T                  nil, which is not empty
-//	uuid              kafka.TopicID        zero
-//	records           codec.Records        see there
-//	tagged struct     *T                   nil
-//	tagged int64      *int64               nil
+//	Kafka            Go             empty, null or absent
+//	string           string         ""
+//	nullable string  *string        nil
+//	array            []T            empty
+//	nullable array   []T            nil (distinct from empty)
+//	uuid             kafka.TopicID  zero
+//	records          codec.Records  see codec.Records
+//	tagged struct    *T             nil
+//	tagged int64     *int64         nil
 //
-// A field that a version lacks is not encoded, and has its schema's default
-// after decoding. A zero response is not a response of defaults: what Kafka
-// defaults to -1 must be set.
+// A field that does not exist in a version is not encoded, and decodes to its
+// schema default. Encoding applies no defaults: the caller must set fields
+// that Kafka defaults to -1.
 package message

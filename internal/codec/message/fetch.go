@@ -21,43 +21,43 @@ type FetchRequest struct {
 	ReplicaState        *FetchReplicaState
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *FetchRequest) Fields(c *codec.Cursor) {
 	if c.Version <= 14 {
-		c.Int32("ReplicaId", &m.ReplicaID, "follower that asks; -1: a consumer")
+		c.Int32("ReplicaId", &m.ReplicaID, "follower's broker ID; -1: a consumer")
 	} else {
 		codec.Default(c, &m.ReplicaID, -1)
 	}
-	c.Int32("MaxWaitMs", &m.MaxWaitMs, "how long to wait for MinBytes, in ms")
-	c.Int32("MinBytes", &m.MinBytes, "answer once so many bytes are there")
-	c.Int32("MaxBytes", &m.MaxBytes, "answer no more bytes, unless the first batch is larger")
-	c.Int8("IsolationLevel", &m.IsolationLevel, "0: all records; 1: without those of open and aborted transactions")
+	c.Int32("MaxWaitMs", &m.MaxWaitMs, "maximum wait for MinBytes, in ms")
+	c.Int32("MinBytes", &m.MinBytes, "respond once this many bytes are available")
+	c.Int32("MaxBytes", &m.MaxBytes, "response size limit; the first batch may exceed it")
+	c.Int8("IsolationLevel", &m.IsolationLevel, "0: read_uncommitted; 1: read_committed")
 	if c.Version >= 7 {
 		c.Int32("SessionId", &m.SessionID, "fetch session (KIP-227); 0: none")
-		c.Int32("SessionEpoch", &m.SessionEpoch, "number of the request in the session; 0: a new one; -1: none")
+		c.Int32("SessionEpoch", &m.SessionEpoch, "request sequence in the session; 0: new session; -1: no session")
 	} else {
 		codec.Default(c, &m.SessionEpoch, -1)
 	}
-	codec.Array(c, "Topics", "FetchTopic", &m.Topics, "partitions to read; in a session those that changed")
+	codec.Array(c, "Topics", "FetchTopic", &m.Topics, "partitions to read; in a session, only those that changed")
 	if c.Version >= 7 {
-		codec.Array(c, "ForgottenTopicsData", "ForgottenTopic", &m.ForgottenTopicsData, "partitions that leave the session")
+		codec.Array(c, "ForgottenTopicsData", "ForgottenTopic", &m.ForgottenTopicsData, "partitions to remove from the session")
 	}
 	if c.Version >= 11 {
-		c.String("RackId", &m.RackID, "rack of the consumer")
+		c.String("RackId", &m.RackID, "consumer rack")
 	}
 	if c.Tag(0, m.ClusterID != nil) {
-		c.NullString("ClusterId", 12, &m.ClusterID, "cluster the sender takes this for")
+		c.NullString("ClusterId", 12, &m.ClusterID, "cluster ID the sender expects")
 		c.EndTag()
 	}
 	if c.Version >= 15 && c.Tag(1, m.ReplicaState != nil) {
-		codec.Struct(c, "ReplicaState", "ReplicaState", codec.Make(c, &m.ReplicaState), "follower that asks; absent: a consumer")
+		codec.Struct(c, "ReplicaState", "ReplicaState", codec.Make(c, &m.ReplicaState), "follower's identity; absent: a consumer")
 		c.EndTag()
 	}
 }
 
-// Reset makes the message ready for another one.
+// Reset implements codec.Resetter.
 func (m *FetchRequest) Reset() {
-	*m = FetchRequest{Topics: kept(m.Topics), ForgottenTopicsData: kept(m.ForgottenTopicsData)}
+	*m = FetchRequest{Topics: reuse(m.Topics), ForgottenTopicsData: reuse(m.ForgottenTopicsData)}
 }
 
 // FetchReplicaState is a follower's identity.
@@ -66,33 +66,33 @@ type FetchReplicaState struct {
 	ReplicaEpoch int64
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *FetchReplicaState) Fields(c *codec.Cursor) {
-	c.Int32("ReplicaId", &m.ReplicaID, "number of the follower; -1: a consumer")
-	c.Int64("ReplicaEpoch", &m.ReplicaEpoch, "epoch of the follower")
+	c.Int32("ReplicaId", &m.ReplicaID, "follower's broker ID; -1: a consumer")
+	c.Int64("ReplicaEpoch", &m.ReplicaEpoch, "follower epoch")
 }
 
-// FetchTopic is the partitions of one topic.
+// FetchTopic holds the partitions of one topic.
 type FetchTopic struct {
 	Topic      string
 	TopicID    kafka.TopicID
 	Partitions []FetchPartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *FetchTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 12 {
-		c.String("Topic", &m.Topic, "name of the topic")
+		c.String("Topic", &m.Topic, "topic name")
 	} else {
 		codec.Default(c, &m.Topic, "")
-		c.UUID("TopicId", &m.TopicID, "id of the topic")
+		c.UUID("TopicId", &m.TopicID, "topic ID")
 	}
 	codec.Array(c, "Partitions", "FetchPartition", &m.Partitions, "partitions to read")
 }
 
-// Reset makes the topic ready for another one.
+// Reset implements codec.Resetter.
 func (m *FetchTopic) Reset() {
-	*m = FetchTopic{Topic: m.Topic, Partitions: kept(m.Partitions)}
+	*m = FetchTopic{Topic: m.Topic, Partitions: reuse(m.Partitions)}
 }
 
 // FetchPartition is one partition to read.
@@ -107,51 +107,51 @@ type FetchPartition struct {
 	HighWatermark      *int64
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *FetchPartition) Fields(c *codec.Cursor) {
-	c.Int32("Partition", &m.Partition, "number of the partition")
+	c.Int32("Partition", &m.Partition, "partition index")
 	if c.Version >= 9 {
-		c.Int32("CurrentLeaderEpoch", &m.CurrentLeaderEpoch, "leader epoch the client knows; -1: none")
+		c.Int32("CurrentLeaderEpoch", &m.CurrentLeaderEpoch, "leader epoch known to the client; -1: none")
 	} else {
 		codec.Default(c, &m.CurrentLeaderEpoch, -1)
 	}
 	c.Int64("FetchOffset", &m.FetchOffset, "offset to read from")
 	if c.Version >= 12 {
-		c.Int32("LastFetchedEpoch", &m.LastFetchedEpoch, "epoch of the last record a follower has; -1: none")
+		c.Int32("LastFetchedEpoch", &m.LastFetchedEpoch, "leader epoch of the follower's last record; -1: none")
 	} else {
 		codec.Default(c, &m.LastFetchedEpoch, -1)
 	}
 	if c.Version >= 5 {
-		c.Int64("LogStartOffset", &m.LogStartOffset, "first offset a follower has; -1: a consumer")
+		c.Int64("LogStartOffset", &m.LogStartOffset, "follower's log start offset; -1: a consumer")
 	} else {
 		codec.Default(c, &m.LogStartOffset, -1)
 	}
-	c.Int32("PartitionMaxBytes", &m.PartitionMaxBytes, "no more bytes of this partition")
+	c.Int32("PartitionMaxBytes", &m.PartitionMaxBytes, "size limit for this partition in bytes")
 	if c.Version >= 17 && c.Tag(0, !m.ReplicaDirectoryID.IsZero()) {
-		c.UUID("ReplicaDirectoryId", &m.ReplicaDirectoryID, "folder of the follower")
+		c.UUID("ReplicaDirectoryId", &m.ReplicaDirectoryID, "follower's log directory ID")
 		c.EndTag()
 	}
 	if c.Version >= 18 && c.Tag(1, m.HighWatermark != nil) {
-		c.Int64("HighWatermark", codec.Make(c, &m.HighWatermark), "high watermark the follower knows; absent: unknown")
+		c.Int64("HighWatermark", codec.Make(c, &m.HighWatermark), "high watermark known to the follower; absent: unknown")
 		c.EndTag()
 	}
 }
 
-// FetchForgottenTopic is partitions that leave a session.
+// FetchForgottenTopic lists partitions to remove from a fetch session.
 type FetchForgottenTopic struct {
 	Topic      string
 	TopicID    kafka.TopicID
 	Partitions []int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *FetchForgottenTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 12 {
-		c.String("Topic", &m.Topic, "name of the topic")
+		c.String("Topic", &m.Topic, "topic name")
 	} else {
-		c.UUID("TopicId", &m.TopicID, "id of the topic")
+		c.UUID("TopicId", &m.TopicID, "topic ID")
 	}
-	c.Int32s("Partitions", &m.Partitions, "numbers of the partitions")
+	c.Int32s("Partitions", &m.Partitions, "partition indexes")
 }
 
 // FetchResponse carries records.
@@ -163,41 +163,41 @@ type FetchResponse struct {
 	NodeEndpoints  []NodeEndpoint
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *FetchResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	if c.Version >= 7 {
-		c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the whole request")
+		c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
 		c.Int32("SessionId", &m.SessionID, "fetch session; 0: none")
 	}
 	codec.Array(c, "Responses", "FetchableTopicResponse", &m.Responses, "records by topic")
 	if c.Version >= 16 && c.Tag(0, len(m.NodeEndpoints) > 0) {
-		codec.Array(c, "NodeEndpoints", "NodeEndpoint", &m.NodeEndpoints, "addresses of the leaders named above")
+		codec.Array(c, "NodeEndpoints", "NodeEndpoint", &m.NodeEndpoints, "endpoints of the brokers in CurrentLeader")
 		c.EndTag()
 	}
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *FetchResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// FetchResponseTopic is the records of one topic.
+// FetchResponseTopic holds the records of one topic.
 type FetchResponseTopic struct {
 	Topic      string
 	TopicID    kafka.TopicID
 	Partitions []FetchResponsePartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *FetchResponseTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 12 {
-		c.String("Topic", &m.Topic, "name of the topic")
+		c.String("Topic", &m.Topic, "topic name")
 	} else {
-		c.UUID("TopicId", &m.TopicID, "id of the topic")
+		c.UUID("TopicId", &m.TopicID, "topic ID")
 	}
 	codec.Array(c, "Partitions", "PartitionData", &m.Partitions, "records by partition")
 }
 
-// FetchResponsePartition is the records of one partition.
+// FetchResponsePartition holds the records of one partition.
 type FetchResponsePartition struct {
 	PartitionIndex       int32
 	ErrorCode            kafka.Code
@@ -212,30 +212,30 @@ type FetchResponsePartition struct {
 	SnapshotID           *FetchResponseSnapshotID
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *FetchResponsePartition) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this partition")
-	c.Int64("HighWatermark", &m.HighWatermark, "end of what consumers may see; -1 with an error")
-	c.Int64("LastStableOffset", &m.LastStableOffset, "end of what is not in an open transaction; -1 with an error")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this partition")
+	c.Int64("HighWatermark", &m.HighWatermark, "end of the committed log; -1 on error")
+	c.Int64("LastStableOffset", &m.LastStableOffset, "offset below which no transaction is open; -1 on error")
 	if c.Version >= 5 {
-		c.Int64("LogStartOffset", &m.LogStartOffset, "first offset of the log; -1 with an error")
+		c.Int64("LogStartOffset", &m.LogStartOffset, "log start offset; -1 on error")
 	} else {
 		codec.Default(c, &m.LogStartOffset, -1)
 	}
-	codec.NullArray(c, "AbortedTransactions", "AbortedTransaction", 4, &m.AbortedTransactions, "transactions to leave out; null: all records are asked for")
+	codec.NullArray(c, "AbortedTransactions", "AbortedTransaction", 4, &m.AbortedTransactions, "aborted transactions to skip; null for read_uncommitted")
 	if c.Version >= 11 {
 		c.Int32("PreferredReadReplica", &m.PreferredReadReplica, "replica to read from instead; -1: none")
 	} else {
 		codec.Default(c, &m.PreferredReadReplica, -1)
 	}
-	c.Records("Records", &m.Records, "whole record batches")
+	c.Records("Records", &m.Records, "record batches")
 	if c.Tag(0, m.DivergingEpoch != nil) {
-		codec.Struct(c, "DivergingEpoch", "EpochEndOffset", codec.Make(c, &m.DivergingEpoch), "where the follower's log leaves this one")
+		codec.Struct(c, "DivergingEpoch", "EpochEndOffset", codec.Make(c, &m.DivergingEpoch), "point where the follower's log diverges from the leader's")
 		c.EndTag()
 	}
 	if c.Tag(1, m.CurrentLeader != nil) {
-		codec.Struct(c, "CurrentLeader", "LeaderIdAndEpoch", codec.Make(c, &m.CurrentLeader), "who leads the partition now")
+		codec.Struct(c, "CurrentLeader", "LeaderIdAndEpoch", codec.Make(c, &m.CurrentLeader), "current partition leader")
 		c.EndTag()
 	}
 	if c.Tag(2, m.SnapshotID != nil) {
@@ -244,38 +244,38 @@ func (m *FetchResponsePartition) Fields(c *codec.Cursor) {
 	}
 }
 
-// FetchResponseEpochEndOffset is where a leader epoch ends.
+// FetchResponseEpochEndOffset is the end offset of a leader epoch.
 type FetchResponseEpochEndOffset struct {
 	Epoch     int32
 	EndOffset int64
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *FetchResponseEpochEndOffset) Fields(c *codec.Cursor) {
 	c.Int32("Epoch", &m.Epoch, "leader epoch")
-	c.Int64("EndOffset", &m.EndOffset, "offset where it ends")
+	c.Int64("EndOffset", &m.EndOffset, "end offset of the epoch")
 }
 
-// FetchResponseSnapshotID names a snapshot.
+// FetchResponseSnapshotID identifies a snapshot.
 type FetchResponseSnapshotID struct {
 	EndOffset int64
 	Epoch     int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *FetchResponseSnapshotID) Fields(c *codec.Cursor) {
-	c.Int64("EndOffset", &m.EndOffset, "end of what it holds")
-	c.Int32("Epoch", &m.Epoch, "leader epoch of its end")
+	c.Int64("EndOffset", &m.EndOffset, "end offset of the snapshot")
+	c.Int32("Epoch", &m.Epoch, "leader epoch at the end offset")
 }
 
-// FetchResponseAbortedTransaction is one transaction to leave out.
+// FetchResponseAbortedTransaction is a transaction that read_committed consumers skip.
 type FetchResponseAbortedTransaction struct {
 	ProducerID  int64
 	FirstOffset int64
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *FetchResponseAbortedTransaction) Fields(c *codec.Cursor) {
 	c.Int64("ProducerId", &m.ProducerID, "producer of the transaction")
-	c.Int64("FirstOffset", &m.FirstOffset, "its first offset")
+	c.Int64("FirstOffset", &m.FirstOffset, "first offset of the transaction")
 }

@@ -5,30 +5,30 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// FindCoordinatorRequest asks which broker looks after a group or a
-// transaction (key 10): one key, or from version 4 on several (KIP-699).
+// FindCoordinatorRequest locates a group or transaction coordinator (key 10). Version 4 and
+// later accept several keys (KIP-699).
 type FindCoordinatorRequest struct {
 	Key             string
 	KeyType         int8
 	CoordinatorKeys []string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *FindCoordinatorRequest) Fields(c *codec.Cursor) {
 	if c.Version <= 3 {
-		c.String("Key", &m.Key, "name of the group, or transactional id")
+		c.String("Key", &m.Key, "group ID or transactional ID")
 	}
 	if c.Version >= 1 {
-		c.Int8("KeyType", &m.KeyType, "what is named: 0 group, 1 transactional id, 2 share group")
+		c.Int8("KeyType", &m.KeyType, "0 group, 1 transaction, 2 share group")
 	} else {
 		codec.Default(c, &m.KeyType, 0)
 	}
 	if c.Version >= 4 {
-		c.Strings("CoordinatorKeys", &m.CoordinatorKeys, "names of the groups, or transactional ids")
+		c.Strings("CoordinatorKeys", &m.CoordinatorKeys, "group IDs or transactional IDs")
 	}
 }
 
-// FindCoordinatorResponse tells coordinators.
+// FindCoordinatorResponse lists coordinators.
 type FindCoordinatorResponse struct {
 	ThrottleTimeMs int32
 	ErrorCode      kafka.Code
@@ -39,25 +39,25 @@ type FindCoordinatorResponse struct {
 	Coordinators   []FindCoordinatorResponseCoordinator
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *FindCoordinatorResponse) Fields(c *codec.Cursor) {
 	if c.Version >= 1 {
-		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
+		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	}
 	if c.Version >= 4 {
-		codec.Array(c, "Coordinators", "Coordinator", &m.Coordinators, "one answer per key")
+		codec.Array(c, "Coordinators", "Coordinator", &m.Coordinators, "results by key")
 		return
 	}
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the request")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
 	if c.Version >= 1 {
-		c.NullString("ErrorMessage", 1, &m.ErrorMessage, "what is wrong, for people")
+		c.NullString("ErrorMessage", 1, &m.ErrorMessage, "human-readable error detail")
 	}
-	c.Int32("NodeId", &m.NodeID, "number of the broker; -1 with an error")
-	c.String("Host", &m.Host, "its host")
-	c.Int32("Port", &m.Port, "its port")
+	c.Int32("NodeId", &m.NodeID, "coordinator's broker ID; -1 on error")
+	c.String("Host", &m.Host, "coordinator host")
+	c.Int32("Port", &m.Port, "coordinator port")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *FindCoordinatorResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
 // FindCoordinatorResponseCoordinator is the broker for one key.
@@ -70,12 +70,12 @@ type FindCoordinatorResponseCoordinator struct {
 	ErrorMessage *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *FindCoordinatorResponseCoordinator) Fields(c *codec.Cursor) {
-	c.String("Key", &m.Key, "the key, as asked")
-	c.Int32("NodeId", &m.NodeID, "number of the broker; -1 with an error")
-	c.String("Host", &m.Host, "its host")
-	c.Int32("Port", &m.Port, "its port")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this key")
-	c.NullString("ErrorMessage", 4, &m.ErrorMessage, "what is wrong, for people")
+	c.String("Key", &m.Key, "key from the request")
+	c.Int32("NodeId", &m.NodeID, "coordinator's broker ID; -1 on error")
+	c.String("Host", &m.Host, "coordinator host")
+	c.Int32("Port", &m.Port, "coordinator port")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this key")
+	c.NullString("ErrorMessage", 4, &m.ErrorMessage, "human-readable error detail")
 }

@@ -22,7 +22,7 @@ func FuzzRequest(f *testing.F) {
 		}
 		_, body, err := codec.ParseHeader(frame, a.IsFlexible(version))
 		if err == nil {
-			stable(t, a, version, directions(a)[0], body)
+			checkRoundTrip(t, a, version, directions(a)[0], body)
 		}
 	})
 }
@@ -42,21 +42,21 @@ func FuzzResponse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, key, version int16, body []byte) {
 		a, ok := message.Lookup(kafka.APIKey(key))
 		if ok && version >= a.Min && version <= a.Max {
-			stable(t, a, version, directions(a)[1], body)
+			checkRoundTrip(t, a, version, directions(a)[1], body)
 		}
 	})
 }
 
-// stable decodes a body within a budget; what was decoded must be written and
-// read back as the same bytes. A trace must end as decoding does.
-func stable(t *testing.T, a message.API, version int16, d direction, body []byte) {
+// checkRoundTrip checks that a decodable body can be traced and that re-encoding it is
+// idempotent.
+func checkRoundTrip(t *testing.T, a message.API, version int16, d direction, body []byte) {
 	m := d.ours()
 	budget := 16*len(body) + 1024
 	err := codec.Decode(body, version, a.IsFlexible(version), m, budget)
 	if len(body) < 1<<12 {
 		_, traced := codec.Trace(body, 4, version, a.IsFlexible(version), d.ours())
 		if err == nil && traced != nil {
-			t.Fatalf("decodes, but the trace ends with %v", traced)
+			t.Fatalf("Decode succeeded but Trace failed: %v", traced)
 		}
 	}
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// HeartbeatRequest says that a member is alive (key 12).
+// HeartbeatRequest keeps a member's session alive (key 12).
 type HeartbeatRequest struct {
 	GroupID         string
 	GenerationID    int32
@@ -13,29 +13,29 @@ type HeartbeatRequest struct {
 	GroupInstanceID *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *HeartbeatRequest) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "name of the group")
-	c.Int32("GenerationId", &m.GenerationID, "generation of the group")
-	c.String("MemberId", &m.MemberID, "id of the member")
+	c.String("GroupId", &m.GroupID, "group ID")
+	c.Int32("GenerationId", &m.GenerationID, "group generation")
+	c.String("MemberId", &m.MemberID, "member ID")
 	if c.Version >= 3 {
-		c.NullString("GroupInstanceId", 3, &m.GroupInstanceID, "name of a static member; null: a dynamic one")
+		c.NullString("GroupInstanceId", 3, &m.GroupInstanceID, "static member's instance ID; null: dynamic member")
 	}
 }
 
-// HeartbeatResponse says whether the member is still one.
+// HeartbeatResponse reports whether the member must rejoin.
 type HeartbeatResponse struct {
 	ThrottleTimeMs int32
 	ErrorCode      kafka.Code
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *HeartbeatResponse) Fields(c *codec.Cursor) {
 	if c.Version >= 1 {
-		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
+		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	}
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the request; REBALANCE_IN_PROGRESS: join again")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code; REBALANCE_IN_PROGRESS: rejoin the group")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *HeartbeatResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }

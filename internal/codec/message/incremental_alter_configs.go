@@ -5,16 +5,16 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// IncrementalAlterConfigsRequest changes single configs (key 44, KIP-339).
+// IncrementalAlterConfigsRequest changes individual configs (key 44, KIP-339).
 type IncrementalAlterConfigsRequest struct {
 	Resources    []IncrementalAlterConfigsResource
 	ValidateOnly bool
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *IncrementalAlterConfigsRequest) Fields(c *codec.Cursor) {
-	codec.Array(c, "Resources", "AlterConfigsResource", &m.Resources, "whose configs to change")
-	c.Bool("ValidateOnly", &m.ValidateOnly, "check everything, change nothing")
+	codec.Array(c, "Resources", "AlterConfigsResource", &m.Resources, "resources to reconfigure")
+	c.Bool("ValidateOnly", &m.ValidateOnly, "validate the request without applying it")
 }
 
 // IncrementalAlterConfigsResource is one topic or broker.
@@ -24,10 +24,10 @@ type IncrementalAlterConfigsResource struct {
 	Configs      []IncrementalAlterConfigsConfig
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *IncrementalAlterConfigsResource) Fields(c *codec.Cursor) {
 	c.Int8("ResourceType", &m.ResourceType, "2 topic, 4 broker, 8 broker logger, 16 client metrics, 32 group")
-	c.String("ResourceName", &m.ResourceName, "name of the resource")
+	c.String("ResourceName", &m.ResourceName, "resource name")
 	codec.Array(c, "Configs", "AlterableConfig", &m.Configs, "configs to change")
 }
 
@@ -38,29 +38,29 @@ type IncrementalAlterConfigsConfig struct {
 	Value           *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *IncrementalAlterConfigsConfig) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the config")
+	c.String("Name", &m.Name, "config name")
 	c.Int8("ConfigOperation", &m.ConfigOperation, "0 set, 1 delete, 2 append, 3 subtract")
 	c.NullString("Value", 0, &m.Value, "value to set, append or subtract")
 }
 
-// IncrementalAlterConfigsResponse answers for each resource.
+// IncrementalAlterConfigsResponse holds a result for each resource.
 type IncrementalAlterConfigsResponse struct {
 	ThrottleTimeMs int32
 	Responses      []IncrementalAlterConfigsResponseResource
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *IncrementalAlterConfigsResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	codec.Array(c, "Responses", "AlterConfigsResourceResponse", &m.Responses, "one answer per resource")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	codec.Array(c, "Responses", "AlterConfigsResourceResponse", &m.Responses, "results by resource")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *IncrementalAlterConfigsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// IncrementalAlterConfigsResponseResource answers for one resource.
+// IncrementalAlterConfigsResponseResource is the result for one resource.
 type IncrementalAlterConfigsResponseResource struct {
 	ErrorCode    kafka.Code
 	ErrorMessage *string
@@ -68,10 +68,10 @@ type IncrementalAlterConfigsResponseResource struct {
 	ResourceName string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *IncrementalAlterConfigsResponseResource) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this resource")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
-	c.Int8("ResourceType", &m.ResourceType, "type of the resource")
-	c.String("ResourceName", &m.ResourceName, "name of the resource")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this resource")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.Int8("ResourceType", &m.ResourceType, "resource type")
+	c.String("ResourceName", &m.ResourceName, "resource name")
 }

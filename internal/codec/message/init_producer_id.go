@@ -5,7 +5,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// InitProducerIdRequest asks for a producer id (key 22, KIP-98).
+// InitProducerIdRequest allocates a producer ID (key 22, KIP-98).
 type InitProducerIdRequest struct {
 	TransactionalID      *string
 	TransactionTimeoutMs int32
@@ -13,20 +13,20 @@ type InitProducerIdRequest struct {
 	ProducerEpoch        int16
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *InitProducerIdRequest) Fields(c *codec.Cursor) {
-	c.NullString("TransactionalId", 0, &m.TransactionalID, "transactional producer that asks; null: an idempotent one")
-	c.Int32("TransactionTimeoutMs", &m.TransactionTimeoutMs, "open transactions end after this, in ms")
+	c.NullString("TransactionalId", 0, &m.TransactionalID, "transactional ID; null: idempotent producer without transactions")
+	c.Int32("TransactionTimeoutMs", &m.TransactionTimeoutMs, "time after which an open transaction is aborted, in ms")
 	if c.Version >= 3 {
-		c.Int64("ProducerId", &m.ProducerID, "id the producer has; -1: none")
-		c.Int16("ProducerEpoch", &m.ProducerEpoch, "epoch the producer has; -1: none")
+		c.Int64("ProducerId", &m.ProducerID, "current producer ID; -1: none")
+		c.Int16("ProducerEpoch", &m.ProducerEpoch, "current producer epoch; -1: none")
 	} else {
 		codec.Default(c, &m.ProducerID, -1)
 		codec.Default(c, &m.ProducerEpoch, -1)
 	}
 }
 
-// InitProducerIdResponse gives a producer id.
+// InitProducerIdResponse carries the producer ID and epoch.
 type InitProducerIdResponse struct {
 	ThrottleTimeMs int32
 	ErrorCode      kafka.Code
@@ -34,13 +34,13 @@ type InitProducerIdResponse struct {
 	ProducerEpoch  int16
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *InitProducerIdResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the whole request")
-	c.Int64("ProducerId", &m.ProducerID, "id of the producer; -1 with an error")
-	c.Int16("ProducerEpoch", &m.ProducerEpoch, "epoch of the producer")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
+	c.Int64("ProducerId", &m.ProducerID, "producer ID; -1 on error")
+	c.Int16("ProducerEpoch", &m.ProducerEpoch, "producer epoch")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *InitProducerIdResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }

@@ -5,7 +5,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// JoinGroupRequest makes a client a member of a group (key 11).
+// JoinGroupRequest adds a client to a group (key 11).
 type JoinGroupRequest struct {
 	GroupID            string
 	SessionTimeoutMs   int32
@@ -17,40 +17,39 @@ type JoinGroupRequest struct {
 	Reason             *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *JoinGroupRequest) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "name of the group")
-	c.Int32("SessionTimeoutMs", &m.SessionTimeoutMs, "how long the member may be silent, in ms")
+	c.String("GroupId", &m.GroupID, "group ID")
+	c.Int32("SessionTimeoutMs", &m.SessionTimeoutMs, "maximum time between heartbeats in ms")
 	if c.Version >= 1 {
-		c.Int32("RebalanceTimeoutMs", &m.RebalanceTimeoutMs, "how long the member may take to join again, in ms")
+		c.Int32("RebalanceTimeoutMs", &m.RebalanceTimeoutMs, "maximum time to rejoin during a rebalance, in ms")
 	} else {
 		codec.Default(c, &m.RebalanceTimeoutMs, -1)
 	}
-	c.String("MemberId", &m.MemberID, "id of the member; empty: it has none yet")
+	c.String("MemberId", &m.MemberID, "member ID; empty on the first join")
 	if c.Version >= 5 {
-		c.NullString("GroupInstanceId", 5, &m.GroupInstanceID, "name of a static member; null: a dynamic one")
+		c.NullString("GroupInstanceId", 5, &m.GroupInstanceID, "static member's instance ID; null: dynamic member")
 	}
-	c.String("ProtocolType", &m.ProtocolType, "what the group is for, such as consumer")
-	codec.Array(c, "Protocols", "JoinGroupRequestProtocol", &m.Protocols, "assignors the member knows, the one it likes best first")
+	c.String("ProtocolType", &m.ProtocolType, "protocol type, such as consumer")
+	codec.Array(c, "Protocols", "JoinGroupRequestProtocol", &m.Protocols, "supported assignors in order of preference")
 	if c.Version >= 8 {
-		c.NullString("Reason", 8, &m.Reason, "why the member joins, for people")
+		c.NullString("Reason", 8, &m.Reason, "human-readable reason for joining")
 	}
 }
 
-// JoinGroupProtocol is one assignor that a member knows.
+// JoinGroupProtocol is one assignor that a member supports.
 type JoinGroupProtocol struct {
 	Name     string
 	Metadata []byte
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *JoinGroupProtocol) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the assignor")
-	c.Bytes("Metadata", &m.Metadata, "what the assignor needs to know of the member")
+	c.String("Name", &m.Name, "assignor name")
+	c.Bytes("Metadata", &m.Metadata, "member's subscription, input to the assignor")
 }
 
-// JoinGroupResponse tells the member its generation, and the leader everybody
-// to assign to.
+// JoinGroupResponse carries the new generation and, for the leader, the member list.
 type JoinGroupResponse struct {
 	ThrottleTimeMs int32
 	ErrorCode      kafka.Code
@@ -63,40 +62,40 @@ type JoinGroupResponse struct {
 	Members        []JoinGroupResponseMember
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *JoinGroupResponse) Fields(c *codec.Cursor) {
 	if c.Version >= 2 {
-		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
+		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	}
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the request")
-	c.Int32("GenerationId", &m.GenerationID, "generation of the group; -1 with an error")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
+	c.Int32("GenerationId", &m.GenerationID, "group generation; -1 on error")
 	if c.Version >= 7 {
-		c.NullString("ProtocolType", 7, &m.ProtocolType, "what the group is for")
+		c.NullString("ProtocolType", 7, &m.ProtocolType, "protocol type, such as consumer")
 	}
-	c.NullString("ProtocolName", 7, &m.ProtocolName, "assignor that all members know")
-	c.String("Leader", &m.Leader, "id of the member that assigns")
+	c.NullString("ProtocolName", 7, &m.ProtocolName, "selected assignor")
+	c.String("Leader", &m.Leader, "member ID of the group leader")
 	if c.Version >= 9 {
-		c.Bool("SkipAssignment", &m.SkipAssignment, "the leader need not assign again")
+		c.Bool("SkipAssignment", &m.SkipAssignment, "the leader must not compute a new assignment")
 	}
-	c.String("MemberId", &m.MemberID, "id of the member")
-	codec.Array(c, "Members", "JoinGroupResponseMember", &m.Members, "everybody, for the leader; empty for others")
+	c.String("MemberId", &m.MemberID, "member ID")
+	codec.Array(c, "Members", "JoinGroupResponseMember", &m.Members, "all members; empty except in the leader's response")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *JoinGroupResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// JoinGroupResponseMember is one member to assign to.
+// JoinGroupResponseMember is one member and its subscription.
 type JoinGroupResponseMember struct {
 	MemberID        string
 	GroupInstanceID *string
 	Metadata        []byte
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *JoinGroupResponseMember) Fields(c *codec.Cursor) {
-	c.String("MemberId", &m.MemberID, "id of the member")
+	c.String("MemberId", &m.MemberID, "member ID")
 	if c.Version >= 5 {
-		c.NullString("GroupInstanceId", 5, &m.GroupInstanceID, "name of a static member; null: a dynamic one")
+		c.NullString("GroupInstanceId", 5, &m.GroupInstanceID, "static member's instance ID; null: dynamic member")
 	}
-	c.Bytes("Metadata", &m.Metadata, "what the assignor needs to know of the member")
+	c.Bytes("Metadata", &m.Metadata, "member's subscription, input to the assignor")
 }

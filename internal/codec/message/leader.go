@@ -4,16 +4,16 @@ import (
 	"kaasd/internal/codec"
 )
 
-// LeaderIDAndEpoch says who leads a partition.
+// LeaderIDAndEpoch identifies a partition leader.
 type LeaderIDAndEpoch struct {
 	LeaderID    int32
 	LeaderEpoch int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *LeaderIDAndEpoch) Fields(c *codec.Cursor) {
-	c.Int32("LeaderId", &m.LeaderID, "broker that leads; -1: unknown")
-	c.Int32("LeaderEpoch", &m.LeaderEpoch, "epoch of that leader; -1: unknown")
+	c.Int32("LeaderId", &m.LeaderID, "broker ID of the leader; -1: unknown")
+	c.Int32("LeaderEpoch", &m.LeaderEpoch, "leader epoch; -1: unknown")
 }
 
 // NodeEndpoint is the address of a leader (KIP-951).
@@ -24,10 +24,10 @@ type NodeEndpoint struct {
 	Rack   *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *NodeEndpoint) Fields(c *codec.Cursor) {
-	c.Int32("NodeId", &m.NodeID, "number of the broker")
+	c.Int32("NodeId", &m.NodeID, "broker ID")
 	c.String("Host", &m.Host, "host name to connect to")
 	c.Int32("Port", &m.Port, "port to connect to")
-	c.NullString("Rack", 0, &m.Rack, "rack of the broker")
+	c.NullString("Rack", 0, &m.Rack, "broker rack")
 }

@@ -5,21 +5,21 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// LeaveGroupRequest takes a member out of a group (key 13), or from version 3
-// on several (KIP-345).
+// LeaveGroupRequest removes a member from a group (key 13). Version 3 and later accept several
+// members (KIP-345).
 type LeaveGroupRequest struct {
 	GroupID  string
 	MemberID string
 	Members  []LeaveGroupMember
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *LeaveGroupRequest) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "name of the group")
+	c.String("GroupId", &m.GroupID, "group ID")
 	if c.Version <= 2 {
-		c.String("MemberId", &m.MemberID, "id of the member")
+		c.String("MemberId", &m.MemberID, "member ID")
 	} else {
-		codec.Array(c, "Members", "MemberIdentity", &m.Members, "members that leave")
+		codec.Array(c, "Members", "MemberIdentity", &m.Members, "members to remove")
 	}
 }
 
@@ -30,46 +30,46 @@ type LeaveGroupMember struct {
 	Reason          *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *LeaveGroupMember) Fields(c *codec.Cursor) {
-	c.String("MemberId", &m.MemberID, "id of the member; empty: a static one is named")
-	c.NullString("GroupInstanceId", 3, &m.GroupInstanceID, "name of a static member; null: a dynamic one")
+	c.String("MemberId", &m.MemberID, "member ID; empty: identified by instance ID")
+	c.NullString("GroupInstanceId", 3, &m.GroupInstanceID, "static member's instance ID; null: dynamic member")
 	if c.Version >= 5 {
-		c.NullString("Reason", 5, &m.Reason, "why the member leaves, for people")
+		c.NullString("Reason", 5, &m.Reason, "human-readable reason for leaving")
 	}
 }
 
-// LeaveGroupResponse tells who has left.
+// LeaveGroupResponse holds a result for each member.
 type LeaveGroupResponse struct {
 	ThrottleTimeMs int32
 	ErrorCode      kafka.Code
 	Members        []LeaveGroupResponseMember
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *LeaveGroupResponse) Fields(c *codec.Cursor) {
 	if c.Version >= 1 {
-		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
+		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	}
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the request")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
 	if c.Version >= 3 {
-		codec.Array(c, "Members", "MemberResponse", &m.Members, "one answer per member")
+		codec.Array(c, "Members", "MemberResponse", &m.Members, "results by member")
 	}
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *LeaveGroupResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// LeaveGroupResponseMember answers for one member.
+// LeaveGroupResponseMember is the result for one member.
 type LeaveGroupResponseMember struct {
 	MemberID        string
 	GroupInstanceID *string
 	ErrorCode       kafka.Code
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *LeaveGroupResponseMember) Fields(c *codec.Cursor) {
-	c.String("MemberId", &m.MemberID, "id of the member, as asked")
-	c.NullString("GroupInstanceId", 3, &m.GroupInstanceID, "name of a static member, as asked")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this member")
+	c.String("MemberId", &m.MemberID, "member ID from the request")
+	c.NullString("GroupInstanceId", 3, &m.GroupInstanceID, "instance ID from the request")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this member")
 }

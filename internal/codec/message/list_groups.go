@@ -5,39 +5,39 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// ListGroupsRequest asks which groups there are (key 16, KIP-518, KIP-848).
+// ListGroupsRequest queries groups by state and type (key 16, KIP-518, KIP-848).
 type ListGroupsRequest struct {
 	StatesFilter []string
 	TypesFilter  []string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ListGroupsRequest) Fields(c *codec.Cursor) {
 	if c.Version >= 4 {
-		c.Strings("StatesFilter", &m.StatesFilter, "states that are wanted; empty: all")
+		c.Strings("StatesFilter", &m.StatesFilter, "group states to list; empty: all")
 	}
 	if c.Version >= 5 {
-		c.Strings("TypesFilter", &m.TypesFilter, "types that are wanted; empty: all")
+		c.Strings("TypesFilter", &m.TypesFilter, "group types to list; empty: all")
 	}
 }
 
-// ListGroupsResponse tells which groups there are.
+// ListGroupsResponse lists the matching groups.
 type ListGroupsResponse struct {
 	ThrottleTimeMs int32
 	ErrorCode      kafka.Code
 	Groups         []ListGroupsResponseGroup
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ListGroupsResponse) Fields(c *codec.Cursor) {
 	if c.Version >= 1 {
-		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
+		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	}
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the request")
-	codec.Array(c, "Groups", "ListedGroup", &m.Groups, "the groups")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
+	codec.Array(c, "Groups", "ListedGroup", &m.Groups, "matching groups")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *ListGroupsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
 // ListGroupsResponseGroup is one group.
@@ -48,14 +48,14 @@ type ListGroupsResponseGroup struct {
 	GroupType    string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ListGroupsResponseGroup) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "name of the group")
-	c.String("ProtocolType", &m.ProtocolType, "what the group is for, such as consumer")
+	c.String("GroupId", &m.GroupID, "group ID")
+	c.String("ProtocolType", &m.ProtocolType, "protocol type, such as consumer")
 	if c.Version >= 4 {
 		c.String("GroupState", &m.GroupState, "Empty, PreparingRebalance, CompletingRebalance, Stable or Dead")
 	}
 	if c.Version >= 5 {
-		c.String("GroupType", &m.GroupType, "which protocol the group speaks: classic")
+		c.String("GroupType", &m.GroupType, "group type, such as classic")
 	}
 }

@@ -13,78 +13,78 @@ type ListOffsetsRequest struct {
 	TimeoutMs      int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ListOffsetsRequest) Fields(c *codec.Cursor) {
-	c.Int32("ReplicaId", &m.ReplicaID, "follower that asks; -1: a consumer")
+	c.Int32("ReplicaId", &m.ReplicaID, "follower's broker ID; -1: a consumer")
 	if c.Version >= 2 {
-		c.Int8("IsolationLevel", &m.IsolationLevel, "0: all records; 1: without those of open transactions")
+		c.Int8("IsolationLevel", &m.IsolationLevel, "0: read_uncommitted; 1: read_committed")
 	}
 	codec.Array(c, "Topics", "ListOffsetsTopic", &m.Topics, "partitions by topic")
 	if c.Version >= 10 {
-		c.Int32("TimeoutMs", &m.TimeoutMs, "how long to wait for a remote log, in ms")
+		c.Int32("TimeoutMs", &m.TimeoutMs, "remote storage timeout in ms")
 	}
 }
 
-// ListOffsetsTopic is the partitions of one topic.
+// ListOffsetsTopic holds the partitions of one topic.
 type ListOffsetsTopic struct {
 	Name       string
 	Partitions []ListOffsetsPartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ListOffsetsTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
-	codec.Array(c, "Partitions", "ListOffsetsPartition", &m.Partitions, "partitions to look in")
+	c.String("Name", &m.Name, "topic name")
+	codec.Array(c, "Partitions", "ListOffsetsPartition", &m.Partitions, "partitions to query")
 }
 
-// ListOffsetsPartition is one partition to look in.
+// ListOffsetsPartition is one partition to query.
 type ListOffsetsPartition struct {
 	PartitionIndex     int32
 	CurrentLeaderEpoch int32
 	Timestamp          int64
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ListOffsetsPartition) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
 	if c.Version >= 4 {
-		c.Int32("CurrentLeaderEpoch", &m.CurrentLeaderEpoch, "leader epoch the client knows; -1: none")
+		c.Int32("CurrentLeaderEpoch", &m.CurrentLeaderEpoch, "leader epoch known to the client; -1: none")
 	} else {
 		codec.Default(c, &m.CurrentLeaderEpoch, -1)
 	}
 	c.Int64("Timestamp", &m.Timestamp, "time in ms, or -1 latest, -2 earliest, -3 largest timestamp, -4 earliest local, -5 latest tiered, -6 earliest pending upload")
 }
 
-// ListOffsetsResponse tells the offsets found.
+// ListOffsetsResponse lists the offsets found.
 type ListOffsetsResponse struct {
 	ThrottleTimeMs int32
 	Topics         []ListOffsetsResponseTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ListOffsetsResponse) Fields(c *codec.Cursor) {
 	if c.Version >= 2 {
-		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
+		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	}
-	codec.Array(c, "Topics", "ListOffsetsTopicResponse", &m.Topics, "answers by topic")
+	codec.Array(c, "Topics", "ListOffsetsTopicResponse", &m.Topics, "results by topic")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *ListOffsetsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// ListOffsetsResponseTopic answers for one topic.
+// ListOffsetsResponseTopic is the result for one topic.
 type ListOffsetsResponseTopic struct {
 	Name       string
 	Partitions []ListOffsetsResponsePartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ListOffsetsResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
-	codec.Array(c, "Partitions", "ListOffsetsPartitionResponse", &m.Partitions, "answers by partition")
+	c.String("Name", &m.Name, "topic name")
+	codec.Array(c, "Partitions", "ListOffsetsPartitionResponse", &m.Partitions, "results by partition")
 }
 
-// ListOffsetsResponsePartition answers for one partition.
+// ListOffsetsResponsePartition is the result for one partition.
 type ListOffsetsResponsePartition struct {
 	PartitionIndex int32
 	ErrorCode      kafka.Code
@@ -93,10 +93,10 @@ type ListOffsetsResponsePartition struct {
 	LeaderEpoch    int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ListOffsetsResponsePartition) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this partition")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this partition")
 	c.Int64("Timestamp", &m.Timestamp, "timestamp of the record found, in ms; -1: none")
 	c.Int64("Offset", &m.Offset, "offset found; -1: none")
 	if c.Version >= 4 {

@@ -5,32 +5,31 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// ListPartitionReassignmentsRequest asks which partitions are being moved (key 46,
-// KIP-455).
+// ListPartitionReassignmentsRequest queries ongoing reassignments (key 46, KIP-455).
 type ListPartitionReassignmentsRequest struct {
 	TimeoutMs int32
 	Topics    []ListPartitionReassignmentsTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ListPartitionReassignmentsRequest) Fields(c *codec.Cursor) {
-	c.Int32("TimeoutMs", &m.TimeoutMs, "how long to wait for the answer, in ms")
+	c.Int32("TimeoutMs", &m.TimeoutMs, "request timeout in ms")
 	codec.NullArray(c, "Topics", "ListPartitionReassignmentsTopics", 0, &m.Topics, "partitions by topic; null: all")
 }
 
-// ListPartitionReassignmentsTopic names partitions of one topic.
+// ListPartitionReassignmentsTopic lists partitions of one topic.
 type ListPartitionReassignmentsTopic struct {
 	Name             string
 	PartitionIndexes []int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ListPartitionReassignmentsTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
-	c.Int32s("PartitionIndexes", &m.PartitionIndexes, "their numbers")
+	c.String("Name", &m.Name, "topic name")
+	c.Int32s("PartitionIndexes", &m.PartitionIndexes, "partition indexes")
 }
 
-// ListPartitionReassignmentsResponse tells the moves under way.
+// ListPartitionReassignmentsResponse lists ongoing reassignments.
 type ListPartitionReassignmentsResponse struct {
 	ThrottleTimeMs int32
 	ErrorCode      kafka.Code
@@ -38,30 +37,30 @@ type ListPartitionReassignmentsResponse struct {
 	Topics         []ListPartitionReassignmentsResponseTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ListPartitionReassignmentsResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the whole request")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
-	codec.Array(c, "Topics", "OngoingTopicReassignment", &m.Topics, "moves by topic")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	codec.Array(c, "Topics", "OngoingTopicReassignment", &m.Topics, "reassignments by topic")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *ListPartitionReassignmentsResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// ListPartitionReassignmentsResponseTopic is the moves of one topic.
+// ListPartitionReassignmentsResponseTopic holds the reassignments of one topic.
 type ListPartitionReassignmentsResponseTopic struct {
 	Name       string
 	Partitions []ListPartitionReassignmentsResponsePartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ListPartitionReassignmentsResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
-	codec.Array(c, "Partitions", "OngoingPartitionReassignment", &m.Partitions, "moves by partition")
+	c.String("Name", &m.Name, "topic name")
+	codec.Array(c, "Partitions", "OngoingPartitionReassignment", &m.Partitions, "reassignments by partition")
 }
 
-// ListPartitionReassignmentsResponsePartition is one move.
+// ListPartitionReassignmentsResponsePartition is one reassignment.
 type ListPartitionReassignmentsResponsePartition struct {
 	PartitionIndex   int32
 	Replicas         []int32
@@ -69,10 +68,10 @@ type ListPartitionReassignmentsResponsePartition struct {
 	RemovingReplicas []int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ListPartitionReassignmentsResponsePartition) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
-	c.Int32s("Replicas", &m.Replicas, "brokers that hold it")
-	c.Int32s("AddingReplicas", &m.AddingReplicas, "brokers that are to hold it")
-	c.Int32s("RemovingReplicas", &m.RemovingReplicas, "brokers that are to let go of it")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
+	c.Int32s("Replicas", &m.Replicas, "broker IDs of the replicas")
+	c.Int32s("AddingReplicas", &m.AddingReplicas, "replicas being added")
+	c.Int32s("RemovingReplicas", &m.RemovingReplicas, "replicas being removed")
 }

@@ -5,7 +5,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// MetadataRequest asks for brokers and topics (key 3).
+// MetadataRequest queries brokers and topics (key 3).
 type MetadataRequest struct {
 	Topics                             []MetadataRequestTopic
 	AllowAutoTopicCreation             bool
@@ -13,37 +13,37 @@ type MetadataRequest struct {
 	IncludeTopicAuthorizedOperations   bool
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *MetadataRequest) Fields(c *codec.Cursor) {
-	codec.NullArray(c, "Topics", "MetadataRequestTopic", 1, &m.Topics, "topics asked for; null: all; empty: all in version 0, none later")
+	codec.NullArray(c, "Topics", "MetadataRequestTopic", 1, &m.Topics, "requested topics; null: all; empty: all in version 0, none in later versions")
 	if c.Version >= 4 {
-		c.Bool("AllowAutoTopicCreation", &m.AllowAutoTopicCreation, "make topics that do not exist")
+		c.Bool("AllowAutoTopicCreation", &m.AllowAutoTopicCreation, "create requested topics that do not exist")
 	} else {
 		codec.Default(c, &m.AllowAutoTopicCreation, true)
 	}
 	if c.Version >= 8 && c.Version <= 10 {
-		c.Bool("IncludeClusterAuthorizedOperations", &m.IncludeClusterAuthorizedOperations, "tell what the caller may do with the cluster")
+		c.Bool("IncludeClusterAuthorizedOperations", &m.IncludeClusterAuthorizedOperations, "return the client's authorized cluster operations")
 	}
 	if c.Version >= 8 {
-		c.Bool("IncludeTopicAuthorizedOperations", &m.IncludeTopicAuthorizedOperations, "tell what the caller may do with each topic")
+		c.Bool("IncludeTopicAuthorizedOperations", &m.IncludeTopicAuthorizedOperations, "return the client's authorized topic operations")
 	}
 }
 
-// MetadataRequestTopic names one topic.
+// MetadataRequestTopic identifies one topic.
 type MetadataRequestTopic struct {
 	TopicID kafka.TopicID
 	Name    *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *MetadataRequestTopic) Fields(c *codec.Cursor) {
 	if c.Version >= 10 {
-		c.UUID("TopicId", &m.TopicID, "id of the topic; zero: asked for by name")
+		c.UUID("TopicId", &m.TopicID, "topic ID; zero: identified by name")
 	}
-	c.NullString("Name", 10, &m.Name, "name of the topic; null: asked for by id")
+	c.NullString("Name", 10, &m.Name, "topic name; null: identified by ID")
 }
 
-// MetadataResponse tells brokers and topics.
+// MetadataResponse lists brokers and topics.
 type MetadataResponse struct {
 	ThrottleTimeMs              int32
 	Brokers                     []MetadataResponseBroker
@@ -54,32 +54,32 @@ type MetadataResponse struct {
 	ErrorCode                   kafka.Code
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *MetadataResponse) Fields(c *codec.Cursor) {
 	if c.Version >= 3 {
-		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
+		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	}
-	codec.Array(c, "Brokers", "MetadataResponseBroker", &m.Brokers, "every broker, as clients of this listener reach it")
+	codec.Array(c, "Brokers", "MetadataResponseBroker", &m.Brokers, "brokers with their advertised addresses for this listener")
 	if c.Version >= 2 {
-		c.NullString("ClusterId", 2, &m.ClusterID, "id of the cluster")
+		c.NullString("ClusterId", 2, &m.ClusterID, "cluster ID")
 	}
 	if c.Version >= 1 {
-		c.Int32("ControllerId", &m.ControllerID, "broker that takes admin requests")
+		c.Int32("ControllerId", &m.ControllerID, "broker that handles admin requests")
 	} else {
 		codec.Default(c, &m.ControllerID, -1)
 	}
-	codec.Array(c, "Topics", "MetadataResponseTopic", &m.Topics, "the topics asked for")
+	codec.Array(c, "Topics", "MetadataResponseTopic", &m.Topics, "requested topics")
 	if c.Version >= 8 && c.Version <= 10 {
-		c.Int32("ClusterAuthorizedOperations", &m.ClusterAuthorizedOperations, "bits of what the caller may do with the cluster; int32 minimum: not asked")
+		c.Int32("ClusterAuthorizedOperations", &m.ClusterAuthorizedOperations, "bit set of authorized cluster operations; int32 minimum: not requested")
 	} else {
 		codec.Default(c, &m.ClusterAuthorizedOperations, NoOperations)
 	}
 	if c.Version >= 13 {
-		c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the whole request")
+		c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
 	}
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *MetadataResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
 // MetadataResponseBroker is one broker.
@@ -90,13 +90,13 @@ type MetadataResponseBroker struct {
 	Rack   *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *MetadataResponseBroker) Fields(c *codec.Cursor) {
-	c.Int32("NodeId", &m.NodeID, "number of the broker")
+	c.Int32("NodeId", &m.NodeID, "broker ID")
 	c.String("Host", &m.Host, "host name to connect to")
 	c.Int32("Port", &m.Port, "port to connect to")
 	if c.Version >= 1 {
-		c.NullString("Rack", 1, &m.Rack, "rack of the broker")
+		c.NullString("Rack", 1, &m.Rack, "broker rack")
 	}
 }
 
@@ -110,19 +110,19 @@ type MetadataResponseTopic struct {
 	TopicAuthorizedOperations int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *MetadataResponseTopic) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this topic")
-	c.NullString("Name", 12, &m.Name, "name of the topic; null: unknown id")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this topic")
+	c.NullString("Name", 12, &m.Name, "topic name; null: unknown ID")
 	if c.Version >= 10 {
-		c.UUID("TopicId", &m.TopicID, "id of the topic; zero: none")
+		c.UUID("TopicId", &m.TopicID, "topic ID; zero: none")
 	}
 	if c.Version >= 1 {
-		c.Bool("IsInternal", &m.IsInternal, "the topic is the broker's own")
+		c.Bool("IsInternal", &m.IsInternal, "the topic is internal to the cluster")
 	}
 	codec.Array(c, "Partitions", "MetadataResponsePartition", &m.Partitions, "partitions of the topic")
 	if c.Version >= 8 {
-		c.Int32("TopicAuthorizedOperations", &m.TopicAuthorizedOperations, "bits of what the caller may do with the topic; int32 minimum: not asked")
+		c.Int32("TopicAuthorizedOperations", &m.TopicAuthorizedOperations, "bit set of authorized topic operations; int32 minimum: not requested")
 	} else {
 		codec.Default(c, &m.TopicAuthorizedOperations, NoOperations)
 	}
@@ -139,19 +139,19 @@ type MetadataResponsePartition struct {
 	OfflineReplicas []int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *MetadataResponsePartition) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this partition")
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
-	c.Int32("LeaderId", &m.LeaderID, "broker that leads it; -1: none")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this partition")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
+	c.Int32("LeaderId", &m.LeaderID, "broker ID of the leader; -1: none")
 	if c.Version >= 7 {
-		c.Int32("LeaderEpoch", &m.LeaderEpoch, "epoch of that leader")
+		c.Int32("LeaderEpoch", &m.LeaderEpoch, "leader epoch")
 	} else {
 		codec.Default(c, &m.LeaderEpoch, -1)
 	}
-	c.Int32s("ReplicaNodes", &m.ReplicaNodes, "brokers that hold it")
-	c.Int32s("IsrNodes", &m.IsrNodes, "brokers that hold all of it")
+	c.Int32s("ReplicaNodes", &m.ReplicaNodes, "broker IDs of the replicas")
+	c.Int32s("IsrNodes", &m.IsrNodes, "in-sync replicas")
 	if c.Version >= 5 {
-		c.Int32s("OfflineReplicas", &m.OfflineReplicas, "brokers that hold it and are away")
+		c.Int32s("OfflineReplicas", &m.OfflineReplicas, "replicas that are offline")
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// OffsetCommitRequest keeps offsets for a group (key 8). From version 10 on
-// topics are named by id (KIP-848).
+// OffsetCommitRequest commits offsets for a group (key 8). Version 10 and later identify
+// topics by ID (KIP-848).
 type OffsetCommitRequest struct {
 	GroupID                   string
 	GenerationIDOrMemberEpoch int32
@@ -16,35 +16,35 @@ type OffsetCommitRequest struct {
 	Topics                    []OffsetCommitTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetCommitRequest) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "name of the group")
-	c.Int32("GenerationIdOrMemberEpoch", &m.GenerationIDOrMemberEpoch, "generation of the group; -1: no member commits")
-	c.String("MemberId", &m.MemberID, "id of the member; empty: no member commits")
+	c.String("GroupId", &m.GroupID, "group ID")
+	c.Int32("GenerationIdOrMemberEpoch", &m.GenerationIDOrMemberEpoch, "group generation; -1: commit by a non-member")
+	c.String("MemberId", &m.MemberID, "member ID; empty: commit by a non-member")
 	if c.Version >= 7 {
-		c.NullString("GroupInstanceId", 7, &m.GroupInstanceID, "name of a static member; null: a dynamic one")
+		c.NullString("GroupInstanceId", 7, &m.GroupInstanceID, "static member's instance ID; null: dynamic member")
 	}
 	if c.Version <= 4 {
-		c.Int64("RetentionTimeMs", &m.RetentionTimeMs, "how long to keep the offsets, in ms; -1: as the broker does")
+		c.Int64("RetentionTimeMs", &m.RetentionTimeMs, "offset retention in ms; -1: broker default")
 	} else {
 		codec.Default(c, &m.RetentionTimeMs, -1)
 	}
 	codec.Array(c, "Topics", "OffsetCommitRequestTopic", &m.Topics, "offsets by topic")
 }
 
-// OffsetCommitTopic is the offsets of one topic.
+// OffsetCommitTopic holds the offsets of one topic.
 type OffsetCommitTopic struct {
 	Name       string
 	TopicID    kafka.TopicID
 	Partitions []OffsetCommitPartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetCommitTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 9 {
-		c.String("Name", &m.Name, "name of the topic")
+		c.String("Name", &m.Name, "topic name")
 	} else {
-		c.UUID("TopicId", &m.TopicID, "id of the topic")
+		c.UUID("TopicId", &m.TopicID, "topic ID")
 	}
 	codec.Array(c, "Partitions", "OffsetCommitRequestPartition", &m.Partitions, "offsets by partition")
 }
@@ -57,60 +57,60 @@ type OffsetCommitPartition struct {
 	CommittedMetadata    *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetCommitPartition) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
 	c.Int64("CommittedOffset", &m.CommittedOffset, "offset of the record to read next")
 	if c.Version >= 6 {
-		c.Int32("CommittedLeaderEpoch", &m.CommittedLeaderEpoch, "leader epoch of the record before it; -1: unknown")
+		c.Int32("CommittedLeaderEpoch", &m.CommittedLeaderEpoch, "leader epoch of the last consumed record; -1: unknown")
 	} else {
 		codec.Default(c, &m.CommittedLeaderEpoch, -1)
 	}
-	c.NullString("CommittedMetadata", 0, &m.CommittedMetadata, "what the client wants kept beside the offset")
+	c.NullString("CommittedMetadata", 0, &m.CommittedMetadata, "client metadata stored with the offset")
 }
 
-// OffsetCommitResponse tells which offsets are kept.
+// OffsetCommitResponse holds a result for each partition.
 type OffsetCommitResponse struct {
 	ThrottleTimeMs int32
 	Topics         []OffsetCommitResponseTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetCommitResponse) Fields(c *codec.Cursor) {
 	if c.Version >= 3 {
-		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
+		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	}
-	codec.Array(c, "Topics", "OffsetCommitResponseTopic", &m.Topics, "answers by topic")
+	codec.Array(c, "Topics", "OffsetCommitResponseTopic", &m.Topics, "results by topic")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *OffsetCommitResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// OffsetCommitResponseTopic answers for one topic.
+// OffsetCommitResponseTopic is the result for one topic.
 type OffsetCommitResponseTopic struct {
 	Name       string
 	TopicID    kafka.TopicID
 	Partitions []OffsetCommitResponsePartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetCommitResponseTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 9 {
-		c.String("Name", &m.Name, "name of the topic")
+		c.String("Name", &m.Name, "topic name")
 	} else {
-		c.UUID("TopicId", &m.TopicID, "id of the topic, as asked")
+		c.UUID("TopicId", &m.TopicID, "topic ID from the request")
 	}
-	codec.Array(c, "Partitions", "OffsetCommitResponsePartition", &m.Partitions, "answers by partition")
+	codec.Array(c, "Partitions", "OffsetCommitResponsePartition", &m.Partitions, "results by partition")
 }
 
-// OffsetCommitResponsePartition answers for one partition.
+// OffsetCommitResponsePartition is the result for one partition.
 type OffsetCommitResponsePartition struct {
 	PartitionIndex int32
 	ErrorCode      kafka.Code
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetCommitResponsePartition) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this partition")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this partition")
 }

@@ -11,71 +11,71 @@ type OffsetDeleteRequest struct {
 	Topics  []OffsetDeleteTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetDeleteRequest) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "name of the group")
+	c.String("GroupId", &m.GroupID, "group ID")
 	codec.Array(c, "Topics", "OffsetDeleteRequestTopic", &m.Topics, "partitions by topic")
 }
 
-// OffsetDeleteTopic is the partitions of one topic.
+// OffsetDeleteTopic holds the partitions of one topic.
 type OffsetDeleteTopic struct {
 	Name       string
 	Partitions []OffsetDeletePartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetDeleteTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
-	codec.Array(c, "Partitions", "OffsetDeleteRequestPartition", &m.Partitions, "partitions whose offset goes")
+	c.String("Name", &m.Name, "topic name")
+	codec.Array(c, "Partitions", "OffsetDeleteRequestPartition", &m.Partitions, "partitions whose offsets to delete")
 }
 
-// OffsetDeletePartition is one partition whose offset goes.
+// OffsetDeletePartition is one partition whose offset is to be deleted.
 type OffsetDeletePartition struct {
 	PartitionIndex int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetDeletePartition) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
 }
 
-// OffsetDeleteResponse tells which offsets were removed.
+// OffsetDeleteResponse reports which offsets were removed.
 type OffsetDeleteResponse struct {
 	ErrorCode      kafka.Code
 	ThrottleTimeMs int32
 	Topics         []OffsetDeleteResponseTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetDeleteResponse) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the group")
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	codec.Array(c, "Topics", "OffsetDeleteResponseTopic", &m.Topics, "answers by topic")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for the group")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	codec.Array(c, "Topics", "OffsetDeleteResponseTopic", &m.Topics, "results by topic")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *OffsetDeleteResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// OffsetDeleteResponseTopic answers for one topic.
+// OffsetDeleteResponseTopic is the result for one topic.
 type OffsetDeleteResponseTopic struct {
 	Name       string
 	Partitions []OffsetDeleteResponsePartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetDeleteResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "name of the topic")
-	codec.Array(c, "Partitions", "OffsetDeleteResponsePartition", &m.Partitions, "answers by partition")
+	c.String("Name", &m.Name, "topic name")
+	codec.Array(c, "Partitions", "OffsetDeleteResponsePartition", &m.Partitions, "results by partition")
 }
 
-// OffsetDeleteResponsePartition answers for one partition.
+// OffsetDeleteResponsePartition is the result for one partition.
 type OffsetDeleteResponsePartition struct {
 	PartitionIndex int32
 	ErrorCode      kafka.Code
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetDeleteResponsePartition) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this partition")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this partition")
 }

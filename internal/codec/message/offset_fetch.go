@@ -5,9 +5,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// OffsetFetchRequest asks for committed offsets (key 9): of one group, or from
-// version 8 on of several (KIP-709). From version 10 on topics are named by id
-// (KIP-848).
+// OffsetFetchRequest queries committed offsets (key 9). Version 8 adds multiple groups
+// (KIP-709), and version 10 identifies topics by ID (KIP-848).
 type OffsetFetchRequest struct {
 	GroupID       string
 	Topics        []OffsetFetchTopic
@@ -15,20 +14,20 @@ type OffsetFetchRequest struct {
 	RequireStable bool
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetFetchRequest) Fields(c *codec.Cursor) {
 	if c.Version <= 7 {
-		c.String("GroupId", &m.GroupID, "name of the group")
-		codec.NullArray(c, "Topics", "OffsetFetchRequestTopic", 2, &m.Topics, "partitions by topic; null: all that have an offset")
+		c.String("GroupId", &m.GroupID, "group ID")
+		codec.NullArray(c, "Topics", "OffsetFetchRequestTopic", 2, &m.Topics, "partitions by topic; null: all with a committed offset")
 	} else {
-		codec.Array(c, "Groups", "OffsetFetchRequestGroup", &m.Groups, "groups to tell offsets of")
+		codec.Array(c, "Groups", "OffsetFetchRequestGroup", &m.Groups, "groups to fetch offsets for")
 	}
 	if c.Version >= 7 {
-		c.Bool("RequireStable", &m.RequireStable, "rather fail than tell an offset that an open transaction may change")
+		c.Bool("RequireStable", &m.RequireStable, "fail for offsets with a pending transactional commit")
 	}
 }
 
-// OffsetFetchGroup is one group to tell offsets of.
+// OffsetFetchGroup is one group to fetch offsets for.
 type OffsetFetchGroup struct {
 	GroupID     string
 	MemberID    *string
@@ -36,36 +35,36 @@ type OffsetFetchGroup struct {
 	Topics      []OffsetFetchTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetFetchGroup) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "name of the group")
+	c.String("GroupId", &m.GroupID, "group ID")
 	if c.Version >= 9 {
-		c.NullString("MemberId", 9, &m.MemberID, "id of the member that asks; null: nobody's")
-		c.Int32("MemberEpoch", &m.MemberEpoch, "epoch of the member that asks; -1: none")
+		c.NullString("MemberId", 9, &m.MemberID, "member ID; null: not a member")
+		c.Int32("MemberEpoch", &m.MemberEpoch, "member epoch; -1: none")
 	} else {
 		codec.Default(c, &m.MemberEpoch, -1)
 	}
-	codec.NullArray(c, "Topics", "OffsetFetchRequestTopics", 8, &m.Topics, "partitions by topic; null: all that have an offset")
+	codec.NullArray(c, "Topics", "OffsetFetchRequestTopics", 8, &m.Topics, "partitions by topic; null: all with a committed offset")
 }
 
-// OffsetFetchTopic is the partitions of one topic.
+// OffsetFetchTopic holds the partitions of one topic.
 type OffsetFetchTopic struct {
 	Name             string
 	TopicID          kafka.TopicID
 	PartitionIndexes []int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetFetchTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 9 {
-		c.String("Name", &m.Name, "name of the topic")
+		c.String("Name", &m.Name, "topic name")
 	} else {
-		c.UUID("TopicId", &m.TopicID, "id of the topic")
+		c.UUID("TopicId", &m.TopicID, "topic ID")
 	}
-	c.Int32s("PartitionIndexes", &m.PartitionIndexes, "numbers of the partitions")
+	c.Int32s("PartitionIndexes", &m.PartitionIndexes, "partition indexes")
 }
 
-// OffsetFetchResponse tells committed offsets.
+// OffsetFetchResponse lists committed offsets.
 type OffsetFetchResponse struct {
 	ThrottleTimeMs int32
 	Topics         []OffsetFetchResponseTopic
@@ -73,51 +72,51 @@ type OffsetFetchResponse struct {
 	Groups         []OffsetFetchResponseGroup
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetFetchResponse) Fields(c *codec.Cursor) {
 	if c.Version >= 3 {
-		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
+		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	}
 	if c.Version >= 8 {
-		codec.Array(c, "Groups", "OffsetFetchResponseGroup", &m.Groups, "answers by group")
+		codec.Array(c, "Groups", "OffsetFetchResponseGroup", &m.Groups, "results by group")
 		return
 	}
 	codec.Array(c, "Topics", "OffsetFetchResponseTopic", &m.Topics, "offsets by topic")
 	if c.Version >= 2 {
-		c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the group")
+		c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for the group")
 	}
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *OffsetFetchResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// OffsetFetchResponseGroup answers for one group.
+// OffsetFetchResponseGroup is the result for one group.
 type OffsetFetchResponseGroup struct {
 	GroupID   string
 	Topics    []OffsetFetchResponseTopic
 	ErrorCode kafka.Code
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetFetchResponseGroup) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "name of the group")
+	c.String("GroupId", &m.GroupID, "group ID")
 	codec.Array(c, "Topics", "OffsetFetchResponseTopics", &m.Topics, "offsets by topic")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this group")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this group")
 }
 
-// OffsetFetchResponseTopic is the offsets of one topic.
+// OffsetFetchResponseTopic holds the offsets of one topic.
 type OffsetFetchResponseTopic struct {
 	Name       string
 	TopicID    kafka.TopicID
 	Partitions []OffsetFetchResponsePartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetFetchResponseTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 9 {
-		c.String("Name", &m.Name, "name of the topic")
+		c.String("Name", &m.Name, "topic name")
 	} else {
-		c.UUID("TopicId", &m.TopicID, "id of the topic")
+		c.UUID("TopicId", &m.TopicID, "topic ID")
 	}
 	codec.Array(c, "Partitions", "OffsetFetchResponsePartition", &m.Partitions, "offsets by partition")
 }
@@ -131,15 +130,15 @@ type OffsetFetchResponsePartition struct {
 	ErrorCode            kafka.Code
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetFetchResponsePartition) Fields(c *codec.Cursor) {
-	c.Int32("PartitionIndex", &m.PartitionIndex, "number of the partition")
+	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
 	c.Int64("CommittedOffset", &m.CommittedOffset, "offset of the record to read next; -1: none is committed")
 	if c.Version >= 5 {
-		c.Int32("CommittedLeaderEpoch", &m.CommittedLeaderEpoch, "leader epoch of the record before it; -1: unknown")
+		c.Int32("CommittedLeaderEpoch", &m.CommittedLeaderEpoch, "leader epoch of the last consumed record; -1: unknown")
 	} else {
 		codec.Default(c, &m.CommittedLeaderEpoch, -1)
 	}
-	c.NullString("Metadata", 0, &m.Metadata, "what the client had kept beside the offset")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this partition")
+	c.NullString("Metadata", 0, &m.Metadata, "client metadata stored with the offset")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this partition")
 }

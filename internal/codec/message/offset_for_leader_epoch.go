@@ -5,76 +5,76 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// OffsetForLeaderEpochRequest asks where leader epochs end (key 23, KIP-320).
+// OffsetForLeaderEpochRequest queries the end offsets of leader epochs (key 23, KIP-320).
 type OffsetForLeaderEpochRequest struct {
 	ReplicaID int32
 	Topics    []OffsetForLeaderEpochTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetForLeaderEpochRequest) Fields(c *codec.Cursor) {
 	if c.Version >= 3 {
-		c.Int32("ReplicaId", &m.ReplicaID, "follower that asks; -1: a consumer; -2: unknown")
+		c.Int32("ReplicaId", &m.ReplicaID, "follower's broker ID; -1: a consumer; -2: unknown")
 	} else {
 		codec.Default(c, &m.ReplicaID, -2)
 	}
 	codec.Array(c, "Topics", "OffsetForLeaderTopic", &m.Topics, "partitions by topic")
 }
 
-// OffsetForLeaderEpochTopic is the partitions of one topic.
+// OffsetForLeaderEpochTopic holds the partitions of one topic.
 type OffsetForLeaderEpochTopic struct {
 	Topic      string
 	Partitions []OffsetForLeaderEpochPartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetForLeaderEpochTopic) Fields(c *codec.Cursor) {
-	c.String("Topic", &m.Topic, "name of the topic")
-	codec.Array(c, "Partitions", "OffsetForLeaderPartition", &m.Partitions, "partitions to look in")
+	c.String("Topic", &m.Topic, "topic name")
+	codec.Array(c, "Partitions", "OffsetForLeaderPartition", &m.Partitions, "partitions to query")
 }
 
-// OffsetForLeaderEpochPartition is one partition to look in.
+// OffsetForLeaderEpochPartition is one partition to query.
 type OffsetForLeaderEpochPartition struct {
 	Partition          int32
 	CurrentLeaderEpoch int32
 	LeaderEpoch        int32
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetForLeaderEpochPartition) Fields(c *codec.Cursor) {
-	c.Int32("Partition", &m.Partition, "number of the partition")
-	c.Int32("CurrentLeaderEpoch", &m.CurrentLeaderEpoch, "leader epoch the client knows; -1: none")
-	c.Int32("LeaderEpoch", &m.LeaderEpoch, "epoch whose end is asked for")
+	c.Int32("Partition", &m.Partition, "partition index")
+	c.Int32("CurrentLeaderEpoch", &m.CurrentLeaderEpoch, "leader epoch known to the client; -1: none")
+	c.Int32("LeaderEpoch", &m.LeaderEpoch, "leader epoch to look up")
 }
 
-// OffsetForLeaderEpochResponse tells where epochs end.
+// OffsetForLeaderEpochResponse lists the end offsets of leader epochs.
 type OffsetForLeaderEpochResponse struct {
 	ThrottleTimeMs int32
 	Topics         []OffsetForLeaderEpochResponseTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetForLeaderEpochResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	codec.Array(c, "Topics", "OffsetForLeaderTopicResult", &m.Topics, "answers by topic")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	codec.Array(c, "Topics", "OffsetForLeaderTopicResult", &m.Topics, "results by topic")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *OffsetForLeaderEpochResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// OffsetForLeaderEpochResponseTopic answers for one topic.
+// OffsetForLeaderEpochResponseTopic is the result for one topic.
 type OffsetForLeaderEpochResponseTopic struct {
 	Topic      string
 	Partitions []OffsetForLeaderEpochResponsePartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetForLeaderEpochResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Topic", &m.Topic, "name of the topic")
-	codec.Array(c, "Partitions", "EpochEndOffset", &m.Partitions, "answers by partition")
+	c.String("Topic", &m.Topic, "topic name")
+	codec.Array(c, "Partitions", "EpochEndOffset", &m.Partitions, "results by partition")
 }
 
-// OffsetForLeaderEpochResponsePartition answers for one partition.
+// OffsetForLeaderEpochResponsePartition is the result for one partition.
 type OffsetForLeaderEpochResponsePartition struct {
 	ErrorCode   kafka.Code
 	Partition   int32
@@ -82,10 +82,10 @@ type OffsetForLeaderEpochResponsePartition struct {
 	EndOffset   int64
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *OffsetForLeaderEpochResponsePartition) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this partition")
-	c.Int32("Partition", &m.Partition, "number of the partition")
-	c.Int32("LeaderEpoch", &m.LeaderEpoch, "largest epoch at or below the asked one; -1: none")
-	c.Int64("EndOffset", &m.EndOffset, "offset where it ends; -1: none")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this partition")
+	c.Int32("Partition", &m.Partition, "partition index")
+	c.Int32("LeaderEpoch", &m.LeaderEpoch, "largest epoch at or below the requested one; -1: none")
+	c.Int64("EndOffset", &m.EndOffset, "end offset of the epoch; -1: none")
 }

@@ -2,6 +2,6 @@ package message
 
 import "math"
 
-// NoOperations stands in the authorized operations of an answer when they
-// were not asked for (KIP-430).
+// NoOperations is the value of an authorized operations field that the client did not request
+// (KIP-430).
 const NoOperations = math.MinInt32

@@ -14,7 +14,7 @@ import (
 	"kaasd/internal/codec/message"
 )
 
-// body is what every kmsg request and response can do.
+// body is implemented by every kmsg request and response.
 type body interface {
 	SetVersion(int16)
 	AppendTo([]byte) []byte
@@ -22,7 +22,7 @@ type body interface {
 	IsFlexible() bool
 }
 
-// direction is requests or responses of one API.
+// direction holds the constructors for either the request or the response of an API.
 type direction struct {
 	name   string
 	ours   func() codec.Message
@@ -47,7 +47,7 @@ func eachVersion(t *testing.T, f func(t *testing.T, a message.API, v int16, d di
 	}
 }
 
-// encode gives the bytes of a body.
+// encode returns the encoded body of m.
 func encode(t testing.TB, a message.API, v int16, m codec.Message) []byte {
 	t.Helper()
 	f, err := codec.EncodeResponse(0, v, a.IsFlexible(v), false, m)
@@ -62,18 +62,18 @@ func encode(t testing.TB, a message.API, v int16, m codec.Message) []byte {
 	return b.Bytes()[8:]
 }
 
-const plenty = 1 << 30
+const largeBudget = 1 << 30
 
 func decode(t testing.TB, a message.API, v int16, d direction, b []byte) codec.Message {
 	t.Helper()
 	m := d.ours()
-	if err := codec.Decode(b, v, a.IsFlexible(v), m, plenty); err != nil {
+	if err := codec.Decode(b, v, a.IsFlexible(v), m, largeBudget); err != nil {
 		t.Fatalf("decode %x: %v", b, err)
 	}
 	return m
 }
 
-func theirs(t testing.TB, v int16, d direction, b []byte) body {
+func decodeKmsg(t testing.TB, v int16, d direction, b []byte) body {
 	t.Helper()
 	k := d.theirs()
 	k.SetVersion(v)
@@ -83,8 +83,7 @@ func theirs(t testing.TB, v int16, d direction, b []byte) body {
 	return k
 }
 
-// TestFlexibleAsKmsg: the first flexible version of each API.
-func TestFlexibleAsKmsg(t *testing.T) {
+func TestFlexibleVersionsMatchKmsg(t *testing.T) {
 	eachVersion(t, func(t *testing.T, a message.API, v int16, d direction) {
 		k := d.theirs()
 		k.SetVersion(v)
@@ -94,29 +93,28 @@ func TestFlexibleAsKmsg(t *testing.T) {
 	})
 }
 
-// TestRandomAsKmsg: random messages of either side are the same bytes and the
-// same named values on the other.
-func TestRandomAsKmsg(t *testing.T) {
+// Random messages from either codec have the same bytes and field values in the other.
+func TestRandomMessagesMatchKmsg(t *testing.T) {
 	eachVersion(t, func(t *testing.T, a message.API, v int16, d direction) {
 		for seed := range uint64(60) {
 			m := d.ours()
 			fill(rand.New(rand.NewPCG(seed, 1)), reflect.ValueOf(m).Elem())
-			agree(t, a, v, d, encode(t, a, v, m))
+			compareWithKmsg(t, a, v, d, encode(t, a, v, m))
 
 			k := d.theirs()
 			fill(rand.New(rand.NewPCG(seed, 2)), reflect.ValueOf(k).Elem())
 			prune(reflect.ValueOf(k).Elem(), v)
 			k.SetVersion(v)
-			agree(t, a, v, d, k.AppendTo(nil))
+			compareWithKmsg(t, a, v, d, k.AppendTo(nil))
 		}
 	})
 }
 
-// agree reads b with both codecs, compares what they read field by field, and
-// writes it back with both.
-func agree(t *testing.T, a message.API, v int16, d direction, b []byte) {
+// compareWithKmsg decodes b with both codecs, compares the fields and checks that both
+// re-encode to b.
+func compareWithKmsg(t *testing.T, a message.API, v int16, d direction, b []byte) {
 	t.Helper()
-	m, k := decode(t, a, v, d, b), theirs(t, v, d, b)
+	m, k := decode(t, a, v, d, b), decodeKmsg(t, v, d, b)
 	c := comparison{t, v}
 	c.structs(d.name, reflect.ValueOf(m).Elem(), reflect.ValueOf(k).Elem())
 	if again := encode(t, a, v, m); !bytes.Equal(again, b) {
@@ -127,7 +125,7 @@ func agree(t *testing.T, a message.API, v int16, d direction, b []byte) {
 	}
 }
 
-// comparison holds values of this codec against those of kmsg, by name.
+// comparison compares a message with its kmsg counterpart by field name.
 type comparison struct {
 	t       *testing.T
 	version int16
@@ -139,7 +137,7 @@ func (c comparison) structs(path string, m, k reflect.Value) {
 	for i := range m.NumField() {
 		name := m.Type().Field(i).Name
 		other := kmsgName(k.Type(), name)
-		if other == "" && c.version < twoTypes[m.Type().Name()+"."+name] {
+		if other == "" && c.version < splitTypes[m.Type().Name()+"."+name] {
 			continue
 		}
 		if other == "" {
@@ -152,8 +150,8 @@ func (c comparison) structs(path string, m, k reflect.Value) {
 	}
 	for i := range k.NumField() {
 		name := k.Type().Field(i).Name
-		if !seen[name] && !unserved[k.Type().Name()+"."+name] {
-			c.t.Fatalf("%s: kmsg's field %s has none here", path, name)
+		if !seen[name] && !unsupportedFields[k.Type().Name()+"."+name] {
+			c.t.Fatalf("%s: no counterpart for kmsg field %s", path, name)
 		}
 	}
 }
@@ -192,8 +190,8 @@ func (c comparison) values(path string, m, k reflect.Value) {
 	}
 }
 
-// scalars also takes a string of kmsg's that may be null where Kafka's may
-// not.
+// scalars compares two scalars. kmsg uses pointers for some strings that are not
+// nullable in Kafka's schema.
 func (c comparison) scalars(path string, m, k reflect.Value) {
 	c.t.Helper()
 	if k.Kind() == reflect.Pointer && !k.IsNil() {
@@ -207,7 +205,7 @@ func (c comparison) scalars(path string, m, k reflect.Value) {
 	}
 }
 
-// absent: a tagged field that is not there has Kafka's default.
+// absent checks that kmsg holds Kafka's default for an absent tagged field.
 func (c comparison) absent(path string, k reflect.Value) {
 	c.t.Helper()
 	if k.Kind() == reflect.Struct {
@@ -223,8 +221,8 @@ func (c comparison) absent(path string, k reflect.Value) {
 	}
 }
 
-// prune gives kmsg's tagged fields their defaults where Kafka's schema does
-// not have them yet: kmsg writes them in every flexible version.
+// prune resets tagged fields that do not exist in this version, because kmsg encodes
+// them in every flexible version.
 func prune(k reflect.Value, version int16) {
 	switch k.Kind() {
 	case reflect.Struct:
@@ -258,32 +256,33 @@ var taggedSince = map[string]int16{
 	"ProduceResponseTopicPartition.CurrentLeader":   10,
 }
 
-// otherDefault are fields for which kmsg has another default than Kafka's
-// schema in the versions that lack them: below the number.
+// otherDefault maps fields whose kmsg default differs from Kafka's to their first
+// version. They are not compared in earlier versions.
 var otherDefault = map[string]int16{
 	"UpdateFeaturesFeature.UpgradeType":      1,
 	"ListOffsetsRequest.TimeoutMs":           10,
 	"MetadataRequest.AllowAutoTopicCreation": 4,
 }
 
-// twoTypes are fields of types that kmsg has twice, the older of which lacks
-// them: it serves the versions below the number.
-var twoTypes = map[string]int16{
+// splitTypes lists fields of structs that kmsg splits into an old and a new type. The
+// old type, used below the given version, lacks the field.
+var splitTypes = map[string]int16{
 	"OffsetFetchTopic.TopicID":         8,
 	"OffsetFetchResponseTopic.TopicID": 8,
 }
 
-// unserved are kmsg's fields of versions below or above those served.
-var unserved = map[string]bool{
-	"ApiVersionsRequest.ClusterID":                      true, // 5
-	"ApiVersionsRequest.NodeID":                         true, // 5
-	"DescribeConfigsResponseResourceConfig.IsDefault":   true, // 0
-	"ListOffsetsRequestTopicPartition.MaxNumOffsets":    true, // 0
-	"ListOffsetsResponseTopicPartition.OldStyleOffsets": true, // 0
-	"OffsetCommitRequestTopicPartition.Timestamp":       true, // 1
+// unsupportedFields lists kmsg fields that exist only in versions kaasd does not
+// support.
+var unsupportedFields = map[string]bool{
+	"ApiVersionsRequest.ClusterID":                      true, // v5
+	"ApiVersionsRequest.NodeID":                         true, // v5
+	"DescribeConfigsResponseResourceConfig.IsDefault":   true, // v0
+	"ListOffsetsRequestTopicPartition.MaxNumOffsets":    true, // v0
+	"ListOffsetsResponseTopicPartition.OldStyleOffsets": true, // v0
+	"OffsetCommitRequestTopicPartition.Timestamp":       true, // v1
 }
 
-// renamed are kmsg's names for what Kafka's schema calls otherwise.
+// renamed maps Kafka's field names to kmsg's.
 var renamed = map[string][]string{
 	"Assignment":                  {"MemberAssignment"},
 	"Assignments":                 {"ReplicaAssignment", "Assignment", "GroupAssignment"},

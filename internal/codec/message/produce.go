@@ -13,95 +13,95 @@ type ProduceRequest struct {
 	TopicData       []ProduceTopic
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ProduceRequest) Fields(c *codec.Cursor) {
-	c.NullString("TransactionalId", 3, &m.TransactionalID, "transaction the batches belong to; null: none")
-	c.Int16("Acks", &m.Acks, "what to wait for: 0 nothing, and no answer; 1 the leader; -1 what the broker is set to")
-	c.Int32("TimeoutMs", &m.TimeoutMs, "how long to wait for it, in ms")
+	c.NullString("TransactionalId", 3, &m.TransactionalID, "transactional ID; null: not transactional")
+	c.Int16("Acks", &m.Acks, "required acknowledgments: 0 none (no response), 1 leader, -1 all in-sync replicas")
+	c.Int32("TimeoutMs", &m.TimeoutMs, "acknowledgment timeout in ms")
 	codec.Array(c, "TopicData", "TopicProduceData", &m.TopicData, "batches by topic")
 }
 
-// Reset makes the message ready for another one, and lets go of the records.
+// Reset implements codec.Resetter. It drops all references to the request frame.
 func (m *ProduceRequest) Reset() {
 	for i := range m.TopicData {
 		clear(m.TopicData[i].PartitionData)
 	}
-	*m = ProduceRequest{TopicData: kept(m.TopicData)}
+	*m = ProduceRequest{TopicData: reuse(m.TopicData)}
 }
 
-// ProduceTopic is the batches of one topic.
+// ProduceTopic holds the batches of one topic.
 type ProduceTopic struct {
 	Name          string
 	TopicID       kafka.TopicID
 	PartitionData []ProducePartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ProduceTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 12 {
-		c.String("Name", &m.Name, "name of the topic")
+		c.String("Name", &m.Name, "topic name")
 	} else {
 		codec.Default(c, &m.Name, "")
-		c.UUID("TopicId", &m.TopicID, "id of the topic")
+		c.UUID("TopicId", &m.TopicID, "topic ID")
 	}
 	codec.Array(c, "PartitionData", "PartitionProduceData", &m.PartitionData, "batches by partition")
 }
 
-// Reset makes the topic ready for another one.
+// Reset implements codec.Resetter.
 func (m *ProduceTopic) Reset() {
-	*m = ProduceTopic{Name: m.Name, PartitionData: kept(m.PartitionData)}
+	*m = ProduceTopic{Name: m.Name, PartitionData: reuse(m.PartitionData)}
 }
 
-// ProducePartition is what goes to one partition.
+// ProducePartition holds the records for one partition.
 type ProducePartition struct {
 	Index   int32
 	Records codec.Records
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ProducePartition) Fields(c *codec.Cursor) {
-	c.Int32("Index", &m.Index, "number of the partition")
+	c.Int32("Index", &m.Index, "partition index")
 	c.NullRecords("Records", &m.Records, "one record batch")
 }
 
-// ProduceResponse says where the batches went.
+// ProduceResponse reports the offsets assigned to the batches.
 type ProduceResponse struct {
 	Responses      []ProduceResponseTopic
 	ThrottleTimeMs int32
 	NodeEndpoints  []NodeEndpoint
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ProduceResponse) Fields(c *codec.Cursor) {
-	codec.Array(c, "Responses", "TopicProduceResponse", &m.Responses, "answers by topic")
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
+	codec.Array(c, "Responses", "TopicProduceResponse", &m.Responses, "results by topic")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	if c.Version >= 10 && c.Tag(0, len(m.NodeEndpoints) > 0) {
-		codec.Array(c, "NodeEndpoints", "NodeEndpoint", &m.NodeEndpoints, "addresses of the leaders named above")
+		codec.Array(c, "NodeEndpoints", "NodeEndpoint", &m.NodeEndpoints, "endpoints of the brokers in CurrentLeader")
 		c.EndTag()
 	}
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *ProduceResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// ProduceResponseTopic answers for one topic.
+// ProduceResponseTopic is the result for one topic.
 type ProduceResponseTopic struct {
 	Name               string
 	TopicID            kafka.TopicID
 	PartitionResponses []ProduceResponsePartition
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ProduceResponseTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 12 {
-		c.String("Name", &m.Name, "name of the topic")
+		c.String("Name", &m.Name, "topic name")
 	} else {
-		c.UUID("TopicId", &m.TopicID, "id of the topic")
+		c.UUID("TopicId", &m.TopicID, "topic ID")
 	}
-	codec.Array(c, "PartitionResponses", "PartitionProduceResponse", &m.PartitionResponses, "answers by partition")
+	codec.Array(c, "PartitionResponses", "PartitionProduceResponse", &m.PartitionResponses, "results by partition")
 }
 
-// ProduceResponsePartition answers for one partition.
+// ProduceResponsePartition is the result for one partition.
 type ProduceResponsePartition struct {
 	Index           int32
 	ErrorCode       kafka.Code
@@ -113,23 +113,23 @@ type ProduceResponsePartition struct {
 	CurrentLeader   *LeaderIDAndEpoch
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ProduceResponsePartition) Fields(c *codec.Cursor) {
-	c.Int32("Index", &m.Index, "number of the partition")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this partition")
-	c.Int64("BaseOffset", &m.BaseOffset, "offset of the first record; -1 with an error")
-	c.Int64("LogAppendTimeMs", &m.LogAppendTimeMs, "timestamp the broker gave the records, in ms; -1: the client's stand")
+	c.Int32("Index", &m.Index, "partition index")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this partition")
+	c.Int64("BaseOffset", &m.BaseOffset, "offset of the first record; -1 on error")
+	c.Int64("LogAppendTimeMs", &m.LogAppendTimeMs, "broker append time in ms; -1: the topic uses CreateTime")
 	if c.Version >= 5 {
-		c.Int64("LogStartOffset", &m.LogStartOffset, "first offset of the log; -1 with an error")
+		c.Int64("LogStartOffset", &m.LogStartOffset, "log start offset; -1 on error")
 	} else {
 		codec.Default(c, &m.LogStartOffset, -1)
 	}
 	if c.Version >= 8 {
-		codec.Array(c, "RecordErrors", "BatchIndexAndErrorMessage", &m.RecordErrors, "records that made the batch fail")
-		c.NullString("ErrorMessage", 8, &m.ErrorMessage, "what is wrong, for people")
+		codec.Array(c, "RecordErrors", "BatchIndexAndErrorMessage", &m.RecordErrors, "records that caused the batch to be rejected")
+		c.NullString("ErrorMessage", 8, &m.ErrorMessage, "human-readable error detail")
 	}
 	if c.Version >= 10 && c.Tag(0, m.CurrentLeader != nil) {
-		codec.Struct(c, "CurrentLeader", "LeaderIdAndEpoch", codec.Make(c, &m.CurrentLeader), "who leads the partition now")
+		codec.Struct(c, "CurrentLeader", "LeaderIdAndEpoch", codec.Make(c, &m.CurrentLeader), "current partition leader")
 		c.EndTag()
 	}
 }
@@ -140,8 +140,8 @@ type ProduceResponseRecordError struct {
 	BatchIndexErrorMessage *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *ProduceResponseRecordError) Fields(c *codec.Cursor) {
-	c.Int32("BatchIndex", &m.BatchIndex, "number of the record in its batch")
-	c.NullString("BatchIndexErrorMessage", 8, &m.BatchIndexErrorMessage, "what is wrong with it")
+	c.Int32("BatchIndex", &m.BatchIndex, "index of the record in its batch")
+	c.NullString("BatchIndexErrorMessage", 8, &m.BatchIndexErrorMessage, "why the record is invalid")
 }

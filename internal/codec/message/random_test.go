@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// fill sets every field below v to a random value: nil now and then where nil
-// is possible, arrays of up to three elements.
+// fill sets v recursively to random values, with occasional nils and up to three
+// elements per slice.
 func fill(r *rand.Rand, v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Pointer:
@@ -58,6 +58,6 @@ func fillScalar(r *rand.Rand, v reflect.Value) {
 	case reflect.String:
 		v.SetString(strings.Repeat(string(rune('a'+r.IntN(26))), []int{0, 1, 5, 126, 127, 128, 300}[r.IntN(7)]))
 	default:
-		panic("no random " + v.Type().String())
+		panic("cannot generate a random " + v.Type().String())
 	}
 }

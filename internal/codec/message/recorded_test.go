@@ -13,8 +13,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// recorded is one exchange between a real client and Apache Kafka 4.4.0, taken
-// off the wire; frames are without their size prefix.
+// recorded is a captured exchange between a real client and Apache Kafka 4.4.0. Frames
+// have no size prefix.
 type recorded struct {
 	ID              string
 	Client          string
@@ -48,26 +48,25 @@ func recordings(t testing.TB) []recorded {
 	return all
 }
 
-// odd are the requests that are not written back as they came.
-var odd = map[string]string{
+// irregular lists the requests that do not re-encode to the same bytes.
+var irregular = map[string]string{
 	"3.1-3":   "trailing", // four bytes after the body
 	"3.9-3":   "tags",     // unknown tags in header and body
 	"3.9-2":   "broken",   // the body ends in the first field
 	"18.3-5":  "broken",   // the body ends in the first field
 	"19.7-13": "broken",   // 0xff where the first array begins
-	"29.3-8":  "trailing", // kafka-go ends with one byte too many
-	"51.0-8":  "trailing", // so does librdkafka
+	"29.3-8":  "trailing", // kafka-go sends an extra byte
+	"51.0-8":  "trailing", // librdkafka sends an extra byte
 	"51.0-9":  "trailing",
 }
 
-// strangers are the keys of recorded requests that kaasd does not read: those of
-// transactions, share groups, telemetry, delegation tokens, the newer protocol
-// of groups, brokers among themselves, and two that nobody knows.
-var strangers = []kafka.APIKey{-1, 4, 7, 24, 25, 26, 27, 28, 38, 39, 40, 41, 52, 64, 65, 66, 68, 69, 71, 72, 76, 77, 78, 79, 83, 84, 85, 86, 87, 90, 91, 92, 999}
+// unsupportedKeys lists the recorded APIs that kaasd does not decode: transactions,
+// share groups, telemetry, delegation tokens, the KIP-848 group protocol, inter-broker
+// APIs and two unassigned keys.
+var unsupportedKeys = []kafka.APIKey{-1, 4, 7, 24, 25, 26, 27, 28, 38, 39, 40, 41, 52, 64, 65, 66, 68, 69, 71, 72, 76, 77, 78, 79, 83, 84, 85, 86, 87, 90, 91, 92, 999}
 
-// TestStrangers: the list is exact, so that a key is read from the day it is
-// served.
-func TestStrangers(t *testing.T) {
+// The list must be exact so that TestRecorded skips no API by accident.
+func TestUnsupportedKeys(t *testing.T) {
 	var found []kafka.APIKey
 	for _, r := range recordings(t) {
 		key, _, _ := codec.PeekKey(r.Request)
@@ -76,13 +75,12 @@ func TestStrangers(t *testing.T) {
 		}
 	}
 	slices.Sort(found)
-	if !slices.Equal(found, strangers) {
-		t.Errorf("got %v, want %v", found, strangers)
+	if !slices.Equal(found, unsupportedKeys) {
+		t.Errorf("got %v, want %v", found, unsupportedKeys)
 	}
 }
 
-// TestRecorded: what clients and Apache Kafka really send is read, is what
-// kmsg reads, and is written back byte for byte.
+// Captured frames decode as in kmsg and re-encode byte for byte.
 func TestRecorded(t *testing.T) {
 	for _, r := range recordings(t) {
 		t.Run(r.ID, func(t *testing.T) {
@@ -109,11 +107,11 @@ func checkRequest(t *testing.T, a message.API, version int16, r recorded) {
 	}
 	d := directions(a)[0]
 	m := d.ours()
-	err = codec.Decode(body, version, a.IsFlexible(version), m, plenty)
-	if (err != nil) != (odd[r.ID] == "broken") {
+	err = codec.Decode(body, version, a.IsFlexible(version), m, largeBudget)
+	if (err != nil) != (irregular[r.ID] == "broken") {
 		t.Fatalf("request: %v", err)
 	}
-	if err != nil || odd[r.ID] == "tags" {
+	if err != nil || irregular[r.ID] == "tags" {
 		return
 	}
 	again, err := codec.EncodeRequest(h, a.IsFlexible(version), m)
@@ -121,10 +119,10 @@ func checkRequest(t *testing.T, a message.API, version int16, r recorded) {
 		t.Fatal(err)
 	}
 	again = again[4:]
-	if rest, ok := bytes.CutPrefix(r.Request, again); !ok || len(rest) > 0 && odd[r.ID] != "trailing" {
+	if rest, ok := bytes.CutPrefix(r.Request, again); !ok || len(rest) > 0 && irregular[r.ID] != "trailing" {
 		t.Fatalf("request encodes to\n%x, want\n%x", again, []byte(r.Request))
 	}
-	agree(t, a, version, d, encode(t, a, version, m))
+	compareWithKmsg(t, a, version, d, encode(t, a, version, m))
 }
 
 func checkResponse(t *testing.T, a message.API, version int16, r recorded) {
@@ -132,5 +130,5 @@ func checkResponse(t *testing.T, a message.API, version int16, r recorded) {
 	if err != nil {
 		t.Fatalf("header: %v", err)
 	}
-	agree(t, a, version, directions(a)[1], body)
+	compareWithKmsg(t, a, version, directions(a)[1], body)
 }

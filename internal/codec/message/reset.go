@@ -1,11 +1,11 @@
 package message
 
-// maxKept is the largest array that a reset message keeps, in elements.
-const maxKept = 1024
+// maxReusedCap is the largest slice that Reset retains, in elements.
+const maxReusedCap = 1024
 
-// kept is an array without its elements, for the next message.
-func kept[T any](s []T) []T {
-	if cap(s) > maxKept {
+// reuse empties a slice for reuse, or drops it if it is too large to retain.
+func reuse[T any](s []T) []T {
+	if cap(s) > maxReusedCap {
 		return nil
 	}
 	return s[:0]

@@ -12,12 +12,11 @@ import (
 	"kaasd/internal/codec/message"
 )
 
-// TestReset: a message that was reset decodes like a new one, whatever other
-// version it held before.
+// A reset message decodes like a new one, regardless of the version it held before.
 func TestReset(t *testing.T) {
 	for _, name := range []string{"Produce", "Fetch"} {
 		t.Run(name, func(t *testing.T) {
-			a := named(t, name)
+			a := apiByName(t, name)
 			used := a.NewRequest().(codec.Resetter)
 			for seed := range uint64(500) {
 				r := rand.New(rand.NewPCG(seed, 3))
@@ -27,7 +26,7 @@ func TestReset(t *testing.T) {
 				b := encode(t, a, v, m)
 
 				used.Reset()
-				if err := codec.Decode(b, v, a.IsFlexible(v), used.(codec.Message), plenty); err != nil {
+				if err := codec.Decode(b, v, a.IsFlexible(v), used.(codec.Message), largeBudget); err != nil {
 					t.Fatal(err)
 				}
 				fresh := decode(t, a, v, directions(a)[0], b)
@@ -39,8 +38,7 @@ func TestReset(t *testing.T) {
 	}
 }
 
-// TestResetLetsGo: a produce request that was reset keeps no frame alive.
-func TestResetLetsGo(t *testing.T) {
+func TestResetDropsFrameReferences(t *testing.T) {
 	m := produce(3)
 	m.Reset()
 	for _, topic := range m.TopicData[:cap(m.TopicData)] {

@@ -5,17 +5,17 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// SaslAuthenticateRequest carries one message of a login (key 36, KIP-152).
+// SaslAuthenticateRequest carries one client message of a SASL exchange (key 36, KIP-152).
 type SaslAuthenticateRequest struct {
 	AuthBytes []byte
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *SaslAuthenticateRequest) Fields(c *codec.Cursor) {
-	c.Bytes("AuthBytes", &m.AuthBytes, "the mechanism's message")
+	c.Bytes("AuthBytes", &m.AuthBytes, "SASL mechanism payload")
 }
 
-// SaslAuthenticateResponse carries the answer to it.
+// SaslAuthenticateResponse carries one server message of a SASL exchange.
 type SaslAuthenticateResponse struct {
 	ErrorCode         kafka.Code
 	ErrorMessage      *string
@@ -23,12 +23,12 @@ type SaslAuthenticateResponse struct {
 	SessionLifetimeMs int64
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *SaslAuthenticateResponse) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the login")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
-	c.Bytes("AuthBytes", &m.AuthBytes, "the mechanism's message")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "authentication error code")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.Bytes("AuthBytes", &m.AuthBytes, "SASL mechanism payload")
 	if c.Version >= 1 {
-		c.Int64("SessionLifetimeMs", &m.SessionLifetimeMs, "how long the login lasts, in ms; 0: for ever")
+		c.Int64("SessionLifetimeMs", &m.SessionLifetimeMs, "time until reauthentication is required, in ms; 0: unlimited")
 	}
 }

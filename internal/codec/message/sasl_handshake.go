@@ -5,24 +5,24 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// SaslHandshakeRequest chooses how to log in (key 17, KIP-43).
+// SaslHandshakeRequest selects a SASL mechanism (key 17, KIP-43).
 type SaslHandshakeRequest struct {
 	Mechanism string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *SaslHandshakeRequest) Fields(c *codec.Cursor) {
-	c.String("Mechanism", &m.Mechanism, "mechanism the client wants")
+	c.String("Mechanism", &m.Mechanism, "requested SASL mechanism")
 }
 
-// SaslHandshakeResponse takes or refuses the mechanism.
+// SaslHandshakeResponse accepts or rejects the mechanism.
 type SaslHandshakeResponse struct {
 	ErrorCode  kafka.Code
 	Mechanisms []string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *SaslHandshakeResponse) Fields(c *codec.Cursor) {
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the whole request")
-	c.Strings("Mechanisms", &m.Mechanisms, "mechanisms the broker takes")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
+	c.Strings("Mechanisms", &m.Mechanisms, "enabled SASL mechanisms")
 }

@@ -22,8 +22,7 @@ func unhex(t testing.TB, s string) []byte {
 	return b
 }
 
-// TestSmallestQuotaFrames: the smallest legal AlterClientQuotas frames of
-// version 1, byte for byte in both directions.
+// The minimal AlterClientQuotas v1 frames match known bytes.
 func TestSmallestQuotaFrames(t *testing.T) {
 	empty := ""
 	t.Run("request", func(t *testing.T) {

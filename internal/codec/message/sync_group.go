@@ -5,8 +5,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// SyncGroupRequest asks for a member's assignment (key 14); the leader's
-// brings everybody's.
+// SyncGroupRequest fetches a member's assignment (key 14). The leader's request carries the
+// assignments of all members.
 type SyncGroupRequest struct {
 	GroupID         string
 	GenerationID    int32
@@ -17,34 +17,34 @@ type SyncGroupRequest struct {
 	Assignments     []SyncGroupAssignment
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *SyncGroupRequest) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "name of the group")
-	c.Int32("GenerationId", &m.GenerationID, "generation of the group")
-	c.String("MemberId", &m.MemberID, "id of the member")
+	c.String("GroupId", &m.GroupID, "group ID")
+	c.Int32("GenerationId", &m.GenerationID, "group generation")
+	c.String("MemberId", &m.MemberID, "member ID")
 	if c.Version >= 3 {
-		c.NullString("GroupInstanceId", 3, &m.GroupInstanceID, "name of a static member; null: a dynamic one")
+		c.NullString("GroupInstanceId", 3, &m.GroupInstanceID, "static member's instance ID; null: dynamic member")
 	}
 	if c.Version >= 5 {
-		c.NullString("ProtocolType", 5, &m.ProtocolType, "what the group is for, as the member knows it")
-		c.NullString("ProtocolName", 5, &m.ProtocolName, "assignor of the generation, as the member knows it")
+		c.NullString("ProtocolType", 5, &m.ProtocolType, "protocol type the member expects")
+		c.NullString("ProtocolName", 5, &m.ProtocolName, "assignor the member expects")
 	}
-	codec.Array(c, "Assignments", "SyncGroupRequestAssignment", &m.Assignments, "everybody's assignment, from the leader")
+	codec.Array(c, "Assignments", "SyncGroupRequestAssignment", &m.Assignments, "assignments of all members, sent by the leader")
 }
 
-// SyncGroupAssignment is what one member gets.
+// SyncGroupAssignment is the assignment of one member.
 type SyncGroupAssignment struct {
 	MemberID   string
 	Assignment []byte
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *SyncGroupAssignment) Fields(c *codec.Cursor) {
-	c.String("MemberId", &m.MemberID, "id of the member")
-	c.Bytes("Assignment", &m.Assignment, "what the member gets")
+	c.String("MemberId", &m.MemberID, "member ID")
+	c.Bytes("Assignment", &m.Assignment, "member's assignment")
 }
 
-// SyncGroupResponse tells the member what it gets.
+// SyncGroupResponse carries the member's assignment.
 type SyncGroupResponse struct {
 	ThrottleTimeMs int32
 	ErrorCode      kafka.Code
@@ -53,18 +53,18 @@ type SyncGroupResponse struct {
 	Assignment     []byte
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *SyncGroupResponse) Fields(c *codec.Cursor) {
 	if c.Version >= 1 {
-		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
+		c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	}
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the request")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
 	if c.Version >= 5 {
-		c.NullString("ProtocolType", 5, &m.ProtocolType, "what the group is for")
-		c.NullString("ProtocolName", 5, &m.ProtocolName, "assignor of the generation")
+		c.NullString("ProtocolType", 5, &m.ProtocolType, "protocol type, such as consumer")
+		c.NullString("ProtocolName", 5, &m.ProtocolName, "selected assignor")
 	}
-	c.Bytes("Assignment", &m.Assignment, "what the member gets")
+	c.Bytes("Assignment", &m.Assignment, "member's assignment")
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *SyncGroupResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }

@@ -5,19 +5,19 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// UpdateFeaturesRequest turns features of the cluster on or off (key 57, KIP-584).
+// UpdateFeaturesRequest changes the cluster's feature levels (key 57, KIP-584).
 type UpdateFeaturesRequest struct {
 	TimeoutMs      int32
 	FeatureUpdates []UpdateFeaturesFeature
 	ValidateOnly   bool
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *UpdateFeaturesRequest) Fields(c *codec.Cursor) {
-	c.Int32("timeoutMs", &m.TimeoutMs, "how long to wait for the answer, in ms")
+	c.Int32("timeoutMs", &m.TimeoutMs, "request timeout in ms")
 	codec.Array(c, "FeatureUpdates", "FeatureUpdateKey", &m.FeatureUpdates, "features to change")
 	if c.Version >= 1 {
-		c.Bool("ValidateOnly", &m.ValidateOnly, "check everything, change nothing")
+		c.Bool("ValidateOnly", &m.ValidateOnly, "validate the request without applying it")
 	}
 }
 
@@ -29,21 +29,21 @@ type UpdateFeaturesFeature struct {
 	UpgradeType     int8
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *UpdateFeaturesFeature) Fields(c *codec.Cursor) {
-	c.String("Feature", &m.Feature, "name of the feature")
-	c.Int16("MaxVersionLevel", &m.MaxVersionLevel, "level it shall have; 0: off")
+	c.String("Feature", &m.Feature, "feature name")
+	c.Int16("MaxVersionLevel", &m.MaxVersionLevel, "target level; 0: disable the feature")
 	if c.Version == 0 {
-		c.Bool("AllowDowngrade", &m.AllowDowngrade, "the level may fall")
+		c.Bool("AllowDowngrade", &m.AllowDowngrade, "allow a lower level")
 	}
 	if c.Version >= 1 {
-		c.Int8("UpgradeType", &m.UpgradeType, "1: the level may rise; 2: it may fall; 3: even if something is lost")
+		c.Int8("UpgradeType", &m.UpgradeType, "1: upgrade; 2: safe downgrade; 3: downgrade that may lose metadata")
 	} else {
 		codec.Default(c, &m.UpgradeType, 1)
 	}
 }
 
-// UpdateFeaturesResponse tells what became of it.
+// UpdateFeaturesResponse reports the result of the update.
 type UpdateFeaturesResponse struct {
 	ThrottleTimeMs int32
 	ErrorCode      kafka.Code
@@ -51,29 +51,29 @@ type UpdateFeaturesResponse struct {
 	Results        []UpdateFeaturesResponseResult
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *UpdateFeaturesResponse) Fields(c *codec.Cursor) {
-	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "how long the client is throttled, in ms")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of the whole request")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
+	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 	if c.Version <= 1 {
-		codec.Array(c, "Results", "UpdatableFeatureResult", &m.Results, "answers by feature")
+		codec.Array(c, "Results", "UpdatableFeatureResult", &m.Results, "results by feature")
 	}
 }
 
-// SetThrottle sets how long the client is throttled, in ms.
+// SetThrottle sets ThrottleTimeMs.
 func (m *UpdateFeaturesResponse) SetThrottle(ms int32) { m.ThrottleTimeMs = ms }
 
-// UpdateFeaturesResponseResult answers for one feature.
+// UpdateFeaturesResponseResult is the result for one feature.
 type UpdateFeaturesResponseResult struct {
 	Feature      string
 	ErrorCode    kafka.Code
 	ErrorMessage *string
 }
 
-// Fields is the wire order.
+// Fields implements codec.Message.
 func (m *UpdateFeaturesResponseResult) Fields(c *codec.Cursor) {
-	c.String("Feature", &m.Feature, "name of the feature")
-	c.ErrorCode("ErrorCode", &m.ErrorCode, "error of this feature")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "what is wrong, for people")
+	c.String("Feature", &m.Feature, "feature name")
+	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this feature")
+	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 }

@@ -8,10 +8,10 @@ import (
 	"kaasd/internal/codec/record"
 )
 
-// openRecords tells what is in the records fields at and below n.
-func openRecords(n *codec.Node) {
+// expandRecords adds batch nodes to every records field in the subtree n.
+func expandRecords(n *codec.Node) {
 	for _, child := range n.Children {
-		openRecords(child)
+		expandRecords(child)
 	}
 	raw, ok := n.Value.(codec.Raw)
 	if !ok || n.Null {
@@ -25,18 +25,18 @@ func openRecords(n *codec.Node) {
 	}
 }
 
-// batchNode tells the batch at the start of b, which lies at at in the frame,
-// and gives its size. What is no whole batch of magic 2 is told as bytes to
-// the end.
+// batchNode decodes the first batch of b, located at frame offset at, and returns its
+// node and size. If that is not a complete magic 2 batch, all of b is shown as raw
+// bytes.
 func batchNode(b []byte, at, i int) (*codec.Node, int) {
 	batch, _, err := record.Next(b)
 	if err == nil && batch.Magic() != record.Magic2 {
-		err = fmt.Errorf("magic %d is not told further", batch.Magic())
+		err = fmt.Errorf("unsupported magic %d", batch.Magic())
 	}
 	if err != nil {
 		return &codec.Node{
 			Name: "undecoded", Type: "bytes", Value: b, Note: err.Error(), Offset: at, Size: len(b),
-			About: "not a whole record batch of magic 2",
+			About: "not a complete magic 2 record batch",
 		}, len(b)
 	}
 	n := &codec.Node{Name: fmt.Sprintf("RecordBatch[%d]", i), Type: "struct", Offset: at, Size: len(batch), About: "one record batch, magic 2"}
@@ -45,7 +45,7 @@ func batchNode(b []byte, at, i int) (*codec.Node, int) {
 	return n, len(batch)
 }
 
-// headerNodes tells the 61 bytes before the records.
+// headerNodes decodes the 61-byte batch header.
 func headerNodes(b record.Batch, at int) []*codec.Node {
 	var list []*codec.Node
 	off := 0
@@ -53,27 +53,27 @@ func headerNodes(b record.Batch, at int) []*codec.Node {
 		list = append(list, &codec.Node{Name: name, Type: kind, Value: value, Note: note, Offset: at + off, Size: size, About: about})
 		off += size
 	}
-	add("base_offset", "int64", 8, b.BaseOffset(), "", "offset of the first record; the broker writes it")
+	add("base_offset", "int64", 8, b.BaseOffset(), "", "offset of the first record, set by the broker")
 	add("batch_length", "int32", 4, b.Size()-record.LogOverhead, "", "bytes after this field")
-	add("partition_leader_epoch", "int32", 4, b.LeaderEpoch(), "", "epoch of the leader that took the batch; the broker writes it")
-	add("magic", "int8", 1, b.Magic(), "", "version of the batch's layout")
-	add("crc", "uint32", 4, b.CRC(), sumNote(b), "CRC-32C of everything after this field")
-	add("attributes", "int16", 2, b.Attributes(), attributesNote(b), "codec, kind of timestamp, transaction and control bits")
-	add("last_offset_delta", "int32", 4, b.LastOffsetDelta(), "", "offset of the last record, from the base offset")
-	add("base_timestamp", "int64", 8, b.BaseTimestamp(), "", "what the records' timestamps count from, in ms")
+	add("partition_leader_epoch", "int32", 4, b.LeaderEpoch(), "", "leader epoch at append time, set by the broker")
+	add("magic", "int8", 1, b.Magic(), "", "record format version")
+	add("crc", "uint32", 4, b.CRC(), crcNote(b), "CRC-32C of everything after this field")
+	add("attributes", "int16", 2, b.Attributes(), attributesNote(b), "compression, timestamp type, transactional and control flags")
+	add("last_offset_delta", "int32", 4, b.LastOffsetDelta(), "", "last record's offset relative to base_offset")
+	add("base_timestamp", "int64", 8, b.BaseTimestamp(), "", "base for the timestamp deltas, in ms")
 	add("max_timestamp", "int64", 8, b.MaxTimestamp(), "", "largest timestamp of the records, in ms")
-	add("producer_id", "int64", 8, b.ProducerID(), "", "idempotent producer; -1: none")
-	add("producer_epoch", "int16", 2, b.ProducerEpoch(), "", "epoch of that producer; -1: none")
-	add("base_sequence", "int32", 4, b.BaseSequence(), "", "its number of the first record; -1: none")
+	add("producer_id", "int64", 8, b.ProducerID(), "", "producer ID; -1: not idempotent")
+	add("producer_epoch", "int16", 2, b.ProducerEpoch(), "", "producer epoch; -1: none")
+	add("base_sequence", "int32", 4, b.BaseSequence(), "", "sequence number of the first record; -1: none")
 	add("records_count", "int32", 4, b.Count(), "", "records in the batch")
 	return list
 }
 
-func sumNote(b record.Batch) string {
+func crcNote(b record.Batch) string {
 	if sum := b.Sum(); sum != b.CRC() {
-		return fmt.Sprintf("0x%08x, wrong: 0x%08x is right", b.CRC(), sum)
+		return fmt.Sprintf("0x%08x, invalid: computed 0x%08x", b.CRC(), sum)
 	}
-	return fmt.Sprintf("0x%08x, right", b.CRC())
+	return fmt.Sprintf("0x%08x, valid", b.CRC())
 }
 
 func attributesNote(b record.Batch) string {
@@ -90,61 +90,61 @@ func attributesNote(b record.Batch) string {
 	return note
 }
 
-// largest is how much decompressed data is told, in bytes.
-const largest = 64 << 20
+// maxDecompressed limits the decompressed size of a batch, in bytes.
+const maxDecompressed = 64 << 20
 
-// recordNodes tells the records, which lie at at in the frame. Those of a
-// compressed batch have offsets in the decompressed bytes.
+// recordNodes decodes the records at frame offset at. In a compressed batch, node
+// offsets refer to the decompressed data.
 func recordNodes(b record.Batch, at int) []*codec.Node {
 	data := []byte(b[record.HeaderSize:])
 	if b.Codec() == record.None {
-		return newRecords(data, at).nodes(int(b.Count()))
+		return newRecordReader(data, at).nodes(int(b.Count()))
 	}
 	n := &codec.Node{
 		Name: "compressed", Type: "bytes", Value: data, Offset: at, Size: len(data),
 		About: "the records, compressed with " + b.Codec().String(),
 	}
-	raw, err := record.Decompress(b.Codec(), data, largest)
+	raw, err := record.Decompress(b.Codec(), data, maxDecompressed)
 	if err != nil {
 		n.Note = err.Error()
 		return []*codec.Node{n}
 	}
-	n.Note = fmt.Sprintf("%d bytes decompressed, offsets below count from their start", len(raw))
-	n.Children = newRecords(raw, 0).nodes(int(b.Count()))
+	n.Note = fmt.Sprintf("%d bytes decompressed; nested offsets refer to the decompressed data", len(raw))
+	n.Children = newRecordReader(raw, 0).nodes(int(b.Count()))
 	return []*codec.Node{n}
 }
 
-// recordReader walks records and notes every field.
+// recordReader builds a node for each field of a record.
 type recordReader struct {
-	b    []byte
-	off  int
-	base int
-	into *codec.Node // whose children are added
-	bad  bool
+	b      []byte
+	off    int
+	base   int
+	parent *codec.Node // parent of new nodes
+	bad    bool
 }
 
-func newRecords(b []byte, base int) *recordReader {
+func newRecordReader(b []byte, base int) *recordReader {
 	return &recordReader{b: b, base: base}
 }
 
-// nodes tells up to count records, and what is left as bytes.
+// nodes decodes up to count records and shows any remainder as raw bytes.
 func (r *recordReader) nodes(count int) []*codec.Node {
 	list := &codec.Node{}
 	for i := 0; i < count && r.off < len(r.b) && !r.bad; i++ {
 		n := &codec.Node{Name: fmt.Sprintf("Record[%d]", i), Type: "struct", Offset: r.base + r.off}
 		list.Children = append(list.Children, n)
-		r.into = n
+		r.parent = n
 		r.record()
 		n.Size = r.base + r.off - n.Offset
 	}
-	if r.into = list; r.off < len(r.b) {
-		r.add("undecoded", "bytes", len(r.b)-r.off, r.b[r.off:], "bytes that are not told as records")
+	if r.parent = list; r.off < len(r.b) {
+		r.add("undecoded", "bytes", len(r.b)-r.off, r.b[r.off:], "bytes that could not be decoded as records")
 	}
 	return list.Children
 }
 
 func (r *recordReader) add(name, kind string, size int, value any, about string) {
-	r.into.Children = append(r.into.Children, &codec.Node{
+	r.parent.Children = append(r.parent.Children, &codec.Node{
 		Name: name, Type: kind, Value: value, Offset: r.base + r.off, Size: size, About: about,
 	})
 	r.off += size
@@ -157,11 +157,11 @@ func (r *recordReader) record() {
 		return
 	}
 	r.add("attributes", "int8", 1, int8(r.b[r.off]), "unused")
-	r.varint("timestamp_delta", "timestamp, from the base timestamp, in ms")
-	r.varint("offset_delta", "offset, from the base offset")
+	r.varint("timestamp_delta", "relative to base_timestamp, in ms")
+	r.varint("offset_delta", "relative to base_offset")
 	r.field("key", "key of the record; null: none")
 	r.field("value", "value of the record; null: a tombstone")
-	count := r.varint("headers_count", "headers of the record")
+	count := r.varint("headers_count", "number of record headers")
 	for i := int64(0); i < count && !r.bad; i++ {
 		r.field(fmt.Sprintf("header_key[%d]", i), "name of the header")
 		r.field(fmt.Sprintf("header_value[%d]", i), "value of the header; null: none")
@@ -169,7 +169,7 @@ func (r *recordReader) record() {
 	r.bad = r.bad || r.off != end
 }
 
-// varint tells a zigzag number.
+// varint decodes a zigzag varint.
 func (r *recordReader) varint(name, about string) int64 {
 	v, n := binary.Varint(r.b[min(r.off, len(r.b)):])
 	if r.bad = r.bad || n <= 0; r.bad {
@@ -179,7 +179,7 @@ func (r *recordReader) varint(name, about string) int64 {
 	return v
 }
 
-// field tells a length and the bytes it counts; -1 is null.
+// field decodes length-prefixed bytes; length -1 is null.
 func (r *recordReader) field(name, about string) {
 	n := r.varint(name+"_length", "")
 	if r.bad = r.bad || n > int64(len(r.b)-r.off); r.bad || n < 0 {

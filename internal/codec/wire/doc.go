@@ -1,9 +1,6 @@
-// Package wire shows frames the way a page about the protocol does: a grid of
-// the bytes and the tree of everything they mean, down to records and tags.
-// It describes nothing itself. Trees come from codec.Trace and schemas from
-// codec.Describe, which walk the messages that the broker speaks with; only
-// the insides of record batches, which the codec leaves unopened, are told
-// here.
+// Package wire renders a frame as a hex dump and a tree of decoded fields, down to
+// records and tags. Trees come from codec.Trace and schemas from codec.Describe, so both
+// reflect the broker's own message definitions. Only record batches are decoded here.
 //
 //	0000  00 00 00 13 00 00 00 00 00 00 00 00 00 02 00 00  |................|
 //
@@ -11,6 +8,6 @@
 //	+-- Frame [0x0000, 4B] length-delimited
 //	|   +-- size int32 = 19 [0x0000, 4B] bytes that follow
 //
-// A line is: name, type, = value, (how it is written or what it means),
-// [offset, length], what it is. Offsets count from the start of the frame.
+// Each line has the form "name type = value (note) [offset, length] description".
+// Offsets are relative to the start of the frame.
 package wire

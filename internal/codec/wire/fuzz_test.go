@@ -7,8 +7,7 @@ import (
 	"kaasd/internal/codec/wire"
 )
 
-// FuzzRequest: whatever the bytes, a page is made whose lines lie inside each
-// other.
+// FuzzRequest checks that any input yields a properly nested tree.
 func FuzzRequest(f *testing.F) {
 	for _, a := range message.APIs() {
 		frame, err := wire.SmallestRequest(a, a.Max)
@@ -19,7 +18,7 @@ func FuzzRequest(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, frame []byte) {
 		if len(frame) < 1<<12 {
-			tiles(t, wire.Request(frame))
+			checkCoverage(t, wire.Request(frame))
 		}
 	})
 }

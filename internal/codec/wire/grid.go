@@ -6,15 +6,14 @@ import (
 	"io"
 )
 
-// perRow is how many bytes one row of the grid holds.
-const perRow = 16
+const bytesPerRow = 16
 
-// grid writes the bytes as rows of an offset, hex digits and characters.
-func (p *Page) grid(w io.Writer) error {
+// hexDump writes the frame as rows of offset, hex and ASCII.
+func (d *Dump) hexDump(w io.Writer) error {
 	out := bufio.NewWriter(w)
-	for at := 0; at < len(p.Frame); at += perRow {
-		row := p.Frame[at:min(at+perRow, len(p.Frame))]
-		fmt.Fprintf(out, "%04x  %-*s  |%s|\n", at, 3*perRow-1, fmt.Sprintf("% x", row), printable(row))
+	for at := 0; at < len(d.Frame); at += bytesPerRow {
+		row := d.Frame[at:min(at+bytesPerRow, len(d.Frame))]
+		fmt.Fprintf(out, "%04x  %-*s  |%s|\n", at, 3*bytesPerRow-1, fmt.Sprintf("% x", row), printable(row))
 	}
 	return out.Flush()
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// ParseHex reads bytes as hex digits. Blanks and the characters | : , _ may
-// stand between bytes, and 0x before them.
+// ParseHex decodes hex digits, ignoring whitespace, 0x prefixes and the separators | : ,
+// _.
 func ParseHex(text string) ([]byte, error) {
 	var digits []byte
 	for i := 0; i < len(text); i++ {
@@ -22,10 +22,10 @@ func ParseHex(text string) ([]byte, error) {
 		}
 	}
 	if len(digits)%2 != 0 {
-		return nil, fmt.Errorf("%d hex digits are half a byte too many or too few", len(digits))
+		return nil, fmt.Errorf("odd number of hex digits (%d)", len(digits))
 	}
 	if len(digits) == 0 {
-		return nil, fmt.Errorf("no hex digits were given")
+		return nil, fmt.Errorf("input contains no hex digits")
 	}
 	b := make([]byte, len(digits)/2)
 	_, err := hex.Decode(b, digits)

@@ -8,7 +8,7 @@ import (
 	"kaasd/internal/codec/wire"
 )
 
-// FuzzHex: bytes that are read from hex digits are read from their own again.
+// FuzzHex checks that parsed bytes survive a round trip through hex.
 func FuzzHex(f *testing.F) {
 	for _, text := range []string{"00 0a|FF", "0x12, 0x34", "0x0", "1", "", "0x", "zz", "00:01_02\n"} {
 		f.Add(text)
@@ -19,7 +19,7 @@ func FuzzHex(f *testing.F) {
 			return
 		}
 		if again, err := wire.ParseHex(hex.EncodeToString(b)); err != nil || !bytes.Equal(again, b) {
-			t.Errorf("%q gives %x, and that %x, %v", text, b, again, err)
+			t.Errorf("ParseHex(%q) = %x; round trip = %x, %v", text, b, again, err)
 		}
 	})
 }

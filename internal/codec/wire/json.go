@@ -10,7 +10,7 @@ import (
 	"kaasd/internal/codec"
 )
 
-// jsonNode is a line of the tree.
+// jsonNode is the JSON form of a codec.Node.
 type jsonNode struct {
 	Name     string      `json:"name"`
 	Type     string      `json:"type,omitempty"`
@@ -22,22 +22,21 @@ type jsonNode struct {
 	Children []*jsonNode `json:"children,omitempty"`
 }
 
-// jsonPage is a page.
-type jsonPage struct {
+// jsonDump is the JSON form of a Dump.
+type jsonDump struct {
 	Frame string    `json:"frame"` // hex
 	Tree  *jsonNode `json:"tree"`
 	Error string    `json:"error,omitempty"`
 }
 
-// JSON writes the frame in hex, the tree and, when the frame does not decode,
-// where it stopped. Byte arrays are hex, records are in the children, and
-// numbers that JSON lacks are strings.
-func (p *Page) JSON(w io.Writer) error {
-	page := jsonPage{Frame: hex.EncodeToString(p.Frame), Tree: toJSON(p.Tree)}
-	if p.Err != nil {
-		page.Error = p.Err.Error()
+// JSON writes the frame in hex, the tree and any decoding error. Byte arrays are hex
+// strings, record batches are child nodes, and NaN and infinities are strings.
+func (d *Dump) JSON(w io.Writer) error {
+	dump := jsonDump{Frame: hex.EncodeToString(d.Frame), Tree: toJSON(d.Tree)}
+	if d.Err != nil {
+		dump.Error = d.Err.Error()
 	}
-	return writeJSON(w, page)
+	return writeJSON(w, dump)
 }
 
 func writeJSON(w io.Writer, v any) error {

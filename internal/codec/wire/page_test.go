@@ -13,7 +13,7 @@ import (
 	"kaasd/internal/codec/wire"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the golden files anew")
+var rewrite = flag.Bool("rewrite", false, "regenerate the golden files")
 
 // golden compares got with a file in testdata.
 func golden(t *testing.T, name string, got []byte) {
@@ -42,17 +42,16 @@ func find(t *testing.T, name string) message.API {
 	return a
 }
 
-func text(t *testing.T, p *wire.Page) []byte {
+func text(t *testing.T, d *wire.Dump) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	if err := p.Text(&b); err != nil {
+	if err := d.Text(&b); err != nil {
 		t.Fatal(err)
 	}
 	return b.Bytes()
 }
 
-// TestSmallest: the pages of four smallest instances.
-func TestSmallest(t *testing.T) {
+func TestSmallestGolden(t *testing.T) {
 	for _, c := range []struct {
 		api     string
 		version int16

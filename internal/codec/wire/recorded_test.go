@@ -22,7 +22,7 @@ type recorded struct {
 	ResponseVersion *int16 `json:"response_version"`
 }
 
-// recordings are the exchanges that the messages are tested with.
+// recordings loads the captured exchanges of package message.
 func recordings(t *testing.T) []recorded {
 	t.Helper()
 	f, err := os.Open("../message/testdata/recorded.jsonl")
@@ -50,9 +50,9 @@ func unhex(t *testing.T, s string) []byte {
 	return b
 }
 
-// pages tells both frames of a recording; that of the response is nil when it
-// cannot be told.
-func pages(t *testing.T, r recorded) (request, response *wire.Page) {
+// dumps decodes both frames of a recording. response is nil if it is missing or its
+// version is unsupported.
+func dumps(t *testing.T, r recorded) (request, response *wire.Dump) {
 	frame := unhex(t, r.Request)
 	key, version, _ := codec.PeekKey(frame)
 	a, _ := message.Lookup(key)
@@ -66,42 +66,41 @@ func pages(t *testing.T, r recorded) (request, response *wire.Page) {
 	return request, response
 }
 
-// refused are the recorded requests that Apache Kafka or kaasd does not read.
-var refused = []string{"0.0-", "0.2-", "1.3-", "3.9-2", "3.14-", "18.3-5", "18.5-", "18.6-", "18.7-", "18.127-", "18.32767-", "18.-1-", "19.7-13"}
+// rejected lists the ID prefixes of recorded requests that are malformed or unsupported.
+var rejected = []string{"0.0-", "0.2-", "1.3-", "3.9-2", "3.14-", "18.3-5", "18.5-", "18.6-", "18.7-", "18.127-", "18.32767-", "18.-1-", "19.7-13"}
 
-func isRefused(t *testing.T, r recorded) bool {
+func isRejected(t *testing.T, r recorded) bool {
 	key, _, _ := codec.PeekKey(unhex(t, r.Request))
 	if _, known := message.Lookup(key); !known {
 		return true
 	}
-	return slices.ContainsFunc(refused, func(prefix string) bool { return strings.HasPrefix(r.ID, prefix) })
+	return slices.ContainsFunc(rejected, func(prefix string) bool { return strings.HasPrefix(r.ID, prefix) })
 }
 
-// TestRecorded: a page tells every byte of every recorded frame, each once.
+// A dump covers every byte of a recorded frame exactly once.
 func TestRecorded(t *testing.T) {
 	for _, r := range recordings(t) {
 		t.Run(r.ID, func(t *testing.T) {
-			request, response := pages(t, r)
-			if (request.Err != nil) != isRefused(t, r) {
+			request, response := dumps(t, r)
+			if (request.Err != nil) != isRejected(t, r) {
 				t.Fatalf("request: %v", request.Err)
 			}
-			tiles(t, request)
+			checkCoverage(t, request)
 			if response != nil {
 				if response.Err != nil {
 					t.Fatalf("response: %v", response.Err)
 				}
-				tiles(t, response)
+				checkCoverage(t, response)
 			}
 		})
 	}
 }
 
-// tiles checks that children lie in their parent, in order, and leave no byte
-// out but the counts of tag sections. What does not decode may leave out its
-// end.
-func tiles(t *testing.T, p *wire.Page) {
+// checkCoverage checks that children cover their parent in order, without gaps other
+// than tag counts and tag headers. After a decoding error the end may be uncovered.
+func checkCoverage(t *testing.T, d *wire.Dump) {
 	t.Helper()
-	if err := p.JSON(io.Discard); err != nil {
+	if err := d.JSON(io.Discard); err != nil {
 		t.Fatal(err)
 	}
 	var walk func(n *codec.Node)
@@ -109,31 +108,31 @@ func tiles(t *testing.T, p *wire.Page) {
 		at, end := n.Offset, n.Offset+n.Size
 		for _, child := range n.Children {
 			if child.Offset < at || child.Offset > at && !hasCount(n) || child.Offset+child.Size > end {
-				t.Fatalf("%s [%d, %d] in %s [%d, %d], expected at %d\n%s", child.Name, child.Offset, child.Size, n.Name, n.Offset, n.Size, at, text(t, p))
+				t.Fatalf("%s [%d, %d] in %s [%d, %d], expected at %d\n%s", child.Name, child.Offset, child.Size, n.Name, n.Offset, n.Size, at, text(t, d))
 			}
 			at = child.Offset + child.Size
 			if child.Name != "compressed" {
 				walk(child)
 			}
 		}
-		if len(n.Children) > 0 && at != end && p.Err == nil {
-			t.Fatalf("%s ends at %d, its children at %d\n%s", n.Name, end, at, text(t, p))
+		if len(n.Children) > 0 && at != end && d.Err == nil {
+			t.Fatalf("%s ends at %d, its children at %d\n%s", n.Name, end, at, text(t, d))
 		}
 	}
-	walk(p.Tree)
+	walk(d.Tree)
 }
 
 func hasCount(n *codec.Node) bool { return n.Name == "tagged_fields" || n.Type == "tag" }
 
-// TestPages: real frames with records, tags and errors.
-func TestPages(t *testing.T) {
+// These recordings include records, tags and errors.
+func TestRecordedGolden(t *testing.T) {
 	byID := map[string]recorded{}
 	for _, r := range recordings(t) {
 		byID[r.ID] = r
 	}
 	for _, id := range []string{"0.9-1", "1.11-9", "1.18-7", "3.9-3"} {
 		t.Run(id, func(t *testing.T) {
-			request, response := pages(t, byID[id])
+			request, response := dumps(t, byID[id])
 			got := text(t, request)
 			if response != nil {
 				got = append(append(got, '\n'), text(t, response)...)
@@ -143,9 +142,7 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// TestCut: a frame that ends too early is told to where it ends, and the page
-// says where that is and in which field.
-func TestCut(t *testing.T) {
+func TestTruncatedFrameReportsPosition(t *testing.T) {
 	a := find(t, "AlterClientQuotas")
 	whole, err := wire.SmallestRequest(a, 1)
 	if err != nil {
@@ -153,12 +150,12 @@ func TestCut(t *testing.T) {
 	}
 	golden(t, "cut.txt", text(t, wire.Request(whole[:26])))
 	for n := range whole {
-		p := wire.Request(whole[:n])
-		if p.Err == nil {
-			t.Fatalf("cut at %d: no error", n)
+		d := wire.Request(whole[:n])
+		if d.Err == nil {
+			t.Fatalf("truncated at %d: no error", n)
 		}
-		if got := text(t, p); !bytes.Contains(got, []byte("stopped at offset 0x")) {
-			t.Fatalf("cut at %d:\n%s", n, got)
+		if got := text(t, d); !bytes.Contains(got, []byte("stopped at offset 0x")) {
+			t.Fatalf("truncated at %d:\n%s", n, got)
 		}
 	}
 }

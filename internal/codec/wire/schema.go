@@ -8,7 +8,7 @@ import (
 	"kaasd/internal/codec/message"
 )
 
-// apiSchema is both messages of an API.
+// apiSchema describes the request and response of an API.
 type apiSchema struct {
 	Name             string        `json:"name"`
 	Key              int16         `json:"key"`
@@ -36,8 +36,7 @@ type fieldSchema struct {
 	Fields           []fieldSchema `json:"fields,omitempty"`
 }
 
-// Schema writes the fields of an API's messages as JSON. They are found by
-// walking the messages in every version.
+// Schema writes the request and response fields of all versions of an API as JSON.
 func Schema(w io.Writer, a message.API) error {
 	s := apiSchema{
 		Name: a.Name, Key: int16(a.Key),
@@ -68,9 +67,9 @@ func convert(found []*codec.Field, highest int16) []fieldSchema {
 	for _, f := range found {
 		s := fieldSchema{
 			Name: f.Name, Type: f.Type, About: f.About,
-			Versions:         span(f.Versions, highest),
-			NullableVersions: span(f.Nullable, highest),
-			TaggedVersions:   span(f.Tagged, highest),
+			Versions:         versionRange(f.Versions, highest),
+			NullableVersions: versionRange(f.Nullable, highest),
+			TaggedVersions:   versionRange(f.Tagged, highest),
 			Fields:           convert(f.Fields, highest),
 		}
 		if f.Tag >= 0 {
@@ -81,8 +80,8 @@ func convert(found []*codec.Field, highest int16) []fieldSchema {
 	return list
 }
 
-// span writes rising versions without gaps.
-func span(versions []int16, highest int16) string {
+// versionRange formats ascending, consecutive versions.
+func versionRange(versions []int16, highest int16) string {
 	if len(versions) == 0 {
 		return ""
 	}

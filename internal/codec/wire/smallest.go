@@ -9,8 +9,8 @@ import (
 	"kaasd/internal/codec/record"
 )
 
-// SmallestRequest is the frame of a request with numbers zero, strings and
-// bytes empty, one element in each array and one empty batch as records.
+// SmallestRequest returns a minimal request frame: zero numbers, empty strings and
+// bytes, one element per array and one empty batch per records field.
 func SmallestRequest(a message.API, version int16) ([]byte, error) {
 	if err := CheckVersion(a, version); err != nil {
 		return nil, err
@@ -21,7 +21,7 @@ func SmallestRequest(a message.API, version int16) ([]byte, error) {
 	return codec.EncodeRequest(h, a.IsFlexible(version), m)
 }
 
-// SmallestResponse is the frame of a response, filled like SmallestRequest.
+// SmallestResponse returns a minimal response frame; see SmallestRequest.
 func SmallestResponse(a message.API, version int16) ([]byte, error) {
 	if err := CheckVersion(a, version); err != nil {
 		return nil, err
@@ -38,8 +38,7 @@ func SmallestResponse(a message.API, version int16) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// emptyBatch is a batch header without records, zero but for what must not
-// be: length, magic and checksum.
+// emptyBatch returns a batch header in which only length, magic and CRC are set.
 func emptyBatch() []byte {
 	b := make(record.Batch, record.HeaderSize)
 	binary.BigEndian.PutUint32(b[8:], record.HeaderSize-record.LogOverhead)

@@ -10,34 +10,32 @@ import (
 	"kaasd/internal/codec"
 )
 
-// Text writes the grid, the tree and, when the frame does not decode, where
-// it stopped.
-func (p *Page) Text(w io.Writer) error {
-	if err := p.grid(w); err != nil {
+// Text writes the hex dump, the tree and any decoding error.
+func (d *Dump) Text(w io.Writer) error {
+	if err := d.hexDump(w); err != nil {
 		return err
 	}
 	out := bufio.NewWriter(w)
-	fmt.Fprintf(out, "\n%s\n", line(p.Tree))
-	branches(out, "", p.Tree.Children)
-	if p.Err != nil {
-		fmt.Fprintf(out, "\nstopped at %v\n", p.Err)
+	fmt.Fprintf(out, "\n%s\n", line(d.Tree))
+	writeTree(out, "", d.Tree.Children)
+	if d.Err != nil {
+		fmt.Fprintf(out, "\nstopped at %v\n", d.Err)
 	}
 	return out.Flush()
 }
 
-func branches(out *bufio.Writer, indent string, nodes []*codec.Node) {
+func writeTree(out *bufio.Writer, indent string, nodes []*codec.Node) {
 	for i, n := range nodes {
 		below := "|   "
 		if i == len(nodes)-1 {
 			below = "    "
 		}
 		fmt.Fprintf(out, "%s+-- %s\n", indent, line(n))
-		branches(out, indent+below, n.Children)
+		writeTree(out, indent+below, n.Children)
 	}
 }
 
-// line is name, type, value, note, place and about; what is missing is left
-// out.
+// line formats one node, omitting empty parts.
 func line(n *codec.Node) string {
 	parts := []string{n.Name}
 	if n.Type != "" {
@@ -56,17 +54,18 @@ func line(n *codec.Node) string {
 	return strings.Join(parts, " ")
 }
 
-// noteText is the note, or for bytes that are text what they say.
+// noteText returns the note, falling back to the quoted text of a short printable byte
+// array.
 func noteText(n *codec.Node) string {
 	b, ok := n.Value.([]byte)
-	if n.Note == "" && ok && len(b) > 0 && len(b) <= shown && printable(b) == string(b) {
+	if n.Note == "" && ok && len(b) > 0 && len(b) <= maxShownBytes && printable(b) == string(b) {
 		return strconv.Quote(string(b))
 	}
 	return n.Note
 }
 
-// shown is how many bytes of a byte array a line tells.
-const shown = 32
+// maxShownBytes is the length at which byte arrays are truncated in text output.
+const maxShownBytes = 32
 
 func valueText(n *codec.Node) string {
 	if n.Null {
@@ -94,8 +93,8 @@ func bytesText(b []byte) string {
 	if len(b) == 0 {
 		return "empty"
 	}
-	if len(b) > shown {
-		return fmt.Sprintf("%x... (%d bytes)", b[:shown], len(b))
+	if len(b) > maxShownBytes {
+		return fmt.Sprintf("%x... (%d bytes)", b[:maxShownBytes], len(b))
 	}
 	return fmt.Sprintf("%x", b)
 }

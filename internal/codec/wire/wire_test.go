@@ -11,9 +11,7 @@ import (
 	"kaasd/internal/codec/wire"
 )
 
-// TestEverySmallest: the smallest instance of every message in every version
-// is told to its last byte.
-func TestEverySmallest(t *testing.T) {
+func TestSmallestDecodesInEveryVersion(t *testing.T) {
 	for _, a := range message.APIs() {
 		for v := a.Min; v <= a.Max; v++ {
 			t.Run(fmt.Sprintf("%s/v%d", a.Name, v), func(t *testing.T) {
@@ -25,14 +23,14 @@ func TestEverySmallest(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				for _, p := range []*wire.Page{
+				for _, d := range []*wire.Dump{
 					wire.Request(request), wire.Request(request[4:]),
 					wire.Response(response, a, v), wire.Response(response[4:], a, v),
 				} {
-					if p.Err != nil {
-						t.Fatalf("%v\n%s", p.Err, text(t, p))
+					if d.Err != nil {
+						t.Fatalf("%v\n%s", d.Err, text(t, d))
 					}
-					tiles(t, p)
+					checkCoverage(t, d)
 				}
 			})
 		}
@@ -56,7 +54,7 @@ func TestSchema(t *testing.T) {
 				t.Fatalf("%s: %v", a.Name, err)
 			}
 			if strings.Contains(b.String(), `"about": ""`) {
-				t.Fatalf("%s: a field without a word about it:\n%s", a.Name, b.String())
+				t.Fatalf("%s: field has no description:\n%s", a.Name, b.String())
 			}
 		}
 	})
@@ -81,8 +79,8 @@ func TestParseHex(t *testing.T) {
 		{"0x00, 0xFF\n", "00ff", ""},
 		{"00:ff", "00ff", ""},
 		{"0g", "", "character 'g' at position 2 is not a hex digit"},
-		{"000", "", "3 hex digits are half a byte too many or too few"},
-		{" \n", "", "no hex digits were given"},
+		{"000", "", "odd number of hex digits (3)"},
+		{" \n", "", "input contains no hex digits"},
 	} {
 		t.Run(c.text, func(t *testing.T) {
 			b, err := wire.ParseHex(c.text)
@@ -99,16 +97,16 @@ func TestParseHex(t *testing.T) {
 	}
 }
 
-func TestUnknown(t *testing.T) {
-	if _, err := wire.Find("Nope"); err == nil || !strings.Contains(err.Error(), `no API "Nope"; known are Produce, Fetch`) {
+func TestUnsupportedAPIOrVersion(t *testing.T) {
+	if _, err := wire.Find("Nope"); err == nil || !strings.Contains(err.Error(), `unknown API "Nope" (supported: Produce, Fetch`) {
 		t.Error(err)
 	}
 	a := find(t, "fetch")
-	if _, err := wire.SmallestRequest(a, 3); err == nil || err.Error() != "Fetch has no version 3; it has 4 to 18" {
+	if _, err := wire.SmallestRequest(a, 3); err == nil || err.Error() != "unsupported Fetch version 3 (supported: 4 to 18)" {
 		t.Error(err)
 	}
-	p := wire.Request([]byte{0, 0, 0, 11, 3, 0xe7, 0, 0, 0, 0, 0, 1, 0, 1, 'x'})
-	if want := "offset 0x0004, field api_key: API 999 is not spoken here"; p.Err == nil || p.Err.Error() != want {
-		t.Errorf("got %v, want %s", p.Err, want)
+	d := wire.Request([]byte{0, 0, 0, 11, 3, 0xe7, 0, 0, 0, 0, 0, 1, 0, 1, 'x'})
+	if want := "offset 0x0004, field api_key: API 999 is not supported"; d.Err == nil || d.Err.Error() != want {
+		t.Errorf("got %v, want %s", d.Err, want)
 	}
 }
