@@ -148,7 +148,7 @@ func TestTruncatedFrameReportsPosition(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	golden(t, "cut.txt", text(t, wire.Request(whole[:26])))
+	golden(t, "truncated.txt", text(t, wire.Request(whole[:26])))
 	for n := range whole {
 		d := wire.Request(whole[:n])
 		if d.Err == nil {
