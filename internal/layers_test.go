@@ -12,7 +12,7 @@ import (
 // may import lower layers and its own tree.
 var layers = [][]string{
 	{"kafka", "fatal"},
-	{"codec", "watch", "limit", "textfile"},
+	{"codec", "watch", "limit", "textfile", "bytesize"},
 	{"server", "quota", "auth", "credstore", "certificate", "storage"},
 	{"metadata", "cluster"},
 	{"partition"},
@@ -34,7 +34,7 @@ var confined = map[string][]string{
 	"github.com/fsnotify/fsnotify":               {"watch"},
 	"github.com/klauspost/compress":              {"codec"},
 	"github.com/pierrec/lz4":                     {"codec"},
-	"go.yaml.in/yaml":                            {"textfile", "admin", "config", "cli"},
+	"go.yaml.in/yaml":                            {"textfile", "quota", "admin", "config", "cli"},
 	"golang.org/x/crypto/":                       {"admin", "certificate"},
 	"golang.org/x/term":                          {"cli"},
 	"golang.org/x/text/":                         {"auth", "textfile"},

@@ -13,7 +13,7 @@ import (
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
-	"kaasd/internal/config"
+	"kaasd/internal/textfile"
 )
 
 const quotaKeysHelp = `
@@ -128,7 +128,7 @@ func parseQuotaKey(name string) (clientquota.Key, error) {
 	for _, k := range clientquota.Keys {
 		names = append(names, k.Short, k.Name)
 	}
-	return key, fmt.Errorf("unknown quota key %q%s", name, config.DidYouMean(name, names, "use produce, fetch, request, mutation or connection"))
+	return key, fmt.Errorf("unknown quota key %q%s", name, textfile.DidYouMean(name, names, "use produce, fetch, request, mutation or connection"))
 }
 
 // apply sends the alteration and prints the limits before and after it.

@@ -10,7 +10,7 @@ import (
 
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
-	"kaasd/internal/config"
+	"kaasd/internal/textfile"
 )
 
 // group returns a command that only contains subcommands. Running it lists them
@@ -44,7 +44,7 @@ func rejectUnknownCommand(c *cobra.Command, args []string) error {
 			names = append(names, child.Name())
 		}
 	}
-	return exit.Usagef("unknown command %q%s", args[0], config.DidYouMean(args[0], names, seeHelp(c)))
+	return exit.Usagef("unknown command %q%s", args[0], textfile.DidYouMean(args[0], names, seeHelp(c)))
 }
 
 func seeHelp(c *cobra.Command) string { return "see " + c.CommandPath() + " --help" }
@@ -108,7 +108,7 @@ func unknownFlag(c *cobra.Command, e *pflag.NotExistError) error {
 			names = append(names, "--"+f.Name)
 		}
 	})
-	return exit.Usagef("unknown flag %s%s", flag, config.DidYouMean(flag, names, seeHelp(c)))
+	return exit.Usagef("unknown flag %s%s", flag, textfile.DidYouMean(flag, names, seeHelp(c)))
 }
 
 // explainInvalidValue replaces the errors of strconv and time, which name Go functions.

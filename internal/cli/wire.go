@@ -10,7 +10,6 @@ import (
 	"kaasd/internal/cli/output"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/wire"
-	"kaasd/internal/config"
 	"kaasd/internal/textfile"
 )
 
@@ -47,7 +46,7 @@ func (a *app) wire(f wireFlags, name string) error {
 	}
 	api, err := wire.Find(name)
 	if err != nil {
-		return exit.Usagef("unknown API %q%s", name, config.DidYouMean(name, apiNames(), "run kaasd wire for a list"))
+		return exit.Usagef("unknown API %q%s", name, textfile.DidYouMean(name, apiNames(), "run kaasd wire for a list"))
 	}
 	if f.schema {
 		return wire.Schema(a.out, api)

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"kaasd/internal/textfile"
 )
 
 // classify handles the entries that name no setting.
@@ -14,7 +16,7 @@ func (l *loader) classify(entries []entry) {
 		switch {
 		case e.source == fromVariable && serviceLink.MatchString(e.name):
 		case e.source == fromVariable:
-			hint := DidYouMean(e.name, append(x.names(fromVariable), commandVariables...), "kaasd config env lists them")
+			hint := textfile.DidYouMean(e.name, append(x.names(fromVariable), commandVariables...), "kaasd config env lists them")
 			l.check(&Error{Err: fmt.Errorf("unknown variable %s%s", e.name, hint)})
 		case e.source == fromKafkaVariable && l.isImageVariable(e.name):
 		case e.source == fromFile && !isPlausibleKey(e):
@@ -47,7 +49,7 @@ func (l *loader) classifyKafkaEntry(e entry, x index) {
 		return
 	}
 	if !known && e.source == fromFile {
-		hint := DidYouMean(e.name, x.names(fromFile), "kaasd config init prints all keys")
+		hint := textfile.DidYouMean(e.name, x.names(fromFile), "kaasd config init prints all keys")
 		err := fileErrorf("%s: unknown key %q%s", e.location, e.name, hint)
 		if e.yaml || r.classOf(e.text) == unsupported {
 			l.check(err)

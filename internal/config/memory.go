@@ -5,6 +5,8 @@ import (
 	"math"
 	"runtime/debug"
 
+	"kaasd/internal/bytesize"
+
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
@@ -15,7 +17,7 @@ const minMemoryLimit = 32 << 20
 func parseMemoryLimit(text string) (int64, error) {
 	v, err := parseBytes(text, 0, math.MaxInt64)
 	if v > 0 && v < minMemoryLimit {
-		return 0, fmt.Errorf("%q is below the minimum of %s (use 0 to detect the limit)", text, FormatSize(minMemoryLimit))
+		return 0, fmt.Errorf("%q is below the minimum of %s (use 0 to detect the limit)", text, bytesize.Format(minMemoryLimit))
 	}
 	return v, err
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kaasd/internal/broker"
+	"kaasd/internal/bytesize"
 )
 
 // Setting describes one setting. Its flag, variables and documentation are
@@ -182,7 +183,7 @@ func sizeSetting[T int | int64](key, def string, lo, hi int64, field func(*Confi
 }
 
 func parseBytes(text string, lo, hi int64) (int64, error) {
-	v, err := ParseSize(text)
+	v, err := bytesize.Parse(text)
 	if err != nil {
 		return 0, err
 	}

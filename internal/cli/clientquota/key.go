@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"kaasd/internal/config"
+	"kaasd/internal/bytesize"
 	"kaasd/internal/kafka"
 )
 
@@ -64,7 +64,7 @@ func (k Key) Parse(text string) (float64, error) {
 	number, want := strings.TrimSuffix(text, "/s"), "a rate (such as 10 or 10/s)"
 	switch k.unit {
 	case bytesPerSecond:
-		return config.ParseSize(number)
+		return bytesize.Parse(number)
 	case percent:
 		number, want = strings.TrimSuffix(text, "%"), "a percentage (such as 50% or 50)"
 	}
@@ -79,7 +79,7 @@ func (k Key) Parse(text string) (float64, error) {
 func (k Key) Format(v float64) string {
 	switch k.unit {
 	case bytesPerSecond:
-		return config.FormatSize(v) + "/s"
+		return bytesize.Format(v) + "/s"
 	case percent:
 		return formatNumber(v) + "%"
 	}

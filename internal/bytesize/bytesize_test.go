@@ -1,8 +1,8 @@
-package config
+package bytesize
 
 import "testing"
 
-func TestParseSize(t *testing.T) {
+func TestParse(t *testing.T) {
 	tests := []struct {
 		text string
 		want float64
@@ -26,30 +26,30 @@ func TestParseSize(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.text, func(t *testing.T) {
-			got, err := ParseSize(tt.text)
+			got, err := Parse(tt.text)
 			if (err == nil) != tt.ok || tt.ok && got != tt.want {
-				t.Errorf("ParseSize(%q) = %v, %v", tt.text, got, err)
+				t.Errorf("Parse(%q) = %v, %v", tt.text, got, err)
 			}
 		})
 	}
 }
 
-func TestFormatSize(t *testing.T) {
+func TestFormat(t *testing.T) {
 	tests := map[float64]string{
 		0: "0 B", 1: "1 B", 1023: "1023 B", 1024: "1 KiB", 1536: "1.5 KiB", 1 << 20: "1 MiB", 10 << 20: "10 MiB",
 		10_000_000: "10 MB", 1048577: "1048577 B", 1_234_567_890: "1234567890 B", 5 << 40: "5 TiB", 0.5: "0.5 B", 20_000: "20 kB",
 	}
 	for v, want := range tests {
-		if got := FormatSize(v); got != want {
-			t.Errorf("FormatSize(%v) = %q, want %q", v, got, want)
+		if got := Format(v); got != want {
+			t.Errorf("Format(%v) = %q, want %q", v, got, want)
 		}
-		if back, err := ParseSize(want); err != nil || back != v {
+		if back, err := Parse(want); err != nil || back != v {
 			t.Errorf("%q is read back as %v, %v", want, back, err)
 		}
 	}
 }
 
-// FuzzSize checks that ParseSize inverts FormatSize.
+// FuzzSize checks that Parse inverts Format.
 func FuzzSize(f *testing.F) {
 	f.Add(int64(1 << 20))
 	f.Add(int64(1234567))
@@ -58,8 +58,8 @@ func FuzzSize(f *testing.F) {
 		if n < 0 || int64(v) != n {
 			return
 		}
-		if back, err := ParseSize(FormatSize(v)); err != nil || back != v {
-			t.Errorf("%v is written as %q and read back as %v, %v", v, FormatSize(v), back, err)
+		if back, err := Parse(Format(v)); err != nil || back != v {
+			t.Errorf("%v is written as %q and read back as %v, %v", v, Format(v), back, err)
 		}
 	})
 }

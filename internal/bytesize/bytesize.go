@@ -1,4 +1,5 @@
-package config
+// Package bytesize parses and formats byte counts with units.
+package bytesize
 
 import (
 	"fmt"
@@ -15,8 +16,8 @@ type sizeUnit struct {
 var binaryUnits = []sizeUnit{{"TiB", 1 << 40}, {"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}}
 var decimalUnits = []sizeUnit{{"TB", 1e12}, {"GB", 1e9}, {"MB", 1e6}, {"kB", 1e3}}
 
-// ParseSize parses a byte count such as 1048576, 512B, 1.5 GiB or 10MB (decimal).
-func ParseSize(text string) (float64, error) {
+// Parse parses a byte count such as 1048576, 512B, 1.5 GiB or 10MB (decimal).
+func Parse(text string) (float64, error) {
 	number, unit := splitUnit(text)
 	factor, ok := unitBytes(unit)
 	v, err := strconv.ParseFloat(number, 64)
@@ -56,9 +57,9 @@ func unitBytes(unit string) (float64, bool) {
 	return 0, false
 }
 
-// FormatSize formats v bytes exactly, in the largest unit that needs at most two
+// Format formats v bytes exactly, in the largest unit that needs at most two
 // decimals.
-func FormatSize(v float64) string {
+func Format(v float64) string {
 	for _, units := range [][]sizeUnit{binaryUnits, decimalUnits} {
 		for _, u := range units {
 			if n := v / u.bytes; v >= u.bytes && n*100 == math.Trunc(n*100) && n < 1024 {
