@@ -137,6 +137,9 @@ func (s *Store) write(ctx context.Context, changes []Change) error {
 func (s *Store) append(ctx context.Context, changes []Change) (next int64, err error) {
 	records := make([]statelog.Record, len(changes))
 	for i, c := range changes {
+		if err := s.log.RequireFormat(formatOf(c)); err != nil {
+			return 0, err
+		}
 		value, err := json.Marshal(c)
 		if err != nil {
 			return 0, fmt.Errorf("encode %s: %w", c.kind(), err)

@@ -67,6 +67,8 @@ type Config struct {
 	RetentionBytes     int64         // retention.bytes; negative means unlimited
 	AppendTime         bool          // message.timestamp.type=LogAppendTime
 
+	Compact bool // cleanup.policy includes compact
+
 	// Strict makes recovery fail instead of dropping data that may have been
 	// acknowledged, and lets the log use the disk reserve. The metadata log
 	// sets it.
@@ -134,6 +136,11 @@ type Log interface {
 	// Producers lists the tracked idempotent producers, sorted by ID.
 	Producers() ([]Producer, error)
 
+	// RequireFormat durably raises the format of the whole store to at least f.
+	// Call it before appending a record that older formats lack. It does no I/O
+	// once the format is reached.
+	RequireFormat(f Format) error
+
 	// Configure replaces the configuration for subsequent calls.
 	Configure(c Config)
 
@@ -169,7 +176,7 @@ type Read struct {
 // Slice is the result of Log.Read.
 type Slice struct {
 	Records Records // nil if empty; otherwise the caller must release it
-	Next    int64   // the offset after the last record
+	Next    int64   // the offset at which to continue reading
 	Offsets Offsets // at the time of the read
 }
 

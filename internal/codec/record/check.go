@@ -41,11 +41,14 @@ func (b Batch) Check() error {
 	return b.checkHeader()
 }
 
-// checkHeader checks the record count and the codec.
+// checkHeader checks the record count and the codec. Compaction leaves batches
+// with fewer records than offsets, or with none.
 func (b Batch) checkHeader() error {
 	switch {
-	case b.Count() <= 0 || int64(b.LastOffsetDelta())+1 != int64(b.Count()):
+	case b.Count() < 0 || b.LastOffsetDelta() < 0 || b.Count()-1 > b.LastOffsetDelta():
 		return fmt.Errorf("last offset delta %d does not match the record count %d", b.LastOffsetDelta(), b.Count())
+	case b.Count() == 0 && len(b) > HeaderSize:
+		return errTooMany
 	case !b.Codec().known():
 		return fmt.Errorf("unknown compression codec %d", b.Codec())
 	}

@@ -114,6 +114,8 @@ func (b Batch) checkProduced() error {
 		return kafka.Errorf(kafka.InvalidRecord, "%w", err)
 	}
 	switch {
+	case b.Count()-1 != b.LastOffsetDelta():
+		return kafka.Errorf(kafka.InvalidRecord, "last offset delta %d does not match the record count %d", b.LastOffsetDelta(), b.Count())
 	case b.Control():
 		return kafka.Errorf(kafka.InvalidRecord, "clients cannot produce control batches")
 	case b.ProducerID() < -1:

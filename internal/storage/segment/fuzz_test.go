@@ -178,7 +178,7 @@ func withChecksum(raw []byte) []byte {
 // Covers the parsers of leader epochs, meta.properties, topic IDs and start offsets.
 func FuzzSmallFiles(f *testing.F) {
 	f.Add(epochs{{0, 0}, {3, 7}}.encode())
-	f.Add(properties{"cluster", 1, 2, 3, 2}.encode())
+	f.Add(properties{format: 2, clusterID: "cluster", nodeID: 1, epoch: 2, created: 3, validatedEpoch: 2}.encode())
 	f.Add(encodeMetadata(ordersID))
 	f.Add(encodeStart(orders, 5))
 	f.Fuzz(func(t *testing.T, raw []byte) {

@@ -15,8 +15,7 @@ import (
 var ErrKafkaDir = errors.New("belongs to Apache Kafka")
 
 // RejectKafkaDir returns an error that wraps ErrKafkaDir if dir is a data
-// directory of Apache Kafka. Recovery would mistake the offset gaps in its
-// compacted logs for corruption. RejectKafkaDir only reads, and accepts a
+// directory of Apache Kafka. RejectKafkaDir only reads, and accepts a
 // directory that does not exist.
 func RejectKafkaDir(fsys vfs.FS, dir string) error {
 	names, err := fsys.ReadDir(dir)

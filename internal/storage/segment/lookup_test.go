@@ -147,7 +147,8 @@ func TestLookupsAfterIndexIsHalved(t *testing.T) {
 	check := func(l storage.Log) {
 		t.Helper()
 		for i := int64(0); i < n; i += 61 {
-			for r := range readOnce(t, l, i) {
+			batches, _ := readOnce(t, l, storage.Read{Offset: i, AtLeast1: true})
+			for r := range batches[0].Records() {
 				if r.Offset != i || string(r.Value) != fmt.Sprintf("%0250d", i) {
 					t.Fatalf("read at %d returned offset %d, value %q", i, r.Offset, r.Value)
 				}

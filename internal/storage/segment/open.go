@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
 	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
 )
@@ -103,6 +104,7 @@ func (s *Store) open() error {
 		p.validatedEpoch = p.epoch
 	}
 	s.clusterID, s.epoch, s.validatedEpoch = p.clusterID, p.epoch, p.validatedEpoch
+	s.props.Store(&p)
 	s.removeTempFiles()
 	return s.markRunning(p)
 }
@@ -162,7 +164,7 @@ func (s *Store) readProperties() (properties, error) {
 	raw, err := vfs.ReadFile(s.o.FS, path.Join(s.o.Dir, propertiesFile), maxSmallFileBytes)
 	if isNotExist(err) {
 		s.fresh = true
-		p := properties{clusterID: s.o.ClusterID, nodeID: s.o.NodeID, epoch: -1, validatedEpoch: -1}
+		p := properties{format: storage.Format1, clusterID: s.o.ClusterID, nodeID: s.o.NodeID, epoch: -1, validatedEpoch: -1}
 		if p.clusterID == "" {
 			p.clusterID = newClusterID()
 		}

@@ -13,11 +13,16 @@ import (
 
 	"github.com/google/uuid"
 
+	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 )
 
+// formats are the supported values of the version key.
+var formats = map[string]storage.Format{"1": storage.Format1, "2": storage.Format2}
+
 // properties is the content of meta.properties.
 type properties struct {
+	format    storage.Format
 	clusterID string
 	nodeID    int32
 	epoch     int32 // leader epoch of the last startup, or -1
@@ -30,8 +35,8 @@ type properties struct {
 }
 
 func (p properties) encode() []byte {
-	return fmt.Appendf(nil, "version=1\ncluster.id=%s\nnode.id=%d\nleader.epoch=%d\ncreated.ms=%d\nvalidated.epoch=%d\n",
-		p.clusterID, p.nodeID, p.epoch, p.created, p.validatedEpoch)
+	return fmt.Appendf(nil, "version=%d\ncluster.id=%s\nnode.id=%d\nleader.epoch=%d\ncreated.ms=%d\nvalidated.epoch=%d\n",
+		p.format, p.clusterID, p.nodeID, p.epoch, p.created, p.validatedEpoch)
 }
 
 // write replaces meta.properties. If the disk has no space for a temporary file,
@@ -97,8 +102,8 @@ func decodeProperties(raw []byte) (properties, error) {
 		seen[key] = true
 		switch key {
 		case "version":
-			if value != "1" {
-				return p, fmt.Errorf("%s: unsupported version %q (expected 1)", propertiesFile, value)
+			if p.format = formats[value]; p.format == 0 {
+				return p, fmt.Errorf("%s: unsupported version %q (expected 1 or 2)", propertiesFile, value)
 			}
 		case "cluster.id":
 			p.clusterID = value

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"time"
 
 	"kaasd/internal/codec/record"
@@ -174,7 +175,7 @@ func (r *recovery) scanSegment(seg *segment, last bool) (pos int64, reason error
 			}
 		}
 		if err == nil {
-			err = r.checkOffsets(b)
+			err = checkOffsets(b, seg.base, r.end, r.l.tp)
 		}
 		if err != nil {
 			return pos, err
@@ -184,9 +185,12 @@ func (r *recovery) scanSegment(seg *segment, last bool) (pos int64, reason error
 	}
 }
 
-func (r *recovery) checkOffsets(b record.Batch) error {
-	if b.BaseOffset() != r.end || b.LastOffsetDelta() < 0 {
-		return fmt.Errorf("batch starts at offset %d, expected %d", b.BaseOffset(), r.end)
+// checkOffsets checks that b can follow offset end in the segment at base. Any
+// topic may have been compacted in the past, so only internal logs cannot have gaps.
+func checkOffsets(b record.Batch, base, end int64, tp kafka.TopicPartition) error {
+	fits := b.LastOffsetDelta() >= 0 && b.BaseOffset()-base <= math.MaxInt32-int64(b.LastOffsetDelta())
+	if !fits || b.BaseOffset() < end || b.BaseOffset() > end && tp.IsInternal() {
+		return fmt.Errorf("batch starts at offset %d, expected %d", b.BaseOffset(), end)
 	}
 	return nil
 }

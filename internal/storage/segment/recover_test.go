@@ -424,7 +424,7 @@ func TestVerify(t *testing.T) {
 	}
 	edit(t, o.FS, firstSegment, func(b []byte) []byte { b[145] ^= 1; return b })
 	got := verify()
-	if len(got) != 2 || !strings.HasPrefix(got[0], "orders-0/00000000000000000000.log: byte 75, offset 1: checksum is") {
+	if len(got) != 2 || !strings.HasPrefix(got[0], "orders-0/00000000000000000000.log: byte 75, offset 1: checksum mismatch") {
 		t.Errorf("got %q", got)
 	}
 	if err := Verify(o.FS, "/", func(Finding) {}); err == nil {

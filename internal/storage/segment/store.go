@@ -36,6 +36,9 @@ type Store struct {
 	fresh          bool
 	clean          bool // the last shutdown was clean
 
+	propsMu sync.Mutex // serializes writes of meta.properties
+	props   atomic.Pointer[properties]
+
 	files     *fileCache
 	indexes   *indexCache
 	producers *producer.Limiter

@@ -3,7 +3,6 @@ package segment
 import (
 	"bytes"
 	"context"
-	"errors"
 	"hash/crc32"
 	"iter"
 	"testing"
@@ -104,46 +103,46 @@ func values(t testing.TB, l storage.Log, offset int64) []string {
 func valuesAt(t testing.TB, l storage.Log, offset int64) iter.Seq2[int64, string] {
 	return func(yield func(int64, string) bool) {
 		for offset < l.Offsets().HighWatermark {
-			for r := range readOnce(t, l, offset) {
-				if r.Offset < offset {
-					continue
-				}
-				if offset = r.Offset + 1; !yield(r.Offset, string(r.Value)) {
-					return
+			batches, s := readOnce(t, l, storage.Read{Offset: offset, MaxBytes: 1 << 20, AtLeast1: true})
+			for _, b := range batches {
+				for r, err := range b.Records() {
+					if err != nil {
+						t.Fatal(err)
+					}
+					if r.Offset >= offset && !yield(r.Offset, string(r.Value)) {
+						return
+					}
 				}
 			}
+			offset = s.Next
 		}
 	}
 }
 
-// readOnce yields the records of one non-empty read.
-func readOnce(t testing.TB, l storage.Log, offset int64) iter.Seq[record.Record] {
-	return func(yield func(record.Record) bool) {
-		s, err := l.Read(t.Context(), storage.Read{Offset: offset, MaxBytes: 1 << 20, AtLeast1: true})
-		if err != nil || s.Records == nil {
-			t.Fatalf("read at %d: %v", offset, err)
-		}
-		var buf bytes.Buffer
-		n, err := s.Records.WriteTo(&buf)
-		if err != nil || int(n) != s.Records.Size() || int(n) != buf.Len() {
-			t.Fatalf("WriteTo: %d bytes of %d, %v", n, s.Records.Size(), err)
-		}
-		s.Records.Release()
-		for rest := buf.Bytes(); len(rest) > 0; {
-			var b record.Batch
-			if b, rest, err = record.Next(rest); err == nil {
-				err = b.Check()
-			}
-			for r, inside := range b.Records() {
-				if err = errors.Join(err, inside); err != nil {
-					t.Fatal(err)
-				}
-				if !yield(r) {
-					return
-				}
-			}
-		}
+// readOnce returns the batches of one non-empty read.
+func readOnce(t testing.TB, l storage.Log, r storage.Read) ([]record.Batch, storage.Slice) {
+	s, err := l.Read(t.Context(), r)
+	if err != nil || s.Records == nil {
+		t.Fatalf("read at %d: %v", r.Offset, err)
 	}
+	defer s.Records.Release()
+	var buf bytes.Buffer
+	n, err := s.Records.WriteTo(&buf)
+	if err != nil || int(n) != s.Records.Size() || int(n) != buf.Len() {
+		t.Fatalf("WriteTo: %d bytes of %d, %v", n, s.Records.Size(), err)
+	}
+	var batches []record.Batch
+	for rest := buf.Bytes(); len(rest) > 0; {
+		var b record.Batch
+		if b, rest, err = record.Next(rest); err == nil {
+			err = b.Check()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		batches = append(batches, b)
+	}
+	return batches, s
 }
 
 var nop = zap.NewNop()

@@ -6,6 +6,7 @@ import (
 	"path"
 
 	"kaasd/internal/codec/record"
+	"kaasd/internal/kafka"
 	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
 )
@@ -37,14 +38,22 @@ func Verify(fsys vfs.FS, dir string, report func(Finding)) error {
 		return err
 	}
 	v := verifier{fs: fsys, root: dir, report: report}
-	if !vfs.Exists(fsys, path.Join(dir, propertiesFile)) {
+	raw, err := vfs.ReadFile(fsys, path.Join(dir, propertiesFile), maxSmallFileBytes)
+	if isNotExist(err) {
 		return fmt.Errorf("%s is not a data directory: it has no %s", dir, propertiesFile)
+	}
+	if err == nil {
+		_, err = decodeProperties(raw)
+	}
+	if err != nil {
+		return fmt.Errorf("data directory %s: %w", dir, err)
 	}
 	if err := fsys.Locked(path.Join(dir, lockFile)); err != nil {
 		return lockError(dir, err)
 	}
 	for _, name := range names {
-		if _, ok := parsePartitionDir(name); !ok {
+		var ok bool
+		if v.tp, ok = parsePartitionDir(name); !ok {
 			continue
 		}
 		if err := v.partition(name); err != nil {
@@ -58,6 +67,7 @@ type verifier struct {
 	fs     vfs.FS
 	root   string
 	report func(Finding)
+	tp     kafka.TopicPartition
 	end    int64 // offset after the partition's last valid batch; initially -1
 }
 
@@ -108,7 +118,7 @@ func (v *verifier) segment(dir, name string, base int64) error {
 	v.end = base
 	w := newScanner(file, size)
 	defer w.close()
-	pos, err := v.scan(w, file)
+	pos, err := v.scan(w, file, base)
 	if err == nil {
 		return v.indexes(where, base, size, file)
 	}
@@ -117,7 +127,7 @@ func (v *verifier) segment(dir, name string, base int64) error {
 }
 
 // scan returns the position and cause of the first invalid batch.
-func (v *verifier) scan(w *scanner, file vfs.File) (pos int64, err error) {
+func (v *verifier) scan(w *scanner, file vfs.File, base int64) (pos int64, err error) {
 	var scratch record.Batch
 	for {
 		b, err := w.header(pos)
@@ -133,8 +143,8 @@ func (v *verifier) scan(w *scanner, file vfs.File) (pos int64, err error) {
 		if err := scratch.Check(); err != nil {
 			return pos, err
 		}
-		if scratch.BaseOffset() != v.end {
-			return pos, fmt.Errorf("batch starts at offset %d, expected %d", scratch.BaseOffset(), v.end)
+		if err := checkOffsets(scratch, base, v.end, v.tp); err != nil {
+			return pos, err
 		}
 		v.end = scratch.NextOffset()
 		pos += scratch.Size()

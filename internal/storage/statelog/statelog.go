@@ -111,6 +111,9 @@ func (l *Log) Wait(ctx context.Context, offset int64) error {
 	return nil
 }
 
+// RequireFormat durably raises the data format; see storage.Log.RequireFormat.
+func (l *Log) RequireFormat(f storage.Format) error { return l.log.RequireFormat(f) }
+
 // Offsets returns the offsets of the underlying log.
 func (l *Log) Offsets() storage.Offsets { return l.log.Offsets() }
 

@@ -1,0 +1,14 @@
+package storage
+
+// Format is the version of a store's data. A store stays at the lowest version
+// that describes its contents, so a downgrade is possible until a newer feature
+// is used. A release rejects a store whose version it does not know.
+type Format int32
+
+const (
+	// Format1 has logs with consecutive offsets and no transactions.
+	Format1 Format = 1
+	// Format2 adds compacted logs, transactions, and further internal logs and
+	// kinds of internal records.
+	Format2 Format = 2
+)

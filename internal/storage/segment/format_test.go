@@ -1,0 +1,59 @@
+package segment
+
+import (
+	"encoding/binary"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"kaasd/internal/codec/record"
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/vfs"
+)
+
+func TestRequireFormatIsDurable(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	l := openLog(t, openStore(t, testOptions(c, "/data")), defaultConfig())
+	appendBatch(t, l, batch(1, 0, "x"))
+	for _, step := range []struct{ require, want storage.Format }{{1, 1}, {2, 2}, {1, 2}} {
+		must(t, l.RequireFormat(step.require))
+		o := testOptions(c.AfterPowerCut(0), "/data")
+		stop(t, openStore(t, o))
+		if got := openStore(t, o).props.Load().format; got != step.want {
+			t.Errorf("format after requiring %d = %d, want %d", step.require, got, step.want)
+		}
+	}
+}
+
+func TestNewerFormatIsRejected(t *testing.T) {
+	o := killed(t)
+	edit(t, o.FS, "/data/"+propertiesFile, func(b []byte) []byte { b[len("version=")] = '3'; return b })
+	_, openErr := Open(o, nop, nil)
+	for _, err := range []error{openErr, Verify(o.FS, o.Dir, func(Finding) {})} {
+		if err == nil || !strings.Contains(err.Error(), `unsupported version "3"`) {
+			t.Errorf("got %v, want an unsupported version", err)
+		}
+	}
+}
+
+func TestGapsAndSparseBatchesAreValid(t *testing.T) {
+	sparse := func(records int, base int64, lastDelta uint32) record.Batch {
+		b := batch(records, 1000, "kept")
+		b.Stamp(base, 0)
+		binary.BigEndian.PutUint32(b[23:], lastDelta)
+		binary.BigEndian.PutUint32(b[17:], b.Sum())
+		return b
+	}
+	o := killed(t)
+	must(t, vfs.WriteFile(o.FS, firstSegment, slices.Concat(sparse(1, 1, 1), sparse(0, 4, 1))))
+	must(t, Verify(o.FS, o.Dir, func(f Finding) { t.Errorf("verify: %s", f) }))
+	s := openStore(t, o)
+	defer stop(t, s)
+	got := slices.Sorted(maps.Keys(maps.Collect(valuesAt(t, openLog(t, s, smallSegments()), 0))))
+	if diff := cmp.Diff([]int64{1, 6, 7, 8, 9}, got); diff != "" {
+		t.Error(diff)
+	}
+}
