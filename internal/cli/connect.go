@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/internal/admin/webconfig"
 	"kaasd/internal/cli/client"
@@ -27,12 +28,12 @@ func addInputFlag(c *cobra.Command, in *client.Input, name, usage string) {
 	c.Flags().StringVar(&in.Value, name, "", usage)
 }
 
-func (a *app) connect(ctx context.Context, o client.Options) (*client.Cluster, error) {
+func (a *app) connect(ctx context.Context, o client.Options, extra ...kgo.Opt) (*client.Cluster, error) {
 	if o.Bootstrap.Value == "" {
 		o.Bootstrap = client.Input{Name: bootstrapVariable, Value: a.variables()[bootstrapVariable]}
 	}
 	o.Warnf = a.note
-	return client.Connect(ctx, o)
+	return client.Connect(ctx, o, extra...)
 }
 
 func addHTTPFlags(c *cobra.Command, o *client.HTTPOptions) {

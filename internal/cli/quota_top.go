@@ -14,8 +14,8 @@ import (
 	"kaasd/internal/cli/top"
 )
 
-// minTopInterval limits the load that polling puts on the broker.
-const minTopInterval = 100 * time.Millisecond
+// minInterval is the shortest time between two refreshes or progress reports.
+const minInterval = 100 * time.Millisecond
 
 type quotaTop struct {
 	*app
@@ -50,8 +50,8 @@ func newQuotaTop(a *app) *cobra.Command {
 
 func (t *quotaTop) run(c *cobra.Command, _ []string) error {
 	switch {
-	case t.Interval < minTopInterval:
-		return exit.Usagef("--interval: %v is below the minimum of %v", t.Interval, minTopInterval)
+	case t.Interval < minInterval:
+		return exit.Usagef("--interval: %v is below the minimum of %v", t.Interval, minInterval)
 	case !slices.Contains(top.SortOrders, t.Sort):
 		return exit.Usagef("--sort: %q is not one of use, rate, throttle, user", t.Sort)
 	case t.Limit < 1:

@@ -59,10 +59,16 @@ func noArgs(c *cobra.Command, args []string) error {
 // oneArg requires exactly one argument. Errors refer to it as name.
 func oneArg(name string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
+		return errors.Join(atLeastOne(name)(c, args), atMostOne(name)(c, args))
+	}
+}
+
+func atLeastOne(name string) cobra.PositionalArgs {
+	return func(c *cobra.Command, args []string) error {
 		if len(args) == 0 {
 			return exit.Usagef("missing %s (usage: %s %s)", name, c.CommandPath(), name)
 		}
-		return atMostOne(name)(c, args)
+		return nil
 	}
 }
 

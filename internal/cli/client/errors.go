@@ -17,9 +17,9 @@ import (
 	"kaasd/internal/cli/exit"
 )
 
-// requestError classifies the result of a request as success (nil), a rejection
+// RequestError classifies the result of a request as success (nil), a rejection
 // or a missing response.
-func (c *Cluster) requestError(request string, err error) error {
+func (c *Cluster) RequestError(request string, err error) error {
 	if err == nil {
 		return nil
 	}

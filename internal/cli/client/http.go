@@ -86,9 +86,13 @@ const maxResponseSize = 64 << 20
 
 // Get requests path. An error status is not an error.
 func (h *HTTP) Get(ctx context.Context, path string, timeout time.Duration) (Response, error) {
+	return h.do(ctx, http.MethodGet, path, timeout)
+}
+
+func (h *HTTP) do(ctx context.Context, method, path string, timeout time.Duration) (Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, h.URL+path, nil)
+	req, err := http.NewRequestWithContext(ctx, method, h.URL+path, nil)
 	if err != nil {
 		return Response{}, exit.Usagef("--http: %w", err)
 	}
@@ -119,19 +123,50 @@ func (h *HTTP) GetJSON(ctx context.Context, path string, v any) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	switch resp.Status {
-	case http.StatusOK:
-	case http.StatusBadRequest:
-		return nil, exit.Usagef("%s", resp.Summary())
-	case http.StatusUnauthorized, http.StatusTooManyRequests:
-		return nil, exit.Errorf(exit.Rejected, "%s rejected the request: %s (check --http-user and --http-password-file)", h.URL, resp.Summary())
-	default:
-		return nil, fmt.Errorf("%s%s: %d %s", h.URL, path, resp.Status, resp.Summary())
+	if err := h.statusError(path, resp); err != nil {
+		return nil, err
 	}
 	if err := json.Unmarshal(resp.Body, v); err != nil {
 		return nil, fmt.Errorf("%s%s is not a kaasd endpoint: %w", h.URL, path, err)
 	}
 	return resp.Body, nil
+}
+
+// Reload makes the broker reload its files, and returns one line for each.
+func (h *HTTP) Reload(ctx context.Context) ([]string, error) {
+	const path = "/-/reload"
+	resp, err := h.do(ctx, http.MethodPost, path, time.Minute) // large files take seconds
+	if err != nil {
+		return nil, err
+	}
+	lines := strings.Split(strings.TrimSpace(string(resp.Body)), "\n")
+	if resp.Status != http.StatusUnprocessableEntity {
+		return lines, h.statusError(path, resp)
+	}
+	var errs []error
+	for _, line := range lines {
+		errs = append(errs, errors.New(line))
+	}
+	return nil, exit.Join(exit.Input, errs)
+}
+
+// ErrNotFound is wrapped by the error for a path that the broker does not serve.
+var ErrNotFound = errors.New("404 not found")
+
+func (h *HTTP) statusError(path string, resp Response) error {
+	switch resp.Status {
+	case http.StatusOK:
+		return nil
+	case http.StatusBadRequest:
+		return exit.Usagef("%s", resp.Summary())
+	case http.StatusUnauthorized, http.StatusTooManyRequests:
+		return exit.Errorf(exit.Rejected, "%s rejected the request: %s (check --http-user and --http-password-file)", h.URL, resp.Summary())
+	case http.StatusForbidden:
+		return exit.Errorf(exit.Rejected, "%s rejected the request: %s", h.URL, resp.Summary())
+	case http.StatusNotFound:
+		return fmt.Errorf("%s%s: %w", h.URL, path, ErrNotFound)
+	}
+	return fmt.Errorf("%s%s: %d %s", h.URL, path, resp.Status, resp.Summary())
 }
 
 // explainHTTPError returns the suffix of a "cannot reach" message.

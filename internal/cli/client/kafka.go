@@ -34,12 +34,13 @@ type Cluster struct {
 
 // Connect connects and authenticates. If the options allow several SASL
 // mechanisms, it tries each, because the user may have credentials for only one.
-func Connect(ctx context.Context, o Options) (*Cluster, error) {
+func Connect(ctx context.Context, o Options, extra ...kgo.Opt) (*Cluster, error) {
 	s, err := o.resolve()
 	if err != nil {
 		return nil, err
 	}
 	opts := []kgo.Opt{kgo.ClientID(s.clientID), kgo.RequestTimeoutOverhead(timeout), kgo.RetryTimeout(2 * timeout)}
+	opts = append(opts, extra...)
 	if s.tls != nil {
 		opts = append(opts, kgo.DialTLSConfig(s.tls))
 	}
@@ -58,10 +59,13 @@ func Connect(ctx context.Context, o Options) (*Cluster, error) {
 			return c, err
 		}
 	}
-	if failed != nil && s.login.password != strings.TrimSpace(s.login.password) {
+	if failed == nil {
+		return nil, unsupported
+	}
+	if s.login.password != strings.TrimSpace(s.login.password) {
 		failed = fmt.Errorf("%w; the password starts or ends with whitespace", failed)
 	}
-	return nil, cmp.Or(failed, unsupported)
+	return nil, fmt.Errorf("authentication failed for user %q: %w", s.login.user, failed)
 }
 
 // Dial creates a client with the given options and waits until a broker responds.
@@ -90,7 +94,7 @@ func (c *Cluster) waitReachable(ctx context.Context) error {
 			return nil
 		}
 		if _, ok := errors.AsType[*kerr.Error](err); ok {
-			return c.requestError("the login", err)
+			return c.RequestError("the login", err)
 		}
 		if reason := explainTLSError(err); reason != "" {
 			return exit.Errorf(exit.Unreachable, "cannot reach %s: %s", c.Address, reason)
@@ -117,11 +121,5 @@ func (c *Cluster) admin() *kadm.Client { return kadm.NewClient(c.Client) }
 // ID returns the cluster ID.
 func (c *Cluster) ID(ctx context.Context) (string, error) {
 	metadata, err := c.admin().BrokerMetadata(ctx)
-	return metadata.Cluster, c.requestError("the metadata request", err)
-}
-
-// CreateTopics creates topics with one partition and one replica.
-func (c *Cluster) CreateTopics(ctx context.Context, topics ...string) error {
-	results, err := c.admin().CreateTopics(ctx, 1, 1, nil, topics...)
-	return c.requestError("the request to create topics", cmp.Or(err, results.Error()))
+	return metadata.Cluster, c.RequestError("the metadata request", err)
 }

@@ -22,6 +22,7 @@ type Input struct{ Name, Value string }
 type Options struct {
 	Bootstrap        Input // comma-separated host:port; the default is localhost:9092
 	CommandConfig    Input // path of a Java or librdkafka client properties file
+	ClientID         string
 	SASLUser         string
 	SASLPasswordFile string
 	CAFile           string // enables TLS
@@ -54,7 +55,7 @@ func (o Options) resolve() (s settings, err error) {
 	for _, key := range ignoredProperties {
 		o.warnIgnored(props.get(key), "not supported")
 	}
-	s.clientID = cmp.Or(props.get("client.id").value, "kaasd-cli")
+	s.clientID = cmp.Or(o.ClientID, props.get("client.id").value, "kaasd-cli")
 	if s.address, err = o.address(props); err != nil {
 		return s, err
 	}

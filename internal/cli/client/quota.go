@@ -23,7 +23,7 @@ func (c *Cluster) DescribeQuotas(ctx context.Context, e clientquota.Entity) ([]c
 	}
 	described, err := c.admin().DescribeClientQuotas(ctx, len(e) > 0, filter)
 	if err != nil {
-		return nil, c.requestError("the request to describe quotas", err)
+		return nil, c.RequestError("the request to describe quotas", err)
 	}
 	quotas := make([]clientquota.Quota, len(described))
 	for i, d := range described {
@@ -67,7 +67,7 @@ func (c *Cluster) AlterQuotas(ctx context.Context, alterations []clientquota.Alt
 	}
 	results, err := send(ctx, entries)
 	if err != nil {
-		return nil, c.requestError("the change", err)
+		return nil, c.RequestError("the change", err)
 	}
 	rejected := map[string]error{}
 	for _, r := range results {

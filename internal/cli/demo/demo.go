@@ -18,6 +18,7 @@ import (
 
 	"kaasd/internal/admin"
 	"kaasd/internal/broker"
+	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
@@ -130,7 +131,12 @@ func (d *Demo) setUp(ctx context.Context) error {
 	if err := c.AlterQuota(ctx, override, false); err != nil {
 		return err
 	}
-	return c.CreateTopics(ctx, d.alice.topic(), d.bob.topic(), d.carol.topic())
+	for _, u := range d.users() {
+		if err := c.CreateTopic(ctx, client.Topic{Name: u.topic(), Partitions: 1, Replicas: 1}, nil); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Measure produces as all users at once for the given duration, then consumes

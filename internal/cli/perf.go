@@ -1,0 +1,161 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"kaasd/internal/bytesize"
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/clientquota"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
+	"kaasd/internal/cli/perf"
+)
+
+const (
+	maxPerfBytes = 1 << 50
+	maxPerfBatch = 64 << 20
+	perfHelp     = `
+
+Progress goes to stderr and the total to stdout. Sizes count record keys and
+values. Quotas also count protocol headers, so a throttled rate is slightly below
+its quota.`
+)
+
+func newPerf(a *app) *cobra.Command {
+	return group(a, "perf", "generate load and measure throughput and throttling", newPerfProduce(a), newPerfConsume(a))
+}
+
+func newPerfProduce(a *app) *cobra.Command {
+	producer := &perf.Producer{RecordSize: 1 << 10, BatchSize: 64 << 10}
+	c := &cobra.Command{
+		Use:   "produce",
+		Short: "produce records and report the rate",
+		Long:  "Produce random, uncompressed records until --bytes or --duration is reached." + perfHelp,
+		Example: `  kaasd perf produce --topic orders --bytes 16MiB
+  kaasd perf produce --topic orders --client-id loader --rate 5MiB --duration 1m`,
+		PreRunE: func(*cobra.Command, []string) error {
+			if producer.Bytes == 0 && producer.Duration == 0 { // would fill the broker's disk
+				return exit.Usagef("--bytes or --duration is required (such as --bytes 16MiB)")
+			}
+			return nil
+		},
+	}
+	c.Flags().Var(sizeFlag{&producer.RecordSize, maxPerfBatch}, "record-size", "size of each record's value")
+	c.Flags().Var(sizeFlag{&producer.BatchSize, maxPerfBatch}, "batch-size", "maximum size of a record batch")
+	c.Flags().Var(sizeFlag{&producer.Rate, maxPerfBytes}, "rate", "target rate in bytes per second (default unlimited)")
+	return (&perfCommand{app: a, verb: "produced", options: &producer.Options, load: producer}).bind(c)
+}
+
+func newPerfConsume(a *app) *cobra.Command {
+	consumer := &perf.Consumer{}
+	c := &cobra.Command{
+		Use:     "consume",
+		Short:   "consume records and report the rate",
+		Long:    "Consume a topic from its start to its current end, without a consumer group." + perfHelp,
+		Example: "  kaasd perf consume --topic orders",
+	}
+	c.Flags().BoolVar(&consumer.Follow, "follow", false, "wait for new records at the end of the topic")
+	return (&perfCommand{app: a, verb: "consumed", options: &consumer.Options, load: consumer}).bind(c)
+}
+
+// perfCommand implements perf produce and perf consume.
+type perfCommand struct {
+	*app
+	verb    string
+	kafka   client.Options
+	options *perf.Options // of load
+	load    interface {
+		Run(context.Context, perf.Dialer) (perf.Stats, error)
+	}
+}
+
+func (p *perfCommand) bind(c *cobra.Command) *cobra.Command {
+	c.Args, c.RunE = noArgs, p.run
+	addKafkaFlags(c, &p.kafka)
+	c.Flags().StringVar(&p.kafka.ClientID, "client-id", "", "client ID (default client.id of --command-config, or kaasd-cli)")
+	c.Flags().StringVar(&p.options.Topic, "topic", "", "topic name (required)")
+	c.Flags().Var(sizeFlag{&p.options.Bytes, maxPerfBytes}, "bytes", "stop after this many bytes, such as 16MiB")
+	c.Flags().DurationVar(&p.options.Duration, "duration", 0, "stop after this time")
+	c.Flags().DurationVar(&p.options.Interval, "interval", time.Second, "time between progress reports")
+	c.Flags().DurationVar(&p.options.Timeout, "timeout", 30*time.Second, "fail after this time without progress, unless throttled; 0 waits forever")
+	return c
+}
+
+func (p *perfCommand) run(c *cobra.Command, _ []string) error {
+	switch o := p.options; {
+	case o.Topic == "":
+		return exit.Usagef("--topic is required")
+	case o.Duration < 0 || o.Timeout < 0:
+		return exit.Usagef("--duration and --timeout must not be negative")
+	case o.Interval < minInterval:
+		return exit.Usagef("--interval: %v is below the minimum of %v", o.Interval, minInterval)
+	}
+	ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	p.options.Progress = p.printProgress
+	stats, err := p.load.Run(ctx, func(ctx context.Context, opts ...kgo.Opt) (*client.Cluster, error) {
+		return p.connect(ctx, p.kafka, opts...)
+	})
+	if err != nil && stats.Records == 0 {
+		return err
+	}
+	return errors.Join(err, p.printTotal(stats))
+}
+
+func (p *perfCommand) printProgress(total, last perf.Stats) {
+	p.note("%6.1f s  %9s  %9s/s  %8.0f records/s  throttled %3.0f%%", total.Elapsed.Seconds(), output.ApproxSize(float64(total.Bytes)),
+		output.ApproxSize(last.PerSecond(last.Bytes)), last.PerSecond(last.Records), last.ThrottledPercent())
+}
+
+func (p *perfCommand) printTotal(s perf.Stats) error {
+	if p.json() {
+		return p.printJSON(map[string]any{
+			"topic": p.options.Topic, "records": s.Records, "bytes": s.Bytes, "seconds": s.Elapsed.Seconds(),
+			"bytes_per_second": s.PerSecond(s.Bytes), "records_per_second": s.PerSecond(s.Records), "throttled_seconds": s.Throttled.Seconds(),
+		})
+	}
+	throttled := "not throttled"
+	if s.Throttled > 0 {
+		throttled = fmt.Sprintf("throttled for %.1f s", s.Throttled.Seconds())
+	}
+	p.printLine("%s %s (%s) in %.1f s: %s/s, %s", p.verb, output.Count(int(s.Records), "record", "records"),
+		output.ApproxSize(float64(s.Bytes)), s.Elapsed.Seconds(), output.ApproxSize(s.PerSecond(s.Bytes)), throttled)
+	return nil
+}
+
+// sizeFlag is a pflag.Value for a positive size or byte rate.
+type sizeFlag struct {
+	value *int64
+	max   float64
+}
+
+func (f sizeFlag) Type() string { return "size" }
+
+func (f sizeFlag) String() string {
+	if *f.value == 0 {
+		return ""
+	}
+	return bytesize.Format(float64(*f.value))
+}
+
+func (f sizeFlag) Set(text string) error {
+	v, err := clientquota.Produce.Parse(text)
+	if err != nil {
+		return err
+	}
+	if v < 1 || v > f.max {
+		return fmt.Errorf("%q is not between 1 B and %s", text, bytesize.Format(f.max))
+	}
+	*f.value = int64(math.Round(v))
+	return nil
+}

@@ -1,0 +1,77 @@
+package perf
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"kaasd/internal/cli/client"
+)
+
+// batchOverhead exceeds the size of the batch and record headers.
+const batchOverhead = 1024
+
+// Producer sends uncompressed records of random bytes, with idempotence and acks=all.
+type Producer struct {
+	Options
+	RecordSize int64
+	BatchSize  int64 // raised to fit one record
+	Rate       int64 // bytes per second; 0 is unlimited
+}
+
+// Run produces until a limit is reached. It lets the broker auto-create the topic.
+func (p Producer) Run(ctx context.Context, dial Dialer) (Stats, error) {
+	var m meter
+	batch := max(p.BatchSize, p.RecordSize+batchOverhead)
+	c, err := dial.metered(ctx, &m, kgo.DefaultProduceTopic(p.Topic), kgo.AllowAutoTopicCreation(),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(int32(batch)),
+		kgo.MaxBufferedBytes(int(16*batch)), kgo.MetadataMinAge(100*time.Millisecond))
+	if err != nil {
+		return Stats{}, err
+	}
+	defer c.Close()
+	if p.Timeout > 0 {
+		p.Timeout += p.timeFor(p.RecordSize)
+	}
+	return p.measure(ctx, &m, func(ctx context.Context) error {
+		return c.RequestError("the records for topic "+p.Topic, p.send(ctx, c, &m))
+	})
+}
+
+func (p Producer) send(ctx context.Context, c *client.Cluster, m *meter) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	acknowledged := func(r *kgo.Record, err error) {
+		if err != nil {
+			fail(err)
+			return
+		}
+		m.add(time.Now(), int64(len(r.Value)))
+	}
+	value := make([]byte, p.RecordSize)
+	rand.Read(value)
+	start := time.Now()
+	for sent := int64(0); (p.Bytes == 0 || sent < p.Bytes) && ctx.Err() == nil; sent += p.RecordSize {
+		if wait := p.timeFor(sent) - time.Since(start); wait > 0 {
+			select {
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			case <-time.After(wait):
+			}
+		}
+		c.Produce(ctx, &kgo.Record{Value: value}, acknowledged)
+	}
+	err := c.Flush(ctx)
+	return cmp.Or(context.Cause(ctx), err)
+}
+
+// timeFor returns how long sending the bytes takes at p.Rate.
+func (p Producer) timeFor(bytes int64) time.Duration {
+	if p.Rate == 0 {
+		return 0
+	}
+	return time.Duration(float64(bytes) / float64(p.Rate) * float64(time.Second))
+}
