@@ -1,4 +1,4 @@
-package main
+package integration
 
 import (
 	"os"
@@ -14,7 +14,7 @@ import (
 // knownMetrics returns the metric names in the golden files of the integration tests.
 func knownMetrics(t *testing.T) map[string]bool {
 	t.Helper()
-	lists, err := filepath.Glob(filepath.Join("..", "..", "test", "integration", "testdata", "metrics*.txt"))
+	lists, err := filepath.Glob(filepath.Join("testdata", "metrics*.txt"))
 	if err != nil || len(lists) == 0 {
 		t.Fatalf("found no golden files: %v", err)
 	}
