@@ -1,4 +1,4 @@
-# Builds kaasd as one static binary and puts nothing else into the image.
+# Builds a distroless image with the static kaasd binary and its default config.
 FROM --platform=$BUILDPLATFORM docker.io/library/golang:1.26 AS build
 # No defaults: in BuildKit they would override the values of --platform.
 ARG TARGETOS

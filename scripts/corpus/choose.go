@@ -5,50 +5,48 @@ import (
 	"maps"
 )
 
-// block is a piece of code that runs as a whole, as a coverage profile names
-// it: file, first and last place.
+// block identifies a basic block in a coverage profile by file and position range.
 type block string
 
 type blocks map[block]bool
 
-// input is a file that a target can be run with.
+// input is a fuzz corpus file.
 type input struct {
-	name    string
-	text    []byte // in Go's format
-	reaches blocks
+	name   string
+	text   []byte // in Go's corpus file format
+	covers blocks
 }
 
-// small is how many bytes an input may have before another that reaches the
-// same is taken, however much more this one reaches.
-const small = 4 << 10
+// maxSmallInput is the size above which an input is chosen only for blocks that no small
+// input covers.
+const maxSmallInput = 4 << 10
 
-// choose picks inputs that together reach every block that one of them reaches
-// and that is not known: each time the one with the most new blocks, of equals
-// the smallest. It stops when there are most of them.
-func choose(inputs []input, known blocks, most int) []input {
-	reached := maps.Clone(known)
+// choose greedily picks up to limit inputs to cover the blocks missing from known. Ties
+// go to the smaller input.
+func choose(inputs []input, known blocks, limit int) []input {
+	covered := maps.Clone(known)
 	var chosen []input
 	for _, large := range []bool{false, true} {
-		for len(chosen) < most {
-			best, gain := richest(inputs, reached, large)
+		for len(chosen) < limit {
+			best, gain := bestInput(inputs, covered, large)
 			if gain == 0 {
 				break
 			}
 			chosen = append(chosen, best)
-			maps.Copy(reached, best.reaches)
+			maps.Copy(covered, best.covers)
 		}
 	}
 	return chosen
 }
 
-// richest is the small or large input with the most blocks that are not
-// reached, and how many those are.
-func richest(inputs []input, reached blocks, large bool) (best input, gain int) {
+// bestInput returns the input of the given size class that covers the most new blocks,
+// and their number.
+func bestInput(inputs []input, covered blocks, large bool) (best input, gain int) {
 	for _, in := range inputs {
-		if (len(in.text) > small) != large {
+		if (len(in.text) > maxSmallInput) != large {
 			continue
 		}
-		n := in.reaches.without(reached)
+		n := in.covers.countMissingFrom(covered)
 		if c := cmp.Or(cmp.Compare(gain, n), cmp.Compare(len(in.text), len(best.text)), cmp.Compare(in.name, best.name)); c < 0 {
 			best, gain = in, n
 		}
@@ -56,8 +54,8 @@ func richest(inputs []input, reached blocks, large bool) (best input, gain int) 
 	return best, gain
 }
 
-// without counts the blocks that are not in other.
-func (b blocks) without(other blocks) int {
+// countMissingFrom counts the blocks that are not in other.
+func (b blocks) countMissingFrom(other blocks) int {
 	n := 0
 	for k := range b {
 		if !other[k] {

@@ -9,50 +9,49 @@ import (
 	"path/filepath"
 )
 
-// corpus is what there is of inputs for one target.
+// corpus holds the inputs of one fuzz target.
 type corpus struct {
-	room   *room
+	pkg    *fuzzPackage
 	target string
-	cache  string // folder of Go's cache
+	cache  string // the target's directory in the Go fuzz cache
 	failed []error
 }
 
-// kept is the folder in which go test looks for inputs.
-func (c *corpus) kept() string { return filepath.Join(c.room.Dir, "testdata", "fuzz", c.target) }
+// seedDir returns the directory from which go test reads inputs.
+func (c *corpus) seedDir() string { return filepath.Join(c.pkg.Dir, "testdata", "fuzz", c.target) }
 
-// grow chooses from the cache and writes what is chosen. It says how many inputs
-// were tried and which were chosen.
-func (c *corpus) grow(stage string) (tried int, chosen []input, err error) {
-	known, err := c.room.run(c.room.Dir, "^"+c.target+"$")
+// grow copies cached inputs that add coverage to seedDir.
+func (c *corpus) grow(workDir string) (tried int, chosen []input, err error) {
+	known, err := c.pkg.run(c.pkg.Dir, "^"+c.target+"$")
 	if err != nil {
-		return 0, nil, fmt.Errorf("the seeds of %s in %s: %w", c.target, c.room.ImportPath, err)
+		return 0, nil, fmt.Errorf("run seeds of %s in %s: %w", c.target, c.pkg.ImportPath, err)
 	}
-	inputs, err := c.measure(stage)
+	inputs, err := c.measure(workDir)
 	if err != nil {
 		return 0, nil, err
 	}
-	chosen = choose(inputs, known, most)
+	chosen = choose(inputs, known, maxNewInputs)
 	for _, in := range chosen {
-		if err := write(c.kept(), in.name, in.text); err != nil {
+		if err := write(c.seedDir(), in.name, in.text); err != nil {
 			return 0, nil, err
 		}
 	}
 	return len(inputs), chosen, nil
 }
 
-// measure runs the inputs of the cache that are not kept, each alone, but for
-// those that hold a private key.
-func (c *corpus) measure(stage string) ([]input, error) {
+// measure returns the coverage of each cached input, skipping those that are already
+// saved or contain a private key.
+func (c *corpus) measure(workDir string) ([]input, error) {
 	entries, err := os.ReadDir(c.cache)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	if err := c.furnish(stage); err != nil {
+	if err := c.linkTestdata(workDir); err != nil {
 		return nil, err
 	}
 	var all []input
 	for _, e := range entries {
-		if _, err := os.Stat(filepath.Join(c.kept(), e.Name())); err == nil {
+		if _, err := os.Stat(filepath.Join(c.seedDir(), e.Name())); err == nil {
 			continue
 		}
 		text, err := os.ReadFile(filepath.Join(c.cache, e.Name()))
@@ -60,30 +59,30 @@ func (c *corpus) measure(stage string) ([]input, error) {
 			return nil, err
 		}
 		if bytes.Contains(text, []byte("PRIVATE KEY")) {
-			continue // made for a test, but who finds it cannot know
+			continue // a test key would look like a leaked secret
 		}
-		reached, err := c.try(e.Name(), text, stage)
+		covered, err := c.runInput(e.Name(), text, workDir)
 		if err != nil {
-			c.failed = append(c.failed, fmt.Errorf("%s of %s in %s: %w", filepath.Join(c.cache, e.Name()), c.target, c.room.ImportPath, err))
+			c.failed = append(c.failed, fmt.Errorf("%s of %s in %s: %w", filepath.Join(c.cache, e.Name()), c.target, c.pkg.ImportPath, err))
 			continue
 		}
-		all = append(all, input{e.Name(), text, reached})
+		all = append(all, input{e.Name(), text, covered})
 	}
 	return all, nil
 }
 
-// furnish gives a folder the testdata of the room but for its inputs.
-func (c *corpus) furnish(stage string) error {
-	if err := os.MkdirAll(filepath.Join(stage, "testdata"), 0o700); err != nil {
+// linkTestdata links the package's testdata, except the fuzz corpus, into workDir.
+func (c *corpus) linkTestdata(workDir string) error {
+	if err := os.MkdirAll(filepath.Join(workDir, "testdata"), 0o700); err != nil {
 		return err
 	}
-	there, err := filepath.Glob(filepath.Join(c.room.Dir, "testdata", "*"))
+	paths, err := filepath.Glob(filepath.Join(c.pkg.Dir, "testdata", "*"))
 	if err != nil {
 		return err
 	}
-	for _, path := range there {
+	for _, path := range paths {
 		if name := filepath.Base(path); name != "fuzz" {
-			if err := os.Symlink(path, filepath.Join(stage, "testdata", name)); err != nil {
+			if err := os.Symlink(path, filepath.Join(workDir, "testdata", name)); err != nil {
 				return err
 			}
 		}
@@ -91,17 +90,17 @@ func (c *corpus) furnish(stage string) error {
 	return nil
 }
 
-// try runs one input on the stage.
-func (c *corpus) try(name string, text []byte, stage string) (blocks, error) {
-	fuzz := filepath.Join(stage, "testdata", "fuzz")
+// runInput runs one input in workDir and returns its coverage.
+func (c *corpus) runInput(name string, text []byte, workDir string) (blocks, error) {
+	fuzz := filepath.Join(workDir, "testdata", "fuzz")
 	defer os.RemoveAll(fuzz)
 	if err := write(filepath.Join(fuzz, c.target), name, text); err != nil {
 		return nil, err
 	}
-	return c.room.run(stage, "^"+c.target+"$/^"+name+"$")
+	return c.pkg.run(workDir, "^"+c.target+"$/^"+name+"$")
 }
 
-// write puts an input into a folder, which it makes.
+// write saves an input, creating dir if needed.
 func write(dir, name string, text []byte) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err

@@ -11,20 +11,18 @@ import (
 	"strings"
 )
 
-// most is how many inputs of a target one run keeps at most.
-const most = 25
+// maxNewInputs limits the inputs saved per target and run.
+const maxNewInputs = 25
 
 func main() {
-	if err := keep(os.Stdout, append(os.Args[1:], ".")[0]); err != nil {
+	if err := run(os.Stdout, append(os.Args[1:], ".")[0]); err != nil {
 		fmt.Fprintln(os.Stderr, "corpus:", err)
 		os.Exit(1)
 	}
 }
 
-// keep lets the corpus of all targets that match grow, and tells of each how many
-// inputs of the cache were tried, how many of them it kept, and how large those
-// are.
-func keep(out io.Writer, only string) error {
+// run extends the corpus of each matching target and prints a summary table.
+func run(out io.Writer, only string) error {
 	match, err := regexp.Compile(only)
 	if err != nil {
 		return err
@@ -33,36 +31,36 @@ func keep(out io.Writer, only string) error {
 	if err != nil {
 		return fmt.Errorf("go env: %w", err)
 	}
-	found, err := rooms(match)
+	found, err := findPackages(match)
 	if err != nil {
 		return err
 	}
 	var failed []error
 	fmt.Fprintf(out, format, "package", "target", "tried", "kept", "bytes")
-	for _, r := range found {
-		faults, err := r.grow(out, filepath.Join(strings.TrimSpace(string(cache)), "fuzz"))
+	for _, p := range found {
+		errs, err := p.grow(out, filepath.Join(strings.TrimSpace(string(cache)), "fuzz"))
 		if err != nil {
 			return err
 		}
-		failed = append(failed, faults...)
+		failed = append(failed, errs...)
 	}
 	return errors.Join(failed...)
 }
 
 const format = "%-32s %-24s %8v %8v %8v\n"
 
-// grow lets the corpus of each target of the room grow.
-func (r *room) grow(out io.Writer, cache string) (failed []error, err error) {
+// grow extends the corpus of each target in the package.
+func (p *fuzzPackage) grow(out io.Writer, cache string) (failed []error, err error) {
 	dir, err := os.MkdirTemp("", "corpus")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	if err := r.build(dir); err != nil {
+	if err := p.build(dir); err != nil {
 		return nil, err
 	}
-	for _, target := range r.targets {
-		c := corpus{room: r, target: target, cache: filepath.Join(cache, r.ImportPath, target)}
+	for _, target := range p.targets {
+		c := corpus{pkg: p, target: target, cache: filepath.Join(cache, p.ImportPath, target)}
 		tried, chosen, err := c.grow(filepath.Join(dir, target))
 		if err != nil {
 			return nil, err
@@ -71,7 +69,7 @@ func (r *room) grow(out io.Writer, cache string) (failed []error, err error) {
 		for _, in := range chosen {
 			bytes += len(in.text)
 		}
-		fmt.Fprintf(out, format, r.ImportPath, target, tried, len(chosen), bytes)
+		fmt.Fprintf(out, format, p.ImportPath, target, tried, len(chosen), bytes)
 		failed = append(failed, c.failed...)
 	}
 	return failed, nil

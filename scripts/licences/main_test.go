@@ -9,8 +9,7 @@ import (
 	"testing"
 )
 
-// Every module of the binary has a licence that lets it be there.
-func TestModulesOfKaasd(t *testing.T) {
+func TestDependenciesArePermissive(t *testing.T) {
 	var out strings.Builder
 	if err := check(&out, "kaasd/cmd/kaasd"); err != nil {
 		t.Error(err)
@@ -35,10 +34,10 @@ const (
 
 func TestModule(t *testing.T) {
 	for _, c := range []struct {
-		name  string
-		files map[string]string
-		want  []string
-		fault string // part of it; empty for none
+		name    string
+		files   map[string]string
+		want    []string
+		wantErr string // substring; empty for success
 	}{
 		{"MIT", map[string]string{"LICENSE": mit}, []string{"MIT"}, ""},
 		{"Apache", map[string]string{"LICENSE.txt": apache, "NOTICE": "by somebody"}, []string{"Apache-2.0"}, ""},
@@ -50,7 +49,7 @@ func TestModule(t *testing.T) {
 		{"MPL", map[string]string{"LICENSE": mpl}, []string{"MPL-2.0"}, "has MPL-2.0 in LICENSE"},
 		{"GPL", map[string]string{"COPYING": gpl}, []string{"GPL"}, "has GPL in COPYING"},
 		{"LGPL beside MIT", map[string]string{"COPYING.LESSER": lgpl, "LICENSE": mit}, []string{"LGPL", "MIT"}, "has LGPL in COPYING.LESSER"},
-		{"unknown", map[string]string{"LICENSE": "Do what you like, unless you are my neighbour."}, nil, "the text of LICENSE, which is not known"},
+		{"unknown", map[string]string{"LICENSE": "Do what you like, unless you are my neighbour."}, nil, "unrecognised text in LICENSE"},
 		{"unknown beside MIT", map[string]string{"LICENSE": mit, "LICENSE.extra": "And pay."}, []string{"MIT"}, "LICENSE.extra"},
 		{"none", map[string]string{"README": mit}, nil, "has no licence"},
 		{"not downloaded", nil, nil, "go mod download"},
@@ -69,8 +68,8 @@ func TestModule(t *testing.T) {
 			if !slices.Equal(got, c.want) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
-			if (err != nil) != (c.fault != "") || err != nil && !strings.Contains(err.Error(), c.fault) {
-				t.Errorf("got error %v, want one with %q", err, c.fault)
+			if (err != nil) != (c.wantErr != "") || err != nil && !strings.Contains(err.Error(), c.wantErr) {
+				t.Errorf("got error %v, want one with %q", err, c.wantErr)
 			}
 		})
 	}

@@ -11,13 +11,13 @@ import (
 	"strings"
 )
 
-// module is one that the binary is built of.
+// module is a dependency of the binary.
 type module struct {
 	path, version string
 	dir           string // in the module cache
 }
 
-// modules are those that a package of this module needs, in order.
+// modules returns the external modules that pkg depends on, sorted by path.
 func modules(pkg string) ([]module, error) {
 	list := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Path}}\t{{.Version}}\t{{.Dir}}{{end}}{{end}}", pkg)
 	out, err := list.Output()
@@ -35,24 +35,24 @@ func modules(pkg string) ([]module, error) {
 		}
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("%s needs no module", pkg)
+		return nil, fmt.Errorf("%s has no module dependencies", pkg)
 	}
 	return all, nil
 }
 
-// licenceFile is how a file with a licence is called.
+// licenceFile matches the names of licence files.
 var licenceFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|unlicense)([-._].*)?$`)
 
-// licences reads those of the module and judges them.
+// licences returns the module's licences, and an error unless all are allowed.
 func (m module) licences() (names []string, err error) {
 	if m.dir == "" {
-		return nil, errors.New("is not in the module cache (go mod download brings it)")
+		return nil, errors.New("is not in the module cache (run go mod download)")
 	}
 	entries, err := os.ReadDir(m.dir)
 	if err != nil {
 		return nil, err
 	}
-	var refused []string
+	var rejected []string
 	for _, e := range entries {
 		if e.IsDir() || !licenceFile.MatchString(e.Name()) {
 			continue
@@ -63,20 +63,20 @@ func (m module) licences() (names []string, err error) {
 		}
 		found := recognise(string(text))
 		if len(found) == 0 {
-			refused = append(refused, "the text of "+e.Name()+", which is not known")
+			rejected = append(rejected, "unrecognised text in "+e.Name())
 		}
 		for _, l := range found {
 			names = append(names, l.name)
 			if !l.allowed {
-				refused = append(refused, l.name+" in "+e.Name())
+				rejected = append(rejected, l.name+" in "+e.Name())
 			}
 		}
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
 	switch {
-	case len(refused) > 0:
-		return names, fmt.Errorf("has %s", strings.Join(refused, " and "))
+	case len(rejected) > 0:
+		return names, fmt.Errorf("has %s", strings.Join(rejected, " and "))
 	case len(names) == 0:
 		return nil, errors.New("has no licence")
 	}

@@ -21,27 +21,27 @@ import (
 )
 
 const (
-	password  = "a right password" // of user
+	password  = "a right password"
 	mechanism = kafka.ScramSHA512
-	nonce     = "abcdefghijklmnop" // of the client
+	nonce     = "abcdefghijklmnop" // SCRAM client nonce
 )
 
-// visit is a connection that a client makes, and what it does there.
-type visit struct {
+// workload is what a client does on each new connection.
+type workload struct {
 	name, address string
-	does          func(session) error
+	run           func(session) error
 }
 
-// cost prints the processor time of the broker for each of several kinds of
-// connections, a line a round, and fails when the median of a SCRAM log-in is
-// more than allowed above that of a connection on which nothing is said.
+// cost prints the broker's CPU time per connection for each workload, one line per
+// round. It fails if the median cost of a SCRAM login, excluding the connection itself,
+// exceeds --allowed.
 func cost(args []string) error {
 	flags := flag.NewFlagSet("flood cost", flag.ContinueOnError)
-	binary := flags.String("kaasd", "dist/kaasd", "the `binary` to log in to")
-	times := flags.Int("times", 2000, "connections of each kind in a round")
-	rounds := flags.Int("rounds", 5, "how often")
-	atOnce := flags.Int("at-once", 8, "clients at the same time")
-	allowed := flags.Duration("allowed", 200*time.Microsecond, "processor time for a log-in")
+	binary := flags.String("kaasd", "dist/kaasd", "kaasd `binary` to test")
+	times := flags.Int("times", 2000, "connections per workload and round")
+	rounds := flags.Int("rounds", 5, "number of rounds")
+	concurrency := flags.Int("at-once", 8, "number of concurrent clients")
+	allowed := flags.Duration("allowed", 200*time.Microsecond, "maximum broker CPU time per login")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -55,15 +55,15 @@ func cost(args []string) error {
 		return err
 	}
 	defer broker.stop()
-	visits, err := broker.visits()
+	workloads, err := broker.workloads()
 	if err != nil {
 		return err
 	}
-	var above []time.Duration
+	var loginCosts []time.Duration
 	for range *rounds {
 		var each []time.Duration
-		for _, v := range visits {
-			d, err := broker.spends(*times, *atOnce, v)
+		for _, v := range workloads {
+			d, err := broker.cpuPerConnection(*times, *concurrency, v)
 			if err != nil {
 				return fmt.Errorf("%s: %w", v.name, err)
 			}
@@ -71,19 +71,19 @@ func cost(args []string) error {
 			fmt.Printf("%s %v, ", v.name, d.Round(time.Microsecond))
 		}
 		login := each[len(each)-1] - each[0]
-		fmt.Printf("a log-in %v\n", login.Round(time.Microsecond))
-		above = append(above, login)
+		fmt.Printf("login alone %v\n", login.Round(time.Microsecond))
+		loginCosts = append(loginCosts, login)
 	}
-	slices.Sort(above)
-	if median := above[len(above)/2]; median > *allowed {
-		return fmt.Errorf("a log-in costs the broker %v, more than %v", median, *allowed)
+	slices.Sort(loginCosts)
+	if median := loginCosts[len(loginCosts)/2]; median > *allowed {
+		return fmt.Errorf("broker CPU time per login is %v, want at most %v", median, *allowed)
 	}
 	return broker.stop()
 }
 
-// visits are the kinds, the first with nothing, the last with a log-in.
-func (t *target) visits() ([]visit, error) {
-	shake, err := encode(kafka.KeySASLHandshake, 1, &message.SaslHandshakeRequest{Mechanism: mechanism.String()})
+// workloads returns the idle baseline first and the login workload last.
+func (t *target) workloads() ([]workload, error) {
+	handshake, err := encode(kafka.KeySASLHandshake, 1, &message.SaslHandshakeRequest{Mechanism: mechanism.String()})
 	if err != nil {
 		return nil, err
 	}
@@ -96,40 +96,40 @@ func (t *target) visits() ([]visit, error) {
 		return nil, err
 	}
 	defer s.nc.Close()
-	proofs, err := s.learn(shake)
+	keys, err := s.deriveKeys(handshake)
 	if err != nil {
 		return nil, err
 	}
-	return []visit{
-		{"a connection", t.sasl, func(session) error { return nil }},
-		{"with three times ApiVersions", t.plain, func(s session) error {
+	return []workload{
+		{"connection", t.sasl, func(session) error { return nil }},
+		{"with 3 ApiVersions", t.plain, func(s session) error {
 			for range 3 {
-				if _, err := s.ask(versions); err != nil {
+				if _, err := s.roundTrip(versions); err != nil {
 					return err
 				}
 			}
 			return nil
 		}},
-		{"with a log-in", t.sasl, func(s session) error { return proofs.logIn(s, shake) }},
+		{"with login", t.sasl, func(s session) error { return keys.login(s, handshake) }},
 	}, nil
 }
 
-// spends is the broker's processor time for each of n connections, of so many at once.
-func (t *target) spends(n, atOnce int, v visit) (time.Duration, error) {
-	before, err := t.processor()
+// cpuPerConnection returns the broker's mean CPU time over n connections.
+func (t *target) cpuPerConnection(n, concurrency int, v workload) (time.Duration, error) {
+	before, err := t.cpuTime()
 	if err != nil {
 		return 0, err
 	}
 	var next atomic.Int64
 	var all errgroup.Group
-	for range atOnce {
+	for range concurrency {
 		all.Go(func() error {
 			for next.Add(1) <= int64(n) {
 				s, err := connect(v.address)
 				if err != nil {
 					return err
 				}
-				err = v.does(s)
+				err = v.run(s)
 				s.nc.Close()
 				if err != nil {
 					return err
@@ -141,12 +141,12 @@ func (t *target) spends(n, atOnce int, v visit) (time.Duration, error) {
 	if err := all.Wait(); err != nil {
 		return 0, err
 	}
-	after, err := t.processor()
+	after, err := t.cpuTime()
 	return (after - before) / time.Duration(n), err
 }
 
-// processor is the time that the threads of the process have run.
-func (t *target) processor() (sum time.Duration, err error) {
+// cpuTime sums the CPU time of all threads of the process.
+func (t *target) cpuTime() (sum time.Duration, err error) {
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", t.process.PID()))
 	if err != nil {
 		return 0, err
@@ -166,13 +166,13 @@ func (t *target) processor() (sum time.Duration, err error) {
 	return sum, nil
 }
 
-// proofs has what a client keeps of its password (RFC 5802), so that logging in
-// costs it little.
-type proofs struct{ clientKey, storedKey []byte }
+// scramKeys caches the keys derived from the password (RFC 5802), which keeps logins
+// cheap for the client.
+type scramKeys struct{ clientKey, storedKey []byte }
 
-// learn begins a log-in and leaves it there: the broker has told the salt.
-func (s session) learn(shake []byte) (p proofs, err error) {
-	if _, err := s.ask(shake); err != nil {
+// deriveKeys runs a SCRAM exchange far enough to obtain the salt and iteration count.
+func (s session) deriveKeys(handshake []byte) (p scramKeys, err error) {
+	if _, err := s.roundTrip(handshake); err != nil {
 		return p, err
 	}
 	first, err := s.token("n,,n=" + user + ",r=" + nonce)
@@ -181,7 +181,7 @@ func (s session) learn(shake []byte) (p proofs, err error) {
 	}
 	parts := strings.Split(string(first), ",") // r=nonce,s=salt,i=iterations
 	if len(parts) != 3 {
-		return p, fmt.Errorf("the broker says %q", first)
+		return p, fmt.Errorf("malformed SCRAM server-first message %q", first)
 	}
 	salt, err := base64.StdEncoding.DecodeString(parts[1][2:])
 	if err != nil {
@@ -200,9 +200,9 @@ func (s session) learn(shake []byte) (p proofs, err error) {
 	return p, nil
 }
 
-// logIn is one whole log-in.
-func (p proofs) logIn(s session, shake []byte) error {
-	if _, err := s.ask(shake); err != nil {
+// login runs a complete SCRAM exchange.
+func (p scramKeys) login(s session, handshake []byte) error {
+	if _, err := s.roundTrip(handshake); err != nil {
 		return err
 	}
 	bare := "n=" + user + ",r=" + nonce
@@ -210,8 +210,8 @@ func (p proofs) logIn(s session, shake []byte) error {
 	if err != nil {
 		return err
 	}
-	both, _, _ := bytes.Cut(first, []byte(","))
-	final := "c=biws," + string(both)
+	fullNonce, _, _ := bytes.Cut(first, []byte(","))
+	final := "c=biws," + string(fullNonce)
 	proof := mechanism.HMAC(p.storedKey, bare+","+string(first)+","+final)
 	for i := range proof {
 		proof[i] ^= p.clientKey[i]
@@ -220,15 +220,15 @@ func (p proofs) logIn(s session, shake []byte) error {
 	return err
 }
 
-// token sends a token of SASL and gives the broker's.
+// token sends a SASL token and returns the broker's token.
 func (s session) token(text string) ([]byte, error) {
 	frame, err := encode(kafka.KeySASLAuthenticate, 1, &message.SaslAuthenticateRequest{AuthBytes: []byte(text)})
 	if err != nil {
 		return nil, err
 	}
-	answer, err := s.ask(frame)
+	payload, err := s.roundTrip(frame)
 	if err != nil {
 		return nil, err
 	}
-	return tokenOf(answer)
+	return tokenOf(payload)
 }

@@ -14,129 +14,129 @@ import (
 )
 
 const (
-	sources  = 40 // loopback addresses that attackers come from
-	patience = 2 * time.Second
+	sources   = 40 // number of loopback source addresses
+	ioTimeout = 2 * time.Second
 )
 
-// crew is the attackers of one attack on one target, and what they count.
-type crew struct {
+// attackRun holds the workers and counters of one attack on one target.
+type attackRun struct {
 	*target
-	connections int // to hold, where the attack holds any
+	connections int // for attacks that keep connections open
 
-	ended context.Context
-	work  sync.WaitGroup
-	from  atomic.Uint64
+	ctx        context.Context
+	work       sync.WaitGroup
+	nextSource atomic.Uint64
 
-	tries, closed, rounds atomic.Int64 // as in counts
-	held                  atomic.Int64
-	most                  atomic.Int64 // of held
+	dialed, closed, rounds atomic.Int64 // see counts
+	held                   atomic.Int64
+	peak                   atomic.Int64 // peak value of held
 }
 
-// at runs n attackers until the attack is over.
-func (c *crew) at(n int, attacker func(i int)) {
+// repeat calls attacker in a loop on n goroutines until the attack ends.
+func (run *attackRun) repeat(n int, attacker func(i int)) {
 	for i := range n {
-		c.work.Go(func() {
-			for c.ended.Err() == nil {
+		run.work.Go(func() {
+			for run.ctx.Err() == nil {
 				attacker(i)
 			}
 		})
 	}
 }
 
-// once runs n attackers that have one go each.
-func (c *crew) once(n int, attacker func(i int)) {
+// once calls attacker once on each of n goroutines.
+func (run *attackRun) once(n int, attacker func(i int)) {
 	for i := range n {
-		c.work.Go(func() { attacker(i) })
+		run.work.Go(func() { attacker(i) })
 	}
 }
 
-// mark is a connection of an attacker.
-type mark struct {
+// attackConn is a connection that updates the counters of its run.
+type attackConn struct {
 	net.Conn
-	crew *crew
-	over func() bool
+	run           *attackRun
+	stopAutoClose func() bool
 }
 
-// dial connects from one of the crew's addresses; nil when it could not. The
-// connection ends with the attack.
-func (c *crew) dial(address string) *mark {
-	n := c.from.Add(1)
-	d := net.Dialer{Timeout: patience, Control: latePort, LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(1+n%sources))}}
-	nc, err := d.DialContext(c.ended, "tcp", address)
+// dial connects from the next source address, or returns nil on failure. The connection
+// is closed when the attack ends.
+func (run *attackRun) dial(address string) *attackConn {
+	n := run.nextSource.Add(1)
+	d := net.Dialer{Timeout: ioTimeout, Control: deferPortAllocation, LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(1+n%sources))}}
+	nc, err := d.DialContext(run.ctx, "tcp", address)
 	if err != nil {
-		c.pause(10 * time.Millisecond)
+		run.pause(10 * time.Millisecond)
 		return nil
 	}
-	c.tries.Add(1)
-	if held := c.held.Add(1); held > c.most.Load() {
-		c.most.Store(held) // nearly: two may pass here at once
+	run.dialed.Add(1)
+	if held := run.held.Add(1); held > run.peak.Load() {
+		run.peak.Store(held) // approximate: concurrent updates can be lost
 	}
-	return &mark{Conn: nc, crew: c, over: context.AfterFunc(c.ended, func() { nc.Close() })}
+	return &attackConn{Conn: nc, run: run, stopAutoClose: context.AfterFunc(run.ctx, func() { nc.Close() })}
 }
 
-// latePort has the kernel choose the port when the socket connects: chosen with
-// the address, it would have to differ from all that were used in the last minute,
-// and an attack would soon spend its time on looking for one.
-func latePort(_, _ string, raw syscall.RawConn) (err error) {
-	broken := raw.Control(func(fd uintptr) {
+// deferPortAllocation makes the kernel pick the source port at connect instead of bind.
+// Bind must avoid every port in TIME_WAIT, and that search would soon dominate the run.
+func deferPortAllocation(_, _ string, raw syscall.RawConn) (err error) {
+	controlErr := raw.Control(func(fd uintptr) {
 		err = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1)
 	})
-	return errors.Join(broken, err)
+	return errors.Join(controlErr, err)
 }
 
-// leave closes the connection from the attacker's side.
-func (m *mark) leave() {
-	m.over()
-	m.Close()
-	m.crew.held.Add(-1)
+// disconnect closes the connection normally.
+func (conn *attackConn) disconnect() {
+	conn.stopAutoClose()
+	conn.Close()
+	conn.run.held.Add(-1)
 }
 
-// abandon is leave with a reset, so that the port is free again at once.
-func (m *mark) abandon() {
-	if tcp, ok := m.Conn.(*net.TCPConn); ok {
+// reset closes the connection with a TCP reset, which frees the port immediately.
+func (conn *attackConn) reset() {
+	if tcp, ok := conn.Conn.(*net.TCPConn); ok {
 		_ = tcp.SetLinger(0)
 	}
-	m.leave()
+	conn.disconnect()
 }
 
-// say writes and tells whether the target still takes it.
-func (m *mark) say(b []byte) bool {
-	_, err := m.Write(b)
-	m.lost(err)
+// send reports whether b was written.
+func (conn *attackConn) send(b []byte) bool {
+	_, err := conn.Write(b)
+	conn.countClose(err)
 	return err == nil
 }
 
-// hear reads until the target ends the connection, or the attack ends.
-func (m *mark) hear() {
-	_, err := io.Copy(io.Discard, m.Conn)
+// drain discards input until the target disconnects or the attack ends.
+func (conn *attackConn) drain() {
+	_, err := io.Copy(io.Discard, conn.Conn)
 	if err == nil {
 		err = io.EOF
 	}
-	m.lost(err)
+	conn.countClose(err)
 }
 
-// answer takes one frame.
-func (m *mark) answer() ([]byte, bool) {
-	b, err := readFrame(m)
-	m.lost(err)
+// receive reads one frame.
+func (conn *attackConn) receive() ([]byte, bool) {
+	b, err := readFrame(conn)
+	conn.countClose(err)
 	return b, err == nil
 }
 
-// lost counts a connection that the target has ended. It comes once for each:
-// the attackers let go of a connection after an error.
-func (m *mark) lost(err error) {
-	if err != nil && m.crew.ended.Err() == nil && !errors.Is(err, net.ErrClosed) {
-		m.crew.closed.Add(1)
+// countClose counts a disconnect by the target. Workers drop a connection after its
+// first error, so each counts once.
+func (conn *attackConn) countClose(err error) {
+	if err != nil && conn.run.ctx.Err() == nil && !errors.Is(err, net.ErrClosed) {
+		conn.run.closed.Add(1)
 	}
 }
 
-// pause waits, not beyond the end of the attack, and says whether that goes on.
-func (c *crew) pause(d time.Duration) bool {
+// pause sleeps for d or until the attack ends, and reports whether the attack is still
+// running.
+func (run *attackRun) pause(d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
-	case <-c.ended.Done():
+	case <-run.ctx.Done():
 	}
-	return c.ended.Err() == nil
+	return run.ctx.Err() == nil
 }

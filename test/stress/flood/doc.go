@@ -1,27 +1,23 @@
-// Command flood maltreats a kaasd of its own, one attack after the other, and
-// does the same to a plain TCP sink. Beside each attack a client that behaves
-// produces at a steady rate, from a process of its own: how long it waits for
-// its answers is what an attack costs the others. The attackers are a process too,
-// at a lower priority: else what is measured is their share of the processors.
+// Command flood tests kaasd under overload. It starts a broker on loopback and runs a
+// series of attacks against it and, as a baseline, against a plain TCP sink. Meanwhile a
+// well-behaved client in another process produces at a steady rate and records its
+// latency. The attackers run at a lower priority so that their own CPU use does not
+// distort the result.
 //
 //	flood --kaasd dist/kaasd --connections 10000 --time 8s
 //
-// The sink reads frames by their size, keeps nothing and answers each with a
-// few bytes: it does what no broker can do with less. Sizes that the broker refuses
-// it refuses, too, as soon as they are there: attackers who wait for it attack
-// nothing. Attackers come from many
-// loopback addresses. Of the broker is measured how far its resident memory
-// rises above what it was beside the steady client alone, less what the
-// connections that the attack held open cost; that cost per connection is what
-// the first attack, silence, has measured. kaasd runs with the memory.limit of a
-// small container: where it may have a quarter of a large machine, Go's heap grows
-// with what is thrown away before it is looked through.
+// The sink does the minimum that any broker must: it reads each frame and sends a
+// response. It rejects oversized frames as early as kaasd does, since attackers that
+// wait generate no load.
 //
-// It prints a table of all attacks, and ends with 1 when a figure is not held:
-// the 99th percentile of the steady client at most three times that beside the
-// sink, and resident memory of at most 200 MB.
+// Memory use is the broker's peak RSS increase during the attack, minus the cost of the
+// open connections as measured by the first attack, silence. kaasd runs with a small
+// memory.limit; with a large one, RSS mostly reflects uncollected garbage.
+//
+// flood prints a table of results. It exits with status 1 if the steady client's p99
+// latency exceeds three times the baseline or memory use exceeds 200 MiB.
+//
+// The cost subcommand measures the broker's CPU time per SCRAM login:
 //
 //	flood cost --kaasd dist/kaasd
-//
-// tells what a SCRAM log-in costs the broker in processor time.
 package main

@@ -12,37 +12,36 @@ import (
 	"time"
 )
 
-// counts are what the attackers saw.
+// counts is the output of the attacker process.
 type counts struct {
-	Tries  int64 `json:"tries"`  // connections that TCP made
-	Closed int64 `json:"closed"` // of those, that the target ended
-	Rounds int64 `json:"rounds"` // requests, log-ins or whatever the attack does again and again
-	Held   int64 `json:"held"`   // connections at the same time, at the most
+	Dialed int64 `json:"tries"`  // connections established
+	Closed int64 `json:"closed"` // connections closed by the target
+	Rounds int64 `json:"rounds"` // iterations, such as requests or logins
+	Held   int64 `json:"held"`   // peak concurrent connections
 }
 
-// niceness is how far the attackers stand back for what they attack: on a network
-// they have machines of their own.
+// niceness lowers the attackers' priority to approximate running them on other machines.
 const niceness = "10"
 
-// suffer has a process carry the attack out.
-func (t *target) suffer(o options, a attack) (c counts, err error) {
+// spawnAttacker runs the attack in a child process.
+func (t *target) spawnAttacker(o options, a attack) (c counts, err error) {
 	exe, err := os.Executable()
 	if err != nil {
 		return c, err
 	}
-	gang := exec.Command("nice", "-n", niceness, exe, "gang", a.name, o.time.String(), strconv.Itoa(o.connections), t.plain, t.sasl, t.tls)
-	gang.Stderr = os.Stderr
-	out, err := gang.Output()
+	cmd := exec.Command("nice", "-n", niceness, exe, "attacker", a.name, o.time.String(), strconv.Itoa(o.connections), t.plain, t.sasl, t.tls)
+	cmd.Stderr = os.Stderr
+	out, err := cmd.Output()
 	if err != nil {
-		return c, fmt.Errorf("the attackers: %w", err)
+		return c, fmt.Errorf("attacker process: %w", err)
 	}
 	return c, json.Unmarshal(out, &c)
 }
 
-// gang is the process: it attacks as its arguments say, and prints the counts.
-func gang(args []string, out io.Writer) error {
+// attackerMain is the entry point of the attacker process. It prints counts as JSON.
+func attackerMain(args []string, out io.Writer) error {
 	at := slices.Index(names(), args[0])
-	lasts, err := time.ParseDuration(args[1])
+	duration, err := time.ParseDuration(args[1])
 	if err != nil {
 		return err
 	}
@@ -50,11 +49,11 @@ func gang(args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), lasts)
+	ctx, cancel := context.WithTimeout(context.Background(), duration)
 	defer cancel()
-	c := &crew{target: &target{plain: args[3], sasl: args[4], tls: args[5]}, connections: connections, ended: ctx}
-	attacks()[at].begin(c)
+	c := &attackRun{target: &target{plain: args[3], sasl: args[4], tls: args[5]}, connections: connections, ctx: ctx}
+	attacks()[at].start(c)
 	<-ctx.Done()
 	c.work.Wait()
-	return json.NewEncoder(out).Encode(counts{Tries: c.tries.Load(), Closed: c.closed.Load(), Rounds: c.rounds.Load(), Held: c.most.Load()})
+	return json.NewEncoder(out).Encode(counts{Dialed: c.dialed.Load(), Closed: c.closed.Load(), Rounds: c.rounds.Load(), Held: c.peak.Load()})
 }

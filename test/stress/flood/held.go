@@ -9,142 +9,141 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// either spreads the attackers over the listeners with and without a log-in.
-func (c *crew) either(i int) string {
+// listenerFor alternates workers between the PLAINTEXT and SASL listeners.
+func (run *attackRun) listenerFor(i int) string {
 	if i%2 == 0 {
-		return c.plain
+		return run.plain
 	}
-	return c.sasl
+	return run.sasl
 }
 
-// opened is how long opening all connections takes: a fifth of the attack at
-// ten thousand, so that they are held in the rest.
-const opened = 150 * time.Microsecond
+// dialInterval staggers the dials. Opening 10,000 connections takes about a fifth of the
+// default attack time.
+const dialInterval = 150 * time.Microsecond
 
-// hold opens as many connections as the attack is to hold, one after the other.
-func (c *crew) hold(address func(int) string, use func(*mark)) {
-	c.once(c.connections, func(i int) {
-		c.pause(time.Duration(i) * opened)
-		if m := c.dial(address(i)); m != nil {
-			defer m.abandon()
-			use(m)
+// hold opens the configured number of connections and calls use on each.
+func (run *attackRun) hold(address func(int) string, use func(*attackConn)) {
+	run.once(run.connections, func(i int) {
+		run.pause(time.Duration(i) * dialInterval)
+		if conn := run.dial(address(i)); conn != nil {
+			defer conn.reset()
+			use(conn)
 		}
 	})
 }
 
-func silence(c *crew) {
-	c.hold(c.either, (*mark).hear)
+func silence(run *attackRun) {
+	run.hold(run.listenerFor, (*attackConn).drain)
 }
 
-func drip(c *crew) {
+func drip(run *attackRun) {
 	frame := append(binary.BigEndian.AppendUint32(nil, 1<<20), 0, byte(kafka.KeyMetadata), 0, 1)
 	sasl := append(binary.BigEndian.AppendUint32(nil, 100<<10), 0, byte(kafka.KeySASLHandshake), 0, 1)
-	c.hold(c.either, func(m *mark) {
+	run.hold(run.listenerFor, func(conn *attackConn) {
 		bytes := frame
-		if m.RemoteAddr().String() == c.sasl {
+		if conn.RemoteAddr().String() == run.sasl {
 			bytes = sasl
 		}
-		for i := 0; m.say(bytes[min(i, len(bytes)-1):][:1]) && c.pause(time.Second); i++ {
-			c.rounds.Add(1)
+		for i := 0; conn.send(bytes[min(i, len(bytes)-1):][:1]) && run.pause(time.Second); i++ {
+			run.rounds.Add(1)
 		}
 	})
 }
 
-func tlsSilence(c *crew) {
-	c.hold(func(int) string { return c.tls }, (*mark).hear)
+func tlsSilence(run *attackRun) {
+	run.hold(func(int) string { return run.tls }, (*attackConn).drain)
 }
 
-// tlsMessages begin a handshake with the longest message there may be, and keep its
-// last byte to themselves.
-func tlsMessages(c *crew) {
+// tlsMessages sends a maximum-size ClientHello except for its last byte.
+func tlsMessages(run *attackRun) {
 	const record = 16 << 10
 	message := append([]byte{1, 0, 0xff, 0xff}, make([]byte, 0xffff-1)...) // ClientHello, RFC 8446 section 4
-	var begun []byte
+	var partial []byte
 	for len(message) > 0 {
 		part := message[:min(record, len(message))]
 		message = message[len(part):]
-		begun = append(binary.BigEndian.AppendUint16(append(begun, 22, 3, 1), uint16(len(part))), part...)
+		partial = append(binary.BigEndian.AppendUint16(append(partial, 22, 3, 1), uint16(len(part))), part...)
 	}
-	c.hold(func(int) string { return c.tls }, func(m *mark) {
-		if m.say(begun) {
-			m.hear()
+	run.hold(func(int) string { return run.tls }, func(conn *attackConn) {
+		if conn.send(partial) {
+			conn.drain()
 		}
 	})
 }
 
-// stalled begins frames that want memory, and comes again when it loses it.
-func stalled(c *crew) {
-	begun := [2][]byte{}
-	for i, size := range []uint32{256 << 10, largestFrame} {
-		begun[i] = append(binary.BigEndian.AppendUint32(nil, size), append(head(kafka.KeyProduce, produceVersion), make([]byte, 1<<10)...)...)
+// stalled sends the start of a large frame and reconnects when the target closes the
+// connection.
+func stalled(run *attackRun) {
+	partial := [2][]byte{}
+	for i, size := range []uint32{256 << 10, maxFrame} {
+		partial[i] = append(binary.BigEndian.AppendUint32(nil, size), append(requestHeader(kafka.KeyProduce, produceVersion), make([]byte, 1<<10)...)...)
 	}
-	c.at(min(c.connections, 1000), func(i int) {
-		if m := c.dial(c.plain); m != nil {
-			defer m.abandon()
-			if m.say(begun[i%2]) {
-				m.hear()
+	run.repeat(min(run.connections, 1000), func(i int) {
+		if conn := run.dial(run.plain); conn != nil {
+			defer conn.reset()
+			if conn.send(partial[i%2]) {
+				conn.drain()
 			}
 		}
 	})
 }
 
-// slowWriters keep the pace that is asked of a large frame, with a little to
-// spare.
-func slowWriters(c *crew) {
-	head := append(binary.BigEndian.AppendUint32(nil, largestFrame), 0, byte(kafka.KeyProduce), 0, 9)
+// slowWriters sends large frames slightly faster than the broker's minimum rate.
+func slowWriters(run *attackRun) {
+	head := append(binary.BigEndian.AppendUint32(nil, maxFrame), 0, byte(kafka.KeyProduce), 0, 9)
 	second := make([]byte, 32<<10)
-	c.once(min(c.connections, 1000), func(i int) {
-		c.pause(time.Duration(i) * opened)
-		m := c.dial(c.plain)
-		if m == nil {
+	run.once(min(run.connections, 1000), func(i int) {
+		run.pause(time.Duration(i) * dialInterval)
+		conn := run.dial(run.plain)
+		if conn == nil {
 			return
 		}
-		defer m.abandon()
-		for more := m.say(head); more && c.pause(time.Second); more = m.say(second) {
-			c.rounds.Add(1)
+		defer conn.reset()
+		for more := conn.send(head); more && run.pause(time.Second); more = conn.send(second) {
+			run.rounds.Add(1)
 		}
 	})
 }
 
-// stored is how much there is to fetch, in bytes.
-const stored = 64 << 20
+// backlogBytes is the amount of data stored for slowReaders.
+const backlogBytes = 64 << 20
 
-func storeMuch(t *target) error {
+func storeBacklog(t *target) error {
 	s, err := t.session()
 	if err != nil {
 		return err
 	}
 	defer s.nc.Close()
-	if err := s.newTopic("much", 1); err != nil {
+	if err := s.newTopic("backlog", 1); err != nil {
 		return err
 	}
-	frame, err := produce("much", batchOf(bytes.Repeat([]byte{'x'}, 1<<20-100), timely))
+	frame, err := produce("backlog", batchOf(bytes.Repeat([]byte{'x'}, 1<<20-100), noSkew))
 	if err != nil {
 		return err
 	}
-	for range stored >> 20 {
-		if err := s.mustProduce(frame); err != nil {
+	for range backlogBytes >> 20 {
+		if err := s.produceChecked(frame); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// slowReaders ask for all there is, thrice, and take no byte of it.
-func slowReaders(c *crew) {
+// slowReaders sends three large fetches per connection and never reads.
+func slowReaders(run *attackRun) {
 	fetch := must(encode(kafka.KeyFetch, 12, &message.FetchRequest{ReplicaID: -1, MaxBytes: 50 << 20, MinBytes: 1, SessionEpoch: -1,
-		Topics: []message.FetchTopic{{Topic: "much", Partitions: []message.FetchPartition{{CurrentLeaderEpoch: -1, LastFetchedEpoch: -1, LogStartOffset: -1, PartitionMaxBytes: 50 << 20}}}}}))
-	c.once(min(c.connections, 1000), func(i int) {
-		c.pause(time.Duration(i) * opened)
-		m := c.dial(c.plain)
-		if m == nil {
+		Topics: []message.FetchTopic{{Topic: "backlog", Partitions: []message.FetchPartition{{CurrentLeaderEpoch: -1, LastFetchedEpoch: -1, LogStartOffset: -1, PartitionMaxBytes: 50 << 20}}}}}))
+	run.once(min(run.connections, 1000), func(i int) {
+		run.pause(time.Duration(i) * dialInterval)
+		conn := run.dial(run.plain)
+		if conn == nil {
 			return
 		}
-		defer m.abandon()
+		defer conn.reset()
 		for range 3 {
-			m.say(fetch)
-			c.rounds.Add(1)
+			conn.send(fetch)
+			run.rounds.Add(1)
 		}
-		<-c.ended.Done()
+		<-run.ctx.Done()
 	})
 }

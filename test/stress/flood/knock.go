@@ -13,33 +13,32 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// connects opens and closes: one of eight as it should be, the others with a
-// reset, which leaves nothing behind that would slow the attack down.
-func connects(c *crew) {
-	c.at(64, func(i int) {
-		m := c.dial(c.either(i))
+// connects opens and closes connections. Seven of eight workers close with a reset to
+// avoid accumulating sockets in TIME_WAIT.
+func connects(run *attackRun) {
+	run.repeat(64, func(i int) {
+		conn := run.dial(run.listenerFor(i))
 		switch {
-		case m == nil:
+		case conn == nil:
 		case i%8 > 0:
-			m.abandon()
+			conn.reset()
 		default:
-			m.leave()
+			conn.disconnect()
 		}
 	})
 }
 
-// clinging opens connections and lets go of none; who is refused comes back at
-// once.
-func clinging(c *crew) {
-	c.at(1000, func(i int) {
-		if m := c.dial(c.either(i)); m != nil {
-			m.hear()
-			m.abandon()
+// reconnects keeps connections open and redials as soon as one is closed.
+func reconnects(run *attackRun) {
+	run.repeat(1000, func(i int) {
+		if conn := run.dial(run.listenerFor(i)); conn != nil {
+			conn.drain()
+			conn.reset()
 		}
 	})
 }
 
-// limitIPs gives every address a quota of connections.
+// limitIPs sets a default connection rate quota of 1/s.
 func limitIPs(t *target) error {
 	s, err := t.session()
 	if err != nil {
@@ -53,12 +52,12 @@ func limitIPs(t *target) error {
 	if err != nil {
 		return err
 	}
-	answer, err := s.ask(frame)
+	payload, err := s.roundTrip(frame)
 	if err != nil {
 		return err
 	}
 	var resp message.AlterClientQuotasResponse
-	if err := codec.Decode(answer[5:], 1, true, &resp, len(answer)*16); err != nil {
+	if err := codec.Decode(payload[5:], 1, true, &resp, len(payload)*16); err != nil {
 		return err
 	}
 	if got := resp.Entries[0]; got.ErrorCode != kafka.NoError {
@@ -67,105 +66,104 @@ func limitIPs(t *target) error {
 	return nil
 }
 
-// hellos sends what begins a handshake, waits for the first byte of the
-// answer, which the server has calculated and signed, and leaves.
-func hellos(c *crew) {
+// hellos sends a ClientHello and disconnects at the first response byte, when the server
+// has done the key exchange and signature.
+func hellos(run *attackRun) {
 	hello := must(clientHello())
-	c.at(256, func(int) {
-		m := c.dial(c.tls)
-		if m == nil {
+	run.repeat(256, func(int) {
+		conn := run.dial(run.tls)
+		if conn == nil {
 			return
 		}
-		defer m.abandon()
-		_ = m.SetReadDeadline(time.Now().Add(patience))
-		if !m.say(hello) {
+		defer conn.reset()
+		_ = conn.SetReadDeadline(time.Now().Add(ioTimeout))
+		if !conn.send(hello) {
 			return
 		}
-		if _, err := m.Read(make([]byte, 1)); err == nil {
-			c.rounds.Add(1)
+		if _, err := conn.Read(make([]byte, 1)); err == nil {
+			run.rounds.Add(1)
 		}
 	})
 }
 
-// clientHello records the first message of Go's own client.
+// clientHello captures a ClientHello from crypto/tls.
 func clientHello() ([]byte, error) {
 	r := recorder{}
 	err := tls.Client(&r, &tls.Config{ServerName: "localhost"}).Handshake()
 	if r.Len() == 0 {
-		return nil, errors.Join(errors.New("the client said nothing"), err)
+		return nil, errors.Join(errors.New("TLS client wrote no ClientHello"), err)
 	}
 	return r.Bytes(), nil
 }
 
-// recorder is a connection that only takes.
+// recorder is a write-only connection.
 type recorder struct {
 	net.Conn
 	bytes.Buffer
 }
 
-var errDeaf = errors.New("nothing to read")
+var errWriteOnly = errors.New("connection is write-only")
 
-func (r *recorder) Read([]byte) (int, error)    { return 0, errDeaf }
+func (r *recorder) Read([]byte) (int, error)    { return 0, errWriteOnly }
 func (r *recorder) Write(b []byte) (int, error) { return r.Buffer.Write(b) }
 func (r *recorder) Close() error                { return nil }
 
-// logIns tries passwords: a proof that is wrong costs the broker as much as
-// one that is right.
-func logIns(c *crew) {
-	shake := must(encode(kafka.KeySASLHandshake, 1, &message.SaslHandshakeRequest{Mechanism: mechanism.String()}))
-	c.at(256, func(i int) {
-		m := c.dial(c.sasl)
-		if m == nil {
+// failedLogins runs SCRAM exchanges that end with an invalid proof.
+func failedLogins(run *attackRun) {
+	handshake := must(encode(kafka.KeySASLHandshake, 1, &message.SaslHandshakeRequest{Mechanism: mechanism.String()}))
+	run.repeat(256, func(i int) {
+		conn := run.dial(run.sasl)
+		if conn == nil {
 			return
 		}
-		defer m.abandon()
+		defer conn.reset()
 		name := user
 		if i%2 == 1 {
 			name = fmt.Sprintf("nobody-%d", i)
 		}
-		if !m.tell(shake) {
+		if !conn.roundTrip(handshake) {
 			return
 		}
-		reply, ok := m.authenticate("n,,n=" + name + ",r=" + nonce)
+		reply, ok := conn.authenticate("n,,n=" + name + ",r=" + nonce)
 		if !ok {
 			return
 		}
-		both, _, _ := bytes.Cut(reply, []byte(","))
-		m.authenticate(fmt.Sprintf("c=biws,%s,p=%0128d", both, 0)) // not base64 of a proof, but of the right length
-		c.rounds.Add(1)
+		fullNonce, _, _ := bytes.Cut(reply, []byte(","))
+		conn.authenticate(fmt.Sprintf("c=biws,%s,p=%0128d", fullNonce, 0)) // dummy proof
+		run.rounds.Add(1)
 	})
 }
 
-// tell says something and waits for the answer.
-func (m *mark) tell(frame []byte) bool {
-	if !m.say(frame) {
+// roundTrip sends a frame and reports whether a response arrived.
+func (conn *attackConn) roundTrip(frame []byte) bool {
+	if !conn.send(frame) {
 		return false
 	}
-	_, ok := m.answer()
+	_, ok := conn.receive()
 	return ok
 }
 
-// authenticate sends a token and gives the broker's. The sink has none.
-func (m *mark) authenticate(token string) ([]byte, bool) {
-	if !m.say(must(encode(kafka.KeySASLAuthenticate, 1, &message.SaslAuthenticateRequest{AuthBytes: []byte(token)}))) {
+// authenticate sends a SASL token and returns the broker's token, or nil for the sink.
+func (conn *attackConn) authenticate(token string) ([]byte, bool) {
+	if !conn.send(must(encode(kafka.KeySASLAuthenticate, 1, &message.SaslAuthenticateRequest{AuthBytes: []byte(token)}))) {
 		return nil, false
 	}
-	answer, ok := m.answer()
-	if !ok || len(answer) < 5 {
+	payload, ok := conn.receive()
+	if !ok || len(payload) < 5 {
 		return nil, ok
 	}
-	reply, _ := tokenOf(answer) // what is refused has none
+	reply, _ := tokenOf(payload) // nil if the login is rejected
 	return reply, true
 }
 
-// tokenOf is the token in an answer to SaslAuthenticate.
-func tokenOf(answer []byte) ([]byte, error) {
+// tokenOf extracts the token from a SaslAuthenticate response.
+func tokenOf(payload []byte) ([]byte, error) {
 	var resp message.SaslAuthenticateResponse
-	if err := codec.Decode(answer[min(4, len(answer)):], 1, false, &resp, 16*len(answer)); err != nil {
+	if err := codec.Decode(payload[min(4, len(payload)):], 1, false, &resp, 16*len(payload)); err != nil {
 		return nil, err
 	}
 	if resp.ErrorCode != kafka.NoError {
-		return nil, fmt.Errorf("the log-in: %v", resp.ErrorCode)
+		return nil, fmt.Errorf("authenticate: %v", resp.ErrorCode)
 	}
 	return resp.AuthBytes, nil
 }

@@ -9,31 +9,30 @@ import (
 	"time"
 )
 
-// outcome is an attack, on both.
+// outcome holds the measurements of one attack on both targets.
 type outcome struct {
 	attack
-	sink, broker figures
-	thrice       bool // the middle one of three
+	sink, broker measurement
+	median       bool // median of three runs
 }
 
-// ratio is how much longer the steady client waited beside the broker.
+// ratio returns the broker's p99 latency relative to the sink's.
 func (o outcome) ratio() float64 {
-	return float64(o.broker.waits.percentile(99)) / float64(o.sink.waits.percentile(99))
+	return float64(o.broker.latencies.percentile(99)) / float64(o.sink.latencies.percentile(99))
 }
 
-// runs says after the ratio where it is not that of a single run.
-func (o outcome) runs() string {
-	if o.thrice {
-		return " (middle of 3 runs)"
+func (o outcome) ratioSuffix() string {
+	if o.median {
+		return " (median of 3 runs)"
 	}
 	return ""
 }
 
-// report collects outcomes and holds them against what is allowed.
+// report prints outcomes and checks them against the limits.
 type report struct {
 	options
-	perConnection int64 // bytes, by the first attack
-	faults        []error
+	perConnection int64 // bytes, measured by the silence attack
+	errs          []error
 }
 
 // add prints a row.
@@ -41,47 +40,46 @@ func (r *report) add(o outcome) {
 	if r.perConnection == 0 {
 		r.heading(o)
 	}
-	ours, theirs := o.broker.waits.percentile(99), o.sink.waits.percentile(99)
-	beyond := o.broker.grown - o.broker.Held*r.perConnection
-	fmt.Printf("| %s | %s | %d, %d closed | %d | %s | %s | %.1f%s | %d | %d | %s; counted: %s |\n", o.name, o.does, o.broker.Tries, o.broker.Closed,
-		o.broker.Held, milliseconds(ours), milliseconds(theirs), o.ratio(), o.runs(), o.broker.grown>>20, beyond>>20, o.refuses, counted(o.broker.refusals))
-	if o.ratio() > r.times {
-		r.faults = append(r.faults, fmt.Errorf("%s: the 99th percentile of the steady client is %v, that beside the sink %v", o.name, ours, theirs))
+	ours, theirs := o.broker.latencies.percentile(99), o.sink.latencies.percentile(99)
+	netGrowth := o.broker.rssGrowth - o.broker.Held*r.perConnection
+	fmt.Printf("| %s | %s | %d, %d closed | %d | %s | %s | %.1f%s | %d | %d | %s; rejected: %s |\n", o.name, o.description, o.broker.Dialed, o.broker.Closed,
+		o.broker.Held, milliseconds(ours), milliseconds(theirs), o.ratio(), o.ratioSuffix(), o.broker.rssGrowth>>20, netGrowth>>20, o.defense, formatRejections(o.broker.rejections))
+	if o.ratio() > r.maxRatio {
+		r.errs = append(r.errs, fmt.Errorf("%s: p99 latency is %v with kaasd and %v with the sink", o.name, ours, theirs))
 	}
-	if beyond > r.memory {
-		r.faults = append(r.faults, fmt.Errorf("%s: %d MB of resident memory beyond the connections", o.name, beyond>>20))
+	if netGrowth > r.memory {
+		r.errs = append(r.errs, fmt.Errorf("%s: RSS grew by %d MiB, excluding connections", o.name, netGrowth>>20))
 	}
 }
 
-// heading prints what a connection costs, which the outcome of silence tells.
+// heading sets perConnection from the first outcome and prints the table header.
 func (r *report) heading(o outcome) {
-	r.perConnection = estimate
+	r.perConnection = defaultConnectionBytes
 	if o.name == "silence" && o.broker.Held > 0 {
-		r.perConnection = o.broker.grown / o.broker.Held
-		fmt.Printf("%d connections that say nothing: %d bytes of resident memory for each\n\n", o.broker.Held, r.perConnection)
+		r.perConnection = o.broker.rssGrowth / o.broker.Held
+		fmt.Printf("%d idle connections: %d bytes of RSS each\n\n", o.broker.Held, r.perConnection)
 	}
-	fmt.Println("| attack | what it does | connections | held at once | p99 beside kaasd | beside the sink | ratio | memory grew, MB | beyond the connections, MB | what refuses |")
+	fmt.Println("| attack | description | connections | peak open | kaasd p99 | sink p99 | ratio | RSS increase, MiB | excluding connections, MiB | defense |")
 	fmt.Println("|---|---|---|---|---|---|---|---|---|---|")
 }
 
-// estimate is what a connection costs, in bytes, where silence is not among
-// the attacks.
-const estimate = 6 << 10
+// defaultConnectionBytes is the assumed cost of a connection if the silence attack is
+// not run.
+const defaultConnectionBytes = 6 << 10
 
 func milliseconds(d time.Duration) string {
 	return fmt.Sprintf("%.2f ms", float64(d)/float64(time.Millisecond))
 }
 
-// counted puts the refusals in a line.
-func counted(refusals map[string]float64) string {
-	if len(refusals) == 0 {
+func formatRejections(rejections map[string]float64) string {
+	if len(rejections) == 0 {
 		return "nothing"
 	}
 	var all []string
-	for _, name := range slices.Sorted(maps.Keys(refusals)) {
-		all = append(all, fmt.Sprintf("%s %.0f", name, refusals[name]))
+	for _, name := range slices.Sorted(maps.Keys(rejections)) {
+		all = append(all, fmt.Sprintf("%s %.0f", name, rejections[name]))
 	}
 	return strings.Join(all, ", ")
 }
 
-func (r *report) judge() error { return errors.Join(r.faults...) }
+func (r *report) err() error { return errors.Join(r.errs...) }

@@ -16,31 +16,31 @@ import (
 )
 
 const (
-	largestFrame = 100 << 20 // bytes, as socket.request.max.bytes of kaasd
-	largestLogIn = 512 << 10 // bytes, as sasl.server.max.receive.size
-	fetched      = 1 << 20   // bytes of the sink's answer to a fetch
-	patient      = 1 << 10   // bytes of a fetch from which on it waits: the sink does not answer
-	hello        = 4 << 10   // bytes of the sink's answer to a TLS handshake
+	maxFrame         = 100 << 20 // kaasd's socket.request.max.bytes
+	maxSASLFrame     = 512 << 10 // kaasd's sasl.server.max.receive.size
+	fetchBytes       = 1 << 20   // size of the response to a fetch
+	longPollBytes    = 1 << 10   // fetch requests this large are long polls and get no response
+	serverHelloBytes = 4 << 10   // size of the response to a ClientHello
 )
 
-// sink serves until its input ends, as many connections at once as its argument
-// says; 0 is no limit. It prints the addresses where frames are read, twice, and
-// where bytes are.
+// sink is the entry point of the baseline server. args[0] is the connection limit, or 0
+// for none. It prints the addresses that stand in for the PLAINTEXT, SASL and TLS
+// listeners, then serves until in is closed.
 func sink(args []string, in io.Reader, out io.Writer) error {
-	most, err := strconv.Atoi(args[0])
+	limit, err := strconv.Atoi(args[0])
 	if err != nil {
 		return err
 	}
-	if most == 0 {
-		most = math.MaxInt
+	if limit == 0 {
+		limit = math.MaxInt
 	}
 	var held atomic.Int64
 	var all errgroup.Group
 	var open []net.Listener
 	for _, serve := range []func(net.Conn){
-		func(nc net.Conn) { frames(nc, largestFrame) },
-		func(nc net.Conn) { frames(nc, largestLogIn) },
-		handshakes,
+		func(nc net.Conn) { serveFrames(nc, maxFrame) },
+		func(nc net.Conn) { serveFrames(nc, maxSASLFrame) },
+		serveHandshake,
 	} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
@@ -48,7 +48,7 @@ func sink(args []string, in io.Reader, out io.Writer) error {
 		}
 		open = append(open, l)
 		fmt.Fprintln(out, l.Addr())
-		all.Go(func() error { return acceptAll(l, serve, &held, int64(most)) })
+		all.Go(func() error { return acceptAll(l, serve, &held, int64(limit)) })
 	}
 	io.Copy(io.Discard, in)
 	for _, l := range open {
@@ -57,13 +57,13 @@ func sink(args []string, in io.Reader, out io.Writer) error {
 	return all.Wait()
 }
 
-func acceptAll(l net.Listener, serve func(net.Conn), held *atomic.Int64, most int64) error {
+func acceptAll(l net.Listener, serve func(net.Conn), held *atomic.Int64, limit int64) error {
 	for {
 		nc, err := l.Accept()
 		if err != nil {
 			return nil // closed
 		}
-		if held.Add(1) > most {
+		if held.Add(1) > limit {
 			held.Add(-1)
 			nc.Close()
 			continue
@@ -76,9 +76,9 @@ func acceptAll(l net.Listener, serve func(net.Conn), held *atomic.Int64, most in
 	}
 }
 
-// frames reads one frame after the other, of so many bytes at the most, and answers
-// each.
-func frames(nc net.Conn, largest int32) {
+// serveFrames discards each frame and sends a dummy response. It disconnects on an
+// oversized frame.
+func serveFrames(nc net.Conn, maxSize int32) {
 	r := bufio.NewReaderSize(nc, 512)
 	var head [4 + 8]byte // size, key, version, correlation
 	for {
@@ -86,7 +86,7 @@ func frames(nc net.Conn, largest int32) {
 			return
 		}
 		size := int32(binary.BigEndian.Uint32(head[:]))
-		if size < 8 || size > largest {
+		if size < 8 || size > maxSize {
 			return
 		}
 		if _, err := io.ReadFull(r, head[4:]); err != nil {
@@ -95,26 +95,26 @@ func frames(nc net.Conn, largest int32) {
 		if _, err := io.CopyN(io.Discard, r, int64(size-8)); err != nil {
 			return
 		}
-		answer := 4
+		responseSize := 4
 		if kafka.APIKey(binary.BigEndian.Uint16(head[4:])) == kafka.KeyFetch {
-			if size >= patient {
+			if size >= longPollBytes {
 				continue
 			}
-			answer = fetched
+			responseSize = fetchBytes
 		}
-		if _, err := nc.Write(append(binary.BigEndian.AppendUint32(nil, uint32(answer)), append(head[8:12:12], make([]byte, answer-4)...)...)); err != nil {
+		if _, err := nc.Write(append(binary.BigEndian.AppendUint32(nil, uint32(responseSize)), append(head[8:12:12], make([]byte, responseSize-4)...)...)); err != nil {
 			return
 		}
 	}
 }
 
-// handshakes answers the first bytes, as to a TLS handshake, and drops the rest.
-func handshakes(nc net.Conn) {
+// serveHandshake imitates one TLS round trip and discards further input.
+func serveHandshake(nc net.Conn) {
 	one := make([]byte, 512)
 	if _, err := nc.Read(one); err != nil {
 		return
 	}
-	if _, err := nc.Write(make([]byte, hello)); err != nil {
+	if _, err := nc.Write(make([]byte, serverHelloBytes)); err != nil {
 		return
 	}
 	io.CopyBuffer(struct{ io.Writer }{io.Discard}, struct{ io.Reader }{nc}, one)

@@ -20,40 +20,40 @@ import (
 )
 
 const (
-	every  = 10 * time.Millisecond // from one request of the steady client to the next
-	amount = 8 << 10               // bytes of a record
-	topic  = "steady"
-	// longest is how long the steady client waits for an answer.
-	longest = 60 * time.Second
+	interval       = 10 * time.Millisecond // between requests of the steady client
+	recordBytes    = 8 << 10
+	topic          = "steady"
+	requestTimeout = 60 * time.Second
 )
 
-// waits are how long the steady client waited, each from when it was due to ask.
-type waits struct {
-	All     []time.Duration `json:"all"`
-	Refused int             `json:"refused"` // answers with an error
+// latencies is the output of the steady client. Each sample is measured from the
+// scheduled send time, to avoid coordinated omission.
+type latencies struct {
+	All      []time.Duration `json:"all"`
+	Rejected int             `json:"refused"` // responses with an error code
 }
 
-// percentile is the wait that so many of a hundred are below.
-func (w waits) percentile(p float64) time.Duration {
+// percentile returns the p-th percentile, or requestTimeout if there are no samples.
+func (w latencies) percentile(p float64) time.Duration {
 	if len(w.All) == 0 {
-		return longest
+		return requestTimeout
 	}
 	all := slices.Sorted(slices.Values(w.All))
 	return all[min(int(float64(len(all))*p/100), len(all)-1)]
 }
 
-// client is the steady client, a process.
+// client controls the steady client process.
 type client struct {
 	cmd    *exec.Cmd
 	stdin  io.WriteCloser
 	stdout *bufio.Reader
 }
 
-// ready is what the steady client says once it has its first answer.
+// ready is printed by the steady client after its first response.
 const ready = "ready"
 
-// startClient runs this program as the steady client of a target, and waits
-// until it is served: attacks on the limits of connections must not keep it out.
+// startClient starts the steady client and waits for its first response, so that it is
+// connected before an attack exhausts the connection limit.
 func startClient(t *target) (*client, error) {
 	kind := "sink"
 	if t.http != "" {
@@ -74,26 +74,26 @@ func startClient(t *target) (*client, error) {
 		return nil, err
 	}
 	if line, err := c.stdout.ReadString('\n'); line != ready+"\n" {
-		return nil, errors.Join(fmt.Errorf("the steady client is not served: it says %q", line), err, c.cmd.Wait())
+		return nil, errors.Join(fmt.Errorf("steady client is not ready: got output %q", line), err, c.cmd.Wait())
 	}
 	return c, nil
 }
 
-// begin says that from now on the waits count.
+// begin starts recording latencies.
 func (c *client) begin() error {
 	_, err := c.stdin.Write([]byte("b"))
 	return err
 }
 
-// end gives the waits.
-func (c *client) end() (w waits, err error) {
+// end stops the client and returns its latencies.
+func (c *client) end() (w latencies, err error) {
 	c.stdin.Close()
 	err = json.NewDecoder(c.stdout).Decode(&w)
 	return w, errors.Join(err, c.cmd.Wait())
 }
 
-// steady is the process: it asks until its input ends, and prints the waits
-// since the first byte came.
+// steady is the entry point of the steady client. The first byte on in starts the
+// recording. At EOF it prints the latencies as JSON.
 func steady(args []string, in io.Reader, out io.Writer) error {
 	s, err := connect(args[0])
 	if err != nil {
@@ -105,36 +105,37 @@ func steady(args []string, in io.Reader, out io.Writer) error {
 			return err
 		}
 	}
-	frame, err := produce(topic, record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil, make([]byte, amount)).Batch())
+	frame, err := produce(topic, record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil, make([]byte, recordBytes)).Batch())
 	if err != nil {
 		return err
 	}
-	if _, err := s.ask(frame); err != nil {
+	if _, err := s.roundTrip(frame); err != nil {
 		return fmt.Errorf("the steady client's first request: %w", err)
 	}
 	fmt.Fprintln(out, ready)
-	w, err := s.produceAll(frame, heard(in))
+	w, err := s.produceAll(frame, inputSignals(in))
 	return errors.Join(err, json.NewEncoder(out).Encode(w))
 }
 
-// heard gives something when a byte comes, and is closed at the end.
-func heard(in io.Reader) <-chan bool {
-	came := make(chan bool)
+// inputSignals returns a channel that receives a value per input byte and is closed at
+// EOF.
+func inputSignals(in io.Reader) <-chan bool {
+	signals := make(chan bool)
 	go func() {
-		defer close(came)
+		defer close(signals)
 		var one [1]byte
 		for {
 			if n, err := in.Read(one[:]); err != nil {
 				return
 			} else if n > 0 {
-				came <- true
+				signals <- true
 			}
 		}
 	}()
-	return came
+	return signals
 }
 
-// session is one connection and what it says.
+// session is a synchronous client connection.
 type session struct {
 	nc     net.Conn
 	reader *bufio.Reader
@@ -145,42 +146,42 @@ func connect(address string) (session, error) {
 	return session{nc: nc, reader: bufio.NewReader(nc)}, err
 }
 
-func (s session) produceAll(frame []byte, came <-chan bool) (w waits, err error) {
-	counts := false
-	for due := time.Now(); ; due = due.Add(every) {
+func (s session) produceAll(frame []byte, signals <-chan bool) (w latencies, err error) {
+	recording := false
+	for due := time.Now(); ; due = due.Add(interval) {
 		select {
-		case _, more := <-came:
+		case _, more := <-signals:
 			if !more {
 				return w, nil
 			}
-			counts = true
+			recording = true
 		default:
 		}
 		time.Sleep(time.Until(due))
-		answer, err := s.ask(frame)
+		payload, err := s.roundTrip(frame)
 		if err != nil {
-			return w, fmt.Errorf("the steady client, %d answers in: %w", len(w.All), err)
+			return w, fmt.Errorf("steady client after %d responses: %w", len(w.All), err)
 		}
-		if counts {
+		if recording {
 			w.All = append(w.All, time.Since(due))
-			w.Refused += refused(answer)
+			w.Rejected += errorCount(payload)
 		}
 	}
 }
 
-// refused is 1 when an answer to Produce has an error. That of the sink has
-// none.
-func refused(answer []byte) int {
+// errorCount returns 1 for a failed Produce response, and 0 for a successful one or the
+// sink's.
+func errorCount(payload []byte) int {
 	var resp message.ProduceResponse
-	if len(answer) <= 4 || codec.Decode(answer[5:], produceVersion, true, &resp, largestFrame) == nil && resp.Responses[0].PartitionResponses[0].ErrorCode == kafka.NoError {
+	if len(payload) <= 4 || codec.Decode(payload[5:], produceVersion, true, &resp, maxFrame) == nil && resp.Responses[0].PartitionResponses[0].ErrorCode == kafka.NoError {
 		return 0
 	}
 	return 1
 }
 
-// ask sends a frame and takes what comes back.
-func (s session) ask(frame []byte) ([]byte, error) {
-	if err := s.nc.SetDeadline(time.Now().Add(longest)); err != nil {
+// roundTrip sends a frame and returns the response.
+func (s session) roundTrip(frame []byte) ([]byte, error) {
+	if err := s.nc.SetDeadline(time.Now().Add(requestTimeout)); err != nil {
 		return nil, err
 	}
 	if _, err := s.nc.Write(frame); err != nil {
@@ -189,19 +190,19 @@ func (s session) ask(frame []byte) ([]byte, error) {
 	return readFrame(s.reader)
 }
 
-// readFrame reads an answer, without its size.
+// readFrame reads a frame and strips its size prefix.
 func readFrame(r io.Reader) ([]byte, error) {
 	var size [4]byte
 	if _, err := io.ReadFull(r, size[:]); err != nil {
 		return nil, err
 	}
 	n := binary.BigEndian.Uint32(size[:])
-	if n > largestFrame {
-		return nil, fmt.Errorf("an answer of %d bytes", n)
+	if n > maxFrame {
+		return nil, fmt.Errorf("response of %d bytes is too large", n)
 	}
-	answer := make([]byte, n)
-	_, err := io.ReadFull(r, answer)
-	return answer, err
+	payload := make([]byte, n)
+	_, err := io.ReadFull(r, payload)
+	return payload, err
 }
 
 func (s session) newTopic(name string, partitions int32) error {
@@ -210,7 +211,7 @@ func (s session) newTopic(name string, partitions int32) error {
 	if err != nil {
 		return err
 	}
-	_, err = s.ask(frame)
+	_, err = s.roundTrip(frame)
 	return err
 }
 

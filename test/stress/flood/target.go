@@ -28,10 +28,10 @@ import (
 
 const user = "alice" // the only user in the credentials file
 
-// target is a process that is attacked: kaasd, or the sink.
+// target is the process under test: kaasd or the sink.
 type target struct {
 	plain, sasl, tls string // host:port
-	http             string // empty: it has no metrics
+	http             string // empty for the sink
 	process          *harness.Process
 	stdin            io.Closer // the sink exits when this is closed
 }
@@ -39,7 +39,7 @@ type target struct {
 // startSink runs this program as the sink, which prints its three addresses.
 func startSink(a attack) (*target, error) {
 	t := new(target)
-	cmd := exec.Command("/proc/self/exe", "sink", strconv.Itoa(a.most))
+	cmd := exec.Command("/proc/self/exe", "sink", strconv.Itoa(a.maxConns))
 	var err error
 	if t.stdin, err = cmd.StdinPipe(); err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func startSink(a attack) (*target, error) {
 	return t, err
 }
 
-// startBroker runs kaasd with nothing in its data folder.
+// startBroker starts kaasd with an empty data directory.
 func startBroker(o options, dir string, a attack) (*target, error) {
 	data, err := os.MkdirTemp(dir, "data")
 	if err != nil {
@@ -97,7 +97,7 @@ func (t *target) stop() error {
 	return nil
 }
 
-// credentials is a file with one user.
+// credentials writes a credentials file with one user and returns its path.
 func credentials(binary, dir string) (string, error) {
 	path := filepath.Join(dir, "credentials.json")
 	add := harness.Command(binary, "user", "add", user, "--file", path, "--password-stdin")
@@ -108,7 +108,7 @@ func credentials(binary, dir string) (string, error) {
 	return path, nil
 }
 
-// certificate is one that signs itself, and its key.
+// certificate writes a self-signed certificate and its key and returns their paths.
 func certificate(dir string) (cert, key string, err error) {
 	cert, key = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
 	secret, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -136,15 +136,14 @@ func certificate(dir string) (cert, key string, err error) {
 		os.WriteFile(key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8}), 0o600))
 }
 
-// resident is the resident memory in bytes: what it is now, and the most it has
-// been.
-func (t *target) resident() (now, most int64, err error) {
+// resident returns the current and peak RSS in bytes.
+func (t *target) resident() (now, peak int64, err error) {
 	usage, err := t.process.Usage()
 	return usage.Resident, usage.PeakResident, err
 }
 
-// refusals are the counters that tell what the broker refused, without those at 0.
-func (t *target) refusals() (map[string]float64, error) {
+// rejections scrapes the broker's nonzero rejection counters.
+func (t *target) rejections() (map[string]float64, error) {
 	if t.http == "" {
 		return nil, nil
 	}
@@ -161,28 +160,28 @@ func (t *target) refusals() (map[string]float64, error) {
 	defer resp.Body.Close()
 	all := map[string]float64{}
 	for lines := bufio.NewScanner(resp.Body); lines.Scan(); {
-		for _, r := range refusing {
+		for _, r := range rejectionMetrics {
 			series, value, _ := strings.Cut(lines.Text(), " ")
-			if !strings.HasPrefix(series, r.prefix) || !strings.Contains(series, r.with) {
+			if !strings.HasPrefix(series, r.prefix) || !strings.Contains(series, r.label) {
 				continue
 			}
 			if n, err := strconv.ParseFloat(value, 64); err == nil && n > 0 {
-				all[r.says] += n
+				all[r.name] += n
 			}
 		}
 	}
 	return all, nil
 }
 
-// refusing are the counters of refusals, and the words for the table.
-var refusing = []struct{ prefix, with, says string }{
+// rejectionMetrics maps metric series to their names in the report.
+var rejectionMetrics = []struct{ prefix, label, name string }{
 	{"kaasd_connections_rejected_total", `reason="limit"`, "connection limit"},
 	{"kaasd_ip_connections_refused_total", "", "ip quota"},
 	{"kaasd_bad_frames_total", "", "bad frame"},
 	{"kaasd_tls_handshakes_total", `result="failed"`, "TLS handshake"},
 	{"kaasd_tls_handshakes_total", `result="failure"`, "TLS handshake"},
-	{"kaasd_authentications_total", `result="failure"`, "log-in"},
-	{"kaasd_authentications_total", `result="failed"`, "log-in"},
+	{"kaasd_authentications_total", `result="failure"`, "login"},
+	{"kaasd_authentications_total", `result="failed"`, "login"},
 	{"kaasd_request_errors_total", `error="INVALID_RECORD"`, "INVALID_RECORD"},
 	{"kaasd_request_errors_total", `error="INVALID_TIMESTAMP"`, "INVALID_TIMESTAMP"},
 	{"kaasd_request_errors_total", `error="INVALID_TOPIC_EXCEPTION"`, "INVALID_TOPIC_EXCEPTION"},

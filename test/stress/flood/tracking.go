@@ -9,31 +9,29 @@ import (
 )
 
 const (
-	trackedNow  = "/proc/sys/net/netfilter/nf_conntrack_count"
-	trackedMost = "/proc/sys/net/netfilter/nf_conntrack_max"
-	// forgetting is how long the kernel may remember a connection that was
-	// closed (nf_conntrack_tcp_timeout_time_wait), and a bit.
-	forgetting = 150 * time.Second
+	conntrackCount = "/proc/sys/net/netfilter/nf_conntrack_count"
+	conntrackMax   = "/proc/sys/net/netfilter/nf_conntrack_max"
+	// conntrackTimeout is slightly longer than nf_conntrack_tcp_timeout_time_wait.
+	conntrackTimeout = 150 * time.Second
 )
 
-// untracked waits until the kernel has forgotten most connections of earlier
-// attacks. Where it tracks connections and its table is full it drops packets of
-// new ones, and an attack would measure nothing but that.
-func untracked() error {
-	var now, most int
-	for until := time.Now().Add(forgetting); time.Now().Before(until); time.Sleep(time.Second) {
-		if most = count(trackedMost); most == 0 {
+// waitForConntrack waits for most conntrack entries of earlier attacks to expire. A full
+// table drops new connections, which would invalidate the measurement.
+func waitForConntrack() error {
+	var used, limit int
+	for until := time.Now().Add(conntrackTimeout); time.Now().Before(until); time.Sleep(time.Second) {
+		if limit = readSysctl(conntrackMax); limit == 0 {
 			return nil
 		}
-		if now = count(trackedNow); now < most/4 {
+		if used = readSysctl(conntrackCount); used < limit/4 {
 			return nil
 		}
 	}
-	return fmt.Errorf("the kernel tracks %d connections of at most %d: an attack would not get through", now, most)
+	return fmt.Errorf("conntrack table is too full to measure: %d of %d entries in use", used, limit)
 }
 
-// count reads a number; 0 where there is none.
-func count(path string) int {
+// readSysctl returns the integer in a file, or 0 if it is unavailable.
+func readSysctl(path string) int {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return 0

@@ -8,39 +8,38 @@ import (
 	"time"
 )
 
-// entry is one answer.
+// entry records one response. Times are relative to the start of the run.
 type entry struct {
 	connection int
-	sent       time.Duration // when its request was sent, since the start
-	at         time.Duration // when it came
-	throttle   time.Duration // as announced
-	owed       time.Duration // the part of it that is debt; the rest waits for a turn
-	charged    int           // bytes; 0 for an empty throttled answer
+	sent       time.Duration // request sent
+	at         time.Duration // response received
+	throttle   time.Duration // ThrottleTimeMs of the response
+	debt       time.Duration // part of throttle that is bucket debt rather than queueing
+	charged    int           // bytes; 0 for an empty throttled response
 }
 
-// paid is when everything charged so far will be paid.
-func (e entry) paid() time.Duration { return e.at + e.owed }
+// paid returns the time at which the bucket's debt, as of this response, is repaid.
+func (e entry) paid() time.Duration { return e.at + e.debt }
 
-// report is what is printed.
+// report is the JSON result for one bucket.
 type report struct {
-	Bucket           string  `json:"bucket"`
-	ChargedBytes     int     `json:"charged_bytes"`
-	Seconds          float64 `json:"seconds"`
-	Rate             float64 `json:"rate"` // bytes per second
-	Limit            float64 `json:"limit"`
-	ErrorPercent     float64 `json:"error_percent"`
-	BooksPercent     float64 `json:"books_percent"`
-	Answers          int     `json:"answers"`
-	Throttled        int     `json:"throttled"`
-	PerConnectionMin int     `json:"per_connection_min"` // bytes
-	PerConnectionMax int     `json:"per_connection_max"`
+	Bucket            string  `json:"bucket"`
+	ChargedBytes      int     `json:"charged_bytes"`
+	Seconds           float64 `json:"seconds"`
+	Rate              float64 `json:"rate"` // bytes per second
+	Limit             float64 `json:"limit"`
+	ErrorPercent      float64 `json:"error_percent"`
+	AccountingPercent float64 `json:"books_percent"`
+	Responses         int     `json:"answers"`
+	Throttled         int     `json:"throttled"`
+	PerConnectionMin  int     `json:"per_connection_min"` // bytes
+	PerConnectionMax  int     `json:"per_connection_max"`
 }
 
-// settle measures the answers. With a limit only those from when every
-// connection has been throttled once count, else all of them. With a burst the
-// books are judged too.
-func settle(entries []entry, connections int, limit float64, burst time.Duration) (report, error) {
-	r := report{Limit: limit, Answers: len(entries)}
+// summarize computes the rate. With a limit, it ignores responses until every connection
+// has been throttled. With a burst, it also computes the accounting error.
+func summarize(entries []entry, connections int, limit float64, burst time.Duration) (report, error) {
+	r := report{Limit: limit, Responses: len(entries)}
 	for _, e := range entries {
 		if e.throttle > 0 {
 			r.Throttled++
@@ -56,11 +55,11 @@ func settle(entries []entry, connections int, limit float64, burst time.Duration
 	charged := slices.DeleteFunc(slices.Clone(entries), func(e entry) bool { return e.charged == 0 })
 	slices.SortFunc(charged, func(a, b entry) int { return cmp.Compare(a.paid(), b.paid()) })
 	if burst > 0 && len(charged) > 0 {
-		r.BooksPercent = audit(charged, limit, burst)
+		r.AccountingPercent = accountingError(charged, limit, burst)
 	}
 	first := slices.IndexFunc(charged, func(e entry) bool { return e.paid() >= begin })
 	if first < 0 || len(charged)-first < 2 {
-		return r, errors.New("too few answers to measure (longer --duration)")
+		return r, errors.New("too few responses to measure (increase --duration)")
 	}
 	window := charged[first+1:]
 	per := make([]int, connections)
@@ -70,21 +69,21 @@ func settle(entries []entry, connections int, limit float64, burst time.Duration
 	}
 	r.Seconds = (window[len(window)-1].paid() - charged[first].paid()).Seconds()
 	if r.Seconds <= 0 {
-		return r, errors.New("the answers took no time to measure (longer --duration)")
+		return r, errors.New("measurement window is empty (increase --duration)")
 	}
 	r.Rate = float64(r.ChargedBytes) / r.Seconds
 	if limit > 0 {
-		r.Rate = middle(charged[first:])
+		r.Rate = medianRate(charged[first:])
 		r.ErrorPercent = 100 * (r.Rate - limit) / limit
 	}
 	r.PerConnectionMin, r.PerConnectionMax = slices.Min(per), slices.Max(per)
 	return r, nil
 }
 
-// middle is the median of the rates over all halves of the answers. Over all of them
-// it would be the rate of two answers alone, the first and the last, and one that
-// comes late on a busy machine would count for percents of it.
-func middle(charged []entry) float64 {
+// medianRate returns the median rate over all windows that span half of the responses. A
+// single window would depend on two timestamps, and one late response could skew it by
+// several percent.
+func medianRate(charged []entry) float64 {
 	sums := make([]int, len(charged))
 	for i, e := range charged[1:] {
 		sums[i+1] = sums[i] + e.charged
@@ -100,21 +99,21 @@ func middle(charged []entry) float64 {
 	return rates[len(rates)/2]
 }
 
-// audit says by how many percent the charges are off what the books allow: all
-// so far are the burst and the limit times the time until they are paid, since
-// the bucket was full. That was when the first request was on its way. Some
-// answer may come late on a busy machine, so it is the median of the last quarter.
-func audit(charged []entry, limit float64, burst time.Duration) float64 {
-	asked, answered := charged[0].sent, charged[0].at
+// accountingError returns the percentage by which the total charge deviates from limit *
+// (burst + time until the debt is repaid). That time starts somewhere between the first
+// request and the first response. To tolerate late responses, the result is the median
+// over the last quarter of the entries.
+func accountingError(charged []entry, limit float64, burst time.Duration) float64 {
+	firstSent, firstReceived := charged[0].sent, charged[0].at
 	for _, e := range charged {
-		asked, answered = min(asked, e.sent), min(answered, e.at)
+		firstSent, firstReceived = min(firstSent, e.sent), min(firstReceived, e.at)
 	}
 	var sum float64
 	var off []float64
 	for i, e := range charged {
 		sum += float64(e.charged)
 		if i >= len(charged)*3/4 {
-			least, most := limit*(burst+e.paid()-answered).Seconds(), limit*(burst+e.paid()-asked).Seconds()
+			least, most := limit*(burst+e.paid()-firstReceived).Seconds(), limit*(burst+e.paid()-firstSent).Seconds()
 			off = append(off, 100*(min(sum-least, 0)+max(sum-most, 0))/most)
 		}
 	}
@@ -122,35 +121,33 @@ func audit(charged []entry, limit float64, burst time.Duration) float64 {
 	return off[len(off)/2]
 }
 
-// muted says whether connections were held for as long as was announced: the
-// next answer of one must not come much before its throttle has passed. Single
-// answers may be late on a busy machine, so each connection's are added up. What
-// is announced is rounded up to a millisecond, which short throttles are mostly.
-func muted(entries []entry, connections int) error {
+// checkMuted verifies that connections were muted for about the reported throttle time.
+// It compares totals per connection to tolerate late responses, and deducts 1 ms per
+// throttle because the broker rounds up.
+func checkMuted(entries []entry, connections int) error {
 	const slack, share = 500 * time.Millisecond, 0.9
 	type held struct {
-		answers                         int
-		first, last, announced, pending time.Duration
+		responses                      int
+		first, last, reported, pending time.Duration
 	}
 	all := make([]held, connections)
 	for _, e := range entries {
 		h := &all[e.connection]
-		if h.answers++; h.answers == 1 {
+		if h.responses++; h.responses == 1 {
 			h.first = e.at
 		}
-		h.announced += h.pending
+		h.reported += h.pending
 		h.last, h.pending = e.at, max(e.throttle-time.Millisecond, 0)
 	}
 	for i, h := range all {
-		if took := h.last - h.first; float64(h.announced)*share > float64(took+slack) {
-			return fmt.Errorf("connection %d was throttled for %v within %v: the broker announces and does not mute", i, h.announced, took)
+		if took := h.last - h.first; float64(h.reported)*share > float64(took+slack) {
+			return fmt.Errorf("connection %d was throttled for %v within %v: the broker reports throttles but does not mute", i, h.reported, took)
 		}
 	}
 	return nil
 }
 
-// allThrottled is when the last connection has been throttled for the first
-// time, in the time of the books.
+// allThrottled returns the time at which every connection's first throttle is repaid.
 func allThrottled(entries []entry, connections int) (time.Duration, error) {
 	first := map[int]time.Duration{}
 	for _, e := range entries {

@@ -7,35 +7,34 @@ import (
 	"kaasd/internal/codec/message"
 )
 
-// client is who a connection says it is.
+// client is the identity of a connection.
 type client struct {
-	user string // empty does not log in
+	user string // empty: no authentication
 	id   string
 	noID bool // the client-id is null
 }
 
-// parseClient reads USER/CLIENT-ID. Without the slash the client-id is null,
-// with nothing behind it empty; with a star at its end each connection has one
-// of its own.
+// parseClient parses USER/CLIENT-ID. Without the slash the client ID is null. A trailing
+// * is replaced by the connection number.
 func parseClient(text string) client {
 	user, id, has := strings.Cut(text, "/")
 	return client{user: user, id: id, noID: !has}
 }
 
-// isMany says whether the client-id stands for one of each connection's own.
-func (c client) isMany() bool { return strings.HasSuffix(c.id, "*") }
+// hasWildcard reports whether each connection gets its own client ID.
+func (c client) hasWildcard() bool { return strings.HasSuffix(c.id, "*") }
 
-// one is the client of a connection.
-func (c client) one(connection int) client {
-	if c.isMany() {
+// forConnection expands the wildcard, if any.
+func (c client) forConnection(connection int) client {
+	if c.hasWildcard() {
 		c.id = strings.TrimSuffix(c.id, "*") + strconv.Itoa(connection)
 	}
 	return c
 }
 
-// bucket is the clients that share a quota.
+// bucket is a set of clients that share a quota.
 type bucket struct {
-	name    string // as it was asked for
+	name    string // value of the --bucket flag
 	clients []client
 }
 
@@ -47,7 +46,7 @@ func parseBucket(text string) bucket {
 	return b
 }
 
-// parseEntity reads TYPE=NAME,...; a type alone is its default.
+// parseEntity parses TYPE=NAME,... A type without a name is the default entity.
 func parseEntity(text string) []message.AlterClientQuotasEntity {
 	var parts []message.AlterClientQuotasEntity
 	for _, part := range strings.Split(text, ",") {

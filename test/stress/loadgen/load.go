@@ -16,96 +16,96 @@ import (
 )
 
 const (
-	// The versions before the flexible ones: topics by name.
+	// Non-flexible versions, which identify topics by name.
 	produceVersion  = 8
 	fetchVersion    = 11
 	createVersion   = 4
 	metadataVersion = 7
 
 	minBytes  = 128
-	fillBatch = 16 << 10 // bytes of a batch that is there to be fetched
+	fillBatch = 16 << 10 // batch size used to populate partitions
 
-	// grace is how long answers to produce requests that were sent in time are
-	// still taken: they are charged already. Fetches are charged when answered,
-	// and one that gets several answers in its turn would stop after the first.
+	// grace is the extra time to await in-flight Produce responses, which are already
+	// charged. Fetch gets none: it is charged on response, and a connection due several
+	// responses in a row would stop after the first.
 	grace = 200 * time.Millisecond
 )
 
-// work is what one connection does again and again.
+// work is the request that a connection repeats.
 type work struct {
 	frame []byte
-	// charge reads an answer: what it was charged and its throttle.
-	charge func(answer []byte) (charged int, throttle time.Duration, err error)
+	// charge extracts the charged amount and the throttle from a response.
+	charge func(payload []byte) (charged int, throttle time.Duration, err error)
 }
 
-// load is what was measured of each bucket.
-type load struct {
+// loadReport is the JSON result of the produce, fetch and request modes.
+type loadReport struct {
 	Buckets []report `json:"buckets"`
 }
 
-// loads loads the broker with all clients at once, and judges each bucket.
-func loads(o options) (any, error) {
+// runLoad runs all clients concurrently and checks each bucket.
+func runLoad(o options) (any, error) {
 	entries, err := o.gather()
 	if err != nil {
 		return nil, err
 	}
-	var got load
+	var got loadReport
 	for i, b := range o.buckets {
-		r, e := settle(entries[i], len(b.clients)*o.connections, o.limit, o.burst)
+		r, e := summarize(entries[i], len(b.clients)*o.connections, o.limit, o.burst)
 		if !o.reconnect {
-			e = errors.Join(e, muted(entries[i], len(b.clients)*o.connections))
+			e = errors.Join(e, checkMuted(entries[i], len(b.clients)*o.connections))
 		}
 		r.Bucket = b.name
 		got.Buckets = append(got.Buckets, r)
-		if e = errors.Join(e, o.judge(r)); e != nil {
+		if e = errors.Join(e, o.check(r)); e != nil {
 			err = errors.Join(err, fmt.Errorf("bucket %s: %w", b.name, e))
 		}
 	}
 	return got, err
 }
 
-// judge holds a report against the limit.
-func (o options) judge(r report) error {
+// check verifies that a report is within the tolerances.
+func (o options) check(r report) error {
 	if o.limit > 0 && math.Abs(r.ErrorPercent) > o.tolerance {
-		return fmt.Errorf("%.0f per second are %+.2f %% off the limit of %.0f", r.Rate, r.ErrorPercent, o.limit)
+		return fmt.Errorf("rate of %.0f/s deviates by %+.2f%% from the limit of %.0f", r.Rate, r.ErrorPercent, o.limit)
 	}
-	if o.burst > 0 && math.Abs(r.BooksPercent) > o.books {
-		return fmt.Errorf("the books are %+.3f %% off", r.BooksPercent)
+	if o.burst > 0 && math.Abs(r.AccountingPercent) > o.accountingTolerance {
+		return fmt.Errorf("total charge deviates by %+.3f%% from the expected total", r.AccountingPercent)
 	}
 	return nil
 }
 
-// seat is one connection, and the books it is written in.
-type seat struct {
-	*peer
-	bucket, number int // number counts the connections of a bucket
+// worker is a connection with its bucket and partition.
+type worker struct {
+	*conn
+	bucket, number int // number is the connection's index within the bucket
 	partition      int32
 }
 
-// gather runs all connections and returns the answers of each bucket.
+// gather runs all workers and returns their entries by bucket.
 func (o options) gather() ([][]entry, error) {
 	if o.mode != "request" {
 		if err := prepare(o); err != nil {
 			return nil, err
 		}
 	}
-	seats, err := o.connect()
+	workers, err := o.connect()
 	defer func() {
-		for _, s := range seats {
+		for _, s := range workers {
 			s.nc.Close()
 		}
 	}()
 	if err != nil {
 		return nil, err
 	}
-	books := make([][]entry, len(seats))
-	began := time.Now()
+	perWorker := make([][]entry, len(workers))
+	start := time.Now()
 	var all errgroup.Group
-	for i, s := range seats {
+	for i, s := range workers {
 		all.Go(func() error {
 			w, err := o.work(s)
 			if err == nil {
-				books[i], err = o.run(s, w, began)
+				perWorker[i], err = o.run(s, w, start)
 			}
 			return err
 		})
@@ -114,54 +114,54 @@ func (o options) gather() ([][]entry, error) {
 		return nil, err
 	}
 	entries := make([][]entry, len(o.buckets))
-	for i, s := range seats {
-		entries[s.bucket] = append(entries[s.bucket], books[i]...)
+	for i, s := range workers {
+		entries[s.bucket] = append(entries[s.bucket], perWorker[i]...)
 	}
 	return entries, nil
 }
 
 // connect opens the connections of all clients.
-func (o options) connect() ([]seat, error) {
-	var seats []seat
+func (o options) connect() ([]worker, error) {
+	var workers []worker
 	for i, b := range o.buckets {
 		for n := range len(b.clients) * o.connections {
-			p, err := o.dial(b.clients[n%len(b.clients)].one(n))
+			p, err := o.dial(b.clients[n%len(b.clients)].forConnection(n))
 			if err != nil {
-				return seats, err
+				return workers, err
 			}
-			seats = append(seats, seat{peer: p, bucket: i, number: n, partition: int32(len(seats) % o.partitions)})
+			workers = append(workers, worker{conn: p, bucket: i, number: n, partition: int32(len(workers) % o.partitions)})
 		}
 	}
-	return seats, nil
+	return workers, nil
 }
 
-// run sends and receives until the time is over.
-func (o options) run(s seat, w work, began time.Time) ([]entry, error) {
+// run repeats a request for the configured duration.
+func (o options) run(s worker, w work, start time.Time) ([]entry, error) {
 	var entries []entry
-	end := began.Add(o.duration)
+	end := start.Add(o.duration)
 	s.nc.SetDeadline(end.Add(o.grace()))
 	for time.Now().Before(end) {
-		sent := time.Since(began)
+		sent := time.Since(start)
 		if err := s.send(w.frame); err != nil {
-			return entries, unlessOver(err)
+			return entries, ignoreDeadline(err)
 		}
-		answer, err := s.receive()
+		payload, err := s.receive()
 		if err != nil {
-			return entries, unlessOver(err)
+			return entries, ignoreDeadline(err)
 		}
-		at := time.Since(began)
-		charged, throttle, err := w.charge(answer)
+		at := time.Since(start)
+		charged, throttle, err := w.charge(payload)
 		if err != nil {
 			return nil, err
 		}
 		e := entry{connection: s.number, sent: sent, at: at, throttle: throttle, charged: charged}
 		if o.mode == "produce" && !o.reconnect {
-			e.owed = throttle
+			e.debt = throttle
 		}
 		entries = append(entries, e)
 		if o.reconnect {
 			s.nc.Close()
-			if s.peer, err = o.dial(s.client); err != nil {
+			if s.conn, err = o.dial(s.client); err != nil {
 				return nil, err
 			}
 			defer s.nc.Close()
@@ -181,15 +181,15 @@ func (o options) grace() time.Duration {
 	return grace
 }
 
-// unlessOver is nil when the time was over, as it is for a muted connection.
-func unlessOver(err error) error {
+// ignoreDeadline drops the timeout that a muted connection hits at the end of the run.
+func ignoreDeadline(err error) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return nil
 	}
-	return fmt.Errorf("the broker ended a connection: %w", err)
+	return fmt.Errorf("broker closed the connection: %w", err)
 }
 
-func (o options) work(s seat) (work, error) {
+func (o options) work(s worker) (work, error) {
 	switch o.mode {
 	case "fetch":
 		return o.fetch(s.client, s.partition)
@@ -199,17 +199,17 @@ func (o options) work(s seat) (work, error) {
 	return o.produce(s.client, s.partition, o.bytes)
 }
 
-// request asks for the broker alone; what is charged counts answers.
+// request builds a Metadata request without topics. Each response counts as one unit.
 func (o options) request(c client) (work, error) {
 	frame, err := c.encode(kafka.KeyMetadata, metadataVersion, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{}})
-	return work{frame, func(answer []byte) (int, time.Duration, error) {
+	return work{frame, func(payload []byte) (int, time.Duration, error) {
 		var got message.MetadataResponse
-		err := decode(kafka.KeyMetadata, metadataVersion, answer, &got)
+		err := decode(kafka.KeyMetadata, metadataVersion, payload, &got)
 		return 1, millis(got.ThrottleTimeMs), err
 	}}, err
 }
 
-// produce is a request with one batch, charged by its own size.
+// produce builds a one-batch Produce request, charged by request size.
 func (o options) produce(c client, partition int32, size int) (work, error) {
 	frame, err := c.encode(kafka.KeyProduce, produceVersion, &message.ProduceRequest{
 		Acks: int16(o.acks), TimeoutMs: 30_000,
@@ -217,9 +217,9 @@ func (o options) produce(c client, partition int32, size int) (work, error) {
 			{Index: partition, Records: codec.Records{Bytes: batch(size)}},
 		}}},
 	})
-	return work{frame, func(answer []byte) (int, time.Duration, error) {
+	return work{frame, func(payload []byte) (int, time.Duration, error) {
 		var got message.ProduceResponse
-		if err := decode(kafka.KeyProduce, produceVersion, answer, &got); err != nil {
+		if err := decode(kafka.KeyProduce, produceVersion, payload, &got); err != nil {
 			return 0, 0, err
 		}
 		for _, t := range got.Responses {
@@ -233,14 +233,14 @@ func (o options) produce(c client, partition int32, size int) (work, error) {
 	}}, err
 }
 
-// batch is one batch of about so many bytes.
+// batch returns a batch of about size bytes.
 func batch(size int) []byte {
-	const overhead = record.HeaderSize + 16 // and what a record needs
+	const overhead = record.HeaderSize + 16 // batch header and record framing
 	value := make([]byte, max(size-overhead, 1))
 	return record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil, value).Batch()
 }
 
-// fetch reads the same records again and again, charged by the answer's size.
+// fetch builds a Fetch request for offset 0, charged by response size.
 func (o options) fetch(c client, partition int32) (work, error) {
 	frame, err := c.encode(kafka.KeyFetch, fetchVersion, &message.FetchRequest{
 		ReplicaID: -1, MaxWaitMs: 500, MinBytes: 1, MaxBytes: int32(o.bytes), SessionEpoch: -1,
@@ -248,9 +248,9 @@ func (o options) fetch(c client, partition int32) (work, error) {
 			{Partition: partition, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1, LogStartOffset: -1, PartitionMaxBytes: int32(o.bytes)},
 		}}},
 	})
-	return work{frame, func(answer []byte) (int, time.Duration, error) {
+	return work{frame, func(payload []byte) (int, time.Duration, error) {
 		var got message.FetchResponse
-		if err := decode(kafka.KeyFetch, fetchVersion, answer, &got); err != nil {
+		if err := decode(kafka.KeyFetch, fetchVersion, payload, &got); err != nil {
 			return 0, 0, err
 		}
 		if got.ErrorCode != kafka.NoError {
@@ -263,7 +263,7 @@ func (o options) fetch(c client, partition int32) (work, error) {
 				}
 			}
 		}
-		charged := len(answer)
+		charged := len(payload)
 		if len(got.Responses) == 0 && got.ThrottleTimeMs > 0 {
 			charged = 0
 		}
@@ -273,8 +273,8 @@ func (o options) fetch(c client, partition int32) (work, error) {
 
 func millis(ms int32) time.Duration { return time.Duration(ms) * time.Millisecond }
 
-// prepare creates the topic and writes to each partition: what is there to be
-// fetched, or little, so that the first request is as quick as the next.
+// prepare creates the topic and writes to each partition, which provides data to fetch
+// and warms up the log.
 func prepare(o options) error {
 	p, err := o.dial(o.admin)
 	if err != nil {
@@ -301,8 +301,8 @@ func prepare(o options) error {
 	return nil
 }
 
-// fill writes to a partition, for fetches what one answer can hold.
-func (o options) fill(p *peer, partition int32) error {
+// fill writes one response's worth of data in fetch mode, and one small batch otherwise.
+func (o options) fill(p *conn, partition int32) error {
 	want := o.bytes
 	if o.mode != "fetch" {
 		want = minBytes
@@ -312,9 +312,9 @@ func (o options) fill(p *peer, partition int32) error {
 		if err = p.send(w.frame); err != nil {
 			break
 		}
-		var answer []byte
-		if answer, err = p.receive(); err == nil {
-			_, _, err = w.charge(answer)
+		var payload []byte
+		if payload, err = p.receive(); err == nil {
+			_, _, err = w.charge(payload)
 		}
 	}
 	if err != nil {

@@ -10,59 +10,59 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// strictVersion is the first of CreateTopics that refuses what is too much;
-// older ones take it and throttle.
+// strictVersion is the first CreateTopics version that rejects requests over the quota.
+// Earlier versions accept them and throttle.
 const strictVersion = 6
 
-// changes is what became of topics that were created as fast as it went.
-type changes struct {
+// mutateReport is the JSON result of mutate mode.
+type mutateReport struct {
 	report
-	Refused int `json:"refused"` // with THROTTLING_QUOTA_EXCEEDED, and tried again
+	Rejected int `json:"refused"` // requests retried after THROTTLING_QUOTA_EXCEEDED
 }
 
-// mutations creates one topic after the other. What is charged are partitions.
-func mutations(o options) (any, error) {
+// runMutate creates topics in a loop. Each partition counts as one unit.
+func runMutate(o options) (any, error) {
 	p, err := o.dial(o.buckets[0].clients[0])
 	if err != nil {
 		return nil, err
 	}
 	defer p.nc.Close()
-	began := time.Now()
-	p.nc.SetDeadline(began.Add(o.duration + grace))
-	var got changes
+	start := time.Now()
+	p.nc.SetDeadline(start.Add(o.duration + grace))
+	var got mutateReport
 	var entries []entry
-	unbooked := 0 // a change that is taken announces no throttle: the next refusal tells when it is paid
-	for n := 0; time.Since(began) < o.duration; {
-		sent := time.Since(began)
-		throttle, refused, err := o.create(p, fmt.Sprintf("%s-%d", o.topic, n))
+	unrecorded := 0 // partitions created since the last throttle; the next one reveals their debt
+	for n := 0; time.Since(start) < o.duration; {
+		sent := time.Since(start)
+		throttle, rejected, err := o.create(p, fmt.Sprintf("%s-%d", o.topic, n))
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			break // muted until after the end
 		}
 		if err != nil {
 			return nil, err
 		}
-		if refused {
-			got.Refused++
+		if rejected {
+			got.Rejected++
 		} else {
 			n++
-			unbooked += o.partitions
+			unrecorded += o.partitions
 		}
 		if throttle > 0 || len(entries) == 0 {
-			entries = append(entries, entry{sent: sent, at: time.Since(began), throttle: throttle, owed: throttle, charged: unbooked})
-			unbooked = 0
+			entries = append(entries, entry{sent: sent, at: time.Since(start), throttle: throttle, debt: throttle, charged: unrecorded})
+			unrecorded = 0
 		}
 	}
-	got.report, err = settle(entries, 1, o.limit, o.burst)
-	err = errors.Join(err, muted(entries, 1))
+	got.report, err = summarize(entries, 1, o.limit, o.burst)
+	err = errors.Join(err, checkMuted(entries, 1))
 	got.Bucket = o.buckets[0].name
-	if strict := o.version >= strictVersion; strict != (got.Refused > 0) {
-		err = errors.Join(err, fmt.Errorf("version %d: %d changes were refused", o.version, got.Refused))
+	if strict := o.version >= strictVersion; strict != (got.Rejected > 0) {
+		err = errors.Join(err, fmt.Errorf("version %d: unexpected rejection count %d", o.version, got.Rejected))
 	}
-	return got, errors.Join(err, o.judge(got.report))
+	return got, errors.Join(err, o.check(got.report))
 }
 
-// create makes one topic, and says whether the quota refused it.
-func (o options) create(p *peer, topic string) (throttle time.Duration, refused bool, err error) {
+// create creates one topic and reports whether the quota rejected it.
+func (o options) create(p *conn, topic string) (throttle time.Duration, rejected bool, err error) {
 	var got message.CreateTopicsResponse
 	err = p.call(kafka.KeyCreateTopics, int16(o.version), &message.CreateTopicsRequest{
 		Topics:    []message.CreateTopicsTopic{{Name: topic, NumPartitions: int32(o.partitions), ReplicationFactor: 1}},

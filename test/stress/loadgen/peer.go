@@ -19,27 +19,26 @@ import (
 )
 
 const (
-	maxAnswer   = 128 << 20 // bytes
+	maxResponse = 128 << 20 // bytes
 	dialTimeout = 5 * time.Second
 )
 
-// mechanisms make a login out of a user and a password.
 var mechanisms = map[string]func(user, password string) sasl.Mechanism{
 	"PLAIN":         func(u, p string) sasl.Mechanism { return plain.Auth{User: u, Pass: p}.AsMechanism() },
 	"SCRAM-SHA-256": func(u, p string) sasl.Mechanism { return scram.Auth{User: u, Pass: p}.AsSha256Mechanism() },
 	"SCRAM-SHA-512": func(u, p string) sasl.Mechanism { return scram.Auth{User: u, Pass: p}.AsSha512Mechanism() },
 }
 
-// peer is one connection to the broker.
-type peer struct {
-	client client
-	nc     net.Conn
-	reader *bufio.Reader
-	answer []byte // reused
+// conn is a connection to the broker.
+type conn struct {
+	client  client
+	nc      net.Conn
+	reader  *bufio.Reader
+	payload []byte // reused
 }
 
 // dial connects, and logs in when there is a user.
-func (o options) dial(c client) (*peer, error) {
+func (o options) dial(c client) (*conn, error) {
 	d := net.Dialer{Timeout: dialTimeout}
 	if o.from != "" {
 		d.LocalAddr = &net.TCPAddr{IP: net.ParseIP(o.from)}
@@ -48,7 +47,7 @@ func (o options) dial(c client) (*peer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot reach %s: %w", o.address, err)
 	}
-	p := &peer{client: c, nc: nc, reader: bufio.NewReaderSize(nc, 4<<10)}
+	p := &conn{client: c, nc: nc, reader: bufio.NewReaderSize(nc, 4<<10)}
 	if c.user == "" {
 		return p, nil
 	}
@@ -60,13 +59,13 @@ func (o options) dial(c client) (*peer, error) {
 }
 
 // login goes through SaslHandshake and SaslAuthenticate (KIP-43, KIP-152).
-func (p *peer) login(m sasl.Mechanism) error {
-	var taken message.SaslHandshakeResponse
-	if err := p.call(kafka.KeySASLHandshake, 1, &message.SaslHandshakeRequest{Mechanism: m.Name()}, &taken); err != nil {
+func (p *conn) login(m sasl.Mechanism) error {
+	var handshake message.SaslHandshakeResponse
+	if err := p.call(kafka.KeySASLHandshake, 1, &message.SaslHandshakeRequest{Mechanism: m.Name()}, &handshake); err != nil {
 		return err
 	}
-	if taken.ErrorCode != kafka.NoError {
-		return fmt.Errorf("%s: %v (the broker takes %q)", m.Name(), taken.ErrorCode, taken.Mechanisms)
+	if handshake.ErrorCode != kafka.NoError {
+		return fmt.Errorf("%s: %v (enabled mechanisms: %q)", m.Name(), handshake.ErrorCode, handshake.Mechanisms)
 	}
 	session, token, err := m.Authenticate(context.Background(), "")
 	for done := false; err == nil && !done; {
@@ -82,8 +81,8 @@ func (p *peer) login(m sasl.Mechanism) error {
 	return err
 }
 
-// call makes one request and decodes its answer.
-func (p *peer) call(key kafka.APIKey, version int16, request, response codec.Message) error {
+// call sends a request and decodes the response.
+func (p *conn) call(key kafka.APIKey, version int16, request, response codec.Message) error {
 	frame, err := p.client.encode(key, version, request)
 	if err != nil {
 		return err
@@ -91,49 +90,50 @@ func (p *peer) call(key kafka.APIKey, version int16, request, response codec.Mes
 	if err := p.send(frame); err != nil {
 		return err
 	}
-	answer, err := p.receive()
+	payload, err := p.receive()
 	if err != nil {
 		return err
 	}
-	return decode(key, version, answer, response)
+	return decode(key, version, payload, response)
 }
 
-// encode makes the frame of a request.
+// encode returns a request frame with the client's ID.
 func (c client) encode(key kafka.APIKey, version int16, request codec.Message) ([]byte, error) {
 	api, _ := message.Lookup(key)
 	h := codec.RequestHeader{Key: key, Version: version, CorrelationID: 1, ClientID: c.id, HasClientID: !c.noID}
 	return codec.EncodeRequest(h, api.IsFlexible(version), request)
 }
 
-// decode reads an answer, without its size.
-func decode(key kafka.APIKey, version int16, answer []byte, response codec.Message) error {
+// decode parses a response frame without its size prefix.
+func decode(key kafka.APIKey, version int16, payload []byte, response codec.Message) error {
 	api, _ := message.Lookup(key)
-	_, body, err := codec.ParseResponseHeader(answer, api.FlexibleResponseHeader(version))
+	_, body, err := codec.ParseResponseHeader(payload, api.FlexibleResponseHeader(version))
 	if err != nil {
 		return err
 	}
-	return codec.Decode(body, version, api.IsFlexible(version), response, maxAnswer)
+	return codec.Decode(body, version, api.IsFlexible(version), response, maxResponse)
 }
 
-func (p *peer) send(frame []byte) error {
+func (p *conn) send(frame []byte) error {
 	_, err := p.nc.Write(frame)
 	return err
 }
 
-// receive reads one answer, without its size. It is valid until the next.
-func (p *peer) receive() ([]byte, error) {
+// receive reads a response and strips its size prefix. The result is valid until the
+// next call.
+func (p *conn) receive() ([]byte, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(p.reader, head[:]); err != nil {
 		return nil, err
 	}
 	size := binary.BigEndian.Uint32(head[:])
-	if size > maxAnswer {
-		return nil, fmt.Errorf("answer of %d bytes", size)
+	if size > maxResponse {
+		return nil, fmt.Errorf("response of %d bytes is too large", size)
 	}
-	if int(size) > cap(p.answer) {
-		p.answer = make([]byte, size)
+	if int(size) > cap(p.payload) {
+		p.payload = make([]byte, size)
 	}
-	p.answer = p.answer[:size]
-	_, err := io.ReadFull(p.reader, p.answer)
-	return p.answer, err
+	p.payload = p.payload[:size]
+	_, err := io.ReadFull(p.reader, p.payload)
+	return p.payload, err
 }

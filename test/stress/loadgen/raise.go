@@ -12,25 +12,25 @@ import (
 )
 
 const (
-	// asleep is what must be left of every mute when the limit is raised, so
-	// that none ends by itself.
-	asleep  = 5 * time.Second
-	ballast = 1_000_000 // bytes, most of what makes the debt
+	// minMute is the mute time that must remain when the limit is raised, so that no
+	// mute expires on its own.
+	minMute   = 5 * time.Second
+	debtBytes = 1_000_000 // size of the request that puts a shared bucket in debt
 )
 
-// felt is how soon connections that were muted felt that their limit was raised.
-type felt struct {
+// raiseReport is the JSON result of raise mode.
+type raiseReport struct {
 	Connections int     `json:"connections"`
-	AlterMs     float64 `json:"alter_ms"` // from the request to its answer
-	// From the answer to the alteration to the answer that was waited for:
+	AlterMs     float64 `json:"alter_ms"` // AlterClientQuotas latency
+	// Time from the AlterClientQuotas response to each pending Produce response.
 	MedianMs float64 `json:"median_ms"`
 	P99Ms    float64 `json:"p99_ms"`
 	MaxMs    float64 `json:"max_ms"`
 }
 
-// raise lets every connection be muted with a request waiting behind it, gives
-// an entity a higher limit or takes it away, and measures when each waiting request is answered.
-func raise(o options) (any, error) {
+// runRaise gets every connection muted with a request pending, raises or removes the
+// quota, and measures when the pending requests complete.
+func runRaise(o options) (any, error) {
 	if err := prepare(o); err != nil {
 		return nil, err
 	}
@@ -39,74 +39,74 @@ func raise(o options) (any, error) {
 		return nil, err
 	}
 	defer admin.nc.Close()
-	seats, err := o.connect()
+	workers, err := o.connect()
 	defer func() {
-		for _, s := range seats {
+		for _, s := range workers {
 			s.nc.Close()
 		}
 	}()
 	if err != nil {
 		return nil, err
 	}
-	if err := o.mute(seats); err != nil {
+	if err := o.mute(workers); err != nil {
 		return nil, err
 	}
-	answered := make([]time.Time, len(seats))
+	resumed := make([]time.Time, len(workers))
 	var all errgroup.Group
-	for i, s := range seats {
+	for i, s := range workers {
 		all.Go(func() (err error) {
-			s.nc.SetDeadline(time.Now().Add(asleep - time.Second))
+			s.nc.SetDeadline(time.Now().Add(minMute - time.Second))
 			_, err = s.receive()
-			answered[i] = time.Now()
+			resumed[i] = time.Now()
 			return err
 		})
 	}
-	time.Sleep(time.Second) // what was sent has arrived, and the machine is quiet
-	began := time.Now()
+	time.Sleep(time.Second) // let the requests arrive and the machine become idle
+	start := time.Now()
 	if err := admin.alter(o.entity, o.limit); err != nil {
 		return nil, err
 	}
-	inForce := time.Now()
+	applied := time.Now()
 	if err := all.Wait(); err != nil {
-		return nil, fmt.Errorf("a connection did not feel the raise: %w", err)
+		return nil, fmt.Errorf("connection did not resume after the quota change: %w", err)
 	}
-	f := feel(answered, inForce)
-	f.AlterMs = ms(inForce.Sub(began))
+	f := summarizeRaise(resumed, applied)
+	f.AlterMs = ms(applied.Sub(start))
 	if f.MaxMs > ms(o.within) {
-		return f, fmt.Errorf("the last connection felt the raise after %.1f ms", f.MaxMs)
+		return f, fmt.Errorf("slowest connection resumed %.1f ms after the quota change", f.MaxMs)
 	}
 	return f, nil
 }
 
-func feel(answered []time.Time, inForce time.Time) felt {
-	slices.SortFunc(answered, time.Time.Compare)
-	at := func(share float64) float64 { return ms(answered[int(share*float64(len(answered)-1))].Sub(inForce)) }
-	return felt{Connections: len(answered), MedianMs: at(0.5), P99Ms: at(0.99), MaxMs: at(1)}
+func summarizeRaise(resumed []time.Time, applied time.Time) raiseReport {
+	slices.SortFunc(resumed, time.Time.Compare)
+	at := func(share float64) float64 { return ms(resumed[int(share*float64(len(resumed)-1))].Sub(applied)) }
+	return raiseReport{Connections: len(resumed), MedianMs: at(0.5), P99Ms: at(0.99), MaxMs: at(1)}
 }
 
 func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
-// mute charges each connection until it is muted for long, and sends one more
-// request that waits until the mute ends. All connections make a small request
-// before: those that come for the first time while there is a debt would be
-// held unread. Where they share a bucket the first one makes most of the debt.
-func (o options) mute(seats []seat) error {
-	for _, s := range seats {
+// mute incurs a long throttle on each connection and leaves one more request pending.
+// Every connection first sends a small request, because the broker does not read a new
+// connection's request while its bucket is in debt. In a shared bucket the first
+// connection incurs most of the debt.
+func (o options) mute(workers []worker) error {
+	for _, s := range workers {
 		if _, err := o.charge(s, minBytes); err != nil {
 			return err
 		}
 	}
-	for i, s := range seats {
+	for i, s := range workers {
 		size := o.bytes
-		if i == 0 && !o.buckets[0].clients[0].isMany() {
-			size = ballast
+		if i == 0 && !o.buckets[0].clients[0].hasWildcard() {
+			size = debtBytes
 		}
 		throttle, err := o.charge(s, size)
 		if err != nil {
 			return err
 		}
-		if throttle < 2*asleep {
-			return fmt.Errorf("a throttle of %v is too short to see a raise end it (smaller limit)", throttle)
+		if throttle < 2*minMute {
+			return fmt.Errorf("throttle of %v is too short to measure (lower the initial quota)", throttle)
 		}
 		w, err := o.produce(s.client, s.partition, minBytes)
 		if err == nil {
@@ -119,26 +119,26 @@ func (o options) mute(seats []seat) error {
 	return nil
 }
 
-// charge makes one produce request and tells its throttle.
-func (o options) charge(s seat, size int) (time.Duration, error) {
+// charge sends one Produce request and returns its throttle.
+func (o options) charge(s worker, size int) (time.Duration, error) {
 	w, err := o.produce(s.client, s.partition, size)
 	if err != nil {
 		return 0, err
 	}
-	s.nc.SetDeadline(time.Now().Add(asleep))
+	s.nc.SetDeadline(time.Now().Add(minMute))
 	if err := s.send(w.frame); err != nil {
 		return 0, err
 	}
-	answer, err := s.receive()
+	payload, err := s.receive()
 	if err != nil {
 		return 0, err
 	}
-	_, throttle, err := w.charge(answer)
+	_, throttle, err := w.charge(payload)
 	return throttle, err
 }
 
 // alter sets the produce quota of an entity, or removes it with a limit of 0.
-func (p *peer) alter(entity []message.AlterClientQuotasEntity, limit float64) error {
+func (p *conn) alter(entity []message.AlterClientQuotasEntity, limit float64) error {
 	var got message.AlterClientQuotasResponse
 	if err := p.call(kafka.KeyAlterClientQuotas, 1, &message.AlterClientQuotasRequest{Entries: []message.AlterClientQuotasEntry{{
 		Entity: entity,
@@ -147,7 +147,7 @@ func (p *peer) alter(entity []message.AlterClientQuotasEntity, limit float64) er
 		return err
 	}
 	if len(got.Entries) != 1 {
-		return fmt.Errorf("alter: %d answers for one entity", len(got.Entries))
+		return fmt.Errorf("alter: got %d results for one entity", len(got.Entries))
 	}
 	if code := got.Entries[0].ErrorCode; code != kafka.NoError {
 		return fmt.Errorf("alter: %v", code)

@@ -20,23 +20,23 @@ func start(binary, dir string) (*daemon, error) {
 	return b, b.Start()
 }
 
-// connect makes a client that tries nothing twice.
+// connect returns a client with retries disabled.
 func connect(address string) (*kgo.Client, error) {
 	return kgo.NewClient(kgo.SeedBrokers(address), kgo.ClientID("quotakill"), kgo.RequestRetries(0), kgo.DialTimeout(time.Second))
 }
 
-// describe asks for all quotas.
+// describe returns all quotas.
 func (b *daemon) describe(ctx context.Context) (map[entity]values, error) {
 	client, err := connect(b.Address)
 	if err != nil {
 		return nil, err
 	}
 	defer client.Close()
-	answer, err := client.SeedBrokers()[0].Request(ctx, kmsg.NewPtrDescribeClientQuotasRequest())
+	resp, err := client.SeedBrokers()[0].Request(ctx, kmsg.NewPtrDescribeClientQuotasRequest())
 	if err != nil {
 		return nil, err
 	}
-	got := answer.(*kmsg.DescribeClientQuotasResponse)
+	got := resp.(*kmsg.DescribeClientQuotasResponse)
 	if got.ErrorCode != 0 {
 		return nil, fmt.Errorf("describe: error %d", got.ErrorCode)
 	}
@@ -48,8 +48,8 @@ func (b *daemon) describe(ctx context.Context) (map[entity]values, error) {
 				return nil, err
 			}
 		}
-		if _, twice := all[names]; twice {
-			return nil, errors.New("describe: an entity is there twice: " + names.String())
+		if _, duplicate := all[names]; duplicate {
+			return nil, errors.New("describe: duplicate entity " + names.String())
 		}
 		all[names] = values{}
 		for _, v := range e.Values {

@@ -1,10 +1,9 @@
-// Command quotakill alters quotas of users, client-ids, pairs, addresses and
-// their defaults on a kaasd of its own, several clients at once, and kills it
-// some moment after an answer. After each restart the broker must describe
-// exactly what it has acknowledged. A request that was not answered may be in
-// force or not, but with all of its entries.
+// Command quotakill checks that quota changes survive a crash. It starts kaasd, alters
+// quotas of every entity type from concurrent clients, and kills the broker shortly
+// after a response. After each restart the broker must report every acknowledged change.
+// An unacknowledged request must be applied completely or not at all.
 //
 //	quotakill --kaasd dist/kaasd --kills 50
 //
-// It prints what it counted, and ends with 1 at the first difference.
+// It prints request counts, or exits with status 1 at the first mismatch.
 package main

@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// byDefault stands for the default, whose name is null.
-const byDefault = "<default>"
+// defaultName represents the default entity, whose name is null on the wire.
+const defaultName = "<default>"
 
-// entity is who a quota is for; a part that it has not is empty.
+// entity identifies a quota entity. Absent components are empty.
 type entity struct{ user, client, ip string }
 
 func (e entity) String() string {
@@ -22,7 +22,7 @@ func (e entity) String() string {
 	return strings.Join(parts, ",")
 }
 
-// parts are type and name of each part it has.
+// parts returns the type and name of each component.
 func (e entity) parts() (all [][2]string) {
 	for _, p := range [][2]string{{"user", e.user}, {"client-id", e.client}, {"ip", e.ip}} {
 		if p[1] != "" {
@@ -32,13 +32,13 @@ func (e entity) parts() (all [][2]string) {
 	return all
 }
 
-// set is the part of an answer.
+// set stores one component from a response.
 func (e *entity) set(kind string, name *string) error {
 	part := map[string]*string{"user": &e.user, "client-id": &e.client, "ip": &e.ip}[kind]
 	if part == nil {
-		return fmt.Errorf("an entity of type %q", kind)
+		return fmt.Errorf("unknown entity type %q", kind)
 	}
-	if *part = byDefault; name != nil {
+	if *part = defaultName; name != nil {
 		*part = *name
 	}
 	return nil
@@ -59,15 +59,14 @@ func (e entity) keys() []string {
 	return clientKeys
 }
 
-// change makes an entry that sets or removes some keys at random, and what the
-// entity's values are with it. They are large: the clients that alter, and
-// their address, fall under some of them.
+// change returns an entry that sets or removes random keys, and the resulting values.
+// The quotas are large because some apply to this program's own clients.
 func (e entity) change(old values) (kmsg.AlterClientQuotasRequestEntry, values) {
 	entry := kmsg.NewAlterClientQuotasRequestEntry()
 	for _, p := range e.parts() {
 		c := kmsg.NewAlterClientQuotasRequestEntryEntity()
 		c.Type = p[0]
-		if p[1] != byDefault {
+		if p[1] != defaultName {
 			c.Name = kmsg.StringPtr(p[1])
 		}
 		entry.Entity = append(entry.Entity, c)

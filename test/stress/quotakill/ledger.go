@@ -9,111 +9,111 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ledger is what one client has altered: its entities are altered by nobody else.
-type ledger struct {
+// model tracks the expected quotas of entities that a single client alters.
+type model struct {
 	entities []entity
 	acked    map[entity]values
-	asked    map[entity]values // what the request without an answer makes of its entities
-	answered int
+	pending  map[entity]values // values after the unacknowledged request
+	ackCount int
 }
 
-func newLedgers() []*ledger {
-	ledgers := []*ledger{
-		{entities: []entity{{user: "alice"}, {user: "bob"}, {user: byDefault}, {user: "ANONYMOUS"}}},
-		{entities: []entity{{client: byDefault}, {client: "c1"}, {client: "quotakill"}}},
-		{entities: []entity{{user: "alice", client: "c1"}, {user: "alice", client: byDefault}, {user: byDefault, client: "c1"}, {user: byDefault, client: byDefault}}},
-		{entities: []entity{{ip: "127.0.0.1"}, {ip: "10.0.0.1"}, {ip: "::1"}, {ip: byDefault}}},
+func newModels() []*model {
+	models := []*model{
+		{entities: []entity{{user: "alice"}, {user: "bob"}, {user: defaultName}, {user: "ANONYMOUS"}}},
+		{entities: []entity{{client: defaultName}, {client: "c1"}, {client: "quotakill"}}},
+		{entities: []entity{{user: "alice", client: "c1"}, {user: "alice", client: defaultName}, {user: defaultName, client: "c1"}, {user: defaultName, client: defaultName}}},
+		{entities: []entity{{ip: "127.0.0.1"}, {ip: "10.0.0.1"}, {ip: "::1"}, {ip: defaultName}}},
 	}
-	for _, l := range ledgers {
-		l.acked = map[entity]values{}
+	for _, m := range models {
+		m.acked = map[entity]values{}
 	}
-	return ledgers
+	return models
 }
 
-// alter sends one request after the other until there is no broker any more.
-func (l *ledger) alter(ctx context.Context, address string, answers chan<- struct{}) error {
+// alter sends requests in a loop until the broker dies.
+func (m *model) alter(ctx context.Context, address string, acks chan<- struct{}) error {
 	client, err := connect(address)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
 	for {
-		answer, err := client.SeedBrokers()[0].Request(ctx, l.request())
+		resp, err := client.SeedBrokers()[0].Request(ctx, m.request())
 		if err != nil {
 			return ctx.Err()
 		}
-		for _, e := range answer.(*kmsg.AlterClientQuotasResponse).Entries {
+		for _, e := range resp.(*kmsg.AlterClientQuotasResponse).Entries {
 			if e.ErrorCode != 0 {
 				return fmt.Errorf("alter: error %d for %+v", e.ErrorCode, e.Entity)
 			}
 		}
-		maps.Copy(l.acked, l.asked)
-		l.asked = nil
-		l.answered++
+		maps.Copy(m.acked, m.pending)
+		m.pending = nil
+		m.ackCount++
 		select {
-		case answers <- struct{}{}:
+		case acks <- struct{}{}:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
 }
 
-// request changes some of the entities.
-func (l *ledger) request() *kmsg.AlterClientQuotasRequest {
+// request builds a random change and records it as pending.
+func (m *model) request() *kmsg.AlterClientQuotasRequest {
 	request := kmsg.NewPtrAlterClientQuotasRequest()
-	l.asked = map[entity]values{}
-	for _, i := range rand.Perm(len(l.entities))[:1+rand.IntN(len(l.entities))] {
-		e := l.entities[i]
-		entry, changed := e.change(l.acked[e])
+	m.pending = map[entity]values{}
+	for _, i := range rand.Perm(len(m.entities))[:1+rand.IntN(len(m.entities))] {
+		e := m.entities[i]
+		entry, changed := e.change(m.acked[e])
 		request.Entries = append(request.Entries, entry)
-		l.asked[e] = changed
+		m.pending[e] = changed
 	}
 	return request
 }
 
-// tally counts requests.
-type tally struct{ acked, there, gone int }
+// tally counts acknowledged requests, and unacknowledged ones by outcome.
+type tally struct{ acked, applied, dropped int }
 
 func (t *tally) add(o tally) {
-	t.acked, t.there, t.gone = t.acked+o.acked, t.there+o.there, t.gone+o.gone
+	t.acked, t.applied, t.dropped = t.acked+o.acked, t.applied+o.applied, t.dropped+o.dropped
 }
 
 func (t tally) String() string {
-	return fmt.Sprintf("%d alterations acknowledged and there; of those without an answer %d there, %d not", t.acked, t.there, t.gone)
+	return fmt.Sprintf("%d acknowledged changes recovered; unacknowledged: %d applied, %d dropped", t.acked, t.applied, t.dropped)
 }
 
-// settle holds what the broker describes against the ledgers.
-func settle(ledgers []*ledger, described map[entity]values) (tally, error) {
+// verify compares the broker's quotas with the models and resolves pending requests.
+func verify(models []*model, described map[entity]values) (tally, error) {
 	var t tally
 	known := 0
-	for _, l := range ledgers {
-		t.acked, l.answered = t.acked+l.answered, 0
-		changed := maps.Clone(l.acked)
-		maps.Copy(changed, l.asked)
+	for _, m := range models {
+		t.acked, m.ackCount = t.acked+m.ackCount, 0
+		changed := maps.Clone(m.acked)
+		maps.Copy(changed, m.pending)
 		switch {
-		case l.holds(l.acked, described):
-			if l.asked != nil && !l.holds(changed, described) {
-				t.gone++
+		case m.matches(m.acked, described):
+			if m.pending != nil && !m.matches(changed, described) {
+				t.dropped++
 			}
-		case l.holds(changed, described):
-			t.there++
-			l.acked = changed
+		case m.matches(changed, described):
+			t.applied++
+			m.acked = changed
 		default:
-			return t, fmt.Errorf("described are\n%v\nacknowledged were\n%v\nand asked for\n%v", l.mine(described), l.acked, l.asked)
+			return t, fmt.Errorf("quota mismatch: got\n%v\nacknowledged\n%v\npending\n%v", m.owned(described), m.acked, m.pending)
 		}
-		l.asked = nil
-		known += len(l.mine(described))
+		m.pending = nil
+		known += len(m.owned(described))
 	}
 	if known != len(described) {
-		return t, fmt.Errorf("%d entities are described that nobody has altered: %v", len(described)-known, described)
+		return t, fmt.Errorf("%d unexpected entities in %v", len(described)-known, described)
 	}
 	return t, nil
 }
 
-// mine are the described entities of the ledger.
-func (l *ledger) mine(described map[entity]values) map[entity]values {
+// owned filters described down to the model's entities.
+func (m *model) owned(described map[entity]values) map[entity]values {
 	found := map[entity]values{}
-	for _, e := range l.entities {
+	for _, e := range m.entities {
 		if v, ok := described[e]; ok {
 			found[e] = v
 		}
@@ -121,10 +121,10 @@ func (l *ledger) mine(described map[entity]values) map[entity]values {
 	return found
 }
 
-// holds says whether exactly these values are described. An entity without
-// values is not described.
-func (l *ledger) holds(want, described map[entity]values) bool {
-	for _, e := range l.entities {
+// matches reports whether the model's entities have exactly the wanted values. An entity
+// without values must be absent.
+func (m *model) matches(want, described map[entity]values) bool {
+	for _, e := range m.entities {
 		got, ok := described[e]
 		if ok != (len(want[e]) > 0) || !maps.Equal(got, want[e]) && len(want[e]) > 0 {
 			return false
