@@ -78,7 +78,8 @@ func TestMeasurementToleratesStalls(t *testing.T) {
 // An oversized burst is detected even if the rate is correct. A late first response is
 // not mistaken for one.
 func TestOversizedBurstIsDetected(t *testing.T) {
-	for late, want := range map[time.Duration]float64{0: 10, 999 * time.Millisecond: 0.01} {
+	// The median sample has an excess of 1 s over an allowance of about 7.8 s.
+	for late, want := range map[time.Duration]float64{0: 12.8, 999 * time.Millisecond: 0} {
 		b := &tokenBucket{limit: 1e7, empty: -time.Second}
 		var entries []entry
 		for now := time.Second - time.Millisecond; now < 10*time.Second; {
@@ -91,10 +92,7 @@ func TestOversizedBurstIsDetected(t *testing.T) {
 			t.Fatalf("got a rate off by %v, %v", r.ErrorPercent, err)
 		}
 		burst := time.Millisecond // the model's burst is 1 s
-		if late > 0 {
-			burst = time.Second - late
-		}
-		if r, _ = summarize(entries, 1, 1e7, burst); math.Abs(r.AccountingPercent-want) > want {
+		if r, _ = summarize(entries, 1, 1e7, burst); math.Abs(r.AccountingPercent-want) > want/10+0.01 {
 			t.Errorf("accounting error = %v%%, want about %v", r.AccountingPercent, want)
 		}
 	}
