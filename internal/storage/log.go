@@ -33,6 +33,10 @@ type Store interface {
 	// Partitions lists the logs, sorted by topic and partition.
 	Partitions() []Partition
 
+	// Unstable lists the logs that have an open transaction, or that may have
+	// one because they could not be loaded. It does no I/O.
+	Unstable() []Partition
+
 	// Run flushes, checkpoints and applies retention until ctx is canceled,
 	// then syncs all logs and closes the store. It returns after all of the
 	// store's goroutines have exited.
@@ -83,6 +87,8 @@ type Config struct {
 // UnknownTopicOrPartition. A context bounds waits and long scans; a call that
 // needs neither may succeed with a canceled context.
 type Log interface {
+	TxnLog
+
 	// Append writes a batch that passed record.Validate. It sets the base
 	// offset and leader epoch in b, and with Config.AppendTime also the
 	// timestamp and CRC. It does not retain b. Call Wait before acknowledging
@@ -92,6 +98,9 @@ type Log interface {
 	// broker's internal topics. The append that reaches Config.FlushMessages
 	// also calls Sync and returns its error.
 	Append(b record.Batch, now time.Time) (Appended, error)
+
+	// AppendWith is Append with options.
+	AppendWith(b record.Batch, now time.Time, o AppendOptions) (Appended, error)
 
 	// Wait blocks until all records below offset are committed. After an error
 	// the outcome is unknown: the records may or may not survive a restart.
@@ -152,8 +161,17 @@ type Log interface {
 type Producer struct {
 	ID           int64
 	Epoch        int16
-	LastSequence int32
+	LastSequence int32 // -1 if it has no records in this epoch
 	LastWrite    int64 // timestamp of its last batch, Unix ms
+
+	CoordinatorEpoch int32 // of its last marker, or -1
+	TxnStart         int64 // first offset of its open transaction, or -1
+}
+
+// AppendOptions holds the parameters of Log.AppendWith.
+type AppendOptions struct {
+	Guard      TxnGuard // required for a transactional batch
+	UseReserve bool     // the batch may use log.disk.reserve
 }
 
 // Appended is the result of Log.Append.
@@ -175,9 +193,10 @@ type Read struct {
 
 // Slice is the result of Log.Read.
 type Slice struct {
-	Records Records // nil if empty; otherwise the caller must release it
-	Next    int64   // the offset at which to continue reading
-	Offsets Offsets // at the time of the read
+	Records Records      // nil if empty; otherwise the caller must release it
+	Next    int64        // the offset at which to continue reading
+	Offsets Offsets      // at the time of the read
+	Aborted []AbortedTxn // with Read.Committed, those that overlap Records
 }
 
 // Records refers to a range of whole batches in a log. The range stays readable
@@ -194,7 +213,7 @@ type Records interface {
 // Offsets is a snapshot of a log's offsets.
 type Offsets struct {
 	Start         int64 // log start offset
-	LastStable    int64
+	LastStable    int64 // between Start and HighWatermark
 	HighWatermark int64 // end of the committed records
 	End           int64 // log end offset
 	Epoch         int32 // current leader epoch

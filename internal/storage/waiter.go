@@ -6,6 +6,10 @@ import "sync/atomic"
 // fetch, and wakes once they have committed enough bytes or an event requires an
 // immediate response.
 type Waiter struct {
+	// Committed is set before Log.Watch for a read_committed fetch. It ignores bytes
+	// behind an open transaction and wakes when the oldest one ends.
+	Committed bool
+
 	missing atomic.Int64
 	wake    chan struct{}
 }

@@ -8,6 +8,7 @@ import (
 // Builder encodes records into a batch, as a producer does.
 type Builder struct {
 	codec         Codec
+	attributes    uint16 // other than the codec
 	raw           []byte // encoded records
 	count         int32
 	base, largest int64 // first and largest timestamp
@@ -24,6 +25,12 @@ func NewBuilder(c Codec) *Builder {
 // Producer sets the idempotent producer fields (KIP-98).
 func (b *Builder) Producer(id int64, epoch int16, sequence int32) *Builder {
 	b.id, b.epoch, b.sequence = id, epoch, sequence
+	return b
+}
+
+// Transactional marks the batch as part of a transaction.
+func (b *Builder) Transactional() *Builder {
+	b.attributes |= attrTransactional
 	return b
 }
 
@@ -62,7 +69,7 @@ func (b *Builder) Batch() Batch {
 	batch := Batch(compress(make([]byte, HeaderSize, HeaderSize+len(b.raw)), b.codec, b.raw))
 	batch[16] = Magic2
 	binary.BigEndian.PutUint32(batch[12:], 0xffffffff) // no leader epoch yet
-	binary.BigEndian.PutUint16(batch[21:], uint16(b.codec))
+	binary.BigEndian.PutUint16(batch[21:], uint16(b.codec)|b.attributes)
 	binary.BigEndian.PutUint32(batch[23:], uint32(b.count-1))
 	binary.BigEndian.PutUint64(batch[27:], uint64(b.base))
 	binary.BigEndian.PutUint64(batch[35:], uint64(b.largest))

@@ -1,19 +1,22 @@
-// Package producer tracks the idempotent producers of a partition (KIP-98,
-// KIP-360). It takes batch headers and detects duplicates, sequence gaps and
-// stale epochs. It has no I/O, goroutines or clock, so any storage backend can
-// use it.
+// Package producer tracks the idempotent and transactional producers of a
+// partition (KIP-98, KIP-360, KIP-890). It takes batch headers and markers, detects
+// duplicates, sequence gaps and stale epochs, and reports open and aborted
+// transactions. It has no I/O, goroutines or clock, so any storage backend can use it.
 //
 // # Snapshot format
 //
-// Integers are big-endian, and producers are ordered by their last write. The
-// first part is Kafka's format. Kafka ignores the second part, which holds each
+// Integers are big-endian.
+// The first part is Kafka's format. Kafka ignores the second part, which holds each
 // producer's earlier batches so that a retry of any of the last five is still
-// detected after a restart.
+// detected after a restart. The third part exists only in logs with markers.
 //
 //	version i16 | CRC-32C of the rest | count i32
 //	count x: ID i64, epoch i16, last sequence i32, last offset i64,
-//	         offset delta i32, timestamp i64, -1 i32, -1 i64
+//	         offset delta i32, timestamp i64, coordinator epoch i32,
+//	         first offset of the open transaction i64
 //	"ka" 5 0
 //	count x: n u8, n x (first sequence i32, last sequence i32,
 //	                    base offset i64, next offset i64, timestamp i64)
+//	first abort marker i64 | offset after the last abort marker i64
+//	count x: offset of the last marker i64, timestamp of the last data batch i64
 package producer

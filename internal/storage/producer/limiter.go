@@ -15,7 +15,8 @@ const (
 // Limiter bounds the number of producers across all partitions, since clients can invent
 // producer IDs freely. It evicts the least recent writer of a partition that has at
 // least the average number, so flooding one partition does not evict the producers of
-// others. An evicted producer is treated as expired.
+// others. An evicted producer is treated as expired. Producers with an open transaction
+// are never evicted; the transaction coordinator bounds their number.
 //
 // A Limiter is safe for concurrent use.
 type Limiter struct {

@@ -2,6 +2,8 @@ package producer
 
 import (
 	"cmp"
+	"iter"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -31,11 +33,29 @@ type entry struct {
 	batches  [RetainedBatches]Batch
 	lastSeen int64 // time of the last write or of loading, Unix ms
 
-	older, newer *entry // list ordered by last write
+	lastWrite        int64            // MaxTimestamp of the last batch or marker
+	lastMarker       int64            // offset, or -1
+	coordinatorEpoch int32            // of the last marker, or -1
+	firstSequence    int32            // expected while n is 0
+	guard            storage.TxnGuard // the valid guard, or 0
+
+	// List of eviction candidates, ordered by last write. It excludes producers
+	// with an open transaction.
+	older, newer *entry
 }
 
-// last returns the newest batch. There must be one.
-func (p *entry) last() Batch { return p.batches[p.n-1] }
+// written reports whether the producer is in the log, and does not just hold a guard.
+func (p *entry) written() bool { return p.n > 0 || p.lastMarker >= 0 }
+
+// last returns the newest batch. If there is none, its last sequence and offset are -1.
+func (p *entry) last() Batch {
+	if p.n == 0 {
+		return Batch{LastSequence: -1, BaseOffset: -1}
+	}
+	return p.batches[p.n-1]
+}
+
+func (p *entry) lastOffset() int64 { return max(p.last().NextOffset-1, p.lastMarker) }
 
 func (p *entry) push(q Batch) {
 	if p.n == RetainedBatches {
@@ -52,6 +72,11 @@ type State struct {
 	byID           map[int64]*entry
 	oldest, newest *entry // ends of the list ordered by last write
 
+	open      OpenTxns
+	ending    []Range // transactions whose marker is not committed yet, in marker order
+	aborts    Range
+	lastGuard storage.TxnGuard
+
 	limiter *Limiter
 	mu      *sync.Mutex  // the owner's lock; guards all fields except n and slot
 	n       atomic.Int64 // len(byID)
@@ -64,32 +89,44 @@ func NewState(limiter *Limiter, mu *sync.Mutex) *State {
 	return &State{byID: map[int64]*entry{}, limiter: limiter, mu: mu}
 }
 
-// Check validates the producer epoch and sequence of b. For a retry it returns the
-// original batch. An unknown producer may start at any sequence.
-func (p *State) Check(b record.Batch) (dup Batch, isDup bool, err error) {
-	if b.Transactional() {
-		return dup, false, kafka.Errorf(kafka.InvalidTxnState, "producer %d has no transaction open on this partition", b.ProducerID())
-	}
+// Check validates the producer epoch, sequence and transaction of b. For a retry it
+// returns the original batch. An unknown producer may start at any sequence.
+func (p *State) Check(b record.Batch, guard storage.TxnGuard) (dup Batch, isDup bool, err error) {
 	e := p.byID[b.ProducerID()]
-	if b.ProducerID() < 0 || e == nil {
-		return dup, false, nil
+	if e != nil && (e.written() || b.Transactional()) {
+		if dup, isDup, err = e.checkSequence(b); isDup || err != nil {
+			return dup, isDup, err
+		}
 	}
+	return dup, false, p.checkTxn(e, b, guard)
+}
+
+func (p *entry) checkEpoch(epoch int16) error {
+	if epoch < p.epoch {
+		return kafka.Errorf(kafka.InvalidProducerEpoch, "epoch %d of producer %d is older than %d", epoch, p.id, p.epoch)
+	}
+	return nil
+}
+
+func (p *entry) checkSequence(b record.Batch) (dup Batch, isDup bool, err error) {
 	epoch, first := b.ProducerEpoch(), b.BaseSequence()
 	switch {
-	case epoch < e.epoch:
-		return dup, false, kafka.Errorf(kafka.InvalidProducerEpoch, "epoch %d of producer %d is older than %d", epoch, b.ProducerID(), e.epoch)
-	case epoch > e.epoch && first == 0:
+	case epoch != p.epoch && !p.written():
 		return dup, false, nil
-	case epoch > e.epoch:
-		return dup, false, kafka.Errorf(kafka.OutOfOrderSequenceNumber, "producer %d starts epoch %d with sequence %d, expected 0", b.ProducerID(), epoch, first)
+	case epoch > p.epoch && first != 0:
+		return dup, false, kafka.Errorf(kafka.OutOfOrderSequenceNumber, "producer %d starts epoch %d with sequence %d, expected 0", p.id, epoch, first)
+	case epoch != p.epoch:
+		return dup, false, p.checkEpoch(epoch)
 	}
-	for _, q := range e.batches[:e.n] {
+	want := p.firstSequence
+	for _, q := range p.batches[:p.n] {
 		if q.FirstSequence == first && q.LastSequence == b.LastSequence() {
 			return q, true, nil
 		}
+		want = nextSequence(q.LastSequence)
 	}
-	if want := nextSequence(e.last().LastSequence); first != want {
-		return dup, false, kafka.Errorf(kafka.OutOfOrderSequenceNumber, "producer %d sent sequence %d, expected %d", b.ProducerID(), first, want)
+	if first != want {
+		return dup, false, kafka.Errorf(kafka.OutOfOrderSequenceNumber, "producer %d sent sequence %d, expected %d", p.id, first, want)
 	}
 	return dup, false, nil
 }
@@ -99,29 +136,62 @@ func nextSequence(s int32) int32 { return int32((int64(s) + 1) & 0x7fffffff) }
 
 // Apply records a stored batch, whose offsets must be assigned. Expiration counts from
 // now, in Unix ms, because record timestamps can have any age.
-func (p *State) Apply(b record.Batch, now int64) {
+//
+// A control batch must be whole. If it aborts a transaction, Apply returns that and true.
+func (p *State) Apply(b record.Batch, now int64) (storage.AbortedTxn, bool) {
 	if b.ProducerID() < 0 {
-		return
+		return storage.AbortedTxn{}, false
 	}
-	e := p.byID[b.ProducerID()]
-	isNew := e == nil
-	if isNew {
-		e = &entry{id: b.ProducerID()}
-	} else {
-		p.unlink(e)
-	}
+	e := p.touch(b.ProducerID(), now)
 	if e.epoch != b.ProducerEpoch() {
 		e.epoch, e.n = b.ProducerEpoch(), 0
+		clear(e.batches[:])
+	}
+	e.lastWrite, e.firstSequence = b.MaxTimestamp(), 0
+	if !b.Control() {
+		e.push(Batch{b.BaseSequence(), b.LastSequence(), b.BaseOffset(), b.NextOffset(), b.MaxTimestamp()})
+	}
+	if b.Transactional() {
+		return p.applyTxn(e, b)
+	}
+	return storage.AbortedTxn{}, false
+}
+
+// touch finds or creates the entry of a producer and makes it the last to be evicted.
+func (p *State) touch(id, now int64) *entry {
+	e := p.byID[id]
+	switch {
+	case e == nil:
+		e = &entry{id: id, epoch: -1, lastMarker: -1, coordinatorEpoch: -1}
+		p.link(e)
+		p.insert(e)
+	case !p.inTxn(e):
+		p.unlink(e)
+		p.link(e)
 	}
 	e.lastSeen = now
-	e.push(Batch{b.BaseSequence(), b.LastSequence(), b.BaseOffset(), b.NextOffset(), b.MaxTimestamp()})
-	p.link(e)
-	if isNew {
-		p.insert(e)
+	return e
+}
+
+// entries yields the producers that have written: the eviction candidates in
+// order, then those with an open transaction.
+func (p *State) entries() iter.Seq[*entry] {
+	return func(yield func(*entry) bool) {
+		for e := p.oldest; e != nil; e = e.newer {
+			if e.written() && !yield(e) {
+				return
+			}
+		}
+		for _, id := range slices.Sorted(maps.Keys(p.open.byProducer)) {
+			if !yield(p.byID[id]) {
+				return
+			}
+		}
 	}
 }
 
-// insert adds e, which must already be linked so that it is not evicted itself.
+// insert adds e, which must be the newest writer or in a transaction, so that it is not
+// evicted itself.
 func (p *State) insert(e *entry) {
 	p.byID[e.id] = e
 	p.limiter.added(p)
@@ -169,7 +239,7 @@ func (p *State) evict(e *entry) {
 func (p *State) Clear() {
 	if n := int64(len(p.byID)); n > 0 {
 		clear(p.byID)
-		p.oldest, p.newest = nil, nil
+		p.oldest, p.newest, p.open = nil, nil, OpenTxns{}
 		p.limiter.removed(p, n)
 	}
 }
@@ -177,21 +247,28 @@ func (p *State) Clear() {
 // Restore loads a snapshot at time now, in Unix ms. If it exceeds the limits, the most
 // recent writers are kept. A corrupt snapshot changes nothing.
 func (p *State) Restore(snapshot []byte, now int64) error {
-	list, err := decodeSnapshot(snapshot, now)
+	s, err := decodeSnapshot(snapshot)
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(list, func(a, b *entry) int { return cmp.Compare(a.last().NextOffset, b.last().NextOffset) })
-	for _, e := range list[max(len(list)-MaxPerPartition, 0):] {
-		if p.byID[e.id] == nil { // ignore duplicate IDs
-			p.link(e)
-			p.insert(e)
+	p.aborts = s.aborts
+	slices.SortFunc(s.producers, func(a, b savedEntry) int { return cmp.Compare(a.lastOffset(), b.lastOffset()) })
+	for _, e := range s.producers {
+		if p.byID[e.id] != nil || !e.written() {
+			continue
 		}
+		if e.lastSeen = now; e.txnStart >= 0 {
+			p.open.begin(e.id, e.txnStart)
+		} else {
+			p.link(e.entry)
+		}
+		p.insert(e.entry)
 	}
 	return nil
 }
 
-// Expire removes the producers that have been idle for longer than age.
+// Expire removes the producers that have been idle for longer than age and have no
+// open transaction.
 func (p *State) Expire(now time.Time, age time.Duration) {
 	limit := now.Add(-age).UnixMilli()
 	for p.oldest != nil && p.oldest.lastSeen < limit {
@@ -202,9 +279,11 @@ func (p *State) Expire(now time.Time, age time.Duration) {
 // List returns the producers, sorted by ID.
 func (p *State) List() []storage.Producer {
 	list := make([]storage.Producer, 0, len(p.byID))
-	for id, e := range p.byID {
-		last := e.last()
-		list = append(list, storage.Producer{ID: id, Epoch: e.epoch, LastSequence: last.LastSequence, LastWrite: last.Timestamp})
+	for e := range p.entries() {
+		list = append(list, storage.Producer{
+			ID: e.id, Epoch: e.epoch, LastSequence: e.last().LastSequence, LastWrite: e.lastWrite,
+			CoordinatorEpoch: e.coordinatorEpoch, TxnStart: p.open.Start(e.id),
+		})
 	}
 	slices.SortFunc(list, func(a, b storage.Producer) int { return cmp.Compare(a.ID, b.ID) })
 	return list

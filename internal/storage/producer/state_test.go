@@ -31,7 +31,44 @@ func populatedState() *State {
 			s.Apply(storedBatch(id, int32(2*i), 100*id+2*i), 42)
 		}
 	}
+	for id := int64(20); id < 23; id++ {
+		s.Apply(txnBatch(id, 100*id), 42)
+		marker := record.NewMarker(id, int16(id%2), record.Marker{CoordinatorEpoch: 3}, 2000)
+		marker.Stamp(100*id+1, 0)
+		s.Apply(marker, 42)
+	}
 	return s
+}
+
+func txnBatch(id, offset int64) record.Batch {
+	b := record.NewBuilder(record.None).Producer(id, 0, 0).Transactional().Add(1000, nil, nil).Batch()
+	b.Stamp(offset, 0)
+	return b
+}
+
+func TestOpenTransactionIsNeverEvicted(t *testing.T) {
+	s := NewState(NewLimiter(4*EntryBytes), new(sync.Mutex))
+	s.Apply(txnBatch(99, 7), 0)
+	for id := range int64(20) {
+		s.Apply(storedBatch(id, 0, 10+2*id), 0)
+	}
+	restored := NewState(NewLimiter(EntryBytes), new(sync.Mutex))
+	if err := restored.Restore(s.Snapshot(), 0); err != nil {
+		t.Fatal(err)
+	}
+	restored.Expire(time.UnixMilli(5000), time.Second)
+	if list := restored.List(); len(list) != 1 || list[0].TxnStart != 7 || restored.Advance(100) != 7 {
+		t.Errorf("got %+v, want only the transaction at offset 7", list)
+	}
+}
+
+func TestTransactionIsUnstableUntilMarkerCommits(t *testing.T) {
+	s := populatedState()
+	for _, step := range [][2]int64{{2001, 2000}, {2002, 2100}, {2201, 2200}, {2202, Stable}} {
+		if got := s.Advance(step[0]); got != step[1] {
+			t.Errorf("Advance(%d) = %d, want %d", step[0], got, step[1])
+		}
+	}
 }
 
 func TestSnapshotRoundTrip(t *testing.T) {

@@ -17,19 +17,37 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
+// appendOp is one call of Append, AppendWith or AppendMarker.
+type appendOp struct {
+	storage.AppendOptions
+	batch  record.Batch
+	marker *storage.Marker // what batch encodes, or nil for data
+	now    time.Time
+	grown  int64 // result: the bytes that became visible
+}
+
 // Append implements storage.Log.
 func (l *Log) Append(b record.Batch, now time.Time) (storage.Appended, error) {
+	return l.AppendWith(b, now, storage.AppendOptions{})
+}
+
+// AppendWith implements storage.Log.
+func (l *Log) AppendWith(b record.Batch, now time.Time, o storage.AppendOptions) (storage.Appended, error) {
 	defer fatal.OnPanic()
+	return l.append(&appendOp{AppendOptions: o, batch: b, now: now})
+}
+
+func (l *Log) append(op *appendOp) (storage.Appended, error) {
 	if l.store.files.atHardLimit() && !l.isOpen() {
 		l.store.reclaimDescriptor()
 	}
 	l.mu.Lock()
-	grown := int64(0)
-	a, err := l.append(b, now, &grown)
+	a, err := l.appendLocked(op)
+	stable := l.stable()
 	mustSync := err == nil && l.reachedFlushMessages()
 	l.mu.Unlock()
-	if grown > 0 {
-		l.waiters.grew(grown)
+	if op.grown > 0 {
+		l.waiters.grew(op.grown, stable)
 	}
 	if mustSync {
 		return a, l.Sync(context.Background())
@@ -47,33 +65,29 @@ func (l *Log) reachedFlushMessages() bool {
 	return cfg.FlushMessages > 0 && cfg.Flush != storage.FlushAlways && l.end.Load()-l.recoveryPoint >= cfg.FlushMessages
 }
 
-// append stores b and sets grown to the number of bytes that became visible. The caller
-// holds mu.
-func (l *Log) append(b record.Batch, now time.Time, grown *int64) (storage.Appended, error) {
+// appendLocked checks and stores a batch. The caller holds mu.
+func (l *Log) appendLocked(op *appendOp) (storage.Appended, error) {
 	if err := l.readyLocked(); err != nil {
 		return storage.Appended{}, err
 	}
 	if l.stopping {
 		return storage.Appended{}, errStopped
 	}
-	cfg := l.cfg.Load()
-	if int64(len(b)) > cfg.SegmentBytes && !l.tp.IsInternal() { // a metadata snapshot is one batch of any size
-		return storage.Appended{}, kafka.Errorf(kafka.RecordListTooLarge, "batch of %d bytes exceeds the topic's segment.bytes of %d", len(b), cfg.SegmentBytes)
-	}
-	dup, isDup, err := l.producers.Check(b)
+	b, now, cfg := op.batch, op.now, l.cfg.Load()
+	dup, isDup, err := l.check(op, cfg)
 	if err != nil {
 		return storage.Appended{}, err
 	}
 	if isDup {
 		return l.duplicate(dup, cfg), nil
 	}
-	if err := l.write(b, now, cfg); err != nil {
+	if err := l.write(op, cfg); err != nil {
 		return storage.Appended{}, err
 	}
 	l.applyAppend(b, now, cfg)
 	if cfg.Flush != storage.FlushAlways {
 		l.advanceHW(b.NextOffset(), l.segments())
-		*grown = int64(len(b))
+		op.grown = int64(len(b))
 	}
 	if list := l.segments(); len(list) > 1 && list[len(list)-1].base == b.BaseOffset() {
 		l.queueRetention()
@@ -85,6 +99,18 @@ func (l *Log) append(b record.Batch, now time.Time, grown *int64) (storage.Appen
 	return a, nil
 }
 
+// check validates op against the log. For a duplicate it returns the offsets to wait for.
+func (l *Log) check(op *appendOp, cfg *storage.Config) (dup producer.Batch, isDup bool, err error) {
+	if op.marker != nil {
+		isDup, err = l.producers.CheckMarker(*op.marker)
+		return producer.Batch{BaseOffset: -1, NextOffset: l.end.Load(), Timestamp: -1}, isDup, err
+	}
+	if size := int64(len(op.batch)); size > cfg.SegmentBytes && !l.tp.IsInternal() { // a metadata snapshot is one batch of any size
+		return dup, false, kafka.Errorf(kafka.RecordListTooLarge, "batch of %d bytes exceeds the topic's segment.bytes of %d", size, cfg.SegmentBytes)
+	}
+	return l.producers.Check(op.batch, op.Guard)
+}
+
 func (l *Log) duplicate(dup producer.Batch, cfg *storage.Config) storage.Appended {
 	a := storage.Appended{BaseOffset: dup.BaseOffset, NextOffset: dup.NextOffset, AppendTime: -1, LogStart: l.start.Load(), Duplicate: true}
 	if cfg.AppendTime {
@@ -93,9 +119,15 @@ func (l *Log) duplicate(dup producer.Batch, cfg *storage.Config) storage.Appende
 	return a
 }
 
-// write writes b after the last batch. On failure it leaves no partial batch.
-func (l *Log) write(b record.Batch, now time.Time, cfg *storage.Config) error {
-	if err := l.store.disk.allocate(int64(len(b)), now, cfg.Strict); err != nil {
+// write writes a batch after the last one. On failure it leaves no partial batch.
+func (l *Log) write(op *appendOp, cfg *storage.Config) error {
+	b, now := op.batch, op.now
+	if b.Transactional() {
+		if err := l.RequireFormat(storage.Format2); err != nil {
+			return l.appendError(err)
+		}
+	}
+	if err := l.store.disk.allocate(int64(len(b)), now, cfg.Strict || op.UseReserve); err != nil {
 		return l.appendError(err)
 	}
 	if cfg.AppendTime {
@@ -160,7 +192,13 @@ func (l *Log) applyAppend(b record.Batch, now time.Time, cfg *storage.Config) {
 	seg.idxMu.Lock()
 	l.active.add(b, seg.size.Load(), cfg.IndexIntervalBytes)
 	seg.idxMu.Unlock()
-	l.producers.Apply(b, now.UnixMilli())
+	if txn, aborted := l.producers.Apply(b, now.UnixMilli()); aborted {
+		seg.addAbort(txn)
+		l.abortRange.Store(new(l.producers.Aborts()))
+	}
+	if b.Transactional() { // hold the last stable offset before the batch is visible
+		l.firstUnstable.Store(l.producers.Advance(l.hw.Load()))
+	}
 	if l.epoch != l.store.epoch {
 		l.epoch = l.store.epoch
 		l.addEpoch(l.store.epoch, b.BaseOffset())
@@ -192,7 +230,7 @@ func (l *Log) advanceHW(hw int64, list []*segment) {
 	for i := len(list) - 1; i >= 0 && list[i].visible.Load() != list[i].size.Load(); i-- {
 		list[i].setVisible(list[i].size.Load(), list[i].next.Load())
 	}
-	l.hw.Store(hw)
+	l.setHighWatermark(hw)
 }
 
 // segmentFor returns the segment to write b to, rolling if necessary.
@@ -216,6 +254,9 @@ func (l *Log) mustRoll(seg *segment, b record.Batch, now time.Time, cfg *storage
 	}
 	limit := min(cfg.SegmentBytes, math.MaxInt32)
 	if size+int64(len(b)) > limit || l.end.Load()+int64(b.LastOffsetDelta())-seg.base > math.MaxInt32 {
+		return true
+	}
+	if len(*seg.aborts.Load()) >= maxAborts {
 		return true
 	}
 	if cfg.SegmentAge <= 0 {
@@ -270,6 +311,7 @@ func (l *Log) createSegment(base int64, now time.Time) (*segment, error) {
 	}
 	seg.release()
 	seg.live = newIndex(base)
+	seg.aborts.Store(noAborts)
 	l.active, l.firstTimestamp, l.opened, l.dirDirty = seg.live, -1, now, true
 	list := l.segments()
 	l.setSegments(append(list[:len(list):len(list)], seg))

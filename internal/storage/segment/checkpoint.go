@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/storage/producer"
 )
 
 // The checkpoint format is described in the package comment.
@@ -35,6 +36,7 @@ type checkpointEntry struct {
 	bytes         int64 // bytes in all segments
 	oldest        int64 // largest timestamp in the first segment, Unix ms; -1 if unknown
 	bases         []int64
+	firstUnstable int64 // omitted from the file if it is producer.Stable
 }
 
 func (m *checkpointEntry) fullySynced() bool { return m.recoveryPoint == m.end }
@@ -49,6 +51,9 @@ func encodeCheckpoint(entries []*checkpointEntry) []byte {
 				out.WriteByte(',')
 			}
 			out.WriteString(strconv.FormatInt(base, 10))
+		}
+		if m.firstUnstable != producer.Stable {
+			fmt.Fprintf(&out, "\t%d", m.firstUnstable)
 		}
 		out.WriteByte('\n')
 	}
@@ -82,14 +87,14 @@ func decodeCheckpoint(raw []byte) ([]*checkpointEntry, error) {
 
 func decodeEntry(line string) (*checkpointEntry, error) {
 	fields := strings.Split(line, "\t")
-	if len(fields) != 10 {
+	if len(fields) != 10 && len(fields) != 11 {
 		return nil, fmt.Errorf("%w: %d fields", errCheckpoint, len(fields))
 	}
 	id, err := kafka.ParseTopicID(fields[0])
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errCheckpoint, err)
 	}
-	m := &checkpointEntry{id: id}
+	m := &checkpointEntry{id: id, firstUnstable: producer.Stable}
 	var ok bool
 	if m.tp, ok = parsePartitionDir(fields[1]); !ok {
 		return nil, fmt.Errorf("%w: partition %q", errCheckpoint, fields[1])
@@ -108,6 +113,11 @@ func decodeEntry(line string) (*checkpointEntry, error) {
 				return nil, fmt.Errorf("%w: %w", errCheckpoint, err)
 			}
 			m.bases = append(m.bases, n)
+		}
+	}
+	if len(fields) > 10 {
+		if m.firstUnstable, err = strconv.ParseInt(fields[10], 10, 64); err != nil {
+			return nil, fmt.Errorf("%w: %w", errCheckpoint, err)
 		}
 	}
 	return m, nil
@@ -131,6 +141,7 @@ func (l *Log) useCheckpoint(m *checkpointEntry) {
 	l.start.Store(m.start)
 	l.end.Store(m.end)
 	l.hw.Store(m.end)
+	l.firstUnstable.Store(m.firstUnstable)
 	l.offsetsKnown.Store(true)
 }
 
@@ -148,7 +159,7 @@ func (l *Log) currentEntry() *checkpointEntry {
 	}
 	m := &checkpointEntry{
 		id: l.id, tp: l.tp, start: l.start.Load(), recoveryPoint: l.recoveryPoint, end: l.end.Load(), epoch: l.epoch,
-		size: list[len(list)-1].size.Load(), bytes: sizeOf(list), oldest: -1,
+		size: list[len(list)-1].size.Load(), bytes: sizeOf(list), oldest: -1, firstUnstable: l.firstUnstable.Load(),
 	}
 	if ts := list[0].maxTS.Load(); ts != unknownTimestamp {
 		m.oldest = ts

@@ -27,12 +27,14 @@ type Log struct {
 	offsetsKnown    atomic.Bool
 	serving         atomic.Bool // loaded, with offsets published
 	start, end, hw  atomic.Int64
-	segs            atomic.Pointer[[]*segment] // copy-on-write; nil until loaded
-	epochs          atomic.Pointer[epochs]     // copy-on-write; nil until loaded
-	positions       *positionCache             // set before segs
-	failed          atomic.Pointer[failure]    // non-nil once the log is offline
-	dirty           atomic.Bool                // in Store.dirty
-	retentionQueued atomic.Bool                // in Store.rolled
+	firstUnstable   atomic.Int64                   // see producer.State.Advance
+	abortRange      atomic.Pointer[producer.Range] // see producer.State.Aborts; nil until loaded
+	segs            atomic.Pointer[[]*segment]     // copy-on-write; nil until loaded
+	epochs          atomic.Pointer[epochs]         // copy-on-write; nil until loaded
+	positions       *positionCache                 // set before segs
+	failed          atomic.Pointer[failure]        // non-nil once the log is offline
+	dirty           atomic.Bool                    // in Store.dirty
+	retentionQueued atomic.Bool                    // in Store.rolled
 
 	waiters waiterSet
 	commit  committer
@@ -213,8 +215,13 @@ func (l *Log) Offsets() storage.Offsets {
 
 func (l *Log) offsets() storage.Offsets {
 	o := storage.Offsets{Start: l.start.Load(), HighWatermark: l.hw.Load(), End: l.end.Load(), Epoch: l.store.epoch}
-	o.LastStable = o.HighWatermark
+	o.LastStable = l.lastStable(o)
 	return o
+}
+
+// lastStable returns the last stable offset that goes with o.
+func (l *Log) lastStable(o storage.Offsets) int64 {
+	return max(o.Start, min(o.HighWatermark, l.firstUnstable.Load()))
 }
 
 // Size implements storage.Log.

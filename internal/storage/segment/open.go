@@ -104,6 +104,7 @@ func (s *Store) open() error {
 		p.validatedEpoch = p.epoch
 	}
 	s.clusterID, s.epoch, s.validatedEpoch = p.clusterID, p.epoch, p.validatedEpoch
+	p.recordBoot(s.o, s.fresh || s.clean)
 	s.props.Store(&p)
 	s.removeTempFiles()
 	return s.markRunning(p)

@@ -18,7 +18,9 @@ type Options struct {
 
 	NodeID    int32  // node.id; must match the directory's
 	ClusterID string // cluster.id; if empty, the stored or a random ID is used
+	BootID    string // see vfs.BootID; empty if unknown
 
+	FlushAlways           bool          // log.flush=always; see Store.MayHaveLostWrites
 	FlushInterval         time.Duration // log.flush.interval.ms
 	FlushThreads          int           // log.flush.threads: maximum concurrent fsyncs
 	DiskReserve           int64         // log.disk.reserve, in bytes
@@ -55,6 +57,7 @@ func DefaultOptions() Options {
 	budgets := limit.NewBudgets(0)
 	return Options{
 		FS:                    vfs.OS(),
+		BootID:                vfs.BootID(),
 		NodeID:                1,
 		FlushInterval:         time.Second,
 		FlushThreads:          16,

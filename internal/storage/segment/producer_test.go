@@ -70,7 +70,7 @@ func TestProducers(t *testing.T) {
 			appendBatch(t, l, record.NewBuilder(record.None).Producer(id, 2, 3).Add(noon.UnixMilli(), nil, []byte("x")).Batch())
 		}
 		appendBatch(t, l, batch(1, noon.UnixMilli(), "not idempotent"))
-		want := []storage.Producer{{ID: 7, Epoch: 2, LastSequence: 3, LastWrite: noon.UnixMilli()}, {ID: 9, Epoch: 2, LastSequence: 3, LastWrite: noon.UnixMilli()}}
+		want := []storage.Producer{{ID: 7, Epoch: 2, LastSequence: 3, LastWrite: noon.UnixMilli(), CoordinatorEpoch: -1, TxnStart: -1}, {ID: 9, Epoch: 2, LastSequence: 3, LastWrite: noon.UnixMilli(), CoordinatorEpoch: -1, TxnStart: -1}}
 		for range 2 {
 			got, err := l.Producers()
 			if diff := cmp.Diff(want, got); diff != "" || err != nil {

@@ -32,11 +32,15 @@ type properties struct {
 	// validated, or -1 if the key is absent. Earlier releases ignore the key and
 	// drop it at startup, so it stays correct across a downgrade.
 	validatedEpoch int32
+
+	bootID     string // Options.BootID of the last startup
+	allSynced  bool   // every acknowledged write was synced
+	lostWrites bool   // see Store.MayHaveLostWrites
 }
 
 func (p properties) encode() []byte {
-	return fmt.Appendf(nil, "version=%d\ncluster.id=%s\nnode.id=%d\nleader.epoch=%d\ncreated.ms=%d\nvalidated.epoch=%d\n",
-		p.format, p.clusterID, p.nodeID, p.epoch, p.created, p.validatedEpoch)
+	return fmt.Appendf(nil, "version=%d\ncluster.id=%s\nnode.id=%d\nleader.epoch=%d\ncreated.ms=%d\nvalidated.epoch=%d\nboot.id=%s\nall.synced=%t\nlost.writes=%t\n",
+		p.format, p.clusterID, p.nodeID, p.epoch, p.created, p.validatedEpoch, p.bootID, p.allSynced, p.lostWrites)
 }
 
 // write replaces meta.properties. If the disk has no space for a temporary file,
@@ -91,6 +95,15 @@ func (p *properties) bumpEpoch(now time.Time) error {
 	return nil
 }
 
+// recordBoot notes whether the previous run may have lost acknowledged writes, and
+// what the next startup needs to decide the same about this run.
+func (p *properties) recordBoot(o Options, clean bool) {
+	unsynced := !clean && !p.allSynced
+	cached := unsynced && p.bootID != "" && p.bootID == o.BootID
+	p.lostWrites = p.lostWrites || unsynced && !cached
+	p.bootID, p.allSynced = o.BootID, o.FlushAlways && !cached
+}
+
 func decodeProperties(raw []byte) (properties, error) {
 	p, seen := properties{epoch: -1, validatedEpoch: -1}, map[string]bool{}
 	for line := range strings.Lines(string(raw)) {
@@ -105,6 +118,12 @@ func decodeProperties(raw []byte) (properties, error) {
 			if p.format = formats[value]; p.format == 0 {
 				return p, fmt.Errorf("%s: unsupported version %q (expected 1 or 2)", propertiesFile, value)
 			}
+		case "boot.id":
+			p.bootID = value
+		case "all.synced":
+			p.allSynced = value == "true"
+		case "lost.writes":
+			p.lostWrites = value != "false"
 		case "cluster.id":
 			p.clusterID = value
 		case "node.id", "leader.epoch", "validated.epoch":

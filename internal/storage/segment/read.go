@@ -21,7 +21,7 @@ var errBadPosition = errors.New("no valid batch at the expected position")
 var errPastSegment = errors.New("offset is past the last batch of the segment")
 
 // Read implements storage.Log. The batches come from a single segment.
-func (l *Log) Read(_ context.Context, r storage.Read) (storage.Slice, error) {
+func (l *Log) Read(ctx context.Context, r storage.Read) (storage.Slice, error) {
 	defer fatal.OnPanic()
 	if l.offsetsKnown.Load() && !l.serving.Load() && r.Offset == l.hw.Load() && l.failed.Load() == nil {
 		return storage.Slice{Offsets: l.offsets()}, nil // polling an idle log does not load it
@@ -30,7 +30,7 @@ func (l *Log) Read(_ context.Context, r storage.Read) (storage.Slice, error) {
 		return storage.Slice{}, err
 	}
 	for {
-		s, err := l.read(r)
+		s, err := l.read(ctx, r)
 		if errors.Is(err, errSegmentDeleted) { // deleted concurrently; retry
 			if f := l.failed.Load(); f != nil {
 				return storage.Slice{}, f.err
@@ -41,28 +41,33 @@ func (l *Log) Read(_ context.Context, r storage.Read) (storage.Slice, error) {
 	}
 }
 
-func (l *Log) read(r storage.Read) (storage.Slice, error) {
+func (l *Log) read(ctx context.Context, r storage.Read) (storage.Slice, error) {
 	o := l.offsets()
 	if r.Offset < o.Start || r.Offset > o.End {
 		return storage.Slice{Offsets: o}, kafka.Errorf(kafka.OffsetOutOfRange, "offset %d is outside the log's range of %d to %d", r.Offset, o.Start, o.End)
 	}
-	if r.Offset >= o.HighWatermark {
+	if r.Offset >= o.HighWatermark || r.Committed && r.Offset >= o.LastStable {
 		return storage.Slice{Offsets: o}, nil
 	}
 	records, err := l.find(l.segments(), r)
-	if err != nil {
-		if errors.Is(err, errSegmentDeleted) {
-			return storage.Slice{}, err
-		}
-		return storage.Slice{Offsets: o}, l.readError(err)
-	}
 	out := storage.Slice{Offsets: o}
+	if records != nil && r.Committed {
+		if out.Aborted, err = l.aborted(ctx, records.seg, r.Offset, records.next); err != nil {
+			records.Release()
+		}
+	}
+	if err != nil {
+		if errors.Is(err, errSegmentDeleted) || errors.Is(err, ctx.Err()) {
+			return out, err
+		}
+		return out, l.readError(err)
+	}
 	if records != nil {
 		out.Records, out.Next = records, records.next
 		// Include concurrent appends only as far as the range covers them. A higher
 		// watermark would tell the fetch that it hit its size limit.
 		out.Offsets.HighWatermark = max(o.HighWatermark, records.next)
-		out.Offsets.LastStable = max(o.LastStable, records.next)
+		out.Offsets.LastStable = l.lastStable(out.Offsets)
 		out.Offsets.End = max(o.End, records.next)
 	}
 	return out, nil
@@ -135,6 +140,17 @@ func (l *Log) tryExtent(w *scanner, seg *segment, r storage.Read, visibleEnd int
 	from, first, next, err := l.locate(w, seg, r.Offset)
 	if err != nil {
 		return 0, 0, 0, err
+	}
+	// The visible size was loaded earlier, so this covers every transaction in it.
+	if unstable := l.firstUnstable.Load(); r.Committed && unstable < visibleEnd {
+		if next > unstable {
+			return 0, 0, 0, nil
+		}
+		end, _, _, err := l.locate(w, seg, unstable)
+		if err != nil {
+			return 0, 0, 0, err
+		}
+		r.MaxBytes = int(min(int64(r.MaxBytes), end-from))
 	}
 	limit := int64(r.MaxBytes)
 	switch {

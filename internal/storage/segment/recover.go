@@ -162,17 +162,14 @@ func (r *recovery) scanSegment(seg *segment, last bool) (pos int64, reason error
 	w := newScanner(file, seg.size.Load())
 	defer w.close()
 	defer func() { r.finishSegment(seg, x, last) }()
-	var scratch []byte
+	seg.aborts.Store(noAborts)
 	for {
 		b, err := w.header(pos)
 		if err == io.EOF {
 			return pos, nil
 		}
-		if err == nil && b.NextOffset() > r.verifyFrom {
-			if scratch, err = readBatch(file, b, pos, scratch); err == nil {
-				b = scratch
-				err = record.Batch(scratch).Check()
-			}
+		if err == nil && (b.NextOffset() > r.verifyFrom || b.Control()) {
+			b, err = w.batch(b, pos)
 		}
 		if err == nil {
 			err = checkOffsets(b, seg.base, r.end, r.l.tp)
@@ -180,7 +177,7 @@ func (r *recovery) scanSegment(seg *segment, last bool) (pos int64, reason error
 		if err != nil {
 			return pos, err
 		}
-		r.apply(b, pos, x)
+		r.apply(seg, b, pos, x)
 		pos += b.Size()
 	}
 }
@@ -196,10 +193,13 @@ func checkOffsets(b record.Batch, base, end int64, tp kafka.TopicPartition) erro
 }
 
 // apply adds a valid batch to the index, producer state and leader epochs.
-func (r *recovery) apply(b record.Batch, pos int64, x *index) {
+func (r *recovery) apply(seg *segment, b record.Batch, pos int64, x *index) {
 	x.add(b, pos, r.l.cfg.Load().IndexIntervalBytes)
 	if b.BaseOffset() >= r.replayFrom {
-		r.st.producers.Apply(b, r.now.UnixMilli())
+		if txn, aborted := r.st.producers.Apply(b, r.now.UnixMilli()); aborted {
+			seg.addAbort(txn)
+		}
+		r.st.producers.Advance(b.NextOffset())
 	}
 	if b.NextOffset() > r.verifyFrom && b.LeaderEpoch() >= 0 {
 		r.epochs = r.epochs.with(b.LeaderEpoch(), b.BaseOffset())
@@ -293,6 +293,8 @@ func (r *recovery) install() {
 	now := r.epochs.with(l.store.epoch, r.end)
 	l.epochs.Store(&now)
 	st.active = r.activeIndex()
+	l.firstUnstable.Store(st.producers.Advance(r.end))
+	l.abortRange.Store(new(st.producers.Aborts()))
 	l.end.Store(r.end)
 	l.positions = &positionCache{}
 	l.state = st
@@ -311,10 +313,14 @@ func (r *recovery) activeIndex() *index {
 		}
 		if i == len(r.list)-1 {
 			r.st.firstTimestamp = r.firstTimestamp(seg)
+			seg.aborts.CompareAndSwap(nil, noAborts)
 			return seg.live
 		}
 		r.l.store.indexes.put(seg, seg.live)
 		seg.live = nil
+		if seg.next.Load() <= r.verifyFrom {
+			seg.unloadAborts()
+		}
 	}
 	return nil
 }

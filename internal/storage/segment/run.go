@@ -162,7 +162,8 @@ func (l *Log) saveActive() error {
 			return err
 		}
 	}
-	if seg.size.Load() < minSavedIndexBytes {
+	// The active segment's aborts are not saved: loading replays its batches instead.
+	if seg.size.Load() < minSavedIndexBytes || seg.aborts.Load() != noAborts {
 		return nil
 	}
 	if err := l.saveIndex(seg, l.active); err != nil {

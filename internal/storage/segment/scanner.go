@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"sync"
 
 	"kaasd/internal/codec/record"
@@ -28,6 +29,8 @@ type scanner struct {
 	buf  *[scanBufferSize]byte
 	at   int64 // file position of buf
 	n    int   // bytes in buf
+
+	large record.Batch // reused for batches that are not in buf
 }
 
 func newScanner(file vfs.File, end int64) *scanner {
@@ -104,4 +107,42 @@ func readBatch(file vfs.File, header record.Batch, pos int64, scratch []byte) (r
 		return nil, fmt.Errorf("%w: at byte %d: %w", errUnreadable, pos, err)
 	}
 	return b, nil
+}
+
+// headers yields the batch headers of a sealed segment, and control batches whole.
+// Each is valid until the next. It stops after the first error.
+func (s *segment) headers() iter.Seq2[record.Batch, error] {
+	return func(yield func(record.Batch, error) bool) {
+		file, err := s.acquire()
+		if err != nil {
+			yield(nil, err)
+			return
+		}
+		defer s.release()
+		w := newScanner(file, s.size.Load())
+		defer w.close()
+		for pos := int64(0); pos < w.end; {
+			b, err := w.header(pos)
+			if err == nil && b.Control() {
+				b, err = w.batch(b, pos)
+			}
+			if !yield(b, err) || err != nil {
+				return
+			}
+			pos += b.Size()
+		}
+	}
+}
+
+// batch reads and checks the whole batch whose header was just read at pos. It is
+// valid until the next call on w.
+func (w *scanner) batch(header record.Batch, pos int64) (b record.Batch, err error) {
+	if end := pos - w.at + header.Size(); end <= int64(w.n) {
+		b = w.buf[pos-w.at : end]
+		return b, b.Check()
+	}
+	if w.large, err = readBatch(w.file, header, pos, w.large); err != nil {
+		return nil, err
+	}
+	return w.large, w.large.Check()
 }

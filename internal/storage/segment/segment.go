@@ -21,6 +21,7 @@ const (
 	logSuffix      = ".log"
 	indexSuffix    = ".index"
 	timeSuffix     = ".timeindex"
+	abortSuffix    = ".txnindex"
 	snapshotSuffix = ".snapshot"
 	cutSuffix      = ".cut"
 )
@@ -44,6 +45,7 @@ type segment struct {
 	maxTS      atomic.Int64 // largest MaxTimestamp in the headers, or unknownTimestamp
 
 	legacy atomic.Pointer[legacyScan] // nil until scanned
+	aborts atomic.Pointer[abortIndex] // may be nil once sealed and synced; see Log.abortsOf
 
 	idxMu sync.RWMutex
 	live  *index // nil once sealed; the index is then in indexCache
@@ -201,6 +203,12 @@ func (s *segment) retire() {
 	s.files.closed(s)
 }
 
+func (s *segment) isRetired() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.retired
+}
+
 // closeFile closes the file if it is open. The caller holds mu.
 func (s *segment) closeFile() {
 	if s.file != nil {
@@ -212,7 +220,7 @@ func (s *segment) closeFile() {
 // unlink removes the segment's files. The .log file goes last, so that a crash leaves no
 // orphans.
 func (s *segment) unlink() error {
-	for _, suffix := range []string{indexSuffix, timeSuffix, snapshotSuffix, logSuffix} {
+	for _, suffix := range []string{indexSuffix, timeSuffix, abortSuffix, snapshotSuffix, logSuffix} {
 		err := s.files.fs.Remove(s.path + suffix)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err

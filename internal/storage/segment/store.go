@@ -107,6 +107,7 @@ func (l *Log) adoptID(id kafka.TopicID) error {
 func (s *Store) newLog(tp kafka.TopicPartition, id kafka.TopicID) *Log {
 	l := &Log{store: s, tp: tp, id: id}
 	l.cfg.Store(&unconfigured)
+	l.firstUnstable.Store(producer.Stable)
 	return l
 }
 
@@ -203,6 +204,7 @@ func (s *Store) warnIfLowOnSpace() {
 
 func (s *Store) markUnhealthy(tp kafka.TopicPartition, err error) {
 	s.broken.CompareAndSwap(nil, &failure{fmt.Errorf("partition %s: %w", tp, err)})
+	_ = s.updateProperties(func(p *properties) { p.lostWrites = true }) // best effort on a failing disk
 }
 
 // startTask registers a background goroutine, which must call endTask. It returns false

@@ -57,8 +57,9 @@ func (l *Log) sync(active bool) error {
 	}
 	l.mu.Lock()
 	grown := l.finishJob(j)
+	stable := l.stable()
 	l.mu.Unlock()
-	l.waiters.grew(grown)
+	l.waiters.grew(grown, stable)
 	return nil
 }
 
@@ -136,6 +137,9 @@ func (l *Log) syncSealed(s sealed) error {
 	if err == nil {
 		err = l.saveIndex(s.seg, s.idx)
 	}
+	if err == nil {
+		err = l.saveAborts(s.seg, *s.seg.aborts.Load())
+	}
 	if err == nil && s.snapshot != nil {
 		err = vfs.WriteFile(l.store.o.FS, path.Join(l.dir(), baseName(s.seg.next.Load())+snapshotSuffix), s.snapshot)
 	}
@@ -177,6 +181,7 @@ func (l *Log) finishJob(j syncJob) int64 {
 	l.pending = append([]sealed(nil), l.pending[len(j.pending):]...)
 	for _, s := range j.pending {
 		s.seg.pin(false)
+		s.seg.unloadAborts()
 	}
 	if len(j.pending) > 0 {
 		l.store.requestCheckpoint()
@@ -204,7 +209,7 @@ func (l *Log) publish(j syncJob) int64 {
 			grown += size - before
 		}
 	}
-	l.hw.Store(j.end)
+	l.setHighWatermark(j.end)
 	return grown
 }
 

@@ -69,7 +69,7 @@ func (r *recovery) truncate(seg *segment, pos int64) error {
 	if seg.live == nil {
 		seg.live = newIndex(seg.base)
 	}
-	for _, suffix := range []string{indexSuffix, timeSuffix} {
+	for _, suffix := range []string{indexSuffix, timeSuffix, abortSuffix} {
 		if err := r.fs.Remove(seg.path + suffix); err != nil && !isNotExist(err) {
 			return err
 		}

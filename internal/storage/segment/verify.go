@@ -160,5 +160,8 @@ func (v *verifier) indexes(where string, base, size int64, file vfs.File) error 
 	if err != nil && !isNotExist(err) {
 		v.report(Finding{where[:len(where)-len(logSuffix)] + indexSuffix, 0, base, err.Error() + "; it will be rebuilt"})
 	}
+	if _, err := readAborts(v.fs, seg); err != nil && !isNotExist(err) {
+		v.report(Finding{where[:len(where)-len(logSuffix)] + abortSuffix, 0, base, err.Error() + "; it will be rebuilt"})
+	}
 	return nil
 }

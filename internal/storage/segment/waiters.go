@@ -53,15 +53,18 @@ func (s *waiterSet) remove(r *registration) {
 	s.n.Add(-1)
 }
 
-// grew notifies all waiters of n newly visible bytes.
-func (s *waiterSet) grew(n int64) {
+// grew notifies all waiters of n newly visible bytes. Unless they are stable, read_committed
+// waiters ignore them.
+func (s *waiterSet) grew(n int64, stable bool) {
 	if s.n.Load() == 0 {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, w := range s.list {
-		w.Grew(n)
+		if stable || !w.Committed {
+			w.Grew(n)
+		}
 	}
 }
 
@@ -70,5 +73,16 @@ func (s *waiterSet) wake() {
 	defer s.mu.Unlock()
 	for _, w := range s.list {
 		w.Wake()
+	}
+}
+
+// wakeCommitted wakes the read_committed waiters.
+func (s *waiterSet) wakeCommitted() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, w := range s.list {
+		if w.Committed {
+			w.Wake()
+		}
 	}
 }

@@ -73,6 +73,18 @@ func New(log storage.Log, o Options) *Log {
 // Append writes records as one batch, so a crash keeps all of them or none. It
 // returns the offset to pass to Wait. ctx is used only with Options.Serial.
 func (l *Log) Append(ctx context.Context, now time.Time, records ...Record) (next int64, err error) {
+	return l.append(ctx, now, records, l.log.Append)
+}
+
+// AppendReserved is Append for records that finish work in progress. They may use
+// the disk reserve.
+func (l *Log) AppendReserved(ctx context.Context, now time.Time, records ...Record) (next int64, err error) {
+	return l.append(ctx, now, records, func(b record.Batch, now time.Time) (storage.Appended, error) {
+		return l.log.AppendWith(b, now, storage.AppendOptions{UseReserve: true})
+	})
+}
+
+func (l *Log) append(ctx context.Context, now time.Time, records []Record, write func(record.Batch, time.Time) (storage.Appended, error)) (int64, error) {
 	if len(records) == 0 {
 		return l.log.Offsets().End, nil
 	}
@@ -88,7 +100,7 @@ func (l *Log) Append(ctx context.Context, now time.Time, records ...Record) (nex
 		}
 		b.Add(now.UnixMilli(), r.Key, r.Value)
 	}
-	appended, err := l.log.Append(b.Batch(), now)
+	appended, err := write(b.Batch(), now)
 	if err != nil {
 		return 0, fmt.Errorf("append to the %s: %w", l.opts.Name, err)
 	}
@@ -106,6 +118,14 @@ func (l *Log) Append(ctx context.Context, now time.Time, records ...Record) (nex
 // outcome is unknown: a later Replay may or may not return the records.
 func (l *Log) Wait(ctx context.Context, offset int64) error {
 	if err := l.log.Wait(ctx, offset); err != nil {
+		return fmt.Errorf("sync the %s: %w", l.opts.Name, err)
+	}
+	return nil
+}
+
+// Sync blocks until all appended records are durable, in any flush mode.
+func (l *Log) Sync(ctx context.Context) error {
+	if err := l.log.Sync(ctx); err != nil {
 		return fmt.Errorf("sync the %s: %w", l.opts.Name, err)
 	}
 	return nil
@@ -148,8 +168,8 @@ func (l *Log) Snapshot(ctx context.Context, write func() error) error {
 	if err := write(); err != nil {
 		return err
 	}
-	if err := l.log.Sync(ctx); err != nil {
-		return fmt.Errorf("sync the %s: %w", l.opts.Name, err)
+	if err := l.Sync(ctx); err != nil {
+		return err
 	}
 	if _, err := l.log.DeleteRecords(ctx, start); err != nil {
 		return fmt.Errorf("truncate the %s: %w", l.opts.Name, err)

@@ -27,6 +27,12 @@ var contract = map[string]func(*fixture){
 	"Restart":            testRestart,
 	"Lookup":             testLookup,
 	"DeleteAndRecreate":  testDeleteAndRecreate,
+	"LastStableOffset":   testLastStableOffset,
+	"AbortedRanges":      testAbortedRanges,
+	"TxnGuards":          testTxnGuards,
+	"RepeatedMarkers":    testRepeatedMarkers,
+	"MarkersFence":       testMarkersFence,
+	"WatchCommitted":     testWatchCommitted,
 }
 
 func testConsecutiveOffsets(f *fixture) {
@@ -166,7 +172,7 @@ func testIdempotence(f *fixture) {
 		equal(f, "stale epoch", f.appendCode(sequenced(0, 2)), kafka.InvalidProducerEpoch)
 		producers, err := f.log.Producers()
 		f.must(err)
-		equal(f, "producers", producers, []storage.Producer{{ID: 7, Epoch: 1, LastSequence: 1, LastWrite: 1000}})
+		equal(f, "producers", producers, []storage.Producer{{ID: 7, Epoch: 1, LastSequence: 1, LastWrite: 1000, CoordinatorEpoch: -1, TxnStart: -1}})
 		f.restart()
 	}
 }

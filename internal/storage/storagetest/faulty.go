@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
@@ -42,7 +43,8 @@ type FaultyLog struct {
 	fault     Fault
 	end       int64 // includes dropped batches
 	committed int64
-	doomed    bool // a pending or past commit fails
+	held      []int64 // for each uncommitted marker, the last stable offset before it
+	doomed    bool    // a pending or past commit fails
 	err       error
 	last      chan struct{} // closed when the latest commit ends
 	changed   chan struct{} // closed and replaced when any commit ends
@@ -70,16 +72,36 @@ func (l *FaultyLog) Set(f Fault) {
 }
 
 // Append implements storage.Log.
-func (l *FaultyLog) Append(b record.Batch, now time.Time) (a storage.Appended, err error) {
+func (l *FaultyLog) Append(b record.Batch, now time.Time) (storage.Appended, error) {
+	return l.append(b, func() (storage.Appended, error) { return l.Log.Append(b, now) })
+}
+
+// AppendWith implements storage.Log.
+func (l *FaultyLog) AppendWith(b record.Batch, now time.Time, o storage.AppendOptions) (storage.Appended, error) {
+	return l.append(b, func() (storage.Appended, error) { return l.Log.AppendWith(b, now, o) })
+}
+
+// AppendMarker implements storage.Log.
+func (l *FaultyLog) AppendMarker(m storage.Marker, now time.Time) (storage.Appended, error) {
+	sameSize := record.NewMarker(0, 0, record.Marker{}, 0)
+	return l.append(sameSize, func() (storage.Appended, error) { return l.Log.AppendMarker(m, now) })
+}
+
+// append calls write to store b, unless b is to be lost, and schedules its commit.
+func (l *FaultyLog) append(b record.Batch, write func() (storage.Appended, error)) (a storage.Appended, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.err != nil {
 		return a, l.err
 	}
+	marker, stable := b.Control(), l.Log.Offsets().LastStable
 	if l.doomed || l.fault.Outcome == FailLost {
 		a = storage.Appended{BaseOffset: l.end, NextOffset: l.end + int64(b.Count()), AppendTime: -1, LogStart: l.Log.Offsets().Start}
-	} else if a, err = l.Log.Append(b, now); err != nil || a.Duplicate {
+	} else if a, err = write(); err != nil || a.Duplicate {
 		return a, err
+	}
+	if marker {
+		l.held = append(l.held, stable)
 	}
 	l.doomed = l.doomed || l.fault.Outcome != Succeed
 	previous, done, doomed, size := l.last, make(chan struct{}), l.doomed, int64(len(b))
@@ -89,16 +111,16 @@ func (l *FaultyLog) Append(b record.Batch, now time.Time) (a storage.Appended, e
 		defer close(done)
 		<-previous // commits end in offset order
 		if doomed {
-			l.finish(next, size, ErrCommit)
+			l.finish(next, size, marker, ErrCommit)
 			return
 		}
-		l.finish(next, size, l.Log.Wait(context.Background(), next))
+		l.finish(next, size, marker, l.Log.Wait(context.Background(), next))
 	})
 	return a, nil
 }
 
 // finish publishes the outcome of a commit of size bytes that ends at next.
-func (l *FaultyLog) finish(next, size int64, err error) {
+func (l *FaultyLog) finish(next, size int64, marker bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.err == nil {
@@ -106,10 +128,15 @@ func (l *FaultyLog) finish(next, size int64, err error) {
 	}
 	if l.err == nil {
 		l.committed = next
+		if marker {
+			l.held = l.held[1:]
+		}
 	}
 	for w := range l.waiters {
-		w.Grew(size)
-		if l.err != nil {
+		if !w.Committed || l.offsets().LastStable >= next {
+			w.Grew(size)
+		}
+		if l.err != nil || w.Committed && marker {
 			w.Wake()
 		}
 	}
@@ -149,7 +176,14 @@ func (l *FaultyLog) Sync(ctx context.Context) error {
 func (l *FaultyLog) Offsets() storage.Offsets {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.offsets()
+}
+
+func (l *FaultyLog) offsets() storage.Offsets {
 	o := l.Log.Offsets()
+	if len(l.held) > 0 {
+		o.LastStable = max(l.held[0], o.Start)
+	}
 	o.End, o.HighWatermark, o.LastStable = l.end, min(o.HighWatermark, l.committed), min(o.LastStable, l.committed)
 	return o
 }
@@ -178,14 +212,19 @@ func (l *FaultyLog) Read(ctx context.Context, r storage.Read) (storage.Slice, er
 	if err != nil {
 		return out, err
 	}
-	batches, err := readBatches(ctx, l.Log, r)
+	end := out.Offsets.HighWatermark
+	if r.Committed {
+		end = out.Offsets.LastStable
+	}
+	batches, slice, err := readSlice(ctx, l.Log, r)
 	var visible copiedRecords
 	for _, b := range batches {
-		if b.NextOffset() <= out.Offsets.HighWatermark {
+		if b.NextOffset() <= end {
 			visible = append(visible, b...)
 			out.Records, out.Next = visible, b.NextOffset()
 		}
 	}
+	out.Aborted = slices.DeleteFunc(slice.Aborted, func(txn storage.AbortedTxn) bool { return txn.FirstOffset >= out.Next })
 	return out, err
 }
 
@@ -236,7 +275,7 @@ func (s *FaultyStore) Delete(tp kafka.TopicPartition, id kafka.TopicID) error {
 	if err := s.Store.Delete(tp, id); err != nil || !ok {
 		return err
 	}
-	s.wrap(log).finish(0, 0, kafka.Errorf(kafka.UnknownTopicOrPartition, "partition %s was deleted", tp))
+	s.wrap(log).finish(0, 0, false, kafka.Errorf(kafka.UnknownTopicOrPartition, "partition %s was deleted", tp))
 	return nil
 }
 

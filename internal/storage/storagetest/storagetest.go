@@ -151,26 +151,32 @@ func batch(values string) record.Batch {
 
 // readBatches copies the result of one Read.
 func readBatches(ctx context.Context, log storage.Log, r storage.Read) ([]record.Batch, error) {
+	batches, _, err := readSlice(ctx, log, r)
+	return batches, err
+}
+
+// readSlice is readBatches that also returns the released slice.
+func readSlice(ctx context.Context, log storage.Log, r storage.Read) ([]record.Batch, storage.Slice, error) {
 	slice, err := log.Read(ctx, r)
 	if err != nil || slice.Records == nil {
-		return nil, err
+		return nil, slice, err
 	}
 	defer slice.Records.Release()
 	var buf bytes.Buffer
 	if _, err := slice.Records.WriteTo(&buf); err != nil {
-		return nil, err
+		return nil, slice, err
 	}
 	var batches []record.Batch
 	next := int64(-1)
 	for rest := buf.Bytes(); len(rest) > 0; {
 		var b record.Batch
 		if b, rest, err = record.Next(rest); err != nil {
-			return nil, err
+			return nil, slice, err
 		}
 		batches, next = append(batches, b), b.NextOffset()
 	}
 	if buf.Len() != slice.Records.Size() || next != slice.Next {
-		return nil, fmt.Errorf("read %d bytes up to offset %d, but the slice declares %d bytes up to offset %d", buf.Len(), next, slice.Records.Size(), slice.Next)
+		return nil, slice, fmt.Errorf("read %d bytes up to offset %d, but the slice declares %d bytes up to offset %d", buf.Len(), next, slice.Records.Size(), slice.Next)
 	}
-	return batches, nil
+	return batches, slice, nil
 }

@@ -1,0 +1,91 @@
+package segment
+
+import (
+	"time"
+
+	"kaasd/internal/codec/record"
+	"kaasd/internal/fatal"
+	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/producer"
+)
+
+// TxnGuard implements storage.Log.
+func (l *Log) TxnGuard(b record.Batch) (storage.TxnGuard, error) {
+	defer fatal.OnPanic()
+	if b.ProducerID() < 0 {
+		return 0, kafka.Errorf(kafka.InvalidTxnState, "a transactional batch needs a producer ID")
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.readyLocked(); err != nil {
+		return 0, err
+	}
+	return l.producers.Guard(b, time.Now().UnixMilli()), nil
+}
+
+// PrepareTxn implements storage.Log.
+func (l *Log) PrepareTxn(producerID int64) (int64, error) {
+	defer fatal.OnPanic()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.readyLocked(); err != nil {
+		return 0, err
+	}
+	l.producers.Revoke(producerID)
+	return l.end.Load(), nil
+}
+
+// AppendMarker implements storage.Log.
+func (l *Log) AppendMarker(m storage.Marker, now time.Time) (storage.Appended, error) {
+	defer fatal.OnPanic()
+	b := record.NewMarker(m.ProducerID, m.ProducerEpoch, record.Marker{Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}, now.UnixMilli())
+	return l.append(&appendOp{batch: b, now: now, marker: &m, AppendOptions: storage.AppendOptions{UseReserve: true}})
+}
+
+// setHighWatermark publishes hw and the last stable offset that follows from it.
+// The caller holds mu and has made the batches below hw visible.
+//
+// The first unstable offset changes first. A fetch that saw its old value
+// therefore also saw the old high watermark, and Watch wakes it.
+func (l *Log) setHighWatermark(hw int64) {
+	before, after := l.firstUnstable.Load(), l.producers.Advance(hw)
+	if before == producer.Stable && after == before {
+		l.hw.Store(hw)
+		return
+	}
+	lastStable := min(before, l.hw.Load())
+	l.firstUnstable.Store(after)
+	l.hw.Store(hw)
+	if min(after, hw) > lastStable {
+		l.waiters.wakeCommitted()
+	}
+}
+
+// stable reports whether all transactions have a committed marker.
+func (l *Log) stable() bool { return l.firstUnstable.Load() == producer.Stable }
+
+// Unstable implements storage.Store.
+func (s *Store) Unstable() []storage.Partition {
+	defer fatal.OnPanic()
+	var list []storage.Partition
+	for _, l := range s.all() {
+		l.mu.Lock()
+		if loadFailed := l.state == nil && l.lastError != ""; loadFailed || !l.stable() {
+			list = append(list, storage.Partition{TopicPartition: l.tp, ID: l.id})
+		}
+		l.mu.Unlock()
+	}
+	return list
+}
+
+// MayHaveLostWrites reports whether acknowledged writes of an earlier run may be gone:
+// an fsync failed, or the run ended uncleanly without Options.FlushAlways and the
+// kernel may have restarted since.
+// It stays true across restarts until AcknowledgeLostWrites.
+func (s *Store) MayHaveLostWrites() bool { return s.props.Load().lostWrites }
+
+// AcknowledgeLostWrites durably resets MayHaveLostWrites.
+func (s *Store) AcknowledgeLostWrites() error {
+	return s.updateProperties(func(p *properties) { p.lostWrites = s.Healthy() != nil })
+}
