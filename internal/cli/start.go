@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	systemd "github.com/coreos/go-systemd/v22/daemon"
 	"github.com/spf13/cobra"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
@@ -99,6 +100,7 @@ func (d *daemon) wait(b *broker.Broker, signals <-chan os.Signal, done <-chan er
 		case <-ready:
 			ready = nil
 			d.logReady(b)
+			d.notifySystemd(systemd.SdNotifyReady)
 		case s := <-signals:
 			switch {
 			case s == syscall.SIGHUP:
@@ -108,6 +110,7 @@ func (d *daemon) wait(b *broker.Broker, signals <-chan os.Signal, done <-chan er
 			default:
 				stopping = true
 				d.log.Info("stopping", zap.Stringer("signal", s))
+				d.notifySystemd(systemd.SdNotifyStopping)
 				stop()
 			}
 		case err := <-done:
@@ -116,6 +119,13 @@ func (d *daemon) wait(b *broker.Broker, signals <-chan os.Signal, done <-chan er
 			}
 			return startError(err)
 		}
+	}
+}
+
+// notifySystemd reports a state change to the service manager, if NOTIFY_SOCKET is set.
+func (d *daemon) notifySystemd(state string) {
+	if _, err := systemd.SdNotify(false, state); err != nil {
+		d.log.Warn("cannot notify systemd", zap.String("state", state), zap.Error(err))
 	}
 }
 
