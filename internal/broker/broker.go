@@ -85,6 +85,7 @@ func New(cfg Config, log *zap.Logger) (*Broker, error) {
 func (b *Broker) openCredentials() error {
 	o := credstore.DefaultOptions()
 	o.ReloadMemory = limit.CredentialsReload(b.cfg.MemoryLimit)
+	o.AllowEmpty = b.cfg.CredentialsAllowEmpty
 	store, err := credstore.Open(b.cfg.CredentialsFile, o, b.log, b.reg)
 	if err != nil {
 		return &BadFile{err}
@@ -164,6 +165,7 @@ func (b *Broker) applyCredentials(old, next *credstore.Snapshot) []zap.Field {
 		}
 	}
 	changed, hidden := b.quotas.SetBase(base)
+	b.warnAboutMutationRates(next)
 	b.server.CloseSessions(b.handlers.RevokedSessions(old, next))
 	return []zap.Field{zap.Int("quotas_in_force", len(base)), zap.Int("quotas_applied", changed), zap.Int("hidden_by_overrides", hidden)}
 }

@@ -14,6 +14,7 @@ import (
 // It returns all errors joined and logs warnings. It binds no port, watches no
 // file and does not touch the data directory.
 func CheckFiles(cfg Config, log *zap.Logger) error {
+	cfg.CredentialsAllowEmpty = false // report an invalid file even if startup tolerates it
 	b := &Broker{cfg: cfg, log: log, reg: prometheus.NewRegistry()}
 	return errors.Join(checkDataDir(cfg.DataDir), b.openCredentials(), b.openCertificates(), b.openWebConfig())
 }

@@ -54,6 +54,8 @@ type Config struct {
 
 	// CredentialsFile is optional and reloaded on change (credentials.file).
 	CredentialsFile string
+	// CredentialsAllowEmpty tolerates an invalid file at startup (credentials.allow.empty).
+	CredentialsAllowEmpty bool
 
 	TLS     TLS
 	Access  Access

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"sync"
 
+	"go.uber.org/zap"
+
 	"kaasd/internal/auth"
 	"kaasd/internal/credstore"
 	"kaasd/internal/handlers"
@@ -95,5 +97,18 @@ func (s *secrets) active(image *metadata.Image, file *credstore.Snapshot, m kafk
 				return
 			}
 		}
+	}
+}
+
+// warnAboutMutationRates reports base quotas that the user model does not have.
+func (b *Broker) warnAboutMutationRates(file *credstore.Snapshot) {
+	count := 0
+	for _, u := range file.Users {
+		if u.Quotas[kafka.ControllerMutationRate] > 0 {
+			count++
+		}
+	}
+	if count > 0 && b.cfg.Quota.Model != kafkaModel {
+		b.log.Warn("credentials: controllerMutationRate is not enforced; set quota.model=kafka to activate it", zap.Int("count", count))
 	}
 }

@@ -223,7 +223,7 @@ func (c Change) applyQuotas(user *object) error {
 	}
 	switch {
 	case left > 0:
-		return errors.New("the credentials file supports only producer_byte_rate, consumer_byte_rate and request_percentage")
+		return errors.New("the credentials file supports only producer_byte_rate, consumer_byte_rate, request_percentage and controller_mutation_rate")
 	case len(o) > 0:
 		user.set("quotas", o.text())
 	case len(c.Quotas) > 0:

@@ -161,7 +161,7 @@ func TestEditErrors(t *testing.T) {
 		"percentage too large": {func(d *Document) error {
 			return d.Set("a", Change{Quotas: map[string]int64{kafka.RequestPercentage: 1 << 31}})
 		}, `request_percentage=2147483648 is out of range: it must be from 0 (no quota) to 2147483647`},
-		"unknown quota":       {func(d *Document) error { return d.Set("a", Change{Quotas: map[string]int64{"bogus": 1}}) }, `the credentials file supports only producer_byte_rate, consumer_byte_rate and request_percentage`},
+		"unknown quota":       {func(d *Document) error { return d.Set("a", Change{Quotas: map[string]int64{"bogus": 1}}) }, `the credentials file supports only producer_byte_rate, consumer_byte_rate, request_percentage and controller_mutation_rate`},
 		"remove unknown user": {func(d *Document) error { return d.Remove("n") }, `there is no user "n" in the file (see kaasd user list, or create it with kaasd user add)`},
 	} {
 		t.Run(name, func(t *testing.T) {

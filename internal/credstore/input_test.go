@@ -15,7 +15,7 @@ import (
 
 func TestIgnoredQuotasAreLogged(t *testing.T) {
 	path := file(t)
-	write(t, path, user(`,"request_percentage":5,"quotas":{"producerByteRate":1,"consumer_byte_rate":2,"controllerMutationRate":3}`))
+	write(t, path, user(`,"request_percentage":5,"quotas":{"producerByteRate":1,"consumer_byte_rate":2,"mutationRate":3}`))
 	got := ""
 	for _, e := range open(t, path).logs.FilterLevelExact(zap.WarnLevel).All() {
 		got += fmt.Sprint(e.ContextMap())
@@ -24,7 +24,7 @@ func TestIgnoredQuotasAreLogged(t *testing.T) {
 		`"request_percentage" is ignored (did you mean quotas.requestPercentage?)`,
 		`"quotas.producerByteRate" is ignored (did you mean quotas.producerMaxByteRatePerBroker?)`,
 		`"quotas.consumer_byte_rate" is ignored (did you mean quotas.consumerMaxByteRatePerBroker?)`,
-		`"quotas.controllerMutationRate" is ignored`,
+		`"quotas.mutationRate" is ignored (did you mean quotas.controllerMutationRate?)`,
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("got warnings %s, want %s", got, want)

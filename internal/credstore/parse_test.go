@@ -114,6 +114,9 @@ var files = []struct {
 	{name: "quota 2^63", text: user(`,"quotas":{"consumerMaxByteRatePerBroker":9223372036854775808}`), want: `line 1: users[0] "a": quotas.consumerMaxByteRatePerBroker must not be above 9223372036854775807: it is 9223372036854775808`},
 	{name: "quota huge", text: user(`,"quotas":{"consumerMaxByteRatePerBroker":1e400}`), want: `line 1: users[0] "a": quotas.consumerMaxByteRatePerBroker must not be above 9223372036854775807: it is 1e400`},
 	{name: "percentage 2^31", text: user(`,"quotas":{"requestPercentage":2147483648}`), want: `line 1: users[0] "a": quotas.requestPercentage must not be above 2147483647: it is 2147483648`},
+	{name: "fractional mutation rate", text: user(`,"quotas":{"controllerMutationRate":0.5}`)},
+	{name: "negative mutation rate", text: user(`,"quotas":{"controllerMutationRate":-0.5}`), want: `line 1: users[0] "a": quotas.controllerMutationRate must be from 0 to 2147483647: it is -0.5`},
+	{name: "mutation rate text", text: user(`,"quotas":{"controllerMutationRate":"5"}`), want: `line 1: users[0] "a": quotas.controllerMutationRate must be a number, not a string`},
 	{name: "quota text", text: user(`,"quotas":{"requestPercentage":"5"}`), want: `line 1: users[0] "a": quotas.requestPercentage must be an integer, not a string`},
 	{name: "quotas list", text: user(`,"quotas":[]`), want: `line 1: users[0] "a": quotas must be an object, not an array`},
 }

@@ -11,31 +11,40 @@ import (
 
 // quotaField maps a field under "quotas" to Kafka's quota key.
 type quotaField struct {
-	name, key string
-	highest   int64
-	stem      string // identifies other spellings, such as Strimzi's and Kafka's
+	name, key  string
+	highest    int64
+	stem       string // identifies other spellings, such as Strimzi's and Kafka's
+	fractional bool
 }
 
 var quotaFields = [...]quotaField{
-	{"producerMaxByteRatePerBroker", kafka.ProducerByteRate, math.MaxInt64, "produce"},
-	{"consumerMaxByteRatePerBroker", kafka.ConsumerByteRate, math.MaxInt64, "consume"},
-	{"requestPercentage", kafka.RequestPercentage, math.MaxInt32, "request"},
+	{"producerMaxByteRatePerBroker", kafka.ProducerByteRate, math.MaxInt64, "produce", false},
+	{"consumerMaxByteRatePerBroker", kafka.ConsumerByteRate, math.MaxInt64, "consume", false},
+	{"requestPercentage", kafka.RequestPercentage, math.MaxInt32, "request", false},
+	{"controllerMutationRate", kafka.ControllerMutationRate, math.MaxInt32, "mutation", true},
 }
 
 // quotaValues holds one value for each of quotaFields.
-type quotaValues [len(quotaFields)]int64
+type quotaValues [len(quotaFields)]float64
 
 // quotas reads the base quotas. Zero, null and absent all mean no quota.
 func (r *reader) quotas() map[string]float64 {
 	var values quotaValues
 	r.object("quotas", true, func(key string) {
 		if i := slices.IndexFunc(quotaFields[:], func(q quotaField) bool { return q.name == key }); i >= 0 {
-			values[i] = r.integer("quotas."+key, 0, quotaFields[i].highest, true)
+			values[i] = r.quota(quotaFields[i])
 		} else {
 			r.unknownQuota("quotas." + key)
 		}
 	})
 	return r.quotaMap(values)
+}
+
+func (r *reader) quota(q quotaField) float64 {
+	if q.fractional {
+		return r.float("quotas."+q.name, q.highest)
+	}
+	return float64(r.integer("quotas."+q.name, 0, q.highest, true))
 }
 
 // quotaMap returns the same map for equal values. Large files have few distinct
@@ -48,7 +57,7 @@ func (r *reader) quotaMap(values quotaValues) map[string]float64 {
 	quotas = map[string]float64{}
 	for i, v := range values {
 		if v > 0 {
-			quotas[quotaFields[i].key] = float64(v)
+			quotas[quotaFields[i].key] = v
 		}
 	}
 	r.quotaMaps[values] = quotas
@@ -60,13 +69,13 @@ func (r *reader) quotaMap(values quotaValues) map[string]float64 {
 // as a quota.
 func isMisplacedQuota(key string) bool {
 	key = strings.ToLower(strings.ReplaceAll(key, "_", ""))
-	return key == "quota" || key == "quotas" || key == "requestpercentage" || strings.Contains(key, "byterate")
+	return key == "quota" || key == "quotas" || key == "requestpercentage" || strings.Contains(key, "byterate") || strings.Contains(key, "mutationrate")
 }
 
 // unknownQuota reports and skips a quota field that has no effect.
 func (r *reader) unknownQuota(field string) {
 	field = textfile.SafeName(field)
-	hint := `"quotas" supports producerMaxByteRatePerBroker, consumerMaxByteRatePerBroker and requestPercentage`
+	hint := `"quotas" supports producerMaxByteRatePerBroker, consumerMaxByteRatePerBroker, requestPercentage and controllerMutationRate`
 	for _, q := range quotaFields {
 		if strings.Contains(strings.ToLower(field), q.stem) {
 			hint = "did you mean quotas." + q.name + "?"

@@ -153,6 +153,24 @@ func (r *reader) integer(field string, lowest, highest int64, nullable bool) int
 	return 0
 }
 
+// float reads null or a number in [0, highest].
+func (r *reader) float(field string, highest int64) float64 {
+	token := r.next()
+	number, ok := token.(json.Number)
+	if !ok {
+		if token != nil {
+			r.wrongType(token, field, "a number")
+		}
+		return 0
+	}
+	v, err := number.Float64()
+	if err != nil || v < 0 || v > float64(highest) {
+		r.report(Bad, r.currentLine(), field, "must be from 0 to %d: it is %.40s", highest, number)
+		return 0
+	}
+	return v
+}
+
 // base64 reads a string in padded standard base64.
 func (r *reader) base64(field string) []byte {
 	if r.peek() != '"' {

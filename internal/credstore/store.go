@@ -17,6 +17,8 @@ type Options struct {
 	// ReloadMemory limits the estimated peak memory of a reload, in bytes; 0 is
 	// unlimited. A larger file is rejected on reload but still loads at startup.
 	ReloadMemory int64
+	// AllowEmpty makes Open start without users if the file is invalid or unreadable.
+	AllowEmpty bool
 }
 
 // DefaultOptions returns the broker's defaults.
@@ -58,9 +60,12 @@ func Open(path string, o Options, log *zap.Logger, reg prometheus.Registerer) (*
 	s.metrics.watch(path == "")
 	o.Watch.Watching = func(err error) { s.metrics.watch(err == nil) }
 	var err error
-	s.reloader, err = watch.NewReloader(watch.Source{Name: "credentials", File: path, Metrics: s.metrics.reloads, Load: s.load}, o.Watch, s.log)
+	s.reloader, err = watch.NewReloader(watch.Source{Name: "credentials", File: path, Metrics: s.metrics.reloads, Optional: o.AllowEmpty, Load: s.load}, o.Watch, s.log)
 	if err != nil {
 		return nil, inFile(path, err)
+	}
+	if problem := s.Status().Error; problem != "" {
+		s.log.Error("credentials not loaded; the file's users and quotas are inactive until it is valid", zap.String("file", path), zap.String("error", problem))
 	}
 	return s, nil
 }

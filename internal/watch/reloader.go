@@ -27,6 +27,8 @@ type Source struct {
 	Name    string // subject of log messages, such as "credentials"
 	File    string // the file field of log lines; may be empty
 	Metrics *Metrics
+	// Optional makes NewReloader succeed if the first load fails. Status has the error.
+	Optional bool
 	// Load reads the files and applies them if they are valid and have changed.
 	// On error it must leave the active version in place. detail is appended to
 	// Result.Summary. Calls are serialized, and must not call the Reloader.
@@ -52,7 +54,7 @@ type Reloader struct {
 // instead of logging it, because there is no previous version to keep.
 func NewReloader(s Source, o Options, log *zap.Logger) (*Reloader, error) {
 	r := &Reloader{source: s, options: o, log: log, events: make(chan Event, 1), reloaded: make(chan struct{}, 1)}
-	if err := r.Reload(TriggerStart).Err; err != nil {
+	if err := r.Reload(TriggerStart).Err; err != nil && !s.Optional {
 		return nil, err
 	}
 	return r, nil
