@@ -124,19 +124,7 @@ func writeText(w http.ResponseWriter, code int, body string) {
 // writeJSON writes v and a trailing newline.
 func writeJSON(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")
-	enc := json.NewEncoder(escapingWriter{w})
+	enc := json.NewEncoder(kafka.EscapeJSON(w))
 	enc.SetEscapeHTML(false)
 	enc.Encode(v)
-}
-
-// escapingWriter applies kafka.EscapeJSON. A json.Encoder writes each value in
-// one call, so no character is split.
-type escapingWriter struct{ w io.Writer }
-
-// Write implements io.Writer.
-func (e escapingWriter) Write(p []byte) (int, error) {
-	if _, err := e.w.Write(kafka.EscapeJSON(p)); err != nil {
-		return 0, err
-	}
-	return len(p), nil
 }

@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"kaasd/internal/cli/output"
+	"kaasd/internal/kafka"
 )
 
 // newLogger returns a logger that writes console or JSON lines to w.
@@ -17,7 +17,7 @@ func newLogger(w io.Writer, level zapcore.LevelEnabler, console, color bool) *za
 	if console {
 		encoder = zapcore.NewConsoleEncoder(consoleEncoderConfig(color))
 	}
-	return zap.New(zapcore.NewCore(encoder, zapcore.Lock(zapcore.AddSync(output.EscapeJSON(w))), level))
+	return zap.New(zapcore.NewCore(encoder, zapcore.Lock(zapcore.AddSync(kafka.EscapeJSON(w))), level))
 }
 
 func jsonEncoderConfig() zapcore.EncoderConfig {

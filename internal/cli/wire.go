@@ -10,6 +10,7 @@ import (
 	"kaasd/internal/cli/output"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/wire"
+	"kaasd/internal/kafka"
 	"kaasd/internal/textfile"
 )
 
@@ -156,7 +157,7 @@ func (a *app) printDump(p *wire.Dump) error {
 	if a.json() {
 		write = p.JSON
 	}
-	if err := write(output.EscapeJSON(a.out)); err != nil {
+	if err := write(kafka.EscapeJSON(a.out)); err != nil {
 		return err
 	}
 	if p.Err != nil {

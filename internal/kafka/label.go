@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"strings"
@@ -75,21 +74,4 @@ func needsEscape(r rune) bool {
 		return r != '\n' && unicode.IsControl(r)
 	}
 	return unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
-}
-
-// EscapeJSON escapes the control and bidirectional formatting characters that
-// encoding/json leaves raw. The result decodes to the same value as encoded.
-func EscapeJSON(encoded []byte) []byte {
-	// A raw character below the space is whitespace between tokens.
-	raw := func(r rune) bool { return r > '~' && needsEscape(r) }
-	var escaped []byte
-	for i := bytes.IndexFunc(encoded, raw); i >= 0; i = bytes.IndexFunc(encoded, raw) {
-		r, size := utf8.DecodeRune(encoded[i:])
-		escaped = fmt.Appendf(append(escaped, encoded[:i]...), `\u%04x`, r)
-		encoded = encoded[i+size:]
-	}
-	if escaped == nil {
-		return encoded
-	}
-	return append(escaped, encoded...)
 }

@@ -53,11 +53,11 @@ func FuzzEscapeJSON(f *testing.F) {
 	f.Add("\x1b\x7f\\\u009b\u202e end")
 	f.Fuzz(func(t *testing.T, name string) {
 		name = strings.ToValidUTF8(name, "?")
-		encoded, err := json.Marshal(name)
-		if err != nil {
+		var out strings.Builder
+		if err := json.NewEncoder(EscapeJSON(&out)).Encode(name); err != nil {
 			t.Fatal(err)
 		}
-		escaped := EscapeJSON(encoded)
+		escaped := []byte(out.String())
 		var got string
 		if err := json.Unmarshal(escaped, &got); err != nil || got != name || strings.ContainsFunc(string(escaped), needsEscape) {
 			t.Errorf("%q is encoded as %q and decodes to %q, %v", name, escaped, got, err)
