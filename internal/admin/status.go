@@ -65,6 +65,8 @@ type Counts struct {
 	Topics      int `json:"topics"`
 	Partitions  int `json:"partitions"`
 	Quotas      int `json:"quotas"` // entities with a base quota or an override
+	// InactiveQuotas counts the entities whose stored quotas the quota model ignores.
+	InactiveQuotas int `json:"inactive_quotas"`
 }
 
 func (s *Server) status(w http.ResponseWriter, _ *http.Request) {

@@ -97,6 +97,7 @@ func (b *Broker) status() admin.Status {
 	image := b.metadata.Image()
 	s.ClusterID, s.Data.SizeBytes = b.store.ClusterID(), b.partitions.TotalSize()
 	s.Counts.Connections, s.Counts.Topics, s.Counts.Partitions = b.server.Connections(), len(image.Topics()), image.Partitions()
+	s.Counts.InactiveQuotas = b.inactiveQuotas()
 	for _, l := range b.server.Listeners() {
 		s.Listeners = append(s.Listeners, admin.Listener{Name: l.Name, Protocol: string(l.Protocol), Address: l.Address, Advertised: l.Advertised()})
 	}

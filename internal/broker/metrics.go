@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"math"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 )
@@ -8,4 +10,22 @@ import (
 // registerProcessMetrics registers the go_* and process_* metrics.
 func registerProcessMetrics(reg prometheus.Registerer) {
 	reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+}
+
+// registerStateMetrics registers the metrics that need an open data directory.
+func (b *Broker) registerStateMetrics() {
+	gauge := func(name, help string, value func() float64) {
+		b.reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value))
+	}
+	gauge("kaasd_disk_free_bytes", "Free space on the file system of the data directory.", func() float64 {
+		free, _, err := b.store.FreeSpace()
+		if err != nil {
+			return math.NaN()
+		}
+		return float64(free)
+	})
+	_, reserve, _ := b.store.FreeSpace()
+	gauge("kaasd_disk_reserve_bytes", "Free space below which writes are rejected (log.disk.reserve).", func() float64 { return float64(reserve) })
+	gauge("kaasd_quota_inactive_entities", "Entities whose stored quotas are not enforced because quota.model is not kafka.",
+		func() float64 { return float64(b.inactiveQuotas()) })
 }

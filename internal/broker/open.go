@@ -32,6 +32,7 @@ func (b *Broker) open() error {
 	if err := b.openServer(); err != nil {
 		return err
 	}
+	b.registerStateMetrics()
 	b.recovery.Store(nil)
 	b.opened.Store(true)
 	return nil
@@ -83,7 +84,7 @@ func (b *Broker) openStorage() error {
 		return &BadFile{err}
 	}
 	names := b.cfg.listenerNames()
-	properties, err := metadata.ParseProperties(b.cfg.properties(), names)
+	properties, err := metadata.ParseProperties(b.properties(), names)
 	if err != nil {
 		return err
 	}

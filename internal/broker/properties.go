@@ -12,6 +12,15 @@ import (
 	"kaasd/internal/storage"
 )
 
+// properties adds the bound HTTP address, which lets a Kafka client find the endpoint.
+func (b *Broker) properties() map[string]string {
+	all := b.cfg.properties()
+	if addr := b.HTTPAddr(); addr != nil {
+		all["http.listen"] = addr.String()
+	}
+	return all
+}
+
 // properties returns the static broker configs for DescribeConfigs. It omits
 // fields at their default so that they are reported as DEFAULT_CONFIG.
 func (c Config) properties() map[string]string {

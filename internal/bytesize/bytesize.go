@@ -47,6 +47,9 @@ func unitBytes(unit string) (float64, bool) {
 	if unit == "" || strings.EqualFold(unit, "B") {
 		return 1, true
 	}
+	if strings.HasSuffix(unit, "i") { // Kubernetes writes Ki, Mi and Gi
+		unit += "B"
+	}
 	for _, units := range [][]sizeUnit{binaryUnits, decimalUnits} {
 		for _, u := range units {
 			if strings.EqualFold(unit, u.name) {

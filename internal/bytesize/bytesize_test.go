@@ -19,7 +19,7 @@ func TestParse(t *testing.T) {
 		{"-1", -1, true},
 		{"", 0, false},
 		{"MiB", 0, false},
-		{"1Mi", 0, false},
+		{"1Mi", 1 << 20, true},
 		{"1 MiB/s", 0, false},
 		{"NaN", 0, false},
 		{"1e400", 0, false},

@@ -52,6 +52,14 @@ func (a *app) httpClient(o client.HTTPOptions) (*client.HTTP, error) {
 	return client.NewHTTP(o)
 }
 
+// noteEndpoint names the broker unless --http did. KAASD_BOOTSTRAP_SERVER does not
+// select it, and may point at another cluster.
+func (a *app) noteEndpoint(o client.HTTPOptions, h *client.HTTP) {
+	if o.URL == "" {
+		a.note("broker: %s (select another with --http)", h.URL)
+	}
+}
+
 // useLocalEndpoint points o at the broker that the local configuration describes.
 // It pins the broker's certificate, which is rarely issued for localhost.
 func (a *app) useLocalEndpoint(o *client.HTTPOptions) error {

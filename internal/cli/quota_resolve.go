@@ -65,6 +65,7 @@ func (a *app) resolve(c *cobra.Command, endpoint client.HTTPOptions) error {
 	if err != nil {
 		return err
 	}
+	a.noteEndpoint(endpoint, h)
 	if a.json() {
 		return a.printJSON(json.RawMessage(body)) // keeps the fields of newer brokers
 	}

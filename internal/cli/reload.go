@@ -24,6 +24,7 @@ the exit code is 3. The broker must run with --http-enable-lifecycle.`,
 			if err != nil {
 				return err
 			}
+			a.noteEndpoint(endpoint, h)
 			if a.json() {
 				return a.printJSON(map[string]any{"results": results})
 			}

@@ -23,6 +23,7 @@ type Setting struct {
 	Live    bool // SIGHUP applies a change
 	Secret  bool // never printed, and has no flag because command lines are public
 	Help    string
+	Section string // heading in help output
 
 	whenUnset string   // describes the behavior without a value
 	separator string   // between list items; empty means a comma

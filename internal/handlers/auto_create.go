@@ -53,10 +53,12 @@ func (c *call) autoCreateOne(d *metadata.Draft, name string) (*metadata.Topic, b
 	return d.Topic(name)
 }
 
+// creatableTopics excludes Kafka's internal topics. kaasd does not write to them, and an
+// empty __consumer_offsets would look to a lag monitor like a cluster without groups.
 func (c *call) creatableTopics(requested []message.MetadataRequestTopic) []string {
 	var names []string
 	for _, t := range requested {
-		if t.Name == nil || !t.TopicID.IsZero() || c.image.CheckNewTopic(*t.Name) != nil {
+		if t.Name == nil || !t.TopicID.IsZero() || internalTopics[*t.Name] || c.image.CheckNewTopic(*t.Name) != nil {
 			continue
 		}
 		if c.isAuthorized(kafka.OpDescribe, kafka.TopicResource(*t.Name)) && c.authorizeCreate(*t.Name) == nil {

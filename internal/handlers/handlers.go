@@ -92,17 +92,18 @@ type Dependencies struct {
 type Handlers struct {
 	Options
 	Dependencies
-	fetchSessions *fetchsession.Cache
-	loginLimiter  *auth.LoginLimiter
-	failureLog    limit.LogLimiter
-	denialLog     limit.LogLimiter
-	rejectionLog  limit.LogLimiter
-	responseSlots *semaphore.Weighted // limits concurrent work on large responses
-	fetchSlots    *semaphore.Weighted // separate, so that fetches do not queue behind admin requests
-	log           *zap.Logger
-	audit         *zap.Logger
-	metrics       *metrics
-	routes        routes
+	fetchSessions  *fetchsession.Cache
+	loginLimiter   *auth.LoginLimiter
+	failureLog     limit.LogLimiter
+	denialLog      limit.LogLimiter
+	unsupportedLog limit.LogLimiter
+	rejectionLog   limit.LogLimiter
+	responseSlots  *semaphore.Weighted // limits concurrent work on large responses
+	fetchSlots     *semaphore.Weighted // separate, so that fetches do not queue behind admin requests
+	log            *zap.Logger
+	audit          *zap.Logger
+	metrics        *metrics
+	routes         routes
 	// crash exits the process after a fatal panic. Tests replace it.
 	crash func(cause any)
 }

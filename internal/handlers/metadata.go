@@ -165,7 +165,7 @@ func (c *call) missingTopicError(name string, req *message.MetadataRequest) erro
 	if err := kafka.CheckTopicName(name); err != nil {
 		return err
 	}
-	if req.AllowAutoTopicCreation && c.image.Broker.AutoCreateTopics {
+	if req.AllowAutoTopicCreation && c.image.Broker.AutoCreateTopics && !internalTopics[name] {
 		if err := c.authorizeCreate(name); err != nil {
 			return err
 		}

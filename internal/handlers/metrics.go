@@ -9,7 +9,7 @@ import (
 // metrics counts request errors and logins.
 type metrics struct {
 	errors      *prometheus.CounterVec // api, error
-	unsupported prometheus.Counter
+	unsupported *prometheus.CounterVec // api
 	logins      *prometheus.CounterVec // listener, mechanism, result
 }
 
@@ -27,13 +27,14 @@ func newMetrics(reg prometheus.Registerer, all routes, o Options) *metrics {
 	m := &metrics{
 		errors: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "kaasd_request_errors_total", Help: "Error codes returned to clients, by API."}, []string{"api", "error"}),
-		unsupported: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "kaasd_unsupported_requests_total", Help: "Requests with an unsupported API key or version."}),
+		unsupported: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "kaasd_unsupported_requests_total", Help: "Requests with an unsupported API key or version."}, []string{"api"}),
 		logins: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "kaasd_authentications_total", Help: "Authentication attempts by SASL or, with mechanism=\"TLS\", by a trusted client certificate. Unknown users and wrong passwords both count as failures."},
 			[]string{"listener", "mechanism", "result"}),
 	}
 	reg.MustRegister(requests, duration, m.errors, m.unsupported, m.logins)
+	m.unsupported.WithLabelValues(unknownAPI)
 	for _, r := range all.inOrder {
 		r.requests = requests.WithLabelValues(r.Name)
 		r.duration = duration.WithLabelValues(r.Name)
@@ -53,6 +54,16 @@ func newMetrics(reg prometheus.Registerer, all routes, o Options) *metrics {
 func (m *metrics) initLoginSeries(listener, mechanism string) {
 	m.logins.WithLabelValues(listener, mechanism, loginSuccess)
 	m.logins.WithLabelValues(listener, mechanism, loginFailure)
+}
+
+// unknownAPI is the api label of all keys that have no name.
+const unknownAPI = "unknown"
+
+func apiLabel(key kafka.APIKey) string {
+	if !key.Known() {
+		return unknownAPI
+	}
+	return key.String()
 }
 
 // byCertificate is the mechanism label for client certificates.

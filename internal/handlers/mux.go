@@ -129,8 +129,9 @@ func (s *session) complete(c *call, response codec.Message, err error) (server.R
 // body is ignored, and a v0 response lists the supported versions (KIP-511). A negative
 // version is parsed with the non-flexible header.
 func (s *session) unsupported(ctx context.Context, key kafka.APIKey, version int16, r *server.Request) (server.Response, error) {
-	s.h.metrics.unsupported.Inc()
+	s.h.metrics.unsupported.WithLabelValues(apiLabel(key)).Inc()
 	if key != kafka.KeyApiVersions || !s.sasl.allowsAPIVersions(s.Established()) || s.expired(r.Received) {
+		s.logUnsupported(ctx, key, version, r)
 		return server.Response{}, fmt.Errorf("%s version %d is not supported", key, version)
 	}
 	route := s.h.routes.find(key)
@@ -143,6 +144,23 @@ func (s *session) unsupported(ctx context.Context, key kafka.APIKey, version int
 		ErrorCode: kafka.UnsupportedVersion,
 		ApiKeys:   []message.ApiVersionsResponseKey{{ApiKey: key, MinVersion: route.advertised, MaxVersion: route.high}},
 	}, nil)
+}
+
+// logUnsupported tells the operator why a client sees only a closed connection.
+func (s *session) logUnsupported(ctx context.Context, key kafka.APIKey, version int16, r *server.Request) {
+	header, _, _ := codec.ParseHeader(r.Frame, false) // the client ID precedes any tagged fields
+	route := s.h.routes.find(key)
+	subject := func() string { return apiLabel(key) + " " + kafka.TruncateName(header.ClientID) }
+	fields, ok := s.newCall(ctx, header, r, route).allowLog(&s.h.unsupportedLog, subject)
+	if !ok {
+		return
+	}
+	supported := "none"
+	if route != nil {
+		supported = fmt.Sprintf("%d-%d", route.low, route.high)
+	}
+	s.h.log.Warn("closing the connection after an unsupported request",
+		append(fields, zap.Stringer("api", key), zap.Int16("version", version), zap.String("supported_versions", supported))...)
 }
 
 // handlePanic logs and counts a panic and converts it to an error. A fatal panic exits

@@ -105,8 +105,10 @@ func TestUnsupportedRequestsCloseTheConnection(t *testing.T) {
 			}
 		})
 	}
-	if got := testutil.ToFloat64(r.metrics.unsupported); got != 12 {
-		t.Errorf("%v were counted", got)
+	for api, want := range map[string]float64{"Produce": 1, "Fetch": 1, "Metadata": 2, "OffsetCommit": 1} {
+		if got := testutil.ToFloat64(r.metrics.unsupported.WithLabelValues(api)); got != want {
+			t.Errorf("counted %v %s requests, want %v", got, api, want)
+		}
 	}
 }
 

@@ -127,3 +127,6 @@ func (k APIKey) String() string {
 	}
 	return strconv.Itoa(int(k))
 }
+
+// Known reports whether k has a name.
+func (k APIKey) Known() bool { return apiNames[k] != "" }

@@ -94,6 +94,7 @@ var BrokerProperties = []*Property{
 	{Name: "group.max.size", Type: Int, Default: "2147483647", min: 1, Doc: "Maximum number of members in a group."},
 	{Name: "group.min.session.timeout.ms", Type: Int, Default: "6000", min: 1,
 		Doc: "Minimum session timeout of a group member in ms."},
+	{Name: "http.listen", Type: String, Doc: "Bound address of the HTTP endpoint; empty if it is disabled."},
 	{Name: "listeners", Type: String, NoDefault: true, Doc: "Addresses that the broker listens on."},
 	{Name: "log.cleanup.policy", Type: List, Default: "delete", oneOf: cleanupPolicies, unsupported: unsupportedPolicies, Dynamic: true,
 		Doc: "Default for the topic config cleanup.policy."},

@@ -1,0 +1,70 @@
+package broker
+
+import (
+	"maps"
+	"slices"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/credstore"
+	"kaasd/internal/kafka"
+	"kaasd/internal/quota"
+)
+
+// inactiveQuotas counts the entities that an earlier run with the kafka model stored
+// and that the current model ignores.
+func (b *Broker) inactiveQuotas() int {
+	if b.cfg.Quota.Model == kafkaModel {
+		return 0
+	}
+	return b.metadata.Image().QuotaCount()
+}
+
+// maxOverrideWarnings limits the log lines of one reload.
+const maxOverrideWarnings = 20
+
+// warnAboutOverrides logs the quota changes in a credentials file that have no effect.
+func (b *Broker) warnAboutOverrides(old, next *credstore.Snapshot) {
+	const message = "a quota change in the credentials file is hidden by an override; remove it with kaasd quota unset --user NAME --all"
+	users := 0
+	for name, u := range next.Users {
+		var before quota.Limits
+		if previous, ok := old.Users[name]; ok {
+			before = previous.Quotas
+		}
+		if maps.Equal(before, u.Quotas) {
+			continue
+		}
+		keys := hiddenChanges(b.quotas.Resolve(name, ""), before, u.Quotas)
+		if len(keys) == 0 {
+			continue
+		}
+		if users++; users <= maxOverrideWarnings {
+			b.log.Warn(message, zap.String("principal", name), zap.Strings("keys", keys))
+		}
+	}
+	if users > maxOverrideWarnings {
+		b.log.Warn(message, zap.Int("suppressed", users-maxOverrideWarnings))
+	}
+}
+
+// fileQuotaKeys maps Resolution.Quota to the keys that a credentials file can set.
+var fileQuotaKeys = map[string]string{"produce": kafka.ProducerByteRate, "fetch": kafka.ConsumerByteRate, "request": kafka.RequestPercentage}
+
+// hiddenChanges returns the changed keys for which an override yields another limit.
+func hiddenChanges(resolutions []quota.Resolution, before, after quota.Limits) (keys []string) {
+	for _, r := range resolutions {
+		key := fileQuotaKeys[r.Quota]
+		contradicts := func(h quota.Hidden) bool {
+			return h.Level == kafka.EntityUser && h.Source == "override" && h.Limit != after[key]
+		}
+		hidden := after[key] > 0 // in the user model, an override without the key lifts the limit
+		if r.Limit != nil {
+			hidden = contradicts(quota.Hidden{Limit: *r.Limit, Level: r.Level, Source: r.Source}) || slices.ContainsFunc(r.Hidden, contradicts)
+		}
+		if hidden && before[key] != after[key] {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
