@@ -1,5 +1,5 @@
 #!/bin/bash
-# The README's first five minutes, and what the tutorial of docs/quotas.md does
+# The README's quick start, docs/getting-started.md, and what docs/quota-tutorial.md does
 # with Kafka's own tools, typed as they stand there: the commands are taken from
 # the documents, only the ports are free ones and the data is elsewhere.
 . "$(dirname "$0")/lib.sh"
@@ -34,16 +34,19 @@ starts() { # starts LINE: a broker in the background
   fail "$1" "$(cat "$broker_log")"
 }
 
-starts "$(block './dist/kaasd start' | grep start)" && pass "1: it runs with no settings"
+starts "$(block 'kaasd start' | grep start)" && pass "1: it runs with no settings"
 has "2: kaasd quota set" "$(typed "$(block 'kaasd quota set')")" 'producer_byte_rate +none +-> 1 MiB/s'
-has "2: kafka-configs.sh does the same" "$(typed "$(block 'add-config producer_byte_rate=1048576')")" 'Completed updating config for user ANONYMOUS'
-out=$(typed "$(block kafka-producer-perf-test.sh)")
-has "3: the lines in the middle say about 0.98 MB/sec" "$(grep 'records sent' <<<"$out" | sed '1d;$d')" '\(0\.9[789] MB/sec\)'
+has "3: kaasd perf produce is throttled" "$(typed "$(block 'kaasd perf produce')")" '^produced .* throttled for [1-9]'
 out=$(typed "$(block /metrics)")
 for series in limit_bytes_per_second bytes_total throttled_requests_total throttle_seconds_total; do
   has "4: /metrics shows $series" "$out" "^kaasd_quota_entity_$series\{client_id=\"\",quota=\"produce\",user=\"ANONYMOUS\"\} [1-9]"
 done
 has "4: kaasd quota resolve says why" "$out" 'produce +1 MiB/s +user +override'
+
+page=$root/docs/getting-started.md
+has "2: kafka-configs.sh does the same" "$(typed "$(block 'add-config producer_byte_rate=1048576')")" 'Completed updating config for user ANONYMOUS'
+out=$(typed "$(block kafka-producer-perf-test.sh)")
+has "3: the lines in the middle say about 0.98 MB/sec" "$(grep 'records sent' <<<"$out" | sed '1d;$d')" '\(0\.9[789] MB/sec\)'
 login=$(block 'kaasd user add alice')
 has "5: kaasd user add" "$(typed "$(grep -v ' start ' <<<"$login")")" 'added alice'
 starts "$(grep ' start ' <<<"$login")" && pass "5: it starts with a log-in"
@@ -69,7 +72,7 @@ has "7: the offsets are reset" "$out" '^billing +orders +0 +0 *$'
 session() { sed -n 's/^\$ //p' <<<"$1"; }
 answer() { awk -v line="\$ $2" '$0 == line { on = 1; next } /^\$ / { on = 0 } on' <<<"$1"; } # answer BLOCK COMMAND
 stop_broker
-home=$work/team page=$root/docs/quotas.md
+home=$work/team page=$root/docs/quota-tutorial.md
 mkdir -p "$home/dist"
 ln -s "$(realpath "$kaasd")" "$home/dist/kaasd"
 has "tutorial 1: users" "$(typed "$(session "$(block 'kaasd user add alice')")")" 'added bob'

@@ -10,12 +10,16 @@ import (
 	"kaasd/internal/cli/exit"
 )
 
-// documentedCommands returns the arguments of each kaasd command in the code blocks
+// documentedCommands returns the arguments of each kaasd command in the shell blocks
 // and inline code of a Markdown file.
 func documentedCommands(text string) [][]string {
-	fence := regexp.MustCompile("(?ms)^```(console)?$.*?^```$")
+	fence := regexp.MustCompile("(?ms)^```(\\w*)$.*?^```$")
 	var commands [][]string
-	for _, block := range fence.FindAllString(text, -1) {
+	for _, match := range fence.FindAllStringSubmatch(text, -1) {
+		block, language := match[0], match[1]
+		if language != "" && language != "console" && language != "sh" {
+			continue
+		}
 		for line := range strings.Lines(strings.ReplaceAll(block, "\\\n", " ")) {
 			line, _, _ = strings.Cut(strings.TrimPrefix(line, "$ "), " # ")
 			for _, part := range regexp.MustCompile(`&&|\||;`).Split(line, -1) {

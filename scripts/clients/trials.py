@@ -452,10 +452,10 @@ def table(cells, trials):
     lines = ["| client | version | " + " | ".join(trials) + " |", "|---" * (2 + len(trials)) + "|"]
     for client in everybody:
         lines.append(f"| {client.name} | {client.about['version']} | " + " | ".join(cells[client.name, t] for t in trials) + " |")
-    lines += ["", "What is not tried (`-`), because it is not in the client or for the reason given:", ""]
+    lines += ["", "Not tested (`-`):", ""]
     for client in everybody:
         lines += [f"- {client.name}, {', '.join(ts)}: {why}" for why, ts in by_text((why, t) for t, why in client.reasons.items())]
-    lines += ["", "What users read where something is refused:", ""]
+    lines += ["", "Errors that clients report for unsupported features:", ""]
     said = by_text(((t, text.replace(client.name, "NAME")), client.name) for client in everybody for t, text in client.refusals.items())
     lines += [f"- {t}, {', '.join(names)}: `{text}`" for (t, text), names in sorted(said, key=lambda s: s[0][0], reverse=True)]
     return "\n".join(lines) + "\n"
