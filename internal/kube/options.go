@@ -1,0 +1,66 @@
+package kube
+
+import (
+	"errors"
+	"fmt"
+
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd"
+)
+
+// Options configures a Syncer.
+type Options struct {
+	Kubeconfig   string // empty selects KUBECONFIG, ~/.kube/config or the pod's service account
+	Namespace    string // empty selects that of the kubeconfig or the pod
+	APIGroup     string // of the KafkaUser resources
+	APIVersion   string
+	Selector     string // label selector for the resources; empty selects all
+	Secret       string // name of the Secret that receives credentials.json
+	SecretPrefix string // precedes the username in the names of generated Secrets
+}
+
+// Validate reports every invalid option.
+func (o Options) Validate() error {
+	var errs []error
+	check := func(what, value, suffix string) {
+		if len(validation.IsDNS1123Subdomain(value+suffix)) > 0 {
+			errs = append(errs, fmt.Errorf("%s %q is not a valid name (use lower-case letters, digits, '-' and '.')", what, value))
+		}
+	}
+	check("API group", o.APIGroup, "")
+	check("API version", o.APIVersion, "")
+	check("secret", o.Secret, "")
+	check("secret prefix", o.SecretPrefix, "user")
+	if o.Namespace != "" {
+		check("namespace", o.Namespace, "")
+	}
+	if _, err := labels.Parse(o.Selector); err != nil {
+		errs = append(errs, fmt.Errorf("selector %q: %w", o.Selector, err))
+	}
+	return errors.Join(errs...)
+}
+
+func (o Options) groupVersion() schema.GroupVersion {
+	return schema.GroupVersion{Group: o.APIGroup, Version: o.APIVersion}
+}
+
+// connection returns the API server's address and credentials, and the namespace.
+func (o Options) connection() (config *rest.Config, namespace string, err error) {
+	rules := clientcmd.NewDefaultClientConfigLoadingRules()
+	rules.ExplicitPath = o.Kubeconfig
+	var overrides clientcmd.ConfigOverrides
+	overrides.Context.Namespace = o.Namespace
+	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, &overrides)
+	config, err = loader.ClientConfig()
+	if clientcmd.IsEmptyConfig(err) {
+		return nil, "", errors.New("no cluster is configured (run in a pod or pass --kubeconfig)")
+	}
+	if err != nil {
+		return nil, "", err
+	}
+	namespace, _, err = loader.Namespace()
+	return config, namespace, err
+}

@@ -1,0 +1,231 @@
+package kube
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"go.uber.org/zap"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/tools/cache"
+)
+
+const (
+	batchDelay = 100 * time.Millisecond // between two passes, so that a burst causes few writes
+	retryDelay = 2 * time.Second        // after a failed pass
+)
+
+// Syncer keeps credentials.json in a Secret up to date with the KafkaUser resources.
+type Syncer struct {
+	options            Options
+	log                *zap.Logger
+	metrics            metrics
+	userAPI, secretAPI client
+	changed            chan struct{}
+	ready              atomic.Bool
+
+	// Owned by Run.
+	planner             planner
+	passwords, statuses *taskQueue
+	published           file // the last version written; nil before the Secret is first read
+}
+
+// New returns a Syncer for valid options. It does not contact the API server.
+func New(o Options, log *zap.Logger, reg prometheus.Registerer) (*Syncer, error) {
+	config, namespace, err := o.connection()
+	if err != nil {
+		return nil, fmt.Errorf("load the kubeconfig: %w", err)
+	}
+	s := &Syncer{
+		options: o, log: log.With(zap.String("namespace", namespace)), metrics: newMetrics(reg), changed: make(chan struct{}, 1),
+		planner: planner{credentialsSecret: o.Secret, secretPrefix: o.SecretPrefix, maxSize: maxFileSize},
+	}
+	if s.userAPI, err = newClient(config, o.groupVersion().WithKind(userKind), namespace, "kafkausers", &kafkaUser{}); err != nil {
+		return nil, fmt.Errorf("create the KafkaUser client: %w", err)
+	}
+	if s.secretAPI, err = newClient(config, schema.GroupVersionKind{Version: "v1", Kind: "Secret"}, namespace, "secrets", &secret{}); err != nil {
+		return nil, fmt.Errorf("create the Secret client: %w", err)
+	}
+	return s, nil
+}
+
+// Run synchronizes until ctx ends. It retries every failure.
+func (s *Syncer) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	users := newInformer(s, s.userAPI.listWatch(s.options.Selector, ""), &kafkaUser{}, (*kafkaUser).prepare)
+	// Helm's release records are large and hold no passwords.
+	secrets := newInformer(s, s.secretAPI.listWatch("", "type!=helm.sh/release.v1"), &secret{}, func(cached *secret) {
+		if cached.Name != s.options.Secret {
+			cached.trim()
+		}
+	})
+	wg.Go(func() { users.RunWithContext(ctx) })
+	wg.Go(func() { secrets.RunWithContext(ctx) })
+	if !cache.WaitForCacheSync(ctx.Done(), users.HasSynced, secrets.HasSynced) {
+		return
+	}
+	s.passwords = startTaskQueue(ctx, &wg, s.taskFailed("cannot create the password Secret"))
+	s.statuses = startTaskQueue(ctx, &wg, s.taskFailed("cannot update the status"))
+	for {
+		delay := s.finishPass(s.pass(ctx, users.objects(), secrets.objects()))
+		if !receive(ctx, time.After(delay)) || !receive(ctx, s.changed) {
+			return
+		}
+	}
+}
+
+// receive waits for c and returns false if ctx ends first.
+func receive[T any](ctx context.Context, c <-chan T) bool {
+	select {
+	case <-c:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+// wake requests another pass.
+func (s *Syncer) wake() {
+	select {
+	case s.changed <- struct{}{}:
+	default:
+	}
+}
+
+// pass writes the file for the cached objects and schedules the other writes.
+func (s *Syncer) pass(ctx context.Context, users []*kafkaUser, secrets []*secret) error {
+	byName := make(map[string]*secret, len(secrets))
+	for _, cached := range secrets {
+		byName[cached.Name] = cached
+	}
+	target := byName[s.options.Secret]
+	if target != nil && !target.managed() {
+		return fmt.Errorf("it was not created by kaasd-sync (to overwrite it, add the label %s=%s)", managedByLabel, managerName)
+	}
+	if target != nil && s.published == nil {
+		var err error
+		if s.published, err = decodeFile(target.Data[fileKey]); err != nil {
+			s.log.Warn("the credentials Secret is invalid and is rebuilt from the resources", zap.Error(err))
+		}
+	}
+	next := s.planner.plan(users, byName, s.published)
+	if next.incomplete {
+		s.wake()
+		if s.published == nil {
+			return errDeriving
+		}
+	}
+	if err := s.publish(ctx, target, next.file); err != nil {
+		return err
+	}
+	s.schedulePasswords(next.outcomes)
+	s.scheduleStatuses(next.outcomes)
+	s.metrics.countUsers(next.outcomes)
+	return nil
+}
+
+// errDeriving postpones a file that is built from scratch. A running broker would
+// disconnect the users whose keys are still missing.
+var errDeriving = errors.New("SCRAM keys are being derived")
+
+// finishPass records the result of a pass and returns the minimum delay before the next.
+func (s *Syncer) finishPass(err error) time.Duration {
+	switch {
+	case err == nil:
+		if !s.ready.Swap(true) {
+			s.log.Info("kaasd-sync ready", zap.Int("users", len(s.published)))
+		}
+	case isStale(err), errors.Is(err, errDeriving), errors.Is(err, context.Canceled):
+		// Not a failure. The event that refreshes a stale cache starts the next pass.
+	default:
+		s.ready.Store(false)
+		s.reportError("cannot write the credentials Secret", zap.String("secret", s.options.Secret), zap.Error(err))
+		s.wake()
+		return retryDelay
+	}
+	return batchDelay
+}
+
+// publish writes f unless target, which is nil if the Secret does not exist, contains it.
+func (s *Syncer) publish(ctx context.Context, target *secret, f file) error {
+	text := f.encode()
+	if target == nil || !bytes.Equal(text, target.Data[fileKey]) {
+		if err := s.writeSecret(ctx, target, map[string][]byte{fileKey: text}); err != nil {
+			return err
+		}
+		s.log.Info("credentials written", zap.String("secret", s.options.Secret), zap.Int("users", len(f)), zap.Int("bytes", len(text)))
+	}
+	s.published = f
+	s.metrics.fileSize.Set(float64(len(text)))
+	return nil
+}
+
+func (s *Syncer) writeSecret(ctx context.Context, target *secret, data map[string][]byte) error {
+	if target == nil {
+		return s.secretAPI.create(ctx, newSecret(s.options.Secret, data))
+	}
+	return s.secretAPI.patch(ctx, target, "data", data)
+}
+
+// schedulePasswords queues the missing password Secrets, and records in outcomes why
+// earlier attempts failed.
+func (s *Syncer) schedulePasswords(outcomes []outcome) {
+	tasks := map[string]task{}
+	for i, o := range outcomes {
+		if !o.generate {
+			continue
+		}
+		tasks[o.user.Name] = func(ctx context.Context) error {
+			return s.secretAPI.create(ctx, newPasswordSecret(o.secret, s.options.groupVersion().String(), o.user))
+		}
+		if err := s.passwords.lastError(o.user.Name); err != nil && !isStale(err) {
+			outcomes[i].problem = problemf(reasonPasswordUnavailable, "cannot create the password Secret: %v", err)
+		}
+	}
+	s.passwords.replace(tasks)
+}
+
+// scheduleStatuses queues the statuses that have changed.
+func (s *Syncer) scheduleStatuses(outcomes []outcome) {
+	tasks, now := map[string]task{}, time.Now()
+	for _, o := range outcomes {
+		if o.entry == nil && o.problem == nil {
+			continue
+		}
+		if status := o.status(now); !status.equal(o.user.status) {
+			tasks[o.user.Name] = func(ctx context.Context) error { return s.writeStatus(ctx, o.user, status) }
+		}
+	}
+	s.statuses.replace(tasks)
+}
+
+func (s *Syncer) writeStatus(ctx context.Context, u *kafkaUser, status userStatus) error {
+	if err := s.userAPI.patch(ctx, u, "status", status, "status"); err != nil {
+		return err
+	}
+	for _, c := range status.Conditions {
+		if c.Reason != reasonApplied {
+			s.log.Warn("KafkaUser is not fully applied", zap.String("user", u.Name), zap.String("reason", c.Reason), zap.String("error", c.Message))
+		}
+	}
+	return nil
+}
+
+func (s *Syncer) taskFailed(message string) func(user string, err error) {
+	return func(user string, err error) {
+		if !isStale(err) {
+			s.reportError(message, zap.String("user", user), zap.Error(err))
+			s.wake()
+		}
+	}
+}
+
+func (s *Syncer) reportError(message string, fields ...zap.Field) {
+	s.metrics.errors.Inc()
+	s.log.Warn(message, fields...)
+}
