@@ -14,6 +14,27 @@ RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath \
  && mkdir -p /out/etc/kaasd /out/var/lib/kaasd \
  && cp deploy/image/kaasd.yaml /out/etc/kaasd/kaasd.yaml
 
+FROM build AS build-sync
+ARG TARGETOS
+ARG TARGETARCH
+ARG VERSION=
+RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath \
+      -ldflags "-s -w -X main.version=$VERSION" -o /kaasd-sync ./cmd/kaasd-sync
+
+FROM gcr.io/distroless/static-debian12:nonroot AS sync
+ARG VERSION=
+ARG REVISION=
+ARG SOURCE=
+LABEL org.opencontainers.image.title="kaasd-sync" \
+      org.opencontainers.image.description="Writes kaasd's credentials from KafkaUser resources" \
+      org.opencontainers.image.source="$SOURCE" \
+      org.opencontainers.image.version="$VERSION" \
+      org.opencontainers.image.revision="$REVISION" \
+      org.opencontainers.image.licenses="Apache-2.0"
+COPY --from=build-sync /kaasd-sync /usr/bin/kaasd-sync
+USER 65532:65532
+ENTRYPOINT ["/usr/bin/kaasd-sync"]
+
 FROM gcr.io/distroless/static-debian12:nonroot
 ARG VERSION=
 ARG REVISION=

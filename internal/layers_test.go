@@ -38,7 +38,8 @@ var confined = map[string][]string{
 	"golang.org/x/crypto/":                       {"admin", "certificate"},
 	"golang.org/x/term":                          {"cli"},
 	"golang.org/x/text/":                         {"auth", "textfile"},
-	"net/http":                                   {"admin", "cli", "test"},
+	"k8s.io/":                                    {"kube", "cmd"},
+	"net/http":                                   {"kube", "admin", "cli", "test"},
 	"github.com/santhosh-tekuri/jsonschema":      {},
 	"github.com/rogpeppe/go-internal/testscript": {},
 }
@@ -103,6 +104,18 @@ func TestCheckImport(t *testing.T) {
 	for _, tt := range tests {
 		if err := checkImport(tt.pkg, tt.imported); (err == nil) != tt.allowed {
 			t.Errorf("checkImport(%s, %s) = %v, want allowed: %t", tt.pkg, tt.imported, err, tt.allowed)
+		}
+	}
+}
+
+func TestBinariesOmitHeavyLibraries(t *testing.T) {
+	for binary, library := range map[string]string{"kaasd": "k8s.io/", "kaasd-sync": "k8s.io/api/"} {
+		out, err := exec.Command("go", "list", "-deps", "kaasd/cmd/"+binary).Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(string(out), library) {
+			t.Errorf("%s depends on %s", binary, library)
 		}
 	}
 }

@@ -24,6 +24,8 @@ need g++ g++ # builds the codec of kafkajs-lz4
 need make make
 need curl curl
 need openssl openssl
+need rpm rpm
+need systemd-analyze systemd
 python3 -m venv --help >/dev/null 2>&1 && python3 -c 'import ensurepip' 2>/dev/null || packages+=(python3-venv)
 if [ ${#packages[@]} -gt 0 ]; then
   as_root apt-get update -qq
@@ -65,3 +67,9 @@ node_clients() {
 }
 once venv "$root/scripts/clients/python/requirements.txt" python_clients "$root/scripts/clients/python/requirements.txt"
 once node "$root/scripts/clients/node/package.json" node_clients "$root/scripts/clients/node/package.json"
+kubernetes_tools() {
+  command -v micromamba >/dev/null || { echo "install micromamba: it fetches helm, kube-apiserver and etcd from conda-forge" >&2; return 1; }
+  rm -rf "$cache/kubernetes"
+  micromamba create -q -y -p "$cache/kubernetes" -c conda-forge --file "$1" >/dev/null
+}
+once kubernetes "$root/scripts/tools/kubernetes.txt" kubernetes_tools "$root/scripts/tools/kubernetes.txt"
