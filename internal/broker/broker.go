@@ -24,6 +24,7 @@ import (
 	"kaasd/internal/server"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
+	"kaasd/internal/txn"
 )
 
 // Broker owns the components of a broker. Create it with New and start it with Run.
@@ -41,6 +42,8 @@ type Broker struct {
 	metadata     *metadata.Store
 	partitions   *partition.Manager
 	groups       *group.Coordinator
+	producerIDs  *txn.ProducerIDs
+	transactions *txn.Coordinator
 	quotas       *quota.Enforcer
 	handlers     *handlers.Handlers
 	server       *server.Server

@@ -151,6 +151,8 @@ type Storage struct {
 	FlushThreads  int           // log.flush.threads
 	DiskReserve   int64         // bytes (log.disk.reserve)
 	FS            vfs.FS        // file system of DataDir; nil selects the OS
+	// BootID replaces the kernel's boot ID, so that tests can simulate a reboot.
+	BootID string
 
 	RetentionInterval time.Duration // log.retention.check.interval.ms
 	ProducerExpiry    time.Duration // producer.id.expiration.ms

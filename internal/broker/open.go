@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,13 +18,15 @@ import (
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
-	"kaasd/internal/txn"
 )
 
 // open locks and recovers the data directory and creates the components that depend on
 // it.
 func (b *Broker) open() error {
 	if err := b.openStorage(); err != nil {
+		return err
+	}
+	if err := b.openTransactions(); err != nil {
 		return err
 	}
 	if err := b.openHandlers(); err != nil {
@@ -65,6 +68,7 @@ func (b *Broker) openStorage() error {
 		o.FS = vfs.Memory()
 	}
 	b.fs = o.FS
+	o.BootID, o.FlushAlways = cmp.Or(b.cfg.Storage.BootID, o.BootID), b.cfg.Storage.Flush == storage.FlushAlways
 	o.RetentionInterval, o.ProducerExpiry = b.cfg.Storage.RetentionInterval, b.cfg.Storage.ProducerExpiry
 	o.StrictTopics = []string{metadata.LogPartition.Topic}
 	o.Recovering = func(r segment.Recovery) { b.recovery.Store(&r) }
@@ -140,7 +144,7 @@ func (b *Broker) openHandlers() error {
 	}
 	b.handlers = handlers.New(o, handlers.Dependencies{
 		Cluster:    cluster.NewSingleNode(b.store.ClusterID(), b.cfg.NodeID, b.store.Epoch()),
-		Partitions: b.partitions, ProducerIDs: txn.NewProducerIDs(b.metadata), DiskSpace: b.store.Disk,
+		Partitions: b.partitions, ProducerIDs: b.producerIDs, Transactions: b.transactions, DiskSpace: b.store.Disk,
 		Metadata: b.metadata, Groups: b.groups, Quotas: b.quotas, Authorizer: authorizer,
 		Secrets: secrets, Credentials: b.credentials.Snapshot, LogLevel: b.cfg.Level,
 		CloseSessions: func(match func(server.Session) bool) { b.server.CloseSessions(match) },

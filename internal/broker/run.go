@@ -35,7 +35,7 @@ func startComponent(name string, run func(context.Context) error, ended chan<- *
 // It returns after all of their goroutines have exited, or with an error when
 // shutdown.timeout expires.
 func (b *Broker) Run(ctx context.Context) error {
-	ended := make(chan *component, 7)
+	ended := make(chan *component, 8)
 	http := startComponent("http", b.admin.Run, ended)
 	if err := b.open(); err != nil {
 		b.close()
@@ -46,6 +46,7 @@ func (b *Broker) Run(ctx context.Context) error {
 		startComponent("credentials", b.credentials.Run, ended),
 		startComponent("quotas", b.quotas.Run, ended),
 		startComponent("certificates", b.watchCertificates, ended),
+		startComponent("transactions", b.transactions.Run, ended),
 		startComponent("groups", b.groups.Run, ended),
 		startComponent("storage", b.store.Run, ended),
 		http,

@@ -267,6 +267,38 @@ func (c *Cursor) decodeInt8s(name string, v *[]int8, about string) {
 	}
 }
 
+// Int64s visits a non-nullable int64 array.
+func (c *Cursor) Int64s(name string, v *[]int64, about string) {
+	switch c.mode {
+	case encoding:
+		c.putCount(len(*v), false, never)
+		for _, x := range *v {
+			c.buf = binary.BigEndian.AppendUint64(c.buf, uint64(x))
+		}
+	case decoding:
+		c.decodeInt64s(name, v, about)
+	default:
+		*v = make([]int64, 1)
+		c.declare(Field{Name: name, Type: "[]int64", About: about})
+	}
+}
+
+func (c *Cursor) decodeInt64s(name string, v *[]int64, about string) {
+	at := c.off
+	n := c.count(name, never, 8)
+	b := c.take(name, 8*n)
+	if b == nil {
+		return
+	}
+	*v = grow(*v, n)
+	for i := range *v {
+		(*v)[i] = int64(binary.BigEndian.Uint64(b[8*i:]))
+	}
+	if c.trace != nil {
+		numbers(c.trace, c, at, n, 8, *v, "int64", Node{Name: name, Type: "[]int64", About: about})
+	}
+}
+
 // Strings visits a non-nullable string array.
 func (c *Cursor) Strings(name string, v *[]string, about string) {
 	c.NullStrings(name, never, v, about)

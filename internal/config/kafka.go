@@ -73,6 +73,8 @@ var rules = []rule{
 	{replaced, "advertised.host.name advertised.port", "use advertised.listeners, such as PLAINTEXT://host:9092", nil},
 	{replaced, "port", "use listeners", func(v string) bool { return strings.Contains(v, "://") }}, // Kubernetes sets KAFKA_PORT to a URL
 	{replaced, "create.topics", "create topics with kafka-topics.sh --create, or rely on auto.create.topics.enable", nil},
+	{replaced, "transaction.partition.verification.enable", "transactional writes are always verified", oneOf("true")},
+	{replaced, "transaction.two.phase.commit.enable", "two-phase commit (KIP-939) is not available; use ordinary transactions", oneOf("false")},
 	{replaced, "metadata.log.dir", "metadata is stored in data.dir", nil},
 	{replaced, "log.message.timestamp.difference.max.ms", "use log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms", oneOf(maxLong)},
 	{replaced, "sasl.jaas.config", "as in Kafka, define PLAIN users in listener.name.NAME.plain.sasl.jaas.config", nil},
@@ -86,7 +88,7 @@ var rules = []rule{
 		sasl.mechanism.* security.inter.broker.protocol socket.connection.setup.* ssl.endpoint.identification.algorithm ssl.protocol`},
 	{class: irrelevant, note: "Authentication methods that cannot be enabled", names: "delegation.token.* sasl.kerberos.* sasl.oauthbearer.*"},
 	{class: irrelevant, note: "Key store changes through the Kafka API", names: "ssl.allow.dn.changes ssl.allow.san.changes"},
-	{class: irrelevant, note: "Transactions", names: "add.partitions.to.txn.* transaction.* transactional.id.expiration.ms"},
+	{class: irrelevant, note: "Transaction coordinator tuning", names: "add.partitions.to.txn.* transaction.state.log.*"},
 	{class: irrelevant, note: "Group types other than classic", names: "errors.deadletterqueue.* group.consumer.* group.share.* group.streams.* share.*"},
 	{class: irrelevant, note: "Group coordinator tuning", names: "group.coordinator.* offsets.commit.* offsets.load.buffer.size offsets.topic.*"},
 	{class: irrelevant, note: "Compaction and tiered storage", names: "log.cleaner.* log.local.retention.* log.remote.* remote.*"},

@@ -139,9 +139,13 @@ func (s *shard) deleteGroup(now time.Time, g *group) error {
 // append writes one record and returns the offset to wait for. The record's
 // group must be locked. After an error, nothing was written.
 func (s *shard) append(now time.Time, c change) (next int64, err error) {
+	appendRecord := s.log.Append
+	if _, isMarker := c.(*transactionEnded); isMarker {
+		appendRecord = s.log.AppendReserved // a full disk must not keep offsets unstable
+	}
 	value, err := encode(c)
 	if err == nil {
-		next, err = s.log.Append(context.Background(), now, statelog.Record{Key: []byte(c.kind()), Value: value})
+		next, err = appendRecord(context.Background(), now, statelog.Record{Key: []byte(c.kind()), Value: value})
 	}
 	if err != nil {
 		return 0, kafka.Hide(kafka.CoordinatorNotAvailable, err)

@@ -14,6 +14,9 @@ var errTxnEnding = kafka.Errorf(kafka.ConcurrentTransactions, "a transaction of 
 // commits them. verify must check that the group is part of the producer's open
 // transaction, and is called without locks.
 func (c *Coordinator) CommitPending(ctx context.Context, now time.Time, name string, p kafka.Producer, r *CommitRequest, verify func() error) error {
+	if name == "" {
+		return errInvalidGroup
+	}
 	s := c.shard.Load()
 	key := guardKey{name, p.ID}
 	guard := s.guards.acquire(key)

@@ -1,18 +1,19 @@
 package handlers
 
 import (
+	"cmp"
+
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
 )
 
-// ApiVersions (key 18, KIP-35, KIP-511): v0-4, flexible from v3 except for the response
-// header. The response is generated from the routing table. session.unsupported handles
-// unknown versions.
-//
-// Differs from Kafka: no features are advertised.
+// ApiVersions (key 18, KIP-35, KIP-511, KIP-584, KIP-1242): v0-5, flexible from v3 except
+// for the response header. The response is generated from the routing table and
+// metadata.Features. session.unsupported handles unknown versions.
 func (h *Handlers) apiVersions(c *call, req *message.ApiVersionsRequest) (*message.ApiVersionsResponse, error) {
 	if c.header.Version >= 3 {
-		if err := checkSoftware(req); err != nil {
+		if err := cmp.Or(checkSoftware(req), h.checkDestination(req)); err != nil {
 			return &message.ApiVersionsResponse{ErrorCode: c.code(err)}, nil
 		}
 	}
@@ -23,7 +24,31 @@ func (h *Handlers) apiVersions(c *call, req *message.ApiVersionsRequest) (*messa
 	for _, r := range h.routes.inOrder {
 		resp.ApiKeys = append(resp.ApiKeys, message.ApiVersionsResponseKey{ApiKey: r.Key, MinVersion: r.advertised, MaxVersion: r.high})
 	}
+	c.addFeatures(resp)
 	return resp, nil
+}
+
+func (c *call) addFeatures(resp *message.ApiVersionsResponse) {
+	resp.FinalizedFeaturesEpoch = new(c.image.FeaturesEpoch())
+	for _, f := range metadata.Features {
+		if f.MinLevel > 0 || c.header.Version >= 4 { // older clients reject a minimum of 0 (KAFKA-17011)
+			resp.SupportedFeatures = append(resp.SupportedFeatures, message.ApiVersionsResponseSupportedFeature{Name: f.Name, MinVersion: f.MinLevel, MaxVersion: f.MaxLevel})
+		}
+		if level := c.image.FeatureLevel(f); level > 0 {
+			resp.FinalizedFeatures = append(resp.FinalizedFeatures, message.ApiVersionsResponseFinalizedFeature{Name: f.Name, MinVersionLevel: level, MaxVersionLevel: level})
+		}
+	}
+}
+
+// checkDestination checks that the client has reached the broker it expects, if any.
+func (h *Handlers) checkDestination(req *message.ApiVersionsRequest) error {
+	switch {
+	case (req.ClusterID == nil) != (req.NodeID == -1):
+		return kafka.Errorf(kafka.InvalidRequest, "the cluster ID and the node ID must both be set or both be absent")
+	case req.ClusterID != nil && (*req.ClusterID != h.Cluster.ID() || kafka.BrokerID(req.NodeID) != h.Cluster.Self()):
+		return kafka.Errorf(kafka.RebootstrapRequired, "this is not node %d of cluster %.64q", req.NodeID, *req.ClusterID)
+	}
+	return nil
 }
 
 func checkSoftware(req *message.ApiVersionsRequest) error {

@@ -44,6 +44,8 @@ type call struct {
 
 	mutations map[string]bool // per charged topic, whether the mutation quota allowed it
 
+	transactionalID string // set once the client is authorized to write under it
+
 	preAuth bool                // the request arrived before authentication completed
 	exempt  bool                // the request is exempt from request_percentage
 	charged time.Duration       // handling time charged so far
@@ -107,6 +109,7 @@ func (c *call) finish(m codec.Message) error {
 		}
 	}
 	if c.throttle.Muted() {
+		c.noteTxnThrottle()
 		c.reply.Mute = c.pauseMembers(c.quotas().Mute(c.throttle))
 	}
 	return nil

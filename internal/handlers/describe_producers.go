@@ -8,8 +8,6 @@ import (
 
 // DescribeProducers (key 61, KIP-664): v0, always flexible. It lists the idempotent
 // producers that have not expired (producer.id.expiration.ms).
-//
-// Differs from Kafka: transactions are not supported, so none is ever open.
 func (h *Handlers) describeProducers(c *call, req *message.DescribeProducersRequest) (*message.DescribeProducersResponse, error) {
 	topics, err := producerTopics.distinct(req.Topics)
 	if err != nil {
@@ -54,7 +52,7 @@ func (c *call) producersOf(t *metadata.Topic, index int32, topicErr error) ([]me
 	for i, p := range known {
 		producers[i] = message.DescribeProducersResponseProducer{
 			ProducerID: p.ID, ProducerEpoch: int32(p.Epoch), LastSequence: p.LastSequence, LastTimestamp: p.LastWrite,
-			CoordinatorEpoch: -1, CurrentTxnStartOffset: -1,
+			CoordinatorEpoch: p.CoordinatorEpoch, CurrentTxnStartOffset: p.TxnStart,
 		}
 	}
 	return producers, nil

@@ -95,6 +95,7 @@ type fetchPartition struct {
 	log     *partition.Partition // nil if the lookup failed
 	err     error                // from the lookup or the last read
 	records storage.Records
+	aborted []storage.AbortedTxn // those that overlap records
 	offsets logOffsets
 }
 
@@ -172,6 +173,9 @@ func (f *fetchCall) partitionResponse(fp *fetchPartition) message.FetchResponseP
 	}
 	if fp.records != nil {
 		p.Records = codec.Records{Source: fp.records}
+		for _, a := range fp.aborted {
+			p.AbortedTransactions = append(p.AbortedTransactions, message.FetchResponseAbortedTransaction{ProducerID: a.ProducerID, FirstOffset: a.FirstOffset})
+		}
 	}
 	return p
 }
@@ -211,9 +215,9 @@ func (f *fetchCall) readOne(fp *fetchPartition, left int) error {
 	}
 	fp.offsets = logOffsets{s.Offsets.Start, s.Offsets.LastStable, s.Offsets.HighWatermark}
 	if s.Records != nil {
-		fp.records = s.Records
+		fp.records, fp.aborted = s.Records, s.Aborted
 		f.found += s.Records.Size()
-		f.more = f.more || s.Next < s.Offsets.HighWatermark
+		f.more = f.more || s.Next < s.Offsets.LastStable || !f.committed && s.Next < s.Offsets.HighWatermark
 	}
 	return nil
 }

@@ -36,6 +36,7 @@ func (f *fetchCall) park(missing int, deadline time.Time) error {
 	parked, resume := f.c.request.Park(f.c.ctx)
 	defer resume()
 	w := storage.NewWaiter(int64(missing))
+	w.Committed = f.committed
 	for i := range f.partitions {
 		defer f.partitions[i].log.Watch(w, f.partitions[i].offsets.highWatermark)()
 	}

@@ -9,10 +9,7 @@ import (
 // FindCoordinator (key 10, KIP-699): v0-6, flexible from v3, batched from v4. The
 // address is that of the listener that received the request.
 //
-// Differs from Kafka: there is no transaction coordinator. The error makes clients fail
-// immediately: UNSUPPORTED_VERSION, or TRANSACTIONAL_ID_AUTHORIZATION_FAILED in v2,
-// because librdkafka uses that version and retries on any other code. Share groups get
-// INVALID_REQUEST.
+// Differs from Kafka: share groups get INVALID_REQUEST.
 func (h *Handlers) findCoordinator(c *call, req *message.FindCoordinatorRequest) (*message.FindCoordinatorResponse, error) {
 	resp := &message.FindCoordinatorResponse{}
 	if c.header.Version >= 4 {
@@ -56,20 +53,9 @@ func (c *call) checkCoordinatorKey(kind cluster.CoordinatorType, key string) err
 	case cluster.GroupCoordinator:
 		return c.authorize(kafka.OpDescribe, kafka.GroupResource(key))
 	case cluster.TransactionCoordinator:
-		if err := c.authorize(kafka.OpDescribe, kafka.Resource{Type: kafka.ResourceTransactionalID, Name: key}); err != nil {
-			return err
-		}
-		code := kafka.UnsupportedVersion
-		if c.header.Version == 2 {
-			code = kafka.TransactionalIDAuthorizationFailed
-		}
-		return errNoTransactions(code)
+		return c.authorize(kafka.OpDescribe, kafka.TransactionalIDResource(key))
 	case cluster.ShareCoordinator:
 		return kafka.Errorf(kafka.InvalidRequest, "share groups are not supported by this broker")
 	}
 	return kafka.Errorf(kafka.InvalidRequest, "unknown coordinator type %d", kind)
-}
-
-func errNoTransactions(code kafka.Code) error {
-	return kafka.Errorf(code, "transactions are not supported by this broker: use a producer without transactional.id")
 }

@@ -25,6 +25,7 @@ import (
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 	"kaasd/internal/txn"
+	"kaasd/internal/txn/local"
 )
 
 // fixture is a Handlers with real dependencies, in memory and without sockets. It starts
@@ -111,7 +112,21 @@ func newFixture(t testing.TB, opts ...func(*setup)) *fixture {
 		Credentials:   func() *credstore.Snapshot { return r.users },
 		CloseSessions: func(match func(server.Session) bool) { r.closed = append(r.closed, match) },
 	}, log, r.registry)
+	r.openTransactions(s, log)
 	return r
+}
+
+func (r *fixture) openTransactions(s setup, log *zap.Logger) {
+	r.t.Helper()
+	o := txn.DefaultOptions()
+	o.Participants, o.NewProducerID = local.Participants{Partitions: r.Partitions, Groups: r.groups}, r.ProducerIDs.Next
+	txnLog, err := r.store.Open(txn.LogPartition, txn.LogID, txn.LogConfig(s.flush))
+	if err == nil {
+		r.Transactions, err = txn.Open(r.t.Context(), txnLog, o, log)
+	}
+	if err != nil {
+		r.t.Fatal(err)
+	}
 }
 
 func (r *fixture) newQuotas(s setup, log *zap.Logger) *quota.Enforcer {

@@ -183,12 +183,9 @@ func (j *groupClient) leaveAndDelete(id string) {
 func TestFindCoordinator(t *testing.T) {
 	p := newFixture(t).connect(plainListener)
 	for version := range int16(7) {
-		for kind, want := range map[cluster.CoordinatorType]kafka.Code{cluster.GroupCoordinator: 0, cluster.TransactionCoordinator: kafka.UnsupportedVersion, cluster.ShareCoordinator: kafka.InvalidRequest, 3: kafka.InvalidRequest} {
+		for kind, want := range map[cluster.CoordinatorType]kafka.Code{cluster.GroupCoordinator: 0, cluster.TransactionCoordinator: 0, cluster.ShareCoordinator: kafka.InvalidRequest, 3: kafka.InvalidRequest} {
 			if version == 0 && kind != cluster.GroupCoordinator {
 				continue
-			}
-			if kind == cluster.TransactionCoordinator && version == 2 {
-				want = kafka.TransactionalIDAuthorizationFailed
 			}
 			var resp message.FindCoordinatorResponse
 			p.get(kafka.KeyFindCoordinator, version, &message.FindCoordinatorRequest{Key: "a", KeyType: int8(kind), CoordinatorKeys: []string{"a", ""}}, &resp)

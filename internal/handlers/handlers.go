@@ -70,14 +70,15 @@ func DefaultOptions() Options {
 
 // Dependencies are the components that the handlers call.
 type Dependencies struct {
-	Metadata    *metadata.Store
-	Cluster     Cluster
-	Partitions  *partition.Manager
-	ProducerIDs *txn.ProducerIDs
-	Groups      *group.Coordinator
-	Quotas      *quota.Enforcer
-	Authorizer  auth.Authorizer
-	Secrets     auth.Secrets
+	Metadata     *metadata.Store
+	Cluster      Cluster
+	Partitions   *partition.Manager
+	ProducerIDs  *txn.ProducerIDs
+	Transactions *txn.Coordinator
+	Groups       *group.Coordinator
+	Quotas       *quota.Enforcer
+	Authorizer   auth.Authorizer
+	Secrets      auth.Secrets
 	// Credentials returns the current content of the credentials file.
 	Credentials func() *credstore.Snapshot
 	// DiskSpace returns the total and free bytes of the volume that holds LogDir.

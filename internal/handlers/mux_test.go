@@ -31,7 +31,7 @@ func TestTable(t *testing.T) {
 	for _, route := range r.routes.inOrder {
 		lines = append(lines, fmt.Sprintf("%d:%d-%d", route.Key, route.advertised, route.high))
 	}
-	want := "0:0-13 1:4-18 2:1-11 3:0-13 8:2-10 9:1-10 10:0-6 11:0-9 12:0-4 13:0-5 14:0-5 15:0-6 16:0-5 17:0-1 18:0-4 19:2-7 20:1-6 21:0-2 22:0-5 23:2-4 29:1-3 30:1-3 31:1-3 32:1-4 33:0-2 34:1-2 35:1-5 36:0-2 37:0-3 42:0-3 43:0-2 44:0-1 45:0-1 46:0-0 47:0-0 48:0-1 49:0-1 50:0-0 51:0-0 55:0-2 57:0-2 60:0-2 61:0-0 74:0-1 75:0-0"
+	want := "0:0-13 1:4-18 2:1-11 3:0-13 8:2-10 9:1-10 10:0-6 11:0-9 12:0-4 13:0-5 14:0-5 15:0-6 16:0-5 17:0-1 18:0-5 19:2-7 20:1-6 21:0-2 22:0-5 23:2-4 24:0-5 25:0-4 26:0-5 27:1-2 28:0-6 29:1-3 30:1-3 31:1-3 32:1-4 33:0-2 34:1-2 35:1-5 36:0-2 37:0-3 42:0-3 43:0-2 44:0-1 45:0-1 46:0-0 47:0-0 48:0-1 49:0-1 50:0-0 51:0-0 55:0-2 57:0-2 60:0-2 61:0-0 65:0-0 66:0-2 74:0-1 75:0-0"
 	if got := strings.Join(lines, " "); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
@@ -65,11 +65,11 @@ func TestApiVersions(t *testing.T) {
 // An unknown version gets a v0 response that lists only ApiVersions, whatever the
 // request body contains.
 func TestApiVersionsWithUnknownVersion(t *testing.T) {
-	for _, version := range []int16{5, 6, 99, 32767, -1} {
+	for _, version := range []int16{6, 99, 32767, -1} {
 		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {
 			c := newFixture(t).connect(plainListener)
 			got, err := c.exchange(versionsFrame(version, 77))
-			want := []byte{0, 0, 0, 77, 0, 35, 0, 0, 0, 1, 0, 18, 0, 0, 0, 4}
+			want := []byte{0, 0, 0, 77, 0, 35, 0, 0, 0, 1, 0, 18, 0, 0, 0, 5}
 			if err != nil || !bytes.Equal(got, want) || c.last.Close {
 				t.Errorf("got %x, %v, want %x", got, err, want)
 			}
@@ -77,7 +77,7 @@ func TestApiVersionsWithUnknownVersion(t *testing.T) {
 		})
 	}
 	t.Run("truncated header", func(t *testing.T) {
-		if _, err := newFixture(t).connect(plainListener).exchange(versionsFrame(5, 1)[:10]); err == nil {
+		if _, err := newFixture(t).connect(plainListener).exchange(versionsFrame(6, 1)[:10]); err == nil {
 			t.Error("request succeeded, want an error")
 		}
 	})
@@ -86,7 +86,7 @@ func TestApiVersionsWithUnknownVersion(t *testing.T) {
 func TestApiVersionsHeaderIsNeverFlexible(t *testing.T) {
 	c := newFixture(t).connect(plainListener)
 	frame, err := c.exchange(c.frame(kafka.KeyApiVersions, 3, &message.ApiVersionsRequest{ClientSoftwareName: "a", ClientSoftwareVersion: "1"}))
-	if err != nil || binary.BigEndian.Uint16(frame[4:]) != 0 || frame[6] != 46 { // error 0, then 45 keys
+	if err != nil || binary.BigEndian.Uint16(frame[4:]) != 0 || int(frame[6]) != len(message.APIs())+1 { // error 0, then the key count
 		t.Errorf("got %x, %v", frame[:8], err)
 	}
 }

@@ -132,8 +132,10 @@ func (c *call) offsetTopicID(requested *message.OffsetFetchTopic) (kafka.TopicID
 	return t.ID, nil
 }
 
-// byTopicID reports whether an OffsetCommit or OffsetFetch request uses topic IDs.
-func (c *call) byTopicID() bool { return c.header.Version >= 10 }
+// byTopicID reports whether a request that commits or fetches offsets uses topic IDs.
+func (c *call) byTopicID() bool {
+	return c.header.Version >= 10 || c.header.Key == kafka.KeyTxnOffsetCommit && c.header.Version >= 6
+}
 
 func (c *call) allOffsets(name string, requireStable bool) ([]message.OffsetFetchResponseTopic, error) {
 	start := time.Now()

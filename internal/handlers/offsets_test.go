@@ -184,7 +184,7 @@ func TestProducerIDs(t *testing.T) {
 		req  message.InitProducerIdRequest
 		want kafka.Code
 	}{
-		{"transactional", message.InitProducerIdRequest{TransactionalID: ptr("t"), ProducerID: -1, ProducerEpoch: -1}, kafka.TransactionalIDAuthorizationFailed},
+		{"transactional without a timeout", message.InitProducerIdRequest{TransactionalID: ptr("t"), ProducerID: -1, ProducerEpoch: -1}, kafka.InvalidTransactionTimeout},
 		{"empty transactional id", message.InitProducerIdRequest{TransactionalID: ptr(""), ProducerID: -1, ProducerEpoch: -1}, kafka.InvalidRequest},
 		{"id without epoch", message.InitProducerIdRequest{ProducerID: 5, ProducerEpoch: -1}, kafka.InvalidRequest},
 		{"epoch without id", message.InitProducerIdRequest{ProducerID: -1, ProducerEpoch: 3}, kafka.InvalidRequest},

@@ -9,17 +9,18 @@ import (
 	"kaasd/internal/metadata"
 	"kaasd/internal/partition"
 	"kaasd/internal/quota"
+	"kaasd/internal/storage"
 )
 
 // Produce (key 0, KIP-98, KIP-467, KIP-516, KIP-679): v3-13, flexible from v9, topic IDs
 // from v13. It is advertised from v0, because librdkafka otherwise disables compression
-// codecs (KAFKA-18659).
+// codecs (KAFKA-18659). From v12, a transactional batch adds its partition to the
+// transaction (KIP-890).
 //
 // Differs from Kafka:
 //   - An unknown codec or undecompressable data is INVALID_RECORD (Kafka:
 //     UNKNOWN_SERVER_ERROR).
 //   - Null records are INVALID_RECORD (Kafka does not respond).
-//   - Transactions are not supported, so their batches are INVALID_TXN_STATE.
 //   - With log.flush=always, acks=1 also waits for fsync. A failed fsync closes the
 //     connection, because the response is already encoded.
 func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.ProduceResponse, error) {
@@ -29,6 +30,7 @@ func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.Produ
 		p.failAll(err)
 	} else {
 		p.appendAll(req)
+		p.appendStaged()
 	}
 	c.throttle = c.quotas().Charge(quota.Produce, c.size, c.now)
 	if len(p.commits) > 0 {
@@ -72,6 +74,9 @@ type produceCall struct {
 	resp    *message.ProduceResponse
 	commits partition.Commits
 	failed  bool
+
+	staged      []stagedBatch
+	stagedBytes int
 }
 
 // validate returns an error that applies to the whole request, if any.
@@ -79,10 +84,13 @@ func (p *produceCall) validate(req *message.ProduceRequest) error {
 	if req.Acks < -1 || req.Acks > 1 {
 		return kafka.Errorf(kafka.InvalidRequiredAcks, "acks must be -1, 0 or 1, not %d", req.Acks)
 	}
-	if req.TransactionalID == nil && anyTransactional(req) {
+	if !anyTransactional(req) {
+		return nil
+	}
+	if req.TransactionalID == nil {
 		return kafka.Errorf(kafka.TransactionalIDAuthorizationFailed, "a transactional batch requires a transactional ID")
 	}
-	return nil
+	return p.c.authorizeTxn(*req.TransactionalID)
 }
 
 func anyTransactional(req *message.ProduceRequest) bool {
@@ -155,10 +163,20 @@ func (p *produceCall) appendTo(t *metadata.Topic, requested *message.ProducePart
 		p.fail(out, err, nil)
 		return
 	}
-	at, bad, err := log.Append(requested.Records.Bytes, partition.AppendOptions{
+	o := partition.AppendOptions{
 		Topic: &t.Settings, Now: p.c.now, ZstdAllowed: p.c.header.Version >= 7,
 		ValidateRecords: p.c.image.Broker.ValidateRecords, DecompressionBytes: p.h.DecompressionBytes,
-	})
+	}
+	if transactional(requested.Records.Bytes) {
+		p.stage(log, requested.Records.Bytes, o, out)
+		return
+	}
+	at, bad, err := log.Append(requested.Records.Bytes, o)
+	p.setResult(log, out, at, bad, err)
+}
+
+// setResult fills in the outcome of an append.
+func (p *produceCall) setResult(log *partition.Partition, out *message.ProduceResponsePartition, at storage.Appended, bad []record.RecordError, err error) {
 	if err == nil {
 		out.BaseOffset, out.LogAppendTimeMs, out.LogStartOffset = at.BaseOffset, at.AppendTime, at.LogStart
 		p.commits.Add(log, at)

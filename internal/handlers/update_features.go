@@ -1,19 +1,56 @@
 package handlers
 
 import (
+	"go.uber.org/zap"
+
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
 )
 
-// UpdateFeatures (key 57, KIP-584): v0-2, always flexible.
-//
-// Differs from Kafka: the broker has no feature flags. Any update fails the request with
-// INVALID_UPDATE_VERSION, as an unknown feature does in Kafka.
+// Values of UpgradeType.
+const (
+	featureUpgrade         = 1
+	featureUnsafeDowngrade = 3
+)
+
+// UpdateFeatures (key 57, KIP-584, KIP-1022): v0-2, always flexible. Either all updates
+// are applied or none. metadata.Features lists the features.
 func (h *Handlers) updateFeatures(c *call, req *message.UpdateFeaturesRequest) (*message.UpdateFeaturesResponse, error) {
-	err := c.authorize(kafka.OpAlter, kafka.Cluster)
-	if err == nil && len(req.FeatureUpdates) > 0 {
-		requested := req.FeatureUpdates[0]
-		err = kafka.Errorf(kafka.InvalidUpdateVersion, "cannot set feature %q to level %d: this broker has no feature flags", requested.Feature, requested.MaxVersionLevel)
+	updates, err := distinct(req.FeatureUpdates, func(u *message.UpdateFeaturesFeature) string { return u.Feature })
+	if err != nil {
+		return nil, err
 	}
-	return &message.UpdateFeaturesResponse{ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}, nil
+	if err := c.applyFeatureUpdates(updates, req.ValidateOnly); err != nil {
+		return &message.UpdateFeaturesResponse{ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}, nil
+	}
+	resp := &message.UpdateFeaturesResponse{}
+	for _, u := range updates {
+		resp.Results = append(resp.Results, message.UpdateFeaturesResponseResult{Feature: u.Feature, ErrorMessage: &noError})
+		if !req.ValidateOnly {
+			h.audit.Info("feature level set", append(c.logFields(), zap.String("feature", u.Feature), zap.Int16("feature_level", u.MaxVersionLevel))...)
+		}
+	}
+	return resp, nil
+}
+
+func (c *call) applyFeatureUpdates(updates []message.UpdateFeaturesFeature, validateOnly bool) error {
+	if err := c.authorize(kafka.OpAlter, kafka.Cluster); err != nil {
+		return err
+	}
+	plan := func(d *metadata.Draft) error {
+		for _, u := range updates {
+			if u.UpgradeType < featureUpgrade || u.UpgradeType > featureUnsafeDowngrade {
+				return kafka.Errorf(kafka.InvalidUpdateVersion, "feature %q: unknown upgrade type %d", u.Feature, u.UpgradeType)
+			}
+			if err := d.SetFeatureLevel(u.Feature, u.MaxVersionLevel, u.AllowDowngrade || u.UpgradeType != featureUpgrade); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if validateOnly {
+		return c.h.Metadata.Try(plan)
+	}
+	return c.update(plan)
 }

@@ -67,6 +67,11 @@ func TopicResource(name string) Resource { return Resource{Type: ResourceTopic, 
 // GroupResource returns the resource of a group.
 func GroupResource(name string) Resource { return Resource{Type: ResourceGroup, Name: name} }
 
+// TransactionalIDResource returns the resource of a transactional ID.
+func TransactionalIDResource(id string) Resource {
+	return Resource{Type: ResourceTransactionalID, Name: id}
+}
+
 // String returns Kafka's notation, such as TOPIC:orders.
 func (r Resource) String() string { return r.Type.String() + ":" + r.Name }
 

@@ -166,6 +166,7 @@ var decoders = map[string]func(r *strictDecoder, value []byte) (c Change, comple
 	ScramCredentialRemoved{}.kind(): decodeAs[ScramCredentialRemoved],
 	ACLCreated{}.kind():             decodeAs[ACLCreated],
 	ACLDeleted{}.kind():             decodeAs[ACLDeleted],
+	FeatureLevelsSet{}.kind():       decodeAs[FeatureLevelsSet],
 	QuotaSet{}.kind():               decodeAs[QuotaSet],
 }
 

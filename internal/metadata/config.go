@@ -140,6 +140,14 @@ var BrokerProperties = []*Property{
 	{Name: "quota.window.size.seconds", Type: Int, Default: "1", min: 1, Doc: "Length of a quota window in seconds, and the longest throttle that a request quota causes."},
 	{Name: "sasl.enabled.mechanisms", Type: List, Default: "SCRAM-SHA-512", Doc: "Enabled SASL mechanisms."},
 	{Name: "socket.request.max.bytes", Type: Int, Default: "104857600", min: 1, Doc: "Maximum request size in bytes."},
+	{Name: "transaction.abort.timed.out.transaction.cleanup.interval.ms", Type: Int, Default: "10000", min: 1,
+		Doc: "Time in ms between checks for transactions that have timed out."},
+	{Name: "transaction.max.timeout.ms", Type: Int, Default: "900000", min: 1,
+		Doc: "Longest transaction timeout in ms that a producer may request."},
+	{Name: "transaction.remove.expired.transaction.cleanup.interval.ms", Type: Int, Default: "3600000", min: 1,
+		Doc: "Time in ms between checks for expired transactional IDs."},
+	{Name: "transactional.id.expiration.ms", Type: Int, Default: "604800000", min: 1,
+		Doc: "Time in ms to keep an unused transactional ID."},
 }
 
 // connectionRate returns a connection rate property (KIP-612). Kafka accepts 0 for the

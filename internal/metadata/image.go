@@ -14,6 +14,7 @@ type Image struct {
 	// NextProducerID is the first unreserved producer ID.
 	NextProducerID int64
 
+	features      FeatureLevelsSet
 	opts          *Options
 	topicDefaults TopicSettings // for topics without overrides
 	topics        []*Topic      // sorted by name

@@ -33,6 +33,15 @@ type BrokerSettings struct {
 	ConnectionRate  int64
 	ConnectionRates map[string]int64
 	Groups          GroupSettings
+	Transactions    TransactionSettings
+}
+
+// TransactionSettings holds the configs of the transaction coordinator.
+type TransactionSettings struct {
+	TimeoutInterval    time.Duration // transaction.abort.timed.out.transaction.cleanup.interval.ms
+	MaxTimeout         time.Duration // transaction.max.timeout.ms
+	ExpirationInterval time.Duration // transaction.remove.expired.transaction.cleanup.interval.ms
+	Expiration         time.Duration // transactional.id.expiration.ms
 }
 
 // GroupSettings holds the configs of the group coordinator.
@@ -96,6 +105,7 @@ func (m *Image) brokerSettings() BrokerSettings {
 		ConnectionRate:    parseLong(text("max.connection.creation.rate")),
 		ConnectionRates:   m.connectionRates(),
 		Groups:            m.groupSettings(),
+		Transactions:      m.transactionSettings(),
 	}
 }
 
@@ -109,6 +119,16 @@ func (m *Image) groupSettings() GroupSettings {
 		Retention:         time.Duration(number("offsets.retention.minutes")) * time.Minute,
 		RetentionInterval: milliseconds(number("offsets.retention.check.interval.ms")),
 		MaxMetadata:       int(number("offset.metadata.max.bytes")),
+	}
+}
+
+func (m *Image) transactionSettings() TransactionSettings {
+	duration := func(name string) time.Duration { return milliseconds(parseLong(m.BrokerValue(name))) }
+	return TransactionSettings{
+		TimeoutInterval:    duration("transaction.abort.timed.out.transaction.cleanup.interval.ms"),
+		MaxTimeout:         duration("transaction.max.timeout.ms"),
+		ExpirationInterval: duration("transaction.remove.expired.transaction.cleanup.interval.ms"),
+		Expiration:         duration("transactional.id.expiration.ms"),
 	}
 }
 

@@ -50,6 +50,9 @@ func (m *Image) snapshotChanges() []Change {
 	for q := range m.Quotas() {
 		changes = append(changes, NewQuotaSet(q.Entity, q.Values, q.Address))
 	}
+	if m.features.Changes > 0 {
+		changes = append(changes, m.features)
+	}
 	changes[0] = snapshotHeader{Changes: len(changes) - 1}
 	return changes
 }

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"kaasd/internal/codec/record"
-	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
 )
@@ -22,7 +21,8 @@ type AppendOptions struct {
 // appends the batch to the log. It may modify records but does not retain them.
 // On failure it also returns the errors of individual records, if any (KIP-467).
 //
-// The batch may not be committed yet when Append returns; see Commits.
+// The batch may not be committed yet when Append returns; see Commits. A
+// transactional batch goes through Stage instead.
 func (p *Partition) Append(records []byte, o AppendOptions) (storage.Appended, []record.RecordError, error) {
 	b, invalid, err := validate(records, o)
 	if err != nil {
@@ -42,12 +42,5 @@ func validate(records []byte, o AppendOptions) (record.Batch, []record.RecordErr
 		ValidateCompressed: o.ValidateRecords, MaxWindow: int(o.DecompressionBytes),
 	}
 	limits.Codec, limits.Recompress = record.CodecOf(o.Topic.Compression)
-	b, invalid, err := record.Validate(records, limits)
-	switch {
-	case err != nil:
-		return nil, invalid, err
-	case b.Transactional():
-		return nil, nil, kafka.Errorf(kafka.InvalidTxnState, "transactions are not supported by this broker")
-	}
-	return b, nil, nil
+	return record.Validate(records, limits)
 }

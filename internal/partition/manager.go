@@ -31,7 +31,7 @@ func Open(store storage.Store, meta *metadata.Store, log *zap.Logger, reg promet
 	m.deleteOrphans(meta.Image())
 	m.openLogs(meta.Image())
 	meta.Subscribe(m.apply)
-	reg.MustRegister(sizeCollector{m})
+	reg.MustRegister(sizeCollector{m}, newStallGauge(store))
 	return m
 }
 

@@ -1,9 +1,12 @@
 package partition
 
 import (
+	"time"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
 )
 
 // maxTopicSeries is the number of topics that get their own series in each
@@ -77,4 +80,12 @@ func (c sizeCollector) Collect(ch chan<- prometheus.Metric) {
 	if len(topics) > maxTopicSeries {
 		ch <- prometheus.MustNewConstMetric(sizeDesc, prometheus.GaugeValue, float64(other), kafka.OtherLabel)
 	}
+}
+
+func newStallGauge(store storage.Store) prometheus.Collector {
+	t := &stallTracker{store: store}
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "kaasd_last_stable_offset_stall_seconds",
+		Help: "Longest time that an open transaction has kept the last stable offset of a partition unchanged.",
+	}, func() float64 { return t.sample(time.Now()).Seconds() })
 }

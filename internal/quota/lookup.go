@@ -100,3 +100,15 @@ func (e *Enforcer) updateBucket(a *account, k Kind, now int64) {
 	b.setLimit(by.limits[k], rule, now)
 	b.setLevel(by.level)
 }
+
+// Entity returns the owner of the bucket that caused t, which must mute. It is zero
+// if the quota has been removed since.
+func (c *Client) Entity(t Throttle) kafka.Entity {
+	e := c.enforcer
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	if by := e.matchClient(c.user, c.clientID)[t.bucket.meter.kind]; by != nil {
+		return e.model.ownerFor(by, c.user, c.clientID)
+	}
+	return kafka.Entity{}
+}

@@ -83,7 +83,7 @@ func newConn(s *Server, a *acceptor, nc net.Conn, host string, now time.Time) *c
 		c.enableTLS(a.TLS.Config())
 	}
 	c.writer.conn = c
-	c.request.park, c.request.reserve = c.park, c.reserve
+	c.request.park, c.request.reserve, c.request.peerGone = c.park, c.reserve, c.peerGone
 	return c
 }
 

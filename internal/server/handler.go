@@ -75,8 +75,12 @@ type Request struct {
 	frame *frame // nil if Frame aliases the read buffer
 	park  func(context.Context) (context.Context, func())
 
-	reserve func(bytes int64) error
+	reserve  func(bytes int64) error
+	peerGone func() bool
 }
+
+// PeerGone reports whether the client has closed the connection. It does not block.
+func (r *Request) PeerGone() bool { return r.peerGone != nil && r.peerGone() }
 
 // Reserve grows the request's memory reservation to the given size, for a response that
 // is much larger than its request. The memory is released after the response is written.

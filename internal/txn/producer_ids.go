@@ -1,4 +1,3 @@
-// Package txn allocates producer IDs for idempotent producers.
 package txn
 
 import (

@@ -50,30 +50,22 @@ func TestProbedVersionsAreAdvertised(t *testing.T) {
 	}
 }
 
-// Clients use any advertised API: librdkafka and Java would push telemetry, and
-// transactions would fail halfway.
+// Clients use any advertised API: librdkafka and Java would push telemetry.
 func TestUnsupportedAPIsAreNotAdvertised(t *testing.T) {
 	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	unsupported := map[kafka.APIKey]string{
-		24: "AddPartitionsToTxn", 25: "AddOffsetsToTxn", 26: "EndTxn", 28: "TxnOffsetCommit", 65: "DescribeTransactions", 66: "ListTransactions",
 		38: "CreateDelegationToken", 39: "RenewDelegationToken", 40: "ExpireDelegationToken", 41: "DescribeDelegationToken",
 		68: "ConsumerGroupHeartbeat", 69: "ConsumerGroupDescribe", 71: "GetTelemetrySubscriptions", 72: "PushTelemetry",
 		76: "ShareGroupHeartbeat", 77: "ShareGroupDescribe", 78: "ShareFetch", 79: "ShareAcknowledge", 88: "StreamsGroupHeartbeat", 89: "StreamsGroupDescribe",
 	}
-	for _, key := range []kafka.APIKey{4, 5, 6, 7, 27, 52, 53, 54, 56, 58, 59, 62, 63, 64, 67, 70, 73, 80, 81, 82, 83, 84, 85, 86, 87} {
+	for _, key := range []kafka.APIKey{4, 5, 6, 7, 52, 53, 54, 56, 58, 59, 62, 63, 64, 67, 70, 73, 80, 81, 82, 83, 84, 85, 86, 87} {
 		unsupported[key] = "broker or controller API"
 	}
 	advertised := p.versions()
 	for _, k := range advertised.ApiKeys {
 		if name, ok := unsupported[k.ApiKey]; ok {
 			t.Errorf("key %d (%s) is advertised", k.ApiKey, name)
-		}
-	}
-	flexible := p.flexibleVersions()
-	for _, f := range flexible.FinalizedFeatures {
-		if f.Name == "transaction.version" {
-			t.Errorf("feature %s is advertised at level %d", f.Name, f.MaxVersionLevel)
 		}
 	}
 }

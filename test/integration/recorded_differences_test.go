@@ -25,14 +25,8 @@ func differenceReason(id string) string {
 
 // intendedDifferences are described in docs/kafka-differences.md.
 var intendedDifferences = []recordedDifference{
-	{"0.11-3 0.11-4 0.11-5 0.11-6 0.11-7 0.11-8 0.12-5 0.13-5", "transactional batches are rejected"},
-	{"10.1-1 10.1-2 10.2-1 10.2-2 10.2-6 10.2-7 10.3-1 10.3-3 10.3-4 10.4-1 10.5-1 10.6-5 10.6-7 10.6-8 10.6-9 10.6-11", "there is no transaction coordinator"},
-	{"22.0-4 22.1-2 22.2-2 22.3-2 22.4-3 22.4-5 22.4-7 22.4-8 22.5-4 22.5-5 22.5-7 22.5-9", "there are no transactional producers"},
-	{"1.11-4 1.11-10 1.16-2 61.0-3", "there are no transactions to report"},
 	{"10.6-10", "there is no share coordinator"},
-	{"18.3-1 18.3-2 18.3-3 18.3-8 18.4-1 18.4-2 18.4-3", "no features are advertised"},
-	{"57.2-1 57.2-2", "there are no features to change"},
-	{"18.5-1 18.5-2 18.5-3 18.5-4 18.5-5 18.5-6 18.5-7 18.5-8 18.5-9 18.5-10 18.5-11", "ApiVersions v5 gets UNSUPPORTED_VERSION in a v0 response"},
+	{"57.2-1 57.2-2", "group.version is not supported"},
 	{"0.9-5", "an unknown codec is INVALID_RECORD, not UNKNOWN_SERVER_ERROR"},
 	{"0.9-14", "data that does not decompress is rejected with 87 (INVALID_RECORD)"},
 	{"0.9-16", "the response to an invalid batch omits the log start offset"},

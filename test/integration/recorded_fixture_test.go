@@ -94,6 +94,7 @@ func (s *replayFixture) prepare(b *brokertest.Broker) {
 	s.createTopics()
 	s.prepareGroups()
 	s.prepareAdmin()
+	s.prepareTransactions()
 }
 
 // deny creates ACLs that deny the user every operation.

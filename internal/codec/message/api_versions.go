@@ -9,6 +9,8 @@ import (
 type ApiVersionsRequest struct {
 	ClientSoftwareName    string
 	ClientSoftwareVersion string
+	ClusterID             *string
+	NodeID                int32
 }
 
 // Fields implements codec.Message.
@@ -16,6 +18,12 @@ func (m *ApiVersionsRequest) Fields(c *codec.Cursor) {
 	if c.Version >= 3 {
 		c.String("ClientSoftwareName", &m.ClientSoftwareName, "client library name")
 		c.String("ClientSoftwareVersion", &m.ClientSoftwareVersion, "client library version")
+	}
+	if c.Version >= 5 {
+		c.NullString("ClusterId", 5, &m.ClusterID, "cluster that the client expects, or null (KIP-1242)")
+		c.Int32("NodeId", &m.NodeID, "broker that the client expects, or -1")
+	} else {
+		codec.Default(c, &m.NodeID, -1)
 	}
 }
 

@@ -274,8 +274,6 @@ var splitTypes = map[string]int16{
 // unsupportedFields lists kmsg fields that exist only in versions kaasd does not
 // support.
 var unsupportedFields = map[string]bool{
-	"ApiVersionsRequest.ClusterID":                      true, // v5
-	"ApiVersionsRequest.NodeID":                         true, // v5
 	"DescribeConfigsResponseResourceConfig.IsDefault":   true, // v0
 	"ListOffsetsRequestTopicPartition.MaxNumOffsets":    true, // v0
 	"ListOffsetsResponseTopicPartition.OldStyleOffsets": true, // v0

@@ -1,0 +1,55 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
+	"kaasd/internal/txn"
+	"kaasd/internal/txn/local"
+)
+
+// openTransactions opens the transaction coordinator and repairs what a crash has
+// left inconsistent between the logs.
+func (b *Broker) openTransactions() error {
+	ctx := context.Background()
+	log, err := b.store.Open(txn.LogPartition, txn.LogID, txn.LogConfig(b.cfg.Storage.Flush))
+	if err != nil {
+		return &BadSetting{"data.dir", err}
+	}
+	b.producerIDs = txn.NewProducerIDs(b.metadata)
+	participants := local.Participants{Partitions: b.partitions, Groups: b.groups}
+	if b.transactions, err = txn.Open(ctx, log, b.transactionOptions(participants), b.log); err != nil {
+		return &BadFile{err}
+	}
+	lostWrites := b.store.MayHaveLostWrites()
+	if err := participants.Recover(ctx, b.transactions, lostWrites, b.log.Named("txn")); err != nil || !lostWrites {
+		return err
+	}
+	if err := b.groups.LowerOffsets(ctx, time.Now(), b.onlineOffsets); err != nil {
+		return fmt.Errorf("lower committed offsets after a power failure: %w", err)
+	}
+	return b.store.AcknowledgeLostWrites()
+}
+
+func (b *Broker) transactionOptions(participants txn.Participants) txn.Options {
+	o, s := txn.DefaultOptions(), b.metadata.Image().Broker.Transactions
+	o.MaxTimeout, o.TimeoutInterval, o.Expiration, o.ExpirationInterval = s.MaxTimeout, s.TimeoutInterval, s.Expiration, s.ExpirationInterval
+	o.Sync = b.cfg.Storage.Flush != storage.FlushOS
+	o.Participants, o.NewProducerID = participants, b.producerIDs.Next
+	o.Memory = txn.NewMemory(b.cfg.Budgets().Transactions)
+	o.Metrics = txn.NewMetrics(o.Memory, b.reg)
+	return o
+}
+
+// onlineOffsets implements group.PartitionOffsets for the partitions whose logs
+// load. The end offset of any other is unknown.
+func (b *Broker) onlineOffsets(id kafka.TopicID, index int32) (storage.Offsets, bool) {
+	p, err := b.partitions.GetByID(id, index)
+	if err != nil || p.Sync(context.Background()) != nil {
+		return storage.Offsets{}, false
+	}
+	return p.Offsets(), true
+}

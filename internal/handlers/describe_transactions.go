@@ -1,0 +1,64 @@
+package handlers
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"kaasd/internal/codec/message"
+	"kaasd/internal/kafka"
+	"kaasd/internal/txn"
+)
+
+// DescribeTransactions (key 65, KIP-664): v0, always flexible. Topics that the client
+// may not describe are left out.
+//
+// Differs from Kafka: groups are not listed as partitions of __consumer_offsets.
+func (h *Handlers) describeTransactions(c *call, req *message.DescribeTransactionsRequest) (*message.DescribeTransactionsResponse, error) {
+	ids, err := distinctNames(req.TransactionalIDs)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.reserve(len(ids)*bytesPerTransaction, smallResponse); err != nil {
+		return nil, err
+	}
+	resp := &message.DescribeTransactionsResponse{TransactionStates: make([]message.DescribeTransactionsState, len(ids))}
+	for i, id := range ids {
+		state, err := c.describeTransaction(id)
+		state.TransactionalID, state.ErrorCode = id, c.code(err)
+		resp.TransactionStates[i] = state
+	}
+	return resp, nil
+}
+
+func (c *call) describeTransaction(id string) (state message.DescribeTransactionsState, err error) {
+	if err := c.authorize(kafka.OpDescribe, kafka.TransactionalIDResource(id)); err != nil {
+		return state, err
+	}
+	start := time.Now()
+	d, participants, err := c.h.Transactions.Describe(id)
+	c.addCommitWait(start)
+	if err != nil {
+		return state, err
+	}
+	return message.DescribeTransactionsState{
+		State: d.Status.String(), TimeoutMs: d.TimeoutMs, StartTimestamp: d.StartedAt,
+		ProducerID: d.Producer.ID, ProducerEpoch: d.Producer.Epoch, Topics: c.describeParticipants(participants),
+	}, nil
+}
+
+func (c *call) describeParticipants(participants []txn.Participant) (topics []message.DescribeTransactionsTopic) {
+	byName := map[string][]int32{}
+	for _, p := range participants {
+		if t, ok := c.image.TopicByID(p.Topic); ok {
+			byName[t.Name] = append(byName[t.Name], p.Partition)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		if c.isAuthorized(kafka.OpDescribe, kafka.TopicResource(name)) {
+			slices.Sort(byName[name])
+			topics = append(topics, message.DescribeTransactionsTopic{Topic: name, Partitions: slices.Compact(byName[name])})
+		}
+	}
+	return topics
+}

@@ -1,0 +1,83 @@
+package handlers
+
+import (
+	"regexp"
+	"slices"
+	"time"
+
+	"kaasd/internal/codec/message"
+	"kaasd/internal/kafka"
+	"kaasd/internal/txn"
+)
+
+const (
+	bytesPerTransaction = 128  // estimated memory per transactional ID in a response
+	maxTxnPatternBytes  = 1024 // bounds the cost of matching
+)
+
+// ListTransactions (key 66, KIP-664, KIP-994, KIP-1152): v0-2, always flexible. A client
+// sees only the transactional IDs that it may describe.
+//
+// Differs from Kafka: a pattern is limited to maxTxnPatternBytes.
+func (h *Handlers) listTransactions(c *call, req *message.ListTransactionsRequest) (*message.ListTransactionsResponse, error) {
+	states, err := distinctNames(req.StateFilters)
+	if err != nil {
+		return nil, err
+	}
+	matches, err := transactionFilter(req, c.now)
+	if err != nil {
+		return &message.ListTransactionsResponse{ErrorCode: c.code(err)}, nil
+	}
+	if err := c.reserve(h.Transactions.Count()*bytesPerTransaction, smallResponse); err != nil {
+		return nil, err
+	}
+	start := time.Now()
+	list, err := h.Transactions.List()
+	c.addCommitWait(start)
+	resp := &message.ListTransactionsResponse{ErrorCode: c.code(err), UnknownStateFilters: slices.DeleteFunc(states, txn.IsStatusName)}
+	if err := c.prepareResponse(len(list) * bytesPerTransaction); err != nil {
+		return nil, err
+	}
+	for _, d := range list {
+		if c.isAuthorized(kafka.OpDescribe, kafka.TransactionalIDResource(d.ID)) && matches(d) {
+			resp.TransactionStates = append(resp.TransactionStates, message.ListTransactionsState{
+				TransactionalID: d.ID, ProducerID: d.Producer.ID, TransactionState: d.Status.String(),
+			})
+		}
+	}
+	return resp, nil
+}
+
+// transactionFilter returns a function that applies all filters of req.
+func transactionFilter(req *message.ListTransactionsRequest, now time.Time) (func(txn.Description) bool, error) {
+	matchesID, err := wholeMatcher(orEmpty(req.TransactionalIDPattern))
+	if err != nil {
+		return nil, err
+	}
+	states := map[string]bool{}
+	for _, name := range req.StateFilters {
+		states[name] = true
+	}
+	slices.Sort(req.ProducerIDFilters)
+	return func(d txn.Description) bool {
+		_, listed := slices.BinarySearch(req.ProducerIDFilters, d.Producer.ID)
+		return (listed || len(req.ProducerIDFilters) == 0) &&
+			(states[d.Status.String()] || len(states) == 0) &&
+			(req.DurationFilterMillis < 0 || now.UnixMilli()-d.StartedAt > req.DurationFilterMillis) &&
+			matchesID(d.ID)
+	}, nil
+}
+
+// wholeMatcher compiles an RE2 pattern that must match a whole transactional ID. The
+// empty pattern matches every ID.
+func wholeMatcher(pattern string) (func(string) bool, error) {
+	if len(pattern) > maxTxnPatternBytes {
+		return nil, kafka.Errorf(kafka.InvalidRegularExpression, "pattern of %d bytes exceeds the limit of %d", len(pattern), maxTxnPatternBytes)
+	}
+	re, err := regexp.Compile(pattern)
+	if err != nil {
+		return nil, kafka.Errorf(kafka.InvalidRegularExpression, "%w", err)
+	}
+	re.Longest()
+	return func(id string) bool { return pattern == "" || re.FindString(id) == id }, nil
+}

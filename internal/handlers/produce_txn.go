@@ -1,0 +1,93 @@
+package handlers
+
+import (
+	"time"
+
+	"kaasd/internal/codec/message"
+	"kaasd/internal/kafka"
+	"kaasd/internal/partition"
+	"kaasd/internal/storage"
+	"kaasd/internal/txn"
+)
+
+// maxStagedBytes bounds the batches that await verification. Recompressed ones can
+// be much larger than their request.
+const maxStagedBytes = 2 << 20
+
+// stagedBatch is a transactional batch that awaits verification.
+type stagedBatch struct {
+	partition.TxnBatch
+	log *partition.Partition
+	out *message.ProduceResponsePartition
+}
+
+func (b *stagedBatch) participant() txn.Participant {
+	return txn.Participant{Topic: b.log.TopicID(), Partition: b.out.Index}
+}
+
+// stage validates a transactional batch and queues it, so that one call to the
+// coordinator covers the whole request.
+func (p *produceCall) stage(log *partition.Partition, records []byte, o partition.AppendOptions, out *message.ProduceResponsePartition) {
+	b, bad, err := log.Stage(records, o)
+	if err != nil {
+		p.setResult(log, out, storage.Appended{}, bad, err)
+		return
+	}
+	if len(p.staged) > 0 && (p.stagedBytes > maxStagedBytes || p.staged[0].Producer() != b.Producer()) {
+		p.appendStaged()
+	}
+	p.staged, p.stagedBytes = append(p.staged, stagedBatch{b, log, out}), p.stagedBytes+b.Size()
+}
+
+// appendStaged verifies and appends the staged batches, which have one producer.
+func (p *produceCall) appendStaged() {
+	if len(p.staged) == 0 {
+		return
+	}
+	participants := make([]txn.Participant, len(p.staged))
+	for i := range p.staged {
+		participants[i] = p.staged[i].participant()
+	}
+	for i, err := range p.joinTxn(p.c.header.Version >= 12, participants...) {
+		b := &p.staged[i]
+		if err != nil {
+			p.fail(b.out, err, nil)
+			continue
+		}
+		at, err := p.appendVerified(b)
+		p.setResult(b.log, b.out, at, nil, err)
+	}
+	p.staged, p.stagedBytes = nil, 0
+}
+
+// appendVerified appends a batch, and verifies it again if a marker came between.
+// That marker may have been a repeat for an earlier transaction.
+func (p *produceCall) appendVerified(b *stagedBatch) (storage.Appended, error) {
+	at, err := b.Append(p.c.now)
+	if kafka.CodeOf(err) != kafka.InvalidTxnState {
+		return at, err
+	}
+	if err := b.BeginVerification(); err != nil {
+		return at, err
+	}
+	if err := p.joinTxn(false, b.participant())[0]; err != nil {
+		return at, err
+	}
+	return b.Append(p.c.now)
+}
+
+// joinTxn is call.joinTxn with the error codes of Produce. As in Kafka, a busy
+// coordinator is reported as NOT_ENOUGH_REPLICAS, which all producers retry.
+func (p *produceCall) joinTxn(add bool, participants ...txn.Participant) []error {
+	defer p.c.addCommitWait(time.Now())
+	errs := p.c.joinTxn(txnWriter{p.c.transactionalID, p.staged[0].Producer()}, add, participants...)
+	for i, err := range errs {
+		switch code := kafka.CodeOf(err); code {
+		case kafka.ConcurrentTransactions, kafka.CoordinatorNotAvailable, kafka.CoordinatorLoadInProgress, kafka.NotCoordinator:
+			errs[i] = recode(err, code, kafka.NotEnoughReplicas)
+		default:
+			errs[i] = p.c.txnWriteError(11, err)
+		}
+	}
+	return errs
+}

@@ -1,0 +1,68 @@
+package handlers
+
+import (
+	"time"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/codec/message"
+	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
+)
+
+// WriteTxnMarkers (key 27, KIP-664): v1-2, always flexible. It serves
+// kafka-transactions.sh abort, and bypasses the coordinator.
+//
+// Differs from Kafka: a commit marker is INVALID_REQUEST, and a coordinator epoch
+// from the future is TRANSACTION_COORDINATOR_FENCED. Coordinators do not use this
+// API, and such an epoch would lock them out of the partition.
+func (h *Handlers) writeTxnMarkers(c *call, req *message.WriteTxnMarkersRequest) (*message.WriteTxnMarkersResponse, error) {
+	var denied error
+	if !c.isAuthorized(kafka.OpClusterAction, kafka.Cluster) {
+		denied = c.authorize(kafka.OpAlter, kafka.Cluster)
+	}
+	resp, items := &message.WriteTxnMarkersResponse{}, 0
+	for _, m := range req.Markers {
+		result := message.WritableTxnMarkerResult{ProducerID: m.ProducerID}
+		for _, t := range m.Topics {
+			items += len(t.PartitionIndexes)
+			if err := checkItemCount(items); err != nil {
+				return nil, err
+			}
+			topic := message.WritableTxnMarkerTopicResult{Name: t.Name}
+			for _, index := range t.PartitionIndexes {
+				err := denied
+				if err == nil {
+					err = c.forceAbort(&m, t.Name, index)
+				}
+				topic.Partitions = append(topic.Partitions, message.WritableTxnMarkerPartitionResult{PartitionIndex: index, ErrorCode: c.code(err)})
+			}
+			result.Topics = append(result.Topics, topic)
+		}
+		resp.Markers = append(resp.Markers, result)
+	}
+	return resp, nil
+}
+
+func (c *call) forceAbort(m *message.WritableTxnMarker, topic string, index int32) error {
+	t, err := c.anyTopic(topic)
+	if err != nil {
+		return err
+	}
+	log, err := c.h.Partitions.Get(t, index)
+	switch {
+	case err != nil:
+		return err
+	case m.Committed || m.ProducerID < 0 || m.ProducerEpoch < 0:
+		return kafka.Errorf(kafka.InvalidRequest, "only abort markers with a producer ID and epoch can be written")
+	case m.CoordinatorEpoch > c.h.Transactions.Epoch():
+		return kafka.Errorf(kafka.TransactionCoordinatorFenced, "coordinator epoch %d does not exist yet", m.CoordinatorEpoch)
+	}
+	marker := storage.Marker{ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, CoordinatorEpoch: m.CoordinatorEpoch, Force: true}
+	if _, err := log.AppendMarker(marker, c.now); err != nil {
+		return err
+	}
+	c.h.audit.Info("transaction aborted", append(c.logFields(), zap.String("topic", topic), zap.Int32("partition", index), zap.Int64("producer_id", m.ProducerID))...)
+	defer c.addCommitWait(time.Now())
+	return log.Sync(c.ctx)
+}

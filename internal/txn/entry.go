@@ -1,0 +1,102 @@
+package txn
+
+import (
+	"slices"
+	"sync"
+)
+
+// entry is the state of one transactional ID.
+type entry struct {
+	id        string
+	semaphore chan struct{} // held for a whole operation
+
+	// Changing these fields takes the semaphore and mu; reading them takes either.
+	mu           sync.Mutex
+	state        state
+	participants participantSet // of the open transaction
+	decisions    []decision     // not settled, oldest first
+	settled      int64          // sequence number of the last dropped decision
+	delivered    int64          // sequence number of the last decision with all its markers
+	next         int64          // log offset after the ID's last change
+
+	// Guarded by mu alone.
+	charged  int64 // bytes of Memory
+	removed  bool  // no longer in shard.entries
+	throttle throttleHistory
+}
+
+func newEntry(id string) *entry {
+	return &entry{id: id, semaphore: make(chan struct{}, 1), state: newState()}
+}
+
+// apply applies a record that is new or replayed.
+func (e *entry) apply(u *update) {
+	if u.Reset {
+		e.decisions = nil
+	}
+	if u.Reset || u.State.Status != Ongoing {
+		e.participants, e.throttle = participantSet{}, throttleHistory{}
+	}
+	for _, p := range u.Added {
+		e.participants.add(p)
+	}
+	e.state, e.settled, e.delivered = u.State, u.Settled, max(e.delivered, u.Settled)
+	e.decisions = slices.DeleteFunc(append(e.decisions, u.Decisions...), func(d decision) bool { return d.Sequence <= u.Settled })
+	if len(e.decisions) == 0 {
+		e.decisions = nil // frees the array of an idle ID
+	}
+}
+
+// snapshot returns the record that rebuilds the entry.
+func (e *entry) snapshot() *update {
+	return &update{State: e.state, Reset: true, Added: e.participants.list, Decisions: e.decisions, Settled: e.settled}
+}
+
+// undelivered returns the decisions that may lack markers.
+func (e *entry) undelivered() []decision {
+	i := len(e.decisions)
+	for i > 0 && e.decisions[i-1].Sequence > e.delivered {
+		i--
+	}
+	return e.decisions[i:]
+}
+
+// status returns the state to report.
+func (e *entry) status() Status {
+	switch pending := e.undelivered(); {
+	case len(pending) == 0:
+		return e.state.Status
+	case pending[0].Commit:
+		return PrepareCommit
+	}
+	return PrepareAbort
+}
+
+// participantSet is a set that keeps insertion order. The zero value is empty.
+type participantSet struct {
+	list    []Participant
+	members map[Participant]bool
+	bytes   int64 // estimated memory use
+}
+
+func (s *participantSet) add(p Participant) {
+	if s.members[p] {
+		return
+	}
+	if s.members == nil {
+		s.members = map[Participant]bool{}
+	}
+	s.members[p], s.list = true, append(s.list, p)
+	s.bytes += participantOverhead + int64(len(p.Group))
+}
+
+// targetsOf returns the distinct participants of some decisions.
+func targetsOf(decisions []decision) []Participant {
+	var set participantSet
+	for _, d := range decisions {
+		for _, t := range d.Targets {
+			set.add(t.Participant)
+		}
+	}
+	return set.list
+}

@@ -1,0 +1,133 @@
+// Package local connects the transaction coordinator to the partitions and groups
+// of this broker, and recovers their transactions after a crash.
+package local
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"kaasd/internal/kafka"
+	"kaasd/internal/partition"
+	"kaasd/internal/storage"
+	"kaasd/internal/txn"
+)
+
+// Groups is the transactional part of group.Coordinator.
+type Groups interface {
+	PrepareTxn(ctx context.Context, name string, producerID int64) (end int64, err error)
+	EndTxn(ctx context.Context, now time.Time, name string, p kafka.Producer, before int64, commit bool) error
+	SyncLog(ctx context.Context) error
+	OpenTxns() map[string][]kafka.Producer
+}
+
+// Participants implements txn.Participants with direct calls.
+type Participants struct {
+	Partitions *partition.Manager
+	Groups     Groups
+}
+
+var _ txn.Participants = Participants{}
+
+// Prepare implements txn.Participants.
+func (l Participants) Prepare(ctx context.Context, producerID int64, participants []txn.Participant) ([]int64, error) {
+	ends := make([]int64, len(participants))
+	var b batch
+	for i, p := range participants {
+		if p.IsGroup() {
+			b.later(func() (err error) {
+				ends[i], err = l.Groups.PrepareTxn(ctx, p.Group, producerID)
+				return err
+			})
+			continue
+		}
+		log, err := l.Partitions.GetByID(p.Topic, p.Partition)
+		if err == nil {
+			ends[i], err = log.PrepareTxn(producerID)
+		}
+		if b.check(err) {
+			b.awaitCommit(ctx, log, ends[i])
+		}
+	}
+	return ends, b.finish()
+}
+
+// WriteMarkers implements txn.Participants.
+func (l Participants) WriteMarkers(ctx context.Context, d txn.Decision, coordinatorEpoch int32) error {
+	m := storage.Marker{ProducerID: d.Producer.ID, ProducerEpoch: d.Producer.Epoch, TxnEpoch: d.Producer.Epoch, CoordinatorEpoch: coordinatorEpoch, Commit: d.Commit}
+	if d.Fence {
+		m.ProducerEpoch++
+	}
+	now := time.Now()
+	var b batch
+	for _, t := range d.Targets {
+		if t.IsGroup() {
+			b.later(func() error { return l.Groups.EndTxn(ctx, now, t.Group, d.Producer, t.Before, d.Commit) })
+			continue
+		}
+		log, err := l.Partitions.GetByID(t.Topic, t.Partition)
+		if !b.check(err) {
+			continue
+		}
+		m.Before = t.Before
+		if appended, err := log.AppendMarker(m, now); b.check(err) {
+			b.awaitCommit(ctx, log, appended.NextOffset)
+		}
+	}
+	return b.finish()
+}
+
+// Sync implements txn.Participants.
+func (l Participants) Sync(ctx context.Context, participants []txn.Participant) error {
+	var b batch
+	for _, p := range participants {
+		if p.IsGroup() {
+			b.later(func() error { return l.Groups.SyncLog(ctx) })
+		} else if log, err := l.Partitions.GetByID(p.Topic, p.Partition); b.check(err) {
+			b.later(func() error { return log.Sync(ctx) })
+		}
+	}
+	return b.finish()
+}
+
+// batch collects the errors and the blocking steps of one call, so that all logs
+// commit in parallel and a failed one does not hold up the others.
+type batch struct {
+	steps []func() error
+	errs  []error
+}
+
+// check reports whether err is nil. It records any error but a deleted topic.
+func (b *batch) check(err error) bool {
+	if err != nil && kafka.CodeOf(err) != kafka.UnknownTopicOrPartition {
+		b.errs = append(b.errs, err)
+	}
+	return err == nil
+}
+
+func (b *batch) later(step func() error) { b.steps = append(b.steps, step) }
+
+func (b *batch) awaitCommit(ctx context.Context, log *partition.Partition, offset int64) {
+	if log.Offsets().HighWatermark < offset {
+		b.later(func() error { return log.Wait(ctx, offset) })
+	}
+}
+
+// finish runs the steps concurrently, the last one on the caller's goroutine.
+func (b *batch) finish() error {
+	results := make([]error, len(b.steps))
+	var wg sync.WaitGroup
+	for i, step := range b.steps {
+		if i < len(b.steps)-1 {
+			wg.Go(func() { results[i] = step() })
+		} else {
+			results[i] = step()
+		}
+	}
+	wg.Wait()
+	for _, err := range results {
+		b.check(err)
+	}
+	return errors.Join(b.errs...)
+}
