@@ -18,6 +18,7 @@ const (
 	attrAppendTime    = 1 << 3
 	attrTransactional = 1 << 4
 	attrControl       = 1 << 5
+	attrDeleteHorizon = 1 << 6
 )
 
 // Batch is one whole record batch of magic 2, as on the wire and on disk. Its
