@@ -37,7 +37,7 @@ type Store interface {
 	// one because they could not be loaded. It does no I/O.
 	Unstable() []Partition
 
-	// Run flushes, checkpoints and applies retention until ctx is canceled,
+	// Run flushes, checkpoints, compacts and applies retention until ctx is canceled,
 	// then syncs all logs and closes the store. It returns after all of the
 	// store's goroutines have exited.
 	Run(ctx context.Context) error
@@ -71,12 +71,21 @@ type Config struct {
 	RetentionBytes     int64         // retention.bytes; negative means unlimited
 	AppendTime         bool          // message.timestamp.type=LogAppendTime
 
-	Compact bool // cleanup.policy includes compact
+	Compact    bool // cleanup.policy includes compact
+	Compaction Compaction
 
 	// Strict makes recovery fail instead of dropping data that may have been
 	// acknowledged, and lets the log use the disk reserve. The metadata log
 	// sets it.
 	Strict bool
+}
+
+// Compaction tunes the cleaning of a log with Config.Compact.
+type Compaction struct {
+	MinDirtyRatio   float64       // min.cleanable.dirty.ratio
+	MinLag          time.Duration // min.compaction.lag.ms
+	MaxLag          time.Duration // max.compaction.lag.ms; unlimited unless positive
+	DeleteRetention time.Duration // delete.retention.ms; negative means unlimited
 }
 
 // Log is the log of one partition. It is safe for concurrent use.

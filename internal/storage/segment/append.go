@@ -245,8 +245,8 @@ func (l *Log) segmentFor(b record.Batch, now time.Time, cfg *storage.Config) (*s
 	return seg, l.ensureDir(l.state)
 }
 
-// mustRoll reports whether b would exceed the segment's size, offset range or age. As in
-// Kafka, age is measured in record time when there are timestamps.
+// mustRoll reports whether b would exceed the segment's size, offset range, aborts or
+// age. As in Kafka, age is measured in record time when there are timestamps.
 func (l *Log) mustRoll(seg *segment, b record.Batch, now time.Time, cfg *storage.Config) bool {
 	size := seg.size.Load()
 	if size == 0 {
@@ -259,14 +259,18 @@ func (l *Log) mustRoll(seg *segment, b record.Batch, now time.Time, cfg *storage
 	if len(*seg.aborts.Load()) >= maxAborts {
 		return true
 	}
-	if cfg.SegmentAge <= 0 {
+	maxAge := cfg.SegmentAge
+	if lag := cfg.Compaction.MaxLag; cfg.Compact && lag > 0 && (maxAge <= 0 || lag < maxAge) {
+		maxAge = lag
+	}
+	if maxAge <= 0 {
 		return false
 	}
 	age := now.Sub(l.opened)
 	if ts := b.MaxTimestamp(); l.firstTimestamp >= 0 && ts >= 0 {
-		return ts-l.firstTimestamp > cfg.SegmentAge.Milliseconds()
+		return ts-l.firstTimestamp > maxAge.Milliseconds()
 	}
-	return age > cfg.SegmentAge
+	return age > maxAge
 }
 
 // roll seals the active segment and starts a new one. The caller holds mu.

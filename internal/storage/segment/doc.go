@@ -9,7 +9,8 @@
 //	<data>/
 //	  LOCK                          flock; contains the holder's PID
 //	  meta.properties               version, cluster.id, node.id, leader.epoch,
-//	                                created.ms, validated.epoch (optional)
+//	                                created.ms, validated.epoch, boot.id,
+//	                                all.synced, lost.writes
 //	  clean                         clean shutdown marker
 //	  checkpoint                    one line per log
 //	  <topic>-<partition>/
@@ -17,6 +18,12 @@
 //	    <base>.log                  record batches
 //	    <base>.index                relative offset u32, position u32
 //	    <base>.timeindex            largest timestamp so far i64, relative offset u32
+//	    <base>.txnindex             per aborted transaction: version i16, then producer
+//	                                ID, first, last and last stable offset as i64;
+//	                                finally a CRC-32C, which Kafka's tools ignore
+//	    <base>.log.cleaned          output of a running compaction pass
+//	    <base>-<next>.swap          replaces the segments in that offset range
+//	    cleaner-checkpoint          compact.Progress
 //	    <offset>.snapshot           producer state; see package producer
 //	    leader-epoch-checkpoint     first offset of each leader epoch
 //	    log-start-offset-checkpoint written by DeleteRecords
@@ -29,7 +36,7 @@
 // The checkpoint has a title line, one tab-separated line per log (see
 // checkpointEntry), and a line with the CRC-32C of everything before it:
 //
-//	id partition start recoveryPoint end size epoch bytes oldest base,base,...
+//	id partition start recoveryPoint end size epoch bytes oldest base,base,... [firstUnstable]
 //
 // A stale or missing checkpoint only makes recovery read more.
 //
@@ -49,20 +56,36 @@
 // have seen for a topic ID, and a restored backup does not know the later epochs.
 // This works unless the broker restarted more than once a minute on average.
 //
+// # Aborted transactions
+//
+// The active segment's aborts are in memory, and recovery replays them from the
+// snapshot at its base. A sealed segment's are written with its other indexes.
+// Snapshots record the offset range of all abort markers. Within that range, a
+// missing or corrupt .txnindex is rebuilt from the log.
+//
+// # Compaction
+//
+// The cleaner writes and syncs a .cleaned file and renames it to .swap. Syncing the
+// directory commits the swap. The cleaner then removes the old segments, syncs the
+// directory, renames the file into place and writes its indexes. Recovery removes
+// a .cleaned file and finishes a .swap.
+//
 // # File descriptors
 //
-// Running out of descriptors never takes a log offline. The store closes idle
+// Running out of descriptors does not take a log offline, unless it blocks a
+// committed swap for five seconds. The store closes idle
 // files, and otherwise returns a retriable error or postpones the sync. A file
 // with unsynced writes must stay open. When open files reach half of the
 // descriptor limit, an append that needs another first syncs and closes one.
 //
 // # Lock order
 //
-//	Log.syncMu     held during a sync or a deletion of files
+//	Log.syncMu     held during a sync, a swap or a deletion of files
 //	Log.mu         appends, rolls and the segment list; held during writes
 //	segment.mu     the open file and its reference count
 //	segment.idxMu  the live index
 //
+// Store.propsMu follows Log.mu.
 // Store.mu, fileCache.mu, indexCache.mu, waiterSet.mu and committer.mu come last.
 // Two paths go against this order and use TryLock: fileCache locks a segment to
 // close it, and producer.Limiter locks another log to evict a producer.

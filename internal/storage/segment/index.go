@@ -3,6 +3,7 @@ package segment
 import (
 	"encoding/binary"
 	"errors"
+	"math"
 	"slices"
 	"sort"
 
@@ -56,7 +57,9 @@ func (x *index) addWithTimestamp(b record.Batch, ts, pos int64, interval int) {
 	if ts > x.max.ts {
 		x.max = timeEntry{ts: ts, rel: rel}
 	}
-	if x.since > interval*x.spread {
+	// Recompression can grow a cleaned segment beyond the range of an entry. Lookups
+	// then scan from the last one.
+	if x.since > interval*x.spread && pos <= math.MaxInt32 {
 		x.offsets = append(x.offsets, offsetEntry{rel: rel, pos: uint32(pos)})
 		x.addTimeEntry()
 		x.since = 0

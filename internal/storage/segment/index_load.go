@@ -34,6 +34,9 @@ func (l *Log) readIndex(seg *segment) (*index, error) {
 	}
 	defer seg.release()
 	x, err := loadIndex(l.store.o.FS, seg, file)
+	if seg.isRetired() { // the files may belong to its replacement
+		return nil, errSegmentDeleted
+	}
 	if err == nil {
 		seg.maxTS.Store(x.max.ts)
 		l.store.indexes.put(seg, x)

@@ -11,6 +11,7 @@ import (
 	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/compact"
 	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
 )
@@ -56,6 +57,7 @@ type failure struct{ err error }
 // state exists once a log is loaded. Log.mu guards it.
 type state struct {
 	producers      *producer.State
+	cleaned        compact.Progress
 	active         *index    // index of the active segment
 	firstTimestamp int64     // MaxTimestamp of the active segment's first batch, or -1
 	opened         time.Time // when the active segment was created or loaded

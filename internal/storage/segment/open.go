@@ -14,6 +14,7 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/compact"
 	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
 )
@@ -44,6 +45,7 @@ func Open(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error)
 		return nil, err
 	}
 	s.metrics = newMetrics(reg)
+	s.cleaner = compact.NewCleaner(s.cleanableLogs, s.log, reg)
 	if !s.clean {
 		if err := s.recover(); err != nil {
 			s.lock.Close()

@@ -78,7 +78,7 @@ func (l *Log) load(now time.Time) error {
 
 // loadFrom runs the steps after listFiles. The caller holds mu.
 func (l *Log) loadFrom(r *recovery) error {
-	steps := []func() error{r.plan, r.readEpochs, r.readProducers, r.scan, r.checkComplete, r.restoreStart}
+	steps := []func() error{r.plan, r.readEpochs, r.readProducers, r.scan, r.checkComplete, r.restoreStart, r.readProgress}
 	for _, step := range steps {
 		if err := step(); err != nil {
 			r.st.producers.Clear()
@@ -312,7 +312,7 @@ func (r *recovery) activeIndex() *index {
 			continue
 		}
 		if i == len(r.list)-1 {
-			r.st.firstTimestamp = r.firstTimestamp(seg)
+			r.st.firstTimestamp = seg.firstTimestamp()
 			seg.aborts.CompareAndSwap(nil, noAborts)
 			return seg.live
 		}
@@ -323,22 +323,6 @@ func (r *recovery) activeIndex() *index {
 		}
 	}
 	return nil
-}
-
-// firstTimestamp returns the timestamp that segment.ms counts from, or -1.
-func (r *recovery) firstTimestamp(seg *segment) int64 {
-	file, err := seg.acquire()
-	if err != nil {
-		return -1
-	}
-	defer seg.release()
-	w := newScanner(file, seg.size.Load())
-	defer w.close()
-	b, err := w.header(0)
-	if err != nil {
-		return -1
-	}
-	return b.MaxTimestamp()
 }
 
 // Errors that prevent a strict log from loading.

@@ -12,8 +12,8 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// listFiles finds the segments and snapshots, removes temporary files and checks the
-// topic ID.
+// listFiles finishes an interrupted swap, finds the segments and snapshots, removes
+// temporary files and checks the topic ID.
 func (r *recovery) listFiles() error {
 	names, err := r.fs.ReadDir(r.dir)
 	if isNotExist(err) {
@@ -22,8 +22,14 @@ func (r *recovery) listFiles() error {
 	if err != nil {
 		return err
 	}
+	if s, ok := findSwap(r.fs, r.dir, names); ok {
+		if err := s.finish(); err != nil {
+			return fmt.Errorf("finish %s: %w", s.swapPath(), err)
+		}
+		return r.listFiles()
+	}
 	for _, name := range names {
-		if strings.HasSuffix(name, vfs.TempSuffix) {
+		if strings.HasSuffix(name, vfs.TempSuffix) || strings.HasSuffix(name, cleanedSuffix) {
 			r.l.store.removeTempFile(path.Join(r.dir, name))
 		}
 		if base, ok := parseBase(name, logSuffix); ok {
@@ -76,10 +82,19 @@ func (r *recovery) plan() error {
 	return nil
 }
 
-// reportMissing logs checkpointed segments that are missing from the directory.
+// reportMissing logs checkpointed segments that are missing from the directory,
+// unless retention deleted them or the cleaner merged them into an earlier one.
 func (r *recovery) reportMissing(m *checkpointEntry) {
+	covered := int64(0)
 	for _, base := range m.bases {
-		if !slices.Contains(r.bases, base) && (len(r.bases) == 0 || base > r.bases[0]) {
+		i, exists := slices.BinarySearch(r.bases, base)
+		if exists || base < covered || i == 0 && len(r.bases) > 0 {
+			continue
+		}
+		if i > 0 {
+			covered = r.list[i-1].scanEnd()
+		}
+		if base >= covered {
 			r.reportGap(base, "segment is missing; its records are lost")
 		}
 	}

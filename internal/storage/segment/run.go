@@ -22,6 +22,7 @@ func (s *Store) Run(ctx context.Context) error {
 	var g errgroup.Group
 	g.Go(func() error { s.resumeDeletions(); return nil })
 	g.Go(func() error { s.every(ctx, s.o.FlushInterval, nil, func(time.Time) { s.flush() }); return nil })
+	g.Go(func() error { s.cleaner.Run(ctx); return nil })
 	g.Go(func() error { s.runRetention(ctx); return nil })
 	g.Go(func() error {
 		s.every(ctx, s.o.CheckpointInterval, s.stale, func(time.Time) { s.tryCheckpoint() })

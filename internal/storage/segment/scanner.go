@@ -26,7 +26,7 @@ var scanBuffers = sync.Pool{New: func() any { return new([scanBufferSize]byte) }
 type scanner struct {
 	file vfs.File
 	end  int64 // file position at which to stop
-	buf  *[scanBufferSize]byte
+	buf  []byte
 	at   int64 // file position of buf
 	n    int   // bytes in buf
 
@@ -34,10 +34,11 @@ type scanner struct {
 }
 
 func newScanner(file vfs.File, end int64) *scanner {
-	return &scanner{file: file, end: end, buf: scanBuffers.Get().(*[scanBufferSize]byte)}
+	return &scanner{file: file, end: end, buf: scanBuffers.Get().(*[scanBufferSize]byte)[:]}
 }
 
-func (w *scanner) close() { scanBuffers.Put(w.buf) }
+// close recycles the buffer of newScanner.
+func (w *scanner) close() { scanBuffers.Put((*[scanBufferSize]byte)(w.buf)) }
 
 // header returns the header of the batch at pos, valid until the next call. It returns
 // io.EOF at the end and errUnreadable on I/O errors. Any other error means that the data
@@ -71,7 +72,7 @@ func (w *scanner) validate(b record.Batch, pos int64) error {
 }
 
 func (w *scanner) fill(pos int64) error {
-	size := int64(scanBufferSize)
+	size := int64(len(w.buf))
 	if w.n == 0 {
 		size = firstReadSize
 	}
@@ -109,7 +110,7 @@ func readBatch(file vfs.File, header record.Batch, pos int64, scratch []byte) (r
 	return b, nil
 }
 
-// headers yields the batch headers of a sealed segment, and control batches whole.
+// headers yields the batch headers of a segment, and control batches whole.
 // Each is valid until the next. It stops after the first error.
 func (s *segment) headers() iter.Seq2[record.Batch, error] {
 	return func(yield func(record.Batch, error) bool) {
@@ -145,4 +146,25 @@ func (w *scanner) batch(header record.Batch, pos int64) (b record.Batch, err err
 		return nil, err
 	}
 	return w.large, w.large.Check()
+}
+
+// firstTimestamp returns the MaxTimestamp of the first batch, or -1.
+func (s *segment) firstTimestamp() int64 {
+	for b, err := range s.headers() {
+		if err == nil {
+			return b.MaxTimestamp()
+		}
+	}
+	return -1
+}
+
+// scanEnd returns the offset after the last readable batch.
+func (s *segment) scanEnd() int64 {
+	end := s.base
+	for b, err := range s.headers() {
+		if err == nil {
+			end = b.NextOffset()
+		}
+	}
+	return end
 }

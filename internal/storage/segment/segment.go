@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"kaasd/internal/storage/compact"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -29,7 +30,11 @@ const (
 // unknownTimestamp means that a segment's index has not been loaded yet.
 const unknownTimestamp = math.MinInt64
 
-var errSegmentDeleted = errors.New("segment was deleted")
+// segmentSuffixes lists the files of a segment in the order of their removal.
+var segmentSuffixes = []string{indexSuffix, timeSuffix, abortSuffix, snapshotSuffix, logSuffix}
+
+// errSegmentDeleted makes a reader or the cleaner start over with the current segments.
+var errSegmentDeleted = compact.ErrStale
 
 // segment is one file of record batches. Appends go to a log's last, active segment. The
 // others are sealed and immutable.
@@ -220,7 +225,7 @@ func (s *segment) closeFile() {
 // unlink removes the segment's files. The .log file goes last, so that a crash leaves no
 // orphans.
 func (s *segment) unlink() error {
-	for _, suffix := range []string{indexSuffix, timeSuffix, abortSuffix, snapshotSuffix, logSuffix} {
+	for _, suffix := range segmentSuffixes {
 		err := s.files.fs.Remove(s.path + suffix)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err

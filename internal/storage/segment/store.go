@@ -17,6 +17,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/compact"
 	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
 )
@@ -43,6 +44,7 @@ type Store struct {
 	indexes   *indexCache
 	producers *producer.Limiter
 	buffers   *bufferPool
+	cleaner   *compact.Cleaner
 	disk      *disk
 	syncs     *semaphore.Weighted // limits concurrent fsyncs
 	cold      *semaphore.Weighted // limits concurrent reads of old segments

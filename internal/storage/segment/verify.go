@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"strings"
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
@@ -78,7 +79,16 @@ func (v *verifier) partition(name string) error {
 		return err
 	}
 	v.end = -1
+	swap, swapping := findSwap(v.fs, dir, names)
 	for _, file := range names {
+		if swapping && file == swap.swapName() {
+			if err := v.segment(name, file, swap.base); err != nil {
+				return err
+			}
+		}
+		if swapping && swap.obsoletes(file) {
+			continue
+		}
 		if base, ok := parseBase(file, logSuffix); ok {
 			if err := v.segment(name, file, base); err != nil {
 				return err
@@ -153,15 +163,16 @@ func (v *verifier) scan(w *scanner, file vfs.File, base int64) (pos int64, err e
 
 // indexes validates the index files if they exist.
 func (v *verifier) indexes(where string, base, size int64, file vfs.File) error {
-	seg := &segment{base: base, path: path.Join(v.root, where[:len(where)-len(logSuffix)])}
+	stem := strings.TrimSuffix(where, logSuffix)
+	seg := &segment{base: base, path: path.Join(v.root, stem)}
 	seg.size.Store(size)
 	seg.next.Store(v.end)
 	_, err := loadIndex(v.fs, seg, file)
 	if err != nil && !isNotExist(err) {
-		v.report(Finding{where[:len(where)-len(logSuffix)] + indexSuffix, 0, base, err.Error() + "; it will be rebuilt"})
+		v.report(Finding{stem + indexSuffix, 0, base, err.Error() + "; it will be rebuilt"})
 	}
 	if _, err := readAborts(v.fs, seg); err != nil && !isNotExist(err) {
-		v.report(Finding{where[:len(where)-len(logSuffix)] + abortSuffix, 0, base, err.Error() + "; it will be rebuilt"})
+		v.report(Finding{stem + abortSuffix, 0, base, err.Error() + "; it will be rebuilt"})
 	}
 	return nil
 }
