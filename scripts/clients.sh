@@ -49,8 +49,8 @@ kafka_tools() {
   quick configs --bootstrap-server "$plain" --alter --entity-type topics --entity-name "$topic" --add-config retention.ms=7200000 >/dev/null 2>&1
   has "$v: kafka-configs for a topic" "$(quick configs --bootstrap-server "$plain" --describe --entity-type topics --entity-name "$topic" 2>&1)" \
     'retention.ms=7200000 sensitive=false synonyms=\{DYNAMIC_TOPIC_CONFIG:retention.ms=7200000'
-  out=$(quick configs --bootstrap-server "$plain" --alter --entity-type topics --entity-name "$topic" --add-config cleanup.policy=compact 2>&1)
-  has "$v: compaction is refused" "$out" 'cleanup.policy.*compact|compact.*cleanup.policy'
+  out=$(quick configs --bootstrap-server "$plain" --alter --entity-type topics --entity-name "$topic" --add-config cleanup.policy=shred 2>&1)
+  has "$v: an unknown cleanup policy is rejected" "$out" 'cleanup.policy.*compact|compact.*cleanup.policy'
   has "$v: kafka-configs for the broker" "$(quick configs --bootstrap-server "$plain" --describe --entity-type brokers --entity-name 1 --all 2>&1)" 'num.partitions=1'
 
   quick topics --bootstrap-server "$plain" --create --topic "console-$v" >/dev/null 2>&1

@@ -101,6 +101,7 @@ func (b *Broker) openStorage() error {
 	}
 	b.openQuotas()
 	b.partitions = partition.Open(store, b.metadata, b.log, b.reg)
+	b.configureCleaner()
 	return b.openGroups()
 }
 

@@ -91,7 +91,7 @@ var rules = []rule{
 	{class: irrelevant, note: "Transaction coordinator tuning", names: "add.partitions.to.txn.* transaction.state.log.*"},
 	{class: irrelevant, note: "Group types other than classic", names: "errors.deadletterqueue.* group.consumer.* group.share.* group.streams.* share.*"},
 	{class: irrelevant, note: "Group coordinator tuning", names: "group.coordinator.* offsets.commit.* offsets.load.buffer.size offsets.topic.*"},
-	{class: irrelevant, note: "Compaction and tiered storage", names: "log.cleaner.* log.local.retention.* log.remote.* remote.*"},
+	{class: irrelevant, note: "Tiered storage", names: "log.local.retention.* log.remote.* remote.*"},
 	{class: irrelevant, note: "Log tuning", names: `compression.gzip.level compression.lz4.level compression.zstd.level log.dir.failure.timeout.ms
 		log.flush.offset.checkpoint.interval.ms log.flush.start.offset.checkpoint.interval.ms log.index.size.max.bytes log.initial.task.delay.ms
 		log.message.format.version log.preallocate log.roll.jitter.* log.segment.delete.delay.ms producer.id.expiration.check.interval.ms`},

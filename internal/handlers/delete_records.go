@@ -39,6 +39,9 @@ func (h *Handlers) deleteBefore(c *call, topic string, p *message.DeleteRecordsP
 	if err != nil {
 		return -1, err
 	}
+	if t.Settings.CompactOnly {
+		return -1, kafka.Errorf(kafka.PolicyViolation, "cannot delete records of topic %q: its cleanup.policy is compact without delete", t.Name)
+	}
 	low, err = log.DeleteRecords(c.ctx, p.Offset)
 	if err != nil {
 		return -1, err

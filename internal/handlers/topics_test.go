@@ -68,7 +68,7 @@ func TestCreateTopics(t *testing.T) {
 		{"twice", nil, []message.CreateTopicsTopic{newTopic("x", 1, 1), newTopic("y", 1, 1), newTopic("x", 2, 1)}, []string{"x 42 -1 -1", "y 0 1 1"}},
 		{"configs", nil, []message.CreateTopicsTopic{newTopic("x", 1, 1, "retention.ms=1"), newTopic("y", 1, 1, "bogus=1"), newTopic("z", 1, 1, "retention.ms=abc"),
 			newTopic("n", 1, 1, "retention.ms"), newTopic("c", 1, 1, "cleanup.policy=compact"), newTopic("cd", 1, 1, "cleanup.policy=compact,delete")},
-			[]string{"x 0 1 1", "y 40 -1 -1", "z 40 -1 -1", "n 40 -1 -1", "c 40 -1 -1", "cd 40 -1 -1"}},
+			[]string{"x 0 1 1", "y 40 -1 -1", "z 40 -1 -1", "n 40 -1 -1", "c 0 1 1", "cd 0 1 1"}},
 		{"a config twice", nil, []message.CreateTopicsTopic{newTopic("x", 1, 1, "retention.ms=1", "retention.ms=2")}, []string{"x 0 1 1"}},
 		{"assignment", nil, []message.CreateTopicsTopic{assignedTopic("x", -1, -1, []int32{1, 1}, []int32{0, 1})}, []string{"x 0 2 1"}},
 		{"assignment with counts", nil, []message.CreateTopicsTopic{assignedTopic("x", 1, -1, []int32{0, 1}), assignedTopic("y", -1, 1, []int32{0, 1})}, []string{"x 42 -1 -1", "y 42 -1 -1"}},

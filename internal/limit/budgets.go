@@ -39,6 +39,7 @@ type Budgets struct {
 	GroupOffsets   int64 // committed offsets of all groups
 	Producers      int64 // sequence state of idempotent producers
 	Transactions   int64 // transactional IDs and the partitions of their transactions
+	Cleaner        int64 // key maps and I/O buffers of log compaction
 	IndexCache     int64 // cached indexes of sealed segments
 	ReadBuffers    int64 // large buffers for fetches that cannot use sendfile
 	QuotaOverrides int64 // quotas set through the API
@@ -69,6 +70,7 @@ func NewBudgets(memoryLimit int64) Budgets {
 		{&b.GroupOffsets, fraction(8, 16*mib, gib, 128*mib)},
 		{&b.Producers, fraction(16, 16*mib, gib, 64*mib)},
 		{&b.Transactions, fraction(64, 16*mib, gib, 64*mib)},
+		{&b.Cleaner, fraction(8, mib, 128*mib, 128*mib)},
 		{&b.IndexCache, 32 * mib},
 		{&b.ReadBuffers, 16 * mib},
 		{&b.QuotaOverrides, 32 * mib},

@@ -35,12 +35,12 @@ func TestBudgetsFitMemoryLimit(t *testing.T) {
 func TestBudgetsHavePreferredSizesWithEnoughMemory(t *testing.T) {
 	for _, tt := range []struct{ limit, members, offsets, transactions int64 }{
 		{0, 64 * mib, 128 * mib, 64 * mib},
-		{2 * gib, 128 * mib, 256 * mib, 32 * mib},
+		{4 * gib, 256 * mib, 512 * mib, 64 * mib},
 		{64 * gib, gib, gib, gib},
 	} {
 		want := Budgets{
 			Connections: tt.limit / 2, Requests: 64 * mib, Decompression: 128 * mib, FetchSessions: 48 * mib,
-			GroupMembers: tt.members, GroupOffsets: tt.offsets, Producers: tt.members, Transactions: tt.transactions, IndexCache: 32 * mib,
+			GroupMembers: tt.members, GroupOffsets: tt.offsets, Producers: tt.members, Transactions: tt.transactions, Cleaner: 128 * mib, IndexCache: 32 * mib,
 			ReadBuffers: 16 * mib, QuotaOverrides: 32 * mib, QuotaClients: 102_400_000, SCRAM: 16 * mib, ACLs: 24 * mib,
 		}
 		if diff := cmp.Diff(want, NewBudgets(tt.limit)); diff != "" {

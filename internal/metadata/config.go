@@ -14,24 +14,22 @@ const (
 	hour   = 60 * minute
 )
 
-const noCompaction = "this broker does not compact logs (delete is the only cleanup policy)"
-
 var (
-	cleanupPolicies     = []string{"delete"}
-	unsupportedPolicies = map[string]string{"compact": noCompaction}
-	compressions        = []string{"uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"}
-	timestampTypes      = []string{"CreateTime", "LogAppendTime"}
-	maxLong             = "9223372036854775807"
+	cleanupPolicies = []string{"compact", "delete"}
+	compressions    = []string{"uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"}
+	timestampTypes  = []string{"CreateTime", "LogAppendTime"}
+	maxLong         = "9223372036854775807"
+	maxDouble       = "1.7976931348623157E308"
 )
 
 // TopicProperties are all topic configs of Apache Kafka 4.4, sorted by name.
-var TopicProperties = sortedTable(effectiveTopicProperties, inertTopicProperties)
+var TopicProperties = sortedTable(effectiveTopicProperties, compactionProperties, inertTopicProperties)
 
 // effectiveTopicProperties are the topic configs that kaasd acts on.
 var effectiveTopicProperties = []*Property{
-	{Name: "cleanup.policy", Type: List, Default: "delete", oneOf: cleanupPolicies, unsupported: unsupportedPolicies,
+	{Name: "cleanup.policy", Type: List, Default: "delete", oneOf: cleanupPolicies,
 		sources: []source{{"log.cleanup.policy", 1}},
-		Doc:     "Cleanup policy for old segments; only delete is supported."},
+		Doc:     "Cleanup policy for old segments: delete, compact, both, or empty to keep all records."},
 	{Name: "compression.type", Type: String, Default: "producer", oneOf: compressions,
 		sources: []source{{"compression.type", 1}},
 		Doc:     "Compression codec of stored batches; producer keeps the codec that the producer used."},
@@ -73,7 +71,7 @@ var effectiveTopicProperties = []*Property{
 }
 
 // BrokerProperties are the broker configs that kaasd acts on, sorted by name.
-var BrokerProperties = []*Property{
+var BrokerProperties = sortedTable(cleanerProperties, []*Property{
 	{Name: "advertised.listeners", Type: String, NoDefault: true, Doc: "Addresses advertised to clients, per listener."},
 	{Name: "auto.create.topics.enable", Type: Boolean, Default: "true", Doc: "Whether a Metadata request for an unknown topic creates the topic."},
 	{Name: "compression.type", Type: String, Default: "producer", oneOf: compressions, Dynamic: true,
@@ -96,7 +94,7 @@ var BrokerProperties = []*Property{
 		Doc: "Minimum session timeout of a group member in ms."},
 	{Name: "http.listen", Type: String, Doc: "Bound address of the HTTP endpoint; empty if it is disabled."},
 	{Name: "listeners", Type: String, NoDefault: true, Doc: "Addresses that the broker listens on."},
-	{Name: "log.cleanup.policy", Type: List, Default: "delete", oneOf: cleanupPolicies, unsupported: unsupportedPolicies, Dynamic: true,
+	{Name: "log.cleanup.policy", Type: List, Default: "delete", oneOf: cleanupPolicies, Dynamic: true,
 		Doc: "Default for the topic config cleanup.policy."},
 	{Name: "log.dirs", Type: String, NoDefault: true, Doc: "Data directory."},
 	{Name: "log.flush", Type: String, Default: "interval", Doc: "When logs are fsynced: os, interval or always."},
@@ -148,7 +146,7 @@ var BrokerProperties = []*Property{
 		Doc: "Time in ms between checks for expired transactional IDs."},
 	{Name: "transactional.id.expiration.ms", Type: Int, Default: "604800000", min: 1,
 		Doc: "Time in ms to keep an unused transactional ID."},
-}
+})
 
 // connectionRate returns a connection rate property (KIP-612). Kafka accepts 0 for the
 // broker-wide rate, which blocks all connections; kaasd requires at least 1.

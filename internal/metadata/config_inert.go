@@ -10,7 +10,6 @@ const maxDecompressedDefault = "2147483639"
 
 // Descriptions shared by several inert properties.
 const (
-	docCompaction  = "No effect: logs are not compacted."
 	docLevel       = "No effect: the broker recompresses at the codec's default level."
 	docReplication = "No effect: every partition has one replica."
 	docTiered      = "No effect: tiered storage is not supported."
@@ -27,8 +26,6 @@ var inertTopicProperties = []*Property{
 		sources: []source{{"compression.lz4.level", 1}}, Doc: docLevel},
 	{Name: "compression.zstd.level", Type: Int, Default: "3", min: -131072, max: 22,
 		sources: []source{{"compression.zstd.level", 1}}, Doc: docLevel},
-	{Name: "delete.retention.ms", Type: Long, Default: "86400000",
-		sources: []source{{"log.cleaner.delete.retention.ms", 1}}, Doc: docCompaction},
 	{Name: "errors.deadletterqueue.group.enable", Type: Boolean, Default: "false", check: only("false", "share groups are not supported"),
 		Doc: "Must be false: share groups are not supported."},
 	{Name: "file.delete.delay.ms", Type: Long, Default: "60000",
@@ -40,16 +37,10 @@ var inertTopicProperties = []*Property{
 		sources: []source{{"log.local.retention.bytes", 1}}, Doc: docTiered},
 	{Name: "local.retention.ms", Type: Long, Default: "-2", min: -2,
 		sources: []source{{"log.local.retention.ms", 1}}, Doc: docTiered},
-	{Name: "max.compaction.lag.ms", Type: Long, Default: maxLong, min: 1,
-		sources: []source{{"log.cleaner.max.compaction.lag.ms", 1}}, Doc: docCompaction},
 	{Name: "max.decompressed.message.bytes", Type: Int, Default: maxDecompressedDefault, min: 1,
 		check:   only(maxDecompressedDefault, "a per-record limit on decompressed size is not supported"),
 		sources: []source{{"max.decompressed.message.bytes", 1}},
 		Doc:     "Must keep its default: a per-record limit on decompressed size is not supported."},
-	{Name: "min.cleanable.dirty.ratio", Type: Double, Default: "0.5", max: 1,
-		sources: []source{{"log.cleaner.min.cleanable.ratio", 1}}, Doc: docCompaction},
-	{Name: "min.compaction.lag.ms", Type: Long, Default: "0",
-		sources: []source{{"log.cleaner.min.compaction.lag.ms", 1}}, Doc: docCompaction},
 	{Name: "preallocate", Type: Boolean, Default: "false",
 		sources: []source{{"log.preallocate", 1}}, Doc: "No effect: segment files are not preallocated."},
 	{Name: "remote.copy.lag.bytes", Type: Long, Default: "-1", min: -1,

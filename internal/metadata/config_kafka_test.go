@@ -110,7 +110,7 @@ func TestHintsAreAcceptedAndMissingFeaturesRejected(t *testing.T) {
 		"leader.replication.throttled.replicas=*,0:1":                           false,
 		"leader.replication.throttled.replicas=" + strings.Repeat("0:1,", 9000): false,
 		"min.cleanable.dirty.ratio=NaN":                                         false,
-		"cleanup.policy=compact":                                                false,
+		"cleanup.policy=compact":                                                true,
 		"remote.storage.enable=TRUE":                                            false,
 		"errors.deadletterqueue.group.enable=true":                              false,
 		"max.decompressed.message.bytes=1048576":                                false,

@@ -28,6 +28,9 @@ func (d *Draft) Add(changes ...Change) error {
 		return err
 	}
 	for _, c := range changes {
+		if err := d.checkLags(c); err != nil {
+			return err
+		}
 		if err := c.apply(d); err != nil {
 			return err
 		}

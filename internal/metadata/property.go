@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -35,11 +36,10 @@ type Property struct {
 	Dynamic bool
 	Doc     string // one sentence for DescribeConfigs
 
-	min, max    int64    // numeric range; a max of 0 means the type's maximum
-	oneOf       []string // valid values of a String or List; nil allows any
-	unsupported map[string]string
-	check       func(value string) error // further validation of the normalized value; may be nil
-	sources     []source                 // broker synonyms of a topic config, by precedence
+	min, max int64                    // numeric range; a max of 0 means the type's maximum
+	oneOf    []string                 // valid values of a String or List; nil allows any
+	check    func(value string) error // further validation of the normalized value; may be nil
+	sources  []source                 // broker synonyms of a topic config, by precedence
 }
 
 // source is a broker property that provides the default of a topic config. Multiplying
@@ -101,9 +101,12 @@ func (p *Property) parseNumber(v string) (string, error) {
 
 func (p *Property) parseDouble(v string) (string, error) {
 	f, err := strconv.ParseFloat(v, 64)
-	lowest, highest := p.limits()
-	if err != nil || math.IsNaN(f) || f < float64(lowest) || f > float64(highest) {
-		return "", kafka.Errorf(kafka.InvalidConfig, "%s=%q must be a number between %d and %d", p.Name, v, lowest, highest)
+	lowest, highest := float64(p.min), cmp.Or(float64(p.max), math.MaxFloat64)
+	if err != nil || math.IsNaN(f) || f < lowest || f > highest {
+		return "", kafka.Errorf(kafka.InvalidConfig, "%s=%q must be a number between %g and %g", p.Name, v, lowest, highest)
+	}
+	if f == math.MaxFloat64 {
+		return maxDouble, nil
 	}
 	text := strconv.FormatFloat(f, 'f', -1, 64)
 	if !strings.Contains(text, ".") {
@@ -143,16 +146,10 @@ func (p *Property) parseList(v string) (string, error) {
 		}
 		items = append(items, item)
 	}
-	if len(items) == 0 && p.oneOf != nil {
-		return "", kafka.Errorf(kafka.InvalidConfig, "%s must not be empty (valid values: %s)", p.Name, strings.Join(p.oneOf, ", "))
-	}
 	return strings.Join(items, ","), nil
 }
 
 func (p *Property) checkItem(item string) error {
-	if why, ok := p.unsupported[item]; ok {
-		return kafka.Errorf(kafka.InvalidConfig, "%s=%s: %s", p.Name, item, why)
-	}
 	if p.oneOf != nil && !slices.Contains(p.oneOf, item) {
 		return kafka.Errorf(kafka.InvalidConfig, "%s=%q must be one of: %s", p.Name, item, strings.Join(p.oneOf, ", "))
 	}

@@ -3,6 +3,7 @@ package metadata
 import (
 	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 
@@ -17,6 +18,7 @@ type TopicSettings struct {
 	// TimestampBefore and TimestampAfter limit how far a CreateTime may be behind or
 	// ahead of the broker's clock, in ms. -1 means no limit.
 	TimestampBefore, TimestampAfter int64
+	CompactOnly                     bool // cleanup.policy includes compact but not delete
 	Log                             storage.Config
 }
 
@@ -73,6 +75,13 @@ func (m *Image) topicSettings(overrides map[string]string) TopicSettings {
 		RetentionAge:       milliseconds(number("retention.ms")),
 		RetentionBytes:     number("retention.bytes"),
 		AppendTime:         s.AppendTime,
+	}
+	policies := splitList(text("cleanup.policy"))
+	if slices.Contains(policies, "compact") {
+		s.Log.Compact, s.Log.Compaction = true, m.compaction(overrides)
+	}
+	if !slices.Contains(policies, "delete") {
+		s.Log.RetentionAge, s.Log.RetentionBytes, s.CompactOnly = -1, -1, s.Log.Compact
 	}
 	// FlushAlways already covers every record, with batched fsyncs.
 	if n := number("flush.messages"); n != math.MaxInt64 && s.Log.Flush != storage.FlushAlways {

@@ -101,7 +101,7 @@ func TestCommitIsAllOrNothing(t *testing.T) {
 		{"an unknown topic", TopicDeleted{ID: kafka.TopicID{9}}, kafka.UnknownTopicID},
 		{"fewer partitions", PartitionsAdded{ID: kafka.TopicID{1}, Partitions: 3}, kafka.InvalidPartitions},
 		{"configs of an unknown topic", TopicConfigsSet{ID: kafka.TopicID{9}}, kafka.UnknownTopicID},
-		{"bad configs", TopicConfigsSet{ID: kafka.TopicID{1}, Configs: map[string]string{"cleanup.policy": "compact"}}, kafka.InvalidConfig},
+		{"bad configs", TopicConfigsSet{ID: kafka.TopicID{1}, Configs: map[string]string{"cleanup.policy": "shred"}}, kafka.InvalidConfig},
 		{"bad broker configs", BrokerConfigsSet{Configs: map[string]string{"log.segment.bytes": "1"}}, kafka.InvalidConfig},
 		{"producer IDs going backwards", ProducerIDsReserved{Next: 1}, kafka.UnknownServerError},
 	} {

@@ -38,7 +38,7 @@ func (p *Partition) Append(records []byte, o AppendOptions) (storage.Appended, [
 func validate(records []byte, o AppendOptions) (record.Batch, []record.RecordError, error) {
 	limits := record.Limits{
 		MaxBytes: o.Topic.MaxMessageBytes, Now: o.Now.UnixMilli(), Before: o.Topic.TimestampBefore, After: o.Topic.TimestampAfter,
-		AppendTime: o.Topic.AppendTime, ZstdAllowed: o.ZstdAllowed,
+		AppendTime: o.Topic.AppendTime, Compacted: o.Topic.Log.Compact, ZstdAllowed: o.ZstdAllowed,
 		ValidateCompressed: o.ValidateRecords, MaxWindow: int(o.DecompressionBytes),
 	}
 	limits.Codec, limits.Recompress = record.CodecOf(o.Topic.Compression)

@@ -246,12 +246,6 @@ func TestProduceEnforcesTopicConfigs(t *testing.T) {
 	if got := endOffset(p, "strict"); got != 0 {
 		t.Errorf("%d records were stored, want 0", got)
 	}
-	compacted := call[message.CreateTopicsResponse](p, 7, &message.CreateTopicsRequest{TimeoutMs: 30_000, Topics: []message.CreateTopicsTopic{{
-		Name: "compacted", NumPartitions: 1, ReplicationFactor: 1, Configs: []message.CreateTopicsConfig{topicConfig("cleanup.policy", "compact")},
-	}}})
-	if got := compacted.Topics[0].ErrorCode; got != kafka.InvalidConfig { // compaction is not supported
-		t.Errorf("a compacted topic: %s", got)
-	}
 }
 
 // A single broker accepts only replication factor 1 or the default.

@@ -33,7 +33,6 @@ var intendedDifferences = []recordedDifference{
 	{"0.9-19", "the response to a duplicate batch omits its timestamp"},
 	{"0.7-8", "null records are INVALID_RECORD; Kafka does not respond"},
 	{"3.1-7", "a request during authentication closes the connection without a response"},
-	{"0.12-3 0.13-3 19.3-3 19.4-6 19.5-3 19.6-2 21.2-3 21.2-5 44.1-1 44.1-3", "logs are not compacted"},
 	{"19.7-20", "colliding topic names within one request are rejected"},
 	{"44.1-2", "there are no thread pool configs"},
 	{"44.1-10", "an invalid operation is INVALID_REQUEST for every resource"},

@@ -12,7 +12,6 @@ var kafkaModelDifferences = []difference{
 	{"configs-broker-faults", []int{1, 2, 4}, "an unknown broker property is rejected, not stored"},
 	{"configs-describe-faults", []int{10}, "a duplicate resource gets one result"},
 	{"configs-topic-describe-all", []int{2}, "min.insync.replicas has no cluster-wide override"},
-	{"configs-topic-incremental", []int{4, 5, 6, 7, 9}, "logs are not compacted"},
 	{"scram-duplicate-two-mechanisms", []int{0, 1}, "KIP-554 allows setting both mechanisms of a user in one request"},
 	{"scram-empty-password", []int{0}, "an empty salted password is an unacceptable credential, not an unknown error"},
 }
