@@ -38,6 +38,7 @@ func (b *Broker) groupOptions() group.Options {
 	o, s := group.DefaultOptions(), b.metadata.Image().Broker.Groups
 	o.Classic = classic.Options{MinSession: s.MinSession, MaxSession: s.MaxSession, InitialDelay: s.InitialDelay, MaxSize: s.MaxSize}
 	o.Retention, o.RetentionInterval, o.MaxMetadata = s.Retention, s.RetentionInterval, s.MaxMetadata
+	o.Metadata = b.metadata.Image
 	o.Memory = group.NewMemory(b.cfg.Budgets(), b.cfg.MemoryLimit)
 	o.Metrics = group.NewMetrics(o.Memory, b.cfg.Quota.MaxEntities, b.partitionOffsets)
 	return o

@@ -94,7 +94,7 @@ func (b *Broker) openStorage() error {
 	}
 	b.metadata, err = metadata.Open(context.Background(), log, metadata.Options{
 		NodeID: b.cfg.NodeID, Listeners: names, Properties: properties, Flush: b.cfg.Storage.Flush, FlushInterval: b.cfg.Storage.FlushInterval,
-		SCRAMBudget: b.cfg.Budgets().SCRAM, ACLBudget: b.cfg.Budgets().ACLs,
+		SCRAMBudget: b.cfg.Budgets().SCRAM, ACLBudget: b.cfg.Budgets().ACLs, GroupConfigBudget: b.cfg.Budgets().GroupConfigs,
 	}, b.log, b.reg)
 	if err != nil {
 		return &BadFile{err}

@@ -31,6 +31,9 @@ func (b *Broker) openTransactions() error {
 	if err := b.groups.LowerOffsets(ctx, time.Now(), b.onlineOffsets); err != nil {
 		return fmt.Errorf("lower committed offsets after a power failure: %w", err)
 	}
+	if err := b.groups.ResetMembers(ctx, time.Now()); err != nil {
+		return fmt.Errorf("reset group members after a power failure: %w", err)
+	}
 	return b.store.AcknowledgeLostWrites()
 }
 

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"kaasd/internal/certificate"
+	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
 )
 
 // validator collects configuration errors.
@@ -48,6 +50,8 @@ func (c Config) Validate() error {
 	c.validateTLS(v)
 	c.Network.validate(v)
 	c.HTTP.validate(v)
+	err := metadata.CheckGroupProperties(c.Properties)
+	v.require(err == nil, "%s", kafka.MessageOf(err))
 	return errors.Join(v.errs...)
 }
 

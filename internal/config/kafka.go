@@ -89,8 +89,12 @@ var rules = []rule{
 	{class: irrelevant, note: "Authentication methods that cannot be enabled", names: "delegation.token.* sasl.kerberos.* sasl.oauthbearer.*"},
 	{class: irrelevant, note: "Key store changes through the Kafka API", names: "ssl.allow.dn.changes ssl.allow.san.changes"},
 	{class: irrelevant, note: "Transaction coordinator tuning", names: "add.partitions.to.txn.* transaction.state.log.*"},
-	{class: irrelevant, note: "Group types other than classic", names: "errors.deadletterqueue.* group.consumer.* group.share.* group.streams.* share.*"},
-	{class: irrelevant, note: "Group coordinator tuning", names: "group.coordinator.* offsets.commit.* offsets.load.buffer.size offsets.topic.*"},
+	{class: irrelevant, note: "Share group internals and dead-letter topics", names: `errors.deadletterqueue.* group.share.assignor.* group.share.dlq.*
+		group.share.enable group.share.initialize.* group.share.persister.* share.*`},
+	{class: irrelevant, note: "Consumer and streams group internals", names: `group.consumer.assignor.* group.consumer.regex.* group.streams.assignor.*
+		group.streams.max.warmup.replicas group.streams.num.warmup.replicas group.streams.topology.*`},
+	{class: irrelevant, note: "Group coordinator tuning", names: `group.coordinator.append.* group.coordinator.background.* group.coordinator.cached.*
+		group.coordinator.new.enable group.coordinator.threads offsets.commit.* offsets.load.buffer.size offsets.topic.*`},
 	{class: irrelevant, note: "Tiered storage", names: "log.local.retention.* log.remote.* remote.*"},
 	{class: irrelevant, note: "Log tuning", names: `compression.gzip.level compression.lz4.level compression.zstd.level log.dir.failure.timeout.ms
 		log.flush.offset.checkpoint.interval.ms log.flush.start.offset.checkpoint.interval.ms log.index.size.max.bytes log.initial.task.delay.ms

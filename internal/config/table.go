@@ -21,7 +21,7 @@ import (
 // Settings returns the broker-wide settings in documentation order.
 func Settings() []Setting {
 	all := slices.Concat(listenerSettings(), tlsSettings(), accessSettings(), networkSettings(), storageSettings(), quotaSettings(), httpSettings(), processSettings())
-	for _, p := range metadata.BrokerProperties {
+	for _, p := range slices.Concat(metadata.BrokerProperties, metadata.GroupBrokerProperties) {
 		defined := slices.ContainsFunc(all, func(s Setting) bool { return s.Key == p.Name || slices.Contains(s.aliases, p.Name) })
 		if !defined {
 			all = append(all, propertySetting(p))

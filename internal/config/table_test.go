@@ -2,9 +2,11 @@ package config
 
 import (
 	"fmt"
+	"math"
 	"reflect"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -31,11 +33,20 @@ var samples = map[string]string{
 	"log.segment.bytes":                 "2097152",
 	"ssl.enabled.protocols":             "TLSv1.3",
 	"controller.listener.names":         "OTHER",
+
+	"group.consumer.assignors":              "range",
+	"group.consumer.migration.policy":       "upgrade",
+	"group.coordinator.rebalance.protocols": "classic",
+	"group.share.assignors":                 "simple",
+	"group.streams.assignors":               "sticky",
 }
 
 func sample(s Setting) string {
 	if text, ok := samples[s.Key]; ok {
 		return text
+	}
+	if n, _ := strconv.Atoi(s.Default); strings.HasPrefix(s.Key, "group.") && n > 0 && n < math.MaxInt32 {
+		return strconv.Itoa(n + 1) // these have narrow ranges
 	}
 	switch s.Type {
 	case TypeChoice:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kaasd/internal/group/classic"
+	"kaasd/internal/group/epoch"
 	"kaasd/internal/kafka"
 )
 
@@ -48,10 +49,14 @@ func (c *Coordinator) Join(now time.Time, name string, r *classic.JoinRequest) *
 	}
 	if err == nil {
 		err = s.update(now, name, ifMissing, func(g *group) error {
-			if !s.reserveJoin(now, g, g.members.JoinGrowth(r)) {
-				return errMemberBudget
+			m, ok := g.classic()
+			if !ok {
+				return kafka.Errorf(kafka.InconsistentGroupProtocol, "group %q is a %s group", g.name, g.members.Type())
 			}
-			p.group, p.future = g, g.members.Join(now, r)
+			if !s.reserveMembers(now, g, "JoinGroup", m.JoinGrowth(r)) {
+				return epoch.ErrBudget
+			}
+			p.group, p.future = g, m.Join(now, r)
 			return nil
 		})
 	}
@@ -65,11 +70,11 @@ func (c *Coordinator) Join(now time.Time, name string, r *classic.JoinRequest) *
 func (c *Coordinator) Sync(now time.Time, name string, r *classic.SyncRequest) *Pending[classic.SyncResult] {
 	s := c.shard.Load()
 	p := &Pending[classic.SyncResult]{shard: s}
-	err := s.updateAsMember(now, name, func(g *group) error {
-		if !s.reserve(now, g, memberAccount, "SyncGroup", g.members.SyncGrowth(r)) {
+	err := s.updateAsMember(now, name, func(g *group, m *classic.Group) error {
+		if !s.reserve(now, g, memberAccount, "SyncGroup", m.SyncGrowth(r)) {
 			return errAssignmentBudget
 		}
-		p.group, p.future = g, g.members.Sync(now, r)
+		p.group, p.future = g, m.Sync(now, r)
 		return nil
 	})
 	if err != nil {
@@ -81,14 +86,14 @@ func (c *Coordinator) Sync(now time.Time, name string, r *classic.SyncRequest) *
 // Heartbeat handles Heartbeat. It neither writes nor returns durable state, so
 // it does not wait for the log.
 func (c *Coordinator) Heartbeat(now time.Time, name string, r *classic.HeartbeatRequest) error {
-	return c.shard.Load().updateAsMember(now, name, func(g *group) error { return g.members.Heartbeat(now, r) })
+	return c.shard.Load().updateAsMember(now, name, func(g *group, m *classic.Group) error { return m.Heartbeat(now, r) })
 }
 
 // Leave handles LeaveGroup. It returns one error, or nil, for each member.
 func (c *Coordinator) Leave(ctx context.Context, now time.Time, name string, leaving []classic.LeavingMember) (results []error, err error) {
 	s := c.shard.Load()
-	err = s.updateAsMember(now, name, func(g *group) error {
-		results = g.members.Leave(now, leaving)
+	err = s.updateAsMember(now, name, func(g *group, m *classic.Group) error {
+		results = m.Leave(now, leaving)
 		return nil
 	})
 	if kafka.CodeOf(err) == kafka.UnknownMemberID {
@@ -100,19 +105,29 @@ func (c *Coordinator) Leave(ctx context.Context, now time.Time, name string, lea
 	return results, s.waitAll(ctx)
 }
 
-// Describe handles DescribeGroups. A group that does not exist is Dead.
+// Describe handles DescribeGroups. A group that does not exist, or has another
+// type, is Dead.
 func (c *Coordinator) Describe(ctx context.Context, name string) (classic.Description, error) {
 	s := c.shard.Load()
 	d := classic.Description{State: classic.Dead}
 	g := s.find(name)
-	g.read(func() { d = g.members.Describe() })
+	g.read(func() {
+		if m, ok := g.classic(); ok {
+			d = m.Describe()
+		}
+	})
 	return d, s.waitAll(ctx)
 }
 
 // updateAsMember is update for a request that only a member can send.
-func (s *shard) updateAsMember(now time.Time, name string, f func(*group) error) error {
+func (s *shard) updateAsMember(now time.Time, name string, f func(*group, *classic.Group) error) error {
 	if name == "" {
 		return errInvalidGroup
 	}
-	return s.update(now, name, classic.ErrUnknownMember, f)
+	return s.update(now, name, classic.ErrUnknownMember, func(g *group) error {
+		if m, ok := g.classic(); ok {
+			return f(g, m)
+		}
+		return classic.ErrUnknownMember
+	})
 }

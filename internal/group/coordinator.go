@@ -7,7 +7,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"kaasd/internal/group/classic"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 )
@@ -25,6 +24,8 @@ type Coordinator struct {
 	log    storage.Log
 	logger *zap.Logger
 	shard  atomic.Pointer[shard] // never nil; replaced after a failure
+
+	lostWrites atomic.Bool // a power failure may have erased whole groups
 }
 
 // Open loads the groups from log. The caller must then call Run or Close.
@@ -75,7 +76,7 @@ func (c *Coordinator) List(ctx context.Context) ([]Listing, error) {
 	for _, g := range s.all() {
 		g.read(func() {
 			summary := g.members.Summary()
-			list = append(list, Listing{Name: g.name, Type: classic.Type, ProtocolType: summary.ProtocolType, State: summary.State.String()})
+			list = append(list, Listing{Name: g.name, Type: g.members.Type(), ProtocolType: summary.ProtocolType, State: summary.State})
 		})
 	}
 	if err := s.waitAll(ctx); err != nil {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"kaasd/internal/fatal"
-	"kaasd/internal/group/classic"
 )
 
 // group combines a membership state machine with the group's offsets.
@@ -13,7 +12,10 @@ type group struct {
 	name string
 
 	mu             sync.Mutex
-	members        *classic.Group
+	members        machine
+	unsaved        bool           // the log needs the whole state of members
+	saved          int64          // log offset after the last record of members
+	pauses         map[string]int // muted connections by member ID
 	offsets        offsets
 	pending        pendingOffsets
 	charged        [numAccounts]int64 // bytes charged to each memory account
@@ -36,6 +38,12 @@ func (g *group) read(f func()) {
 	if !g.removed {
 		f()
 	}
+}
+
+// established reports whether the group's membership has anything to persist.
+func (g *group) established() bool {
+	m, isClassic := g.classic()
+	return !isClassic || m.Established()
 }
 
 // unused reports whether the group has neither members nor offsets.

@@ -31,7 +31,6 @@ func (k accountKind) String() string { return [numAccounts]string{"members", "of
 
 // Clients treat these codes as fatal, so they do not retry in a tight loop.
 var (
-	errMemberBudget = kafka.Errorf(kafka.GroupMaxSizeReached, "the memory budget for groups is exhausted (memory.limit)")
 	// GroupMaxSizeReached does not apply to a sync, whose sender is already a member.
 	errAssignmentBudget = kafka.Errorf(kafka.MessageTooLarge, "the assignments exceed the memory budget for group members (memory.limit)")
 	errOffsetBudget     = kafka.Errorf(kafka.InvalidCommitOffsetSize, "the memory budget for committed offsets is exhausted (memory.limit)")
@@ -105,11 +104,11 @@ func (s *shard) reserve(now time.Time, g *group, kind accountKind, request strin
 	return false
 }
 
-// reserveJoin reserves a join's growth. A new group must also fit in the offset
+// reserveMembers reserves a machine's growth. A new group must also fit in the offset
 // account, because it remains after its members leave.
-func (s *shard) reserveJoin(now time.Time, g *group, growth int64) bool {
-	return s.reserve(now, g, memberAccount, "JoinGroup", g.withOverhead(memberAccount, growth)) &&
-		(g.charged[offsetAccount] > 0 || s.reserve(now, g, offsetAccount, "JoinGroup", g.overhead()))
+func (s *shard) reserveMembers(now time.Time, g *group, request string, growth int64) bool {
+	return s.reserve(now, g, memberAccount, request, g.withOverhead(memberAccount, growth)) &&
+		(g.charged[offsetAccount] > 0 || s.reserve(now, g, offsetAccount, request, g.overhead()))
 }
 
 // sizes returns the bytes that the group uses in each account.
@@ -117,7 +116,7 @@ func (g *group) sizes() (sizes [numAccounts]int64) {
 	if n := g.members.Size(); n > 0 {
 		sizes[memberAccount] = n + g.overhead()
 	}
-	if g.members.Established() || g.hasOffsets() {
+	if g.established() || g.hasOffsets() {
 		sizes[offsetAccount] = g.offsets.bytes + g.pending.size() + g.overhead()
 	}
 	return sizes

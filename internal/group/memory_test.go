@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/group/classic"
+	"kaasd/internal/group/epoch"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
 	"kaasd/internal/storage/vfs"
@@ -30,7 +31,7 @@ func recountMembers(g *group) int64 {
 // recountOffsets computes a group's share of the offset account from scratch.
 func recountOffsets(g *group) (bytes int64) {
 	topics := g.offsets.topics()
-	if len(topics) == 0 && !g.members.Established() {
+	if len(topics) == 0 && !g.established() {
 		return 0
 	}
 	bytes = groupOverhead + int64(len(g.name))
@@ -88,7 +89,7 @@ func TestAccountsMatchState(t *testing.T) {
 					sim.check()
 				}
 			}
-			for _, err := range []error{errMemberBudget, errAssignmentBudget, errOffsetBudget} {
+			for _, err := range []error{epoch.ErrBudget, errAssignmentBudget, errOffsetBudget} {
 				if sim.rejected[err] == 0 {
 					t.Errorf("no request failed with %v", err)
 				}
@@ -132,7 +133,7 @@ func (sim *simulation) step() {
 	case 12, 13, 14:
 		r := &CommitRequest{MemberID: id, InstanceID: sim.member(name, id).InstanceID, Generation: -1, Topics: sim.topics()}
 		if g := sim.c.shard.Load().find(name); g != nil {
-			r.Generation = g.members.Snapshot().Generation
+			r.Generation = g.members.(classicMachine).Snapshot().Generation
 		}
 		if sim.rnd.IntN(2) == 0 {
 			r.MemberID, r.InstanceID, r.Generation = "", "", -1
@@ -175,9 +176,9 @@ func (sim *simulation) sync(name string) {
 	if g == nil {
 		return
 	}
-	r := &classic.SyncRequest{MemberID: g.members.Snapshot().Leader, Generation: g.members.Snapshot().Generation, Assignments: map[string][]byte{"unknown": sim.bytes(500)}}
-	r.InstanceID = sim.member(name, g.members.Snapshot().Leader).InstanceID
-	for _, m := range g.members.Describe().Members {
+	r := &classic.SyncRequest{MemberID: g.members.(classicMachine).Snapshot().Leader, Generation: g.members.(classicMachine).Snapshot().Generation, Assignments: map[string][]byte{"unknown": sim.bytes(500)}}
+	r.InstanceID = sim.member(name, g.members.(classicMachine).Snapshot().Leader).InstanceID
+	for _, m := range g.members.(classicMachine).Describe().Members {
 		r.Assignments[m.ID] = sim.bytes(2000)
 	}
 	f := sim.c.Sync(sim.now, name, r)

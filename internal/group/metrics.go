@@ -83,9 +83,9 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 	// Sum by label: truncation can also give several groups the same one.
 	members, rebalances, states := map[string]int64{}, map[string]int64{}, map[[2]string]int64{}
 	for _, s := range samples {
-		members[s.label] += s.members
-		rebalances[s.label] += s.rebalances
-		states[[2]string{s.label, s.state}]++
+		members[s.label] += int64(s.Members)
+		rebalances[s.label] += s.Rebalances
+		states[[2]string{s.label, s.State}]++
 	}
 	for label, n := range members {
 		out <- gauge(membersDesc, n, label)
@@ -105,16 +105,9 @@ func gauge(desc *prometheus.Desc, value int64, labels ...string) prometheus.Metr
 
 // sample is one group at the time of a scrape.
 type sample struct {
-	label, state        string
-	members, rebalances int64
-	topics              []topicLag
-	hasLag              bool
-	lastCommit          int64 // Unix ms
-}
-
-type topicLag struct {
-	topic string
-	lag   int64
+	Status
+	label  string
+	hasLag bool
 }
 
 // byPriority orders groups by their claim to a series: groups with members, then
@@ -123,12 +116,12 @@ type topicLag struct {
 func byPriority(a, b sample) int {
 	rank := func(s *sample) (class int, lastCommit int64) {
 		switch {
-		case s.members > 0:
+		case s.Members > 0:
 			return 0, 0
 		case s.hasLag:
-			return 1, s.lastCommit
+			return 1, s.LastCommit
 		}
-		return 2, s.lastCommit
+		return 2, s.LastCommit
 	}
 	classA, commitA := rank(&a)
 	classB, commitB := rank(&b)
@@ -141,18 +134,18 @@ func (m *Metrics) lagSeries(samples []sample) map[[2]string]int64 {
 	series, free := map[[2]string]int64{}, m.maxSeries
 	for _, lagging := range []bool{true, false} {
 		for _, s := range samples {
-			for _, t := range s.topics {
-				if (t.lag > 0) != lagging {
+			for _, t := range s.Topics {
+				if (t.Lag > 0) != lagging {
 					continue
 				}
 				labels := [2]string{kafka.OtherLabel, kafka.OtherLabel}
 				if free > 0 && s.label != kafka.OtherLabel {
 					// Topic names are bounded ASCII, and the group label already
 					// keeps a topic named _other apart from the overflow series.
-					labels = [2]string{s.label, t.topic}
+					labels = [2]string{s.label, t.Topic}
 					free--
 				}
-				series[labels] += t.lag
+				series[labels] += t.Lag
 			}
 		}
 	}
@@ -164,26 +157,10 @@ func (m *Metrics) sampleAll() (samples []sample) {
 	coordinators := slices.Clone(m.coordinators)
 	m.mu.Unlock()
 	for _, c := range coordinators {
-		for _, g := range c.shard.Load().all() {
-			g.read(func() { samples = append(samples, m.sample(g)) })
+		for _, s := range c.Statuses(m.offsetsOf) {
+			hasLag := slices.ContainsFunc(s.Topics, func(t TopicLag) bool { return t.Lag > 0 })
+			samples = append(samples, sample{Status: s, label: kafka.Label(s.Name), hasLag: hasLag})
 		}
 	}
 	return samples
-}
-
-func (m *Metrics) sample(g *group) sample {
-	summary := g.members.Summary()
-	s := sample{label: kafka.Label(g.name), state: summary.State.String(), members: int64(summary.Members), rebalances: summary.Rebalances}
-	for _, t := range g.offsets.byName() {
-		var lag int64
-		for partition, c := range t.partitions {
-			s.lastCommit = max(s.lastCommit, c.At)
-			if log, ok := m.offsetsOf(t.id, partition); ok {
-				lag += max(log.HighWatermark-max(c.Offset, log.Start), 0) // deleted records are not lag
-			}
-		}
-		s.topics = append(s.topics, topicLag{t.name, lag})
-		s.hasLag = s.hasLag || lag > 0
-	}
-	return s
 }

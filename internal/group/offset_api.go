@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"kaasd/internal/group/epoch"
 	"kaasd/internal/kafka"
 )
 
@@ -16,8 +17,8 @@ var (
 type CommitRequest struct {
 	MemberID, InstanceID string
 	Generation           int32 // negative for a client that is not a member
-	// SupportsNotFound is set if the client understands GroupIDNotFound. Older
-	// clients get IllegalGeneration.
+	// SupportsNotFound is set if the client understands GroupIDNotFound and
+	// StaleMemberEpoch. Older clients get IllegalGeneration.
 	SupportsNotFound bool
 	Topics           []Topic
 }
@@ -34,12 +35,28 @@ func (r *CommitRequest) ifMissing() error {
 	return errNoGroupLegacy
 }
 
+// describe returns the request in the form that state machines check.
+func (r *CommitRequest) describe(transactional bool) epoch.Commit {
+	topics := r.Topics
+	partitions := func(yield func(string, epoch.Unit) bool) {
+		for _, t := range topics {
+			for _, p := range t.Partitions {
+				if !yield(t.Name, epoch.Unit{Resource: epoch.Resource{Topic: t.ID}, Partition: p.Partition}) {
+					return
+				}
+			}
+		}
+	}
+	return epoch.Commit{MemberID: r.MemberID, InstanceID: r.InstanceID, Epoch: r.Generation,
+		Transactional: transactional, Legacy: !r.SupportsNotFound, Partitions: partitions}
+}
+
 // Commit stores offsets atomically. A commit by a non-member creates the group.
 func (c *Coordinator) Commit(ctx context.Context, now time.Time, name string, r *CommitRequest) error {
 	s := c.shard.Load()
 	var next int64
 	err := s.update(now, name, r.ifMissing(), func(g *group) (err error) {
-		if err := g.members.AdmitCommit(now, r.MemberID, r.InstanceID, r.Generation); err != nil || len(r.Topics) == 0 {
+		if err := g.members.AdmitCommit(now, r.describe(false)); err != nil || len(r.Topics) == 0 {
 			return err
 		}
 		if !s.reserve(now, g, offsetAccount, "OffsetCommit", g.withOverhead(offsetAccount, g.offsets.growth(r.Topics))) {
@@ -57,6 +74,14 @@ func (c *Coordinator) Commit(ctx context.Context, now time.Time, name string, r 
 		return err
 	}
 	return s.wait(ctx, next)
+}
+
+// AdmitFetch checks the member of an OffsetFetch request. A client that is not a
+// member has no ID and a negative epoch.
+func (c *Coordinator) AdmitFetch(name, memberID string, memberEpoch int32) (err error) {
+	g := c.shard.Load().find(name)
+	g.read(func() { err = g.members.AdmitFetch(memberID, memberEpoch) })
+	return err
 }
 
 // FetchOffsets fills in the committed offset of each partition in topics, or -1
@@ -178,7 +203,7 @@ func (s *shard) expireOffsets(now time.Time) {
 	for _, g := range s.all() {
 		s.apply(now, g, func() {
 			err := s.dropOffsets(now, g, g.expiredOffsets(now, s.opts.Retention))
-			if err == nil && g.unused() && g.members.Established() {
+			if err == nil && g.unused() && g.established() {
 				err = s.deleteGroup(now, g)
 			}
 			if err != nil {

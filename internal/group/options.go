@@ -8,6 +8,7 @@ import (
 	"kaasd/internal/group/classic"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
+	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
 )
 
@@ -41,6 +42,10 @@ type Options struct {
 	// SnapshotSlack is how many bytes the log may hold beyond twice its last
 	// snapshot.
 	SnapshotSlack int64
+
+	// Metadata returns the current topics and group configs. Classic groups do not
+	// need it.
+	Metadata func() *metadata.Image
 
 	Memory  *Memory  // required
 	Metrics *Metrics // nil exports nothing

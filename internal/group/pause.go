@@ -29,14 +29,19 @@ func (c *Coordinator) PauseSession(now time.Time, name, memberID string, throttl
 			return
 		}
 		pause = &SessionPause{shard: s, group: g, memberID: m.ID}
-		if throttle <= m.SessionTimeout || g.warnedThrottle {
+		if g.pauses == nil {
+			g.pauses = map[string]int{}
+		}
+		g.pauses[m.ID]++
+		timeout := time.Duration(m.SessionMs) * time.Millisecond
+		if throttle <= timeout || g.warnedThrottle {
 			return
 		}
 		if _, ok := s.logLimiter.Allow("throttle", "", now); ok {
 			g.warnedThrottle = true
 			s.logger.Warn("throttle is longer than the session timeout of a group member; it stays in the group, but its client may time out (raise the quota)",
-				zap.String("group", g.name), zap.String("member", m.ID), zap.String("client_id", m.ClientID), zap.String("host", m.ClientHost),
-				zap.Duration("throttle", throttle), zap.Duration("session.timeout", m.SessionTimeout))
+				zap.String("group", g.name), zap.String("member", m.ID), zap.String("client_id", m.ClientID), zap.String("host", m.Host),
+				zap.Duration("throttle", throttle), zap.Duration("session.timeout", timeout))
 		}
 	})
 	return pause
@@ -44,5 +49,11 @@ func (c *Coordinator) PauseSession(now time.Time, name, memberID string, throttl
 
 // Resume ends the pause. It must be called exactly once.
 func (p *SessionPause) Resume(now time.Time) {
-	p.shard.apply(now, p.group, func() { p.group.members.ResumeSession(now, p.memberID) })
+	g := p.group
+	p.shard.apply(now, g, func() {
+		if g.pauses[p.memberID]--; g.pauses[p.memberID] == 0 {
+			delete(g.pauses, p.memberID)
+		}
+		g.members.ResumeSession(now, p.memberID)
+	})
 }

@@ -140,6 +140,8 @@ func decode(kind, value []byte, commit *offsetsCommitted) (change, error) {
 		c = new(transactionEnded)
 	case "MembersChanged":
 		c = new(membersChanged)
+	case "StateChanged":
+		c = new(stateChanged)
 	case "GroupDeleted":
 		c = new(groupDeleted)
 	case "Rewritten":

@@ -133,13 +133,13 @@ func TestRecordFormat(t *testing.T) {
 }
 
 func TestSnapshotSplitsLargeGroup(t *testing.T) {
-	g := &group{name: "g", members: classic.New(nil, nil, time.Now())}
+	g := &group{name: "g"}
 	for topic := range byte(3) {
 		for p := range int32(1700) {
 			g.offsets.put(offset(topic, p, int64(p)))
 		}
 	}
-	again := &group{name: "g", members: classic.New(nil, nil, time.Now())}
+	again := &group{name: "g"}
 	var sizes []int
 	for c := range g.records() {
 		b, err := encode(c)

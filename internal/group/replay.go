@@ -55,7 +55,9 @@ func (s *shard) replayRecord(now time.Time, r record.Record, scratch *offsetsCom
 	case *transactionEnded:
 		s.findOrCreate(now, c.Group).endPending(c)
 	case *membersChanged:
-		s.findOrCreate(now, c.Group).members.Restore(&c.Snapshot, now)
+		s.findOrCreate(now, c.Group).members = s.restoreClassic(now, &c.Snapshot)
+	case *stateChanged:
+		return s.findOrCreate(now, c.Group).replayState(now, c)
 	case *groupDeleted:
 		delete(s.groups, c.Group)
 	}

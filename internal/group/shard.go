@@ -8,11 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/google/uuid"
 	"go.uber.org/zap"
 
 	"kaasd/internal/fatal"
-	"kaasd/internal/group/classic"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
 	"kaasd/internal/storage/statelog"
@@ -50,7 +48,7 @@ func (s *shard) findOrCreate(now time.Time, name string) *group {
 	defer s.mu.Unlock()
 	g := s.groups[name]
 	if g == nil {
-		g = &group{name: name, members: classic.New(&s.opts.Classic, uuid.NewString, now)}
+		g = &group{name: name, members: s.newClassic(now)}
 		s.groups[name] = g
 	}
 	return g
@@ -103,12 +101,10 @@ func (s *shard) apply(now time.Time, g *group, f func()) bool {
 // reconcile brings the log, the memory accounts and the timers up to date with
 // a locked group. It removes a group that never had anything to persist.
 func (s *shard) reconcile(now time.Time, g *group) {
-	if g.members.TakeDirty() {
-		if _, err := s.append(now, g.membersRecord()); err != nil {
-			s.logError(now, "cannot persist group membership; members must rejoin after a restart", g, err)
-		}
+	if err := s.saveMembers(now, g); err != nil {
+		s.logError(now, "cannot persist group membership; members must rejoin after a restart", g, err)
 	}
-	if g.unused() && !g.members.Established() {
+	if g.unused() && !g.established() {
 		s.remove(g)
 		return
 	}
@@ -119,7 +115,9 @@ func (s *shard) reconcile(now time.Time, g *group) {
 // remove drops a locked group from memory.
 func (s *shard) remove(g *group) {
 	g.removed = true
-	g.members.Close(errUnavailable)
+	if m, ok := g.classic(); ok {
+		m.Close(errUnavailable)
+	}
 	s.opts.Memory.charge(g, [numAccounts]int64{})
 	s.timers.set(g, time.Time{})
 	s.mu.Lock()

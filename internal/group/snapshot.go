@@ -43,6 +43,10 @@ func (s *shard) snapshot(ctx context.Context) error {
 }
 
 func (s *shard) appendGroup(g *group) error {
+	g.unsaved = g.established()
+	if err := s.saveMembers(time.Now(), g); err != nil {
+		return err
+	}
 	for c := range g.records() {
 		if _, err := s.append(time.Now(), c); err != nil {
 			return err
@@ -51,16 +55,9 @@ func (s *shard) appendGroup(g *group) error {
 	return nil
 }
 
-func (g *group) membersRecord() *membersChanged {
-	return &membersChanged{Group: g.name, Snapshot: g.members.Snapshot()}
-}
-
-// records yields the records that rebuild the group.
+// records yields the records that rebuild the group's offsets.
 func (g *group) records() iter.Seq[change] {
 	return func(yield func(change) bool) {
-		if g.members.Established() && !yield(g.membersRecord()) {
-			return
-		}
 		for id, txn := range g.pending {
 			p := kafka.Producer{ID: id, Epoch: txn.epoch}
 			if !yield(&offsetsPending{Group: g.name, Producer: p, First: txn.first, Topics: txn.offsets.topics()}) {

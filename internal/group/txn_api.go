@@ -29,7 +29,7 @@ func (c *Coordinator) CommitPending(ctx context.Context, now time.Time, name str
 		if !s.guards.valid(key, guard) {
 			return errTxnEnding
 		}
-		if err := g.members.AdmitTxnCommit(r.MemberID, r.InstanceID, r.Generation); err != nil {
+		if err := g.members.AdmitCommit(now, r.describe(true)); err != nil {
 			return err
 		}
 		if !s.reserve(now, g, offsetAccount, "TxnOffsetCommit", g.withOverhead(offsetAccount, g.pending.growth(p.ID, r.Topics))) {

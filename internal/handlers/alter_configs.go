@@ -109,7 +109,7 @@ func (c *call) checkConfigEdits(edits []configEdit) []error {
 
 func (c *call) authorizeConfigEdit(r configResource) error {
 	switch r.kind {
-	case configTopic, configBroker:
+	case configTopic, configBroker, configGroup:
 	default:
 		return errUnsupportedResource(r.kind)
 	}

@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"strconv"
+	"unicode/utf8"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
@@ -36,8 +37,11 @@ func (r configResource) acl() kafka.Resource {
 
 // property returns the definition of one of the resource's configs.
 func (r configResource) property(m *metadata.Image, name string) (*metadata.Property, bool) {
-	if r.kind == configTopic {
+	switch r.kind {
+	case configTopic:
 		return metadata.TopicProperty(name)
+	case configGroup:
+		return metadata.GroupProperty(name)
 	}
 	return m.BrokerProperty(name)
 }
@@ -61,23 +65,33 @@ func (h *Handlers) checkBroker(name string, allowDefault bool) error {
 	return nil
 }
 
+// checkConfigGroup checks the name of a group resource, which is stored as JSON.
+func checkConfigGroup(name string) error {
+	if name == "" || !utf8.ValidString(name) {
+		return kafka.Errorf(kafka.InvalidRequest, "group ID %q is empty or not valid UTF-8", name)
+	}
+	return nil
+}
+
 // unalterable holds the error messages for resource types that cannot be altered.
 var unalterable = map[int8]string{
 	configBrokerLogger:  "the log level can be changed only with IncrementalAlterConfigs or the log.level setting",
 	configClientMetrics: "client metrics subscriptions are not supported",
-	configGroup:         "per-group configs are not supported: use the broker's group.* properties",
 }
 
 func errUnsupportedResource(kind int8) error {
 	if why, known := unalterable[kind]; known {
 		return kafka.Errorf(kafka.InvalidRequest, "%s", why)
 	}
-	return kafka.Errorf(kafka.InvalidRequest, "unsupported config resource type %d: use 2 (topic) or 4 (broker)", kind)
+	return kafka.Errorf(kafka.InvalidRequest, "unsupported config resource type %d: use 2 (topic), 4 (broker) or 32 (group)", kind)
 }
 
 // overrides returns the dynamic configs of the resource.
 func (r configResource) overrides(m *metadata.Image) (map[string]string, error) {
-	if r.kind == configBroker {
+	switch r.kind {
+	case configGroup:
+		return m.GroupOverrides(r.name), checkConfigGroup(r.name)
+	case configBroker:
 		return m.BrokerOverrides(r.name), nil
 	}
 	t, ok := m.Topic(r.name)
@@ -89,7 +103,10 @@ func (r configResource) overrides(m *metadata.Image) (map[string]string, error) 
 
 // set returns the change that replaces all dynamic configs of the resource.
 func (r configResource) set(m *metadata.Image, configs map[string]string) metadata.Change {
-	if r.kind == configBroker {
+	switch r.kind {
+	case configGroup:
+		return metadata.GroupConfigsSet{Group: r.name, Configs: configs}
+	case configBroker:
 		return metadata.BrokerConfigsSet{Broker: r.name, Configs: configs}
 	}
 	t, _ := m.Topic(r.name)
@@ -107,14 +124,22 @@ func (r configResource) effectiveValue(m *metadata.Image, overrides map[string]s
 		return ""
 	case r.kind == configTopic:
 		return m.TopicValue(p.Name, nil)
+	case r.kind == configGroup:
+		return m.BrokerValue("group." + name)
 	}
 	return m.BrokerValue(name)
 }
 
 // parse validates and normalizes a config value.
 func (r configResource) parse(m *metadata.Image, name, value string) (string, error) {
-	if r.kind == configTopic {
+	switch r.kind {
+	case configTopic:
 		return metadata.ParseTopicConfig(name, value)
+	case configGroup:
+		if p, known := metadata.GroupProperty(name); known {
+			return p.Parse(value)
+		}
+		return "", kafka.Errorf(kafka.InvalidConfig, "%q is not a group config of this broker", name)
 	}
 	p, known := m.BrokerProperty(name)
 	if !known {
@@ -135,6 +160,8 @@ func (r configResource) String() string {
 	switch {
 	case r.kind == configTopic:
 		return "topic " + r.name
+	case r.kind == configGroup:
+		return "group " + r.name
 	case r.name == "":
 		return "all brokers"
 	}

@@ -68,7 +68,7 @@ func TestIncrementalAlterConfigs(t *testing.T) {
 		{"unknown topic, bad value", nil, resources{configOps(2, "x", "retention.ms=abc")}, []string{"40"}, "map[retention.ms:1000] map[] map[]"},
 		{"unknown topic, delete", nil, resources{configOps(2, "x", "-retention.ms")}, []string{"3"}, "map[retention.ms:1000] map[] map[]"},
 		{"other types", nil, resources{configOps(0, "a", "a=1"), configOps(1, "a", "a=1"), configOps(8, "1", "a=1"), configOps(16, "m", "a=1"), configOps(32, "g", "a=1"), configOps(99, "z", "a=1")},
-			[]string{"42", "42", "42", "42", "42", "42"}, "map[retention.ms:1000] map[] map[]"},
+			[]string{"42", "42", "42", "42", "40", "42"}, "map[retention.ms:1000] map[] map[]"},
 		{"broker", nil, resources{configOps(4, "1", "log.retention.ms=9"), configOps(4, "", "message.max.bytes=8")}, []string{"0", "0"}, "map[retention.ms:1000] map[log.retention.ms:9] map[message.max.bytes:8]"},
 		{"invalid broker requests", nil, resources{configOps(4, "99", "log.retention.ms=9"), configOps(4, "abc", "log.retention.ms=9"), configOps(4, "1", "node.id=2"), configOps(4, "", "log.segment.bytes=abc")},
 			[]string{"42", "42", "42", "42"}, "map[retention.ms:1000] map[] map[]"},

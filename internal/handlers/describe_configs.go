@@ -10,7 +10,7 @@ import (
 
 // DescribeConfigs (key 32, KIP-133, KIP-226, KIP-569): v1-4, flexible from v4.
 //
-// Differs from Kafka: groups and client metrics have no configs, and root is the only
+// Differs from Kafka: client metrics have no configs, and root is the only
 // logger.
 func (h *Handlers) describeConfigs(c *call, req *message.DescribeConfigsRequest) (*message.DescribeConfigsResponse, error) {
 	resources, err := distinct(req.Resources, func(requested *message.DescribeConfigsResource) configResource {
@@ -69,7 +69,12 @@ func (c *call) configsOf(r configResource) ([]metadata.Entry, error) {
 	switch r.kind {
 	case configTopic:
 		return c.topicConfigs(r.name)
-	case configClientMetrics, configGroup:
+	case configGroup:
+		if err := checkConfigGroup(r.name); err != nil {
+			return nil, err
+		}
+		return c.image.GroupConfigs(r.name), nil
+	case configClientMetrics:
 		return nil, nil
 	}
 	if err := c.h.checkBroker(r.name, r.kind == configBroker); err != nil {

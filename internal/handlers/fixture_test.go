@@ -174,13 +174,14 @@ func (r *fixture) open(s setup, log *zap.Logger) *metadata.Store {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	r.groups = r.openGroups(s, log)
+	r.groups = r.openGroups(s, meta, log)
 	return meta
 }
 
-func (r *fixture) openGroups(s setup, log *zap.Logger) *group.Coordinator {
+func (r *fixture) openGroups(s setup, meta *metadata.Store, log *zap.Logger) *group.Coordinator {
 	r.t.Helper()
 	o := group.DefaultOptions()
+	o.Metadata = meta.Image
 	o.Classic.InitialDelay = s.initialDelay
 	groupLog, err := r.store.Open(group.LogPartition, group.LogID, group.LogConfig(s.flush))
 	if err != nil {

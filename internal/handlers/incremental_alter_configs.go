@@ -20,7 +20,7 @@ const (
 // before the response is sent.
 //
 // Differs from Kafka: an unknown broker property is INVALID_CONFIG (Kafka stores it for
-// plugins). Groups and client metrics cannot be altered.
+// plugins). Client metrics cannot be altered.
 func (h *Handlers) incrementalAlterConfigs(c *call, req *message.IncrementalAlterConfigsRequest) (*message.IncrementalAlterConfigsResponse, error) {
 	if err := checkItemCount(len(req.Resources)); err != nil {
 		return nil, err

@@ -10,7 +10,7 @@ import (
 
 // ListConfigResources (key 74, KIP-714, KIP-1142): v0-1, always flexible.
 //
-// Differs from Kafka: groups and client metrics have no configs and are never listed. v0
+// Differs from Kafka: client metrics have no configs and are never listed. v0
 // lists only client metrics, so its result is empty.
 func (h *Handlers) listConfigResources(c *call, req *message.ListConfigResourcesRequest) (*message.ListConfigResourcesResponse, error) {
 	resp := &message.ListConfigResourcesResponse{ConfigResources: []message.ListConfigResourcesResponseResource{}}
@@ -26,6 +26,9 @@ func (h *Handlers) listConfigResources(c *call, req *message.ListConfigResources
 		if len(req.ResourceTypes) == 0 || slices.Contains(req.ResourceTypes, kind) {
 			resp.ConfigResources = append(resp.ConfigResources, message.ListConfigResourcesResponseResource{ResourceName: name, ResourceType: kind})
 		}
+	}
+	for _, name := range c.image.ConfiguredGroups() {
+		add(configGroup, name)
 	}
 	for _, id := range h.Cluster.Brokers() {
 		add(configBrokerLogger, strconv.Itoa(int(id)))

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"kaasd/internal/codec/message"
-	"kaasd/internal/group/classic"
 	"kaasd/internal/kafka"
 )
 
@@ -15,9 +14,6 @@ import (
 // case, and unknown values match nothing.
 func (h *Handlers) listGroups(c *call, req *message.ListGroupsRequest) (*message.ListGroupsResponse, error) {
 	resp := &message.ListGroupsResponse{Groups: []message.ListGroupsResponseGroup{}}
-	if !matchesFilter(req.TypesFilter, classic.Type) {
-		return resp, nil
-	}
 	const bytesPerGroup = 128
 	if err := c.reserve(h.Groups.Count()*bytesPerGroup, smallResponse); err != nil {
 		return nil, err
@@ -34,12 +30,13 @@ func (h *Handlers) listGroups(c *call, req *message.ListGroupsRequest) (*message
 		return nil, err
 	}
 	all := c.isAuthorized(kafka.OpDescribe, kafka.Cluster)
-	shown := map[string]bool{} // caches the filter result, because the filter can be long
+	shown := map[[2]string]bool{} // caches the filter result, because the filter can be long
 	for _, g := range groups {
-		if _, known := shown[g.State]; !known {
-			shown[g.State] = matchesFilter(req.StatesFilter, g.State)
+		kind := [2]string{g.Type, g.State}
+		if _, known := shown[kind]; !known {
+			shown[kind] = matchesFilter(req.TypesFilter, g.Type) && matchesFilter(req.StatesFilter, g.State)
 		}
-		if shown[g.State] && (all || c.isAuthorized(kafka.OpDescribe, kafka.GroupResource(g.Name))) {
+		if shown[kind] && (all || c.isAuthorized(kafka.OpDescribe, kafka.GroupResource(g.Name))) {
 			resp.Groups = append(resp.Groups, message.ListGroupsResponseGroup{
 				GroupID: g.Name, ProtocolType: g.ProtocolType, GroupState: g.State, GroupType: g.Type,
 			})

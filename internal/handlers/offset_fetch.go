@@ -11,9 +11,6 @@ import (
 // OffsetFetch (key 9, KIP-447, KIP-709): v1-10, flexible from v6, batched from v8, topic
 // IDs from v10. An unknown partition, or one without a committed offset, returns -1
 // without an error. An unknown topic ID is an error.
-//
-// Differs from Kafka: the member ID and epoch of v9 are ignored, because classic groups
-// do not use them.
 func (h *Handlers) offsetFetch(c *call, req *message.OffsetFetchRequest) (*message.OffsetFetchResponse, error) {
 	if err := deduplicateOffsetFetch(req); err != nil {
 		return nil, err
@@ -22,12 +19,12 @@ func (h *Handlers) offsetFetch(c *call, req *message.OffsetFetchRequest) (*messa
 		resp := &message.OffsetFetchResponse{Groups: make([]message.OffsetFetchResponseGroup, len(req.Groups))}
 		for i := range req.Groups {
 			g := &req.Groups[i]
-			topics, err := c.offsets(g.GroupID, g.Topics, req.RequireStable)
+			topics, err := c.offsets(g, req.RequireStable)
 			resp.Groups[i] = message.OffsetFetchResponseGroup{GroupID: g.GroupID, Topics: topics, ErrorCode: c.code(err)}
 		}
 		return resp, nil
 	}
-	topics, err := c.offsets(req.GroupID, req.Topics, req.RequireStable)
+	topics, err := c.offsets(&message.OffsetFetchGroup{GroupID: req.GroupID, MemberEpoch: -1, Topics: req.Topics}, req.RequireStable)
 	resp := &message.OffsetFetchResponse{Topics: topics, ErrorCode: c.code(err)}
 	if err != nil && c.header.Version < 2 { // v1 has no top-level error code
 		resp.Topics = failedOffsets(req.Topics, resp.ErrorCode)
@@ -85,10 +82,14 @@ func mergeGroups(groups []message.OffsetFetchGroup) []message.OffsetFetchGroup {
 	return kept
 }
 
-// offsets returns a group's committed offsets. If topics is nil, it covers all topics
+// offsets returns a group's committed offsets. If g.Topics is nil, it covers all topics
 // that the client may describe.
-func (c *call) offsets(name string, topics []message.OffsetFetchTopic, requireStable bool) ([]message.OffsetFetchResponseTopic, error) {
+func (c *call) offsets(g *message.OffsetFetchGroup, requireStable bool) ([]message.OffsetFetchResponseTopic, error) {
+	name, topics := g.GroupID, g.Topics
 	if err := c.authorize(kafka.OpDescribe, kafka.GroupResource(name)); err != nil {
+		return nil, err
+	}
+	if err := c.h.Groups.AdmitFetch(name, orEmpty(g.MemberID), g.MemberEpoch); err != nil {
 		return nil, err
 	}
 	if topics == nil {

@@ -37,6 +37,7 @@ type Budgets struct {
 	FetchSessions  int64 // incremental fetch sessions (KIP-227)
 	GroupMembers   int64 // member metadata and assignments of all groups
 	GroupOffsets   int64 // committed offsets of all groups
+	GroupConfigs   int64 // per-group configs
 	Producers      int64 // sequence state of idempotent producers
 	Transactions   int64 // transactional IDs and the partitions of their transactions
 	Cleaner        int64 // key maps and I/O buffers of log compaction
@@ -68,6 +69,7 @@ func NewBudgets(memoryLimit int64) Budgets {
 		{&b.FetchSessions, 256 << 10 * FetchSessionPartitionBytes},
 		{&b.GroupMembers, fraction(16, 16*mib, gib, 64*mib)},
 		{&b.GroupOffsets, fraction(8, 16*mib, gib, 128*mib)},
+		{&b.GroupConfigs, 4 * mib},
 		{&b.Producers, fraction(16, 16*mib, gib, 64*mib)},
 		{&b.Transactions, fraction(64, 16*mib, gib, 64*mib)},
 		{&b.Cleaner, fraction(8, mib, 128*mib, 128*mib)},

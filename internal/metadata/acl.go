@@ -86,7 +86,7 @@ func (f storedACL) bytes() int {
 	return entryOverhead[aclEntries] + len(f.Name) + len(f.Principal) + len(f.Host)
 }
 
-func (c ACLCreated) checkSize(m *Image) error {
+func (c ACLCreated) checkNew(m *Image) error {
 	if m.HasACL(c.acl()) {
 		return nil
 	}
@@ -101,7 +101,7 @@ func (c ACLCreated) checkSize(m *Image) error {
 	return nil
 }
 
-func (ACLDeleted) checkSize(*Image) error { return nil }
+func (ACLDeleted) checkNew(*Image) error { return nil }
 
 // HasACL reports whether a exists.
 func (m *Image) HasACL(a kafka.ACL) bool {

@@ -14,21 +14,26 @@ type entryKind int
 const (
 	scramEntries entryKind = iota
 	aclEntries
+	groupEntries
 	numEntryKinds
 )
 
 // entryOverhead is the estimated size of an entry's structs, map slots and ACL
 // index slots. Names and salts count in addition.
-var entryOverhead = [numEntryKinds]int{scramEntries: 512, aclEntries: 768}
+var entryOverhead = [numEntryKinds]int{scramEntries: 512, aclEntries: 768, groupEntries: 1024}
 
 // budgetErrors are format strings that take the budget and the entry overhead.
 var budgetErrors = [numEntryKinds]string{
 	scramEntries: "SCRAM credentials set through the API would exceed their memory budget of %d bytes (each takes %d plus its user name and salt): delete some, or move users to the credentials file",
 	aclEntries:   "ACLs would exceed their memory budget of %d bytes (each takes %d plus its names): delete some, or use prefixed or wildcard ACLs",
+	groupEntries: "group configs would exceed their memory budget of %d bytes (each group takes %d plus its ID and configs): delete some, or use the broker's group.* defaults",
 }
 
 func (o *Options) budget(kind entryKind) int {
-	if kind == scramEntries {
+	switch kind {
+	case groupEntries:
+		return int(cmp.Or(o.GroupConfigBudget, defaultBudgets.GroupConfigs))
+	case scramEntries:
 		return int(cmp.Or(o.SCRAMBudget, defaultBudgets.SCRAM))
 	}
 	return int(cmp.Or(o.ACLBudget, defaultBudgets.ACLs))
@@ -40,8 +45,8 @@ var defaultBudgets = limit.NewBudgets(0)
 type entryChange interface {
 	// growth returns the bytes that the change adds, which can be negative.
 	growth(m *Image) (kind entryKind, bytes int)
-	// checkSize rejects a new entry with an overlong field.
-	checkSize(m *Image) error
+	// checkNew applies the limits that replay does not, such as field lengths.
+	checkNew(m *Image) error
 }
 
 // checkBudget returns an error if the changes together would exceed a budget. Changes
@@ -53,7 +58,7 @@ func (m *Image) checkBudget(changes []Change) error {
 		if !counts {
 			continue
 		}
-		if err := e.checkSize(m); err != nil {
+		if err := e.checkNew(m); err != nil {
 			return err
 		}
 		kind, bytes := e.growth(m)

@@ -167,6 +167,7 @@ var decoders = map[string]func(r *strictDecoder, value []byte) (c Change, comple
 	ACLCreated{}.kind():             decodeAs[ACLCreated],
 	ACLDeleted{}.kind():             decodeAs[ACLDeleted],
 	FeatureLevelsSet{}.kind():       decodeAs[FeatureLevelsSet],
+	GroupConfigsSet{}.kind():        decodeAs[GroupConfigsSet],
 	QuotaSet{}.kind():               decodeAs[QuotaSet],
 }
 

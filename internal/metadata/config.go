@@ -161,7 +161,7 @@ func ListenerConnectionRate(listener string) *Property {
 }
 
 // allBrokerProperties is every broker property except the per-listener ones.
-var allBrokerProperties = sortedTable(BrokerProperties, InertBrokerProperties)
+var allBrokerProperties = sortedTable(BrokerProperties, GroupBrokerProperties, InertBrokerProperties)
 
 // propertiesWith returns the property table of a broker with these listeners.
 func propertiesWith(listeners []string) []*Property {

@@ -1,4 +1,4 @@
-// Package metadata stores every administrative change: topics, topic and broker
+// Package metadata stores every administrative change: topics, topic, group and broker
 // configs, quota overrides, SCRAM credentials, ACLs and reserved producer IDs.
 // It also defines the tables of Kafka configs (config.go).
 //

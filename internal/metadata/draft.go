@@ -17,6 +17,7 @@ func (m *Image) edit() *Draft {
 	d := &Draft{Image: *m}
 	d.byName, d.byID, d.byFolded = m.byName.edit(), m.byID.edit(), m.byFolded.edit()
 	d.scrams, d.acls, d.quotas = m.scrams.edit(), m.acls.edit(), m.quotas.edit()
+	d.groups = m.groups.edit()
 	return d
 }
 
@@ -65,6 +66,7 @@ func (d *Draft) put(t *Topic) {
 		d.topics = slices.Insert(d.topics, i, t)
 	}
 	d.partitions += int(t.Partitions)
+	d.topicsVersion++
 	d.byName.put(t.Name, t)
 	d.byID.put(t.ID, t)
 	d.byFolded.put(folded(t.Name), t)
@@ -75,6 +77,7 @@ func (d *Draft) remove(t *Topic) {
 		d.topics = slices.Delete(d.topics, i, i+1)
 	}
 	d.partitions -= int(t.Partitions)
+	d.topicsVersion++
 	d.byName.remove(t.Name)
 	d.byID.remove(t.ID)
 	d.byFolded.remove(folded(t.Name))
@@ -89,6 +92,9 @@ func (d *Draft) setBroker(name string, configs map[string]string) {
 	brokers[name] = configs
 	d.brokers = brokers
 	d.resolve()
+	for _, group := range d.ConfiguredGroups() {
+		d.putGroup(group, d.GroupOverrides(group))
+	}
 	for _, t := range slices.Clone(d.topics) {
 		fresh := *t
 		d.put(&fresh)

@@ -25,6 +25,9 @@ type Image struct {
 	scrams        cowMap[scramKey, *kafka.ScramCredential]
 	acls          cowMap[kafka.ACL, struct{}]
 	quotas        cowMap[kafka.Entity, *packedQuota]
+	groups        cowMap[string, configuredGroup]
+	groupDefaults *GroupConfig                 // for groups without overrides
+	topicsVersion int                          // incremented by each topic change
 	aclsVersion   int                          // incremented by each ACL change
 	scramVersion  int                          // incremented by each SCRAM change
 	usage         [numEntryKinds]int           // bytes charged to each memory budget
@@ -47,6 +50,7 @@ func newImage(opts *Options) *Image {
 		opts: opts, byName: newCOWMap[string, *Topic](hashName), byID: newCOWMap[kafka.TopicID, *Topic](hashID),
 		byFolded: newCOWMap[string, *Topic](hashName), scrams: newCOWMap[scramKey, *kafka.ScramCredential](scramKey.hash),
 		acls: newCOWMap[kafka.ACL, struct{}](hashACL), quotas: newCOWMap[kafka.Entity, *packedQuota](hashEntity),
+		groups: newCOWMap[string, configuredGroup](hashName),
 	}
 	m.resolve()
 	return m
@@ -56,6 +60,7 @@ func newImage(opts *Options) *Image {
 func (m *Image) resolve() {
 	m.Broker = m.brokerSettings()
 	m.topicDefaults = m.topicSettings(nil)
+	m.groupDefaults = m.resolveGroup(nil)
 }
 
 // Topic finds a topic by name.
@@ -66,6 +71,10 @@ func (m *Image) TopicByID(id kafka.TopicID) (*Topic, bool) { return m.byID.get(i
 
 // Topics returns all topics, sorted by name. The slice must not be modified.
 func (m *Image) Topics() []*Topic { return m.topics }
+
+// TopicsVersion is positive and rises whenever a topic or an ACL changes. It is not
+// comparable across restarts.
+func (m *Image) TopicsVersion() int { return 1 + m.topicsVersion + m.aclsVersion }
 
 // DeletedTopics returns the topics of m whose IDs are missing from next.
 func (m *Image) DeletedTopics(next *Image) []*Topic {

@@ -12,5 +12,7 @@ func (s *Store) register(reg prometheus.Registerer) {
 			func() float64 { return float64(len(s.Image().Topics())) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "kaasd_partitions", Help: "Number of partitions across all topics."},
 			func() float64 { return float64(s.Image().Partitions()) }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "kaasd_group_config_memory_bytes", Help: "Memory used by group configs."},
+			func() float64 { return float64(s.Image().usage[groupEntries]) }),
 	)
 }

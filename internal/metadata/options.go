@@ -47,6 +47,8 @@ type Options struct {
 	// SCRAMBudget and ACLBudget limit the memory of SCRAM credentials and ACLs,
 	// in bytes. Zero selects the default from package limit.
 	SCRAMBudget, ACLBudget int64
+	// GroupConfigBudget does the same for group configs.
+	GroupConfigBudget int64
 	// RepeatPlans makes Store.Update run every plan twice, so that tests can
 	// check that their plans are repeatable.
 	RepeatPlans bool

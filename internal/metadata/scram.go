@@ -80,7 +80,7 @@ func (m *Image) scramBytes(key scramKey) int {
 	return entryOverhead[scramEntries] + len(key.user) + len(c.Salt)
 }
 
-func (c ScramCredentialSet) checkSize(m *Image) error {
+func (c ScramCredentialSet) checkNew(m *Image) error {
 	switch old, there := m.scrams.get(scramKey{string(c.User), c.Mechanism}); {
 	case !there && len(c.User) > kafka.MaxName:
 		return kafka.Errorf(kafka.UnacceptableCredential, "the user name %.64q~ has %d bytes; the maximum is %d", string(c.User), len(c.User), kafka.MaxName)
@@ -90,7 +90,7 @@ func (c ScramCredentialSet) checkSize(m *Image) error {
 	return nil
 }
 
-func (ScramCredentialRemoved) checkSize(*Image) error { return nil }
+func (ScramCredentialRemoved) checkNew(*Image) error { return nil }
 
 // scramKey identifies a credential. A user can have one per mechanism.
 type scramKey struct {

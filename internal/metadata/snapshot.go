@@ -41,6 +41,9 @@ func (m *Image) snapshotChanges() []Change {
 	for _, t := range m.topics {
 		changes = append(changes, TopicCreated{Name: t.Name, ID: t.ID, Partitions: t.Partitions, Configs: t.Configs})
 	}
+	for name, g := range m.groups.all() {
+		changes = append(changes, GroupConfigsSet{Group: name, Configs: g.overrides})
+	}
 	for key, c := range m.scrams.all() {
 		changes = append(changes, NewScramCredentialSet(key.user, *c))
 	}

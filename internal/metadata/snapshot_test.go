@@ -74,6 +74,9 @@ var anyChange = map[string]func(*rand.Rand, *Image) Change{
 	"BrokerConfigsSet": func(r *rand.Rand, _ *Image) Change {
 		return BrokerConfigsSet{Broker: pick(r, []string{"", "1", "2"}), Configs: anyConfigs(r, "message.max.bytes")}
 	},
+	"GroupConfigsSet": func(r *rand.Rand, _ *Image) Change {
+		return GroupConfigsSet{Group: pick(r, []string{"a", "b"}), Configs: anyConfigs(r, "consumer.assignment.interval.ms")}
+	},
 	"ProducerIDsReserved": func(r *rand.Rand, m *Image) Change {
 		return ProducerIDsReserved{Next: m.NextProducerID + r.Int64N(1<<40)}
 	},
@@ -112,9 +115,9 @@ var anyChange = map[string]func(*rand.Rand, *Image) Change{
 
 // sameImage compares images, ignoring their version counters.
 var sameImage = cmp.Options{
-	cmp.AllowUnexported(Image{}, packedQuota{}, quotaValue{}), cmpopts.IgnoreFields(Image{}, "opts", "aclsVersion", "scramVersion"), cmpopts.EquateEmpty(), cmpopts.EquateComparable(netip.Addr{}),
+	cmp.AllowUnexported(Image{}, packedQuota{}, quotaValue{}), cmpopts.IgnoreFields(Image{}, "opts", "aclsVersion", "scramVersion", "topicsVersion"), cmpopts.EquateEmpty(), cmpopts.EquateComparable(netip.Addr{}),
 	asMap[string, *Topic](), asMap[kafka.TopicID, *Topic](), asMap[scramKey, *kafka.ScramCredential](), asMap[kafka.ACL, struct{}](), asMap[kafka.Entity, *packedQuota](),
-	cmpopts.EquateComparable(scramKey{}),
+	cmpopts.EquateComparable(scramKey{}), asMap[string, configuredGroup](), cmp.AllowUnexported(configuredGroup{}),
 }
 
 func asMap[K comparable, V any]() cmp.Option {

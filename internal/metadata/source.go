@@ -18,6 +18,7 @@ const (
 	FromStatic        Source = 4 // static broker config
 	FromDefault       Source = 5
 	FromLogger        Source = 6 // dynamic logger level
+	FromGroup         Source = 8 // dynamic group config
 )
 
 // Value is a config value and its source.

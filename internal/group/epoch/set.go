@@ -1,0 +1,98 @@
+package epoch
+
+import (
+	"bytes"
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+
+	"kaasd/internal/kafka"
+)
+
+// Role determines who else can hold a partition at the same time.
+type Role int8
+
+// The roles. Their values are part of the disk format.
+const (
+	Active  Role = iota // one member of the group
+	Standby             // one member of each process that lacks the active task
+	Shared              // any number of members
+)
+
+// Resource is a topic, or a subtopology of a streams group, in one role.
+type Resource struct {
+	Subtopology string
+	Topic       kafka.TopicID
+	Role        Role
+}
+
+// Unit is what members are assigned: a topic partition or a Streams task.
+type Unit struct {
+	Resource
+	Partition int32
+}
+
+func compareUnits(a, b Unit) int {
+	if a.Resource == b.Resource {
+		return cmp.Compare(a.Partition, b.Partition)
+	}
+	return cmp.Or(cmp.Compare(a.Role, b.Role), strings.Compare(a.Subtopology, b.Subtopology), bytes.Compare(a.Topic[:], b.Topic[:]))
+}
+
+// AppendUnits appends one unit for each of the partitions.
+func AppendUnits(units []Unit, r Resource, partitions ...int32) []Unit {
+	for _, p := range partitions {
+		units = append(units, Unit{r, p})
+	}
+	return units
+}
+
+// Set is an immutable, sorted list of distinct units.
+type Set []Unit
+
+// NewSet takes ownership of units and returns them as a set that is not nil.
+func NewSet(units []Unit) Set {
+	if units == nil {
+		return Set{}
+	}
+	slices.SortFunc(units, compareUnits)
+	return slices.Compact(units)
+}
+
+func (s Set) index(u Unit) (int, bool) { return slices.BinarySearchFunc(s, u, compareUnits) }
+
+// Contains reports whether u is in the set.
+func (s Set) Contains(u Unit) bool {
+	_, found := s.index(u)
+	return found
+}
+
+// Split returns the units that match, and the rest.
+func (s Set) Split(match func(Unit) bool) (matching, rest Set) {
+	for _, u := range s {
+		if match(u) {
+			matching = append(matching, u)
+		} else {
+			rest = append(rest, u)
+		}
+	}
+	return matching, rest
+}
+
+// ByResource yields each resource with a new slice of its partitions.
+func (s Set) ByResource() iter.Seq2[Resource, []int32] {
+	return func(yield func(Resource, []int32) bool) {
+		var partitions []int32
+		for i, u := range s {
+			partitions = append(partitions, u.Partition)
+			if i+1 < len(s) && s[i+1].Resource == u.Resource {
+				continue
+			}
+			if !yield(u.Resource, partitions) {
+				return
+			}
+			partitions = nil
+		}
+	}
+}

@@ -1,0 +1,40 @@
+package group
+
+import "kaasd/internal/group/epoch"
+
+// Status is a group of any type as monitoring reports it.
+type Status struct {
+	Name, Type string
+	epoch.Summary
+	Topics     []TopicLag // sorted by name
+	LastCommit int64      // in Unix ms; 0 if there is none
+}
+
+// TopicLag is the number of records of a topic that a group has yet to consume.
+type TopicLag struct {
+	Topic string
+	Lag   int64
+}
+
+// Statuses returns all groups, sorted by name. It does not wait for the log.
+func (c *Coordinator) Statuses(offsetsOf PartitionOffsets) (all []Status) {
+	for _, g := range c.shard.Load().all() {
+		g.read(func() { all = append(all, g.status(offsetsOf)) })
+	}
+	return all
+}
+
+func (g *group) status(offsetsOf PartitionOffsets) Status {
+	s := Status{Name: g.name, Type: g.members.Type(), Summary: g.members.Summary()}
+	for _, t := range g.offsets.byName() {
+		var lag int64
+		for partition, c := range t.partitions {
+			s.LastCommit = max(s.LastCommit, c.At)
+			if log, ok := offsetsOf(t.id, partition); ok {
+				lag += max(log.HighWatermark-max(c.Offset, log.Start), 0) // deleted records are not lag
+			}
+		}
+		s.Topics = append(s.Topics, TopicLag{t.name, lag})
+	}
+	return s
+}
