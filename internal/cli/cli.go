@@ -64,6 +64,7 @@ func newRoot(a *app) *cobra.Command {
 	root.SilenceUsage, root.SilenceErrors = true, true
 	root.SetOut(a.out)
 	root.SetErr(a.err)
+	root.SetUsageFunc(printUsage)
 	root.SetFlagErrorFunc(flagError)
 	root.Version = a.build.String()
 	root.SetVersionTemplate("{{.Version}}\n")

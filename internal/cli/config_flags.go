@@ -17,7 +17,7 @@ func addSettingFlags(c *cobra.Command) {
 		if s.Secret {
 			continue
 		}
-		f := c.Flags().VarPF(&settingFlag{typ: s.Type}, s.Flag(), "", s.Help)
+		f := c.Flags().VarPF(&settingFlag{typ: s.Type}, s.Flag(), "", s.Description())
 		if s.Default != "" {
 			f.Usage += " (default " + s.Default + ")"
 		}

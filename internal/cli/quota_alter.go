@@ -2,12 +2,15 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/clientquota"
@@ -36,31 +39,40 @@ type quotaAlter struct {
 	*app
 	parse  func(arg string, e clientquota.Entity) (clientquota.Change, error)
 	kafka  client.Options
+	http   client.HTTPOptions
 	dryRun bool
+	all    bool
 }
 
 func newQuotaSet(a *app) *cobra.Command {
 	q := &quotaAlter{app: a, parse: parseSet}
-	return q.bind(&cobra.Command{
+	c := q.bind(&cobra.Command{
 		Use:     "set KEY=VALUE...",
 		Short:   "set quotas for a user, client ID or IP address",
 		Long:    "Set quotas for a user, client ID or IP address." + quotaKeysHelp,
 		Example: "  kaasd quota set --user alice produce=10MiB fetch=20MiB",
 	})
+	for _, k := range clientquota.Keys {
+		c.Flags().String(k.Short, "", "same as "+k.Short+"=`VALUE`")
+	}
+	return c
 }
 
 func newQuotaUnset(a *app) *cobra.Command {
 	q := &quotaAlter{app: a, parse: parseUnset}
-	return q.bind(&cobra.Command{
+	c := q.bind(&cobra.Command{
 		Use:     "unset KEY...",
 		Short:   "remove quotas from a user, client ID or IP address",
 		Long:    "Remove quotas from a user, client ID or IP address." + quotaKeysHelp,
 		Example: "  kaasd quota unset --user alice produce fetch",
 	})
+	c.Flags().BoolVar(&q.all, "all", false, "remove the whole override, so that quotas from the broker's files apply again")
+	return c
 }
 
 func (q *quotaAlter) bind(c *cobra.Command) *cobra.Command {
 	addKafkaFlags(c, &q.kafka)
+	addHTTPFlags(c, &q.http)
 	addEntityFlags(c)
 	c.Flags().BoolVar(&q.dryRun, "dry-run", false, dryRunUsage)
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -74,12 +86,19 @@ func (q *quotaAlter) bind(c *cobra.Command) *cobra.Command {
 }
 
 func (q *quotaAlter) parseArgs(c *cobra.Command, args []string) (alt clientquota.Alteration, err error) {
+	for _, k := range clientquota.Keys {
+		if f := c.Flag(k.Short); f != nil && f.Changed {
+			args = append(args, k.Short+"="+f.Value.String())
+		}
+	}
 	switch alt.Entity, err = entityFromFlags(c); {
 	case err != nil:
 		return alt, err
 	case len(alt.Entity) == 0:
 		return alt, exit.Usagef("missing entity (use --user, --client-id, --ip, --user-default, --client-default or --ip-default)")
-	case len(args) == 0:
+	case q.all && len(args) > 0:
+		return alt, exit.Usagef("KEY and --all are mutually exclusive")
+	case !q.all && len(args) == 0:
 		return alt, exit.Usagef("missing quota key (example: %s)", strings.TrimSpace(c.Example))
 	}
 	for _, arg := range args {
@@ -91,6 +110,8 @@ func (q *quotaAlter) parseArgs(c *cobra.Command, args []string) (alt clientquota
 			return alt, exit.Usagef("duplicate quota key %s", change.Key)
 		}
 		alt.Changes = append(alt.Changes, change)
+		_, value, _ := strings.Cut(arg, "=")
+		q.noteBits(value)
 	}
 	return alt, nil
 }
@@ -133,45 +154,87 @@ func parseQuotaKey(name string) (clientquota.Key, error) {
 
 // apply sends the alteration and prints the limits before and after it.
 func (q *quotaAlter) apply(ctx context.Context, alt clientquota.Alteration) error {
-	cluster, err := q.connect(ctx, q.kafka)
+	t, err := q.connectQuotas(ctx, q.kafka, q.http)
 	if err != nil {
 		return err
 	}
-	defer cluster.Close()
-	before, err := cluster.QuotaValues(ctx, alt.Entity)
+	defer t.Close()
+	quotas, err := relatedQuotas(ctx, t, alt.Entity)
 	if err != nil {
 		return err
 	}
-	if err := cluster.AlterQuota(ctx, alt, q.dryRun); err != nil {
+	var before clientquota.Values
+	if i := slices.IndexFunc(quotas, func(other clientquota.Quota) bool { return other.Entity.ID() == alt.Entity.ID() }); i >= 0 {
+		before = quotas[i].Values
+	}
+	if q.all {
+		alt.Changes = removeAll(ctx, t, alt.Entity, before)
+	}
+	if err := t.AlterQuota(ctx, alt, q.dryRun); err != nil {
 		return err
 	}
-	after := before
+	base := t.base(ctx, alt.Entity)
+	after := t.predict(before, base.values(), alt.Changes)
 	if !q.dryRun {
 		q.out.applied = fmt.Sprintf("the quotas of %s were changed", alt.Entity)
-		if after, err = cluster.QuotaValues(ctx, alt.Entity); err != nil {
+	}
+	if !q.dryRun && t.isKaasd() { // other brokers apply changes asynchronously
+		if after, err = t.QuotaValues(ctx, alt.Entity); err != nil {
 			return err
 		}
 	}
-	fromFile := map[string]bool{}
-	for i := range alt.Changes {
-		c := &alt.Changes[i]
-		c.Old = before.Get(c.Key)
-		// Removing an override can expose a base quota. An unchanged value is
-		// ignored, because other brokers apply changes asynchronously.
-		if v := after.Get(c.Key); c.New == nil && v != nil && *v != before[c.Key] {
-			c.New, fromFile[c.Key] = v, true
+	err = q.print(alt.Outcome(before, after), alt.SetKeys(), base)
+	q.noteEffects(ctx, t, quotas, []clientquota.Alteration{alt})
+	return err
+}
+
+// relatedQuotas returns at least the quotas of e and of the entities that it can
+// shadow or be shadowed by.
+func relatedQuotas(ctx context.Context, t *quotaTarget, e clientquota.Entity) (quotas []clientquota.Quota, err error) {
+	if !e.IsUser() {
+		return t.DescribeQuotas(ctx, nil)
+	}
+	if quotas, err = t.DescribeQuotas(ctx, e); err != nil || t.userModel() {
+		return quotas, err
+	}
+	higher, err := t.DescribeQuotas(ctx, e.ShadowedBy()[0])
+	return append(quotas, higher...), err
+}
+
+// removeAll returns a removal for each key of an override. The kafka model rejects
+// the removal of a key that only a file sets, so those are left out.
+func removeAll(ctx context.Context, t *quotaTarget, e clientquota.Entity, effective clientquota.Values) (changes []clientquota.Change) {
+	for _, key := range slices.SortedFunc(maps.Keys(effective), clientquota.CompareKeys) {
+		removal := clientquota.Alteration{Entity: e, Changes: []clientquota.Change{{Key: key}}}
+		if !t.isKaasd() || !errors.Is(t.AlterQuota(ctx, removal, true), kerr.InvalidRequest) {
+			changes = append(changes, removal.Changes...)
 		}
 	}
+	return changes
+}
+
+// print attributes the new values that were not requested to the broker's files.
+func (q *quotaAlter) print(outcome clientquota.Alteration, requested []string, base baseQuotas) error {
 	if q.json() {
-		return q.printJSON(map[string]any{"entity": alt.Entity, "changes": alt.Changes, "applied": !q.dryRun})
+		return q.printJSON(map[string]any{"entity": outcome.Entity, "changes": outcome.Changes, "applied": !q.dryRun})
 	}
-	printAlteration(q.out, alt, q.dryRun, fromFile)
+	if len(outcome.Changes) == 0 {
+		q.note("%s has no override", outcome.Entity)
+		return nil
+	}
+	origins := map[string]string{}
+	for _, key := range outcome.SetKeys() {
+		if !slices.Contains(requested, key) {
+			origins[key] = base.file(key)
+		}
+	}
+	printAlteration(q.out, outcome, q.dryRun, origins)
 	return nil
 }
 
-// printAlteration prints the entity and one "old -> new" line per key. fromFile
-// holds the keys whose new value is a base quota.
-func printAlteration(w io.Writer, alt clientquota.Alteration, dryRun bool, fromFile map[string]bool) {
+// printAlteration prints the entity and one "old -> new" line per key. origins
+// names the file of each new value that is a base quota.
+func printAlteration(w io.Writer, alt clientquota.Alteration, dryRun bool, origins map[string]string) {
 	width := 0
 	for _, c := range alt.Changes {
 		width = max(width, len(formatLimit(c.Key, c.Old, "none")))
@@ -182,8 +245,8 @@ func printAlteration(w io.Writer, alt clientquota.Alteration, dryRun bool, fromF
 		switch {
 		case dryRun:
 			text += "   (not applied: --dry-run)"
-		case fromFile[c.Key]:
-			text += "   (from the credentials file)"
+		case origins[c.Key] != "":
+			text += "   (from " + origins[c.Key] + ")"
 		}
 		rows = append(rows, []string{c.Key, text})
 	}

@@ -2,19 +2,15 @@ package cli
 
 import (
 	"context"
-	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"kaasd/internal/admin"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
-	"kaasd/internal/kafka"
-	"kaasd/internal/quota"
 )
 
 type quotaDescribe struct {
@@ -30,7 +26,7 @@ func newQuotaDescribe(a *app) *cobra.Command {
 	addKafkaFlags(c, &d.kafka)
 	addHTTPFlags(c, &d.http)
 	addEntityFlags(c)
-	c.Flags().BoolVar(&d.allLevels, "all-levels", false, "also show the base (credentials file) and override (API) values; uses kaasd's HTTP endpoint")
+	c.Flags().BoolVar(&d.allLevels, "all-levels", false, "also show the base (credentials or policy file) and override (API) values; uses kaasd's HTTP endpoint")
 	return c
 }
 
@@ -39,7 +35,7 @@ func (d *quotaDescribe) run(c *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	cluster, err := d.connect(c.Context(), d.kafka)
+	cluster, err := d.connectQuotas(c.Context(), d.kafka, d.http)
 	if err != nil {
 		return err
 	}
@@ -57,6 +53,7 @@ func (d *quotaDescribe) run(c *cobra.Command, _ []string) error {
 			return err
 		}
 	}
+	defer d.noteInactive(cluster, quotas)
 	switch {
 	case d.json():
 		return d.printJSON(map[string]any{"quotas": described})
@@ -77,57 +74,27 @@ type describedQuota struct {
 
 // addSources uses the HTTP endpoint, because the Kafka API reports only
 // effective values.
-func (d *quotaDescribe) addSources(ctx context.Context, cluster *client.Cluster, quotas []describedQuota) error {
-	h, err := d.httpClient(d.http)
-	if err != nil {
-		return err
-	}
-	if err := checkSameCluster(ctx, cluster, h); err != nil {
-		return err
+func (d *quotaDescribe) addSources(ctx context.Context, t *quotaTarget, quotas []describedQuota) error {
+	if t.http == nil {
+		h, err := d.httpClient(d.http)
+		if err != nil {
+			return err
+		}
+		if err := t.attach(ctx, h); err != nil {
+			return err
+		}
 	}
 	for i := range quotas {
 		q := &quotas[i]
-		q.Base, q.Override = clientquota.Values{}, q.Values
-		// Only named users can have base quotas.
-		if e := q.Entity; len(e) == 1 && e[0].Type == kafka.EntityUser && e[0].Name != nil {
-			var r admin.Resolution
-			if _, err := h.GetJSON(ctx, resolvePath+"?user="+url.QueryEscape(*e[0].Name), &r); err != nil {
-				return err
-			}
-			q.Base, q.Override = userLimits(r, sourceBase), userLimits(r, sourceOverride)
+		base, override, err := t.sources(ctx, q.Entity)
+		if exit.Code(err) == exit.Usage { // an IP entity that is named by host
+			override = q.Values
+		} else if err != nil {
+			return err
 		}
+		q.Base, q.Override = base.values(), override
 	}
 	return nil
-}
-
-func checkSameCluster(ctx context.Context, cluster *client.Cluster, h *client.HTTP) error {
-	var status admin.Status
-	if _, err := h.GetJSON(ctx, "/v1/status", &status); err != nil {
-		return err
-	}
-	id, err := cluster.ID(ctx)
-	if err == nil && id != status.ClusterID {
-		return exit.Usagef("%s and %s belong to different clusters (set --http)", h.URL, cluster.Address)
-	}
-	return err
-}
-
-// userLimits returns the user-level limits from one source, including hidden ones.
-func userLimits(r admin.Resolution, source string) clientquota.Values {
-	values := clientquota.Values{}
-	for _, q := range r.Quotas {
-		key, known := clientquota.Lookup(q.Quota) // a newer broker may have more keys
-		limits := slices.Clone(q.Hidden)
-		if q.Limit != nil {
-			limits = append(limits, quota.Hidden{Limit: *q.Limit, Level: q.Level, Source: q.Source})
-		}
-		for _, l := range limits {
-			if known && l.Level == kafka.EntityUser && l.Source == source {
-				values[key.Name] = l.Limit
-			}
-		}
-	}
-	return values
 }
 
 func (d *quotaDescribe) printTable(quotas []describedQuota) {

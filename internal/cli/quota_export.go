@@ -12,6 +12,7 @@ import (
 
 func newQuotaExport(a *app) *cobra.Command {
 	var options client.Options
+	var endpoint client.HTTPOptions
 	c := &cobra.Command{
 		Use:   "export",
 		Short: "print all quotas as JSON for kaasd quota import",
@@ -20,7 +21,7 @@ func newQuotaExport(a *app) *cobra.Command {
 			if err := a.out.requireOpen("the quotas"); err != nil {
 				return err
 			}
-			quotas, err := a.allQuotas(c.Context(), options)
+			quotas, err := a.allQuotas(c.Context(), options, endpoint)
 			if err != nil {
 				return err
 			}
@@ -28,14 +29,19 @@ func newQuotaExport(a *app) *cobra.Command {
 		},
 	}
 	addKafkaFlags(c, &options)
+	addHTTPFlags(c, &endpoint)
 	return c
 }
 
-func (a *app) allQuotas(ctx context.Context, options client.Options) ([]clientquota.Quota, error) {
-	cluster, err := a.connect(ctx, options)
+func (a *app) allQuotas(ctx context.Context, options client.Options, endpoint client.HTTPOptions) ([]clientquota.Quota, error) {
+	cluster, err := a.connectQuotas(ctx, options, endpoint)
 	if err != nil {
 		return nil, err
 	}
 	defer cluster.Close()
-	return cluster.DescribeQuotas(ctx, nil)
+	quotas, err := cluster.DescribeQuotas(ctx, nil)
+	if err == nil {
+		a.noteInactive(cluster, quotas)
+	}
+	return quotas, err
 }

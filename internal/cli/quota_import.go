@@ -21,6 +21,7 @@ import (
 type quotaImport struct {
 	*app
 	source, target                    client.Options
+	http                              client.HTTPOptions // of the target
 	replace, skipUnknown, dryRun, yes bool
 }
 
@@ -42,6 +43,7 @@ The file is the output of one of these commands:
 		RunE:    func(c *cobra.Command, args []string) error { return q.run(c.Context(), args) },
 	}
 	addKafkaFlags(c, &q.target)
+	addHTTPFlags(c, &q.http)
 	addInputFlag(c, &q.source.Bootstrap, "from-bootstrap", "host:port of a cluster to import from, instead of a file")
 	addInputFlag(c, &q.source.CommandConfig, "from-command-config", "Kafka client properties file for --from-bootstrap")
 	c.Flags().BoolVar(&q.replace, "replace", false, "also remove quotas that are not in the source")
@@ -63,7 +65,7 @@ func (q *quotaImport) run(ctx context.Context, args []string) error {
 	if err := q.reportUnknown(unknown); err != nil {
 		return err
 	}
-	cluster, err := q.connect(ctx, q.target)
+	cluster, err := q.connectQuotas(ctx, q.target, q.http)
 	if err != nil {
 		return err
 	}
@@ -83,7 +85,17 @@ func (q *quotaImport) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	q.noteEffects(ctx, cluster, current, accepted(results))
 	return q.summarize(results)
+}
+
+func accepted(results []importResult) (alterations []clientquota.Alteration) {
+	for _, r := range results {
+		if r.Error == "" {
+			alterations = append(alterations, r.Alteration)
+		}
+	}
+	return alterations
 }
 
 func (q *quotaImport) readSource(ctx context.Context, args []string) ([]quotafile.Entry, error) {
@@ -122,7 +134,7 @@ func (q *quotaImport) readFile(name string) (entries []quotafile.Entry, err erro
 }
 
 func (q *quotaImport) readCluster(ctx context.Context) ([]quotafile.Entry, error) {
-	quotas, err := q.allQuotas(ctx, q.source)
+	quotas, err := q.allQuotas(ctx, q.source, client.HTTPOptions{})
 	var entries []quotafile.Entry
 	for _, quota := range quotas {
 		for _, key := range slices.Sorted(maps.Keys(quota.Values)) {
@@ -146,7 +158,7 @@ func (q *quotaImport) reportUnknown(unknown []error) error {
 
 // preview prints the alterations and asks for confirmation if necessary. With
 // JSON output, it prints them only as part of the prompt.
-func (q *quotaImport) preview(cluster *client.Cluster, alterations []clientquota.Alteration) error {
+func (q *quotaImport) preview(cluster *quotaTarget, alterations []clientquota.Alteration) error {
 	ask := !q.yes && !q.dryRun && len(alterations) > 0
 	w := io.Discard
 	if !q.json() {
@@ -173,7 +185,7 @@ type importResult struct {
 const importBatchSize = 1000
 
 // send returns the results received so far even if a request fails.
-func (q *quotaImport) send(ctx context.Context, cluster *client.Cluster, alterations []clientquota.Alteration) ([]importResult, error) {
+func (q *quotaImport) send(ctx context.Context, cluster *quotaTarget, alterations []clientquota.Alteration) ([]importResult, error) {
 	results := []importResult{}
 	for batch := range slices.Chunk(alterations, importBatchSize) {
 		rejected, err := cluster.AlterQuotas(ctx, batch, q.dryRun)

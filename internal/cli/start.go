@@ -29,7 +29,7 @@ func newStart(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "start [FILE]",
 		Short: "run the broker",
-		Long:  "Run the broker. FILE is a configuration file in YAML or Kafka's server.properties format.",
+		Long:  "Run the broker. FILE is its configuration: YAML or Kafka's server.properties.",
 		Example: `  kaasd start
   kaasd start server.properties
   kaasd start --listeners PLAINTEXT://localhost:19092 --quota-model kafka`,

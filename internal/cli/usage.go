@@ -3,6 +3,8 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,15 +23,19 @@ func group(a *app, use, short string, children ...*cobra.Command) *cobra.Command
 	return c
 }
 
-func (a *app) listCommands(c *cobra.Command, _ []string) error {
+func writeCommands(w io.Writer, c *cobra.Command) {
 	var rows [][]string
 	for _, child := range c.Commands() {
 		if child.IsAvailableCommand() {
 			rows = append(rows, []string{child.Name(), child.Short})
 		}
 	}
+	output.Table(w, "  ", rows)
+}
+
+func (a *app) listCommands(c *cobra.Command, _ []string) error {
 	fmt.Fprintf(a.err, "%s: %s\n\n", c.CommandPath(), c.Short)
-	output.Table(a.err, "  ", rows)
+	writeCommands(a.err, c)
 	fmt.Fprintf(a.err, "\nRun \"%s COMMAND --help\" for details.\n", c.CommandPath())
 	return exit.Silent(exit.Usage)
 }
@@ -44,7 +50,31 @@ func rejectUnknownCommand(c *cobra.Command, args []string) error {
 			names = append(names, child.Name())
 		}
 	}
-	return exit.Usagef("unknown command %q%s", args[0], textfile.DidYouMean(args[0], names, seeHelp(c)))
+	return exit.Usagef("unknown command %q%s", args[0], suggest(c, args[0], names))
+}
+
+// synonyms lists commands and flags that other tools use for the same purpose.
+var synonyms = [][]string{
+	{"describe", "list", "show", "ls", "get"},
+	{"unset", "remove", "delete", "rm", "del"},
+	{"add", "create", "set"},
+	{"set", "alter", "update", "edit"},
+	{"start", "serve", "server", "run"},
+	{"validate", "verify", "check"},
+	{"--bootstrap-server", "--http", "--brokers", "--broker-list", "--url"},
+}
+
+// suggest returns a hint with the known name that is a synonym of word, or else
+// similar to it.
+func suggest(c *cobra.Command, word string, known []string) string {
+	for _, names := range synonyms {
+		i := slices.IndexFunc(names, func(name string) bool { return slices.Contains(known, name) })
+		if i >= 0 && slices.Contains(names, word) {
+			word = names[i]
+			break
+		}
+	}
+	return textfile.DidYouMean(word, known, seeHelp(c))
 }
 
 func seeHelp(c *cobra.Command) string { return "see " + c.CommandPath() + " --help" }
@@ -114,7 +144,7 @@ func unknownFlag(c *cobra.Command, e *pflag.NotExistError) error {
 			names = append(names, "--"+f.Name)
 		}
 	})
-	return exit.Usagef("unknown flag %s%s", flag, textfile.DidYouMean(flag, names, seeHelp(c)))
+	return exit.Usagef("unknown flag %s%s", flag, suggest(c, flag, names))
 }
 
 // explainInvalidValue replaces the errors of strconv and time, which name Go functions.

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"io/fs"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/credstore"
@@ -18,11 +20,11 @@ import (
 func newUser(a *app) *cobra.Command {
 	return group(a, "user", "manage the users in a credentials file",
 		newUserEdit(a, true, &cobra.Command{
-			Use: "add NAME", Short: "add a user",
+			Use: "add NAME [KEY=VALUE...]", Short: "add a user",
 			Example: "  kaasd user add alice --generate --produce 1MiB --file credentials.json",
 		}),
 		newUserEdit(a, false, &cobra.Command{
-			Use: "set NAME", Short: "change a user's quotas, password or authentication type",
+			Use: "set NAME [KEY=VALUE...]", Short: "change a user's quotas, password or authentication type",
 			Example: "  kaasd user set alice --fetch 2MiB --file credentials.json",
 		}),
 		newUserRemove(a), newUserList(a))
@@ -38,18 +40,32 @@ type userEdit struct {
 
 func newUserEdit(a *app, add bool, c *cobra.Command) *cobra.Command {
 	u := &userEdit{app: a, add: add}
-	c.Args, c.RunE = oneUserName, u.run
+	c.Args, c.RunE = userArgs, u.run
 	addCredentialsFlag(c, &u.file)
 	u.flags.add(c)
 	return c
 }
 
-// oneUserName does not print an extra argument, which may be a password.
-func oneUserName(c *cobra.Command, args []string) error {
-	if len(args) > 1 {
-		return exit.Usagef("%s accepts only NAME as an argument (for the password, %s)", c.CommandPath(), passwordHint)
+// userArgs accepts NAME and quotas in the syntax of quota set, which it moves to their
+// flags. It does not print other arguments, which may be passwords.
+func userArgs(c *cobra.Command, args []string) error {
+	if err := atLeastOne("NAME")(c, args); err != nil {
+		return err
 	}
-	return oneArg("NAME")(c, args)
+	for _, arg := range args[1:] {
+		name, value, _ := strings.Cut(arg, "=")
+		key, _ := clientquota.Lookup(name)
+		switch {
+		case !slices.Contains(baseQuotaKeys, key):
+			return exit.Usagef("%s accepts only NAME and produce=, fetch= or request= as arguments (for the password, %s)", c.CommandPath(), passwordHint)
+		case c.Flag(key.Short).Changed:
+			return exit.Usagef("duplicate quota key %s", key.Name)
+		}
+		if err := c.Flags().Set(key.Short, value); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (u *userEdit) run(c *cobra.Command, args []string) error {

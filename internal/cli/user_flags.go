@@ -34,7 +34,7 @@ func (f *userFlags) add(c *cobra.Command) {
 // change converts the flags to an edit. A new user needs a password unless the
 // flags select another authentication type.
 func (f *userFlags) change(a *app, c *cobra.Command, name string, isNew bool) (change credstore.Change, generated string, err error) {
-	if change.Quotas, err = baseQuotasFromFlags(c); err != nil {
+	if change.Quotas, err = a.baseQuotasFromFlags(c); err != nil {
 		return change, "", err
 	}
 	for _, flag := range []string{"tls-cn", "service-account"} {
@@ -95,7 +95,7 @@ func validateScramName(name string) error {
 	return nil
 }
 
-func baseQuotasFromFlags(c *cobra.Command) (map[string]int64, error) {
+func (a *app) baseQuotasFromFlags(c *cobra.Command) (map[string]int64, error) {
 	quotas := map[string]int64{}
 	for _, k := range baseQuotaKeys {
 		flag := c.Flag(k.Short)
@@ -111,6 +111,7 @@ func baseQuotasFromFlags(c *cobra.Command) (map[string]int64, error) {
 		case v < 0 || v != math.Trunc(v):
 			return nil, exit.Usagef("--%s: %q must be a positive integer, or 0 to remove the quota", k.Short, flag.Value)
 		}
+		a.noteBits(flag.Value.String())
 		quotas[k.Name] = int64(v)
 	}
 	return quotas, nil

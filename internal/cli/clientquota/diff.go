@@ -35,6 +35,16 @@ type Alteration struct {
 	Changes []Change `json:"changes"`
 }
 
+// SetKeys returns the keys that get a value.
+func (a Alteration) SetKeys() (keys []string) {
+	for _, c := range a.Changes {
+		if c.New != nil {
+			keys = append(keys, c.Key)
+		}
+	}
+	return keys
+}
+
 // Diff returns, in display order, the alterations that apply desired on top of
 // current. If replace is set, they also remove every limit that desired lacks.
 func Diff(current, desired []Quota, replace bool) []Alteration {
@@ -57,6 +67,18 @@ func Diff(current, desired []Quota, replace bool) []Alteration {
 	}
 	slices.SortStableFunc(alterations, func(x, y Alteration) int { return x.Entity.Compare(y.Entity) })
 	return alterations
+}
+
+// Outcome returns what became of each requested change, followed by the changes
+// to other keys.
+func (a Alteration) Outcome(before, after Values) Alteration {
+	outcome := Alteration{Entity: a.Entity, Changes: []Change{}}
+	for _, c := range slices.Concat(a.Changes, diffValues(before, after, true)) {
+		if !slices.ContainsFunc(outcome.Changes, func(other Change) bool { return other.Key == c.Key }) {
+			outcome.Changes = append(outcome.Changes, Change{c.Key, before.Get(c.Key), after.Get(c.Key)})
+		}
+	}
+	return outcome
 }
 
 func diffValues(current, desired Values, replace bool) []Change {

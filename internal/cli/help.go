@@ -1,0 +1,85 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"kaasd/internal/config"
+)
+
+const helpWidth = 80
+
+// commonFlags come first in the help of commands that accept broker settings.
+var commonFlags = []string{
+	"config", "listeners", "advertised-listeners", "data-dir", "credentials-file", "quota-model", "quota-policy-file", "http-listen", "log-level",
+}
+
+// printUsage replaces cobra's usage text, which neither wraps nor groups flags.
+func printUsage(c *cobra.Command) error {
+	var b strings.Builder
+	writeUsage(&b, c)
+	_, err := fmt.Fprint(c.OutOrStderr(), b.String())
+	return err
+}
+
+func writeUsage(b *strings.Builder, c *cobra.Command) {
+	if c.HasSubCommands() {
+		fmt.Fprintf(b, "Usage:\n  %s COMMAND [flags]\n\nCommands:\n", c.CommandPath())
+		writeCommands(b, c)
+	} else {
+		fmt.Fprintf(b, "Usage:\n  %s\n", c.UseLine())
+	}
+	if c.HasExample() {
+		fmt.Fprintf(b, "\nExamples:\n%s\n", c.Example)
+	}
+	if c.Flag("listeners") != nil {
+		writeSettingFlags(b, c)
+	} else {
+		fmt.Fprintf(b, "\nFlags:\n%s", c.LocalFlags().FlagUsagesWrapped(helpWidth))
+	}
+	if c.HasAvailableInheritedFlags() {
+		fmt.Fprintf(b, "\nGlobal flags:\n%s", c.InheritedFlags().FlagUsagesWrapped(helpWidth))
+	}
+}
+
+// writeSettingFlags groups the flags by section.
+func writeSettingFlags(b *strings.Builder, c *cobra.Command) {
+	b.WriteString("\nCommon flags:\n")
+	for _, name := range commonFlags {
+		if f := c.Flag(name); f != nil {
+			writeFlag(b, f)
+		}
+	}
+	section := ""
+	for _, s := range config.Settings() {
+		if s.Secret || slices.Contains(commonFlags, s.Flag()) {
+			continue
+		}
+		if s.Section != section {
+			section = s.Section
+			fmt.Fprintf(b, "\n%s flags:\n", section)
+		}
+		writeFlag(b, c.Flag(s.Flag()))
+	}
+}
+
+// writeFlag puts the description below the name, which can fill most of a line.
+func writeFlag(b *strings.Builder, f *pflag.Flag) {
+	const indent = "     "
+	line := "  --" + f.Name
+	if f.NoOptDefVal == "" {
+		line += " " + f.Value.Type()
+	}
+	for i, word := range strings.Fields(f.Usage) {
+		if i == 0 || len(line)+1+len(word) > helpWidth {
+			fmt.Fprintln(b, line)
+			line = indent
+		}
+		line += " " + word
+	}
+	fmt.Fprintln(b, line)
+}

@@ -1,0 +1,191 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"kaasd/internal/cli/clientquota"
+	"kaasd/internal/cli/output"
+	"kaasd/internal/kafka"
+	"kaasd/internal/textfile"
+)
+
+const (
+	notEnforcedNote = "note: request quotas are stored, not enforced; start the broker with --quota-model kafka to enforce them"
+	inMemoryNote    = "note: quotas set this way are lost when the broker restarts; start it with --quota-model kafka to keep them"
+
+	maxNotes          = 20
+	maxCheckedChanges = 100 // entities; each needs HTTP requests
+)
+
+// noteEffects explains where accepted alterations do not have the effect that they
+// suggest. before holds the previous quotas of the affected entities.
+func (a *app) noteEffects(ctx context.Context, t *quotaTarget, before []clientquota.Quota, alterations []clientquota.Alteration) {
+	after := map[string]clientquota.Quota{}
+	for _, q := range before {
+		after[q.Entity.ID()] = q
+	}
+	var notes []string
+	for i, alt := range alterations {
+		var base baseQuotas
+		if i < maxCheckedChanges {
+			base = t.base(ctx, alt.Entity)
+			notes = append(notes, t.nameNotes(ctx, alt)...)
+		}
+		values := t.predict(after[alt.Entity.ID()].Values, base.values(), alt.Changes)
+		after[alt.Entity.ID()] = clientquota.Quota{Entity: alt.Entity, Values: values}
+		if t.userModel() {
+			notes = append(notes, t.overrideNotes(alt, values, base)...)
+		}
+	}
+	notes = append(shadowNotes(after, alterations), notes...)
+	if len(notes) > maxNotes {
+		notes = append(notes[:maxNotes], fmt.Sprintf("and %d more notes", len(notes)-maxNotes))
+	}
+	if len(alterations) > maxCheckedChanges {
+		notes = append(notes, fmt.Sprintf("note: names and base quotas were checked for the first %d entities only", maxCheckedChanges))
+	}
+	for _, note := range append(notes, t.modelNotes(alterations)...) {
+		a.note("%s", note)
+	}
+}
+
+func (t *quotaTarget) modelNotes(alterations []clientquota.Alteration) (notes []string) {
+	if !t.userModel() {
+		return nil
+	}
+	var keys []string
+	for _, alt := range alterations {
+		keys = append(keys, alt.SetKeys()...)
+	}
+	if slices.Contains(keys, kafka.RequestPercentage) {
+		notes = append(notes, notEnforcedNote)
+	}
+	if len(keys) > 0 {
+		notes = append(notes, inMemoryNote)
+	}
+	return notes
+}
+
+// overrideNotes covers the user model, in which an override starts as a copy of the
+// base quotas and then hides all of them.
+func (t *quotaTarget) overrideNotes(alt clientquota.Alteration, after clientquota.Values, base baseQuotas) (notes []string) {
+	restore := "kaasd quota unset " + alt.Entity.Flags() + " --all"
+	set, values := alt.SetKeys(), base.values()
+	if t.http == nil && len(after) > 0 {
+		return []string{fmt.Sprintf("note: the override hides any limits that the broker's files give %s (set --http to check); to remove it, run: %s", alt.Entity, restore)}
+	}
+	for _, k := range clientquota.Keys {
+		switch limit, ok := values[k.Name]; {
+		case !ok:
+		case after.Get(k.Name) == nil:
+			notes = append(notes, fmt.Sprintf("warning: %s has no %s limit, because the override hides %s from %s; to restore it, run: %s",
+				alt.Entity, k.Short, k.Format(limit), base.file(k.Name), restore))
+		case after[k.Name] == limit && len(set) > 0 && !slices.Contains(set, k.Name):
+			notes = append(notes, fmt.Sprintf("note: %s %s is copied from %s into the override; changes in the file have no effect until you run: %s",
+				k.Short, k.Format(limit), base.file(k.Name), restore))
+		}
+	}
+	return notes
+}
+
+// shadowNotes reports the limits that never apply, if the alterations set them or
+// the limits that win over them. quotas is indexed by Entity.ID.
+func shadowNotes(quotas map[string]clientquota.Quota, alterations []clientquota.Alteration) (notes []string) {
+	set := map[string][]string{}
+	for _, alt := range alterations {
+		set[alt.Entity.ID()] = alt.SetKeys()
+	}
+	for _, id := range slices.Sorted(maps.Keys(quotas)) {
+		q := quotas[id]
+		higher := q.Entity.ShadowedBy()
+		for _, k := range clientquota.Keys {
+			if q.Values.Get(k.Name) == nil {
+				continue
+			}
+			i := slices.IndexFunc(higher, func(e clientquota.Entity) bool { return quotas[e.ID()].Values.Get(k.Name) != nil })
+			if i >= 0 && (slices.Contains(set[id], k.Name) || slices.Contains(set[higher[i].ID()], k.Name)) {
+				notes = append(notes, fmt.Sprintf("warning: the %s quota of %s never applies, because %s (%s) takes precedence; set it with %s instead",
+					k.Short, q.Entity, higher[i], k.Format(quotas[higher[i].ID()].Values[k.Name]), higher[0].Flags()))
+			}
+		}
+	}
+	return notes
+}
+
+// nameNotes reports names that probably match no client.
+func (t *quotaTarget) nameNotes(ctx context.Context, alt clientquota.Alteration) (notes []string) {
+	for _, c := range alt.Entity {
+		if c.Name == nil || len(alt.SetKeys()) == 0 {
+			continue
+		}
+		if problem := t.nameProblem(ctx, c.Type, *c.Name); problem != "" {
+			notes = append(notes, fmt.Sprintf("note: %s %q: %s", c.Type, *c.Name, problem))
+		}
+	}
+	return notes
+}
+
+func (t *quotaTarget) nameProblem(ctx context.Context, entityType, name string) string {
+	switch {
+	case strings.Contains(name, "*") || name == "<default>":
+		hint := "--" + clientquota.DefaultName(entityType)
+		if t.userModel() {
+			hint += ", which requires --quota-model kafka"
+		}
+		return "quotas have no wildcards, so only this exact name matches (for a default, use " + hint + ")"
+	case entityType != kafka.EntityUser || name == kafka.Anonymous.Name:
+		return ""
+	case strings.HasPrefix(name, "User:"):
+		return "unlike ACLs, quotas have no User: prefix (did you mean " + strings.TrimPrefix(name, "User:") + "?)"
+	}
+	found, ok := t.userNames(ctx, "user="+url.QueryEscape(name))
+	switch {
+	case len(found) > 0:
+		return ""
+	case strings.EqualFold(name, kafka.Anonymous.Name):
+		return "names are case-sensitive (did you mean ANONYMOUS?)"
+	case !ok || strings.Contains(name, "="): // a certificate subject needs no entry
+		return ""
+	}
+	known, _ := t.userNames(ctx, "limit=10000")
+	return "the broker has no such user" + textfile.DidYouMean(name, append(known, kafka.Anonymous.Name), "kaasd quota top lists the active users")
+}
+
+func (t *quotaTarget) userNames(ctx context.Context, query string) (names []string, ok bool) {
+	if t.http == nil {
+		return nil, false
+	}
+	var response struct{ Users []struct{ Name string } }
+	_, err := t.http.GetJSON(ctx, "/v1/users?"+query, &response)
+	for _, u := range response.Users {
+		names = append(names, u.Name)
+	}
+	return names, err == nil
+}
+
+// noteInactive reports what a list of quotas omits, or contains without effect.
+func (a *app) noteInactive(t *quotaTarget, quotas []clientquota.Quota) {
+	if !t.userModel() {
+		return
+	}
+	if n := t.status.Counts.InactiveQuotas; n > 0 {
+		a.note("warning: %s inactive and not listed; start the broker with --quota-model kafka", output.Count(n, "stored quota is", "stored quotas are"))
+	} else if t.http == nil && len(quotas) == 0 {
+		a.note("note: any quotas stored with --quota-model kafka are inactive and not listed (set --http to check)")
+	}
+	if slices.ContainsFunc(quotas, func(q clientquota.Quota) bool { return q.Values.Get(kafka.RequestPercentage) != nil }) {
+		a.note(notEnforcedNote)
+	}
+}
+
+// noteBits warns about units such as Mb, which often mean bits.
+func (a *app) noteBits(size string) {
+	if unit := strings.TrimLeft(strings.TrimSuffix(size, "/s"), "0123456789. "); strings.HasSuffix(unit, "b") {
+		a.note("note: %s is read as bytes, not bits", size)
+	}
+}

@@ -1,0 +1,162 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"kaasd/internal/admin"
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/clientquota"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/quota"
+)
+
+// discoveryTimeout is short because commands also work without the HTTP endpoint.
+const discoveryTimeout = 3 * time.Second
+
+// quotaTarget is the cluster that a quota command works on. The Kafka API reports
+// only effective limits, so for kaasd it adds what the HTTP endpoint knows.
+type quotaTarget struct {
+	*client.Cluster
+	client.Kaasd
+	http   *client.HTTP // nil if the endpoint is unusable
+	status admin.Status
+}
+
+// connectQuotas does not fail if the HTTP endpoint is unusable.
+func (a *app) connectQuotas(ctx context.Context, kafka client.Options, http client.HTTPOptions) (*quotaTarget, error) {
+	cluster, err := a.connect(ctx, kafka)
+	if err != nil {
+		return nil, err
+	}
+	t := &quotaTarget{Cluster: cluster, Kaasd: cluster.Identify(ctx)}
+	h, err := a.endpointOf(t.Kaasd, http)
+	if err == nil {
+		err = t.attach(ctx, h)
+	}
+	if err != nil && http != (client.HTTPOptions{}) {
+		a.note("warning: cannot use the HTTP endpoint: %v", err)
+	}
+	return t, nil
+}
+
+// endpointOf prefers flags and a local web config to the address that the broker
+// reports, which has no scheme and must not receive a password.
+func (a *app) endpointOf(k client.Kaasd, o client.HTTPOptions) (*client.HTTP, error) {
+	if o == (client.HTTPOptions{}) {
+		if k.HTTPAddress == "" {
+			return nil, errors.New("the broker reports no HTTP endpoint (set --http)")
+		}
+		if local, err := a.localConfig(); err != nil || local.HTTP.File == "" {
+			o.URL = "http://" + k.HTTPAddress
+		}
+	}
+	return a.httpClient(o)
+}
+
+// attach uses h if it belongs to the same cluster.
+func (t *quotaTarget) attach(ctx context.Context, h *client.HTTP) error {
+	id, err := t.ID(ctx)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
+	defer cancel()
+	var status admin.Status
+	if _, err := h.GetJSON(ctx, "/v1/status", &status); err != nil {
+		return err
+	}
+	if id != status.ClusterID {
+		return exit.Usagef("%s and %s belong to different clusters (set --http)", h.URL, t.Address)
+	}
+	t.http, t.status, t.QuotaModel = h, status, status.QuotaModel
+	return nil
+}
+
+func (t *quotaTarget) isKaasd() bool   { return t.QuotaModel != "" }
+func (t *quotaTarget) userModel() bool { return t.QuotaModel == "user" }
+
+// baseQuotas are the limits that the broker's files give an entity.
+type baseQuotas struct{ credentials, policy clientquota.Values }
+
+// base returns the base quotas of e, or none if they cannot be read.
+func (t *quotaTarget) base(ctx context.Context, e clientquota.Entity) (base baseQuotas) {
+	if t.http != nil {
+		base, _, _ = t.sources(ctx, e)
+	}
+	return base
+}
+
+// sources resolves a client that matches e, and returns the limits at e's level.
+func (t *quotaTarget) sources(ctx context.Context, e clientquota.Entity) (base baseQuotas, override clientquota.Values, err error) {
+	query := url.Values{}
+	for _, c := range e {
+		name := cmp.Or(c.Name, new("0.0.0.0")) // any name matches a default; this one is valid for all types
+		query.Set(strings.ReplaceAll(c.Type, "-", "_"), *name)
+	}
+	var r admin.Resolution
+	_, err = t.http.GetJSON(ctx, resolvePath+"?"+query.Encode(), &r)
+	return baseQuotas{limitsAt(r, e.Level(), sourceBase), limitsAt(r, e.Level(), "policy")}, limitsAt(r, e.Level(), sourceOverride), err
+}
+
+// limitsAt returns the limits of one level and source, including hidden ones.
+func limitsAt(r admin.Resolution, level, source string) clientquota.Values {
+	values := clientquota.Values{}
+	for _, q := range r.Quotas {
+		key, known := clientquota.Lookup(q.Quota) // a newer broker may have more keys
+		limits := slices.Clone(q.Hidden)
+		if q.Limit != nil {
+			limits = append(limits, quota.Hidden{Limit: *q.Limit, Level: q.Level, Source: q.Source})
+		}
+		for _, l := range limits {
+			if known && l.Level == level && l.Source == source {
+				values[key.Name] = l.Limit
+			}
+		}
+	}
+	return values
+}
+
+func (b baseQuotas) values() clientquota.Values {
+	values := clientquota.Values{}
+	maps.Copy(values, b.policy)
+	maps.Copy(values, b.credentials)
+	return values
+}
+
+// file names the origin of a key's base quota.
+func (b baseQuotas) file(key string) string {
+	switch {
+	case b.credentials.Get(key) != nil:
+		return "the credentials file"
+	case b.policy.Get(key) != nil:
+		return "the policy file"
+	}
+	return "a file on the broker"
+}
+
+// predict returns the effective limits after the changes.
+func (t *quotaTarget) predict(before, base clientquota.Values, changes []clientquota.Change) clientquota.Values {
+	after := clientquota.Values{}
+	maps.Copy(after, before)
+	for _, c := range changes {
+		switch fallback, ok := base[c.Key]; {
+		case c.New != nil:
+			after[c.Key] = *c.New
+		case ok && !t.userModel():
+			after[c.Key] = fallback
+		default:
+			delete(after, c.Key)
+		}
+	}
+	if len(after) == 0 {
+		return base
+	}
+	return after
+}
