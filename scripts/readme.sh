@@ -89,7 +89,7 @@ starts "$(session "$all" | grep '^kaasd start')"
 described "and so after a restart"
 (typed "$(block kafka-producer-perf-test.sh)" >"$work/perf") &
 perf_pid=$!
-for _ in $(seq 100); do top=$(typed 'kaasd quota top --once'); grep -qE '^produce +alice +loadgen .* [1-9][0-9]* +[01] *$' <<<"$top" && break; sleep 0.1; done
+for _ in $(seq 100); do top=$(typed 'kaasd quota top --once'); grep -qE '^produce +alice +loadgen +- .* [1-9][0-9]* +[01] *$' <<<"$top" && break; sleep 0.1; done
 has "tutorial 7: top shows alice's load generator" "$top" '^produce +alice +loadgen +- +1 MiB/s '
 wait $perf_pid
 has "tutorial 7: the 16 MiB are there" "$(tail -1 "$work/perf")" '^16384 records sent'

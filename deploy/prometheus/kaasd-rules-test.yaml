@@ -194,6 +194,67 @@ tests:
               summary: kaasd on a cannot reload its certificates
               description: The previous certificates remain active until they expire. See /v1/status or the log for the error.
               runbook: docs/alerts.md#kaasdcertificatesreloadfailing
+  - name: disk space, inactive quotas and unsupported requests
+    interval: 1m
+    input_series:
+      - series: kaasd_disk_free_bytes{instance="steady"}
+        values: 100000x60
+      - series: kaasd_disk_reserve_bytes{instance="steady"}
+        values: 100x60
+      - series: kaasd_disk_free_bytes{instance="falling"}
+        values: 100000-1000x60
+      - series: kaasd_disk_reserve_bytes{instance="falling"}
+        values: 100x60
+      - series: kaasd_disk_free_bytes{instance="full"}
+        values: 50x60
+      - series: kaasd_disk_reserve_bytes{instance="full"}
+        values: 100x60
+      - series: kaasd_quota_inactive_entities{instance="a"}
+        values: 3x60
+      - series: kaasd_quota_inactive_entities{instance="b"}
+        values: 0x60
+      - series: kaasd_unsupported_requests_total{instance="a",api="ListOffsets"}
+        values: 0+5x60
+      - series: kaasd_unsupported_requests_total{instance="a",api="ApiVersions"}
+        values: 0+5x60
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: KaasdDiskFilling
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: falling}
+            exp_annotations:
+              summary: the disk of kaasd on falling is filling up
+              description: Free space is near log.disk.reserve or will reach it within four hours. Writes are then rejected.
+              runbook: docs/alerts.md#kaasddiskfilling
+          - exp_labels: {severity: warning, instance: full}
+            exp_annotations:
+              summary: the disk of kaasd on full is filling up
+              description: Free space is near log.disk.reserve or will reach it within four hours. Writes are then rejected.
+              runbook: docs/alerts.md#kaasddiskfilling
+      - eval_time: 30m
+        alertname: KaasdDiskFull
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: full}
+            exp_annotations:
+              summary: kaasd on full rejects writes because its disk is full
+              description: Free space has reached log.disk.reserve. Delete data or enlarge the volume.
+              runbook: docs/alerts.md#kaasddiskfull
+      - eval_time: 30m
+        alertname: KaasdStoredQuotasInactive
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: kaasd on a does not enforce its stored quotas
+              description: The quotas were stored with quota.model=kafka, but the broker runs with the user model.
+              runbook: docs/alerts.md#kaasdstoredquotasinactive
+      - eval_time: 30m
+        alertname: KaasdUnsupportedRequests
+        exp_alerts:
+          - exp_labels: {severity: info, instance: a, api: ListOffsets}
+            exp_annotations:
+              summary: a client of kaasd on a keeps sending unsupported requests
+              description: The broker closes its connections. The log names the client ID, API and version.
+              runbook: docs/alerts.md#kaasdunsupportedrequests
   - name: the memory budget of consumer groups
     interval: 1m
     input_series:

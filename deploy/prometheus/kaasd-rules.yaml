@@ -82,6 +82,38 @@ groups:
           summary: authentication is failing on listener {{ $labels.listener }} of {{ $labels.instance }}
           description: Authentication has failed more than once per second for ten minutes.
           runbook: docs/alerts.md#kaasdauthenticationfailures
+      - alert: KaasdDiskFilling
+        expr: kaasd_disk_free_bytes < 4 * kaasd_disk_reserve_bytes or predict_linear(kaasd_disk_free_bytes[1h], 4 * 3600) < kaasd_disk_reserve_bytes
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: the disk of kaasd on {{ $labels.instance }} is filling up
+          description: Free space is near log.disk.reserve or will reach it within four hours. Writes are then rejected.
+          runbook: docs/alerts.md#kaasddiskfilling
+      - alert: KaasdDiskFull
+        expr: kaasd_disk_free_bytes <= kaasd_disk_reserve_bytes
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} rejects writes because its disk is full
+          description: Free space has reached log.disk.reserve. Delete data or enlarge the volume.
+          runbook: docs/alerts.md#kaasddiskfull
+      - alert: KaasdStoredQuotasInactive
+        expr: kaasd_quota_inactive_entities > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} does not enforce its stored quotas
+          description: The quotas were stored with quota.model=kafka, but the broker runs with the user model.
+          runbook: docs/alerts.md#kaasdstoredquotasinactive
+      - alert: KaasdUnsupportedRequests
+        expr: rate(kaasd_unsupported_requests_total{api!="ApiVersions"}[10m]) > 0
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: a client of kaasd on {{ $labels.instance }} keeps sending unsupported requests
+          description: The broker closes its connections. The log names the client ID, API and version.
+          runbook: docs/alerts.md#kaasdunsupportedrequests
       - alert: KaasdGroupsNearlyFull
         expr: kaasd_group_memory_bytes / kaasd_group_memory_limit_bytes > 0.8
         for: 5m
