@@ -3,6 +3,7 @@ package integration
 import (
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
@@ -68,5 +69,21 @@ func TestInactiveStoredQuotasAreReported(t *testing.T) {
 			t.Errorf("%s model: got %d in the status and %v in the metric, want %d", run.model, status, metric, run.want)
 		}
 		b.Stop()
+	}
+}
+
+// KaasdQuotaNearLimit needs the limit before the first throttle.
+func TestUnthrottledClientUnderDefaultQuotaHasSeries(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, func(c *broker.Config) { c.Quota.Model = "kafka" })
+	p := dial(t, b.Plain)
+	p.newTopic("t")
+	p.alterAll(1, false, message.AlterClientQuotasEntry{Entity: entityOf(defaultOf("client-id")), Ops: ops(set(kafka.ProducerByteRate, 10_000))})
+	client := newClient(t, b.Plain, kgo.ClientID("steady"), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	noErrors(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: make([]byte, 87_000)}).FirstErr())
+	series := func(name string) float64 { return scrape(t, b).sum("kaasd_quota_entity_"+name, "client_id", "steady") }
+	eventually(t, "the client has series", func() bool { return series("limit_bytes_per_second") == 10_000 })
+	if got := series("throttled_requests_total"); got != 0 {
+		t.Errorf("got %v throttled requests, want 0", got)
 	}
 }
