@@ -20,14 +20,30 @@ import (
 
 // Settings returns the broker-wide settings in documentation order.
 func Settings() []Setting {
-	all := slices.Concat(listenerSettings(), tlsSettings(), accessSettings(), networkSettings(), storageSettings(), quotaSettings(), httpSettings(), processSettings())
+	all := slices.Concat(
+		section("Listener", listenerSettings()...),
+		section("TLS", tlsSettings()...),
+		section("Access control", accessSettings()...),
+		section("Network", networkSettings()...),
+		section("Storage", storageSettings()...),
+		section("Quota", quotaSettings()...),
+		section("HTTP", httpSettings()...),
+		section("Process", processSettings()...),
+	)
 	for _, p := range slices.Concat(metadata.BrokerProperties, metadata.GroupBrokerProperties) {
 		defined := slices.ContainsFunc(all, func(s Setting) bool { return s.Key == p.Name || slices.Contains(s.aliases, p.Name) })
 		if !defined {
-			all = append(all, propertySetting(p))
+			all = append(all, section("Other Kafka", propertySetting(p))...)
 		}
 	}
 	return all
+}
+
+func section(name string, settings ...Setting) []Setting {
+	for i := range settings {
+		settings[i].Section = name
+	}
+	return settings
 }
 
 func listenerSettings() []Setting {
