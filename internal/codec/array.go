@@ -236,66 +236,46 @@ func (c *Cursor) decodeInt32s(name string, since int16, v *[]int32, about string
 }
 
 // Int8s visits a non-nullable int8 array.
-func (c *Cursor) Int8s(name string, v *[]int8, about string) {
-	switch c.mode {
-	case encoding:
-		c.putCount(len(*v), false, never)
-		for _, x := range *v {
-			c.buf = append(c.buf, byte(x))
-		}
-	case decoding:
-		c.decodeInt8s(name, v, about)
-	default:
-		*v = make([]int8, 1)
-		c.declare(Field{Name: name, Type: "[]int8", About: about})
-	}
-}
+func (c *Cursor) Int8s(name string, v *[]int8, about string) { integers(c, name, "int8", 1, v, about) }
 
-func (c *Cursor) decodeInt8s(name string, v *[]int8, about string) {
-	at := c.off
-	n := c.count(name, never, 1)
-	b := c.take(name, n)
-	if b == nil {
-		return
-	}
-	*v = grow(*v, n)
-	for i := range *v {
-		(*v)[i] = int8(b[i])
-	}
-	if c.trace != nil {
-		c.trace.int8s(c, at, *v, Node{Name: name, Type: "[]int8", About: about})
-	}
+// Int16s visits a non-nullable int16 array.
+func (c *Cursor) Int16s(name string, v *[]int16, about string) {
+	integers(c, name, "int16", 2, v, about)
 }
 
 // Int64s visits a non-nullable int64 array.
 func (c *Cursor) Int64s(name string, v *[]int64, about string) {
+	integers(c, name, "int64", 8, v, about)
+}
+
+// integers visits an array of big-endian integers of size bytes each.
+func integers[T int8 | int16 | int64](c *Cursor, name, kind string, size int, v *[]T, about string) {
+	var wide [8]byte
 	switch c.mode {
 	case encoding:
 		c.putCount(len(*v), false, never)
 		for _, x := range *v {
-			c.buf = binary.BigEndian.AppendUint64(c.buf, uint64(x))
+			binary.BigEndian.PutUint64(wide[:], uint64(x))
+			c.buf = append(c.buf, wide[8-size:]...)
 		}
 	case decoding:
-		c.decodeInt64s(name, v, about)
+		at := c.off
+		n := c.count(name, never, size)
+		b := c.take(name, size*n)
+		if b == nil {
+			return
+		}
+		*v = grow(*v, n)
+		for i := range *v {
+			copy(wide[8-size:], b[size*i:])
+			(*v)[i] = T(binary.BigEndian.Uint64(wide[:]))
+		}
+		if c.trace != nil {
+			numbers(c.trace, c, at, n, size, *v, kind, Node{Name: name, Type: "[]" + kind, About: about})
+		}
 	default:
-		*v = make([]int64, 1)
-		c.declare(Field{Name: name, Type: "[]int64", About: about})
-	}
-}
-
-func (c *Cursor) decodeInt64s(name string, v *[]int64, about string) {
-	at := c.off
-	n := c.count(name, never, 8)
-	b := c.take(name, 8*n)
-	if b == nil {
-		return
-	}
-	*v = grow(*v, n)
-	for i := range *v {
-		(*v)[i] = int64(binary.BigEndian.Uint64(b[8*i:]))
-	}
-	if c.trace != nil {
-		numbers(c.trace, c, at, n, 8, *v, "int64", Node{Name: name, Type: "[]int64", About: about})
+		*v = make([]T, 1)
+		c.declare(Field{Name: name, Type: "[]" + kind, About: about})
 	}
 }
 

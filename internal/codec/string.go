@@ -114,7 +114,12 @@ func (c *Cursor) traceText(at int, name string, b []byte, about string) {
 }
 
 // Bytes visits a non-nullable byte array. The decoded slice aliases the frame.
-func (c *Cursor) Bytes(name string, v *[]byte, about string) {
+func (c *Cursor) Bytes(name string, v *[]byte, about string) { c.bytes(name, false, v, about) }
+
+// OptionalBytes is Bytes for a nullable byte array. It treats null as empty.
+func (c *Cursor) OptionalBytes(name string, v *[]byte, about string) { c.bytes(name, true, v, about) }
+
+func (c *Cursor) bytes(name string, nullable bool, v *[]byte, about string) {
 	switch c.mode {
 	case encoding:
 		c.putLength(len(*v), 4)
@@ -122,11 +127,11 @@ func (c *Cursor) Bytes(name string, v *[]byte, about string) {
 	case decoding:
 		at := c.off
 		n := c.length(name, 4)
-		if n == null {
+		if n == null && !nullable {
 			c.fail(at, name, "null in a non-nullable field")
 			return
 		}
-		*v = c.take(name, n)
+		*v = c.take(name, max(n, 0))
 		if c.trace != nil && c.err == nil {
 			c.trace.blob(c, at, *v, Node{Name: name, Type: "bytes", About: about})
 		}

@@ -146,10 +146,6 @@ func (t *trace) int32s(c *Cursor, at, n int, v []int32, node Node) {
 	numbers(t, c, at, n, 4, v, "int32", node)
 }
 
-func (t *trace) int8s(c *Cursor, at int, v []int8, node Node) {
-	numbers(t, c, at, len(v), 1, v, "int8", node)
-}
-
 // numbers adds an array of n numbers of size bytes each.
 func numbers[T any](t *trace, c *Cursor, at, n, size int, v []T, kind string, node Node) {
 	opened := t.begin(c, node)

@@ -5,8 +5,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/uuid"
+
 	"kaasd/internal/group/classic"
+	"kaasd/internal/group/consumer"
 	"kaasd/internal/group/epoch"
+	"kaasd/internal/group/streams"
 	"kaasd/internal/kafka"
 )
 
@@ -48,22 +52,43 @@ func (c *Coordinator) Join(now time.Time, name string, r *classic.JoinRequest) *
 		err = errInvalidGroup
 	}
 	if err == nil {
-		err = s.update(now, name, ifMissing, func(g *group) error {
-			m, ok := g.classic()
-			if !ok {
-				return kafka.Errorf(kafka.InconsistentGroupProtocol, "group %q is a %s group", g.name, g.members.Type())
+		err = s.update(now, name, ifMissing, func(g *group) (err error) {
+			if p.future, err = s.join(now, g, r); err == nil {
+				p.group = g
 			}
-			if !s.reserveMembers(now, g, "JoinGroup", m.JoinGrowth(r)) {
-				return epoch.ErrBudget
-			}
-			p.group, p.future = g, m.Join(now, r)
-			return nil
+			return err
 		})
 	}
 	if err != nil {
 		p.future = classic.Resolved(classic.JoinResult{Err: err, MemberID: r.MemberID})
 	}
 	return p
+}
+
+// join adds a classic member to a locked group. An empty consumer or streams group
+// becomes a classic group.
+func (s *shard) join(now time.Time, g *group, r *classic.JoinRequest) (*classic.Future[classic.JoinResult], error) {
+	if m, ok := g.members.(*consumer.Group); ok && m.InUse() {
+		result := m.ClassicJoin(s.env(now, g), r, r.ClientID+"-"+uuid.NewString())
+		return classic.Resolved(result), s.saveMembers(now, g)
+	}
+	m, isClassic := g.members.(classicMachine)
+	switch groupType := g.members.Type(); {
+	case isClassic:
+	case g.members.InUse() || groupType != consumer.Type && groupType != streams.Type:
+		return nil, kafka.Errorf(kafka.InconsistentGroupProtocol, "group %q is a %s group", g.name, groupType)
+	case r.MemberID != "":
+		return nil, classic.ErrUnknownMember
+	default:
+		m = s.newClassic(now)
+	}
+	if !s.reserveMembers(now, g, "JoinGroup", m.JoinGrowth(r)) {
+		return nil, epoch.ErrBudget
+	}
+	if !isClassic {
+		g.replaceMachine(now, m)
+	}
+	return m.Join(now, r), nil
 }
 
 // Sync handles SyncGroup.
@@ -76,6 +101,9 @@ func (c *Coordinator) Sync(now time.Time, name string, r *classic.SyncRequest) *
 		}
 		p.group, p.future = g, m.Sync(now, r)
 		return nil
+	}, func(g *group, m *consumer.Group) error {
+		p.group, p.future = g, classic.Resolved(m.ClassicSync(s.env(now, g), r))
+		return s.saveMembers(now, g)
 	})
 	if err != nil {
 		p.future = classic.Resolved(classic.SyncResult{Err: err})
@@ -83,17 +111,23 @@ func (c *Coordinator) Sync(now time.Time, name string, r *classic.SyncRequest) *
 	return p
 }
 
-// Heartbeat handles Heartbeat. It neither writes nor returns durable state, so
+// Heartbeat handles Heartbeat. It returns no durable state, so
 // it does not wait for the log.
 func (c *Coordinator) Heartbeat(now time.Time, name string, r *classic.HeartbeatRequest) error {
-	return c.shard.Load().updateAsMember(now, name, func(g *group, m *classic.Group) error { return m.Heartbeat(now, r) })
+	s := c.shard.Load()
+	return s.updateAsMember(now, name,
+		func(_ *group, m *classic.Group) error { return m.Heartbeat(now, r) },
+		func(g *group, m *consumer.Group) error { return m.ClassicHeartbeat(s.env(now, g), r) })
 }
 
 // Leave handles LeaveGroup. It returns one error, or nil, for each member.
 func (c *Coordinator) Leave(ctx context.Context, now time.Time, name string, leaving []classic.LeavingMember) (results []error, err error) {
 	s := c.shard.Load()
-	err = s.updateAsMember(now, name, func(g *group, m *classic.Group) error {
+	err = s.updateAsMember(now, name, func(_ *group, m *classic.Group) error {
 		results = m.Leave(now, leaving)
+		return nil
+	}, func(_ *group, m *consumer.Group) error {
+		results = m.ClassicLeave(now, leaving)
 		return nil
 	})
 	if kafka.CodeOf(err) == kafka.UnknownMemberID {
@@ -119,14 +153,18 @@ func (c *Coordinator) Describe(ctx context.Context, name string) (classic.Descri
 	return d, s.waitAll(ctx)
 }
 
-// updateAsMember is update for a request that only a member can send.
-func (s *shard) updateAsMember(now time.Time, name string, f func(*group, *classic.Group) error) error {
+// updateAsMember is update for a request that only a classic member can send, in
+// either type of group that can have one.
+func (s *shard) updateAsMember(now time.Time, name string, inClassic func(*group, *classic.Group) error, inConsumer func(*group, *consumer.Group) error) error {
 	if name == "" {
 		return errInvalidGroup
 	}
 	return s.update(now, name, classic.ErrUnknownMember, func(g *group) error {
-		if m, ok := g.classic(); ok {
-			return f(g, m)
+		switch m := g.members.(type) {
+		case classicMachine:
+			return inClassic(g, m.Group)
+		case *consumer.Group:
+			return inConsumer(g, m)
 		}
 		return classic.ErrUnknownMember
 	})

@@ -15,9 +15,9 @@ import (
 func TestSessionExpiryCompletesRebalance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := open(t, nil)
-		a := c.Join(time.Now(), "g", consumer(""))
+		a := c.Join(time.Now(), "g", classicJoin(""))
 		id := a.await().MemberID
-		b := c.Join(time.Now(), "g", consumer(""))
+		b := c.Join(time.Now(), "g", classicJoin(""))
 		synctest.Wait()
 		select {
 		case <-b.Done():
@@ -43,15 +43,15 @@ func TestSessionExpiryCompletesRebalance(t *testing.T) {
 func TestFailedJoinsLeaveNoGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := open(t, nil)
-		bad := consumer("")
+		bad := classicJoin("")
 		bad.SessionTimeout = 0
-		for name, r := range map[string]*classic.JoinRequest{"": consumer(""), "bad": bad, "unknown": consumer("x")} {
+		for name, r := range map[string]*classic.JoinRequest{"": classicJoin(""), "bad": bad, "unknown": classicJoin("x")} {
 			f := c.Join(time.Now(), name, r)
 			if f.await().Err == nil {
 				t.Errorf("group %q: the join succeeded, want an error", name)
 			}
 		}
-		pending := consumer("")
+		pending := classicJoin("")
 		pending.RequireMemberID = true
 		<-c.Join(time.Now(), "pending", pending).Done()
 		if got := list(t, c); len(got) != 1 || got[0].Name != "pending" {
@@ -105,7 +105,7 @@ func TestDelete(t *testing.T) {
 	if got := codes("g"); got != kafka.GroupIDNotFound {
 		t.Error(got)
 	}
-	f := c.Join(time.Now(), "g", consumer(""))
+	f := c.Join(time.Now(), "g", classicJoin(""))
 	if err := c.Commit(t.Context(), time.Now(), "g", &CommitRequest{MemberID: f.await().MemberID, Generation: 1, Topics: offset(1, 0, 5)}); kafka.CodeOf(err) != kafka.RebalanceInProgress {
 		t.Error(err)
 	}
@@ -131,7 +131,7 @@ func TestConcurrentRequests(t *testing.T) {
 		all.Go(func() {
 			name := fmt.Sprint("g", i%3)
 			for n := range 50 {
-				f := c.Join(time.Now(), name, consumer(""))
+				f := c.Join(time.Now(), name, classicJoin(""))
 				if n%2 == 0 {
 					list(t, c)
 				}
@@ -159,7 +159,7 @@ func TestConcurrentRequests(t *testing.T) {
 func TestPendingMemberExpiresAfterAMinute(t *testing.T) {
 	c := open(t, nil)
 	now := time.Now()
-	r := consumer("")
+	r := classicJoin("")
 	r.RequireMemberID, r.SessionTimeout = true, 30*time.Minute
 	if got := kafka.CodeOf(c.Join(now, "g", r).await().Err); got != kafka.MemberIDRequired {
 		t.Fatal(got)

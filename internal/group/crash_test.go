@@ -53,7 +53,7 @@ func workload(flush storage.Flush) []step {
 // memberCommits joins a group and commits as its member.
 func memberCommits(c *Coordinator) error {
 	now := time.Now()
-	f := c.Join(now, "m", consumer(""))
+	f := c.Join(now, "m", classicJoin(""))
 	v := f.await()
 	s := c.Sync(now, "m", &classic.SyncRequest{MemberID: v.MemberID, Generation: v.Generation})
 	if err := s.await().Err; err != nil {

@@ -1,11 +1,11 @@
 // Package group is the group coordinator. It stores committed offsets and drives
-// the membership state machines, which live in subpackages (classic).
+// the membership state machines, which live in one subpackage per group type.
 //
 // A Coordinator owns one log. The state replayed from that log is a shard: a map
 // of groups, each with a lock, a state machine and offsets. The state machine
 // decides which offsets may be committed, deleted or expired, but never sees
 // them. A group protocol consists of a subpackage, a file with its requests
-// (classic_api.go) and its record kinds. Coordinators in one process can share a
+// (consumer_api.go) and a row in machine.go. Coordinators in one process can share a
 // Memory and a Metrics.
 //
 // # Durability
@@ -23,8 +23,9 @@
 // until it has replayed the log.
 //
 // Membership is persisted so that a restart causes no rebalance. If that append
-// fails, for example on a full disk, the group keeps working and rejoins after a
-// restart. After a power failure an offset can be older than the acknowledged
+// fails, for example on a full disk, a classic group keeps working and rejoins after
+// a restart. Other groups reject heartbeats until their state is written.
+// After a power failure an offset can be older than the acknowledged
 // one, depending on log.flush, but never newer.
 //
 // Snapshots bound the log (see statelog). Each group is appended again under its

@@ -112,8 +112,8 @@ func (p *Pending[T]) await() T {
 	return p.future.Value()
 }
 
-// consumer returns a join that subscribes to topic 1, which offset names "b".
-func consumer(id string) *classic.JoinRequest {
+// classicJoin returns a join that subscribes to topic 1, which offset names "b".
+func classicJoin(id string) *classic.JoinRequest {
 	subscription := []byte{0, 1, 0, 0, 0, 1, 0, 1, 'b', 0xff, 0xff, 0xff, 0xff}
 	return &classic.JoinRequest{MemberID: id, ClientID: "c", SessionTimeout: 10 * time.Second, RebalanceTimeout: time.Minute,
 		ProtocolType: "consumer", Protocols: []classic.Protocol{{Name: "range", Metadata: subscription}}}

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"kaasd/internal/codec"
+	"kaasd/internal/group/consumer"
 	"kaasd/internal/group/epoch"
+	"kaasd/internal/group/streams"
 	"kaasd/internal/kafka"
 )
 
@@ -43,7 +45,10 @@ type epochMachine interface {
 }
 
 // epochMachines creates an empty machine of each type, for replay.
-var epochMachines = map[string]func() epochMachine{}
+var epochMachines = map[string]func() epochMachine{
+	consumer.Type: func() epochMachine { return consumer.New() },
+	streams.Type:  func() epochMachine { return streams.New() },
+}
 
 // env returns the inputs for a request to a locked group. Reading the metadata
 // under the lock ensures that a group never sees it go backwards.
@@ -92,7 +97,18 @@ func updateAs[M epochMachine](ctx context.Context, c *Coordinator, now time.Time
 	if err != nil {
 		return err
 	}
+	if total, ok := ctx.Value(waitTimeKey{}).(*time.Duration); ok {
+		defer func(start time.Time) { *total += time.Since(start) }(time.Now())
+	}
 	return s.wait(ctx, saved)
+}
+
+type waitTimeKey struct{}
+
+// WithWaitTime makes requests to groups other than classic ones add the time that
+// they wait for the log to total.
+func WithWaitTime(ctx context.Context, total *time.Duration) context.Context {
+	return context.WithValue(ctx, waitTimeKey{}, total)
 }
 
 // heartbeatAs is updateAs for a heartbeat, which creates or converts a group only if

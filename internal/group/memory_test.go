@@ -228,7 +228,7 @@ func (sim *simulation) check() {
 
 // largeJoin returns a join with the given metadata size.
 func largeJoin(id string, bytes int) *classic.JoinRequest {
-	r := consumer(id)
+	r := classicJoin(id)
 	r.Protocols[0].Metadata = make([]byte, bytes)
 	return r
 }
@@ -345,9 +345,9 @@ func TestOffsetBudget(t *testing.T) {
 		{"less", func() kafka.Code { return commit(c, "g0", 0) }, kafka.NoError},
 		{"original size", func() kafka.Code { return commit(c, "g0", 4000) }, kafka.NoError},
 		{"join that creates a group", func() kafka.Code {
-			return kafka.CodeOf(c.Join(now, strings.Repeat("n", 1000), consumer("")).await().Err)
+			return kafka.CodeOf(c.Join(now, strings.Repeat("n", 1000), classicJoin("")).await().Err)
 		}, kafka.GroupMaxSizeReached},
-		{"join to an existing group", func() kafka.Code { return kafka.CodeOf(c.Join(now, "g1", consumer("")).await().Err) }, kafka.NoError},
+		{"join to an existing group", func() kafka.Code { return kafka.CodeOf(c.Join(now, "g1", classicJoin("")).await().Err) }, kafka.NoError},
 		{"duplicate partitions", func() kafka.Code { return commitDuplicates(c, "g0") }, kafka.InvalidCommitOffsetSize},
 		{"delete a group", func() kafka.Code { return kafka.CodeOf(c.Delete(t.Context(), now, "g2")) }, kafka.NoError},
 		{"after memory is freed", func() kafka.Code { return commit(c, "x", 4000) }, kafka.NoError},

@@ -75,7 +75,7 @@ func TestDeleteOffsetsKeepsSubscribedTopics(t *testing.T) {
 			return errors.Join(append(results, err)...)
 		}
 		mustCommit(t, c, "g", slices.Concat(offset(1, 0, 5), offset(1, 1, 6), offset(2, 0, 7)))
-		id := stableMember(t, c, consumer(""))
+		id := stableMember(t, c, classicJoin(""))
 		wantCode(t, "subscribed topic", remove(1), kafka.GroupSubscribedToTopic)
 		wantCode(t, "other topic", remove(2), kafka.NoError)
 		wantCode(t, "topic without offsets", remove(3), kafka.NoError)
@@ -85,7 +85,7 @@ func TestDeleteOffsetsKeepsSubscribedTopics(t *testing.T) {
 		wantCode(t, "empty group", remove(1), kafka.NoError)
 		wantOffsets(t, c, "b:1:6")
 
-		worker := consumer("")
+		worker := classicJoin("")
 		worker.ProtocolType = "connect"
 		stableMember(t, c, worker)
 		wantCode(t, "group of non-consumers", remove(2), kafka.NonEmptyGroup)
@@ -114,7 +114,7 @@ func TestOffsetRetention(t *testing.T) {
 
 		// With members, only unsubscribed topics expire.
 		mustCommit(t, c, "g", slices.Concat(offset(1, 0, 1), offset(2, 0, 1)))
-		r := consumer("")
+		r := classicJoin("")
 		r.SessionTimeout = 24 * time.Hour
 		id := stableMember(t, c, r)
 		after(87*time.Minute, "b:0:1")

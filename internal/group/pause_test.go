@@ -14,7 +14,7 @@ import (
 
 // newMember joins an empty group and returns the member ID.
 func newMember(c *Coordinator, name string) string {
-	join := c.Join(time.Now(), name, consumer(""))
+	join := c.Join(time.Now(), name, classicJoin(""))
 	return join.await().MemberID
 }
 

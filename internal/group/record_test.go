@@ -28,7 +28,7 @@ func TestRestart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	static := consumer("")
+	static := classicJoin("")
 	static.InstanceID = "i"
 	v := c.Join(time.Now(), "g", static).await()
 	c.Sync(time.Now(), "g", &classic.SyncRequest{MemberID: v.MemberID, Generation: 1, InstanceID: "i", Assignments: map[string][]byte{v.MemberID: []byte("all")}})
@@ -217,7 +217,7 @@ func FuzzChange(f *testing.F) {
 		&offsetsCommitted{Group: "g", Topics: offset(1, 2, 3)}, &groupDeleted{Group: "g"},
 		&offsetsPending{Group: "g", Topics: offset(1, 2, 3)}, &transactionEnded{Group: "g"},
 		&offsetsDropped{Group: "g", Topics: []droppedTopic{{ID: kafka.TopicID{1}, Partitions: []int32{1, 2}}}},
-		&membersChanged{Group: "g", Snapshot: classic.Snapshot{Members: []classic.MemberSnapshot{{ID: "m", Protocols: consumer("").Protocols}}}},
+		&membersChanged{Group: "g", Snapshot: classic.Snapshot{Members: []classic.MemberSnapshot{{ID: "m", Protocols: classicJoin("").Protocols}}}},
 	} {
 		value, err := encode(c)
 		if err != nil {

@@ -101,6 +101,7 @@ func (s *shard) apply(now time.Time, g *group, f func()) bool {
 // reconcile brings the log, the memory accounts and the timers up to date with
 // a locked group. It removes a group that never had anything to persist.
 func (s *shard) reconcile(now time.Time, g *group) {
+	s.downgradeIfDue(now, g)
 	if err := s.saveMembers(now, g); err != nil {
 		s.logError(now, "cannot persist group membership; members must rejoin after a restart", g, err)
 	}

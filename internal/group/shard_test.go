@@ -47,7 +47,7 @@ func TestRequestsWaitForSlowCommits(t *testing.T) {
 			waits(what, read)
 		}
 
-		static := consumer("")
+		static := classicJoin("")
 		static.InstanceID = "i"
 		id := c.Join(time.Now(), "g", static).await().MemberID
 		waits("Sync", func() {
@@ -76,7 +76,7 @@ func TestFailedCommitDiscardsState(t *testing.T) {
 			c, stop := start(t, log, o)
 			mustCommit(t, c, "g", offset(1, 0, 1))
 			id := newMember(c, "other")
-			waiting := c.Join(time.Now(), "other", consumer(""))
+			waiting := c.Join(time.Now(), "other", classicJoin(""))
 
 			log.Set(storagetest.Fault{Delay: commitDelay, Outcome: outcome})
 			const unavailable = kafka.CoordinatorNotAvailable
@@ -114,7 +114,7 @@ func TestCoordinatorReloadsWhenLogRecovers(t *testing.T) {
 		log := &flakyLog{Log: newLog(t, LogConfig(storage.FlushInterval))}
 		c, _ := start(t, log, testOptions())
 		mustCommit(t, c, "g", offset(1, 0, 1))
-		id := stableMember(t, c, consumer(""))
+		id := stableMember(t, c, classicJoin(""))
 		before := usage(c)
 
 		log.failing.Store(true)

@@ -63,8 +63,13 @@ func (h *Handlers) table() []route {
 		on(61, 0, 0, h.describeProducers),
 		on(65, 0, 0, h.describeTransactions),
 		on(66, 0, 2, h.listTransactions),
+		on(68, 0, 1, h.consumerGroupHeartbeat),
+		on(69, 0, 1, h.consumerGroupDescribe),
 		on(74, 0, 1, h.listConfigResources),
 		on(75, 0, 0, h.describeTopicPartitions),
+		on(88, 0, 1, h.streamsGroupHeartbeat),
+		on(89, 0, 1, h.streamsGroupDescribe),
+		on(93, 0, 0, h.streamsGroupTopologyDescriptionUpdate),
 	}
 }
 

@@ -61,6 +61,10 @@ const (
 	KeyConsumerGroupDescribe        APIKey = 69
 	KeyListConfigResources          APIKey = 74
 	KeyDescribeTopicPartitions      APIKey = 75
+
+	KeyStreamsGroupHeartbeat                 APIKey = 88
+	KeyStreamsGroupDescribe                  APIKey = 89
+	KeyStreamsGroupTopologyDescriptionUpdate APIKey = 93
 )
 
 var apiNames = map[APIKey]string{
@@ -118,6 +122,10 @@ var apiNames = map[APIKey]string{
 	KeyConsumerGroupDescribe:        "ConsumerGroupDescribe",
 	KeyListConfigResources:          "ListConfigResources",
 	KeyDescribeTopicPartitions:      "DescribeTopicPartitions",
+
+	KeyStreamsGroupHeartbeat:                 "StreamsGroupHeartbeat",
+	KeyStreamsGroupDescribe:                  "StreamsGroupDescribe",
+	KeyStreamsGroupTopologyDescriptionUpdate: "StreamsGroupTopologyDescriptionUpdate",
 }
 
 // String returns the API's name in Kafka's message definitions, or its number.

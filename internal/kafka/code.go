@@ -138,6 +138,12 @@ const (
 	VoterNotFound                      Code = 127
 	InvalidRegularExpression           Code = 128
 	RebootstrapRequired                Code = 129
+	StreamsInvalidTopology             Code = 130
+	StreamsInvalidTopologyEpoch        Code = 131
+	StreamsTopologyFenced              Code = 132
+	ShareSessionLimitReached           Code = 133
+	GroupDeletionFailed                Code = 134
+	StreamsTopologyUpdateFailed        Code = 135
 )
 
 // codeInfo holds a code's protocol name and its generic message.
@@ -275,6 +281,12 @@ var codes = map[Code]codeInfo{
 	VoterNotFound:                      {"VOTER_NOT_FOUND", "the voter is not in the set"},
 	InvalidRegularExpression:           {"INVALID_REGULAR_EXPRESSION", "the regular expression is not valid"},
 	RebootstrapRequired:                {"REBOOTSTRAP_REQUIRED", "the client reached another cluster and must bootstrap again"},
+	StreamsInvalidTopology:             {"STREAMS_INVALID_TOPOLOGY", "the topology is not valid"},
+	StreamsInvalidTopologyEpoch:        {"STREAMS_INVALID_TOPOLOGY_EPOCH", "the topology epoch is not valid"},
+	StreamsTopologyFenced:              {"STREAMS_TOPOLOGY_FENCED", "the topology epoch is out of date"},
+	ShareSessionLimitReached:           {"SHARE_SESSION_LIMIT_REACHED", "the broker has too many share sessions"},
+	GroupDeletionFailed:                {"GROUP_DELETION_FAILED", "the group could not be deleted"},
+	StreamsTopologyUpdateFailed:        {"STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED", "the topology description could not be stored"},
 }
 
 // String returns the code's protocol name, or its number if it is unknown.

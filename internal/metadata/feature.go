@@ -14,9 +14,17 @@ type Feature struct {
 	MinLevel, MaxLevel int16
 }
 
+// The features that enable consumer groups and streams groups.
+var (
+	GroupVersion   = Feature{Name: "group.version", MaxLevel: 1}
+	StreamsVersion = Feature{Name: "streams.version", MaxLevel: 1}
+)
+
 // Features lists the supported features, sorted by name. FeaturesEpoch requires that
 // no release removes a row or lowers a MaxLevel.
 var Features = []Feature{
+	GroupVersion,
+	StreamsVersion,
 	// The level only tells clients which protocol to use. Both are always served.
 	{Name: "transaction.version", MinLevel: 0, MaxLevel: 2},
 }

@@ -90,8 +90,13 @@ var apis = []API{
 	api[DescribeProducersRequest, DescribeProducersResponse](kafka.KeyDescribeProducers, 0, 0, 0),
 	api[DescribeTransactionsRequest, DescribeTransactionsResponse](kafka.KeyDescribeTransactions, 0, 0, 0),
 	api[ListTransactionsRequest, ListTransactionsResponse](kafka.KeyListTransactions, 0, 2, 0),
+	api[ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse](kafka.KeyConsumerGroupHeartbeat, 0, 1, 0),
+	api[ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse](kafka.KeyConsumerGroupDescribe, 0, 1, 0),
 	api[ListConfigResourcesRequest, ListConfigResourcesResponse](kafka.KeyListConfigResources, 0, 1, 0),
 	api[DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse](kafka.KeyDescribeTopicPartitions, 0, 0, 0),
+	api[StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse](kafka.KeyStreamsGroupHeartbeat, 0, 1, 0),
+	api[StreamsGroupDescribeRequest, StreamsGroupDescribeResponse](kafka.KeyStreamsGroupDescribe, 0, 1, 0),
+	api[StreamsGroupTopologyDescriptionUpdateRequest, StreamsGroupTopologyDescriptionUpdateResponse](kafka.KeyStreamsGroupTopologyDescriptionUpdate, 0, 0, 0),
 }
 
 // APIs lists every API in key order. The slice must not be changed.

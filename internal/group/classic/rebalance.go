@@ -2,6 +2,9 @@ package classic
 
 import "time"
 
+// Rebalance makes all members rejoin.
+func (g *Group) Rebalance(now time.Time) { g.rebalance(now) }
+
 // rebalance starts a rebalance, or advances the one in progress.
 func (g *Group) rebalance(now time.Time) {
 	if g.state != PreparingRebalance {

@@ -66,10 +66,16 @@ func (g *Group) TakeDirty() bool {
 // Snapshot returns the durable state. It has no members during a rebalance, so
 // they must rejoin after Restore.
 func (g *Group) Snapshot() Snapshot {
-	s := Snapshot{ProtocolType: g.protocolType, Protocol: g.protocol, Leader: g.leader, Generation: g.generation, Since: g.since.UnixMilli()}
+	s := g.Export()
 	if g.state != Stable {
-		return s
+		s.Members = nil
 	}
+	return s
+}
+
+// Export is Snapshot with the members in any state, for a conversion to another type.
+func (g *Group) Export() Snapshot {
+	s := Snapshot{ProtocolType: g.protocolType, Protocol: g.protocol, Leader: g.leader, Generation: g.generation, Since: g.since.UnixMilli()}
 	for _, m := range g.ordered {
 		s.Members = append(s.Members, MemberSnapshot{
 			ID: m.id, Instance: m.instance, ClientID: m.clientID, Host: m.host, Protocols: m.protocols, Assignment: m.assignment,

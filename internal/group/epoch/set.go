@@ -48,6 +48,18 @@ func AppendUnits(units []Unit, r Resource, partitions ...int32) []Unit {
 	return units
 }
 
+// maxReported bounds the units in one heartbeat, which take ten times their size on
+// the wire. It is twice the broker's partition limit.
+const maxReported = 200_000
+
+// AppendReported is AppendUnits for partitions that a client has sent.
+func AppendReported(units []Unit, r Resource, partitions []int32) ([]Unit, error) {
+	if len(units)+len(partitions) > maxReported {
+		return nil, kafka.Errorf(kafka.InvalidRequest, "a member cannot own more than %d partitions or tasks", maxReported)
+	}
+	return AppendUnits(units, r, partitions...), nil
+}
+
 // Set is an immutable, sorted list of distinct units.
 type Set []Unit
 

@@ -1,0 +1,58 @@
+package handlers
+
+import (
+	"github.com/google/uuid"
+
+	"kaasd/internal/codec/message"
+	"kaasd/internal/group/consumer"
+	"kaasd/internal/group/epoch"
+	"kaasd/internal/kafka"
+)
+
+// ConsumerGroupHeartbeat (key 68, KIP-848, KIP-1082): v0-1, always flexible. From v1,
+// the client chooses its member ID and can subscribe to a regular expression.
+//
+// Differs from Kafka: a regular expression is matched during the heartbeat, with the
+// permissions of each member. A static member can repeat a join whose response it lost.
+func (h *Handlers) consumerGroupHeartbeat(c *call, req *message.ConsumerGroupHeartbeatRequest) (*message.ConsumerGroupHeartbeatResponse, error) {
+	if c.header.Version == 0 && req.MemberID == "" && req.MemberEpoch == epoch.JoinEpoch {
+		req.MemberID = uuid.NewString()
+	}
+	result, err := c.consumerHeartbeat(req)
+	if err != nil {
+		return &message.ConsumerGroupHeartbeatResponse{ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}, nil
+	}
+	c.trackMember(req.GroupID, req.MemberID)
+	resp := &message.ConsumerGroupHeartbeatResponse{MemberID: &req.MemberID, MemberEpoch: result.Epoch, HeartbeatIntervalMs: int32(result.Interval.Milliseconds())}
+	if result.Assignment != nil {
+		resp.Assignment = new(message.ConsumerGroupHeartbeatAssignment)
+		for r, partitions := range result.Assignment.ByResource() {
+			resp.Assignment.TopicPartitions = append(resp.Assignment.TopicPartitions, message.ConsumerGroupHeartbeatTopic{TopicID: r.Topic, Partitions: partitions})
+		}
+	}
+	return resp, nil
+}
+
+func (c *call) consumerHeartbeat(req *message.ConsumerGroupHeartbeatRequest) (result epoch.Result, err error) {
+	if err := c.admitConsumerGroup(kafka.OpRead, req.GroupID); err != nil {
+		return result, err
+	}
+	if err := c.authorizeDescribeAll(req.SubscribedTopicNames); err != nil {
+		return result, err
+	}
+	h := &consumer.Heartbeat{
+		Heartbeat: epoch.Heartbeat{MemberID: req.MemberID, Epoch: req.MemberEpoch, InstanceID: req.InstanceID, Rack: req.RackID,
+			ClientID: c.header.ClientID, Host: c.clientHost(), RebalanceMs: req.RebalanceTimeoutMs},
+		Names: req.SubscribedTopicNames, Regex: req.SubscribedTopicRegex, Assignor: req.ServerAssignor,
+	}
+	if req.TopicPartitions != nil {
+		var owned []epoch.Unit
+		for _, t := range req.TopicPartitions {
+			if owned, err = epoch.AppendReported(owned, epoch.Resource{Topic: t.TopicID}, t.Partitions); err != nil {
+				return result, err
+			}
+		}
+		h.Owned = epoch.NewSet(owned)
+	}
+	return c.h.Groups.ConsumerHeartbeat(c.groupContext(), c.now, req.GroupID, h, c.mayDescribeTopic)
+}
