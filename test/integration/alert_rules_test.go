@@ -83,9 +83,9 @@ func TestAlertRulesUseKnownMetricsAndRunbooks(t *testing.T) {
 }
 
 // metricsIn returns the metric names in a PromQL expression: words with an
-// underscore or colon outside strings and label lists.
+// underscore or colon outside strings, label lists and function names.
 func metricsIn(expr string) []string {
-	expr = regexp.MustCompile(`"[^"]*"|\{[^}]*\}|(by|on) *\([^)]*\)|\[[^\]]*\]`).ReplaceAllString(expr, " ")
+	expr = regexp.MustCompile(`"[^"]*"|\{[^}]*\}|(by|on) *\([^)]*\)|\[[^\]]*\]|\w+\(`).ReplaceAllString(expr, " ")
 	words := regexp.MustCompile(`[a-z_][a-z0-9_:]*`).FindAllString(expr, -1)
 	return slices.DeleteFunc(words, func(word string) bool { return word != "up" && !strings.ContainsAny(word, "_:") })
 }
