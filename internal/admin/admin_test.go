@@ -44,6 +44,7 @@ func fakeDeps() Deps {
 					ThrottledRequests: 14, ThrottleSeconds: 13.6, LastThrottleMs: 940, LastThrottledAt: &at}},
 			}}}
 		},
+		ResolveShared: func(string, string) quota.SharedResolution { return quota.SharedResolution{} },
 		Resolve: func(user, clientID string) []quota.Resolution {
 			return []quota.Resolution{{Quota: "produce", Limit: &limit, Unit: "bytes/s", Level: "user", SharedBy: "all clients of " + user, Enforced: true, Hidden: []quota.Hidden{}}}
 		},

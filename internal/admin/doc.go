@@ -8,6 +8,11 @@
 //	/v1/status           version, listeners and reload status
 //	/v1/quotas           quotas and usage by entity
 //	/v1/quotas/resolve   effective quotas of a client or IP address
+//	/v1/usage            usage by user and client ID
+//	/v1/usage/peaks      peak one-minute rates
+//	/v1/policy           pools, topic rules and the broker total
+//	/v1/connections      open Kafka connections
+//	/v1/users            users, without secrets
 //	/-/reload            POST: reload watched files (Options.Lifecycle)
 //	/debug/pprof/        Go runtime profiles (Options.Pprof)
 //

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -30,6 +31,7 @@ type Resolution struct {
 	ClientID *string            `json:"client_id,omitempty"`
 	IP       *string            `json:"ip,omitempty"`
 	Quotas   []quota.Resolution `json:"quotas"`
+	quota.SharedResolution
 }
 
 func (s *Server) quotas(w http.ResponseWriter, r *http.Request) {
@@ -46,33 +48,39 @@ func (s *Server) quotas(w http.ResponseWriter, r *http.Request) {
 }
 
 func parseFilter(query string) (quota.StatusFilter, error) {
-	q, err := parseQuery(query, "user", "client_id", "ip", "throttled", "limit", "sort", "search")
+	f, q, err := parseFilterWith(query, "user", "client_id", "ip", "throttled", "limit", "sort", "search")
+	if err == nil && q.Has("search") && !q.Has("sort") {
+		err = errors.New("the search parameter requires sort")
+	}
+	return f, err
+}
+
+// parseFilterWith parses a filter that may use only the known parameters.
+func parseFilterWith(query string, known ...string) (quota.StatusFilter, url.Values, error) {
+	q, err := parseQuery(query, known...)
 	if err != nil {
-		return quota.StatusFilter{}, err
+		return quota.StatusFilter{}, nil, err
 	}
 	f := quota.StatusFilter{User: param(q, "user"), ClientID: param(q, "client_id"), IP: param(q, "ip")}
 	if v := param(q, "throttled"); v != nil {
 		b, err := strconv.ParseBool(*v)
 		if err != nil {
-			return f, fmt.Errorf("throttled=%q must be true or false", *v)
+			return f, q, fmt.Errorf("throttled=%q must be true or false", *v)
 		}
 		f.Throttled = b
 	}
 	if v := param(q, "limit"); v != nil {
 		n, err := strconv.Atoi(*v)
 		if err != nil || n < 1 {
-			return f, fmt.Errorf("limit=%q must be a positive integer", *v)
+			return f, q, fmt.Errorf("limit=%q must be a positive integer", *v)
 		}
 		f.Limit = n
 	}
 	f.Sort, f.Search = quota.Order(q.Get("sort")), q.Get("search")
 	if q.Has("sort") && !slices.Contains([]quota.Order{quota.ByUse, quota.ByRate, quota.ByThrottle, quota.ByUser}, f.Sort) {
-		return f, fmt.Errorf("sort=%q must be use, rate, throttle or user", f.Sort)
+		return f, q, fmt.Errorf("sort=%q must be use, rate, throttle or user", f.Sort)
 	}
-	if q.Has("search") && !q.Has("sort") {
-		return f, errors.New("the search parameter requires sort")
-	}
-	return f, nil
+	return f, q, nil
 }
 
 // parseQuery rejects unknown, repeated and malformed parameters. Ignoring a filter would
@@ -85,7 +93,7 @@ func parseQuery(query string, known ...string) (url.Values, error) {
 	for _, name := range slices.Sorted(maps.Keys(q)) {
 		switch {
 		case !slices.Contains(known, name):
-			return nil, fmt.Errorf("unknown parameter %q (known: %s)", name, strings.Join(known, ", "))
+			return nil, fmt.Errorf("unknown parameter %q (known: %s)", name, cmp.Or(strings.Join(known, ", "), "none"))
 		case len(q[name]) > 1:
 			return nil, fmt.Errorf("duplicate parameter %s", name)
 		}
@@ -127,6 +135,7 @@ func (s *Server) resolution(query string) (Resolution, error) {
 	}
 	if r.User != nil {
 		r.Quotas = append(r.Quotas, s.deps.Resolve(*r.User, q.Get("client_id"))...)
+		r.SharedResolution = s.deps.ResolveShared(*r.User, q.Get("client_id"))
 	}
 	if r.IP == nil {
 		return r, nil

@@ -29,7 +29,13 @@ func (s *Server) buildRoutes() []route {
 		{"/v1/status", false, "broker version, listeners and reload status", s.status},
 		{"/v1/quotas", false, "quotas and usage by entity; ?user= ?client_id= ?ip= ?throttled=true ?limit= ?sort= ?search=", s.quotas},
 		{"/v1/quotas/resolve", false, "effective quotas of a client and their origin; ?user= ?client_id= ?ip=", s.resolve},
-		{"/-/reload", true, "POST: reload credentials, certificates and the HTTP config", s.reload},
+		{"/v1/usage", false, "usage by user and client ID; ?user= ?client_id= ?pool= ?throttled=true ?limit= ?sort= ?search=",
+			filtered(s.usage, "user", "client_id", "pool", "throttled", "limit", "sort", "search")},
+		{"/v1/usage/peaks", false, "peak one-minute rates of users and client IDs", filtered(s.peaks)},
+		{"/v1/policy", false, "pools, topic rules and the broker total, with their usage", filtered(s.policy)},
+		{"/v1/connections", false, "open Kafka connections; ?user= ?client_id= ?limit=", filtered(s.connections, "user", "client_id", "limit")},
+		{"/v1/users", false, "users and whether they can log in; ?user= ?limit=", filtered(s.users, "user", "limit")},
+		{"/-/reload", true, "POST: reload credentials, the quota policy, certificates and the HTTP config", s.reload},
 	}
 	if s.o.Pprof {
 		routes = append(routes, route{"/debug/pprof/", false, "Go runtime profiles", profile})

@@ -43,6 +43,12 @@ type Deps struct {
 	// IP address. ResolveAddress fails only on invalid input.
 	Resolve        func(user, clientID string) []quota.Resolution
 	ResolveAddress func(ip string) ([]quota.Resolution, error)
+	ResolveShared  func(user, clientID string) quota.SharedResolution
+	Usage          func(now time.Time, f quota.UsageFilter) quota.Usage
+	Peaks          func(now time.Time) quota.Peaks
+	Policy         func(now time.Time) quota.PolicyStatus
+	Connections    func() []Connection
+	Users          func() []User
 	// Reload reloads the watched files and describes the result.
 	Reload  func(ctx context.Context) (string, error)
 	Metrics prometheus.Gatherer

@@ -17,6 +17,7 @@ type Status struct {
 	Credentials  Credentials   `json:"credentials"`
 	Certificates *Certificates `json:"certificates,omitempty"` // only with a TLS listener
 	HTTPConfig   *HTTPConfig   `json:"http_config,omitempty"`  // only with http.config.file
+	Policy       *PolicyFile   `json:"policy,omitempty"`       // only with quota.policy.file
 	Counts       Counts        `json:"counts"`
 }
 
@@ -57,6 +58,14 @@ type HTTPConfig struct {
 	NotAfter     *time.Time `json:"not_after,omitempty"` // earliest expiry of the certificate and client CAs; nil without TLS
 	InForceSince time.Time  `json:"in_force_since"`
 	Error        string     `json:"error"` // of the last reload; empty on success
+}
+
+// PolicyFile is the state of the quota policy file.
+type PolicyFile struct {
+	File         string    `json:"file"`
+	SHA256       string    `json:"sha256"` // of the active content
+	InForceSince time.Time `json:"in_force_since"`
+	Error        string    `json:"error"` // of the last reload; empty on success
 }
 
 // Counts holds the numbers of the broker's objects.

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"kaasd/internal/admin"
@@ -20,6 +21,12 @@ func (b *Broker) adminDeps() admin.Deps {
 		Quotas:         b.quotaStatus,
 		Resolve:        b.quotas.Resolve,
 		ResolveAddress: b.quotas.ResolveAddress,
+		ResolveShared:  b.quotas.ResolveShared,
+		Usage:          b.quotas.Usage,
+		Peaks:          b.quotas.Peaks,
+		Policy:         b.quotas.PolicyStatus,
+		Connections:    b.connections,
+		Users:          b.users,
 		Reload:         func(context.Context) (string, error) { return b.ReloadFiles(watch.TriggerHTTP) },
 		Metrics:        b.reg,
 	}
@@ -45,6 +52,10 @@ func (b *Broker) checks() []admin.Check {
 	if b.webConfig != nil {
 		reloadErr := b.webConfig.Status().Error
 		all = append(all, admin.Check{Name: "http config", OK: reloadErr == "", Advisory: true, Detail: reloadErr})
+	}
+	if p := b.policyStatus(); p != nil {
+		first, _, _ := strings.Cut(p.Error, "\n")
+		all = append(all, admin.Check{Name: "quota policy", OK: p.Error == "", Advisory: true, Detail: first})
 	}
 	return all
 }
@@ -82,6 +93,7 @@ func (b *Broker) status() admin.Status {
 		Counts:      admin.Counts{Quotas: b.quotas.Count()},
 		Credentials: credentialsStatus(b.credentials.Status()),
 		Listeners:   []admin.Listener{},
+		Policy:      b.policyStatus(),
 	}
 	if b.certificates != nil {
 		c := b.certificates.Status()

@@ -21,6 +21,7 @@ import (
 	"kaasd/internal/metadata"
 	"kaasd/internal/partition"
 	"kaasd/internal/quota"
+	"kaasd/internal/quota/policy"
 	"kaasd/internal/server"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
@@ -45,6 +46,7 @@ type Broker struct {
 	producerIDs  *txn.ProducerIDs
 	transactions *txn.Coordinator
 	quotas       *quota.Enforcer
+	policy       *policy.File // nil without a quota policy file
 	handlers     *handlers.Handlers
 	server       *server.Server
 	admin        *admin.Server
@@ -66,6 +68,9 @@ func New(cfg Config, log *zap.Logger) (*Broker, error) {
 	registerProcessMetrics(b.reg)
 	admin.RegisterMetrics(b.reg, cfg.Build, b.serving.Load)
 	b.quotas = b.newQuotas()
+	if err := b.openPolicy(b.quotas.SetPolicy); err != nil {
+		return nil, err
+	}
 	if err := b.openCredentials(); err != nil {
 		return nil, err
 	}

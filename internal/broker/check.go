@@ -6,17 +6,18 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
+	"kaasd/internal/quota/policy"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 )
 
-// CheckFiles loads the credentials, certificates and web config as startup does.
+// CheckFiles loads the credentials, certificates, web config and policy as startup does.
 // It returns all errors joined and logs warnings. It binds no port, watches no
 // file and does not touch the data directory.
 func CheckFiles(cfg Config, log *zap.Logger) error {
 	cfg.CredentialsAllowEmpty = false // report an invalid file even if startup tolerates it
 	b := &Broker{cfg: cfg, log: log, reg: prometheus.NewRegistry()}
-	return errors.Join(checkDataDir(cfg.DataDir), b.openCredentials(), b.openCertificates(), b.openWebConfig())
+	return errors.Join(checkDataDir(cfg.DataDir), b.openCredentials(), b.openCertificates(), b.openWebConfig(), b.openPolicy(func(*policy.Policy) {}))
 }
 
 // checkDataDir rejects a data directory of Apache Kafka. It ignores I/O errors,

@@ -174,6 +174,7 @@ type Quota struct {
 	Model       string        // quota.model: user, kafka
 	Windows     quota.Windows // quota.window.*, controller.quota.window.*
 	Idle        time.Duration // quota.idle
+	PolicyFile  string        // quota.policy.file
 	MaxEntities int           // metrics.max.entities
 	KafkaNames  bool          // metrics.kafka.names
 }

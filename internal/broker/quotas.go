@@ -16,17 +16,20 @@ import (
 	"kaasd/internal/server"
 )
 
+func (q Quota) model() quota.Model {
+	if q.Model == kafkaModel {
+		return quota.KafkaModel(q.Windows)
+	}
+	return quota.UserModel()
+}
+
 // newQuotas returns an enforcer for the configured quota model.
 func (b *Broker) newQuotas() *quota.Enforcer {
 	q := b.cfg.Quota
-	model := quota.UserModel()
-	if q.Model == kafkaModel {
-		model = quota.KafkaModel(q.Windows)
-	}
 	budgets := b.cfg.Budgets()
-	return quota.New(model, quota.Options{
+	return quota.New(q.model(), quota.Options{
 		Idle: q.Idle, MaxEntities: q.MaxEntities, KafkaNames: q.KafkaNames,
-		OverrideMemory: budgets.QuotaOverrides, ClientMemory: budgets.QuotaClients,
+		OverrideMemory: budgets.QuotaOverrides, ClientMemory: budgets.QuotaClients, UsageMemory: budgets.ClientUsage,
 	}, b.log, b.reg)
 }
 

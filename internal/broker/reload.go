@@ -14,7 +14,7 @@ func (b *Broker) Credentials() *credstore.Snapshot { return b.credentials.Snapsh
 // Reload reloads the credentials file.
 func (b *Broker) Reload(t watch.Trigger) watch.Result { return b.credentials.Reload(t) }
 
-// ReloadFiles reloads the credentials, certificates and web config, and returns
+// ReloadFiles reloads the credentials, certificates, web config and policy, and returns
 // one line for each. The error repeats the lines of those that failed; their
 // previous versions stay active.
 func (b *Broker) ReloadFiles(t watch.Trigger) (string, error) {
@@ -24,6 +24,9 @@ func (b *Broker) ReloadFiles(t watch.Trigger) (string, error) {
 	}
 	if b.webConfig != nil {
 		results = append(results, b.webConfig.Reload(t))
+	}
+	if b.policy != nil {
+		results = append(results, b.policy.Reload(t))
 	}
 	var lines []string
 	var errs []error

@@ -44,7 +44,7 @@ func (b *Broker) Run(ctx context.Context) error {
 	components := []*component{ // in shutdown order
 		startComponent("server", b.server.Run, ended),
 		startComponent("credentials", b.credentials.Run, ended),
-		startComponent("quotas", b.quotas.Run, ended),
+		startComponent("quotas", b.runQuotas, ended),
 		startComponent("certificates", b.watchCertificates, ended),
 		startComponent("transactions", b.transactions.Run, ended),
 		startComponent("groups", b.groups.Run, ended),

@@ -10,7 +10,8 @@ import (
 
 func newQuota(a *app) *cobra.Command {
 	return group(a, "quota", "manage client quotas on kaasd or any Kafka cluster",
-		newQuotaDescribe(a), newQuotaSet(a), newQuotaUnset(a), newQuotaResolve(a), newQuotaTop(a), newQuotaExport(a), newQuotaImport(a))
+		newQuotaDescribe(a), newQuotaSet(a), newQuotaUnset(a), newQuotaResolve(a), newQuotaTop(a), newQuotaExport(a), newQuotaImport(a),
+		newQuotaSuggest(a), newQuotaValidate(a))
 }
 
 func addEntityFlags(c *cobra.Command) {

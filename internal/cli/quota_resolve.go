@@ -34,7 +34,9 @@ func newQuotaResolve(a *app) *cobra.Command {
   SOURCE     ` + sourceLegend + `
   SHARED BY  the connections that count against the same limit
 
-Lines that start with "hidden" list matching limits of lower precedence.`,
+Lines that start with "hidden" list matching limits of lower precedence.
+The source "policy" is the quota policy file. Its pool, broker and topic limits
+apply in addition to the client's own quota; broker shows the current share.`,
 		Example: "  kaasd quota resolve --user alice --client-id billing",
 		Args:    noArgs,
 		RunE:    func(c *cobra.Command, _ []string) error { return a.resolve(c, endpoint) },
@@ -89,7 +91,10 @@ func (a *app) printResolution(r admin.Resolution) {
 		}
 		rows = append(rows, []string{q.Quota, limit, cmp.Or(q.Level, "-"), cmp.Or(q.Source, "-"), cmp.Or(q.SharedBy, "-")})
 	}
-	output.Table(a.out, "", rows)
+	output.Table(a.out, "", append(rows, sharedLimitRows(r.SharedResolution)...))
+	if r.Exempt {
+		a.printLine("exempt from pools, topic rules and the broker total")
+	}
 	for _, q := range r.Quotas {
 		for _, h := range q.Hidden {
 			a.printLine("hidden: %s %s  %s  %s  (%s wins)", q.Quota, clientquota.Format(q.Quota, h.Limit), h.Level, h.Source, hiddenBy(q, h))
@@ -100,13 +105,18 @@ func (a *app) printResolution(r admin.Resolution) {
 	}
 }
 
-// hiddenBy names what takes precedence over h: an override at the same level, or
+// hiddenBy names what takes precedence over h: another source at the same level, or
 // a more specific level.
 func hiddenBy(q quota.Resolution, h quota.Hidden) string {
-	overridden := q.Limit == nil || q.Level == h.Level ||
-		slices.ContainsFunc(q.Hidden, func(other quota.Hidden) bool { return other.Level == h.Level && other.Source != h.Source })
-	if overridden && h.Source == sourceBase {
+	has := func(source string) bool {
+		return q.Level == h.Level && q.Source == source ||
+			slices.ContainsFunc(q.Hidden, func(other quota.Hidden) bool { return other.Level == h.Level && other.Source == source })
+	}
+	switch {
+	case h.Source != sourceOverride && (q.Limit == nil || has(sourceOverride)):
 		return "the override"
+	case h.Source == sourcePolicy && has(sourceBase):
+		return "the credentials file"
 	}
 	return q.Level
 }

@@ -247,6 +247,8 @@ func quotaSettings() []Setting {
 			help("number of controller mutation quota windows N with quota.model=kafka; the burst size is rate x N windows"),
 		secondsSetting("controller.quota.window.size.seconds", "1", func(c *Config) *time.Duration { return &c.Quota.Windows.MutationSize }).inKafka().
 			help("length of a controller mutation quota window with quota.model=kafka"),
+		textSetting("quota.policy.file", "", func(c *Config) *string { return &c.Quota.PolicyFile }).
+			help("YAML or JSON file of base quotas, pools, topic quotas and the broker total; reloaded on change"),
 		durationSetting("quota.idle", "1h", time.Second, func(c *Config) *time.Duration { return &c.Quota.Idle }).
 			help("evict token buckets that are unused for this long"),
 		intSetting("metrics.max.entities", "500", 0, 100_000, func(c *Config) *int { return &c.Quota.MaxEntities }).

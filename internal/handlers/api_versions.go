@@ -16,6 +16,7 @@ func (h *Handlers) apiVersions(c *call, req *message.ApiVersionsRequest) (*messa
 		if err := cmp.Or(checkSoftware(req), h.checkDestination(req)); err != nil {
 			return &message.ApiVersionsResponse{ErrorCode: c.code(err)}, nil
 		}
+		c.activity.setSoftware(req.ClientSoftwareName, req.ClientSoftwareVersion)
 	}
 	if !c.Established() {
 		c.sasl.state = saslVersionsSent

@@ -128,6 +128,7 @@ func (c *call) encode(m codec.Message) error {
 		return fmt.Errorf("encode response: %w", err)
 	}
 	c.reply.Payload = f
+	c.activity.countResponse(f.Size())
 	if c.header.Key == kafka.KeyFetch && len(f.Head()) <= smallFetchHead {
 		c.request.DropFrame() // sending records can be slow, so free the request memory now
 	}

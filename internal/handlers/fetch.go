@@ -55,6 +55,7 @@ func (h *Handlers) fetch(c *call, req *message.FetchRequest) (*message.FetchResp
 	if !f.reserveQuota() {
 		return f.empty(), nil
 	}
+	f.chargeTopics()
 	resp := f.response()
 	if resolved && req.SessionEpoch == fetchsession.InitialEpoch {
 		resp.SessionID = h.fetchSessions.Create(f.results(), f.byID, c.fetchTime)
@@ -92,6 +93,8 @@ type fetchCall struct {
 // fetchPartition is the state of one partition of a fetch.
 type fetchPartition struct {
 	fetchsession.Position
+	name    string               // of the topic, also if it is requested by ID
+	skipped bool                 // its topic is in debt, so only offsets are read
 	log     *partition.Partition // nil if the lookup failed
 	err     error                // from the lookup or the last read
 	records storage.Records
@@ -126,6 +129,7 @@ func (f *fetchCall) resolve(positions []fetchsession.Position) {
 		t, err := f.c.topic(fp.Topic, fp.TopicID, f.byID, kafka.OpRead)
 		if err == nil {
 			fp.log, err = f.h.Partitions.Get(t, fp.Index)
+			fp.name = t.Name
 			fp.internName(t)
 		}
 		fp.err = err
@@ -207,8 +211,11 @@ func (f *fetchCall) readOne(fp *fetchPartition, left int) error {
 	if fp.log == nil {
 		return fp.err
 	}
+	if fp.skipped {
+		left = 0
+	}
 	s, err := fp.log.Read(f.c.ctx, fp.LeaderEpoch, storage.Read{
-		Offset: fp.Offset, MaxBytes: max(0, min(left, int(fp.MaxBytes))), AtLeast1: f.found == 0, Committed: f.committed,
+		Offset: fp.Offset, MaxBytes: max(0, min(left, int(fp.MaxBytes))), AtLeast1: f.found == 0 && !fp.skipped, Committed: f.committed,
 	})
 	if err != nil {
 		return f.readError(err)

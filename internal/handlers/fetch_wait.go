@@ -16,13 +16,14 @@ func (f *fetchCall) await(req *message.FetchRequest) error {
 	minBytes := min(max(int(req.MinBytes), 0), f.maxBytes)
 	deadline := f.c.now.Add(time.Duration(req.MaxWaitMs) * time.Millisecond)
 	for {
+		throttle, allSkipped := f.skipTopicsInDebt()
 		f.read(f.maxBytes)
-		if f.found >= minBytes || f.more || f.failed || f.interrupted || len(f.partitions) == 0 || !f.c.fetchTime.Before(deadline) {
+		if allSkipped || f.found >= minBytes || f.more || f.failed || f.interrupted || len(f.partitions) == 0 || !f.c.fetchTime.Before(deadline) {
 			return nil
 		}
 		req.Topics, req.ForgottenTopicsData = nil, nil // already resolved; free the memory
 		f.c.request.Keep(int64(len(f.partitions) * fetchPartitionBytes))
-		if err := f.park(minBytes-f.found, deadline); err != nil {
+		if err := f.park(minBytes-f.found, f.wakeAt(deadline, throttle)); err != nil {
 			return err
 		}
 	}

@@ -100,6 +100,9 @@ func (s *session) dispatch(c *call, body []byte) (result server.Response, err er
 			err = s.handlePanic(c, p)
 		}
 	}()
+	if err := c.countRequest(); err != nil {
+		return s.complete(c, nil, err)
+	}
 	if c.preAuth || c.mustReauthenticate() {
 		if early, err := s.checkSASLState(c); early != nil || err != nil {
 			return s.complete(c, early, err)

@@ -32,7 +32,7 @@ func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.Produ
 		p.appendAll(req)
 		p.appendStaged()
 	}
-	c.throttle = c.quotas().Charge(quota.Produce, c.size, c.now)
+	c.throttle = quota.Larger(c.throttle, c.quotas().Charge(quota.Produce, c.size, c.now))
 	if len(p.commits) > 0 {
 		c.reply.Wait = p.commits.Wait
 	}
@@ -137,9 +137,12 @@ func (p *produceCall) appendAll(req *message.ProduceRequest) {
 			p.failTopic(out, err)
 			continue
 		}
+		size := 0
 		for j := range requested.PartitionData {
+			size += len(requested.PartitionData[j].Records.Bytes)
 			p.appendTo(t, &requested.PartitionData[j], &out.PartitionResponses[j])
 		}
+		p.c.throttle = quota.Larger(p.c.quotas().ChargeTopic(t.Name, size, p.c.now), p.c.throttle)
 	}
 }
 

@@ -100,7 +100,6 @@ func (s *session) stepSASL(token []byte) ([]byte, error) {
 	case done:
 		s.countLogin(loginSuccess)
 		s.h.loginLimiter.Succeed(s.host, s.sasl.exchange.User(), time.Now())
-		s.client = nil // belonged to the anonymous principal
 		s.sasl = saslExchange{state: saslDone, mechanism: s.sasl.mechanism}
 	}
 	return reply, err

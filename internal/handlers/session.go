@@ -16,7 +16,7 @@ import (
 
 // session is the state of one connection. The server calls its methods sequentially,
 // except for Sent, which may overlap a later request. Other goroutines may read only
-// login and identity.
+// conn, login, identity and activity.
 type session struct {
 	h               *Handlers
 	conn            server.Conn
@@ -28,6 +28,7 @@ type session struct {
 	identity        *certIdentity // nil unless a certificate determines the principal
 	identityChecked bool          // recheckIdentity has run
 	call            call          // the current request
+	activity        sessionActivity
 
 	client    *quota.Client // cached for clientID
 	clientID  string
@@ -52,6 +53,7 @@ func newSession(h *Handlers, c server.Conn) (*session, error) {
 		host = c.Remote.String()
 	}
 	s := &session{h: h, conn: c, host: auth.Host(host), addr: auth.ClientAddr(host)}
+	s.activity.Since = time.Now()
 	s.conn.TLS = nil // frees several KiB per connection
 	if s.identity, err = h.identify(c); err != nil {
 		return nil, err
@@ -103,10 +105,18 @@ func LoggedIn(s server.Session) (user string, ok bool) {
 // a connection rarely changes its ID.
 func (s *session) quotaClient(clientID string) *quota.Client {
 	if s.client == nil || s.clientID != clientID {
+		s.closeQuotaClient()
 		s.clientID = clientID
 		s.client = s.h.Quotas.Client(s.principal().Name, clientID)
 	}
 	return s.client
+}
+
+func (s *session) closeQuotaClient() {
+	if s.client != nil {
+		s.client.Close()
+		s.client = nil
+	}
 }
 
 // logFields returns the fields that identify the client in a log line.

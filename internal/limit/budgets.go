@@ -8,6 +8,7 @@ const (
 // Estimated sizes that convert a budget to a number of entries.
 const (
 	FetchSessionPartitionBytes = 192  // one partition of a fetch session
+	ClientUsageBytes           = 3072 // the usage record and peak rates of one client
 	QuotaClientBytes           = 1024 // the token buckets of one client under a default quota
 )
 
@@ -45,6 +46,7 @@ type Budgets struct {
 	ReadBuffers    int64 // large buffers for fetches that cannot use sendfile
 	QuotaOverrides int64 // quotas set through the API
 	QuotaClients   int64 // token buckets of clients that no quota names
+	ClientUsage    int64 // usage of disconnected clients, and peak rates
 	SCRAM          int64 // SCRAM credentials set through the API
 	ACLs           int64 // ACL bindings
 }
@@ -77,6 +79,7 @@ func NewBudgets(memoryLimit int64) Budgets {
 		{&b.ReadBuffers, 16 * mib},
 		{&b.QuotaOverrides, 32 * mib},
 		{&b.QuotaClients, 100_000 * QuotaClientBytes},
+		{&b.ClientUsage, 30 * mib},
 		{&b.SCRAM, 16 * mib},
 		{&b.ACLs, 24 * mib},
 	}

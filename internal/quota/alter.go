@@ -136,7 +136,7 @@ func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) Limits) []Se
 			continue
 		}
 		c.stored = stored(c.entity)
-		e.model.merge(c, base[c.entity])
+		e.merge(c, base[c.entity])
 		if touched += c.touched; c.result.Err != nil || c.touched == 0 {
 			continue
 		}
@@ -160,7 +160,8 @@ func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) Limits) []Se
 
 // merge applies the operations to the effective quotas (user model) or to the
 // override alone (kafka model).
-func (m *Model) merge(c *change, base Limits) {
+func (e *Enforcer) merge(c *change, base Limits) {
+	m := &e.model
 	c.result.Old = m.combine(c.stored, base)
 	c.next = Limits{}
 	if m.overridesAllKeys {
@@ -180,7 +181,7 @@ func (m *Model) merge(c *change, base Limits) {
 			delete(c.next, op.Key)
 			c.touched++
 		case inBase && !m.overridesAllKeys:
-			c.reject(kafka.Errorf(kafka.InvalidRequest, "%s of %s comes from the credentials file: change it there", op.Key, c.entity))
+			c.reject(kafka.Errorf(kafka.InvalidRequest, "%s of %s comes from the %s: change it there", op.Key, c.entity, e.baseFile(c.entity, op.Key)))
 			return
 		}
 	}

@@ -6,6 +6,8 @@ type bucketStats struct {
 	retired   totals // counted under earlier precedence levels
 	rates     *rateHistory
 	throttles *throttleHistory
+	// One bit per rate sample, newest lowest: it was taken, and a connection was muted.
+	sampled, muted uint16
 }
 
 func (b *bucket) ensureStats() *bucketStats {

@@ -7,7 +7,7 @@ import (
 )
 
 // Client caches the buckets that one connection is charged to. Charge is safe for
-// concurrent use. Only the connection's goroutine may call Take and Grant.Settle.
+// concurrent use. Only the connection's goroutine may fetch or call Close.
 type Client struct {
 	enforcer *Enforcer
 	clock    clock // a copy of the enforcer's
@@ -17,35 +17,75 @@ type Client struct {
 	buckets    [kinds]atomic.Pointer[bucket] // nil: no quota
 	slot       fetchSlot                     // place in the fetch schedule
 
+	record      *clientRecord
+	fetch       *sharedFetch // nil until a fetch meets a shared limit
+	topicExcess atomic.Int64 // observed by topic rules in the current request
+	rejected    *PoolFullError
+
 	user, clientID string
 	mu             sync.Mutex // serializes bind
 }
 
-// Client returns a Client for one connection. Pass "" for a null client ID.
+// Client returns a Client for one connection. Pass "" for a null client ID. The
+// connection counts as open until Close.
 func (e *Enforcer) Client(user, clientID string) *Client {
 	c := &Client{enforcer: e, clock: e.clock, user: user, clientID: clientID}
+	c.record, c.rejected = e.connect(user, clientID)
 	c.bind()
 	return c
 }
 
-// Charge takes n units from the balance, which may become negative, and returns the
-// throttle that repays the whole debt.
-func (c *Client) Charge(k Kind, n int, now time.Time) Throttle {
-	b := c.bucket(k)
-	if b == nil {
-		return c.enforcer.meters[k].countUnlimited(n)
+// Close ends the connection. Call it once.
+func (c *Client) Close() { c.enforcer.disconnect(c.record) }
+
+// CountRequest counts a request of any API. If it returns a *PoolFullError, the
+// caller must close the connection instead of serving the request.
+func (c *Client) CountRequest() error {
+	if c.rejected != nil {
+		return c.rejected
 	}
-	return b.charge(n, c.clock.ticks(now))
+	c.record.requests.units.Add(1)
+	return nil
 }
 
-// Take reserves up to want bytes for a fetch, limited by the balance. The reservation is
-// atomic, so concurrent fetches do not each get the full balance.
-func (c *Client) Take(k Kind, want int, now time.Time) Grant {
-	g := Grant{Bytes: max(want, 0)}
+// Charge takes n units from the balance, which may become negative, and returns the
+// throttle that repays the whole debt. Bytes are also charged to the client's pool and
+// to its share of the broker total, and the longest throttle applies.
+func (c *Client) Charge(k Kind, n int, now time.Time) (t Throttle) {
+	at := c.clock.ticks(now)
 	if b := c.bucket(k); b != nil {
-		g = b.take(&c.slot, g.Bytes, c.clock.ticks(now))
+		t = b.charge(n, at)
+	} else {
+		c.enforcer.meters[k].countUnlimited(n)
+	}
+	if k >= directions {
+		return t
+	}
+	shared, excess := chargeAll(c.record.binding.Load().limits[k], n, at)
+	c.countBytes(k, n, excess)
+	return Larger(shared, t)
+}
+
+// Take reserves up to want bytes for a fetch, limited by the balances of the client's
+// quota, pool and share. Each reservation is atomic, so concurrent fetches do not each
+// get the full balance. Topic rules are separate; see FetchTopic.
+func (c *Client) Take(k Kind, want int, now time.Time) Grant {
+	g, at := Grant{Bytes: max(want, 0)}, c.clock.ticks(now)
+	if b := c.bucket(k); b != nil {
+		g = b.take(&c.slot, g.Bytes, at)
 	}
 	g.client, g.kind = c, k
+	limits := c.record.binding.Load().limits[k]
+	if len(limits) == 0 {
+		return g
+	}
+	f := c.sharedFetch()
+	granted, t := f.reserve(&f.client, limits, g.Bytes, at)
+	if t = Larger(t, g.Throttle); t.Muted() {
+		g.Settle(0, now)
+		return Grant{Throttle: t, client: c, kind: k}
+	}
+	g.Bytes = granted
 	return g
 }
 

@@ -1,7 +1,7 @@
 // Package quota enforces client quotas with token buckets.
 //
-// Base quotas come from the credentials file (SetBase), and overrides from
-// AlterClientQuotas (Alter). A change reaches live buckets before the call
+// Base quotas come from the credentials file (SetBase) and the policy (SetPolicy),
+// and overrides from AlterClientQuotas (Alter). A change reaches live buckets before the call
 // returns. Requests and connections are charged through Client and Admit.
 // Charging never blocks: it returns a Throttle, and the server mutes the
 // connection (KIP-219).
@@ -85,9 +85,22 @@
 //	credit   ...debt|   slot of A   |   slot of B   |   slot of A   |
 //	fetch                     A               B               A
 //
+// # Usage and shared limits
+//
+// Every Client counts into the clientRecord of its user and client ID, with or
+// without a quota. SetPolicy gives each connected record an immutable binding: the
+// limits of its pool, its share of the broker total (see broker_total.go) and the
+// topic rules. These use the same buckets as quotas. A fetch of any API calls:
+//
+//	TopicThrottle  per topic, to skip those in debt
+//	Take           once, for the quota, the pool and the share
+//	FetchTopic     per read, for the topic rules
+//	Grant.Settle   once, with the size of the response
+//
 // # Lock order
 //
-// The Store's lock, Enforcer.alterMu, Enforcer.scrapeMu and Client.mu each come
-// before Enforcer.mu. Enforcer.mu and holdQueues.mu come before muteSet.mu and
-// meter.flushMu. A charge takes Enforcer.mu only after the generation changes.
+// The Store's lock, Enforcer.alterMu, Enforcer.scrapeMu, Enforcer.usageMu and
+// Client.mu each come before Enforcer.mu. Enforcer.mu and holdQueues.mu come before
+// muteSet.mu, meter.flushMu and traffic.mu. A charge takes Enforcer.mu only
+// after the generation changes.
 package quota

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	sourceBase     = "base"
+	sourceBase     = "base" // the credentials file
+	sourcePolicy   = "policy"
 	sourceOverride = "override"
 )
 
@@ -59,7 +60,10 @@ func (e *Enforcer) source(entity kafka.Entity, k *key) string {
 	if _, exists := override.get(k.name); exists || e.model.overridesAllKeys && len(override) > 0 {
 		return sourceOverride
 	}
-	return sourceBase
+	if _, exists := e.credentialQuotas[entity][k.name]; exists {
+		return sourceBase
+	}
+	return sourcePolicy
 }
 
 // hidden returns the base value that an override hides.
@@ -76,11 +80,17 @@ func (e *Enforcer) hidden(entity kafka.Entity, k *key) (float64, bool) {
 // changed, and the number with a base quota hidden by an override.
 // The caller must not modify the Limits afterwards.
 func (e *Enforcer) SetBase(users map[string]Limits) (changed, hidden int) {
-	now := e.ticksOf(time.Now())
 	next := e.readBase(users)
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	last := e.base
+	e.credentialQuotas = next
+	return e.rebuildBase()
+}
+
+// rebuildBase applies a change to either file's quotas. Its results are those of
+// SetBase. The caller holds mu.
+func (e *Enforcer) rebuildBase() (changed, hidden int) {
+	last, next := e.base, e.mergeBase()
 	e.base = next
 	differ := make([]kafka.Entity, 0, len(next))
 	for entity, limits := range next {
@@ -96,7 +106,7 @@ func (e *Enforcer) SetBase(users map[string]Limits) (changed, hidden int) {
 			differ = append(differ, entity)
 		}
 	}
-	e.refresh(differ, now)
+	e.refresh(differ, e.ticksOf(time.Now()))
 	return len(differ), hidden
 }
 
@@ -139,6 +149,9 @@ func (e *Enforcer) refresh(changed []kafka.Entity, now int64) {
 	}
 	for _, entity := range changed {
 		e.cacheLimits(entity)
+		if isNamed(entity.IP) && len(e.override(entity)) == 0 {
+			e.useBaseAddress(entity)
+		}
 	}
 	scope := e.model.scopeOf(changed)
 	e.updateScope(scope, now)

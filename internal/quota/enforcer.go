@@ -12,6 +12,8 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit"
+	"kaasd/internal/quota/policy"
 )
 
 // Enforcer holds the active quotas and their token buckets. It is safe for concurrent
@@ -38,21 +40,29 @@ type Enforcer struct {
 	alterMu           sync.Mutex   // serializes Alter when there is no store
 	applied, rejected atomic.Int64 // AlterClientQuotas entries
 
-	mu            sync.RWMutex
-	base          map[kafka.Entity]Limits
-	addresses     map[kafka.Entity]netip.Addr // what each named ip entity resolved to
-	overrideBytes int                         // sum of overrideSize
-	overridden    int                         // accounts with an override
-	accounts      *accounts
-	aliases       map[netip.Addr][]kafka.Entity // inverse of addresses
-	countByLevel  [maxLevels]int                // configured accounts
-	countByKind   [kinds]int                    // accounts with their own limit
-	sweepCursor   int                           // index in accounts.all
+	mu               sync.RWMutex
+	credentialQuotas map[kafka.Entity]Limits
+	policyQuotas     map[kafka.Entity]map[string]float64
+	base             map[kafka.Entity]Limits     // the two above, merged
+	addresses        map[kafka.Entity]netip.Addr // what each named ip entity resolved to
+	overrideBytes    int                         // sum of overrideSize
+	overridden       int                         // accounts with an override
+	accounts         *accounts
+	aliases          map[netip.Addr][]kafka.Entity // inverse of addresses
+	countByLevel     [maxLevels]int                // configured accounts
+	countByKind      [kinds]int                    // accounts with their own limit
+	sweepCursor      int                           // index in accounts.all
 
 	scrapeMu sync.Mutex    // serializes scrapes
 	overflow [kinds]totals // counters of the series labeled kafka.OtherLabel; guarded like account.series
 
 	hasRequestQuotas atomic.Bool // countByKind[Request] > 0
+
+	policyChanged chan struct{} // tells Run to resume rebalancing
+
+	usageMu sync.Mutex
+	usage   *usageTable
+	shared  sharedState
 }
 
 // New returns an Enforcer without quotas. reg may be nil.
@@ -67,31 +77,45 @@ func New(m Model, o Options, log *zap.Logger, reg prometheus.Registerer) *Enforc
 		addresses: map[kafka.Entity]netip.Addr{},
 		accounts:  newAccounts(),
 		aliases:   map[netip.Addr][]kafka.Entity{},
+
+		policyChanged: make(chan struct{}, 1),
+		usage:         newUsageTable(int(o.UsageMemory / limit.ClientUsageBytes)),
 	}
+	e.shared = sharedState{meters: &e.meters, policy: &policy.Policy{}, users: map[string]*tenant{}}
 	for k := range e.meters {
 		e.meters[k] = newMeter(Kind(k), e.clock)
 	}
 	e.accept.meter = newMeter(Connection, e.clock)
 	if reg != nil {
-		reg.MustRegister(collector{e})
+		reg.MustRegister(collector{e}, usageCollector{e}, policyCollector{e})
 	}
 	return e
 }
 
 func (e *Enforcer) ticksOf(now time.Time) int64 { return e.clock.ticks(now) }
 
-// Run samples rates and evicts idle accounts until ctx ends.
+// Run samples rates, evicts idle accounts and divides the broker total until ctx ends.
 func (e *Enforcer) Run(ctx context.Context) error {
 	second := time.NewTicker(time.Second)
 	defer second.Stop()
-	for n := 0; ; n++ {
+	rebalance := time.NewTimer(rebalanceInterval)
+	defer rebalance.Stop()
+	for n := 0; ; {
 		select {
 		case <-ctx.Done():
 			return nil
 		case now := <-second.C:
 			at := e.ticksOf(now)
 			e.sample(at, n%throttleSampleSeconds == 0)
+			e.sampleUsage(at)
 			e.sweep(at)
+			n++
+		case <-e.policyChanged:
+			rebalance.Reset(0)
+		case <-rebalance.C:
+			if e.rebalance() {
+				rebalance.Reset(rebalanceInterval)
+			}
 		}
 	}
 }

@@ -12,9 +12,10 @@ type Grant struct {
 	// that case.
 	Throttle Throttle
 
-	client *Client
-	kind   Kind
-	bucket *bucket // nil when there is no quota
+	client  *Client
+	kind    Kind
+	bucket  *bucket // nil when there is no quota
+	granted int     // by bucket; shared limits can make Bytes smaller
 	// reserved is the number of bytes taken. It exceeds Bytes if the first batch is
 	// expected to be larger, so that fetches arriving during the read already see the
 	// debt.
@@ -26,17 +27,12 @@ func (b *bucket) take(slot *fetchSlot, want int, now int64) Grant {
 	for {
 		lim := b.limit.Load()
 		if lim.isUnlimited() {
-			return Grant{Bytes: want, bucket: b}
+			return Grant{Bytes: want, granted: want, bucket: b}
 		}
 		zeroAt := b.zeroAt.Load()
 		zero := lim.clampToBurst(zeroAt, now)
-		debt := zero - now
-		if slot.started(lim, now) {
-			// A consumer that fetches back to back always holds a reservation. Ignore
-			// those, so that it cannot starve a fetch whose slot has started.
-			debt -= lim.cost(int(b.schedule.excess.Load()))
-		}
-		if debt >= msTicks || slot.early(lim, now) && -debt < lim.burst {
+		debt, blocked := b.fetchDebt(slot, lim, zero, now)
+		if blocked {
 			b.count(1, 0)
 			return Grant{Throttle: b.reschedule(slot, lim, zero, now)}
 		}
@@ -50,11 +46,33 @@ func (b *bucket) take(slot *fetchSlot, want int, now int64) Grant {
 	}
 }
 
+// fetchDebt returns the debt in ticks that a connection's fetch faces, and reports
+// whether the fetch must wait.
+func (b *bucket) fetchDebt(slot *fetchSlot, lim *rateLimit, zero, now int64) (debt int64, blocked bool) {
+	debt = zero - now
+	if slot.started(lim, now) {
+		// A consumer that fetches back to back always holds a reservation. Ignore
+		// those, so that it cannot starve a fetch whose slot has started.
+		debt -= lim.cost(int(b.schedule.excess.Load()))
+	}
+	return debt, debt >= msTicks || slot.early(lim, now) && -debt < lim.burst
+}
+
+// peek returns the throttle that take would return, and reserves nothing.
+func (b *bucket) peek(slot *fetchSlot, now int64) Throttle {
+	lim := b.limit.Load()
+	zero := lim.clampToBurst(b.zeroAt.Load(), now)
+	if _, blocked := b.fetchDebt(slot, lim, zero, now); !blocked || lim.isUnlimited() {
+		return Throttle{}
+	}
+	return b.reschedule(slot, lim, zero, now)
+}
+
 // grant computes a connection's share of credit, which is in ticks.
 func (b *bucket) grant(slot *fetchSlot, lim *rateLimit, want int, credit, now int64) Grant {
 	share := min(max(credit, 0), slot.share(lim, b.mutedCount(), now))
 	g := Grant{Bytes: min(want, lim.bytes(share)), bucket: b}
-	g.reserved = g.Bytes
+	g.granted, g.reserved = g.Bytes, g.Bytes
 	if g.Bytes < want {
 		g.reserved = max(g.Bytes, lim.bytes(b.schedule.batchCost(lim))+1)
 	}
@@ -65,18 +83,26 @@ func (b *bucket) grant(slot *fetchSlot, lim *rateLimit, want int, credit, now in
 // refunds the unused reservation, or adds the excess to the debt. Pass 0 if the fetch
 // found no data.
 func (g Grant) Settle(used int, now time.Time) Throttle {
-	at := g.client.enforcer.clock.ticks(now)
-	if g.bucket == nil {
-		return g.client.enforcer.meters[g.kind].countUnlimited(used)
+	c, at := g.client, g.client.clock.ticks(now)
+	var own, shared Throttle
+	if g.bucket != nil {
+		own = g.bucket.settle(&c.slot, g, used, at)
+	} else {
+		c.enforcer.meters[g.kind].countUnlimited(used)
 	}
-	return g.bucket.settle(&g.client.slot, g, used, at)
+	excess := 0
+	if c.fetch != nil {
+		shared, excess = c.fetch.client.settle(used, at)
+	}
+	c.countBytes(g.kind, used, excess)
+	return Larger(shared, own)
 }
 
 func (b *bucket) settle(slot *fetchSlot, g Grant, used int, now int64) Throttle {
 	lim := b.limit.Load()
 	b.count(0, used)
 	if g.reserved > 0 {
-		b.schedule.excess.Add(int64(g.Bytes - g.reserved))
+		b.schedule.excess.Add(int64(g.granted - g.reserved))
 	}
 	if lim.isUnlimited() {
 		b.touch(now)
@@ -87,7 +113,7 @@ func (b *bucket) settle(slot *fetchSlot, g Grant, used int, now int64) Throttle 
 		return Throttle{}
 	}
 	b.count(1, 0)
-	b.schedule.observe(used, g.Bytes)
+	b.schedule.observe(used, g.granted)
 	slot.used += lim.cost(used)
 	if zero-now >= msTicks || b.mustYield(slot, lim, zero, now) {
 		return b.reschedule(slot, lim, zero, now)

@@ -2,6 +2,7 @@ package quota
 
 import (
 	"container/list"
+	"slices"
 	"sync"
 	"time"
 )
@@ -20,11 +21,33 @@ const maxJoin = 16
 // connections are released one by one, in order, at the bucket's rate. For
 // Request they do not queue, because that throttle is capped at one window.
 func (c *Client) Join(k Kind, size int, now time.Time) *Mute {
-	b := c.bucket(k)
-	if b == nil {
+	if c.rejected != nil {
+		return nil // its first request closes it
+	}
+	at := c.clock.ticks(now)
+	if b := c.bucket(k); b != nil {
+		if m := c.join(b, size, at); m != nil {
+			return m
+		}
+	}
+	if k >= directions {
 		return nil
 	}
-	at, queues := c.clock.ticks(now), &b.meter.holds
+	// The request's topics are unknown until it is read, so use the client's last ones.
+	bound := c.record.binding.Load()
+	for _, l := range slices.Concat(bound.limits[k], c.record.recentTopics(k)) {
+		if !l.isEnforced() || !bound.includes(l, k) {
+			continue
+		}
+		if m := c.join(l.bucket, size, at); m != nil {
+			return m
+		}
+	}
+	return nil
+}
+
+func (c *Client) join(b *bucket, size int, at int64) *Mute {
+	queues := &b.meter.holds
 	queues.mu.Lock()
 	defer queues.mu.Unlock()
 	lim, debt, queued := b.limit.Load(), b.zeroAt.Load()-at, queues.byBucket[b] != nil
@@ -36,7 +59,7 @@ func (c *Client) Join(k Kind, size int, now time.Time) *Mute {
 		return nil
 	}
 	m := c.mute(Throttle{bucket: b, limit: lim, paidAt: at + max(debt, 0), at: at})
-	if k != Request {
+	if b.meter.kind != Request {
 		if size == 0 {
 			t := b.totals()
 			size = int(t.units / max(t.checks, 1)) // the average request

@@ -11,14 +11,12 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
 )
 
 func newKafkaWithMetrics(o Options) (*Enforcer, *prometheus.Registry) {
-	reg := prometheus.NewPedanticRegistry()
-	return New(KafkaModel(DefaultWindows()), o, zap.NewNop(), reg), reg
+	return withQuotaMetrics(KafkaModel(DefaultWindows()), o)
 }
 
 // Series with fixed labels start at 0, and exist only for enforced quotas.
@@ -46,7 +44,7 @@ func TestKafkaMetricsFromTheStart(t *testing.T) {
 	for _, name := range []string{
 		`kaasd_quota_configs{source="base"}`, `kaasd_quota_configs{source="override"}`,
 		`kaasd_quota_alterations_total{result="applied"}`, `kaasd_quota_alterations_total{result="rejected"}`,
-		`kaasd_quota_entity_series{state="exported"}`, `kaasd_quota_entity_series{state="folded"}`,
+		`kaasd_quota_entity_series{state="exported"}`, `kaasd_quota_entity_series{state="folded"}`, `kaasd_quota_folded_entities_at_limit{}`,
 		`kaasd_ip_connections_refused_total{}`, `kaasd_quota_exempt_request_seconds_total{}`,
 	} {
 		line("%s", name)

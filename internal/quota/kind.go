@@ -12,6 +12,8 @@ const (
 	Connection             // connection_creation_rate: connections from an address
 
 	kinds = 5
+	// directions is the number of kinds that count bytes: Produce and Fetch.
+	directions = 2
 )
 
 var kindNames = [kinds]string{"produce", "fetch", "request", "mutation", "connection"}

@@ -18,11 +18,13 @@ var (
 	trackedDesc = prometheus.NewDesc("kaasd_quota_tracked_entities",
 		"Entities that have a token bucket.", []string{"quota"}, nil)
 	configsDesc = prometheus.NewDesc("kaasd_quota_configs",
-		"Entities with a quota from the credentials file (base) or the API (override).", []string{"source"}, nil)
+		"Entities with a quota from the credentials or policy file (base) or the API (override).", []string{"source"}, nil)
 	alterationsDesc = prometheus.NewDesc("kaasd_quota_alterations_total",
 		"AlterClientQuotas entries, by result.", []string{"result"}, nil)
 	seriesDesc = prometheus.NewDesc("kaasd_quota_entity_series",
 		"Entities with their own series (exported) and entities summed under _other (folded).", []string{"state"}, nil)
+	foldedAtLimitDesc = prometheus.NewDesc("kaasd_quota_folded_entities_at_limit",
+		"Entities summed under _other that were recently throttled or are near their limit.", nil, nil)
 
 	rejectedConnsDesc = prometheus.NewDesc("kaasd_ip_connections_refused_total",
 		"Connections rejected by a connection_creation_rate quota.", nil, nil)
@@ -43,7 +45,7 @@ type collector struct{ e *Enforcer }
 // Describe implements prometheus.Collector.
 func (c collector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{checksDesc, histogramDesc, mutedDesc, trackedDesc, configsDesc,
-		alterationsDesc, seriesDesc, rejectedConnsDesc, exemptDesc, throttledDesc, throttleDesc} {
+		alterationsDesc, seriesDesc, foldedAtLimitDesc, rejectedConnsDesc, exemptDesc, throttledDesc, throttleDesc} {
 		out <- d
 	}
 	for _, u := range metricsByKind {
@@ -61,6 +63,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	counter(out, alterationsDesc, float64(c.e.rejected.Load()), "rejected")
 	gauge(out, seriesDesc, s.exported, "exported")
 	gauge(out, seriesDesc, s.folded, "folded")
+	gauge(out, foldedAtLimitDesc, float64(s.foldedAtLimit))
 	counter(out, rejectedConnsDesc, float64(c.e.rejectedConns.Load()))
 }
 

@@ -17,8 +17,14 @@ import (
 
 // newWithMetrics returns a user-model Enforcer and its registry.
 func newWithMetrics(o Options) (*Enforcer, *prometheus.Registry) {
-	reg := prometheus.NewPedanticRegistry()
-	return New(UserModel(), o, zap.NewNop(), reg), reg
+	return withQuotaMetrics(UserModel(), o)
+}
+
+// withQuotaMetrics registers the metrics of quotas, but not those of usage or the policy.
+func withQuotaMetrics(m Model, o Options) (*Enforcer, *prometheus.Registry) {
+	e, reg := New(m, o, zap.NewNop(), nil), prometheus.NewPedanticRegistry()
+	reg.MustRegister(collector{e})
+	return e, reg
 }
 
 // scrape maps each "name{labels}" to its value, or to its count for a histogram.
@@ -90,6 +96,7 @@ const fixedSeries = `
 	kaasd_quota_configs{source="override"} 0
 	kaasd_quota_entity_series{state="exported"} 0
 	kaasd_quota_entity_series{state="folded"} 0
+	kaasd_quota_folded_entities_at_limit{} 0
 	kaasd_quota_muted_connections{quota="fetch"} 0
 	kaasd_quota_muted_connections{quota="produce"} 0
 	kaasd_quota_throttle_seconds{quota="fetch"} 0
@@ -146,6 +153,7 @@ func TestMetrics(t *testing.T) {
 	kaasd_quota_entity_limit_bytes_per_second{client_id="",quota="produce",user="alice"} 1000
 	kaasd_quota_entity_series{state="exported"} 2
 	kaasd_quota_entity_series{state="folded"} 0
+	kaasd_quota_folded_entities_at_limit{} 0
 	kaasd_quota_entity_throttle_seconds_total{client_id="",quota="produce",user="alice"} 2.5
 	kaasd_quota_entity_throttled_requests_total{client_id="",quota="fetch",user="bob"} 2
 	kaasd_quota_entity_throttled_requests_total{client_id="",quota="produce",user="alice"} 1

@@ -24,7 +24,7 @@ type Model struct {
 	// durable is set if overrides are meant to survive a restart.
 	durable bool
 
-	keys          []key
+	keys          []key      // indexed by Kind
 	unknownKey    kafka.Code // error code for an unknown key
 	removeUnknown bool       // removing an unknown key succeeds
 
@@ -65,6 +65,7 @@ type rule struct {
 	burst       time.Duration // a full bucket holds rate x burst
 	maxThrottle time.Duration // 0: no cap
 	maxDebt     time.Duration // 0: no cap
+	shared      *sharedLimit  // owner of the bucket, unless that is an account
 }
 
 // UserModel returns the default model. Only named users have quotas, an override

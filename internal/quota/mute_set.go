@@ -42,3 +42,17 @@ func (s *muteSet) wake(changed *scope) {
 		}
 	}
 }
+
+// wakeBuckets signals the mutes of the given buckets.
+func (s *muteSet) wakeBuckets(buckets map[*bucket]bool) {
+	if len(buckets) == 0 {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, m := range s.all {
+		if buckets[m.bucket] {
+			m.wake()
+		}
+	}
+}

@@ -23,6 +23,9 @@ type Options struct {
 	// ClientMemory is the budget in bytes for accounts without their own quota.
 	// Beyond it, new clients share the bucket of the default that limits them.
 	ClientMemory int64
+	// UsageMemory is the budget in bytes for the usage of disconnected clients and
+	// for peak rates. Beyond it, the least busy clients are evicted.
+	UsageMemory int64
 }
 
 // DefaultOptions returns the defaults for a broker without a memory limit.
@@ -30,7 +33,7 @@ func DefaultOptions() Options {
 	budgets := limit.NewBudgets(0)
 	return Options{
 		Idle: time.Hour, MaxEntities: 500, KafkaNames: true,
-		OverrideMemory: budgets.QuotaOverrides, ClientMemory: budgets.QuotaClients,
+		OverrideMemory: budgets.QuotaOverrides, ClientMemory: budgets.QuotaClients, UsageMemory: budgets.ClientUsage,
 	}
 }
 

@@ -36,9 +36,9 @@ func (s ownerType) of(user, clientID string) kafka.Entity {
 	case ownerUser:
 		return kafka.UserEntity(user)
 	case ownerClient:
-		return kafka.Entity{ClientID: kafka.Named(ownerName(clientID))}
+		return kafka.Entity{ClientID: kafka.Named(TruncateClientID(clientID))}
 	}
-	return kafka.Entity{User: kafka.Named(user), ClientID: kafka.Named(ownerName(clientID))}
+	return kafka.Entity{User: kafka.Named(user), ClientID: kafka.Named(TruncateClientID(clientID))}
 }
 
 // maxOwnerName is the number of bytes of a client ID that distinguish owners. It bounds
@@ -46,9 +46,9 @@ func (s ownerType) of(user, clientID string) kafka.Entity {
 // frame identify the bucket.
 const maxOwnerName = 256
 
-// ownerName truncates the ID of a client limited by a default. Long IDs with a common
-// prefix share a bucket.
-func ownerName(clientID string) string {
+// TruncateClientID shortens a long client ID. IDs with the same result share their usage
+// record, and their bucket under a default quota.
+func TruncateClientID(clientID string) string {
 	if len(clientID) <= maxOwnerName {
 		return clientID
 	}

@@ -1,6 +1,9 @@
 package quota
 
-import "time"
+import (
+	"math/bits"
+	"time"
+)
 
 const (
 	// RateWindow is the period over which rates are measured, as in Kafka.
@@ -48,6 +51,16 @@ func (b *bucket) rates(t totals, now int64) rates {
 	return rates{perSecond(t.units - oldest.units), perSecond(t.checks - oldest.checks), perSecond(t.nanos-oldest.nanos) / 1e9}
 }
 
+// throttledShare returns the fraction of the samples in RateWindow that found a
+// muted connection.
+func (b *bucket) throttledShare() float64 {
+	if b.stats == nil || b.stats.sampled == 0 {
+		return 0
+	}
+	const window = 1<<(RateWindow/time.Second) - 1
+	return float64(bits.OnesCount16(b.stats.muted&window)) / float64(bits.OnesCount16(b.stats.sampled&window))
+}
+
 // recentThrottles returns the throttles within throttleWindow, given the bucket's
 // current totals.
 func (b *bucket) recentThrottles(t totals) throttleSample {
@@ -93,6 +106,7 @@ func (b *bucket) sample(now int64, throttles bool) {
 		}
 	}
 	push(stats.rates[:], rateSample{now, t.units, t.checks, t.nanos})
+	stats.sampled, stats.muted = stats.sampled<<1|1, stats.muted<<1|uint16(min(b.mutedCount(), 1))
 	if throttles && t.throttled > 0 {
 		if stats.throttles == nil {
 			stats.throttles = &throttleHistory{}

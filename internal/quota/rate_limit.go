@@ -28,11 +28,17 @@ type clock struct{ start time.Time }
 
 func (c clock) ticks(now time.Time) int64 { return int64(now.Sub(c.start)) << tickShift }
 
+func (c clock) time(ticks int64) time.Time {
+	return c.start.Add(time.Duration(ticks >> tickShift)).UTC().Round(0)
+}
+
+func toSeconds(ticks int64) float64 { return float64(ticks) / float64(secTicks) }
+
 // rateLimit is a bucket's rate. It is immutable except for next, which points to its
 // replacement. Muted connections follow that chain to rescale their debt. Code that only
 // needs to recognize a limit keeps its id, so that the chain can be garbage collected.
 type rateLimit struct {
-	id          uint64  // unique within a meter, starting at 1
+	id          uint64  // identifies the limit to fetch slots; never 0
 	rate        float64 // units per second; infinite when there is no limit
 	perUnit     float64 // ticks; zero when there is no limit
 	burst       int64   // ticks to fill an empty bucket
@@ -40,7 +46,8 @@ type rateLimit struct {
 	maxDebt     int64   // ticks
 	since       int64   // ticks: when it took effect
 
-	next atomic.Pointer[rateLimit]
+	shared *sharedLimit // nil for the quota of an entity
+	next   atomic.Pointer[rateLimit]
 }
 
 func newLimit(m *meter, rate float64, r rule, since int64) *rateLimit {
@@ -52,6 +59,7 @@ func newLimit(m *meter, rate float64, r rule, since int64) *rateLimit {
 		maxThrottle: min(capTicks(r.maxThrottle), maxAnnounced),
 		maxDebt:     capTicks(r.maxDebt),
 		since:       since,
+		shared:      r.shared,
 	}
 }
 

@@ -13,7 +13,7 @@ type Resolution struct {
 	Limit    *float64 `json:"limit"` // nil: none
 	Unit     string   `json:"unit"`
 	Level    string   `json:"level"`
-	Source   string   `json:"source,omitempty"` // override, base
+	Source   string   `json:"source,omitempty"` // override, base, policy
 	SharedBy string   `json:"shared_by,omitempty"`
 	Enforced bool     `json:"enforced"`
 	Hidden   []Hidden `json:"hidden"`
@@ -91,16 +91,19 @@ func (e *Enforcer) resolveAddress(k *key, address netip.Addr) Resolution {
 // later ones are hidden. It reports whether it set the limit.
 func (e *Enforcer) addValues(r *Resolution, k *key, entity kafka.Entity) (decides bool) {
 	level := e.model.levelName(e.model.levelOf(entity))
+	source := e.source(entity, k)
 	if v, ok := e.value(entity, k); ok {
-		source := e.source(entity, k)
 		if decides = r.Limit == nil; decides {
 			r.Limit, r.Level, r.Source = &v, level, source
 		} else {
 			r.Hidden = append(r.Hidden, Hidden{Limit: v, Level: level, Source: source})
 		}
 	}
-	if h, ok := e.hidden(entity, k); ok {
+	if h, ok := e.credentialQuotas[entity][k.name]; ok && source != sourceBase {
 		r.Hidden = append(r.Hidden, Hidden{Limit: h, Level: level, Source: sourceBase})
+	}
+	if h, ok := e.policyQuotas[entity][k.name]; ok && source != sourcePolicy {
+		r.Hidden = append(r.Hidden, Hidden{Limit: h, Level: level, Source: sourcePolicy})
 	}
 	return decides
 }

@@ -56,15 +56,20 @@ func compareCandidates(a, b candidate) int {
 	return compareEntities(a.account.owner, b.account.owner)
 }
 
-// assignSeries decides which accounts have their own series in this scrape.
-func (e *Enforcer) assignSeries(now int64) {
+// assignSeries decides which accounts have their own series in this scrape. It
+// returns how many have none although they are throttled or near their limit.
+func (e *Enforcer) assignSeries(now int64) (missing int) {
+	urgent := 0
 	best := topN[candidate]{n: e.options.MaxEntities, compare: compareCandidates}
 	for _, a := range e.accounts.all {
 		if !a.hasLabels() {
 			continue
 		}
 		c := a.candidate(now)
-		a.tracked = a.tracked || c.priority >= priorityNearLimit
+		if c.priority >= priorityNearLimit {
+			a.tracked = true
+			urgent++
+		}
 		if a.tracked {
 			best.add(c)
 		}
@@ -83,6 +88,7 @@ func (e *Enforcer) assignSeries(now int64) {
 	for _, c := range winners {
 		c.account.exported = true
 	}
+	return max(urgent-len(winners), 0)
 }
 
 // hasLabels reports whether the user and client_id labels can identify the

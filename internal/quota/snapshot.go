@@ -9,6 +9,7 @@ import (
 // snapshot holds the values of one scrape.
 type snapshot struct {
 	base, overrides, exported, folded float64
+	foldedAtLimit                     int
 	kinds                             [kinds]kindSnapshot
 }
 
@@ -43,7 +44,7 @@ func (e *Enforcer) snapshot() *snapshot {
 		s.kinds[k].series = map[ownerLabels]*seriesValues{}
 	}
 	now := e.ticksOf(time.Now())
-	e.assignSeries(now)
+	s.foldedAtLimit = e.assignSeries(now)
 	for _, a := range e.accounts.all {
 		e.addAccount(s, a, now)
 	}

@@ -72,6 +72,7 @@ type QuotaStatus struct {
 	LastThrottledAt   *time.Time `json:"last_throttled_at,omitempty"`
 	RequestRate       float64    `json:"requests_per_second,omitempty"`         // over RateWindow
 	ThrottleRate      float64    `json:"throttle_seconds_per_second,omitempty"` // over RateWindow
+	ThrottledShare    float64    `json:"throttled_share,omitempty"`             // of the samples in RateWindow, those with a muted connection
 }
 
 // Status returns the matching entities that have a quota or a bucket, sorted by name.
@@ -163,13 +164,13 @@ func (e *Enforcer) fillUsage(q *QuotaStatus, b *bucket, k *key, now time.Time) {
 	if q.Limit != nil {
 		q.Utilisation = min(q.Rate / *q.Limit, math.MaxFloat64) // there is no infinity in JSON
 	}
+	q.ThrottledShare = b.throttledShare()
 	q.Debt = b.debt(at) / k.scale
 	q.MutedConnections, q.Requests = b.mutedCount(), t.checks
 	q.ThrottledRequests = t.throttled
 	q.ThrottleSeconds = time.Duration(t.nanos).Seconds()
 	q.LastThrottleMs = int64(b.lastMillis.Load())
 	if t.throttled > 0 {
-		last := e.clock.start.Add(time.Duration(b.throttledAt.Load() >> tickShift)).UTC().Round(0)
-		q.LastThrottledAt = &last
+		q.LastThrottledAt = new(e.clock.time(b.throttledAt.Load()))
 	}
 }

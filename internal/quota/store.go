@@ -96,9 +96,6 @@ func (e *Enforcer) setOverride(s Setting) {
 	e.countOverride(a, -1)
 	a.override = pack(s.Limits)
 	e.countOverride(a, +1)
-	if len(s.Limits) == 0 {
-		s.Address = netip.Addr{}
-	}
 	e.setAddress(s.Entity, s.Address)
 }
 

@@ -50,7 +50,29 @@ func (c *Client) mute(t Throttle) *Mute {
 	m := &Mute{client: c, bucket: t.bucket, limit: t.limit, paidAt: t.paidAt, until: t.at + t.wait(), changed: make(chan struct{}, 1)}
 	m.bucket.muted.Add(1)
 	m.bucket.meter.mutes.add(m)
+	k := t.bucket.meter.kind
+	c.record.throttledKind.Store(uint32(k))
+	if k < directions {
+		c.record.throttledBy[k].Store(t.limit.shared)
+	}
+	m.updateTraffic((*traffic).beginMute)
 	return m
+}
+
+// updateTraffic calls update for the counters of the client and of the shared limit,
+// if one caused the mute.
+func (m *Mute) updateTraffic(update func(*traffic, clock)) {
+	c := m.client
+	update(&c.record.requests, c.clock)
+	if k := m.bucket.meter.kind; k < directions {
+		update(&c.record.bytes[k], c.clock)
+	}
+	if l := m.limit.shared; l != nil {
+		update(&l.traffic, c.clock)
+		if l.total != nil {
+			update(l.total, c.clock)
+		}
+	}
 }
 
 // Mute is an active throttle on one connection. Only that connection's goroutine may
@@ -78,12 +100,21 @@ func (m *Mute) Remaining(now time.Time) time.Duration {
 	wait := m.until - at
 	switch {
 	case wait <= 0 && m.held == nil:
-	case m.client.bucket(m.bucket.meter.kind) != m.bucket:
+	case !m.applies():
 		m.until, wait = at, 0
 	case m.held != nil && !m.limit.isUnlimited():
 		wait = m.bucket.meter.holds.remaining(m, at)
 	}
 	return time.Duration((wait + tick - 1) >> tickShift)
+}
+
+// applies reports whether the client is still charged to the mute's bucket.
+func (m *Mute) applies() bool {
+	k := m.bucket.meter.kind
+	if l := m.limit.shared; l != nil {
+		return l.isEnforced() && m.client.record.binding.Load().includes(l, k)
+	}
+	return m.client.bucket(k) == m.bucket
 }
 
 func (m *Mute) follow(next *rateLimit) {
@@ -115,6 +146,7 @@ func (m *Mute) Done() {
 		return
 	}
 	m.done = true
+	m.updateTraffic((*traffic).endMute)
 	b := m.bucket
 	if m.held != nil {
 		b.meter.holds.remove(m)

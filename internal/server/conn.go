@@ -49,6 +49,7 @@ type conn struct {
 	serving       atomic.Bool                   // a request is in progress
 	ending        atomic.Bool                   // close after the current response
 	paused        atomic.Bool                   // not reading, so the monitor checks for a disconnect
+	mutedUntil    atomic.Int64                  // Unix milliseconds; 0 unless muted
 	watched       bool                          // registered with hangupPoller; set before paused
 	disconnected  atomic.Bool                   // reported by hangupPoller
 	abortQueued   bool                          // queued for abort; owned by the monitor

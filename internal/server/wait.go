@@ -18,13 +18,16 @@ const lingerTime = 500 * time.Millisecond
 func (c *conn) mute(m Mute) error {
 	c.paused.Store(true)
 	defer c.paused.Store(false)
+	defer c.mutedUntil.Store(0)
 	var timer *time.Timer
 	for {
 		changed := m.Changed() // before Remaining, so that no change is missed
-		left := m.Remaining(time.Now())
+		now := time.Now()
+		left := m.Remaining(now)
 		if left <= 0 {
 			return nil
 		}
+		c.mutedUntil.Store(now.Add(left).UnixMilli())
 		if timer == nil {
 			timer = time.NewTimer(left)
 			defer timer.Stop()

@@ -1,0 +1,19 @@
+# yaml-language-server: $schema=schema.json
+version: 1
+quotas:                       # base quotas; these two need quota.model=kafka
+  - {client_id: loader, produce: 5MiB}
+  - {user_default: true, fetch: 20MiB}
+broker: {produce: 100MiB, fetch: 200MiB}   # the total, shared fairly
+pools:                        # a client belongs to the first pool that matches
+  - name: analytics
+    users: [bi, "etl-*"]      # a trailing * makes a prefix
+    produce: 20MiB            # one budget for all members together
+    weight: 3                 # its share of the broker total
+    max_connections: 200
+  - name: batch
+    client_ids: ["batch-*"]
+    fetch: 10MiB
+    mode: observe             # count the excess, throttle nothing
+topics:
+  - {name: "logs.*", produce: 10MiB}       # one budget for all matching topics
+exempt: {users: [admin]}      # from broker, pools and topics

@@ -1,0 +1,56 @@
+package broker
+
+import (
+	"maps"
+	"slices"
+
+	"kaasd/internal/admin"
+	"kaasd/internal/handlers"
+	"kaasd/internal/kafka"
+)
+
+// connections lists the open Kafka connections.
+func (b *Broker) connections() (all []admin.Connection) {
+	if !b.opened.Load() {
+		return nil
+	}
+	for session, mutedUntil := range b.server.Sessions {
+		s := handlers.DescribeSession(session)
+		all = append(all, admin.Connection{
+			ID: s.ID, Listener: s.Listener.Name, Peer: s.Remote.String(), User: s.User, ClientID: s.ClientID,
+			SoftwareName: s.SoftwareName, SoftwareVersion: s.SoftwareVersion,
+			Since: s.Since.UTC(), BytesIn: s.BytesIn, BytesOut: s.BytesOut, MutedUntil: mutedUntil.UTC(),
+		})
+	}
+	return all
+}
+
+// users lists the users of the credentials file, the Kafka API and the configuration.
+func (b *Broker) users() []admin.User {
+	users := map[string]admin.User{}
+	for name, u := range b.credentials.Snapshot().Users {
+		ok, reason := u.CanLogin()
+		users[name] = admin.User{Name: name, Sources: []string{"file"}, AuthType: u.AuthType, TLSCN: u.TLSCN, Quotas: u.Quotas, CanLogin: ok, Reason: reason}
+	}
+	add := func(name, source string) {
+		u := users[name]
+		u.Name, u.Sources, u.CanLogin, u.Reason = name, slices.Compact(append(u.Sources, source)), true, ""
+		users[name] = u
+	}
+	if b.opened.Load() {
+		for _, m := range kafka.ScramMechanisms {
+			for name := range b.metadata.Image().Scrams(m) {
+				add(name, "api")
+			}
+		}
+	}
+	for name := range b.cfg.ScramUsers {
+		add(name, "config")
+	}
+	for _, passwords := range b.cfg.PlainUsers {
+		for name := range passwords {
+			add(name, "config")
+		}
+	}
+	return slices.Collect(maps.Values(users))
+}

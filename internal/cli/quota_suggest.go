@@ -1,0 +1,170 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"kaasd/internal/admin"
+	"kaasd/internal/bytesize"
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
+	"kaasd/internal/kafka"
+	"kaasd/internal/quota"
+	"kaasd/internal/quota/policy"
+)
+
+const (
+	maxHeadroom = 1000
+	// minSuggestedRate keeps one default-sized batch per second below any suggested limit.
+	minSuggestedRate = 32 << 10
+)
+
+type suggestOptions struct {
+	endpoint client.HTTPOptions
+	headroom float64
+	by       string
+}
+
+func newQuotaSuggest(a *app) *cobra.Command {
+	var o suggestOptions
+	c := &cobra.Command{
+		Use:   "suggest",
+		Short: "print a quota policy from measured usage",
+		Long: `Print a quota policy from measured usage. Each user or client ID gets a pool in
+observe mode, with limits from its peak one-minute rate. The broker keeps peaks
+in memory for up to 24 hours.`,
+		Example: "  kaasd quota suggest --headroom 2 > policy.yaml",
+		Args:    noArgs,
+		RunE:    func(c *cobra.Command, _ []string) error { return a.suggestPolicy(c, o) },
+	}
+	addHTTPFlags(c, &o.endpoint)
+	c.Flags().Float64Var(&o.headroom, "headroom", 1.5, "limit as a multiple of the peak rate")
+	c.Flags().StringVar(&o.by, "by", "", "one pool per user or per client-id (default user, or client-id if all clients are anonymous)")
+	return c
+}
+
+func (a *app) suggestPolicy(c *cobra.Command, o suggestOptions) error {
+	if !(o.headroom > 0 && o.headroom <= maxHeadroom) {
+		return exit.Usagef("--headroom %g must be above 0 and at most %d", o.headroom, maxHeadroom)
+	}
+	if o.by != "" && o.by != kafka.EntityUser && o.by != kafka.EntityClientID {
+		return exit.Usagef("--by %q must be user or client-id", o.by)
+	}
+	h, err := a.httpClient(o.endpoint)
+	if err != nil {
+		return err
+	}
+	var peaks admin.Peaks
+	if _, err := h.GetJSON(c.Context(), "/v1/usage/peaks", &peaks); err != nil {
+		return err
+	}
+	s := newSuggestion(peaks.Peaks, o)
+	for _, note := range s.notes {
+		a.note("%s", note)
+	}
+	if a.json() {
+		return a.printJSON(s)
+	}
+	s.writeYAML(a.out)
+	return nil
+}
+
+// suggestion is a policy file. Its JSON form is one too.
+type suggestion struct {
+	Version int             `json:"version"`
+	Pools   []suggestedPool `json:"pools,omitempty"`
+	notes   []string
+}
+
+type suggestedPool struct {
+	Name      string   `json:"name"`
+	Users     []string `json:"users,omitempty"`
+	ClientIDs []string `json:"client_ids,omitempty"`
+	Produce   string   `json:"produce,omitempty"`
+	Fetch     string   `json:"fetch,omitempty"`
+	Mode      string   `json:"mode"`
+	peak      quota.Peak
+}
+
+func newSuggestion(all quota.Peaks, o suggestOptions) *suggestion {
+	s := &suggestion{Version: 1}
+	s.note("limits are %g times the peak one-minute rates, measured for %s", o.headroom, time.Duration(all.MeasuredSeconds)*time.Second)
+	authenticated := slices.ContainsFunc(all.Users, func(p quota.Peak) bool { return p.Name != kafka.Anonymous.Name })
+	peaks, byUser := all.ClientIDs, o.by == kafka.EntityUser || o.by == "" && authenticated
+	if byUser {
+		peaks = all.Users
+	}
+	if len(peaks) == 0 {
+		s.note("no client has produced or fetched yet")
+	}
+	for _, p := range peaks {
+		if strings.ContainsAny(p.Name, "*\ufffd") || len(p.Name) > policy.MaxName {
+			s.note("skipped %.64q: a pool cannot match this name exactly", p.Name)
+			continue
+		}
+		if p.Throttled {
+			s.note("%q was throttled, so its demand may be higher", p.Name)
+		}
+		pool := suggestedPool{
+			Name: cmp.Or(p.Name, "*empty*"), Mode: policy.ModeObserve, peak: p,
+			Produce: suggestedRate(p.Produce * o.headroom), Fetch: suggestedRate(p.Fetch * o.headroom),
+		}
+		if byUser {
+			pool.Users = []string{p.Name}
+		} else {
+			pool.ClientIDs = []string{p.Name}
+		}
+		s.Pools = append(s.Pools, pool)
+	}
+	return s
+}
+
+func (s *suggestion) note(format string, args ...any) {
+	s.notes = append(s.notes, fmt.Sprintf(format, args...))
+}
+
+// suggestedRate rounds a rate up to whole KiB, or to quarters of a larger unit. It
+// returns "" for a direction without traffic.
+func suggestedRate(rate float64) string {
+	if rate == 0 {
+		return ""
+	}
+	step := float64(1 << 10)
+	for unit := float64(1 << 20); unit <= rate; unit *= 1024 {
+		step = unit / 4
+	}
+	return strings.ReplaceAll(bytesize.Format(math.Ceil(max(rate, minSuggestedRate)/step)*step), " ", "")
+}
+
+// writeYAML relies on Go's quoted strings being valid in YAML.
+func (s *suggestion) writeYAML(w io.Writer) {
+	fmt.Fprintf(w, "# kaasd quota suggest: %s\nversion: %d\n", s.notes[0], s.Version)
+	if len(s.Pools) > 0 {
+		fmt.Fprintln(w, "pools:")
+	}
+	for _, p := range s.Pools {
+		selector := "client_ids"
+		if p.Users != nil {
+			selector = "users"
+		}
+		fmt.Fprintf(w, "  - name: %q\n    %s: [%q]\n", p.Name, selector, p.peak.Name)
+		if p.peak.Throttled {
+			fmt.Fprintln(w, "    # throttled while measured, so its demand may be higher")
+		}
+		if p.Produce != "" {
+			fmt.Fprintf(w, "    produce: %s  # peak %s/s\n", p.Produce, output.ApproxSize(p.peak.Produce))
+		}
+		if p.Fetch != "" {
+			fmt.Fprintf(w, "    fetch: %s  # peak %s/s\n", p.Fetch, output.ApproxSize(p.peak.Fetch))
+		}
+		fmt.Fprintf(w, "    mode: %s\n", p.Mode)
+	}
+}

@@ -1,0 +1,67 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
+	"kaasd/internal/quota"
+	"kaasd/internal/quota/policy"
+	"kaasd/internal/textfile"
+)
+
+func newQuotaValidate(a *app) *cobra.Command {
+	var model string
+	c := &cobra.Command{
+		Use:   "validate FILE",
+		Short: "check a quota policy file without a broker",
+		Long: `Check a quota policy file without a broker. FILE is YAML or JSON, or - for
+standard input. Each mistake is reported with its line and key, and the exit
+code is 3.`,
+		Example: "  kaasd quota validate policy.yaml --quota-model user",
+		Args:    oneArg("FILE"),
+		RunE:    func(_ *cobra.Command, args []string) error { return a.validatePolicy(args[0], model) },
+	}
+	c.Flags().StringVar(&model, "quota-model", "", "the broker's quota model: user or kafka (default: accept either)")
+	return c
+}
+
+func (a *app) validatePolicy(path, modelName string) error {
+	model := quota.KafkaModel(quota.DefaultWindows())
+	switch modelName {
+	case "", "kafka":
+	case "user":
+		model = quota.UserModel()
+	default:
+		return exit.Usagef("--quota-model %q must be user or kafka", modelName)
+	}
+	path, data, err := a.readPolicy(path)
+	if err != nil {
+		return exit.Wrap(exit.Input, err)
+	}
+	p, err := policy.Parse(path, data, model.CheckQuota)
+	if err != nil {
+		return exit.Wrap(exit.Input, err)
+	}
+	if _, err := policy.Parse(path, data, quota.UserModel().CheckQuota); err != nil && modelName == "" {
+		a.note("some of these quotas require starting the broker with --quota-model kafka")
+	}
+	for _, warning := range p.Warnings() {
+		a.note("%s: %s", path, warning)
+	}
+	if a.json() {
+		return a.printJSON(map[string]any{"file": path, "valid": true, "quotas": len(p.Quotas), "pools": len(p.Pools), "topic_rules": len(p.Topics)})
+	}
+	a.printLine("%s: valid (%s, %s, %s)", path, output.Count(len(p.Quotas), "quota", "quotas"),
+		output.Count(len(p.Pools), "pool", "pools"), output.Count(len(p.Topics), "topic rule", "topic rules"))
+	return nil
+}
+
+func (a *app) readPolicy(path string) (name string, data []byte, err error) {
+	if path == "-" {
+		data, err = textfile.ReadAll(a.in, policy.MaxFileSize)
+		return "stdin", data, textfile.WithPath("stdin", err)
+	}
+	data, err = textfile.Read(path, policy.MaxFileSize)
+	return path, data, err
+}

@@ -1,0 +1,73 @@
+package handlers
+
+import (
+	"time"
+
+	"kaasd/internal/quota"
+)
+
+// skipTopicsInDebt marks the partitions that a topic rule keeps out of the next read.
+// It returns the shortest of their throttles, and reports whether all are marked.
+func (f *fetchCall) skipTopicsInDebt() (shortest quota.Throttle, all bool) {
+	quotas := f.c.quotas()
+	limited := quotas.HasFetchTopicLimits()
+	all = limited
+	var t quota.Throttle
+	for i := range f.partitions {
+		fp := &f.partitions[i]
+		if limited && (i == 0 || fp.name != f.partitions[i-1].name) {
+			t = quotas.TopicThrottle(fp.name, f.c.fetchTime)
+		}
+		fp.skipped = t.Muted()
+		all = all && fp.skipped
+		if fp.skipped && (!shortest.Muted() || t.Millis() < shortest.Millis()) {
+			shortest = t
+		}
+	}
+	return shortest, all
+}
+
+// wakeAt returns the deadline, or the end of a topic's throttle if that is earlier.
+func (f *fetchCall) wakeAt(deadline time.Time, t quota.Throttle) time.Time {
+	if end := f.c.fetchTime.Add(time.Duration(t.Millis()) * time.Millisecond); t.Muted() && end.Before(deadline) {
+		return end
+	}
+	return deadline
+}
+
+// chargeTopics trims the records to the balances of their topic rules and charges
+// them. It throttles the fetch only if all of its topics are then in debt.
+func (f *fetchCall) chargeTopics() {
+	quotas := f.c.quotas()
+	if !quotas.HasFetchTopicLimits() {
+		return
+	}
+	for i := range f.partitions {
+		fp := &f.partitions[i]
+		trim := func(limit int) int { return f.trim(fp, limit) }
+		if fp.records != nil && !quotas.FetchTopic(fp.name, fp.records.Size(), f.c.fetchTime, trim) {
+			fp.skipped = true
+			trim(0)
+		}
+	}
+	if t, all := f.skipTopicsInDebt(); all {
+		f.c.throttle = t
+	}
+}
+
+// trim reduces a partition's records to limit bytes and returns their size. The first
+// batch stays whole unless the partition is skipped.
+func (f *fetchCall) trim(fp *fetchPartition, limit int) int {
+	size := fp.records.Size()
+	if size <= limit {
+		return size
+	}
+	others := f.found - size
+	fp.records.Release()
+	fp.records, fp.aborted, f.found = nil, nil, 0
+	if fp.err = f.readOne(fp, limit); fp.err != nil {
+		fp.offsets = unknownOffsets
+	}
+	size, f.found = f.found, f.found+others
+	return size
+}

@@ -1,0 +1,77 @@
+package handlers
+
+import (
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/kafka"
+	"kaasd/internal/quota"
+	"kaasd/internal/server"
+)
+
+// SessionInfo describes a connection to the operator.
+type SessionInfo struct {
+	server.Conn
+	User string // empty before authentication
+	Activity
+}
+
+// Activity is what a connection has sent and received.
+type Activity struct {
+	ClientID                      string // of the last request
+	SoftwareName, SoftwareVersion string // from ApiVersions (KIP-511)
+	Since                         time.Time
+	BytesIn, BytesOut             int64 // of requests and responses, including size prefixes
+}
+
+// sessionActivity lets other goroutines read a session's Activity.
+type sessionActivity struct {
+	mu sync.Mutex
+	Activity
+}
+
+// DescribeSession returns the state of a session that Handlers created. It is safe to
+// call while the session serves a request.
+func DescribeSession(of server.Session) SessionInfo {
+	s := of.(*session)
+	s.activity.mu.Lock()
+	defer s.activity.mu.Unlock()
+	info := SessionInfo{Conn: s.conn, Activity: s.activity.Activity}
+	if s.Established() {
+		info.User = s.principal().Name
+	}
+	return info
+}
+
+func (a *sessionActivity) setSoftware(name, version string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.SoftwareName, a.SoftwareVersion = kafka.TruncateName(name), kafka.TruncateName(version)
+}
+
+func (a *sessionActivity) countResponse(size int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.BytesOut += int64(size)
+}
+
+// countRequest records a request before it is handled. It returns an error if the
+// connection exceeds the limit of its pool.
+func (c *call) countRequest() error {
+	c.activity.mu.Lock()
+	c.activity.ClientID = quota.TruncateClientID(c.header.ClientID)
+	c.activity.BytesIn += int64(sizePrefix + c.size)
+	c.activity.mu.Unlock()
+	if c.preAuth {
+		return nil
+	}
+	err := c.quotas().CountRequest()
+	if err != nil {
+		if fields, ok := c.allowLog(&c.h.rejectionLog, err.Error); ok {
+			c.h.log.Warn("connection closed by the quota policy", append(fields, zap.Error(err))...)
+		}
+	}
+	return err
+}

@@ -1,0 +1,125 @@
+package policy
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"kaasd/internal/bytesize"
+	"kaasd/internal/textfile"
+)
+
+// maxValues bounds the expansion of YAML aliases.
+const maxValues = 1 << 20
+
+// document collects the problems of one file.
+type document struct {
+	problems []*textfile.SyntaxError
+	values   int // visited so far
+}
+
+// node is a YAML value and its key path. Its methods record problems and carry on,
+// so that one pass finds all of them.
+type node struct {
+	*yaml.Node
+	path string
+	doc  *document
+}
+
+func (n node) fail(format string, args ...any) {
+	reason := fmt.Sprintf(format, args...)
+	if n.path != "" {
+		reason = n.path + ": " + reason
+	}
+	n.doc.problems = append(n.doc.problems, &textfile.SyntaxError{Line: n.Line, Reason: reason})
+}
+
+func (n node) child(value *yaml.Node, suffix string) node {
+	if value.Kind == yaml.AliasNode {
+		value = value.Alias
+	}
+	return node{value, strings.TrimPrefix(n.path+suffix, "."), n.doc}
+}
+
+func (n node) expect(kind yaml.Kind, what string) bool {
+	if n.Kind != kind || n.Tag == "!!null" {
+		n.fail("expected %s", what)
+		return false
+	}
+	n.doc.values += len(n.Content)
+	return n.doc.values <= maxValues
+}
+
+// fields maps the keys of a mapping to the functions that read their values.
+type fields map[string]func(node)
+
+// mapping reads a mapping and reports whether it had no problems.
+func (n node) mapping(known fields) bool {
+	before := len(n.doc.problems)
+	if !n.expect(yaml.MappingNode, "keys and values") {
+		return false
+	}
+	lines := map[string]int{}
+	for pair := range slices.Chunk(n.Content, 2) {
+		name := pair[0].Value
+		suffix := "." + textfile.SafeName(name)
+		switch key := n.child(pair[0], suffix); {
+		case key.Tag == "!!merge":
+			n.child(pair[0], ".<<").fail("merge keys are not supported (use an alias for each value)")
+		case known[name] == nil:
+			names := slices.Sorted(maps.Keys(known))
+			key.fail("unknown key%s", textfile.DidYouMean(name, names, "known: "+strings.Join(names, ", ")))
+		case lines[name] > 0:
+			key.fail("duplicate key (first on line %d)", lines[name])
+		default:
+			lines[name] = key.Line
+			known[name](n.child(pair[1], suffix))
+		}
+	}
+	return len(n.doc.problems) == before
+}
+
+func (n node) list(read func(node)) {
+	if n.expect(yaml.SequenceNode, "a list") {
+		for i, item := range n.Content {
+			read(n.child(item, fmt.Sprintf("[%d]", i)))
+		}
+	}
+}
+
+// text returns a scalar as written, so that the user 007 does not become 7.
+func (n node) text() (string, bool) {
+	return n.Value, n.expect(yaml.ScalarNode, "a single value")
+}
+
+// number reads a positive number that may be followed by unit.
+func (n node) number(unit string) float64 {
+	v, err := strconv.ParseFloat(strings.TrimSpace(strings.TrimSuffix(n.Value, unit)), 64)
+	if err != nil || !(v > 0) || math.IsInf(v, 0) {
+		n.fail("expected a number above zero")
+		return 1
+	}
+	return v
+}
+
+// maxRate is 1024 TiB per second.
+const maxRate = 1 << 50
+
+// byteRate reads bytes per second, rounded to a whole number.
+func (n node) byteRate() float64 {
+	v, err := bytesize.Parse(strings.TrimSuffix(n.Value, "/s"))
+	switch {
+	case err != nil:
+		n.fail("expected bytes per second, such as 1048576, 1MiB or 10MB")
+	case v < 1 || v > maxRate:
+		n.fail("must be between 1B and 1024TiB (omit the key for no limit)")
+	default:
+		return math.Round(v)
+	}
+	return 1
+}

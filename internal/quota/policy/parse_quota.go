@@ -1,0 +1,80 @@
+package policy
+
+import (
+	"strings"
+
+	"kaasd/internal/kafka"
+)
+
+// quota reads one entry of the quotas list.
+func (p *parser) quota(n node) {
+	type setting struct {
+		node
+		key string
+	}
+	var (
+		entity   kafka.Entity
+		settings []setting
+		limits   = map[string]float64{}
+	)
+	limit := func(key string, read func(node) float64) func(node) {
+		return func(v node) { limits[key], settings = read(v), append(settings, setting{v, key}) }
+	}
+	perSecond := func(v node) float64 { return v.number("/s") }
+	if !n.mapping(fields{
+		"user": namedComponent(&entity.User), "user_default": defaultComponent(&entity.User),
+		"client_id": namedComponent(&entity.ClientID), "client_default": defaultComponent(&entity.ClientID),
+		"ip": namedComponent(&entity.IP), "ip_default": defaultComponent(&entity.IP),
+
+		"produce":    limit(kafka.ProducerByteRate, node.byteRate),
+		"fetch":      limit(kafka.ConsumerByteRate, node.byteRate),
+		"request":    limit(kafka.RequestPercentage, func(v node) float64 { return v.number("%") }),
+		"mutation":   limit(kafka.ControllerMutationRate, perSecond),
+		"connection": limit(kafka.ConnectionCreationRate, perSecond),
+	}) {
+		return
+	}
+	if entity == (kafka.Entity{}) {
+		n.fail("user, client_id, ip or one of their defaults is required")
+		return
+	}
+	if len(limits) == 0 {
+		n.fail("produce, fetch, request, mutation or connection is required")
+	}
+	for _, s := range settings {
+		if err := p.check(entity, s.key, limits[s.key]); err != nil {
+			s.fail("%v", err)
+		}
+	}
+	p.requireUnique(n, entity)
+	if p.policy.Quotas == nil {
+		p.policy.Quotas = map[kafka.Entity]map[string]float64{}
+	}
+	p.policy.Quotas[entity] = limits
+}
+
+func namedComponent(component *kafka.EntityName) func(node) {
+	return func(v node) {
+		name, _ := v.text()
+		if strings.HasSuffix(name, "*") {
+			v.fail("quotas do not support prefixes (use a pool or a default)")
+		}
+		setComponent(v, component, kafka.Named(name))
+	}
+}
+
+func defaultComponent(component *kafka.EntityName) func(node) {
+	return func(v node) {
+		if !strings.EqualFold(v.Value, "true") {
+			v.fail("expected true")
+		}
+		setComponent(v, component, kafka.EntityName{Present: true, Default: true})
+	}
+}
+
+func setComponent(n node, component *kafka.EntityName, value kafka.EntityName) {
+	if component.Present {
+		n.fail("a name and its default are mutually exclusive")
+	}
+	*component = value
+}

@@ -1,0 +1,150 @@
+package policy
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/santhosh-tekuri/jsonschema/v6"
+	"go.yaml.in/yaml/v3"
+
+	"kaasd/internal/kafka"
+)
+
+const deployDir = "../../../deploy/policy/"
+
+func parse(text string) (*Policy, error) {
+	return Parse("p", []byte(text), func(kafka.Entity, string, float64) error { return nil })
+}
+
+func example(t testing.TB) string {
+	data, err := os.ReadFile(deployDir + "example.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(data)
+}
+
+func validateSchema(t *testing.T, text string) error {
+	var value any
+	if err := yaml.Unmarshal([]byte(text), &value); err != nil {
+		t.Fatal(err)
+	}
+	return jsonschema.NewCompiler().MustCompile(deployDir + "schema.json").Validate(value)
+}
+
+func TestParseExample(t *testing.T) {
+	want := &Policy{
+		Quotas: map[kafka.Entity]map[string]float64{
+			{ClientID: kafka.Named("loader")}:                      {kafka.ProducerByteRate: 5 << 20},
+			{User: kafka.EntityName{Present: true, Default: true}}: {kafka.ConsumerByteRate: 20 << 20},
+		},
+		Broker: Budget{Produce: 100 << 20, Fetch: 200 << 20},
+		Pools: []Pool{
+			{"analytics", Selector{Users: []Pattern{"bi", "etl-*"}}, Budget{Produce: 20 << 20}, 3, 200},
+			{"batch", Selector{ClientIDs: []Pattern{"batch-*"}}, Budget{Fetch: 10 << 20, Observe: true}, 1, 0},
+		},
+		Topics: []Topic{{"logs.*", Budget{Produce: 10 << 20}}},
+		Exempt: Selector{Users: []Pattern{"admin"}},
+	}
+	for _, text := range []string{example(t), "\ufeff---\n" + strings.ReplaceAll(example(t), "\n", "\r\n") + "---\n"} {
+		if got, err := parse(text); err != nil || !cmp.Equal(got, want) {
+			t.Errorf("error %v, (-want +got):\n%s", err, cmp.Diff(want, got))
+		}
+	}
+	if err := validateSchema(t, example(t)); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestNamesAreKeptAsWritten(t *testing.T) {
+	for _, text := range []string{
+		"version: 1\nexempt: {client_ids: &names [007, no, a/\U0001F600], users: *names}",
+		"\t" + `{"version":1,"exempt":{"users":["007","no","a\/\ud83d\ude00"]}}`,
+	} {
+		if p, err := parse(text); err != nil || !cmp.Equal(p.Exempt.Users, []Pattern{"007", "no", "a/\U0001F600"}) {
+			t.Errorf("%s: got %+v, %v", text, p, err)
+		}
+	}
+}
+
+func TestParserAndSchemaRejectMistakes(t *testing.T) {
+	for text, want := range map[string]string{
+		"pool: []":                         "pool: unknown key (did you mean pools?)",
+		"pools:":                           "pools: expected a list",
+		"broker: {}":                       "broker: produce or fetch is required",
+		"broker: {produce: 0}":             "broker.produce: must be between",
+		"broker: {produce: 10Mbit}":        "broker.produce: expected bytes per second",
+		"broker: {fetch: 1, mode: dry}":    "broker.mode: expected enforce or observe",
+		"pools: [{name: a}]":               "pools[0]: users or client_ids is required",
+		"pools: [{users: [a]}]":            "pools[0]: name is required",
+		"exempt: {users: []}":              "exempt.users: the list is empty",
+		"exempt: {users: [a*b]}":           `exempt.users[0]: "*" is allowed only at the end`,
+		"topics: [{name: ^a, fetch: 1}]":   "topics[0].name: expected a topic name",
+		"quotas: [{produce: 1}]":           "quotas[0]: user, client_id, ip or",
+		"quotas: [{user: a}]":              "quotas[0]: produce, fetch,",
+		"quotas: [{user: a*, produce: 1}]": "quotas[0].user: quotas do not support prefixes",
+
+		"quotas: [{user: a, user_default: true, fetch: 1}]":    "quotas[0].user_default: a name and its default",
+		"pools: [{name: a, users: [a], weight: -1}]":           "pools[0].weight: expected a number above zero",
+		"pools: [{name: a, users: [a], max_connections: 1.5}]": "pools[0].max_connections: must be a whole number",
+	} {
+		text = "version: 1\n" + text
+		if _, err := parse(text); err == nil || !strings.HasPrefix(err.Error(), "p:2: "+want) {
+			t.Errorf("%s: got %v, want %s", text, err, want)
+		}
+		if validateSchema(t, text) == nil {
+			t.Errorf("the schema accepts %s", text)
+		}
+	}
+}
+
+func TestParseRejectsMalformedFiles(t *testing.T) {
+	for text, want := range map[string]string{
+		"# nothing":                   "p: the file is empty",
+		"{}":                          "p:1: version: missing",
+		"version: 2":                  "p:1: version: this kaasd supports only version 1",
+		"version: 1\nversion: 1":      "p:2: version: duplicate key (first on line 1)",
+		"version: 1\n---\nversion: 1": "p:2: only one YAML document",
+		"version: 1\n\tpools: []":     "p:2: invalid YAML or JSON",
+
+		"version: 1\ntopics:\n- {name: a, fetch: 1}\n- {name: a, fetch: 1}\n- 3": "p:4: topics[1].name: already defined on line 3\np:5: topics[2]: expected keys",
+	} {
+		if _, err := parse(text); err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%q: got %v, want %s", text, err, want)
+		}
+	}
+}
+
+func TestWarnings(t *testing.T) {
+	p, err := parse("version: 1\npools: [{name: a, users: [x*], weight: 2}, {name: b, users: [xy*]}, {name: c, users: ['User:z']}, {name: d, client_ids: [x]}]")
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []string{
+		`pool "a": weight has no effect without a broker total`,
+		`pool "b": all of its clients belong to the earlier pool "a"`,
+		`pool "c": user names are matched without the "User:" prefix`,
+	}
+	if diff := cmp.Diff(want, p.Warnings()); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func FuzzParse(f *testing.F) {
+	f.Add(example(f))
+	f.Add(`{"version":1,"pools":[{"name":"a","users":["\/"]}]}`)
+	f.Add("version: 1\npools: &a [*a]")
+	f.Fuzz(func(t *testing.T, text string) {
+		p, err := parse(text)
+		if err != nil {
+			return
+		}
+		for _, pool := range p.Pools {
+			if pool.Name == "" || !(pool.Weight >= minWeight) || !(pool.Produce >= 0) || len(pool.Users)+len(pool.ClientIDs) == 0 {
+				t.Errorf("accepted %+v", pool)
+			}
+		}
+	})
+}

@@ -1,0 +1,76 @@
+// Package policy parses and reloads the quota policy file, which docs/policy.md
+// describes. quota.Enforcer enforces the result.
+package policy
+
+import (
+	"slices"
+	"strings"
+
+	"kaasd/internal/kafka"
+)
+
+// Policy is the content of a policy file. The zero value limits nothing.
+type Policy struct {
+	Quotas map[kafka.Entity]map[string]float64 // base quotas by Kafka's key
+	Broker Budget
+	Pools  []Pool
+	Topics []Topic
+	Exempt Selector
+}
+
+// Budget is a pair of byte rates that several clients share.
+type Budget struct {
+	Produce, Fetch float64 // bytes per second; 0 is no limit
+	Observe        bool    // count the excess instead of throttling
+}
+
+// The values of the mode key.
+const (
+	ModeEnforce = "enforce"
+	ModeObserve = "observe"
+)
+
+// Pool is a group of clients with one budget and one share of the broker total.
+type Pool struct {
+	Name string
+	Selector
+	Budget
+	Weight         float64
+	MaxConnections int // 0 is no limit
+}
+
+// Topic is one budget for all topics that match Name.
+type Topic struct {
+	Name Pattern
+	Budget
+}
+
+// Selector selects the clients that match each of its non-empty lists. The zero
+// value selects none.
+type Selector struct{ Users, ClientIDs []Pattern }
+
+// Matches reports whether s selects a client.
+func (s *Selector) Matches(user, clientID string) bool {
+	return len(s.Users)+len(s.ClientIDs) > 0 && allows(s.Users, user) && allows(s.ClientIDs, clientID)
+}
+
+func allows(patterns []Pattern, name string) bool {
+	return len(patterns) == 0 || slices.ContainsFunc(patterns, func(p Pattern) bool { return p.Matches(name) })
+}
+
+// Pattern is a name, or a prefix followed by "*".
+type Pattern string
+
+// MaxName is the maximum length in bytes of a pool name or a client ID pattern.
+const MaxName = 256
+
+// Prefix returns p without its "*" and reports whether it has one.
+func (p Pattern) Prefix() (string, bool) { return strings.CutSuffix(string(p), "*") }
+
+// Matches reports whether name equals p or starts with its prefix.
+func (p Pattern) Matches(name string) bool {
+	if prefix, ok := p.Prefix(); ok {
+		return strings.HasPrefix(name, prefix)
+	}
+	return name == string(p)
+}

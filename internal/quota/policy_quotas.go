@@ -1,0 +1,68 @@
+package quota
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+
+	"kaasd/internal/kafka"
+)
+
+// CheckQuota returns an error unless the model accepts a base quota. It is a
+// policy.QuotaChecker.
+func (m Model) CheckQuota(entity kafka.Entity, key string, value float64) error {
+	_, err := m.parseEntity(components(entity))
+	if err == nil {
+		err = m.checkOps(entity, []Op{{Key: key, Value: value}})
+	}
+	if err != nil {
+		return errors.New(err.Message)
+	}
+	if _, ok := parseAddress(entity.IP.Name); isNamed(entity.IP) && !ok {
+		return fmt.Errorf("%q is not an IP address", entity.IP.Name)
+	}
+	return nil
+}
+
+func (e *Enforcer) setPolicyQuotas(quotas map[kafka.Entity]map[string]float64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.policyQuotas = quotas
+	e.rebuildBase()
+}
+
+// mergeBase lays the credentials file's quotas over the policy's, key by key. The
+// caller holds mu.
+func (e *Enforcer) mergeBase() map[kafka.Entity]Limits {
+	if len(e.policyQuotas) == 0 {
+		return e.credentialQuotas
+	}
+	base := make(map[kafka.Entity]Limits, len(e.credentialQuotas)+len(e.policyQuotas))
+	maps.Copy(base, e.credentialQuotas)
+	for entity, limits := range e.policyQuotas {
+		base[entity] = maps.Clone(limits)
+		maps.Copy(base[entity], e.credentialQuotas[entity])
+	}
+	return base
+}
+
+// useBaseAddress updates the address of an ip entity that has no override. Base
+// quotas name only literal addresses. The caller holds mu.
+func (e *Enforcer) useBaseAddress(entity kafka.Entity) {
+	var address netip.Addr
+	if len(e.base[entity]) > 0 {
+		address, _ = parseAddress(entity.IP.Name)
+	}
+	e.setAddress(entity, address)
+}
+
+// baseFile names the file that a base quota comes from, for error messages.
+func (e *Enforcer) baseFile(entity kafka.Entity, key string) string {
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	if _, ok := e.credentialQuotas[entity][key]; ok {
+		return "credentials file"
+	}
+	return "policy file"
+}

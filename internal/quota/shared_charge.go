@@ -1,0 +1,149 @@
+package quota
+
+import "time"
+
+// ChargeTopic charges n produced bytes to the rules that match a topic. Call it for
+// each topic of a request, and then Charge for the whole request.
+func (c *Client) ChargeTopic(topic string, n int, now time.Time) Throttle {
+	limits := c.topicLimits(Produce, topic)
+	if len(limits) == 0 {
+		return Throttle{}
+	}
+	t, excess := chargeAll(limits, n, c.clock.ticks(now))
+	c.noteTopic(Produce, limits, excess)
+	return t
+}
+
+// HasFetchTopicLimits reports whether TopicThrottle and FetchTopic can have an effect.
+func (c *Client) HasFetchTopicLimits() bool { return c.record.binding.Load().topics[Fetch] != nil }
+
+// TopicThrottle returns how long a fetch must leave out a topic. It reserves nothing.
+// The caller mutes the connection only if all topics of the fetch must wait.
+func (c *Client) TopicThrottle(topic string, now time.Time) (longest Throttle) {
+	for _, l := range c.topicLimits(Fetch, topic) {
+		if l.isEnforced() {
+			longest = Larger(l.bucket.peek(c.sharedFetch().slot(l), c.clock.ticks(now)), longest)
+		}
+	}
+	return longest
+}
+
+// FetchTopic reserves up to want bytes from the rules that match a topic, passes that
+// limit to read, and charges the size that read returns. A first batch may exceed
+// the limit. If the topic is in debt, FetchTopic returns false and does not call read.
+// Call it between Take and Grant.Settle.
+func (c *Client) FetchTopic(topic string, want int, now time.Time, read func(limit int) int) bool {
+	limits := c.topicLimits(Fetch, topic)
+	if len(limits) == 0 {
+		read(want)
+		return true
+	}
+	f, at := c.sharedFetch(), c.clock.ticks(now)
+	limit, t := f.reserve(&f.topics, limits, want, at)
+	used := 0
+	if !t.Muted() {
+		used = read(limit)
+	}
+	_, excess := f.topics.settle(used, at)
+	c.noteTopic(Fetch, limits, excess)
+	return !t.Muted()
+}
+
+func (c *Client) topicLimits(k Kind, topic string) []*sharedLimit {
+	return c.record.binding.Load().topics[k].find(topic)
+}
+
+// noteTopic records the most specific rule of a topic and its observed excess.
+func (c *Client) noteTopic(k Kind, limits []*sharedLimit, excess int) {
+	if last := limits[len(limits)-1]; c.record.lastTopic[k].Load() != last {
+		c.record.lastTopic[k].Store(last)
+	}
+	if excess > 0 {
+		c.topicExcess.Add(int64(excess))
+	}
+}
+
+// countBytes counts a request as usage. Bytes that exceed several limits count once.
+func (c *Client) countBytes(k Kind, n, excess int) {
+	if c.topicExcess.Load() > 0 {
+		excess = max(excess, int(c.topicExcess.Swap(0)))
+	}
+	c.record.bytes[k].count(n, excess)
+}
+
+// chargeAll returns the longest throttle and the largest observed excess.
+func chargeAll(limits []*sharedLimit, n int, now int64) (longest Throttle, excess int) {
+	for _, l := range limits {
+		t, over := l.charge(n, now)
+		longest, excess = Larger(t, longest), max(excess, over)
+	}
+	return longest, excess
+}
+
+// sharedFetch is a connection's fetch state in shared limits.
+type sharedFetch struct {
+	binding        *binding // that slots belongs to
+	slots          map[*sharedLimit]*fetchSlot
+	client, topics reservations // of Take and of FetchTopic
+}
+
+func (c *Client) sharedFetch() *sharedFetch {
+	if c.fetch == nil {
+		c.fetch = &sharedFetch{}
+	}
+	if b := c.record.binding.Load(); b != c.fetch.binding {
+		c.fetch.binding, c.fetch.slots = b, map[*sharedLimit]*fetchSlot{}
+	}
+	return c.fetch
+}
+
+func (f *sharedFetch) slot(l *sharedLimit) *fetchSlot {
+	if f.slots[l] == nil {
+		f.slots[l] = &fetchSlot{}
+	}
+	return f.slots[l]
+}
+
+// reservation is a fetch's claim on one shared limit. Its grant has no bucket if the
+// limit is not enforced or is in debt.
+type reservation struct {
+	limit *sharedLimit
+	slot  *fetchSlot
+	grant Grant
+}
+
+type reservations []reservation
+
+// reserve takes up to want bytes from each limit. It returns the smallest grant and
+// the longest throttle. The caller must settle into, even if it is throttled.
+func (f *sharedFetch) reserve(into *reservations, limits []*sharedLimit, want int, now int64) (granted int, longest Throttle) {
+	for _, l := range limits {
+		r := reservation{limit: l}
+		if l.isEnforced() {
+			r.slot = f.slot(l)
+			r.grant = l.bucket.take(r.slot, want, now)
+			l.reserved.Add(int64(r.grant.reserved))
+			want, longest = r.grant.Bytes, Larger(r.grant.Throttle, longest)
+		}
+		*into = append(*into, r)
+	}
+	return want, longest
+}
+
+// settle charges used bytes to each limit and empties the list. Its results are those
+// of chargeAll.
+func (rs *reservations) settle(used int, now int64) (longest Throttle, excess int) {
+	for _, r := range *rs {
+		if r.grant.bucket != nil {
+			longest = Larger(r.grant.bucket.settle(r.slot, r.grant, used, now), longest)
+			r.limit.count(used, 0)
+			r.limit.reserved.Add(-int64(r.grant.reserved))
+		} else if used > 0 {
+			t, over := r.limit.charge(used, now)
+			longest, excess = Larger(t, longest), max(excess, over)
+		}
+	}
+	clear(*rs)
+	*rs = (*rs)[:0]
+	return longest, excess
+}
