@@ -2,8 +2,9 @@ package broker
 
 import (
 	"context"
-	"fmt"
 	"time"
+
+	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
@@ -29,7 +30,9 @@ func (b *Broker) openTransactions() error {
 		return err
 	}
 	if err := b.groups.LowerOffsets(ctx, time.Now(), b.onlineOffsets); err != nil {
-		return fmt.Errorf("lower committed offsets after a power failure: %w", err)
+		// A full disk must not prevent the startup that lets the operator delete topics.
+		b.log.Error("cannot lower committed offsets after a power failure; retrying at the next startup", zap.Error(err))
+		return nil
 	}
 	if err := b.groups.ResetMembers(ctx, time.Now()); err != nil {
 		return fmt.Errorf("reset group members after a power failure: %w", err)
