@@ -85,6 +85,24 @@ func TestAbortDuringVerificationRejectsOffsets(t *testing.T) {
 	wantOffset(t, c, -1, false)
 }
 
+func TestPendingOffsetsRequireTheCurrentGeneration(t *testing.T) {
+	c := open(t, nil)
+	member := c.Join(time.Now(), "g", consumer("")).await()
+	for _, tc := range []struct {
+		memberID   string
+		generation int32
+		want       kafka.Code
+	}{
+		{member.MemberID, 1, kafka.NoError},
+		{member.MemberID, 0, kafka.IllegalGeneration},
+		{"zombie", 1, kafka.UnknownMemberID},
+		{"", -1, kafka.NoError}, // a producer that predates KIP-447
+	} {
+		r := &CommitRequest{MemberID: tc.memberID, Generation: tc.generation, Topics: offset(1, 0, 1)}
+		wantCode(t, "member "+tc.memberID, c.CommitPending(t.Context(), time.Now(), "g", testProducer, r, verified), tc.want)
+	}
+}
+
 // KAFKA-19163.
 func TestExpiryKeepsPendingOffsets(t *testing.T) {
 	for _, committed := range []int64{-1, 3} {

@@ -18,13 +18,13 @@ func TestUnsupportedApiVersionsVersion(t *testing.T) {
 	for _, address := range []string{b.Plain, b.SASL} {
 		for _, request := range [][]byte{
 			unhex(t, "00000013"+"0012"+"0063"+"00000007"+"0003616263"+"00"+"0278"+"0231"+"00"),
-			framed(header(18, 5), []byte{0, 2, 'x', 2, '1', 0, 0xff, 0xff}),
+			framed(header(18, 6), []byte{0, 2, 'x', 2, '1', 0, 0xff, 0xff}),
 			framed(header(18, 6), []byte{0}, bytes.Repeat([]byte{0xff}, 40)),
 			framed(header(18, 99), []byte{0}),
 		} {
 			p := dial(t, address)
 			p.writeRaw(request)
-			if got, want := p.readFrame(), unhex(t, "00000007"+"0023"+"00000001"+"0012"+"0000"+"0004"); !bytes.Equal(got, want) {
+			if got, want := p.readFrame(), unhex(t, "00000007"+"0023"+"00000001"+"0012"+"0000"+"0005"); !bytes.Equal(got, want) {
 				t.Errorf("request %x: got %x, want %x", request, got, want)
 			}
 			for version := int16(3); version <= 4; version++ {

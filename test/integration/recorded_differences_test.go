@@ -27,6 +27,9 @@ func differenceReason(id string) string {
 var intendedDifferences = []recordedDifference{
 	{"10.6-10", "there is no share coordinator"},
 	{"57.2-1 57.2-2", "group.version is not supported"},
+	{"18.3-1 18.3-2 18.3-3 18.3-8", "metadata.version, the only feature that v3 can list as supported, does not exist"},
+	{"22.5-4 22.5-5 24.0-2 24.3-10 24.5-2 26.5-2", "markers precede the response, so there is no CONCURRENT_TRANSACTIONS"},
+	{"27.2-3", "WriteTxnMarkers accepts only aborts"},
 	{"0.9-5", "an unknown codec is INVALID_RECORD, not UNKNOWN_SERVER_ERROR"},
 	{"0.9-14", "data that does not decompress is rejected with 87 (INVALID_RECORD)"},
 	{"0.9-16", "the response to an invalid batch omits the log start offset"},
@@ -42,7 +45,8 @@ var intendedDifferences = []recordedDifference{
 
 // unreproducibleExchanges depend on transient state of the recorded broker.
 var unreproducibleExchanges = []recordedDifference{
-	{"0.8-1 0.9-1 0.11-9 8.10-3 9.10-3 10.6-4 10.6-6 22.4-6 22.4-10 22.5-3", "the recorded broker was starting"},
+	{"0.8-1 0.9-1 0.11-9 8.10-3 9.10-3 10.6-4 10.6-5 10.6-6 10.6-7 22.4-6 22.4-10 22.5-3", "the recorded broker was starting"},
+	{"1.11-4 1.11-10 1.16-2 28.4-2 28.4-3 61.0-3 65.0-4", "the response depends on earlier transactions"},
 	{"0.13-4", "the recorded broker was deleting the topic"},
 	{"1.9-5 1.11-8 19.7-10 20.6-7 37.3-7", "the recorded client was throttled"},
 	{"43.1-4", "the recorded request timed out"},

@@ -86,7 +86,7 @@ func isTopic(v reflect.Value) bool {
 	if kind := v.FieldByName("ResourceType"); kind.IsValid() {
 		return kind.Int() == int64(kafka.ResourceTopic) && strings.Contains(name, "Config")
 	}
-	return strings.HasSuffix(name, "Topic") || name == "CreatePartitionsResponseResult"
+	return strings.HasSuffix(name, "Topic") || strings.HasSuffix(name, "TopicResult") || name == "CreatePartitionsResponseResult"
 }
 
 func (all *topicSet) topic(v reflect.Value, inferState bool) {

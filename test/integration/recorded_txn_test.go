@@ -3,6 +3,7 @@ package integration
 import (
 	"encoding/binary"
 	"slices"
+	"strings"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/record"
@@ -49,7 +50,7 @@ func (s *replayFixture) prepareTransactions() {
 
 // openTxn begins a transaction with a group and all partitions of the exchange.
 func (s *replayFixture) openTxn(id, group string) (producerID int64, epoch int16) {
-	if id == "" {
+	if id == "" || s.recordedError(kafka.InvalidProducerIDMapping) {
 		return -1, -1
 	}
 	c := newTxnClient(s.admin, txnV1, id)
@@ -62,7 +63,17 @@ func (s *replayFixture) openTxn(id, group string) (producerID int64, epoch int16
 				Topics: []message.AddPartitionsToTxnTopic{{Name: t.name, Partitions: []int32{index}}}})
 		}
 	}
+	if s.recordedError(kafka.ProducerFenced) || s.recordedError(kafka.InvalidProducerEpoch) {
+		c.must(c.init())
+	}
 	return producerID, epoch
+}
+
+// recordedError reports whether any part of the recorded response has the code.
+func (s *replayFixture) recordedError(code kafka.Code) bool {
+	return s.recorded != nil && slices.ContainsFunc(shapeOf(s.recorded).lines(), func(line string) bool {
+		return strings.Contains(line, "ErrorCode="+code.String())
+	})
 }
 
 func (s *replayFixture) adoptBatches(req *message.ProduceRequest) {
