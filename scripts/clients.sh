@@ -99,8 +99,8 @@ java_only() {
   out=$(quick topics --bootstrap-server "$plain" --create --topic three --replication-factor 3 2>&1)
   has "three replicas on one broker are refused" "$out" 'replication factor 3.*1 broker'
   out=$(quick producer-perf --topic transaction --num-records 1 --record-size 1 --throughput -1 --transactional-id t --transaction-duration-ms 100 \
-    --producer-props bootstrap.servers="$plain" max.block.ms=5000 2>&1)
-  has "a transactional producer is told at once that there are no transactions" "$out" 'transactions are not supported by this broker: use a producer without transactional.id'
+    --producer-props bootstrap.servers="$plain" 2>&1)
+  has "a transactional producer commits" "$out" '^1 records sent'
   while read -r user mechanism password; do
     local module=scram.Scram
     [ "$mechanism" = PLAIN ] && module=plain.Plain

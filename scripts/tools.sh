@@ -161,21 +161,42 @@ cluster() {
   works "cluster list-endpoints" "^1 +127.0.0.1 +${plain#*:} .*unfenced +broker" cluster list-endpoints $b
   refused "cluster unregister" 'does not support the broker unregistration' cluster unregister $b --id 1
   refused "cluster of controllers" 'MismatchedEndpointType|cannot describe controller endpoints' cluster cluster-id --bootstrap-controller "$plain"
-  works "features describe" '^$' features $b describe
-  refused "features upgrade" 'this broker has no feature flags' features $b upgrade --feature group.version=1
+  works "features describe" 'transaction.version.*FinalizedVersionLevel: 2' features $b describe
+  works "features downgrade" 'transaction.version was downgraded to 1' features $b downgrade --feature transaction.version=1
+  works "features describe, after it" 'transaction.version.*FinalizedVersionLevel: 1' features $b describe
+  works "features upgrade" 'transaction.version was upgraded to 2' features $b upgrade --feature transaction.version=2
   works "metadata-quorum --status" 'LeaderId: +1' metadata-quorum $b describe --status
   works "metadata-quorum --replication" '^1 .*Leader' metadata-quorum $b describe --replication
   works "client-metrics --list" '^$' client-metrics $b --list
   refused "client-metrics --alter" 'client metrics subscriptions are not supported' client-metrics $b --alter --name m --metrics x --interval 1000
 }
 
+# open_transaction NAME leaves a transaction open, with NAME as its ID and topic.
+open_transaction() {
+  "$cache/venv/bin/python" -c 'import os, sys, confluent_kafka
+p = confluent_kafka.Producer({"bootstrap.servers": sys.argv[1], "transactional.id": sys.argv[2], "transaction.timeout.ms": 900000})
+p.init_transactions(60)
+p.begin_transaction()
+p.produce(sys.argv[2], b"open", partition=0)
+os._exit(p.flush(60))' "$plain" "$1" || fail "$v: open a transaction"
+}
+
+transactions() {
+  local id=open-$v
+  open_transaction "$id"
+  works "transactions list" "^$id\s+1\s+[0-9]+\s+Ongoing" transactions $b list
+  works "transactions describe" "Ongoing\s+900000\s.*$id-0" transactions $b describe --transactional-id "$id"
+  works "transactions describe-producers" '^[0-9]+\s+0\s+-1\s+0\s+[0-9]+\s+0\s' transactions $b describe-producers --topic "$id" --partition 0
+  works "transactions find-hanging" 'ProducerId' transactions $b find-hanging --broker-id 1 --max-transaction-timeout 0
+  works "transactions abort" '^$' transactions $b abort --topic "$id" --partition 0 --start-offset 0
+  works "transactions describe-producers, after it" '\sNone' transactions $b describe-producers --topic "$id" --partition 0
+  case $v in 4.0.*) return ;; esac
+  works "transactions forceTerminateTransaction" '^$' transactions $b forceTerminateTransaction --transactionalId "$id"
+  works "transactions list with a pattern" "^$id\s+1\s+[0-9]+\s+Empty" transactions $b list --transactional-id-pattern 'open-.*'
+}
+
 # unserved: what is about things that are not here.
 unserved() {
-  works "transactions describe-producers" '^[0-9]+\s+0\s+-1\s+[0-9]+\s' transactions $b describe-producers --topic "bulk-$v" --partition 0
-  works "transactions find-hanging" 'ProducerId' transactions $b find-hanging --broker-id 1
-  refused "transactions list" 'does not support LIST_TRANSACTIONS' transactions $b list
-  refused "transactions describe" 'Failed to describe transaction state' transactions $b describe --transactional-id x
-  refused "transactions abort" 'Could not find any open transactions' transactions $b abort --topic "$t" --partition 0 --start-offset 0
   works "share-groups --list" '^$' share-groups $b --list
   refused "share-groups --describe" 'does not support SHARE_GROUP_DESCRIBE' share-groups $b --describe --group g
   refused "delegation-tokens" 'does not support DESCRIBE_DELEGATION_TOKEN' delegation-tokens $b --describe --command-config /dev/null
@@ -197,7 +218,7 @@ b="--bootstrap-server $plain"
 for v in $kafka_versions; do
   one_jvm "$v"
   t=tools-$v
-  topics; configs; acls; records; offsets; resets; partitions; cluster; unserved
+  topics; configs; acls; records; offsets; resets; partitions; cluster; transactions; unserved
 done
 table
 stop_broker && pass "the broker stops with 0" || fail "the broker stops with 0"

@@ -141,8 +141,8 @@ tools() {
   max.message.bytes=2000000 sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:max.message.bytes=2000000, DEFAULT_CONFIG:message.max.bytes=1048588}" \
     "$(quick configs $b --describe --entity-type topics --entity-name tool 2>&1)"
   told "kafka-get-offsets of what is not yet in another tier" 0 '^(tool:0:)?$' get-offsets $b --topic tool --time -6
-  told "kafka-transactions ends with 1" 1 'does not support LIST_TRANSACTIONS' transactions $b list
-  told "kafka-features ends with 1" 1 'no feature flags' features $b upgrade --feature group.version=1
+  told "kafka-transactions ends with 1" 1 'Failed to describe transaction state' transactions $b describe --transactional-id missing
+  told "kafka-features ends with 1" 1 'supports levels 0 to 2' features $b upgrade --feature transaction.version=3
   told "kafka-delegation-tokens ends with 1" 1 'does not support DESCRIBE_DELEGATION_TOKEN' delegation-tokens $b --describe --command-config /dev/null
   told "kafka-cluster of controllers ends with 1" 1 'MismatchedEndpointType|cannot describe controller endpoints' cluster cluster-id --bootstrap-controller "$plain"
 }

@@ -255,6 +255,23 @@ tests:
               summary: a client of kaasd on a keeps sending unsupported requests
               description: The broker closes its connections. The log names the client ID, API and version.
               runbook: docs/alerts.md#kaasdunsupportedrequests
+  - name: a stalled last stable offset
+    interval: 1m
+    input_series:
+      - series: kaasd_last_stable_offset_stall_seconds{job="kaasd",instance="a"}
+        values: 0+60x30
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: KaasdLastStableOffsetStalled
+        exp_alerts: []
+      - eval_time: 25m
+        alertname: KaasdLastStableOffsetStalled
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kaasd, instance: a}
+            exp_annotations:
+              summary: a transaction on a has blocked read_committed consumers for 20 minutes
+              description: The last stable offset of a partition is not advancing. Find the transaction with kafka-transactions.sh.
+              runbook: docs/alerts.md#kaasdlaststableoffsetstalled
   - name: the memory budget of consumer groups
     interval: 1m
     input_series:

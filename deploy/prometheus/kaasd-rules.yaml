@@ -122,6 +122,14 @@ groups:
           summary: consumer group {{ $labels.kind }} on {{ $labels.instance }} use {{ $value | humanizePercentage }} of their memory budget
           description: At 100% kaasd rejects new members or offsets. Existing ones are not affected.
           runbook: docs/alerts.md#kaasdgroupsnearlyfull
+      - alert: KaasdLastStableOffsetStalled
+        expr: kaasd_last_stable_offset_stall_seconds > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: a transaction on {{ $labels.instance }} has blocked read_committed consumers for 20 minutes
+          description: The last stable offset of a partition is not advancing. Find the transaction with kafka-transactions.sh.
+          runbook: docs/alerts.md#kaasdlaststableoffsetstalled
       - alert: KaasdQuotaSeriesFolded
         expr: kaasd_quota_entity_series{state="folded"} > 0
         for: 30m

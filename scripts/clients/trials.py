@@ -282,8 +282,11 @@ def refused(client, trial, *args, codes):
 def transactions_trial(client):
     client.needs("transactions")
     topic = create(client.name + "-transactions")
-    refused(client, "transactions", "transact", *broker(None), "--topic", topic, codes=(3,))
-    return "refused"
+    client.run("transact", *broker(None), "--topic", topic, "--timeout", PATIENCE)
+    got = read(consume(client, topic, topic, 1))
+    if len(got) != 1:
+        raise Failed(f"read {got}, not the one committed record")
+    return "works"
 
 
 def protocol_trial(client):

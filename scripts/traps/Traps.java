@@ -46,7 +46,7 @@ public class Traps {
         traps.put("200 partitions of which one changes cost one partition's bytes", Traps::sessions);
         traps.put("a consumer makes topics only where it may", Traps::demand);
         traps.put("the old life of a static member is fenced, without a rebalance", Traps::fenced);
-        traps.put("a transactional producer fails at once", Traps::transactions);
+        traps.put("a transactional producer commits", Traps::transactions);
         traps.put("the broker's time is on every record", Traps::appendTime);
         traps.put("joins once, idles without asking, and is served at once", Traps::longPoll);
         traps.put("comes back from idle closes silently", Traps::idleCloses);
@@ -207,13 +207,12 @@ public class Traps {
     }
 
     private static String transactions() {
-        long began = System.nanoTime();
         try (KafkaProducer<String, String> p = producer(broker, "transactional.id", "java")) {
             p.initTransactions();
-            return "there are transactions";
-        } catch (KafkaException e) {
-            long ms = (System.nanoTime() - began) / 1_000_000;
-            return ms < 15_000 && !e.getClass().getSimpleName().equals("TimeoutException") ? null : e + " after " + ms + " ms";
+            p.beginTransaction();
+            p.send(new ProducerRecord<>("transaction-java", "a"));
+            p.commitTransaction();
+            return null;
         }
     }
 

@@ -99,16 +99,12 @@ def fenced():
 
 
 def transactions():
-    """a transactional producer fails at once"""
-    began = time.monotonic()
+    """a transactional producer commits"""
     p, _, _ = client(Producer, broker, **{"transactional.id": "rdk"})
-    try:
-        p.init_transactions(60)
-    except KafkaException as e:
-        took = time.monotonic() - began
-        assert took < 15 and e.args[0].code() != KafkaError._TIMED_OUT, f"{e} after {took} s"
-        return
-    raise RuntimeError("there are transactions")
+    p.init_transactions(60)
+    p.begin_transaction()
+    p.produce("transaction-rdk", b"a")
+    p.commit_transaction(60)
 
 
 def long_poll():
