@@ -67,7 +67,7 @@ func dumps(t *testing.T, r recorded) (request, response *wire.Dump) {
 }
 
 // rejected lists the ID prefixes of recorded requests that are malformed or unsupported.
-var rejected = []string{"0.0-", "0.2-", "1.3-", "3.9-2", "3.14-", "18.3-5", "18.5-", "18.6-", "18.7-", "18.127-", "18.32767-", "18.-1-", "19.7-13"}
+var rejected = []string{"0.0-", "0.2-", "1.3-", "3.9-2", "3.14-", "18.3-5", "18.6-", "18.7-", "18.127-", "18.32767-", "18.-1-", "19.7-13"}
 
 func isRejected(t *testing.T, r recorded) bool {
 	key, _, _ := codec.PeekKey(unhex(t, r.Request))

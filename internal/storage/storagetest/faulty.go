@@ -81,6 +81,12 @@ func (l *FaultyLog) AppendWith(b record.Batch, now time.Time, o storage.AppendOp
 	return l.append(b, func() (storage.Appended, error) { return l.Log.AppendWith(b, now, o) })
 }
 
+// PrepareTxn implements storage.Log. The end offset includes dropped batches.
+func (l *FaultyLog) PrepareTxn(producerID int64) (int64, error) {
+	_, err := l.Log.PrepareTxn(producerID)
+	return l.Offsets().End, err
+}
+
 // AppendMarker implements storage.Log.
 func (l *FaultyLog) AppendMarker(m storage.Marker, now time.Time) (storage.Appended, error) {
 	sameSize := record.NewMarker(0, 0, record.Marker{}, 0)
