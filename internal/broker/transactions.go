@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"go.uber.org/zap"
@@ -29,13 +30,13 @@ func (b *Broker) openTransactions() error {
 	if err := participants.Recover(ctx, b.transactions, lostWrites, b.log.Named("txn")); err != nil || !lostWrites {
 		return err
 	}
+	if err := b.groups.ResetMembers(ctx, time.Now()); err != nil {
+		return fmt.Errorf("reset group members after a power failure: %w", err)
+	}
 	if err := b.groups.LowerOffsets(ctx, time.Now(), b.onlineOffsets); err != nil {
 		// A full disk must not prevent the startup that lets the operator delete topics.
 		b.log.Error("cannot lower committed offsets after a power failure; retrying at the next startup", zap.Error(err))
 		return nil
-	}
-	if err := b.groups.ResetMembers(ctx, time.Now()); err != nil {
-		return fmt.Errorf("reset group members after a power failure: %w", err)
 	}
 	return b.store.AcknowledgeLostWrites()
 }

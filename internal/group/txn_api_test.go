@@ -87,7 +87,7 @@ func TestAbortDuringVerificationRejectsOffsets(t *testing.T) {
 
 func TestPendingOffsetsRequireTheCurrentGeneration(t *testing.T) {
 	c := open(t, nil)
-	member := c.Join(time.Now(), "g", consumer("")).await()
+	member := c.Join(time.Now(), "g", classicJoin("")).await()
 	for _, tc := range []struct {
 		memberID   string
 		generation int32

@@ -77,6 +77,9 @@ var anyChange = map[string]func(*rand.Rand, *Image) Change{
 	"GroupConfigsSet": func(r *rand.Rand, _ *Image) Change {
 		return GroupConfigsSet{Group: pick(r, []string{"a", "b"}), Configs: anyConfigs(r, "consumer.assignment.interval.ms")}
 	},
+	"FeatureLevelsSet": func(r *rand.Rand, m *Image) Change {
+		return FeatureLevelsSet{Levels: map[string]int16{pick(r, Features).Name: int16(r.IntN(2))}, Changes: m.features.Changes + 1}
+	},
 	"ProducerIDsReserved": func(r *rand.Rand, m *Image) Change {
 		return ProducerIDsReserved{Next: m.NextProducerID + r.Int64N(1<<40)}
 	},

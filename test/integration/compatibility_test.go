@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"bytes"
 	"crypto/pbkdf2"
 	"encoding/base64"
 	"slices"
@@ -33,7 +32,7 @@ var compatibilityCases = []compatibilityCase{
 		ids: "18.-1-1 18.6-1 18.6-2 18.7-1 18.7-2 18.127-1 18.127-2 18.32767-1 18.32767-2", want: "UNSUPPORTED_VERSION ApiKeys=some"},
 	{name: "ApiVersions above the maximum needs a flexible header", check: tooHighWithoutTags},
 	{name: "invalid software name is rejected in the request's version", ids: "18.3-4 18.3-6 18.3-7", want: "INVALID_REQUEST ApiKeys=empty"},
-	{name: "ApiVersions v5 is unsupported in kaasd", check: apiVersionsV5Unsupported},
+	{name: "ApiVersions v5 checks the cluster and node IDs", ids: "18.5-8 18.5-11", want: "REBOOTSTRAP_REQUIRED ApiKeys=empty"},
 	{name: "franz-go commits by topic id in the classic protocol too", ids: "8.10-1 8.10-2 8.10-4", want: "ErrorCode=NONE"},
 	{name: "franz-go and Java 4.4 fetch offsets by topic id", ids: "9.10-1 9.10-2 9.10-4 9.10-5", want: "ErrorCode=NONE"},
 	{name: "successful describe has an empty error message", ids: "48.1-10 32.4-1 50.0-8 36.0-1 36.2-1", want: "ErrorMessage=empty"},
@@ -125,19 +124,6 @@ func tooHighWithoutTags(t *testing.T, b *brokertest.Broker) {
 	p := dial(t, b.Plain)
 	p.writeRaw(framed(header(18, 6)))
 	p.expectClosed()
-}
-
-func apiVersionsV5Unsupported(t *testing.T, b *brokertest.Broker) {
-	p := dial(t, b.Plain)
-	for _, r := range recordings(t) {
-		if strings.HasPrefix(r.ID, "18.5-") {
-			p.writeRaw(framed(r.Request))
-			if got := p.readFrame(); !bytes.HasPrefix(got[4:], []byte{0, byte(kafka.UnsupportedVersion)}) {
-				t.Errorf("%s: got %x, want UNSUPPORTED_VERSION", r.ID, got)
-			}
-			call[message.ApiVersionsResponse](p, 4, &message.ApiVersionsRequest{ClientSoftwareName: "a", ClientSoftwareVersion: "1"}) // clients retry with a lower version
-		}
-	}
 }
 
 func nullRecords(t *testing.T, b *brokertest.Broker) {
