@@ -107,11 +107,12 @@ func TestFoldedTotalsAreExact(t *testing.T) {
 	}
 }
 
-// In the user model, client IDs and unknown topics add no series. Long usernames are
-// truncated in labels.
+// In the user model, client IDs and unknown topics add no series beyond the usage of
+// metrics.max.entities clients. Long usernames are truncated in labels.
 func TestClientsCannotCreateSeries(t *testing.T) {
 	t.Parallel()
-	b := brokertest.Start(t)
+	const maxEntities, seriesPerClient = 10, 6
+	b := brokertest.Start(t, func(c *broker.Config) { c.Quota.MaxEntities = maxEntities })
 	p := dial(t, b.Plain)
 	p.newTopic("t")
 	p.alter(anonymous, set(kafka.ProducerByteRate, 1e9))
@@ -134,7 +135,7 @@ func TestClientsCannotCreateSeries(t *testing.T) {
 		p.mustProduce("t", batch(10))
 		p.produce(string(id), batch(10))
 	}
-	if after := series(); after != before {
+	if after := series(); after != before+maxEntities*seriesPerClient { // one client had series, and _other is new
 		t.Errorf("%d series became %d", before, after)
 	}
 	names := []string{"\xff\xfea", "a\"b\\c\nd", strings.Repeat("n", 4_000), strings.Repeat("n", 4_001), "\x00"}

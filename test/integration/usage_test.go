@@ -65,7 +65,7 @@ func TestUsersAndTheirConnections(t *testing.T) {
 		c := getJSON[admin.Connections](t, b, "/v1/connections?user=alice")
 		return c.Connections[0].MutedUntil.After(c.AsOf)
 	})
-	if c := getJSON[admin.Usage](t, b, "/v1/usage").Clients; len(c) != 1 || c[0].User != "alice" || c[0].Produce.Limit.Source != "base" {
+	if c := getJSON[admin.Usage](t, b, "/v1/usage?throttled=true").Clients; len(c) != 1 || c[0].User != "alice" || c[0].Produce.Limit.Source != "base" {
 		t.Errorf("clients = %+v, want only alice, limited by the credentials file", c)
 	}
 	for _, path := range []string{"/v1/usage", "/v1/usage/peaks", "/v1/policy", "/v1/connections", "/v1/users"} {
