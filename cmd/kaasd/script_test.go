@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -40,6 +41,7 @@ func TestMain(m *testing.M) {
 //	signal NAME    send TERM, INT, HUP or USR1 to the broker
 //	down [CODE]    stop the broker and check its exit code (default 0)
 //	log TEXT       wait until the broker's log contains TEXT
+//	until RE CMD   repeat a command until its stdout matches the regular expression
 //	produce TOPIC  produce one record to $BROKER
 //	certificates   write ca.pem, tls.crt and tls.key for localhost, client.pem with
 //	               a certificate and key for CN=carol, and an unrelated other-ca.pem
@@ -52,7 +54,7 @@ type commands = map[string]func(ts *testscript.TestScript, negated bool, args []
 
 func scriptParams(t *testing.T) testscript.Params {
 	cmds := commands{
-		"up": up, "signal": sendSignal, "down": down, "produce": produce,
+		"up": up, "signal": sendSignal, "down": down, "produce": produce, "until": until,
 		"log": func(ts *testscript.TestScript, _ bool, args []string) {
 			ts.Check(waitForLog(state(ts).broker, args[0]))
 		},
@@ -141,6 +143,17 @@ func up(ts *testscript.TestScript, negated bool, args []string) {
 	ts.Setenv("HTTP", "http://"+addresses["http"])
 	ts.Setenv("HTTP_ADDRESS", addresses["http"])
 	ts.Setenv("KAASD_HTTP_LISTEN", addresses["http"])
+}
+
+func until(ts *testscript.TestScript, _ bool, args []string) {
+	want := regexp.MustCompile("(?m)" + args[0])
+	for start := time.Now(); time.Since(start) < outputTimeout; {
+		ts.Check(ts.Exec(args[1], args[2:]...))
+		if want.MatchString(ts.ReadFile("stdout")) {
+			return
+		}
+	}
+	ts.Fatalf("no match for %s", want)
 }
 
 func sendSignal(ts *testscript.TestScript, _ bool, args []string) {

@@ -15,6 +15,7 @@ import (
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/demo"
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
 )
 
 type demoCommand struct {
@@ -22,6 +23,7 @@ type demoCommand struct {
 	duration time.Duration
 	produce  string
 	keep     bool
+	serve    bool
 }
 
 func newDemo(a *app) *cobra.Command {
@@ -30,6 +32,7 @@ func newDemo(a *app) *cobra.Command {
 	c.Flags().DurationVar(&d.duration, "duration", 10*time.Second, "how long to produce")
 	c.Flags().StringVar(&d.produce, "produce", "2MiB", "produce quota of the user bob, in bytes per second")
 	c.Flags().BoolVar(&d.keep, "keep", false, "keep the broker running until Ctrl-C")
+	c.Flags().BoolVar(&d.serve, "serve", false, "run several tenants until Ctrl-C, and print the address of the web UI")
 	return c
 }
 
@@ -41,11 +44,17 @@ func (d *demoCommand) run(c *cobra.Command, _ []string) error {
 	if d.duration < 2*time.Second {
 		return exit.Usagef("--duration: %v is below the minimum of 2s", d.duration)
 	}
+	if d.serve && c.Flag("duration").Changed {
+		return exit.Usagef("--serve and --duration are mutually exclusive")
+	}
 	ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	start := time.Now()
 	log := newLogger(d.err, zap.ErrorLevel, true, false) // warnings are about production use
-	return demo.Run(ctx, demo.Options{OverrideLimit: limit, Build: d.build.forBroker()}, log, func(running *demo.Demo) error {
+	return demo.Run(ctx, demo.Options{OverrideLimit: limit, Serve: d.serve, Build: d.build.forBroker()}, log, func(running *demo.Demo) error {
+		if d.serve {
+			return d.serveTenants(ctx, running)
+		}
 		if !d.json() {
 			d.printLine("broker       %s (SASL_PLAINTEXT)   http %s", running.Address, running.HTTPAddress)
 			d.printLine("credentials  embedded: alice produce %s (base), bob and carol no quota", clientquota.Produce.Format(demo.BaseLimit))
@@ -62,6 +71,33 @@ func (d *demoCommand) run(c *cobra.Command, _ []string) error {
 		}
 		return err
 	})
+}
+
+func (d *demoCommand) serveTenants(ctx context.Context, running *demo.Demo) error {
+	properties, err := running.WriteClientProperties()
+	if err != nil {
+		return err
+	}
+	endpoint := "http://" + running.HTTPAddress
+	if d.json() {
+		err = d.printJSON(map[string]any{
+			"ui": endpoint + "/ui/", "http": endpoint, "bootstrap_server": running.Address,
+			"command_config": properties, "policy_file": running.PolicyFile, "tenants": running.Tenants(),
+		})
+		return errors.Join(err, running.Serve(ctx))
+	}
+	rows := [][]string{{"USER", "CLIENT-ID", "BEHAVIOR"}}
+	for _, t := range running.Tenants() {
+		rows = append(rows, []string{t.User, t.ClientID, t.Behavior})
+	}
+	output.Table(d.out, "", rows)
+	d.printLine("")
+	d.printLine("web UI   %s/ui/", endpoint)
+	d.printLine("watch    kaasd quota top --http %s", endpoint)
+	d.printLine("change   kaasd quota set --user bob produce=1MiB --bootstrap-server %s --command-config %s", running.Address, output.ShellQuote(properties))
+	d.printLine("policy   %s", running.PolicyFile)
+	d.note("Ctrl-C stops the broker and deletes its data.")
+	return running.Serve(ctx)
 }
 
 // printResults returns an error for each measurement that contradicts its quota.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"kaasd/internal/admin"
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/kafka"
@@ -160,7 +161,7 @@ func (t *quotaTarget) userNames(ctx context.Context, query string) (names []stri
 	if t.http == nil {
 		return nil, false
 	}
-	var response struct{ Users []struct{ Name string } }
+	var response admin.Users
 	_, err := t.http.GetJSON(ctx, "/v1/users?"+query, &response)
 	for _, u := range response.Users {
 		names = append(names, u.Name)

@@ -29,13 +29,26 @@ func newQuotaTop(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "top",
 		Short: "show live quota usage and throttling",
-		Long: `Show live quota usage and throttling.
+		Long: `Show live usage and throttling in up to three tables:
 
-  RATE        average rate over the broker's quota window
-  USE         RATE as a percentage of LIMIT
-  THROTTLE/S  throttle time imposed per second, since the last refresh
-  REQ/S       requests per second, since the last refresh
-  MUTED       connections that are currently muted by a throttle`,
+  QUOTA      each entity that has a quota
+  SHARED     the broker total, pools and topic rules of the policy file
+  USAGE      each user and client ID, with or without a limit
+
+Columns:
+
+  LIMIT      for a client, the limit that throttles it or is most used
+  SHARE      a pool's current share of the broker total
+  RATE       average over the last 11 seconds
+  USE        the rate of all clients that share LIMIT, as a percentage of it
+  EXCESS     rate above a limit in observe mode, which does not throttle
+  THROTTLED  part of the last 11 seconds with a muted connection
+  TOTAL      number of throttled requests
+  LAST       time since the last throttled request
+  REQ/S      requests per second, since the last refresh
+  MUTED      connections that are currently muted by a throttle
+
+A narrow terminal shortens names and omits minor columns.`,
 		Example: "  kaasd quota top --once --sort throttle",
 		Args:    noArgs,
 		RunE:    t.run,
@@ -43,7 +56,7 @@ func newQuotaTop(a *app) *cobra.Command {
 	addHTTPFlags(c, &t.http)
 	c.Flags().DurationVar(&t.Interval, "interval", time.Second, "refresh interval")
 	c.Flags().StringVar(&t.Sort, "sort", top.SortOrders[0], "sort order: use, rate, throttle or user")
-	c.Flags().IntVar(&t.Limit, "limit", 20, "maximum number of rows")
+	c.Flags().IntVar(&t.Limit, "limit", 20, "maximum number of rows per table")
 	c.Flags().BoolVar(&t.once, "once", false, "print one table and exit (implied by -o json, or without a terminal)")
 	return c
 }
@@ -66,15 +79,20 @@ func (t *quotaTop) run(c *cobra.Command, _ []string) error {
 		defer stop()
 		return top.Run(ctx, h, t.Options, t.in.(*os.File), t.out)
 	}
-	switch report, err := top.Once(c.Context(), h, t.Options); {
-	case err != nil:
+	report, err := top.Once(c.Context(), h, t.Options)
+	if err != nil {
 		return err
-	case t.json():
+	}
+	t.noteEndpoint(t.http, h)
+	if t.json() {
 		return t.printJSON(report)
-	case len(report.Rows) == 0:
-		t.note("no active quotas")
-	default:
-		top.WriteTable(t.out, report.Rows)
+	}
+	lines := report.Lines(terminalWidth(t.out.w))
+	if len(lines) == 0 {
+		t.note("no active quotas and no traffic")
+	}
+	for _, line := range lines {
+		t.printLine("%s", line)
 	}
 	return nil
 }

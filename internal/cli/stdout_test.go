@@ -59,7 +59,7 @@ func TestWriteErrorReportsAppliedChange(t *testing.T) {
 		{"user add bo --generate --file FILE -o json", `user "bo" was added to FILE`, lost("bo")},
 		{"user set al --produce 1MiB --file FILE", `user "al" was changed in FILE`, ""},
 		{"user remove al --yes --file FILE", `user "al" was removed from FILE`, ""},
-		{"quota set --user al produce=1", "the quotas of user al were changed", ""},
+		{"quota set --user ANONYMOUS produce=1", "the quotas of user ANONYMOUS were changed", ""},
 	} {
 		for _, cause := range []error{syscall.ENOSPC, syscall.EPIPE} {
 			code, stderr, changed := runWithStdout(t, failingWriter{cause}, env, tt.command)

@@ -31,6 +31,7 @@ const BaseLimit = 1 << 20
 // Options configure a demo.
 type Options struct {
 	OverrideLimit float64 // bob's produce quota in bytes per second
+	Serve         bool    // prepare for Demo.Serve instead of Demo.Measure
 	Build         admin.Build
 }
 
@@ -38,7 +39,9 @@ type Options struct {
 type Demo struct {
 	Address     string // of the SASL_PLAINTEXT listener
 	HTTPAddress string
+	PolicyFile  string // only with Options.Serve
 
+	topicConfigs      map[string]*string
 	dir               string
 	alice, bob, carol *user
 }
@@ -55,6 +58,11 @@ func Run(ctx context.Context, o Options, log *zap.Logger, use func(*Demo) error)
 	config := d.brokerConfig(o.Build)
 	if err := credstore.Edit(config.CredentialsFile, true, d.addUsers); err != nil {
 		return err
+	}
+	if o.Serve {
+		if err := d.configureServe(&config); err != nil {
+			return err
+		}
 	}
 	b, err := broker.New(config, log)
 	if err != nil {
@@ -96,7 +104,7 @@ func (d *Demo) brokerConfig(build admin.Build) broker.Config {
 	c.CredentialsFile = filepath.Join(d.dir, "credentials.json")
 	c.Listeners = []server.Listener{{Name: "SASL_PLAINTEXT", Protocol: server.SASLPlaintext, Address: "127.0.0.1:0", Host: "127.0.0.1"}}
 	c.HTTP.Listen = "127.0.0.1:0"
-	c.Properties["group.initial.rebalance.delay.ms"] = "0" // for consumers that connect under --keep
+	c.Properties["group.initial.rebalance.delay.ms"] = "0" // for consumers that connect under --keep or --serve
 	return c
 }
 
@@ -132,7 +140,7 @@ func (d *Demo) setUp(ctx context.Context) error {
 		return err
 	}
 	for _, u := range d.users() {
-		if err := c.CreateTopic(ctx, client.Topic{Name: u.topic(), Partitions: 1, Replicas: 1}, nil); err != nil {
+		if err := c.CreateTopic(ctx, client.Topic{Name: u.topic(), Partitions: 1, Replicas: 1}, d.topicConfigs); err != nil {
 			return err
 		}
 	}

@@ -42,7 +42,8 @@ func (u *user) topic() string { return "demo-" + u.name }
 
 func (u *user) dial(ctx context.Context, address string, opts ...kgo.Opt) (*client.Cluster, error) {
 	auth := scram.Auth{User: u.name, Pass: u.password}
-	return client.Dial(ctx, address, append(opts, kgo.ClientID("kaasd-demo"), kgo.SASL(auth.AsSha512Mechanism()))...)
+	defaults := []kgo.Opt{kgo.ClientID("kaasd-demo"), kgo.SASL(auth.AsSha512Mechanism())}
+	return client.Dial(ctx, address, append(defaults, opts...)...)
 }
 
 // produce sends records as fast as the broker accepts them.

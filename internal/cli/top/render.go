@@ -2,63 +2,54 @@ package top
 
 import (
 	"fmt"
-	"io"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
 
-	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/output"
 )
 
-// WriteTable writes rows under a header. It omits the IP column if no row uses it.
-func WriteTable(w io.Writer, rows []Row) {
-	names := []string{"USER", "CLIENT-ID"}
-	if slices.ContainsFunc(rows, func(r Row) bool { return r.IP != nil }) {
-		names = append(names, "IP")
+// Lines formats the tables that have rows, within width characters if possible.
+func (r Report) Lines(width int) (lines []string) {
+	tables := []table{quotaTable, sharedTable, clientTable}
+	for i, rows := range [][]Row{r.Rows, r.Shared, r.Clients} {
+		if len(rows) == 0 {
+			continue
+		}
+		if len(lines) > 0 {
+			lines = append(lines, "")
+		}
+		lines = append(lines, tables[i].lines(rows, r.AsOf, width)...)
 	}
-	table := [][]string{slices.Concat([]string{"QUOTA"}, names, []string{"LIMIT", "RATE", "USE ", "THROTTLE/S", "REQ/S", "MUTED"})}
-	for _, r := range rows {
-		limit, use, throttle, requests := "none", "  - ", "0", "-"
-		if r.Limit != nil {
-			limit, use = clientquota.Format(r.Quota, *r.Limit), fmt.Sprintf("%3.0f%%", 100*r.Use)
-		}
-		if r.Throttle != 0 {
-			throttle = fmt.Sprintf("%.2f s", r.Throttle)
-		}
-		if r.Quota != clientquota.Request.Short { // its count includes the requests of the other rows
-			requests = strconv.FormatFloat(round(r.Requests), 'f', -1, 64)
-		}
-		table = append(table, slices.Concat([]string{r.Quota}, r.names()[:len(names)],
-			[]string{limit, formatRate(r.Quota, r.Rate), use, throttle, requests, strconv.FormatInt(r.Muted, 10)}))
-	}
-	output.Table(w, "", table)
+	return lines
 }
 
-// round keeps one decimal below 10 and none above.
-func round(v float64) float64 {
-	if v < 10 {
-		return math.Round(10*v) / 10
+// fitHeight removes rows from the longest tables until Lines returns at most height lines.
+func (r *Report) fitHeight(height int) {
+	for tables := []*[]Row{&r.Shared, &r.Rows, &r.Clients}; ; {
+		lines := -1
+		for _, rows := range tables {
+			if len(*rows) > 0 {
+				lines += len(*rows) + 2 // with the header and a separator
+			}
+		}
+		if lines <= height {
+			return
+		}
+		longest := slices.MaxFunc(tables, func(x, y *[]Row) int { return len(*x) - len(*y) })
+		*longest = (*longest)[:len(*longest)-1]
 	}
-	return math.Round(v)
-}
-
-func formatRate(key string, rate float64) string {
-	if key == clientquota.Produce.Short || key == clientquota.Fetch.Short {
-		return output.ApproxSize(rate) + "/s"
-	}
-	return clientquota.Format(key, round(rate))
 }
 
 // render returns max(height, 3) lines of at most width characters.
 func (v *view) render(width, height int) []string {
-	var table strings.Builder
-	WriteTable(&table, v.visibleRows())
 	lines := make([]string, max(height, 3))
-	copy(lines[1:], strings.Split(table.String(), "\n"))
+	if v.last != nil {
+		report := v.report()
+		report.fitHeight(len(lines) - 2)
+		copy(lines[1:], report.Lines(width))
+	}
 	lines[0], lines[len(lines)-1] = v.header(width), v.footer()
 	for i, line := range lines {
 		lines[i] = fmt.Sprintf("%.*s", width, line)
@@ -70,20 +61,31 @@ func (v *view) header(width int) string {
 	if v.pollErr != nil {
 		return output.Printable(v.pollErr.Error())
 	}
-	left, right := "waiting for the broker", "every "+v.Interval.String()
+	parts, right := []string{"waiting for the broker"}, "every "+v.Interval.String()
 	if s, c := v.last, v.counts; s != nil {
-		left = fmt.Sprintf("kaasd %s  up %s  %s, %d muted  %d of %s throttled",
-			output.Printable(s.status.Version), formatUptime(s.quotas.AsOf.Sub(s.status.Started)),
-			output.Count(c.Connections, "connection", "connections"), c.Muted, c.Throttled, output.Count(c.Entities, "entity", "entities"))
+		parts = []string{ // least important first
+			"kaasd " + output.Printable(s.status.Version),
+			"up " + formatAge(s.quotas.AsOf.Sub(s.status.Started)),
+			fmt.Sprintf("%s, %d muted", output.Count(c.Connections, "connection", "connections"), c.Muted),
+			fmt.Sprintf("%d of %s throttled", c.Throttled, output.Count(c.Entities, "entity", "entities")),
+		}
+		if u := s.usage.Summary; u.Clients > 0 { // includes throttling by shared limits
+			parts[2] = output.Count(c.Connections, "connection", "connections")
+			parts[3] = fmt.Sprintf("%d of %s throttled", u.ThrottledClients, output.Count(u.Clients, "client", "clients"))
+		}
 	}
 	if v.paused {
 		right = "paused"
 	}
+	for len(parts) > 1 && len(strings.Join(parts, "  "))+2+len(right) > width {
+		parts = parts[1:]
+	}
+	left := strings.Join(parts, "  ")
 	return left + strings.Repeat(" ", max(width-utf8.RuneCountInString(left)-len(right), 2)) + right
 }
 
-// formatUptime uses the two largest units: 2d4h, 3h12m, 1m5s.
-func formatUptime(d time.Duration) string {
+// formatAge uses the two largest units: 2d4h, 3h12m, 1m5s.
+func formatAge(d time.Duration) string {
 	switch {
 	case d >= 24*time.Hour:
 		return fmt.Sprintf("%dd%dh", d/(24*time.Hour), d/time.Hour%24)

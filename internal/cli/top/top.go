@@ -4,6 +4,7 @@ package top
 
 import (
 	"context"
+	"errors"
 	"net/url"
 	"strconv"
 	"time"
@@ -21,14 +22,16 @@ var SortOrders = []string{"use", "rate", "throttle", "user"}
 type Options struct {
 	Interval time.Duration
 	Sort     string
-	Limit    int // maximum number of rows
+	Limit    int // maximum number of rows per table
 }
 
 // Report is the result of Once.
 type Report struct {
 	AsOf    time.Time `json:"as_of"`
+	Clients []Row     `json:"clients"` // usage by user and client ID
+	Shared  []Row     `json:"shared"`  // limits of the policy file
 	Counts  Counts    `json:"counts"`
-	Rows    []Row     `json:"rows"`
+	Rows    []Row     `json:"rows"` // quotas of entities
 	Version string    `json:"version"`
 }
 
@@ -47,13 +50,22 @@ func Once(ctx context.Context, h *client.HTTP, o Options) (Report, error) {
 		}
 		v.update(s)
 	}
-	return Report{v.last.quotas.AsOf, v.counts, v.visibleRows(), v.last.status.Version}, nil
+	return v.report(), nil
+}
+
+func (v *view) report() Report {
+	return Report{
+		AsOf: v.last.quotas.AsOf, Counts: v.counts, Version: v.last.status.Version,
+		Rows: v.visible(v.rows), Clients: v.visible(clientRows(v.last.usage.Clients)), Shared: v.visible(sharedRows(v.last.policy.PolicyStatus)),
+	}
 }
 
 // sample is the broker's state at one time.
 type sample struct {
 	status admin.Status
 	quotas admin.Quotas
+	usage  admin.Usage
+	policy admin.Policy
 }
 
 // query makes the broker sort, filter and truncate the entities. The full list
@@ -69,6 +81,11 @@ func (v *view) query() string {
 func fetchSample(ctx context.Context, h *client.HTTP, query string) (s sample, err error) {
 	if _, err := h.GetJSON(ctx, "/v1/status", &s.status); err != nil {
 		return s, err
+	}
+	for path, v := range map[string]any{"/v1/usage?" + query: &s.usage, "/v1/policy": &s.policy} {
+		if _, err := h.GetJSON(ctx, path, v); err != nil && !errors.Is(err, client.ErrNotFound) { // older brokers lack both
+			return s, err
+		}
 	}
 	_, err = h.GetJSON(ctx, "/v1/quotas?"+query, &s.quotas)
 	if exit.Code(err) == exit.Usage { // older brokers reject the parameters

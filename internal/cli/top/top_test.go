@@ -26,7 +26,9 @@ func TestOnceLetsBrokerTruncate(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			responses := map[string]any{"/v1/status": full.status, tt.path: tt.response}
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if response, ok := responses[r.RequestURI]; !ok {
+				if response, ok := responses[r.RequestURI]; !ok && r.URL.Path != "/v1/quotas" {
+					http.NotFound(w, r)
+				} else if !ok {
 					http.Error(w, "unexpected "+r.RequestURI, http.StatusBadRequest)
 				} else if err := json.NewEncoder(w).Encode(response); err != nil {
 					t.Error(err)

@@ -5,24 +5,41 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/quota"
 )
 
-// Row is the usage of one quota of one entity.
+// Row is the usage of one quota key by an entity, a client or a shared limit.
 type Row struct {
 	Quota    string   `json:"quota"`
 	User     *string  `json:"user,omitempty"`
 	ClientID *string  `json:"client_id,omitempty"`
 	IP       *string  `json:"ip,omitempty"`
-	Limit    *float64 `json:"limit"` // nil if the quota has been removed
+	Limit    *float64 `json:"limit"` // nil without a limit
 	Unit     string   `json:"unit"`
 	Rate     float64  `json:"rate"`        // averaged over the broker's quota window
 	Use      float64  `json:"utilisation"` // Rate divided by Limit
-	Throttle float64  `json:"throttle_seconds_per_second"`
-	Requests float64  `json:"requests_per_second"`
+	*Deltas           // only for entities
 	Muted    int64    `json:"muted_connections"`
+
+	ThrottledShare    float64    `json:"throttled_share"` // of the quota window
+	ThrottledRequests int64      `json:"throttled_requests"`
+	LastThrottledAt   *time.Time `json:"last_throttled_at,omitempty"`
+
+	Pool   string  `json:"pool,omitempty"`  // of the client
+	Scope  string  `json:"scope,omitempty"` // of the limit: quota, pool, topic or broker
+	Name   string  `json:"name,omitempty"`  // of the pool or topic rule with the limit
+	Mode   string  `json:"mode,omitempty"`
+	Share  float64 `json:"share,omitempty"` // of the broker total, for a pool
+	Excess float64 `json:"observed_excess_rate,omitempty"`
+}
+
+// Deltas are the rates between two samples.
+type Deltas struct {
+	Throttle float64 `json:"throttle_seconds_per_second"`
+	Requests float64 `json:"requests_per_second"`
 }
 
 // Counts are totals for the whole broker.
@@ -85,7 +102,8 @@ func entityRows(current, previous quota.EntityStatus, elapsed float64) []Row {
 		row := Row{
 			Quota: name, User: rowName(e.User, e.UserDefault), ClientID: rowName(e.ClientID, e.ClientDefault), IP: rowName(e.IP, e.IPDefault),
 			Limit: q.Limit, Unit: q.Unit, Rate: q.Rate, Use: q.Utilisation,
-			Throttle: q.ThrottleRate, Requests: q.RequestRate, Muted: q.MutedConnections,
+			Deltas: &Deltas{q.ThrottleRate, q.RequestRate}, Muted: q.MutedConnections,
+			ThrottledShare: q.ThrottledShare, ThrottledRequests: q.ThrottledRequests, LastThrottledAt: q.LastThrottledAt,
 		}
 		if old, ok := previous.Quotas[name]; ok && elapsed > 0 {
 			row.Throttle = increase(old.ThrottleSeconds, q.ThrottleSeconds) / elapsed
@@ -123,12 +141,12 @@ func entityID(e quota.EntityName) string {
 	return part(e.User, e.UserDefault) + part(e.ClientID, e.ClientDefault) + part(e.IP, e.IPDefault)
 }
 
-// visibleRows filters, sorts and truncates the rows. A row must contain every
+// visible filters, sorts and truncates the rows. A row must contain every
 // word of the filter.
-func (v *view) visibleRows() []Row {
+func (v *view) visible(all []Row) []Row {
 	words := strings.Fields(v.filter)
-	rows := slices.DeleteFunc(slices.Clone(v.rows), func(r Row) bool {
-		text := r.Quota + " " + strings.Join(r.names(), " ")
+	rows := slices.DeleteFunc(append([]Row{}, all...), func(r Row) bool {
+		text := strings.Join(append(r.names(), r.Quota, r.Pool, r.Name), " ")
 		return slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(text, word) })
 	})
 	slices.SortStableFunc(rows, v.compare)
@@ -139,13 +157,13 @@ func (v *view) compare(x, y Row) int {
 	order, byQuota := 0, clientquota.CompareKeys(x.Quota, y.Quota)
 	switch v.Sort {
 	case "use":
-		order = cmp.Compare(y.Use, x.Use)
+		order = cmp.Or(cmp.Compare(y.Use, x.Use), cmp.Compare(y.Rate, x.Rate))
 	case "rate": // rates of different quotas have different units
 		order = cmp.Or(byQuota, cmp.Compare(y.Rate, x.Rate))
 	case "throttle":
-		order = cmp.Compare(y.Throttle, x.Throttle)
+		order = cmp.Or(cmp.Compare(y.ThrottledShare, x.ThrottledShare), cmp.Compare(y.ThrottledRequests, x.ThrottledRequests))
 	}
-	return cmp.Or(order, slices.Compare(x.names(), y.names()), byQuota)
+	return cmp.Or(order, slices.Compare(x.names(), y.names()), cmp.Compare(x.Scope, y.Scope), cmp.Compare(x.Name, y.Name), byQuota)
 }
 
 // names returns the USER, CLIENT-ID and IP cells.

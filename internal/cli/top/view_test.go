@@ -21,7 +21,8 @@ func samples() (first, second sample) {
 			status: admin.Status{Version: "0.3.0", Started: time.Date(2026, 11, 30, 8, 48, 0, 0, time.UTC), Counts: admin.Counts{Connections: 42}},
 			quotas: admin.Quotas{AsOf: at, Entities: []quota.EntityStatus{
 				{Entity: quota.EntityName{ClientID: name("loadgen")}, MutedConnections: 2, Quotas: map[string]quota.QuotaStatus{
-					"produce": {Limit: limit(1 << 20), Unit: "bytes/s", Enforced: true, Rate: 1_047_600, Utilisation: 0.999, Requests: requests, ThrottleSeconds: throttle, MutedConnections: 2}}},
+					"produce": {Limit: limit(1 << 20), Unit: "bytes/s", Enforced: true, Rate: 1_047_600, Utilisation: 0.999, Requests: requests, ThrottleSeconds: throttle,
+						ThrottledShare: 0.91, ThrottledRequests: 947, LastThrottledAt: new(at.Add(-5 * time.Second)), MutedConnections: 2}}},
 				{Entity: quota.EntityName{User: name("alice")}, Quotas: map[string]quota.QuotaStatus{
 					"fetch":    {Limit: limit(20 << 20), Unit: "bytes/s", Enforced: true, Rate: 3.1 * (1 << 20), Utilisation: 0.155, Requests: fetches},
 					"request":  {Limit: limit(50), Unit: "percent", Enforced: true, Rate: 4.04, Utilisation: 0.0808, Requests: fetches},
@@ -54,35 +55,35 @@ func TestRender(t *testing.T) {
 	}{
 		{"by use", nil, 96, 8, `
 kaasd 0.3.0  up 3h12m  42 connections, 2 muted  1 of 3 entities throttled               every 1s
-QUOTA     USER      CLIENT-ID  LIMIT     RATE       USE   THROTTLE/S  REQ/S  MUTED
-produce   -         loadgen    1 MiB/s   1.0 MiB/s  100%  0.94 s      1      2
-fetch     alice     -          20 MiB/s  3.1 MiB/s   16%  0           12     0
-request   alice     -          50%       4%           8%  0           -      0
-mutation  alice     -          10/s      0.3/s        2%  0           0      0
-produce   a\x1b[2J  ""         none      5 B/s        -   0           0      0
+QUOTA     USER      CLIENT-ID  LIMIT     RATE       USE   THROTTLED  TOTAL  LAST  REQ/S  MUTED
+produce   -         loadgen    1 MiB/s   1.0 MiB/s  100%  91%        947    5s    1      2
+fetch     alice     -          20 MiB/s  3.1 MiB/s  16%   0%         0      -     12     0
+request   alice     -          50%       4%         8%    0%         0      -     -      0
+mutation  alice     -          10/s      0.3/s      2%    0%         0      -     0      0
+produce   a\x1b[2J  ""         none      5 B/s      -     0%         0      -     0      0
 s sort: use   / filter   p pause   q quit`},
-		{"by rate", []string{"s"}, 83, 6, `
-kaasd 0.3.0  up 3h12m  42 connections, 2 muted  1 of 3 entities throttled  every 1s
-QUOTA     USER      CLIENT-ID  LIMIT     RATE       USE   THROTTLE/S  REQ/S  MUTED
-produce   -         loadgen    1 MiB/s   1.0 MiB/s  100%  0.94 s      1      2
-produce   a\x1b[2J  ""         none      5 B/s        -   0           0      0
-fetch     alice     -          20 MiB/s  3.1 MiB/s   16%  0           12     0
+		{"by rate in 80 columns", []string{"s"}, 80, 6, `
+up 3h12m  42 connections, 2 muted  1 of 3 entities throttled            every 1s
+QUOTA    USER      CLIENT-ID  LIMIT     RATE       USE   THROTTLED  LAST  MUTED
+produce  -         loadgen    1 MiB/s   1.0 MiB/s  100%  91%        5s    2
+produce  a\x1b[2J  ""         none      5 B/s      -     0%         -     0
+fetch    alice     -          20 MiB/s  3.1 MiB/s  16%   0%         -     0
 s sort: rate   / filter   p pause   q quit`},
-		{"filter on a narrow screen", []string{"/al", "xx\x7f", "\b", "i\r", "sss"}, 20, 6, `
-kaasd 0.3.0  up 3h12
-QUOTA     USER   CLI
-fetch     alice  -  
-request   alice  -  
-mutation  alice  -  
-s sort: user   / fil`},
+		{"filter on a narrow screen", []string{"/al", "xx\x7f", "\b", "i\r", "sss"}, 18, 6, `
+1 of 3 entities th
+QUOTA     USER  RA
+fetch     al~e  3.
+request   al~e  4%
+mutation  al~e  0.
+s sort: user   / f`},
 		{"editing the filter", []string{"/m", "u"}, 60, 4, `
-kaasd 0.3.0  up 3h12m  42 connections, 2 muted  1 of 3 entit
-QUOTA     USER   CLIENT-ID  LIMIT  RATE   USE   THROTTLE/S  
-mutation  alice  -          10/s   0.3/s    2%  0           
+42 connections, 2 muted  1 of 3 entities throttled  every 1s
+QUOTA     USER   LIMIT  RATE   USE  THROTTLED  TOTAL  MUTED
+mutation  alice  10/s   0.3/s  2%   0%         0      0
 filter: mu_   Enter apply   Esc clear`},
 		{"escape clears the filter and arrow keys are ignored", []string{"/mu", "\x1b", "\x1b[A", "p"}, 100, 3, `
 kaasd 0.3.0  up 3h12m  42 connections, 2 muted  1 of 3 entities throttled                     paused
-QUOTA     USER      CLIENT-ID  LIMIT     RATE       USE   THROTTLE/S  REQ/S  MUTED
+
 s sort: use   / filter   p resume   q quit`},
 	}
 	for _, tt := range tests {
@@ -102,7 +103,7 @@ s sort: use   / filter   p resume   q quit`},
 
 func TestRenderBeforeFirstSample(t *testing.T) {
 	v := &view{Options: Options{Sort: "use", Limit: 20, Interval: time.Second}}
-	want := []string{"waiting for the broker        every 1s", "QUOTA  USER  CLIENT-ID  LIMIT  RATE  U", "s sort: use   / filter   p pause   q q"}
+	want := []string{"waiting for the broker        every 1s", "", "s sort: use   / filter   p pause   q q"}
 	got := v.render(38, 3)
 	if diff := cmp.Diff(want, []string{got[0], strings.TrimRight(got[1], " "), got[2]}); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
@@ -126,7 +127,7 @@ func TestDefaultEntityWithTrafficIsShown(t *testing.T) {
 	e.Quotas["produce"] = quota.QuotaStatus{Enforced: true, Requests: 1}
 	v := &view{Options: Options{Limit: 1}, filter: "others"}
 	v.update(s)
-	if rows := v.visibleRows(); len(rows) != 1 || *rows[0].User != "(others)" || v.counts.Entities != 4 {
+	if rows := v.report().Rows; len(rows) != 1 || *rows[0].User != "(others)" || v.counts.Entities != 4 {
 		t.Errorf("got rows %+v and counts %+v", rows, v.counts)
 	}
 }
@@ -142,23 +143,34 @@ func TestCounterReset(t *testing.T) {
 	}
 }
 
-func TestIPColumn(t *testing.T) {
-	address, limit := "::1", 5.0
-	rows := []Row{{Quota: "connection", IP: &address, Limit: &limit, Rate: 4.2, Use: 0.84, Requests: 42, Muted: 1}}
-	var b strings.Builder
-	WriteTable(&b, rows)
-	want := "QUOTA       USER  CLIENT-ID  IP   LIMIT  RATE   USE   THROTTLE/S  REQ/S  MUTED\n" +
-		"connection  -     -          ::1  5/s    4.2/s   84%  0           42     1\n"
-	if diff := cmp.Diff(want, b.String()); diff != "" {
+func TestLongNamesAndIPColumnFit(t *testing.T) {
+	report := Report{Rows: []Row{
+		{Quota: "connection", IP: new("::1"), Limit: new(5.0), Rate: 4.2, Use: 0.84, Muted: 1},
+		{Quota: "produce", User: new("ANONYMOUS"), ClientID: new("perf-producer-client"), Limit: new(1024.0), Rate: 1024, Use: 1, ThrottledShare: 1},
+	}}
+	want := []string{
+		"QUOTA       USER       CLIENT-ID       IP   LIMIT    RATE       THROTTLED  MUTED",
+		"connection  -          -               ::1  5/s      4.2/s      0%         1",
+		"produce     ANONYMOUS  perf-prod~ient  -    1 KiB/s  1.0 KiB/s  100%       0",
+	}
+	if diff := cmp.Diff(want, report.Lines(80)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
 
-func TestFormatUptime(t *testing.T) {
+func TestTablesShareTheScreen(t *testing.T) {
+	r := Report{Rows: make([]Row, 20), Shared: make([]Row, 3), Clients: make([]Row, 20)}
+	r.fitHeight(22)
+	if got, want := [...]int{len(r.Rows), len(r.Shared), len(r.Clients), len(r.Lines(200))}, [...]int{7, 3, 7, 22}; got != want {
+		t.Errorf("got %v rows and lines, want %v", got, want)
+	}
+}
+
+func TestFormatAge(t *testing.T) {
 	tests := map[time.Duration]string{0: "0s", 12*time.Second + 1: "12s", 61 * time.Second: "1m1s", 3*time.Hour + 12*time.Minute + 59*time.Second: "3h12m", 52 * time.Hour: "2d4h"}
 	for d, want := range tests {
-		if got := formatUptime(d); got != want {
-			t.Errorf("formatUptime(%v) = %s, want %s", d, got, want)
+		if got := formatAge(d); got != want {
+			t.Errorf("formatAge(%v) = %s, want %s", d, got, want)
 		}
 	}
 }
@@ -172,5 +184,15 @@ func TestNewRowUsesBrokerAverages(t *testing.T) {
 	v.update(s)
 	if row := v.rows[0]; row.Throttle != 0.5 || row.Requests != 3 {
 		t.Errorf("got throttle rate %v and request rate %v, want 0.5 and 3", row.Throttle, row.Requests)
+	}
+}
+
+func TestPoolIncludesThrottlingByItsShare(t *testing.T) {
+	pool, tenant := quota.PoolStatus{}, quota.TenantStatus{Pool: "batch"}
+	pool.Name, pool.Produce.Bytes, pool.Produce.ThrottledRequests = "batch", 1, 2
+	tenant.Produce.Throttling = quota.Throttling{ThrottledShare: 0.9, ThrottledRequests: 5, MutedConnections: 1, LastThrottledAt: new(time.Now())}
+	r := sharedRows(quota.PolicyStatus{Pools: []quota.PoolStatus{pool}, Tenants: []quota.TenantStatus{tenant}})[0]
+	if r.ThrottledShare != 0.9 || r.ThrottledRequests != 7 || r.Muted != 1 || r.LastThrottledAt == nil {
+		t.Errorf("got %+v, want the throttling of both limits", r)
 	}
 }

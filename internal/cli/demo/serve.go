@@ -1,0 +1,97 @@
+package demo
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
+
+	"kaasd/internal/broker"
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/perf"
+)
+
+//go:embed policy.yaml
+var policy []byte
+
+// retention bounds the disk space of a demo that runs indefinitely.
+var retention = map[string]*string{"retention.bytes": new("33554432"), "segment.bytes": new("8388608")}
+
+// saturating is above the broker total, and bounds the load if that limit is removed.
+const saturating = 32 << 20
+
+// Tenant is a producer that Serve keeps running.
+type Tenant struct {
+	User     string `json:"user"`
+	ClientID string `json:"client_id"`
+	Behavior string `json:"behavior"`
+
+	user  *user
+	rate  int64         // bytes per second
+	phase time.Duration // if set, it alternately produces and pauses for this long
+}
+
+// Tenants describes the clients of Serve.
+func (d *Demo) Tenants() []Tenant {
+	tenant := func(u *user, clientID string, rate int64, phase time.Duration, behavior string) Tenant {
+		return Tenant{u.name, clientID, behavior, u, rate, phase}
+	}
+	return []Tenant{
+		tenant(d.alice, "checkout", 400<<10, 0, "stays below its user quota"),
+		tenant(d.bob, "log-shipper", saturating, 0, "is throttled by its user quota"),
+		tenant(d.carol, "etl-orders", saturating, 20*time.Second, "runs for 20 s, then pauses for 20 s"),
+		tenant(d.carol, "backfill", saturating, 0, "takes what the others leave of the broker total"),
+		tenant(d.carol, "metrics-agent", 600<<10, 0, "exceeds a limit in observe mode"),
+	}
+}
+
+func (d *Demo) configureServe(c *broker.Config) error {
+	d.PolicyFile, d.topicConfigs = filepath.Join(d.dir, "policy.yaml"), retention
+	c.Quota.PolicyFile, c.Storage.RetentionInterval = d.PolicyFile, time.Second
+	return os.WriteFile(d.PolicyFile, policy, 0o600)
+}
+
+// Serve runs the tenants and one consumer group until ctx is canceled.
+func (d *Demo) Serve(ctx context.Context) error {
+	clients, running := errgroup.WithContext(ctx)
+	for _, t := range d.Tenants() {
+		clients.Go(func() error { return t.produce(running, d.Address) })
+	}
+	clients.Go(func() error {
+		consumer := perf.Consumer{Options: perf.Options{Topic: d.alice.topic(), Interval: time.Second}, Follow: true}
+		_, err := consumer.Run(running, d.alice.dialer(d.Address, kgo.ClientID("billing"), kgo.ConsumerGroup("billing")))
+		return err
+	})
+	if err := clients.Wait(); ctx.Err() == nil {
+		return err
+	}
+	return nil
+}
+
+func (t Tenant) produce(ctx context.Context, address string) error {
+	producer := perf.Producer{
+		Options:    perf.Options{Topic: t.user.topic(), Duration: t.phase, Interval: time.Second},
+		RecordSize: recordSize, BatchSize: batchSize, Rate: t.rate,
+	}
+	for ctx.Err() == nil {
+		if _, err := producer.Run(ctx, t.user.dialer(address, kgo.ClientID(t.ClientID))); err != nil {
+			return fmt.Errorf("produce as %s: %w", t.ClientID, err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(t.phase):
+		}
+	}
+	return nil
+}
+
+func (u *user) dialer(address string, identity ...kgo.Opt) perf.Dialer {
+	return func(ctx context.Context, opts ...kgo.Opt) (*client.Cluster, error) {
+		return u.dial(ctx, address, append(opts, identity...)...)
+	}
+}

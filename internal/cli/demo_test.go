@@ -1,0 +1,40 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"os"
+	"regexp"
+	"testing"
+	"time"
+
+	"kaasd/internal/cli/exit"
+)
+
+func TestDemoServesTenantsUntilCanceled(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	r, w := io.Pipe()
+	done := make(chan int, 1)
+	go func() {
+		defer w.Close()
+		done <- Run(ctx, []string{"demo", "--serve", "-o", "json"}, Options{Stdout: w, Stderr: os.Stderr})
+	}()
+	var started struct{ UI, HTTP string }
+	if err := json.NewDecoder(r).Decode(&started); err != nil || started.UI != started.HTTP+"/ui/" {
+		t.Fatalf("got %+v, %v; want the address of the UI", started, err)
+	}
+	go io.Copy(io.Discard, r)
+	want := regexp.MustCompile(`(?s)pool analytics.*billing.*checkout.*log-shipper.*backfill +batch.*etl-orders +analytics.*metrics-agent +telemetry`)
+	for start, got := time.Now(), ""; !want.MatchString(got); {
+		if time.Since(start) > time.Minute {
+			t.Fatalf("got\n%swant %s", got, want)
+		}
+		got = mustRun(t, nil, "quota", "top", "--sort", "user", "--interval", "100ms", "--http", started.HTTP)
+	}
+	cancel()
+	if code := <-done; code != exit.OK {
+		t.Errorf("got exit code %d, want 0", code)
+	}
+}

@@ -1,0 +1,77 @@
+package top
+
+import (
+	"slices"
+
+	"kaasd/internal/cli/clientquota"
+	"kaasd/internal/quota"
+)
+
+const scopeBroker = "broker"
+
+func trafficRow(key clientquota.Key, t quota.Traffic) Row {
+	return Row{
+		Quota: key.Short, Unit: "bytes/s", Rate: t.Rate, Excess: t.ExcessRate, Muted: t.MutedConnections,
+		ThrottledShare: t.ThrottledShare, ThrottledRequests: t.ThrottledRequests, LastThrottledAt: t.LastThrottledAt,
+	}
+}
+
+// clientRows returns a row for each direction in which a client has had traffic.
+func clientRows(clients []quota.ClientUsage) (rows []Row) {
+	for _, c := range clients {
+		for key, t := range map[clientquota.Key]quota.ClientTraffic{clientquota.Produce: c.Produce, clientquota.Fetch: c.Fetch} {
+			row := trafficRow(key, t.Traffic)
+			row.User, row.ClientID, row.Pool = &c.User, &c.ClientID, c.Pool
+			if l := t.Limit; l != nil {
+				row.Limit, row.Use, row.Scope, row.Name, row.Mode = &l.Limit, l.Utilisation, l.Scope, l.Name, l.Mode
+			}
+			if t.Bytes > 0 {
+				rows = append(rows, row)
+			}
+		}
+	}
+	return rows
+}
+
+// sharedRows returns the rows of the broker total, the pools and the topic rules.
+func sharedRows(p quota.PolicyStatus) (rows []Row) {
+	if p.Broker != nil {
+		rows = budgetRows(scopeBroker, *p.Broker)
+	}
+	for _, pool := range p.Pools {
+		if i := slices.IndexFunc(p.Tenants, func(t quota.TenantStatus) bool { return t.Pool == pool.Name }); i >= 0 {
+			addThrottling(&pool.Produce.Throttling, p.Tenants[i].Produce.Throttling)
+			addThrottling(&pool.Fetch.Throttling, p.Tenants[i].Fetch.Throttling)
+		}
+		rows = append(rows, budgetRows("pool", pool.BudgetStatus)...)
+	}
+	for _, topic := range p.Topics {
+		rows = append(rows, budgetRows("topic", topic)...)
+	}
+	return rows
+}
+
+// addThrottling adds the throttling by a pool's share of the broker total to that by its
+// own limit. The periods can overlap, so the longer one stands for both.
+func addThrottling(pool *quota.Throttling, share quota.Throttling) {
+	pool.ThrottledShare = max(pool.ThrottledShare, share.ThrottledShare)
+	pool.ThrottledRequests += share.ThrottledRequests
+	pool.MutedConnections += share.MutedConnections
+	if at := share.LastThrottledAt; at != nil && (pool.LastThrottledAt == nil || at.After(*pool.LastThrottledAt)) {
+		pool.LastThrottledAt = at
+	}
+}
+
+func budgetRows(scope string, b quota.BudgetStatus) (rows []Row) {
+	for key, s := range map[clientquota.Key]quota.SharedStatus{clientquota.Produce: b.Produce, clientquota.Fetch: b.Fetch} {
+		row := trafficRow(key, s.Traffic)
+		row.Scope, row.Name, row.Mode, row.Limit, row.Share = scope, b.Name, b.Mode, s.Limit, s.Share
+		if s.Limit != nil {
+			row.Use = s.Rate / *s.Limit
+		}
+		if s.Limit != nil || s.Bytes > 0 {
+			rows = append(rows, row)
+		}
+	}
+	return rows
+}
