@@ -12,6 +12,7 @@ packages=()
 need() { command -v "$1" >/dev/null || packages+=("$2"); }
 need kcat kcat
 need promtool prometheus
+need chromium chromium
 need podman podman
 need buildah buildah
 need runc runc
@@ -65,6 +66,11 @@ node_clients() {
   cp "$1" "$cache/node/package.json"
   npm_config_nodedir=$prefix npm install --prefix "$cache/node" --no-audit --no-fund --no-package-lock --loglevel error >/dev/null
 }
+browser_driver() {
+  install -D -m 644 "$1" "$cache/browser/package.json"
+  npm install --prefix "$cache/browser" --no-audit --no-fund --no-package-lock --loglevel error >/dev/null
+}
+once browser "$root/test/e2e/monitoring/browser/package.json" browser_driver "$root/test/e2e/monitoring/browser/package.json"
 once venv "$root/scripts/clients/python/requirements.txt" python_clients "$root/scripts/clients/python/requirements.txt"
 once node "$root/scripts/clients/node/package.json" node_clients "$root/scripts/clients/node/package.json"
 kubernetes_tools() {

@@ -33,7 +33,7 @@ func fakeDeps() Deps {
 		Status: func() Status {
 			return Status{Version: "0.3.0", Started: at, ClusterID: "c", NodeID: 1, QuotaModel: "user",
 				Listeners:   []Listener{{"PLAINTEXT", "PLAINTEXT", "127.0.0.1:9092", "localhost:9092"}},
-				Data:        Data{"./kaasd-data", 42},
+				Data:        Data{Dir: "./kaasd-data", SizeBytes: 42},
 				Credentials: Credentials{File: "c.json", Users: 2, LastGood: &at},
 				Counts:      Counts{Connections: 3, Topics: 1, Partitions: 8, Quotas: 2}}
 		},

@@ -13,6 +13,9 @@
 //	/v1/policy           pools, topic rules and the broker total
 //	/v1/connections      open Kafka connections
 //	/v1/users            users, without secrets
+//	/v1/topics           size and traffic of topics
+//	/v1/groups           state and lag of groups
+//	/ui/                 web UI; see package ui
 //	/-/reload            POST: reload watched files (Options.Lifecycle)
 //	/debug/pprof/        Go runtime profiles (Options.Pprof)
 //

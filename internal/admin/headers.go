@@ -1,7 +1,7 @@
 package admin
 
-// securityHeaders are set on every response. No endpoint loads other resources or may be
-// framed.
+// securityHeaders are set on every response. No endpoint may be framed, and only the web UI
+// loads other resources.
 var securityHeaders = map[string]string{
 	"Cache-Control":                "no-store",
 	"Content-Security-Policy":      "default-src 'none'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'",

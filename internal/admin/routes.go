@@ -8,6 +8,7 @@ import (
 	"net/http/pprof"
 	"strings"
 
+	"kaasd/internal/admin/ui"
 	"kaasd/internal/kafka"
 )
 
@@ -35,6 +36,9 @@ func (s *Server) buildRoutes() []route {
 		{"/v1/policy", false, "pools, topic rules and the broker total, with their usage", filtered(s.policy)},
 		{"/v1/connections", false, "open Kafka connections; ?user= ?client_id= ?limit=", filtered(s.connections, "user", "client_id", "limit")},
 		{"/v1/users", false, "users and whether they can log in; ?user= ?limit=", filtered(s.users, "user", "limit")},
+		{"/v1/topics", false, "topics by size; ?search= ?limit=", filtered(s.topics, "search", "limit")},
+		{"/v1/groups", false, "groups by lag; ?search= ?limit=", filtered(s.groups, "search", "limit")},
+		{ui.Path, false, "web UI", ui.Handler(s.uiTable)},
 		{"/-/reload", true, "POST: reload credentials, the quota policy, certificates and the HTTP config", s.reload},
 	}
 	if s.o.Pprof {
@@ -48,11 +52,18 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for name, value := range securityHeaders {
 		w.Header().Set(name, value)
 	}
+	if strings.HasPrefix(r.URL.Path, ui.Path) { // before Authorize, so that configured headers take precedence
+		w.Header().Set("Content-Security-Policy", ui.ContentSecurityPolicy)
+	}
 	if s.o.WebConfig != nil && !s.o.WebConfig.Authorize(w, r) {
 		return
 	}
 	if r.URL.Path == "/" {
 		s.dispatch(w, r, route{serve: s.root})
+		return
+	}
+	if r.URL.Path+"/" == ui.Path {
+		s.dispatch(w, r, route{serve: ui.Redirect})
 		return
 	}
 	for _, p := range s.routes {

@@ -38,6 +38,8 @@ type Deps struct {
 	// Checks returns the readiness checks in display order.
 	Checks func() []Check
 	Status func() Status
+	Topics func() []Topic
+	Groups func() []Group
 	Quotas func(f quota.StatusFilter, now time.Time) Quotas
 	// Resolve returns the quotas that apply to a client, and ResolveAddress those of an
 	// IP address. ResolveAddress fails only on invalid input.

@@ -33,6 +33,14 @@ type Listener struct {
 type Data struct {
 	Dir       string `json:"dir"`
 	SizeBytes int64  `json:"size_bytes"`
+	Disk      *Disk  `json:"disk,omitempty"` // nil if unknown or in memory
+}
+
+// Disk describes the file system of the data directory.
+type Disk struct {
+	TotalBytes   int64 `json:"total_bytes"`
+	FreeBytes    int64 `json:"free_bytes"`
+	ReserveBytes int64 `json:"reserve_bytes"` // log.disk.reserve
 }
 
 // Credentials is the state of the credentials file.

@@ -18,6 +18,8 @@ func (b *Broker) adminDeps() admin.Deps {
 		Alive:          b.alive,
 		Checks:         b.checks,
 		Status:         b.status,
+		Topics:         b.topicStatus,
+		Groups:         b.groupStatus,
 		Quotas:         b.quotaStatus,
 		Resolve:        b.quotas.Resolve,
 		ResolveAddress: b.quotas.ResolveAddress,
@@ -108,6 +110,7 @@ func (b *Broker) status() admin.Status {
 	}
 	image := b.metadata.Image()
 	s.ClusterID, s.Data.SizeBytes = b.store.ClusterID(), b.partitions.TotalSize()
+	s.Data.Disk = b.diskStatus()
 	s.Counts.Connections, s.Counts.Topics, s.Counts.Partitions = b.server.Connections(), len(image.Topics()), image.Partitions()
 	s.Counts.InactiveQuotas = b.inactiveQuotas()
 	for _, l := range b.server.Listeners() {

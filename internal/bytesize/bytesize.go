@@ -72,3 +72,16 @@ func Format(v float64) string {
 	}
 	return strconv.FormatFloat(v, 'f', -1, 64) + " B"
 }
+
+// Approx rounds a measured number of bytes for display: 1.0 MiB, 214 MiB.
+func Approx(v float64) string {
+	for _, u := range binaryUnits {
+		switch n := v / u.bytes; {
+		case n >= 100:
+			return fmt.Sprintf("%.0f %s", n, u.name)
+		case n >= 0.95: // show 1023 KiB as 1.0 MiB
+			return fmt.Sprintf("%.1f %s", n, u.name)
+		}
+	}
+	return fmt.Sprintf("%.0f B", v)
+}

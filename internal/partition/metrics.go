@@ -4,8 +4,10 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
 )
 
@@ -56,6 +58,22 @@ func (t *traffic) remove(topic string) {
 		t.received.DeleteLabelValues(topicLabel(topic))
 		t.sent.DeleteLabelValues(topicLabel(topic))
 	}
+}
+
+// Traffic returns the record bytes that a topic has received and sent since the broker
+// started. ok is false if the topic has no series of its own.
+func (m *Manager) Traffic(t *metadata.Topic) (received, sent int64, ok bool) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	if !m.traffic.labeled[t.Name] {
+		return 0, 0, false
+	}
+	value := func(counters *prometheus.CounterVec) int64 {
+		var metric dto.Metric
+		_ = counters.WithLabelValues(topicLabel(t.Name)).Write(&metric) // cannot fail for a counter
+		return int64(metric.GetCounter().GetValue())
+	}
+	return value(m.traffic.received), value(m.traffic.sent), true
 }
 
 var sizeDesc = prometheus.NewDesc("kaasd_log_size_bytes", "Total size of a topic's logs.", []string{"topic"}, nil)

@@ -1,0 +1,86 @@
+package admin
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"kaasd/internal/quota"
+)
+
+// defaultListingLimit is the number of topics or groups that a response lists by default.
+const defaultListingLimit = 1000
+
+// Topics is the response of /v1/topics.
+type Topics struct {
+	AsOf    time.Time `json:"as_of"`
+	Matched int       `json:"matched"`
+	Topics  []Topic   `json:"topics"` // largest first
+}
+
+// Topic is the size and traffic of a topic.
+type Topic struct {
+	Name          string `json:"name"`
+	Partitions    int32  `json:"partitions"`
+	SizeBytes     int64  `json:"size_bytes"`
+	CleanupPolicy string `json:"cleanup_policy"`
+	RetentionMs   int64  `json:"retention_ms"` // -1: unlimited
+	// ReceivedBytes and SentBytes count record bytes since the broker started. They are
+	// nil if the topic has no metric series of its own.
+	ReceivedBytes *int64 `json:"received_bytes,omitempty"`
+	SentBytes     *int64 `json:"sent_bytes,omitempty"`
+}
+
+// Groups is the response of /v1/groups.
+type Groups struct {
+	AsOf    time.Time `json:"as_of"`
+	Matched int       `json:"matched"`
+	Groups  []Group   `json:"groups"` // highest lag first
+}
+
+// Group is the state and lag of a group.
+type Group struct {
+	Name    string     `json:"name"`
+	Type    string     `json:"type"` // as in ListGroups
+	State   string     `json:"state"`
+	Members int        `json:"members"`
+	Lag     int64      `json:"lag"`    // summed over Topics
+	Topics  []TopicLag `json:"topics"` // sorted by name
+}
+
+// TopicLag is the number of records of a topic that a group has yet to consume.
+type TopicLag struct {
+	Topic string `json:"topic"`
+	Lag   int64  `json:"lag"`
+}
+
+func (s *Server) topics(f quota.StatusFilter, _ url.Values) any {
+	topics, matched := largestMatches(s.deps.Topics(), f, func(t Topic) (string, int64) { return t.Name, t.SizeBytes })
+	return Topics{time.Now().UTC(), matched, topics}
+}
+
+func (s *Server) groups(f quota.StatusFilter, _ url.Values) any {
+	groups, matched := largestMatches(s.deps.Groups(), f, func(g Group) (string, int64) { return g.Name, g.Lag })
+	return Groups{time.Now().UTC(), matched, groups}
+}
+
+// largestMatches returns the f.Limit largest items whose name contains every word of
+// f.Search, ignoring case, and the number of all such items.
+func largestMatches[T any](items []T, f quota.StatusFilter, key func(T) (name string, size int64)) ([]T, int) {
+	words, matches := strings.Fields(strings.ToLower(f.Search)), []T{}
+	for _, item := range items {
+		name, _ := key(item)
+		missing := func(word string) bool { return !strings.Contains(strings.ToLower(name), word) }
+		if !slices.ContainsFunc(words, missing) {
+			matches = append(matches, item)
+		}
+	}
+	slices.SortFunc(matches, func(a, b T) int {
+		nameA, sizeA := key(a)
+		nameB, sizeB := key(b)
+		return cmp.Or(cmp.Compare(sizeB, sizeA), cmp.Compare(nameA, nameB))
+	})
+	return matches[:min(len(matches), cmp.Or(f.Limit, defaultListingLimit))], len(matches)
+}

@@ -1,0 +1,122 @@
+// Explains which limit applies to a client and how to change it.
+
+/** @import { Child } from "./dom.js" */
+/** @import { Client, Direction, Entity, Limit, Status } from "./schema.js" */
+import { get } from "./api.js";
+import { h } from "./dom.js";
+import { printable, quotaValue, rate, shellQuote } from "./format.js";
+import { command, strong } from "./widgets.js";
+
+const DEFAULT_BOOTSTRAP_SERVER = "localhost:9092";
+const MAX_CLIENT_ID_BYTES = 256; // /v1/usage truncates longer IDs
+
+/** @param {string} text */
+const hint = (text) => h("p", { class: "dim" }, printable(text));
+
+/** @param {Limit} limit */
+export function limitName(limit) {
+  const names = { quota: `${limit.level} quota`, pool: `pool ${limit.name}`, topic: `topic rule ${limit.name}`, broker: "fair share" };
+  return printable(names[limit.scope]);
+}
+
+/**
+ * Returns the quota that throttles a client, or else the direction with an observed excess
+ * or with more traffic.
+ * @param {Client} client
+ */
+export function mainQuota({ throttled_share, last_throttled_by, produce, fetch }) {
+  if (throttled_share > 0 && last_throttled_by) return last_throttled_by;
+  return (fetch.observed_excess_rate - produce.observed_excess_rate || fetch.rate - produce.rate) > 0 ? "fetch" : "produce";
+}
+
+/**
+ * Returns the flag that directs a kaasd command at this broker, unless it is the default.
+ * @param {Status} status
+ */
+export function bootstrapFlag({ listeners }) {
+  const address = (listeners.find((l) => l.protocol === "PLAINTEXT") ?? listeners[0])?.advertised;
+  return !address || address === DEFAULT_BOOTSTRAP_SERVER ? "" : ` --bootstrap-server ${shellQuote(address)}`;
+}
+
+/**
+ * @param {Entity} entity
+ * @param {string} quota
+ * @param {number} value
+ * @param {Status} status
+ */
+function setCommand(entity, quota, value, status) {
+  // An argument cannot contain NUL, and JSON has replaced invalid UTF-8 with U+FFFD.
+  if (["\0", "\ufffd"].some((c) => entity.user?.includes(c) || entity.client_id?.includes(c))) {
+    return hint("This client's name cannot be written on a command line.");
+  }
+  const words = ["kaasd quota set"];
+  if (entity.user_default) words.push("--user-default");
+  if (entity.user !== undefined) words.push("--user", shellQuote(entity.user));
+  if (entity.client_default) words.push("--client-default");
+  if (entity.client_id !== undefined) words.push("--client-id", shellQuote(entity.client_id));
+  words.push(`${quota}=${quotaValue(quota, value).replace(/ |\/s/g, "")}`);
+  return command(words.join(" ") + bootstrapFlag(status));
+}
+
+/**
+ * Returns the most specific entity that the quota model has for a client.
+ * @param {Client} client
+ * @param {Status} status
+ * @returns {Entity}
+ */
+function ownEntity({ user, client_id }, status) {
+  const truncated = new TextEncoder().encode(client_id).length > MAX_CLIENT_ID_BYTES;
+  return status.quota_model === "kafka" && client_id && !truncated ? { user, client_id } : { user };
+}
+
+/**
+ * @param {Client} client
+ * @param {Direction} direction
+ * @param {Status} status
+ */
+function adviseUnlimited(client, direction, status) {
+  const entity = ownEntity(client, status);
+  const target = entity.client_id ? "this client" : `all clients of ${printable(client.user)}`;
+  const value = 2 ** Math.max(20, Math.ceil(Math.log2(client[direction].rate)));
+  return [h("p", {}, `No ${direction} limit applies. To set one for ${target}:`), setCommand(entity, direction, value, status)];
+}
+
+/**
+ * @param {Client} client
+ * @param {Limit} limit
+ * @param {Status} status
+ */
+function adviseLimited(client, limit, status) {
+  const cause = [strong(limitName(limit)), limit.mode === "observe" ? " would limit " : " limits ", `${limit.quota} to ${rate(limit.limit)}`];
+  if (limit.entity) {
+    const scope = limit.entity.user_default || limit.entity.client_default ? "this default for everyone" : "it";
+    return [h("p", {}, "The ", ...cause, `. To double ${scope}:`), setCommand(limit.entity, limit.quota, 2 * limit.limit, status)];
+  }
+  const file = status.policy?.file;
+  if (limit.scope === "broker") {
+    const weight = client.pool ? `the weight of pool ${client.pool}` : `put ${client.user} in a pool with more weight`;
+    return [h("p", {}, "Its ", ...cause, ` of the broker's ${rate(limit.total ?? 0)}.`), hint(`In ${file}, raise broker.${limit.quota} or ${weight}.`)];
+  }
+  return [h("p", {}, "The ", ...cause, " for all its clients together."), hint(`In ${file}, raise "${limit.quota}" of ${limitName(limit)}.`)];
+}
+
+/**
+ * @param {Client} client
+ * @param {string} quota produce, fetch, request or mutation
+ * @param {Status} status
+ * @returns {Promise<Child[]>}
+ */
+export async function advise(client, quota, status) {
+  if (quota === "produce" || quota === "fetch") {
+    const { limit } = client[quota];
+    return limit ? adviseLimited(client, limit, status) : adviseUnlimited(client, quota, status);
+  }
+  // Usage contains only the byte rate limits.
+  const { quotas } = await get("quotas/resolve", { user: client.user, client_id: client.client_id });
+  const limit = quotas.find((q) => q.quota === quota)?.limit;
+  if (!limit) return [hint(`The ${quota} quota has been removed.`)];
+  return [
+    h("p", {}, "The ", strong(`${quota} quota`), ` is ${quotaValue(quota, limit)}. To double it for this client:`),
+    setCommand(ownEntity(client, status), quota, 2 * limit, status),
+  ];
+}

@@ -1,0 +1,37 @@
+// Requests to the broker. URLs are relative, so the UI works under a proxy's path prefix.
+
+/** @import { Direction, Responses, Snapshot } from "./schema.js" */
+
+const TIMEOUT_MS = 10_000;
+
+/** The number of rows that a table requests. */
+export const ROWS = "100";
+
+/** @type {Direction[]} */
+export const DIRECTIONS = ["produce", "fetch"];
+
+/** @param {string} path */
+function request(path) {
+  // The document's own URL may contain credentials, which fetch rejects.
+  const url = new URL(`../${path}`, location.origin + location.pathname);
+  return fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+}
+
+/**
+ * @template {keyof Responses} Path
+ * @param {Path} path
+ * @param {Record<string, string>} [query]
+ * @returns {Promise<Responses[Path]>}
+ */
+export async function get(path, query) {
+  const response = await request(`v1/${path}?${new URLSearchParams(query)}`);
+  if (!response.ok) throw new Error(`/v1/${path}: HTTP ${response.status}`);
+  return response.json();
+}
+
+/** @returns {Promise<Snapshot>} */
+export async function loadSnapshot() {
+  const [status, usage, policy, ready] = await Promise.all([get("status"), get("usage", { limit: ROWS }), get("policy"), request("readyz")]);
+  const checks = await ready.text();
+  return { status, usage, policy, notReady: ready.ok ? "" : checks.replace("not ready:", "Failed checks:").trim() };
+}

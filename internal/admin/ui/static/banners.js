@@ -1,0 +1,52 @@
+// The problems that every view reports at the top of the page.
+
+/** @import { Snapshot, Status, WatchedFile } from "./schema.js" */
+/** @import { Tone } from "./widgets.js" */
+import { h } from "./dom.js";
+import { bytes, count } from "./format.js";
+import { strong } from "./widgets.js";
+
+/** The part of the disk that must remain writable to avoid a warning. */
+const MIN_WRITABLE = 0.1;
+
+/**
+ * @param {Tone} tone
+ * @param {string} title
+ * @param {string} text
+ */
+export const banner = (tone, title, text) => h("p", { class: `banner ${tone}` }, strong(title), " ", text);
+
+/**
+ * Returns the configured files that the broker reloads when they change.
+ * @param {Status} status
+ * @returns {(WatchedFile & {kind: string})[]}
+ */
+export function watchedFiles({ credentials, policy, certificates, http_config }) {
+  const files = {
+    Credentials: credentials.file && { ...credentials, in_force_since: credentials.last_good },
+    "Quota policy": policy,
+    Certificate: certificates,
+    "HTTP config": http_config,
+  };
+  return Object.entries(files).flatMap(([kind, file]) => (file ? [{ kind, ...file }] : []));
+}
+
+/** @param {Status} status */
+function diskBanner({ data: { disk } }) {
+  if (!disk) return null;
+  const writable = disk.free_bytes - disk.reserve_bytes;
+  const text = `${bytes(disk.free_bytes)} is free. Writes are rejected below ${bytes(disk.reserve_bytes)} (log.disk.reserve).`;
+  if (writable <= 0) return banner("bad", "The disk is full.", text);
+  return writable < MIN_WRITABLE * disk.total_bytes && banner("warn", "The disk is almost full.", text);
+}
+
+/** @param {Snapshot} snapshot */
+export function banners({ status, notReady }) {
+  const inactive = status.counts.inactive_quotas ?? 0;
+  return [
+    notReady && banner("bad", "The broker is not ready.", notReady),
+    diskBanner(status),
+    ...watchedFiles(status).map((f) => f.error && banner("warn", `${f.kind} file is stale.`, `The last valid version remains active.\n${f.error}`)),
+    inactive > 0 && banner("warn", `Inactive stored quotas: ${count(inactive)}.`, "To enforce them, start the broker with --quota-model kafka."),
+  ];
+}

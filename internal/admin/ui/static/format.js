@@ -1,0 +1,77 @@
+// Formats numbers and names for display and for the shell.
+
+const UNITS = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+const NON_PRINTING = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+
+/**
+ * Formats a size with about three significant digits.
+ * @param {number} n
+ */
+export function bytes(n) {
+  let unit = 0;
+  for (; n >= 1023.5 && unit < UNITS.length - 1; unit++) n /= 1024;
+  return `${unit === 0 || n >= 100 ? Math.round(n) : Number(n.toPrecision(3))} ${UNITS[unit]}`;
+}
+
+/** @param {number} n bytes per second */
+export const rate = (n) => `${bytes(n)}/s`;
+
+/** @param {number} n */
+export const count = (n) => n.toLocaleString("en-US");
+
+/**
+ * @param {number} n
+ * @param {string} noun
+ */
+export const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? "" : "s"}`;
+
+/** @param {number} ratio */
+export const percent = (ratio) => (ratio > 0 && ratio < 0.01 ? "<1%" : `${Math.round(ratio * 100)}%`);
+
+/** @param {number} ms */
+export function duration(ms) {
+  const seconds = Math.max(0, ms / 1000);
+  if (seconds < 120) return `${Math.floor(seconds)} s`;
+  if (seconds < 2 * 3600) return `${Math.floor(seconds / 60)} min`;
+  if (seconds < 2 * 86400) return `${Math.floor(seconds / 3600)} h`;
+  return `${Math.floor(seconds / 86400)} days`;
+}
+
+/**
+ * Formats the time between two of the broker's timestamps. The browser's clock may differ.
+ * @param {string} from
+ * @param {string} to
+ */
+export const elapsed = (from, to) => duration(Date.parse(to) - Date.parse(from));
+
+/** @param {number} seconds Unix time */
+export const clock = (seconds) => new Date(seconds * 1000).toTimeString().slice(0, 8);
+
+/**
+ * Formats a limit in the unit of its quota.
+ * @param {string} quota
+ * @param {number} limit
+ */
+export function quotaValue(quota, limit) {
+  if (quota === "request") return `${limit}%`;
+  return quota === "mutation" ? `${limit}/s` : rate(limit);
+}
+
+/**
+ * Makes control characters and bidirectional overrides visible.
+ * @param {string} text
+ */
+export function printable(text) {
+  return text.replace(NON_PRINTING, (c) => `\\u${c.codePointAt(0)?.toString(16).padStart(4, "0")}`);
+}
+
+/**
+ * Quotes one shell argument. Non-printing characters use the $'...' form, because a
+ * terminal would interpret them when the command is pasted.
+ * @param {string} text
+ */
+export function shellQuote(text) {
+  if (/^\w[\w.,:=@/-]*$/.test(text)) return text;
+  const quoted = `'${text.replaceAll("'", "'\\''")}'`;
+  return quoted.replace(NON_PRINTING, (c) => `'$'${encodeURIComponent(c).replaceAll("%", "\\x")}''`);
+}

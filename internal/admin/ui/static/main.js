@@ -1,0 +1,106 @@
+// Routing and the refresh loop. The URL fragment names the view and, optionally, the client
+// whose details are open: #/clients?user=alice&client_id=billing
+
+/** @import { Snapshot } from "./schema.js" */
+import { loadSnapshot } from "./api.js";
+import { banner, banners } from "./banners.js";
+import { byId, render } from "./dom.js";
+import { clock } from "./format.js";
+import { advance } from "./history.js";
+import { showBroker } from "./views/broker.js";
+import { recordUsage, showClients } from "./views/clients.js";
+import { showDetail } from "./views/detail.js";
+import { showGroups } from "./views/groups.js";
+import { recordPolicy, showPools } from "./views/pools.js";
+import { showTopics } from "./views/topics.js";
+import { badge } from "./widgets.js";
+
+const REFRESH_MS = 2000;
+
+/** @type {Record<string, (snapshot: Snapshot) => void | Promise<void>>} */
+const views = { clients: showClients, pools: showPools, topics: showTopics, groups: showGroups, broker: showBroker };
+const dialog = /** @type {HTMLDialogElement} */ (byId("detail"));
+
+let lastUpdate = "never";
+/** @type {(value?: unknown) => void} Ends the wait before the next refresh. */
+let wake = () => {};
+
+function route() {
+  const [path, query] = location.hash.slice("#/".length).split("?");
+  const parameters = new URLSearchParams(query);
+  const user = parameters.get("user");
+  return {
+    view: Object.hasOwn(views, path) ? path : "clients",
+    client: user === null ? null : { user, client_id: parameters.get("client_id") ?? "" },
+  };
+}
+
+function navigate() {
+  const { view, client } = route();
+  for (const id of Object.keys(views)) {
+    byId(id).hidden = id !== view;
+    document.querySelector(`nav [href="#/${id}"]`)?.setAttribute("aria-current", id === view ? "page" : "false");
+  }
+  if (!client) dialog.close();
+  wake();
+}
+
+async function refresh() {
+  advance();
+  const snapshot = await loadSnapshot();
+  recordUsage(snapshot.usage);
+  recordPolicy(snapshot.policy);
+
+  const { hash } = location;
+  const { view, client } = route();
+  await views[view](snapshot);
+  if (client) await showDetail(snapshot, client);
+  if (client && !dialog.open && hash === location.hash) dialog.showModal();
+
+  lastUpdate = clock(Date.now() / 1000);
+  document.body.classList.remove("offline");
+  render("address", snapshot.status.listeners[0]?.advertised);
+  render("connection", badge("Live", "good"));
+  render("banners", ...banners(snapshot));
+  render("detail-banners");
+}
+
+/** @param {Error} error */
+function showFailure(error) {
+  document.body.classList.add("offline");
+  render("connection", badge("Offline", "bad"));
+  for (const id of ["banners", "detail-banners"]) {
+    render(id, banner("bad", "Cannot load data from the broker.", `${error.message}. Retrying; last update: ${lastUpdate}.`));
+  }
+}
+
+/** @param {KeyboardEvent} event */
+function focusSearch(event) {
+  const search = byId(route().view).querySelector("input");
+  if (event.key !== "/" || !search || event.target === search) return;
+  event.preventDefault();
+  search.focus();
+}
+
+/** @param {MouseEvent} event */
+function followRowLink({ target }) {
+  if (!(target instanceof Element) || target.closest("a") || getSelection()?.toString()) return;
+  target.closest("tr")?.querySelector("a")?.click();
+}
+
+addEventListener("hashchange", navigate);
+addEventListener("keydown", focusSearch);
+addEventListener("click", followRowLink);
+addEventListener("input", () => wake());
+matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => wake());
+byId("detail-close").addEventListener("click", () => dialog.close());
+dialog.addEventListener("close", () => location.assign(`#/${route().view}`));
+navigate();
+
+// Refreshes never overlap, so a slow response cannot replace a newer one.
+for (;;) {
+  const woken = new Promise((resolve) => (wake = resolve));
+  await refresh().catch(showFailure);
+  setTimeout(wake, REFRESH_MS);
+  await woken;
+}

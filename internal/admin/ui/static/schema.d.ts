@@ -1,0 +1,150 @@
+// The parts of the HTTP API's responses that the UI reads. See docs/http-api.md.
+
+export type Direction = "produce" | "fetch";
+export type Mode = "enforce" | "observe";
+export type Source = "override" | "base" | "policy";
+
+export interface Entity {
+  user?: string;
+  client_id?: string;
+  user_default?: boolean;
+  client_default?: boolean;
+}
+
+export interface Limit {
+  quota: Direction;
+  scope: "quota" | "pool" | "broker" | "topic";
+  name?: string;
+  limit: number;
+  total?: number;
+  utilisation: number;
+  mode: Mode;
+  source: Source;
+  level?: string;
+  entity?: Entity;
+  shared_by: string;
+}
+
+export interface Traffic {
+  rate: number;
+  observed_excess_rate: number;
+  throttled_share: number;
+}
+
+export type ClientName = { user: string; client_id: string };
+
+export interface Client extends ClientName, Record<Direction, Traffic & { limit: Limit | null }> {
+  pool?: string;
+  exempt?: boolean;
+  connections: number;
+  throttled_share: number;
+  throttled_requests: number;
+  last_throttled_at?: string;
+  last_throttled_by?: Direction | "request" | "mutation";
+}
+
+export interface Usage {
+  as_of: string;
+  window_seconds: number;
+  summary: Record<"clients" | "matched" | "throttled_clients" | "connections" | `${Direction}_rate`, number>;
+  clients: Client[];
+}
+
+export type Shared = Record<Direction, Traffic & { limit: number | null }>;
+export type Rule = Shared & { name: string; mode: Mode };
+export type Pool = Rule & { users: string[]; client_ids: string[]; connections: number; max_connections?: number };
+export type Tenant = Shared & { pool?: string; user?: string; weight: number };
+
+export interface Policy {
+  broker: (Shared & { mode: Mode }) | null;
+  pools: Pool[];
+  topics: Rule[];
+  tenants: Tenant[];
+}
+
+export interface ResolvedQuota {
+  quota: string;
+  limit: number | null;
+  level: string;
+  source?: Source;
+  shared_by?: string;
+  enforced: boolean;
+  hidden: { limit: number; level: string; source: Source }[];
+}
+
+export interface Resolution {
+  quotas: ResolvedQuota[];
+  shared?: Limit[];
+}
+
+export interface Connection {
+  listener: string;
+  peer: string;
+  software_name: string;
+  software_version: string;
+  since: string;
+  bytes_in: number;
+  bytes_out: number;
+  muted_until?: string;
+}
+
+export interface Topic {
+  name: string;
+  partitions: number;
+  size_bytes: number;
+  cleanup_policy: string;
+  retention_ms: number;
+  received_bytes?: number;
+  sent_bytes?: number;
+}
+
+export interface Group {
+  name: string;
+  type: string;
+  state: string;
+  members: number;
+  lag: number;
+  topics: { topic: string; lag: number }[];
+}
+
+export interface WatchedFile {
+  file?: string;
+  in_force_since: string | null;
+  not_after?: string;
+  error: string;
+}
+
+export interface Status {
+  version: string;
+  started: string;
+  cluster_id: string;
+  node_id: number;
+  quota_model: string;
+  listeners: Record<"name" | "protocol" | "address" | "advertised", string>[];
+  data: { dir: string; size_bytes: number; disk?: Record<"total_bytes" | "free_bytes" | "reserve_bytes", number> };
+  credentials: { file: string; last_good: string | null; error: string };
+  policy?: WatchedFile;
+  certificates?: WatchedFile;
+  http_config?: WatchedFile;
+  counts: { topics: number; partitions: number; quotas: number; inactive_quotas?: number };
+}
+
+/** The response of each endpoint under /v1/. */
+export interface Responses {
+  connections: { matched: number; connections: Connection[] };
+  groups: { matched: number; groups: Group[] };
+  policy: Policy;
+  "quotas/resolve": Resolution;
+  status: Status;
+  topics: { as_of: string; matched: number; topics: Topic[] };
+  usage: Usage;
+}
+
+/** The data that every refresh loads, whichever view is open. */
+export interface Snapshot {
+  status: Status;
+  usage: Usage;
+  policy: Policy;
+  /** The failed readiness checks; empty if the broker is ready. */
+  notReady: string;
+}

@@ -1,0 +1,86 @@
+// One client: its charts, every limit that applies to it, and its connections.
+
+/** @import { Client, ClientName, Connection, Resolution, Snapshot } from "../schema.js" */
+import { advise, limitName, mainQuota } from "../advice.js";
+import { DIRECTIONS, get, ROWS } from "../api.js";
+import { Chart } from "../chart.js";
+import { h, render } from "../dom.js";
+import { bytes, elapsed, plural, printable, quotaValue } from "../format.js";
+import { clientSamples, recordClient } from "../history.js";
+import { badge, card, dim, empty, name, rowCount, small, table, throttleBadge } from "../widgets.js";
+
+const SOURCES = { override: "Kafka API", base: "credentials file", policy: "policy file" };
+const charts = { produce: new Chart("detail-produce"), fetch: new Chart("detail-fetch") };
+
+/**
+ * @param {Snapshot} snapshot
+ * @param {ClientName} id
+ */
+export async function showDetail(snapshot, id) {
+  const [usage, resolution, { connections, matched }] = await Promise.all([
+    get("usage", id),
+    get("quotas/resolve", id),
+    get("connections", { ...id, limit: ROWS }),
+  ]);
+  const client = usage.clients.at(0);
+  if (client) {
+    recordClient(client);
+    render("detail-advice", ...(await adviceList(client, snapshot)));
+  } else {
+    render("detail-advice", empty("No recent usage", "The limits below apply when this client connects."));
+  }
+  render("detail-title", name(id.client_id), small("User ", name(id.user), client?.pool && ` in pool ${printable(client.pool)}`));
+  render(
+    "detail-tables",
+    card("Limits", limitTable(resolution)),
+    card(`Connections (${rowCount(connections.length, matched)})`, matched > 0 && connectionTable(connections, usage.as_of)),
+  );
+  for (const direction of DIRECTIONS) {
+    const values = clientSamples(id, direction, "rate");
+    charts[direction].draw([{ label: "Rate", values }], values, { label: "Limit", values: clientSamples(id, direction, "limit") });
+  }
+}
+
+/**
+ * @param {Client} client
+ * @param {Snapshot} snapshot
+ */
+async function adviceList(client, { status, usage }) {
+  const last = client.last_throttled_at;
+  const summary = last ? `${plural(client.throttled_requests, "throttled request")}, the last ${elapsed(last, usage.as_of)} ago` : "Never throttled";
+  const quotas = new Set([mainQuota(client), ...DIRECTIONS.filter((direction) => client[direction].rate > 0)]);
+  const advice = await Promise.all([...quotas].map((quota) => advise(client, quota, status)));
+  return [[h("header", {}, summary, throttleBadge(client))], ...advice].map((content) => h("div", { class: "advice" }, ...content));
+}
+
+/** @param {Resolution} resolution */
+function limitTable({ quotas, shared = [] }) {
+  const rows = quotas.flatMap((q) => [
+    ...(q.limit === null ? [] : [{ ...q, limit: q.limit, origin: `${q.level} quota`, state: q.enforced ? "enforced" : "not enforced" }]),
+    ...q.hidden.map((hidden) => ({ ...hidden, quota: q.quota, shared_by: "", origin: `${hidden.level} quota`, state: "overridden" })),
+    ...shared.filter((s) => s.quota === q.quota).map((s) => ({ ...s, origin: limitName(s), state: s.mode === "observe" ? "observed" : "enforced" })),
+  ]);
+  if (rows.length === 0) return empty("No limits", "No quota, pool, topic rule or broker total applies.");
+  return table(rows, [
+    { title: "Quota", cell: (r) => r.quota },
+    { title: "Limit", number: true, cell: (r) => quotaValue(r.quota, r.limit) },
+    { title: "Set by", cell: (r) => [r.origin, small(r.source && SOURCES[r.source])] },
+    { title: "Shared by", cell: (r) => h("p", {}, printable(r.shared_by ?? "")) },
+    { title: "State", cell: (r) => badge(r.state, r.state === "enforced" ? "good" : "") },
+  ]);
+}
+
+/**
+ * @param {Connection[]} connections
+ * @param {string} now
+ */
+function connectionTable(connections, now) {
+  return table(connections, [
+    { title: "Peer", cell: (c) => [c.peer, small(c.listener)] },
+    { title: "Software", cell: (c) => (c.software_name ? name(`${c.software_name} ${c.software_version}`) : dim("unknown")) },
+    { title: "Age", number: true, cell: (c) => elapsed(c.since, now) },
+    { title: "In", number: true, cell: (c) => bytes(c.bytes_in) },
+    { title: "Out", number: true, cell: (c) => bytes(c.bytes_out) },
+    { title: "State", cell: (c) => (c.muted_until ? badge("muted", "warn") : badge("open")) },
+  ]);
+}

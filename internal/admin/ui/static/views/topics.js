@@ -1,0 +1,61 @@
+// Topics, largest first.
+
+/** @import { Responses, Topic } from "../schema.js" */
+/** @import { Column } from "../widgets.js" */
+import { get, ROWS } from "../api.js";
+import { render, valueOf } from "../dom.js";
+import { bytes, count, duration, rate } from "../format.js";
+import { add, record, samples } from "../history.js";
+import { badge, dim, empty, name, rowCount, sparkline, strong, table } from "../widgets.js";
+
+const COUNTERS = /** @type {const} */ (["received_bytes", "sent_bytes"]);
+const RATE_WINDOW_MS = 11_000;
+
+/** @type {Responses["topics"][]} The responses within the rate window, oldest first. */
+let recent = [];
+
+/** @type {Column<Topic>[]} */
+const columns = [
+  { title: "Topic", cell: (t) => strong(name(t.name)) },
+  { title: "Trend", cell: (t) => sparkline(add(samples(["received_bytes", t.name]), samples(["sent_bytes", t.name]))) },
+  { title: "Produce", number: true, cell: (t) => latestRate(["received_bytes", t.name]) },
+  { title: "Fetch", number: true, cell: (t) => latestRate(["sent_bytes", t.name]) },
+  { title: "Size", number: true, cell: (t) => bytes(t.size_bytes) },
+  { title: "Partitions", number: true, cell: (t) => count(t.partitions) },
+  { title: "Retention", number: true, cell: (t) => (t.retention_ms < 0 ? dim("unlimited") : duration(t.retention_ms)) },
+  { title: "Cleanup", number: true, cell: (t) => badge(t.cleanup_policy) },
+];
+
+/** @param {string[]} key */
+function latestRate(key) {
+  const value = samples(key).at(-1);
+  return value ? rate(value) : dim("-");
+}
+
+/**
+ * Derives rates from the byte counters.
+ * @param {Responses["topics"]} response
+ */
+function recordRates(response) {
+  const now = Date.parse(response.as_of);
+  recent = [...recent.filter((r) => now - Date.parse(r.as_of) <= RATE_WINDOW_MS), response];
+  const seconds = (now - Date.parse(recent[0].as_of)) / 1000;
+  if (seconds < 1) return;
+  for (const topic of response.topics) {
+    const earlier = recent[0].topics.find((t) => t.name === topic.name);
+    for (const counter of COUNTERS) {
+      const [from, to] = [earlier?.[counter], topic[counter]];
+      if (from !== undefined && to !== undefined && from <= to) record([counter, topic.name], (to - from) / seconds);
+    }
+  }
+}
+
+export async function showTopics() {
+  const search = valueOf("topic-search");
+  const response = await get("topics", { search, limit: ROWS });
+  recordRates(response);
+  const { topics, matched } = response;
+  const placeholder = search ? empty("No topic matches", "Try fewer words.") : empty("No topics yet", 'Create one with "kaasd topic create".');
+  render("topic-count", rowCount(topics.length, matched));
+  render("topic-table", matched > 0 ? table(topics, columns, (t) => t.name) : placeholder);
+}

@@ -1,0 +1,133 @@
+// The components that views share.
+
+/** @import { Child } from "./dom.js" */
+/** @import { Samples } from "./history.js" */
+/** @import { Direction, Traffic } from "./schema.js" */
+import { h } from "./dom.js";
+import { count, percent, printable, rate } from "./format.js";
+import { span, times } from "./history.js";
+
+/** @typedef {"good" | "info" | "warn" | "bad" | ""} Tone */
+/**
+ * @template Row
+ * @typedef {{title: string, cell: (row: Row) => Child | Child[], number?: boolean}} Column
+ */
+
+const NEAR_LIMIT = 0.9;
+
+/** @param {...Child} content */
+export const dim = (...content) => h("span", { class: "dim" }, ...content);
+
+/** @param {...Child} content */
+export const small = (...content) => h("small", {}, ...content);
+
+/** @param {...Child} content */
+export const strong = (...content) => h("strong", {}, ...content);
+
+/**
+ * @param {Child} text
+ * @param {Tone} tone
+ */
+export const badge = (text, tone = "") => h("span", { class: `badge ${tone}` }, text);
+
+/**
+ * Shows a name that a client chose. It may be empty, very long or not printable.
+ * @param {string} text
+ */
+export const name = (text) => (text ? h("bdi", { class: "name", title: printable(text) }, printable(text)) : dim("(empty)"));
+
+/**
+ * @param {number} shown
+ * @param {number} matched
+ */
+export const rowCount = (shown, matched) => (shown < matched ? `${count(shown)} of ${count(matched)}` : count(matched));
+
+/**
+ * @param {string} title
+ * @param {Child} content
+ */
+export const card = (title, content) => h("section", { class: "card" }, h("header", {}, h("h2", {}, title)), content);
+
+/**
+ * @param {string} title
+ * @param {string} hint
+ * @param {Child} [action]
+ */
+export const empty = (title, hint, action) => h("div", { class: "empty" }, strong(title), h("p", { class: "dim" }, hint), action);
+
+/**
+ * @param {string} label
+ * @param {string} value
+ * @param {string} note
+ * @param {Tone} tone
+ */
+export function stat(label, value, note, tone = "") {
+  return h("div", { class: tone }, h("dt", {}, label), h("dd", {}, strong(value), small(note)));
+}
+
+/** @param {string} text a shell command */
+export function command(text) {
+  const button = h("button", { type: "button", "aria-label": "Copy command" }, "Copy");
+  const code = h("code", {}, text);
+  button.addEventListener("click", () => {
+    getSelection()?.selectAllChildren(code);
+    // navigator.clipboard does not exist on plain HTTP, except on localhost.
+    if (document.execCommand("copy")) button.textContent = "Copied";
+  });
+  return h("div", { class: "command", "data-key": "command" }, code, button);
+}
+
+/**
+ * @template Row
+ * @param {Row[]} rows
+ * @param {Column<Row>[]} columns
+ * @param {(row: Row) => string} [key] identifies a row when the order changes
+ */
+export function table(rows, columns, key) {
+  const head = columns.map((c) => h("th", { scope: "col", class: c.number ? "number" : "" }, c.title));
+  const body = rows.map((row) => {
+    const cells = columns.map((c) => h("td", { "data-label": c.title, class: c.number ? "number" : "" }, ...[c.cell(row)].flat()));
+    return h("tr", key ? { "data-key": key(row) } : {}, ...cells);
+  });
+  return h("div", { class: "scroll" }, h("table", {}, h("thead", {}, h("tr", {}, ...head)), h("tbody", {}, ...body)));
+}
+
+/**
+ * Shows a byte rate, and a bar if it has a limit.
+ * @param {number} value
+ * @param {number | null | undefined} limit
+ */
+export function usageBar(value, limit) {
+  if (!limit) return h("div", { class: "usage" }, value > 0 ? rate(value) : dim("-"), " ", value > 0 && dim("no limit"));
+  const use = value / limit;
+  const attributes = { class: use >= NEAR_LIMIT ? "bar warn" : "bar", role: "img", "aria-label": `${percent(use)} of the limit` };
+  const bar = h("svg", attributes, h("rect", { width: `${Math.min(100, use * 100)}%`, height: "100%", rx: 2.5 }));
+  return h("div", { class: "usage" }, rate(value), " ", dim(`of ${rate(limit)}`), bar);
+}
+
+/**
+ * Shows the share of time throttled, or else the excess over a limit in observe mode.
+ * @param {Record<Direction, Traffic> & {throttled_share?: number}} usage
+ */
+export function throttleBadge({ produce, fetch, throttled_share }) {
+  const share = throttled_share ?? Math.max(produce.throttled_share, fetch.throttled_share);
+  if (share > 0) return badge(`Throttled ${percent(share)}`, "warn");
+  const excess = produce.observed_excess_rate + fetch.observed_excess_rate;
+  if (excess > 0) return badge(`Observed ${rate(excess)} over`, "info");
+  return produce.rate + fetch.rate > 0 ? badge("OK", "good") : badge("Idle");
+}
+
+/** @param {Samples} values */
+export function sparkline(values) {
+  const [width, height] = [120, 26];
+  const [start, end] = span();
+  const max = Math.max(1, ...values.map(Number));
+  const points = values.flatMap((value, i) => {
+    if (value === null) return [];
+    return [[((times[i] - start) / (end - start)) * width, (1 - value / max) * height].map((n) => n.toFixed(1))];
+  });
+  if (points.length === 0) return null;
+  const area = [[points[0][0], height], ...points, [points[points.length - 1][0], height]];
+  const shapes = [h("polygon", { points: area.join(" ") }), h("polyline", { points: points.join(" ") })];
+  return h("svg", { class: "sparkline", viewBox: `0 0 ${width} ${height}`, "aria-hidden": "true" }, ...shapes);
+}

@@ -1,0 +1,52 @@
+package admin
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"kaasd/internal/admin/ui"
+	"kaasd/internal/quota"
+)
+
+func TestUIRoutes(t *testing.T) {
+	tests := []struct {
+		method, target string
+		code           int
+		header, want   string
+	}{
+		{"GET", "/ui", 302, "Location", "./ui/"},
+		{"GET", "/ui/", 200, "Content-Security-Policy", ui.ContentSecurityPolicy},
+		{"GET", "/ui/views/clients.js", 200, "Content-Type", "text/javascript; charset=utf-8"},
+		{"GET", "/ui/uplot/LICENSE", 200, "Content-Type", "text/plain; charset=utf-8"},
+		{"GET", "/ui/views", 404, "X-Frame-Options", "DENY"},
+		{"GET", "/ui/../table.html", 404, "X-Frame-Options", "DENY"},
+		{"POST", "/ui/", 405, "Allow", "GET, HEAD"},
+	}
+	for _, tt := range tests {
+		r := doRequest(t, Options{}, fakeDeps(), tt.method, tt.target)
+		if got := r.Header.Get(tt.header); r.StatusCode != tt.code || got != tt.want {
+			t.Errorf("%s %s: got %d with %s %q, want %d with %q", tt.method, tt.target, r.StatusCode, tt.header, got, tt.code, tt.want)
+		}
+	}
+}
+
+func TestUITableEscapesText(t *testing.T) {
+	client := quota.ClientUsage{User: "alice\u202e", ClientID: `"><b>`}
+	client.Produce.Rate, client.Produce.Limit = 512, &quota.AppliedLimit{Limit: 900, Scope: "pool", Mode: "observe"}
+	d := fakeDeps()
+	d.Usage = func(time.Time, quota.UsageFilter) quota.Usage {
+		return quota.Usage{Clients: []quota.ClientUsage{client}}
+	}
+	d.Checks = func() []Check { return []Check{{Name: "credentials", Advisory: true, Detail: "<i>"}} }
+
+	page := body(t, doRequest(t, Options{}, d, "GET", "/ui/table"))
+	for _, want := range []string{
+		">&#34;&gt;&lt;b&gt;<", `>alice\u202e<`, "client_id=%22%3e%3cb%3e", "</html>",
+		"512 B/s of 900 B/s (pool, observe)", "The credentials check failed. &lt;i&gt;",
+	} {
+		if !strings.Contains(page, want) {
+			t.Errorf("the page lacks %q:\n%s", want, page)
+		}
+	}
+}
