@@ -1,0 +1,174 @@
+// The steps of ui_test.go.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { closeDetail, eventually, openView, screenshot, shows } from "./page.mjs";
+
+const ROWS = "#client-table tbody tr";
+
+/** Waits until a chart contains a pixel of the color in a CSS property. */
+function isDrawn(page, chart, property) {
+  const hasColor = (canvas, property) => {
+    const color = getComputedStyle(canvas).getPropertyValue(property).match(/\w\w/g).map((hex) => parseInt(hex, 16));
+    const { data } = canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height);
+    return data.some((_, i) => i % 4 === 0 && color.every((channel, j) => Math.abs(data[i + j] - channel) < 4));
+  };
+  return eventually(async () => assert.ok(await page.$eval(`${chart} canvas`, hasColor, property), `${chart} lacks ${property}`));
+}
+
+const background = (page) => page.$eval("body", (body) => getComputedStyle(body).backgroundColor);
+
+export async function empty(page) {
+  const texts = { Pools: /No shared limits/, Topics: /No topics yet/, Groups: /No groups yet/, Clients: /No client is throttled .* No clients yet/ };
+  for (const [view, text] of Object.entries(texts)) {
+    await openView(page, view);
+    await shows(page, ".view", text);
+  }
+}
+
+export async function light(page) {
+  await shows(page, "#throttled article", /^billing alice Throttled \d+% The user quota limits produce to 16 KiB\/s.* --user alice produce=32KiB /);
+  await shows(page, "#throttled article", /^batch-1 .* pool batch limits produce to 32 KiB\/s.*policy.yaml, raise "produce" of pool batch/);
+  await shows(page, `${ROWS}:has(.sparkline):has(.bar.warn)`, /^billing alice Throttled .* of 16 KiB\/s - user quota/);
+  await isDrawn(page, "#client-chart", "--series-1");
+  assert.equal(await background(page), "rgb(245, 246, 250)");
+}
+
+export async function dark(page) {
+  await page.emulateMedia({ colorScheme: "dark" });
+  await isDrawn(page, "#client-chart", "--series-0");
+  assert.equal(await background(page), "rgb(13, 16, 24)");
+}
+
+export async function detail(page) {
+  await page.click(`${ROWS}:has-text("billing") .sparkline`);
+  await shows(page, "dialog tr", /^produce 16 KiB\/s user quota credentials file all clients of alice enforced/);
+  await shows(page, "dialog tr", /^produce 8 KiB\/s user quota policy file overridden/);
+  await shows(page, "dialog tr", /^127.0.0.1:\d+ SASL_SSL kgo .* muted/);
+  await isDrawn(page, "#detail-produce", "--warn");
+  await screenshot(page, "detail-open");
+  await closeDetail(page);
+}
+
+export async function pools(page) {
+  await openView(page, "Pools");
+  await shows(page, "#pools tr", /^batch Client IDs: batch-\* Connections: \d+ of 50 Throttled .* of 32 KiB\/s .* enforce/);
+  await shows(page, "#pools tr", /^logs.\* Observed .* over .* observe/);
+  await shows(page, "#pool-produce", /batch .* user alice .* Broker total 512 KiB\/s/);
+  await isDrawn(page, "#pool-produce", "--series-1");
+}
+
+export async function topics(page) {
+  await openView(page, "Topics");
+  await shows(page, "#topics tr", /^logs.app [\d.]+ KiB\/s - [\d.]+ .iB 1 7 days delete$/);
+  await page.fill("#topic-search", "logs");
+  await shows(page, "#topic-count", /^1$/);
+}
+
+export async function groups(page) {
+  await openView(page, "Groups");
+  await shows(page, "#groups tr", /^shipping classic Stable invoices: 4 1 4$/);
+}
+
+export async function narrow(page) {
+  const wide = page.viewportSize();
+  const fits = async (name) => {
+    const overflowing = (elements) => elements.filter((e) => e.scrollWidth > e.clientWidth).map((e) => e.innerText);
+    await eventually(async () => assert.deepEqual(await page.$$eval("html, dialog, .card, .scroll", overflowing), []));
+    await screenshot(page, `narrow-${name}`);
+  };
+  await page.setViewportSize({ width: 360, height: 1600 });
+  for (const view of ["Pools", "Topics", "Groups", "Broker", "Clients"]) {
+    await openView(page, view);
+    await shows(page, ".view td", /./);
+    await fits(view);
+  }
+  await page.click("#throttled a");
+  await shows(page, "dialog", /Limits/);
+  await fits("detail");
+  await closeDetail(page);
+  await page.setViewportSize(wide);
+}
+
+export async function keyboardOnly(page) {
+  const press = async (...keys) => {
+    for (const key of keys) await page.keyboard.press(key);
+  };
+  await page.reload();
+  await shows(page, "#connection", /Live/);
+  await press("Tab", "Tab", "Enter");
+  await shows(page, ".view", /Fair shares/);
+  await press("Shift+Tab", "Enter");
+  await shows(page, ".view", /Throttled now/);
+  await press("/", ..."bill");
+  await shows(page, "#client-count", /^1$/);
+  await press("Tab", "Tab");
+  for (let i = 0; i < 2; i++) await page.waitForResponse(/search=bill/); // focus must survive a refresh
+  await press("Enter");
+  await shows(page, "dialog", /^billing User alice/);
+  await press("Tab", "Enter");
+  await closeDetail(page);
+  await shows(page, "a:focus-visible", /Why/);
+  await press("/", "ControlOrMeta+A", "ControlOrMeta+V");
+  assert.match(await page.inputValue("#client-search"), /^kaasd quota set --user alice produce=32KiB /);
+  await shows(page, "#client-table", /No client matches/);
+}
+
+/** The command must set the quota of exactly the client with the unusual name. */
+export async function markupStaysText(page) {
+  await page.fill("#client-search", "<img");
+  await shows(page, "#client-count", /^1$/);
+  await page.click(`${ROWS} a`);
+  await shows(page, "#detail-title", /^<img src=x onerror=alert\(1\)> it's "\$\(false\)" #\?&\\u000a\\u202e User/);
+  assert.equal(await page.locator("main img, dialog img").count(), 0);
+
+  await shows(page, "dialog", /No produce limit applies/);
+  const command = await page.textContent("dialog code");
+  execFileSync("bash", ["-c", `kaasd() { "$BINARY" "$@"; }; ${command}`]);
+  await shows(page, "dialog tr", /^produce 1 MiB\/s .* Kafka API/);
+  await closeDetail(page);
+}
+
+export async function withoutJavaScript(_, open) {
+  const page = await open({ javaScriptEnabled: false });
+  await shows(page, "tr", /^billing alice .* of 16(\.0+)? KiB\/s \(quota, enforce\)/);
+  await shows(page, ".banner", /credentials check failed/);
+  await page.waitForEvent("load"); // the page reloads itself
+  await screenshot(page, "plain-table");
+  await page.close();
+}
+
+export async function staleFiles(page) {
+  await openView(page, "Broker");
+  await shows(page, ".banner", /Credentials file is stale/);
+  await shows(page, ".banner", /Quota policy file is stale.*poools/);
+  await shows(page, "#broker tr", /^Quota policy .*policy.yaml stale/);
+}
+
+export async function manyClients(page) {
+  await page.fill("#client-search", "device");
+  await shows(page, "#client-count", /^100 of 10,000$/);
+  assert.equal(await page.locator(ROWS).count(), 100);
+  await page.fill("#client-search", "device-753");
+  await page.selectOption("#client-sort", "user");
+  await shows(page, "#client-table tbody", /^device-7530 .* device-7531 .* device-7539 /);
+}
+
+export async function brokerGone(page) {
+  await shows(page, "#connection", /Offline/);
+  await shows(page, ".banner", /Cannot load data from the broker.* last update: \d\d:/);
+  await shows(page, ROWS, /^device-7531/);
+}
+
+export async function brokerBackWithFullDisk(page) {
+  await shows(page, "#connection", /Live/);
+  await shows(page, "#banners", /^The disk is full.*\(log.disk.reserve\).$/);
+}
+
+/** A test cannot fill the disk, so this step edits the broker's response. */
+export async function fillingDisk(page) {
+  const json = await (await page.waitForResponse(/v1\/status/)).json();
+  json.data.disk = { total_bytes: 100 << 20, free_bytes: 12 << 20, reserve_bytes: 4 << 20 };
+  await page.route(/v1\/status/, (route) => route.fulfill({ json }));
+  await shows(page, "#banners", /^The disk is almost full. 12 MiB is free/);
+}

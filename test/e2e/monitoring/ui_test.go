@@ -1,0 +1,61 @@
+//go:build e2e
+
+package monitoring
+
+import (
+	"crypto/x509/pkix"
+	"fmt"
+	"testing"
+
+	"golang.org/x/crypto/bcrypt"
+
+	"kaasd/internal/certificate/certificatetest"
+	"kaasd/test/harness"
+)
+
+const markupClientID = `<img src=x onerror=alert(1)> it's "$(false)" #?&` + "\n\u202e"
+
+func TestUIOfLoadedBroker(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	b := startLoadedBroker(t, dir)
+	browser := openBrowser(t, b, "ui.mjs", "http://"+b.HTTP+"/ui")
+	browser.check(t, "light", "dark", "detail", "pools", "topics", "groups", "narrow", "keyboardOnly")
+
+	writeFile(t, dir, "credentials.json", "{")
+	writeFile(t, dir, "policy.yaml", "version: 1\npoools: []\n")
+	browser.check(t, "staleFiles", "withoutJavaScript")
+}
+
+// TestUIFromStartToOutage runs over TLS with basic authentication.
+func TestUIFromStartToOutage(t *testing.T) {
+	t.Parallel()
+	b := harness.RunBroker(t, "--quota-model", "kafka", "--http-config-file", writeWebConfig(t))
+	browser := openBrowser(t, b, "ui.mjs", "https://operator:test-secret@"+b.HTTP+"/ui/")
+	browser.check(t, "empty")
+
+	client := newClient(t, b.Address, markupClientID)
+	keepProducing(t, client, "orders")
+	browser.check(t, "markupStaysText")
+	client.Close()
+
+	produceAsManyClients(t, b.Address, 10_000)
+	browser.check(t, "manyClients")
+
+	b.Kill()
+	browser.check(t, "brokerGone")
+
+	b.Flags = append(b.Flags, "--log-disk-reserve", "1000TiB")
+	must(t, b.Start())
+	browser.check(t, "brokerBackWithFullDisk", "fillingDisk")
+}
+
+func writeWebConfig(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	cert, key := certificatetest.NewAuthority(t, "test CA").Issue(t, pkix.Name{CommonName: "broker"}, nil).Write(t, dir)
+	hash, err := bcrypt.GenerateFromPassword([]byte("test-secret"), bcrypt.MinCost)
+	must(t, err)
+	const config = "tls_server_config: {cert_file: %q, key_file: %q}\nbasic_auth_users: {operator: %q}\n"
+	return writeFile(t, dir, "web.yaml", fmt.Sprintf(config, cert, key, hash))
+}
