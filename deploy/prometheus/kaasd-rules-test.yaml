@@ -79,7 +79,13 @@ tests:
         values: 1x5 0x30
       - series: kaasd_authentications_total{job="kaasd",instance="b",listener="SASL",mechanism="PLAIN",result="failure"}
         values: 0+120x30
-      - series: kaasd_quota_entity_series{job="kaasd",instance="b",state="folded"}
+      - series: kaasd_quota_policy_last_reload_successful{job="kaasd",instance="b"}
+        values: 1x5 0x30
+      - series: kaasd_quota_folded_entities_at_limit{job="kaasd",instance="b"}
+        values: 3x60
+      - series: kaasd_quota_folded_entities_at_limit{job="kaasd",instance="c"}
+        values: 0x60
+      - series: kaasd_quota_entity_series{job="kaasd",instance="c",state="folded"}
         values: 3x60
     alert_rule_test:
       - {eval_time: 8m, alertname: KaasdDown, exp_alerts: []}
@@ -126,11 +132,19 @@ tests:
       - eval_time: 35m
         alertname: KaasdQuotaSeriesFolded
         exp_alerts:
-          - exp_labels: {severity: warning, job: kaasd, instance: b, state: folded}
+          - exp_labels: {severity: warning, job: kaasd, instance: b}
             exp_annotations:
-              summary: kaasd on b has more quota entities than series
-              description: The least active entities are summed under _other. Raise metrics.max.entities to export all of them.
+              summary: kaasd on b has throttled or nearly throttled entities without series
+              description: They are summed under _other, so alerts cannot name them. Raise metrics.max.entities.
               runbook: docs/alerts.md#kaasdquotaseriesfolded
+      - eval_time: 10m
+        alertname: KaasdQuotaPolicyReloadFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kaasd, instance: b}
+            exp_annotations:
+              summary: kaasd on b cannot reload its quota policy file
+              description: The last valid policy remains active. See /v1/status or the log for the error.
+              runbook: docs/alerts.md#kaasdquotapolicyreloadfailing
   - name: expiring certificates and failed reloads
     interval: 1m
     input_series:

@@ -43,6 +43,14 @@ groups:
           summary: kaasd on {{ $labels.instance }} cannot reload its credentials file
           description: The last valid file remains active. See /v1/status or the log for the error.
           runbook: docs/alerts.md#kaasdcredentialsreloadfailing
+      - alert: KaasdQuotaPolicyReloadFailing
+        expr: kaasd_quota_policy_last_reload_successful == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} cannot reload its quota policy file
+          description: The last valid policy remains active. See /v1/status or the log for the error.
+          runbook: docs/alerts.md#kaasdquotapolicyreloadfailing
       - alert: KaasdCertificatesReloadFailing
         expr: kaasd_tls_last_reload_successful == 0
         for: 2m
@@ -131,12 +139,12 @@ groups:
           description: The last stable offset of a partition is not advancing. Find the transaction with kafka-transactions.sh.
           runbook: docs/alerts.md#kaasdlaststableoffsetstalled
       - alert: KaasdQuotaSeriesFolded
-        expr: kaasd_quota_entity_series{state="folded"} > 0
+        expr: kaasd_quota_folded_entities_at_limit > 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: kaasd on {{ $labels.instance }} has more quota entities than series
-          description: The least active entities are summed under _other. Raise metrics.max.entities to export all of them.
+          summary: kaasd on {{ $labels.instance }} has throttled or nearly throttled entities without series
+          description: They are summed under _other, so alerts cannot name them. Raise metrics.max.entities.
           runbook: docs/alerts.md#kaasdquotaseriesfolded
       - alert: KaasdClientThrottled
         expr: sum by (instance, quota, user, client_id) (rate(kaasd_quota_entity_throttle_seconds_total[5m])) > 0.5
