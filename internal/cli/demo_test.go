@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"net/http"
 	"os"
 	"regexp"
 	"testing"
@@ -26,6 +27,11 @@ func TestDemoServesTenantsUntilCanceled(t *testing.T) {
 		t.Fatalf("got %+v, %v; want the address of the UI", started, err)
 	}
 	go io.Copy(io.Discard, r)
+	resp, err := http.Get(started.UI)
+	if err != nil || resp.StatusCode != http.StatusOK {
+		t.Fatalf("GET %s: got %v, %v; want 200", started.UI, resp, err)
+	}
+	resp.Body.Close()
 	want := regexp.MustCompile(`(?s)pool analytics.*billing.*checkout.*log-shipper.*backfill +batch.*etl-orders +analytics.*metrics-agent +telemetry`)
 	for start, got := time.Now(), ""; !want.MatchString(got); {
 		if time.Since(start) > time.Minute {

@@ -71,8 +71,8 @@ func TestTopicsSurviveRestart(t *testing.T) {
 				}
 				for _, resource := range all {
 					for _, c := range resource.Configs {
-						if c.Key == "log.dirs" {
-							continue // differs for a copied directory
+						if c.Key == "log.dirs" || c.Key == "http.listen" {
+							continue // a restart copies the directory and binds another port
 						}
 						configs[resource.Name+" "+c.Key] = c.MaybeValue() + " " + c.Source.String()
 					}
