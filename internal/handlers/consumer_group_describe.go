@@ -55,7 +55,7 @@ func (c *call) describeConsumer(m *consumer.Member) (out message.ConsumerGroupDe
 	if !m.Classic {
 		out.MemberType = 1
 	}
-	if out.Assignment, err = c.describeConsumerAssignment(m.Assigned); err == nil {
+	if out.Assignment, err = c.describeConsumerAssignment(m.Held()); err == nil {
 		out.TargetAssignment, err = c.describeConsumerAssignment(m.Target)
 	}
 	return out, err

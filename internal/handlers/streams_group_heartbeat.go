@@ -23,9 +23,12 @@ func (h *Handlers) streamsGroupHeartbeat(c *call, req *message.StreamsGroupHeart
 		resp.ErrorCode, resp.ErrorMessage = c.code(err), errorMessage(err)
 		return resp, nil
 	}
+	resp.MemberID, resp.MemberEpoch = req.MemberID, result.Epoch
+	if result.Epoch < 0 {
+		return resp, nil
+	}
 	c.trackMember(req.GroupID, req.MemberID)
 	config := &c.image.GroupConfig(req.GroupID).Streams
-	resp.MemberID, resp.MemberEpoch = req.MemberID, result.Epoch
 	resp.HeartbeatIntervalMs, resp.TaskOffsetIntervalMs = int32(result.Interval.Milliseconds()), int32(config.TaskOffsetInterval.Milliseconds())
 	resp.AcceptableRecoveryLag, resp.AcceptableRecoveryLagLegacy = config.AcceptableRecoveryLag, int32(min(config.AcceptableRecoveryLag, math.MaxInt32))
 	resp.EndpointInformationEpoch, resp.PartitionsByUserEndpoint = result.EndpointEpoch, result.Endpoints

@@ -144,16 +144,16 @@ func (m *Image) groupValues(overrides map[string]string) map[string]string {
 
 // groupEntry resolves one config. A stored value outside the current bounds is clamped.
 func (m *Image) groupEntry(k *groupKey, overrides map[string]string) Entry {
-	e := Entry{Property: &k.Property, Value: Value{Name: k.Name, Text: k.Default, Source: FromDefault}, Alterable: true}
+	e := Entry{Property: &k.Property, Alterable: true}
 	if text, ok := overrides[k.Name]; ok {
 		e.Synonyms = []Value{{Name: k.Name, Text: text, Source: FromGroup}}
 	}
-	if broker, ok := BrokerProperty("group." + k.Name); ok {
+	if broker, ok := BrokerProperty(cmp.Or(k.synonym, "group."+k.Name)); ok {
 		e.Synonyms = append(e.Synonyms, m.brokerValues(broker)...)
+	} else {
+		e.Synonyms = append(e.Synonyms, Value{Name: k.Name, Text: k.Default, Source: FromDefault})
 	}
-	if len(e.Synonyms) > 0 {
-		e.Text, e.Source = e.Synonyms[0].Text, e.Synonyms[0].Source
-	}
+	e.Value = Value{Name: k.Name, Text: e.Synonyms[0].Text, Source: e.Synonyms[0].Source}
 	if k.Type == Int && e.Source == FromGroup {
 		lowest, highest := m.groupBounds(k)
 		e.Text = strconv.FormatInt(min(max(parseLong(e.Text), lowest), highest), 10)

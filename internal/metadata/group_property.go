@@ -11,7 +11,8 @@ import (
 type groupKey struct {
 	Property
 	groupOnly bool
-	hidden    bool // described only when set, like Kafka's internal configs
+	synonym   string // provides the default of a groupOnly config, if set
+	hidden    bool   // described only when set, like Kafka's internal configs
 	// lowest and highest are the defaults of the broker properties that bound the
 	// config. They are empty if there is no such property.
 	lowest, highest string
@@ -33,7 +34,7 @@ var groupKeys = slices.Concat(membershipKeys("consumer"), membershipKeys("share"
 
 	{hidden: true, Property: Property{Name: "streams.acceptable.recovery.lag", Type: Long, Default: "10000",
 		Doc: "Changelog lag up to which a Streams client considers a task caught up."}},
-	{groupOnly: true, Property: Property{Name: "streams.assignor.name", Type: String, Default: "sticky", oneOf: []string{"sticky"},
+	{groupOnly: true, synonym: "group.streams.assignors", Property: Property{Name: "streams.assignor.name", Type: String, Default: "sticky", oneOf: []string{"sticky"},
 		Doc: "Task assignor of a streams group."}},
 	{Property: Property{Name: "streams.initial.rebalance.delay.ms", Type: Int, Default: "3000",
 		Doc: "Time in ms that the first assignment of an empty streams group waits for more members."}},

@@ -29,7 +29,7 @@ func (g *Group) ClassicJoin(env *epoch.Env, r *classic.JoinRequest, newID string
 		m, err = g.subscribe(env, m, u)
 	}
 	if err != nil {
-		return classic.JoinResult{Err: err, MemberID: r.MemberID}
+		return classic.JoinResult{Err: err}
 	}
 	g.Reconcile(env.Now, m, owned)
 	g.StopRebalanceTimer(m)
@@ -126,6 +126,9 @@ func (g *Group) ClassicHeartbeat(env *epoch.Env, r *classic.HeartbeatRequest) er
 	}
 	g.Touch(env.Now, m)
 	g.RefreshTopics(env.Topics)
+	if g.OnlyClassic() && g.AssignmentDue(env.Now, 0) {
+		g.assign(env) // otherwise the next ConsumerGroupHeartbeat does
+	}
 	if !g.NeedsReconcile(m) {
 		return nil
 	}

@@ -7,6 +7,7 @@
 package consumer
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -61,8 +62,13 @@ func (g *Group) Heartbeat(env *epoch.Env, h *Heartbeat) (epoch.Result, error) {
 	if err != nil {
 		return epoch.Result{}, err
 	}
-	u.Details = u.Details.updated(h)
-	if m, err = g.subscribe(env, m, u); err != nil {
+	old, next := m, u
+	next.Details = u.Details.updated(h)
+	m, err = g.subscribe(env, old, next)
+	if errors.Is(err, epoch.ErrBudget) && h.Names == nil && h.Regex == nil {
+		m, err = g.subscribe(env, old, u) // new topics that match must not stop a running member
+	}
+	if err != nil {
 		return epoch.Result{}, err
 	}
 	if h.Match != nil {
@@ -89,7 +95,7 @@ func (g *Group) subscribe(env *epoch.Env, m *Member, u epoch.Update[Subscription
 	g.RefreshTopics(env.Topics)
 	interval := env.Config.Consumer.AssignmentInterval
 	if resubscribed || m.Classic {
-		interval = 0 // the member would keep topics it left, or rejoin in a loop
+		interval = 0 // the member would keep topics it left, or have to join twice
 	}
 	if g.AssignmentDue(env.Now, interval) {
 		g.assign(env)

@@ -138,7 +138,7 @@ func (g *Group[D, P]) CheckCapacity(config *metadata.MembershipConfig) error {
 // checkEpoch accepts the current epoch, and the previous one from a member that
 // missed a response but uses nothing that it has lost.
 func (m *Member[D]) checkEpoch(h *Heartbeat) error {
-	lost := func(u Unit) bool { return !m.Assigned.Contains(u) }
+	lost := func(u Unit) bool { return !m.Assigned.covers(u) }
 	if h.Epoch == m.Epoch || h.Epoch == m.previousEpoch && h.Owned != nil && !slices.ContainsFunc(h.Owned, lost) {
 		return nil
 	}

@@ -2,6 +2,7 @@ package epoch
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"kaasd/internal/kafka"
@@ -30,6 +31,9 @@ type Member[D any] struct {
 	acquiredAt    []int32 // epoch at which it got each unit of Assigned, then of revoking
 	timers
 }
+
+// Held returns the assigned units and those that the member has yet to release.
+func (m *Member[D]) Held() Set { return NewSet(slices.Concat(m.Assigned, m.revoking)) }
 
 // Update is a new state for a member's profile and details.
 type Update[D any] struct {

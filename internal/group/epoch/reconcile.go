@@ -30,21 +30,20 @@ func (g *Group[D, P]) SetTarget(env *Env, members []*Member[D], units int, assig
 	g.rebalances++
 }
 
-// reconciled reports whether m has reached its target. At the assignment epoch,
-// Assigned is a subset of Target.
+// reconciled reports whether m has reached its target.
 func (g *Group[D, P]) reconciled(m *Member[D]) bool {
-	return m.Epoch == g.assignmentEpoch && len(m.Assigned) == len(m.Target)
+	return m.Epoch == g.assignmentEpoch && slices.Equal(m.Assigned, m.Target)
 }
 
 // Reconcile moves a member toward its target. owned is what the member reports to
 // be using, or nil if it reported nothing.
 func (g *Group[D, P]) Reconcile(now time.Time, m *Member[D], owned Set) {
-	inUse := func(u Unit) bool { return owned == nil || owned.Contains(u) }
+	inUse := func(u Unit) bool { return owned == nil || owned.Contains(u) || owned.Contains(u.As(Standby)) }
 	if g.reconciled(m) || slices.ContainsFunc(m.revoking, inUse) {
 		return
 	}
 	g.StopRebalanceTimer(m)
-	kept, revoked := m.Assigned.Split(m.Target.Contains)
+	kept, revoked := m.Assigned.Split(m.Target.covers)
 	if slices.ContainsFunc(revoked, inUse) {
 		m.previousEpoch = m.Epoch
 		g.hold(m, kept, revoked)
@@ -54,18 +53,32 @@ func (g *Group[D, P]) Reconcile(now time.Time, m *Member[D], owned Set) {
 	if len(revoked)+len(m.revoking) > 0 {
 		g.hold(m, kept, nil) // first, because a task can return in another role
 	}
-	next, _ := m.Target.Split(func(u Unit) bool { return kept.Contains(u) || g.available(m, u) })
-	if m.Epoch != g.assignmentEpoch || len(next) > len(kept) {
+	if next := g.acquire(m); m.Epoch != g.assignmentEpoch || !slices.Equal(next, kept) {
 		m.previousEpoch, m.Epoch = m.Epoch, g.assignmentEpoch
 		g.hold(m, next, nil)
 	}
 }
 
-// NeedsReconcile reports whether m is behind the group epoch, or can get all the
+// acquire returns m's assignment with the available units of its target. A standby
+// keeps running until it can be promoted, so that its state stays open and current.
+func (g *Group[D, P]) acquire(m *Member[D]) Set {
+	var next []Unit
+	for _, u := range m.Target {
+		switch promoting := u.Role == Active && m.Assigned.Contains(u.As(Standby)); {
+		case promoting && g.locks[lock{Unit: u}] > 0:
+			next = append(next, u.As(Standby))
+		case promoting || m.Assigned.Contains(u) || g.available(m, u):
+			next = append(next, u)
+		}
+	}
+	return NewSet(next)
+}
+
+// NeedsReconcile reports whether m is behind the assignment epoch, or can get all the
 // units that it has been waiting for.
 func (g *Group[D, P]) NeedsReconcile(m *Member[D]) bool {
 	blocked := func(u Unit) bool { return !m.Assigned.Contains(u) && !g.available(m, u) }
-	return m.Epoch < g.epoch || !g.reconciled(m) && !slices.ContainsFunc(m.Target, blocked)
+	return m.Epoch < g.assignmentEpoch || !g.reconciled(m) && !slices.ContainsFunc(m.Target, blocked)
 }
 
 // hold replaces what a member holds. New units are acquired at its current epoch.
@@ -108,8 +121,7 @@ func (m *Member[D]) appendLocks(locks []lock, u Unit) []lock {
 		locks = append(locks, lock{Unit: u})
 	}
 	if m.Process != "" {
-		u.Role = Active
-		locks = append(locks, lock{u, m.Process})
+		locks = append(locks, lock{u.As(Active), m.Process})
 	}
 	return locks
 }

@@ -33,6 +33,12 @@ type Unit struct {
 	Partition int32
 }
 
+// As returns the unit in another role.
+func (u Unit) As(role Role) Unit {
+	u.Role = role
+	return u
+}
+
 func compareUnits(a, b Unit) int {
 	if a.Resource == b.Resource {
 		return cmp.Compare(a.Partition, b.Partition)
@@ -79,6 +85,9 @@ func (s Set) Contains(u Unit) bool {
 	_, found := s.index(u)
 	return found
 }
+
+// covers reports whether the set has u, or the active task of which u is a standby.
+func (s Set) covers(u Unit) bool { return s.Contains(u) || s.Contains(u.As(Active)) }
 
 // Split returns the units that match, and the rest.
 func (s Set) Split(match func(Unit) bool) (matching, rest Set) {

@@ -96,9 +96,7 @@ func activeTask(subtopology string, partition int32) epoch.Unit {
 }
 
 func (a *stickyAssignor) place(t *task, member int, role epoch.Role) {
-	u := t.Unit
-	u.Role = role
-	a.assigned[member], t.replicas = append(a.assigned[member], u), append(t.replicas, member)
+	a.assigned[member], t.replicas = append(a.assigned[member], t.As(role)), append(t.replicas, member)
 }
 
 func (a *stickyAssignor) assignActive(tasks []*task) {

@@ -64,8 +64,10 @@ func (g *Group) Heartbeat(env *epoch.Env, h *Heartbeat) (result Result, err erro
 	if m.Details.Endpoint != nil && !slices.Equal(before, m.Assigned) {
 		g.progress.endpointChanges++
 	}
-	// The group epoch covers members that leave.
-	if result.EndpointEpoch = g.Epoch() + g.progress.endpointChanges; result.EndpointEpoch != h.EndpointEpoch || h.Epoch == epoch.JoinEpoch {
+	if g.progress.endpointChanges > 0 {
+		result.EndpointEpoch = g.progress.endpointChanges + g.Epoch() // which covers members that leave
+	}
+	if result.EndpointEpoch != h.EndpointEpoch || h.Endpoint != nil {
 		result.Endpoints = g.endpoints()
 	}
 	result.Statuses, result.MissingTopics = g.statuses(env, m), g.layout.missing
