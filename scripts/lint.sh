@@ -31,6 +31,6 @@ PATH=$tools/venv/bin:$tools/node_modules/.bin:$PATH
 check '*.sh' shellcheck -x -P SCRIPTDIR
 check '*.py' ruff check --quiet --no-cache
 check '*.py :!test' mypy --strict --cache-dir "$tools/mypy"
-check '*.java' javac -Xlint:all,-path,-classfile -Werror -proc:none -d "$tools/classes" -cp "$cache/kafka-4.4.0/*"
+check '*.java' javac -Xlint:all,-path,-classfile -Werror -proc:none -d "$tools/classes" -cp "$cache/kafka-4.4.0/*:$cache/kafka-streams-4.4.0/*"
 check '*.js *.mjs' eslint --config "$tools/eslint.config.mjs"
 check '*.js :!test' tsc --noEmit --allowJs --checkJs --strict --target es2023 --module es2022 --moduleResolution bundler
