@@ -28,7 +28,6 @@ from confluent_kafka.admin import AdminClient, NewTopic
 PLAIN, SASL, HTTP = (os.environ[k] for k in ("PLAIN", "SASL", "HTTP"))
 ROOT = pathlib.Path(os.environ["root"])
 PATIENCE = 120  # seconds that a step may take before it has failed: machines are slow when they are busy
-WAIT = 60  # seconds that a client may wait by its settings for what is not served
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 PARTITIONS = 4
 LIMIT = 40_000  # bytes/s of the throttled
@@ -49,7 +48,6 @@ class Client:
         self.name, self.command = name, command
         out, _ = self.run("describe")
         self.about = json.loads(out)
-        self.refusals = {}  # trial -> what the library says
         self.reasons = {}  # trial -> why it is not tried
 
     def needs(self, *features):
@@ -265,20 +263,6 @@ def throttled_trial(client):
     return "works" if told is None else "works, tells"
 
 
-def refused(client, trial, *args, codes):
-    """Runs a program that may wait for WAIT and is to give up at once, with an
-    error that is not a timeout. Returns what it printed and how it ended."""
-    began = time.monotonic()
-    out, code = client.run(*args, "--timeout", WAIT, codes=codes)
-    if code == 3:
-        text = next((line[len("refused "):] for line in out.splitlines() if line.startswith("refused ")), "")
-        if not text or re.search("time(d|r)?[ -]?out", text, re.I) or time.monotonic() - began > 0.8 * WAIT:
-            raise Failed(f"no clear error after {time.monotonic() - began:.0f} s: {text!r}")
-        text = re.sub(r"127\.0\.0\.1:\d+(/\w+)?", "HOST:PORT", text)  # the same in every run; librdkafka adds /1, or /bootstrap before it knows
-        client.refusals[trial] = re.sub(r"\d{6,}", "N", text)
-    return out, code
-
-
 def transactions_trial(client):
     client.needs("transactions")
     topic = create(client.name + "-transactions")
@@ -290,16 +274,14 @@ def transactions_trial(client):
 
 
 def protocol_trial(client):
-    """The library may refuse to run without KIP-848, or go on with the classic protocol."""
     client.needs("protocol")
     topic = create(client.name + "-protocol")
     produce(client, topic, 1)
-    out, code = refused(client, "KIP-848", "consume", *broker(None), "--topic", topic, "--group", topic, "--records", 1,
-                        "--protocol", "consumer", codes=(0, 3))
-    if code == 3:
-        return "refused"
+    out, _ = client.run("consume", *broker(None), "--topic", topic, "--group", topic, "--records", 1, "--protocol", "consumer", "--timeout", PATIENCE)
     holds(read(out.splitlines()), 1)
-    return "falls back"
+    if admin.describe_consumer_groups([topic], request_timeout=PATIENCE)[topic].result().type.name != "CONSUMER":
+        raise Failed("the client fell back to the classic protocol")
+    return "works"
 
 
 def static_trial(client):
@@ -437,7 +419,7 @@ def attempt(client, name, trial):
     """One trial of one client: its cell."""
     began = time.monotonic()
     try:
-        cell, why = trial(client), client.refusals.get(name, "")
+        cell, why = trial(client), ""
     except Missing as e:
         client.reasons[name] = str(e)
         return "-"
@@ -451,16 +433,13 @@ def attempt(client, name, trial):
 
 
 def table(cells, trials):
-    """The page's part that a run writes: who does what, what is missing and why, what users read."""
+    """The page's part that a run writes: who does what, what is missing and why."""
     lines = ["| client | version | " + " | ".join(trials) + " |", "|---" * (2 + len(trials)) + "|"]
     for client in everybody:
         lines.append(f"| {client.name} | {client.about['version']} | " + " | ".join(cells[client.name, t] for t in trials) + " |")
     lines += ["", "Not tested (`-`):", ""]
     for client in everybody:
         lines += [f"- {client.name}, {', '.join(ts)}: {why}" for why, ts in by_text((why, t) for t, why in client.reasons.items())]
-    lines += ["", "Errors that clients report for unsupported features:", ""]
-    said = by_text(((t, text.replace(client.name, "NAME")), client.name) for client in everybody for t, text in client.refusals.items())
-    lines += [f"- {t}, {', '.join(names)}: `{text}`" for (t, text), names in sorted(said, key=lambda s: s[0][0], reverse=True)]
     return "\n".join(lines) + "\n"
 
 

@@ -26,7 +26,6 @@ func differenceReason(id string) string {
 // intendedDifferences are described in docs/kafka-differences.md.
 var intendedDifferences = []recordedDifference{
 	{"10.6-10", "there is no share coordinator"},
-	{"57.2-1 57.2-2", "group.version is not supported"},
 	{"18.3-1 18.3-2 18.3-3 18.3-8", "metadata.version, the only feature that v3 can list as supported, does not exist"},
 	{"22.5-4 22.5-5 24.0-2 24.3-10 24.5-2 26.5-2", "markers precede the response, so there is no CONCURRENT_TRANSACTIONS"},
 	{"27.2-3", "WriteTxnMarkers accepts only aborts"},
@@ -39,7 +38,7 @@ var intendedDifferences = []recordedDifference{
 	{"19.7-20", "colliding topic names within one request are rejected"},
 	{"44.1-2", "there are no thread pool configs"},
 	{"44.1-10", "an invalid operation is INVALID_REQUEST for every resource"},
-	{"32.4-11 74.0-1 74.0-2 74.1-1 74.1-2 74.1-4 74.1-9", "groups and client metrics have no configs"},
+	{"74.0-1 74.0-2 74.1-1 74.1-2 74.1-4 74.1-9", "the recorded broker had client metrics and group configs"},
 	{"51.0-1", "both mechanisms of a user may be set at once"},
 }
 

@@ -96,10 +96,34 @@ func (s *replayFixture) prepareGroups() {
 			}
 			s.createGroup(g.GroupID, g.GroupState, g.ProtocolType, instance)
 		}
+	case *message.ConsumerGroupHeartbeatRequest:
+		if s.code() == kafka.NoError {
+			s.joinConsumer(m.GroupID, message.ConsumerGroupDescribeMember{MemberID: m.MemberID, SubscribedTopicNames: m.SubscribedTopicNames})
+		}
+	case *message.ConsumerGroupDescribeRequest:
+		for _, g := range s.recorded.(*message.ConsumerGroupDescribeResponse).Groups {
+			for _, member := range g.Members {
+				s.joinConsumer(g.GroupID, member)
+			}
+			if g.GroupState == "Empty" {
+				s.joinConsumer(g.GroupID, message.ConsumerGroupDescribeMember{MemberID: "m", MemberEpoch: -1})
+			}
+		}
 	case *message.ListGroupsRequest:
 		for _, g := range s.recorded.(*message.ListGroupsResponse).Groups {
 			s.createGroup(g.GroupID, g.GroupState, g.ProtocolType, nil)
 		}
+	}
+}
+
+// joinConsumer adds a member and creates its topics. With a negative epoch, it then leaves.
+func (s *replayFixture) joinConsumer(group string, m message.ConsumerGroupDescribeMember) {
+	for _, name := range m.SubscribedTopicNames {
+		call[message.MetadataResponse](s.admin, 1, &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: &name}}})
+	}
+	for _, epoch := range []int32{0, min(m.MemberEpoch, 0)} {
+		call[message.ConsumerGroupHeartbeatResponse](s.admin, 1, &message.ConsumerGroupHeartbeatRequest{GroupID: group, MemberID: m.MemberID, MemberEpoch: epoch,
+			InstanceID: m.InstanceID, SubscribedTopicNames: append([]string{}, m.SubscribedTopicNames...), TopicPartitions: []message.ConsumerGroupHeartbeatTopic{}})
 	}
 }
 

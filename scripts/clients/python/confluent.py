@@ -11,8 +11,7 @@ from commandline import Member, Pace
 
 NAME = "confluent-kafka"
 VERSION = f"{metadata.version(NAME)} (librdkafka {confluent_kafka.libversion()[0]})"
-LACKS = {"sticky": "librdkafka has the cooperative kind of it only",
-         "protocol": "librdkafka says in its debug log alone that a broker has no KIP-848, and asks again for ever"}
+LACKS = {"sticky": "librdkafka has the cooperative kind of it only"}
 if confluent_kafka.libversion()[1] < 0x020a0000:
     LACKS["protocol"] = "librdkafka has KIP-848 as more than a preview since 2.10"
 STRATEGIES = {"cooperative": "cooperative-sticky"}
@@ -53,6 +52,9 @@ def produce(o):
 def membership(o):
     conf = settings(o, **{"group.id": o.group, "auto.offset.reset": "earliest", "enable.auto.commit": False,
                           "session.timeout.ms": o.session * 1000, "heartbeat.interval.ms": commandline.HEARTBEAT_MS})
+    if o.protocol == "consumer":
+        conf["group.protocol"] = "consumer"
+        del conf["session.timeout.ms"], conf["heartbeat.interval.ms"]
     if o.static:
         conf["group.instance.id"] = o.static
     if o.assignor:
