@@ -5,6 +5,7 @@ package bench
 import (
 	"context"
 	"crypto/rand"
+	"flag"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -19,11 +20,10 @@ import (
 	"kaasd/test/harness"
 )
 
-const (
-	settleMembers    = 1000
-	settleTopics     = 10
-	settlePartitions = 10_000
-)
+// settleTopics is also each member's share: a topic has one partition per member.
+const settleTopics = 10
+
+var settleMembers = flag.Int("members", 1000, "group size in BenchmarkConsumerGroupSettle")
 
 // BenchmarkConsumerGroupSettle reports the time and the broker's CPU time from the first
 // join until each of 1,000 members owns 10 of 10,000 partitions. Both brokers have
@@ -69,7 +69,7 @@ func newSettleRun(b *testing.B, broker *harness.Process, address string) *settle
 	admin := kadm.NewClient(connect())
 	for i := range settleTopics {
 		r.topics = append(r.topics, fmt.Sprint("settle-", i))
-		if _, err := admin.CreateTopic(b.Context(), settlePartitions/settleTopics, 1, nil, r.topics[i]); err != nil {
+		if _, err := admin.CreateTopic(b.Context(), int32(*settleMembers), 1, nil, r.topics[i]); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -80,7 +80,7 @@ func newSettleRun(b *testing.B, broker *harness.Process, address string) *settle
 	}); err != nil {
 		b.Fatal(err)
 	}
-	for range settleMembers {
+	for range *settleMembers {
 		r.connections = append(r.connections, connect().SeedBrokers()[0])
 	}
 	return r
@@ -103,7 +103,7 @@ func (r *settleRun) round(b *testing.B) {
 	for _, connection := range r.connections {
 		members.Go(func() error { return r.runMember(running, connection, group, &settled) })
 	}
-	for settled.Load() < settleMembers && running.Err() == nil {
+	for int(settled.Load()) < *settleMembers && running.Err() == nil {
 		time.Sleep(5 * time.Millisecond)
 	}
 	r.seconds, r.cpu = append(r.seconds, time.Since(start).Seconds()), append(r.cpu, (r.cpuTime(b)-cpu).Seconds())
@@ -119,7 +119,7 @@ func (r *settleRun) round(b *testing.B) {
 // runMember sends heartbeats until running ends, and then leaves. It counts itself in
 // settled while it owns an even share.
 func (r *settleRun) runMember(running context.Context, connection *kgo.Broker, group string, settled *atomic.Int32) error {
-	const share = settlePartitions / settleMembers
+	const share = settleTopics
 	ctx, owned := context.WithoutCancel(running), 0
 	none := []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	req := &kmsg.ConsumerGroupHeartbeatRequest{Group: group, MemberID: rand.Text(), RebalanceTimeoutMillis: 300_000, SubscribedTopicNames: r.topics, Topics: none}

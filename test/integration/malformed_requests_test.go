@@ -86,7 +86,7 @@ func TestMalformedFramesCloseConnection(t *testing.T) {
 		{"size 600 KiB before authentication", append(lengthPrefix(600<<10), header(18, 3)...), true},
 		{"truncated header", framed([]byte{0, 18, 0}), false},
 		{"client ID longer than the frame", framed([]byte{0, 3, 0, 1, 0, 0, 0, 1, 0x7f, 0xff}), false},
-		{"unknown key", framed(header(93, 0), zeros), false},
+		{"unknown key", framed(header(120, 0), zeros), false},
 		{"large key", framed(header(500, 0), zeros), false},
 		{"a negative key", framed(header(-1, 0), zeros), false},
 		{"inter-broker API", framed(header(4, 0), zeros), false},

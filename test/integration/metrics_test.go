@@ -75,7 +75,7 @@ func startExercisedBroker(t *testing.T, options ...func(*broker.Config)) *broker
 	dial(t, b.SASL).login("alice", "wrong")
 	dial(t, b.Plain).writeRaw([]byte("GET / HTTP/1.1\r\n\r\n"))
 	unsupported := dial(t, b.Plain)
-	unsupported.writeRaw(framed(header(93, 0)))
+	unsupported.writeRaw(framed(header(120, 0)))
 	unsupported.expectClosed()
 	awaitMuted(t, b, "produce", 1)
 	eventually(t, "closed connections are gone", func() bool {
