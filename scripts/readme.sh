@@ -93,6 +93,8 @@ for _ in $(seq 100); do top=$(typed 'kaasd quota top --once'); grep -qE '^produc
 has "tutorial 7: top shows alice's load generator" "$top" '^produce +alice +loadgen +- +1 MiB/s '
 wait $perf_pid
 has "tutorial 7: the 16 MiB are there" "$(tail -1 "$work/perf")" '^16384 records sent'
-has "tutorial 7: beyond the burst each second takes a second of throttle" "$(curl -s "http://$http/metrics")" \
-  '^kaasd_quota_entity_throttle_seconds_total\{client_id="loadgen",quota="produce",user="alice"\} [4-9]\.'
+# The bucket also refills while a slow producer is not throttled, so only the run as a whole has a lower bound.
+same "tutorial 7: the 6 MiB beyond the burst take six seconds" 1 "$(awk '/^16384 records sent/ { print ($1 / $4 >= 6) }' "$work/perf")"
+has "tutorial 7: the throttle time is counted, and only once" "$(curl -s "http://$http/metrics")" \
+  '^kaasd_quota_entity_throttle_seconds_total\{client_id="loadgen",quota="produce",user="alice"\} ([1-6]|[0-6]\.[0-9]+)$'
 total
