@@ -1,0 +1,131 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"kaasd/test/harness"
+)
+
+// TestCompactedTopic starts the cleaner with kafka-configs.sh, and reads the sparse
+// batches of every codec with librdkafka and Java.
+func TestCompactedTopic(t *testing.T) {
+	broker := harness.RunBroker(t, "--log-cleaner-threads=0", "--log-cleaner-backoff-ms=3600000")
+	createConfiguredTopic(t, broker, "table", "cleanup.policy=compact", "max.compaction.lag.ms=100", "delete.retention.ms=0")
+	want := ""
+	for i, codec := range []kgo.CompressionCodec{
+		kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression(),
+	} {
+		key, value := fmt.Sprint("key", i), strings.Repeat("new", 100)
+		err := produceToTable(t, broker, codec, kgo.KeyStringRecord(key, "old"), kgo.KeyStringRecord("gone", "old"), kgo.KeyStringRecord(key, value))
+		// The tombstone leaves an empty batch, because it is its producer's last.
+		if err := errors.Join(err, produceToTable(t, broker, codec, &kgo.Record{Key: []byte("gone")})); err != nil {
+			t.Fatal(err)
+		}
+		want += fmt.Sprintf("Offset:%d\t%s\t%s\n", 4*i+2, key, value)
+	}
+	if err := produceToTable(t, broker, kgo.NoCompression(), kgo.StringRecord("no key")); !errors.Is(err, kerr.InvalidRecord) {
+		t.Errorf("produce without a key: got %v, want INVALID_RECORD", err)
+	}
+
+	harness.Run(t, harness.Tool("ConfigCommand", "--bootstrap-server", broker.Address, "--alter", "--broker-defaults",
+		"--add-config", "log.cleaner.threads=2,log.cleaner.backoff.ms=50"))
+	var got string
+	if err := broker.WaitUntil(func() bool {
+		got = harness.Run(t, exec.Command("kcat", "-b", broker.Address, "-Ceq", "-t", "table", "-f", `Offset:%o\t%k\t%s\n`))
+		return got == want
+	}); err != nil {
+		t.Fatalf("librdkafka read\n%swant\n%s%v", got, want, err)
+	}
+
+	broker.Kill()
+	harness.Run(t, harness.Command(broker.Binary, "storage", "verify", broker.DataDir))
+	broker.KillAndRestart(t)
+	got = harness.Run(t, harness.Tool("consumer.ConsoleConsumer", "--bootstrap-server", broker.Address, "--topic", "table", "--partition", "0",
+		"--offset", "earliest", "--max-messages", "5", "--formatter-property", "print.offset=true", "--formatter-property", "print.key=true"))
+	for line := range strings.Lines(want) {
+		if !strings.Contains(got, line) {
+			t.Fatalf("Java read\n%swant\n%s", got, want)
+		}
+	}
+}
+
+// TestDowngrade checks that the last release of data format 1 opens a directory until
+// it has a compacted topic, and from then on rejects it without changes.
+func TestDowngrade(t *testing.T) {
+	current := harness.RunBroker(t)
+	old := harness.NewBroker(buildRelease(t, "1160b06"), current.DataDir)
+	createConfiguredTopic(t, current, "plain", "min.cleanable.dirty.ratio=0.1", "preallocate=true")
+	current.Kill()
+	if err := old.Start(); err != nil {
+		t.Fatalf("open format 1: %v", err)
+	}
+	old.Kill()
+
+	current.KillAndRestart(t)
+	createConfiguredTopic(t, current, "table", "cleanup.policy=compact")
+	current.Kill()
+	before := filepath.Join(t.TempDir(), "data")
+	harness.Run(t, exec.Command("cp", "-R", current.DataDir, before))
+	err := old.Start()
+	old.Kill()
+	if err == nil || !strings.Contains(err.Error(), "meta.properties") {
+		t.Errorf("open format 2: got %v, want an error about meta.properties", err)
+	}
+	harness.Run(t, exec.Command("diff", "-r", "-x", "LOCK", before, current.DataDir)) // LOCK holds a process ID
+}
+
+// buildRelease builds kaasd from the repository's history.
+func buildRelease(t *testing.T, commit string) string {
+	dir := t.TempDir()
+	archive, binary := filepath.Join(dir, "source.tar"), filepath.Join(dir, "kaasd")
+	harness.Run(t, exec.Command("git", "-C", harness.Root(), "archive", "-o", archive, commit))
+	harness.Run(t, exec.Command("tar", "-xf", archive, "-C", dir))
+	build := exec.Command("go", "build", "-C", dir, "-trimpath", "-ldflags=-s", "-o", binary, "./cmd/kaasd")
+	build.Env = append(build.Environ(), "CGO_ENABLED=0") // shares the build cache with "make build"
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v\n%s", commit, err, out)
+	}
+	return binary
+}
+
+func createConfiguredTopic(t *testing.T, broker *harness.Broker, topic string, settings ...string) {
+	t.Helper()
+	admin, err := kadm.NewOptClient(kgo.SeedBrokers(broker.Address))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer admin.Close()
+	configs := map[string]*string{}
+	for _, setting := range settings {
+		name, value, _ := strings.Cut(setting, "=")
+		configs[name] = &value
+	}
+	if _, err := admin.CreateTopic(t.Context(), 1, 1, configs, topic); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// produceToTable sends one batch from a new producer.
+func produceToTable(t *testing.T, broker *harness.Broker, codec kgo.CompressionCodec, records ...*kgo.Record) error {
+	client, err := kgo.NewClient(kgo.SeedBrokers(broker.Address), kgo.DefaultProduceTopic("table"), kgo.ProducerBatchCompression(codec), kgo.ManualFlushing())
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	var result kgo.FirstErrPromise
+	for _, r := range records {
+		client.Produce(t.Context(), r, result.Promise())
+	}
+	return errors.Join(client.Flush(t.Context()), result.Err())
+}
