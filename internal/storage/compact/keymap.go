@@ -30,7 +30,7 @@ type keyMap struct {
 // newKeyMap returns a map for the offsets [from, to) that takes at most maxBytes,
 // but holds at least one key.
 func newKeyMap(from, to, maxBytes int64, loadFactor float64) *keyMap {
-	n := int(max(min(float64(maxBytes/slotBytes), 2*float64(to-from)/loadFactor), 2))
+	n := int(max(min(float64(maxBytes/slotBytes), float64(to-from+1)/loadFactor+1), 2))
 	return &keyMap{
 		seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
 		slots: make([]slot, n), free: min(max(int(float64(n)*loadFactor), 1), n-1), base: from,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/compact"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -192,5 +194,34 @@ func BenchmarkLookup(b *testing.B) {
 		if t, err := l.OffsetFor(b.Context(), i*7919%160_000); err != nil || t.Offset < 0 {
 			b.Fatal(t, err)
 		}
+	}
+}
+
+// BenchmarkCompact cleans 500,000 records with four records per key on average.
+func BenchmarkCompact(b *testing.B) {
+	for _, codec := range []record.Codec{record.None, record.LZ4, record.Zstd} {
+		b.Run(codec.String(), func(b *testing.B) {
+			c, rng := defaultConfig(), rand.New(rand.NewPCG(1, 2))
+			c.Compact = true
+			for b.Loop() {
+				b.StopTimer()
+				s := openStore(b, testOptions(vfs.Memory(), "/data"))
+				s.ConfigureCleaner(compact.Options{Threads: 1, KeyMapBytes: 1 << 27, LoadFactor: 0.9, BufferBytes: 1 << 19, BytesPerSecond: 1e15, MemoryBytes: 1 << 27})
+				l := openLog(b, s, c)
+				for range 1000 {
+					builder := record.NewBuilder(codec)
+					for range 500 {
+						builder.Add(0, fmt.Append(nil, rng.IntN(125_000)), fmt.Appendf(nil, "%0100x", rng.Uint64()))
+					}
+					appendBatch(b, l, builder.Batch())
+				}
+				l.rollAt(l.end.Load(), noon)
+				b.SetBytes(l.Size())
+				b.StartTimer()
+				if s.cleaner.Round(b.Context(), time.Now) != 1 {
+					b.Fatal("no pass ran")
+				}
+			}
+		})
 	}
 }
