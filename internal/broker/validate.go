@@ -52,6 +52,8 @@ func (c Config) Validate() error {
 	c.HTTP.validate(v)
 	err := metadata.CheckGroupProperties(c.Properties)
 	v.require(err == nil, "%s", kafka.MessageOf(err))
+	err = metadata.CheckCleanerProperties(c.Properties)
+	v.require(err == nil, "%s", kafka.MessageOf(err))
 	return errors.Join(v.errs...)
 }
 

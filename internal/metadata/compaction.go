@@ -108,6 +108,11 @@ func (m *Image) checkLags(c Change) error {
 	return checkLagOrder("", m.TopicValue("min.compaction.lag.ms", overrides), m.TopicValue("max.compaction.lag.ms", overrides))
 }
 
+// CheckCleanerProperties checks the static log.cleaner.* configs against each other.
+func CheckCleanerProperties(static map[string]string) error {
+	return checkLagOrder("log.cleaner.", static["log.cleaner.min.compaction.lag.ms"], static["log.cleaner.max.compaction.lag.ms"])
+}
+
 // checkLagOrder compares two lags whose names have the given prefix. "" is unset.
 func checkLagOrder(prefix, minLag, maxLag string) error {
 	if maxLag != "" && parseLong(minLag) > parseLong(maxLag) {

@@ -48,7 +48,7 @@ func TestMinLagMustNotExceedMaxLag(t *testing.T) {
 			t.Errorf("%v: got %v, want INVALID_CONFIG", c, err)
 		}
 	}
-	if _, err := ParseProperties(broker, nil); err == nil {
+	if CheckCleanerProperties(broker) == nil {
 		t.Error("accepted conflicting static lags")
 	}
 }

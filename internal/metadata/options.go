@@ -77,8 +77,5 @@ func ParseProperties(configs map[string]string, listeners []string) (map[string]
 		}
 		normalized[name] = text
 	}
-	if err := checkLagOrder("log.cleaner.", normalized["log.cleaner.min.compaction.lag.ms"], normalized["log.cleaner.max.compaction.lag.ms"]); err != nil {
-		errs = append(errs, errors.New(kafka.MessageOf(err)))
-	}
 	return normalized, errors.Join(errs...)
 }
