@@ -16,17 +16,20 @@ type topicFixture struct {
 	name       string
 	id         kafka.TopicID // as recorded
 	byID       bool          // the exchange has only the ID
+	needsKeys  bool          // a record was rejected for having no key
 	codes      []kafka.Code
 	partitions int32
 	ends       map[int32]int64 // log end offset by partition
 	timestamps map[int32]int64 // timestamp of the last record by partition, in ms
 }
 
-// configs returns topic configs that reproduce a recorded size or timestamp error.
+// configs returns topic configs that reproduce a recorded error.
 func (t *topicFixture) configs() []message.CreateTopicsConfig {
 	switch {
 	case slices.Contains(t.codes, kafka.MessageTooLarge):
 		return []message.CreateTopicsConfig{{Name: "max.message.bytes", Value: ptr("60")}}
+	case slices.Contains(t.codes, kafka.PolicyViolation) || t.needsKeys:
+		return []message.CreateTopicsConfig{{Name: "cleanup.policy", Value: ptr("compact")}}
 	case slices.Contains(t.codes, kafka.InvalidTimestamp):
 		return []message.CreateTopicsConfig{{Name: "message.timestamp.before.max.ms", Value: ptr("1")}, {Name: "message.timestamp.after.max.ms", Value: ptr("1")}}
 	}
@@ -126,6 +129,7 @@ func (t *topicFixture) scan(v reflect.Value) {
 		}
 	case reflect.Struct:
 		t.partition(v)
+		t.needsKeys = t.needsKeys || strings.Contains(textOf(v, "BatchIndexErrorMessage"), "without key")
 		for i := range v.NumField() {
 			if code, ok := v.Field(i).Interface().(kafka.Code); ok && v.Type().Field(i).Name == "ErrorCode" {
 				t.codes = append(t.codes, code)
