@@ -286,6 +286,33 @@ tests:
               summary: a transaction on a has blocked read_committed consumers for 20 minutes
               description: The last stable offset of a partition is not advancing. Find the transaction with kafka-transactions.sh.
               runbook: docs/alerts.md#kaasdlaststableoffsetstalled
+  - name: a failing, a stalled and a busy log cleaner
+    interval: 1m
+    input_series:
+      - series: kaasd_log_cleaner_uncleanable_partitions{job="kaasd",instance="failing"}
+        values: 1x60
+      - series: kaasd_log_cleaner_pending_partitions{job="kaasd",instance="stalled"}
+        values: 1x60
+      - series: kaasd_log_cleaner_read_bytes_total{job="kaasd",instance="stalled"}
+        values: 5x60
+      - series: kaasd_log_cleaner_pending_partitions{job="kaasd",instance="busy"}
+        values: 1x60
+      - series: kaasd_log_cleaner_read_bytes_total{job="kaasd",instance="busy"}
+        values: 0+1000x60
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: KaasdLogCleanerStuck
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kaasd, instance: failing}
+            exp_annotations:
+              summary: the log cleaner on failing is stuck
+              description: Compacted partitions keep growing. See the log for the cause.
+              runbook: docs/alerts.md#kaasdlogcleanerstuck
+          - exp_labels: {severity: warning, job: kaasd, instance: stalled}
+            exp_annotations:
+              summary: the log cleaner on stalled is stuck
+              description: Compacted partitions keep growing. See the log for the cause.
+              runbook: docs/alerts.md#kaasdlogcleanerstuck
   - name: the memory budget of consumer groups
     interval: 1m
     input_series:

@@ -122,6 +122,14 @@ groups:
           summary: a client of kaasd on {{ $labels.instance }} keeps sending unsupported requests
           description: The broker closes its connections. The log names the client ID, API and version.
           runbook: docs/alerts.md#kaasdunsupportedrequests
+      - alert: KaasdLogCleanerStuck
+        expr: kaasd_log_cleaner_uncleanable_partitions > 0 or (kaasd_log_cleaner_pending_partitions > 0 and rate(kaasd_log_cleaner_read_bytes_total[5m]) == 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: the log cleaner on {{ $labels.instance }} is stuck
+          description: Compacted partitions keep growing. See the log for the cause.
+          runbook: docs/alerts.md#kaasdlogcleanerstuck
       - alert: KaasdGroupsNearlyFull
         expr: kaasd_group_memory_bytes / kaasd_group_memory_limit_bytes > 0.8
         for: 5m
