@@ -36,7 +36,6 @@ var intendedDifferences = []recordedDifference{
 	{"0.7-8", "null records are INVALID_RECORD; Kafka does not respond"},
 	{"3.1-7", "a request during authentication closes the connection without a response"},
 	{"19.7-20", "colliding topic names within one request are rejected"},
-	{"44.1-2", "there are no thread pool configs"},
 	{"44.1-10", "an invalid operation is INVALID_REQUEST for every resource"},
 	{"74.0-1 74.0-2 74.1-1 74.1-2 74.1-4 74.1-9", "the recorded broker had client metrics and group configs"},
 	{"51.0-1", "both mechanisms of a user may be set at once"},
