@@ -72,7 +72,7 @@ func decode(data []byte) (root *yaml.Node, err error) {
 		case errors.Is(err, io.EOF):
 			return root, nil
 		case err != nil:
-			const reason = `invalid YAML or JSON (check brackets and quotes, quote "*", indent with spaces, and save as UTF-8)`
+			const reason = `invalid YAML or JSON (check brackets and quotes, quote "*", replace tabs and no-break spaces, and save as UTF-8)`
 			line := 0
 			if _, err := fmt.Sscanf(err.Error(), "yaml: line %d:", &line); err != nil {
 				return nil, errors.New(reason)
