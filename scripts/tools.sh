@@ -66,7 +66,7 @@ configs() {
   works "configs of loggers, back again" 'Completed updating config for broker-logger' configs $b --alter --entity-type broker-loggers --entity-name 1 --add-config root=INFO
   refused "configs of a logger that is not there" 'Invalid broker logger' configs $b --alter --entity-type broker-loggers --entity-name 1 --add-config kafka=DEBUG
   works "configs of groups" "^$|Dynamic configs for group" configs $b --describe --entity-type groups
-  refused "configs of groups, altered" 'per-group configs are not supported' configs $b --alter --entity-type groups --entity-name g --add-config consumer.session.timeout.ms=50000
+  works "configs of groups, altered" 'Completed updating config for group g' configs $b --alter --entity-type groups --entity-name g --add-config consumer.session.timeout.ms=50000
   works "configs of client metrics" '^$' configs $b --describe --entity-type client-metrics
   refused "configs of client metrics, altered" 'client metrics subscriptions are not supported' configs $b --alter --entity-type client-metrics --entity-name m --add-config interval.ms=1000
 }
