@@ -37,6 +37,29 @@ func TestRegexFollowsTopics(t *testing.T) {
 	b.wantAssigned(m, 0)
 }
 
+func TestLargeGroupSettlesWithTwoAssignments(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newTestBed(t, "group.consumer.assignment.interval.ms", "1000")
+		b.createTopic("b", 10_000)
+		var members []*testMember
+		for i := range 1000 {
+			members = append(members, subscriber(fmt.Sprint(i)))
+		}
+		b.beat(members...)
+		time.Sleep(time.Second)
+		b.settle(members...)
+		for _, m := range members {
+			b.wantAssigned(m, 10)
+		}
+		if got := b.Statuses(nil)[0].Rebalances; got != 2 {
+			t.Errorf("got %d assignments, want 2", got)
+		}
+		b.must(b.shard.Load().snapshot(t.Context()))
+		b.restart()
+		b.wantGroup(consumer.Type, epoch.Stable, 1000)
+	})
+}
+
 func TestStableGroupWritesNothing(t *testing.T) {
 	for _, m := range []*testMember{subscriber("names"), {id: "regex", regex: "b"}, {id: "thread", process: "p"}} {
 		b := newStreamsBed(t, 1)
