@@ -19,6 +19,7 @@ type group struct {
 	offsets        offsets
 	pending        pendingOffsets
 	charged        [numAccounts]int64 // bytes charged to each memory account
+	shareSessions  int                // counted in Memory.shareSessions
 	removed        bool               // no longer in shard.groups
 	warnedThrottle bool               // a throttle longer than a session was logged
 

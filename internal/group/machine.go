@@ -8,6 +8,7 @@ import (
 	"kaasd/internal/codec"
 	"kaasd/internal/group/consumer"
 	"kaasd/internal/group/epoch"
+	"kaasd/internal/group/share"
 	"kaasd/internal/group/streams"
 	"kaasd/internal/kafka"
 )
@@ -47,6 +48,7 @@ type epochMachine interface {
 // epochMachines creates an empty machine of each type, for replay.
 var epochMachines = map[string]func() epochMachine{
 	consumer.Type: func() epochMachine { return consumer.New() },
+	share.Type:    func() epochMachine { return share.New() },
 	streams.Type:  func() epochMachine { return streams.New() },
 }
 

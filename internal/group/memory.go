@@ -45,8 +45,9 @@ var budgetWarnings = [numAccounts]string{
 // reserves its growth first and is rejected if that exceeds the budget. A request
 // that grows nothing always succeeds, and stored state always loads.
 type Memory struct {
-	accounts     [numAccounts]account
-	processLimit int64
+	accounts      [numAccounts]account
+	processLimit  int64
+	shareSessions atomic.Int64
 }
 
 type account struct {
@@ -118,6 +119,9 @@ func (g *group) sizes() (sizes [numAccounts]int64) {
 	}
 	if g.established() || g.hasOffsets() {
 		sizes[offsetAccount] = g.offsets.bytes + g.pending.size() + g.overhead()
+	}
+	if m, ok := g.share(); ok {
+		sizes[offsetAccount] += m.StateSize()
 	}
 	return sizes
 }

@@ -20,6 +20,8 @@ var (
 		"1 for the current state of a group. For the group _other, the number of groups in the state.", []string{"group", "state"}, nil)
 	rebalancesDesc = prometheus.NewDesc("kaasd_group_rebalances_total",
 		"Rebalances of a group since the broker started.", []string{"group"}, nil)
+	shareSessionsDesc = prometheus.NewDesc("kaasd_group_share_sessions",
+		"Open share sessions.", nil, nil)
 	memoryDesc = prometheus.NewDesc("kaasd_group_memory_bytes",
 		"Memory used by consumer group state.", []string{"kind"}, nil)
 	memoryLimitDesc = prometheus.NewDesc("kaasd_group_memory_limit_bytes",
@@ -63,7 +65,7 @@ func (m *Metrics) remove(c *Coordinator) {
 
 // Describe implements prometheus.Collector.
 func (*Metrics) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{lagDesc, membersDesc, stateDesc, rebalancesDesc, memoryDesc, memoryLimitDesc} {
+	for _, d := range []*prometheus.Desc{lagDesc, membersDesc, stateDesc, rebalancesDesc, shareSessionsDesc, memoryDesc, memoryLimitDesc} {
 		out <- d
 	}
 }
@@ -75,6 +77,7 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 		out <- gauge(memoryDesc, a.used.Load(), kind.String())
 		out <- gauge(memoryLimitDesc, a.limit, kind.String())
 	}
+	out <- gauge(shareSessionsDesc, m.memory.shareSessions.Load())
 	samples := m.sampleAll()
 	slices.SortFunc(samples, byPriority)
 	for i := m.maxSeries; i < len(samples); i++ {

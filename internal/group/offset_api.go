@@ -151,6 +151,9 @@ func (c *Coordinator) DropTopics(now time.Time, deleted func(kafka.TopicID) bool
 	s := c.shard.Load()
 	for _, g := range s.all() {
 		s.apply(now, g, func() {
+			if m, ok := g.share(); ok {
+				m.DropTopics(deleted)
+			}
 			dropped := g.findOffsets(func(t *topicOffsets, _ Partition) bool { return deleted(t.id) })
 			if err := s.dropOffsets(now, g, dropped); err != nil {
 				s.logError(now, "cannot delete the offsets of a deleted topic; retrying at the next startup", g, err)
@@ -173,6 +176,10 @@ func (c *Coordinator) LowerOffsets(ctx context.Context, now time.Time, offsetsOf
 }
 
 func (s *shard) lowerOffsets(now time.Time, g *group, offsetsOf PartitionOffsets) error {
+	if m, ok := g.share(); ok {
+		m.LowerOffsets(offsetsOf)
+		return s.saveMembers(now, g)
+	}
 	topics, changed := g.offsets.topics(), false
 	for id, p := range partitionsOf(topics) {
 		if log, ok := offsetsOf(id, p.Partition); ok && p.Offset > log.End {

@@ -120,6 +120,7 @@ func (s *shard) remove(g *group) {
 		m.Close(errUnavailable)
 	}
 	s.opts.Memory.charge(g, [numAccounts]int64{})
+	s.opts.Memory.countShareSessions(g, 0)
 	s.timers.set(g, time.Time{})
 	s.mu.Lock()
 	defer s.mu.Unlock()

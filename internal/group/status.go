@@ -26,6 +26,9 @@ func (c *Coordinator) Statuses(offsetsOf PartitionOffsets) (all []Status) {
 
 func (g *group) status(offsetsOf PartitionOffsets) Status {
 	s := Status{Name: g.name, Type: g.members.Type(), Summary: g.members.Summary()}
+	if m, ok := g.share(); ok {
+		s.Topics, s.LastCommit = shareLag(m, offsetsOf), m.LastAck()
+	}
 	for _, t := range g.offsets.byName() {
 		var lag int64
 		for partition, c := range t.partitions {

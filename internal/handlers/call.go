@@ -120,7 +120,8 @@ func (c *call) encode(m codec.Message) error {
 		t.SetThrottle(c.throttle.Millis())
 	}
 	v, encode := c.header.Version, codec.EncodeResponseChunked
-	if c.header.Key == kafka.KeyFetch { // refers to file ranges, and settleGrant patches it
+	isFetch := c.header.Key == kafka.KeyFetch || c.header.Key == kafka.KeyShareFetch
+	if isFetch { // refers to file ranges, and settleGrant patches it
 		encode = codec.EncodeResponse
 	}
 	f, err := encode(c.header.CorrelationID, v, c.route.IsFlexible(v), c.route.FlexibleResponseHeader(v), m)
@@ -129,7 +130,7 @@ func (c *call) encode(m codec.Message) error {
 	}
 	c.reply.Payload = f
 	c.activity.countResponse(f.Size())
-	if c.header.Key == kafka.KeyFetch && len(f.Head()) <= smallFetchHead {
+	if isFetch && len(f.Head()) <= smallFetchHead {
 		c.request.DropFrame() // sending records can be slow, so free the request memory now
 	}
 	c.settleGrant(f)

@@ -8,28 +8,36 @@ import (
 
 // skipTopicsInDebt marks the partitions that a topic rule keeps out of the next read.
 // It returns the shortest of their throttles, and reports whether all are marked.
-func (f *fetchCall) skipTopicsInDebt() (shortest quota.Throttle, all bool) {
-	quotas := f.c.quotas()
+// at returns the topic name and the mark of each of the n partitions.
+func (c *call) skipTopicsInDebt(n int, at func(i int) (topic string, skipped *bool)) (shortest quota.Throttle, all bool) {
+	quotas := c.quotas()
 	limited := quotas.HasFetchTopicLimits()
-	all = limited
+	all = limited && n > 0
 	var t quota.Throttle
-	for i := range f.partitions {
-		fp := &f.partitions[i]
-		if limited && (i == 0 || fp.name != f.partitions[i-1].name) {
-			t = quotas.TopicThrottle(fp.name, f.c.fetchTime)
+	var previous string
+	for i := range n {
+		topic, skipped := at(i)
+		if limited && (i == 0 || topic != previous) {
+			t, previous = quotas.TopicThrottle(topic, c.fetchTime), topic
 		}
-		fp.skipped = t.Muted()
-		all = all && fp.skipped
-		if fp.skipped && (!shortest.Muted() || t.Millis() < shortest.Millis()) {
+		*skipped = t.Muted()
+		all = all && t.Muted()
+		if t.Muted() && (!shortest.Muted() || t.Millis() < shortest.Millis()) {
 			shortest = t
 		}
 	}
 	return shortest, all
 }
 
+func (f *fetchCall) skipTopicsInDebt() (shortest quota.Throttle, all bool) {
+	return f.c.skipTopicsInDebt(len(f.partitions), func(i int) (string, *bool) {
+		return f.partitions[i].name, &f.partitions[i].skipped
+	})
+}
+
 // wakeAt returns the deadline, or the end of a topic's throttle if that is earlier.
-func (f *fetchCall) wakeAt(deadline time.Time, t quota.Throttle) time.Time {
-	if end := f.c.fetchTime.Add(time.Duration(t.Millis()) * time.Millisecond); t.Muted() && end.Before(deadline) {
+func (c *call) wakeAt(deadline time.Time, t quota.Throttle) time.Time {
+	if end := c.fetchTime.Add(time.Duration(t.Millis()) * time.Millisecond); t.Muted() && end.Before(deadline) {
 		return end
 	}
 	return deadline

@@ -23,7 +23,7 @@ func (f *fetchCall) await(req *message.FetchRequest) error {
 		}
 		req.Topics, req.ForgottenTopicsData = nil, nil // already resolved; free the memory
 		f.c.request.Keep(int64(len(f.partitions) * fetchPartitionBytes))
-		if err := f.park(minBytes-f.found, f.wakeAt(deadline, throttle)); err != nil {
+		if err := f.park(minBytes-f.found, f.c.wakeAt(deadline, throttle)); err != nil {
 			return err
 		}
 	}

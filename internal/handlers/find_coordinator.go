@@ -9,7 +9,7 @@ import (
 // FindCoordinator (key 10, KIP-699): v0-6, flexible from v3, batched from v4. The
 // address is that of the listener that received the request.
 //
-// Differs from Kafka: share groups get INVALID_REQUEST.
+// Differs from Kafka: the share coordinator, which only brokers use, is INVALID_REQUEST.
 func (h *Handlers) findCoordinator(c *call, req *message.FindCoordinatorRequest) (*message.FindCoordinatorResponse, error) {
 	resp := &message.FindCoordinatorResponse{}
 	if c.header.Version >= 4 {
@@ -55,7 +55,7 @@ func (c *call) checkCoordinatorKey(kind cluster.CoordinatorType, key string) err
 	case cluster.TransactionCoordinator:
 		return c.authorize(kafka.OpDescribe, kafka.TransactionalIDResource(key))
 	case cluster.ShareCoordinator:
-		return kafka.Errorf(kafka.InvalidRequest, "share groups are not supported by this broker")
+		return kafka.Errorf(kafka.InvalidRequest, "this broker has no share coordinator; share groups use the group coordinator")
 	}
 	return kafka.Errorf(kafka.InvalidRequest, "unknown coordinator type %d", kind)
 }

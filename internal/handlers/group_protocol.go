@@ -16,6 +16,11 @@ func (c *call) admitConsumerGroup(op kafka.Operation, name string) error {
 	return c.admitGroupProtocol(metadata.GroupVersion, c.image.GroupConfig(name).Consumer.Enabled, op, name)
 }
 
+// admitShareGroup checks that share groups are enabled, and authorizes op.
+func (c *call) admitShareGroup(op kafka.Operation, name string) error {
+	return c.admitGroupProtocol(metadata.ShareVersion, true, op, name)
+}
+
 // admitStreamsGroup checks that streams groups are enabled, and authorizes op.
 func (c *call) admitStreamsGroup(op kafka.Operation, name string) error {
 	return c.admitGroupProtocol(metadata.StreamsVersion, c.image.GroupConfig(name).Streams.Enabled, op, name)

@@ -57,8 +57,10 @@ func (s *session) deferTime(work time.Duration) {
 // Sent defers the time spent writing a response.
 func (s *session) Sent(work time.Duration) { s.deferTime(work) }
 
-// End charges the deferred time and stops counting the connection.
+// End closes the share sessions, charges the deferred time and stops counting the
+// connection.
 func (s *session) End() {
+	s.closeShareSessions(0)
 	if work := s.deferred.Load(); work > 0 && s.client != nil {
 		s.client.Work(time.Duration(work), time.Now())
 	}

@@ -35,6 +35,8 @@ type session struct {
 	admission admission
 	members   []membership // least recently active first
 	deferred  atomic.Int64 // nanoseconds to charge with the next request
+
+	shareSessions []boundShareSession // least recently used first
 }
 
 // login is the result of authentication by SASL or client certificate.

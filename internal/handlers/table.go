@@ -67,8 +67,15 @@ func (h *Handlers) table() []route {
 		on(69, 0, 1, h.consumerGroupDescribe),
 		on(74, 0, 1, h.listConfigResources),
 		on(75, 0, 0, h.describeTopicPartitions),
+		on(76, 1, 1, h.shareGroupHeartbeat),
+		on(77, 1, 1, h.shareGroupDescribe),
+		on(78, 1, 2, h.shareFetch),
+		on(79, 1, 2, h.shareAcknowledge),
 		on(88, 0, 1, h.streamsGroupHeartbeat),
 		on(89, 0, 1, h.streamsGroupDescribe),
+		on(90, 0, 1, h.describeShareGroupOffsets),
+		on(91, 0, 0, h.alterShareGroupOffsets),
+		on(92, 0, 0, h.deleteShareGroupOffsets),
 		on(93, 0, 0, h.streamsGroupTopologyDescriptionUpdate),
 	}
 }

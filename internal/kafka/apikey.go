@@ -62,8 +62,15 @@ const (
 	KeyListConfigResources          APIKey = 74
 	KeyDescribeTopicPartitions      APIKey = 75
 
+	KeyShareGroupHeartbeat                   APIKey = 76
+	KeyShareGroupDescribe                    APIKey = 77
+	KeyShareFetch                            APIKey = 78
+	KeyShareAcknowledge                      APIKey = 79
 	KeyStreamsGroupHeartbeat                 APIKey = 88
 	KeyStreamsGroupDescribe                  APIKey = 89
+	KeyDescribeShareGroupOffsets             APIKey = 90
+	KeyAlterShareGroupOffsets                APIKey = 91
+	KeyDeleteShareGroupOffsets               APIKey = 92
 	KeyStreamsGroupTopologyDescriptionUpdate APIKey = 93
 )
 
@@ -123,8 +130,15 @@ var apiNames = map[APIKey]string{
 	KeyListConfigResources:          "ListConfigResources",
 	KeyDescribeTopicPartitions:      "DescribeTopicPartitions",
 
+	KeyShareGroupHeartbeat:                   "ShareGroupHeartbeat",
+	KeyShareGroupDescribe:                    "ShareGroupDescribe",
+	KeyShareFetch:                            "ShareFetch",
+	KeyShareAcknowledge:                      "ShareAcknowledge",
 	KeyStreamsGroupHeartbeat:                 "StreamsGroupHeartbeat",
 	KeyStreamsGroupDescribe:                  "StreamsGroupDescribe",
+	KeyDescribeShareGroupOffsets:             "DescribeShareGroupOffsets",
+	KeyAlterShareGroupOffsets:                "AlterShareGroupOffsets",
+	KeyDeleteShareGroupOffsets:               "DeleteShareGroupOffsets",
 	KeyStreamsGroupTopologyDescriptionUpdate: "StreamsGroupTopologyDescriptionUpdate",
 }
 

@@ -14,9 +14,10 @@ type Feature struct {
 	MinLevel, MaxLevel int16
 }
 
-// The features that enable consumer groups and streams groups.
+// The features that enable consumer, share and streams groups.
 var (
 	GroupVersion   = Feature{Name: "group.version", MaxLevel: 1}
+	ShareVersion   = Feature{Name: "share.version", MaxLevel: 1} // level 2 adds dead-letter topics
 	StreamsVersion = Feature{Name: "streams.version", MaxLevel: 1}
 )
 
@@ -24,6 +25,7 @@ var (
 // no release removes a row or lowers a MaxLevel.
 var Features = []Feature{
 	GroupVersion,
+	ShareVersion,
 	StreamsVersion,
 	// The level only tells clients which protocol to use. Both are always served.
 	{Name: "transaction.version", MinLevel: 0, MaxLevel: 2},

@@ -85,22 +85,25 @@ func (l *memoryLog) Read(_ context.Context, r storage.Read) (storage.Slice, erro
 	for rest := l.bytes; len(rest) > 0; {
 		b, tail, err := record.Next(rest)
 		if err != nil {
-			return storage.Slice{Records: rawRecords(rest)}, nil
+			return storage.Slice{Records: rawRecords{data: rest}}, nil
 		}
 		if b.NextOffset() > r.Offset {
-			return storage.Slice{Records: rawRecords(b)}, nil
+			return storage.Slice{Records: rawRecords{data: b}}, nil
 		}
 		rest = tail
 	}
 	return storage.Slice{}, nil
 }
 
-type rawRecords []byte
+type rawRecords struct {
+	storage.Records // nil: replay calls only the methods below
+	data            []byte
+}
 
-func (r rawRecords) Size() int { return len(r) }
+func (r rawRecords) Size() int { return len(r.data) }
 func (r rawRecords) Release()  {}
 func (r rawRecords) WriteTo(w io.Writer) (int64, error) {
-	n, err := w.Write(r)
+	n, err := w.Write(r.data)
 	return int64(n), err
 }
 

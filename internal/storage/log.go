@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"io"
+	"iter"
 	"time"
 
 	"kaasd/internal/codec/record"
@@ -215,6 +216,12 @@ type Records interface {
 	Size() int
 	// WriteTo writes exactly Size bytes, using sendfile where possible.
 	io.WriterTo
+	// Headers yields the header of each batch, which is valid until the next.
+	// It stops after an error.
+	Headers() iter.Seq2[record.Batch, error]
+	// Narrow returns the size bytes that follow the first skip bytes. Both must
+	// cover whole batches. The result takes over the reference.
+	Narrow(skip, size int) Records
 	// Release drops the reference. Call it exactly once.
 	Release()
 }

@@ -57,7 +57,6 @@ func TestUnsupportedAPIsAreNotAdvertised(t *testing.T) {
 	unsupported := map[kafka.APIKey]string{
 		38: "CreateDelegationToken", 39: "RenewDelegationToken", 40: "ExpireDelegationToken", 41: "DescribeDelegationToken",
 		71: "GetTelemetrySubscriptions", 72: "PushTelemetry",
-		76: "ShareGroupHeartbeat", 77: "ShareGroupDescribe", 78: "ShareFetch", 79: "ShareAcknowledge",
 	}
 	for _, key := range []kafka.APIKey{4, 5, 6, 7, 52, 53, 54, 56, 58, 59, 62, 63, 64, 67, 70, 73, 80, 81, 82, 83, 84, 85, 86, 87} {
 		unsupported[key] = "broker or controller API"

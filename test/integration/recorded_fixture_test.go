@@ -93,6 +93,7 @@ func (s *replayFixture) prepare(b *brokertest.Broker) {
 	}
 	s.createTopics()
 	s.prepareGroups()
+	s.prepareShareGroup()
 	s.prepareAdmin()
 	s.prepareTransactions()
 }

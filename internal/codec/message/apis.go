@@ -94,8 +94,15 @@ var apis = []API{
 	api[ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse](kafka.KeyConsumerGroupDescribe, 0, 1, 0),
 	api[ListConfigResourcesRequest, ListConfigResourcesResponse](kafka.KeyListConfigResources, 0, 1, 0),
 	api[DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse](kafka.KeyDescribeTopicPartitions, 0, 0, 0),
+	api[ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse](kafka.KeyShareGroupHeartbeat, 1, 1, 0),
+	api[ShareGroupDescribeRequest, ShareGroupDescribeResponse](kafka.KeyShareGroupDescribe, 1, 1, 0),
+	api[ShareFetchRequest, ShareFetchResponse](kafka.KeyShareFetch, 1, 2, 0),
+	api[ShareAcknowledgeRequest, ShareAcknowledgeResponse](kafka.KeyShareAcknowledge, 1, 2, 0),
 	api[StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse](kafka.KeyStreamsGroupHeartbeat, 0, 1, 0),
 	api[StreamsGroupDescribeRequest, StreamsGroupDescribeResponse](kafka.KeyStreamsGroupDescribe, 0, 1, 0),
+	api[DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse](kafka.KeyDescribeShareGroupOffsets, 0, 1, 0),
+	api[AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse](kafka.KeyAlterShareGroupOffsets, 0, 0, 0),
+	api[DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse](kafka.KeyDeleteShareGroupOffsets, 0, 0, 0),
 	api[StreamsGroupTopologyDescriptionUpdateRequest, StreamsGroupTopologyDescriptionUpdateResponse](kafka.KeyStreamsGroupTopologyDescriptionUpdate, 0, 0, 0),
 }
 

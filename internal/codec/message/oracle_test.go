@@ -278,12 +278,15 @@ var unsupportedFields = map[string]bool{
 	"ListOffsetsRequestTopicPartition.MaxNumOffsets":    true, // v0
 	"ListOffsetsResponseTopicPartition.OldStyleOffsets": true, // v0
 	"OffsetCommitRequestTopicPartition.Timestamp":       true, // v1
+	"ShareFetchRequestTopicPartition.PartitionMaxBytes": true, // v0
 }
 
 // renamed maps Kafka's field names to kmsg's.
 var renamed = map[string][]string{
+	"AcquisitionLockTimeoutMs":    {"AcquisitionLockTimeoutMillis"},
 	"Assignment":                  {"MemberAssignment"},
 	"Assignments":                 {"ReplicaAssignment", "Assignment", "GroupAssignment"},
+	"AssignorName":                {"Assignor"},
 	"AuthBytes":                   {"SASLAuthBytes"},
 	"BatchIndex":                  {"RelativeOffset"},
 	"BatchIndexErrorMessage":      {"ErrorMessage"},

@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 
+	"kaasd/internal/codec/record"
 	"kaasd/internal/fatal"
+	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 )
@@ -39,6 +42,32 @@ func (r *records) Size() int { return int(r.size) }
 func (r *records) Release() {
 	defer fatal.OnPanic()
 	r.seg.release()
+}
+
+func (r *records) Narrow(skip, size int) storage.Records {
+	r.pos, r.size = r.pos+int64(skip), int64(size)
+	return r
+}
+
+func (r *records) Headers() iter.Seq2[record.Batch, error] {
+	return func(yield func(record.Batch, error) bool) {
+		w := newScanner(r.file, r.pos+r.size)
+		defer w.close()
+		for pos := r.pos; pos < w.end; {
+			b, err := w.header(pos)
+			if err != nil {
+				r.store.metrics.errors.WithLabelValues("read").Inc()
+				err = kafka.Hide(kafka.KafkaStorageError, fmt.Errorf("read %s at %d: %w", r.seg.path+logSuffix, pos, err))
+			}
+			if !yield(b, err) || err != nil {
+				return
+			}
+			pos += b.Size()
+			if b.Size() > scanBufferSize/2 {
+				w.n = 0 // keeps the next read small, since a full buffer would hold few headers
+			}
+		}
+	}
 }
 
 // WriteTo uses sendfile if possible and copies otherwise. A short read is an error.

@@ -18,6 +18,7 @@ var contract = map[string]func(*fixture){
 	"ConsecutiveOffsets": testConsecutiveOffsets,
 	"ConcurrentAppends":  testConcurrentAppends,
 	"ReadLimits":         testReadLimits,
+	"NarrowedHeaders":    testNarrowedHeaders,
 	"OversizedBatch":     testOversizedBatch,
 	"SyncCommits":        testSyncCommits,
 	"Watch":              testWatch,
@@ -56,6 +57,23 @@ func testConcurrentAppends(f *fixture) {
 	}
 	f.must(g.Wait())
 	equal(f, "values", f.values(0), strings.Repeat("abc", 20))
+}
+
+func testNarrowedHeaders(f *fixture) {
+	size := len(batch("ab"))
+	for range 4 {
+		f.commit(batch("ab"))
+	}
+	slice, err := f.log.Read(f.Context(), storage.Read{MaxBytes: 4 * size})
+	f.must(err)
+	records := slice.Records.Narrow(size, 2*size)
+	defer records.Release()
+	var offsets []int64
+	for header, err := range records.Headers() {
+		f.must(err)
+		offsets = append(offsets, header.BaseOffset())
+	}
+	equal(f, "base offsets", fmt.Sprint(offsets), "[2 4]")
 }
 
 func testReadLimits(f *fixture) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"iter"
 	"slices"
 	"sync"
 	"time"
@@ -240,6 +241,16 @@ type copiedRecords []byte
 func (r copiedRecords) Size() int                          { return len(r) }
 func (r copiedRecords) Release()                           {}
 func (r copiedRecords) WriteTo(w io.Writer) (int64, error) { return bytes.NewReader(r).WriteTo(w) }
+
+func (r copiedRecords) Narrow(skip, size int) storage.Records { return r[skip : skip+size] }
+
+func (r copiedRecords) Headers() iter.Seq2[record.Batch, error] {
+	return func(yield func(record.Batch, error) bool) {
+		for rest := record.Batch(r); len(rest) > 0 && yield(rest[:record.HeaderSize], nil); {
+			rest = rest[rest.Size():]
+		}
+	}
+}
 
 // FaultyStore wraps every log of a store in a FaultyLog.
 type FaultyStore struct {

@@ -1,0 +1,237 @@
+package share
+
+import "time"
+
+// maxInFlight bounds the in-flight offsets of a partition whose batches are very large.
+const maxInFlight = 1 << 15
+
+// window returns the limits on a partition's in-flight offsets. A fetch exceeds the
+// soft limit only to complete a batch.
+func window(env *Env) (soft, hard int64) {
+	if !env.ReserveState(partitionSize) {
+		return reservedSpans, reservedSpans
+	}
+	return int64(env.Config.Share.MaxLocks), maxInFlight
+}
+
+// Position is where a fetch can read a partition. The caller of Locate sets Key,
+// LogStart and Initial.
+type Position struct {
+	Key
+	LogStart int64
+	Initial  int64 // start offset for a partition that has none, or NoOffset
+
+	Offset  int64 // first available offset, or NoOffset if Initial is needed
+	Records int64 // how many offsets can be acquired
+	// BlockedSince is set if nothing can be acquired until the session itself
+	// acknowledges records. It is when the session locked them.
+	BlockedSince time.Time
+	Err          error
+}
+
+// Locate fills in the positions that have no error.
+func (g *Group) Locate(env *Env, h Handle, positions []*Position) error {
+	if !h.valid() {
+		return ErrNoSession
+	}
+	limit, _ := window(env)
+	for _, pos := range positions {
+		if pos.Err == nil {
+			pos.Err = g.prepare(env, pos)
+		}
+		if pos.Err == nil {
+			g.partition(pos.Key).locate(pos, h.session, limit)
+		}
+	}
+	select {
+	case <-h.Changed(): // the positions include every change so far
+	default:
+	}
+	return nil
+}
+
+// prepare creates the state of a partition and updates its start offset.
+func (g *Group) prepare(env *Env, pos *Position) error {
+	if g.partition(pos.Key) == nil {
+		t, err := topicOf(env, pos.Key)
+		if err == nil {
+			err = g.reserveTopics(env, t)
+		}
+		if err != nil {
+			return err
+		}
+		g.track(t.ID, t.Name, t.Partitions)
+	}
+	current := g.partition(pos.Key).start
+	start := current
+	if start == NoOffset {
+		start = pos.Initial
+	}
+	if start != NoOffset && max(start, pos.LogStart) > current {
+		g.edit(pos.Key, func(p *partition) { p.advance(max(start, pos.LogStart)) })
+	}
+	return nil
+}
+
+func (p *partition) locate(pos *Position, s *session, limit int64) {
+	pos.Offset, pos.Records, pos.BlockedSince = p.end(), max(limit-(p.end()-p.start), 0), time.Time{}
+	for _, run := range p.spans {
+		if run.available() {
+			pos.Offset = min(pos.Offset, run.from)
+			pos.Records += run.to - run.from
+		}
+	}
+	if pos.Records == 0 {
+		p.full = true
+		if oldest := p.spans[0].lock; oldest.owner == s {
+			pos.BlockedSince = oldest.since
+		}
+	}
+}
+
+// Limits bounds what a fetch acquires from one partition.
+type Limits struct {
+	Records   int64
+	Strict    bool  // Records applies even within a batch (KIP-1206)
+	RangeSize int64 // preferred number of offsets in a Range
+	Bytes     int
+	AtLeast1  bool // the first batch may exceed Bytes
+}
+
+// Range is a run of acquired offsets. LastOffset is inclusive.
+type Range struct {
+	FirstOffset, LastOffset int64
+	DeliveryCount           int16
+}
+
+// Acquired is the result of Acquire.
+type Acquired struct {
+	Ranges     []Range
+	Records    int64
+	Skip, Size int // the bytes of the scan that contain the records
+}
+
+// Acquire locks available records of a scan for a session, and archives the offsets
+// that have nothing to deliver. The result is empty if another fetch was faster.
+func (g *Group) Acquire(env *Env, h Handle, k Key, scan *Scan, limits Limits) (Acquired, error) {
+	if !h.valid() {
+		return Acquired{}, ErrNoSession
+	}
+	if p := g.partition(k); p == nil || p.start == NoOffset || scan.From > p.end() {
+		return Acquired{}, nil // the offsets were deleted or reset after Locate
+	}
+	g.edit(k, scan.archivePrefix)
+	a := acquisition{limits: limits, lock: g.newLock(env, h.session)}
+	a.soft, a.hard = window(env)
+	g.edit(k, func(p *partition) { a.takeBatches(p, scan.batches) })
+	if a.Records > 0 {
+		h.session.served = k
+	}
+	return a.Acquired, nil
+}
+
+// archivePrefix archives the offsets before the first deliverable batch, so that they do
+// not count against the window.
+func (s *Scan) archivePrefix(p *partition) {
+	for _, b := range s.batches {
+		if b.deliverable {
+			p.archive(s.From, b.from)
+			return
+		}
+	}
+	p.archive(s.From, s.To)
+}
+
+// acquisition is the state of one Acquire call.
+type acquisition struct {
+	Acquired
+	limits     Limits
+	soft, hard int64
+	lock       *lock
+}
+
+// takeBatches acquires from consecutive batches. It stops before a batch that others
+// hold, which the member would pay for without using it.
+func (a *acquisition) takeBatches(p *partition, batches []batch) {
+	position := 0
+	for i, b := range batches {
+		if i > 0 {
+			p.archive(batches[i-1].to, b.from)
+		}
+		if a.Records == 0 {
+			a.Skip = position
+		}
+		position += b.size
+		if !b.deliverable {
+			p.archive(b.from, b.to)
+			continue
+		}
+		before := a.Records
+		if before >= a.limits.Records || position-a.Skip > a.limits.Bytes && (before > 0 || !a.limits.AtLeast1) {
+			return
+		}
+		complete := a.takeBatch(p, b)
+		if a.Records > before {
+			a.Size = position - a.Skip
+		}
+		if !complete || before > 0 && a.Records == before {
+			return
+		}
+	}
+}
+
+// takeBatch acquires the available offsets of a batch. It reports false if a limit
+// ends the acquisition.
+func (a *acquisition) takeBatch(p *partition, b batch) (complete bool) {
+	for from := b.from; ; {
+		run, found := p.nextAvailable(from, b.to)
+		if !found {
+			return true
+		}
+		n := a.allowance(p, run)
+		if n <= 0 {
+			return false
+		}
+		// The last attempt is made alone. A record that crashes its consumers would
+		// otherwise use up the attempts of its neighbors.
+		if run.count > 1 && int(run.count)+1 >= a.lock.deliveryLimit {
+			if a.Records == 0 {
+				a.take(p, run, 1)
+			}
+			return false
+		}
+		a.take(p, run, n)
+		from = run.from + n
+	}
+}
+
+// allowance returns how many offsets of an available run the limits permit.
+func (a *acquisition) allowance(p *partition, run span) int64 {
+	n, window := run.to-run.from, a.hard
+	if a.limits.Strict {
+		n, window = min(n, a.limits.Records-a.Records), a.soft
+	}
+	switch inFlight := run.from - p.start; {
+	case run.from < p.end():
+		return n
+	case inFlight >= a.soft:
+		return 0
+	default:
+		return min(n, window-inFlight)
+	}
+}
+
+// take locks the first n offsets of an available run.
+func (a *acquisition) take(p *partition, run span, n int64) {
+	r := Range{FirstOffset: run.from, LastOffset: run.from + n - 1, DeliveryCount: run.count + 1}
+	p.update(run.from, run.from+n, func(s *span) { s.lock, s.count = a.lock, r.DeliveryCount })
+	a.Records += n
+	if len(a.Ranges) > 0 {
+		last := &a.Ranges[len(a.Ranges)-1]
+		if last.LastOffset+1 == r.FirstOffset && last.DeliveryCount == r.DeliveryCount && r.FirstOffset-last.FirstOffset < a.limits.RangeSize {
+			last.LastOffset = r.LastOffset
+			return
+		}
+	}
+	a.Ranges = append(a.Ranges, r)
+}

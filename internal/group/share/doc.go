@@ -1,0 +1,19 @@
+// Package share is the state machine of a share group (KIP-932): its members, their
+// share sessions, and the delivery state of each partition. It has no goroutines or
+// clock, and a Group does no I/O.
+//
+// Every offset below a partition's start offset is done. The in-flight offsets after
+// it move between three states:
+//
+//	available -> acquired   a fetch locks the record and counts a delivery
+//	acquired  -> available  release, lock expiry, or the end of the session
+//	acquired  -> done       accept, reject, or any of the above at the delivery limit
+//	available -> done       marker, aborted record, or removed from the log
+//
+// A fetch has three steps, so that the group is not locked while the log is read or a
+// quota is checked. Group.Locate returns where to read, NewScan lists the batches
+// there, and Group.Acquire locks the records that are still available.
+//
+// Sessions and acquisitions are not persisted. After a restart, an acquired record is
+// available with its previous delivery count, so records can repeat but none is skipped.
+package share

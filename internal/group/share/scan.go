@@ -1,0 +1,69 @@
+package share
+
+import (
+	"slices"
+
+	"kaasd/internal/codec/record"
+	"kaasd/internal/storage"
+)
+
+// maxScanBatches bounds a scan through batches that have nothing to deliver.
+const maxScanBatches = 4096
+
+// Scan lists all batches of a log in a range of offsets.
+type Scan struct {
+	From, To int64
+	Records  int64 // deliverable offsets
+	Bytes    int
+	batches  []batch
+}
+
+type batch struct {
+	from, to    int64
+	size        int
+	deliverable bool // false for markers, aborted batches and empty batches
+}
+
+// NewScan reads batch headers until they cover maxRecords deliverable offsets. slice is
+// the result of read, which must have AtLeast1 set.
+func NewScan(read storage.Read, slice storage.Slice, maxRecords int64) (Scan, error) {
+	s := Scan{From: read.Offset}
+	if slice.Records == nil { // the rest of the log was compacted away
+		s.To = ReadableEnd(slice.Offsets, read.Committed)
+		return s, nil
+	}
+	for header, err := range slice.Records.Headers() {
+		if err != nil {
+			return Scan{}, err
+		}
+		s.add(batch{from: max(header.BaseOffset(), s.From), to: header.NextOffset(), size: int(header.Size()),
+			deliverable: !header.Control() && header.Count() > 0 && !isAborted(header, slice.Aborted)})
+		if s.Records >= maxRecords || len(s.batches) == maxScanBatches {
+			break
+		}
+	}
+	return s, nil
+}
+
+func (s *Scan) add(b batch) {
+	s.batches, s.To = append(s.batches, b), b.to
+	s.Bytes += b.size
+	if b.deliverable {
+		s.Records += b.to - b.from
+	}
+}
+
+func isAborted(b record.Batch, aborted []storage.AbortedTxn) bool {
+	producer, offset := b.ProducerID(), b.BaseOffset()
+	return b.Transactional() && slices.ContainsFunc(aborted, func(txn storage.AbortedTxn) bool {
+		return txn.ProducerID == producer && txn.FirstOffset <= offset && offset <= txn.LastOffset
+	})
+}
+
+// ReadableEnd returns the offset up to which a group can read a log.
+func ReadableEnd(log storage.Offsets, readCommitted bool) int64 {
+	if readCommitted {
+		return log.LastStable
+	}
+	return log.HighWatermark
+}

@@ -1,0 +1,120 @@
+package group
+
+import (
+	"context"
+	"time"
+
+	"kaasd/internal/group/epoch"
+	"kaasd/internal/group/share"
+	"kaasd/internal/kafka"
+)
+
+// share returns the group's machine if it is a share group.
+func (g *group) share() (*share.Group, bool) {
+	m, ok := g.members.(*share.Group)
+	return m, ok
+}
+
+// toShare creates a share group. Groups of other types are never converted.
+func toShare(g *group, env *epoch.Env) (*share.Group, error) {
+	switch {
+	case g.established() || !g.unused():
+		return nil, g.errWrongType()
+	case !env.Reserve(0): // the group itself
+		return nil, epoch.ErrBudget
+	}
+	return share.New(), nil
+}
+
+// shareEnv extends the inputs of a request to a locked group. Delivery state outlives
+// the members, so it is charged like committed offsets.
+func (s *shard) shareEnv(g *group, request string, env *epoch.Env) *share.Env {
+	return &share.Env{
+		Env:          env,
+		ReserveState: func(bytes int64) bool { return s.reserve(env.Now, g, offsetAccount, request, bytes) },
+		ReserveSession: func() bool {
+			s.opts.Memory.countShareSessions(g, g.shareSessions+1)
+			return s.opts.Memory.shareSessions.Load() <= int64(env.Config.Share.MaxSessions)
+		},
+	}
+}
+
+// shareEnv is shard.shareEnv for a callback of updateAs. The shard cannot be replaced
+// while the named group is locked.
+func (c *Coordinator) shareEnv(name, request string, env *epoch.Env) *share.Env {
+	s := c.shard.Load()
+	return s.shareEnv(s.find(name), request, env)
+}
+
+// ShareHeartbeat handles ShareGroupHeartbeat. A joining member creates the group.
+func (c *Coordinator) ShareHeartbeat(ctx context.Context, now time.Time, name string, h *share.Heartbeat) (result epoch.Result, err error) {
+	if err := checkHeartbeat(name, h); err != nil {
+		return result, err
+	}
+	err = heartbeatAs(ctx, c, now, name, h.Epoch, toShare, func(m *share.Group, env *epoch.Env) (err error) {
+		result, err = m.Heartbeat(c.shareEnv(name, "ShareGroupHeartbeat", env), h)
+		return err
+	})
+	return result, err
+}
+
+// DescribeShare handles ShareGroupDescribe.
+func (c *Coordinator) DescribeShare(ctx context.Context, now time.Time, name string) (d share.Description, err error) {
+	err = updateAs(ctx, c, now, name, nil, func(m *share.Group, _ *epoch.Env) error {
+		d = m.Describe()
+		return nil
+	})
+	return d, err
+}
+
+// ShareProgress returns the start offsets and lag of a share group. A group that is
+// missing or has another type has none.
+func (c *Coordinator) ShareProgress(ctx context.Context, name string, offsetsOf PartitionOffsets) (topics []share.TopicProgress, err error) {
+	s := c.shard.Load()
+	g := s.find(name)
+	g.read(func() {
+		if m, ok := g.share(); ok {
+			topics = m.Progress(offsetsOf)
+		}
+	})
+	return topics, s.waitAll(ctx)
+}
+
+// AlterShareOffsets sets start offsets in an empty share group, which it creates if
+// necessary. It syncs the log, because losing the change could skip records.
+func (c *Coordinator) AlterShareOffsets(ctx context.Context, now time.Time, name string, starts map[share.Key]int64) error {
+	if name == "" {
+		return errInvalidGroup
+	}
+	err := updateAs(ctx, c, now, name, toShare, func(m *share.Group, env *epoch.Env) error {
+		return m.AlterOffsets(c.shareEnv(name, "AlterShareGroupOffsets", env), starts)
+	})
+	if err != nil {
+		return err
+	}
+	return c.SyncLog(ctx)
+}
+
+// DeleteShareOffsets removes topics from an empty share group and returns those that
+// it had.
+func (c *Coordinator) DeleteShareOffsets(ctx context.Context, now time.Time, name string, ids []kafka.TopicID) (deleted map[kafka.TopicID]bool, err error) {
+	if name == "" {
+		return nil, errInvalidGroup
+	}
+	err = updateAs(ctx, c, now, name, nil, func(m *share.Group, _ *epoch.Env) (err error) {
+		deleted, err = m.DeleteOffsets(ids)
+		return err
+	})
+	return deleted, err
+}
+
+func shareLag(m *share.Group, offsetsOf PartitionOffsets) (topics []TopicLag) {
+	for _, t := range m.Progress(offsetsOf) {
+		var lag int64
+		for _, p := range t.Partitions {
+			lag += max(p.Lag, 0)
+		}
+		topics = append(topics, TopicLag{Topic: t.Name, Lag: lag})
+	}
+	return topics
+}

@@ -1,0 +1,104 @@
+package group
+
+import (
+	"context"
+	"time"
+
+	"kaasd/internal/group/share"
+	"kaasd/internal/kafka"
+)
+
+// ShareSession is a request's access to its share session. It is not safe for
+// concurrent use. The request must call Wait before it responds.
+type ShareSession struct {
+	share.Handle
+	shard *shard
+	group *group
+	saved int64 // log offset after the state that the request has seen
+}
+
+// BeginShare starts a ShareFetch or ShareAcknowledge request; see share.Group.Begin.
+// It also returns the session's partitions in the order in which to fetch them.
+func (c *Coordinator) BeginShare(now time.Time, name string, r *share.Request) (*ShareSession, []share.Key, error) {
+	if name == "" {
+		return nil, nil, kafka.Errorf(kafka.InvalidRequest, "the group ID is empty")
+	}
+	if err := r.Check(); err != nil {
+		return nil, nil, err
+	}
+	shard := c.shard.Load()
+	s := &ShareSession{shard: shard, group: shard.find(name)}
+	var partitions []share.Key
+	err := s.update(now, func(m *share.Group, env *share.Env) (err error) {
+		if s.Handle, err = m.Begin(env, r); err != nil {
+			return err
+		}
+		if err := shard.saveMembers(now, s.group); err != nil {
+			m.Disconnect(s.Handle) // the caller gets no session that it could close
+			return err
+		}
+		partitions = m.FetchOrder(s.Handle)
+		return nil
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	return s, partitions, nil
+}
+
+// update applies f to the session's group without waiting for the log.
+func (s *ShareSession) update(now time.Time, f func(*share.Group, *share.Env) error) error {
+	var err error = share.ErrNoSession
+	if s.group == nil {
+		return err
+	}
+	g := s.group
+	s.shard.apply(now, g, func() {
+		if m, ok := g.share(); ok {
+			err = f(m, s.shard.shareEnv(g, "ShareFetch", s.shard.env(now, g)))
+			s.shard.opts.Memory.countShareSessions(g, m.Sessions())
+			s.saved = max(s.saved, g.saved)
+		}
+	})
+	return err
+}
+
+// Locate finds the available records; see share.Group.Locate.
+func (s *ShareSession) Locate(now time.Time, positions []*share.Position) error {
+	return s.update(now, func(m *share.Group, env *share.Env) error {
+		if err := m.Locate(env, s.Handle, positions); err != nil {
+			return err
+		}
+		return s.shard.saveMembers(now, s.group)
+	})
+}
+
+// Acquire locks records; see share.Group.Acquire.
+func (s *ShareSession) Acquire(now time.Time, k share.Key, scan *share.Scan, limits share.Limits) (a share.Acquired, err error) {
+	err = s.update(now, func(m *share.Group, env *share.Env) (err error) {
+		a, err = m.Acquire(env, s.Handle, k, scan, limits)
+		return err
+	})
+	return a, err
+}
+
+// Wait blocks until the request's acknowledgements, and the state that it has seen,
+// are committed.
+func (s *ShareSession) Wait(ctx context.Context) error { return s.shard.wait(ctx, s.saved) }
+
+// Disconnect closes the session and releases its records, unless it has ended or moved
+// to another connection.
+func (s *ShareSession) Disconnect(now time.Time) {
+	_ = s.update(now, func(m *share.Group, _ *share.Env) error { // fails if the group is gone
+		m.Disconnect(s.Handle)
+		return nil
+	})
+}
+
+// countShareSessions sets a locked group's part of the broker's session count.
+func (m *Memory) countShareSessions(g *group, n int) {
+	if n != g.shareSessions {
+		m.shareSessions.Add(int64(n - g.shareSessions))
+		g.shareSessions = n
+	}
+}

@@ -1,0 +1,174 @@
+package handlers
+
+import (
+	"time"
+
+	"kaasd/internal/group/share"
+	"kaasd/internal/kafka"
+	"kaasd/internal/quota"
+	"kaasd/internal/storage"
+)
+
+const (
+	// maxShareRead bounds the read of one partition, for which the log lists all
+	// aborted transactions.
+	maxShareRead = 8 << 20
+	// anyLeaderEpoch skips the epoch check, because ShareFetch carries no epoch.
+	anyLeaderEpoch = -1
+)
+
+func (f *shareFetchCall) maxBytes() int {
+	return max(0, min(int(f.req.MaxBytes), f.c.image.Broker.FetchMaxBytes))
+}
+
+// readable reports whether the fetch could acquire records if the log had any.
+func (p *sharePartition) readable() bool {
+	return p.Err == nil && !p.skipped && p.Records > 0 && p.Offset != share.NoOffset
+}
+
+// locate finds each partition's first available offset.
+func (f *shareFetchCall) locate() error {
+	for i := range f.partitions {
+		if p := &f.partitions[i]; p.Err == nil {
+			p.offsets = p.log.Offsets()
+			p.LogStart = p.offsets.Start
+		}
+	}
+	if err := f.session.Locate(f.c.fetchTime, f.positions); err != nil {
+		return err
+	}
+	return f.initialize()
+}
+
+// initialize sets the start offset of partitions that the group fetches for the first
+// time. It syncs the group log in every flush mode: if a power failure lost the offset,
+// the next one would be later and skip records.
+func (f *shareFetchCall) initialize() error {
+	var fresh []*share.Position
+	for i := range f.partitions {
+		if p := &f.partitions[i]; p.Err == nil && p.Offset == share.NoOffset {
+			p.Initial, p.Err = f.initialOffset(p)
+			fresh = append(fresh, &p.Position)
+		}
+	}
+	if len(fresh) == 0 {
+		return nil
+	}
+	if err := f.session.Locate(f.c.fetchTime, f.positions); err != nil {
+		return err
+	}
+	for _, pos := range fresh {
+		pos.Initial = share.NoOffset
+	}
+	defer f.c.addCommitWait(time.Now())
+	return f.c.h.Groups.SyncLog(f.c.ctx)
+}
+
+// initialOffset applies share.auto.offset.reset.
+func (f *shareFetchCall) initialOffset(p *sharePartition) (int64, error) {
+	switch reset := f.config.OffsetReset; reset.Strategy {
+	case "earliest":
+		return p.offsets.Start, nil
+	case "by_duration":
+		since := max(f.c.now.Add(-reset.Duration).UnixMilli(), 0)
+		if found, err := p.log.ListOffset(f.c.ctx, anyLeaderEpoch, since, f.config.ReadCommitted); err != nil || found.Offset >= 0 {
+			return found.Offset, err
+		}
+	}
+	return share.ReadableEnd(p.offsets, f.config.ReadCommitted), nil
+}
+
+// scan lists the batches that the fetch could acquire and returns their size. more is
+// set if it reached a limit, so that waiting for appends would not help.
+func (f *shareFetchCall) scan() (found int, more bool) {
+	records := int64(f.req.MaxRecords)
+	for i := range f.partitions {
+		p := &f.partitions[i]
+		if p.readable() {
+			p.Err = f.scanOne(p, min(records, p.Records), f.maxBytes()-found)
+		}
+		if p.log != nil && kafka.CodeOf(p.Err) == kafka.UnknownTopicOrPartition {
+			f.endWait() // deleted during this request
+		}
+		if p.scan == nil {
+			continue
+		}
+		found += p.scan.Bytes
+		records -= min(p.scan.Records, p.Records)
+		if records <= 0 || found >= f.maxBytes() {
+			return found, true
+		}
+		more = more || p.scan.Records == 0 || p.scan.To < share.ReadableEnd(p.offsets, f.config.ReadCommitted)
+	}
+	return found, more
+}
+
+func (f *shareFetchCall) scanOne(p *sharePartition, records int64, bytes int) error {
+	read := storage.Read{Offset: p.Offset, MaxBytes: min(bytes, maxShareRead), AtLeast1: true, Committed: f.config.ReadCommitted}
+	slice, err := p.log.Read(f.c.ctx, anyLeaderEpoch, read)
+	switch {
+	case kafka.CodeOf(err) == kafka.OffsetOutOfRange:
+		// Retention has just passed the offset, or an operator set it beyond the end.
+		if start := p.log.Offsets().Start; start > p.Offset {
+			p.scan = &share.Scan{From: p.Offset, To: start}
+		}
+		return nil
+	case err != nil:
+		return err
+	}
+	p.records = slice.Records
+	scan, err := share.NewScan(read, slice, records)
+	if scan.To > scan.From {
+		p.scan = &scan
+	}
+	return err
+}
+
+// acquire reserves quota for found bytes and then locks the records that it covers. It
+// reports whether the fetch has records or is throttled.
+func (f *shareFetchCall) acquire(found int) (done bool, err error) {
+	c, overhead := f.c, responseOverhead+len(f.acks)*partitionOverhead
+	grant := c.quotas().Take(quota.Fetch, found+overhead, c.fetchTime)
+	if grant.Throttle.Muted() {
+		c.throttle = grant.Throttle
+		return true, nil
+	}
+	c.grant, c.granted = grant, true
+	left := share.Limits{Records: int64(f.req.MaxRecords), Strict: f.req.ShareAcquireMode == acquireRecords,
+		RangeSize: int64(f.req.BatchSize), Bytes: min(grant.Bytes-overhead, f.maxBytes()), AtLeast1: true}
+	for i := range f.partitions {
+		p := &f.partitions[i]
+		if p.scan == nil {
+			continue
+		}
+		a, err := f.acquireOne(p, left)
+		if err != nil {
+			return false, err
+		}
+		if a.Records > 0 {
+			p.acquired, p.records = a.Ranges, p.records.Narrow(a.Skip, a.Size)
+			left.Records, left.Bytes, left.AtLeast1 = left.Records-a.Records, left.Bytes-a.Size, false
+			done = true
+		}
+	}
+	if t, all := f.skipTopicsInDebt(); all {
+		c.throttle, done = t, true
+	}
+	return done, nil
+}
+
+// acquireOne locks records within the balance of the topic's rules, and charges those.
+func (f *shareFetchCall) acquireOne(p *sharePartition, limits share.Limits) (a share.Acquired, err error) {
+	f.c.quotas().FetchTopic(p.name, max(0, min(p.scan.Bytes, limits.Bytes)), f.c.fetchTime, func(granted int) int {
+		limits.Bytes = granted
+		a, err = f.session.Acquire(time.Now(), p.Key, p.scan, limits)
+		return a.Size
+	})
+	return a, err
+}
+
+func (f *shareFetchCall) skipTopicsInDebt() (shortest quota.Throttle, all bool) {
+	return f.c.skipTopicsInDebt(len(f.partitions), func(i int) (string, *bool) {
+		return f.partitions[i].name, &f.partitions[i].skipped
+	})
+}
