@@ -41,6 +41,7 @@ func newClient[T runtime.Object](config *rest.Config, kind schema.GroupVersionKi
 	}
 	config.NegotiatedSerializer = serializer.NewCodecFactory(scheme).WithoutConversion()
 	config.UserAgent, config.QPS, config.Burst = managerName, requestsPerSecond, requestsPerSecond
+	config.DisableCompression = true // keys and salts hardly compress
 	c, err := rest.RESTClientFor(config)
 	return client{c, namespace, resource}, err
 }
@@ -55,11 +56,16 @@ func (c client) create(ctx context.Context, object any) error {
 	return c.send(ctx, c.rest.Post().SetHeader("Content-Type", runtime.ContentTypeJSON), object)
 }
 
-// patch merges value into a top-level field, unless the object has changed since it was
-// cached.
-func (c client) patch(ctx context.Context, cached metav1.Object, field string, value any, subresource ...string) error {
-	request := c.rest.Patch(types.MergePatchType).Name(cached.GetName()).SubResource(subresource...)
-	return c.send(ctx, request, map[string]any{"metadata": map[string]string{"resourceVersion": cached.GetResourceVersion()}, field: value})
+// update replaces an object, unless it has changed since it was cached. For a large
+// Secret this costs the API server less than a patch.
+func (c client) update(ctx context.Context, object metav1.Object) error {
+	return c.send(ctx, c.rest.Put().Name(object.GetName()).SetHeader("Content-Type", runtime.ContentTypeJSON), object)
+}
+
+// patchStatus sets an object's status, unless the object has changed since it was cached.
+func (c client) patchStatus(ctx context.Context, cached metav1.Object, status any) error {
+	request := c.rest.Patch(types.MergePatchType).Name(cached.GetName()).SubResource("status")
+	return c.send(ctx, request, map[string]any{"metadata": map[string]string{"resourceVersion": cached.GetResourceVersion()}, "status": status})
 }
 
 func (c client) send(ctx context.Context, request *rest.Request, body any) error {

@@ -166,10 +166,12 @@ func (s *Syncer) publish(ctx context.Context, target *secret, f file) error {
 }
 
 func (s *Syncer) writeSecret(ctx context.Context, target *secret, data map[string][]byte) error {
+	next := newSecret(s.options.Secret, data)
 	if target == nil {
-		return s.secretAPI.create(ctx, newSecret(s.options.Secret, data))
+		return s.secretAPI.create(ctx, next)
 	}
-	return s.secretAPI.patch(ctx, target, "data", data)
+	next.ObjectMeta = target.ObjectMeta
+	return s.secretAPI.update(ctx, next)
 }
 
 // schedulePasswords queues the missing password Secrets, and records in outcomes why
@@ -205,7 +207,7 @@ func (s *Syncer) scheduleStatuses(outcomes []outcome) {
 }
 
 func (s *Syncer) writeStatus(ctx context.Context, u *kafkaUser, status userStatus) error {
-	if err := s.userAPI.patch(ctx, u, "status", status, "status"); err != nil {
+	if err := s.userAPI.patchStatus(ctx, u, status); err != nil {
 		return err
 	}
 	for _, c := range status.Conditions {
