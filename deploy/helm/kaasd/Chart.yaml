@@ -1,0 +1,6 @@
+apiVersion: v2
+name: kaasd
+description: Kafka-compatible broker built around client quotas
+type: application
+version: 0.1.0
+keywords: [kafka, quotas]

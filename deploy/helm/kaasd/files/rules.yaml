@@ -1,0 +1,1 @@
+../../../prometheus/kaasd-rules.yaml

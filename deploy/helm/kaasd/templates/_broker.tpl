@@ -1,0 +1,88 @@
+{{/* Volume sources by name. Each is mounted as the directory /etc/kaasd/NAME, because a
+kubelet never updates a file that is mounted alone. */}}
+{{- define "kaasd.volumes" -}}
+{{- $name := include "kaasd.name" . -}}
+{{- $credentials := .Values.sync.enabled | ternary (print $name "-credentials") .Values.credentials.existingSecret -}}
+config:
+  configMap: {name: {{ $name }}}
+{{- range $volume, $secret := dict "credentials" $credentials "tls" .Values.tls.existingSecret "client-ca" .Values.tls.clientCASecret "http" .Values.http.existingSecret }}
+{{- if $secret }}
+{{ $volume }}:
+  secret: {secretName: {{ quote $secret }}, defaultMode: 0440}
+{{- end }}
+{{- end }}
+{{- with .Values.credentials.volume }}
+credentials: {{ toJson . }}
+{{- end }}
+{{- if or .Values.policy.content .Values.policy.existingConfigMap }}
+policy:
+  configMap: {name: {{ .Values.policy.existingConfigMap | default (print $name "-policy") | quote }}}
+{{- end }}
+{{- end }}
+
+{{/* The settings that the chart derives from its values. They become flags. */}}
+{{- define "kaasd.settings" -}}
+{{- $volumes := include "kaasd.volumes" . | fromYaml -}}
+{{- $bound := list }}{{ $advertised := list }}{{ $protocols := list -}}
+{{- range $name, $listener := .Values.listeners -}}
+  {{- $service := printf "%s.%s.svc:%v" (include "kaasd.name" $) $.Release.Namespace .port -}}
+  {{- $bound = printf "%s://:%v" (upper $name) .port | append $bound -}}
+  {{- $advertised = printf "%s://%s" (upper $name) (.advertised | default $service) | append $advertised -}}
+  {{- $protocols = printf "%s:%s" (upper $name) .protocol | append $protocols -}}
+{{- end -}}
+listeners: {{ join "," $bound }}
+advertised.listeners: {{ join "," $advertised }}
+listener.security.protocol.map: {{ join "," $protocols }}
+http.listen: ":9404"
+data.dir: /var/lib/kaasd/data
+{{- if $volumes.credentials }}
+credentials.file: /etc/kaasd/credentials/{{ .Values.credentials.path }}
+{{- end }}
+{{- if $volumes.tls }}
+tls.cert.file: /etc/kaasd/tls/tls.crt
+tls.key.file: /etc/kaasd/tls/tls.key
+{{- end }}
+{{- if .Values.tls.clientCASecret }}
+tls.client.ca.file: /etc/kaasd/client-ca/ca.crt
+{{- if not (hasKey .Values.config "ssl.client.auth") }}
+ssl.client.auth: required
+{{- end }}
+{{- end }}
+{{- if $volumes.policy }}
+quota.policy.file: /etc/kaasd/policy/policy.yaml
+{{- end }}
+{{- if $volumes.http }}
+http.config.file: /etc/kaasd/http/web.yml
+{{- end }}
+{{- end }}
+
+{{/* Rejects values that contradict each other. */}}
+{{- define "kaasd.validate" -}}
+{{- $values := .Values -}}
+{{- if gt (list $values.sync.enabled $values.credentials.existingSecret $values.credentials.volume | compact | len) 1 -}}
+  {{- fail "set only one of sync.enabled (true by default), credentials.existingSecret and credentials.volume" -}}
+{{- end -}}
+{{- if and $values.sync.enabled (ne $values.credentials.path "credentials.json") -}}
+  {{- fail "credentials.path requires sync.enabled=false" -}}
+{{- end -}}
+{{- if and $values.policy.content $values.policy.existingConfigMap -}}
+  {{- fail "set only one of policy.content and policy.existingConfigMap" -}}
+{{- end -}}
+{{- $encrypted := false -}}
+{{- range $name, $listener := $values.listeners -}}
+  {{- if or (has $name (list "http" "controller")) (eq (int .port) 9404) -}}
+    {{- printf "listeners.%s: the names http and controller and port 9404 are reserved" $name | fail -}}
+  {{- end -}}
+  {{- $encrypted = or $encrypted (hasSuffix "SSL" .protocol) -}}
+{{- end -}}
+{{- if and $encrypted (not $values.tls.existingSecret) -}}
+  {{- fail "SSL and SASL_SSL listeners require tls.existingSecret" -}}
+{{- else if and (not $encrypted) (or $values.tls.existingSecret $values.tls.clientCASecret) -}}
+  {{- fail "tls is set, but no listener uses it (set listeners.client.protocol=SASL_SSL)" -}}
+{{- end -}}
+{{- range include "kaasd.settings" . | fromYaml | keys -}}
+  {{- if hasKey $values.config . -}}
+    {{- printf "remove %s from config: the chart derives it from other values" . | fail -}}
+  {{- end -}}
+{{- end -}}
+{{- end }}

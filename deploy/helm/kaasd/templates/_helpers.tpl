@@ -1,0 +1,42 @@
+{{/* 50 characters leave space for suffixes and the StatefulSet's revision label. */}}
+{{- define "kaasd.name" -}}
+{{- $derived := contains "kaasd" .Release.Name | ternary .Release.Name (print .Release.Name "-kaasd") -}}
+{{- .Values.fullnameOverride | default $derived | trunc 50 | trimSuffix "-" -}}
+{{- end }}
+
+{{/* The name label becomes the Prometheus job, which the alert rules expect to be kaasd. */}}
+{{- define "kaasd.selector" -}}
+app.kubernetes.io/name: kaasd
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "kaasd.syncSelector" -}}
+app.kubernetes.io/name: kaasd-sync
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{/* Takes a list: the root context, a name suffix and any maps of further labels. */}}
+{{- define "kaasd.metadata" -}}
+{{- $root := first . -}}
+name: {{ include "kaasd.name" $root }}{{ index . 1 }}
+namespace: {{ $root.Release.Namespace | quote }}
+labels:
+  {{- include "kaasd.selector" $root | nindent 2 }}
+  app.kubernetes.io/managed-by: {{ $root.Release.Service }}
+  helm.sh/chart: {{ $root.Chart.Name }}-{{ $root.Chart.Version | replace "+" "_" }}
+  {{- range slice . 2 | compact }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
+{{- end }}
+
+{{/* The fields that both pods share. */}}
+{{- define "kaasd.podSpec" -}}
+enableServiceLinks: false
+securityContext:
+  {{- toYaml .Values.podSecurityContext | nindent 2 }}
+{{- range $field, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "affinity" }}
+{{- if $value }}
+{{ dict $field $value | toYaml }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,46 @@
+{{- if .Values.serviceMonitor.enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  {{- include "kaasd.metadata" (list . "" .Values.serviceMonitor.labels) | nindent 2 }}
+spec:
+  jobLabel: app.kubernetes.io/name
+  selector:
+    matchLabels:
+      {{- include "kaasd.selector" . | nindent 6 }}
+  endpoints:
+    {{- merge (dict "port" "http" "scheme" (lower .Values.http.scheme)) .Values.serviceMonitor.endpoint | list | toYaml | nindent 4 }}
+{{- end }}
+{{- if and .Values.serviceMonitor.enabled .Values.sync.enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  {{- include "kaasd.metadata" (list . "-sync" .Values.serviceMonitor.labels) | nindent 2 }}
+spec:
+  jobLabel: app.kubernetes.io/name
+  selector:
+    matchLabels:
+      {{- include "kaasd.syncSelector" . | nindent 6 }}
+  podMetricsEndpoints:
+    - port: http
+{{- end }}
+{{- if .Values.prometheusRule.enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  {{- include "kaasd.metadata" (list . "" .Values.prometheusRule.labels) | nindent 2 }}
+spec:
+  {{- .Files.Get "files/rules.yaml" | nindent 2 }}
+{{- end }}
+{{- if .Values.dashboard.enabled }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "kaasd.metadata" (list . "-dashboard" .Values.dashboard.labels) | nindent 2 }}
+data:
+  kaasd.json: {{ .Files.Get "files/dashboard.json" | toJson }}
+{{- end }}

@@ -1,0 +1,87 @@
+{{- include "kaasd.validate" . -}}
+{{- $volumes := include "kaasd.volumes" . | fromYaml -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "kaasd.metadata" (list . "") | nindent 2 }}
+spec:
+  replicas: 1
+  serviceName: {{ include "kaasd.name" . }}-headless
+  # With OrderedReady, an upgrade cannot replace a pod that fails to start.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels:
+      {{- include "kaasd.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- merge (include "kaasd.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
+      annotations:
+        {{- merge (dict "checksum/config" (toYaml .Values.config | sha256sum)) .Values.podAnnotations | toYaml | nindent 8 }}
+    spec:
+      {{- include "kaasd.podSpec" . | nindent 6 }}
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      containers:
+        - name: kaasd
+          image: "{{ .Values.image.repository }}:{{ .Values.image.tag }}"
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          args:
+            - start
+            - --config=/etc/kaasd/config/kaasd.yaml
+            {{- range $key, $value := include "kaasd.settings" . | fromYaml }}
+            - {{ printf "--%s=%s" (replace "." "-" $key) $value | quote }}
+            {{- end }}
+          {{- with .Values.env }}
+          env:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
+          ports:
+            - {name: http, containerPort: 9404}
+            {{- range $name, $listener := .Values.listeners }}
+            - {name: {{ quote $name }}, containerPort: {{ .port }}}
+            {{- end }}
+          # /livez succeeds during recovery, so no startup probe is needed.
+          livenessProbe:
+            httpGet: {path: /livez, port: http, scheme: {{ .Values.http.scheme }}}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: http, scheme: {{ .Values.http.scheme }}}
+            periodSeconds: 2
+            timeoutSeconds: 5
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          securityContext:
+            {{- toYaml .Values.securityContext | nindent 12 }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/kaasd}
+            {{- range $name, $source := $volumes }}
+            - {name: {{ $name }}, mountPath: /etc/kaasd/{{ $name }}, readOnly: true}
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      volumes:
+        {{- range $name, $source := $volumes }}
+        - name: {{ $name }}
+          {{- toYaml $source | nindent 10 }}
+        {{- end }}
+        {{- if not .Values.persistence.enabled }}
+        - {name: data, emptyDir: {}}
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+  {{- if .Values.persistence.enabled }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ quote .Values.persistence.size }}}
+  {{- end }}

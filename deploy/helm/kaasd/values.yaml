@@ -1,0 +1,118 @@
+# Build the images with "make image image-sync" and push them to your registry.
+image:
+  repository: kaasd
+  tag: latest
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+# Name of the StatefulSet and its Service. The default derives from the release name.
+fullnameOverride: ""
+
+# Kafka listeners by name. protocol is PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL.
+# Optional: nodePort, and advertised (host:port; the default is the Service's name).
+listeners:
+  client:
+    port: 9092
+    protocol: SASL_PLAINTEXT
+
+# Broker settings with flat keys; see docs/settings.md. They are stored in a ConfigMap,
+# so pass secret settings through env. A change restarts the broker.
+config:
+  quota.model: kafka
+  shutdown.delay: 5s
+
+tls:
+  # Secret with tls.crt and tls.key. SSL and SASL_SSL listeners require it.
+  existingSecret: ""
+  # Secret with ca.crt. If set, SSL listeners require a client certificate from this CA.
+  clientCASecret: ""
+
+# With sync.enabled=false, one of these provides credentials.json.
+credentials:
+  existingSecret: ""
+  # A volume source, such as {persistentVolumeClaim: {claimName: shared}}.
+  volume: {}
+  # Path of the file within the Secret or volume.
+  path: credentials.json
+
+# The quota policy. The broker reloads it without a restart.
+policy:
+  content: {}
+  # Or a ConfigMap with the key policy.yaml.
+  existingConfigMap: ""
+
+http:
+  # Secret with web.yml (http.config.file) and the files that it refers to.
+  existingSecret: ""
+  # Scheme of probes and scrapes: HTTPS if web.yml enables TLS.
+  scheme: HTTP
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+persistence:
+  # If false, records and quota overrides are lost with the pod.
+  enabled: true
+  size: 10Gi
+  storageClass: ""
+
+# The broker sizes its memory budgets by the limit.
+resources:
+  requests: {cpu: 100m, memory: 512Mi}
+  limits: {memory: 512Mi}
+# Keep this above shutdown.delay plus shutdown.timeout.
+terminationGracePeriodSeconds: 45
+env: []
+extraVolumes: []
+extraVolumeMounts: []
+
+# These apply to both pods.
+podAnnotations: {}
+podLabels: {}
+nodeSelector: {}
+tolerations: []
+affinity: {}
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+
+# kaasd-sync writes credentials.json from the namespace's KafkaUser resources.
+sync:
+  enabled: true
+  image:
+    repository: kaasd-sync
+    tag: latest
+    pullPolicy: IfNotPresent
+  apiGroup: kaasd.io
+  apiVersion: v1alpha1
+  # Install the CRD for this group, unless the cluster already has it.
+  installCRD: true
+  # Label selector for the resources, such as strimzi.io/cluster=main.
+  selector: ""
+  # Prefix for the names of generated password Secrets.
+  secretPrefix: ""
+  resources:
+    requests: {cpu: 20m, memory: 64Mi}
+    limits: {memory: 256Mi}
+
+# serviceMonitor and prometheusRule need the Prometheus Operator's CRDs.
+serviceMonitor:
+  enabled: false
+  labels: {}
+  # Further fields of the broker's endpoint, such as interval, basicAuth and tlsConfig.
+  endpoint: {}
+prometheusRule:
+  enabled: false
+  labels: {}
+# A ConfigMap for Grafana's dashboard sidecar.
+dashboard:
+  enabled: false
+  labels: {grafana_dashboard: "1"}

@@ -1,0 +1,193 @@
+//go:build e2e
+
+package kubernetes
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+	"go.yaml.in/yaml/v3"
+
+	"kaasd/test/harness"
+)
+
+func TestKubernetes(t *testing.T) {
+	c := startCluster(t)
+	t.Run("user is throttled and revoked", c.testUserLifecycle)
+	t.Run("TLS with policy and monitoring", c.testFullValues)
+	t.Run("existing Secret and restart", c.testWithoutSync)
+	t.Run("values", c.testValues)
+	t.Run("Strimzi resources", c.testStrimzi)
+	t.Run("credentials Secret", c.testCredentialsSecret)
+	t.Run("API outage", c.testOutage)
+}
+
+// client is a franz-go client that records whether it was throttled.
+type client struct {
+	*kgo.Client
+	throttled atomic.Bool
+}
+
+func (c *client) OnBrokerThrottle(kgo.BrokerMetadata, time.Duration, bool) { c.throttled.Store(true) }
+
+func newClient(t *testing.T, address string, options ...kgo.Opt) *client {
+	c := &client{}
+	var err error
+	c.Client, err = kgo.NewClient(append(options, kgo.SeedBrokers(address), kgo.WithHooks(c), kgo.AllowAutoTopicCreation(),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ConnIdleTimeout(2*harness.Timeout))...)
+	must(t, err)
+	t.Cleanup(c.Close)
+	return c
+}
+
+// isThrottled produces one record that exceeds the burst of a 1 KiB/s quota.
+func (c *client) isThrottled(t *testing.T) bool {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Timeout)
+	defer cancel()
+	must(t, c.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: make([]byte, 20<<10)}).FirstErr())
+	return c.throttled.Load()
+}
+
+// login uses a generated password.
+func (r *release) login(user string) kgo.Opt {
+	return kgo.SASL(scram.Auth{User: user, Pass: string(r.secret(user).Data["password"])}.AsSha512Mechanism())
+}
+
+func (c *cluster) testUserLifecycle(t *testing.T) {
+	r := c.install(t, "lifecycle")
+	r.startSync()
+	broker := r.startBroker()
+	r.applyUser("alice", scramAuth+", quotas: {producerMaxByteRatePerBroker: 1024}")
+	r.applyUser("bob", scramAuth+", authorization: {type: simple}")
+	r.awaitCondition("alice", "Ready=True")
+	r.awaitCondition("bob", "Warning=True FieldsNotApplied: these fields are not applied: spec.authorization")
+	broker.deliverCredentials()
+	address, login := broker.addresses["client"], r.login("alice")
+	if !newClient(t, address, login).isThrottled(t) {
+		t.Error("alice is not throttled")
+	}
+
+	const connections = `kaasd_connections{listener="CLIENT"}`
+	if broker.metric(connections) == 0 {
+		t.Fatal("alice has no open connection")
+	}
+	r.delete(r.userAPI, "kafkausers/alice")
+	must(t, r.sync.WaitUntil(func() bool { return r.credentials().Users["alice"] == nil }))
+	broker.deliverCredentials()
+	must(t, broker.WaitUntil(func() bool { return broker.metric(connections) == 0 }))
+	if err := newClient(t, address, login).Ping(t.Context()); !errors.Is(err, kerr.SaslAuthenticationFailed) {
+		t.Errorf("login of a deleted user: got %v, want SASL_AUTHENTICATION_FAILED", err)
+	}
+	if newClient(t, address, r.login("bob")).isThrottled(t) {
+		t.Error("bob is throttled without a quota")
+	}
+
+	// The chart's notes pipe the password into this command.
+	password := string(r.secret("bob").Data["password"])
+	perf := harness.Command(c.binaries["kaasd"], "perf", "produce", "--bootstrap-server", address, "--topic", "orders", "--bytes", "1KiB",
+		"--sasl-user", "bob", "--sasl-password-file", "/dev/stdin")
+	perf.Stdin = strings.NewReader(password)
+	harness.Run(t, perf)
+	if strings.Contains(r.sync.Output()+broker.Output(), password) {
+		t.Error("a log contains a password")
+	}
+
+	harness.Run(t, c.helm(t, "upgrade", "kaasd", chart, "--namespace", r.namespace, "--set", "image.tag=next"))
+	harness.Run(t, c.helm(t, "uninstall", "kaasd", "--namespace", r.namespace))
+	r.awaitCondition("bob", "Ready=True") // the CRD and its resources remain
+}
+
+func (c *cluster) testFullValues(t *testing.T) {
+	for _, kind := range []string{"ServiceMonitor", "PodMonitor", "PrometheusRule"} {
+		c.installCRD(t, "monitoring.coreos.com", "v1", kind)
+	}
+	r := c.install(t, "full", "--values", "testdata/full.yaml")
+	cert, key := readFile(t, c.certFile), readFile(t, c.keyFile)
+	r.applySecret("tls", map[string][]byte{"tls.crt": cert, "tls.key": key, "ca.crt": cert})
+	r.startSync()
+	r.applyUser("carol", "authentication: {type: tls}, quotas: {producerByteRate: 1024}")
+	r.awaitCondition("carol", "Ready=True")
+	broker := r.startBroker()
+	pair, err := tls.X509KeyPair(cert, key)
+	must(t, err)
+	if !newClient(t, broker.addresses["mtls"], kgo.DialTLSConfig(&tls.Config{RootCAs: c.roots, Certificates: []tls.Certificate{pair}})).isThrottled(t) {
+		t.Error("carol is not throttled")
+	}
+	if newClient(t, broker.addresses["mtls"], kgo.DialTLSConfig(&tls.Config{RootCAs: c.roots})).Ping(t.Context()) == nil {
+		t.Error("the SSL listener serves a client without a certificate")
+	}
+	broker.expectQuota("--client-id=loader", "5 MiB/s")
+
+	var rule struct{ Spec any }
+	var want any
+	must(t, c.get(r.path("monitoring.coreos.com/v1", "prometheusrules/kaasd"), &rule))
+	must(t, yaml.Unmarshal(readFile(t, deployDir+"/prometheus/kaasd-rules.yaml"), &want))
+	if diff := cmp.Diff(fmt.Sprint(want), fmt.Sprint(rule.Spec)); diff != "" {
+		t.Errorf("rules (-want +got):\n%s", diff)
+	}
+	if r.configMap("kaasd-dashboard")["kaasd.json"] != string(readFile(t, deployDir+"/grafana/kaasd.json")) {
+		t.Error("the dashboard differs from deploy/grafana/kaasd.json")
+	}
+	must(t, c.get(r.path("monitoring.coreos.com/v1", "servicemonitors/kaasd"), nil))
+}
+
+func (p *pod) expectQuota(entityFlag, want string) {
+	p.r.t.Helper()
+	out := harness.Run(p.r.t, harness.Command(p.r.binaries["kaasd"], "quota", "resolve", "--http", "http://"+p.addresses["http"], entityFlag))
+	if !strings.Contains(out, want) {
+		p.r.t.Errorf("quota resolve %s: want %s, got:\n%s", entityFlag, want, out)
+	}
+}
+
+func (c *cluster) testWithoutSync(t *testing.T) {
+	r := c.install(t, "plain", "--set", "sync.enabled=false,credentials.existingSecret=users,listeners.client.protocol=PLAINTEXT,persistence.enabled=false")
+	r.applySecret("users", map[string][]byte{
+		"credentials.json": []byte(`{"users":[{"username":"a","authType":"tls","tlsCN":"a","quotas":{"producerMaxByteRatePerBroker":2048}}]}`),
+	})
+	broker := r.startBroker()
+	harness.Run(t, harness.Command(c.binaries["kaasd"], "quota", "set", "--bootstrap-server", broker.addresses["client"], "--user", "b", "produce=3KiB"))
+	broker.Kill()
+	broker.start("kaasd ready")
+	broker.expectQuota("--user=a", "2 KiB/s")
+	broker.expectQuota("--user=b", "3 KiB/s")
+}
+
+func (c *cluster) testValues(t *testing.T) {
+	harness.Run(t, c.helm(t, "lint", "--strict", chart, "--values", "testdata/full.yaml"))
+	r := c.install(t, "volumes", "--set", "sync.enabled=false,credentials.volume.persistentVolumeClaim.claimName=shared,credentials.path=a/users.json",
+		"--set", "policy.existingConfigMap=policy,http.existingSecret=web,http.scheme=HTTPS,listeners.client.advertised=kafka.example:443")
+	args := r.newPod("statefulsets/kaasd").spec.Containers[0].Args
+	for _, want := range []string{
+		"--credentials-file=/etc/kaasd/credentials/a/users.json", "--quota-policy-file=/etc/kaasd/policy/policy.yaml",
+		"--http-config-file=/etc/kaasd/http/web.yml", "--advertised-listeners=CLIENT://kafka.example:443",
+	} {
+		if !slices.Contains(args, want) {
+			t.Errorf("got arguments %q, want %s", args, want)
+		}
+	}
+	for value, want := range map[string]string{
+		"replicas=3":                         "replicas",
+		"config.quota.model=user":            "/config/quota",
+		"config.listeners=x":                 "remove listeners from config",
+		"listeners.client.port=9404":         "reserved",
+		"listeners.client.protocol=SASL_SSL": "require tls.existingSecret",
+		"tls.existingSecret=tls":             "no listener uses it",
+		"credentials.existingSecret=users":   "set only one of sync.enabled",
+	} {
+		if out, err := c.helm(t, "template", chart, "--set", value).CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
+			t.Errorf("--set %s: got %v, want an error with %q:\n%s", value, err, want, out)
+		}
+	}
+}
