@@ -56,7 +56,8 @@ package() {
     done
   fi
   if [ "${SBOM:-1}" != 0 ]; then
-    go run -trimpath $cyclonedx bin -json -std -version "v$version" -output "$base.cdx.json" "$stage/kaasd"
+    # The tool takes the platform from its environment, not from the binary.
+    go run -trimpath -exec "env GOOS=$1 GOARCH=$2" $cyclonedx bin -json -std -version "v$version" -output "$base.cdx.json" "$stage/kaasd"
   fi
 }
 
