@@ -1,4 +1,5 @@
 # Builds a distroless image with the static kaasd binary and its default config.
+# "--target sync" builds the image of kaasd-sync instead.
 FROM --platform=$BUILDPLATFORM docker.io/library/golang:1.26 AS build
 # No defaults: in BuildKit they would override the values of --platform.
 ARG TARGETOS

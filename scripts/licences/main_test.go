@@ -11,8 +11,10 @@ import (
 
 func TestDependenciesArePermissive(t *testing.T) {
 	var out strings.Builder
-	if err := check(&out, "kaasd/cmd/kaasd"); err != nil {
-		t.Error(err)
+	for _, binary := range []string{"kaasd/cmd/kaasd", "kaasd/cmd/kaasd-sync"} {
+		if err := check(&out, binary); err != nil {
+			t.Error(err)
+		}
 	}
 	for _, line := range []string{"go.uber.org/zap", "Apache-2.0", "MIT", "BSD-3-Clause"} {
 		if !strings.Contains(out.String(), line) {

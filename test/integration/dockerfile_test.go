@@ -16,7 +16,8 @@ func TestDockerfileBuildsForTargetPlatform(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := regexp.MustCompile(`(?m)^ARG TARGET.*`).FindAllString(string(dockerfile), -1)
-	if want := []string{"ARG TARGETOS", "ARG TARGETARCH"}; !slices.Equal(got, want) {
+	const buildStages = 2 // kaasd and kaasd-sync
+	if want := slices.Repeat([]string{"ARG TARGETOS", "ARG TARGETARCH"}, buildStages); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
