@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -42,17 +41,16 @@ func TestDashboardQueriesReturnData(t *testing.T) {
 
 	// The variables as Grafana expands them when "All" is selected.
 	variables := strings.NewReplacer("$__rate_interval", "1m", "$instance", b.HTTP, "$quota", ".*", "$user", ".*", "$client_id", ".*")
-	wantData := func(name, expr string, labels ...string) {
-		result := p.await(t, variables.Replace(expr), 0, math.MaxFloat64)
+	wantData := func(expr string, labels ...string) {
+		expr = variables.Replace(expr)
+		p.await(t, expr, 0, math.MaxFloat64)
 		for _, label := range labels {
-			if !slices.ContainsFunc(result, func(s *model.Sample) bool { return s.Metric[model.LabelName(label)] != "" }) {
-				t.Errorf("%s: no series has the label %s:\n%v", name, label, result)
-			}
+			p.awaitSample(t, expr, "the label "+label, func(s *model.Sample) bool { return s.Metric[model.LabelName(label)] != "" })
 		}
 	}
 	for _, v := range d.Templating.List {
 		if v.Type == "query" {
-			wantData(v.Name, strings.TrimSuffix(strings.TrimPrefix(v.Query, "label_values("), ", "+v.Name+")"), v.Name)
+			wantData(strings.TrimSuffix(strings.TrimPrefix(v.Query, "label_values("), ", "+v.Name+")"), v.Name)
 		}
 	}
 	for _, panel := range d.Panels {
@@ -60,7 +58,7 @@ func TestDashboardQueriesReturnData(t *testing.T) {
 			t.Errorf("%s: got %+v, want a query of the data source variable", panel.Title, panel)
 		}
 		for _, target := range panel.Targets {
-			wantData(panel.Title, target.Expr, legendLabels(target.LegendFormat)...)
+			wantData(target.Expr, legendLabels(target.LegendFormat)...)
 		}
 	}
 }

@@ -49,17 +49,21 @@ func (p *prometheus) query(expr string) (model.Vector, error) {
 	return body.Data.Result, nil
 }
 
-// await waits until expr has a sample between low and high, and returns the whole result.
-func (p *prometheus) await(t *testing.T, expr string, low, high model.SampleValue) model.Vector {
+// await waits until expr has a sample between low and high.
+func (p *prometheus) await(t *testing.T, expr string, low, high model.SampleValue) {
+	t.Helper()
+	p.awaitSample(t, expr, fmt.Sprintf("a value from %g to %g", low, high), func(s *model.Sample) bool { return low <= s.Value && s.Value <= high })
+}
+
+func (p *prometheus) awaitSample(t *testing.T, expr, want string, matches func(*model.Sample) bool) {
 	t.Helper()
 	var result model.Vector
 	var queryErr error
 	err := p.WaitUntil(func() bool {
 		result, queryErr = p.query(expr)
-		return slices.ContainsFunc(result, func(s *model.Sample) bool { return low <= s.Value && s.Value <= high })
+		return slices.ContainsFunc(result, matches)
 	})
 	if err != nil {
-		t.Fatalf("%s: got [%v] and error %v, want a value from %g to %g\n%v", expr, result, queryErr, low, high, err)
+		t.Fatalf("%s: got [%v] and error %v, want %s\n%v", expr, result, queryErr, want, err)
 	}
-	return result
 }

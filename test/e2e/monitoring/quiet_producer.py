@@ -16,6 +16,7 @@ producer = Producer(
     }
 )
 while True:
-    producer.produce("orders", bytes(16 * 1024))
+    next_send = time.monotonic() + 0.2
+    producer.produce("orders", bytes(32 * 1024))
     producer.flush()
-    time.sleep(0.1)
+    time.sleep(max(0, next_send - time.monotonic()))

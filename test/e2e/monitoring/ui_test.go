@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 	"golang.org/x/crypto/bcrypt"
 
 	"kaasd/internal/certificate/certificatetest"
@@ -30,7 +33,7 @@ func TestUIOfLoadedBroker(t *testing.T) {
 // TestUIFromStartToOutage runs over TLS with basic authentication.
 func TestUIFromStartToOutage(t *testing.T) {
 	t.Parallel()
-	b := harness.RunBroker(t, "--quota-model", "kafka", "--http-config-file", writeWebConfig(t))
+	b := harness.RunBroker(t, "--quota-model", "kafka", "--memory-limit", "4GiB", "--http-config-file", writeWebConfig(t))
 	browser := openBrowser(t, b, "ui.mjs", "https://operator:test-secret@"+b.HTTP+"/ui/")
 	browser.check(t, "empty")
 
@@ -38,6 +41,13 @@ func TestUIFromStartToOutage(t *testing.T) {
 	keepProducing(t, client, "orders")
 	browser.check(t, "markupStaysText")
 	client.Close()
+
+	harness.Run(t, harness.Command(b.Binary, "quota", "set", "--bootstrap-server", b.Address, "--client-id", "deployer", "mutation=0.01"))
+	topic := kmsg.CreateTopicsRequestTopic{Topic: "wide", NumPartitions: 8, ReplicationFactor: 1}
+	deployer := newClient(t, b.Address, "deployer", kgo.MaxVersions(kversion.V2_6_0())) // newer versions are rejected instead of muted
+	_, err := deployer.Request(t.Context(), &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic}})
+	must(t, err)
+	browser.check(t, "mutationQuota")
 
 	produceAsManyClients(t, b.Address, 10_000)
 	browser.check(t, "manyClients")

@@ -4,7 +4,7 @@
 /** @import { Client, Direction, Entity, Limit, Status } from "./schema.js" */
 import { get } from "./api.js";
 import { h } from "./dom.js";
-import { printable, quotaValue, rate, shellQuote } from "./format.js";
+import { printable, quotaArgument, quotaValue, rate, shellQuote } from "./format.js";
 import { command, strong } from "./widgets.js";
 
 const DEFAULT_BOOTSTRAP_SERVER = "localhost:9092";
@@ -54,7 +54,7 @@ function setCommand(entity, quota, value, status) {
   if (entity.user !== undefined) words.push("--user", shellQuote(entity.user));
   if (entity.client_default) words.push("--client-default");
   if (entity.client_id !== undefined) words.push("--client-id", shellQuote(entity.client_id));
-  words.push(`${quota}=${quotaValue(quota, value).replace(/ |\/s/g, "")}`);
+  words.push(quotaArgument(quota, value));
   return command(words.join(" ") + bootstrapFlag(status));
 }
 
@@ -92,7 +92,7 @@ function adviseLimited(client, limit, status) {
     const scope = limit.entity.user_default || limit.entity.client_default ? "this default for everyone" : "it";
     return [h("p", {}, "The ", ...cause, `. To double ${scope}:`), setCommand(limit.entity, limit.quota, 2 * limit.limit, status)];
   }
-  const file = status.policy?.file;
+  const file = status.policy?.file?.split("/").at(-1);
   if (limit.scope === "broker") {
     const weight = client.pool ? `the weight of pool ${client.pool}` : `put ${client.user} in a pool with more weight`;
     return [h("p", {}, "Its ", ...cause, ` of the broker's ${rate(limit.total ?? 0)}.`), hint(`In ${file}, raise broker.${limit.quota} or ${weight}.`)];

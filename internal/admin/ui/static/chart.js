@@ -20,6 +20,8 @@ import { dim, name } from "./widgets.js";
 const UPlot = Reflect.get(window, "uPlot");
 
 const MAX_AREAS = 6; // the number of --series-N colors
+const MIN_VISIBLE = 0.005; // the part of the total below which an area would only be a line
+const MAX_HEADROOM = 8; // a limit this far above the peak would flatten the chart, so only the legend shows it
 const RATE_STEPS = Array.from({ length: 50 }, (_, i) => 2 ** i);
 
 /** @param {string} property */
@@ -37,13 +39,13 @@ const volume = (values) => values.map(Number).reduce((a, b) => a + b, 0);
  */
 function largest(series, total) {
   const areas = series
-    .filter((s) => volume(s.values) > 0)
+    .filter((s) => volume(s.values) > MIN_VISIBLE * volume(total))
     .sort((a, b) => volume(b.values) - volume(a.values))
     .slice(0, MAX_AREAS)
     .sort((a, b) => a.label.localeCompare(b.label))
     .map((s, i) => ({ ...s, color: color(`series-${i}`) }));
   const rest = total.map((value, i) => value && Math.max(0, value - volume(areas.map((a) => a.values[i]))));
-  if (volume(rest) > 0.01 * volume(total)) areas.push({ label: "Others", values: rest, color: color("series-other") });
+  if (volume(rest) > MIN_VISIBLE * volume(total)) areas.push({ label: "Others", values: rest, color: color("series-other") });
   return areas;
 }
 
@@ -57,6 +59,7 @@ function plotOptions(layers) {
   /** @param {Layer} layer */
   const style = (layer) => (layer.dashed ? { dash: [5 * devicePixelRatio, 4 * devicePixelRatio] } : { fill: `${layer.color}55` });
   return {
+    padding: [6, 20, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false }, points: { show: false } },
     scales: { x: { range: span }, y: { range: fromZero } },
@@ -97,7 +100,8 @@ export class Chart {
     const data = [[...times], ...this.#layers.map((layer) => (top = add(top, layer.values)))];
     if (volume(limit.values) > 0) {
       this.#layers.push({ ...limit, color: color("warn"), dashed: true });
-      data.push(limit.values);
+      const ceiling = MAX_HEADROOM * Math.max(...total.map(Number)) || Infinity;
+      data.push(limit.values.map((value) => (Number(value) > ceiling ? null : value)));
     }
 
     const palette = [color("line"), ...this.#layers.map((layer) => layer.color)].join();

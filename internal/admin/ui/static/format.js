@@ -1,16 +1,16 @@
 // Formats numbers and names for display and for the shell.
 
-const UNITS = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+const UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
 const NON_PRINTING = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 /**
- * Formats a size with about three significant digits.
+ * Rounds a size for display.
  * @param {number} n
  */
 export function bytes(n) {
   let unit = 0;
-  for (; n >= 1023.5 && unit < UNITS.length - 1; unit++) n /= 1024;
-  return `${unit === 0 || n >= 100 ? Math.round(n) : Number(n.toPrecision(3))} ${UNITS[unit]}`;
+  for (; n >= 999.5 && unit < UNITS.length - 1; unit++) n /= 1024;
+  return `${unit === 0 || n >= 100 ? Math.round(n) : Number(n.toFixed(1))} ${UNITS[unit]}`;
 }
 
 /** @param {number} n bytes per second */
@@ -55,6 +55,16 @@ export const clock = (seconds) => new Date(seconds * 1000).toTimeString().slice(
 export function quotaValue(quota, limit) {
   if (quota === "request") return `${limit}%`;
   return quota === "mutation" ? `${limit}/s` : rate(limit);
+}
+
+/**
+ * Formats a limit for "kaasd quota set", without rounding it.
+ * @param {string} quota
+ * @param {number} limit
+ */
+export function quotaArgument(quota, limit) {
+  const unit = quota === "produce" || quota === "fetch" ? UNITS.findLastIndex((_, i) => limit % 1024 ** i === 0) : 0;
+  return unit > 0 ? `${quota}=${limit / 1024 ** unit}${UNITS[unit]}` : `${quota}=${limit}`;
 }
 
 /**

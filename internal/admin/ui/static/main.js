@@ -22,6 +22,8 @@ const views = { clients: showClients, pools: showPools, topics: showTopics, grou
 const dialog = /** @type {HTMLDialogElement} */ (byId("detail"));
 
 let lastUpdate = "never";
+/** The fragment of a client whose dialog opens as soon as its data has loaded. */
+let pendingDetail = "";
 /** @type {(value?: unknown) => void} Ends the wait before the next refresh. */
 let wake = () => {};
 
@@ -41,6 +43,7 @@ function navigate() {
     byId(id).hidden = id !== view;
     document.querySelector(`nav [href="#/${id}"]`)?.setAttribute("aria-current", id === view ? "page" : "false");
   }
+  pendingDetail = client ? location.hash : "";
   if (!client) dialog.close();
   wake();
 }
@@ -55,7 +58,10 @@ async function refresh() {
   const { view, client } = route();
   await views[view](snapshot);
   if (client) await showDetail(snapshot, client);
-  if (client && !dialog.open && hash === location.hash) dialog.showModal();
+  if (client && hash === pendingDetail) {
+    pendingDetail = "";
+    dialog.showModal();
+  }
 
   lastUpdate = clock(Date.now() / 1000);
   document.body.classList.remove("offline");

@@ -96,12 +96,14 @@ export function table(rows, columns, key) {
  * Shows a byte rate, and a bar if it has a limit.
  * @param {number} value
  * @param {number | null | undefined} limit
+ * @param {number} sharedUse the part of the limit that all its clients use together
  */
-export function usageBar(value, limit) {
+export function usageBar(value, limit, sharedUse = 0) {
   if (!limit) return h("div", { class: "usage" }, value > 0 ? rate(value) : dim("-"), " ", value > 0 && dim("no limit"));
-  const use = value / limit;
+  const use = Math.max(value / limit, sharedUse);
   const attributes = { class: use >= NEAR_LIMIT ? "bar warn" : "bar", role: "img", "aria-label": `${percent(use)} of the limit` };
-  const bar = h("svg", attributes, h("rect", { width: `${Math.min(100, use * 100)}%`, height: "100%", rx: 2.5 }));
+  const parts = [use, value / limit].map((part) => h("rect", { width: `${Math.min(100, part * 100)}%`, height: "100%", rx: 2.5 }));
+  const bar = h("svg", attributes, ...parts);
   return h("div", { class: "usage" }, rate(value), " ", dim(`of ${rate(limit)}`), bar);
 }
 

@@ -145,6 +145,10 @@ export async function staleFiles(page) {
   await shows(page, "#broker tr", /^Quota policy .*policy.yaml stale/);
 }
 
+export async function mutationQuota(page) {
+  await shows(page, "#throttled article", /^deployer .* mutation quota is 0.01\/s.* --user ANONYMOUS --client-id deployer mutation=0.02 /);
+}
+
 export async function manyClients(page) {
   await page.fill("#client-search", "device");
   await shows(page, "#client-count", /^100 of 10,000$/);

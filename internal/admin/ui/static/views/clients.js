@@ -17,7 +17,10 @@ const chart = new Chart("client-chart");
 const link = ({ user, client_id }) => `#/clients?${new URLSearchParams({ user, client_id })}`;
 
 /** @param {Client["produce"]} traffic */
-const trafficCell = (traffic) => usageBar(traffic.rate, traffic.rate > 0 || traffic.throttled_share > 0 ? traffic.limit?.limit : null);
+function trafficCell({ rate, throttled_share, limit }) {
+  const idle = rate === 0 && throttled_share === 0;
+  return usageBar(rate, idle ? null : limit?.limit, limit?.utilisation);
+}
 
 /** @param {Client} client */
 function limitCell(client) {

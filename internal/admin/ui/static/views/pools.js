@@ -13,7 +13,7 @@ const charts = { produce: new Chart("pool-produce"), fetch: new Chart("pool-fetc
 
 /** @type {Column<Shared>[]} */
 const trafficColumns = [
-  { title: "Status", cell: throttleBadge },
+  { title: "Effect of this limit", cell: throttleBadge },
   { title: "Produce", cell: ({ produce }) => usageBar(produce.rate, produce.limit) },
   { title: "Fetch", cell: ({ fetch }) => usageBar(fetch.rate, fetch.limit) },
 ];
