@@ -63,3 +63,11 @@ func FuzzSize(f *testing.F) {
 		}
 	})
 }
+
+func TestApprox(t *testing.T) {
+	for v, want := range map[float64]string{0: "0 B", 900: "900 B", 1_047_600: "1.0 MiB", 512 << 10: "512 KiB", 214 << 20: "214 MiB", 2.04 * (1 << 20): "2.0 MiB"} {
+		if got := Approx(v); got != want {
+			t.Errorf("Approx(%v) = %q, want %q", v, got, want)
+		}
+	}
+}

@@ -113,8 +113,8 @@ func (p *perfCommand) run(c *cobra.Command, _ []string) error {
 }
 
 func (p *perfCommand) printProgress(total, last perf.Stats) {
-	p.note("%6.1f s  %9s  %9s/s  %8.0f records/s  throttled %3.0f%%", total.Elapsed.Seconds(), output.ApproxSize(float64(total.Bytes)),
-		output.ApproxSize(last.PerSecond(last.Bytes)), last.PerSecond(last.Records), last.ThrottledPercent())
+	p.note("%6.1f s  %9s  %9s/s  %8.0f records/s  throttled %3.0f%%", total.Elapsed.Seconds(), bytesize.Approx(float64(total.Bytes)),
+		bytesize.Approx(last.PerSecond(last.Bytes)), last.PerSecond(last.Records), last.ThrottledPercent())
 }
 
 func (p *perfCommand) printTotal(s perf.Stats) error {
@@ -129,7 +129,7 @@ func (p *perfCommand) printTotal(s perf.Stats) error {
 		throttled = fmt.Sprintf("throttled for %.1f s", s.Throttled.Seconds())
 	}
 	p.printLine("%s %s (%s) in %.1f s: %s/s, %s", p.verb, output.Count(int(s.Records), "record", "records"),
-		output.ApproxSize(float64(s.Bytes)), s.Elapsed.Seconds(), output.ApproxSize(s.PerSecond(s.Bytes)), throttled)
+		bytesize.Approx(float64(s.Bytes)), s.Elapsed.Seconds(), bytesize.Approx(s.PerSecond(s.Bytes)), throttled)
 	return nil
 }
 

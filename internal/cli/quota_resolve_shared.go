@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strconv"
 
+	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/clientquota"
-	"kaasd/internal/cli/output"
 	"kaasd/internal/quota"
 	"kaasd/internal/quota/policy"
 )
@@ -18,7 +18,7 @@ func sharedLimitRows(r quota.SharedResolution) (rows [][]string) {
 	for _, l := range r.Shared {
 		limit := clientquota.Format(l.Quota, l.Limit)
 		if l.Scope == quota.ScopeBroker {
-			limit = fmt.Sprintf("%s/s of %s", output.ApproxSize(l.Limit), clientquota.Format(l.Quota, l.Total))
+			limit = fmt.Sprintf("%s/s of %s", bytesize.Approx(l.Limit), clientquota.Format(l.Quota, l.Total))
 		}
 		if l.Mode == policy.ModeObserve {
 			limit += " (observed)"

@@ -15,7 +15,6 @@ import (
 	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/cli/output"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
 	"kaasd/internal/quota/policy"
@@ -160,10 +159,10 @@ func (s *suggestion) writeYAML(w io.Writer) {
 			fmt.Fprintln(w, "    # throttled while measured, so its demand may be higher")
 		}
 		if p.Produce != "" {
-			fmt.Fprintf(w, "    produce: %s  # peak %s/s\n", p.Produce, output.ApproxSize(p.peak.Produce))
+			fmt.Fprintf(w, "    produce: %s  # peak %s/s\n", p.Produce, bytesize.Approx(p.peak.Produce))
 		}
 		if p.Fetch != "" {
-			fmt.Fprintf(w, "    fetch: %s  # peak %s/s\n", p.Fetch, output.ApproxSize(p.peak.Fetch))
+			fmt.Fprintf(w, "    fetch: %s  # peak %s/s\n", p.Fetch, bytesize.Approx(p.peak.Fetch))
 		}
 		fmt.Fprintf(w, "    mode: %s\n", p.Mode)
 	}

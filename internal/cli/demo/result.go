@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/output"
 )
@@ -45,7 +46,7 @@ func (r Result) check() string {
 	case r.ThrottledSeconds == 0:
 		return r.User + ": never throttled"
 	case r.Measured < 0.9*r.Limit || r.Measured > 1.1*r.Limit:
-		return fmt.Sprintf("%s: %s/s is not within 10%% of %s", r.User, output.ApproxSize(r.Measured), clientquota.Produce.Format(r.Limit))
+		return fmt.Sprintf("%s: %s/s is not within 10%% of %s", r.User, bytesize.Approx(r.Measured), clientquota.Produce.Format(r.Limit))
 	}
 	return ""
 }
@@ -56,7 +57,7 @@ func WriteTable(w io.Writer, results []Result) {
 	for _, r := range results {
 		limit, throttled, ok := "-", "0 s", "no"
 		if r.Limit > 0 {
-			limit = output.ApproxSize(r.Limit) + "/s"
+			limit = bytesize.Approx(r.Limit) + "/s"
 		}
 		if r.ThrottledSeconds > 0 {
 			throttled = fmt.Sprintf("%.1f s", r.ThrottledSeconds)
@@ -64,7 +65,7 @@ func WriteTable(w io.Writer, results []Result) {
 		if r.OK {
 			ok = "yes"
 		}
-		rows = append(rows, []string{r.User, r.Quota, cmp.Or(r.Source, "-"), limit, output.ApproxSize(r.Measured) + "/s", throttled, ok})
+		rows = append(rows, []string{r.User, r.Quota, cmp.Or(r.Source, "-"), limit, bytesize.Approx(r.Measured) + "/s", throttled, ok})
 	}
 	output.Table(w, "  ", rows)
 }

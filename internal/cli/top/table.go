@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/output"
 )
@@ -149,7 +150,7 @@ func formatPercent(ratio float64) string { return fmt.Sprintf("%.0f%%", 100*rati
 
 func formatRate(key string, rate float64) string {
 	if key == clientquota.Produce.Short || key == clientquota.Fetch.Short {
-		return output.ApproxSize(rate) + "/s"
+		return bytesize.Approx(rate) + "/s"
 	}
 	return clientquota.Format(key, round(rate))
 }
