@@ -32,6 +32,8 @@ third_party_licenses() {
       printf '\n== %s\n\n' "$module"
       find "$dir" -maxdepth 1 -type f \( -iname 'licen[cs]e*' -o -iname 'copying*' -o -iname 'notice*' \) -exec cat {} +
     done
+  printf '\n== uPlot\n\n'
+  cat internal/admin/ui/static/uplot/LICENSE
 }
 
 # Stages the files that all platforms share. A binary for this machine generates them.

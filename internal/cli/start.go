@@ -201,7 +201,7 @@ func (d *daemon) logReady(b *broker.Broker) {
 			zap.String("listener", l.Name), zap.String("protocol", string(l.Protocol)), zap.String("address", l.Address), zap.String("advertised", advertised))
 	}
 	if addr := b.HTTPAddr(); addr != nil {
-		d.info(fmt.Sprintf("http %s  /metrics /readyz /v1/quotas", addr), "http listener", zap.Stringer("address", addr))
+		d.info(fmt.Sprintf("http %s  /metrics /readyz /v1/quotas /ui/", addr), "http listener", zap.Stringer("address", addr))
 	}
 	d.logStorage(b)
 	d.cfg.WarnAboutSettings(d.log)
