@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"go.uber.org/zap"
+
 	"kaasd/internal/admin/ui"
 	"kaasd/internal/quota"
 )
@@ -47,6 +49,17 @@ func TestUITableEscapesText(t *testing.T) {
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %q:\n%s", want, page)
+		}
+	}
+}
+
+func TestUIFollowsWebConfig(t *testing.T) {
+	config := "http_server_config: {headers: {Content-Security-Policy: sandbox}}\nbasic_auth_users:\n" + hashed(t, "operator", "secret")
+	o := Options{WebConfig: mustOpen(t, configFile(t, config), zap.NewNop())}
+	for _, target := range []string{"/ui", "/ui/", "/ui/main.js", "/ui/table", "/v1/topics", "/v1/groups"} {
+		r := doRequest(t, o, fakeDeps(), "GET", target)
+		if policy := r.Header.Get("Content-Security-Policy"); r.StatusCode != 401 || policy != "sandbox" {
+			t.Errorf("%s: got %d with the policy %q, want 401 with the configured policy", target, r.StatusCode, policy)
 		}
 	}
 }
