@@ -32,6 +32,7 @@ type groupBroker struct {
 func runGroupBroker(t *testing.T) *groupBroker {
 	b := &groupBroker{t: t, Broker: harness.RunBroker(t, "--group-initial-rebalance-delay-ms=0", "--group-streams-initial-rebalance-delay-ms=0",
 		"--group-consumer-heartbeat-interval-ms=300", "--group-consumer-session-timeout-ms=10000",
+		"--group-share-heartbeat-interval-ms=300", "--group-share-session-timeout-ms=10000",
 		"--group-streams-heartbeat-interval-ms=300", "--group-streams-session-timeout-ms=10000")}
 	b.client = b.connect(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	b.admin = kadm.NewClient(b.client)

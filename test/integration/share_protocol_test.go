@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/record"
@@ -42,6 +43,8 @@ func TestShareProtocol(t *testing.T) {
 func shareSummary(resp any) string {
 	var words []string
 	switch m := resp.(type) {
+	case []byte:
+		return ""
 	case kafka.Code:
 		return strings.TrimPrefix(m.String(), "NONE")
 	case message.AcquiredRecords:
@@ -186,4 +189,25 @@ func (c *shareClient) checkOffsets() {
 	c.expect("delete", c.deleteOffsets("g"), "")
 	c.expect("delete again", c.deleteOffsets("g"), "UNKNOWN_TOPIC_OR_PARTITION")
 	c.expect("describe after the deletion", c.describeOffset("g", "t"), "start=-1 lag=-1")
+}
+
+// Released records that the cleaner removes do not hold the start offset (KAFKA-17351).
+func TestShareGroupPassesCompactedRecords(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, func(c *broker.Config) { c.Properties["log.cleaner.backoff.ms"] = "10" })
+	c := &shareClient{rawClient: dial(t, b.Plain)}
+	c.topic = c.newTopic("t", message.CreateTopicsConfig{Name: "cleanup.policy", Value: ptr("compact")},
+		message.CreateTopicsConfig{Name: "segment.bytes", Value: ptr("1048576")}, message.CreateTopicsConfig{Name: "min.cleanable.dirty.ratio", Value: ptr("0")})
+	produceSegment := func(key string) {
+		c.mustProduce("t", record.NewBuilder(record.None).Add(time.Now().UnixMilli(), []byte(key), make([]byte, 600_000)).Batch())
+	}
+	produceSegment("a")
+	c.expect("create the group", c.alterOffset("g", "t", 0), "")
+	c.expect("fetch", c.shareFetch(0, nil), "0-0x1")
+	c.expect("release", c.acknowledge(ackRange(0, 0, share.Release)), "")
+	produceSegment("a")
+	produceSegment("b")
+	eventually(t, "offset 0 is removed", func() bool { return offsetAt(c.rawClient, "t", 0).Offset == 1 })
+	c.expect("fetch again", c.shareFetch(c.epoch, nil), "1-1x1")
+	c.expect("describe", c.describeOffset("g", "t"), "start=1 lag=2")
 }
