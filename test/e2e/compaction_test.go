@@ -87,6 +87,9 @@ func TestDowngrade(t *testing.T) {
 
 // buildRelease builds kaasd from the repository's history.
 func buildRelease(t *testing.T, commit string) string {
+	if shallow := harness.Run(t, exec.Command("git", "rev-parse", "--is-shallow-repository")); strings.HasPrefix(shallow, "true") {
+		t.Skipf("a shallow clone cannot build release %s (run git fetch --unshallow)", commit)
+	}
 	dir := t.TempDir()
 	archive, binary := filepath.Join(dir, "source.tar"), filepath.Join(dir, "kaasd")
 	harness.Run(t, exec.Command("git", "-C", harness.Root(), "archive", "-o", archive, commit))
