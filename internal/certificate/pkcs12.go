@@ -83,7 +83,8 @@ func pkcs12Trusted(data []byte, password string) (_ []*x509.Certificate, err err
 // hasTrustedEntry reports whether a store with a key also has a trusted entry.
 // The library exposes the attribute only through this error.
 func hasTrustedEntry(data []byte, password string) bool {
-	_, err := pkcs12.ToPEM(data, password) //nolint:staticcheck // deprecated for its output, which is unused
+	//lint:ignore SA1019 ToPEM is deprecated for its output, which is unused here.
+	_, err := pkcs12.ToPEM(data, password)
 	return err != nil && strings.Contains(err.Error(), javaTrustedOID)
 }
 

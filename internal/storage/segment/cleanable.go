@@ -146,12 +146,12 @@ func (l cleanable) readBatches(s compact.Segment, from int64, buf []byte, yield 
 		return err
 	}
 	defer seg.release()
-	pos, size, _, err := l.extent(seg, file, storage.Read{Offset: max(from, s.Base), AtLeast1: true})
+	pos, _, _, err := l.extent(seg, file, storage.Read{Offset: max(from, s.Base), AtLeast1: true})
 	if errors.Is(err, errPastSegment) {
 		return nil
 	}
 	w := &scanner{file: file, end: s.Size, buf: buf}
-	for end := s.Base; err == nil && pos < w.end; pos += size {
+	for end := s.Base; err == nil && pos < w.end; {
 		b, err := w.header(pos)
 		if err == nil {
 			b, err = w.batch(b, pos)
@@ -162,7 +162,8 @@ func (l cleanable) readBatches(s compact.Segment, from int64, buf []byte, yield 
 		if err != nil {
 			return fmt.Errorf("%s at byte %d: %w", seg.path+logSuffix, pos, err)
 		}
-		if size, end = b.Size(), b.NextOffset(); !yield(b, nil) {
+		pos, end = pos+b.Size(), b.NextOffset()
+		if !yield(b, nil) {
 			break
 		}
 	}
