@@ -1,9 +1,9 @@
 package group
 
 import (
-	"cmp"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -40,6 +40,7 @@ type Metrics struct {
 
 	mu           sync.Mutex
 	coordinators []*Coordinator
+	slots        map[string]peakLag // the groups that had a series at the last scrape
 }
 
 var _ prometheus.Collector = (*Metrics)(nil)
@@ -79,10 +80,7 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 	}
 	out <- gauge(shareSessionsDesc, m.memory.shareSessions.Load())
 	samples := m.sampleAll()
-	slices.SortFunc(samples, byPriority)
-	for i := m.maxSeries; i < len(samples); i++ {
-		samples[i].label = kafka.OtherLabel
-	}
+	m.assignSlots(samples, time.Now())
 	// Sum by label: truncation can also give several groups the same one.
 	members, rebalances, states := map[string]int64{}, map[string]int64{}, map[[2]string]int64{}
 	for _, s := range samples {
@@ -104,31 +102,6 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 
 func gauge(desc *prometheus.Desc, value int64, labels ...string) prometheus.Metric {
 	return prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(value), labels...)
-}
-
-// sample is one group at the time of a scrape.
-type sample struct {
-	Status
-	label  string
-	hasLag bool
-}
-
-// byPriority orders groups by their claim to a series: groups with members, then
-// empty groups with lag, then the rest. Empty groups are ordered by their latest
-// commit, because abandoned ones accumulate lag too.
-func byPriority(a, b sample) int {
-	rank := func(s *sample) (class int, lastCommit int64) {
-		switch {
-		case s.Members > 0:
-			return 0, 0
-		case s.hasLag:
-			return 1, s.LastCommit
-		}
-		return 2, s.LastCommit
-	}
-	classA, commitA := rank(&a)
-	classB, commitB := rank(&b)
-	return cmp.Or(cmp.Compare(classA, classB), cmp.Compare(commitB, commitA), cmp.Compare(a.label, b.label))
 }
 
 // lagSeries returns the lag by group and topic label. Pairs with lag get their
@@ -161,8 +134,7 @@ func (m *Metrics) sampleAll() (samples []sample) {
 	m.mu.Unlock()
 	for _, c := range coordinators {
 		for _, s := range c.Statuses(m.offsetsOf) {
-			hasLag := slices.ContainsFunc(s.Topics, func(t TopicLag) bool { return t.Lag > 0 })
-			samples = append(samples, sample{Status: s, label: kafka.Label(s.Name), hasLag: hasLag})
+			samples = append(samples, sample{Status: s, label: kafka.Label(s.Name)})
 		}
 	}
 	return samples

@@ -106,7 +106,7 @@ func TestIdleGroupsDoNotDisplaceActiveOnes(t *testing.T) {
 		for i := range 500 {
 			mustCommit(t, c, fmt.Sprint("abandoned-", i), offset(1, 0, 0))
 		}
-		time.Sleep(time.Second)
+		time.Sleep(abandonedAfter)
 		mustCommit(t, c, "payments", offset(1, 0, 91))
 		newMember(c, "shipping")
 		time.Sleep(time.Second)
