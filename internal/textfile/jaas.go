@@ -98,11 +98,14 @@ func (p *jaasParser) module(context string) LoginModule {
 	return m
 }
 
-// skipSpace skips whitespace and comments.
+// skipSpace skips whitespace, comments and line continuations. In a compose file,
+// YAML folds the line break after the backslash into a space.
 func (p *jaasParser) skipSpace() {
 	for {
 		p.rest = strings.TrimLeft(p.rest, jaasSpace)
 		switch {
+		case len(p.rest) > 1 && p.rest[0] == '\\' && strings.Contains(jaasSpace, p.rest[1:2]):
+			p.rest = p.rest[1:]
 		case strings.HasPrefix(p.rest, "//"):
 			_, p.rest, _ = strings.Cut(p.rest, "\n")
 		case strings.HasPrefix(p.rest, "/*"):

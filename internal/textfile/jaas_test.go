@@ -14,7 +14,8 @@ func TestParseJAAS(t *testing.T) {
 		`a.B required u="it's" p = 's=e;c "//t';`:   {{"", "a.B", options{"u": "it's", "p": `s=e;c "//t`}}},
 		`B REQUIRED u=alice p=//x=`:                 {{"", "B", options{"u": "alice", "p": "//x="}}},
 		`B required "user_a b"="\"\\\t\101\q"e="";`: {{"", "B", options{"user_a b": "\"\\\tAq", "e": ""}}},
-		`u="a"`: {{"", "", options{"u": "a"}}},
+		`B required \ u="a"\ p=b\c \ ;`:             {{"", "B", options{"u": "a", "p": `b\c`}}},
+		`u="a"`:                                     {{"", "", options{"u": "a"}}},
 		"// c\nS {\n A required /* x=1 */ y=2;\n B optional;\n};\nC{D required;};": {
 			{"S", "A", options{"y": "2"}}, {"S", "B", options{}}, {"C", "D", options{}},
 		},
