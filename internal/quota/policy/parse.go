@@ -10,6 +10,7 @@ import (
 	"math"
 	"regexp"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -64,7 +65,8 @@ func decode(data []byte) (root *yaml.Node, err error) {
 	if data, err = textfile.Decode(data); err != nil {
 		return nil, err
 	}
-	for decoder := yaml.NewDecoder(bytes.NewReader(jsonToYAML(data))); ; {
+	data = jsonToYAML(data)
+	for decoder := yaml.NewDecoder(bytes.NewReader(data)); ; {
 		var doc yaml.Node
 		switch err := decoder.Decode(&doc); {
 		case errors.Is(err, io.EOF) && root == nil:
@@ -72,12 +74,8 @@ func decode(data []byte) (root *yaml.Node, err error) {
 		case errors.Is(err, io.EOF):
 			return root, nil
 		case err != nil:
-			const reason = `invalid YAML or JSON (check brackets and quotes, quote "*", replace tabs and no-break spaces, and save as UTF-8)`
-			line := 0
-			if _, err := fmt.Sscanf(err.Error(), "yaml: line %d:", &line); err != nil {
-				return nil, errors.New(reason)
-			}
-			return nil, &textfile.SyntaxError{Line: line, Reason: reason}
+			const reason = `invalid YAML or JSON (check indentation, brackets and quotes, quote "*", replace tabs and no-break spaces, and save as UTF-8)`
+			return nil, &textfile.SyntaxError{Line: syntaxErrorLine(data), Reason: reason}
 		case doc.Content[0].Tag == "!!null":
 		case root != nil:
 			return nil, &textfile.SyntaxError{Line: doc.Line, Reason: "only one YAML document is allowed"}
@@ -85,6 +83,26 @@ func decode(data []byte) (root *yaml.Node, err error) {
 			root = doc.Content[0]
 		}
 	}
+}
+
+// syntaxErrorLine returns the first line after which data fails as it does in full.
+// The YAML library reports the start of the enclosing block, which can be far away.
+func syntaxErrorLine(data []byte) int {
+	firstError := func(data []byte) string {
+		for decoder := yaml.NewDecoder(bytes.NewReader(data)); ; {
+			if err := decoder.Decode(new(yaml.Node)); err != nil {
+				return err.Error()
+			}
+		}
+	}
+	var lineEnds []int
+	end := 0
+	for line := range bytes.Lines(data) {
+		end += len(line)
+		lineEnds = append(lineEnds, end)
+	}
+	want := firstError(data)
+	return 1 + sort.Search(len(lineEnds), func(i int) bool { return firstError(data[:lineEnds[i]]) == want })
 }
 
 var jsonToken = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\t`)

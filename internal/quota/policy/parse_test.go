@@ -132,6 +132,35 @@ func TestWarnings(t *testing.T) {
 	}
 }
 
+func TestWarningsAboutNames(t *testing.T) {
+	for text, want := range map[string]string{
+		"topics: [{name: logs.*, fetch: 1}]":   "",
+		"topics: [{name: .*, fetch: 1}]":       `topics: ".*" is not a regular expression; only a trailing * is special`,
+		"exempt: {client_ids: [etl-.*]}":       `exempt: "etl-.*" is not a regular expression; only a trailing * is special`,
+		"exempt: {users: [ANONYMOUS]}":         "",
+		"exempt: {users: [anonymous]}":         "exempt: user names are case-sensitive; unauthenticated clients are ANONYMOUS",
+		"quotas: [{user: 'User:a', fetch: 1}]": `quota of user "User:a": user names are matched without the "User:" prefix`,
+	} {
+		p, err := parse("version: 1\n" + text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(p.Warnings(), "\n"); got != want {
+			t.Errorf("%s: got %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestSyntaxErrorNamesItsLine(t *testing.T) {
+	pools := strings.Repeat("  - name: a\n    users: [a]\n", 10)
+	for _, mistake := range []string{"   fetch: 1", " fetch: 1", "      fetch: 1", "\tfetch: 1", "    client_ids: [a", "    client_ids: [*-etl]", `    mode: "observe`} {
+		_, err := parse("version: 1\npools:\n" + pools + mistake + "\n" + pools)
+		if err == nil || !strings.HasPrefix(err.Error(), "p:23: invalid YAML") {
+			t.Errorf("%q: got %v, want a syntax error on line 23", mistake, err)
+		}
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	f.Add(example(f))
 	f.Add(`{"version":1,"pools":[{"name":"a","users":["\/"]}]}`)

@@ -2,22 +2,36 @@ package policy
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
 
+// regexpLike matches patterns such as ".*", "logs-.*" and "^logs", but not the
+// plausible prefix "logs.*".
+var regexpLike = regexp.MustCompile(`^\^|(^|[-_.])\.[*+]$`)
+
 // Warnings describes the parts of a valid policy that probably have no effect.
 func (p *Policy) Warnings() (warnings []string) {
 	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
-	checkUsers := func(where string, s Selector) {
+	checkPatterns := func(where string, patterns ...Pattern) {
+		if i := slices.IndexFunc(patterns, func(p Pattern) bool { return regexpLike.MatchString(string(p)) }); i >= 0 {
+			warn("%s: %q is not a regular expression; only a trailing * is special", where, patterns[i])
+		}
+	}
+	checkSelector := func(where string, s Selector) {
 		if slices.ContainsFunc(s.Users, func(u Pattern) bool { return strings.HasPrefix(string(u), "User:") }) {
 			warn(`%s: user names are matched without the "User:" prefix`, where)
 		}
+		if slices.ContainsFunc(s.Users, func(u Pattern) bool { return u != "ANONYMOUS" && strings.EqualFold(string(u), "ANONYMOUS") }) {
+			warn("%s: user names are case-sensitive; unauthenticated clients are ANONYMOUS", where)
+		}
+		checkPatterns(where, slices.Concat(s.Users, s.ClientIDs)...)
 	}
-	checkUsers("exempt", p.Exempt)
+	checkSelector("exempt", p.Exempt)
 	for i, pool := range p.Pools {
 		where := fmt.Sprintf("pool %q", pool.Name)
-		checkUsers(where, pool.Selector)
+		checkSelector(where, pool.Selector)
 		if j := slices.IndexFunc(p.Pools[:i], func(earlier Pool) bool { return earlier.covers(&pool.Selector) }); j >= 0 {
 			warn("%s: all of its clients belong to the earlier pool %q", where, p.Pools[j].Name)
 		}
@@ -25,7 +39,21 @@ func (p *Policy) Warnings() (warnings []string) {
 			warn("%s: weight has no effect without a broker total", where)
 		}
 	}
+	for _, topic := range p.Topics {
+		checkPatterns("topics", topic.Name)
+	}
+	for _, user := range p.quotaUsers() {
+		checkSelector(fmt.Sprintf("quota of user %q", user), Selector{Users: []Pattern{user}})
+	}
 	return warnings
+}
+
+func (p *Policy) quotaUsers() (users []Pattern) {
+	for e := range p.Quotas {
+		users = append(users, Pattern(e.User.Name))
+	}
+	slices.Sort(users)
+	return slices.Compact(users)
 }
 
 // covers reports whether s selects every client that o selects.
