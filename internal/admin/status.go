@@ -2,6 +2,7 @@ package admin
 
 import (
 	"net/http"
+	"strings"
 	"time"
 )
 
@@ -19,6 +20,20 @@ type Status struct {
 	HTTPConfig   *HTTPConfig   `json:"http_config,omitempty"`  // only with http.config.file
 	Policy       *PolicyFile   `json:"policy,omitempty"`       // only with quota.policy.file
 	Counts       Counts        `json:"counts"`
+}
+
+// StaleQuotaFiles describes each source of quotas whose latest version was rejected.
+func (s *Status) StaleQuotaFiles() (problems []string) {
+	add := func(file, err string) {
+		if first, _, _ := strings.Cut(err, "\n"); first != "" {
+			problems = append(problems, "changes to the "+file+" file are not active: "+first)
+		}
+	}
+	add("credentials", s.Credentials.Error)
+	if s.Policy != nil {
+		add("policy", s.Policy.Error)
+	}
+	return problems
 }
 
 // Listener is a Kafka listener's bound and advertised address.

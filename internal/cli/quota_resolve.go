@@ -68,6 +68,10 @@ func (a *app) resolve(c *cobra.Command, endpoint client.HTTPOptions) error {
 		return err
 	}
 	a.noteEndpoint(endpoint, h)
+	var status admin.Status
+	if _, err := h.GetJSON(c.Context(), "/v1/status", &status); err == nil {
+		a.warnAll(status.StaleQuotaFiles())
+	}
 	if a.json() {
 		return a.printJSON(json.RawMessage(body)) // keeps the fields of newer brokers
 	}

@@ -43,7 +43,14 @@ func (a *app) connectQuotas(ctx context.Context, kafka client.Options, http clie
 	if err != nil && http != (client.HTTPOptions{}) {
 		a.note("warning: cannot use the HTTP endpoint: %v", err)
 	}
+	a.warnAll(t.status.StaleQuotaFiles())
 	return t, nil
+}
+
+func (a *app) warnAll(warnings []string) {
+	for _, w := range warnings {
+		a.note("warning: %s", w)
+	}
 }
 
 // endpointOf prefers flags and a local web config to the address that the broker

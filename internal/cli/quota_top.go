@@ -84,6 +84,7 @@ func (t *quotaTop) run(c *cobra.Command, _ []string) error {
 		return err
 	}
 	t.noteEndpoint(t.http, h)
+	t.warnAll(report.Warnings)
 	if t.json() {
 		return t.printJSON(report)
 	}

@@ -47,8 +47,12 @@ func (v *view) render(width, height int) []string {
 	lines := make([]string, max(height, 3))
 	if v.last != nil {
 		report := v.report()
-		report.fitHeight(len(lines) - 2)
-		copy(lines[1:], report.Lines(width))
+		var warnings []string
+		for _, w := range report.Warnings {
+			warnings = append(warnings, "warning: "+output.Printable(w))
+		}
+		report.fitHeight(max(len(lines)-2-len(warnings), 0))
+		copy(lines[1:], append(warnings, report.Lines(width)...))
 	}
 	lines[0], lines[len(lines)-1] = v.header(width), v.footer()
 	for i, line := range lines {
