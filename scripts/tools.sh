@@ -199,7 +199,7 @@ transactions() {
 unserved() {
   works "share-groups --list" '^$' share-groups $b --list
   refused "share-groups --describe" 'does not support SHARE_GROUP_DESCRIBE' share-groups $b --describe --group g
-  refused "delegation-tokens" 'does not support DESCRIBE_DELEGATION_TOKEN' delegation-tokens $b --describe --command-config /dev/null
+  refused "delegation-tokens" 'requests are not allowed on PLAINTEXT' delegation-tokens $b --describe --command-config /dev/null
   case $v in 4.[01].*) ;; *) works "streams-groups --list" '^$' streams-groups $b --list ;; esac
 }
 

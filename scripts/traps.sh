@@ -143,7 +143,7 @@ tools() {
   told "kafka-get-offsets of what is not yet in another tier" 0 '^(tool:0:)?$' get-offsets $b --topic tool --time -6
   told "kafka-transactions ends with 1" 1 'Failed to describe transaction state' transactions $b describe --transactional-id missing
   told "kafka-features ends with 1" 1 'supports levels 0 to 2' features $b upgrade --feature transaction.version=3
-  told "kafka-delegation-tokens ends with 1" 1 'does not support DESCRIBE_DELEGATION_TOKEN' delegation-tokens $b --describe --command-config /dev/null
+  told "kafka-delegation-tokens ends with 1" 1 'requests are not allowed on PLAINTEXT' delegation-tokens $b --describe --command-config /dev/null
   told "kafka-cluster of controllers ends with 1" 1 'MismatchedEndpointType|cannot describe controller endpoints' cluster cluster-id --bootstrap-controller "$plain"
 }
 

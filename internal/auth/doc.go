@@ -17,6 +17,9 @@
 //	             C: c=base64(n,[a=authzid],),r=cnonce+snonce[,ext...],p=proof
 //	             S: v=signature
 //
+//	OAUTHBEARER  C: n,[a=authzid], ^A auth=Bearer token ^A [key=value ^A]... ^A
+//	             S: (empty), or an error status that the client acknowledges with ^A
+//
 // SCRAM follows RFC 5802 and RFC 7677 without channel binding or SASLprep. Names are
 // compared byte for byte, as in Kafka. Framing, the delay after a failure and metrics
 // belong to package handlers.

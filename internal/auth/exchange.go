@@ -11,6 +11,7 @@ const (
 	Plain       = "PLAIN"
 	ScramSHA256 = "SCRAM-SHA-256"
 	ScramSHA512 = "SCRAM-SHA-512"
+	OAuthBearer = "OAUTHBEARER"
 )
 
 // Secrets looks up credentials. Implementations must be safe for concurrent use and must
@@ -37,6 +38,11 @@ type Options struct {
 	Admit func(user string) *kafka.Error
 	// Static holds the users from the configuration that this listener accepts.
 	Static StaticUsers
+
+	// Delegation is nil if delegation tokens are disabled.
+	Delegation DelegationTokens
+	// ValidateBearer checks an OAUTHBEARER token. Its errors must not quote the token.
+	ValidateBearer func(token string) (Token, error)
 }
 
 func (o Options) admit(user string) *kafka.Error {
@@ -61,6 +67,8 @@ type machine interface {
 	user() string
 	// isStatic reports whether the credential came from Options.Static.
 	isStatic() bool
+	// token returns the verified token, or nil for a login with a password.
+	token() *Token
 }
 
 // Exchange is one SASL login. It is not safe for concurrent use.
@@ -79,6 +87,10 @@ func NewExchange(mechanism string, s Secrets, o Options) (*Exchange, error) {
 		return &Exchange{machine: newScramLogin(kafka.ScramSHA256, s, o, rand.Text())}, nil
 	case ScramSHA512:
 		return &Exchange{machine: newScramLogin(kafka.ScramSHA512, s, o, rand.Text())}, nil
+	case OAuthBearer:
+		if o.ValidateBearer != nil {
+			return &Exchange{machine: &bearerLogin{validate: o.ValidateBearer}}, nil
+		}
 	}
 	return nil, kafka.Errorf(kafka.UnsupportedSASLMechanism, "SASL mechanism %.64q is not supported", mechanism)
 }
@@ -96,6 +108,9 @@ func (e *Exchange) Step(token []byte) (reply []byte, done bool, err error) {
 	}
 	if done {
 		e.principal = kafka.User(e.machine.user())
+		if t := e.Token(); t != nil {
+			e.principal = kafka.User(t.Subject)
+		}
 	}
 	return reply, done, nil
 }
@@ -110,6 +125,18 @@ func (e *Exchange) Principal() kafka.Principal { return e.principal }
 // Static reports whether the login used a credential from Options.Static, which
 // cannot be revoked.
 func (e *Exchange) Static() bool { return e.machine.isStatic() }
+
+// Token returns the token that authenticated the client, or nil if a password did.
+func (e *Exchange) Token() *Token { return e.machine.token() }
+
+// Rejection returns why a bearer token is invalid, or nil. It is set one step before
+// Step fails, and some clients disconnect instead of taking that step.
+func (e *Exchange) Rejection() error {
+	if b, ok := e.machine.(*bearerLogin); ok {
+		return b.rejection
+	}
+	return nil
+}
 
 // InvalidCredentials returns the error for both an unknown user and a wrong password,
 // which clients must not be able to distinguish.

@@ -18,6 +18,7 @@ type plainLogin struct {
 
 func (p *plainLogin) user() string   { return p.name }
 func (p *plainLogin) isStatic() bool { return p.static }
+func (p *plainLogin) token() *Token  { return nil }
 
 func (p *plainLogin) step(token []byte) ([]byte, bool, *kafka.Error) {
 	parts := bytes.SplitN(token, []byte{0}, 4) // the limit bounds the allocation for a token of NULs

@@ -21,6 +21,7 @@ type scramLogin struct {
 	credential  kafka.ScramCredential
 	known       bool // credential is real, not a decoy
 	static      bool
+	delegated   *Token
 }
 
 func newScramLogin(m kafka.ScramMechanism, s Secrets, o Options, nonce string) *scramLogin {
@@ -35,6 +36,7 @@ func (s *scramLogin) user() string {
 }
 
 func (s *scramLogin) isStatic() bool { return s.static }
+func (s *scramLogin) token() *Token  { return s.delegated }
 
 func (s *scramLogin) step(token []byte) ([]byte, bool, *kafka.Error) {
 	if s.first == nil {
@@ -55,18 +57,37 @@ func (s *scramLogin) challenge(token string) ([]byte, bool, *kafka.Error) {
 		return nil, false, authzidMismatch()
 	}
 	s.first = first
-	decoy := s.decoy(first.user) // always computed, so that timing does not reveal whether the user exists
-	if s.credential, s.known = s.secrets.Scram(first.user, s.mechanism); !s.known {
-		s.credential, s.static = s.options.Static.Scram[s.mechanism][first.user]
-		s.known = s.static
-	}
-	if !s.known {
-		s.credential = decoy
-	}
+	s.findCredential()
 	s.serverFirst = "r=" + first.nonce + s.nonce +
 		",s=" + base64.StdEncoding.EncodeToString(s.credential.Salt) +
 		",i=" + strconv.Itoa(s.credential.Iterations)
 	return []byte(s.serverFirst), false, nil
+}
+
+// findCredential selects the user's credential or a decoy. A delegation token gets only
+// its salt here; deriveTokenKeys completes it.
+func (s *scramLogin) findCredential() {
+	user := s.first.user
+	s.credential = s.decoy(user) // always computed, so that timing does not reveal whether the user exists
+	if s.first.tokenAuth {
+		// The salt must differ from the decoy's, or comparing them would reveal real users.
+		s.credential.Salt = s.mechanism.HMAC(s.options.SaltKey, "token "+user)[:kafka.ScramSaltSize]
+		s.credential.Iterations = kafka.ScramIterations
+	} else if c, ok := s.secrets.Scram(user, s.mechanism); ok {
+		s.credential, s.known = c, true
+	} else if c, ok := s.options.Static.Scram[s.mechanism][user]; ok {
+		s.credential, s.known, s.static = c, true, true
+	}
+}
+
+// deriveTokenKeys computes the keys of a delegation token, which are not stored. An
+// unknown token costs the same work.
+func (s *scramLogin) deriveTokenKeys(tokens DelegationTokens) {
+	id := s.first.user
+	c, err := kafka.NewScramCredential(s.mechanism, tokens.Password(id), s.credential.Salt, s.credential.Iterations)
+	if t, ok := tokens.Lookup(id); ok && err == nil {
+		s.credential, s.known, s.delegated = c, true, &t
+	}
 }
 
 // verify checks the proof and signs the exchange.
@@ -80,6 +101,9 @@ func (s *scramLogin) verify(token string) ([]byte, bool, *kafka.Error) {
 	}
 	if failure := s.options.admit(s.first.user); failure != nil {
 		return nil, false, failure
+	}
+	if s.first.tokenAuth && s.options.Delegation != nil {
+		s.deriveTokenKeys(s.options.Delegation)
 	}
 	text := s.first.bare + "," + s.serverFirst + "," + final.withoutProof
 	match := s.proves(final.proof, text)

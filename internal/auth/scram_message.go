@@ -12,6 +12,8 @@ type clientFirst struct {
 	authzid string
 	user    string
 	nonce   string
+
+	tokenAuth bool // user is the ID of a delegation token (KIP-48)
 }
 
 // clientFinal is a parsed client-final message.
@@ -58,6 +60,11 @@ func parseClientFirst(token string) (*clientFirst, string) {
 	}
 	if m.nonce = attributes[1].value; !isNonce(m.nonce) {
 		return nil, "the nonce is empty or not printable"
+	}
+	for _, a := range attributes[2:] {
+		if a.key == "tokenauth" {
+			m.tokenAuth = strings.EqualFold(a.value, "true")
+		}
 	}
 	return m, ""
 }

@@ -51,7 +51,7 @@ func TestScramFirstMessages(t *testing.T) {
 	}{
 		"plain":                        {"n,,n=alice,r=abc", true},
 		"own authorization id":         {"n,a=alice,n=alice,r=abc", true},
-		"extension":                    {"n,,n=alice,r=abc,x=1,tokenauth=true", true},
+		"extension":                    {"n,,n=alice,r=abc,x=1,tokenauth=false", true},
 		"escaped":                      {"n,,n=a=2Cb=3D,r=abc", true},
 		"other authorization id":       {"n,a=bob,n=alice,r=abc", false},
 		"empty authorization id":       {"n,a=,n=alice,r=abc", false},

@@ -13,8 +13,10 @@ import (
 
 	"kaasd/internal/admin"
 	"kaasd/internal/admin/webconfig"
+	"kaasd/internal/auth/oauth"
 	"kaasd/internal/certificate"
 	"kaasd/internal/credstore"
+	"kaasd/internal/delegation"
 	"kaasd/internal/group"
 	"kaasd/internal/handlers"
 	"kaasd/internal/limit"
@@ -37,6 +39,8 @@ type Broker struct {
 
 	credentials  *credstore.Store
 	certificates *certificate.Store // nil without a TLS listener
+	validators   []*oauth.Validator // one per listener with OAUTHBEARER
+	tokens       *delegation.Tokens // nil without delegation.token.secret.key
 	webConfig    *webconfig.Guard   // nil without a web config file
 	fs           vfs.FS             // holds the data directory
 	store        *segment.Store
@@ -75,6 +79,9 @@ func New(cfg Config, log *zap.Logger) (*Broker, error) {
 		return nil, err
 	}
 	if err := b.openCertificates(); err != nil {
+		return nil, err
+	}
+	if err := b.openOAuth(); err != nil {
 		return nil, err
 	}
 	if err := server.Probe(cfg.Listeners); err != nil {

@@ -9,7 +9,9 @@ import (
 
 	"kaasd/internal/admin"
 	"kaasd/internal/auth"
+	"kaasd/internal/auth/oauth"
 	"kaasd/internal/certificate"
+	"kaasd/internal/delegation"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
 	"kaasd/internal/server"
@@ -51,6 +53,12 @@ type Config struct {
 	// SessionLifetime is the time after which a SASL client must
 	// re-authenticate, or 0 for no limit (connections.max.reauth.ms).
 	SessionLifetime time.Duration
+	// OAuth configures OAUTHBEARER (sasl.oauthbearer.*). ListenerOAuth replaces it on
+	// individual listeners, keyed by listener name.
+	OAuth         oauth.Options
+	ListenerOAuth map[string]*oauth.Options
+	// Delegation configures delegation tokens (delegation.token.*).
+	Delegation delegation.Options
 
 	// CredentialsFile is optional and reloaded on change (credentials.file).
 	CredentialsFile string
@@ -192,6 +200,8 @@ func Default() Config {
 		DataDir:         "./kaasd-data",
 		Listeners:       []server.Listener{{Name: "PLAINTEXT", Protocol: server.Plaintext, Address: "localhost:9092", Host: "localhost"}},
 		SASLMechanisms:  []string{"SCRAM-SHA-512"},
+		OAuth:           oauth.DefaultOptions(),
+		Delegation:      delegation.DefaultOptions(),
 		TLS:             TLS{MinVersion: "1.2", ClientAuth: certificate.None, Names: auth.DefaultMapping()},
 		HTTP:            HTTP{Listen: "localhost:9404", MaxConnections: admin.MaxConnections},
 		Storage:         defaultStorage(),

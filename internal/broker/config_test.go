@@ -42,7 +42,7 @@ func TestValidateReportsAllProblems(t *testing.T) {
 		"quota.window.num: must be positive, got 0",
 		"controller.quota.window.num: 2147483648 windows of 596523h14m8s exceed the maximum total of 24h0m0s",
 		"quota.idle: must be positive, got 0s",
-		`sasl.enabled.mechanisms: "GSSAPI" is not one of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512`,
+		`sasl.enabled.mechanisms: "GSSAPI" is not one of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER`,
 		"listeners: duplicate name A",
 		"listeners: duplicate address localhost:9092",
 		"max.connections: must be positive, got 0",

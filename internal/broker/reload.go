@@ -14,8 +14,8 @@ func (b *Broker) Credentials() *credstore.Snapshot { return b.credentials.Snapsh
 // Reload reloads the credentials file.
 func (b *Broker) Reload(t watch.Trigger) watch.Result { return b.credentials.Reload(t) }
 
-// ReloadFiles reloads the credentials, certificates, web config and policy, and returns
-// one line for each. The error repeats the lines of those that failed; their
+// ReloadFiles reloads the credentials, certificates, web config, policy and JWKS, and
+// returns one line for each. The error repeats the lines of those that failed; their
 // previous versions stay active.
 func (b *Broker) ReloadFiles(t watch.Trigger) (string, error) {
 	results := []watch.Result{b.Reload(t)}
@@ -27,6 +27,9 @@ func (b *Broker) ReloadFiles(t watch.Trigger) (string, error) {
 	}
 	if b.policy != nil {
 		results = append(results, b.policy.Reload(t))
+	}
+	for _, v := range b.validators {
+		results = append(results, v.Reload())
 	}
 	var lines []string
 	var errs []error

@@ -25,7 +25,10 @@ func startComponent(name string, run func(context.Context) error, ended chan<- *
 	go func() {
 		r.err = run(ctx)
 		close(r.done)
-		ended <- r
+		select {
+		case ended <- r:
+		default:
+		}
 	}()
 	return r
 }
@@ -35,7 +38,7 @@ func startComponent(name string, run func(context.Context) error, ended chan<- *
 // It returns after all of their goroutines have exited, or with an error when
 // shutdown.timeout expires.
 func (b *Broker) Run(ctx context.Context) error {
-	ended := make(chan *component, 8)
+	ended := make(chan *component, 1) // receives the first component that ends
 	http := startComponent("http", b.admin.Run, ended)
 	if err := b.open(); err != nil {
 		b.close()
@@ -46,6 +49,7 @@ func (b *Broker) Run(ctx context.Context) error {
 		startComponent("credentials", b.credentials.Run, ended),
 		startComponent("quotas", b.runQuotas, ended),
 		startComponent("certificates", b.watchCertificates, ended),
+		startComponent("tokens", b.runTokens, ended),
 		startComponent("transactions", b.transactions.Run, ended),
 		startComponent("groups", b.groups.Run, ended),
 		startComponent("storage", b.store.Run, ended),

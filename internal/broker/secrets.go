@@ -26,6 +26,7 @@ func (b *Broker) configureSASL(o *handlers.Options) (auth.Secrets, error) {
 	s := &secrets{metadata: b.metadata, file: b.credentials, static: static}
 	o.SASL = auth.Options{SaltKey: key, Profiles: s.profiles, Static: auth.StaticUsers{Scram: static}}
 	o.ListenerMechanisms, o.PlainUsers = b.cfg.ListenerSASLMechanisms, b.cfg.PlainUsers
+	b.configureTokens(o)
 	return s, nil
 }
 

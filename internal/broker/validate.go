@@ -69,6 +69,9 @@ func (h HTTP) validate(v *validator) {
 func (c Config) validateSASL(v *validator) {
 	inherited := false
 	for _, l := range c.Listeners {
+		if o, enabled := c.OAuthOptions(l); enabled {
+			v.errs = append(v.errs, o.Validate(l.Name))
+		}
 		if own, ok := c.ListenerSASLMechanisms[l.Name]; ok {
 			validateMechanisms(v, "listener.name."+strings.ToLower(l.Name)+".sasl.enabled.mechanisms", own, l.Protocol.SASL())
 		} else if l.Protocol.SASL() {
@@ -78,13 +81,12 @@ func (c Config) validateSASL(v *validator) {
 	validateMechanisms(v, "sasl.enabled.mechanisms", c.SASLMechanisms, inherited)
 }
 
-// validateMechanisms allows Kafka's other mechanisms in a list that no listener
-// uses. GSSAPI is Kafka's default.
+// validateMechanisms allows GSSAPI, Kafka's default, in a list that no listener uses.
 func validateMechanisms(v *validator, key string, names []string, used bool) {
-	supported := []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}
+	supported := []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"}
 	v.require(!used || len(names) > 0, "%s: a SASL listener requires at least one mechanism", key)
 	for _, name := range names {
-		v.require(slices.Contains(supported, name) || !used && (name == "GSSAPI" || name == "OAUTHBEARER"),
+		v.require(slices.Contains(supported, name) || !used && name == "GSSAPI",
 			"%s: %q is not one of %s", key, name, strings.Join(supported, ", "))
 	}
 }

@@ -25,7 +25,7 @@ func (f *userFlags) add(c *cobra.Command) {
 	f.password.add(c)
 	c.Flags().StringVar(&f.mechanism, "mechanism", credstore.AuthScramSHA512, "SASL mechanism for the password: scram-sha-512 or scram-sha-256")
 	c.Flags().StringVar(&f.tlsCN, "tls-cn", "", "authenticate by client certificate: its common name, or its subject after ssl.principal.mapping.rules")
-	c.Flags().StringVar(&f.serviceAccount, "service-account", "", "Kubernetes service account as NAMESPACE/NAME (stored, but cannot log in yet)")
+	c.Flags().StringVar(&f.serviceAccount, "service-account", "", "Kubernetes service account as NAMESPACE/NAME, which logs in with OAUTHBEARER")
 	c.Flags().String("produce", "", "produce quota in bytes per second, such as 1MiB; 0 removes it")
 	c.Flags().String("fetch", "", "fetch quota in bytes per second, such as 1MiB; 0 removes it")
 	c.Flags().String("request", "", "request time quota, such as 50%; 0 removes it")

@@ -76,7 +76,7 @@ func (l listedUser) authCell() string {
 	case l.TLSCN != "":
 		return l.AuthType + " CN=" + l.TLSCN
 	case l.ServiceAccount != "":
-		return l.AuthType + " " + l.ServiceAccount + " (cannot log in)"
+		return l.AuthType + " " + l.ServiceAccount
 	case !l.CanLogin:
 		return l.AuthType + " (cannot log in: " + l.Reason + ")"
 	}

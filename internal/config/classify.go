@@ -69,11 +69,7 @@ func (l *loader) classifyKafkaEntry(e entry, x index) {
 	l.Ignored = append(l.Ignored, e.name)
 }
 
-var (
-	mechanismPrefix = regexp.MustCompile(`^(plain|scram\.sha\.(256|512))\.`)
-	// unusedMechanismPrefix matches mechanisms that no listener can enable.
-	unusedMechanismPrefix = regexp.MustCompile(`^(gssapi|oauthbearer)\.`)
-)
+var mechanismPrefix = regexp.MustCompile(`^(plain|oauthbearer|scram\.sha\.(256|512))\.`)
 
 // ruleFor returns the rule for an entry and whether its name is known.
 func (l *loader) ruleFor(e entry) (r rule, known bool) {
@@ -83,12 +79,21 @@ func (l *loader) ruleFor(e entry) (r rule, known bool) {
 		switch {
 		case listener == "":
 			return rule{class: replaced, note: "there is no listener with that name"}, !e.yaml
-		case slices.Contains(l.controllers, listener), unusedMechanismPrefix.MatchString(rest):
+		case slices.Contains(l.controllers, listener), strings.HasPrefix(rest, "gssapi."),
+			strings.HasPrefix(rest, "oauthbearer.") && !l.enablesOAuth(listener):
 			return rule{}, true
+		case oauthCallbackHandler.matches(rest):
+			return oauthCallbackHandler, true
 		case listenerConnectionLimit.matches(rest):
 			return listenerConnectionLimit, true
 		}
 		name = mechanismPrefix.ReplaceAllString(rest, "")
+	}
+	if strings.HasPrefix(name, "sasl.oauthbearer.") && !slices.ContainsFunc(l.listenerNames(), l.enablesOAuth) {
+		return rule{}, true
+	}
+	if jwtValidator.matches(name) {
+		return jwtValidator, true
 	}
 	if r, ok := findRule(name); ok {
 		return r, true

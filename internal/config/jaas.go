@@ -15,7 +15,7 @@ const (
 	scramLoginModule = "org.apache.kafka.common.security.scram.ScramLoginModule"
 )
 
-var jaasMechanisms = []string{"plain", "scram-sha-256", "scram-sha-512"}
+var jaasMechanisms = []string{"plain", "scram-sha-256", "scram-sha-512", "oauthbearer"}
 
 func jaasKey(listener, mechanism string) string {
 	return listenerKey(listener, mechanism+".sasl.jaas.config")
@@ -30,7 +30,7 @@ func (l *loader) readUsers() {
 	for _, listener := range l.Listeners {
 		for _, mechanism := range jaasMechanisms {
 			e := l.values[jaasKey(listener.Name, mechanism)]
-			if e.text == "" {
+			if e.text == "" || mechanism == "oauthbearer" && !l.enablesOAuth(listener.Name) {
 				continue
 			}
 			users, err := parseInlineJAAS(e.text)
@@ -65,6 +65,12 @@ func plainUsers(modules []textfile.LoginModule) (map[string]string, error) {
 	users := map[string]string{}
 	for _, m := range slices.Backward(modules) {
 		if m.Class == scramLoginModule {
+			continue
+		}
+		if m.Class == oauthLoginModule {
+			if err := checkOAuthModule(m); err != nil {
+				return nil, err
+			}
 			continue
 		}
 		if m.Class != plainLoginModule {

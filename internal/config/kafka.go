@@ -86,7 +86,10 @@ var rules = []rule{
 		num.replica.* replica.* replication.quota.* unclean.leader.election.*`},
 	{class: irrelevant, note: "Connections between brokers", names: `inter.broker.* request.timeout.ms sasl.client.callback.handler.class sasl.login.*
 		sasl.mechanism.* security.inter.broker.protocol socket.connection.setup.* ssl.endpoint.identification.algorithm ssl.protocol`},
-	{class: irrelevant, note: "Authentication methods that cannot be enabled", names: "delegation.token.* sasl.kerberos.* sasl.oauthbearer.*"},
+	{class: irrelevant, note: "Kerberos, which cannot be enabled", names: "sasl.kerberos.*"},
+	{class: irrelevant, note: "Obtaining OAuth tokens, and scopes, which ACLs do not use", names: `sasl.oauthbearer.assertion.* sasl.oauthbearer.client.*
+		sasl.oauthbearer.header.urlencode sasl.oauthbearer.jwt.retriever.class sasl.oauthbearer.scope* sasl.oauthbearer.token.endpoint.url`},
+	{class: irrelevant, note: "Kafka's own JWT validators; another class stops startup if OAUTHBEARER is enabled", names: jwtValidatorKey},
 	{class: irrelevant, note: "Key store changes through the Kafka API", names: "ssl.allow.dn.changes ssl.allow.san.changes"},
 	{class: irrelevant, note: "Transaction coordinator tuning", names: "add.partitions.to.txn.* transaction.state.log.*"},
 	{class: irrelevant, note: "Share group internals and dead-letter topics", names: `errors.deadletterqueue.* group.share.assignor.* group.share.dlq.*

@@ -38,7 +38,7 @@ func perListenerSettings(name string) []Setting {
 			all = append(all, override)
 		}
 	}
-	return all
+	return append(all, listenerOAuthSettings(name)...)
 }
 
 // put sets a map element, allocating the map if necessary.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"kaasd/internal/auth"
+	"kaasd/internal/auth/oauth"
 	"kaasd/internal/broker"
 	"kaasd/internal/certificate"
 	"kaasd/internal/kafka"
@@ -24,6 +25,8 @@ func Settings() []Setting {
 		section("Listener", listenerSettings()...),
 		section("TLS", tlsSettings()...),
 		section("Access control", accessSettings()...),
+		section("OAuth", oauthSettings(func(c *Config) *oauth.Options { return &c.OAuth })...),
+		section("Delegation token", delegationSettings()...),
 		section("Network", networkSettings()...),
 		section("Storage", storageSettings()...),
 		section("Quota", quotaSettings()...),
@@ -58,7 +61,7 @@ func listenerSettings() []Setting {
 		deferredSetting("controller.listener.names", TypeList, "").inKafka().
 			help("KRaft controller listeners; kaasd does not bind these or one named CONTROLLER"),
 		listSetting("sasl.enabled.mechanisms", "SCRAM-SHA-512", func(c *Config) *[]string { return &c.SASLMechanisms }).inKafka().
-			help("enabled SASL mechanisms: SCRAM-SHA-512, SCRAM-SHA-256, PLAIN"),
+			help("enabled SASL mechanisms: SCRAM-SHA-512, SCRAM-SHA-256, PLAIN, OAUTHBEARER"),
 		millisSetting("connections.max.reauth.ms", "0", 0, func(c *Config) *time.Duration { return &c.SessionLifetime }).inKafka().
 			help("SASL session lifetime, after which the client must re-authenticate; 0 means unlimited"),
 	}

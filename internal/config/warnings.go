@@ -35,7 +35,7 @@ func (c *Config) WarnAboutSettings(log *zap.Logger) {
 }
 
 func (c *Config) settingWarnings() []string {
-	return slices.Concat(c.warnings, c.superUserWarnings(), c.tlsWarnings(), c.plainWarnings(), c.httpWarnings())
+	return slices.Concat(c.warnings, c.superUserWarnings(), c.tlsWarnings(), c.plainWarnings(), c.oauthWarnings(), c.httpWarnings())
 }
 
 func (c *Config) accessWarnings() []string {
@@ -44,7 +44,7 @@ func (c *Config) accessWarnings() []string {
 	case !sasl && c.RequestsClientCertificates():
 	case !sasl:
 		all = append(all, "no listener requires authentication: every client is User:ANONYMOUS")
-	case c.CredentialsFile == "" && !c.hasStaticUsers():
+	case c.CredentialsFile == "" && !c.hasStaticUsers() && !c.anyListener(c.usesOAuth):
 		all = append(all, "no credentials file: only SCRAM users created through the Kafka API can authenticate (set credentials.file)")
 	}
 	if !c.Access.Enabled {
@@ -129,10 +129,11 @@ const maxLoggedUsers = 10
 
 // enableAuthType is the fix for each authType that no listener supports.
 var enableAuthType = map[string]string{
-	credstore.AuthScramSHA512: "enable SCRAM-SHA-512 on a SASL listener",
-	credstore.AuthScramSHA256: "enable SCRAM-SHA-256 on a SASL listener",
-	credstore.AuthPlain:       "enable PLAIN on a SASL listener",
-	credstore.AuthTLS:         "set ssl.client.auth on an SSL listener",
+	credstore.AuthScramSHA512:    "enable SCRAM-SHA-512 on a SASL listener",
+	credstore.AuthScramSHA256:    "enable SCRAM-SHA-256 on a SASL listener",
+	credstore.AuthPlain:          "enable PLAIN on a SASL listener",
+	credstore.AuthTLS:            "set ssl.client.auth on an SSL listener",
+	credstore.AuthServiceAccount: "enable OAUTHBEARER on a SASL listener",
 }
 
 // WarnAboutUsers logs the users in the credentials file that no listener can authenticate.
@@ -144,7 +145,7 @@ func (c *Config) WarnAboutUsers(log *zap.Logger, file *credstore.Snapshot) {
 	if !sasl && !c.RequestsClientCertificates() {
 		return // covered by accessWarnings
 	}
-	if sasl && len(file.Users) == 0 && !c.hasStaticUsers() {
+	if sasl && len(file.Users) == 0 && !c.hasStaticUsers() && !c.anyListener(c.usesOAuth) {
 		log.Warn("credentials: the file has no users, so only SCRAM users created through the Kafka API can authenticate (run kaasd user add)")
 	}
 	byType := map[string][]string{}
@@ -161,6 +162,9 @@ func (c *Config) WarnAboutUsers(log *zap.Logger, file *credstore.Snapshot) {
 }
 
 func (c *Config) canAuthenticate(u *credstore.User) bool {
+	if u.AuthType == credstore.AuthServiceAccount {
+		return c.anyListener(c.usesOAuth)
+	}
 	if u.AuthType == credstore.AuthTLS {
 		return c.RequestsClientCertificates()
 	}

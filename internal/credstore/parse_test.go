@@ -217,7 +217,7 @@ func TestParseSample(t *testing.T) {
 	want := map[string]seen{
 		"alice": {AuthScramSHA512, "", map[string]float64{kafka.ProducerByteRate: 1048576, kafka.RequestPercentage: 25}, true, false, ""},
 		"carol": {AuthTLS, "carol.example", none, false, false, ""},
-		"job":   {AuthServiceAccount, "", none, false, false, "service account authentication is not supported"},
+		"job":   {AuthServiceAccount, "", none, false, false, ""},
 		"dev":   {AuthScramSHA256, "", none, false, true, ""},
 		"old":   {"kerberos", "", map[string]float64{kafka.ConsumerByteRate: 7}, false, false, `authType "kerberos" is not known`},
 		"short": {AuthScramSHA512, "", none, false, false, "scram.storedKey has 32 bytes, SCRAM-SHA-512 requires 64"},
@@ -230,7 +230,6 @@ func TestParseSample(t *testing.T) {
 		lines = append(lines, w.Error())
 	}
 	if diff := cmp.Diff([]string{
-		`line 15: users[2] "job": cannot log in: service account authentication is not supported`,
 		`line 17: users[3] "dev": plainPassword holds a plaintext password`,
 		`line 18: users[4] "old": plainPassword holds a plaintext password`,
 		`line 18: users[4] "old": cannot log in: authType "kerberos" is not known`,

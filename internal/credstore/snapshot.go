@@ -13,17 +13,23 @@ type Snapshot struct {
 	Users  map[string]*User // by exact name
 	SHA256 string           // hex digest of the file; empty if there is no file
 
-	byCN         map[string]*User // users with authType tls, by tlsCN
-	reloadMemory int64            // estimated peak bytes of reloading this file
+	byCN         map[string]*User         // users with authType tls, by tlsCN
+	byAccount    map[ServiceAccount]*User // the first user in name order
+	reloadMemory int64                    // estimated peak bytes of reloading this file
 }
 
 func emptySnapshot() *Snapshot { return newSnapshot(map[string]*User{}, "") }
 
 func newSnapshot(users map[string]*User, sha256 string) *Snapshot {
-	s := &Snapshot{Users: users, SHA256: sha256, byCN: map[string]*User{}}
+	s := &Snapshot{Users: users, SHA256: sha256, byCN: map[string]*User{}, byAccount: map[ServiceAccount]*User{}}
 	for _, u := range users {
 		if u.AuthType == AuthTLS && u.TLSCN != "" {
 			s.byCN[u.TLSCN] = u
+		}
+		if a := u.ServiceAccount; u.AuthType == AuthServiceAccount && a != nil {
+			if other := s.byAccount[*a]; other == nil || u.Username < other.Username {
+				s.byAccount[*a] = u
+			}
 		}
 	}
 	return s
@@ -55,6 +61,17 @@ func (s *Snapshot) Plain(user string) (check func(password string) bool, ok bool
 // ByTLSCN returns the TLS user whose tlsCN is name.
 func (s *Snapshot) ByTLSCN(name string) (*User, bool) {
 	u, ok := s.byCN[name]
+	return u, ok
+}
+
+// ByServiceAccount returns the user for the subject of a Kubernetes service account token.
+func (s *Snapshot) ByServiceAccount(subject string) (*User, bool) {
+	account, ok := strings.CutPrefix(subject, "system:serviceaccount:")
+	if !ok {
+		return nil, false
+	}
+	namespace, name, _ := strings.Cut(account, ":")
+	u, ok := s.byAccount[ServiceAccount{Name: name, Namespace: namespace}]
 	return u, ok
 }
 

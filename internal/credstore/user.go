@@ -91,8 +91,8 @@ func (u *User) resolveLogin() {
 		u.loginProblem = "plainPassword is missing"
 	case u.AuthType == AuthTLS && u.TLSCN == "":
 		u.loginProblem = "tlsCN is missing"
-	case u.AuthType == AuthServiceAccount:
-		u.loginProblem = "service account authentication is not supported"
+	case u.AuthType == AuthServiceAccount && u.ServiceAccount == nil:
+		u.loginProblem = "serviceAccount is missing"
 	case !isKnownAuthType(u.AuthType):
 		u.loginProblem = fmt.Sprintf("authType %.64q is not known", textfile.SafeName(u.AuthType))
 	case m != kafka.ScramUnknown:

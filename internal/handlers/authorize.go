@@ -65,4 +65,5 @@ var authorizationCodes = map[kafka.ResourceType]kafka.Code{
 	kafka.ResourceGroup:           kafka.GroupAuthorizationFailed,
 	kafka.ResourceCluster:         kafka.ClusterAuthorizationFailed,
 	kafka.ResourceTransactionalID: kafka.TransactionalIDAuthorizationFailed,
+	kafka.ResourceUser:            kafka.DelegationTokenAuthorizationFailed,
 }

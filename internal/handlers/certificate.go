@@ -78,7 +78,7 @@ func (s *session) identityChanged(users *credstore.Snapshot) bool {
 // reload:
 //   - those of users who were removed or changed authType, unless they have a SCRAM
 //     credential in the metadata
-//   - those whose certificate now maps to a different user
+//   - those whose certificate or service account now maps to a different user
 func (h *Handlers) RevokedSessions(old, next *credstore.Snapshot) func(server.Session) bool {
 	revoked := map[string]bool{}
 	for _, name := range credstore.Revoked(old, next) {
@@ -90,6 +90,6 @@ func (h *Handlers) RevokedSessions(old, next *credstore.Snapshot) func(server.Se
 			return false
 		}
 		user, ok := LoggedIn(s)
-		return ok && revoked[user] || own.identityChanged(next)
+		return ok && revoked[user] || own.identityChanged(next) || own.login.Load().subjectRemapped(next)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"kaasd/internal/auth"
 	"kaasd/internal/credstore"
+	"kaasd/internal/delegation"
 	"kaasd/internal/group"
 	"kaasd/internal/handlers/fetchsession"
 	"kaasd/internal/limit"
@@ -31,6 +32,8 @@ type Options struct {
 	// PlainUsers holds each listener's users and passwords (sasl.jaas.config).
 	PlainUsers map[string]map[string]string
 	SASL       auth.Options
+	// BearerValidators holds the OAUTHBEARER token check of each listener.
+	BearerValidators map[string]func(token string) (auth.Token, error)
 	// SASLListeners names the listeners that require SASL.
 	SASLListeners []string
 	// CertificateListeners names the listeners that authenticate clients by certificate.
@@ -79,6 +82,8 @@ type Dependencies struct {
 	Quotas       *quota.Enforcer
 	Authorizer   auth.Authorizer
 	Secrets      auth.Secrets
+	// Tokens is nil if delegation tokens are disabled.
+	Tokens *delegation.Tokens
 	// Credentials returns the current content of the credentials file.
 	Credentials func() *credstore.Snapshot
 	// DiskSpace returns the total and free bytes of the volume that holds LogDir.

@@ -79,6 +79,7 @@ func (s *session) beginSASL(mechanism string) error {
 	}
 	o := s.h.SASL
 	o.Admit, o.Static = s.checkLoginLimit, s.staticUsers()
+	o.ValidateBearer = s.h.BearerValidators[s.conn.Listener.Name]
 	exchange, err := auth.NewExchange(mechanism, s.h.Secrets, o)
 	if err != nil {
 		return err
@@ -90,6 +91,12 @@ func (s *session) beginSASL(mechanism string) error {
 // stepSASL processes one client token and returns the server's token.
 func (s *session) stepSASL(token []byte) ([]byte, error) {
 	reply, done, err := s.sasl.exchange.Step(token)
+	if cause := s.sasl.exchange.Rejection(); cause != nil {
+		if err == nil { // the first of the two steps of a rejection
+			s.bearerRejected(cause)
+		}
+		return reply, err
+	}
 	if done {
 		err = s.completeLogin(s.sasl.exchange.Principal())
 	}
@@ -109,16 +116,33 @@ func (s *session) stepSASL(token []byte) ([]byte, error) {
 // user, or if the user was removed during the exchange. The login is stored before that
 // check, so a concurrent removal is either seen here or finds the session and closes it.
 func (s *session) completeLogin(p kafka.Principal) error {
+	token := s.sasl.exchange.Token()
+	if token != nil {
+		p = tokenPrincipal(token, s.h.Credentials())
+	}
 	if before := s.login.Load(); before != nil && before.principal != p {
 		return errOtherUser
 	}
-	static := s.sasl.exchange.Static()
-	s.login.Store(&login{principal: p, sasl: true, static: static, at: time.Now()})
-	if static || s.h.hasCredentials(p.Name) && !s.revokedDuringLogin(p.Name) {
+	l := &login{principal: p, sasl: true, static: s.sasl.exchange.Static(), token: token, at: time.Now()}
+	l.lifetime = s.h.sessionLifetime(l)
+	s.login.Store(l)
+	if s.isStillValid(l) {
 		return nil
 	}
 	s.login.Store(nil)
 	return auth.InvalidCredentials()
+}
+
+// isStillValid reports whether the credential of a new login has outlasted the exchange.
+func (s *session) isStillValid(l *login) bool {
+	switch {
+	case l.delegationTokenID() != "":
+		current, ok := s.h.Tokens.Lookup(l.token.ID)
+		return ok && !current.Expires.Before(l.token.Expires)
+	case l.token != nil:
+		return !l.subjectRemapped(s.h.Credentials())
+	}
+	return l.static || s.h.hasCredentials(l.principal.Name) && !s.revokedDuringLogin(l.principal.Name)
 }
 
 var errOtherUser = kafka.Errorf(kafka.SASLAuthenticationFailed, "authentication failed: re-authentication cannot change the user (open a new connection)")

@@ -4,7 +4,7 @@ import "kaasd/internal/codec/message"
 
 // SaslAuthenticate (key 36, KIP-152, KIP-368): v0-2, flexible from v2. After a failure,
 // the response is delayed and the connection is closed. The session lifetime is
-// connections.max.reauth.ms.
+// connections.max.reauth.ms or the remaining validity of a token, whichever is shorter.
 //
 // Differs from Kafka: failed logins are rate-limited per user and address.
 func (h *Handlers) saslAuthenticate(c *call, req *message.SaslAuthenticateRequest) (*message.SaslAuthenticateResponse, error) {
@@ -21,7 +21,7 @@ func (h *Handlers) saslAuthenticate(c *call, req *message.SaslAuthenticateReques
 	}
 	resp.AuthBytes, resp.ErrorMessage = reply, new(string)
 	if c.sasl.state == saslDone {
-		resp.SessionLifetimeMs = h.SessionLifetime.Milliseconds()
+		resp.SessionLifetimeMs = c.login.Load().lifetime.Milliseconds()
 	}
 	return resp, nil
 }

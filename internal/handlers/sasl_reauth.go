@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -14,7 +15,7 @@ const minReauthInterval = time.Second
 // canReauthenticate reports whether an authenticated client may start another handshake.
 func (s *session) canReauthenticate(version int16, now time.Time) bool {
 	l := s.login.Load()
-	return s.h.SessionLifetime > 0 && l != nil && l.sasl && version > 0 && now.Sub(s.lastReauth) >= minReauthInterval
+	return l != nil && l.lifetime > 0 && version > 0 && now.Sub(s.lastReauth) >= minReauthInterval
 }
 
 // reauthenticate starts re-authentication (KIP-368), which must use the original
@@ -29,10 +30,22 @@ func (c *call) reauthenticate(mechanism string) error {
 
 var errOtherMechanism = kafka.Errorf(kafka.IllegalSASLState, "re-authentication must use the original SASL mechanism")
 
+// sessionLifetime returns connections.max.reauth.ms, or less if the token expires first.
+func (h *Handlers) sessionLifetime(l *login) time.Duration {
+	if l.token == nil {
+		return h.SessionLifetime
+	}
+	remaining := max(l.token.Expires.Sub(l.at), time.Millisecond)
+	return min(remaining, cmp.Or(h.SessionLifetime, maxTokenSession))
+}
+
+// maxTokenSession keeps clients from overflowing when they convert a lifetime to ns.
+const maxTokenSession = 365 * 24 * time.Hour
+
 // expired reports whether the session lifetime has passed.
 func (s *session) expired(now time.Time) bool {
 	l := s.login.Load()
-	return s.h.SessionLifetime > 0 && l != nil && l.sasl && now.Sub(l.at) >= s.h.SessionLifetime
+	return l != nil && l.lifetime > 0 && now.Sub(l.at) >= l.lifetime
 }
 
 var errExpired = errors.New("SASL session expired without re-authentication (connections.max.reauth.ms)")

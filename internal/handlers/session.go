@@ -43,8 +43,10 @@ type session struct {
 type login struct {
 	principal kafka.Principal
 	sasl      bool
-	static    bool      // the credential is from the broker configuration and cannot be revoked
-	at        time.Time // when SASL completed
+	static    bool          // the credential is from the broker configuration and cannot be revoked
+	at        time.Time     // when SASL completed
+	lifetime  time.Duration // of the SASL session; 0 means unlimited
+	token     *auth.Token   // nil unless a bearer or delegation token was used
 }
 
 var _ server.Session = (*session)(nil)
@@ -90,14 +92,14 @@ func (s *session) principal() kafka.Principal {
 func (s *session) caller() auth.Caller { return auth.Caller{Principal: s.principal(), Addr: s.addr} }
 
 // LoggedIn returns the SASL user of a session, so that the sessions of revoked users can
-// be closed. It reports false for a static user, who is never revoked.
+// be closed. It reports false for static users and tokens, which need no stored password.
 func LoggedIn(s server.Session) (user string, ok bool) {
 	own, ok := s.(*session)
 	if !ok {
 		return "", false
 	}
 	l := own.login.Load()
-	if l == nil || !l.sasl || l.static {
+	if l == nil || !l.sasl || l.static || l.token != nil {
 		return "", false
 	}
 	return l.principal.Name, true

@@ -41,6 +41,10 @@ const (
 	KeyDescribeLogDirs              APIKey = 35
 	KeySASLAuthenticate             APIKey = 36
 	KeyCreatePartitions             APIKey = 37
+	KeyCreateDelegationToken        APIKey = 38
+	KeyRenewDelegationToken         APIKey = 39
+	KeyExpireDelegationToken        APIKey = 40
+	KeyDescribeDelegationToken      APIKey = 41
 	KeyDeleteGroups                 APIKey = 42
 	KeyElectLeaders                 APIKey = 43
 	KeyIncrementalAlterConfigs      APIKey = 44
@@ -109,6 +113,10 @@ var apiNames = map[APIKey]string{
 	KeyDescribeLogDirs:              "DescribeLogDirs",
 	KeySASLAuthenticate:             "SaslAuthenticate",
 	KeyCreatePartitions:             "CreatePartitions",
+	KeyCreateDelegationToken:        "CreateDelegationToken",
+	KeyRenewDelegationToken:         "RenewDelegationToken",
+	KeyExpireDelegationToken:        "ExpireDelegationToken",
+	KeyDescribeDelegationToken:      "DescribeDelegationToken",
 	KeyDeleteGroups:                 "DeleteGroups",
 	KeyElectLeaders:                 "ElectLeaders",
 	KeyIncrementalAlterConfigs:      "IncrementalAlterConfigs",

@@ -169,6 +169,8 @@ var decoders = map[string]func(r *strictDecoder, value []byte) (c Change, comple
 	FeatureLevelsSet{}.kind():       decodeAs[FeatureLevelsSet],
 	GroupConfigsSet{}.kind():        decodeAs[GroupConfigsSet],
 	QuotaSet{}.kind():               decodeAs[QuotaSet],
+	DelegationTokenSet{}.kind():     decodeAs[DelegationTokenSet],
+	DelegationTokenRemoved{}.kind(): decodeAs[DelegationTokenRemoved],
 }
 
 // decodeAs decodes a change. complete is false if it had unknown fields, which are

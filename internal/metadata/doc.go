@@ -1,6 +1,6 @@
 // Package metadata stores every administrative change: topics, topic, group and broker
-// configs, quota overrides, SCRAM credentials, ACLs and reserved producer IDs.
-// It also defines the tables of Kafka configs (config.go).
+// configs, quota overrides, SCRAM credentials, delegation tokens, ACLs and reserved
+// producer IDs. It also defines the tables of Kafka configs (config.go).
 //
 // Changes are appended to the metadata log, one batch per commit and one record
 // per change:

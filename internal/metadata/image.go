@@ -24,6 +24,7 @@ type Image struct {
 	byFolded      cowMap[string, *Topic] // by name with '.' replaced by '_'
 	scrams        cowMap[scramKey, *kafka.ScramCredential]
 	acls          cowMap[kafka.ACL, struct{}]
+	tokens        cowMap[string, DelegationToken] // by digest
 	quotas        cowMap[kafka.Entity, *packedQuota]
 	groups        cowMap[string, configuredGroup]
 	groupDefaults *GroupConfig                 // for groups without overrides
@@ -51,6 +52,7 @@ func newImage(opts *Options) *Image {
 		byFolded: newCOWMap[string, *Topic](hashName), scrams: newCOWMap[scramKey, *kafka.ScramCredential](scramKey.hash),
 		acls: newCOWMap[kafka.ACL, struct{}](hashACL), quotas: newCOWMap[kafka.Entity, *packedQuota](hashEntity),
 		groups: newCOWMap[string, configuredGroup](hashName),
+		tokens: newCOWMap[string, DelegationToken](hashName),
 	}
 	m.resolve()
 	return m

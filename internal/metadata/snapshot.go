@@ -47,6 +47,9 @@ func (m *Image) snapshotChanges() []Change {
 	for key, c := range m.scrams.all() {
 		changes = append(changes, NewScramCredentialSet(key.user, *c))
 	}
+	for _, t := range m.tokens.all() {
+		changes = append(changes, DelegationTokenSet{t})
+	}
 	for a := range m.acls.all() {
 		changes = append(changes, NewACLCreated(a))
 	}

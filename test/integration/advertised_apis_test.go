@@ -55,7 +55,6 @@ func TestUnsupportedAPIsAreNotAdvertised(t *testing.T) {
 	t.Parallel()
 	p := dial(t, brokertest.Start(t).Plain)
 	unsupported := map[kafka.APIKey]string{
-		38: "CreateDelegationToken", 39: "RenewDelegationToken", 40: "ExpireDelegationToken", 41: "DescribeDelegationToken",
 		71: "GetTelemetrySubscriptions", 72: "PushTelemetry",
 	}
 	for _, key := range []kafka.APIKey{4, 5, 6, 7, 52, 53, 54, 56, 58, 59, 62, 63, 64, 67, 70, 73, 80, 81, 82, 83, 84, 85, 86, 87} {

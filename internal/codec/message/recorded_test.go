@@ -61,9 +61,9 @@ var irregular = map[string]string{
 }
 
 // unsupportedKeys lists the recorded APIs that kaasd does not decode: transactions,
-// telemetry, delegation tokens, inter-broker
+// telemetry, inter-broker
 // APIs and two unassigned keys.
-var unsupportedKeys = []kafka.APIKey{-1, 4, 7, 38, 39, 40, 41, 52, 64, 71, 72, 83, 84, 85, 86, 87, 999}
+var unsupportedKeys = []kafka.APIKey{-1, 4, 7, 52, 64, 71, 72, 83, 84, 85, 86, 87, 999}
 
 // The list must be exact so that TestRecorded skips no API by accident.
 func TestUnsupportedKeys(t *testing.T) {

@@ -1,0 +1,119 @@
+package oauth
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/go-jose/go-jose/v4"
+	"github.com/prometheus/client_golang/prometheus"
+	"go.uber.org/zap"
+	"golang.org/x/sync/singleflight"
+
+	"kaasd/internal/watch"
+)
+
+const (
+	// demandInterval is the minimum time between refreshes that clients cause.
+	demandInterval   = 10 * time.Second
+	filePollInterval = time.Second
+	minRefreshDelay  = 10 * time.Millisecond
+)
+
+// keyCache holds the last valid JWKS.
+type keyCache struct {
+	options Options
+	log     *zap.Logger
+	keys    atomic.Pointer[[]jose.JSONWebKey] // never nil
+	failing atomic.Bool                       // the last refresh failed
+
+	flights    singleflight.Group
+	lastDemand time.Time // guarded by the "demand" flight
+}
+
+// open checks the local files. An endpoint is first contacted by Run, so that an outage
+// of the provider does not prevent startup.
+func (c *keyCache) open() (err error) {
+	var keys []jose.JSONWebKey
+	if c.options.file() != "" {
+		keys, err = loadKeys(context.Background(), c.options)
+	} else {
+		_, _, err = prepareFetch(context.Background(), c.options)
+	}
+	c.keys.Store(&keys)
+	return err
+}
+
+func (c *keyCache) register(reg prometheus.Registerer) {
+	reg.MustRegister(
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "kaasd_oauth_signing_keys", Help: "Number of cached JWKS signing keys."},
+			func() float64 { return float64(len(*c.keys.Load())) }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "kaasd_oauth_last_refresh_successful", Help: "0 if the last JWKS refresh failed."},
+			func() float64 {
+				if c.failing.Load() {
+					return 0
+				}
+				return 1
+			}),
+	)
+}
+
+// refresh replaces the keys, or joins a refresh that is in progress.
+func (c *keyCache) refresh(ctx context.Context) error {
+	_, err, _ := c.flights.Do("refresh", func() (any, error) {
+		keys, err := loadKeys(ctx, c.options)
+		if err != nil {
+			if ctx.Err() == nil && !c.failing.Swap(true) {
+				c.log.Warn("cannot refresh the JWKS; any cached keys stay active", zap.Error(err))
+			}
+			return nil, err
+		}
+		c.keys.Store(&keys)
+		if c.failing.Swap(false) {
+			c.log.Info("JWKS is available again", zap.Int("count", len(keys)))
+		}
+		return nil, nil
+	})
+	return err
+}
+
+// refreshOnDemand is refresh with a rate limit. Concurrent callers wait for one result.
+func (c *keyCache) refreshOnDemand() {
+	<-c.flights.DoChan("demand", func() (any, error) {
+		if time.Since(c.lastDemand) < demandInterval {
+			return nil, nil
+		}
+		c.lastDemand = time.Now()
+		return nil, c.refresh(context.Background())
+	})
+}
+
+// Reload refreshes the keys now.
+func (c *keyCache) Reload() watch.Result {
+	if err := c.refresh(context.Background()); err != nil {
+		return watch.Result{Outcome: watch.Failed, Summary: "JWKS not reloaded: " + err.Error(), Err: err}
+	}
+	return watch.Result{Outcome: watch.Applied, Summary: "JWKS reloaded"}
+}
+
+// Run refreshes the keys periodically until ctx is canceled.
+func (c *keyCache) Run(ctx context.Context) {
+	var backoff time.Duration
+	for {
+		delay := c.options.Refresh
+		switch err := c.refresh(ctx); {
+		case c.options.file() != "":
+			delay = filePollInterval
+		case err != nil:
+			backoff = min(max(2*backoff, c.options.RetryBackoff, minRefreshDelay), c.options.MaxRetryBackoff)
+			delay = backoff
+		default:
+			backoff = 0
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(max(delay, minRefreshDelay)):
+		}
+	}
+}

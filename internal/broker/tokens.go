@@ -1,0 +1,59 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+
+	"kaasd/internal/auth"
+	"kaasd/internal/auth/oauth"
+	"kaasd/internal/delegation"
+	"kaasd/internal/handlers"
+	"kaasd/internal/server"
+)
+
+// OAuthOptions returns a listener's OAUTHBEARER options and whether it offers the mechanism.
+func (c Config) OAuthOptions(l server.Listener) (o oauth.Options, enabled bool) {
+	return *cmp.Or(c.ListenerOAuth[l.Name], &c.OAuth), l.Protocol.SASL() && slices.Contains(c.Mechanisms(l.Name), auth.OAuthBearer)
+}
+
+func (b *Broker) openOAuth() error {
+	for _, l := range b.cfg.Listeners {
+		if o, enabled := b.cfg.OAuthOptions(l); enabled {
+			v, err := oauth.Open(l.Name, o, b.log, b.reg)
+			if err != nil {
+				return &BadFile{err}
+			}
+			b.validators = append(b.validators, v)
+		}
+	}
+	return nil
+}
+
+// configureTokens enables logins with bearer tokens and delegation tokens.
+func (b *Broker) configureTokens(o *handlers.Options) {
+	o.BearerValidators = map[string]func(string) (auth.Token, error){}
+	for _, v := range b.validators {
+		o.BearerValidators[v.Listener] = v.Validate
+	}
+	if b.cfg.Delegation.SecretKey != "" {
+		b.tokens = delegation.New(b.cfg.Delegation, b.metadata, b.log, b.reg)
+		o.SASL.Delegation = b.tokens
+	}
+}
+
+// runTokens refreshes signing keys and deletes expired delegation tokens until ctx is
+// canceled.
+func (b *Broker) runTokens(ctx context.Context) error {
+	var tasks sync.WaitGroup
+	for _, v := range b.validators {
+		tasks.Go(func() { v.Run(ctx) })
+	}
+	if b.tokens != nil {
+		tasks.Go(func() { b.tokens.Run(ctx) })
+	}
+	<-ctx.Done()
+	tasks.Wait()
+	return nil
+}

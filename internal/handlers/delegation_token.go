@@ -1,0 +1,52 @@
+package handlers
+
+import (
+	"time"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
+	"kaasd/internal/server"
+)
+
+// checkTokenRequest returns an error unless the client may use the delegation token APIs.
+func (c *call) checkTokenRequest() error {
+	if l := c.login.Load(); l == nil || l.principal == kafka.Anonymous || l.delegationTokenID() != "" {
+		return kafka.Errorf(kafka.DelegationTokenRequestNotAllowed, "the client is anonymous or has authenticated with a delegation token")
+	}
+	if c.h.Tokens == nil {
+		return kafka.Errorf(kafka.DelegationTokenAuthDisabled, "delegation tokens are disabled (set delegation.token.secret.key)")
+	}
+	return nil
+}
+
+// ownerResource returns the resource whose ACLs cover the tokens of an owner (KIP-373).
+func ownerResource(owner metadata.Name) kafka.Resource {
+	return kafka.Resource{Type: kafka.ResourceUser, Name: kafka.User(string(owner)).String()}
+}
+
+// setTokenExpiry commits and returns a token's new expiry time. It closes the sessions
+// that would outlast the token.
+func (c *call) setTokenExpiry(hmac []byte, periodMs int64) (int64, error) {
+	var t metadata.DelegationToken
+	err := c.update(func(d *metadata.Draft) (err error) {
+		t, err = c.h.Tokens.SetExpiry(d, c.principal(), hmac, periodMs, c.now)
+		return err
+	})
+	if err != nil {
+		c.auditRejected("delegation token change rejected", "token_id", func() string { return t.ID }, err)
+		return 0, err
+	}
+	c.auditToken("delegation token expiry set", t)
+	c.h.CloseSessions(func(s server.Session) bool {
+		l := s.(*session).login.Load()
+		return l.delegationTokenID() == t.ID && l.token.Expires.UnixMilli() > t.ExpiryTime
+	})
+	return t.ExpiryTime, nil
+}
+
+func (c *call) auditToken(change string, t metadata.DelegationToken) {
+	c.h.audit.Info(change, append(c.logFields(), zap.String("token_id", t.ID),
+		zap.String("owner", truncate(string(t.Owner), maxAuditedName)), zap.Time("expires", time.UnixMilli(t.ExpiryTime)))...)
+}

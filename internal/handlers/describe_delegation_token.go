@@ -1,0 +1,51 @@
+package handlers
+
+import (
+	"slices"
+
+	"kaasd/internal/codec/message"
+	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
+)
+
+// DescribeDelegationToken (key 41, KIP-48, KIP-373): v1-3, flexible from v2. As in Kafka,
+// the response includes the HMACs, and Owners also matches requesters and renewers.
+func (h *Handlers) describeDelegationToken(c *call, req *message.DescribeDelegationTokenRequest) (*message.DescribeDelegationTokenResponse, error) {
+	if err := c.checkTokenRequest(); err != nil {
+		return &message.DescribeDelegationTokenResponse{ErrorCode: c.code(err)}, nil
+	}
+	owners := map[metadata.Name]bool{}
+	for _, p := range req.Owners {
+		if p.PrincipalType == kafka.PrincipalUser {
+			owners[metadata.Name(p.PrincipalName)] = true
+		}
+	}
+	requested := func(name metadata.Name) bool { return req.Owners == nil || owners[name] }
+	match := func(t metadata.DelegationToken) bool {
+		return (requested(t.Owner) || requested(t.Requester) || slices.ContainsFunc(t.Renewers, requested)) && c.mayDescribeToken(t)
+	}
+	resp := &message.DescribeDelegationTokenResponse{}
+	for _, t := range h.Tokens.List(match) {
+		resp.Tokens = append(resp.Tokens, h.describedToken(t))
+	}
+	return resp, nil
+}
+
+func (c *call) mayDescribeToken(t metadata.DelegationToken) bool {
+	return t.IsManagedBy(c.principal()) ||
+		c.isAuthorized(kafka.OpDescribe, kafka.Resource{Type: kafka.ResourceDelegationToken, Name: t.ID}) ||
+		c.isAuthorized(kafka.OpDescribeTokens, ownerResource(t.Owner))
+}
+
+func (h *Handlers) describedToken(t metadata.DelegationToken) message.DescribedDelegationToken {
+	d := message.DescribedDelegationToken{
+		PrincipalType: kafka.PrincipalUser, PrincipalName: string(t.Owner),
+		TokenRequesterPrincipalType: kafka.PrincipalUser, TokenRequesterPrincipalName: string(t.Requester),
+		IssueTimestamp: t.IssueTime, ExpiryTimestamp: t.ExpiryTime, MaxTimestamp: t.MaxTime,
+		TokenID: t.ID, Hmac: h.Tokens.HMAC(t.ID),
+	}
+	for _, name := range t.Renewers {
+		d.Renewers = append(d.Renewers, message.DelegationTokenPrincipal{PrincipalType: kafka.PrincipalUser, PrincipalName: string(name)})
+	}
+	return d
+}

@@ -1,0 +1,105 @@
+package metadata
+
+import (
+	"iter"
+	"slices"
+
+	"kaasd/internal/kafka"
+)
+
+// DelegationToken is the stored part of a delegation token (KIP-48). It holds no secret.
+// The principals are user names, and the times are Unix milliseconds.
+type DelegationToken struct {
+	Digest     string `json:"digest"` // hash of the HMAC; identifies the token
+	ID         string `json:"id"`
+	Owner      Name   `json:"owner"`
+	Requester  Name   `json:"requester"`
+	Renewers   []Name `json:"renewers,omitempty"`
+	IssueTime  int64  `json:"issueTime"`
+	ExpiryTime int64  `json:"expiryTime"`
+	MaxTime    int64  `json:"maxTime"`
+}
+
+// IsManagedBy reports whether p is the token's owner, its requester or a renewer.
+func (t DelegationToken) IsManagedBy(p kafka.Principal) bool {
+	name := Name(p.Name)
+	return p.Type == kafka.PrincipalUser && (name == t.Owner || name == t.Requester || slices.Contains(t.Renewers, name))
+}
+
+// size returns the bytes charged to the SCRAM budget, or 0 for the zero value.
+func (t DelegationToken) size() int {
+	if t.Digest == "" {
+		return 0
+	}
+	const renewerOverhead = 32
+	size := entryOverhead[scramEntries] + len(t.Owner) + len(t.Requester)
+	for _, name := range t.Renewers {
+		size += renewerOverhead + len(name)
+	}
+	return size
+}
+
+// DelegationTokenSet adds or replaces a token.
+type DelegationTokenSet struct{ DelegationToken }
+
+// DelegationTokenRemoved deletes a token.
+type DelegationTokenRemoved struct {
+	Digest string `json:"digest"`
+}
+
+func (DelegationTokenSet) kind() string     { return "DelegationTokenSet" }
+func (DelegationTokenRemoved) kind() string { return "DelegationTokenRemoved" }
+
+func (c DelegationTokenSet) apply(d *Draft) error {
+	d.charge(c)
+	d.tokens.put(c.Digest, c.DelegationToken)
+	return nil
+}
+
+func (c DelegationTokenRemoved) apply(d *Draft) error {
+	d.charge(c)
+	d.tokens.remove(c.Digest)
+	return nil
+}
+
+func (c DelegationTokenSet) growth(m *Image) (kind entryKind, bytes int) {
+	old, _ := m.tokens.get(c.Digest)
+	return scramEntries, c.size() - old.size()
+}
+
+func (c DelegationTokenRemoved) growth(m *Image) (kind entryKind, bytes int) {
+	old, _ := m.tokens.get(c.Digest)
+	return scramEntries, -old.size()
+}
+
+// checkNew limits tokens to half of the SCRAM budget. Any user can create them, and
+// must not be able to keep the operator from adding credentials.
+func (c DelegationTokenSet) checkNew(m *Image) error {
+	for _, name := range append([]Name{c.Owner}, c.Renewers...) {
+		if len(name) > kafka.MaxName {
+			return kafka.Errorf(kafka.InvalidRequest, "a principal name has %d bytes; the maximum is %d", len(name), kafka.MaxName)
+		}
+	}
+	if _, exists := m.tokens.get(c.Digest); exists {
+		return nil
+	}
+	used := c.size()
+	for _, t := range m.tokens.all() {
+		used += t.size()
+	}
+	if budget := m.opts.budget(scramEntries) / 2; used > budget {
+		return kafka.Errorf(kafka.PolicyViolation, "delegation tokens would exceed their memory budget of %d bytes (expire some)", budget)
+	}
+	return nil
+}
+
+func (DelegationTokenRemoved) checkNew(*Image) error { return nil }
+
+// DelegationToken finds a token, which may have expired, by its digest.
+func (m *Image) DelegationToken(digest string) (DelegationToken, bool) { return m.tokens.get(digest) }
+
+// DelegationTokens yields each digest and token, in no particular order.
+func (m *Image) DelegationTokens() iter.Seq2[string, DelegationToken] { return m.tokens.all() }
+
+// DelegationTokenCount returns the number of stored tokens.
+func (m *Image) DelegationTokenCount() int { return m.tokens.size() }
