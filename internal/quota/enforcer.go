@@ -100,6 +100,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	defer second.Stop()
 	rebalance := time.NewTimer(rebalanceInterval)
 	defer rebalance.Stop()
+	sustained := newSustainedLog(e)
 	for n := 0; ; {
 		select {
 		case <-ctx.Done():
@@ -108,6 +109,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 			at := e.ticksOf(now)
 			e.sample(at, n%throttleSampleSeconds == 0)
 			e.sampleUsage(at)
+			sustained.sample(now)
 			e.sweep(at)
 			n++
 		case <-e.policyChanged:
