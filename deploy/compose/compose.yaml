@@ -9,10 +9,7 @@ services:
     read_only: true
     cap_drop: [ALL]
     security_opt: [no-new-privileges:true]
-    # The broker advertises localhost:9092, which works for clients on the host.
-    # For clients in other containers, advertise the service name instead. The
-    # host must then be able to resolve that name too.
-    # environment: {KAASD_ADVERTISED_LISTENERS: "PLAINTEXT://kaasd:9092"}
+    # Clients connect to localhost:9092 from the host, and to kaasd:9092 from other services.
     ports:
       - "9092:9092"
       - "9404:9404"

@@ -39,6 +39,7 @@ type Broker struct {
 
 	credentials  *credstore.Store
 	certificates *certificate.Store // nil without a TLS listener
+	advertised   *advertisedWatcher // nil without advertised.listeners.file
 	validators   []*oauth.Validator // one per listener with OAUTHBEARER
 	tokens       *delegation.Tokens // nil without delegation.token.secret.key
 	webConfig    *webconfig.Guard   // nil without a web config file
@@ -82,6 +83,9 @@ func New(cfg Config, log *zap.Logger) (*Broker, error) {
 		return nil, err
 	}
 	if err := b.openOAuth(); err != nil {
+		return nil, err
+	}
+	if err := b.openAdvertisedFile(); err != nil {
 		return nil, err
 	}
 	if err := server.Probe(cfg.Listeners); err != nil {

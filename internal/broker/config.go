@@ -2,6 +2,7 @@ package broker
 
 import (
 	"crypto/tls"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -36,6 +37,10 @@ type Config struct {
 	// Listeners accept client connections (listeners,
 	// advertised.listeners, listener.security.protocol.map).
 	Listeners []server.Listener
+	// AdvertisedFile is optional and reloaded on change (advertised.listeners.file).
+	AdvertisedFile *AdvertisedFile
+	// ContainerHost is server.Options.ContainerHost.
+	ContainerHost []netip.Addr
 	// SASLMechanisms are offered on listeners with SASL
 	// (sasl.enabled.mechanisms).
 	SASLMechanisms []string

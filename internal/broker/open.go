@@ -185,6 +185,10 @@ func (b *Broker) authorizer() (auth.Authorizer, error) {
 func (b *Broker) openServer() error {
 	o := server.DefaultOptions()
 	o.Listeners, o.Admitter = b.cfg.Listeners, admitter{b.quotas}
+	o.ContainerHost = b.cfg.ContainerHost
+	if b.advertised != nil {
+		o.Advertise = b.advertised.advertise
+	}
 	n := b.cfg.Network
 	o.MaxConnections, o.MaxConnectionsPerIP = n.MaxConnections, n.MaxConnectionsPerIP
 	o.IdleTimeout, o.WriteTimeout = n.IdleTimeout, n.WriteTimeout

@@ -14,7 +14,7 @@ func (b *Broker) Credentials() *credstore.Snapshot { return b.credentials.Snapsh
 // Reload reloads the credentials file.
 func (b *Broker) Reload(t watch.Trigger) watch.Result { return b.credentials.Reload(t) }
 
-// ReloadFiles reloads the credentials, certificates, web config, policy and JWKS, and
+// ReloadFiles reloads every file that can change at run time, and the JWKS, and
 // returns one line for each. The error repeats the lines of those that failed; their
 // previous versions stay active.
 func (b *Broker) ReloadFiles(t watch.Trigger) (string, error) {
@@ -27,6 +27,9 @@ func (b *Broker) ReloadFiles(t watch.Trigger) (string, error) {
 	}
 	if b.policy != nil {
 		results = append(results, b.policy.Reload(t))
+	}
+	if b.advertised != nil {
+		results = append(results, b.advertised.Reload(t))
 	}
 	for _, v := range b.validators {
 		results = append(results, v.Reload())

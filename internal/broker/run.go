@@ -39,10 +39,16 @@ func startComponent(name string, run func(context.Context) error, ended chan<- *
 // shutdown.timeout expires.
 func (b *Broker) Run(ctx context.Context) error {
 	ended := make(chan *component, 1) // receives the first component that ends
-	http := startComponent("http", b.admin.Run, ended)
+	early := []*component{startComponent("http", b.admin.Run, ended)}
+	if b.advertised != nil {
+		early = append(early, startComponent("advertised listeners", b.advertised.Run, ended))
+		if !b.advertised.wait(ctx) {
+			return stop(early, b.cfg.ShutdownTimeout)
+		}
+	}
 	if err := b.open(); err != nil {
 		b.close()
-		return errors.Join(err, stop([]*component{http}, b.cfg.ShutdownTimeout))
+		return errors.Join(err, stop(early, b.cfg.ShutdownTimeout))
 	}
 	components := []*component{ // in shutdown order
 		startComponent("server", b.server.Run, ended),
@@ -53,8 +59,8 @@ func (b *Broker) Run(ctx context.Context) error {
 		startComponent("transactions", b.transactions.Run, ended),
 		startComponent("groups", b.groups.Run, ended),
 		startComponent("storage", b.store.Run, ended),
-		http,
 	}
+	components = append(components, early...)
 	b.serving.Store(true)
 	close(b.ready)
 

@@ -115,7 +115,7 @@ func (e endpoint) String() string { return e.name + "://" + e.address() }
 func (e endpoint) listener(protocol server.Protocol) server.Listener {
 	l := server.Listener{Name: e.name, Protocol: protocol, Address: e.address(), Host: e.host}
 	if IsWildcard(e.host) {
-		l.Host = "localhost"
+		l.Host, l.PerConnection = "localhost", true
 	}
 	return l
 }
@@ -183,7 +183,7 @@ func advertise(listeners []server.Listener, e endpoint) (err error) {
 		return errors.New("listeners has no entry with this name")
 	}
 	l := &listeners[i]
-	l.Port = e.port
+	l.Port, l.PerConnection = e.port, false
 	switch boundHost, _, _ := net.SplitHostPort(l.Address); {
 	case !IsWildcard(e.host):
 		l.Host, l.Pinned = e.host, true

@@ -93,6 +93,7 @@ func Load(s Sources) (*Config, error) {
 	l.mergeSharedSettings()
 	l.apply()
 	l.check(listenersErr)
+	l.resolveAdvertised()
 	l.readUsers()
 	l.checkJVMOptions()
 	l.checkMountedProperties()

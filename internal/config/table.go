@@ -54,8 +54,10 @@ func listenerSettings() []Setting {
 		deferredSetting("listeners", TypeList, defaultListeners).inKafka().
 			help("addresses to listen on, as comma-separated NAME://host:port"),
 		deferredSetting("advertised.listeners", TypeList, "").inKafka().
-			unset("the listener's host, or localhost for a wildcard; with TLS, the SNI name if the certificate covers it").
+			unset("the listener's host, or for a wildcard the address that the client reached; with TLS, the SNI name if the certificate covers it").
 			help("addresses advertised to clients, as comma-separated NAME://host:port"),
+		deferredSetting("advertised.listeners.file", TypeText, "").
+			help("file whose entries override advertised.listeners; startup waits for it; reloaded on change"),
 		deferredSetting("listener.security.protocol.map", TypeList, "").inKafka().unset("each listener's name is its protocol").
 			help("protocol of each listener, as NAME:PROTOCOL with PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"),
 		deferredSetting("controller.listener.names", TypeList, "").inKafka().

@@ -97,12 +97,14 @@ func (c *conn) run() {
 
 func (c *conn) serveAll() (err error) {
 	defer c.recoverPanic(&err)
-	info := Conn{ID: c.id, Listener: c.acceptor.Listener, Remote: c.socket.RemoteAddr(), Local: c.socket.LocalAddr()}
+	info := Conn{ID: c.id, Listener: c.server.current(c.acceptor), Remote: c.socket.RemoteAddr(), Local: c.socket.LocalAddr()}
 	if c.transport != nil {
 		if err := c.handshake(&info); err != nil {
 			return err
 		}
 	}
+	c.server.advertise(&info, c.tlsConfig)
+	c.tlsConfig = nil
 	session, err := c.server.handler.Connect(info)
 	if err != nil {
 		return &connectError{err}

@@ -42,10 +42,6 @@ func (c *conn) handshake(info *Conn) error {
 	c.acceptor.metrics.handshakes[true].Inc()
 	state := tlsConn.ConnectionState()
 	info.TLS = &state
-	if !info.Listener.Pinned && coversHost(c.tlsConfig, state.ServerName) {
-		info.Listener.Host = state.ServerName
-	}
-	c.tlsConfig = nil
 	return nil
 }
 

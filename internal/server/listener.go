@@ -17,6 +17,8 @@ type Listener struct {
 	// Pinned means that the operator set Host. Otherwise the server advertises a TLS
 	// client's SNI name (RFC 6066 section 3) if the certificate covers it.
 	Pinned bool
+	// PerConnection replaces an unpinned Host with the address that the client reached.
+	PerConnection bool
 	// TLS is nil unless Protocol uses TLS.
 	TLS TLSSource
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
 	"time"
@@ -15,6 +16,11 @@ import (
 // Options configures a Server. No option is reloadable.
 type Options struct {
 	Listeners []Listener // listeners; at least one
+	// Advertise, if set, updates a listener's advertised address for each new connection.
+	Advertise func(Listener) Listener
+	// ContainerHost holds the source addresses of a container's published ports. These
+	// clients are sent to localhost.
+	ContainerHost []netip.Addr
 
 	MaxConnections      int // max.connections; by default derived from ConnectionMemory
 	MaxConnectionsPerIP int // max.connections.per.ip

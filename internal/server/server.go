@@ -36,6 +36,8 @@ type Server struct {
 	handshakes handshakeLimiter
 	closePacer closePacer
 
+	advertiseHint sync.Once
+
 	// At shutdown, stopped is set and then stopping is closed.
 	stopping chan struct{}
 	stopped  atomic.Pointer[time.Time]
@@ -146,7 +148,7 @@ func bindError(address string, err error) error {
 func (s *Server) Listeners() []Listener {
 	all := make([]Listener, len(s.acceptors))
 	for i, a := range s.acceptors {
-		all[i] = a.Listener
+		all[i] = s.current(a)
 	}
 	return all
 }
