@@ -80,3 +80,8 @@ kubernetes_tools() {
   micromamba create -q -y -p "$cache/kubernetes" -c conda-forge --file "$1" >/dev/null
 }
 once kubernetes "$root/scripts/tools/kubernetes.txt" kubernetes_tools "$root/scripts/tools/kubernetes.txt"
+oidc_provider() {
+  python3 -m venv "$cache/oidc"
+  "$cache/oidc/bin/python" -m pip install -q --disable-pip-version-check -r "$1"
+}
+once oidc "$root/scripts/tools/oidc.txt" oidc_provider "$root/scripts/tools/oidc.txt"

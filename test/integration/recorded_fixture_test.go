@@ -95,6 +95,7 @@ func (s *replayFixture) prepare(b *brokertest.Broker) {
 	s.prepareGroups()
 	s.prepareShareGroup()
 	s.prepareAdmin()
+	s.prepareTokens()
 	s.prepareTransactions()
 }
 

@@ -25,6 +25,7 @@ import (
 func TestKubernetes(t *testing.T) {
 	c := startCluster(t)
 	t.Run("user is throttled and revoked", c.testUserLifecycle)
+	t.Run("service account login", c.testServiceAccountLogin)
 	t.Run("TLS with policy and monitoring", c.testFullValues)
 	t.Run("existing Secret and restart", c.testWithoutSync)
 	t.Run("values", c.testValues)

@@ -1,0 +1,91 @@
+package integration
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"kaasd/internal/auth/oauth/oauthtest"
+	"kaasd/internal/broker"
+	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/codec/message"
+	"kaasd/internal/kafka"
+)
+
+func withOAuth(s *oauthtest.Signer) func(*broker.Config) {
+	return func(c *broker.Config) { c.SASLMechanisms, c.OAuth = []string{"OAUTHBEARER"}, s.Options }
+}
+
+func (p *rawClient) sendBearer(token string) *message.SaslAuthenticateResponse {
+	call[message.SaslHandshakeResponse](p, 1, &message.SaslHandshakeRequest{Mechanism: "OAUTHBEARER"})
+	return call[message.SaslAuthenticateResponse](p, 2, &message.SaslAuthenticateRequest{AuthBytes: []byte("n,,\x01auth=Bearer " + token + "\x01\x01")})
+}
+
+func TestOAuthRejectsInvalidTokenWithoutLoggingIt(t *testing.T) {
+	t.Parallel()
+	s := oauthtest.NewSigner(t)
+	core, logs := observer.New(zap.DebugLevel)
+	b := brokertest.StartLogged(t, zap.New(core), withOAuth(s))
+	p, token := dial(t, b.SASL), s.Token(oauthtest.Claims{"aud": "other"})
+	const status = `{"status":"invalid_token"}`
+	if got := p.sendBearer(token); got.ErrorCode != kafka.NoError || string(got.AuthBytes) != status {
+		t.Fatalf("got %+v, want the challenge %s", got, status)
+	}
+	if got := call[message.SaslAuthenticateResponse](p, 2, &message.SaslAuthenticateRequest{AuthBytes: []byte{1}}); got.ErrorCode != kafka.SASLAuthenticationFailed || *got.ErrorMessage != status {
+		t.Errorf("got %+v, want a failure", got)
+	}
+	p.expectClosed()
+	var text strings.Builder
+	for _, line := range logs.All() {
+		fmt.Fprintln(&text, line.Message, line.ContextMap())
+	}
+	if !strings.Contains(text.String(), "expected.audience") || strings.Contains(text.String(), strings.Split(token, ".")[1]) {
+		t.Errorf("want the cause and not the token in the log:\n%s", &text)
+	}
+	if got := scrape(t, b).sum("kaasd_authentications_total"); got != 1 {
+		t.Errorf("counted %v attempts, want 1", got)
+	}
+}
+
+func TestOAuthSessionEndsWithToken(t *testing.T) {
+	t.Parallel()
+	s := oauthtest.NewSigner(t)
+	s.Options.ClockSkewSeconds = 0
+	b := brokertest.Start(t, withOAuth(s))
+	var sessions []*rawClient
+	eventually(t, "three logins with short-lived tokens", func() bool {
+		p := dial(t, b.SASL)
+		if p.sendBearer(s.Token(oauthtest.Claims{"exp": time.Now().Unix() + 2})).SessionLifetimeMs > 0 {
+			sessions = append(sessions, p)
+		}
+		return len(sessions) == 3
+	})
+	renewed, otherUser, expired := sessions[0], sessions[1], sessions[2]
+	if got := renewed.sendBearer(s.Token(nil)).SessionLifetimeMs; got < 3_000_000 || got > 3_600_000 {
+		t.Errorf("session lifetime: got %d ms, want about an hour", got)
+	}
+	if got := otherUser.sendBearer(s.Token(oauthtest.Claims{"sub": "bob"})).ErrorCode; got != kafka.SASLAuthenticationFailed {
+		t.Errorf("re-authentication as another user: got %s", got)
+	}
+	time.Sleep(2 * time.Second)
+	renewed.newTopic("a")
+	expired.send(1, &message.MetadataRequest{})
+	expired.expectClosed()
+}
+
+func TestOAuthServiceAccountRemovalClosesSession(t *testing.T) {
+	t.Parallel()
+	s := oauthtest.NewSigner(t)
+	b, path := startWithCredentials(t, `{"users":[{"username":"job","authType":"kubernetes-serviceaccount","serviceAccount":{"namespace":"a","name":"b"}}]}`, withOAuth(s))
+	listed, other := dial(t, b.SASL), dial(t, b.SASL)
+	listed.sendBearer(s.Token(oauthtest.Claims{"sub": "system:serviceaccount:a:b"}))
+	other.sendBearer(s.Token(oauthtest.Claims{"sub": "system:serviceaccount:other:b"}))
+	listed.newTopic("a")
+	reloadCredentials(t, b, path, `{"users":[]}`)
+	listed.expectClosed()
+	other.newTopic("b")
+}
