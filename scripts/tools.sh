@@ -198,7 +198,10 @@ transactions() {
 # unserved: what is about things that are not here.
 unserved() {
   works "share-groups --list" '^$' share-groups $b --list
-  refused "share-groups --describe" 'does not support SHARE_GROUP_DESCRIBE' share-groups $b --describe --group g
+  case $v in
+    4.0.*) refused "share-groups --describe with the early access protocol" 'does not support SHARE_GROUP_DESCRIBE with version' share-groups $b --describe --group g ;;
+    *) refused "share-groups --describe of an unknown group" 'GroupIdNotFoundException' share-groups $b --describe --group g ;;
+  esac
   refused "delegation-tokens" 'requests are not allowed on PLAINTEXT' delegation-tokens $b --describe --command-config /dev/null
   case $v in 4.[01].*) ;; *) works "streams-groups --list" '^$' streams-groups $b --list ;; esac
 }
