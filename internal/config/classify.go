@@ -49,7 +49,7 @@ func (l *loader) classifyKafkaEntry(e entry, x index) {
 		return
 	}
 	if !known && e.source == fromFile {
-		hint := textfile.DidYouMean(e.name, x.names(fromFile), "kaasd config init prints all keys")
+		hint := textfile.DidYouMean(strings.ToLower(e.name), x.names(fromFile), "kaasd config init prints all keys")
 		err := fileErrorf("%s: unknown key %q%s", e.location, e.name, hint)
 		if e.yaml || r.classOf(e.text) == unsupported {
 			l.check(err)

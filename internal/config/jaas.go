@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -106,6 +107,12 @@ func (l *loader) readJAASFile() {
 		return
 	}
 	sections, err := readJAASSections(file.text)
+	// Some images generate the file. Its absence only removes users, except that
+	// it could restrict OAUTHBEARER tokens.
+	if errors.Is(err, fs.ErrNotExist) && !l.anyListener(l.usesOAuth) {
+		l.warnf("%s: the JAAS file %s does not exist, so its PLAIN users cannot authenticate (mount the file, or create the users with kaasd user add)", file.name, file.text)
+		return
+	}
 	if err != nil {
 		l.check(fileErrorf("%s: read JAAS file: %w (fix the file, or remove the option and define users in credentials.file)", file.name, err))
 		return

@@ -75,6 +75,7 @@ var rules = []rule{
 	{replaced, "create.topics", "create topics with kafka-topics.sh --create, or rely on auto.create.topics.enable", nil},
 	{replaced, "transaction.partition.verification.enable", "transactional writes are always verified", oneOf("true")},
 	{replaced, "transaction.two.phase.commit.enable", "two-phase commit (KIP-939) is not available; use ordinary transactions", oneOf("false")},
+	{replaced, "quota.producer.default quota.consumer.default", "use quota.model=kafka and kaasd quota set --client-default", oneOf(maxLong)},
 	{replaced, "metadata.log.dir", "metadata is stored in data.dir", nil},
 	{replaced, "log.message.timestamp.difference.max.ms", "use log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms", oneOf(maxLong)},
 	{replaced, "sasl.jaas.config", "as in Kafka, define PLAIN users in listener.name.NAME.plain.sasl.jaas.config", nil},

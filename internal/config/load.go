@@ -103,6 +103,7 @@ func Load(s Sources) (*Config, error) {
 	if err := l.Validate(); err != nil {
 		return nil, &Error{InFile: l.onlyFromFile(), Err: err}
 	}
+	l.warnAboutKafkaDefaults(rest)
 	return l.Config, nil
 }
 

@@ -157,15 +157,16 @@ func parseSuperUsers(text string) ([]string, error) {
 	return principals, nil
 }
 
-// Kafka's built-in authorizers. Both evaluate ACLs in the same way.
+// Kafka's built-in authorizers. All evaluate ACLs in the same way.
 const (
 	standardAuthorizer  = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 	zooKeeperAuthorizer = "kafka.security.authorizer.AclAuthorizer"
+	simpleAuthorizer    = "kafka.security.auth.SimpleAclAuthorizer" // before Kafka 3.0
 )
 
 func parseAuthorizer(text string) (enabled bool, err error) {
 	switch text {
-	case "", "acl", standardAuthorizer, zooKeeperAuthorizer:
+	case "", "acl", standardAuthorizer, zooKeeperAuthorizer, simpleAuthorizer:
 		return text != "", nil
 	}
 	return false, fmt.Errorf("unsupported authorizer %q (use acl or %s)", text, standardAuthorizer)

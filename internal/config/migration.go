@@ -1,0 +1,62 @@
+package config
+
+import (
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"kaasd/internal/server"
+)
+
+// warnAboutKafkaDefaults reports settings that are valid for both brokers, but rely
+// on a default or a check that only Kafka or its images have.
+func (l *loader) warnAboutKafkaDefaults(entries []entry) {
+	l.warnAboutUnusedVolume()
+	l.warnAboutDefaultListener()
+	for _, e := range entries {
+		l.warnAboutUnusedProtocol(e)
+	}
+}
+
+const imageDataDir = "/var/lib/kaasd"
+
+// kafkaVolumes are the usual mount points for data in Kafka's images. None of them
+// exists in kaasd's image unless it is mounted.
+var kafkaVolumes = []string{"/var/lib/kafka/data", "/var/lib/kafka", "/bitnami/kafka", "/bitnami", "/kafka", "/tmp/kraft-combined-logs", "/tmp/kafka-logs"}
+
+func (l *loader) warnAboutUnusedVolume() {
+	if l.DataDir != imageDataDir || l.values["data.dir"].source != fromFile {
+		return
+	}
+	if i := slices.IndexFunc(kafkaVolumes, func(dir string) bool { return exists(l.sources.root + dir) }); i >= 0 {
+		l.warnf("data is stored in %s, not in %s (if that is the container's data volume, set KAFKA_LOG_DIRS to an empty directory on it)", imageDataDir, kafkaVolumes[i])
+	}
+}
+
+// warnAboutDefaultListener covers advertised.listeners without listeners. Kafka
+// then binds all interfaces, and its images also bind the advertised port.
+func (l *loader) warnAboutDefaultListener() {
+	bound, advertised := l.values["listeners"], l.values["advertised.listeners"]
+	for _, s := range l.Listeners {
+		address := net.JoinHostPort(s.Host, strconv.Itoa(s.Port))
+		otherHost := bound.source == fromDefault && isExposed(address)
+		otherPort := bound.source <= fromFile && advertised.source == fromKafkaVariable && !strings.HasSuffix(s.Address, ":"+strconv.Itoa(s.Port))
+		if s.Port != 0 && (otherHost || otherPort) {
+			l.warnf("%s: clients are sent to %s, but the broker listens on %s (unless that address is forwarded, set listeners to %s://:%d)",
+				advertised.label(), address, s.Address, s.Name, s.Port)
+		}
+	}
+}
+
+// warnAboutUnusedProtocol reports a setting that looks as if it secured the broker
+// although no listener has its protocol.
+func (l *loader) warnAboutUnusedProtocol(e entry) {
+	if name := e.property(); name != "security.protocol" && name != "security.inter.broker.protocol" {
+		return
+	}
+	protocol := server.Protocol(strings.ToUpper(e.text))
+	if (protocol.TLS() || protocol.SASL()) && !l.anyListener(func(s server.Listener) bool { return s.Protocol == protocol }) {
+		l.warnf("%s has no effect, and no listener uses %s (set the protocol in listeners or listener.security.protocol.map)", e.label(), protocol)
+	}
+}
