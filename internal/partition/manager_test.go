@@ -84,6 +84,21 @@ func TestOpenDeletesLogsOfDeletedTopics(t *testing.T) {
 	}
 }
 
+// A scrape can hold a topic from an image that predates its deletion.
+func TestSizeOfDeletedTopicCreatesNoLog(t *testing.T) {
+	f := newFixture(t)
+	m := f.open()
+	stale := f.createTopic("t")
+	f.commit(metadata.TopicDeleted{ID: stale.ID})
+	size := m.TopicSize(stale)
+	if _, exists := f.store.Lookup(topicPartition(stale, 0), stale.ID); exists || size != 0 {
+		t.Errorf("got size %d, log exists = %t; want 0, false", size, exists)
+	}
+	if _, err := m.Get(f.createTopic("t"), 0); err != nil {
+		t.Errorf("recreated topic: %v", err)
+	}
+}
+
 func TestConfigChangeReachesUnusedLog(t *testing.T) {
 	f := newFixture(t)
 	topic := f.createTopic("t")
