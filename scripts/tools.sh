@@ -202,8 +202,15 @@ unserved() {
     4.0.*) refused "share-groups --describe with the early access protocol" 'does not support SHARE_GROUP_DESCRIBE with version' share-groups $b --describe --group g ;;
     *) refused "share-groups --describe of an unknown group" 'GroupIdNotFoundException' share-groups $b --describe --group g ;;
   esac
-  refused "delegation-tokens" 'requests are not allowed on PLAINTEXT' delegation-tokens $b --describe --command-config /dev/null
   case $v in 4.[01].*) ;; *) works "streams-groups --list" '^$' streams-groups $b --list ;; esac
+}
+
+tokens() {
+  local login=(--bootstrap-server "$sasl" --command-config "$work/owner.properties")
+  printf '%s\n' security.protocol=SASL_PLAINTEXT sasl.mechanism=PLAIN \
+    'sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="owner" password="secret";' >"$work/owner.properties"
+  works "delegation-tokens --create" 'Created delegation token' delegation-tokens "${login[@]}" --create --max-life-time-period -1
+  works "delegation-tokens --describe" '== +User:owner' delegation-tokens "${login[@]}" --describe --owner-principal User:owner
 }
 
 # table: what docs/tools.md says of each tool, against what was seen.
@@ -216,12 +223,13 @@ for name, how in seen.items(): print(name, how[0] if len(how) == 1 else "in part
   same "docs/tools.md says what was seen" "$(sed -nE 's/^\| `kafka-([a-z0-9-]+)` \| ([a-z ]+) \|.*/\1 \2/p' "$root/docs/tools.md")" "$seen"
 }
 
-start_broker --group-initial-rebalance-delay-ms 0 --authorizer-class-name acl --super-users User:ANONYMOUS
+echo '{"users": [{"username": "owner", "authType": "plain", "plainPassword": "secret"}]}' >"$work/credentials.json"
+KAASD_DELEGATION_TOKEN_SECRET_KEY=key start_broker --credentials-file "$work/credentials.json" --group-initial-rebalance-delay-ms 0 --authorizer-class-name acl --super-users User:ANONYMOUS
 b="--bootstrap-server $plain"
 for v in $kafka_versions; do
   one_jvm "$v"
   t=tools-$v
-  topics; configs; acls; records; offsets; resets; partitions; cluster; transactions; unserved
+  topics; configs; acls; tokens; records; offsets; resets; partitions; cluster; transactions; unserved
 done
 table
 stop_broker && pass "the broker stops with 0" || fail "the broker stops with 0"
