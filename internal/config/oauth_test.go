@@ -40,8 +40,8 @@ func TestInvalidOAuthSettingsMatterOnlyIfEnabled(t *testing.T) {
 		"sasl.oauthbearer.expected.isuer=x":            "unknown key",
 		"sasl.oauthbearer.jwt.validator.class=Custom":  "unsafe to ignore",
 
-		"listener.name.a.oauthbearer.sasl.server.callback.handler.class=Custom":                                     "unsafe to ignore",
-		"listener.name.a.oauthbearer.sasl.jaas.config=" + oauthLoginModule + " required ssl.truststore.location=x;": "jwks.ca.file",
+		"listener.name.a.oauthbearer.sasl.server.callback.handler.class=Custom":                                             "unsafe to ignore",
+		"listener.name.a.oauthbearer.sasl.jaas.config=" + oauthLoginModule + ` required ssl.truststore.location="/ca.jks";`: "jwks.ca.file",
 	} {
 		lines := append(slices.Clone(oauthProperties), "conf> "+line)
 		if _, err := Load(sources(t, lines...)); err == nil || !strings.Contains(err.Error(), want) {
