@@ -28,9 +28,10 @@ const (
 // of two shared partitions with protocol V2. A round takes a second per broker.
 //
 // Kafka delays a transaction that begins before the previous one has its markers. The
-// benchmark lowers that backoff from 20 ms to 1 ms, so that it does not dominate.
+// benchmark lowers that backoff from 20 ms to 1 ms, so that it does not dominate, and
+// keeps the retries in the broker, because the client would wait much longer.
 func BenchmarkTransactions(b *testing.B) {
-	kafka := harness.RunKafka(b, harness.ServerJVM, "add.partitions.to.txn.retry.backoff.ms=1")
+	kafka := harness.RunKafka(b, harness.ServerJVM, "add.partitions.to.txn.retry.backoff.ms=1", "add.partitions.to.txn.retry.backoff.max.ms=5000")
 	brokers := map[string][]*kgo.Client{
 		"kafka":         newTxnProducers(b, kafka.Address),
 		"kaasd-os":      newTxnProducers(b, harness.RunBroker(b, "--log-flush=os").Address),
@@ -60,7 +61,7 @@ func newTxnProducers(b *testing.B, address string) (producers []*kgo.Client) {
 	for range txnProducers {
 		client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.DisableClientMetrics(), kgo.TransactionalID(rand.Text()),
 			kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ManualFlushing(), kgo.ProducerBatchCompression(kgo.NoCompression()),
-			kgo.ConcurrentTransactionsBackoff(time.Millisecond), kgo.ConnIdleTimeout(15*time.Minute))
+			kgo.ConcurrentTransactionsBackoff(time.Millisecond), kgo.MetadataMinAge(10*time.Millisecond), kgo.ConnIdleTimeout(15*time.Minute))
 		if err != nil {
 			b.Fatal(err)
 		}
