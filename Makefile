@@ -4,7 +4,7 @@ REVISION ?= $(shell git rev-parse --short HEAD 2>/dev/null)
 LDFLAGS  := -s -w -X main.version=$(VERSION)
 SBOM     := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 
-.PHONY: build test race lint fuzz bench e2e soak install dist image image-sync sbom licences clean
+.PHONY: build test race lint fuzz bench bench-compare e2e soak install dist image image-sync sbom licences clean
 
 build:  ; CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o dist/kaasd ./cmd/kaasd
 test:   ; $(GO) test -timeout 30m ./...
@@ -12,6 +12,7 @@ race:   ; $(GO) test -race -short -timeout 30m ./...
 lint:   ; scripts/lint.sh
 fuzz:   ; scripts/fuzz.sh 30s
 bench:  ; $(GO) test -run '^$$' -bench . -benchmem ./...
+bench-compare: build ; scripts/install.sh && KAASD_BINARY=$(CURDIR)/dist/kaasd $(GO) test -C test/bench/compare -tags e2e -bench Compare -benchtime 1x -timeout 0 -v -args $(ARGS)
 e2e:    build ; scripts/e2e.sh
 soak:   build ; scripts/soak.sh
 install: ; CGO_ENABLED=0 $(GO) install -trimpath -ldflags '$(LDFLAGS)' ./cmd/kaasd

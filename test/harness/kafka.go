@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -61,11 +62,12 @@ type Kafka struct {
 	*Process
 	Address string // host:port of the plaintext listener
 	DataDir string
+	Startup time.Duration // from starting the JVM to the first response
 }
 
 const kafkaProperties = `process.roles=broker,controller
 node.id=1
-listeners=PLAINTEXT://%[1]s,CONTROLLER://%[2]s
+listeners=%[1]s
 controller.quorum.bootstrap.servers=%[2]s
 controller.listener.names=CONTROLLER
 log.dirs=%[3]s
@@ -78,18 +80,22 @@ share.coordinator.state.topic.min.isr=1
 `
 
 // RunKafka runs Apache Kafka until the test ends. jvm is QuickJVM or ServerJVM, and
-// each property is a key=value line for server.properties.
+// each property is a key=value line for server.properties. In a property,
+// ${listeners} stands for the default listeners.
 func RunKafka(t testing.TB, jvm []string, properties ...string) *Kafka {
 	t.Helper()
 	k := &Kafka{Address: FreeAddress(), DataDir: t.TempDir()}
 	config := filepath.Join(t.TempDir(), "server.properties")
-	text := fmt.Sprintf(kafkaProperties, k.Address, FreeAddress(), k.DataDir) + strings.Join(properties, "\n")
+	controller := FreeAddress()
+	listeners := "PLAINTEXT://" + k.Address + ",CONTROLLER://" + controller
+	text := fmt.Sprintf(kafkaProperties, listeners, controller, k.DataDir) + strings.ReplaceAll(strings.Join(properties, "\n"), "${listeners}", listeners)
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	Run(t, Java(KafkaClassPath(), "kafka.tools.StorageTool", "format", "--standalone", "-t", "a2Fhc2QtdGVzdC1rYWZrYQ", "-c", config))
 
 	var err error
+	start := time.Now()
 	k.Process, err = Start(Command("java", slices.Concat(jvm, []string{"-cp", KafkaClassPath(), "kafka.Kafka", config})...))
 	if err != nil {
 		t.Fatal(err)
@@ -103,5 +109,6 @@ func RunKafka(t testing.TB, jvm []string, properties ...string) *Kafka {
 	if err := k.WaitUntil(func() bool { return client.Ping(t.Context()) == nil }); err != nil {
 		t.Fatalf("start Apache Kafka: %v", err)
 	}
+	k.Startup = time.Since(start)
 	return k
 }

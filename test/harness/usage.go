@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/prometheus/procfs"
+	"golang.org/x/sys/unix"
 )
 
 // Usage is the resource consumption of a process.
@@ -19,8 +20,9 @@ func (p *Process) Usage() (Usage, error) {
 	if err != nil {
 		return Usage{}, err
 	}
-	stat, err := proc.Stat()
-	if err != nil {
+	// The clock ID is that of clock_getcpuclockid(3). /proc has only 10 ms resolution.
+	var cpu unix.Timespec
+	if err := unix.ClockGettime(int32(^p.PID()<<3|2), &cpu); err != nil {
 		return Usage{}, err
 	}
 	status, err := proc.NewStatus()
@@ -28,7 +30,7 @@ func (p *Process) Usage() (Usage, error) {
 		return Usage{}, err
 	}
 	return Usage{
-		CPU:          time.Duration(stat.CPUTime() * float64(time.Second)),
+		CPU:          time.Duration(cpu.Nano()),
 		Resident:     int64(status.VmRSS),
 		PeakResident: int64(status.VmHWM),
 	}, nil

@@ -1,0 +1,239 @@
+//go:build e2e
+
+package compare
+
+import (
+	"crypto/tls"
+	"crypto/x509/pkix"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"kaasd/internal/certificate/certificatetest"
+	"kaasd/test/harness"
+)
+
+// identity is the user name and password of the clients.
+const identity = "bench"
+
+const policy = `version: 1
+broker: {produce: 1TB}
+pools: [{name: bench, client_ids: [quotas-and-pools], produce: 1TB}]
+`
+
+// environment starts brokers. Kafka runs throughout, so that its JVM stays warm. The
+// others start anew for each workload.
+type environment struct {
+	brokers    []string
+	binaries   map[string]string
+	kafka      broker
+	keyStore   string
+	policyFile string
+	tls        *tls.Config
+}
+
+// broker is a running broker.
+type broker struct {
+	*harness.Process
+	name          string
+	clientID      string // differs by workload, so that no quota carries over
+	address       string
+	secureAddress string
+	dataDir       string
+	startup       time.Duration
+	options       []kgo.Opt // connect a client for the workload
+	admin         *kadm.Client
+}
+
+func newEnvironment(b *testing.B, brokers []string) *environment {
+	dir, ca := b.TempDir(), certificatetest.NewAuthority(b, identity)
+	e := &environment{
+		brokers: brokers, binaries: map[string]string{}, tls: &tls.Config{RootCAs: certificatetest.Pool(ca)},
+		keyStore: filepath.Join(dir, "server.pem"), policyFile: filepath.Join(dir, "policy.yaml"),
+	}
+	pair := ca.Issue(b, pkix.Name{CommonName: "broker"}, nil)
+	check(b, os.WriteFile(e.keyStore, slices.Concat(pair.Key, pair.Cert), 0o600))
+	check(b, os.WriteFile(e.policyFile, []byte(policy), 0o600))
+	for _, name := range brokers {
+		switch name {
+		case "kaasd":
+			e.binaries[name] = harness.Binary(b)
+		case "baseline":
+			e.binaries[name] = *baseline
+		case "kfake":
+			e.binaries[name] = filepath.Join(harness.Root(), "dist", "kfake")
+			build := exec.Command("go", "build", "-C", "kfake", "-trimpath", "-o", e.binaries[name])
+			build.Env = append(os.Environ(), "CGO_ENABLED=0")
+			harness.Run(b, build)
+		case "kafka":
+			e.startKafka(b)
+		default:
+			b.Fatalf("unknown broker %q (use kaasd, kafka or kfake)", name)
+		}
+	}
+	return e
+}
+
+func (e *environment) startKafka(b *testing.B) {
+	secure := harness.FreeAddress()
+	k := harness.RunKafka(b, harness.ServerJVM,
+		"listeners=${listeners},SASL_SSL://"+secure,
+		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL",
+		"ssl.keystore.type=PEM", "ssl.keystore.location="+e.keyStore, "sasl.enabled.mechanisms=SCRAM-SHA-512",
+		"listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
+		"socket.listen.backlog.size=1024", "offsets.topic.num.partitions=1",
+		"log.segment.delete.delay.ms=50", "log.initial.task.delay.ms=0") // free the disk between rounds
+	e.kafka = broker{Process: k.Process, name: "kafka", address: k.Address, secureAddress: secure, dataDir: k.DataDir, startup: k.Startup}
+}
+
+// command returns the command that starts a broker other than Kafka.
+func (e *environment) command(br *broker, w workload) *exec.Cmd {
+	if br.name == "kfake" {
+		_, port, _ := net.SplitHostPort(br.address)
+		args := []string{"-port", port, "-dir", br.dataDir}
+		if w.secure {
+			br.secureAddress, args = br.address, append(args, "-key-store", e.keyStore)
+		}
+		return harness.Command(e.binaries[br.name], args...)
+	}
+	listeners := "PLAINTEXT://" + br.address
+	args := []string{"start", "--data-dir", br.dataDir, "--http-listen", harness.FreeAddress(), "--group-initial-rebalance-delay-ms", "0"}
+	if w.secure {
+		br.secureAddress = harness.FreeAddress()
+		listeners += ",SASL_SSL://" + br.secureAddress
+		args = append(args, "--tls-cert-file", e.keyStore, "--tls-key-file", e.keyStore)
+	}
+	if w.quotas {
+		args = append(args, "--quota-model", "kafka", "--quota-policy-file", e.policyFile)
+	}
+	return harness.Command(e.binaries[br.name], append(args, "--listeners", listeners)...)
+}
+
+// launch runs a broker until b ends, and waits for its first response.
+func (e *environment) launch(b *testing.B, name string, w workload) *broker {
+	if name == "kafka" {
+		return new(e.kafka)
+	}
+	br := &broker{name: name, address: harness.FreeAddress(), dataDir: b.TempDir()}
+	cmd, start := e.command(br, w), time.Now()
+	var err error
+	br.Process, err = harness.Start(cmd)
+	check(b, err)
+	b.Cleanup(br.Kill)
+	c, err := dial(b.Context(), br.address)
+	for ; err != nil; c, err = dial(b.Context(), br.address) {
+		if time.Since(start) > 20*time.Second {
+			b.Fatalf("start %s: %v\n%s", name, err, br.Output())
+		}
+		time.Sleep(500 * time.Microsecond)
+	}
+	defer c.Close()
+	if !w.secure {
+		check(b, c.roundTrip(br.encode(&kmsg.ApiVersionsRequest{}), &kmsg.ApiVersionsResponse{}))
+	}
+	br.startup = time.Since(start)
+	return br
+}
+
+// start launches a broker and creates the user and the quota that w needs.
+func (e *environment) start(b *testing.B, name string, w workload) *broker {
+	br := e.launch(b, name, w)
+	br.clientID = w.name
+	br.connect(b, kgo.SeedBrokers(br.address))
+	if w.secure {
+		if name != "kfake" {
+			user := kadm.UpsertSCRAM{User: identity, Password: identity, Mechanism: kadm.ScramSha512, Iterations: 4096}
+			altered, err := br.admin.AlterUserSCRAMs(b.Context(), nil, []kadm.UpsertSCRAM{user})
+			check(b, err)
+			check(b, altered.Error())
+		}
+		br.connect(b, kgo.SeedBrokers(br.secureAddress), kgo.DialTLSConfig(e.tls), kgo.SASL(scram.Auth{User: identity, Pass: identity}.AsSha512Mechanism()))
+		check(b, br.WaitUntil(func() bool { _, err := br.admin.BrokerMetadata(b.Context()); return err == nil }))
+	}
+	if w.quotas {
+		br.setQuota(b, 1e12)
+	}
+	return br
+}
+
+func (br *broker) connect(b *testing.B, options ...kgo.Opt) {
+	br.options = append(options, kgo.DisableClientMetrics(), kgo.MetadataMinAge(10*time.Millisecond),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }))
+	client, err := br.newClient()
+	check(b, err)
+	b.Cleanup(client.Close)
+	br.admin = kadm.NewClient(client)
+}
+
+func (br *broker) newClient(options ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(slices.Concat(br.options, options)...)
+}
+
+func (br *broker) usage(b *testing.B) harness.Usage {
+	u, err := br.Usage()
+	check(b, err)
+	return u
+}
+
+// createTopic creates a topic and waits until every partition has stored a record.
+func (t *target) createTopic(b *testing.B) {
+	t.topic = fmt.Sprint("bench-", time.Now().UnixNano())
+	_, err := t.admin.CreateTopic(b.Context(), t.workload.partitions, 1, nil, t.topic)
+	check(b, err)
+	if t.name == "kafka" { // creates the logs after it responds
+		t.waitForLogs(b, int(t.workload.partitions))
+	}
+	client, err := t.newClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1), kgo.RecordDeliveryTimeout(harness.Timeout))
+	check(b, err)
+	defer client.Close()
+	var records []*kgo.Record
+	for p := range t.workload.partitions {
+		records = append(records, &kgo.Record{Topic: t.topic, Partition: p})
+	}
+	if err := client.ProduceSync(b.Context(), records...).FirstErr(); err != nil {
+		b.Fatalf("%s: %v", t.name, err)
+	}
+}
+
+// deleteTopic waits until the files are gone, so that deletion does not disturb the
+// next round.
+func (t *target) deleteTopic(b *testing.B) {
+	_, err := t.admin.DeleteTopic(b.Context(), t.topic)
+	check(b, err)
+	t.waitForLogs(b, 0)
+}
+
+// waitForLogs waits until the topic has n partition directories.
+func (t *target) waitForLogs(b *testing.B, n int) {
+	check(b, t.WaitUntil(func() bool {
+		dirs, _ := filepath.Glob(filepath.Join(t.dataDir, t.topic+"*")) // the pattern is valid
+		return len(dirs) == n
+	}))
+}
+
+// measureStartups returns the startup time and idle memory of each broker, as table
+// rows. They are medians of five starts, except for Kafka, which starts once.
+func (e *environment) measureStartups(b *testing.B) (rows [][]string) {
+	for _, name := range e.brokers {
+		var started []*broker
+		for range 5 {
+			started = append(started, e.launch(b, name, workload{}))
+		}
+		time.Sleep(time.Second)
+		rows = append(rows, []string{name,
+			number(median(started, func(br *broker) float64 { return br.startup.Seconds() * 1e3 })),
+			number(median(started, func(br *broker) float64 { return float64(br.usage(b).Resident) / 1e6 })),
+		})
+	}
+	return rows
+}

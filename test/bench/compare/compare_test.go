@@ -1,0 +1,154 @@
+//go:build e2e
+
+package compare
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"kaasd/test/harness"
+)
+
+var (
+	workloadFlag = flag.String("workloads", "", "regular expression that selects workloads, including startup, ceilings and accuracy")
+	brokerFlag   = flag.String("brokers", "kaasd,kafka,kfake", "comma-separated brokers")
+	baseline     = flag.String("baseline", "", "absolute path of a second kaasd binary, for the plain produce and fetch workloads")
+	rounds       = flag.Int("rounds", 5, "rounds per workload and broker")
+	length       = flag.Duration("length", 3*time.Second, "length of a round")
+	warmup       = flag.Duration("warmup", 5*time.Second, "time for which Kafka runs each workload unmeasured")
+	maxMB        = flag.Int64("max-mb", 2000, "produced megabytes that end a round early")
+	quotaWindow  = flag.Duration("quota-window", 33*time.Second, "time over which quota accuracy is measured")
+	outDir       = flag.String("out", filepath.Join(harness.Root(), "dist", "bench"), "directory for performance.md and performance.svg")
+)
+
+// BenchmarkCompare runs the whole comparison once. It rewrites the report after each
+// workload, so an interrupted run leaves partial results.
+func BenchmarkCompare(b *testing.B) {
+	selected, err := regexp.Compile(*workloadFlag)
+	check(b, err)
+	names := strings.Split(*brokerFlag, ",")
+	if *baseline != "" {
+		names = slices.Insert(names, 1, "baseline")
+	}
+	env, r := newEnvironment(b, names), new(report)
+	step := func(name string, run func(b *testing.B)) {
+		if selected.MatchString(name) {
+			start := time.Now()
+			b.Run(name, run)
+			check(b, r.save(*outDir))
+			fmt.Printf("%s took %.1f s\n", name, time.Since(start).Seconds())
+		}
+	}
+	step("startup", func(b *testing.B) { r.startups = env.measureStartups(b) })
+	step("ceilings", func(b *testing.B) { r.ceilings = measureCeilings(b) })
+	for _, w := range workloads {
+		step(w.name, func(b *testing.B) { r.workloads = append(r.workloads, runWorkload(b, env, w)) })
+	}
+	step("accuracy", func(b *testing.B) { r.accuracy = measureAccuracy(b, env) })
+	fmt.Printf("\n%s\nSaved in %s\n", r.markdown(), *outDir)
+}
+
+// runWorkload runs all rounds of w. Each round starts with a different broker.
+func runWorkload(b *testing.B, env *environment, w workload) workloadResult {
+	result := workloadResult{name: w.name}
+	var targets []*target
+	for _, name := range env.brokers {
+		if w.runsOn(name) {
+			t := &target{broker: env.start(b, name, w), workload: w}
+			t.prepare(b)
+			targets, result.brokers = append(targets, t), append(result.brokers, brokerResult{name: name})
+		}
+	}
+	for round := range *rounds {
+		for i := range targets {
+			i = (i + round) % len(targets)
+			if s, err := targets[i].round(b, *length); err != nil {
+				fmt.Printf("%s: round discarded: %v\n", targets[i].name, err)
+			} else {
+				result.brokers[i].samples = append(result.brokers[i].samples, s)
+			}
+		}
+	}
+	for i, t := range targets {
+		result.brokers[i].peakResident = t.usage(b).PeakResident
+		if w.fillBatch > 0 && t.name == "kafka" { // the others lose their whole directory
+			t.deleteTopic(b)
+		}
+	}
+	return result
+}
+
+// target is a broker that is set up for a workload.
+type target struct {
+	*broker
+	workload workload
+	topic    string
+	filled   int64 // records stored for a consumer workload
+}
+
+// prepare stores the records for a consumer workload and warms up the broker.
+func (t *target) prepare(b *testing.B) {
+	if t.workload.keepTopic {
+		t.createTopic(b)
+	}
+	if t.workload.fillBatch > 0 {
+		check(b, t.fill(b.Context()))
+	}
+	for start := time.Now(); t.name == "kafka" && time.Since(start) < *warmup; {
+		if _, err := t.round(b, *warmup); err != nil {
+			fmt.Printf("%s: warm-up failed: %v\n", t.name, err)
+		}
+	}
+}
+
+// round runs the workload once and measures the broker's CPU time.
+func (t *target) round(b *testing.B, length time.Duration) (sample, error) {
+	if !t.workload.keepTopic {
+		t.createTopic(b)
+		defer t.deleteTopic(b)
+	} else {
+		syscall.Sync() // writeback of earlier rounds would disturb this one
+	}
+	if t.workload.fillBatch == 0 && !t.workload.light {
+		touchPageCache(b)
+	}
+	ctx, cancel := context.WithTimeout(b.Context(), 10*length+30*time.Second)
+	defer cancel()
+	before := t.usage(b)
+	s, err := t.workload.run(ctx, t, length)
+	s.cpu = t.usage(b).CPU - before.CPU
+	if err == nil && s.bytes == 0 {
+		err = fmt.Errorf("no records transferred in %v", length)
+	}
+	return s, err
+}
+
+// touchPageCache writes and deletes as much as a round may store. In a virtual machine,
+// the first use of a free page can cost more than all of the broker's work on it.
+func touchPageCache(b *testing.B) {
+	f, err := os.CreateTemp("", "compare")
+	check(b, err)
+	defer f.Close()
+	check(b, os.Remove(f.Name()))
+	block := make([]byte, 1<<20)
+	for range *maxMB {
+		_, err := f.Write(block)
+		check(b, err)
+	}
+}
+
+func check(b *testing.B, err error) {
+	b.Helper()
+	if err != nil {
+		b.Fatal(err)
+	}
+}

@@ -1,0 +1,5 @@
+// Package compare runs the same workloads against kaasd, Apache Kafka and kfake, and
+// writes the tables and the chart of docs/performance.md. It needs Linux:
+//
+//	make bench-compare ARGS='-workloads raw -brokers kaasd,kafka -rounds 3'
+package compare

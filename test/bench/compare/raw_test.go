@@ -1,0 +1,231 @@
+//go:build e2e
+
+package compare
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"io"
+	"net"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
+
+	"kaasd/internal/codec/record"
+)
+
+// These are the last versions without tagged fields.
+const (
+	produceVersion = 8
+	fetchVersion   = 11
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// rawConn sends pre-encoded requests, so that the client costs as little as possible.
+type rawConn struct {
+	net.Conn
+	reader    *bufio.Reader
+	body      []byte
+	latencies []time.Duration
+}
+
+func dial(ctx context.Context, address string) (*rawConn, error) {
+	c, err := net.Dial("tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	deadline, _ := ctx.Deadline()
+	return &rawConn{Conn: c, reader: bufio.NewReader(c)}, c.SetDeadline(deadline)
+}
+
+func (br *broker) encode(req kmsg.Request) []byte {
+	return kmsg.NewRequestFormatter(kmsg.FormatterClientID(br.clientID)).AppendRequest(make([]byte, 0, 256), req, 0)
+}
+
+func (c *rawConn) receive(resp kmsg.Response) error {
+	var head [8]byte // size and correlation ID
+	if _, err := io.ReadFull(c.reader, head[:]); err != nil {
+		return err
+	}
+	size := int(binary.BigEndian.Uint32(head[:])) - 4
+	c.body = slices.Grow(c.body[:0], size)[:size]
+	if _, err := io.ReadFull(c.reader, c.body); err != nil {
+		return err
+	}
+	return resp.ReadFrom(c.body)
+}
+
+func (c *rawConn) roundTrip(frame []byte, resp kmsg.Response) error {
+	if _, err := c.Write(frame); err != nil {
+		return err
+	}
+	return c.receive(resp)
+}
+
+// newBatch encodes an uncompressed batch of at most size bytes.
+func newBatch(size int) record.Batch {
+	now := time.Now().UnixMilli()
+	batch := kmsg.RecordBatch{Magic: 2, PartitionLeaderEpoch: -1, FirstTimestamp: now, MaxTimestamp: now, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1}
+	for ; record.HeaderSize+len(batch.Records)+recordBytes+16 < size; batch.NumRecords++ {
+		r := kmsg.Record{OffsetDelta: batch.NumRecords, Value: value(int(batch.NumRecords), recordBytes)}
+		r.Length = int32(len(r.AppendTo(nil)) - 1) // a zero length takes one byte
+		batch.Records, batch.LastOffsetDelta = r.AppendTo(batch.Records), r.OffsetDelta
+	}
+	encoded := batch.AppendTo(nil)
+	binary.BigEndian.PutUint32(encoded[8:], uint32(len(encoded)-record.LogOverhead))
+	binary.BigEndian.PutUint32(encoded[17:], crc32.Checksum(encoded[21:], castagnoli))
+	return encoded
+}
+
+// produceFrames returns one request for each partition.
+func (t *target) produceFrames(batch []byte) (frames [][]byte) {
+	for p := range t.workload.partitions {
+		frames = append(frames, t.encode(&kmsg.ProduceRequest{Version: produceVersion, Acks: -1, TimeoutMillis: 30_000, Topics: []kmsg.ProduceRequestTopic{
+			{Topic: t.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: p, Records: batch}}},
+		}}))
+	}
+	return frames
+}
+
+// produce sends the frames that next returns, until it returns nil. It keeps up to
+// window requests in flight and waits for all responses.
+func (c *rawConn) produce(window int, next func(n int) []byte) error {
+	var sent []time.Time
+	resp := kmsg.ProduceResponse{Version: produceVersion}
+	for n := 0; ; n++ {
+		frame := next(n)
+		if frame != nil {
+			sent = append(sent, time.Now())
+			if _, err := c.Write(frame); err != nil {
+				return err
+			}
+		}
+		for ; len(sent) == window || frame == nil && len(sent) > 0; sent = sent[1:] {
+			if err := c.receive(&resp); err != nil {
+				return err
+			}
+			if err := kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode); err != nil {
+				return err
+			}
+			c.latencies = append(c.latencies, time.Since(sent[0]))
+		}
+		if frame == nil {
+			return nil
+		}
+	}
+}
+
+// fetch reads a partition over and over while more returns true. It adds the bytes of
+// whole batches to total.
+func (c *rawConn) fetch(t *target, partition int, total *atomic.Int64, more func() bool) error {
+	const firstOffset = 1 // after the record of createTopic
+	size := int32(t.workload.fillBatch)
+	req := kmsg.FetchRequest{Version: fetchVersion, ReplicaID: -1, MaxWaitMillis: 100, MinBytes: 1, MaxBytes: size, SessionEpoch: -1, Topics: []kmsg.FetchRequestTopic{
+		{Topic: t.topic, Partitions: []kmsg.FetchRequestTopicPartition{{Partition: int32(partition), CurrentLeaderEpoch: -1, FetchOffset: firstOffset, PartitionMaxBytes: size}}},
+	}}
+	offset := &req.Topics[0].Partitions[0].FetchOffset
+	for more() {
+		start, resp := time.Now(), kmsg.FetchResponse{Version: fetchVersion}
+		if err := c.roundTrip(t.encode(&req), &resp); err != nil {
+			return err
+		}
+		c.latencies = append(c.latencies, time.Since(start))
+		if len(resp.Topics) == 0 && resp.ErrorCode == 0 {
+			continue // throttled
+		}
+		if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+			return err
+		}
+		p := &resp.Topics[0].Partitions[0]
+		if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+			return err
+		}
+		batch := record.Batch(p.RecordBatches) // only one fits
+		if len(batch) < record.HeaderSize || int64(len(batch)) < batch.Size() {
+			return errors.New("fetch returned no whole batch")
+		}
+		total.Add(batch.Size())
+		if *offset = batch.NextOffset(); *offset == p.HighWatermark {
+			*offset = firstOffset
+		}
+	}
+	return nil
+}
+
+// onConnections opens n connections and then runs work on all of them.
+func (t *target) onConnections(ctx context.Context, n int, work func(i int, c *rawConn, start time.Time) error) (sample, error) {
+	var conns []*rawConn
+	for range n {
+		c, err := dial(ctx, t.address)
+		if err != nil {
+			return sample{}, err
+		}
+		defer c.Close()
+		conns = append(conns, c)
+	}
+	var g errgroup.Group
+	start := time.Now()
+	for i, c := range conns {
+		g.Go(func() error { return work(i, c, start) })
+	}
+	err := g.Wait()
+	elapsed := time.Since(start)
+	var latencies []time.Duration
+	for _, c := range conns {
+		latencies = append(latencies, c.latencies...)
+	}
+	return sample{elapsed: elapsed, p99: p99(latencies)}, err
+}
+
+func rawProduce(batchBytes, connections, window int) load {
+	return func(ctx context.Context, t *target, length time.Duration) (sample, error) {
+		batch := newBatch(batchBytes)
+		frames := t.produceFrames(batch)
+		var total atomic.Int64
+		s, err := t.onConnections(ctx, connections, func(i int, c *rawConn, start time.Time) error {
+			return c.produce(window, func(n int) []byte {
+				if time.Since(start) > length || total.Load() > *maxMB*1e6 {
+					return nil
+				}
+				total.Add(int64(len(batch)))
+				return frames[(i+n*connections)%len(frames)]
+			})
+		})
+		s.bytes = total.Load()
+		return s, err
+	}
+}
+
+func rawFetch(ctx context.Context, t *target, length time.Duration) (sample, error) {
+	var total atomic.Int64
+	s, err := t.onConnections(ctx, int(t.workload.partitions), func(i int, c *rawConn, start time.Time) error {
+		return c.fetch(t, i, &total, func() bool { return time.Since(start) < length })
+	})
+	s.bytes = total.Load()
+	return s, err
+}
+
+// fill stores the records that a consumer workload reads.
+func (t *target) fill(ctx context.Context) error {
+	batch := newBatch(t.workload.fillBatch)
+	frames := t.produceFrames(batch)
+	batches := max(int(fixedRecords(*length)/batch.NextOffset()), len(frames))
+	t.filled = int64(batches) * batch.NextOffset()
+	_, err := t.onConnections(ctx, 1, func(_ int, c *rawConn, _ time.Time) error {
+		return c.produce(5, func(n int) []byte {
+			if n == batches {
+				return nil
+			}
+			return frames[n%len(frames)]
+		})
+	})
+	return err
+}

@@ -1,0 +1,143 @@
+//go:build e2e
+
+package compare
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/prometheus/procfs"
+
+	"kaasd/test/harness"
+)
+
+// report holds the results so far.
+type report struct {
+	workloads                    []workloadResult
+	startups, ceilings, accuracy [][]string // table rows
+}
+
+type workloadResult struct {
+	name    string
+	brokers []brokerResult
+}
+
+type brokerResult struct {
+	name         string
+	samples      []sample // rounds without errors
+	peakResident int64
+}
+
+func (s sample) throughput() float64 { return float64(s.bytes) / 1e6 / s.elapsed.Seconds() }
+func (s sample) cpuPerGB() float64   { return s.cpu.Seconds() / (float64(s.bytes) / 1e9) }
+func (s sample) p99Millis() float64  { return s.p99.Seconds() * 1e3 }
+
+func sorted[T any](items []T, metric func(T) float64) (values []float64) {
+	for _, item := range items {
+		values = append(values, metric(item))
+	}
+	slices.Sort(values)
+	return values
+}
+
+// median returns 0 if there are no items.
+func median[T any](items []T, metric func(T) float64) float64 {
+	v := sorted(items, metric)
+	if len(v) == 0 {
+		return 0
+	}
+	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
+}
+
+// median returns 0 if the broker has no result.
+func (w workloadResult) median(broker string, metric func(sample) float64) float64 {
+	for _, br := range w.brokers {
+		if br.name == broker {
+			return median(br.samples, metric)
+		}
+	}
+	return 0
+}
+
+// number formats at least three significant digits. Zero means no result.
+func number(v float64) string {
+	if v <= 0 {
+		return "-"
+	}
+	return strconv.FormatFloat(v, 'f', max(0, 2-int(math.Floor(math.Log10(v)))), 64)
+}
+
+// cell formats a median. For kaasd it adds the ratio to Kafka.
+func (w workloadResult) cell(broker string, metric func(sample) float64) string {
+	v, kafka := w.median(broker, metric), w.median("kafka", metric)
+	if broker != "kaasd" || v == 0 || kafka == 0 {
+		return number(v)
+	}
+	return fmt.Sprintf("%s (%.2fx)", number(v), v/kafka)
+}
+
+func (w workloadResult) rows() (rows [][]string) {
+	label := w.name
+	for _, br := range w.brokers {
+		name, spread := br.name, "-"
+		if v := sorted(br.samples, sample.throughput); len(v) > 1 {
+			spread = number(v[0]) + " to " + number(v[len(v)-1])
+		}
+		if len(br.samples) < *rounds {
+			name += fmt.Sprintf(" (%d of %d rounds)", len(br.samples), *rounds)
+		}
+		rows = append(rows, []string{label, name, w.cell(br.name, sample.throughput), spread,
+			w.cell(br.name, sample.cpuPerGB), w.cell(br.name, sample.p99Millis), number(float64(br.peakResident) / 1e6)})
+		label = ""
+	}
+	return rows
+}
+
+func table(rows [][]string, header ...string) string {
+	if len(rows) == 0 {
+		return ""
+	}
+	line := func(cells []string) string { return "| " + strings.Join(cells, " | ") + " |\n" }
+	text := "\n" + line(header) + strings.Repeat("|---", len(header)) + "|\n"
+	for _, row := range rows {
+		text += line(row)
+	}
+	return text
+}
+
+func cpuModel() string {
+	if fs, err := procfs.NewDefaultFS(); err == nil {
+		if cpus, err := fs.CPUInfo(); err == nil && len(cpus) > 0 {
+			return cpus[0].ModelName
+		}
+	}
+	return runtime.GOARCH
+}
+
+func (r *report) markdown() string {
+	var rows [][]string
+	for _, w := range r.workloads {
+		rows = append(rows, w.rows()...)
+	}
+	return fmt.Sprintf("Measured with `-rounds %d -length %v -warmup %v -max-mb %d -quota-window %v` on %d cores (%s). Ratios are to Apache Kafka %s.\n",
+		*rounds, *length, *warmup, *maxMB, *quotaWindow, runtime.NumCPU(), cpuModel(), harness.KafkaVersion) +
+		"\n![Throughput, broker CPU and p99 latency by workload](performance.svg)\n" +
+		table(rows, "Workload", "Broker", "MB/s", "Range of MB/s", "CPU s/GB", "p99 ms", "Peak RSS MB") +
+		table(r.ceilings, "Machine ceiling", "MB/s") +
+		table(r.startups, "Broker", "Start to first response, ms", "Idle RSS MB") +
+		table(r.accuracy, "Quota of 10 MB/s", "Broker", "Error of the mean rate", fmt.Sprintf("MB/s per %v", (*quotaWindow/quotaSamples).Round(time.Millisecond)))
+}
+
+func (r *report) save(dir string) error {
+	return errors.Join(os.MkdirAll(dir, 0o755),
+		os.WriteFile(filepath.Join(dir, "performance.md"), []byte(r.markdown()), 0o644),
+		os.WriteFile(filepath.Join(dir, "performance.svg"), []byte(chart(r.workloads)), 0o644))
+}

@@ -1,0 +1,81 @@
+//go:build e2e
+
+package compare
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	kib         = 1 << 10
+	recordBytes = kib
+)
+
+// load drives a broker for about the given time.
+type load func(ctx context.Context, t *target, length time.Duration) (sample, error)
+
+// sample is the result of one round.
+type sample struct {
+	bytes   int64 // before compression
+	elapsed time.Duration
+	p99     time.Duration // 0 if the client reports no latency
+	cpu     time.Duration // of the broker
+}
+
+func p99(latencies []time.Duration) time.Duration {
+	if len(latencies) == 0 {
+		return 0
+	}
+	slices.Sort(latencies)
+	return latencies[len(latencies)*99/100]
+}
+
+type workload struct {
+	name       string
+	run        load
+	partitions int32
+	fillBatch  int  // if set, the topic is filled with batches of this size first
+	keepTopic  bool // all rounds use one topic
+	light      bool // stores little data
+	plain      bool // also runs on the baseline binary
+	secure     bool // TLS and SCRAM-SHA-512
+	quotas     bool // quotas are checked but not reached
+}
+
+func (w workload) runsOn(broker string) bool {
+	switch broker {
+	case "baseline":
+		return w.plain
+	case "kfake":
+		return !w.quotas
+	}
+	return true
+}
+
+// The quota workload is last, because a quota slows down all later requests to Kafka.
+var workloads = []workload{
+	{name: "raw-produce-16k", run: rawProduce(16*kib, 4, 5), partitions: 8, plain: true},
+	{name: "raw-produce-64k", run: rawProduce(64*kib, 4, 5), partitions: 8, plain: true},
+	{name: "raw-produce-1000k", run: rawProduce(1000*kib, 4, 5), partitions: 8, plain: true},
+	{name: "raw-fetch-16k", run: rawFetch, partitions: 4, fillBatch: 16 * kib, keepTopic: true, plain: true},
+	{name: "raw-fetch-64k", run: rawFetch, partitions: 4, fillBatch: 64 * kib, keepTopic: true, plain: true},
+	{name: "raw-fetch-1000k", run: rawFetch, partitions: 4, fillBatch: 1000 * kib, keepTopic: true, plain: true},
+	{name: "franz-produce-64k", run: franzProduce(recordBytes, kgo.ProducerBatchMaxBytes(64*kib)), partitions: 8, plain: true},
+	{name: "franz-produce-1000k", run: franzProduce(recordBytes, kgo.ProducerBatchMaxBytes(1000*kib)), partitions: 8, plain: true},
+	{name: "100-byte-records", run: franzProduce(100), partitions: 8},
+	{name: "lz4", run: franzProduce(recordBytes, kgo.ProducerBatchCompression(kgo.Lz4Compression())), partitions: 8, light: true},
+	{name: "zstd", run: franzProduce(recordBytes, kgo.ProducerBatchCompression(kgo.ZstdCompression())), partitions: 8, light: true},
+	{name: "tls-scram", run: franzProduce(recordBytes), partitions: 8, secure: true},
+	{name: "end-to-end", run: endToEnd, partitions: 1, light: true},
+	{name: "java-produce", run: javaProduce, partitions: 8},
+	{name: "java-consume", run: javaConsume, partitions: 8, fillBatch: 16 * kib, keepTopic: true},
+	{name: "librdkafka-produce", run: kcatProduce, partitions: 8},
+	{name: "librdkafka-consume", run: kcatConsume, partitions: 8, fillBatch: 16 * kib, keepTopic: true},
+	{name: "1000-connections", run: rawProduce(16*kib, 1000, 1), partitions: 8},
+	{name: "1000-partitions", run: franzProduce(recordBytes, kgo.RecordPartitioner(kgo.RoundRobinPartitioner())), partitions: 1000, keepTopic: true},
+	{name: "quotas-and-pools", run: rawProduce(16*kib, 4, 5), partitions: 8, quotas: true},
+}
