@@ -57,6 +57,8 @@ type conn struct {
 	readProgress  atomic.Int64                  // Unix ns of the last progress on a frame that holds memory, or 0
 	writeProgress atomic.Int64                  // the same for the response to such a frame
 
+	unsent atomic.Int32 // coalesced responses in the send buffer
+
 	request    Request
 	writer     responseWriter
 	acked      uint64 // bytes acknowledged by the peer at the last write check
@@ -69,6 +71,7 @@ type conn struct {
 	socketDeadline time.Time     // deadline set on the socket; never after readDeadline
 	work           time.Duration // upper bound of CPU time in reads since lastActive
 	sliceStart     time.Time     // when the goroutine last blocked or yielded
+	largestFrame   int           // bytes of the largest frame that was read completely
 	first, end     int           // buf[first:end] is read but not yet consumed
 	buf            [readBufferSize]byte
 }
@@ -127,6 +130,7 @@ func (c *conn) serveAll() (err error) {
 
 // close releases the connection's resources and logs the reason.
 func (c *conn) close(reason error) {
+	c.push()
 	c.pipeline.flush() // pipelined responses are still sent
 	if cause := context.Cause(c.ctx); cause != nil {
 		reason = cause
@@ -200,6 +204,7 @@ func (c *conn) interrupt(now time.Time) {
 // abort closes the connection immediately.
 func (c *conn) abort(reason error) {
 	c.cancel(reason)
+	c.push()
 	c.socket.Close() // closing nc could block on sending close_notify
 }
 

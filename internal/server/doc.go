@@ -4,7 +4,8 @@
 // One goroutine serves each connection, one request at a time. A muted
 // connection is not read, so TCP flow control slows the client down. Only
 // responses that wait for fsync (Response.Wait) are pipelined. Plaintext
-// connections send records with sendfile(2).
+// connections send records with sendfile(2), and coalesce the responses to
+// Produce requests that arrive together.
 //
 // # Admission
 //
@@ -49,6 +50,9 @@
 //	up to 4 KiB    pooled                      decoding only
 //	up to 1 MiB    pooled, grows with data     buffer and decoding
 //	larger         unpooled, grows with data   buffer and decoding
+//
+// While half of its pool stays free, a Produce frame of up to 8 MiB gets a pooled
+// buffer in one step, if the connection has sent a quarter of that size before.
 //
 // Except for Produce and SaslAuthenticate, a frame counts 16 times its size to
 // cover decoding and the response. Handlers adjust this with Request.Reserve,

@@ -85,6 +85,10 @@ func (f *frame) free() {
 // growFrame reserves and allocates the next buffer size of a large frame.
 func (c *conn) growFrame(f *frame, have, size int) error {
 	next := f.pool.NextBufferSize(have, size)
+	if size > mempool.LargeBytes && f.weight == 1 && size <= 4*max(have, c.largestFrame) {
+		// The client has sent a comparable amount before, so skip the growth steps.
+		next = max(next, f.pool.WholeBufferSize(size))
+	}
 	want := int64(0) // small buffers are not counted
 	if next > smallFrame {
 		want = int64(next) * f.weight
@@ -112,6 +116,7 @@ func (c *conn) reserveTotal(f *frame, want int64) error {
 	if f.reservation.Held() >= want || f.pool.Reserve(&f.reservation, want-f.reservation.Held()) {
 		return nil
 	}
+	c.push()
 	c.readProgress.Store(0)
 	c.paused.Store(true)
 	defer c.paused.Store(false)

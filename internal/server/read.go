@@ -221,7 +221,8 @@ func (c *conn) readSmall(session Session, f *frame, size int) ([]byte, *frame, e
 	return f.buffer.Bytes[:size:size], f, c.reserveDecoded(f, size)
 }
 
-// readLarge grows the buffer as data arrives and enforces the minimum read rate.
+// readLarge grows the buffer as data arrives and enforces the minimum read rate. If
+// the buffer has space left, the last read includes the head of the next frame.
 func (c *conn) readLarge(f *frame, size int, deadline time.Time) ([]byte, *frame, error) {
 	f.reservation.Large = int64(size)*f.weight > mempool.LargeBytes
 	c.pool.Store(f.pool)
@@ -236,7 +237,7 @@ func (c *conn) readLarge(f *frame, size int, deadline time.Time) ([]byte, *frame
 			c.setReadDeadline(c.paceDeadline(deadline))
 			c.readProgress.Store(time.Now().UnixNano())
 		}
-		dst := f.buffer.Bytes[have:min(size, len(f.buffer.Bytes))]
+		dst := f.buffer.Bytes[have:min(size+readBufferSize, len(f.buffer.Bytes))]
 		n := c.takeBuffered(dst)
 		if n == 0 {
 			var err error
@@ -257,6 +258,8 @@ func (c *conn) readLarge(f *frame, size int, deadline time.Time) ([]byte, *frame
 			c.readProgress.Store(time.Now().UnixNano())
 		}
 	}
+	c.first, c.end = 0, copy(c.buf[:], f.buffer.Bytes[size:have])
+	c.largestFrame = max(c.largestFrame, size)
 	return f.buffer.Bytes[:size:size], f, nil
 }
 

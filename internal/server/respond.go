@@ -33,6 +33,9 @@ func (c *conn) handle(session Session, bytes []byte, f *frame) error {
 
 // dispatch sends a response or adds it to the pipeline.
 func (c *conn) dispatch(d delivery) error {
+	if !d.response.immediate() {
+		c.push()
+	}
 	if c.canPipeline(d) {
 		return c.pipeline.add(c, d)
 	}
@@ -41,6 +44,7 @@ func (c *conn) dispatch(d delivery) error {
 		return err
 	}
 	c.copyFrames = c.copyFrames || d.response.Wait != nil
+	d.coalesce = c.coalesce(d.response)
 	return c.deliver(d)
 }
 
@@ -87,6 +91,7 @@ func keyOf(frame []byte) kafka.APIKey {
 type delivery struct {
 	response Response
 	frame    *frame
+	coalesce bool // share a packet with the next response
 }
 
 // deliver sends the response and then applies its Close or Mute.
@@ -122,6 +127,7 @@ func (c *conn) send(d delivery) error {
 	if d.response.Payload == nil {
 		return nil
 	}
+	c.writer.coalesce = d.coalesce
 	err := c.writer.write(d.response.Payload, d.frame.holdsMemory())
 	(*c.session.Load()).Sent(c.writer.work)
 	return err

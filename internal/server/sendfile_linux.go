@@ -3,7 +3,6 @@ package server
 import (
 	"errors"
 	"io"
-	"net"
 
 	"golang.org/x/sys/unix"
 )
@@ -12,13 +11,13 @@ import (
 // returns errors.ErrUnsupported, without sending any of the range, on a TLS connection
 // or if the file does not support sendfile.
 func (w *responseWriter) SendFile(fd uintptr, pos, size int64) (int64, error) {
-	if _, plain := w.conn.nc.(*net.TCPConn); !plain || w.conn.raw == nil {
+	if !w.conn.plainTCP() {
 		return 0, errors.ErrUnsupported
 	}
 	if size > int64(w.left) {
 		return 0, w.tooLong(size)
 	}
-	if err := w.flush(); err != nil {
+	if err := w.flush(w.sendMore); err != nil {
 		return 0, err
 	}
 	sent, err := w.sendFile(int(fd), pos, size)

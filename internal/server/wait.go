@@ -16,6 +16,7 @@ const lingerTime = 500 * time.Millisecond
 
 // mute blocks until m expires.
 func (c *conn) mute(m Mute) error {
+	c.push()
 	c.paused.Store(true)
 	defer c.paused.Store(false)
 	defer c.mutedUntil.Store(0)
@@ -69,6 +70,7 @@ type parkedRequest struct {
 
 // park implements Request.Park.
 func (c *conn) park(ctx context.Context) (context.Context, func()) {
+	c.push()
 	parked, cancel := context.WithCancel(ctx)
 	p := &parkedRequest{cancel: cancel}
 	if f := c.request.frame; f.holdsMemory() {

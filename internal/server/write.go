@@ -32,6 +32,7 @@ type responseWriter struct {
 	clock       time.Time       // end of the last write, or start of the payload
 	work        time.Duration   // time charged for this payload
 	holdsMemory bool            // the request holds pooled memory
+	coalesce    bool            // another response follows shortly
 	gather      *mempool.Buffer // allocated on first use
 	filled      int
 	parts       [2][]byte
@@ -55,6 +56,11 @@ func (w *responseWriter) write(p Payload, holdsMemory bool) error {
 	}
 	if w.left != 0 {
 		return fmt.Errorf("response is missing %d of its %d bytes", w.left, p.Size())
+	}
+	if w.coalesce {
+		w.conn.unsent.Add(1)
+	} else {
+		w.conn.unsent.Store(0)
 	}
 	return nil
 }
@@ -86,9 +92,12 @@ func (w *responseWriter) Write(p []byte) (int, error) {
 		return len(p), nil
 	}
 	if w.holdsMemory && len(p) > writeStep {
-		if err := w.flush(); err != nil {
+		if err := w.flush(w.send); err != nil {
 			return 0, err
 		}
+	}
+	if w.filled == 0 && w.coalesce {
+		return w.sendMore(p)
 	}
 	if w.filled == 0 {
 		return w.send(p)
@@ -107,14 +116,26 @@ func (w *responseWriter) tooLong(part int64) error {
 	return fmt.Errorf("response exceeds its declared size by %d bytes", part-int64(w.left))
 }
 
-func (w *responseWriter) flush() error {
+// flush passes the buffered parts to send.
+func (w *responseWriter) flush(send func([]byte) (int, error)) error {
 	if w.filled == 0 {
 		return nil
 	}
 	gathered := w.gather.Bytes[:w.filled]
 	w.filled = 0
-	_, err := w.send(gathered)
+	_, err := send(gathered)
 	return err
+}
+
+// sendMore is like send, but lets p share a packet with the next write.
+func (w *responseWriter) sendMore(p []byte) (int, error) {
+	queued := w.conn.writeMore(p)
+	if queued == len(p) {
+		w.chargeWork(queued)
+		return queued, nil
+	}
+	n, err := w.send(p[queued:])
+	return queued + n, err
 }
 
 // send writes all of p. If the request holds memory, it writes in steps so that the

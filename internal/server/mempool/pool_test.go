@@ -152,6 +152,37 @@ func TestNextBufferSize(t *testing.T) {
 	}
 }
 
+func TestWholeBufferSize(t *testing.T) {
+	const mib = 1 << 20
+	for _, test := range []struct {
+		limit, used int64
+		size, want  int
+	}{
+		{40 * mib, 0, 300 * kib, 512 * kib},
+		{40 * mib, 0, 5 * mib, 8 * mib},
+		{32 * mib, 8 * mib, 5 * mib, 8 * mib},
+		{400 * mib, 0, 8*mib + 1, 0},    // no size class
+		{24 * mib, 0, 5 * mib, 0},       // above the limit per request
+		{32 * mib, 9 * mib, 5 * mib, 0}, // less than half would stay free
+	} {
+		pool := New(test.limit, nil)
+		pool.used = test.used
+		if got := pool.WholeBufferSize(test.size); got != test.want {
+			t.Errorf("%+v: got %d", test, got)
+		}
+	}
+}
+
+func TestLargeBufferIsNotRoundedUp(t *testing.T) {
+	for _, size := range []int{4 << 20, 3 << 20, 4 << 20, 16 << 20} {
+		b := NewBuffer(size)
+		if len(b.Bytes) != size {
+			t.Errorf("got %d bytes, want %d", len(b.Bytes), size)
+		}
+		b.Free()
+	}
+}
+
 func TestOwnerWithLeastMemoryGoesFirst(t *testing.T) {
 	pool := New(1024*kib, nil)
 	alice, bob := Owner{Name: "alice"}, Owner{Name: "bob"}
