@@ -12,6 +12,7 @@ import (
 )
 
 // Read sizes of a scanner. The first read is small because it is often the only one.
+// So is a read after a large batch, which would find few headers.
 const (
 	scanBufferSize = 16 << 10
 	firstReadSize  = 512
@@ -73,7 +74,7 @@ func (w *scanner) validate(b record.Batch, pos int64) error {
 
 func (w *scanner) fill(pos int64) error {
 	size := int64(len(w.buf))
-	if w.n == 0 {
+	if skipped := pos - w.at - int64(w.n); w.n == 0 || skipped > size/2 {
 		size = firstReadSize
 	}
 	n, err := readFull(w.file, w.buf[:min(size, w.end-pos)], pos)
