@@ -28,6 +28,9 @@ func (b *Broker) warnAboutOverrides(old, next *credstore.Snapshot) {
 	const message = "a quota change in the credentials file is hidden by an override; remove it with kaasd quota unset --user NAME --all"
 	users := 0
 	for name, u := range next.Users {
+		if !b.quotas.HasOverride(name) {
+			continue
+		}
 		var before quota.Limits
 		if previous, ok := old.Users[name]; ok {
 			before = previous.Quotas

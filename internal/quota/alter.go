@@ -126,7 +126,7 @@ func (e *Enforcer) commitChanges(ctx context.Context, now time.Time, validated [
 // value yields no setting, so it does not turn base quotas into an override.
 func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) Limits) []Setting {
 	e.mu.RLock()
-	base, used := e.base, e.overrideBytes // SetBase replaces the map and never modifies it
+	base, used := e.base, e.overrideBytes // SetBase replaces base and never modifies it
 	e.mu.RUnlock()
 	var settings []Setting
 	touched := 0
@@ -136,7 +136,7 @@ func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) Limits) []Se
 			continue
 		}
 		c.stored = stored(c.entity)
-		e.merge(c, base[c.entity])
+		e.merge(c, base.get(c.entity))
 		if touched += c.touched; c.result.Err != nil || c.touched == 0 {
 			continue
 		}

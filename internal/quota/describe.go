@@ -158,12 +158,12 @@ func nameOf(e kafka.Entity, kind string) kafka.EntityName {
 
 // entities returns every entity with a base quota or an override.
 func (e *Enforcer) entities() []kafka.Entity {
-	all := make([]kafka.Entity, 0, len(e.base)+e.overridden)
-	for entity := range e.base {
+	all := make([]kafka.Entity, 0, e.base.count+e.overridden)
+	for entity := range e.base.entities {
 		all = append(all, entity)
 	}
 	for _, a := range e.accounts.all {
-		if _, twice := e.base[a.owner]; len(a.override) > 0 && !twice {
+		if len(a.override) > 0 && e.base.get(a.owner) == nil {
 			all = append(all, a.owner)
 		}
 	}

@@ -19,7 +19,7 @@ const (
 // effective returns an entity's override combined with its base quotas. The caller holds
 // mu and must not modify the result.
 func (e *Enforcer) effective(entity kafka.Entity) Limits {
-	return e.model.combine(e.override(entity).limits(), e.base[entity])
+	return e.model.combine(e.override(entity).limits(), e.base.get(entity))
 }
 
 // override returns the quotas set for an entity through the API. The caller holds mu.
@@ -30,6 +30,13 @@ func (e *Enforcer) override(entity kafka.Entity) packed {
 	return nil
 }
 
+// HasOverride reports whether a user has a quota that was set through the API.
+func (e *Enforcer) HasOverride(user string) bool {
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	return len(e.override(kafka.UserEntity(user))) > 0
+}
+
 // value returns one key of effective without allocating.
 func (e *Enforcer) value(entity kafka.Entity, k *key) (float64, bool) {
 	if override := e.override(entity); len(override) > 0 {
@@ -37,7 +44,7 @@ func (e *Enforcer) value(entity kafka.Entity, k *key) (float64, bool) {
 			return v, exists
 		}
 	}
-	v, exists := e.base[entity][k.name]
+	v, exists := e.base.get(entity)[k.name]
 	return v, exists
 }
 
@@ -60,7 +67,7 @@ func (e *Enforcer) source(entity kafka.Entity, k *key) string {
 	if _, exists := override.get(k.name); exists || e.model.overridesAllKeys && len(override) > 0 {
 		return sourceOverride
 	}
-	if _, exists := e.credentialQuotas[entity][k.name]; exists {
+	if _, exists := e.base.credentials(entity)[k.name]; exists {
 		return sourceBase
 	}
 	return sourcePolicy
@@ -71,7 +78,7 @@ func (e *Enforcer) hidden(entity kafka.Entity, k *key) (float64, bool) {
 	if e.source(entity, k) != sourceOverride {
 		return 0, false
 	}
-	v, ok := e.base[entity][k.name]
+	v, ok := e.base.get(entity)[k.name]
 	return v, ok
 }
 
@@ -83,26 +90,27 @@ func (e *Enforcer) SetBase(users map[string]Limits) (changed, hidden int) {
 	next := e.readBase(users)
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.credentialQuotas = next
-	return e.rebuildBase()
+	return e.rebuildBase(next)
 }
 
 // rebuildBase applies a change to either file's quotas. Its results are those of
 // SetBase. The caller holds mu.
-func (e *Enforcer) rebuildBase() (changed, hidden int) {
-	last, next := e.base, e.mergeBase()
+func (e *Enforcer) rebuildBase(users map[string]Limits) (changed, hidden int) {
+	last, next := e.base, newBaseQuotas(users, e.policyQuotas)
 	e.base = next
-	differ := make([]kafka.Entity, 0, len(next))
-	for entity, limits := range next {
-		if e.hides(entity) {
+	differ := make([]kafka.Entity, 0, next.count)
+	// Every entity of last has an account. Visiting accounts in allocation order saves
+	// most cache misses in refresh.
+	for _, a := range e.accounts.all {
+		if len(a.override) > 0 && e.hides(a.owner) {
 			hidden++
 		}
-		if !maps.Equal(limits, last[entity]) {
-			differ = append(differ, entity)
+		if !maps.Equal(next.get(a.owner), last.get(a.owner)) {
+			differ = append(differ, a.owner)
 		}
 	}
-	for entity := range last {
-		if _, kept := next[entity]; !kept {
+	for entity := range next.entities {
+		if e.accounts.get(entity) == nil && len(next.get(entity)) > 0 {
 			differ = append(differ, entity)
 		}
 	}
@@ -119,8 +127,8 @@ func (e *Enforcer) hides(entity kafka.Entity) bool {
 }
 
 // readBase drops unknown keys, invalid values and zeros, which mean no quota.
-func (e *Enforcer) readBase(users map[string]Limits) map[kafka.Entity]Limits {
-	base := make(map[kafka.Entity]Limits, len(users))
+func (e *Enforcer) readBase(users map[string]Limits) map[string]Limits {
+	base := make(map[string]Limits, len(users))
 	for user, values := range users {
 		limits := values // copied only to drop a key, because many users share one map
 		for name, value := range values {
@@ -135,7 +143,7 @@ func (e *Enforcer) readBase(users map[string]Limits) map[kafka.Entity]Limits {
 			delete(limits, name)
 		}
 		if len(limits) > 0 {
-			base[kafka.UserEntity(user)] = limits
+			base[user] = limits
 		}
 	}
 	return base

@@ -40,18 +40,17 @@ type Enforcer struct {
 	alterMu           sync.Mutex   // serializes Alter when there is no store
 	applied, rejected atomic.Int64 // AlterClientQuotas entries
 
-	mu               sync.RWMutex
-	credentialQuotas map[kafka.Entity]Limits
-	policyQuotas     map[kafka.Entity]map[string]float64
-	base             map[kafka.Entity]Limits     // the two above, merged
-	addresses        map[kafka.Entity]netip.Addr // what each named ip entity resolved to
-	overrideBytes    int                         // sum of overrideSize
-	overridden       int                         // accounts with an override
-	accounts         *accounts
-	aliases          map[netip.Addr][]kafka.Entity // inverse of addresses
-	countByLevel     [maxLevels]int                // configured accounts
-	countByKind      [kinds]int                    // accounts with their own limit
-	sweepCursor      int                           // index in accounts.all
+	mu            sync.RWMutex
+	policyQuotas  map[kafka.Entity]map[string]float64
+	base          baseQuotas
+	addresses     map[kafka.Entity]netip.Addr // what each named ip entity resolved to
+	overrideBytes int                         // sum of overrideSize
+	overridden    int                         // accounts with an override
+	accounts      *accounts
+	aliases       map[netip.Addr][]kafka.Entity // inverse of addresses
+	countByLevel  [maxLevels]int                // configured accounts
+	countByKind   [kinds]int                    // accounts with their own limit
+	sweepCursor   int                           // index in accounts.all
 
 	scrapeMu sync.Mutex    // serializes scrapes
 	overflow [kinds]totals // counters of the series labeled kafka.OtherLabel; guarded like account.series
@@ -73,7 +72,6 @@ func New(m Model, o Options, log *zap.Logger, reg prometheus.Registerer) *Enforc
 		log:       log.Named("quota"),
 		clock:     clock{start: time.Now()},
 		lookup:    net.DefaultResolver.LookupNetIP,
-		base:      map[kafka.Entity]Limits{},
 		addresses: map[kafka.Entity]netip.Addr{},
 		accounts:  newAccounts(),
 		aliases:   map[netip.Addr][]kafka.Entity{},

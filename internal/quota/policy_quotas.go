@@ -3,7 +3,6 @@ package quota
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"net/netip"
 
 	"kaasd/internal/kafka"
@@ -29,29 +28,14 @@ func (e *Enforcer) setPolicyQuotas(quotas map[kafka.Entity]map[string]float64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.policyQuotas = quotas
-	e.rebuildBase()
-}
-
-// mergeBase lays the credentials file's quotas over the policy's, key by key. The
-// caller holds mu.
-func (e *Enforcer) mergeBase() map[kafka.Entity]Limits {
-	if len(e.policyQuotas) == 0 {
-		return e.credentialQuotas
-	}
-	base := make(map[kafka.Entity]Limits, len(e.credentialQuotas)+len(e.policyQuotas))
-	maps.Copy(base, e.credentialQuotas)
-	for entity, limits := range e.policyQuotas {
-		base[entity] = maps.Clone(limits)
-		maps.Copy(base[entity], e.credentialQuotas[entity])
-	}
-	return base
+	e.rebuildBase(e.base.users)
 }
 
 // useBaseAddress updates the address of an ip entity that has no override. Base
 // quotas name only literal addresses. The caller holds mu.
 func (e *Enforcer) useBaseAddress(entity kafka.Entity) {
 	var address netip.Addr
-	if len(e.base[entity]) > 0 {
+	if len(e.base.get(entity)) > 0 {
 		address, _ = parseAddress(entity.IP.Name)
 	}
 	e.setAddress(entity, address)
@@ -61,7 +45,7 @@ func (e *Enforcer) useBaseAddress(entity kafka.Entity) {
 func (e *Enforcer) baseFile(entity kafka.Entity, key string) string {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
-	if _, ok := e.credentialQuotas[entity][key]; ok {
+	if _, ok := e.base.credentials(entity)[key]; ok {
 		return "credentials file"
 	}
 	return "policy file"

@@ -99,7 +99,7 @@ func (e *Enforcer) addValues(r *Resolution, k *key, entity kafka.Entity) (decide
 			r.Hidden = append(r.Hidden, Hidden{Limit: v, Level: level, Source: source})
 		}
 	}
-	if h, ok := e.credentialQuotas[entity][k.name]; ok && source != sourceBase {
+	if h, ok := e.base.credentials(entity)[k.name]; ok && source != sourceBase {
 		r.Hidden = append(r.Hidden, Hidden{Limit: h, Level: level, Source: sourceBase})
 	}
 	if h, ok := e.policyQuotas[entity][k.name]; ok && source != sourcePolicy {

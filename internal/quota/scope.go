@@ -16,7 +16,7 @@ type scope struct {
 // that user's client IDs, and vice versa. An entity that consists of defaults affects
 // all clients.
 func (m *Model) scopeOf(changed []kafka.Entity) scope {
-	s := scope{users: map[string]bool{}, clients: map[string]bool{}, pairs: map[[2]string]bool{}, entities: changed, firstLevel: maxLevels}
+	s := scope{users: make(map[string]bool, len(changed)), clients: map[string]bool{}, pairs: map[[2]string]bool{}, entities: changed, firstLevel: maxLevels}
 	for _, e := range changed {
 		s.firstLevel = min(s.firstLevel, m.levelOf(e))
 		switch {
@@ -60,11 +60,13 @@ func (e *Enforcer) updateScope(s scope, now int64) {
 		}
 		return
 	}
-	for user := range s.users {
-		e.updateAccount(e.accounts.users[user], s.firstLevel, now)
-	}
-	for clientID := range s.clients {
-		e.updateAccount(e.accounts.clients[clientID], s.firstLevel, now)
+	for _, entity := range s.entities { // a name with a default also affects that name's own account
+		switch {
+		case isNamed(entity.User) && entity.ClientID.Default:
+			e.updateAccount(e.accounts.users[entity.User.Name], s.firstLevel, now)
+		case isNamed(entity.ClientID) && entity.User.Default:
+			e.updateAccount(e.accounts.clients[entity.ClientID.Name], s.firstLevel, now)
+		}
 	}
 }
 

@@ -14,9 +14,10 @@ type snapshot struct {
 }
 
 type kindSnapshot struct {
-	levels  [maxLevels]totals
-	tracked int
-	series  map[ownerLabels]*seriesValues
+	levels   [maxLevels]totals
+	tracked  int
+	series   map[ownerLabels]*seriesValues
+	overflow *seriesValues // caches series[overflowLabels], which most accounts share
 }
 
 type ownerLabels struct{ user, clientID string }
@@ -37,7 +38,7 @@ func (e *Enforcer) snapshot() *snapshot {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	s := &snapshot{
-		base: float64(len(e.base)), overrides: float64(e.overridden),
+		base: float64(e.base.count), overrides: float64(e.overridden),
 	}
 	for k := range s.kinds {
 		s.kinds[k].levels = e.meters[k].retired
@@ -50,7 +51,7 @@ func (e *Enforcer) snapshot() *snapshot {
 	}
 	for k, t := range e.overflow {
 		if t != (totals{}) {
-			s.kinds[k].seriesFor(overflowLabels).totals = t
+			s.kinds[k].overflowSeries().totals = t
 		}
 	}
 	return s
@@ -65,8 +66,15 @@ func (s *kindSnapshot) seriesFor(owner ownerLabels) *seriesValues {
 	return s.series[owner]
 }
 
+func (s *kindSnapshot) overflowSeries() *seriesValues {
+	if s.overflow == nil {
+		s.overflow = s.seriesFor(overflowLabels)
+	}
+	return s.overflow
+}
+
 func (e *Enforcer) addAccount(s *snapshot, a *account, now int64) {
-	owner := overflowLabels
+	var owner ownerLabels
 	switch {
 	case a.exported:
 		owner = labelsOf(a.owner)
@@ -87,11 +95,13 @@ func (e *Enforcer) addAccount(s *snapshot, a *account, now int64) {
 			continue
 		}
 		e.report(a, Kind(k), t)
+		if !a.exported {
+			kind.overflowSeries().addGauges(b, t, now)
+			continue
+		}
 		values := kind.seriesFor(owner)
 		values.addGauges(b, t, now)
-		if a.exported {
-			values.totals = values.plus(a.series.own[k])
-		}
+		values.totals = values.plus(a.series.own[k])
 	}
 }
 

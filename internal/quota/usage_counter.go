@@ -7,7 +7,7 @@ import "sync/atomic"
 // before either can overflow.
 type usageCounter struct {
 	packed        atomic.Uint64
-	units, checks int64 // flushed sums; guarded by meter.flushMu
+	units, checks atomic.Int64 // flushed sums; written under meter.flushMu
 }
 
 const (
@@ -26,10 +26,11 @@ func (b *bucket) count(checks, units int) {
 
 // flushUsage flushes the counter and returns the sums.
 func (b *bucket) flushUsage() (checks, units int64) {
+	if u := &b.usage; u.packed.Load() == 0 && u.checks.Load() == 0 && u.units.Load() == 0 {
+		return 0, 0 // with many users, most buckets are unused
+	}
 	b.meter.flushMu.Lock()
 	defer b.meter.flushMu.Unlock()
 	word := b.usage.packed.Swap(0)
-	b.usage.checks += int64(word >> unitBits)
-	b.usage.units += int64(word & (1<<unitBits - 1))
-	return b.usage.checks, b.usage.units
+	return b.usage.checks.Add(int64(word >> unitBits)), b.usage.units.Add(int64(word & (1<<unitBits - 1)))
 }
