@@ -46,10 +46,16 @@ http:
   # Scheme of probes and scrapes: HTTPS if web.yml enables TLS.
   scheme: HTTP
 
+# These replace the broker's probes. A kubelet sends no client certificate, so if web.yml
+# requires one, set both to {tcpSocket: {port: http}}. Basic authentication needs no change.
+livenessProbe: {}
+readinessProbe: {}
+
 service:
   type: ClusterIP
   annotations: {}
 
+# An upgrade cannot change these. To enlarge the volume, edit its PersistentVolumeClaim.
 persistence:
   # If false, records and quota overrides are lost with the pod.
   enabled: true

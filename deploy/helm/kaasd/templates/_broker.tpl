@@ -20,6 +20,11 @@ policy:
 {{- end }}
 {{- end }}
 
+{{/* Not empty if a listener's protocol is SSL. ssl.client.auth does not apply to SASL_SSL. */}}
+{{- define "kaasd.hasSSLListener" -}}
+{{- range .Values.listeners }}{{ if eq .protocol "SSL" }}true{{ end }}{{ end -}}
+{{- end }}
+
 {{/* The settings that the chart derives from its values. They become flags. */}}
 {{- define "kaasd.settings" -}}
 {{- $volumes := include "kaasd.volumes" . | fromYaml -}}
@@ -44,7 +49,7 @@ tls.key.file: /etc/kaasd/tls/tls.key
 {{- end }}
 {{- if .Values.tls.clientCASecret }}
 tls.client.ca.file: /etc/kaasd/client-ca/ca.crt
-{{- if not (hasKey .Values.config "ssl.client.auth") }}
+{{- if and (include "kaasd.hasSSLListener" .) (not (hasKey .Values.config "ssl.client.auth")) }}
 ssl.client.auth: required
 {{- end }}
 {{- end }}
@@ -68,17 +73,24 @@ http.config.file: /etc/kaasd/http/web.yml
 {{- if and $values.policy.content $values.policy.existingConfigMap -}}
   {{- fail "set only one of policy.content and policy.existingConfigMap" -}}
 {{- end -}}
+{{- if and (eq $values.http.scheme "HTTPS") (not $values.http.existingSecret) (not (hasKey $values.config "http.config.file")) -}}
+  {{- fail "http.scheme=HTTPS requires http.existingSecret with a web.yml that enables TLS" -}}
+{{- end -}}
 {{- $encrypted := false -}}
+{{- $usesClientCA := include "kaasd.hasSSLListener" . -}}
 {{- range $name, $listener := $values.listeners -}}
   {{- if or (has $name (list "http" "controller")) (eq (int .port) 9404) -}}
     {{- printf "listeners.%s: the names http and controller and port 9404 are reserved" $name | fail -}}
   {{- end -}}
   {{- $encrypted = or $encrypted (hasSuffix "SSL" .protocol) -}}
+  {{- $usesClientCA = or $usesClientCA (hasKey $values.config (printf "listener.name.%s.ssl.client.auth" $name)) -}}
 {{- end -}}
 {{- if and $encrypted (not $values.tls.existingSecret) -}}
   {{- fail "SSL and SASL_SSL listeners require tls.existingSecret" -}}
 {{- else if and (not $encrypted) (or $values.tls.existingSecret $values.tls.clientCASecret) -}}
   {{- fail "tls is set, but no listener uses it (set listeners.client.protocol=SASL_SSL)" -}}
+{{- else if and $values.tls.clientCASecret (not $usesClientCA) -}}
+  {{- fail "tls.clientCASecret is set, but no listener asks for a certificate (add an SSL listener, or listener.name.NAME.ssl.client.auth to config)" -}}
 {{- end -}}
 {{- range include "kaasd.settings" . | fromYaml | keys -}}
   {{- if hasKey $values.config . -}}

@@ -43,13 +43,21 @@ spec:
             {{- end }}
           # /livez succeeds during recovery, so no startup probe is needed.
           livenessProbe:
+            {{- with .Values.livenessProbe }}
+            {{- toYaml . | nindent 12 }}
+            {{- else }}
             httpGet: {path: /livez, port: http, scheme: {{ .Values.http.scheme }}}
             timeoutSeconds: 5
             failureThreshold: 6
+            {{- end }}
           readinessProbe:
+            {{- with .Values.readinessProbe }}
+            {{- toYaml . | nindent 12 }}
+            {{- else }}
             httpGet: {path: /readyz, port: http, scheme: {{ .Values.http.scheme }}}
             periodSeconds: 2
             timeoutSeconds: 5
+            {{- end }}
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
           securityContext:
