@@ -57,7 +57,7 @@ func userArgs(c *cobra.Command, args []string) error {
 		key, _ := clientquota.Lookup(name)
 		switch {
 		case !slices.Contains(baseQuotaKeys, key):
-			return exit.Usagef("%s accepts only NAME and produce=, fetch= or request= as arguments (for the password, %s)", c.CommandPath(), passwordHint)
+			return exit.Usagef("%s accepts only NAME and produce=, fetch=, request= or mutation= as arguments (for the password, %s)", c.CommandPath(), passwordHint)
 		case c.Flag(key.Short).Changed:
 			return exit.Usagef("duplicate quota key %s", key.Name)
 		}
@@ -104,11 +104,11 @@ func (u *userEdit) run(c *cobra.Command, args []string) error {
 }
 
 type userEditResult struct {
-	Username string           `json:"username"`
-	Action   string           `json:"action"` // added, changed or removed
-	File     string           `json:"file"`
-	Quotas   map[string]int64 `json:"quotas,omitempty"`   // 0 means removed
-	Password string           `json:"password,omitempty"` // only with --generate
+	Username string             `json:"username"`
+	Action   string             `json:"action"` // added, changed or removed
+	File     string             `json:"file"`
+	Quotas   map[string]float64 `json:"quotas,omitempty"`   // 0 means removed
+	Password string             `json:"password,omitempty"` // only with --generate
 }
 
 func describeUserChange(c credstore.Change) string {
@@ -123,7 +123,7 @@ func describeUserChange(c credstore.Change) string {
 	}
 	for _, k := range baseQuotaKeys {
 		if v, ok := c.Quotas[k.Name]; v > 0 {
-			parts = append(parts, k.Short+" "+k.Format(float64(v)))
+			parts = append(parts, k.Short+" "+k.Format(v))
 		} else if ok {
 			parts = append(parts, "no "+k.Short+" quota")
 		}

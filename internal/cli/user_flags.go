@@ -13,7 +13,7 @@ import (
 )
 
 // baseQuotaKeys are the quotas that a credentials file can hold.
-var baseQuotaKeys = []clientquota.Key{clientquota.Produce, clientquota.Fetch, clientquota.Request}
+var baseQuotaKeys = []clientquota.Key{clientquota.Produce, clientquota.Fetch, clientquota.Request, clientquota.Mutation}
 
 // userFlags describe a user's authentication and base quotas.
 type userFlags struct {
@@ -29,6 +29,7 @@ func (f *userFlags) add(c *cobra.Command) {
 	c.Flags().String("produce", "", "produce quota in bytes per second, such as 1MiB; 0 removes it")
 	c.Flags().String("fetch", "", "fetch quota in bytes per second, such as 1MiB; 0 removes it")
 	c.Flags().String("request", "", "request time quota, such as 50%; 0 removes it")
+	c.Flags().String("mutation", "", "quota of partitions created or deleted per second, such as 0.5; 0 removes it")
 }
 
 // change converts the flags to an edit. A new user needs a password unless the
@@ -95,8 +96,8 @@ func validateScramName(name string) error {
 	return nil
 }
 
-func (a *app) baseQuotasFromFlags(c *cobra.Command) (map[string]int64, error) {
-	quotas := map[string]int64{}
+func (a *app) baseQuotasFromFlags(c *cobra.Command) (map[string]float64, error) {
+	quotas := map[string]float64{}
 	for _, k := range baseQuotaKeys {
 		flag := c.Flag(k.Short)
 		if !flag.Changed {
@@ -108,11 +109,11 @@ func (a *app) baseQuotasFromFlags(c *cobra.Command) (map[string]int64, error) {
 			return nil, exit.Usagef("--%s: %w", k.Short, err)
 		case v >= math.MaxInt64:
 			return nil, exit.Usagef("--%s: %q is too large", k.Short, flag.Value)
-		case v < 0 || v != math.Trunc(v):
+		case k != clientquota.Mutation && (v < 0 || v != math.Trunc(v)):
 			return nil, exit.Usagef("--%s: %q must be a positive integer, or 0 to remove the quota", k.Short, flag.Value)
 		}
 		a.noteBits(flag.Value.String())
-		quotas[k.Name] = int64(v)
+		quotas[k.Name] = v
 	}
 	return quotas, nil
 }

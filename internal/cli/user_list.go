@@ -3,6 +3,8 @@ package cli
 import (
 	"errors"
 	"maps"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -50,7 +52,11 @@ type listedUser struct {
 
 func (a *app) printUsers(users []*credstore.User) error {
 	listed := []listedUser{}
-	rows := [][]string{{"USER", "AUTH", "PRODUCE", "FETCH", "REQUEST"}}
+	header, columns := []string{"USER", "AUTH"}, quotaColumns(users)
+	for _, k := range columns {
+		header = append(header, strings.ToUpper(k.Short))
+	}
+	rows := [][]string{header}
 	for _, u := range users {
 		l := listedUser{Username: u.Username, AuthType: u.AuthType, TLSCN: u.TLSCN, Quotas: clientquota.Values{}}
 		maps.Copy(l.Quotas, u.Quotas)
@@ -59,7 +65,7 @@ func (a *app) printUsers(users []*credstore.User) error {
 		}
 		l.CanLogin, l.Reason = u.CanLogin()
 		row := []string{u.Username, l.authCell()}
-		for _, k := range baseQuotaKeys {
+		for _, k := range columns {
 			row = append(row, limitCell(k, l.Quotas))
 		}
 		listed, rows = append(listed, l), append(rows, row)
@@ -69,6 +75,12 @@ func (a *app) printUsers(users []*credstore.User) error {
 	}
 	output.Table(a.out, "", rows)
 	return nil
+}
+
+// quotaColumns omits the rarely used mutation quota unless a user has one.
+func quotaColumns(users []*credstore.User) []clientquota.Key {
+	used := slices.ContainsFunc(users, func(u *credstore.User) bool { return u.Quotas[clientquota.Mutation.Name] > 0 })
+	return slices.DeleteFunc(slices.Clone(baseQuotaKeys), func(k clientquota.Key) bool { return k == clientquota.Mutation && !used })
 }
 
 func (l listedUser) authCell() string {

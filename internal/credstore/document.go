@@ -28,7 +28,7 @@ type Change struct {
 	Scram          *kafka.ScramCredential
 	TLSCN          string
 	ServiceAccount *ServiceAccount
-	Quotas         map[string]int64 // by Kafka's key; 0 removes the quota
+	Quotas         map[string]float64 // by Kafka's key; 0 removes the quota
 }
 
 // parseDocument parses a valid file. An empty file has no users.
@@ -209,15 +209,16 @@ func (c Change) applyQuotas(user *object) error {
 	left := len(c.Quotas)
 	for _, q := range quotaFields {
 		value, given := c.Quotas[q.key]
+		text := strconv.FormatFloat(value, 'f', -1, 64)
 		switch {
 		case !given:
 			continue
-		case value < 0 || value > q.highest:
-			return fmt.Errorf("%s=%d is out of range: it must be from 0 (no quota) to %d", q.key, value, q.highest)
+		case value < 0 || value > float64(q.highest):
+			return fmt.Errorf("%s=%s is out of range: it must be from 0 (no quota) to %d", q.key, text, q.highest)
 		case value == 0:
 			o.remove(q.name)
 		default:
-			o.set(q.name, json.RawMessage(strconv.FormatInt(value, 10)))
+			o.set(q.name, json.RawMessage(text))
 		}
 		left--
 	}

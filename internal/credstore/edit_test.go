@@ -28,7 +28,7 @@ func TestEditPreservesOtherFields(t *testing.T) {
 	path := file(t)
 	write(t, path, `{"note":{"b":1,"a":[1.0, 2e3]}, "users":[{"username":"alice","z":"<&>","authType":"tls","tlsCN":"a","quotas":{"hint":1,"requestPercentage":5,"producerMaxByteRatePerBroker":1.5e6}},{"username":"bob","authType":"odd","plainPassword":"\u0078"}],"version":1}`)
 	err := Edit(path, false, func(d *Document) error {
-		return d.Set("alice", Change{Quotas: map[string]int64{kafka.RequestPercentage: 0, kafka.ConsumerByteRate: 2097152}})
+		return d.Set("alice", Change{Quotas: map[string]float64{kafka.RequestPercentage: 0, kafka.ConsumerByteRate: 2097152}})
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -70,7 +70,7 @@ func TestEditPreservesOtherFields(t *testing.T) {
 func TestEditCreatesFile(t *testing.T) {
 	path := file(t)
 	add := func(d *Document) error {
-		return d.Add("alice", Change{Scram: &someKeys, Quotas: map[string]int64{kafka.ProducerByteRate: 1048576}})
+		return d.Add("alice", Change{Scram: &someKeys, Quotas: map[string]float64{kafka.ProducerByteRate: 1048576}})
 	}
 	if err := Edit(path, false, add); !errors.Is(err, ErrNoFile) || !strings.Contains(err.Error(), path) {
 		t.Errorf("without create: %v", err)
@@ -156,12 +156,12 @@ func TestEditErrors(t *testing.T) {
 		"set unknown user":    {func(d *Document) error { return d.Set("n", Change{TLSCN: "x"}) }, `there is no user "n" in the file (see kaasd user list, or create it with kaasd user add)`},
 		"set nothing":         {func(d *Document) error { return d.Set("a", Change{}) }, `nothing to change for user "a" (specify a quota or a credential)`},
 		"negative quota": {func(d *Document) error {
-			return d.Set("a", Change{Quotas: map[string]int64{kafka.ProducerByteRate: -1}})
+			return d.Set("a", Change{Quotas: map[string]float64{kafka.ProducerByteRate: -1}})
 		}, `producer_byte_rate=-1 is out of range: it must be from 0 (no quota) to 9223372036854775807`},
 		"percentage too large": {func(d *Document) error {
-			return d.Set("a", Change{Quotas: map[string]int64{kafka.RequestPercentage: 1 << 31}})
+			return d.Set("a", Change{Quotas: map[string]float64{kafka.RequestPercentage: 1 << 31}})
 		}, `request_percentage=2147483648 is out of range: it must be from 0 (no quota) to 2147483647`},
-		"unknown quota":       {func(d *Document) error { return d.Set("a", Change{Quotas: map[string]int64{"bogus": 1}}) }, `the credentials file supports only producer_byte_rate, consumer_byte_rate, request_percentage and controller_mutation_rate`},
+		"unknown quota":       {func(d *Document) error { return d.Set("a", Change{Quotas: map[string]float64{"bogus": 1}}) }, `the credentials file supports only producer_byte_rate, consumer_byte_rate, request_percentage and controller_mutation_rate`},
 		"remove unknown user": {func(d *Document) error { return d.Remove("n") }, `there is no user "n" in the file (see kaasd user list, or create it with kaasd user add)`},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -344,7 +344,7 @@ func FuzzEdit(f *testing.F) {
 		if err != nil || before.Users["new"] != nil {
 			return
 		}
-		if err := d.Add("new", Change{ServiceAccount: &ServiceAccount{"n", "s"}, Quotas: map[string]int64{kafka.ProducerByteRate: 5}}); err != nil {
+		if err := d.Add("new", Change{ServiceAccount: &ServiceAccount{"n", "s"}, Quotas: map[string]float64{kafka.ProducerByteRate: 5}}); err != nil {
 			t.Fatal(err)
 		}
 		text, err := d.text()

@@ -116,7 +116,7 @@ func (d *Demo) addUsers(doc *credstore.Document) error {
 		}
 		change := credstore.Change{Scram: &credential}
 		if u == d.alice {
-			change.Quotas = map[string]int64{kafka.ProducerByteRate: BaseLimit}
+			change.Quotas = map[string]float64{kafka.ProducerByteRate: BaseLimit}
 		}
 		if err := doc.Add(u.name, change); err != nil {
 			return err
