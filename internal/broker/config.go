@@ -69,6 +69,9 @@ type Config struct {
 	CredentialsFile string
 	// CredentialsAllowEmpty tolerates an invalid file at startup (credentials.allow.empty).
 	CredentialsAllowEmpty bool
+	// CredentialsRequiredFor lists the kinds of login whose user must be in the file
+	// (credentials.required.for).
+	CredentialsRequiredFor []string
 
 	TLS     TLS
 	Access  Access

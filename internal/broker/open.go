@@ -129,6 +129,7 @@ func (b *Broker) openHandlers() error {
 	o.FetchSessionMemory = b.cfg.Budgets().FetchSessions
 	o.Mechanisms, o.MaxRequest = b.cfg.SASLMechanisms, b.cfg.Network.MaxRequest
 	o.LogDir, o.CertificateNames, o.SessionLifetime = b.logDir(), b.cfg.TLS.Names, b.cfg.SessionLifetime
+	o.EntryRequiredFor = b.cfg.CredentialsRequiredFor
 	o.FailedLoginsPerIP = b.cfg.Network.FailedLoginsPerIP
 	o.DecompressionBytes = b.cfg.Budgets().Decompression
 	for _, l := range b.cfg.Listeners {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kaasd/internal/certificate"
+	"kaasd/internal/handlers"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 )
@@ -46,6 +47,7 @@ func (c Config) Validate() error {
 	requirePositive(v, "shutdown.timeout", c.ShutdownTimeout)
 	c.Quota.validate(v)
 	c.validateSASL(v)
+	c.validateRequiredEntries(v)
 	c.validateListeners(v)
 	c.validateTLS(v)
 	c.Network.validate(v)
@@ -88,6 +90,12 @@ func validateMechanisms(v *validator, key string, names []string, used bool) {
 	for _, name := range names {
 		v.require(slices.Contains(supported, name) || !used && name == "GSSAPI",
 			"%s: %q is not one of %s", key, name, strings.Join(supported, ", "))
+	}
+}
+
+func (c Config) validateRequiredEntries(v *validator) {
+	for _, kind := range c.CredentialsRequiredFor {
+		v.require(slices.Contains(handlers.ExternalLogins, kind), "credentials.required.for: %q is not one of %s", kind, strings.Join(handlers.ExternalLogins, ", "))
 	}
 }
 

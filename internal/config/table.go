@@ -139,6 +139,8 @@ func accessSettings() []Setting {
 			help("JSON file of users, their credentials and base quotas; reloaded on change"),
 		boolSetting("credentials.allow.empty", "false", func(c *Config) *bool { return &c.CredentialsAllowEmpty }).
 			help("if credentials.file is invalid or unreadable at startup, start without its users and quotas instead of exiting"),
+		listSetting("credentials.required.for", "", func(c *Config) *[]string { return &c.CredentialsRequiredFor }).
+			help("logins whose user must be in credentials.file: certificate, bearer-token, delegation-token"),
 		superUsers.inKafka().help("principals that bypass ACLs, such as User:a;User:b"),
 		newSetting("authorizer.class.name", TypeText, "", func(c *Config) *bool { return &c.Access.Enabled }, parseAuthorizer).inKafka().unset("all requests are allowed").
 			help("set to acl, or to the class name of Kafka's StandardAuthorizer, to enforce ACLs"),

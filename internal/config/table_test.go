@@ -20,6 +20,7 @@ var samples = map[string]string{
 	"advertised.listeners":              "PLAINTEXT://kafka.example:9",
 	"listener.security.protocol.map":    "PLAINTEXT:SASL_PLAINTEXT",
 	"sasl.enabled.mechanisms":           "PLAIN,SCRAM-SHA-256",
+	"credentials.required.for":          "certificate,bearer-token",
 	"super.users":                       "User:a;User:b",
 	"authorizer.class.name":             "acl",
 	"http.listen":                       "127.0.0.1:0",

@@ -35,7 +35,7 @@ func (c *Config) WarnAboutSettings(log *zap.Logger) {
 }
 
 func (c *Config) settingWarnings() []string {
-	return slices.Concat(c.warnings, c.superUserWarnings(), c.tlsWarnings(), c.plainWarnings(), c.oauthWarnings(), c.httpWarnings())
+	return slices.Concat(c.warnings, c.superUserWarnings(), c.requiredEntryWarnings(), c.tlsWarnings(), c.plainWarnings(), c.oauthWarnings(), c.httpWarnings())
 }
 
 func (c *Config) accessWarnings() []string {
@@ -71,6 +71,13 @@ func (c *Config) superUserWarnings() []string {
 		}
 	}
 	return all
+}
+
+func (c *Config) requiredEntryWarnings() []string {
+	if len(c.CredentialsRequiredFor) > 0 && c.CredentialsFile == "" {
+		return []string{"no credentials file: every login in credentials.required.for is rejected (set credentials.file)"}
+	}
+	return nil
 }
 
 // tlsWarnings reports TLS settings that affect no listener.

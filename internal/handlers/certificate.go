@@ -26,6 +26,10 @@ func (h *Handlers) identify(c server.Conn) (*certIdentity, error) {
 		return nil, errors.New("the client's certificate was not verified")
 	}
 	id, err := h.mapCertificate(c.TLS.PeerCertificates[0])
+	if err == nil {
+		users := h.Credentials()
+		err = h.checkEntry(&login{principal: id.principal(users)}, users)
+	}
 	h.metrics.logins.WithLabelValues(c.Listener.Name, byCertificate, resultOf(err)).Inc()
 	return id, err
 }
@@ -65,7 +69,7 @@ func (s *session) recheckIdentity() error {
 	if s.identityChanged(s.h.Credentials()) {
 		return errIdentityChanged
 	}
-	return nil
+	return s.h.checkEntry(s.login.Load(), s.h.Credentials())
 }
 
 // identityChanged reports whether users maps the session's certificate to a different
@@ -79,6 +83,7 @@ func (s *session) identityChanged(users *credstore.Snapshot) bool {
 //   - those of users who were removed or changed authType, unless they have a SCRAM
 //     credential in the metadata
 //   - those whose certificate or service account now maps to a different user
+//   - those that have lost a required entry
 func (h *Handlers) RevokedSessions(old, next *credstore.Snapshot) func(server.Session) bool {
 	revoked := map[string]bool{}
 	for _, name := range credstore.Revoked(old, next) {
@@ -90,6 +95,7 @@ func (h *Handlers) RevokedSessions(old, next *credstore.Snapshot) func(server.Se
 			return false
 		}
 		user, ok := LoggedIn(s)
-		return ok && revoked[user] || own.identityChanged(next) || own.login.Load().subjectRemapped(next)
+		l := own.login.Load()
+		return ok && revoked[user] || own.identityChanged(next) || l.subjectRemapped(next) || h.checkEntry(l, next) != nil
 	}
 }

@@ -41,6 +41,9 @@ type Options struct {
 	// CertificateNames maps certificate subjects to principals
 	// (ssl.principal.mapping.rules).
 	CertificateNames *auth.MappingRules
+	// EntryRequiredFor lists the ExternalLogins whose user must be in the credentials
+	// file (credentials.required.for).
+	EntryRequiredFor []string
 	// FailedLoginDelay delays the response to a failed login
 	// (connection.failed.authentication.delay.ms).
 	FailedLoginDelay time.Duration

@@ -101,6 +101,8 @@ func (s *session) stepSASL(token []byte) ([]byte, error) {
 		err = s.completeLogin(s.sasl.exchange.Principal())
 	}
 	switch {
+	case err != nil && done && s.sasl.mechanism == auth.OAuthBearer:
+		s.bearerRejected(err) // a valid token is no guess, so the login limits do not count it
 	case err != nil:
 		s.countLogin(loginFailure)
 		err = s.loginFailed(err)
@@ -126,11 +128,14 @@ func (s *session) completeLogin(p kafka.Principal) error {
 	l := &login{principal: p, sasl: true, static: s.sasl.exchange.Static(), token: token, at: time.Now()}
 	l.lifetime = s.h.sessionLifetime(l)
 	s.login.Store(l)
-	if s.isStillValid(l) {
-		return nil
+	err := s.h.checkEntry(l, s.h.Credentials())
+	if !s.isStillValid(l) {
+		err = auth.InvalidCredentials()
 	}
-	s.login.Store(nil)
-	return auth.InvalidCredentials()
+	if err != nil {
+		s.login.Store(nil)
+	}
+	return err
 }
 
 // isStillValid reports whether the credential of a new login has outlasted the exchange.

@@ -34,8 +34,7 @@ func (l *login) delegationTokenID() string {
 	return l.token.ID
 }
 
-// bearerRejected counts an invalid bearer token and logs the cause, which the client
-// does not receive.
+// bearerRejected counts a failed login with a bearer token and logs the cause.
 func (s *session) bearerRejected(cause error) {
 	s.countLogin(loginFailure)
 	if suppressed, ok := s.h.rejectionLog.Allow(auth.OAuthBearer, s.host+" "+cause.Error(), time.Now()); ok {

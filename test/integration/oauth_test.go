@@ -89,3 +89,18 @@ func TestOAuthServiceAccountRemovalClosesSession(t *testing.T) {
 	listed.expectClosed()
 	other.newTopic("b")
 }
+
+func TestOAuthRequiredEntryRevokesToken(t *testing.T) {
+	t.Parallel()
+	s := oauthtest.NewSigner(t)
+	b, path := startWithCredentials(t, `{"users":[{"username":"job","authType":"external"}]}`, withOAuth(s),
+		func(c *broker.Config) { c.CredentialsRequiredFor = []string{"bearer-token"} })
+	p, token := dial(t, b.SASL), s.Token(oauthtest.Claims{"sub": "job"})
+	p.sendBearer(token)
+	p.newTopic("a")
+	reloadCredentials(t, b, path, `{"users":[]}`)
+	p.expectClosed()
+	if got := dial(t, b.SASL).sendBearer(token).ErrorCode; got != kafka.SASLAuthenticationFailed {
+		t.Errorf("login of a removed user: got %s, want SASL_AUTHENTICATION_FAILED", got)
+	}
+}

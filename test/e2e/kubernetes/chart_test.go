@@ -123,8 +123,15 @@ func (c *cluster) testFullValues(t *testing.T) {
 	broker := r.startBroker()
 	pair, err := tls.X509KeyPair(cert, key)
 	must(t, err)
-	if !newClient(t, broker.addresses["mtls"], kgo.DialTLSConfig(&tls.Config{RootCAs: c.roots, Certificates: []tls.Certificate{pair}})).isThrottled(t) {
+	carol := kgo.DialTLSConfig(&tls.Config{RootCAs: c.roots, Certificates: []tls.Certificate{pair}})
+	if !newClient(t, broker.addresses["mtls"], carol).isThrottled(t) {
 		t.Error("carol is not throttled")
+	}
+	r.delete(r.userAPI, "kafkausers/carol")
+	must(t, r.sync.WaitUntil(func() bool { return r.credentials().Users["carol"] == nil }))
+	broker.deliverCredentials()
+	if newClient(t, broker.addresses["mtls"], carol).Ping(t.Context()) == nil {
+		t.Error("the SSL listener serves the certificate of a deleted user")
 	}
 	if newClient(t, broker.addresses["mtls"], kgo.DialTLSConfig(&tls.Config{RootCAs: c.roots})).Ping(t.Context()) == nil {
 		t.Error("the SSL listener serves a client without a certificate")
@@ -168,8 +175,13 @@ func (c *cluster) testWithoutSync(t *testing.T) {
 func (c *cluster) testValues(t *testing.T) {
 	harness.Run(t, c.helm(t, "lint", "--strict", chart, "--values", "testdata/full.yaml"))
 	r := c.install(t, "volumes", "--set", "sync.enabled=false,credentials.volume.persistentVolumeClaim.claimName=shared,credentials.path=a/users.json",
-		"--set", "policy.existingConfigMap=policy,http.existingSecret=web,http.scheme=HTTPS,listeners.client.advertised=kafka.example:443")
-	args := r.newPod("statefulsets/kaasd").spec.Containers[0].Args
+		"--set", "policy.existingConfigMap=policy,http.existingSecret=web,http.scheme=HTTPS,listeners.client.advertised=kafka.example:443",
+		"--set", "livenessProbe.tcpSocket.port=http,readinessProbe.tcpSocket.port=client")
+	container := r.newPod("statefulsets/kaasd").spec.Containers[0]
+	if live, ready := container.LivenessProbe, container.ReadinessProbe; live.TCPSocket.Port != "http" || ready.TCPSocket.Port != "client" {
+		t.Errorf("got the probes %+v and %+v, want those of the values", live, ready)
+	}
+	args := container.Args
 	for _, want := range []string{
 		"--credentials-file=/etc/kaasd/credentials/a/users.json", "--quota-policy-file=/etc/kaasd/policy/policy.yaml",
 		"--http-config-file=/etc/kaasd/http/web.yml", "--advertised-listeners=CLIENT://kafka.example:443",
@@ -186,6 +198,9 @@ func (c *cluster) testValues(t *testing.T) {
 		"listeners.client.protocol=SASL_SSL": "require tls.existingSecret",
 		"tls.existingSecret=tls":             "no listener uses it",
 		"credentials.existingSecret=users":   "set only one of sync.enabled",
+		"http.scheme=HTTPS":                  "requires http.existingSecret",
+
+		"listeners.client.protocol=SASL_SSL,tls.existingSecret=tls,tls.clientCASecret=ca": "no listener asks for a certificate",
 	} {
 		if out, err := c.helm(t, "template", chart, "--set", value).CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
 			t.Errorf("--set %s: got %v, want an error with %q:\n%s", value, err, want, out)

@@ -30,7 +30,7 @@ type podSpec struct {
 	Volumes []volume
 }
 
-type probe struct{ HTTPGet struct{ Path, Port string } }
+type probe struct{ HTTPGet, TCPSocket struct{ Path, Port string } }
 
 type volume struct {
 	Name      string

@@ -43,6 +43,9 @@ data.dir: /var/lib/kaasd/data
 {{- if $volumes.credentials }}
 credentials.file: /etc/kaasd/credentials/{{ .Values.credentials.path }}
 {{- end }}
+{{- if and .Values.sync.enabled .Values.tls.clientCASecret (not (hasKey .Values.config "credentials.required.for")) }}
+credentials.required.for: certificate
+{{- end }}
 {{- if $volumes.tls }}
 tls.cert.file: /etc/kaasd/tls/tls.crt
 tls.key.file: /etc/kaasd/tls/tls.key

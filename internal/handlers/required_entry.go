@@ -1,0 +1,39 @@
+package handlers
+
+import (
+	"slices"
+
+	"kaasd/internal/credstore"
+	"kaasd/internal/kafka"
+)
+
+const (
+	certificateLogin     = "certificate"
+	bearerTokenLogin     = "bearer-token"
+	delegationTokenLogin = "delegation-token"
+)
+
+// ExternalLogins are the kinds of login whose credential stays valid when its user is
+// removed from the credentials file. They are the values of Options.EntryRequiredFor.
+var ExternalLogins = []string{certificateLogin, bearerTokenLogin, delegationTokenLogin}
+
+// externalKind returns one of ExternalLogins, or "" for a login with a password.
+func (l *login) externalKind() string {
+	switch {
+	case !l.sasl:
+		return certificateLogin
+	case l.delegationTokenID() != "":
+		return delegationTokenLogin
+	case l.token != nil:
+		return bearerTokenLogin
+	}
+	return ""
+}
+
+// checkEntry returns an error if a login requires an entry that users lacks. l may be nil.
+func (h *Handlers) checkEntry(l *login, users *credstore.Snapshot) error {
+	if l == nil || !slices.Contains(h.EntryRequiredFor, l.externalKind()) || users.Users[l.principal.Name] != nil {
+		return nil
+	}
+	return kafka.Errorf(kafka.SASLAuthenticationFailed, "user %.256q is not in the credentials file (credentials.required.for=%s)", l.principal.Name, l.externalKind())
+}

@@ -1,0 +1,46 @@
+package handlers
+
+import (
+	"crypto/x509/pkix"
+	"strings"
+	"testing"
+
+	"kaasd/internal/auth"
+)
+
+func TestRequiredEntryRevokesCertificate(t *testing.T) {
+	// With this rule, the principal is the same with and without the entry.
+	r := newFixture(t, withRules("RULE:^CN=(.*)$/$1/"), func(s *setup) {
+		s.credentials, s.EntryRequiredFor = carolByCN, []string{certificateLogin}
+	})
+	if _, err := r.connectTLS(sslListener, clientCertState(t, pkix.Name{CommonName: "dave"})); err == nil || !strings.Contains(err.Error(), "credentials.required.for") {
+		t.Errorf("certificate without an entry: got %v, want an error that names the setting", err)
+	}
+	p, err := r.connectTLS(sslListener, clientCertState(t, pkix.Name{CommonName: "carol"}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for next, want := range map[string]bool{carolByCN: false, `{"users":[]}`: true} {
+		if got := r.RevokedSessions(parseUsers(t, carolByCN), parseUsers(t, next))(p.session); got != want {
+			t.Errorf("reload to %s: revoked = %t, want %t", next, got, want)
+		}
+	}
+}
+
+func TestEntryIsRequiredOnlyForListedLogins(t *testing.T) {
+	logins := map[string]*login{
+		"anonymous":          nil,
+		"password":           {sasl: true},
+		certificateLogin:     {},
+		bearerTokenLogin:     {sasl: true, token: &auth.Token{}},
+		delegationTokenLogin: {sasl: true, token: &auth.Token{ID: "id"}},
+	}
+	for _, required := range ExternalLogins {
+		r := newFixture(t, func(s *setup) { s.EntryRequiredFor = []string{required} })
+		for kind, l := range logins {
+			if err := r.checkEntry(l, parseUsers(t, carolByCN)); (err != nil) != (kind == required) {
+				t.Errorf("entry required for %s, %s login: got %v", required, kind, err)
+			}
+		}
+	}
+}
