@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"slices"
 
@@ -226,6 +227,8 @@ func (c *Config) Values() []Value {
 		}
 		if s.Secret && e.text != "" {
 			e.text = hidden
+		} else if u, err := url.Parse(e.text); err == nil && u.User != nil {
+			e.text = u.Redacted()
 		}
 		all = append(all, Value{s.Key, e.text, e.origin()})
 	}

@@ -50,3 +50,11 @@ func TestInvalidOAuthSettingsMatterOnlyIfEnabled(t *testing.T) {
 		mustLoad(t, append(lines, "KAFKA_SASL_ENABLED_MECHANISMS=PLAIN")...)
 	}
 }
+
+func TestValuesHideThePasswordOfAURL(t *testing.T) {
+	const key = "sasl.oauthbearer.jwks.endpoint.url"
+	values := mustLoad(t, "conf> "+key+"=https://kaasd:hunter2@localhost/jwks").Values()
+	if want := (Value{key, "https://kaasd:xxxxx@localhost/jwks", "file conf:1"}); !slices.Contains(values, want) {
+		t.Errorf("the values lack %v", want)
+	}
+}
