@@ -23,8 +23,12 @@ var errPastSegment = errors.New("offset is past the last batch of the segment")
 // Read implements storage.Log. The batches come from a single segment.
 func (l *Log) Read(ctx context.Context, r storage.Read) (storage.Slice, error) {
 	defer fatal.OnPanic()
-	if l.offsetsKnown.Load() && !l.serving.Load() && r.Offset == l.hw.Load() && l.failed.Load() == nil {
-		return storage.Slice{Offsets: l.offsets()}, nil // polling an idle log does not load it
+	if l.offsetsKnown.Load() && !l.serving.Load() && l.failed.Load() == nil {
+		// The offsets are read once. An empty result below a later high watermark would
+		// mean that the records in between were compacted away.
+		if o := l.offsets(); r.Offset == o.HighWatermark {
+			return storage.Slice{Offsets: o}, nil // polling an idle log does not load it
+		}
 	}
 	if err := l.ready(); err != nil {
 		return storage.Slice{}, err
