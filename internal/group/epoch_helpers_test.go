@@ -88,6 +88,7 @@ type testMember struct {
 	id, process, regex, zone string
 	instance, assignor       *string
 	topics                   []string
+	offsets                  []message.StreamsTaskOffset
 	epoch                    int32
 	assigned, owned          epoch.Set
 	quiet                    bool // omit the fields that have not changed
@@ -103,7 +104,7 @@ func (b *testBed) send(m *testMember) (epoch.Result, error) {
 	if m.process == "" {
 		return b.ConsumerHeartbeat(b.t.Context(), time.Now(), "g", &h, func(string) bool { return true })
 	}
-	request := &streams.Heartbeat{Heartbeat: h.Heartbeat}
+	request := &streams.Heartbeat{Heartbeat: h.Heartbeat, Offsets: m.offsets}
 	if m.epoch == epoch.JoinEpoch {
 		topology, err := streams.NewTopology(message.StreamsTopology{Subtopologies: []message.StreamsSubtopology{
 			{SubtopologyID: "stateful", SourceTopics: []string{"in"}, StateChangelogTopics: []message.StreamsTopicInfo{{Name: "log"}}},

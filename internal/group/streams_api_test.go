@@ -92,3 +92,15 @@ func TestTopologyChangesOnlyInEmptyGroup(t *testing.T) {
 	b.wantAssigned(next, 6)
 	wantGraph("")
 }
+
+func TestTasksOfShrunkenTopicAreRevoked(t *testing.T) {
+	b, m := newStreamsBed(t, 1), &testMember{id: "m", process: "p"}
+	b.settle(m)
+	b.createTopic("b", 1)
+	b.beat(m)
+	m.quiet = false // reports the task that it has yet to close
+	b.settle(m)
+	b.wantAssigned(m, 2)
+	m.owned, m.quiet = epoch.Set{{Resource: epoch.Resource{Subtopology: "stateless"}, Partition: 1}}, false
+	b.wantRejected(m, kafka.InvalidRequest)
+}

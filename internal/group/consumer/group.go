@@ -65,7 +65,7 @@ func (g *Group) Heartbeat(env *epoch.Env, h *Heartbeat) (epoch.Result, error) {
 	old, next := m, u
 	next.Details = u.Details.updated(h)
 	m, err = g.subscribe(env, old, next)
-	if errors.Is(err, epoch.ErrBudget) && h.Names == nil && h.Regex == nil {
+	if errors.Is(err, epoch.ErrBudget) && old != nil && !old.Classic && old.Details.sameRequest(next.Details) {
 		m, err = g.subscribe(env, old, u) // new topics that match must not stop a running member
 	}
 	if err != nil {

@@ -77,7 +77,12 @@ func sortedNames(lists ...[]string) []string {
 
 // equal compares the fields that affect the assignment.
 func (s *Subscription) equal(o *Subscription) bool {
-	return s == o || s.Regex == o.Regex && s.Assignor == o.Assignor && slices.Equal(s.Names, o.Names) && slices.Equal(s.matched, o.matched)
+	return s == o || s.sameRequest(o) && slices.Equal(s.matched, o.matched)
+}
+
+// sameRequest compares the fields that the member chooses.
+func (s *Subscription) sameRequest(o *Subscription) bool {
+	return s.Regex == o.Regex && s.Assignor == o.Assignor && slices.Equal(s.Names, o.Names)
 }
 
 // updated returns the subscription after a heartbeat, which is s if nothing changed.

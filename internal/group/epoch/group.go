@@ -59,6 +59,9 @@ type Group[D any, P Details[D]] struct {
 	memberBytes            int64
 	targetUnits, heldUnits int
 	reservedUnits          int // reserved by the current request
+	// retainedUnits keeps the units of removed members charged until the next
+	// assignment, so that the others can take them over when the budget is exhausted.
+	retainedUnits int32
 
 	dirty   bool
 	changed map[string]bool // IDs of unsaved members; true if their details changed
@@ -113,7 +116,11 @@ func (g *Group[D, P]) CheckDelete() error {
 
 // Size returns the estimated bytes of the members and their assignments.
 func (g *Group[D, P]) Size() int64 {
-	return g.memberBytes + unitSize*int64(max(g.targetUnits, g.heldUnits))
+	return g.memberBytes + unitSize*int64(g.chargedUnits())
+}
+
+func (g *Group[D, P]) chargedUnits() int {
+	return max(g.targetUnits, g.heldUnits, int(g.retainedUnits))
 }
 
 // Kafka's names for the states of a group.

@@ -35,6 +35,9 @@ type Member[D any] struct {
 // Held returns the assigned units and those that the member has yet to release.
 func (m *Member[D]) Held() Set { return NewSet(slices.Concat(m.Assigned, m.revoking)) }
 
+// Holds reports whether the member is assigned u or has yet to release it.
+func (m *Member[D]) Holds(u Unit) bool { return m.Assigned.covers(u) || m.revoking.covers(u) }
+
 // Update is a new state for a member's profile and details.
 type Update[D any] struct {
 	Profile
@@ -93,12 +96,13 @@ func (g *Group[D, P]) Adopt(now time.Time, u Update[D], epoch int32, owned Set) 
 
 // Remove removes a member and releases everything it holds.
 func (g *Group[D, P]) Remove(now time.Time, m *Member[D]) {
+	g.retainedUnits = int32(g.chargedUnits())
 	g.unlink(m)
 	g.markChanged(m.ID, false)
 	g.Invalidate()
 	if !g.InUse() {
 		g.emptySince, g.assignedAt, g.assignmentEpoch = now.UnixMilli(), time.Time{}, g.epoch
-		g.invalidated = false
+		g.invalidated, g.retainedUnits = false, 0
 		g.allocateMaps() // maps do not shrink
 	}
 }

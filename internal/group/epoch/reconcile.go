@@ -16,7 +16,7 @@ func (g *Group[D, P]) AssignmentDue(now time.Time, interval time.Duration) bool 
 // memory budget, assign is not called and the old target stays in use.
 func (g *Group[D, P]) SetTarget(env *Env, members []*Member[D], units int, assign func() [][]Unit) {
 	g.assignedAt = env.Now
-	if !env.Reserve(unitSize * int64(units-max(g.targetUnits, g.heldUnits)-g.reservedUnits)) {
+	if !env.Reserve(unitSize * int64(units-g.chargedUnits()-g.reservedUnits)) {
 		return
 	}
 	for i, assigned := range assign() {
@@ -27,6 +27,7 @@ func (g *Group[D, P]) SetTarget(env *Env, members []*Member[D], units int, assig
 		}
 	}
 	g.assignmentEpoch, g.invalidated, g.dirty = g.epoch, false, true
+	g.retainedUnits = 0
 	g.rebalances++
 }
 

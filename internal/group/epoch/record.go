@@ -13,6 +13,7 @@ import (
 type Record[D any, P Details[D]] struct {
 	epoch, assignmentEpoch int32
 	inputHash, emptySince  int64
+	retainedUnits          int32
 	removed                []string
 	members                []memberRecord[D, P]
 }
@@ -25,6 +26,10 @@ func (r *Record[D, P]) Fields(c *codec.Cursor) {
 	c.Int64("EmptySince", &r.emptySince, "when the last member left")
 	c.Strings("Removed", &r.removed, "IDs of removed members")
 	codec.Array(c, "Members", "Member", &r.members, "new and changed members")
+	if c.Tag(0, r.retainedUnits != 0) {
+		c.Int32("RetainedUnits", &r.retainedUnits, "units charged until the next assignment")
+		c.EndTag()
+	}
 }
 
 type memberRecord[D any, P Details[D]] struct {
@@ -98,7 +103,7 @@ func (g *Group[D, P]) TakeRecord(full bool) *Record[D, P] {
 			g.changed[id] = true
 		}
 	}
-	r := &Record[D, P]{epoch: g.epoch, assignmentEpoch: g.assignmentEpoch, inputHash: g.inputHash, emptySince: g.emptySince}
+	r := &Record[D, P]{epoch: g.epoch, assignmentEpoch: g.assignmentEpoch, inputHash: g.inputHash, emptySince: g.emptySince, retainedUnits: g.retainedUnits}
 	for _, id := range slices.Sorted(maps.Keys(g.changed)) {
 		m := g.members[id]
 		if m == nil {
@@ -122,6 +127,7 @@ func (g *Group[D, P]) Apply(now time.Time, r *Record[D, P]) error {
 		return nil
 	}
 	g.epoch, g.assignmentEpoch, g.inputHash, g.emptySince = r.epoch, r.assignmentEpoch, r.inputHash, r.emptySince
+	g.retainedUnits = r.retainedUnits
 	for _, id := range r.removed {
 		if m := g.members[id]; m != nil {
 			g.unlink(m)

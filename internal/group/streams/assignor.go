@@ -30,7 +30,7 @@ type stickyAssignor struct {
 // assign computes a new target assignment, which is empty if the group is not ready.
 func (g *Group) assign(env *epoch.Env) {
 	members, config := interleave(g.Members()), &env.Config.Streams
-	standbys, units := min(config.Standbys, len(members)-1), 0
+	standbys, units := min(config.Standbys, countProcesses(members)-1), 0
 	for _, s := range g.topology.Subtopologies {
 		tasks := int(g.layout.tasks[s.SubtopologyID])
 		if units += tasks; len(s.StateChangelogTopics) > 0 {
@@ -44,6 +44,17 @@ func (g *Group) assign(env *epoch.Env) {
 		a.assignStandbys(standbys, (units+len(members)-1)/len(members), config.RackAwareTags)
 		return a.assigned
 	})
+}
+
+// processOf treats a member without a process ID as a process of its own.
+func processOf(m *Member) string { return cmp.Or(m.Process, m.ID) }
+
+func countProcesses(members []*Member) int {
+	processes := map[string]bool{}
+	for _, m := range members {
+		processes[processOf(m)] = true
+	}
+	return len(processes)
 }
 
 // interleave orders members so that ties are spread across processes.
@@ -61,7 +72,7 @@ func (g *Group) newAssignor(members []*Member) *stickyAssignor {
 	a := &stickyAssignor{members: members, assigned: make([][]epoch.Unit, len(members))}
 	previous, warm := map[epoch.Unit]int{}, map[epoch.Unit][]int{}
 	for i, m := range members {
-		a.processes = append(a.processes, cmp.Or(m.Process, m.ID))
+		a.processes = append(a.processes, processOf(m))
 		for _, u := range m.Target {
 			previous[u] = i
 			u.Role = epoch.Active

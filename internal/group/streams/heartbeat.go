@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"errors"
 	"slices"
 
 	"kaasd/internal/codec/message"
@@ -86,12 +87,12 @@ func (g *Group) admit(env *epoch.Env, h *Heartbeat) (*Member, error) {
 	if first && !env.Reserve(h.Topology.size-g.topology.size) {
 		return nil, epoch.ErrBudget
 	}
-	if err := g.checkTopology(h); err != nil {
+	if err := g.checkTopology(m, h); err != nil {
 		return nil, err
 	}
 	old := u
 	u.Process, u.Details = epoch.ValueOr(h.Process, u.Process), u.Details.updated(h)
-	if m, err = g.Put(env, m, u); err != nil {
+	if m, err = g.put(env, m, u); err != nil {
 		return nil, err
 	}
 	if u.Process != old.Process || !slices.Equal(u.Details.Tags, old.Details.Tags) {
@@ -107,8 +108,22 @@ func (g *Group) admit(env *epoch.Env, h *Heartbeat) (*Member, error) {
 	return m, nil
 }
 
+// put is Put, but ignores a running member's task offsets if they exceed the memory
+// budget. They are only a hint for the assignor.
+func (g *Group) put(env *epoch.Env, m *Member, u epoch.Update[Details]) (*Member, error) {
+	updated, err := g.Put(env, m, u)
+	if m == nil || !errors.Is(err, epoch.ErrBudget) {
+		return updated, err
+	}
+	u.Details = new(*u.Details)
+	u.Details.Offsets, u.Details.EndOffsets = m.Details.Offsets, m.Details.EndOffsets
+	return g.Put(env, m, u)
+}
+
 // checkTopology checks a heartbeat's topology and tasks against the running topology.
-func (g *Group) checkTopology(h *Heartbeat) error {
+// A task that m holds stays valid after its topic is recreated with fewer partitions.
+// m is nil for a new member, which reports no tasks.
+func (g *Group) checkTopology(m *Member, h *Heartbeat) error {
 	if t := h.Topology; g.InUse() && t != nil && t.Epoch >= g.topology.Epoch && t.digest != g.topology.digest {
 		return kafka.Errorf(kafka.InvalidRequest, "the topology differs from that of the group's members; stop all instances before changing it")
 	}
@@ -116,7 +131,7 @@ func (g *Group) checkTopology(h *Heartbeat) error {
 		return nil
 	}
 	for _, u := range h.Owned {
-		if u.Partition < 0 || u.Partition >= g.layout.tasks[u.Subtopology] {
+		if exists := u.Partition >= 0 && u.Partition < g.layout.tasks[u.Subtopology]; !exists && !m.Holds(u) {
 			return kafka.Errorf(kafka.InvalidRequest, "task %s_%d is not part of the topology", u.Subtopology, u.Partition)
 		}
 	}
