@@ -3,7 +3,9 @@
 package e2e
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -130,12 +132,38 @@ func (b *groupBroker) wantWorking(groupType string, members float64) {
 	b.wantLag("g", 0)
 }
 
+// wantLag waits until /metrics and /v1/groups report this lag on the topic "input".
 func (b *groupBroker) wantLag(group string, want float64) {
 	b.t.Helper()
 	b.must(b.WaitUntil(func() bool {
 		got, ok := harness.Metrics(b.t, b.HTTP)[`kaasd_group_lag{group="`+group+`",topic="input"}`]
-		return ok && got == want
+		return ok && got == want && b.listedLag(group) == want
 	}))
+}
+
+// listedLag returns a group's lag on the topic "input" in /v1/groups, or -1.
+func (b *groupBroker) listedLag(group string) float64 {
+	resp, err := http.Get("http://" + b.HTTP + "/v1/groups")
+	b.must(err)
+	defer resp.Body.Close()
+	var listing struct {
+		Groups []struct {
+			Name   string
+			Topics []struct {
+				Topic string
+				Lag   float64
+			}
+		}
+	}
+	b.must(json.NewDecoder(resp.Body).Decode(&listing))
+	for _, g := range listing.Groups {
+		for _, t := range g.Topics {
+			if g.Name == group && t.Topic == "input" {
+				return t.Lag
+			}
+		}
+	}
+	return -1
 }
 
 func (b *groupBroker) tool(commandLine string) *exec.Cmd {
@@ -179,6 +207,21 @@ func TestConsumerProtocol(t *testing.T) {
 	b.wantToolOutput("GroupsCommand --list", `g +Consumer +consumer`)
 	b.wantToolOutput("consumer.group.ConsumerGroupCommand --describe --group g", `g +input +11 +3 +3 +0 `)
 	b.wantToolOutput("consumer.group.ConsumerGroupCommand --describe --group g --state --verbose", `uniform +\w+ +\d+ +\d+ +\d`)
+}
+
+func TestStoppedGroupReportsLag(t *testing.T) {
+	t.Parallel()
+	for groupType, options := range map[string][]kgo.Opt{"classic": nil, "consumer": {kgo.ServerSideBalancer()}} {
+		t.Run(groupType, func(t *testing.T) {
+			b := runGroupBroker(t)
+			member := b.startFranz(options...)
+			b.wantWorking(groupType, 1)
+			b.must(member.CommitUncommittedOffsets(t.Context())) // a partition without a commit has no lag
+			member.Close()
+			b.produce("unread")
+			b.wantLag("g", inputPartitions)
+		})
+	}
 }
 
 // Eager and cooperative classic members keep consuming through both conversions.
