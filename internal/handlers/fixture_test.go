@@ -23,6 +23,7 @@ import (
 	"kaasd/internal/server"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/segment"
+	"kaasd/internal/storage/storagetest"
 	"kaasd/internal/storage/vfs"
 	"kaasd/internal/txn"
 	"kaasd/internal/txn/local"
@@ -79,6 +80,7 @@ type setup struct {
 	credentials  string
 	flush        storage.Flush
 	fs           vfs.FS        // holds the data directory
+	commitDelay  time.Duration // of partition logs; use with synctest
 	initialDelay time.Duration // group.initial.rebalance.delay.ms
 }
 
@@ -104,9 +106,13 @@ func newFixture(t testing.TB, opts ...func(*setup)) *fixture {
 	if s.superUsers != "" {
 		s.authorizer = followACLs(t, s.superUsers, meta)
 	}
+	var logs storage.Store = r.store
+	if s.commitDelay > 0 {
+		logs = storagetest.NewFaultyStore(logs, storagetest.Fault{Delay: s.commitDelay})
+	}
 	r.Handlers = New(s.Options, Dependencies{
 		Cluster: cluster.NewSingleNode("cluster-of-the-test-xx", 1, r.store.Epoch()), DiskSpace: r.store.Disk,
-		Partitions: partition.Open(r.store, meta, log, r.registry), ProducerIDs: txn.NewProducerIDs(meta),
+		Partitions: partition.Open(logs, meta, log, r.registry), ProducerIDs: txn.NewProducerIDs(meta),
 		Metadata: meta, Groups: r.groups, Authorizer: s.authorizer, Secrets: testSecrets{r, meta},
 		Quotas:        r.newQuotas(s, log),
 		Credentials:   func() *credstore.Snapshot { return r.users },

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"math"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -13,7 +14,6 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
-	"kaasd/internal/storage"
 )
 
 func TestProduceThenFetchInEveryVersion(t *testing.T) {
@@ -239,8 +239,11 @@ func TestProduceRecompresses(t *testing.T) {
 	})
 }
 
-func TestProduceWaitsForTheDisk(t *testing.T) {
-	r := newFixture(t, func(s *setup) { s.flush = storage.FlushAlways })
+func TestProduceWaitsForCommit(t *testing.T) { synctest.Test(t, testProduceWaitsForCommit) }
+
+func testProduceWaitsForCommit(t *testing.T) {
+	r := newFixture(t, func(s *setup) { s.commitDelay = 100 * time.Millisecond })
+	defer time.Sleep(time.Second) // lets the last commit finish
 	a, b := r.topic("a", 1).ID, r.topic("b", 1).ID
 	req := produceTo("", a, 0, 1, batch("a"))
 	req.TopicData = append(req.TopicData, produceTo("", b, 0, 1, batch("b")).TopicData...)
