@@ -94,6 +94,14 @@ var anyChange = map[string]func(*rand.Rand, *Image) Change{
 		}
 		return nil
 	},
+	"DelegationTokenSet": func(r *rand.Rand, _ *Image) Change {
+		name := func() Name { return Name(pick(r, oddNames)) }
+		return DelegationTokenSet{DelegationToken{
+			Digest: pick(r, []string{"a", "b"}), ID: "id", Owner: name(), Requester: name(), Renewers: []Name{name()},
+			IssueTime: r.Int64(), ExpiryTime: r.Int64(), MaxTime: r.Int64(),
+		}}
+	},
+	"DelegationTokenRemoved": func(*rand.Rand, *Image) Change { return DelegationTokenRemoved{Digest: "a"} },
 	"ACLCreated": func(r *rand.Rand, _ *Image) Change {
 		a := pick(r, []kafka.ACL{readers, writers})
 		a.Principal, a.Permission = "User:"+pick(r, oddNames), pick(r, []kafka.Permission{kafka.PermissionAllow, kafka.PermissionDeny})
@@ -120,7 +128,7 @@ var anyChange = map[string]func(*rand.Rand, *Image) Change{
 var sameImage = cmp.Options{
 	cmp.AllowUnexported(Image{}, packedQuota{}, quotaValue{}), cmpopts.IgnoreFields(Image{}, "opts", "aclsVersion", "scramVersion", "topicsVersion"), cmpopts.EquateEmpty(), cmpopts.EquateComparable(netip.Addr{}),
 	asMap[string, *Topic](), asMap[kafka.TopicID, *Topic](), asMap[scramKey, *kafka.ScramCredential](), asMap[kafka.ACL, struct{}](), asMap[kafka.Entity, *packedQuota](),
-	cmpopts.EquateComparable(scramKey{}), asMap[string, configuredGroup](), cmp.AllowUnexported(configuredGroup{}),
+	cmpopts.EquateComparable(scramKey{}), asMap[string, configuredGroup](), cmp.AllowUnexported(configuredGroup{}), asMap[string, DelegationToken](),
 }
 
 func asMap[K comparable, V any]() cmp.Option {
@@ -150,7 +158,7 @@ func TestSnapshotRebuildsImage(t *testing.T) {
 			kept[c.kind()] = true
 		}
 	}
-	altering := []string{"TopicDeleted", "PartitionsAdded", "TopicConfigsSet", "ScramCredentialRemoved", "ACLDeleted"}
+	altering := []string{"TopicDeleted", "PartitionsAdded", "TopicConfigsSet", "ScramCredentialRemoved", "ACLDeleted", "DelegationTokenRemoved"}
 	for kind := range decoders {
 		if kept[kind] == slices.Contains(altering, kind) {
 			t.Errorf("%s: got in snapshot=%v, want the opposite", kind, kept[kind])
