@@ -13,9 +13,9 @@ type clientVersion struct {
 // clientVersions returns a current client, which throttles itself, and one from before
 // KIP-219. Neither compresses records.
 func clientVersions() []clientVersion {
-	plain := []kgo.Opt{kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(100_000), kgo.DefaultProduceTopic("lossless")}
-	return []clientVersion{
-		{"newest", plain},
-		{"1.1", append([]kgo.Opt{kgo.MaxVersions(kversion.V1_1_0())}, plain...)},
+	// franz-go modifies the codec list, so concurrent clients cannot share the options.
+	plain := func(extra ...kgo.Opt) []kgo.Opt {
+		return append(extra, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(100_000), kgo.DefaultProduceTopic("lossless"))
 	}
+	return []clientVersion{{"newest", plain()}, {"1.1", plain(kgo.MaxVersions(kversion.V1_1_0()))}}
 }
