@@ -12,8 +12,8 @@ trap 'rm -rf "$logs"' EXIT
 
 run_suite() {
   local log=$logs/$1.log niceness=15 status TIMEFORMAT="$1 took %0R s (CPU: %0U s user, %0S s system)"
-  # These suites measure rates, so the others yield the CPU to them.
-  case $1 in rates | readme | kafka-configs | throttled*) niceness=0 ;; esac
+  # These suites measure rates or timeouts, so the others yield the CPU to them.
+  case $1 in rates | traps | groups | readme | kafka-configs | throttled*) niceness=0 ;; esac
   printf '\n-- %s\n' "$1" >"$log"
   { time nice -n $niceness "scripts/$1.sh"; } >>"$log" 2>&1
   status=$?
