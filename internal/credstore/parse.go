@@ -150,6 +150,7 @@ func (r *reader) document() map[string]*User {
 			r.findings = []Finding{*f}
 		}
 	}
+	r.dropData()
 	return r.indexUsers(entries)
 }
 

@@ -46,6 +46,13 @@ func (r *reader) currentLine() int {
 	return r.line
 }
 
+// dropData lets the file be garbage collected after its last token, which lowers the
+// peak memory of a reload.
+func (r *reader) dropData() {
+	r.currentLine()
+	r.tokenizer, r.at = tokenizer{}, 0
+}
+
 func (r *reader) report(k Kind, line int, field, format string, args ...any) {
 	r.add(Finding{Kind: k, Line: line, Index: r.index, Field: field, Text: fmt.Sprintf(format, args...)})
 }

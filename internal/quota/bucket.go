@@ -38,10 +38,19 @@ type bucket struct {
 	stats    *bucketStats // allocated on first use
 }
 
-func newBucket(m *meter, r rule, now int64) *bucket {
-	b := &bucket{meter: m, level: noLevel}
+// newBucket returns a bucket without a limit.
+func newBucket(m *meter, r rule, now int64) *bucket { return newFullBucket(m, unlimited, r, now) }
+
+// newFullBucket is newBucket followed by setLimit, without the replaced limit. With many
+// users, those would fragment the heap.
+func newFullBucket(m *meter, rate float64, r rule, now int64) *bucket {
+	lim := newLimit(m, rate, r, now)
+	b := &bucket{meter: m, level: noLevel, hadLimit: !lim.isUnlimited()}
+	b.limit.Store(lim)
 	b.zeroAt.Store(now)
-	b.limit.Store(newLimit(m, unlimited, r, now))
+	if b.hadLimit {
+		b.zeroAt.Add(-lim.burst)
+	}
 	return b
 }
 

@@ -83,22 +83,23 @@ func (e *Enforcer) ensureBucket(owner kafka.Entity, by *account, k Kind) *bucket
 // caller holds mu.
 func (e *Enforcer) updateBucket(a *account, k Kind, now int64) {
 	rule := e.model.rules[k]
+	by, rate := e.matchOwner(a.owner, k), unlimited
+	if by != nil {
+		rate = by.limits[k]
+	}
 	b := a.buckets[k]
 	if b == nil {
-		b = newBucket(e.meters[k], rule, now)
+		b = newFullBucket(e.meters[k], rate, rule, now)
 		// Backdate the full bucket, because the request that creates it is charged at
 		// its earlier arrival time.
 		defer b.zeroAt.Add(-int64(time.Minute) << tickShift)
 		a.buckets[k] = b
 		e.meters[k].buckets++
 	}
-	by := e.matchOwner(a.owner, k)
-	if by == nil {
-		b.setLimit(unlimited, rule, now)
-		return
+	b.setLimit(rate, rule, now)
+	if by != nil {
+		b.setLevel(by.level)
 	}
-	b.setLimit(by.limits[k], rule, now)
-	b.setLevel(by.level)
 }
 
 // Entity returns the owner of the bucket that caused t, which must mute. It is zero

@@ -185,13 +185,16 @@ func (p *parser) pool(n node) {
 	p.policy.Pools = append(p.policy.Pools, pool)
 }
 
-var topicPattern = regexp.MustCompile(`^[a-zA-Z0-9._-]{0,249}\*?$`)
+// maxTopicLength is not part of topicPattern, where compiling it would slow down startup.
+const maxTopicLength = 249
+
+var topicPattern = regexp.MustCompile(`^[a-zA-Z0-9._-]*\*?$`)
 
 func (p *parser) topic(n node) {
 	var topic Topic
 	name := func(v node) {
 		text, _ := v.text()
-		if !topicPattern.MatchString(text) {
+		if !topicPattern.MatchString(text) || len(strings.TrimSuffix(text, "*")) > maxTopicLength {
 			v.fail(`expected a topic name (letters, digits, ".", "_" and "-") with an optional trailing "*"`)
 		}
 		topic.Name = Pattern(text)
