@@ -33,6 +33,9 @@ var (
 // BenchmarkCompare runs the whole comparison once. It rewrites the report after each
 // workload, so an interrupted run leaves partial results.
 func BenchmarkCompare(b *testing.B) {
+	if flag.NArg() > 0 {
+		b.Fatalf("unexpected argument %q", flag.Arg(0))
+	}
 	selected, err := regexp.Compile(*workloadFlag)
 	check(b, err)
 	names := strings.Split(*brokerFlag, ",")
