@@ -2,6 +2,7 @@ package group
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -96,6 +97,9 @@ func updateAs[M epochMachine](ctx context.Context, c *Coordinator, now time.Time
 		saved = g.saved
 		return err
 	})
+	if errors.Is(err, errNoGroup) {
+		return kafka.Errorf(kafka.GroupIDNotFound, "group %q does not exist", name)
+	}
 	if err != nil {
 		return err
 	}
