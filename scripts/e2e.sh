@@ -11,7 +11,7 @@ logs=$(mktemp -d)
 trap 'rm -rf "$logs"' EXIT
 
 run_suite() {
-  local log=$logs/$1.log niceness=15 status TIMEFORMAT="$1 took %0R s (CPU: %0U s user, %0S s system)"
+  local log=$logs/$1.log niceness=5 status TIMEFORMAT="$1 took %0R s (CPU: %0U s user, %0S s system)"
   # These suites measure rates or timeouts, so the others yield the CPU to them.
   case $1 in rates | traps | groups | readme | kafka-configs | throttled*) niceness=0 ;; esac
   printf '\n-- %s\n' "$1" >"$log"
