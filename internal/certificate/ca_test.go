@@ -24,7 +24,10 @@ import (
 
 // hours sets the validity period in hours from now.
 func hours(from, until time.Duration) func(*x509.Certificate) {
-	now := time.Now().Truncate(time.Second)
+	return hoursFrom(time.Now().Truncate(time.Second), from, until)
+}
+
+func hoursFrom(now time.Time, from, until time.Duration) func(*x509.Certificate) {
 	return certificatetest.Valid(now.Add(from*time.Hour), now.Add(until*time.Hour))
 }
 
@@ -154,10 +157,11 @@ func TestFutureCAIsRetried(t *testing.T) {
 
 // At startup there are no previous CAs to keep, so problems are only logged.
 func TestCAProblemsAtStartup(t *testing.T) {
-	good, expired := certificatetest.NewAuthority(t, "good"), certificatetest.NewAuthority(t, "expired", hours(-2, -1))
-	soon, pinned := certificatetest.NewAuthority(t, "soon", hours(1, 2)), certificatetest.NewAuthority(t, "pinned", noCA)
+	now := time.Now().Truncate(time.Second)
+	good, expired := certificatetest.NewAuthority(t, "good"), certificatetest.NewAuthority(t, "expired", hoursFrom(now, -2, -1))
+	soon, pinned := certificatetest.NewAuthority(t, "soon", hoursFrom(now, 1, 2)), certificatetest.NewAuthority(t, "pinned", noCA)
 	bare := certificatetest.NewAuthority(t, "bare", func(c *x509.Certificate) { c.BasicConstraintsValid, c.IsCA = false, false })
-	until := time.Now().Add(-time.Hour).UTC().Format(time.RFC3339)
+	until := now.Add(-time.Hour).UTC().Format(time.RFC3339)
 	const noValidCA = "error no valid client CA; all client certificates are rejected "
 	const notCA = "warn some trusted certificates are not CAs; each authenticates only the client that presents it "
 	for name, test := range map[string]struct {
@@ -234,7 +238,7 @@ func TestTrustedLeafAuthenticatesOnlyItself(t *testing.T) {
 func TestCAExpiry(t *testing.T) {
 	now := time.Now().Truncate(time.Second)
 	newCA := func(until time.Duration) *certificatetest.Authority {
-		return certificatetest.NewAuthority(t, "ca", hours(-9, until))
+		return certificatetest.NewAuthority(t, "ca", hoursFrom(now, -9, until))
 	}
 	for name, test := range map[string]struct {
 		trusted []*certificatetest.Authority
@@ -249,7 +253,7 @@ func TestCAExpiry(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
-			f.put(f.issue(hours(-1, 100)))
+			f.put(f.issue(hoursFrom(now, -1, 100)))
 			f.trust(bundle(test.trusted...))
 			s := f.mustOpen()
 			for file, want := range map[string]time.Duration{f.ClientCA: test.expires, f.Certs[0]: 100} {
@@ -270,7 +274,7 @@ func TestExpiryOfFileUsedAsChainAndCA(t *testing.T) {
 		f := newFixture(t)
 		now := time.Now().Truncate(time.Second)
 		f.put(f.issue(certificatetest.Valid(now.Add(-time.Hour), now.Add(test.served*time.Hour))))
-		f.write(f.Certs[0], append(f.read(f.Certs[0]), certificatetest.NewAuthority(t, "ca", hours(-1, test.trusted)).Cert...))
+		f.write(f.Certs[0], append(f.read(f.Certs[0]), certificatetest.NewAuthority(t, "ca", hoursFrom(now, -1, test.trusted)).Cert...))
 		f.ClientCA = f.Certs[0]
 		s := f.mustOpen()
 		if got, want := testutil.ToFloat64(s.metrics.notAfter.WithLabelValues(f.ClientCA)), float64(now.Add(test.want*time.Hour).Unix()); got != want || testutil.CollectAndCount(s.metrics.notAfter) != 1 {
