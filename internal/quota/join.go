@@ -129,7 +129,10 @@ func (h *holdQueues) remaining(m *Mute, now int64) int64 {
 		}
 	}
 	if wait <= 0 {
-		q.releasedAt, q.releasedSize = now, m.held.size
+		// Timers fire late. Backdate the release as far as the bucket has tokens, or
+		// the delays would add up and lower the rate.
+		late := min(-wait, max(now-m.bucket.zeroAt.Load(), 0), m.limit.burst)
+		q.releasedAt, q.releasedSize = now-late, m.held.size
 		h.removeLocked(m)
 	}
 	return wait

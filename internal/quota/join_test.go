@@ -152,3 +152,27 @@ func TestHeldConnectionsAreReleasedOneByOne(t *testing.T) {
 		})
 	}
 }
+
+func TestLateWakeupsDoNotSlowHeldConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const late = 20 * time.Millisecond
+		e, start := newEnforcer(), time.Now()
+		alter(e, user("alice"), set(kafka.ProducerByteRate, 1000))
+		produceAs(e, "alice", 2000)
+		var mutes []*Mute
+		for range maxJoin + 101 {
+			mutes = append(mutes, e.Client("alice", "").Join(Produce, 100, start))
+		}
+		for _, m := range mutes[maxJoin:] {
+			for wait := m.Remaining(time.Now()); wait > 0; wait = m.Remaining(time.Now()) {
+				time.Sleep(wait + late)
+			}
+			m.Done()
+			produceAs(e, "alice", 100)
+		}
+		// One second of debt, then 100 requests of 100 ms each.
+		if got, want := time.Since(start).Round(time.Millisecond), 11*time.Second+late; got != want {
+			t.Errorf("the last connection was released after %v, want %v", got, want)
+		}
+	})
+}
