@@ -13,7 +13,7 @@ trap 'rm -rf "$logs"' EXIT
 run_suite() {
   local log=$logs/$1.log niceness=5 status TIMEFORMAT="$1 took %0R s (CPU: %0U s user, %0S s system)"
   # These suites measure rates or timeouts, so the others yield the CPU to them.
-  case $1 in rates | traps | groups | readme | kafka-configs | throttled*) niceness=0 ;; esac
+  case $1 in rates | timings | traps | groups | readme | kafka-configs | throttled*) niceness=0 ;; esac
   printf '\n-- %s\n' "$1" >"$log"
   { time nice -n $niceness "scripts/$1.sh"; } >>"$log" 2>&1
   status=$?
@@ -23,8 +23,11 @@ run_suite() {
   cat "$log"
 }
 
+export RATES=${RATES:-user levels changes} # the timings suite has the other parts
+
 # The longest suites come first.
-for suite in ${SUITES:-rates go-suite groups readme clients kafka-configs traps smoke tls tools throttled-groups throttled prometheus kafka-acls kills image}; do
+for suite in ${SUITES:-rates go-suite groups readme clients kafka-configs traps smoke tls tools throttled-groups throttled prometheus kafka-acls kills image timings}; do
+  [ "$suite" != timings ] || wait
   while [ "$(jobs -rp | wc -l)" -ge "${JOBS:-4}" ]; do wait -n; done
   run_suite "$suite" &
 done
