@@ -12,7 +12,7 @@ import (
 // may import lower layers and its own tree.
 var layers = [][]string{
 	{"kafka", "fatal"},
-	{"codec", "watch", "limit", "textfile", "bytesize"},
+	{"codec", "watch", "limit", "textfile", "bytesize", "kv", "object"},
 	{"server", "quota", "auth", "credstore", "certificate", "storage"},
 	{"metadata", "cluster"},
 	{"partition", "delegation"},
@@ -40,7 +40,10 @@ var confined = map[string][]string{
 	"golang.org/x/term":                          {"cli"},
 	"golang.org/x/text/":                         {"auth", "textfile"},
 	"k8s.io/":                                    {"kube", "cmd"},
-	"net/http":                                   {"auth", "kube", "admin", "cli", "test"},
+	"net/http":                                   {"auth", "kube", "admin", "cli", "object", "cluster", "test"},
+	"go.etcd.io/":                                {"kv", "test"},
+	"google.golang.org/grpc":                     {"kv"},
+	"github.com/minio/":                          {"object", "test"},
 	"github.com/santhosh-tekuri/jsonschema":      {},
 	"github.com/rogpeppe/go-internal/testscript": {},
 }

@@ -121,8 +121,8 @@ type Log interface {
 	Sync(ctx context.Context) error
 
 	// Read returns whole batches, starting with the one that contains r.Offset,
-	// or with the next one if there is a gap. It blocks until committed data is
-	// retrieved but does not wait for appends, so an empty result with
+	// or with the next one if there is a gap. It does not wait for appends. With
+	// MissWait it blocks until committed data is retrieved, so an empty result with
 	// r.AtLeast1 means that no committed batch follows.
 	Read(ctx context.Context, r Read) (Slice, error)
 
@@ -199,7 +199,20 @@ type Read struct {
 	MaxBytes  int  // limit on the total size of the batches
 	AtLeast1  bool // return the first batch even if it exceeds MaxBytes
 	Committed bool // stop at the last stable offset instead of the high watermark
+
+	// Miss selects what happens if the first batch is not on this machine.
+	Miss Miss
 }
+
+// Miss is the behavior of a read whose data must be retrieved from a remote store.
+type Miss uint8
+
+// Behaviors on a cache miss.
+const (
+	MissWait Miss = iota // retrieve the data and wait for it
+	MissLoad             // start retrieving it, and set Slice.Loading
+	MissSkip             // return no records and retrieve nothing
+)
 
 // Slice is the result of Log.Read.
 type Slice struct {
@@ -207,6 +220,10 @@ type Slice struct {
 	Next    int64        // the offset at which to continue reading
 	Offsets Offsets      // at the time of the read
 	Aborted []AbortedTxn // with Read.Committed, those that overlap Records
+
+	// Loading is set instead of Records after a miss with MissLoad. It is closed
+	// when reading again returns the data or the error.
+	Loading <-chan struct{}
 }
 
 // Records refers to a range of whole batches in a log. The range stays readable
