@@ -216,7 +216,7 @@ func (l *Log) applyAppend(b record.Batch, now time.Time, cfg *storage.Config) {
 
 // addEpoch records the first offset of a leader epoch. The caller holds mu.
 func (l *Log) addEpoch(epoch int32, start int64) {
-	e := l.epochs.Load().with(epoch, start)
+	e := l.epochs.Load().With(epoch, start)
 	l.epochs.Store(&e)
 	l.epochsDirty = true
 }

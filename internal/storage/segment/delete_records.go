@@ -64,7 +64,7 @@ func (l *Log) advanceStart(offset int64) {
 		return
 	}
 	l.start.Store(offset)
-	e := l.epochs.Load().truncateStart(offset)
+	e := l.epochs.Load().TruncateStart(offset)
 	l.epochs.Store(&e)
 	l.epochsDirty = true
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -95,22 +96,22 @@ func TestEpochsOverBackups(t *testing.T) {
 }
 
 func TestEpochHistory(t *testing.T) {
-	var e epochs
-	e = e.with(0, 0).with(1, 0).with(3, 10).with(2, 12).with(3, 20).with(5, 30)
-	if diff := cmp.Diff(epochs{{1, 0}, {3, 10}, {5, 30}}, e, cmp.AllowUnexported(epochStart{})); diff != "" {
+	var e storage.Epochs
+	e = e.With(0, 0).With(1, 0).With(3, 10).With(2, 12).With(3, 20).With(5, 30)
+	if diff := cmp.Diff(storage.Epochs{{Epoch: 1, Start: 0}, {Epoch: 3, Start: 10}, {Epoch: 5, Start: 30}}, e); diff != "" {
 		t.Error(diff)
 	}
-	if diff := cmp.Diff(epochs{{1, 0}, {3, 10}}, e.truncateEnd(30), cmp.AllowUnexported(epochStart{})); diff != "" {
+	if diff := cmp.Diff(storage.Epochs{{Epoch: 1, Start: 0}, {Epoch: 3, Start: 10}}, e.TruncateEnd(30)); diff != "" {
 		t.Error(diff)
 	}
-	if diff := cmp.Diff(epochs{{3, 15}, {5, 30}}, e.truncateStart(15), cmp.AllowUnexported(epochStart{})); diff != "" {
+	if diff := cmp.Diff(storage.Epochs{{Epoch: 3, Start: 15}, {Epoch: 5, Start: 30}}, e.TruncateStart(15)); diff != "" {
 		t.Error(diff)
 	}
-	got, err := decodeEpochs(e.encode())
+	got, err := decodeEpochs(encodeEpochs(e))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(e, got, cmp.AllowUnexported(epochStart{})); diff != "" {
+	if diff := cmp.Diff(e, got); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -177,13 +177,13 @@ func withChecksum(raw []byte) []byte {
 
 // Covers the parsers of leader epochs, meta.properties, topic IDs and start offsets.
 func FuzzSmallFiles(f *testing.F) {
-	f.Add(epochs{{0, 0}, {3, 7}}.encode())
+	f.Add(encodeEpochs(storage.Epochs{{Epoch: 0, Start: 0}, {Epoch: 3, Start: 7}}))
 	f.Add(properties{format: 2, clusterID: "cluster", nodeID: 1, epoch: 2, created: 3, validatedEpoch: 2}.encode())
 	f.Add(encodeMetadata(ordersID))
 	f.Add(encodeStart(orders, 5))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		if e, err := decodeEpochs(raw); err == nil {
-			if again, err := decodeEpochs(e.encode()); err != nil || !cmp.Equal(e, again, cmp.AllowUnexported(epochStart{})) {
+			if again, err := decodeEpochs(encodeEpochs(e)); err != nil || !cmp.Equal(e, again) {
 				t.Errorf("%v became %v, %v", e, again, err)
 			}
 		}

@@ -31,7 +31,7 @@ type Log struct {
 	firstUnstable   atomic.Int64                   // see producer.State.Advance
 	abortRange      atomic.Pointer[producer.Range] // see producer.State.Aborts; nil until loaded
 	segs            atomic.Pointer[[]*segment]     // copy-on-write; nil until loaded
-	epochs          atomic.Pointer[epochs]         // copy-on-write; nil until loaded
+	epochs          atomic.Pointer[storage.Epochs] // copy-on-write; nil until loaded
 	positions       *positionCache                 // set before segs
 	failed          atomic.Pointer[failure]        // non-nil once the log is offline
 	dirty           atomic.Bool                    // in Store.dirty
@@ -257,7 +257,7 @@ func (l *Log) EpochEnd(epoch int32) (int32, int64) {
 	if l.ready() != nil {
 		return -1, -1
 	}
-	return l.epochs.Load().endOf(epoch, l.end.Load())
+	return l.epochs.Load().EndOf(epoch, l.end.Load())
 }
 
 // Producers implements storage.Log.

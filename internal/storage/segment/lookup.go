@@ -12,8 +12,6 @@ import (
 	"kaasd/internal/storage"
 )
 
-var notFound = storage.TimeOffset{Offset: -1, Timestamp: -1, Epoch: -1}
-
 // OffsetFor implements storage.Log.
 func (l *Log) OffsetFor(ctx context.Context, ts int64) (storage.TimeOffset, error) {
 	defer fatal.OnPanic()
@@ -21,7 +19,7 @@ func (l *Log) OffsetFor(ctx context.Context, ts int64) (storage.TimeOffset, erro
 		for _, seg := range list {
 			ok, err := l.reaches(ctx, seg, ts)
 			if err != nil {
-				return notFound, err
+				return storage.NoTimeOffset, err
 			}
 			if !ok {
 				continue
@@ -30,7 +28,7 @@ func (l *Log) OffsetFor(ctx context.Context, ts int64) (storage.TimeOffset, erro
 				return t, err
 			}
 		}
-		return notFound, nil
+		return storage.NoTimeOffset, nil
 	})
 }
 
@@ -38,18 +36,18 @@ func (l *Log) OffsetFor(ctx context.Context, ts int64) (storage.TimeOffset, erro
 func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
 	defer fatal.OnPanic()
 	return l.search(ctx, func(list []*segment) (storage.TimeOffset, error) {
-		best := notFound
+		best := storage.NoTimeOffset
 		for _, seg := range slices.Backward(list) { // the newest record is usually near the end
 			ok, err := l.reaches(ctx, seg, max(best.Timestamp, 0))
 			if err != nil {
-				return notFound, err
+				return storage.NoTimeOffset, err
 			}
 			if !ok {
 				continue
 			}
 			t, err := l.newestRecord(ctx, seg)
 			if err != nil {
-				return notFound, err
+				return storage.NoTimeOffset, err
 			}
 			if t.Offset >= 0 && t.Timestamp >= best.Timestamp {
 				best = t
@@ -62,7 +60,7 @@ func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
 // search runs a lookup and retries it if a segment is deleted concurrently.
 func (l *Log) search(ctx context.Context, lookup func([]*segment) (storage.TimeOffset, error)) (storage.TimeOffset, error) {
 	if err := l.ready(); err != nil {
-		return notFound, err
+		return storage.NoTimeOffset, err
 	}
 	for {
 		t, err := lookup(l.segments())
@@ -70,21 +68,21 @@ func (l *Log) search(ctx context.Context, lookup func([]*segment) (storage.TimeO
 		case err == nil:
 			return t, nil
 		case ctx.Err() != nil:
-			return notFound, ctx.Err()
+			return storage.NoTimeOffset, ctx.Err()
 		case !errors.Is(err, errSegmentDeleted):
-			return notFound, l.readError(err)
+			return storage.NoTimeOffset, l.readError(err)
 		}
 		if f := l.failed.Load(); f != nil {
-			return notFound, f.err
+			return storage.NoTimeOffset, f.err
 		}
 	}
 }
 
 // firstSince returns the first record in seg with a timestamp of at least ts.
 func (l *Log) firstSince(ctx context.Context, seg *segment, ts int64) (storage.TimeOffset, error) {
-	found := notFound
+	found := storage.NoTimeOffset
 	err := l.scanBatches(ctx, seg, ts, func(b record.Batch) bool {
-		if t := firstIn(b, ts, l.start.Load()); t.Timestamp >= ts {
+		if t := storage.FirstSince(b, ts, l.start.Load()); t.Timestamp >= ts {
 			found = t
 		}
 		return found.Offset < 0
@@ -96,7 +94,7 @@ func (l *Log) firstSince(ctx context.Context, seg *segment, ts int64) (storage.T
 func (l *Log) newestRecord(ctx context.Context, seg *segment) (storage.TimeOffset, error) {
 	newest, err := l.newest(ctx, seg)
 	if err != nil {
-		return notFound, err
+		return storage.NoTimeOffset, err
 	}
 	best, err := l.firstSince(ctx, seg, newest)
 	if err != nil || best.Offset >= 0 {
@@ -105,7 +103,7 @@ func (l *Log) newestRecord(ctx context.Context, seg *segment) (storage.TimeOffse
 	// That record is deleted or not yet committed, so compare all the others.
 	err = l.scanBatches(ctx, seg, 0, func(b record.Batch) bool {
 		if b.MaxTimestamp() > best.Timestamp || b.LeaderEpoch() < l.store.validatedEpoch {
-			if t := newestIn(b, l.start.Load()); t.Timestamp > best.Timestamp {
+			if t := storage.NewestIn(b, l.start.Load()); t.Timestamp > best.Timestamp {
 				best = t
 			}
 		}
@@ -169,41 +167,4 @@ func (l *Log) scanBatches(ctx context.Context, seg *segment, ts int64, more func
 		}
 		pos += size
 	}
-}
-
-// firstIn returns the first record of b at or after both timestamp ts and offset start.
-func firstIn(b record.Batch, ts, start int64) storage.TimeOffset {
-	for r, err := range b.Times() {
-		if err != nil {
-			return fromHeader(b, start)
-		}
-		if r.Offset >= start && r.Timestamp >= ts {
-			return storage.TimeOffset{Offset: r.Offset, Timestamp: r.Timestamp, Epoch: b.LeaderEpoch()}
-		}
-	}
-	return notFound
-}
-
-// newestIn returns the first record of b with the largest timestamp, ignoring offsets
-// below start.
-func newestIn(b record.Batch, start int64) storage.TimeOffset {
-	best := notFound
-	for r, err := range b.Times() {
-		if err != nil {
-			return fromHeader(b, start)
-		}
-		if r.Offset >= start && r.Timestamp > best.Timestamp {
-			best = storage.TimeOffset{Offset: r.Offset, Timestamp: r.Timestamp, Epoch: b.LeaderEpoch()}
-		}
-	}
-	return best
-}
-
-// fromHeader stands in for the records of a batch that cannot be decoded.
-func fromHeader(b record.Batch, start int64) storage.TimeOffset {
-	ts := b.MaxTimestamp()
-	if !b.AppendTime() {
-		ts = max(ts, b.BaseTimestamp())
-	}
-	return storage.TimeOffset{Offset: max(b.BaseOffset(), start), Timestamp: ts, Epoch: b.LeaderEpoch()}
 }

@@ -9,6 +9,7 @@ import (
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
 	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
 )
@@ -26,7 +27,7 @@ type recovery struct {
 	verifyFrom int64 // CRCs are verified from this offset on
 	replayFrom int64 // producer state is rebuilt from this offset on
 	list       []*segment
-	epochs     epochs
+	epochs     storage.Epochs
 	end        int64 // offset after the last valid batch so far
 	st         *state
 }
@@ -202,7 +203,7 @@ func (r *recovery) apply(seg *segment, b record.Batch, pos int64, x *index) {
 		r.st.producers.Advance(b.NextOffset())
 	}
 	if b.NextOffset() > r.verifyFrom && b.LeaderEpoch() >= 0 {
-		r.epochs = r.epochs.with(b.LeaderEpoch(), b.BaseOffset())
+		r.epochs = r.epochs.With(b.LeaderEpoch(), b.BaseOffset())
 		r.st.epochsDirty = true
 	}
 	r.end = b.NextOffset()
@@ -287,10 +288,10 @@ func (r *recovery) install() {
 	l, st := r.l, r.st
 	st.recoveryPoint = min(r.verifyFrom, r.end)
 	if n := len(r.epochs); n > 0 {
-		st.epoch = r.epochs[n-1].epoch
+		st.epoch = r.epochs[n-1].Epoch
 	}
-	r.epochs = r.epochs.truncateEnd(r.end).truncateStart(l.start.Load())
-	now := r.epochs.with(l.store.epoch, r.end)
+	r.epochs = r.epochs.TruncateEnd(r.end).TruncateStart(l.start.Load())
+	now := r.epochs.With(l.store.epoch, r.end)
 	l.epochs.Store(&now)
 	st.active = r.activeIndex()
 	l.firstUnstable.Store(st.producers.Advance(r.end))

@@ -121,7 +121,7 @@ func (r *recovery) readEpochs() error {
 	if err != nil {
 		r.trusted, r.verifyFrom, r.epochs = false, 0, nil
 	}
-	r.epochs = r.epochs.truncateEnd(r.verifyFrom)
+	r.epochs = r.epochs.TruncateEnd(r.verifyFrom)
 	return nil
 }
 

@@ -91,7 +91,7 @@ func (l *Log) takeJob(active bool) syncJob {
 		j.active = j.last
 	}
 	if l.epochsDirty {
-		j.epochs = l.epochs.Load().encode()
+		j.epochs = encodeEpochs(*l.epochs.Load())
 	}
 	l.dirDirty, l.parentDirty, l.epochsDirty = false, false, false
 	return j

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kaasd/internal/codec/record"
+	"kaasd/internal/storage"
 )
 
 // Earlier releases stored compressed batches without validating MaxTimestamp,
@@ -123,7 +124,7 @@ func scanLegacy(ctx context.Context, seg *segment, validatedEpoch int32) (legacy
 			if scratch, err = readBatch(file, b, scan.end, scratch); err != nil {
 				return legacyScan{}, err
 			}
-			ts = max(ts, newestIn(scratch, 0).Timestamp)
+			ts = max(ts, storage.NewestIn(scratch, 0).Timestamp)
 		}
 		tooLow = tooLow || ts > b.MaxTimestamp()
 		scan.index.addWithTimestamp(b, ts, scan.end, legacyIndexInterval)
