@@ -79,6 +79,7 @@ type Config struct {
 	Storage Storage
 	Network Network
 	Quota   Quota
+	Cluster Cluster
 
 	// Properties are static broker configs such as num.partitions. Dynamic broker
 	// configs override them.
@@ -188,6 +189,7 @@ type Network struct {
 // Quota configures quota enforcement.
 type Quota struct {
 	Model       string        // quota.model: user, kafka
+	Scope       string        // quota.scope: broker, cluster
 	Windows     quota.Windows // quota.window.*, controller.quota.window.*
 	Idle        time.Duration // quota.idle
 	PolicyFile  string        // quota.policy.file
@@ -199,6 +201,12 @@ type Quota struct {
 const (
 	userModel  = "user"
 	kafkaModel = "kafka"
+)
+
+// The values of quota.scope.
+const (
+	brokerScope  = "broker"
+	clusterScope = "cluster"
 )
 
 // Default returns the default configuration, which listens on localhost only.
@@ -215,6 +223,7 @@ func Default() Config {
 		Storage:         defaultStorage(),
 		Network:         defaultNetwork(),
 		Quota:           defaultQuota(),
+		Cluster:         defaultCluster(),
 		Properties:      map[string]string{},
 		LogLevel:        "info",
 		ShutdownTimeout: 30 * time.Second,
@@ -234,7 +243,7 @@ func defaultStorage() Storage {
 
 func defaultQuota() Quota {
 	o := quota.DefaultOptions()
-	return Quota{Model: userModel, Windows: quota.DefaultWindows(), Idle: o.Idle, MaxEntities: o.MaxEntities, KafkaNames: o.KafkaNames}
+	return Quota{Model: userModel, Scope: brokerScope, Windows: quota.DefaultWindows(), Idle: o.Idle, MaxEntities: o.MaxEntities, KafkaNames: o.KafkaNames}
 }
 
 func defaultNetwork() Network {

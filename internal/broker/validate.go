@@ -46,6 +46,7 @@ func (c Config) Validate() error {
 	requireNonNegative(v, "shutdown.delay", c.ShutdownDelay)
 	requirePositive(v, "shutdown.timeout", c.ShutdownTimeout)
 	c.Quota.validate(v)
+	c.Cluster.validate(v)
 	c.validateSASL(v)
 	c.validateRequiredEntries(v)
 	c.validateListeners(v)
@@ -126,6 +127,8 @@ func (c Config) validateTLS(v *validator) {
 
 func (q Quota) validate(v *validator) {
 	v.require(q.Model == userModel || q.Model == kafkaModel, "quota.model: %q is not one of %s, %s", q.Model, userModel, kafkaModel)
+	v.require(q.Scope == brokerScope || q.Scope == clusterScope, "quota.scope: %q is not one of %s, %s", q.Scope, brokerScope, clusterScope)
+	v.require(q.Scope != clusterScope || q.Model == kafkaModel, "quota.scope: %s requires quota.model=%s", clusterScope, kafkaModel)
 	validateWindows(v, "quota.window", q.Windows.Num, q.Windows.Size)
 	validateWindows(v, "controller.quota.window", q.Windows.MutationNum, q.Windows.MutationSize)
 	requirePositive(v, "quota.idle", q.Idle)

@@ -92,6 +92,9 @@ func (l *loader) ruleFor(e entry) (r rule, known bool) {
 	if strings.HasPrefix(name, "sasl.oauthbearer.") && !slices.ContainsFunc(l.listenerNames(), l.enablesOAuth) {
 		return rule{}, true
 	}
+	if l.clustered() && (quorumVoters.matches(name) || tieredStorage.matches(name)) {
+		return rule{}, true
+	}
 	if jwtValidator.matches(name) {
 		return jwtValidator, true
 	}

@@ -64,11 +64,10 @@ var rules = []rule{
 	{unsupported, "host.name", "remove it and put the address in listeners", oneOf("0.0.0.0")},
 	{unsupported, "max.decompressed.message.bytes", "remove it and limit batches with message.max.bytes", oneOf("2147483639")},
 	{unsupported, "cordoned.log.dirs", "remove it; kaasd creates all partitions in data.dir", nil},
-	{unsupported, "remote.log.storage.system.enable", "remove it and size the disk for the full retention; kaasd has no tiered storage", oneOf("false")},
+	tieredStorage,
 	{unsupported, "process.roles", "do not run kaasd as a dedicated controller; it needs none",
 		func(v string) bool { return strings.Contains(strings.ToLower(v), "broker") }},
-	{unsupported, "controller.quorum.voters controller.quorum.bootstrap.servers", "list at most one node; kaasd runs alone and does not replicate data",
-		func(v string) bool { return len(SplitList(v, ",")) <= 1 }},
+	quorumVoters,
 
 	{replaced, "advertised.host.name advertised.port", "use advertised.listeners, such as PLAINTEXT://host:9092", nil},
 	{replaced, "port", "use listeners", func(v string) bool { return strings.Contains(v, "://") }}, // Kubernetes sets KAFKA_PORT to a URL
@@ -76,7 +75,7 @@ var rules = []rule{
 	{replaced, "transaction.partition.verification.enable", "transactional writes are always verified", oneOf("true")},
 	{replaced, "transaction.two.phase.commit.enable", "two-phase commit (KIP-939) is not available; use ordinary transactions", oneOf("false")},
 	{replaced, "quota.producer.default quota.consumer.default", "use quota.model=kafka and kaasd quota set --client-default", oneOf(maxLong)},
-	{replaced, "metadata.log.dir", "metadata is stored in data.dir", nil},
+	{replaced, "metadata.log.dir", "metadata is stored in data.dir, or in etcd in cluster mode", nil},
 	{replaced, "log.message.timestamp.difference.max.ms", "use log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms", oneOf(maxLong)},
 	{replaced, "sasl.jaas.config", "as in Kafka, define PLAIN users in listener.name.NAME.plain.sasl.jaas.config", nil},
 
@@ -111,6 +110,16 @@ var rules = []rule{
 	{class: irrelevant, note: "Client settings, which Kafka brokers ignore too", names: `sasl.mechanism sasl.mechanisms sasl.password sasl.username
 		security.protocol ssl.ca.location ssl.certificate.location ssl.key.location`},
 }
+
+// quorumVoters keeps the nodes of a Kafka cluster from starting as unrelated single
+// nodes. It does not apply in cluster mode.
+var quorumVoters = rule{unsupported, "controller.quorum.voters controller.quorum.bootstrap.servers",
+	"list at most one node, or set cluster.etcd.endpoints to run several brokers",
+	func(v string) bool { return len(SplitList(v, ",")) <= 1 }}
+
+// tieredStorage does not apply in cluster mode, where the disk does not limit retention.
+var tieredStorage = rule{unsupported, "remote.log.storage.system.enable",
+	"remove it and size the disk for the full retention, or set cluster.etcd.endpoints to keep all records in a bucket", oneOf("false")}
 
 // unknownSecurity matches misspelled and vendor-specific security settings. It
 // applies to names that no other rule matches.

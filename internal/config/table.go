@@ -29,6 +29,7 @@ func Settings() []Setting {
 		section("Delegation token", delegationSettings()...),
 		section("Network", networkSettings()...),
 		section("Storage", storageSettings()...),
+		section("Cluster", clusterSettings()...),
 		section("Quota", quotaSettings()...),
 		section("HTTP", httpSettings()...),
 		section("Process", processSettings()...),
@@ -209,11 +210,11 @@ func storageSettings() []Setting {
 	flush.Choices = flushModes
 	return []Setting{
 		intSetting("node.id", "1", 0, math.MaxInt32, func(c *Config) *kafka.BrokerID { return &c.NodeID }).inKafka().alias("broker.id").
-			help("ID of this broker"),
+			help("ID of this broker, unique in its cluster"),
 		textSetting("cluster.id", "", func(c *Config) *string { return &c.ClusterID }).variable("CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID").
-			unset("generated once and stored in the data directory").help("ID of the cluster"),
+			unset("generated once and stored in the data directory or etcd").help("ID of the cluster"),
 		newSetting("data.dir", TypeText, "./kaasd-data", func(c *Config) *string { return &c.DataDir }, parseDataDir).alias("log.dirs", "log.dir").
-			help("directory for records and metadata; :memory: writes nothing to disk"),
+			help("directory for records and metadata, or in cluster mode a cache that is emptied at startup; :memory: writes nothing to disk"),
 		flush.help("when to fsync records: os (left to the kernel), interval (every log.flush.interval.ms) or always (before acknowledging)"),
 		millisSetting("log.flush.interval.ms", "1000", 1, func(c *Config) *time.Duration { return &c.Storage.FlushInterval }).inKafka().alias("log.flush.scheduler.interval.ms").
 			help("time between fsyncs with log.flush=interval; 9223372036854775807 means never"),
@@ -247,6 +248,8 @@ func quotaSettings() []Setting {
 	return []Setting{
 		choiceSetting("quota.model", "user", []string{"user", "kafka"}, func(c *Config) *string { return &c.Quota.Model }).
 			help("quota model: user (named users only; API changes are lost on restart) or kafka (all of Kafka's quotas, persisted)"),
+		choiceSetting("quota.scope", "broker", []string{"broker", "cluster"}, func(c *Config) *string { return &c.Quota.Scope }).
+			help("whether a byte rate applies to each broker, as in Kafka, or to the whole cluster; cluster requires quota.model=kafka"),
 		intSetting("quota.window.num", "11", 1, math.MaxInt32, func(c *Config) *int { return &c.Quota.Windows.Num }).inKafka().
 			help("number of quota windows N with quota.model=kafka; the burst size is rate x max(N - 1, 1) windows"),
 		secondsSetting("quota.window.size.seconds", "1", func(c *Config) *time.Duration { return &c.Quota.Windows.Size }).inKafka().

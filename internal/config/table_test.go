@@ -40,6 +40,29 @@ var samples = map[string]string{
 	"group.coordinator.rebalance.protocols": "classic",
 	"group.share.assignors":                 "simple",
 	"group.streams.assignors":               "sticky",
+
+	"cluster.cache.bytes":    "1GiB",
+	"cluster.etcd.endpoints": "http://localhost:1",
+	"cluster.s3.endpoint":    "http://localhost:2",
+	"cluster.s3.bucket":      "records",
+}
+
+// prerequisites returns the flags without which the sample of a setting is invalid.
+func prerequisites(s Setting) []string {
+	if s.Key == "quota.scope" {
+		return []string{"--quota-model=kafka"}
+	}
+	together := []string{"cluster.etcd.endpoints", "cluster.s3.endpoint", "cluster.s3.bucket"}
+	if !slices.Contains(together, s.Key) {
+		return nil
+	}
+	flags := []string{"--cluster-s3-credentials-file=keys"}
+	for _, key := range together {
+		if key != s.Key {
+			flags = append(flags, "--"+flagName.Replace(key)+"="+samples[key])
+		}
+	}
+	return flags
 }
 
 func sample(s Setting) string {
@@ -72,7 +95,7 @@ func TestPrecedenceOfEverySetting(t *testing.T) {
 				if s.Secret {
 					want.Value = hidden
 				}
-				if !slices.Contains(mustLoad(t, lines...).Values(), want) {
+				if !slices.Contains(mustLoad(t, append(lines, prerequisites(s)...)...).Values(), want) {
 					t.Errorf("with %q, the values lack %v", lines, want)
 				}
 			}
@@ -108,7 +131,8 @@ func TestEverySettingChangesTheConfig(t *testing.T) {
 		if s.Key == "listener.security.protocol.map" {
 			text += ",OTHER:PLAINTEXT"
 		}
-		if got := mustLoad(t, file, s.Variable()+"="+text); reflect.DeepEqual(got.Config, base.Config) && got.LogFormat == base.LogFormat {
+		got := mustLoad(t, append(prerequisites(s), file, s.Variable()+"="+text)...)
+		if reflect.DeepEqual(got.Config, base.Config) && got.LogFormat == base.LogFormat {
 			t.Errorf("%s=%s changes nothing", s.Key, text)
 		}
 	}

@@ -35,7 +35,7 @@ func (c *Config) WarnAboutSettings(log *zap.Logger) {
 }
 
 func (c *Config) settingWarnings() []string {
-	return slices.Concat(c.warnings, c.superUserWarnings(), c.requiredEntryWarnings(), c.tlsWarnings(), c.plainWarnings(), c.oauthWarnings(), c.httpWarnings())
+	return slices.Concat(c.warnings, c.superUserWarnings(), c.requiredEntryWarnings(), c.tlsWarnings(), c.plainWarnings(), c.oauthWarnings(), c.httpWarnings(), c.clusterWarnings())
 }
 
 func (c *Config) accessWarnings() []string {
@@ -80,14 +80,20 @@ func (c *Config) requiredEntryWarnings() []string {
 	return nil
 }
 
-// tlsWarnings reports TLS settings that affect no listener.
-func (c *Config) tlsWarnings() []string {
-	var all, keys []string
-	for _, s := range tlsSettings() {
+// changedKeys returns the keys of the settings that are not at their default.
+func (c *Config) changedKeys(settings []Setting) (keys []string) {
+	for _, s := range settings {
 		if c.value(s).text != s.Default {
 			keys = append(keys, s.Key)
 		}
 	}
+	return keys
+}
+
+// tlsWarnings reports TLS settings that affect no listener.
+func (c *Config) tlsWarnings() []string {
+	var all []string
+	keys := c.changedKeys(tlsSettings())
 	inheritsClientAuth := func(l server.Listener) bool {
 		_, overridden := c.TLS.ListenerClientAuth[l.Name]
 		return usesOnlyTLS(l) && !overridden

@@ -1,0 +1,162 @@
+package broker
+
+import (
+	"net"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"kaasd/internal/kv"
+	"kaasd/internal/object"
+)
+
+// Cluster configures cluster mode.
+type Cluster struct {
+	Etcd   Etcd
+	S3     S3
+	Prefix string // of all keys and objects (cluster.prefix)
+
+	// KV and Bucket replace Etcd, S3 and Prefix in tests. Set both or neither.
+	KV     kv.Store
+	Bucket object.Bucket
+
+	Listen    string // cluster.listen, host:port
+	Advertise string // cluster.advertise, host:port; empty selects the bound address
+
+	Lease              time.Duration // cluster.lease
+	WALInterval        time.Duration // cluster.wal.interval
+	CacheBytes         int64         // cluster.cache.bytes
+	Shards             int           // cluster.shards; fixed when the cluster is created
+	CheckpointInterval time.Duration // cluster.checkpoint.interval
+	GCDelay            time.Duration // cluster.gc.delay
+	GCScanInterval     time.Duration // cluster.gc.scan.interval
+}
+
+// Etcd configures the connection to etcd.
+type Etcd struct {
+	Endpoints []string // cluster.etcd.endpoints
+	CAFile    string   // cluster.etcd.ca.file
+	CertFile  string   // cluster.etcd.cert.file
+	KeyFile   string   // cluster.etcd.key.file
+}
+
+// S3 configures the connection to the object store.
+type S3 struct {
+	Endpoint        string // cluster.s3.endpoint
+	Bucket          string // cluster.s3.bucket
+	Region          string // cluster.s3.region
+	CAFile          string // cluster.s3.ca.file
+	Auth            string // cluster.s3.auth: file, role
+	CredentialsFile string // cluster.s3.credentials.file; reloaded on change
+}
+
+// The values of cluster.s3.auth.
+const (
+	fileAuth = "file"
+	roleAuth = "role"
+)
+
+// Enabled reports whether the broker runs in cluster mode.
+func (c Cluster) Enabled() bool { return len(c.Etcd.Endpoints) > 0 || c.KV != nil }
+
+func defaultCluster() Cluster {
+	return Cluster{
+		S3:                 S3{Region: "us-east-1", Auth: fileAuth},
+		Prefix:             "kaasd",
+		Listen:             "localhost:9095",
+		Lease:              6 * time.Second,
+		WALInterval:        25 * time.Millisecond,
+		CacheBytes:         10 << 30,
+		Shards:             16,
+		CheckpointInterval: time.Minute,
+		GCDelay:            10 * time.Minute,
+		GCScanInterval:     24 * time.Hour,
+	}
+}
+
+var (
+	// A prefix has no slash, so that no cluster's objects lie inside another's prefix,
+	// where garbage collection would find them.
+	prefixSyntax = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,127}$`)
+	bucketSyntax = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{1,61}[A-Za-z0-9]$`)
+)
+
+func (c Cluster) validate(v *validator) {
+	if !c.Enabled() {
+		v.require(c.S3.Endpoint == "" && c.S3.Bucket == "", "cluster.etcd.endpoints: required with cluster.s3.endpoint and cluster.s3.bucket (a single node uses no bucket)")
+		return
+	}
+	if c.KV == nil {
+		c.Etcd.validate(v)
+		c.S3.validate(v)
+	}
+	v.require(prefixSyntax.MatchString(c.Prefix), "cluster.prefix: %q is not a name of up to 128 letters, digits, '.', '_' and '-' that starts with a letter or digit", c.Prefix)
+	c.validateAddresses(v)
+	requirePositive(v, "cluster.lease", c.Lease)
+	requirePositive(v, "cluster.wal.interval", c.WALInterval)
+	requirePositive(v, "cluster.cache.bytes", c.CacheBytes)
+	requirePositive(v, "cluster.shards", c.Shards)
+	requirePositive(v, "cluster.checkpoint.interval", c.CheckpointInterval)
+	requireNonNegative(v, "cluster.gc.delay", c.GCDelay)
+	requirePositive(v, "cluster.gc.scan.interval", c.GCScanInterval)
+}
+
+func (c Cluster) validateAddresses(v *validator) {
+	wildcard, _, err := parseAddress(c.Listen)
+	v.require(err == nil, "cluster.listen: %q is not host:port with a port of 0 to 65535", c.Listen)
+	if c.Advertise == "" {
+		v.require(!wildcard, "cluster.advertise: required because other brokers cannot connect to the wildcard address %s in cluster.listen", c.Listen)
+		return
+	}
+	wildcard, port, err := parseAddress(c.Advertise)
+	v.require(err == nil && !wildcard && port != 0, "cluster.advertise: %q is not a host:port that other brokers can connect to", c.Advertise)
+}
+
+func parseAddress(address string) (wildcard bool, port uint64, err error) {
+	host, portText, err := net.SplitHostPort(address)
+	if err != nil {
+		return false, 0, err
+	}
+	port, err = strconv.ParseUint(portText, 10, 16)
+	return host == "" || net.ParseIP(host).IsUnspecified(), port, err
+}
+
+func (e Etcd) validate(v *validator) {
+	schemes := map[string]bool{}
+	for _, endpoint := range e.Endpoints {
+		schemes[validateEndpoint(v, "cluster.etcd.endpoints", endpoint)] = true
+	}
+	v.require(!schemes["http"] || !schemes["https"], "cluster.etcd.endpoints: use either http or https for all members")
+	v.require(!schemes["http"] || e.CAFile+e.CertFile+e.KeyFile == "", "cluster.etcd.endpoints: cluster.etcd.ca.file, cert.file and key.file require https URLs")
+	v.require((e.CertFile == "") == (e.KeyFile == ""), "cluster.etcd.cert.file and cluster.etcd.key.file: set both or neither")
+}
+
+func (s S3) validate(v *validator) {
+	v.require(s.Endpoint != "", "cluster.s3.endpoint: required in cluster mode (such as https://s3.us-east-1.amazonaws.com)")
+	if s.Endpoint != "" {
+		scheme := validateEndpoint(v, "cluster.s3.endpoint", s.Endpoint)
+		v.require(scheme != "http" || s.CAFile == "", "cluster.s3.endpoint: cluster.s3.ca.file requires an https URL")
+	}
+	v.require(s.Bucket != "", "cluster.s3.bucket: required in cluster mode")
+	v.require(s.Bucket == "" || bucketSyntax.MatchString(s.Bucket), "cluster.s3.bucket: %q is not a bucket name (3 to 63 characters, without s3:// or a path)", s.Bucket)
+	v.require(s.Region != "", "cluster.s3.region: required in cluster mode")
+	v.require(s.Auth == fileAuth || s.Auth == roleAuth, "cluster.s3.auth: %q is not one of %s, %s", s.Auth, fileAuth, roleAuth)
+	v.require(s.Auth != fileAuth || s.CredentialsFile != "", "cluster.s3.credentials.file: required unless cluster.s3.auth=role")
+	v.require(s.Auth != roleAuth || s.CredentialsFile == "", "cluster.s3.credentials.file: conflicts with cluster.s3.auth=role (remove one of them)")
+}
+
+// validateEndpoint checks the URL of a server and returns its scheme, or "" if it is invalid.
+func validateEndpoint(v *validator, key, text string) (scheme string) {
+	u, err := url.Parse(text)
+	switch {
+	case strings.ContainsAny(text, "@?#"): // not quoted, because it may hold a secret
+		v.require(false, "%s: a URL must not contain credentials, a query or a fragment", key)
+	case err != nil, u.Scheme != "http" && u.Scheme != "https", u.Hostname() == "", u.Path != "" && u.Path != "/":
+		v.require(false, "%s: %q is not http://host:port or https://host:port", key, text)
+	default:
+		return u.Scheme
+	}
+	return ""
+}

@@ -1,0 +1,101 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"kaasd/internal/storage"
+)
+
+const etcdEndpointsKey = "cluster.etcd.endpoints"
+
+func clusterStoreSettings() []Setting {
+	return []Setting{
+		listSetting(etcdEndpointsKey, "", func(c *Config) *[]string { return &c.Cluster.Etcd.Endpoints }).unset("the broker is a single node").
+			help("client URL of each etcd member; enables cluster mode"),
+		textSetting("cluster.etcd.ca.file", "", func(c *Config) *string { return &c.Cluster.Etcd.CAFile }).unset("the system's CAs").
+			help("CAs that verify etcd (PEM)"),
+		textSetting("cluster.etcd.cert.file", "", func(c *Config) *string { return &c.Cluster.Etcd.CertFile }).
+			help("client certificate for etcd (PEM); read for each new connection"),
+		textSetting("cluster.etcd.key.file", "", func(c *Config) *string { return &c.Cluster.Etcd.KeyFile }).
+			help("unencrypted private key of cluster.etcd.cert.file (PEM)"),
+		textSetting("cluster.prefix", "kaasd", func(c *Config) *string { return &c.Cluster.Prefix }).
+			help("first path element of all etcd keys and object names; separates clusters that share etcd or a bucket"),
+		textSetting("cluster.s3.endpoint", "", func(c *Config) *string { return &c.Cluster.S3.Endpoint }).
+			help("URL of the S3-compatible object store; required in cluster mode"),
+		textSetting("cluster.s3.bucket", "", func(c *Config) *string { return &c.Cluster.S3.Bucket }).
+			help("name of an existing bucket; required in cluster mode"),
+		textSetting("cluster.s3.region", "us-east-1", func(c *Config) *string { return &c.Cluster.S3.Region }).
+			help("region of the bucket"),
+		textSetting("cluster.s3.ca.file", "", func(c *Config) *string { return &c.Cluster.S3.CAFile }).unset("the system's CAs").
+			help("CAs that verify the object store (PEM)"),
+		choiceSetting("cluster.s3.auth", "file", []string{"file", "role"}, func(c *Config) *string { return &c.Cluster.S3.Auth }).
+			help("source of the object store credentials: file (cluster.s3.credentials.file) or role (the AWS identity of the pod, task or instance)"),
+		textSetting("cluster.s3.credentials.file", "", func(c *Config) *string { return &c.Cluster.S3.CredentialsFile }).
+			help("AWS credentials file with a [default] profile; reloaded on change"),
+	}
+}
+
+func clusterSettings() []Setting {
+	return append(clusterStoreSettings(),
+		textSetting("cluster.listen", "localhost:9095", func(c *Config) *string { return &c.Cluster.Listen }).
+			help("address for calls between brokers; port 0 selects a free port"),
+		textSetting("cluster.advertise", "", func(c *Config) *string { return &c.Cluster.Advertise }).unset("the bound address").
+			help("host:port at which other brokers reach cluster.listen"),
+		durationSetting("cluster.lease", "6s", 2*time.Second, func(c *Config) *time.Duration { return &c.Cluster.Lease }).
+			help("time without contact to etcd after which a broker loses its partitions; at least 2s"),
+		durationSetting("cluster.wal.interval", "25ms", time.Millisecond, func(c *Config) *time.Duration { return &c.Cluster.WALInterval }).
+			help("minimum time between uploads that are not full; a longer one saves requests and adds latency"),
+		sizeSetting("cluster.cache.bytes", "10GiB", 64<<20, math.MaxInt64, func(c *Config) *int64 { return &c.Cluster.CacheBytes }).
+			help("disk space in data.dir for recent and cached records; at least 64MiB"),
+		intSetting("cluster.shards", "16", 1, 1024, func(c *Config) *int { return &c.Cluster.Shards }).
+			help("number of logs for each kind of coordinator; fixed when the cluster is created"),
+		durationSetting("cluster.checkpoint.interval", "60s", 100*time.Millisecond, func(c *Config) *time.Duration { return &c.Cluster.CheckpointInterval }).
+			help("age at which a partition's new records become a segment in the bucket; also the interval of metadata copies"),
+		durationSetting("cluster.gc.delay", "10m", 0, func(c *Config) *time.Duration { return &c.Cluster.GCDelay }).
+			help("how long replaced objects are kept for reads in progress"),
+		durationSetting("cluster.gc.scan.interval", "24h", 100*time.Millisecond, func(c *Config) *time.Duration { return &c.Cluster.GCScanInterval }).
+			help("time between listings of the bucket that find orphaned objects"),
+	)
+}
+
+// clustered reports whether cluster mode is configured, before the values are applied.
+func (l *loader) clustered() bool { return len(SplitList(l.values[etcdEndpointsKey].text, ",")) > 0 }
+
+func (c *Config) clusterWarnings() []string {
+	if !c.Cluster.Enabled() {
+		if keys := c.changedKeys(clusterSettings()); len(keys) > 0 {
+			return []string{fmt.Sprintf("the broker is a single node, so these settings have no effect: %s (set %s)", strings.Join(keys, ", "), etcdEndpointsKey)}
+		}
+		return nil
+	}
+	var all []string
+	if slices.ContainsFunc(c.Cluster.Etcd.Endpoints, isRemotePlaintext) {
+		all = append(all, etcdEndpointsKey+": metadata, including SCRAM keys, is sent unencrypted (use https)")
+	}
+	if isRemotePlaintext(c.Cluster.S3.Endpoint) {
+		all = append(all, "cluster.s3.endpoint: records and SCRAM keys are sent unencrypted (use https)")
+	}
+	if peer := cmp.Or(c.Cluster.Advertise, c.Cluster.Listen); !isExposed(peer) && slices.ContainsFunc(c.Cluster.Etcd.Endpoints, isRemote) {
+		all = append(all, fmt.Sprintf("brokers on other machines cannot reach this broker at %s (set cluster.listen and cluster.advertise)", peer))
+	}
+	if c.Storage.Flush == storage.FlushOS {
+		all = append(all, "log.flush has no effect in cluster mode: every acknowledgement waits for the object store")
+	}
+	return all
+}
+
+func isRemote(endpoint string) bool {
+	u, err := url.Parse(endpoint)
+	return err == nil && isExposed(net.JoinHostPort(u.Hostname(), u.Port()))
+}
+
+func isRemotePlaintext(endpoint string) bool {
+	return isRemote(endpoint) && strings.HasPrefix(strings.ToLower(endpoint), "http:")
+}
