@@ -1,5 +1,7 @@
 package limit
 
+import "cmp"
+
 const (
 	mib = 1 << 20
 	gib = 1 << 30
@@ -32,6 +34,7 @@ const (
 type Budgets struct {
 	Connections  int64 // open connections, unless max.connections is set; 0 is unlimited
 	InMemoryData int64 // files of data.dir=:memory:; 0 is unlimited
+	WAL          int64 // cluster mode: upload buffers and the index of recent batches
 
 	Requests       int64 // in-flight requests and responses; default of queued.max.request.bytes
 	Decompression  int64 // one produced batch with an unusually large compression window
@@ -106,6 +109,15 @@ func NewBudgets(memoryLimit int64) Budgets {
 func NewInMemoryBudgets(memoryLimit int64) Budgets {
 	b := NewBudgets(memoryLimit / 2)
 	b.InMemoryData = memoryLimit / 2
+	return b
+}
+
+// NewClusterBudgets is NewBudgets for a broker in cluster mode. The WAL gets a quarter
+// of memoryLimit, up to 512 MiB, and the other budgets divide the rest.
+func NewClusterBudgets(memoryLimit int64) Budgets {
+	wal := min(memoryLimit/4, 512*mib)
+	b := NewBudgets(memoryLimit - wal)
+	b.WAL = cmp.Or(wal, 256*mib)
 	return b
 }
 

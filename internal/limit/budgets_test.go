@@ -14,10 +14,10 @@ func TestBudgetsFitMemoryLimit(t *testing.T) {
 		limits = append(limits, n)
 	}
 	for _, memoryLimit := range limits {
-		for _, b := range []Budgets{NewBudgets(memoryLimit), NewInMemoryBudgets(memoryLimit)} {
+		for _, b := range []Budgets{NewBudgets(memoryLimit), NewInMemoryBudgets(memoryLimit), NewClusterBudgets(memoryLimit)} {
 			sum := int64(fixedTables)
 			for field, value := range reflect.ValueOf(b).Fields() {
-				if value.Int() <= 0 && field.Name != "InMemoryData" {
+				if value.Int() <= 0 && field.Name != "InMemoryData" && field.Name != "WAL" {
 					t.Errorf("limit %d: %s = %d, want a positive budget", memoryLimit, field.Name, value.Int())
 				}
 				sum += value.Int()

@@ -1,0 +1,148 @@
+package wal
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"iter"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"kaasd/internal/object"
+)
+
+const (
+	firstReadBytes = 64 << 10 // covers the directories of most objects
+	readAhead      = 8        // summaries that Directories loads at once
+	parallelReads  = 16       // for the objects that a summary does not cover
+)
+
+// Reader reads the WAL of one incarnation.
+type Reader struct {
+	Bucket      object.Bucket
+	Incarnation string
+}
+
+// CopyBlock writes a block of object n to w through buf. The bytes are valid only if
+// it returns nil.
+func (r Reader) CopyBlock(ctx context.Context, w io.Writer, n int64, e Extent, buf []byte) error {
+	name := ObjectName(r.Incarnation, n)
+	body, err := r.Bucket.Get(ctx, name, e.Position, e.Size)
+	if err != nil {
+		return fmt.Errorf("read %s: %w", name, err)
+	}
+	defer body.Close()
+	sum := crc32.New(castagnoli)
+	size, err := io.CopyBuffer(io.MultiWriter(w, sum), io.LimitReader(body, e.Size), buf)
+	if err != nil {
+		return fmt.Errorf("read %s: %w", name, err)
+	}
+	if size != e.Size || sum.Sum32() != e.CRC {
+		return fmt.Errorf("read %s: %w: the block at %d is truncated or fails its checksum", name, ErrCorrupt, e.Position)
+	}
+	return nil
+}
+
+// Directories yields the directories of the objects from first to last, in order. It
+// stops after an error.
+func (r Reader) Directories(ctx context.Context, first, last int64) iter.Seq2[Directory, error] {
+	type result struct {
+		list []Directory
+		err  error
+	}
+	return func(yield func(Directory, error) bool) {
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		var queue []chan result
+		for next := first; next <= last || len(queue) > 0; queue = queue[1:] {
+			for next <= last && len(queue) < readAhead {
+				from, to := next, min(last, (next+summaryInterval-1)/summaryInterval*summaryInterval)
+				done := make(chan result, 1)
+				wg.Go(func() {
+					list, err := r.readGroup(ctx, from, to)
+					done <- result{list, err}
+				})
+				queue, next = append(queue, done), to+1
+			}
+			group := <-queue[0]
+			if group.err != nil {
+				yield(Directory{}, group.err)
+				return
+			}
+			for _, d := range group.list {
+				if !yield(d, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// readGroup returns the directories of a range of objects. It reads the last object
+// first, because that may repeat the others.
+func (r Reader) readGroup(ctx context.Context, first, last int64) ([]Directory, error) {
+	summary, err := r.readHead(ctx, last)
+	if err != nil {
+		return nil, err
+	}
+	list := make([]Directory, last-first+1)
+	for _, d := range summary {
+		if d.Number >= first && d.Number <= last {
+			list[d.Number-first] = d
+		}
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(parallelReads)
+	for i := range list {
+		if list[i].Number != 0 {
+			continue
+		}
+		g.Go(func() error {
+			found, err := r.readHead(ctx, first+int64(i))
+			if err == nil {
+				list[i] = found[len(found)-1]
+			}
+			return err
+		})
+	}
+	return list, g.Wait()
+}
+
+// readHead returns the directories in object n, of which the last is its own.
+func (r Reader) readHead(ctx context.Context, n int64) ([]Directory, error) {
+	name := ObjectName(r.Incarnation, n)
+	var raw bytes.Buffer
+	err := r.readUpTo(ctx, name, &raw, firstReadBytes)
+	if size, _ := headSize(raw.Bytes()); err == nil && size > firstReadBytes { // decodeHead reports a bad header
+		err = r.readUpTo(ctx, name, &raw, size)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", name, err)
+	}
+	list, err := decodeHead(raw.Bytes())
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", name, err)
+	}
+	if len(list) == 0 || list[len(list)-1].Number != n {
+		return nil, fmt.Errorf("read %s: %w: it has the directory of another object", name, ErrCorrupt)
+	}
+	return list, nil
+}
+
+// readUpTo extends raw, a prefix of the object, to at most size bytes.
+func (r Reader) readUpTo(ctx context.Context, name string, raw *bytes.Buffer, size int64) error {
+	have := int64(raw.Len())
+	body, err := r.Bucket.Get(ctx, name, have, size-have)
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	raw.Grow(int(size-have) + bytes.MinRead)
+	_, err = raw.ReadFrom(body)
+	return err
+}
