@@ -1,14 +1,15 @@
 // Package cluster describes which brokers exist and which of them leads a
-// partition or coordinates a key. SingleNode is the only implementation.
+// partition or coordinates a key. SingleNode is the view of a broker on its own;
+// package member provides that of a broker in a cluster.
 package cluster
 
 import "kaasd/internal/kafka"
 
 // Endpoint is the advertised address of a listener.
 type Endpoint struct {
-	Listener string
-	Host     string
-	Port     int32
+	Listener string `json:"listener"`
+	Host     string `json:"host"`
+	Port     int32  `json:"port"`
 }
 
 // Assignment is the leader and the replicas of a partition. The slices hold
