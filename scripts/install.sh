@@ -86,3 +86,4 @@ oidc_provider() {
   "$cache/oidc/bin/python" -m pip install -q --disable-pip-version-check -r "$1"
 }
 once oidc "$root/scripts/tools/oidc.txt" oidc_provider "$root/scripts/tools/oidc.txt"
+"$root/scripts/install-stores.sh"

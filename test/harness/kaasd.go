@@ -23,13 +23,20 @@ func Binary(t testing.TB) string {
 	return path
 }
 
-// Command is exec.Command without the inherited environment variables that kaasd
-// reads as settings.
+// Command is exec.Command without the inherited environment variables that kaasd, etcd
+// and MinIO read as settings.
 func Command(binary string, args ...string) *exec.Cmd {
 	cmd := exec.Command(binary, args...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
-		return strings.HasPrefix(v, "KAASD_") || strings.HasPrefix(v, "KAFKA_")
+		program, _, _ := strings.Cut(v, "_")
+		return slices.Contains([]string{"KAASD", "KAFKA", "ETCD", "MINIO"}, program)
 	})
+	return cmd
+}
+
+func serverCommand(binary string, args ...string) *exec.Cmd {
+	cmd := Command(binary, args...)
+	cmd.SysProcAttr = serverAttributes
 	return cmd
 }
 
@@ -56,6 +63,7 @@ type Broker struct {
 	Address string   // host:port of the Kafka listener
 	HTTP    string   // host:port of the HTTP endpoints
 	Flags   []string // additional flags of "kaasd start"
+	LogFile string   // if set, the output is also appended to this file
 }
 
 // NewBroker chooses free ports for a broker. It does not start it.
@@ -67,13 +75,20 @@ func NewBroker(binary, dataDir string, flags ...string) *Broker {
 // process must have exited.
 func (b *Broker) Start() error {
 	args := []string{"start", "--listeners", "PLAINTEXT://" + b.Address, "--http-listen", b.HTTP, "--data-dir", b.DataDir, "--log-disk-reserve", "0"}
-	p, err := StartBroker(Command(b.Binary, append(args, b.Flags...)...))
+	cmd := serverCommand(b.Binary, append(args, b.Flags...)...)
+	if b.LogFile != "" {
+		cmd.Stderr = appendingFile(b.LogFile)
+	}
+	p, err := StartBroker(cmd)
 	if err != nil {
 		return err
 	}
 	b.Process = p
 	return nil
 }
+
+// Running reports whether the broker was started and has not exited.
+func (b *Broker) Running() bool { return b.Process != nil && !b.Exited() }
 
 // RunBroker runs a broker on a temporary data directory until the test ends.
 func RunBroker(t testing.TB, flags ...string) *Broker {
@@ -93,4 +108,16 @@ func (b *Broker) KillAndRestart(t testing.TB) {
 	if err := b.Start(); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// appendingFile is the path of a file that is opened for each write.
+type appendingFile string
+
+func (path appendingFile) Write(p []byte) (int, error) {
+	f, err := os.OpenFile(string(path), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	return f.Write(p)
 }

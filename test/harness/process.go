@@ -1,11 +1,12 @@
 // Package harness runs real processes for tests and benchmarks: the kaasd binary,
-// Apache Kafka and Kafka's Java tools. For a broker inside the test process, use
-// kaasd/internal/broker/brokertest.
+// etcd, MinIO, Apache Kafka and Kafka's Java tools. For a broker inside the test process,
+// use kaasd/internal/broker/brokertest.
 package harness
 
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -28,10 +29,10 @@ type Process struct {
 }
 
 // Start starts cmd. It captures standard error, and standard output unless
-// cmd.Stdout is set.
+// cmd.Stdout is set. If cmd.Stderr is set, it receives a copy of what is captured.
 func Start(cmd *exec.Cmd) (*Process, error) {
 	p := &Process{cmd: cmd, exited: make(chan struct{})}
-	cmd.Stderr = &p.output
+	p.output.copyTo, cmd.Stderr = cmd.Stderr, &p.output
 	if cmd.Stdout == nil {
 		cmd.Stdout = &p.output
 	}
@@ -102,21 +103,49 @@ func (p *Process) Kill() {
 	<-p.exited
 }
 
-func (p *Process) withOutput(err error) error {
-	const tail = 6000
+// Pause suspends the process with SIGSTOP.
+func (p *Process) Pause() { _ = p.cmd.Process.Signal(syscall.SIGSTOP) }
+
+// Resume continues a paused process.
+func (p *Process) Resume() { _ = p.cmd.Process.Signal(syscall.SIGCONT) }
+
+// Exited reports whether the process has ended.
+func (p *Process) Exited() bool {
+	select {
+	case <-p.exited:
+		return true
+	default:
+		return false
+	}
+}
+
+// Tail returns the end of the output.
+func (p *Process) Tail() string {
+	const size = 6000
 	out := p.Output()
-	return fmt.Errorf("%s: %w\n%s", filepath.Base(p.cmd.Path), err, out[max(0, len(out)-tail):])
+	return out[max(0, len(out)-size):]
+}
+
+func (p *Process) withOutput(err error) error {
+	return fmt.Errorf("%s: %w\n%s", filepath.Base(p.cmd.Path), err, p.Tail())
 }
 
 // FreeAddress returns a loopback host:port that is currently unused. Like
 // httptest.NewServer, it panics if it cannot listen.
 func FreeAddress() string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	address, err := freeAddress()
 	if err != nil {
 		panic(err)
 	}
-	defer l.Close()
-	return l.Addr().String()
+	return address
+}
+
+func isListening(address string) bool {
+	conn, err := net.Dial("tcp", address)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
 }
 
 // Root returns the repository's root directory: the closest ancestor of the working
@@ -132,13 +161,17 @@ func Root() string {
 }
 
 type lockedBuffer struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
+	mu     sync.Mutex
+	buf    bytes.Buffer
+	copyTo io.Writer // may be nil
 }
 
 func (b *lockedBuffer) Write(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if b.copyTo != nil {
+		_, _ = b.copyTo.Write(p) // the capture does not depend on the copy
+	}
 	return b.buf.Write(p)
 }
 

@@ -1,0 +1,154 @@
+package harness
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"sync"
+	"sync/atomic"
+)
+
+// Link is a set of TCP proxies that fail together, such as those between one broker and
+// all members of etcd. The zero value has no proxies.
+type Link struct {
+	requests, responses gate
+	listeners           []net.Listener
+}
+
+// Forward adds a proxy for a host:port and returns the proxy's. Like
+// httptest.NewServer, it panics if it cannot listen.
+func (l *Link) Forward(target string) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		panic(err)
+	}
+	l.listeners = append(l.listeners, listener)
+	go func() {
+		for {
+			client, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			go l.relay(client, target)
+		}
+	}()
+	return listener.Addr().String()
+}
+
+func (l *Link) relay(client net.Conn, target string) {
+	server, err := net.Dial("tcp", target)
+	if err != nil {
+		client.Close()
+		return
+	}
+	go l.requests.pipe(server, client)
+	l.responses.pipe(client, server)
+}
+
+// Cut holds back all traffic. As after a network partition, it arrives late on Restore.
+func (l *Link) Cut() {
+	l.requests.shut()
+	l.responses.shut()
+}
+
+// CutResponses holds back only what the targets send, so requests still take effect.
+func (l *Link) CutResponses() { l.responses.shut() }
+
+// Restore ends Cut and CutResponses.
+func (l *Link) Restore() {
+	l.requests.open()
+	l.responses.open()
+}
+
+// Close stops accepting connections.
+func (l *Link) Close() {
+	for _, listener := range l.listeners {
+		listener.Close()
+	}
+	l.Restore()
+}
+
+// gate blocks one direction of a Link.
+type gate struct {
+	mu     sync.RWMutex // write-locked while the gate is shut
+	isShut atomic.Bool
+}
+
+func (g *gate) shut() {
+	if !g.isShut.Swap(true) {
+		g.mu.Lock()
+	}
+}
+
+func (g *gate) open() {
+	if g.isShut.Swap(false) {
+		g.mu.Unlock()
+	}
+}
+
+func (g *gate) wait() {
+	g.mu.RLock()
+	defer g.mu.RUnlock()
+}
+
+func (g *gate) pipe(to, from net.Conn) {
+	defer to.Close()
+	buf := make([]byte, 32<<10)
+	for {
+		n, readErr := from.Read(buf)
+		g.wait()
+		if _, err := to.Write(buf[:n]); err != nil || readErr != nil {
+			return
+		}
+	}
+}
+
+// StoreProxy is an HTTP proxy in front of the object store.
+type StoreProxy struct {
+	*httptest.Server
+	interceptor atomic.Pointer[Interceptor]
+}
+
+// An Interceptor handles a request in place of the store, to which it may pass it on.
+// The request's body is already buffered, and store completes the request even if the
+// client has disconnected.
+type Interceptor func(w http.ResponseWriter, r *http.Request, store http.Handler)
+
+// NewStoreProxy starts a proxy for a host:port.
+func NewStoreProxy(target string) *StoreProxy {
+	forward := &httputil.ReverseProxy{
+		// The Host header stays, because the signature covers it.
+		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", target },
+		Transport: &http.Transport{MaxIdleConnsPerHost: 64, DisableCompression: true},
+		ErrorLog:  log.New(io.Discard, "", 0),
+	}
+	store := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), Timeout)
+		defer cancel()
+		forward.ServeHTTP(w, r.WithContext(ctx))
+	})
+	p := &StoreProxy{}
+	p.Intercept(nil)
+	p.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body := bytes.NewBuffer(make([]byte, 0, r.ContentLength+bytes.MinRead))
+		if _, err := body.ReadFrom(r.Body); err != nil {
+			panic(http.ErrAbortHandler)
+		}
+		r.Body = io.NopCloser(body)
+		(*p.interceptor.Load())(w, r, store)
+	}))
+	return p
+}
+
+// Intercept sends later requests to f, or straight to the store if f is nil.
+func (p *StoreProxy) Intercept(f Interceptor) {
+	if f == nil {
+		f = func(w http.ResponseWriter, r *http.Request, store http.Handler) { store.ServeHTTP(w, r) }
+	}
+	p.interceptor.Store(&f)
+}

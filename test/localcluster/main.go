@@ -1,0 +1,62 @@
+// Command localcluster runs etcd, MinIO and kaasd brokers on loopback until it is
+// interrupted, and then deletes their data. "make cluster" runs it.
+//
+//	localcluster [-brokers N] [-kaasd PATH] [-- BROKER FLAGS]
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	"kaasd/test/harness"
+)
+
+func main() {
+	brokers := flag.Int("brokers", 3, "number of brokers; 0 runs only etcd and MinIO")
+	binary := flag.String("kaasd", "dist/kaasd", "path of the kaasd binary")
+	flag.Parse()
+	if err := run(*binary, *brokers, flag.Args()); err != nil {
+		fmt.Fprintln(os.Stderr, "localcluster:", err)
+		os.Exit(1)
+	}
+}
+
+func run(binary string, brokers int, flags []string) (err error) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	c := &harness.Cluster{Binary: binary, Prefix: "kaasd", Flags: flags}
+	if c.Dir, err = os.MkdirTemp("", "kaasd-cluster-"); err != nil {
+		return err
+	}
+	defer os.RemoveAll(c.Dir)
+	if c.Etcd, err = harness.StartEtcd(c.Dir, 1); err != nil {
+		return err
+	}
+	defer c.Etcd.Close()
+	if c.MinIO, err = harness.StartMinIO(c.Dir); err != nil {
+		return err
+	}
+	defer c.MinIO.Kill()
+	defer c.Close()
+	for range brokers {
+		n := c.AddNode()
+		n.LogFile = n.DataDir + ".log"
+	}
+	if err := c.Start(); err != nil {
+		return err
+	}
+
+	fmt.Println("store flags:", strings.Join(c.StoreFlags(), " "))
+	for _, n := range c.Nodes {
+		fmt.Printf("broker %d: %s, http://%s, process %d, log %s\n", n.ID, n.Address, n.HTTP, n.PID(), n.LogFile)
+	}
+	fmt.Println("bootstrap servers:", strings.Join(c.Addresses(), ","))
+	fmt.Println("Press Ctrl-C to stop the cluster and delete its data.")
+	<-ctx.Done()
+	return nil
+}
