@@ -58,7 +58,8 @@ func (m *Manager) openLogs(image *metadata.Image) {
 	for _, t := range image.Topics() {
 		for index := range t.Partitions {
 			tp := topicPartition(t, index)
-			if _, err := m.store.Open(tp, t.ID, t.Settings.Log); err != nil {
+			_, err := m.store.Open(tp, t.ID, t.Settings.Log)
+			if err != nil && kafka.CodeOf(err) != kafka.NotLeaderOrFollower {
 				m.log.Error("cannot open log; partition is offline", zap.Stringer("partition", tp), zap.Error(err))
 			}
 		}
@@ -78,7 +79,8 @@ func CheckIndex(t *metadata.Topic, index int32) error {
 }
 
 // Get returns a partition of t. The error is UNKNOWN_TOPIC_OR_PARTITION if the
-// index is out of range or the topic has been deleted.
+// index is out of range or the topic has been deleted, and NOT_LEADER_OR_FOLLOWER if
+// this broker does not hold the log.
 func (m *Manager) Get(t *metadata.Topic, index int32) (*Partition, error) {
 	if err := CheckIndex(t, index); err != nil {
 		return nil, err
@@ -118,6 +120,22 @@ func (m *Manager) open(id kafka.TopicID, index int32) (*Partition, error) {
 		opened[index] = &Partition{topicID: id, log: log, received: received, sent: sent}
 	}
 	return opened[index], nil
+}
+
+// Evict makes Get fetch a partition's log from the store again. Call it after the store
+// has acquired or lost the log. It also applies the current topic configs, which may
+// have changed while the log was loading.
+func (m *Manager) Evict(id kafka.TopicID, index int32) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if opened := m.byTopic[id]; int(index) < len(opened) {
+		opened[index] = nil
+	}
+	if t, ok := m.meta.Image().TopicByID(id); ok {
+		if log, ok := m.store.Lookup(topicPartition(t, index), id); ok {
+			log.Configure(t.Settings.Log)
+		}
+	}
 }
 
 // Size returns the size of a partition's log in bytes, or 0 if it has none yet.
