@@ -44,8 +44,21 @@
 // replays the same image, or fails on a duplicate topic if the log was not
 // truncated.
 //
+// # Clusters
+//
+// OpenShared keeps the log in etcd instead; package sharedlog describes its format and
+// snapshots. An entry is one commit, with a line for each change (payload.go). Any
+// broker commits: it catches up, plans, and plans again if another broker was faster.
+// Guarantees 1 and 2 hold across the cluster and 3 on the committing broker. The other
+// brokers follow through a watch, or on demand with CatchUp. A commit with an unknown
+// outcome does not stop later ones.
+//
+// Static settings and memory budgets may differ between brokers. Only those of the
+// committing broker decide whether a change is accepted.
+//
 // # Lock order
 //
 // Store.writer is held for a whole commit, including the subscribers, which must
-// therefore not commit. Store.mu is a leaf.
+// therefore not commit. In a cluster, subscribers run under the locks of the
+// sharedlog.Log, which come next, and may overlap a plan. Store.mu is a leaf.
 package metadata

@@ -22,6 +22,17 @@ func (m *Image) edit() *Draft {
 	return d
 }
 
+// plan returns a draft on which f has run.
+func (m *Image) plan(f func(*Draft) error) (*Draft, error) {
+	if m.opts.RepeatPlans {
+		if err := f(m.edit()); err != nil {
+			return nil, err
+		}
+	}
+	d := m.edit()
+	return d, f(d)
+}
+
 // Add applies changes in order. If together they exceed a memory budget, it applies none
 // and returns PolicyViolation. It stops at the first invalid change, and the earlier
 // ones stay applied.

@@ -33,6 +33,7 @@ type Image struct {
 	scramVersion  int                          // incremented by each SCRAM change
 	usage         [numEntryKinds]int           // bytes charged to each memory budget
 	brokers       map[string]map[string]string // dynamic configs by broker ID; "" is cluster-wide
+	incomplete    bool                         // changes from a newer version were skipped
 }
 
 // Topic is the immutable metadata of a topic.
@@ -46,7 +47,9 @@ type Topic struct {
 
 // newImage returns the image of an empty log.
 func newImage(opts *Options) *Image {
-	opts.table = propertiesWith(opts.Listeners)
+	if opts.table == nil { // otherwise, published images are reading it
+		opts.table = propertiesWith(opts.Listeners)
+	}
 	m := &Image{
 		opts: opts, byName: newCOWMap[string, *Topic](hashName), byID: newCOWMap[kafka.TopicID, *Topic](hashID),
 		byFolded: newCOWMap[string, *Topic](hashName), scrams: newCOWMap[scramKey, *kafka.ScramCredential](scramKey.hash),

@@ -15,4 +15,27 @@ func (s *Store) register(reg prometheus.Registerer) {
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "kaasd_group_config_memory_bytes", Help: "Memory used by group configs."},
 			func() float64 { return float64(s.Image().usage[groupEntries]) }),
 	)
+	if s.shared != nil {
+		reg.MustRegister(s.shared.failures, prometheus.NewGaugeFunc(
+			prometheus.GaugeOpts{Name: "kaasd_cluster_metadata_offset", Help: "Position up to which this broker has applied the metadata log."},
+			func() float64 { return float64(s.End()) }))
+	}
+}
+
+// Operations on the shared log.
+const (
+	opRead     = "read"
+	opWatch    = "watch"
+	opCommit   = "commit"
+	opSnapshot = "snapshot"
+	opCopy     = "copy"
+)
+
+func newFailureCounter() *prometheus.CounterVec {
+	failures := prometheus.NewCounterVec(
+		prometheus.CounterOpts{Name: "kaasd_cluster_metadata_errors_total", Help: "Failed operations on the cluster's metadata log."}, []string{"operation"})
+	for _, operation := range []string{opRead, opWatch, opCommit, opSnapshot, opCopy} {
+		failures.WithLabelValues(operation)
+	}
+	return failures
 }

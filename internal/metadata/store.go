@@ -23,7 +23,8 @@ import (
 // Store holds the current image and the log behind it. It is safe for concurrent
 // use.
 type Store struct {
-	log    *statelog.Log
+	log    *statelog.Log // nil in a cluster
+	shared *sharedState  // nil on a single node
 	logger *zap.Logger
 	image  atomic.Pointer[Image]
 
@@ -35,15 +36,12 @@ type Store struct {
 	subscribers []func(old, new *Image)
 }
 
-// Open replays the metadata log. The error for an invalid record includes its offset.
+// Open replays a single node's metadata log. The error for an invalid record includes
+// its offset.
 func Open(ctx context.Context, log storage.Log, o Options, logger *zap.Logger, reg prometheus.Registerer) (*Store, error) {
-	s := &Store{log: statelog.New(log, logOptions), logger: logger.Named("metadata"), writer: semaphore.NewWeighted(1)}
-	o.Properties = maps.Clone(o.Properties)
-	if o.Properties == nil {
-		o.Properties = map[string]string{}
-	}
-	o.Properties["node.id"] = o.brokerName()
-	image, err := s.replay(ctx, newImage(&o))
+	s := newStore(o, logger)
+	s.log = statelog.New(log, logOptions)
+	image, err := s.replay(ctx, s.Image())
 	if err != nil {
 		return nil, fmt.Errorf("read the metadata log: %w", err)
 	}
@@ -53,14 +51,32 @@ func Open(ctx context.Context, log storage.Log, o Options, logger *zap.Logger, r
 	return s, nil
 }
 
+// newStore returns a Store with an empty image and no log.
+func newStore(o Options, logger *zap.Logger) *Store {
+	s := &Store{logger: logger.Named("metadata"), writer: semaphore.NewWeighted(1)}
+	o.Properties = maps.Clone(o.Properties)
+	if o.Properties == nil {
+		o.Properties = map[string]string{}
+	}
+	o.Properties["node.id"] = o.brokerName()
+	s.image.Store(newImage(&o))
+	return s
+}
+
 // Image returns the current image.
 func (s *Store) Image() *Image { return s.image.Load() }
 
 // End returns the offset after the last committed change.
-func (s *Store) End() int64 { return s.log.Offsets().HighWatermark }
+func (s *Store) End() int64 {
+	if s.shared != nil {
+		return s.shared.log.Head().End
+	}
+	return s.log.Offsets().HighWatermark
+}
 
 // Subscribe registers f to be called with each new image before its commit returns.
-// Calls are sequential and in commit order. f must not commit.
+// Calls are sequential and in commit order. In a cluster, one call may cover several
+// commits. f must not commit.
 func (s *Store) Subscribe(f func(old, new *Image)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,7 +84,8 @@ func (s *Store) Subscribe(f func(old, new *Image)) {
 }
 
 // Commit atomically persists and publishes changes, and returns the new image. It fails
-// with the error of an invalid change, or with KafkaStorageError.
+// with the error of an invalid change, or with KafkaStorageError. In a cluster it fails
+// with RequestTimedOut instead, and the changes may still take effect.
 func (s *Store) Commit(ctx context.Context, changes ...Change) (*Image, error) {
 	return s.Update(ctx, func(d *Draft) error {
 		for _, c := range changes {
@@ -88,18 +105,17 @@ func (s *Store) Commit(ctx context.Context, changes ...Change) (*Image, error) {
 // them, and must not repeat side effects.
 func (s *Store) Update(ctx context.Context, plan func(*Draft) error) (*Image, error) {
 	defer fatal.OnPanic()
+	if s.shared != nil {
+		err := s.updateShared(ctx, plan)
+		return s.Image(), err
+	}
 	if err := s.writer.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
 	defer s.writer.Release(1)
 	old := s.Image()
-	if old.opts.RepeatPlans {
-		if err := plan(old.edit()); err != nil {
-			return old, err
-		}
-	}
-	d := old.edit()
-	if err := plan(d); err != nil || len(d.changes) == 0 {
+	d, err := old.plan(plan)
+	if err != nil || len(d.changes) == 0 {
 		return old, err
 	}
 	if err := s.write(ctx, d.changes); err != nil {

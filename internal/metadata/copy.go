@@ -1,0 +1,99 @@
+package metadata
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/kv"
+	"kaasd/internal/metadata/sharedlog"
+	"kaasd/internal/object"
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/statelog"
+)
+
+// Maintain copies the image of a shared store to the bucket, at once and then every
+// interval if it has changed, and deletes obsolete objects. It returns when ctx is
+// canceled. One broker should run it, but several may.
+func (s *Store) Maintain(ctx context.Context, interval time.Duration) {
+	var copied sharedlog.Head
+	for {
+		if head := s.shared.log.Head(); head != copied {
+			if err := s.writeCopy(ctx, head); err == nil {
+				copied = head
+			} else if ctx.Err() == nil {
+				s.reportFailure(opCopy, err)
+			}
+		}
+		if !sleep(ctx, interval) {
+			return
+		}
+	}
+}
+
+func (s *Store) writeCopy(ctx context.Context, head sharedlog.Head) error {
+	payload, err := s.Image().snapshotPayload()
+	if err != nil {
+		return err
+	}
+	if err := s.shared.log.WriteCopy(ctx, head, payload); err != nil {
+		return err
+	}
+	return s.shared.log.Collect(ctx)
+}
+
+// ReadImage replays a single node's metadata log without changing it. The image has the
+// default broker settings, as do those of ReadSharedImage and ReadImageCopy.
+func ReadImage(ctx context.Context, log storage.Log) (*Image, error) {
+	s := newStore(Options{}, zap.NewNop())
+	s.log = statelog.New(log, logOptions)
+	image, err := s.replay(ctx, s.Image())
+	if err != nil {
+		return nil, fmt.Errorf("read the metadata log: %w", err)
+	}
+	image.incomplete = s.unknownRecords > 0
+	return image, nil
+}
+
+// ReadSharedImage returns the current image of a cluster. It writes nothing.
+func ReadSharedImage(ctx context.Context, store kv.Store, bucket object.Bucket) (*Image, error) {
+	s := newSharedStore(store, bucket, Options{}, zap.NewNop())
+	if err := s.shared.log.CatchUp(ctx); err != nil {
+		return nil, fmt.Errorf("read the metadata log: %w", err)
+	}
+	return s.Image(), nil
+}
+
+// ReadImageCopy returns the newest image in the bucket and the time at which it was
+// written. The error wraps object.ErrNotFound if there is none.
+func ReadImageCopy(ctx context.Context, bucket object.Bucket) (image *Image, written time.Time, err error) {
+	payload, written, err := sharedlog.ReadCopy(ctx, bucket)
+	if err == nil {
+		image, err = newImage(&Options{}).withPayloads([][]byte{payload}, true)
+	}
+	if err != nil {
+		return nil, time.Time{}, fmt.Errorf("read the copy of the metadata: %w", err)
+	}
+	return image, written, nil
+}
+
+// WriteSharedImage replaces the metadata of a cluster with an image plus more changes.
+// No broker may be serving. It can be repeated after an error.
+func WriteSharedImage(ctx context.Context, store kv.Store, bucket object.Bucket, image *Image, more ...Change) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	d := image.edit()
+	if err := d.Add(more...); err != nil {
+		return err
+	}
+	payload, err := d.snapshotPayload()
+	if err == nil {
+		err = sharedlog.Replace(ctx, store, bucket, payload)
+	}
+	if err != nil {
+		return fmt.Errorf("write the metadata log: %w", err)
+	}
+	return nil
+}

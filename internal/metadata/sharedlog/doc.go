@@ -1,0 +1,34 @@
+// Package sharedlog keeps the metadata log of a cluster in etcd. Every broker reads it,
+// and any broker may append. Payloads are opaque to this package.
+//
+// # Format
+//
+//	key    meta-end                      the Head, as big-endian int64 fields
+//	key    meta/<n>                      entry n: flags (1 byte), random ID (16), payload
+//	object meta/<generation>-<n>-<ID>    the payload of entry n, if above 512 KiB
+//	object image/<generation>-<n>-copy   a snapshot that includes the entries below n
+//
+// Each value and object starts with a version byte (1) and ends with a CRC-32C.
+// Numbers in names have 20 digits, so that names sort by age.
+//
+// # Appending
+//
+// One transaction writes an entry and the head, on the condition that the head is still
+// the one that the writer has applied. A head never repeats, so a transaction that is
+// retried, delayed or sent by a paused broker takes effect at most once, and only on
+// the state that it was planned for. The log therefore needs no lease. After a lost
+// reply the writer repeats the transaction, and recognizes its entry by the ID.
+//
+// # Snapshots
+//
+// A snapshot is an entry that restates all earlier ones. Its transaction deletes the
+// entries before the previous snapshot, so a reader that lags a little keeps its place.
+// Readers skip snapshots unless they are starting or their next entry is gone.
+//
+// Replace starts a new generation, for import and recovery. Copies and payloads from
+// an older generation are obsolete, even if they arrive late.
+//
+// # Lock order
+//
+// Log.reading, Log.mu, the locks of the ApplyFunc.
+package sharedlog
