@@ -91,11 +91,14 @@ type Change struct {
 // been fenced.
 var ErrConflict = errors.New("ownership changed concurrently")
 
+// BatchSize is the number of changes in one transaction, which compares the writer's
+// fence and up to two keys per change.
+const BatchSize = (kv.MaxOps - 1) / 2
+
 // Commit applies changes on behalf of an incarnation, in as many transactions as needed.
 // It returns the revision of the last one that succeeded, or zero, also with an error.
 func Commit(ctx context.Context, store kv.Store, writer string, changes []Change) (last kv.Revision, err error) {
-	const batchSize = (kv.MaxOps - 1) / 2 // the fence, and up to two conditions per change
-	for batch := range slices.Chunk(changes, batchSize) {
+	for batch := range slices.Chunk(changes, BatchSize) {
 		switch r, txnErr := store.Txn(ctx, changeTxn(writer, batch)); {
 		case txnErr != nil:
 			return last, fmt.Errorf("change log owners: %w", txnErr)
