@@ -47,9 +47,9 @@ type Broker struct {
 	store        *segment.Store
 	metadata     *metadata.Store
 	partitions   *partition.Manager
-	groups       *group.Coordinator
+	groups       *group.Shards
 	producerIDs  *txn.ProducerIDs
-	transactions *txn.Coordinator
+	transactions *txn.Shards
 	quotas       *quota.Enforcer
 	policy       *policy.File // nil without a quota policy file
 	handlers     *handlers.Handlers

@@ -11,27 +11,24 @@ import (
 	"kaasd/internal/storage"
 )
 
-// openGroups opens the group coordinator and subscribes it to topic deletions.
+// openGroups opens the group coordinator of a single node.
 func (b *Broker) openGroups() error {
 	log, err := b.store.Open(group.LogPartition, group.LogID, group.LogConfig(b.cfg.Storage.Flush))
 	if err != nil {
 		return &BadSetting{"data.dir", err}
 	}
-	o := b.groupOptions()
-	b.groups, err = group.Open(context.Background(), log, o, b.log)
-	if err != nil {
+	b.createGroups(1, b.groupOptions())
+	if err := b.groups.Load(context.Background(), 0, log); err != nil {
 		return &BadFile{err}
 	}
+	return nil
+}
+
+// createGroups creates the group shards and subscribes them to topic deletions.
+func (b *Broker) createGroups(shards int, o group.Options) {
+	b.groups = group.NewShards(shards, o, b.log)
 	b.reg.MustRegister(o.Metrics)
 	b.metadata.Subscribe(b.dropOffsets)
-
-	// A crash right after a topic deletion can leave its offsets behind.
-	image := b.metadata.Image()
-	b.groups.DropTopics(time.Now(), func(id kafka.TopicID) bool {
-		_, exists := image.TopicByID(id)
-		return !exists
-	})
-	return nil
 }
 
 func (b *Broker) groupOptions() group.Options {

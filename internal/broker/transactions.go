@@ -13,8 +13,8 @@ import (
 	"kaasd/internal/txn/local"
 )
 
-// openTransactions opens the transaction coordinator and repairs what a crash has
-// left inconsistent between the logs.
+// openTransactions opens the transaction coordinator of a single node and repairs what
+// a crash has left inconsistent between the logs.
 func (b *Broker) openTransactions() error {
 	ctx := context.Background()
 	log, err := b.store.Open(txn.LogPartition, txn.LogID, txn.LogConfig(b.cfg.Storage.Flush))
@@ -22,23 +22,29 @@ func (b *Broker) openTransactions() error {
 		return &BadSetting{"data.dir", err}
 	}
 	b.producerIDs = txn.NewProducerIDs(b.metadata)
-	participants := local.Participants{Partitions: b.partitions, Groups: b.groups}
-	if b.transactions, err = txn.Open(ctx, log, b.transactionOptions(participants), b.log); err != nil {
+	participants := b.localParticipants()
+	b.transactions = txn.NewShards(1, b.transactionOptions(participants), b.log)
+	if err := b.transactions.Load(ctx, 0, log); err != nil {
 		return &BadFile{err}
 	}
+	transactions, groups := b.transactions.Loaded()[0], b.groups.Loaded()[0]
 	lostWrites := b.store.MayHaveLostWrites()
-	if err := participants.Recover(ctx, b.transactions, lostWrites, b.log.Named("txn")); err != nil || !lostWrites {
+	if err := participants.Recover(ctx, transactions, lostWrites, b.log.Named("txn")); err != nil || !lostWrites {
 		return err
 	}
-	if err := b.groups.ResetMembers(ctx, time.Now()); err != nil {
+	if err := groups.ResetMembers(ctx, time.Now()); err != nil {
 		return fmt.Errorf("reset group members after a power failure: %w", err)
 	}
-	if err := b.groups.LowerOffsets(ctx, time.Now(), b.onlineOffsets); err != nil {
+	if err := groups.LowerOffsets(ctx, time.Now(), b.onlineOffsets); err != nil {
 		// A full disk must not prevent the startup that lets the operator delete topics.
 		b.log.Error("cannot lower committed offsets after a power failure; retrying at the next startup", zap.Error(err))
 		return nil
 	}
 	return b.store.AcknowledgeLostWrites()
+}
+
+func (b *Broker) localParticipants() local.Participants {
+	return local.Participants{Partitions: b.partitions, Groups: func(name string) local.Groups { return b.groups.For(name) }}
 }
 
 func (b *Broker) transactionOptions(participants txn.Participants) txn.Options {

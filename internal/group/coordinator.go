@@ -53,9 +53,6 @@ func (c *Coordinator) Close() {
 	}
 }
 
-// Options returns the options passed to Open.
-func (c *Coordinator) Options() Options { return c.opts }
-
 // Count returns the number of groups.
 func (c *Coordinator) Count() int {
 	s := c.shard.Load()

@@ -132,10 +132,8 @@ func (m *Metrics) sampleAll() (samples []sample) {
 	m.mu.Lock()
 	coordinators := slices.Clone(m.coordinators)
 	m.mu.Unlock()
-	for _, c := range coordinators {
-		for _, s := range c.Statuses(m.offsetsOf) {
-			samples = append(samples, sample{Status: s, label: kafka.Label(s.Name)})
-		}
+	for _, s := range statuses(coordinators, m.offsetsOf) {
+		samples = append(samples, sample{Status: s, label: kafka.Label(s.Name)})
 	}
 	return samples
 }

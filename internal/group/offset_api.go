@@ -88,6 +88,9 @@ func (c *Coordinator) AdmitFetch(name, memberID string, memberEpoch int32) (err 
 // if it has none. After an error the contents must not be used.
 func (c *Coordinator) FetchOffsets(ctx context.Context, name string, topics []Topic) error {
 	s := c.shard.Load()
+	if err := s.confirm(ctx); err != nil {
+		return err
+	}
 	for _, t := range topics {
 		for i := range t.Partitions {
 			t.Partitions[i].Committed = Committed{Offset: -1, LeaderEpoch: -1, Expires: -1}
@@ -104,6 +107,9 @@ func (c *Coordinator) FetchOffsets(ctx context.Context, name string, topics []To
 // FetchAllOffsets returns a group's offsets, sorted by topic and partition.
 func (c *Coordinator) FetchAllOffsets(ctx context.Context, name string) (topics []Topic, err error) {
 	s := c.shard.Load()
+	if err := s.confirm(ctx); err != nil {
+		return nil, err
+	}
 	g := s.find(name)
 	g.read(func() {
 		topics = g.offsets.topics()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"kaasd/internal/cluster/coordinator"
 	"kaasd/internal/group/classic"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
@@ -47,6 +48,9 @@ type Options struct {
 	// need it.
 	Metadata func() *metadata.Image
 
+	Lease  coordinator.Lease
+	Remote Remote // nil on a single node
+
 	Memory  *Memory  // required
 	Metrics *Metrics // nil exports nothing
 }
@@ -59,6 +63,7 @@ func DefaultOptions() Options {
 		RetentionInterval: 10 * time.Minute,
 		MaxMetadata:       4096,
 		SnapshotSlack:     4 << 20,
+		Lease:             coordinator.Permanent{},
 		Memory:            NewMemory(limit.NewBudgets(0), 0),
 	}
 }

@@ -19,7 +19,7 @@ const recordOverhead = 70
 // append finds the log larger than SnapshotSlack.
 func (c *Coordinator) load(ctx context.Context) error {
 	s := &shard{
-		opts: &c.opts, logger: c.logger, timers: newTimers(), stopped: make(chan struct{}), groups: map[string]*group{},
+		opts: &c.opts, logger: c.logger, timers: newTimers(), stopped: make(chan struct{}), errStopped: errUnavailable, groups: map[string]*group{},
 		log: statelog.New(c.log, statelog.Options{Name: "group log", RecordOverhead: recordOverhead, Slack: c.opts.SnapshotSlack}),
 	}
 	now := time.Now()

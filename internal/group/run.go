@@ -5,13 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"go.uber.org/zap"
-)
-
-// Backoff between attempts to reload the log after a failure.
-const (
-	minReloadDelay = 100 * time.Millisecond
-	maxReloadDelay = 10 * time.Second
+	"kaasd/internal/cluster/coordinator"
 )
 
 // Run expires sessions and offsets, takes snapshots, and reloads the log after a
@@ -20,26 +14,9 @@ func (c *Coordinator) Run(ctx context.Context) error {
 	defer c.Close()
 	for ctx.Err() == nil {
 		c.shard.Load().run(ctx)
-		c.reload(ctx)
+		coordinator.Reload(ctx, c.opts.Lease, "group log", c.load, c.logger)
 	}
 	return nil
-}
-
-// reload replays the log until that succeeds or ctx is canceled.
-func (c *Coordinator) reload(ctx context.Context) {
-	for delay := minReloadDelay; ; delay = min(2*delay, maxReloadDelay) {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(delay):
-		}
-		if err := c.load(ctx); err != nil {
-			c.logger.Error("cannot reload the group log; retrying", zap.Error(err))
-			continue
-		}
-		c.logger.Info("group log reloaded")
-		return
-	}
 }
 
 // run does the background work until ctx is canceled or the shard stops, and
@@ -67,6 +44,10 @@ func (s *shard) runTimers(ctx context.Context) {
 			return
 		case <-timer.C:
 		case <-s.timers.changed:
+		}
+		if !s.opts.Lease.Serving() {
+			s.stop() // members cannot heartbeat, and the reload restarts their sessions
+			return
 		}
 		timer.Reset(s.fireTimers(time.Now()))
 	}

@@ -26,8 +26,9 @@ type shard struct {
 	logger     *zap.Logger
 	logLimiter limit.LogLimiter
 
-	stopOnce sync.Once
-	stopped  chan struct{}
+	stopOnce   sync.Once
+	stopped    chan struct{}
+	errStopped error // what requests get once stopped is closed
 
 	mu     sync.RWMutex
 	groups map[string]*group
@@ -70,7 +71,7 @@ func (s *shard) update(now time.Time, name string, ifMissing error, f func(*grou
 		g := s.find(name)
 		switch {
 		case s.isStopped(): // checked after find, because close empties the map
-			return errUnavailable
+			return s.errStopped
 		case g == nil && ifMissing != nil:
 			return ifMissing
 		case g == nil:
@@ -164,14 +165,30 @@ func (s *shard) wait(ctx context.Context, offset int64) error {
 		return kafka.Hide(kafka.CoordinatorNotAvailable, err)
 	}
 	if s.isStopped() {
-		return errUnavailable
+		return s.errStopped
 	}
 	return nil
 }
 
 // waitAll waits for every record appended so far, which covers any state that
 // the caller has seen, including the absence of a group.
-func (s *shard) waitAll(ctx context.Context) error { return s.wait(ctx, s.log.Offsets().End) }
+func (s *shard) waitAll(ctx context.Context) error {
+	if s.isStopped() {
+		return s.errStopped
+	}
+	return s.wait(ctx, s.log.Offsets().End)
+}
+
+// confirm fails if another broker may have changed the groups before the call.
+func (s *shard) confirm(ctx context.Context) error {
+	if s.isStopped() {
+		return s.errStopped
+	}
+	if err := s.opts.Lease.Confirm(ctx); err != nil {
+		return kafka.Hide(kafka.CoordinatorNotAvailable, err)
+	}
+	return nil
+}
 
 // stop makes the shard reject requests. It reports whether this call stopped it.
 func (s *shard) stop() (first bool) {

@@ -69,13 +69,15 @@ func (c *Coordinator) DescribeShare(ctx context.Context, now time.Time, name str
 
 // ShareProgress returns the start offsets and lag of a share group. A group that is
 // missing or has another type has none.
-func (c *Coordinator) ShareProgress(ctx context.Context, name string, offsetsOf PartitionOffsets) (topics []share.TopicProgress, err error) {
+func (c *Coordinator) ShareProgress(ctx context.Context, name string, local PartitionOffsets) (topics []share.TopicProgress, err error) {
 	s := c.shard.Load()
 	g := s.find(name)
-	g.read(func() {
-		if m, ok := g.share(); ok {
-			topics = m.Progress(offsetsOf)
-		}
+	withOffsets(ctx, local, c.opts.Remote, func(offsetsOf PartitionOffsets) {
+		g.read(func() {
+			if m, ok := g.share(); ok {
+				topics = m.Progress(offsetsOf)
+			}
+		})
 	})
 	return topics, s.waitAll(ctx)
 }

@@ -1,6 +1,12 @@
 package group
 
-import "kaasd/internal/group/epoch"
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"kaasd/internal/group/epoch"
+)
 
 // Status is a group of any type as monitoring reports it.
 type Status struct {
@@ -21,6 +27,21 @@ func (c *Coordinator) Statuses(offsetsOf PartitionOffsets) (all []Status) {
 	for _, g := range c.shard.Load().all() {
 		g.read(func() { all = append(all, g.status(offsetsOf)) })
 	}
+	return all
+}
+
+// statuses returns the groups of one broker's coordinators, sorted by name.
+func statuses(coordinators []*Coordinator, local PartitionOffsets) (all []Status) {
+	if len(coordinators) == 0 {
+		return nil
+	}
+	withOffsets(context.Background(), local, coordinators[0].opts.Remote, func(offsetsOf PartitionOffsets) {
+		all = all[:0]
+		for _, c := range coordinators {
+			all = append(all, c.Statuses(offsetsOf)...)
+		}
+	})
+	slices.SortFunc(all, func(a, b Status) int { return cmp.Compare(a.Name, b.Name) })
 	return all
 }
 

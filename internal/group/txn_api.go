@@ -18,6 +18,9 @@ func (c *Coordinator) CommitPending(ctx context.Context, now time.Time, name str
 		return errInvalidGroup
 	}
 	s := c.shard.Load()
+	if s.isStopped() {
+		return s.errStopped
+	}
 	key := guardKey{name, p.ID}
 	guard := s.guards.acquire(key)
 	defer s.guards.release(key, guard)
@@ -55,6 +58,9 @@ func (c *Coordinator) CommitPending(ctx context.Context, now time.Time, name str
 // a log offset above the producer's pending offsets, once those are committed.
 func (c *Coordinator) PrepareTxn(ctx context.Context, name string, producerID int64) (end int64, err error) {
 	s := c.shard.Load()
+	if s.isStopped() {
+		return 0, s.errStopped
+	}
 	s.guards.revoke(guardKey{name, producerID})
 	s.find(name).read(func() {}) // waits for a call that has already checked its guard
 	end = s.log.Offsets().End

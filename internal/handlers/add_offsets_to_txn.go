@@ -12,7 +12,7 @@ func (h *Handlers) addOffsetsToTxn(c *call, req *message.AddOffsetsToTxnRequest)
 	err := c.authorizeTxnGroup(req.TransactionalID, req.GroupID)
 	if err == nil {
 		defer c.addCommitWait(time.Now())
-		err = c.joinTxn(newTxnWriter(req.TransactionalID, req.ProducerID, req.ProducerEpoch), true, txn.Participant{Group: req.GroupID})[0]
+		err = c.joinLocalTxn(newTxnWriter(req.TransactionalID, req.ProducerID, req.ProducerEpoch), true, txn.Participant{Group: req.GroupID})[0]
 	}
 	return &message.AddOffsetsToTxnResponse{ErrorCode: c.code(c.fencedSince(2, err))}, nil
 }

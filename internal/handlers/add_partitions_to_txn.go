@@ -54,7 +54,7 @@ func (c *call) addPartitions(t message.AddPartitionsToTxnTransaction, denied err
 		failRemaining(errs, errNotAttempted)
 	} else {
 		start := time.Now()
-		errs = c.joinTxn(newTxnWriter(t.TransactionalID, t.ProducerID, t.ProducerEpoch), !t.VerifyOnly, participants...)
+		errs = c.joinLocalTxn(newTxnWriter(t.TransactionalID, t.ProducerID, t.ProducerEpoch), !t.VerifyOnly, participants...)
 		c.addCommitWait(start)
 	}
 	results := make([]message.AddPartitionsToTxnTopicResult, len(topics))

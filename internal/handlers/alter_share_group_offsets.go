@@ -38,7 +38,7 @@ func (c *call) alterShareOffsets(groupID string, topics []message.AlterShareGrou
 		results = append(results, c.collectStartOffsets(t, starts))
 	}
 	defer c.addCommitWait(time.Now())
-	if err := c.h.Groups.AlterShareOffsets(c.ctx, c.now, groupID, starts); err != nil {
+	if err := c.h.Groups.For(groupID).AlterShareOffsets(c.ctx, c.now, groupID, starts); err != nil {
 		return nil, err
 	}
 	return results, nil

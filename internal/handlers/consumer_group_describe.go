@@ -33,7 +33,7 @@ func (c *call) describeConsumerGroup(name string) (out message.ConsumerGroupDesc
 	if err := cmp.Or(c.admitConsumerGroup(kafka.OpDescribe, name), checkDescribedGroup(name)); err != nil {
 		return out, err
 	}
-	d, err := c.h.Groups.DescribeConsumer(c.groupContext(), c.now, name)
+	d, err := c.h.Groups.For(name).DescribeConsumer(c.groupContext(), c.now, name)
 	if err != nil {
 		return out, err
 	}

@@ -54,5 +54,5 @@ func (c *call) consumerHeartbeat(req *message.ConsumerGroupHeartbeatRequest) (re
 		}
 		h.Owned = epoch.NewSet(owned)
 	}
-	return c.h.Groups.ConsumerHeartbeat(c.groupContext(), c.now, req.GroupID, h, c.mayDescribeTopic)
+	return c.h.Groups.For(req.GroupID).ConsumerHeartbeat(c.groupContext(), c.now, req.GroupID, h, c.mayDescribeTopic)
 }

@@ -29,7 +29,7 @@ func (c *call) deleteGroup(name string) message.DeleteGroupsResponseResult {
 		return message.DeleteGroupsResponseResult{GroupID: name, ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}
 	}
 	start := time.Now()
-	err := c.h.Groups.Delete(c.ctx, c.now, name)
+	err := c.h.Groups.For(name).Delete(c.ctx, c.now, name)
 	c.addCommitWait(start)
 	if err == nil {
 		c.h.log.Info("group deleted", append(c.logFields(), zap.String("group", name))...)

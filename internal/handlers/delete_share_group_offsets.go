@@ -31,7 +31,7 @@ func (c *call) deleteShareOffsets(groupID string, topics []message.DeleteShareGr
 		}
 	}
 	start := time.Now()
-	deleted, err := c.h.Groups.DeleteShareOffsets(c.ctx, c.now, groupID, ids)
+	deleted, err := c.h.Groups.For(groupID).DeleteShareOffsets(c.ctx, c.now, groupID, ids)
 	c.addCommitWait(start)
 	if err != nil {
 		return nil, err

@@ -30,7 +30,7 @@ func (c *call) describedGroup(name string, operations bool) message.DescribeGrou
 		return out
 	}
 	start := time.Now()
-	d, err := c.h.Groups.Describe(c.ctx, name)
+	d, err := c.h.Groups.For(name).Describe(c.ctx, name)
 	c.addCommitWait(start)
 	if err != nil {
 		out.ErrorCode, out.ErrorMessage = c.code(err), errorMessage(err)

@@ -37,7 +37,7 @@ func (c *call) shareOffsets(g message.DescribeShareGroupOffsetsGroup) (topics []
 		return nil, err
 	}
 	start := time.Now()
-	known, err := c.h.Groups.ShareProgress(c.ctx, g.GroupID, c.logOffsets)
+	known, err := c.h.Groups.For(g.GroupID).ShareProgress(c.ctx, g.GroupID, c.logOffsets)
 	c.addCommitWait(start)
 	if err != nil {
 		return nil, err

@@ -36,7 +36,7 @@ func (c *call) describeTransaction(id string) (state message.DescribeTransaction
 		return state, err
 	}
 	start := time.Now()
-	d, participants, err := c.h.Transactions.Describe(id)
+	d, participants, err := c.h.Transactions.For(id).Describe(id)
 	c.addCommitWait(start)
 	if err != nil {
 		return state, err

@@ -25,7 +25,7 @@ func (h *Handlers) endTxn(c *call, req *message.EndTxnRequest) (*message.EndTxnR
 	next, err := kafka.NoProducer, c.authorizeTxn(req.TransactionalID)
 	if err == nil {
 		defer c.addCommitWait(time.Now())
-		next, err = h.Transactions.End(c.ctx, c.now, req.TransactionalID, r)
+		next, err = h.Transactions.For(req.TransactionalID).End(c.ctx, c.now, req.TransactionalID, r)
 	}
 	return &message.EndTxnResponse{ErrorCode: c.code(c.fencedSince(2, err)), ProducerID: next.ID, ProducerEpoch: next.Epoch}, nil
 }

@@ -113,7 +113,7 @@ func newFixture(t testing.TB, opts ...func(*setup)) *fixture {
 	r.Handlers = New(s.Options, Dependencies{
 		Cluster: cluster.NewSingleNode("cluster-of-the-test-xx", 1, r.store.Epoch()), DiskSpace: r.store.Disk,
 		Partitions: partition.Open(logs, meta, log, r.registry), ProducerIDs: txn.NewProducerIDs(meta),
-		Metadata: meta, Groups: r.groups, Authorizer: s.authorizer, Secrets: testSecrets{r, meta},
+		Metadata: meta, Groups: r.openGroups(s, meta, log), Authorizer: s.authorizer, Secrets: testSecrets{r, meta},
 		Quotas:        r.newQuotas(s, log),
 		Credentials:   func() *credstore.Snapshot { return r.users },
 		CloseSessions: func(match func(server.Session) bool) { r.closed = append(r.closed, match) },
@@ -125,10 +125,11 @@ func newFixture(t testing.TB, opts ...func(*setup)) *fixture {
 func (r *fixture) openTransactions(s setup, log *zap.Logger) {
 	r.t.Helper()
 	o := txn.DefaultOptions()
-	o.Participants, o.NewProducerID = local.Participants{Partitions: r.Partitions, Groups: r.groups}, r.ProducerIDs.Next
+	o.Participants, o.NewProducerID = local.Participants{Partitions: r.Partitions, Groups: func(string) local.Groups { return r.groups }}, r.ProducerIDs.Next
 	txnLog, err := r.store.Open(txn.LogPartition, txn.LogID, txn.LogConfig(s.flush))
 	if err == nil {
-		r.Transactions, err = txn.Open(r.t.Context(), txnLog, o, log)
+		r.Transactions = txn.NewShards(1, o, log)
+		err = r.Transactions.Load(r.t.Context(), 0, txnLog)
 	}
 	if err != nil {
 		r.t.Fatal(err)
@@ -161,7 +162,7 @@ func (r *fixture) set(entries ...message.AlterClientQuotasEntry) {
 	}
 }
 
-// open opens the store, the metadata and the group coordinator.
+// open opens the store and the metadata.
 func (r *fixture) open(s setup, log *zap.Logger) *metadata.Store {
 	r.t.Helper()
 	o := segment.DefaultOptions()
@@ -180,11 +181,10 @@ func (r *fixture) open(s setup, log *zap.Logger) *metadata.Store {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	r.groups = r.openGroups(s, meta, log)
 	return meta
 }
 
-func (r *fixture) openGroups(s setup, meta *metadata.Store, log *zap.Logger) *group.Coordinator {
+func (r *fixture) openGroups(s setup, meta *metadata.Store, log *zap.Logger) *group.Shards {
 	r.t.Helper()
 	o := group.DefaultOptions()
 	o.Metadata = meta.Image
@@ -193,10 +193,11 @@ func (r *fixture) openGroups(s setup, meta *metadata.Store, log *zap.Logger) *gr
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	groups, err := group.Open(r.t.Context(), groupLog, o, log)
-	if err != nil {
+	groups := group.NewShards(1, o, log)
+	if err := groups.Load(r.t.Context(), 0, groupLog); err != nil {
 		r.t.Fatal(err)
 	}
+	r.groups = groups.Loaded()[0]
 	return groups
 }
 

@@ -80,8 +80,8 @@ type Dependencies struct {
 	Cluster      Cluster
 	Partitions   *partition.Manager
 	ProducerIDs  *txn.ProducerIDs
-	Transactions *txn.Coordinator
-	Groups       *group.Coordinator
+	Transactions *txn.Shards
+	Groups       *group.Shards
 	Quotas       *quota.Enforcer
 	Authorizer   auth.Authorizer
 	Secrets      auth.Secrets

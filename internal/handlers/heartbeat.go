@@ -9,7 +9,7 @@ import (
 func (h *Handlers) heartbeat(c *call, req *message.HeartbeatRequest) (*message.HeartbeatResponse, error) {
 	err := c.authorizeGroupRead(req.GroupID)
 	if err == nil {
-		err = h.Groups.Heartbeat(c.now, req.GroupID, &classic.HeartbeatRequest{
+		err = h.Groups.For(req.GroupID).Heartbeat(c.now, req.GroupID, &classic.HeartbeatRequest{
 			MemberID: req.MemberID, InstanceID: orEmpty(req.GroupInstanceID), Generation: req.GenerationID})
 	}
 	if err == nil {

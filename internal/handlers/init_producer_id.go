@@ -38,7 +38,7 @@ func (h *Handlers) initProducer(c *call, req *message.InitProducerIdRequest) (p 
 		return p, err
 	}
 	from := kafka.Producer{ID: req.ProducerID, Epoch: req.ProducerEpoch}
-	return h.Transactions.Init(c.ctx, c.now, *req.TransactionalID, from, req.TransactionTimeoutMs)
+	return h.Transactions.For(*req.TransactionalID).Init(c.ctx, c.now, *req.TransactionalID, from, req.TransactionTimeoutMs)
 }
 
 func (c *call) authorizeProducer(transactionalID *string) error {

@@ -22,7 +22,7 @@ func (h *Handlers) joinGroup(c *call, req *message.JoinGroupRequest) (*message.J
 	join := c.join(req)
 	req.Protocols = nil // points into the frame
 	c.request.DropFrame()
-	result, err := awaitGroup(c, h.Groups.Join(c.now, req.GroupID, join), classic.JoinResult{Err: errStopping, MemberID: req.MemberID})
+	result, err := awaitGroup(c, h.Groups.For(req.GroupID).Join(c.now, req.GroupID, join), classic.JoinResult{Err: errStopping, MemberID: req.MemberID})
 	if err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ func (h *Handlers) leaveGroup(c *call, req *message.LeaveGroupRequest) (*message
 	var results []error
 	if err == nil {
 		start := time.Now()
-		results, err = h.Groups.Leave(c.ctx, c.now, req.GroupID, leaving)
+		results, err = h.Groups.For(req.GroupID).Leave(c.ctx, c.now, req.GroupID, leaving)
 		c.addCommitWait(start)
 	}
 	switch {

@@ -44,7 +44,7 @@ func (s *session) pauseMembers(m *quota.Mute) server.Mute {
 	wait := m.Remaining(now)
 	held := &memberMute{Mute: m}
 	s.members = slices.DeleteFunc(s.members, func(of membership) bool {
-		h := s.h.Groups.PauseSession(now, of.group, of.member, wait)
+		h := s.h.Groups.For(of.group).PauseSession(now, of.group, of.member, wait)
 		if h != nil {
 			held.holds = append(held.holds, h)
 		}

@@ -29,7 +29,7 @@ func (h *Handlers) offsetCommit(c *call, req *message.OffsetCommitRequest) (*mes
 		return resp, nil
 	}
 	start := time.Now()
-	err = h.Groups.Commit(c.ctx, c.now, req.GroupID, r)
+	err = h.Groups.For(req.GroupID).Commit(c.ctx, c.now, req.GroupID, r)
 	c.committing += time.Since(start)
 	if err != nil {
 		c.failCommit(resp, c.code(err))
@@ -70,7 +70,7 @@ func (c *call) checkOffset(t *metadata.Topic, p *message.OffsetCommitPartition) 
 	if err := partition.CheckIndex(t, p.PartitionIndex); err != nil {
 		return err
 	}
-	if limit := c.h.Groups.Options().MaxMetadata; p.CommittedMetadata != nil && len(*p.CommittedMetadata) > limit {
+	if limit := c.h.Groups.MaxMetadata(); p.CommittedMetadata != nil && len(*p.CommittedMetadata) > limit {
 		return kafka.Errorf(kafka.OffsetMetadataTooLarge, "offset metadata of %d bytes exceeds offset.metadata.max.bytes=%d", len(*p.CommittedMetadata), limit)
 	}
 	return nil

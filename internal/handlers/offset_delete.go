@@ -32,7 +32,7 @@ func (h *Handlers) offsetDelete(c *call, req *message.OffsetDeleteRequest) (*mes
 		}
 	}
 	start := time.Now()
-	results, err := h.Groups.DeleteOffsets(c.ctx, c.now, req.GroupID, topics)
+	results, err := h.Groups.For(req.GroupID).DeleteOffsets(c.ctx, c.now, req.GroupID, topics)
 	c.addCommitWait(start)
 	if err != nil {
 		return &message.OffsetDeleteResponse{ErrorCode: c.code(err)}, nil

@@ -89,7 +89,7 @@ func (c *call) offsets(g *message.OffsetFetchGroup, requireStable bool) ([]messa
 	if err := c.authorize(kafka.OpDescribe, kafka.GroupResource(name)); err != nil {
 		return nil, err
 	}
-	if err := c.h.Groups.AdmitFetch(name, orEmpty(g.MemberID), g.MemberEpoch); err != nil {
+	if err := c.h.Groups.For(name).AdmitFetch(name, orEmpty(g.MemberID), g.MemberEpoch); err != nil {
 		return nil, err
 	}
 	if topics == nil {
@@ -105,7 +105,7 @@ func (c *call) offsets(g *message.OffsetFetchGroup, requireStable bool) ([]messa
 		}
 	}
 	start := time.Now()
-	err := c.h.Groups.FetchOffsets(c.ctx, name, wanted)
+	err := c.h.Groups.For(name).FetchOffsets(c.ctx, name, wanted)
 	c.addCommitWait(start)
 	if err != nil {
 		return nil, err
@@ -140,7 +140,7 @@ func (c *call) byTopicID() bool {
 
 func (c *call) allOffsets(name string, requireStable bool) ([]message.OffsetFetchResponseTopic, error) {
 	start := time.Now()
-	topics, err := c.h.Groups.FetchAllOffsets(c.ctx, name)
+	topics, err := c.h.Groups.For(name).FetchAllOffsets(c.ctx, name)
 	c.addCommitWait(start)
 	if err != nil {
 		return nil, err

@@ -61,7 +61,7 @@ func (f *shareFetchCall) initialize() error {
 		pos.Initial = share.NoOffset
 	}
 	defer f.c.addCommitWait(time.Now())
-	return f.c.h.Groups.SyncLog(f.c.ctx)
+	return f.c.h.Groups.For(orEmpty(f.req.GroupID)).SyncLog(f.c.ctx)
 }
 
 // initialOffset applies share.auto.offset.reset.

@@ -31,7 +31,7 @@ func (c *call) describeShareGroup(name string) (out message.ShareGroupDescribeGr
 	if err := cmp.Or(c.admitShareGroup(kafka.OpDescribe, name), checkDescribedGroup(name)); err != nil {
 		return out, err
 	}
-	d, err := c.h.Groups.DescribeShare(c.groupContext(), c.now, name)
+	d, err := c.h.Groups.For(name).DescribeShare(c.groupContext(), c.now, name)
 	if err != nil {
 		return out, err
 	}

@@ -34,6 +34,6 @@ func (c *call) shareHeartbeat(req *message.ShareGroupHeartbeatRequest) (result e
 	if err := c.authorizeDescribeAll(req.SubscribedTopicNames); err != nil {
 		return result, err
 	}
-	return c.h.Groups.ShareHeartbeat(c.groupContext(), c.now, req.GroupID, &share.Heartbeat{MemberID: req.MemberID, Epoch: req.MemberEpoch,
+	return c.h.Groups.For(req.GroupID).ShareHeartbeat(c.groupContext(), c.now, req.GroupID, &share.Heartbeat{MemberID: req.MemberID, Epoch: req.MemberEpoch,
 		ClientID: c.header.ClientID, Host: c.clientHost(), Rack: req.RackID, Topics: req.SubscribedTopicNames})
 }

@@ -28,7 +28,7 @@ func (c *call) beginShare(groupID string, r *share.Request, topics []message.Sha
 		return nil, nil, err
 	}
 	r.Connection, r.Acks = c.conn.ID, c.shareAcks(topics)
-	s, partitions, err := c.h.Groups.BeginShare(c.now, groupID, r)
+	s, partitions, err := c.h.Groups.For(groupID).BeginShare(c.now, groupID, r)
 	if err != nil {
 		return nil, nil, err
 	}

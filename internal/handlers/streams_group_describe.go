@@ -40,7 +40,7 @@ func (c *call) describeStreamsGroup(name string, withGraph bool) (out message.St
 	if err := cmp.Or(c.admitStreamsGroup(kafka.OpDescribe, name), checkDescribedGroup(name)); err != nil {
 		return out, err
 	}
-	d, err := c.h.Groups.DescribeStreams(c.groupContext(), c.now, name)
+	d, err := c.h.Groups.For(name).DescribeStreams(c.groupContext(), c.now, name)
 	if err != nil {
 		return out, err
 	}

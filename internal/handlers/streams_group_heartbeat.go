@@ -69,7 +69,7 @@ func (c *call) streamsHeartbeat(req *message.StreamsGroupHeartbeatRequest) (resu
 	if h.Owned, err = ownedTasks(req); err != nil {
 		return result, err
 	}
-	return c.h.Groups.StreamsHeartbeat(c.groupContext(), c.now, req.GroupID, h)
+	return c.h.Groups.For(req.GroupID).StreamsHeartbeat(c.groupContext(), c.now, req.GroupID, h)
 }
 
 // ownedTasks returns nil if the request reports no tasks. Warm-up tasks count as standbys.

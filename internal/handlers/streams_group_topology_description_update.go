@@ -25,5 +25,5 @@ func (c *call) storeGraph(req *message.StreamsGroupTopologyDescriptionUpdateRequ
 	if err != nil {
 		return err
 	}
-	return c.h.Groups.SetStreamsGraph(c.groupContext(), c.now, req.GroupID, req.MemberID, req.TopologyEpoch, graph)
+	return c.h.Groups.For(req.GroupID).SetStreamsGraph(c.groupContext(), c.now, req.GroupID, req.MemberID, req.TopologyEpoch, graph)
 }

@@ -21,7 +21,7 @@ func (h *Handlers) syncGroup(c *call, req *message.SyncGroupRequest) (*message.S
 	}
 	req.Assignments = nil // points into the frame
 	c.request.DropFrame()
-	result, err := awaitGroup(c, h.Groups.Sync(c.now, req.GroupID, s), classic.SyncResult{Err: errStopping})
+	result, err := awaitGroup(c, h.Groups.For(req.GroupID).Sync(c.now, req.GroupID, s), classic.SyncResult{Err: errStopping})
 	if err != nil {
 		return nil, err
 	}

@@ -1,7 +1,6 @@
 package handlers
 
 import (
-	"slices"
 	"time"
 
 	"kaasd/internal/kafka"
@@ -37,12 +36,19 @@ func (c *call) noteTxnThrottle() {
 }
 
 // joinTxn adds participants to the writer's transaction, or without add verifies
-// that they are part of it. It returns one error, or nil, for each.
+// that they are part of it. It returns one error, or nil, for each. The coordinator
+// can be on any broker.
 func (c *call) joinTxn(w txnWriter, add bool, participants ...txn.Participant) []error {
-	if add {
-		return slices.Repeat([]error{c.h.Transactions.Add(c.ctx, c.now, w.id, w.producer, participants)}, len(participants))
-	}
-	return c.h.Transactions.Verify(c.ctx, c.now, w.id, w.producer, participants)
+	return c.h.Transactions.Join(c.ctx, c.now, w.join(add, participants))
+}
+
+// joinLocalTxn is joinTxn for a request that clients must send to the coordinator.
+func (c *call) joinLocalTxn(w txnWriter, add bool, participants ...txn.Participant) []error {
+	return c.h.Transactions.For(w.id).Join(c.ctx, c.now, w.join(add, participants))
+}
+
+func (w txnWriter) join(add bool, participants []txn.Participant) txn.JoinRequest {
+	return txn.JoinRequest{ID: w.id, Producer: w.producer, Participants: participants, VerifyOnly: !add}
 }
 
 // recode replaces the code of err if it is from.

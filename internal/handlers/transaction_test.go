@@ -87,12 +87,12 @@ func TestTransactionPermissions(t *testing.T) {
 		for _, missing := range append(needed, "nothing") {
 			r := newFixture(t, withAuthorizer(slices.DeleteFunc(slices.Clone(needed), func(p string) bool { return p == missing })...))
 			r.topic("t", 1)
-			if _, err := r.Transactions.Init(t.Context(), time.Now(), "tx", kafka.NoProducer, 60_000); err != nil {
+			if _, err := r.Transactions.For("tx").Init(t.Context(), time.Now(), "tx", kafka.NoProducer, 60_000); err != nil {
 				t.Fatal(err)
 			}
-			before, _, _ := r.Transactions.Describe("tx")
+			before, _, _ := r.Transactions.For("tx").Describe("tx")
 			got := tc.send(r.connect(plainListener))
-			if after, _, _ := r.Transactions.Describe("tx"); got != tc.needs[missing] || got != kafka.NoError && after != before {
+			if after, _, _ := r.Transactions.For("tx").Describe("tx"); got != tc.needs[missing] || got != kafka.NoError && after != before {
 				t.Errorf("%s lacking %s: got %s and state %+v, want %s", name, missing, got, after, tc.needs[missing])
 			}
 		}

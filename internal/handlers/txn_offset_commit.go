@@ -40,7 +40,7 @@ func (h *Handlers) txnOffsetCommit(c *call, req *message.TxnOffsetCommitRequest)
 
 func (c *call) commitPending(w txnWriter, name string, r *group.CommitRequest) error {
 	defer c.addCommitWait(time.Now())
-	err := c.h.Groups.CommitPending(c.ctx, c.now, name, w.producer, r, func() error {
+	err := c.h.Groups.For(name).CommitPending(c.ctx, c.now, name, w.producer, r, func() error {
 		return c.joinTxn(w, c.header.Version >= 5, txn.Participant{Group: name})[0]
 	})
 	// Older clients do not retry CONCURRENT_TRANSACTIONS in this API.

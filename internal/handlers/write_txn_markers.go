@@ -1,13 +1,16 @@
 package handlers
 
 import (
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/internal/partition"
 	"kaasd/internal/storage"
+	"kaasd/internal/txn"
 )
 
 // WriteTxnMarkers (key 27, KIP-664): v1-2, always flexible. It serves
@@ -55,7 +58,7 @@ func (c *call) forceAbort(m *message.WritableTxnMarker, topic string, index int3
 		return err
 	case m.Committed || m.ProducerID < 0 || m.ProducerEpoch < 0:
 		return kafka.Errorf(kafka.InvalidRequest, "only abort markers with a producer ID and epoch can be written")
-	case m.CoordinatorEpoch > c.h.Transactions.Epoch():
+	case !c.h.coordinatorReached(m, log):
 		return kafka.Errorf(kafka.TransactionCoordinatorFenced, "coordinator epoch %d does not exist yet", m.CoordinatorEpoch)
 	}
 	marker := storage.Marker{ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, CoordinatorEpoch: m.CoordinatorEpoch, Force: true}
@@ -65,4 +68,19 @@ func (c *call) forceAbort(m *message.WritableTxnMarker, topic string, index int3
 	c.h.audit.Info("transaction aborted", append(c.logFields(), zap.String("topic", topic), zap.Int32("partition", index), zap.Int64("producer_id", m.ProducerID))...)
 	defer c.addCommitWait(time.Now())
 	return log.Sync(c.ctx)
+}
+
+// coordinatorReached reports whether the producer's coordinator is known to have reached
+// the marker's epoch. The request does not identify the shard, so either every shard has
+// reached the epoch, or the log has such a marker of the producer.
+func (h *Handlers) coordinatorReached(m *message.WritableTxnMarker, log *partition.Partition) bool {
+	for shard := range int32(h.Transactions.Len()) {
+		if h.Cluster.Assignment(txn.LogID, shard).LeaderEpoch < m.CoordinatorEpoch {
+			producers, _ := log.Producers() // none after an error
+			return slices.ContainsFunc(producers, func(p storage.Producer) bool {
+				return p.ID == m.ProducerID && p.CoordinatorEpoch >= m.CoordinatorEpoch
+			})
+		}
+	}
+	return true
 }

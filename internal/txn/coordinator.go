@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -24,8 +25,8 @@ type Coordinator struct {
 	shard  atomic.Pointer[shard] // never nil; replaced after a failure
 }
 
-// Open loads the log and tries once to write the missing markers of its
-// decisions. The caller must then call Run or Close.
+// Open loads the log and, on a single node, tries once to write the missing markers
+// of its decisions. The caller must then call Run or Close.
 func Open(ctx context.Context, log storage.Log, o Options, logger *zap.Logger) (*Coordinator, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
@@ -47,7 +48,8 @@ const recordOverhead = 70
 // load replays the log into a new shard and makes it the current one.
 func (c *Coordinator) load(ctx context.Context) error {
 	s := &shard{
-		opts: &c.opts, logger: c.logger, epoch: c.log.Offsets().Epoch, entries: map[string]*entry{}, unsettled: map[*entry]struct{}{},
+		opts: &c.opts, logger: c.logger, epoch: c.log.Offsets().Epoch, errStopped: errUnavailable,
+		entries: map[string]*entry{}, unsettled: map[*entry]struct{}{},
 		log: statelog.New(c.log, statelog.Options{Name: "transaction log", RecordOverhead: recordOverhead, Slack: c.opts.SnapshotSlack}),
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
@@ -60,7 +62,9 @@ func (c *Coordinator) load(ctx context.Context) error {
 		s.close()
 		return fmt.Errorf("read the transaction log: %w", err)
 	}
-	s.settleAll()
+	if c.opts.Remote == nil { // in a cluster, an unavailable broker must not delay the whole shard
+		s.settleAll()
+	}
 	c.shard.Store(s)
 	return nil
 }
@@ -82,7 +86,7 @@ func (s *shard) replay(r record.Record) error {
 // or kafka.NoProducer.
 func (c *Coordinator) Init(ctx context.Context, now time.Time, id string, from kafka.Producer, timeoutMs int32) (next kafka.Producer, err error) {
 	s := c.shard.Load()
-	err = s.operate(ctx, id, true, func(e *entry) error {
+	err = s.serve(ctx, id, true, func(e *entry) error {
 		if limit := c.opts.MaxTimeout.Milliseconds(); timeoutMs <= 0 || int64(timeoutMs) > limit {
 			return kafka.Errorf(kafka.InvalidTransactionTimeout, "transaction timeout of %d ms must be between 1 and transaction.max.timeout.ms=%d", timeoutMs, limit)
 		}
@@ -108,6 +112,22 @@ func (c *Coordinator) Init(ctx context.Context, now time.Time, id string, from k
 		return kafka.NoProducer, err
 	}
 	return next, nil
+}
+
+// JoinRequest names participants that a producer is about to write to.
+type JoinRequest struct {
+	ID           string
+	Producer     kafka.Producer
+	Participants []Participant
+	VerifyOnly   bool
+}
+
+// Join is Add or Verify. It returns one error, or nil, for each participant.
+func (c *Coordinator) Join(ctx context.Context, now time.Time, r JoinRequest) []error {
+	if r.VerifyOnly {
+		return c.Verify(ctx, now, r.ID, r.Producer, r.Participants)
+	}
+	return slices.Repeat([]error{c.Add(ctx, now, r.ID, r.Producer, r.Participants)}, len(r.Participants))
 }
 
 // Add adds participants to the producer's transaction, and begins one if necessary.
@@ -155,7 +175,7 @@ func (c *Coordinator) Verify(ctx context.Context, now time.Time, id string, p ka
 // the semaphore, so that concurrent registrations share a commit.
 func (s *shard) asProducer(ctx context.Context, now time.Time, id string, p kafka.Producer, f func(*entry) error) error {
 	var next int64
-	err := s.operate(ctx, id, false, func(e *entry) error {
+	err := s.serve(ctx, id, false, func(e *entry) error {
 		if err := e.state.checkProducer(p); err != nil {
 			return err
 		}
@@ -176,7 +196,7 @@ func (s *shard) asProducer(ctx context.Context, now time.Time, id string, p kafk
 // participant is unavailable, the outcome is visible to readers when End returns.
 func (c *Coordinator) End(ctx context.Context, now time.Time, id string, r EndRequest) (next kafka.Producer, err error) {
 	s := c.shard.Load()
-	err = s.operate(ctx, id, false, func(e *entry) error {
+	err = s.serve(ctx, id, false, func(e *entry) error {
 		retry, err := e.state.checkEnd(r)
 		if err != nil {
 			return err

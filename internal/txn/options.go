@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"kaasd/internal/cluster/coordinator"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
 	"kaasd/internal/storage"
@@ -30,12 +31,15 @@ type Options struct {
 	ExpirationInterval time.Duration // transaction.remove.expired.transaction.cleanup.interval.ms
 
 	// Sync keeps transactions atomic across a power failure. It is off for
-	// log.flush=os.
+	// log.flush=os, and in a cluster, where every commit is durable.
 	Sync bool
 
 	// SnapshotSlack is how many bytes the log may hold beyond twice its last
 	// snapshot.
 	SnapshotSlack int64
+
+	Lease  coordinator.Lease
+	Remote Remote // nil on a single node; Shards takes Participants from it
 
 	Participants Participants
 	// NewProducerID returns an unused producer ID.
@@ -52,7 +56,7 @@ func DefaultOptions() Options {
 	memory := NewMemory(limit.NewBudgets(0).Transactions)
 	return Options{
 		MaxTimeout: 15 * time.Minute, TimeoutInterval: 10 * time.Second, Expiration: 7 * 24 * time.Hour, ExpirationInterval: time.Hour,
-		Sync: true, SnapshotSlack: 8 << 20, Memory: memory, Metrics: NewMetrics(memory, nil),
+		Sync: true, SnapshotSlack: 8 << 20, Lease: coordinator.Permanent{}, Memory: memory, Metrics: NewMetrics(memory, nil),
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
+
+	"kaasd/internal/cluster/coordinator"
 )
 
 const (
@@ -18,10 +20,6 @@ const (
 	// parallelism is the number of IDs that a background task works on at once.
 	// They share their syncs.
 	parallelism = 64
-
-	// Backoff between attempts to reload the log after a failure.
-	minReloadDelay = 100 * time.Millisecond
-	maxReloadDelay = 10 * time.Second
 )
 
 // Run aborts overdue transactions, settles decisions, expires IDs, takes
@@ -31,26 +29,9 @@ func (c *Coordinator) Run(ctx context.Context) error {
 	defer c.Close()
 	for ctx.Err() == nil {
 		c.shard.Load().run(ctx)
-		c.reload(ctx)
+		coordinator.Reload(ctx, c.opts.Lease, "transaction log", c.load, c.logger)
 	}
 	return nil
-}
-
-// reload replays the log until that succeeds or ctx is canceled.
-func (c *Coordinator) reload(ctx context.Context) {
-	for delay := minReloadDelay; ; delay = min(2*delay, maxReloadDelay) {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(delay):
-		}
-		if err := c.load(ctx); err != nil {
-			c.logger.Error("cannot reload the transaction log; retrying", zap.Error(err))
-			continue
-		}
-		c.logger.Info("transaction log reloaded")
-		return
-	}
 }
 
 // run does the background work until ctx is canceled or the shard stops, and then
@@ -60,7 +41,12 @@ func (s *shard) run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { repeat(s.ctx, time.Tick(s.opts.TimeoutInterval), s.abortOverdue) })
 	wg.Go(func() { repeat(s.ctx, time.Tick(s.opts.ExpirationInterval), s.expireIdle) })
-	wg.Go(func() { repeat(s.ctx, time.Tick(settleInterval), s.settleAll) })
+	wg.Go(func() {
+		if s.opts.Remote != nil {
+			s.settleAll() // see load
+		}
+		repeat(s.ctx, time.Tick(settleInterval), s.settleAll)
+	})
 	wg.Go(func() { repeat(s.ctx, s.log.SnapshotDue(), s.snapshotIfDue) })
 	wg.Wait()
 	s.close()
@@ -101,7 +87,9 @@ func (s *shard) forEach(entries []*entry, due func(*entry) bool, f func(*entry) 
 // sweep is forEach for a periodic task. Failures are logged where they occur, and
 // the next run retries them.
 func (s *shard) sweep(entries []*entry, due func(*entry) bool, f func(time.Time, *entry) error) {
-	_ = s.forEach(entries, due, func(e *entry) error { return f(time.Now(), e) })
+	if s.opts.Lease.Serving() {
+		_ = s.forEach(entries, due, func(e *entry) error { return f(time.Now(), e) })
+	}
 }
 
 func (s *shard) settleAll() {

@@ -33,8 +33,9 @@ type shard struct {
 
 	// ctx ends when the shard stops. Operations wait on it instead of their
 	// request's context, so that a disconnect cannot interrupt a commit.
-	ctx  context.Context
-	stop context.CancelFunc
+	ctx        context.Context
+	stop       context.CancelFunc
+	errStopped error // what requests get once ctx has ended
 
 	mu        sync.RWMutex
 	entries   map[string]*entry
@@ -75,6 +76,17 @@ func (e *entry) inspect(f func()) {
 	}
 }
 
+// serve is operate for a request. Verifications, retries and rejections write nothing,
+// so only the lease shows that no other broker has changed the ID.
+func (s *shard) serve(ctx context.Context, id string, create bool, f func(*entry) error) error {
+	if s.ctx.Err() == nil {
+		if err := s.opts.Lease.Confirm(ctx); err != nil {
+			return unavailable(err)
+		}
+	}
+	return s.operate(ctx, id, create, f)
+}
+
 // operate runs f as the only operation on an ID. ctx bounds the wait for earlier ones.
 func (s *shard) operate(ctx context.Context, id string, create bool, f func(*entry) error) error {
 	defer fatal.OnPanic()
@@ -113,7 +125,7 @@ func (s *shard) acquire(ctx context.Context, id string, create bool) (*entry, er
 		}
 		<-e.semaphore
 	}
-	return nil, errUnavailable
+	return nil, s.errStopped
 }
 
 // write appends and applies a record. After an error nothing has changed.
@@ -137,7 +149,7 @@ func (s *shard) write(now time.Time, e *entry, u *update) error {
 // the disk reserve, so that transactions can end on a full disk.
 func (s *shard) append(now time.Time, e *entry, u *update) (next int64, err error) {
 	if s.ctx.Err() != nil {
-		return 0, errUnavailable
+		return 0, s.errStopped
 	}
 	appendRecord := s.log.AppendReserved
 	if u.Reset || len(u.Added) > 0 || u.State.Status == Empty && len(u.Decisions) == 0 {
@@ -189,7 +201,12 @@ func (s *shard) remove(e *entry) {
 // wait blocks until the records below offset are committed.
 func (s *shard) wait(offset int64) error { return s.checkCommit(s.log.Wait(s.ctx, offset)) }
 
-func (s *shard) waitAll() error { return s.wait(s.log.Offsets().End) }
+func (s *shard) waitAll() error {
+	if s.ctx.Err() != nil {
+		return s.errStopped
+	}
+	return s.wait(s.log.Offsets().End)
+}
 
 // sync blocks until all records are committed and, with Options.Sync, durable.
 func (s *shard) sync() error {
@@ -204,7 +221,7 @@ func (s *shard) sync() error {
 func (s *shard) checkCommit(err error) error {
 	switch {
 	case s.ctx.Err() != nil:
-		return errUnavailable
+		return s.errStopped
 	case err != nil:
 		s.stop()
 		s.logger.Error("transaction log commit failed; transactions are unavailable until the log is reloaded", zap.Error(err))

@@ -25,7 +25,8 @@ type Groups interface {
 // Participants implements txn.Participants with direct calls.
 type Participants struct {
 	Partitions *partition.Manager
-	Groups     Groups
+	// Groups returns the coordinator of a group.
+	Groups func(name string) Groups
 }
 
 var _ txn.Participants = Participants{}
@@ -37,7 +38,7 @@ func (l Participants) Prepare(ctx context.Context, producerID int64, participant
 	for i, p := range participants {
 		if p.IsGroup() {
 			b.later(func() (err error) {
-				ends[i], err = l.Groups.PrepareTxn(ctx, p.Group, producerID)
+				ends[i], err = l.Groups(p.Group).PrepareTxn(ctx, p.Group, producerID)
 				return err
 			})
 			continue
@@ -63,7 +64,7 @@ func (l Participants) WriteMarkers(ctx context.Context, d txn.Decision, coordina
 	var b batch
 	for _, t := range d.Targets {
 		if t.IsGroup() {
-			b.later(func() error { return l.Groups.EndTxn(ctx, now, t.Group, d.Producer, t.Before, d.Commit) })
+			b.later(func() error { return l.Groups(t.Group).EndTxn(ctx, now, t.Group, d.Producer, t.Before, d.Commit) })
 			continue
 		}
 		log, err := l.Partitions.GetByID(t.Topic, t.Partition)
@@ -83,7 +84,7 @@ func (l Participants) Sync(ctx context.Context, participants []txn.Participant) 
 	var b batch
 	for _, p := range participants {
 		if p.IsGroup() {
-			b.later(func() error { return l.Groups.SyncLog(ctx) })
+			b.later(func() error { return l.Groups(p.Group).SyncLog(ctx) })
 		} else if log, err := l.Partitions.GetByID(p.Topic, p.Partition); b.check(err) {
 			b.later(func() error { return log.Sync(ctx) })
 		}

@@ -35,7 +35,7 @@ func (l Participants) Recover(ctx context.Context, c *txn.Coordinator, lostWrite
 
 // openTxns lists the open transactions of all groups and partitions.
 func (l Participants) openTxns(logger *zap.Logger) (open []txn.OpenTxn) {
-	for name, producers := range l.Groups.OpenTxns() {
+	for name, producers := range l.Groups("").OpenTxns() { // one coordinator has all groups
 		for _, p := range producers {
 			open = append(open, txn.OpenTxn{Participant: txn.Participant{Group: name}, Producer: p})
 		}
