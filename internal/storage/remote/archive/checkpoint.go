@@ -1,0 +1,156 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"kaasd/internal/codec/record"
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/producer"
+)
+
+const (
+	checkpointBytes = 64 << 20
+	maxSegmentBytes = 2 * checkpointBytes
+
+	// Topic configs cannot make checkpoints more frequent than this.
+	minCheckpointBytes = 1 << 20
+	minCheckpointAge   = time.Second
+)
+
+// Checkpoint is a range of committed batches to archive.
+type Checkpoint struct {
+	Data io.ReaderAt // consecutive batches, which may begin below State.End
+	Size int64
+	End  int64 // offset after the last batch
+
+	Producers []byte               // producer.State.Snapshot as of End
+	Aborted   []storage.AbortedTxn // in marker order; at least those with a marker in Data
+}
+
+// Origin describes the single node's log that a Checkpoint is imported from.
+type Origin struct {
+	Start   int64     // log start offset
+	Written time.Time // of the last batch
+
+	// The header of a batch with a lower leader epoch may understate its timestamps.
+	ValidatedEpoch int32
+}
+
+// CheckpointLimits returns the size and age at which batches are due for a checkpoint.
+// Retention and compaction see only archived batches, so their configs lower the limits.
+func CheckpointLimits(c storage.Config, interval time.Duration) (bytes int64, age time.Duration) {
+	bytes, age = segmentBytes(&c), interval
+	if c.RetentionBytes >= 0 {
+		bytes = min(bytes, c.RetentionBytes)
+	}
+	if c.RetentionAge >= 0 {
+		age = min(age, c.RetentionAge)
+	}
+	age = min(age, segmentAge(&c))
+	return min(max(bytes, minCheckpointBytes), checkpointBytes), min(max(age, minCheckpointAge), interval)
+}
+
+// segmentBytes returns the size limit of a segment with several batches.
+func segmentBytes(c *storage.Config) int64 {
+	if c.SegmentBytes > 0 {
+		return min(c.SegmentBytes, maxSegmentBytes)
+	}
+	return maxSegmentBytes
+}
+
+// segmentAge returns the longest time that the writes to one segment may span.
+func segmentAge(c *storage.Config) time.Duration {
+	age := time.Duration(math.MaxInt64)
+	if c.SegmentAge > 0 {
+		age = c.SegmentAge
+	}
+	if c.Compact && c.Compaction.MaxLag > 0 {
+		age = min(age, c.Compaction.MaxLag)
+	}
+	return age
+}
+
+// Checkpoint verifies and archives the batches of c that follow State.End. It makes one
+// attempt and can be repeated. It does not read c.Data after it returns.
+func (l *Log) Checkpoint(ctx context.Context, c Checkpoint) error { return l.extend(ctx, c, nil) }
+
+// Import is Checkpoint for a single node's log, which may start at any offset and have
+// gaps from compaction.
+func (l *Log) Import(ctx context.Context, c Checkpoint, o Origin) error { return l.extend(ctx, c, &o) }
+
+func (l *Log) extend(ctx context.Context, c Checkpoint, origin *Origin) error {
+	before, written := l.current.Load(), time.Now()
+	if c.End <= before.End {
+		return nil
+	}
+	draft := *before
+	if origin != nil {
+		draft.Start, draft.End = origin.Start, max(draft.End, origin.Start)
+		draft.validatedEpoch, written = int64(origin.ValidatedEpoch), origin.Written
+	}
+	producers, err := restoreProducers(c.Producers)
+	if err != nil {
+		return err
+	}
+	writers, err := l.split(&draft, c, origin != nil)
+	if err != nil {
+		return fmt.Errorf("read the batches from offset %d: %w", before.End, err)
+	}
+	added := make([]segment, len(writers))
+	for i, w := range writers {
+		w.setAborted(c.Aborted)
+		w.firstWrite, w.lastWrite = written.UnixMilli(), written.UnixMilli()
+		added[i] = w.segment
+	}
+	err = l.update(ctx, writers, func(m *manifest) error {
+		if m.End != before.End {
+			return fmt.Errorf("another checkpoint has moved the end from offset %d to %d", before.End, m.End)
+		}
+		m.Start, m.End, m.validatedEpoch = max(m.Start, draft.Start), c.End, draft.validatedEpoch
+		m.Producers, m.firstUnstable = c.Producers, producers.Advance(c.End)
+		m.Epochs, m.segments = draft.Epochs.TruncateStart(m.Start), slices.Concat(m.segments, added)
+		return nil
+	})
+	if err == nil {
+		l.store.metrics.segments.WithLabelValues("checkpoint").Add(float64(len(added)))
+		l.store.scheduleMaintenance(l)
+	}
+	return err
+}
+
+// split divides the batches after draft.End into segments. It advances draft.End and
+// draft.Epochs.
+func (l *Log) split(draft *manifest, c Checkpoint, allowGaps bool) (writers []*segmentWriter, err error) {
+	var w *segmentWriter
+	pos, limit := int64(0), segmentBytes(l.config.Load())
+	err = scanBatches(io.NewSectionReader(c.Data, 0, c.Size), c.Size, func(b record.Batch) error {
+		if pos += b.Size(); w == nil && b.NextOffset() <= draft.End {
+			return nil
+		}
+		if b.BaseOffset() != draft.End && !allowGaps {
+			return fmt.Errorf("%w: a batch at offset %d follows offset %d", ErrCorrupt, b.BaseOffset(), draft.End)
+		}
+		if w == nil || w.size+b.Size() > limit {
+			w = l.newSegment(min(draft.End, b.BaseOffset()), c.Data, pos-b.Size())
+			writers = append(writers, w)
+		}
+		draft.End, draft.Epochs = b.NextOffset(), draft.Epochs.With(b.LeaderEpoch(), b.BaseOffset())
+		return w.add(b, draft.maxTimestampOf(b))
+	})
+	return writers, err
+}
+
+// restoreProducers decodes a snapshot, which may be nil, for inspection.
+func restoreProducers(snapshot []byte) (*producer.State, error) {
+	state := producer.NewState(producer.NewLimiter(math.MaxInt64), new(sync.Mutex))
+	if len(snapshot) == 0 {
+		return state, nil
+	}
+	return state, state.Restore(snapshot, 0)
+}

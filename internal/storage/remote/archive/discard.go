@@ -1,0 +1,102 @@
+package archive
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+	"golang.org/x/sync/errgroup"
+
+	"kaasd/internal/limit"
+)
+
+const (
+	// maxDiscarded bounds the queue of deletions. Above half of it, objects are deleted
+	// early. Objects that do not fit, or remain at shutdown, are left to the orphan scan.
+	maxDiscarded = 1 << 17
+
+	deletionWorkers  = 16
+	deletionInterval = time.Second
+)
+
+// discardQueue holds the objects that await deletion, in order of their due time.
+type discardQueue struct {
+	mu      sync.Mutex
+	objects []discardedObject
+}
+
+type discardedObject struct {
+	name string
+	due  time.Time
+}
+
+func (q *discardQueue) push(name string, due time.Time) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.objects) < maxDiscarded {
+		q.objects = append(q.objects, discardedObject{name, due})
+	}
+}
+
+// pop removes an object that is due.
+func (q *discardQueue) pop(now time.Time) (name string, ok bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if n := len(q.objects); n == 0 || n <= maxDiscarded/2 && q.objects[0].due.After(now) {
+		return "", false
+	}
+	name, q.objects[0] = q.objects[0].name, discardedObject{}
+	q.objects = q.objects[1:]
+	return name, true
+}
+
+func (q *discardQueue) len() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.objects)
+}
+
+// Discard schedules the deletion of objects that nothing refers to or ever will.
+// Options.GarbageDelay lets reads in progress finish, but safety must not depend on it.
+func (s *Store) Discard(names ...string) {
+	for _, name := range names {
+		s.discarded.push(name, time.Now().Add(s.o.GarbageDelay))
+	}
+}
+
+func (s *Store) runDeletions(ctx context.Context) {
+	for tick := time.Tick(deletionInterval); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick:
+		}
+		if err := s.deleteDue(ctx); err != nil && ctx.Err() == nil {
+			s.metrics.maintenanceErrors.Inc()
+			if suppressed, ok := s.logLimiter.Allow("", "", time.Now()); ok {
+				s.log.Warn("cannot delete replaced objects", zap.Error(err), limit.Suppressed(suppressed))
+			}
+		}
+	}
+}
+
+// deleteDue deletes objects until none is due or a deletion fails.
+func (s *Store) deleteDue(ctx context.Context) error {
+	g, healthy := errgroup.WithContext(ctx)
+	g.SetLimit(deletionWorkers)
+	for healthy.Err() == nil {
+		name, ok := s.discarded.pop(time.Now())
+		if !ok {
+			break
+		}
+		g.Go(func() error {
+			err := s.o.Bucket.Delete(ctx, name)
+			if err != nil {
+				s.Discard(name)
+			}
+			return err
+		})
+	}
+	return g.Wait()
+}

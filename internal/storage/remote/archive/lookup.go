@@ -1,0 +1,81 @@
+package archive
+
+import (
+	"context"
+	"errors"
+
+	"kaasd/internal/codec/record"
+	"kaasd/internal/storage"
+)
+
+// OffsetFor is storage.Log.OffsetFor for the archived batches.
+func (l *Log) OffsetFor(ctx context.Context, ts int64) (storage.TimeOffset, error) {
+	found := storage.NoTimeOffset
+	err := l.query(ctx, func(m *manifest) (err error) {
+		found, err = l.firstSince(ctx, m, ts)
+		return err
+	})
+	return found, err
+}
+
+// MaxTimestamp is storage.Log.MaxTimestamp for the archived batches.
+func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
+	best := storage.NoTimeOffset
+	err := l.query(ctx, func(m *manifest) (err error) {
+		var newest int64
+		for _, s := range m.segments {
+			newest = max(newest, s.maxTimestamp)
+		}
+		if best, err = l.firstSince(ctx, m, newest); err != nil || best.Offset >= 0 {
+			return err
+		}
+		// That record is deleted, so compare all the others.
+		return l.search(ctx, m, func(ts int64) bool { return ts > best.Timestamp }, func(b record.Batch) error {
+			if t := storage.NewestIn(b, m.Start); t.Timestamp > best.Timestamp {
+				best = t
+			}
+			return nil
+		})
+	})
+	return best, err
+}
+
+func (l *Log) firstSince(ctx context.Context, m *manifest, since int64) (storage.TimeOffset, error) {
+	var found storage.TimeOffset
+	err := l.search(ctx, m, func(ts int64) bool { return ts >= since }, func(b record.Batch) error {
+		if found = storage.FirstSince(b, since, m.Start); found.Offset >= 0 && found.Timestamp >= since {
+			return errStop
+		}
+		return nil
+	})
+	if errors.Is(err, errStop) {
+		return found, nil
+	}
+	return storage.NoTimeOffset, err
+}
+
+// search visits the undeleted batches whose largest timestamp is recent. It loads no
+// index or block without such a batch.
+func (l *Log) search(ctx context.Context, m *manifest, recent func(ts int64) bool, visit func(record.Batch) error) error {
+	visitRecent := func(b record.Batch) error {
+		if recent(m.maxTimestampOf(b)) {
+			return visit(b)
+		}
+		return nil
+	}
+	for _, s := range m.segments {
+		if !recent(s.maxTimestamp) {
+			continue
+		}
+		blocks, err := l.blocks(ctx, s, m.Start, storage.MissWait)
+		for _, b := range blocks {
+			if err == nil && recent(b.maxTimestamp) {
+				err = l.scanBlock(ctx, s, b, m.Start, visitRecent)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

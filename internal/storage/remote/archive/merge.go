@@ -1,0 +1,128 @@
+package archive
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"io"
+	"slices"
+	"time"
+
+	"kaasd/internal/codec/record"
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/compact"
+)
+
+const mergeWidth = 16
+
+// planMerge returns the segments to merge next, or nil. It looks for mergeWidth adjacent
+// small segments of one level, and takes as many of them as the limits allow. Unlike
+// sizes, levels keep the number of segments and of rewrites logarithmic in bursty logs too.
+func planMerge(segments []segment, maxBytes int64, maxSpan time.Duration) []segment {
+	for ; len(segments) >= mergeWidth; segments = segments[1:] {
+		run, first := segments[:mergeWidth], segments[0]
+		if slices.ContainsFunc(run, func(s segment) bool { return s.level != first.level || s.size >= checkpointBytes }) {
+			continue
+		}
+		for ; len(run) > 1; run = run[:len(run)-1] {
+			if sizeOf(run) <= maxBytes && run[len(run)-1].lastWrite-first.firstWrite <= maxSpan.Milliseconds() {
+				return run
+			}
+		}
+	}
+	return nil
+}
+
+// merge runs all merges that are due. Calls must not overlap.
+func (l *Log) merge() error {
+	for {
+		m, c, from := l.current.Load(), l.config.Load(), l.mergeFrom
+		if c.Compact { // clean segments must not count as dirty again
+			from = max(from, m.progress.FirstDirty)
+		}
+		run := planMerge(m.from(from), l.rewriteBytes(c), segmentAge(c))
+		if run == nil || c.Compact && l.cleaning.Load() {
+			return nil
+		}
+		if err := l.replace(l.ctx, run, byMerge, l.concatenate(run)); err != nil {
+			if IsDamage(err) {
+				l.mergeFrom = run[len(run)-1].next
+			}
+			return err
+		}
+	}
+}
+
+func (l *Log) concatenate(run []segment) compact.Content {
+	return func(write func(record.Batch) error) (aborted []storage.AbortedTxn, err error) {
+		for i, s := range run {
+			if err := l.scanSegment(l.ctx, run[i:], 0, write); err != nil {
+				return nil, err
+			}
+			if s.firstAborted < s.next {
+				x, err := l.index(l.ctx, s, storage.MissWait)
+				if err != nil {
+					return nil, err
+				}
+				aborted = append(aborted, x.aborted...)
+			}
+		}
+		return aborted, nil
+	}
+}
+
+// rewriteBytes limits the input of replace, whose output takes space from the cache.
+func (l *Log) rewriteBytes(c *storage.Config) int64 {
+	return min(segmentBytes(c), max(l.store.o.CacheBytes/(2*maintenanceWorkers), blockBytes))
+}
+
+// rewrite is the reason for replacing segments, and a metric label.
+type rewrite string
+
+const (
+	byMerge      rewrite = "merge"
+	byCompaction rewrite = "compaction"
+)
+
+// replace replaces adjacent segments with one that holds content. It returns
+// compact.ErrStale if one of them is no longer in the log.
+func (l *Log) replace(ctx context.Context, old []segment, reason rewrite, content compact.Content) error {
+	l.store.blocks.reserve(sizeOf(old))
+	defer l.store.blocks.reserve(-sizeOf(old))
+	path, file, err := l.store.createFile()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = l.store.o.FS.Remove(path) }() // the next startup empties the directory
+	defer file.Close()
+
+	before, w := l.current.Load(), l.newSegment(old[0].base, file, 0)
+	out := bufio.NewWriterSize(io.NewOffsetWriter(file, 0), int(min(bufferBytes, sizeOf(old))))
+	aborted, err := content(func(b record.Batch) error {
+		_, err := out.Write(b)
+		return cmp.Or(err, w.add(b, before.maxTimestampOf(b)))
+	})
+	if err := cmp.Or(err, out.Flush()); err != nil {
+		return err
+	}
+	w.setAborted(aborted)
+	w.firstWrite, w.lastWrite = old[0].firstWrite, old[len(old)-1].lastWrite
+	if reason == byMerge {
+		w.level = old[0].level + 1
+	}
+	err = l.update(ctx, []*segmentWriter{w}, func(m *manifest) error {
+		rest := m.from(w.base)
+		if len(rest) < len(old) || !slices.Equal(rest[:len(old)], old) {
+			return compact.ErrStale
+		}
+		m.segments = slices.Concat(m.segments[:len(m.segments)-len(rest)], []segment{w.segment}, rest[len(old):])
+		if reason == byCompaction {
+			m.Compacted = max(m.Compacted, w.next)
+		}
+		return nil
+	})
+	if err == nil {
+		l.store.metrics.segments.WithLabelValues(string(reason)).Inc()
+	}
+	return err
+}

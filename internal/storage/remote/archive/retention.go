@@ -1,0 +1,56 @@
+package archive
+
+import (
+	"context"
+	"time"
+
+	"kaasd/internal/kafka"
+)
+
+// DeleteRecords advances the log start offset to offset, which must be archived, and
+// returns the new value.
+func (l *Log) DeleteRecords(ctx context.Context, offset int64) (int64, error) {
+	if err := l.advanceStart(ctx, offset); err != nil {
+		return -1, l.clientError(ctx, err)
+	}
+	return l.State().Start, nil
+}
+
+func (l *Log) advanceStart(ctx context.Context, offset int64) error {
+	return l.update(ctx, nil, func(m *manifest) error {
+		switch {
+		case offset > m.End:
+			return kafka.Errorf(kafka.OffsetOutOfRange, "offset %d is above the end offset %d", offset, m.End)
+		case offset <= m.Start:
+			return errUnchanged
+		}
+		m.Start, m.segments, m.Epochs = offset, m.from(offset), m.Epochs.TruncateStart(offset)
+		return nil
+	})
+}
+
+// retain deletes the longest prefix of segments that are beyond retention.bytes or
+// expired. Records that were just written with old timestamps are left to the periodic
+// pass, so that consumers of a backfill get a chance to read them.
+func (l *Log) retain(now time.Time, periodic bool) error {
+	var remaining int64
+	m, c := l.current.Load(), l.config.Load()
+	if c.RetentionBytes >= 0 && l.o.TailBytes != nil {
+		remaining = l.o.TailBytes()
+	}
+	remaining += m.Size
+	start, cutoff := m.Start, now.Add(-c.RetentionAge).UnixMilli()
+	for _, s := range m.segments {
+		remaining -= s.size
+		overLimit := c.RetentionBytes >= 0 && remaining >= c.RetentionBytes
+		expired := c.RetentionAge >= 0 && s.orLastWrite(s.maxTimestamp) < cutoff && (periodic || s.lastWrite < cutoff)
+		if !overLimit && !expired {
+			break
+		}
+		start = s.next
+	}
+	if start == m.Start {
+		return nil
+	}
+	return l.advanceStart(l.ctx, start)
+}

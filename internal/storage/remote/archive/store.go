@@ -1,0 +1,171 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"go.uber.org/zap"
+	"golang.org/x/sync/errgroup"
+
+	"kaasd/internal/limit"
+	"kaasd/internal/object"
+	"kaasd/internal/storage/compact"
+	"kaasd/internal/storage/vfs"
+)
+
+const (
+	maintenanceWorkers = 4
+
+	// indexGrace keeps the indexes that one read needs from evicting each other.
+	indexGrace = time.Second
+)
+
+// Options configures a Store. None of the options can be reloaded.
+type Options struct {
+	Bucket object.Bucket
+	FS     vfs.FS
+	Dir    string // of the cache; must be empty or missing
+
+	CacheBytes        int64         // disk space in Dir, a part of cluster.cache.bytes
+	MemoryBytes       int64         // limit.Budgets.IndexCache
+	RetentionInterval time.Duration // log.retention.check.interval.ms
+	GarbageDelay      time.Duration // cluster.gc.delay
+}
+
+// Store holds the cache and runs the background work of a broker's archived logs. It is
+// safe for concurrent use.
+type Store struct {
+	o          Options
+	log        *zap.Logger
+	logLimiter limit.LogLimiter
+	metrics    *metrics
+
+	blocks    *cache[*blockFile]
+	indexes   *cache[*index]
+	files     atomic.Int64 // names the files in Dir
+	cleaner   *compact.Cleaner
+	discarded discardQueue
+	wake      chan struct{} // signals an addition to grown
+
+	mu       sync.Mutex
+	logs     map[*Log]bool
+	grown    map[*Log]bool // checkpointed since their last maintenance
+	sequence int64         // of the last object; shared, so that a reopened log reuses no name
+}
+
+// New creates the cache directory and returns a Store without logs.
+func New(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) {
+	if err := o.FS.MkdirAll(o.Dir); err != nil {
+		return nil, fmt.Errorf("create cache directory: %w", err)
+	}
+	s := &Store{
+		o: o, log: log, logs: map[*Log]bool{}, grown: map[*Log]bool{}, wake: make(chan struct{}, 1),
+		blocks:  newCache[*blockFile](usage{o.CacheBytes, o.MemoryBytes * 3 / 4}, 0),
+		indexes: newCache[*index](usage{memory: o.MemoryBytes / 4}, indexGrace),
+	}
+	s.metrics, s.cleaner = newMetrics(s, reg), compact.NewCleaner(s.cleanableLogs, log, reg)
+	return s, nil
+}
+
+// Run applies retention, merges, compacts and deletes discarded objects until ctx is
+// canceled. It then closes all logs.
+func (s *Store) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	wg.Go(func() { s.cleaner.Run(ctx) })
+	wg.Go(func() { s.runMaintenance(ctx) })
+	wg.Go(func() { s.runDeletions(ctx) })
+	<-ctx.Done()
+	for _, l := range s.openLogs() {
+		l.Close()
+	}
+	s.blocks.close()
+	s.indexes.close()
+	wg.Wait()
+}
+
+// runMaintenance visits all logs at each retention check, and single logs after their
+// checkpoints.
+func (s *Store) runMaintenance(ctx context.Context) {
+	tick := time.Tick(s.o.RetentionInterval)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick:
+			s.maintain(s.openLogs(), true)
+		case <-s.wake:
+			s.mu.Lock()
+			grown := slices.Collect(maps.Keys(s.grown))
+			clear(s.grown)
+			s.mu.Unlock()
+			s.maintain(grown, false)
+		}
+	}
+}
+
+func (s *Store) maintain(logs []*Log, periodic bool) {
+	var g errgroup.Group
+	g.SetLimit(maintenanceWorkers)
+	for _, l := range logs {
+		g.Go(func() error {
+			err := l.retain(time.Now(), periodic)
+			if err == nil {
+				err = l.merge()
+			}
+			if err != nil && !errors.Is(err, compact.ErrStale) && l.ctx.Err() == nil {
+				s.metrics.maintenanceErrors.Inc()
+				l.report("cannot delete or merge segments", err)
+			}
+			return nil
+		})
+	}
+	_ = g.Wait() // each log reports its own failure
+}
+
+func (s *Store) scheduleMaintenance(l *Log) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.logs[l] {
+		s.grown[l] = true
+	}
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (s *Store) openLogs() []*Log {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.logs))
+}
+
+// nextSequence returns a number above floor and above all earlier results.
+func (s *Store) nextSequence(floor int64) int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sequence = max(s.sequence, floor) + 1
+	return s.sequence
+}
+
+// createFile creates a file in the cache directory.
+func (s *Store) createFile() (string, vfs.File, error) {
+	name := path.Join(s.o.Dir, strconv.FormatInt(s.files.Add(1), 10))
+	file, err := s.o.FS.OpenWrite(name)
+	return name, file, err
+}
+
+func (s *Store) countDamage(err error) {
+	if IsDamage(err) {
+		s.metrics.damaged.Inc()
+	}
+}
