@@ -1,0 +1,99 @@
+package etcd
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.uber.org/zap"
+
+	"kaasd/internal/kv"
+)
+
+// Options configures a Store. Changes require a restart.
+type Options struct {
+	Endpoints []string      // http or https URLs (cluster.etcd.endpoints)
+	Prefix    string        // precedes every key, followed by a slash (cluster.prefix)
+	TLS       *tls.Config   // for https; nil selects the defaults
+	Wait      time.Duration // how long Connect retries while etcd is unavailable
+}
+
+var errUnsupportedVersion = errors.New("version 3.6 or later is required")
+
+// Connect returns a Store once a member with a quorum responds. It writes nothing.
+func Connect(ctx context.Context, o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) {
+	s := &Store{prefix: o.Prefix + "/", timeout: callTimeout, log: zap.NewNop(), metrics: newMetrics(reg)}
+	if len(o.Endpoints) == 1 {
+		s.timeout = slowCallTimeout // there is no member to move on to
+	}
+	for _, endpoint := range o.Endpoints {
+		m, err := newMember(endpoint, o.TLS)
+		if err != nil {
+			return nil, errors.Join(err, s.Close())
+		}
+		s.members = append(s.members, m)
+	}
+	if err := s.waitUntilAvailable(ctx, o.Wait, log); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	s.log = log
+	return s, nil
+}
+
+func (s *Store) waitUntilAvailable(ctx context.Context, wait time.Duration, log *zap.Logger) error {
+	for deadline := time.Now().Add(wait); ; {
+		errs := s.checkMembers(ctx)
+		err := errors.Join(errs...)
+		if errors.Is(err, errUnsupportedVersion) || errors.Is(err, errOtherCluster) {
+			return err
+		}
+		if slices.Contains(errs, nil) {
+			if err != nil {
+				log.Warn("some etcd members are unavailable", zap.Error(err))
+			}
+			// A read needs a quorum and, with authentication, access to the prefix.
+			if _, err = kv.Read(ctx, s, probeKey); err == nil {
+				return nil
+			}
+		}
+		if !time.Now().Before(deadline) {
+			return err
+		}
+		select {
+		case <-time.After(200 * time.Millisecond):
+		case <-ctx.Done():
+			return errors.Join(ctx.Err(), err)
+		}
+	}
+}
+
+// checkMembers returns one result per member.
+func (s *Store) checkMembers(ctx context.Context) []error {
+	errs := make([]error, len(s.members))
+	var wg sync.WaitGroup
+	for i, m := range s.members {
+		wg.Go(func() {
+			r, err := callMember(ctx, s, m, opStatus, func(ctx context.Context, m *member) (*pb.StatusResponse, error) {
+				return pb.NewMaintenanceClient(m.conn).Status(ctx, &pb.StatusRequest{})
+			})
+			if err == nil && !isSupported(r.GetVersion()) {
+				err = fmt.Errorf("etcd %s runs version %s: %w", m.url, r.GetVersion(), errUnsupportedVersion)
+			}
+			errs[i] = err
+		})
+	}
+	wg.Wait()
+	return errs
+}
+
+func isSupported(version string) bool {
+	var major, minor int
+	_, err := fmt.Sscanf(version, "%d.%d", &major, &minor)
+	return err == nil && (major > 3 || major == 3 && minor >= 6)
+}

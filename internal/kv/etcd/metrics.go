@@ -1,0 +1,68 @@
+package etcd
+
+import (
+	"errors"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"kaasd/internal/kv"
+)
+
+// operation is the metric label of a call.
+type operation string
+
+const (
+	opRead   operation = "read"
+	opWrite  operation = "write"
+	opList   operation = "list"
+	opGrant  operation = "grant"
+	opRenew  operation = "renew"
+	opRevoke operation = "revoke"
+	opStatus operation = "status"
+)
+
+type metrics struct {
+	requests *prometheus.CounterVec
+	duration *prometheus.HistogramVec
+	up       *prometheus.GaugeVec
+}
+
+func newMetrics(reg prometheus.Registerer) *metrics {
+	f := promauto.With(reg)
+	m := &metrics{
+		requests: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "kaasd_cluster_etcd_requests_total", Help: "Requests to etcd members.",
+		}, []string{"operation", "result"}),
+		duration: f.NewHistogramVec(prometheus.HistogramOpts{
+			Name: "kaasd_cluster_etcd_request_duration_seconds", Help: "Duration of requests to etcd members.",
+			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 14),
+		}, []string{"operation"}),
+		up: f.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "kaasd_cluster_etcd_member_up", Help: "1 if the etcd member served the last request, otherwise 0.",
+		}, []string{"member"}),
+	}
+	for _, op := range []operation{opRead, opWrite, opList, opGrant, opRenew, opRevoke, opStatus} {
+		m.requests.WithLabelValues(string(op), "ok")
+		m.requests.WithLabelValues(string(op), "error")
+	}
+	return m
+}
+
+func (m *metrics) observe(op operation, start time.Time, err error) {
+	result := "ok"
+	if err != nil && !errors.Is(err, kv.ErrLeaseExpired) {
+		result = "error"
+	}
+	m.requests.WithLabelValues(string(op), result).Inc()
+	m.duration.WithLabelValues(string(op)).Observe(time.Since(start).Seconds())
+}
+
+func (m *metrics) setUp(url string, up bool) {
+	value := 0.0
+	if up {
+		value = 1
+	}
+	m.up.WithLabelValues(url).Set(value)
+}
