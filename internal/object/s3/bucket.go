@@ -1,0 +1,74 @@
+package s3
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"kaasd/internal/object"
+)
+
+// Bucket is an object.Bucket in an S3-compatible store.
+type Bucket struct {
+	base         url.URL
+	prefix       string // ends with a slash
+	region       string
+	stallTimeout time.Duration
+	transport    *http.Transport
+	credentials  *credentialCache
+	metrics      *metrics
+}
+
+var _ object.Bucket = (*Bucket)(nil)
+
+// Put implements object.Bucket.
+func (b *Bucket) Put(ctx context.Context, name string, content io.ReaderAt, size int64) error {
+	body, err := b.send(ctx, request{op: opPut, method: http.MethodPut, key: b.prefix + name, content: content, size: size})
+	if err != nil {
+		return fmt.Errorf("put %s: %w", name, err)
+	}
+	b.metrics.bytes.WithLabelValues(opPut).Add(float64(size))
+	return body.Close()
+}
+
+// Get implements object.Bucket.
+func (b *Bucket) Get(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
+	r := request{op: opGet, method: http.MethodGet, key: b.prefix + name}
+	switch {
+	case offset < 0, length <= 0 && length != object.ToEnd:
+		return nil, fmt.Errorf("get %s: invalid range of %d bytes at %d", name, length, offset)
+	case length != object.ToEnd:
+		r.byteRange = fmt.Sprintf("bytes=%d-%d", offset, offset+length-1)
+	case offset > 0:
+		r.byteRange = "bytes=" + strconv.FormatInt(offset, 10) + "-"
+	}
+	body, err := b.send(ctx, r)
+	switch {
+	case errors.Is(err, errBeyondEnd):
+		return http.NoBody, nil
+	case err != nil:
+		return nil, fmt.Errorf("get %s: %w", name, err)
+	}
+	// A store may send status 200 for a range that covers the whole object.
+	if whole := body.response; whole.StatusCode != http.StatusPartialContent && (offset > 0 || length > 0 && whole.ContentLength > length) {
+		return nil, errors.Join(fmt.Errorf("get %s: the object store ignored the Range header", name), body.Close())
+	}
+	return body, nil
+}
+
+// Delete implements object.Bucket.
+func (b *Bucket) Delete(ctx context.Context, name string) error {
+	body, err := b.send(ctx, request{op: opDelete, method: http.MethodDelete, key: b.prefix + name})
+	switch {
+	case errors.Is(err, object.ErrNotFound):
+		return nil
+	case err != nil:
+		return fmt.Errorf("delete %s: %w", name, err)
+	}
+	return body.Close()
+}

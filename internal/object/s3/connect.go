@@ -1,0 +1,107 @@
+// Package s3 implements object.Bucket on an S3-compatible object store.
+//
+// It sends PutObject, GetObject, ListObjectsV2 and DeleteObject over HTTP/1.1, and uses
+// minio-go for signatures and role credentials. Callers decide on retries. Payloads are
+// not hashed for the signature: TLS protects them in transit, and every object carries
+// checksums that its reader verifies.
+package s3
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+	"github.com/prometheus/client_golang/prometheus"
+	"go.uber.org/zap"
+)
+
+// Options configures a Bucket. Changes require a restart.
+type Options struct {
+	Endpoint string      // http or https URL (cluster.s3.endpoint)
+	Bucket   string      // cluster.s3.bucket
+	Region   string      // cluster.s3.region
+	Prefix   string      // precedes every name, followed by a slash (cluster.prefix)
+	TLS      *tls.Config // for https; nil selects the defaults
+
+	CredentialsFile string // cluster.s3.credentials.file; its content is reloaded
+	Role            bool   // use the platform's identity instead (cluster.s3.auth)
+
+	Wait         time.Duration // how long Connect retries while the store is unavailable
+	StallTimeout time.Duration // a request fails after this long without progress; 0 selects 15 s
+
+	roleEndpoint string // replaces the platform's credential service in tests
+}
+
+// Connect returns a Bucket once it can be listed. It writes nothing.
+func Connect(ctx context.Context, o Options, log *zap.Logger, reg prometheus.Registerer) (*Bucket, error) {
+	base, err := bucketURL(o.Endpoint, o.Bucket)
+	if err != nil {
+		return nil, err
+	}
+	b := &Bucket{
+		base:         base,
+		prefix:       o.Prefix + "/",
+		region:       o.Region,
+		stallTimeout: cmp.Or(o.StallTimeout, 15*time.Second),
+		transport:    newTransport(o.TLS),
+		metrics:      newMetrics(reg),
+	}
+	if b.credentials, err = newCredentialCache(o, log, b.metrics.credentialsValid); err != nil {
+		return nil, err
+	}
+	if err := b.waitUntilAvailable(ctx, o.Wait); err != nil {
+		b.transport.CloseIdleConnections()
+		return nil, fmt.Errorf("bucket %s at %s: %w", o.Bucket, o.Endpoint, err)
+	}
+	return b, nil
+}
+
+// bucketURL puts the bucket in the host name for the providers that expect it there,
+// and otherwise in the path. The path ends with a slash.
+func bucketURL(endpoint, bucket string) (url.URL, error) {
+	u, err := url.Parse(endpoint)
+	if err != nil {
+		return url.URL{}, err
+	}
+	// Proxies remove a default port from the Host header, which invalidates the signature.
+	if port := u.Port(); u.Scheme == "https" && port == "443" || u.Scheme == "http" && port == "80" {
+		u.Host = u.Host[:len(u.Host)-len(":"+port)]
+	}
+	if s3utils.IsVirtualHostSupported(*u, bucket) {
+		return url.URL{Scheme: u.Scheme, Host: bucket + "." + u.Host, Path: "/"}, nil
+	}
+	return url.URL{Scheme: u.Scheme, Host: u.Host, Path: "/" + bucket + "/"}, nil
+}
+
+func newTransport(config *tls.Config) *http.Transport {
+	return &http.Transport{
+		Proxy:               http.ProxyFromEnvironment,
+		DialContext:         (&net.Dialer{Timeout: 5 * time.Second}).DialContext,
+		TLSClientConfig:     config,
+		TLSHandshakeTimeout: 10 * time.Second,
+		MaxIdleConnsPerHost: 64,
+		IdleConnTimeout:     15 * time.Second,
+		DisableCompression:  true,
+	}
+}
+
+func (b *Bucket) waitUntilAvailable(ctx context.Context, wait time.Duration) error {
+	for deadline := time.Now().Add(wait); ; {
+		_, err := b.listPage(ctx, "", "", 1)
+		if !isTemporary(err) || !time.Now().Before(deadline) {
+			return err
+		}
+		select {
+		case <-time.After(200 * time.Millisecond):
+		case <-ctx.Done():
+			return errors.Join(ctx.Err(), err)
+		}
+	}
+}
