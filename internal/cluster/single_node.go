@@ -1,6 +1,10 @@
 package cluster
 
-import "kaasd/internal/kafka"
+import (
+	"context"
+
+	"kaasd/internal/kafka"
+)
 
 // SingleNode is a cluster of one broker, which is the controller, the leader of
 // every partition and the coordinator of every key. It is immutable.
@@ -38,3 +42,15 @@ func (s *SingleNode) Assignment(kafka.TopicID, int32) Assignment { return s.assi
 func (s *SingleNode) Coordinator(CoordinatorType, string) (kafka.BrokerID, error) {
 	return s.Self(), nil
 }
+
+// Serving returns true.
+func (s *SingleNode) Serving() bool { return true }
+
+// AwaitLeaders returns at once, because a partition has its leader from the start.
+func (s *SingleNode) AwaitLeaders(context.Context, kafka.TopicID, int32) error { return nil }
+
+// Reassign does nothing, because the only possible target is the current leader.
+func (s *SingleNode) Reassign(context.Context, map[LogID]kafka.BrokerID) error { return nil }
+
+// Reassignments returns nil.
+func (s *SingleNode) Reassignments() []Move { return nil }

@@ -1,13 +1,15 @@
 package handlers
 
 import (
+	"kaasd/internal/cluster"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
-	"kaasd/internal/partition"
 )
 
-// AlterPartitionReassignments (key 45, KIP-455): v0-1, always flexible. With one broker,
-// the only valid target is the current assignment, so nothing ever moves.
+// AlterPartitionReassignments (key 45, KIP-455): v0-1, always flexible. A partition
+// moves to the first broker of its new replica list, and no data is copied.
+//
+// Differs from Kafka: the other replicas have no effect.
 func (h *Handlers) alterPartitionReassignments(c *call, req *message.AlterPartitionReassignmentsRequest) (*message.AlterPartitionReassignmentsResponse, error) {
 	topics, err := reassignmentTopics.distinct(req.Topics)
 	if err != nil {
@@ -18,16 +20,17 @@ func (h *Handlers) alterPartitionReassignments(c *call, req *message.AlterPartit
 		AllowReplicationFactorChange: req.AllowReplicationFactorChange, ErrorCode: c.code(denied), ErrorMessage: errorMessage(denied),
 		Responses: make([]message.AlterPartitionReassignmentsResponseTopic, len(topics)),
 	}
+	moves := c.moves()
 	for i, requested := range topics {
 		out := &resp.Responses[i]
 		out.Name, out.Partitions = requested.Name, []message.AlterPartitionReassignmentsResponsePartition{}
-		for _, p := range requested.Partitions {
-			err := denied
-			if err == nil {
-				err = c.reassign(requested.Name, p)
-			}
+		errs := make([]error, len(requested.Partitions))
+		if denied == nil {
+			errs = c.reassign(requested, moves)
+		}
+		for j, err := range failRemaining(errs, denied) {
 			out.Partitions = append(out.Partitions, message.AlterPartitionReassignmentsResponsePartition{
-				PartitionIndex: p.PartitionIndex, ErrorCode: c.code(err), ErrorMessage: errorMessage(err),
+				PartitionIndex: requested.Partitions[j].PartitionIndex, ErrorCode: c.code(err), ErrorMessage: errorMessage(err),
 			})
 		}
 	}
@@ -42,16 +45,23 @@ var reassignmentTopics = topicList[message.AlterPartitionReassignmentsTopic, mes
 	index: func(p message.AlterPartitionReassignmentsPartition) int32 { return p.PartitionIndex },
 }
 
-func (c *call) reassign(topic string, p message.AlterPartitionReassignmentsPartition) error {
-	t, ok := c.image.Topic(topic)
-	if !ok {
-		return errUnknownTopic
+// reassign starts or cancels the moves of one topic, and returns an error or nil for each.
+func (c *call) reassign(requested message.AlterPartitionReassignmentsTopic, moves partitionMoves) []error {
+	errs, targets := make([]error, len(requested.Partitions)), placement{}
+	for i, p := range requested.Partitions {
+		move, moving := moves[kafka.TopicPartition{Topic: requested.Name, Partition: p.PartitionIndex}]
+		switch t, err := c.knownPartition(requested.Name, p.PartitionIndex); {
+		case err != nil:
+			errs[i] = err
+		case p.Replicas != nil:
+			if errs[i] = c.h.checkReplicas(p.Replicas); errs[i] == nil {
+				targets.add(t, p.PartitionIndex, p.Replicas)
+			}
+		case moving:
+			targets[move.Log] = cluster.NoBroker
+		default:
+			errs[i] = kafka.Errorf(kafka.NoReassignmentInProgress, "no reassignment is in progress for this partition")
+		}
 	}
-	if err := partition.CheckIndex(t, p.PartitionIndex); err != nil {
-		return err
-	}
-	if p.Replicas == nil {
-		return kafka.Errorf(kafka.NoReassignmentInProgress, "no reassignment is in progress for this partition")
-	}
-	return c.h.checkReplicas(p.Replicas)
+	return failRemaining(errs, c.place(targets))
 }

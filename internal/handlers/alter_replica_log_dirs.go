@@ -3,7 +3,6 @@ package handlers
 import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
-	"kaasd/internal/partition"
 )
 
 // AlterReplicaLogDirs (key 34, KIP-113): v1-2, flexible from v2. The broker has one log
@@ -31,14 +30,14 @@ func (h *Handlers) alterReplicaLogDirs(c *call, req *message.AlterReplicaLogDirs
 	return resp, nil
 }
 
-// checkLogDir checks that the directory and the partition exist.
+// checkLogDir checks that the directory and the partition exist on this broker.
 func (c *call) checkLogDir(dir, topic string, index int32) error {
 	if dir != c.h.LogDir {
 		return kafka.Errorf(kafka.LogDirNotFound, "log directory %q not found: the only log directory is %q", dir, c.h.LogDir)
 	}
-	t, ok := c.image.Topic(topic)
-	if !ok {
-		return errUnknownTopic
+	t, err := c.knownPartition(topic, index)
+	if err == nil && !c.h.leads(t, index) {
+		return kafka.Errorf(kafka.ReplicaNotAvailable, "the partition is on another broker")
 	}
-	return partition.CheckIndex(t, index)
+	return err
 }

@@ -10,7 +10,6 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
-	"kaasd/internal/server"
 )
 
 // AlterUserScramCredentials (key 51, KIP-554): v0, flexible. The broker stores only the
@@ -124,14 +123,13 @@ func (c *call) alterScrams(edits []*scramEdit) {
 		errs[i] = e.err
 	}
 	c.updateEach(errs, false, func(d *metadata.Draft, i int) error { return c.addScrams(d, edits[i]) })
-	lost := map[string]bool{}
+	caller, loggedIn := LoggedIn(c.session)
 	for i, e := range edits {
 		e.err = errs[i]
-		if e.err == nil && len(e.deleted) > 0 && !c.h.hasCredentials(e.user) {
-			lost[e.user] = true
+		if e.err == nil && loggedIn && e.user == caller && !c.h.hasCredentials(caller) {
+			c.reply.Close = true
 		}
 	}
-	c.disconnectUsers(lost)
 }
 
 // addScrams adds all changes of one user to the draft, or none.
@@ -153,32 +151,6 @@ func (c *call) addScrams(d *metadata.Draft, e *scramEdit) error {
 		changes = append(changes, metadata.NewScramCredentialSet(e.user, credential))
 	}
 	return d.Add(changes...)
-}
-
-// hasCredentials reports whether a user has a SCRAM or PLAIN credential.
-func (h *Handlers) hasCredentials(user string) bool {
-	for _, m := range kafka.ScramMechanisms {
-		if _, ok := h.Secrets.Scram(user, m); ok {
-			return true
-		}
-	}
-	_, ok := h.Secrets.Plain(user)
-	return ok
-}
-
-// disconnectUsers closes the connections of users. The current connection, if affected,
-// closes after its response.
-func (c *call) disconnectUsers(users map[string]bool) {
-	if len(users) == 0 {
-		return
-	}
-	if user, ok := LoggedIn(c.session); ok && users[user] {
-		c.reply.Close = true
-	}
-	c.h.CloseSessions(func(s server.Session) bool {
-		user, ok := LoggedIn(s)
-		return ok && users[user] && s != server.Session(c.session)
-	})
 }
 
 // auditScram logs an applied or rejected credential change.

@@ -26,7 +26,7 @@ type call struct {
 	now     time.Time // when the request was received
 	request *server.Request
 	route   *route
-	image   *metadata.Image // fixed for the whole request
+	image   *metadata.Image // changed only by catchUp
 
 	// reply is returned to the server, with the encoded response as its payload.
 	reply server.Response
@@ -46,10 +46,11 @@ type call struct {
 
 	transactionalID string // set once the client is authorized to write under it
 
-	preAuth bool                // the request arrived before authentication completed
-	exempt  bool                // the request is exempt from request_percentage
-	charged time.Duration       // handling time charged so far
-	slot    *semaphore.Weighted // the semaphore that the call holds, if any
+	preAuth  bool                // the request arrived before authentication completed
+	caughtUp bool                // catchUp has run
+	exempt   bool                // the request is exempt from request_percentage
+	charged  time.Duration       // handling time charged so far
+	slot     *semaphore.Weighted // the semaphore that the call holds, if any
 }
 
 // throttled is a response with a throttle_time_ms field.

@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"context"
 	"slices"
 
 	"kaasd/internal/cluster"
@@ -8,7 +9,8 @@ import (
 )
 
 // Cluster is the handlers' only source of broker, leader and coordinator
-// information. Its methods must be safe for concurrent use and must not block.
+// information. Its methods must be safe for concurrent use, and only those with a
+// context may block.
 type Cluster interface {
 	// ID returns the cluster ID.
 	ID() string
@@ -17,23 +19,56 @@ type Cluster interface {
 	// Brokers returns the IDs of the live brokers.
 	Brokers() []kafka.BrokerID
 	// Endpoint returns the address of a broker for a client that is connected
-	// to the endpoint local of this broker.
+	// to the endpoint local of this broker. The host is empty if the broker is gone
+	// or lacks that listener.
 	Endpoint(broker kafka.BrokerID, local cluster.Endpoint) cluster.Endpoint
 	// Controller returns the assignment of the metadata log.
 	Controller() cluster.Assignment
-	// Assignment returns the leader and the replicas of an existing partition.
+	// Assignment returns the leader and the replicas of an existing partition. The
+	// leader may be cluster.NoBroker.
 	Assignment(topic kafka.TopicID, index int32) cluster.Assignment
 	// Coordinator returns the broker that coordinates a key, or a *kafka.Error
 	// if none is available.
 	Coordinator(t cluster.CoordinatorType, key string) (kafka.BrokerID, error)
+	// Serving reports whether this broker is in contact with the cluster.
+	Serving() bool
+	// AwaitLeaders waits until the first partitions of a topic have leaders.
+	AwaitLeaders(ctx context.Context, topic kafka.TopicID, partitions int32) error
+	// Reassign starts to move partitions to brokers, where they then stay.
+	// cluster.NoBroker leaves the choice to the controller again.
+	Reassign(ctx context.Context, targets map[cluster.LogID]kafka.BrokerID) error
+	// Reassignments returns the unfinished moves that Reassign has started.
+	Reassignments() []cluster.Move
 }
 
 var _ Cluster = (*cluster.SingleNode)(nil)
+
+// clustered reports whether the broker runs in cluster mode.
+func (h *Handlers) clustered() bool { return h.RemoteStore != nil }
 
 // endpoint returns the address of a broker to advertise to the client.
 func (c *call) endpoint(broker kafka.BrokerID) cluster.Endpoint {
 	l := &c.conn.Listener
 	return c.h.Cluster.Endpoint(broker, cluster.Endpoint{Listener: l.Name, Host: l.Host, Port: int32(l.Port)})
+}
+
+// reachable is like endpoint, and reports whether the broker has an address.
+func (c *call) reachable(broker kafka.BrokerID) (cluster.Endpoint, bool) {
+	if broker == cluster.NoBroker {
+		return cluster.Endpoint{}, false
+	}
+	e := c.endpoint(broker)
+	return e, e.Host != "" || broker == c.h.Cluster.Self()
+}
+
+// controller returns the broker to advertise as the controller. Every broker serves
+// admin requests, so this one stands in if the client cannot reach the real one.
+func (c *call) controller() kafka.BrokerID {
+	id := c.h.Cluster.Controller().Leader
+	if _, ok := c.reachable(id); ok {
+		return id
+	}
+	return c.h.Cluster.Self()
 }
 
 // checkReplicas checks that an assignment lists distinct, live brokers.

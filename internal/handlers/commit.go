@@ -58,6 +58,7 @@ func (c *call) updateEach(errs []error, validateOnly bool, plan func(d *metadata
 		return nil
 	}
 	if validateOnly {
+		c.catchUp()
 		failRemaining(errs, c.h.Metadata.Try(planAll))
 		return
 	}

@@ -42,11 +42,21 @@ func (c *call) growAll(req *message.CreatePartitionsRequest, duplicates map[stri
 		grown[i], _ = d.Topic(req.Topics[i].Name)
 		return err
 	})
-	for i, t := range grown {
-		if errs[i] == nil && !req.ValidateOnly {
-			c.logTopic("partitions added", t, zap.Int32("before", c.previousCount(t)))
-		}
+	if req.ValidateOnly {
+		return errs
 	}
+	for i, t := range grown {
+		if errs[i] != nil {
+			continue
+		}
+		c.logTopic("partitions added", t, zap.Int32("before", c.previousCount(t)))
+		manual, added := placement{}, req.Topics[i].Assignments
+		for j, a := range added {
+			manual.add(t, t.Partitions-int32(len(added)-j), a.BrokerIDs)
+		}
+		errs[i] = c.place(manual)
+	}
+	c.awaitLeaders(grown, errs, req.TimeoutMs)
 	return errs
 }
 

@@ -41,11 +41,21 @@ func (c *call) createAll(req *message.CreateTopicsRequest, duplicates map[string
 		topics[i], err = c.createOne(d, req.Topics[i], req.ValidateOnly)
 		return err
 	})
-	for i, t := range topics {
-		if errs[i] == nil && !req.ValidateOnly {
-			c.logTopic("topic created", t)
-		}
+	if req.ValidateOnly {
+		return topics, errs
 	}
+	for i, t := range topics {
+		if errs[i] != nil {
+			continue
+		}
+		c.logTopic("topic created", t)
+		manual := placement{}
+		for _, a := range req.Topics[i].Assignments {
+			manual.add(t, a.PartitionIndex, a.BrokerIDs)
+		}
+		errs[i] = c.place(manual)
+	}
+	c.awaitLeaders(topics, errs, req.TimeoutMs)
 	return topics, errs
 }
 
@@ -118,7 +128,7 @@ func (h *Handlers) partitionCount(d *metadata.Draft, requested message.CreateTop
 		return 0, kafka.Errorf(kafka.InvalidPartitions, "topic %q: invalid partition count %d (use a positive number, or -1 for the broker default)", requested.Name, count)
 	case factor < 1:
 		return 0, kafka.Errorf(kafka.InvalidReplicationFactor, "topic %q: invalid replication factor %d (use a positive number, or -1 for the broker default)", requested.Name, factor)
-	case int(factor) > brokers:
+	case int(factor) > brokers && !h.clustered(): // in a cluster, the object store replicates
 		return 0, kafka.Errorf(kafka.InvalidReplicationFactor, "topic %q: replication factor %d exceeds the number of brokers (%d)", requested.Name, factor, brokers)
 	}
 	return count, nil
@@ -178,7 +188,7 @@ func (c *call) createdTopic(name string, created *metadata.Topic, err error) mes
 		t.TopicConfigErrorCode = kafka.CodeOf(err)
 		return t
 	}
-	t.NumPartitions, t.ReplicationFactor = created.Partitions, int16(len(c.h.Cluster.Assignment(created.ID, 0).Replicas))
+	t.NumPartitions, t.ReplicationFactor = created.Partitions, 1
 	t.Configs = []message.CreateTopicsResponseConfig{}
 	for _, e := range c.image.TopicConfigs(created) {
 		t.Configs = append(t.Configs, message.CreateTopicsResponseConfig{

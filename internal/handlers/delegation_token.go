@@ -7,7 +7,6 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
-	"kaasd/internal/server"
 )
 
 // checkTokenRequest returns an error unless the client may use the delegation token APIs.
@@ -26,8 +25,7 @@ func ownerResource(owner metadata.Name) kafka.Resource {
 	return kafka.Resource{Type: kafka.ResourceUser, Name: kafka.User(string(owner)).String()}
 }
 
-// setTokenExpiry commits and returns a token's new expiry time. It closes the sessions
-// that would outlast the token.
+// setTokenExpiry commits and returns a token's new expiry time.
 func (c *call) setTokenExpiry(hmac []byte, periodMs int64) (int64, error) {
 	var t metadata.DelegationToken
 	err := c.update(func(d *metadata.Draft) (err error) {
@@ -39,10 +37,6 @@ func (c *call) setTokenExpiry(hmac []byte, periodMs int64) (int64, error) {
 		return 0, err
 	}
 	c.auditToken("delegation token expiry set", t)
-	c.h.CloseSessions(func(s server.Session) bool {
-		l := s.(*session).login.Load()
-		return l.delegationTokenID() == t.ID && l.token.Expires.UnixMilli() > t.ExpiryTime
-	})
 	return t.ExpiryTime, nil
 }
 

@@ -35,7 +35,7 @@ func (h *Handlers) deleteBefore(c *call, topic string, p *message.DeleteRecordsP
 	if internalTopics[t.Name] {
 		return -1, kafka.Errorf(kafka.InvalidTopic, "cannot delete records of internal topic %q", t.Name)
 	}
-	log, err := h.Partitions.Get(t, p.PartitionIndex)
+	log, err := c.partition(t, p.PartitionIndex)
 	if err != nil {
 		return -1, err
 	}

@@ -21,10 +21,11 @@ func (h *Handlers) describeCluster(c *call, req *message.DescribeClusterRequest)
 		resp.ErrorCode, resp.ErrorMessage = c.code(err), errorMessage(err)
 		return resp, nil
 	}
-	resp.ClusterID, resp.ControllerID = h.Cluster.ID(), int32(h.Cluster.Controller().Leader)
+	resp.ClusterID, resp.ControllerID = h.Cluster.ID(), int32(c.controller())
 	for _, id := range h.Cluster.Brokers() {
-		e := c.endpoint(id)
-		resp.Brokers = append(resp.Brokers, message.DescribeClusterResponseBroker{BrokerID: int32(id), Host: e.Host, Port: e.Port})
+		if e, ok := c.reachable(id); ok {
+			resp.Brokers = append(resp.Brokers, message.DescribeClusterResponseBroker{BrokerID: int32(id), Host: e.Host, Port: e.Port})
+		}
 	}
 	if req.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = c.clusterOperations()

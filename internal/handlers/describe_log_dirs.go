@@ -11,7 +11,7 @@ import (
 )
 
 // DescribeLogDirs (key 35, KIP-113, KIP-827): v1-5, flexible from v2. The broker has one
-// log directory. Unknown topics and partitions are omitted, as in Kafka.
+// log directory. Unknown partitions and those on other brokers are omitted, as in Kafka.
 func (h *Handlers) describeLogDirs(c *call, req *message.DescribeLogDirsRequest) (*message.DescribeLogDirsResponse, error) {
 	resp := &message.DescribeLogDirsResponse{Results: []message.DescribeLogDirsResponseResult{}}
 	if err := c.authorize(kafka.OpDescribe, kafka.Cluster); err != nil {
@@ -71,7 +71,7 @@ func (h *Handlers) partitionSizes(t *metadata.Topic, indexes []int32) message.De
 		}
 	}
 	for _, index := range indexes {
-		if partition.CheckIndex(t, index) == nil {
+		if partition.CheckIndex(t, index) == nil && h.leads(t, index) {
 			topic.Partitions = append(topic.Partitions, message.DescribeLogDirsResponsePartition{PartitionIndex: index, PartitionSize: h.Partitions.Size(t, index)})
 		}
 	}

@@ -40,7 +40,7 @@ func (c *call) producersOf(t *metadata.Topic, index int32, topicErr error) ([]me
 	if topicErr != nil {
 		return nil, topicErr
 	}
-	log, err := c.h.Partitions.Get(t, index)
+	log, err := c.partition(t, index)
 	if err != nil {
 		return nil, err
 	}

@@ -26,7 +26,7 @@ func (h *Handlers) describeQuorum(c *call, req *message.DescribeQuorumRequest) (
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
-	leader := h.Cluster.Controller().Leader
+	leader := c.controller()
 	e := c.endpoint(leader)
 	resp.Nodes = append(resp.Nodes, message.DescribeQuorumResponseNode{NodeID: int32(leader),
 		Listeners: []message.DescribeQuorumResponseListener{{Name: e.Listener, Host: e.Host, Port: uint16(e.Port)}}})
@@ -40,7 +40,7 @@ func (c *call) quorum(topic string, index int32) message.DescribeQuorumResponseP
 	}
 	now, end := c.now.UnixMilli(), c.h.Metadata.End()
 	controller := c.h.Cluster.Controller()
-	voter := message.DescribeQuorumResponseReplica{ReplicaID: int32(controller.Leader), LogEndOffset: end, LastFetchTimestamp: now, LastCaughtUpTimestamp: now}
+	voter := message.DescribeQuorumResponseReplica{ReplicaID: int32(c.controller()), LogEndOffset: end, LastFetchTimestamp: now, LastCaughtUpTimestamp: now}
 	return message.DescribeQuorumResponsePartition{
 		PartitionIndex: index, ErrorMessage: new(string), LeaderID: voter.ReplicaID, LeaderEpoch: controller.LeaderEpoch, HighWatermark: end,
 		CurrentVoters: []message.DescribeQuorumResponseReplica{voter}, Observers: []message.DescribeQuorumResponseReplica{},

@@ -1,13 +1,13 @@
 package handlers
 
 import (
+	"kaasd/internal/cluster"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
-	"kaasd/internal/partition"
 )
 
 // ElectLeaders (key 43, KIP-183, KIP-460): v0-2, flexible from v2. Each partition has
-// one replica, so the result is always ELECTION_NOT_NEEDED.
+// one replica and gets a leader automatically, so no election ever takes place.
 func (h *Handlers) electLeaders(c *call, req *message.ElectLeadersRequest) (*message.ElectLeadersResponse, error) {
 	topics, err := electionTopics.distinct(req.TopicPartitions)
 	if err != nil {
@@ -27,7 +27,7 @@ func (h *Handlers) electLeaders(c *call, req *message.ElectLeadersRequest) (*mes
 		for _, index := range requested.Partitions {
 			err := requestErr
 			if err == nil {
-				err = c.elect(requested.Topic, index)
+				err = c.elect(requested.Topic, index, req.ElectionType)
 			}
 			out.PartitionResult = append(out.PartitionResult, message.ElectLeadersResponsePartition{PartitionID: index, ErrorCode: c.code(err), ErrorMessage: errorMessage(err)})
 		}
@@ -42,24 +42,34 @@ var electionTopics = topicList[message.ElectLeadersTopic, int32, string]{
 	index:      plainIndex,
 }
 
+// Election types (KIP-460).
+const (
+	preferredElection = 0
+	uncleanElection   = 1
+)
+
 func (c *call) checkElection(req *message.ElectLeadersRequest) error {
 	if err := c.authorize(kafka.OpAlter, kafka.Cluster); err != nil {
 		return err
 	}
-	if req.ElectionType != 0 && req.ElectionType != 1 {
+	if req.ElectionType != preferredElection && req.ElectionType != uncleanElection {
 		return kafka.Errorf(kafka.InvalidRequest, "unknown election type %d: use 0 (preferred) or 1 (unclean)", req.ElectionType)
 	}
 	return nil
 }
 
 // elect returns the reason why no election takes place.
-func (c *call) elect(topic string, index int32) error {
-	t, ok := c.image.Topic(topic)
-	if !ok {
-		return errUnknownTopic
-	}
-	if err := partition.CheckIndex(t, index); err != nil {
+func (c *call) elect(topic string, index int32, electionType int8) error {
+	t, err := c.knownPartition(topic, index)
+	if err != nil {
 		return err
 	}
-	return kafka.Errorf(kafka.ElectionNotNeeded, "broker %d already leads the partition", c.h.Cluster.Assignment(t.ID, index).Leader)
+	if leader := c.h.Cluster.Assignment(t.ID, index).Leader; leader != cluster.NoBroker {
+		return kafka.Errorf(kafka.ElectionNotNeeded, "broker %d already leads the partition", leader)
+	}
+	code := kafka.PreferredLeaderNotAvailable
+	if electionType == uncleanElection {
+		code = kafka.EligibleLeadersNotAvailable
+	}
+	return kafka.Errorf(code, "no broker has loaded the partition yet")
 }

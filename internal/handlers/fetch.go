@@ -88,6 +88,9 @@ type fetchCall struct {
 	more        bool // a read stopped at a size limit or segment boundary
 	failed      bool // a partition has an error
 	interrupted bool // shutdown or memory pressure ended the wait
+
+	miss    storage.Miss      // what to do about records that are only in the object store
+	loading []<-chan struct{} // downloads that the last read is missing
 }
 
 // fetchPartition is the state of one partition of a fetch.
@@ -128,7 +131,7 @@ func (f *fetchCall) resolve(positions []fetchsession.Position) {
 		fp.Position = positions[i]
 		t, err := f.c.topic(fp.Topic, fp.TopicID, f.byID, kafka.OpRead)
 		if err == nil {
-			fp.log, err = f.h.Partitions.Get(t, fp.Index)
+			fp.log, err = f.c.partition(t, fp.Index)
 			fp.name = t.Name
 			fp.internName(t)
 		}
@@ -157,7 +160,7 @@ func (f *fetchCall) readError(err error) error {
 // included even if it exceeds the limit.
 func (f *fetchCall) read(limit int) {
 	f.release()
-	f.found, f.more, f.failed = 0, false, false
+	f.found, f.more, f.failed, f.loading = 0, false, false, nil
 	for i := range f.partitions {
 		fp := &f.partitions[i]
 		if fp.err = f.readOne(fp, limit-f.found); fp.err != nil {
@@ -170,7 +173,9 @@ func (f *fetchCall) partitionResponse(fp *fetchPartition) message.FetchResponseP
 	p := message.FetchResponsePartition{
 		PartitionIndex: fp.Index, ErrorCode: f.c.code(fp.err), PreferredReadReplica: -1,
 		HighWatermark: fp.offsets.highWatermark, LastStableOffset: fp.offsets.lastStable, LogStartOffset: fp.offsets.start,
-		CurrentLeader: f.leader(fp),
+	}
+	if f.c.header.Version >= 16 && fp.err != nil {
+		p.CurrentLeader = f.c.leaderHint(fp.TopicID, fp.Index, fp.err)
 	}
 	if fp.log == nil || f.committed && fp.err == nil { // Kafka sends an empty list instead of null in these cases
 		p.AbortedTransactions = []message.FetchResponseAbortedTransaction{}
@@ -184,29 +189,6 @@ func (f *fetchCall) partitionResponse(fp *fetchPartition) message.FetchResponseP
 	return p
 }
 
-// leader returns the current leader if the client's epoch is stale (KIP-951).
-func (f *fetchCall) leader(fp *fetchPartition) *message.LeaderIDAndEpoch {
-	if f.c.header.Version < 16 || kafka.CodeOf(fp.err) != kafka.FencedLeaderEpoch {
-		return nil
-	}
-	a := f.h.Cluster.Assignment(fp.log.TopicID(), fp.Index)
-	return &message.LeaderIDAndEpoch{LeaderID: int32(a.Leader), LeaderEpoch: a.LeaderEpoch}
-}
-
-// endpoints returns the address of each leader that the response refers to.
-func (f *fetchCall) endpoints(partitions []message.FetchResponsePartition) []message.NodeEndpoint {
-	var nodes []message.NodeEndpoint
-	for i := range partitions {
-		l := partitions[i].CurrentLeader
-		if l == nil || slices.ContainsFunc(nodes, func(n message.NodeEndpoint) bool { return n.NodeID == l.LeaderID }) {
-			continue
-		}
-		e := f.c.endpoint(kafka.BrokerID(l.LeaderID))
-		nodes = append(nodes, message.NodeEndpoint{NodeID: l.LeaderID, Host: e.Host, Port: e.Port})
-	}
-	return nodes
-}
-
 func (f *fetchCall) readOne(fp *fetchPartition, left int) error {
 	if fp.log == nil {
 		return fp.err
@@ -214,13 +196,20 @@ func (f *fetchCall) readOne(fp *fetchPartition, left int) error {
 	if fp.skipped {
 		left = 0
 	}
-	s, err := fp.log.Read(f.c.ctx, fp.LeaderEpoch, storage.Read{
-		Offset: fp.Offset, MaxBytes: max(0, min(left, int(fp.MaxBytes))), AtLeast1: f.found == 0 && !fp.skipped, Committed: f.committed,
-	})
+	r := storage.Read{
+		Offset: fp.Offset, MaxBytes: max(0, min(left, int(fp.MaxBytes))), AtLeast1: f.found == 0 && !fp.skipped, Committed: f.committed, Miss: f.miss,
+	}
+	if r.MaxBytes == 0 && !r.AtLeast1 {
+		r.Miss = storage.MissSkip
+	}
+	s, err := fp.log.Read(f.c.ctx, fp.LeaderEpoch, r)
 	if err != nil {
 		return f.readError(err)
 	}
 	fp.offsets = logOffsets{s.Offsets.Start, s.Offsets.LastStable, s.Offsets.HighWatermark}
+	if s.Loading != nil {
+		f.loading = append(f.loading, s.Loading)
+	}
 	if s.Records != nil {
 		fp.records, fp.aborted = s.Records, s.Aborted
 		f.found += s.Records.Size()
@@ -293,7 +282,9 @@ func (f *fetchCall) response() *message.FetchResponse {
 		t := &resp.Responses[len(resp.Responses)-1]
 		t.Partitions = all[len(all)-1-len(t.Partitions):]
 	}
-	resp.NodeEndpoints = f.endpoints(all)
+	for i := range all {
+		resp.NodeEndpoints = f.c.withEndpoint(resp.NodeEndpoints, all[i].CurrentLeader)
+	}
 	return resp
 }
 

@@ -17,8 +17,12 @@ func (f *fetchCall) await(req *message.FetchRequest) error {
 	deadline := f.c.now.Add(time.Duration(req.MaxWaitMs) * time.Millisecond)
 	for {
 		throttle, allSkipped := f.skipTopicsInDebt()
+		f.miss = f.c.onMiss()
 		f.read(f.maxBytes)
-		if allSkipped || f.found >= minBytes || f.more || f.failed || f.interrupted || len(f.partitions) == 0 || !f.c.fetchTime.Before(deadline) {
+		if allSkipped || f.miss == storage.MissSkip {
+			return nil // the client is throttled
+		}
+		if f.found >= minBytes || f.more || f.failed || f.interrupted || len(f.partitions) == 0 || !f.c.fetchTime.Before(deadline) {
 			return nil
 		}
 		req.Topics, req.ForgottenTopicsData = nil, nil // already resolved; free the memory
@@ -29,8 +33,32 @@ func (f *fetchCall) await(req *message.FetchRequest) error {
 	}
 }
 
-// park waits until the missing bytes are appended or the deadline passes. Shutdown and
-// memory pressure end the wait early.
+// onMiss returns how a fetch treats records that are not cached. A client in debt would
+// not receive them, so it starts no download.
+func (c *call) onMiss() storage.Miss {
+	if c.h.clustered() && c.quotas().FetchInDebt(c.fetchTime) {
+		return storage.MissSkip
+	}
+	return storage.MissLoad
+}
+
+// wakeWhenLoaded wakes w when one of the downloads ends, until stop is called.
+func wakeWhenLoaded(w *storage.Waiter, loading []<-chan struct{}) (stop func()) {
+	stopped := make(chan struct{})
+	for _, loaded := range loading {
+		go func() {
+			select {
+			case <-loaded:
+				w.Wake()
+			case <-stopped:
+			}
+		}()
+	}
+	return func() { close(stopped) }
+}
+
+// park waits until the missing bytes are appended, a download ends or the deadline
+// passes. Shutdown and memory pressure end the wait early.
 func (f *fetchCall) park(missing int, deadline time.Time) error {
 	start := time.Now()
 	f.release()
@@ -40,6 +68,9 @@ func (f *fetchCall) park(missing int, deadline time.Time) error {
 	w.Committed = f.committed
 	for i := range f.partitions {
 		defer f.partitions[i].log.Watch(w, f.partitions[i].offsets.highWatermark)()
+	}
+	if len(f.loading) > 0 {
+		defer wakeWhenLoaded(w, f.loading)()
 	}
 	timer := time.NewTimer(deadline.Sub(start))
 	defer timer.Stop()

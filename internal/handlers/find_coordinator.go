@@ -41,10 +41,13 @@ func (c *call) coordinator(kind cluster.CoordinatorType, key string) message.Fin
 	if err == nil {
 		id, err = c.h.Cluster.Coordinator(kind, key)
 	}
+	e, ok := c.reachable(id)
+	if err == nil && !ok {
+		err = kafka.Errorf(kafka.CoordinatorNotAvailable, "broker %d has no listener %s", id, c.conn.Listener.Name)
+	}
 	if err != nil {
 		return message.FindCoordinatorResponseCoordinator{Key: key, NodeID: -1, Port: -1, ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}
 	}
-	e := c.endpoint(id)
 	return message.FindCoordinatorResponseCoordinator{Key: key, NodeID: int32(id), Host: e.Host, Port: e.Port, ErrorMessage: new(string)}
 }
 

@@ -85,6 +85,8 @@ type Dependencies struct {
 	Quotas       *quota.Enforcer
 	Authorizer   auth.Authorizer
 	Secrets      auth.Secrets
+	// RemoteStore is nil on a single node.
+	RemoteStore RemoteStore
 	// Tokens is nil if delegation tokens are disabled.
 	Tokens *delegation.Tokens
 	// Credentials returns the current content of the credentials file.
@@ -127,6 +129,7 @@ func New(o Options, deps Dependencies, log *zap.Logger, reg prometheus.Registere
 	h.fetchSessions = fetchsession.NewCache(o.FetchSessionMemory)
 	h.loginLimiter = auth.NewLoginLimiter(o.FailedLoginsPerIP)
 	h.responseSlots, h.fetchSlots = limit.NewCPUSemaphore(), limit.NewCPUSemaphore()
+	h.Metadata.Subscribe(h.closeRevokedSessions)
 	return h
 }
 

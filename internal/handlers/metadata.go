@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"kaasd/internal/cluster"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
@@ -20,12 +21,13 @@ func (h *Handlers) metadata(c *call, req *message.MetadataRequest) (*message.Met
 	}
 	resp := &message.MetadataResponse{
 		ClusterID:                   new(h.Cluster.ID()),
-		ControllerID:                int32(h.Cluster.Controller().Leader),
+		ControllerID:                int32(c.controller()),
 		ClusterAuthorizedOperations: message.NoOperations,
 	}
 	for _, id := range h.Cluster.Brokers() {
-		e := c.endpoint(id)
-		resp.Brokers = append(resp.Brokers, message.MetadataResponseBroker{NodeID: int32(id), Host: e.Host, Port: e.Port})
+		if e, ok := c.reachable(id); ok {
+			resp.Brokers = append(resp.Brokers, message.MetadataResponseBroker{NodeID: int32(id), Host: e.Host, Port: e.Port})
+		}
 	}
 	if req.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = c.clusterOperations()
@@ -35,6 +37,7 @@ func (h *Handlers) metadata(c *call, req *message.MetadataRequest) (*message.Met
 			return nil, err
 		}
 		resp.Topics = c.allTopics(req)
+		c.markLeaderless(resp)
 		return resp, nil
 	}
 	topics, err := distinct(req.Topics, refOf)
@@ -45,7 +48,27 @@ func (h *Handlers) metadata(c *call, req *message.MetadataRequest) (*message.Met
 		return nil, err
 	}
 	resp.Topics = c.requestedTopics(topics, req)
+	c.markLeaderless(resp)
 	return resp, nil
+}
+
+// markLeaderless sets the error of each partition whose leader is not among the
+// response's brokers.
+func (c *call) markLeaderless(resp *message.MetadataResponse) {
+	if !c.h.clustered() {
+		return
+	}
+	listed := make(map[int32]bool, len(resp.Brokers))
+	for _, b := range resp.Brokers {
+		listed[b.NodeID] = true
+	}
+	for _, t := range resp.Topics {
+		for i := range t.Partitions {
+			if p := &t.Partitions[i]; !listed[p.LeaderID] {
+				p.ErrorCode, p.LeaderID, p.OfflineReplicas = c.code(errNoLeader), int32(cluster.NoBroker), p.ReplicaNodes
+			}
+		}
+	}
 }
 
 // rejectTopicIDs returns an error response if a v10 or v11 request uses topic IDs. These

@@ -22,7 +22,7 @@ const (
 )
 
 // Admit checks a frame before it is read. It returns a mute if the connection must first
-// wait for a quota.
+// wait for a quota or for uploads.
 func (s *session) Admit(size int, head []byte) (server.Mute, error) {
 	key, version, ok := codec.PeekKey(head)
 	if err := s.checkFrameSize(size, key, ok); err != nil {
@@ -31,6 +31,9 @@ func (s *session) Admit(size int, head []byte) (server.Mute, error) {
 	if ok && s.Established() {
 		if mute := s.admitToQuotas(key, version, size, head); mute != nil {
 			return s.pauseMembers(mute), nil // a nil *Mute is not a nil Mute
+		}
+		if key == kafka.KeyProduce && s.h.backpressure() {
+			return s.muteForCapacity(), nil
 		}
 	}
 	return nil, nil

@@ -45,7 +45,7 @@ func (h *Handlers) epochEnd(c *call, topic string, p *message.OffsetForLeaderEpo
 	if err != nil {
 		return -1, -1, err
 	}
-	log, err := h.Partitions.Get(t, p.Partition)
+	log, err := c.partition(t, p.Partition)
 	if err != nil {
 		return -1, -1, err
 	}

@@ -12,10 +12,10 @@ import (
 	"kaasd/internal/storage"
 )
 
-// Produce (key 0, KIP-98, KIP-467, KIP-516, KIP-679): v3-13, flexible from v9, topic IDs
-// from v13. It is advertised from v0, because librdkafka otherwise disables compression
-// codecs (KAFKA-18659). From v12, a transactional batch adds its partition to the
-// transaction (KIP-890).
+// Produce (key 0, KIP-98, KIP-467, KIP-516, KIP-679, KIP-951): v3-13, flexible from v9,
+// topic IDs from v13. It is advertised from v0, because librdkafka otherwise disables
+// compression codecs (KAFKA-18659). From v12, a transactional batch adds its partition
+// to the transaction (KIP-890).
 //
 // Differs from Kafka:
 //   - An unknown codec or undecompressable data is INVALID_RECORD (Kafka:
@@ -23,8 +23,13 @@ import (
 //   - Null records are INVALID_RECORD (Kafka does not respond).
 //   - With log.flush=always, acks=1 also waits for fsync. A failed fsync closes the
 //     connection, because the response is already encoded.
+//   - In a cluster, acks=1 also waits for the upload, and a timeout closes the
+//     connection (Kafka: REQUEST_TIMED_OUT).
 func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.ProduceResponse, error) {
 	req.TopicData = slices.DeleteFunc(req.TopicData, func(t message.ProduceTopic) bool { return len(t.PartitionData) == 0 })
+	if err := c.awaitCapacity(req); err != nil {
+		return nil, err
+	}
 	p := produceCall{h: h, c: c, resp: newProduceResponse(req)}
 	if err := p.validate(req); err != nil {
 		p.failAll(err)
@@ -33,7 +38,10 @@ func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.Produ
 		p.appendStaged()
 	}
 	c.throttle = quota.Larger(c.throttle, c.quotas().Charge(quota.Produce, c.size, c.now))
-	if len(p.commits) > 0 {
+	if h.clustered() {
+		p.trackRejected(req)
+		p.awaitUpload(req)
+	} else if len(p.commits) > 0 {
 		c.reply.Wait = p.commits.Wait
 	}
 	if req.Acks == 0 {
@@ -140,7 +148,7 @@ func (p *produceCall) appendAll(req *message.ProduceRequest) {
 		size := 0
 		for j := range requested.PartitionData {
 			size += len(requested.PartitionData[j].Records.Bytes)
-			p.appendTo(t, &requested.PartitionData[j], &out.PartitionResponses[j])
+			p.appendTo(t, requested, j, &out.PartitionResponses[j])
 		}
 		p.c.throttle = quota.Larger(p.c.quotas().ChargeTopic(t.Name, size, p.c.now), p.c.throttle)
 	}
@@ -159,11 +167,17 @@ func (p *produceCall) topic(requested *message.ProduceTopic) (*metadata.Topic, e
 	return t, err
 }
 
-// appendTo appends the records of one partition and fills in its result.
-func (p *produceCall) appendTo(t *metadata.Topic, requested *message.ProducePartition, out *message.ProduceResponsePartition) {
-	log, err := p.h.Partitions.Get(t, requested.Index)
+// appendTo appends the records of a topic's i-th entry and fills in its result.
+func (p *produceCall) appendTo(t *metadata.Topic, topic *message.ProduceTopic, i int, out *message.ProduceResponsePartition) {
+	requested := &topic.PartitionData[i]
+	log, err := p.c.partition(t, requested.Index)
+	if err == nil {
+		err = p.c.rejected.check(topic, requested)
+	}
 	if err != nil {
 		p.fail(out, err, nil)
+		out.CurrentLeader = p.c.leaderHint(t.ID, out.Index, err)
+		p.resp.NodeEndpoints = p.c.withEndpoint(p.resp.NodeEndpoints, out.CurrentLeader)
 		return
 	}
 	o := partition.AppendOptions{

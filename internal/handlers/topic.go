@@ -6,6 +6,7 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/partition"
 )
 
 // topic looks up a topic by name or ID and authorizes op on it. An unknown name is
@@ -13,12 +14,15 @@ import (
 // no name to authorize.
 func (c *call) topic(name string, id kafka.TopicID, byID bool, op kafka.Operation) (*metadata.Topic, error) {
 	t, ok := c.image.TopicByID(id)
-	switch {
-	case !byID:
+	if !byID {
 		t, ok = c.image.Topic(name)
-	case !ok:
+	}
+	switch {
+	case !ok && c.catchUp():
+		return c.topic(name, id, byID, op)
+	case !ok && byID:
 		return nil, kafka.Errorf(kafka.UnknownTopicID, "topic ID %s does not exist", id)
-	default:
+	case ok:
 		name = t.Name
 	}
 	if err := c.authorizeTopic(op, name, id, byID); err != nil {
@@ -28,6 +32,27 @@ func (c *call) topic(name string, id kafka.TopicID, byID bool, op kafka.Operatio
 		return nil, kafka.Errorf(kafka.UnknownTopicOrPartition, "topic %q does not exist", name)
 	}
 	return t, nil
+}
+
+// partition returns a partition of t that this broker leads. It may just have been added
+// through another broker.
+func (c *call) partition(t *metadata.Topic, index int32) (*partition.Partition, error) {
+	if index >= t.Partitions {
+		c.catchUp()
+		if current, ok := c.image.TopicByID(t.ID); ok {
+			t = current
+		}
+	}
+	return c.h.Partitions.Get(t, index)
+}
+
+// knownPartition returns the topic of a partition that exists, on any broker.
+func (c *call) knownPartition(topic string, index int32) (*metadata.Topic, error) {
+	t, ok := c.image.Topic(topic)
+	if !ok {
+		return nil, errUnknownTopic
+	}
+	return t, partition.CheckIndex(t, index)
 }
 
 // authorizeTopic is like authorize, but its error does not reveal the name of a topic

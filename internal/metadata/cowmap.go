@@ -4,6 +4,7 @@ import (
 	"hash/maphash"
 	"iter"
 	"maps"
+	"reflect"
 
 	"kaasd/internal/kafka"
 )
@@ -44,6 +45,22 @@ func (s *cowMap[K, V]) size() int {
 func (s *cowMap[K, V]) all() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		for _, shard := range s.shards {
+			for key, v := range shard {
+				if !yield(key, v) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// unshared yields the entries that may differ in other, which is a copy or the original.
+func (s *cowMap[K, V]) unshared(other *cowMap[K, V]) iter.Seq2[K, V] {
+	return func(yield func(K, V) bool) {
+		for i, shard := range s.shards {
+			if reflect.ValueOf(shard).UnsafePointer() == reflect.ValueOf(other.shards[i]).UnsafePointer() {
+				continue
+			}
 			for key, v := range shard {
 				if !yield(key, v) {
 					return

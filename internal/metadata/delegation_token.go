@@ -103,3 +103,17 @@ func (m *Image) DelegationTokens() iter.Seq2[string, DelegationToken] { return m
 
 // DelegationTokenCount returns the number of stored tokens.
 func (m *Image) DelegationTokenCount() int { return m.tokens.size() }
+
+// ShortenedTokens maps the IDs of the tokens that expire earlier in next than in m to
+// their new expiry times. A removed token expires at now.
+func (m *Image) ShortenedTokens(next *Image, now int64) map[string]int64 {
+	expiries := map[string]int64{}
+	for digest, before := range m.tokens.unshared(&next.tokens) {
+		if after, kept := next.tokens.get(digest); !kept {
+			expiries[before.ID] = now
+		} else if after.ExpiryTime < before.ExpiryTime {
+			expiries[before.ID] = after.ExpiryTime
+		}
+	}
+	return expiries
+}

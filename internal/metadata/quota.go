@@ -8,7 +8,6 @@ import (
 	"maps"
 	"math"
 	"net/netip"
-	"reflect"
 	"slices"
 	"strings"
 	"unique"
@@ -151,20 +150,14 @@ func (m *Image) Quota(e kafka.Entity) Quota {
 // in no particular order. A removed quota has no Values.
 func (m *Image) ChangedQuotas(next *Image) iter.Seq[Quota] {
 	return func(yield func(Quota) bool) {
-		for i, before := range m.quotas.shards {
-			after := next.quotas.shards[i]
-			if reflect.ValueOf(before).UnsafePointer() == reflect.ValueOf(after).UnsafePointer() {
-				continue // the images share this shard
+		for e, q := range next.quotas.unshared(&m.quotas) {
+			if before, _ := m.quotas.get(e); before != q && !yield(q.unpack(e)) {
+				return
 			}
-			for e, q := range after {
-				if before[e] != q && !yield(q.unpack(e)) {
-					return
-				}
-			}
-			for e := range before {
-				if after[e] == nil && !yield(Quota{Entity: e}) {
-					return
-				}
+		}
+		for e := range m.quotas.unshared(&next.quotas) {
+			if _, kept := next.quotas.get(e); !kept && !yield(Quota{Entity: e}) {
+				return
 			}
 		}
 	}

@@ -142,3 +142,13 @@ func (m *Image) ScramUsers() []string {
 	}
 	return slices.Sorted(maps.Keys(names))
 }
+
+// RemovedScrams returns the user of each credential that m has and next lacks.
+func (m *Image) RemovedScrams(next *Image) (users []string) {
+	for key := range m.scrams.unshared(&next.scrams) {
+		if _, kept := next.scrams.get(key); !kept {
+			users = append(users, key.user)
+		}
+	}
+	return users
+}

@@ -3,6 +3,7 @@ package partition
 import (
 	"context"
 	"errors"
+	"time"
 
 	"kaasd/internal/storage"
 )
@@ -39,4 +40,18 @@ func (c Commits) Wait(ctx context.Context) error {
 		err = errors.Join(err, <-done)
 	}
 	return err
+}
+
+// WaitUntil is Wait with a deadline, for a store that commits all of its logs together.
+// Appends that are already committed succeed even after the deadline, or after their
+// log has moved to another broker.
+func (c Commits) WaitUntil(ctx context.Context, deadline time.Time) error {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	for _, one := range c {
+		if err := one.log.Wait(ctx, one.offset); err != nil && one.log.Offsets().HighWatermark < one.offset {
+			return err
+		}
+	}
+	return nil
 }

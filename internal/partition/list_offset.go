@@ -2,7 +2,6 @@ package partition
 
 import (
 	"context"
-	"math"
 
 	"kaasd/internal/storage"
 )
@@ -36,7 +35,7 @@ func (p *Partition) ListOffset(ctx context.Context, leaderEpoch int32, timestamp
 	case Latest:
 		return storage.TimeOffset{Offset: end, Timestamp: -1, Epoch: o.Epoch}, nil
 	case Earliest, EarliestLocal:
-		return storage.TimeOffset{Offset: o.Start, Timestamp: -1, Epoch: p.firstEpoch(ctx, o)}, nil
+		return storage.TimeOffset{Offset: o.Start, Timestamp: -1, Epoch: p.firstEpoch(o)}, nil
 	case LatestTiered, EarliestPendingUpload: // there is no tiered storage
 		return NoOffset, nil
 	case MaxTimestamp:
@@ -50,15 +49,14 @@ func (p *Partition) ListOffset(ctx context.Context, leaderEpoch int32, timestamp
 	return found, nil
 }
 
-// firstEpoch returns the leader epoch of the first record, the current epoch if
-// the log is empty, or -1 if the record cannot be read.
-func (p *Partition) firstEpoch(ctx context.Context, o storage.Offsets) int32 {
-	if o.Start == o.End {
-		return o.Epoch
+// firstEpoch returns the leader epoch at the log start offset, or the current epoch if
+// the log is empty. It reads no records, which might have to be downloaded.
+func (p *Partition) firstEpoch(o storage.Offsets) int32 {
+	for first := o.Epoch; ; {
+		earlier, end := p.log.EpochEnd(first - 1)
+		if earlier < 0 || end <= o.Start {
+			return first
+		}
+		first = earlier
 	}
-	first, err := p.log.OffsetFor(ctx, math.MinInt64)
-	if err != nil || first.Offset < 0 {
-		return -1
-	}
-	return first.Epoch
 }

@@ -1,0 +1,94 @@
+package handlers
+
+import (
+	"hash/maphash"
+	"math"
+
+	"kaasd/internal/codec/message"
+	"kaasd/internal/codec/record"
+	"kaasd/internal/kafka"
+)
+
+// rejectedBatches keeps an idempotent producer's batches in order while a log becomes
+// available. A log accepts any first sequence from an unknown producer, so this could
+// happen to pipelined requests:
+//
+//  1. Batch 1 is rejected, because the log is still loading.
+//  2. The log is loaded and accepts batch 2.
+//  3. The producer retries batch 1, which is now out of order.
+//
+// A connection therefore also rejects each batch that directly follows a rejected one.
+// That ends when the producer goes back to its oldest unacknowledged batch.
+//
+// The map holds the sequence after the last rejected batch, by sequenceKey.
+type rejectedBatches map[uint64]int32
+
+// maxRejectedBatches bounds the map. Beyond it the connection is closed, which discards
+// the pipelined requests.
+const maxRejectedBatches = 1024
+
+var errFollowsRejected = kafka.Errorf(kafka.NotLeaderOrFollower, "the producer's previous batch was rejected and must be retried first")
+
+var sequenceSeed = maphash.MakeSeed()
+
+// sequenceKey hashes the scope of a batch's sequence numbers. The topic need not exist.
+// ok is false unless the batch is idempotent.
+func sequenceKey(t *message.ProduceTopic, p *message.ProducePartition) (key uint64, ok bool) {
+	b := record.Batch(p.Records.Bytes)
+	if len(b) < record.HeaderSize || b.Magic() != record.Magic2 || b.ProducerID() < 0 {
+		return 0, false
+	}
+	type scope struct {
+		topic    topicRef
+		index    int32
+		producer kafka.Producer
+	}
+	producer := kafka.Producer{ID: b.ProducerID(), Epoch: b.ProducerEpoch()}
+	return maphash.Comparable(sequenceSeed, scope{topicRef{name: t.Name, id: t.TopicID}, p.Index, producer}), true
+}
+
+// check returns an error if a batch directly follows a rejected one.
+func (r rejectedBatches) check(t *message.ProduceTopic, p *message.ProducePartition) error {
+	if len(r) == 0 {
+		return nil
+	}
+	key, idempotent := sequenceKey(t, p)
+	if next, ok := r[key]; ok && idempotent && next == record.Batch(p.Records.Bytes).BaseSequence() {
+		return errFollowsRejected
+	}
+	delete(r, key)
+	return nil
+}
+
+// trackRejected records the batches of a request that the producer is going to retry.
+func (p *produceCall) trackRejected(req *message.ProduceRequest) {
+	if !p.failed {
+		return
+	}
+	if p.c.rejected == nil {
+		p.c.rejected = rejectedBatches{}
+	}
+	for i := range req.TopicData {
+		t := &req.TopicData[i]
+		for j := range t.PartitionData {
+			key, idempotent := sequenceKey(t, &t.PartitionData[j])
+			if !idempotent || !isUnavailable(p.resp.Responses[i].PartitionResponses[j].ErrorCode) {
+				continue
+			}
+			if len(p.c.rejected) == maxRejectedBatches {
+				p.c.reply.Close = true
+				return
+			}
+			p.c.rejected[key] = (record.Batch(t.PartitionData[j].Records.Bytes).LastSequence() + 1) & math.MaxInt32
+		}
+	}
+}
+
+// isUnavailable reports whether the same batch may be accepted a moment later.
+func isUnavailable(code kafka.Code) bool {
+	switch code {
+	case kafka.NotLeaderOrFollower, kafka.UnknownTopicOrPartition, kafka.UnknownTopicID, kafka.KafkaStorageError, kafka.NotEnoughReplicas:
+		return true
+	}
+	return false
+}

@@ -1,0 +1,103 @@
+package handlers
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"kaasd/internal/codec/message"
+	"kaasd/internal/server"
+)
+
+// RemoteStore is the store of a cluster, whose commits wait for an upload.
+type RemoteStore interface {
+	// WaitForCapacity blocks while the buffers for uploads are full. Otherwise it
+	// returns nil, even if ctx has ended.
+	WaitForCapacity(ctx context.Context) error
+}
+
+// defaultProduceTimeout applies to a request that has no timeout or has not been read.
+const defaultProduceTimeout = 30 * time.Second
+
+// producePartitionBytes is the approximate memory per partition of a pending response.
+const producePartitionBytes = 64
+
+// noWait turns a wait into a check.
+var noWait = func() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
+}()
+
+// backpressure reports whether Produce requests must wait. A broker that is not serving
+// rejects them instead, so that producers look for another leader.
+func (h *Handlers) backpressure() bool {
+	return h.clustered() && h.RemoteStore.WaitForCapacity(noWait) != nil && h.Cluster.Serving()
+}
+
+// muteForCapacity leaves a Produce request unread while the store is full, so that it
+// takes no request memory from other APIs.
+func (s *session) muteForCapacity() server.Mute {
+	s.heldSince = time.Now()
+	ctx, cancel := context.WithTimeout(context.Background(), defaultProduceTimeout)
+	go func() {
+		defer cancel()
+		_ = s.h.RemoteStore.WaitForCapacity(ctx) // awaitCapacity checks again
+	}()
+	return contextMute{ctx, cancel}
+}
+
+// contextMute is a server.Mute that lasts as long as a context with a deadline.
+type contextMute struct {
+	ctx    context.Context
+	cancel context.CancelFunc
+}
+
+func (m contextMute) Remaining(now time.Time) time.Duration {
+	if m.ctx.Err() != nil {
+		return 0
+	}
+	deadline, _ := m.ctx.Deadline()
+	return deadline.Sub(now)
+}
+
+func (m contextMute) Changed() <-chan struct{} { return m.ctx.Done() }
+func (m contextMute) Done()                    { m.cancel() }
+
+func produceTimeout(req *message.ProduceRequest) time.Duration {
+	return cmp.Or(time.Duration(max(req.TimeoutMs, 0))*time.Millisecond, defaultProduceTimeout)
+}
+
+// awaitCapacity waits if the store has filled up since the request was admitted.
+func (c *call) awaitCapacity(req *message.ProduceRequest) error {
+	start := cmp.Or(c.heldSince, c.now)
+	c.heldSince = time.Time{}
+	if !c.h.backpressure() {
+		return nil
+	}
+	defer c.addWait(time.Now())
+	ctx, cancel := context.WithDeadline(c.ctx, start.Add(produceTimeout(req)))
+	defer cancel()
+	if err := c.h.RemoteStore.WaitForCapacity(ctx); err != nil {
+		return fmt.Errorf("wait for upload capacity: %w", err)
+	}
+	return nil
+}
+
+// awaitUpload makes the response wait for the commit, and frees the request's frame
+// meanwhile. A failure or timeout closes the connection, because the batches may still
+// be committed.
+func (p *produceCall) awaitUpload(req *message.ProduceRequest) {
+	if commits := p.commits; req.Acks != 0 && len(commits) > 0 {
+		deadline := p.c.now.Add(produceTimeout(req))
+		p.c.reply.Wait = func(ctx context.Context) error { return commits.WaitUntil(ctx, deadline) }
+	}
+	if !p.failed { // error messages can be as large as the request
+		partitions := 0
+		for i := range req.TopicData {
+			partitions += len(req.TopicData[i].PartitionData)
+		}
+		p.c.request.Keep(int64(partitions * producePartitionBytes))
+	}
+}

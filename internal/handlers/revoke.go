@@ -1,0 +1,44 @@
+package handlers
+
+import (
+	"time"
+
+	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
+	"kaasd/internal/server"
+)
+
+// closeRevokedSessions closes the sessions of users who have lost their last credential,
+// and those that would outlast their delegation token. It follows the metadata, so it
+// also covers changes that were made through another broker.
+func (h *Handlers) closeRevokedSessions(old, next *metadata.Image) {
+	users := map[string]bool{}
+	for _, user := range old.RemovedScrams(next) {
+		if !h.hasCredentials(user) {
+			users[user] = true
+		}
+	}
+	tokens := old.ShortenedTokens(next, time.Now().UnixMilli())
+	if len(users) == 0 && len(tokens) == 0 {
+		return
+	}
+	h.CloseSessions(func(s server.Session) bool {
+		if user, ok := LoggedIn(s); ok {
+			return users[user]
+		}
+		l := s.(*session).login.Load()
+		expiry, shortened := tokens[l.delegationTokenID()]
+		return shortened && l.token.Expires.UnixMilli() > expiry
+	})
+}
+
+// hasCredentials reports whether a user has a SCRAM or PLAIN credential.
+func (h *Handlers) hasCredentials(user string) bool {
+	for _, m := range kafka.ScramMechanisms {
+		if _, ok := h.Secrets.Scram(user, m); ok {
+			return true
+		}
+	}
+	_, ok := h.Secrets.Plain(user)
+	return ok
+}
