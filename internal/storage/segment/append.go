@@ -47,7 +47,7 @@ func (l *Log) append(op *appendOp) (storage.Appended, error) {
 	mustSync := err == nil && l.reachedFlushMessages()
 	l.mu.Unlock()
 	if op.grown > 0 {
-		l.waiters.grew(op.grown, stable)
+		l.waiters.Grew(op.grown, stable)
 	}
 	if mustSync {
 		return a, l.Sync(context.Background())

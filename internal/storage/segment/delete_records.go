@@ -24,7 +24,7 @@ func (l *Log) DeleteRecords(_ context.Context, offset int64) (int64, error) {
 	if err != nil {
 		return -1, err
 	}
-	l.waiters.wake()
+	l.waiters.Wake()
 	l.deleteSegmentsBelow(start)
 	return start, nil
 }

@@ -86,7 +86,7 @@
 //	segment.idxMu  the live index
 //
 // Store.propsMu follows Log.mu.
-// Store.mu, fileCache.mu, indexCache.mu, waiterSet.mu and committer.mu come last.
+// Store.mu, fileCache.mu, indexCache.mu, WaiterSet.mu and committer.mu come last.
 // Two paths go against this order and use TryLock: fileCache locks a segment to
 // close it, and producer.Limiter locks another log to evict a producer.
 //

@@ -37,7 +37,7 @@ type Log struct {
 	dirty           atomic.Bool                    // in Store.dirty
 	retentionQueued atomic.Bool                    // in Store.rolled
 
-	waiters waiterSet
+	waiters storage.WaiterSet
 	commit  committer
 
 	syncMu       sync.Mutex // held during a sync; taken before mu
@@ -159,7 +159,7 @@ func (l *Log) logger() *zap.Logger {
 // fail takes the log offline. The first error wins.
 func (l *Log) fail(err error) {
 	if l.failed.CompareAndSwap(nil, &failure{err}) {
-		l.waiters.wake()
+		l.waiters.Wake()
 	}
 }
 

@@ -59,7 +59,7 @@ func (l *Log) sync(active bool) error {
 	grown := l.finishJob(j)
 	stable := l.stable()
 	l.mu.Unlock()
-	l.waiters.grew(grown, stable)
+	l.waiters.Grew(grown, stable)
 	return nil
 }
 

@@ -58,7 +58,7 @@ func (l *Log) setHighWatermark(hw int64) {
 	l.firstUnstable.Store(after)
 	l.hw.Store(hw)
 	if min(after, hw) > lastStable {
-		l.waiters.wakeCommitted()
+		l.waiters.WakeCommitted()
 	}
 }
 
