@@ -12,6 +12,7 @@ const (
 	FetchSessionPartitionBytes = 192  // one partition of a fetch session
 	ClientUsageBytes           = 3072 // the usage record and peak rates of one client
 	QuotaClientBytes           = 1024 // the token buckets of one client under a default quota
+	QuotaShareBytes            = 1024 // an active bucket, its report and a ledger entry under quota.scope=cluster
 )
 
 const (

@@ -85,7 +85,7 @@ func (l *sharedLimit) appendApplied(limits []AppliedLimit, sharedBy string, now 
 	if !l.isLimited() {
 		return limits
 	}
-	m, rate := l.bucket.meter, l.bucket.limit.Load().rate
+	m, rate := l.bucket.meter, l.bucket.limit.Load().configured
 	return append(limits, AppliedLimit{
 		Quota: m.kind.String(), Scope: l.scope, Name: l.name, Limit: rate, Utilisation: l.traffic.status(m.clock, now).Rate / rate,
 		Mode: modeName(l.observe.Load()), Source: sourcePolicy, SharedBy: sharedBy,

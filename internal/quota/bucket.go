@@ -151,20 +151,42 @@ func (b *bucket) announce(t Throttle) {
 // serialize. A concurrent charge may be priced at the old rate, at most one per core.
 func (b *bucket) setLimit(rate float64, r rule, now int64) {
 	old := b.limit.Load()
-	if old.rate == rate {
+	if old.configured == rate {
 		return
 	}
 	lim := newLimit(b.meter, rate, r, now)
+	if !old.isUnlimited() {
+		lim.setFraction(old.fraction())
+	}
+	// A Reporter counts what is missing from a bucket as used, so a raise keeps it full.
+	staysFull := b.meter.brokers.Load() > 0 && !old.isUnlimited() && !lim.isUnlimited() && b.idle(now) >= 0
 	b.hadLimit = true
 	b.limit.Store(lim)
 	for {
 		zeroAt := b.zeroAt.Load()
-		if b.zeroAt.CompareAndSwap(zeroAt, old.convert(lim, zeroAt, now)) {
+		if staysFull || b.zeroAt.CompareAndSwap(zeroAt, old.convert(lim, zeroAt, now)) {
 			break
 		}
 	}
 	b.schedule.rescale(old, lim, now)
 	old.next.Store(lim)
+}
+
+// adjustLimit installs a limit that follows a changing share. It leaves zeroAt to the
+// caller.
+func (b *bucket) adjustLimit(old, lim *rateLimit, now int64) {
+	if lim.rate < old.rate*slotTolerance {
+		lim.id = old.id // frequent small changes must not disturb the round-robin
+	} else {
+		b.schedule.rescale(old, lim, now)
+	}
+	b.limit.Store(lim)
+	old.next.Store(lim)
+}
+
+// setBalance overwrites the balance with the one, in units, at a given time.
+func (b *bucket) setBalance(lim *rateLimit, balance float64, at int64) {
+	b.zeroAt.Store(at + int64(max(min(-balance*lim.perUnit, float64(maxDebt)), -float64(lim.burst))))
 }
 
 // convert translates zeroAt from l to another limit.

@@ -97,6 +97,13 @@
 //	FetchTopic     per read, for the topic rules
 //	Grant.Settle   once, with the size of the response
 //
+// # Cluster scope
+//
+// With a Reporter, the byte rates of quotas, pools and topic rules are budgets for
+// all brokers together; package ledger describes the division. Charging does not
+// change. A bucket runs at a fraction of its configured rate, and the Reporter
+// corrects that fraction and the balance four times per second.
+//
 // # Lock order
 //
 // The Store's lock, Enforcer.alterMu, Enforcer.scrapeMu, Enforcer.usageMu and

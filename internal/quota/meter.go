@@ -15,6 +15,7 @@ type meter struct {
 	holds     holdQueues
 
 	lastLimitID atomic.Uint64
+	brokers     atomic.Int32 // that divide each rate; 0 without a Reporter
 
 	flushMu sync.Mutex // guards the flushed sums of every usageCounter
 
@@ -31,6 +32,9 @@ type meter struct {
 func newMeter(k Kind, c clock) *meter {
 	return &meter{kind: k, clock: c, holds: holdQueues{byBucket: map[*bucket]*holdQueue{}}}
 }
+
+// equalPart returns the fraction of a rate that a bucket has without a share.
+func (m *meter) equalPart() float64 { return 1 / float64(max(m.brokers.Load(), 1)) }
 
 // countUnlimited counts a charge to which no quota applies.
 func (m *meter) countUnlimited(n int) Throttle {

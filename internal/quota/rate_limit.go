@@ -40,6 +40,7 @@ func toSeconds(ticks int64) float64 { return float64(ticks) / float64(secTicks) 
 type rateLimit struct {
 	id          uint64  // identifies the limit to fetch slots; never 0
 	rate        float64 // units per second; infinite when there is no limit
+	configured  float64 // differs from rate if this broker has a part of a cluster budget
 	perUnit     float64 // ticks; zero when there is no limit
 	burst       int64   // ticks to fill an empty bucket
 	maxThrottle int64   // ticks
@@ -51,17 +52,30 @@ type rateLimit struct {
 }
 
 func newLimit(m *meter, rate float64, r rule, since int64) *rateLimit {
-	return &rateLimit{
+	l := &rateLimit{
 		id:          m.lastLimitID.Add(1),
-		rate:        rate,
-		perUnit:     float64(secTicks) / rate,
+		configured:  rate,
 		burst:       int64(r.burst) << tickShift,
 		maxThrottle: min(capTicks(r.maxThrottle), maxAnnounced),
 		maxDebt:     capTicks(r.maxDebt),
 		since:       since,
 		shared:      r.shared,
 	}
+	if r.shared != nil && r.shared.scope == ScopeBroker {
+		l.setFraction(1)
+	} else {
+		l.setFraction(m.equalPart())
+	}
+	return l
 }
+
+// setFraction sets the rate to a part of the configured one. l must not be in use yet.
+func (l *rateLimit) setFraction(fraction float64) {
+	l.rate = l.configured * fraction
+	l.perUnit = float64(secTicks) / l.rate
+}
+
+func (l *rateLimit) fraction() float64 { return l.rate / l.configured }
 
 func capTicks(d time.Duration) int64 {
 	if d == 0 {

@@ -96,16 +96,9 @@ func (s *share) publish(rate float64, now int64) (raised bool) {
 	if old.isUnlimited() || differs(old.rate, rate) || differs(float64(old.burst)/old.perUnit, s.burst) {
 		lim = newLimit(b.meter, rate, rule{shared: s.sharedLimit}, now)
 		lim.burst = lim.cost(int(s.burst))
-		if rate < old.rate*slotTolerance {
-			lim.id = old.id // frequent small changes must not disturb the round-robin
-		} else {
-			b.schedule.rescale(old, lim, now)
-		}
-		b.limit.Store(lim)
-		old.next.Store(lim)
+		b.adjustLimit(old, lim, now)
 	}
-	debt := (float64(s.charged()-s.settled) - s.balance) * lim.perUnit
-	b.zeroAt.Store(now + int64(max(min(debt, float64(maxDebt)), -float64(lim.burst))))
+	b.setBalance(lim, s.balance-float64(s.charged()-s.settled), now)
 	return lim.rate > old.rate
 }
 

@@ -107,7 +107,7 @@ func (e *Enforcer) addAccount(s *snapshot, a *account, now int64) {
 
 func (l *seriesValues) addGauges(b *bucket, t totals, now int64) {
 	if lim := b.limit.Load(); !lim.isUnlimited() {
-		l.limit += lim.rate
+		l.limit += lim.configured
 	}
 	l.rate += b.rates(t, now).units
 	p := b.recentThrottles(t)

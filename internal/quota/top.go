@@ -117,7 +117,7 @@ func (o Order) rank(k Kind, b *bucket, now int64) [2]float64 {
 	var utilization, muted float64
 	if b != nil {
 		r = b.rates(b.totals(), now)
-		utilization, muted = r.units/b.limit.Load().rate, float64(b.mutedCount())
+		utilization, muted = r.units/b.limit.Load().configured, float64(b.mutedCount())
 	}
 	switch o {
 	case ByUse:

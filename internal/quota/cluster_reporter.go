@@ -1,0 +1,232 @@
+package quota
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"kaasd/internal/kafka"
+	"kaasd/internal/limit"
+	"kaasd/internal/quota/ledger"
+)
+
+// Cluster connects the Reporters of all brokers. It must be safe for concurrent use.
+type Cluster interface {
+	// Brokers returns the number of live brokers.
+	Brokers() int
+	// Coordinator returns the broker whose ledger holds the named budget, if any.
+	Coordinator(name string) (kafka.BrokerID, bool)
+	// Report calls Reporter.Receive on a broker, which may be this one.
+	Report(ctx context.Context, coordinator kafka.BrokerID, reports []ledger.Report) ([]ledger.Share, error)
+}
+
+// Reporter turns the byte rates of an Enforcer's quotas, pools and topic rules into
+// budgets for the whole cluster. It reports the active buckets to their coordinators
+// and installs the shares that they return, so no charge waits for the network. A
+// bucket without a share has an equal part of its budget.
+type Reporter struct {
+	enforcer *Enforcer
+	cluster  Cluster
+	metrics  *reporterMetrics
+
+	// Only Run's goroutine uses these.
+	active    map[*bucket]*clusterBucket
+	maxActive int
+	raised    map[*bucket]bool // buckets whose mutes must be woken
+
+	mu     sync.Mutex
+	ledger *ledger.Ledger
+}
+
+// NewReporter returns a Reporter whose state takes at most memory bytes. reg may be nil.
+func NewReporter(e *Enforcer, c Cluster, memory int64, reg prometheus.Registerer) *Reporter {
+	entries := int(memory / limit.QuotaShareBytes)
+	return &Reporter{
+		enforcer: e, cluster: c, metrics: newReporterMetrics(reg),
+		active: map[*bucket]*clusterBucket{}, maxActive: entries, raised: map[*bucket]bool{},
+		ledger: ledger.New(entries),
+	}
+}
+
+// Receive records a broker's reports and returns a share for each. It is safe for
+// concurrent use.
+func (r *Reporter) Receive(from kafka.BrokerID, reports []ledger.Report) []ledger.Share {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now, shares := time.Now(), make([]ledger.Share, len(reports))
+	for i, report := range reports {
+		shares[i] = r.ledger.Report(from, report, now)
+	}
+	return shares
+}
+
+func (r *Reporter) expire() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ledger.Expire(time.Now())
+	r.metrics.entries.Set(float64(r.ledger.Len()))
+}
+
+// reportBatch is one call to a coordinator. Its slices have the same order.
+type reportBatch struct {
+	coordinator kafka.BrokerID
+	at          int64 // ticks
+	buckets     []*clusterBucket
+	reports     []ledger.Report
+	shares      []ledger.Share // nil if the call failed
+}
+
+// Run reports until ctx ends. Each coordinator has at most one call in flight, and a
+// slow one does not delay the others.
+func (r *Reporter) Run(ctx context.Context) error {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	inFlight, done := map[kafka.BrokerID]bool{}, make(chan *reportBatch)
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-timer.C:
+			timer.Reset(ledger.Interval)
+			r.expire()
+			for id, batch := range r.collect() {
+				if !inFlight[id] {
+					inFlight[id] = true
+					calls.Go(func() { r.send(ctx, batch, done) })
+				}
+			}
+		case batch := <-done:
+			delete(inFlight, batch.coordinator)
+			r.apply(batch)
+		}
+		r.wakeRaised()
+	}
+}
+
+func (r *Reporter) send(ctx context.Context, batch *reportBatch, done chan<- *reportBatch) {
+	callCtx, cancel := context.WithTimeout(ctx, ledger.Timeout)
+	defer cancel()
+	if shares, err := r.cluster.Report(callCtx, batch.coordinator, batch.reports); err == nil && len(shares) == len(batch.reports) {
+		batch.shares = shares
+	}
+	select {
+	case done <- batch:
+	case <-ctx.Done():
+	}
+}
+
+// collect scans all buckets and returns the reports of the active ones by coordinator.
+func (r *Reporter) collect() map[kafka.BrokerID]*reportBatch {
+	e, brokers := r.enforcer, max(r.cluster.Brokers(), 1)
+	for _, m := range e.meters[:directions] {
+		m.brokers.Store(int32(brokers))
+	}
+	now, batches, fallbacks := e.ticksOf(time.Now()), map[kafka.BrokerID]*reportBatch{}, 0
+	e.eachClusterBucket(func(b *bucket, owner *kafka.Entity) {
+		c, fallback := r.scan(b, owner, now)
+		if fallback {
+			fallbacks++
+		}
+		if c == nil {
+			return
+		}
+		if id, ok := r.cluster.Coordinator(c.name); ok {
+			if batches[id] == nil {
+				batches[id] = &reportBatch{coordinator: id, at: now}
+			}
+			batch := batches[id]
+			batch.buckets, batch.reports = append(batch.buckets, c), append(batch.reports, c.report())
+		}
+	})
+	// The scan did not visit the buckets that were evicted or lost their limit.
+	maps.DeleteFunc(r.active, func(_ *bucket, c *clusterBucket) bool { return c.scannedAt != now })
+	r.metrics.active.Set(float64(len(r.active)))
+	r.metrics.fallback.Set(float64(fallbacks))
+	return batches
+}
+
+// scan activates or deactivates a bucket, and gives it an equal part of its budget
+// unless it has a share. c is nil for an inactive bucket. fallback is set if the
+// bucket is in use and a share is overdue.
+func (r *Reporter) scan(b *bucket, owner *kafka.Entity, now int64) (c *clusterBucket, fallback bool) {
+	equalPart := b.meter.equalPart()
+	if c = r.active[b]; c == nil {
+		b.setFraction(equalPart, now)
+		// Pools and topic rules always fit, because the policy file bounds them.
+		if used := b.wasRecentlyCharged(now); !used || owner != nil && len(r.active) >= r.maxActive {
+			return nil, used
+		}
+		c = newClusterBucket(b, owner, now)
+		r.active[b] = c
+	}
+	if !c.scan(now) {
+		delete(r.active, b)
+		b.setFraction(equalPart, now)
+		b.deactivate(now)
+		return nil, false
+	}
+	if c.fallback && c.setFraction(equalPart, now) {
+		r.raised[b] = true
+	}
+	return c, c.fallback
+}
+
+func (r *Reporter) apply(batch *reportBatch) {
+	e := r.enforcer
+	e.usageMu.Lock()
+	defer e.usageMu.Unlock()
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	now := e.ticksOf(time.Now())
+	if now-batch.at > shareTimeout { // this process was paused
+		return
+	}
+	for i, share := range batch.shares {
+		if c := batch.buckets[i]; r.active[c.bucket] == c && c.apply(batch.reports[i], share, batch.at, now) {
+			r.raised[c.bucket] = true
+		}
+	}
+}
+
+func (r *Reporter) wakeRaised() {
+	for _, m := range r.enforcer.meters[:directions] {
+		m.mutes.wakeBuckets(r.raised)
+	}
+	clear(r.raised)
+}
+
+// eachClusterBucket calls visit for every limited bucket that counts bytes, except
+// those of the broker total. owner is nil for pools and topic rules. The bucket's
+// quota does not change during the call.
+func (e *Enforcer) eachClusterBucket(visit func(b *bucket, owner *kafka.Entity)) {
+	visitShared := func(limits sharedLimits) {
+		for _, l := range limits {
+			if l.isLimited() {
+				visit(l.bucket, nil)
+			}
+		}
+	}
+	e.usageMu.Lock()
+	for _, p := range e.shared.pools {
+		visitShared(p.limits)
+	}
+	for _, t := range e.shared.topics {
+		visitShared(t.limits)
+	}
+	e.usageMu.Unlock()
+
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	for _, a := range e.accounts.all {
+		for _, b := range a.buckets[:directions] {
+			if b != nil && !b.limit.Load().isUnlimited() {
+				visit(b, &a.owner)
+			}
+		}
+	}
+}
