@@ -18,6 +18,9 @@ const (
 // parseInteger parses an integer in any JSON notation. It works on the digits, so
 // 1e999999999 is cheap.
 func parseInteger(s string) (int64, fit) {
+	if n, err := strconv.ParseInt(s, 10, 64); err == nil {
+		return n, fits
+	}
 	s, negative := strings.CutPrefix(s, "-")
 	outside := tooLarge
 	if negative {

@@ -182,6 +182,9 @@ func (r *reader) users() []entry {
 				e.bad = e.bad || r.findings[first+i].Kind == Bad
 			}
 			r.memory += e.user.reloadMemory()
+			if len(entries) == cap(entries) {
+				entries = slices.Grow(entries, len(entries)+1) // append's smaller steps leave more garbage
+			}
 			entries = append(entries, e)
 		}
 	}

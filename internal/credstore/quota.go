@@ -24,6 +24,14 @@ var quotaFields = [...]quotaField{
 	{"controllerMutationRate", kafka.ControllerMutationRate, math.MaxInt32, "mutation", true},
 }
 
+// quotaPaths names quotaFields in findings, without an allocation for each user.
+var quotaPaths = func() (paths [len(quotaFields)]string) {
+	for i, q := range quotaFields {
+		paths[i] = "quotas." + q.name
+	}
+	return paths
+}()
+
 // quotaValues holds one value for each of quotaFields.
 type quotaValues [len(quotaFields)]float64
 
@@ -32,7 +40,7 @@ func (r *reader) quotas() map[string]float64 {
 	var values quotaValues
 	r.object("quotas", true, func(key string) {
 		if i := slices.IndexFunc(quotaFields[:], func(q quotaField) bool { return q.name == key }); i >= 0 {
-			values[i] = r.quota(quotaFields[i])
+			values[i] = r.quota(quotaFields[i], quotaPaths[i])
 		} else {
 			r.unknownQuota("quotas." + key)
 		}
@@ -40,11 +48,11 @@ func (r *reader) quotas() map[string]float64 {
 	return r.quotaMap(values)
 }
 
-func (r *reader) quota(q quotaField) float64 {
+func (r *reader) quota(q quotaField, path string) float64 {
 	if q.fractional {
-		return r.float("quotas."+q.name, q.highest)
+		return r.float(path, q.highest)
 	}
-	return float64(r.integer("quotas."+q.name, 0, q.highest, true))
+	return float64(r.integer(path, 0, q.highest, true))
 }
 
 // quotaMap returns the same map for equal values. Large files have few distinct

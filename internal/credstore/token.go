@@ -12,6 +12,7 @@ type tokenizer struct {
 	data    []byte
 	offset  int
 	strings map[string]json.Token // the first short strings, which include the field names
+	numbers map[string]json.Token // the first short numbers
 }
 
 // peek skips white space and separators, and returns the first byte of the next
@@ -30,7 +31,7 @@ func (t *tokenizer) next() json.Token {
 		t.offset++
 		return json.Delim(c)
 	case '"':
-		return t.nextString()
+		return intern[string](&t.strings, t.nextBytes())
 	}
 	literal := t.data[t.offset:]
 	if end := bytes.IndexAny(literal, ",]} \t\r\n"); end >= 0 {
@@ -43,27 +44,27 @@ func (t *tokenizer) next() json.Token {
 	case 't', 'f':
 		return literal[0] == 't'
 	}
-	return json.Number(literal)
+	return intern[json.Number](&t.numbers, literal)
 }
 
-// Limits of tokenizer.strings.
+// Limits of a table of interned tokens.
 const (
 	maxInterned       = 256
 	maxInternedLength = 32
 )
 
-func (t *tokenizer) nextString() json.Token {
-	text := t.nextBytes()
-	token, ok := t.strings[string(text)]
+// intern converts text to a token of type T, without allocating if table has it.
+func intern[T ~string](table *map[string]json.Token, text []byte) json.Token {
+	token, ok := (*table)[string(text)]
 	if ok {
 		return token
 	}
-	token = string(text)
-	if t.strings == nil {
-		t.strings = map[string]json.Token{}
+	token = T(text)
+	if *table == nil {
+		*table = map[string]json.Token{}
 	}
-	if len(t.strings) < maxInterned && len(text) <= maxInternedLength {
-		t.strings[string(text)] = token
+	if len(*table) < maxInterned && len(text) <= maxInternedLength {
+		(*table)[string(text)] = token
 	}
 	return token
 }

@@ -68,7 +68,12 @@ func (m ScramMechanism) HMAC(key []byte, text string) []byte {
 }
 
 // KeySize returns the length of the mechanism's keys in bytes.
-func (m ScramMechanism) KeySize() int { return m.Hash().Size() }
+func (m ScramMechanism) KeySize() int {
+	if m == ScramSHA256 {
+		return sha256.Size
+	}
+	return sha512.Size
+}
 
 // ScramCredential is the stored form of a password (RFC 5802). It can verify a login but
 // cannot be used to log in.
