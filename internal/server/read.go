@@ -340,7 +340,7 @@ func (c *conn) applyReadDeadline() {
 func (c *conn) fill(p []byte) (int, error) {
 	for {
 		if c.transport != nil {
-			c.transport.left = recordBytes
+			c.transport.left, c.transport.expected = recordBytes, len(p)
 		}
 		n, err := c.nc.Read(p)
 		switch {

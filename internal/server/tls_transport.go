@@ -41,6 +41,9 @@ type tlsTransport struct {
 	wrote    bool        // the server has sent data
 	closing  atomic.Bool // only close_notify remains, which gets a short deadline
 	writeErr error       // fails all later writes
+
+	expected int // plaintext bytes that the current frame buffer still takes
+	ahead    readAhead
 }
 
 var errTLSReadLimit = frameErrorf("too much TLS data without application data")
@@ -52,7 +55,7 @@ func (t *tlsTransport) Read(p []byte) (int, error) {
 	if t.left <= 0 {
 		return 0, errTLSReadLimit
 	}
-	n, err := t.Conn.Read(p[:min(len(p), t.left)])
+	n, err := t.ahead.read(t.Conn, p[:min(len(p), t.left)], t.expected)
 	t.left -= n
 	t.received = t.received || n > 0
 	if n > 0 && t.cpu != nil {
