@@ -49,10 +49,11 @@
 //	up to 508 B    the connection's own        nothing
 //	up to 4 KiB    pooled                      decoding only
 //	up to 1 MiB    pooled, grows with data     buffer and decoding
-//	larger         unpooled, grows with data   buffer and decoding
+//	larger         grows with data             buffer and decoding
 //
-// While half of its pool stays free, a Produce frame of up to 8 MiB gets a pooled
-// buffer in one step, if the connection has sent a quarter of that size before.
+// While half of its pool stays free, a Produce frame gets its buffer in one step,
+// if the connection has sent a quarter of that size before. Produce buffers above
+// 1 MiB come from a mempool.Arena of half of Options.RequestMemory.
 //
 // Except for Produce and SaslAuthenticate, a frame counts 16 times its size to
 // cover decoding and the response. Handlers adjust this with Request.Reserve,

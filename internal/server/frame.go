@@ -19,6 +19,7 @@ const decodedWeight = 16
 // is served from the connection's read buffer has a nil *frame.
 type frame struct {
 	pool        *mempool.Pool
+	arena       *mempool.Arena // nil except for Produce
 	buffer      *mempool.Buffer
 	reservation mempool.Reservation
 	weight      int64 // reserved bytes per frame byte
@@ -33,6 +34,9 @@ func (c *conn) newFrame(session Session, head []byte) *frame {
 	if key := keyOf(head); key == kafka.KeyProduce || key == kafka.KeySASLAuthenticate {
 		f.weight = 1 // records and SASL tokens are not copied
 	}
+	if f.pool == c.server.pools.produce {
+		f.arena = c.server.pools.arena
+	}
 	owner := &f.reservation.Owner
 	if owner.Name = session.Name(); owner.Name == "" {
 		owner.Network = networkOf(c.socket.RemoteAddr())
@@ -42,7 +46,7 @@ func (c *conn) newFrame(session Session, head []byte) *frame {
 
 // grow moves the first have bytes to a buffer of at least n bytes.
 func (f *frame) grow(have, n int) {
-	next := mempool.NewBuffer(n)
+	next := f.arena.NewBuffer(n)
 	if f.buffer != nil {
 		copy(next.Bytes, f.buffer.Bytes[:have])
 		f.buffer.Free()

@@ -22,6 +22,7 @@ func (s *Server) monitor() {
 		select {
 		case <-ticker.C:
 			s.scanDisconnects(&scan)
+			s.pools.arena.Trim()
 		case <-s.pools.contended:
 			contended = true
 		case now := <-reclaim:

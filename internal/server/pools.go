@@ -6,7 +6,8 @@ import "kaasd/internal/server/mempool"
 // delay authenticated ones, and unread responses cannot delay Produce.
 type pools struct {
 	unauthenticated, produce, other *mempool.Pool
-	contended                       chan struct{} // wakes the monitor; capacity 1
+	arena                           *mempool.Arena // for large Produce frames
+	contended                       chan struct{}  // wakes the monitor; capacity 1
 }
 
 func newPools(total int64) pools {
@@ -16,6 +17,7 @@ func newPools(total int64) pools {
 		unauthenticated: mempool.New(unauthenticated, contended),
 		produce:         mempool.New(total-unauthenticated-other, contended),
 		other:           mempool.New(other, contended),
+		arena:           mempool.NewArena(total / 2),
 		contended:       contended,
 	}
 }

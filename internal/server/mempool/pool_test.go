@@ -159,11 +159,9 @@ func TestWholeBufferSize(t *testing.T) {
 		size, want  int
 	}{
 		{40 * mib, 0, 300 * kib, 512 * kib},
-		{40 * mib, 0, 5 * mib, 8 * mib},
-		{32 * mib, 8 * mib, 5 * mib, 8 * mib},
-		{400 * mib, 0, 8*mib + 1, 0},    // no size class
-		{24 * mib, 0, 5 * mib, 0},       // above the limit per request
-		{32 * mib, 9 * mib, 5 * mib, 0}, // less than half would stay free
+		{40 * mib, 0, 20 * mib, 20 * mib},
+		{32 * mib, 11 * mib, 5 * mib, 5 * mib},
+		{32 * mib, 12 * mib, 5 * mib, 0}, // less than half would stay free
 	} {
 		pool := New(test.limit, nil)
 		pool.used = test.used
