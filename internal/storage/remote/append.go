@@ -1,0 +1,123 @@
+package remote
+
+import (
+	"time"
+
+	"kaasd/internal/codec/record"
+	"kaasd/internal/fatal"
+	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
+)
+
+// Append implements storage.Log.
+func (l *Log) Append(b record.Batch, now time.Time) (storage.Appended, error) {
+	return l.AppendWith(b, now, storage.AppendOptions{})
+}
+
+// AppendWith implements storage.Log. It does no I/O, and writes nothing if it fails.
+func (l *Log) AppendWith(b record.Batch, now time.Time, o storage.AppendOptions) (storage.Appended, error) {
+	defer fatal.OnPanic()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.writable(); err != nil {
+		return storage.Appended{}, err
+	}
+	if l.damage != nil { // markers are still accepted, so that transactions can end
+		return storage.Appended{}, kafka.Hide(kafka.KafkaStorageError, l.damage)
+	}
+	if size := int64(len(b)); size > l.config.SegmentBytes && !l.partition.IsInternal() {
+		return storage.Appended{}, kafka.Errorf(kafka.RecordListTooLarge, "batch of %d bytes exceeds the topic's segment.bytes of %d", size, l.config.SegmentBytes)
+	}
+	original, duplicate, err := l.producers.Check(b, o.Guard)
+	switch {
+	case err != nil:
+		return storage.Appended{}, err
+	case duplicate:
+		return l.complete(storage.Appended{BaseOffset: original.BaseOffset, NextOffset: original.NextOffset, AppendTime: original.Timestamp, Duplicate: true}), nil
+	}
+	return l.write(b, now), nil
+}
+
+// AppendMarker implements storage.Log.
+func (l *Log) AppendMarker(m storage.Marker, now time.Time) (storage.Appended, error) {
+	defer fatal.OnPanic()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.writable(); err != nil {
+		return storage.Appended{}, err
+	}
+	duplicate, err := l.producers.CheckMarker(m)
+	switch {
+	case err != nil:
+		return storage.Appended{}, err
+	case duplicate:
+		return l.complete(storage.Appended{BaseOffset: -1, NextOffset: l.end, AppendTime: -1, Duplicate: true}), nil
+	}
+	content := record.Marker{Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}
+	return l.write(record.NewMarker(m.ProducerID, m.ProducerEpoch, content, now.UnixMilli()), now), nil
+}
+
+// TxnGuard implements storage.Log.
+func (l *Log) TxnGuard(b record.Batch) (storage.TxnGuard, error) {
+	defer fatal.OnPanic()
+	if b.ProducerID() < 0 {
+		return 0, kafka.Errorf(kafka.InvalidTxnState, "a transactional batch needs a producer ID")
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return 0, err
+	}
+	return l.producers.Guard(b, time.Now().UnixMilli()), nil
+}
+
+// PrepareTxn implements storage.Log.
+func (l *Log) PrepareTxn(producerID int64) (int64, error) {
+	defer fatal.OnPanic()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return 0, err
+	}
+	l.producers.Revoke(producerID)
+	return l.end, nil
+}
+
+// writable is usable for appends. The caller holds mu.
+func (l *Log) writable() error {
+	if l.releasing {
+		return errNotOwner
+	}
+	return l.usable()
+}
+
+// write stamps a checked batch and adds it to the WAL. The caller holds mu.
+func (l *Log) write(b record.Batch, now time.Time) storage.Appended {
+	if l.config.AppendTime {
+		b.StampAppendTime(now.UnixMilli())
+	}
+	b.Stamp(l.end, l.epoch)
+	l.session.writer.add(l, b)
+	l.apply(b, now)
+	return l.complete(storage.Appended{BaseOffset: b.BaseOffset(), NextOffset: b.NextOffset(), AppendTime: b.MaxTimestamp()})
+}
+
+// apply updates the state for an appended or replayed batch. The caller holds mu.
+func (l *Log) apply(b record.Batch, now time.Time) {
+	l.end = b.NextOffset()
+	if txn, aborted := l.producers.Apply(b, now.UnixMilli()); aborted {
+		l.tail.aborted = append(l.tail.aborted, txn)
+	}
+	if b.Transactional() {
+		l.firstUnstable = l.producers.Advance(l.tail.end)
+	}
+}
+
+// complete sets the parts of a result that depend on the log. The caller holds mu.
+func (l *Log) complete(a storage.Appended) storage.Appended {
+	a.LogStart = l.archive.State().Start
+	if !l.config.AppendTime {
+		a.AppendTime = -1
+	}
+	return a
+}

@@ -1,0 +1,57 @@
+// Package remote implements storage.Store and storage.Log on an object store and etcd.
+//
+// A log has two parts. Its checkpointed batches are segment objects (package archive).
+// The rest, its tail, is in write-ahead logs (package wal). Memory holds an index of the
+// tail, and the local disk caches its blocks (package spool). No local state is needed
+// after a crash.
+//
+// # Commit
+//
+// Append stamps a batch and copies it to the open WAL buffer. Sealed buffers are
+// uploaded in parallel, each until it is stored. Once all objects up to n are stored,
+// one etcd transaction moves the head to n, provided that the broker is still
+// registered. Only then do the batches enter the tails and the high watermarks advance.
+// Every log thus behaves as storage.FlushAlways.
+//
+// # Invariants
+//
+// The caller guarantees that a log changes owner only after Release has succeeded or
+// the owner's Session.Fence has become false. The store maintains the following.
+//
+//  1. The head moves only while the fence holds. A successor therefore reads a final
+//     head, and a paused owner acknowledges nothing that the successor lacks.
+//  2. An owner adds itself to the sources in the log's wal.Root before it appends. A
+//     source is removed only when the manifest covers all of its batches.
+//  3. The floor passes an object only when published manifests cover all of its batches,
+//     except those of deleted topics.
+//  4. A write that is applied late or twice changes nothing. An object name always has
+//     the same bytes, head and floor only rise, and a root is replaced by comparing its
+//     revision. Head and root writes are repeated until their outcome is known.
+//
+// Session.Serving only limits how long a broker that has lost its lease serves stale
+// reads. Durability does not depend on it or on any clock.
+//
+// # Takeover
+//
+// Acquire reads the root, loads the manifest and replays the directories of each source
+// from its floor to its head. One compare-and-swap then adds the new owner, drops the
+// sources that held nothing, and proves that the root has not changed. Blocks are
+// downloaded when a reader or the next checkpoint needs them.
+//
+// A gap or an unreadable directory fails Acquire. An unreadable block fails the reads
+// of its batches, and the log rejects appends until a checkpoint succeeds.
+//
+// # Limits
+//
+// Upload buffers and the index each get half of the memory budget. Tails that occupy a
+// third of the index or of the spool are checkpointed early. At two thirds, or when the
+// buffers are full, WaitForCapacity blocks. The index also keeps checkpointed batches
+// while they are cached, so recent reads need no download and no second local copy.
+//
+// # Lock order
+//
+//	Log.checkpointing  held during a checkpoint
+//	Log.publishing     held during a write of the root
+//	Log.mu
+//	session.mu, writer.mu, scheduler.mu
+package remote

@@ -1,0 +1,224 @@
+package remote
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+	"golang.org/x/sync/semaphore"
+
+	"kaasd/internal/fatal"
+	"kaasd/internal/kv"
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/producer"
+	"kaasd/internal/storage/remote/archive"
+	"kaasd/internal/storage/remote/wal"
+)
+
+// Log implements storage.Log for one leader epoch. Afterwards, and while the session is
+// not serving, its calls fail with NotLeaderOrFollower.
+type Log struct {
+	session   *session
+	partition storage.Partition
+	id        wal.LogID
+	epoch     int32
+	fence     kv.Cond
+	archive   *archive.Log
+	waiters   storage.WaiterSet
+
+	checkpointing *semaphore.Weighted
+
+	publishing   *semaphore.Weighted // guards the next two fields
+	root         root
+	inheritedEnd int64 // offset after the batches of earlier owners
+
+	mu            sync.Mutex
+	config        storage.Config
+	producers     *producer.State
+	epochs        storage.Epochs
+	tail          tail
+	end           int64 // log end offset
+	firstUnstable int64
+	changed       chan struct{} // closed by notify; nil without waiting callers
+	scheduled     bool          // known to the scheduler
+	retryAt       time.Time     // after a failed checkpoint
+	releasing     bool          // rejects appends
+	damage        error         // why the tail cannot be checkpointed; rejects appends
+	closed        error         // fails all calls
+}
+
+var _ storage.Log = (*Log)(nil)
+
+// usable returns the error that calls fail with, if any. The caller holds mu.
+func (l *Log) usable() error {
+	if l.closed == nil && !l.session.Serving() {
+		return errNoLease
+	}
+	return l.closed
+}
+
+// Wait implements storage.Log. It succeeds for committed records even after a release,
+// so that a handover does not make producers repeat them. Coordinator logs are the
+// exception, because coordinators also rely on Wait before they reveal state.
+func (l *Log) Wait(ctx context.Context, offset int64) error {
+	defer fatal.OnPanic()
+	for {
+		changed, err := l.awaited(offset)
+		if changed == nil {
+			return err
+		}
+		if err := await(ctx, changed); err != nil {
+			return err
+		}
+	}
+}
+
+// awaited returns the result of Wait, or a channel to wait for first.
+func (l *Log) awaited(offset int64) (<-chan struct{}, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	committed := offset <= l.tail.end
+	if committed && !l.partition.IsInternal() {
+		return nil, nil
+	}
+	if err := l.usable(); err != nil || committed {
+		return nil, err
+	}
+	if l.changed == nil {
+		l.changed = make(chan struct{})
+	}
+	return l.changed, nil
+}
+
+// notify wakes the callers of Wait. The caller holds mu.
+func (l *Log) notify() {
+	if l.changed != nil {
+		close(l.changed)
+		l.changed = nil
+	}
+}
+
+// wake makes all waiting callers and fetches look at the log again.
+func (l *Log) wake() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.notify()
+	l.waiters.Wake()
+}
+
+// Sync implements storage.Log.
+func (l *Log) Sync(ctx context.Context) error {
+	_, o, err := l.snapshot()
+	if err != nil {
+		return err
+	}
+	return l.Wait(ctx, o.End)
+}
+
+// Watch implements storage.Log.
+func (l *Log) Watch(w *storage.Waiter, from int64) (stop func()) {
+	stop = l.waiters.Add(w)
+	if _, o, err := l.snapshot(); err != nil || o.HighWatermark > from {
+		w.Wake()
+	}
+	return stop
+}
+
+// snapshot returns the tail and the offsets at one instant, and the result of usable.
+func (l *Log) snapshot() (tail, storage.Offsets, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.tail, l.offsets(), l.usable()
+}
+
+// Offsets implements storage.Log. A closed log keeps its last offsets.
+func (l *Log) Offsets() storage.Offsets {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.offsets()
+}
+
+func (l *Log) offsets() storage.Offsets {
+	start := l.archive.State().Start
+	return storage.Offsets{
+		Start: start, LastStable: max(start, min(l.firstUnstable, l.tail.end)),
+		HighWatermark: l.tail.end, End: l.end, Epoch: l.epoch,
+	}
+}
+
+func (l *Log) stable() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.firstUnstable == producer.Stable
+}
+
+// EpochEnd implements storage.Log.
+func (l *Log) EpochEnd(epoch int32) (int32, int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.epochs.TruncateStart(l.archive.State().Start).EndOf(epoch, l.end)
+}
+
+// Producers implements storage.Log.
+func (l *Log) Producers() ([]storage.Producer, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return nil, err
+	}
+	return l.producers.List(), nil
+}
+
+// RequireFormat implements storage.Log. A cluster's first format includes
+// storage.Format2.
+func (l *Log) RequireFormat(storage.Format) error { return nil }
+
+// Configure implements storage.Log. The flush settings have no effect.
+func (l *Log) Configure(c storage.Config) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.config = c
+	l.archive.Configure(c)
+}
+
+// Size implements storage.Log.
+func (l *Log) Size() int64 { return l.archive.State().Size + l.tailBytes() }
+
+// tailBytes returns the size of the batches that the archive lacks.
+func (l *Log) tailBytes() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.tail.bytes > 0 { // retention must not count a checkpoint twice while it is completing
+		l.tail.markArchived(l.archive.State().End)
+	}
+	return l.tail.bytes
+}
+
+// close fails all later calls with cause. The tail still holds back the floor.
+func (l *Log) close(cause error) {
+	l.mu.Lock()
+	l.closed = cause
+	l.producers.Clear()
+	l.mu.Unlock()
+	l.archive.Close()
+	l.wake()
+}
+
+// drop closes the log and removes it from the session.
+func (l *Log) drop(cause error) {
+	l.close(cause)
+	l.mu.Lock()
+	l.tail = tail{start: l.tail.end, end: l.tail.end}
+	l.mu.Unlock()
+	s := l.session
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.logs[l.id] == l {
+		delete(s.logs, l.id)
+	}
+}
+
+func (l *Log) report(op operation, err error) {
+	l.session.report(op, err, zap.String("topic", l.partition.Topic), zap.Int32("partition", l.partition.Partition))
+}

@@ -1,0 +1,167 @@
+package remote
+
+import (
+	"context"
+	"fmt"
+
+	"kaasd/internal/kv"
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/remote/wal"
+)
+
+// maxReleases bounds the releases that write checkpoints at once.
+const maxReleases = 16
+
+// Ownership is the broker's right to a log for one leader epoch.
+type Ownership struct {
+	Partition storage.Partition
+	Epoch     int32
+	Fence     kv.Cond // holds until the epoch ends, and never again
+	Config    storage.Config
+}
+
+// transition is a running Acquire or Release. A log has one at a time.
+type transition struct {
+	done    chan struct{}
+	deleted bool // guarded by session.mu
+}
+
+func logID(p storage.Partition) wal.LogID { return wal.LogID{Topic: p.ID, Partition: p.Partition} }
+
+// Acquire loads a log and starts serving it. It is repeatable. Concurrent calls share
+// their requests, so acquire many logs at once. Missing or corrupt data is a
+// KafkaStorageError.
+//
+// Loading continues if ctx ends. Call Release before giving up the ownership, even
+// after an error.
+func (s *Store) Acquire(ctx context.Context, o Ownership) (storage.Log, error) {
+	current, id := s.session.Load(), logID(o.Partition)
+	var acquired *Log
+	err := current.transition(ctx, id, func(context.Context) (err error) {
+		switch acquired = current.find(id); {
+		case acquired == nil:
+			acquired, err = current.takeOver(o)
+			return err
+		case acquired.epoch == o.Epoch:
+			return nil
+		case acquired.epoch < o.Epoch: // without a release, only a final head makes the tail safe to replay
+			current.fence()
+		}
+		return errNotOwner
+	})
+	if err != nil {
+		return nil, err
+	}
+	return acquired, nil
+}
+
+// Release checkpoints a log and stops serving it. Appends fail only during the last,
+// short checkpoint. Releasing a log that is not acquired succeeds. After an error the
+// caller must keep the ownership, and may try again.
+func (s *Store) Release(ctx context.Context, p storage.Partition) error {
+	current, id := s.session.Load(), logID(p)
+	return current.transition(ctx, id, func(ctx context.Context) error {
+		l := current.find(id)
+		if l == nil {
+			return nil
+		}
+		switch err := l.drain(ctx); {
+		case err == nil:
+			l.leave()
+		case current.find(id) != nil: // not deleted meanwhile
+			return fmt.Errorf("checkpoint %s: %w", p.TopicPartition, err)
+		}
+		return nil
+	})
+}
+
+// transition runs f after the log's earlier transitions.
+func (s *session) transition(ctx context.Context, id wal.LogID, f func(context.Context) error) error {
+	t := &transition{done: make(chan struct{})}
+	for {
+		s.mu.Lock()
+		running := s.transitions[id]
+		if running == nil {
+			s.transitions[id] = t
+		}
+		s.mu.Unlock()
+		if running == nil {
+			break
+		}
+		select {
+		case <-running.done:
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-s.ctx.Done():
+			return errNotOwner
+		}
+	}
+	return s.detach(ctx, func(ctx context.Context) error {
+		err := f(ctx)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.transitions, id)
+		close(t.done)
+		return err
+	})
+}
+
+// install makes a loaded log available. It runs in the log's transition.
+func (s *session) install(l *Log) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.schedule()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.ctx.Err() != nil:
+		return errNotOwner
+	case s.transitions[l.id].deleted:
+		return errDeleted
+	}
+	s.logs[l.id] = l
+	return nil
+}
+
+func (s *session) delete(id wal.LogID) {
+	s.mu.Lock()
+	l := s.logs[id]
+	if t := s.transitions[id]; t != nil {
+		t.deleted = true
+	}
+	s.mu.Unlock()
+	if l != nil {
+		l.drop(errDeleted)
+	}
+}
+
+// drain stops appends and checkpoints the whole log. After an error, appends resume.
+func (l *Log) drain(ctx context.Context) error {
+	if err := l.session.releaseSlots.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer l.session.releaseSlots.Release(1)
+	if err := l.checkpoint(ctx); err != nil {
+		return err
+	}
+	l.setReleasing(true)
+	err := l.checkpoint(ctx)
+	l.setReleasing(err == nil)
+	return err
+}
+
+func (l *Log) setReleasing(releasing bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.releasing = releasing
+}
+
+// leave drops a drained log and removes its sources, so that the next owner has nothing
+// to replay.
+func (l *Log) leave() {
+	l.drop(errNotOwner)
+	if l.publishing.Acquire(l.session.ctx, 1) == nil {
+		defer l.publishing.Release(1)
+		_ = l.writeRoot(wal.Root{Manifest: l.root.Manifest}) // fails only if the ownership is gone anyway
+	}
+}

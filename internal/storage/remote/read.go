@@ -1,0 +1,163 @@
+package remote
+
+import (
+	"context"
+	"errors"
+
+	"kaasd/internal/codec/record"
+	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/remote/spool"
+)
+
+// Read implements storage.Log.
+func (l *Log) Read(ctx context.Context, r storage.Read) (storage.Slice, error) {
+	for {
+		t, o, err := l.snapshot()
+		if err != nil {
+			return storage.Slice{}, err
+		}
+		s, err := l.read(ctx, r, &t, o)
+		s.Offsets = o
+		if s.Loading == nil || r.Miss != storage.MissWait {
+			return s, l.clientError(ctx, err)
+		}
+		if err := await(ctx, s.Loading); err != nil {
+			return storage.Slice{Offsets: o}, err
+		}
+	}
+}
+
+// read is one attempt of Read. It does not wait for the blocks of the tail.
+func (l *Log) read(ctx context.Context, r storage.Read, t *tail, o storage.Offsets) (storage.Slice, error) {
+	limit := o.HighWatermark
+	if r.Committed {
+		limit = o.LastStable
+	}
+	switch {
+	case r.Offset < o.Start || r.Offset > o.End:
+		return storage.Slice{}, l.outOfRange(ctx, r.Offset, o)
+	case r.Offset >= limit:
+		return storage.Slice{}, nil
+	}
+	archived := l.archive.State()
+	if r.Offset < max(t.start, archived.Compacted) {
+		return l.archive.Read(ctx, r, limit, t.aborted)
+	}
+	list := t.batches[t.batches.search(r.Offset):t.batches.search(limit)]
+	if len(list) == 0 || int(list[0].size) > r.MaxBytes && !r.AtLeast1 {
+		return storage.Slice{}, nil
+	}
+	s := cachedPrefix(list, r.MaxBytes)
+	var err error
+	switch {
+	case s.Records != nil:
+		if r.Committed {
+			s.Aborted = t.abortedIn(r.Offset, s.Next)
+		}
+	case r.Offset < archived.End:
+		return l.archive.Read(ctx, r, limit, t.aborted)
+	case r.Miss != storage.MissSkip:
+		s.Loading, err = l.session.load(list)
+	}
+	return s, err
+}
+
+// cachedPrefix returns the leading batches that are cached. Only the first may exceed
+// maxBytes.
+func cachedPrefix(list entries, maxBytes int) (s storage.Slice) {
+	records := new(spool.Records)
+	for i, e := range list {
+		if i > 0 && records.Size()+int(e.size) > maxBytes || !records.Add(&e.block.Block, int64(e.position), int64(e.size)) {
+			break
+		}
+		s.Records, s.Next = records, e.next
+	}
+	return s
+}
+
+// outOfRange returns the error for an offset outside the log. OffsetOutOfRange makes a
+// consumer reset its position, so the broker first confirms that no successor can have
+// written that offset.
+func (l *Log) outOfRange(ctx context.Context, offset int64, o storage.Offsets) error {
+	if offset > o.HighWatermark {
+		if err := l.session.roots.confirmSession(ctx); err != nil {
+			return err
+		}
+	}
+	return kafka.Errorf(kafka.OffsetOutOfRange, "offset %d is outside the log's range of %d to %d", offset, o.Start, o.End)
+}
+
+// clientError gives a failure its Kafka error code.
+func (l *Log) clientError(ctx context.Context, err error) error {
+	if err == nil || errors.Is(err, ctx.Err()) {
+		return err
+	}
+	if _, _, unusable := l.snapshot(); unusable != nil {
+		return unusable
+	}
+	if kafka.CodeOf(err) == kafka.UnknownServerError {
+		return kafka.Hide(kafka.KafkaStorageError, err)
+	}
+	return err
+}
+
+// OffsetFor implements storage.Log.
+func (l *Log) OffsetFor(ctx context.Context, ts int64) (storage.TimeOffset, error) {
+	t, o, err := l.snapshot() // first, so that a concurrent checkpoint hides nothing
+	if err != nil {
+		return storage.NoTimeOffset, err
+	}
+	found, err := l.archive.OffsetFor(ctx, ts)
+	if err != nil || found.Offset >= 0 {
+		return found, l.clientError(ctx, err)
+	}
+	for _, e := range t.unarchived() {
+		if e.maxTimestamp < ts {
+			continue
+		}
+		b, err := l.readBatch(ctx, e)
+		if err != nil {
+			return storage.NoTimeOffset, err
+		}
+		if found := storage.FirstSince(b, ts, o.Start); found.Offset >= 0 {
+			return found, nil
+		}
+	}
+	return storage.NoTimeOffset, nil
+}
+
+// MaxTimestamp implements storage.Log.
+func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
+	t, o, err := l.snapshot()
+	if err != nil {
+		return storage.NoTimeOffset, err
+	}
+	best, err := l.archive.MaxTimestamp(ctx)
+	if err != nil {
+		return storage.NoTimeOffset, l.clientError(ctx, err)
+	}
+	newest := entry{maxTimestamp: best.Timestamp}
+	for _, e := range t.unarchived() {
+		if e.maxTimestamp > newest.maxTimestamp {
+			newest = e
+		}
+	}
+	if newest.block == nil {
+		return best, nil
+	}
+	b, err := l.readBatch(ctx, newest)
+	if err != nil {
+		return storage.NoTimeOffset, err
+	}
+	if found := storage.NewestIn(b, o.Start); found.Timestamp > best.Timestamp {
+		best = found
+	}
+	return best, nil
+}
+
+func (l *Log) readBatch(ctx context.Context, e entry) (record.Batch, error) {
+	b := make(record.Batch, e.size)
+	_, err := (&tailReader{ctx: ctx, session: l.session, batches: entries{e}}).ReadAt(b, 0)
+	return b, l.clientError(ctx, err)
+}

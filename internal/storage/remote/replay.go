@@ -1,0 +1,126 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"kaasd/internal/kv"
+	"kaasd/internal/storage/remote/wal"
+)
+
+// replayLinger lets the logs of one failover share a pass over the WAL.
+const replayLinger = 20 * time.Millisecond
+
+// replayer reads the WAL directories of earlier owners, once for all logs that wait.
+type replayer struct {
+	session *session
+	passes  batcher[*replay]
+
+	mu     sync.Mutex
+	blocks map[blockID]*block // of recent passes, so that their logs share downloads
+}
+
+type blockID struct {
+	incarnation      string
+	object, position int64
+}
+
+// replay asks for the batches that one source holds for a log.
+type replay struct {
+	log    *Log
+	source wal.Source
+	err    error
+}
+
+func newReplayer(s *session) *replayer {
+	r := &replayer{session: s}
+	r.passes = batcher[*replay]{session: s, linger: replayLinger, process: r.replayAll}
+	return r
+}
+
+func (r *replayer) replay(l *Log, source wal.Source) error {
+	request := &replay{log: l, source: source}
+	if err := r.passes.do(context.Background(), request); err != nil {
+		return err
+	}
+	return request.err
+}
+
+func (r *replayer) replayAll(requests []*replay) error {
+	byWAL := map[string]map[wal.LogID]*replay{}
+	for _, request := range requests {
+		incarnation := request.source.Incarnation
+		if byWAL[incarnation] == nil {
+			byWAL[incarnation] = map[wal.LogID]*replay{}
+		}
+		byWAL[incarnation][request.log.id] = request
+	}
+	for incarnation, byLog := range byWAL {
+		err := r.replayWAL(incarnation, byLog)
+		for _, request := range byLog {
+			request.err = cmp.Or(request.err, err)
+		}
+	}
+	return nil
+}
+
+func (r *replayer) replayWAL(incarnation string, requests map[wal.LogID]*replay) error {
+	floor, head, err := r.bounds(incarnation)
+	if err != nil {
+		return err
+	}
+	reader := wal.Reader{Bucket: r.session.store.o.Bucket, Incarnation: incarnation}
+	for directory, err := range reader.Directories(r.session.ctx, floor, head) {
+		if err != nil {
+			return err
+		}
+		for _, described := range directory.Blocks {
+			for _, run := range described.Runs {
+				if request := requests[run.Log]; request != nil && request.err == nil {
+					request.err = request.log.inherit(r.block(incarnation, directory.Number, described.Extent), run, request.source.Epoch)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// bounds returns the first and last object to replay.
+func (r *replayer) bounds(incarnation string) (floor, head int64, err error) {
+	gets := []kv.Op{kv.Get(wal.FloorPrefix + incarnation), kv.Get(wal.HeadPrefix + incarnation)}
+	result, err := r.session.txn(r.session.ctx, kv.Txn{Then: gets})
+	if err != nil {
+		return 0, 0, err
+	}
+	for i, n := range []*int64{&floor, &head} {
+		if *n, err = wal.DecodeNumber(result.Entries[i].Value); err != nil {
+			return 0, 0, fmt.Errorf("key %s: %w", gets[i].Key, err)
+		}
+	}
+	return floor, head, nil
+}
+
+func (r *replayer) block(incarnation string, object int64, e wal.Extent) *block {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	id := blockID{incarnation, object, e.Position}
+	b := r.blocks[id]
+	if b == nil {
+		if r.blocks == nil {
+			r.blocks = map[blockID]*block{}
+		}
+		b = newBlock(incarnation, object, e)
+		b.added, r.blocks[id] = time.Now(), b
+	}
+	return b
+}
+
+// evictBlocks stops sharing the blocks seen so far with later passes.
+func (r *replayer) evictBlocks() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.blocks = nil
+}

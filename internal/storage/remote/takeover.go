@@ -1,0 +1,128 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"kaasd/internal/kafka"
+	"kaasd/internal/object"
+	"kaasd/internal/storage/producer"
+	"kaasd/internal/storage/remote/archive"
+	"kaasd/internal/storage/remote/wal"
+)
+
+const maxManifestReads = 64
+
+// takeOver rebuilds a log from its manifest and its earlier owners' WALs.
+func (s *session) takeOver(o Ownership) (*Log, error) {
+	l := &Log{
+		session: s, partition: o.Partition, id: logID(o.Partition), epoch: o.Epoch, fence: o.Fence, config: o.Config,
+		checkpointing: semaphore.NewWeighted(1), publishing: semaphore.NewWeighted(1),
+	}
+	l.producers = producer.NewState(s.store.producers, &l.mu)
+	_ = l.publishing.Acquire(context.Background(), 1) // holds back the archive's background work
+	defer l.publishing.Release(1)
+
+	if err := l.openArchive(); err != nil {
+		return nil, l.takeoverError(err)
+	}
+	for _, step := range []func(*Log) error{(*Log).restore, (*Log).claim, s.install} {
+		if err := step(l); err != nil {
+			l.drop(errNotOwner)
+			return nil, l.takeoverError(err)
+		}
+	}
+	return l, nil
+}
+
+func (l *Log) takeoverError(err error) error {
+	if errors.Is(err, errNotOwner) || errors.Is(err, errDeleted) {
+		return err
+	}
+	l.report(opTakeover, err)
+	err = fmt.Errorf("load %s: %w", l.partition.TopicPartition, err)
+	if errors.Is(err, wal.ErrCorrupt) || errors.Is(err, archive.ErrCorrupt) || errors.Is(err, object.ErrNotFound) {
+		return kafka.Hide(kafka.KafkaStorageError, err)
+	}
+	return err
+}
+
+// openArchive reads the root and the manifest.
+func (l *Log) openArchive() (err error) {
+	s := l.session
+	if l.root, err = s.roots.read(l.id); err != nil {
+		return err
+	}
+	if err := s.manifestSlots.Acquire(s.ctx, 1); err != nil {
+		return err
+	}
+	defer s.manifestSlots.Release(1)
+	l.archive, err = s.store.archive.Open(s.ctx, archive.LogOptions{
+		Partition: l.partition, Epoch: l.epoch, Incarnation: s.Incarnation, Config: l.config,
+		Manifest: l.root.Manifest, Publish: l.publish, TailBytes: l.tailBytes,
+	})
+	return err
+}
+
+// restore sets the state to that of the manifest.
+func (l *Log) restore() error {
+	state := l.archive.State()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.end, l.epochs, l.tail = state.End, state.Epochs, tail{start: state.End, end: state.End}
+	if len(state.Producers) > 0 {
+		if err := l.producers.Restore(state.Producers, time.Now().UnixMilli()); err != nil {
+			return fmt.Errorf("%s: %w: %w", l.root.Manifest, wal.ErrCorrupt, err)
+		}
+	}
+	l.firstUnstable = l.producers.Advance(l.end)
+	return nil
+}
+
+// claim replays the sources and adds this broker to them.
+func (l *Log) claim() error {
+	next := wal.Root{Manifest: l.root.Manifest}
+	l.inheritedEnd = l.Offsets().End
+	for _, source := range l.root.Sources {
+		if source == l.source() { // only Delete drops a log and leaves its source behind
+			return errDeleted
+		}
+		if err := l.session.replayer.replay(l, source); err != nil {
+			return err
+		}
+		if end := l.Offsets().End; end > l.inheritedEnd {
+			l.inheritedEnd, next.Sources = end, append(next.Sources, source)
+		}
+	}
+	l.mu.Lock()
+	l.epochs = l.epochs.With(l.epoch, l.end)
+	l.mu.Unlock()
+	next.Sources = append(next.Sources, l.source())
+	return l.writeRoot(next)
+}
+
+// inherit adds the batches of a run that belong to an earlier epoch and follow the log's end.
+func (l *Log) inherit(b *block, run wal.Run, epoch int32) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.closed != nil {
+		return l.closed
+	}
+	for position, header := range run.Headers() {
+		if header.LeaderEpoch() != epoch || header.NextOffset() <= l.end {
+			continue
+		}
+		if header.BaseOffset() != l.end {
+			return fmt.Errorf("%w: the log ends at offset %d, but %s continues at %d",
+				wal.ErrCorrupt, l.end, wal.ObjectName(b.Incarnation, b.Object), header.BaseOffset())
+		}
+		l.epochs = l.epochs.With(epoch, l.end)
+		l.tail.add(b, position, header)
+		l.apply(header, b.added)
+	}
+	return nil
+}

@@ -1,0 +1,244 @@
+package remote
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"kaasd/internal/codec/record"
+	"kaasd/internal/storage/remote/spool"
+	"kaasd/internal/storage/remote/wal"
+)
+
+const (
+	maxUploads = 8
+
+	// idleLinger lets the batches of one request, or of a burst, share an object.
+	idleLinger = time.Millisecond
+
+	// An upload is repeated in parallel once it has taken hedgeFactor times the average,
+	// and at least minHedgeDelay.
+	hedgeFactor   = 4
+	minHedgeDelay = time.Second
+)
+
+// writer uploads and commits the WAL of a session.
+type writer struct {
+	session *session
+	filled  chan struct{} // signals that an object was opened or is full
+	stored  chan struct{} // signals that an upload has ended
+
+	mu         sync.Mutex
+	unsealed   []*pending // all but the last are full
+	sealed     []*pending // not yet committed, in order
+	lastSeal   time.Time
+	memory     int64         // of unsealed and sealed
+	head       walPosition   // the end of what is committed and in the tails
+	uploadTime time.Duration // moving average
+	backlog    bool          // checkpoints are too far behind
+	blocked    chan struct{} // set while there is no capacity, then closed
+}
+
+// walPosition is a point in the session's WAL.
+type walPosition struct {
+	object int64
+	bytes  int64 // of all blocks before it
+}
+
+// pending is an object on its way to being committed.
+type pending struct {
+	buffer         wal.Buffer
+	memory         int64
+	opened, sealed time.Time
+
+	// The upload sets directory and blocks, and then stored under writer.mu.
+	directory wal.Directory
+	blocks    []*block
+	stored    bool
+}
+
+func newWriter(s *session) *writer {
+	return &writer{session: s, filled: make(chan struct{}, 1), stored: make(chan struct{}, 1)}
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// add copies a stamped batch to the open object. The caller holds l.mu, which keeps a
+// log's batches in order.
+func (w *writer) add(l *Log, b record.Batch) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if n := len(w.unsealed); n == 0 || w.unsealed[n-1].buffer.Full() {
+		w.unsealed = append(w.unsealed, &pending{opened: time.Now()})
+	}
+	p := w.unsealed[len(w.unsealed)-1]
+	p.buffer.Add(l.id, l.partition.IsInternal(), b)
+	if p.memory == 0 || p.buffer.Full() {
+		signal(w.filled)
+	}
+	grown := p.buffer.Memory() - p.memory
+	p.memory, w.memory = p.memory+grown, w.memory+grown
+	w.updateCapacity()
+}
+
+// runUploads seals and uploads objects until the session ends. While all uploads are
+// busy, the open object keeps growing.
+func (w *writer) runUploads() {
+	var encoder wal.Encoder
+	slots := semaphore.NewWeighted(maxUploads)
+	for slots.Acquire(w.session.ctx, 1) == nil {
+		p, due := w.seal()
+		for ; p == nil; p, due = w.seal() {
+			select {
+			case <-due:
+			case <-w.filled:
+			case <-w.session.ctx.Done():
+				return
+			}
+		}
+		o := encoder.Encode(&p.buffer)
+		w.session.spawn(func() {
+			defer slots.Release(1)
+			w.upload(p, o)
+		})
+	}
+}
+
+// seal returns the next object to upload. If there is one that is not due yet, it
+// returns a timer instead.
+func (w *writer) seal() (*pending, <-chan time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.unsealed) == 0 {
+		return nil, nil
+	}
+	p, now := w.unsealed[0], time.Now()
+	wait := max(w.session.store.o.WALInterval-now.Sub(w.lastSeal), idleLinger-now.Sub(p.opened))
+	if wait > 0 && !p.buffer.Full() {
+		return nil, time.After(wait)
+	}
+	p.sealed, w.lastSeal = now, now
+	w.unsealed, w.sealed = w.unsealed[1:], append(w.sealed, p)
+	return p, nil
+}
+
+// upload stores an object in the bucket and in the spool.
+func (w *writer) upload(p *pending, o *wal.Object) {
+	s := w.session
+	p.directory = o.Directory
+	var cached []*spool.Block
+	for _, described := range o.Blocks {
+		b := newBlock(s.Incarnation, o.Number, described.Extent)
+		p.blocks, cached = append(p.blocks, b), append(cached, &b.Block)
+	}
+	var caching sync.WaitGroup
+	caching.Go(func() {
+		if err := s.spool.Put(cached, o.Batches()); err != nil {
+			s.report(opCache, err) // readers download the blocks instead
+		}
+	})
+	stored := w.put(o)
+	caching.Wait()
+	p.buffer.Free()
+	if !stored {
+		return
+	}
+	s.store.metrics.objects.Inc()
+	s.store.metrics.bytes.Add(float64(o.Size()))
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	p.stored = true
+	w.uploadTime += (time.Since(p.sealed) - w.uploadTime) / 16
+	signal(w.stored)
+}
+
+// put repeats the upload of o until it succeeds or the session ends. A slow attempt
+// delays all later commits, so a second one races it.
+func (w *writer) put(o *wal.Object) (stored bool) {
+	s := w.session
+	ctx, cancel := context.WithCancel(s.ctx)
+	attempt := func() bool {
+		defer cancel()
+		return s.retry(ctx, opUpload, func() error {
+			return s.store.o.Bucket.Put(ctx, wal.ObjectName(s.Incarnation, o.Number), o, o.Size())
+		}) == nil
+	}
+	w.mu.Lock()
+	delay := max(minHedgeDelay, hedgeFactor*w.uploadTime)
+	w.mu.Unlock()
+	second := make(chan bool, 1)
+	hedge := time.AfterFunc(delay, func() { second <- attempt() })
+	stored = attempt()
+	if !hedge.Stop() {
+		stored = <-second || stored
+	}
+	return stored
+}
+
+// writerStats is a snapshot of a writer. It is zero once the session has stopped.
+type writerStats struct {
+	head    walPosition
+	memory  int64
+	stalled time.Duration
+	blocked chan struct{}
+}
+
+func (w *writer) stats() writerStats {
+	if w.session.ctx.Err() != nil {
+		return writerStats{}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	stats := writerStats{head: w.head, memory: w.memory, blocked: w.blocked}
+	if n := w.storedCount(); n < len(w.sealed) {
+		stats.stalled = time.Since(w.sealed[n].sealed)
+	}
+	return stats
+}
+
+// storedCount returns how many sealed objects are ready to commit. The caller holds mu.
+func (w *writer) storedCount() (n int) {
+	for n < len(w.sealed) && w.sealed[n].stored {
+		n++
+	}
+	return n
+}
+
+func (w *writer) setBacklog(backlog bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.backlog = backlog
+	w.updateCapacity()
+}
+
+// updateCapacity blocks or resumes waitForCapacity. The caller holds mu.
+func (w *writer) updateCapacity() {
+	switch full := w.backlog || w.memory >= w.session.store.o.bufferBytes(); {
+	case full && w.blocked == nil:
+		w.blocked = make(chan struct{})
+	case !full && w.blocked != nil:
+		close(w.blocked)
+		w.blocked = nil
+	}
+}
+
+// waitForCapacity does not check again after waking, so no caller starves. Each exceeds
+// the budget by one request at most.
+func (w *writer) waitForCapacity(ctx context.Context) error {
+	if blocked := w.stats().blocked; blocked != nil {
+		select {
+		case <-blocked:
+		case <-w.session.ctx.Done():
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
