@@ -123,7 +123,7 @@ func (g *Group) Acquire(env *Env, h Handle, k Key, scan *Scan, limits Limits) (A
 	g.edit(k, scan.archivePrefix)
 	a := acquisition{limits: limits, lock: g.newLock(env, h.session)}
 	a.soft, a.hard = window(env)
-	g.edit(k, func(p *partition) { a.takeBatches(p, scan.batches) })
+	g.edit(k, func(p *partition) { a.takeBatches(p, scan.Batches) })
 	if a.Records > 0 {
 		h.session.served = k
 	}
@@ -133,9 +133,9 @@ func (g *Group) Acquire(env *Env, h Handle, k Key, scan *Scan, limits Limits) (A
 // archivePrefix archives the offsets before the first deliverable batch, so that they do
 // not count against the window.
 func (s *Scan) archivePrefix(p *partition) {
-	for _, b := range s.batches {
-		if b.deliverable {
-			p.archive(s.From, b.from)
+	for _, b := range s.Batches {
+		if b.Deliverable {
+			p.archive(s.From, b.From)
 			return
 		}
 	}
@@ -152,18 +152,18 @@ type acquisition struct {
 
 // takeBatches acquires from consecutive batches. It stops before a batch that others
 // hold, which the member would pay for without using it.
-func (a *acquisition) takeBatches(p *partition, batches []batch) {
+func (a *acquisition) takeBatches(p *partition, batches []Batch) {
 	position := 0
 	for i, b := range batches {
 		if i > 0 {
-			p.archive(batches[i-1].to, b.from)
+			p.archive(batches[i-1].To, b.From)
 		}
 		if a.Records == 0 {
 			a.Skip = position
 		}
-		position += b.size
-		if !b.deliverable {
-			p.archive(b.from, b.to)
+		position += b.Size
+		if !b.Deliverable {
+			p.archive(b.From, b.To)
 			continue
 		}
 		before := a.Records
@@ -182,9 +182,9 @@ func (a *acquisition) takeBatches(p *partition, batches []batch) {
 
 // takeBatch acquires the available offsets of a batch. It reports false if a limit
 // ends the acquisition.
-func (a *acquisition) takeBatch(p *partition, b batch) (complete bool) {
-	for from := b.from; ; {
-		run, found := p.nextAvailable(from, b.to)
+func (a *acquisition) takeBatch(p *partition, b Batch) (complete bool) {
+	for from := b.From; ; {
+		run, found := p.nextAvailable(from, b.To)
 		if !found {
 			return true
 		}

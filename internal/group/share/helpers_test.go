@@ -39,7 +39,7 @@ type fixture struct {
 	t        testing.TB
 	env      *Env
 	saved    [][]byte
-	batches  []batch
+	batches  []Batch
 	logStart int64
 	logEnd   int64
 }
@@ -88,7 +88,7 @@ func (f *fixture) sleep(d time.Duration) {
 }
 
 func (f *fixture) produce(records int64, deliverable bool) {
-	f.batches = append(f.batches, batch{from: f.logEnd, to: f.logEnd + records, size: 100, deliverable: deliverable})
+	f.batches = append(f.batches, Batch{From: f.logEnd, To: f.logEnd + records, Size: 100, Deliverable: deliverable})
 	f.logEnd += records
 }
 
@@ -104,8 +104,8 @@ func (f *fixture) scan(member string) *Scan {
 	f.must(pos.Err)
 	s := &Scan{From: pos.Offset, To: f.logEnd}
 	for _, b := range f.batches {
-		if b.to > s.From {
-			b.from = max(b.from, s.From)
+		if b.To > s.From {
+			b.From = max(b.From, s.From)
 			s.add(b)
 		}
 	}

@@ -15,13 +15,13 @@ type Scan struct {
 	From, To int64
 	Records  int64 // deliverable offsets
 	Bytes    int
-	batches  []batch
+	Batches  []Batch
 }
 
-type batch struct {
-	from, to    int64
-	size        int
-	deliverable bool // false for markers, aborted batches and empty batches
+type Batch struct {
+	From, To    int64
+	Size        int
+	Deliverable bool // false for markers, aborted batches and empty batches
 }
 
 // NewScan reads batch headers until they cover maxRecords deliverable offsets. slice is
@@ -36,20 +36,20 @@ func NewScan(read storage.Read, slice storage.Slice, maxRecords int64) (Scan, er
 		if err != nil {
 			return Scan{}, err
 		}
-		s.add(batch{from: max(header.BaseOffset(), s.From), to: header.NextOffset(), size: int(header.Size()),
-			deliverable: !header.Control() && header.Count() > 0 && !isAborted(header, slice.Aborted)})
-		if s.Records >= maxRecords || len(s.batches) == maxScanBatches {
+		s.add(Batch{From: max(header.BaseOffset(), s.From), To: header.NextOffset(), Size: int(header.Size()),
+			Deliverable: !header.Control() && header.Count() > 0 && !isAborted(header, slice.Aborted)})
+		if s.Records >= maxRecords || len(s.Batches) == maxScanBatches {
 			break
 		}
 	}
 	return s, nil
 }
 
-func (s *Scan) add(b batch) {
-	s.batches, s.To = append(s.batches, b), b.to
-	s.Bytes += b.size
-	if b.deliverable {
-		s.Records += b.to - b.from
+func (s *Scan) add(b Batch) {
+	s.Batches, s.To = append(s.Batches, b), b.To
+	s.Bytes += b.Size
+	if b.Deliverable {
+		s.Records += b.To - b.From
 	}
 }
 

@@ -97,11 +97,11 @@ func (s *simulation) fetch(member string, scan *Scan, limits Limits) []Range {
 	if limits.Strict && a.Records > limits.Records || a.Size > max(limits.Bytes, 100) {
 		s.t.Fatalf("acquired %+v with limits %+v", a, limits)
 	}
-	sent := scan.batches[a.Skip/100:][:a.Size/100]
+	sent := scan.Batches[a.Skip/100:][:a.Size/100]
 	for _, got := range a.Ranges {
 		for offset := got.FirstOffset; offset <= got.LastOffset; offset++ {
 			r := &s.model[offset]
-			if r.owner != "" || r.done || got.DeliveryCount != r.count+1 || offset < sent[0].from || offset >= sent[len(sent)-1].to {
+			if r.owner != "" || r.done || got.DeliveryCount != r.count+1 || offset < sent[0].From || offset >= sent[len(sent)-1].To {
 				s.t.Fatalf("acquired %+v in batches %v, but offset %d is %+v", got, sent, offset, *r)
 			}
 			*r = modelRecord{owner: member, expires: s.env.Now.Add(30 * time.Second), count: got.DeliveryCount}
@@ -155,8 +155,8 @@ func (s *simulation) drain() {
 		}
 	}
 	for _, b := range s.batches {
-		if records := s.model[b.from:b.to]; slices.ContainsFunc(records, func(r modelRecord) bool { return !r.done }) {
-			s.t.Errorf("skipped a record of the batch at %d: %+v", b.from, records)
+		if records := s.model[b.From:b.To]; slices.ContainsFunc(records, func(r modelRecord) bool { return !r.done }) {
+			s.t.Errorf("skipped a record of the batch at %d: %+v", b.From, records)
 		}
 	}
 	if got := s.partition(testKey).start; got != s.logEnd {
