@@ -103,18 +103,23 @@ func updateAs[M epochMachine](ctx context.Context, c *Coordinator, now time.Time
 	if err != nil {
 		return err
 	}
-	if total, ok := ctx.Value(waitTimeKey{}).(*time.Duration); ok {
-		defer func(start time.Time) { *total += time.Since(start) }(time.Now())
-	}
+	defer AddWaitTime(ctx, time.Now())
 	return s.wait(ctx, saved)
 }
 
 type waitTimeKey struct{}
 
 // WithWaitTime makes requests to groups other than classic ones add the time that
-// they wait for the log to total.
+// they wait for the log or for other brokers to total.
 func WithWaitTime(ctx context.Context, total *time.Duration) context.Context {
 	return context.WithValue(ctx, waitTimeKey{}, total)
+}
+
+// AddWaitTime adds the time since start to the total of WithWaitTime, if ctx has one.
+func AddWaitTime(ctx context.Context, start time.Time) {
+	if total, ok := ctx.Value(waitTimeKey{}).(*time.Duration); ok {
+		*total += time.Since(start)
+	}
 }
 
 // heartbeatAs is updateAs for a heartbeat, which creates or converts a group only if

@@ -18,6 +18,8 @@ type Remote interface {
 	// Offsets asks the leaders of partitions for their offsets. It omits the
 	// partitions that are unavailable.
 	Offsets(ctx context.Context, partitions []share.Key) map[share.Key]storage.Offsets
+	// BeginShare calls Coordinator.BeginShare on the broker that has the group.
+	BeginShare(ctx context.Context, name string, r *share.Request) (ShareSession, []share.Key, error)
 }
 
 // withOffsets calls f with the offsets of all partitions. f looks them up under group

@@ -179,6 +179,18 @@ func (s *shard) waitAll(ctx context.Context) error {
 	return s.wait(ctx, s.log.Offsets().End)
 }
 
+// sync is waitAll that also makes the records durable.
+func (s *shard) sync(ctx context.Context) error {
+	if err := s.waitAll(ctx); err != nil {
+		return err
+	}
+	err := s.log.Sync(ctx)
+	if kafka.CodeOf(err) == kafka.NotLeaderOrFollower {
+		return kafka.Hide(kafka.CoordinatorNotAvailable, err)
+	}
+	return err
+}
+
 // confirm fails if another broker may have changed the groups before the call.
 func (s *shard) confirm(ctx context.Context) error {
 	if s.isStopped() {

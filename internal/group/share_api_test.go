@@ -27,7 +27,7 @@ func (b *testBed) acquireOne() {
 	b.must(b.AlterShareOffsets(b.t.Context(), time.Now(), "g", map[share.Key]int64{sharedPartition: 0}))
 	s, _, err := b.BeginShare(time.Now(), "g", &share.Request{MemberID: "m"})
 	b.must(err)
-	_, err = s.Acquire(time.Now(), sharedPartition, &scan, share.Limits{Records: 1, AtLeast1: true})
+	_, err = s.Acquire(b.t.Context(), time.Now(), sharedPartition, &scan, share.Limits{Records: 1, AtLeast1: true})
 	b.must(err)
 }
 

@@ -91,12 +91,7 @@ func (c *Coordinator) EndTxn(ctx context.Context, now time.Time, name string, p 
 }
 
 // SyncLog makes all records so far durable, in any flush mode.
-func (c *Coordinator) SyncLog(ctx context.Context) error {
-	if err := c.shard.Load().waitAll(ctx); err != nil {
-		return err
-	}
-	return c.log.Sync(ctx)
-}
+func (c *Coordinator) SyncLog(ctx context.Context) error { return c.shard.Load().sync(ctx) }
 
 // OpenTxns returns the producers that have pending offsets, by group.
 func (c *Coordinator) OpenTxns() map[string][]kafka.Producer {

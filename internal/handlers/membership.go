@@ -37,11 +37,14 @@ func (s *session) trackMember(group, member string) {
 // pauseMembers wraps a mute so that the session timeouts of the connection's members are
 // paused while it lasts. The broker does not read their heartbeats during that time.
 func (s *session) pauseMembers(m *quota.Mute) server.Mute {
-	if len(s.members) == 0 {
+	if len(s.members)+len(s.shareSessions) == 0 {
 		return m
 	}
 	now := time.Now()
 	wait := m.Remaining(now)
+	for _, b := range s.shareSessions {
+		b.NoteMute(wait)
+	}
 	held := &memberMute{Mute: m}
 	s.members = slices.DeleteFunc(s.members, func(of membership) bool {
 		h := s.h.Groups.For(of.group).PauseSession(now, of.group, of.member, wait)

@@ -66,7 +66,7 @@ type shareFetchCall struct {
 	req      *message.ShareFetchRequest
 	config   *metadata.ShareConfig
 	deadline time.Time // moved to the present to end the wait
-	session  *group.ShareSession
+	session  group.ShareSession
 	acks     map[share.Key]error
 
 	partitions []sharePartition

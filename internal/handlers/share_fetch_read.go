@@ -31,10 +31,10 @@ func (f *shareFetchCall) locate() error {
 	for i := range f.partitions {
 		if p := &f.partitions[i]; p.Err == nil {
 			p.offsets = p.log.Offsets()
-			p.LogStart = p.offsets.Start
+			p.LeaderEpoch, p.LogStart = p.offsets.Epoch, p.offsets.Start
 		}
 	}
-	if err := f.session.Locate(f.c.fetchTime, f.positions); err != nil {
+	if err := f.session.Locate(f.c.groupContext(), f.c.fetchTime, f.positions); err != nil {
 		return err
 	}
 	return f.initialize()
@@ -54,14 +54,14 @@ func (f *shareFetchCall) initialize() error {
 	if len(fresh) == 0 {
 		return nil
 	}
-	if err := f.session.Locate(f.c.fetchTime, f.positions); err != nil {
+	if err := f.session.Locate(f.c.groupContext(), f.c.fetchTime, f.positions); err != nil {
 		return err
 	}
 	for _, pos := range fresh {
 		pos.Initial = share.NoOffset
 	}
 	defer f.c.addCommitWait(time.Now())
-	return f.c.h.Groups.For(orEmpty(f.req.GroupID)).SyncLog(f.c.ctx)
+	return f.session.Sync(f.c.ctx)
 }
 
 // initialOffset applies share.auto.offset.reset.
@@ -161,7 +161,7 @@ func (f *shareFetchCall) acquire(found int) (done bool, err error) {
 func (f *shareFetchCall) acquireOne(p *sharePartition, limits share.Limits) (a share.Acquired, err error) {
 	f.c.quotas().FetchTopic(p.name, max(0, min(p.scan.Bytes, limits.Bytes)), f.c.fetchTime, func(granted int) int {
 		limits.Bytes = granted
-		a, err = f.session.Acquire(time.Now(), p.Key, p.scan, limits)
+		a, err = f.session.Acquire(f.c.groupContext(), time.Now(), p.Key, p.scan, limits)
 		return a.Size
 	})
 	return a, err

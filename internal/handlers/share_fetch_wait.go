@@ -73,11 +73,13 @@ func (f *shareFetchCall) park(missing int, topicThrottle quota.Throttle) {
 			f.limitBlockedWait(p)
 		}
 	}
+	changed, stop := f.session.Watch()
+	defer stop()
 	timer := time.NewTimer(time.Until(f.c.wakeAt(f.deadline, topicThrottle)))
 	defer timer.Stop()
 	select {
 	case <-w.C():
-	case <-f.session.Changed():
+	case <-changed:
 	case <-timer.C:
 	case <-parked.Done():
 		f.endWait()

@@ -18,17 +18,17 @@ const sharePartitionBytes = 512
 // boundShareSession is a share session that ends with its connection.
 type boundShareSession struct {
 	membership
-	*group.ShareSession
+	group.ShareSession
 }
 
 // beginShare authorizes a ShareFetch or ShareAcknowledge request, advances its session
 // and applies the acknowledgements in topics. Their results are stored in r.Acks.
-func (c *call) beginShare(groupID string, r *share.Request, topics []message.ShareTopic) (*group.ShareSession, []share.Key, error) {
+func (c *call) beginShare(groupID string, r *share.Request, topics []message.ShareTopic) (group.ShareSession, []share.Key, error) {
 	if err := c.admitShareGroup(kafka.OpRead, groupID); err != nil {
 		return nil, nil, err
 	}
 	r.Connection, r.Acks = c.conn.ID, c.shareAcks(topics)
-	s, partitions, err := c.h.Groups.For(groupID).BeginShare(c.now, groupID, r)
+	s, partitions, err := c.h.Groups.BeginShare(c.groupContext(), c.now, groupID, r)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -93,7 +93,7 @@ func shareKeys(topics []message.ShareTopic) (keys []share.Key, err error) {
 }
 
 // commitShare waits until the request's acknowledgements are committed.
-func (c *call) commitShare(s *group.ShareSession) error {
+func (c *call) commitShare(s group.ShareSession) error {
 	defer c.addCommitWait(time.Now())
 	return s.Wait(c.ctx)
 }

@@ -15,11 +15,12 @@ func window(env *Env) (soft, hard int64) {
 }
 
 // Position is where a fetch can read a partition. The caller of Locate sets Key,
-// LogStart and Initial.
+// LeaderEpoch, LogStart and Initial.
 type Position struct {
 	Key
-	LogStart int64
-	Initial  int64 // start offset for a partition that has none, or NoOffset
+	LeaderEpoch int32
+	LogStart    int64
+	Initial     int64 // start offset for a partition that has none, or NoOffset
 
 	Offset  int64 // first available offset, or NoOffset if Initial is needed
 	Records int64 // how many offsets can be acquired
@@ -38,6 +39,9 @@ func (g *Group) Locate(env *Env, h Handle, positions []*Position) error {
 	for _, pos := range positions {
 		if pos.Err == nil {
 			pos.Err = g.prepare(env, pos)
+		}
+		if pos.Err == nil {
+			pos.Err = g.followLeader(pos, h.session.route)
 		}
 		if pos.Err == nil {
 			g.partition(pos.Key).locate(pos, h.session, limit)

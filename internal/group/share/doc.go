@@ -12,7 +12,8 @@
 //
 // A fetch has three steps, so that the group is not locked while the log is read or a
 // quota is checked. Group.Locate returns where to read, NewScan lists the batches
-// there, and Group.Acquire locks the records that are still available.
+// there, and Group.Acquire locks the records that are still available. In a cluster,
+// the leader of the partitions relays the first and last step (relay.go).
 //
 // Sessions and acquisitions are not persisted. After a restart, an acquired record is
 // available with its previous delivery count, so records can repeat but none is skipped.

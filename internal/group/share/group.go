@@ -54,9 +54,9 @@ type Group struct {
 	stateBytes int64
 	lastAck    int64 // Unix ms
 
-	sessions     map[string]*session // by member ID
+	sessions     map[sessionKey]*session
 	sessionBytes int64
-	nextExpiry   time.Time // when to look for expired locks; zero if there are none
+	nextExpiry   time.Time // when to look for expired locks and sessions; zero if there are none
 
 	changed []Key           // partitions that are dirty
 	dropped []kafka.TopicID // topics whose removal is unsaved
@@ -69,7 +69,7 @@ type topic struct {
 
 // New returns an empty group.
 func New() *Group {
-	return &Group{Group: epoch.New[Subscription](Type), topics: map[kafka.TopicID]*topic{}, sessions: map[string]*session{}}
+	return &Group{Group: epoch.New[Subscription](Type), topics: map[kafka.TopicID]*topic{}, sessions: map[sessionKey]*session{}}
 }
 
 // InUse reports whether the group has members or delivery state, which never expires.

@@ -53,7 +53,7 @@ func (t *muteTimer) add(now time.Time, mutes int) {
 // PauseSession stops a member's session timeout and its locks.
 func (g *Group) PauseSession(now time.Time, memberID string) (epoch.Profile, bool) {
 	profile, ok := g.Group.PauseSession(now, memberID)
-	if s := g.sessions[memberID]; ok && s != nil {
+	if s := g.sessions[sessionKey{memberID: memberID}]; ok && s != nil {
 		s.muted.add(now, 1)
 	}
 	return profile, ok
@@ -62,7 +62,7 @@ func (g *Group) PauseSession(now time.Time, memberID string) (epoch.Profile, boo
 // ResumeSession undoes one PauseSession.
 func (g *Group) ResumeSession(now time.Time, memberID string) {
 	g.Group.ResumeSession(now, memberID)
-	if s := g.sessions[memberID]; s != nil {
+	if s := g.sessions[sessionKey{memberID: memberID}]; s != nil {
 		s.muted.add(now, -1)
 	}
 }
@@ -70,10 +70,11 @@ func (g *Group) ResumeSession(now time.Time, memberID string) {
 // NextDeadline returns when Expire must be called next, or zero for never.
 func (g *Group) NextDeadline() time.Time { return earliest(g.Group.NextDeadline(), g.nextExpiry) }
 
-// Expire removes the members and releases the locks that have timed out.
+// Expire removes the members, relayed sessions and locks that have timed out.
 func (g *Group) Expire(now time.Time) {
 	g.Group.Expire(now)
 	g.nextExpiry = time.Time{}
+	g.expireRelayed(now)
 	g.releaseLocks(func(l *lock) bool {
 		left := l.remaining(now)
 		if left > 0 {

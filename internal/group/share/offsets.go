@@ -22,7 +22,7 @@ type TopicProgress struct {
 	Partitions []Progress // by index
 }
 
-// Progress is how far a group has consumed a partition.
+// Progress is how far a group has consumed a partition. Lag is -1 if it is unknown.
 type Progress struct{ Start, Lag int64 }
 
 // NoProgress describes a partition that the group has not fetched.
@@ -34,8 +34,10 @@ func (g *Group) Progress(offsetsOf LogOffsets) (topics []TopicProgress) {
 		partitions := slices.Repeat([]Progress{NoProgress}, len(t.partitions))
 		for i := range partitions {
 			if p := &t.partitions[i]; p.start != NoOffset {
-				log, _ := offsetsOf(id, int32(i))
-				partitions[i] = Progress{Start: p.start, Lag: p.lag(log)}
+				partitions[i].Start = p.start
+				if log, ok := offsetsOf(id, int32(i)); ok {
+					partitions[i].Lag = p.lag(log)
+				}
 			}
 		}
 		topics = append(topics, TopicProgress{id, t.name, partitions})

@@ -31,8 +31,9 @@ type partition struct {
 	start int64
 	spans []span // contiguous from start
 
-	full  bool // a fetch is waiting for start to advance
-	freed bool // the current edit has made records available
+	leaderEpoch int32 // of the last Locate
+	full        bool  // a fetch is waiting for start to advance
+	freed       bool  // the current edit has made records available
 	unsaved
 }
 

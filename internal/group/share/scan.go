@@ -18,6 +18,7 @@ type Scan struct {
 	Batches  []Batch
 }
 
+// Batch is a record batch with the offsets [From, To).
 type Batch struct {
 	From, To    int64
 	Size        int

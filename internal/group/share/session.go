@@ -3,6 +3,7 @@ package share
 import (
 	"math"
 	"slices"
+	"time"
 
 	"kaasd/internal/kafka"
 )
@@ -18,7 +19,7 @@ var ErrNoSession = kafka.Errorf(kafka.ShareSessionNotFound, "the share session d
 
 // session holds the partitions that a member fetches, and owns its locks.
 type session struct {
-	memberID   string
+	sessionKey
 	connection uint64 // that sent the last request
 	epoch      int32  // of the next request
 	generation int    // rises when the session is reopened or closed
@@ -26,6 +27,10 @@ type session struct {
 	served     Key    // the partition that delivered records last
 	changed    chan struct{}
 	muted      muteTimer
+
+	// Zero unless the session is relayed.
+	token   uint64 // of the last request
+	expires time.Time
 }
 
 // Handle refers to a session until it is closed or reopened.
@@ -41,11 +46,15 @@ func (h Handle) valid() bool { return h.generation == h.session.generation }
 // other than an append. It is safe for concurrent use.
 func (h Handle) Changed() <-chan struct{} { return h.session.changed }
 
+// Wake signals Changed. It is safe for concurrent use.
+func (h Handle) Wake() { h.session.wake() }
+
 // Request holds what ShareFetch and ShareAcknowledge have in common.
 type Request struct {
 	MemberID    string
 	Epoch       int32
 	Connection  uint64
+	Relay       Relay
 	Renews      bool // Acks may contain Renew
 	Add, Forget []Key
 	Acks        []PartitionAcks
@@ -85,7 +94,8 @@ func (g *Group) Begin(env *Env, r *Request) (Handle, error) {
 }
 
 func (g *Group) findSession(env *Env, r *Request) (*session, error) {
-	switch s := g.sessions[r.MemberID]; {
+	key := r.Relay.sessionKey(r.MemberID)
+	switch s := g.sessions[key]; {
 	case s != nil && (r.Epoch == s.epoch || r.Epoch == OpenEpoch || r.Epoch == CloseEpoch):
 		return s, nil
 	case s != nil:
@@ -95,14 +105,14 @@ func (g *Group) findSession(env *Env, r *Request) (*session, error) {
 	case !env.ReserveSession():
 		return nil, kafka.Errorf(kafka.ShareSessionLimitReached, "the broker has reached group.share.max.share.sessions=%d", env.Config.Share.MaxSessions)
 	}
-	return &session{memberID: r.MemberID, changed: make(chan struct{}, 1)}, nil
+	return &session{sessionKey: key, changed: make(chan struct{}, 1)}, nil
 }
 
 // updateSession applies a request's epoch and partitions. Reopening keeps the locks.
 func (g *Group) updateSession(env *Env, s *session, r *Request) error {
 	partitions := r.apply(s.partitions)
 	growth := keySize * int64(len(partitions)-len(s.partitions))
-	if g.sessions[s.memberID] == nil {
+	if g.sessions[s.sessionKey] == nil {
 		growth += sessionSize
 	}
 	if growth > 0 && !env.Reserve(growth) {
@@ -112,7 +122,9 @@ func (g *Group) updateSession(env *Env, s *session, r *Request) error {
 		s.invalidateHandles()
 	}
 	s.partitions, s.connection, s.epoch = partitions, r.Connection, r.Epoch%math.MaxInt32+1
-	g.sessions[s.memberID] = s
+	s.token = r.Relay.Token
+	g.keepAlive(env, s)
+	g.sessions[s.sessionKey] = s
 	g.sessionBytes += growth
 	return nil
 }
@@ -155,7 +167,7 @@ func (g *Group) Disconnect(h Handle) {
 }
 
 func (g *Group) closeSession(s *session) {
-	delete(g.sessions, s.memberID)
+	delete(g.sessions, s.sessionKey)
 	g.sessionBytes -= sessionSize + keySize*int64(len(s.partitions))
 	s.partitions = nil
 	s.invalidateHandles()

@@ -1,0 +1,28 @@
+//go:build !nocluster
+
+package broker
+
+import (
+	"kaasd/internal/cluster/coordinator"
+	"kaasd/internal/cluster/peer"
+	groupremote "kaasd/internal/group/remote"
+	"kaasd/internal/txn"
+	txnremote "kaasd/internal/txn/remote"
+)
+
+// openClusterCoordinators creates the group and transaction shards of a cluster, and
+// connects them to the other brokers. A shard is loaded when its log is acquired.
+func (b *Broker) openClusterCoordinators(shards int, lease coordinator.Lease, view coordinator.View, node *peer.Node) {
+	groups := b.groupOptions()
+	groups.Lease, groups.Remote = lease, groupremote.Router{Node: node, View: view, Metadata: b.metadata}
+	b.createGroups(shards, groups)
+	b.groups.RegisterMetrics(b.reg, "group")
+	groupremote.Server{Shards: b.groups, Offsets: b.partitionOffsets}.Register(node)
+
+	b.producerIDs = txn.NewProducerIDs(b.metadata)
+	transactions := b.transactionOptions(nil)
+	transactions.Lease, transactions.Remote, transactions.Sync = lease, txnremote.Router{Node: node, View: view}, false
+	b.transactions = txn.NewShards(shards, transactions, b.log)
+	b.transactions.RegisterMetrics(b.reg, "transaction")
+	txnremote.Server{Shards: b.transactions, Local: b.localParticipants(), Metadata: b.metadata, Lease: lease, View: view}.Register(node)
+}
