@@ -107,14 +107,14 @@ func readManifest(ctx context.Context, bucket object.Bucket, name string) (m *ma
 }
 
 // Inspect reads a manifest and returns the state and the segments that it describes.
-func Inspect(ctx context.Context, bucket object.Bucket, manifest Name) (State, []Name, error) {
+func Inspect(ctx context.Context, bucket object.Bucket, manifest Name) (State, map[Name]bool, error) {
 	m, err := readManifest(ctx, bucket, manifest.String())
 	if err != nil {
 		return State{}, nil, err
 	}
-	names := make([]Name, len(m.segments))
-	for i, s := range m.segments {
-		names[i] = Name{Log: manifest.Log, id: s.id}
+	names := make(map[Name]bool, len(m.segments))
+	for _, s := range m.segments {
+		names[Name{Log: manifest.Log, id: s.id}] = true
 	}
 	return m.State, names, nil
 }

@@ -2,13 +2,16 @@ package archive
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"iter"
 	"path"
 	"strconv"
 	"strings"
 	"unique"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/object"
 	"kaasd/internal/storage/remote/wal"
 )
 
@@ -73,4 +76,32 @@ func (n Name) Incarnation() string { return n.id.incarnation.Value() }
 // Compare orders the objects of one log from oldest to newest.
 func (n Name) Compare(other Name) int {
 	return cmp.Or(cmp.Compare(n.id.epoch, other.id.epoch), cmp.Compare(n.id.sequence, other.id.sequence))
+}
+
+// List yields the names of each log's objects. It ignores objects with other names and
+// stops after an error.
+func List(ctx context.Context, bucket object.Bucket) iter.Seq2[[]Name, error] {
+	return func(yield func([]Name, error) bool) {
+		var names []Name
+		for info, err := range bucket.List(ctx, Prefix) {
+			if err != nil {
+				yield(nil, fmt.Errorf("list the segments and manifests: %w", err))
+				return
+			}
+			name, err := ParseName(info.Name)
+			if err != nil {
+				continue
+			}
+			if len(names) > 0 && names[0].Log != name.Log {
+				if !yield(names, nil) {
+					return
+				}
+				names = nil
+			}
+			names = append(names, name)
+		}
+		if len(names) > 0 {
+			yield(names, nil)
+		}
+	}
 }
