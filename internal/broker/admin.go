@@ -47,6 +47,9 @@ func (b *Broker) checks() []admin.Check {
 		credentials.OK, credentials.Detail = false, s.Error
 	}
 	all := []admin.Check{{Name: "listeners", OK: b.serving.Load()}, b.recoveryCheck(), b.storageCheck(), credentials}
+	if b.cfg.Cluster.Enabled() {
+		all = append(all, b.clusterCheck())
+	}
 	if b.certificates != nil {
 		reloadErr := b.certificates.Status().Error
 		all = append(all, admin.Check{Name: "certificates", OK: reloadErr == "", Advisory: true, Detail: reloadErr})
@@ -80,6 +83,13 @@ func (b *Broker) storageCheck() admin.Check {
 	return c
 }
 
+func (b *Broker) clusterCheck() admin.Check {
+	if b.opened.Load() && b.cluster.Serving() {
+		return admin.Check{Name: "cluster", OK: true}
+	}
+	return admin.Check{Name: "cluster", Detail: "the broker is not registered in etcd or cannot renew its lease"}
+}
+
 func (b *Broker) recoveryCheck() admin.Check {
 	c := admin.Check{Name: "recovery", OK: b.opened.Load()}
 	if r := b.recovery.Load(); r != nil && !c.OK {
@@ -109,7 +119,7 @@ func (b *Broker) status() admin.Status {
 		return s
 	}
 	image := b.metadata.Image()
-	s.ClusterID, s.Data.SizeBytes = b.store.ClusterID(), b.partitions.TotalSize()
+	s.ClusterID, s.Data.SizeBytes = b.cluster.ID(), b.partitions.TotalSize()
 	s.Data.Disk = b.diskStatus()
 	s.Counts.Connections, s.Counts.Topics, s.Counts.Partitions = b.server.Connections(), len(image.Topics()), image.Partitions()
 	s.Counts.InactiveQuotas = b.inactiveQuotas()

@@ -26,7 +26,6 @@ import (
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/server"
 	"kaasd/internal/storage/segment"
-	"kaasd/internal/storage/vfs"
 	"kaasd/internal/txn"
 )
 
@@ -43,8 +42,11 @@ type Broker struct {
 	validators   []*oauth.Validator // one per listener with OAUTHBEARER
 	tokens       *delegation.Tokens // nil without delegation.token.secret.key
 	webConfig    *webconfig.Guard   // nil without a web config file
-	fs           vfs.FS             // holds the data directory
-	store        *segment.Store
+	backend      backend
+	store        logStore
+	cluster      handlers.Cluster
+	saltKey      []byte // derives the SCRAM salts of unknown users
+	fresh        bool   // this start initialized the data directory
 	metadata     *metadata.Store
 	partitions   *partition.Manager
 	groups       *group.Shards
@@ -70,6 +72,9 @@ func New(cfg Config, log *zap.Logger) (*Broker, error) {
 		return nil, err
 	}
 	b := &Broker{cfg: cfg, log: log, started: time.Now(), reg: prometheus.NewRegistry(), ready: make(chan struct{})}
+	if err := b.selectBackend(); err != nil {
+		return nil, err
+	}
 	registerProcessMetrics(b.reg)
 	admin.RegisterMetrics(b.reg, cfg.Build, b.serving.Load)
 	b.quotas = b.newQuotas()
@@ -199,8 +204,8 @@ func (b *Broker) Listeners() []server.Listener { return b.server.Listeners() }
 // HTTPAddr returns the address of the HTTP endpoints, or nil if they are disabled.
 func (b *Broker) HTTPAddr() net.Addr { return b.admin.Addr() }
 
-// ClusterID returns the cluster ID stored in the data directory.
-func (b *Broker) ClusterID() string { return b.store.ClusterID() }
+// ClusterID returns the ID of the cluster.
+func (b *Broker) ClusterID() string { return b.cluster.ID() }
 
 // Fresh reports whether this start initialized the data directory.
-func (b *Broker) Fresh() bool { return b.store.Fresh() }
+func (b *Broker) Fresh() bool { return b.fresh }

@@ -10,6 +10,9 @@ func (c Config) Budgets() limit.Budgets {
 	if c.DataDir == InMemory {
 		b = limit.NewInMemoryBudgets(c.MemoryLimit)
 	}
+	if c.Cluster.Enabled() {
+		b = limit.NewClusterBudgets(c.MemoryLimit)
+	}
 	if c.Network.RequestMemory > 0 {
 		b.Requests = c.Network.RequestMemory
 	}

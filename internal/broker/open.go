@@ -1,32 +1,22 @@
 package broker
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
 
 	"kaasd/internal/auth"
 	"kaasd/internal/certificate"
-	"kaasd/internal/cluster"
 	"kaasd/internal/handlers"
 	"kaasd/internal/metadata"
 	"kaasd/internal/partition"
 	"kaasd/internal/server"
-	"kaasd/internal/storage"
-	"kaasd/internal/storage/segment"
-	"kaasd/internal/storage/vfs"
 )
 
-// open locks and recovers the data directory and creates the components that depend on
-// it.
-func (b *Broker) open() error {
-	if err := b.openStorage(); err != nil {
-		return err
-	}
-	if err := b.openTransactions(); err != nil {
+// open loads the stored state and creates the components that depend on it.
+func (b *Broker) open(ctx context.Context) error {
+	if err := b.backend.open(ctx); err != nil {
 		return err
 	}
 	if err := b.openHandlers(); err != nil {
@@ -53,71 +43,20 @@ func (b *Broker) close() {
 	}
 }
 
-func (b *Broker) openStorage() error {
-	o := segment.DefaultOptions()
-	o.Dir, o.NodeID, o.ClusterID = b.cfg.DataDir, int32(b.cfg.NodeID), b.cfg.ClusterID
-	o.FlushInterval, o.FlushThreads, o.DiskReserve = b.cfg.Storage.FlushInterval, b.cfg.Storage.FlushThreads, b.cfg.Storage.DiskReserve
-	budgets := b.cfg.Budgets()
-	o.IndexCacheBytes, o.ProducerBytes, o.ReadBufferBytes = budgets.IndexCache, budgets.Producers, budgets.ReadBuffers
-	switch {
-	case b.cfg.Storage.FS != nil:
-		o.FS = b.cfg.Storage.FS
-	case b.cfg.DataDir == InMemory && budgets.InMemoryData > 0:
-		o.FS, o.DiskReserve = vfs.BoundedMemory(budgets.InMemoryData), 0
-	case b.cfg.DataDir == InMemory:
-		o.FS = vfs.Memory()
-	}
-	b.fs = o.FS
-	o.BootID, o.FlushAlways = cmp.Or(b.cfg.Storage.BootID, o.BootID), b.cfg.Storage.Flush == storage.FlushAlways
-	o.RetentionInterval, o.ProducerExpiry = b.cfg.Storage.RetentionInterval, b.cfg.Storage.ProducerExpiry
-	o.StrictTopics = []string{metadata.LogPartition.Topic}
-	o.Recovering = func(r segment.Recovery) { b.recovery.Store(&r) }
-	store, err := segment.Open(o, b.log, b.reg)
-	if errors.Is(err, segment.ErrKafkaDir) {
-		return &BadFile{err}
-	}
-	if err != nil {
-		return &BadSetting{"data.dir", err}
-	}
-	b.store = store
-	log, err := store.Open(metadata.LogPartition, metadata.LogID, metadata.LogConfig())
-	if err != nil {
-		return fmt.Errorf("open the metadata log: %w", err)
-	}
-	if err := b.checkMetadata(log); err != nil {
-		return &BadFile{err}
-	}
-	names := b.cfg.listenerNames()
+func (b *Broker) metadataOptions() (metadata.Options, error) {
+	names, budgets := b.cfg.listenerNames(), b.cfg.Budgets()
 	properties, err := metadata.ParseProperties(b.properties(), names)
-	if err != nil {
-		return err
-	}
-	b.metadata, err = metadata.Open(context.Background(), log, metadata.Options{
+	return metadata.Options{
 		NodeID: b.cfg.NodeID, Listeners: names, Properties: properties, Flush: b.cfg.Storage.Flush, FlushInterval: b.cfg.Storage.FlushInterval,
-		SCRAMBudget: b.cfg.Budgets().SCRAM, ACLBudget: b.cfg.Budgets().ACLs, GroupConfigBudget: b.cfg.Budgets().GroupConfigs,
-	}, b.log, b.reg)
-	if err != nil {
-		return &BadFile{err}
-	}
-	b.openQuotas()
-	b.partitions = partition.Open(store, b.metadata, b.log, b.reg)
-	b.configureCleaner()
-	return b.openGroups()
+		SCRAMBudget: budgets.SCRAM, ACLBudget: budgets.ACLs, GroupConfigBudget: budgets.GroupConfigs,
+	}, err
 }
 
-// checkMetadata rejects a data directory that has topic logs but no metadata.
-// partition.Open would remove those logs as belonging to deleted topics.
-func (b *Broker) checkMetadata(log storage.Log) error {
-	if o := log.Offsets(); o.End > o.Start {
-		return nil
-	}
-	for _, p := range b.store.Partitions() {
-		if !p.IsInternal() {
-			return fmt.Errorf("data directory %s: %s is empty, but topic logs such as %s exist (restore it from a backup, or use another directory)",
-				b.cfg.DataDir, metadata.LogPartition, p.TopicPartition)
-		}
-	}
-	return nil
+// followMetadata applies the metadata and its changes to the quotas and the logs.
+func (b *Broker) followMetadata() {
+	b.openQuotas()
+	b.partitions = partition.Open(b.store, b.metadata, b.log, b.reg)
+	b.configureCleaner()
 }
 
 func (b *Broker) openHandlers() error {
@@ -144,8 +83,9 @@ func (b *Broker) openHandlers() error {
 	if err != nil {
 		return err
 	}
+	remoteStore, _ := b.store.(handlers.RemoteStore) // nil on a single node
 	b.handlers = handlers.New(o, handlers.Dependencies{
-		Cluster:    cluster.NewSingleNode(b.store.ClusterID(), b.cfg.NodeID, b.store.Epoch()),
+		Cluster: b.cluster, RemoteStore: remoteStore,
 		Partitions: b.partitions, ProducerIDs: b.producerIDs, Transactions: b.transactions, DiskSpace: b.store.Disk,
 		Metadata: b.metadata, Groups: b.groups, Quotas: b.quotas, Authorizer: authorizer,
 		Secrets: secrets, Tokens: b.tokens, Credentials: b.credentials.Snapshot, LogLevel: b.cfg.Level,
@@ -197,6 +137,9 @@ func (b *Broker) openServer() error {
 	o.DrainTimeout = b.cfg.ShutdownTimeout * 4 / 5
 	budgets := b.cfg.Budgets()
 	o.MaxRequestBytes, o.RequestMemory, o.ConnectionMemory = n.MaxRequest, budgets.Requests, budgets.Connections
+	if b.cfg.Cluster.Enabled() {
+		o.MaxPipelined = 64 // a commit takes much longer than an fsync
+	}
 	b.server = server.New(o, b.handlers, b.log, b.reg)
 	b.credentials.Subscribe(b.applyCredentials)
 	if err := b.server.Listen(); err != nil {

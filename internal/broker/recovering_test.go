@@ -37,7 +37,7 @@ func TestPagesWhileRecovering(t *testing.T) {
 		t.Errorf("alive: %v", err)
 	}
 
-	if err := b.open(); err != nil {
+	if err := b.open(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	defer b.close()

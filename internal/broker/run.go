@@ -4,41 +4,56 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
 )
 
-// component is a part of the broker that runs in its own goroutine.
+// service is a part of the broker that runs until its context is canceled.
+type service struct {
+	name string
+	run  func(context.Context) error
+}
+
+// component is a running service.
 type component struct {
-	name   string
-	cancel context.CancelFunc
-	done   chan struct{}
-	err    error // set before done is closed
+	name     string
+	cancel   context.CancelFunc
+	done     chan struct{}
+	err      error // set before done is closed
+	reported bool  // err is the cause of the shutdown
 }
 
 // startComponent runs a component with its own context, so that components can be
 // stopped in order.
-func startComponent(name string, run func(context.Context) error, ended chan<- *component) *component {
+func startComponent(name string, run func(context.Context) error, ended context.CancelCauseFunc) *component {
 	ctx, cancel := context.WithCancel(context.Background())
 	r := &component{name: name, cancel: cancel, done: make(chan struct{})}
 	go func() {
 		r.err = run(ctx)
 		close(r.done)
-		select {
-		case ended <- r:
-		default:
-		}
+		ended(&componentEnded{r})
 	}()
 	return r
 }
 
-// Run recovers the data directory and serves until ctx is canceled. It then stops the
-// listeners, connections, background tasks, storage and HTTP endpoints, in that order.
-// It returns after all of their goroutines have exited, or with an error when
-// shutdown.timeout expires.
+// componentEnded is the cause of a shutdown that was not requested.
+type componentEnded struct{ *component }
+
+func (e *componentEnded) Error() string {
+	return fmt.Sprintf("%s stopped unexpectedly: %v", e.name, e.err)
+}
+func (e *componentEnded) Unwrap() error { return e.err }
+
+// Run recovers the data directory or joins the cluster, and serves until ctx is canceled.
+// It then hands its logs over and stops the listeners, connections, background tasks,
+// storage and HTTP endpoints, in that order. It returns after all of their goroutines
+// have exited, or with an error when shutdown.timeout expires.
 func (b *Broker) Run(ctx context.Context) error {
-	ended := make(chan *component, 1) // receives the first component that ends
+	ctx, ended := context.WithCancelCause(ctx)
+	defer ended(nil)
+	defer b.backend.close()
 	early := []*component{startComponent("http", b.admin.Run, ended)}
 	if b.advertised != nil {
 		early = append(early, startComponent("advertised listeners", b.advertised.Run, ended))
@@ -46,34 +61,57 @@ func (b *Broker) Run(ctx context.Context) error {
 			return stop(early, b.cfg.ShutdownTimeout)
 		}
 	}
-	if err := b.open(); err != nil {
+	if err := b.open(ctx); err != nil {
+		if errors.Is(err, context.Canceled) {
+			err = nil
+		}
 		b.close()
 		return errors.Join(err, stop(early, b.cfg.ShutdownTimeout))
 	}
-	components := []*component{ // in shutdown order
-		startComponent("server", b.server.Run, ended),
-		startComponent("credentials", b.credentials.Run, ended),
-		startComponent("quotas", b.runQuotas, ended),
-		startComponent("certificates", b.watchCertificates, ended),
-		startComponent("tokens", b.runTokens, ended),
-		startComponent("transactions", b.transactions.Run, ended),
-		startComponent("groups", b.groups.Run, ended),
-		startComponent("storage", b.store.Run, ended),
+	var components []*component
+	for _, s := range b.services() {
+		components = append(components, startComponent(s.name, s.run, ended))
 	}
 	components = append(components, early...)
-	b.serving.Store(true)
-	close(b.ready)
-
-	var failure error
-	select {
-	case <-ctx.Done():
-	case r := <-ended:
-		failure = fmt.Errorf("%s stopped unexpectedly: %w", r.name, r.err)
-		b.log.Error("broker component stopped unexpectedly", zap.String("room", r.name), zap.Error(r.err))
-	}
-	b.serving.Store(false)
-	time.Sleep(b.cfg.ShutdownDelay)
+	failure := b.serve(ctx)
 	return errors.Join(failure, stop(components, b.cfg.ShutdownTimeout))
+}
+
+// services lists the services of an open broker in shutdown order.
+func (b *Broker) services() []service {
+	first, last := b.backend.services()
+	return slices.Concat(first, []service{
+		{"server", b.server.Run},
+		{"credentials", b.credentials.Run},
+		{"quotas", b.runQuotas},
+		{"certificates", b.watchCertificates},
+		{"tokens", b.runTokens},
+		{"transactions", b.transactions.Run},
+		{"groups", b.groups.Run},
+		{"storage", b.store.Run},
+	}, last)
+}
+
+// serve reports readiness until ctx ends. It returns an error if a component ended it.
+func (b *Broker) serve(ctx context.Context) error {
+	ready := b.backend.awaitReady(ctx)
+	if ready {
+		b.serving.Store(true)
+		close(b.ready)
+		<-ctx.Done()
+		b.serving.Store(false)
+		defer time.Sleep(b.cfg.ShutdownDelay)
+	}
+	failed, ok := errors.AsType[*componentEnded](context.Cause(ctx))
+	if !ok {
+		return nil
+	}
+	failed.reported = true
+	if !ready {
+		return failed.err
+	}
+	b.log.Error("broker component stopped unexpectedly", zap.String("room", failed.name), zap.Error(failed.err))
+	return failed
 }
 
 // watchCertificates reloads the certificates, if any, until ctx is canceled.
@@ -101,7 +139,7 @@ func stop(components []*component, limit time.Duration) error {
 	}
 	var errs []error
 	for _, r := range components {
-		if r.err != nil {
+		if r.err != nil && !r.reported {
 			errs = append(errs, fmt.Errorf("stop %s: %w", r.name, r.err))
 		}
 	}

@@ -15,16 +15,12 @@ import (
 
 // configureSASL fills in the SASL options and returns the source of credentials.
 func (b *Broker) configureSASL(o *handlers.Options) (auth.Secrets, error) {
-	key, err := saltKey(b.fs, b.cfg.DataDir)
-	if err != nil {
-		return nil, err
-	}
-	static, err := auth.NewScramUsers(b.cfg.ScramUsers, key)
+	static, err := auth.NewScramUsers(b.cfg.ScramUsers, b.saltKey)
 	if err != nil {
 		return nil, err
 	}
 	s := &secrets{metadata: b.metadata, file: b.credentials, static: static}
-	o.SASL = auth.Options{SaltKey: key, Profiles: s.profiles, Static: auth.StaticUsers{Scram: static}}
+	o.SASL = auth.Options{SaltKey: b.saltKey, Profiles: s.profiles, Static: auth.StaticUsers{Scram: static}}
 	o.ListenerMechanisms, o.PlainUsers = b.cfg.ListenerSASLMechanisms, b.cfg.PlainUsers
 	b.configureTokens(o)
 	return s, nil

@@ -9,13 +9,14 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/segment"
 	"kaasd/internal/txn"
 	"kaasd/internal/txn/local"
 )
 
 // openTransactions opens the transaction coordinator of a single node and repairs what
 // a crash has left inconsistent between the logs.
-func (b *Broker) openTransactions() error {
+func (b *Broker) openTransactions(store *segment.Store) error {
 	ctx := context.Background()
 	log, err := b.store.Open(txn.LogPartition, txn.LogID, txn.LogConfig(b.cfg.Storage.Flush))
 	if err != nil {
@@ -28,7 +29,7 @@ func (b *Broker) openTransactions() error {
 		return &BadFile{err}
 	}
 	transactions, groups := b.transactions.Loaded()[0], b.groups.Loaded()[0]
-	lostWrites := b.store.MayHaveLostWrites()
+	lostWrites := store.MayHaveLostWrites()
 	if err := participants.Recover(ctx, transactions, lostWrites, b.log.Named("txn")); err != nil || !lostWrites {
 		return err
 	}
@@ -40,7 +41,7 @@ func (b *Broker) openTransactions() error {
 		b.log.Error("cannot lower committed offsets after a power failure; retrying at the next startup", zap.Error(err))
 		return nil
 	}
-	return b.store.AcknowledgeLostWrites()
+	return store.AcknowledgeLostWrites()
 }
 
 func (b *Broker) localParticipants() local.Participants {

@@ -131,9 +131,10 @@ func (d *daemon) notifySystemd(state string) {
 
 // startHints suggest a fix for each setting that can fail at startup.
 var startHints = map[string]string{
-	"listeners":   "choose another address with --listeners",
-	"http.listen": "choose another address with --http-listen; an empty value disables HTTP",
-	"data.dir":    "choose another directory with --data-dir",
+	"listeners":      "choose another address with --listeners",
+	"http.listen":    "choose another address with --http-listen; an empty value disables HTTP",
+	"cluster.listen": "choose another address with --cluster-listen",
+	"data.dir":       "choose another directory with --data-dir",
 }
 
 // withHint appends the matching hint to err, or to each of its joined errors.
@@ -225,7 +226,7 @@ func (d *daemon) logStorage(b *broker.Broker) {
 	case s.Flush == storage.FlushInterval:
 		mode, loss = "interval", "the last "+s.FlushInterval.String()
 	}
-	if loss != "" && d.cfg.DataDir != broker.InMemory {
+	if loss != "" && !d.cfg.Cluster.Enabled() && d.cfg.DataDir != broker.InMemory {
 		const message = "acknowledged records can be lost on power failure"
 		d.info(message+" ("+loss+"); set log.flush=always to prevent this", message,
 			zap.String("log.flush", mode), zap.String("at_risk", loss))

@@ -1,0 +1,144 @@
+//go:build !nocluster
+
+package broker
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/cluster/member"
+	"kaasd/internal/cluster/peer"
+	"kaasd/internal/cluster/registry"
+	"kaasd/internal/handlers"
+	"kaasd/internal/kv"
+	"kaasd/internal/metadata"
+	"kaasd/internal/object"
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/remote"
+	"kaasd/internal/storage/vfs"
+)
+
+// clusterBackend keeps the records in a bucket, and ownership and metadata in etcd.
+type clusterBackend struct {
+	b      *Broker
+	kv     kv.Store
+	bucket object.Bucket
+	store  *remote.Store
+	peers  *peer.Node
+	member *member.Member
+}
+
+func newClusterBackend(b *Broker) (backend, error) {
+	b.cfg.Storage.Flush = storage.FlushAlways // every acknowledgement waits for the bucket
+	return &clusterBackend{b: b}, nil
+}
+
+// open checks everything local before it writes to etcd or the bucket.
+func (c *clusterBackend) open(ctx context.Context) (err error) {
+	b, cfg := c.b, c.b.cfg.Cluster
+	metadataOptions, err := b.metadataOptions()
+	if err != nil {
+		return err
+	}
+	if c.peers, err = peer.Listen(peer.Options{Self: b.cfg.NodeID, Listen: cfg.Listen, Advertise: cfg.Advertise}, b.log, b.reg); err != nil {
+		return &BadSetting{"cluster.listen", err}
+	}
+	if c.kv, c.bucket, err = cfg.Connect(ctx, b.log, b.reg); err != nil {
+		return err
+	}
+	if c.store, err = remote.New(c.storeOptions(), b.log, b.reg); err != nil {
+		return &BadSetting{"data.dir", err}
+	}
+	b.store = cachedStore{c.store}
+	identity, err := c.openShared(ctx, metadataOptions)
+	if err != nil {
+		return err
+	}
+	if identity.Shards != cfg.Shards {
+		b.log.Warn("cluster.shards is fixed when a cluster is created; ignoring the setting", zap.Int("setting", cfg.Shards), zap.Int("shards", identity.Shards))
+	}
+	b.followMetadata()
+	c.openMember(identity)
+	b.cluster, b.saltKey = c.member, identity.SaltKey
+	b.openClusterCoordinators(identity.Shards, c.member, c.member, c.peers)
+	return nil
+}
+
+// openShared verifies or creates the cluster and loads its metadata. It retries for long
+// enough to outlast an election in etcd.
+func (c *clusterBackend) openShared(ctx context.Context, o metadata.Options) (registry.Identity, error) {
+	b := c.b
+	for deadline := time.Now().Add(storeWait); ; time.Sleep(storeWait / 20) {
+		identity, err := registry.Open(ctx, c.kv, c.bucket, b.cfg.ClusterID, b.cfg.Cluster.Shards)
+		if err == nil {
+			b.metadata, err = metadata.OpenShared(ctx, c.kv, c.bucket, o, b.log, b.reg)
+		}
+		_, mismatch := errors.AsType[*registry.MismatchError](err)
+		if err == nil || mismatch || errors.Is(err, registry.ErrFormat) || ctx.Err() != nil || time.Now().After(deadline) {
+			return identity, err
+		}
+	}
+}
+
+func (c *clusterBackend) storeOptions() remote.Options {
+	cfg, o := c.b.cfg, remote.DefaultOptions()
+	o.KV, o.Bucket, o.Dir, o.Budgets = c.kv, c.bucket, cfg.DataDir, cfg.Budgets()
+	o.WALInterval, o.CheckpointInterval, o.GCDelay = cfg.Cluster.WALInterval, cfg.Cluster.CheckpointInterval, cfg.Cluster.GCDelay
+	o.RetentionInterval, o.ProducerExpiry = cfg.Storage.RetentionInterval, cfg.Storage.ProducerExpiry
+	o.CacheBytes = cfg.Cluster.CacheBytes
+	switch {
+	case cfg.Storage.FS != nil:
+		o.FS = cfg.Storage.FS
+	case cfg.DataDir == InMemory:
+		o.FS, o.CacheBytes = vfs.Memory(), min(o.CacheBytes, maxMemoryCache)
+	}
+	return o
+}
+
+// maxMemoryCache limits cluster.cache.bytes when data.dir is InMemory.
+const maxMemoryCache = 64 << 20
+
+// services stops the membership first, so that clients are served during the handover.
+func (c *clusterBackend) services() (first, last []service) {
+	return []service{{"cluster membership", c.member.Run}},
+		[]service{{"peer listener", c.peers.Run}, {"metadata", c.b.metadata.Run}}
+}
+
+// awaitReady waits for the registration, and briefly for the handovers that follow it. A
+// rolling restart then does not stop the next broker in the middle of them.
+func (c *clusterBackend) awaitReady(ctx context.Context) bool {
+	select {
+	case <-c.member.Joined():
+	case <-ctx.Done():
+		return false
+	}
+	balancing, cancel := context.WithTimeout(ctx, c.b.cfg.Cluster.Lease)
+	defer cancel()
+	_ = c.member.AwaitBalance(balancing)
+	return ctx.Err() == nil
+}
+
+func (c *clusterBackend) close() {
+	if c.peers != nil {
+		c.peers.Close()
+	}
+	if c.kv != nil {
+		_ = c.kv.Close() // nothing is left to write
+	}
+}
+
+// cachedStore adapts a remote.Store, whose data directory is only a cache. It keeps no
+// disk reserve, and no failure of it needs a restart.
+type cachedStore struct{ *remote.Store }
+
+var _ handlers.RemoteStore = cachedStore{}
+
+func (cachedStore) Healthy() error { return nil }
+
+func (s cachedStore) FreeSpace() (free, reserve int64, err error) {
+	_, free, err = s.Disk()
+	return free, 0, err
+}

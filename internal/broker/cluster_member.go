@@ -1,0 +1,95 @@
+//go:build !nocluster
+
+package broker
+
+import (
+	"context"
+	"net"
+	"sync"
+	"time"
+
+	"kaasd/internal/cluster"
+	"kaasd/internal/cluster/member"
+	"kaasd/internal/cluster/peer"
+	"kaasd/internal/cluster/registry"
+	"kaasd/internal/group"
+	"kaasd/internal/kafka"
+	"kaasd/internal/kv"
+	"kaasd/internal/metadata"
+	"kaasd/internal/storage/remote/garbage"
+	"kaasd/internal/txn"
+)
+
+func (c *clusterBackend) openMember(identity registry.Identity) {
+	b := c.b
+	logs := clusterLogs{b: b, store: c.store, shards: int32(identity.Shards)}
+	c.member = member.New(member.Options{
+		KV: c.kv, Identity: identity, Self: b.cfg.NodeID, Describe: c.describe,
+		Lease: b.cfg.Cluster.Lease, LeaveTimeout: b.cfg.ShutdownTimeout / 2,
+		GroupLog: group.LogID, TransactionLog: txn.LogID,
+		Catalog: logs, Logs: logs, Health: storeHealth{c}, Maintain: c.maintenance(logs),
+	}, b.log, b.reg)
+	b.metadata.Subscribe(func(old, next *metadata.Image) {
+		if old.TopicsVersion() != next.TopicsVersion() {
+			c.member.CatalogChanged()
+		}
+	})
+	c.peers.SetDirectory(c.member)
+	probeBucket.Handle(c.peers, func(ctx context.Context, _ struct{}) (struct{}, error) {
+		if err := registry.ProbeBucket(ctx, c.bucket); err != nil {
+			return struct{}{}, kafka.Errorf(kafka.KafkaStorageError, "%v", err)
+		}
+		return struct{}{}, nil
+	})
+}
+
+// Member returns the membership of a ready broker, or nil on a single node.
+func (b *Broker) Member() *member.Member {
+	m, _ := b.cluster.(*member.Member)
+	return m
+}
+
+// describe returns the broker's registration. A wildcard listener advertises the address
+// that each client reached, which other brokers cannot know. They advertise the host of
+// cluster.advertise instead.
+func (c *clusterBackend) describe() registry.Broker {
+	cfg := &c.b.cfg
+	r := registry.Broker{
+		PeerAddress: c.peers.Address(), Fingerprint: c.peers.Fingerprint(),
+		QuotaModel: cfg.Quota.Model, QuotaScope: cfg.Quota.Scope, Release: cfg.Build.Version, Started: c.b.started.UTC(),
+	}
+	for _, l := range c.b.server.Listeners() {
+		if l.PerConnection && !l.Pinned {
+			l.Host, _, _ = net.SplitHostPort(r.PeerAddress)
+		}
+		r.Listeners = append(r.Listeners, cluster.Endpoint{Listener: l.Name, Host: l.Host, Port: int32(l.Port)})
+	}
+	return r
+}
+
+// maintenance returns the controller's background work.
+func (c *clusterBackend) maintenance(logs clusterLogs) func(context.Context, kv.Cond) {
+	b, cfg := c.b, c.b.cfg.Cluster
+	collector := garbage.New(garbage.Options{
+		KV: c.kv, Bucket: c.bucket, Delay: cfg.GCDelay, ScanInterval: cfg.GCScanInterval, Topics: logs.existingTopics,
+		Incarnations: func(ctx context.Context) (map[string]bool, error) { return registry.LiveIncarnations(ctx, c.kv) },
+	}, b.log, b.reg)
+	return func(ctx context.Context, fence kv.Cond) {
+		var tasks sync.WaitGroup
+		tasks.Go(func() { b.metadata.Maintain(ctx, cfg.CheckpointInterval) })
+		collector.Run(ctx, fence)
+		tasks.Wait()
+	}
+}
+
+var probeBucket = peer.Method[struct{}, struct{}]{Name: "member/probe-bucket"}
+
+// storeHealth implements member.StoreHealth.
+type storeHealth struct{ c *clusterBackend }
+
+func (h storeHealth) UploadStalledFor() time.Duration { return h.c.store.UploadStalledFor() }
+
+func (h storeHealth) Probe(ctx context.Context, broker kafka.BrokerID) error {
+	_, err := probeBucket.Call(ctx, h.c.peers, broker, struct{}{})
+	return err
+}

@@ -1,0 +1,101 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"kaasd/internal/cluster"
+	"kaasd/internal/metadata"
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/segment"
+	"kaasd/internal/storage/vfs"
+)
+
+// singleNode is the backend that keeps everything in the data directory.
+type singleNode struct{ b *Broker }
+
+// open locks and recovers the data directory. Recovery cannot be interrupted.
+func (n singleNode) open(ctx context.Context) error {
+	b, o := n.b, n.b.segmentOptions()
+	store, err := segment.Open(o, b.log, b.reg)
+	if errors.Is(err, segment.ErrKafkaDir) {
+		return &BadFile{err}
+	}
+	if err != nil {
+		return &BadSetting{"data.dir", err}
+	}
+	b.store, b.fresh = store, store.Fresh()
+	b.cluster = cluster.NewSingleNode(store.ClusterID(), b.cfg.NodeID, store.Epoch())
+	if err := b.openLocalMetadata(context.WithoutCancel(ctx)); err != nil {
+		return err
+	}
+	b.followMetadata()
+	if err := b.openGroups(); err != nil {
+		return err
+	}
+	if err := b.openTransactions(store); err != nil {
+		return err
+	}
+	b.saltKey, err = saltKey(o.FS, b.cfg.DataDir)
+	return err
+}
+
+func (singleNode) services() (first, last []service) { return nil, nil }
+func (singleNode) awaitReady(context.Context) bool   { return true }
+func (singleNode) close()                            {}
+
+func (b *Broker) segmentOptions() segment.Options {
+	o := segment.DefaultOptions()
+	o.Dir, o.NodeID, o.ClusterID = b.cfg.DataDir, int32(b.cfg.NodeID), b.cfg.ClusterID
+	o.FlushInterval, o.FlushThreads, o.DiskReserve = b.cfg.Storage.FlushInterval, b.cfg.Storage.FlushThreads, b.cfg.Storage.DiskReserve
+	budgets := b.cfg.Budgets()
+	o.IndexCacheBytes, o.ProducerBytes, o.ReadBufferBytes = budgets.IndexCache, budgets.Producers, budgets.ReadBuffers
+	switch {
+	case b.cfg.Storage.FS != nil:
+		o.FS = b.cfg.Storage.FS
+	case b.cfg.DataDir == InMemory && budgets.InMemoryData > 0:
+		o.FS, o.DiskReserve = vfs.BoundedMemory(budgets.InMemoryData), 0
+	case b.cfg.DataDir == InMemory:
+		o.FS = vfs.Memory()
+	}
+	o.BootID, o.FlushAlways = cmp.Or(b.cfg.Storage.BootID, o.BootID), b.cfg.Storage.Flush == storage.FlushAlways
+	o.RetentionInterval, o.ProducerExpiry = b.cfg.Storage.RetentionInterval, b.cfg.Storage.ProducerExpiry
+	o.StrictTopics = []string{metadata.LogPartition.Topic}
+	o.Recovering = func(r segment.Recovery) { b.recovery.Store(&r) }
+	return o
+}
+
+func (b *Broker) openLocalMetadata(ctx context.Context) error {
+	log, err := b.store.Open(metadata.LogPartition, metadata.LogID, metadata.LogConfig())
+	if err != nil {
+		return fmt.Errorf("open the metadata log: %w", err)
+	}
+	if err := b.checkMetadata(log); err != nil {
+		return &BadFile{err}
+	}
+	o, err := b.metadataOptions()
+	if err != nil {
+		return err
+	}
+	if b.metadata, err = metadata.Open(ctx, log, o, b.log, b.reg); err != nil {
+		return &BadFile{err}
+	}
+	return nil
+}
+
+// checkMetadata rejects a data directory that has topic logs but no metadata.
+// partition.Open would remove those logs as belonging to deleted topics.
+func (b *Broker) checkMetadata(log storage.Log) error {
+	if o := log.Offsets(); o.End > o.Start {
+		return nil
+	}
+	for _, p := range b.store.Partitions() {
+		if !p.IsInternal() {
+			return fmt.Errorf("data directory %s: %s is empty, but topic logs such as %s exist (restore it from a backup, or use another directory)",
+				b.cfg.DataDir, metadata.LogPartition, p.TopicPartition)
+		}
+	}
+	return nil
+}
