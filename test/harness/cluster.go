@@ -17,6 +17,7 @@ type Cluster struct {
 	MinIO   *MinIO
 	Binary  string
 	Dir     string   // parent of the brokers' data directories
+	LogDir  string   // receives a log file for each broker
 	Prefix  string   // cluster.prefix
 	Flags   []string // additional flags of every broker
 	Proxied bool     // each broker reaches the stores through proxies of its own
@@ -40,10 +41,10 @@ func RunCluster(t testing.TB, brokers int, flags ...string) *Cluster {
 }
 
 // NewCluster returns a cluster without brokers. Those added later are killed when the
-// test ends, and their output is logged if it failed.
+// test ends, and their output is logged if it failed. "go test -artifacts" keeps all of it.
 func NewCluster(t testing.TB, etcd *Etcd, store *MinIO, flags ...string) *Cluster {
 	t.Helper()
-	c := &Cluster{Etcd: etcd, MinIO: store, Binary: Binary(t), Dir: t.TempDir(), Prefix: "kaasd", Flags: flags}
+	c := &Cluster{Etcd: etcd, MinIO: store, Binary: Binary(t), Dir: t.TempDir(), LogDir: t.ArtifactDir(), Prefix: "kaasd", Flags: flags}
 	t.Cleanup(func() {
 		c.Close()
 		for _, n := range c.Nodes {
@@ -79,6 +80,7 @@ func (c *Cluster) AddNode(flags ...string) *Node {
 	own := []string{fmt.Sprint("--node-id=", n.ID), "--cluster-listen=" + FreeAddress()}
 	dir := filepath.Join(c.Dir, fmt.Sprint("broker-", n.ID))
 	n.Broker = NewBroker(c.Binary, dir, slices.Concat(c.storeFlags(etcd, store), own, c.Flags, flags)...)
+	n.LogFile = filepath.Join(c.LogDir, filepath.Base(dir)+".log")
 	c.Nodes = append(c.Nodes, n)
 	return n
 }
@@ -141,9 +143,23 @@ func (c *Cluster) Kill() {
 func (c *Cluster) Close() {
 	c.Kill()
 	for _, n := range c.Nodes {
-		if n.Store != nil {
-			n.EtcdLink.Close()
-			n.Store.Close()
-		}
+		n.closeProxies()
+	}
+}
+
+// RemoveLast kills and removes the broker that was added last.
+func (c *Cluster) RemoveLast() {
+	last := c.Nodes[len(c.Nodes)-1]
+	c.Nodes = c.Nodes[:len(c.Nodes)-1]
+	if last.Running() {
+		last.Kill()
+	}
+	last.closeProxies()
+}
+
+func (n *Node) closeProxies() {
+	if n.Store != nil {
+		n.EtcdLink.Close()
+		n.Store.Close()
 	}
 }

@@ -43,11 +43,8 @@ func run(binary string, brokers int, flags []string) (err error) {
 	}
 	defer c.MinIO.Kill()
 	defer c.Close()
-	for range brokers {
-		n := c.AddNode()
-		n.LogFile = n.DataDir + ".log"
-	}
-	if err := c.Start(); err != nil {
+	c.LogDir = c.Dir
+	if err := c.Grow(brokers); err != nil {
 		return err
 	}
 
