@@ -1,0 +1,119 @@
+//go:build e2e
+
+package cluster
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"kaasd/test/harness"
+)
+
+func cutOffFromEtcd(s *scenario) {
+	victim, others := s.pick()
+	p := s.probeOn(victim)
+	victim.EtcdLink.Cut()
+	s.awaitNotLeader(p)
+	s.awaitServing(others)
+	victim.EtcdLink.Restore()
+}
+
+// delayEtcdResponses makes calls time out that etcd has applied.
+func delayEtcdResponses(s *scenario) {
+	victim, _ := s.pick()
+	victim.EtcdLink.CutResponses()
+	time.Sleep(time.Second)
+	s.sleepUpTo(s.lease)
+	victim.EtcdLink.Restore()
+}
+
+func revokeAllLeases(s *scenario) {
+	const fencings = "kaasd_cluster_fencings_total"
+	var before []float64
+	for _, n := range s.Nodes {
+		before = append(before, harness.Metrics(s.t, n.HTTP)[fencings])
+	}
+	for _, n := range s.Nodes {
+		s.revokeLease(n)
+	}
+	for i, n := range s.Nodes {
+		s.must(n.WaitUntil(func() bool {
+			if harness.Metrics(s.t, n.HTTP)[fencings] > before[i] {
+				return true
+			}
+			s.revokeLease(n) // it may have been between two registrations
+			return false
+		}))
+	}
+}
+
+// etcdRoles returns etcd's leader and a random follower.
+func (s *scenario) etcdRoles() (leader, follower *harness.EtcdMember) {
+	leader, err := s.Etcd.Leader()
+	s.must(err)
+	followers := slices.DeleteFunc(slices.Clone(s.Etcd.Members), func(m *harness.EtcdMember) bool { return m == leader })
+	return leader, followers[s.rand.IntN(len(followers))]
+}
+
+func killEtcdLeader(s *scenario) {
+	leader, _ := s.etcdRoles()
+	leader.Kill()
+	s.load.AwaitProgress(s.t)
+	s.must(leader.Start())
+}
+
+func pauseEtcdLeader(s *scenario) {
+	leader, _ := s.etcdRoles()
+	s.pauseBeyondLease(leader)
+}
+
+func pauseEtcdFollower(s *scenario) {
+	_, follower := s.etcdRoles()
+	s.pauseBeyondLease(follower)
+}
+
+func (s *scenario) pauseBeyondLease(m *harness.EtcdMember) {
+	m.Pause()
+	time.Sleep(s.lease + time.Second)
+	s.load.AwaitProgress(s.t)
+	m.Resume()
+}
+
+func loseEtcdQuorum(s *scenario) {
+	observer, _ := s.pick()
+	p := s.probeOn(observer)
+	survivor := s.rand.IntN(len(s.Etcd.Members))
+	lost := slices.Delete(slices.Clone(s.Etcd.Members), survivor, survivor+1)
+	for _, m := range lost {
+		m.Kill()
+	}
+	s.awaitNotLeader(p)
+	for _, m := range lost {
+		s.must(m.Start())
+	}
+}
+
+// fillEtcd raises the alarm that etcd raises at its size limit, with the same effect.
+func fillEtcd(s *scenario) {
+	observer, _ := s.pick()
+	p := s.probeOn(observer)
+	s.setSpaceAlarm(etcdserverpb.AlarmRequest_ACTIVATE)
+	s.wantNoAck(p.produce("while etcd is full", s.lease))
+	s.setSpaceAlarm(etcdserverpb.AlarmRequest_DEACTIVATE)
+}
+
+func (s *scenario) setSpaceAlarm(action etcdserverpb.AlarmRequest_AlarmAction) {
+	s.callEtcd(func(ctx context.Context, client *clientv3.Client) error {
+		status, err := client.Status(ctx, client.Endpoints()[0])
+		if err != nil {
+			return err
+		}
+		req := &etcdserverpb.AlarmRequest{Action: action, MemberID: status.Header.MemberId, Alarm: etcdserverpb.AlarmType_NOSPACE}
+		_, err = etcdserverpb.NewMaintenanceClient(client.ActiveConnection()).Alarm(ctx, req)
+		return err
+	})
+}

@@ -1,0 +1,120 @@
+//go:build e2e
+
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// A fault disturbs a healthy cluster, checks what clients see, and removes the cause.
+type fault struct {
+	name     string
+	inject   func(*scenario)
+	soakOnly bool
+}
+
+// failoverFaults may cost brokers their leases.
+var failoverFaults = []fault{
+	{name: "broker killed", inject: killBroker, soakOnly: true},
+	{name: "broker killed and restarted at once", inject: restartBroker, soakOnly: true},
+	{name: "disk lost", inject: loseDisk},
+	{name: "broker paused", inject: pauseBroker},
+	{name: "broker paused for about a lease", inject: pauseBrokerBriefly, soakOnly: true},
+	{name: "broker cut off from etcd", inject: cutOffFromEtcd},
+	{name: "etcd responses delayed", inject: delayEtcdResponses, soakOnly: true},
+	{name: "commit after the fence", inject: commitAfterFence},
+	{name: "broker cannot upload", inject: failUploads},
+	{name: "second kill during takeover", inject: killDuringTakeover},
+	{name: "kill during a checkpoint", inject: killDuringCheckpoint, soakOnly: true},
+	{name: "kill during a handover", inject: killDuringHandover, soakOnly: true},
+	{name: "kill between two markers", inject: killBetweenMarkers},
+	{name: "all brokers killed and wiped", inject: wipeBrokers},
+	{name: "all leases revoked", inject: revokeAllLeases},
+	{name: "etcd without quorum", inject: loseEtcdQuorum},
+	{name: "etcd full", inject: fillEtcd},
+	{name: "store killed", inject: killStore, soakOnly: true},
+	{name: "store paused", inject: pauseStore, soakOnly: true},
+	{name: "store unreliable", inject: disturbStore, soakOnly: true},
+}
+
+// handoverFaults move leaders without fencing a broker.
+var handoverFaults = []fault{
+	{name: "clean stop", inject: stopBroker},
+	{name: "broker joins and leaves", inject: joinAndLeave},
+	{name: "clean stop of all brokers", inject: stopAllBrokers, soakOnly: true},
+}
+
+// maskedFaults move no leader.
+var maskedFaults = []fault{
+	{name: "etcd leader killed", inject: killEtcdLeader},
+	{name: "etcd follower paused", inject: pauseEtcdFollower},
+	{name: "etcd leader paused", inject: pauseEtcdLeader, soakOnly: true},
+}
+
+// run injects each selected fault in a subtest, and waits for the cluster to recover.
+func (s *scenario) run(faults ...fault) {
+	parent := s.t
+	for _, f := range faults {
+		if f.soakOnly && !soak {
+			continue
+		}
+		passed := parent.Run(f.name, func(t *testing.T) {
+			s.t = t
+			f.inject(s)
+			s.awaitHealthy()
+		})
+		if s.t = parent; !passed {
+			parent.FailNow()
+		}
+	}
+}
+
+// With SOAK=1, 100 random faults follow on the same cluster.
+func TestFailover(t *testing.T) {
+	s := newScenario(t, 3, shortLease)
+	s.run(failoverFaults...)
+	if soak {
+		all := slices.Concat(failoverFaults, handoverFaults, maskedFaults)
+		for i := range 100 {
+			f := all[s.rand.IntN(len(all))]
+			s.run(fault{name: fmt.Sprintf("random %d: %s", i+1, f.name), inject: func(s *scenario) {
+				s.sleepUpTo(time.Second)
+				f.inject(s)
+			}})
+		}
+	}
+	s.awaitMetric("kaasd_log_cleaner_passes_total")
+	s.verify()
+	wipeBrokers(s) // the second read has only etcd and the bucket
+	s.load.Verify(t)
+	s.wantNoGarbage()
+}
+
+func TestHandoverFencesNoBroker(t *testing.T) {
+	// No wait in this test lasts long enough for a lease to expire.
+	s := newScenario(t, 1, 5*time.Minute)
+	s.run(handoverFaults...)
+	if got := s.Metrics(t)["kaasd_cluster_fencings_total"]; got != 0 {
+		t.Errorf("got %v fencings, want none", got)
+	}
+	s.verify()
+}
+
+func TestLosingOneEtcdMemberMovesNoLeader(t *testing.T) {
+	s := newScenario(t, 3, longLease)
+	before := s.awaitLeaders(s.Nodes)
+	s.run(maskedFaults...)
+	if diff := cmp.Diff(before, s.awaitLeaders(s.Nodes)); diff != "" {
+		t.Errorf("leaders (-before +after):\n%s", diff)
+	}
+	s.verify()
+}
+
+func (s *scenario) sleepUpTo(limit time.Duration) {
+	time.Sleep(time.Duration(s.rand.Int64N(int64(limit))))
+}
