@@ -27,6 +27,7 @@ codecs() {
 }
 # each_codec NAME PREFIX CODEC...: the topics PREFIX-CODEC hold nothing else.
 each_codec() {
+  single_node || return 0 # a cluster has no segment files
   local name=$1 prefix=$2 c found
   shift 2
   found=$(codecs "${@/#/$prefix-}")
@@ -234,5 +235,6 @@ confluent >"$work/out" 2>&1 || echo "FAIL  librdkafka ended with an error" >>"$w
 each_codec "librdkafka" rdk none gzip snappy lz4 zstd
 kafka_python >"$work/out" 2>&1 || echo "FAIL  kafka-python ended with an error" >>"$work/out"; count "$work/out"
 stop_broker && pass "the broker stops with 0" || fail "the broker stops with 0"
+single_node || { total; exit; }
 "$kaasd" storage verify "$data" >"$work/out" 2>&1 && pass "kaasd storage verify finds nothing wrong" || fail "kaasd storage verify finds nothing wrong" "$(tail -3 "$work/out")"
 total

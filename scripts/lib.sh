@@ -10,6 +10,7 @@ export LC_ALL=C.UTF-8 # names are UTF-8, and tools print 0.98, not 0,98
 [ -x "$kaasd" ] || { echo "$kaasd is not there: make build makes it" >&2; exit 1; }
 work=$(mktemp -d)
 passed=0 failed=0 broker_pid='' jvm_pid='' broker_log=$work/broker.log
+. "$root/scripts/cluster-mode.sh"
 
 pass() { passed=$((passed + 1)); printf 'PASS  %s\n' "$1"; }
 fail() { failed=$((failed + 1)); printf 'FAIL  %s\n' "$1"; shift; [ $# -eq 0 ] || printf '      %s\n' "$@"; }
@@ -53,11 +54,12 @@ start_broker() {
   stop_broker
   plain=127.0.0.1:$(free_port) sasl=127.0.0.1:$(free_port) http=127.0.0.1:$(free_port)
   data=${data:-$work/data}
+  select_cluster "$data"
   "$kaasd" start --listeners "PLAINTEXT://$plain,SASL_PLAINTEXT://$sasl${more_listeners:+,$more_listeners}" --http-listen "$http" --data-dir "$data" \
-    --sasl-enabled-mechanisms PLAIN,SCRAM-SHA-256,SCRAM-SHA-512 "$@" >"$broker_log" 2>&1 &
+    --sasl-enabled-mechanisms PLAIN,SCRAM-SHA-256,SCRAM-SHA-512 "${cluster_flags[@]}" "$@" >"$broker_log" 2>&1 &
   broker_pid=$!
-  for _ in $(seq 200); do
-    grep -q 'kaasd ready' "$broker_log" && return 0
+  for _ in $(seq 1200); do
+    grep -q 'kaasd ready' "$broker_log" && { start_peers "$@"; return 0; }
     kill -0 "$broker_pid" 2>/dev/null || break
     sleep 0.05
   done
@@ -66,6 +68,7 @@ start_broker() {
   exit 1
 }
 stop_broker() {
+  stop_peers
   [ -n "$broker_pid" ] || return 0
   kill "$broker_pid" 2>/dev/null
   wait "$broker_pid"
@@ -74,7 +77,8 @@ stop_broker() {
   return $code
 }
 leave() { end_jvm; stop_broker; rm -rf "$work"; }
-trap leave EXIT
+trap 'leave; stop_stores' EXIT
+start_stores
 
 # hold NAME SECONDS FLAGS...: the load generator finds the rate within 1 % of the limit.
 hold() {

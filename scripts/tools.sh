@@ -91,6 +91,7 @@ records() {
     4.0.*) works "e2e-latency" 'Avg latency' e2e-latency "$plain" "e2e-$v" 20 all 100 ;;
     *) works "e2e-latency" 'Avg latency' e2e-latency $b --topic "e2e-$v" --num-records 20 --producer-acks all --record-size 100 ;;
   esac
+  single_node || return 0 # a cluster has no segment files
   works "dump-log of a segment" 'baseOffset: 0 .*producerId: [0-9]+.* isvalid: true' dump-log --files "$log.log"
   works "dump-log with its records" 'offset: 0 .*payload: [A-Z]+' dump-log --files "$log.log" --print-data-log
   works "dump-log of an index" 'passed sanity check' dump-log --files "$log.index" --index-sanity-check

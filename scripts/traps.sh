@@ -13,7 +13,8 @@ another() {
   shift 2
   address=$name"_http"
   [ -n "${!address:-}" ] || printf -v "$address" 127.0.0.1:%s "$(free_port)"
-  "$kaasd" start --listeners "$listeners" --http-listen "${!address}" --data-dir "$work/$name" --group-initial-rebalance-delay-ms 0 "$@" >"$log" 2>&1 &
+  select_cluster "$work/$name"
+  "$kaasd" start "${cluster_flags[@]}" --listeners "$listeners" --http-listen "${!address}" --data-dir "$work/$name" --group-initial-rebalance-delay-ms 0 "$@" >"$log" 2>&1 &
   printf -v "${name}_pid" %s $!
   others+=($!)
   for _ in $(seq 400); do grep -q 'kaasd ready' "$log" && return; sleep 0.05; done

@@ -49,7 +49,9 @@ func TestCompactedTopic(t *testing.T) {
 	}
 
 	broker.Kill()
-	harness.Run(t, harness.Command(broker.Binary, "storage", "verify", broker.DataDir))
+	if !broker.InCluster() {
+		harness.Run(t, harness.Command(broker.Binary, "storage", "verify", broker.DataDir))
+	}
 	broker.KillAndRestart(t)
 	got = harness.Run(t, harness.Tool("consumer.ConsoleConsumer", "--bootstrap-server", broker.Address, "--topic", "table", "--partition", "0",
 		"--offset", "earliest", "--max-messages", "5", "--formatter-property", "print.offset=true", "--formatter-property", "print.key=true"))
@@ -63,7 +65,7 @@ func TestCompactedTopic(t *testing.T) {
 // TestDowngrade checks that the last release of data format 1 opens a directory until
 // it has a compacted topic, and from then on rejects it without changes.
 func TestDowngrade(t *testing.T) {
-	current := harness.RunBroker(t)
+	current := harness.RunSingleNode(t)
 	old := harness.NewBroker(buildRelease(t, "1160b06"), current.DataDir)
 	createConfiguredTopic(t, current, "plain", "min.cleanable.dirty.ratio=0.1", "preallocate=true")
 	current.Kill()

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -124,7 +125,7 @@ func (b *groupBroker) wantWorking(groupType string, members float64) {
 	b.t.Helper()
 	b.must(b.WaitUntil(func() bool {
 		groups, _ := b.admin.ListGroupsByType(b.t.Context(), []string{groupType})
-		return groups["g"].State == "Stable" && harness.Metrics(b.t, b.HTTP)[`kaasd_group_members{group="g"}`] == members
+		return groups["g"].State == "Stable" && b.Metrics(b.t)[`kaasd_group_members{group="g"}`] == members
 	}))
 	for _, value := range b.produce(fmt.Sprint("round", b.produced)) {
 		b.must(b.WaitUntil(func() bool { return b.wasRead(value) }))
@@ -136,14 +137,14 @@ func (b *groupBroker) wantWorking(groupType string, members float64) {
 func (b *groupBroker) wantLag(group string, want float64) {
 	b.t.Helper()
 	b.must(b.WaitUntil(func() bool {
-		got, ok := harness.Metrics(b.t, b.HTTP)[`kaasd_group_lag{group="`+group+`",topic="input"}`]
-		return ok && got == want && b.listedLag(group) == want
+		got, ok := b.Metrics(b.t)[`kaasd_group_lag{group="`+group+`",topic="input"}`]
+		return ok && got == want && slices.ContainsFunc(b.All(), func(each *harness.Broker) bool { return b.listedLag(each, group) == want })
 	}))
 }
 
 // listedLag returns a group's lag on the topic "input" in /v1/groups, or -1.
-func (b *groupBroker) listedLag(group string) float64 {
-	resp, err := http.Get("http://" + b.HTTP + "/v1/groups")
+func (b *groupBroker) listedLag(broker *harness.Broker, group string) float64 {
+	resp, err := http.Get("http://" + broker.HTTP + "/v1/groups")
 	b.must(err)
 	defer resp.Body.Close()
 	var listing struct {

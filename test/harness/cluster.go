@@ -77,9 +77,9 @@ func (c *Cluster) AddNode(flags ...string) *Node {
 		}
 		store = n.Store.URL
 	}
-	own := []string{fmt.Sprint("--node-id=", n.ID), "--cluster-listen=" + FreeAddress()}
 	dir := filepath.Join(c.Dir, fmt.Sprint("broker-", n.ID))
-	n.Broker = NewBroker(c.Binary, dir, slices.Concat(c.storeFlags(etcd, store), own, c.Flags, flags)...)
+	n.Broker = NewBroker(c.Binary, dir, slices.Concat(c.Flags, flags)...)
+	n.clusterFlags = append(c.storeFlags(etcd, store), fmt.Sprint("--node-id=", n.ID), "--cluster-listen="+FreeAddress())
 	n.LogFile = filepath.Join(c.LogDir, filepath.Base(dir)+".log")
 	c.Nodes = append(c.Nodes, n)
 	return n

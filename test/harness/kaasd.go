@@ -5,8 +5,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // Binary returns the path of the kaasd binary under test: KAASD_BINARY if set,
@@ -64,6 +67,9 @@ type Broker struct {
 	HTTP    string   // host:port of the HTTP endpoints
 	Flags   []string // additional flags of "kaasd start"
 	LogFile string   // if set, the output is also appended to this file
+
+	clusterFlags []string // precede Flags
+	cluster      *Cluster // set if RunBroker started a cluster
 }
 
 // NewBroker chooses free ports for a broker. It does not start it.
@@ -75,7 +81,7 @@ func NewBroker(binary, dataDir string, flags ...string) *Broker {
 // process must have exited.
 func (b *Broker) Start() error {
 	args := []string{"start", "--listeners", "PLAINTEXT://" + b.Address, "--http-listen", b.HTTP, "--data-dir", b.DataDir, "--log-disk-reserve", "0"}
-	cmd := serverCommand(b.Binary, append(args, b.Flags...)...)
+	cmd := serverCommand(b.Binary, slices.Concat(args, b.clusterFlags, b.Flags)...)
 	if b.LogFile != "" {
 		cmd.Stderr = appendingFile(b.LogFile)
 	}
@@ -90,8 +96,25 @@ func (b *Broker) Start() error {
 // Running reports whether the broker was started and has not exited.
 func (b *Broker) Running() bool { return b.Process != nil && !b.Exited() }
 
-// RunBroker runs a broker on a temporary data directory until the test ends.
+// RunBroker runs a broker until the test ends. If the environment has CLUSTER=N, it is
+// the first of a cluster of N brokers, and otherwise a single node.
 func RunBroker(t testing.TB, flags ...string) *Broker {
+	t.Helper()
+	size := os.Getenv("CLUSTER")
+	if size == "" {
+		return RunSingleNode(t, flags...)
+	}
+	brokers, err := strconv.Atoi(size)
+	if err != nil || brokers < 1 {
+		t.Fatalf("CLUSTER is %q, want a number of brokers", size)
+	}
+	c := RunCluster(t, brokers, append([]string{"--cluster-checkpoint-interval=5s"}, flags...)...)
+	c.Nodes[0].cluster = c
+	return c.Nodes[0].Broker
+}
+
+// RunSingleNode runs a broker on a temporary data directory until the test ends.
+func RunSingleNode(t testing.TB, flags ...string) *Broker {
 	t.Helper()
 	b := NewBroker(Binary(t), t.TempDir(), flags...)
 	if err := b.Start(); err != nil {
@@ -101,13 +124,39 @@ func RunBroker(t testing.TB, flags ...string) *Broker {
 	return b
 }
 
-// KillAndRestart kills the broker with SIGKILL and starts it again.
+// InCluster reports whether the broker runs in cluster mode.
+func (b *Broker) InCluster() bool { return b.clusterFlags != nil }
+
+// All returns the broker and those that RunBroker started with it.
+func (b *Broker) All() []*Broker {
+	all := []*Broker{b}
+	if b.cluster != nil {
+		for _, n := range b.cluster.Nodes[1:] {
+			all = append(all, n.Broker)
+		}
+	}
+	return all
+}
+
+// Metrics returns the sum of each series over All.
+func (b *Broker) Metrics(t testing.TB) map[string]float64 {
+	t.Helper()
+	if b.cluster != nil {
+		return b.cluster.Metrics(t)
+	}
+	return Metrics(t, b.HTTP)
+}
+
+// KillAndRestart kills All with SIGKILL and starts them again with b.Flags.
 func (b *Broker) KillAndRestart(t testing.TB) {
 	t.Helper()
-	b.Kill()
-	if err := b.Start(); err != nil {
-		t.Fatal(err)
+	var g errgroup.Group
+	for _, each := range b.All() {
+		each.Kill()
+		each.Flags = b.Flags
+		g.Go(each.Start)
 	}
+	Must(t, g.Wait())
 }
 
 // appendingFile is the path of a file that is opened for each write.

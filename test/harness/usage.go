@@ -14,6 +14,11 @@ type Usage struct {
 	PeakResident int64         // bytes
 }
 
+// TotalCPU returns the user and system time of a process that has exited.
+func (p *Process) TotalCPU() time.Duration {
+	return p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime()
+}
+
 // Usage reads the running process's resource consumption. It works only on Linux.
 func (p *Process) Usage() (Usage, error) {
 	proc, err := procfs.NewProc(p.PID())

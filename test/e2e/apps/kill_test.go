@@ -15,8 +15,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"kaasd/test/harness"
 )
 
 const (
@@ -51,7 +49,7 @@ func TestExactlyOnceThroughKills(t *testing.T) {
 	fed += p.feed(1, 1) // any duplicate precedes these records
 	live.readUntil(fed)
 	stop()
-	must(t, b.WaitUntil(func() bool { return harness.Metrics(t, b.HTTP)["kaasd_log_cleaner_passes_total"] > 0 }))
+	must(t, b.WaitUntil(func() bool { return b.Metrics(t)["kaasd_log_cleaner_passes_total"] > 0 }))
 
 	// Tombstones must not expire while the table is being read.
 	b.Flags = append(flags, "--log-cleaner-enable=false")

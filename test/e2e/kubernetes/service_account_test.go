@@ -27,7 +27,7 @@ func (c *cluster) testServiceAccountLogin(t *testing.T) {
 	must(t, os.WriteFile(dir+"/token", []byte(apiToken), 0o600))
 	must(t, os.WriteFile(dir+"/credentials.json", []byte(`{"users": [{"username": "job", "authType": "kubernetes-serviceaccount",
 		"serviceAccount": {"namespace": "jobs", "name": "report"}, "quotas": {"producerMaxByteRatePerBroker": 10240}}]}`), 0o600))
-	b := harness.RunBroker(t, "--listener-security-protocol-map=PLAINTEXT:SASL_PLAINTEXT", "--sasl-enabled-mechanisms=OAUTHBEARER",
+	b := harness.RunSingleNode(t, "--listener-security-protocol-map=PLAINTEXT:SASL_PLAINTEXT", "--sasl-enabled-mechanisms=OAUTHBEARER",
 		"--credentials-file", dir+"/credentials.json",
 		"--sasl-oauthbearer-jwks-endpoint-url", "https://"+c.address+"/openid/v1/jwks",
 		"--sasl-oauthbearer-jwks-ca-file", c.certFile, "--sasl-oauthbearer-jwks-token-file", dir+"/token",

@@ -21,7 +21,7 @@ func TestNoisyClientGuide(t *testing.T) {
 		quietRate = `rate(kaasd_client_bytes_total{direction="produce", client_id="quiet"}[8s])`
 	)
 	dir := t.TempDir()
-	b := harness.RunBroker(t, "--quota-policy-file", writeFile(t, dir, "policy.yaml", "version: 1\n"))
+	b := harness.RunSingleNode(t, "--quota-policy-file", writeFile(t, dir, "policy.yaml", "version: 1\n"))
 	p := startPrometheus(t, b)
 	browser := openBrowser(t, b, "guide.mjs", "http://"+b.HTTP+"/ui/")
 	quiet := start(t, harness.Command(harness.Cache("venv", "bin", "python"), "quiet_producer.py", b.Address))

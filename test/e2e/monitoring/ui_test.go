@@ -33,7 +33,7 @@ func TestUIOfLoadedBroker(t *testing.T) {
 // TestUIFromStartToOutage runs over TLS with basic authentication.
 func TestUIFromStartToOutage(t *testing.T) {
 	t.Parallel()
-	b := harness.RunBroker(t, "--quota-model", "kafka", "--memory-limit", "4GiB", "--http-config-file", writeWebConfig(t))
+	b := harness.RunSingleNode(t, "--quota-model", "kafka", "--memory-limit", "4GiB", "--http-config-file", writeWebConfig(t))
 	browser := openBrowser(t, b, "ui.mjs", "https://operator:test-secret@"+b.HTTP+"/ui/")
 	browser.check(t, "empty")
 

@@ -48,7 +48,9 @@ const quotas = `{"users": [
 func TestTokenLogins(t *testing.T) {
 	issuer := startProvider(t)
 	b := harness.RunBroker(t, "--config", tempFile(t, fmt.Sprintf(serverProperties, issuer)), "--credentials-file", tempFile(t, quotas))
-	must(t, b.WaitUntil(func() bool { return harness.Metrics(t, b.HTTP)[`kaasd_oauth_signing_keys{listener="PLAINTEXT"}`] > 0 }))
+	must(t, b.WaitUntil(func() bool {
+		return b.Metrics(t)[`kaasd_oauth_signing_keys{listener="PLAINTEXT"}`] >= float64(len(b.All()))
+	}))
 
 	t.Run("librdkafka", func(t *testing.T) {
 		produce := func(audience string) string {
@@ -85,7 +87,7 @@ func TestTokenLogins(t *testing.T) {
 
 func expectThrottled(t *testing.T, b *harness.Broker, user, clientOutput string) {
 	t.Helper()
-	if harness.Metrics(t, b.HTTP)[fmt.Sprintf(`kaasd_quota_entity_throttled_requests_total{client_id="",quota="produce",user=%q}`, user)] == 0 {
+	if b.Metrics(t)[fmt.Sprintf(`kaasd_quota_entity_throttled_requests_total{client_id="",quota="produce",user=%q}`, user)] == 0 {
 		t.Errorf("%s is not throttled\n%s\n%s", user, clientOutput, b.Output())
 	}
 }
