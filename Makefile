@@ -6,7 +6,7 @@ SBOM     := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 # Sequential simulations, which are slow with the race detector. "make test" runs them.
 SEQUENTIAL := CrashAtEveryCall|ModelOf|MatchKmsg|AgainstReference|OfManyComponents|RebuildsImage|Kafka(Fetch|Produce)Rate|LongRunRate
 
-.PHONY: build test race lint fuzz bench bench-compare cluster e2e soak install dist image image-sync sbom licences clean
+.PHONY: build test race lint fuzz bench bench-compare bench-cluster cluster e2e soak install dist image image-sync sbom licences clean
 
 build:  ; CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o dist/kaasd ./cmd/kaasd
 test:   ; $(GO) test -timeout 30m ./...
@@ -15,6 +15,7 @@ lint:   ; scripts/lint.sh
 fuzz:   ; scripts/fuzz.sh 30s
 bench:  ; $(GO) test -run '^$$' -bench . -benchmem ./...
 bench-compare: build ; scripts/install.sh && KAASD_BINARY=$(CURDIR)/dist/kaasd $(GO) test -C test/bench/compare -tags e2e -bench Compare -benchtime 1x -timeout 0 -v -args $(ARGS)
+bench-cluster: build ; scripts/install-stores.sh && KAASD_BINARY=$(CURDIR)/dist/kaasd $(GO) test -C test/bench/cluster -tags e2e -bench . -benchtime 1x -timeout 0 $(ARGS)
 cluster: build ; scripts/install-stores.sh && CGO_ENABLED=0 $(GO) build -trimpath -o dist/localcluster ./test/localcluster && exec dist/localcluster -- --quota-model=kafka $(ARGS)
 e2e:    build ; scripts/e2e.sh
 soak:   build ; scripts/soak.sh

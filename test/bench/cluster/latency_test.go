@@ -1,0 +1,85 @@
+//go:build e2e
+
+package cluster
+
+import (
+	"crypto/rand"
+	"net/http"
+	"testing"
+	"time"
+
+	"kaasd/test/harness"
+)
+
+// The defaults of cluster.wal.interval and cluster.lease.
+const (
+	defaultInterval = 25 * time.Millisecond
+	defaultLease    = 6 * time.Second
+)
+
+// BenchmarkAcknowledgement sends 16 KiB requests at 5 MB/s. The baseline is half the WAL
+// interval plus a PUT of the bytes of one interval.
+func BenchmarkAcknowledgement(b *testing.B) {
+	const byteRate = 5_000_000
+	c := harness.RunCluster(b, 1)
+	harness.CreateTopic(b, c.Addresses(), dataTopic, 1, nil)
+	object := randomBytes(int(byteRate * defaultInterval / time.Second))
+	reportMedians(b, func() figures {
+		var puts []float64
+		for tick := time.Tick(defaultInterval); len(puts) < 80; <-tick {
+			puts = append(puts, seconds(b, 1, func(int) error { return bareRequest(b, c.MinIO, http.MethodPut, rand.Text(), object, nil) }))
+		}
+		ack, put := medianAck(b, c.Nodes[0].Address, byteRate), middle(puts)
+		return figures{"ack-ms": 1000 * ack, "put-ms": 1000 * put, "ack/baseline": ack / (defaultInterval.Seconds()/2 + put)}
+	})
+}
+
+// medianAck sends requests on a schedule, without waiting for responses.
+func medianAck(b *testing.B, address string, byteRate int) float64 {
+	const requests = 1000
+	c, err := harness.Dial(address, harness.Timeout)
+	harness.Must(b, err)
+	defer c.Close()
+	frame := harness.ProduceFrame(harness.Timeout, randomBatch(16*kib), dataTopic, 0)
+	sent := make(chan time.Time, requests)
+	go func() {
+		start := time.Now()
+		for n := range requests {
+			time.Sleep(time.Until(start.Add(time.Duration(n*len(frame)) * time.Second / time.Duration(byteRate))))
+			sent <- time.Now()
+			_, _ = c.Write(frame) // AwaitAck reports a broken connection
+		}
+	}()
+	var latencies []float64
+	for range requests {
+		harness.Must(b, c.AwaitAck())
+		latencies = append(latencies, time.Since(<-sent).Seconds())
+	}
+	return middle(latencies)
+}
+
+// BenchmarkPipelining sends 16 KiB requests over one connection, with 1, 5 and 64 in
+// flight. A proxy adds 50 ms to each PUT.
+func BenchmarkPipelining(b *testing.B) {
+	c := harness.NewCluster(b, harness.RunEtcd(b, 1), harness.RunMinIO(b))
+	c.Proxied = true
+	harness.Must(b, c.Grow(1))
+	harness.CreateTopic(b, c.Addresses(), dataTopic, 1, nil)
+	c.Nodes[0].Store.Intercept(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		if r.Method == http.MethodPut {
+			time.Sleep(50 * time.Millisecond)
+		}
+		store.ServeHTTP(w, r)
+	})
+	batch := randomBatch(16 * kib)
+	rate := func(window int) float64 {
+		requests := 30 * window
+		return float64(requests*len(batch)) / 1e6 / seconds(b, 1, func(int) error {
+			return pipeline(c.Nodes[0].Address, window, repeated(batch, 0, requests))
+		})
+	}
+	reportMedians(b, func() figures {
+		one := rate(1)
+		return figures{"one-MB/s": one, "5/one": rate(5) / one, "64/one": rate(64) / one}
+	})
+}
