@@ -13,6 +13,7 @@ type Status struct {
 	ClusterID    string        `json:"cluster_id"`
 	NodeID       int32         `json:"node_id"`
 	QuotaModel   string        `json:"quota_model"`
+	QuotaScope   string        `json:"quota_scope,omitempty"` // only in a cluster
 	Listeners    []Listener    `json:"listeners"`
 	Data         Data          `json:"data"`
 	Credentials  Credentials   `json:"credentials"`

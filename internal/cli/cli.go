@@ -51,6 +51,8 @@ type app struct {
 
 	format  string // --output
 	noColor bool
+
+	noted []string // by noteOnce
 }
 
 func newApp(o Options) *app {

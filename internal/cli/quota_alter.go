@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
@@ -38,8 +37,7 @@ const dryRunUsage = "validate the changes without applying them"
 type quotaAlter struct {
 	*app
 	parse  func(arg string, e clientquota.Entity) (clientquota.Change, error)
-	kafka  client.Options
-	http   client.HTTPOptions
+	target quotaOptions
 	dryRun bool
 	all    bool
 }
@@ -71,8 +69,8 @@ func newQuotaUnset(a *app) *cobra.Command {
 }
 
 func (q *quotaAlter) bind(c *cobra.Command) *cobra.Command {
-	addKafkaFlags(c, &q.kafka)
-	addHTTPFlags(c, &q.http)
+	q.target.alters = true
+	addQuotaFlags(c, &q.target)
 	addEntityFlags(c)
 	c.Flags().BoolVar(&q.dryRun, "dry-run", false, dryRunUsage)
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -80,7 +78,9 @@ func (q *quotaAlter) bind(c *cobra.Command) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return q.apply(c.Context(), alt)
+		return q.printEachQuotaTarget(c.Context(), q.target, func(t *quotaTarget) (jsonResult, error) {
+			return q.apply(c.Context(), t, alt)
+		})
 	}
 	return c
 }
@@ -153,15 +153,10 @@ func parseQuotaKey(name string) (clientquota.Key, error) {
 }
 
 // apply sends the alteration and prints the limits before and after it.
-func (q *quotaAlter) apply(ctx context.Context, alt clientquota.Alteration) error {
-	t, err := q.connectQuotas(ctx, q.kafka, q.http)
-	if err != nil {
-		return err
-	}
-	defer t.Close()
+func (q *quotaAlter) apply(ctx context.Context, t *quotaTarget, alt clientquota.Alteration) (jsonResult, error) {
 	quotas, err := relatedQuotas(ctx, t, alt.Entity)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var before clientquota.Values
 	if i := slices.IndexFunc(quotas, func(other clientquota.Quota) bool { return other.Entity.ID() == alt.Entity.ID() }); i >= 0 {
@@ -171,7 +166,7 @@ func (q *quotaAlter) apply(ctx context.Context, alt clientquota.Alteration) erro
 		alt.Changes = removeAll(ctx, t, alt.Entity, before)
 	}
 	if err := t.AlterQuota(ctx, alt, q.dryRun); err != nil {
-		return err
+		return nil, err
 	}
 	base := t.base(ctx, alt.Entity)
 	after := t.predict(before, base.values(), alt.Changes)
@@ -180,12 +175,15 @@ func (q *quotaAlter) apply(ctx context.Context, alt clientquota.Alteration) erro
 	}
 	if !q.dryRun && t.isKaasd() { // other brokers apply changes asynchronously
 		if after, err = t.QuotaValues(ctx, alt.Entity); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	err = q.print(alt.Outcome(before, after), alt.SetKeys(), base)
+	outcome := alt.Outcome(before, after)
+	if !q.json() {
+		q.print(outcome, alt.SetKeys(), base)
+	}
 	q.noteEffects(ctx, t, quotas, []clientquota.Alteration{alt})
-	return err
+	return jsonResult{"entity": outcome.Entity, "changes": outcome.Changes, "applied": !q.dryRun}, nil
 }
 
 // relatedQuotas returns at least the quotas of e and of the entities that it can
@@ -214,13 +212,10 @@ func removeAll(ctx context.Context, t *quotaTarget, e clientquota.Entity, effect
 }
 
 // print attributes the new values that were not requested to the broker's files.
-func (q *quotaAlter) print(outcome clientquota.Alteration, requested []string, base baseQuotas) error {
-	if q.json() {
-		return q.printJSON(map[string]any{"entity": outcome.Entity, "changes": outcome.Changes, "applied": !q.dryRun})
-	}
+func (q *quotaAlter) print(outcome clientquota.Alteration, requested []string, base baseQuotas) {
 	if len(outcome.Changes) == 0 {
 		q.note("%s has no override", outcome.Entity)
-		return nil
+		return
 	}
 	origins := map[string]string{}
 	for _, key := range outcome.SetKeys() {
@@ -229,7 +224,6 @@ func (q *quotaAlter) print(outcome clientquota.Alteration, requested []string, b
 		}
 	}
 	printAlteration(q.out, outcome, q.dryRun, origins)
-	return nil
 }
 
 // printAlteration prints the entity and one "old -> new" line per key. origins

@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
@@ -15,16 +14,14 @@ import (
 
 type quotaDescribe struct {
 	*app
-	kafka     client.Options
-	http      client.HTTPOptions
+	target    quotaOptions
 	allLevels bool
 }
 
 func newQuotaDescribe(a *app) *cobra.Command {
 	d := &quotaDescribe{app: a}
 	c := &cobra.Command{Use: "describe", Short: "list all quotas, or those of one entity", Args: noArgs, RunE: d.run}
-	addKafkaFlags(c, &d.kafka)
-	addHTTPFlags(c, &d.http)
+	addQuotaFlags(c, &d.target)
 	addEntityFlags(c)
 	c.Flags().BoolVar(&d.allLevels, "all-levels", false, "also show the base (credentials or policy file) and override (API) values; uses kaasd's HTTP endpoint")
 	return c
@@ -35,34 +32,34 @@ func (d *quotaDescribe) run(c *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	cluster, err := d.connectQuotas(c.Context(), d.kafka, d.http)
+	return d.printEachQuotaTarget(c.Context(), d.target, func(t *quotaTarget) (jsonResult, error) {
+		return d.describe(c.Context(), t, entity)
+	})
+}
+
+func (d *quotaDescribe) describe(ctx context.Context, t *quotaTarget, entity clientquota.Entity) (jsonResult, error) {
+	quotas, err := t.DescribeQuotas(ctx, entity)
 	if err != nil {
-		return err
-	}
-	defer cluster.Close()
-	quotas, err := cluster.DescribeQuotas(c.Context(), entity)
-	if err != nil {
-		return err
+		return nil, err
 	}
 	described := make([]describedQuota, len(quotas))
 	for i, q := range quotas {
 		described[i].Quota = q
 	}
 	if d.allLevels && len(quotas) > 0 {
-		if err := d.addSources(c.Context(), cluster, described); err != nil {
-			return err
+		if err := d.addSources(ctx, t, described); err != nil {
+			return nil, err
 		}
 	}
-	defer d.noteInactive(cluster, quotas)
 	switch {
 	case d.json():
-		return d.printJSON(map[string]any{"quotas": described})
 	case len(quotas) == 0:
 		d.note("no quotas")
 	default:
 		d.printTable(described)
 	}
-	return nil
+	d.noteInactive(t, quotas)
+	return jsonResult{"quotas": described}, nil
 }
 
 // describedQuota adds the values by source, which are nil without --all-levels.
@@ -76,7 +73,7 @@ type describedQuota struct {
 // effective values.
 func (d *quotaDescribe) addSources(ctx context.Context, t *quotaTarget, quotas []describedQuota) error {
 	if t.http == nil {
-		h, err := d.httpClient(d.http)
+		h, err := d.httpClient(d.target.http)
 		if err != nil {
 			return err
 		}

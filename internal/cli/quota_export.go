@@ -5,14 +5,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/clientquota"
+	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/quotafile"
 )
 
 func newQuotaExport(a *app) *cobra.Command {
-	var options client.Options
-	var endpoint client.HTTPOptions
+	var options quotaOptions
 	c := &cobra.Command{
 		Use:   "export",
 		Short: "print all quotas as JSON for kaasd quota import",
@@ -21,27 +20,31 @@ func newQuotaExport(a *app) *cobra.Command {
 			if err := a.out.requireOpen("the quotas"); err != nil {
 				return err
 			}
-			quotas, err := a.allQuotas(c.Context(), options, endpoint)
+			quotas, err := a.allQuotas(c.Context(), options)
 			if err != nil {
 				return err
 			}
 			return quotafile.Write(a.out, quotas)
 		},
 	}
-	addKafkaFlags(c, &options)
-	addHTTPFlags(c, &endpoint)
+	addQuotaFlags(c, &options)
 	return c
 }
 
-func (a *app) allQuotas(ctx context.Context, options client.Options, endpoint client.HTTPOptions) ([]clientquota.Quota, error) {
-	cluster, err := a.connectQuotas(ctx, options, endpoint)
-	if err != nil {
-		return nil, err
-	}
-	defer cluster.Close()
-	quotas, err := cluster.DescribeQuotas(ctx, nil)
-	if err == nil {
-		a.noteInactive(cluster, quotas)
-	}
-	return quotas, err
+// allQuotas fails unless the selected brokers have the same quotas.
+func (a *app) allQuotas(ctx context.Context, options quotaOptions) (all []clientquota.Quota, err error) {
+	var first *quotaTarget
+	err = a.eachQuotaTarget(ctx, options, func(t *quotaTarget) error {
+		switch quotas, err := t.DescribeQuotas(ctx, nil); {
+		case err != nil:
+			return err
+		case first == nil:
+			first, all = t, quotas
+			a.noteInactive(t, quotas)
+		case len(clientquota.Diff(all, quotas, true)) > 0:
+			return exit.Errorf(exit.Failed, "%s and %s have different quotas (select one with kaasd quota export --broker ID)", first.Address, t.Address)
+		}
+		return nil
+	})
+	return all, err
 }

@@ -20,13 +20,13 @@ import (
 
 type quotaImport struct {
 	*app
-	source, target                    client.Options
-	http                              client.HTTPOptions // of the target
+	source                            client.Options
+	target                            quotaOptions
 	replace, skipUnknown, dryRun, yes bool
 }
 
 func newQuotaImport(a *app) *cobra.Command {
-	q := &quotaImport{app: a}
+	q := &quotaImport{app: a, target: quotaOptions{alters: true}}
 	c := &cobra.Command{
 		Use:   "import FILE|-",
 		Short: "import quotas from a file or another cluster",
@@ -42,8 +42,7 @@ The file is the output of one of these commands:
 		Args:    atMostOne("FILE"),
 		RunE:    func(c *cobra.Command, args []string) error { return q.run(c.Context(), args) },
 	}
-	addKafkaFlags(c, &q.target)
-	addHTTPFlags(c, &q.http)
+	addQuotaFlags(c, &q.target)
 	addInputFlag(c, &q.source.Bootstrap, "from-bootstrap", "host:port of a cluster to import from, instead of a file")
 	addInputFlag(c, &q.source.CommandConfig, "from-command-config", "Kafka client properties file for --from-bootstrap")
 	c.Flags().BoolVar(&q.replace, "replace", false, "also remove quotas that are not in the source")
@@ -65,28 +64,25 @@ func (q *quotaImport) run(ctx context.Context, args []string) error {
 	if err := q.reportUnknown(unknown); err != nil {
 		return err
 	}
-	cluster, err := q.connectQuotas(ctx, q.target, q.http)
+	return q.printEachQuotaTarget(ctx, q.target, func(t *quotaTarget) (jsonResult, error) { return q.apply(ctx, t, desired) })
+}
+
+// apply also returns a result after a failure, to show how far the import got.
+func (q *quotaImport) apply(ctx context.Context, t *quotaTarget, desired []clientquota.Quota) (jsonResult, error) {
+	current, err := t.DescribeQuotas(ctx, nil)
 	if err != nil {
-		return err
-	}
-	defer cluster.Close()
-	current, err := cluster.DescribeQuotas(ctx, nil)
-	if err != nil {
-		return err
+		return nil, err
 	}
 	alterations := clientquota.Diff(current, desired, q.replace)
-	if err := q.preview(cluster, alterations); err != nil {
-		return err
+	if err := q.preview(t, alterations); err != nil {
+		return nil, err
 	}
-	results, err := q.send(ctx, cluster, alterations)
-	if q.json() { // also after a failure, to show how far the import got
-		err = errors.Join(err, q.printJSON(map[string]any{"changes": results, "applied": !q.dryRun}))
+	results, err := q.send(ctx, t, alterations)
+	if err == nil {
+		q.noteEffects(ctx, t, current, accepted(results))
+		err = q.summarize(results)
 	}
-	if err != nil {
-		return err
-	}
-	q.noteEffects(ctx, cluster, current, accepted(results))
-	return q.summarize(results)
+	return jsonResult{"changes": results, "applied": !q.dryRun}, err
 }
 
 func accepted(results []importResult) (alterations []clientquota.Alteration) {
@@ -134,7 +130,7 @@ func (q *quotaImport) readFile(name string) (entries []quotafile.Entry, err erro
 }
 
 func (q *quotaImport) readCluster(ctx context.Context) ([]quotafile.Entry, error) {
-	quotas, err := q.allQuotas(ctx, q.source, client.HTTPOptions{})
+	quotas, err := q.allQuotas(ctx, quotaOptions{kafka: q.source})
 	var entries []quotafile.Entry
 	for _, quota := range quotas {
 		for _, key := range slices.Sorted(maps.Keys(quota.Values)) {

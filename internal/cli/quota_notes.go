@@ -51,7 +51,7 @@ func (a *app) noteEffects(ctx context.Context, t *quotaTarget, before []clientqu
 		notes = append(notes, fmt.Sprintf("note: names and base quotas were checked for the first %d entities only", maxCheckedChanges))
 	}
 	for _, note := range append(notes, t.modelNotes(alterations)...) {
-		a.note("%s", note)
+		a.noteOnce(note)
 	}
 }
 
@@ -177,10 +177,10 @@ func (a *app) noteInactive(t *quotaTarget, quotas []clientquota.Quota) {
 	if n := t.status.Counts.InactiveQuotas; n > 0 {
 		a.note("warning: %s inactive and not listed; start the broker with --quota-model kafka", output.Count(n, "stored quota is", "stored quotas are"))
 	} else if t.http == nil && len(quotas) == 0 {
-		a.note("note: any quotas stored with --quota-model kafka are inactive and not listed (set --http to check)")
+		a.noteOnce("note: any quotas stored with --quota-model kafka are inactive and not listed (set --http to check)")
 	}
 	if slices.ContainsFunc(quotas, func(q clientquota.Quota) bool { return q.Values.Get(kafka.RequestPercentage) != nil }) {
-		a.note(notEnforcedNote)
+		a.noteOnce(notEnforcedNote)
 	}
 }
 

@@ -71,6 +71,7 @@ func (a *app) resolve(c *cobra.Command, endpoint client.HTTPOptions) error {
 	var status admin.Status
 	if _, err := h.GetJSON(c.Context(), "/v1/status", &status); err == nil {
 		a.warnAll(status.StaleQuotaFiles())
+		a.noteQuotaScope(&status)
 	}
 	if a.json() {
 		return a.printJSON(json.RawMessage(body)) // keeps the fields of newer brokers

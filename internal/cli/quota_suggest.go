@@ -69,6 +69,10 @@ func (a *app) suggestPolicy(c *cobra.Command, o suggestOptions) error {
 	for _, note := range s.notes {
 		a.note("%s", note)
 	}
+	var status admin.Status
+	if _, err := h.GetJSON(c.Context(), "/v1/status", &status); err == nil {
+		a.noteQuotaScope(&status)
+	}
 	if a.json() {
 		return a.printJSON(s)
 	}

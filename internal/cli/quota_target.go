@@ -20,8 +20,10 @@ import (
 // discoveryTimeout is short because commands also work without the HTTP endpoint.
 const discoveryTimeout = 3 * time.Second
 
-// quotaTarget is the cluster that a quota command works on. The Kafka API reports
-// only effective limits, so for kaasd it adds what the HTTP endpoint knows.
+const quotaModelUser = "user"
+
+// quotaTarget is the cluster or broker that a quota command works on. The Kafka API
+// reports only effective limits, so for kaasd it adds what the HTTP endpoint knows.
 type quotaTarget struct {
 	*client.Cluster
 	client.Kaasd
@@ -29,13 +31,9 @@ type quotaTarget struct {
 	status admin.Status
 }
 
-// connectQuotas does not fail if the HTTP endpoint is unusable.
-func (a *app) connectQuotas(ctx context.Context, kafka client.Options, http client.HTTPOptions) (*quotaTarget, error) {
-	cluster, err := a.connect(ctx, kafka)
-	if err != nil {
-		return nil, err
-	}
-	t := &quotaTarget{Cluster: cluster, Kaasd: cluster.Identify(ctx)}
+// newQuotaTarget does not fail if the HTTP endpoint is unusable.
+func (a *app) newQuotaTarget(ctx context.Context, cluster *client.Cluster, k client.Kaasd, http client.HTTPOptions) *quotaTarget {
+	t := &quotaTarget{Cluster: cluster, Kaasd: k}
 	h, err := a.endpointOf(t.Kaasd, http)
 	if err == nil {
 		err = t.attach(ctx, h)
@@ -44,7 +42,7 @@ func (a *app) connectQuotas(ctx context.Context, kafka client.Options, http clie
 		a.note("warning: cannot use the HTTP endpoint: %v", err)
 	}
 	a.warnAll(t.status.StaleQuotaFiles())
-	return t, nil
+	return t
 }
 
 func (a *app) warnAll(warnings []string) {
@@ -67,7 +65,7 @@ func (a *app) endpointOf(k client.Kaasd, o client.HTTPOptions) (*client.HTTP, er
 	return a.httpClient(o)
 }
 
-// attach uses h if it belongs to the same cluster.
+// attach uses h if it belongs to the same cluster, and to the pinned broker.
 func (t *quotaTarget) attach(ctx context.Context, h *client.HTTP) error {
 	id, err := t.ID(ctx)
 	if err != nil {
@@ -82,12 +80,15 @@ func (t *quotaTarget) attach(ctx context.Context, h *client.HTTP) error {
 	if id != status.ClusterID {
 		return exit.Usagef("%s and %s belong to different clusters (set --http)", h.URL, t.Address)
 	}
+	if t.Pinned != nil && *t.Pinned != status.NodeID {
+		return exit.Usagef("%s belongs to broker %d, not %d (set --broker and --http to the same broker)", h.URL, status.NodeID, *t.Pinned)
+	}
 	t.http, t.status, t.QuotaModel = h, status, status.QuotaModel
 	return nil
 }
 
 func (t *quotaTarget) isKaasd() bool   { return t.QuotaModel != "" }
-func (t *quotaTarget) userModel() bool { return t.QuotaModel == "user" }
+func (t *quotaTarget) userModel() bool { return t.QuotaModel == quotaModelUser }
 
 // baseQuotas are the limits that the broker's files give an entity.
 type baseQuotas struct{ credentials, policy clientquota.Values }

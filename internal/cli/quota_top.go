@@ -84,7 +84,8 @@ func (t *quotaTop) run(c *cobra.Command, _ []string) error {
 		return err
 	}
 	t.noteEndpoint(t.http, h)
-	t.warnAll(report.Warnings)
+	t.warnAll(report.Status.StaleQuotaFiles())
+	t.noteQuotaScope(&report.Status)
 	if t.json() {
 		return t.printJSON(report)
 	}

@@ -3,6 +3,9 @@ package client
 import (
 	"context"
 	"net"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 // Kaasd holds the settings by which a broker identifies itself as kaasd.
@@ -11,17 +14,29 @@ type Kaasd struct {
 	HTTPAddress string // host:port; empty if the broker reports none
 }
 
+// maxIdentifyAttempts allows for failed brokers that the cluster still lists.
+const maxIdentifyAttempts = 3
+
 // Identify reads the configuration of one broker. The result is empty if that fails.
-func (c *Cluster) Identify(ctx context.Context) (k Kaasd) {
+func (c *Cluster) Identify(ctx context.Context) Kaasd {
+	listCtx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	brokers, _ := c.admin().ListBrokers(listCtx)
+	brokers = slices.DeleteFunc(brokers, func(b kadm.BrokerDetail) bool { return c.Pinned != nil && b.NodeID != *c.Pinned })
+	for _, broker := range brokers[:min(len(brokers), maxIdentifyAttempts)] {
+		if k, err := c.identify(ctx, broker); err == nil {
+			return k
+		}
+	}
+	return Kaasd{}
+}
+
+func (c *Cluster) identify(ctx context.Context, broker kadm.BrokerDetail) (k Kaasd, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	brokers, err := c.admin().ListBrokers(ctx)
-	if err != nil || len(brokers) == 0 {
-		return k
-	}
-	resources, err := c.admin().DescribeBrokerConfigs(ctx, brokers[0].NodeID)
+	resources, err := c.admin().DescribeBrokerConfigs(ctx, broker.NodeID)
 	if err != nil || len(resources) == 0 {
-		return k
+		return k, err
 	}
 	for _, config := range resources[0].Configs {
 		switch config.Key {
@@ -29,9 +44,9 @@ func (c *Cluster) Identify(ctx context.Context) (k Kaasd) {
 			k.QuotaModel = config.MaybeValue()
 		case "http.listen":
 			if _, port, err := net.SplitHostPort(config.MaybeValue()); err == nil {
-				k.HTTPAddress = net.JoinHostPort(brokers[0].Host, port)
+				k.HTTPAddress = net.JoinHostPort(broker.Host, port)
 			}
 		}
 	}
-	return k
+	return k, nil
 }

@@ -29,7 +29,8 @@ const (
 // Cluster is a connection to any Kafka cluster. The caller must close it.
 type Cluster struct {
 	*kgo.Client
-	Address string // the comma-separated bootstrap servers
+	Address string // the comma-separated bootstrap servers, or the name of the pinned broker
+	Pinned  *int32 // see Pin
 }
 
 // Connect connects and authenticates. If the options allow several SASL
@@ -74,7 +75,7 @@ func Dial(ctx context.Context, address string, opts ...kgo.Opt) (*Cluster, error
 	if err != nil {
 		return nil, exit.Usagef("%s: %w", address, err)
 	}
-	c := &Cluster{client, address}
+	c := &Cluster{Client: client, Address: address}
 	if err := c.waitReachable(ctx); err != nil {
 		c.Close()
 		return nil, err

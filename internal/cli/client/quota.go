@@ -1,10 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kaasd/internal/cli/clientquota"
@@ -13,21 +14,28 @@ import (
 // DescribeQuotas returns the quotas of exactly the entity e, or of all entities
 // if e is empty. The result is in display order.
 func (c *Cluster) DescribeQuotas(ctx context.Context, e clientquota.Entity) ([]clientquota.Quota, error) {
-	var filter []kadm.DescribeClientQuotaComponent
+	const request = "the request to describe quotas"
+	req := kmsg.DescribeClientQuotasRequest{Strict: len(e) > 0}
 	for _, component := range e {
-		f := kadm.DescribeClientQuotaComponent{Type: component.Type, MatchName: component.Name}
+		f := kmsg.DescribeClientQuotasRequestComponent{EntityType: component.Type, Match: component.Name}
 		if component.Name == nil {
 			f.MatchType = kmsg.QuotasMatchTypeDefault
 		}
-		filter = append(filter, f)
+		req.Components = append(req.Components, f)
 	}
-	described, err := c.admin().DescribeClientQuotas(ctx, len(e) > 0, filter)
+	resp, err := req.RequestWith(ctx, c.quotaRequestor())
 	if err != nil {
-		return nil, c.RequestError("the request to describe quotas", err)
+		return nil, c.RequestError(request, err)
 	}
-	quotas := make([]clientquota.Quota, len(described))
-	for i, d := range described {
-		quotas[i] = clientquota.Quota{Entity: fromKadm(d.Entity), Values: clientquota.Values{}}
+	if err := c.responseError(request, resp.ErrorCode, resp.ErrorMessage); err != nil {
+		return nil, err
+	}
+	quotas := make([]clientquota.Quota, len(resp.Entries))
+	for i, d := range resp.Entries {
+		for _, component := range d.Entity {
+			quotas[i].Entity = append(quotas[i].Entity, clientquota.Component{Type: component.Type, Name: component.Name})
+		}
+		quotas[i].Values = clientquota.Values{}
 		for _, v := range d.Values {
 			quotas[i].Values[v.Key] = v.Value
 		}
@@ -48,34 +56,39 @@ func (c *Cluster) QuotaValues(ctx context.Context, e clientquota.Entity) (client
 // AlterQuotas sends all alterations in one request. It returns the errors of
 // the rejected ones by Entity.ID.
 func (c *Cluster) AlterQuotas(ctx context.Context, alterations []clientquota.Alteration, validateOnly bool) (map[string]error, error) {
-	entries := make([]kadm.AlterClientQuotaEntry, len(alterations))
-	for i, a := range alterations {
-		for _, component := range a.Entity {
-			entries[i].Entity = append(entries[i].Entity, kadm.ClientQuotaEntityComponent(component))
-		}
-		for _, change := range a.Changes {
-			op := kadm.AlterClientQuotaOp{Key: change.Key, Remove: change.New == nil}
-			if change.New != nil {
-				op.Value = *change.New
-			}
-			entries[i].Ops = append(entries[i].Ops, op)
-		}
+	req := kmsg.AlterClientQuotasRequest{ValidateOnly: validateOnly}
+	for _, a := range alterations {
+		req.Entries = append(req.Entries, alterEntry(a))
 	}
-	send := c.admin().AlterClientQuotas
-	if validateOnly {
-		send = c.admin().ValidateAlterClientQuotas
-	}
-	results, err := send(ctx, entries)
+	resp, err := req.RequestWith(ctx, c.quotaRequestor())
 	if err != nil {
 		return nil, c.RequestError("the change", err)
 	}
 	rejected := map[string]error{}
-	for _, r := range results {
-		if r.Err != nil {
-			rejected[fromKadm(r.Entity).ID()] = c.rejection("the change", r.Err, r.ErrMessage)
+	for _, r := range resp.Entries {
+		var entity clientquota.Entity
+		for _, component := range r.Entity {
+			entity = append(entity, clientquota.Component{Type: component.Type, Name: component.Name})
+		}
+		if err := c.responseError("the change", r.ErrorCode, r.ErrorMessage); err != nil {
+			rejected[entity.ID()] = err
 		}
 	}
 	return rejected, nil
+}
+
+func alterEntry(a clientquota.Alteration) (entry kmsg.AlterClientQuotasRequestEntry) {
+	for _, component := range a.Entity {
+		entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: component.Type, Name: component.Name})
+	}
+	for _, change := range a.Changes {
+		op := kmsg.AlterClientQuotasRequestEntryOp{Key: change.Key, Remove: change.New == nil}
+		if change.New != nil {
+			op.Value = *change.New
+		}
+		entry.Ops = append(entry.Ops, op)
+	}
+	return entry
 }
 
 // AlterQuota alters a single entity.
@@ -87,10 +100,10 @@ func (c *Cluster) AlterQuota(ctx context.Context, a clientquota.Alteration, vali
 	return err
 }
 
-func fromKadm(e kadm.ClientQuotaEntity) clientquota.Entity {
-	var entity clientquota.Entity
-	for _, component := range e {
-		entity = append(entity, clientquota.Component(component))
+// responseError converts the error fields of a response.
+func (c *Cluster) responseError(request string, code int16, message *string) error {
+	if code == 0 {
+		return nil
 	}
-	return entity
+	return c.rejection(request, kerr.ErrorForCode(code), *cmp.Or(message, new("")))
 }

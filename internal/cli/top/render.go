@@ -48,7 +48,7 @@ func (v *view) render(width, height int) []string {
 	if v.last != nil {
 		report := v.report()
 		var warnings []string
-		for _, w := range report.Warnings {
+		for _, w := range report.Status.StaleQuotaFiles() {
 			warnings = append(warnings, "warning: "+output.Printable(w))
 		}
 		report.fitHeight(max(len(lines)-2-len(warnings), 0))
@@ -76,6 +76,9 @@ func (v *view) header(width int) string {
 		if u := s.usage.Summary; u.Clients > 0 { // includes throttling by shared limits
 			parts[2] = output.Count(c.Connections, "connection", "connections")
 			parts[3] = fmt.Sprintf("%d of %s throttled", u.ThrottledClients, output.Count(u.Clients, "client", "clients"))
+		}
+		if s.status.QuotaScope != "" {
+			parts = append(parts, fmt.Sprintf("on broker %d", s.status.NodeID))
 		}
 	}
 	if v.paused {

@@ -34,7 +34,7 @@ type Report struct {
 	Rows    []Row     `json:"rows"` // quotas of entities
 	Version string    `json:"version"`
 
-	Warnings []string `json:"-"`
+	Status admin.Status `json:"-"`
 }
 
 // Once reports the usage between two samples, taken one interval apart.
@@ -57,7 +57,7 @@ func Once(ctx context.Context, h *client.HTTP, o Options) (Report, error) {
 
 func (v *view) report() Report {
 	return Report{
-		AsOf: v.last.quotas.AsOf, Counts: v.counts, Version: v.last.status.Version, Warnings: v.last.status.StaleQuotaFiles(),
+		AsOf: v.last.quotas.AsOf, Counts: v.counts, Version: v.last.status.Version, Status: v.last.status,
 		Rows: v.visible(v.rows), Clients: v.visible(clientRows(v.last.usage.Clients)), Shared: v.visible(sharedRows(v.last.policy.PolicyStatus)),
 	}
 }
