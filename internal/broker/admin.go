@@ -107,6 +107,9 @@ func (b *Broker) status() admin.Status {
 		Listeners:   []admin.Listener{},
 		Policy:      b.policyStatus(),
 	}
+	if b.cfg.Cluster.Enabled() {
+		s.QuotaScope = b.cfg.Quota.Scope
+	}
 	if b.certificates != nil {
 		c := b.certificates.Status()
 		s.Certificates = &admin.Certificates{NotAfter: c.NotAfter.UTC(), InForceSince: c.ActiveSince.UTC(), Error: c.Error}

@@ -13,6 +13,9 @@ func (c Config) Budgets() limit.Budgets {
 	if c.Cluster.Enabled() {
 		b = limit.NewClusterBudgets(c.MemoryLimit)
 	}
+	if c.Quota.Scope == clusterScope {
+		b.ReserveQuotaShares()
+	}
 	if c.Network.RequestMemory > 0 {
 		b.Requests = c.Network.RequestMemory
 	}

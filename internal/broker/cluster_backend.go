@@ -29,6 +29,7 @@ type clusterBackend struct {
 	store  *remote.Store
 	peers  *peer.Node
 	member *member.Member
+	quotas []service
 }
 
 func newClusterBackend(b *Broker) (backend, error) {
@@ -63,6 +64,7 @@ func (c *clusterBackend) open(ctx context.Context) (err error) {
 	b.followMetadata()
 	c.openMember(identity)
 	b.cluster, b.saltKey = c.member, identity.SaltKey
+	c.quotas = c.openQuotas()
 	b.openClusterCoordinators(identity.Shards, c.member, c.member, c.peers)
 	return nil
 }
@@ -104,7 +106,7 @@ const maxMemoryCache = 64 << 20
 // services stops the membership first, so that clients are served during the handover.
 func (c *clusterBackend) services() (first, last []service) {
 	return []service{{"cluster membership", c.member.Run}},
-		[]service{{"peer listener", c.peers.Run}, {"metadata", c.b.metadata.Run}}
+		append([]service{{"peer listener", c.peers.Run}, {"metadata", c.b.metadata.Run}}, c.quotas...)
 }
 
 // awaitReady waits for the registration, and briefly for the handovers that follow it. A

@@ -50,6 +50,7 @@ type Budgets struct {
 	ReadBuffers    int64 // large buffers for fetches that cannot use sendfile
 	QuotaOverrides int64 // quotas set through the API
 	QuotaClients   int64 // token buckets of clients that no quota names
+	QuotaShares    int64 // reports and ledger entries; 0 unless ReserveQuotaShares is called
 	ClientUsage    int64 // usage of disconnected clients, and peak rates
 	SCRAM          int64 // SCRAM credentials set through the API
 	ACLs           int64 // ACL bindings
@@ -120,6 +121,12 @@ func NewClusterBudgets(memoryLimit int64) Budgets {
 	b := NewBudgets(memoryLimit - wal)
 	b.WAL = cmp.Or(wal, 256*mib)
 	return b
+}
+
+// ReserveQuotaShares takes the budget of quota.scope=cluster out of QuotaClients.
+func (b *Budgets) ReserveQuotaShares() {
+	b.QuotaShares = b.QuotaClients / 3
+	b.QuotaClients -= b.QuotaShares
 }
 
 // CredentialsReload returns the peak memory that reloading the credentials file may

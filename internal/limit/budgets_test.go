@@ -15,6 +15,7 @@ func TestBudgetsFitMemoryLimit(t *testing.T) {
 	}
 	for _, memoryLimit := range limits {
 		for _, b := range []Budgets{NewBudgets(memoryLimit), NewInMemoryBudgets(memoryLimit), NewClusterBudgets(memoryLimit)} {
+			b.ReserveQuotaShares()
 			sum := int64(fixedTables)
 			for field, value := range reflect.ValueOf(b).Fields() {
 				if value.Int() <= 0 && field.Name != "InMemoryData" && field.Name != "WAL" {
