@@ -27,7 +27,7 @@ func (l *Log) checkpoint(ctx context.Context) error {
 	// Producer state exists only for the log end offset, so the checkpoint ends there
 	// and waits for that offset to be committed.
 	l.mu.Lock()
-	c, err := archive.Checkpoint{End: l.end, Producers: l.producers.Snapshot()}, l.closed
+	c, err := archive.Checkpoint{End: l.end, Producers: l.producers.Snapshot()}, l.usable()
 	l.mu.Unlock()
 	if err != nil || c.End == l.archive.State().End {
 		return err
@@ -54,8 +54,6 @@ func (l *Log) finishCheckpoint(batches entries, err error) {
 	case l.closed != nil || errors.Is(err, context.Canceled):
 		return
 	case err == nil:
-		l.tail.markArchived(l.archive.State().End)
-		l.damage = nil
 		l.session.store.metrics.checkpoints.Inc()
 		return
 	case errors.Is(err, wal.ErrCorrupt) || errors.Is(err, object.ErrNotFound):
@@ -69,6 +67,17 @@ func (l *Log) finishCheckpoint(batches entries, err error) {
 		l.retryAt = time.Now().Add(retryDelay)
 	}
 	l.report(opCheckpoint, err)
+}
+
+// archiveChanged follows each new manifest, even that of a checkpoint whose caller has
+// stopped waiting.
+func (l *Log) archiveChanged() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	before := l.tail.archived
+	if l.tail.markArchived(l.archive.State().End); l.tail.archived > before {
+		l.damage = nil
+	}
 }
 
 // publish points the root to a manifest that covers the offsets below end.

@@ -189,10 +189,12 @@ func (l *Log) Size() int64 { return l.archive.State().Size + l.tailBytes() }
 func (l *Log) tailBytes() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.tail.bytes > 0 { // retention must not count a checkpoint twice while it is completing
-		l.tail.markArchived(l.archive.State().End)
+	list := l.tail.unarchived()
+	if len(list) == 0 {
+		return 0
 	}
-	return l.tail.bytes
+	// Retention must not count a checkpoint twice just before archiveChanged.
+	return l.tail.bytes - list[:list.search(l.archive.State().End)].size()
 }
 
 // close fails all later calls with cause. The tail still holds back the floor.

@@ -63,7 +63,7 @@ func (l *Log) openArchive() (err error) {
 	defer s.manifestSlots.Release(1)
 	l.archive, err = s.store.archive.Open(s.ctx, archive.LogOptions{
 		Partition: l.partition, Epoch: l.epoch, Incarnation: s.Incarnation, Config: l.config,
-		Manifest: l.root.Manifest, Publish: l.publish, TailBytes: l.tailBytes,
+		Manifest: l.root.Manifest, Publish: l.publish, TailBytes: l.tailBytes, Changed: l.archiveChanged,
 	})
 	return err
 }

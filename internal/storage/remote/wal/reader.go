@@ -3,6 +3,7 @@ package wal
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -18,6 +19,7 @@ const (
 	firstReadBytes = 64 << 10 // covers the directories of most objects
 	readAhead      = 8        // summaries that Directories loads at once
 	parallelReads  = 16       // for the objects that a summary does not cover
+	readAttempts   = 3
 )
 
 // Reader reads the WAL of one incarnation.
@@ -134,8 +136,19 @@ func (r Reader) readHead(ctx context.Context, n int64) ([]Directory, error) {
 	return list, nil
 }
 
-// readUpTo extends raw, a prefix of the object, to at most size bytes.
+// readUpTo extends raw, a prefix of the object, to at most size bytes. It makes a few
+// attempts, because one failure would end a pass of hundreds of reads.
 func (r Reader) readUpTo(ctx context.Context, name string, raw *bytes.Buffer, size int64) error {
+	for have, attempt := raw.Len(), 1; ; attempt++ {
+		err := r.tryReadUpTo(ctx, name, raw, size)
+		if err == nil || attempt == readAttempts || errors.Is(err, object.ErrNotFound) {
+			return err
+		}
+		raw.Truncate(have)
+	}
+}
+
+func (r Reader) tryReadUpTo(ctx context.Context, name string, raw *bytes.Buffer, size int64) error {
 	have := int64(raw.Len())
 	body, err := r.Bucket.Get(ctx, name, have, size-have)
 	if err != nil {
