@@ -105,5 +105,8 @@ func (c *call) anyTopic(name string) (*metadata.Topic, error) {
 	if t, ok := c.image.Topic(name); ok {
 		return t, nil
 	}
+	if c.catchUp() {
+		return c.anyTopic(name)
+	}
 	return nil, errUnknownTopic
 }

@@ -23,7 +23,8 @@ import (
 //   - Quotas are checked before records are acquired, so a throttled request uses no
 //     delivery attempt. Its acknowledgements are still applied and reported.
 //   - A fetch that only the member's own acknowledgements can unblock returns early.
-//   - A group that does not exist is SHARE_SESSION_NOT_FOUND.
+//   - A group that does not exist is SHARE_SESSION_NOT_FOUND. So is one whose coordinator
+//     has moved or is unavailable, because the sessions are kept there.
 func (h *Handlers) shareFetch(c *call, req *message.ShareFetchRequest) (*message.ShareFetchResponse, error) {
 	listed, err := shareKeys(req.Topics)
 	if err != nil {
@@ -71,6 +72,9 @@ type shareFetchCall struct {
 
 	partitions []sharePartition
 	positions  []*share.Position // of partitions
+
+	miss    storage.Miss      // what to do about records that are only in the object store
+	loading []<-chan struct{} // downloads that the last scan is missing
 }
 
 // sharePartition is the state of one partition of a ShareFetch.
@@ -172,9 +176,21 @@ func (f *shareFetchCall) response() *message.ShareFetchResponse {
 			resp.Responses = append(resp.Responses, message.ShareFetchResponseTopic{TopicID: k.Topic})
 		}
 		t := &resp.Responses[len(resp.Responses)-1]
-		t.Partitions = append(t.Partitions, results[k])
+		t.Partitions = append(t.Partitions, f.withLeader(resp, k, results[k]))
 	}
 	return resp
+}
+
+// withLeader adds the new leader of a partition that has moved (KIP-951).
+func (f *shareFetchCall) withLeader(resp *message.ShareFetchResponse, k share.Key, r message.ShareFetchResponsePartition) message.ShareFetchResponsePartition {
+	if r.ErrorCode != kafka.NotLeaderOrFollower {
+		return r
+	}
+	r.CurrentLeader = message.LeaderIDAndEpoch{LeaderID: -1, LeaderEpoch: -1}
+	if hint := f.c.leaderHint(k.Topic, k.Partition, kafka.Hide(r.ErrorCode, nil)); hint != nil {
+		r.CurrentLeader, resp.NodeEndpoints = *hint, f.c.withEndpoint(resp.NodeEndpoints, hint)
+	}
+	return r
 }
 
 func (f *shareFetchCall) partitionResponse(p *sharePartition) message.ShareFetchResponsePartition {

@@ -66,6 +66,9 @@ func (f *shareFetchCall) initialize() error {
 
 // initialOffset applies share.auto.offset.reset.
 func (f *shareFetchCall) initialOffset(p *sharePartition) (int64, error) {
+	if f.c.catchUp() { // the config may just have been set through another broker
+		f.config = &f.c.image.GroupConfig(orEmpty(f.req.GroupID)).Share
+	}
 	switch reset := f.config.OffsetReset; reset.Strategy {
 	case "earliest":
 		return p.offsets.Start, nil
@@ -82,6 +85,7 @@ func (f *shareFetchCall) initialOffset(p *sharePartition) (int64, error) {
 // set if it reached a limit, so that waiting for appends would not help.
 func (f *shareFetchCall) scan() (found int, more bool) {
 	records := int64(f.req.MaxRecords)
+	f.miss, f.loading = f.c.onMiss(), nil
 	for i := range f.partitions {
 		p := &f.partitions[i]
 		if p.readable() {
@@ -104,7 +108,7 @@ func (f *shareFetchCall) scan() (found int, more bool) {
 }
 
 func (f *shareFetchCall) scanOne(p *sharePartition, records int64, bytes int) error {
-	read := storage.Read{Offset: p.Offset, MaxBytes: min(bytes, maxShareRead), AtLeast1: true, Committed: f.config.ReadCommitted}
+	read := storage.Read{Offset: p.Offset, MaxBytes: min(bytes, maxShareRead), AtLeast1: true, Committed: f.config.ReadCommitted, Miss: f.miss}
 	slice, err := p.log.Read(f.c.ctx, anyLeaderEpoch, read)
 	switch {
 	case kafka.CodeOf(err) == kafka.OffsetOutOfRange:
@@ -115,6 +119,11 @@ func (f *shareFetchCall) scanOne(p *sharePartition, records int64, bytes int) er
 		return nil
 	case err != nil:
 		return err
+	case slice.Loading != nil:
+		f.loading = append(f.loading, slice.Loading)
+		return nil
+	case slice.Records == nil && read.Miss == storage.MissSkip:
+		return nil // the records may exist, so the scan must not pass them
 	}
 	p.records = slice.Records
 	scan, err := share.NewScan(read, slice, records)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"kaasd/internal/group/share"
+	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
 	"kaasd/internal/storage"
 )
@@ -23,11 +24,11 @@ func (f *shareFetchCall) await() error {
 			return nil
 		}
 		found, more := f.scan()
-		if found < minBytes && !more && !f.expired() {
+		if found < minBytes && !more && f.miss != storage.MissSkip && !f.expired() {
 			f.park(minBytes-found, topicThrottle)
 			continue
 		}
-		if done, err := f.acquire(found); done || err != nil || f.expired() {
+		if done, err := f.acquire(found); done || err != nil || f.miss == storage.MissSkip || f.expired() {
 			return err
 		}
 		// Another fetch was faster, or the batches had nothing to deliver.
@@ -51,13 +52,21 @@ func (f *shareFetchCall) limitBlockedWait(p *sharePartition) {
 	if p.BlockedSince.IsZero() || p.Offset >= share.ReadableEnd(p.offsets, f.config.ReadCommitted) {
 		return
 	}
-	if end := f.c.now.Add(max(f.c.now.Sub(p.BlockedSince), minBlockedWait)); end.Before(f.deadline) {
+	f.limitWait(max(f.c.now.Sub(p.BlockedSince), minBlockedWait))
+}
+
+// movedWait is the longest wait of a fetch that includes a partition of another broker.
+// Clients repeat such a fetch without a backoff until they know the new leader.
+const movedWait = 50 * time.Millisecond
+
+func (f *shareFetchCall) limitWait(d time.Duration) {
+	if end := f.c.now.Add(d); end.Before(f.deadline) {
 		f.deadline = end
 	}
 }
 
 // park waits until the missing bytes are appended, records become available in the
-// group, a topic's throttle ends, or the deadline passes.
+// group, a download or a topic's throttle ends, or the deadline passes.
 func (f *shareFetchCall) park(missing int, topicThrottle quota.Throttle) {
 	defer f.c.addWait(time.Now())
 	f.release()
@@ -67,11 +76,17 @@ func (f *shareFetchCall) park(missing int, topicThrottle quota.Throttle) {
 	w := storage.NewWaiter(int64(missing))
 	w.Committed = f.config.ReadCommitted
 	for i := range f.partitions {
-		if p := &f.partitions[i]; p.readable() {
+		switch p := &f.partitions[i]; {
+		case p.readable():
 			defer p.log.Watch(w, p.offsets.HighWatermark)()
-		} else {
+		case kafka.CodeOf(p.Err) == kafka.NotLeaderOrFollower:
+			f.limitWait(movedWait)
+		default:
 			f.limitBlockedWait(p)
 		}
+	}
+	if len(f.loading) > 0 {
+		defer wakeWhenLoaded(w, f.loading)()
 	}
 	changed, stop := f.session.Watch()
 	defer stop()
