@@ -137,10 +137,12 @@ func (s *session) delete(id wal.LogID) {
 
 // drain stops appends and checkpoints the whole log. After an error, appends resume.
 func (l *Log) drain(ctx context.Context) error {
-	if err := l.session.releaseSlots.Acquire(ctx, 1); err != nil {
-		return err
+	if !l.partition.IsInternal() { // a coordinator has stopped serving already, so it must not queue
+		if err := l.session.releaseSlots.Acquire(ctx, 1); err != nil {
+			return err
+		}
+		defer l.session.releaseSlots.Release(1)
 	}
-	defer l.session.releaseSlots.Release(1)
 	if err := l.checkpoint(ctx); err != nil {
 		return err
 	}
