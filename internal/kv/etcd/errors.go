@@ -42,13 +42,13 @@ func describe(message string) string {
 	if inner, ok := strings.CutPrefix(message, `connection error: desc = "`); ok {
 		message = strings.NewReplacer("transport: ", "", "Error while dialing: ", "", `\"`, `"`).Replace(strings.TrimSuffix(inner, `"`))
 	}
+	has := func(text string) bool { return strings.Contains(message, text) }
 	switch {
-	case strings.Contains(message, "unknown authority"):
-		return message + " (check cluster.etcd.ca.file)"
-	case strings.Contains(message, "remote error: tls"):
-		return message + " (check cluster.etcd.cert.file)"
-	case strings.Contains(message, "server preface"), strings.Contains(message, "handshake failed") && !strings.Contains(message, "x509"):
-		return message + " (is this etcd's client port, with the right choice of http or https?)"
+	case has("x509:"):
+		return message + " (check the host name and cluster.etcd.ca.file)"
+	// A server that rejects the handshake closes the connection, often before its reason arrives.
+	case has("preface"), has("handshake failed"), has("failed to write"), has("write tcp"):
+		return message + " (check the port, the choice of http or https, and cluster.etcd.cert.file)"
 	}
 	return message
 }

@@ -1,0 +1,82 @@
+//go:build e2e
+
+package stores
+
+import (
+	"crypto/tls"
+	"crypto/x509/pkix"
+	"errors"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"sync"
+	"testing"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/broker"
+	"kaasd/internal/certificate/certificatetest"
+	"kaasd/internal/object"
+	"kaasd/test/harness"
+)
+
+// runTLSStores runs an etcd that requires client certificates, and MinIO behind TLS.
+func runTLSStores(t *testing.T) broker.Cluster {
+	t.Helper()
+	ca := certificatetest.NewAuthority(t, "stores")
+	pair := ca.Issue(t, pkix.Name{CommonName: "kaasd"}, nil)
+	cert, key := pair.Write(t, t.TempDir())
+	caFile := tempFile(t, string(ca.Cert))
+
+	clients, peers := "https://"+harness.FreeAddress(), "http://"+harness.FreeAddress()
+	etcd, err := harness.Start(harness.Command(harness.Cache("etcd", "bin", "etcd"), noSync, "--data-dir", t.TempDir(),
+		"--listen-client-urls", clients, "--advertise-client-urls", clients,
+		"--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers, "--initial-cluster", "default="+peers,
+		"--cert-file", cert, "--key-file", key, "--trusted-ca-file", caFile, "--client-cert-auth"))
+	harness.Must(t, err)
+	t.Cleanup(etcd.Kill)
+	harness.Must(t, etcd.WaitForOutput("serving client traffic securely"))
+
+	minio := harness.RunMinIO(t)
+	proxy := httptest.NewUnstartedServer(httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: minio.Address}))
+	proxy.TLS = &tls.Config{Certificates: []tls.Certificate{pair.TLS()}}
+	proxy.Config.ErrorLog = zap.NewStdLog(zap.NewNop())
+	proxy.StartTLS()
+	t.Cleanup(proxy.Close)
+
+	c := broker.Default().Cluster
+	c.Etcd = broker.Etcd{Endpoints: []string{clients}, CAFile: caFile, CertFile: cert, KeyFile: key}
+	c.S3.Endpoint, c.S3.Bucket, c.S3.CAFile, c.S3.CredentialsFile = proxy.URL, minio.Bucket, caFile, minio.CredentialsFile
+	return c
+}
+
+func TestStoresOverTLS(t *testing.T) {
+	t.Parallel()
+	valid := runTLSStores(t)
+	use := func(c broker.Cluster) error {
+		store, bucket, err := c.Connect(t.Context(), zap.NewNop(), nil)
+		if err != nil {
+			return err
+		}
+		_, err = store.Txn(t.Context(), write)
+		return errors.Join(err, store.Close(), object.Write(t.Context(), bucket, "a", make([]byte, 1<<20)))
+	}
+	harness.Eventually(t, func() error { return use(valid) })
+
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for want, change := range map[string]func(*broker.Cluster){
+		"cluster.etcd.ca.file":   func(c *broker.Cluster) { c.Etcd.CAFile = "" },
+		"cluster.etcd.cert.file": func(c *broker.Cluster) { c.Etcd.CertFile = "" },
+		"cluster.etcd.key.file":  func(c *broker.Cluster) { c.Etcd.KeyFile = c.Etcd.CAFile },
+		"cluster.s3.ca.file":     func(c *broker.Cluster) { c.S3.CAFile = "" },
+		"http or https": func(c *broker.Cluster) {
+			c.Etcd = broker.Etcd{Endpoints: []string{strings.Replace(c.Etcd.Endpoints[0], "https", "http", 1)}}
+		},
+	} {
+		c := valid
+		change(&c)
+		wg.Go(func() { checkError(t, use(c), want) })
+	}
+}
