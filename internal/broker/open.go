@@ -139,6 +139,7 @@ func (b *Broker) openServer() error {
 	o.MaxRequestBytes, o.RequestMemory, o.ConnectionMemory = n.MaxRequest, budgets.Requests, budgets.Connections
 	if b.cfg.Cluster.Enabled() {
 		o.MaxPipelined = 64 // a commit takes much longer than an fsync
+		o.ResetNewConnections = true
 	}
 	b.server = server.New(o, b.handlers, b.log, b.reg)
 	b.credentials.Subscribe(b.applyCredentials)

@@ -58,6 +58,7 @@ type conn struct {
 	writeProgress atomic.Int64                  // the same for the response to such a frame
 
 	unsent atomic.Int32 // coalesced responses in the send buffer
+	reset  earlyReset
 
 	request    Request
 	writer     responseWriter
@@ -81,6 +82,9 @@ func newConn(s *Server, a *acceptor, nc net.Conn, host string, now time.Time) *c
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
 	if socket, ok := nc.(syscall.Conn); ok {
 		c.raw, _ = socket.SyscallConn()
+	}
+	if s.options.ResetNewConnections {
+		c.reset.enable(nc)
 	}
 	nc.SetWriteDeadline(c.nextWriteCheck(now, now))
 	if a.TLS != nil {
@@ -132,13 +136,16 @@ func (c *conn) serveAll() (err error) {
 func (c *conn) close(reason error) {
 	c.push()
 	c.pipeline.flush() // pipelined responses are still sent
+	orderly := !c.reset.prepareClose(c.stopping())
 	if cause := context.Cause(c.ctx); cause != nil {
 		reason = cause
-	} else if errors.Is(reason, errStopping) || errors.Is(reason, errCloseRequested) || errors.Is(reason, errSessionClosed) {
+	} else if orderly && (errors.Is(reason, errStopping) || errors.Is(reason, errCloseRequested) || errors.Is(reason, errSessionClosed)) {
 		c.linger()
 	}
 	c.cancel(reason)
-	c.closeNotify()
+	if orderly {
+		c.closeNotify()
+	}
 	acquireCPU(c.server.closePacer.cpu)
 	defer c.server.closePacer.cpu.Release(1)
 	c.logClose(reason) // update metrics before the client sees the close
@@ -205,6 +212,7 @@ func (c *conn) interrupt(now time.Time) {
 func (c *conn) abort(reason error) {
 	c.cancel(reason)
 	c.push()
+	c.reset.prepareClose(c.stopping())
 	c.socket.Close() // closing nc could block on sending close_notify
 }
 

@@ -38,6 +38,10 @@ type Options struct {
 
 	MaxPipelined int // responses per connection that may wait for fsync
 
+	// ResetNewConnections sends a TCP reset in place of EOF if the broker stops or cannot
+	// serve a connection's first requests, so that clients try another broker.
+	ResetNewConnections bool
+
 	Admitter Admitter // nil admits every connection
 }
 

@@ -23,6 +23,7 @@ func (c *conn) handle(session Session, bytes []byte, f *frame) error {
 	d := delivery{response: resp, frame: c.request.frame}
 	c.request.Frame, c.request.frame = nil, nil
 	if err != nil {
+		c.reset.failed.Store(session.Established())
 		d.drop()
 		return err
 	}
@@ -116,9 +117,11 @@ func (c *conn) send(d delivery) error {
 	defer d.release()
 	if d.response.Wait != nil {
 		if err := d.response.Wait(c.ctx); err != nil {
+			c.reset.failed.Store(true)
 			return fmt.Errorf("wait for commit before responding: %w", err)
 		}
 	}
+	c.reset.countResponse()
 	if d.response.Delay > 0 {
 		if err := c.delay(d.response.Delay); err != nil {
 			return err
