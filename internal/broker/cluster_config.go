@@ -1,10 +1,8 @@
 package broker
 
 import (
-	"net"
 	"net/url"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
@@ -93,7 +91,10 @@ func (c Cluster) validate(v *validator) {
 		c.S3.validate(v)
 	}
 	v.require(prefixSyntax.MatchString(c.Prefix), "cluster.prefix: %q is not a name of up to 128 letters, digits, '.', '_' and '-' that starts with a letter or digit", c.Prefix)
-	c.validateAddresses(v)
+	validateAddress(v, "cluster.listen", c.Listen)
+	if c.Advertise != "" {
+		validateAddress(v, "cluster.advertise", c.Advertise)
+	}
 	requirePositive(v, "cluster.lease", c.Lease)
 	requirePositive(v, "cluster.wal.interval", c.WALInterval)
 	requirePositive(v, "cluster.cache.bytes", c.CacheBytes)
@@ -101,26 +102,6 @@ func (c Cluster) validate(v *validator) {
 	requirePositive(v, "cluster.checkpoint.interval", c.CheckpointInterval)
 	requireNonNegative(v, "cluster.gc.delay", c.GCDelay)
 	requirePositive(v, "cluster.gc.scan.interval", c.GCScanInterval)
-}
-
-func (c Cluster) validateAddresses(v *validator) {
-	wildcard, _, err := parseAddress(c.Listen)
-	v.require(err == nil, "cluster.listen: %q is not host:port with a port of 0 to 65535", c.Listen)
-	if c.Advertise == "" {
-		v.require(!wildcard, "cluster.advertise: required because other brokers cannot connect to the wildcard address %s in cluster.listen", c.Listen)
-		return
-	}
-	wildcard, port, err := parseAddress(c.Advertise)
-	v.require(err == nil && !wildcard && port != 0, "cluster.advertise: %q is not a host:port that other brokers can connect to", c.Advertise)
-}
-
-func parseAddress(address string) (wildcard bool, port uint64, err error) {
-	host, portText, err := net.SplitHostPort(address)
-	if err != nil {
-		return false, 0, err
-	}
-	port, err = strconv.ParseUint(portText, 10, 16)
-	return host == "" || net.ParseIP(host).IsUnspecified(), port, err
 }
 
 func (e Etcd) validate(v *validator) {

@@ -62,11 +62,17 @@ func (c Config) Validate() error {
 
 func (h HTTP) validate(v *validator) {
 	requirePositive(v, "http.max.connections", h.MaxConnections)
-	_, port, err := net.SplitHostPort(h.Listen)
+	if h.Listen != "" {
+		validateAddress(v, "http.listen", h.Listen)
+	}
+}
+
+func validateAddress(v *validator, key, address string) {
+	_, port, err := net.SplitHostPort(address)
 	if err == nil {
 		_, err = net.LookupPort("tcp", port)
 	}
-	v.require(h.Listen == "" || err == nil, "http.listen: %q is not host:port with a port of 0 to 65535", h.Listen)
+	v.require(err == nil, "%s: %q is not host:port with a port of 0 to 65535", key, address)
 }
 
 func (c Config) validateSASL(v *validator) {
