@@ -28,8 +28,9 @@ func fakeDeps() Deps {
 	limit := 1048576.0
 	client := "loadgen"
 	return Deps{
-		Alive:  func() error { return nil },
-		Checks: func() []Check { return []Check{{Name: "listeners", OK: true}, {Name: "recovery", OK: true}} },
+		Cluster: fakeCluster,
+		Alive:   func() error { return nil },
+		Checks:  func() []Check { return []Check{{Name: "listeners", OK: true}, {Name: "recovery", OK: true}} },
 		Status: func() Status {
 			return Status{Version: "0.3.0", Started: at, ClusterID: "c", NodeID: 1, QuotaModel: "user",
 				Listeners:   []Listener{{"PLAINTEXT", "PLAINTEXT", "127.0.0.1:9092", "localhost:9092"}},

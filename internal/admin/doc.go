@@ -15,6 +15,7 @@
 //	/v1/users            users, without secrets
 //	/v1/topics           size and traffic of topics
 //	/v1/groups           state and lag of groups
+//	/v1/cluster          brokers and partition owners
 //	/ui/                 web UI; see package ui
 //	/-/reload            POST: reload watched files (Options.Lifecycle)
 //	/debug/pprof/        Go runtime profiles (Options.Pprof)

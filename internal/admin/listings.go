@@ -71,9 +71,7 @@ func (s *Server) groups(f quota.StatusFilter, _ url.Values) any {
 func largestMatches[T any](items []T, f quota.StatusFilter, key func(T) (name string, size int64)) ([]T, int) {
 	words, matches := strings.Fields(strings.ToLower(f.Search)), []T{}
 	for _, item := range items {
-		name, _ := key(item)
-		missing := func(word string) bool { return !strings.Contains(strings.ToLower(name), word) }
-		if !slices.ContainsFunc(words, missing) {
+		if name, _ := key(item); containsWords(name, words) {
 			matches = append(matches, item)
 		}
 	}
@@ -83,4 +81,9 @@ func largestMatches[T any](items []T, f quota.StatusFilter, key func(T) (name st
 		return cmp.Or(cmp.Compare(sizeB, sizeA), cmp.Compare(nameA, nameB))
 	})
 	return matches[:min(len(matches), cmp.Or(f.Limit, defaultListingLimit))], len(matches)
+}
+
+// containsWords reports whether name, ignoring its case, contains all the lower-case words.
+func containsWords(name string, words []string) bool {
+	return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(strings.ToLower(name), word) })
 }

@@ -38,6 +38,7 @@ func (s *Server) buildRoutes() []route {
 		{"/v1/users", false, "users and whether they can log in; ?user= ?limit=", filtered(s.users, "user", "limit")},
 		{"/v1/topics", false, "topics by size; ?search= ?limit=", filtered(s.topics, "search", "limit")},
 		{"/v1/groups", false, "groups by lag; ?search= ?limit=", filtered(s.groups, "search", "limit")},
+		{"/v1/cluster", false, "brokers and partition owners in cluster mode; ?search= ?limit=", s.cluster},
 		{ui.Path, false, "web UI", ui.Handler(s.uiTable)},
 		{"/-/reload", true, "POST: reload credentials, the quota policy, certificates and the HTTP config", s.reload},
 	}

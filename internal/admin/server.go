@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"iter"
 	"net"
 	"net/http"
 	"sync"
@@ -51,6 +52,8 @@ type Deps struct {
 	Policy         func(now time.Time) quota.PolicyStatus
 	Connections    func() []Connection
 	Users          func() []User
+	// Cluster returns the brokers and all logs, from which the server derives the counts.
+	Cluster func() (Cluster, iter.Seq[Log], error)
 	// Reload reloads the watched files and describes the result.
 	Reload  func(ctx context.Context) (string, error)
 	Metrics prometheus.Gatherer

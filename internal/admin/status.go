@@ -12,6 +12,7 @@ type Status struct {
 	Started      time.Time     `json:"started"`
 	ClusterID    string        `json:"cluster_id"`
 	NodeID       int32         `json:"node_id"`
+	Clustered    bool          `json:"clustered,omitempty"`
 	QuotaModel   string        `json:"quota_model"`
 	QuotaScope   string        `json:"quota_scope,omitempty"` // only in a cluster
 	Listeners    []Listener    `json:"listeners"`

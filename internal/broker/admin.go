@@ -19,6 +19,7 @@ func (b *Broker) adminDeps() admin.Deps {
 		Checks:         b.checks,
 		Status:         b.status,
 		Topics:         b.topicStatus,
+		Cluster:        b.clusterStatus,
 		Groups:         b.groupStatus,
 		Quotas:         b.quotaStatus,
 		Resolve:        b.quotas.Resolve,
@@ -101,6 +102,7 @@ func (b *Broker) recoveryCheck() admin.Check {
 func (b *Broker) status() admin.Status {
 	s := admin.Status{
 		Version: b.cfg.Build.Version, Started: b.started.UTC(), NodeID: int32(b.cfg.NodeID), QuotaModel: b.cfg.Quota.Model,
+		Clustered:   b.cfg.Cluster.Enabled(),
 		Data:        admin.Data{Dir: b.cfg.DataDir},
 		Counts:      admin.Counts{Quotas: b.quotas.Count()},
 		Credentials: credentialsStatus(b.credentials.Status()),

@@ -17,7 +17,11 @@ import (
 func CheckFiles(cfg Config, log *zap.Logger) error {
 	cfg.CredentialsAllowEmpty = false // report an invalid file even if startup tolerates it
 	b := &Broker{cfg: cfg, log: log, reg: prometheus.NewRegistry()}
-	return errors.Join(checkDataDir(cfg.DataDir), b.openCredentials(), b.openCertificates(), b.openOAuth(), b.openWebConfig(), b.openPolicy(func(*policy.Policy) {}))
+	var clusterErr error
+	if cfg.Cluster.Enabled() {
+		clusterErr = cfg.Cluster.checkFiles()
+	}
+	return errors.Join(checkDataDir(cfg.DataDir), clusterErr, b.openCredentials(), b.openCertificates(), b.openOAuth(), b.openWebConfig(), b.openPolicy(func(*policy.Policy) {}))
 }
 
 // checkDataDir rejects a data directory of Apache Kafka. It ignores I/O errors,

@@ -2,8 +2,19 @@
 
 package broker
 
-import "errors"
+import (
+	"errors"
+	"iter"
+
+	"kaasd/internal/admin"
+)
 
 var errNoCluster = errors.New("cluster.etcd.endpoints: this binary was built with the nocluster tag (use a standard build, or remove the cluster settings)")
 
 func newClusterBackend(*Broker) (backend, error) { return nil, errNoCluster }
+
+func (Cluster) checkFiles() error { return errNoCluster }
+
+func (*Broker) clusterStatus() (admin.Cluster, iter.Seq[admin.Log], error) {
+	return admin.Cluster{}, nil, admin.ErrSingleNode
+}

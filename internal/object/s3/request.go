@@ -39,7 +39,7 @@ func (b *Bucket) send(ctx context.Context, r request) (body *download, err error
 		req.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(io.NewSectionReader(u, 0, r.size)), nil }
 		req.Body, _ = req.GetBody()
 	}
-	response, err := b.transport.RoundTrip(req.WithContext(ctx)) //nolint:bodyclose // download closes it
+	response, err := b.transport.RoundTrip(req.WithContext(ctx))
 	if err != nil {
 		defer cancel(nil)
 		return nil, cmp.Or(context.Cause(ctx), explainTransportError(err))

@@ -9,6 +9,7 @@ import { clock } from "./format.js";
 import { advance } from "./history.js";
 import { showBroker } from "./views/broker.js";
 import { recordUsage, showClients } from "./views/clients.js";
+import { showCluster, showClusterScope } from "./views/cluster.js";
 import { showDetail } from "./views/detail.js";
 import { showGroups } from "./views/groups.js";
 import { recordPolicy, showPools } from "./views/pools.js";
@@ -18,7 +19,7 @@ import { badge } from "./widgets.js";
 const REFRESH_MS = 2000;
 
 /** @type {Record<string, (snapshot: Snapshot) => void | Promise<void>>} */
-const views = { clients: showClients, pools: showPools, topics: showTopics, groups: showGroups, broker: showBroker };
+const views = { clients: showClients, pools: showPools, topics: showTopics, groups: showGroups, broker: showBroker, cluster: showCluster };
 const dialog = /** @type {HTMLDialogElement} */ (byId("detail"));
 
 let lastUpdate = "never";
@@ -56,6 +57,7 @@ async function refresh() {
 
   const { hash } = location;
   const { view, client } = route();
+  showClusterScope(snapshot, view);
   await views[view](snapshot);
   if (client) await showDetail(snapshot, client);
   if (client && hash === pendingDetail) {

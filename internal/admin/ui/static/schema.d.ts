@@ -119,6 +119,7 @@ export interface Status {
   started: string;
   cluster_id: string;
   node_id: number;
+  clustered?: boolean;
   quota_model: string;
   listeners: Record<"name" | "protocol" | "address" | "advertised", string>[];
   data: { dir: string; size_bytes: number; disk?: Record<"total_bytes" | "free_bytes" | "reserve_bytes", number> };
@@ -129,8 +130,41 @@ export interface Status {
   counts: { topics: number; partitions: number; quotas: number; inactive_quotas?: number };
 }
 
+export interface Log {
+  topic: string;
+  partition: number;
+  shard: boolean;
+  state: "online" | "moving" | "loading" | "offline";
+  owner: number | null;
+  epoch: number;
+  moving_to?: number;
+  pinned_to?: number;
+}
+
+export interface ClusterBroker {
+  id: number;
+  controller: boolean;
+  leaving: boolean;
+  version: string;
+  started: string;
+  listeners: string[];
+  partitions: number;
+  shards: number;
+}
+
+export interface Cluster {
+  as_of: string;
+  node_id: number;
+  serving: boolean;
+  brokers: ClusterBroker[];
+  counts: Record<"partitions" | "shards" | "leaderless" | "moving", number>;
+  matched: number;
+  logs: Log[];
+}
+
 /** The response of each endpoint under /v1/. */
 export interface Responses {
+  cluster: Cluster;
   connections: { matched: number; connections: Connection[] };
   groups: { matched: number; groups: Group[] };
   policy: Policy;

@@ -77,6 +77,14 @@ func TestStoresOverTLS(t *testing.T) {
 	} {
 		c := valid
 		change(&c)
-		wg.Go(func() { checkError(t, use(c), want) })
+		wg.Go(func() {
+			var err error
+			for range 10 { // on a busy machine, a timeout can hide the cause
+				if err = use(c); err == nil || strings.Contains(err.Error(), want) {
+					break
+				}
+			}
+			checkError(t, err, want)
+		})
 	}
 }

@@ -1,0 +1,65 @@
+// The live brokers of a cluster and the owner of each partition.
+
+/** @import { Cluster, Log, Snapshot } from "../schema.js" */
+/** @import { Column, Tone } from "../widgets.js" */
+import { get, ROWS } from "../api.js";
+import { byId, render, valueOf } from "../dom.js";
+import { count, elapsed, plural } from "../format.js";
+import { badge, dim, empty, name, rowCount, small, stat, strong, table } from "../widgets.js";
+
+/** @type {Record<Log["state"], Tone>} */
+const STATE_TONES = { online: "good", moving: "info", loading: "warn", offline: "bad" };
+
+/** @type {Column<Log>[]} */
+const logColumns = [
+  { title: "Topic", cell: (l) => (l.shard ? dim(l.topic) : strong(name(l.topic))) },
+  { title: "Partition", cell: (l) => String(l.partition) },
+  { title: "State", cell: (l) => badge(l.moving_to === undefined ? l.state : `moving to ${l.moving_to}`, STATE_TONES[l.state]) },
+  { title: "Owner", cell: (l) => [l.owner === null ? dim("-") : `Node ${l.owner}`, l.pinned_to !== undefined && small(`pinned to ${l.pinned_to}`)] },
+  { title: "Leader epoch", number: true, cell: (l) => count(l.epoch) },
+];
+
+/**
+ * Shows or hides the parts of the page that apply only to a cluster.
+ * @param {Snapshot} snapshot
+ * @param {string} view
+ */
+export function showClusterScope({ status }, view) {
+  byId("cluster-link").hidden = !status.clustered;
+  byId("cluster-scope").hidden = !status.clustered || view === "cluster";
+  render("cluster-scope", `Clients, rates, sizes and groups are those of node ${status.node_id} only.`);
+}
+
+/** @param {Snapshot} snapshot */
+export async function showCluster({ status }) {
+  if (!status.clustered) return location.replace("#/broker");
+  const cluster = await get("cluster", { search: valueOf("log-search"), limit: ROWS });
+  const { logs, matched } = cluster;
+  render("cluster-stats", ...stats(cluster));
+  render("cluster-brokers", brokerTable(cluster));
+  render("log-count", rowCount(logs.length, matched));
+  render("log-table", matched > 0 ? table(logs, logColumns, (l) => `${l.topic}/${l.partition}`) : empty("No topic matches", "Try fewer words."));
+}
+
+/** @param {Cluster} cluster */
+function stats({ brokers, counts, serving, node_id }) {
+  return [
+    stat(`Node ${node_id}`, serving ? "Serving" : "No lease", serving ? "" : "this view may be outdated", serving ? "good" : "bad"),
+    stat("Brokers", count(brokers.length), ""),
+    stat("Partitions", count(counts.partitions), plural(counts.shards, "coordinator shard")),
+    stat("Without a leader", count(counts.leaderless), `${count(counts.moving)} moving`, counts.leaderless > 0 ? "bad" : ""),
+  ];
+}
+
+/** @param {Cluster} cluster */
+function brokerTable({ brokers, as_of }) {
+  return table(brokers, [
+    { title: "Node", cell: (b) => [strong(`Node ${b.id}`), b.controller && small("controller")] },
+    { title: "State", cell: (b) => (b.leaving ? badge("leaving", "warn") : badge("live", "good")) },
+    { title: "Listeners", cell: (b) => b.listeners.map((l) => small(l)) },
+    { title: "Version", cell: (b) => b.version },
+    { title: "Uptime", cell: (b) => elapsed(b.started, as_of) },
+    { title: "Partitions", number: true, cell: (b) => count(b.partitions) },
+    { title: "Shards", number: true, cell: (b) => count(b.shards) },
+  ]);
+}

@@ -1,0 +1,127 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"kaasd/internal/admin"
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/output"
+)
+
+// defaultStatusLogs is the number of logs in the table without --all or --search.
+const defaultStatusLogs = 20
+
+type clusterStatusOptions struct {
+	http   client.HTTPOptions
+	search string
+	all    bool
+}
+
+func newClusterStatus(a *app) *cobra.Command {
+	var o clusterStatusOptions
+	c := &cobra.Command{
+		Use:   "status",
+		Short: "show the brokers and the owner of each partition",
+		Long: "Shows one broker's view of the cluster. Partitions without a leader are listed first.\n" +
+			"Coordinator shards appear as the topics (groups) and (transactions).",
+		Example: "  kaasd cluster status --http http://broker-1:9404 --search orders",
+		Args:    noArgs,
+		RunE:    func(c *cobra.Command, _ []string) error { return a.clusterStatus(c.Context(), o) },
+	}
+	addHTTPFlags(c, &o.http)
+	c.Flags().StringVar(&o.search, "search", "", "list the partitions of the topics whose name contains these words")
+	c.Flags().BoolVar(&o.all, "all", false, "list all partitions and coordinator shards, as JSON output does")
+	return c
+}
+
+func (a *app) clusterStatus(ctx context.Context, o clusterStatusOptions) error {
+	h, err := a.httpClient(o.http)
+	if err != nil {
+		return err
+	}
+	complete, limit := o.all || o.search != "" || a.json(), defaultStatusLogs
+	if complete {
+		limit = math.MaxInt32
+	}
+	var c admin.Cluster
+	query := url.Values{"search": {o.search}, "limit": {strconv.Itoa(limit)}}
+	if _, err := h.GetJSON(ctx, "/v1/cluster?"+query.Encode(), &c); errors.Is(err, client.ErrNotFound) {
+		return fmt.Errorf("%s is not a broker in cluster mode (cluster.etcd.endpoints enables it)", h.URL)
+	} else if err != nil {
+		return err
+	}
+	a.noteEndpoint(o.http, h)
+	if !c.Serving {
+		a.note("broker %d has no valid lease in etcd, so its view may be outdated", c.NodeID)
+	}
+	if a.json() {
+		return a.printJSON(c)
+	}
+	if !complete {
+		c.Logs = slices.DeleteFunc(c.Logs, func(l admin.Log) bool { return l.Shard && l.State == admin.LogOnline })
+	}
+	a.printCluster(c)
+	return nil
+}
+
+func (a *app) printCluster(c admin.Cluster) {
+	a.printLine("cluster %s: %s, %s, %d coordinator shards; %d without a leader, %d moving", c.ClusterID,
+		output.Count(len(c.Brokers), "broker", "brokers"), output.Count(c.Counts.Partitions, "partition", "partitions"),
+		c.Counts.Shards, c.Counts.Leaderless, c.Counts.Moving)
+	a.printLine("")
+	output.Table(a.out, "", clusterBrokerRows(c))
+	if len(c.Logs) > 0 {
+		a.printLine("")
+		output.Table(a.out, "", clusterLogRows(c.Logs))
+	}
+	switch omitted := c.Matched - len(c.Logs); {
+	case c.Matched == 0:
+		a.note("no topic matches")
+	case omitted > 0:
+		a.note("%d more partitions and shards (use --all or --search)", omitted)
+	}
+}
+
+func clusterBrokerRows(c admin.Cluster) [][]string {
+	rows := [][]string{{"BROKER", "STATE", "PARTITIONS", "SHARDS", "UPTIME", "VERSION", "LISTENERS"}}
+	for _, b := range c.Brokers {
+		state := "live"
+		if b.Leaving {
+			state = "leaving"
+		}
+		if b.Controller {
+			state += ",controller"
+		}
+		uptime := max(c.AsOf.Sub(b.Started), 0).Round(time.Second)
+		rows = append(rows, []string{fmt.Sprint(b.ID), state, fmt.Sprint(b.Partitions), fmt.Sprint(b.Shards), uptime.String(), b.Version, strings.Join(b.Listeners, ",")})
+	}
+	return rows
+}
+
+func clusterLogRows(logs []admin.Log) [][]string {
+	rows := [][]string{{"TOPIC", "PARTITION", "OWNER", "EPOCH", "STATE"}}
+	for _, l := range logs {
+		owner, state := "-", string(l.State)
+		if l.Owner != nil {
+			owner = fmt.Sprint(*l.Owner)
+		}
+		if l.MovingTo != nil {
+			state += fmt.Sprintf(" to %d", *l.MovingTo)
+		}
+		if l.PinnedTo != nil {
+			state += fmt.Sprintf(", pinned to %d", *l.PinnedTo)
+		}
+		rows = append(rows, []string{l.Topic, fmt.Sprint(l.Partition), owner, fmt.Sprint(l.Epoch), state})
+	}
+	return rows
+}

@@ -1,0 +1,48 @@
+//go:build !nocluster
+
+package cli
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"kaasd/internal/broker"
+	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/cli/exit"
+)
+
+func TestClusterStatus(t *testing.T) {
+	c := brokertest.StartCluster(t, 2, func(c *broker.Config) { c.Cluster.Shards = 2 })
+	env := []string{"KAASD_BOOTSTRAP_SERVER=" + c.Broker(2).Plain, "KAASD_HTTP_LISTEN=" + c.Broker(2).HTTP}
+	check := func(flags, want string) {
+		t.Helper()
+		code, stdout, stderr := run(env, strings.Fields("cluster status "+flags)...)
+		if code != exit.OK || !regexp.MustCompile("(?s)"+want).MatchString(stdout+stderr) {
+			t.Errorf("%q: got exit %d and\n%s%s\nwant %s", flags, code, stdout, stderr, want)
+		}
+	}
+	mustRun(t, env, "topic", "create", "orders", "--partitions", "22")
+	c.AwaitBalance()
+	check("", `2 brokers, 22 partitions, 4 coordinator shards; 0 without a leader.*\n2 +live\S* +11 +2 .*PLAINTEXT://.*\norders +19 +[12] +\d +online\n.*\n6 more`)
+	check("--search nothing", "no topic matches")
+	check("-o json", `"topic":"\(transactions\)","partition":1,"shard":true,"state":"online"`)
+	c.Stop(1)
+	c.AwaitBalance()
+	check("--all", `1 broker,.*\n2 +live,controller +22 +4 .*\norders +21 +2 .*\n\(groups\) +0 +2 `)
+}
+
+func TestClusterStatusOfSingleNode(t *testing.T) {
+	if code, _, stderr := run(startBroker(t), "cluster", "status"); code == exit.OK || !strings.Contains(stderr, "not a broker in cluster mode") {
+		t.Errorf("got exit %d and %q, want an error", code, stderr)
+	}
+}
+
+func TestConfigValidateChecksClusterFiles(t *testing.T) {
+	code, _, stderr := run(nil, "config", "validate", "--cluster-etcd-endpoints=https://localhost:1", "--cluster-s3-endpoint=https://localhost:1",
+		"--cluster-s3-bucket=records", "--cluster-etcd-ca-file", writeFile(t, ""), "--cluster-s3-credentials-file", writeFile(t, "[default]\nhunter2"))
+	want := regexp.MustCompile(`cluster.etcd.ca.file: .*\n.*cluster.s3.credentials.file: .*:2: expected key = value`)
+	if code != exit.Input || !want.MatchString(stderr) || strings.Contains(stderr, "hunter") {
+		t.Errorf("got exit %d and %q, want exit %d and %s", code, stderr, exit.Input, want)
+	}
+}
