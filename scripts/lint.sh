@@ -19,6 +19,7 @@ unformatted=$(gofmt -l cmd internal scripts test)
 [ -z "$unformatted" ] || { echo "not formatted with gofmt: $unformatted" >&2; exit 1; }
 go mod tidy -diff
 go vet -tags e2e ./...
+go build -tags nocluster -o /dev/null ./cmd/kaasd
 go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags e2e ./...
 
 scripts/install.sh

@@ -35,12 +35,7 @@ func (c *clusterBackend) openMember(identity registry.Identity) {
 		}
 	})
 	c.peers.SetDirectory(c.member)
-	probeBucket.Handle(c.peers, func(ctx context.Context, _ struct{}) (struct{}, error) {
-		if err := registry.ProbeBucket(ctx, c.bucket); err != nil {
-			return struct{}{}, kafka.Errorf(kafka.KafkaStorageError, "%v", err)
-		}
-		return struct{}{}, nil
-	})
+	probeBucket.Handle(c.peers, storeHealth{c}.serveProbe)
 }
 
 // Member returns the membership of a ready broker, or nil on a single node.
@@ -90,6 +85,18 @@ type storeHealth struct{ c *clusterBackend }
 func (h storeHealth) UploadStalledFor() time.Duration { return h.c.store.UploadStalledFor() }
 
 func (h storeHealth) Probe(ctx context.Context, broker kafka.BrokerID) error {
+	if broker == h.c.b.cfg.NodeID {
+		return registry.ProbeBucket(ctx, h.c.bucket)
+	}
 	_, err := probeBucket.Call(ctx, h.c.peers, broker, struct{}{})
 	return err
+}
+
+// serveProbe also fails if this broker's uploads are stalled. An overloaded store may
+// still accept small objects, and moving logs would only add to its load.
+func (h storeHealth) serveProbe(ctx context.Context, _ struct{}) (struct{}, error) {
+	if h.UploadStalledFor() > h.c.b.cfg.Cluster.Lease/2 || registry.ProbeBucket(ctx, h.c.bucket) != nil {
+		return struct{}{}, kafka.Errorf(kafka.KafkaStorageError, "this broker cannot use the object store")
+	}
+	return struct{}{}, nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"kaasd/internal/cluster"
 	"kaasd/internal/metadata"
@@ -19,6 +20,9 @@ type singleNode struct{ b *Broker }
 // open locks and recovers the data directory. Recovery cannot be interrupted.
 func (n singleNode) open(ctx context.Context) error {
 	b, o := n.b, n.b.segmentOptions()
+	if err := rejectClusterCache(o.FS, o.Dir); err != nil {
+		return &BadFile{err}
+	}
 	store, err := segment.Open(o, b.log, b.reg)
 	if errors.Is(err, segment.ErrKafkaDir) {
 		return &BadFile{err}
@@ -45,6 +49,15 @@ func (n singleNode) open(ctx context.Context) error {
 func (singleNode) services() (first, last []service) { return nil, nil }
 func (singleNode) awaitReady(context.Context) bool   { return true }
 func (singleNode) close()                            {}
+
+// rejectClusterCache keeps a broker that has lost its cluster settings from accepting
+// the cluster's clients as an empty single node.
+func rejectClusterCache(fsys vfs.FS, dir string) error {
+	if names, _ := fsys.ReadDir(dir); slices.Contains(names, storage.ClusterCacheDir) {
+		return fmt.Errorf("data directory %s was used in cluster mode (set cluster.etcd.endpoints, or delete %s in it to start an empty single node)", dir, storage.ClusterCacheDir)
+	}
+	return nil
+}
 
 func (b *Broker) segmentOptions() segment.Options {
 	o := segment.DefaultOptions()

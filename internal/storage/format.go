@@ -12,3 +12,6 @@ const (
 	// kinds of internal records.
 	Format2 Format = 2
 )
+
+// ClusterCacheDir is the subdirectory of data.dir that a broker uses in cluster mode.
+const ClusterCacheDir = "cluster-cache"

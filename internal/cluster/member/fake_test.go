@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -80,7 +81,7 @@ func simulate(t *testing.T, test func(*testing.T, *testCluster)) {
 }
 
 func (c *testCluster) start(id kafka.BrokerID) *testBroker {
-	b := c.run(registry.Broker{ID: id})
+	b := c.run(registry.Broker{ID: id, PeerAddress: fmt.Sprint("host", id)})
 	c.locked(func() { c.brokers[id] = b })
 	return b
 }

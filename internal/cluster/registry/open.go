@@ -12,16 +12,13 @@ import (
 
 // MismatchError means that the settings do not match what the stores hold. Retrying
 // does not help.
-type MismatchError struct {
-	Setting string // the most likely cause
-	message string
-}
+type MismatchError struct{ message string }
 
 // Error describes the mismatch and how to resolve it.
 func (e *MismatchError) Error() string { return e.message }
 
-func mismatch(setting, format string, args ...any) error {
-	return &MismatchError{setting, fmt.Sprintf(format, args...)}
+func mismatch(format string, args ...any) error {
+	return &MismatchError{fmt.Sprintf(format, args...)}
 }
 
 // Open returns the identity of the cluster, which it creates if both stores are unused.
@@ -37,7 +34,7 @@ func Open(ctx context.Context, store kv.Store, bucket object.Bucket, clusterID s
 		return Identity{}, err
 	}
 	if clusterID != "" && clusterID != id.ID {
-		return Identity{}, mismatch("cluster.id", "cluster.id is %s, but etcd holds cluster %s (correct or remove the setting)", clusterID, id.ID)
+		return Identity{}, mismatch("cluster.id is %s, but etcd holds cluster %s (correct or remove the setting)", clusterID, id.ID)
 	}
 	if err := matchBucket(ctx, bucket, id); err != nil {
 		return Identity{}, err
@@ -75,8 +72,7 @@ func checkUnused(ctx context.Context, store kv.Store, bucket object.Bucket) erro
 	const advice = "finish `kaasd cluster import`, or use another cluster.prefix"
 	switch id, err := ReadBucketIdentity(ctx, bucket); {
 	case err == nil:
-		return mismatch("cluster.etcd.endpoints",
-			"the bucket holds cluster %s, but etcd holds none (check cluster.etcd.endpoints; if etcd has lost its data, run `kaasd cluster recover`)", id.ID)
+		return mismatch("the bucket holds cluster %s, but etcd holds none (check cluster.etcd.endpoints; if etcd has lost its data, run `kaasd cluster recover`)", id.ID)
 	case !errors.Is(err, ErrNoCluster):
 		return err
 	}
@@ -85,7 +81,7 @@ func checkUnused(ctx context.Context, store kv.Store, bucket object.Bucket) erro
 			return fmt.Errorf("list the bucket: %w", err)
 		}
 		if info.Name != "" && !strings.HasPrefix(info.Name, probePrefix) {
-			return mismatch("cluster.prefix", "the bucket holds no cluster, but objects such as %q exist under the prefix (%s)", info.Name, advice)
+			return mismatch("the bucket holds no cluster, but objects such as %q exist under the prefix (%s)", info.Name, advice)
 		}
 	}
 	entries, _, err := store.List(ctx, "")
@@ -93,7 +89,7 @@ func checkUnused(ctx context.Context, store kv.Store, bucket object.Bucket) erro
 		return fmt.Errorf("list the keys in etcd: %w", err)
 	}
 	if len(entries) > 0 {
-		return mismatch("cluster.prefix", "etcd holds no cluster, but keys such as %q exist under the prefix (%s)", entries[0].Key, advice)
+		return mismatch("etcd holds no cluster, but keys such as %q exist under the prefix (%s)", entries[0].Key, advice)
 	}
 	return nil
 }
@@ -110,9 +106,9 @@ func matchBucket(ctx context.Context, bucket object.Bucket, id Identity) error {
 	}
 	switch {
 	case errors.Is(err, ErrNoCluster):
-		return mismatch("cluster.s3.bucket", "etcd holds cluster %s, but the bucket holds none (%s)", id.ID, advice)
+		return mismatch("etcd holds cluster %s, but the bucket holds none (%s)", id.ID, advice)
 	case err == nil && (stored.ID != id.ID || stored.Token != id.Token):
-		return mismatch("cluster.s3.bucket", "etcd holds cluster %s, but the bucket holds another cluster with ID %s (%s)", id.ID, stored.ID, advice)
+		return mismatch("etcd holds cluster %s, but the bucket holds another cluster with ID %s (%s)", id.ID, stored.ID, advice)
 	}
 	return err
 }

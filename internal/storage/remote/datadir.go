@@ -9,13 +9,14 @@ import (
 	"slices"
 	"strings"
 
+	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 )
 
 // Entries of the data directory.
 const (
 	lockFile       = "LOCK" // the same as on a single node
-	cacheDir       = "cluster-cache"
+	cacheDir       = storage.ClusterCacheDir
 	singleNodeFile = "meta.properties"
 )
 
