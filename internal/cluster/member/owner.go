@@ -11,11 +11,10 @@ import (
 	"kaasd/internal/storage"
 )
 
-// Limits on concurrent calls of Logs. Loads share their I/O, while each release writes
-// a checkpoint.
+// Limits on concurrent calls of Logs, which batches and bounds the I/O itself.
 const (
 	maxLoads    = 1024
-	maxReleases = 64
+	maxReleases = 256
 )
 
 // phase is the state of an owned log. It only advances.

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"kaasd/internal/cluster"
 	"kaasd/internal/kafka"
 	"kaasd/internal/kv"
@@ -95,16 +97,27 @@ var ErrConflict = errors.New("ownership changed concurrently")
 // fence and up to two keys per change.
 const BatchSize = (kv.MaxOps - 1) / 2
 
-// Commit applies changes on behalf of an incarnation, in as many transactions as needed.
-// It returns the revision of the last one that succeeded, or zero, also with an error.
+// parallelTxns lets the transactions of a large failover share etcd's disk syncs.
+const parallelTxns = 4
+
+// Commit applies changes on behalf of an incarnation, in independent transactions. It
+// returns the highest revision of those that succeeded, or zero, also with an error.
 func Commit(ctx context.Context, store kv.Store, writer string, changes []Change) (last kv.Revision, err error) {
-	for batch := range slices.Chunk(changes, BatchSize) {
-		switch r, txnErr := store.Txn(ctx, changeTxn(writer, batch)); {
-		case txnErr != nil:
-			return last, fmt.Errorf("change log owners: %w", txnErr)
-		case r.Succeeded:
-			last = r.Revision
-		default:
+	batches := slices.Collect(slices.Chunk(changes, BatchSize))
+	results := make([]kv.Result, len(batches))
+	txns, ctx := errgroup.WithContext(ctx)
+	txns.SetLimit(parallelTxns)
+	for i, batch := range batches {
+		txns.Go(func() (err error) {
+			results[i], err = store.Txn(ctx, changeTxn(writer, batch))
+			return err
+		})
+	}
+	err = txns.Wait()
+	for _, r := range results {
+		if r.Succeeded {
+			last = max(last, r.Revision)
+		} else if err == nil {
 			err = ErrConflict
 		}
 	}
@@ -113,10 +126,12 @@ func Commit(ctx context.Context, store kv.Store, writer string, changes []Change
 
 func changeTxn(writer string, changes []Change) kv.Txn {
 	t := kv.Txn{If: []kv.Cond{Fence(writer)}}
+	dead := map[string]bool{}
 	for _, c := range changes {
 		key := ownerKey(c.Log)
 		t.If = append(t.If, kv.ModifiedAt(key, c.Owner.Modified))
-		if c.IfDead != "" {
+		if c.IfDead != "" && !dead[c.IfDead] {
+			dead[c.IfDead] = true
 			t.If = append(t.If, Dead(c.IfDead))
 		}
 		if c.Delete {
