@@ -31,8 +31,11 @@ type Options struct {
 // Options.Timeout detects a broker that has stopped responding.
 const responseTimeout = 10 * time.Minute
 
+// metadataAge is short so that a new topic or leader does not distort the rate.
+const metadataAge = 100 * time.Millisecond
+
 func (d Dialer) metered(ctx context.Context, m *meter, opts ...kgo.Opt) (*client.Cluster, error) {
-	return d(ctx, append(opts, kgo.WithHooks(m), kgo.RequestTimeoutOverhead(responseTimeout))...)
+	return d(ctx, append(opts, kgo.WithHooks(m), kgo.RequestTimeoutOverhead(responseTimeout), kgo.MetadataMinAge(metadataAge))...)
 }
 
 // measure runs load and reports its progress. Cancellation is not an error.

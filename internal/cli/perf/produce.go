@@ -28,7 +28,7 @@ func (p Producer) Run(ctx context.Context, dial Dialer) (Stats, error) {
 	batch := max(p.BatchSize, p.RecordSize+batchOverhead)
 	c, err := dial.metered(ctx, &m, kgo.DefaultProduceTopic(p.Topic), kgo.AllowAutoTopicCreation(),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(int32(batch)),
-		kgo.MaxBufferedBytes(int(16*batch)), kgo.MetadataMinAge(100*time.Millisecond))
+		kgo.MaxBufferedBytes(int(16*batch)))
 	if err != nil {
 		return Stats{}, err
 	}
