@@ -2,10 +2,10 @@ package handlers
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"kaasd/internal/codec"
+	"kaasd/internal/kafka"
 )
 
 // catchUpTimeout bounds the delay of a request while etcd is unavailable.
@@ -39,7 +39,7 @@ func (r route) consistent() route {
 	return r
 }
 
-var errNotServing = errors.New("this broker has lost contact with the cluster")
+var errNotServing = kafka.Errorf(kafka.NotLeaderOrFollower, "this broker has lost contact with the cluster")
 
 // whileServing makes an API close the connection if the broker's view of the cluster may
 // be outdated. After a response, even an error, clients would keep asking this broker.

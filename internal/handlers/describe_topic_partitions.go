@@ -29,6 +29,9 @@ func (h *Handlers) describeTopicPartitions(c *call, req *message.DescribeTopicPa
 		}
 		return resp, nil
 	}
+	for _, t := range topics {
+		c.awaitHandover(topicRef{name: t.Name, named: true})
+	}
 	limit := min(max(1, int(req.ResponsePartitionLimit)), maxPagePartitions)
 	if err := c.prepareResponse(c.pageBytes(req, limit)); err != nil {
 		return nil, err

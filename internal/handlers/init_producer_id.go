@@ -20,7 +20,8 @@ func (h *Handlers) initProducerId(c *call, req *message.InitProducerIdRequest) (
 		if errors.Is(err, context.Cause(c.ctx)) {
 			return nil, err
 		}
-		p = kafka.NoProducer
+		// Older producers treat a timeout as fatal, so Kafka also reports it this way.
+		p, err = kafka.NoProducer, recode(err, kafka.RequestTimedOut, kafka.CoordinatorLoadInProgress)
 	}
 	return &message.InitProducerIdResponse{ErrorCode: c.code(c.fencedSince(4, err)), ProducerID: p.ID, ProducerEpoch: p.Epoch}, nil
 }

@@ -82,3 +82,29 @@ func (c *call) awaitLeaders(topics []*metadata.Topic, errs []error, timeoutMs in
 		}
 	}
 }
+
+// handoverWait is how long a request that names a topic waits for its leaders.
+const handoverWait = 250 * time.Millisecond
+
+// awaitHandover waits briefly if a topic has a partition without a leader, as it does
+// during a handover or just after its creation. A client that saw this would back off
+// for longer. All waits of a request end at the same time.
+func (c *call) awaitHandover(ref topicRef) {
+	t, ok := ref.find(c.image)
+	if !ok || !c.h.clustered() || c.h.hasLeaders(t) || !c.isAuthorized(kafka.OpDescribe, kafka.TopicResource(t.Name)) {
+		return
+	}
+	defer c.addWait(time.Now())
+	ctx, cancel := context.WithDeadline(c.ctx, c.now.Add(handoverWait))
+	defer cancel()
+	_ = c.h.Cluster.AwaitLeaders(ctx, t.ID, t.Partitions) // the response reports the missing leaders
+}
+
+func (h *Handlers) hasLeaders(t *metadata.Topic) bool {
+	for index := range t.Partitions {
+		if h.Cluster.Assignment(t.ID, index).Leader == cluster.NoBroker {
+			return false
+		}
+	}
+	return true
+}

@@ -19,6 +19,13 @@ func (h *Handlers) metadata(c *call, req *message.MetadataRequest) (*message.Met
 	if rejected := c.rejectTopicIDs(req); rejected != nil {
 		return rejected, nil
 	}
+	topics, err := distinct(req.Topics, refOf)
+	if err != nil {
+		return nil, err
+	}
+	for i := range topics {
+		c.awaitHandover(refOf(&topics[i]))
+	}
 	resp := &message.MetadataResponse{
 		ClusterID:                   new(h.Cluster.ID()),
 		ControllerID:                int32(c.controller()),
@@ -39,10 +46,6 @@ func (h *Handlers) metadata(c *call, req *message.MetadataRequest) (*message.Met
 		resp.Topics = c.allTopics(req)
 		c.markLeaderless(resp)
 		return resp, nil
-	}
-	topics, err := distinct(req.Topics, refOf)
-	if err != nil {
-		return nil, err
 	}
 	if err := c.reserve(c.countMetadataItems(topics)*metadataItemBytes, smallResponse); err != nil {
 		return nil, err
@@ -103,12 +106,7 @@ const metadataItemBytes = 128
 func (c *call) countMetadataItems(requested []message.MetadataRequestTopic) int {
 	n := len(requested)
 	for i := range requested {
-		ref := refOf(&requested[i])
-		t, ok := c.image.TopicByID(ref.id)
-		if ref.named {
-			t, ok = c.image.Topic(ref.name)
-		}
-		if ok {
+		if t, ok := refOf(&requested[i]).find(c.image); ok {
 			n += int(t.Partitions)
 		}
 	}

@@ -37,6 +37,9 @@ func (c *call) topic(name string, id kafka.TopicID, byID bool, op kafka.Operatio
 // partition returns a partition of t that this broker leads. It may just have been added
 // through another broker.
 func (c *call) partition(t *metadata.Topic, index int32) (*partition.Partition, error) {
+	if !c.h.Cluster.Serving() { // even the offsets of the log may be outdated
+		return nil, errNotServing
+	}
 	if index >= t.Partitions {
 		c.catchUp()
 		if current, ok := c.image.TopicByID(t.ID); ok {
@@ -90,4 +93,11 @@ type topicRef struct {
 	name  string
 	named bool
 	id    kafka.TopicID
+}
+
+func (r topicRef) find(m *metadata.Image) (*metadata.Topic, bool) {
+	if r.named {
+		return m.Topic(r.name)
+	}
+	return m.TopicByID(r.id)
 }
