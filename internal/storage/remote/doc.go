@@ -44,9 +44,10 @@
 // # Limits
 //
 // Upload buffers and the index each get half of the memory budget. Tails that occupy a
-// third of the index or of the spool are checkpointed early. At two thirds, or when the
-// buffers are full, WaitForCapacity blocks. The index also keeps checkpointed batches
-// while they are cached, so recent reads need no download and no second local copy.
+// third of the index or of the spool are checkpointed early. WaitForCapacity blocks when
+// the buffers are full or checkpoints fall further behind (see policy.go). The index also
+// keeps checkpointed batches while they are cached, so recent reads need no download and
+// no second local copy.
 //
 // # Lock order
 //

@@ -143,8 +143,13 @@ func (l *Log) drain(ctx context.Context) error {
 		}
 		defer l.session.releaseSlots.Release(1)
 	}
-	if err := l.checkpoint(ctx); err != nil {
-		return err
+	for shrinking := true; shrinking; {
+		before := l.tailBytes()
+		if err := l.checkpoint(ctx); err != nil {
+			return err
+		}
+		after := l.tailBytes()
+		shrinking = after > wal.ObjectBytes && after < before/4*3
 	}
 	l.setReleasing(true)
 	err := l.checkpoint(ctx)

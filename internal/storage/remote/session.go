@@ -203,6 +203,12 @@ func (s *session) find(id wal.LogID) *Log {
 	return s.logs[id]
 }
 
+func (s *session) count() int {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return len(s.logs)
+}
+
 func (s *session) all() []*Log {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -147,6 +147,48 @@ func TestBackpressure(t *testing.T) {
 	}
 }
 
+func TestSlowCheckpointsPaceProducers(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.options.CacheBytes = 8 << 20
+		n := c.start()
+		logs := n.ownAll(10 * maxCheckpoints)
+		n.bucket.SetHook(func(call objecttest.Call) (f fault.Fault) {
+			if strings.HasSuffix(call.Name, ".segment") {
+				f.Delay = time.Second // a round of checkpoints takes 10 s
+			}
+			return f
+		})
+		var longest time.Duration
+		for range 50 {
+			longest = max(longest, elapsed(func() { c.must(n.WaitForCapacity(c.Context())) }))
+			for _, l := range logs {
+				c.send(l, strings.Repeat("x", 400))
+			}
+			time.Sleep(scanInterval)
+		}
+		if longest == 0 || longest > 5*time.Second {
+			c.Errorf("the longest wait was %v, want a fraction of a round", longest)
+		}
+	})
+}
+
+func TestLargeTailsBlockProducers(t *testing.T) {
+	s := &session{store: &Store{o: DefaultOptions()}}
+	for _, tt := range []struct {
+		logs  int
+		bytes int64
+		want  bool
+	}{{20, 64 << 20, false}, {1, 300 << 20, false}, {1, 330 << 20, true}, {8, 100 << 20, true}} {
+		var v survey
+		for range tt.logs {
+			v.add(&Log{session: s, tail: tail{batches: entries{{block: new(block)}}, bytes: tt.bytes}})
+		}
+		if got := v.overloaded(&s.store.o, tt.logs); got != tt.want {
+			t.Errorf("overloaded with %d tails of %d bytes = %t, want %t", tt.logs, tt.bytes, got, tt.want)
+		}
+	}
+}
+
 func TestLeaseInDoubtSuspendsLogs(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		n := c.start()

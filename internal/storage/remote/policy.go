@@ -1,0 +1,116 @@
+package remote
+
+import (
+	"sort"
+	"time"
+
+	"kaasd/internal/storage/remote/archive"
+)
+
+const (
+	// inheritedAge keeps the first checkpoints from competing with a failover.
+	inheritedAge = 2 * time.Second
+
+	// A new coordinator downloads its tail before it serves, with a request for each
+	// object. A tail of coordinatorBatches is therefore due after coordinatorAge.
+	coordinatorBatches = 128
+	coordinatorAge     = 10 * time.Second
+
+	// retainedObjects bounds the blocks that checkpointed batches keep in memory.
+	retainedObjects = 1 << 14
+
+	// Together, tails may exceed normalTailBytes by maxExcessBytes. A checkpoint takes a
+	// whole tail, so larger ones would make producers and releases wait for long.
+	normalTailBytes = 64 << 20
+	maxExcessBytes  = 256 << 20
+)
+
+// survey summarizes the tails of a session.
+type survey struct {
+	now   time.Time
+	head  walPosition
+	floor int64 // first object that a tail needs
+
+	age      time.Duration // of the oldest batch without a checkpoint
+	archived int64         // index entries with a checkpoint
+	damaged  int           // logs
+
+	// The backlog omits logs that cannot be checkpointed, or they would block all others.
+	backlogEntries int64
+	backlogBytes   int64 // from the oldest batch to the head
+	backlogLogs    int64
+	lateLogs       int64 // more than half of the spool behind the head
+	excessBytes    int64 // above normalTailBytes
+}
+
+// add counts a log, whose lock the caller holds. It returns the size of the WAL since the
+// log's oldest own batch, and whether there is anything to checkpoint.
+func (v *survey) add(l *Log) (lag int64, pending bool) {
+	v.archived += int64(l.tail.archived)
+	list := l.tail.unarchived()
+	if len(list) == 0 {
+		return 0, false
+	}
+	v.age = max(v.age, v.now.Sub(list[0].block.added))
+	if i := sort.Search(len(list), func(i int) bool { return list[i].block.own }); i < len(list) {
+		v.floor, lag = min(v.floor, list[i].block.Object), v.head.bytes-list[i].block.walBytes
+	}
+	switch {
+	case l.closed != nil:
+		return 0, false
+	case l.damage != nil:
+		v.damaged++
+	default:
+		v.backlogLogs++
+		v.backlogEntries += int64(len(list))
+		v.backlogBytes = max(v.backlogBytes, lag)
+		v.excessBytes += max(0, l.tail.bytes-normalTailBytes)
+		if lag > l.session.store.o.spoolBytes()/2 {
+			v.lateLogs++
+		}
+	}
+	return lag, true
+}
+
+// overloaded reports whether producers must wait for the checkpoints of a session with
+// the given number of logs.
+//
+// Evenly written logs fall behind together, and backlogBytes drops only after the last of
+// their checkpoints. Its limit therefore rises with each checkpoint, which paces the
+// producers instead of stopping them for the whole round.
+func (v *survey) overloaded(o *Options, logs int) bool {
+	spoolShare := 0.9 - 0.4*float64(v.lateLogs)/float64(max(logs, 1))
+	return float64(v.backlogBytes) > spoolShare*float64(o.spoolBytes()) ||
+		v.backlogEntries > o.indexEntries()/3*2 || v.excessBytes > maxExcessBytes
+}
+
+// checkpointDue applies the checkpoint policy to a tail that is not empty. The caller
+// holds mu.
+func (l *Log) checkpointDue(now time.Time, lag int64, all *survey) bool {
+	if now.Before(l.retryAt) {
+		return false
+	}
+	o, list := &l.session.store.o, l.tail.unarchived()
+	maxBytes, maxAge := archive.CheckpointLimits(l.config, o.CheckpointInterval)
+	switch {
+	case !list[0].block.own:
+		maxAge = min(maxAge, inheritedAge)
+	case l.partition.IsInternal() && len(list) >= coordinatorBatches:
+		maxAge = min(maxAge, coordinatorAge)
+	}
+	fillsIndex := all.backlogEntries > o.indexEntries()/3 && int64(len(list)) >= all.backlogEntries/all.backlogLogs
+	return l.tail.bytes >= maxBytes || now.Sub(list[0].block.added) >= maxAge || lag > o.spoolBytes()/3 || fillsIndex
+}
+
+// trim evicts checkpointed batches from the index if they are no longer worth keeping or
+// the index is full. It evicts a quarter at a time, because it copies the rest. The
+// caller holds mu.
+func (l *Log) trim(head walPosition, full bool) {
+	if n := (l.tail.archived + 3) / 4; n > 0 {
+		e := l.tail.batches[n-1]
+		if full || !e.block.Cached() || !e.block.own || e.block.Object < head.object-retainedObjects || e.next <= l.archive.State().Start {
+			l.tail.trim(n)
+		}
+	}
+	l.schedule()
+}
