@@ -31,27 +31,11 @@ func (f Finding) String() string {
 // It returns an error if a file cannot be read, if the directory is Kafka's
 // (ErrKafkaDir), or if a broker is using it (*vfs.LockedError).
 func Verify(fsys vfs.FS, dir string, report func(Finding)) error {
-	names, err := fsys.ReadDir(dir)
+	names, _, err := inspectDir(fsys, dir)
 	if err != nil {
-		return fmt.Errorf("list data directory %s: %w", dir, err)
-	}
-	if err := RejectKafkaDir(fsys, dir); err != nil {
 		return err
 	}
 	v := verifier{fs: fsys, root: dir, report: report}
-	raw, err := vfs.ReadFile(fsys, path.Join(dir, propertiesFile), maxSmallFileBytes)
-	if isNotExist(err) {
-		return fmt.Errorf("%s is not a data directory: it has no %s", dir, propertiesFile)
-	}
-	if err == nil {
-		_, err = decodeProperties(raw)
-	}
-	if err != nil {
-		return fmt.Errorf("data directory %s: %w", dir, err)
-	}
-	if err := fsys.Locked(path.Join(dir, lockFile)); err != nil {
-		return lockError(dir, err)
-	}
 	for _, name := range names {
 		var ok bool
 		if v.tp, ok = parsePartitionDir(name); !ok {
@@ -62,6 +46,31 @@ func Verify(fsys vfs.FS, dir string, report func(Finding)) error {
 		}
 	}
 	return nil
+}
+
+// inspectDir returns the entries and properties of a data directory that is not in use.
+func inspectDir(fsys vfs.FS, dir string) (names []string, p properties, err error) {
+	names, err = fsys.ReadDir(dir)
+	if err != nil {
+		return nil, p, fmt.Errorf("list data directory %s: %w", dir, err)
+	}
+	if err := RejectKafkaDir(fsys, dir); err != nil {
+		return nil, p, err
+	}
+	raw, err := vfs.ReadFile(fsys, path.Join(dir, propertiesFile), maxSmallFileBytes)
+	if isNotExist(err) {
+		return nil, p, fmt.Errorf("%s is not a data directory: it has no %s", dir, propertiesFile)
+	}
+	if err == nil {
+		p, err = decodeProperties(raw)
+	}
+	if err != nil {
+		return nil, p, fmt.Errorf("data directory %s: %w", dir, err)
+	}
+	if err := fsys.Locked(path.Join(dir, lockFile)); err != nil {
+		return nil, p, lockError(dir, err)
+	}
+	return names, p, nil
 }
 
 type verifier struct {
