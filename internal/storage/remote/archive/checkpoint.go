@@ -94,7 +94,7 @@ func (l *Log) extend(ctx context.Context, c Checkpoint, origin *Origin) error {
 		draft.Start, draft.End = origin.Start, max(draft.End, origin.Start)
 		draft.validatedEpoch, written = int64(origin.ValidatedEpoch), origin.Written
 	}
-	producers, err := restoreProducers(c.Producers)
+	producers, err := RestoreProducers(c.Producers)
 	if err != nil {
 		return err
 	}
@@ -146,8 +146,8 @@ func (l *Log) split(draft *manifest, c Checkpoint, allowGaps bool) (writers []*s
 	return writers, err
 }
 
-// restoreProducers decodes a snapshot, which may be nil, for inspection.
-func restoreProducers(snapshot []byte) (*producer.State, error) {
+// RestoreProducers decodes State.Producers into a state that no budget limits.
+func RestoreProducers(snapshot []byte) (*producer.State, error) {
 	state := producer.NewState(producer.NewLimiter(math.MaxInt64), new(sync.Mutex))
 	if len(snapshot) == 0 {
 		return state, nil

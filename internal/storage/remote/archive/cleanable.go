@@ -60,7 +60,7 @@ func (c cleanable) State(context.Context, time.Time) (compact.State, error) {
 
 func (c cleanable) Prepare() (map[int64]bool, error) {
 	c.log.cleaning.Store(true)
-	producers, err := restoreProducers(c.log.State().Producers)
+	producers, err := RestoreProducers(c.log.State().Producers)
 	return producers.LastBatches(), c.staleOr(err)
 }
 

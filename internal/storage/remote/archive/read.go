@@ -13,7 +13,8 @@ import (
 )
 
 // Read is storage.Log.Read for the archived batches below offset limit, except that it
-// does not set Slice.Offsets. The batches come from one block. tail is as in Aborted.
+// does not set Slice.Offsets. The batches come from one block. tail lists, in marker
+// order, at least the aborted transactions whose marker is not archived yet.
 func (l *Log) Read(ctx context.Context, r storage.Read, limit int64, tail []storage.AbortedTxn) (out storage.Slice, err error) {
 	err = l.query(ctx, func(m *manifest) (err error) {
 		out, err = l.read(ctx, m, r, limit, tail)
@@ -82,16 +83,7 @@ func (l *Log) query(ctx context.Context, read func(*manifest) error) error {
 	return errClosed
 }
 
-// Aborted returns the aborted transactions that overlap the stable offsets [from, to).
-// tail lists, in marker order, at least those whose marker is not archived yet.
-func (l *Log) Aborted(ctx context.Context, from, to int64, tail []storage.AbortedTxn) (found []storage.AbortedTxn, err error) {
-	err = l.query(ctx, func(m *manifest) (err error) {
-		found, err = l.aborted(ctx, m, from, to, storage.MissWait, tail)
-		return err
-	})
-	return found, err
-}
-
+// aborted returns the aborted transactions that overlap the stable offsets [from, to).
 func (l *Log) aborted(ctx context.Context, m *manifest, from, to int64, miss storage.Miss, tail []storage.AbortedTxn) (found []storage.AbortedTxn, err error) {
 	for _, s := range m.from(from) {
 		if s.firstAborted >= to {

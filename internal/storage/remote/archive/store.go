@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"path"
 	"slices"
@@ -161,6 +162,9 @@ func (s *Store) nextSequence(floor int64) int64 {
 func (s *Store) createFile() (string, vfs.File, error) {
 	name := path.Join(s.o.Dir, strconv.FormatInt(s.files.Add(1), 10))
 	file, err := s.o.FS.OpenWrite(name)
+	if errors.Is(err, fs.ErrNotExist) && s.o.FS.MkdirAll(s.o.Dir) == nil { // the operator has removed the cache
+		file, err = s.o.FS.OpenWrite(name)
+	}
 	return name, file, err
 }
 
