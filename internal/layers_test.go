@@ -17,7 +17,7 @@ var layers = [][]string{
 	{"metadata", "cluster"},
 	{"partition", "delegation"},
 	{"group", "txn"},
-	{"handlers", "admin", "kube"},
+	{"handlers", "admin", "kube", "provision"},
 	{"broker"},
 	{"config"},
 	{"cli"},

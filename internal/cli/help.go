@@ -36,7 +36,7 @@ func writeUsage(b *strings.Builder, c *cobra.Command) {
 	if c.HasExample() {
 		fmt.Fprintf(b, "\nExamples:\n%s\n", c.Example)
 	}
-	if c.Flag("listeners") != nil {
+	if f := c.Flag("listeners"); f != nil && !f.Hidden {
 		writeSettingFlags(b, c)
 	} else {
 		fmt.Fprintf(b, "\nFlags:\n%s", c.LocalFlags().FlagUsagesWrapped(helpWidth))

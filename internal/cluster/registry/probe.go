@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"kaasd/internal/object"
 )
@@ -13,6 +14,9 @@ import (
 const probePrefix = "probe/"
 
 var probeContent = encode("probe")
+
+// IsProbe reports whether an object is temporary, so that the bucket still counts as unused.
+func IsProbe(name string) bool { return strings.HasPrefix(name, probePrefix) }
 
 // ProbeBucket checks that PUT, ranged GET, LIST and DELETE work.
 func ProbeBucket(ctx context.Context, bucket object.Bucket) (err error) {

@@ -1,0 +1,50 @@
+package cli
+
+import (
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+func newClusterImport(a *app) *cobra.Command {
+	return withClusterSettings(&cobra.Command{
+		Use:   "import [FILE]",
+		Short: "create a cluster from the data directory of a stopped single node",
+		Long: `Create a cluster from the data directory of a cleanly stopped single node.
+The directory is not changed. cluster.prefix must be unused in etcd and in the bucket.
+After an interruption, run the command again to resume.
+
+FILE, the flags and the environment are the same as for kaasd start.`,
+		Example: "  kaasd cluster import --data-dir /var/lib/kaasd --config cluster.yaml",
+		RunE:    a.importCluster,
+	}, "data-dir", "cluster-shards")
+}
+
+func newClusterRecover(a *app) *cobra.Command {
+	return withClusterSettings(&cobra.Command{
+		Use:   "recover [FILE]",
+		Short: "fill an empty etcd from the bucket after etcd has lost its data",
+		Long: `Fill an empty etcd from the bucket after etcd has lost its data. Stop all brokers first.
+Writes since the last checkpoints are lost, and their transactions may be incomplete.
+After an interruption, run the command again to resume.
+
+FILE, the flags and the environment are the same as for kaasd start.`,
+		Example: "  kaasd cluster recover --config cluster.yaml",
+		RunE:    a.recoverCluster,
+	})
+}
+
+// withClusterSettings makes c accept a broker's whole command line. Its help lists only
+// the flags that locate the cluster, and those in more.
+func withClusterSettings(c *cobra.Command, more ...string) *cobra.Command {
+	c.Args = atMostOne("FILE")
+	addSettingFlags(c)
+	c.Flags().VisitAll(func(f *pflag.Flag) {
+		f.Hidden = !strings.HasPrefix(f.Name, "cluster-etcd-") && !strings.HasPrefix(f.Name, "cluster-s3-")
+	})
+	for _, name := range append(more, "config", "cluster-id", "cluster-prefix") {
+		c.Flags().Lookup(name).Hidden = false
+	}
+	return c
+}
