@@ -78,7 +78,7 @@ func (q *quotaAlter) bind(c *cobra.Command) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return q.printEachQuotaTarget(c.Context(), q.target, func(t *quotaTarget) (jsonResult, error) {
+		return q.printEachQuotaTarget(c.Context(), q.target, func(t *quotaTarget) error {
 			return q.apply(c.Context(), t, alt)
 		})
 	}
@@ -153,10 +153,10 @@ func parseQuotaKey(name string) (clientquota.Key, error) {
 }
 
 // apply sends the alteration and prints the limits before and after it.
-func (q *quotaAlter) apply(ctx context.Context, t *quotaTarget, alt clientquota.Alteration) (jsonResult, error) {
+func (q *quotaAlter) apply(ctx context.Context, t *quotaTarget, alt clientquota.Alteration) error {
 	quotas, err := relatedQuotas(ctx, t, alt.Entity)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	var before clientquota.Values
 	if i := slices.IndexFunc(quotas, func(other clientquota.Quota) bool { return other.Entity.ID() == alt.Entity.ID() }); i >= 0 {
@@ -166,7 +166,7 @@ func (q *quotaAlter) apply(ctx context.Context, t *quotaTarget, alt clientquota.
 		alt.Changes = removeAll(ctx, t, alt.Entity, before)
 	}
 	if err := t.AlterQuota(ctx, alt, q.dryRun); err != nil {
-		return nil, err
+		return err
 	}
 	base := t.base(ctx, alt.Entity)
 	after := t.predict(before, base.values(), alt.Changes)
@@ -175,15 +175,16 @@ func (q *quotaAlter) apply(ctx context.Context, t *quotaTarget, alt clientquota.
 	}
 	if !q.dryRun && t.isKaasd() { // other brokers apply changes asynchronously
 		if after, err = t.QuotaValues(ctx, alt.Entity); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	outcome := alt.Outcome(before, after)
-	if !q.json() {
+	if outcome := alt.Outcome(before, after); q.json() {
+		err = q.printResult(t, jsonResult{"entity": outcome.Entity, "changes": outcome.Changes, "applied": !q.dryRun})
+	} else {
 		q.print(outcome, alt.SetKeys(), base)
 	}
 	q.noteEffects(ctx, t, quotas, []clientquota.Alteration{alt})
-	return jsonResult{"entity": outcome.Entity, "changes": outcome.Changes, "applied": !q.dryRun}, nil
+	return err
 }
 
 // relatedQuotas returns at least the quotas of e and of the entities that it can

@@ -113,33 +113,36 @@ func (a *app) eachQuotaTarget(ctx context.Context, o quotaOptions, run func(*quo
 // jsonResult is what a quota command prints for one broker with -o json.
 type jsonResult map[string]any
 
-// printEachQuotaTarget is eachQuotaTarget for a command that prints a result. run
-// prints text itself, under a heading for the broker, and returns JSON. The JSON
-// output is the first result, with all of them under "brokers".
-func (a *app) printEachQuotaTarget(ctx context.Context, o quotaOptions, run func(*quotaTarget) (jsonResult, error)) error {
-	var first jsonResult
-	var brokers []jsonResult
+// printResult prints JSON, or keeps a pinned broker's result for printEachQuotaTarget.
+func (a *app) printResult(t *quotaTarget, result jsonResult) error {
+	if t.Pinned == nil {
+		return a.printJSON(result)
+	}
+	t.result = result
+	return nil
+}
+
+// printEachQuotaTarget is eachQuotaTarget for a command that prints a result. Text gets
+// a heading for each broker. JSON is the first result, with all of them under "brokers".
+func (a *app) printEachQuotaTarget(ctx context.Context, o quotaOptions, run func(*quotaTarget) error) error {
+	var results []jsonResult
 	err := a.eachQuotaTarget(ctx, o, func(t *quotaTarget) error {
 		if t.Pinned != nil && !a.json() {
 			a.printLine("broker %d:", *t.Pinned)
 		}
-		result, err := run(t)
-		if first == nil {
-			first = maps.Clone(result)
-		}
-		if result != nil && t.Pinned != nil {
-			result["broker"] = *t.Pinned
-			brokers = append(brokers, result)
+		err := run(t)
+		if t.result != nil {
+			t.result["broker"] = *t.Pinned
+			results = append(results, t.result)
 		}
 		return err
 	})
-	if first == nil || !a.json() {
+	if len(results) == 0 {
 		return err
 	}
-	if brokers != nil {
-		first["brokers"] = brokers
-	}
-	return errors.Join(err, a.printJSON(first))
+	combined := maps.Clone(results[0])
+	combined["brokers"] = results
+	return errors.Join(err, a.printJSON(combined))
 }
 
 // noteOnce is note for advice that several brokers would repeat.

@@ -32,15 +32,15 @@ func (d *quotaDescribe) run(c *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return d.printEachQuotaTarget(c.Context(), d.target, func(t *quotaTarget) (jsonResult, error) {
+	return d.printEachQuotaTarget(c.Context(), d.target, func(t *quotaTarget) error {
 		return d.describe(c.Context(), t, entity)
 	})
 }
 
-func (d *quotaDescribe) describe(ctx context.Context, t *quotaTarget, entity clientquota.Entity) (jsonResult, error) {
+func (d *quotaDescribe) describe(ctx context.Context, t *quotaTarget, entity clientquota.Entity) error {
 	quotas, err := t.DescribeQuotas(ctx, entity)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	described := make([]describedQuota, len(quotas))
 	for i, q := range quotas {
@@ -48,18 +48,19 @@ func (d *quotaDescribe) describe(ctx context.Context, t *quotaTarget, entity cli
 	}
 	if d.allLevels && len(quotas) > 0 {
 		if err := d.addSources(ctx, t, described); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	switch {
 	case d.json():
+		err = d.printResult(t, jsonResult{"quotas": described})
 	case len(quotas) == 0:
 		d.note("no quotas")
 	default:
 		d.printTable(described)
 	}
 	d.noteInactive(t, quotas)
-	return jsonResult{"quotas": described}, nil
+	return err
 }
 
 // describedQuota adds the values by source, which are nil without --all-levels.

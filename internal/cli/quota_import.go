@@ -64,25 +64,27 @@ func (q *quotaImport) run(ctx context.Context, args []string) error {
 	if err := q.reportUnknown(unknown); err != nil {
 		return err
 	}
-	return q.printEachQuotaTarget(ctx, q.target, func(t *quotaTarget) (jsonResult, error) { return q.apply(ctx, t, desired) })
+	return q.printEachQuotaTarget(ctx, q.target, func(t *quotaTarget) error { return q.apply(ctx, t, desired) })
 }
 
-// apply also returns a result after a failure, to show how far the import got.
-func (q *quotaImport) apply(ctx context.Context, t *quotaTarget, desired []clientquota.Quota) (jsonResult, error) {
+func (q *quotaImport) apply(ctx context.Context, t *quotaTarget, desired []clientquota.Quota) error {
 	current, err := t.DescribeQuotas(ctx, nil)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	alterations := clientquota.Diff(current, desired, q.replace)
 	if err := q.preview(t, alterations); err != nil {
-		return nil, err
+		return err
 	}
 	results, err := q.send(ctx, t, alterations)
-	if err == nil {
-		q.noteEffects(ctx, t, current, accepted(results))
-		err = q.summarize(results)
+	if q.json() { // also after a failure, to show how far the import got
+		err = errors.Join(err, q.printResult(t, jsonResult{"changes": results, "applied": !q.dryRun}))
 	}
-	return jsonResult{"changes": results, "applied": !q.dryRun}, err
+	if err != nil {
+		return err
+	}
+	q.noteEffects(ctx, t, current, accepted(results))
+	return q.summarize(results)
 }
 
 func accepted(results []importResult) (alterations []clientquota.Alteration) {
@@ -168,7 +170,11 @@ func (q *quotaImport) preview(cluster *quotaTarget, alterations []clientquota.Al
 	if !ask {
 		return nil
 	}
-	return q.confirm(fmt.Sprintf("change the quotas of %s on %s", countEntities(len(alterations)), cluster.Address))
+	err := q.confirm(fmt.Sprintf("change the quotas of %s on %s", countEntities(len(alterations)), cluster.Address))
+	if err != nil && cluster.Pinned != nil { // earlier brokers may have been changed
+		return fmt.Errorf("%s: %w", cluster.Address, err)
+	}
+	return err
 }
 
 type importResult struct {

@@ -29,6 +29,7 @@ type quotaTarget struct {
 	client.Kaasd
 	http   *client.HTTP // nil if the endpoint is unusable
 	status admin.Status
+	result jsonResult // see printResult
 }
 
 // newQuotaTarget does not fail if the HTTP endpoint is unusable.
