@@ -35,6 +35,7 @@ type Reporter struct {
 	// Only Run's goroutine uses these.
 	active    map[*bucket]*clusterBucket
 	maxActive int
+	scannedAt int64            // ticks
 	raised    map[*bucket]bool // buckets whose mutes must be woken
 
 	mu     sync.Mutex
@@ -120,14 +121,11 @@ func (r *Reporter) send(ctx context.Context, batch *reportBatch, done chan<- *re
 	}
 }
 
-// collect scans all buckets and returns the reports of the active ones by coordinator.
+// collect scans the buckets and returns the reports of the active ones by coordinator.
 func (r *Reporter) collect() map[kafka.BrokerID]*reportBatch {
-	e, brokers := r.enforcer, max(r.cluster.Brokers(), 1)
-	for _, m := range e.meters[:directions] {
-		m.brokers.Store(int32(brokers))
-	}
+	e := r.enforcer
 	now, batches, fallbacks := e.ticksOf(time.Now()), map[kafka.BrokerID]*reportBatch{}, 0
-	e.eachClusterBucket(func(b *bucket, owner *kafka.Entity) {
+	e.eachClusterBucket(r.beginScan(now), func(b *bucket, owner *kafka.Entity) {
 		c, fallback := r.scan(b, owner, now)
 		if fallback {
 			fallbacks++
@@ -143,11 +141,27 @@ func (r *Reporter) collect() map[kafka.BrokerID]*reportBatch {
 			batch.buckets, batch.reports = append(batch.buckets, c), append(batch.reports, c.report())
 		}
 	})
-	// The scan did not visit the buckets that were evicted or lost their limit.
+	// The scan did not visit the buckets that were evicted, are unlimited or have long been full.
 	maps.DeleteFunc(r.active, func(_ *bucket, c *clusterBucket) bool { return c.scannedAt != now })
 	r.metrics.active.Set(float64(len(r.active)))
 	r.metrics.fallback.Set(float64(fallbacks))
 	return batches
+}
+
+// beginScan updates the number of brokers and returns the oldest zeroAt that the scan
+// must visit. With many users most buckets have long been full. Such a bucket has no
+// share, and an earlier scan has given it its equal part.
+func (r *Reporter) beginScan(now int64) (oldest int64) {
+	e, brokers := r.enforcer, int32(max(r.cluster.Brokers(), 1))
+	visitAll := now-r.scannedAt > shareTimeout
+	r.scannedAt = now
+	for _, m := range e.meters[:directions] {
+		visitAll = m.brokers.Swap(brokers) != brokers || visitAll
+	}
+	if visitAll {
+		return now - farPast - maxDebt
+	}
+	return now - int64(e.model.rules[Produce].burst)<<tickShift - inactiveAfter
 }
 
 // scan activates or deactivates a bucket, and gives it an equal part of its budget
@@ -201,9 +215,9 @@ func (r *Reporter) wakeRaised() {
 }
 
 // eachClusterBucket calls visit for every limited bucket that counts bytes, except
-// those of the broker total. owner is nil for pools and topic rules. The bucket's
-// quota does not change during the call.
-func (e *Enforcer) eachClusterBucket(visit func(b *bucket, owner *kafka.Entity)) {
+// those of the broker total and those of quotas whose zeroAt is before oldest. owner is
+// nil for pools and topic rules. The bucket's quota does not change during the call.
+func (e *Enforcer) eachClusterBucket(oldest int64, visit func(b *bucket, owner *kafka.Entity)) {
 	visitShared := func(limits sharedLimits) {
 		for _, l := range limits {
 			if l.isLimited() {
@@ -224,7 +238,7 @@ func (e *Enforcer) eachClusterBucket(visit func(b *bucket, owner *kafka.Entity))
 	defer e.mu.RUnlock()
 	for _, a := range e.accounts.all {
 		for _, b := range a.buckets[:directions] {
-			if b != nil && !b.limit.Load().isUnlimited() {
+			if b != nil && b.zeroAt.Load()-oldest >= 0 && !b.limit.Load().isUnlimited() {
 				visit(b, &a.owner)
 			}
 		}

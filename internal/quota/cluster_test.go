@@ -251,6 +251,10 @@ func TestReporterStateIsBoundedAndExpires(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		check([3]float64{})
 		c.within(0, "rate of an inactive bucket", limitOf(c.e.Client("0", ""), c.kind), 0.5e6)
+		time.Sleep(time.Minute)
+		c.live.Store(4)
+		time.Sleep(time.Second)
+		c.within(0, "rate after brokers joined", limitOf(c.e.Client("0", ""), c.kind), 0.25e6)
 	})
 }
 
