@@ -43,10 +43,12 @@ var errNotServing = kafka.Errorf(kafka.NotLeaderOrFollower, "this broker has los
 
 // whileServing makes an API close the connection if the broker's view of the cluster may
 // be outdated. After a response, even an error, clients would keep asking this broker.
+// The first such request of a connection is still served, because franz-go takes an
+// earlier close for missing authentication and gives up.
 func (r route) whileServing() route {
 	handle := r.handle
 	r.handle = func(c *call, body []byte) (codec.Message, error) {
-		if !c.h.Cluster.Serving() {
+		if !once(&c.sawCluster) && !c.h.Cluster.Serving() {
 			return nil, errNotServing
 		}
 		return handle(c, body)

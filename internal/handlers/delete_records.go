@@ -1,7 +1,9 @@
 package handlers
 
 import (
+	"context"
 	"slices"
+	"time"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
@@ -18,7 +20,7 @@ func (h *Handlers) deleteRecords(c *call, req *message.DeleteRecordsRequest) (*m
 		out.Partitions = make([]message.DeleteRecordsResponsePartition, len(requested.Partitions))
 		for j := range requested.Partitions {
 			p := &requested.Partitions[j]
-			low, err := h.deleteBefore(c, requested.Name, p)
+			low, err := h.deleteBefore(c, requested.Name, p, req.TimeoutMs)
 			out.Partitions[j] = message.DeleteRecordsResponsePartition{
 				PartitionIndex: p.PartitionIndex, LowWatermark: low, ErrorCode: c.code(err),
 			}
@@ -27,7 +29,7 @@ func (h *Handlers) deleteRecords(c *call, req *message.DeleteRecordsRequest) (*m
 	return resp, nil
 }
 
-func (h *Handlers) deleteBefore(c *call, topic string, p *message.DeleteRecordsPartition) (low int64, err error) {
+func (h *Handlers) deleteBefore(c *call, topic string, p *message.DeleteRecordsPartition, timeoutMs int32) (low int64, err error) {
 	t, err := c.topic(topic, kafka.TopicID{}, false, kafka.OpDelete)
 	if err != nil {
 		return -1, err
@@ -42,7 +44,17 @@ func (h *Handlers) deleteBefore(c *call, topic string, p *message.DeleteRecordsP
 	if t.Settings.CompactOnly {
 		return -1, kafka.Errorf(kafka.PolicyViolation, "cannot delete records of topic %q: its cleanup.policy is compact without delete", t.Name)
 	}
-	low, err = log.DeleteRecords(c.ctx, p.Offset)
+	ctx := c.ctx
+	if h.clustered() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, c.now.Add(uploadTimeout(timeoutMs)))
+		defer cancel()
+		defer c.addCommitWait(time.Now())
+	}
+	low, err = log.DeleteRecords(ctx, p.Offset)
+	if err != nil && ctx.Err() != nil {
+		err = kafka.Hide(kafka.RequestTimedOut, err)
+	}
 	if err != nil {
 		return -1, err
 	}

@@ -17,8 +17,8 @@ type RemoteStore interface {
 	WaitForCapacity(ctx context.Context) error
 }
 
-// defaultProduceTimeout applies to a request that has no timeout or has not been read.
-const defaultProduceTimeout = 30 * time.Second
+// defaultUploadTimeout applies to a request that has no timeout or has not been read.
+const defaultUploadTimeout = 30 * time.Second
 
 // producePartitionBytes is the approximate memory per partition of a pending response.
 const producePartitionBytes = 64
@@ -40,7 +40,7 @@ func (h *Handlers) backpressure() bool {
 // takes no request memory from other APIs.
 func (s *session) muteForCapacity() server.Mute {
 	s.heldSince = time.Now()
-	ctx, cancel := context.WithTimeout(context.Background(), defaultProduceTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), defaultUploadTimeout)
 	go func() {
 		defer cancel()
 		_ = s.h.RemoteStore.WaitForCapacity(ctx) // awaitCapacity checks again
@@ -65,8 +65,9 @@ func (m contextMute) Remaining(now time.Time) time.Duration {
 func (m contextMute) Changed() <-chan struct{} { return m.ctx.Done() }
 func (m contextMute) Done()                    { m.cancel() }
 
-func produceTimeout(req *message.ProduceRequest) time.Duration {
-	return cmp.Or(time.Duration(max(req.TimeoutMs, 0))*time.Millisecond, defaultProduceTimeout)
+// uploadTimeout returns how long a request with this timeout may wait for the store.
+func uploadTimeout(ms int32) time.Duration {
+	return cmp.Or(time.Duration(max(ms, 0))*time.Millisecond, defaultUploadTimeout)
 }
 
 // awaitCapacity waits if the store has filled up since the request was admitted.
@@ -77,7 +78,7 @@ func (c *call) awaitCapacity(req *message.ProduceRequest) error {
 		return nil
 	}
 	defer c.addWait(time.Now())
-	ctx, cancel := context.WithDeadline(c.ctx, start.Add(produceTimeout(req)))
+	ctx, cancel := context.WithDeadline(c.ctx, start.Add(uploadTimeout(req.TimeoutMs)))
 	defer cancel()
 	if err := c.h.RemoteStore.WaitForCapacity(ctx); err != nil {
 		return fmt.Errorf("wait for upload capacity: %w", err)
@@ -90,7 +91,7 @@ func (c *call) awaitCapacity(req *message.ProduceRequest) error {
 // be committed.
 func (p *produceCall) awaitUpload(req *message.ProduceRequest) {
 	if commits := p.commits; req.Acks != 0 && len(commits) > 0 {
-		deadline := p.c.now.Add(produceTimeout(req))
+		deadline := p.c.now.Add(uploadTimeout(req.TimeoutMs))
 		p.c.reply.Wait = func(ctx context.Context) error { return commits.WaitUntil(ctx, deadline) }
 	}
 	if !p.failed { // error messages can be as large as the request

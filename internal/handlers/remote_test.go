@@ -115,6 +115,12 @@ func (l fakeRemoteLog) Read(ctx context.Context, r storage.Read) (storage.Slice,
 	return storage.Slice{Offsets: l.Offsets(), Loading: f.download}, nil
 }
 
+// DeleteRecords hangs, as it does while the object store is down.
+func (fakeRemoteLog) DeleteRecords(ctx context.Context, _ int64) (int64, error) {
+	<-ctx.Done()
+	return 0, ctx.Err()
+}
+
 func sequenced(producer int64, sequence int32) record.Batch {
 	return record.NewBuilder(record.None).Producer(producer, 0, sequence).Add(time.Now().UnixMilli(), nil, nil).Batch()
 }
@@ -206,6 +212,18 @@ func TestBackpressureDelaysOnlyProduce(t *testing.T) {
 	})
 }
 
+func TestDeleteRecordsTimesOut(t *testing.T) {
+	withRemote(t, storagetest.Fault{}, func(t *testing.T, r *fixture, _ *fakeRemote) {
+		var resp message.DeleteRecordsResponse
+		r.connect(plainListener).get(kafka.KeyDeleteRecords, 2, &message.DeleteRecordsRequest{TimeoutMs: 1000, Topics: []message.DeleteRecordsTopic{
+			{Name: "t", Partitions: []message.DeleteRecordsPartition{{Offset: -1}}},
+		}}, &resp)
+		if got := resp.Topics[0].Partitions[0]; got.ErrorCode != kafka.RequestTimedOut || got.LowWatermark != -1 {
+			t.Errorf("got %+v, want REQUEST_TIMED_OUT", got)
+		}
+	})
+}
+
 func TestFetchWakesAfterDownload(t *testing.T) {
 	withRemote(t, storagetest.Fault{}, func(t *testing.T, r *fixture, f *fakeRemote) {
 		p, req, start := r.connect(plainListener), fetchFrom("t", kafka.TopicID{}, 0, 0), time.Now()
@@ -245,6 +263,7 @@ func TestCutOffBrokerSendsClientsAway(t *testing.T) {
 				t.Errorf("got %s, want NOT_LEADER_OR_FOLLOWER", got)
 			}
 		}
+		p.send(kafka.KeyMetadata, 1, &message.MetadataRequest{}) // the first one gets a response
 		for key, req := range map[kafka.APIKey]codec.Message{
 			kafka.KeyMetadata: &message.MetadataRequest{}, kafka.KeyFindCoordinator: &message.FindCoordinatorRequest{},
 		} {

@@ -36,8 +36,9 @@ type session struct {
 	members   []membership // least recently active first
 	deferred  atomic.Int64 // nanoseconds to charge with the next request
 
-	rejected  rejectedBatches
-	heldSince time.Time // when backpressure began to delay the next request, if it did
+	sawCluster bool // a request has asked for brokers or leaders
+	rejected   rejectedBatches
+	heldSince  time.Time // when backpressure began to delay the next request, if it did
 
 	shareSessions []boundShareSession // least recently used first
 }

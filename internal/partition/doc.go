@@ -4,6 +4,9 @@
 // Partition validates and appends produced batches, and serves reads and offset
 // lookups. Authorization, quotas and protocol versions are left to the caller.
 //
+// In a cluster the store holds only the logs that this broker leads. A Partition is
+// then valid for one leader epoch, and Manager.Evict discards it.
+//
 // An appended batch may be acknowledged only after it is committed. Callers
 // append to all partitions of a request, collect the results in Commits, and
 // then wait once. They never depend on the flush mode.
