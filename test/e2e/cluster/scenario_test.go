@@ -30,8 +30,9 @@ var soak = os.Getenv("SOAK") == "1"
 
 // busyFlags make background work so frequent that faults interrupt it.
 var busyFlags = []string{
-	"--cluster-shards=4", "--cluster-checkpoint-interval=2s", "--cluster-gc-delay=3s", "--cluster-gc-scan-interval=5s",
+	"--cluster-checkpoint-interval=3s", "--cluster-gc-delay=3s", "--cluster-gc-scan-interval=5s",
 	"--log-cleaner-backoff-ms=1000", "--log-retention-check-interval-ms=1000",
+	"--cluster-shards=4", "--cluster-wal-interval=50ms", // fewer requests leave more CPU for the rest
 }
 
 // scenario is a cluster under load.

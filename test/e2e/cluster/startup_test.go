@@ -84,7 +84,7 @@ func TestWrongSettingsStopStartupAndWriteNothing(t *testing.T) {
 	const fresh = " --cluster-prefix=fresh" // a broker that got further would create this cluster
 	s.wantRejected([]badStart{
 		{"etcd unreachable", "--cluster-etcd-endpoints=http://" + unused + fresh, "etcd.*connection refused"},
-		{"etcd is another service", "--cluster-etcd-endpoints=" + s.MinIO.URL() + fresh, "cluster.etcd.endpoints"},
+		{"etcd is another service", "--cluster-etcd-endpoints=" + s.MinIO.URL() + fresh, "is this etcd's client port"},
 		{"store unreachable", "--cluster-s3-endpoint=http://" + unused + fresh, "bucket.*connection refused"},
 		{"store is another service", "--cluster-s3-endpoint=" + emptyEtcd.Endpoints()[0] + fresh, "cluster.s3.endpoint"},
 		{"wrong access key", s.credentialsFlag("unknown", s.MinIO.SecretKey) + fresh, "aws_access_key_id"},
