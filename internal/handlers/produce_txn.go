@@ -60,20 +60,25 @@ func (p *produceCall) appendStaged() {
 	p.staged, p.stagedBytes = nil, 0
 }
 
+// maxReverifications allows for a marker that a new coordinator repeats, and for calls
+// that arrive after their sender has retried them.
+const maxReverifications = 4
+
 // appendVerified appends a batch, and verifies it again if a marker came between.
 // That marker may have been a repeat for an earlier transaction.
 func (p *produceCall) appendVerified(b *stagedBatch) (storage.Appended, error) {
-	at, err := b.Append(p.c.now)
-	if kafka.CodeOf(err) != kafka.InvalidTxnState {
-		return at, err
+	for attempt := 0; ; attempt++ {
+		at, err := b.Append(p.c.now)
+		if kafka.CodeOf(err) != kafka.InvalidTxnState || attempt == maxReverifications {
+			return at, err
+		}
+		if err := b.BeginVerification(); err != nil {
+			return at, err
+		}
+		if err := p.joinTxn(false, b.participant())[0]; err != nil {
+			return at, err
+		}
 	}
-	if err := b.BeginVerification(); err != nil {
-		return at, err
-	}
-	if err := p.joinTxn(false, b.participant())[0]; err != nil {
-		return at, err
-	}
-	return b.Append(p.c.now)
 }
 
 // joinTxn is call.joinTxn with the error codes of Produce. As in Kafka, a busy
