@@ -148,28 +148,30 @@ func largestError(counts []atomic.Int64, want float64) (largest float64) {
 
 // saturate runs n producers and n consumers of a partition, and counts their batch bytes.
 func (c *quotaCluster) saturate(partition, n int, produced, fetched *atomic.Int64) (stop func()) {
+	const inFlight = 5 // with one, the commit latency can limit the rate instead of the quota
 	batch := randomBatch(32 * kib)
 	frame := harness.ProduceFrame(harness.Timeout, batch, dataTopic, int32(partition))
 	var g errgroup.Group
 	var stopped atomic.Bool
-	repeat := func(total *atomic.Int64, transfer func(*harness.Conn) (int, error)) {
-		conn := c.dialLeader(partition)
+	next := func(int) []byte {
+		if stopped.Load() {
+			return nil
+		}
+		produced.Add(int64(len(batch)))
+		return frame
+	}
+	for range n {
+		g.Go(func() error { return pipeline(c.Node(c.leaders[partition].ID).Address, inFlight, next) })
+		consumer := c.dialLeader(partition)
 		g.Go(func() error {
 			for !stopped.Load() {
-				size, err := transfer(conn)
+				p, err := consumer.Fetch(dataTopic, int32(partition), 0)
 				if err != nil {
 					return err
 				}
-				total.Add(int64(size))
+				fetched.Add(int64(len(p.RecordBatches)))
 			}
 			return nil
-		})
-	}
-	for range n {
-		repeat(produced, func(conn *harness.Conn) (int, error) { return len(batch), conn.Produce(frame) })
-		repeat(fetched, func(conn *harness.Conn) (int, error) {
-			p, err := conn.Fetch(dataTopic, int32(partition), 0)
-			return len(p.RecordBatches), err
 		})
 	}
 	return func() {
