@@ -1,0 +1,120 @@
+//go:build !nocluster
+
+package provision
+
+import (
+	"path"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"kaasd/internal/cluster/registry"
+	"kaasd/internal/kv"
+	"kaasd/internal/kv/kvtest"
+	"kaasd/internal/object"
+	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage/remote/wal"
+	"kaasd/internal/storage/vfs"
+)
+
+// withLostEtcd returns a cluster's bucket with an empty etcd, and the lost one.
+func withLostEtcd(t *testing.T, fsys vfs.FS) (o Options, lost kv.Store) {
+	o = emptyStores()
+	must(t, importDir(t, fsys, o))
+	lost, o.KV = o.KV, kvtest.NewMemory()
+	return o, lost
+}
+
+func recoverCluster(t *testing.T, o Options) error {
+	_, err := Recover(t.Context(), o)
+	return err
+}
+
+func TestRecoverLeavesNothingHanging(t *testing.T) {
+	t.Parallel()
+	fsys, open := stoppedDir(t)
+	o, lost := withLostEtcd(t, fsys)
+	must(t, recoverCluster(t, o))
+	_, err := registry.Open(t.Context(), lost, o.Bucket, "", shards)
+	wantError(t, err, "another cluster")
+
+	c := startCluster(t, o)
+	wantError(t, c.end(open, true), "INVALID_PRODUCER_ID_MAPPING")
+	equal(t, "offsets", []int64{c.offset("billing"), c.offset("ahead"), c.offset("open")}, []int64{1, 6, -1})
+	again := c.begin("open")
+	must(t, c.end(again, true))
+	equal(t, "records", c.committed("orders"), []string{"1:plain", "6:open"})
+	equal(t, "producer ID is far ahead", again.ID > open.ID+producerIDMargin, true)
+	equal(t, "epoch is far ahead", c.partition("unused").LeaderEpoch > epochMargin, true)
+}
+
+func TestRecoverResumesAfterCrashAtEachWrite(t *testing.T) {
+	fsys, _ := stoppedDir(t)
+	crashAtEachWrite(t, func(t *testing.T) Options { o, _ := withLostEtcd(t, fsys); return o }, recoverCluster)
+}
+
+func TestRejectedRecoveryWritesNothing(t *testing.T) {
+	fsys, _ := stoppedDir(t)
+	for want, prepare := range map[string]func(t *testing.T, o *Options, lost kv.Store){
+		"etcd already holds a cluster": func(_ *testing.T, o *Options, lost kv.Store) { o.KV = lost },
+		"no cluster exists":            func(_ *testing.T, o *Options, _ kv.Store) { o.Bucket = objecttest.NewMemory() },
+		"cluster.id is other":          func(_ *testing.T, o *Options, _ kv.Store) { o.ClusterID = "other" },
+		"etcd has keys": func(t *testing.T, o *Options, _ kv.Store) {
+			_, err := o.KV.Txn(t.Context(), kv.Txn{Then: []kv.Op{kv.Put("other", nil)}})
+			must(t, err)
+		},
+		"unfinished `kaasd cluster import`": func(t *testing.T, o *Options, _ kv.Store) {
+			*o = emptyStores()
+			interruptImport(t, fsys, *o, 1)
+		},
+		"no readable manifest": func(_ *testing.T, o *Options, _ kv.Store) {
+			bucket := o.Bucket.(*objecttest.Memory)
+			for _, name := range bucket.Names("log/") {
+				bucket.Corrupt(name, 1)
+			}
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			o, lost := withLostEtcd(t, fsys)
+			prepare(t, &o, lost)
+			before := contents(t, o)
+			wantError(t, recoverCluster(t, o), want)
+			equal(t, "stores", contents(t, o), before)
+		})
+	}
+}
+
+func TestRecoverRejectsRunningCluster(t *testing.T) {
+	fsys, _ := stoppedDir(t)
+	synctest.Test(t, func(t *testing.T) {
+		o, _ := withLostEtcd(t, fsys)
+		time.AfterFunc(quietTime/2, func() { must(t, object.Write(t.Context(), o.Bucket, wal.ObjectName("live", 1), nil)) })
+		wantError(t, recoverCluster(t, o), "still writing")
+	})
+}
+
+func TestRecoverChoosesNewestCompleteManifest(t *testing.T) {
+	fsys := segmentedDir(t, "delete")
+	segmentSize, err := fsys.Stat(segmentPath(0))
+	must(t, err)
+	for name, tt := range map[string]struct {
+		lost               int // index of a segment
+		segments, warnings int
+	}{
+		"nothing is missing":           {-1, 4, 0},
+		"the last segment is missing":  {3, 3, 1},
+		"the first segment is missing": {0, 4, 4},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			o, _ := withLostEtcd(t, fsys)
+			segments := slices.DeleteFunc(o.Bucket.(*objecttest.Memory).Names("log/"), func(s string) bool { return path.Ext(s) != ".segment" })
+			if tt.lost >= 0 {
+				must(t, o.Bucket.Delete(t.Context(), segments[tt.lost]))
+			}
+			got, err := Recover(t.Context(), o)
+			must(t, err)
+			equal(t, name, []int{int(got.Bytes / segmentSize), len(got.Warnings)}, []int{tt.segments, tt.warnings})
+		})
+	}
+}

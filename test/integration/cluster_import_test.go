@@ -1,0 +1,53 @@
+//go:build !nocluster
+
+package integration
+
+import (
+	"archive/zip"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"kaasd/internal/broker"
+	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/provision"
+	"kaasd/internal/storage/segment"
+	"kaasd/internal/storage/vfs"
+)
+
+// TestImportOfEarlierReleases imports the cleanly stopped fixtures of TestUpgrade.
+func TestImportOfEarlierReleases(t *testing.T) {
+	t.Parallel()
+	archives, err := filepath.Glob(releasesDir + "/*-stopped.zip")
+	if err != nil || len(archives) == 0 {
+		t.Fatalf("got fixtures %q (error %v), want at least one", archives, err)
+	}
+	for _, path := range archives {
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			want, readErr := os.ReadFile(strings.TrimSuffix(path, ".zip") + ".txt")
+			archive, err := zip.OpenReader(path)
+			noErrors(t, readErr, err)
+			defer archive.Close()
+			dataDir := t.TempDir()
+			noErrors(t, os.CopyFS(dataDir, archive))
+			dir, err := segment.OpenStopped(vfs.OS(), dataDir)
+			noErrors(t, err)
+			defer dir.Close()
+
+			c := brokertest.StartCluster(t, 0, func(c *broker.Config) {
+				c.Quota.Model, c.Cluster.Shards = "kafka", 4
+				c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:ANONYMOUS"}}
+				c.Properties["offsets.retention.minutes"] = "52560000" // the fixtures get older
+			})
+			_, err = provision.Import(t.Context(), dir, provision.Options{KV: c.KV, Bucket: c.Bucket, Shards: 4})
+			noErrors(t, err)
+			c.Start(1)
+			if diff := cmp.Diff(string(want), describeStoredState(t, c.Start(2).Plain)); diff != "" {
+				t.Errorf("state of the cluster (-want +got):\n%s", diff)
+			}
+		})
+	}
+}
