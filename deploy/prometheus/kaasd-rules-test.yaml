@@ -336,3 +336,196 @@ tests:
               summary: consumer group offsets on a use 87.5% of their memory budget
               description: At 100% kaasd rejects new members or offsets. Existing ones are not affected.
               runbook: docs/alerts.md#kaasdgroupsnearlyfull
+  # In the cluster tests, instance b is healthy or has only a brief problem.
+  - name: KaasdClusterNoLease
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_serving{instance="a"}', values: '0x30'}
+      - {series: 'kaasd_cluster_serving{instance="b"}', values: '1 1 1 0 1x26'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: KaasdClusterNoLease
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: kaasd on a has no lease in etcd
+              description: The broker serves no partitions. Check its connection to etcd and the quorum.
+              runbook: docs/alerts.md#kaasdclusternolease
+  - name: KaasdClusterLeaderlessLogs
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_leaderless_logs{instance="a"}', values: '3x30'}
+      - {series: 'kaasd_cluster_leaderless_logs{instance="b"}', values: '3x30'}
+      - {series: 'kaasd_cluster_controller{instance="a"}', values: '1x30'}
+      - {series: 'kaasd_cluster_controller{instance="b"}', values: '0x30'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: KaasdClusterLeaderlessLogs
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: the cluster of a has partitions without a leader
+              description: Clients cannot use them. Run kaasd cluster status.
+              runbook: docs/alerts.md#kaasdclusterleaderlesslogs
+  - name: KaasdClusterObjectDamaged
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_damaged_objects_total{instance="a"}', values: '0x10 1x20'}
+      - {series: 'kaasd_cluster_damaged_objects_total{instance="b"}', values: '1x30'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: KaasdClusterObjectDamaged
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: kaasd on a found a missing or corrupt object
+              description: Acknowledged records cannot be read. The log names the object.
+              runbook: docs/alerts.md#kaasdclusterobjectdamaged
+  - name: KaasdClusterUploadsStalled
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_wal_upload_stalled_seconds{instance="a"}', values: '0+60x30'}
+      - {series: 'kaasd_cluster_wal_upload_stalled_seconds{instance="b"}', values: '0.2x30'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: KaasdClusterUploadsStalled
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: kaasd on a cannot upload records
+              description: Produce requests and offset commits time out. Check the object store.
+              runbook: docs/alerts.md#kaasdclusteruploadsstalled
+  - name: KaasdClusterStoreErrors
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_store_requests_total{instance="a",operation="get",result="error"}', values: '0+20x30'}
+      - {series: 'kaasd_cluster_store_requests_total{instance="b",operation="get",result="error"}', values: '0+1x30'}
+      - {series: 'kaasd_cluster_store_requests_total{instance="a",operation="get",result="ok"}', values: '0+80x30'}
+      - {series: 'kaasd_cluster_store_requests_total{instance="b",operation="get",result="ok"}', values: '0+99x30'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: KaasdClusterStoreErrors
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, operation: get}
+            exp_annotations:
+              summary: get requests of a to the object store are failing
+              description: More than 10% have failed for ten minutes. See the log for the cause.
+              runbook: docs/alerts.md#kaasdclusterstoreerrors
+  - name: KaasdClusterEtcdWritesFailing
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_etcd_requests_total{instance="a",operation="write",result="error"}', values: '0+20x30'}
+      - {series: 'kaasd_cluster_etcd_requests_total{instance="b",operation="write",result="error"}', values: '0+1x30'}
+      - {series: 'kaasd_cluster_etcd_requests_total{instance="a",operation="write",result="ok"}', values: '0+80x30'}
+      - {series: 'kaasd_cluster_etcd_requests_total{instance="b",operation="write",result="ok"}', values: '0+99x30'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: KaasdClusterEtcdWritesFailing
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, operation: write}
+            exp_annotations:
+              summary: writes of a to etcd are failing
+              description: Acknowledgements wait for these writes. Check the quorum, disk latency and database size of etcd.
+              runbook: docs/alerts.md#kaasdclusteretcdwritesfailing
+  - name: KaasdClusterEtcdMemberDown
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_etcd_member_up{instance="a",member="e1"}', values: '0x30'}
+      - {series: 'kaasd_cluster_etcd_member_up{instance="b",member="e1"}', values: '1x18 0x2 1x9'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: KaasdClusterEtcdMemberDown
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, member: e1}
+            exp_annotations:
+              summary: kaasd on a cannot use the etcd member e1
+              description: The cluster stops if etcd loses its quorum.
+              runbook: docs/alerts.md#kaasdclusteretcdmemberdown
+  - name: KaasdClusterRepeatedFencing
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_fencings_total{instance="a"}', values: '0x5 1x5 2x5 3x12'}
+      - {series: 'kaasd_cluster_fencings_total{instance="b"}', values: '0x5 1x5 2x18'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: KaasdClusterRepeatedFencing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: kaasd on a keeps losing its lease
+              description: Its partitions have failed over at least three times in 30 minutes.
+              runbook: docs/alerts.md#kaasdclusterrepeatedfencing
+  - name: KaasdClusterSlowCommits
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_commit_duration_seconds_bucket{instance="a",le="1"}', values: '0+90x30'}
+      - {series: 'kaasd_cluster_commit_duration_seconds_bucket{instance="b",le="1"}', values: '0+100x30'}
+      - {series: 'kaasd_cluster_commit_duration_seconds_bucket{instance="a",le="5"}', values: '0+100x30'}
+      - {series: 'kaasd_cluster_commit_duration_seconds_bucket{instance="b",le="5"}', values: '0+100x30'}
+      - {series: 'kaasd_cluster_commit_duration_seconds_bucket{instance="a",le="+Inf"}', values: '0+100x30'}
+      - {series: 'kaasd_cluster_commit_duration_seconds_bucket{instance="b",le="+Inf"}', values: '0+100x30'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: KaasdClusterSlowCommits
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: acknowledgements of a are slow
+              description: The 99th percentile of commits has exceeded 2 seconds for ten minutes.
+              runbook: docs/alerts.md#kaasdclusterslowcommits
+  - name: KaasdClusterCheckpointsBehind
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_checkpoint_age_seconds{instance="a"}', values: '0+60x30'}
+      - {series: 'kaasd_cluster_checkpoint_age_seconds{instance="b"}', values: '60x30'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: KaasdClusterCheckpointsBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: checkpoints of a are behind
+              description: Failover takes longer, and a loss of etcd would lose more records.
+              runbook: docs/alerts.md#kaasdclustercheckpointsbehind
+  - name: KaasdClusterMetadataErrors
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_metadata_errors_total{instance="a",operation="copy"}', values: '0+1x30'}
+      - {series: 'kaasd_cluster_metadata_errors_total{instance="b",operation="copy"}', values: '0x17 1x12'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: KaasdClusterMetadataErrors
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, operation: copy}
+            exp_annotations:
+              summary: the metadata operation copy keeps failing on a
+              description: Metadata on this broker, or its copy in the bucket, may be outdated.
+              runbook: docs/alerts.md#kaasdclustermetadataerrors
+  - name: KaasdClusterCleanupFailing
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_gc_errors_total{instance="a"}', values: '0+1x60'}
+      - {series: 'kaasd_cluster_gc_errors_total{instance="b"}', values: '0x35 1x25'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: KaasdClusterCleanupFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: kaasd on a cannot clean up the bucket
+              description: Retention, merging or garbage collection keeps failing, so the bucket grows.
+              runbook: docs/alerts.md#kaasdclustercleanupfailing
+  - name: KaasdClusterStoreCredentialsReloadFailing
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_store_credentials_last_reload_successful{instance="a"}', values: '0x30'}
+      - {series: 'kaasd_cluster_store_credentials_last_reload_successful{instance="b"}', values: '1x30'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: KaasdClusterStoreCredentialsReloadFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: kaasd on a cannot reload its object store credentials
+              description: The previous credentials remain active until they expire. See the log for the error.
+              runbook: docs/alerts.md#kaasdclusterstorecredentialsreloadfailing

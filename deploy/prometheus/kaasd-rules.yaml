@@ -170,3 +170,111 @@ groups:
           summary: '{{ $labels.user }}{{ $labels.client_id }} uses {{ $value | humanizePercentage }} of its {{ $labels.quota }} quota'
           description: Usage has exceeded 90% of the quota for 15 minutes. Consider raising the quota.
           runbook: docs/alerts.md#kaasdquotanearlimit
+  - name: kaasd-cluster
+    rules:
+      - alert: KaasdClusterNoLease
+        expr: kaasd_cluster_serving == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} has no lease in etcd
+          description: The broker serves no partitions. Check its connection to etcd and the quorum.
+          runbook: docs/alerts.md#kaasdclusternolease
+      - alert: KaasdClusterLeaderlessLogs
+        expr: kaasd_cluster_leaderless_logs > 0 and kaasd_cluster_controller == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: the cluster of {{ $labels.instance }} has partitions without a leader
+          description: Clients cannot use them. Run kaasd cluster status.
+          runbook: docs/alerts.md#kaasdclusterleaderlesslogs
+      - alert: KaasdClusterObjectDamaged
+        expr: increase(kaasd_cluster_damaged_objects_total[30m]) > 0 or kaasd_cluster_damaged_logs > 0
+        labels: {severity: critical}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} found a missing or corrupt object
+          description: Acknowledged records cannot be read. The log names the object.
+          runbook: docs/alerts.md#kaasdclusterobjectdamaged
+      - alert: KaasdClusterUploadsStalled
+        expr: kaasd_cluster_wal_upload_stalled_seconds > 10
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} cannot upload records
+          description: Produce requests and offset commits time out. Check the object store.
+          runbook: docs/alerts.md#kaasdclusteruploadsstalled
+      - alert: KaasdClusterStoreErrors
+        expr: >-
+          sum without (result) (rate(kaasd_cluster_store_requests_total{result="error"}[5m]))
+          / sum without (result) (rate(kaasd_cluster_store_requests_total[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.operation }} requests of {{ $labels.instance }} to the object store are failing'
+          description: More than 10% have failed for ten minutes. See the log for the cause.
+          runbook: docs/alerts.md#kaasdclusterstoreerrors
+      - alert: KaasdClusterEtcdWritesFailing
+        expr: >-
+          sum without (result) (rate(kaasd_cluster_etcd_requests_total{operation="write",result="error"}[5m]))
+          / sum without (result) (rate(kaasd_cluster_etcd_requests_total[5m])) > 0.1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: writes of {{ $labels.instance }} to etcd are failing
+          description: Acknowledgements wait for these writes. Check the quorum, disk latency and database size of etcd.
+          runbook: docs/alerts.md#kaasdclusteretcdwritesfailing
+      - alert: KaasdClusterEtcdMemberDown
+        expr: kaasd_cluster_etcd_member_up == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} cannot use the etcd member {{ $labels.member }}
+          description: The cluster stops if etcd loses its quorum.
+          runbook: docs/alerts.md#kaasdclusteretcdmemberdown
+      - alert: KaasdClusterRepeatedFencing
+        expr: increase(kaasd_cluster_fencings_total[30m]) > 2.5
+        labels: {severity: warning}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} keeps losing its lease
+          description: Its partitions have failed over at least three times in 30 minutes.
+          runbook: docs/alerts.md#kaasdclusterrepeatedfencing
+      - alert: KaasdClusterSlowCommits
+        expr: histogram_quantile(0.99, rate(kaasd_cluster_commit_duration_seconds_bucket[5m])) > 2
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: acknowledgements of {{ $labels.instance }} are slow
+          description: The 99th percentile of commits has exceeded 2 seconds for ten minutes.
+          runbook: docs/alerts.md#kaasdclusterslowcommits
+      - alert: KaasdClusterCheckpointsBehind
+        expr: kaasd_cluster_checkpoint_age_seconds > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: checkpoints of {{ $labels.instance }} are behind
+          description: Failover takes longer, and a loss of etcd would lose more records.
+          runbook: docs/alerts.md#kaasdclustercheckpointsbehind
+      - alert: KaasdClusterMetadataErrors
+        expr: rate(kaasd_cluster_metadata_errors_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: the metadata operation {{ $labels.operation }} keeps failing on {{ $labels.instance }}
+          description: Metadata on this broker, or its copy in the bucket, may be outdated.
+          runbook: docs/alerts.md#kaasdclustermetadataerrors
+      - alert: KaasdClusterCleanupFailing
+        expr: increase(kaasd_cluster_gc_errors_total[15m]) > 0 or increase(kaasd_cluster_maintenance_errors_total[15m]) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} cannot clean up the bucket
+          description: Retention, merging or garbage collection keeps failing, so the bucket grows.
+          runbook: docs/alerts.md#kaasdclustercleanupfailing
+      - alert: KaasdClusterStoreCredentialsReloadFailing
+        expr: kaasd_cluster_store_credentials_last_reload_successful == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} cannot reload its object store credentials
+          description: The previous credentials remain active until they expire. See the log for the error.
+          runbook: docs/alerts.md#kaasdclusterstorecredentialsreloadfailing

@@ -9,9 +9,12 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"kaasd/internal/broker/brokertest"
 )
 
-// knownMetrics returns the metric names in the golden files of the integration tests.
+// knownMetrics returns the metric names in the golden files of the integration tests, and
+// those that a broker in cluster mode exports from the start.
 func knownMetrics(t *testing.T) map[string]bool {
 	t.Helper()
 	lists, err := filepath.Glob(filepath.Join("testdata", "metrics*.txt"))
@@ -29,6 +32,12 @@ func knownMetrics(t *testing.T) map[string]bool {
 				known[name[0]] = true
 			}
 		}
+	}
+	for name, family := range scrape(t, brokertest.StartCluster(t, 1).Broker(1)) {
+		if family.GetMetric()[0].GetHistogram() != nil {
+			name += "_bucket"
+		}
+		known[name] = true
 	}
 	return known
 }
