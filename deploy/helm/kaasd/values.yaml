@@ -9,6 +9,7 @@ fullnameOverride: ""
 
 # Kafka listeners by name. protocol is PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL.
 # Optional: nodePort, and advertised (host:port; the default is the Service's name).
+# In cluster mode the default is the pod's name, and advertised must use $(POD_INDEX).
 listeners:
   client:
     port: 9092
@@ -19,6 +20,29 @@ listeners:
 config:
   quota.model: kafka
   shutdown.delay: 5s
+
+# Cluster mode: several brokers on an existing etcd and bucket. It needs Kubernetes 1.28.
+# Other cluster.* settings, such as cluster.prefix and cluster.cache.bytes, go in config.
+cluster:
+  enabled: false
+  replicas: 3
+  etcd:
+    # The client URL of each member.
+    endpoints: []
+    # Secret with ca.crt.
+    caSecret: ""
+    # Secret with tls.crt and tls.key, the client certificate.
+    clientSecret: ""
+  s3:
+    endpoint: ""
+    bucket: ""
+    region: us-east-1
+    # Secret with ca.crt.
+    caSecret: ""
+    # Secret whose key "credentials" is an AWS credentials file.
+    existingSecret: ""
+    # Or an existing ServiceAccount that is bound to an AWS role.
+    serviceAccountName: ""
 
 tls:
   # Secret with tls.crt and tls.key. SSL and SASL_SSL listeners require it.
@@ -56,6 +80,7 @@ service:
   annotations: {}
 
 # An upgrade cannot change these. To enlarge the volume, edit its PersistentVolumeClaim.
+# They do not apply in cluster mode, which keeps only a cache, in an emptyDir.
 persistence:
   # If false, records and quota overrides are lost with the pod.
   enabled: true

@@ -28,6 +28,8 @@ func TestKubernetes(t *testing.T) {
 	t.Run("service account login", c.testServiceAccountLogin)
 	t.Run("TLS with policy and monitoring", c.testFullValues)
 	t.Run("existing Secret and restart", c.testWithoutSync)
+	t.Run("cluster mode", c.testClusterMode)
+	t.Run("cluster values", c.testClusterValues)
 	t.Run("values", c.testValues)
 	t.Run("Strimzi resources", c.testStrimzi)
 	t.Run("credentials Secret", c.testCredentialsSecret)

@@ -18,8 +18,12 @@ import (
 type podSpec struct {
 	ServiceAccountName string
 	Containers         [1]struct {
-		Name  string
-		Args  []string
+		Name string
+		Args []string
+		Env  []struct {
+			Name      string
+			ValueFrom struct{ FieldRef struct{ FieldPath string } }
+		}
 		Ports []struct {
 			Name          string
 			ContainerPort int

@@ -29,14 +29,18 @@ type dashboard struct {
 
 func TestDashboardQueriesReturnData(t *testing.T) {
 	t.Parallel()
-	content, err := os.ReadFile(filepath.Join(harness.Root(), "deploy", "grafana", "kaasd.json"))
+	checkDashboard(t, "kaasd.json", startLoadedBroker(t, t.TempDir()))
+}
+
+// checkDashboard waits until every query of a dashboard returns data about b.
+func checkDashboard(t *testing.T, file string, b *harness.Broker) {
+	content, err := os.ReadFile(filepath.Join(harness.Root(), "deploy", "grafana", file))
 	must(t, err)
 	var d dashboard
 	must(t, json.Unmarshal(content, &d))
 	if len(d.Panels) == 0 {
 		t.Fatal("the dashboard has no panels")
 	}
-	b := startLoadedBroker(t, t.TempDir())
 	p := startPrometheus(t, b)
 
 	// The variables as Grafana expands them when "All" is selected.

@@ -3,9 +3,13 @@ kubelet never updates a file that is mounted alone. */}}
 {{- define "kaasd.volumes" -}}
 {{- $name := include "kaasd.name" . -}}
 {{- $credentials := .Values.sync.enabled | ternary (print $name "-credentials") .Values.credentials.existingSecret -}}
+{{- $secrets := dict "credentials" $credentials "tls" .Values.tls.existingSecret "client-ca" .Values.tls.clientCASecret "http" .Values.http.existingSecret -}}
+{{- if include "kaasd.clustered" . -}}
+  {{- $secrets = include "kaasd.clusterSecrets" . | fromYaml | merge $secrets -}}
+{{- end -}}
 config:
   configMap: {name: {{ $name }}}
-{{- range $volume, $secret := dict "credentials" $credentials "tls" .Values.tls.existingSecret "client-ca" .Values.tls.clientCASecret "http" .Values.http.existingSecret }}
+{{- range $volume, $secret := $secrets }}
 {{- if $secret }}
 {{ $volume }}:
   secret: {secretName: {{ quote $secret }}, defaultMode: 0440}
@@ -31,6 +35,9 @@ policy:
 {{- $bound := list }}{{ $advertised := list }}{{ $protocols := list -}}
 {{- range $name, $listener := .Values.listeners -}}
   {{- $service := printf "%s.%s.svc:%v" (include "kaasd.name" $) $.Release.Namespace .port -}}
+  {{- if include "kaasd.clustered" $ -}}
+    {{- $service = printf "%s-$(POD_INDEX).%[1]s-headless.%s.svc:%v" (include "kaasd.name" $) $.Release.Namespace .port -}}
+  {{- end -}}
   {{- $bound = printf "%s://:%v" (upper $name) .port | append $bound -}}
   {{- $advertised = printf "%s://%s" (upper $name) (.advertised | default $service) | append $advertised -}}
   {{- $protocols = printf "%s:%s" (upper $name) .protocol | append $protocols -}}
@@ -40,6 +47,9 @@ advertised.listeners: {{ join "," $advertised }}
 listener.security.protocol.map: {{ join "," $protocols }}
 http.listen: ":9404"
 data.dir: /var/lib/kaasd/data
+{{- if include "kaasd.clustered" . }}
+{{ include "kaasd.clusterSettings" . }}
+{{- end }}
 {{- if $volumes.credentials }}
 credentials.file: /etc/kaasd/credentials/{{ .Values.credentials.path }}
 {{- end }}
@@ -67,6 +77,11 @@ http.config.file: /etc/kaasd/http/web.yml
 {{/* Rejects values that contradict each other. */}}
 {{- define "kaasd.validate" -}}
 {{- $values := .Values -}}
+{{- if include "kaasd.clustered" . -}}
+  {{- include "kaasd.validateCluster" . -}}
+{{- else if or (($values.cluster).etcd).endpoints (($values.cluster).s3).bucket (hasKey $values.config "cluster.etcd.endpoints") -}}
+  {{- fail "etcd endpoints and a bucket require cluster.enabled=true" -}}
+{{- end -}}
 {{- if gt (list $values.sync.enabled $values.credentials.existingSecret $values.credentials.volume | compact | len) 1 -}}
   {{- fail "set only one of sync.enabled (true by default), credentials.existingSecret and credentials.volume" -}}
 {{- end -}}

@@ -43,4 +43,7 @@ metadata:
   {{- include "kaasd.metadata" (list . "-dashboard" .Values.dashboard.labels) | nindent 2 }}
 data:
   kaasd.json: {{ .Files.Get "files/dashboard.json" | toJson }}
+  {{- if include "kaasd.clustered" . }}
+  kaasd-cluster.json: {{ .Files.Get "files/cluster-dashboard.json" | toJson }}
+  {{- end }}
 {{- end }}

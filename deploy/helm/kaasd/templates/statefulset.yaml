@@ -1,11 +1,13 @@
 {{- include "kaasd.validate" . -}}
 {{- $volumes := include "kaasd.volumes" . | fromYaml -}}
+{{- $clustered := include "kaasd.clustered" . -}}
+{{- $persistent := and .Values.persistence.enabled (not $clustered) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   {{- include "kaasd.metadata" (list . "") | nindent 2 }}
 spec:
-  replicas: 1
+  replicas: {{ if $clustered }}{{ .Values.cluster.replicas }}{{ else }}1{{ end }}
   serviceName: {{ include "kaasd.name" . }}-headless
   # With OrderedReady, an upgrade cannot replace a pod that fails to start.
   podManagementPolicy: Parallel
@@ -20,6 +22,9 @@ spec:
         {{- merge (dict "checksum/config" (toYaml .Values.config | sha256sum)) .Values.podAnnotations | toYaml | nindent 8 }}
     spec:
       {{- include "kaasd.podSpec" . | nindent 6 }}
+      {{- if $clustered }}
+      {{- include "kaasd.clusterPodSpec" . | nindent 6 }}
+      {{- end }}
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       containers:
@@ -32,12 +37,21 @@ spec:
             {{- range $key, $value := include "kaasd.settings" . | fromYaml }}
             - {{ printf "--%s=%s" (replace "." "-" $key) $value | quote }}
             {{- end }}
-          {{- with .Values.env }}
+          {{- if or $clustered .Values.env }}
           env:
+            {{- if $clustered }}
+            - {name: POD_INDEX, valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}}
+            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+            {{- end }}
+            {{- with .Values.env }}
             {{- toYaml . | nindent 12 }}
+            {{- end }}
           {{- end }}
           ports:
             - {name: http, containerPort: 9404}
+            {{- if $clustered }}
+            - {name: cluster-peer, containerPort: 9095}
+            {{- end }}
             {{- range $name, $listener := .Values.listeners }}
             - {name: {{ quote $name }}, containerPort: {{ .port }}}
             {{- end }}
@@ -75,13 +89,13 @@ spec:
         - name: {{ $name }}
           {{- toYaml $source | nindent 10 }}
         {{- end }}
-        {{- if not .Values.persistence.enabled }}
+        {{- if not $persistent }}
         - {name: data, emptyDir: {}}
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-  {{- if .Values.persistence.enabled }}
+  {{- if $persistent }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -1,0 +1,70 @@
+{{/* Not empty in cluster mode. After "helm upgrade --reuse-values", cluster may be missing. */}}
+{{- define "kaasd.clustered" -}}
+{{- if (.Values.cluster).enabled }}true{{ end -}}
+{{- end }}
+
+{{/* Secret names by volume name. */}}
+{{- define "kaasd.clusterSecrets" -}}
+etcd-ca: {{ quote .Values.cluster.etcd.caSecret }}
+etcd-client: {{ quote .Values.cluster.etcd.clientSecret }}
+s3: {{ quote .Values.cluster.s3.existingSecret }}
+s3-ca: {{ quote .Values.cluster.s3.caSecret }}
+{{- end }}
+
+{{/* Brokers call each other by IP address, because DNS caches outlast a restart. The
+brackets suit both IPv4 and IPv6. */}}
+{{- define "kaasd.clusterSettings" -}}
+{{- $etcd := .Values.cluster.etcd }}{{ $s3 := .Values.cluster.s3 -}}
+node.id: $(POD_INDEX)
+cluster.listen: ":9095"
+cluster.advertise: "[$(POD_IP)]:9095"
+cluster.etcd.endpoints: {{ join "," $etcd.endpoints | quote }}
+{{- if $etcd.caSecret }}
+cluster.etcd.ca.file: /etc/kaasd/etcd-ca/ca.crt
+{{- end }}
+{{- if $etcd.clientSecret }}
+cluster.etcd.cert.file: /etc/kaasd/etcd-client/tls.crt
+cluster.etcd.key.file: /etc/kaasd/etcd-client/tls.key
+{{- end }}
+cluster.s3.endpoint: {{ quote $s3.endpoint }}
+cluster.s3.bucket: {{ quote $s3.bucket }}
+cluster.s3.region: {{ quote $s3.region }}
+{{- if $s3.caSecret }}
+cluster.s3.ca.file: /etc/kaasd/s3-ca/ca.crt
+{{- end }}
+{{- if $s3.existingSecret }}
+cluster.s3.credentials.file: /etc/kaasd/s3/credentials
+{{- else }}
+cluster.s3.auth: role
+{{- end }}
+{{- end }}
+
+{{- define "kaasd.clusterPodSpec" -}}
+topologySpreadConstraints:
+  - maxSkew: 1
+    topologyKey: kubernetes.io/hostname
+    whenUnsatisfiable: ScheduleAnyway
+    labelSelector:
+      matchLabels:
+        {{- include "kaasd.selector" . | nindent 8 }}
+{{- with .Values.cluster.s3.serviceAccountName }}
+serviceAccountName: {{ quote . }}
+{{- end }}
+{{- end }}
+
+{{- define "kaasd.validateCluster" -}}
+{{- $s3 := .Values.cluster.s3 -}}
+{{- if not (and .Values.cluster.etcd.endpoints $s3.endpoint $s3.bucket) -}}
+  {{- fail "cluster.enabled requires cluster.etcd.endpoints, cluster.s3.endpoint and cluster.s3.bucket" -}}
+{{- end -}}
+{{- if eq (empty $s3.existingSecret) (empty $s3.serviceAccountName) -}}
+  {{- fail "set exactly one of cluster.s3.existingSecret and cluster.s3.serviceAccountName" -}}
+{{- end -}}
+{{- range $name, $listener := .Values.listeners -}}
+  {{- if eq (int .port) 9095 -}}
+    {{- printf "listeners.%s: port 9095 is reserved in cluster mode" $name | fail -}}
+  {{- else if and .advertised (not (contains "$(POD_INDEX)" .advertised)) -}}
+    {{- printf "listeners.%s.advertised must contain $(POD_INDEX), because each broker needs its own address" $name | fail -}}
+  {{- end -}}
+{{- end -}}
+{{- end }}
