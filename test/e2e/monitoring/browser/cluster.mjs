@@ -6,7 +6,7 @@ import { eventually, openView, shows } from "./page.mjs";
 export async function twoBrokers(page) {
   await shows(page, "#cluster-scope", /of node 1 only/);
   await openView(page, "Cluster");
-  await shows(page, "#cluster-stats", /Serving Brokers 2 Partitions 4 4 coordinator shards Without a leader 0/);
+  await shows(page, "#cluster-stats", /Serving Brokers 2 Partitions 4 ?and 4 coordinator shards Without a leader 0/);
   await shows(page, "#cluster-brokers tr", /^Node 2 .*live PLAINTEXT:.* 2 2$/);
   await shows(page, "#log-table tr", /^orders \d online Node 2/);
 }
@@ -26,6 +26,6 @@ export async function afterHandover(page) {
 }
 
 export async function withoutEtcd(page) {
-  await shows(page, "#cluster-stats", /No lease this view may be outdated/);
+  await shows(page, "#cluster-stats", /No lease ?this view may be outdated/);
   await shows(page, "#banners", /not ready/);
 }

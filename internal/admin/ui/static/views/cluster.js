@@ -46,8 +46,8 @@ function stats({ brokers, counts, serving, node_id }) {
   return [
     stat(`Node ${node_id}`, serving ? "Serving" : "No lease", serving ? "" : "this view may be outdated", serving ? "good" : "bad"),
     stat("Brokers", count(brokers.length), ""),
-    stat("Partitions", count(counts.partitions), plural(counts.shards, "coordinator shard")),
-    stat("Without a leader", count(counts.leaderless), `${count(counts.moving)} moving`, counts.leaderless > 0 ? "bad" : ""),
+    stat("Partitions", count(counts.partitions), `and ${plural(counts.shards, "coordinator shard")}`),
+    stat("Without a leader", count(counts.leaderless), counts.moving > 0 ? `and ${count(counts.moving)} moving` : "", counts.leaderless > 0 ? "bad" : ""),
   ];
 }
 
