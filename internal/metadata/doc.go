@@ -48,7 +48,7 @@
 //
 // OpenShared keeps the log in etcd instead; package sharedlog describes its format and
 // snapshots. An entry is one commit, with a line for each change (payload.go). Any
-// broker commits: it catches up, plans, and plans again if another broker was faster.
+// broker commits: it plans, appends, and plans again if another broker was faster.
 // Guarantees 1 and 2 hold across the cluster and 3 on the committing broker. The other
 // brokers follow through a watch, or on demand with CatchUp. A commit with an unknown
 // outcome does not stop later ones.

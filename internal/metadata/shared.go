@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -33,10 +32,14 @@ const (
 
 // sharedState is the part of a Store that exists only in a cluster.
 type sharedState struct {
-	log          *sharedlog.Log
-	nextSnapshot time.Time // earliest time for one; guarded by Store.writer
-	failures     *prometheus.CounterVec
-	failureLog   limit.LogLimiter
+	log        *sharedlog.Log
+	failures   *prometheus.CounterVec
+	failureLog limit.LogLimiter
+
+	// Guarded by Store.writer.
+	nextSnapshot time.Time // earliest time for one
+	lastAppend   time.Time
+	busySince    time.Time // start of the current series of commits
 }
 
 // OpenShared reads the metadata log of a cluster, and creates it if the cluster is new.
@@ -123,8 +126,9 @@ func (s *Store) withTimeout(ctx context.Context, operation string, run func(cont
 	return kafka.Hide(kafka.RequestTimedOut, fmt.Errorf("%s metadata: %w", operation, err))
 }
 
-// updateShared is Update in a cluster. It plans again whenever another broker commits
-// first.
+// updateShared is Update in a cluster. The first attempt trusts the watch, which saves a
+// round trip: an append that was planned on a stale image conflicts. Without an append
+// nothing checks the image, so a rejected or empty plan is repeated after a catch-up.
 func (s *Store) updateShared(ctx context.Context, plan func(*Draft) error) error {
 	var rejected error
 	err := s.withTimeout(ctx, opCommit, func(ctx context.Context) error {
@@ -132,26 +136,39 @@ func (s *Store) updateShared(ctx context.Context, plan func(*Draft) error) error
 			return err
 		}
 		defer s.writer.Release(1)
-		for attempt := time.Duration(1); ; attempt++ {
+		s.shared.yieldIfBusy(ctx)
+		for attempt := 1; ; attempt++ {
+			head := s.shared.log.Head() // if the image is newer, the append conflicts
+			var d *Draft
+			if d, rejected = s.Image().plan(plan); rejected == nil && len(d.changes) > 0 {
+				if err := s.appendShared(ctx, head, d.changes); !errors.Is(err, sharedlog.ErrConflict) {
+					return err
+				}
+			} else if attempt > 1 {
+				return nil
+			}
 			if err := s.awaitCatchUp(ctx); err != nil {
 				return err
 			}
-			// If the image is newer than head, the append conflicts.
-			head := s.shared.log.Head()
-			var d *Draft
-			if d, rejected = s.Image().plan(plan); rejected != nil || len(d.changes) == 0 {
-				return nil
-			}
-			if err := s.appendShared(ctx, head, d.changes); !errors.Is(err, sharedlog.ErrConflict) {
-				return err
-			}
-			sleep(ctx, rand.N(min(attempt, 10)*time.Millisecond)) // or the same broker could always lose
 		}
 	})
 	if err != nil {
 		return err
 	}
 	return rejected
+}
+
+// yieldIfBusy pauses a broker that has been committing without a break. It always knows
+// the new head first, so other brokers could lose every conflict until they time out.
+func (s *sharedState) yieldIfBusy(ctx context.Context) {
+	const maxBusy, pause = time.Second, 100 * time.Millisecond
+	switch {
+	case time.Since(s.lastAppend) > pause:
+		s.busySince = time.Now()
+	case time.Since(s.busySince) > maxBusy:
+		sleep(ctx, pause)
+		s.busySince = time.Now()
+	}
 }
 
 // awaitCatchUp retries a catch-up until ctx ends.
@@ -172,6 +189,7 @@ func (s *Store) appendShared(ctx context.Context, head sharedlog.Head, changes [
 	if err := s.shared.log.Append(ctx, head, payload); err != nil {
 		return err
 	}
+	s.shared.lastAppend = time.Now()
 	if head = s.shared.log.Head(); !head.NeedsSnapshot() || time.Now().Before(s.shared.nextSnapshot) {
 		return nil
 	}

@@ -81,6 +81,41 @@ func TestBrokersReserveDistinctProducerIDs(t *testing.T) {
 	})
 }
 
+func TestOutcomeDoesNotDependOnStaleImage(t *testing.T) {
+	withCluster(t, func(t *testing.T, c testCluster) {
+		a, _ := c.join(Options{})
+		stale, err := OpenShared(t.Context(), c.kv, c.bucket, Options{}, zap.NewNop(), nil) // has no watch
+		if err != nil {
+			t.Fatal(err)
+		}
+		commit(t, a, orders)
+		commit(t, stale, TopicDeleted{ID: orders.ID})
+		commit(t, a, orders)
+		if _, err := stale.Commit(t.Context(), orders); kafka.CodeOf(err) != kafka.TopicAlreadyExists {
+			t.Errorf("got %v, want TOPIC_ALREADY_EXISTS", err)
+		}
+		commit(t, a, NewACLCreated(readers))
+		if !commit(t, stale).HasACL(readers) {
+			t.Error("an empty plan ran only on the stale image")
+		}
+	})
+}
+
+func TestBusyBrokerDoesNotStarveOthers(t *testing.T) {
+	withCluster(t, func(t *testing.T, c testCluster) {
+		busy, near := c.join(Options{})
+		other, far := c.join(Options{})
+		near.SetFault(fault.Fault{Delay: 5 * time.Millisecond})
+		far.SetFault(fault.Fault{Delay: 6 * time.Millisecond})
+		go func() {
+			for t.Context().Err() == nil {
+				_, _ = busy.Commit(t.Context(), ProducerIDsReserved{})
+			}
+		}()
+		commit(t, other, orders)
+	})
+}
+
 func TestEveryChangeReachesFollowersAndCopies(t *testing.T) {
 	withCluster(t, func(t *testing.T, c testCluster) {
 		writer, _ := c.join(Options{})
