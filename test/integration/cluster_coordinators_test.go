@@ -198,3 +198,38 @@ func TestTransactionOutlivesATopicOnAnotherBroker(t *testing.T) {
 		t.Errorf("got state %s, want CompleteCommit", got)
 	}
 }
+
+// A marker with a future epoch would lock the coordinator out of the partition.
+func TestOperatorAbortsOnALeaderWithoutTheCoordinator(t *testing.T) {
+	t.Parallel()
+	c := startSpreadCluster(t)
+	p := c.startProducer(txnV2)
+	p.must(p.at(c.topic).produceValue("t", "x"))
+	abort := func(coordinatorEpoch int32) kafka.Code {
+		return call[message.WriteTxnMarkersResponse](p.rawClient, 1, &message.WriteTxnMarkersRequest{Markers: []message.WritableTxnMarker{{
+			ProducerID: p.producer.ID, ProducerEpoch: p.producer.Epoch, CoordinatorEpoch: coordinatorEpoch,
+			Topics: []message.WritableTxnMarkerTopic{{Name: "t", PartitionIndexes: []int32{0}}},
+		}}}).Markers[0].Topics[0].Partitions[0].ErrorCode
+	}
+	epoch := c.Broker(topicBroker).Member().Assignment(txn.LogID, 0).LeaderEpoch
+	p.want(abort(epoch+1), kafka.TransactionCoordinatorFenced)
+	p.must(abort(epoch))
+	p.wantBoth("", -1)
+}
+
+func TestLeaderReportsThrottlesToCoordinators(t *testing.T) {
+	t.Parallel()
+	c, m := startShareCluster(t)
+	p := c.startProducer(txnV2)
+	m.alter("ANONYMOUS", set("producer_byte_rate", 10_000), set("consumer_byte_rate", 10_000))
+	m.expect("fetch", m.shareFetch(0, nil), "0-9x1")
+	p.must(p.at(c.topic).produceValue("t", strings.Repeat("x", 500_000)))
+	m.expect("fetch above the quota", m.shareFetch(m.epoch, nil), "10-10x1")
+	metrics := scrape(t, c.Broker(topicBroker))
+	for _, method := range []string{"txn/throttle", "share/mute"} {
+		const calls = "kaasd_cluster_peer_requests_total"
+		if all, rejected := metrics.sum(calls, "method", method), metrics.sum(calls, "method", method, "result", "error"); all == 0 || rejected > 0 {
+			t.Errorf("%s: got %v calls, of which %v were rejected", method, all, rejected)
+		}
+	}
+}
