@@ -5,8 +5,9 @@
 // of groups, each with a lock, a state machine and offsets. The state machine
 // decides which offsets may be committed, deleted or expired, but never sees
 // them. A group protocol consists of a subpackage, a file with its requests
-// (consumer_api.go) and a row in machine.go. Coordinators in one process can share a
-// Memory and a Metrics.
+// (consumer_api.go) and a row in machine.go. Shards holds the coordinators of the logs
+// that a broker owns, which share a Memory and a Metrics. Package remote connects them
+// to the other brokers of a cluster.
 //
 // # Durability
 //

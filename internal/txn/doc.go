@@ -4,7 +4,8 @@
 // are a pure state machine (state.go) that serves both versions at once: V2
 // (KIP-890) raises the epoch after every transaction, and V1 does not. Partitions
 // and groups are reached only through Participants, which package local
-// implements for one broker.
+// implements for one broker and package remote for a cluster. Shards holds the
+// coordinators of the logs that a broker owns.
 //
 // # Commit order
 //
