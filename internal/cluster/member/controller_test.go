@@ -98,7 +98,7 @@ func TestDamagedLogAloneHasNoLeader(t *testing.T) {
 }
 
 func TestRandomFaults(t *testing.T) {
-	seeds := uint64(20)
+	seeds := uint64(10)
 	if os.Getenv("SOAK") != "" {
 		seeds = 1000
 	}

@@ -17,6 +17,9 @@ import (
 	"kaasd/internal/kv"
 )
 
+// startTimeout limits how long a broker stays registered without starting to work.
+const startTimeout = 10 * time.Second
+
 var errUnregistered = errors.New("the broker is not registered in etcd")
 
 // session is one incarnation of the broker.
@@ -49,7 +52,7 @@ func newSession(m *Member, lease kv.Lease, granted time.Time) *session {
 
 // start registers the broker and starts the session's tasks.
 func (s *session) start(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*s.opts.Lease)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	s.tasks.Go(s.renewLease)
 	revision, err := registry.Register(ctx, s.opts.KV, s.opts.Identity, s.describe(), s.leaseID)
