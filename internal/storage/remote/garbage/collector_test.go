@@ -28,7 +28,7 @@ import (
 )
 
 const (
-	delay        = 10 * time.Minute
+	delay        = 11 * time.Minute // sweeps never coincide with scans, so calls have a fixed order
 	scanInterval = 30 * time.Minute
 	untilScanned = scanInterval + maxInterval + time.Second
 )
@@ -245,7 +245,6 @@ func TestChangesBetweenAnyTwoReadsLoseNothing(t *testing.T) {
 				time.Sleep(scanInterval)
 				calls := w.collect(delay*3/2+time.Second, func(call int64) fault.Outcome {
 					if call == at {
-						time.Sleep(time.Millisecond) // the other loop finishes its round
 						change()
 						want = w.contents()
 					}
