@@ -38,8 +38,8 @@ type sharedState struct {
 
 	// Guarded by Store.writer.
 	nextSnapshot time.Time // earliest time for one
-	lastAppend   time.Time
 	busySince    time.Time // start of the current series of commits
+	busyUntil    time.Time // a commit before this time continues the series
 }
 
 // OpenShared reads the metadata log of a cluster, and creates it if the cluster is new.
@@ -163,7 +163,7 @@ func (s *Store) updateShared(ctx context.Context, plan func(*Draft) error) error
 func (s *sharedState) yieldIfBusy(ctx context.Context) {
 	const maxBusy, pause = time.Second, 100 * time.Millisecond
 	switch {
-	case time.Since(s.lastAppend) > pause:
+	case !time.Now().Before(s.busyUntil):
 		s.busySince = time.Now()
 	case time.Since(s.busySince) > maxBusy:
 		sleep(ctx, pause)
@@ -186,10 +186,11 @@ func (s *Store) appendShared(ctx context.Context, head sharedlog.Head, changes [
 	if err != nil {
 		return err
 	}
+	start := time.Now()
 	if err := s.shared.log.Append(ctx, head, payload); err != nil {
 		return err
 	}
-	s.shared.lastAppend = time.Now()
+	s.shared.busyUntil = time.Now().Add(3 * time.Since(start)) // time for another broker to read and write
 	if head = s.shared.log.Head(); !head.NeedsSnapshot() || time.Now().Before(s.shared.nextSnapshot) {
 		return nil
 	}
