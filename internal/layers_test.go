@@ -12,7 +12,8 @@ import (
 // may import lower layers and its own tree.
 var layers = [][]string{
 	{"kafka", "fatal", "fault"},
-	{"codec", "watch", "limit", "textfile", "bytesize", "kv", "object"},
+	{"codec", "watch", "limit", "textfile", "bytesize"},
+	{"kv", "object"},
 	{"server", "quota", "auth", "credstore", "certificate", "storage"},
 	{"metadata", "cluster"},
 	{"partition", "delegation"},
