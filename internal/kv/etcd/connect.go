@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.uber.org/zap"
 
 	"kaasd/internal/kv"
@@ -48,7 +49,7 @@ func Connect(ctx context.Context, o Options, log *zap.Logger, reg prometheus.Reg
 
 func (s *Store) waitUntilAvailable(ctx context.Context, wait time.Duration, log *zap.Logger) error {
 	for deadline := time.Now().Add(wait); ; {
-		errs := s.checkMembers(ctx)
+		errs := s.checkMembers(ctx, log)
 		err := errors.Join(errs...)
 		if errors.Is(err, errUnsupportedVersion) || errors.Is(err, errOtherCluster) {
 			return err
@@ -74,7 +75,7 @@ func (s *Store) waitUntilAvailable(ctx context.Context, wait time.Duration, log 
 }
 
 // checkMembers returns one result per member.
-func (s *Store) checkMembers(ctx context.Context) []error {
+func (s *Store) checkMembers(ctx context.Context, log *zap.Logger) []error {
 	errs := make([]error, len(s.members))
 	var wg sync.WaitGroup
 	for i, m := range s.members {
@@ -82,10 +83,14 @@ func (s *Store) checkMembers(ctx context.Context) []error {
 			r, err := callMember(ctx, s, m, opStatus, func(ctx context.Context, m *member) (*pb.StatusResponse, error) {
 				return pb.NewMaintenanceClient(m.conn).Status(ctx, &pb.StatusRequest{})
 			})
-			if err == nil && !isSupported(r.GetVersion()) {
-				err = fmt.Errorf("etcd %s runs version %s: %w", m.url, r.GetVersion(), errUnsupportedVersion)
+			switch {
+			case errors.Is(err, rpctypes.ErrPermissionDenied): // early 3.6 releases require the root role
+				log.Info("cannot check the version of an etcd member: permission denied", zap.String("endpoint", m.url))
+			case err != nil:
+				errs[i] = err
+			case !isSupported(r.GetVersion()):
+				errs[i] = fmt.Errorf("etcd %s runs version %s: %w", m.url, r.GetVersion(), errUnsupportedVersion)
 			}
-			errs[i] = err
 		})
 	}
 	wg.Wait()

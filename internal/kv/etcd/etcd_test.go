@@ -25,6 +25,7 @@ type fakeMember struct {
 	pb.UnimplementedMaintenanceServer
 	pb.UnimplementedLeaseServer
 	version   string
+	statusErr error
 	clusterID uint64
 	err       error // of every transaction
 	hung      bool  // renewals get no response
@@ -37,7 +38,7 @@ func (f *fakeMember) header() *pb.ResponseHeader {
 }
 
 func (f *fakeMember) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, error) {
-	return &pb.StatusResponse{Header: f.header(), Version: cmp.Or(f.version, "3.6.0")}, nil
+	return &pb.StatusResponse{Header: f.header(), Version: cmp.Or(f.version, "3.6.0")}, f.statusErr
 }
 
 func (f *fakeMember) Txn(context.Context, *pb.TxnRequest) (*pb.TxnResponse, error) {
@@ -75,7 +76,7 @@ func newTestStore(t *testing.T, fakes ...*fakeMember) *Store {
 		s.members = append(s.members, m)
 	}
 	s.clusterID.Store(1)
-	s.checkMembers(t.Context()) // connects
+	s.checkMembers(t.Context(), zap.NewNop()) // connects
 	return s
 }
 
@@ -93,6 +94,13 @@ func TestStartupErrorsNameTheCause(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "3.10") {
 			t.Errorf("got %v, want only an error with %q", err, want)
 		}
+	}
+}
+
+func TestStartupNeedsNoRootRole(t *testing.T) {
+	s := newTestStore(t, &fakeMember{statusErr: rpctypes.ErrGRPCPermissionDenied})
+	if err := s.waitUntilAvailable(t.Context(), 0, zap.NewNop()); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
 	"kaasd/internal/broker"
@@ -37,6 +38,7 @@ func runTLSStores(t *testing.T) broker.Cluster {
 	harness.Must(t, err)
 	t.Cleanup(etcd.Kill)
 	harness.Must(t, etcd.WaitForOutput("serving client traffic securely"))
+	restrictToPrefix(t, clients, &tls.Config{RootCAs: certificatetest.Pool(ca), Certificates: []tls.Certificate{pair.TLS()}})
 
 	minio := harness.RunMinIO(t)
 	proxy := httptest.NewUnstartedServer(httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: minio.Address}))
@@ -49,6 +51,21 @@ func runTLSStores(t *testing.T) broker.Cluster {
 	c.Etcd = broker.Etcd{Endpoints: []string{clients}, CAFile: caFile, CertFile: cert, KeyFile: key}
 	c.S3.Endpoint, c.S3.Bucket, c.S3.CAFile, c.S3.CredentialsFile = proxy.URL, minio.Bucket, caFile, minio.CredentialsFile
 	return c
+}
+
+// restrictToPrefix enables etcd's authorization, with access to kaasd/ for the user kaasd.
+func restrictToPrefix(t *testing.T, endpoint string, config *tls.Config) {
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, TLS: config, Logger: zap.NewNop()})
+	harness.Must(t, err)
+	defer client.Close()
+	must := func(_ any, err error) { harness.Must(t, err) }
+	for _, name := range []string{"root", "kaasd"} {
+		must(client.UserAddWithOptions(t.Context(), name, "", &clientv3.UserAddOptions{NoPassword: true}))
+		must(client.RoleAdd(t.Context(), name))
+		must(client.UserGrantRole(t.Context(), name, name))
+	}
+	must(client.RoleGrantPermission(t.Context(), "kaasd", "kaasd/", clientv3.GetPrefixRangeEnd("kaasd/"), clientv3.PermissionType(clientv3.PermReadWrite)))
+	must(client.AuthEnable(t.Context()))
 }
 
 func TestStoresOverTLS(t *testing.T) {
@@ -67,10 +84,11 @@ func TestStoresOverTLS(t *testing.T) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	for want, change := range map[string]func(*broker.Cluster){
-		"cluster.etcd.ca.file":   func(c *broker.Cluster) { c.Etcd.CAFile = "" },
-		"cluster.etcd.cert.file": func(c *broker.Cluster) { c.Etcd.CertFile = "" },
-		"cluster.etcd.key.file":  func(c *broker.Cluster) { c.Etcd.KeyFile = c.Etcd.CAFile },
-		"cluster.s3.ca.file":     func(c *broker.Cluster) { c.S3.CAFile = "" },
+		"cluster.etcd.ca.file":     func(c *broker.Cluster) { c.Etcd.CAFile = "" },
+		"cluster.etcd.cert.file":   func(c *broker.Cluster) { c.Etcd.CertFile = "" },
+		"cluster.etcd.key.file":    func(c *broker.Cluster) { c.Etcd.KeyFile = c.Etcd.CAFile },
+		"cluster.s3.ca.file":       func(c *broker.Cluster) { c.S3.CAFile = "" },
+		"access to cluster.prefix": func(c *broker.Cluster) { c.Prefix = "other" },
 		"http or https": func(c *broker.Cluster) {
 			c.Etcd = broker.Etcd{Endpoints: []string{strings.Replace(c.Etcd.Endpoints[0], "https", "http", 1)}}
 		},
