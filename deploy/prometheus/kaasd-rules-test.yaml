@@ -529,3 +529,31 @@ tests:
               summary: kaasd on a cannot reload its object store credentials
               description: The previous credentials remain active until they expire. See the log for the error.
               runbook: docs/alerts.md#kaasdclusterstorecredentialsreloadfailing
+  - name: KaasdClusterPeersUnreachable
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_peer_requests_total{instance="a",method="m",result="unavailable"}', values: '0+5x30'}
+      - {series: 'kaasd_cluster_peer_requests_total{instance="b",method="m",result="unavailable"}', values: '0x17 5x12'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: KaasdClusterPeersUnreachable
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: kaasd on a cannot reach another broker
+              description: Transactions, share groups and cluster quotas depend on calls between brokers.
+              runbook: docs/alerts.md#kaasdclusterpeersunreachable
+  - name: KaasdClusterQuotaFallback
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_quota_fallback_buckets{instance="a"}', values: '2x30'}
+      - {series: 'kaasd_cluster_quota_fallback_buckets{instance="b"}', values: '0x18 2x2 0x9'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: KaasdClusterQuotaFallback
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: kaasd on a gets no share of some cluster quotas
+              description: It enforces an equal part of each budget, so the total can be too high or too low.
+              runbook: docs/alerts.md#kaasdclusterquotafallback

@@ -278,3 +278,19 @@ groups:
           summary: kaasd on {{ $labels.instance }} cannot reload its object store credentials
           description: The previous credentials remain active until they expire. See the log for the error.
           runbook: docs/alerts.md#kaasdclusterstorecredentialsreloadfailing
+      - alert: KaasdClusterPeersUnreachable
+        expr: sum without (method, result) (rate(kaasd_cluster_peer_requests_total{result="unavailable"}[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} cannot reach another broker
+          description: Transactions, share groups and cluster quotas depend on calls between brokers.
+          runbook: docs/alerts.md#kaasdclusterpeersunreachable
+      - alert: KaasdClusterQuotaFallback
+        expr: kaasd_cluster_quota_fallback_buckets > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} gets no share of some cluster quotas
+          description: It enforces an equal part of each budget, so the total can be too high or too low.
+          runbook: docs/alerts.md#kaasdclusterquotafallback

@@ -9,12 +9,9 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
-
-	"kaasd/internal/broker/brokertest"
 )
 
-// knownMetrics returns the metric names in the golden files of the integration tests, and
-// those that a broker in cluster mode exports from the start.
+// knownMetrics returns the metric names in the golden files of the integration tests.
 func knownMetrics(t *testing.T) map[string]bool {
 	t.Helper()
 	lists, err := filepath.Glob(filepath.Join("testdata", "metrics*.txt"))
@@ -32,12 +29,6 @@ func knownMetrics(t *testing.T) map[string]bool {
 				known[name[0]] = true
 			}
 		}
-	}
-	for name, family := range scrape(t, brokertest.StartCluster(t, 1).Broker(1)) {
-		if family.GetMetric()[0].GetHistogram() != nil {
-			name += "_bucket"
-		}
-		known[name] = true
 	}
 	return known
 }
@@ -71,7 +62,7 @@ func TestAlertRulesUseKnownMetricsAndRunbooks(t *testing.T) {
 				known[rule.Record] = true
 			}
 			for _, name := range metricsIn(rule.Expr) {
-				if !known[name] {
+				if !known[strings.TrimSuffix(name, "_bucket")] {
 					t.Errorf("%s%s uses the unknown metric %s", rule.Alert, rule.Record, name)
 				}
 			}

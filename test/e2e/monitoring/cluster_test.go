@@ -3,6 +3,10 @@
 package monitoring
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"kaasd/test/harness"
@@ -10,12 +14,14 @@ import (
 
 func TestClusterUIAndDashboard(t *testing.T) {
 	t.Parallel()
-	c := harness.RunCluster(t, 2, "--cluster-shards", "2", "--num-partitions", "4")
+	c := harness.RunCluster(t, 2, "--cluster-shards", "2", "--num-partitions", "4", "--quota-model", "kafka", "--quota-scope", "cluster")
 	b := c.Node(1).Broker
+	harness.Run(t, harness.Command(b.Binary, "quota", "set", "--bootstrap-server", b.Address, "--client-id", "billing", "produce=1MiB"))
 	producer := newClient(t, b.Address, "billing")
 	keepProducing(t, producer, "orders")
 	browser := openBrowser(t, b, "cluster.mjs", "http://"+b.HTTP+"/ui/")
 	browser.check(t, "twoBrokers", "narrowCluster")
+	checkClusterMetrics(t, c)
 
 	must(t, c.Node(2).Stop())
 	browser.check(t, "afterHandover")
@@ -24,4 +30,23 @@ func TestClusterUIAndDashboard(t *testing.T) {
 	producer.Close()
 	c.Etcd.Members[0].Kill()
 	browser.check(t, "withoutEtcd")
+}
+
+// checkClusterMetrics verifies the list of names that the alert rules are checked against.
+func checkClusterMetrics(t *testing.T, c *harness.Cluster) {
+	list, err := os.ReadFile(filepath.Join(harness.Root(), "test", "integration", "testdata", "metrics-cluster.txt"))
+	must(t, err)
+	harness.Eventually(t, func() error {
+		exported := map[string]bool{}
+		for series := range c.Metrics(t) {
+			name, _, _ := strings.Cut(series, "{")
+			exported[strings.TrimSuffix(name, "_count")] = true
+		}
+		for name := range strings.FieldsSeq(string(list)) {
+			if !exported[name] {
+				return fmt.Errorf("no broker exports %s", name)
+			}
+		}
+		return nil
+	})
 }
