@@ -117,13 +117,24 @@ func TestCorruptBlockIsNeverSkipped(t *testing.T) {
 		c.commit(n.own(1), strings.Repeat("x", 400<<10))
 		time.Sleep(2 * inheritedAge)
 		equal(c, "append", appendCode(l), kafka.KafkaStorageError)
-		equal(c, "damaged logs", n.session.Load().scheduler.latest().damaged, 1)
+		equal(c, "damaged logs", n.session.Load().damagedLogs(), 1)
 		equal(c, "capacity for other logs", n.hasCapacity(), true)
 
 		c.must(object.Write(c.Context(), c.bucket, name, intact))
 		time.Sleep(damagedRetryDelay)
 		c.commit(l, "e")
 		equal(c, "values after restoring the object", c.values(l), "abcde")
+	})
+}
+
+func TestInheritedCheckpointsYieldToTakeovers(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		n, _ := c.failOver("a")
+		n.kv.SetHook(once[kvtest.Call](fault.Fault{Delay: 3*inheritedAge + scanInterval/2}))
+		n.own(1)
+		equal(c, "checkpointed during a takeover", c.root(0).Manifest != "", false)
+		time.Sleep(scanInterval)
+		equal(c, "checkpointed afterwards", c.root(0).Manifest != "", true)
 	})
 }
 

@@ -80,6 +80,6 @@ func registerGauges(factory promauto.Factory, current func() *session) {
 	})
 	gauge("kaasd_cluster_checkpoint_age_seconds", "Age of the oldest committed batch without a checkpoint.",
 		func(s *session) float64 { return s.scheduler.latest().age.Seconds() })
-	gauge("kaasd_cluster_damaged_logs", "Number of logs that reject appends because a WAL object is missing or corrupt.",
-		func(s *session) float64 { return float64(s.scheduler.latest().damaged) })
+	gauge("kaasd_cluster_damaged_logs", "Number of logs that are offline or reject appends because an object is missing or corrupt.",
+		func(s *session) float64 { return float64(s.damagedLogs()) })
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"kaasd/internal/kafka"
 	"kaasd/internal/kv"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/remote/wal"
@@ -41,6 +42,7 @@ func (s *Store) Acquire(ctx context.Context, o Ownership) (storage.Log, error) {
 		switch acquired = current.find(id); {
 		case acquired == nil:
 			acquired, err = current.takeOver(o)
+			current.setOffline(id, kafka.CodeOf(err) == kafka.KafkaStorageError)
 			return err
 		case acquired.epoch == o.Epoch:
 			return nil
@@ -63,6 +65,7 @@ func (s *Store) Release(ctx context.Context, p storage.Partition) error {
 	return current.transition(ctx, id, func(ctx context.Context) error {
 		l := current.find(id)
 		if l == nil {
+			current.setOffline(id, false)
 			return nil
 		}
 		switch err := l.drain(ctx); {
@@ -123,9 +126,29 @@ func (s *session) install(l *Log) error {
 	return nil
 }
 
+// setOffline records whether damage keeps a log from loading. It runs in the log's
+// transition.
+func (s *session) setOffline(id wal.LogID, offline bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.offline, id)
+	if offline && !s.transitions[id].deleted {
+		s.offline[id] = true
+	}
+}
+
+// damagedLogs counts the logs that damage keeps from being loaded or checkpointed.
+func (s *session) damagedLogs() int {
+	loaded := s.scheduler.latest().damaged
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return loaded + len(s.offline)
+}
+
 func (s *session) delete(id wal.LogID) {
 	s.mu.Lock()
 	l := s.logs[id]
+	delete(s.offline, id)
 	if t := s.transitions[id]; t != nil {
 		t.deleted = true
 	}

@@ -145,9 +145,13 @@ func TestTakeoverNeverTruncates(t *testing.T) {
 			old.kill()
 			damage(c)
 			before := c.root(0)
-			_, err := c.start().Acquire(c.Context(), c.assign(partition(0)))
+			n := c.start()
+			_, err := n.Acquire(c.Context(), c.assign(partition(0)))
 			equal(c, name, kafka.CodeOf(err), kafka.KafkaStorageError)
 			equal(c, "root", c.root(0), before)
+			equal(c, "damaged logs", n.session.Load().damagedLogs(), 1)
+			c.must(n.Release(c.Context(), partition(0)))
+			equal(c, "damaged logs after the release", n.session.Load().damagedLogs(), 0)
 		})
 	}
 }

@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// inheritedAge keeps the first checkpoints from competing with a failover.
+	// An inherited tail is due after inheritedAge, unless its checkpoint would compete
+	// with running takeovers.
 	inheritedAge = 2 * time.Second
 
 	// A new coordinator downloads its tail before it serves, with a request for each
@@ -39,7 +40,7 @@ type survey struct {
 	backlogEntries int64
 	backlogBytes   int64 // from the oldest batch to the head
 	backlogLogs    int64
-	lateLogs       int64 // more than half of the spool behind the head
+	lateLogs       int64 // more than a third of the spool behind the head
 	excessBytes    int64 // above normalTailBytes
 }
 
@@ -65,23 +66,25 @@ func (v *survey) add(l *Log) (lag int64, pending bool) {
 		v.backlogEntries += int64(len(list))
 		v.backlogBytes = max(v.backlogBytes, lag)
 		v.excessBytes += max(0, l.tail.bytes-normalTailBytes)
-		if lag > l.session.store.o.spoolBytes()/2 {
+		if lag > l.session.store.o.spoolBytes()/3 {
 			v.lateLogs++
 		}
 	}
 	return lag, true
 }
 
-// overloaded reports whether producers must wait for the checkpoints of a session with
-// the given number of logs.
+// headroom returns by how many bytes the WAL may grow beyond v.head before producers must
+// wait for the checkpoints of a session with the given number of logs.
 //
 // Evenly written logs fall behind together, and backlogBytes drops only after the last of
 // their checkpoints. Its limit therefore rises with each checkpoint, which paces the
 // producers instead of stopping them for the whole round.
-func (v *survey) overloaded(o *Options, logs int) bool {
+func (v *survey) headroom(o *Options, logs int) int64 {
+	if v.backlogEntries > o.indexEntries()/3*2 || v.excessBytes > maxExcessBytes {
+		return 0
+	}
 	spoolShare := 0.9 - 0.4*float64(v.lateLogs)/float64(max(logs, 1))
-	return float64(v.backlogBytes) > spoolShare*float64(o.spoolBytes()) ||
-		v.backlogEntries > o.indexEntries()/3*2 || v.excessBytes > maxExcessBytes
+	return int64(spoolShare*float64(o.spoolBytes())) - v.backlogBytes
 }
 
 // checkpointDue applies the checkpoint policy to a tail that is not empty. The caller
@@ -93,7 +96,7 @@ func (l *Log) checkpointDue(now time.Time, lag int64, all *survey) bool {
 	o, list := &l.session.store.o, l.tail.unarchived()
 	maxBytes, maxAge := archive.CheckpointLimits(l.config, o.CheckpointInterval)
 	switch {
-	case !list[0].block.own:
+	case !list[0].block.own && l.session.takeovers.Load() == 0:
 		maxAge = min(maxAge, inheritedAge)
 	case l.partition.IsInternal() && len(list) >= coordinatorBatches:
 		maxAge = min(maxAge, coordinatorAge)

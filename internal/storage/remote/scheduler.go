@@ -106,7 +106,7 @@ func (c *scheduler) scan() {
 		l.mu.Unlock()
 	}
 	slices.SortFunc(due, func(a, b dueLog) int { return a.since.Compare(b.since) })
-	c.session.writer.setBacklog(v.overloaded(o, c.session.count()))
+	c.session.writer.setLimit(head.bytes + v.headroom(o, c.session.count()))
 
 	c.mu.Lock()
 	c.last, c.due = v, slices.DeleteFunc(due, func(d dueLog) bool { return c.running[d.log] })

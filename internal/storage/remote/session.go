@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -46,19 +47,21 @@ type session struct {
 	scheduler *scheduler
 	roots     *roots
 	replayer  *replayer
+	takeovers atomic.Int32 // running
 
 	manifestSlots, releaseSlots *semaphore.Weighted
 
 	mu          sync.RWMutex
 	logs        map[wal.LogID]*Log
 	transitions map[wal.LogID]*transition
+	offline     map[wal.LogID]bool // assigned, but too damaged to load
 }
 
 func newSession(store *Store, description Session) *session {
 	s := &session{
 		Session: description, store: store,
 		manifestSlots: semaphore.NewWeighted(maxManifestReads), releaseSlots: semaphore.NewWeighted(maxReleases),
-		logs: map[wal.LogID]*Log{}, transitions: map[wal.LogID]*transition{},
+		logs: map[wal.LogID]*Log{}, transitions: map[wal.LogID]*transition{}, offline: map[wal.LogID]bool{},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.spool = spool.New(spool.Options{
@@ -116,6 +119,7 @@ func (s *session) stop() bool {
 	s.mu.Lock()
 	running := s.ctx.Err() == nil
 	s.cancel()
+	clear(s.offline)
 	s.mu.Unlock()
 	for _, l := range s.all() {
 		l.drop(errNotOwner)

@@ -19,6 +19,8 @@ const maxManifestReads = 64
 
 // takeOver rebuilds a log from its manifest and its earlier owners' WALs.
 func (s *session) takeOver(o Ownership) (*Log, error) {
+	s.takeovers.Add(1)
+	defer s.takeovers.Add(-1)
 	l := &Log{
 		session: s, partition: o.Partition, id: logID(o.Partition), epoch: o.Epoch, fence: o.Fence, config: o.Config,
 		checkpointing: semaphore.NewWeighted(1), publishing: semaphore.NewWeighted(1),

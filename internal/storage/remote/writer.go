@@ -37,7 +37,7 @@ type writer struct {
 	memory     int64         // of unsealed and sealed
 	head       walPosition   // the end of what is committed and in the tails
 	uploadTime time.Duration // moving average
-	backlog    bool          // checkpoints are too far behind
+	limit      int64         // the walPosition.bytes at which producers wait for checkpoints
 	blocked    chan struct{} // set while there is no capacity, then closed
 }
 
@@ -60,7 +60,7 @@ type pending struct {
 }
 
 func newWriter(s *session) *writer {
-	return &writer{session: s, filled: make(chan struct{}, 1), stored: make(chan struct{}, 1)}
+	return &writer{session: s, limit: s.store.o.spoolBytes() / 2, filled: make(chan struct{}, 1), stored: make(chan struct{}, 1)}
 }
 
 func signal(c chan<- struct{}) {
@@ -211,16 +211,16 @@ func (w *writer) storedCount() (n int) {
 	return n
 }
 
-func (w *writer) setBacklog(backlog bool) {
+func (w *writer) setLimit(limit int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.backlog = backlog
+	w.limit = limit
 	w.updateCapacity()
 }
 
 // updateCapacity blocks or resumes waitForCapacity. The caller holds mu.
 func (w *writer) updateCapacity() {
-	switch full := w.backlog || w.memory >= w.session.store.o.bufferBytes(); {
+	switch full := w.head.bytes+w.memory >= w.limit || w.memory >= w.session.store.o.bufferBytes(); {
 	case full && w.blocked == nil:
 		w.blocked = make(chan struct{})
 	case !full && w.blocked != nil:

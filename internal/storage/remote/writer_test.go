@@ -183,8 +183,8 @@ func TestLargeTailsBlockProducers(t *testing.T) {
 		for range tt.logs {
 			v.add(&Log{session: s, tail: tail{batches: entries{{block: new(block)}}, bytes: tt.bytes}})
 		}
-		if got := v.overloaded(&s.store.o, tt.logs); got != tt.want {
-			t.Errorf("overloaded with %d tails of %d bytes = %t, want %t", tt.logs, tt.bytes, got, tt.want)
+		if got := v.headroom(&s.store.o, tt.logs) <= 0; got != tt.want {
+			t.Errorf("blocked with %d tails of %d bytes = %t, want %t", tt.logs, tt.bytes, got, tt.want)
 		}
 	}
 }
