@@ -13,7 +13,7 @@ import (
 
 // Limits on concurrent calls of Logs, which batches and bounds the I/O itself.
 const (
-	maxLoads    = 1024
+	maxLoads    = 4096 // each wave of loads reads the failed broker's WAL directories again
 	maxReleases = 256
 )
 
