@@ -128,3 +128,16 @@ func TestPublishNeverReplacesACluster(t *testing.T) {
 		t.Errorf("Open = %+v, %v, want %+v", got, err, id)
 	}
 }
+
+func TestOnlyStaleProbesAreDeleted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, bucket, _ := newCluster(t)
+		must(t, object.Write(t.Context(), bucket, "probe/old", probeContent))
+		time.Sleep(2 * time.Hour)
+		must(t, object.Write(t.Context(), bucket, "probe/running", probeContent))
+		must(t, DeleteStaleProbes(t.Context(), bucket))
+		if got, want := bucket.Names(""), []string{"cluster", "probe/running"}; !slices.Equal(got, want) {
+			t.Errorf("objects = %q, want %q", got, want)
+		}
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 	"strings"
 
 	"kaasd/internal/object"
@@ -59,4 +60,18 @@ func probeList(ctx context.Context, bucket object.Bucket, name string) error {
 		}
 	}
 	return errors.New("a new object is not listed (the store must have read-after-write consistency)")
+}
+
+// DeleteStaleProbes removes the objects that interrupted probes have left behind. Call
+// it only after Open has succeeded, because they include the marker of a new cluster.
+func DeleteStaleProbes(ctx context.Context, bucket object.Bucket) error {
+	for info, err := range bucket.List(ctx, probePrefix) {
+		if err == nil && time.Since(info.Modified) > time.Hour {
+			err = bucket.Delete(ctx, info.Name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
