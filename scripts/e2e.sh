@@ -24,9 +24,11 @@ run_suite() {
 }
 
 export RATES=${RATES:-user levels changes} # the timings suite has the other parts
+PACKAGES=$(go list -tags e2e ./test/e2e/... | grep -v '/cluster$' | xargs) # go-suite leaves that one to cluster-faults
+export PACKAGES
 
 # The longest suites come first.
-for suite in ${SUITES:-rates go-suite groups readme clients kafka-configs traps smoke tls tools throttled-groups throttled prometheus kafka-acls kills image timings}; do
+for suite in ${SUITES:-rates go-suite groups readme clients kafka-configs traps smoke tls tools throttled-groups throttled prometheus kafka-acls kills image cluster-clients cluster-faults timings}; do
   [ "$suite" != timings ] || wait
   while [ "$(jobs -rp | wc -l)" -ge "${JOBS:-4}" ]; do wait -n; done
   run_suite "$suite" &

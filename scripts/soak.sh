@@ -8,6 +8,8 @@ scripts/install.sh || exit 1
 code=0
 SOAK=1 go test -timeout 2h ./... || code=1
 SOAK=1 scripts/go-suite.sh -run ExactlyOnceThroughKills || code=1
+SOAK=1 scripts/cluster-faults.sh -timeout 3h || code=1
+SOAK=1 scripts/cluster-clients.sh || code=1
 make dist || code=1
 scripts/matrix.sh || code=1
 RATE_SECONDS=60 LEVEL_SECONDS=60 scripts/rates.sh || code=1

@@ -30,7 +30,7 @@ ROOT = pathlib.Path(os.environ["root"])
 PATIENCE = 120  # seconds that a step may take before it has failed: machines are slow when they are busy
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 PARTITIONS = 4
-LIMIT = 40_000  # bytes/s of the throttled
+LIMIT = 40_000 // len(HTTP.split())  # bytes/s of the throttled, on each broker
 
 
 class Failed(Exception):

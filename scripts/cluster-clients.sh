@@ -1,0 +1,22 @@
+#!/bin/bash
+# Runs client suites in cluster mode: a selection, or with SOAK=1 all that apply.
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit 1
+status=0
+
+# on BROKERS SUITE ARGS...: runs a suite on a cluster and labels its results.
+on() {
+  CLUSTER=$1 SOAK='' "scripts/$2.sh" "${@:3}" | sed -E "s/^(PASS|FAIL)  /&cluster of $1: /" || status=1
+}
+
+if [ "${SOAK:-}" = 1 ]; then
+  PACKAGES='./test/e2e ./test/e2e/apps ./test/e2e/oauth' on 3 go-suite
+  on 3 smoke
+  on 3 clients
+  # These suites expect one broker to lead all partitions and enforce all quotas.
+  for suite in groups tools traps tls kafka-acls kafka-configs throttled throttled-groups; do on 1 $suite; done
+else
+  PACKAGES='./test/e2e' on 3 go-suite -run 'TestCompactedTopic|TestShareGroupUnderQuota|TestStoppedGroupReportsLag'
+  on 3 smoke
+fi
+exit $status
