@@ -155,6 +155,21 @@ func TestMissOnInheritedTail(t *testing.T) {
 	})
 }
 
+func TestBlockingReadWaitsForAllBlocks(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		n, l := c.failOver("abc")
+		n.bucket.SetHook(func(call objecttest.Call) (f fault.Fault) {
+			if call.Name == wal.ObjectName("node1", 2) {
+				f.Delay = time.Second
+			}
+			return f
+		})
+		batches, _, err := readBatches(c.Context(), l, 0)
+		c.must(err)
+		equal(c, "batches", len(batches), 3)
+	})
+}
+
 func TestTimestampsSpanArchiveAndTail(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		_, l := c.failOver("bm")

@@ -28,7 +28,7 @@ func (l *Log) Read(ctx context.Context, r storage.Read) (storage.Slice, error) {
 	}
 }
 
-// read is one attempt of Read. It does not wait for the blocks of the tail.
+// read is one attempt of Read. It does not wait for the first block of the tail.
 func (l *Log) read(ctx context.Context, r storage.Read, t *tail, o storage.Offsets) (storage.Slice, error) {
 	limit := o.HighWatermark
 	if r.Committed {
@@ -48,7 +48,7 @@ func (l *Log) read(ctx context.Context, r storage.Read, t *tail, o storage.Offse
 	if len(list) == 0 || int(list[0].size) > r.MaxBytes && !r.AtLeast1 {
 		return storage.Slice{}, nil
 	}
-	s := cachedPrefix(list, r.MaxBytes)
+	s := l.collect(ctx, r, list, archived.End)
 	var err error
 	switch {
 	case s.Records != nil:
@@ -63,12 +63,20 @@ func (l *Log) read(ctx context.Context, r storage.Read, t *tail, o storage.Offse
 	return s, err
 }
 
-// cachedPrefix returns the leading batches that are cached. Only the first may exceed
-// maxBytes.
-func cachedPrefix(list entries, maxBytes int) (s storage.Slice) {
+// collect returns the leading batches of list that are cached and fit the read. If the
+// first is cached, a read with MissWait also waits for the others above archivedEnd.
+func (l *Log) collect(ctx context.Context, r storage.Read, list entries, archivedEnd int64) (s storage.Slice) {
 	records := new(spool.Records)
 	for i, e := range list {
-		if i > 0 && records.Size()+int(e.size) > maxBytes || !records.Add(&e.block.Block, int64(e.position), int64(e.size)) {
+		if i > 0 && records.Size()+int(e.size) > r.MaxBytes {
+			break
+		}
+		if i > 0 && r.Miss == storage.MissWait && e.next > archivedEnd && !e.block.Cached() {
+			if done, err := l.session.load(list[i:]); err != nil || await(ctx, done) != nil {
+				break // the next read returns the error
+			}
+		}
+		if !records.Add(&e.block.Block, int64(e.position), int64(e.size)) {
 			break
 		}
 		s.Records, s.Next = records, e.next
