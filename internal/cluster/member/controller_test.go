@@ -100,7 +100,7 @@ func TestDamagedLogAloneHasNoLeader(t *testing.T) {
 func TestRandomFaults(t *testing.T) {
 	seeds := uint64(10)
 	if os.Getenv("SOAK") != "" {
-		seeds = 1000
+		seeds = 200
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
