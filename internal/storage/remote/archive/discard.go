@@ -16,7 +16,9 @@ const (
 	// early. Objects that do not fit, or remain at shutdown, are left to the orphan scan.
 	maxDiscarded = 1 << 17
 
-	deletionWorkers  = 16
+	// deletionWorkers exceeds the uploads that a broker runs at once. Each of those
+	// eventually replaces an object, and a DELETE can take as long as a PUT.
+	deletionWorkers  = 64
 	deletionInterval = time.Second
 )
 
