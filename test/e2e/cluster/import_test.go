@@ -3,7 +3,11 @@
 package cluster
 
 import (
+	"encoding/json"
+	"maps"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -39,4 +43,25 @@ func TestImportSingleNode(t *testing.T) {
 	s.write("events", "appended")
 	s.wantRecord("events", 0, "imported")
 	s.wantRecord("events", 1, "appended")
+}
+
+func TestImportAndRecoverPrintJSON(t *testing.T) {
+	t.Parallel()
+	s := &scenario{t: t, Cluster: harness.NewCluster(t, harness.RunEtcd(t, 1), harness.RunMinIO(t))}
+	single := harness.RunSingleNode(t)
+	harness.CreateTopic(t, []string{single.Address}, "events", 2, nil)
+	s.must(single.Stop())
+
+	wantJSON := func(command, flag, keys string) {
+		t.Helper()
+		out, err := harness.Command(s.Binary, slices.Concat([]string{"cluster", command, "-o", "json"}, s.StoreFlags(), []string{flag})...).Output()
+		s.must(err)
+		var got map[string]any
+		s.must(json.Unmarshal(out, &got))
+		if strings.Join(slices.Sorted(maps.Keys(got)), " ") != keys || got["topics"] != 1.0 || got["partitions"] != 2.0 {
+			t.Errorf("%s: got %s, want 1 topic, 2 partitions and the keys %s", command, out, keys)
+		}
+	}
+	wantJSON("import", "--data-dir="+single.DataDir, "bytes cluster_id partitions topics")
+	wantJSON("recover", "--cluster-etcd-endpoints="+harness.RunEtcd(t, 1).Endpoints()[0], "bytes cluster_id metadata_time partitions topics warnings")
 }
