@@ -51,6 +51,7 @@ type call struct {
 	exempt   bool                // the request is exempt from request_percentage
 	charged  time.Duration       // handling time charged so far
 	slot     *semaphore.Weighted // the semaphore that the call holds, if any
+	overlap  *overlap            // set during forEach in a cluster
 }
 
 // throttled is a response with a throttle_time_ms field.

@@ -1,8 +1,6 @@
 package handlers
 
 import (
-	"time"
-
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/message"
@@ -18,9 +16,7 @@ func (h *Handlers) deleteGroups(c *call, req *message.DeleteGroupsRequest) (*mes
 		return nil, err
 	}
 	resp := &message.DeleteGroupsResponse{Results: make([]message.DeleteGroupsResponseResult, len(groups))}
-	for i, name := range groups {
-		resp.Results[i] = c.deleteGroup(name)
-	}
+	c.forEach(len(groups), func(i int) { resp.Results[i] = c.deleteGroup(groups[i]) })
 	return resp, nil
 }
 
@@ -28,9 +24,8 @@ func (c *call) deleteGroup(name string) message.DeleteGroupsResponseResult {
 	if err := c.authorize(kafka.OpDelete, kafka.GroupResource(name)); err != nil {
 		return message.DeleteGroupsResponseResult{GroupID: name, ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}
 	}
-	start := time.Now()
-	err := c.h.Groups.For(name).Delete(c.ctx, c.now, name)
-	c.addCommitWait(start)
+	var err error
+	c.awaitCommit(func() { err = c.h.Groups.For(name).Delete(c.ctx, c.now, name) })
 	if err == nil {
 		c.h.log.Info("group deleted", append(c.logFields(), zap.String("group", name))...)
 	}

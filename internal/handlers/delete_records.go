@@ -3,7 +3,6 @@ package handlers
 import (
 	"context"
 	"slices"
-	"time"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
@@ -14,18 +13,24 @@ import (
 func (h *Handlers) deleteRecords(c *call, req *message.DeleteRecordsRequest) (*message.DeleteRecordsResponse, error) {
 	req.Topics = slices.DeleteFunc(req.Topics, func(t message.DeleteRecordsTopic) bool { return len(t.Partitions) == 0 })
 	resp := &message.DeleteRecordsResponse{Topics: make([]message.DeleteRecordsResponseTopic, len(req.Topics))}
+	var items []partitionItem
 	for i := range req.Topics {
 		requested, out := &req.Topics[i], &resp.Topics[i]
 		out.Name = requested.Name
 		out.Partitions = make([]message.DeleteRecordsResponsePartition, len(requested.Partitions))
 		for j := range requested.Partitions {
-			p := &requested.Partitions[j]
-			low, err := h.deleteBefore(c, requested.Name, p, req.TimeoutMs)
-			out.Partitions[j] = message.DeleteRecordsResponsePartition{
-				PartitionIndex: p.PartitionIndex, LowWatermark: low, ErrorCode: c.code(err),
-			}
+			items = append(items, partitionItem{i, j})
 		}
 	}
+	c.forEach(len(items), func(n int) {
+		i, j := items[n].topic, items[n].partition
+		requested, out := &req.Topics[i], &resp.Topics[i]
+		p := &requested.Partitions[j]
+		low, err := h.deleteBefore(c, requested.Name, p, req.TimeoutMs)
+		out.Partitions[j] = message.DeleteRecordsResponsePartition{
+			PartitionIndex: p.PartitionIndex, LowWatermark: low, ErrorCode: c.code(err),
+		}
+	})
 	return resp, nil
 }
 
@@ -49,9 +54,8 @@ func (h *Handlers) deleteBefore(c *call, topic string, p *message.DeleteRecordsP
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, c.now.Add(uploadTimeout(timeoutMs)))
 		defer cancel()
-		defer c.addCommitWait(time.Now())
 	}
-	low, err = log.DeleteRecords(ctx, p.Offset)
+	c.yield(func() { low, err = log.DeleteRecords(ctx, p.Offset) })
 	if err != nil && ctx.Err() != nil {
 		err = kafka.Hide(kafka.RequestTimedOut, err)
 	}

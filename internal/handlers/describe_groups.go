@@ -1,8 +1,6 @@
 package handlers
 
 import (
-	"time"
-
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group/classic"
 	"kaasd/internal/kafka"
@@ -17,9 +15,7 @@ func (h *Handlers) describeGroups(c *call, req *message.DescribeGroupsRequest) (
 		return nil, err
 	}
 	resp := &message.DescribeGroupsResponse{Groups: make([]message.DescribeGroupsResponseGroup, len(groups))}
-	for i, name := range groups {
-		resp.Groups[i] = c.describedGroup(name, req.IncludeAuthorizedOperations)
-	}
+	c.forEach(len(groups), func(i int) { resp.Groups[i] = c.describedGroup(groups[i], req.IncludeAuthorizedOperations) })
 	return resp, nil
 }
 
@@ -29,9 +25,9 @@ func (c *call) describedGroup(name string, operations bool) message.DescribeGrou
 		out.ErrorCode, out.ErrorMessage = c.code(err), errorMessage(err)
 		return out
 	}
-	start := time.Now()
-	d, err := c.h.Groups.For(name).Describe(c.ctx, name)
-	c.addCommitWait(start)
+	var d classic.Description
+	var err error
+	c.awaitCommit(func() { d, err = c.h.Groups.For(name).Describe(c.ctx, name) })
 	if err != nil {
 		out.ErrorCode, out.ErrorMessage = c.code(err), errorMessage(err)
 		return out

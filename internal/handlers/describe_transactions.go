@@ -3,7 +3,6 @@ package handlers
 import (
 	"maps"
 	"slices"
-	"time"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
@@ -23,11 +22,11 @@ func (h *Handlers) describeTransactions(c *call, req *message.DescribeTransactio
 		return nil, err
 	}
 	resp := &message.DescribeTransactionsResponse{TransactionStates: make([]message.DescribeTransactionsState, len(ids))}
-	for i, id := range ids {
-		state, err := c.describeTransaction(id)
-		state.TransactionalID, state.ErrorCode = id, c.code(err)
+	c.forEach(len(ids), func(i int) {
+		state, err := c.describeTransaction(ids[i])
+		state.TransactionalID, state.ErrorCode = ids[i], c.code(err)
 		resp.TransactionStates[i] = state
-	}
+	})
 	return resp, nil
 }
 
@@ -35,9 +34,9 @@ func (c *call) describeTransaction(id string) (state message.DescribeTransaction
 	if err := c.authorize(kafka.OpDescribe, kafka.TransactionalIDResource(id)); err != nil {
 		return state, err
 	}
-	start := time.Now()
-	d, participants, err := c.h.Transactions.For(id).Describe(id)
-	c.addCommitWait(start)
+	var d txn.Description
+	var participants []txn.Participant
+	c.awaitCommit(func() { d, participants, err = c.h.Transactions.For(id).Describe(id) })
 	if err != nil {
 		return state, err
 	}

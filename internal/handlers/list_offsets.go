@@ -27,25 +27,31 @@ func (h *Handlers) listOffsets(c *call, req *message.ListOffsetsRequest) (*messa
 		return nil, err
 	}
 	resp := &message.ListOffsetsResponse{Topics: make([]message.ListOffsetsResponseTopic, len(topics))}
+	var items []partitionItem
 	for i := range topics {
 		requested, out := &topics[i], &resp.Topics[i]
 		out.Name = requested.Name
 		out.Partitions = make([]message.ListOffsetsResponsePartition, len(requested.Partitions))
 		for j := range requested.Partitions {
-			p := &requested.Partitions[j]
-			var found storage.TimeOffset
-			var err error
-			if duplicates[kafka.TopicPartition{Topic: requested.Name, Partition: p.PartitionIndex}] {
-				found, err = partition.NoOffset, kafka.Errorf(kafka.InvalidRequest, "partition %d of topic %q appears more than once in the request", p.PartitionIndex, requested.Name)
-			} else {
-				found, err = h.offsetOf(c, requested.Name, p, req.IsolationLevel == 1)
-			}
-			out.Partitions[j] = message.ListOffsetsResponsePartition{
-				PartitionIndex: p.PartitionIndex, ErrorCode: c.code(err),
-				Timestamp: found.Timestamp, Offset: found.Offset, LeaderEpoch: found.Epoch,
-			}
+			items = append(items, partitionItem{i, j})
 		}
 	}
+	c.forEach(len(items), func(n int) {
+		i, j := items[n].topic, items[n].partition
+		requested, out := &topics[i], &resp.Topics[i]
+		p := &requested.Partitions[j]
+		var found storage.TimeOffset
+		var err error
+		if duplicates[kafka.TopicPartition{Topic: requested.Name, Partition: p.PartitionIndex}] {
+			found, err = partition.NoOffset, kafka.Errorf(kafka.InvalidRequest, "partition %d of topic %q appears more than once in the request", p.PartitionIndex, requested.Name)
+		} else {
+			found, err = h.offsetOf(c, requested.Name, p, req.IsolationLevel == 1)
+		}
+		out.Partitions[j] = message.ListOffsetsResponsePartition{
+			PartitionIndex: p.PartitionIndex, ErrorCode: c.code(err),
+			Timestamp: found.Timestamp, Offset: found.Offset, LeaderEpoch: found.Epoch,
+		}
+	})
 	return resp, nil
 }
 
@@ -80,5 +86,7 @@ func (h *Handlers) offsetOf(c *call, topic string, p *message.ListOffsetsPartiti
 	if err != nil {
 		return partition.NoOffset, err
 	}
-	return log.ListOffset(c.ctx, p.CurrentLeaderEpoch, p.Timestamp, committed)
+	var found storage.TimeOffset
+	c.yield(func() { found, err = log.ListOffset(c.ctx, p.CurrentLeaderEpoch, p.Timestamp, committed) })
+	return found, err
 }

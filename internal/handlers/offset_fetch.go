@@ -1,8 +1,6 @@
 package handlers
 
 import (
-	"time"
-
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group"
 	"kaasd/internal/kafka"
@@ -17,11 +15,11 @@ func (h *Handlers) offsetFetch(c *call, req *message.OffsetFetchRequest) (*messa
 	}
 	if c.header.Version >= 8 {
 		resp := &message.OffsetFetchResponse{Groups: make([]message.OffsetFetchResponseGroup, len(req.Groups))}
-		for i := range req.Groups {
+		c.forEach(len(req.Groups), func(i int) {
 			g := &req.Groups[i]
 			topics, err := c.offsets(g, req.RequireStable)
 			resp.Groups[i] = message.OffsetFetchResponseGroup{GroupID: g.GroupID, Topics: topics, ErrorCode: c.code(err)}
-		}
+		})
 		return resp, nil
 	}
 	topics, err := c.offsets(&message.OffsetFetchGroup{GroupID: req.GroupID, MemberEpoch: -1, Topics: req.Topics}, req.RequireStable)
@@ -104,9 +102,8 @@ func (c *call) offsets(g *message.OffsetFetchGroup, requireStable bool) ([]messa
 			wanted[i].Partitions = append(wanted[i].Partitions, group.Partition{Partition: p})
 		}
 	}
-	start := time.Now()
-	err := c.h.Groups.For(name).FetchOffsets(c.ctx, name, wanted)
-	c.addCommitWait(start)
+	var err error
+	c.awaitCommit(func() { err = c.h.Groups.For(name).FetchOffsets(c.ctx, name, wanted) })
 	if err != nil {
 		return nil, err
 	}
@@ -139,9 +136,9 @@ func (c *call) byTopicID() bool {
 }
 
 func (c *call) allOffsets(name string, requireStable bool) ([]message.OffsetFetchResponseTopic, error) {
-	start := time.Now()
-	topics, err := c.h.Groups.For(name).FetchAllOffsets(c.ctx, name)
-	c.addCommitWait(start)
+	var topics []group.Topic
+	var err error
+	c.awaitCommit(func() { topics, err = c.h.Groups.For(name).FetchAllOffsets(c.ctx, name) })
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,93 @@
+package handlers
+
+import (
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/fatal"
+)
+
+// maxOverlap bounds the items of one request that wait for the store at once.
+const maxOverlap = 32
+
+// partitionItem is the position of a partition in a request and in its response.
+type partitionItem struct{ topic, partition int }
+
+// forEach handles the items 0 to n-1 of a request. In a cluster each may wait hundreds of
+// milliseconds for the store, so the next one starts while it is in yield or awaitCommit.
+// Outside of those only one item runs at a time, and may use c freely.
+func (c *call) forEach(n int, item func(i int)) {
+	if !c.h.clustered() {
+		for i := range n {
+			item(i)
+		}
+		return
+	}
+	o := &overlap{c: c, idleSince: time.Now()}
+	c.overlap = o
+	var workers sync.WaitGroup
+	for range min(n, maxOverlap) {
+		workers.Go(func() { o.work(n, item) })
+	}
+	workers.Wait()
+	if c.overlap = nil; o.panicked != nil {
+		panic(o.panicked)
+	}
+}
+
+// yield runs f, which must not modify c or read c.image, concurrently with the other
+// items of forEach.
+func (c *call) yield(f func()) {
+	if o := c.overlap; o != nil {
+		o.unlock()
+		defer o.lock()
+	}
+	f()
+}
+
+// awaitCommit is yield for an f that counts as waiting time on a single node too.
+func (c *call) awaitCommit(f func()) {
+	if c.overlap == nil {
+		defer c.addCommitWait(time.Now())
+	}
+	c.yield(f)
+}
+
+// overlap is the state of one forEach.
+type overlap struct {
+	mu        sync.Mutex
+	c         *call
+	next      int
+	idleSince time.Time
+	panicked  any
+}
+
+func (o *overlap) work(n int, item func(i int)) {
+	o.lock()
+	defer o.unlock()
+	defer func() {
+		if p := recover(); p != nil {
+			o.c.h.log.Error("panic in an item of a request", zap.Any("panic", p), zap.Stack("stack"))
+			if !fatal.Is(o.panicked) {
+				o.panicked = p
+			}
+		}
+	}()
+	for o.next < n && o.panicked == nil {
+		o.next++
+		item(o.next - 1)
+	}
+}
+
+// lock also counts the time in which no item ran as waiting.
+func (o *overlap) lock() {
+	o.mu.Lock()
+	o.c.addCommitWait(o.idleSince)
+}
+
+func (o *overlap) unlock() {
+	o.idleSince = time.Now()
+	o.mu.Unlock()
+}
