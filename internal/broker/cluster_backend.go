@@ -15,7 +15,6 @@ import (
 	"kaasd/internal/handlers"
 	"kaasd/internal/kv"
 	"kaasd/internal/metadata"
-	"kaasd/internal/object"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/remote"
 	"kaasd/internal/storage/vfs"
@@ -25,7 +24,7 @@ import (
 type clusterBackend struct {
 	b      *Broker
 	kv     kv.Store
-	bucket object.Bucket
+	bucket *registry.GuardedBucket
 	store  *remote.Store
 	peers  *peer.Node
 	member *member.Member
@@ -47,9 +46,11 @@ func (c *clusterBackend) open(ctx context.Context) (err error) {
 	if c.peers, err = peer.Listen(peer.Options{Self: b.cfg.NodeID, Listen: cfg.Listen, Advertise: cfg.Advertise}, b.log, b.reg); err != nil {
 		return &BadSetting{"cluster.listen", err}
 	}
-	if c.kv, c.bucket, err = cfg.Connect(ctx, b.log, b.reg); err != nil {
+	store, bucket, err := cfg.Connect(ctx, b.log, b.reg)
+	if err != nil {
 		return err
 	}
+	c.kv, c.bucket = store, registry.Guard(bucket)
 	if c.store, err = remote.New(c.storeOptions(), b.log, b.reg); err != nil {
 		return &BadSetting{"data.dir", err}
 	}
@@ -74,8 +75,9 @@ func (c *clusterBackend) open(ctx context.Context) (err error) {
 func (c *clusterBackend) openShared(ctx context.Context, o metadata.Options) (registry.Identity, error) {
 	b := c.b
 	for deadline := time.Now().Add(storeWait); ; time.Sleep(storeWait / 20) {
-		identity, err := registry.Open(ctx, c.kv, c.bucket, b.cfg.ClusterID, b.cfg.Cluster.Shards)
+		identity, err := registry.Open(ctx, c.kv, c.bucket.Bucket, b.cfg.ClusterID, b.cfg.Cluster.Shards)
 		if err == nil {
+			c.bucket.Bind(identity)
 			b.metadata, err = metadata.OpenShared(ctx, c.kv, c.bucket, o, b.log, b.reg)
 		}
 		_, mismatch := errors.AsType[*registry.MismatchError](err)
@@ -106,7 +108,7 @@ const maxMemoryCache = 64 << 20
 // services stops the membership first, so that clients are served during the handover.
 func (c *clusterBackend) services() (first, last []service) {
 	return []service{{"cluster membership", c.member.Run}},
-		append([]service{{"peer listener", c.peers.Run}, {"metadata", c.b.metadata.Run}}, c.quotas...)
+		append([]service{{"peer listener", c.peers.Run}, {"metadata", c.b.metadata.Run}, {"bucket monitor", c.monitorBucket}}, c.quotas...)
 }
 
 // awaitReady waits for the registration, and briefly for the handovers that follow it. A

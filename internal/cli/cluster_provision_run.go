@@ -62,6 +62,7 @@ func (a *app) recoverCluster(c *cobra.Command, _ []string) error {
 		return err
 	}
 	defer o.KV.Close()
+	a.note("checking that no broker is running")
 	recovery, err := provision.Recover(c.Context(), o)
 	if err != nil {
 		return err

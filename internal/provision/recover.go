@@ -29,7 +29,12 @@ const (
 
 	// quietTime is how long the WALs must not grow before a recovery begins.
 	quietTime = time.Second
+	// heartbeatWait replaces quietTime if a controller has ever run. It allows for one
+	// failed heartbeat.
+	heartbeatWait = 2*registry.HeartbeatInterval + quietTime
 )
+
+var errRunning = errors.New("brokers are still writing to the bucket (check cluster.etcd.endpoints, and stop all brokers first)")
 
 // Recovery is the result of Recover.
 type Recovery struct {
@@ -41,6 +46,7 @@ type Recovery struct {
 type recoverer struct {
 	*run
 	topics, groups, transactions []storage.Partition // the logs that have objects
+	heartbeat                    string              // when the run began
 	lastEpoch                    int32
 
 	// run.mu guards these while a step writes to them.
@@ -63,7 +69,7 @@ func Recover(ctx context.Context, o Options) (Recovery, error) {
 	}
 	defer run.close()
 	r := &recoverer{run: run, manifests: map[wal.LogID]string{}, offsets: map[wal.LogID]storage.Offsets{}, report: Recovery{Warnings: []string{}}}
-	for _, step := range []func(context.Context) error{r.survey, r.begin, r.restoreLogs} {
+	for _, step := range []func(context.Context) error{r.survey, r.begin, r.restoreLogs, r.checkHeartbeat} {
 		if err := step(ctx); err != nil {
 			return Recovery{}, err
 		}
@@ -106,14 +112,33 @@ func (r *recoverer) checkQuiet(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if r.heartbeat, err = registry.ReadHeartbeat(ctx, r.o.Bucket); err != nil {
+		return err
+	}
+	wait := quietTime
+	if r.heartbeat != "" {
+		wait = heartbeatWait
+	}
 	select {
-	case <-time.After(quietTime):
+	case <-time.After(wait):
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	after, err := r.newestWALObjects(ctx)
-	if err == nil && !maps.Equal(before, after) {
-		return errors.New("brokers are still writing to the bucket (check cluster.etcd.endpoints, and stop all brokers first)")
+	if err != nil {
+		return err
+	}
+	if !maps.Equal(before, after) {
+		return errRunning
+	}
+	return r.checkHeartbeat(ctx)
+}
+
+// checkHeartbeat fails if a controller has been active since the run began.
+func (r *recoverer) checkHeartbeat(ctx context.Context) error {
+	current, err := registry.ReadHeartbeat(ctx, r.o.Bucket)
+	if err == nil && current != r.heartbeat {
+		return errRunning
 	}
 	return err
 }

@@ -94,6 +94,25 @@ func TestRecoverRejectsRunningCluster(t *testing.T) {
 	})
 }
 
+func TestRecoverRejectsIdleCluster(t *testing.T) {
+	fsys, _ := stoppedDir(t)
+	synctest.Test(t, func(t *testing.T) {
+		o, live := withLostEtcd(t, fsys)
+		heartbeat := func() { must(t, registry.WriteHeartbeat(t.Context(), o.Bucket)) }
+		heartbeat()
+		time.AfterFunc(2*registry.HeartbeatInterval, heartbeat)
+		wantError(t, recoverCluster(t, o), "still writing")
+
+		o.Progress = func(Progress) { heartbeat() } // a broker starts during the recovery
+		wantError(t, recoverCluster(t, o), "still writing")
+		_, err := registry.Open(t.Context(), live, o.Bucket, "", shards)
+		must(t, err)
+
+		o.Progress = nil
+		must(t, recoverCluster(t, o))
+	})
+}
+
 func TestRecoverChoosesNewestCompleteManifest(t *testing.T) {
 	fsys := segmentedDir(t, "delete")
 	segmentSize, err := fsys.Stat(segmentPath(0))

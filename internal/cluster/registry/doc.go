@@ -17,5 +17,6 @@
 // # Objects
 //
 //	cluster        the value of the key, and its CRC-32C as four big-endian bytes
+//	heartbeat      a random token, which the controller keeps replacing
 //	probe/<token>  short-lived; tests access, or marks the bucket of a new cluster
 package registry
