@@ -61,3 +61,14 @@ func (s *scenario) awaitCheckpoints() workload.Mark {
 	}
 	return mark
 }
+
+func TestRecoverRejectsIdleCluster(t *testing.T) {
+	t.Parallel()
+	s := &scenario{t: t, Cluster: harness.RunCluster(t, 1, "--cluster-lease=5m")}
+	s.awaitObject("heartbeat", "version")
+	flags := append(s.StoreFlags(), "--cluster-etcd-endpoints="+harness.RunEtcd(t, 1).Endpoints()[0])
+	out, err := harness.Command(s.Binary, append([]string{"cluster", "recover"}, flags...)...).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "stop all brokers first") {
+		t.Errorf("got %q and error %v, want advice to stop the brokers", out, err)
+	}
+}
