@@ -170,6 +170,14 @@ func TestBlockingReadWaitsForAllBlocks(t *testing.T) {
 	})
 }
 
+func TestFailedDownloadIsRepeated(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		n, l := c.failOver("a")
+		n.bucket.SetHook(once[objecttest.Call](fault.Fault{Outcome: fault.Fail}))
+		equal(c, "values", c.values(l), "a")
+	})
+}
+
 func TestTimestampsSpanArchiveAndTail(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		_, l := c.failOver("bm")

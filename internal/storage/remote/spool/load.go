@@ -1,13 +1,19 @@
 package spool
 
 import (
+	"errors"
 	"time"
 
+	"kaasd/internal/object"
 	"kaasd/internal/storage/remote/wal"
 )
 
 const (
 	maxLoads = 32
+
+	// loadAttempts keeps one failed request from ending a checkpoint of many blocks. Its
+	// retry would start over if they do not all fit in the cache.
+	loadAttempts = 3
 
 	// failureTTL is how long the error of a download is returned without another attempt.
 	failureTTL = 500 * time.Millisecond
@@ -56,6 +62,15 @@ func (s *Spool) download(b *Block) error {
 		return errClosed
 	}
 	defer s.loadSlots.Release(1)
+	for attempt := 1; ; attempt++ {
+		err := s.tryDownload(b)
+		if err == nil || attempt == loadAttempts || errors.Is(err, wal.ErrCorrupt) || errors.Is(err, object.ErrNotFound) {
+			return err
+		}
+	}
+}
+
+func (s *Spool) tryDownload(b *Block) error {
 	buf := buffers.Get().(*[bufferSize]byte)
 	defer buffers.Put(buf)
 	out := &regionWriter{spool: s, size: b.Extent.Size}
