@@ -89,7 +89,7 @@ dead() {
   kcat "${args[@]}" kcat-group >/dev/null 2>&1 &
   local member=$!
   for _ in $(seq 100); do
-    curl -s "http://$http/metrics" | grep -q 'kaasd_group_state{group="dead",state="Stable"} 1' && break
+    grep -q 'kaasd_group_state{group="dead",state="Stable"} 1' <(curl -s "http://$http/metrics") && break
     sleep 0.1
   done
   kill -9 $member

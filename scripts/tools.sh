@@ -43,7 +43,8 @@ topics() {
   works "topics --describe, after it" 'Partition: 3.Leader: 1.Replicas: 1.Isr: 1' topics $b --describe --topic "$t"
   works "topics --create with a config" 'Created topic' topics $b --create --topic "gone-$v" --config segment.ms=1000
   works "topics --delete" '^$' topics $b --delete --topic "gone-$v"
-  refused "topics with more replicas than brokers" 'replication factor 3 exceeds the number of brokers' topics $b --create --topic three --replication-factor 3
+  if single_node; then refused "topics with more replicas than brokers" 'replication factor 3 exceeds the number of brokers' topics $b --create --topic three --replication-factor 3
+  else works "topics with more replicas than brokers" 'Created topic' topics $b --create --topic "three-$v" --replication-factor 3; fi
 }
 
 configs() {
@@ -232,6 +233,6 @@ for v in $kafka_versions; do
   t=tools-$v
   topics; configs; acls; tokens; records; offsets; resets; partitions; cluster; transactions; unserved
 done
-table
+! single_node || table
 stop_broker && pass "the broker stops with 0" || fail "the broker stops with 0"
 total
