@@ -151,7 +151,7 @@ func TestMissingWALObjectNeverTruncates(t *testing.T) {
 	s.remove(last)
 	s.must(s.Start())
 
-	s.awaitMetric("kaasd_cluster_log_load_failures_total")
+	s.awaitMetric("kaasd_cluster_damaged_logs")
 	s.awaitMetric("kaasd_cluster_leaderless_logs")
 	p := probe{node: s.Nodes[0], topic: "events"}
 	_, fetchErr := p.fetch(1)
