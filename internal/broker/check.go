@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -21,13 +22,24 @@ func CheckFiles(cfg Config, log *zap.Logger) error {
 	if cfg.Cluster.Enabled() {
 		clusterErr = cfg.Cluster.checkFiles()
 	}
-	return errors.Join(checkDataDir(cfg.DataDir), clusterErr, b.openCredentials(), b.openCertificates(), b.openOAuth(), b.openWebConfig(), b.openPolicy(func(*policy.Policy) {}))
+	return errors.Join(checkDataDir(cfg), clusterErr, b.openCredentials(), b.openCertificates(), b.openOAuth(), b.openWebConfig(), b.openPolicy(func(*policy.Policy) {}))
 }
 
-// checkDataDir rejects a data directory of Apache Kafka. It ignores I/O errors,
-// because a configuration is often validated without access to the directory.
-func checkDataDir(dir string) error {
-	if err := segment.RejectKafkaDir(vfs.OS(), dir); errors.Is(err, segment.ErrKafkaDir) {
+// checkDataDir rejects a data directory of Apache Kafka or of the other mode. It ignores
+// I/O errors, because a configuration is often validated without access to the directory.
+func checkDataDir(cfg Config) error {
+	fsys, dir := cmp.Or(cfg.Storage.FS, vfs.OS()), cfg.DataDir
+	if _, err := fsys.ReadDir(dir); err != nil {
+		return nil
+	}
+	if err := segment.RejectKafkaDir(fsys, dir); errors.Is(err, segment.ErrKafkaDir) {
+		return &BadFile{err}
+	}
+	check := rejectClusterCache
+	if cfg.Cluster.Enabled() {
+		check = checkCacheDir
+	}
+	if err := check(fsys, dir); err != nil {
 		return &BadFile{err}
 	}
 	return nil

@@ -43,6 +43,9 @@ func (c *clusterBackend) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := checkDataDir(b.cfg); err != nil {
+		return err
+	}
 	if c.peers, err = peer.Listen(peer.Options{Self: b.cfg.NodeID, Listen: cfg.Listen, Advertise: cfg.Advertise}, b.log, b.reg); err != nil {
 		return &BadSetting{"cluster.listen", err}
 	}
@@ -102,13 +105,15 @@ func (c *clusterBackend) storeOptions() remote.Options {
 	return o
 }
 
+func checkCacheDir(fsys vfs.FS, dir string) error { return remote.CheckDir(fsys, dir) }
+
 // maxMemoryCache limits cluster.cache.bytes when data.dir is InMemory.
 const maxMemoryCache = 64 << 20
 
 // services stops the membership first, so that clients are served during the handover.
 func (c *clusterBackend) services() (first, last []service) {
 	return []service{{"cluster membership", c.member.Run}},
-		append([]service{{"peer listener", c.peers.Run}, {"metadata", c.b.metadata.Run}, {"bucket monitor", c.monitorBucket}}, c.quotas...)
+		append([]service{{"peer listener", c.peers.Run}, {"metadata", c.b.metadata.Run}, {"address checks", c.checkAddresses}, {"bucket monitor", c.monitorBucket}}, c.quotas...)
 }
 
 // awaitReady waits for the registration, and briefly for the handovers that follow it. A

@@ -35,6 +35,7 @@ func (c *clusterBackend) openMember(identity registry.Identity) {
 		}
 	})
 	c.peers.SetDirectory(c.member)
+	ping.Handle(c.peers, servePing)
 	probeBucket.Handle(c.peers, storeHealth{c}.serveProbe)
 }
 

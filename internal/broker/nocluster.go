@@ -7,6 +7,7 @@ import (
 	"iter"
 
 	"kaasd/internal/admin"
+	"kaasd/internal/storage/vfs"
 )
 
 var errNoCluster = errors.New("cluster.etcd.endpoints: this binary was built with the nocluster tag (use a standard build, or remove the cluster settings)")
@@ -14,6 +15,8 @@ var errNoCluster = errors.New("cluster.etcd.endpoints: this binary was built wit
 func newClusterBackend(*Broker) (backend, error) { return nil, errNoCluster }
 
 func (Cluster) checkFiles() error { return errNoCluster }
+
+func checkCacheDir(vfs.FS, string) error { return nil }
 
 func (*Broker) clusterStatus() (admin.Cluster, iter.Seq[admin.Log], error) {
 	return admin.Cluster{}, nil, admin.ErrSingleNode

@@ -23,7 +23,7 @@ const (
 // claimDir locks the data directory and empties its cache. It changes nothing in a
 // directory that has other content.
 func claimDir(fsys vfs.FS, dir string) (io.Closer, error) {
-	if err := checkDir(fsys, dir); err != nil {
+	if err := CheckDir(fsys, dir); err != nil {
 		return nil, err
 	}
 	if err := fsys.MkdirAll(dir); err != nil {
@@ -39,7 +39,8 @@ func claimDir(fsys vfs.FS, dir string) (io.Closer, error) {
 	return lock, nil
 }
 
-func checkDir(fsys vfs.FS, dir string) error {
+// CheckDir returns an error if dir holds anything but a cache. It only reads.
+func CheckDir(fsys vfs.FS, dir string) error {
 	names, err := fsys.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("read data directory: %w", err)

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
 	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
 )
@@ -58,6 +60,9 @@ func inspectDir(fsys vfs.FS, dir string) (names []string, p properties, err erro
 		return nil, p, err
 	}
 	raw, err := vfs.ReadFile(fsys, path.Join(dir, propertiesFile), maxSmallFileBytes)
+	if isNotExist(err) && slices.Contains(names, storage.ClusterCacheDir) {
+		return nil, p, fmt.Errorf("%s is the cache of a broker in cluster mode, not a single node's data directory (the records are in the bucket)", dir)
+	}
 	if isNotExist(err) {
 		return nil, p, fmt.Errorf("%s is not a data directory: it has no %s", dir, propertiesFile)
 	}

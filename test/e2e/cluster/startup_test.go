@@ -34,7 +34,7 @@ func (s *scenario) wantRejected(starts []badStart) {
 		n := s.AddNode(strings.Fields(start.flags)...)
 		attempts.Go(func() {
 			got := fmt.Sprint(n.Start())
-			if !regexp.MustCompile(`(?s)exit status [12].*`+start.want).MatchString(got) || strings.Contains(got, s.MinIO.SecretKey) {
+			if !regexp.MustCompile(`(?s)exit status [123].*`+start.want).MatchString(got) || strings.Contains(got, s.MinIO.SecretKey) {
 				s.t.Errorf("%s: got %s\nwant an exit with %q and without the secret key", start.name, got, start.want)
 			}
 		})
@@ -84,7 +84,7 @@ func TestWrongSettingsStopStartupAndWriteNothing(t *testing.T) {
 	const fresh = " --cluster-prefix=fresh" // a broker that got further would create this cluster
 	s.wantRejected([]badStart{
 		{"etcd unreachable", "--cluster-etcd-endpoints=http://" + unused + fresh, "etcd.*connection refused"},
-		{"etcd is another service", "--cluster-etcd-endpoints=" + s.MinIO.URL() + fresh, "is this etcd's client port"},
+		{"etcd is another service", "--cluster-etcd-endpoints=" + s.MinIO.URL() + fresh, "etcd.*check the port"},
 		{"store unreachable", "--cluster-s3-endpoint=http://" + unused + fresh, "bucket.*connection refused"},
 		{"store is another service", "--cluster-s3-endpoint=" + emptyEtcd.Endpoints()[0] + fresh, "cluster.s3.endpoint"},
 		{"wrong access key", s.credentialsFlag("unknown", s.MinIO.SecretKey) + fresh, "aws_access_key_id"},

@@ -1,0 +1,41 @@
+//go:build !nocluster
+
+package broker_test
+
+import (
+	"testing"
+	"time"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"kaasd/internal/broker"
+	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/kv/kvtest"
+)
+
+func TestWrongAddressesAreLoggedWithoutTraffic(t *testing.T) {
+	t.Parallel()
+	sameAddress := func(cfg *broker.Config) { cfg.Listeners[0].Host, cfg.Listeners[0].Port = "kafka.example", 9092 }
+	c := brokertest.StartCluster(t, 1)
+	_, err := c.Try(2, sameAddress, func(cfg *broker.Config) {
+		cfg.Cluster.Advertise, cfg.Listeners[1].Name = c.Broker(1).HTTP, "OTHER"
+	})
+	must(t, err)
+
+	core, logs := observer.New(zap.WarnLevel)
+	_, err = brokertest.Try(t, zap.New(core), sameAddress, func(cfg *broker.Config) {
+		cfg.NodeID, cfg.Cluster.KV, cfg.Cluster.Bucket = 3, kvtest.NewFaulty(c.KV), c.Bucket
+		cfg.Cluster.Listen, cfg.Cluster.Lease = "127.0.0.1:0", time.Second
+	})
+	must(t, err)
+	about := func(id int32, text string) int {
+		return logs.FilterField(zap.Int32("broker", id)).FilterMessageSnippet(text).Len()
+	}
+	for _, want := range []string{"cannot reach a broker", "lacks this listener", "advertises the same address"} {
+		eventually(t, "the log has "+want, func() bool { return about(2, want) > 0 })
+	}
+	if got := about(1, "listener"); got != 0 {
+		t.Errorf("got %d warnings about correct listeners, want 0", got)
+	}
+}
