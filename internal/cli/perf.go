@@ -51,7 +51,7 @@ func newPerfProduce(a *app) *cobra.Command {
 		},
 	}
 	c.Flags().Var(sizeFlag{&producer.RecordSize, maxPerfBatch}, "record-size", "size of each record's value")
-	c.Flags().Var(sizeFlag{&producer.BatchSize, maxPerfBatch}, "batch-size", "maximum size of a record batch")
+	c.Flags().Var(sizeFlag{&producer.BatchSize, maxPerfBatch}, "batch-size", "maximum size of a record batch; a kaasd cluster needs about 1MB for full throughput")
 	c.Flags().Var(sizeFlag{&producer.Rate, maxPerfBytes}, "rate", "target rate in bytes per second (default unlimited)")
 	return (&perfCommand{app: a, verb: "produced", options: &producer.Options, load: producer}).bind(c)
 }

@@ -26,7 +26,7 @@ type storageProblem struct {
 func newStorageVerify(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify DIR",
-		Short: "check every record batch in the data directory of a stopped broker (read-only)",
+		Short: "check every record batch in the data directory of a stopped single node (read-only)",
 		Args:  oneArg("DIR"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			problems := []storageProblem{}

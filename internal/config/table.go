@@ -215,13 +215,13 @@ func storageSettings() []Setting {
 			unset("generated once and stored in the data directory or etcd").help("ID of the cluster"),
 		newSetting("data.dir", TypeText, "./kaasd-data", func(c *Config) *string { return &c.DataDir }, parseDataDir).alias("log.dirs", "log.dir").
 			help("directory for records and metadata, or in cluster mode a cache that is emptied at startup; :memory: writes nothing to disk"),
-		flush.help("when to fsync records: os (left to the kernel), interval (every log.flush.interval.ms) or always (before acknowledging)"),
+		flush.help("when a single node fsyncs records: os (left to the kernel), interval (every log.flush.interval.ms) or always (before acknowledging)"),
 		millisSetting("log.flush.interval.ms", "1000", 1, func(c *Config) *time.Duration { return &c.Storage.FlushInterval }).inKafka().alias("log.flush.scheduler.interval.ms").
 			help("time between fsyncs with log.flush=interval; 9223372036854775807 means never"),
 		intSetting("log.flush.threads", "16", 1, 1024, func(c *Config) *int { return &c.Storage.FlushThreads }).
 			help("maximum number of concurrent fsyncs"),
 		sizeSetting("log.disk.reserve", "256MiB", 0, math.MaxInt64, func(c *Config) *int64 { return &c.Storage.DiskReserve }).
-			help("free disk space below which produce requests are rejected; fetches continue"),
+			help("free disk space below which a single node rejects produce requests; fetches continue"),
 		millisSetting("log.retention.check.interval.ms", "300000", 1, func(c *Config) *time.Duration { return &c.Storage.RetentionInterval }).inKafka().
 			help("time between checks for segments that exceed their retention limits"),
 		millisSetting("producer.id.expiration.ms", "86400000", 1, func(c *Config) *time.Duration { return &c.Storage.ProducerExpiry }).inKafka().

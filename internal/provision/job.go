@@ -48,7 +48,7 @@ func decodeJob(value []byte) (job, error) {
 // readJob returns the unfinished job, or a new one if etcd is empty.
 func readJob(ctx context.Context, store kv.Store, operation string) (job, error) {
 	if id, err := registry.ReadIdentity(ctx, store); err == nil {
-		return job{}, fmt.Errorf("%w: %s (%s needs an unused prefix in etcd)", ErrClusterExists, id.ID, operation)
+		return job{}, fmt.Errorf("%w: %s (%s needs an etcd with no keys under the prefix)", ErrClusterExists, id.ID, operation)
 	} else if !errors.Is(err, registry.ErrNoCluster) {
 		return job{}, err
 	}
@@ -70,7 +70,7 @@ func readJob(ctx context.Context, store kv.Store, operation string) (job, error)
 		return j, nil
 	}
 	if len(entries) > 0 {
-		return job{}, fmt.Errorf("etcd has keys such as %q under cluster.prefix (%s needs an unused prefix in etcd)", entries[0].Key, operation)
+		return job{}, fmt.Errorf("etcd has keys such as %q under cluster.prefix (%s needs an etcd with no keys under the prefix)", entries[0].Key, operation)
 	}
 	return job{Version: jobVersion, Operation: operation}, nil
 }

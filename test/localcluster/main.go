@@ -53,6 +53,11 @@ func run(binary string, brokers int, flags []string) (err error) {
 		fmt.Printf("broker %d: %s, http://%s, process %d, log %s\n", n.ID, n.Address, n.HTTP, n.PID(), n.LogFile)
 	}
 	fmt.Println("bootstrap servers:", strings.Join(c.Addresses(), ","))
+	if brokers > 0 {
+		first := c.Nodes[0]
+		fmt.Printf("web UI: http://%s/ui/\n", first.HTTP)
+		fmt.Printf("status: %s cluster status --http http://%s\n", binary, first.HTTP)
+	}
 	fmt.Println("Press Ctrl-C to stop the cluster and delete its data.")
 	<-ctx.Done()
 	return nil
