@@ -16,7 +16,7 @@ listeners:
     protocol: SASL_PLAINTEXT
 
 # Broker settings with flat keys; see docs/settings.md. They are stored in a ConfigMap,
-# so pass secret settings through env. A change restarts the broker.
+# so pass secret settings through env. A change restarts the brokers.
 config:
   quota.model: kafka
   shutdown.delay: 5s
@@ -97,7 +97,7 @@ env: []
 extraVolumes: []
 extraVolumeMounts: []
 
-# These apply to both pods.
+# These apply to the broker and kaasd-sync pods.
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}
