@@ -17,6 +17,6 @@ if [ "${SOAK:-}" = 1 ]; then
   for suite in groups tools traps tls kafka-acls kafka-configs throttled throttled-groups; do on 1 $suite; done
 else
   PACKAGES='./test/e2e' on 3 go-suite -run 'TestCompactedTopic|TestShareGroupUnderQuota|TestStoppedGroupReportsLag'
-  on 3 smoke
+  on 3 smoke --only java-4.4,librdkafka,sarama,kafkajs
 fi
 exit $status

@@ -121,11 +121,12 @@ refused() { # refused NAME PATTERN ARGS...
 # probe: an authenticated user at 10 MB/s produces as fast as it can. What
 # counts are charged bytes, from when every connection was throttled once.
 probe() {
-  local limit=10000000 version out
+  local limit=10000000 connections=4 version out
+  single_node || connections=16 # each sends one request per upload
   start_broker --credentials-file "$work/credentials.json"
   configs_as alice --alter --entity-type users --entity-name alice --add-config producer_byte_rate=$limit >/dev/null
   hold "probe: 10 MB/s held within 1 % of charged bytes" "${PROBE_SECONDS:-20}" --address "$sasl" --bucket alice/probe --password alice-secret \
-    --mechanism PLAIN --mode produce --topic probe --connections 4 --limit $limit
+    --mechanism PLAIN --mode produce --topic probe --connections $connections --limit $limit
   configs_as alice --alter --entity-type users --entity-name alice --add-config producer_byte_rate=$((limit / 10)) >/dev/null # less than any machine produces
   for version in $kafka_versions; do
     out=$(tool $version producer-perf --topic probe --num-records 4000 --record-size 1000 --throughput -1 --print-metrics \

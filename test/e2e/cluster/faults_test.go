@@ -74,7 +74,8 @@ func (s *scenario) run(faults ...fault) {
 	}
 }
 
-// With SOAK=1, 100 random faults follow on the same cluster.
+// With SOAK=1, 100 random faults follow on the same cluster. The test runs alone because of
+// its short lease.
 func TestFailover(t *testing.T) {
 	s := newScenario(t, 3, shortLease)
 	s.run(failoverFaults...)
@@ -96,6 +97,7 @@ func TestFailover(t *testing.T) {
 }
 
 func TestHandoverFencesNoBroker(t *testing.T) {
+	t.Parallel()
 	// No wait in this test lasts long enough for a lease to expire.
 	s := newScenario(t, 1, 5*time.Minute)
 	s.run(handoverFaults...)
@@ -106,6 +108,7 @@ func TestHandoverFencesNoBroker(t *testing.T) {
 }
 
 func TestLosingOneEtcdMemberMovesNoLeader(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 3, longLease)
 	before := s.awaitLeaders(s.Nodes)
 	s.run(maskedFaults...)

@@ -14,6 +14,7 @@ import (
 )
 
 func TestRecoverAfterEtcdLosesItsData(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 1, longLease)
 	checkpointed := s.awaitCheckpoints()
 	before, p := s.awaitLeaders(s.Nodes), s.probeOn(s.Nodes[0])
@@ -63,6 +64,7 @@ func (s *scenario) awaitCheckpoints() workload.Mark {
 }
 
 func TestRecoverRejectsIdleCluster(t *testing.T) {
+	t.Parallel()
 	t.Parallel()
 	s := &scenario{t: t, Cluster: harness.RunCluster(t, 1, "--cluster-lease=5m")}
 	s.awaitObject("heartbeat", "version")

@@ -97,6 +97,7 @@ func (s *scenario) remove(o storedObject) {
 }
 
 func TestUnreadableSegments(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 1, 5*time.Minute) // a failover would empty the cache
 	values := []string{"before", "missing", "corrupt", "after"}
 	segments := map[string]storedObject{}
@@ -141,6 +142,7 @@ func TestUnreadableSegments(t *testing.T) {
 
 // A successor must not mistake a missing WAL object for the end of the log.
 func TestMissingWALObjectNeverTruncates(t *testing.T) {
+	t.Parallel()
 	s := &scenario{t: t, Cluster: harness.RunCluster(t, 1, "--cluster-checkpoint-interval=1h", "--cluster-shards=1")}
 	s.createTopic("events")
 	s.write("events", "first")
@@ -175,6 +177,7 @@ func (s *scenario) awaitNoObjects(prefix string, match func(name string) bool) {
 }
 
 func TestRetentionDeletesSegments(t *testing.T) {
+	t.Parallel()
 	s := &scenario{t: t, Cluster: harness.RunCluster(t, 1, append([]string{"--cluster-lease=5m"}, busyFlags...)...)}
 	prefix := s.createTopic("events")
 	s.write("events", "old")
