@@ -73,20 +73,34 @@ func (c *clusterBackend) open(ctx context.Context) (err error) {
 	return nil
 }
 
-// openShared verifies or creates the cluster and loads its metadata. It retries for long
-// enough to outlast an election in etcd.
-func (c *clusterBackend) openShared(ctx context.Context, o metadata.Options) (registry.Identity, error) {
+// openShared verifies or creates the cluster and loads its metadata.
+func (c *clusterBackend) openShared(ctx context.Context, o metadata.Options) (identity registry.Identity, err error) {
 	b := c.b
-	for deadline := time.Now().Add(storeWait); ; time.Sleep(storeWait / 20) {
-		identity, err := registry.Open(ctx, c.kv, c.bucket.Bucket, b.cfg.ClusterID, b.cfg.Cluster.Shards)
-		if err == nil {
-			c.bucket.Bind(identity)
-			b.metadata, err = metadata.OpenShared(ctx, c.kv, c.bucket, o, b.log, b.reg)
+	err = retryStartup(ctx, func() (err error) {
+		if identity, err = registry.Open(ctx, c.kv, c.bucket.Bucket, b.cfg.ClusterID, b.cfg.Cluster.Shards); err != nil {
+			return err
 		}
+		c.bucket.Bind(identity)
+		b.metadata, err = metadata.OpenShared(ctx, c.kv, c.bucket, o, b.log, b.reg)
+		return err
+	})
+	return identity, err
+}
+
+// minStartupAttempts keeps a single timeout from using up storeWait.
+const minStartupAttempts = 5
+
+// retryStartup repeats a step for long enough to outlast an election or a stall in etcd.
+func retryStartup(ctx context.Context, step func() error) error {
+	deadline := time.Now().Add(storeWait)
+	for attempt := 1; ; attempt++ {
+		err := step()
 		_, mismatch := errors.AsType[*registry.MismatchError](err)
-		if err == nil || mismatch || errors.Is(err, registry.ErrFormat) || ctx.Err() != nil || time.Now().After(deadline) {
-			return identity, err
+		exhausted := attempt >= minStartupAttempts && time.Now().After(deadline)
+		if err == nil || mismatch || errors.Is(err, registry.ErrFormat) || ctx.Err() != nil || exhausted {
+			return err
 		}
+		time.Sleep(storeWait / 20)
 	}
 }
 
