@@ -1,8 +1,6 @@
 package handlers
 
 import (
-	"time"
-
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group/share"
 	"kaasd/internal/kafka"
@@ -17,7 +15,7 @@ func (h *Handlers) describeShareGroupOffsets(c *call, req *message.DescribeShare
 	if err != nil {
 		return nil, err
 	}
-	resp, items := &message.DescribeShareGroupOffsetsResponse{}, 0
+	items := 0
 	for _, g := range groups {
 		for _, t := range g.Topics {
 			items += 1 + len(t.Partitions)
@@ -25,10 +23,13 @@ func (h *Handlers) describeShareGroupOffsets(c *call, req *message.DescribeShare
 		if err := checkItemCount(items); err != nil {
 			return nil, err
 		}
-		topics, err := c.shareOffsets(g)
-		resp.Groups = append(resp.Groups, message.DescribeShareGroupOffsetsResponseGroup{
-			GroupID: g.GroupID, Topics: topics, ErrorCode: c.code(err), ErrorMessage: errorMessage(err)})
 	}
+	resp := &message.DescribeShareGroupOffsetsResponse{Groups: make([]message.DescribeShareGroupOffsetsResponseGroup, len(groups))}
+	c.forEach(len(groups), func(i int) {
+		topics, err := c.shareOffsets(groups[i])
+		resp.Groups[i] = message.DescribeShareGroupOffsetsResponseGroup{
+			GroupID: groups[i].GroupID, Topics: topics, ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}
+	})
 	return resp, nil
 }
 
@@ -36,9 +37,8 @@ func (c *call) shareOffsets(g message.DescribeShareGroupOffsetsGroup) (topics []
 	if err := c.admitShareGroup(kafka.OpDescribe, g.GroupID); err != nil {
 		return nil, err
 	}
-	start := time.Now()
-	known, err := c.h.Groups.For(g.GroupID).ShareProgress(c.ctx, g.GroupID, c.logOffsets)
-	c.addCommitWait(start)
+	var known []share.TopicProgress
+	c.awaitCommit(func() { known, err = c.h.Groups.For(g.GroupID).ShareProgress(c.ctx, g.GroupID, c.logOffsets) })
 	if err != nil {
 		return nil, err
 	}

@@ -33,12 +33,14 @@ type fakeRemote struct {
 	fullUntil time.Time     // end of the backpressure
 	cold      bool          // reads need a download, which takes a second
 	download  chan struct{} // nil until it starts
+
+	offsetsDelay time.Duration
 }
 
 // withRemote runs a test in virtual time, on a broker that has the topic "t".
-func withRemote(t *testing.T, commits storagetest.Fault, test func(*testing.T, *fixture, *fakeRemote)) {
+func withRemote(t *testing.T, commits storagetest.Fault, test func(*testing.T, *fixture, *fakeRemote), opts ...func(*setup)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFixture(t)
+		r := newFixture(t, opts...)
 		f := &fakeRemote{twoBrokers: twoBrokers{r.Cluster}, Store: storagetest.NewFaultyStore(r.store, commits), leader: 1}
 		r.Cluster, r.RemoteStore, r.Partitions = f, f, partition.Open(f, r.Metadata, zap.NewNop(), prometheus.NewRegistry())
 		r.topic("t", 1)
@@ -113,6 +115,18 @@ func (l fakeRemoteLog) Read(ctx context.Context, r storage.Read) (storage.Slice,
 		time.AfterFunc(time.Second, func() { close(f.download) })
 	}
 	return storage.Slice{Offsets: l.Offsets(), Loading: f.download}, nil
+}
+
+func (l fakeRemoteLog) Offsets() storage.Offsets {
+	time.Sleep(l.remote.offsetsDelay)
+	return l.Log.Offsets()
+}
+
+func (l fakeRemoteLog) OffsetFor(ctx context.Context, timestamp int64) (storage.TimeOffset, error) {
+	if l.remote.cold {
+		time.Sleep(time.Second)
+	}
+	return l.Log.OffsetFor(ctx, timestamp)
 }
 
 // DeleteRecords hangs, as it does while the object store is down.

@@ -73,6 +73,9 @@ func (f *shareFetchCall) initialOffset(p *sharePartition) (int64, error) {
 	case "earliest":
 		return p.offsets.Start, nil
 	case "by_duration":
+		if f.c.h.clustered() { // the lookup may wait for a download
+			defer f.c.addCommitWait(time.Now())
+		}
 		since := max(f.c.now.Add(-reset.Duration).UnixMilli(), 0)
 		if found, err := p.log.ListOffset(f.c.ctx, anyLeaderEpoch, since, f.config.ReadCommitted); err != nil || found.Offset >= 0 {
 			return found.Offset, err

@@ -2,7 +2,6 @@ package handlers
 
 import (
 	"slices"
-	"time"
 
 	"go.uber.org/zap"
 
@@ -24,26 +23,29 @@ func (h *Handlers) writeTxnMarkers(c *call, req *message.WriteTxnMarkersRequest)
 	if !c.isAuthorized(kafka.OpClusterAction, kafka.Cluster) {
 		denied = c.authorize(kafka.OpAlter, kafka.Cluster)
 	}
-	resp, items := &message.WriteTxnMarkersResponse{}, 0
+	resp := &message.WriteTxnMarkersResponse{}
+	var aborts []func()
 	for _, m := range req.Markers {
 		result := message.WritableTxnMarkerResult{ProducerID: m.ProducerID}
 		for _, t := range m.Topics {
-			items += len(t.PartitionIndexes)
-			if err := checkItemCount(items); err != nil {
+			if err := checkItemCount(len(aborts) + len(t.PartitionIndexes)); err != nil {
 				return nil, err
 			}
-			topic := message.WritableTxnMarkerTopicResult{Name: t.Name}
-			for _, index := range t.PartitionIndexes {
-				err := denied
-				if err == nil {
-					err = c.forceAbort(&m, t.Name, index)
-				}
-				topic.Partitions = append(topic.Partitions, message.WritableTxnMarkerPartitionResult{PartitionIndex: index, ErrorCode: c.code(err)})
+			topic := message.WritableTxnMarkerTopicResult{Name: t.Name, Partitions: make([]message.WritableTxnMarkerPartitionResult, len(t.PartitionIndexes))}
+			for i, index := range t.PartitionIndexes {
+				aborts = append(aborts, func() {
+					err := denied
+					if err == nil {
+						err = c.forceAbort(&m, t.Name, index)
+					}
+					topic.Partitions[i] = message.WritableTxnMarkerPartitionResult{PartitionIndex: index, ErrorCode: c.code(err)}
+				})
 			}
 			result.Topics = append(result.Topics, topic)
 		}
 		resp.Markers = append(resp.Markers, result)
 	}
+	c.forEach(len(aborts), func(i int) { aborts[i]() })
 	return resp, nil
 }
 
@@ -66,8 +68,8 @@ func (c *call) forceAbort(m *message.WritableTxnMarker, topic string, index int3
 		return err
 	}
 	c.h.audit.Info("transaction aborted", append(c.logFields(), zap.String("topic", topic), zap.Int32("partition", index), zap.Int64("producer_id", m.ProducerID))...)
-	defer c.addCommitWait(time.Now())
-	return log.Sync(c.ctx)
+	c.awaitCommit(func() { err = log.Sync(c.ctx) })
+	return err
 }
 
 // coordinatorReached reports whether the producer's coordinator is known to have reached
