@@ -14,7 +14,7 @@ import (
 // Limits on concurrent calls of Logs, which batches and bounds the I/O itself.
 const (
 	maxLoads    = 4096 // each wave of loads reads the failed broker's WAL directories again
-	maxReleases = 256
+	maxReleases = 1024
 )
 
 // phase is the state of an owned log. It only advances.

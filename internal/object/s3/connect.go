@@ -85,7 +85,7 @@ func newTransport(config *tls.Config) *http.Transport {
 		DialContext:         dial,
 		TLSClientConfig:     config,
 		TLSHandshakeTimeout: 10 * time.Second,
-		MaxIdleConnsPerHost: 64,
+		MaxIdleConnsPerHost: 256,
 		IdleConnTimeout:     15 * time.Second,
 		DisableCompression:  true,
 	}

@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/kv"
@@ -10,8 +11,8 @@ import (
 	"kaasd/internal/storage/remote/wal"
 )
 
-// maxReleases bounds the releases that write checkpoints at once.
-const maxReleases = 16
+// shortTailBytes is the size of a tail whose upload takes little more than a round trip.
+const shortTailBytes = 64 << 10
 
 // Ownership is the broker's right to a log for one leader epoch.
 type Ownership struct {
@@ -68,7 +69,7 @@ func (s *Store) Release(ctx context.Context, p storage.Partition) error {
 			current.setOffline(id, false)
 			return nil
 		}
-		switch err := l.drain(ctx); {
+		switch err := current.releaseSlots.run(ctx, l, l.drain); {
 		case err == nil:
 			l.leave()
 		case current.find(id) != nil: // not deleted meanwhile
@@ -160,13 +161,7 @@ func (s *session) delete(id wal.LogID) {
 
 // drain stops appends and checkpoints the whole log. After an error, appends resume.
 func (l *Log) drain(ctx context.Context) error {
-	if !l.partition.IsInternal() { // a coordinator has stopped serving already, so it must not queue
-		if err := l.session.releaseSlots.Acquire(ctx, 1); err != nil {
-			return err
-		}
-		defer l.session.releaseSlots.Release(1)
-	}
-	for shrinking := true; shrinking; {
+	for shrinking := !l.hasShortTail(); shrinking; {
 		before := l.tailBytes()
 		if err := l.checkpoint(ctx); err != nil {
 			return err
@@ -178,6 +173,13 @@ func (l *Log) drain(ctx context.Context) error {
 	err := l.checkpoint(ctx)
 	l.setReleasing(err == nil)
 	return err
+}
+
+// hasShortTail reports whether a checkpoint needs no download and uploads little.
+func (l *Log) hasShortTail() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.tail.bytes <= shortTailBytes && !slices.ContainsFunc(l.tail.unarchived(), func(e entry) bool { return !e.block.Cached() })
 }
 
 func (l *Log) setReleasing(releasing bool) {

@@ -7,10 +7,7 @@ import (
 	"time"
 )
 
-const (
-	scanInterval   = 100 * time.Millisecond
-	maxCheckpoints = 32
-)
+const scanInterval = 100 * time.Millisecond
 
 // scheduler decides when tails are checkpointed and trimmed, and how far the floor may
 // advance. It looks only at logs with indexed batches.
@@ -126,7 +123,7 @@ func (c *scheduler) work() {
 		l := c.due[0].log
 		c.due, c.running[l] = c.due[1:], true
 		c.mu.Unlock()
-		_ = l.checkpoint(c.session.ctx) // a failure is reported, and a later scan retries
+		_ = c.session.checkpointSlots.run(c.session.ctx, l, l.checkpoint) // a failure is reported, and a later scan retries
 		c.mu.Lock()
 		delete(c.running, l)
 	}

@@ -49,7 +49,8 @@ type session struct {
 	replayer  *replayer
 	takeovers atomic.Int32 // running
 
-	manifestSlots, releaseSlots *semaphore.Weighted
+	manifestSlots                 *semaphore.Weighted
+	checkpointSlots, releaseSlots tailSlots
 
 	mu          sync.RWMutex
 	logs        map[wal.LogID]*Log
@@ -60,7 +61,8 @@ type session struct {
 func newSession(store *Store, description Session) *session {
 	s := &session{
 		Session: description, store: store,
-		manifestSlots: semaphore.NewWeighted(maxManifestReads), releaseSlots: semaphore.NewWeighted(maxReleases),
+		manifestSlots:   semaphore.NewWeighted(maxManifestReads),
+		checkpointSlots: newTailSlots(maxCheckpoints, maxLargeCheckpoints), releaseSlots: newTailSlots(maxReleases, maxLargeReleases),
 		logs: map[wal.LogID]*Log{}, transitions: map[wal.LogID]*transition{}, offline: map[wal.LogID]bool{},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())

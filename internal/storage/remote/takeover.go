@@ -15,7 +15,7 @@ import (
 	"kaasd/internal/storage/remote/wal"
 )
 
-const maxManifestReads = 64
+const maxManifestReads = 256
 
 // takeOver rebuilds a log from its manifest and its earlier owners' WALs.
 func (s *session) takeOver(o Ownership) (*Log, error) {

@@ -18,6 +18,9 @@ const (
 	checkpointBytes = 64 << 20
 	maxSegmentBytes = 2 * checkpointBytes
 
+	// maxScans bounds the checkpoints that hold a batch in memory. Many more may upload.
+	maxScans = 48
+
 	// Topic configs cannot make checkpoints more frequent than this.
 	minCheckpointBytes = 1 << 20
 	minCheckpointAge   = time.Second
@@ -98,7 +101,7 @@ func (l *Log) extend(ctx context.Context, c Checkpoint, origin *Origin) error {
 	if err != nil {
 		return err
 	}
-	writers, err := l.split(&draft, c, origin != nil)
+	writers, err := l.split(ctx, &draft, c, origin != nil)
 	if err != nil {
 		return fmt.Errorf("read the batches from offset %d: %w", before.End, err)
 	}
@@ -119,14 +122,20 @@ func (l *Log) extend(ctx context.Context, c Checkpoint, origin *Origin) error {
 	})
 	if err == nil {
 		l.store.metrics.segments.WithLabelValues("checkpoint").Add(float64(len(added)))
-		l.store.scheduleMaintenance(l)
+		l.store.retentionDue.add(l)
 	}
 	return err
 }
 
 // split divides the batches after draft.End into segments. It advances draft.End and
 // draft.Epochs.
-func (l *Log) split(draft *manifest, c Checkpoint, allowGaps bool) (writers []*segmentWriter, err error) {
+func (l *Log) split(ctx context.Context, draft *manifest, c Checkpoint, allowGaps bool) (writers []*segmentWriter, err error) {
+	if !l.o.Partition.IsInternal() { // the handover of a coordinator must not queue
+		if err := l.store.scanSlots.Acquire(ctx, 1); err != nil {
+			return nil, err
+		}
+		defer l.store.scanSlots.Release(1)
+	}
 	var w *segmentWriter
 	pos, limit := int64(0), segmentBytes(l.config.Load())
 	err = scanBatches(io.NewSectionReader(c.Data, 0, c.Size), c.Size, func(b record.Batch) error {

@@ -16,9 +16,9 @@ const (
 	// early. Objects that do not fit, or remain at shutdown, are left to the orphan scan.
 	maxDiscarded = 1 << 17
 
-	// deletionWorkers exceeds the uploads that a broker runs at once. Each of those
+	// deletionWorkers matches the checkpoints that a broker runs at once. Each upload
 	// eventually replaces an object, and a DELETE can take as long as a PUT.
-	deletionWorkers  = 64
+	deletionWorkers  = 128
 	deletionInterval = time.Second
 )
 

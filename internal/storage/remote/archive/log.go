@@ -88,10 +88,11 @@ func (s *Store) Open(ctx context.Context, o LogOptions) (*Log, error) {
 // NotLeaderOrFollower.
 func (l *Log) Close() {
 	l.cancel()
+	l.store.retentionDue.remove(l)
+	l.store.mergeDue.remove(l)
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()
 	delete(l.store.logs, l)
-	delete(l.store.grown, l)
 }
 
 // Configure replaces the configuration.

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"io"
@@ -13,7 +14,14 @@ import (
 	"kaasd/internal/storage/compact"
 )
 
-const mergeWidth = 16
+const (
+	mergeWidth = 16
+
+	// A merge reads segments of up to smallSegmentBytes into memory. Larger ones pass through
+	// the cache and compete with consumers, so only maxLargeMerges do that at once.
+	smallSegmentBytes = 512 << 10
+	maxLargeMerges    = 4
+)
 
 // planMerge returns the segments to merge next, or nil. It looks for mergeWidth adjacent
 // small segments of one level, and takes as many of them as the limits allow. Unlike
@@ -44,7 +52,7 @@ func (l *Log) merge() error {
 		if run == nil || c.Compact && l.cleaning.Load() {
 			return nil
 		}
-		if err := l.replace(l.ctx, run, byMerge, l.concatenate(run)); err != nil {
+		if err := l.mergeRun(run); err != nil {
 			if IsDamage(err) {
 				l.mergeFrom = run[len(run)-1].next
 			}
@@ -53,10 +61,45 @@ func (l *Log) merge() error {
 	}
 }
 
+// mergeRun takes slots in proportion to its output, so that merges fill at most half of
+// the cache.
+func (l *Log) mergeRun(run []segment) error {
+	slots := int64(maxMerges / maxLargeMerges)
+	if size := sizeOf(run); size <= mergeWidth*smallSegmentBytes {
+		slots = min(slots, 1+2*maxMerges*size/max(l.store.o.CacheBytes, 1))
+	}
+	if err := l.store.mergeSlots.Acquire(l.ctx, slots); err != nil {
+		return err
+	}
+	defer l.store.mergeSlots.Release(slots)
+	return l.replace(l.ctx, run, byMerge, l.concatenate(run))
+}
+
+// scanForMerge visits the batches of the first segment of run.
+func (l *Log) scanForMerge(run []segment, visit func(record.Batch) error) error {
+	s := run[0]
+	if s.size == 0 || s.size > smallSegmentBytes {
+		return l.scanSegment(l.ctx, run, 0, visit)
+	}
+	data := bytes.NewBuffer(make([]byte, 0, s.size))
+	err := l.download(l.ctx, s, 0, s.size, func(body io.Reader) error {
+		data.Reset()
+		_, err := copyBlock(data, body, block{size: s.size, next: s.next, checksum: s.checksum})
+		return err
+	})
+	switch {
+	case err == nil:
+		return scanBatches(data, s.size, visit)
+	case !l.current.Load().contains(s):
+		return compact.ErrStale
+	}
+	return err
+}
+
 func (l *Log) concatenate(run []segment) compact.Content {
 	return func(write func(record.Batch) error) (aborted []storage.AbortedTxn, err error) {
 		for i, s := range run {
-			if err := l.scanSegment(l.ctx, run[i:], 0, write); err != nil {
+			if err := l.scanForMerge(run[i:], write); err != nil {
 				return nil, err
 			}
 			if s.firstAborted < s.next {
@@ -73,7 +116,7 @@ func (l *Log) concatenate(run []segment) compact.Content {
 
 // rewriteBytes limits the input of replace, whose output takes space from the cache.
 func (l *Log) rewriteBytes(c *storage.Config) int64 {
-	return min(segmentBytes(c), max(l.store.o.CacheBytes/(2*maintenanceWorkers), blockBytes))
+	return min(segmentBytes(c), max(l.store.o.CacheBytes/(2*maxLargeMerges), blockBytes))
 }
 
 // rewrite is the reason for replacing segments, and a metric label.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
-	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"kaasd/internal/limit"
 	"kaasd/internal/object"
@@ -23,12 +23,8 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-const (
-	maintenanceWorkers = 4
-
-	// indexGrace keeps the indexes that one read needs from evicting each other.
-	indexGrace = time.Second
-)
+// indexGrace keeps the indexes that one read needs from evicting each other.
+const indexGrace = time.Second
 
 // Options configures a Store. None of the options can be reloaded.
 type Options struct {
@@ -55,12 +51,13 @@ type Store struct {
 	files     atomic.Int64 // names the files in Dir
 	cleaner   *compact.Cleaner
 	discarded discardQueue
-	wake      chan struct{} // signals an addition to grown
+
+	retentionDue, mergeDue *logQueue
+	scanSlots, mergeSlots  *semaphore.Weighted
 
 	mu       sync.Mutex
 	logs     map[*Log]bool
-	grown    map[*Log]bool // checkpointed since their last maintenance
-	sequence int64         // of the last object; shared, so that a reopened log reuses no name
+	sequence int64 // of the last object; shared, so that a reopened log reuses no name
 }
 
 // New creates the cache directory and returns a Store without logs.
@@ -69,7 +66,8 @@ func New(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) 
 		return nil, fmt.Errorf("create cache directory: %w", err)
 	}
 	s := &Store{
-		o: o, log: log, logs: map[*Log]bool{}, grown: map[*Log]bool{}, wake: make(chan struct{}, 1),
+		o: o, log: log, logs: map[*Log]bool{}, retentionDue: newLogQueue(), mergeDue: newLogQueue(),
+		scanSlots: semaphore.NewWeighted(maxScans), mergeSlots: semaphore.NewWeighted(maxMerges),
 		blocks:  newCache[*blockFile](usage{o.CacheBytes, o.MemoryBytes * 3 / 4}, 0),
 		indexes: newCache[*index](usage{memory: o.MemoryBytes / 4}, indexGrace),
 	}
@@ -82,7 +80,8 @@ func New(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) 
 func (s *Store) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { s.cleaner.Run(ctx) })
-	wg.Go(func() { s.runMaintenance(ctx) })
+	wg.Go(func() { s.runRetention(ctx) })
+	wg.Go(func() { s.runMerges(ctx) })
 	wg.Go(func() { s.runDeletions(ctx) })
 	<-ctx.Done()
 	for _, l := range s.openLogs() {
@@ -91,57 +90,6 @@ func (s *Store) Run(ctx context.Context) {
 	s.blocks.close()
 	s.indexes.close()
 	wg.Wait()
-}
-
-// runMaintenance visits all logs at each retention check, and single logs after their
-// checkpoints.
-func (s *Store) runMaintenance(ctx context.Context) {
-	tick := time.Tick(s.o.RetentionInterval)
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick:
-			s.maintain(s.openLogs(), true)
-		case <-s.wake:
-			s.mu.Lock()
-			grown := slices.Collect(maps.Keys(s.grown))
-			clear(s.grown)
-			s.mu.Unlock()
-			s.maintain(grown, false)
-		}
-	}
-}
-
-func (s *Store) maintain(logs []*Log, periodic bool) {
-	var g errgroup.Group
-	g.SetLimit(maintenanceWorkers)
-	for _, l := range logs {
-		g.Go(func() error {
-			err := l.retain(time.Now(), periodic)
-			if err == nil {
-				err = l.merge()
-			}
-			if err != nil && !errors.Is(err, compact.ErrStale) && l.ctx.Err() == nil {
-				s.metrics.maintenanceErrors.Inc()
-				l.report("cannot delete or merge segments", err)
-			}
-			return nil
-		})
-	}
-	_ = g.Wait() // each log reports its own failure
-}
-
-func (s *Store) scheduleMaintenance(l *Log) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.logs[l] {
-		s.grown[l] = true
-	}
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
 }
 
 func (s *Store) openLogs() []*Log {
