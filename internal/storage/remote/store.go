@@ -40,6 +40,8 @@ type Store struct {
 	archive   *archive.Store
 	producers *producer.Limiter
 	session   atomic.Pointer[session] // the latest, which may have ended; never nil
+
+	diskFailure atomic.Pointer[error]
 }
 
 var _ storage.Store = (*Store)(nil)
@@ -53,6 +55,9 @@ func New(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) 
 	lock, err := claimDir(o.FS, o.Dir)
 	if err != nil {
 		return nil, err
+	}
+	if err := o.fitCache(log); err != nil {
+		return nil, errors.Join(err, lock.Close())
 	}
 	s := &Store{o: o, log: log, lock: lock, producers: producer.NewLimiter(o.Budgets.Producers)}
 	s.archive, err = archive.New(archive.Options{

@@ -185,6 +185,14 @@ func (c *cache[V]) reserve(disk int64) {
 	}
 }
 
+// EvictHalf frees half of the disk space in use, except for blocks that are being read.
+func (s *Store) EvictHalf() {
+	used, _ := s.blocks.stats()
+	rest := max(0, s.o.CacheBytes-used.disk/2)
+	s.blocks.reserve(rest)
+	s.blocks.reserve(-rest)
+}
+
 // unlink removes a loaded or failed entry. The caller holds mu.
 func (c *cache[V]) unlink(e *entry[V]) {
 	delete(c.entries, e.key)

@@ -132,6 +132,9 @@ func (s *Spool) Size() int64 {
 	return s.size
 }
 
+// EvictHalf frees at least half of the bytes in use.
+func (s *Spool) EvictHalf() { s.shrink(s.Size()/2, 0) }
+
 // Put caches consecutive blocks, whose content is the concatenation of parts.
 func (s *Spool) Put(blocks []*Block, parts [][]byte) error {
 	var size int64
