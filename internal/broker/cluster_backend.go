@@ -127,7 +127,7 @@ const maxMemoryCache = 64 << 20
 // services stops the membership first, so that clients are served during the handover.
 func (c *clusterBackend) services() (first, last []service) {
 	return []service{{"cluster membership", c.member.Run}},
-		append([]service{{"peer listener", c.peers.Run}, {"metadata", c.b.metadata.Run}, {"address checks", c.checkAddresses}, {"bucket monitor", c.monitorBucket}}, c.quotas...)
+		append([]service{{"peer listener", c.peers.Run}, {"metadata", c.b.metadata.Run}, {"address checks", c.checkAddresses}, {"bucket monitor", c.monitorBucket}, {"disk monitor", c.store.MonitorDisk}}, c.quotas...)
 }
 
 // awaitReady waits for the registration, and briefly for the handovers that follow it. A
@@ -154,12 +154,10 @@ func (c *clusterBackend) close() {
 }
 
 // cachedStore adapts a remote.Store, whose data directory is only a cache. It keeps no
-// disk reserve, and no failure of it needs a restart.
+// disk reserve.
 type cachedStore struct{ *remote.Store }
 
 var _ handlers.RemoteStore = cachedStore{}
-
-func (cachedStore) Healthy() error { return nil }
 
 func (s cachedStore) FreeSpace() (free, reserve int64, err error) {
 	_, free, err = s.Disk()

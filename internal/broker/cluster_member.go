@@ -4,6 +4,7 @@ package broker
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"sync"
 	"time"
@@ -27,7 +28,7 @@ func (c *clusterBackend) openMember(identity registry.Identity) {
 		KV: c.kv, Identity: identity, Self: b.cfg.NodeID, Describe: c.describe,
 		Lease: b.cfg.Cluster.Lease, LeaveTimeout: b.cfg.ShutdownTimeout / 2,
 		GroupLog: group.LogID, TransactionLog: txn.LogID,
-		Catalog: logs, Logs: logs, Health: storeHealth{c}, Maintain: c.maintenance(logs),
+		Catalog: logs, Logs: logs, Health: storeHealth{c}, SelfCheck: c.selfCheck, Maintain: c.maintenance(logs),
 	}, b.log, b.reg)
 	b.metadata.Subscribe(func(old, next *metadata.Image) {
 		if old.TopicsVersion() != next.TopicsVersion() {
@@ -37,6 +38,14 @@ func (c *clusterBackend) openMember(identity registry.Identity) {
 	c.peers.SetDirectory(c.member)
 	ping.Handle(c.peers, servePing)
 	probeBucket.Handle(c.peers, storeHealth{c}.serveProbe)
+}
+
+// selfCheck implements member.Options.SelfCheck.
+func (c *clusterBackend) selfCheck() error {
+	if behind := c.b.metadata.StalledFor(); behind > c.b.cfg.Cluster.Lease {
+		return fmt.Errorf("cannot apply the metadata log for %v, so ACLs and credentials may be outdated", behind.Round(time.Second))
+	}
+	return c.store.Healthy()
 }
 
 // Member returns the membership of a ready broker, or nil on a single node.

@@ -112,6 +112,10 @@ func (s *Store) CatchUp(ctx context.Context) error {
 	return s.withTimeout(ctx, opRead, s.shared.log.CatchUp)
 }
 
+// StalledFor returns how long a store from OpenShared has known of changes without being
+// able to apply any.
+func (s *Store) StalledFor() time.Duration { return s.shared.log.StalledFor() }
+
 // withTimeout runs an operation on the shared log and converts its error for clients.
 func (s *Store) withTimeout(ctx context.Context, operation string, run func(context.Context) error) error {
 	bounded, cancel := context.WithTimeout(ctx, sharedTimeout)

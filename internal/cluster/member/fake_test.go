@@ -90,7 +90,8 @@ func (c *testCluster) run(r registry.Broker) *testBroker {
 	b := &testBroker{c: c, link: kvtest.NewFaulty(c.store), registration: r, held: map[cluster.LogID]*writer{}}
 	b.Member = New(Options{
 		KV: b.link, Identity: c.identity, Self: r.ID, Lease: lease, LeaveTimeout: 2 * lease, GroupLog: orders.ID,
-		Describe: b.describe, Catalog: b, Logs: b, Health: b, Maintain: func(ctx context.Context, _ kv.Cond) { <-ctx.Done() },
+		SelfCheck: func() error { return nil },
+		Describe:  b.describe, Catalog: b, Logs: b, Health: b, Maintain: func(ctx context.Context, _ kv.Cond) { <-ctx.Done() },
 	}, zap.NewNop(), prometheus.NewRegistry())
 	ctx, cancel := context.WithCancel(c.t.Context())
 	result := make(chan error, 1)

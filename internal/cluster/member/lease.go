@@ -83,3 +83,12 @@ func (s *session) renewLease() {
 		s.notify()
 	}
 }
+
+// monitorSelf ends the session when Options.SelfCheck fails.
+func (s *session) monitorSelf() {
+	for sleep(s.ctx, s.opts.heartbeat()) {
+		if err := s.opts.SelfCheck(); err != nil {
+			s.cancel(err)
+		}
+	}
+}

@@ -121,6 +121,9 @@ func (m *Member) begin(ctx context.Context) (*session, error) {
 	if err := m.revoke(ctx); err != nil {
 		return nil, err
 	}
+	if err := m.opts.SelfCheck(); err != nil {
+		return nil, err
+	}
 	requested := time.Now()
 	lease, err := m.opts.KV.Grant(ctx, m.opts.Lease)
 	if err != nil {

@@ -28,6 +28,9 @@ type Options struct {
 	Catalog Catalog
 	Logs    Logs
 	Health  StoreHealth
+	// SelfCheck returns why the broker must not serve, or nil. The broker gives up its
+	// lease while the check fails. It must not block.
+	SelfCheck func() error
 	// Maintain runs the controller's background work until ctx is canceled.
 	Maintain func(ctx context.Context, fence kv.Cond)
 }

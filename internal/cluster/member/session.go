@@ -71,6 +71,7 @@ func (s *session) start(ctx context.Context) error {
 	s.tasks.Go(func() { s.reconcile(newOwner(s).step) })
 	s.tasks.Go(s.control)
 	s.tasks.Go(s.monitorStore)
+	s.tasks.Go(s.monitorSelf)
 	return nil
 }
 
@@ -129,7 +130,7 @@ func (s *session) syncRegistration(state *registry.State) error {
 
 // leave hands all logs over. Those that remain after LeaveTimeout fail over instead.
 func (s *session) leave() {
-	if !s.valid() {
+	if !s.valid() || s.opts.SelfCheck() != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, s.opts.LeaveTimeout)

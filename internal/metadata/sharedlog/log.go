@@ -33,6 +33,8 @@ type Log struct {
 
 	mu   sync.Mutex           // serializes apply
 	head atomic.Pointer[Head] // stored under mu, after apply has returned
+
+	progress progress
 }
 
 // New returns a Log that has applied nothing. It does no I/O.
@@ -119,5 +121,6 @@ func (l *Log) commit(to Head, entries []entry, reset bool) error {
 		}
 	}
 	l.head.Store(&to)
+	l.progress.record(to, to)
 	return nil
 }

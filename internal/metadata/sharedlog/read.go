@@ -41,6 +41,9 @@ func (l *Log) read(ctx context.Context, position, count int64) (Head, values, kv
 		found[ops[i].Key] = e.Value
 	}
 	head, err := found.head()
+	if err != nil && !errors.Is(err, ErrMissing) {
+		l.progress.recordUnreadable()
+	}
 	return head, found, result.Revision, err
 }
 
@@ -64,6 +67,7 @@ func (l *Log) refresh(ctx context.Context) (kv.Revision, error) {
 // advance applies the log up to a head. It reads the entries that known lacks.
 func (l *Log) advance(ctx context.Context, to Head, known values) (err error) {
 	from := l.Head()
+	l.progress.record(to, from)
 	if !from.before(to) {
 		return nil
 	}
