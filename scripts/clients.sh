@@ -98,7 +98,8 @@ java_only() {
     --command-property fetch.max.bytes=1024 --command-property max.partition.fetch.bytes=1024 2>/dev/null | wc -l)
   same "a batch larger than the fetch limits is handed out" 20 "$out"
   out=$(quick topics --bootstrap-server "$plain" --create --topic three --replication-factor 3 2>&1)
-  has "three replicas on one broker are refused" "$out" 'replication factor 3 exceeds the number of brokers \(1\)'
+  if single_node; then has "three replicas on one broker are refused" "$out" 'replication factor 3 exceeds the number of brokers \(1\)'
+  else has "a cluster accepts three replicas" "$out" 'Created topic three'; fi
   out=$(quick producer-perf --topic transaction --num-records 1 --record-size 1 --throughput -1 --transactional-id t --transaction-duration-ms 100 \
     --producer-props bootstrap.servers="$plain" 2>&1)
   has "a transactional producer commits" "$out" '^1 records sent'

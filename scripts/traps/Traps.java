@@ -219,10 +219,12 @@ public class Traps {
     private static String appendTime() throws Exception {
         for (String codec : List.of("none", "zstd")) {
             create(broker, "stamped-" + codec, 1, Map.of("message.timestamp.type", "LogAppendTime"));
-            try (KafkaProducer<String, String> p = producer(broker, "compression.type", codec, "linger.ms", 100); KafkaConsumer<String, String> c = consumer(broker)) {
+            try (KafkaProducer<String, String> p = producer(broker, "compression.type", codec, "linger.ms", 60000); KafkaConsumer<String, String> c = consumer(broker)) {
                 long before = System.currentTimeMillis();
                 p.send(new ProducerRecord<>("stamped-" + codec, 0, 1000L, null, "a"));
-                RecordMetadata last = p.send(new ProducerRecord<>("stamped-" + codec, 0, 2000L, null, "b")).get();
+                var sent = p.send(new ProducerRecord<>("stamped-" + codec, 0, 2000L, null, "b"));
+                p.flush();
+                RecordMetadata last = sent.get();
                 c.assign(List.of(new TopicPartition("stamped-" + codec, 0)));
                 for (ConsumerRecord<String, String> r : read(c, 2, 30))
                     if (r.timestampType() != TimestampType.LOG_APPEND_TIME || r.timestamp() < before || r.timestamp() != last.timestamp())
