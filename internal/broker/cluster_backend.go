@@ -127,7 +127,7 @@ const maxMemoryCache = 64 << 20
 // services stops the membership first, so that clients are served during the handover.
 func (c *clusterBackend) services() (first, last []service) {
 	return []service{{"cluster membership", c.member.Run}},
-		append([]service{{"peer listener", c.peers.Run}, {"metadata", c.b.metadata.Run}, {"address checks", c.checkAddresses}, {"bucket monitor", c.monitorBucket}, {"disk monitor", c.store.MonitorDisk}}, c.quotas...)
+		append([]service{{"peer listener", c.peers.Run}, {"metadata", c.b.metadata.Run}, {"peer checks", c.checkPeers}, {"bucket monitor", c.monitorBucket}, {"disk monitor", c.store.MonitorDisk}}, c.quotas...)
 }
 
 // awaitReady waits for the registration, and briefly for the handovers that follow it. A

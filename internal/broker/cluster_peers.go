@@ -5,6 +5,7 @@ package broker
 import (
 	"context"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -13,18 +14,24 @@ import (
 	"kaasd/internal/cluster"
 	"kaasd/internal/cluster/peer"
 	"kaasd/internal/cluster/registry"
+	"kaasd/internal/kafka"
+	"kaasd/internal/limit"
 )
 
-var ping = peer.Method[struct{}, struct{}]{Name: "member/ping"}
+// ping returns a broker's authorization settings.
+var ping = peer.Method[struct{}, Access]{Name: "member/ping"}
 
-func servePing(context.Context, struct{}) (struct{}, error) { return struct{}{}, nil }
+func (c *clusterBackend) servePing(context.Context, struct{}) (Access, error) {
+	return c.b.cfg.Access, nil
+}
 
-// checkAddresses reports wrong addresses of the other brokers, once per lease. Produce and
+// checkPeers reports wrong settings of the other brokers, once per lease. Produce and
 // Fetch need no calls between brokers, so a wrong cluster.advertise would otherwise go
 // unnoticed until the first transaction.
-func (c *clusterBackend) checkAddresses(ctx context.Context) error {
+func (c *clusterBackend) checkPeers(ctx context.Context) error {
 	ticker := time.NewTicker(c.b.cfg.Cluster.Lease)
 	defer ticker.Stop()
+	var warnings limit.LogLimiter
 	var compared []*registry.Broker
 	for {
 		select {
@@ -45,10 +52,33 @@ func (c *clusterBackend) checkAddresses(ctx context.Context) error {
 			if !slices.ContainsFunc(compared, func(b *registry.Broker) bool { return b.Modified == other.Modified }) {
 				warnAboutListeners(c.b.log, self, other)
 			}
-			pings.Go(func() { _, _ = ping.Call(ctx, c.peers, other.ID, struct{}{}) }) // peer logs and counts a failure
+			pings.Go(func() { c.checkAccess(ctx, other.ID, &warnings) })
 		}
 		pings.Wait()
 		compared = state.Brokers
+	}
+}
+
+// checkAccess warns if another broker authorizes requests differently. Such a broker may
+// join, because the settings differ during a rolling change.
+func (c *clusterBackend) checkAccess(ctx context.Context, id kafka.BrokerID, warnings *limit.LogLimiter) {
+	other, err := ping.Call(ctx, c.peers, id, struct{}{}) // peer logs and counts a failure
+	own := c.b.cfg.Access
+	var setting string
+	switch {
+	case err != nil || !own.Enabled && !other.Enabled:
+		return
+	case own.Enabled != other.Enabled:
+		setting = "authorizer.class.name"
+	case own.AllowEveryoneIfNoACL != other.AllowEveryoneIfNoACL:
+		setting = "allow.everyone.if.no.acl.found"
+	case !slices.Equal(slices.Sorted(slices.Values(own.SuperUsers)), slices.Sorted(slices.Values(other.SuperUsers))):
+		setting = "super.users"
+	default:
+		return
+	}
+	if _, ok := warnings.Allow(setting, strconv.Itoa(int(id)), time.Now()); ok {
+		c.b.log.Warn("another broker authorizes requests differently (use the same value on all brokers)", zap.Int32("broker", int32(id)), zap.String("setting", setting))
 	}
 }
 
