@@ -219,6 +219,12 @@ tests:
         values: 100000-1000x60
       - series: kaasd_disk_reserve_bytes{instance="falling"}
         values: 100x60
+      - series: kaasd_disk_free_bytes{instance="cache"}
+        values: 10000-100x60
+      - series: kaasd_disk_reserve_bytes{instance="cache"}
+        values: 0x60
+      - series: kaasd_cluster_serving{instance="cache"}
+        values: 1x60
       - series: kaasd_disk_free_bytes{instance="full"}
         values: 50x60
       - series: kaasd_disk_reserve_bytes{instance="full"}

@@ -91,7 +91,7 @@ groups:
           description: Authentication has failed more than once per second for ten minutes.
           runbook: docs/alerts.md#kaasdauthenticationfailures
       - alert: KaasdDiskFilling
-        expr: kaasd_disk_free_bytes < 4 * kaasd_disk_reserve_bytes or predict_linear(kaasd_disk_free_bytes[1h], 4 * 3600) < kaasd_disk_reserve_bytes
+        expr: kaasd_disk_free_bytes < 4 * kaasd_disk_reserve_bytes or (predict_linear(kaasd_disk_free_bytes[1h], 4 * 3600) < kaasd_disk_reserve_bytes unless kaasd_cluster_serving)
         for: 10m
         labels: {severity: warning}
         annotations:
