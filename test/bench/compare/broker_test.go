@@ -86,7 +86,8 @@ func newEnvironment(b *testing.B, brokers []string) *environment {
 
 func (e *environment) startKafka(b *testing.B) {
 	secure := harness.FreeAddress()
-	k := harness.RunKafka(b, harness.ServerJVM,
+	jvm := append([]string{"-XX:-UseDynamicNumberOfCompilerThreads"}, harness.ServerJVM...) // compilerTime needs lasting threads
+	k := harness.RunKafka(b, jvm,
 		"listeners=${listeners},SASL_SSL://"+secure,
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL",
 		"ssl.keystore.type=PEM", "ssl.keystore.location="+e.keyStore, "sasl.enabled.mechanisms=SCRAM-SHA-512",

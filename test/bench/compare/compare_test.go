@@ -24,7 +24,7 @@ var (
 	baseline     = flag.String("baseline", "", "absolute path of a second kaasd binary, for the plain produce and fetch workloads")
 	rounds       = flag.Int("rounds", 5, "rounds per workload and broker")
 	length       = flag.Duration("length", 3*time.Second, "length of a round")
-	warmup       = flag.Duration("warmup", 5*time.Second, "time for which Kafka runs each workload unmeasured")
+	warmup       = flag.Duration("warmup", time.Minute, "longest time for which Kafka runs a workload unmeasured")
 	maxMB        = flag.Int64("max-mb", 2000, "produced megabytes that end a round early")
 	quotaWindow  = flag.Duration("quota-window", 33*time.Second, "time over which quota accuracy is measured")
 	outDir       = flag.String("out", filepath.Join(harness.Root(), "dist", "bench"), "directory for performance.md and performance.svg")
@@ -106,10 +106,8 @@ func (t *target) prepare(b *testing.B) {
 	if t.workload.fillBatch > 0 {
 		check(b, t.fill(b.Context()))
 	}
-	for start := time.Now(); t.name == "kafka" && time.Since(start) < *warmup; {
-		if _, err := t.round(b, *warmup); err != nil {
-			fmt.Printf("%s: warm-up failed: %v\n", t.name, err)
-		}
+	if t.name == "kafka" {
+		t.warmUp(b)
 	}
 }
 
@@ -126,9 +124,10 @@ func (t *target) round(b *testing.B, length time.Duration) (sample, error) {
 	}
 	ctx, cancel := context.WithTimeout(b.Context(), 10*length+30*time.Second)
 	defer cancel()
-	before := t.usage(b)
+	before, compiled := t.usage(b), t.compilerTime(b)
 	s, err := t.workload.run(ctx, t, length)
-	s.cpu = t.usage(b).CPU - before.CPU
+	s.compiler = t.compilerTime(b) - compiled
+	s.cpu = t.usage(b).CPU - before.CPU - s.compiler
 	if err == nil && s.bytes == 0 {
 		err = fmt.Errorf("no records transferred in %v", length)
 	}

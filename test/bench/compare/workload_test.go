@@ -20,10 +20,11 @@ type load func(ctx context.Context, t *target, length time.Duration) (sample, er
 
 // sample is the result of one round.
 type sample struct {
-	bytes   int64 // before compression
-	elapsed time.Duration
-	p99     time.Duration // 0 if the client reports no latency
-	cpu     time.Duration // of the broker
+	bytes    int64 // before compression
+	elapsed  time.Duration
+	p99      time.Duration // 0 if the client reports no latency
+	cpu      time.Duration // of the broker, without compiler
+	compiler time.Duration // CPU time of the JIT compiler
 }
 
 func p99(latencies []time.Duration) time.Duration {
