@@ -65,7 +65,6 @@ func (s *scenario) awaitCheckpoints() workload.Mark {
 
 func TestRecoverRejectsIdleCluster(t *testing.T) {
 	t.Parallel()
-	t.Parallel()
 	s := &scenario{t: t, Cluster: harness.RunCluster(t, 1, "--cluster-lease=5m")}
 	s.awaitObject("heartbeat", "version")
 	flags := append(s.StoreFlags(), "--cluster-etcd-endpoints="+harness.RunEtcd(t, 1).Endpoints()[0])
