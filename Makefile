@@ -3,14 +3,12 @@ VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null)
 REVISION ?= $(shell git rev-parse --short HEAD 2>/dev/null)
 LDFLAGS  := -s -w -X main.version=$(VERSION)
 SBOM     := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
-# Sequential simulations, which are slow with the race detector. "make test" runs them.
-SEQUENTIAL := CrashAtEveryCall|ModelOf|MatchKmsg|AgainstReference|OfManyComponents|RebuildsImage|Kafka(Fetch|Produce)Rate|LongRunRate
 
 .PHONY: build test race lint fuzz bench bench-compare bench-cluster cluster e2e soak install dist image image-sync sbom licences clean
 
 build:  ; CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o dist/kaasd ./cmd/kaasd
 test:   ; $(GO) test -timeout 30m ./...
-race:   ; GORACE=atexit_sleep_ms=0 $(GO) test -race -short -skip '$(SEQUENTIAL)' -timeout 30m ./...
+race:   ; GO=$(GO) scripts/race.sh
 lint:   ; scripts/lint.sh
 fuzz:   ; scripts/fuzz.sh 30s
 bench:  ; $(GO) test -run '^$$' -bench . -benchmem ./...
