@@ -44,6 +44,7 @@ type segment struct {
 	files *fileCache
 
 	size       atomic.Int64 // bytes of whole batches
+	flushed    atomic.Int64 // size at the start of the last fsync
 	visible    atomic.Int64 // bytes that consumers may read; see setVisible
 	visibleEnd atomic.Int64 // offset after the visible bytes; -1 during an update
 	next       atomic.Int64 // offset after the last batch

@@ -163,6 +163,12 @@ func (s *segment) sync() error {
 		return err
 	}
 	defer s.release()
+	if ranges, ok := file.(vfs.RangeWriter); ok {
+		if err := writeBack(ranges, s.flushed.Load(), s.size.Load); err != nil {
+			return err
+		}
+	}
+	s.flushed.Store(s.size.Load())
 	return file.Sync()
 }
 

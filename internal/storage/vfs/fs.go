@@ -58,6 +58,14 @@ type Sendable interface {
 	Fd() uintptr
 }
 
+// RangeWriter is a File that can write parts of its content to the disk before a Sync.
+type RangeWriter interface {
+	File
+	// WriteBack writes a range and waits for the disk, without making it durable. Treat
+	// an error like that of Sync, which does not report it again.
+	WriteBack(pos, size int64) error
+}
+
 // ReadFile reads a whole file of at most limit bytes.
 func ReadFile(fsys FS, name string, limit int64) ([]byte, error) {
 	f, err := fsys.Open(name)
