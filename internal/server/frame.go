@@ -46,6 +46,9 @@ func (c *conn) newFrame(session Session, head []byte) *frame {
 
 // grow moves the first have bytes to a buffer of at least n bytes.
 func (f *frame) grow(have, n int) {
+	if f.buffer.Extend(n) {
+		return
+	}
 	next := f.arena.NewBuffer(n)
 	if f.buffer != nil {
 		copy(next.Bytes, f.buffer.Bytes[:have])

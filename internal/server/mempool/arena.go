@@ -1,6 +1,7 @@
 package mempool
 
 import (
+	"math/bits"
 	"runtime"
 	"sync"
 
@@ -14,6 +15,9 @@ const (
 
 // blockSet has one bit for each block of an Arena.
 type blockSet uint32
+
+// firstBlocks returns the blocks that cover the first n bytes.
+func firstBlocks(n int) blockSet { return 1<<((n+arenaBlock-1)/arenaBlock) - 1 }
 
 // Arena provides buffers above 1 MiB from one mapping outside the Go heap. On the heap,
 // each would be zeroed first and would let twice its size in garbage accumulate. The
@@ -58,14 +62,37 @@ func (a *Arena) NewBuffer(n int) *Buffer {
 func (a *Arena) allocate(n int) *Buffer {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	blocks := blockSet(1)<<((n+arenaBlock-1)/arenaBlock) - 1
+	blocks := firstBlocks(n)
 	for start := 0; start+n <= len(a.memory); start, blocks = start+arenaBlock, blocks<<1 {
 		if a.used&blocks == 0 {
-			a.used, a.recent, a.resident = a.used|blocks, a.recent|blocks, a.resident|blocks
+			a.use(blocks)
 			return &Buffer{Bytes: a.memory[start:][:n:n], arena: a, blocks: blocks}
 		}
 	}
 	return nil
+}
+
+// Extend grows b to n bytes in place, if it is from an arena and the following blocks are
+// free. b may be nil.
+func (b *Buffer) Extend(n int) bool {
+	if b == nil || b.arena == nil {
+		return false
+	}
+	a, first := b.arena, bits.TrailingZeros32(uint32(b.blocks))
+	rest, added := a.memory[first*arenaBlock:], firstBlocks(n)<<first&^b.blocks
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if n > len(rest) || a.used&added != 0 {
+		return false
+	}
+	a.use(added)
+	b.Bytes, b.blocks = rest[:n:n], b.blocks|added
+	return true
+}
+
+// use marks blocks as allocated. The caller holds mu.
+func (a *Arena) use(blocks blockSet) {
+	a.used, a.recent, a.resident = a.used|blocks, a.recent|blocks, a.resident|blocks
 }
 
 func (a *Arena) free(blocks blockSet) {

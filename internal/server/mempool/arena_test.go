@@ -62,3 +62,19 @@ func TestArenaWithoutSpaceUsesTheHeap(t *testing.T) {
 		}
 	}
 }
+
+func TestExtendTakesOnlyFreeBlocks(t *testing.T) {
+	a := NewArena(4 * arenaBlock)
+	first, second := a.NewBuffer(arenaBlock), a.NewBuffer(arenaBlock)
+	second.Bytes[0] = 7
+	got := []bool{first.Extend(arenaBlock + 1), second.Extend(3*arenaBlock + 1), second.Extend(3 * arenaBlock), a.NewBuffer(arenaBlock).Extend(arenaBlock + 1)}
+	if want := []bool{false, false, true, false}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+	if len(second.Bytes) != 3*arenaBlock || second.Bytes[0] != 7 {
+		t.Errorf("got %d bytes that start with %d, want %d and 7", len(second.Bytes), second.Bytes[0], 3*arenaBlock)
+	}
+	if second.Free(); !first.Extend(4 * arenaBlock) {
+		t.Error("the extended buffer's blocks were not freed")
+	}
+}
