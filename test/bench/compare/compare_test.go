@@ -21,7 +21,7 @@ import (
 var (
 	workloadFlag = flag.String("workloads", "", "regular expression that selects workloads, including startup, ceilings and accuracy")
 	brokerFlag   = flag.String("brokers", "kaasd,kafka,kfake", "comma-separated brokers")
-	baseline     = flag.String("baseline", "", "absolute path of a second kaasd binary, for the plain produce and fetch workloads")
+	baseline     = flag.String("baseline", "", "absolute path of a second kaasd binary")
 	rounds       = flag.Int("rounds", 5, "rounds per workload and broker")
 	length       = flag.Duration("length", 3*time.Second, "length of a round")
 	warmup       = flag.Duration("warmup", time.Minute, "longest time for which Kafka runs a workload unmeasured")

@@ -42,31 +42,22 @@ type workload struct {
 	fillBatch  int  // if set, the topic is filled with batches of this size first
 	keepTopic  bool // all rounds use one topic
 	light      bool // stores little data
-	plain      bool // also runs on the baseline binary
 	secure     bool // TLS and SCRAM-SHA-512
 	quotas     bool // quotas are checked but not reached
 }
 
-func (w workload) runsOn(broker string) bool {
-	switch broker {
-	case "baseline":
-		return w.plain
-	case "kfake":
-		return !w.quotas
-	}
-	return true
-}
+func (w workload) runsOn(broker string) bool { return broker != "kfake" || !w.quotas }
 
 // The quota workload is last, because a quota slows down all later requests to Kafka.
 var workloads = []workload{
-	{name: "raw-produce-16k", run: rawProduce(16*kib, 4, 5), partitions: 8, plain: true},
-	{name: "raw-produce-64k", run: rawProduce(64*kib, 4, 5), partitions: 8, plain: true},
-	{name: "raw-produce-1000k", run: rawProduce(1000*kib, 4, 5), partitions: 8, plain: true},
-	{name: "raw-fetch-16k", run: rawFetch, partitions: 4, fillBatch: 16 * kib, keepTopic: true, plain: true},
-	{name: "raw-fetch-64k", run: rawFetch, partitions: 4, fillBatch: 64 * kib, keepTopic: true, plain: true},
-	{name: "raw-fetch-1000k", run: rawFetch, partitions: 4, fillBatch: 1000 * kib, keepTopic: true, plain: true},
-	{name: "franz-produce-64k", run: franzProduce(recordBytes, kgo.ProducerBatchMaxBytes(64*kib)), partitions: 8, plain: true},
-	{name: "franz-produce-1000k", run: franzProduce(recordBytes, kgo.ProducerBatchMaxBytes(1000*kib)), partitions: 8, plain: true},
+	{name: "raw-produce-16k", run: rawProduce(16*kib, 4, 5), partitions: 8},
+	{name: "raw-produce-64k", run: rawProduce(64*kib, 4, 5), partitions: 8},
+	{name: "raw-produce-1000k", run: rawProduce(1000*kib, 4, 5), partitions: 8},
+	{name: "raw-fetch-16k", run: rawFetch, partitions: 4, fillBatch: 16 * kib, keepTopic: true},
+	{name: "raw-fetch-64k", run: rawFetch, partitions: 4, fillBatch: 64 * kib, keepTopic: true},
+	{name: "raw-fetch-1000k", run: rawFetch, partitions: 4, fillBatch: 1000 * kib, keepTopic: true},
+	{name: "franz-produce-64k", run: franzProduce(recordBytes, kgo.ProducerBatchMaxBytes(64*kib)), partitions: 8},
+	{name: "franz-produce-1000k", run: franzProduce(recordBytes, kgo.ProducerBatchMaxBytes(1000*kib)), partitions: 8},
 	{name: "100-byte-records", run: franzProduce(100), partitions: 8},
 	{name: "lz4", run: franzProduce(recordBytes, kgo.ProducerBatchCompression(kgo.Lz4Compression())), partitions: 8, light: true},
 	{name: "zstd", run: franzProduce(recordBytes, kgo.ProducerBatchCompression(kgo.ZstdCompression())), partitions: 8, light: true},
