@@ -66,7 +66,7 @@ func TestCompactedTopic(t *testing.T) {
 // it has a compacted topic, and from then on rejects it without changes.
 func TestDowngrade(t *testing.T) {
 	current := harness.RunSingleNode(t)
-	old := harness.NewBroker(buildRelease(t, "1160b06"), current.DataDir)
+	old := harness.NewBroker(harness.Release(t, "1160b06"), current.DataDir)
 	createConfiguredTopic(t, current, "plain", "min.cleanable.dirty.ratio=0.1", "preallocate=true")
 	current.Kill()
 	if err := old.Start(); err != nil {
@@ -85,23 +85,6 @@ func TestDowngrade(t *testing.T) {
 		t.Errorf("open format 2: got %v, want an error about meta.properties", err)
 	}
 	harness.Run(t, exec.Command("diff", "-r", "-x", "LOCK", before, current.DataDir)) // LOCK holds a process ID
-}
-
-// buildRelease builds kaasd from the repository's history.
-func buildRelease(t *testing.T, commit string) string {
-	if shallow := harness.Run(t, exec.Command("git", "rev-parse", "--is-shallow-repository")); strings.HasPrefix(shallow, "true") {
-		t.Skipf("a shallow clone cannot build release %s (run git fetch --unshallow)", commit)
-	}
-	dir := t.TempDir()
-	archive, binary := filepath.Join(dir, "source.tar"), filepath.Join(dir, "kaasd")
-	harness.Run(t, exec.Command("git", "-C", harness.Root(), "archive", "-o", archive, commit))
-	harness.Run(t, exec.Command("tar", "-xf", archive, "-C", dir))
-	build := exec.Command("go", "build", "-C", dir, "-trimpath", "-ldflags=-s", "-o", binary, "./cmd/kaasd")
-	build.Env = append(build.Environ(), "CGO_ENABLED=0") // shares the build cache with "make build"
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", commit, err, out)
-	}
-	return binary
 }
 
 func createConfiguredTopic(t *testing.T, broker *harness.Broker, topic string, settings ...string) {

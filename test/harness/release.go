@@ -1,0 +1,43 @@
+package harness
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// Releases are the commits of the released versions, oldest first.
+var Releases = []string{"1160b06", "9f6ab4d"}
+
+// Release returns the path of a released kaasd binary. The first call builds it from the
+// repository's history into the cache directory.
+func Release(t testing.TB, commit string) string {
+	t.Helper()
+	binary := Cache("releases", commit, "kaasd")
+	if _, err := os.Stat(binary); err == nil {
+		return binary
+	}
+	if shallow := Run(t, exec.Command("git", "rev-parse", "--is-shallow-repository")); strings.HasPrefix(shallow, "true") {
+		t.Skipf("a shallow clone cannot build release %s (run git fetch --unshallow)", commit)
+	}
+	source := t.TempDir()
+	archive := filepath.Join(source, "source.tar")
+	Run(t, exec.Command("git", "-C", Root(), "archive", "-o", archive, commit))
+	Run(t, exec.Command("tar", "-xf", archive, "-C", source))
+
+	// Tests of several packages may build at once, so each one renames a finished file.
+	Must(t, os.MkdirAll(filepath.Dir(binary), 0o755))
+	staging, err := os.MkdirTemp(filepath.Dir(binary), "build")
+	Must(t, err)
+	defer os.RemoveAll(staging)
+	built := filepath.Join(staging, "kaasd")
+	build := exec.Command("go", "build", "-C", source, "-trimpath", "-ldflags=-s", "-o", built, "./cmd/kaasd")
+	build.Env = append(build.Environ(), "CGO_ENABLED=0") // shares the build cache with "make build"
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v\n%s", commit, err, out)
+	}
+	Must(t, os.Rename(built, binary))
+	return binary
+}
