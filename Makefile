@@ -13,8 +13,8 @@ lint:   ; scripts/lint.sh
 fuzz:   ; scripts/fuzz.sh 30s
 bench:  ; $(GO) test -run '^$$' -bench . -benchmem ./...
 bench-compare: build ; scripts/install.sh && KAASD_BINARY=$(CURDIR)/dist/kaasd $(GO) test -C test/bench/compare -tags e2e -bench Compare -benchtime 1x -timeout 0 -v -args $(ARGS)
-bench-cluster: build ; scripts/install-stores.sh && KAASD_BINARY=$(CURDIR)/dist/kaasd $(GO) test -C test/bench/cluster -tags e2e -bench . -benchtime 1x -timeout 0 $(ARGS)
-cluster: build ; scripts/install-stores.sh && CGO_ENABLED=0 $(GO) build -trimpath -o dist/localcluster ./test/localcluster && exec dist/localcluster -- --quota-model=kafka $(ARGS)
+bench-cluster: build ; scripts/install-stores.sh etcd minio && KAASD_BINARY=$(CURDIR)/dist/kaasd $(GO) test -C test/bench/cluster -tags e2e -bench . -benchtime 1x -timeout 0 $(ARGS)
+cluster: build ; scripts/install-stores.sh etcd minio && CGO_ENABLED=0 $(GO) build -trimpath -o dist/localcluster ./test/localcluster && exec dist/localcluster -- --quota-model=kafka $(ARGS)
 e2e:    build ; scripts/e2e.sh
 soak:   build ; scripts/soak.sh
 install: ; CGO_ENABLED=0 $(GO) install -trimpath -ldflags '$(LDFLAGS)' ./cmd/kaasd

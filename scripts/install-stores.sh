@@ -1,42 +1,63 @@
 #!/bin/bash
-# Provides the servers of cluster mode as .cache/etcd/bin/etcd and .cache/minio/bin/minio.
-# Each is linked from PATH if possible. Otherwise etcd is built from source, and MinIO
-# comes from conda-forge.
+# Provides the servers of cluster mode in .cache:
+#
+#   etcd/bin/{etcd,etcdutl}       etcd 3.7
+#   etcd-3.6/bin/{etcd,etcdutl}   etcd 3.6
+#   minio/bin/minio               MinIO
+#   seaweedfs/bin/weed            SeaweedFS
+#
+# Each is linked from PATH if possible. Otherwise etcd is built from source, and the object
+# stores come from conda-forge. Arguments select some of these directories.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 cache=${KAASD_CACHE:-$root/.cache}
-etcd=$cache/etcd/bin/etcd minio=$cache/minio/bin/minio
 
-# supported ETCD: whether that program is etcd 3.6 or later.
-supported() {
-  [[ $("$1" --version 2>/dev/null) =~ etcd\ Version:\ ([0-9]+)\.([0-9]+) ]] && ((BASH_REMATCH[1] > 3 || BASH_REMATCH[1] == 3 && BASH_REMATCH[2] >= 6))
-}
+# has_version ETCD VERSION: whether that program is a release of a minor version.
+has_version() { [[ $("$1" --version 2>/dev/null) == "etcd Version: $2."* ]]; }
 
-# link_from_path FILE: makes FILE a link to the program of the same name on PATH.
-link_from_path() {
-  mkdir -p "$(dirname "$1")"
-  ln -s "$(command -v "$(basename "$1")")" "$1"
-}
-
-if ! supported "$etcd"; then
-  rm -f "$etcd"
-  if supported etcd; then
-    link_from_path "$etcd"
-  else
-    echo "building etcd" >&2
-    CGO_ENABLED=0 go build -C "$root/scripts/etcd" -buildvcs=false -trimpath -ldflags '-s -w' -o "$etcd" .
+# install_etcd DIRECTORY VERSION MODFILE
+install_etcd() {
+  local bin=$cache/$1/bin
+  if has_version "$bin/etcd" "$2" && [ -x "$bin/etcdutl" ]; then
+    return
   fi
-fi
+  mkdir -p "$bin"
+  if has_version etcd "$2" && command -v etcdutl >/dev/null; then
+    ln -sf "$(command -v etcd)" "$(command -v etcdutl)" "$bin"
+    return
+  fi
+  echo "building etcd $2" >&2
+  CGO_ENABLED=0 go build -C "$root/scripts/etcd" -modfile "$3" -buildvcs=false -trimpath -ldflags '-s -w' -o "$bin/etcd.new" .
+  mv "$bin/etcd.new" "$bin/etcd"
+  ln -sf etcd "$bin/etcdutl"
+}
 
-if [ ! -x "$minio" ]; then
-  rm -rf "$cache/minio"
-  if command -v minio >/dev/null; then
-    link_from_path "$minio"
+# install_package DIRECTORY PROGRAM PACKAGE
+install_package() {
+  local dir=$cache/$1
+  if [ -x "$dir/bin/$2" ]; then
+    return
+  fi
+  rm -rf "$dir"
+  if command -v "$2" >/dev/null; then
+    mkdir -p "$dir/bin"
+    ln -s "$(command -v "$2")" "$dir/bin"
   elif command -v micromamba >/dev/null; then
-    echo "installing MinIO" >&2
-    micromamba create -q -y -p "$cache/minio" --override-channels -c conda-forge minio-server >/dev/null
+    echo "installing $3" >&2
+    micromamba create -q -y -p "$dir" --override-channels -c conda-forge "$3" >/dev/null
   else
-    echo "put minio on PATH, or install micromamba, which fetches it from conda-forge" >&2
+    echo "put $2 on PATH, or install micromamba, which fetches it from conda-forge" >&2
     exit 1
   fi
-fi
+}
+
+[ $# -gt 0 ] || set -- etcd etcd-3.6 minio seaweedfs
+for name; do
+  case $name in
+  etcd) install_etcd etcd 3.7 go.mod ;;
+  etcd-3.6) install_etcd etcd-3.6 3.6 3.6.mod ;;
+  minio) install_package minio minio minio-server ;;
+  seaweedfs) install_package seaweedfs weed seaweedfs ;;
+  *) echo "$name is not one of etcd, etcd-3.6, minio, seaweedfs" >&2 && exit 2 ;;
+  esac
+done

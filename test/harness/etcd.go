@@ -1,9 +1,12 @@
 package harness
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,6 +17,19 @@ import (
 	"go.uber.org/zap"
 )
 
+// EtcdVersions are the minor versions that scripts/install-stores.sh provides.
+var EtcdVersions = []string{"3.7", "3.6"}
+
+// EtcdProgram returns the path of etcd or etcdutl. An empty version selects $TEST_ETCD, or
+// else the newest.
+func EtcdProgram(version, name string) string {
+	version = cmp.Or(version, os.Getenv("TEST_ETCD"), EtcdVersions[0])
+	if version == EtcdVersions[0] {
+		return Cache("etcd", "bin", name)
+	}
+	return Cache("etcd-"+version, "bin", name)
+}
+
 // Etcd is an etcd cluster.
 type Etcd struct{ Members []*EtcdMember }
 
@@ -23,13 +39,21 @@ type EtcdMember struct {
 	Address string // host:port for clients
 	DataDir string
 	Client  *clientv3.Client // connects to this member only
+	version string
+	peer    []string // the flags that identify the member, for etcd and etcdutl
 	args    []string
 }
 
 // RunEtcd runs an etcd cluster until the test ends. The flags go to each member.
 func RunEtcd(t testing.TB, members int, flags ...string) *Etcd {
 	t.Helper()
-	e, err := StartEtcd(t.TempDir(), members, flags...)
+	return RunEtcdVersion(t, "", members, flags...)
+}
+
+// RunEtcdVersion is RunEtcd for one of EtcdVersions.
+func RunEtcdVersion(t testing.TB, version string, members int, flags ...string) *Etcd {
+	t.Helper()
+	e, err := startEtcd(t.TempDir(), version, members, flags)
 	Must(t, err)
 	t.Cleanup(e.Close)
 	return e
@@ -37,6 +61,10 @@ func RunEtcd(t testing.TB, members int, flags ...string) *Etcd {
 
 // StartEtcd starts an etcd cluster in dir and waits until it has a leader.
 func StartEtcd(dir string, members int, flags ...string) (*Etcd, error) {
+	return startEtcd(dir, "", members, flags)
+}
+
+func startEtcd(dir, version string, members int, flags []string) (*Etcd, error) {
 	peers := make([]string, members)
 	for i := range peers {
 		peers[i] = fmt.Sprintf("etcd-%d=http://%s", i, FreeAddress())
@@ -44,11 +72,13 @@ func StartEtcd(dir string, members int, flags ...string) (*Etcd, error) {
 	e := &Etcd{}
 	for _, peer := range peers {
 		name, peerURL, _ := strings.Cut(peer, "=")
-		m := &EtcdMember{Address: FreeAddress(), DataDir: filepath.Join(dir, name)}
-		m.args = slices.Concat([]string{
-			"--name", name, "--data-dir", m.DataDir, "--initial-cluster", strings.Join(peers, ","),
-			"--listen-client-urls", m.URL(), "--advertise-client-urls", m.URL(),
-			"--listen-peer-urls", peerURL, "--initial-advertise-peer-urls", peerURL,
+		m := &EtcdMember{Address: FreeAddress(), DataDir: filepath.Join(dir, name), version: version}
+		m.peer = []string{
+			"--name", name, "--data-dir", m.DataDir,
+			"--initial-cluster", strings.Join(peers, ","), "--initial-advertise-peer-urls", peerURL,
+		}
+		m.args = slices.Concat(m.peer, []string{
+			"--listen-client-urls", m.URL(), "--advertise-client-urls", m.URL(), "--listen-peer-urls", peerURL,
 			"--auto-compaction-retention", "5m", "--log-level", "warn",
 		}, flags)
 		if err := m.Start(); err != nil {
@@ -70,7 +100,7 @@ func (m *EtcdMember) URL() string { return "http://" + m.Address }
 // Start starts or restarts the member and replaces its Client. It does not wait for a
 // quorum.
 func (m *EtcdMember) Start() error {
-	p, err := Start(serverCommand(Cache("etcd", "bin", "etcd"), m.args...))
+	p, err := Start(serverCommand(EtcdProgram(m.version, "etcd"), m.args...))
 	if err != nil {
 		return fmt.Errorf("%w (run scripts/install-stores.sh)", err)
 	}
@@ -113,6 +143,39 @@ func (m *EtcdMember) isLeader() bool {
 	defer cancel()
 	status, err := m.Client.Status(ctx, m.URL())
 	return err == nil && status.Leader == status.Header.MemberId
+}
+
+// Snapshot saves a snapshot, as "etcdctl snapshot save" does, and returns its path.
+func (e *Etcd) Snapshot(t testing.TB) string {
+	t.Helper()
+	leader, err := e.Leader()
+	Must(t, err)
+	stream, err := leader.Client.Snapshot(t.Context())
+	Must(t, err)
+	defer stream.Close()
+	data, err := io.ReadAll(stream)
+	Must(t, err)
+	path := filepath.Join(t.TempDir(), "snapshot.db")
+	Must(t, os.WriteFile(path, data, 0o600))
+	return path
+}
+
+// Restore kills all members, replaces their data by "etcdutl snapshot restore" with the
+// flags, starts them at their old addresses and waits for a leader. The snapshot may be of
+// another cluster.
+func (e *Etcd) Restore(t testing.TB, snapshot string, flags ...string) {
+	t.Helper()
+	for _, m := range e.Members {
+		m.Kill()
+	}
+	for _, m := range e.Members {
+		Must(t, os.RemoveAll(m.DataDir))
+		args := slices.Concat([]string{"snapshot", "restore", snapshot}, m.peer, flags)
+		Run(t, Command(EtcdProgram(m.version, "etcdutl"), args...))
+		Must(t, m.Start())
+	}
+	_, err := e.Leader()
+	Must(t, err)
 }
 
 // Close kills all members.

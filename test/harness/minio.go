@@ -1,10 +1,13 @@
 package harness
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
+	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -12,8 +15,11 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-// MinIO is an object store with one bucket. It keeps its address and data across
-// restarts.
+// S3Servers are the object stores that scripts/install-stores.sh provides.
+var S3Servers = []string{"minio", "seaweedfs"}
+
+// MinIO is an object store with one bucket: MinIO, or the one of S3Servers that $TEST_S3
+// names. It keeps its address and data across restarts.
 type MinIO struct {
 	*Process
 	Address              string // host:port
@@ -21,23 +27,39 @@ type MinIO struct {
 	AccessKey, SecretKey string
 	CredentialsFile      string // holds the keys in AWS format
 	Client               *minio.Client
-	dir                  string
+	command              func() *exec.Cmd
 }
 
 // RunMinIO runs MinIO until the test ends.
 func RunMinIO(t testing.TB) *MinIO {
 	t.Helper()
-	m, err := StartMinIO(t.TempDir())
+	return RunS3Server(t, "")
+}
+
+// RunS3Server is RunMinIO for one of S3Servers.
+func RunS3Server(t testing.TB, server string) *MinIO {
+	t.Helper()
+	m, err := startS3Server(t.TempDir(), server)
 	Must(t, err)
 	t.Cleanup(func() { m.Kill() }) // m.Process changes with each restart
 	return m
 }
 
 // StartMinIO starts MinIO in dir and creates its bucket.
-func StartMinIO(dir string) (*MinIO, error) {
+func StartMinIO(dir string) (*MinIO, error) { return startS3Server(dir, "") }
+
+func startS3Server(dir, server string) (*MinIO, error) {
 	m := &MinIO{
 		Address: FreeAddress(), Bucket: "kaasd", AccessKey: "kaasd", SecretKey: rand.Text(),
-		CredentialsFile: filepath.Join(dir, "s3-credentials"), dir: dir,
+		CredentialsFile: filepath.Join(dir, "s3-credentials"),
+	}
+	switch server = cmp.Or(server, os.Getenv("TEST_S3"), "minio"); server {
+	case "minio":
+		m.command = m.minioCommand(dir)
+	case "seaweedfs":
+		m.command = m.seaweedCommand(dir)
+	default:
+		return nil, fmt.Errorf("%q is not one of %v", server, S3Servers)
 	}
 	profile := fmt.Sprintf("[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n", m.AccessKey, m.SecretKey)
 	err := os.WriteFile(m.CredentialsFile, []byte(profile), 0o600)
@@ -51,16 +73,43 @@ func StartMinIO(dir string) (*MinIO, error) {
 	return m, m.Start()
 }
 
+func (m *MinIO) minioCommand(dir string) func() *exec.Cmd {
+	return func() *exec.Cmd {
+		cmd := serverCommand(Cache("minio", "bin", "minio"), "server", "--quiet", "--address", m.Address,
+			"--certs-dir", filepath.Join(dir, "minio-certs"), filepath.Join(dir, "minio"))
+		cmd.Env = append(cmd.Env, "MINIO_ROOT_USER="+m.AccessKey, "MINIO_ROOT_PASSWORD="+m.SecretKey,
+			"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off")
+		return cmd
+	}
+}
+
+func (m *MinIO) seaweedCommand(dir string) func() *exec.Cmd {
+	port := func(address string) string {
+		_, port, _ := net.SplitHostPort(address)
+		return port
+	}
+	args := []string{
+		"server", "-dir=" + dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false", "-master.peers=none",
+		"-master.volumeSizeLimitMB=1024", "-volume.max=100", "-volume.minFreeSpace=100MiB", "-filer.localSocket=filer.sock",
+		"-s3", "-s3.port=" + port(m.Address), "-s3.port.iceberg=0", "-s3.localSocket=s3.sock",
+	}
+	for _, name := range []string{"master.port", "master.port.grpc", "volume.port", "volume.port.grpc", "filer.port", "filer.port.grpc", "s3.port.grpc"} {
+		args = append(args, "-"+name+"="+port(FreeAddress()))
+	}
+	return func() *exec.Cmd {
+		cmd := serverCommand(Cache("seaweedfs", "bin", "weed"), args...)
+		cmd.Dir = dir
+		cmd.Env = append(cmd.Env, "AWS_ACCESS_KEY_ID="+m.AccessKey, "AWS_SECRET_ACCESS_KEY="+m.SecretKey, "TMPDIR="+dir)
+		return cmd
+	}
+}
+
 // URL returns the endpoint.
 func (m *MinIO) URL() string { return "http://" + m.Address }
 
 // Start starts or restarts the server and waits until the bucket is available.
 func (m *MinIO) Start() error {
-	cmd := serverCommand(Cache("minio", "bin", "minio"), "server", "--quiet", "--address", m.Address,
-		"--certs-dir", filepath.Join(m.dir, "minio-certs"), filepath.Join(m.dir, "minio"))
-	cmd.Env = append(cmd.Env, "MINIO_ROOT_USER="+m.AccessKey, "MINIO_ROOT_PASSWORD="+m.SecretKey,
-		"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off")
-	p, err := Start(cmd)
+	p, err := Start(m.command())
 	if err != nil {
 		return fmt.Errorf("%w (run scripts/install-stores.sh)", err)
 	}

@@ -57,9 +57,22 @@ func checkError(t *testing.T, err error, want string) {
 	}
 }
 
-func TestEtcdContract(t *testing.T) {
+// onEach runs a test in parallel for each version of etcd or each S3 server.
+func onEach(t *testing.T, names []string, test func(*testing.T, string)) {
 	t.Parallel()
-	server := harness.RunEtcd(t, 1, noSync).Members[0]
+	for _, name := range names {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, name)
+		})
+	}
+}
+
+func TestEtcdContract(t *testing.T) { onEach(t, harness.EtcdVersions, testEtcdContract) }
+
+func testEtcdContract(t *testing.T, version string) {
+	servers := harness.RunEtcdVersion(t, version, 1, noSync)
+	server := servers.Members[0]
 	for name, test := range kvtest.Contract {
 		eventuallyWrite(t, connectEtcd(t, name+"2", server.URL())) // a similar prefix stays invisible
 		t.Run(name, func(t *testing.T) { test(t, connectEtcd(t, name, server.URL())) })
@@ -71,6 +84,17 @@ func TestEtcdContract(t *testing.T) {
 		harness.Must(t, err)
 		checkError(t, watchUntilError(t, s, 1, t.FailNow), "compacted")
 		checkError(t, watchUntilError(t, s, revision+1, t.FailNow), "lost data")
+	})
+	t.Run("Restore", func(t *testing.T) {
+		s := connectEtcd(t, "restore", server.URL())
+		saved := eventuallyWrite(t, s)
+		snapshot := servers.Snapshot(t)
+		eventuallyWrite(t, s)
+		servers.Restore(t, snapshot, "--bump-revision", "1000", "--mark-compacted")
+		entry, err := kv.Read(t.Context(), connectEtcd(t, "restore", server.URL()), "a")
+		if err != nil || entry.Modified != saved {
+			t.Errorf("got revision %d and error %v, want %d", entry.Modified, err, saved)
+		}
 	})
 }
 

@@ -36,9 +36,10 @@ func tempFile(t *testing.T, content string) string {
 	return path
 }
 
-func TestS3Contract(t *testing.T) {
-	t.Parallel()
-	server := harness.RunMinIO(t)
+func TestS3Contract(t *testing.T) { onEach(t, harness.S3Servers, testS3Contract) }
+
+func testS3Contract(t *testing.T, name string) {
+	server := harness.RunS3Server(t, name)
 	for name, test := range objecttest.Contract {
 		harness.Must(t, object.Write(t.Context(), connectS3(t, server, name+"2"), "a", nil)) // a similar prefix stays invisible
 		t.Run(name, func(t *testing.T) { test(t, connectS3(t, server, name)) })

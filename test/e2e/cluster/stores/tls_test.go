@@ -31,7 +31,7 @@ func runTLSStores(t *testing.T) broker.Cluster {
 	caFile := tempFile(t, string(ca.Cert))
 
 	clients, peers := "https://"+harness.FreeAddress(), "http://"+harness.FreeAddress()
-	etcd, err := harness.Start(harness.Command(harness.Cache("etcd", "bin", "etcd"), noSync, "--data-dir", t.TempDir(),
+	etcd, err := harness.Start(harness.Command(harness.EtcdProgram("", "etcd"), noSync, "--data-dir", t.TempDir(),
 		"--listen-client-urls", clients, "--advertise-client-urls", clients,
 		"--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers, "--initial-cluster", "default="+peers,
 		"--cert-file", cert, "--key-file", key, "--trusted-ca-file", caFile, "--client-cert-auth"))
