@@ -76,3 +76,12 @@ func TestLedgerMatchesOneBucket(t *testing.T) {
 		}
 	}
 }
+
+func TestBudgetWithoutBrokersIsForgotten(t *testing.T) {
+	l := New(2)
+	l.Report(1, Report{Budget: budget}, start)
+	l.Expire(start.Add(Timeout))
+	if len(l.accounts) != 0 {
+		t.Errorf("got %d accounts, want 0", len(l.accounts))
+	}
+}
