@@ -62,7 +62,8 @@ func (e *entry) charge(total int64, now time.Time) {
 	used := float64(total - e.charged)
 	e.debt += used
 	e.recentRate = used / max(now.Sub(e.reportedAt), Interval).Seconds()
-	e.charged, e.reportedAt = total, now
+	e.charged = total
+	e.reportedAt = now
 }
 
 // pay divides the credit and the bytes earned since the last call among the debts.
@@ -72,7 +73,8 @@ func (a *account) pay(now time.Time) {
 		a.entries[i].debt -= payment.Granted
 		available -= payment.Granted
 	}
-	a.credit, a.paidAt = min(max(available, 0), a.maxCredit()), now
+	a.credit = min(max(available, 0), a.maxCredit())
+	a.paidAt = now
 }
 
 func (a *account) share(i int) Share {
