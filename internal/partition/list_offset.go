@@ -33,9 +33,12 @@ func (p *Partition) ListOffset(ctx context.Context, leaderEpoch int32, timestamp
 	}
 	switch timestamp {
 	case Latest:
+		if o.End == 0 { // also the offsets of a log that cannot be loaded, which must be an error
+			return p.earliest()
+		}
 		return storage.TimeOffset{Offset: end, Timestamp: -1, Epoch: o.Epoch}, nil
 	case Earliest, EarliestLocal:
-		return storage.TimeOffset{Offset: o.Start, Timestamp: -1, Epoch: p.firstEpoch(o)}, nil
+		return p.earliest()
 	case LatestTiered, EarliestPendingUpload: // there is no tiered storage
 		return NoOffset, nil
 	case MaxTimestamp:
@@ -49,14 +52,13 @@ func (p *Partition) ListOffset(ctx context.Context, leaderEpoch int32, timestamp
 	return found, nil
 }
 
-// firstEpoch returns the leader epoch at the log start offset, or the current epoch if
-// the log is empty. It reads no records, which might have to be downloaded.
-func (p *Partition) firstEpoch(o storage.Offsets) int32 {
-	for first := o.Epoch; ; {
-		earlier, end := p.log.EpochEnd(first - 1)
-		if earlier < 0 || end <= o.Start {
-			return first
-		}
-		first = earlier
+// earliest returns the log start offset and its leader epoch, which is the current one
+// if the log is empty. It reads no records, which might have to be downloaded.
+func (p *Partition) earliest() (storage.TimeOffset, error) {
+	epochs, err := p.log.Epochs()
+	if err != nil {
+		return NoOffset, err
 	}
+	start := p.log.Offsets().Start
+	return storage.TimeOffset{Offset: start, Timestamp: -1, Epoch: epochs.TruncateStart(start)[0].Epoch}, nil
 }

@@ -52,17 +52,17 @@ func (p *Partition) DeleteRecords(ctx context.Context, offset int64) (int64, err
 	return p.log.DeleteRecords(ctx, offset)
 }
 
-// EpochEnd returns the largest epoch that is at most requested, and its end
-// offset. Both are -1 if the requested epoch is unknown, or on error.
+// EpochEnd returns where the requested epoch ends; see storage.Epochs.EndOf. Both
+// results are -1 on error.
 func (p *Partition) EpochEnd(leaderEpoch, requested int32) (epoch int32, end int64, err error) {
-	current := p.log.Offsets().Epoch
-	if err := checkEpoch(leaderEpoch, current); err != nil {
+	if err := checkEpoch(leaderEpoch, p.log.Offsets().Epoch); err != nil {
 		return -1, -1, err
 	}
-	if requested < 0 || requested > current {
-		return -1, -1, nil
+	epochs, err := p.log.Epochs()
+	if err != nil {
+		return -1, -1, err
 	}
-	epoch, end = p.log.EpochEnd(requested)
+	epoch, end = epochs.EndOf(requested, p.log.Offsets().End)
 	return epoch, end, nil
 }
 

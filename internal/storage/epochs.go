@@ -46,12 +46,17 @@ func (e Epochs) TruncateStart(start int64) Epochs {
 }
 
 // EndOf returns the largest epoch that is at most epoch, and its end offset. end is the
-// log end offset.
+// log end offset. An epoch that is older than the history ends where the history begins.
+//
+// Both results are -1 for a negative or future epoch. Consumers take that for a
+// truncation and reset their position, so it is never the answer about a past epoch.
 func (e Epochs) EndOf(epoch int32, end int64) (int32, int64) {
 	i := sort.Search(len(e), func(i int) bool { return e[i].Epoch > epoch })
 	switch {
-	case i == 0:
+	case epoch < 0 || len(e) == 0 || epoch > e[len(e)-1].Epoch:
 		return -1, -1
+	case i == 0:
+		return epoch, e[0].Start
 	case i == len(e):
 		return e[i-1].Epoch, end
 	}

@@ -142,10 +142,9 @@ type Log interface {
 	// there is none, all fields are -1.
 	MaxTimestamp(ctx context.Context) (TimeOffset, error)
 
-	// EpochEnd returns the largest leader epoch that is at most epoch, and its
-	// end offset, or -1, -1 if there is none. The current epoch ends at the log
-	// end offset.
-	EpochEnd(epoch int32) (int32, int64)
+	// Epochs returns the leader epoch history from the log start offset on. Its
+	// last entry is the current epoch, even if the log is empty.
+	Epochs() (Epochs, error)
 
 	// DeleteRecords durably advances the log start offset to offset and returns
 	// the new value. -1 means the high watermark. An offset above the high

@@ -153,11 +153,14 @@ func (l *Log) stable() bool {
 	return l.firstUnstable == producer.Stable
 }
 
-// EpochEnd implements storage.Log.
-func (l *Log) EpochEnd(epoch int32) (int32, int64) {
+// Epochs implements storage.Log.
+func (l *Log) Epochs() (storage.Epochs, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.epochs.TruncateStart(l.archive.State().Start).EndOf(epoch, l.end)
+	if err := l.usable(); err != nil {
+		return nil, err
+	}
+	return l.epochs.TruncateStart(l.archive.State().Start), nil
 }
 
 // Producers implements storage.Log.

@@ -11,6 +11,15 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
+func epochEnd(t *testing.T, l *Log, epoch int32) (int32, int64) {
+	t.Helper()
+	epochs, err := l.Epochs()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return epochs.EndOf(epoch, l.Offsets().End)
+}
+
 func TestEpochsOverRestarts(t *testing.T) {
 	eachFS(t, func(t *testing.T, o Options) {
 		// epoch 0: offsets 0-1, epoch 1: nothing, epoch 2: offsets 2-4
@@ -35,10 +44,10 @@ func TestEpochsOverRestarts(t *testing.T) {
 			Epoch int32
 			End   int64
 		}
-		want := map[int32]result{-1: {-1, -1}, 0: {0, 2}, 1: {0, 2}, 2: {2, 5}, 3: {3, 5}, 9: {3, 5}}
+		want := map[int32]result{-1: {-1, -1}, 0: {0, 2}, 1: {0, 2}, 2: {2, 5}, 3: {3, 5}, 9: {-1, -1}}
 		got := map[int32]result{}
 		for asked := range want {
-			epoch, end := l.EpochEnd(asked)
+			epoch, end := epochEnd(t, l, asked)
 			got[asked] = result{epoch, end}
 		}
 		if diff := cmp.Diff(want, got); diff != "" {

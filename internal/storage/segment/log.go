@@ -251,13 +251,13 @@ func sizeOf(list []*segment) int64 {
 	return total
 }
 
-// EpochEnd implements storage.Log. It returns -1, -1 if the log cannot be loaded.
-func (l *Log) EpochEnd(epoch int32) (int32, int64) {
+// Epochs implements storage.Log.
+func (l *Log) Epochs() (storage.Epochs, error) {
 	defer fatal.OnPanic()
-	if l.ready() != nil {
-		return -1, -1
+	if err := l.ready(); err != nil {
+		return nil, err
 	}
-	return l.epochs.Load().EndOf(epoch, l.end.Load())
+	return *l.epochs.Load(), nil
 }
 
 // Producers implements storage.Log.

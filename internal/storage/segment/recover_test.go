@@ -98,7 +98,7 @@ func TestRecoveryTruncatesAtFirstInvalidBatch(t *testing.T) {
 				if got := values(t, l, 0); len(got) != tt.left {
 					t.Errorf("%d records are left, want %d", len(got), tt.left)
 				}
-				if epoch, end := l.EpochEnd(0); epoch != 0 || end != int64(tt.left) {
+				if epoch, end := epochEnd(t, l, 0); epoch != 0 || end != int64(tt.left) {
 					t.Errorf("epoch %d ends at %d, want %d", epoch, end, tt.left)
 				}
 				if diff := cmp.Diff(tt.cut, filesWithSuffix(t, o.FS, cutSuffix)); diff != "" {

@@ -15,25 +15,26 @@ import (
 )
 
 var contract = map[string]func(*fixture){
-	"ConsecutiveOffsets": testConsecutiveOffsets,
-	"ConcurrentAppends":  testConcurrentAppends,
-	"ReadLimits":         testReadLimits,
-	"NarrowedHeaders":    testNarrowedHeaders,
-	"OversizedBatch":     testOversizedBatch,
-	"SyncCommits":        testSyncCommits,
-	"Watch":              testWatch,
-	"Timestamps":         testTimestamps,
-	"DeleteRecords":      testDeleteRecords,
-	"Idempotence":        testIdempotence,
-	"Restart":            testRestart,
-	"Lookup":             testLookup,
-	"DeleteAndRecreate":  testDeleteAndRecreate,
-	"LastStableOffset":   testLastStableOffset,
-	"AbortedRanges":      testAbortedRanges,
-	"TxnGuards":          testTxnGuards,
-	"RepeatedMarkers":    testRepeatedMarkers,
-	"MarkersFence":       testMarkersFence,
-	"WatchCommitted":     testWatchCommitted,
+	"ConsecutiveOffsets":   testConsecutiveOffsets,
+	"ConcurrentAppends":    testConcurrentAppends,
+	"ReadLimits":           testReadLimits,
+	"NarrowedHeaders":      testNarrowedHeaders,
+	"OversizedBatch":       testOversizedBatch,
+	"SyncCommits":          testSyncCommits,
+	"Watch":                testWatch,
+	"Timestamps":           testTimestamps,
+	"DeleteRecords":        testDeleteRecords,
+	"Idempotence":          testIdempotence,
+	"Restart":              testRestart,
+	"EpochsOutliveRecords": testEpochsOutliveRecords,
+	"Lookup":               testLookup,
+	"DeleteAndRecreate":    testDeleteAndRecreate,
+	"LastStableOffset":     testLastStableOffset,
+	"AbortedRanges":        testAbortedRanges,
+	"TxnGuards":            testTxnGuards,
+	"RepeatedMarkers":      testRepeatedMarkers,
+	"MarkersFence":         testMarkersFence,
+	"WatchCommitted":       testWatchCommitted,
 }
 
 func testConsecutiveOffsets(f *fixture) {
@@ -205,8 +206,36 @@ func testRestart(f *fixture) {
 	if after := f.log.Offsets().Epoch; after <= before {
 		f.Errorf("leader epoch = %d, want more than %d", after, before)
 	}
-	if epoch, end := f.log.EpochEnd(before); epoch != before || end != 2 {
-		f.Errorf("EpochEnd(%d) = %d, %d; want %d, 2", before, epoch, end, before)
+	f.wantEpochEnd(before, 2)
+}
+
+func (f *fixture) wantEpochEnd(epoch int32, want int64) {
+	f.Helper()
+	epochs, err := f.log.Epochs()
+	f.must(err)
+	if got, end := epochs.EndOf(epoch, f.log.Offsets().End); got != epoch || end != want {
+		f.Errorf("end of epoch %d in %v = %d, %d; want %d, %d", epoch, epochs, got, end, epoch, want)
+	}
+}
+
+// A consumer validates its position with the epoch of the last record that it read.
+func testEpochsOutliveRecords(f *fixture) {
+	empty := f.log.Offsets().Epoch
+	f.restart()
+	f.wantEpochEnd(empty, 0)
+
+	written := f.log.Offsets().Epoch
+	f.commit(batch("abc"))
+	_, err := f.log.DeleteRecords(f.Context(), -1)
+	f.must(err)
+	f.wantEpochEnd(written, 3)
+	for range 2 {
+		f.restart()
+		f.wantEpochEnd(empty, 3)
+		f.wantEpochEnd(written, 3)
+		f.commit(batch("d"))
+		f.wantEpochEnd(written, 3)
+		f.wantEpochEnd(f.log.Offsets().Epoch, f.log.Offsets().End)
 	}
 }
 
@@ -234,6 +263,8 @@ func testDeleteAndRecreate(f *fixture) {
 	equal(f, "read", f.readCode(0), kafka.UnknownTopicOrPartition)
 	equal(f, "wait", kafka.CodeOf(f.log.Wait(f.Context(), 100)), kafka.UnknownTopicOrPartition)
 	equal(f, "sync", kafka.CodeOf(f.log.Sync(f.Context())), kafka.UnknownTopicOrPartition)
+	_, err = f.log.Epochs()
+	equal(f, "epochs", kafka.CodeOf(err), kafka.UnknownTopicOrPartition)
 	_, err = held.Records.WriteTo(io.Discard)
 	f.must(err)
 
