@@ -399,8 +399,22 @@ tests:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
               summary: kaasd on a cannot upload records
-              description: Produce requests and offset commits time out. Check the object store.
+              description: Produce requests and offset commits fail. Check the object store.
               runbook: docs/alerts.md#kaasdclusteruploadsstalled
+  - name: KaasdClusterCommitsStalled
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_commits_stalled{instance="a"}', values: '1x30'}
+      - {series: 'kaasd_cluster_commits_stalled{instance="b"}', values: '0x19 1 0x9'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: KaasdClusterCommitsStalled
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: kaasd on a rejects writes because it cannot commit
+              description: Producers get NOT_ENOUGH_REPLICAS. The log says whether the broker waits for the object store or etcd.
+              runbook: docs/alerts.md#kaasdclustercommitsstalled
   - name: KaasdClusterStoreErrors
     interval: 1m
     input_series:

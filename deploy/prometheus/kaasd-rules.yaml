@@ -195,13 +195,21 @@ groups:
           summary: kaasd on {{ $labels.instance }} found a missing or corrupt object
           description: Acknowledged records cannot be read. The log names the object.
           runbook: docs/alerts.md#kaasdclusterobjectdamaged
+      - alert: KaasdClusterCommitsStalled
+        expr: kaasd_cluster_commits_stalled == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} rejects writes because it cannot commit
+          description: Producers get NOT_ENOUGH_REPLICAS. The log says whether the broker waits for the object store or etcd.
+          runbook: docs/alerts.md#kaasdclustercommitsstalled
       - alert: KaasdClusterUploadsStalled
         expr: kaasd_cluster_wal_upload_stalled_seconds > 10
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: kaasd on {{ $labels.instance }} cannot upload records
-          description: Produce requests and offset commits time out. Check the object store.
+          description: Produce requests and offset commits fail. Check the object store.
           runbook: docs/alerts.md#kaasdclusteruploadsstalled
       - alert: KaasdClusterStoreErrors
         expr: >-

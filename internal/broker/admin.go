@@ -66,8 +66,8 @@ func (b *Broker) checks() []admin.Check {
 	return all
 }
 
-// storageCheck fails if storage needs a restart. A full disk is only advisory, because
-// reads still work.
+// storageCheck fails if storage needs a restart. A full disk and stalled commits are only
+// advisory, because reads still work.
 func (b *Broker) storageCheck() admin.Check {
 	c := admin.Check{Name: "storage", OK: true}
 	if !b.opened.Load() {
@@ -76,6 +76,12 @@ func (b *Broker) storageCheck() admin.Check {
 	if err := b.store.Healthy(); err != nil {
 		c.OK, c.Detail = false, err.Error()
 		return c
+	}
+	if remote, ok := b.store.(interface{ Stalled() error }); ok {
+		if err := remote.Stalled(); err != nil {
+			c.OK, c.Advisory, c.State, c.Detail = false, true, "stall", err.Error()
+			return c
+		}
 	}
 	if free, reserve, err := b.store.FreeSpace(); err == nil && free < reserve {
 		c.OK, c.Advisory, c.State = false, true, "full"

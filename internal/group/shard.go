@@ -141,8 +141,11 @@ func (s *shard) deleteGroup(now time.Time, g *group) error {
 // group must be locked. After an error, nothing was written.
 func (s *shard) append(now time.Time, c change) (next int64, err error) {
 	appendRecord := s.log.Append
-	if _, isMarker := c.(*transactionEnded); isMarker {
+	switch c.(type) {
+	case *transactionEnded:
 		appendRecord = s.log.AppendReserved // a full disk must not keep offsets unstable
+	case *membersChanged, *stateChanged:
+		appendRecord = s.log.AppendApplied // members must not learn an epoch that a successor lacks
 	}
 	value, err := encode(c)
 	if err == nil {

@@ -20,14 +20,27 @@ import (
 // A connection therefore also rejects each batch that directly follows a rejected one.
 // That ends when the producer goes back to its oldest unacknowledged batch.
 //
-// The map holds the sequence after the last rejected batch, by sequenceKey.
-type rejectedBatches map[uint64]int32
+// The map holds the last rejected batch, by sequenceKey.
+type rejectedBatches map[uint64]rejectedBatch
+
+type rejectedBatch struct {
+	nextSequence int32
+	code         kafka.Code
+}
 
 // maxRejectedBatches bounds the map. Beyond it the connection is closed, which discards
 // the pipelined requests.
 const maxRejectedBatches = 1024
 
-var errFollowsRejected = kafka.Errorf(kafka.NotLeaderOrFollower, "the producer's previous batch was rejected and must be retried first")
+// followerError returns the error for the batch that follows b. The leader is not in doubt
+// after NOT_ENOUGH_REPLICAS, so the producer is not sent to look for another one.
+func (b rejectedBatch) followerError() error {
+	code := kafka.NotLeaderOrFollower
+	if b.code == kafka.NotEnoughReplicas {
+		code = b.code
+	}
+	return kafka.Errorf(code, "the producer's previous batch was rejected and must be retried first")
+}
 
 var sequenceSeed = maphash.MakeSeed()
 
@@ -53,8 +66,8 @@ func (r rejectedBatches) check(t *message.ProduceTopic, p *message.ProducePartit
 		return nil
 	}
 	key, idempotent := sequenceKey(t, p)
-	if next, ok := r[key]; ok && idempotent && next == record.Batch(p.Records.Bytes).BaseSequence() {
-		return errFollowsRejected
+	if last, ok := r[key]; ok && idempotent && last.nextSequence == record.Batch(p.Records.Bytes).BaseSequence() {
+		return last.followerError()
 	}
 	delete(r, key)
 	return nil
@@ -72,14 +85,16 @@ func (p *produceCall) trackRejected(req *message.ProduceRequest) {
 		t := &req.TopicData[i]
 		for j := range t.PartitionData {
 			key, idempotent := sequenceKey(t, &t.PartitionData[j])
-			if !idempotent || !isUnavailable(p.resp.Responses[i].PartitionResponses[j].ErrorCode) {
+			code := p.resp.Responses[i].PartitionResponses[j].ErrorCode
+			if !idempotent || !isUnavailable(code) {
 				continue
 			}
 			if len(p.c.rejected) == maxRejectedBatches {
 				p.c.reply.Close = true
 				return
 			}
-			p.c.rejected[key] = (record.Batch(t.PartitionData[j].Records.Bytes).LastSequence() + 1) & math.MaxInt32
+			next := (record.Batch(t.PartitionData[j].Records.Bytes).LastSequence() + 1) & math.MaxInt32
+			p.c.rejected[key] = rejectedBatch{next, code}
 		}
 	}
 }

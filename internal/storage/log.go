@@ -181,6 +181,10 @@ type Producer struct {
 type AppendOptions struct {
 	Guard      TxnGuard // required for a transactional batch
 	UseReserve bool     // the batch may use log.disk.reserve
+
+	// EvenIfStalled makes a remote log accept the batch while it cannot commit. Other
+	// appends then fail with NotEnoughReplicas.
+	EvenIfStalled bool
 }
 
 // Appended is the result of Log.Append.

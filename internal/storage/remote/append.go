@@ -30,10 +30,12 @@ func (l *Log) AppendWith(b record.Batch, now time.Time, o storage.AppendOptions)
 	}
 	original, duplicate, err := l.producers.Check(b, o.Guard)
 	switch {
+	case err == nil && duplicate: // even during a stall, whose error means that nothing was written
+		return l.complete(storage.Appended{BaseOffset: original.BaseOffset, NextOffset: original.NextOffset, AppendTime: original.Timestamp, Duplicate: true}), nil
+	case l.session.writer.stalled.Load() && !o.EvenIfStalled:
+		return storage.Appended{}, errStalled
 	case err != nil:
 		return storage.Appended{}, err
-	case duplicate:
-		return l.complete(storage.Appended{BaseOffset: original.BaseOffset, NextOffset: original.NextOffset, AppendTime: original.Timestamp, Duplicate: true}), nil
 	}
 	return l.write(b, now), nil
 }

@@ -13,6 +13,9 @@
 // registered. Only then do the batches enter the tails and the high watermarks advance.
 // Every log thus behaves as storage.FlushAlways.
 //
+// While no commit succeeds, appends fail with NotEnoughReplicas (see stall.go). Markers,
+// duplicates and reads are not affected.
+//
 // # Invariants
 //
 // The caller guarantees that a log changes owner only after Release has succeeded or

@@ -72,6 +72,12 @@ func registerGauges(factory promauto.Factory, current func() *session) {
 		func(s *session) float64 { return float64(s.spool.Size()) })
 	gauge("kaasd_cluster_wal_upload_stalled_seconds", "Duration so far of the oldest unfinished WAL upload.",
 		func(s *session) float64 { return s.writer.stats().stalled.Seconds() })
+	gauge("kaasd_cluster_commits_stalled", "1 while the broker rejects writes because it cannot commit.", func(s *session) float64 {
+		if s.writer.stats().rejecting {
+			return 1
+		}
+		return 0
+	})
 	gauge("kaasd_cluster_backpressure", "1 while Produce requests wait for uploads or checkpoints to catch up.", func(s *session) float64 {
 		if s.writer.stats().blocked != nil {
 			return 1

@@ -51,6 +51,7 @@ func (c *scheduler) run() {
 	wasServing, lastExpiry := true, time.Now()
 	for sleep(s.ctx, scanInterval) {
 		c.scan()
+		s.writer.detectStall(time.Now())
 		serving := s.Serving()
 		if wasServing && !serving {
 			for _, l := range s.all() {

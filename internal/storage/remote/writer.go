@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -29,13 +30,15 @@ type writer struct {
 	session *session
 	filled  chan struct{} // signals that an object was opened or is full
 	stored  chan struct{} // signals that an upload has ended
+	stalled atomic.Bool   // appends are rejected; changes under mu
 
 	mu         sync.Mutex
 	unsealed   []*pending // all but the last are full
 	sealed     []*pending // not yet committed, in order
 	lastSeal   time.Time
-	memory     int64         // of unsealed and sealed
-	head       walPosition   // the end of what is committed and in the tails
+	memory     int64       // of unsealed and sealed
+	head       walPosition // the end of what is committed and in the tails
+	progress   progress
 	uploadTime time.Duration // moving average
 	limit      int64         // the walPosition.bytes at which producers wait for checkpoints
 	blocked    chan struct{} // set while there is no capacity, then closed
@@ -184,10 +187,11 @@ func (w *writer) put(o *wal.Object) (stored bool) {
 
 // writerStats is a snapshot of a writer. It is zero once the session has stopped.
 type writerStats struct {
-	head    walPosition
-	memory  int64
-	stalled time.Duration
-	blocked chan struct{}
+	head      walPosition
+	memory    int64
+	stalled   time.Duration // of the oldest unfinished upload
+	rejecting bool
+	blocked   chan struct{}
 }
 
 func (w *writer) stats() writerStats {
@@ -196,7 +200,7 @@ func (w *writer) stats() writerStats {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	stats := writerStats{head: w.head, memory: w.memory, blocked: w.blocked}
+	stats := writerStats{head: w.head, memory: w.memory, blocked: w.blocked, rejecting: w.stalled.Load()}
 	if n := w.storedCount(); n < len(w.sealed) {
 		stats.stalled = time.Since(w.sealed[n].sealed)
 	}
@@ -218,12 +222,14 @@ func (w *writer) setLimit(limit int64) {
 	w.updateCapacity()
 }
 
-// updateCapacity blocks or resumes waitForCapacity. The caller holds mu.
+// updateCapacity blocks or resumes waitForCapacity. Nothing waits during a stall, so that
+// producers get its error. The caller holds mu.
 func (w *writer) updateCapacity() {
-	switch full := w.head.bytes+w.memory >= w.limit || w.memory >= w.session.store.o.bufferBytes(); {
-	case full && w.blocked == nil:
+	full := w.head.bytes+w.memory >= w.limit || w.memory >= w.session.store.o.bufferBytes()
+	switch block := full && !w.stalled.Load(); {
+	case block && w.blocked == nil:
 		w.blocked = make(chan struct{})
-	case !full && w.blocked != nil:
+	case !block && w.blocked != nil:
 		close(w.blocked)
 		w.blocked = nil
 	}

@@ -33,8 +33,10 @@ func elapsed(f func()) time.Duration {
 	return time.Since(start)
 }
 
-func (n *node) hasCapacity() bool {
-	ctx, cancel := context.WithTimeout(n.c.Context(), 5*time.Second)
+func (n *node) hasCapacity() bool { return n.hasCapacityWithin(5 * time.Second) }
+
+func (n *node) hasCapacityWithin(d time.Duration) bool {
+	ctx, cancel := context.WithTimeout(n.c.Context(), d)
 	defer cancel()
 	return n.WaitForCapacity(ctx) == nil
 }
@@ -135,7 +137,7 @@ func TestBackpressure(t *testing.T) {
 					c.send(l, strings.Repeat("x", tt.size))
 				}
 				time.Sleep(time.Second)
-				equal(c, "capacity during the outage", n.hasCapacity(), false)
+				equal(c, "capacity during the outage", n.hasCapacityWithin(minStall-2*time.Second), false)
 				n.bucket.SetHook(nil)
 				equal(c, "capacity afterwards", n.hasCapacity(), true)
 				equal(c, "bytes", len(c.values(l)), tt.batches*tt.size)
@@ -204,6 +206,8 @@ func TestLeaseInDoubtSuspendsLogs(t *testing.T) {
 
 		n.kv.Restore()
 		n.leaseInDoubt.Store(false)
+		c.must(l.Sync(c.Context()))
+		time.Sleep(time.Millisecond)
 		c.commit(l, "b")
 		equal(c, "values", c.values(l), "ab")
 	})

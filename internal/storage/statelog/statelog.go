@@ -77,11 +77,19 @@ func (l *Log) Append(ctx context.Context, now time.Time, records ...Record) (nex
 }
 
 // AppendReserved is Append for records that finish work in progress. They may use
-// the disk reserve.
+// the disk reserve, and are accepted while commits are stalled.
 func (l *Log) AppendReserved(ctx context.Context, now time.Time, records ...Record) (next int64, err error) {
-	return l.append(ctx, now, records, func(b record.Batch, now time.Time) (storage.Appended, error) {
-		return l.log.AppendWith(b, now, storage.AppendOptions{UseReserve: true})
-	})
+	return l.append(ctx, now, records, l.appendWith(storage.AppendOptions{UseReserve: true, EvenIfStalled: true}))
+}
+
+// AppendApplied is Append for a change that has already happened in memory. It is accepted
+// while commits are stalled, so that Wait keeps the change from clients until it is stored.
+func (l *Log) AppendApplied(ctx context.Context, now time.Time, records ...Record) (next int64, err error) {
+	return l.append(ctx, now, records, l.appendWith(storage.AppendOptions{EvenIfStalled: true}))
+}
+
+func (l *Log) appendWith(o storage.AppendOptions) func(record.Batch, time.Time) (storage.Appended, error) {
+	return func(b record.Batch, now time.Time) (storage.Appended, error) { return l.log.AppendWith(b, now, o) }
 }
 
 func (l *Log) append(ctx context.Context, now time.Time, records []Record, write func(record.Batch, time.Time) (storage.Appended, error)) (int64, error) {

@@ -68,8 +68,8 @@ func (p probe) fetch(offset int64) (kmsg.FetchResponseTopicPartition, error) {
 // before the append, or else close the connection.
 func (s *scenario) wantNoAck(err error) {
 	s.t.Helper()
-	if _, isCode := errors.AsType[*kerr.Error](err); err == nil || isCode && err != kerr.NotLeaderForPartition {
-		s.t.Fatalf("produce: got %v, want a closed connection or NOT_LEADER_OR_FOLLOWER", err)
+	if _, isCode := errors.AsType[*kerr.Error](err); err == nil || isCode && err != kerr.NotLeaderForPartition && err != kerr.NotEnoughReplicas {
+		s.t.Fatalf("produce: got %v, want a closed connection, NOT_LEADER_OR_FOLLOWER or NOT_ENOUGH_REPLICAS", err)
 	}
 }
 
