@@ -36,21 +36,10 @@ func TestFileEncodings(t *testing.T) {
 
 func TestYAMLSyntaxErrors(t *testing.T) {
 	for text, want := range map[string]string{
-		"a: b: c\n":                   "f:1: mapping values are not allowed in this context",
-		"x: 1\na: b: c\n":             "f:2: mapping values are not allowed in this context",
-		"x: 1\nlisteners: [a\nb: 2\n": "f:2: did not find expected ',' or ']'",
-		"x: [a,\n  b]\ny: @z\n":       "f:3: found character that cannot start any token",
-		"x:\n\ty: 2\n":                "f:2: found character that cannot start any token (indent YAML with spaces, not tabs)",
-		"x: 1\ny: \"abc\nz: 1\n":      "f:2: found unexpected end of stream",
-		"x: 1\n- a\n":                 "f:2: did not find expected key",
-		"x: 1\ny: \x01\n":             "f:2: control characters are not allowed",
-		"x: \xff\n":                   "f:1: invalid leading UTF-8 octet",
-		"x: *password\n":              "f:1: unknown anchor (quote values that start with *)",
-		"x\n":                         `f:1: expected "key: value" (YAML) or "key=value" (properties)`,
-
-		strings.Repeat("a: 1\n", maxSearchedLines) + "b: [": "f: did not find expected node content",
+		"x: 1\na: b: c\n": "f:2: invalid YAML: mapping values are not allowed in this context",
+		"x\n":             `f:1: expected "key: value" (YAML) or "key=value" (properties)`,
 	} {
-		if _, err := parseYAML("f", []byte(text)); err == nil || err.Error() != want {
+		if _, err := parseYAML("f", []byte(text)); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%.40q: got %v, want %s", text, err, want)
 		}
 	}

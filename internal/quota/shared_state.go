@@ -10,13 +10,14 @@ import (
 // sharedState holds the pools, topic rules and broker total of the active policy.
 // It is guarded by Enforcer.usageMu.
 type sharedState struct {
-	meters *[kinds]*meter
-	policy *policy.Policy
-	pools  []*pool
-	topics []topicRule
-	index  [directions]*topicIndex // nil if no topic rule limits the direction
-	totals [directions]brokerTotal
-	users  map[string]*tenant // users in no pool; only with a broker total
+	meters    *[kinds]*meter
+	policy    *policy.Policy
+	pools     []*pool
+	poolIndex *policy.PoolIndex
+	topics    []topicRule
+	index     [directions]*topicIndex // nil if no topic rule limits the direction
+	totals    [directions]brokerTotal
+	users     map[string]*tenant // users in no pool; only with a broker total
 }
 
 // pool is the live state of a policy.Pool. It is identified by name across reloads.
@@ -97,6 +98,7 @@ func (s *sharedState) setPools(now int64) {
 		old[p.Name] = p
 	}
 	s.pools = nil
+	s.poolIndex = policy.NewPoolIndex(s.policy.Pools)
 	for _, config := range s.policy.Pools {
 		p := old[config.Name]
 		if p == nil {
@@ -135,10 +137,11 @@ func (s *sharedState) match(c clientKey) membership {
 	if s.policy.Exempt.Matches(c.user, c.clientID) {
 		return membership{exempt: true}
 	}
-	for _, p := range s.pools {
-		if p.Matches(c.user, c.clientID) {
-			return membership{pool: p}
-		}
+	if len(s.pools) == 0 {
+		return membership{}
+	}
+	if i, found := s.poolIndex.Find(c.user, c.clientID); found {
+		return membership{pool: s.pools[i]}
 	}
 	return membership{}
 }

@@ -1,12 +1,10 @@
 package webconfig
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"path/filepath"
 	"reflect"
@@ -33,8 +31,6 @@ func (v validator) errorAt(n *yaml.Node, key, text string) error {
 // prefix: empty, or a name and a colon.
 func (v validator) check(key string, n *yaml.Node, typ reflect.Type) error {
 	switch {
-	case n.Kind == yaml.AliasNode:
-		return v.check(key, n.Alias, typ)
 	case n.ShortTag() == "!!null" && typ == usersType:
 		return v.errorAt(n, key, noUser)
 	case n.ShortTag() == "!!null" && key == "client_allowed_sans: ":
@@ -116,29 +112,6 @@ var usersType = reflect.TypeOf(web.Config{}.Users)
 
 const noUser = "an empty value would disable authentication (add a user with htpasswd -nBC 10 NAME, or remove the key)"
 
-// tabError matches the YAML errors that indenting with tabs can cause.
-var tabError = regexp.MustCompile("cannot start any token|tab character")
-
-// syntaxError rewords a YAML parse error.
-func (v validator) syntaxError(content []byte, err error) error {
-	text := strings.TrimPrefix(err.Error(), "yaml: ")
-	if strings.Contains(text, "unknown anchor") { // the library quotes the value
-		text = "a value starts with * but is not a known YAML alias (quote it)"
-	}
-	for i, line := range strings.Split(string(content), "\n") {
-		if strings.Contains(line, ":\u00a0") {
-			return fmt.Errorf("%s:%d: a non-breaking space follows the colon (use a plain space)", v.path, i+1)
-		}
-		if strings.HasPrefix(line, "```") {
-			return fmt.Errorf("%s:%d: remove the Markdown code fence", v.path, i+1)
-		}
-		if tabError.MatchString(text) && strings.HasPrefix(strings.TrimLeft(line, " "), "\t") {
-			return fmt.Errorf("%s:%d: the line begins with a tab (indent YAML with spaces)", v.path, i+1)
-		}
-	}
-	return fmt.Errorf("%s: %s", v.path, text)
-}
-
 // allowedHeaders lists the headers that exporter-toolkit lets a file set, with their
 // allowed values. nil allows any value.
 var allowedHeaders = map[string][]string{
@@ -171,11 +144,15 @@ var expected = map[reflect.Kind]string{
 	reflect.Uint16: "expected a TLS version such as TLS13",
 }
 
+// maxValues bounds the memory that reloading the file takes to 16 MiB.
+const maxValues = 1 << 16
+
 // decode parses a web config and applies exporter-toolkit's defaults.
 func decode(path string, content []byte) (*web.Config, error) {
 	file := &web.Config{TLSConfig: web.TLSConfig{MinVersion: tls.VersionTLS12, MaxVersion: tls.VersionTLS13}}
 	v := validator{path}
-	root, err := v.document(content)
+	root, err := textfile.ParseYAML(content, maxValues)
+	err = textfile.WithPath(path, err)
 	if err == nil && root != nil {
 		err = v.check("", root, reflect.TypeFor[web.Config]())
 	}
@@ -188,24 +165,4 @@ func decode(path string, content []byte) (*web.Config, error) {
 	}
 	file.TLSConfig.SetDirectory(filepath.Dir(path))
 	return file, checkHeaders(path, file.HTTPConfig.Header)
-}
-
-// document returns the root of the only non-empty YAML document, or nil if there
-// is none.
-func (v validator) document(content []byte) (root *yaml.Node, err error) {
-	dec := yaml.NewDecoder(bytes.NewReader(content))
-	for {
-		var doc yaml.Node
-		switch err := dec.Decode(&doc); {
-		case errors.Is(err, io.EOF):
-			return root, nil
-		case err != nil:
-			return nil, v.syntaxError(content, err)
-		case doc.Content[0].Kind == yaml.ScalarNode && doc.Content[0].ShortTag() == "!!null":
-		case root != nil:
-			return nil, v.errorAt(&doc, "", "only one YAML document is allowed (remove the --- line)")
-		default:
-			root = doc.Content[0]
-		}
-	}
 }

@@ -81,6 +81,9 @@ type element struct {
 }
 
 func (p *parser) addElement(line int, data []byte) {
+	if p.full() {
+		return
+	}
 	var e element
 	var q rawQuota
 	err := json.Unmarshal(data, &e)

@@ -93,8 +93,13 @@ func (p *parser) position(line int) string {
 }
 
 func (p *parser) fail(line int, err error) {
-	p.errs = append(p.errs, fmt.Errorf("%s: %w", p.position(line), err))
+	if !p.full() {
+		p.errs = append(p.errs, fmt.Errorf("%s: %w", p.position(line), err))
+	}
 }
+
+// full reports whether the file has so many errors that reading on is pointless.
+func (p *parser) full() bool { return len(p.errs) >= 1000 }
 
 // rawQuota is an entity with its limits before validation.
 type rawQuota struct {

@@ -1,33 +1,25 @@
 package quotafile
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
 
 	"go.yaml.in/yaml/v3"
+
+	"kaasd/internal/textfile"
 )
 
-// parseYAML parses every document in text. Each has the structure of the JSON
-// formats. Errors of the YAML library are replaced because they can quote the input.
+// parseYAML parses every document in text. Each has the structure of the JSON formats.
 func (p *parser) parseYAML(text []byte) {
-	dec := yaml.NewDecoder(bytes.NewReader(text))
+	// A list of quotas has at least five bytes for each key and value.
+	docs, err := textfile.ParseYAMLStream(text, max(len(text)/4, 1<<20))
+	if err != nil {
+		p.errs = append(p.errs, textfile.WithPath(p.name, err))
+		return
+	}
 	hasList := false
-	for {
-		var doc yaml.Node
-		err := dec.Decode(&doc)
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			line := 0
-			_, _ = fmt.Sscanf(err.Error(), "yaml: line %d:", &line) // not every error has a line
-			p.fail(line, errors.New("invalid YAML (check quotes, and indent with spaces)"))
-			return
-		}
-		hasList = p.addDocument(&doc) || hasList
+	for _, doc := range docs {
+		hasList = p.addDocument(doc) || hasList
 	}
 	if !hasList && len(p.errs) == 0 {
 		p.fail(0, ErrNoList)
@@ -53,6 +45,9 @@ func (p *parser) addDocument(doc *yaml.Node) (hasList bool) {
 		return false
 	}
 	for _, item := range list.Content {
+		if p.full() {
+			break
+		}
 		var value any
 		decodeErr := item.Decode(&value)
 		data, err := json.Marshal(value)

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
+	"kaasd/internal/textfile"
 	"kaasd/internal/watch"
 )
 
@@ -16,14 +17,17 @@ type File struct {
 	*watch.Reloader
 	path  string
 	check QuotaChecker
-	apply func(*Policy)
-	log   *zap.Logger
-	hash  string // of the active content; guarded by the Reloader
+	// reloadMemory is the budget in bytes for parsing a new version; 0 is unlimited.
+	reloadMemory int64
+	apply        func(*Policy)
+	log          *zap.Logger
+	hash         string // of the active content; guarded by the Reloader
 }
 
-// Open loads the file. It passes this and every later valid version to apply.
-func Open(path string, check QuotaChecker, apply func(*Policy), log *zap.Logger, reg prometheus.Registerer) (*File, error) {
-	f := &File{path: path, check: check, apply: apply, log: log.Named("policy")}
+// Open loads the file. It passes this and every later valid version to apply. A later
+// version is rejected if parsing it would take more than half of a non-zero memoryLimit.
+func Open(path string, check QuotaChecker, memoryLimit int64, apply func(*Policy), log *zap.Logger, reg prometheus.Registerer) (*File, error) {
+	f := &File{path: path, check: check, reloadMemory: memoryLimit / 2, apply: apply, log: log.Named("policy")}
 	source := watch.Source{Name: "quota policy", File: path, Load: f.load, Metrics: watch.NewMetrics(reg, "kaasd_quota_policy", "the quota policy file")}
 	var err error
 	if f.Reloader, err = watch.NewReloader(source, watch.DefaultOptions(), f.log); err != nil {
@@ -41,6 +45,12 @@ func (f *File) load(a watch.Attempt) (changed bool, detail string, err error) {
 	if hash == f.hash {
 		return false, "", nil
 	}
+	if err := f.checkMemory(data); err != nil {
+		if a.Trigger != watch.TriggerStart {
+			return false, "", err
+		}
+		f.log.Warn("changes to the quota policy will require a restart", zap.Error(err))
+	}
 	p, err := Parse(f.path, data, f.check)
 	if err != nil {
 		return false, "", err
@@ -53,6 +63,15 @@ func (f *File) load(a watch.Attempt) (changed bool, detail string, err error) {
 		f.log.Warn(warning, zap.String("file", f.path))
 	}
 	return true, "", nil
+}
+
+func (f *File) checkMemory(data []byte) error {
+	needed := int64(textfile.CountYAMLValues(data)) * textfile.YAMLValueBytes
+	if f.reloadMemory == 0 || needed <= f.reloadMemory {
+		return nil
+	}
+	return fmt.Errorf("%s: reloading the file needs about %d MiB, more than half of memory.limit (shorten the file, or raise memory.limit and restart)",
+		f.path, needed>>20)
 }
 
 // Status returns the state of reloading and the SHA-256 of the active content.

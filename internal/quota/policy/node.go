@@ -14,14 +14,12 @@ import (
 	"kaasd/internal/textfile"
 )
 
-// maxValues bounds the expansion of YAML aliases.
-const maxValues = 1 << 20
-
 // document collects the problems of one file.
 type document struct {
 	problems []*textfile.SyntaxError
-	values   int // visited so far
 }
+
+func (d *document) full() bool { return len(d.problems) > maxProblems }
 
 // node is a YAML value and its key path. Its methods record problems and carry on,
 // so that one pass finds all of them.
@@ -40,9 +38,6 @@ func (n node) fail(format string, args ...any) {
 }
 
 func (n node) child(value *yaml.Node, suffix string) node {
-	if value.Kind == yaml.AliasNode {
-		value = value.Alias
-	}
 	return node{value, strings.TrimPrefix(n.path+suffix, "."), n.doc}
 }
 
@@ -51,8 +46,7 @@ func (n node) expect(kind yaml.Kind, what string) bool {
 		n.fail("expected %s", what)
 		return false
 	}
-	n.doc.values += len(n.Content)
-	return n.doc.values <= maxValues
+	return true
 }
 
 // fields maps the keys of a mapping to the functions that read their values.
@@ -66,6 +60,9 @@ func (n node) mapping(known fields) bool {
 	}
 	lines := map[string]int{}
 	for pair := range slices.Chunk(n.Content, 2) {
+		if n.doc.full() {
+			return false
+		}
 		name := pair[0].Value
 		suffix := "." + textfile.SafeName(name)
 		switch key := n.child(pair[0], suffix); {
@@ -85,10 +82,14 @@ func (n node) mapping(known fields) bool {
 }
 
 func (n node) list(read func(node)) {
-	if n.expect(yaml.SequenceNode, "a list") {
-		for i, item := range n.Content {
-			read(n.child(item, fmt.Sprintf("[%d]", i)))
+	if !n.expect(yaml.SequenceNode, "a list") {
+		return
+	}
+	for i, item := range n.Content {
+		if n.doc.full() {
+			return
 		}
+		read(n.child(item, fmt.Sprintf("[%d]", i)))
 	}
 }
 

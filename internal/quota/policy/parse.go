@@ -1,19 +1,13 @@
 package policy
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"math"
 	"regexp"
 	"slices"
-	"sort"
-	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
@@ -26,7 +20,8 @@ const MaxFileSize = 4 << 20
 
 const (
 	minWeight, maxWeight = 0.001, 1e6
-	maxProblems          = 50
+	maxProblems          = 50      // reading stops after one more
+	maxValues            = 1 << 20 // keys and values, after expanding aliases
 )
 
 // QuotaChecker returns an error if the quota model rejects a base quota.
@@ -35,16 +30,20 @@ type QuotaChecker func(entity kafka.Entity, key string, value float64) error
 // Parse parses a policy in YAML or JSON. The error has one line for each problem, in
 // the form "path:line: key: reason".
 func Parse(path string, data []byte, check QuotaChecker) (*Policy, error) {
-	root, err := decode(data)
+	text, err := textfile.Decode(data)
 	if err != nil {
 		return nil, textfile.WithPath(path, err)
+	}
+	root, err := textfile.ParseYAML(text, maxValues)
+	if err != nil {
+		return nil, textfile.WithPath(path, err)
+	}
+	if root == nil {
+		return nil, fmt.Errorf(`%s: the file is empty (a policy without limits is "version: 1")`, path)
 	}
 	doc := &document{}
 	p := parser{check: check, lines: map[any]int{}}
 	p.file(node{Node: root, doc: doc})
-	if doc.values > maxValues {
-		return nil, fmt.Errorf("%s: more than %d values after expanding aliases", path, maxValues)
-	}
 	if len(doc.problems) == 0 {
 		return &p.policy, nil
 	}
@@ -53,73 +52,10 @@ func Parse(path string, data []byte, check QuotaChecker) (*Policy, error) {
 	for _, problem := range doc.problems[:min(len(doc.problems), maxProblems)] {
 		errs = append(errs, textfile.WithPath(path, problem))
 	}
-	if more := len(doc.problems) - maxProblems; more > 0 {
-		errs = append(errs, fmt.Errorf("%s: and %d more", path, more))
+	if len(doc.problems) > maxProblems {
+		errs = append(errs, fmt.Errorf("%s: and more", path))
 	}
 	return nil, errors.Join(errs...)
-}
-
-// decode returns the root of the file's only document. It replaces the errors of the
-// YAML library, which can quote the input.
-func decode(data []byte) (root *yaml.Node, err error) {
-	if data, err = textfile.Decode(data); err != nil {
-		return nil, err
-	}
-	data = jsonToYAML(data)
-	for decoder := yaml.NewDecoder(bytes.NewReader(data)); ; {
-		var doc yaml.Node
-		switch err := decoder.Decode(&doc); {
-		case errors.Is(err, io.EOF) && root == nil:
-			return nil, errors.New(`the file is empty (a policy without limits is "version: 1")`)
-		case errors.Is(err, io.EOF):
-			return root, nil
-		case err != nil:
-			const reason = `invalid YAML or JSON (check indentation, brackets and quotes, quote "*", replace tabs and no-break spaces, and save as UTF-8)`
-			return nil, &textfile.SyntaxError{Line: syntaxErrorLine(data), Reason: reason}
-		case doc.Content[0].Tag == "!!null":
-		case root != nil:
-			return nil, &textfile.SyntaxError{Line: doc.Line, Reason: "only one YAML document is allowed"}
-		default:
-			root = doc.Content[0]
-		}
-	}
-}
-
-// syntaxErrorLine returns the first line after which data fails as it does in full.
-// The YAML library reports the start of the enclosing block, which can be far away.
-func syntaxErrorLine(data []byte) int {
-	firstError := func(data []byte) string {
-		for decoder := yaml.NewDecoder(bytes.NewReader(data)); ; {
-			if err := decoder.Decode(new(yaml.Node)); err != nil {
-				return err.Error()
-			}
-		}
-	}
-	var lineEnds []int
-	end := 0
-	for line := range bytes.Lines(data) {
-		end += len(line)
-		lineEnds = append(lineEnds, end)
-	}
-	want := firstError(data)
-	return 1 + sort.Search(len(lineEnds), func(i int) bool { return firstError(data[:lineEnds[i]]) == want })
-}
-
-var jsonToken = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\t`)
-
-// jsonToYAML rewrites what is valid in JSON but not for the YAML library: escaped
-// slashes, surrogate pairs and leading tabs. Other input is returned unchanged.
-func jsonToYAML(data []byte) []byte {
-	if !utf8.Valid(data) || !json.Valid(data) {
-		return data
-	}
-	return jsonToken.ReplaceAllFunc(data, func(token []byte) []byte {
-		var text string
-		if json.Unmarshal(token, &text) != nil {
-			return []byte(" ")
-		}
-		return strconv.AppendQuote(nil, text)
-	})
 }
 
 type parser struct {

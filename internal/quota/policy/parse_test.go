@@ -107,7 +107,7 @@ func TestParseRejectsMalformedFiles(t *testing.T) {
 		"version: 2":                  "p:1: version: this kaasd supports only version 1",
 		"version: 1\nversion: 1":      "p:2: version: duplicate key (first on line 1)",
 		"version: 1\n---\nversion: 1": "p:2: only one YAML document",
-		"version: 1\n\tpools: []":     "p:2: invalid YAML or JSON",
+		"version: 1\n\tpools: []":     "p:2: invalid YAML",
 
 		"version: 1\ntopics:\n- {name: a, fetch: 1}\n- {name: a, fetch: 1}\n- 3": "p:4: topics[1].name: already defined on line 3\np:5: topics[2]: expected keys",
 	} {
@@ -158,6 +158,13 @@ func TestSyntaxErrorNamesItsLine(t *testing.T) {
 		if err == nil || !strings.HasPrefix(err.Error(), "p:23: invalid YAML") {
 			t.Errorf("%q: got %v, want a syntax error on line 23", mistake, err)
 		}
+	}
+}
+
+func TestParseStopsAfterManyProblems(t *testing.T) {
+	_, err := parse("version: 1\npools: [" + strings.Repeat("1,", 10_000) + "]")
+	if lines := strings.Split(err.Error(), "\n"); len(lines) != maxProblems+1 || lines[maxProblems] != "p: and more" {
+		t.Errorf("got %d lines that end with %q", len(lines), lines[len(lines)-1])
 	}
 }
 

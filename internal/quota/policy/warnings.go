@@ -29,10 +29,11 @@ func (p *Policy) Warnings() (warnings []string) {
 		checkPatterns(where, slices.Concat(s.Users, s.ClientIDs)...)
 	}
 	checkSelector("exempt", p.Exempt)
+	index := NewPoolIndex(p.Pools)
 	for i, pool := range p.Pools {
 		where := fmt.Sprintf("pool %q", pool.Name)
 		checkSelector(where, pool.Selector)
-		if j := slices.IndexFunc(p.Pools[:i], func(earlier Pool) bool { return earlier.covers(&pool.Selector) }); j >= 0 {
+		if j, found := index.findCovering(&pool.Selector); found && j < i {
 			warn("%s: all of its clients belong to the earlier pool %q", where, p.Pools[j].Name)
 		}
 		if pool.Weight != 1 && p.Broker == (Budget{}) {
@@ -54,16 +55,4 @@ func (p *Policy) quotaUsers() (users []Pattern) {
 	}
 	slices.Sort(users)
 	return slices.Compact(users)
-}
-
-// covers reports whether s selects every client that o selects.
-func (s *Selector) covers(o *Selector) bool {
-	return coversAll(s.Users, o.Users) && coversAll(s.ClientIDs, o.ClientIDs)
-}
-
-func coversAll(outer, inner []Pattern) bool {
-	if len(inner) == 0 {
-		return allows(outer, "*")
-	}
-	return !slices.ContainsFunc(inner, func(p Pattern) bool { return !allows(outer, string(p)) })
 }
