@@ -31,7 +31,6 @@ var confined = map[string][]string{
 	"github.com/spf13/cobra":                     {"cli"},
 	"github.com/spf13/pflag":                     {"cli", "config"},
 	"github.com/twmb/franz-go":                   {"cli", "test"},
-	"github.com/prometheus/exporter-toolkit":     {"admin"},
 	"github.com/fsnotify/fsnotify":               {"watch"},
 	"github.com/go-jose/":                        {"auth"},
 	"github.com/klauspost/compress":              {"codec"},

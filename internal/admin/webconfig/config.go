@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/prometheus/exporter-toolkit/web"
 	"golang.org/x/crypto/bcrypt"
 
 	"kaasd/internal/certificate"
@@ -52,11 +51,11 @@ func readConfig(read watch.ReadFunc, path string) (*config, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &config{blank: len(bytes.TrimSpace(content)) == 0, headers: file.HTTPConfig.Header, users: map[string][]byte{}}
-	if err := c.loadUsers(file); err != nil {
+	c := &config{blank: len(bytes.TrimSpace(content)) == 0, headers: file.HTTP.Headers, users: map[string][]byte{}}
+	if err := c.loadUsers(file.Users); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	if err := c.loadTLS(read, content, &file.TLSConfig); err != nil {
+	if err := c.loadTLS(read, content, &file.TLS); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return c, nil
@@ -141,11 +140,11 @@ func Certificate(path string) (*x509.Certificate, error) {
 		return nil, err
 	}
 	file, err := decode(path, content)
-	if err != nil || !file.TLSConfig.IsEnabled() {
+	if err != nil || !file.TLS.enabled() {
 		return nil, err
 	}
 	var c config
-	if err := c.loadTLS(watch.Read, content, &file.TLSConfig); err != nil {
+	if err := c.loadTLS(watch.Read, content, &file.TLS); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return c.pair.TLS.Leaf, nil
@@ -157,9 +156,9 @@ const maxCost = 14
 
 // loadUsers validates the password hashes and creates a decoy hash with the highest cost
 // among them.
-func (c *config) loadUsers(file *web.Config) error {
+func (c *config) loadUsers(users passwords) error {
 	slowest := bcrypt.MinCost
-	for name, hash := range file.Users {
+	for name, hash := range users {
 		cost, err := bcrypt.Cost([]byte(hash))
 		if err != nil {
 			return fmt.Errorf("basic_auth_users: the password of %q is not a bcrypt hash (create one with htpasswd -nBC 10 NAME)", textfile.SafeName(name))

@@ -12,13 +12,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/prometheus/exporter-toolkit/web"
 	"go.yaml.in/yaml/v3"
 
 	"kaasd/internal/textfile"
 )
 
-// validator checks a YAML tree against exporter-toolkit's types. The YAML library's own
+// validator checks a YAML tree against the type file. The YAML library's own
 // errors are unsuitable: they name Go types, often omit the key, and quote the value,
 // which may be a password.
 type validator struct{ path string }
@@ -50,7 +49,6 @@ func (v validator) check(key string, n *yaml.Node, typ reflect.Type) error {
 		case name.Value == "rate_limit":
 			return v.errorAt(name, key, "rate_limit is not supported (see max.failed.logins.per.ip)")
 		case !known:
-			delete(fields, "rate_limit")
 			return v.errorAt(name, key, fmt.Sprintf("unknown field %q (valid fields: %s)", textfile.SafeName(name.Value), strings.Join(slices.Sorted(maps.Keys(fields)), ", ")))
 		case seen[name.Value] > 0:
 			return v.errorAt(name, key, fmt.Sprintf("field %q is already set on line %d", name.Value, seen[name.Value]))
@@ -67,8 +65,7 @@ func (v validator) check(key string, n *yaml.Node, typ reflect.Type) error {
 func fieldsOf(typ reflect.Type) map[string]reflect.Type {
 	all := map[string]reflect.Type{}
 	for i := range typ.NumField() {
-		name, _, _ := strings.Cut(typ.Field(i).Tag.Get("yaml"), ",")
-		all[name] = typ.Field(i).Type
+		all[typ.Field(i).Tag.Get("yaml")] = typ.Field(i).Type
 	}
 	return all
 }
@@ -85,6 +82,7 @@ func (v validator) checkValue(key string, n *yaml.Node, typ reflect.Type) error 
 	value := reflect.New(typ)
 	err := n.Decode(value.Interface())
 	var typed *yaml.TypeError
+	var unknown *unknownNameError
 	switch {
 	case err == nil && typ == usersType && value.Elem().Len() == 0:
 		return v.errorAt(n, key, noUser)
@@ -92,11 +90,9 @@ func (v validator) checkValue(key string, n *yaml.Node, typ reflect.Type) error 
 		return v.errorAt(n, key, "the value includes other content (check line breaks and indentation)")
 	case err == nil:
 		return nil
+	case errors.As(err, &unknown):
+		return v.errorAt(n, key, unknown.Error())
 	case !errors.As(err, &typed):
-		// exporter-toolkit reports "unknown cipher: NAME" and the like.
-		if what, name, _ := strings.Cut(err.Error(), ": "); strings.HasPrefix(what, "unknown ") {
-			return v.errorAt(n, key, what+": "+textfile.SafeName(name))
-		}
 	case strings.Contains(typed.Errors[0], "already defined"):
 		_, text, _ := strings.Cut(typed.Errors[0], ": ") // drop the library's line number
 		return v.errorAt(n, key, text)
@@ -108,7 +104,7 @@ func (v validator) checkValue(key string, n *yaml.Node, typ reflect.Type) error 
 
 // usersType is the type of basic_auth_users. An empty value is an error because it would
 // disable authentication.
-var usersType = reflect.TypeOf(web.Config{}.Users)
+var usersType = reflect.TypeFor[passwords]()
 
 const noUser = "an empty value would disable authentication (add a user with htpasswd -nBC 10 NAME, or remove the key)"
 
@@ -148,21 +144,21 @@ var expected = map[reflect.Kind]string{
 const maxValues = 1 << 16
 
 // decode parses a web config and applies exporter-toolkit's defaults.
-func decode(path string, content []byte) (*web.Config, error) {
-	file := &web.Config{TLSConfig: web.TLSConfig{MinVersion: tls.VersionTLS12, MaxVersion: tls.VersionTLS13}}
+func decode(path string, content []byte) (*file, error) {
+	f := &file{TLS: tlsSettings{MinVersion: tls.VersionTLS12, MaxVersion: tls.VersionTLS13}}
 	v := validator{path}
 	root, err := textfile.ParseYAML(content, maxValues)
 	err = textfile.WithPath(path, err)
 	if err == nil && root != nil {
-		err = v.check("", root, reflect.TypeFor[web.Config]())
+		err = v.check("", root, reflect.TypeFor[file]())
 	}
 	if err != nil {
 		wrongKind := textfile.Mismatch(content, "a Prometheus web configuration", textfile.WebConfig)
 		return nil, cmp.Or(textfile.WithPath(path, wrongKind), err)
 	}
-	if root != nil && root.Decode(file) != nil {
+	if root != nil && root.Decode(f) != nil {
 		return nil, v.errorAt(root, "", "a value does not match its YAML tag or alias")
 	}
-	file.TLSConfig.SetDirectory(filepath.Dir(path))
-	return file, checkHeaders(path, file.HTTPConfig.Header)
+	f.TLS.resolvePaths(filepath.Dir(path))
+	return f, checkHeaders(path, f.HTTP.Headers)
 }

@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"crypto/tls"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
+	"net"
+	"net/url"
+	"slices"
 	"time"
 
-	promconfig "github.com/prometheus/common/config"
-	"github.com/prometheus/exporter-toolkit/web"
 	"go.uber.org/zap"
 
 	"kaasd/internal/certificate"
@@ -23,7 +22,7 @@ import (
 type tlsInputs struct{ cert, key, clientCAs certificate.Input }
 
 // readInputs reads the TLS files and sets the checksum of the config.
-func (c *config) readInputs(read watch.ReadFunc, content []byte, settings *web.TLSConfig) (tlsInputs, error) {
+func (c *config) readInputs(read watch.ReadFunc, content []byte, settings *tlsSettings) (tlsInputs, error) {
 	h := sha256.New()
 	h.Write(content)
 	var in tlsInputs
@@ -31,9 +30,9 @@ func (c *config) readInputs(read watch.ReadFunc, content []byte, settings *web.T
 		setting, inline, file string
 		into                  *certificate.Input
 	}{
-		{"cert", settings.TLSCert, settings.TLSCertPath, &in.cert},
-		{"key", string(settings.TLSKey), settings.TLSKeyPath, &in.key},
-		{"client_ca", settings.ClientCAsText, settings.ClientCAs, &in.clientCAs},
+		{"cert", settings.Cert, settings.CertFile, &in.cert},
+		{"key", settings.Key, settings.KeyFile, &in.key},
+		{"client_ca", settings.ClientCA, settings.ClientCAFile, &in.clientCAs},
 	} {
 		if p.file == "" {
 			*p.into = certificate.Input{Setting: p.setting, Data: []byte(p.inline)}
@@ -58,9 +57,9 @@ func (c *config) readInputs(read watch.ReadFunc, content []byte, settings *web.T
 // loadTLS builds the TLS configuration, if TLS is enabled. Unlike exporter-toolkit it
 // does not reread the key pair for each handshake, so a partly replaced pair breaks
 // nothing.
-func (c *config) loadTLS(read watch.ReadFunc, content []byte, settings *web.TLSConfig) error {
+func (c *config) loadTLS(read watch.ReadFunc, content []byte, settings *tlsSettings) error {
 	in, err := c.readInputs(read, content, settings)
-	if err != nil || !settings.IsEnabled() {
+	if err != nil || !settings.enabled() {
 		return err
 	}
 	if err := validateTLS(settings); err != nil {
@@ -69,32 +68,32 @@ func (c *config) loadTLS(read watch.ReadFunc, content []byte, settings *web.TLSC
 	if c.pair, err = certificate.NewKeyPair(in.cert, in.key); err != nil {
 		return err
 	}
-	tlsConfig, err := toolkitConfig(settings, c.pair)
+	tlsConfig, err := newTLSConfig(settings)
 	if err != nil {
 		return err
 	}
-	if cmp.Or(settings.ClientCAs, settings.ClientCAsText) != "" {
+	if settings.hasClientCA() {
 		if c.clientCAs, err = certificate.NewCABundle(in.clientCAs); err != nil {
 			return err
 		}
 		tlsConfig.ClientCAs = c.clientCAs.Pool
 	}
-	tlsConfig.Certificates, tlsConfig.GetCertificate = []tls.Certificate{c.pair.TLS}, nil
-	c.sans = settings.ClientAllowedSans != nil // an empty list rejects every client
-	c.tls = verifyOnResume(tlsConfig)
+	tlsConfig.Certificates = []tls.Certificate{c.pair.TLS}
+	c.sans = settings.AllowedSANs != nil
+	c.tls = tlsConfig
 	return nil
 }
 
 // validateTLS checks that the settings are complete and consistent.
-func validateTLS(settings *web.TLSConfig) error {
+func validateTLS(settings *tlsSettings) error {
 	switch {
-	case cmp.Or(settings.TLSCertPath, settings.TLSCert) == "":
+	case cmp.Or(settings.CertFile, settings.Cert) == "":
 		return errors.New("tls_server_config: cert_file is required")
-	case cmp.Or(settings.TLSKeyPath, string(settings.TLSKey)) == "":
+	case cmp.Or(settings.KeyFile, settings.Key) == "":
 		return errors.New("tls_server_config: key_file is required")
-	case cmp.Or(settings.ClientCAs, settings.ClientCAsText) != "" && (settings.ClientAuth == "" || settings.ClientAuth == "NoClientCert"):
+	case settings.hasClientCA() && (settings.ClientAuth == "" || settings.ClientAuth == "NoClientCert"):
 		return errors.New("client_ca_file: has no effect without client certificates (set client_auth_type: RequireAndVerifyClientCert)")
-	case cmp.Or(settings.ClientCAs, settings.ClientCAsText) != "":
+	case settings.hasClientCA():
 		return nil
 	case settings.ClientAuth == "RequireAndVerifyClientCert", settings.ClientAuth == "VerifyClientCertIfGiven":
 		return fmt.Errorf("client_auth_type: %s requires client_ca_file (otherwise every public CA would be trusted)", settings.ClientAuth)
@@ -102,19 +101,42 @@ func validateTLS(settings *web.TLSConfig) error {
 	return nil
 }
 
-// toolkitConfig has exporter-toolkit translate the TLS settings other than the
-// client CAs. The toolkit requires a key pair and gets it inline: it would block
-// on a file that is a pipe, and it reads only strict PEM.
-func toolkitConfig(settings *web.TLSConfig, pair *certificate.KeyPair) (*tls.Config, error) {
-	key, err := x509.MarshalPKCS8PrivateKey(pair.TLS.PrivateKey)
-	if err != nil {
-		return nil, err
+// newTLSConfig translates the settings other than certificates.
+func newTLSConfig(settings *tlsSettings) (*tls.Config, error) {
+	clientAuth, known := clientAuthTypes[settings.ClientAuth]
+	if !known {
+		return nil, fmt.Errorf("client_auth_type: %w", &unknownNameError{"type", settings.ClientAuth})
 	}
-	inline := *settings
-	inline.TLSCertPath, inline.TLSKeyPath, inline.ClientCAs, inline.ClientCAsText = "", "", "", ""
-	inline.TLSCert = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: pair.TLS.Leaf.Raw}))
-	inline.TLSKey = promconfig.Secret(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))
-	return web.ConfigToTLSConfig(&inline)
+	config := &tls.Config{MinVersion: uint16(settings.MinVersion), MaxVersion: uint16(settings.MaxVersion), ClientAuth: clientAuth}
+	for _, suite := range settings.CipherSuites {
+		config.CipherSuites = append(config.CipherSuites, uint16(suite))
+	}
+	for _, id := range settings.Curves {
+		config.CurvePreferences = append(config.CurvePreferences, tls.CurveID(id))
+	}
+	if settings.AllowedSANs != nil && clientAuth != tls.NoClientCert {
+		// crypto/tls skips VerifyPeerCertificate for resumed sessions, where a removed name
+		// would keep access until its ticket expired.
+		config.VerifyConnection = func(state tls.ConnectionState) error { return verifySANs(state, settings.AllowedSANs) }
+	}
+	return config, nil
+}
+
+func verifySANs(state tls.ConnectionState, allowed []string) error {
+	if len(state.PeerCertificates) == 0 {
+		return errors.New("client_allowed_sans requires a client certificate")
+	}
+	leaf := state.PeerCertificates[0]
+	for _, name := range allowed {
+		switch {
+		case slices.Contains(leaf.DNSNames, name),
+			slices.Contains(leaf.EmailAddresses, name),
+			slices.ContainsFunc(leaf.IPAddresses, func(ip net.IP) bool { return ip.String() == name }),
+			slices.ContainsFunc(leaf.URIs, func(uri *url.URL) bool { return uri.String() == name }):
+			return nil
+		}
+	}
+	return errors.New("the client certificate has no name in client_allowed_sans")
 }
 
 // checkValidity checks the validity periods of certificates that are not already active.
@@ -159,26 +181,6 @@ func (c *config) logProblems(log *zap.Logger, path string, now time.Time) {
 	if c.verifiesClients() {
 		c.clientCAs.LogProblems(log.With(zap.String("config", path)), now)
 	}
-}
-
-var errNoName = errors.New("client_allowed_sans requires a client certificate")
-
-// verifyOnResume makes client_allowed_sans apply to resumed sessions. crypto/tls skips
-// VerifyPeerCertificate for them, so a removed name would keep access until its ticket
-// expired.
-func verifyOnResume(config *tls.Config) *tls.Config {
-	verify := config.VerifyPeerCertificate
-	config.VerifyPeerCertificate = nil
-	if verify == nil || config.ClientAuth == tls.NoClientCert {
-		return config
-	}
-	config.VerifyConnection = func(state tls.ConnectionState) error {
-		if len(state.PeerCertificates) == 0 {
-			return errNoName
-		}
-		return verify([][]byte{state.PeerCertificates[0].Raw}, state.VerifiedChains)
-	}
-	return config
 }
 
 // TLSConfig returns a configuration that follows reloads. It requires TLS to be enabled.
