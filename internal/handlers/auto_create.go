@@ -9,11 +9,15 @@ import (
 )
 
 // autoCreate creates the missing topics in one commit, skipping those that are invalid
-// or unauthorized.
-func (c *call) autoCreate(requested []message.MetadataRequestTopic) {
+// or unauthorized, and updates c.image.
+//
+// The response describes the new topics, because a group leader that is told "unknown"
+// assigns nothing and may never ask again. It withholds those that were just deleted,
+// because the client is probably checking the deletion.
+func (c *call) autoCreate(requested []message.MetadataRequestTopic) (withheld map[string]bool) {
 	missing := c.creatableTopics(requested)
 	if len(missing) == 0 {
-		return
+		return nil
 	}
 	var created []*metadata.Topic
 	err := c.update(func(d *metadata.Draft) error {
@@ -29,11 +33,18 @@ func (c *call) autoCreate(requested []message.MetadataRequestTopic) {
 		if fields, ok := c.allowLog(&c.h.failureLog, err.Error); ok {
 			c.h.log.Warn("cannot auto-create topics", append(fields, zap.Strings("topic", missing), zap.Error(err))...)
 		}
-		return
+		return nil
 	}
+	c.image = c.h.Metadata.Image()
+	withheld = map[string]bool{}
+	isGroupMember := len(c.members) > 0
 	for _, t := range created {
 		c.logTopic("topic created", t, zap.String("why", "auto-created"))
+		if !isGroupMember && c.h.deletions.isRecent(t.Name, c.now) {
+			withheld[t.Name] = true
+		}
 	}
+	return withheld
 }
 
 // autoCreateOne adds a topic to the draft if the partition limit and

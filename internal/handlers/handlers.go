@@ -104,6 +104,7 @@ type Handlers struct {
 	Options
 	Dependencies
 	fetchSessions  *fetchsession.Cache
+	deletions      recentDeletions
 	loginLimiter   *auth.LoginLimiter
 	failureLog     limit.LogLimiter
 	denialLog      limit.LogLimiter
@@ -130,6 +131,7 @@ func New(o Options, deps Dependencies, log *zap.Logger, reg prometheus.Registere
 	h.loginLimiter = auth.NewLoginLimiter(o.FailedLoginsPerIP)
 	h.responseSlots, h.fetchSlots = limit.NewCPUSemaphore(), limit.NewCPUSemaphore()
 	h.Metadata.Subscribe(h.closeRevokedSessions)
+	h.Metadata.Subscribe(h.deletions.record)
 	return h
 }
 

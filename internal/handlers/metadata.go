@@ -10,11 +10,10 @@ import (
 // Metadata (key 3, KIP-430, KIP-516): v0-13, flexible from v9, topic IDs from v12.
 // Addresses are those of the listener that received the request.
 //
-// The response that triggers auto-creation reports the retriable
-// UNKNOWN_TOPIC_OR_PARTITION, as in Kafka. The topic exists for the next request.
-//
-// Differs from Kafka: a topic with neither name nor ID is UNKNOWN_TOPIC_ID (Kafka:
-// UNKNOWN_SERVER_ERROR).
+// Differs from Kafka:
+//   - The response that triggers auto-creation describes the topic, unless that name was
+//     just deleted (Kafka: UNKNOWN_TOPIC_OR_PARTITION until the creation completes).
+//   - A topic with neither name nor ID is UNKNOWN_TOPIC_ID (Kafka: UNKNOWN_SERVER_ERROR).
 func (h *Handlers) metadata(c *call, req *message.MetadataRequest) (*message.MetadataResponse, error) {
 	if rejected := c.rejectTopicIDs(req); rejected != nil {
 		return rejected, nil
@@ -47,10 +46,14 @@ func (h *Handlers) metadata(c *call, req *message.MetadataRequest) (*message.Met
 		c.markLeaderless(resp)
 		return resp, nil
 	}
+	var withheld map[string]bool
+	if req.AllowAutoTopicCreation && c.image.Broker.AutoCreateTopics {
+		withheld = c.autoCreate(topics)
+	}
 	if err := c.reserve(c.countMetadataItems(topics)*metadataItemBytes, smallResponse); err != nil {
 		return nil, err
 	}
-	resp.Topics = c.requestedTopics(topics, req)
+	resp.Topics = c.requestedTopics(topics, withheld, req)
 	c.markLeaderless(resp)
 	return resp, nil
 }
@@ -132,17 +135,17 @@ func refOf(requested *message.MetadataRequestTopic) topicRef {
 	return topicRef{name: *requested.Name, named: true}
 }
 
-// requestedTopics describes the topics in request order. It uses the image from before
-// auto-creation.
-func (c *call) requestedTopics(requested []message.MetadataRequestTopic, req *message.MetadataRequest) []message.MetadataResponseTopic {
-	if req.AllowAutoTopicCreation && c.image.Broker.AutoCreateTopics {
-		c.autoCreate(requested)
-	}
+// requestedTopics describes the topics in request order, and reports the withheld ones as
+// unknown.
+func (c *call) requestedTopics(requested []message.MetadataRequestTopic, withheld map[string]bool, req *message.MetadataRequest) []message.MetadataResponseTopic {
 	topics := make([]message.MetadataResponseTopic, 0, len(requested))
 	for i := range requested {
-		if ref := refOf(&requested[i]); ref.named {
+		switch ref := refOf(&requested[i]); {
+		case withheld[ref.name]:
+			topics = append(topics, c.missingTopic(ref.name, errUnknownTopic, req))
+		case ref.named:
 			topics = append(topics, c.topicByName(ref.name, req))
-		} else {
+		default:
 			topics = append(topics, c.topicByID(ref.id, req))
 		}
 	}
@@ -166,14 +169,14 @@ func (c *call) topicByName(name string, req *message.MetadataRequest) message.Me
 		if t, ok := c.image.Topic(name); ok {
 			return c.describeTopic(t, req)
 		}
-		return c.missingTopic(name, req)
+		return c.missingTopic(name, c.missingTopicError(name, req), req)
 	}
 	return unknownTopic(&name, kafka.TopicID{}, c.code(err))
 }
 
 // missingTopic builds the result for a topic that does not exist.
-func (c *call) missingTopic(name string, req *message.MetadataRequest) message.MetadataResponseTopic {
-	topic := unknownTopic(&name, kafka.TopicID{}, c.code(c.missingTopicError(name, req)))
+func (c *call) missingTopic(name string, err error, req *message.MetadataRequest) message.MetadataResponseTopic {
+	topic := unknownTopic(&name, kafka.TopicID{}, c.code(err))
 	if req.IncludeTopicAuthorizedOperations {
 		topic.TopicAuthorizedOperations = c.operations(kafka.TopicResource(name))
 	}

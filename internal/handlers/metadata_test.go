@@ -35,7 +35,6 @@ func TestMetadataTopics(t *testing.T) {
 		req     message.MetadataRequest
 		setup   func(*setup)
 		want    []string
-		retry   []string // the response to the same request, if it differs
 	}{
 		{name: "v0 empty is all", version: 0, req: message.MetadataRequest{Topics: named()}, want: []string{"a 0 1", "b 0 3"}},
 		{name: "v1 empty is none", version: 1, req: message.MetadataRequest{Topics: named()}, want: []string{}},
@@ -45,16 +44,16 @@ func TestMetadataTopics(t *testing.T) {
 		{name: "unknown", version: 9, req: message.MetadataRequest{Topics: named("x")}, want: []string{"x 3 0"}},
 		{name: "bad names", version: 9, req: message.MetadataRequest{Topics: named("a b", "", "..")}, want: []string{"a b 17 0", " 17 0", ".. 17 0"}},
 		{name: "auto-creation", version: 9, req: message.MetadataRequest{Topics: named("x", "y"), AllowAutoTopicCreation: true},
-			want: []string{"x 3 0", "y 3 0"}, retry: []string{"x 0 4", "y 0 4"}},
-		{name: "always allowed before v4", version: 3, req: message.MetadataRequest{Topics: named("x")}, want: []string{"x 3 0"}, retry: []string{"x 0 4"}},
+			want: []string{"x 0 4", "y 0 4"}},
+		{name: "always allowed before v4", version: 3, req: message.MetadataRequest{Topics: named("x")}, want: []string{"x 0 4"}},
 		{name: "a collision", version: 9, req: message.MetadataRequest{Topics: named("x.y", "x_y"), AllowAutoTopicCreation: true},
-			want: []string{"x.y 3 0", "x_y 3 0"}, retry: []string{"x.y 0 4", "x_y 17 0"}},
+			want: []string{"x.y 0 4", "x_y 17 0"}},
 		{name: "creation is off", version: 9, req: message.MetadataRequest{Topics: named("x"), AllowAutoTopicCreation: true},
 			setup: func(s *setup) { s.properties = map[string]string{"auto.create.topics.enable": "false"} }, want: []string{"x 3 0"}},
 		{name: "may describe, not create", version: 9, req: message.MetadataRequest{Topics: named("x", "a", "b"), AllowAutoTopicCreation: true},
 			setup: func(s *setup) { s.authorizer = allowList{"DESCRIBE TOPIC:x", "DESCRIBE TOPIC:a"} }, want: []string{"x 29 0", "a 0 1", "b 29 0"}},
 		{name: "may create this one", version: 9, req: message.MetadataRequest{Topics: named("x"), AllowAutoTopicCreation: true},
-			setup: func(s *setup) { s.authorizer = allowList{"DESCRIBE TOPIC:x", "CREATE TOPIC:x"} }, want: []string{"x 3 0"}, retry: []string{"x 0 4"}},
+			setup: func(s *setup) { s.authorizer = allowList{"DESCRIBE TOPIC:x", "CREATE TOPIC:x"} }, want: []string{"x 0 4"}},
 		{name: "all omits unauthorized topics", version: 9,
 			setup: func(s *setup) { s.authorizer = allowList{"DESCRIBE TOPIC:b"} }, want: []string{"b 0 3"}},
 		{name: "by unknown id", version: 12, req: message.MetadataRequest{Topics: []message.MetadataRequestTopic{{TopicID: kafka.TopicID{9}}}}, want: []string{"(null) 100 0"}},
@@ -71,13 +70,10 @@ func TestMetadataTopics(t *testing.T) {
 			})
 			r.topic("b", 3)
 			r.topic("a", 1)
-			if c.retry == nil {
-				c.retry = c.want
-			}
-			for i, want := range [][]string{c.want, c.retry} {
+			for i := range 2 {
 				var resp message.MetadataResponse
 				r.connect(plainListener).get(kafka.KeyMetadata, c.version, &c.req, &resp)
-				if diff := cmp.Diff(want, topicLines(&resp)); diff != "" {
+				if diff := cmp.Diff(c.want, topicLines(&resp)); diff != "" {
 					t.Errorf("response %d: %s", i, diff)
 				}
 			}

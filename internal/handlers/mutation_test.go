@@ -228,7 +228,7 @@ func TestAutoCreationIsCharged(t *testing.T) {
 			}
 			return codes
 		}
-		if diff := cmp.Diff([]kafka.Code{3, 3, 3, 17}, request("a", "b", "c", "d e")); diff != "" {
+		if diff := cmp.Diff([]kafka.Code{0, 0, 3, 17}, request("a", "b", "c", "d e")); diff != "" {
 			t.Error(diff)
 		}
 		time.Sleep(4*time.Second - time.Millisecond)
@@ -236,7 +236,7 @@ func TestAutoCreationIsCharged(t *testing.T) {
 			t.Error(diff)
 		}
 		time.Sleep(time.Millisecond)
-		if diff := cmp.Diff([]kafka.Code{3, 0}, append(request("c"), request("c")...)); diff != "" {
+		if diff := cmp.Diff([]kafka.Code{0}, request("c")); diff != "" {
 			t.Error(diff)
 		}
 	}, func(s *setup) { s.properties = map[string]string{"num.partitions": "15"} })

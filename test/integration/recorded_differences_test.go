@@ -34,6 +34,7 @@ var intendedDifferences = []recordedDifference{
 	{"0.9-16", "the response to an invalid batch omits the log start offset"},
 	{"0.9-19", "the response to a duplicate batch omits its timestamp"},
 	{"0.7-8", "null records are INVALID_RECORD; Kafka does not respond"},
+	{"3.0-2 3.0-3 3.6-7 3.13-5", "the response that triggers auto-creation describes the topic"},
 	{"3.1-7", "a request during authentication closes the connection without a response"},
 	{"19.7-20", "colliding topic names within one request are rejected"},
 	{"44.1-10", "an invalid operation is INVALID_REQUEST for every resource"},
