@@ -50,8 +50,10 @@ type Broker struct {
 	metadata     *metadata.Store
 	partitions   *partition.Manager
 	groups       *group.Shards
+	groupMemory  *group.Memory
 	producerIDs  *txn.ProducerIDs
 	transactions *txn.Shards
+	txnMemory    *txn.Memory
 	quotas       *quota.Enforcer
 	policy       *policy.File // nil without a quota policy file
 	handlers     *handlers.Handlers

@@ -37,6 +37,7 @@ func (b *Broker) groupOptions() group.Options {
 	o.Retention, o.RetentionInterval, o.MaxMetadata = s.Retention, s.RetentionInterval, s.MaxMetadata
 	o.Metadata = b.metadata.Image
 	o.Memory = group.NewMemory(b.cfg.Budgets(), b.cfg.MemoryLimit)
+	b.groupMemory = o.Memory
 	o.Metrics = group.NewMetrics(o.Memory, b.cfg.Quota.MaxEntities, b.partitionOffsets)
 	return o
 }

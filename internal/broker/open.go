@@ -48,7 +48,7 @@ func (b *Broker) metadataOptions() (metadata.Options, error) {
 	properties, err := metadata.ParseProperties(b.properties(), names)
 	return metadata.Options{
 		NodeID: b.cfg.NodeID, Listeners: names, Properties: properties, Flush: b.cfg.Storage.Flush, FlushInterval: b.cfg.Storage.FlushInterval,
-		SCRAMBudget: budgets.SCRAM, ACLBudget: budgets.ACLs, GroupConfigBudget: budgets.GroupConfigs,
+		SCRAMBudget: budgets.SCRAM, ACLBudget: budgets.ACLs, GroupConfigBudget: budgets.GroupConfigs, Overdraft: budgets.Overdraft,
 	}, err
 }
 

@@ -30,6 +30,7 @@ func (b *Broker) newQuotas() *quota.Enforcer {
 	return quota.New(q.model(), quota.Options{
 		Idle: q.Idle, MaxEntities: q.MaxEntities, KafkaNames: q.KafkaNames,
 		OverrideMemory: budgets.QuotaOverrides, ClientMemory: budgets.QuotaClients, UsageMemory: budgets.ClientUsage,
+		Overdraft: budgets.Overdraft,
 	}, b.log, b.reg)
 }
 

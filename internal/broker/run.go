@@ -96,6 +96,7 @@ func (b *Broker) services() []service {
 func (b *Broker) serve(ctx context.Context) error {
 	ready := b.backend.awaitReady(ctx)
 	if ready {
+		b.warnAboutBudgets()
 		b.serving.Store(true)
 		close(b.ready)
 		<-ctx.Done()

@@ -54,6 +54,7 @@ func (b *Broker) transactionOptions(participants txn.Participants) txn.Options {
 	o.Sync = b.cfg.Storage.Flush != storage.FlushOS
 	o.Participants, o.NewProducerID = participants, b.producerIDs.Next
 	o.Memory = txn.NewMemory(b.cfg.Budgets().Transactions)
+	b.txnMemory = o.Memory
 	o.Metrics = txn.NewMetrics(o.Memory, b.reg)
 	return o
 }

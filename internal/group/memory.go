@@ -46,28 +46,34 @@ var budgetWarnings = [numAccounts]string{
 // that grows nothing always succeeds, and stored state always loads.
 type Memory struct {
 	accounts      [numAccounts]account
+	overdraft     limit.Overdraft
 	processLimit  int64
 	shareSessions atomic.Int64
 }
 
 type account struct {
 	limit int64
-	used  atomic.Int64 // can exceed limit after a replay
+	used  atomic.Int64 // can exceed limit after a replay or by the overdraft
 }
 
 // NewMemory returns empty accounts limited by the group budgets in b.
 // processLimit is memory.limit, and is only logged.
 func NewMemory(b limit.Budgets, processLimit int64) *Memory {
-	m := &Memory{processLimit: processLimit}
+	m := &Memory{overdraft: b.Overdraft, processLimit: processLimit}
 	m.accounts[memberAccount].limit = b.GroupMembers
 	m.accounts[offsetAccount].limit = b.GroupOffsets
 	return m
 }
 
-func (a *account) tryAdd(bytes int64) bool {
+// Usage returns how many bytes of each budget are in use.
+func (m *Memory) Usage() (members, offsets int64) {
+	return m.accounts[memberAccount].used.Load(), m.accounts[offsetAccount].used.Load()
+}
+
+func (a *account) tryAdd(bytes int64, overdraft limit.Overdraft) bool {
 	for {
 		used := a.used.Load()
-		if bytes > a.limit-used {
+		if !overdraft.Allows(used+bytes, a.limit) {
 			return false
 		}
 		if a.used.CompareAndSwap(used, used+bytes) {
@@ -93,7 +99,7 @@ func (s *shard) reserve(now time.Time, g *group, kind accountKind, request strin
 		return true
 	}
 	a := &s.opts.Memory.accounts[kind]
-	if a.tryAdd(growth) {
+	if a.tryAdd(growth, s.opts.Memory.overdraft) {
 		g.charged[kind] += growth
 		return true
 	}

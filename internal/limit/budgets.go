@@ -27,8 +27,8 @@ const (
 )
 
 // Budgets holds the maximum size in bytes of each kind of state that clients
-// can grow. The budgets add up to no more than memory.limit.
-// docs/memory.md lists the memory that they do not cover.
+// can grow, apart from its Overdraft. The budgets add up to no more than
+// memory.limit. docs/memory.md lists the memory that they do not cover.
 //
 // A budget restricts growth only. Stored state that exceeds its budget must
 // still load, and can be replaced or deleted.
@@ -54,6 +54,8 @@ type Budgets struct {
 	ClientUsage    int64 // usage of disconnected clients, and peak rates
 	SCRAM          int64 // SCRAM credentials set through the API
 	ACLs           int64 // ACL bindings
+
+	Overdraft Overdraft // applies to QuotaOverrides, SCRAM, ACLs and the group budgets
 }
 
 // NewBudgets divides memoryLimit bytes among the budgets; 0 means that the
@@ -98,6 +100,9 @@ func NewBudgets(memoryLimit int64) Budgets {
 	}
 	for _, row := range table {
 		*row.budget = row.preferred * available / total // at most 2^30 * 2^32
+	}
+	if available < total {
+		b.Overdraft = Overdraft{factor: float64(total) / float64(available), memoryLimit: memoryLimit}
 	}
 	if short := minRequests - b.Requests; short > 0 {
 		b.Requests += short

@@ -18,6 +18,9 @@ func TestBudgetsFitMemoryLimit(t *testing.T) {
 			b.ReserveQuotaShares()
 			sum := int64(fixedTables)
 			for field, value := range reflect.ValueOf(b).Fields() {
+				if field.Name == "Overdraft" {
+					continue
+				}
 				if value.Int() <= 0 && field.Name != "InMemoryData" && field.Name != "WAL" {
 					t.Errorf("limit %d: %s = %d, want a positive budget", memoryLimit, field.Name, value.Int())
 				}
@@ -45,7 +48,7 @@ func TestBudgetsHavePreferredSizesWithEnoughMemory(t *testing.T) {
 			ReadBuffers: 16 * mib, QuotaOverrides: 32 * mib, QuotaClients: 102_400_000, ClientUsage: 30 * mib, SCRAM: 16 * mib, ACLs: 24 * mib,
 			GroupConfigs: 4 * mib,
 		}
-		if diff := cmp.Diff(want, NewBudgets(tt.limit)); diff != "" {
+		if diff := cmp.Diff(want, NewBudgets(tt.limit), cmp.AllowUnexported(Overdraft{})); diff != "" {
 			t.Errorf("limit %d (-want +got):\n%s", tt.limit, diff)
 		}
 	}

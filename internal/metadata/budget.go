@@ -24,9 +24,9 @@ var entryOverhead = [numEntryKinds]int{scramEntries: 512, aclEntries: 768, group
 
 // budgetErrors are format strings that take the budget and the entry overhead.
 var budgetErrors = [numEntryKinds]string{
-	scramEntries: "SCRAM credentials set through the API would exceed their memory budget of %d bytes (each takes %d plus its user name and salt): delete some, or move users to the credentials file",
-	aclEntries:   "ACLs would exceed their memory budget of %d bytes (each takes %d plus its names): delete some, or use prefixed or wildcard ACLs",
-	groupEntries: "group configs would exceed their memory budget of %d bytes (each group takes %d plus its ID and configs): delete some, or use the broker's group.* defaults",
+	scramEntries: "SCRAM credentials set through the API would exceed their memory budget of %d bytes (each takes %d plus its user name and salt): raise memory.limit, delete some, or move users to the credentials file",
+	aclEntries:   "ACLs would exceed their memory budget of %d bytes (each takes %d plus its names): raise memory.limit, delete some, or use prefixed or wildcard ACLs",
+	groupEntries: "group configs would exceed their memory budget of %d bytes (each group takes %d plus its ID and configs): raise memory.limit, delete some, or use the broker's group.* defaults",
 }
 
 func (o *Options) budget(kind entryKind) int {
@@ -40,6 +40,11 @@ func (o *Options) budget(kind entryKind) int {
 }
 
 var defaultBudgets = limit.NewBudgets(0)
+
+// MemoryUsage returns how many bytes of each budget are in use.
+func (m *Image) MemoryUsage() (scram, acls, groupConfigs int64) {
+	return int64(m.usage[scramEntries]), int64(m.usage[aclEntries]), int64(m.usage[groupEntries])
+}
 
 // entryChange is a Change that counts against a memory budget.
 type entryChange interface {
@@ -65,7 +70,8 @@ func (m *Image) checkBudget(changes []Change) error {
 		more[kind] += bytes
 	}
 	for kind, bytes := range more {
-		if budget := m.opts.budget(entryKind(kind)); bytes > 0 && m.usage[kind]+bytes > budget {
+		budget := m.opts.budget(entryKind(kind))
+		if bytes > 0 && !m.opts.Overdraft.Allows(int64(m.usage[kind]+bytes), int64(budget)) {
 			return kafka.Errorf(kafka.PolicyViolation, budgetErrors[kind], budget, entryOverhead[kind])
 		}
 	}

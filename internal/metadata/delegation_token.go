@@ -88,7 +88,7 @@ func (c DelegationTokenSet) checkNew(m *Image) error {
 		used += t.size()
 	}
 	if budget := m.opts.budget(scramEntries) / 2; used > budget {
-		return kafka.Errorf(kafka.PolicyViolation, "delegation tokens would exceed their memory budget of %d bytes (expire some)", budget)
+		return kafka.Errorf(kafka.PolicyViolation, "delegation tokens would exceed their memory budget of %d bytes (expire some, or raise memory.limit)", budget)
 	}
 	return nil
 }

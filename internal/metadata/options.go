@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit"
 	"kaasd/internal/storage"
 )
 
@@ -49,6 +50,8 @@ type Options struct {
 	SCRAMBudget, ACLBudget int64
 	// GroupConfigBudget does the same for group configs.
 	GroupConfigBudget int64
+	// Overdraft extends these budgets while memory is free.
+	Overdraft limit.Overdraft
 	// RepeatPlans makes Store.Update run every plan twice, so that tests can
 	// check that their plans are repeatable.
 	RepeatPlans bool

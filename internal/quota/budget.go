@@ -17,6 +17,13 @@ func overrideSize(e kafka.Entity, values int) int {
 	return len(e.User.Name) + len(e.ClientID.Name) + len(e.IP.Name) + entityOverhead + valueOverhead*values
 }
 
+// OverrideBytes returns how much of Options.OverrideMemory is in use.
+func (e *Enforcer) OverrideBytes() int64 {
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	return int64(e.overrideBytes)
+}
+
 // checkBudget returns how many bytes c adds to used, or an error if they do not
 // fit. A change that adds nothing always passes, even above the budget.
 func (e *Enforcer) checkBudget(c *change, used int) (growth int, err *kafka.Error) {
@@ -25,9 +32,9 @@ func (e *Enforcer) checkBudget(c *change, used int) (growth int, err *kafka.Erro
 	case growth <= 0:
 	case len(c.stored) == 0 && len(name) > kafka.MaxName:
 		return 0, kafka.Errorf(kafka.InvalidRequest, "the %s %.64q~ has %d bytes, which exceeds the maximum of %d for a quota entity", entityType, name, len(name), kafka.MaxName)
-	case int64(used+growth) > e.options.OverrideMemory:
+	case !e.options.Overdraft.Allows(int64(used+growth), e.options.OverrideMemory):
 		return 0, kafka.Errorf(kafka.PolicyViolation, "quotas set through the API would exceed their memory budget of %d bytes (%d per entity, %d per value, plus names); "+
-			"remove some, or use a default quota or the credentials file", e.options.OverrideMemory, entityOverhead, valueOverhead)
+			"raise memory.limit, remove some, or use a default quota or the credentials file", e.options.OverrideMemory, entityOverhead, valueOverhead)
 	}
 	return growth, nil
 }

@@ -20,6 +20,8 @@ type Options struct {
 	KafkaNames bool
 	// OverrideMemory is the budget in bytes for quotas set through Alter.
 	OverrideMemory int64
+	// Overdraft extends OverrideMemory while memory is free.
+	Overdraft limit.Overdraft
 	// ClientMemory is the budget in bytes for accounts without their own quota.
 	// Beyond it, new clients share the bucket of the default that limits them.
 	ClientMemory int64

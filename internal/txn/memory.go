@@ -30,6 +30,9 @@ type Memory struct {
 // NewMemory returns an empty account of limit bytes (limit.Budgets.Transactions).
 func NewMemory(limit int64) *Memory { return &Memory{limit: limit} }
 
+// Usage returns the bytes in use, and the usage above which new IDs are rejected.
+func (m *Memory) Usage() (used, limit int64) { return m.used.Load(), m.idLimit() }
+
 // idLimit is the usage above which new IDs are rejected. The rest of the budget
 // lets the existing IDs keep working.
 func (m *Memory) idLimit() int64 { return m.limit / 4 * 3 }
