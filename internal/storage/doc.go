@@ -19,4 +19,6 @@
 //     offset passes a transaction only when its marker is committed.
 //  9. Compaction keeps each key's newest committed record at its offset, across
 //     any crash. It leaves offset gaps and sparse or empty batches.
+//  10. A producer's sequence and open transaction, and the end of a leader epoch,
+//     are known after their records are deleted, also across a restart.
 package storage

@@ -291,7 +291,7 @@ func (l *Log) roll(now time.Time) (*segment, error) {
 const maxPendingSnapshotBytes = 16 << 20
 
 // snapshot returns the producer snapshot for a roll, or nil if too many are waiting for
-// a slow disk. A skipped snapshot only lengthens recovery. The caller holds mu.
+// a slow disk. A skipped snapshot is rebuilt when needed. The caller holds mu.
 func (l *Log) snapshot() []byte {
 	pendingBytes := 0
 	for _, s := range l.pending {

@@ -70,8 +70,7 @@ func (l *Log) advanceStart(offset int64) {
 }
 
 // deleteSegmentsBelow deletes the committed, sealed segments that end at or before
-// offset. It syncs the directory first: if a power failure also lost the next segment,
-// offsets would be reused.
+// offset. After a failure, the next retention pass or startup tries again.
 func (l *Log) deleteSegmentsBelow(offset int64) {
 	l.syncMu.Lock() // keep a sync from writing the index of a deleted segment
 	defer l.syncMu.Unlock()
@@ -81,18 +80,47 @@ func (l *Log) deleteSegmentsBelow(offset int64) {
 		n++
 	}
 	l.mu.Unlock()
-	if n == 0 || l.failed.Load() != nil { // after Delete, the paths may belong to a new topic
+	if n == 0 {
 		return
 	}
-	err := l.store.o.FS.SyncDir(l.dir())
-	if errors.Is(err, vfs.ErrDescriptors) { // the next retention pass retries
-		l.store.metrics.errors.WithLabelValues("retain").Inc()
+	// This writes the snapshots of sealed segments. It logs its errors, and a full disk
+	// must not prevent the deletion.
+	_ = l.syncLocked(false)
+	if l.failed.Load() != nil { // after Delete, the paths may belong to a new topic
+		return
+	}
+	err := l.deleteSegments(list, n)
+	if err == nil || l.failed.Load() != nil {
+		return
+	}
+	l.store.metrics.errors.WithLabelValues("retain").Inc()
+	if errors.Is(err, vfs.ErrDescriptors) {
 		l.store.warnDescriptors(err)
 		return
 	}
+	l.logger().Error("cannot delete old segments", zap.Error(err))
+}
+
+// deleteSegments deletes the first n segments of list. The caller holds syncMu.
+func (l *Log) deleteSegments(list []*segment, n int) error {
+	fsys, base := l.store.o.FS, list[n].base
+	// A crash can leave any of these segments first. Without its snapshot, recovery
+	// would forget the producers of the deleted batches.
+	err := l.ensureSnapshots(list[:n+1])
+	var postponed []byte // the snapshot at base, until there is space for it
+	if errors.Is(err, vfs.ErrFull) {
+		postponed, err = l.missingSnapshot(list[:n+1])
+	}
+	if err == nil {
+		// If a power failure lost the segment at base too, offsets would be reused.
+		err = fsys.SyncDir(l.dir())
+	}
+	if errors.Is(err, vfs.ErrDescriptors) {
+		return err
+	}
 	l.mu.Lock()
 	l.setSegments(l.segments()[n:]) // syncMu keeps the first n segments in place
-	l.advanceStart(list[n].base)
+	l.advanceStart(base)
 	l.mu.Unlock()
 	for _, seg := range list[:n] {
 		seg.retire()
@@ -102,8 +130,8 @@ func (l *Log) deleteSegmentsBelow(offset int64) {
 		}
 	}
 	l.store.requestCheckpoint()
-	if err != nil && l.failed.Load() == nil {
-		l.store.metrics.errors.WithLabelValues("retain").Inc()
-		l.logger().Error("cannot delete old segments", zap.Error(err))
+	if err != nil || postponed == nil {
+		return err
 	}
+	return errors.Join(vfs.WriteFile(fsys, l.snapshotPath(base), postponed), fsys.SyncDir(l.dir()))
 }

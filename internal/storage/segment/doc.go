@@ -47,6 +47,9 @@
 // It then advances the recovery point. Data and index files below that point
 // need no verification. Under FlushAlways it is also the high watermark.
 //
+// Producer state outlives its batches. Before old segments are deleted, the snapshot at
+// the new first segment is made durable. Only a disk without room for it reverses that order.
+//
 // A clean shutdown syncs every log, saves indexes and snapshots for large active
 // segments, writes the checkpoint, and finally writes the marker. The next
 // startup rewrites meta.properties, removes the marker and loads logs lazily.

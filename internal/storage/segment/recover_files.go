@@ -125,13 +125,23 @@ func (r *recovery) readEpochs() error {
 	return nil
 }
 
-// readProducers loads the newest valid snapshot at or below the recovery point.
+// readProducers loads the newest valid snapshot at or below the recovery point. The one
+// at the first segment also counts if the checkpoint is older, because it describes only
+// deleted batches.
 func (r *recovery) readProducers() error {
+	if len(r.bases) == 0 {
+		return nil
+	}
+	for _, offset := range r.snaps {
+		if offset < r.bases[0] { // left by an interrupted deletion
+			r.l.store.removeTempFile(r.l.snapshotPath(offset))
+		}
+	}
 	for _, offset := range slices.Backward(r.snaps) {
-		if offset > r.verifyFrom || len(r.bases) == 0 || offset < r.bases[0] {
+		if offset < r.bases[0] || offset > max(r.verifyFrom, r.bases[0]) {
 			continue
 		}
-		raw, err := vfs.ReadFile(r.fs, path.Join(r.dir, baseName(offset)+snapshotSuffix), 1<<30)
+		raw, err := vfs.ReadFile(r.fs, r.l.snapshotPath(offset), maxSnapshotBytes)
 		if err != nil {
 			return err
 		}

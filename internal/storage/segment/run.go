@@ -170,8 +170,7 @@ func (l *Log) saveActive() error {
 	if err := l.saveIndex(seg, l.active); err != nil {
 		return err
 	}
-	snapshot := path.Join(l.dir(), baseName(l.end.Load())+snapshotSuffix)
-	if err := vfs.WriteFile(l.store.o.FS, snapshot, l.producers.Snapshot()); err != nil {
+	if err := vfs.WriteFile(l.store.o.FS, l.snapshotPath(l.end.Load()), l.producers.Snapshot()); err != nil {
 		return err
 	}
 	if err := l.removeStaleSnapshots(); err != nil {

@@ -54,7 +54,7 @@ func TestFileSystemCallOrder(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect("delete records", "replace log-start-offset-checkpoint", "syncdir orders-0", "syncdir .", "syncdir orders-0",
-		"remove 00.index", "remove 00.timeindex", "remove 00.txnindex", "remove 00.snapshot", "remove 00.log")
+		"remove 00.index", "remove 00.timeindex", "remove 00.txnindex", "remove 00.log", "remove 00.snapshot")
 	stop(t, s)
 	expect("stop", "replace leader-epoch-checkpoint", "syncdir orders-0", "replace checkpoint", "syncdir .", "replace clean", "syncdir .")
 

@@ -30,8 +30,9 @@ const (
 // unknownTimestamp means that a segment's index has not been loaded yet.
 const unknownTimestamp = math.MinInt64
 
-// segmentSuffixes lists the files of a segment in the order of their removal.
-var segmentSuffixes = []string{indexSuffix, timeSuffix, abortSuffix, snapshotSuffix, logSuffix}
+// segmentSuffixes lists the files of a segment in the order of their removal. The
+// snapshot is last, because recovery needs it while the segment is the log's first.
+var segmentSuffixes = []string{indexSuffix, timeSuffix, abortSuffix, logSuffix, snapshotSuffix}
 
 // errSegmentDeleted makes a reader or the cleaner start over with the current segments.
 var errSegmentDeleted = compact.ErrStale

@@ -32,6 +32,11 @@ func (j syncJob) empty() bool {
 func (l *Log) sync(active bool) error {
 	l.syncMu.Lock()
 	defer l.syncMu.Unlock()
+	return l.syncLocked(active)
+}
+
+// syncLocked is sync for callers that hold syncMu.
+func (l *Log) syncLocked(active bool) error {
 	if f := l.failed.Load(); f != nil {
 		return f.err
 	}
@@ -141,7 +146,7 @@ func (l *Log) syncSealed(s sealed) error {
 		err = l.saveAborts(s.seg, *s.seg.aborts.Load())
 	}
 	if err == nil && s.snapshot != nil {
-		err = vfs.WriteFile(l.store.o.FS, path.Join(l.dir(), baseName(s.seg.next.Load())+snapshotSuffix), s.snapshot)
+		err = vfs.WriteFile(l.store.o.FS, l.snapshotPath(s.seg.next.Load()), s.snapshot)
 	}
 	if errors.Is(err, errSegmentDeleted) {
 		return nil

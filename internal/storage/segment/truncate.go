@@ -3,7 +3,6 @@ package segment
 import (
 	"errors"
 	"fmt"
-	"path"
 
 	"go.uber.org/zap"
 
@@ -76,7 +75,7 @@ func (r *recovery) truncate(seg *segment, pos int64) error {
 	}
 	for _, offset := range r.snaps {
 		if offset > r.end {
-			if err := r.fs.Remove(path.Join(r.dir, baseName(offset)+snapshotSuffix)); err != nil && !isNotExist(err) {
+			if err := r.fs.Remove(r.l.snapshotPath(offset)); err != nil && !isNotExist(err) {
 				return err
 			}
 		}

@@ -109,7 +109,7 @@ func (v *verifier) partition(name string) error {
 			}
 		}
 		if offset, ok := parseBase(file, snapshotSuffix); ok {
-			raw, err := vfs.ReadFile(v.fs, path.Join(dir, file), 1<<30)
+			raw, err := vfs.ReadFile(v.fs, path.Join(dir, file), maxSnapshotBytes)
 			if err != nil {
 				return err
 			}

@@ -166,3 +166,28 @@ func testWatchCommitted(f *fixture) {
 	f.mark(storage.Marker{ProducerID: 1, Force: true})
 	<-w.C()
 }
+
+func testProducersOutliveRecords(f *fixture) {
+	f.config.SegmentBytes = 100 // one batch each
+	f.log.Configure(f.config)
+	idempotent := record.NewBuilder(record.None).Producer(1, 0, 0).Add(1000, nil, nil).Batch()
+	f.commit(idempotent)
+	f.send(2, 0, 0, kafka.NoError)
+	f.commit(batch("a"))
+	start, err := f.log.DeleteRecords(f.Context(), 2)
+	f.must(err)
+	for range 3 {
+		producers, err := f.log.Producers()
+		f.must(err)
+		equal(f, "producers", producers, []storage.Producer{
+			{ID: 1, LastWrite: 1000, CoordinatorEpoch: -1, TxnStart: -1},
+			{ID: 2, LastWrite: 1000, CoordinatorEpoch: -1, TxnStart: 1},
+		})
+		equal(f, "retry", f.commit(idempotent), storage.Appended{NextOffset: 1, AppendTime: -1, LogStart: start, Duplicate: true})
+		equal(f, "last stable offset", f.log.Offsets().LastStable, start)
+		f.restart()
+	}
+	f.mark(storage.Marker{ProducerID: 2, Commit: true, Force: true})
+	f.restart()
+	f.send(2, 0, 1, kafka.NoError)
+}

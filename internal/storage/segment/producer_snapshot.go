@@ -1,0 +1,67 @@
+package segment
+
+import (
+	"errors"
+	"path"
+	"sync"
+	"time"
+
+	"kaasd/internal/storage/producer"
+	"kaasd/internal/storage/vfs"
+)
+
+const maxSnapshotBytes = 1 << 30
+
+// snapshotPath returns the name of the file with the producer state at offset.
+func (l *Log) snapshotPath(offset int64) string {
+	return path.Join(l.dir(), baseName(offset)+snapshotSuffix)
+}
+
+// missingSnapshot returns the producer state at the base of the last segment in list, or
+// nil if a valid snapshot file has it. A file is missing if the disk was slow or full, or
+// after a recovery or compaction. The state is then rebuilt from an older file and the
+// batch headers. The caller holds syncMu.
+func (l *Log) missingSnapshot(list []*segment) ([]byte, error) {
+	state := producer.NewState(producer.NewLimiter(l.store.o.ProducerBytes), new(sync.Mutex))
+	now, last, from := time.Now().UnixMilli(), len(list)-1, 0
+	for i := last; i >= 0; i-- {
+		raw, err := vfs.ReadFile(l.store.o.FS, l.snapshotPath(list[i].base), maxSnapshotBytes)
+		if errors.Is(err, vfs.ErrDescriptors) {
+			return nil, err
+		}
+		if err == nil && state.Restore(raw, now) == nil {
+			from = i
+			break
+		}
+	}
+	if from == last {
+		return nil, nil
+	}
+	for _, seg := range list[from:last] {
+		for b, err := range seg.headers() {
+			if errors.Is(err, vfs.ErrDescriptors) {
+				return nil, err
+			}
+			if err == nil { // a damaged segment must remain deletable
+				state.Apply(b, now)
+				state.Advance(b.NextOffset())
+			}
+		}
+	}
+	return state.Snapshot(), nil
+}
+
+// ensureSnapshots writes the missing snapshots between the segments of list. The caller
+// holds syncMu.
+func (l *Log) ensureSnapshots(list []*segment) error {
+	for i := 1; i < len(list); i++ {
+		snapshot, err := l.missingSnapshot(list[:i+1])
+		if snapshot != nil {
+			err = vfs.WriteFile(l.store.o.FS, l.snapshotPath(list[i].base), snapshot)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
