@@ -113,6 +113,9 @@ func (h *huffman) build(lengths []uint8, symbols []entry) bool {
 // longCode decodes a code that table lacks. It returns 0 if none matches.
 func (h *huffman) longCode(input uint64) entry {
 	code := int(bits.Reverse16(uint16(input)))
+	if code>>(16-tableBits) < h.endCode[tableBits] { // the input ended after the table lookup
+		return 0
+	}
 	for length := tableBits + 1; length <= maxCodeLength; length++ {
 		if fromEnd := h.endCode[length] - code>>(16-length); fromEnd > 0 {
 			return h.sorted[h.endIndex[length]-fromEnd]

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/flate"
 	"compress/gzip"
+	"encoding/base64"
 	"errors"
 	"io"
 	"math/rand/v2"
@@ -77,6 +78,32 @@ func TestGunzipDeclinesOtherInput(t *testing.T) {
 	}
 	if _, ok := d.Gunzip(buf[:BufferSize(src)-1], src); ok {
 		t.Error("accepted a buffer that is too small")
+	}
+}
+
+// At the end of the input, peek returns zeros in place of the code that was looked up.
+func TestGunzipDeclinesEveryTruncation(t *testing.T) {
+	reported, err := base64.StdEncoding.DecodeString("H4sIAAAAAAAE/+39CYAcRfm/gfdmN9ckmwRARUVSBCAJzC67mzuBJLu5IRdJuASF3pnenSYz00P3TDaLCPFWUcH7VlTEW1HxFg2J" +
+		"ijd43xpFBe8gqqCQ/f+f962eqd3dcPr9/b6//9/NZme6u6rqfd96661PvfVWtfffn//+/PfrjpfXAAABAA==")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var d Decoder
+	buf := make([]byte, 1<<17)
+	if _, ok := d.Gunzip(buf, reported); ok {
+		t.Error("accepted a truncated stream")
+	}
+	for _, level := range []int{gzip.HuffmanOnly, gzip.BestSpeed, gzip.DefaultCompression} {
+		src := compress(t, skewed(20_000), level)
+		if _, ok := d.Gunzip(buf, src); !ok || d.literals.endIndex[maxCodeLength] == d.literals.endIndex[tableBits] {
+			t.Fatalf("level %d: ok=%v, want a valid stream with long codes", level, ok)
+		}
+		for n := headerSize; n < len(src)-trailerSize; n++ {
+			// Without a trailer, the size in it cannot make Gunzip decline early.
+			if s := (stream{src: src[:n], bit: 8 * headerSize, dst: buf[:21_000]}); d.blocks(&s) && s.nextByte() <= n {
+				t.Fatalf("level %d: accepted the first %d bytes", level, n)
+			}
+		}
 	}
 }
 
