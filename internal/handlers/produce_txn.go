@@ -25,9 +25,13 @@ func (b *stagedBatch) participant() txn.Participant {
 	return txn.Participant{Topic: b.log.TopicID(), Partition: b.out.Index}
 }
 
+// txnV2 reports whether the request uses transaction protocol V2 (KIP-890).
+func (p *produceCall) txnV2() bool { return p.c.header.Version >= 12 }
+
 // stage validates a transactional batch and queues it, so that one call to the
 // coordinator covers the whole request.
 func (p *produceCall) stage(log *partition.Partition, records []byte, o partition.AppendOptions, out *message.ProduceResponsePartition) {
+	o.TxnV2 = p.txnV2()
 	b, bad, err := log.Stage(records, o)
 	if err != nil {
 		p.setResult(log, out, storage.Appended{}, bad, err)
@@ -48,7 +52,7 @@ func (p *produceCall) appendStaged() {
 	for i := range p.staged {
 		participants[i] = p.staged[i].participant()
 	}
-	for i, err := range p.joinTxn(p.c.header.Version >= 12, participants...) {
+	for i, err := range p.joinTxn(p.txnV2(), participants...) {
 		b := &p.staged[i]
 		if err != nil {
 			p.fail(b.out, err, nil)

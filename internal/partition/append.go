@@ -13,6 +13,7 @@ type AppendOptions struct {
 	Topic              *metadata.TopicSettings
 	Now                time.Time
 	ZstdAllowed        bool  // the request version supports zstd
+	TxnV2              bool  // the request version implies transaction protocol V2
 	ValidateRecords    bool  // log.validate.records
 	DecompressionBytes int64 // limit.Budgets.Decompression
 }

@@ -14,7 +14,7 @@ import (
 type TxnBatch struct {
 	partition *Partition
 	batch     record.Batch
-	guard     storage.TxnGuard
+	options   storage.AppendOptions
 }
 
 // Stage is the first half of Append for a transactional batch. The result may
@@ -24,14 +24,14 @@ func (p *Partition) Stage(records []byte, o AppendOptions) (TxnBatch, []record.R
 	if err != nil {
 		return TxnBatch{}, invalid, err
 	}
-	b := TxnBatch{partition: p, batch: batch}
+	b := TxnBatch{partition: p, batch: batch, options: storage.AppendOptions{FromZero: o.TxnV2}}
 	err = b.BeginVerification()
 	return b, nil, err
 }
 
 // BeginVerification starts over, for a batch that is verified again.
 func (b *TxnBatch) BeginVerification() (err error) {
-	b.guard, err = b.partition.log.TxnGuard(b.batch)
+	b.options.Guard, err = b.partition.log.TxnGuard(b.batch)
 	return err
 }
 
@@ -46,7 +46,7 @@ func (b *TxnBatch) Size() int { return len(b.batch) }
 // Append appends the batch. It fails with INVALID_TXN_STATE if PrepareTxn or a
 // marker of the producer came after the verification began (KAFKA-14884).
 func (b *TxnBatch) Append(now time.Time) (storage.Appended, error) {
-	appended, err := b.partition.log.AppendWith(b.batch, now, storage.AppendOptions{Guard: b.guard})
+	appended, err := b.partition.log.AppendWith(b.batch, now, b.options)
 	if err == nil {
 		b.partition.received.Add(float64(len(b.batch)))
 	}

@@ -145,6 +145,24 @@ func TestTopicRecreatedDuringTransaction(t *testing.T) {
 	})
 }
 
+// The new topic must not hold only the end of a committed transaction.
+func TestTransactionCannotContinueInRecreatedTopic(t *testing.T) {
+	t.Parallel()
+	inBothTxnProtocols(t, func(t *testing.T, v txnVersions) {
+		c := startTxnClient(dial(t, brokertest.Start(t).Plain), v, "t")
+		c.write("a", "t")
+		c.deleteTopic("t")
+		c.newTopic("t")
+		want := map[txnVersions]kafka.Code{txnV1: kafka.TransactionAbortable, txnV2: kafka.OutOfOrderSequenceNumber}
+		c.want(c.produceValue("t", "b"), want[v])
+		c.must(c.end(false))
+		c.write("A", "t")
+		c.write("B", "t")
+		c.must(c.end(true))
+		c.wantCommitted(t, "t", "AB")
+	})
+}
+
 // KAFKA-17754: a V1 EndTxn waits behind a mute while its client gives up.
 func TestAbandonedEndTxnIsDropped(t *testing.T) {
 	t.Parallel()

@@ -90,15 +90,19 @@ func NewState(limiter *Limiter, mu *sync.Mutex) *State {
 }
 
 // Check validates the producer epoch, sequence and transaction of b. For a retry it
-// returns the original batch. An unknown producer may start at any sequence.
-func (p *State) Check(b record.Batch, guard storage.TxnGuard) (dup Batch, isDup bool, err error) {
+// returns the original batch. An unknown producer may start at any sequence, unless
+// o.FromZero is set.
+func (p *State) Check(b record.Batch, o storage.AppendOptions) (dup Batch, isDup bool, err error) {
 	e := p.byID[b.ProducerID()]
+	if o.FromZero && e != nil && !e.written() && b.BaseSequence() != 0 {
+		return dup, false, kafka.Errorf(kafka.OutOfOrderSequenceNumber, "producer %d starts with sequence %d, expected 0", e.id, b.BaseSequence())
+	}
 	if e != nil && (e.written() || b.Transactional()) {
 		if dup, isDup, err = e.checkSequence(b); isDup || err != nil {
 			return dup, isDup, err
 		}
 	}
-	return dup, false, p.checkTxn(e, b, guard)
+	return dup, false, p.checkTxn(e, b, o.Guard)
 }
 
 func (p *entry) checkEpoch(epoch int16) error {

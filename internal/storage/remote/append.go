@@ -28,7 +28,7 @@ func (l *Log) AppendWith(b record.Batch, now time.Time, o storage.AppendOptions)
 	if size := int64(len(b)); size > l.config.SegmentBytes && !l.partition.IsInternal() {
 		return storage.Appended{}, kafka.Errorf(kafka.RecordListTooLarge, "batch of %d bytes exceeds the topic's segment.bytes of %d", size, l.config.SegmentBytes)
 	}
-	original, duplicate, err := l.producers.Check(b, o.Guard)
+	original, duplicate, err := l.producers.Check(b, o)
 	switch {
 	case err == nil && duplicate: // even during a stall, whose error means that nothing was written
 		return l.complete(storage.Appended{BaseOffset: original.BaseOffset, NextOffset: original.NextOffset, AppendTime: original.Timestamp, Duplicate: true}), nil

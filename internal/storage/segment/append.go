@@ -108,7 +108,7 @@ func (l *Log) check(op *appendOp, cfg *storage.Config) (dup producer.Batch, isDu
 	if size := int64(len(op.batch)); size > cfg.SegmentBytes && !l.tp.IsInternal() { // a metadata snapshot is one batch of any size
 		return dup, false, kafka.Errorf(kafka.RecordListTooLarge, "batch of %d bytes exceeds the topic's segment.bytes of %d", size, cfg.SegmentBytes)
 	}
-	return l.producers.Check(op.batch, op.Guard)
+	return l.producers.Check(op.batch, op.AppendOptions)
 }
 
 func (l *Log) duplicate(dup producer.Batch, cfg *storage.Config) storage.Appended {

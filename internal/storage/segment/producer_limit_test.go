@@ -30,7 +30,7 @@ func tracksProducer(t *testing.T, l *Log, id int64) bool {
 	t.Helper()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	_, known, err := l.producers.Check(producerBatch(id, 0), 0)
+	_, known, err := l.producers.Check(producerBatch(id, 0), storage.AppendOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,6 +33,7 @@ var contract = map[string]func(*fixture){
 	"ProducersOutliveRecords": testProducersOutliveRecords,
 	"AbortedRanges":           testAbortedRanges,
 	"TxnGuards":               testTxnGuards,
+	"FirstSequence":           testFirstSequence,
 	"RepeatedMarkers":         testRepeatedMarkers,
 	"MarkersFence":            testMarkersFence,
 	"WatchCommitted":          testWatchCommitted,

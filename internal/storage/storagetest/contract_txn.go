@@ -191,3 +191,17 @@ func testProducersOutliveRecords(f *fixture) {
 	f.restart()
 	f.send(2, 0, 1, kafka.NoError)
 }
+
+func testFirstSequence(f *fixture) {
+	fromZero := func(id int64, sequence int32) kafka.Code {
+		b := txnBatch(id, 3, sequence)
+		_, err := f.log.AppendWith(b, time.Now(), storage.AppendOptions{Guard: f.guard(b), FromZero: true})
+		return kafka.CodeOf(err)
+	}
+	for range 2 {
+		equal(f, "V2 without its first batch", fromZero(1, 1), kafka.OutOfOrderSequenceNumber)
+	}
+	equal(f, "V2 first batch", fromZero(1, 0), kafka.NoError)
+	equal(f, "V2 second batch", fromZero(1, 1), kafka.NoError)
+	f.send(2, 3, 7, kafka.NoError) // V1 sequences continue across transactions
+}
