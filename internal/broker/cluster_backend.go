@@ -9,12 +9,14 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/cluster/heartbeat"
 	"kaasd/internal/cluster/member"
 	"kaasd/internal/cluster/peer"
 	"kaasd/internal/cluster/registry"
 	"kaasd/internal/handlers"
 	"kaasd/internal/kv"
 	"kaasd/internal/metadata"
+	"kaasd/internal/object"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/remote"
 	"kaasd/internal/storage/vfs"
@@ -22,13 +24,14 @@ import (
 
 // clusterBackend keeps the records in a bucket, and ownership and metadata in etcd.
 type clusterBackend struct {
-	b      *Broker
-	kv     kv.Store
-	bucket *registry.GuardedBucket
-	store  *remote.Store
-	peers  *peer.Node
-	member *member.Member
-	quotas []service
+	b         *Broker
+	kv        kv.Store
+	bucket    object.Bucket
+	heartbeat *heartbeat.Monitor // guards kv and bucket
+	store     *remote.Store
+	peers     *peer.Node
+	member    *member.Member
+	quotas    []service
 }
 
 func newClusterBackend(b *Broker) (backend, error) {
@@ -53,12 +56,14 @@ func (c *clusterBackend) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	c.kv, c.bucket = store, registry.Guard(bucket)
+	stores := heartbeat.Options{KV: store, Bucket: bucket, Lease: cfg.Lease}
+	c.heartbeat = heartbeat.New(stores, b.log, b.reg)
+	c.kv, c.bucket = c.heartbeat.KV(), c.heartbeat.Bucket()
 	if c.store, err = remote.New(c.storeOptions(), b.log, b.reg); err != nil {
 		return &BadSetting{"data.dir", err}
 	}
 	b.store = cachedStore{c.store}
-	identity, err := c.openShared(ctx, metadataOptions)
+	identity, err := c.openShared(ctx, stores, metadataOptions)
 	if err != nil {
 		return err
 	}
@@ -74,13 +79,15 @@ func (c *clusterBackend) open(ctx context.Context) (err error) {
 }
 
 // openShared verifies or creates the cluster and loads its metadata.
-func (c *clusterBackend) openShared(ctx context.Context, o metadata.Options) (identity registry.Identity, err error) {
+func (c *clusterBackend) openShared(ctx context.Context, stores heartbeat.Options, o metadata.Options) (identity registry.Identity, err error) {
 	b := c.b
 	err = retryStartup(ctx, func() (err error) {
-		if identity, err = registry.Open(ctx, c.kv, c.bucket.Bucket, b.cfg.ClusterID, b.cfg.Cluster.Shards); err != nil {
+		if identity, err = registry.Open(ctx, stores.KV, stores.Bucket, b.cfg.ClusterID, b.cfg.Cluster.Shards); err != nil {
 			return err
 		}
-		c.bucket.Bind(identity)
+		if err := c.heartbeat.Join(ctx, identity); err != nil {
+			return err
+		}
 		b.metadata, err = metadata.OpenShared(ctx, c.kv, c.bucket, o, b.log, b.reg)
 		return err
 	})
@@ -127,7 +134,7 @@ const maxMemoryCache = 64 << 20
 // services stops the membership first, so that clients are served during the handover.
 func (c *clusterBackend) services() (first, last []service) {
 	return []service{{"cluster membership", c.member.Run}},
-		append([]service{{"peer listener", c.peers.Run}, {"metadata", c.b.metadata.Run}, {"peer checks", c.checkPeers}, {"bucket monitor", c.monitorBucket}, {"disk monitor", c.store.MonitorDisk}}, c.quotas...)
+		append([]service{{"peer listener", c.peers.Run}, {"metadata", c.b.metadata.Run}, {"peer checks", c.checkPeers}, {"heartbeat", c.heartbeat.Run}, {"disk monitor", c.store.MonitorDisk}}, c.quotas...)
 }
 
 // awaitReady waits for the registration, and briefly for the handovers that follow it. A

@@ -74,7 +74,11 @@ func (l clusterLogs) CatchUp(ctx context.Context) error { return l.b.metadata.Ca
 
 // existingTopics implements garbage.Options.Topics.
 func (l clusterLogs) existingTopics(ctx context.Context) (func(kafka.TopicID) bool, error) {
-	return func(id kafka.TopicID) bool { return l.topic(id).partitions > 0 }, l.CatchUp(ctx)
+	// With outdated metadata, a new topic would look deleted and lose its objects.
+	if err := l.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+	return func(id kafka.TopicID) bool { return l.topic(id).partitions > 0 }, nil
 }
 
 func (l clusterLogs) Begin(ctx context.Context, s member.Session) error {

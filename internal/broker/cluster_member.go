@@ -42,6 +42,9 @@ func (c *clusterBackend) openMember(identity registry.Identity) {
 
 // selfCheck implements member.Options.SelfCheck.
 func (c *clusterBackend) selfCheck() error {
+	if err := c.heartbeat.Err(); err != nil {
+		return err
+	}
 	if behind := c.b.metadata.StalledFor(); behind > c.b.cfg.Cluster.Lease {
 		return fmt.Errorf("cannot apply the metadata log for %v, so ACLs and credentials may be outdated", behind.Round(time.Second))
 	}
@@ -60,7 +63,7 @@ func (b *Broker) Member() *member.Member {
 func (c *clusterBackend) describe() registry.Broker {
 	cfg := &c.b.cfg
 	r := registry.Broker{
-		PeerAddress: c.peers.Address(), Fingerprint: c.peers.Fingerprint(),
+		PeerAddress: c.peers.Address(), Fingerprint: c.peers.Fingerprint(), Heartbeat: true,
 		QuotaModel: cfg.Quota.Model, QuotaScope: cfg.Quota.Scope, Release: cfg.Build.Version, Started: c.b.started.UTC(),
 	}
 	for _, l := range c.b.server.Listeners() {

@@ -32,7 +32,8 @@ type Broker struct {
 	QuotaScope  string             `json:"quota_scope"`
 	Release     string             `json:"release"` // version of kaasd
 	Started     time.Time          `json:"started"`
-	Leaving     bool               `json:"leaving,omitempty"` // shutting down; accepts no logs
+	Leaving     bool               `json:"leaving,omitempty"`   // shutting down; accepts no logs
+	Heartbeat   bool               `json:"heartbeat,omitempty"` // advances the heartbeat, unlike earlier releases
 
 	Created  kv.Revision `json:"-"`
 	Modified kv.Revision `json:"-"`
@@ -70,6 +71,15 @@ func LiveIncarnations(ctx context.Context, store kv.Store) (map[string]bool, err
 		live[strings.TrimPrefix(e.Key, incarnationPrefix)] = true
 	}
 	return live, nil
+}
+
+// LiveBrokers returns the registered brokers, sorted by ID.
+func LiveBrokers(ctx context.Context, store kv.Store) ([]*Broker, error) {
+	state, err := readState(ctx, store, brokerPrefix)
+	if err != nil {
+		return nil, err
+	}
+	return state.Brokers, nil
 }
 
 // Register adds b to the cluster until the lease ends, and returns the revision of the

@@ -17,6 +17,6 @@
 // # Objects
 //
 //	cluster        the value of the key, and its CRC-32C as four big-endian bytes
-//	heartbeat      a random token, which the controller keeps replacing
+//	heartbeat      written only by earlier releases; see package heartbeat
 //	probe/<token>  short-lived; tests access, or marks the bucket of a new cluster
 package registry

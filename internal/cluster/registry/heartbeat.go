@@ -9,22 +9,33 @@ import (
 	"kaasd/internal/object"
 )
 
-// HeartbeatInterval is how often the controller calls WriteHeartbeat.
-const HeartbeatInterval = 5 * time.Second
+const (
+	// HeartbeatInterval is the longest time between two heartbeats of a healthy cluster.
+	HeartbeatInterval = 5 * time.Second
+	// HeartbeatPrefix begins the names of the objects of package heartbeat.
+	HeartbeatPrefix = "beat/"
 
-const heartbeatName = "heartbeat"
+	// legacyHeartbeat is the object that controllers of earlier releases keep replacing.
+	legacyHeartbeat = "heartbeat"
+)
 
-// WriteHeartbeat shows that the cluster is running to a reader that has only the bucket.
+// WriteHeartbeat does what the controller of an earlier release does.
 func WriteHeartbeat(ctx context.Context, bucket object.Bucket) error {
-	return object.Write(ctx, bucket, heartbeatName, encode(NewToken()))
+	return object.Write(ctx, bucket, legacyHeartbeat, encode(NewToken()))
 }
 
-// ReadHeartbeat returns an opaque value that changes with each WriteHeartbeat. It is
-// empty before the first.
+// ReadHeartbeat returns an opaque value that keeps changing while brokers of any release
+// run. It is empty if none has ever run.
 func ReadHeartbeat(ctx context.Context, bucket object.Bucket) (string, error) {
-	data, err := object.Read(ctx, bucket, heartbeatName)
+	state, err := object.Read(ctx, bucket, legacyHeartbeat)
 	if err != nil && !errors.Is(err, object.ErrNotFound) {
 		return "", fmt.Errorf("read the heartbeat from the bucket: %w", err)
 	}
-	return string(data), nil
+	for info, err := range bucket.List(ctx, HeartbeatPrefix) {
+		if err != nil {
+			return "", fmt.Errorf("list the heartbeats in the bucket: %w", err)
+		}
+		state = append(state, info.Name...)
+	}
+	return string(state), nil
 }

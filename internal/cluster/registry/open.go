@@ -17,6 +17,9 @@ type MismatchError struct{ message string }
 // Error describes the mismatch and how to resolve it.
 func (e *MismatchError) Error() string { return e.message }
 
+// Mismatch returns a *MismatchError.
+func Mismatch(message string) error { return &MismatchError{message} }
+
 func mismatch(format string, args ...any) error {
 	return &MismatchError{fmt.Sprintf(format, args...)}
 }

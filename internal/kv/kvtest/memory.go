@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -183,6 +184,38 @@ func (m *Memory) Compact() {
 	m.history = nil
 }
 
+// Snapshot returns an independent copy of the keys and leases, without the history.
+func (m *Memory) Snapshot() *Memory {
+	snapshot := NewMemory()
+	snapshot.Restore(m, 0)
+	for _, l := range snapshot.leases {
+		l.expiry.Stop()
+	}
+	return snapshot
+}
+
+// Restore replaces the content with that of a snapshot, as etcdutl does: leases start
+// anew, and bump raises the revision of the store but not those of its keys.
+func (m *Memory) Restore(snapshot *Memory, bump kv.Revision) {
+	snapshot.mu.Lock()
+	defer snapshot.mu.Unlock()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, l := range m.leases {
+		l.expiry.Stop()
+	}
+	clear(m.leases)
+	for id, l := range snapshot.leases {
+		m.startLease(id, l.ttl)
+	}
+	m.items = maps.Clone(snapshot.items)
+	m.lastLease = max(m.lastLease, snapshot.lastLease)
+	m.revision = snapshot.revision + bump
+	m.history = nil
+	close(m.changed)
+	m.changed = make(chan struct{})
+}
+
 // Grant implements kv.Store.
 func (m *Memory) Grant(ctx context.Context, ttl time.Duration) (kv.Lease, error) {
 	if err := ctx.Err(); err != nil {
@@ -191,13 +224,16 @@ func (m *Memory) Grant(ctx context.Context, ttl time.Duration) (kv.Lease, error)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.lastLease++
-	id := m.lastLease
+	m.startLease(m.lastLease, ttl)
+	return m.lastLease, nil
+}
+
+func (m *Memory) startLease(id kv.Lease, ttl time.Duration) {
 	m.leases[id] = &lease{ttl: ttl, expiry: time.AfterFunc(ttl, func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.revoke(id)
 	})}
-	return id, nil
 }
 
 // Renew implements kv.Store.

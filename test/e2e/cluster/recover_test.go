@@ -66,7 +66,7 @@ func (s *scenario) awaitCheckpoints() workload.Mark {
 func TestRecoverRejectsIdleCluster(t *testing.T) {
 	t.Parallel()
 	s := &scenario{t: t, Cluster: harness.RunCluster(t, 1, "--cluster-lease=5m")}
-	s.awaitObject("heartbeat", "version")
+	s.awaitObject("beat", "1 ")
 	flags := append(s.StoreFlags(), "--cluster-etcd-endpoints="+harness.RunEtcd(t, 1).Endpoints()[0])
 	out, err := harness.Command(s.Binary, append([]string{"cluster", "recover"}, flags...)...).CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "stop all brokers first") {
