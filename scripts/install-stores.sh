@@ -5,9 +5,10 @@
 #   etcd-3.6/bin/{etcd,etcdutl}   etcd 3.6
 #   minio/bin/minio               MinIO
 #   seaweedfs/bin/weed            SeaweedFS
+#   rclone/bin/rclone             rclone, for the documented backups
 #
-# Each is linked from PATH if possible. Otherwise etcd is built from source, and the object
-# stores come from conda-forge. Arguments select some of these directories.
+# Each is linked from PATH if possible. Otherwise etcd is built from source, and the others
+# come from conda-forge. Arguments select some of these directories.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 cache=${KAASD_CACHE:-$root/.cache}
@@ -51,13 +52,14 @@ install_package() {
   fi
 }
 
-[ $# -gt 0 ] || set -- etcd etcd-3.6 minio seaweedfs
+[ $# -gt 0 ] || set -- etcd etcd-3.6 minio seaweedfs rclone
 for name; do
   case $name in
   etcd) install_etcd etcd 3.7 go.mod ;;
   etcd-3.6) install_etcd etcd-3.6 3.6 3.6.mod ;;
   minio) install_package minio minio minio-server ;;
   seaweedfs) install_package seaweedfs weed seaweedfs ;;
-  *) echo "$name is not one of etcd, etcd-3.6, minio, seaweedfs" >&2 && exit 2 ;;
+  rclone) install_package rclone rclone rclone ;;
+  *) echo "$name is not one of etcd, etcd-3.6, minio, seaweedfs, rclone" >&2 && exit 2 ;;
   esac
 done
