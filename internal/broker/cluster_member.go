@@ -17,6 +17,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/kv"
 	"kaasd/internal/metadata"
+	"kaasd/internal/object/retry"
 	"kaasd/internal/storage/remote/garbage"
 	"kaasd/internal/txn"
 )
@@ -83,6 +84,7 @@ func (c *clusterBackend) maintenance(logs clusterLogs) func(context.Context, kv.
 		Incarnations: func(ctx context.Context) (map[string]bool, error) { return registry.LiveIncarnations(ctx, c.kv) },
 	}, b.log, b.reg)
 	return func(ctx context.Context, fence kv.Cond) {
+		ctx = retry.Background(ctx)
 		var tasks sync.WaitGroup
 		tasks.Go(func() { b.metadata.Maintain(ctx, cfg.CheckpointInterval) })
 		tasks.Go(func() { _ = registry.DeleteStaleProbes(ctx, c.bucket) }) // the next controller tries again

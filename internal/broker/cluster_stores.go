@@ -16,6 +16,7 @@ import (
 	"kaasd/internal/kv"
 	"kaasd/internal/kv/etcd"
 	"kaasd/internal/object"
+	"kaasd/internal/object/retry"
 	"kaasd/internal/object/s3"
 	"kaasd/internal/watch"
 )
@@ -24,10 +25,10 @@ import (
 const storeWait = 5 * time.Second
 
 // Connect connects to etcd and the bucket and checks that both can be read. It writes
-// nothing. The caller closes the kv.Store.
+// nothing. The bucket retries failed requests. The caller closes the kv.Store.
 func (c Cluster) Connect(ctx context.Context, log *zap.Logger, reg prometheus.Registerer) (kv.Store, object.Bucket, error) {
 	if c.KV != nil {
-		return c.KV, c.Bucket, nil
+		return c.KV, retry.Wrap(c.Bucket, reg), nil
 	}
 	etcdOptions, s3Options, err := c.storeOptions()
 	if err != nil {
@@ -41,7 +42,7 @@ func (c Cluster) Connect(ctx context.Context, log *zap.Logger, reg prometheus.Re
 	if err != nil {
 		return nil, nil, errors.Join(err, store.Close())
 	}
-	return store, bucket, nil
+	return store, retry.Wrap(bucket, reg), nil
 }
 
 // checkFiles loads the files that Connect needs.

@@ -16,6 +16,7 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/config"
+	"kaasd/internal/object/retry"
 	"kaasd/internal/provision"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
@@ -40,7 +41,7 @@ func (a *app) importCluster(c *cobra.Command, _ []string) error {
 		return err
 	}
 	defer o.KV.Close()
-	result, err := provision.Import(c.Context(), dir, o)
+	result, err := provision.Import(retry.Background(c.Context()), dir, o)
 	if err != nil {
 		return err
 	}
@@ -63,7 +64,7 @@ func (a *app) recoverCluster(c *cobra.Command, _ []string) error {
 	}
 	defer o.KV.Close()
 	a.note("checking that no broker is running")
-	recovery, err := provision.Recover(c.Context(), o)
+	recovery, err := provision.Recover(retry.Background(c.Context()), o)
 	if err != nil {
 		return err
 	}

@@ -1,5 +1,5 @@
 // Package object defines the object store that holds a cluster's records. Package s3
-// implements it.
+// implements it with one attempt per call, and package retry adds the retry policy.
 package object
 
 import (
@@ -12,8 +12,11 @@ import (
 )
 
 // Bucket is an object store with read-after-write consistency. Names are relative to
-// cluster.prefix. It is safe for concurrent use. A call makes one attempt and fails if
-// it stops making progress. Package objecttest checks this contract.
+// cluster.prefix. It is safe for concurrent use. A call fails if it stops making
+// progress. Package objecttest checks this contract.
+//
+// The store may still apply a failed attempt of Put or Delete after later calls, even if
+// the call went on to succeed.
 type Bucket interface {
 	// Put atomically and durably stores the first size bytes of content, which it
 	// does not read after it returns. After an error the outcome is unknown: the
@@ -35,8 +38,15 @@ type Bucket interface {
 // ToEnd is the length that selects the rest of an object.
 const ToEnd = -1
 
-// ErrNotFound means that an object does not exist.
-var ErrNotFound = errors.New("object not found")
+var (
+	// ErrNotFound means that an object does not exist.
+	ErrNotFound = errors.New("object not found")
+	// ErrUnavailable marks a failure that a repeated request may not have: an overloaded or
+	// unreachable store, or an upload that was damaged in transit.
+	ErrUnavailable = errors.New("object store unavailable")
+	// ErrFull means that the store rejected a Put for lack of space or quota.
+	ErrFull = errors.New("the bucket is full")
+)
 
 // Info describes an object.
 type Info struct {

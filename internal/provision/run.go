@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"sync"
-	"time"
 
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
@@ -24,10 +22,8 @@ import (
 )
 
 const (
-	workers       = 8
-	putAttempts   = 3
-	putRetryDelay = time.Second
-	cacheBytes    = 16 << 20 // in memory, for reading group logs
+	workers    = 8
+	cacheBytes = 16 << 20 // in memory, for reading group logs
 )
 
 // Options describes the cluster to create.
@@ -74,7 +70,7 @@ func newRun(ctx context.Context, o Options, operation string) (r *run, err error
 		return nil, err
 	}
 	r.archive, err = archive.New(archive.Options{
-		Bucket: retryingBucket{o.Bucket}, FS: vfs.Memory(), Dir: "/cache", CacheBytes: cacheBytes, MemoryBytes: cacheBytes,
+		Bucket: o.Bucket, FS: vfs.Memory(), Dir: "/cache", CacheBytes: cacheBytes, MemoryBytes: cacheBytes,
 	}, zap.NewNop(), nil)
 	return r, err
 }
@@ -167,23 +163,6 @@ func (r *run) advance(logs int, size int64) {
 	r.progress.Logs += logs
 	if r.progress.Bytes += size; r.o.Progress != nil {
 		r.o.Progress(r.progress)
-	}
-}
-
-// retryingBucket keeps a single failed PUT from ending a long run.
-type retryingBucket struct{ object.Bucket }
-
-func (b retryingBucket) Put(ctx context.Context, name string, content io.ReaderAt, size int64) error {
-	for attempt := 1; ; attempt++ {
-		err := b.Bucket.Put(ctx, name, content, size)
-		if err == nil || attempt == putAttempts {
-			return err
-		}
-		select {
-		case <-time.After(putRetryDelay):
-		case <-ctx.Done():
-			return err
-		}
 	}
 }
 

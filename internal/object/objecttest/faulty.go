@@ -2,6 +2,8 @@ package objecttest
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"iter"
 
@@ -28,7 +30,8 @@ type Call struct {
 	Data           []byte // of Put; a copy, which the hook may keep
 }
 
-// Faulty is one client's connection to a bucket, with injected faults.
+// Faulty is one client's connection to a bucket, with injected faults. Their errors wrap
+// both fault.ErrInjected and object.ErrUnavailable.
 type Faulty struct {
 	fault.Injector[Call]
 	bucket object.Bucket
@@ -45,17 +48,18 @@ func (f *Faulty) Put(ctx context.Context, name string, content io.ReaderAt, size
 	if err != nil {
 		return err
 	}
-	return fault.Run(ctx, &f.Injector, Call{Method: Put, Name: name, Data: data}, func(ctx context.Context) error {
+	return unavailable(fault.Run(ctx, &f.Injector, Call{Method: Put, Name: name, Data: data}, func(ctx context.Context) error {
 		return object.Write(ctx, f.bucket, name, data)
-	})
+	}))
 }
 
 // Get implements object.Bucket.
 func (f *Faulty) Get(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
 	call := Call{Method: Get, Name: name, Offset: offset, Length: length}
-	return fault.Do(ctx, &f.Injector, call, func(ctx context.Context) (io.ReadCloser, error) {
+	body, err := fault.Do(ctx, &f.Injector, call, func(ctx context.Context) (io.ReadCloser, error) {
 		return f.bucket.Get(ctx, name, offset, length)
 	})
+	return body, unavailable(err)
 }
 
 // List implements object.Bucket.
@@ -65,7 +69,7 @@ func (f *Faulty) List(ctx context.Context, prefix string) iter.Seq2[object.Info,
 			return listAll(ctx, f.bucket, prefix)
 		})
 		if err != nil {
-			yield(object.Info{}, err)
+			yield(object.Info{}, unavailable(err))
 		}
 		for _, info := range infos {
 			if !yield(info, nil) {
@@ -88,7 +92,14 @@ func listAll(ctx context.Context, b object.Bucket, prefix string) ([]object.Info
 
 // Delete implements object.Bucket.
 func (f *Faulty) Delete(ctx context.Context, name string) error {
-	return fault.Run(ctx, &f.Injector, Call{Method: Delete, Name: name}, func(ctx context.Context) error {
+	return unavailable(fault.Run(ctx, &f.Injector, Call{Method: Delete, Name: name}, func(ctx context.Context) error {
 		return f.bucket.Delete(ctx, name)
-	})
+	}))
+}
+
+func unavailable(err error) error {
+	if errors.Is(err, fault.ErrInjected) {
+		return fmt.Errorf("%w: %w", object.ErrUnavailable, err)
+	}
+	return err
 }

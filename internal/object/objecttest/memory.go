@@ -36,6 +36,9 @@ func NewMemory() *Memory { return &Memory{objects: map[string]stored{}} }
 func readContent(content io.ReaderAt, size int64) ([]byte, error) {
 	data := make([]byte, size)
 	_, err := io.ReadFull(io.NewSectionReader(content, 0, size), data)
+	if known, ok := content.(object.Checksummer); ok && err == nil && known.Checksum() != object.Checksum(0).Add(data) {
+		return nil, fmt.Errorf("%w: the content fails its checksum", object.ErrUnavailable)
+	}
 	return data, err
 }
 

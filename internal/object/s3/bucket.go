@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
-	"strconv"
 	"time"
+
+	"go.uber.org/zap"
 
 	"kaasd/internal/object"
 )
@@ -21,19 +23,36 @@ type Bucket struct {
 	stallTimeout time.Duration
 	transport    *http.Transport
 	credentials  *credentialCache
+	encryption   http.Header // of every PUT
+	checksum     checksumChoice
+	log          *zap.Logger
 	metrics      *metrics
 }
 
-var _ object.Bucket = (*Bucket)(nil)
+var (
+	_ object.Bucket = (*Bucket)(nil)
+	_ object.Pager  = (*Bucket)(nil)
+)
 
 // Put implements object.Bucket.
 func (b *Bucket) Put(ctx context.Context, name string, content io.ReaderAt, size int64) error {
-	body, err := b.send(ctx, request{op: opPut, method: http.MethodPut, key: b.prefix + name, content: content, size: size})
+	algorithm := b.algorithm(ctx)
+	sum, err := algorithm.sum(content, size)
+	if err != nil {
+		return fmt.Errorf("put %s: %w", name, err)
+	}
+	body, err := b.send(ctx, b.putRequest(name, content, size, algorithm, sum))
 	if err != nil {
 		return fmt.Errorf("put %s: %w", name, err)
 	}
 	b.metrics.bytes.WithLabelValues(opPut).Add(float64(size))
 	return body.Close()
+}
+
+func (b *Bucket) putRequest(name string, content io.ReaderAt, size int64, a *algorithm, sum string) request {
+	header := http.Header{a.header: {sum}}
+	maps.Copy(header, b.encryption)
+	return request{op: opPut, method: http.MethodPut, key: b.prefix + name, header: header, content: content, size: size}
 }
 
 // Get implements object.Bucket.
@@ -43,9 +62,9 @@ func (b *Bucket) Get(ctx context.Context, name string, offset, length int64) (io
 	case offset < 0, length <= 0 && length != object.ToEnd:
 		return nil, fmt.Errorf("get %s: invalid range of %d bytes at %d", name, length, offset)
 	case length != object.ToEnd:
-		r.byteRange = fmt.Sprintf("bytes=%d-%d", offset, offset+length-1)
+		r.header = http.Header{"Range": {fmt.Sprintf("bytes=%d-%d", offset, offset+length-1)}}
 	case offset > 0:
-		r.byteRange = "bytes=" + strconv.FormatInt(offset, 10) + "-"
+		r.header = http.Header{"Range": {fmt.Sprintf("bytes=%d-", offset)}}
 	}
 	body, err := b.send(ctx, r)
 	switch {

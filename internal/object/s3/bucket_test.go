@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -81,16 +82,66 @@ func checkError(t *testing.T, err error, want string) {
 	}
 }
 
-func TestBucketURL(t *testing.T) {
-	for _, tt := range []struct{ endpoint, bucket, want string }{
-		{"http://localhost:9000/", "logs", "http://localhost:9000/logs/"},
-		{"http://[::1]:80", "logs", "http://[::1]/logs/"},
-		{"https://s3.eu-west-1.amazonaws.com:443", "logs", "https://logs.s3.eu-west-1.amazonaws.com/"},
-		{"https://s3.eu-west-1.amazonaws.com", "my.logs", "https://s3.eu-west-1.amazonaws.com/my.logs/"},
+func TestEndpoints(t *testing.T) {
+	for _, tt := range []struct{ endpoint, bucket, addressing, want, region string }{
+		{"http://localhost:9000/", "logs", "", "http://localhost:9000/logs/", "us-east-1"},
+		{"http://[::1]:80", "logs", "", "http://[::1]/logs/", "us-east-1"},
+		{"https://s3.eu-west-1.amazonaws.com:443", "logs", "", "https://logs.s3.eu-west-1.amazonaws.com/", "eu-west-1"},
+		{"https://s3.eu-west-1.amazonaws.com", "my.logs", "", "https://s3.eu-west-1.amazonaws.com/my.logs/", "eu-west-1"},
+		{"https://s3.dualstack.ap-south-1.amazonaws.com", "logs", PathStyle, "https://s3.dualstack.ap-south-1.amazonaws.com/logs/", "ap-south-1"},
+		{"https://s3.amazonaws.com", "logs", "", "https://logs.s3.amazonaws.com/", "us-east-1"},
+		{"https://s3.example:9000", "logs", VirtualHost, "https://logs.s3.example:9000/", "us-east-1"},
 	} {
-		if got, err := bucketURL(tt.endpoint, tt.bucket); err != nil || got.String() != tt.want {
-			t.Errorf("got %s and error %v, want %s", &got, err, tt.want)
+		endpoint, _ := url.Parse(tt.endpoint)
+		got, region := bucketURL(*endpoint, tt.bucket, tt.addressing), regionOf(*endpoint)
+		if got.String() != tt.want || region != tt.region {
+			t.Errorf("got %s in %s, want %s in %s", &got, region, tt.want, tt.region)
 		}
+	}
+}
+
+func TestErrorsAreClassified(t *testing.T) {
+	code := func(c string) string { return "<Error><Code>" + c + "</Code></Error>" }
+	for name, tt := range map[string]struct {
+		handler http.HandlerFunc
+		want    error
+	}{
+		"throttled":       {respond(503, code("SlowDown")), object.ErrUnavailable},
+		"rate limited":    {respond(429, ""), object.ErrUnavailable},
+		"internal":        {respond(500, ""), object.ErrUnavailable},
+		"idle upload":     {respond(400, code("RequestTimeout")), object.ErrUnavailable},
+		"damaged upload":  {respond(400, code("BadDigest")), object.ErrUnavailable},
+		"reset":           {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, object.ErrUnavailable},
+		"truncated":       {func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Length", "9") }, object.ErrUnavailable},
+		"quota":           {respond(400, code("XMinioAdminBucketQuotaExceeded")), object.ErrFull},
+		"disk":            {respond(507, code("XMinioStorageFull")), object.ErrFull},
+		"denied":          {respond(403, code("AccessDenied")), nil},
+		"not implemented": {respond(501, ""), nil},
+	} {
+		_, err := object.Read(t.Context(), newTestBucket(t, tt.handler), "a")
+		for _, class := range []error{object.ErrUnavailable, object.ErrFull} {
+			if err == nil || errors.Is(err, class) != (class == tt.want) {
+				t.Errorf("%s: got %v, want an error of the class %v", name, err, tt.want)
+			}
+		}
+	}
+}
+
+func TestEncryptionHeadersAreSignedOnPutOnly(t *testing.T) {
+	const header = "X-Amz-Server-Side-Encryption"
+	o := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		signed := strings.Contains(r.Header.Get("Authorization"), "x-amz-server-side-encryption-aws-kms-key-id")
+		encrypted := signed && r.Header.Get(header) == "aws:kms" && r.Header.Get(header+"-Aws-Kms-Key-Id") == "alias/k"
+		if encrypted != (r.Method == http.MethodPut) {
+			respond(403, "<Error><Code>AccessDenied</Code></Error>")(w, r)
+			return
+		}
+		fmt.Fprint(w, emptyListing)
+	})
+	checkError(t, object.Write(t.Context(), connect(t, o), "a", nil), "cluster.s3.encryption")
+	o.Encryption, o.KMSKey = "aws:kms", "alias/k"
+	if err := object.Write(t.Context(), connect(t, o), "a", nil); err != nil {
+		t.Error(err)
 	}
 }
 
@@ -102,7 +153,7 @@ func TestConnectNamesTheCause(t *testing.T) {
 		"renew the credentials":    respond(400, "<Error><Code>ExpiredToken</Code><Token-0>hunter2</Token-0></Error>"),
 		"ListObjectsV2":            respond(200, "<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>"),
 	} {
-		o := serve(t, inOrder(respond(503, "starting"), handler))
+		o := serve(t, inOrder(respond(429, "slow down"), handler))
 		o.Wait = time.Hour
 		_, err := Connect(t.Context(), o, zap.NewNop(), nil)
 		checkError(t, err, want)
@@ -161,6 +212,8 @@ func TestStalledRequestsFail(t *testing.T) {
 
 type readerFunc func(p []byte) int
 
+func (readerFunc) Checksum() object.Checksum { return 0 }
+
 func (f readerFunc) ReadAt(p []byte, _ int64) (int, error) { return f(p), nil }
 
 func TestPutDoesNotReadAfterItReturns(t *testing.T) {
@@ -173,6 +226,7 @@ func TestPutDoesNotReadAfterItReturns(t *testing.T) {
 			_, _ = io.Copy(io.Discard, conn)
 		}
 	})
+	b.checksum.chosen.Store(crc32cAlgorithm)
 	var reading atomic.Bool
 	content := readerFunc(func(p []byte) int {
 		reading.Store(true)
@@ -194,7 +248,7 @@ func FuzzResponses(f *testing.F) {
 		if text := readError(403, strings.NewReader(body)).Error(); len(text) > 2000 {
 			t.Errorf("got an error of %d bytes", len(text))
 		}
-		if p, _ := parsePage([]byte(body), "p/"); slices.ContainsFunc(p.objects, func(i object.Info) bool { return i.Name == "" }) {
+		if p, _ := parsePage([]byte(body), "p/"); slices.ContainsFunc(p.Objects, func(i object.Info) bool { return i.Name == "" }) {
 			t.Error("got an object without a name")
 		}
 	})

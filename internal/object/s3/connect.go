@@ -1,9 +1,9 @@
 // Package s3 implements object.Bucket on an S3-compatible object store.
 //
 // It sends PutObject, GetObject, ListObjectsV2 and DeleteObject over HTTP/1.1, and uses
-// minio-go for signatures and role credentials. Callers decide on retries. Payloads are
-// not hashed for the signature: TLS protects them in transit, and every object carries
-// checksums that its reader verifies.
+// minio-go for signatures and role credentials. A call makes one attempt. Payloads are not
+// hashed for the signature. Instead, every PUT has a signed CRC-32C, or a Content-MD5 if
+// the store does not verify that.
 package s3
 
 import (
@@ -19,15 +19,21 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
+
+	"kaasd/internal/object"
 )
 
 // Options configures a Bucket. Changes require a restart.
 type Options struct {
 	Endpoint string      // http or https URL (cluster.s3.endpoint)
 	Bucket   string      // cluster.s3.bucket
-	Region   string      // cluster.s3.region
+	Region   string      // cluster.s3.region; empty selects that of an AWS endpoint, or else us-east-1
 	Prefix   string      // precedes every name, followed by a slash (cluster.prefix)
 	TLS      *tls.Config // for https; nil selects the defaults
+
+	Addressing string // PathStyle or VirtualHost; anything else decides by the endpoint (cluster.s3.addressing)
+	Encryption string // value of x-amz-server-side-encryption; empty selects the bucket's default (cluster.s3.encryption)
+	KMSKey     string // cluster.s3.kms.key.id
 
 	CredentialsFile string // cluster.s3.credentials.file; its content is reloaded
 	Role            bool   // use the platform's identity instead (cluster.s3.auth)
@@ -38,18 +44,27 @@ type Options struct {
 	roleEndpoint string // replaces the platform's credential service in tests
 }
 
+// Values of Options.Addressing.
+const (
+	PathStyle   = "path"
+	VirtualHost = "virtual"
+)
+
 // Connect returns a Bucket once it can be listed. It writes nothing.
 func Connect(ctx context.Context, o Options, log *zap.Logger, reg prometheus.Registerer) (*Bucket, error) {
-	base, err := bucketURL(o.Endpoint, o.Bucket)
+	endpoint, err := url.Parse(o.Endpoint)
 	if err != nil {
 		return nil, err
 	}
+	o.Region = cmp.Or(o.Region, regionOf(*endpoint))
 	b := &Bucket{
-		base:         base,
+		base:         bucketURL(*endpoint, o.Bucket, o.Addressing),
 		prefix:       o.Prefix + "/",
 		region:       o.Region,
 		stallTimeout: cmp.Or(o.StallTimeout, 15*time.Second),
 		transport:    newTransport(o.TLS),
+		encryption:   encryptionHeader(o),
+		log:          log,
 		metrics:      newMetrics(reg),
 	}
 	if b.credentials, err = newCredentialCache(o, log, b.metrics.credentialsValid); err != nil {
@@ -62,21 +77,34 @@ func Connect(ctx context.Context, o Options, log *zap.Logger, reg prometheus.Reg
 	return b, nil
 }
 
-// bucketURL puts the bucket in the host name for the providers that expect it there,
-// and otherwise in the path. The path ends with a slash.
-func bucketURL(endpoint, bucket string) (url.URL, error) {
-	u, err := url.Parse(endpoint)
-	if err != nil {
-		return url.URL{}, err
+func regionOf(endpoint url.URL) string {
+	endpoint.Host = endpoint.Hostname()
+	return cmp.Or(s3utils.GetRegionFromURL(endpoint), "us-east-1")
+}
+
+func encryptionHeader(o Options) http.Header {
+	header := http.Header{}
+	if o.Encryption != "" {
+		header.Set("X-Amz-Server-Side-Encryption", o.Encryption)
 	}
+	if o.KMSKey != "" {
+		header.Set("X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id", o.KMSKey)
+	}
+	return header
+}
+
+// bucketURL by default puts the bucket in the host name for the providers that expect it
+// there, and otherwise in the path. The path ends with a slash.
+func bucketURL(u url.URL, bucket, addressing string) url.URL {
 	// Proxies remove a default port from the Host header, which invalidates the signature.
 	if port := u.Port(); u.Scheme == "https" && port == "443" || u.Scheme == "http" && port == "80" {
 		u.Host = u.Host[:len(u.Host)-len(":"+port)]
 	}
-	if s3utils.IsVirtualHostSupported(*u, bucket) {
-		return url.URL{Scheme: u.Scheme, Host: bucket + "." + u.Host, Path: "/"}, nil
+	expected := addressing != PathStyle && s3utils.IsVirtualHostSupported(u, bucket)
+	if expected || addressing == VirtualHost {
+		return url.URL{Scheme: u.Scheme, Host: bucket + "." + u.Host, Path: "/"}
 	}
-	return url.URL{Scheme: u.Scheme, Host: u.Host, Path: "/" + bucket + "/"}, nil
+	return url.URL{Scheme: u.Scheme, Host: u.Host, Path: "/" + bucket + "/"}
 }
 
 func newTransport(config *tls.Config) *http.Transport {
@@ -94,7 +122,7 @@ func newTransport(config *tls.Config) *http.Transport {
 func (b *Bucket) waitUntilAvailable(ctx context.Context, wait time.Duration) error {
 	for deadline := time.Now().Add(wait); ; {
 		_, err := b.listPage(ctx, "", "", 1)
-		if !isTemporary(err) || !time.Now().Before(deadline) {
+		if !errors.Is(err, object.ErrUnavailable) || !time.Now().Before(deadline) {
 			return err
 		}
 		select {

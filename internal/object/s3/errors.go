@@ -7,8 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
+	"slices"
 
 	"kaasd/internal/object"
 )
@@ -17,15 +17,24 @@ const endpointHint = "check the scheme, host and port of cluster.s3.endpoint"
 
 // hints holds the fix for S3 error codes.
 var hints = map[string]string{
-	"NoSuchBucket":                 "create the bucket or correct cluster.s3.bucket",
-	"InvalidAccessKeyId":           "check aws_access_key_id in the credentials",
-	"SignatureDoesNotMatch":        "check aws_secret_access_key in the credentials",
-	"ExpiredToken":                 "renew the credentials",
-	"AccessDenied":                 "the credentials need s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject",
+	"NoSuchBucket":          "create the bucket or correct cluster.s3.bucket",
+	"InvalidAccessKeyId":    "check aws_access_key_id in the credentials",
+	"SignatureDoesNotMatch": "check aws_secret_access_key in the credentials",
+	"ExpiredToken":          "renew the credentials",
+	"AccessDenied": "the credentials need s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject, and for SSE-KMS " +
+		"kms:GenerateDataKey and kms:Decrypt; if the bucket policy requires x-amz-server-side-encryption, set cluster.s3.encryption",
+	"PathStyleDomainForbidden":     "set cluster.s3.addressing=virtual",
+	"SecondLevelDomainForbidden":   "set cluster.s3.addressing=virtual",
 	"AuthorizationHeaderMalformed": "check cluster.s3.region",
 	"PermanentRedirect":            "set cluster.s3.endpoint and cluster.s3.region to the bucket's region",
 	"RequestTimeTooSkewed":         "correct this machine's clock",
 }
+
+var (
+	// temporaryCodes come with a status of 400 to 499, but a repeated request may succeed.
+	temporaryCodes = []string{"RequestTimeout", "IncompleteBody", "OperationAborted", "SlowDown", "KMS.ThrottlingException"}
+	fullCodes      = []string{"QuotaExceeded", "XMinioAdminBucketQuotaExceeded"}
+)
 
 var errBeyondEnd = errors.New("range starts beyond the end of the object")
 
@@ -65,20 +74,30 @@ func readError(status int, body io.Reader) error {
 	return e
 }
 
-func explainTransportError(err error) error {
+// Is classifies the response for errors.Is.
+func (e *responseError) Is(target error) bool {
+	full := e.status == http.StatusInsufficientStorage || slices.Contains(fullCodes, e.Code)
+	switch {
+	case full:
+		return target == object.ErrFull
+	case target != object.ErrUnavailable, e.status == http.StatusNotImplemented:
+		return false
+	case e.status >= http.StatusInternalServerError, e.status == http.StatusTooManyRequests, e.status == http.StatusRequestTimeout:
+		return true
+	}
+	return e.isMismatch() || slices.Contains(temporaryCodes, e.Code)
+}
+
+// transportError marks a failure of the connection as temporary, unless a setting causes it.
+func transportError(err error) error {
 	switch {
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		return fmt.Errorf("%w (check cluster.s3.ca.file)", err)
 	case errors.As(err, new(tls.RecordHeaderError)):
 		return fmt.Errorf("%w (%s)", err, endpointHint)
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return err
 	}
-	return err
-}
-
-// isTemporary reports whether err may come from a store that is still starting.
-func isTemporary(err error) bool {
-	if e, ok := errors.AsType[*responseError](err); ok {
-		return e.status >= http.StatusInternalServerError
-	}
-	return errors.As(err, new(*net.OpError)) || errors.Is(err, io.EOF)
+	// Only the text is kept, so that a broken connection is not taken for the end of an object.
+	return fmt.Errorf("%w: %v", object.ErrUnavailable, err)
 }

@@ -51,6 +51,9 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 }
 
 func (m *metrics) observe(op string, start time.Time, err error) {
+	if op == "" {
+		return
+	}
 	result := "error"
 	switch {
 	case err == nil, errors.Is(err, errBeyondEnd):

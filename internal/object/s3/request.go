@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"sync"
@@ -13,15 +14,18 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 	"github.com/minio/minio-go/v7/pkg/signer"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"kaasd/internal/object"
 )
 
 type request struct {
-	op, method string
-	key        string // empty for the bucket itself
-	query      url.Values
-	byteRange  string
-	content    io.ReaderAt
-	size       int64
+	op      string // metric label; empty if the request is not counted
+	method  string
+	key     string // empty for the bucket itself
+	query   url.Values
+	header  http.Header
+	content io.ReaderAt
+	size    int64
 }
 
 // send makes one request. The caller closes the body of a successful response.
@@ -30,7 +34,7 @@ func (b *Bucket) send(ctx context.Context, r request) (body *download, err error
 	defer func(start time.Time) { b.metrics.observe(r.op, start, err) }(time.Now())
 	ctx, cancel := context.WithCancelCause(ctx)
 	stall := &stallTimer{timeout: b.stallTimeout, timer: time.AfterFunc(b.stallTimeout, func() {
-		cancel(fmt.Errorf("no progress for %v", b.stallTimeout))
+		cancel(fmt.Errorf("%w: no progress for %v", object.ErrUnavailable, b.stallTimeout))
 	})}
 	defer stall.stop()
 	if r.size > 0 {
@@ -42,9 +46,9 @@ func (b *Bucket) send(ctx context.Context, r request) (body *download, err error
 	response, err := b.transport.RoundTrip(req.WithContext(ctx))
 	if err != nil {
 		defer cancel(nil)
-		return nil, cmp.Or(context.Cause(ctx), explainTransportError(err))
+		return nil, cmp.Or(context.Cause(ctx), transportError(err))
 	}
-	body = &download{response: response, stall: stall, cancel: cancel}
+	body = &download{ctx: ctx, response: response, stall: stall, cancel: cancel}
 	if response.StatusCode/100 != 2 {
 		defer body.Close()
 		return nil, readError(response.StatusCode, body)
@@ -61,9 +65,7 @@ func (b *Bucket) sign(r request) *http.Request {
 	u.Path += r.key
 	u.RawPath, u.RawQuery = s3utils.EncodePath(u.Path), s3utils.QueryEncode(r.query)
 	header := http.Header{"User-Agent": {"kaasd"}, "X-Amz-Content-Sha256": {"UNSIGNED-PAYLOAD"}}
-	if r.byteRange != "" {
-		header.Set("Range", r.byteRange)
-	}
+	maps.Copy(header, r.header)
 	c := b.credentials.get()
 	req := http.Request{Method: r.method, URL: &u, Header: header, ContentLength: r.size}
 	return signer.SignV4(req, c.AccessKeyID, c.SecretAccessKey, c.SessionToken, b.region)
@@ -105,6 +107,7 @@ func (u *upload) detach() {
 
 // download is a response body. Only time spent in Read counts as a stall.
 type download struct {
+	ctx      context.Context
 	response *http.Response
 	stall    *stallTimer
 	cancel   context.CancelCauseFunc
@@ -117,6 +120,9 @@ func (d *download) Read(p []byte) (int, error) {
 	n, err := d.response.Body.Read(p)
 	if d.bytes != nil {
 		d.bytes.Add(float64(n))
+	}
+	if err != nil && err != io.EOF {
+		err = cmp.Or(context.Cause(d.ctx), transportError(err))
 	}
 	return n, err
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"kaasd/internal/object/retry"
 )
 
 const scanInterval = 100 * time.Millisecond
@@ -124,7 +126,7 @@ func (c *scheduler) work() {
 		l := c.due[0].log
 		c.due, c.running[l] = c.due[1:], true
 		c.mu.Unlock()
-		_ = c.session.checkpointSlots.run(c.session.ctx, l, l.checkpoint) // a failure is reported, and a later scan retries
+		_ = c.session.checkpointSlots.run(retry.Background(c.session.ctx), l, l.checkpoint) // a failure is reported, and a later scan retries
 		c.mu.Lock()
 		delete(c.running, l)
 	}

@@ -6,41 +6,30 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"time"
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/storage"
 )
 
-const (
-	readAheadBlocks = 3
+const readAheadBlocks = 3
 
-	// A GET that fails within retryWindow of the first attempt is repeated.
-	retryWindow = 250 * time.Millisecond
-	retryDelay  = 100 * time.Millisecond
-)
-
-// download passes a range of a segment to consume, which may run several times.
+// download passes a range of a segment to consume.
 func (l *Log) download(ctx context.Context, s segment, pos, size int64, consume func(io.Reader) error) error {
 	name := s.id.name(l.id, segmentSuffix)
-	for began := time.Now(); ; time.Sleep(retryDelay) {
-		body, err := l.store.o.Bucket.Get(ctx, name, pos, size)
-		if err == nil {
-			err = consume(body)
-			body.Close()
-		}
-		if err == nil || ctx.Err() != nil {
-			return err
-		}
-		if IsDamage(err) || time.Since(began) > retryWindow {
-			err = fmt.Errorf("read %s at byte %d: %w", name, pos, err)
-			if l.ctx.Err() == nil && l.current.Load().contains(s) { // otherwise it may be deleted
-				l.store.countDamage(err)
-				l.report("cannot read segment", err)
-			}
-			return err
-		}
+	body, err := l.store.o.Bucket.Get(ctx, name, pos, size)
+	if err == nil {
+		err = consume(body)
+		body.Close()
 	}
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	err = fmt.Errorf("read %s at byte %d: %w", name, pos, err)
+	if l.ctx.Err() == nil && l.current.Load().contains(s) { // otherwise it may be deleted
+		l.store.countDamage(err)
+		l.report("cannot read segment", err)
+	}
+	return err
 }
 
 // block returns the cached copy of a block, which the caller must release.

@@ -19,6 +19,7 @@ import (
 
 	"kaasd/internal/limit"
 	"kaasd/internal/object"
+	"kaasd/internal/object/retry"
 	"kaasd/internal/storage/compact"
 	"kaasd/internal/storage/vfs"
 )
@@ -78,6 +79,7 @@ func New(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) 
 // Run applies retention, merges, compacts and deletes discarded objects until ctx is
 // canceled. It then closes all logs.
 func (s *Store) Run(ctx context.Context) {
+	ctx = retry.Background(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() { s.cleaner.Run(ctx) })
 	wg.Go(func() { s.runRetention(ctx) })

@@ -49,7 +49,12 @@ func (w *segmentWriter) setAborted(txns []storage.AbortedTxn) {
 }
 
 func (w *segmentWriter) upload(ctx context.Context, bucket object.Bucket, name string) error {
-	content := segmentContent{io.NewSectionReader(w.data, w.pos, w.size), bytes.NewReader(encode(w.index.fields))}
+	var sum object.Checksum
+	for _, b := range w.index.blocks {
+		sum = sum.Join(object.Checksum(b.checksum), b.size)
+	}
+	index := encode(w.index.fields)
+	content := segmentContent{io.NewSectionReader(w.data, w.pos, w.size), bytes.NewReader(index), sum.Add(index)}
 	return bucket.Put(ctx, name, content, w.size+content.index.Size())
 }
 
@@ -57,7 +62,11 @@ func (w *segmentWriter) upload(ctx context.Context, bucket object.Bucket, name s
 type segmentContent struct {
 	batches *io.SectionReader
 	index   *bytes.Reader
+	sum     object.Checksum
 }
+
+// Checksum implements object.Checksummer.
+func (c segmentContent) Checksum() object.Checksum { return c.sum }
 
 func (c segmentContent) ReadAt(p []byte, pos int64) (int, error) {
 	n, err := c.batches.ReadAt(p, pos)

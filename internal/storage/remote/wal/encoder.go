@@ -6,6 +6,8 @@ import (
 	"hash/crc32"
 	"io"
 	"slices"
+
+	"kaasd/internal/object"
 )
 
 // blockBytes is the size that a block exceeds only if it has a single batch.
@@ -84,6 +86,15 @@ func (e *Encoder) head(d Directory) []byte {
 
 // Size returns the length of the object in bytes.
 func (o *Object) Size() int64 { return o.ends[len(o.ends)-1] }
+
+// Checksum implements object.Checksummer.
+func (o *Object) Checksum() object.Checksum {
+	sum := object.Checksum(0).Add(o.parts[0])
+	for _, b := range o.Blocks {
+		sum = sum.Join(object.Checksum(b.CRC), b.Size)
+	}
+	return sum
+}
 
 // Batches returns the content of all blocks, in parts of arbitrary sizes.
 func (o *Object) Batches() [][]byte { return o.parts[1:] }
