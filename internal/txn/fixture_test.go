@@ -36,6 +36,10 @@ type fakeParticipants struct {
 	markersFail  []Participant
 	prepareFails bool
 	calls        []string
+
+	// Set these while no call is in progress.
+	prepareDelay time.Duration
+	rejects      func(Decision) bool // fails all markers of a decision
 }
 
 type fakeWrite struct {
@@ -50,6 +54,7 @@ func (f *fakeParticipants) locked(change func()) {
 }
 
 func (f *fakeParticipants) Prepare(_ context.Context, _ int64, participants []Participant) (ends []int64, err error) {
+	time.Sleep(f.prepareDelay)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.calls = append(f.calls, "prepare"); f.prepareFails {
@@ -65,6 +70,9 @@ func (f *fakeParticipants) WriteMarkers(_ context.Context, d Decision, _ int32) 
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.calls = append(f.calls, "markers")
+	if f.rejects != nil && f.rejects(d) {
+		return errDown
+	}
 	for _, t := range d.Targets {
 		if slices.Contains(f.markersFail, t.Participant) {
 			err = errDown
@@ -123,26 +131,35 @@ func inBothProtocols(t *testing.T, test func(*testing.T, *fixture)) {
 }
 
 func newFixture(t *testing.T, v2 bool) *fixture {
-	f := &fixture{t: t, v2: v2, options: DefaultOptions(), fs: vfs.NewCrash("/data"), stop: func() {}}
+	f := &fixture{t: t, v2: v2, options: DefaultOptions(), stop: func() {}}
 	f.fake = &fakeParticipants{writes: map[Participant][]fakeWrite{}}
 	var ids atomic.Int64
 	f.options.Participants = f.fake
 	f.options.NewProducerID = func(context.Context) (int64, error) { return ids.Add(1), nil }
+	f.mount(vfs.NewCrash("/data"))
+	f.must(f.init(kafka.NoProducer))
+	return f
+}
+
+// mount starts a coordinator on the log in a file system.
+func (f *fixture) mount(fs *vfs.Crash) {
+	f.fs = fs
 	o := segment.DefaultOptions()
-	o.FS, o.Dir = f.fs, "/data"
+	o.FS, o.Dir = fs, "/data"
 	store, err := segment.Open(o, zap.NewNop(), prometheus.NewRegistry())
 	f.must(err)
 	f.stored, err = store.Open(LogPartition, LogID, LogConfig(storage.FlushInterval))
 	f.must(err)
-	t.Cleanup(func() {
+	f.t.Cleanup(func() {
 		f.stop()
 		time.Sleep(time.Second) // delayed commits end
-		f.must(store.Run(t.Context()))
+		f.must(store.Run(f.t.Context()))
 	})
 	f.restart()
-	f.must(f.init(kafka.NoProducer))
-	return f
 }
+
+// cutPower restarts the coordinator without the records that were not synced.
+func (f *fixture) cutPower() { f.mount(f.fs.AfterPowerCut(0)) }
 
 // restart replaces the coordinator with one that replays a healthy log.
 func (f *fixture) restart() {
@@ -198,6 +215,21 @@ func (f *fixture) end(commit bool) error { return f.endAs(f.producer, commit) }
 
 func (f *fixture) failMarkers(participants ...Participant) {
 	f.fake.locked(func() { f.fake.markersFail = participants })
+}
+
+// async runs a request until it blocks, and returns a function that waits for its result.
+func async(request func() error) (wait func() error) {
+	done := make(chan error, 1)
+	go func() { done <- request() }()
+	synctest.Wait()
+	return func() error { return <-done }
+}
+
+func (f *fixture) describe() Description {
+	f.t.Helper()
+	d, _, err := f.Describe("tx")
+	f.must(err)
+	return d
 }
 
 func (f *fixture) awaitTimeout() {

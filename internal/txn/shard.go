@@ -71,7 +71,7 @@ func (e *entry) inspect(f func()) {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if !e.removed && e.state.exists() {
+	if e.state.exists() {
 		f()
 	}
 }

@@ -164,3 +164,32 @@ func TestAbortBetweenVerificationAndAppend(t *testing.T) {
 		n.want(err, kafka.InvalidTxnState)
 	})
 }
+
+// producerIn returns the only producer of a partition.
+func (n *node) producerIn(index int32) storage.Producer {
+	return must(must(n.Partitions.GetByID(topicID, index)).Producers())[0]
+}
+
+// The partition itself must reject a fenced producer and a former coordinator.
+func TestMarkerCarriesBothEpochs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.produce()
+		targets := []txn.Target{{Participant: participants[0], Before: txn.AnyOffset}}
+		n.want(n.WriteMarkers(t.Context(), txn.Decision{Producer: n.producer, Fence: true, Targets: targets}, 5), kafka.NoError)
+		if got := n.producerIn(0); got.Epoch != n.producer.Epoch+1 || got.CoordinatorEpoch != 5 {
+			t.Errorf("got %+v, want producer epoch %d and coordinator epoch 5", got, n.producer.Epoch+1)
+		}
+	})
+}
+
+func TestDeletedTopicDoesNotHoldUpACommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		deleted := []txn.Participant{{Topic: kafka.TopicID{2}}}
+		n.want(n.coordinator.Add(t.Context(), time.Now(), "tx", n.producer, deleted), kafka.NoError)
+		n.produce()
+		n.want(n.end(true), kafka.NoError)
+		n.wantCommitted()
+	})
+}

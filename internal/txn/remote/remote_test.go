@@ -11,6 +11,7 @@ import (
 
 	"kaasd/internal/cluster"
 	"kaasd/internal/cluster/coordinator"
+	"kaasd/internal/cluster/peer"
 	"kaasd/internal/cluster/peer/peertest"
 	"kaasd/internal/kafka"
 	"kaasd/internal/kv/kvtest"
@@ -21,7 +22,7 @@ import (
 
 const currentEpoch = 5
 
-// fakeBroker provides the dependencies of a Server. It knows no topics.
+// fakeBroker provides the dependencies of a Server. It knows only the topics passed to server.
 type fakeBroker struct {
 	coordinator.Permanent
 	image                  *metadata.Image
@@ -49,8 +50,11 @@ func (b *fakeBroker) WriteMarkers(context.Context, txn.Decision, int32) error {
 	return nil
 }
 
-func (b *fakeBroker) server(t *testing.T) Server {
+func (b *fakeBroker) server(t *testing.T, changes ...metadata.Change) Server {
 	meta, err := metadata.OpenShared(t.Context(), kvtest.NewMemory(), objecttest.NewMemory(), metadata.Options{}, zap.NewNop(), nil)
+	if err == nil && len(changes) > 0 {
+		_, err = meta.Commit(t.Context(), changes...)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,6 +88,51 @@ func TestPrepareFollowsAPartitionToItsNewLeader(t *testing.T) {
 	}
 	if n := brokers[0].calls.Load(); n != 1 {
 		t.Errorf("the group was prepared %d times, want once", n)
+	}
+}
+
+func TestUnknownPartitionOfAKnownTopicMayBeNew(t *testing.T) {
+	b := &fakeBroker{catchUpErr: errors.New("etcd is down")}
+	s := b.server(t, metadata.TopicCreated{Name: "t", ID: kafka.TopicID{1}, Partitions: 1})
+	for partition, want := range []error{nil, b.catchUpErr} {
+		r := prepareRequest{Participants: []txn.Participant{{Topic: kafka.TopicID{1}, Partition: int32(partition)}}}
+		if _, err := s.prepare(t.Context(), r); !errors.Is(err, want) {
+			t.Errorf("partition %d: got %v, want %v", partition, err, want)
+		}
+	}
+}
+
+// epochPerShard gives each shard its number as the coordinator epoch.
+type epochPerShard struct{ *movingView }
+
+func (epochPerShard) Assignment(_ kafka.TopicID, shard int32) cluster.Assignment {
+	return cluster.Assignment{LeaderEpoch: shard}
+}
+
+func TestMarkersAreFencedByTheEpochOfTheirShard(t *testing.T) {
+	node := peertest.Start(t, 1)[0]
+	s := new(fakeBroker).server(t)
+	s.View = epochPerShard{}
+	s.Register(node)
+	d := txn.Decision{Targets: []txn.Target{{Participant: txn.Participant{Group: "g"}}}}
+	for shard, want := range map[int32]kafka.Code{1: kafka.NoError, 2: kafka.TransactionCoordinatorFenced} {
+		err := Router{Node: node, View: s.View}.Participants(shard).WriteMarkers(t.Context(), d, 1)
+		if kafka.CodeOf(err) != want {
+			t.Errorf("shard %d: got %v, want %s", shard, err, want)
+		}
+	}
+}
+
+func TestResponseOfAnotherLengthIsRejected(t *testing.T) {
+	node := peertest.Start(t, 1)[0]
+	joinMethod.Handle(node, func(context.Context, txn.JoinRequest) ([]peer.Result, error) { return make([]peer.Result, 2), nil })
+	prepareMethod.Handle(node, func(context.Context, prepareRequest) ([]int64, error) { return make([]int64, 2), nil })
+	r, one := Router{Node: node, View: new(movingView)}, []txn.Participant{{Group: "g"}}
+	if got := r.Join(t.Context(), txn.JoinRequest{Participants: one}); len(got) != 1 || got[0] == nil {
+		t.Errorf("Join: got %v, want one error", got)
+	}
+	if got, err := r.Participants(0).Prepare(t.Context(), 1, one); err == nil {
+		t.Errorf("Prepare: got %v, want an error", got)
 	}
 }
 
