@@ -121,7 +121,7 @@ func (g *Group) Acquire(env *Env, h Handle, k Key, scan *Scan, limits Limits) (A
 	if !h.valid() {
 		return Acquired{}, ErrNoSession
 	}
-	if p := g.partition(k); p == nil || p.start == NoOffset || scan.From > p.end() {
+	if p := g.partition(k); p == nil || scan.From > p.end() {
 		return Acquired{}, nil // the offsets were deleted or reset after Locate
 	}
 	g.edit(k, scan.archivePrefix)
