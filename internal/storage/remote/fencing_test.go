@@ -184,6 +184,25 @@ func TestFailedReleaseKeepsServing(t *testing.T) {
 	})
 }
 
+// A batch after the last checkpoint would be lost when the release removes the source.
+func TestDrainedLogRejectsAppends(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		l := c.start().own(0).(*Log)
+		c.must(l.drain(c.Context()))
+		equal(c, "append", appendCode(l), kafka.NotLeaderOrFollower)
+	})
+}
+
+func TestDeletionCompletesARelease(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		n, p := c.start(), partition(0)
+		c.commit(n.own(0), "a")
+		n.faultOn("log/", fault.Fault{Delay: time.Minute})
+		time.AfterFunc(time.Second, func() { c.must(n.Delete(p.TopicPartition, p.ID)) })
+		c.must(n.Release(c.Context(), p))
+	})
+}
+
 // The WAL has "a" and "b" of one epoch and "c" of the next. The root names only the first.
 func TestReplayTakesOnlyTheEpochOfItsSource(t *testing.T) {
 	for floor, want := range map[int64]kafka.Code{1: kafka.NoError, 2: kafka.KafkaStorageError} {
