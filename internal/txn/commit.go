@@ -18,10 +18,15 @@ const maxUnsettled = 64
 // commits or aborts it as next says, and counts it in result. The package comment
 // explains the order.
 func (s *shard) decide(now time.Time, e *entry, next state, result prometheus.Counter) (err error) {
-	d := Decision{Producer: e.state.Producer, Commit: next.Status == CompleteCommit, Fence: next.Producer != e.state.Producer}
+	d := Decision{
+		Producer: e.state.Producer,
+		Commit:   next.Status == CompleteCommit,
+		Fence:    next.Producer != e.state.Producer,
+	}
 	u := &update{State: next}
 	if e.state.Status == Ongoing {
-		if d.Targets, err = s.prepare(d, e.participants.list); err != nil {
+		d.Targets, err = s.prepare(d, e.participants.list)
+		if err != nil {
 			s.logLimited(zap.WarnLevel, "cannot end a transaction because a partition or group is unavailable", e, zap.Error(err))
 			return unavailable(err)
 		}
@@ -30,6 +35,7 @@ func (s *shard) decide(now time.Time, e *entry, next state, result prometheus.Co
 	if err := s.write(now, e, u); err != nil {
 		return err
 	}
+	// A power failure must not undo a commit or give a fenced producer its epoch back.
 	if d.Commit || d.Fence {
 		err = s.sync()
 	} else {
@@ -92,8 +98,11 @@ func (s *shard) deliver(e *entry) (failure error) {
 // settle makes the markers of an ID's decisions durable and drops the decisions.
 // Its record needs no wait: if that is lost, the markers are only sent again.
 func (s *shard) settle(now time.Time, e *entry) error {
-	if err := s.deliver(e); err != nil || len(e.decisions) == 0 {
+	if err := s.deliver(e); err != nil {
 		return err
+	}
+	if len(e.decisions) == 0 {
+		return nil
 	}
 	if s.opts.Sync {
 		if err := s.opts.Participants.Sync(s.ctx, targetsOf(e.decisions)); err != nil {

@@ -75,7 +75,8 @@ func (s *shard) replay(r record.Record) error {
 		return err
 	}
 	e := s.find(string(r.Key), true)
-	if s.apply(e, u); !e.state.exists() {
+	s.apply(e, u)
+	if !e.state.exists() {
 		s.remove(e)
 	}
 	return nil
@@ -88,7 +89,8 @@ func (c *Coordinator) Init(ctx context.Context, now time.Time, id string, from k
 	s := c.shard.Load()
 	err = s.serve(ctx, id, true, func(e *entry) error {
 		if limit := c.opts.MaxTimeout.Milliseconds(); timeoutMs <= 0 || int64(timeoutMs) > limit {
-			return kafka.Errorf(kafka.InvalidTransactionTimeout, "transaction timeout of %d ms must be between 1 and transaction.max.timeout.ms=%d", timeoutMs, limit)
+			return kafka.Errorf(kafka.InvalidTransactionTimeout,
+				"transaction timeout of %d ms must be between 1 and transaction.max.timeout.ms=%d", timeoutMs, limit)
 		}
 		retry, err := e.state.checkInit(from)
 		if err != nil {
@@ -103,7 +105,8 @@ func (c *Coordinator) Init(ctx context.Context, now time.Time, id string, from k
 			}
 			defer c.opts.Memory.release(e.size())
 		}
-		if next, err = s.nextProducer(e, !retry); err != nil {
+		next, err = s.nextProducer(e, !retry)
+		if err != nil {
 			return err
 		}
 		return s.decide(now, e, initialized(now, from, next, timeoutMs), c.opts.Metrics.fenced)
@@ -201,7 +204,12 @@ func (c *Coordinator) End(ctx context.Context, now time.Time, id string, r EndRe
 		if err != nil {
 			return err
 		}
-		if next, err = s.nextProducer(e, r.BumpEpoch && !retry); err != nil || retry {
+		if retry {
+			next = e.state.Producer
+			return nil
+		}
+		next, err = s.nextProducer(e, r.BumpEpoch)
+		if err != nil {
 			return err
 		}
 		result := c.opts.Metrics.aborted

@@ -27,7 +27,10 @@ func (c *Coordinator) Describe(id string) (d Description, participants []Partici
 	}
 	s := c.shard.Load()
 	e := s.find(id, false)
-	e.inspect(func() { d, participants = e.describe(), append(targetsOf(e.undelivered()), e.participants.list...) })
+	e.inspect(func() {
+		d = e.describe()
+		participants = append(targetsOf(e.undelivered()), e.participants.list...)
+	})
 	if err := s.waitAll(); err != nil {
 		return Description{}, nil, err
 	}

@@ -35,13 +35,17 @@ func (e *entry) apply(u *update) {
 		e.decisions = nil
 	}
 	if u.Reset || u.State.Status != Ongoing {
-		e.participants, e.throttle = participantSet{}, throttleHistory{}
+		e.participants = participantSet{}
+		e.throttle = throttleHistory{}
 	}
 	for _, p := range u.Added {
 		e.participants.add(p)
 	}
-	e.state, e.settled, e.delivered = u.State, u.Settled, max(e.delivered, u.Settled)
-	e.decisions = slices.DeleteFunc(append(e.decisions, u.Decisions...), func(d decision) bool { return d.Sequence <= u.Settled })
+	e.state = u.State
+	e.settled = u.Settled
+	e.delivered = max(e.delivered, u.Settled)
+	e.decisions = append(e.decisions, u.Decisions...)
+	e.decisions = slices.DeleteFunc(e.decisions, func(d decision) bool { return d.Sequence <= u.Settled })
 	if len(e.decisions) == 0 {
 		e.decisions = nil // frees the array of an idle ID
 	}
@@ -86,7 +90,8 @@ func (s *participantSet) add(p Participant) {
 	if s.members == nil {
 		s.members = map[Participant]bool{}
 	}
-	s.members[p], s.list = true, append(s.list, p)
+	s.members[p] = true
+	s.list = append(s.list, p)
 	s.bytes += participantOverhead + int64(len(p.Group))
 }
 

@@ -10,7 +10,10 @@ import (
 )
 
 var sampleUpdate = &update{
-	State: state{Producer: kafka.Producer{ID: 1, Epoch: 2}, Previous: kafka.NoProducer, Committer: kafka.NoProducer, Status: Ongoing, TimeoutMs: 3, StartedAt: 4, UpdatedAt: 5},
+	State: state{
+		Producer: kafka.Producer{ID: 1, Epoch: 2}, Previous: kafka.NoProducer, Committer: kafka.NoProducer,
+		Status: Ongoing, TimeoutMs: 3, StartedAt: 4, UpdatedAt: 5,
+	},
 	Added: []Participant{{Group: "g"}}, Settled: 6,
 	Decisions: []decision{{7, Decision{Producer: kafka.Producer{ID: 1, Epoch: 1}, Commit: true, Fence: true,
 		Targets: []Target{{Participant{Topic: kafka.TopicID{8}, Partition: 9}, 10}}}}},

@@ -36,7 +36,8 @@ func (c *Coordinator) Orphans(open []OpenTxn) []OpenTxn {
 // producer commits a transaction that has lost a part. Each gets a new producer
 // ID, because its latest epochs may be lost too.
 func (c *Coordinator) Fence(now time.Time, orphans []OpenTxn, all bool) error {
-	s, orphaned := c.shard.Load(), map[int64]bool{}
+	s := c.shard.Load()
+	orphaned := map[int64]bool{}
 	for _, t := range orphans {
 		orphaned[t.Producer.ID] = true
 	}

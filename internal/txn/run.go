@@ -69,7 +69,8 @@ func (s *shard) forEach(entries []*entry, due func(*entry) bool, f func(*entry) 
 	g.SetLimit(parallelism)
 	for _, e := range entries {
 		selected := false
-		if e.inspect(func() { selected = due(e) }); !selected {
+		e.inspect(func() { selected = due(e) })
+		if !selected {
 			continue
 		}
 		g.Go(func() error {
@@ -118,7 +119,8 @@ func (s *shard) snapshotIfDue() {
 func (s *shard) snapshot() error {
 	return s.log.Snapshot(s.ctx, func() (err error) {
 		for _, e := range s.all() {
-			if e.inspect(func() { _, err = s.append(time.Now(), e, e.snapshot()) }); err != nil {
+			e.inspect(func() { _, err = s.append(time.Now(), e, e.snapshot()) })
+			if err != nil {
 				return err
 			}
 		}

@@ -152,7 +152,8 @@ func (s *shard) append(now time.Time, e *entry, u *update) (next int64, err erro
 		return 0, s.errStopped
 	}
 	appendRecord := s.log.AppendReserved
-	if u.Reset || len(u.Added) > 0 || u.State.Status == Empty && len(u.Decisions) == 0 {
+	initializes := u.State.Status == Empty && len(u.Decisions) == 0
+	if u.Reset || len(u.Added) > 0 || initializes {
 		appendRecord = s.log.Append
 	}
 	value, err := u.encode()

@@ -39,9 +39,11 @@ func NewShards(count int, o Options, logger *zap.Logger) *Shards {
 }
 
 func (s *Shards) open(ctx context.Context, index int32, log storage.Log) (*Coordinator, error) {
-	o, logger := s.opts, s.logger
+	o := s.opts
+	logger := s.logger
 	if o.Remote != nil {
-		o.Participants, logger = o.Remote.Participants(index), logger.With(zap.Int32("shard", index))
+		o.Participants = o.Remote.Participants(index)
+		logger = logger.With(zap.Int32("shard", index))
 	}
 	return Open(ctx, log, o, logger)
 }

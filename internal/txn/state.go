@@ -80,7 +80,8 @@ func (s state) checkProducer(p kafka.Producer) error {
 }
 
 func errFenced(p kafka.Producer) error {
-	return kafka.Errorf(kafka.ProducerFenced, "epoch %d of producer %d is not current: a newer producer has started, or the transaction timed out", p.Epoch, p.ID)
+	return kafka.Errorf(kafka.ProducerFenced,
+		"epoch %d of producer %d is not current: a newer producer has started, or the transaction timed out", p.Epoch, p.ID)
 }
 
 // checkInit validates InitProducerId from a producer that is new (NoProducer) or
@@ -98,16 +99,23 @@ func (s state) checkInit(from kafka.Producer) (retry bool, err error) {
 // initialized returns the state after InitProducerId has turned from into next.
 func initialized(now time.Time, from, next kafka.Producer, timeoutMs int32) state {
 	s := newState()
-	s.Producer, s.Previous, s.TimeoutMs, s.UpdatedAt = next, from, timeoutMs, now.UnixMilli()
+	s.Producer = next
+	s.Previous = from
+	s.TimeoutMs = timeoutMs
+	s.UpdatedAt = now.UnixMilli()
 	return s
 }
 
 // begun returns the state with a transaction open.
 func (s state) begun(now time.Time) state {
 	if s.Status != Ongoing {
-		s.Status, s.TimedOut, s.StartedAt = Ongoing, false, now.UnixMilli()
+		s.Status = Ongoing
+		s.TimedOut = false
+		s.StartedAt = now.UnixMilli()
 	}
-	s.Previous, s.Committer, s.UpdatedAt = kafka.NoProducer, kafka.NoProducer, now.UnixMilli()
+	s.Previous = kafka.NoProducer
+	s.Committer = kafka.NoProducer
+	s.UpdatedAt = now.UnixMilli()
 	return s
 }
 
@@ -123,7 +131,8 @@ func (s state) checkEnd(r EndRequest) (retry bool, err error) {
 	if r.Commit && is(r.Producer, s.Committer) {
 		return true, nil
 	}
-	switch behind := r.BumpEpoch && is(r.Producer, s.Previous) && s.Status != Empty; {
+	behind := r.BumpEpoch && is(r.Producer, s.Previous) && s.Status != Empty
+	switch {
 	case behind && r.Commit && s.TimedOut:
 		return false, errFenced(r.Producer) // the producer did nothing invalid (KAFKA-20785)
 	case behind:
@@ -145,10 +154,12 @@ func (s state) ended(now time.Time, commit bool, next kafka.Producer) state {
 	s = s.begun(now)
 	s.Status = CompleteAbort
 	if commit {
-		s.Status, s.Committer = CompleteCommit, s.Producer
+		s.Status = CompleteCommit
+		s.Committer = s.Producer
 	}
 	if next != s.Producer {
-		s.Producer, s.Previous = next, s.Producer
+		s.Previous = s.Producer
+		s.Producer = next
 	}
 	return s
 }
@@ -157,7 +168,8 @@ func (s state) ended(now time.Time, commit bool, next kafka.Producer) state {
 // producer has begun. A retry of a recorded commit still succeeds.
 func (s state) timedOut(now time.Time, next kafka.Producer) state {
 	after := s.ended(now, false, next)
-	after.TimedOut, after.Committer = true, s.Committer
+	after.TimedOut = true
+	after.Committer = s.Committer
 	return after
 }
 

@@ -56,7 +56,13 @@ func (l Participants) Prepare(ctx context.Context, producerID int64, participant
 
 // WriteMarkers implements txn.Participants.
 func (l Participants) WriteMarkers(ctx context.Context, d txn.Decision, coordinatorEpoch int32) error {
-	m := storage.Marker{ProducerID: d.Producer.ID, ProducerEpoch: d.Producer.Epoch, TxnEpoch: d.Producer.Epoch, CoordinatorEpoch: coordinatorEpoch, Commit: d.Commit}
+	m := storage.Marker{
+		ProducerID:       d.Producer.ID,
+		ProducerEpoch:    d.Producer.Epoch,
+		TxnEpoch:         d.Producer.Epoch,
+		CoordinatorEpoch: coordinatorEpoch,
+		Commit:           d.Commit,
+	}
 	if d.Fence {
 		m.ProducerEpoch++
 	}
@@ -72,7 +78,8 @@ func (l Participants) WriteMarkers(ctx context.Context, d txn.Decision, coordina
 			continue
 		}
 		m.Before = t.Before
-		if appended, err := log.AppendMarker(m, now); b.check(err) {
+		appended, err := log.AppendMarker(m, now)
+		if b.check(err) {
 			b.awaitCommit(ctx, log, appended.NextOffset)
 		}
 	}
@@ -85,7 +92,10 @@ func (l Participants) Sync(ctx context.Context, participants []txn.Participant) 
 	for _, p := range participants {
 		if p.IsGroup() {
 			b.later(func() error { return l.Groups(p.Group).SyncLog(ctx) })
-		} else if log, err := l.Partitions.GetByID(p.Topic, p.Partition); b.check(err) {
+			continue
+		}
+		log, err := l.Partitions.GetByID(p.Topic, p.Partition)
+		if b.check(err) {
 			b.later(func() error { return log.Sync(ctx) })
 		}
 	}

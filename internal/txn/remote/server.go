@@ -98,7 +98,10 @@ func (s Server) ensureCurrent(ctx context.Context, participants []txn.Participan
 	}
 	image := s.Metadata.Image()
 	for _, p := range participants {
-		if t, known := image.TopicByID(p.Topic); !p.IsGroup() && (!known || p.Partition >= t.Partitions) {
+		if p.IsGroup() {
+			continue
+		}
+		if t, known := image.TopicByID(p.Topic); !known || p.Partition >= t.Partitions {
 			return s.Metadata.CatchUp(ctx)
 		}
 	}
