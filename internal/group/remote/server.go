@@ -47,7 +47,8 @@ func (s Server) begin(_ context.Context, r beginRequest) (resp beginResponse, er
 	for _, a := range r.Request.Acks {
 		resp.Results = append(resp.Results, peer.ResultOf(a.Err))
 	}
-	resp.Partitions, resp.Uncommitted = partitions, session.Uncommitted()
+	resp.Partitions = partitions
+	resp.Uncommitted = session.Uncommitted()
 	return resp, nil
 }
 
@@ -60,14 +61,16 @@ func (s Server) locate(ctx context.Context, r locateRequest) (resp locateRespons
 	if err != nil {
 		return resp, err
 	}
-	resp.Now, resp.Positions = time.Now(), slices.Clone(r.Positions)
+	resp.Now = time.Now()
+	resp.Positions = slices.Clone(r.Positions)
 	positions := make([]*share.Position, len(resp.Positions))
 	for i := range positions {
 		positions[i] = &resp.Positions[i]
 	}
 	err = session.Locate(ctx, resp.Now, positions)
 	for _, p := range positions {
-		resp.Results, p.Err = append(resp.Results, peer.ResultOf(p.Err)), nil
+		resp.Results = append(resp.Results, peer.ResultOf(p.Err))
+		p.Err = nil
 	}
 	resp.Uncommitted = session.Uncommitted()
 	return resp, err

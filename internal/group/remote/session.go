@@ -48,7 +48,8 @@ func (r Router) BeginShare(ctx context.Context, name string, request *share.Requ
 	}
 	for i := range request.Acks {
 		if a := &request.Acks[i]; a.Err == nil {
-			a.Err, resp.Results = resp.Results[0].Err(), resp.Results[1:]
+			a.Err = resp.Results[0].Err()
+			resp.Results = resp.Results[1:]
 		}
 	}
 	s.uncommitted = resp.Uncommitted
@@ -62,7 +63,8 @@ func call[Req, Resp any](ctx context.Context, s *session, m peer.Method[Req, Res
 	defer cancel()
 	resp, err := m.Call(ctx, s.node, s.coordinator, req)
 	code := kafka.CodeOf(err)
-	if errors.Is(err, peer.ErrUnavailable) || code == kafka.NotCoordinator || code == kafka.CoordinatorLoadInProgress || code == kafka.CoordinatorNotAvailable {
+	moved := code == kafka.NotCoordinator || code == kafka.CoordinatorLoadInProgress || code == kafka.CoordinatorNotAvailable
+	if moved || errors.Is(err, peer.ErrUnavailable) {
 		err = kafka.Hide(kafka.ShareSessionNotFound, err)
 	}
 	return resp, err

@@ -96,7 +96,8 @@ func (p *partition) checkOwner(owner *session, a Ack) error {
 // acknowledge applies a valid acknowledgement, one run of equal types at a time.
 func (p *partition) acknowledge(a Ack, renewed *lock) {
 	for from := a.First; from <= a.Last; {
-		types, to := a.Types[from-a.First:], a.Last+1
+		types := a.Types[from-a.First:]
+		to := a.Last + 1
 		if n := slices.IndexFunc(types, func(t int8) bool { return t != types[0] }); n > 0 {
 			to = from + int64(n)
 		}

@@ -78,7 +78,9 @@ func (g *Group) prepare(env *Env, pos *Position) error {
 }
 
 func (p *partition) locate(pos *Position, s *session, limit int64) {
-	pos.Offset, pos.Records, pos.BlockedSince = p.end(), max(limit-(p.end()-p.start), 0), time.Time{}
+	pos.Offset = p.end()
+	pos.Records = max(limit-(p.end()-p.start), 0)
+	pos.BlockedSince = time.Time{}
 	for _, run := range p.spans {
 		if run.available() {
 			pos.Offset = min(pos.Offset, run.from)
@@ -171,14 +173,17 @@ func (a *acquisition) takeBatches(p *partition, batches []Batch) {
 			continue
 		}
 		before := a.Records
-		if before >= a.limits.Records || position-a.Skip > a.limits.Bytes && (before > 0 || !a.limits.AtLeast1) {
+		mayExceed := before == 0 && a.limits.AtLeast1
+		tooLarge := position-a.Skip > a.limits.Bytes && !mayExceed
+		if before >= a.limits.Records || tooLarge {
 			return
 		}
 		complete := a.takeBatch(p, b)
 		if a.Records > before {
 			a.Size = position - a.Skip
 		}
-		if !complete || before > 0 && a.Records == before {
+		heldByOthers := before > 0 && a.Records == before
+		if !complete || heldByOthers {
 			return
 		}
 	}
@@ -211,9 +216,11 @@ func (a *acquisition) takeBatch(p *partition, b Batch) (complete bool) {
 
 // allowance returns how many offsets of an available run the limits permit.
 func (a *acquisition) allowance(p *partition, run span) int64 {
-	n, window := run.to-run.from, a.hard
+	n := run.to - run.from
+	window := a.hard
 	if a.limits.Strict {
-		n, window = min(n, a.limits.Records-a.Records), a.soft
+		n = min(n, a.limits.Records-a.Records)
+		window = a.soft
 	}
 	switch inFlight := run.from - p.start; {
 	case run.from < p.end():
@@ -228,11 +235,15 @@ func (a *acquisition) allowance(p *partition, run span) int64 {
 // take locks the first n offsets of an available run.
 func (a *acquisition) take(p *partition, run span, n int64) {
 	r := Range{FirstOffset: run.from, LastOffset: run.from + n - 1, DeliveryCount: run.count + 1}
-	p.update(run.from, run.from+n, func(s *span) { s.lock, s.count = a.lock, r.DeliveryCount })
+	p.update(run.from, run.from+n, func(s *span) {
+		s.lock = a.lock
+		s.count = r.DeliveryCount
+	})
 	a.Records += n
 	if len(a.Ranges) > 0 {
 		last := &a.Ranges[len(a.Ranges)-1]
-		if last.LastOffset+1 == r.FirstOffset && last.DeliveryCount == r.DeliveryCount && r.FirstOffset-last.FirstOffset < a.limits.RangeSize {
+		continues := last.LastOffset+1 == r.FirstOffset && last.DeliveryCount == r.DeliveryCount
+		if continues && r.FirstOffset-last.FirstOffset < a.limits.RangeSize {
 			last.LastOffset = r.LastOffset
 			return
 		}

@@ -43,7 +43,8 @@ func newAssignor(members []*Member, topics []*metadata.Topic) *assignor {
 		c := classes[key]
 		if c == nil {
 			c = &class{subscribers: subscribers[t.Name]}
-			classes[key], a.classes = c, append(a.classes, c)
+			classes[key] = c
+			a.classes = append(a.classes, c)
 		}
 		for p := range t.Partitions {
 			c.units = epoch.AppendUnits(c.units, epoch.Resource{Topic: t.ID, Role: epoch.Shared}, p)
@@ -74,7 +75,8 @@ func (a *assignor) assign() [][]epoch.Unit {
 }
 
 func (a *assignor) assignClass(c *class, previous map[epoch.Unit][]int) {
-	holders, load := make([][]int, len(c.units)), make([]int, len(a.members))
+	holders := make([][]int, len(c.units))
+	load := make([]int, len(a.members))
 	add := func(unit, member int) {
 		holders[unit] = append(holders[unit], member)
 		a.result[member] = append(a.result[member], c.units[unit])

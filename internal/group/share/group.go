@@ -119,7 +119,8 @@ func (g *Group) edit(k Key, f func(*partition)) {
 	if p.dirty && !before.dirty {
 		g.changed = append(g.changed, k)
 	}
-	if p.freed || p.full && p.start > before.start {
+	windowOpened := p.full && p.start > before.start
+	if p.freed || windowOpened {
 		p.freed, p.full = false, false
 		g.wakeFetches(k)
 	}
@@ -148,9 +149,11 @@ func (g *Group) reserveTopics(env *Env, topics ...*metadata.Topic) error {
 // track adds the missing partitions of a topic. Those of a known topic are newer than
 // the subscription, so they are read from the beginning.
 func (g *Group) track(id kafka.TopicID, name string, partitions int32) {
-	t, start := g.topics[id], int64(0)
+	t := g.topics[id]
+	start := int64(0)
 	if t == nil {
-		t, start = &topic{name: name}, NoOffset
+		t = &topic{name: name}
+		start = NoOffset
 		g.topics[id] = t
 		g.stateBytes += topicSize
 	}

@@ -65,7 +65,8 @@ func checkMemberID(id string) error {
 // Heartbeat handles a request that passed Check. A member that leaves keeps its share
 // session, because its last acknowledgements arrive on another connection.
 func (g *Group) Heartbeat(env *Env, request *Heartbeat) (epoch.Result, error) {
-	h, config := request.common(), &env.Config.Share.MembershipConfig
+	h := request.common()
+	config := &env.Config.Share.MembershipConfig
 	if h.Epoch == epoch.LeaveEpoch {
 		return g.Leave(env.Now, h)
 	}
@@ -97,7 +98,8 @@ func (g *Group) subscribe(env *Env, m *Member, u epoch.Update[Subscription], nam
 	if err := g.reserveTopics(env, topics...); err != nil {
 		return nil, err
 	}
-	u.Details, u.NewUnits = &Subscription{slices.Clone(names)}, g.NewPartitions(env.Topics, names)
+	u.Details = &Subscription{slices.Clone(names)}
+	u.NewUnits = g.NewPartitions(env.Topics, names)
 	m, err := g.Put(env.Env, m, u)
 	if err != nil {
 		return nil, err

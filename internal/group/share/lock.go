@@ -103,7 +103,8 @@ func (g *Group) releaseLocks(match func(*lock) bool) {
 
 // earliest returns the earlier of two deadlines, where zero means never.
 func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	sooner := !b.IsZero() && b.Before(a)
+	if a.IsZero() || sooner {
 		return b
 	}
 	return a

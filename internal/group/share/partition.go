@@ -112,7 +112,8 @@ func (p *partition) release(s *span) {
 		p.finish(s)
 		return
 	}
-	s.lock, p.freed = nil, true
+	s.lock = nil
+	p.freed = true
 	p.markChanged(s)
 }
 
@@ -129,14 +130,17 @@ func (p *partition) markChanged(s *span) {
 	if p.changedTo == 0 || s.from < p.changedFrom {
 		p.changedFrom = s.from
 	}
-	p.dirty, p.changedTo = true, max(p.changedTo, s.to)
+	p.dirty = true
+	p.changedTo = max(p.changedTo, s.to)
 }
 
 // advance raises the start offset.
 func (p *partition) advance(start int64) {
 	if start > p.start {
 		below := p.split(start)
-		p.start, p.spans, p.dirty = start, slices.Delete(p.spans, 0, below), true
+		p.start = start
+		p.spans = slices.Delete(p.spans, 0, below)
+		p.dirty = true
 	}
 }
 
@@ -149,7 +153,8 @@ func (p *partition) reset(start int64) {
 func (p *partition) truncate(end int64) {
 	if end < p.end() {
 		below := p.split(end)
-		p.start, p.spans = min(p.start, end), p.spans[:below]
+		p.start = min(p.start, end)
+		p.spans = p.spans[:below]
 		p.dirty, p.replaced = true, true
 	}
 }

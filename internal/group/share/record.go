@@ -70,7 +70,8 @@ func (g *Group) Changes(full bool) codec.Message {
 	r := &groupRecord{members: members, lastAck: g.lastAck}
 	if full {
 		for k, p := range g.allPartitions {
-			g.changed, p.replaced = append(g.changed, k), true
+			g.changed = append(g.changed, k)
+			p.replaced = true
 		}
 	}
 	for _, id := range g.dropped {
@@ -120,7 +121,9 @@ func (g *Group) Replay(now time.Time, data []byte) error {
 			return err
 		}
 	}
-	g.lastAck, g.changed, g.dropped = r.lastAck, nil, nil
+	g.lastAck = r.lastAck
+	g.changed = nil
+	g.dropped = nil
 	return g.Apply(now, r.members)
 }
 
@@ -130,7 +133,8 @@ func (g *Group) replayTopic(t topicRecord) error {
 	}
 	for _, r := range t.partitions {
 		k := Key{t.id, r.index}
-		if r.start < NoOffset || r.index != 0 && g.partition(Key{t.id, r.index - 1}) == nil {
+		skipsPartition := r.index != 0 && g.partition(Key{t.id, r.index - 1}) == nil
+		if r.start < NoOffset || skipsPartition {
 			return fmt.Errorf("the record of partition %d of topic %q is invalid", r.index, t.name)
 		}
 		isNew := g.partition(k) == nil

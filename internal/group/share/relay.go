@@ -77,7 +77,8 @@ func (g *Group) followLeader(pos *Position, leader route) error {
 		p.leaderEpoch = pos.LeaderEpoch
 		for i, s := range p.spans {
 			if s.lock != nil && s.lock.owner.route != leader {
-				p.spans[i].delivery, p.freed = delivery{count: s.count - 1}, true
+				p.spans[i].delivery = delivery{count: s.count - 1}
+				p.freed = true
 			}
 		}
 	})

@@ -37,8 +37,12 @@ func NewScan(read storage.Read, slice storage.Slice, maxRecords int64) (Scan, er
 		if err != nil {
 			return Scan{}, err
 		}
-		s.add(Batch{From: max(header.BaseOffset(), s.From), To: header.NextOffset(), Size: int(header.Size()),
-			Deliverable: !header.Control() && header.Count() > 0 && !isAborted(header, slice.Aborted)})
+		s.add(Batch{
+			From:        max(header.BaseOffset(), s.From),
+			To:          header.NextOffset(),
+			Size:        int(header.Size()),
+			Deliverable: !header.Control() && header.Count() > 0 && !isAborted(header, slice.Aborted),
+		})
 		if s.Records >= maxRecords || len(s.Batches) == maxScanBatches {
 			break
 		}
@@ -47,7 +51,8 @@ func NewScan(read storage.Read, slice storage.Slice, maxRecords int64) (Scan, er
 }
 
 func (s *Scan) add(b Batch) {
-	s.Batches, s.To = append(s.Batches, b), b.To
+	s.Batches = append(s.Batches, b)
+	s.To = b.To
 	s.Bytes += b.Size
 	if b.Deliverable {
 		s.Records += b.To - b.From
@@ -55,7 +60,8 @@ func (s *Scan) add(b Batch) {
 }
 
 func isAborted(b record.Batch, aborted []storage.AbortedTxn) bool {
-	producer, offset := b.ProducerID(), b.BaseOffset()
+	producer := b.ProducerID()
+	offset := b.BaseOffset()
 	return b.Transactional() && slices.ContainsFunc(aborted, func(txn storage.AbortedTxn) bool {
 		return txn.ProducerID == producer && txn.FirstOffset <= offset && offset <= txn.LastOffset
 	})

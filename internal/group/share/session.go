@@ -95,8 +95,9 @@ func (g *Group) Begin(env *Env, r *Request) (Handle, error) {
 
 func (g *Group) findSession(env *Env, r *Request) (*session, error) {
 	key := r.Relay.sessionKey(r.MemberID)
+	opensOrCloses := r.Epoch == OpenEpoch || r.Epoch == CloseEpoch
 	switch s := g.sessions[key]; {
-	case s != nil && (r.Epoch == s.epoch || r.Epoch == OpenEpoch || r.Epoch == CloseEpoch):
+	case s != nil && (opensOrCloses || r.Epoch == s.epoch):
 		return s, nil
 	case s != nil:
 		return nil, kafka.Errorf(kafka.InvalidShareSessionEpoch, "got share session epoch %d, expected %d", r.Epoch, s.epoch)
@@ -121,7 +122,9 @@ func (g *Group) updateSession(env *Env, s *session, r *Request) error {
 	if r.Epoch == OpenEpoch {
 		s.invalidateHandles()
 	}
-	s.partitions, s.connection, s.epoch = partitions, r.Connection, r.Epoch%math.MaxInt32+1
+	s.partitions = partitions
+	s.connection = r.Connection
+	s.epoch = r.Epoch%math.MaxInt32 + 1
 	s.token = r.Relay.Token
 	g.keepAlive(env, s)
 	g.sessions[s.sessionKey] = s

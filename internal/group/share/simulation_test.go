@@ -58,7 +58,8 @@ func (s *simulation) step(member string) {
 	case n < 55 && s.scans[member] == nil:
 		s.scans[member] = s.scan(member)
 	case n < 55:
-		ranges := s.fetch(member, s.scans[member], Limits{Records: 1 + s.rng.Int64N(12), Strict: n%2 == 0, RangeSize: 5, Bytes: s.rng.IntN(500), AtLeast1: true})
+		limits := Limits{Records: 1 + s.rng.Int64N(12), Strict: n%2 == 0, RangeSize: 5, Bytes: s.rng.IntN(500), AtLeast1: true}
+		ranges := s.fetch(member, s.scans[member], limits)
 		delete(s.scans, member)
 		if s.rng.IntN(8) > 0 { // otherwise the response is lost
 			s.received[member] = append(s.received[member], ranges...)
