@@ -70,7 +70,8 @@ func (f *blockFile) find(file vfs.File, beyond func(boundary) bool) (start, end 
 		return start, end, fmt.Errorf("read %s: %w", f.path, err)
 	}
 	for start = mark; start.pos-mark.pos+record.HeaderSize <= int64(len(window)); start = end {
-		if end = start.after(window[start.pos-mark.pos:]); end.pos <= start.pos || end.pos > f.end.pos {
+		end = start.after(window[start.pos-mark.pos:])
+		if end.pos <= start.pos || end.pos > f.end.pos {
 			break
 		}
 		if beyond(end) {

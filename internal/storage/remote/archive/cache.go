@@ -36,6 +36,8 @@ type cacheable interface {
 // usage is an amount of disk space and memory, in bytes.
 type usage struct{ disk, memory int64 }
 
+func (u usage) exceeds(limit usage) bool { return u.disk > limit.disk || u.memory > limit.memory }
+
 // missError means that a value is not cached. Except with storage.MissSkip, retry is
 // closed when it is worth asking again.
 type missError struct{ retry <-chan struct{} }
@@ -152,12 +154,15 @@ func (c *cache[V]) fill(e *entry[V], disk int64, load func(context.Context) (V, 
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e.value, e.err, e.usage = value, err, usage{memory: entryBytes}
+	e.value = value
+	e.err = err
+	e.usage = usage{memory: entryBytes}
 	if err == nil {
 		e.usage = usage{disk, entryBytes + value.memory()}
 	}
 	c.used = usage{c.used.disk - disk + e.usage.disk, c.used.memory + e.usage.memory}
-	e.element, e.touched = c.order.PushBack(e), time.Now()
+	e.element = c.order.PushBack(e)
+	e.touched = time.Now()
 	c.pending--
 	close(e.done)
 	close(c.loadDone)
@@ -170,12 +175,14 @@ func (c *cache[V]) reserve(disk int64) {
 	var evicted []V
 	c.mu.Lock()
 	c.used.disk += disk
-	for next := c.order.Front(); next != nil && (c.used.disk > c.limit.disk || c.used.memory > c.limit.memory); {
+	for next := c.order.Front(); next != nil && c.used.exceeds(c.limit); {
 		e := next.Value.(*entry[V])
-		if next = next.Next(); e.readers > 0 || time.Since(e.touched) < c.grace {
+		next = next.Next()
+		if e.readers > 0 || time.Since(e.touched) < c.grace {
 			continue
 		}
-		if c.unlink(e); e.err == nil {
+		c.unlink(e)
+		if e.err == nil {
 			evicted = append(evicted, e.value)
 		}
 	}

@@ -88,14 +88,17 @@ func (l *Log) Checkpoint(ctx context.Context, c Checkpoint) error { return l.ext
 func (l *Log) Import(ctx context.Context, c Checkpoint, o Origin) error { return l.extend(ctx, c, &o) }
 
 func (l *Log) extend(ctx context.Context, c Checkpoint, origin *Origin) error {
-	before, written := l.current.Load(), time.Now()
+	before := l.current.Load()
+	written := time.Now()
 	if c.End <= before.End {
 		return nil
 	}
 	draft := *before
 	if origin != nil {
-		draft.Start, draft.End = origin.Start, max(draft.End, origin.Start)
-		draft.validatedEpoch, written = int64(origin.ValidatedEpoch), origin.Written
+		draft.Start = origin.Start
+		draft.End = max(draft.End, origin.Start)
+		draft.validatedEpoch = int64(origin.ValidatedEpoch)
+		written = origin.Written
 	}
 	producers, err := RestoreProducers(c.Producers)
 	if err != nil {
@@ -115,9 +118,13 @@ func (l *Log) extend(ctx context.Context, c Checkpoint, origin *Origin) error {
 		if m.End != before.End {
 			return fmt.Errorf("another checkpoint has moved the end from offset %d to %d", before.End, m.End)
 		}
-		m.Start, m.End, m.validatedEpoch = max(m.Start, draft.Start), c.End, draft.validatedEpoch
-		m.Producers, m.firstUnstable = c.Producers, producers.Advance(c.End)
-		m.Epochs, m.segments = draft.Epochs.TruncateStart(m.Start), slices.Concat(m.segments, added)
+		m.Start = max(m.Start, draft.Start)
+		m.End = c.End
+		m.validatedEpoch = draft.validatedEpoch
+		m.Producers = c.Producers
+		m.firstUnstable = producers.Advance(c.End)
+		m.Epochs = draft.Epochs.TruncateStart(m.Start)
+		m.segments = slices.Concat(m.segments, added)
 		return nil
 	})
 	if err == nil {
@@ -137,9 +144,11 @@ func (l *Log) split(ctx context.Context, draft *manifest, c Checkpoint, allowGap
 		defer l.store.scanSlots.Release(1)
 	}
 	var w *segmentWriter
-	pos, limit := int64(0), segmentBytes(l.config.Load())
+	pos := int64(0)
+	limit := segmentBytes(l.config.Load())
 	err = scanBatches(io.NewSectionReader(c.Data, 0, c.Size), c.Size, func(b record.Batch) error {
-		if pos += b.Size(); w == nil && b.NextOffset() <= draft.End {
+		pos += b.Size()
+		if w == nil && b.NextOffset() <= draft.End {
 			return nil
 		}
 		if b.BaseOffset() != draft.End && !allowGaps {
@@ -149,7 +158,8 @@ func (l *Log) split(ctx context.Context, draft *manifest, c Checkpoint, allowGap
 			w = l.newSegment(min(draft.End, b.BaseOffset()), c.Data, pos-b.Size())
 			writers = append(writers, w)
 		}
-		draft.End, draft.Epochs = b.NextOffset(), draft.Epochs.With(b.LeaderEpoch(), b.BaseOffset())
+		draft.End = b.NextOffset()
+		draft.Epochs = draft.Epochs.With(b.LeaderEpoch(), b.BaseOffset())
 		return w.add(b, draft.maxTimestampOf(b))
 	})
 	return writers, err

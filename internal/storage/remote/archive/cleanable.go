@@ -96,7 +96,8 @@ func (c cleanable) Aborted(ctx context.Context, s compact.Segment) ([]storage.Ab
 }
 
 func (c cleanable) Replace(ctx context.Context, group []compact.Segment, _ []byte, content compact.Content) error {
-	m, old := c.log.current.Load(), make([]segment, len(group))
+	m := c.log.current.Load()
+	old := make([]segment, len(group))
 	for i, s := range group {
 		segments, err := c.find(m, s)
 		if err != nil {

@@ -45,10 +45,15 @@ func (q *discardQueue) push(name string, due time.Time) {
 func (q *discardQueue) pop(now time.Time) (name string, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if n := len(q.objects); n == 0 || n <= maxDiscarded/2 && q.objects[0].due.After(now) {
+	if len(q.objects) == 0 {
 		return "", false
 	}
-	name, q.objects[0] = q.objects[0].name, discardedObject{}
+	crowded := len(q.objects) > maxDiscarded/2
+	if !crowded && q.objects[0].due.After(now) {
+		return "", false
+	}
+	name = q.objects[0].name
+	q.objects[0] = discardedObject{}
 	q.objects = q.objects[1:]
 	return name, true
 }

@@ -57,7 +57,8 @@ func (l *Log) block(ctx context.Context, s segment, b block, miss storage.Miss) 
 // copyBlock copies and verifies a block, and returns its blockFile.marks.
 func copyBlock(w io.Writer, r io.Reader, b block) ([]boundary, error) {
 	var at boundary
-	sum, marks := crc32.New(castagnoli), []boundary{at}
+	sum := crc32.New(castagnoli)
+	marks := []boundary{at}
 	err := scanHeaders(io.TeeReader(r, io.MultiWriter(w, sum)), b.size, func(header record.Batch) error {
 		if at.pos-marks[len(marks)-1].pos >= markInterval {
 			marks = append(marks, at)
@@ -65,7 +66,8 @@ func copyBlock(w io.Writer, r io.Reader, b block) ([]boundary, error) {
 		at = at.after(header)
 		return nil
 	})
-	if err == nil && (int64(sum.Sum32()) != b.checksum || at.offset != b.next) {
+	matches := int64(sum.Sum32()) == b.checksum && at.offset == b.next
+	if err == nil && !matches {
 		err = fmt.Errorf("%w: checksum mismatch", ErrCorrupt)
 	}
 	return marks, err

@@ -46,7 +46,8 @@ func decode(raw []byte, fields func(*cursor)) error {
 		return fmt.Errorf("format version %d is not supported: this release reads version %d (upgrade kaasd)", raw[0], formatVersion)
 	}
 	c := cursor{buf: raw[1:end], decoding: true}
-	if fields(&c); c.malformed || len(c.buf) > 0 {
+	fields(&c)
+	if c.malformed || len(c.buf) > 0 {
 		return fmt.Errorf("%w: malformed fields", ErrCorrupt)
 	}
 	return nil
@@ -57,7 +58,8 @@ func (c *cursor) numbers(fields ...*int64) {
 		if !c.decoding {
 			c.buf = binary.AppendVarint(c.buf, *field)
 		} else if v, n := binary.Varint(c.buf); n > 0 {
-			*field, c.buf = v, c.buf[n:]
+			*field = v
+			c.buf = c.buf[n:]
 		} else {
 			c.malformed = true
 		}
@@ -67,7 +69,9 @@ func (c *cursor) numbers(fields ...*int64) {
 // length encodes n, or decodes a length that the remaining input can hold.
 func (c *cursor) length(n int) int {
 	v := int64(n)
-	if c.numbers(&v); c.decoding && (v < 0 || v > int64(len(c.buf))) {
+	c.numbers(&v)
+	fits := v >= 0 && v <= int64(len(c.buf))
+	if c.decoding && !fits {
 		c.malformed = true
 		return 0
 	}
@@ -75,15 +79,18 @@ func (c *cursor) length(n int) int {
 }
 
 func (c *cursor) bytes(field *[]byte) {
-	if n := c.length(len(*field)); !c.decoding {
+	n := c.length(len(*field))
+	if !c.decoding {
 		c.buf = append(c.buf, *field...)
 	} else if n > 0 {
-		*field, c.buf = bytes.Clone(c.buf[:n]), c.buf[n:]
+		*field = bytes.Clone(c.buf[:n])
+		c.buf = c.buf[n:]
 	}
 }
 
 func elements[S ~[]E, E any](c *cursor, list *S, fields func(*E, *cursor)) {
-	if n := c.length(len(*list)); c.decoding && n > 0 {
+	n := c.length(len(*list))
+	if c.decoding && n > 0 {
 		*list = make(S, n)
 	}
 	for i := range *list {

@@ -43,7 +43,9 @@ func (x *index) add(b record.Batch, pos, maxTimestamp int64) {
 		x.blocks = append(x.blocks, block{pos: pos, maxTimestamp: -1})
 	}
 	last := &x.blocks[len(x.blocks)-1]
-	last.size, last.next, last.maxTimestamp = last.size+b.Size(), b.NextOffset(), max(last.maxTimestamp, maxTimestamp)
+	last.size += b.Size()
+	last.next = b.NextOffset()
+	last.maxTimestamp = max(last.maxTimestamp, maxTimestamp)
 	last.checksum = int64(crc32.Update(uint32(last.checksum), castagnoli, b))
 }
 
@@ -52,12 +54,15 @@ func decodeIndex(raw []byte, s segment) (*index, error) {
 	if err := decode(raw, x.fields); err != nil {
 		return nil, err
 	}
-	pos, next := int64(0), s.base
+	pos := int64(0)
+	next := s.base
 	for i, b := range x.blocks {
 		if b.size < record.HeaderSize || b.size > s.size-pos || b.next <= next {
 			return nil, fmt.Errorf("%w: block %d is outside the segment", ErrCorrupt, i)
 		}
-		x.blocks[i].pos, pos, next = pos, pos+b.size, b.next
+		x.blocks[i].pos = pos
+		pos += b.size
+		next = b.next
 	}
 	if pos != s.size || next != s.next || x.blocks[0].checksum != s.checksum {
 		return nil, fmt.Errorf("%w: the index does not match the manifest", ErrCorrupt)

@@ -126,7 +126,8 @@ func (l *Log) update(ctx context.Context, uploads []*segmentWriter, change func(
 	go func() {
 		defer func() { <-l.updating }()
 		err := l.publish(m)
-		if result <- err; err != nil {
+		result <- err
+		if err != nil {
 			l.Close()
 		}
 	}()
@@ -171,7 +172,8 @@ func (l *Log) prepare(ctx context.Context, uploads []*segmentWriter, change func
 	if err := m.validate(); err != nil {
 		return nil, written, err
 	}
-	m.name, m.Size = l.newObjectID().name(l.id, manifestSuffix), sizeOf(m.segments)
+	m.name = l.newObjectID().name(l.id, manifestSuffix)
+	m.Size = sizeOf(m.segments)
 	if err := object.Write(ctx, l.store.o.Bucket, m.name, encode(m.fields)); err != nil {
 		return nil, append(written, m.name), fmt.Errorf("write %s: %w", m.name, err)
 	}

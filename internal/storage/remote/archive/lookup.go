@@ -26,7 +26,8 @@ func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
 		for _, s := range m.segments {
 			newest = max(newest, s.maxTimestamp)
 		}
-		if best, err = l.firstSince(ctx, m, newest); err != nil || best.Offset >= 0 {
+		best, err = l.firstSince(ctx, m, newest)
+		if err != nil || best.Offset >= 0 {
 			return err
 		}
 		// That record is deleted, so compare all the others.
@@ -43,7 +44,8 @@ func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
 func (l *Log) firstSince(ctx context.Context, m *manifest, since int64) (storage.TimeOffset, error) {
 	var found storage.TimeOffset
 	err := l.search(ctx, m, func(ts int64) bool { return ts >= since }, func(b record.Batch) error {
-		if found = storage.FirstSince(b, since, m.Start); found.Offset >= 0 && found.Timestamp >= since {
+		found = storage.FirstSince(b, since, m.Start)
+		if found.Offset >= 0 && found.Timestamp >= since {
 			return errStop
 		}
 		return nil

@@ -51,7 +51,8 @@ func (m *manifest) fields(c *cursor) {
 	c.bytes(&m.Producers)
 	elements(c, &m.Epochs, func(e *storage.EpochStart, c *cursor) {
 		epoch := int64(e.Epoch)
-		if c.numbers(&epoch, &e.Start); c.decoding {
+		c.numbers(&epoch, &e.Start)
+		if c.decoding {
 			e.Epoch = int32(epoch)
 		}
 	})
@@ -63,7 +64,8 @@ func (s *segment) fields(c *cursor) {
 	if !c.decoding {
 		incarnation = []byte(s.id.incarnation.Value())
 	}
-	if c.bytes(&incarnation); c.decoding {
+	c.bytes(&incarnation)
+	if c.decoding {
 		s.id.incarnation = unique.Make(string(incarnation))
 	}
 	c.numbers(&s.id.epoch, &s.id.sequence, &s.base, &s.next, &s.size, &s.checksum)
@@ -83,7 +85,8 @@ func decodeManifest(raw []byte) (*manifest, error) {
 func (m *manifest) validate() error {
 	next := m.Start
 	for i, s := range m.segments {
-		if s.base > next || i > 0 && s.base < next || s.next <= next || s.size < record.HeaderSize {
+		overlaps := i > 0 && s.base < next // the first segment may begin below Start
+		if s.base > next || overlaps || s.next <= next || s.size < record.HeaderSize {
 			return fmt.Errorf("%w: a segment of %d bytes with offsets %d to %d follows offset %d", ErrCorrupt, s.size, s.base, s.next, next)
 		}
 		next = s.next

@@ -28,7 +28,8 @@ const (
 // sizes, levels keep the number of segments and of rewrites logarithmic in bursty logs too.
 func planMerge(segments []segment, maxBytes int64, maxSpan time.Duration) []segment {
 	for ; len(segments) >= mergeWidth; segments = segments[1:] {
-		run, first := segments[:mergeWidth], segments[0]
+		run := segments[:mergeWidth]
+		first := segments[0]
 		if slices.ContainsFunc(run, func(s segment) bool { return s.level != first.level || s.size >= checkpointBytes }) {
 			continue
 		}
@@ -44,12 +45,15 @@ func planMerge(segments []segment, maxBytes int64, maxSpan time.Duration) []segm
 // merge runs all merges that are due. Calls must not overlap.
 func (l *Log) merge() error {
 	for {
-		m, c, from := l.current.Load(), l.config.Load(), l.mergeFrom
+		m := l.current.Load()
+		c := l.config.Load()
+		from := l.mergeFrom
 		if c.Compact { // clean segments must not count as dirty again
 			from = max(from, m.progress.FirstDirty)
 		}
 		run := planMerge(m.from(from), l.rewriteBytes(c), segmentAge(c))
-		if run == nil || c.Compact && l.cleaning.Load() {
+		cleaning := c.Compact && l.cleaning.Load()
+		if run == nil || cleaning {
 			return nil
 		}
 		if err := l.mergeRun(run); err != nil {
@@ -139,7 +143,8 @@ func (l *Log) replace(ctx context.Context, old []segment, reason rewrite, conten
 	defer func() { _ = l.store.o.FS.Remove(path) }() // the next startup empties the directory
 	defer file.Close()
 
-	before, w := l.current.Load(), l.newSegment(old[0].base, file, 0)
+	before := l.current.Load()
+	w := l.newSegment(old[0].base, file, 0)
 	out := bufio.NewWriterSize(io.NewOffsetWriter(file, 0), int(min(bufferBytes, sizeOf(old))))
 	aborted, err := content(func(b record.Batch) error {
 		_, err := out.Write(b)

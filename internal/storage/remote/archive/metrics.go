@@ -34,11 +34,15 @@ func newMetrics(s *Store, reg prometheus.Registerer) *metrics {
 	})
 	gauge("kaasd_cluster_garbage_pending_objects", "Number of replaced objects that await deletion.", func() int64 { return int64(s.discarded.len()) })
 	reads := counters("kaasd_cluster_cache_reads_total", "Number of reads of checkpointed records.", "result")
+	damaged := counters("kaasd_cluster_damaged_objects_total",
+		"Number of reads that found a segment or manifest missing or corrupt.")
+	maintenanceErrors := counters("kaasd_cluster_maintenance_errors_total",
+		"Number of failures to apply retention, merge segments or delete replaced objects.")
 	m := &metrics{
 		hits:              reads.WithLabelValues("hit"),
 		misses:            reads.WithLabelValues("miss"),
-		damaged:           counters("kaasd_cluster_damaged_objects_total", "Number of reads that found a segment or manifest missing or corrupt.").WithLabelValues(),
-		maintenanceErrors: counters("kaasd_cluster_maintenance_errors_total", "Number of failures to apply retention, merge segments or delete replaced objects.").WithLabelValues(),
+		damaged:           damaged.WithLabelValues(),
+		maintenanceErrors: maintenanceErrors.WithLabelValues(),
 		segments:          counters("kaasd_cluster_segments_written_total", "Number of segments written to the bucket.", "reason"),
 	}
 	for _, reason := range []string{"checkpoint", string(byMerge), string(byCompaction)} {

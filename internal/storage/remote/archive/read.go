@@ -30,7 +30,8 @@ func (l *Log) read(ctx context.Context, m *manifest, r storage.Read, limit int64
 	if r.Offset < m.Start {
 		return out, kafka.Errorf(kafka.OffsetOutOfRange, "offset %d is below the log start offset %d", r.Offset, m.Start)
 	}
-	if r.Offset >= min(limit, m.End) || r.MaxBytes < record.HeaderSize && !r.AtLeast1 {
+	nothingFits := r.MaxBytes < record.HeaderSize && !r.AtLeast1
+	if r.Offset >= min(limit, m.End) || nothingFits {
 		return out, nil
 	}
 	e, err := l.blockAt(ctx, m.from(r.Offset), r)
@@ -48,7 +49,8 @@ func (l *Log) read(ctx context.Context, m *manifest, r storage.Read, limit int64
 		e.release()
 		return out, err
 	}
-	out.Records, out.Next = &records{e, from.pos, to.pos - from.pos}, to.offset
+	out.Records = &records{e, from.pos, to.pos - from.pos}
+	out.Next = to.offset
 	return out, nil
 }
 

@@ -36,7 +36,8 @@ func (r *records) Size() int { return int(r.size) }
 func (r *records) Release() { r.block.release() }
 
 func (r *records) Narrow(skip, size int) storage.Records {
-	r.pos, r.size = r.pos+int64(skip), int64(size)
+	r.pos += int64(skip)
+	r.size = int64(size)
 	return r
 }
 
@@ -57,13 +58,15 @@ func (r *records) WriteTo(w io.Writer) (n int64, err error) {
 	err = r.withFile(func(file vfs.File) (err error) {
 		sender, canSend := w.(fileSender)
 		if f, ok := file.(vfs.Sendable); ok && canSend && r.size >= minSendfileBytes {
-			if n, err = sender.SendFile(f.Fd(), r.pos, r.size); n > 0 || !errors.Is(err, errors.ErrUnsupported) {
+			n, err = sender.SendFile(f.Fd(), r.pos, r.size)
+			if n > 0 || !errors.Is(err, errors.ErrUnsupported) {
 				return err
 			}
 		}
 		buf := buffers.Get().(*[bufferBytes]byte)
 		defer buffers.Put(buf)
-		if n, err = io.CopyBuffer(w, io.NewSectionReader(file, r.pos, r.size), buf[:]); err == nil && n < r.size {
+		n, err = io.CopyBuffer(w, io.NewSectionReader(file, r.pos, r.size), buf[:])
+		if err == nil && n < r.size {
 			return io.ErrUnexpectedEOF
 		}
 		return err
@@ -79,7 +82,8 @@ func (r *records) withFile(read func(vfs.File) error) error {
 		return err
 	}
 	defer file.Close()
-	if err = read(file); errors.Is(err, ErrCorrupt) || errors.Is(err, io.ErrUnexpectedEOF) {
+	err = read(file)
+	if errors.Is(err, ErrCorrupt) || errors.Is(err, io.ErrUnexpectedEOF) {
 		r.block.invalidate()
 	}
 	return err

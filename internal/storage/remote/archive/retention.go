@@ -24,7 +24,9 @@ func (l *Log) advanceStart(ctx context.Context, offset int64) error {
 		case offset <= m.Start:
 			return errUnchanged
 		}
-		m.Start, m.segments, m.Epochs = offset, m.from(offset), m.Epochs.TruncateStart(offset)
+		m.Start = offset
+		m.segments = m.from(offset)
+		m.Epochs = m.Epochs.TruncateStart(offset)
 		return nil
 	})
 }
@@ -34,16 +36,19 @@ func (l *Log) advanceStart(ctx context.Context, offset int64) error {
 // pass, so that consumers of a backfill get a chance to read them.
 func (l *Log) retain(now time.Time, periodic bool) error {
 	var remaining int64
-	m, c := l.current.Load(), l.config.Load()
+	m := l.current.Load()
+	c := l.config.Load()
 	if c.RetentionBytes >= 0 && l.o.TailBytes != nil {
 		remaining = l.o.TailBytes()
 	}
 	remaining += m.Size
-	start, cutoff := m.Start, now.Add(-c.RetentionAge).UnixMilli()
+	start := m.Start
+	cutoff := now.Add(-c.RetentionAge).UnixMilli()
 	for _, s := range m.segments {
 		remaining -= s.size
 		overLimit := c.RetentionBytes >= 0 && remaining >= c.RetentionBytes
-		expired := c.RetentionAge >= 0 && s.orLastWrite(s.maxTimestamp) < cutoff && (periodic || s.lastWrite < cutoff)
+		spared := !periodic && s.lastWrite >= cutoff
+		expired := c.RetentionAge >= 0 && s.orLastWrite(s.maxTimestamp) < cutoff && !spared
 		if !overLimit && !expired {
 			break
 		}

@@ -59,7 +59,8 @@ func scan(r io.Reader, size int64, consume func(s *scanner, header record.Batch)
 			if n < record.HeaderSize || n > size {
 				return fmt.Errorf("%w: a batch has a size of %d bytes, and %d remain", ErrCorrupt, n, size)
 			}
-			size, err = size-n, consume(s, header)
+			size -= n
+			err = consume(s, header)
 		}
 		if err == io.EOF {
 			return fmt.Errorf("%w: %w", ErrCorrupt, record.ErrIncomplete)

@@ -72,7 +72,8 @@ func New(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) 
 		blocks:  newCache[*blockFile](usage{o.CacheBytes, o.MemoryBytes * 3 / 4}, 0),
 		indexes: newCache[*index](usage{memory: o.MemoryBytes / 4}, indexGrace),
 	}
-	s.metrics, s.cleaner = newMetrics(s, reg), compact.NewCleaner(s.cleanableLogs, log, reg)
+	s.metrics = newMetrics(s, reg)
+	s.cleaner = compact.NewCleaner(s.cleanableLogs, log, reg)
 	return s, nil
 }
 

@@ -27,14 +27,17 @@ func (l *Log) newSegment(base int64, data io.ReaderAt, pos int64) *segmentWriter
 
 // add records the next batch of w.data.
 func (w *segmentWriter) add(b record.Batch, maxTimestamp int64) error {
-	if b.NextOffset() <= w.next || w.size > 0 && b.BaseOffset() < w.next {
+	overlaps := w.size > 0 && b.BaseOffset() < w.next
+	if b.NextOffset() <= w.next || overlaps {
 		return fmt.Errorf("%w: a batch at offset %d follows offset %d", ErrCorrupt, b.BaseOffset(), w.next)
 	}
 	if w.size == 0 {
 		w.firstTimestamp = maxTimestamp
 	}
 	w.index.add(b, w.size, maxTimestamp)
-	w.size, w.next, w.maxTimestamp = w.size+b.Size(), b.NextOffset(), max(w.maxTimestamp, maxTimestamp)
+	w.size += b.Size()
+	w.next = b.NextOffset()
+	w.maxTimestamp = max(w.maxTimestamp, maxTimestamp)
 	w.checksum = w.index.blocks[0].checksum
 	return nil
 }
