@@ -75,6 +75,7 @@ func (b *Broker) segmentOptions() segment.Options {
 	}
 	o.BootID, o.FlushAlways = cmp.Or(b.cfg.Storage.BootID, o.BootID), b.cfg.Storage.Flush == storage.FlushAlways
 	o.RetentionInterval, o.ProducerExpiry = b.cfg.Storage.RetentionInterval, b.cfg.Storage.ProducerExpiry
+	o.TimedEpochs = true
 	o.StrictTopics = []string{metadata.LogPartition.Topic}
 	o.Recovering = func(r segment.Recovery) { b.recovery.Store(&r) }
 	return o

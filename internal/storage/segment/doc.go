@@ -55,9 +55,10 @@
 // startup rewrites meta.properties, removes the marker and loads logs lazily.
 //
 // All logs share one leader epoch, which every startup increments. It is also at
-// least the directory's age in minutes. Clients ignore epochs below one they
-// have seen for a topic ID, and a restored backup does not know the later epochs.
-// This works unless the broker restarted more than once a minute on average.
+// least the directory's age in seconds, because a restored backup does not know the
+// later epochs. Clients ignore an epoch below one they have seen for a topic ID, and
+// notice lost records only if the epoch changes. If the age is implausible, the epoch
+// takes a random step, and created.ms is reset to match it.
 //
 // # Aborted transactions
 //

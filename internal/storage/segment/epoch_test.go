@@ -57,11 +57,12 @@ func TestEpochsOverRestarts(t *testing.T) {
 	})
 }
 
-// The epoch must increase after a backup is restored and when the clock goes back.
+// The epoch must increase after a backup is restored.
 func TestEpochsOverBackups(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.Memory()
 		o := testOptions(fs, "/data")
+		o.TimedEpochs = true
 		start := func() int32 {
 			s := openStore(t, o)
 			defer stop(t, s)
@@ -82,25 +83,39 @@ func TestEpochsOverBackups(t *testing.T) {
 				last = again
 			}
 		}
-		time.Sleep(5 * time.Minute)
-		if err := vfs.WriteFile(fs, "/data/"+propertiesFile, backup); err != nil {
-			t.Fatal(err)
-		}
-		if got := start(); got <= last {
-			t.Errorf("epoch after restoring a backup = %d, want more than %d", got, last)
+		time.Sleep(time.Second) // for the second start above
+		for range 2 {
+			time.Sleep(time.Second)
+			must(t, vfs.WriteFile(fs, "/data/"+propertiesFile, backup))
+			epoch := start()
+			if epoch <= last {
+				t.Errorf("epoch after restoring a backup = %d, want more than %d", epoch, last)
+			}
+			last = epoch
 		}
 	})
-	back := properties{epoch: 7, created: time.Now().Add(time.Hour).UnixMilli()}
-	if err := back.bumpEpoch(time.Now()); err != nil || back.epoch != 8 {
-		t.Errorf("creation time in the future: got epoch %d, %v; want 8", back.epoch, err)
-	}
 	old := properties{epoch: 7}
-	if err := old.bumpEpoch(time.Now()); err != nil || old.epoch != 8 || old.created == 0 {
+	if err := old.bumpEpoch(time.Now(), true); err != nil || old.epoch != 8 || old.created == 0 {
 		t.Errorf("missing creation time: got %+v, %v", old, err)
 	}
-	far := properties{epoch: 7, created: 1}
-	if err := far.bumpEpoch(time.UnixMilli(1 << 52)); err != nil || far.epoch <= 7 {
-		t.Errorf("a clock far ahead: epoch %d, %v", far.epoch, err)
+}
+
+func TestEpochsWithWrongClock(t *testing.T) {
+	for name, now := range map[string]time.Time{"behind": noon.Add(-time.Hour), "far ahead": time.UnixMilli(1 << 52)} {
+		seen := map[int32]bool{}
+		for range 20 { // restores of one backup
+			p := properties{epoch: 7, created: noon.UnixMilli()}
+			must(t, p.bumpEpoch(now, true))
+			first := p.epoch
+			seen[first] = true
+			must(t, p.bumpEpoch(now.Add(time.Hour), true))
+			if first <= 7 || first > 7+maxRandomStep || p.epoch != first+3600 {
+				t.Errorf("clock %s: epoch 7 became %d, and %d an hour later", name, first, p.epoch)
+			}
+		}
+		if len(seen) < 10 {
+			t.Errorf("clock %s: 20 restores gave only the epochs %v", name, seen)
+		}
 	}
 }
 

@@ -99,7 +99,7 @@ func (s *Store) open() error {
 			l.useCheckpoint(m)
 		}
 	}
-	if err := p.bumpEpoch(time.Now()); err != nil {
+	if err := p.bumpEpoch(time.Now(), s.o.TimedEpochs); err != nil {
 		return err
 	}
 	if p.validatedEpoch < 0 {

@@ -20,6 +20,10 @@ type Options struct {
 	ClusterID string // cluster.id; if empty, the stored or a random ID is used
 	BootID    string // see vfs.BootID; empty if unknown
 
+	// TimedEpochs makes leader epochs follow the clock, which a directory that clients use
+	// needs. Otherwise they only count startups.
+	TimedEpochs bool
+
 	FlushAlways           bool          // log.flush=always; see Store.MayHaveLostWrites
 	FlushInterval         time.Duration // log.flush.interval.ms
 	FlushThreads          int           // log.flush.threads: maximum concurrent fsyncs

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"path"
 	"strconv"
 	"strings"
@@ -26,7 +27,7 @@ type properties struct {
 	clusterID string
 	nodeID    int32
 	epoch     int32 // leader epoch of the last startup, or -1
-	created   int64 // creation time of the directory, Unix ms; 0 if absent
+	created   int64 // time of epoch 0, Unix ms; 0 if absent
 
 	// validatedEpoch is the first leader epoch whose batches had MaxTimestamp
 	// validated, or -1 if the key is absent. Earlier releases ignore the key and
@@ -80,18 +81,37 @@ func overwriteLines(fsys vfs.FS, name string, data []byte) error {
 	return nil
 }
 
-// bumpEpoch increments the leader epoch and raises it to at least the directory's age in
-// minutes. A directory restored from a backup thus stays ahead of the epochs that
+// Limits on the clock's part in leader epochs, in seconds.
+const (
+	maxAge = 1 << 30 // 34 years; it leaves half of the epochs for counting
+	// maxEpochLead is how far quick restarts can take the epoch ahead of the age.
+	maxEpochLead = 600
+	// maxRandomStep bounds the increase of the epoch while the clock is wrong.
+	maxRandomStep = 1024
+)
+
+// bumpEpoch increments the leader epoch. If timed is set, it also raises it to the
+// directory's age in seconds, so that a restored backup is ahead of the epochs that
 // clients have seen since.
-func (p *properties) bumpEpoch(now time.Time) error {
-	if p.epoch == math.MaxInt32 {
+func (p *properties) bumpEpoch(now time.Time, timed bool) error {
+	if p.epoch > math.MaxInt32-maxRandomStep {
 		return fmt.Errorf("%s: leader epoch %d cannot be incremented", propertiesFile, p.epoch)
 	}
-	if p.created == 0 {
-		p.created = now.UnixMilli()
+	p.epoch++
+	age := (now.UnixMilli() - p.created) / 1000
+	switch {
+	case p.created == 0:
+	case !timed:
+		return nil
+	case age > maxAge || age < int64(p.epoch)-maxEpochLead:
+		// The clock is wrong, or was. Consumers would miss a restore if their epoch were
+		// used again, so make that unlikely.
+		p.epoch += rand.Int32N(maxRandomStep)
+	default:
+		p.epoch = max(p.epoch, int32(age))
+		return nil
 	}
-	age := now.Sub(time.UnixMilli(p.created)) / time.Minute // a Duration saturates at 292 years, so this fits an int32
-	p.epoch = max(p.epoch+1, int32(age))
+	p.created = max(now.UnixMilli()-1000*int64(p.epoch), 1)
 	return nil
 }
 
