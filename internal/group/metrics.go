@@ -79,8 +79,7 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 		out <- gauge(memoryLimitDesc, a.limit, kind.String())
 	}
 	out <- gauge(shareSessionsDesc, m.memory.shareSessions.Load())
-	samples := m.sampleAll()
-	m.assignSlots(samples, time.Now())
+	samples := m.assignSlots(m.sampleAll(), time.Now())
 	// Sum by label: truncation can also give several groups the same one.
 	members, rebalances, states := map[string]int64{}, map[string]int64{}, map[[2]string]int64{}
 	for _, s := range samples {

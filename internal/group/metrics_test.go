@@ -28,10 +28,10 @@ func withMetrics(maxSeries int, logStart int64) func(*Options) {
 	}
 }
 
-// series maps comma-separated label values to a sample value.
-type series map[string]float64
+// values maps comma-separated label values to a sample value.
+type values map[string]float64
 
-func scrape(t *testing.T, c *Coordinator, name string) series {
+func scrape(t *testing.T, c *Coordinator, name string) values {
 	t.Helper()
 	reg := prometheus.NewPedanticRegistry()
 	reg.MustRegister(c.opts.Metrics)
@@ -39,7 +39,7 @@ func scrape(t *testing.T, c *Coordinator, name string) series {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := series{}
+	got := values{}
 	for _, family := range families {
 		if family.GetName() != name {
 			continue
@@ -55,7 +55,7 @@ func scrape(t *testing.T, c *Coordinator, name string) series {
 	return got
 }
 
-func wantSeries(t *testing.T, c *Coordinator, name string, want series) {
+func wantSeries(t *testing.T, c *Coordinator, name string, want values) {
 	t.Helper()
 	if diff := cmp.Diff(want, scrape(t, c, name)); diff != "" {
 		t.Errorf("%s (-want +got): %s", name, diff)
@@ -126,7 +126,7 @@ func TestLagExcludesDeletedRecords(t *testing.T) {
 	for logStart, want := range map[int64]float64{0: 90, 60: 40, 100: 0} {
 		c := open(t, withMetrics(10, logStart))
 		mustCommit(t, c, "g", offset(1, 0, 10))
-		wantSeries(t, c, "kaasd_group_lag", series{"g,b": want})
+		wantSeries(t, c, "kaasd_group_lag", values{"g,b": want})
 	}
 }
 
@@ -134,7 +134,7 @@ func TestGroupNamedOtherHasItsOwnSeries(t *testing.T) {
 	c := open(t, withMetrics(1, 0))
 	mustCommit(t, c, "_other", offset(1, 0, 91))
 	mustCommit(t, c, "idle", offset(1, 0, 100))
-	wantSeries(t, c, "kaasd_group_lag", series{`\u005fother,b`: 9, "_other,_other": 0})
+	wantSeries(t, c, "kaasd_group_lag", values{`\u005fother,b`: 9, "_other,_other": 0})
 }
 
 func TestGroupLabelsAreSanitized(t *testing.T) {
@@ -143,7 +143,7 @@ func TestGroupLabelsAreSanitized(t *testing.T) {
 	for _, name := range []string{"", "\xff", "\xfe", "\x1b[31mred", long + "1", long + "2"} {
 		mustCommit(t, c, name, offset(1, 0, 99))
 	}
-	wantSeries(t, c, "kaasd_group_lag", series{",b": 1, "\uFFFD,b": 2, `\u001b[31mred,b`: 1, kafka.Label(long) + ",b": 2})
+	wantSeries(t, c, "kaasd_group_lag", values{",b": 1, "\uFFFD,b": 2, `\u001b[31mred,b`: 1, kafka.Label(long) + ",b": 2})
 }
 
 func TestCoordinatorsShareMemoryAndMetrics(t *testing.T) {
@@ -160,8 +160,8 @@ func TestCoordinatorsShareMemoryAndMetrics(t *testing.T) {
 
 	stopFirst()
 	mustCommit(t, second, "z", third.Topics)
-	wantSeries(t, second, "kaasd_group_lag", series{"y,b": 2, "z,b": 3})
+	wantSeries(t, second, "kaasd_group_lag", values{"y,b": 2, "z,b": 3})
 
 	start(t, log, o) // loads although the budget is exhausted
-	wantSeries(t, second, "kaasd_group_lag", series{"x,b": 1, "y,b": 2, "z,b": 3})
+	wantSeries(t, second, "kaasd_group_lag", values{"x,b": 1, "y,b": 2, "z,b": 3})
 }

@@ -6,16 +6,12 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit/series"
 )
 
-const (
-	// lagHold is how long a series keeps the priority of its peak lag. The lag of a
-	// healthy group is often zero, and a series with gaps resets alerts.
-	lagHold = 20 * time.Minute
-	// abandonedAfter is the time without a commit after which the lag of an empty
-	// group no longer suggests an outage.
-	abandonedAfter = 24 * time.Hour
-)
+// abandonedAfter is the time without a commit after which the lag of an empty group no
+// longer suggests an outage.
+const abandonedAfter = 24 * time.Hour
 
 // priority is a group's claim to its own series. Lower values come first.
 type priority int
@@ -28,6 +24,7 @@ const (
 	caughtUpEmpty
 )
 
+// peakLag ranks a series for series.Hold, because the lag of a healthy group is often zero.
 type peakLag struct {
 	records int64
 	at      time.Time
@@ -60,8 +57,9 @@ func (s *sample) rank(now time.Time) (priority, int64) {
 	return laggingAbandoned, s.LastCommit
 }
 
-// assignSlots sorts samples by rank and labels those beyond maxSeries kafka.OtherLabel.
-func (m *Metrics) assignSlots(samples []sample, now time.Time) {
+// assignSlots returns the first maxSeries samples by rank, and then the others with the
+// label kafka.OtherLabel.
+func (m *Metrics) assignSlots(samples []sample, now time.Time) []sample {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for i := range samples {
@@ -71,21 +69,23 @@ func (m *Metrics) assignSlots(samples []sample, now time.Time) {
 			lag += t.Lag
 		}
 		s.peak, s.hadSlot = m.slots[s.Name]
-		if lag >= s.peak.records || s.Members == 0 || now.Sub(s.peak.at) >= lagHold {
+		if lag >= s.peak.records || s.Members == 0 || now.Sub(s.peak.at) >= series.Hold {
 			s.peak = peakLag{lag, now}
 		}
 	}
-	slices.SortFunc(samples, func(a, b sample) int {
+	compare := func(a, b sample) int {
 		priorityA, scoreA := a.rank(now)
 		priorityB, scoreB := b.rank(now)
 		return cmp.Or(cmp.Compare(priorityA, priorityB), cmp.Compare(scoreB, scoreA), cmp.Compare(a.label, b.label))
+	}
+	var folded []sample
+	own := series.Assign(m.maxSeries, slices.Values(samples), compare, func(s sample) {
+		s.label = kafka.OtherLabel
+		folded = append(folded, s)
 	})
 	m.slots = map[string]peakLag{}
-	for i, s := range samples {
-		if i < m.maxSeries {
-			m.slots[s.Name] = s.peak
-		} else {
-			samples[i].label = kafka.OtherLabel
-		}
+	for _, s := range own {
+		m.slots[s.Name] = s.peak
 	}
+	return append(own, folded...)
 }

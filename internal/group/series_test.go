@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"kaasd/internal/limit/series"
 )
 
 func newSample(name string, members int, lag int64, lastCommit time.Time) sample {
@@ -22,7 +24,7 @@ func TestLaggingGroupsGetSeriesFirst(t *testing.T) {
 		newSample("busy", 1, 5, now),
 		newSample("stuck", 1, 1000, now.Add(-2*abandonedAfter)),
 	}
-	(&Metrics{maxSeries: 5}).assignSlots(samples, now)
+	samples = (&Metrics{maxSeries: 5}).assignSlots(samples, now)
 	var got []string
 	for _, s := range samples {
 		got = append(got, s.label)
@@ -42,12 +44,12 @@ func TestGroupKeepsItsSeriesWhileLagFluctuates(t *testing.T) {
 		{0, 0, 10, "b"},
 		{time.Minute, 20, 0, "b"},
 		{time.Minute, 100, 10, "a"},
-		{lagHold, 0, 1, "b"},
-		{lagHold, 0, 0, "b"},
+		{series.Hold, 0, 1, "b"},
+		{series.Hold, 0, 0, "b"},
 	} {
 		now = now.Add(step.wait)
 		samples := []sample{newSample("a", 1, step.lagA, now), newSample("b", 1, step.lagB, now)}
-		if m.assignSlots(samples, now); samples[0].label != step.want {
+		if samples = m.assignSlots(samples, now); samples[0].label != step.want {
 			t.Errorf("%+v: got %s", step, samples[0].label)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit/series"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
 )
@@ -27,7 +28,7 @@ func topicLabel(topic string) string {
 // traffic counts record bytes per topic. It is guarded by Manager.mu.
 type traffic struct {
 	received, sent *prometheus.CounterVec
-	labeled        map[string]bool // topics that have their own series
+	labeled        *series.FirstCome // topics that have their own series
 }
 
 func newTraffic(reg prometheus.Registerer) *traffic {
@@ -37,7 +38,7 @@ func newTraffic(reg prometheus.Registerer) *traffic {
 	t := &traffic{
 		received: vec("kaasd_received_bytes_total", "Record bytes appended by producers."),
 		sent:     vec("kaasd_sent_bytes_total", "Record bytes sent to consumers."),
-		labeled:  map[string]bool{},
+		labeled:  series.NewFirstCome(maxTopicSeries),
 	}
 	reg.MustRegister(t.received, t.sent)
 	return t
@@ -45,16 +46,15 @@ func newTraffic(reg prometheus.Registerer) *traffic {
 
 func (t *traffic) counters(topic string) (received, sent prometheus.Counter) {
 	label := kafka.OtherLabel
-	if t.labeled[topic] || len(t.labeled) < maxTopicSeries {
-		t.labeled[topic], label = true, topicLabel(topic)
+	if t.labeled.Acquire(topic) {
+		label = topicLabel(topic)
 	}
 	return t.received.WithLabelValues(label), t.sent.WithLabelValues(label)
 }
 
 // remove deletes the series of a topic.
 func (t *traffic) remove(topic string) {
-	if t.labeled[topic] {
-		delete(t.labeled, topic)
+	if t.labeled.Release(topic) {
 		t.received.DeleteLabelValues(topicLabel(topic))
 		t.sent.DeleteLabelValues(topicLabel(topic))
 	}
@@ -65,7 +65,7 @@ func (t *traffic) remove(topic string) {
 func (m *Manager) Traffic(t *metadata.Topic) (received, sent int64, ok bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	if !m.traffic.labeled[t.Name] {
+	if !m.traffic.labeled.Has(t.Name) {
 		return 0, 0, false
 	}
 	value := func(counters *prometheus.CounterVec) int64 {
