@@ -12,7 +12,7 @@ type account struct {
 	level      int8           // precedence level of the entity's quotas
 	configured bool           // has a base quota or an override
 
-	// With mu only read-locked, these three also require Enforcer.scrapeMu.
+	// With mu only read-locked, these three also require accountSeries.mu.
 	tracked  bool           // counts in per-entity series: it was configured, near its limit or throttled
 	exported bool           // has its own series
 	series   *seriesHistory // nil until it is exported or a scrape finds traffic

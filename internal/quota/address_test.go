@@ -72,7 +72,7 @@ func TestIPAliases(t *testing.T) {
 		b := e.addressBucket(canonical(netip.MustParseAddr(peer)))
 		got := 0.0
 		if b != nil {
-			got = b.limit.Load().rate
+			got = b.rate()
 		}
 		if got != want {
 			t.Errorf("limit of %s = %g, want %g", peer, got, want)

@@ -27,7 +27,7 @@ func (e *Enforcer) Admit(listener string, peer netip.Addr, now time.Time) Admiss
 }
 
 func admissionWait(ticks int64) time.Duration {
-	return min(time.Duration((ticks+tick-1)>>tickShift), maxAdmissionWait)
+	return min(toDuration(ticks), maxAdmissionWait)
 }
 
 // admitAddress charges one connection to the bucket of peer and returns 0, or returns
@@ -42,9 +42,9 @@ func (e *Enforcer) admitAddress(peer netip.Addr, now int64) int64 {
 	if ok {
 		return 0
 	}
-	b.announce(t)
+	t.announce()
 	e.rejectedConns.Add(1)
-	return t.paidAt - now
+	return t.wait()
 }
 
 // addressBucket returns or creates the bucket of peer. It returns nil if peer has no

@@ -83,13 +83,13 @@ func TestAcceptRates(t *testing.T) {
 	for range 10 {
 		e.Admit("other", peer, now)
 	}
-	before := e.accept.broker.zeroAt.Load()
+	before := e.accept.broker.emptyAt()
 	for range 100 {
 		if a := e.Admit("other", peer, now); !a.Rejected {
 			t.Fatalf("%+v", a)
 		}
 	}
-	if got := e.accept.broker.zeroAt.Load(); got != before {
+	if got := e.accept.broker.emptyAt(); got != before {
 		t.Errorf("rejected connections took %d ticks of the broker's rate", got-before)
 	}
 	e.SetConnectionRates(0, nil)

@@ -32,9 +32,9 @@ type SharedResolution struct {
 // ResolveShared returns a client's pool, its share of the broker total and all topic
 // rules.
 func (e *Enforcer) ResolveShared(user, clientID string) SharedResolution {
-	e.usageMu.Lock()
-	defer e.usageMu.Unlock()
-	m, now := e.shared.match(clientKey{user, clientID}), e.ticksOf(time.Now())
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
+	m, now := e.shared.match(clientKey{user: user, clientID: clientID}), e.ticksOf(time.Now())
 	r := SharedResolution{Exempt: m.exempt}
 	if m.pool != nil {
 		r.Pool = m.pool.Name
@@ -47,47 +47,47 @@ func (e *Enforcer) ResolveShared(user, clientID string) SharedResolution {
 		for _, t := range e.shared.topics {
 			topics = append(topics, t.limits[k])
 		}
-		r.Shared = append(r.Shared, e.sharedLimitsOf(user, m, topics, k, now)...)
+		r.Shared = append(r.Shared, e.shared.appliedLimits(user, m, topics, k, now)...)
 	}
 	return r
 }
 
-// sharedLimitsOf describes a client's pool, its share and the given topic rules.
-// The caller holds usageMu.
-func (e *Enforcer) sharedLimitsOf(user string, m membership, topics []*sharedLimit, k Kind, now int64) (limits []AppliedLimit) {
+// appliedLimits describes a client's pool, its share and the given topic rules.
+// The caller holds sharedState.mu.
+func (s *sharedState) appliedLimits(user string, m membership, topics []*sharedLimit, k Kind, now int64) (limits []AppliedLimit) {
 	if m.exempt {
 		return nil
 	}
 	members := "all clients of " + user + " in no pool"
 	if m.pool != nil {
 		members = "all clients in pool " + m.pool.Name
-		limits = m.pool.limits[k].appendApplied(limits, members, now)
+		limits = m.pool.limits[k].appendApplied(limits, members, s.clock, now)
 	}
-	if total := &e.shared.totals[k]; total.rate > 0 {
+	if total := &s.totals[k]; total.rate > 0 {
 		a := AppliedLimit{
 			Quota: k.String(), Scope: ScopeBroker, Limit: total.rate * total.entryFraction(userWeight), Total: total.rate,
 			Mode: modeName(total.observe), Source: sourcePolicy, SharedBy: members,
 		}
-		if t := e.shared.tenantOf(user, m.pool); t != nil {
+		if t := s.tenantOf(user, m.pool); t != nil {
 			a.Limit = t.shares[k].current
-			a.Utilisation = t.shares[k].traffic.status(e.clock, now).Rate / a.Limit
+			a.Utilisation = t.shares[k].traffic.status(s.clock, now).Rate / a.Limit
 		}
 		limits = append(limits, a)
 	}
 	for _, l := range topics {
-		limits = l.appendApplied(limits, "all clients of topics "+l.name, now)
+		limits = l.appendApplied(limits, "all clients of topics "+l.name, s.clock, now)
 	}
 	return limits
 }
 
 // appendApplied appends a description of l, unless it is unlimited.
-func (l *sharedLimit) appendApplied(limits []AppliedLimit, sharedBy string, now int64) []AppliedLimit {
+func (l *sharedLimit) appendApplied(limits []AppliedLimit, sharedBy string, c clock, now int64) []AppliedLimit {
 	if !l.isLimited() {
 		return limits
 	}
-	m, rate := l.bucket.meter, l.bucket.limit.Load().configured
+	rate := l.bucket.configuredRate()
 	return append(limits, AppliedLimit{
-		Quota: m.kind.String(), Scope: l.scope, Name: l.name, Limit: rate, Utilisation: l.traffic.status(m.clock, now).Rate / rate,
+		Quota: l.bucket.kind().String(), Scope: l.scope, Name: l.name, Limit: rate, Utilisation: l.traffic.status(c, now).Rate / rate,
 		Mode: modeName(l.observe.Load()), Source: sourcePolicy, SharedBy: sharedBy,
 	})
 }
@@ -107,7 +107,7 @@ func (e *Enforcer) ownLimit(c clientKey, k Kind, now int64) []AppliedLimit {
 	if by == nil {
 		return nil
 	}
-	owner := e.model.ownerFor(by, c.user, c.clientID)
+	owner := e.model.ownerFor(by.owner, c.user, c.clientID)
 	limit := AppliedLimit{
 		Quota: k.String(), Scope: ScopeQuota, Limit: by.limits[k], Mode: policy.ModeEnforce, Source: e.source(by.owner, &e.model.keys[k]),
 		Level: e.model.levelName(by.level), Entity: new(entityName(by.owner)), SharedBy: sharedBy(owner),
@@ -119,12 +119,12 @@ func (e *Enforcer) ownLimit(c clientKey, k Kind, now int64) []AppliedLimit {
 	return []AppliedLimit{limit}
 }
 
-// bindingLimit returns the value of ClientTraffic.Limit. The caller holds usageMu.
+// bindingLimit returns the value of ClientTraffic.Limit. The caller holds sharedState.mu.
 func (e *Enforcer) bindingLimit(r *clientRecord, k Kind, now int64) (best *AppliedLimit) {
-	limits := append(e.ownLimit(r.clientKey, k, now), e.sharedLimitsOf(r.user, r.membership, r.recentTopics(k), k, now)...)
+	limits := append(e.ownLimit(r.clientKey, k, now), e.shared.appliedLimits(r.user, r.limits.membership, r.limits.recentTopics(k), k, now)...)
 	throttled := r.bytes[k].throttledWithin(RateWindow, now)
 	scope, name := ScopeQuota, ""
-	if l := r.throttledBy[k].Load(); l != nil {
+	if l := r.limits.throttledBy[k].Load(); l != nil {
 		scope, name = l.scope, l.name
 	}
 	for i := range limits {
@@ -139,19 +139,19 @@ func (e *Enforcer) bindingLimit(r *clientRecord, k Kind, now int64) (best *Appli
 }
 
 // recentTopics returns the topic rules that last throttled and last charged a client.
-func (r *clientRecord) recentTopics(k Kind) (limits []*sharedLimit) {
-	by := r.throttledBy[k].Load()
+func (c *clientLimits) recentTopics(k Kind) (limits []*sharedLimit) {
+	by := c.throttledBy[k].Load()
 	if by != nil && by.scope == ScopeTopic {
 		limits = append(limits, by)
 	}
-	if last := r.lastTopic[k].Load(); last != nil && last != by {
+	if last := c.lastTopic[k].Load(); last != nil && last != by {
 		limits = append(limits, last)
 	}
 	return limits
 }
 
 // utilization returns the highest utilization of a binding limit in the directions
-// in which the client has traffic. The caller holds usageMu.
+// in which the client has traffic. The caller holds sharedState.mu.
 func (e *Enforcer) utilization(r *clientRecord, now int64) (highest float64) {
 	for k := range Kind(directions) {
 		if r.bytes[k].status(e.clock, now).Rate == 0 {

@@ -95,19 +95,19 @@ func (s *sharedState) setTotals(now int64) {
 }
 
 // rebalance divides the broker total and reports whether there is one.
-func (e *Enforcer) rebalance() bool {
-	e.usageMu.Lock()
-	defer e.usageMu.Unlock()
-	now := e.ticksOf(time.Now())
+func (s *sharedState) rebalance() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := s.clock.ticks(time.Now())
 	for k := range Kind(directions) {
-		total := &e.shared.totals[k]
+		total := &s.totals[k]
 		if total.rate == 0 || now-total.balancedAt < msTicks {
 			continue
 		}
-		e.shared.findActive(k, now)
-		e.meters[k].mutes.wakeBuckets(total.divide(now))
+		s.findActive(k, now)
+		s.meters[k].wakeBuckets(total.divide(now))
 	}
-	return e.shared.hasTotal()
+	return s.hasTotal()
 }
 
 // findActive updates the active shares of a direction and their total weight.

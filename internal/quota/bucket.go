@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"math"
 	"sync/atomic"
 	"time"
 )
@@ -128,6 +129,32 @@ func (b *bucket) touch(now int64) {
 	}
 }
 
+// kind returns what the bucket counts.
+func (b *bucket) kind() Kind { return b.meter.kind }
+
+// isLimited reports whether the bucket has a rate.
+func (b *bucket) isLimited() bool { return !b.limit.Load().isUnlimited() }
+
+// rate returns the units per second on this broker, which are infinite without a limit.
+func (b *bucket) rate() float64 { return b.limit.Load().rate }
+
+// configuredRate returns the rate before it is divided among brokers.
+func (b *bucket) configuredRate() float64 { return b.limit.Load().configured }
+
+// emptyAt returns the time, in ticks, at which the balance is or was zero.
+func (b *bucket) emptyAt() int64 { return b.zeroAt.Load() }
+
+// lastThrottle returns the time in ticks and the length in milliseconds of the last
+// announced throttle. ok is false if there has been none.
+func (b *bucket) lastThrottle() (at, millis int64, ok bool) {
+	ok = b.throttled.Load() > 0
+	return b.throttledAt.Load(), int64(b.lastMillis.Load()), ok
+}
+
+// backdate keeps a new bucket full for charges that arrived up to d before its creation.
+func (b *bucket) backdate(d time.Duration) { b.zeroAt.Add(-toTicks(d)) }
+
+// mutedCount returns the number of connections that the bucket has muted.
 func (b *bucket) mutedCount() int64 { return int64(b.muted.Load()) }
 
 // throttle counts an exceeded quota and returns a Throttle that lasts until paidAt.
@@ -137,7 +164,8 @@ func (b *bucket) throttle(lim *rateLimit, paidAt, now int64) Throttle {
 }
 
 // announce counts a throttle that is sent to a client.
-func (b *bucket) announce(t Throttle) {
+func (t Throttle) announce() {
+	b := t.bucket
 	nanos := t.wait() >> tickShift
 	b.throttleNanos.Add(nanos)
 	b.lastMillis.Store(t.Millis())
@@ -171,6 +199,30 @@ func (b *bucket) setLimit(rate float64, r rule, now int64) {
 	b.schedule.rescale(old, lim, now)
 	old.next.Store(lim)
 }
+
+// assign overwrites the rate, the burst and the balance, which are in units, and reports
+// whether the rate rose. It ignores small changes of the first two. Callers must
+// serialize. A concurrent charge may be missing until the next call.
+func (b *bucket) assign(rate, burst, balance float64, now int64) (raised bool) {
+	old := b.limit.Load()
+	lim := old
+	if old.isUnlimited() || differs(old.rate, rate) || differs(float64(old.burst)/old.perUnit, burst) {
+		lim = newLimit(b.meter, rate, rule{perBroker: true}, now)
+		lim.burst = lim.cost(int(burst))
+		b.adjustLimit(old, lim, now)
+	}
+	b.setBalance(lim, balance, now)
+	return lim.rate > old.rate
+}
+
+const (
+	// rateTolerance is the relative change below which a bucket keeps its rateLimit.
+	rateTolerance = 0.02
+	// slotTolerance is the factor by which a rate may rise before fetch slots are void.
+	slotTolerance = 1.5
+)
+
+func differs(a, b float64) bool { return math.Abs(a-b) > rateTolerance*b }
 
 // adjustLimit installs a limit that follows a changing share. It leaves zeroAt to the
 // caller.

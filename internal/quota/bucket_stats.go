@@ -4,7 +4,7 @@ package quota
 // Enforcer.mu.
 type bucketStats struct {
 	retired   totals // counted under earlier precedence levels
-	rates     *rateHistory
+	rates     *window
 	throttles *throttleHistory
 	// One bit per rate sample, newest lowest: it was taken, and a connection was muted.
 	sampled, muted uint16
@@ -22,7 +22,7 @@ func (b *bucket) underLevel(t totals) totals {
 	if b.stats == nil {
 		return t
 	}
-	return t.minus(b.stats.retired)
+	return t.Minus(b.stats.retired)
 }
 
 // setLevel attributes future checks to level i. A bucket that loses its limit keeps its
@@ -40,6 +40,6 @@ func (b *bucket) leaveLevel() {
 		return
 	}
 	t := b.totals()
-	b.meter.retired[b.level] = b.meter.retired[b.level].plus(b.underLevel(t))
+	b.meter.retired[b.level] = b.meter.retired[b.level].Plus(b.underLevel(t))
 	b.ensureStats().retired = t
 }

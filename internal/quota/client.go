@@ -30,13 +30,13 @@ type Client struct {
 // connection counts as open until Close.
 func (e *Enforcer) Client(user, clientID string) *Client {
 	c := &Client{enforcer: e, clock: e.clock, user: user, clientID: clientID}
-	c.record, c.rejected = e.connect(user, clientID)
+	c.record, c.rejected = e.shared.connect(user, clientID)
 	c.bind()
 	return c
 }
 
 // Close ends the connection. Call it once.
-func (c *Client) Close() { c.enforcer.disconnect(c.record) }
+func (c *Client) Close() { c.enforcer.shared.disconnect(c.record) }
 
 // CountRequest counts a request of any API. If it returns a *PoolFullError, the
 // caller must close the connection instead of serving the request.
@@ -44,7 +44,7 @@ func (c *Client) CountRequest() error {
 	if c.rejected != nil {
 		return c.rejected
 	}
-	c.record.requests.units.Add(1)
+	c.record.requests.count(1, 0)
 	return nil
 }
 
@@ -61,7 +61,7 @@ func (c *Client) Charge(k Kind, n int, now time.Time) (t Throttle) {
 	if k >= directions {
 		return t
 	}
-	shared, excess := chargeAll(c.record.binding.Load().limits[k], n, at)
+	shared, excess := chargeAll(c.record.limits.binding.Load().limits[k], n, at)
 	c.countBytes(k, n, excess)
 	return Larger(shared, t)
 }
@@ -70,12 +70,13 @@ func (c *Client) Charge(k Kind, n int, now time.Time) (t Throttle) {
 // quota, pool and share. Each reservation is atomic, so concurrent fetches do not each
 // get the full balance. Topic rules are separate; see FetchTopic.
 func (c *Client) Take(k Kind, want int, now time.Time) Grant {
-	g, at := Grant{Bytes: max(want, 0)}, c.clock.ticks(now)
+	at := c.clock.ticks(now)
+	g := Grant{Bytes: max(want, 0), client: c, kind: k}
 	if b := c.bucket(k); b != nil {
-		g = b.take(&c.slot, g.Bytes, at)
+		g.own, g.Throttle = b.take(&c.slot, g.Bytes, at)
+		g.Bytes = g.own.granted
 	}
-	g.client, g.kind = c, k
-	limits := c.record.binding.Load().limits[k]
+	limits := c.record.limits.binding.Load().limits[k]
 	if len(limits) == 0 {
 		return g
 	}

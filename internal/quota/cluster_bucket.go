@@ -1,12 +1,9 @@
 package quota
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"math/rand/v2"
 	"time"
 
-	"kaasd/internal/kafka"
 	"kaasd/internal/quota/ledger"
 )
 
@@ -17,11 +14,15 @@ const (
 	inactiveAfter = 10 * secTicks
 )
 
+// chargeCounter counts the bytes taken from a bucket, without reservations.
+type chargeCounter interface{ charged() int64 }
+
 // clusterBucket is a bucket whose use is reported to a ledger. Only the Reporter's
 // goroutine uses it, and holds the lock that serializes the bucket's setLimit.
 type clusterBucket struct {
-	bucket *bucket
-	name   string
+	bucket  *bucket
+	name    string
+	counter chargeCounter
 	// limit is the last one that the Reporter saw or set. If the bucket has another,
 	// its quota has changed.
 	limit    *rateLimit
@@ -36,28 +37,12 @@ type clusterBucket struct {
 	sharedAt  int64 // of the last share, or of the activation
 }
 
-// newClusterBucket ignores owner for a pool or a topic rule.
-func newClusterBucket(b *bucket, owner *kafka.Entity, now int64) *clusterBucket {
-	lim := b.limit.Load()
+// newClusterBucket activates b. name identifies its budget on all brokers.
+func newClusterBucket(b *bucket, name string, counter chargeCounter, now int64) *clusterBucket {
 	return &clusterBucket{
-		bucket: b, name: budgetName(b.meter.kind, owner, lim.shared), limit: lim,
+		bucket: b, name: name, counter: counter, limit: b.limit.Load(),
 		session: rand.Uint64(), isNew: true, usedAt: now, sharedAt: now,
 	}
-}
-
-// budgetName returns the name under which all brokers report a bucket. It is a
-// hash, because clients choose IDs of any length.
-func budgetName(k Kind, owner *kafka.Entity, shared *sharedLimit) string {
-	h := sha256.New()
-	if shared != nil {
-		fmt.Fprintf(h, "%s %s %q", k, shared.scope, shared.name)
-	} else {
-		fmt.Fprintf(h, "%s %s", k, ScopeQuota)
-		for _, n := range []kafka.EntityName{owner.User, owner.ClientID} {
-			fmt.Fprintf(h, " %t %t %q", n.Present, n.Default, n.Name)
-		}
-	}
-	return fmt.Sprintf("%.16x", h.Sum(nil))
 }
 
 // scan updates c from its bucket and reports whether it is still active.
@@ -66,7 +51,7 @@ func (c *clusterBucket) scan(now int64) (active bool) {
 	if lim := b.limit.Load(); lim != c.limit {
 		c.limit, c.session, c.isNew = lim, rand.Uint64(), false
 	}
-	if charged := b.charged(); charged != c.charged || b.debt(now) > 0 {
+	if charged := c.counter.charged(); charged != c.charged || b.debt(now) > 0 {
 		c.charged, c.usedAt = charged, now
 	}
 	if c.fallback = now-c.sharedAt >= shareTimeout; c.fallback {
@@ -100,7 +85,7 @@ func (c *clusterBucket) apply(r ledger.Report, s ledger.Share, reportedAt, now i
 	if differs(c.limit.fraction(), s.Fraction) {
 		raised = c.setFraction(s.Fraction, now)
 	}
-	b.setBalance(c.limit, s.Balance-float64(b.charged()-r.Charged), reportedAt)
+	b.setBalance(c.limit, s.Balance-float64(c.counter.charged()-r.Charged), reportedAt)
 	return raised
 }
 
@@ -117,7 +102,7 @@ func (b *bucket) setFraction(fraction float64, now int64) *rateLimit {
 	if old.rate == old.configured*fraction {
 		return old
 	}
-	lim := newLimit(b.meter, old.configured, rule{burst: time.Duration(old.burst >> tickShift), shared: old.shared}, now)
+	lim := newLimit(b.meter, old.configured, rule{burst: time.Duration(old.burst >> tickShift)}, now)
 	lim.setFraction(fraction)
 	b.adjustLimit(old, lim, now)
 	for {
@@ -130,20 +115,26 @@ func (b *bucket) setFraction(fraction float64, now int64) *rateLimit {
 
 // charged returns all bytes taken from the bucket, without reservations.
 func (b *bucket) charged() int64 {
-	if l := b.limit.Load().shared; l != nil {
-		return l.traffic.units.Load() - l.traffic.excess.Load()
-	}
 	_, units := b.flushUsage()
 	return units
 }
 
 // wasRecentlyCharged reports whether an inactive bucket must become active.
-func (b *bucket) wasRecentlyCharged(now int64) bool {
-	return b.idle(now) < ledger.Timeout && b.charged() > 0
+func (b *bucket) wasRecentlyCharged(counter chargeCounter, now int64) bool {
+	return b.idle(now) < ledger.Timeout && counter.charged() > 0
 }
 
 // deactivate fills the bucket so that wasRecentlyCharged is false. The next
 // activation reports whatever is missing from it.
 func (b *bucket) deactivate(now int64) {
+	b.useEqualPart(now)
 	b.zeroAt.Store(now - b.limit.Load().burst - shareTimeout)
+}
+
+// useEqualPart gives the bucket the part of its budget that it has without a share.
+func (b *bucket) useEqualPart(now int64) { b.setFraction(b.meter.equalPart(), now) }
+
+// useEqualPart is useEqualPart for an active bucket. It reports whether the rate rose.
+func (c *clusterBucket) useEqualPart(now int64) (raised bool) {
+	return c.setFraction(c.bucket.meter.equalPart(), now)
 }

@@ -125,8 +125,8 @@ func (r *Reporter) send(ctx context.Context, batch *reportBatch, done chan<- *re
 func (r *Reporter) collect() map[kafka.BrokerID]*reportBatch {
 	e := r.enforcer
 	now, batches, fallbacks := e.ticksOf(time.Now()), map[kafka.BrokerID]*reportBatch{}, 0
-	e.eachClusterBucket(r.beginScan(now), func(b *bucket, owner *kafka.Entity) {
-		c, fallback := r.scan(b, owner, now)
+	e.eachBudget(r.beginScan(now), func(b budget) {
+		c, fallback := r.scan(b, now)
 		if fallback {
 			fallbacks++
 		}
@@ -156,35 +156,36 @@ func (r *Reporter) beginScan(now int64) (oldest int64) {
 	visitAll := now-r.scannedAt > shareTimeout
 	r.scannedAt = now
 	for _, m := range e.meters[:directions] {
-		visitAll = m.brokers.Swap(brokers) != brokers || visitAll
+		visitAll = m.setBrokers(brokers) || visitAll
 	}
 	if visitAll {
 		return now - farPast - maxDebt
 	}
-	return now - int64(e.model.rules[Produce].burst)<<tickShift - inactiveAfter
+	return now - toTicks(e.model.rules[Produce].burst) - inactiveAfter
 }
 
 // scan activates or deactivates a bucket, and gives it an equal part of its budget
 // unless it has a share. c is nil for an inactive bucket. fallback is set if the
 // bucket is in use and a share is overdue.
-func (r *Reporter) scan(b *bucket, owner *kafka.Entity, now int64) (c *clusterBucket, fallback bool) {
-	equalPart := b.meter.equalPart()
+func (r *Reporter) scan(budget budget, now int64) (c *clusterBucket, fallback bool) {
+	b := budget.bucket
 	if c = r.active[b]; c == nil {
-		b.setFraction(equalPart, now)
+		b.useEqualPart(now)
+		used := b.wasRecentlyCharged(budget.counter(), now)
 		// Pools and topic rules always fit, because the policy file bounds them.
-		if used := b.wasRecentlyCharged(now); !used || owner != nil && len(r.active) >= r.maxActive {
+		fits := budget.shared != nil || len(r.active) < r.maxActive
+		if !used || !fits {
 			return nil, used
 		}
-		c = newClusterBucket(b, owner, now)
+		c = newClusterBucket(b, budget.name(), budget.counter(), now)
 		r.active[b] = c
 	}
 	if !c.scan(now) {
 		delete(r.active, b)
-		b.setFraction(equalPart, now)
 		b.deactivate(now)
 		return nil, false
 	}
-	if c.fallback && c.setFraction(equalPart, now) {
+	if c.fallback && c.useEqualPart(now) {
 		r.raised[b] = true
 	}
 	return c, c.fallback
@@ -192,8 +193,8 @@ func (r *Reporter) scan(b *bucket, owner *kafka.Entity, now int64) (c *clusterBu
 
 func (r *Reporter) apply(batch *reportBatch) {
 	e := r.enforcer
-	e.usageMu.Lock()
-	defer e.usageMu.Unlock()
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	now := e.ticksOf(time.Now())
@@ -209,38 +210,7 @@ func (r *Reporter) apply(batch *reportBatch) {
 
 func (r *Reporter) wakeRaised() {
 	for _, m := range r.enforcer.meters[:directions] {
-		m.mutes.wakeBuckets(r.raised)
+		m.wakeBuckets(r.raised)
 	}
 	clear(r.raised)
-}
-
-// eachClusterBucket calls visit for every limited bucket that counts bytes, except
-// those of the broker total and those of quotas whose zeroAt is before oldest. owner is
-// nil for pools and topic rules. The bucket's quota does not change during the call.
-func (e *Enforcer) eachClusterBucket(oldest int64, visit func(b *bucket, owner *kafka.Entity)) {
-	visitShared := func(limits sharedLimits) {
-		for _, l := range limits {
-			if l.isLimited() {
-				visit(l.bucket, nil)
-			}
-		}
-	}
-	e.usageMu.Lock()
-	for _, p := range e.shared.pools {
-		visitShared(p.limits)
-	}
-	for _, t := range e.shared.topics {
-		visitShared(t.limits)
-	}
-	e.usageMu.Unlock()
-
-	e.mu.RLock()
-	defer e.mu.RUnlock()
-	for _, a := range e.accounts.all {
-		for _, b := range a.buckets[:directions] {
-			if b != nil && b.zeroAt.Load()-oldest >= 0 && !b.limit.Load().isUnlimited() {
-				visit(b, &a.owner)
-			}
-		}
-	}
 }

@@ -261,15 +261,16 @@ func TestReporterStateIsBoundedAndExpires(t *testing.T) {
 func TestBudgetNamesAreDistinct(t *testing.T) {
 	names := map[string]bool{}
 	for k := range Kind(directions) {
+		b := newBucket(newMeter(k, clock{}), rule{}, 0)
 		for _, owner := range []kafka.Entity{
 			kafka.UserEntity("a"), kafka.UserEntity("a, client-id b"), {ClientID: kafka.Named("a")},
 			{User: kafka.Named("a"), ClientID: kafka.Named("b")}, {User: kafka.Named("a"), ClientID: kafka.Named("")},
-			{User: kafka.Named("a"), ClientID: byDefault.of("")},
+			{User: kafka.Named("a"), ClientID: kafka.EntityName{Present: true, Default: true}},
 		} {
-			names[budgetName(k, &owner, nil)] = true
+			names[budget{bucket: b, entity: &owner}.name()] = true
 		}
 		for _, scope := range []string{ScopePool, ScopeTopic} {
-			names[budgetName(k, nil, &sharedLimit{scope: scope, name: "a"})] = true
+			names[budget{bucket: b, shared: &sharedLimit{scope: scope, name: "a"}}.name()] = true
 		}
 	}
 	if len(names) != 16 {

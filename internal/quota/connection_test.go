@@ -103,7 +103,7 @@ func TestConcurrentCharges(t *testing.T) {
 		t.Errorf("counted %+v", got)
 	}
 	f := e.accounts.get(kafka.UserEntity("u")).buckets[Fetch]
-	if owed, ahead := f.zeroAt.Load()-e.ticksOf(now), f.schedule.excess.Load(); owed > -secTicks+msTicks || ahead != 0 {
-		t.Errorf("after all refunds: fetch debt %d ticks, %d bytes reserved, want a full bucket", owed, ahead)
+	if owed := f.emptyAt() - e.ticksOf(now); owed > -secTicks+msTicks {
+		t.Errorf("after all refunds the bucket lacks %v", toDuration(owed+secTicks))
 	}
 }

@@ -8,7 +8,7 @@ func (c *Client) FetchInDebt(now time.Time) bool {
 	if b := c.bucket(Fetch); b != nil && b.blocks(&c.slot, at) {
 		return true
 	}
-	for _, l := range c.record.binding.Load().limits[Fetch] {
+	for _, l := range c.record.limits.binding.Load().limits[Fetch] {
 		if l.isEnforced() && l.bucket.blocks(c.sharedFetch().slot(l), at) {
 			return true
 		}

@@ -50,7 +50,7 @@ func (e *Enforcer) Describe(f Filter) ([]Entry, error) {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	var entries []Entry
-	for _, entity := range e.matching(f) {
+	for _, entity := range e.model.selectEntities(f, e.entities) {
 		if limits := e.effective(entity); len(limits) > 0 {
 			entries = append(entries, Entry{Components: components(entity), Values: limits.values()})
 		}
@@ -103,16 +103,16 @@ func (c FilterComponent) check() error {
 	return nil
 }
 
-// matching returns the entities that f selects, sorted.
-func (e *Enforcer) matching(f Filter) []kafka.Entity {
-	if e.model.strict && f.Strict {
-		if one, ok := f.singleEntity(); ok {
-			return []kafka.Entity{one}
-		}
+// selectEntities returns the entities that a valid filter selects, sorted. It calls all
+// unless the filter names a single entity.
+func (m *Model) selectEntities(f Filter, all func() []kafka.Entity) []kafka.Entity {
+	strict := m.strict && f.Strict
+	if one, ok := f.singleEntity(); ok && strict {
+		return []kafka.Entity{one}
 	}
 	var chosen []kafka.Entity
-	for _, entity := range e.entities() {
-		if f.matches(entity) && (!e.model.strict || !f.Strict || len(components(entity)) == len(f.Components)) {
+	for _, entity := range all() {
+		if f.matches(entity) && (!strict || len(components(entity)) == len(f.Components)) {
 			chosen = append(chosen, entity)
 		}
 	}

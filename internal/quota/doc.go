@@ -106,7 +106,7 @@
 //
 // # Lock order
 //
-// The Store's lock, Enforcer.alterMu, Enforcer.scrapeMu, Enforcer.usageMu and
+// The Store's lock, Enforcer.alterMu, accountSeries.mu, sharedState.mu and
 // Client.mu each come before Enforcer.mu. Enforcer.mu and holdQueues.mu come before
 // muteSet.mu, meter.flushMu and traffic.mu. A charge takes Enforcer.mu only
 // after the generation changes.

@@ -169,7 +169,7 @@ func (e *Enforcer) refresh(changed []kafka.Entity, now int64) {
 	e.hasRequestQuotas.Store(e.countByKind[Request] > 0)
 	e.generation.Add(1)
 	for _, m := range e.meters {
-		m.mutes.wake(&scope)
+		m.wakeClients(scope.includesClient)
 	}
 }
 

@@ -52,16 +52,11 @@ type Enforcer struct {
 	countByKind   [kinds]int                    // accounts with their own limit
 	sweepCursor   int                           // index in accounts.all
 
-	scrapeMu sync.Mutex    // serializes scrapes
-	overflow [kinds]totals // counters of the series labeled kafka.OtherLabel; guarded like account.series
+	series accountSeries
 
 	hasRequestQuotas atomic.Bool // countByKind[Request] > 0
 
-	policyChanged chan struct{} // tells Run to resume rebalancing
-
-	usageMu sync.Mutex
-	usage   *usageTable
-	shared  sharedState
+	shared sharedState
 }
 
 // New returns an Enforcer without quotas. reg may be nil.
@@ -75,17 +70,19 @@ func New(m Model, o Options, log *zap.Logger, reg prometheus.Registerer) *Enforc
 		addresses: map[kafka.Entity]netip.Addr{},
 		accounts:  newAccounts(),
 		aliases:   map[netip.Addr][]kafka.Entity{},
-
-		policyChanged: make(chan struct{}, 1),
-		usage:         newUsageTable(int(o.UsageMemory / limit.ClientUsageBytes)),
 	}
-	e.shared = sharedState{meters: &e.meters, policy: &policy.Policy{}, users: map[string]*tenant{}}
+	e.shared = sharedState{
+		clock: e.clock, meters: &e.meters, idle: o.Idle, policyChanged: make(chan struct{}, 1),
+		clients: newUsageTable[clientLimits](int(o.UsageMemory / limit.ClientUsageBytes)),
+		policy:  &policy.Policy{}, users: map[string]*tenant{},
+	}
+	e.series.max = o.MaxEntities
 	for k := range e.meters {
 		e.meters[k] = newMeter(Kind(k), e.clock)
 	}
 	e.accept.meter = newMeter(Connection, e.clock)
 	if reg != nil {
-		reg.MustRegister(collector{e}, usageCollector{e}, policyCollector{e})
+		reg.MustRegister(collector(e.snapshot), usageCollector(e.scrapeUsage), policyCollector(e.PolicyStatus))
 	}
 	return e
 }
@@ -106,14 +103,14 @@ func (e *Enforcer) Run(ctx context.Context) error {
 		case now := <-second.C:
 			at := e.ticksOf(now)
 			e.sample(at, n%throttleSampleSeconds == 0)
-			e.sampleUsage(at)
+			e.shared.sample(at)
 			sustained.sample(now)
 			e.sweep(at)
 			n++
-		case <-e.policyChanged:
+		case <-e.shared.policyChanged:
 			rebalance.Reset(0)
 		case <-rebalance.C:
-			if e.rebalance() {
+			if e.shared.rebalance() {
 				rebalance.Reset(rebalanceInterval)
 			}
 		}

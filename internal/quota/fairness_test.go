@@ -139,7 +139,7 @@ func TestSimultaneousFetchesShareBalance(t *testing.T) {
 		g.Settle(0, l.now)
 	}
 	if zero, now := zeroOf(l, Fetch), l.enforcer.clock.ticks(l.now); zero != now-secTicks {
-		t.Errorf("after all refunds the balance is off by %v", time.Duration(zero-now+secTicks)>>tickShift)
+		t.Errorf("after all refunds the balance is off by %v", toDuration(zero-now+secTicks))
 	}
 }
 
@@ -177,5 +177,5 @@ func TestConsumerTurnover(t *testing.T) {
 }
 
 func zeroOf(l *load, k Kind) int64 {
-	return l.enforcer.accounts.get(kafka.UserEntity("u")).buckets[k].zeroAt.Load()
+	return l.enforcer.accounts.get(kafka.UserEntity("u")).buckets[k].emptyAt()
 }

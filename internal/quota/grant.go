@@ -12,36 +12,44 @@ type Grant struct {
 	// that case.
 	Throttle Throttle
 
-	client  *Client
-	kind    Kind
-	bucket  *bucket // nil when there is no quota
-	granted int     // by bucket; shared limits can make Bytes smaller
-	// reserved is the number of bytes taken. It exceeds Bytes if the first batch is
+	client *Client
+	kind   Kind
+	own    claim // on the client's quota; shared limits can make Bytes smaller
+}
+
+// claim is what a fetch has taken from one bucket. The zero value holds nothing.
+type claim struct {
+	bucket  *bucket
+	granted int // bytes that the fetch may return
+	// reserved is the number of bytes taken. It exceeds granted if the first batch is
 	// expected to be larger, so that fetches arriving during the read already see the
 	// debt.
 	reserved int
 }
 
-// take grants at most want bytes out of the balance.
-func (b *bucket) take(slot *fetchSlot, want int, now int64) Grant {
+// held reports whether the claim must be settled.
+func (g claim) held() bool { return g.bucket != nil }
+
+// take grants at most want bytes out of the balance, or returns a throttle.
+func (b *bucket) take(slot *fetchSlot, want int, now int64) (claim, Throttle) {
 	for {
 		lim := b.limit.Load()
 		if lim.isUnlimited() {
-			return Grant{Bytes: want, granted: want, bucket: b}
+			return claim{granted: want, bucket: b}, Throttle{}
 		}
 		zeroAt := b.zeroAt.Load()
 		zero := lim.clampToBurst(zeroAt, now)
 		debt, blocked := b.fetchDebt(slot, lim, zero, now)
 		if blocked {
 			b.count(1, 0)
-			return Grant{Throttle: b.reschedule(slot, lim, zero, now)}
+			return claim{}, b.reschedule(slot, lim, zero, now)
 		}
 		g := b.grant(slot, lim, want, -debt, now)
 		if b.zeroAt.CompareAndSwap(zeroAt, zero+lim.cost(g.reserved)) {
-			b.schedule.excess.Add(int64(g.reserved - g.Bytes))
+			b.schedule.excess.Add(int64(g.reserved - g.granted))
 			slot.unused = false
-			slot.taken += lim.cost(g.Bytes)
-			return g
+			slot.taken += lim.cost(g.granted)
+			return g, Throttle{}
 		}
 	}
 }
@@ -69,12 +77,12 @@ func (b *bucket) peek(slot *fetchSlot, now int64) Throttle {
 }
 
 // grant computes a connection's share of credit, which is in ticks.
-func (b *bucket) grant(slot *fetchSlot, lim *rateLimit, want int, credit, now int64) Grant {
+func (b *bucket) grant(slot *fetchSlot, lim *rateLimit, want int, credit, now int64) claim {
 	share := min(max(credit, 0), slot.share(lim, b.mutedCount(), now))
-	g := Grant{Bytes: min(want, lim.bytes(share)), bucket: b}
-	g.granted, g.reserved = g.Bytes, g.Bytes
-	if g.Bytes < want {
-		g.reserved = max(g.Bytes, lim.bytes(b.schedule.batchCost(lim))+1)
+	g := claim{granted: min(want, lim.bytes(share)), bucket: b}
+	g.reserved = g.granted
+	if g.granted < want {
+		g.reserved = max(g.granted, lim.bytes(b.schedule.batchCost(lim))+1)
 	}
 	return g
 }
@@ -85,8 +93,8 @@ func (b *bucket) grant(slot *fetchSlot, lim *rateLimit, want int, credit, now in
 func (g Grant) Settle(used int, now time.Time) Throttle {
 	c, at := g.client, g.client.clock.ticks(now)
 	var own, shared Throttle
-	if g.bucket != nil {
-		own = g.bucket.settle(&c.slot, g, used, at)
+	if g.own.held() {
+		own = g.own.settle(&c.slot, used, at)
 	} else {
 		c.enforcer.meters[g.kind].countUnlimited(used)
 	}
@@ -98,7 +106,9 @@ func (g Grant) Settle(used int, now time.Time) Throttle {
 	return Larger(shared, own)
 }
 
-func (b *bucket) settle(slot *fetchSlot, g Grant, used int, now int64) Throttle {
+// settle replaces the reservation by the used bytes, and returns the throttle to announce.
+func (g claim) settle(slot *fetchSlot, used int, now int64) Throttle {
+	b := g.bucket
 	lim := b.limit.Load()
 	b.count(0, used)
 	if g.reserved > 0 {

@@ -52,10 +52,10 @@ func setQuotaAt(t *testing.T, e *Enforcer, now time.Time, entity, key string, v 
 // limitOf returns the rate of the client's bucket, or 0 if it is unlimited.
 func limitOf(c *Client, k Kind) float64 {
 	b := c.bucket(k)
-	if b == nil || b.limit.Load().isUnlimited() {
+	if b == nil || !b.isLimited() {
 		return 0
 	}
-	return b.limit.Load().rate
+	return b.rate()
 }
 
 // allDescribed formats the result of Describe with one entity per line.

@@ -34,8 +34,8 @@ func (c *Client) Join(k Kind, size int, now time.Time) *Mute {
 		return nil
 	}
 	// The request's topics are unknown until it is read, so use the client's last ones.
-	bound := c.record.binding.Load()
-	for _, l := range slices.Concat(bound.limits[k], c.record.recentTopics(k)) {
+	bound := c.record.limits.binding.Load()
+	for _, l := range slices.Concat(bound.limits[k], c.record.limits.recentTopics(k)) {
 		if !l.isEnforced() || !bound.includes(l, k) {
 			continue
 		}
@@ -46,19 +46,29 @@ func (c *Client) Join(k Kind, size int, now time.Time) *Mute {
 	return nil
 }
 
-func (c *Client) join(b *bucket, size int, at int64) *Mute {
+func (c *Client) join(b *bucket, size int, at int64) (m *Mute) {
+	b.join(size, at, func(t Throttle) *bucketMute {
+		m = c.mute(t)
+		return &m.state
+	})
+	return m
+}
+
+// join calls start if a new connection must wait before a request of size units, and
+// queues the mute that start has begun. size is 0 if it is unknown.
+func (b *bucket) join(size int, at int64, start func(Throttle) *bucketMute) {
 	queues := &b.meter.holds
 	queues.mu.Lock()
 	defer queues.mu.Unlock()
 	lim, debt, queued := b.limit.Load(), b.zeroAt.Load()-at, queues.byBucket[b] != nil
 	if lim.isUnlimited() || !queued && debt < msTicks {
 		b.joined.Store(0)
-		return nil
+		return
 	}
 	if !queued && b.joined.Add(1) <= maxJoin {
-		return nil
+		return
 	}
-	m := c.mute(Throttle{bucket: b, limit: lim, paidAt: at + max(debt, 0), at: at})
+	m := start(Throttle{bucket: b, limit: lim, paidAt: at + max(debt, 0), at: at})
 	if b.meter.kind != Request {
 		if size == 0 {
 			t := b.totals()
@@ -66,7 +76,6 @@ func (c *Client) join(b *bucket, size int, at int64) *Mute {
 		}
 		queues.push(m, size)
 	}
-	return m
 }
 
 // holdQueues has a queue for each bucket with connections held by Join.
@@ -78,7 +87,7 @@ type holdQueues struct {
 // holdQueue reserves nothing in its bucket, so a connection that gives up does
 // not delay those behind it.
 type holdQueue struct {
-	mutes list.List // of *Mute, oldest first
+	mutes list.List // of *bucketMute, oldest first
 	size  int       // of all queued requests
 
 	releasedAt   int64 // ticks: when the previous connection was released
@@ -100,7 +109,7 @@ func (e *holdEntry) cost(size int) int64 {
 }
 
 // push queues m. The caller holds mu.
-func (h *holdQueues) push(m *Mute, size int) {
+func (h *holdQueues) push(m *bucketMute, size int) {
 	q := h.byBucket[m.bucket]
 	if q == nil {
 		q = &holdQueue{}
@@ -113,7 +122,7 @@ func (h *holdQueues) push(m *Mute, size int) {
 // remaining returns how many ticks m still waits. A result of 0 or less counts
 // as its release. Behind the head of the queue the result is an estimate; m is
 // woken when it reaches the head.
-func (h *holdQueues) remaining(m *Mute, now int64) int64 {
+func (h *holdQueues) remaining(m *bucketMute, now int64) int64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	q, wait := h.byBucket[m.bucket], m.until-now
@@ -138,19 +147,19 @@ func (h *holdQueues) remaining(m *Mute, now int64) int64 {
 	return wait
 }
 
-func (h *holdQueues) remove(m *Mute) {
+func (h *holdQueues) remove(m *bucketMute) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.removeLocked(m)
 }
 
-func (h *holdQueues) removeLocked(m *Mute) {
+func (h *holdQueues) removeLocked(m *bucketMute) {
 	q := h.byBucket[m.bucket]
 	q.mutes.Remove(m.held.element)
 	q.size -= m.held.size
 	m.held = nil
 	if head := q.mutes.Front(); head != nil {
-		head.Value.(*Mute).wake()
+		head.Value.(*bucketMute).wake()
 	} else {
 		delete(h.byBucket, m.bucket)
 	}

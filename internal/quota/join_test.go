@@ -145,9 +145,6 @@ func TestHeldConnectionsAreReleasedOneByOne(t *testing.T) {
 				if !slices.Equal(got, tt.want) {
 					t.Errorf("released after %v s, want %v", got, tt.want)
 				}
-				if n := len(e.meters[Produce].holds.byBucket); n != 0 {
-					t.Errorf("%d queues remain, want 0", n)
-				}
 			})
 		})
 	}

@@ -132,7 +132,7 @@ func TestRemovalWakesAllMutes(t *testing.T) {
 		if got := time.Since(begin); got != time.Second {
 			t.Errorf("the last one woke after %v", got)
 		}
-		if got := e.meters[Produce].mutes.count(); got != 0 {
+		if got := e.meters[Produce].mutedCount(); got != 0 {
 			t.Errorf("%d connections are muted", got)
 		}
 	})

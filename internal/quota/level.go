@@ -46,6 +46,10 @@ const levelNone = "none"
 // noLevel is the index for levelNone and for entities that the model does not support.
 const noLevel int8 = -1
 
+// isForIP reports whether the level limits addresses instead of clients.
+func (l *level) isForIP() bool { return l.ip != absent }
+
+// stored returns the entity that holds the quotas of a client at this level.
 func (l *level) stored(user, clientID string) kafka.Entity {
 	return kafka.Entity{User: l.user.of(user), ClientID: l.clientID.of(clientID)}
 }
@@ -80,7 +84,7 @@ func (m *Model) levelName(i int8) string { return m.levels[i].name }
 func (e *Enforcer) matchClient(user, clientID string) (by [kinds]*account) {
 	for i := range e.model.levels {
 		l := &e.model.levels[i]
-		if e.countByLevel[i] == 0 || l.ip != absent {
+		if e.countByLevel[i] == 0 || l.isForIP() {
 			continue
 		}
 		a := e.accounts.get(l.stored(user, clientID))

@@ -82,8 +82,8 @@ func TestPrecedenceOfKafka(t *testing.T) {
 		t.Errorf("the same bucket under another level owes %d ms, want 2000", got)
 	}
 	// No client uses the bucket of userA any longer.
-	if !a2.limit.Load().isUnlimited() {
-		t.Errorf("the bucket of userA still has %g", a2.limit.Load().rate)
+	if a2.isLimited() {
+		t.Errorf("the bucket of userA still has %g", a2.rate())
 	}
 }
 
@@ -309,7 +309,7 @@ func checkReference(t *testing.T, e *Enforcer, ref *reference, handles map[[2]st
 			if b == nil {
 				continue
 			}
-			got := b.limit.Load().rate
+			got := b.rate()
 			if want, paid := owners[Kind(k)][a.owner]; paid && got != want || !paid && got != unlimited && !isReachable(ref, a.owner, keyOf[Kind(k)]) {
 				t.Errorf("the bucket of %v has %v %g", a.owner, Kind(k), got)
 			}

@@ -92,7 +92,7 @@ func TestFetchRate(t *testing.T) {
 			t.Errorf("long-run rate %.0f B/s, want %.0f within 1 %%", got, rate)
 		}
 		polls := 0 // early fetches for slots beyond maxSlotWait
-		if maxWait := time.Duration(maxSlotWait >> tickShift); float64(conns*size)/rate > maxWait.Seconds() {
+		if maxWait := toDuration(maxSlotWait); float64(conns*size)/rate > maxWait.Seconds() {
 			polls = int(l.now.Sub(l.begin)/maxWait) * conns
 		}
 		if l.empties > 2*l.responses+3*conns+polls {

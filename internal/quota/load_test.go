@@ -123,7 +123,7 @@ func (l *load) record(conn, bytes int, t Throttle) {
 	l.responses++
 	l.charged += int64(bytes)
 	l.perConn[conn] += int64(bytes)
-	l.paid = l.now.Add(time.Duration(t.wait() >> tickShift))
+	l.paid = l.now.Add(toDuration(t.wait()))
 }
 
 // scheduleNext runs next when the connection may send another request.

@@ -54,7 +54,7 @@ func (e *Enforcer) bind(user, clientID string) (buckets [kinds]*bucket) {
 	defer e.mu.Unlock()
 	for k, by := range e.matchClient(user, clientID) {
 		if by != nil {
-			buckets[k] = e.ensureBucket(e.model.ownerFor(by, user, clientID), by, Kind(k))
+			buckets[k] = e.ensureBucket(e.model.ownerFor(by.owner, user, clientID), by, Kind(k))
 		}
 	}
 	return buckets
@@ -90,9 +90,7 @@ func (e *Enforcer) updateBucket(a *account, k Kind, now int64) {
 	b := a.buckets[k]
 	if b == nil {
 		b = newFullBucket(e.meters[k], rate, rule, now)
-		// Backdate the full bucket, because the request that creates it is charged at
-		// its earlier arrival time.
-		defer b.zeroAt.Add(-int64(time.Minute) << tickShift)
+		b.backdate(time.Minute) // the request that creates it is charged at its arrival time
 		a.buckets[k] = b
 		e.meters[k].buckets++
 	}
@@ -108,8 +106,8 @@ func (c *Client) Entity(t Throttle) kafka.Entity {
 	e := c.enforcer
 	e.mu.RLock()
 	defer e.mu.RUnlock()
-	if by := e.matchClient(c.user, c.clientID)[t.bucket.meter.kind]; by != nil {
-		return e.model.ownerFor(by, c.user, c.clientID)
+	if by := e.matchClient(c.user, c.clientID)[t.source().kind()]; by != nil {
+		return e.model.ownerFor(by.owner, c.user, c.clientID)
 	}
 	return kafka.Entity{}
 }

@@ -44,6 +44,12 @@ func (m *meter) countUnlimited(n int) Throttle {
 	return Throttle{}
 }
 
+// unlimitedCharges returns the number of charges to which no quota applied.
+func (m *meter) unlimitedCharges() int64 { return m.unlimited.Load() }
+
+// setBrokers sets the number of brokers that divide each rate, and reports whether it changed.
+func (m *meter) setBrokers(n int32) bool { return m.brokers.Swap(n) != n }
+
 var histogramBounds = [...]time.Duration{
 	5 * time.Millisecond, 10 * time.Millisecond, 25 * time.Millisecond, 50 * time.Millisecond,
 	100 * time.Millisecond, 250 * time.Millisecond, 500 * time.Millisecond,
@@ -65,6 +71,19 @@ func (w *throttleHistogram) observe(nanos int64) {
 	w.nanos.Add(nanos)
 }
 
+// histogram returns the number and the total length of the announced throttles, and their
+// cumulative counts by upper bound in seconds.
+func (m *meter) histogram() (count uint64, seconds float64, buckets map[float64]uint64) {
+	w := &m.throttles
+	buckets = make(map[float64]uint64, len(histogramBounds))
+	for i, bound := range histogramBounds {
+		count += uint64(w.counts[i].Load())
+		buckets[bound.Seconds()] = count
+	}
+	count += uint64(w.counts[len(histogramBounds)].Load())
+	return count, float64(w.nanos.Load()) / 1e9, buckets
+}
+
 // totals are the counters of one or more buckets. nanos is the announced throttle time.
 type totals struct {
 	units, checks, exceeded, throttled, nanos int64
@@ -76,10 +95,12 @@ func (b *bucket) totals() totals {
 	return t
 }
 
-func (t totals) plus(o totals) totals {
+// Plus returns the sums of two totals.
+func (t totals) Plus(o totals) totals {
 	return totals{t.units + o.units, t.checks + o.checks, t.exceeded + o.exceeded, t.throttled + o.throttled, t.nanos + o.nanos}
 }
 
-func (t totals) minus(o totals) totals {
+// Minus returns the differences of two totals.
+func (t totals) Minus(o totals) totals {
 	return totals{t.units - o.units, t.checks - o.checks, t.exceeded - o.exceeded, t.throttled - o.throttled, t.nanos - o.nanos}
 }

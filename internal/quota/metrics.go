@@ -6,8 +6,8 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// The user and client_id labels identify the owner of a bucket; series.go limits their
-// number. Metrics specific to one kind are in kind_metrics.go.
+// The user and client_id labels identify the owner of a bucket; Options.MaxEntities
+// limits their number. Metrics specific to one kind are in kind_metrics.go.
 var (
 	checksDesc = prometheus.NewDesc("kaasd_quota_checks_total",
 		"Quota checks, by the precedence level that applied and the outcome.", []string{"quota", "level", "outcome"}, nil)
@@ -40,7 +40,7 @@ var (
 
 // collector reads the counters at scrape time, so that a charge costs only an atomic
 // addition.
-type collector struct{ e *Enforcer }
+type collector func() *snapshot
 
 // Describe implements prometheus.Collector.
 func (c collector) Describe(out chan<- *prometheus.Desc) {
@@ -55,16 +55,16 @@ func (c collector) Describe(out chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c collector) Collect(out chan<- prometheus.Metric) {
-	s := c.e.snapshot()
-	c.e.model.enforced(func(k *key) { c.collectKind(out, s, k) })
-	gauge(out, configsDesc, s.base, sourceBase)
-	gauge(out, configsDesc, s.overrides, sourceOverride)
-	counter(out, alterationsDesc, float64(c.e.applied.Load()), "applied")
-	counter(out, alterationsDesc, float64(c.e.rejected.Load()), "rejected")
-	gauge(out, seriesDesc, s.exported, "exported")
-	gauge(out, seriesDesc, s.folded, "folded")
+	s := c()
+	s.model.enforced(func(k *key) { c.collectKind(out, s, k) })
+	gauge(out, configsDesc, float64(s.base), sourceBase)
+	gauge(out, configsDesc, float64(s.overrides), sourceOverride)
+	counter(out, alterationsDesc, float64(s.applied), "applied")
+	counter(out, alterationsDesc, float64(s.rejected), "rejected")
+	gauge(out, seriesDesc, float64(s.exported), "exported")
+	gauge(out, seriesDesc, float64(s.folded), "folded")
 	gauge(out, foldedAtLimitDesc, float64(s.foldedAtLimit))
-	counter(out, rejectedConnsDesc, float64(c.e.rejectedConns.Load()))
+	counter(out, rejectedConnsDesc, float64(s.rejectedConnections))
 }
 
 func counter(out chan<- prometheus.Metric, d *prometheus.Desc, v float64, labels ...string) {
@@ -76,44 +76,36 @@ func gauge(out chan<- prometheus.Metric, d *prometheus.Desc, v float64, labels .
 }
 
 func (c collector) collectKind(out chan<- prometheus.Metric, s *snapshot, k *key) {
-	m, kind, quota := c.e.meters[k.kind], &s.kinds[k.kind], k.kind.String()
-	for i := range c.e.model.levels {
-		if l := &c.e.model.levels[i]; (l.ip != absent) == k.forIP {
+	kind := &s.kinds[k.kind]
+	quota := k.kind.String()
+	for i := range s.model.levels {
+		if l := &s.model.levels[i]; l.isForIP() == k.forIP {
 			counter(out, checksDesc, float64(kind.levels[i].checks-kind.levels[i].exceeded), quota, l.name, "within")
 			counter(out, checksDesc, float64(kind.levels[i].exceeded), quota, l.name, "throttled")
 		}
 	}
-	counter(out, checksDesc, float64(m.unlimited.Load()), quota, levelNone, "unlimited")
+	counter(out, checksDesc, float64(kind.meter.unlimitedCharges()), quota, levelNone, "unlimited")
 	gauge(out, trackedDesc, float64(kind.tracked), quota)
-	out <- m.throttles.metric(quota)
+	count, seconds, buckets := kind.meter.histogram()
+	out <- prometheus.MustNewConstHistogram(histogramDesc, count, seconds, buckets, quota)
 	switch k.kind {
 	case Connection:
 		return
 	case Request:
-		counter(out, exemptDesc, float64(c.e.exemptNanos.Load())/1e9)
+		counter(out, exemptDesc, s.exemptTime.Seconds())
 	}
-	gauge(out, mutedDesc, float64(m.mutes.count()), quota)
+	gauge(out, mutedDesc, float64(kind.meter.mutedCount()), quota)
 	for owner, values := range kind.series {
 		metricsByKind[k.kind].collect(out, k.kind, owner, values)
 		counter(out, throttledDesc, float64(values.throttled), quota, owner.user, owner.clientID)
 		counter(out, throttleDesc, float64(values.nanos)/1e9, quota, owner.user, owner.clientID)
-		if c.e.options.KafkaNames && owner != overflowLabels {
+		if s.kafkaNames && owner != overflowLabels {
 			metricsByKind[k.kind].collectKafka(out, owner, values)
 		}
 	}
 }
 
-func (w *throttleHistogram) metric(quota string) prometheus.Metric {
-	buckets := make(map[float64]uint64, len(histogramBounds))
-	seen := uint64(0)
-	for i, bound := range histogramBounds {
-		seen += uint64(w.counts[i].Load())
-		buckets[bound.Seconds()] = seen
-	}
-	seen += uint64(w.counts[len(histogramBounds)].Load())
-	return prometheus.MustNewConstHistogram(histogramDesc, seen, float64(w.nanos.Load())/1e9, buckets, quota)
-}
-
+// labelsOf returns the labels of an owner that has its own series.
 func labelsOf(owner kafka.Entity) ownerLabels {
 	return ownerLabels{user: kafka.Label(owner.User.Name), clientID: kafka.Label(owner.ClientID.Name)}
 }

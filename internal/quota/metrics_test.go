@@ -23,7 +23,7 @@ func newWithMetrics(o Options) (*Enforcer, *prometheus.Registry) {
 // withQuotaMetrics registers the metrics of quotas, but not those of usage or the policy.
 func withQuotaMetrics(m Model, o Options) (*Enforcer, *prometheus.Registry) {
 	e, reg := New(m, o, zap.NewNop(), nil), prometheus.NewPedanticRegistry()
-	reg.MustRegister(collector{e})
+	reg.MustRegister(collector(e.snapshot))
 	return e, reg
 }
 

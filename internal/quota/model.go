@@ -65,7 +65,7 @@ type rule struct {
 	burst       time.Duration // a full bucket holds rate x burst
 	maxThrottle time.Duration // 0: no cap
 	maxDebt     time.Duration // 0: no cap
-	shared      *sharedLimit  // owner of the bucket, unless that is an account
+	perBroker   bool          // the rate is never divided among the brokers of a cluster
 }
 
 // UserModel returns the default model. Only named users have quotas, an override

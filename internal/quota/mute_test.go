@@ -44,7 +44,7 @@ func TestMute(t *testing.T) {
 					<-time.After(2 * time.Second)
 					c.change(e)
 				}()
-				if got := e.meters[Produce].mutes.count(); got != 1 {
+				if got := e.meters[Produce].mutedCount(); got != 1 {
 					t.Errorf("%d connections muted, want 1", got)
 				}
 				awaitMute(t.Context(), m)
@@ -52,7 +52,7 @@ func TestMute(t *testing.T) {
 				if got := time.Since(begin); got < c.want || got > c.want+time.Microsecond {
 					t.Errorf("muted for %v, want %v", got, c.want)
 				}
-				if got := e.meters[Produce].mutes.count(); got != 0 {
+				if got := e.meters[Produce].mutedCount(); got != 0 {
 					t.Errorf("%d connections muted after the end, want 0", got)
 				}
 				<-time.After(3 * time.Second)

@@ -55,12 +55,12 @@ func TruncateClientID(clientID string) string {
 	return clientID[:maxOwnerName] + "~"
 }
 
-// ownerFor returns the owner of a client's bucket under the quota of by.
-func (m *Model) ownerFor(by *account, user, clientID string) kafka.Entity {
-	if l := &m.levels[by.level]; !l.ownsBucket() {
+// ownerFor returns the owner of a client's bucket under a quota that is set on entity.
+func (m *Model) ownerFor(entity kafka.Entity, user, clientID string) kafka.Entity {
+	if l := &m.levels[m.levelOf(entity)]; !l.ownsBucket() {
 		return l.owner.of(user, clientID)
 	}
-	return by.owner
+	return entity
 }
 
 // sharedBy describes the clients that share owner's buckets.

@@ -27,7 +27,7 @@ func TestOwnersOfLongClientIDs(t *testing.T) {
 		t.Error("buckets are not shared by 256-byte prefix")
 	}
 	for _, a := range e.accounts.all {
-		if len(a.owner.ClientID.Name) > maxOwnerName+1 && !a.configured {
+		if len(a.owner.ClientID.Name) > 257 && !a.configured {
 			t.Errorf("an account keeps an id of %d bytes", len(a.owner.ClientID.Name))
 		}
 	}

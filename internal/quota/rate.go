@@ -6,8 +6,6 @@ import (
 )
 
 const (
-	// RateWindow is the period over which rates are measured, as in Kafka.
-	RateWindow = 11 * time.Second
 	// throttleWindow is the period over which throttle times are averaged. They
 	// are sampled every throttleSampleSeconds.
 	throttleWindow        = time.Minute
@@ -17,39 +15,25 @@ const (
 	sampleBatch = 1000
 )
 
-// rateSample is a bucket's counters at one time, in ticks.
-type rateSample struct{ at, units, checks, nanos int64 }
-
 // throttleSample is a number of throttles and their total duration.
 type throttleSample struct{ count, nanos int64 }
 
-// The histories hold the samples of one window, oldest first. Entries from
-// before the first sample have zero counts.
-type (
-	rateHistory     [RateWindow/time.Second + 1]rateSample
-	throttleHistory [throttleWindow/time.Second/throttleSampleSeconds + 1]throttleSample
-)
-
-func push[T any](history []T, newest T) {
-	history[copy(history, history[1:])] = newest
-}
+// throttleHistory holds the samples of one throttleWindow, oldest first.
+type throttleHistory [throttleWindow/time.Second/throttleSampleSeconds + 1]throttleSample
 
 // rates are per second, over RateWindow.
 type rates struct{ units, requests, throttleSeconds float64 }
 
 // rates returns the bucket's rates, given its current totals.
 func (b *bucket) rates(t totals, now int64) rates {
-	if b.stats == nil || b.stats.rates == nil {
+	if b.stats == nil {
 		return rates{}
 	}
-	oldest := b.stats.rates[0]
-	span := now - oldest.at
-	if span <= 0 {
-		return rates{}
-	}
-	perSecond := func(n int64) float64 { return float64(n) * float64(secTicks) / float64(span) }
-	return rates{perSecond(t.units - oldest.units), perSecond(t.checks - oldest.checks), perSecond(t.nanos-oldest.nanos) / 1e9}
+	r := b.stats.rates.rates(t.sampled(), now)
+	return rates{units: r[0], requests: r[1], throttleSeconds: r[2] / 1e9}
 }
+
+func (t totals) sampled() windowCounts { return windowCounts{t.units, t.checks, t.nanos} }
 
 // throttledShare returns the fraction of the samples in RateWindow that found a
 // muted connection.
@@ -57,8 +41,15 @@ func (b *bucket) throttledShare() float64 {
 	if b.stats == nil || b.stats.sampled == 0 {
 		return 0
 	}
-	const window = 1<<(RateWindow/time.Second) - 1
-	return float64(bits.OnesCount16(b.stats.muted&window)) / float64(bits.OnesCount16(b.stats.sampled&window))
+	const mask = 1<<(RateWindow/time.Second) - 1
+	return float64(bits.OnesCount16(b.stats.muted&mask)) / float64(bits.OnesCount16(b.stats.sampled&mask))
+}
+
+// isThrottled reports whether the bucket mutes a connection or throttled one within
+// RateWindow.
+func (b *bucket) isThrottled(now int64) bool {
+	at, _, ok := b.lastThrottle()
+	return b.mutedCount() > 0 || ok && now-at < toTicks(RateWindow)
 }
 
 // recentThrottles returns the throttles within throttleWindow, given the bucket's
@@ -100,13 +91,11 @@ func (b *bucket) sample(now int64, throttles bool) {
 	}
 	stats := b.ensureStats()
 	if stats.rates == nil {
-		stats.rates = &rateHistory{}
-		for i := range stats.rates {
-			stats.rates[i].at = now - secTicks // the first charge was within the last second
-		}
+		stats.rates = newWindow(now)
 	}
-	push(stats.rates[:], rateSample{now, t.units, t.checks, t.nanos})
-	stats.sampled, stats.muted = stats.sampled<<1|1, stats.muted<<1|uint16(min(b.mutedCount(), 1))
+	stats.rates.add(t.sampled(), now)
+	stats.sampled = stats.sampled<<1 | 1
+	stats.muted = stats.muted<<1 | uint16(min(b.mutedCount(), 1))
 	if throttles && t.throttled > 0 {
 		if stats.throttles == nil {
 			stats.throttles = &throttleHistory{}

@@ -32,6 +32,13 @@ func (c clock) time(ticks int64) time.Time {
 	return c.start.Add(time.Duration(ticks >> tickShift)).UTC().Round(0)
 }
 
+// toTicks converts a duration to ticks.
+func toTicks(d time.Duration) int64 { return int64(d) << tickShift }
+
+// toDuration converts ticks to a duration, rounded up.
+func toDuration(ticks int64) time.Duration { return time.Duration((ticks + tick - 1) >> tickShift) }
+
+// toSeconds converts ticks to seconds.
 func toSeconds(ticks int64) float64 { return float64(ticks) / float64(secTicks) }
 
 // rateLimit is a bucket's rate. It is immutable except for next, which points to its
@@ -47,21 +54,19 @@ type rateLimit struct {
 	maxDebt     int64   // ticks
 	since       int64   // ticks: when it took effect
 
-	shared *sharedLimit // nil for the quota of an entity
-	next   atomic.Pointer[rateLimit]
+	next atomic.Pointer[rateLimit]
 }
 
 func newLimit(m *meter, rate float64, r rule, since int64) *rateLimit {
 	l := &rateLimit{
 		id:          m.lastLimitID.Add(1),
 		configured:  rate,
-		burst:       int64(r.burst) << tickShift,
+		burst:       toTicks(r.burst),
 		maxThrottle: min(capTicks(r.maxThrottle), maxAnnounced),
 		maxDebt:     capTicks(r.maxDebt),
 		since:       since,
-		shared:      r.shared,
 	}
-	if r.shared != nil && r.shared.scope == ScopeBroker {
+	if r.perBroker {
 		l.setFraction(1)
 	} else {
 		l.setFraction(m.equalPart())
@@ -81,7 +86,7 @@ func capTicks(d time.Duration) int64 {
 	if d == 0 {
 		return maxDebt
 	}
-	return int64(d) << tickShift
+	return toTicks(d)
 }
 
 var unlimited = math.Inf(1)

@@ -43,7 +43,7 @@ func (e *Enforcer) resolve(k *key, user, clientID string) Resolution {
 	r := Resolution{Quota: k.kind.String(), Unit: k.unit, Level: levelNone, Enforced: k.enforced, Hidden: []Hidden{}}
 	for i := range e.model.levels {
 		l := &e.model.levels[i]
-		if l.ip != absent {
+		if l.isForIP() {
 			continue
 		}
 		if e.addValues(&r, k, l.stored(user, clientID)) {

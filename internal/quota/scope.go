@@ -42,9 +42,9 @@ func (s *scope) includesOwner(owner kafka.Entity) bool {
 	return s.allClients || isNamed(owner.User) && s.users[owner.User.Name] || isNamed(owner.ClientID) && s.clients[owner.ClientID.Name]
 }
 
-// includesClient reports whether the change may give c another limit or another bucket.
-func (s *scope) includesClient(c *Client) bool {
-	return s.allClients || s.users[c.user] || s.clients[c.clientID] || s.pairs[[2]string{c.user, c.clientID}]
+// includesClient reports whether the change may give a client another limit or another bucket.
+func (s *scope) includesClient(user, clientID string) bool {
+	return s.allClients || s.users[user] || s.clients[clientID] || s.pairs[[2]string{user, clientID}]
 }
 
 // updateScope sets every bucket in s to its effective limit. The caller holds mu.
@@ -78,7 +78,7 @@ func (e *Enforcer) updateAccount(a *account, from int8, now int64) {
 	}
 	owns := ownerTypeOf(a.owner)
 	for k, b := range a.buckets {
-		if b != nil && b.level < from && !b.limit.Load().isUnlimited() {
+		if b != nil && b.level < from && b.isLimited() {
 			continue
 		}
 		if b != nil || a.limits[k] > 0 && owns != ownerNone && owns != ownerAddress {

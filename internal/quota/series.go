@@ -2,14 +2,19 @@ package quota
 
 import (
 	"cmp"
-	"time"
+	"sync"
+
+	"kaasd/internal/limit/series"
 )
 
-// Only Options.MaxEntities accounts have their own metric series; the rest are
-// summed under kafka.OtherLabel. Each scrape first assigns the slots and then
-// adds what an account counted since the previous scrape to the series it now
-// belongs to. So a new series includes the throttle that earned it, no counter
-// decreases, and nothing is counted twice.
+// accountSeries decides which accounts have their own metric series; see package series.
+// Its state, and that in the accounts, requires Enforcer.mu, or a read lock on it and mu.
+type accountSeries struct {
+	max int // Options.MaxEntities
+
+	mu       sync.Mutex    // serializes scrapes
+	overflow [kinds]totals // counters of the series labeled kafka.OtherLabel
+}
 
 // seriesPriority ranks the accounts that compete for a slot.
 type seriesPriority uint8
@@ -24,17 +29,15 @@ const (
 )
 
 const (
-	// seriesHold is how long a series keeps its priority after the reason has
-	// passed. It covers the alerts in deploy/prometheus: a 5m rate for 15m.
-	seriesHold = int64(20*time.Minute) << tickShift
 	// nearLimit is the utilization from which an account has priorityNearLimit.
 	nearLimit = 0.8
 )
 
+var seriesHold = toTicks(series.Hold)
+
 // seriesHistory is what earlier scrapes saw of an account. Times are in ticks.
 type seriesHistory struct {
-	reported [Connection]totals // by kind: bucket totals at the previous scrape
-	own      [Connection]totals // by kind: the part of reported in the account's own series
+	counters [Connection]series.Counter[totals] // by kind
 
 	exportedAt int64          // when it got its slot
 	held       seriesPriority // the highest recent priority from traffic
@@ -56,37 +59,33 @@ func compareCandidates(a, b candidate) int {
 	return compareEntities(a.account.owner, b.account.owner)
 }
 
-// assignSeries decides which accounts have their own series in this scrape. It
+// assign decides which accounts have their own series in this scrape. It
 // returns how many have none although they are throttled or near their limit.
-func (e *Enforcer) assignSeries(now int64) (missing int) {
+func (s *accountSeries) assign(all []*account, now int64) (missing int) {
 	urgent := 0
-	best := topN[candidate]{n: e.options.MaxEntities, compare: compareCandidates}
-	for _, a := range e.accounts.all {
-		if !a.hasLabels() {
-			continue
-		}
-		c := a.candidate(now)
-		if c.priority >= priorityNearLimit {
-			a.tracked = true
-			urgent++
-		}
-		if a.tracked {
-			best.add(c)
+	candidates := func(yield func(candidate) bool) {
+		for _, a := range all {
+			if !a.hasLabels() {
+				continue
+			}
+			c := a.candidate(now)
+			if c.priority >= priorityNearLimit {
+				a.tracked = true
+				urgent++
+			}
+			if a.tracked && !yield(c) {
+				return
+			}
 		}
 	}
-	winners := best.sorted()
+	winners := series.Assign(s.max, candidates, compareCandidates, func(c candidate) { c.account.exported = false })
 	for _, c := range winners {
 		if a := c.account; !a.exported {
+			a.exported = true
 			h := a.ensureSeries()
 			h.exportedAt = now
 			h.hold(c.priority, now)
 		}
-	}
-	for _, a := range e.accounts.all {
-		a.exported = false
-	}
-	for _, c := range winners {
-		c.account.exported = true
 	}
 	return max(urgent-len(winners), 0)
 }
@@ -108,7 +107,7 @@ func (a *account) candidate(now int64) candidate {
 		if b == nil {
 			continue
 		}
-		priority, weight := b.seriesPriority(a.reported(Kind(k)), now)
+		priority, weight := bucketPriority(b, a.reported(Kind(k)), now)
 		if priority > c.priority || priority == c.priority && weight > c.weight {
 			c.priority, c.weight = priority, weight
 		}
@@ -126,24 +125,24 @@ func (a *account) candidate(now int64) candidate {
 	return c
 }
 
-// seriesPriority ranks a bucket, given its totals at the previous scrape.
-func (b *bucket) seriesPriority(reported totals, now int64) (priority seriesPriority, weight float64) {
+// bucketPriority ranks a bucket, given its totals at the previous scrape.
+func bucketPriority(b *bucket, reported totals, now int64) (priority seriesPriority, weight float64) {
 	t := b.totals()
-	if t.throttled > 0 {
-		switch age := now - b.throttledAt.Load(); {
-		case b.mutedCount() > 0 || age < int64(throttleWindow)<<tickShift:
+	if at, _, ok := b.lastThrottle(); ok {
+		switch age := now - at; {
+		case b.mutedCount() > 0 || age < toTicks(throttleWindow):
 			return priorityThrottled, float64(t.nanos - reported.nanos)
 		case age < seriesHold || t.throttled > reported.throttled:
 			return priorityWasThrottled, -float64(age)
 		}
 	}
 	rate := b.rates(t, now).units
-	switch utilization := rate / b.limit.Load().rate; {
+	switch utilization := rate / b.rate(); {
 	case utilization >= nearLimit:
 		return priorityNearLimit, utilization
 	case rate == 0 && t.units == reported.units:
 		return priorityIdle, 0
-	case b.meter.kind == Produce || b.meter.kind == Fetch:
+	case b.kind() == Produce || b.kind() == Fetch:
 		return priorityActive, rate
 	default:
 		return priorityActive, utilization // below any byte rate
@@ -170,32 +169,24 @@ func (a *account) reported(k Kind) totals {
 	if a.series == nil {
 		return totals{}
 	}
-	return a.series.reported[k]
+	return a.series.counters[k].Reported
 }
 
 // report adds what a bucket counted since the previous scrape to the account's
 // own series or to the overflow series. t is the bucket's current totals.
-func (e *Enforcer) report(a *account, k Kind, t totals) {
-	delta := t.minus(a.reported(k))
-	if delta == (totals{}) {
-		return
-	}
-	h := a.ensureSeries()
-	h.reported[k] = t
-	if a.exported {
-		h.own[k] = h.own[k].plus(delta)
-	} else {
-		e.overflow[k] = e.overflow[k].plus(delta)
+func (s *accountSeries) report(a *account, k Kind, t totals) {
+	if t != a.reported(k) {
+		a.ensureSeries().counters[k].Update(t, a.exported, &s.overflow[k])
 	}
 }
 
-// dropSeries ends the series of an account that is about to lose its buckets.
+// drop ends the series of an account that is about to lose its buckets.
 // Counts that no scrape has seen go to the overflow series.
-func (e *Enforcer) dropSeries(a *account) {
+func (s *accountSeries) drop(a *account) {
 	a.exported = false
 	for k, b := range a.buckets[:Connection] {
-		if b != nil && (a.tracked || b.throttled.Load() > 0) {
-			e.report(a, Kind(k), b.totals())
+		if b != nil && (a.tracked || b.totals().throttled > 0) {
+			s.report(a, Kind(k), b.totals())
 		}
 	}
 	a.tracked, a.series = false, nil

@@ -3,7 +3,6 @@ package quota
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -49,7 +48,7 @@ func produceSeries(metric, user string) string {
 func TestThrottledUserHasSeriesFromFirstThrottle(t *testing.T) {
 	inBothModels(t, func(t *testing.T, e *Enforcer) {
 		reg := prometheus.NewPedanticRegistry()
-		reg.MustRegister(collector{e})
+		reg.MustRegister(collector(e.snapshot))
 		setUsers(e, 10_000)
 		for i := range 1000 {
 			produceAs(e, fmt.Sprint("u", i), 1)
@@ -141,19 +140,6 @@ func TestEntityNamedOtherIsSeparateFromOverflow(t *testing.T) {
 		name := fmt.Sprintf(`kaasd_quota_entity_limit_bytes_per_second{client_id=%q,quota="produce",user=%[1]q}`, label)
 		if got[name] != want {
 			t.Errorf("%s = %g, want %g", name, got[name], want)
-		}
-	}
-}
-
-func TestTopNMatchesFullSort(t *testing.T) {
-	items := rand.New(rand.NewPCG(1, 2)).Perm(100)
-	for _, n := range []int{0, 1, 7, 50, 100, 101} {
-		top := topN[int]{n: n, compare: func(a, b int) int { return a - b }}
-		for _, item := range items {
-			top.add(item)
-		}
-		if got, want := top.sorted(), slices.Sorted(slices.Values(items))[:min(n, 100)]; !slices.Equal(got, want) {
-			t.Errorf("n=%d: got %v, want %v", n, got, want)
 		}
 	}
 }

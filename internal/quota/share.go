@@ -1,7 +1,6 @@
 package quota
 
 import (
-	"math"
 	"time"
 )
 
@@ -14,16 +13,12 @@ const (
 	quietFraction  = 0.1
 	slowRefill     = 0.01
 
-	// rateTolerance is the relative change below which a bucket keeps its rateLimit.
-	rateTolerance = 0.02
-	// slotTolerance is the factor by which a rate may rise before fetch slots are void.
-	slotTolerance = 1.5
 	// shareSmoothing is the time constant of the reported share.
 	shareSmoothing = 500 * time.Millisecond
 )
 
 // share is a tenant's part of one direction of the broker total. The fields are as
-// of the last rebalance, and guarded by Enforcer.usageMu.
+// of the last rebalance, and guarded by sharedState.mu.
 type share struct {
 	*sharedLimit
 	tenant *tenant
@@ -40,7 +35,7 @@ type share struct {
 
 // charged returns all bytes taken from the bucket. Observed excess is not taken.
 func (s *share) charged() int64 {
-	return s.traffic.units.Load() - s.traffic.excess.Load() + s.reserved.Load()
+	return s.sharedLimit.charged() + s.reserved.Load()
 }
 
 func (s *share) isUnused() bool   { return !s.active && s.charged() == s.settled }
@@ -90,16 +85,5 @@ func (s *share) settle(burst, elapsed float64, now int64) (demand float64) {
 // publish writes the rate and the balance to the bucket, and reports whether the
 // rate rose. A concurrent charge may be missing from the bucket until the next call.
 func (s *share) publish(rate float64, now int64) (raised bool) {
-	b := s.bucket
-	old := b.limit.Load()
-	lim := old
-	if old.isUnlimited() || differs(old.rate, rate) || differs(float64(old.burst)/old.perUnit, s.burst) {
-		lim = newLimit(b.meter, rate, rule{shared: s.sharedLimit}, now)
-		lim.burst = lim.cost(int(s.burst))
-		b.adjustLimit(old, lim, now)
-	}
-	b.setBalance(lim, s.balance-float64(s.charged()-s.settled), now)
-	return lim.rate > old.rate
+	return s.bucket.assign(rate, s.burst, s.balance-float64(s.charged()-s.settled), now)
 }
-
-func differs(a, b float64) bool { return math.Abs(a-b) > rateTolerance*b }

@@ -15,7 +15,9 @@ func (c *Client) ChargeTopic(topic string, n int, now time.Time) Throttle {
 }
 
 // HasFetchTopicLimits reports whether TopicThrottle and FetchTopic can have an effect.
-func (c *Client) HasFetchTopicLimits() bool { return c.record.binding.Load().topics[Fetch] != nil }
+func (c *Client) HasFetchTopicLimits() bool {
+	return c.record.limits.binding.Load().topics[Fetch] != nil
+}
 
 // TopicThrottle returns how long a fetch must leave out a topic. It reserves nothing.
 // The caller mutes the connection only if all topics of the fetch must wait.
@@ -50,13 +52,13 @@ func (c *Client) FetchTopic(topic string, want int, now time.Time, read func(lim
 }
 
 func (c *Client) topicLimits(k Kind, topic string) []*sharedLimit {
-	return c.record.binding.Load().topics[k].find(topic)
+	return c.record.limits.binding.Load().topics[k].find(topic)
 }
 
 // noteTopic records the most specific rule of a topic and its observed excess.
 func (c *Client) noteTopic(k Kind, limits []*sharedLimit, excess int) {
-	if last := limits[len(limits)-1]; c.record.lastTopic[k].Load() != last {
-		c.record.lastTopic[k].Store(last)
+	if last := limits[len(limits)-1]; c.record.limits.lastTopic[k].Load() != last {
+		c.record.limits.lastTopic[k].Store(last)
 	}
 	if excess > 0 {
 		c.topicExcess.Add(int64(excess))
@@ -91,7 +93,7 @@ func (c *Client) sharedFetch() *sharedFetch {
 	if c.fetch == nil {
 		c.fetch = &sharedFetch{}
 	}
-	if b := c.record.binding.Load(); b != c.fetch.binding {
+	if b := c.record.limits.binding.Load(); b != c.fetch.binding {
 		c.fetch.binding, c.fetch.slots = b, map[*sharedLimit]*fetchSlot{}
 	}
 	return c.fetch
@@ -104,12 +106,12 @@ func (f *sharedFetch) slot(l *sharedLimit) *fetchSlot {
 	return f.slots[l]
 }
 
-// reservation is a fetch's claim on one shared limit. Its grant has no bucket if the
+// reservation is a fetch's claim on one shared limit. It holds nothing if the
 // limit is not enforced or is in debt.
 type reservation struct {
 	limit *sharedLimit
 	slot  *fetchSlot
-	grant Grant
+	claim claim
 }
 
 type reservations []reservation
@@ -121,9 +123,11 @@ func (f *sharedFetch) reserve(into *reservations, limits []*sharedLimit, want in
 		r := reservation{limit: l}
 		if l.isEnforced() {
 			r.slot = f.slot(l)
-			r.grant = l.bucket.take(r.slot, want, now)
-			l.reserved.Add(int64(r.grant.reserved))
-			want, longest = r.grant.Bytes, Larger(r.grant.Throttle, longest)
+			var t Throttle
+			r.claim, t = l.bucket.take(r.slot, want, now)
+			l.reserved.Add(int64(r.claim.reserved))
+			want = r.claim.granted
+			longest = Larger(t, longest)
 		}
 		*into = append(*into, r)
 	}
@@ -134,10 +138,10 @@ func (f *sharedFetch) reserve(into *reservations, limits []*sharedLimit, want in
 // of chargeAll.
 func (rs *reservations) settle(used int, now int64) (longest Throttle, excess int) {
 	for _, r := range *rs {
-		if r.grant.bucket != nil {
-			longest = Larger(r.grant.bucket.settle(r.slot, r.grant, used, now), longest)
+		if r.claim.held() {
+			longest = Larger(r.claim.settle(r.slot, used, now), longest)
 			r.limit.count(used, 0)
-			r.limit.reserved.Add(-int64(r.grant.reserved))
+			r.limit.reserved.Add(-int64(r.claim.reserved))
 		} else if used > 0 {
 			t, over := r.limit.charge(used, now)
 			longest, excess = Larger(t, longest), max(excess, over)

@@ -36,7 +36,7 @@ type sharedLimits [directions]*sharedLimit
 func newSharedLimits(meters *[kinds]*meter, scope, name string, now int64) (limits sharedLimits) {
 	for k := range limits {
 		l := &sharedLimit{scope: scope, name: name}
-		l.bucket = newBucket(meters[k], rule{shared: l}, now)
+		l.bucket = newBucket(meters[k], rule{}, now)
 		limits[k] = l
 	}
 	return limits
@@ -47,39 +47,36 @@ func (limits sharedLimits) configure(b policy.Budget, now int64) {
 	limits[Fetch].configure(b.Fetch, b.Observe, now)
 }
 
-func (limits sharedLimits) sample(now int64) {
-	for _, l := range limits {
-		l.traffic.sample(now)
-		l.bucket.preventWrap(now)
-	}
-}
-
 // configure sets the rate, or removes the limit if rate is 0. A change of mode ends
 // the mutes and fills the bucket.
 func (l *sharedLimit) configure(rate float64, observe bool, now int64) {
-	r := rule{burst: sharedBurst, shared: l}
+	r := rule{burst: sharedBurst, perBroker: l.scope == ScopeBroker}
 	if l.observe.Swap(observe) != observe {
 		l.bucket.setLimit(unlimited, r, now)
 	}
 	l.bucket.setLimit(cmp.Or(rate, unlimited), r, now)
 }
 
-func (l *sharedLimit) isLimited() bool  { return !l.bucket.limit.Load().isUnlimited() }
+func (l *sharedLimit) isLimited() bool  { return l.bucket.isLimited() }
 func (l *sharedLimit) isEnforced() bool { return l.isLimited() && !l.observe.Load() }
 
 // charge takes n bytes. In observe mode it returns the bytes that the balance does
 // not cover instead of a throttle.
 func (l *sharedLimit) charge(n int, now int64) (t Throttle, excess int) {
-	switch lim := l.bucket.limit.Load(); {
-	case lim.isUnlimited():
+	switch {
+	case !l.isLimited():
 	case l.observe.Load():
-		excess = l.bucket.drain(lim, n, now)
+		excess = l.bucket.drain(n, now)
 	default:
 		t = l.bucket.charge(n, now)
 	}
 	l.count(n, excess)
 	return t, excess
 }
+
+// charged returns all bytes taken from the bucket, without reservations. Observed excess
+// is not taken.
+func (l *sharedLimit) charged() int64 { return l.traffic.allowed() }
 
 func (l *sharedLimit) count(n, excess int) {
 	l.traffic.count(n, excess)
@@ -89,7 +86,11 @@ func (l *sharedLimit) count(n, excess int) {
 }
 
 // drain takes up to n units without going into debt, and returns the rest.
-func (b *bucket) drain(lim *rateLimit, n int, now int64) (rest int) {
+func (b *bucket) drain(n int, now int64) (rest int) {
+	lim := b.limit.Load()
+	if lim.isUnlimited() {
+		return 0
+	}
 	for {
 		old := b.zeroAt.Load()
 		zero := lim.clampToBurst(old, now)

@@ -38,7 +38,7 @@ var (
 )
 
 // policyCollector exports the shared limits.
-type policyCollector struct{ e *Enforcer }
+type policyCollector func(now time.Time) PolicyStatus
 
 // Describe implements prometheus.Collector.
 func (policyCollector) Describe(out chan<- *prometheus.Desc) {
@@ -50,7 +50,7 @@ func (policyCollector) Describe(out chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c policyCollector) Collect(out chan<- prometheus.Metric) {
-	s := c.e.PolicyStatus(time.Now())
+	s := c(time.Now())
 	if s.Broker != nil {
 		s.Broker.collect(out, ScopeBroker)
 	}

@@ -2,15 +2,22 @@ package quota
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"kaasd/internal/quota/policy"
 )
 
-// sharedState holds the pools, topic rules and broker total of the active policy.
-// It is guarded by Enforcer.usageMu.
+// sharedState holds the pools, topic rules and broker total of the active policy, and
+// the clients that they apply to.
 type sharedState struct {
-	meters    *[kinds]*meter
+	clock         clock
+	meters        *[kinds]*meter
+	idle          time.Duration // Options.Idle
+	policyChanged chan struct{} // tells Enforcer.Run to resume rebalancing
+
+	mu        sync.Mutex
+	clients   *usageTable[clientLimits]
 	policy    *policy.Policy
 	pools     []*pool
 	poolIndex *policy.PoolIndex
@@ -63,31 +70,49 @@ func (b *binding) includes(l *sharedLimit, k Kind) bool {
 	return slices.Contains(b.limits[k], l)
 }
 
+// limitOf returns the shared limit of the client that owns a byte rate bucket, or nil.
+func (b *binding) limitOf(owned *bucket) *sharedLimit {
+	k := owned.kind()
+	for _, l := range b.limits[k] {
+		if l.bucket == owned {
+			return l
+		}
+	}
+	if b.topics[k] == nil {
+		return nil
+	}
+	return b.topics[k].byBucket[owned]
+}
+
 // SetPolicy replaces the policy. Debts are kept, and live connections have their new
 // limits when it returns. p's quotas must have passed CheckQuota, and the caller must
 // not modify p afterwards.
 func (e *Enforcer) SetPolicy(p *policy.Policy) {
 	e.setPolicyQuotas(p.Quotas)
-	e.usageMu.Lock()
-	defer e.usageMu.Unlock()
-	now, s := e.ticksOf(time.Now()), &e.shared
+	e.shared.setPolicy(p)
+}
+
+func (s *sharedState) setPolicy(p *policy.Policy) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := s.clock.ticks(time.Now())
 	s.policy = p
 	s.setPools(now)
 	s.setTopics(now)
 	s.setTotals(now)
-	for _, r := range e.usage.records {
-		r.membership = s.match(r.clientKey)
-		if r.connections > 0 {
+	for r := range s.clients.all {
+		r.limits.membership = s.match(r.clientKey)
+		if r.connections() > 0 {
 			next := s.bind(r, now)
-			next.addConnections(r.connections)
-			r.binding.Swap(next).addConnections(-r.connections)
+			next.addConnections(r.connections())
+			r.limits.binding.Swap(next).addConnections(-r.connections())
 		}
 	}
-	for _, m := range e.meters[:directions] {
-		m.mutes.wake(&scope{allClients: true})
+	for _, m := range s.meters[:directions] {
+		m.wakeClients(func(string, string) bool { return true })
 	}
 	select {
-	case e.policyChanged <- struct{}{}:
+	case s.policyChanged <- struct{}{}:
 	default:
 	}
 }
@@ -148,17 +173,17 @@ func (s *sharedState) match(c clientKey) membership {
 
 // bind returns the binding of a client and creates its tenant if necessary.
 func (s *sharedState) bind(r *clientRecord, now int64) *binding {
-	if r.exempt || r.pool == nil && len(s.topics) == 0 && !s.hasTotal() {
+	if r.limits.exempt || r.limits.pool == nil && len(s.topics) == 0 && !s.hasTotal() {
 		return unbound
 	}
-	b := &binding{topics: s.index, tenant: s.tenantOf(r.user, r.pool)}
+	b := &binding{topics: s.index, tenant: s.tenantOf(r.user, r.limits.pool)}
 	if b.tenant == nil && s.hasTotal() {
 		b.tenant = s.newTenant(userWeight, now)
 		s.users[r.user] = b.tenant
 	}
 	for k := range b.limits {
-		if r.pool != nil {
-			b.limits[k] = append(b.limits[k], r.pool.limits[k])
+		if r.limits.pool != nil {
+			b.limits[k] = append(b.limits[k], r.limits.pool.limits[k])
 		}
 		if s.totals[k].rate > 0 {
 			b.limits[k] = append(b.limits[k], b.tenant.shares[k].sharedLimit)
@@ -167,19 +192,38 @@ func (s *sharedState) bind(r *clientRecord, now int64) *binding {
 	return b
 }
 
-// sample updates the rates and evicts user tenants that are no longer in use.
-func (s *sharedState) sample(now int64) {
+// limits yields every shared limit.
+func (s *sharedState) limits(yield func(*sharedLimit) bool) {
+	both := func(limits sharedLimits) bool { return yield(limits[Produce]) && yield(limits[Fetch]) }
 	for _, p := range s.pools {
-		p.limits.sample(now)
+		if !both(p.limits) {
+			return
+		}
 	}
 	for _, t := range s.topics {
-		t.limits.sample(now)
+		if !both(t.limits) {
+			return
+		}
+	}
+	for t := range s.tenants {
+		if !both(sharedLimits{t.shares[Produce].sharedLimit, t.shares[Fetch].sharedLimit}) {
+			return
+		}
+	}
+}
+
+// sample updates the rates, and evicts the clients and user tenants that are no longer
+// in use. It is called once per second.
+func (s *sharedState) sample(now int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.clients.sample(s.idle, now)
+	for l := range s.limits {
+		l.traffic.sample(now)
+		l.bucket.preventWrap(now)
 	}
 	for k := range s.totals {
 		s.totals[k].traffic.sample(now)
-	}
-	for t := range s.tenants {
-		sharedLimits{t.shares[Produce].sharedLimit, t.shares[Fetch].sharedLimit}.sample(now)
 	}
 	for user, t := range s.users {
 		if t.connections == 0 && (!s.hasTotal() || t.shares[Produce].isUnused() && t.shares[Fetch].isUnused()) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"kaasd/internal/limit/series"
 	"kaasd/internal/quota/policy"
 )
 
@@ -58,62 +59,70 @@ type TenantStatus struct {
 }
 
 // PolicyStatus returns the pools and topic rules in the order of the policy.
-func (e *Enforcer) PolicyStatus(now time.Time) PolicyStatus {
-	e.usageMu.Lock()
-	defer e.usageMu.Unlock()
-	s, at := &e.shared, e.ticksOf(now)
+func (e *Enforcer) PolicyStatus(now time.Time) PolicyStatus { return e.shared.status(e.ticksOf(now)) }
+
+func (s *sharedState) status(at int64) PolicyStatus {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	status := PolicyStatus{Pools: []PoolStatus{}, Topics: []BudgetStatus{}, Tenants: []TenantStatus{}}
 	for _, p := range s.pools {
-		status.Pools = append(status.Pools, e.poolStatus(p, at))
+		status.Pools = append(status.Pools, s.poolStatus(p, at))
 	}
 	for _, t := range s.topics {
-		status.Topics = append(status.Topics, e.budgetStatus(string(t.Name), t.Budget, &t.limits[Produce].traffic, &t.limits[Fetch].traffic, at))
+		status.Topics = append(status.Topics, s.budgetStatus(string(t.Name), t.Budget, &t.limits[Produce].traffic, &t.limits[Fetch].traffic, at))
 	}
 	if s.hasTotal() {
-		status.Broker = new(e.budgetStatus("", s.policy.Broker, &s.totals[Produce].traffic, &s.totals[Fetch].traffic, at))
-		status.Tenants = append(status.Tenants, e.busiestTenants(at)...)
+		status.Broker = new(s.budgetStatus("", s.policy.Broker, &s.totals[Produce].traffic, &s.totals[Fetch].traffic, at))
+		status.Tenants = append(status.Tenants, s.busiestTenants(at)...)
 	}
 	return status
 }
 
-func (e *Enforcer) sharedStatus(limit float64, t *traffic, now int64) SharedStatus {
-	s := SharedStatus{Traffic: t.status(e.clock, now)}
+func (s *sharedState) sharedStatus(limit float64, t *traffic, now int64) SharedStatus {
+	status := SharedStatus{Traffic: t.status(s.clock, now)}
 	if limit > 0 {
-		s.Limit = &limit
+		status.Limit = &limit
 	}
-	return s
+	return status
 }
 
-func (e *Enforcer) budgetStatus(name string, b policy.Budget, produce, fetch *traffic, now int64) BudgetStatus {
-	return BudgetStatus{name, modeName(b.Observe), e.sharedStatus(b.Produce, produce, now), e.sharedStatus(b.Fetch, fetch, now)}
+func (s *sharedState) budgetStatus(name string, b policy.Budget, produce, fetch *traffic, now int64) BudgetStatus {
+	return BudgetStatus{
+		Name: name, Mode: modeName(b.Observe),
+		Produce: s.sharedStatus(b.Produce, produce, now), Fetch: s.sharedStatus(b.Fetch, fetch, now),
+	}
 }
 
-func (e *Enforcer) poolStatus(p *pool, now int64) PoolStatus {
-	s := PoolStatus{
-		BudgetStatus: e.budgetStatus(p.Name, p.Budget, &p.limits[Produce].traffic, &p.limits[Fetch].traffic, now),
+func (s *sharedState) poolStatus(p *pool, now int64) PoolStatus {
+	status := PoolStatus{
+		BudgetStatus: s.budgetStatus(p.Name, p.Budget, &p.limits[Produce].traffic, &p.limits[Fetch].traffic, now),
 		Users:        append([]policy.Pattern{}, p.Users...), ClientIDs: append([]policy.Pattern{}, p.ClientIDs...),
 		Weight: p.Weight, Connections: p.tenant.connections, MaxConnections: p.MaxConnections, RejectedConnections: p.rejected,
 	}
-	for k, direction := range []*SharedStatus{&s.Produce, &s.Fetch} {
+	for k, direction := range []*SharedStatus{&status.Produce, &status.Fetch} {
 		share := &p.tenant.shares[k]
-		direction.Share, direction.ShareThrottledSeconds = share.current, share.traffic.status(e.clock, now).ThrottledSeconds
+		direction.Share, direction.ShareThrottledSeconds = share.current, share.traffic.status(s.clock, now).ThrottledSeconds
 	}
-	return s
+	return status
 }
 
-func (e *Enforcer) busiestTenants(now int64) []TenantStatus {
-	busiest := topN[TenantStatus]{n: maxListedTenants, compare: func(a, b TenantStatus) int {
+func (s *sharedState) busiestTenants(now int64) []TenantStatus {
+	busiest := series.NewTop(maxListedTenants, func(a, b TenantStatus) int {
 		return cmp.Or(cmp.Compare(b.Produce.Rate+b.Fetch.Rate, a.Produce.Rate+a.Fetch.Rate), cmp.Compare(a.User, b.User), cmp.Compare(a.Pool, b.Pool))
-	}}
+	})
 	add := func(pool, user string, t *tenant) {
 		produce, fetch := &t.shares[Produce], &t.shares[Fetch]
-		busiest.add(TenantStatus{pool, user, t.weight, e.sharedStatus(produce.current, &produce.traffic, now), e.sharedStatus(fetch.current, &fetch.traffic, now)})
+		busiest.Add(TenantStatus{
+			Pool: pool, User: user, Weight: t.weight,
+			Produce: s.sharedStatus(produce.current, &produce.traffic, now),
+			Fetch:   s.sharedStatus(fetch.current, &fetch.traffic, now),
+		})
 	}
-	for _, p := range e.shared.pools {
+	for _, p := range s.pools {
 		add(p.Name, "", p.tenant)
 	}
-	for user, t := range e.shared.users {
+	for user, t := range s.users {
 		add("", user, t)
 	}
-	return busiest.sorted()
+	return busiest.Sorted()
 }

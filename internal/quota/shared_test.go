@@ -31,7 +31,7 @@ func TestReloadKeepsDebtAndReachesMutes(t *testing.T) {
 				setPolicy(t, e, next)
 				<-m.Changed()
 				time.Sleep(time.Millisecond)
-				e.rebalance()
+				e.shared.rebalance()
 				_, throttle = transfer(c, Produce, "t", 0)
 				for _, got := range []time.Duration{m.Remaining(time.Now()), time.Duration(throttle.Millis()) * time.Millisecond} {
 					if got.Round(10*time.Millisecond) != want {

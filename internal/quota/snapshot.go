@@ -8,20 +8,31 @@ import (
 
 // snapshot holds the values of one scrape.
 type snapshot struct {
-	base, overrides, exported, folded float64
-	foldedAtLimit                     int
-	kinds                             [kinds]kindSnapshot
+	model      *Model
+	kafkaNames bool // also export rates under Kafka's names
+	kinds      [kinds]kindSnapshot
+
+	base, overrides     int // entities with a quota, by source
+	exported, folded    int // entities with and without their own series
+	foldedAtLimit       int
+	applied, rejected   int64 // AlterClientQuotas entries
+	rejectedConnections int64
+	exemptTime          time.Duration
 }
 
+// kindSnapshot holds the values of one kind of quota.
 type kindSnapshot struct {
+	meter    *meter // for its lock-free counters
 	levels   [maxLevels]totals
 	tracked  int
 	series   map[ownerLabels]*seriesValues
 	overflow *seriesValues // caches series[overflowLabels], which most accounts share
 }
 
+// ownerLabels identifies a series.
 type ownerLabels struct{ user, clientID string }
 
+// seriesValues is the sum of the buckets in one series.
 type seriesValues struct {
 	totals
 	limit     float64 // units per second; 0: none
@@ -33,23 +44,26 @@ type seriesValues struct {
 var overflowLabels = ownerLabels{user: kafka.OtherLabel, clientID: kafka.OtherLabel}
 
 func (e *Enforcer) snapshot() *snapshot {
-	e.scrapeMu.Lock()
-	defer e.scrapeMu.Unlock()
+	e.series.mu.Lock()
+	defer e.series.mu.Unlock()
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	s := &snapshot{
-		base: float64(e.base.count), overrides: float64(e.overridden),
+		model: &e.model, kafkaNames: e.options.KafkaNames,
+		base: e.base.count, overrides: e.overridden,
+		applied: e.applied.Load(), rejected: e.rejected.Load(),
+		rejectedConnections: e.rejectedConns.Load(), exemptTime: time.Duration(e.exemptNanos.Load()),
 	}
 	for k := range s.kinds {
 		s.kinds[k].levels = e.meters[k].retired
-		s.kinds[k].series = map[ownerLabels]*seriesValues{}
+		s.kinds[k].meter = e.meters[k]
 	}
 	now := e.ticksOf(time.Now())
-	s.foldedAtLimit = e.assignSeries(now)
+	s.foldedAtLimit = e.series.assign(e.accounts.all, now)
 	for _, a := range e.accounts.all {
-		e.addAccount(s, a, now)
+		e.series.addAccount(s, a, now)
 	}
-	for k, t := range e.overflow {
+	for k, t := range e.series.overflow {
 		if t != (totals{}) {
 			s.kinds[k].overflowSeries().totals = t
 		}
@@ -60,12 +74,16 @@ func (e *Enforcer) snapshot() *snapshot {
 // seriesFor returns the series with the given labels. Owners whose names are equal after
 // truncation share one.
 func (s *kindSnapshot) seriesFor(owner ownerLabels) *seriesValues {
+	if s.series == nil {
+		s.series = map[ownerLabels]*seriesValues{}
+	}
 	if s.series[owner] == nil {
 		s.series[owner] = &seriesValues{}
 	}
 	return s.series[owner]
 }
 
+// overflowSeries returns the series of the owners without their own.
 func (s *kindSnapshot) overflowSeries() *seriesValues {
 	if s.overflow == nil {
 		s.overflow = s.seriesFor(overflowLabels)
@@ -73,41 +91,42 @@ func (s *kindSnapshot) overflowSeries() *seriesValues {
 	return s.overflow
 }
 
-func (e *Enforcer) addAccount(s *snapshot, a *account, now int64) {
+func (s *accountSeries) addAccount(into *snapshot, a *account, now int64) {
 	var owner ownerLabels
 	switch {
 	case a.exported:
 		owner = labelsOf(a.owner)
-		s.exported++
+		into.exported++
 	case a.tracked:
-		s.folded++
+		into.folded++
 	}
 	for k, b := range a.buckets {
 		if b == nil || !b.hadLimit {
 			continue
 		}
-		kind, t := &s.kinds[k], b.totals()
+		kind, t := &into.kinds[k], b.totals()
 		kind.tracked++
 		if b.level != noLevel {
-			kind.levels[b.level] = kind.levels[b.level].plus(b.underLevel(t))
+			kind.levels[b.level] = kind.levels[b.level].Plus(b.underLevel(t))
 		}
 		if !a.tracked {
 			continue
 		}
-		e.report(a, Kind(k), t)
+		s.report(a, Kind(k), t)
 		if !a.exported {
 			kind.overflowSeries().addGauges(b, t, now)
 			continue
 		}
 		values := kind.seriesFor(owner)
 		values.addGauges(b, t, now)
-		values.totals = values.plus(a.series.own[k])
+		values.totals = values.Plus(a.series.counters[k].Own)
 	}
 }
 
+// addGauges adds the limit and the rates of a bucket whose current totals are t.
 func (l *seriesValues) addGauges(b *bucket, t totals, now int64) {
-	if lim := b.limit.Load(); !lim.isUnlimited() {
-		l.limit += lim.configured
+	if b.isLimited() {
+		l.limit += b.configuredRate()
 	}
 	l.rate += b.rates(t, now).units
 	p := b.recentThrottles(t)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit/series"
 )
 
 // StatusFilter selects entities for Status and Top.
@@ -79,18 +80,15 @@ type QuotaStatus struct {
 func (e *Enforcer) Status(now time.Time, f StatusFilter) []EntityStatus {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
-	first := topN[*account]{
-		n:       cmp.Or(f.Limit, len(e.accounts.all)),
-		compare: func(a, b *account) int { return compareEntities(a.owner, b.owner) },
-	}
+	first := series.NewTop(cmp.Or(f.Limit, len(e.accounts.all)), func(a, b *account) int { return compareEntities(a.owner, b.owner) })
 	at := e.ticksOf(now)
 	for _, a := range e.accounts.all {
 		if f.matches(a, at) {
-			first.add(a)
+			first.Add(a)
 		}
 	}
 	entities := []EntityStatus{}
-	for _, a := range first.sorted() {
+	for _, a := range first.Sorted() {
 		entities = append(entities, e.status(a, now))
 	}
 	return entities
@@ -114,7 +112,7 @@ func (f StatusFilter) matches(a *account, now int64) bool {
 // throttled within RateWindow.
 func (a *account) isThrottled(now int64) bool {
 	for _, b := range a.buckets {
-		if b != nil && (b.mutedCount() > 0 || b.throttled.Load() > 0 && now-b.throttledAt.Load() < int64(RateWindow)<<tickShift) {
+		if b != nil && b.isThrottled(now) {
 			return true
 		}
 	}
@@ -169,8 +167,8 @@ func (e *Enforcer) fillUsage(q *QuotaStatus, b *bucket, k *key, now time.Time) {
 	q.MutedConnections, q.Requests = b.mutedCount(), t.checks
 	q.ThrottledRequests = t.throttled
 	q.ThrottleSeconds = time.Duration(t.nanos).Seconds()
-	q.LastThrottleMs = int64(b.lastMillis.Load())
-	if t.throttled > 0 {
-		q.LastThrottledAt = new(e.clock.time(b.throttledAt.Load()))
+	if at, millis, ok := b.lastThrottle(); ok {
+		q.LastThrottleMs = millis
+		q.LastThrottledAt = new(e.clock.time(at))
 	}
 }

@@ -58,11 +58,7 @@ func (s *sustainedLog) sample(now time.Time) {
 // mutedBuckets returns the bucket of each active mute.
 func (e *Enforcer) mutedBuckets() (all []*bucket) {
 	for _, m := range e.meters {
-		m.mutes.mu.Lock()
-		for _, mute := range m.mutes.all {
-			all = append(all, mute.bucket)
-		}
-		m.mutes.mu.Unlock()
+		all = append(all, m.mutedBuckets()...)
 	}
 	return all
 }
@@ -70,17 +66,19 @@ func (e *Enforcer) mutedBuckets() (all []*bucket) {
 // bucketOwners names the entities and shared limits that own the buckets.
 func (e *Enforcer) bucketOwners(buckets map[*bucket]bool) map[string]Kind {
 	owners := map[string]Kind{}
-	for b := range buckets {
-		if l := b.limit.Load().shared; l != nil {
-			owners[l.scope+"="+l.name] = b.meter.kind
+	e.shared.mu.Lock()
+	for l := range e.shared.limits {
+		if buckets[l.bucket] {
+			owners[l.scope+"="+l.name] = l.bucket.kind()
 		}
 	}
+	e.shared.mu.Unlock()
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	for _, a := range e.accounts.all {
 		for _, b := range a.buckets {
 			if b != nil && buckets[b] {
-				owners[a.owner.String()] = b.meter.kind
+				owners[a.owner.String()] = b.kind()
 			}
 		}
 	}

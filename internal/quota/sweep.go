@@ -3,9 +3,6 @@ package quota
 import "time"
 
 const (
-	// farPast is the age at which zeroAt is moved forward, because a difference of ticks
-	// overflows after 417 days.
-	farPast = 200 * 24 * 3600 * secTicks
 	// A sweep visits 1/sweepDivisor of the accounts, and at least minSweep.
 	minSweep     = 1000
 	sweepDivisor = 64
@@ -65,7 +62,7 @@ func (e *Enforcer) evict(a *account) {
 // dropBuckets removes an account's buckets and keeps their counts in the broker-wide
 // totals. The caller holds mu.
 func (e *Enforcer) dropBuckets(a *account) {
-	e.dropSeries(a)
+	e.series.drop(a)
 	for k, b := range a.buckets {
 		if b != nil {
 			b.leaveLevel()
@@ -77,12 +74,16 @@ func (e *Enforcer) dropBuckets(a *account) {
 
 func (a *account) idle(after time.Duration, now int64) bool {
 	for _, b := range a.buckets {
-		if b != nil && (b.muted.Load() > 0 || b.idle(now) < after) {
+		if b != nil && (b.mutedCount() > 0 || b.idle(now) < after) {
 			return false
 		}
 	}
 	return true
 }
+
+// farPast is the age at which zeroAt is moved forward, because a difference of ticks
+// overflows after 417 days.
+const farPast = 200 * 24 * 3600 * secTicks
 
 // preventWrap keeps zeroAt comparable with now. The bucket stays full.
 func (b *bucket) preventWrap(now int64) {

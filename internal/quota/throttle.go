@@ -3,7 +3,7 @@ package quota
 import "time"
 
 // Throttle is how long a client must wait after a charge. The zero value means no wait.
-// It has no effect until it is passed to Client.Mute. It is four words long so that the
+// It has no effect until a mute starts with it. It is four words long so that the
 // compiler keeps it in registers.
 type Throttle struct {
 	bucket *bucket
@@ -27,6 +27,9 @@ func (t Throttle) Millis() int32 { return int32((t.wait() + msTicks - 1) / msTic
 // not announced and carries over to the next charge.
 func (t Throttle) Muted() bool { return t.bucket != nil }
 
+// source returns the bucket that caused t, or nil.
+func (t Throttle) source() *bucket { return t.bucket }
+
 // Larger returns the longer of two throttles, or byRequest if they are equal. The debt
 // behind the other one remains.
 func Larger(byQuota, byRequest Throttle) Throttle {
@@ -36,49 +39,18 @@ func Larger(byQuota, byRequest Throttle) Throttle {
 	return byRequest
 }
 
-// Mute counts t as announced and starts muting the connection. The caller must call Done
-// on the result, which is nil if t does not mute.
-func (c *Client) Mute(t Throttle) *Mute {
-	if !t.Muted() {
-		return nil
-	}
-	t.bucket.announce(t)
-	return c.mute(t)
+// mutedConn is the connection that a bucketMute holds back.
+type mutedConn interface {
+	// Client returns the names by which a quota change selects it.
+	Client() (user, clientID string)
+	// IsCharged reports whether it is still charged to the bucket of the mute.
+	IsCharged() bool
 }
 
-func (c *Client) mute(t Throttle) *Mute {
-	m := &Mute{client: c, bucket: t.bucket, limit: t.limit, paidAt: t.paidAt, until: t.at + t.wait(), changed: make(chan struct{}, 1)}
-	m.bucket.muted.Add(1)
-	m.bucket.meter.mutes.add(m)
-	k := t.bucket.meter.kind
-	c.record.throttledKind.Store(uint32(k))
-	if k < directions {
-		c.record.throttledBy[k].Store(t.limit.shared)
-	}
-	m.updateTraffic((*traffic).beginMute)
-	return m
-}
-
-// updateTraffic calls update for the counters of the client and of the shared limit,
-// if one caused the mute.
-func (m *Mute) updateTraffic(update func(*traffic, clock)) {
-	c := m.client
-	update(&c.record.requests, c.clock)
-	if k := m.bucket.meter.kind; k < directions {
-		update(&c.record.bytes[k], c.clock)
-	}
-	if l := m.limit.shared; l != nil {
-		update(&l.traffic, c.clock)
-		if l.total != nil {
-			update(l.total, c.clock)
-		}
-	}
-}
-
-// Mute is an active throttle on one connection. Only that connection's goroutine may
+// bucketMute is an active throttle on one connection. Only that connection's goroutine may
 // call its methods.
-type Mute struct {
-	client  *Client
+type bucketMute struct {
+	conn    mutedConn
 	bucket  *bucket
 	limit   *rateLimit    // the last one that Remaining has seen
 	paidAt  int64         // ticks: when the debt of the request is paid under limit
@@ -86,38 +58,34 @@ type Mute struct {
 	changed chan struct{} // buffered; see Changed
 	held    *holdEntry    // non-nil while it is queued by Join
 	index   int32         // in muteSet.all, guarded by its mu
-	done    bool
 }
 
-// Remaining returns how much longer the mute lasts. Call it again after that time, until
-// the result is 0 or less. Raising or removing the quota shortens an announced throttle,
-// and lowering it has no effect. The mute ends if the client now maps to another bucket.
-func (m *Mute) Remaining(now time.Time) time.Duration {
-	at := m.client.clock.ticks(now)
+// start begins a mute for t. The caller must call Done.
+func (m *bucketMute) start(t Throttle, conn mutedConn) {
+	*m = bucketMute{conn: conn, bucket: t.bucket, limit: t.limit, paidAt: t.paidAt, until: t.at + t.wait(), changed: make(chan struct{}, 1)}
+	m.bucket.muted.Add(1)
+	m.bucket.meter.mutes.add(m)
+}
+
+// Remaining returns how much longer the mute lasts. It follows a raised limit but not a
+// lowered one, and ends the mute if the connection is no longer charged to the bucket.
+func (m *bucketMute) Remaining(now time.Time) time.Duration {
+	at := m.bucket.meter.clock.ticks(now)
 	for next := m.limit.next.Load(); next != nil; next = m.limit.next.Load() {
 		m.follow(next)
 	}
 	wait := m.until - at
 	switch {
 	case wait <= 0 && m.held == nil:
-	case !m.applies():
+	case !m.conn.IsCharged():
 		m.until, wait = at, 0
 	case m.held != nil && !m.limit.isUnlimited():
 		wait = m.bucket.meter.holds.remaining(m, at)
 	}
-	return time.Duration((wait + tick - 1) >> tickShift)
+	return toDuration(wait)
 }
 
-// applies reports whether the client is still charged to the mute's bucket.
-func (m *Mute) applies() bool {
-	k := m.bucket.meter.kind
-	if l := m.limit.shared; l != nil {
-		return l.isEnforced() && m.client.record.binding.Load().includes(l, k)
-	}
-	return m.client.bucket(k) == m.bucket
-}
-
-func (m *Mute) follow(next *rateLimit) {
+func (m *bucketMute) follow(next *rateLimit) {
 	if !m.limit.isUnlimited() && m.paidAt-next.since > 0 {
 		m.paidAt = m.limit.rescale(next, m.paidAt, next.since)
 	}
@@ -131,22 +99,17 @@ func (m *Mute) follow(next *rateLimit) {
 }
 
 // Changed receives a value when the result of Remaining may have changed.
-func (m *Mute) Changed() <-chan struct{} { return m.changed }
+func (m *bucketMute) Changed() <-chan struct{} { return m.changed }
 
-func (m *Mute) wake() {
+func (m *bucketMute) wake() {
 	select {
 	case m.changed <- struct{}{}:
 	default: // already signaled
 	}
 }
 
-// Done ends the mute. Call it when the connection is read again or closed.
-func (m *Mute) Done() {
-	if m.done {
-		return
-	}
-	m.done = true
-	m.updateTraffic((*traffic).endMute)
+// Done ends the mute. Call it once.
+func (m *bucketMute) Done() {
 	b := m.bucket
 	if m.held != nil {
 		b.meter.holds.remove(m)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit/series"
 )
 
 // Order is a way to rank quota usage.
@@ -27,13 +28,13 @@ type Summary struct {
 	MutedConnections  int64 `json:"muted_connections"`
 }
 
-// usage is one quota of one account. Lower ranks come first.
-type usage struct {
+// rankedQuota is one quota of one account. Lower ranks come first.
+type rankedQuota struct {
 	account *account
 	rank    [2]float64
 }
 
-func compareUsage(a, b usage) int {
+func compareUsage(a, b rankedQuota) int {
 	if c := slices.Compare(a.rank[:], b.rank[:]); c != 0 {
 		return c
 	}
@@ -49,18 +50,18 @@ func (e *Enforcer) Top(now time.Time, f StatusFilter) ([]EntityStatus, Summary) 
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	var summary Summary
-	top := topN[usage]{n: cmp.Or(f.Limit, len(e.accounts.all)), compare: compareUsage}
+	top := series.NewTop(cmp.Or(f.Limit, len(e.accounts.all)), compareUsage)
 	for _, a := range e.accounts.all {
 		summary.add(a, at)
 		if !f.matches(a, at) {
 			continue
 		}
 		if u, ok := a.bestUsage(f.Sort, words, at); ok {
-			top.add(u)
+			top.Add(u)
 		}
 	}
 	entities := []EntityStatus{}
-	for _, u := range top.sorted() {
+	for _, u := range top.Sorted() {
 		entities = append(entities, e.status(u.account, now))
 	}
 	return entities, summary
@@ -84,17 +85,17 @@ func (s *Summary) add(a *account, now int64) {
 
 func (a *account) isRanked(k Kind) bool {
 	b := a.buckets[k]
-	limited := a.limits[k] > 0 || b != nil && !b.limit.Load().isUnlimited()
+	limited := a.limits[k] > 0 || b != nil && b.isLimited()
 	return limited && !hasDefault(a.owner) || b != nil && b.totals().checks > 0
 }
 
 // bestUsage returns the highest-ranking quota that matches the search words.
-func (a *account) bestUsage(o Order, words []string, now int64) (best usage, ok bool) {
+func (a *account) bestUsage(o Order, words []string, now int64) (best rankedQuota, ok bool) {
 	for k := range Kind(kinds) {
 		if !a.isRanked(k) || !containsAll(a.owner, k, words) {
 			continue
 		}
-		if u := (usage{a, o.rank(k, a.buckets[k], now)}); !ok || compareUsage(u, best) < 0 {
+		if u := (rankedQuota{a, o.rank(k, a.buckets[k], now)}); !ok || compareUsage(u, best) < 0 {
 			best, ok = u, true
 		}
 	}
@@ -117,7 +118,7 @@ func (o Order) rank(k Kind, b *bucket, now int64) [2]float64 {
 	var utilization, muted float64
 	if b != nil {
 		r = b.rates(b.totals(), now)
-		utilization, muted = r.units/b.limit.Load().configured, float64(b.mutedCount())
+		utilization, muted = r.units/b.configuredRate(), float64(b.mutedCount())
 	}
 	switch o {
 	case ByUse:

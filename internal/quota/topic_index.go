@@ -7,6 +7,7 @@ import "slices"
 type topicIndex struct {
 	exact, prefixes map[string][]*sharedLimit
 	lengths         []int // of the prefixes, ascending
+	byBucket        map[*bucket]*sharedLimit
 }
 
 // newTopicIndex returns nil if no rule limits direction k.
@@ -16,8 +17,9 @@ func newTopicIndex(rules []topicRule, k Kind) *topicIndex {
 		return nil
 	}
 	slices.SortFunc(rules, func(a, b topicRule) int { return len(a.Name) - len(b.Name) })
-	x := &topicIndex{exact: map[string][]*sharedLimit{}, prefixes: map[string][]*sharedLimit{}}
+	x := &topicIndex{exact: map[string][]*sharedLimit{}, prefixes: map[string][]*sharedLimit{}, byBucket: map[*bucket]*sharedLimit{}}
 	for _, r := range rules {
+		x.byBucket[r.limits[k].bucket] = r.limits[k]
 		if prefix, isPrefix := r.Name.Prefix(); isPrefix {
 			x.prefixes[prefix] = append(slices.Clip(x.find(prefix)), r.limits[k])
 			x.lengths = slices.Compact(append(x.lengths, len(prefix)))

@@ -31,28 +31,25 @@ type traffic struct {
 	units, excess atomic.Int64
 
 	mu          sync.Mutex
-	muted       int64           // connections
-	mutedSince  int64           // ticks: when muted last became positive
-	mutedNanos  int64           // before mutedSince
-	throttled   int64           // requests
-	throttledAt int64           // ticks
-	history     *trafficHistory // nil until a sample finds traffic
+	muted       int64   // connections
+	mutedSince  int64   // ticks: when muted last became positive
+	mutedNanos  int64   // before mutedSince
+	throttled   int64   // requests
+	throttledAt int64   // ticks
+	history     *window // nil until a sample finds traffic
 }
 
-// trafficSample is the cumulative counts at one time, in ticks.
-type trafficSample struct{ at, units, excess, mutedNanos int64 }
+// The positions of a traffic's counters in windowCounts.
+const (
+	unitsCount = iota
+	excessCount
+	mutedNanosCount
+)
 
-// trafficHistory holds the samples of one RateWindow, oldest first.
-type trafficHistory [RateWindow/time.Second + 1]trafficSample
+// allowed returns the units that were not counted as excess.
+func (t *traffic) allowed() int64 { return t.units.Load() - t.excess.Load() }
 
-func (s *trafficSample) add(o trafficSample) {
-	s.units, s.excess, s.mutedNanos = s.units+o.units, s.excess+o.excess, s.mutedNanos+o.mutedNanos
-}
-
-func (s trafficSample) minus(o trafficSample) trafficSample {
-	return trafficSample{s.at - o.at, s.units - o.units, s.excess - o.excess, s.mutedNanos - o.mutedNanos}
-}
-
+// count adds units, of which excess were above an observed limit.
 func (t *traffic) count(units, excess int) {
 	t.units.Add(int64(units))
 	if excess > 0 {
@@ -75,26 +72,26 @@ func (t *traffic) endMute(c clock) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.muted--; t.muted == 0 {
-		t.mutedNanos += (c.ticks(time.Now()) - t.mutedSince) >> tickShift
+		t.mutedNanos += int64(toDuration(c.ticks(time.Now()) - t.mutedSince))
 	}
 }
 
 func (t *traffic) throttledWithin(d time.Duration, now int64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.muted > 0 || t.throttled > 0 && now-t.throttledAt < int64(d)<<tickShift
+	return t.muted > 0 || t.throttled > 0 && now-t.throttledAt < toTicks(d)
 }
 
-func (t *traffic) current(now int64) trafficSample {
+func (t *traffic) current(now int64) windowCounts {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.currentLocked(now)
 }
 
-func (t *traffic) currentLocked(now int64) trafficSample {
-	s := trafficSample{now, t.units.Load(), t.excess.Load(), t.mutedNanos}
+func (t *traffic) currentLocked(now int64) windowCounts {
+	s := windowCounts{t.units.Load(), t.excess.Load(), t.mutedNanos}
 	if t.muted > 0 {
-		s.mutedNanos += max(now-t.mutedSince, 0) >> tickShift
+		s[mutedNanosCount] += int64(toDuration(max(now-t.mutedSince, 0)))
 	}
 	return s
 }
@@ -103,17 +100,14 @@ func (t *traffic) currentLocked(now int64) trafficSample {
 func (t *traffic) sample(now int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if s := t.currentLocked(now); s != (trafficSample{at: now}) {
-		push(t.ensureHistory(now)[:], s)
+	if s := t.currentLocked(now); s != (windowCounts{}) {
+		t.ensureHistory(now).add(s, now)
 	}
 }
 
-func (t *traffic) ensureHistory(now int64) *trafficHistory {
+func (t *traffic) ensureHistory(now int64) *window {
 	if t.history == nil {
-		t.history = &trafficHistory{}
-		for i := range t.history {
-			t.history[i].at = now - secTicks // the traffic began within the last second
-		}
+		t.history = newWindow(now)
 	}
 	return t.history
 }
@@ -128,12 +122,8 @@ func (t *traffic) absorb(o *traffic, now int64) {
 	t.units.Add(o.units.Load())
 	t.excess.Add(o.excess.Load())
 	t.throttled += o.throttled
-	if o.history == nil {
-		return
-	}
-	history := t.ensureHistory(now)
-	for i, s := range o.history {
-		history[i].add(trafficSample{units: s.units, excess: s.excess})
+	if o.history != nil {
+		t.ensureHistory(now).absorb(o.history, unitsCount, excessCount)
 	}
 }
 
@@ -141,16 +131,19 @@ func (t *traffic) status(c clock, now int64) Traffic {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	total := t.currentLocked(now)
-	s := Traffic{Bytes: total.units, ExcessBytes: total.excess}
-	s.ThrottledSeconds, s.ThrottledRequests, s.MutedConnections = float64(total.mutedNanos)/1e9, t.throttled, t.muted
+	rates := t.history.rates(total, now)
+	s := Traffic{
+		Bytes: total[unitsCount], Rate: rates[unitsCount],
+		ExcessBytes: total[excessCount], ExcessRate: rates[excessCount],
+		Throttling: Throttling{
+			ThrottledShare:    min(rates[mutedNanosCount]/1e9, 1),
+			ThrottledSeconds:  float64(total[mutedNanosCount]) / 1e9,
+			ThrottledRequests: t.throttled,
+			MutedConnections:  t.muted,
+		},
+	}
 	if t.throttled > 0 {
 		s.LastThrottledAt = new(c.time(t.throttledAt))
-	}
-	if t.history != nil && now-t.history[0].at > 0 {
-		window := total.minus(t.history[0])
-		span := toSeconds(window.at)
-		s.Rate, s.ExcessRate = float64(window.units)/span, float64(window.excess)/span
-		s.ThrottledShare = min(float64(window.mutedNanos)/1e9/span, 1)
 	}
 	return s
 }

@@ -33,13 +33,17 @@ type Peaks struct {
 
 // Peaks returns the peak rates of the users and client IDs that had traffic.
 func (e *Enforcer) Peaks(now time.Time) Peaks {
-	e.usageMu.Lock()
-	defer e.usageMu.Unlock()
-	at := e.ticksOf(now)
-	for _, r := range e.usage.records {
-		e.usage.flush(r, at)
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
+	return e.shared.clients.peaks(now.Sub(e.clock.start), e.ticksOf(now))
+}
+
+// peaks returns the peak rates of a table that has existed for uptime.
+func (t *usageTable[T]) peaks(uptime time.Duration, now int64) Peaks {
+	for _, r := range t.records {
+		t.flush(r, now)
 	}
-	p := Peaks{min(now.Sub(e.clock.start), peakHours*time.Hour).Seconds(), e.usage.userPeaks.list(at), e.usage.clientPeaks.list(at)}
+	p := Peaks{min(uptime, peakHours*time.Hour).Seconds(), t.userPeaks.list(now), t.clientPeaks.list(now)}
 	for _, peaks := range [][]Peak{p.Users, p.ClientIDs} {
 		slices.SortFunc(peaks, func(a, b Peak) int { return cmp.Compare(a.Name, b.Name) })
 	}

@@ -59,39 +59,26 @@ type ClientTraffic struct {
 	Limit *AppliedLimit `json:"limit"`
 }
 
-// rankedClient is a record with a sort key.
-type rankedClient struct {
-	record *clientRecord
-	rank   [2]float64
-}
-
-func highestFirst(a, b rankedClient) int {
-	if c := slices.Compare(b.rank[:], a.rank[:]); c != 0 {
-		return c
-	}
-	return a.record.compare(b.record.clientKey)
-}
-
 // Usage returns the clients that match f.
 func (e *Enforcer) Usage(now time.Time, f UsageFilter) Usage {
-	e.usageMu.Lock()
-	defer e.usageMu.Unlock()
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
 	at, words := e.ticksOf(now), strings.Fields(f.Search)
 	u := Usage{Clients: []ClientUsage{}, Other: ClientUsage{User: kafka.OtherLabel, ClientID: kafka.OtherLabel}}
-	u.Other.add(e.clientUsage(&e.usage.other, at))
+	u.Other.add(clientUsage(e.shared.clients.evicted(), e.clock, at))
 	u.Summary = UsageSummary{ProduceRate: u.Other.Produce.Rate, FetchRate: u.Other.Fetch.Rate}
-	var matches []rankedClient
-	for _, r := range e.usage.records {
-		c, throttled := e.clientUsage(r, at), r.requests.throttledWithin(RateWindow, at)
+	var matches []rankedClient[clientLimits]
+	for r := range e.shared.clients.all {
+		c, throttled := clientUsage(r, e.clock, at), r.requests.throttledWithin(RateWindow, at)
 		u.Summary.add(&c, throttled)
 		if f.matches(&c, words) && (throttled || !f.Throttled) {
-			matches = append(matches, rankedClient{r, e.rankClient(f.Sort, r, &c, at)})
+			matches = append(matches, rankedClient[clientLimits]{record: r, rank: e.rankClient(f.Sort, r, &c, at)})
 		}
 	}
 	u.Summary.Matched = len(matches)
 	slices.SortFunc(matches, highestFirst)
 	for i, m := range matches {
-		c := e.clientUsage(m.record, at)
+		c := clientUsage(m.record, e.clock, at)
 		if i >= cmp.Or(f.Limit, len(matches)) {
 			u.Other.add(c)
 			continue
@@ -103,21 +90,21 @@ func (e *Enforcer) Usage(now time.Time, f UsageFilter) Usage {
 }
 
 // clientUsage returns everything but the limits.
-func (e *Enforcer) clientUsage(r *clientRecord, now int64) ClientUsage {
-	requests := r.requests.status(e.clock, now)
-	c := ClientUsage{
-		User: r.user, ClientID: r.clientID, Connections: r.connections, Exempt: r.exempt,
+func clientUsage(r *clientRecord, c clock, now int64) ClientUsage {
+	requests := r.requests.status(c, now)
+	u := ClientUsage{
+		User: r.user, ClientID: r.clientID, Connections: r.connections(), Exempt: r.limits.exempt,
 		Requests: requests.Bytes, RequestRate: requests.Rate, Throttling: requests.Throttling,
-		Produce: ClientTraffic{Traffic: r.bytes[Produce].status(e.clock, now)},
-		Fetch:   ClientTraffic{Traffic: r.bytes[Fetch].status(e.clock, now)},
+		Produce: ClientTraffic{Traffic: r.bytes[Produce].status(c, now)},
+		Fetch:   ClientTraffic{Traffic: r.bytes[Fetch].status(c, now)},
 	}
-	if r.pool != nil {
-		c.Pool = r.pool.Name
+	if r.limits.pool != nil {
+		u.Pool = r.limits.pool.Name
 	}
-	if c.ThrottledRequests > 0 {
-		c.LastThrottledBy = Kind(r.throttledKind.Load()).String()
+	if u.ThrottledRequests > 0 {
+		u.LastThrottledBy = Kind(r.limits.throttledKind.Load()).String()
 	}
-	return c
+	return u
 }
 
 func (e *Enforcer) rankClient(o Order, r *clientRecord, c *ClientUsage, now int64) [2]float64 {
@@ -163,4 +150,11 @@ func (c *ClientUsage) add(o ClientUsage) {
 	c.MutedConnections += o.MutedConnections
 	c.Produce.add(o.Produce.Traffic)
 	c.Fetch.add(o.Fetch.Traffic)
+}
+
+func (e *Enforcer) scrapeUsage() usageScrape {
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
+	now := e.ticksOf(time.Now())
+	return e.shared.clients.scrape(e.options.MaxEntities, func(r *clientRecord) bool { return e.utilization(r, now) >= nearLimit }, now)
 }

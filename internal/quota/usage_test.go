@@ -16,7 +16,7 @@ import (
 
 func newWithUsageMetrics(o Options) (*Enforcer, *prometheus.Registry) {
 	e, reg := newWithMetrics(o)
-	reg.MustRegister(usageCollector{e})
+	reg.MustRegister(usageCollector(e.scrapeUsage))
 	return e, reg
 }
 
@@ -78,7 +78,7 @@ func TestClientSeriesPreferThrottledThenNearLimitThenBusiest(t *testing.T) {
 				produceOnce(e, order[i], "c", bytes)
 			}
 			e.sample(0, false)
-			e.sampleUsage(0)
+			e.shared.sample(0)
 			series := scrape(t, reg)
 			for i, user := range order {
 				if _, got := series[clientBytesSeries(user, "c")]; got != (i < slots) {
@@ -119,7 +119,7 @@ func TestPeaksAreOneMinuteRatesOfOneDay(t *testing.T) {
 			for range seconds {
 				produceOnce(e, "u", clientID, rate)
 				time.Sleep(time.Second)
-				e.sampleUsage(e.ticksOf(time.Now()))
+				e.shared.sample(e.ticksOf(time.Now()))
 			}
 		}
 		check := func(when string, want float64) {
@@ -138,7 +138,7 @@ func TestPeaksAreOneMinuteRatesOfOneDay(t *testing.T) {
 		check("after 23 hours", 2000)
 		time.Sleep(time.Hour)
 		check("after 24 hours", 500)
-		e.sampleUsage(e.ticksOf(time.Now()))
+		e.shared.sample(e.ticksOf(time.Now()))
 		if s := e.Usage(time.Now(), UsageFilter{}).Summary; s.Clients != 0 {
 			t.Errorf("%d clients after quota.idle, want none", s.Clients)
 		}

@@ -1,0 +1,61 @@
+package quota
+
+import (
+	"crypto/sha256"
+	"fmt"
+
+	"kaasd/internal/kafka"
+)
+
+// budget is a byte rate that all brokers share, and this broker's bucket for it.
+type budget struct {
+	bucket *bucket
+	// One of these owns the bucket.
+	entity *kafka.Entity
+	shared *sharedLimit
+}
+
+// name returns the name under which all brokers report the budget. It is a hash, because
+// clients choose IDs of any length.
+func (b budget) name() string {
+	h := sha256.New()
+	if b.shared != nil {
+		fmt.Fprintf(h, "%s %s %q", b.bucket.kind(), b.shared.scope, b.shared.name)
+	} else {
+		fmt.Fprintf(h, "%s %s", b.bucket.kind(), ScopeQuota)
+		for _, n := range []kafka.EntityName{b.entity.User, b.entity.ClientID} {
+			fmt.Fprintf(h, " %t %t %q", n.Present, n.Default, n.Name)
+		}
+	}
+	return fmt.Sprintf("%.16x", h.Sum(nil))
+}
+
+func (b budget) counter() chargeCounter {
+	if b.shared != nil {
+		return b.shared
+	}
+	return b.bucket
+}
+
+// eachBudget calls visit for every limited bucket that counts bytes, except those of the
+// broker total and those of quotas that were last empty before oldest. The bucket's quota
+// does not change during the call.
+func (e *Enforcer) eachBudget(oldest int64, visit func(budget)) {
+	e.shared.mu.Lock()
+	for l := range e.shared.limits {
+		if l.scope != ScopeBroker && l.isLimited() {
+			visit(budget{bucket: l.bucket, shared: l})
+		}
+	}
+	e.shared.mu.Unlock()
+
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	for _, a := range e.accounts.all {
+		for _, b := range a.buckets[:directions] {
+			if b != nil && b.emptyAt()-oldest >= 0 && b.isLimited() {
+				visit(budget{bucket: b, entity: &a.owner})
+			}
+		}
+	}
+}

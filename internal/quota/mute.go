@@ -1,0 +1,85 @@
+package quota
+
+import "time"
+
+// Mute is an active throttle on one connection. Only that connection's goroutine may
+// call its methods.
+type Mute struct {
+	state  bucketMute
+	client *Client
+	bucket *bucket
+	shared *sharedLimit // owns bucket; nil if that is the client's own quota
+	done   bool
+}
+
+// Mute counts t as announced and starts muting the connection. The caller must call Done
+// on the result, which is nil if t does not mute.
+func (c *Client) Mute(t Throttle) *Mute {
+	if !t.Muted() {
+		return nil
+	}
+	t.announce()
+	return c.mute(t)
+}
+
+func (c *Client) mute(t Throttle) *Mute {
+	m := &Mute{client: c, bucket: t.source()}
+	k := m.bucket.kind()
+	c.record.limits.throttledKind.Store(uint32(k))
+	if k < directions {
+		m.shared = c.record.limits.binding.Load().limitOf(m.bucket)
+		c.record.limits.throttledBy[k].Store(m.shared)
+	}
+	m.state.start(t, (*muteConn)(m))
+	m.updateTraffic((*traffic).beginMute)
+	return m
+}
+
+// Remaining returns how much longer the mute lasts. Call it again after that time, until
+// the result is 0 or less. Raising or removing the quota shortens an announced throttle,
+// and lowering it has no effect. The mute ends if the client now maps to another bucket.
+func (m *Mute) Remaining(now time.Time) time.Duration { return m.state.Remaining(now) }
+
+// Changed receives a value when the result of Remaining may have changed.
+func (m *Mute) Changed() <-chan struct{} { return m.state.Changed() }
+
+// Done ends the mute. Call it when the connection is read again or closed.
+func (m *Mute) Done() {
+	if m.done {
+		return
+	}
+	m.done = true
+	m.updateTraffic((*traffic).endMute)
+	m.state.Done()
+}
+
+// updateTraffic calls update for the counters of the client and of the shared limit,
+// if one caused the mute.
+func (m *Mute) updateTraffic(update func(*traffic, clock)) {
+	c := m.client
+	update(&c.record.requests, c.clock)
+	if k := m.bucket.kind(); k < directions {
+		update(&c.record.bytes[k], c.clock)
+	}
+	if l := m.shared; l != nil {
+		update(&l.traffic, c.clock)
+		if l.total != nil {
+			update(l.total, c.clock)
+		}
+	}
+}
+
+// muteConn is a Mute as its bucket sees it.
+type muteConn Mute
+
+var _ mutedConn = (*muteConn)(nil)
+
+func (m *muteConn) Client() (user, clientID string) { return m.client.user, m.client.clientID }
+
+func (m *muteConn) IsCharged() bool {
+	k := m.bucket.kind()
+	if l := m.shared; l != nil {
+		return l.isEnforced() && m.client.record.limits.binding.Load().includes(l, k)
+	}
+	return m.client.bucket(k) == m.bucket
+}
