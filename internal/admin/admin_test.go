@@ -19,7 +19,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/report"
 )
 
 // fakeDeps returns fixed data for every endpoint.
@@ -38,22 +38,22 @@ func fakeDeps() Deps {
 				Credentials: Credentials{File: "c.json", Users: 2, LastGood: &at},
 				Counts:      Counts{Connections: 3, Topics: 1, Partitions: 8, Quotas: 2}}
 		},
-		Quotas: func(quota.StatusFilter, time.Time) Quotas {
-			return Quotas{AsOf: at, WindowSeconds: 11, Entities: []quota.EntityStatus{{
-				Entity: quota.EntityName{ClientID: &client}, Level: "client-id", MutedConnections: 1,
-				Quotas: map[string]quota.QuotaStatus{"produce": {Limit: &limit, Source: "override", Unit: "bytes/s", Enforced: true, Rate: 1047552, Utilisation: 0.999, MutedConnections: 1, Requests: 20,
+		Quotas: func(report.StatusFilter, time.Time) Quotas {
+			return Quotas{AsOf: at, WindowSeconds: 11, Entities: []report.EntityStatus{{
+				Entity: report.EntityName{ClientID: &client}, Level: "client-id", MutedConnections: 1,
+				Quotas: map[string]report.QuotaStatus{"produce": {Limit: &limit, Source: "override", Unit: "bytes/s", Enforced: true, Rate: 1047552, Utilisation: 0.999, MutedConnections: 1, Requests: 20,
 					ThrottledRequests: 14, ThrottleSeconds: 13.6, LastThrottleMs: 940, LastThrottledAt: &at}},
 			}}}
 		},
-		ResolveShared: func(string, string) quota.SharedResolution { return quota.SharedResolution{} },
-		Resolve: func(user, clientID string) []quota.Resolution {
-			return []quota.Resolution{{Quota: "produce", Limit: &limit, Unit: "bytes/s", Level: "user", SharedBy: "all clients of " + user, Enforced: true, Hidden: []quota.Hidden{}}}
+		ResolveShared: func(string, string) report.SharedResolution { return report.SharedResolution{} },
+		Resolve: func(user, clientID string) []report.Resolution {
+			return []report.Resolution{{Quota: "produce", Limit: &limit, Unit: "bytes/s", Level: "user", SharedBy: "all clients of " + user, Enforced: true, Hidden: []report.Hidden{}}}
 		},
-		ResolveAddress: func(ip string) ([]quota.Resolution, error) {
+		ResolveAddress: func(ip string) ([]report.Resolution, error) {
 			if ip == "nowhere" {
 				return nil, kafka.Errorf(kafka.InvalidRequest, "%q is not an IP address", ip)
 			}
-			return []quota.Resolution{{Quota: "connection", Unit: "connections/s", Level: "none", Enforced: true, Hidden: []quota.Hidden{}}}, nil
+			return []report.Resolution{{Quota: "connection", Unit: "connections/s", Level: "none", Enforced: true, Hidden: []report.Hidden{}}}, nil
 		},
 		Reload:  func(context.Context) (string, error) { return "credentials reloaded: 2 users", nil },
 		Metrics: prometheus.NewRegistry(),
@@ -180,15 +180,15 @@ func TestResolveDocument(t *testing.T) {
 }
 
 func TestQuotasFilter(t *testing.T) {
-	var got quota.StatusFilter
+	var got report.StatusFilter
 	d := fakeDeps()
-	d.Quotas = func(f quota.StatusFilter, _ time.Time) Quotas { got = f; return Quotas{} }
+	d.Quotas = func(f report.StatusFilter, _ time.Time) Quotas { got = f; return Quotas{} }
 	r := doRequest(t, Options{}, d, "GET", "/v1/quotas?user=CN%3Da%2CO%3Dx&client_id=&ip=::1&throttled=true&limit=5&sort=rate&search=a+b")
 	if text := body(t, r); !strings.Contains(text, `"entities":[]`) {
 		t.Errorf("no entities = %s, want an empty list", text)
 	}
 	user, client, address := "CN=a,O=x", "", "::1"
-	if diff := cmp.Diff(quota.StatusFilter{User: &user, ClientID: &client, IP: &address, Throttled: true, Limit: 5, Sort: quota.ByRate, Search: "a b"}, got); diff != "" {
+	if diff := cmp.Diff(report.StatusFilter{User: &user, ClientID: &client, IP: &address, Throttled: true, Limit: 5, Sort: report.ByRate, Search: "a b"}, got); diff != "" {
 		t.Errorf("filter (-want +got):\n%s", diff)
 	}
 }

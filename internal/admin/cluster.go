@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/report"
 )
 
 // ErrSingleNode is the error of Deps.Cluster outside cluster mode.
@@ -91,7 +91,7 @@ func (s *Server) cluster(w http.ResponseWriter, r *http.Request) {
 }
 
 // addLogs counts all logs and lists those that match.
-func (c *Cluster) addLogs(logs iter.Seq[Log], f quota.StatusFilter) {
+func (c *Cluster) addLogs(logs iter.Seq[Log], f report.StatusFilter) {
 	words, limit := strings.Fields(strings.ToLower(f.Search)), cmp.Or(f.Limit, defaultListingLimit)
 	byState := map[LogState][]Log{}
 	for l := range logs {

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
 )
 
 // defaultConnectionLimit is the number of connections listed by default.
@@ -34,10 +35,10 @@ type Connection struct {
 	MutedUntil      time.Time `json:"muted_until,omitzero"`
 }
 
-func (s *Server) connections(f quota.StatusFilter, _ url.Values) any {
+func (s *Server) connections(f report.StatusFilter, _ url.Values) any {
 	matches := []Connection{}
 	for _, c := range s.deps.Connections() {
-		if (f.User == nil || *f.User == c.User) && (f.ClientID == nil || quota.TruncateClientID(*f.ClientID) == c.ClientID) {
+		if (f.User == nil || *f.User == c.User) && (f.ClientID == nil || model.TruncateClientID(*f.ClientID) == c.ClientID) {
 			matches = append(matches, c)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/report"
 )
 
 // defaultListingLimit is the number of topics or groups that a response lists by default.
@@ -56,19 +56,19 @@ type TopicLag struct {
 	Lag   int64  `json:"lag"`
 }
 
-func (s *Server) topics(f quota.StatusFilter, _ url.Values) any {
+func (s *Server) topics(f report.StatusFilter, _ url.Values) any {
 	topics, matched := largestMatches(s.deps.Topics(), f, func(t Topic) (string, int64) { return t.Name, t.SizeBytes })
 	return Topics{time.Now().UTC(), matched, topics}
 }
 
-func (s *Server) groups(f quota.StatusFilter, _ url.Values) any {
+func (s *Server) groups(f report.StatusFilter, _ url.Values) any {
 	groups, matched := largestMatches(s.deps.Groups(), f, func(g Group) (string, int64) { return g.Name, g.Lag })
 	return Groups{time.Now().UTC(), matched, groups}
 }
 
 // largestMatches returns the f.Limit largest items whose name contains every word of
 // f.Search, ignoring case, and the number of all such items.
-func largestMatches[T any](items []T, f quota.StatusFilter, key func(T) (name string, size int64)) ([]T, int) {
+func largestMatches[T any](items []T, f report.StatusFilter, key func(T) (name string, size int64)) ([]T, int) {
 	words, matches := strings.Fields(strings.ToLower(f.Search)), []T{}
 	for _, item := range items {
 		if name, _ := key(item); containsWords(name, words) {

@@ -13,25 +13,25 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/report"
 )
 
 // Quotas is the response of /v1/quotas.
 type Quotas struct {
-	AsOf          time.Time            `json:"as_of"`
-	WindowSeconds float64              `json:"window_seconds"` // period over which rates are measured
-	Entities      []quota.EntityStatus `json:"entities"`
-	Summary       *quota.Summary       `json:"summary,omitempty"` // only with the sort parameter
+	AsOf          time.Time             `json:"as_of"`
+	WindowSeconds float64               `json:"window_seconds"` // period over which rates are measured
+	Entities      []report.EntityStatus `json:"entities"`
+	Summary       *report.Summary       `json:"summary,omitempty"` // only with the sort parameter
 }
 
 // Resolution is the response of /v1/quotas/resolve: the quotas of a user and client ID,
 // of an IP address, or both.
 type Resolution struct {
-	User     *string            `json:"user,omitempty"`
-	ClientID *string            `json:"client_id,omitempty"`
-	IP       *string            `json:"ip,omitempty"`
-	Quotas   []quota.Resolution `json:"quotas"`
-	quota.SharedResolution
+	User     *string             `json:"user,omitempty"`
+	ClientID *string             `json:"client_id,omitempty"`
+	IP       *string             `json:"ip,omitempty"`
+	Quotas   []report.Resolution `json:"quotas"`
+	report.SharedResolution
 }
 
 func (s *Server) quotas(w http.ResponseWriter, r *http.Request) {
@@ -42,12 +42,12 @@ func (s *Server) quotas(w http.ResponseWriter, r *http.Request) {
 	}
 	q := s.deps.Quotas(f, time.Now().UTC())
 	if q.Entities == nil {
-		q.Entities = []quota.EntityStatus{}
+		q.Entities = []report.EntityStatus{}
 	}
 	writeJSON(w, q)
 }
 
-func parseFilter(query string) (quota.StatusFilter, error) {
+func parseFilter(query string) (report.StatusFilter, error) {
 	f, q, err := parseFilterWith(query, "user", "client_id", "ip", "throttled", "limit", "sort", "search")
 	if err == nil && q.Has("search") && !q.Has("sort") {
 		err = errors.New("the search parameter requires sort")
@@ -56,12 +56,12 @@ func parseFilter(query string) (quota.StatusFilter, error) {
 }
 
 // parseFilterWith parses a filter that may use only the known parameters.
-func parseFilterWith(query string, known ...string) (quota.StatusFilter, url.Values, error) {
+func parseFilterWith(query string, known ...string) (report.StatusFilter, url.Values, error) {
 	q, err := parseQuery(query, known...)
 	if err != nil {
-		return quota.StatusFilter{}, nil, err
+		return report.StatusFilter{}, nil, err
 	}
-	f := quota.StatusFilter{User: param(q, "user"), ClientID: param(q, "client_id"), IP: param(q, "ip")}
+	f := report.StatusFilter{User: param(q, "user"), ClientID: param(q, "client_id"), IP: param(q, "ip")}
 	if v := param(q, "throttled"); v != nil {
 		b, err := strconv.ParseBool(*v)
 		if err != nil {
@@ -76,8 +76,8 @@ func parseFilterWith(query string, known ...string) (quota.StatusFilter, url.Val
 		}
 		f.Limit = n
 	}
-	f.Sort, f.Search = quota.Order(q.Get("sort")), q.Get("search")
-	if q.Has("sort") && !slices.Contains([]quota.Order{quota.ByUse, quota.ByRate, quota.ByThrottle, quota.ByUser}, f.Sort) {
+	f.Sort, f.Search = report.Order(q.Get("sort")), q.Get("search")
+	if q.Has("sort") && !slices.Contains([]report.Order{report.ByUse, report.ByRate, report.ByThrottle, report.ByUser}, f.Sort) {
 		return f, q, fmt.Errorf("sort=%q must be use, rate, throttle or user", f.Sort)
 	}
 	return f, q, nil
@@ -125,7 +125,7 @@ func (s *Server) resolution(query string) (Resolution, error) {
 	if err != nil {
 		return Resolution{}, err
 	}
-	r := Resolution{User: param(q, "user"), ClientID: param(q, "client_id"), IP: param(q, "ip"), Quotas: []quota.Resolution{}}
+	r := Resolution{User: param(q, "user"), ClientID: param(q, "client_id"), IP: param(q, "ip"), Quotas: []report.Resolution{}}
 	if r.User == nil && r.ClientID == nil && r.IP == nil {
 		return r, errors.New("at least one of user, client_id and ip is required")
 	}

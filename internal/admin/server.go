@@ -17,7 +17,8 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/admin/webconfig"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/report"
+	"kaasd/internal/quota/usage"
 )
 
 // Options configures a Server. No option can be changed at run time.
@@ -41,15 +42,15 @@ type Deps struct {
 	Status func() Status
 	Topics func() []Topic
 	Groups func() []Group
-	Quotas func(f quota.StatusFilter, now time.Time) Quotas
+	Quotas func(f report.StatusFilter, now time.Time) Quotas
 	// Resolve returns the quotas that apply to a client, and ResolveAddress those of an
 	// IP address. ResolveAddress fails only on invalid input.
-	Resolve        func(user, clientID string) []quota.Resolution
-	ResolveAddress func(ip string) ([]quota.Resolution, error)
-	ResolveShared  func(user, clientID string) quota.SharedResolution
-	Usage          func(now time.Time, f quota.UsageFilter) quota.Usage
-	Peaks          func(now time.Time) quota.Peaks
-	Policy         func(now time.Time) quota.PolicyStatus
+	Resolve        func(user, clientID string) []report.Resolution
+	ResolveAddress func(ip string) ([]report.Resolution, error)
+	ResolveShared  func(user, clientID string) report.SharedResolution
+	Usage          func(now time.Time, f report.UsageFilter) report.Usage
+	Peaks          func(now time.Time) usage.Peaks
+	Policy         func(now time.Time) report.PolicyStatus
 	Connections    func() []Connection
 	Users          func() []User
 	// Cluster returns the brokers and all logs, from which the server derives the counts.

@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/admin/ui"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/report"
 )
 
 func TestUIRoutes(t *testing.T) {
@@ -34,11 +34,11 @@ func TestUIRoutes(t *testing.T) {
 }
 
 func TestUITableEscapesText(t *testing.T) {
-	client := quota.ClientUsage{User: "alice\u202e", ClientID: `"><b>`}
-	client.Produce.Rate, client.Produce.Limit = 512, &quota.AppliedLimit{Limit: 900, Scope: "pool", Mode: "observe"}
+	client := report.ClientUsage{User: "alice\u202e", ClientID: `"><b>`}
+	client.Produce.Rate, client.Produce.Limit = 512, &report.AppliedLimit{Limit: 900, Scope: "pool", Mode: "observe"}
 	d := fakeDeps()
-	d.Usage = func(time.Time, quota.UsageFilter) quota.Usage {
-		return quota.Usage{Clients: []quota.ClientUsage{client}}
+	d.Usage = func(time.Time, report.UsageFilter) report.Usage {
+		return report.Usage{Clients: []report.ClientUsage{client}}
 	}
 	d.Checks = func() []Check { return []Check{{Name: "credentials", Advisory: true, Detail: "<i>"}} }
 

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"slices"
 
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/report"
 )
 
 // Users is the response of /v1/users, sorted by name.
@@ -26,7 +26,7 @@ type User struct {
 	Reason   string             `json:"reason,omitempty"` // why the user cannot log in
 }
 
-func (s *Server) users(f quota.StatusFilter, _ url.Values) any {
+func (s *Server) users(f report.StatusFilter, _ url.Values) any {
 	matches := []User{}
 	for _, u := range s.deps.Users() {
 		if f.User != nil && *f.User != u.Name {

@@ -8,7 +8,8 @@ import (
 
 	"kaasd/internal/admin"
 	"kaasd/internal/credstore"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/report"
 	"kaasd/internal/watch"
 )
 
@@ -154,8 +155,8 @@ func utcOrNil(t time.Time) *time.Time {
 	return new(t.UTC())
 }
 
-func (b *Broker) quotaStatus(f quota.StatusFilter, now time.Time) admin.Quotas {
-	q := admin.Quotas{AsOf: now, WindowSeconds: quota.RateWindow.Seconds()}
+func (b *Broker) quotaStatus(f report.StatusFilter, now time.Time) admin.Quotas {
+	q := admin.Quotas{AsOf: now, WindowSeconds: bucket.RateWindow.Seconds()}
 	if f.Sort == "" {
 		q.Entities = b.quotas.Status(now, f)
 		return q

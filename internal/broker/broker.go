@@ -23,6 +23,7 @@ import (
 	"kaasd/internal/metadata"
 	"kaasd/internal/partition"
 	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/server"
 	"kaasd/internal/storage/segment"
@@ -184,7 +185,7 @@ func (e *BadSetting) Unwrap() error { return e.err }
 // applyCredentials updates the base quotas from a new credentials file and disconnects
 // revoked users. It returns fields for the reload's log line.
 func (b *Broker) applyCredentials(old, next *credstore.Snapshot) []zap.Field {
-	base := make(map[string]quota.Limits, len(next.Users))
+	base := make(map[string]model.Limits, len(next.Users))
 	for name, u := range next.Users {
 		if len(u.Quotas) > 0 {
 			base[name] = u.Quotas

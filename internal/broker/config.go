@@ -15,6 +15,7 @@ import (
 	"kaasd/internal/delegation"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
 	"kaasd/internal/server"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
@@ -190,7 +191,7 @@ type Network struct {
 type Quota struct {
 	Model       string        // quota.model: user, kafka
 	Scope       string        // quota.scope: broker, cluster
-	Windows     quota.Windows // quota.window.*, controller.quota.window.*
+	Windows     model.Windows // quota.window.*, controller.quota.window.*
 	Idle        time.Duration // quota.idle
 	PolicyFile  string        // quota.policy.file
 	MaxEntities int           // metrics.max.entities
@@ -243,7 +244,7 @@ func defaultStorage() Storage {
 
 func defaultQuota() Quota {
 	o := quota.DefaultOptions()
-	return Quota{Model: userModel, Scope: brokerScope, Windows: quota.DefaultWindows(), Idle: o.Idle, MaxEntities: o.MaxEntities, KafkaNames: o.KafkaNames}
+	return Quota{Model: userModel, Scope: brokerScope, Windows: model.DefaultWindows(), Idle: o.Idle, MaxEntities: o.MaxEntities, KafkaNames: o.KafkaNames}
 }
 
 func defaultNetwork() Network {

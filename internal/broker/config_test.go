@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"kaasd/internal/broker"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
 	"kaasd/internal/server"
 )
 
@@ -23,7 +23,7 @@ func TestValidateReportsAllProblems(t *testing.T) {
 	c.NodeID = -1
 	c.DataDir = ""
 	c.Quota.Model = "redpanda"
-	c.Quota.Windows = quota.Windows{Num: 0, Size: time.Second, MutationNum: 1 << 31, MutationSize: 1 << 31 * time.Second}
+	c.Quota.Windows = model.Windows{Num: 0, Size: time.Second, MutationNum: 1 << 31, MutationSize: 1 << 31 * time.Second}
 	c.Quota.Idle = 0
 	c.Storage.FlushThreads = 0
 	c.ShutdownDelay = -time.Second

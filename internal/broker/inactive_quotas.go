@@ -8,7 +8,8 @@ import (
 
 	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
 )
 
 // inactiveQuotas counts the entities that an earlier run with the kafka model stored
@@ -31,7 +32,7 @@ func (b *Broker) warnAboutOverrides(old, next *credstore.Snapshot) {
 		if !b.quotas.HasOverride(name) {
 			continue
 		}
-		var before quota.Limits
+		var before model.Limits
 		if previous, ok := old.Users[name]; ok {
 			before = previous.Quotas
 		}
@@ -55,15 +56,15 @@ func (b *Broker) warnAboutOverrides(old, next *credstore.Snapshot) {
 var fileQuotaKeys = map[string]string{"produce": kafka.ProducerByteRate, "fetch": kafka.ConsumerByteRate, "request": kafka.RequestPercentage}
 
 // hiddenChanges returns the changed keys for which an override yields another limit.
-func hiddenChanges(resolutions []quota.Resolution, before, after quota.Limits) (keys []string) {
+func hiddenChanges(resolutions []report.Resolution, before, after model.Limits) (keys []string) {
 	for _, r := range resolutions {
 		key := fileQuotaKeys[r.Quota]
-		contradicts := func(h quota.Hidden) bool {
+		contradicts := func(h report.Hidden) bool {
 			return h.Level == kafka.EntityUser && h.Source == "override" && h.Limit != after[key]
 		}
 		hidden := after[key] > 0 // in the user model, an override without the key lifts the limit
 		if r.Limit != nil {
-			hidden = contradicts(quota.Hidden{Limit: *r.Limit, Level: r.Level, Source: r.Source}) || slices.ContainsFunc(r.Hidden, contradicts)
+			hidden = contradicts(report.Hidden{Limit: *r.Limit, Level: r.Level, Source: r.Source}) || slices.ContainsFunc(r.Hidden, contradicts)
 		}
 		if hidden && before[key] != after[key] {
 			keys = append(keys, key)

@@ -13,14 +13,15 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
 	"kaasd/internal/server"
 )
 
-func (q Quota) model() quota.Model {
+func (q Quota) model() model.Model {
 	if q.Model == kafkaModel {
-		return quota.KafkaModel(q.Windows)
+		return model.Kafka(q.Windows)
 	}
-	return quota.UserModel()
+	return model.User()
 }
 
 // newQuotas returns an enforcer for the configured quota model.
@@ -76,7 +77,7 @@ var _ quota.Store = quotaStore{}
 // Update implements quota.Store.
 func (s quotaStore) Update(ctx context.Context, plan quota.Plan) error {
 	_, err := s.metadata.Update(ctx, func(d *metadata.Draft) error {
-		for _, setting := range plan(func(e kafka.Entity) quota.Limits { return d.Quota(e).Values }) {
+		for _, setting := range plan(func(e kafka.Entity) model.Limits { return d.Quota(e).Values }) {
 			if err := d.Add(metadata.NewQuotaSet(setting.Entity, setting.Limits, setting.Address)); err != nil {
 				return err
 			}

@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 )
@@ -45,29 +46,29 @@ func openMetadataInMemory(t *testing.T) *metadata.Store {
 // Two enforcers on one metadata log stand in for two brokers.
 func TestConcurrentAltersOnTwoEnforcersKeepBothKeys(t *testing.T) {
 	store, alice := openMetadataInMemory(t), "alice"
-	entity := []quota.Component{{Type: kafka.EntityUser, Name: &alice}}
+	entity := []model.Component{{Type: kafka.EntityUser, Name: &alice}}
 	enforcers := map[string]*quota.Enforcer{}
 	for _, key := range []string{kafka.ConsumerByteRate, kafka.ProducerByteRate} {
-		enforcers[key] = quota.New(quota.KafkaModel(quota.DefaultWindows()), quota.DefaultOptions(), zap.NewNop(), nil)
+		enforcers[key] = quota.New(model.Kafka(model.DefaultWindows()), quota.DefaultOptions(), zap.NewNop(), nil)
 		followQuotas(enforcers[key], store)
 	}
 	for _, remove := range []bool{false, true} {
 		var wg sync.WaitGroup
 		for key, e := range enforcers {
 			wg.Go(func() {
-				entry := quota.Alteration{Components: entity, Ops: []quota.Op{{Key: key, Value: 7, Remove: remove}}}
+				entry := quota.Alteration{Components: entity, Ops: []model.Op{{Key: key, Value: 7, Remove: remove}}}
 				if err := e.Alter(t.Context(), time.Now(), []quota.Alteration{entry}, false)[0].Err; err != nil {
 					t.Error(err)
 				}
 			})
 		}
 		wg.Wait()
-		want := []quota.Entry{{Components: entity, Values: []quota.Value{{Key: kafka.ConsumerByteRate, Value: 7}, {Key: kafka.ProducerByteRate, Value: 7}}}}
+		want := []quota.Entry{{Components: entity, Values: []model.Value{{Key: kafka.ConsumerByteRate, Value: 7}, {Key: kafka.ProducerByteRate, Value: 7}}}}
 		if remove {
 			want = nil
 		}
 		for key, e := range enforcers {
-			got, err := e.Describe(quota.Filter{})
+			got, err := e.Describe(model.Filter{})
 			if diff := cmp.Diff(want, got); err != nil || diff != "" {
 				t.Errorf("enforcer that altered %s: error %v, quotas (-want +got):\n%s", key, err, diff)
 			}

@@ -13,7 +13,7 @@ import (
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/report"
 )
 
 const (
@@ -105,17 +105,17 @@ func (a *app) printResolution(r admin.Resolution) {
 			a.printLine("hidden: %s %s  %s  %s  (%s wins)", q.Quota, clientquota.Format(q.Quota, h.Limit), h.Level, h.Source, hiddenBy(q, h))
 		}
 	}
-	if slices.ContainsFunc(r.Quotas, func(q quota.Resolution) bool { return q.Source != "" }) {
+	if slices.ContainsFunc(r.Quotas, func(q report.Resolution) bool { return q.Source != "" }) {
 		a.note("SOURCE: %s", sourceLegend)
 	}
 }
 
 // hiddenBy names what takes precedence over h: another source at the same level, or
 // a more specific level.
-func hiddenBy(q quota.Resolution, h quota.Hidden) string {
+func hiddenBy(q report.Resolution, h report.Hidden) string {
 	has := func(source string) bool {
 		return q.Level == h.Level && q.Source == source ||
-			slices.ContainsFunc(q.Hidden, func(other quota.Hidden) bool { return other.Level == h.Level && other.Source == source })
+			slices.ContainsFunc(q.Hidden, func(other report.Hidden) bool { return other.Level == h.Level && other.Source == source })
 	}
 	switch {
 	case h.Source != sourceOverride && (q.Limit == nil || has(sourceOverride)):

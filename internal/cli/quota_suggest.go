@@ -16,8 +16,8 @@ import (
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/kafka"
-	"kaasd/internal/quota"
 	"kaasd/internal/quota/policy"
+	"kaasd/internal/quota/usage"
 )
 
 const (
@@ -94,13 +94,13 @@ type suggestedPool struct {
 	Produce   string   `json:"produce,omitempty"`
 	Fetch     string   `json:"fetch,omitempty"`
 	Mode      string   `json:"mode"`
-	peak      quota.Peak
+	peak      usage.Peak
 }
 
-func newSuggestion(all quota.Peaks, o suggestOptions) *suggestion {
+func newSuggestion(all usage.Peaks, o suggestOptions) *suggestion {
 	s := &suggestion{Version: 1}
 	s.note("limits are %g times the peak one-minute rates, measured for %s", o.headroom, time.Duration(all.MeasuredSeconds)*time.Second)
-	authenticated := slices.ContainsFunc(all.Users, func(p quota.Peak) bool { return p.Name != kafka.Anonymous.Name })
+	authenticated := slices.ContainsFunc(all.Users, func(p usage.Peak) bool { return p.Name != kafka.Anonymous.Name })
 	peaks, byUser := all.ClientIDs, o.by == kafka.EntityUser || o.by == "" && authenticated
 	if byUser {
 		peaks = all.Users

@@ -14,7 +14,7 @@ import (
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/exit"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/report"
 )
 
 // discoveryTimeout is short because commands also work without the HTTP endpoint.
@@ -121,7 +121,7 @@ func limitsAt(r admin.Resolution, level, source string) clientquota.Values {
 		key, known := clientquota.Lookup(q.Quota) // a newer broker may have more keys
 		limits := slices.Clone(q.Hidden)
 		if q.Limit != nil {
-			limits = append(limits, quota.Hidden{Limit: *q.Limit, Level: q.Level, Source: q.Source})
+			limits = append(limits, report.Hidden{Limit: *q.Limit, Level: q.Level, Source: q.Source})
 		}
 		for _, l := range limits {
 			if known && l.Level == level && l.Source == source {

@@ -5,7 +5,7 @@ import (
 
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/textfile"
 )
@@ -27,11 +27,11 @@ code is 3.`,
 }
 
 func (a *app) validatePolicy(path, modelName string) error {
-	model := quota.KafkaModel(quota.DefaultWindows())
+	rules := model.Kafka(model.DefaultWindows())
 	switch modelName {
 	case "", "kafka":
 	case "user":
-		model = quota.UserModel()
+		rules = model.User()
 	default:
 		return exit.Usagef("--quota-model %q must be user or kafka", modelName)
 	}
@@ -39,11 +39,11 @@ func (a *app) validatePolicy(path, modelName string) error {
 	if err != nil {
 		return exit.Wrap(exit.Input, err)
 	}
-	p, err := policy.Parse(path, data, model.CheckQuota)
+	p, err := policy.Parse(path, data, rules.CheckQuota)
 	if err != nil {
 		return exit.Wrap(exit.Input, err)
 	}
-	if _, err := policy.Parse(path, data, quota.UserModel().CheckQuota); err != nil && modelName == "" {
+	if _, err := policy.Parse(path, data, model.User().CheckQuota); err != nil && modelName == "" {
 		a.note("some of these quotas require starting the broker with --quota-model kafka")
 	}
 	for _, warning := range p.Warnings() {

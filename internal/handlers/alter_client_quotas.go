@@ -10,6 +10,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
 )
 
 // AlterClientQuotas (key 49, KIP-546): v0-1, flexible from v1. Changes apply to existing
@@ -46,22 +47,22 @@ func alterations(req *message.AlterClientQuotasRequest) []quota.Alteration {
 	for _, e := range req.Entries {
 		a := quota.Alteration{Components: entity(e)}
 		for _, op := range e.Ops {
-			a.Ops = append(a.Ops, quota.Op{Key: op.Key, Value: op.Value, Remove: op.Remove})
+			a.Ops = append(a.Ops, model.Op{Key: op.Key, Value: op.Value, Remove: op.Remove})
 		}
 		all = append(all, a)
 	}
 	return all
 }
 
-func entity(e message.AlterClientQuotasEntry) []quota.Component {
-	var parts []quota.Component
+func entity(e message.AlterClientQuotasEntry) []model.Component {
+	var parts []model.Component
 	for _, part := range e.Entity {
-		parts = append(parts, quota.Component{Type: part.EntityType, Name: part.EntityName})
+		parts = append(parts, model.Component{Type: part.EntityType, Name: part.EntityName})
 	}
 	return parts
 }
 
-func responseEntity(parts []quota.Component) []message.AlterClientQuotasResponseEntity {
+func responseEntity(parts []model.Component) []message.AlterClientQuotasResponseEntity {
 	out := make([]message.AlterClientQuotasResponseEntity, 0, len(parts))
 	for _, part := range parts {
 		out = append(out, message.AlterClientQuotasResponseEntity{EntityType: part.Type, EntityName: part.Name})
@@ -101,10 +102,10 @@ func (c *call) auditQuota(r quota.Result, validateOnly bool) {
 
 // entityName formats an entity as the CLI does, such as "user alice, client-id c1" or
 // "user-default". Truncated parts end in "~".
-func entityName(parts []quota.Component) string {
+func entityName(parts []model.Component) string {
 	names := make([]string, 0, maxAuditedParts)
 	parts = slices.Clone(parts)
-	slices.SortStableFunc(parts, func(a, b quota.Component) int { return rank(a.Type) - rank(b.Type) })
+	slices.SortStableFunc(parts, func(a, b model.Component) int { return rank(a.Type) - rank(b.Type) })
 	for i, part := range parts {
 		if i == maxAuditedParts {
 			names = append(names, "~")

@@ -13,7 +13,7 @@ import (
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
@@ -45,7 +45,7 @@ func TestQuotaAudit(t *testing.T) {
 	long := strings.Repeat("x", 300)
 
 	r := newFixture(t, withKafkaModel, withUsers)
-	r.Quotas.SetBase(map[string]quota.Limits{"alice": {rate: 1000, kafka.ConsumerByteRate: 2000}})
+	r.Quotas.SetBase(map[string]model.Limits{"alice": {rate: 1000, kafka.ConsumerByteRate: 2000}})
 	p := r.connectAs("alice")
 	record(r, "every kind of entity", p, false, entry("user=alice", rate, 5.0), entry("user", percent, 12.5), entry("client-id=c", rate, 6.0), entry("client-id", mutations, 0.5),
 		entry("user=a client-id=c", rate, 7.0), entry("user client-id", rate, 8.0), entry("ip=1.2.3.4", connections, 9.0), entry("ip", connections, 10.0))

@@ -14,6 +14,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/quota"
+	"kaasd/internal/quota/bucket"
 	"kaasd/internal/server"
 )
 
@@ -31,7 +32,7 @@ type call struct {
 	// reply is returned to the server, with the encoded response as its payload.
 	reply server.Response
 	// throttle is reported in the response and mutes the connection.
-	throttle quota.Throttle
+	throttle bucket.Throttle
 	// If granted is set, grant is the fetch quota reserved at fetchTime. It is settled
 	// when the size of the response is known.
 	grant     quota.Grant
@@ -150,7 +151,7 @@ func (c *call) settleGrant(f *codec.Frame) {
 		return
 	}
 	c.granted = false
-	c.throttle = quota.Larger(c.grant.Settle(f.Size()-sizePrefix, c.fetchTime), c.throttle)
+	c.throttle = bucket.Larger(c.grant.Settle(f.Size()-sizePrefix, c.fetchTime), c.throttle)
 	if c.throttle.Muted() {
 		binary.BigEndian.PutUint32(f.Head()[c.throttleOffset():], uint32(c.throttle.Millis()))
 	}

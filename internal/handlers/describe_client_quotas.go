@@ -4,6 +4,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
 )
 
 // DescribeClientQuotas (key 48, KIP-546): v0-1, flexible from v1. Authorization precedes
@@ -14,9 +15,9 @@ func (h *Handlers) describeClientQuotas(c *call, req *message.DescribeClientQuot
 	if err := c.authorize(kafka.OpDescribeConfigs, kafka.Cluster); err != nil {
 		return &message.DescribeClientQuotasResponse{ErrorCode: c.code(err)}, nil
 	}
-	filter := quota.Filter{Strict: req.Strict}
+	filter := model.Filter{Strict: req.Strict}
 	for _, requested := range req.Components {
-		filter.Components = append(filter.Components, quota.FilterComponent{Type: requested.EntityType, Match: requested.MatchType, Name: requested.Match})
+		filter.Components = append(filter.Components, model.FilterComponent{Type: requested.EntityType, Match: requested.MatchType, Name: requested.Match})
 	}
 	entries, err := h.Quotas.Describe(filter)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/partition"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
 	"kaasd/internal/storage"
 )
 
@@ -238,7 +238,7 @@ const (
 // client is in debt, it drops the records and returns false.
 func (f *fetchCall) reserveQuota() bool {
 	overhead := responseOverhead + len(f.partitions)*partitionOverhead
-	grant := f.c.quotas().Take(quota.Fetch, f.found+overhead, f.c.fetchTime)
+	grant := f.c.quotas().Take(model.Fetch, f.found+overhead, f.c.fetchTime)
 	if grant.Throttle.Muted() {
 		f.release()
 		f.c.throttle = grant.Throttle

@@ -3,17 +3,17 @@ package handlers
 import (
 	"time"
 
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/bucket"
 )
 
 // skipTopicsInDebt marks the partitions that a topic rule keeps out of the next read.
 // It returns the shortest of their throttles, and reports whether all are marked.
 // at returns the topic name and the mark of each of the n partitions.
-func (c *call) skipTopicsInDebt(n int, at func(i int) (topic string, skipped *bool)) (shortest quota.Throttle, all bool) {
+func (c *call) skipTopicsInDebt(n int, at func(i int) (topic string, skipped *bool)) (shortest bucket.Throttle, all bool) {
 	quotas := c.quotas()
 	limited := quotas.HasFetchTopicLimits()
 	all = limited && n > 0
-	var t quota.Throttle
+	var t bucket.Throttle
 	var previous string
 	for i := range n {
 		topic, skipped := at(i)
@@ -29,14 +29,14 @@ func (c *call) skipTopicsInDebt(n int, at func(i int) (topic string, skipped *bo
 	return shortest, all
 }
 
-func (f *fetchCall) skipTopicsInDebt() (shortest quota.Throttle, all bool) {
+func (f *fetchCall) skipTopicsInDebt() (shortest bucket.Throttle, all bool) {
 	return f.c.skipTopicsInDebt(len(f.partitions), func(i int) (string, *bool) {
 		return f.partitions[i].name, &f.partitions[i].skipped
 	})
 }
 
 // wakeAt returns the deadline, or the end of a topic's throttle if that is earlier.
-func (c *call) wakeAt(deadline time.Time, t quota.Throttle) time.Time {
+func (c *call) wakeAt(deadline time.Time, t bucket.Throttle) time.Time {
 	if end := c.fetchTime.Add(time.Duration(t.Millis()) * time.Millisecond); t.Muted() && end.Before(deadline) {
 		return end
 	}

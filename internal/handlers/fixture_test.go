@@ -20,6 +20,7 @@ import (
 	"kaasd/internal/metadata"
 	"kaasd/internal/partition"
 	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
 	"kaasd/internal/server"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/segment"
@@ -46,7 +47,7 @@ type fixture struct {
 // journal is an in-memory quota.Store that can be slow or fail.
 type journal struct {
 	enforcer *quota.Enforcer
-	stored   map[kafka.Entity]quota.Limits
+	stored   map[kafka.Entity]model.Limits
 	takes    time.Duration
 	fails    error
 	kept     [][]quota.Setting
@@ -54,7 +55,7 @@ type journal struct {
 
 // Update implements quota.Store.
 func (j *journal) Update(_ context.Context, plan quota.Plan) error {
-	settings := plan(func(e kafka.Entity) quota.Limits { return j.stored[e] })
+	settings := plan(func(e kafka.Entity) model.Limits { return j.stored[e] })
 	if len(settings) == 0 {
 		return nil
 	}
@@ -73,7 +74,7 @@ func (j *journal) Update(_ context.Context, plan quota.Plan) error {
 // setup holds the options of a fixture.
 type setup struct {
 	Options
-	windows      *quota.Windows // nil selects the user quota model
+	windows      *model.Windows // nil selects the user quota model
 	authorizer   auth.Authorizer
 	superUsers   string // enables ACLs if set
 	properties   map[string]string
@@ -138,16 +139,16 @@ func (r *fixture) openTransactions(s setup, log *zap.Logger) {
 
 func (r *fixture) newQuotas(s setup, log *zap.Logger) *quota.Enforcer {
 	if s.windows == nil {
-		return quota.New(quota.UserModel(), quota.DefaultOptions(), log, r.registry)
+		return quota.New(model.User(), quota.DefaultOptions(), log, r.registry)
 	}
-	quotas := quota.New(quota.KafkaModel(*s.windows), quota.DefaultOptions(), log, r.registry)
-	r.journal = journal{enforcer: quotas, stored: map[kafka.Entity]quota.Limits{}}
+	quotas := quota.New(model.Kafka(*s.windows), quota.DefaultOptions(), log, r.registry)
+	r.journal = journal{enforcer: quotas, stored: map[kafka.Entity]model.Limits{}}
 	quotas.SetStore(&r.journal)
 	return quotas
 }
 
 func withKafkaModel(s *setup) {
-	w := quota.DefaultWindows()
+	w := model.DefaultWindows()
 	s.windows = &w
 }
 
@@ -270,14 +271,14 @@ func (r *fixture) commit(changes ...metadata.Change) *metadata.Image {
 
 // limit sets the byte rate quotas of the anonymous user. 0 means unlimited.
 func (r *fixture) limit(produce, fetch float64) {
-	limits := quota.Limits{}
+	limits := model.Limits{}
 	if produce > 0 {
 		limits[kafka.ProducerByteRate] = produce
 	}
 	if fetch > 0 {
 		limits[kafka.ConsumerByteRate] = fetch
 	}
-	r.Quotas.SetBase(map[string]quota.Limits{kafka.Anonymous.Name: limits})
+	r.Quotas.SetBase(map[string]model.Limits{kafka.Anonymous.Name: limits})
 }
 
 // allowList is an authorizer that allows only its entries, such as "ALTER_CONFIGS

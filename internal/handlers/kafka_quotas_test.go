@@ -10,6 +10,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
 )
 
 // The response echoes each entity once, in request order, with its components and names
@@ -44,9 +45,9 @@ func TestAlterQuotasPersists(t *testing.T) {
 	alter(p, false, entry("user=a", kafka.ProducerByteRate, 5.0), entry("user=b", kafka.ProducerByteRate, -5.0), entry("client-id", kafka.ControllerMutationRate, 0.5))
 	alter(p, false, entry("user=a", "-"+kafka.ProducerByteRate))
 	want := [][]quota.Setting{
-		{{Entity: kafka.UserEntity("a"), Limits: quota.Limits{kafka.ProducerByteRate: 5}},
-			{Entity: kafka.Entity{ClientID: kafka.EntityName{Present: true, Default: true}}, Limits: quota.Limits{kafka.ControllerMutationRate: 0.5}}},
-		{{Entity: kafka.UserEntity("a"), Limits: quota.Limits{}}},
+		{{Entity: kafka.UserEntity("a"), Limits: model.Limits{kafka.ProducerByteRate: 5}},
+			{Entity: kafka.Entity{ClientID: kafka.EntityName{Present: true, Default: true}}, Limits: model.Limits{kafka.ControllerMutationRate: 0.5}}},
+		{{Entity: kafka.UserEntity("a"), Limits: model.Limits{}}},
 	}
 	if diff := cmp.Diff(want, r.journal.kept, cmp.Comparer(sameSetting)); diff != "" {
 		t.Error(diff)

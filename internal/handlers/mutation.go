@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/bucket"
 )
 
 // chargeMutation charges controller_mutation_rate for partitions to create or delete
@@ -14,7 +14,7 @@ import (
 // A failed commit is not refunded, so retries against a full disk are rate-limited too.
 func (c *call) chargeMutation(topic string, partitions int32) error {
 	throttle, ok := c.chargeTopicOnce(topic, partitions, c.header.Version >= strictMutation[c.header.Key])
-	c.throttle = quota.Larger(throttle, c.throttle)
+	c.throttle = bucket.Larger(throttle, c.throttle)
 	if !ok {
 		return errMutationRate
 	}
@@ -29,9 +29,9 @@ var errMutationRate = kafka.Errorf(kafka.ThrottlingQuotaExceeded, "")
 
 // chargeTopicOnce charges the mutation quota for a topic. If the metadata plan
 // runs again, it repeats the first decision without another charge.
-func (c *call) chargeTopicOnce(topic string, partitions int32, strict bool) (throttle quota.Throttle, ok bool) {
+func (c *call) chargeTopicOnce(topic string, partitions int32, strict bool) (throttle bucket.Throttle, ok bool) {
 	if ok, charged := c.mutations[topic]; charged {
-		return quota.Throttle{}, ok
+		return bucket.Throttle{}, ok
 	}
 	if c.mutations == nil {
 		c.mutations = map[string]bool{}

@@ -12,14 +12,14 @@ import (
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
 )
 
 // runWithMutationRate runs f in virtual time with a default controller_mutation_rate and
 // the given number of one-second windows.
 func runWithMutationRate(t *testing.T, rate float64, windows int, f func(t *testing.T, r *fixture), opts ...func(*setup)) {
 	t.Helper()
-	w := quota.DefaultWindows()
+	w := model.DefaultWindows()
 	w.MutationNum = windows
 	synctest.Test(t, func(t *testing.T) {
 		r := newFixture(t, append(opts, func(s *setup) { s.windows = &w })...)

@@ -8,7 +8,8 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/partition"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 	"kaasd/internal/storage"
 )
 
@@ -37,7 +38,7 @@ func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.Produ
 		p.appendAll(req)
 		p.appendStaged()
 	}
-	c.throttle = quota.Larger(c.throttle, c.quotas().Charge(quota.Produce, c.size, c.now))
+	c.throttle = bucket.Larger(c.throttle, c.quotas().Charge(model.Produce, c.size, c.now))
 	if h.clustered() {
 		p.trackRejected(req)
 		p.awaitUpload(req)
@@ -150,7 +151,7 @@ func (p *produceCall) appendAll(req *message.ProduceRequest) {
 			size += len(requested.PartitionData[j].Records.Bytes)
 			p.appendTo(t, requested, j, &out.PartitionResponses[j])
 		}
-		p.c.throttle = quota.Larger(p.c.quotas().ChargeTopic(t.Name, size, p.c.now), p.c.throttle)
+		p.c.throttle = bucket.Larger(p.c.quotas().ChargeTopic(t.Name, size, p.c.now), p.c.throttle)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"kaasd/internal/codec"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
 )
 
 // admission records the quotas that a connection has been admitted to. A change of
@@ -31,18 +32,18 @@ func (s *session) admitToQuotas(key kafka.APIKey, version int16, size int, head 
 		s.admission = admission{clientID: string(clientID)}
 	}
 	var longest *quota.Mute
-	admit := func(k quota.Kind, size int) {
+	admit := func(k model.Kind, size int) {
 		now := time.Now()
 		longest = longerMute(longest, s.quotaClient(s.admission.clientID).Join(k, size, now), now)
 	}
 	if s.h.Quotas.HasRequestQuotas() && once(&s.admission.request) {
-		admit(quota.Request, 0)
+		admit(model.Request, 0)
 	}
 	if key == kafka.KeyProduce && once(&s.admission.produce) {
-		admit(quota.Produce, size)
+		admit(model.Produce, size)
 	}
 	if strict, ok := strictMutation[key]; ok && version < strict && once(&s.admission.mutation) {
-		admit(quota.Mutation, 0)
+		admit(model.Mutation, 0)
 	}
 	return longest
 }

@@ -11,7 +11,7 @@ import (
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
 )
 
 // entry builds an AlterClientQuotas entry. Components are written as "user=alice", or
@@ -107,7 +107,7 @@ func quotaLines(resp *message.DescribeClientQuotasResponse) []string {
 // withBase returns a fixture with base quotas for alice and bob, and a connection.
 func withBase(t *testing.T, opts ...func(*setup)) (*fixture, *peer) {
 	r := newFixture(t, opts...)
-	r.Quotas.SetBase(map[string]quota.Limits{
+	r.Quotas.SetBase(map[string]model.Limits{
 		"alice": {kafka.ProducerByteRate: 1000, kafka.ConsumerByteRate: 2000},
 		"bob":   {kafka.RequestPercentage: 50},
 	})
@@ -237,7 +237,7 @@ func TestUserModelAlters(t *testing.T) {
 func TestOverrideOverFile(t *testing.T) {
 	r, c := withBase(t)
 	alter(c, false, entry("user=alice", kafka.ProducerByteRate, 5.0))
-	r.Quotas.SetBase(map[string]quota.Limits{"alice": {kafka.ConsumerByteRate: 7}})
+	r.Quotas.SetBase(map[string]model.Limits{"alice": {kafka.ConsumerByteRate: 7}})
 	if diff := cmp.Diff([]string{"user=alice consumer_byte_rate=2000 producer_byte_rate=5"}, quotaLines(describe(c, false, "user=alice"))); diff != "" {
 		t.Error(diff)
 	}
@@ -252,15 +252,15 @@ func TestAlterReachesLiveBuckets(t *testing.T) {
 	r := newFixture(t)
 	c := r.connect(plainListener)
 	payer := c.session.(*session).quotaClient("tester")
-	if throttle := payer.Charge(quota.Produce, 1<<20, time.Now()); throttle.Muted() {
+	if throttle := payer.Charge(model.Produce, 1<<20, time.Now()); throttle.Muted() {
 		t.Fatal("throttled without a quota")
 	}
 	alter(c, false, entry("user=ANONYMOUS", kafka.ProducerByteRate, 1000.0))
-	if throttle := payer.Charge(quota.Produce, 11000, time.Now()); throttle.Millis() < 9000 || throttle.Millis() > 10000 {
+	if throttle := payer.Charge(model.Produce, 11000, time.Now()); throttle.Millis() < 9000 || throttle.Millis() > 10000 {
 		t.Errorf("throttled for %d ms, want about 10000", throttle.Millis())
 	}
 	alter(c, false, entry("user=ANONYMOUS", "-"+kafka.ProducerByteRate))
-	if throttle := payer.Charge(quota.Produce, 1<<20, time.Now()); throttle.Muted() {
+	if throttle := payer.Charge(model.Produce, 1<<20, time.Now()); throttle.Muted() {
 		t.Error("throttled by a removed quota")
 	}
 }

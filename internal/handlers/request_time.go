@@ -3,7 +3,7 @@ package handlers
 import (
 	"time"
 
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/bucket"
 )
 
 // request_percentage limits the time that the broker spends on a client's requests. Long
@@ -36,7 +36,7 @@ func (c *call) chargeTime() {
 		c.h.Quotas.ExemptWork(c.charged)
 	default:
 		owed := time.Duration(c.deferred.Swap(0))
-		c.throttle = quota.Larger(c.throttle, c.quotas().Work(c.charged+owed, now))
+		c.throttle = bucket.Larger(c.throttle, c.quotas().Work(c.charged+owed, now))
 	}
 }
 

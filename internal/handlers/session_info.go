@@ -7,7 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
 	"kaasd/internal/server"
 )
 
@@ -61,7 +61,7 @@ func (a *sessionActivity) countResponse(size int) {
 // connection exceeds the limit of its pool.
 func (c *call) countRequest() error {
 	c.activity.mu.Lock()
-	c.activity.ClientID = quota.TruncateClientID(c.header.ClientID)
+	c.activity.ClientID = model.TruncateClientID(c.header.ClientID)
 	c.activity.BytesIn += int64(sizePrefix + c.size)
 	c.activity.mu.Unlock()
 	if c.preAuth {

@@ -5,7 +5,8 @@ import (
 
 	"kaasd/internal/group/share"
 	"kaasd/internal/kafka"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 	"kaasd/internal/storage"
 )
 
@@ -140,7 +141,7 @@ func (f *shareFetchCall) scanOne(p *sharePartition, records int64, bytes int) er
 // reports whether the fetch has records or is throttled.
 func (f *shareFetchCall) acquire(found int) (done bool, err error) {
 	c, overhead := f.c, responseOverhead+len(f.acks)*partitionOverhead
-	grant := c.quotas().Take(quota.Fetch, found+overhead, c.fetchTime)
+	grant := c.quotas().Take(model.Fetch, found+overhead, c.fetchTime)
 	if grant.Throttle.Muted() {
 		c.throttle = grant.Throttle
 		return true, nil
@@ -179,7 +180,7 @@ func (f *shareFetchCall) acquireOne(p *sharePartition, limits share.Limits) (a s
 	return a, err
 }
 
-func (f *shareFetchCall) skipTopicsInDebt() (shortest quota.Throttle, all bool) {
+func (f *shareFetchCall) skipTopicsInDebt() (shortest bucket.Throttle, all bool) {
 	return f.c.skipTopicsInDebt(len(f.partitions), func(i int) (string, *bool) {
 		return f.partitions[i].name, &f.partitions[i].skipped
 	})

@@ -6,7 +6,7 @@ import (
 
 	"kaasd/internal/group/share"
 	"kaasd/internal/kafka"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/bucket"
 	"kaasd/internal/storage"
 )
 
@@ -67,7 +67,7 @@ func (f *shareFetchCall) limitWait(d time.Duration) {
 
 // park waits until the missing bytes are appended, records become available in the
 // group, a download or a topic's throttle ends, or the deadline passes.
-func (f *shareFetchCall) park(missing int, topicThrottle quota.Throttle) {
+func (f *shareFetchCall) park(missing int, topicThrottle bucket.Throttle) {
 	defer f.c.addWait(time.Now())
 	f.release()
 	f.c.request.Keep(int64((len(f.partitions) + len(f.acks)) * sharePartitionBytes))

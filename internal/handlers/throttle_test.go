@@ -11,7 +11,7 @@ import (
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/model"
 )
 
 // forEachModel runs f in virtual time under both quota models, with one topic. window is
@@ -142,7 +142,7 @@ func TestFetchIsThrottled(t *testing.T) {
 				t.Fatalf("v%d: in debt: %+v", v, got)
 			}
 			time.Sleep(wait) // only the records were charged
-			r.Quotas.SetBase(map[string]quota.Limits{kafka.Anonymous.Name: {kafka.ConsumerByteRate: 2 * rate}})
+			r.Quotas.SetBase(map[string]model.Limits{kafka.Anonymous.Name: {kafka.ConsumerByteRate: 2 * rate}})
 			again := p.send(kafka.KeyFetch, v, req)
 			if got := again.message.(*message.FetchResponse); len(got.Responses) != 1 || len(got.Responses[0].Partitions[0].Records.Bytes) == 0 {
 				t.Errorf("v%d: when the debt is paid: %+v", v, got)

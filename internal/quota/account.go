@@ -1,16 +1,20 @@
 package quota
 
-import "kaasd/internal/kafka"
+import (
+	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
+)
 
 // account holds an entity's own quotas and the buckets it owns. It is guarded by
 // Enforcer.mu. The field order keeps it at 192 bytes, with the fields that a
 // lookup reads first.
 type account struct {
-	limits     [kinds]float64 // the entity's own quotas, in bucket units per second; 0 is none
-	buckets    [kinds]*bucket // created on first use
-	index      int32          // in accounts.all
-	level      int8           // precedence level of the entity's quotas
-	configured bool           // has a base quota or an override
+	limits     [model.Kinds]float64        // the entity's own quotas, in bucket units per second; 0 is none
+	buckets    [model.Kinds]*bucket.Bucket // created on first use
+	index      int32                       // in accounts.all
+	level      int8                        // precedence level of the entity's quotas
+	configured bool                        // has a base quota or an override
 
 	// With mu only read-locked, these three also require accountSeries.mu.
 	tracked  bool           // counts in per-entity series: it was configured, near its limit or throttled
@@ -18,7 +22,7 @@ type account struct {
 	series   *seriesHistory // nil until it is exported or a scrape finds traffic
 
 	owner    kafka.Entity
-	override packed
+	override model.Packed
 }
 
 // accounts indexes the entities that have a quota or a bucket.
@@ -36,10 +40,10 @@ func newAccounts() *accounts {
 
 // get returns the account of an entity, or nil.
 func (t *accounts) get(e kafka.Entity) *account {
-	switch ownerTypeOf(e) {
-	case ownerUser:
+	switch model.OwnerTypeOf(e) {
+	case model.OwnerUser:
 		return t.users[e.User.Name]
-	case ownerClient:
+	case model.OwnerClient:
 		return t.clients[e.ClientID.Name]
 	}
 	return t.others[e]
@@ -49,12 +53,12 @@ func (t *accounts) get(e kafka.Entity) *account {
 func (t *accounts) create(e kafka.Entity, level int8) *account {
 	a := &account{owner: e, index: int32(len(t.all)), level: level}
 	t.all = append(t.all, a)
-	switch ownerTypeOf(e) {
-	case ownerUser:
+	switch model.OwnerTypeOf(e) {
+	case model.OwnerUser:
 		t.users[e.User.Name] = a
-	case ownerClient:
+	case model.OwnerClient:
 		t.clients[e.ClientID.Name] = a
-	case ownerPair:
+	case model.OwnerPair:
 		t.pairs++
 		t.others[e] = a
 	default:
@@ -68,12 +72,12 @@ func (t *accounts) remove(a *account) {
 	t.all[a.index], last.index = last, a.index
 	t.all[len(t.all)-1] = nil
 	t.all = t.all[:len(t.all)-1]
-	switch ownerTypeOf(a.owner) {
-	case ownerUser:
+	switch model.OwnerTypeOf(a.owner) {
+	case model.OwnerUser:
 		delete(t.users, a.owner.User.Name)
-	case ownerClient:
+	case model.OwnerClient:
 		delete(t.clients, a.owner.ClientID.Name)
-	case ownerPair:
+	case model.OwnerPair:
 		t.pairs--
 		delete(t.others, a.owner)
 	default:

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
 
 // hosts is the data of the fake DNS resolver.
@@ -56,7 +57,7 @@ func TestIPNames(t *testing.T) {
 		if by := e.matchAddress(netip.MustParseAddr(want)); by == nil || by.owner.IP.Name != name {
 			t.Errorf("%q does not limit %s", name, want)
 		}
-		if got := *components(e.configuredEntities()[0])[0].Name; got != name {
+		if got := *model.ComponentsOf(e.configuredEntities()[0])[0].Name; got != name {
 			t.Errorf("%q is stored as %q", name, got)
 		}
 	}
@@ -69,10 +70,10 @@ func TestIPAliases(t *testing.T) {
 	e.lookup = fakeLookup
 	limit := func(peer string, want float64) {
 		t.Helper()
-		b := e.addressBucket(canonical(netip.MustParseAddr(peer)))
+		b := e.addressBucket(model.Canonical(netip.MustParseAddr(peer)))
 		got := 0.0
 		if b != nil {
-			got = b.rate()
+			got = b.Rate()
 		}
 		if got != want {
 			t.Errorf("limit of %s = %g, want %g", peer, got, want)
@@ -100,7 +101,7 @@ func TestIPAliases(t *testing.T) {
 	setQuota(t, e, "ip", key, 200)
 	limit("1.2.3.4", 150)
 	limit("2.3.4.5", 200)
-	setQuota(t, e, "ip=9.9.9.9", key, maxInt) // unlimited
+	setQuota(t, e, "ip=9.9.9.9", key, model.MaxInt) // unlimited
 	limit("9.9.9.9", 0)
 	setQuota(t, e, "ip=1.2.3.4", key, 0)
 	limit("1.2.3.4", 200)
@@ -120,16 +121,16 @@ func TestIPAliases(t *testing.T) {
 func TestStoredHostNameAfterDNSChange(t *testing.T) {
 	e, key := newKafka(), kafka.ConnectionCreationRate
 	e.lookup = fakeLookup
-	e.Apply(e.clock.start, []Setting{{kafka.Entity{IP: kafka.Named("gone.example")}, Limits{key: 5}, netip.MustParseAddr("10.0.0.9")}})
+	e.Apply(e.clock.Start, []Setting{{kafka.Entity{IP: kafka.Named("gone.example")}, model.Limits{key: 5}, netip.MustParseAddr("10.0.0.9")}})
 	setQuota(t, e, "ip=gone.example", key, 7)
-	if by := e.matchAddress(netip.MustParseAddr("10.0.0.9")); by == nil || by.limits[Connection] != 7 {
+	if by := e.matchAddress(netip.MustParseAddr("10.0.0.9")); by == nil || by.limits[model.Connection] != 7 {
 		t.Errorf("got %v", by)
 	}
 	setQuota(t, e, "ip=gone.example", key, 0)
 	if len(e.configuredEntities())+len(e.aliases) != 0 {
 		t.Error("the quota was not removed")
 	}
-	e.Apply(e.clock.start, []Setting{{kafka.Entity{IP: kafka.Named("moved.example")}, Limits{key: 5}, netip.MustParseAddr("10.0.0.1")}})
+	e.Apply(e.clock.Start, []Setting{{kafka.Entity{IP: kafka.Named("moved.example")}, model.Limits{key: 5}, netip.MustParseAddr("10.0.0.1")}})
 	setQuota(t, e, "ip=moved.example", key, 6)
 	if e.matchAddress(netip.MustParseAddr("10.0.0.1")) != nil || e.matchAddress(netip.MustParseAddr("10.0.0.7")) == nil {
 		t.Error("the limit did not move")
@@ -147,7 +148,7 @@ func TestSlowDNSTimesOutWithoutBlockingOthers(t *testing.T) {
 		go func() {
 			var entries []Alteration
 			for _, name := range []string{"a.example", "b.example", "1.2.3.4"} {
-				entries = append(entries, Alteration{parts("ip=" + name), []Op{set(kafka.ConnectionCreationRate, 1)}})
+				entries = append(entries, Alteration{parts("ip=" + name), []model.Op{set(kafka.ConnectionCreationRate, 1)}})
 			}
 			done <- e.Alter(context.Background(), time.Now(), entries, false)
 		}()

@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
 
 var peer = netip.MustParseAddr("10.1.2.3")
@@ -18,7 +19,7 @@ var peer = netip.MustParseAddr("10.1.2.3")
 func TestIPQuota(t *testing.T) {
 	for limit, burst := range map[float64]int{1: 10, 3: 30, 7: 70, 20: 200} {
 		e := newKafka()
-		now := e.clock.start.Add(time.Minute)
+		now := e.clock.Start.Add(time.Minute)
 		setQuota(t, e, "ip=10.1.2.3", kafka.ConnectionCreationRate, limit)
 		for i := range burst {
 			if a := e.Admit("PLAINTEXT", peer, now); a.Rejected || a.Wait != 0 {
@@ -44,7 +45,7 @@ func TestIPQuota(t *testing.T) {
 // the burst plus the rate; Kafka's windows allow 300 in total.
 func TestIPRate(t *testing.T) {
 	e := newKafka()
-	begin := e.clock.start.Add(time.Minute)
+	begin := e.clock.Start.Add(time.Minute)
 	setQuota(t, e, "ip", kafka.ConnectionCreationRate, 5)
 	accepted := 0
 	for i := range 6000 {
@@ -61,7 +62,7 @@ func TestIPRate(t *testing.T) {
 // Connections rejected by an ip quota count toward neither.
 func TestAcceptRates(t *testing.T) {
 	e := newKafka()
-	now := e.clock.start.Add(time.Minute)
+	now := e.clock.Start.Add(time.Minute)
 	e.SetConnectionRates(2, map[string]float64{"slow": 1, "Free": 2147483647, "none": 0})
 	for i := range 10 {
 		if a := e.Admit("SLOW", peer, now); a != (Admission{}) {
@@ -83,13 +84,13 @@ func TestAcceptRates(t *testing.T) {
 	for range 10 {
 		e.Admit("other", peer, now)
 	}
-	before := e.accept.broker.emptyAt()
+	before := e.accept.broker.EmptyAt()
 	for range 100 {
 		if a := e.Admit("other", peer, now); !a.Rejected {
 			t.Fatalf("%+v", a)
 		}
 	}
-	if got := e.accept.broker.emptyAt(); got != before {
+	if got := e.accept.broker.EmptyAt(); got != before {
 		t.Errorf("rejected connections took %d ticks of the broker's rate", got-before)
 	}
 	e.SetConnectionRates(0, nil)
@@ -143,7 +144,7 @@ func TestAcceptRateChanges(t *testing.T) {
 
 func TestAddressKeepsBucketAcrossQuotaChanges(t *testing.T) {
 	e, key := newKafka(), kafka.ConnectionCreationRate
-	now := e.clock.start.Add(time.Minute)
+	now := e.clock.Start.Add(time.Minute)
 	rejected := func() int {
 		n := 0
 		for range 50 {
@@ -178,7 +179,7 @@ func TestAddressKeepsBucketAcrossQuotaChanges(t *testing.T) {
 
 func TestUserModelEnforcesAcceptRates(t *testing.T) {
 	e := newEnforcer()
-	now := e.clock.start.Add(time.Minute)
+	now := e.clock.Start.Add(time.Minute)
 	e.SetConnectionRates(1, nil)
 	for range 10 {
 		e.Admit("L", peer, now)
@@ -194,7 +195,7 @@ func TestUserModelEnforcesAcceptRates(t *testing.T) {
 func TestAddressBucketsAreBounded(t *testing.T) {
 	e := newKafka()
 	e.options.ClientMemory = 1 << 20
-	now := e.clock.start.Add(time.Minute)
+	now := e.clock.Start.Add(time.Minute)
 	setQuota(t, e, "ip", kafka.ConnectionCreationRate, 1)
 	for i := range uint32(e.options.maxUnconfigured() + 1000) {
 		e.Admit("L", netip.AddrFrom4([4]byte{byte(i >> 24), byte(i >> 16), byte(i >> 8), byte(i)}), now)
@@ -218,8 +219,8 @@ func TestAddressBucketsAreBounded(t *testing.T) {
 }
 
 func TestConcurrentAdmitIsExact(t *testing.T) {
-	e := New(KafkaModel(DefaultWindows()), DefaultOptions(), zap.NewNop(), nil)
-	now := e.clock.start.Add(time.Minute)
+	e := New(model.Kafka(model.DefaultWindows()), DefaultOptions(), zap.NewNop(), nil)
+	now := e.clock.Start.Add(time.Minute)
 	setQuotaAt(t, e, now, "ip=10.1.2.3", kafka.ConnectionCreationRate, 20)
 	var all sync.WaitGroup
 	var mu sync.Mutex

@@ -8,19 +8,13 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
-
-// Op sets or removes one quota key. A removal ignores Value.
-type Op struct {
-	Key    string
-	Value  float64
-	Remove bool
-}
 
 // Alteration is one entry of an AlterClientQuotas request (KIP-546).
 type Alteration struct {
-	Components []Component
-	Ops        []Op
+	Components []model.Component
+	Ops        []model.Op
 }
 
 // Result is the outcome for one entity. Either all of its operations were
@@ -28,9 +22,9 @@ type Alteration struct {
 type Result struct {
 	// Components echoes the request. If a type is repeated, the kafka model
 	// keeps only its last name.
-	Components []Component
+	Components []model.Component
 	Err        *kafka.Error
-	Old, New   Limits // effective quotas before and after; nil if rejected
+	Old, New   model.Limits // effective quotas before and after; nil if rejected
 }
 
 // maxChanges is the number of values that one request may change, as in Kafka.
@@ -41,12 +35,12 @@ type change struct {
 	result  Result
 	entity  kafka.Entity
 	address netip.Addr // of a named ip entity
-	ops     []Op
+	ops     []model.Op
 	entries int // request entries that name the entity
 
 	// Set by plan.
-	stored, next Limits // the override before and after
-	touched      int    // values set or removed
+	stored, next model.Limits // the override before and after
+	touched      int          // values set or removed
 }
 
 // Alter validates the entries and, unless validateOnly is set, applies the valid
@@ -80,24 +74,24 @@ func (e *Enforcer) validate(ctx context.Context, entries []Alteration) []change 
 	var changes []change
 	index := map[string]int{}
 	for _, entry := range entries {
-		parts := e.model.distinct(entry.Components)
-		id := entityKey(parts)
+		parts := e.model.Distinct(entry.Components)
+		id := model.EntityKey(parts)
 		if i, duplicate := index[id]; duplicate {
 			c := &changes[i]
 			c.entries++
 			c.reject(kafka.Errorf(kafka.InvalidRequest, "duplicate entity: %s is named %d times in the request; none of its entries were applied",
-				formatComponents(parts), c.entries))
+				model.FormatComponents(parts), c.entries))
 			continue
 		}
 		c := change{result: Result{Components: parts}, ops: entry.Ops, entries: 1}
-		c.entity, c.result.Err = e.model.parseEntity(parts)
+		c.entity, c.result.Err = e.model.ParseEntity(parts)
 		index[id] = len(changes)
 		changes = append(changes, c)
 	}
 	e.resolveHosts(ctx, changes)
 	for i := range changes {
 		if c := &changes[i]; c.result.Err == nil {
-			c.result.Err = e.model.checkOps(c.entity, c.ops)
+			c.result.Err = e.model.CheckOps(c.entity, c.ops)
 		}
 	}
 	return changes
@@ -106,7 +100,7 @@ func (e *Enforcer) validate(ctx context.Context, entries []Alteration) []change 
 // commitChanges plans and commits validated changes and returns their outcomes.
 func (e *Enforcer) commitChanges(ctx context.Context, now time.Time, validated []change) []change {
 	changes, planned := validated, false
-	err := e.commit(ctx, now, func(stored func(kafka.Entity) Limits) []Setting {
+	err := e.commit(ctx, now, func(stored func(kafka.Entity) model.Limits) []Setting {
 		changes, planned = slices.Clone(validated), true // each attempt starts over
 		return e.plan(changes, stored)
 	})
@@ -124,7 +118,7 @@ func (e *Enforcer) commitChanges(ctx context.Context, now time.Time, validated [
 // plan merges each valid change onto its stored override, rejects those that
 // exceed a limit, and returns the settings to commit. A change that touches no
 // value yields no setting, so it does not turn base quotas into an override.
-func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) Limits) []Setting {
+func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) model.Limits) []Setting {
 	e.mu.RLock()
 	base, used := e.base, e.overrideBytes // SetBase replaces base and never modifies it
 	e.mu.RUnlock()
@@ -160,11 +154,11 @@ func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) Limits) []Se
 
 // merge applies the operations to the effective quotas (user model) or to the
 // override alone (kafka model).
-func (e *Enforcer) merge(c *change, base Limits) {
+func (e *Enforcer) merge(c *change, base model.Limits) {
 	m := &e.model
-	c.result.Old = m.combine(c.stored, base)
-	c.next = Limits{}
-	if m.overridesAllKeys {
+	c.result.Old = m.Combine(c.stored, base)
+	c.next = model.Limits{}
+	if m.OverridesAllKeys {
 		maps.Copy(c.next, c.result.Old)
 	} else {
 		maps.Copy(c.next, c.stored)
@@ -173,19 +167,19 @@ func (e *Enforcer) merge(c *change, base Limits) {
 		old, isSet := c.next[op.Key]
 		switch _, inBase := base[op.Key]; {
 		case !op.Remove:
-			if !isSet || old != op.Value || m.overridesAllKeys {
+			if !isSet || old != op.Value || m.OverridesAllKeys {
 				c.next[op.Key] = op.Value
 				c.touched++
 			}
 		case isSet:
 			delete(c.next, op.Key)
 			c.touched++
-		case inBase && !m.overridesAllKeys:
+		case inBase && !m.OverridesAllKeys:
 			c.reject(kafka.Errorf(kafka.InvalidRequest, "%s of %s comes from the %s: change it there", op.Key, c.entity, e.baseFile(c.entity, op.Key)))
 			return
 		}
 	}
-	c.result.New = m.combine(c.next, base)
+	c.result.New = m.Combine(c.next, base)
 }
 
 func (c *change) reject(err *kafka.Error) {

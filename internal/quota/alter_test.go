@@ -13,25 +13,26 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
 
-func newEnforcer() *Enforcer { return New(UserModel(), DefaultOptions(), zap.NewNop(), nil) }
+func newEnforcer() *Enforcer { return New(model.User(), DefaultOptions(), zap.NewNop(), nil) }
 
-func named(kind, name string) Component { return Component{Type: kind, Name: &name} }
+func named(kind, name string) model.Component { return model.Component{Type: kind, Name: &name} }
 
-func user(name string) []Component { return []Component{named("user", name)} }
+func user(name string) []model.Component { return []model.Component{named("user", name)} }
 
-func set(key string, v float64) Op { return Op{Key: key, Value: v} }
+func set(key string, v float64) model.Op { return model.Op{Key: key, Value: v} }
 
-func remove(key string) Op { return Op{Key: key, Remove: true, Value: math.NaN()} }
+func remove(key string) model.Op { return model.Op{Key: key, Remove: true, Value: math.NaN()} }
 
 // alter applies one entry.
-func alter(e *Enforcer, components []Component, ops ...Op) Result {
+func alter(e *Enforcer, components []model.Component, ops ...model.Op) Result {
 	return e.Alter(context.Background(), time.Now(), []Alteration{{Components: components, Ops: ops}}, false)[0]
 }
 
 // described formats the result of Describe on one line.
-func described(t *testing.T, e *Enforcer, f Filter) string {
+func described(t *testing.T, e *Enforcer, f model.Filter) string {
 	t.Helper()
 	entries, err := e.Describe(f)
 	if err != nil {
@@ -39,7 +40,7 @@ func described(t *testing.T, e *Enforcer, f Filter) string {
 	}
 	var parts []string
 	for _, entry := range entries {
-		text := formatComponents(entry.Components) + ":"
+		text := model.FormatComponents(entry.Components) + ":"
 		for _, v := range entry.Values {
 			text += fmt.Sprintf(" %s=%g", v.Key, v.Value)
 		}
@@ -52,34 +53,34 @@ func TestAlterRejectsInvalidEntries(t *testing.T) {
 	empty := ""
 	for _, c := range []struct {
 		name       string
-		components []Component
-		ops        []Op
+		components []model.Component
+		ops        []model.Op
 		code       kafka.Code
 		wantErr    string
 	}{
 		{"no components", nil, nil, 42, "needs a component"},
-		{"unknown type", []Component{named("group", "g")}, nil, 42, `unhandled entity type "group"`},
-		{"type in capitals", []Component{named("User", "u")}, nil, 42, `unhandled entity type "User"`},
-		{"empty type", []Component{{}}, nil, 42, `unhandled entity type ""`},
-		{"empty name", []Component{{Type: "user", Name: &empty}}, nil, 42, "empty user unsupported"},
-		{"empty ip", []Component{{Type: "ip", Name: &empty}}, nil, 42, "empty ip unsupported"},
-		{"client-id", []Component{named("client-id", "c1")}, nil, 42, `quotas for client-id "c1" require starting the broker with quota.model=kafka`},
-		{"ip", []Component{named("ip", "1.2.3.4")}, nil, 42, "quota.model=kafka"},
-		{"default user", []Component{{Type: "user"}}, nil, 42, "quotas for user-default require"},
+		{"unknown type", []model.Component{named("group", "g")}, nil, 42, `unhandled entity type "group"`},
+		{"type in capitals", []model.Component{named("User", "u")}, nil, 42, `unhandled entity type "User"`},
+		{"empty type", []model.Component{{}}, nil, 42, `unhandled entity type ""`},
+		{"empty name", []model.Component{{Type: "user", Name: &empty}}, nil, 42, "empty user unsupported"},
+		{"empty ip", []model.Component{{Type: "ip", Name: &empty}}, nil, 42, "empty ip unsupported"},
+		{"client-id", []model.Component{named("client-id", "c1")}, nil, 42, `quotas for client-id "c1" require starting the broker with quota.model=kafka`},
+		{"ip", []model.Component{named("ip", "1.2.3.4")}, nil, 42, "quota.model=kafka"},
+		{"default user", []model.Component{{Type: "user"}}, nil, 42, "quotas for user-default require"},
 		{"user and client-id", append(user("u"), named("client-id", "c")), nil, 42, "quota.model=kafka"},
 		{"two users", append(user("a"), user("b")...), nil, 42, "quota.model=kafka"},
-		{"entity before ops", []Component{named("client-id", "c")}, []Op{set("bogus", 1)}, 42, "client-id"},
-		{"unknown key", user("u"), []Op{set("bogus", 1)}, 40, `unknown quota key "bogus"`},
-		{"key of the other model", user("u"), []Op{set(kafka.ControllerMutationRate, 1)}, 40, `unknown quota key "controller_mutation_rate" (requires quota.model=kafka); valid keys for users: producer_byte_rate, `},
-		{"unknown key removed", user("u"), []Op{remove("bogus")}, 40, `unknown quota key "bogus"`},
-		{"scram mechanism as key", user("u"), []Op{set("SCRAM-SHA-256", 1)}, 40, "SCRAM-SHA-256"},
-		{"mutation rate", user("u"), []Op{set("controller_mutation_rate", 1)}, 40, "controller_mutation_rate"},
-		{"connection rate", user("u"), []Op{set("connection_creation_rate", 5)}, 40, "connection_creation_rate"},
-		{"key before value", user("u"), []Op{set("bogus", -1)}, 40, "bogus"},
-		{"first error wins", user("u"), []Op{set("producer_byte_rate", -1), set("bogus", 1)}, 42, "producer_byte_rate=-1"},
-		{"set twice", user("u"), []Op{set("producer_byte_rate", 1), set("producer_byte_rate", 2)}, 42, "duplicate quota key producer_byte_rate"},
-		{"set and removed", user("u"), []Op{set("producer_byte_rate", 1), remove("producer_byte_rate")}, 42, "duplicate"},
-		{"valid and invalid operation", user("u"), []Op{set("producer_byte_rate", 5), set("consumer_byte_rate", 0)}, 42, "invalid quota consumer_byte_rate=0: it must be above zero"},
+		{"entity before ops", []model.Component{named("client-id", "c")}, []model.Op{set("bogus", 1)}, 42, "client-id"},
+		{"unknown key", user("u"), []model.Op{set("bogus", 1)}, 40, `unknown quota key "bogus"`},
+		{"key of the other model", user("u"), []model.Op{set(kafka.ControllerMutationRate, 1)}, 40, `unknown quota key "controller_mutation_rate" (requires quota.model=kafka); valid keys for users: producer_byte_rate, `},
+		{"unknown key removed", user("u"), []model.Op{remove("bogus")}, 40, `unknown quota key "bogus"`},
+		{"scram mechanism as key", user("u"), []model.Op{set("SCRAM-SHA-256", 1)}, 40, "SCRAM-SHA-256"},
+		{"mutation rate", user("u"), []model.Op{set("controller_mutation_rate", 1)}, 40, "controller_mutation_rate"},
+		{"connection rate", user("u"), []model.Op{set("connection_creation_rate", 5)}, 40, "connection_creation_rate"},
+		{"key before value", user("u"), []model.Op{set("bogus", -1)}, 40, "bogus"},
+		{"first error wins", user("u"), []model.Op{set("producer_byte_rate", -1), set("bogus", 1)}, 42, "producer_byte_rate=-1"},
+		{"set twice", user("u"), []model.Op{set("producer_byte_rate", 1), set("producer_byte_rate", 2)}, 42, "duplicate quota key producer_byte_rate"},
+		{"set and removed", user("u"), []model.Op{set("producer_byte_rate", 1), remove("producer_byte_rate")}, 42, "duplicate"},
+		{"valid and invalid operation", user("u"), []model.Op{set("producer_byte_rate", 5), set("consumer_byte_rate", 0)}, 42, "invalid quota consumer_byte_rate=0: it must be above zero"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			e := newEnforcer()
@@ -95,7 +96,7 @@ func TestAlterRejectsInvalidEntries(t *testing.T) {
 					t.Errorf("echo (-want +got):\n%s", diff)
 				}
 			}
-			if got := described(t, e, Filter{}); got != "" {
+			if got := described(t, e, model.Filter{}); got != "" {
 				t.Errorf("stored %q", got)
 			}
 		})
@@ -139,16 +140,16 @@ func TestValues(t *testing.T) {
 func TestAlterSequence(t *testing.T) {
 	e := newEnforcer()
 	for _, step := range []struct {
-		ops  []Op
+		ops  []model.Op
 		want string
 	}{
 		{nil, ""},
-		{[]Op{set("producer_byte_rate", 10000), set("consumer_byte_rate", 20000)}, "consumer_byte_rate=20000 producer_byte_rate=10000"},
-		{[]Op{set("producer_byte_rate", 15000)}, "consumer_byte_rate=20000 producer_byte_rate=15000"},
-		{[]Op{remove("producer_byte_rate")}, "consumer_byte_rate=20000"},
-		{[]Op{remove("request_percentage")}, "consumer_byte_rate=20000"},
-		{[]Op{set("producer_byte_rate", 20000), remove("consumer_byte_rate"), set("request_percentage", 12.3)}, "producer_byte_rate=20000 request_percentage=12.3"},
-		{[]Op{remove("producer_byte_rate"), remove("request_percentage")}, ""},
+		{[]model.Op{set("producer_byte_rate", 10000), set("consumer_byte_rate", 20000)}, "consumer_byte_rate=20000 producer_byte_rate=10000"},
+		{[]model.Op{set("producer_byte_rate", 15000)}, "consumer_byte_rate=20000 producer_byte_rate=15000"},
+		{[]model.Op{remove("producer_byte_rate")}, "consumer_byte_rate=20000"},
+		{[]model.Op{remove("request_percentage")}, "consumer_byte_rate=20000"},
+		{[]model.Op{set("producer_byte_rate", 20000), remove("consumer_byte_rate"), set("request_percentage", 12.3)}, "producer_byte_rate=20000 request_percentage=12.3"},
+		{[]model.Op{remove("producer_byte_rate"), remove("request_percentage")}, ""},
 	} {
 		if r := alter(e, user("u with spaces"), step.ops...); r.Err != nil {
 			t.Fatalf("%v: %v", step.ops, r.Err)
@@ -157,7 +158,7 @@ func TestAlterSequence(t *testing.T) {
 		if step.want != "" {
 			want = `user "u with spaces": ` + step.want
 		}
-		if got := described(t, e, Filter{}); got != want {
+		if got := described(t, e, model.Filter{}); got != want {
 			t.Errorf("after %v: got %q, want %q", step.ops, got, want)
 		}
 	}
@@ -169,36 +170,36 @@ func TestPrecedence(t *testing.T) {
 	producer, consumer := "producer_byte_rate", "consumer_byte_rate"
 	check := func(want string) {
 		t.Helper()
-		if got := described(t, e, Filter{}); got != want {
+		if got := described(t, e, model.Filter{}); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 	check("")
-	e.SetBase(map[string]Limits{"alice": {producer: 100, consumer: 200}, "bob": {producer: 0}})
+	e.SetBase(map[string]model.Limits{"alice": {producer: 100, consumer: 200}, "bob": {producer: 0}})
 	check(`user "alice": consumer_byte_rate=200 producer_byte_rate=100`)
 
 	// A no-op does not create an override.
 	alter(e, user("alice"))
 	alter(e, user("alice"), remove("request_percentage"))
-	e.SetBase(map[string]Limits{"alice": {producer: 101, consumer: 200}})
+	e.SetBase(map[string]model.Limits{"alice": {producer: 101, consumer: 200}})
 	check(`user "alice": consumer_byte_rate=200 producer_byte_rate=101`)
 
 	// One of two file keys is removed: the other becomes the override.
 	r := alter(e, user("alice"), remove(producer))
-	if diff := cmp.Diff(Result{Components: user("alice"), Old: Limits{producer: 101, consumer: 200}, New: Limits{consumer: 200}}, r); diff != "" {
+	if diff := cmp.Diff(Result{Components: user("alice"), Old: model.Limits{producer: 101, consumer: 200}, New: model.Limits{consumer: 200}}, r); diff != "" {
 		t.Errorf("result (-want +got):\n%s", diff)
 	}
 	check(`user "alice": consumer_byte_rate=200`)
 
 	// The file changes: the override still wins, and that is counted.
-	if changed, hidden := e.SetBase(map[string]Limits{"alice": {producer: 1, consumer: 2}, "carol": {producer: 3}}); changed != 2 || hidden != 1 {
+	if changed, hidden := e.SetBase(map[string]model.Limits{"alice": {producer: 1, consumer: 2}, "carol": {producer: 3}}); changed != 2 || hidden != 1 {
 		t.Errorf("changed %d, hidden %d, want 2, 1", changed, hidden)
 	}
 	check(`user "alice": consumer_byte_rate=200; user "carol": producer_byte_rate=3`)
 
 	// Removing the last key restores the base quotas.
 	r = alter(e, user("alice"), remove(consumer))
-	if diff := cmp.Diff(Limits{producer: 1, consumer: 2}, r.New); diff != "" {
+	if diff := cmp.Diff(model.Limits{producer: 1, consumer: 2}, r.New); diff != "" {
 		t.Errorf("effective quotas (-want +got):\n%s", diff)
 	}
 	check(`user "alice": consumer_byte_rate=2 producer_byte_rate=1; user "carol": producer_byte_rate=3`)
@@ -213,11 +214,11 @@ func TestOverrideEqualToBaseIsKept(t *testing.T) { inBothModels(t, testOverrideE
 
 func testOverrideEqualToBaseIsKept(t *testing.T, e *Enforcer) {
 	const key = kafka.ProducerByteRate
-	e.SetBase(map[string]Limits{"alice": {key: 100}})
+	e.SetBase(map[string]model.Limits{"alice": {key: 100}})
 	if r := alter(e, user("alice"), set(key, 100)); r.Err != nil {
 		t.Fatal(r.Err)
 	}
-	if _, hidden := e.SetBase(map[string]Limits{"alice": {key: 200}}); hidden != 1 {
+	if _, hidden := e.SetBase(map[string]model.Limits{"alice": {key: 200}}); hidden != 1 {
 		t.Errorf("%d users are hidden, want 1", hidden)
 	}
 	if got := e.effective(kafka.UserEntity("alice"))[key]; got != 100 {
@@ -231,11 +232,11 @@ func testOverrideEqualToBaseIsKept(t *testing.T, e *Enforcer) {
 
 func TestInvalidBaseValuesAreIgnored(t *testing.T) {
 	e := newEnforcer()
-	e.SetBase(map[string]Limits{
+	e.SetBase(map[string]model.Limits{
 		"a": {"producer_byte_rate": -1, "consumer_byte_rate": 5, "controller_mutation_rate": 3},
 		"b": {"producer_byte_rate": math.NaN()},
 	})
-	if got, want := described(t, e, Filter{}), `user "a": consumer_byte_rate=5`; got != want {
+	if got, want := described(t, e, model.Filter{}), `user "a": consumer_byte_rate=5`; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -244,17 +245,17 @@ func TestAlterManyEntries(t *testing.T) {
 	e := newEnforcer()
 	clientID := named("client-id", "c")
 	results := e.Alter(context.Background(), time.Now(), []Alteration{
-		{user("a"), []Op{set("producer_byte_rate", 1)}},
+		{user("a"), []model.Op{set("producer_byte_rate", 1)}},
 		{append(user("x"), clientID), nil},
-		{user("b"), []Op{set("producer_byte_rate", -1)}},
-		{append([]Component{clientID}, user("x")...), nil}, // the same as the second
-		{user("d"), []Op{set("producer_byte_rate", 4)}},
-		{user("c"), []Op{set("producer_byte_rate", 3)}},
-		{user("d"), []Op{set("consumer_byte_rate", 4)}}, // the same as the fifth
+		{user("b"), []model.Op{set("producer_byte_rate", -1)}},
+		{append([]model.Component{clientID}, user("x")...), nil}, // the same as the second
+		{user("d"), []model.Op{set("producer_byte_rate", 4)}},
+		{user("c"), []model.Op{set("producer_byte_rate", 3)}},
+		{user("d"), []model.Op{set("consumer_byte_rate", 4)}}, // the same as the fifth
 	}, false)
 	var got []string
 	for _, r := range results {
-		got = append(got, fmt.Sprintf("%s %d", formatComponents(r.Components), code(r.Err)))
+		got = append(got, fmt.Sprintf("%s %d", model.FormatComponents(r.Components), code(r.Err)))
 	}
 	want := []string{`user "a" 0`, `user "x", client-id "c" 42`, `user "b" 42`, `user "d" 42`, `user "c" 0`}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -263,7 +264,7 @@ func TestAlterManyEntries(t *testing.T) {
 	if !strings.Contains(results[3].Err.Message, "duplicate") {
 		t.Errorf("message = %q, want it to mention the duplicate", results[3].Err.Message)
 	}
-	if got, want := described(t, e, Filter{}), `user "a": producer_byte_rate=1; user "c": producer_byte_rate=3`; got != want {
+	if got, want := described(t, e, model.Filter{}), `user "a": producer_byte_rate=1; user "c": producer_byte_rate=3`; got != want {
 		t.Errorf("stored %q, want %q", got, want)
 	}
 	if got := e.Alter(context.Background(), time.Now(), nil, false); len(got) != 0 {
@@ -281,12 +282,12 @@ func code(err *kafka.Error) kafka.Code {
 func TestValidateOnly(t *testing.T) {
 	e := newEnforcer()
 	alter(e, user("u"), set("producer_byte_rate", 10))
-	r := e.Alter(context.Background(), time.Now(), []Alteration{{user("u"), []Op{set("producer_byte_rate", 20), remove("consumer_byte_rate")}}}, true)
-	want := []Result{{Components: user("u"), Old: Limits{"producer_byte_rate": 10}, New: Limits{"producer_byte_rate": 20}}}
+	r := e.Alter(context.Background(), time.Now(), []Alteration{{user("u"), []model.Op{set("producer_byte_rate", 20), remove("consumer_byte_rate")}}}, true)
+	want := []Result{{Components: user("u"), Old: model.Limits{"producer_byte_rate": 10}, New: model.Limits{"producer_byte_rate": 20}}}
 	if diff := cmp.Diff(want, r); diff != "" {
 		t.Errorf("result (-want +got):\n%s", diff)
 	}
-	if got, want := described(t, e, Filter{}), `user "u": producer_byte_rate=10`; got != want {
+	if got, want := described(t, e, model.Filter{}), `user "u": producer_byte_rate=10`; got != want {
 		t.Errorf("stored %q, want %q", got, want)
 	}
 }
@@ -294,7 +295,7 @@ func TestValidateOnly(t *testing.T) {
 func TestAlterRejectsTooManyChanges(t *testing.T) {
 	entries := func(n int) (all []Alteration) {
 		for i := range n {
-			all = append(all, Alteration{user(fmt.Sprint("u", i)), []Op{set("producer_byte_rate", 1), set("consumer_byte_rate", 2)}})
+			all = append(all, Alteration{user(fmt.Sprint("u", i)), []model.Op{set("producer_byte_rate", 1), set("consumer_byte_rate", 2)}})
 		}
 		return all
 	}
@@ -306,7 +307,7 @@ func TestAlterRejectsTooManyChanges(t *testing.T) {
 			}
 		}
 	}
-	if got := described(t, e, Filter{}); got != "" {
+	if got := described(t, e, model.Filter{}); got != "" {
 		t.Error("something was stored")
 	}
 	for _, r := range e.Alter(context.Background(), time.Now(), entries(5000), false) {
@@ -330,12 +331,12 @@ func testConcurrentAlter(t *testing.T, e *Enforcer) {
 			alter(e, user(fmt.Sprint("u", i)), set("producer_byte_rate", 1))
 			key := []string{"producer_byte_rate", "consumer_byte_rate", "request_percentage"}[i%3]
 			alter(e, user("shared"), set(key, float64(7)))
-			e.Client("shared", "").Charge(Produce, 1, time.Now())
-			_, _ = e.Describe(Filter{})
+			e.Client("shared", "").Charge(model.Produce, 1, time.Now())
+			_, _ = e.Describe(model.Filter{})
 		})
 	}
 	all.Wait()
-	entries, err := e.Describe(Filter{})
+	entries, err := e.Describe(model.Filter{})
 	if err != nil || len(entries) != 21 || len(entries[0].Values) != 3 {
 		t.Errorf("got %v (%v), want 21 entities, the first with three keys", entries, err)
 	}
@@ -350,18 +351,18 @@ func testNamesAreByteExact(t *testing.T, e *Enforcer) {
 	}
 	now := time.Now()
 	for i, name := range names {
-		entries, err := e.Describe(Filter{Components: []FilterComponent{{Type: "user", Name: &name}}})
-		want := []Entry{{Components: user(name), Values: []Value{{"producer_byte_rate", float64(i + 1)}}}}
+		entries, err := e.Describe(model.Filter{Components: []model.FilterComponent{{Type: "user", Name: &name}}})
+		want := []Entry{{Components: user(name), Values: []model.Value{{Key: "producer_byte_rate", Value: float64(i + 1)}}}}
 		if diff := cmp.Diff(want, entries); diff != "" || err != nil {
 			t.Errorf("%q (-want +got):\n%s%v", name, diff, err)
 		}
 		// A full bucket and one more second at its own rate.
-		full := int(e.model.rules[Produce].burst / time.Second)
-		if got := e.Client(name, "").Charge(Produce, (full+1)*(i+1), now).Millis(); got != 1000 {
+		full := int(e.model.Rules[model.Produce].Burst / time.Second)
+		if got := e.Client(name, "").Charge(model.Produce, (full+1)*(i+1), now).Millis(); got != 1000 {
 			t.Errorf("%q is throttled by %d ms, want 1000", name, got)
 		}
 	}
-	if got := described(t, e, Filter{Components: []FilterComponent{{Type: "user", Match: MatchDefault}}}); got != "" {
+	if got := described(t, e, model.Filter{Components: []model.FilterComponent{{Type: "user", Match: model.MatchDefault}}}); got != "" {
 		t.Errorf("the default filter finds %q", got)
 	}
 }

@@ -3,46 +3,27 @@ package quota
 import (
 	"time"
 
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/policy"
+	"kaasd/internal/quota/report"
+	"kaasd/internal/quota/usage"
 )
-
-// AppliedLimit is a byte rate limit that applies to a client.
-type AppliedLimit struct {
-	Quota       string      `json:"quota"` // produce, fetch
-	Scope       string      `json:"scope"`
-	Name        string      `json:"name,omitempty"`  // of the pool or topic rule
-	Limit       float64     `json:"limit"`           // for ScopeBroker, the tenant's current share
-	Total       float64     `json:"total,omitempty"` // only for ScopeBroker
-	Utilisation float64     `json:"utilisation"`     // by all clients that share the limit
-	Mode        string      `json:"mode"`
-	Source      string      `json:"source"`
-	Level       string      `json:"level,omitempty"`  // only for ScopeQuota
-	Entity      *EntityName `json:"entity,omitempty"` // only for ScopeQuota: where it is set
-	SharedBy    string      `json:"shared_by"`
-}
-
-// SharedResolution lists what the policy applies to a client besides its own quotas.
-type SharedResolution struct {
-	Pool           string         `json:"pool,omitempty"`
-	Exempt         bool           `json:"exempt,omitempty"`
-	MaxConnections int            `json:"max_connections,omitempty"` // if enforced
-	Shared         []AppliedLimit `json:"shared,omitempty"`
-}
 
 // ResolveShared returns a client's pool, its share of the broker total and all topic
 // rules.
-func (e *Enforcer) ResolveShared(user, clientID string) SharedResolution {
+func (e *Enforcer) ResolveShared(user, clientID string) report.SharedResolution {
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
-	m, now := e.shared.match(clientKey{user: user, clientID: clientID}), e.ticksOf(time.Now())
-	r := SharedResolution{Exempt: m.exempt}
+	m, now := e.shared.match(usage.Key{User: user, ClientID: clientID}), e.ticksOf(time.Now())
+	r := report.SharedResolution{Exempt: m.exempt}
 	if m.pool != nil {
 		r.Pool = m.pool.Name
 		if !m.pool.Observe {
 			r.MaxConnections = m.pool.MaxConnections
 		}
 	}
-	for k := range Kind(directions) {
+	for k := range model.Kind(model.Directions) {
 		var topics []*sharedLimit
 		for _, t := range e.shared.topics {
 			topics = append(topics, t.limits[k])
@@ -54,7 +35,7 @@ func (e *Enforcer) ResolveShared(user, clientID string) SharedResolution {
 
 // appliedLimits describes a client's pool, its share and the given topic rules.
 // The caller holds sharedState.mu.
-func (s *sharedState) appliedLimits(user string, m membership, topics []*sharedLimit, k Kind, now int64) (limits []AppliedLimit) {
+func (s *sharedState) appliedLimits(user string, m membership, topics []*sharedLimit, k model.Kind, now int64) (limits []report.AppliedLimit) {
 	if m.exempt {
 		return nil
 	}
@@ -64,13 +45,13 @@ func (s *sharedState) appliedLimits(user string, m membership, topics []*sharedL
 		limits = m.pool.limits[k].appendApplied(limits, members, s.clock, now)
 	}
 	if total := &s.totals[k]; total.rate > 0 {
-		a := AppliedLimit{
-			Quota: k.String(), Scope: ScopeBroker, Limit: total.rate * total.entryFraction(userWeight), Total: total.rate,
-			Mode: modeName(total.observe), Source: sourcePolicy, SharedBy: members,
+		a := report.AppliedLimit{
+			Quota: k.String(), Scope: report.ScopeBroker, Limit: total.rate * total.entryFraction(userWeight), Total: total.rate,
+			Mode: report.ModeName(total.observe), Source: report.SourcePolicy, SharedBy: members,
 		}
 		if t := s.tenantOf(user, m.pool); t != nil {
 			a.Limit = t.shares[k].current
-			a.Utilisation = t.shares[k].traffic.status(s.clock, now).Rate / a.Limit
+			a.Utilisation = t.shares[k].traffic.Status(s.clock, now).Rate / a.Limit
 		}
 		limits = append(limits, a)
 	}
@@ -81,50 +62,43 @@ func (s *sharedState) appliedLimits(user string, m membership, topics []*sharedL
 }
 
 // appendApplied appends a description of l, unless it is unlimited.
-func (l *sharedLimit) appendApplied(limits []AppliedLimit, sharedBy string, c clock, now int64) []AppliedLimit {
+func (l *sharedLimit) appendApplied(limits []report.AppliedLimit, sharedBy string, c bucket.Clock, now int64) []report.AppliedLimit {
 	if !l.isLimited() {
 		return limits
 	}
-	rate := l.bucket.configuredRate()
-	return append(limits, AppliedLimit{
-		Quota: l.bucket.kind().String(), Scope: l.scope, Name: l.name, Limit: rate, Utilisation: l.traffic.status(c, now).Rate / rate,
-		Mode: modeName(l.observe.Load()), Source: sourcePolicy, SharedBy: sharedBy,
+	rate := l.bucket.ConfiguredRate()
+	return append(limits, report.AppliedLimit{
+		Quota: l.bucket.Kind().String(), Scope: l.scope, Name: l.name, Limit: rate, Utilisation: l.traffic.Status(c, now).Rate / rate,
+		Mode: report.ModeName(l.observe.Load()), Source: report.SourcePolicy, SharedBy: sharedBy,
 	})
 }
 
-func modeName(observe bool) string {
-	if observe {
-		return policy.ModeObserve
-	}
-	return policy.ModeEnforce
-}
-
 // ownLimit describes a client's own quota. The result has at most one element.
-func (e *Enforcer) ownLimit(c clientKey, k Kind, now int64) []AppliedLimit {
+func (e *Enforcer) ownLimit(c usage.Key, k model.Kind, now int64) []report.AppliedLimit {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
-	by := e.matchClient(c.user, c.clientID)[k]
+	by := e.matchClient(c.User, c.ClientID)[k]
 	if by == nil {
 		return nil
 	}
-	owner := e.model.ownerFor(by.owner, c.user, c.clientID)
-	limit := AppliedLimit{
-		Quota: k.String(), Scope: ScopeQuota, Limit: by.limits[k], Mode: policy.ModeEnforce, Source: e.source(by.owner, &e.model.keys[k]),
-		Level: e.model.levelName(by.level), Entity: new(entityName(by.owner)), SharedBy: sharedBy(owner),
+	owner := e.model.OwnerFor(by.owner, c.User, c.ClientID)
+	limit := report.AppliedLimit{
+		Quota: k.String(), Scope: report.ScopeQuota, Limit: by.limits[k], Mode: policy.ModeEnforce, Source: e.source(by.owner, &e.model.Keys[k]),
+		Level: e.model.LevelName(by.level), Entity: new(report.NameOf(by.owner)), SharedBy: model.SharedBy(owner),
 	}
 	if a := e.accounts.get(owner); a != nil && a.buckets[k] != nil {
 		b := a.buckets[k]
-		limit.Utilisation = b.rates(b.totals(), now).units / limit.Limit
+		limit.Utilisation = b.Rates(b.Totals(), now).Units / limit.Limit
 	}
-	return []AppliedLimit{limit}
+	return []report.AppliedLimit{limit}
 }
 
 // bindingLimit returns the value of ClientTraffic.Limit. The caller holds sharedState.mu.
-func (e *Enforcer) bindingLimit(r *clientRecord, k Kind, now int64) (best *AppliedLimit) {
-	limits := append(e.ownLimit(r.clientKey, k, now), e.shared.appliedLimits(r.user, r.limits.membership, r.limits.recentTopics(k), k, now)...)
-	throttled := r.bytes[k].throttledWithin(RateWindow, now)
-	scope, name := ScopeQuota, ""
-	if l := r.limits.throttledBy[k].Load(); l != nil {
+func (e *Enforcer) bindingLimit(r *clientRecord, k model.Kind, now int64) (best *report.AppliedLimit) {
+	limits := append(e.ownLimit(r.Key, k, now), e.shared.appliedLimits(r.User, r.State.membership, r.State.recentTopics(k), k, now)...)
+	throttled := r.Bytes[k].ThrottledWithin(bucket.RateWindow, now)
+	scope, name := report.ScopeQuota, ""
+	if l := r.State.throttledBy[k].Load(); l != nil {
 		scope, name = l.scope, l.name
 	}
 	for i := range limits {
@@ -139,9 +113,9 @@ func (e *Enforcer) bindingLimit(r *clientRecord, k Kind, now int64) (best *Appli
 }
 
 // recentTopics returns the topic rules that last throttled and last charged a client.
-func (c *clientLimits) recentTopics(k Kind) (limits []*sharedLimit) {
+func (c *clientLimits) recentTopics(k model.Kind) (limits []*sharedLimit) {
 	by := c.throttledBy[k].Load()
-	if by != nil && by.scope == ScopeTopic {
+	if by != nil && by.scope == report.ScopeTopic {
 		limits = append(limits, by)
 	}
 	if last := c.lastTopic[k].Load(); last != nil && last != by {
@@ -153,8 +127,8 @@ func (c *clientLimits) recentTopics(k Kind) (limits []*sharedLimit) {
 // utilization returns the highest utilization of a binding limit in the directions
 // in which the client has traffic. The caller holds sharedState.mu.
 func (e *Enforcer) utilization(r *clientRecord, now int64) (highest float64) {
-	for k := range Kind(directions) {
-		if r.bytes[k].status(e.clock, now).Rate == 0 {
+	for k := range model.Kind(model.Directions) {
+		if r.Bytes[k].Status(e.clock, now).Rate == 0 {
 			continue
 		}
 		if l := e.bindingLimit(r, k, now); l != nil {

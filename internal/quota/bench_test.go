@@ -9,13 +9,15 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 )
 
 func newBenchEnforcer(users int, rate float64) *Enforcer {
-	e := New(UserModel(), DefaultOptions(), zap.NewNop(), nil)
-	base := map[string]Limits{}
+	e := New(model.User(), DefaultOptions(), zap.NewNop(), nil)
+	base := map[string]model.Limits{}
 	for i := range users {
-		base[fmt.Sprintf("user-%d", i)] = Limits{kafka.ProducerByteRate: rate, kafka.ConsumerByteRate: rate}
+		base[fmt.Sprintf("user-%d", i)] = model.Limits{kafka.ProducerByteRate: rate, kafka.ConsumerByteRate: rate}
 	}
 	e.SetBase(base)
 	return e
@@ -29,7 +31,7 @@ func BenchmarkCharge(b *testing.B) {
 			now := time.Now()
 			b.ReportAllocs()
 			for b.Loop() {
-				c.Charge(Produce, 1000, now)
+				c.Charge(model.Produce, 1000, now)
 			}
 		})
 	}
@@ -38,7 +40,7 @@ func BenchmarkCharge(b *testing.B) {
 		now := time.Now()
 		b.ReportAllocs()
 		for b.Loop() {
-			c.Charge(Produce, 1000, now)
+			c.Charge(model.Produce, 1000, now)
 		}
 	})
 }
@@ -60,7 +62,7 @@ func BenchmarkChargeShared(b *testing.B) {
 	b.RunParallel(func(pb *testing.PB) {
 		c, now := e.Client("user-0", "c"), time.Now()
 		for pb.Next() {
-			c.Charge(Produce, 1000, now)
+			c.Charge(model.Produce, 1000, now)
 		}
 	})
 }
@@ -80,7 +82,7 @@ func BenchmarkChargeMany(b *testing.B) {
 		now, i := time.Now(), int(start.Add(7919))
 		for pb.Next() {
 			i = (i + 31337) % users
-			clients[i].Charge(Produce, 1000, now)
+			clients[i].Charge(model.Produce, 1000, now)
 		}
 	})
 }
@@ -93,7 +95,7 @@ func BenchmarkClient(b *testing.B) {
 	for i := range names {
 		names[i] = fmt.Sprintf("user-%d", i)
 	}
-	var buckets [kinds]*bucket
+	var buckets [model.Kinds]*bucket.Bucket
 	b.ReportAllocs()
 	i := 0
 	for b.Loop() {
@@ -108,6 +110,6 @@ func BenchmarkTake(b *testing.B) {
 	now := time.Now()
 	b.ReportAllocs()
 	for b.Loop() {
-		c.Take(Fetch, 1000, now).Settle(500, now)
+		c.Take(model.Fetch, 1000, now).Settle(500, now)
 	}
 }

@@ -3,7 +3,11 @@ package quota
 import (
 	"time"
 
+	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/fairshare"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
+	"kaasd/internal/quota/usage"
 )
 
 // The broker total has no bucket, so no tenant can put another in debt. Each tenant
@@ -19,7 +23,7 @@ const (
 	// minBurstFraction is the smallest part of the total's burst that a tenant gets.
 	minBurstFraction = 0.05
 	// dormantAfter is how long an unused share counts in the division of the burst.
-	dormantAfter = 60 * secTicks
+	dormantAfter = 60 * bucket.Second
 )
 
 // brokerTotal is one direction of the broker total.
@@ -28,7 +32,7 @@ type brokerTotal struct {
 	observe    bool
 	weight     float64 // of the active shares
 	balancedAt int64   // ticks
-	traffic    traffic
+	traffic    usage.Counter
 
 	// Reused by each rebalance.
 	active []*share
@@ -39,12 +43,12 @@ type brokerTotal struct {
 type tenant struct {
 	weight      float64
 	connections int
-	shares      [directions]share
+	shares      [model.Directions]share
 }
 
 func (s *sharedState) newTenant(weight float64, now int64) *tenant {
 	t := &tenant{weight: weight}
-	for k, l := range newSharedLimits(s.meters, ScopeBroker, "", now) {
+	for k, l := range newSharedLimits(s.meters, report.ScopeBroker, "", now) {
 		l.total = &s.totals[k].traffic
 		t.shares[k] = share{sharedLimit: l, tenant: t}
 		t.shares[k].reset(&s.totals[k], now)
@@ -73,13 +77,15 @@ func (s *sharedState) tenants(yield func(*tenant) bool) {
 	}
 }
 
-func (s *sharedState) hasTotal() bool { return s.totals[Produce].rate+s.totals[Fetch].rate > 0 }
+func (s *sharedState) hasTotal() bool {
+	return s.totals[model.Produce].rate+s.totals[model.Fetch].rate > 0
+}
 
 // setTotals applies the policy's broker total. Shares in use keep their debts and get
 // their new rates at the next rebalance, unless the total is new, gone or in another mode.
 func (s *sharedState) setTotals(now int64) {
 	budget := s.policy.Broker
-	for k, rate := range [directions]float64{budget.Produce, budget.Fetch} {
+	for k, rate := range [model.Directions]float64{budget.Produce, budget.Fetch} {
 		total := &s.totals[k]
 		restart := total.rate == 0 || rate == 0 || total.observe != budget.Observe
 		total.rate, total.observe = rate, budget.Observe
@@ -98,20 +104,20 @@ func (s *sharedState) setTotals(now int64) {
 func (s *sharedState) rebalance() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := s.clock.ticks(time.Now())
-	for k := range Kind(directions) {
+	now := s.clock.Ticks(time.Now())
+	for k := range model.Kind(model.Directions) {
 		total := &s.totals[k]
-		if total.rate == 0 || now-total.balancedAt < msTicks {
+		if total.rate == 0 || now-total.balancedAt < bucket.Millisecond {
 			continue
 		}
 		s.findActive(k, now)
-		s.meters[k].wakeBuckets(total.divide(now))
+		s.meters[k].WakeBuckets(total.divide(now))
 	}
 	return s.hasTotal()
 }
 
 // findActive updates the active shares of a direction and their total weight.
-func (s *sharedState) findActive(k Kind, now int64) {
+func (s *sharedState) findActive(k model.Kind, now int64) {
 	total := &s.totals[k]
 	previous := total.weight
 	clear(total.active)
@@ -138,8 +144,8 @@ func (s *sharedState) findActive(k Kind, now int64) {
 
 // divide distributes the bytes earned since the previous call. It returns the buckets
 // whose mutes may now end earlier.
-func (t *brokerTotal) divide(now int64) (raised map[*bucket]bool) {
-	elapsed := toSeconds(now - t.balancedAt)
+func (t *brokerTotal) divide(now int64) (raised map[*bucket.Bucket]bool) {
+	elapsed := bucket.ToSeconds(now - t.balancedAt)
 	t.balancedAt, t.claims = now, t.claims[:0]
 	for _, s := range t.active {
 		demand := s.settle(t.burst(s.tenant.weight/t.weight), elapsed, now)
@@ -153,14 +159,14 @@ func (t *brokerTotal) divide(now int64) (raised map[*bucket]bool) {
 		spare -= results[i].Granted
 		missing += s.missing()
 	}
-	raised = map[*bucket]bool{}
+	raised = map[*bucket.Bucket]bool{}
 	for i, s := range t.active {
 		if spare > 0 && missing > 0 { // stopped tenants claimed less than they lack
 			s.balance += s.missing() * min(spare/missing, 1)
 		}
 		rate := results[i].Ceiling / elapsed
 		s.current += (rate - s.current) * min(elapsed/shareSmoothing.Seconds(), 1)
-		if s.publish(rate, now) && s.bucket.mutedCount() > 0 {
+		if s.publish(rate, now) && s.bucket.MutedCount() > 0 {
 			raised[s.bucket] = true
 		}
 	}

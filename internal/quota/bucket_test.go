@@ -11,6 +11,8 @@ import (
 	"unsafe"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 )
 
 // The bucket has a rate of 1000 B/s and a burst of one second.
@@ -34,7 +36,7 @@ func TestVectors(t *testing.T) {
 			l := newLoad(kB, 0)
 			client := l.enforcer.Client("u", "")
 			for _, step := range c {
-				got := client.Charge(Produce, step.bytes, l.now.Add(time.Duration(step.at)*time.Millisecond))
+				got := client.Charge(model.Produce, step.bytes, l.now.Add(time.Duration(step.at)*time.Millisecond))
 				if got.Millis() != step.want || got.Muted() != (step.want > 0) {
 					t.Errorf("%+v: got %d ms", step, got.Millis())
 				}
@@ -46,11 +48,11 @@ func TestVectors(t *testing.T) {
 func TestSubMillisecondDebtCarriesOver(t *testing.T) {
 	l := newLoad(mB, 0)
 	c := l.enforcer.Client("u", "")
-	c.Charge(Produce, mB, l.now)
-	if got := c.Charge(Produce, 999, l.now); got.Muted() || got.Millis() != 0 {
+	c.Charge(model.Produce, mB, l.now)
+	if got := c.Charge(model.Produce, 999, l.now); got.Muted() || got.Millis() != 0 {
 		t.Errorf("0.999 ms: announced %d ms", got.Millis())
 	}
-	if got := c.Charge(Produce, 2, l.now); got.Millis() != 2 {
+	if got := c.Charge(model.Produce, 2, l.now); got.Millis() != 2 {
 		t.Errorf("1.001 ms: announced %d ms, want it rounded up to 2", got.Millis())
 	}
 }
@@ -58,22 +60,22 @@ func TestSubMillisecondDebtCarriesOver(t *testing.T) {
 func TestThrottleBounds(t *testing.T) {
 	l := newLoad(1, 0)
 	c := l.enforcer.Client("u", "")
-	for range 4 { // beyond both int32 and maxDebt
-		if got := c.Charge(Produce, math.MaxInt32, l.now).Millis(); got != math.MaxInt32 {
+	for range 4 { // beyond both int32 and MaxDebt
+		if got := c.Charge(model.Produce, math.MaxInt32, l.now).Millis(); got != math.MaxInt32 {
 			t.Errorf("got %d ms, want the largest int32", got)
 		}
 	}
-	throttle := c.Charge(Produce, 1, l.now)
+	throttle := c.Charge(model.Produce, 1, l.now)
 	m := c.Mute(throttle)
 	defer m.Done()
 	if got := m.Remaining(l.now); got != math.MaxInt32*time.Millisecond {
 		t.Errorf("muted for %v, want the announced math.MaxInt32 ms", got)
 	}
-	g := c.Take(Fetch, math.MaxInt, l.now)
+	g := c.Take(model.Fetch, math.MaxInt, l.now)
 	if got := g.Settle(math.MaxInt32, l.now).Millis(); got != math.MaxInt32 {
 		t.Errorf("got %d ms, want the largest int32", got)
 	}
-	if got := (Throttle{}).Millis(); got != 0 || (Throttle{}).Muted() || c.Mute(Throttle{}) != nil {
+	if got := (bucket.Throttle{}).Millis(); got != 0 || (bucket.Throttle{}).Muted() || c.Mute(bucket.Throttle{}) != nil {
 		t.Errorf("the zero throttle announces %d ms", got)
 	}
 }
@@ -126,16 +128,16 @@ func TestOracle(t *testing.T) {
 			switch r.IntN(10) {
 			case 0:
 				rate = math.Ceil(math.Pow(10, 3+6*r.Float64()))
-				l.enforcer.Alter(context.Background(), l.now, []Alteration{{user("u"), []Op{set(kafka.ProducerByteRate, rate)}}}, false)
+				l.enforcer.Alter(context.Background(), l.now, []Alteration{{user("u"), []model.Op{set(kafka.ProducerByteRate, rate)}}}, false)
 				o.setRate(rate, at)
 			case 1, 2, 3:
 				l.now = l.now.Add(time.Duration(r.ExpFloat64() * 1e9))
 			default:
 				n := 1 + int(r.ExpFloat64()*rate/4)
-				got, want := c.Charge(Produce, n, l.now), o.charge(n, at)
+				got, want := c.Charge(model.Produce, n, l.now), o.charge(n, at)
 				if want < 1e6-1 && got.Muted() || want > 1e6+1e3 && !got.Muted() ||
-					got.Muted() && math.Abs(float64(toDuration(got.wait()))-want) > 1e3+want*1e-6 {
-					t.Fatalf("seed %d step %d: wait %v, want %v", seed, step, toDuration(got.wait()), time.Duration(want))
+					got.Muted() && math.Abs(float64(bucket.ToDuration(got.Wait()))-want) > 1e3+want*1e-6 {
+					t.Fatalf("seed %d step %d: wait %v, want %v", seed, step, bucket.ToDuration(got.Wait()), time.Duration(want))
 				}
 			}
 		}
@@ -147,7 +149,7 @@ func TestRateChangePreservesDebt(t *testing.T) {
 	c := l.enforcer.Client("u", "")
 	charge := func(n int, want int32) {
 		t.Helper()
-		if got := c.Charge(Produce, n, l.now).Millis(); got != want {
+		if got := c.Charge(model.Produce, n, l.now).Millis(); got != want {
 			t.Errorf("charge of %d bytes: got %d ms, want %d", n, got, want)
 		}
 	}
@@ -161,7 +163,7 @@ func TestRateChangePreservesDebt(t *testing.T) {
 	charge(0, 20000)
 	l.now = l.now.Add(10 * time.Second)
 	charge(0, 10000)
-	l.enforcer.SetBase(map[string]Limits{"u": {kafka.ProducerByteRate: 1}})
+	l.enforcer.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1}})
 	charge(0, 10000) // the override wins
 	alterAt(l.enforcer, l.now, remove(kafka.ConsumerByteRate), remove(kafka.ProducerByteRate))
 	l.enforcer.SetBase(nil)
@@ -171,7 +173,7 @@ func TestRateChangePreservesDebt(t *testing.T) {
 	charge(1000, 1000)
 }
 
-func alterAt(e *Enforcer, now time.Time, ops ...Op) {
+func alterAt(e *Enforcer, now time.Time, ops ...model.Op) {
 	e.Alter(context.Background(), now, []Alteration{{user("u"), ops}}, false)
 }
 
@@ -179,18 +181,18 @@ func TestNewQuotaAppliesToExistingConnection(t *testing.T) {
 	e := newEnforcer()
 	now := time.Now()
 	c := e.Client("ANONYMOUS", "")
-	if got := c.Charge(Produce, 1<<30, now).Millis(); got != 0 {
+	if got := c.Charge(model.Produce, 1<<30, now).Millis(); got != 0 {
 		t.Errorf("throttled by %d ms without a quota", got)
 	}
 	alter(e, user("ANONYMOUS"), set(kafka.ProducerByteRate, 1000))
 	now = time.Now()
-	if got := c.Charge(Produce, 1000, now).Millis(); got != 0 {
+	if got := c.Charge(model.Produce, 1000, now).Millis(); got != 0 {
 		t.Errorf("a new bucket is not full: throttled by %d ms", got)
 	}
-	if got := e.Client("ANONYMOUS", "other").Charge(Produce, 1000, now).Millis(); got != 1000 {
+	if got := e.Client("ANONYMOUS", "other").Charge(model.Produce, 1000, now).Millis(); got != 1000 {
 		t.Errorf("another connection of the user: got %d ms, want 1000", got)
 	}
-	if got := e.Client("anonymous", "").Charge(Produce, 1<<30, now).Millis(); got != 0 {
+	if got := e.Client("anonymous", "").Charge(model.Produce, 1<<30, now).Millis(); got != 0 {
 		t.Errorf("another user is throttled by %d ms", got)
 	}
 }
@@ -198,16 +200,16 @@ func TestNewQuotaAppliesToExistingConnection(t *testing.T) {
 func TestProduceAndFetchAreIndependent(t *testing.T) {
 	l := newLoad(1000, 0)
 	c := l.enforcer.Client("u", "")
-	c.Charge(Produce, 11000, l.now)
-	c.Take(Fetch, 1, l.now).Settle(6000, l.now)
+	c.Charge(model.Produce, 11000, l.now)
+	c.Take(model.Fetch, 1, l.now).Settle(6000, l.now)
 	for range 5 { // produce charges must not affect the fetch refill
 		l.now = l.now.Add(time.Second)
-		c.Charge(Produce, 0, l.now)
+		c.Charge(model.Produce, 0, l.now)
 	}
-	if got := c.Charge(Produce, 0, l.now).Millis(); got != 5000 {
+	if got := c.Charge(model.Produce, 0, l.now).Millis(); got != 5000 {
 		t.Errorf("produce owes %d ms, want 5000", got)
 	}
-	if g := c.Take(Fetch, 1, l.now); g.Throttle.Muted() {
+	if g := c.Take(model.Fetch, 1, l.now); g.Throttle.Muted() {
 		t.Errorf("fetch throttle = %d ms after the refill, want 0", g.Throttle.Millis())
 	}
 }
@@ -215,16 +217,16 @@ func TestProduceAndFetchAreIndependent(t *testing.T) {
 func TestTakeAndSettle(t *testing.T) {
 	l := newLoad(1000, 0)
 	c := l.enforcer.Client("u", "")
-	c.Take(Fetch, 0, l.now).Settle(0, l.now)
+	c.Take(model.Fetch, 0, l.now).Settle(0, l.now)
 	l.now = l.now.Add(2 * time.Second) // past the reduced share of the first second
-	g := c.Take(Fetch, 5000, l.now)
+	g := c.Take(model.Fetch, 5000, l.now)
 	if g.Bytes != 1000 {
 		t.Errorf("granted %d bytes, want the balance of 1000", g.Bytes)
 	}
 	if got := g.Settle(400, l.now).Millis(); got != 0 {
 		t.Errorf("throttled by %d ms", got)
 	}
-	g = c.Take(Fetch, 5000, l.now)
+	g = c.Take(model.Fetch, 5000, l.now)
 	if g.Bytes != 600 {
 		t.Errorf("granted %d bytes, want the refunded 600", g.Bytes)
 	}
@@ -232,31 +234,31 @@ func TestTakeAndSettle(t *testing.T) {
 	if got := g.Settle(100_600, l.now).Millis(); got != 100_000 {
 		t.Errorf("announced %d ms, want 100000", got)
 	}
-	g = c.Take(Fetch, 5000, l.now)
+	g = c.Take(model.Fetch, 5000, l.now)
 	if !g.Throttle.Muted() || g.Throttle.Millis() < 100_000 || g.Bytes != 0 {
 		t.Errorf("in debt: got %d ms and %d bytes", g.Throttle.Millis(), g.Bytes)
 	}
 	// The empty response was not charged.
 	l.now = l.now.Add(100 * time.Second)
-	if g = c.Take(Fetch, 5000, l.now); g.Throttle.Muted() {
+	if g = c.Take(model.Fetch, 5000, l.now); g.Throttle.Muted() {
 		t.Errorf("after the debt was paid: %d ms", g.Throttle.Millis())
 	}
 	// The reservation is refunded even if the limit changes during the read.
 	alterAt(l.enforcer, l.now, set(kafka.ConsumerByteRate, 10))
 	g.Settle(0, l.now)
 	l.now = l.now.Add(100 * time.Second)
-	if g = c.Take(Fetch, 5000, l.now); g.Bytes != 10 {
+	if g = c.Take(model.Fetch, 5000, l.now); g.Bytes != 10 {
 		t.Errorf("granted %d bytes, want 10", g.Bytes)
 	}
 }
 
 func TestFetchWithoutQuota(t *testing.T) {
 	c := newEnforcer().Client("u", "")
-	g := c.Take(Fetch, 5000, time.Now())
+	g := c.Take(model.Fetch, 5000, time.Now())
 	if g.Bytes != 5000 || g.Settle(9000, time.Now()).Muted() {
 		t.Errorf("granted %d bytes", g.Bytes)
 	}
-	if g = c.Take(Fetch, -1, time.Now()); g.Bytes != 0 {
+	if g = c.Take(model.Fetch, -1, time.Now()); g.Bytes != 0 {
 		t.Errorf("granted %d bytes for -1", g.Bytes)
 	}
 }
@@ -268,7 +270,7 @@ func TestLoadExceedsLimitWithoutMutes(t *testing.T) {
 		c := l.enforcer.Client("u", "c")
 		var request func()
 		request = func() {
-			l.record(conn, 16*kB, c.Charge(Produce, 16*kB, l.now))
+			l.record(conn, 16*kB, c.Charge(model.Produce, 16*kB, l.now))
 			l.after(time.Millisecond, request) // ignores the throttle
 		}
 		l.after(0, request)
@@ -283,20 +285,20 @@ func TestLoadExceedsLimitWithoutMutes(t *testing.T) {
 func TestBucketSurvivesTickWraparound(t *testing.T) {
 	l := newLoad(1000, 0)
 	c := l.enforcer.Client("u", "")
-	c.Charge(Produce, 5000, l.now)
+	c.Charge(model.Produce, 5000, l.now)
 	for range 10 {
 		for range 90 {
 			l.now = l.now.Add(24 * time.Hour)
-			l.enforcer.accounts.get(kafka.UserEntity("u")).buckets[Produce].preventWrap(l.enforcer.clock.ticks(l.now))
+			l.enforcer.accounts.get(kafka.UserEntity("u")).buckets[model.Produce].PreventWrap(l.enforcer.clock.Ticks(l.now))
 		}
-		if got := c.Charge(Produce, 3000, l.now).Millis(); got != 2000 {
+		if got := c.Charge(model.Produce, 3000, l.now).Millis(); got != 2000 {
 			t.Fatalf("after %v: %d ms, want 2000", l.now.Sub(l.begin), got)
 		}
 	}
 }
 
 func TestSize(t *testing.T) {
-	if size := unsafe.Sizeof(bucket{}); size != 128 {
+	if size := unsafe.Sizeof(bucket.Bucket{}); size != 128 {
 		t.Errorf("a bucket has %d bytes, want two cache lines", size)
 	}
 	if size := unsafe.Sizeof(account{}); size > 192 {

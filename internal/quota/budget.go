@@ -1,6 +1,8 @@
 package quota
 
-import "kaasd/internal/kafka"
+import (
+	"kaasd/internal/kafka"
+)
 
 // The estimated memory of an override, including its copy in the Store and one
 // bucket per value.

@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
 
 // At the budget, only entries that add memory are rejected. Removals free space.
 func TestOverrideBudget(t *testing.T) { inBothModels(t, testOverrideBudget) }
 
 func testOverrideBudget(t *testing.T, e *Enforcer) {
-	rate := func(v float64) []Op { return []Op{set("producer_byte_rate", v)} }
+	rate := func(v float64) []model.Op { return []model.Op{set("producer_byte_rate", v)} }
 	for _, name := range []string{"a", "b", "c"} {
 		alter(e, user(name), rate(1)...)
 	}
@@ -42,7 +43,7 @@ func testOverrideBudget(t *testing.T, e *Enforcer) {
 			t.Errorf("%s: got %v, want %v", step.name, step.got.Err, step.want)
 		}
 	}
-	if two := e.Alter(context.Background(), time.Now(), []Alteration{{user("a"), []Op{remove("producer_byte_rate")}}, {user("e"), rate(1)}, {user("f"), rate(1)}}, false); two[1].Err != nil || code(two[2].Err) != kafka.PolicyViolation {
+	if two := e.Alter(context.Background(), time.Now(), []Alteration{{user("a"), []model.Op{remove("producer_byte_rate")}}, {user("e"), rate(1)}, {user("f"), rate(1)}}, false); two[1].Err != nil || code(two[2].Err) != kafka.PolicyViolation {
 		t.Errorf("two additions after one removal: got %v and %v, want nil and 44", two[1].Err, two[2].Err)
 	}
 }
@@ -62,12 +63,12 @@ func TestStoredQuotasLoadAboveBudget(t *testing.T) {
 	e.options.OverrideMemory = 1 << 20
 	var settings []Setting
 	for i := range int(e.options.OverrideMemory)/overrideSize(kafka.Entity{}, 1) + 1 {
-		settings = append(settings, Setting{Entity: kafka.UserEntity(fmt.Sprintf("user-%d", i)), Limits: Limits{"producer_byte_rate": 1}})
+		settings = append(settings, Setting{Entity: kafka.UserEntity(fmt.Sprintf("user-%d", i)), Limits: model.Limits{"producer_byte_rate": 1}})
 	}
 	long := strings.Repeat("n", 2*kafka.MaxName)
-	settings = append(settings, Setting{Entity: kafka.UserEntity(long), Limits: Limits{"producer_byte_rate": 1}})
-	e.Apply(e.clock.start, settings)
-	if entries, err := e.Describe(Filter{}); err != nil || len(entries) != len(settings) {
+	settings = append(settings, Setting{Entity: kafka.UserEntity(long), Limits: model.Limits{"producer_byte_rate": 1}})
+	e.Apply(e.clock.Start, settings)
+	if entries, err := e.Describe(model.Filter{}); err != nil || len(entries) != len(settings) {
 		t.Fatalf("loaded %d quotas (%v), want %d", len(entries), err, len(settings))
 	}
 	if err := alter(e, user("new"), set("producer_byte_rate", 1)).Err; code(err) != kafka.PolicyViolation {
@@ -87,14 +88,14 @@ func TestStoredQuotasLoadAboveBudget(t *testing.T) {
 func TestNameLengthLimit(t *testing.T) {
 	long := strings.Repeat("n", kafka.MaxName+1)
 	for _, c := range []struct {
-		components []Component
-		ops        []Op
+		components []model.Component
+		ops        []model.Op
 		wantErr    string // part of the expected error; "" if valid
 	}{
-		{user(long), []Op{set("producer_byte_rate", 1)}, `the user "nnnn`},
-		{append(user("u"), named("client-id", long)), []Op{set("producer_byte_rate", 1)}, `the client-id "nnnn`},
-		{user(long), []Op{remove("producer_byte_rate")}, ""},
-		{user(long[1:]), []Op{set("producer_byte_rate", 1)}, ""},
+		{user(long), []model.Op{set("producer_byte_rate", 1)}, `the user "nnnn`},
+		{append(user("u"), named("client-id", long)), []model.Op{set("producer_byte_rate", 1)}, `the client-id "nnnn`},
+		{user(long), []model.Op{remove("producer_byte_rate")}, ""},
+		{user(long[1:]), []model.Op{set("producer_byte_rate", 1)}, ""},
 	} {
 		err := alter(newKafka(), c.components, c.ops...).Err
 		if (err == nil) != (c.wantErr == "") || err != nil && (err.Code != kafka.InvalidRequest || !strings.Contains(err.Message, c.wantErr) || len(err.Message) > 200) {
@@ -110,14 +111,14 @@ func TestOverrideAccounting(t *testing.T) { inBothModels(t, testOverrideAccounti
 
 func testOverrideAccounting(t *testing.T, e *Enforcer) {
 	for _, step := range []struct {
-		ops         []Op
+		ops         []model.Op
 		held, count int
 	}{
-		{[]Op{set("producer_byte_rate", 1)}, overrideSize(kafka.UserEntity("u"), 1), 1},
-		{[]Op{set("producer_byte_rate", 2), set("consumer_byte_rate", 2)}, overrideSize(kafka.UserEntity("u"), 2), 1},
-		{[]Op{remove("producer_byte_rate")}, overrideSize(kafka.UserEntity("u"), 1), 1},
-		{[]Op{remove("consumer_byte_rate")}, 0, 0},
-		{[]Op{remove("consumer_byte_rate")}, 0, 0},
+		{[]model.Op{set("producer_byte_rate", 1)}, overrideSize(kafka.UserEntity("u"), 1), 1},
+		{[]model.Op{set("producer_byte_rate", 2), set("consumer_byte_rate", 2)}, overrideSize(kafka.UserEntity("u"), 2), 1},
+		{[]model.Op{remove("producer_byte_rate")}, overrideSize(kafka.UserEntity("u"), 1), 1},
+		{[]model.Op{remove("consumer_byte_rate")}, 0, 0},
+		{[]model.Op{remove("consumer_byte_rate")}, 0, 0},
 	} {
 		alter(e, user("u"), step.ops...)
 		if e.overrideBytes != step.held || e.overridden != step.count {

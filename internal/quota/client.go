@@ -4,18 +4,21 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 )
 
 // Client caches the buckets that one connection is charged to. Charge is safe for
 // concurrent use. Only the connection's goroutine may fetch or call Close.
 type Client struct {
 	enforcer *Enforcer
-	clock    clock // a copy of the enforcer's
+	clock    bucket.Clock // a copy of the enforcer's
 	// generation is the Enforcer.generation at which buckets was looked up. It is stored
 	// after buckets.
 	generation atomic.Uint64
-	buckets    [kinds]atomic.Pointer[bucket] // nil: no quota
-	slot       fetchSlot                     // place in the fetch schedule
+	buckets    [model.Kinds]atomic.Pointer[bucket.Bucket] // nil: no quota
+	slot       bucket.Slot                                // place in the fetch schedule
 
 	record      *clientRecord
 	fetch       *sharedFetch // nil until a fetch meets a shared limit
@@ -44,45 +47,45 @@ func (c *Client) CountRequest() error {
 	if c.rejected != nil {
 		return c.rejected
 	}
-	c.record.requests.count(1, 0)
+	c.record.Requests.Count(1, 0)
 	return nil
 }
 
 // Charge takes n units from the balance, which may become negative, and returns the
 // throttle that repays the whole debt. Bytes are also charged to the client's pool and
 // to its share of the broker total, and the longest throttle applies.
-func (c *Client) Charge(k Kind, n int, now time.Time) (t Throttle) {
-	at := c.clock.ticks(now)
+func (c *Client) Charge(k model.Kind, n int, now time.Time) (t bucket.Throttle) {
+	at := c.clock.Ticks(now)
 	if b := c.bucket(k); b != nil {
-		t = b.charge(n, at)
+		t = b.Charge(n, at)
 	} else {
-		c.enforcer.meters[k].countUnlimited(n)
+		c.enforcer.meters[k].CountUnlimited(n)
 	}
-	if k >= directions {
+	if k >= model.Directions {
 		return t
 	}
-	shared, excess := chargeAll(c.record.limits.binding.Load().limits[k], n, at)
+	shared, excess := chargeAll(c.record.State.binding.Load().limits[k], n, at)
 	c.countBytes(k, n, excess)
-	return Larger(shared, t)
+	return bucket.Larger(shared, t)
 }
 
 // Take reserves up to want bytes for a fetch, limited by the balances of the client's
 // quota, pool and share. Each reservation is atomic, so concurrent fetches do not each
 // get the full balance. Topic rules are separate; see FetchTopic.
-func (c *Client) Take(k Kind, want int, now time.Time) Grant {
-	at := c.clock.ticks(now)
+func (c *Client) Take(k model.Kind, want int, now time.Time) Grant {
+	at := c.clock.Ticks(now)
 	g := Grant{Bytes: max(want, 0), client: c, kind: k}
 	if b := c.bucket(k); b != nil {
-		g.own, g.Throttle = b.take(&c.slot, g.Bytes, at)
-		g.Bytes = g.own.granted
+		g.own, g.Throttle = b.Take(&c.slot, g.Bytes, at)
+		g.Bytes = g.own.Granted
 	}
-	limits := c.record.limits.binding.Load().limits[k]
+	limits := c.record.State.binding.Load().limits[k]
 	if len(limits) == 0 {
 		return g
 	}
 	f := c.sharedFetch()
 	granted, t := f.reserve(&f.client, limits, g.Bytes, at)
-	if t = Larger(t, g.Throttle); t.Muted() {
+	if t = bucket.Larger(t, g.Throttle); t.Muted() {
 		g.Settle(0, now)
 		return Grant{Throttle: t, client: c, kind: k}
 	}
@@ -90,7 +93,7 @@ func (c *Client) Take(k Kind, want int, now time.Time) Grant {
 	return g
 }
 
-func (c *Client) bucket(k Kind) *bucket {
+func (c *Client) bucket(k model.Kind) *bucket.Bucket {
 	if c.generation.Load() != c.enforcer.generation.Load() {
 		c.bind()
 	}

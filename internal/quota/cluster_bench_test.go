@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
 
 // BenchmarkReportRound is the work of one interval on a broker that coordinates its own
@@ -13,13 +14,13 @@ import (
 func BenchmarkReportRound(b *testing.B) {
 	for _, size := range []struct{ users, active int }{{1000, 1000}, {100_000, 1000}} {
 		b.Run(fmt.Sprintf("users=%d/active=%d", size.users, size.active), func(b *testing.B) {
-			e, base := newKafka(), map[string]Limits{}
+			e, base := newKafka(), map[string]model.Limits{}
 			for i := range size.users {
-				base[fmt.Sprint(i)] = Limits{kafka.ProducerByteRate: 1, kafka.ConsumerByteRate: 1}
+				base[fmt.Sprint(i)] = model.Limits{kafka.ProducerByteRate: 1, kafka.ConsumerByteRate: 1}
 			}
 			e.SetBase(base)
 			for i := range size.active {
-				e.Client(fmt.Sprint(i), "").Charge(Produce, 1e6, time.Now()) // the debt keeps it active
+				e.Client(fmt.Sprint(i), "").Charge(model.Produce, 1e6, time.Now()) // the debt keeps it active
 			}
 			r := NewReporter(e, &simulatedBroker{cluster: &simulatedCluster{}}, 1<<30, nil)
 			for b.Loop() {

@@ -5,11 +5,14 @@ import (
 	"fmt"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
 )
 
 // budget is a byte rate that all brokers share, and this broker's bucket for it.
 type budget struct {
-	bucket *bucket
+	bucket *bucket.Bucket
 	// One of these owns the bucket.
 	entity *kafka.Entity
 	shared *sharedLimit
@@ -20,9 +23,9 @@ type budget struct {
 func (b budget) name() string {
 	h := sha256.New()
 	if b.shared != nil {
-		fmt.Fprintf(h, "%s %s %q", b.bucket.kind(), b.shared.scope, b.shared.name)
+		fmt.Fprintf(h, "%s %s %q", b.bucket.Kind(), b.shared.scope, b.shared.name)
 	} else {
-		fmt.Fprintf(h, "%s %s", b.bucket.kind(), ScopeQuota)
+		fmt.Fprintf(h, "%s %s", b.bucket.Kind(), report.ScopeQuota)
 		for _, n := range []kafka.EntityName{b.entity.User, b.entity.ClientID} {
 			fmt.Fprintf(h, " %t %t %q", n.Present, n.Default, n.Name)
 		}
@@ -30,7 +33,7 @@ func (b budget) name() string {
 	return fmt.Sprintf("%.16x", h.Sum(nil))
 }
 
-func (b budget) counter() chargeCounter {
+func (b budget) counter() bucket.ChargeCounter {
 	if b.shared != nil {
 		return b.shared
 	}
@@ -43,7 +46,7 @@ func (b budget) counter() chargeCounter {
 func (e *Enforcer) eachBudget(oldest int64, visit func(budget)) {
 	e.shared.mu.Lock()
 	for l := range e.shared.limits {
-		if l.scope != ScopeBroker && l.isLimited() {
+		if l.scope != report.ScopeBroker && l.isLimited() {
 			visit(budget{bucket: l.bucket, shared: l})
 		}
 	}
@@ -52,8 +55,8 @@ func (e *Enforcer) eachBudget(oldest int64, visit func(budget)) {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	for _, a := range e.accounts.all {
-		for _, b := range a.buckets[:directions] {
-			if b != nil && b.emptyAt()-oldest >= 0 && b.isLimited() {
+		for _, b := range a.buckets[:model.Directions] {
+			if b != nil && b.EmptyAt()-oldest >= 0 && b.IsLimited() {
 				visit(budget{bucket: b, entity: &a.owner})
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
 	"kaasd/internal/quota/ledger"
+	"kaasd/internal/quota/model"
 )
 
 // simulatedCluster runs brokers with cluster-scoped quotas in virtual time. The
@@ -39,7 +40,7 @@ const simulatedShares = 8
 
 // simulateCluster is simulate for n brokers with the kafka model.
 func simulateCluster(t *testing.T, n int, text string, test func(*simulatedCluster)) {
-	for k := range Kind(directions) {
+	for k := range model.Kind(model.Directions) {
 		t.Run(k.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := &simulatedCluster{}

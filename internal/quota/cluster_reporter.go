@@ -10,7 +10,9 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
+	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/ledger"
+	"kaasd/internal/quota/model"
 )
 
 // Cluster connects the Reporters of all brokers. It must be safe for concurrent use.
@@ -33,10 +35,10 @@ type Reporter struct {
 	metrics  *reporterMetrics
 
 	// Only Run's goroutine uses these.
-	active    map[*bucket]*clusterBucket
+	active    map[*bucket.Bucket]*bucket.Reported
 	maxActive int
-	scannedAt int64            // ticks
-	raised    map[*bucket]bool // buckets whose mutes must be woken
+	scannedAt int64                   // ticks
+	raised    map[*bucket.Bucket]bool // buckets whose mutes must be woken
 
 	mu     sync.Mutex
 	ledger *ledger.Ledger
@@ -47,7 +49,7 @@ func NewReporter(e *Enforcer, c Cluster, memory int64, reg prometheus.Registerer
 	entries := int(memory / limit.QuotaShareBytes)
 	return &Reporter{
 		enforcer: e, cluster: c, metrics: newReporterMetrics(reg),
-		active: map[*bucket]*clusterBucket{}, maxActive: entries, raised: map[*bucket]bool{},
+		active: map[*bucket.Bucket]*bucket.Reported{}, maxActive: entries, raised: map[*bucket.Bucket]bool{},
 		ledger: ledger.New(entries),
 	}
 }
@@ -75,7 +77,7 @@ func (r *Reporter) expire() {
 type reportBatch struct {
 	coordinator kafka.BrokerID
 	at          int64 // ticks
-	buckets     []*clusterBucket
+	buckets     []*bucket.Reported
 	reports     []ledger.Report
 	shares      []ledger.Share // nil if the call failed
 }
@@ -133,16 +135,16 @@ func (r *Reporter) collect() map[kafka.BrokerID]*reportBatch {
 		if c == nil {
 			return
 		}
-		if id, ok := r.cluster.Coordinator(c.name); ok {
+		if id, ok := r.cluster.Coordinator(c.Name); ok {
 			if batches[id] == nil {
 				batches[id] = &reportBatch{coordinator: id, at: now}
 			}
 			batch := batches[id]
-			batch.buckets, batch.reports = append(batch.buckets, c), append(batch.reports, c.report())
+			batch.buckets, batch.reports = append(batch.buckets, c), append(batch.reports, c.Report())
 		}
 	})
 	// The scan did not visit the buckets that were evicted, are unlimited or have long been full.
-	maps.DeleteFunc(r.active, func(_ *bucket, c *clusterBucket) bool { return c.scannedAt != now })
+	maps.DeleteFunc(r.active, func(_ *bucket.Bucket, c *bucket.Reported) bool { return c.ScannedAt != now })
 	r.metrics.active.Set(float64(len(r.active)))
 	r.metrics.fallback.Set(float64(fallbacks))
 	return batches
@@ -153,42 +155,42 @@ func (r *Reporter) collect() map[kafka.BrokerID]*reportBatch {
 // share, and an earlier scan has given it its equal part.
 func (r *Reporter) beginScan(now int64) (oldest int64) {
 	e, brokers := r.enforcer, int32(max(r.cluster.Brokers(), 1))
-	visitAll := now-r.scannedAt > shareTimeout
+	visitAll := now-r.scannedAt > bucket.ShareTimeout
 	r.scannedAt = now
-	for _, m := range e.meters[:directions] {
-		visitAll = m.setBrokers(brokers) || visitAll
+	for _, m := range e.meters[:model.Directions] {
+		visitAll = m.SetBrokers(brokers) || visitAll
 	}
 	if visitAll {
-		return now - farPast - maxDebt
+		return now - bucket.FarPast - bucket.MaxDebt
 	}
-	return now - toTicks(e.model.rules[Produce].burst) - inactiveAfter
+	return now - bucket.ToTicks(e.model.Rules[model.Produce].Burst) - bucket.InactiveAfter
 }
 
 // scan activates or deactivates a bucket, and gives it an equal part of its budget
 // unless it has a share. c is nil for an inactive bucket. fallback is set if the
 // bucket is in use and a share is overdue.
-func (r *Reporter) scan(budget budget, now int64) (c *clusterBucket, fallback bool) {
+func (r *Reporter) scan(budget budget, now int64) (c *bucket.Reported, fallback bool) {
 	b := budget.bucket
 	if c = r.active[b]; c == nil {
-		b.useEqualPart(now)
-		used := b.wasRecentlyCharged(budget.counter(), now)
+		b.UseEqualPart(now)
+		used := b.WasRecentlyCharged(budget.counter(), now)
 		// Pools and topic rules always fit, because the policy file bounds them.
 		fits := budget.shared != nil || len(r.active) < r.maxActive
 		if !used || !fits {
 			return nil, used
 		}
-		c = newClusterBucket(b, budget.name(), budget.counter(), now)
+		c = bucket.NewReported(b, budget.name(), budget.counter(), now)
 		r.active[b] = c
 	}
-	if !c.scan(now) {
+	if !c.Scan(now) {
 		delete(r.active, b)
-		b.deactivate(now)
+		b.Deactivate(now)
 		return nil, false
 	}
-	if c.fallback && c.useEqualPart(now) {
+	if c.Fallback && c.UseEqualPart(now) {
 		r.raised[b] = true
 	}
-	return c, c.fallback
+	return c, c.Fallback
 }
 
 func (r *Reporter) apply(batch *reportBatch) {
@@ -198,19 +200,19 @@ func (r *Reporter) apply(batch *reportBatch) {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	now := e.ticksOf(time.Now())
-	if now-batch.at > shareTimeout { // this process was paused
+	if now-batch.at > bucket.ShareTimeout { // this process was paused
 		return
 	}
 	for i, share := range batch.shares {
-		if c := batch.buckets[i]; r.active[c.bucket] == c && c.apply(batch.reports[i], share, batch.at, now) {
-			r.raised[c.bucket] = true
+		if c := batch.buckets[i]; r.active[c.Bucket] == c && c.Apply(batch.reports[i], share, batch.at, now) {
+			r.raised[c.Bucket] = true
 		}
 	}
 }
 
 func (r *Reporter) wakeRaised() {
-	for _, m := range r.enforcer.meters[:directions] {
-		m.wakeBuckets(r.raised)
+	for _, m := range r.enforcer.meters[:model.Directions] {
+		m.WakeBuckets(r.raised)
 	}
 	clear(r.raised)
 }

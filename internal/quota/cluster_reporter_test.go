@@ -10,6 +10,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
 	"kaasd/internal/quota/ledger"
+	"kaasd/internal/quota/model"
 )
 
 // steppedReporter is a Reporter on one of two brokers, whose scans and responses the
@@ -44,10 +45,10 @@ func withSteppedReporter(t *testing.T, test func(*testing.T, *steppedReporter)) 
 }
 
 func (r *steppedReporter) setRate(rate float64) {
-	setQuota(r.t, r.enforcer, "user=a", keyOf[Produce], rate)
+	setQuota(r.t, r.enforcer, "user=a", keyOf[model.Produce], rate)
 }
 
-func (r *steppedReporter) charge(n int) { r.client.Charge(Produce, n, time.Now()) }
+func (r *steppedReporter) charge(n int) { r.client.Charge(model.Produce, n, time.Now()) }
 
 // step scans after one interval. It returns nil if the bucket is not reported.
 func (r *steppedReporter) step() *reportBatch {
@@ -61,7 +62,7 @@ func (r *steppedReporter) grant(batch *reportBatch, share ledger.Share) {
 }
 
 func (r *steppedReporter) debt() float64 {
-	return r.client.bucket(Produce).debt(r.enforcer.ticksOf(time.Now()))
+	return r.client.bucket(model.Produce).Debt(r.enforcer.ticksOf(time.Now()))
 }
 
 func (r *steppedReporter) runFor(d time.Duration) {
@@ -184,7 +185,7 @@ func TestShareExpiresDuringAPause(t *testing.T) {
 		r.grant(r.step(), ledger.Share{Fraction: 1})
 		time.Sleep(time.Minute)
 		r.step()
-		if got := limitOf(r.client, Produce); got != 0.5e6 {
+		if got := limitOf(r.client, model.Produce); got != 0.5e6 {
 			t.Errorf("rate = %g, want the equal part of 0.5e6", got)
 		}
 	})
@@ -212,7 +213,7 @@ func TestResponseOfAnotherLengthIsIgnored(t *testing.T) {
 			return []ledger.Share{{Fraction: 1}, {Fraction: 1}}, nil
 		}
 		r.runFor(time.Second)
-		if got := limitOf(r.client, Produce); got != 0.5e6 {
+		if got := limitOf(r.client, model.Produce); got != 0.5e6 {
 			t.Errorf("rate = %g, want the equal part of 0.5e6", got)
 		}
 	})

@@ -8,6 +8,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
 )
 
 const (
@@ -200,7 +203,7 @@ func TestClusterDebtOutlivesCoordinatorAndRate(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.setPolicy(`quotas: [{user: a, RATE: 2MB}]`)
 		time.Sleep(5 * time.Second)
-		c.within(3, "debt", c.e.Status(time.Now(), StatusFilter{})[0].Quotas[c.kind.String()].Debt, 80e6)
+		c.within(3, "debt", c.e.Status(time.Now(), report.StatusFilter{})[0].Quotas[c.kind.String()].Debt, 80e6)
 	})
 }
 
@@ -227,7 +230,7 @@ func TestBrokerTotalAndOtherKindsStayPerBroker(t *testing.T) {
 		_, sum := c.rates(10*time.Second, all...)
 		c.within(2, "total", sum, 3e6)
 		setQuota(c.T, c.e, "user=a", kafka.ControllerMutationRate, 9)
-		c.within(0, "mutation rate", limitOf(c.e.Client("a", ""), Mutation), 9)
+		c.within(0, "mutation rate", limitOf(c.e.Client("a", ""), model.Mutation), 9)
 	})
 }
 
@@ -260,8 +263,8 @@ func TestReporterStateIsBoundedAndExpires(t *testing.T) {
 
 func TestBudgetNamesAreDistinct(t *testing.T) {
 	names := map[string]bool{}
-	for k := range Kind(directions) {
-		b := newBucket(newMeter(k, clock{}), rule{}, 0)
+	for k := range model.Kind(model.Directions) {
+		b := bucket.NewUnlimited(bucket.NewMeter(k, bucket.Clock{}), model.Rule{}, 0)
 		for _, owner := range []kafka.Entity{
 			kafka.UserEntity("a"), kafka.UserEntity("a, client-id b"), {ClientID: kafka.Named("a")},
 			{User: kafka.Named("a"), ClientID: kafka.Named("b")}, {User: kafka.Named("a"), ClientID: kafka.Named("")},
@@ -269,7 +272,7 @@ func TestBudgetNamesAreDistinct(t *testing.T) {
 		} {
 			names[budget{bucket: b, entity: &owner}.name()] = true
 		}
-		for _, scope := range []string{ScopePool, ScopeTopic} {
+		for _, scope := range []string{report.ScopePool, report.ScopeTopic} {
 			names[budget{bucket: b, shared: &sharedLimit{scope: scope, name: "a"}}.name()] = true
 		}
 	}

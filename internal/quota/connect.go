@@ -4,19 +4,22 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/usage"
 )
 
 // clientRecord is the usage and the shared limits of one user and client ID. The ID is
 // truncated by TruncateClientID.
-type clientRecord = usageRecord[clientLimits]
+type clientRecord = usage.Client[clientLimits]
 
 // clientLimits is what the policy applies to a client, and what last limited it.
 type clientLimits struct {
-	binding       atomic.Pointer[binding]                 // current while it has connections
-	lastTopic     [directions]atomic.Pointer[sharedLimit] // the topic rule charged last
-	throttledBy   [directions]atomic.Pointer[sharedLimit] // nil: the client's own quota
-	throttledKind atomic.Uint32                           // Kind of the last throttle
-	membership                                            // guarded by sharedState.mu
+	binding       atomic.Pointer[binding]                       // current while it has connections
+	lastTopic     [model.Directions]atomic.Pointer[sharedLimit] // the topic rule charged last
+	throttledBy   [model.Directions]atomic.Pointer[sharedLimit] // nil: the client's own quota
+	throttledKind atomic.Uint32                                 // Kind of the last throttle
+	membership                                                  // guarded by sharedState.mu
 }
 
 // PoolFullError reports a connection beyond the max_connections of its pool.
@@ -33,15 +36,15 @@ func (e *PoolFullError) Error() string {
 func (s *sharedState) connect(user, clientID string) (*clientRecord, *PoolFullError) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r, created := s.clients.connect(clientKey{user: user, clientID: TruncateClientID(clientID)})
+	r, created := s.clients.Connect(usage.Key{User: user, ClientID: model.TruncateClientID(clientID)})
 	if created {
-		r.limits.membership = s.match(r.clientKey)
+		r.State.membership = s.match(r.Key)
 	}
-	if r.connections() == 1 {
-		r.limits.binding.Store(s.bind(r, s.clock.ticks(time.Now())))
+	if r.Connections() == 1 {
+		r.State.binding.Store(s.bind(r, s.clock.Ticks(time.Now())))
 	}
-	r.limits.binding.Load().addConnections(1)
-	if p := r.limits.pool; p != nil && !p.Observe && p.MaxConnections > 0 && p.tenant.connections > p.MaxConnections {
+	r.State.binding.Load().addConnections(1)
+	if p := r.State.pool; p != nil && !p.Observe && p.MaxConnections > 0 && p.tenant.connections > p.MaxConnections {
 		p.rejected++
 		return r, &PoolFullError{p.Name, p.MaxConnections}
 	}
@@ -51,9 +54,9 @@ func (s *sharedState) connect(user, clientID string) (*clientRecord, *PoolFullEr
 func (s *sharedState) disconnect(r *clientRecord) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r.limits.binding.Load().addConnections(-1)
-	s.clients.disconnect(r, s.clock.ticks(time.Now()))
-	if r.connections() == 0 {
-		r.limits.binding.Store(unbound) // do not retain an old policy
+	r.State.binding.Load().addConnections(-1)
+	s.clients.Disconnect(r, s.clock.Ticks(time.Now()))
+	if r.Connections() == 0 {
+		r.State.binding.Store(unbound) // do not retain an old policy
 	}
 }

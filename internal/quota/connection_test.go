@@ -11,16 +11,19 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
 )
 
 func TestConnectionsShareOneRate(t *testing.T) {
 	for _, conns := range []int{1, 5, 20, 100} {
-		for _, k := range []Kind{Produce, Fetch} {
+		for _, k := range []model.Kind{model.Produce, model.Fetch} {
 			t.Run(fmt.Sprintf("%v by %d", k, conns), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					const rate = 10 * mB
 					e := newEnforcer()
-					e.SetBase(map[string]Limits{"ANONYMOUS": {kafka.ProducerByteRate: rate, kafka.ConsumerByteRate: rate}})
+					e.SetBase(map[string]model.Limits{"ANONYMOUS": {kafka.ProducerByteRate: rate, kafka.ConsumerByteRate: rate}})
 					got := throughput(e, k, conns, rate)
 					if math.Abs(got/rate-1) > 0.01 {
 						t.Errorf("rate %.0f B/s, want %d within 1 %%", got, rate)
@@ -33,7 +36,7 @@ func TestConnectionsShareOneRate(t *testing.T) {
 
 // throughput returns the combined byte rate during the second minute. It stops early if
 // the connections are not throttled.
-func throughput(e *Enforcer, k Kind, conns int, rate int64) float64 {
+func throughput(e *Enforcer, k model.Kind, conns int, rate int64) float64 {
 	var charged, whole atomic.Int64
 	var all sync.WaitGroup
 	begin := time.Now()
@@ -58,9 +61,9 @@ func throughput(e *Enforcer, k Kind, conns int, rate int64) float64 {
 	return float64(charged.Load()) / 60
 }
 
-func oneRequest(c *Client, k Kind) (int, Throttle) {
+func oneRequest(c *Client, k model.Kind) (int, bucket.Throttle) {
 	const size = 64 * kB
-	if k == Produce {
+	if k == model.Produce {
 		return size, c.Charge(k, size, time.Now())
 	}
 	g := c.Take(k, mB, time.Now())
@@ -74,15 +77,15 @@ func oneRequest(c *Client, k Kind) (int, Throttle) {
 func TestConcurrentCharges(t *testing.T) {
 	const conns, charges, size = 8, 2000, 500
 	e, reg := newWithMetrics(DefaultOptions())
-	e.SetBase(map[string]Limits{"u": {kafka.ProducerByteRate: mB, kafka.ConsumerByteRate: mB}})
+	e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: mB, kafka.ConsumerByteRate: mB}})
 	now := time.Now().Add(time.Minute)
 	var all sync.WaitGroup
 	for i := range conns {
 		all.Go(func() {
 			c := e.Client("u", fmt.Sprint(i))
 			for range charges {
-				c.Charge(Produce, size, now)
-				if g := c.Take(Fetch, size, now); !g.Throttle.Muted() {
+				c.Charge(model.Produce, size, now)
+				if g := c.Take(model.Fetch, size, now); !g.Throttle.Muted() {
 					g.Settle(0, now)
 				}
 			}
@@ -91,19 +94,19 @@ func TestConcurrentCharges(t *testing.T) {
 	for i := range 20 {
 		alter(e, user("other"), set(kafka.ProducerByteRate, float64(i+1)))
 		scrape(t, reg)
-		e.Status(now, StatusFilter{})
+		e.Status(now, report.StatusFilter{})
 		sweepAll(e, now)
 	}
 	all.Wait()
-	b := e.accounts.get(kafka.UserEntity("u")).buckets[Produce]
-	if got, want := b.debt(e.ticksOf(now)), float64(conns*charges*size-mB); math.Abs(got-want) > 1 {
+	b := e.accounts.get(kafka.UserEntity("u")).buckets[model.Produce]
+	if got, want := b.Debt(e.ticksOf(now)), float64(conns*charges*size-mB); math.Abs(got-want) > 1 {
 		t.Errorf("%.0f bytes owed, want %.0f", got, want)
 	}
-	if got := b.totals(); got.units != conns*charges*size || got.checks != conns*charges {
+	if got := b.Totals(); got.Units != conns*charges*size || got.Checks != conns*charges {
 		t.Errorf("counted %+v", got)
 	}
-	f := e.accounts.get(kafka.UserEntity("u")).buckets[Fetch]
-	if owed := f.emptyAt() - e.ticksOf(now); owed > -secTicks+msTicks {
-		t.Errorf("after all refunds the bucket lacks %v", toDuration(owed+secTicks))
+	f := e.accounts.get(kafka.UserEntity("u")).buckets[model.Fetch]
+	if owed := f.EmptyAt() - e.ticksOf(now); owed > -bucket.Second+bucket.Millisecond {
+		t.Errorf("after all refunds the bucket lacks %v", bucket.ToDuration(owed+bucket.Second))
 	}
 }

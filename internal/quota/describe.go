@@ -1,159 +1,32 @@
 package quota
 
 import (
-	"cmp"
-	"slices"
-	"strings"
-
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
-
-// Match types of a filter component (KIP-546).
-const (
-	MatchExact   int8 = 0
-	MatchDefault int8 = 1
-	MatchAny     int8 = 2 // named and default entities alike
-)
-
-// FilterComponent restricts one entity type.
-type FilterComponent struct {
-	Type  string
-	Match int8
-	Name  *string // only with MatchExact
-}
-
-// Filter selects the entities that match every component.
-type Filter struct {
-	Components []FilterComponent
-	Strict     bool // exclude entities that have other component types
-}
-
-// Value is a quota key and its value.
-type Value struct {
-	Key   string
-	Value float64
-}
 
 // Entry is an entity and its effective quotas, sorted by key.
 type Entry struct {
-	Components []Component
-	Values     []Value
+	Components []model.Component
+	Values     []model.Value
 }
 
 // Describe returns the matching entities and their effective quotas, sorted by name. A
 // malformed filter fails with InvalidRequest, and an unknown entity type with
 // UnsupportedVersion.
-func (e *Enforcer) Describe(f Filter) ([]Entry, error) {
-	if err := e.model.checkFilter(f); err != nil {
+func (e *Enforcer) Describe(f model.Filter) ([]Entry, error) {
+	if err := e.model.CheckFilter(f); err != nil {
 		return nil, err
 	}
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	var entries []Entry
-	for _, entity := range e.model.selectEntities(f, e.entities) {
+	for _, entity := range e.model.SelectEntities(f, e.entities) {
 		if limits := e.effective(entity); len(limits) > 0 {
-			entries = append(entries, Entry{Components: components(entity), Values: limits.values()})
+			entries = append(entries, Entry{Components: model.ComponentsOf(entity), Values: limits.Values()})
 		}
 	}
 	return entries, nil
-}
-
-func (l Limits) values() []Value {
-	values := make([]Value, 0, len(l))
-	for _, k := range l.keys() {
-		values = append(values, Value{Key: k, Value: l[k]})
-	}
-	return values
-}
-
-// checkFilter returns the first error in component order.
-func (m *Model) checkFilter(f Filter) error {
-	seen := map[string]bool{}
-	for _, c := range f.Components {
-		switch {
-		case c.Type == "":
-			return kafka.Errorf(kafka.InvalidRequest, "a filter component has an empty entity type")
-		case seen[c.Type]:
-			return kafka.Errorf(kafka.InvalidRequest, "the filter names entity type %s twice", c.Type)
-		case !slices.Contains(m.types, c.Type):
-			return kafka.Errorf(kafka.UnsupportedVersion, "custom entity type %q is not supported", c.Type)
-		}
-		seen[c.Type] = true
-		if err := c.check(); err != nil {
-			return err
-		}
-	}
-	if !m.usersOnly && seen[kafka.EntityIP] && len(seen) > 1 {
-		return kafka.Errorf(kafka.InvalidRequest, "Invalid entity filter component combination: ip cannot be combined with user or client-id")
-	}
-	return nil
-}
-
-func (c FilterComponent) check() error {
-	switch {
-	case c.Match == MatchExact && c.Name == nil:
-		return kafka.Errorf(kafka.InvalidRequest, "the filter asks for an exact %s without a name", c.Type)
-	case c.Match == MatchDefault && c.Name != nil:
-		return kafka.Errorf(kafka.InvalidRequest, "the filter asks for the default %s but names %q", c.Type, *c.Name)
-	case c.Match == MatchAny && c.Name != nil:
-		return kafka.Errorf(kafka.InvalidRequest, "the filter asks for any %s but names %q", c.Type, *c.Name)
-	case c.Match < MatchExact || c.Match > MatchAny:
-		return kafka.Errorf(kafka.InvalidRequest, "unknown match type %d of %s: 0 (exact), 1 (default) and 2 (any) are known", c.Match, c.Type)
-	}
-	return nil
-}
-
-// selectEntities returns the entities that a valid filter selects, sorted. It calls all
-// unless the filter names a single entity.
-func (m *Model) selectEntities(f Filter, all func() []kafka.Entity) []kafka.Entity {
-	strict := m.strict && f.Strict
-	if one, ok := f.singleEntity(); ok && strict {
-		return []kafka.Entity{one}
-	}
-	var chosen []kafka.Entity
-	for _, entity := range all() {
-		if f.matches(entity) && (!strict || len(components(entity)) == len(f.Components)) {
-			chosen = append(chosen, entity)
-		}
-	}
-	slices.SortFunc(chosen, compareEntities)
-	return chosen
-}
-
-// singleEntity returns the only entity that a strict filter can select. It reports false
-// if a component has MatchAny.
-func (f Filter) singleEntity() (kafka.Entity, bool) {
-	parts := make([]Component, 0, len(f.Components))
-	for _, c := range f.Components {
-		if c.Match == MatchAny {
-			return kafka.Entity{}, false
-		}
-		parts = append(parts, Component{Type: c.Type, Name: c.Name})
-	}
-	return entityOf(parts), true
-}
-
-func (f Filter) matches(e kafka.Entity) bool {
-	for _, c := range f.Components {
-		name := nameOf(e, c.Type)
-		switch {
-		case !name.Present,
-			c.Match == MatchExact && (name.Default || name.Name != *c.Name),
-			c.Match == MatchDefault && !name.Default:
-			return false
-		}
-	}
-	return true
-}
-
-func nameOf(e kafka.Entity, kind string) kafka.EntityName {
-	switch kind {
-	case kafka.EntityUser:
-		return e.User
-	case kafka.EntityClientID:
-		return e.ClientID
-	}
-	return e.IP
 }
 
 // entities returns every entity with a base quota or an override.
@@ -168,34 +41,4 @@ func (e *Enforcer) entities() []kafka.Entity {
 		}
 	}
 	return all
-}
-
-// compareEntities sorts ip entities last and defaults after named entities. It then
-// sorts by name, with a user before its (user, client ID) pairs.
-func compareEntities(a, b kafka.Entity) int {
-	return cmp.Or(
-		trueFirst(b.IP.Present, a.IP.Present),
-		trueFirst(!hasDefault(a), !hasDefault(b)),
-		trueFirst(a.User.Present, b.User.Present),
-		compareNames(a.User, b.User),
-		compareNames(a.ClientID, b.ClientID),
-		compareNames(a.IP, b.IP),
-	)
-}
-
-// trueFirst compares booleans so that true sorts first.
-func trueFirst(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case a:
-		return -1
-	}
-	return 1
-}
-
-func hasDefault(e kafka.Entity) bool { return e.User.Default || e.ClientID.Default || e.IP.Default }
-
-func compareNames(a, b kafka.EntityName) int {
-	return cmp.Or(trueFirst(!a.Present, !b.Present), trueFirst(!a.Default, !b.Default), strings.Compare(a.Name, b.Name))
 }

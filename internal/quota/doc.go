@@ -6,33 +6,15 @@
 // Charging never blocks: it returns a Throttle, and the server mutes the
 // connection (KIP-219).
 //
-// # Models
+// # Packages
 //
-// In UserModel only named users have quotas. An override hides all of the user's
-// base quotas and is lost on restart. The burst is one second of the rate.
-//
-// KafkaModel supports all of Kafka's entities. An override hides base quotas key
-// by key. Alter merges its operations inside a Store update, and the Enforcer
-// changes only when the Store calls Apply. The default burst is ten seconds of
-// the rate. For each key, the first level with a value sets the limit and the
-// owner, which is the entity whose bucket is charged:
-//
-//	level                        quota is set on                owner
-//	user+client-id               user u, client ID c            (u, c)
-//	user+client-default          user u, default client ID      (u, c)
-//	user                         user u                         u
-//	user-default+client-id       default user, client ID c      (u, c)
-//	user-default+client-default  default user and client ID     (u, c)
-//	user-default                 default user                   u
-//	client-id                    client ID c                    c, across users
-//	client-default               default client ID              c, across users
-//
-//	ip                           any name of the address        the address
-//	ip-default                   default ip                     the address
-//
-// Unlike in Kafka, defaults also apply to an empty client ID. An ip entity is
-// stored under its name as given, with the address it resolved to when it was
-// set. If several names resolve to one address, the lowest value applies.
+//	model      entities, keys, precedence and validation of both quota models
+//	bucket     the token bucket, its fetch schedule and its mutes
+//	usage      traffic and peak rates per client
+//	report     Prometheus collectors and the views of the HTTP API
+//	policy     the policy file
+//	fairshare  division of the broker total
+//	ledger     division of cluster-wide budgets
 //
 // # Accounts
 //
@@ -47,43 +29,9 @@
 // Options.ClientMemory and evicted after Options.Idle. Overrides are bounded by
 // Options.OverrideMemory.
 //
-// # Token bucket
-//
-// The balance is one atomic value, zeroAt: the time at which it is zero.
-//
-//	now - burst       zeroAt       now            now        zeroAt
-//	     |---------------|----------|      or      |-----------|
-//	    full                credit                      debt
-//
-// A charge raises zeroAt to at least now - burst and adds its cost. The throttle
-// is zeroAt - now; below one millisecond it is not announced and the debt
-// remains. Byte charges always succeed and the balance is not clamped at zero, so
-// N connections share the rate instead of each getting it. Under full load, the
-// total charged equals burst + rate x (time until the last throttle ends).
-// Client.Join keeps clients from evading throttles by reconnecting.
-//
-// Each Kind has its own bucket. Client.Work, Client.Mutate and Enforcer.Admit
+// Each model.Kind has its own bucket. Client.Work, Client.Mutate and Enforcer.Admit
 // describe how their kinds differ. If a request exceeds two quotas, both count
 // the check, but only the longer throttle is announced and counted.
-//
-// A rate change swaps the bucket's immutable rateLimit and rescales zeroAt to
-// preserve the debt in bytes. After the buckets and the generation are updated,
-// it wakes the mutes of the affected clients; see Mute.Remaining.
-//
-// # Fetch
-//
-// A fetch reserves bytes before it reads (Take) and settles when it knows the
-// size of its response (Settle). The first batch is always returned whole, and
-// any excess becomes debt.
-//
-// Throttled fetches of one bucket are scheduled round-robin. Each connection gets
-// a time slot long enough to earn one batch, and may fetch until it is used up.
-// Consumers therefore return one at a time and find credit. An unused slot becomes
-// credit for the following ones. The announced throttle is the wait for the slot,
-// in steps of at most 5 s, and never less than the debt.
-//
-//	credit   ...debt|   slot of A   |   slot of B   |   slot of A   |
-//	fetch                     A               B               A
 //
 // # Usage and shared limits
 //
@@ -106,8 +54,7 @@
 //
 // # Lock order
 //
-// The Store's lock, Enforcer.alterMu, accountSeries.mu, sharedState.mu and
-// Client.mu each come before Enforcer.mu. Enforcer.mu and holdQueues.mu come before
-// muteSet.mu, meter.flushMu and traffic.mu. A charge takes Enforcer.mu only
-// after the generation changes.
+// The Store's lock, Enforcer.alterMu, accountSeries.mu, sharedState.mu and Client.mu
+// each come before Enforcer.mu, and that before the locks in packages bucket and usage.
+// A charge takes Enforcer.mu only after the generation changes.
 package quota

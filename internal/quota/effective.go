@@ -8,22 +8,19 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
-)
-
-const (
-	sourceBase     = "base" // the credentials file
-	sourcePolicy   = "policy"
-	sourceOverride = "override"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
 )
 
 // effective returns an entity's override combined with its base quotas. The caller holds
 // mu and must not modify the result.
-func (e *Enforcer) effective(entity kafka.Entity) Limits {
-	return e.model.combine(e.override(entity).limits(), e.base.get(entity))
+func (e *Enforcer) effective(entity kafka.Entity) model.Limits {
+	return e.model.Combine(e.override(entity).Limits(), e.base.get(entity))
 }
 
 // override returns the quotas set for an entity through the API. The caller holds mu.
-func (e *Enforcer) override(entity kafka.Entity) packed {
+func (e *Enforcer) override(entity kafka.Entity) model.Packed {
 	if a := e.accounts.get(entity); a != nil {
 		return a.override
 	}
@@ -38,47 +35,34 @@ func (e *Enforcer) HasOverride(user string) bool {
 }
 
 // value returns one key of effective without allocating.
-func (e *Enforcer) value(entity kafka.Entity, k *key) (float64, bool) {
+func (e *Enforcer) value(entity kafka.Entity, k *model.Key) (float64, bool) {
 	if override := e.override(entity); len(override) > 0 {
-		if v, exists := override.get(k.name); exists || e.model.overridesAllKeys {
+		if v, exists := override.Get(k.Name); exists || e.model.OverridesAllKeys {
 			return v, exists
 		}
 	}
-	v, exists := e.base.get(entity)[k.name]
+	v, exists := e.base.get(entity)[k.Name]
 	return v, exists
 }
 
-// combine lays override over base, as a whole or key by key depending on the model.
-func (m *Model) combine(override, base Limits) Limits {
-	switch {
-	case len(override) == 0:
-		return base
-	case m.overridesAllKeys || len(base) == 0:
-		return override
-	}
-	all := maps.Clone(base)
-	maps.Copy(all, override)
-	return all
-}
-
 // source returns the origin of a key's effective value.
-func (e *Enforcer) source(entity kafka.Entity, k *key) string {
+func (e *Enforcer) source(entity kafka.Entity, k *model.Key) string {
 	override := e.override(entity)
-	if _, exists := override.get(k.name); exists || e.model.overridesAllKeys && len(override) > 0 {
-		return sourceOverride
+	if _, exists := override.Get(k.Name); exists || e.model.OverridesAllKeys && len(override) > 0 {
+		return report.SourceOverride
 	}
-	if _, exists := e.base.credentials(entity)[k.name]; exists {
-		return sourceBase
+	if _, exists := e.base.credentials(entity)[k.Name]; exists {
+		return report.SourceBase
 	}
-	return sourcePolicy
+	return report.SourcePolicy
 }
 
 // hidden returns the base value that an override hides.
-func (e *Enforcer) hidden(entity kafka.Entity, k *key) (float64, bool) {
-	if e.source(entity, k) != sourceOverride {
+func (e *Enforcer) hidden(entity kafka.Entity, k *model.Key) (float64, bool) {
+	if e.source(entity, k) != report.SourceOverride {
 		return 0, false
 	}
-	v, ok := e.base.get(entity)[k.name]
+	v, ok := e.base.get(entity)[k.Name]
 	return v, ok
 }
 
@@ -86,7 +70,7 @@ func (e *Enforcer) hidden(entity kafka.Entity, k *key) (float64, bool) {
 // their new rates when it returns. It returns the number of users whose base quotas
 // changed, and the number with a base quota hidden by an override.
 // The caller must not modify the Limits afterwards.
-func (e *Enforcer) SetBase(users map[string]Limits) (changed, hidden int) {
+func (e *Enforcer) SetBase(users map[string]model.Limits) (changed, hidden int) {
 	next := e.readBase(users)
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -95,7 +79,7 @@ func (e *Enforcer) SetBase(users map[string]Limits) (changed, hidden int) {
 
 // rebuildBase applies a change to either file's quotas. Its results are those of
 // SetBase. The caller holds mu.
-func (e *Enforcer) rebuildBase(users map[string]Limits) (changed, hidden int) {
+func (e *Enforcer) rebuildBase(users map[string]model.Limits) (changed, hidden int) {
 	last, next := e.base, newBaseQuotas(users, e.policyQuotas)
 	e.base = next
 	differ := make([]kafka.Entity, 0, next.count)
@@ -120,20 +104,20 @@ func (e *Enforcer) rebuildBase(users map[string]Limits) (changed, hidden int) {
 
 // hides reports whether an override hides any base quota of entity.
 func (e *Enforcer) hides(entity kafka.Entity) bool {
-	return slices.ContainsFunc(e.model.keys, func(k key) bool {
+	return slices.ContainsFunc(e.model.Keys, func(k model.Key) bool {
 		_, hidden := e.hidden(entity, &k)
 		return hidden
 	})
 }
 
 // readBase drops unknown keys, invalid values and zeros, which mean no quota.
-func (e *Enforcer) readBase(users map[string]Limits) map[string]Limits {
-	base := make(map[string]Limits, len(users))
+func (e *Enforcer) readBase(users map[string]model.Limits) map[string]model.Limits {
+	base := make(map[string]model.Limits, len(users))
 	for user, values := range users {
 		limits := values // copied only to drop a key, because many users share one map
 		for name, value := range values {
-			if k, known := e.model.key(name); known && !k.forIP && value != 0 {
-				err := k.check(value)
+			if k, known := e.model.Key(name); known && !k.ForIP && value != 0 {
+				err := k.Check(value)
 				if err == nil {
 					continue
 				}
@@ -157,19 +141,19 @@ func (e *Enforcer) refresh(changed []kafka.Entity, now int64) {
 	}
 	for _, entity := range changed {
 		e.cacheLimits(entity)
-		if isNamed(entity.IP) && len(e.override(entity)) == 0 {
+		if model.IsNamed(entity.IP) && len(e.override(entity)) == 0 {
 			e.useBaseAddress(entity)
 		}
 	}
-	scope := e.model.scopeOf(changed)
+	scope := scopeOf(&e.model, changed)
 	e.updateScope(scope, now)
 	for _, entity := range changed {
 		e.evictIfEmpty(entity)
 	}
-	e.hasRequestQuotas.Store(e.countByKind[Request] > 0)
+	e.hasRequestQuotas.Store(e.countByKind[model.Request] > 0)
 	e.generation.Add(1)
 	for _, m := range e.meters {
-		m.wakeClients(scope.includesClient)
+		m.WakeClients(scope.includesClient)
 	}
 }
 
@@ -181,13 +165,13 @@ func (e *Enforcer) cacheLimits(entity kafka.Entity) {
 		if len(limits) == 0 {
 			return
 		}
-		a = e.accounts.create(entity, e.model.levelOf(entity))
+		a = e.accounts.create(entity, e.model.LevelOf(entity))
 	}
 	e.countAccount(a, -1)
 	clear(a.limits[:])
-	e.model.enforced(func(k *key) {
-		if v, ok := limits[k.name]; ok && k.forIP == entity.IP.Present {
-			a.limits[k.kind] = k.rate(v)
+	e.model.Enforced(func(k *model.Key) {
+		if v, ok := limits[k.Name]; ok && k.ForIP == entity.IP.Present {
+			a.limits[k.Kind] = k.Rate(v)
 		}
 	})
 	a.configured = len(limits) > 0
@@ -214,7 +198,7 @@ func (e *Enforcer) evictIfEmpty(entity kafka.Entity) {
 	if a == nil {
 		return
 	}
-	if !a.configured && a.buckets == ([kinds]*bucket{}) {
+	if !a.configured && a.buckets == ([model.Kinds]*bucket.Bucket{}) {
 		e.evict(a)
 	}
 }

@@ -13,17 +13,21 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/policy"
+	"kaasd/internal/quota/report"
+	"kaasd/internal/quota/usage"
 )
 
 // Enforcer holds the active quotas and their token buckets. It is safe for concurrent
 // use, except for SetStore and Run, which are called once.
 type Enforcer struct {
-	model         Model
+	model         model.Model
 	options       Options
 	log           *zap.Logger
-	clock         clock
-	meters        [kinds]*meter
+	clock         bucket.Clock
+	meters        [model.Kinds]*bucket.Meter
 	accept        acceptLimiter
 	lookup        func(ctx context.Context, network, host string) ([]netip.Addr, error)
 	warned        sync.Once    // that overrides are not persisted
@@ -48,8 +52,8 @@ type Enforcer struct {
 	overridden    int                         // accounts with an override
 	accounts      *accounts
 	aliases       map[netip.Addr][]kafka.Entity // inverse of addresses
-	countByLevel  [maxLevels]int                // configured accounts
-	countByKind   [kinds]int                    // accounts with their own limit
+	countByLevel  [model.MaxLevels]int          // configured accounts
+	countByKind   [model.Kinds]int              // accounts with their own limit
 	sweepCursor   int                           // index in accounts.all
 
 	series accountSeries
@@ -60,12 +64,12 @@ type Enforcer struct {
 }
 
 // New returns an Enforcer without quotas. reg may be nil.
-func New(m Model, o Options, log *zap.Logger, reg prometheus.Registerer) *Enforcer {
+func New(m model.Model, o Options, log *zap.Logger, reg prometheus.Registerer) *Enforcer {
 	e := &Enforcer{
 		model:     m,
 		options:   o,
 		log:       log.Named("quota"),
-		clock:     clock{start: time.Now()},
+		clock:     bucket.Clock{Start: time.Now()},
 		lookup:    net.DefaultResolver.LookupNetIP,
 		addresses: map[kafka.Entity]netip.Addr{},
 		accounts:  newAccounts(),
@@ -73,21 +77,21 @@ func New(m Model, o Options, log *zap.Logger, reg prometheus.Registerer) *Enforc
 	}
 	e.shared = sharedState{
 		clock: e.clock, meters: &e.meters, idle: o.Idle, policyChanged: make(chan struct{}, 1),
-		clients: newUsageTable[clientLimits](int(o.UsageMemory / limit.ClientUsageBytes)),
+		clients: usage.NewTable[clientLimits](int(o.UsageMemory / limit.ClientUsageBytes)),
 		policy:  &policy.Policy{}, users: map[string]*tenant{},
 	}
 	e.series.max = o.MaxEntities
 	for k := range e.meters {
-		e.meters[k] = newMeter(Kind(k), e.clock)
+		e.meters[k] = bucket.NewMeter(model.Kind(k), e.clock)
 	}
-	e.accept.meter = newMeter(Connection, e.clock)
+	e.accept.meter = bucket.NewMeter(model.Connection, e.clock)
 	if reg != nil {
-		reg.MustRegister(collector(e.snapshot), usageCollector(e.scrapeUsage), policyCollector(e.PolicyStatus))
+		reg.MustRegister(report.QuotaCollector(e.snapshot), report.UsageCollector(e.scrapeUsage), report.PolicyCollector(e.PolicyStatus))
 	}
 	return e
 }
 
-func (e *Enforcer) ticksOf(now time.Time) int64 { return e.clock.ticks(now) }
+func (e *Enforcer) ticksOf(now time.Time) int64 { return e.clock.Ticks(now) }
 
 // Run samples rates, evicts idle accounts and divides the broker total until ctx ends.
 func (e *Enforcer) Run(ctx context.Context) error {
@@ -102,7 +106,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 			return nil
 		case now := <-second.C:
 			at := e.ticksOf(now)
-			e.sample(at, n%throttleSampleSeconds == 0)
+			e.sample(at, n%bucket.ThrottleSampleSeconds == 0)
 			e.shared.sample(at)
 			sustained.sample(now)
 			e.sweep(at)

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 )
 
 // Twenty identical consumers of one user get similar shares.
@@ -82,7 +84,7 @@ func fetchMixed(l *load, conn int, sizes []int) {
 	c, next := l.enforcer.Client("u", "c"), conn
 	var request func()
 	request = func() {
-		g := c.Take(Fetch, mB, l.now)
+		g := c.Take(model.Fetch, mB, l.now)
 		if g.Throttle.Muted() {
 			l.empties++
 			l.scheduleNext(conn, c, g.Throttle, time.Millisecond, request)
@@ -124,7 +126,7 @@ func TestSimultaneousFetchesShareBalance(t *testing.T) {
 	granted, grants := 0, 0
 	var open []Grant
 	for range 100 {
-		g := l.enforcer.Client("u", "c").Take(Fetch, 50*mB, l.now)
+		g := l.enforcer.Client("u", "c").Take(model.Fetch, 50*mB, l.now)
 		if g.Throttle.Muted() {
 			continue
 		}
@@ -132,20 +134,20 @@ func TestSimultaneousFetchesShareBalance(t *testing.T) {
 		grants++
 		open = append(open, g)
 	}
-	if granted > mB || grants > assumedConsumers+1 {
+	if granted > mB || grants > bucket.AssumedConsumers+1 {
 		t.Errorf("%d consumers were granted %d bytes of a bucket of %d", grants, granted, mB)
 	}
 	for _, g := range open {
 		g.Settle(0, l.now)
 	}
-	if zero, now := zeroOf(l, Fetch), l.enforcer.clock.ticks(l.now); zero != now-secTicks {
-		t.Errorf("after all refunds the balance is off by %v", toDuration(zero-now+secTicks))
+	if zero, now := zeroOf(l, model.Fetch), l.enforcer.clock.Ticks(l.now); zero != now-bucket.Second {
+		t.Errorf("after all refunds the balance is off by %v", bucket.ToDuration(zero-now+bucket.Second))
 	}
 }
 
 func TestClosedConnectionsDoNotDelaySchedule(t *testing.T) {
 	l := newLoad(mB, 0)
-	l.enforcer.Client("u", "c").Take(Fetch, 2*mB, l.now).Settle(2*mB, l.now)
+	l.enforcer.Client("u", "c").Take(model.Fetch, 2*mB, l.now).Settle(2*mB, l.now)
 	for range 10_000 { // each connects, is throttled and disconnects
 		l.throttledFetch("c").Done()
 	}
@@ -176,6 +178,6 @@ func TestConsumerTurnover(t *testing.T) {
 	}
 }
 
-func zeroOf(l *load, k Kind) int64 {
-	return l.enforcer.accounts.get(kafka.UserEntity("u")).buckets[k].emptyAt()
+func zeroOf(l *load, k model.Kind) int64 {
+	return l.enforcer.accounts.get(kafka.UserEntity("u")).buckets[k].EmptyAt()
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
 
 // fuzzInput decodes fuzz bytes into request fields.
@@ -59,10 +60,10 @@ func FuzzAlter(f *testing.F) {
 		for len(in) > 0 && len(entries) < 20 {
 			var a Alteration
 			for range in.byte() % 4 {
-				a.Components = append(a.Components, Component{Type: in.text("user", "client-id", "ip"), Name: in.name()})
+				a.Components = append(a.Components, model.Component{Type: in.text("user", "client-id", "ip"), Name: in.name()})
 			}
 			for range in.byte() % 4 {
-				a.Ops = append(a.Ops, Op{
+				a.Ops = append(a.Ops, model.Op{
 					Key: in.text(kafka.ProducerByteRate, kafka.ConsumerByteRate, kafka.RequestPercentage,
 						kafka.ControllerMutationRate, kafka.ConnectionCreationRate),
 					Remove: in.byte()%2 == 1, Value: in.float(),
@@ -80,7 +81,7 @@ func FuzzAlter(f *testing.F) {
 func checkAlter(t *testing.T, e *Enforcer, entries []Alteration) {
 	distinct := map[string]bool{}
 	for _, a := range entries {
-		distinct[entityKey(e.model.distinct(a.Components))] = true
+		distinct[model.EntityKey(e.model.Distinct(a.Components))] = true
 	}
 	results := e.Alter(context.Background(), time.Now(), entries, false)
 	if len(results) != len(distinct) {
@@ -102,11 +103,11 @@ func checkAlter(t *testing.T, e *Enforcer, entries []Alteration) {
 				t.Errorf("%s=%g was accepted", key, v)
 			}
 		}
-		entity := entityOf(r.Components)
-		e.Client(entity.User.Name, entity.ClientID.Name).Charge(Produce, 1<<20, time.Now())
+		entity := model.EntityOf(r.Components)
+		e.Client(entity.User.Name, entity.ClientID.Name).Charge(model.Produce, 1<<20, time.Now())
 		e.Admit("L", peer, time.Now())
 	}
-	if all, err := e.Describe(Filter{}); err != nil || len(all) != stored {
+	if all, err := e.Describe(model.Filter{}); err != nil || len(all) != stored {
 		t.Errorf("described %d entities (%v), want %d", len(all), err, stored)
 	}
 }
@@ -117,14 +118,14 @@ func FuzzAddress(f *testing.F) {
 		f.Add(name)
 	}
 	f.Fuzz(func(t *testing.T, name string) {
-		a, ok := parseAddress(name)
+		a, ok := model.ParseAddress(name)
 		if !ok {
 			return
 		}
-		if again, ok := parseAddress(a.String()); !ok || again != a || canonical(a) != a {
+		if again, ok := model.ParseAddress(a.String()); !ok || again != a || model.Canonical(a) != a {
 			t.Errorf("%q parses as %v, which parses as %v", name, a, again)
 		}
-		if isHost(name) {
+		if model.IsHost(name) {
 			t.Errorf("%q is both a host name and the address %v", name, a)
 		}
 	})
@@ -137,9 +138,9 @@ func FuzzDescribe(f *testing.F) {
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		in := fuzzInput(raw)
-		filter := Filter{Strict: in.byte()%2 == 1}
+		filter := model.Filter{Strict: in.byte()%2 == 1}
 		for len(in) > 0 && len(filter.Components) < 5 {
-			filter.Components = append(filter.Components, FilterComponent{
+			filter.Components = append(filter.Components, model.FilterComponent{
 				Type: in.text("user", "client-id", "ip"), Match: int8(in.byte()), Name: in.name(),
 			})
 		}
@@ -147,7 +148,7 @@ func FuzzDescribe(f *testing.F) {
 		if in.byte()%2 == 1 {
 			e = newKafka()
 		}
-		e.SetBase(map[string]Limits{"alice": {kafka.ProducerByteRate: 1}, "bob": {kafka.ConsumerByteRate: 2}})
+		e.SetBase(map[string]model.Limits{"alice": {kafka.ProducerByteRate: 1}, "bob": {kafka.ConsumerByteRate: 2}})
 		entries, err := e.Describe(filter)
 		if code := kafka.CodeOf(err); err != nil && (code != kafka.InvalidRequest && code != kafka.UnsupportedVersion || entries != nil) {
 			t.Errorf("got %v with %v", err, entries)

@@ -10,19 +10,20 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
 
 // newKafka returns an Enforcer with the kafka model and default windows.
 func newKafka() *Enforcer {
-	return New(KafkaModel(DefaultWindows()), DefaultOptions(), zap.NewNop(), nil)
+	return New(model.Kafka(model.DefaultWindows()), DefaultOptions(), zap.NewNop(), nil)
 }
 
 // parts parses an entity. "user=alice, client-id" is alice with the default client ID.
-func parts(text string) []Component {
-	var all []Component
+func parts(text string) []model.Component {
+	var all []model.Component
 	for _, part := range strings.Split(text, ", ") {
 		kind, name, named := strings.Cut(part, "=")
-		c := Component{Type: kind}
+		c := model.Component{Type: kind}
 		if named {
 			c.Name = &name
 		}
@@ -43,41 +44,41 @@ func setQuotaAt(t *testing.T, e *Enforcer, now time.Time, entity, key string, v 
 	if v == 0 {
 		op = remove(key)
 	}
-	r := e.Alter(context.Background(), now, []Alteration{{parts(entity), []Op{op}}}, false)[0]
+	r := e.Alter(context.Background(), now, []Alteration{{parts(entity), []model.Op{op}}}, false)[0]
 	if r.Err != nil {
 		t.Fatalf("%s %s=%g: %v", entity, key, v, r.Err)
 	}
 }
 
 // limitOf returns the rate of the client's bucket, or 0 if it is unlimited.
-func limitOf(c *Client, k Kind) float64 {
+func limitOf(c *Client, k model.Kind) float64 {
 	b := c.bucket(k)
-	if b == nil || !b.isLimited() {
+	if b == nil || !b.IsLimited() {
 		return 0
 	}
-	return b.rate()
+	return b.Rate()
 }
 
 // allDescribed formats the result of Describe with one entity per line.
-func allDescribed(t *testing.T, e *Enforcer, f Filter) string {
+func allDescribed(t *testing.T, e *Enforcer, f model.Filter) string {
 	t.Helper()
 	return strings.ReplaceAll(described(t, e, f), "; ", "\n")
 }
 
 // filter parses text such as "user=alice, client-id default, ip any".
-func filter(text string, strict bool) Filter {
-	f := Filter{Strict: strict}
+func filter(text string, strict bool) model.Filter {
+	f := model.Filter{Strict: strict}
 	if text == "" {
 		return f
 	}
 	for _, part := range strings.Split(text, ", ") {
-		c := FilterComponent{Type: part}
+		c := model.FilterComponent{Type: part}
 		if kind, name, named := strings.Cut(part, "="); named {
-			c = FilterComponent{kind, MatchExact, &name}
+			c = model.FilterComponent{Type: kind, Match: model.MatchExact, Name: &name}
 		} else if kind, ok := strings.CutSuffix(part, " default"); ok {
-			c = FilterComponent{kind, MatchDefault, nil}
+			c = model.FilterComponent{Type: kind, Match: model.MatchDefault, Name: nil}
 		} else if kind, ok := strings.CutSuffix(part, " any"); ok {
-			c = FilterComponent{kind, MatchAny, nil}
+			c = model.FilterComponent{Type: kind, Match: model.MatchAny, Name: nil}
 		}
 		f.Components = append(f.Components, c)
 	}
@@ -93,9 +94,9 @@ func codes(results []Result) string {
 	return strings.Join(all, " ")
 }
 
-var keyOf = map[Kind]string{
-	Produce: kafka.ProducerByteRate, Fetch: kafka.ConsumerByteRate,
-	Request: kafka.RequestPercentage, Mutation: kafka.ControllerMutationRate,
+var keyOf = map[model.Kind]string{
+	model.Produce: kafka.ProducerByteRate, model.Fetch: kafka.ConsumerByteRate,
+	model.Request: kafka.RequestPercentage, model.Mutation: kafka.ControllerMutationRate,
 }
 
 func withMaxEntities(n int) Options {

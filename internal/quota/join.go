@@ -1,15 +1,12 @@
 package quota
 
 import (
-	"container/list"
 	"slices"
-	"sync"
 	"time"
-)
 
-// maxJoin is the number of new connections served during one debt before
-// further ones are held.
-const maxJoin = 16
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
+)
 
 // Join decides whether a new connection must wait before its first request of
 // kind k is read. Requests are charged even in debt, so without this a client
@@ -20,22 +17,22 @@ const maxJoin = 16
 // A held connection waits for the debt that exists when it arrives. Held
 // connections are released one by one, in order, at the bucket's rate. For
 // Request they do not queue, because that throttle is capped at one window.
-func (c *Client) Join(k Kind, size int, now time.Time) *Mute {
+func (c *Client) Join(k model.Kind, size int, now time.Time) *Mute {
 	if c.rejected != nil {
 		return nil // its first request closes it
 	}
-	at := c.clock.ticks(now)
+	at := c.clock.Ticks(now)
 	if b := c.bucket(k); b != nil {
 		if m := c.join(b, size, at); m != nil {
 			return m
 		}
 	}
-	if k >= directions {
+	if k >= model.Directions {
 		return nil
 	}
 	// The request's topics are unknown until it is read, so use the client's last ones.
-	bound := c.record.limits.binding.Load()
-	for _, l := range slices.Concat(bound.limits[k], c.record.limits.recentTopics(k)) {
+	bound := c.record.State.binding.Load()
+	for _, l := range slices.Concat(bound.limits[k], c.record.State.recentTopics(k)) {
 		if !l.isEnforced() || !bound.includes(l, k) {
 			continue
 		}
@@ -46,121 +43,10 @@ func (c *Client) Join(k Kind, size int, now time.Time) *Mute {
 	return nil
 }
 
-func (c *Client) join(b *bucket, size int, at int64) (m *Mute) {
-	b.join(size, at, func(t Throttle) *bucketMute {
+func (c *Client) join(b *bucket.Bucket, size int, at int64) (m *Mute) {
+	b.Join(size, at, func(t bucket.Throttle) *bucket.Mute {
 		m = c.mute(t)
 		return &m.state
 	})
 	return m
-}
-
-// join calls start if a new connection must wait before a request of size units, and
-// queues the mute that start has begun. size is 0 if it is unknown.
-func (b *bucket) join(size int, at int64, start func(Throttle) *bucketMute) {
-	queues := &b.meter.holds
-	queues.mu.Lock()
-	defer queues.mu.Unlock()
-	lim, debt, queued := b.limit.Load(), b.zeroAt.Load()-at, queues.byBucket[b] != nil
-	if lim.isUnlimited() || !queued && debt < msTicks {
-		b.joined.Store(0)
-		return
-	}
-	if !queued && b.joined.Add(1) <= maxJoin {
-		return
-	}
-	m := start(Throttle{bucket: b, limit: lim, paidAt: at + max(debt, 0), at: at})
-	if b.meter.kind != Request {
-		if size == 0 {
-			t := b.totals()
-			size = int(t.units / max(t.checks, 1)) // the average request
-		}
-		queues.push(m, size)
-	}
-}
-
-// holdQueues has a queue for each bucket with connections held by Join.
-type holdQueues struct {
-	mu       sync.Mutex // also guards every holdQueue
-	byBucket map[*bucket]*holdQueue
-}
-
-// holdQueue reserves nothing in its bucket, so a connection that gives up does
-// not delay those behind it.
-type holdQueue struct {
-	mutes list.List // of *bucketMute, oldest first
-	size  int       // of all queued requests
-
-	releasedAt   int64 // ticks: when the previous connection was released
-	releasedSize int   // of its request; 0 before the first release
-}
-
-// holdEntry is a connection's place in a holdQueue.
-type holdEntry struct {
-	element *list.Element
-	size    int
-	ahead   int // the size of the requests before it, when it arrived
-	// perUnit is that of the highest rate since it arrived. As with any mute,
-	// lowering the quota does not extend the wait.
-	perUnit float64
-}
-
-func (e *holdEntry) cost(size int) int64 {
-	return int64(min(float64(size)*e.perUnit, float64(maxDebt)))
-}
-
-// push queues m. The caller holds mu.
-func (h *holdQueues) push(m *bucketMute, size int) {
-	q := h.byBucket[m.bucket]
-	if q == nil {
-		q = &holdQueue{}
-		h.byBucket[m.bucket] = q
-	}
-	m.held = &holdEntry{element: q.mutes.PushBack(m), size: size, ahead: q.size + q.releasedSize, perUnit: m.limit.perUnit}
-	q.size += size
-}
-
-// remaining returns how many ticks m still waits. A result of 0 or less counts
-// as its release. Behind the head of the queue the result is an estimate; m is
-// woken when it reaches the head.
-func (h *holdQueues) remaining(m *bucketMute, now int64) int64 {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	q, wait := h.byBucket[m.bucket], m.until-now
-	if q.mutes.Front() != m.held.element {
-		return max(wait+m.held.cost(m.held.ahead), secTicks)
-	}
-	if q.releasedSize > 0 {
-		// Wait until the previous request is paid for. It may never have arrived,
-		// so wait no longer than it takes to fill the bucket.
-		untilFull := max(m.bucket.zeroAt.Load()-q.releasedAt, 0) + m.limit.burst
-		if gap := min(m.held.cost(q.releasedSize), untilFull); gap >= msTicks {
-			wait = max(wait, q.releasedAt+gap-now)
-		}
-	}
-	if wait <= 0 {
-		// Timers fire late. Backdate the release as far as the bucket has tokens, or
-		// the delays would add up and lower the rate.
-		late := min(-wait, max(now-m.bucket.zeroAt.Load(), 0), m.limit.burst)
-		q.releasedAt, q.releasedSize = now-late, m.held.size
-		h.removeLocked(m)
-	}
-	return wait
-}
-
-func (h *holdQueues) remove(m *bucketMute) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.removeLocked(m)
-}
-
-func (h *holdQueues) removeLocked(m *bucketMute) {
-	q := h.byBucket[m.bucket]
-	q.mutes.Remove(m.held.element)
-	q.size -= m.held.size
-	m.held = nil
-	if head := q.mutes.Front(); head != nil {
-		head.Value.(*bucketMute).wake()
-	} else {
-		delete(h.byBucket, m.bucket)
-	}
 }

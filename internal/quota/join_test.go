@@ -9,53 +9,55 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 )
 
 // chargedEnforcer limits alice to 1000 B/s and charges her the given bytes.
 func chargedEnforcer(charged int) (*Enforcer, time.Time) {
 	e := newEnforcer()
-	e.SetBase(map[string]Limits{"alice": {kafka.ProducerByteRate: 1000, kafka.ConsumerByteRate: 1000}})
-	now := e.clock.start.Add(time.Minute)
-	e.Client("alice", "").Charge(Produce, charged, now)
+	e.SetBase(map[string]model.Limits{"alice": {kafka.ProducerByteRate: 1000, kafka.ConsumerByteRate: 1000}})
+	now := e.clock.Start.Add(time.Minute)
+	e.Client("alice", "").Charge(model.Produce, charged, now)
 	return e, now
 }
 
 func TestJoin(t *testing.T) {
 	t.Run("no wait without debt", func(t *testing.T) {
 		e, now := chargedEnforcer(1000)
-		for range 10 * maxJoin {
-			if m := e.Client("alice", "").Join(Produce, 0, now); m != nil {
+		for range 10 * bucket.MaxJoin {
+			if m := e.Client("alice", "").Join(model.Produce, 0, now); m != nil {
 				t.Fatalf("muted for %v", m.Remaining(now))
 			}
 		}
 	})
 	t.Run("connections beyond maxJoin wait for the debt", func(t *testing.T) {
 		e, now := chargedEnforcer(5000)
-		for range maxJoin {
-			if m := e.Client("alice", "").Join(Produce, 0, now); m != nil {
+		for range bucket.MaxJoin {
+			if m := e.Client("alice", "").Join(model.Produce, 0, now); m != nil {
 				t.Fatalf("muted for %v", m.Remaining(now))
 			}
 		}
-		m := e.Client("alice", "").Join(Produce, 0, now.Add(time.Second))
+		m := e.Client("alice", "").Join(model.Produce, 0, now.Add(time.Second))
 		if m == nil || m.Remaining(now.Add(time.Second)) != 3*time.Second {
 			t.Fatalf("got %v, want a mute of 3s", m)
 		}
-		e.Client("alice", "").Charge(Produce, 9000, now.Add(2*time.Second)) // from another connection
+		e.Client("alice", "").Charge(model.Produce, 9000, now.Add(2*time.Second)) // from another connection
 		if left := m.Remaining(now.Add(4 * time.Second)); left > 0 {
 			t.Errorf("a later charge extended the hold by %v", left)
 		}
 		m.Done()
 		later := now.Add(time.Minute)
-		e.Client("alice", "").Join(Produce, 0, later) // the debt is paid
-		e.Client("alice", "").Charge(Produce, 5000, later)
-		if m := e.Client("alice", "").Join(Produce, 0, later); m != nil {
+		e.Client("alice", "").Join(model.Produce, 0, later) // the debt is paid
+		e.Client("alice", "").Charge(model.Produce, 5000, later)
+		if m := e.Client("alice", "").Join(model.Produce, 0, later); m != nil {
 			t.Errorf("muted for %v by an older debt", m.Remaining(later))
 		}
 	})
 	t.Run("kinds and users are independent", func(t *testing.T) {
 		e, now := chargedEnforcer(5000)
-		for range 2 * maxJoin {
-			if e.Client("alice", "").Join(Fetch, 0, now) != nil || e.Client("bob", "").Join(Produce, 0, now) != nil {
+		for range 2 * bucket.MaxJoin {
+			if e.Client("alice", "").Join(model.Fetch, 0, now) != nil || e.Client("bob", "").Join(model.Produce, 0, now) != nil {
 				t.Fatal("muted by the debt of another bucket")
 			}
 		}
@@ -68,16 +70,16 @@ func TestReconnectingDoesNotEvadeQuota(t *testing.T) {
 	now, charged := begin, 0
 	for now.Sub(begin) < 10*time.Minute {
 		c := e.Client("alice", "")
-		if m := c.Join(Produce, 0, now); m != nil {
+		if m := c.Join(model.Produce, 0, now); m != nil {
 			now = now.Add(m.Remaining(now))
 			m.Done()
 		}
-		c.Charge(Produce, size, now)
+		c.Charge(model.Produce, size, now)
 		charged += size
 		now = now.Add(time.Millisecond)
 	}
 	took := now.Sub(begin).Seconds()
-	if most := 1000*(1+took) + (maxJoin+1)*size; float64(charged) > most || float64(charged) < 990*took {
+	if most := 1000*(1+took) + (bucket.MaxJoin+1)*size; float64(charged) > most || float64(charged) < 990*took {
 		t.Errorf("%d bytes in %.0f s at 1000 a second", charged, took)
 	}
 }
@@ -100,32 +102,32 @@ func awaitMute(ctx context.Context, m *Mute) bool {
 func TestHeldConnectionsAreReleasedOneByOne(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
-		change []Op      // applied after 2 s
-		leaves bool      // the second connection closes after 2 s
-		unsent bool      // released connections never complete their requests
-		want   []float64 // release times in seconds; 0 is never
+		change []model.Op // applied after 2 s
+		leaves bool       // the second connection closes after 2 s
+		unsent bool       // released connections never complete their requests
+		want   []float64  // release times in seconds; 0 is never
 	}{
 		{name: "at the rate", want: []float64{4, 6, 8, 10}},
 		{name: "a closed connection leaves no gap", leaves: true, want: []float64{4, 0, 6, 8}},
 		{name: "an unsent request costs one burst", unsent: true, want: []float64{4, 5, 6, 7}},
-		{name: "a raised quota", change: []Op{set(kafka.ProducerByteRate, 2000)}, want: []float64{3, 4, 5, 6}},
-		{name: "a lowered quota", change: []Op{set(kafka.ProducerByteRate, 10)}, want: []float64{4, 6, 8, 10}},
-		{name: "a removed quota", change: []Op{remove(kafka.ProducerByteRate)}, want: []float64{2, 2, 2, 2}},
+		{name: "a raised quota", change: []model.Op{set(kafka.ProducerByteRate, 2000)}, want: []float64{3, 4, 5, 6}},
+		{name: "a lowered quota", change: []model.Op{set(kafka.ProducerByteRate, 10)}, want: []float64{4, 6, 8, 10}},
+		{name: "a removed quota", change: []model.Op{remove(kafka.ProducerByteRate)}, want: []float64{2, 2, 2, 2}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				e, start := newEnforcer(), time.Now()
 				alter(e, user("alice"), set(kafka.ProducerByteRate, 1000))
 				produceAs(e, "alice", 5000)
-				for range maxJoin {
-					e.Client("alice", "").Join(Produce, 1, start)
+				for range bucket.MaxJoin {
+					e.Client("alice", "").Join(model.Produce, 1, start)
 				}
 				closing, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 				defer cancel()
 				got := make([]float64, len(tt.want))
 				var wg sync.WaitGroup
 				for i := range got {
-					ctx, m := t.Context(), e.Client("alice", "").Join(Produce, 2000, start)
+					ctx, m := t.Context(), e.Client("alice", "").Join(model.Produce, 2000, start)
 					if tt.leaves && i == 1 {
 						ctx = closing
 					}
@@ -157,10 +159,10 @@ func TestLateWakeupsDoNotSlowHeldConnections(t *testing.T) {
 		alter(e, user("alice"), set(kafka.ProducerByteRate, 1000))
 		produceAs(e, "alice", 2000)
 		var mutes []*Mute
-		for range maxJoin + 101 {
-			mutes = append(mutes, e.Client("alice", "").Join(Produce, 100, start))
+		for range bucket.MaxJoin + 101 {
+			mutes = append(mutes, e.Client("alice", "").Join(model.Produce, 100, start))
 		}
-		for _, m := range mutes[maxJoin:] {
+		for _, m := range mutes[bucket.MaxJoin:] {
 			for wait := m.Remaining(time.Now()); wait > 0; wait = m.Remaining(time.Now()) {
 				time.Sleep(wait + late)
 			}

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
 
 func TestKafkaAlterRejectsInvalidEntries(t *testing.T) {
@@ -21,31 +22,31 @@ func TestKafkaAlterRejectsInvalidEntries(t *testing.T) {
 	const producer, connection = kafka.ProducerByteRate, kafka.ConnectionCreationRate
 	for _, c := range []struct {
 		name       string
-		components []Component
-		ops        []Op
+		components []model.Component
+		ops        []model.Op
 		wantErr    string
 	}{
-		{"set twice", user("u"), []Op{set(producer, 1), set(producer, 2)}, "duplicate quota key"},
-		{"set and removed", user("u"), []Op{set(producer, 1), remove(producer)}, "duplicate quota key"},
-		{"unknown, removed twice", user("u"), []Op{remove("bogus"), remove("bogus")}, "duplicate quota key bogus"},
+		{"set twice", user("u"), []model.Op{set(producer, 1), set(producer, 2)}, "duplicate quota key"},
+		{"set and removed", user("u"), []model.Op{set(producer, 1), remove(producer)}, "duplicate quota key"},
+		{"unknown, removed twice", user("u"), []model.Op{remove("bogus"), remove("bogus")}, "duplicate quota key bogus"},
 		{"no components", nil, nil, "needs a component"},
 		{"unknown type", parts("group=g"), nil, `unhandled entity type "group"`},
 		{"unknown type with a known one", parts("user=a, group=g"), nil, `unhandled entity type "group"`},
 		{"capitals", parts("IP=1.2.3.4"), nil, `unhandled entity type "IP"`},
-		{"empty type", []Component{{}}, nil, `unhandled entity type ""`},
-		{"empty name", []Component{{Type: "client-id", Name: &empty}}, nil, "empty client-id unsupported"},
-		{"empty ip", []Component{{Type: "ip", Name: &empty}}, nil, "empty ip unsupported"},
-		{"ip and user", parts("ip=1.2.3.4, user=u"), []Op{set(connection, 1)}, "Invalid quota entity combination"},
+		{"empty type", []model.Component{{}}, nil, `unhandled entity type ""`},
+		{"empty name", []model.Component{{Type: "client-id", Name: &empty}}, nil, "empty client-id unsupported"},
+		{"empty ip", []model.Component{{Type: "ip", Name: &empty}}, nil, "empty ip unsupported"},
+		{"ip and user", parts("ip=1.2.3.4, user=u"), []model.Op{set(connection, 1)}, "Invalid quota entity combination"},
 		{"defaults", parts("ip, client-id"), nil, "Invalid quota entity combination"},
-		{"bad ip", parts("ip=not-an-ip!"), []Op{set(connection, 1)}, `"not-an-ip!" is not a valid IP or resolvable host`},
-		{"bad ip before bad key", parts("ip=not a host"), []Op{set(producer, 1)}, "is not a valid IP or resolvable host"},
-		{"unknown key", user("u"), []Op{set("bogus", 1)}, `unknown quota key "bogus"`},
-		{"scram mechanism", user("u"), []Op{set("SCRAM-SHA-256", 1)}, "SCRAM-SHA-256"},
-		{"ip key on a user", user("u"), []Op{set(connection, 5)}, `quota key "connection_creation_rate" applies only to IP addresses; valid keys for users and client IDs: producer_byte_rate, `},
-		{"user key on an ip", parts("ip=1.2.3.4"), []Op{set(producer, 5)}, `quota key "producer_byte_rate" applies only to users and client IDs; valid keys for IP addresses: connection_creation_rate`},
-		{"bad key before bad value", user("u"), []Op{set("bogus", -1)}, "bogus"},
-		{"valid and invalid operation", user("u"), []Op{set(producer, 5), set("bogus", 1)}, "bogus"},
-		{"zero value", parts("user, client-id"), []Op{set(producer, 0)}, "above zero"},
+		{"bad ip", parts("ip=not-an-ip!"), []model.Op{set(connection, 1)}, `"not-an-ip!" is not a valid IP or resolvable host`},
+		{"bad ip before bad key", parts("ip=not a host"), []model.Op{set(producer, 1)}, "is not a valid IP or resolvable host"},
+		{"unknown key", user("u"), []model.Op{set("bogus", 1)}, `unknown quota key "bogus"`},
+		{"scram mechanism", user("u"), []model.Op{set("SCRAM-SHA-256", 1)}, "SCRAM-SHA-256"},
+		{"ip key on a user", user("u"), []model.Op{set(connection, 5)}, `quota key "connection_creation_rate" applies only to IP addresses; valid keys for users and client IDs: producer_byte_rate, `},
+		{"user key on an ip", parts("ip=1.2.3.4"), []model.Op{set(producer, 5)}, `quota key "producer_byte_rate" applies only to users and client IDs; valid keys for IP addresses: connection_creation_rate`},
+		{"bad key before bad value", user("u"), []model.Op{set("bogus", -1)}, "bogus"},
+		{"valid and invalid operation", user("u"), []model.Op{set(producer, 5), set("bogus", 1)}, "bogus"},
+		{"zero value", parts("user, client-id"), []model.Op{set(producer, 0)}, "above zero"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			e := newKafka()
@@ -58,7 +59,7 @@ func TestKafkaAlterRejectsInvalidEntries(t *testing.T) {
 					t.Errorf("echo (-want +got):\n%s", diff)
 				}
 			}
-			if got := allDescribed(t, e, Filter{}); got != "" || len(e.accounts.all) > 0 {
+			if got := allDescribed(t, e, model.Filter{}); got != "" || len(e.accounts.all) > 0 {
 				t.Errorf("stored %q, %d accounts", got, len(e.accounts.all))
 			}
 		})
@@ -113,18 +114,18 @@ func TestKafkaSequence(t *testing.T) {
 	const pair = "user=user with spaces, client-id=<default>"
 	producer, consumer, request := kafka.ProducerByteRate, kafka.ConsumerByteRate, kafka.RequestPercentage
 	for _, step := range []struct {
-		ops  []Op
+		ops  []model.Op
 		want string
 	}{
 		{nil, ""},
-		{[]Op{set(producer, 10000), set(consumer, 20000)}, "consumer_byte_rate=20000 producer_byte_rate=10000"},
-		{[]Op{set(producer, 15000)}, "consumer_byte_rate=20000 producer_byte_rate=15000"},
-		{[]Op{remove(producer)}, "consumer_byte_rate=20000"},
-		{[]Op{remove(request)}, "consumer_byte_rate=20000"},
-		{[]Op{remove("bogus")}, "consumer_byte_rate=20000"},
-		{[]Op{remove(kafka.ConnectionCreationRate)}, "consumer_byte_rate=20000"},
-		{[]Op{set(producer, 5000)}, "consumer_byte_rate=20000 producer_byte_rate=5000"},
-		{[]Op{set(producer, 20000), remove(consumer), set(request, 12.3)}, "producer_byte_rate=20000 request_percentage=12.3"},
+		{[]model.Op{set(producer, 10000), set(consumer, 20000)}, "consumer_byte_rate=20000 producer_byte_rate=10000"},
+		{[]model.Op{set(producer, 15000)}, "consumer_byte_rate=20000 producer_byte_rate=15000"},
+		{[]model.Op{remove(producer)}, "consumer_byte_rate=20000"},
+		{[]model.Op{remove(request)}, "consumer_byte_rate=20000"},
+		{[]model.Op{remove("bogus")}, "consumer_byte_rate=20000"},
+		{[]model.Op{remove(kafka.ConnectionCreationRate)}, "consumer_byte_rate=20000"},
+		{[]model.Op{set(producer, 5000)}, "consumer_byte_rate=20000 producer_byte_rate=5000"},
+		{[]model.Op{set(producer, 20000), remove(consumer), set(request, 12.3)}, "producer_byte_rate=20000 request_percentage=12.3"},
 	} {
 		if r := alter(e, parts(pair), step.ops...); r.Err != nil {
 			t.Fatalf("%v: %v", step.ops, r.Err)
@@ -142,17 +143,17 @@ func TestKafkaSequence(t *testing.T) {
 			t.Errorf("the default filter finds %q", got)
 		}
 	}
-	before := allDescribed(t, e, Filter{})
-	for _, ops := range [][]Op{
+	before := allDescribed(t, e, model.Filter{})
+	for _, ops := range [][]model.Op{
 		{set(consumer, 1)}, {set(producer, 1)}, {remove(producer)}, {set(consumer, 1), remove(producer), set(request, 2)},
 	} {
 		r := e.Alter(context.Background(), time.Now(), []Alteration{{parts(pair), ops}}, true)
-		if codes(r) != "0" || allDescribed(t, e, Filter{}) != before {
-			t.Errorf("validate only: %s, then %q", codes(r), allDescribed(t, e, Filter{}))
+		if codes(r) != "0" || allDescribed(t, e, model.Filter{}) != before {
+			t.Errorf("validate only: %s, then %q", codes(r), allDescribed(t, e, model.Filter{}))
 		}
 	}
 	alter(e, parts(pair), remove(producer), remove(request))
-	if got := allDescribed(t, e, Filter{}); got != "" || len(e.configuredEntities()) != 0 {
+	if got := allDescribed(t, e, model.Filter{}); got != "" || len(e.configuredEntities()) != 0 {
 		t.Errorf("left over: %q", got)
 	}
 }
@@ -171,20 +172,20 @@ func (e *Enforcer) configuredEntities() (all []kafka.Entity) {
 func TestKafkaOneResultPerEntity(t *testing.T) {
 	e, producer := newKafka(), kafka.ProducerByteRate
 	results := e.Alter(context.Background(), time.Now(), []Alteration{
-		{parts("user=a"), []Op{set(producer, 1)}},
-		{parts("user=b"), []Op{set(producer, -1)}},
-		{parts("client-id=c, user"), []Op{set(producer, 3)}},
-		{parts("user=d, client-id=x"), []Op{set(producer, 4)}},
-		{parts("client-id=x, user=d"), []Op{set(producer, 4)}},
-		{parts("user=e, user=f"), []Op{set(producer, 5)}},
-		{parts("user=, user=g"), []Op{set(producer, 6)}},
-		{parts("user=g, user="), []Op{set(producer, 7)}},
-		{parts("user=h, client-id=y, user"), []Op{set(producer, 8)}},
-		{parts("user=a, user=b"), []Op{set(producer, 9)}},
+		{parts("user=a"), []model.Op{set(producer, 1)}},
+		{parts("user=b"), []model.Op{set(producer, -1)}},
+		{parts("client-id=c, user"), []model.Op{set(producer, 3)}},
+		{parts("user=d, client-id=x"), []model.Op{set(producer, 4)}},
+		{parts("client-id=x, user=d"), []model.Op{set(producer, 4)}},
+		{parts("user=e, user=f"), []model.Op{set(producer, 5)}},
+		{parts("user=, user=g"), []model.Op{set(producer, 6)}},
+		{parts("user=g, user="), []model.Op{set(producer, 7)}},
+		{parts("user=h, client-id=y, user"), []model.Op{set(producer, 8)}},
+		{parts("user=a, user=b"), []model.Op{set(producer, 9)}},
 	}, false)
 	var got []string
 	for _, r := range results {
-		got = append(got, fmt.Sprintf("%s %d", formatComponents(r.Components), code(r.Err)))
+		got = append(got, fmt.Sprintf("%s %d", model.FormatComponents(r.Components), code(r.Err)))
 	}
 	want := []string{
 		`user "a" 0`, `user "b" 42`, `client-id "c", user-default 0`, `user "d", client-id "x" 42`, `user "f" 0`, `user "g" 0`,
@@ -197,7 +198,7 @@ func TestKafkaOneResultPerEntity(t *testing.T) {
 		`user "a": producer_byte_rate=1`, `user "f": producer_byte_rate=5`, `user "g": producer_byte_rate=6`,
 		`user-default, client-id "c": producer_byte_rate=3`, `user-default, client-id "y": producer_byte_rate=8`,
 	}, "\n")
-	if got := allDescribed(t, e, Filter{}); got != stored {
+	if got := allDescribed(t, e, model.Filter{}); got != stored {
 		t.Errorf("stored\n%s\nwant\n%s", got, stored)
 	}
 	if got := allDescribed(t, e, filter("user default, client-id=c", true)); got != `user-default, client-id "c": producer_byte_rate=3` {
@@ -207,7 +208,7 @@ func TestKafkaOneResultPerEntity(t *testing.T) {
 
 // A quadratic duplicate check would take an hour here and time out.
 func TestEntityOfManyComponents(t *testing.T) {
-	all := make([]Component, 1<<20)
+	all := make([]model.Component, 1<<20)
 	for i := range all {
 		all[i].Type = strconv.Itoa(1<<24 + i)
 	}
@@ -221,7 +222,7 @@ func TestEntityOfManyComponents(t *testing.T) {
 func TestKafkaChangeLimit(t *testing.T) {
 	entries := func(n int) (all []Alteration) {
 		for i := range n {
-			all = append(all, Alteration{user(fmt.Sprint("u", i)), []Op{set(kafka.ProducerByteRate, 1), set(kafka.ControllerMutationRate, 2), remove("bogus")}})
+			all = append(all, Alteration{user(fmt.Sprint("u", i)), []model.Op{set(kafka.ProducerByteRate, 1), set(kafka.ControllerMutationRate, 2), remove("bogus")}})
 		}
 		return all
 	}
@@ -249,7 +250,7 @@ func TestKafkaChangeLimit(t *testing.T) {
 // removed.
 func TestBaseAndOverride(t *testing.T) {
 	e, producer, consumer := newKafka(), kafka.ProducerByteRate, kafka.ConsumerByteRate
-	e.SetBase(map[string]Limits{"alice": {producer: 100, consumer: 200}})
+	e.SetBase(map[string]model.Limits{"alice": {producer: 100, consumer: 200}})
 	if got := allDescribed(t, e, filter("user=alice", true)); got != `user "alice": consumer_byte_rate=200 producer_byte_rate=100` {
 		t.Errorf("got %q", got)
 	}
@@ -258,36 +259,36 @@ func TestBaseAndOverride(t *testing.T) {
 		t.Errorf("got %v", r.Err)
 	}
 	r = alter(e, user("alice"), set(producer, 150), set(kafka.RequestPercentage, 5))
-	if diff := cmp.Diff(Result{Components: user("alice"), Old: Limits{producer: 100, consumer: 200},
-		New: Limits{producer: 150, consumer: 200, kafka.RequestPercentage: 5}}, r); diff != "" {
+	if diff := cmp.Diff(Result{Components: user("alice"), Old: model.Limits{producer: 100, consumer: 200},
+		New: model.Limits{producer: 150, consumer: 200, kafka.RequestPercentage: 5}}, r); diff != "" {
 		t.Errorf("result (-want +got):\n%s", diff)
 	}
 	c := e.Client("alice", "")
-	if limitOf(c, Produce) != 150 || limitOf(c, Fetch) != 200 {
-		t.Errorf("unexpected limits: produce %g, fetch %g", limitOf(c, Produce), limitOf(c, Fetch))
+	if limitOf(c, model.Produce) != 150 || limitOf(c, model.Fetch) != 200 {
+		t.Errorf("unexpected limits: produce %g, fetch %g", limitOf(c, model.Produce), limitOf(c, model.Fetch))
 	}
-	if changed, hidden := e.SetBase(map[string]Limits{"alice": {producer: 101, consumer: 201}, "bob": {consumer: 1}}); changed != 2 || hidden != 1 {
+	if changed, hidden := e.SetBase(map[string]model.Limits{"alice": {producer: 101, consumer: 201}, "bob": {consumer: 1}}); changed != 2 || hidden != 1 {
 		t.Errorf("changed %d, hidden %d, want 2, 1", changed, hidden)
 	}
-	if limitOf(c, Produce) != 150 || limitOf(c, Fetch) != 201 {
-		t.Errorf("unexpected limits: produce %g, fetch %g", limitOf(c, Produce), limitOf(c, Fetch))
+	if limitOf(c, model.Produce) != 150 || limitOf(c, model.Fetch) != 201 {
+		t.Errorf("unexpected limits: produce %g, fetch %g", limitOf(c, model.Produce), limitOf(c, model.Fetch))
 	}
 	alter(e, user("alice"), remove(producer))
-	if limitOf(c, Produce) != 101 {
-		t.Errorf("limit = %g, want the base quota of 101", limitOf(c, Produce))
+	if limitOf(c, model.Produce) != 101 {
+		t.Errorf("limit = %g, want the base quota of 101", limitOf(c, model.Produce))
 	}
 	e.SetBase(nil) // overrides survive the user's removal from the file
-	if got := allDescribed(t, e, Filter{}); got != `user "alice": request_percentage=5` || limitOf(c, Produce) != 0 || limitOf(c, Request) != 5*percent {
+	if got := allDescribed(t, e, model.Filter{}); got != `user "alice": request_percentage=5` || limitOf(c, model.Produce) != 0 || limitOf(c, model.Request) != 5*model.Percent {
 		t.Errorf("got %q", got)
 	}
 }
 
 func TestUserModelWarnsOnceAboutPersistence(t *testing.T) {
 	core, logged := observer.New(zap.WarnLevel)
-	e := New(UserModel(), DefaultOptions(), zap.New(core), nil)
+	e := New(model.User(), DefaultOptions(), zap.New(core), nil)
 	alter(e, user("u"), remove(kafka.ProducerByteRate))
 	alter(e, user("u"), set(kafka.ProducerByteRate, -1))
-	e.Alter(context.Background(), time.Now(), []Alteration{{user("u"), []Op{set(kafka.ProducerByteRate, 1)}}}, true)
+	e.Alter(context.Background(), time.Now(), []Alteration{{user("u"), []model.Op{set(kafka.ProducerByteRate, 1)}}}, true)
 	if logged.Len() != 0 {
 		t.Errorf("logged %v", logged.All())
 	}

@@ -10,6 +10,8 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 )
 
 // enforcerWith returns an Enforcer with n quotas. entity is a format string that takes
@@ -19,11 +21,11 @@ func enforcerWith(n int, entity string) *Enforcer {
 	var settings []Setting
 	for i := range n {
 		settings = append(settings, Setting{
-			Entity: entityOf(parts(fmt.Sprintf(entity, i))),
-			Limits: Limits{kafka.ProducerByteRate: 1e15, kafka.ConsumerByteRate: 1e15},
+			Entity: model.EntityOf(parts(fmt.Sprintf(entity, i))),
+			Limits: model.Limits{kafka.ProducerByteRate: 1e15, kafka.ConsumerByteRate: 1e15},
 		})
 	}
-	e.Apply(e.clock.start, settings)
+	e.Apply(e.clock.Start, settings)
 	return e
 }
 
@@ -38,7 +40,7 @@ func BenchmarkLookup(b *testing.B) {
 			for i := range names {
 				names[i] = fmt.Sprintf("user-%d", i)
 			}
-			var buckets [kinds]*bucket
+			var buckets [model.Kinds]*bucket.Bucket
 			b.ReportAllocs()
 			i := 0
 			for b.Loop() {
@@ -50,7 +52,7 @@ func BenchmarkLookup(b *testing.B) {
 				e.mu.RLock()
 				e.findBuckets(user, client, &buckets)
 				e.mu.RUnlock()
-				buckets[Produce].charge(1000, 0)
+				buckets[model.Produce].Charge(1000, 0)
 			}
 		})
 	}
@@ -60,7 +62,7 @@ func BenchmarkLookup(b *testing.B) {
 func BenchmarkDescribe(b *testing.B) {
 	e := enforcerWith(10_000, "user=user-%d, client-id=c")
 	for b.Loop() {
-		if all, err := e.Describe(Filter{}); err != nil || len(all) != 10_000 {
+		if all, err := e.Describe(model.Filter{}); err != nil || len(all) != 10_000 {
 			b.Fatal(len(all), err)
 		}
 	}
@@ -80,16 +82,16 @@ func BenchmarkAlter(b *testing.B) {
 			e := enforcerWith(100_000, "user=user-%d")
 			now := time.Now()
 			for _, at := range []string{"user", "user, client-id"} {
-				e.Alter(context.Background(), now, []Alteration{{parts(at), []Op{set(kafka.ProducerByteRate, 10)}}}, false)
+				e.Alter(context.Background(), now, []Alteration{{parts(at), []model.Op{set(kafka.ProducerByteRate, 10)}}}, false)
 			}
 			for i := range 1000 {
 				c := e.Client(fmt.Sprint("u", i%100), fmt.Sprint(i))
-				c.Mute(c.Charge(Produce, 10_000, now))
+				c.Mute(c.Charge(model.Produce, 10_000, now))
 			}
 			v := 10.0
 			for b.Loop() {
 				v++
-				e.Alter(context.Background(), now, []Alteration{{parts(entity), []Op{set(kafka.ProducerByteRate, v)}}}, false)
+				e.Alter(context.Background(), now, []Alteration{{parts(entity), []model.Op{set(kafka.ProducerByteRate, v)}}}, false)
 			}
 		})
 	}
@@ -101,12 +103,12 @@ func BenchmarkAlterAmongClients(b *testing.B) {
 	e := newKafka()
 	now := time.Now()
 	alter := func(entity string, v float64) {
-		e.Alter(context.Background(), now, []Alteration{{parts(entity), []Op{set(kafka.ProducerByteRate, v)}}}, false)
+		e.Alter(context.Background(), now, []Alteration{{parts(entity), []model.Op{set(kafka.ProducerByteRate, v)}}}, false)
 	}
 	alter("client-id", 10)
 	for i := range 100_000 {
 		c := e.Client("u", fmt.Sprint(i))
-		if t := c.Charge(Produce, 1+i%100/99*1000, now); t.Muted() {
+		if t := c.Charge(model.Produce, 1+i%100/99*1000, now); t.Muted() {
 			c.Mute(t)
 		}
 	}
@@ -125,9 +127,9 @@ func BenchmarkScrape(b *testing.B) {
 			var settings []Setting
 			for i := range n {
 				settings = append(settings, Setting{Entity: kafka.UserEntity(fmt.Sprint("user-", i)),
-					Limits: Limits{kafka.ProducerByteRate: 1000, kafka.ConsumerByteRate: 1000, kafka.RequestPercentage: 1}})
+					Limits: model.Limits{kafka.ProducerByteRate: 1000, kafka.ConsumerByteRate: 1000, kafka.RequestPercentage: 1}})
 			}
-			e.Apply(e.clock.start, settings)
+			e.Apply(e.clock.Start, settings)
 			for b.Loop() {
 				if _, err := reg.Gather(); err != nil {
 					b.Fatal(err)
@@ -141,13 +143,13 @@ func BenchmarkScrape(b *testing.B) {
 func BenchmarkAccount(b *testing.B) {
 	const n = 100_000
 	var before, after runtime.MemStats
-	base := map[string]Limits{}
+	base := map[string]model.Limits{}
 	for i := range n {
-		base[fmt.Sprintf("user-%d", i)] = Limits{kafka.ProducerByteRate: 1e9, kafka.ConsumerByteRate: 1e9}
+		base[fmt.Sprintf("user-%d", i)] = model.Limits{kafka.ProducerByteRate: 1e9, kafka.ConsumerByteRate: 1e9}
 	}
 	var kept *Enforcer
 	for b.Loop() {
-		kept = New(KafkaModel(DefaultWindows()), DefaultOptions(), zap.NewNop(), nil)
+		kept = New(model.Kafka(model.DefaultWindows()), DefaultOptions(), zap.NewNop(), nil)
 		kept.SetBase(base)
 		runtime.GC()
 		runtime.ReadMemStats(&before)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
 
 // describeEntities are the entities of Kafka's describe tests.
@@ -26,7 +27,7 @@ func TestDescribeTable(t *testing.T) {
 		if strings.HasPrefix(entity, "ip") {
 			op = set(kafka.ConnectionCreationRate, float64(10*(i-10)))
 		}
-		entries = append(entries, Alteration{parts(entity), []Op{op}})
+		entries = append(entries, Alteration{parts(entity), []model.Op{op}})
 	}
 	if got := codes(e.Alter(context.Background(), time.Now(), entries, false)); strings.Trim(got, "0 ") != "" {
 		t.Fatal(got)
@@ -91,11 +92,11 @@ func TestDescribeTable(t *testing.T) {
 			}
 			found := map[string]bool{}
 			for _, entry := range entries {
-				found[formatComponents(entry.Components)] = true
+				found[model.FormatComponents(entry.Components)] = true
 			}
 			var got []string
 			for i, entity := range describeEntities {
-				if found[formatComponents(parts(entity))] {
+				if found[model.FormatComponents(parts(entity))] {
 					got = append(got, fmt.Sprint(i+1))
 				}
 			}
@@ -122,12 +123,12 @@ func TestDescribeOrder(t *testing.T) {
 			}
 			setQuota(t, e, order[i], key, 1)
 		}
-		entries, err := e.Describe(Filter{})
+		entries, err := e.Describe(model.Filter{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		for i, entry := range entries {
-			if got, want := formatComponents(entry.Components), formatComponents(parts(order[i])); got != want {
+			if got, want := model.FormatComponents(entry.Components), model.FormatComponents(parts(order[i])); got != want {
 				t.Errorf("entity %d is %s, want %s", i, got, want)
 			}
 		}

@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
 )
 
 // User u with client ID c is muted for 10 s by the default user quota. Each case then
@@ -39,7 +42,7 @@ func TestKafkaMutes(t *testing.T) {
 				setQuota(t, e, "user", kafka.ProducerByteRate, 1000)
 				begin := time.Now()
 				client := e.Client("u", "c")
-				m := client.Mute(client.Charge(Produce, 20_000, begin))
+				m := client.Mute(client.Charge(model.Produce, 20_000, begin))
 				go func() {
 					<-time.After(2 * time.Second)
 					setQuota(t, e, c.entity, kafka.ProducerByteRate, c.v)
@@ -66,7 +69,7 @@ func TestKafkaMutesOfAClientID(t *testing.T) {
 			setQuota(t, e, "client-id=c", kafka.ProducerByteRate, 1000)
 			setQuota(t, e, "client-id=c", kafka.RequestPercentage, 1)
 			begin := time.Now()
-			muted := func(user string, charge func(*Client) Throttle, want time.Duration) {
+			muted := func(user string, charge func(*Client) bucket.Throttle, want time.Duration) {
 				client := e.Client(user, "c")
 				m := client.Mute(charge(client))
 				go func() {
@@ -80,9 +83,9 @@ func TestKafkaMutesOfAClientID(t *testing.T) {
 			if early {
 				want = 500 * ms
 			}
-			muted("u", func(c *Client) Throttle { return c.Charge(Produce, 30_000, begin) }, want)
-			muted("v", func(c *Client) Throttle { return c.Charge(Produce, 1, begin) }, 20*time.Second+ms)
-			muted("u", func(c *Client) Throttle { return c.Work(time.Second, begin) }, time.Second) // another key
+			muted("u", func(c *Client) bucket.Throttle { return c.Charge(model.Produce, 30_000, begin) }, want)
+			muted("v", func(c *Client) bucket.Throttle { return c.Charge(model.Produce, 1, begin) }, 20*time.Second+ms)
+			muted("u", func(c *Client) bucket.Throttle { return c.Work(time.Second, begin) }, time.Second) // another key
 			<-time.After(500 * ms)
 			setQuota(t, e, entity, kafka.ProducerByteRate, 1e9)
 			<-time.After(30 * time.Second)
@@ -123,7 +126,7 @@ func TestRemovalWakesAllMutes(t *testing.T) {
 		var all sync.WaitGroup
 		for i := range 1000 {
 			client := e.Client(fmt.Sprint("u", i%100), fmt.Sprint(i))
-			m := client.Mute(client.Charge(Produce, 10_000, begin))
+			m := client.Mute(client.Charge(model.Produce, 10_000, begin))
 			all.Go(func() { awaitMute(t.Context(), m) })
 		}
 		<-time.After(time.Second)
@@ -132,7 +135,7 @@ func TestRemovalWakesAllMutes(t *testing.T) {
 		if got := time.Since(begin); got != time.Second {
 			t.Errorf("the last one woke after %v", got)
 		}
-		if got := e.meters[Produce].mutedCount(); got != 0 {
+		if got := e.meters[model.Produce].MutedCount(); got != 0 {
 			t.Errorf("%d connections are muted", got)
 		}
 	})
@@ -143,7 +146,7 @@ func TestRemovalWakesAllMutes(t *testing.T) {
 func TestConcurrentOperations(t *testing.T) {
 	e, reg := newKafkaWithMetrics(withMaxEntities(5))
 	newFakeStore(e)
-	ref := &reference{map[kafka.Entity]Limits{}, map[kafka.Entity]Limits{}}
+	ref := &reference{map[kafka.Entity]model.Limits{}, map[kafka.Entity]model.Limits{}}
 	now := time.Now().Add(time.Minute)
 	handles := map[[2]string]*Client{}
 	for _, u := range []string{"a", "b", "c"} {
@@ -156,30 +159,30 @@ func TestConcurrentOperations(t *testing.T) {
 		all.Go(func() {
 			for i := range 500 {
 				at := now.Add(time.Duration(i) * ms)
-				if m := c.Mute(Larger(c.Charge(Produce, 100, at), c.Work(ms, at))); m != nil {
+				if m := c.Mute(bucket.Larger(c.Charge(model.Produce, 100, at), c.Work(ms, at))); m != nil {
 					m.Remaining(at)
 					m.Done()
 				}
-				if g := c.Take(Fetch, 100, at); !g.Throttle.Muted() {
+				if g := c.Take(model.Fetch, 100, at); !g.Throttle.Muted() {
 					g.Settle(50, at)
 				}
 				c.Mutate(1, i%2 == 0, at)
-				if m := c.Join(Produce, 0, at); m != nil {
+				if m := c.Join(model.Produce, 0, at); m != nil {
 					m.Done()
 				}
 				e.Admit("L", netip.AddrFrom4([4]byte{byte(i)}), at)
-				e.Client("a", fmt.Sprint(i)).Charge(Produce, 1, at)
+				e.Client("a", fmt.Sprint(i)).Charge(model.Produce, 1, at)
 			}
 		})
 	}
 	all.Go(func() {
 		for i := range 50 {
 			scrape(t, reg)
-			e.Status(now, StatusFilter{})
+			e.Status(now, report.StatusFilter{})
 			e.Resolve("a", "x")
 			e.sample(e.ticksOf(now.Add(time.Duration(i)*time.Second)), true)
 			e.sweep(e.ticksOf(now))
-			_, _ = e.Describe(Filter{})
+			_, _ = e.Describe(model.Filter{})
 			_, _ = e.ResolveAddress("1.2.3.4")
 			e.SetConnectionRates(float64(i), map[string]float64{"L": 1e6})
 		}

@@ -13,10 +13,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
 
 func newKafkaWithMetrics(o Options) (*Enforcer, *prometheus.Registry) {
-	return withQuotaMetrics(KafkaModel(DefaultWindows()), o)
+	return withQuotaMetrics(model.Kafka(model.DefaultWindows()), o)
 }
 
 // Series with fixed labels start at 0, and exist only for enforced quotas.
@@ -54,7 +55,7 @@ func TestKafkaMetricsFromTheStart(t *testing.T) {
 
 func TestKafkaMetrics(t *testing.T) {
 	e, reg := newKafkaWithMetrics(DefaultOptions())
-	now := e.clock.start
+	now := e.clock.Start
 	for _, s := range []struct {
 		entity, key string
 		v           float64
@@ -66,15 +67,15 @@ func TestKafkaMetrics(t *testing.T) {
 		setQuotaAt(t, e, now, s.entity, s.key, s.v)
 	}
 	a := e.Client("alice", "c")
-	a.Mute(a.Charge(Produce, 12_000, now))
-	a.Take(Fetch, 100, now).Settle(50, now)
+	a.Mute(a.Charge(model.Produce, 12_000, now))
+	a.Take(model.Fetch, 100, now).Settle(50, now)
 	a.Mute(a.Work(5500*ms, now)).Done()
 	e.ExemptWork(250 * ms)
 	a.Mutate(30, true, now)
 	rejection, _ := a.Mutate(1, true, now)
 	a.Mute(rejection).Done()
-	e.Client("bob", "c").Charge(Produce, 10, now)
-	e.Client("bob", "d").Charge(Fetch, 10, now)
+	e.Client("bob", "c").Charge(model.Produce, 10, now)
+	e.Client("bob", "d").Charge(model.Fetch, 10, now)
 	for range 12 {
 		e.Admit("L", netip.MustParseAddr("1.2.3.4"), now)
 	}
@@ -123,7 +124,7 @@ func TestKafkaMetrics(t *testing.T) {
 // When a bucket changes level, earlier checks stay with the old level.
 func TestLevelsStayExact(t *testing.T) {
 	e, reg := newKafkaWithMetrics(DefaultOptions())
-	now := e.clock.start
+	now := e.clock.Start
 	checks := func(level string, want float64) {
 		t.Helper()
 		if got := scrape(t, reg)[fmt.Sprintf(`kaasd_quota_checks_total{level=%q,outcome="within",quota="produce"}`, level)]; got != want {
@@ -133,7 +134,7 @@ func TestLevelsStayExact(t *testing.T) {
 	c := e.Client("u", "c")
 	charge := func(n int) {
 		for range n {
-			c.Charge(Produce, 1, now)
+			c.Charge(model.Produce, 1, now)
 		}
 	}
 	setQuotaAt(t, e, now, "user", kafka.ProducerByteRate, 1e9)
@@ -167,18 +168,18 @@ func TestLevelsStayExact(t *testing.T) {
 func TestCheckCountersAreMonotonic(t *testing.T) {
 	e, reg := newKafkaWithMetrics(withMaxEntities(3))
 	r := rand.New(rand.NewPCG(1, 2))
-	now := e.clock.start.Add(time.Minute)
+	now := e.clock.Start.Add(time.Minute)
 	last, charged := map[string]float64{}, 0.0
 	for range 300 {
-		entity := components(randomEntity(r))
+		entity := model.ComponentsOf(randomEntity(r))
 		op := set(kafka.ProducerByteRate, float64(1+r.IntN(1e6)))
 		if r.IntN(2) == 0 {
 			op = remove(kafka.ProducerByteRate)
 		}
-		e.Alter(context.Background(), now, []Alteration{{entity, []Op{op}}}, false)
+		e.Alter(context.Background(), now, []Alteration{{entity, []model.Op{op}}}, false)
 		for range 20 {
 			c := e.Client(string(rune('a'+r.IntN(3))), string(rune('x'+r.IntN(3))))
-			if m := c.Mute(c.Charge(Produce, 1+r.IntN(1e6), now)); m != nil {
+			if m := c.Mute(c.Charge(model.Produce, 1+r.IntN(1e6), now)); m != nil {
 				m.Done()
 			}
 			charged++
@@ -204,7 +205,7 @@ func TestCheckCountersAreMonotonic(t *testing.T) {
 // configured entity does not displace them, and the totals are exact.
 func TestSeriesUnderDefaultQuota(t *testing.T) {
 	e, reg := newKafkaWithMetrics(DefaultOptions())
-	now := e.clock.start.Add(time.Minute)
+	now := e.clock.Start.Add(time.Minute)
 	for _, key := range keyOf {
 		setQuotaAt(t, e, now, "client-id", key, 1000)
 	}
@@ -212,11 +213,11 @@ func TestSeriesUnderDefaultQuota(t *testing.T) {
 	bytes := 0.0
 	for i := range clients {
 		c := e.Client("u", fmt.Sprintf("c%05d", i))
-		c.Charge(Fetch, 1, now) // never throttled
+		c.Charge(model.Fetch, 1, now) // never throttled
 		bytes += 20_000
 		now = now.Add(time.Microsecond)
 		if i >= clients/2 { // the others are never throttled at all
-			c.Mute(c.Charge(Produce, 20_000, now)).Done()
+			c.Mute(c.Charge(model.Produce, 20_000, now)).Done()
 		} else {
 			bytes -= 20_000
 		}
@@ -283,10 +284,10 @@ func TestKafkaNames(t *testing.T) {
 			setQuota(t, e, "user=u", key, v)
 		}
 		c := e.Client("u", "c")
-		c.Mute(c.Charge(Produce, 13_000, time.Now())).Done()
+		c.Mute(c.Charge(model.Produce, 13_000, time.Now())).Done()
 		for range 60 {
 			<-time.After(500 * ms)
-			c.Charge(Produce, 500, time.Now())
+			c.Charge(model.Produce, 500, time.Now())
 			c.Work(5*ms, time.Now())
 		}
 		<-time.After(ms)

@@ -12,6 +12,8 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 )
 
 // levelEntities has one entity per level that matches user u with client ID c.
@@ -24,7 +26,7 @@ func newKafkaLoad(t *testing.T, entity, key string, v float64, conns int) *load 
 	t.Helper()
 	e := newKafka()
 	setQuota(t, e, entity, key, v)
-	begin := e.clock.start.Add(time.Hour)
+	begin := e.clock.Start.Add(time.Hour)
 	return &load{
 		enforcer: e, begin: begin, now: begin, burst: 10,
 		perConn: make([]int64, conns), muted: make([]bool, conns), unmuted: conns,
@@ -62,7 +64,7 @@ func TestKafkaVectors(t *testing.T) {
 					if _, err := fmt.Sscanf(step, "%d:%d", &at, &n); err != nil {
 						t.Fatal(err)
 					}
-					got = append(got, fmt.Sprint(c.Charge(Produce, n, l.now.Add(time.Duration(at)*time.Millisecond)).Millis()))
+					got = append(got, fmt.Sprint(c.Charge(model.Produce, n, l.now.Add(time.Duration(at)*time.Millisecond)).Millis()))
 				}
 				if strings.Join(got, " ") != want {
 					t.Errorf("%s: got %v, want %s", entity, got, want)
@@ -78,7 +80,7 @@ func TestLiveChanges(t *testing.T) {
 	c := l.enforcer.Client("u", "c")
 	charge := func(n int, want int32) {
 		t.Helper()
-		if got := c.Charge(Produce, n, l.now).Millis(); got != want {
+		if got := c.Charge(model.Produce, n, l.now).Millis(); got != want {
 			t.Errorf("%d bytes: %d ms, want %d", n, got, want)
 		}
 	}
@@ -101,7 +103,7 @@ func TestLiveChanges(t *testing.T) {
 	rate("user=u", 1000)
 	charge(10_000, 0)
 	charge(1, 1)
-	if got := c.Charge(Produce, 1<<31-1, l.now).Millis(); got != math.MaxInt32 {
+	if got := c.Charge(model.Produce, 1<<31-1, l.now).Millis(); got != math.MaxInt32 {
 		t.Errorf("got %d ms", got)
 	}
 }
@@ -113,7 +115,7 @@ func TestNewBucketIsFullAtRequestArrival(t *testing.T) {
 		time.Sleep(time.Minute)
 		came := time.Now()
 		time.Sleep(30 * time.Second)
-		if got := e.Client("u", "c").Charge(Produce, 10_000, came); got.Muted() {
+		if got := e.Client("u", "c").Charge(model.Produce, 10_000, came); got.Muted() {
 			t.Errorf("throttled for %d ms", got.Millis())
 		}
 	})
@@ -168,15 +170,15 @@ func TestKafkaFetchRate(t *testing.T) {
 }
 
 func TestRateIsIndependentOfBurst(t *testing.T) {
-	for _, w := range []Windows{{1, time.Second, 1, time.Second}, {2, time.Second, 1, time.Second}, {11, 10 * time.Second, 1, time.Second}} {
-		for _, k := range []Kind{Produce, Fetch} {
+	for _, w := range []model.Windows{{Num: 1, Size: time.Second, MutationNum: 1, MutationSize: time.Second}, {Num: 2, Size: time.Second, MutationNum: 1, MutationSize: time.Second}, {Num: 11, Size: 10 * time.Second, MutationNum: 1, MutationSize: time.Second}} {
+		for _, k := range []model.Kind{model.Produce, model.Fetch} {
 			for _, conns := range []int{1, 20} {
 				t.Run(fmt.Sprintf("%v of %d x %v by %d", k, w.Num, w.Size, conns), func(t *testing.T) {
 					l := newKafkaLoad(t, "user", keyOf[k], mB, conns)
-					l.enforcer = New(KafkaModel(w), DefaultOptions(), zap.NewNop(), nil)
+					l.enforcer = New(model.Kafka(w), DefaultOptions(), zap.NewNop(), nil)
 					l.burst = (time.Duration(max(w.Num-1, 1)) * w.Size).Seconds()
 					setQuota(t, l.enforcer, "user", keyOf[k], mB)
-					if k == Produce {
+					if k == model.Produce {
 						l.produce(16*kB, 100*time.Microsecond)
 					} else {
 						l.fetch(16*kB, mB, 100*time.Microsecond)
@@ -184,7 +186,7 @@ func TestRateIsIndependentOfBurst(t *testing.T) {
 					if got := measure(l, mB, 16*kB); math.Abs(got/mB-1) > 0.01 {
 						t.Errorf("long-run rate %.0f B/s, want %d within 1 %%", got, mB)
 					}
-					if k == Produce || conns == 1 { // several consumers lose some credit while their requests are served
+					if k == model.Produce || conns == 1 { // several consumers lose some credit while their requests are served
 						checkAccounting(t, l, mB)
 					}
 				})
@@ -198,7 +200,7 @@ func TestRateIsIndependentOfBurst(t *testing.T) {
 func TestOneWindow(t *testing.T) {
 	for _, conns := range []int{1, 5} {
 		l := newKafkaLoad(t, "user", kafka.ConsumerByteRate, 200*kB, conns)
-		l.enforcer = New(KafkaModel(Windows{1, time.Second, 1, time.Second}), DefaultOptions(), zap.NewNop(), nil)
+		l.enforcer = New(model.Kafka(model.Windows{Num: 1, Size: time.Second, MutationNum: 1, MutationSize: time.Second}), DefaultOptions(), zap.NewNop(), nil)
 		l.burst, l.lateness = 1, time.Millisecond
 		setQuota(t, l.enforcer, "user", kafka.ConsumerByteRate, 200*kB)
 		l.fetch(kB, 5*mB, 200*time.Microsecond)
@@ -226,12 +228,12 @@ func TestBatchLargerThanBurstIsServed(t *testing.T) {
 func TestOneBurst(t *testing.T) {
 	l := newKafkaLoad(t, "user=u", kafka.ProducerByteRate, mB, 0)
 	c := l.enforcer.Client("u", "c")
-	if got := c.Charge(Produce, 18*mB, l.now.Add(time.Minute)).Millis(); got != 8000 {
+	if got := c.Charge(model.Produce, 18*mB, l.now.Add(time.Minute)).Millis(); got != 8000 {
 		t.Errorf("the burst: %d ms, want 8000", got)
 	}
 	for i := range 200 {
 		at := l.now.Add(time.Minute + 8*time.Second + time.Duration(i)*100*time.Millisecond)
-		if got := c.Charge(Produce, 10*kB, at); got.Muted() && i > 0 {
+		if got := c.Charge(model.Produce, 10*kB, at); got.Muted() && i > 0 {
 			t.Errorf("request %d: %d ms", i, got.Millis())
 		}
 	}
@@ -242,16 +244,16 @@ func TestKafkaReconnectingDoesNotEvadeQuota(t *testing.T) {
 	charged := 0
 	for l.now.Sub(l.begin) < 10*time.Minute {
 		c := l.enforcer.Client("u", "c")
-		if m := c.Join(Produce, 0, l.now); m != nil {
+		if m := c.Join(model.Produce, 0, l.now); m != nil {
 			l.now = l.now.Add(m.Remaining(l.now))
 			m.Done()
 		}
-		c.Charge(Produce, 900, l.now)
+		c.Charge(model.Produce, 900, l.now)
 		charged += 900
 		l.now = l.now.Add(time.Millisecond)
 	}
 	took := l.now.Sub(l.begin).Seconds()
-	if most := 1000*(10+took) + (maxJoin+1)*900; float64(charged) > most || float64(charged) < 990*took {
+	if most := 1000*(10+took) + (bucket.MaxJoin+1)*900; float64(charged) > most || float64(charged) < 990*took {
 		t.Errorf("%d bytes in %.0f s at 1000 a second", charged, took)
 	}
 }

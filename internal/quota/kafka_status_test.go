@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
 )
 
-func formatResolution(r Resolution) string {
+func formatResolution(r report.Resolution) string {
 	limit := "none"
 	if r.Limit != nil {
 		limit = fmt.Sprint(*r.Limit)
@@ -30,7 +32,7 @@ func TestResolveLevels(t *testing.T) {
 	} {
 		setQuota(t, e, entity, kafka.ProducerByteRate, v)
 	}
-	e.SetBase(map[string]Limits{"alice": {kafka.ProducerByteRate: 33, kafka.ConsumerByteRate: 44}})
+	e.SetBase(map[string]model.Limits{"alice": {kafka.ProducerByteRate: 33, kafka.ConsumerByteRate: 44}})
 	setQuota(t, e, "user", kafka.ControllerMutationRate, 10)
 	setQuota(t, e, "client-id=c", kafka.RequestPercentage, 50)
 	check := func(user, client string, want ...string) {
@@ -86,7 +88,7 @@ func TestResolveAddress(t *testing.T) {
 
 func TestKafkaStatus(t *testing.T) {
 	e := newKafka()
-	now := e.clock.start.Add(time.Minute)
+	now := e.clock.Start.Add(time.Minute)
 	for _, s := range []struct {
 		entity, key string
 		v           float64
@@ -97,11 +99,11 @@ func TestKafkaStatus(t *testing.T) {
 		setQuotaAt(t, e, now, s.entity, s.key, s.v)
 	}
 	a := e.Client("alice", "c")
-	a.Mute(a.Charge(Produce, 12_000, now))
+	a.Mute(a.Charge(model.Produce, 12_000, now))
 	a.Mute(a.Work(6*1e9, now)).Done()
 	e.Admit("L", peer, now)
 	var got []string
-	for _, s := range e.Status(now, StatusFilter{}) {
+	for _, s := range e.Status(now, report.StatusFilter{}) {
 		text := strings.ReplaceAll(toJSON(t, s.Entity), "\n", "")
 		for _, quota := range []string{"produce", "fetch", "request", "mutation", "connection"} {
 			if q, exists := s.Quotas[quota]; exists && q.Limit != nil {
@@ -123,10 +125,10 @@ func TestKafkaStatus(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", diff, strings.Join(want, "\n"))
 	}
 	ip, user := "10.1.2.3", "alice"
-	if s := e.Status(now, StatusFilter{IP: &ip}); len(s) != 1 || *s[0].Entity.IP != ip {
+	if s := e.Status(now, report.StatusFilter{IP: &ip}); len(s) != 1 || *s[0].Entity.IP != ip {
 		t.Errorf("by ip: %s", toJSON(t, s))
 	}
-	if s := e.Status(now, StatusFilter{User: &user, Throttled: true}); len(s) != 1 || s[0].MutedConnections != 1 {
+	if s := e.Status(now, report.StatusFilter{User: &user, Throttled: true}); len(s) != 1 || s[0].MutedConnections != 1 {
 		t.Errorf("by user: %s", toJSON(t, s))
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 )
 
 // Follows the scenario of Kafka's precedence test, checking limits and bucket sharing at
@@ -26,15 +28,15 @@ func TestPrecedenceOfKafka(t *testing.T) {
 	} {
 		setQuotaAt(t, e, now, entity, key, v)
 	}
-	limit := func(user, client string, want float64) *bucket {
+	limit := func(user, client string, want float64) *bucket.Bucket {
 		t.Helper()
 		c := e.Client(user, client)
-		if got := limitOf(c, Produce); got != want {
+		if got := limitOf(c, model.Produce); got != want {
 			t.Errorf("limit of (%s, %s) = %g, want %g", user, client, got, want)
 		}
-		return c.bucket(Produce)
+		return c.bucket(model.Produce)
 	}
-	shared := func(want bool, a, b *bucket) {
+	shared := func(want bool, a, b *bucket.Bucket) {
 		t.Helper()
 		if (a == b) != want {
 			t.Errorf("shared: %v, want %v", a == b, want)
@@ -51,10 +53,10 @@ func TestPrecedenceOfKafka(t *testing.T) {
 	shared(false, d1, d2)
 	shared(false, d1, e1)
 
-	e.Client("userD", "client1").Charge(Produce, 60000, now)
+	e.Client("userD", "client1").Charge(model.Produce, 60000, now)
 	setQuotaAt(t, e, now, "user, client-id", key, 0)
 	shared(false, d1, limit("userD", "client1", 1000))
-	if got := e.Client("userD", "client1").Charge(Produce, 10000, now).Millis(); got != 0 {
+	if got := e.Client("userD", "client1").Charge(model.Produce, 10000, now).Millis(); got != 0 {
 		t.Errorf("the bucket of userD does not start full: %d ms", got)
 	}
 	shared(true, limit("userF", "client4", 1000), limit("userF", "client5", 1000))
@@ -63,27 +65,27 @@ func TestPrecedenceOfKafka(t *testing.T) {
 	limit("userF", "client4", 2000)
 	shared(true, limit("userF", "client5", 2000), limit("userG", "client5", 2000))
 
-	e.Client("userA", "client2").Charge(Produce, 48000, now) // 8000 owed
+	e.Client("userA", "client2").Charge(model.Produce, 48000, now) // 8000 owed
 	setQuotaAt(t, e, now, "user=userA", key, 8000)
 	limit("userA", "client2", 8000)
-	if got := e.Client("userA", "client3").Charge(Produce, 0, now).Millis(); got != 1000 {
+	if got := e.Client("userA", "client3").Charge(model.Produce, 0, now).Millis(); got != 1000 {
 		t.Errorf("the debt in bytes is worth %d ms at the new rate, want 1000", got)
 	}
 	setQuotaAt(t, e, now, "user=userA, client-id=client1", key, 0)
 	shared(true, a2, limit("userA", "client1", 8000))
 
 	setQuotaAt(t, e, now, "user=userA, client-id=client6", key, 11000)
-	e.Client("userA", "client6").Charge(Produce, 110_000+24000, now)
+	e.Client("userA", "client6").Charge(model.Produce, 110_000+24000, now)
 	a6 := limit("userA", "client6", 11000)
 	setQuotaAt(t, e, now, "user=userA, client-id", key, 12000)
 	setQuotaAt(t, e, now, "user=userA, client-id=client6", key, 0)
 	shared(true, a6, limit("userA", "client6", 12000))
-	if got := e.Client("userA", "client6").Charge(Produce, 0, now).Millis(); got != 2000 {
+	if got := e.Client("userA", "client6").Charge(model.Produce, 0, now).Millis(); got != 2000 {
 		t.Errorf("the same bucket under another level owes %d ms, want 2000", got)
 	}
 	// No client uses the bucket of userA any longer.
-	if a2.isLimited() {
-		t.Errorf("the bucket of userA still has %g", a2.rate())
+	if a2.IsLimited() {
+		t.Errorf("the bucket of userA still has %g", a2.Rate())
 	}
 }
 
@@ -118,11 +120,11 @@ func TestBucketSharing(t *testing.T) {
 			for entity, v := range c.settings {
 				setQuotaAt(t, e, now, entity, kafka.ProducerByteRate, v)
 			}
-			if got := e.Client(c.charged.user, c.charged.id).Charge(Produce, 1e9, now); !got.Muted() {
+			if got := e.Client(c.charged.user, c.charged.id).Charge(model.Produce, 1e9, now); !got.Muted() {
 				t.Error("not throttled")
 			}
 			for other, owes := range c.others {
-				if got := e.Client(other.user, other.id).Charge(Produce, 1, now); got.Muted() != owes {
+				if got := e.Client(other.user, other.id).Charge(model.Produce, 1, now); got.Muted() != owes {
 					t.Errorf("%v throttled: %v, want %v", other, got.Muted(), owes)
 				}
 			}
@@ -135,19 +137,19 @@ func TestPrecedenceIsPerKey(t *testing.T) {
 	setQuota(t, e, "user=alice, client-id=c1", kafka.ProducerByteRate, 100)
 	setQuota(t, e, "user=alice", kafka.ConsumerByteRate, 200)
 	c := e.Client("alice", "c1")
-	if limitOf(c, Produce) != 100 || limitOf(c, Fetch) != 200 || limitOf(c, Request) != 0 {
-		t.Errorf("got %g and %g", limitOf(c, Produce), limitOf(c, Fetch))
+	if limitOf(c, model.Produce) != 100 || limitOf(c, model.Fetch) != 200 || limitOf(c, model.Request) != 0 {
+		t.Errorf("got %g and %g", limitOf(c, model.Produce), limitOf(c, model.Fetch))
 	}
-	if c.bucket(Fetch) != e.Client("alice", "c2").bucket(Fetch) {
+	if c.bucket(model.Fetch) != e.Client("alice", "c2").bucket(model.Fetch) {
 		t.Error("the consumer limit of alice is not shared")
 	}
-	if limitOf(e.Client("alice", "c2"), Produce) != 0 {
+	if limitOf(e.Client("alice", "c2"), model.Produce) != 0 {
 		t.Error("c2 has the producer limit of c1")
 	}
 }
 
 // reference is a naive implementation of quota precedence.
-type reference struct{ base, set map[kafka.Entity]Limits }
+type reference struct{ base, set map[kafka.Entity]model.Limits }
 
 func (r *reference) value(e kafka.Entity, key string) (float64, bool) {
 	if v, ok := r.set[e][key]; ok {
@@ -185,7 +187,7 @@ func TestAgainstReference(t *testing.T) {
 	users, clients := []string{"a", "b", "c"}, []string{"x", "y", "z", ""}
 	for seed := range uint64(60) {
 		r := rand.New(rand.NewPCG(seed, 7))
-		e, ref := newKafka(), &reference{map[kafka.Entity]Limits{}, map[kafka.Entity]Limits{}}
+		e, ref := newKafka(), &reference{map[kafka.Entity]model.Limits{}, map[kafka.Entity]model.Limits{}}
 		handles := map[[2]string]*Client{}
 		for _, u := range users {
 			for _, c := range clients {
@@ -205,23 +207,23 @@ func TestAgainstReference(t *testing.T) {
 		}
 		for entity := range maps.Keys(ref.set) {
 			for key := range ref.set[entity] {
-				e.Alter(context.Background(), time.Now(), []Alteration{{components(entity), []Op{remove(key)}}}, false)
+				e.Alter(context.Background(), time.Now(), []Alteration{{model.ComponentsOf(entity), []model.Op{remove(key)}}}, false)
 			}
 		}
 		e.SetBase(nil)
 		sweepAll(e, time.Now().Add(2*time.Hour))
-		if n := len(e.accounts.all); n != 0 || e.accounts.configured != 0 || e.accounts.pairs != 0 || e.overrideBytes != 0 || e.countByLevel != [maxLevels]int{} {
+		if n := len(e.accounts.all); n != 0 || e.accounts.configured != 0 || e.accounts.pairs != 0 || e.overrideBytes != 0 || e.countByLevel != [model.MaxLevels]int{} {
 			t.Fatalf("seed %d: %d accounts, %d named, %d pairs, %d bytes of overrides, %v are left over", seed, n, e.accounts.configured, e.accounts.pairs, e.overrideBytes, e.countByLevel)
 		}
 	}
 }
 
 func changeBase(e *Enforcer, ref *reference, r *rand.Rand) {
-	users := map[string]Limits{}
-	ref.base = map[kafka.Entity]Limits{}
+	users := map[string]model.Limits{}
+	ref.base = map[kafka.Entity]model.Limits{}
 	for _, u := range []string{"a", "b"} {
 		if r.IntN(2) == 0 {
-			l := Limits{kafka.ProducerByteRate: float64(1 + r.IntN(1000)), kafka.RequestPercentage: 50}
+			l := model.Limits{kafka.ProducerByteRate: float64(1 + r.IntN(1000)), kafka.RequestPercentage: 50}
 			users[u], ref.base[kafka.UserEntity(u)] = l, l
 		}
 	}
@@ -237,9 +239,9 @@ func changeSome(t *testing.T, e *Enforcer, ref *reference, r *rand.Rand) {
 			continue
 		}
 		seen[entity] = true
-		a, next := Alteration{Components: components(entity)}, maps.Clone(ref.set[entity])
+		a, next := Alteration{Components: model.ComponentsOf(entity)}, maps.Clone(ref.set[entity])
 		if next == nil {
-			next = Limits{}
+			next = model.Limits{}
 		}
 		for _, key := range []string{kafka.ProducerByteRate, kafka.ConsumerByteRate, kafka.RequestPercentage, kafka.ControllerMutationRate} {
 			_, inFile := ref.base[entity][key]
@@ -248,7 +250,7 @@ func changeSome(t *testing.T, e *Enforcer, ref *reference, r *rand.Rand) {
 			case r.IntN(3) > 0:
 			case r.IntN(2) == 0:
 				v := float64(1 + r.IntN(1000))
-				a.Ops, next[key] = append(a.Ops, Op{Key: key, Value: v}), v
+				a.Ops, next[key] = append(a.Ops, model.Op{Key: key, Value: v}), v
 			case !inFile || set:
 				a.Ops = append(a.Ops, remove(key))
 				delete(next, key)
@@ -261,7 +263,7 @@ func changeSome(t *testing.T, e *Enforcer, ref *reference, r *rand.Rand) {
 	}
 	for _, result := range e.Alter(context.Background(), time.Now(), entries, false) {
 		if result.Err != nil {
-			t.Fatalf("%v: %v", formatComponents(result.Components), result.Err)
+			t.Fatalf("%v: %v", model.FormatComponents(result.Components), result.Err)
 		}
 	}
 }
@@ -284,12 +286,12 @@ func randomEntity(r *rand.Rand) (e kafka.Entity) {
 
 func checkReference(t *testing.T, e *Enforcer, ref *reference, handles map[[2]string]*Client) {
 	t.Helper()
-	owners := map[Kind]map[kafka.Entity]float64{}
+	owners := map[model.Kind]map[kafka.Entity]float64{}
 	for k, key := range keyOf {
 		owners[k] = map[kafka.Entity]float64{}
 		scale := 1.0
-		if k == Request {
-			scale = percent
+		if k == model.Request {
+			scale = model.Percent
 		}
 		for id, c := range handles {
 			want, owner := ref.resolve(id[0], id[1], key)
@@ -309,9 +311,9 @@ func checkReference(t *testing.T, e *Enforcer, ref *reference, handles map[[2]st
 			if b == nil {
 				continue
 			}
-			got := b.rate()
-			if want, paid := owners[Kind(k)][a.owner]; paid && got != want || !paid && got != unlimited && !isReachable(ref, a.owner, keyOf[Kind(k)]) {
-				t.Errorf("the bucket of %v has %v %g", a.owner, Kind(k), got)
+			got := b.Rate()
+			if want, paid := owners[model.Kind(k)][a.owner]; paid && got != want || !paid && got != model.Unlimited && !isReachable(ref, a.owner, keyOf[model.Kind(k)]) {
+				t.Errorf("the bucket of %v has %v %g", a.owner, model.Kind(k), got)
 			}
 		}
 	}
@@ -337,16 +339,16 @@ func testOverflowOfClients(t *testing.T) {
 	now := time.Now()
 	setQuota(t, e, "client-id", kafka.ProducerByteRate, 1000)
 	for i := range e.options.maxUnconfigured() {
-		e.Client("u", fmt.Sprint("c", i)).Charge(Produce, 20_000, now)
+		e.Client("u", fmt.Sprint("c", i)).Charge(model.Produce, 20_000, now)
 	}
 	late, later := e.Client("u", "late"), e.Client("u", "later")
-	if late.bucket(Produce) != later.bucket(Produce) || limitOf(late, Produce) != 1000 {
-		t.Errorf("two clients beyond the bound do not share: limits %g, %g", limitOf(late, Produce), limitOf(later, Produce))
+	if late.bucket(model.Produce) != later.bucket(model.Produce) || limitOf(late, model.Produce) != 1000 {
+		t.Errorf("two clients beyond the bound do not share: limits %g, %g", limitOf(late, model.Produce), limitOf(later, model.Produce))
 	}
 	if got := len(e.accounts.all); got != e.options.maxUnconfigured()+1 {
 		t.Errorf("%d accounts", got)
 	}
-	late.Mute(late.Charge(Produce, 20_000, now)).Done()
+	late.Mute(late.Charge(model.Produce, 20_000, now)).Done()
 	metrics := scrape(t, reg)
 	for name, want := range map[string]float64{"bytes_total": 20_000, "throttled_requests_total": 1} {
 		if v := metrics["kaasd_quota_entity_"+name+`{client_id="_other",quota="produce",user="_other"}`]; v != want {
@@ -368,7 +370,7 @@ func testOverflowOfClients(t *testing.T) {
 	if v := metrics[`kaasd_quota_entity_bytes_total{client_id="_other",quota="produce",user="_other"}`]; v != 20_000 {
 		t.Errorf("the overflow series has %g bytes after the sweep, want 20000", v)
 	}
-	if late.bucket(Produce) == later.bucket(Produce) {
+	if late.bucket(model.Produce) == later.bucket(model.Produce) {
 		t.Error("two clients still share a bucket below the budget")
 	}
 }

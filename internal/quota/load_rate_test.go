@@ -6,6 +6,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"kaasd/internal/quota/bucket"
 )
 
 const (
@@ -91,8 +93,8 @@ func TestFetchRate(t *testing.T) {
 		if got := measure(l, rate, size); math.Abs(got/rate-1) > 0.01 {
 			t.Errorf("long-run rate %.0f B/s, want %.0f within 1 %%", got, rate)
 		}
-		polls := 0 // early fetches for slots beyond maxSlotWait
-		if maxWait := toDuration(maxSlotWait); float64(conns*size)/rate > maxWait.Seconds() {
+		polls := 0 // early fetches for slots beyond MaxSlotWait
+		if maxWait := bucket.ToDuration(bucket.MaxSlotWait); float64(conns*size)/rate > maxWait.Seconds() {
 			polls = int(l.now.Sub(l.begin)/maxWait) * conns
 		}
 		if l.empties > 2*l.responses+3*conns+polls {

@@ -8,6 +8,8 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 )
 
 // load is a discrete-event simulation of one user's connections.
@@ -55,10 +57,10 @@ func (q *events) Pop() any {
 }
 
 func newLoad(rate float64, conns int) *load {
-	e := New(UserModel(), DefaultOptions(), zap.NewNop(), nil)
-	e.SetBase(map[string]Limits{"u": {kafka.ProducerByteRate: rate, kafka.ConsumerByteRate: rate}})
+	e := New(model.User(), DefaultOptions(), zap.NewNop(), nil)
+	e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: rate, kafka.ConsumerByteRate: rate}})
 	// Start late enough for the bucket to be full.
-	begin := e.clock.start.Add(time.Hour)
+	begin := e.clock.Start.Add(time.Hour)
 	return &load{
 		enforcer: e, begin: begin, now: begin, burst: 1,
 		perConn: make([]int64, conns), muted: make([]bool, conns), unmuted: conns,
@@ -83,7 +85,7 @@ func (l *load) produce(size int, service time.Duration) {
 		c := l.enforcer.Client("u", "c")
 		var request func()
 		request = func() {
-			t := c.Charge(Produce, size, l.now)
+			t := c.Charge(model.Produce, size, l.now)
 			l.record(conn, size, t)
 			l.scheduleNext(conn, c, t, service, request)
 		}
@@ -102,7 +104,7 @@ func (l *load) fetch(batch, want int, service time.Duration) {
 			if wave != l.wave {
 				return
 			}
-			g := c.Take(Fetch, want, l.now)
+			g := c.Take(model.Fetch, want, l.now)
 			if g.Throttle.Muted() {
 				l.empties++
 				l.scheduleNext(conn, c, g.Throttle, service, request)
@@ -119,21 +121,21 @@ func (l *load) fetch(batch, want int, service time.Duration) {
 	}
 }
 
-func (l *load) record(conn, bytes int, t Throttle) {
+func (l *load) record(conn, bytes int, t bucket.Throttle) {
 	l.responses++
 	l.charged += int64(bytes)
 	l.perConn[conn] += int64(bytes)
-	l.paid = l.now.Add(toDuration(t.wait()))
+	l.paid = l.now.Add(bucket.ToDuration(t.Wait()))
 }
 
 // scheduleNext runs next when the connection may send another request.
-func (l *load) scheduleNext(conn int, c *Client, t Throttle, service time.Duration, next func()) {
+func (l *load) scheduleNext(conn int, c *Client, t bucket.Throttle, service time.Duration, next func()) {
 	if !t.Muted() {
 		l.after(service, next)
 		return
 	}
-	if t.wait() < msTicks || t.Millis() < 1 {
-		panic(fmt.Sprintf("a mute of %d ticks was announced", t.wait()))
+	if t.Wait() < bucket.Millisecond || t.Millis() < 1 {
+		panic(fmt.Sprintf("a mute of %d ticks was announced", t.Wait()))
 	}
 	if !l.muted[conn] {
 		l.muted[conn] = true
@@ -150,5 +152,5 @@ func (l *load) scheduleNext(conn int, c *Client, t Throttle, service time.Durati
 // throttledFetch returns the mute of a fetch that arrives during a debt.
 func (l *load) throttledFetch(clientID string) *Mute {
 	c := l.enforcer.Client("u", clientID)
-	return c.Mute(c.Take(Fetch, mB, l.now).Throttle)
+	return c.Mute(c.Take(model.Fetch, mB, l.now).Throttle)
 }

@@ -4,21 +4,23 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 )
 
 // findBuckets looks up a client's buckets and reports whether all required ones exist. A
 // client whose quota was removed keeps its former bucket, which continues to count
 // usage. The caller holds mu.
-func (e *Enforcer) findBuckets(user, clientID string, buckets *[kinds]*bucket) (complete bool) {
+func (e *Enforcer) findBuckets(user, clientID string, buckets *[model.Kinds]*bucket.Bucket) (complete bool) {
 	complete = true
 	for k, by := range e.matchClient(user, clientID) {
 		if by == nil {
-			buckets[k] = e.formerBucket(user, clientID, Kind(k))
+			buckets[k] = e.formerBucket(user, clientID, model.Kind(k))
 			continue
 		}
 		a := by
-		if l := &e.model.levels[by.level]; !l.ownsBucket() {
-			a = e.accounts.get(l.owner.of(user, clientID))
+		if l := &e.model.Levels[by.level]; !l.OwnsBucket() {
+			a = e.accounts.get(l.Owner.Of(user, clientID))
 		}
 		buckets[k] = nil
 		if a != nil {
@@ -30,12 +32,12 @@ func (e *Enforcer) findBuckets(user, clientID string, buckets *[kinds]*bucket) (
 }
 
 // formerBucket returns a bucket left from a removed quota, or nil.
-func (e *Enforcer) formerBucket(user, clientID string, k Kind) *bucket {
-	if e.meters[k].buckets == 0 {
+func (e *Enforcer) formerBucket(user, clientID string, k model.Kind) *bucket.Bucket {
+	if e.meters[k].Buckets == 0 {
 		return nil
 	}
-	for _, s := range []ownerType{ownerPair, ownerUser, ownerClient} {
-		if a := e.accounts.get(s.of(user, clientID)); a != nil && a.buckets[k] != nil {
+	for _, s := range []model.OwnerType{model.OwnerPair, model.OwnerUser, model.OwnerClient} {
+		if a := e.accounts.get(s.Of(user, clientID)); a != nil && a.buckets[k] != nil {
 			return a.buckets[k]
 		}
 	}
@@ -43,7 +45,7 @@ func (e *Enforcer) formerBucket(user, clientID string, k Kind) *bucket {
 }
 
 // bind returns a client's buckets, creating any that are missing.
-func (e *Enforcer) bind(user, clientID string) (buckets [kinds]*bucket) {
+func (e *Enforcer) bind(user, clientID string) (buckets [model.Kinds]*bucket.Bucket) {
 	e.mu.RLock()
 	complete := e.findBuckets(user, clientID, &buckets)
 	e.mu.RUnlock()
@@ -54,7 +56,7 @@ func (e *Enforcer) bind(user, clientID string) (buckets [kinds]*bucket) {
 	defer e.mu.Unlock()
 	for k, by := range e.matchClient(user, clientID) {
 		if by != nil {
-			buckets[k] = e.ensureBucket(e.model.ownerFor(by.owner, user, clientID), by, Kind(k))
+			buckets[k] = e.ensureBucket(e.model.OwnerFor(by.owner, user, clientID), by, model.Kind(k))
 		}
 	}
 	return buckets
@@ -63,14 +65,14 @@ func (e *Enforcer) bind(user, clientID string) (buckets [kinds]*bucket) {
 // ensureBucket returns owner's bucket, creating it if necessary. by is the account whose
 // quota applies. If by is a default and Options.ClientMemory is used up, it returns the
 // default's shared overflow bucket. The caller holds mu.
-func (e *Enforcer) ensureBucket(owner kafka.Entity, by *account, k Kind) *bucket {
+func (e *Enforcer) ensureBucket(owner kafka.Entity, by *account, k model.Kind) *bucket.Bucket {
 	a := e.accounts.get(owner)
 	if a == nil {
-		if e.accounts.unconfigured() < e.options.maxUnconfigured() || !hasDefault(by.owner) {
-			a = e.accounts.create(owner, e.model.levelOf(owner))
+		if e.accounts.unconfigured() < e.options.maxUnconfigured() || !model.HasDefault(by.owner) {
+			a = e.accounts.create(owner, e.model.LevelOf(owner))
 		} else {
 			a = by
-			a.tracked = k != Connection
+			a.tracked = k != model.Connection
 		}
 	}
 	if a.buckets[k] == nil {
@@ -81,33 +83,33 @@ func (e *Enforcer) ensureBucket(owner kafka.Entity, by *account, k Kind) *bucket
 
 // updateBucket sets a bucket to its effective limit, creating it if necessary. The
 // caller holds mu.
-func (e *Enforcer) updateBucket(a *account, k Kind, now int64) {
-	rule := e.model.rules[k]
-	by, rate := e.matchOwner(a.owner, k), unlimited
+func (e *Enforcer) updateBucket(a *account, k model.Kind, now int64) {
+	rule := e.model.Rules[k]
+	by, rate := e.matchOwner(a.owner, k), model.Unlimited
 	if by != nil {
 		rate = by.limits[k]
 	}
 	b := a.buckets[k]
 	if b == nil {
-		b = newFullBucket(e.meters[k], rate, rule, now)
-		b.backdate(time.Minute) // the request that creates it is charged at its arrival time
+		b = bucket.New(e.meters[k], rate, rule, now)
+		b.Backdate(time.Minute) // the request that creates it is charged at its arrival time
 		a.buckets[k] = b
-		e.meters[k].buckets++
+		e.meters[k].Buckets++
 	}
-	b.setLimit(rate, rule, now)
+	b.SetLimit(rate, rule, now)
 	if by != nil {
-		b.setLevel(by.level)
+		b.SetLevel(by.level)
 	}
 }
 
 // Entity returns the owner of the bucket that caused t, which must mute. It is zero
 // if the quota has been removed since.
-func (c *Client) Entity(t Throttle) kafka.Entity {
+func (c *Client) Entity(t bucket.Throttle) kafka.Entity {
 	e := c.enforcer
 	e.mu.RLock()
 	defer e.mu.RUnlock()
-	if by := e.matchClient(c.user, c.clientID)[t.source().kind()]; by != nil {
-		return e.model.ownerFor(by.owner, c.user, c.clientID)
+	if by := e.matchClient(c.user, c.clientID)[t.Source().Kind()]; by != nil {
+		return e.model.OwnerFor(by.owner, c.user, c.clientID)
 	}
 	return kafka.Entity{}
 }

@@ -13,17 +13,19 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
 )
 
 // newWithMetrics returns a user-model Enforcer and its registry.
 func newWithMetrics(o Options) (*Enforcer, *prometheus.Registry) {
-	return withQuotaMetrics(UserModel(), o)
+	return withQuotaMetrics(model.User(), o)
 }
 
 // withQuotaMetrics registers the metrics of quotas, but not those of usage or the policy.
-func withQuotaMetrics(m Model, o Options) (*Enforcer, *prometheus.Registry) {
+func withQuotaMetrics(m model.Model, o Options) (*Enforcer, *prometheus.Registry) {
 	e, reg := New(m, o, zap.NewNop(), nil), prometheus.NewPedanticRegistry()
-	reg.MustRegister(collector(e.snapshot))
+	reg.MustRegister(report.QuotaCollector(e.snapshot))
 	return e, reg
 }
 
@@ -112,18 +114,18 @@ func TestMetricsFromTheStart(t *testing.T) {
 
 func TestMetrics(t *testing.T) {
 	e, reg := newWithMetrics(DefaultOptions())
-	e.SetBase(map[string]Limits{"alice": {kafka.ProducerByteRate: 1000}})
+	e.SetBase(map[string]model.Limits{"alice": {kafka.ProducerByteRate: 1000}})
 	now := time.Now()
 	alter(e, user("bob"), set(kafka.ConsumerByteRate, 500))
 	alter(e, user("bob"), set("bogus", 500))
 	c := e.Client("alice", "c1")
-	c.Charge(Produce, 1000, now)
-	m := c.Mute(c.Charge(Produce, 2500, now))
-	c.Charge(Fetch, 77, now)
-	e.Client("nobody", "c1").Charge(Produce, 99, now)
+	c.Charge(model.Produce, 1000, now)
+	m := c.Mute(c.Charge(model.Produce, 2500, now))
+	c.Charge(model.Fetch, 77, now)
+	e.Client("nobody", "c1").Charge(model.Produce, 99, now)
 	b := e.Client("bob", "c1")
-	b.Mute(b.Take(Fetch, 500, time.Now()).Settle(1500, time.Now())).Done()
-	b.Mute(b.Take(Fetch, 500, time.Now()).Throttle).Done()
+	b.Mute(b.Take(model.Fetch, 500, time.Now()).Settle(1500, time.Now())).Done()
+	b.Mute(b.Take(model.Fetch, 500, time.Now()).Throttle).Done()
 
 	got := scrape(t, reg)
 	for _, name := range []string{
@@ -177,12 +179,12 @@ func TestMetrics(t *testing.T) {
 func TestThrottleHistogram(t *testing.T) {
 	want := []float64{.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30}
 	e, reg := newWithMetrics(DefaultOptions())
-	e.SetBase(map[string]Limits{"u": {kafka.ProducerByteRate: 1000}})
-	begin := e.clock.start.Add(time.Minute)
+	e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1000}})
+	begin := e.clock.Start.Add(time.Minute)
 	for i, bound := range append(want, 31) {
 		now := begin.Add(time.Duration(i) * time.Hour)
 		c := e.Client("u", "")
-		c.Mute(c.Charge(Produce, 1000+int(1000*bound), now)).Done()
+		c.Mute(c.Charge(model.Produce, 1000+int(1000*bound), now)).Done()
 	}
 	families, err := reg.Gather()
 	if err != nil {
@@ -211,12 +213,12 @@ func TestThrottleHistogram(t *testing.T) {
 // passed.
 func TestLimitGauge(t *testing.T) {
 	e, reg := newWithMetrics(DefaultOptions())
-	e.SetBase(map[string]Limits{"u": {kafka.ProducerByteRate: 1000}})
+	e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1000}})
 	now := time.Now()
 	c := e.Client("u", "")
-	c.Charge(Produce, 10, now)
+	c.Charge(model.Produce, 10, now)
 	e.SetBase(nil)
-	c.Charge(Produce, 10, now)
+	c.Charge(model.Produce, 10, now)
 	const limit, bytes = `kaasd_quota_entity_limit_bytes_per_second{client_id="",quota="produce",user="u"}`,
 		`kaasd_quota_entity_bytes_total{client_id="",quota="produce",user="u"}`
 	got := scrape(t, reg)
@@ -238,8 +240,8 @@ func TestLimitGauge(t *testing.T) {
 	}
 
 	// The same connection finds its new bucket, and its counters begin at 0.
-	e.SetBase(map[string]Limits{"u": {kafka.ProducerByteRate: 1000}})
-	c.Charge(Produce, 5, now.Add(62*time.Minute))
+	e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1000}})
+	c.Charge(model.Produce, 5, now.Add(62*time.Minute))
 	if got := scrape(t, reg)[bytes]; got != 5 {
 		t.Errorf("the new series counts %g bytes, want 5", got)
 	}
@@ -253,10 +255,10 @@ func sweepAll(e *Enforcer, now time.Time) {
 
 func TestSweepKeepsMutedAccounts(t *testing.T) {
 	e := newKafka()
-	now := e.clock.start.Add(time.Minute)
+	now := e.clock.Start.Add(time.Minute)
 	setQuotaAt(t, e, now, "user", kafka.ProducerByteRate, 1000)
 	c := e.Client("u", "c")
-	m := c.Mute(c.Charge(Produce, 20_000, now))
+	m := c.Mute(c.Charge(model.Produce, 20_000, now))
 	for _, left := range []int{2, 1} { // including the default entity
 		sweepAll(e, now.Add(3*time.Hour))
 		if got := len(e.accounts.all); got != left {
@@ -268,10 +270,10 @@ func TestSweepKeepsMutedAccounts(t *testing.T) {
 
 func TestSweepKeepsConfiguredAccounts(t *testing.T) {
 	e := newEnforcer()
-	e.SetBase(map[string]Limits{"u": {kafka.ProducerByteRate: 1000}})
+	e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1000}})
 	now := time.Now().Add(1000 * time.Hour)
 	sweepAll(e, now)
-	if got := e.Client("u", "").Charge(Produce, 3000, now).Millis(); got != 2000 {
+	if got := e.Client("u", "").Charge(model.Produce, 3000, now).Millis(); got != 2000 {
 		t.Errorf("throttled by %d ms, want 2000", got)
 	}
 }
@@ -282,7 +284,7 @@ func TestOverflowSeries(t *testing.T) {
 	names := []string{"a", "b", "c", "d"}
 	for _, name := range names {
 		alter(e, user(name), set(kafka.ProducerByteRate, 1000))
-		e.Client(name, "").Charge(Produce, 1500, now)
+		e.Client(name, "").Charge(model.Produce, 1500, now)
 	}
 	bytes := func(owner string) float64 {
 		client := ""
@@ -314,9 +316,9 @@ func TestOverflowSeries(t *testing.T) {
 	// c is throttled and takes a slot. The bytes already reported under _other stay there.
 	alter(e, user("b"), remove(kafka.ProducerByteRate))
 	c := e.Client("c", "")
-	c.Mute(c.Charge(Produce, 7, now)).Done()
-	e.Client("a", "").Charge(Produce, 1, now)
-	e.Client("b", "").Charge(Produce, 10, now)
+	c.Mute(c.Charge(model.Produce, 7, now)).Done()
+	e.Client("a", "").Charge(model.Produce, 1, now)
+	e.Client("b", "").Charge(model.Produce, 10, now)
 	check(1501, -1, 7, -1, 3010)
 
 	sweepAll(e, now.Add(2*time.Hour)) // evicts b
@@ -326,7 +328,7 @@ func TestOverflowSeries(t *testing.T) {
 func TestNamesEqualAfterTruncationShareSeries(t *testing.T) {
 	long := strings.Repeat("x", 200)
 	e, reg := newWithMetrics(DefaultOptions())
-	e.SetBase(map[string]Limits{long: {kafka.ProducerByteRate: 1}, long + "y": {kafka.ProducerByteRate: 2}, "\xff": {kafka.ProducerByteRate: 3}})
+	e.SetBase(map[string]model.Limits{long: {kafka.ProducerByteRate: 1}, long + "y": {kafka.ProducerByteRate: 2}, "\xff": {kafka.ProducerByteRate: 3}})
 	if got := scrape(t, reg)[fmt.Sprintf(`kaasd_quota_entity_limit_bytes_per_second{client_id="",quota="produce",user=%q}`, long[:127]+"~")]; got != 3 {
 		t.Errorf("the shared series has a limit of %g, want 3", got)
 	}

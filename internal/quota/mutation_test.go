@@ -7,6 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
 
 // The first cases use the values of Kafka's tests.
@@ -35,11 +36,11 @@ func TestMutationVectors(t *testing.T) {
 		"very many":                      {11, 1, []step{{0, 1 << 40, false, true, 1<<31 - 1}}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := DefaultWindows()
+			w := model.DefaultWindows()
 			w.MutationNum = c.windows
-			e := New(KafkaModel(w), DefaultOptions(), zap.NewNop(), nil)
+			e := New(model.Kafka(w), DefaultOptions(), zap.NewNop(), nil)
 			setQuota(t, e, "user", kafka.ControllerMutationRate, c.rate)
-			client, begin := e.Client("u", "c"), e.clock.start.Add(time.Minute)
+			client, begin := e.Client("u", "c"), e.clock.Start.Add(time.Minute)
 			for _, s := range c.steps {
 				got, ok := client.Mutate(s.n, s.strict, begin.Add(time.Duration(s.at)*time.Millisecond))
 				if ok != s.ok || got.Millis() != s.want || got.Muted() != (s.want > 0) {
@@ -55,7 +56,7 @@ func TestMutationVectors(t *testing.T) {
 }
 
 func TestMutationWindows(t *testing.T) {
-	e := New(KafkaModel(Windows{Num: 2, Size: time.Minute, MutationNum: 3, MutationSize: 2 * time.Second}), DefaultOptions(), zap.NewNop(), nil)
+	e := New(model.Kafka(model.Windows{Num: 2, Size: time.Minute, MutationNum: 3, MutationSize: 2 * time.Second}), DefaultOptions(), zap.NewNop(), nil)
 	setQuota(t, e, "user", kafka.ControllerMutationRate, 2)
 	if got, _ := e.Client("u", "c").Mutate(13, false, time.Now()); got.Millis() != 500 {
 		t.Errorf("one above a bucket of 12: %d ms, want 500", got.Millis())
@@ -65,7 +66,7 @@ func TestMutationWindows(t *testing.T) {
 // A raise preserves the debt in partitions, and a removal clears it.
 func TestMutationQuotaChanges(t *testing.T) {
 	e := newKafka()
-	now := e.clock.start.Add(time.Minute)
+	now := e.clock.Start.Add(time.Minute)
 	setQuotaAt(t, e, now, "client-id=c", kafka.ControllerMutationRate, 2)
 	c := e.Client("u", "c")
 	c.Mutate(42, true, now) // 20 owed

@@ -1,37 +1,43 @@
 package quota
 
-import "time"
+import (
+	"time"
+
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/usage"
+)
 
 // Mute is an active throttle on one connection. Only that connection's goroutine may
 // call its methods.
 type Mute struct {
-	state  bucketMute
+	state  bucket.Mute
 	client *Client
-	bucket *bucket
+	bucket *bucket.Bucket
 	shared *sharedLimit // owns bucket; nil if that is the client's own quota
 	done   bool
 }
 
 // Mute counts t as announced and starts muting the connection. The caller must call Done
 // on the result, which is nil if t does not mute.
-func (c *Client) Mute(t Throttle) *Mute {
+func (c *Client) Mute(t bucket.Throttle) *Mute {
 	if !t.Muted() {
 		return nil
 	}
-	t.announce()
+	t.Announce()
 	return c.mute(t)
 }
 
-func (c *Client) mute(t Throttle) *Mute {
-	m := &Mute{client: c, bucket: t.source()}
-	k := m.bucket.kind()
-	c.record.limits.throttledKind.Store(uint32(k))
-	if k < directions {
-		m.shared = c.record.limits.binding.Load().limitOf(m.bucket)
-		c.record.limits.throttledBy[k].Store(m.shared)
+func (c *Client) mute(t bucket.Throttle) *Mute {
+	m := &Mute{client: c, bucket: t.Source()}
+	k := m.bucket.Kind()
+	c.record.State.throttledKind.Store(uint32(k))
+	if k < model.Directions {
+		m.shared = c.record.State.binding.Load().limitOf(m.bucket)
+		c.record.State.throttledBy[k].Store(m.shared)
 	}
-	m.state.start(t, (*muteConn)(m))
-	m.updateTraffic((*traffic).beginMute)
+	m.state.Start(t, (*muteConn)(m))
+	m.updateTraffic((*usage.Counter).BeginMute)
 	return m
 }
 
@@ -49,17 +55,17 @@ func (m *Mute) Done() {
 		return
 	}
 	m.done = true
-	m.updateTraffic((*traffic).endMute)
+	m.updateTraffic((*usage.Counter).EndMute)
 	m.state.Done()
 }
 
 // updateTraffic calls update for the counters of the client and of the shared limit,
 // if one caused the mute.
-func (m *Mute) updateTraffic(update func(*traffic, clock)) {
+func (m *Mute) updateTraffic(update func(*usage.Counter, bucket.Clock)) {
 	c := m.client
-	update(&c.record.requests, c.clock)
-	if k := m.bucket.kind(); k < directions {
-		update(&c.record.bytes[k], c.clock)
+	update(&c.record.Requests, c.clock)
+	if k := m.bucket.Kind(); k < model.Directions {
+		update(&c.record.Bytes[k], c.clock)
 	}
 	if l := m.shared; l != nil {
 		update(&l.traffic, c.clock)
@@ -72,14 +78,14 @@ func (m *Mute) updateTraffic(update func(*traffic, clock)) {
 // muteConn is a Mute as its bucket sees it.
 type muteConn Mute
 
-var _ mutedConn = (*muteConn)(nil)
+var _ bucket.Conn = (*muteConn)(nil)
 
 func (m *muteConn) Client() (user, clientID string) { return m.client.user, m.client.clientID }
 
 func (m *muteConn) IsCharged() bool {
-	k := m.bucket.kind()
+	k := m.bucket.Kind()
 	if l := m.shared; l != nil {
-		return l.isEnforced() && m.client.record.limits.binding.Load().includes(l, k)
+		return l.isEnforced() && m.client.record.State.binding.Load().includes(l, k)
 	}
 	return m.client.bucket(k) == m.bucket
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
 
 func TestMute(t *testing.T) {
@@ -16,7 +17,7 @@ func TestMute(t *testing.T) {
 	}{
 		{"unchanged", func(*Enforcer) {}, 10 * time.Second},
 		{"raised", func(e *Enforcer) { alterAt(e, time.Now(), set(kafka.ProducerByteRate, 4000)) }, 4 * time.Second},
-		{"raised by the file", func(e *Enforcer) { e.SetBase(map[string]Limits{"u": {kafka.ProducerByteRate: 4000}}) }, 4 * time.Second},
+		{"raised by the file", func(e *Enforcer) { e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: 4000}}) }, 4 * time.Second},
 		{"lowered", func(e *Enforcer) { alterAt(e, time.Now(), set(kafka.ProducerByteRate, 100)) }, 10 * time.Second},
 		{"lowered and raised to what it was", func(e *Enforcer) {
 			alterAt(e, time.Now(), set(kafka.ProducerByteRate, 100))
@@ -29,22 +30,22 @@ func TestMute(t *testing.T) {
 		{"removed", func(e *Enforcer) { e.SetBase(nil) }, 2 * time.Second},
 		{"removed and set low", func(e *Enforcer) {
 			e.SetBase(nil)
-			e.SetBase(map[string]Limits{"u": {kafka.ProducerByteRate: 1}})
+			e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1}})
 		}, 2 * time.Second},
 		{"the other direction", func(e *Enforcer) { alterAt(e, time.Now(), set(kafka.ConsumerByteRate, 1e9)) }, 10 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				e := newEnforcer()
-				e.SetBase(map[string]Limits{"u": {kafka.ProducerByteRate: 1000}})
+				e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1000}})
 				begin := time.Now()
 				client := e.Client("u", "")
-				m := client.Mute(client.Charge(Produce, 11000, begin))
+				m := client.Mute(client.Charge(model.Produce, 11000, begin))
 				go func() {
 					<-time.After(2 * time.Second)
 					c.change(e)
 				}()
-				if got := e.meters[Produce].mutedCount(); got != 1 {
+				if got := e.meters[model.Produce].MutedCount(); got != 1 {
 					t.Errorf("%d connections muted, want 1", got)
 				}
 				awaitMute(t.Context(), m)
@@ -52,7 +53,7 @@ func TestMute(t *testing.T) {
 				if got := time.Since(begin); got < c.want || got > c.want+time.Microsecond {
 					t.Errorf("muted for %v, want %v", got, c.want)
 				}
-				if got := e.meters[Produce].mutedCount(); got != 0 {
+				if got := e.meters[model.Produce].MutedCount(); got != 0 {
 					t.Errorf("%d connections muted after the end, want 0", got)
 				}
 				<-time.After(3 * time.Second)
@@ -64,10 +65,10 @@ func TestMute(t *testing.T) {
 func TestRemovalEndsThrottling(t *testing.T) {
 	l := newLoad(1000, 0)
 	c := l.enforcer.Client("u", "")
-	c.Charge(Produce, 1<<20, l.now)
+	c.Charge(model.Produce, 1<<20, l.now)
 	l.enforcer.SetBase(nil)
 	for range 100 {
-		if got := c.Charge(Produce, 1<<20, l.now).Millis(); got != 0 {
+		if got := c.Charge(model.Produce, 1<<20, l.now).Millis(); got != 0 {
 			t.Fatalf("throttled by %d ms without a quota", got)
 		}
 	}
@@ -75,7 +76,7 @@ func TestRemovalEndsThrottling(t *testing.T) {
 
 func TestRaiseShortensFetchSchedule(t *testing.T) {
 	l := newLoad(mB, 0)
-	l.enforcer.Client("u", "").Take(Fetch, 11*mB, l.now).Settle(11*mB, l.now)
+	l.enforcer.Client("u", "").Take(model.Fetch, 11*mB, l.now).Settle(11*mB, l.now)
 	var mutes []*Mute
 	for range 5 {
 		mutes = append(mutes, l.throttledFetch(""))

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 )
 
 // Under a default quota only the first 256 bytes of a client ID select the bucket. A
@@ -14,13 +16,13 @@ func TestOwnersOfLongClientIDs(t *testing.T) {
 	long := strings.Repeat("x", 4000)
 	setQuota(t, e, "client-id", kafka.ProducerByteRate, 1000)
 	setQuota(t, e, "client-id="+long+"named", kafka.ProducerByteRate, 7000)
-	bucket := func(clientID string, want float64) *bucket {
+	bucket := func(clientID string, want float64) *bucket.Bucket {
 		t.Helper()
 		c := e.Client("u", clientID)
-		if got := limitOf(c, Produce); got != want {
+		if got := limitOf(c, model.Produce); got != want {
 			t.Errorf("an id of %d bytes has %g, want %g", len(clientID), got, want)
 		}
-		return c.bucket(Produce)
+		return c.bucket(model.Produce)
 	}
 	one, other, named := bucket(long+"1", 1000), bucket(long+"2", 1000), bucket(long+"named", 7000)
 	if one != other || one == named || one == bucket("y"+long, 1000) || bucket(long[:256], 1000) == one {

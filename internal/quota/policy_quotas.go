@@ -1,28 +1,11 @@
 package quota
 
 import (
-	"errors"
-	"fmt"
 	"net/netip"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
-
-// CheckQuota returns an error unless the model accepts a base quota. It is a
-// policy.QuotaChecker.
-func (m Model) CheckQuota(entity kafka.Entity, key string, value float64) error {
-	_, err := m.parseEntity(components(entity))
-	if err == nil {
-		err = m.checkOps(entity, []Op{{Key: key, Value: value}})
-	}
-	if err != nil {
-		return errors.New(err.Message)
-	}
-	if _, ok := parseAddress(entity.IP.Name); isNamed(entity.IP) && !ok {
-		return fmt.Errorf("%q is not an IP address", entity.IP.Name)
-	}
-	return nil
-}
 
 func (e *Enforcer) setPolicyQuotas(quotas map[kafka.Entity]map[string]float64) {
 	e.mu.Lock()
@@ -36,7 +19,7 @@ func (e *Enforcer) setPolicyQuotas(quotas map[kafka.Entity]map[string]float64) {
 func (e *Enforcer) useBaseAddress(entity kafka.Entity) {
 	var address netip.Addr
 	if len(e.base.get(entity)) > 0 {
-		address, _ = parseAddress(entity.IP.Name)
+		address, _ = model.ParseAddress(entity.IP.Name)
 	}
 	e.setAddress(entity, address)
 }

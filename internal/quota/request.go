@@ -1,9 +1,11 @@
 package quota
 
-import "time"
+import (
+	"time"
 
-// percent is 1% of one thread, in nanoseconds per second.
-const percent = 1e7
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
+)
 
 // maxWork caps a single charge of request time.
 const maxWork = time.Hour
@@ -11,8 +13,8 @@ const maxWork = time.Hour
 // Work charges request handler time (KIP-124). A throttle lasts at most
 // quota.window.size.seconds. The remaining debt carries over, up to quota.window.num
 // windows.
-func (c *Client) Work(d time.Duration, now time.Time) Throttle {
-	return c.Charge(Request, int(min(max(d, 0), maxWork)), now)
+func (c *Client) Work(d time.Duration, now time.Time) bucket.Throttle {
+	return c.Charge(model.Request, int(min(max(d, 0), maxWork)), now)
 }
 
 // ExemptWork counts request time that is exempt from quotas.

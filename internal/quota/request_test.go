@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 )
 
 const ms = time.Millisecond
@@ -12,7 +14,7 @@ const ms = time.Millisecond
 // A throttle for request time lasts at most one window, and the debt is capped.
 func TestWork(t *testing.T) {
 	e := newKafka()
-	now := e.clock.start.Add(time.Minute)
+	now := e.clock.Start.Add(time.Minute)
 	if e.HasRequestQuotas() {
 		t.Error("there are request quotas before one is set")
 	}
@@ -50,7 +52,7 @@ func TestWork(t *testing.T) {
 // token bucket.
 func TestRequestTimeSpike(t *testing.T) {
 	e := newKafka()
-	begin := e.clock.start.Add(time.Minute)
+	begin := e.clock.Start.Add(time.Minute)
 	setQuota(t, e, "user=u, client-id=c", kafka.RequestPercentage, 1)
 	c := e.Client("u", "c")
 	for i := range 10 {
@@ -82,7 +84,7 @@ func TestRequestTimeLongRunRate(t *testing.T) {
 				}
 				l.after(time.Duration(conn), request)
 			}
-			if got := measure(l, 20*percent, int(5*ms)) / (20 * percent); got < 0.99 || got > 1.01 {
+			if got := measure(l, 20*model.Percent, int(5*ms)) / (20 * model.Percent); got < 0.99 || got > 1.01 {
 				t.Errorf("%.4f of the quota, want it within 1 %%", got)
 			}
 		})
@@ -92,30 +94,30 @@ func TestRequestTimeLongRunRate(t *testing.T) {
 // Both quotas count the check, but only the longer throttle is announced.
 func TestLarger(t *testing.T) {
 	e := newKafka()
-	now := e.clock.start.Add(time.Minute)
+	now := e.clock.Start.Add(time.Minute)
 	for key, v := range map[string]float64{kafka.ProducerByteRate: 1000, kafka.RequestPercentage: 100, kafka.ControllerMutationRate: 1000} {
 		setQuotaAt(t, e, now, "user=u", key, v)
 	}
 	c := e.Client("u", "c")
-	bytes, work := c.Charge(Produce, 12000, now), c.Work(10*time.Second+500*ms, now)
+	bytes, work := c.Charge(model.Produce, 12000, now), c.Work(10*time.Second+500*ms, now)
 	partitions, _ := c.Mutate(11500, false, now)
-	if got := Larger(bytes, work); got != bytes {
+	if got := bucket.Larger(bytes, work); got != bytes {
 		t.Errorf("got %d ms", got.Millis())
 	}
-	if got := Larger(partitions, work); got != work {
+	if got := bucket.Larger(partitions, work); got != work {
 		t.Error("on a tie, want the request quota's throttle")
 	}
-	if got := Larger(Throttle{}, work); got != work {
+	if got := bucket.Larger(bucket.Throttle{}, work); got != work {
 		t.Error("the zero throttle won over a nonzero one")
 	}
-	if Larger(Throttle{}, Throttle{}).Muted() {
+	if bucket.Larger(bucket.Throttle{}, bucket.Throttle{}).Muted() {
 		t.Error("the larger of two zero throttles mutes")
 	}
-	c.Mute(Larger(bytes, work)).Done()
+	c.Mute(bucket.Larger(bytes, work)).Done()
 	a := e.accounts.get(kafka.UserEntity("u"))
-	for k, want := range map[Kind]int64{Produce: 1, Request: 0, Mutation: 0} {
-		got := a.buckets[k].totals()
-		if got.exceeded != 1 || got.throttled != want || got.checks != 1 {
+	for k, want := range map[model.Kind]int64{model.Produce: 1, model.Request: 0, model.Mutation: 0} {
+		got := a.buckets[k].Totals()
+		if got.Exceeded != 1 || got.Throttled != want || got.Checks != 1 {
 			t.Errorf("%v: %+v, want one exceeded check and %d announced throttles", k, got, want)
 		}
 	}

@@ -5,49 +5,32 @@ import (
 	"slices"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
 )
 
-// Resolution is the value of one quota key that applies to a client, and its origin.
-type Resolution struct {
-	Quota    string   `json:"quota"` // produce, fetch, request, mutation, connection
-	Limit    *float64 `json:"limit"` // nil: none
-	Unit     string   `json:"unit"`
-	Level    string   `json:"level"`
-	Source   string   `json:"source,omitempty"` // override, base, policy
-	SharedBy string   `json:"shared_by,omitempty"`
-	Enforced bool     `json:"enforced"`
-	Hidden   []Hidden `json:"hidden"`
-}
-
-// Hidden is a value that does not apply because another takes precedence.
-type Hidden struct {
-	Limit  float64 `json:"limit"`
-	Level  string  `json:"level"`
-	Source string  `json:"source"`
-}
-
 // Resolve returns a Resolution for each user and client ID quota key.
-func (e *Enforcer) Resolve(user, clientID string) []Resolution {
+func (e *Enforcer) Resolve(user, clientID string) []report.Resolution {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
-	resolutions := make([]Resolution, 0, len(e.model.keys))
-	for i := range e.model.keys {
-		if k := &e.model.keys[i]; !k.forIP {
+	resolutions := make([]report.Resolution, 0, len(e.model.Keys))
+	for i := range e.model.Keys {
+		if k := &e.model.Keys[i]; !k.ForIP {
 			resolutions = append(resolutions, e.resolve(k, user, clientID))
 		}
 	}
 	return resolutions
 }
 
-func (e *Enforcer) resolve(k *key, user, clientID string) Resolution {
-	r := Resolution{Quota: k.kind.String(), Unit: k.unit, Level: levelNone, Enforced: k.enforced, Hidden: []Hidden{}}
-	for i := range e.model.levels {
-		l := &e.model.levels[i]
-		if l.isForIP() {
+func (e *Enforcer) resolve(k *model.Key, user, clientID string) report.Resolution {
+	r := report.Resolution{Quota: k.Kind.String(), Unit: k.Unit, Level: model.LevelNone, Enforced: k.Enforced, Hidden: []report.Hidden{}}
+	for i := range e.model.Levels {
+		l := &e.model.Levels[i]
+		if l.IsForIP() {
 			continue
 		}
-		if e.addValues(&r, k, l.stored(user, clientID)) {
-			r.SharedBy = sharedBy(l.owner.of(user, clientID))
+		if e.addValues(&r, k, l.Stored(user, clientID)) {
+			r.SharedBy = model.SharedBy(l.Owner.Of(user, clientID))
 		}
 	}
 	return r
@@ -55,31 +38,31 @@ func (e *Enforcer) resolve(k *key, user, clientID string) Resolution {
 
 // ResolveAddress returns the quotas for connections from an IP address. Host names are
 // rejected. The result is empty if the model has no ip quotas.
-func (e *Enforcer) ResolveAddress(ip string) ([]Resolution, error) {
-	address, ok := parseAddress(ip)
+func (e *Enforcer) ResolveAddress(ip string) ([]report.Resolution, error) {
+	address, ok := model.ParseAddress(ip)
 	if !ok {
 		return nil, kafka.Errorf(kafka.InvalidRequest, "%q is not an IP address", ip)
 	}
 	e.mu.RLock()
 	defer e.mu.RUnlock()
-	resolutions := []Resolution{}
-	for i := range e.model.keys {
-		if k := &e.model.keys[i]; k.forIP {
+	resolutions := []report.Resolution{}
+	for i := range e.model.Keys {
+		if k := &e.model.Keys[i]; k.ForIP {
 			resolutions = append(resolutions, e.resolveAddress(k, address))
 		}
 	}
 	return resolutions, nil
 }
 
-func (e *Enforcer) resolveAddress(k *key, address netip.Addr) Resolution {
-	r := Resolution{Quota: k.kind.String(), Unit: k.unit, Level: levelNone, Enforced: k.enforced, Hidden: []Hidden{}}
+func (e *Enforcer) resolveAddress(k *model.Key, address netip.Addr) report.Resolution {
+	r := report.Resolution{Quota: k.Kind.String(), Unit: k.Unit, Level: model.LevelNone, Enforced: k.Enforced, Hidden: []report.Hidden{}}
 	by := e.matchAddress(address)
 	if by == nil {
 		return r
 	}
 	e.addValues(&r, k, by.owner)
-	r.SharedBy = sharedBy(addressEntity(address))
-	for _, entity := range append(slices.Clone(e.aliases[address]), ipDefault) {
+	r.SharedBy = model.SharedBy(model.AddressEntity(address))
+	for _, entity := range append(slices.Clone(e.aliases[address]), model.IPDefault) {
 		if entity != by.owner {
 			e.addValues(&r, k, entity)
 		}
@@ -89,21 +72,21 @@ func (e *Enforcer) resolveAddress(k *key, address netip.Addr) Resolution {
 
 // addValues adds an entity's values for k to r. The first value becomes the limit and
 // later ones are hidden. It reports whether it set the limit.
-func (e *Enforcer) addValues(r *Resolution, k *key, entity kafka.Entity) (decides bool) {
-	level := e.model.levelName(e.model.levelOf(entity))
+func (e *Enforcer) addValues(r *report.Resolution, k *model.Key, entity kafka.Entity) (decides bool) {
+	level := e.model.LevelName(e.model.LevelOf(entity))
 	source := e.source(entity, k)
 	if v, ok := e.value(entity, k); ok {
 		if decides = r.Limit == nil; decides {
 			r.Limit, r.Level, r.Source = &v, level, source
 		} else {
-			r.Hidden = append(r.Hidden, Hidden{Limit: v, Level: level, Source: source})
+			r.Hidden = append(r.Hidden, report.Hidden{Limit: v, Level: level, Source: source})
 		}
 	}
-	if h, ok := e.base.credentials(entity)[k.name]; ok && source != sourceBase {
-		r.Hidden = append(r.Hidden, Hidden{Limit: h, Level: level, Source: sourceBase})
+	if h, ok := e.base.credentials(entity)[k.Name]; ok && source != report.SourceBase {
+		r.Hidden = append(r.Hidden, report.Hidden{Limit: h, Level: level, Source: report.SourceBase})
 	}
-	if h, ok := e.policyQuotas[entity][k.name]; ok && source != sourcePolicy {
-		r.Hidden = append(r.Hidden, Hidden{Limit: h, Level: level, Source: sourcePolicy})
+	if h, ok := e.policyQuotas[entity][k.Name]; ok && source != report.SourcePolicy {
+		r.Hidden = append(r.Hidden, report.Hidden{Limit: h, Level: level, Source: report.SourcePolicy})
 	}
 	return decides
 }

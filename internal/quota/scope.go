@@ -1,6 +1,9 @@
 package quota
 
-import "kaasd/internal/kafka"
+import (
+	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
+)
 
 // scope is the set of owners and clients that a quota change may affect.
 type scope struct {
@@ -15,18 +18,18 @@ type scope struct {
 // scopeOf returns the scope of a change. An entity that names only a user affects all of
 // that user's client IDs, and vice versa. An entity that consists of defaults affects
 // all clients.
-func (m *Model) scopeOf(changed []kafka.Entity) scope {
-	s := scope{users: make(map[string]bool, len(changed)), clients: map[string]bool{}, pairs: map[[2]string]bool{}, entities: changed, firstLevel: maxLevels}
+func scopeOf(m *model.Model, changed []kafka.Entity) scope {
+	s := scope{users: make(map[string]bool, len(changed)), clients: map[string]bool{}, pairs: map[[2]string]bool{}, entities: changed, firstLevel: model.MaxLevels}
 	for _, e := range changed {
-		s.firstLevel = min(s.firstLevel, m.levelOf(e))
+		s.firstLevel = min(s.firstLevel, m.LevelOf(e))
 		switch {
 		case e.IP.Present:
 			s.addresses = true
-		case !isNamed(e.User) && !isNamed(e.ClientID):
+		case !model.IsNamed(e.User) && !model.IsNamed(e.ClientID):
 			s.allClients = true
-		case isNamed(e.User) && !isNamed(e.ClientID):
+		case model.IsNamed(e.User) && !model.IsNamed(e.ClientID):
 			s.users[e.User.Name] = true
-		case isNamed(e.ClientID) && !isNamed(e.User):
+		case model.IsNamed(e.ClientID) && !model.IsNamed(e.User):
 			s.clients[e.ClientID.Name] = true
 		default:
 			s.pairs[[2]string{e.User.Name, e.ClientID.Name}] = true
@@ -39,7 +42,7 @@ func (s *scope) includesOwner(owner kafka.Entity) bool {
 	if owner.IP.Present {
 		return s.addresses
 	}
-	return s.allClients || isNamed(owner.User) && s.users[owner.User.Name] || isNamed(owner.ClientID) && s.clients[owner.ClientID.Name]
+	return s.allClients || model.IsNamed(owner.User) && s.users[owner.User.Name] || model.IsNamed(owner.ClientID) && s.clients[owner.ClientID.Name]
 }
 
 // includesClient reports whether the change may give a client another limit or another bucket.
@@ -62,9 +65,9 @@ func (e *Enforcer) updateScope(s scope, now int64) {
 	}
 	for _, entity := range s.entities { // a name with a default also affects that name's own account
 		switch {
-		case isNamed(entity.User) && entity.ClientID.Default:
+		case model.IsNamed(entity.User) && entity.ClientID.Default:
 			e.updateAccount(e.accounts.users[entity.User.Name], s.firstLevel, now)
-		case isNamed(entity.ClientID) && entity.User.Default:
+		case model.IsNamed(entity.ClientID) && entity.User.Default:
 			e.updateAccount(e.accounts.clients[entity.ClientID.Name], s.firstLevel, now)
 		}
 	}
@@ -76,13 +79,13 @@ func (e *Enforcer) updateAccount(a *account, from int8, now int64) {
 	if a == nil {
 		return
 	}
-	owns := ownerTypeOf(a.owner)
+	owns := model.OwnerTypeOf(a.owner)
 	for k, b := range a.buckets {
-		if b != nil && b.level < from && b.isLimited() {
+		if b != nil && b.Level < from && b.IsLimited() {
 			continue
 		}
-		if b != nil || a.limits[k] > 0 && owns != ownerNone && owns != ownerAddress {
-			e.updateBucket(a, Kind(k), now)
+		if b != nil || a.limits[k] > 0 && owns != model.OwnerNone && owns != model.OwnerAddress {
+			e.updateBucket(a, model.Kind(k), now)
 		}
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"sync"
 
 	"kaasd/internal/limit/series"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 )
 
 // accountSeries decides which accounts have their own metric series; see package series.
@@ -12,8 +14,8 @@ import (
 type accountSeries struct {
 	max int // Options.MaxEntities
 
-	mu       sync.Mutex    // serializes scrapes
-	overflow [kinds]totals // counters of the series labeled kafka.OtherLabel
+	mu       sync.Mutex                 // serializes scrapes
+	overflow [model.Kinds]bucket.Totals // counters of the series labeled kafka.OtherLabel
 }
 
 // seriesPriority ranks the accounts that compete for a slot.
@@ -25,7 +27,7 @@ const (
 	priorityActive
 	priorityNearLimit
 	priorityWasThrottled // within seriesHold, or since the previous scrape
-	priorityThrottled    // within throttleWindow, or still muted
+	priorityThrottled    // within ThrottleWindow, or still muted
 )
 
 const (
@@ -33,11 +35,11 @@ const (
 	nearLimit = 0.8
 )
 
-var seriesHold = toTicks(series.Hold)
+var seriesHold = bucket.ToTicks(series.Hold)
 
 // seriesHistory is what earlier scrapes saw of an account. Times are in ticks.
 type seriesHistory struct {
-	counters [Connection]series.Counter[totals] // by kind
+	counters [model.Connection]series.Counter[bucket.Totals] // by kind
 
 	exportedAt int64          // when it got its slot
 	held       seriesPriority // the highest recent priority from traffic
@@ -53,10 +55,10 @@ type candidate struct {
 }
 
 func compareCandidates(a, b candidate) int {
-	if c := cmp.Or(cmp.Compare(b.priority, a.priority), trueFirst(a.pinned, b.pinned), cmp.Compare(b.weight, a.weight)); c != 0 {
+	if c := cmp.Or(cmp.Compare(b.priority, a.priority), model.TrueFirst(a.pinned, b.pinned), cmp.Compare(b.weight, a.weight)); c != 0 {
 		return c
 	}
-	return compareEntities(a.account.owner, b.account.owner)
+	return model.CompareEntities(a.account.owner, b.account.owner)
 }
 
 // assign decides which accounts have their own series in this scrape. It
@@ -93,8 +95,8 @@ func (s *accountSeries) assign(all []*account, now int64) (missing int) {
 // hasLabels reports whether the user and client_id labels can identify the
 // account. They cannot for addresses and default entities.
 func (a *account) hasLabels() bool {
-	typ := ownerTypeOf(a.owner)
-	return typ != ownerNone && typ != ownerAddress
+	typ := model.OwnerTypeOf(a.owner)
+	return typ != model.OwnerNone && typ != model.OwnerAddress
 }
 
 // candidate ranks an account by its most urgent bucket.
@@ -103,11 +105,11 @@ func (a *account) candidate(now int64) candidate {
 	if a.configured {
 		c.priority = priorityConfigured
 	}
-	for k, b := range a.buckets[:Connection] {
+	for k, b := range a.buckets[:model.Connection] {
 		if b == nil {
 			continue
 		}
-		priority, weight := bucketPriority(b, a.reported(Kind(k)), now)
+		priority, weight := bucketPriority(b, a.reported(model.Kind(k)), now)
 		if priority > c.priority || priority == c.priority && weight > c.weight {
 			c.priority, c.weight = priority, weight
 		}
@@ -126,23 +128,23 @@ func (a *account) candidate(now int64) candidate {
 }
 
 // bucketPriority ranks a bucket, given its totals at the previous scrape.
-func bucketPriority(b *bucket, reported totals, now int64) (priority seriesPriority, weight float64) {
-	t := b.totals()
-	if at, _, ok := b.lastThrottle(); ok {
+func bucketPriority(b *bucket.Bucket, reported bucket.Totals, now int64) (priority seriesPriority, weight float64) {
+	t := b.Totals()
+	if at, _, ok := b.LastThrottle(); ok {
 		switch age := now - at; {
-		case b.mutedCount() > 0 || age < toTicks(throttleWindow):
-			return priorityThrottled, float64(t.nanos - reported.nanos)
-		case age < seriesHold || t.throttled > reported.throttled:
+		case b.MutedCount() > 0 || age < bucket.ToTicks(bucket.ThrottleWindow):
+			return priorityThrottled, float64(t.Nanos - reported.Nanos)
+		case age < seriesHold || t.Throttled > reported.Throttled:
 			return priorityWasThrottled, -float64(age)
 		}
 	}
-	rate := b.rates(t, now).units
-	switch utilization := rate / b.rate(); {
+	rate := b.Rates(t, now).Units
+	switch utilization := rate / b.Rate(); {
 	case utilization >= nearLimit:
 		return priorityNearLimit, utilization
-	case rate == 0 && t.units == reported.units:
+	case rate == 0 && t.Units == reported.Units:
 		return priorityIdle, 0
-	case b.kind() == Produce || b.kind() == Fetch:
+	case b.Kind() == model.Produce || b.Kind() == model.Fetch:
 		return priorityActive, rate
 	default:
 		return priorityActive, utilization // below any byte rate
@@ -165,16 +167,16 @@ func (a *account) ensureSeries() *seriesHistory {
 	return a.series
 }
 
-func (a *account) reported(k Kind) totals {
+func (a *account) reported(k model.Kind) bucket.Totals {
 	if a.series == nil {
-		return totals{}
+		return bucket.Totals{}
 	}
 	return a.series.counters[k].Reported
 }
 
 // report adds what a bucket counted since the previous scrape to the account's
 // own series or to the overflow series. t is the bucket's current totals.
-func (s *accountSeries) report(a *account, k Kind, t totals) {
+func (s *accountSeries) report(a *account, k model.Kind, t bucket.Totals) {
 	if t != a.reported(k) {
 		a.ensureSeries().counters[k].Update(t, a.exported, &s.overflow[k])
 	}
@@ -184,9 +186,9 @@ func (s *accountSeries) report(a *account, k Kind, t totals) {
 // Counts that no scrape has seen go to the overflow series.
 func (s *accountSeries) drop(a *account) {
 	a.exported = false
-	for k, b := range a.buckets[:Connection] {
-		if b != nil && (a.tracked || b.totals().throttled > 0) {
-			s.report(a, Kind(k), b.totals())
+	for k, b := range a.buckets[:model.Connection] {
+		if b != nil && (a.tracked || b.Totals().Throttled > 0) {
+			s.report(a, model.Kind(k), b.Totals())
 		}
 	}
 	a.tracked, a.series = false, nil

@@ -11,13 +11,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
 )
 
 // setUsers gives the users u0 to u(n-1) a produce quota of 1000 B/s.
 func setUsers(e *Enforcer, n int) {
-	users := make(map[string]Limits, n)
+	users := make(map[string]model.Limits, n)
 	for i := range n {
-		users[fmt.Sprint("u", i)] = Limits{kafka.ProducerByteRate: 1000}
+		users[fmt.Sprint("u", i)] = model.Limits{kafka.ProducerByteRate: 1000}
 	}
 	e.SetBase(users)
 }
@@ -25,7 +27,7 @@ func setUsers(e *Enforcer, n int) {
 // produceAs charges a request and announces its throttle, if it has one.
 func produceAs(e *Enforcer, user string, bytes int) {
 	c := e.Client(user, "")
-	if m := c.Mute(c.Charge(Produce, bytes, time.Now())); m != nil {
+	if m := c.Mute(c.Charge(model.Produce, bytes, time.Now())); m != nil {
 		m.Done()
 	}
 }
@@ -48,7 +50,7 @@ func produceSeries(metric, user string) string {
 func TestThrottledUserHasSeriesFromFirstThrottle(t *testing.T) {
 	inBothModels(t, func(t *testing.T, e *Enforcer) {
 		reg := prometheus.NewPedanticRegistry()
-		reg.MustRegister(collector(e.snapshot))
+		reg.MustRegister(report.QuotaCollector(e.snapshot))
 		setUsers(e, 10_000)
 		for i := range 1000 {
 			produceAs(e, fmt.Sprint("u", i), 1)

@@ -35,7 +35,7 @@ type share struct {
 
 // charged returns all bytes taken from the bucket. Observed excess is not taken.
 func (s *share) charged() int64 {
-	return s.sharedLimit.charged() + s.reserved.Load()
+	return s.sharedLimit.Charged() + s.reserved.Load()
 }
 
 func (s *share) isUnused() bool   { return !s.active && s.charged() == s.settled }
@@ -85,5 +85,5 @@ func (s *share) settle(burst, elapsed float64, now int64) (demand float64) {
 // publish writes the rate and the balance to the bucket, and reports whether the
 // rate rose. A concurrent charge may be missing from the bucket until the next call.
 func (s *share) publish(rate float64, now int64) (raised bool) {
-	return s.bucket.assign(rate, s.burst, s.balance-float64(s.charged()-s.settled), now)
+	return s.bucket.Assign(rate, s.burst, s.balance-float64(s.charged()-s.settled), now)
 }

@@ -1,30 +1,35 @@
 package quota
 
-import "time"
+import (
+	"time"
+
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
+)
 
 // ChargeTopic charges n produced bytes to the rules that match a topic. Call it for
 // each topic of a request, and then Charge for the whole request.
-func (c *Client) ChargeTopic(topic string, n int, now time.Time) Throttle {
-	limits := c.topicLimits(Produce, topic)
+func (c *Client) ChargeTopic(topic string, n int, now time.Time) bucket.Throttle {
+	limits := c.topicLimits(model.Produce, topic)
 	if len(limits) == 0 {
-		return Throttle{}
+		return bucket.Throttle{}
 	}
-	t, excess := chargeAll(limits, n, c.clock.ticks(now))
-	c.noteTopic(Produce, limits, excess)
+	t, excess := chargeAll(limits, n, c.clock.Ticks(now))
+	c.noteTopic(model.Produce, limits, excess)
 	return t
 }
 
 // HasFetchTopicLimits reports whether TopicThrottle and FetchTopic can have an effect.
 func (c *Client) HasFetchTopicLimits() bool {
-	return c.record.limits.binding.Load().topics[Fetch] != nil
+	return c.record.State.binding.Load().topics[model.Fetch] != nil
 }
 
 // TopicThrottle returns how long a fetch must leave out a topic. It reserves nothing.
 // The caller mutes the connection only if all topics of the fetch must wait.
-func (c *Client) TopicThrottle(topic string, now time.Time) (longest Throttle) {
-	for _, l := range c.topicLimits(Fetch, topic) {
+func (c *Client) TopicThrottle(topic string, now time.Time) (longest bucket.Throttle) {
+	for _, l := range c.topicLimits(model.Fetch, topic) {
 		if l.isEnforced() {
-			longest = Larger(l.bucket.peek(c.sharedFetch().slot(l), c.clock.ticks(now)), longest)
+			longest = bucket.Larger(l.bucket.Peek(c.sharedFetch().slot(l), c.clock.Ticks(now)), longest)
 		}
 	}
 	return longest
@@ -35,30 +40,30 @@ func (c *Client) TopicThrottle(topic string, now time.Time) (longest Throttle) {
 // the limit. If the topic is in debt, FetchTopic returns false and does not call read.
 // Call it between Take and Grant.Settle.
 func (c *Client) FetchTopic(topic string, want int, now time.Time, read func(limit int) int) bool {
-	limits := c.topicLimits(Fetch, topic)
+	limits := c.topicLimits(model.Fetch, topic)
 	if len(limits) == 0 {
 		read(want)
 		return true
 	}
-	f, at := c.sharedFetch(), c.clock.ticks(now)
+	f, at := c.sharedFetch(), c.clock.Ticks(now)
 	limit, t := f.reserve(&f.topics, limits, want, at)
 	used := 0
 	if !t.Muted() {
 		used = read(limit)
 	}
 	_, excess := f.topics.settle(used, at)
-	c.noteTopic(Fetch, limits, excess)
+	c.noteTopic(model.Fetch, limits, excess)
 	return !t.Muted()
 }
 
-func (c *Client) topicLimits(k Kind, topic string) []*sharedLimit {
-	return c.record.limits.binding.Load().topics[k].find(topic)
+func (c *Client) topicLimits(k model.Kind, topic string) []*sharedLimit {
+	return c.record.State.binding.Load().topics[k].find(topic)
 }
 
 // noteTopic records the most specific rule of a topic and its observed excess.
-func (c *Client) noteTopic(k Kind, limits []*sharedLimit, excess int) {
-	if last := limits[len(limits)-1]; c.record.limits.lastTopic[k].Load() != last {
-		c.record.limits.lastTopic[k].Store(last)
+func (c *Client) noteTopic(k model.Kind, limits []*sharedLimit, excess int) {
+	if last := limits[len(limits)-1]; c.record.State.lastTopic[k].Load() != last {
+		c.record.State.lastTopic[k].Store(last)
 	}
 	if excess > 0 {
 		c.topicExcess.Add(int64(excess))
@@ -66,18 +71,18 @@ func (c *Client) noteTopic(k Kind, limits []*sharedLimit, excess int) {
 }
 
 // countBytes counts a request as usage. Bytes that exceed several limits count once.
-func (c *Client) countBytes(k Kind, n, excess int) {
+func (c *Client) countBytes(k model.Kind, n, excess int) {
 	if c.topicExcess.Load() > 0 {
 		excess = max(excess, int(c.topicExcess.Swap(0)))
 	}
-	c.record.bytes[k].count(n, excess)
+	c.record.Bytes[k].Count(n, excess)
 }
 
 // chargeAll returns the longest throttle and the largest observed excess.
-func chargeAll(limits []*sharedLimit, n int, now int64) (longest Throttle, excess int) {
+func chargeAll(limits []*sharedLimit, n int, now int64) (longest bucket.Throttle, excess int) {
 	for _, l := range limits {
 		t, over := l.charge(n, now)
-		longest, excess = Larger(t, longest), max(excess, over)
+		longest, excess = bucket.Larger(t, longest), max(excess, over)
 	}
 	return longest, excess
 }
@@ -85,7 +90,7 @@ func chargeAll(limits []*sharedLimit, n int, now int64) (longest Throttle, exces
 // sharedFetch is a connection's fetch state in shared limits.
 type sharedFetch struct {
 	binding        *binding // that slots belongs to
-	slots          map[*sharedLimit]*fetchSlot
+	slots          map[*sharedLimit]*bucket.Slot
 	client, topics reservations // of Take and of FetchTopic
 }
 
@@ -93,15 +98,15 @@ func (c *Client) sharedFetch() *sharedFetch {
 	if c.fetch == nil {
 		c.fetch = &sharedFetch{}
 	}
-	if b := c.record.limits.binding.Load(); b != c.fetch.binding {
-		c.fetch.binding, c.fetch.slots = b, map[*sharedLimit]*fetchSlot{}
+	if b := c.record.State.binding.Load(); b != c.fetch.binding {
+		c.fetch.binding, c.fetch.slots = b, map[*sharedLimit]*bucket.Slot{}
 	}
 	return c.fetch
 }
 
-func (f *sharedFetch) slot(l *sharedLimit) *fetchSlot {
+func (f *sharedFetch) slot(l *sharedLimit) *bucket.Slot {
 	if f.slots[l] == nil {
-		f.slots[l] = &fetchSlot{}
+		f.slots[l] = &bucket.Slot{}
 	}
 	return f.slots[l]
 }
@@ -110,24 +115,24 @@ func (f *sharedFetch) slot(l *sharedLimit) *fetchSlot {
 // limit is not enforced or is in debt.
 type reservation struct {
 	limit *sharedLimit
-	slot  *fetchSlot
-	claim claim
+	slot  *bucket.Slot
+	claim bucket.Claim
 }
 
 type reservations []reservation
 
 // reserve takes up to want bytes from each limit. It returns the smallest grant and
 // the longest throttle. The caller must settle into, even if it is throttled.
-func (f *sharedFetch) reserve(into *reservations, limits []*sharedLimit, want int, now int64) (granted int, longest Throttle) {
+func (f *sharedFetch) reserve(into *reservations, limits []*sharedLimit, want int, now int64) (granted int, longest bucket.Throttle) {
 	for _, l := range limits {
 		r := reservation{limit: l}
 		if l.isEnforced() {
 			r.slot = f.slot(l)
-			var t Throttle
-			r.claim, t = l.bucket.take(r.slot, want, now)
-			l.reserved.Add(int64(r.claim.reserved))
-			want = r.claim.granted
-			longest = Larger(t, longest)
+			var t bucket.Throttle
+			r.claim, t = l.bucket.Take(r.slot, want, now)
+			l.reserved.Add(int64(r.claim.Reserved))
+			want = r.claim.Granted
+			longest = bucket.Larger(t, longest)
 		}
 		*into = append(*into, r)
 	}
@@ -136,15 +141,15 @@ func (f *sharedFetch) reserve(into *reservations, limits []*sharedLimit, want in
 
 // settle charges used bytes to each limit and empties the list. Its results are those
 // of chargeAll.
-func (rs *reservations) settle(used int, now int64) (longest Throttle, excess int) {
+func (rs *reservations) settle(used int, now int64) (longest bucket.Throttle, excess int) {
 	for _, r := range *rs {
-		if r.claim.held() {
-			longest = Larger(r.claim.settle(r.slot, used, now), longest)
+		if r.claim.Held() {
+			longest = bucket.Larger(r.claim.Settle(r.slot, used, now), longest)
 			r.limit.count(used, 0)
-			r.limit.reserved.Add(-int64(r.claim.reserved))
+			r.limit.reserved.Add(-int64(r.claim.Reserved))
 		} else if used > 0 {
 			t, over := r.limit.charge(used, now)
-			longest, excess = Larger(t, longest), max(excess, over)
+			longest, excess = bucket.Larger(t, longest), max(excess, over)
 		}
 	}
 	clear(*rs)

@@ -12,8 +12,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/fairshare"
+	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/policy"
+	"kaasd/internal/quota/report"
 )
 
 func setPolicy(t testing.TB, e *Enforcer, text string) {
@@ -29,13 +32,13 @@ func setPolicy(t testing.TB, e *Enforcer, text string) {
 type simulation struct {
 	*testing.T
 	e    *Enforcer
-	kind Kind
+	kind model.Kind
 	wg   sync.WaitGroup
 }
 
 // simulate runs test for each direction, whose name replaces RATE in the policy.
 func simulate(t *testing.T, text string, test func(*simulation)) {
-	for k := range Kind(directions) {
+	for k := range model.Kind(model.Directions) {
 		t.Run(k.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := &simulation{T: t, e: newEnforcer(), kind: k}
@@ -87,10 +90,10 @@ func (s *simulation) saturate(user string, conns int) *workload {
 }
 
 // transfer produces or fetches one batch as the handlers do.
-func transfer(c *Client, k Kind, topic string, size int) (int, Throttle) {
+func transfer(c *Client, k model.Kind, topic string, size int) (int, bucket.Throttle) {
 	now := time.Now()
-	if k == Produce {
-		return size, Larger(c.ChargeTopic(topic, size, now), c.Charge(k, size, now))
+	if k == model.Produce {
+		return size, bucket.Larger(c.ChargeTopic(topic, size, now), c.Charge(k, size, now))
 	}
 	g := c.Take(k, size, now)
 	if g.Throttle.Muted() {
@@ -99,7 +102,7 @@ func transfer(c *Client, k Kind, topic string, size int) (int, Throttle) {
 	if !c.FetchTopic(topic, size, now, func(int) int { return size }) {
 		size = 0
 	}
-	return size, Larger(g.Settle(size, now), c.TopicThrottle(topic, now))
+	return size, bucket.Larger(g.Settle(size, now), c.TopicThrottle(topic, now))
 }
 
 // rates returns the rate of each workload over the next d, and their sum.
@@ -205,7 +208,7 @@ func TestObserveCountsExcessAndLeavesNoDebt(t *testing.T) {
 		simulate(t, text, func(s *simulation) {
 			w := s.start("a", 1, 30_000, 10*time.Millisecond)
 			time.Sleep(15 * time.Second)
-			c := s.e.Usage(time.Now(), UsageFilter{}).Clients[0]
+			c := s.e.Usage(time.Now(), report.UsageFilter{}).Clients[0]
 			s.within(3, "excess under "+text, c.Produce.ExcessRate+c.Fetch.ExcessRate, 2e6)
 			s.setPolicy(strings.Replace(text, "observe", "enforce", 1))
 			time.Sleep(300 * time.Millisecond) // within the burst

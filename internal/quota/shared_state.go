@@ -5,25 +5,29 @@ import (
 	"sync"
 	"time"
 
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/policy"
+	"kaasd/internal/quota/report"
+	"kaasd/internal/quota/usage"
 )
 
 // sharedState holds the pools, topic rules and broker total of the active policy, and
 // the clients that they apply to.
 type sharedState struct {
-	clock         clock
-	meters        *[kinds]*meter
+	clock         bucket.Clock
+	meters        *[model.Kinds]*bucket.Meter
 	idle          time.Duration // Options.Idle
 	policyChanged chan struct{} // tells Enforcer.Run to resume rebalancing
 
 	mu        sync.Mutex
-	clients   *usageTable[clientLimits]
+	clients   *usage.Table[clientLimits]
 	policy    *policy.Policy
 	pools     []*pool
 	poolIndex *policy.PoolIndex
 	topics    []topicRule
-	index     [directions]*topicIndex // nil if no topic rule limits the direction
-	totals    [directions]brokerTotal
+	index     [model.Directions]*topicIndex // nil if no topic rule limits the direction
+	totals    [model.Directions]brokerTotal
 	users     map[string]*tenant // users in no pool; only with a broker total
 }
 
@@ -49,8 +53,8 @@ type membership struct {
 // binding lists the shared limits that a client is charged to. It is immutable.
 type binding struct {
 	tenant *tenant
-	limits [directions][]*sharedLimit // of its pool and its share
-	topics [directions]*topicIndex
+	limits [model.Directions][]*sharedLimit // of its pool and its share
+	topics [model.Directions]*topicIndex
 }
 
 // unbound is the binding of a client without shared limits.
@@ -63,16 +67,16 @@ func (b *binding) addConnections(n int) {
 }
 
 // includes reports whether the client can be charged to l.
-func (b *binding) includes(l *sharedLimit, k Kind) bool {
-	if l.scope == ScopeTopic {
+func (b *binding) includes(l *sharedLimit, k model.Kind) bool {
+	if l.scope == report.ScopeTopic {
 		return b.topics[k] != nil
 	}
 	return slices.Contains(b.limits[k], l)
 }
 
 // limitOf returns the shared limit of the client that owns a byte rate bucket, or nil.
-func (b *binding) limitOf(owned *bucket) *sharedLimit {
-	k := owned.kind()
+func (b *binding) limitOf(owned *bucket.Bucket) *sharedLimit {
+	k := owned.Kind()
 	for _, l := range b.limits[k] {
 		if l.bucket == owned {
 			return l
@@ -95,21 +99,21 @@ func (e *Enforcer) SetPolicy(p *policy.Policy) {
 func (s *sharedState) setPolicy(p *policy.Policy) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := s.clock.ticks(time.Now())
+	now := s.clock.Ticks(time.Now())
 	s.policy = p
 	s.setPools(now)
 	s.setTopics(now)
 	s.setTotals(now)
-	for r := range s.clients.all {
-		r.limits.membership = s.match(r.clientKey)
-		if r.connections() > 0 {
+	for r := range s.clients.All {
+		r.State.membership = s.match(r.Key)
+		if r.Connections() > 0 {
 			next := s.bind(r, now)
-			next.addConnections(r.connections())
-			r.limits.binding.Swap(next).addConnections(-r.connections())
+			next.addConnections(r.Connections())
+			r.State.binding.Swap(next).addConnections(-r.Connections())
 		}
 	}
-	for _, m := range s.meters[:directions] {
-		m.wakeClients(func(string, string) bool { return true })
+	for _, m := range s.meters[:model.Directions] {
+		m.WakeClients(func(string, string) bool { return true })
 	}
 	select {
 	case s.policyChanged <- struct{}{}:
@@ -127,7 +131,7 @@ func (s *sharedState) setPools(now int64) {
 	for _, config := range s.policy.Pools {
 		p := old[config.Name]
 		if p == nil {
-			p = &pool{limits: newSharedLimits(s.meters, ScopePool, config.Name, now), tenant: s.newTenant(config.Weight, now)}
+			p = &pool{limits: newSharedLimits(s.meters, report.ScopePool, config.Name, now), tenant: s.newTenant(config.Weight, now)}
 		}
 		p.Pool, p.tenant.weight = config, config.Weight
 		p.limits.configure(config.Budget, now)
@@ -144,7 +148,7 @@ func (s *sharedState) setTopics(now int64) {
 	for _, config := range s.policy.Topics {
 		limits, kept := old[config.Name]
 		if !kept {
-			limits = newSharedLimits(s.meters, ScopeTopic, string(config.Name), now)
+			limits = newSharedLimits(s.meters, report.ScopeTopic, string(config.Name), now)
 		}
 		delete(old, config.Name)
 		limits.configure(config.Budget, now)
@@ -153,19 +157,19 @@ func (s *sharedState) setTopics(now int64) {
 	for _, removed := range old {
 		removed.configure(policy.Budget{}, now) // ends its mutes
 	}
-	for k := range Kind(directions) {
+	for k := range model.Kind(model.Directions) {
 		s.index[k] = newTopicIndex(s.topics, k)
 	}
 }
 
-func (s *sharedState) match(c clientKey) membership {
-	if s.policy.Exempt.Matches(c.user, c.clientID) {
+func (s *sharedState) match(c usage.Key) membership {
+	if s.policy.Exempt.Matches(c.User, c.ClientID) {
 		return membership{exempt: true}
 	}
 	if len(s.pools) == 0 {
 		return membership{}
 	}
-	if i, found := s.poolIndex.Find(c.user, c.clientID); found {
+	if i, found := s.poolIndex.Find(c.User, c.ClientID); found {
 		return membership{pool: s.pools[i]}
 	}
 	return membership{}
@@ -173,17 +177,17 @@ func (s *sharedState) match(c clientKey) membership {
 
 // bind returns the binding of a client and creates its tenant if necessary.
 func (s *sharedState) bind(r *clientRecord, now int64) *binding {
-	if r.limits.exempt || r.limits.pool == nil && len(s.topics) == 0 && !s.hasTotal() {
+	if r.State.exempt || r.State.pool == nil && len(s.topics) == 0 && !s.hasTotal() {
 		return unbound
 	}
-	b := &binding{topics: s.index, tenant: s.tenantOf(r.user, r.limits.pool)}
+	b := &binding{topics: s.index, tenant: s.tenantOf(r.User, r.State.pool)}
 	if b.tenant == nil && s.hasTotal() {
 		b.tenant = s.newTenant(userWeight, now)
-		s.users[r.user] = b.tenant
+		s.users[r.User] = b.tenant
 	}
 	for k := range b.limits {
-		if r.limits.pool != nil {
-			b.limits[k] = append(b.limits[k], r.limits.pool.limits[k])
+		if r.State.pool != nil {
+			b.limits[k] = append(b.limits[k], r.State.pool.limits[k])
 		}
 		if s.totals[k].rate > 0 {
 			b.limits[k] = append(b.limits[k], b.tenant.shares[k].sharedLimit)
@@ -194,7 +198,7 @@ func (s *sharedState) bind(r *clientRecord, now int64) *binding {
 
 // limits yields every shared limit.
 func (s *sharedState) limits(yield func(*sharedLimit) bool) {
-	both := func(limits sharedLimits) bool { return yield(limits[Produce]) && yield(limits[Fetch]) }
+	both := func(limits sharedLimits) bool { return yield(limits[model.Produce]) && yield(limits[model.Fetch]) }
 	for _, p := range s.pools {
 		if !both(p.limits) {
 			return
@@ -206,7 +210,7 @@ func (s *sharedState) limits(yield func(*sharedLimit) bool) {
 		}
 	}
 	for t := range s.tenants {
-		if !both(sharedLimits{t.shares[Produce].sharedLimit, t.shares[Fetch].sharedLimit}) {
+		if !both(sharedLimits{t.shares[model.Produce].sharedLimit, t.shares[model.Fetch].sharedLimit}) {
 			return
 		}
 	}
@@ -217,16 +221,16 @@ func (s *sharedState) limits(yield func(*sharedLimit) bool) {
 func (s *sharedState) sample(now int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.clients.sample(s.idle, now)
+	s.clients.Sample(s.idle, now)
 	for l := range s.limits {
-		l.traffic.sample(now)
-		l.bucket.preventWrap(now)
+		l.traffic.Sample(now)
+		l.bucket.PreventWrap(now)
 	}
 	for k := range s.totals {
-		s.totals[k].traffic.sample(now)
+		s.totals[k].traffic.Sample(now)
 	}
 	for user, t := range s.users {
-		if t.connections == 0 && (!s.hasTotal() || t.shares[Produce].isUnused() && t.shares[Fetch].isUnused()) {
+		if t.connections == 0 && (!s.hasTotal() || t.shares[model.Produce].isUnused() && t.shares[model.Fetch].isUnused()) {
 			delete(s.users, user)
 		}
 	}

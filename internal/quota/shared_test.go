@@ -10,6 +10,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
 )
 
 func TestReloadKeepsDebtAndReachesMutes(t *testing.T) {
@@ -26,13 +29,13 @@ func TestReloadKeepsDebtAndReachesMutes(t *testing.T) {
 				e := newEnforcer()
 				setPolicy(t, e, text)
 				c := e.Client("a", "")
-				_, throttle := transfer(c, Produce, "t", 11_000)
+				_, throttle := transfer(c, model.Produce, "t", 11_000)
 				m := c.Mute(throttle)
 				setPolicy(t, e, next)
 				<-m.Changed()
 				time.Sleep(time.Millisecond)
 				e.shared.rebalance()
-				_, throttle = transfer(c, Produce, "t", 0)
+				_, throttle = transfer(c, model.Produce, "t", 0)
 				for _, got := range []time.Duration{m.Remaining(time.Now()), time.Duration(throttle.Millis()) * time.Millisecond} {
 					if got.Round(10*time.Millisecond) != want {
 						t.Errorf("%q to %q: wait = %v, want %v", text, next, got, want)
@@ -48,7 +51,7 @@ func TestAllMatchingTopicRulesApply(t *testing.T) {
 	setPolicy(t, e, "topics: [{name: ab, produce: 1}, {name: ab*, produce: 1}, {name: a*, produce: 1}, {name: ac*, produce: 1}, {name: b, fetch: 1}]")
 	for topic, want := range map[string][]string{"a": {"a*"}, "ab": {"a*", "ab*", "ab"}, "abc": {"a*", "ab*"}, "ac": {"a*", "ac*"}, "b": nil} {
 		var got []string
-		for _, l := range e.Client("u", "").topicLimits(Produce, topic) {
+		for _, l := range e.Client("u", "").topicLimits(model.Produce, topic) {
 			got = append(got, l.name)
 		}
 		if !cmp.Equal(got, want) {
@@ -88,14 +91,14 @@ func TestReconnectingDoesNotEvadeSharedLimits(t *testing.T) {
 		setPolicy(t, e, text)
 		for range 100 {
 			c := e.Client("a", "")
-			if c.Join(Produce, 1000, time.Now()) == nil {
-				transfer(c, Produce, "t", 1000)
+			if c.Join(model.Produce, 1000, time.Now()) == nil {
+				transfer(c, model.Produce, "t", 1000)
 				served++
 			}
 			c.Close()
 		}
-		if served != maxJoin+1 {
-			t.Errorf("%s: served %d connections, want %d", text, served, maxJoin+1)
+		if served != bucket.MaxJoin+1 {
+			t.Errorf("%s: served %d connections, want %d", text, served, bucket.MaxJoin+1)
 		}
 	}
 }
@@ -105,14 +108,14 @@ func TestPolicyQuotasHaveLowestPrecedence(t *testing.T) {
 		c := e.Client("a", "")
 		check := func(want string) {
 			t.Helper()
-			r := e.Resolve("a", "")[Produce]
-			if got := fmt.Sprintf("%g %g %s %v", limitOf(c, Produce), limitOf(c, Fetch), r.Source, r.Hidden); got != want {
+			r := e.Resolve("a", "")[model.Produce]
+			if got := fmt.Sprintf("%g %g %s %v", limitOf(c, model.Produce), limitOf(c, model.Fetch), r.Source, r.Hidden); got != want {
 				t.Errorf("got %s, want %s", got, want)
 			}
 		}
 		setPolicy(t, e, "quotas: [{user: a, produce: 1, fetch: 9}]")
 		check("1 9 policy []")
-		e.SetBase(map[string]Limits{"a": {kafka.ProducerByteRate: 2}})
+		e.SetBase(map[string]model.Limits{"a": {kafka.ProducerByteRate: 2}})
 		check("2 9 base [{1 user policy}]")
 		setQuota(t, e, "user=a", kafka.ProducerByteRate, 3)
 		check("3 9 override [{2 user base} {1 user policy}]")
@@ -124,7 +127,7 @@ func TestPolicyIPQuotaOutlivesOverride(t *testing.T) {
 	setPolicy(t, e, "quotas: [{ip: 192.0.2.1, connection: 5}]")
 	setQuota(t, e, "ip=192.0.2.1", kafka.ConnectionCreationRate, 7)
 	setQuota(t, e, "ip=192.0.2.1", kafka.ConnectionCreationRate, 0)
-	if r, _ := e.ResolveAddress("192.0.2.1"); r[0].Source != sourcePolicy || *r[0].Limit != 5 {
+	if r, _ := e.ResolveAddress("192.0.2.1"); r[0].Source != report.SourcePolicy || *r[0].Limit != 5 {
 		t.Errorf("got %+v, want the policy's limit of 5", r)
 	}
 	if err := alter(e, parts("ip=192.0.2.1"), remove(kafka.ConnectionCreationRate)).Err; err == nil || !strings.Contains(err.Message, "policy file") {
@@ -149,7 +152,7 @@ func withThousandPools(t testing.TB) *Enforcer {
 
 func TestSharedChargesAllocateNothing(t *testing.T) {
 	c := withThousandPools(t).Client("999", "")
-	for k := range Kind(directions) {
+	for k := range model.Kind(model.Directions) {
 		if n := testing.AllocsPerRun(100, func() { transfer(c, k, "topic", 16<<10) }); n != 0 {
 			t.Errorf("%s: %v allocations, want 0", k, n)
 		}
@@ -157,7 +160,7 @@ func TestSharedChargesAllocateNothing(t *testing.T) {
 }
 
 func BenchmarkSharedCharge(b *testing.B) {
-	for k := range Kind(directions) {
+	for k := range model.Kind(model.Directions) {
 		b.Run(k.String(), func(b *testing.B) {
 			c := withThousandPools(b).Client("999", "")
 			for b.Loop() {

@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
 )
 
 func toJSON(t *testing.T, v any) string {
@@ -26,7 +29,7 @@ func TestUtilizationStaysFinite(t *testing.T) {
 	now := time.Now()
 	e.Client("u", "c").Work(time.Millisecond, now)
 	e.sample(e.ticksOf(now), false)
-	s := e.Status(now, StatusFilter{})
+	s := e.Status(now, report.StatusFilter{})
 	if got := s[0].Quotas["request"].Utilisation; got != math.MaxFloat64 {
 		t.Errorf("utilisation %g, want the largest number", got)
 	}
@@ -35,7 +38,7 @@ func TestUtilizationStaysFinite(t *testing.T) {
 
 func TestResolve(t *testing.T) {
 	e := newEnforcer()
-	e.SetBase(map[string]Limits{"alice": {kafka.ProducerByteRate: 100, kafka.RequestPercentage: 5}, "bob": {kafka.ConsumerByteRate: 7}})
+	e.SetBase(map[string]model.Limits{"alice": {kafka.ProducerByteRate: 100, kafka.RequestPercentage: 5}, "bob": {kafka.ConsumerByteRate: 7}})
 	alter(e, user("alice"), set(kafka.ProducerByteRate, 200), remove(kafka.RequestPercentage))
 	want := `[
  {
@@ -91,15 +94,15 @@ func TestStatus(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() { ended <- e.Run(ctx) }()
-		e.SetBase(map[string]Limits{"alice": {kafka.ProducerByteRate: 1000, kafka.RequestPercentage: 50}, "idle": {kafka.ConsumerByteRate: 9}})
+		e.SetBase(map[string]model.Limits{"alice": {kafka.ProducerByteRate: 1000, kafka.RequestPercentage: 50}, "idle": {kafka.ConsumerByteRate: 9}})
 		c := e.Client("alice", "c")
 		for range 30 {
 			<-time.After(500 * time.Millisecond)
-			c.Charge(Produce, 450, time.Now())
+			c.Charge(model.Produce, 450, time.Now())
 		}
 		<-time.After(time.Millisecond)
-		m := c.Mute(c.Charge(Produce, 2900, time.Now()))
-		s := e.Status(time.Now(), StatusFilter{Throttled: true})
+		m := c.Mute(c.Charge(model.Produce, 2900, time.Now()))
+		s := e.Status(time.Now(), report.StatusFilter{Throttled: true})
 		if len(s) != 1 || *s[0].Entity.User != "alice" || s[0].Entity.ClientID != nil || s[0].Level != "user" || s[0].MutedConnections != 1 {
 			t.Fatalf("got %s", toJSON(t, s))
 		}
@@ -136,30 +139,30 @@ func checkStatusFilters(t *testing.T, e *Enforcer) {
 	name := func(s string) *string { return &s }
 	for _, c := range []struct {
 		name   string
-		filter StatusFilter
+		filter report.StatusFilter
 		want   int
 	}{
-		{"all", StatusFilter{}, 2},
-		{"limit", StatusFilter{Limit: 1}, 1},
-		{"user", StatusFilter{User: name("idle")}, 1},
-		{"nobody", StatusFilter{User: name("nobody")}, 0},
-		{"client id", StatusFilter{ClientID: name("c")}, 0},
-		{"throttled", StatusFilter{Throttled: true}, 1},
+		{"all", report.StatusFilter{}, 2},
+		{"limit", report.StatusFilter{Limit: 1}, 1},
+		{"user", report.StatusFilter{User: name("idle")}, 1},
+		{"nobody", report.StatusFilter{User: name("nobody")}, 0},
+		{"client id", report.StatusFilter{ClientID: name("c")}, 0},
+		{"throttled", report.StatusFilter{Throttled: true}, 1},
 	} {
 		if got := e.Status(time.Now(), c.filter); len(got) != c.want {
 			t.Errorf("%s: got %d entities, want %d", c.name, len(got), c.want)
 		}
 	}
-	if got := e.Status(time.Now().Add(RateWindow), StatusFilter{Throttled: true}); len(got) != 0 {
+	if got := e.Status(time.Now().Add(bucket.RateWindow), report.StatusFilter{Throttled: true}); len(got) != 0 {
 		t.Errorf("throttled long ago: %s", toJSON(t, got))
 	}
 	// Accounting outlives the setting.
 	e.SetBase(nil)
-	s := e.Status(time.Now(), StatusFilter{})
+	s := e.Status(time.Now(), report.StatusFilter{})
 	if len(s) != 2 || s[0].Quotas["produce"].Limit != nil || s[0].Quotas["produce"].ThrottledRequests != 1 {
 		t.Errorf("without settings: %s", toJSON(t, s))
 	}
-	if got := toJSON(t, newEnforcer().Status(time.Now(), StatusFilter{})); got != "[]" {
+	if got := toJSON(t, newEnforcer().Status(time.Now(), report.StatusFilter{})); got != "[]" {
 		t.Errorf("without entities: got %s, want []", got)
 	}
 }

@@ -8,12 +8,13 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
 
 // Setting is the complete override of one entity.
 type Setting struct {
 	Entity kafka.Entity
-	Limits Limits // empty removes the override
+	Limits model.Limits // empty removes the override
 	// Address is what the name of an ip entity resolved to when it was set.
 	Address netip.Addr
 }
@@ -21,7 +22,7 @@ type Setting struct {
 // Plan computes the settings to commit. stored returns the override of an entity
 // in the state that the commit builds on. A Plan is repeatable: only the result
 // of its last call counts.
-type Plan func(stored func(kafka.Entity) Limits) []Setting
+type Plan func(stored func(kafka.Entity) model.Limits) []Setting
 
 // Store is the source of truth for overrides. It passes every committed change,
 // including those of other brokers, to Enforcer.Apply in commit order.
@@ -44,7 +45,7 @@ func (e *Enforcer) Apply(now time.Time, settings []Setting) {
 	defer e.mu.Unlock()
 	changed := make([]kafka.Entity, 0, len(settings))
 	for _, s := range settings {
-		if e.model.levelOf(s.Entity) == noLevel {
+		if e.model.LevelOf(s.Entity) == model.NoLevel {
 			e.log.Warn("ignoring a stored quota: the quota model does not support its entity", zap.Stringer("entity", s.Entity))
 			continue
 		}
@@ -60,7 +61,7 @@ func (e *Enforcer) commit(ctx context.Context, now time.Time, plan Plan) error {
 	endWait := beginWait(ctx)
 	if e.store != nil {
 		defer func() { endWait() }()
-		return e.store.Update(ctx, func(stored func(kafka.Entity) Limits) []Setting {
+		return e.store.Update(ctx, func(stored func(kafka.Entity) model.Limits) []Setting {
 			endWait() // planning counts as request time
 			settings := plan(stored)
 			endWait = beginWait(ctx)
@@ -71,7 +72,7 @@ func (e *Enforcer) commit(ctx context.Context, now time.Time, plan Plan) error {
 	defer e.alterMu.Unlock()
 	endWait()
 	settings := plan(e.localOverride)
-	if len(settings) > 0 && !e.model.durable {
+	if len(settings) > 0 && !e.model.Durable {
 		e.warned.Do(func() {
 			e.log.Warn("quotas set through the Kafka API are kept in memory and lost on restart; set quota.model=kafka to persist them")
 		})
@@ -80,10 +81,10 @@ func (e *Enforcer) commit(ctx context.Context, now time.Time, plan Plan) error {
 	return nil
 }
 
-func (e *Enforcer) localOverride(entity kafka.Entity) Limits {
+func (e *Enforcer) localOverride(entity kafka.Entity) model.Limits {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
-	return e.override(entity).limits()
+	return e.override(entity).Limits()
 }
 
 // setOverride replaces an entity's override without updating its buckets. The
@@ -91,10 +92,10 @@ func (e *Enforcer) localOverride(entity kafka.Entity) Limits {
 func (e *Enforcer) setOverride(s Setting) {
 	a := e.accounts.get(s.Entity)
 	if a == nil {
-		a = e.accounts.create(s.Entity, e.model.levelOf(s.Entity))
+		a = e.accounts.create(s.Entity, e.model.LevelOf(s.Entity))
 	}
 	e.countOverride(a, -1)
-	a.override = pack(s.Limits)
+	a.override = model.Pack(s.Limits)
 	e.countOverride(a, +1)
 	e.setAddress(s.Entity, s.Address)
 }

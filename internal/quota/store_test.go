@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
 
 // fakeStore is an in-memory Store that applies its commits to one Enforcer.
@@ -21,12 +22,12 @@ type fakeStore struct {
 	err          error // returned instead of committing
 
 	mu        sync.Mutex
-	stored    map[kafka.Entity]Limits
+	stored    map[kafka.Entity]model.Limits
 	committed []Setting
 }
 
 func newFakeStore(e *Enforcer) *fakeStore {
-	s := &fakeStore{enforcer: e, stored: map[kafka.Entity]Limits{}}
+	s := &fakeStore{enforcer: e, stored: map[kafka.Entity]model.Limits{}}
 	e.SetStore(s)
 	return s
 }
@@ -34,7 +35,7 @@ func newFakeStore(e *Enforcer) *fakeStore {
 func (s *fakeStore) Update(_ context.Context, plan Plan) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	settings := plan(func(e kafka.Entity) Limits { return s.stored[e] })
+	settings := plan(func(e kafka.Entity) model.Limits { return s.stored[e] })
 	if s.beforeCommit != nil {
 		s.beforeCommit()
 	}
@@ -56,13 +57,13 @@ func (f storeFunc) Update(_ context.Context, plan Plan) error { return f(plan) }
 func TestApplySkipsUnsupportedEntities(t *testing.T) {
 	e := newKafka()
 	e.Apply(time.Now(), []Setting{
-		{Entity: kafka.UserEntity("alice"), Limits: Limits{kafka.ProducerByteRate: 100}},
-		{Entity: kafka.Entity{User: kafka.Named("alice"), IP: kafka.Named("1.2.3.4")}, Limits: Limits{kafka.ProducerByteRate: 1}},
+		{Entity: kafka.UserEntity("alice"), Limits: model.Limits{kafka.ProducerByteRate: 100}},
+		{Entity: kafka.Entity{User: kafka.Named("alice"), IP: kafka.Named("1.2.3.4")}, Limits: model.Limits{kafka.ProducerByteRate: 1}},
 	})
-	if got, want := allDescribed(t, e, Filter{}), `user "alice": producer_byte_rate=100`; got != want {
+	if got, want := allDescribed(t, e, model.Filter{}), `user "alice": producer_byte_rate=100`; got != want {
 		t.Errorf("described %q, want %q", got, want)
 	}
-	if got := limitOf(e.Client("alice", "c"), Produce); got != 100 {
+	if got := limitOf(e.Client("alice", "c"), model.Produce); got != 100 {
 		t.Errorf("limit = %g, want 100", got)
 	}
 }
@@ -72,14 +73,14 @@ func TestAlterTakesEffectOnlyThroughStore(t *testing.T) {
 	store, c := newFakeStore(e), e.Client("alice", "c")
 	wantLimit := func(when string, want float64) {
 		t.Helper()
-		if got := limitOf(c, Produce); got != want {
+		if got := limitOf(c, model.Produce); got != want {
 			t.Errorf("limit %s = %g, want %g", when, got, want)
 		}
 	}
 	setAlice := func(rate float64, validateOnly bool, wantCodes string) Result {
 		t.Helper()
 		results := e.Alter(t.Context(), time.Now(), []Alteration{
-			{user("alice"), []Op{set(producer, rate)}}, {user("invalid"), []Op{set(producer, -1)}}, {user("unchanged"), []Op{remove(producer)}},
+			{user("alice"), []model.Op{set(producer, rate)}}, {user("invalid"), []model.Op{set(producer, -1)}}, {user("unchanged"), []model.Op{remove(producer)}},
 		}, validateOnly)
 		if got := codes(results); got != wantCodes {
 			t.Fatalf("codes = %s, want %s", got, wantCodes)
@@ -105,7 +106,7 @@ func TestAlterTakesEffectOnlyThroughStore(t *testing.T) {
 	setAlice(1, true, "0 42 0")
 	wantLimit("after the removal", 0)
 	alice := kafka.UserEntity("alice")
-	want := []Setting{{Entity: alice, Limits: Limits{producer: 200}}, {Entity: alice, Limits: Limits{}}}
+	want := []Setting{{Entity: alice, Limits: model.Limits{producer: 200}}, {Entity: alice, Limits: model.Limits{}}}
 	if diff := cmp.Diff(want, store.committed, cmp.Comparer(func(a, b netip.Addr) bool { return a == b })); diff != "" {
 		t.Errorf("committed (-want +got):\n%s", diff)
 	}
@@ -118,17 +119,19 @@ func TestAlterTakesEffectOnlyThroughStore(t *testing.T) {
 // broker's key and discard the rejection from the first.
 func TestPlanIsRepeatable(t *testing.T) {
 	e := newKafka()
-	e.SetBase(map[string]Limits{"alice": {kafka.RequestPercentage: 5}})
+	e.SetBase(map[string]model.Limits{"alice": {kafka.RequestPercentage: 5}})
 	e.SetStore(storeFunc(func(plan Plan) error {
-		if first := plan(func(kafka.Entity) Limits { return nil }); len(first) != 0 {
+		if first := plan(func(kafka.Entity) model.Limits { return nil }); len(first) != 0 {
 			t.Errorf("first attempt = %v, want a rejection for removing a base quota", first)
 		}
-		e.Apply(time.Now(), plan(func(kafka.Entity) Limits { return Limits{kafka.ConsumerByteRate: 2, kafka.RequestPercentage: 9} }))
+		e.Apply(time.Now(), plan(func(kafka.Entity) model.Limits {
+			return model.Limits{kafka.ConsumerByteRate: 2, kafka.RequestPercentage: 9}
+		}))
 		return nil
 	}))
 	r := alter(e, user("alice"), set(kafka.ProducerByteRate, 1), remove(kafka.RequestPercentage))
 	const want = `user "alice": consumer_byte_rate=2 producer_byte_rate=1 request_percentage=5`
-	if got := allDescribed(t, e, Filter{}); r.Err != nil || got != want {
+	if got := allDescribed(t, e, model.Filter{}); r.Err != nil || got != want {
 		t.Errorf("got %q, %v, want %q", got, r.Err, want)
 	}
 }

@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
 )
 
 const (
@@ -18,7 +21,7 @@ const (
 // the goroutine of Enforcer.Run.
 type sustainedLog struct {
 	e       *Enforcer
-	periods map[*bucket]mutedPeriod
+	periods map[*bucket.Bucket]mutedPeriod
 	logged  map[string]time.Time // by entity
 }
 
@@ -26,14 +29,14 @@ type sustainedLog struct {
 type mutedPeriod struct{ first, last time.Time }
 
 func newSustainedLog(e *Enforcer) *sustainedLog {
-	return &sustainedLog{e: e, periods: map[*bucket]mutedPeriod{}, logged: map[string]time.Time{}}
+	return &sustainedLog{e: e, periods: map[*bucket.Bucket]mutedPeriod{}, logged: map[string]time.Time{}}
 }
 
 // sample is called once per second.
 func (s *sustainedLog) sample(now time.Time) {
-	maps.DeleteFunc(s.periods, func(_ *bucket, p mutedPeriod) bool { return now.Sub(p.last) > maxMuteGap })
+	maps.DeleteFunc(s.periods, func(_ *bucket.Bucket, p mutedPeriod) bool { return now.Sub(p.last) > maxMuteGap })
 	maps.DeleteFunc(s.logged, func(_ string, at time.Time) bool { return now.Sub(at) >= sustainedLogInterval })
-	due := map[*bucket]bool{}
+	due := map[*bucket.Bucket]bool{}
 	for _, b := range s.e.mutedBuckets() {
 		switch p, ok := s.periods[b]; {
 		case !ok:
@@ -56,20 +59,20 @@ func (s *sustainedLog) sample(now time.Time) {
 }
 
 // mutedBuckets returns the bucket of each active mute.
-func (e *Enforcer) mutedBuckets() (all []*bucket) {
+func (e *Enforcer) mutedBuckets() (all []*bucket.Bucket) {
 	for _, m := range e.meters {
-		all = append(all, m.mutedBuckets()...)
+		all = append(all, m.MutedBuckets()...)
 	}
 	return all
 }
 
 // bucketOwners names the entities and shared limits that own the buckets.
-func (e *Enforcer) bucketOwners(buckets map[*bucket]bool) map[string]Kind {
-	owners := map[string]Kind{}
+func (e *Enforcer) bucketOwners(buckets map[*bucket.Bucket]bool) map[string]model.Kind {
+	owners := map[string]model.Kind{}
 	e.shared.mu.Lock()
 	for l := range e.shared.limits {
 		if buckets[l.bucket] {
-			owners[l.scope+"="+l.name] = l.bucket.kind()
+			owners[l.scope+"="+l.name] = l.bucket.Kind()
 		}
 	}
 	e.shared.mu.Unlock()
@@ -78,7 +81,7 @@ func (e *Enforcer) bucketOwners(buckets map[*bucket]bool) map[string]Kind {
 	for _, a := range e.accounts.all {
 		for _, b := range a.buckets {
 			if b != nil && buckets[b] {
-				owners[a.owner.String()] = b.kind()
+				owners[a.owner.String()] = b.Kind()
 			}
 		}
 	}

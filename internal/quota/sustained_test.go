@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
 
 func TestSustainedThrottlingIsLogged(t *testing.T) {
@@ -16,11 +17,11 @@ func TestSustainedThrottlingIsLogged(t *testing.T) {
 		e := newEnforcer()
 		core, logs := observer.New(zap.WarnLevel)
 		e.log = zap.New(core)
-		e.SetBase(map[string]Limits{"u": {kafka.ProducerByteRate: 1000}})
+		e.SetBase(map[string]model.Limits{"u": {kafka.ProducerByteRate: 1000}})
 		go func() { _ = e.Run(t.Context()) }()
 		client := e.Client("u", "")
 		for i, step := range []struct{ seconds, wantLines int }{{50, 0}, {50, 0}, {65, 1}, {500, 1}, {150, 2}} {
-			m := client.Mute(client.Charge(Produce, 11000, time.Now()))
+			m := client.Mute(client.Charge(model.Produce, 11000, time.Now()))
 			time.Sleep(time.Duration(step.seconds) * time.Second)
 			m.Done()
 			time.Sleep(5 * time.Second)

@@ -1,6 +1,11 @@
 package quota
 
-import "time"
+import (
+	"time"
+
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
+)
 
 const (
 	// A sweep visits 1/sweepDivisor of the accounts, and at least minSweep.
@@ -36,7 +41,7 @@ func (e *Enforcer) sweep(now int64) {
 func (e *Enforcer) sweepOne(a *account, after time.Duration, now int64) (evicted bool) {
 	for _, b := range a.buckets {
 		if b != nil {
-			b.preventWrap(now)
+			b.PreventWrap(now)
 		}
 	}
 	switch {
@@ -45,7 +50,7 @@ func (e *Enforcer) sweepOne(a *account, after time.Duration, now int64) (evicted
 	case !a.configured:
 		e.evict(a)
 		return true
-	case ownerTypeOf(a.owner) != ownerNone || a.buckets == [kinds]*bucket{}:
+	case model.OwnerTypeOf(a.owner) != model.OwnerNone || a.buckets == [model.Kinds]*bucket.Bucket{}:
 		return false
 	}
 	// The overflow buckets of this default entity are no longer in use.
@@ -65,29 +70,18 @@ func (e *Enforcer) dropBuckets(a *account) {
 	e.series.drop(a)
 	for k, b := range a.buckets {
 		if b != nil {
-			b.leaveLevel()
-			e.meters[k].buckets--
+			b.LeaveLevel()
+			e.meters[k].Buckets--
 		}
 	}
-	a.buckets = [kinds]*bucket{}
+	a.buckets = [model.Kinds]*bucket.Bucket{}
 }
 
 func (a *account) idle(after time.Duration, now int64) bool {
 	for _, b := range a.buckets {
-		if b != nil && (b.mutedCount() > 0 || b.idle(now) < after) {
+		if b != nil && (b.MutedCount() > 0 || b.Idle(now) < after) {
 			return false
 		}
 	}
 	return true
-}
-
-// farPast is the age at which zeroAt is moved forward, because a difference of ticks
-// overflows after 417 days.
-const farPast = 200 * 24 * 3600 * secTicks
-
-// preventWrap keeps zeroAt comparable with now. The bucket stays full.
-func (b *bucket) preventWrap(now int64) {
-	if zeroAt := b.zeroAt.Load(); now-zeroAt > farPast {
-		b.zeroAt.CompareAndSwap(zeroAt, now-farPast/2)
-	}
 }

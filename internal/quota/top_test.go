@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
 )
 
 func TestTop(t *testing.T) {
@@ -17,18 +19,18 @@ func TestTop(t *testing.T) {
 		setQuota(t, e, "user=big", kafka.ProducerByteRate, 1e9)
 		produceFor(e, 20*time.Second, map[string]int{"big": 1e6, "u500": 900, "u700": 2000})
 		c := e.Client("u700", "")
-		defer c.Mute(c.Charge(Produce, 1, time.Now())).Done()
+		defer c.Mute(c.Charge(model.Produce, 1, time.Now())).Done()
 		for _, tt := range []struct {
-			filter StatusFilter
+			filter report.StatusFilter
 			want   string
 		}{
-			{StatusFilter{Sort: ByUse, Limit: 4}, "u700 u500 big u0"},
-			{StatusFilter{Sort: ByRate, Limit: 3}, "big u700 u500"},
-			{StatusFilter{Sort: ByThrottle, Limit: 2}, "u700 big"},
-			{StatusFilter{Sort: ByUser, Limit: 3}, "big u0 u1"},
-			{StatusFilter{Sort: ByUse, Limit: 2, Search: "produce u5"}, "u500 u5"},
-			{StatusFilter{Sort: ByUse, Search: "fetch"}, ""},
-			{StatusFilter{Sort: ByUser, Throttled: true}, "u700"},
+			{report.StatusFilter{Sort: report.ByUse, Limit: 4}, "u700 u500 big u0"},
+			{report.StatusFilter{Sort: report.ByRate, Limit: 3}, "big u700 u500"},
+			{report.StatusFilter{Sort: report.ByThrottle, Limit: 2}, "u700 big"},
+			{report.StatusFilter{Sort: report.ByUser, Limit: 3}, "big u0 u1"},
+			{report.StatusFilter{Sort: report.ByUse, Limit: 2, Search: "produce u5"}, "u500 u5"},
+			{report.StatusFilter{Sort: report.ByUse, Search: "fetch"}, ""},
+			{report.StatusFilter{Sort: report.ByUser, Throttled: true}, "u700"},
 		} {
 			entities, summary := e.Top(time.Now(), tt.filter)
 			var users []string
@@ -38,12 +40,12 @@ func TestTop(t *testing.T) {
 			if got := strings.Join(users, " "); got != tt.want {
 				t.Errorf("%+v: got %q, want %q", tt.filter, got, tt.want)
 			}
-			if want := (Summary{Entities: 1001, ThrottledEntities: 1, MutedConnections: 1}); summary != want {
+			if want := (report.Summary{Entities: 1001, ThrottledEntities: 1, MutedConnections: 1}); summary != want {
 				t.Errorf("%+v: summary = %+v, want %+v", tt.filter, summary, want)
 			}
 		}
 		// The window holds 11 requests throttled for 1 s to 11 s, and one for 10.001 s.
-		entities, _ := e.Top(time.Now(), StatusFilter{Sort: ByThrottle, Limit: 1})
+		entities, _ := e.Top(time.Now(), report.StatusFilter{Sort: report.ByThrottle, Limit: 1})
 		if q := entities[0].Quotas["produce"]; q.RequestRate != 12.0/11 || q.ThrottleRate < 6.9 || q.ThrottleRate > 6.91 {
 			t.Errorf("request rate %g, throttle rate %g, want 12/11 and 76/11", q.RequestRate, q.ThrottleRate)
 		}
@@ -57,6 +59,6 @@ func BenchmarkTop(b *testing.B) {
 	e := newEnforcer()
 	setUsers(e, 100_000)
 	for b.Loop() {
-		e.Top(time.Now(), StatusFilter{Sort: ByUse, Limit: 20})
+		e.Top(time.Now(), report.StatusFilter{Sort: report.ByUse, Limit: 20})
 	}
 }

@@ -1,23 +1,28 @@
 package quota
 
-import "slices"
+import (
+	"slices"
+
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
+)
 
 // topicIndex finds the limits of a topic in one direction without allocating. Each
 // entry lists all rules that cover it, broadest first. It is immutable.
 type topicIndex struct {
 	exact, prefixes map[string][]*sharedLimit
 	lengths         []int // of the prefixes, ascending
-	byBucket        map[*bucket]*sharedLimit
+	byBucket        map[*bucket.Bucket]*sharedLimit
 }
 
 // newTopicIndex returns nil if no rule limits direction k.
-func newTopicIndex(rules []topicRule, k Kind) *topicIndex {
+func newTopicIndex(rules []topicRule, k model.Kind) *topicIndex {
 	rules = slices.DeleteFunc(slices.Clone(rules), func(r topicRule) bool { return !r.limits[k].isLimited() })
 	if len(rules) == 0 {
 		return nil
 	}
 	slices.SortFunc(rules, func(a, b topicRule) int { return len(a.Name) - len(b.Name) })
-	x := &topicIndex{exact: map[string][]*sharedLimit{}, prefixes: map[string][]*sharedLimit{}, byBucket: map[*bucket]*sharedLimit{}}
+	x := &topicIndex{exact: map[string][]*sharedLimit{}, prefixes: map[string][]*sharedLimit{}, byBucket: map[*bucket.Bucket]*sharedLimit{}}
 	for _, r := range rules {
 		x.byBucket[r.limits[k].bucket] = r.limits[k]
 		if prefix, isPrefix := r.Name.Prefix(); isPrefix {

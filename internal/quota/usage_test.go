@@ -12,18 +12,20 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"kaasd/internal/limit"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/report"
 )
 
 func newWithUsageMetrics(o Options) (*Enforcer, *prometheus.Registry) {
 	e, reg := newWithMetrics(o)
-	reg.MustRegister(usageCollector(e.scrapeUsage))
+	reg.MustRegister(report.UsageCollector(e.scrapeUsage))
 	return e, reg
 }
 
 func produceOnce(e *Enforcer, user, clientID string, bytes int) {
 	c := e.Client(user, clientID)
 	defer c.Close()
-	if m := c.Mute(c.Charge(Produce, bytes, time.Now())); m != nil {
+	if m := c.Mute(c.Charge(model.Produce, bytes, time.Now())); m != nil {
 		m.Done()
 	}
 }
@@ -49,7 +51,7 @@ func TestHeavyClientStaysVisibleAmongOneOffIDs(t *testing.T) {
 		}
 	}
 	half := int64(ids * 100)
-	u := e.Usage(time.Now(), UsageFilter{Limit: 1})
+	u := e.Usage(time.Now(), report.UsageFilter{Limit: 1})
 	if c := u.Clients[0]; c.ClientID != "heavy" || c.Produce.Bytes != half || u.Other.Produce.Bytes != half {
 		t.Errorf("got %+v, want %d bytes each for heavy and other", u, half)
 	}
@@ -97,16 +99,16 @@ func TestThrottledShareIsSteadyDuringLongMutes(t *testing.T) {
 		w := s.start("a", 1, 4<<20, time.Millisecond)
 		for range 10 {
 			time.Sleep(3 * time.Second)
-			c := s.e.Usage(time.Now(), UsageFilter{Throttled: true}).Clients[0]
+			c := s.e.Usage(time.Now(), report.UsageFilter{Throttled: true}).Clients[0]
 			s.within(1, "share of the client", c.ThrottledShare, 1)
-			s.within(1, "share of the quota", s.e.Status(time.Now(), StatusFilter{})[0].Quotas[s.kind.String()].ThrottledShare, 1)
-			if l := []ClientTraffic{c.Produce, c.Fetch}[s.kind].Limit; l.Scope != ScopeQuota || l.Source != sourcePolicy {
+			s.within(1, "share of the quota", s.e.Status(time.Now(), report.StatusFilter{})[0].Quotas[s.kind.String()].ThrottledShare, 1)
+			if l := []report.ClientTraffic{c.Produce, c.Fetch}[s.kind].Limit; l.Scope != report.ScopeQuota || l.Source != report.SourcePolicy {
 				s.Errorf("binding limit = %+v, want the quota", l)
 			}
 		}
 		w.stop()
 		time.Sleep(time.Minute)
-		if c := s.e.Usage(time.Now(), UsageFilter{}).Clients[0]; c.ThrottledShare != 0 || c.ThrottledRequests != w.throttles.Load() || c.LastThrottledAt == nil {
+		if c := s.e.Usage(time.Now(), report.UsageFilter{}).Clients[0]; c.ThrottledShare != 0 || c.ThrottledRequests != w.throttles.Load() || c.LastThrottledAt == nil {
 			s.Errorf("after stopping: got %+v, want only the totals", c.Throttling)
 		}
 	})
@@ -139,7 +141,7 @@ func TestPeaksAreOneMinuteRatesOfOneDay(t *testing.T) {
 		time.Sleep(time.Hour)
 		check("after 24 hours", 500)
 		e.shared.sample(e.ticksOf(time.Now()))
-		if s := e.Usage(time.Now(), UsageFilter{}).Summary; s.Clients != 0 {
+		if s := e.Usage(time.Now(), report.UsageFilter{}).Summary; s.Clients != 0 {
 			t.Errorf("%d clients after quota.idle, want none", s.Clients)
 		}
 	})

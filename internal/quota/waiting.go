@@ -1,6 +1,8 @@
 package quota
 
-import "context"
+import (
+	"context"
+)
 
 type waitingKey struct{}
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
 
 func TestAlterReportsWaitForAnotherAlter(t *testing.T) {
@@ -28,7 +29,7 @@ func TestAlterReportsWaitsForDNSAndStore(t *testing.T) {
 		e := newKafka()
 		e.SetStore(storeFunc(func(plan Plan) error {
 			time.Sleep(time.Hour) // other commits
-			plan(func(kafka.Entity) Limits {
+			plan(func(kafka.Entity) model.Limits {
 				time.Sleep(time.Millisecond) // planning is not a wait
 				return nil
 			})

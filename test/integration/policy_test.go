@@ -14,7 +14,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/report"
 )
 
 // startWithPolicy also returns a function that replaces the policy file.
@@ -25,15 +25,15 @@ func startWithPolicy(t *testing.T, text string) (b *brokertest.Broker, replace f
 	return brokertest.Start(t, func(c *broker.Config) { c.Quota.PolicyFile = path }), replace
 }
 
-func usageOf(t *testing.T, b *brokertest.Broker, clientID string) quota.ClientUsage {
+func usageOf(t *testing.T, b *brokertest.Broker, clientID string) report.ClientUsage {
 	return getJSON[admin.Usage](t, b, "/v1/usage?client_id="+clientID).Clients[0]
 }
 
 // sharedLimitPolicies maps each scope to a policy with LIMIT in place of its rates.
 var sharedLimitPolicies = map[string]string{
-	quota.ScopePool:   "pools: [{name: p, client_ids: [noisy*], LIMIT}]",
-	quota.ScopeBroker: "pools: [{name: p, client_ids: [noisy*]}]\nbroker: {LIMIT}",
-	quota.ScopeTopic:  "topics: [{name: logs.*, LIMIT}]",
+	report.ScopePool:   "pools: [{name: p, client_ids: [noisy*], LIMIT}]",
+	report.ScopeBroker: "pools: [{name: p, client_ids: [noisy*]}]\nbroker: {LIMIT}",
+	report.ScopeTopic:  "topics: [{name: logs.*, LIMIT}]",
 }
 
 func TestPolicyIsObservedEnforcedAndLifted(t *testing.T) {

@@ -8,12 +8,12 @@ import (
 
 	"kaasd/internal/bytesize"
 	"kaasd/internal/kafka"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/report"
 )
 
 // Table is the content of the page for browsers without JavaScript.
 type Table struct {
-	Usage    quota.Usage
+	Usage    report.Usage
 	Problems []string // shown as banners
 }
 

@@ -7,14 +7,14 @@ import (
 	"testing"
 
 	"kaasd/internal/cli/client"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/report"
 )
 
 func TestOnceLetsBrokerTruncate(t *testing.T) {
 	_, full := samples()
 	truncated := full.quotas
 	truncated.Entities = truncated.Entities[:1]
-	truncated.Summary = &quota.Summary{Entities: 100_000, ThrottledEntities: 7, MutedConnections: 9}
+	truncated.Summary = &report.Summary{Entities: 100_000, ThrottledEntities: 7, MutedConnections: 9}
 	for _, tt := range []struct {
 		name, path string
 		response   any

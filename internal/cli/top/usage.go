@@ -4,12 +4,13 @@ import (
 	"slices"
 
 	"kaasd/internal/cli/clientquota"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/report"
+	"kaasd/internal/quota/usage"
 )
 
 const scopeBroker = "broker"
 
-func trafficRow(key clientquota.Key, t quota.Traffic) Row {
+func trafficRow(key clientquota.Key, t usage.Traffic) Row {
 	return Row{
 		Quota: key.Short, Unit: "bytes/s", Rate: t.Rate, Excess: t.ExcessRate, Muted: t.MutedConnections,
 		ThrottledShare: t.ThrottledShare, ThrottledRequests: t.ThrottledRequests, LastThrottledAt: t.LastThrottledAt,
@@ -17,9 +18,9 @@ func trafficRow(key clientquota.Key, t quota.Traffic) Row {
 }
 
 // clientRows returns a row for each direction in which a client has had traffic.
-func clientRows(clients []quota.ClientUsage) (rows []Row) {
+func clientRows(clients []report.ClientUsage) (rows []Row) {
 	for _, c := range clients {
-		for key, t := range map[clientquota.Key]quota.ClientTraffic{clientquota.Produce: c.Produce, clientquota.Fetch: c.Fetch} {
+		for key, t := range map[clientquota.Key]report.ClientTraffic{clientquota.Produce: c.Produce, clientquota.Fetch: c.Fetch} {
 			row := trafficRow(key, t.Traffic)
 			row.User, row.ClientID, row.Pool = &c.User, &c.ClientID, c.Pool
 			if l := t.Limit; l != nil {
@@ -34,12 +35,12 @@ func clientRows(clients []quota.ClientUsage) (rows []Row) {
 }
 
 // sharedRows returns the rows of the broker total, the pools and the topic rules.
-func sharedRows(p quota.PolicyStatus) (rows []Row) {
+func sharedRows(p report.PolicyStatus) (rows []Row) {
 	if p.Broker != nil {
 		rows = budgetRows(scopeBroker, *p.Broker)
 	}
 	for _, pool := range p.Pools {
-		if i := slices.IndexFunc(p.Tenants, func(t quota.TenantStatus) bool { return t.Pool == pool.Name }); i >= 0 {
+		if i := slices.IndexFunc(p.Tenants, func(t report.TenantStatus) bool { return t.Pool == pool.Name }); i >= 0 {
 			addThrottling(&pool.Produce.Throttling, p.Tenants[i].Produce.Throttling)
 			addThrottling(&pool.Fetch.Throttling, p.Tenants[i].Fetch.Throttling)
 		}
@@ -53,7 +54,7 @@ func sharedRows(p quota.PolicyStatus) (rows []Row) {
 
 // addThrottling adds the throttling by a pool's share of the broker total to that by its
 // own limit. The periods can overlap, so the longer one stands for both.
-func addThrottling(pool *quota.Throttling, share quota.Throttling) {
+func addThrottling(pool *usage.Throttling, share usage.Throttling) {
 	pool.ThrottledShare = max(pool.ThrottledShare, share.ThrottledShare)
 	pool.ThrottledRequests += share.ThrottledRequests
 	pool.MutedConnections += share.MutedConnections
@@ -62,8 +63,8 @@ func addThrottling(pool *quota.Throttling, share quota.Throttling) {
 	}
 }
 
-func budgetRows(scope string, b quota.BudgetStatus) (rows []Row) {
-	for key, s := range map[clientquota.Key]quota.SharedStatus{clientquota.Produce: b.Produce, clientquota.Fetch: b.Fetch} {
+func budgetRows(scope string, b report.BudgetStatus) (rows []Row) {
+	for key, s := range map[clientquota.Key]report.SharedStatus{clientquota.Produce: b.Produce, clientquota.Fetch: b.Fetch} {
 		row := trafficRow(key, s.Traffic)
 		row.Scope, row.Name, row.Mode, row.Limit, row.Share = scope, b.Name, b.Mode, s.Limit, s.Share
 		if s.Limit != nil {

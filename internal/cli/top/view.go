@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"kaasd/internal/cli/clientquota"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/report"
 )
 
 // Row is the usage of one quota key by an entity, a client or a shared limit.
@@ -64,7 +64,7 @@ type view struct {
 
 // update rebuilds the rows from s and the previous sample.
 func (v *view) update(s sample) {
-	previous, elapsed := map[string]quota.EntityStatus{}, 0.0
+	previous, elapsed := map[string]report.EntityStatus{}, 0.0
 	if v.last != nil {
 		elapsed = s.quotas.AsOf.Sub(v.last.quotas.AsOf).Seconds()
 		for _, e := range v.last.quotas.Entities {
@@ -91,7 +91,7 @@ func (v *view) update(s sample) {
 
 // entityRows computes rates over the elapsed seconds. A quota that was not in
 // the previous sample gets the broker's own averages.
-func entityRows(current, previous quota.EntityStatus, elapsed float64) []Row {
+func entityRows(current, previous report.EntityStatus, elapsed float64) []Row {
 	e := current.Entity
 	isDefault := e.UserDefault || e.ClientDefault || e.IPDefault
 	var rows []Row
@@ -131,7 +131,7 @@ func increase(before, after float64) float64 {
 	return after - before
 }
 
-func entityID(e quota.EntityName) string {
+func entityID(e report.EntityName) string {
 	part := func(name *string, isDefault bool) string {
 		if name == nil {
 			return strconv.FormatBool(isDefault)

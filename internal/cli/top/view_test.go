@@ -8,7 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"kaasd/internal/admin"
-	"kaasd/internal/quota"
+	"kaasd/internal/quota/report"
+	"kaasd/internal/quota/usage"
 )
 
 // samples returns two samples of one broker, two seconds apart.
@@ -19,17 +20,17 @@ func samples() (first, second sample) {
 	build := func(at time.Time, requests, fetches int64, throttle float64) sample {
 		return sample{
 			status: admin.Status{Version: "0.3.0", Started: time.Date(2026, 11, 30, 8, 48, 0, 0, time.UTC), Counts: admin.Counts{Connections: 42}},
-			quotas: admin.Quotas{AsOf: at, Entities: []quota.EntityStatus{
-				{Entity: quota.EntityName{ClientID: name("loadgen")}, MutedConnections: 2, Quotas: map[string]quota.QuotaStatus{
+			quotas: admin.Quotas{AsOf: at, Entities: []report.EntityStatus{
+				{Entity: report.EntityName{ClientID: name("loadgen")}, MutedConnections: 2, Quotas: map[string]report.QuotaStatus{
 					"produce": {Limit: limit(1 << 20), Unit: "bytes/s", Enforced: true, Rate: 1_047_600, Utilisation: 0.999, Requests: requests, ThrottleSeconds: throttle,
 						ThrottledShare: 0.91, ThrottledRequests: 947, LastThrottledAt: new(at.Add(-5 * time.Second)), MutedConnections: 2}}},
-				{Entity: quota.EntityName{User: name("alice")}, Quotas: map[string]quota.QuotaStatus{
+				{Entity: report.EntityName{User: name("alice")}, Quotas: map[string]report.QuotaStatus{
 					"fetch":    {Limit: limit(20 << 20), Unit: "bytes/s", Enforced: true, Rate: 3.1 * (1 << 20), Utilisation: 0.155, Requests: fetches},
 					"request":  {Limit: limit(50), Unit: "percent", Enforced: true, Rate: 4.04, Utilisation: 0.0808, Requests: fetches},
 					"mutation": {Limit: limit(10), Unit: "partitions/s", Enforced: true, Rate: 0.25, Utilisation: 0.025}}},
-				{Entity: quota.EntityName{UserDefault: true}, Quotas: map[string]quota.QuotaStatus{
+				{Entity: report.EntityName{UserDefault: true}, Quotas: map[string]report.QuotaStatus{
 					"produce": {Limit: limit(1 << 20), Unit: "bytes/s", Enforced: true}}},
-				{Entity: quota.EntityName{User: name("a\x1b[2J"), ClientID: name("")}, Quotas: map[string]quota.QuotaStatus{
+				{Entity: report.EntityName{User: name("a\x1b[2J"), ClientID: name("")}, Quotas: map[string]report.QuotaStatus{
 					"produce": {Unit: "bytes/s", Enforced: true, Rate: 5, Requests: 1},
 					"request": {Limit: limit(1), Unit: "percent"}}},
 			}},
@@ -124,7 +125,7 @@ func TestQuitKeys(t *testing.T) {
 func TestDefaultEntityWithTrafficIsShown(t *testing.T) {
 	_, s := samples()
 	e := &s.quotas.Entities[2]
-	e.Quotas["produce"] = quota.QuotaStatus{Enforced: true, Requests: 1}
+	e.Quotas["produce"] = report.QuotaStatus{Enforced: true, Requests: 1}
 	v := &view{Options: Options{Limit: 1}, filter: "others"}
 	v.update(s)
 	if rows := v.report().Rows; len(rows) != 1 || *rows[0].User != "(others)" || v.counts.Entities != 4 {
@@ -180,7 +181,7 @@ func TestNewRowUsesBrokerAverages(t *testing.T) {
 	_, s := samples()
 	s.quotas.AsOf = s.quotas.AsOf.Add(time.Second)
 	s.quotas.Entities[0].Entity.ClientID = new("new")
-	s.quotas.Entities[0].Quotas["produce"] = quota.QuotaStatus{Enforced: true, Requests: 9000, RequestRate: 3, ThrottleRate: 0.5}
+	s.quotas.Entities[0].Quotas["produce"] = report.QuotaStatus{Enforced: true, Requests: 9000, RequestRate: 3, ThrottleRate: 0.5}
 	v.update(s)
 	if row := v.rows[0]; row.Throttle != 0.5 || row.Requests != 3 {
 		t.Errorf("got throttle rate %v and request rate %v, want 0.5 and 3", row.Throttle, row.Requests)
@@ -188,10 +189,10 @@ func TestNewRowUsesBrokerAverages(t *testing.T) {
 }
 
 func TestPoolIncludesThrottlingByItsShare(t *testing.T) {
-	pool, tenant := quota.PoolStatus{}, quota.TenantStatus{Pool: "batch"}
+	pool, tenant := report.PoolStatus{}, report.TenantStatus{Pool: "batch"}
 	pool.Name, pool.Produce.Bytes, pool.Produce.ThrottledRequests = "batch", 1, 2
-	tenant.Produce.Throttling = quota.Throttling{ThrottledShare: 0.9, ThrottledRequests: 5, MutedConnections: 1, LastThrottledAt: new(time.Now())}
-	r := sharedRows(quota.PolicyStatus{Pools: []quota.PoolStatus{pool}, Tenants: []quota.TenantStatus{tenant}})[0]
+	tenant.Produce.Throttling = usage.Throttling{ThrottledShare: 0.9, ThrottledRequests: 5, MutedConnections: 1, LastThrottledAt: new(time.Now())}
+	r := sharedRows(report.PolicyStatus{Pools: []report.PoolStatus{pool}, Tenants: []report.TenantStatus{tenant}})[0]
 	if r.ThrottledShare != 0.9 || r.ThrottledRequests != 7 || r.Muted != 1 || r.LastThrottledAt == nil {
 		t.Errorf("got %+v, want the throttling of both limits", r)
 	}

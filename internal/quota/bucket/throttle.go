@@ -1,0 +1,38 @@
+package bucket
+
+// Throttle is how long a client must wait after a charge. The zero value means no wait.
+// It has no effect until a mute starts with it. It is four words long so that the
+// compiler keeps it in registers.
+type Throttle struct {
+	bucket *Bucket
+	limit  *rateLimit // at the time of the charge
+	paidAt int64      // ticks: when the debt of the request is paid
+	at     int64      // ticks: time of the charge
+}
+
+// Wait returns the throttle to announce, in ticks.
+func (t Throttle) Wait() int64 {
+	if t.limit == nil {
+		return 0
+	}
+	return min(t.paidAt-t.at, t.limit.maxThrottle)
+}
+
+// Millis returns the value for throttle_time_ms, rounded up.
+func (t Throttle) Millis() int32 { return int32((t.Wait() + Millisecond - 1) / Millisecond) }
+
+// Muted reports whether the connection must be muted. A debt below one millisecond is
+// not announced and carries over to the next charge.
+func (t Throttle) Muted() bool { return t.bucket != nil }
+
+// Source returns the bucket that caused t, or nil.
+func (t Throttle) Source() *Bucket { return t.bucket }
+
+// Larger returns the longer of two throttles, or byRequest if they are equal. The debt
+// behind the other one remains.
+func Larger(byQuota, byRequest Throttle) Throttle {
+	if byQuota.Wait() > byRequest.Wait() {
+		return byQuota
+	}
+	return byRequest
+}

@@ -1,0 +1,69 @@
+package report
+
+import (
+	"kaasd/internal/quota/policy"
+)
+
+// AppliedLimit is a byte rate limit that applies to a client.
+type AppliedLimit struct {
+	Quota       string      `json:"quota"` // produce, fetch
+	Scope       string      `json:"scope"`
+	Name        string      `json:"name,omitempty"`  // of the pool or topic rule
+	Limit       float64     `json:"limit"`           // for ScopeBroker, the tenant's current share
+	Total       float64     `json:"total,omitempty"` // only for ScopeBroker
+	Utilisation float64     `json:"utilisation"`     // by all clients that share the limit
+	Mode        string      `json:"mode"`
+	Source      string      `json:"source"`
+	Level       string      `json:"level,omitempty"`  // only for ScopeQuota
+	Entity      *EntityName `json:"entity,omitempty"` // only for ScopeQuota: where it is set
+	SharedBy    string      `json:"shared_by"`
+}
+
+// SharedResolution lists what the policy applies to a client besides its own quotas.
+type SharedResolution struct {
+	Pool           string         `json:"pool,omitempty"`
+	Exempt         bool           `json:"exempt,omitempty"`
+	MaxConnections int            `json:"max_connections,omitempty"` // if enforced
+	Shared         []AppliedLimit `json:"shared,omitempty"`
+}
+
+// ModeName returns the value of a Mode field.
+func ModeName(observe bool) string {
+	if observe {
+		return policy.ModeObserve
+	}
+	return policy.ModeEnforce
+}
+
+const (
+	SourceBase     = "base" // the credentials file
+	SourcePolicy   = "policy"
+	SourceOverride = "override"
+)
+
+// Resolution is the value of one quota key that applies to a client, and its origin.
+type Resolution struct {
+	Quota    string   `json:"quota"` // produce, fetch, request, mutation, connection
+	Limit    *float64 `json:"limit"` // nil: none
+	Unit     string   `json:"unit"`
+	Level    string   `json:"level"`
+	Source   string   `json:"source,omitempty"` // override, base, policy
+	SharedBy string   `json:"shared_by,omitempty"`
+	Enforced bool     `json:"enforced"`
+	Hidden   []Hidden `json:"hidden"`
+}
+
+// Hidden is a value that does not apply because another takes precedence.
+type Hidden struct {
+	Limit  float64 `json:"limit"`
+	Level  string  `json:"level"`
+	Source string  `json:"source"`
+}
+
+// The values of AppliedLimit.Scope and of the scope label.
+const (
+	ScopeQuota  = "quota"
+	ScopePool   = "pool"
+	ScopeBroker = "broker"
+	ScopeTopic  = "topic"
+)

@@ -1,0 +1,129 @@
+package usage
+
+import (
+	"kaasd/internal/kafka"
+	"kaasd/internal/limit/series"
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
+)
+
+// clientSeries is what earlier scrapes saw of a client.
+type clientSeries struct {
+	counters [model.Directions + 1]series.Counter[bucket.Counts] // in the order of clientRecord.counters
+
+	exported, wasNearLimit  bool
+	exportedAt, nearLimitAt int64 // ticks
+}
+
+// To take the series of another client, a client must be this many times as busy.
+const (
+	newSeriesAdvantage = 16 // within series.Hold of the series' start
+	oldSeriesAdvantage = 2
+)
+
+// weight measures how busy a client is, for series and for eviction.
+func (r *Client[T]) weight(now int64) float64 {
+	weight := 1 + r.recent
+	for k, flushed := range r.flushed {
+		weight += float64(r.Bytes[k].units.Load() - flushed)
+	}
+	switch {
+	case !r.series.exported:
+		return weight
+	case now-r.series.exportedAt < bucket.ToTicks(series.Hold):
+		return weight * newSeriesAdvantage
+	}
+	return weight * oldSeriesAdvantage
+}
+
+// priority ranks a client before its weight does. Higher values come first.
+func (r *Client[T]) priority(nearLimit bool, now int64) float64 {
+	s := &r.series
+	if nearLimit {
+		s.wasNearLimit = true
+		s.nearLimitAt = now
+	}
+	switch {
+	case r.Requests.ThrottledWithin(bucket.ThrottleWindow, now):
+		return 3
+	case r.Requests.ThrottledWithin(series.Hold, now):
+		return 2
+	case s.wasNearLimit && now-s.nearLimitAt < bucket.ToTicks(series.Hold):
+		return 1
+	}
+	return 0
+}
+
+func (t *Table[T]) assignSeries(n int, nearLimit func(*Client[T]) bool, now int64) {
+	candidates := func(yield func(Ranked[T]) bool) {
+		for _, r := range t.records {
+			if !yield(Ranked[T]{r, [2]float64{r.priority(nearLimit(r), now), r.weight(now)}}) {
+				return
+			}
+		}
+	}
+	fold := func(c Ranked[T]) { c.Client.series.exported = false }
+	for _, c := range series.Assign(n, candidates, HighestFirst, fold) {
+		if s := &c.Client.series; !s.exported {
+			s.exported = true
+			s.exportedAt = now
+		}
+	}
+}
+
+// report adds what r counted since the previous scrape to its current series.
+func (t *Table[T]) report(r *Client[T], now int64) {
+	for i, counter := range r.counters() {
+		r.series.counters[i].Update(counter.current(now), r.series.exported, &t.folded[i])
+	}
+}
+
+// Scrape is the metrics of a table at one time.
+type Scrape struct {
+	Series  map[Key]Values // by label values
+	Records int
+}
+
+// Values is the values of one series.
+type Values struct {
+	Connections int
+	counts      [model.Directions + 1]bucket.Counts
+}
+
+// Bytes returns the bytes in one direction.
+func (v *Values) Bytes(k model.Kind) float64 { return float64(v.counts[k][unitsCount]) }
+
+// MutedSeconds returns the time for which one direction has muted a connection.
+func (v *Values) MutedSeconds(k model.Kind) float64 {
+	return float64(v.counts[k][mutedNanosCount]) / 1e9
+}
+
+// Requests returns the number of requests.
+func (v *Values) Requests() float64 { return float64(v.counts[model.Directions][unitsCount]) }
+
+// Scrape gives n clients their own series, and sums the rest under kafka.OtherLabel. It
+// prefers throttled clients, then those near a limit, then the busiest.
+func (t *Table[T]) Scrape(n int, nearLimit func(*Client[T]) bool, now int64) Scrape {
+	t.assignSeries(n, nearLimit, now)
+	s := Scrape{Series: map[Key]Values{}, Records: len(t.records)}
+	var other Values
+	for _, r := range t.records {
+		t.report(r, now)
+		if !r.series.exported {
+			other.Connections += r.open
+			continue
+		}
+		labels := Key{kafka.Label(r.User), kafka.Label(r.ClientID)}
+		values := s.Series[labels] // long names can share a label
+		values.Connections += r.open
+		for i, counter := range r.series.counters {
+			values.counts[i] = values.counts[i].Plus(counter.Own)
+		}
+		s.Series[labels] = values
+	}
+	other.counts = t.folded
+	if other != (Values{}) {
+		s.Series[Key{kafka.OtherLabel, kafka.OtherLabel}] = other
+	}
+	return s
+}

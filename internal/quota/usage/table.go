@@ -1,0 +1,175 @@
+// Package usage counts the traffic, throttled time and peak rates of clients, whether or
+// not they have a quota.
+package usage
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"kaasd/internal/quota/bucket"
+	"kaasd/internal/quota/model"
+)
+
+// Key identifies a client.
+type Key struct{ User, ClientID string }
+
+// compare orders clients by user and then by client ID.
+func (k Key) compare(o Key) int {
+	return cmp.Or(cmp.Compare(k.User, o.User), cmp.Compare(k.ClientID, o.ClientID))
+}
+
+// Client is the usage of all connections with one user and client ID. Its counters
+// are safe for concurrent use.
+type Client[T any] struct {
+	Key
+	Bytes    [model.Directions]Counter
+	Requests Counter // also counts throttles of every kind
+	State    T       // the caller's state of the client
+
+	open     int                     // connections
+	closedAt int64                   // ticks: when a connection last closed
+	flushed  [model.Directions]int64 // bytes already added to recent and to the peaks
+	recent   float64                 // bytes, multiplied by recentDecay each second
+	series   clientSeries
+}
+
+// recentDecay halves a value in five minutes.
+const recentDecay = 0.9977
+
+// Connections returns the number of open connections.
+func (r *Client[T]) Connections() int { return r.open }
+
+// counters returns the byte counters by direction, followed by the request counter.
+func (r *Client[T]) counters() [model.Directions + 1]*Counter {
+	return [...]*Counter{&r.Bytes[model.Produce], &r.Bytes[model.Fetch], &r.Requests}
+}
+
+// Table holds a record for every connected client, and for the busiest
+// disconnected ones. It is not safe for concurrent use.
+type Table[T any] struct {
+	records      map[Key]*Client[T]
+	disconnected int // records without a connection
+	capacity     int // the maximum of disconnected
+
+	other  Client[T]                           // sum of the evicted records
+	folded [model.Directions + 1]bucket.Counts // the series labeled kafka.OtherLabel
+
+	userPeaks, clientPeaks peakTable
+}
+
+// NewTable returns a table for capacity disconnected clients, and as many peaks.
+func NewTable[T any](capacity int) *Table[T] {
+	return &Table[T]{
+		records: map[Key]*Client[T]{}, capacity: capacity,
+		userPeaks: newPeakTable(capacity), clientPeaks: newPeakTable(capacity),
+	}
+}
+
+// All yields the records in no order.
+func (t *Table[T]) All(yield func(*Client[T]) bool) { maps.Values(t.records)(yield) }
+
+// Evicted returns the sum of the evicted records.
+func (t *Table[T]) Evicted() *Client[T] { return &t.other }
+
+// Connect counts a connection until disconnect is called.
+func (t *Table[T]) Connect(key Key) (r *Client[T], created bool) {
+	r = t.records[key]
+	switch {
+	case r == nil:
+		created = true
+		r = &Client[T]{Key: key}
+		t.records[key] = r
+	case r.open == 0:
+		t.disconnected--
+	}
+	r.open++
+	return r, created
+}
+
+// Disconnect counts the end of a connection.
+func (t *Table[T]) Disconnect(r *Client[T], now int64) {
+	r.closedAt = now
+	r.open--
+	if r.open > 0 {
+		return
+	}
+	t.disconnected++
+	if t.disconnected > t.capacity {
+		t.evictLightest(now)
+	}
+}
+
+// evictLightest evicts a quarter of the disconnected records, which spreads the
+// cost of sorting over many connections.
+func (t *Table[T]) evictLightest(now int64) {
+	candidates := make([]Ranked[T], 0, t.disconnected)
+	for _, r := range t.records {
+		if r.open == 0 {
+			candidates = append(candidates, Ranked[T]{Client: r, Rank: [2]float64{r.weight(now)}})
+		}
+	}
+	slices.SortFunc(candidates, func(a, b Ranked[T]) int { return cmp.Compare(a.Rank[0], b.Rank[0]) })
+	for _, c := range candidates[:len(candidates)/4+1] {
+		t.evict(c.Client, now)
+	}
+}
+
+func (t *Table[T]) evict(r *Client[T], now int64) {
+	t.flush(r, now)
+	r.series.exported = false
+	t.report(r, now)
+	for i, counter := range r.counters() {
+		t.other.counters()[i].absorb(counter, now)
+	}
+	delete(t.records, r.Key)
+	t.disconnected--
+}
+
+// flush adds the bytes since the previous flush to r.recent and to the peaks.
+func (t *Table[T]) flush(r *Client[T], now int64) {
+	for k := range model.Kind(model.Directions) {
+		n := r.Bytes[k].units.Load() - r.flushed[k]
+		if n == 0 {
+			continue
+		}
+		r.flushed[k] += n
+		r.recent += float64(n)
+		throttled := r.Requests.ThrottledWithin(bucket.RateWindow, now)
+		t.userPeaks.add(r.User, k, n, throttled, now)
+		t.clientPeaks.add(r.ClientID, k, n, throttled, now)
+	}
+}
+
+// Sample updates the rates and evicts the clients that disconnected idle ago. Call it
+// once per second.
+func (t *Table[T]) Sample(idle time.Duration, now int64) {
+	for _, counter := range t.other.counters() {
+		counter.Sample(now)
+	}
+	for _, r := range t.records {
+		for _, counter := range r.counters() {
+			counter.Sample(now)
+		}
+		r.recent *= recentDecay
+		t.flush(r, now)
+		if r.open == 0 && bucket.ToSeconds(now-r.closedAt) >= idle.Seconds() {
+			t.evict(r, now)
+		}
+	}
+}
+
+// Ranked is a record with a sort key.
+type Ranked[T any] struct {
+	Client *Client[T]
+	Rank   [2]float64
+}
+
+// HighestFirst orders clients by descending rank, and then by name.
+func HighestFirst[T any](a, b Ranked[T]) int {
+	if c := slices.Compare(b.Rank[:], a.Rank[:]); c != 0 {
+		return c
+	}
+	return a.Client.compare(b.Client.Key)
+}
