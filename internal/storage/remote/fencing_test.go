@@ -79,7 +79,7 @@ func TestReleasedLogIgnoresLateBackgroundWork(t *testing.T) {
 		equal(c, "uploads", puts.Load(), 0)
 		equal(c, "publish", kafka.CodeOf(l.publish(c.Context(), "late", 1)), kafka.NotLeaderOrFollower)
 		equal(c, "root", c.root(0), root)
-		equal(c, "replay", kafka.CodeOf(l.inherit(nil, wal.Run{}, l.epoch)), kafka.NotLeaderOrFollower)
+		equal(c, "replay", kafka.CodeOf((&replay{log: l}).inherit(nil, wal.Run{})), kafka.NotLeaderOrFollower)
 
 		n.own(0)
 		l.drop(errNotOwner)

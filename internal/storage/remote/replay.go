@@ -33,6 +33,10 @@ type replay struct {
 	log    *Log
 	source wal.Source
 	err    error
+
+	// unread is the damage of a directory that may list batches after the log's end. A
+	// later batch that leaves no gap shows that it does not.
+	unread error
 }
 
 func newReplayer(s *session) *replayer {
@@ -41,8 +45,8 @@ func newReplayer(s *session) *replayer {
 	return r
 }
 
-func (r *replayer) replay(l *Log, source wal.Source) error {
-	request := &replay{log: l, source: source}
+// replay adds the batches of the log's next source, and updates request.unread.
+func (r *replayer) replay(request *replay) error {
 	if err := r.passes.do(context.Background(), request); err != nil {
 		return err
 	}
@@ -74,13 +78,17 @@ func (r *replayer) replayWAL(incarnation string, requests map[wal.LogID]*replay)
 	}
 	reader := wal.Reader{Bucket: r.session.store.o.Bucket, Incarnation: incarnation}
 	for directory, err := range reader.Directories(r.session.ctx, floor, head) {
-		if err != nil {
+		if wal.IsDamage(err) {
+			for _, request := range requests {
+				request.unread = cmp.Or(request.unread, err)
+			}
+		} else if err != nil {
 			return err
 		}
 		for _, described := range directory.Blocks {
 			for _, run := range described.Runs {
 				if request := requests[run.Log]; request != nil && request.err == nil {
-					request.err = request.log.inherit(r.block(incarnation, directory.Number, described.Extent), run, request.source.Epoch)
+					request.err = request.inherit(r.block(incarnation, directory.Number, described.Extent), run)
 				}
 			}
 		}

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +10,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/object"
 	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/remote/archive"
 	"kaasd/internal/storage/remote/wal"
@@ -47,7 +47,7 @@ func (l *Log) takeoverError(err error) error {
 	}
 	l.report(opTakeover, err)
 	err = fmt.Errorf("load %s: %w", l.partition.TopicPartition, err)
-	if errors.Is(err, wal.ErrCorrupt) || errors.Is(err, archive.ErrCorrupt) || errors.Is(err, object.ErrNotFound) {
+	if wal.IsDamage(err) || archive.IsDamage(err) {
 		return kafka.Hide(kafka.KafkaStorageError, err)
 	}
 	return err
@@ -89,16 +89,22 @@ func (l *Log) restore() error {
 func (l *Log) claim() error {
 	next := wal.Root{Manifest: l.root.Manifest}
 	l.inheritedEnd = l.Offsets().End
+	request := &replay{log: l}
 	for _, source := range l.root.Sources {
 		if source == l.source() { // only Delete drops a log and leaves its source behind
 			return errDeleted
 		}
-		if err := l.session.replayer.replay(l, source); err != nil {
+		request.source = source
+		if err := l.session.replayer.replay(request); err != nil {
 			return err
 		}
 		if end := l.Offsets().End; end > l.inheritedEnd {
 			l.inheritedEnd, next.Sources = end, append(next.Sources, source)
 		}
+	}
+	// Serving the log now could give the offsets of acknowledged records to new ones.
+	if request.unread != nil {
+		return request.unread
 	}
 	l.mu.Lock()
 	l.epochs = l.epochs.With(l.epoch, l.end)
@@ -107,20 +113,26 @@ func (l *Log) claim() error {
 	return l.writeRoot(next)
 }
 
-// inherit adds the batches of a run that belong to an earlier epoch and follow the log's end.
-func (l *Log) inherit(b *block, run wal.Run, epoch int32) error {
+// inherit adds the batches of a run that belong to the source and follow the log's end.
+func (r *replay) inherit(b *block, run wal.Run) error {
+	l, epoch := r.log, r.source.Epoch
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed != nil {
 		return l.closed
 	}
 	for position, header := range run.Headers() {
-		if header.LeaderEpoch() != epoch || header.NextOffset() <= l.end {
+		if header.LeaderEpoch() != epoch {
 			continue
 		}
-		if header.BaseOffset() != l.end {
-			return fmt.Errorf("%w: the log ends at offset %d, but %s continues at %d",
-				wal.ErrCorrupt, l.end, wal.ObjectName(b.Incarnation, b.Object), header.BaseOffset())
+		archived := header.NextOffset() <= l.end
+		if !archived && header.BaseOffset() != l.end {
+			return cmp.Or(r.unread, fmt.Errorf("%w: the log ends at offset %d, but %s continues at %d",
+				wal.ErrCorrupt, l.end, wal.ObjectName(b.Incarnation, b.Object), header.BaseOffset()))
+		}
+		r.unread = nil
+		if archived {
+			continue
 		}
 		l.epochs = l.epochs.With(epoch, l.end)
 		l.tail.add(b, position, header)

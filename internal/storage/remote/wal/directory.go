@@ -10,6 +10,7 @@ import (
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
+	"kaasd/internal/object"
 )
 
 const (
@@ -23,11 +24,17 @@ const (
 
 	summaryInterval = 32       // objects
 	maxSummaryBytes = 4 << 20  // repeated directories of one object
+	maxRepeatBytes  = 32 << 10 // a directory that the next object repeats
 	maxHeadBytes    = 64 << 20 // header and directories that a reader accepts
 )
 
 // ErrCorrupt means that an object or a value is malformed or fails its checksum.
 var ErrCorrupt = errors.New("corrupt data")
+
+// IsDamage reports whether err means that an object is missing or corrupt.
+func IsDamage(err error) bool {
+	return errors.Is(err, ErrCorrupt) || errors.Is(err, object.ErrNotFound)
+}
 
 var (
 	errDirectory = fmt.Errorf("%w: malformed directory", ErrCorrupt)

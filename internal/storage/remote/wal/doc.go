@@ -29,5 +29,7 @@
 // because a new coordinator must read its log before it can serve.
 //
 // The last directory is the object's own. Every 32nd object also repeats those of
-// the 31 objects before it, as far as they fit in 4 MiB.
+// the 31 objects before it, as far as they fit in 4 MiB, which makes a takeover quick.
+// The others repeat the previous directory, up to 32 KiB, which limits the effect of
+// damage. Readers accept any number of earlier directories.
 package wal

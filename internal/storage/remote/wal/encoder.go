@@ -19,6 +19,7 @@ type Encoder struct {
 	last        int64
 	recent      [][]byte // directories for the next summary
 	recentBytes int
+	previous    [][]byte // the last directory, if it is small
 }
 
 // Object is an encoded object. It shares the memory of its Buffer.
@@ -72,13 +73,19 @@ func compareBatches(a, b buffered) int {
 }
 
 func (e *Encoder) head(d Directory) []byte {
-	if d.Number%summaryInterval == 0 {
-		head, _ := encodeHead(d, e.recent)
-		e.recent, e.recentBytes = nil, 0
-		return head
+	summary := d.Number%summaryInterval == 0
+	earlier := e.previous
+	if summary {
+		earlier = e.recent
 	}
-	head, own := encodeHead(d, nil)
-	if e.recentBytes+len(own) <= maxSummaryBytes {
+	head, own := encodeHead(d, earlier)
+	e.previous = nil
+	if len(own) <= maxRepeatBytes {
+		e.previous = [][]byte{own}
+	}
+	if summary {
+		e.recent, e.recentBytes = nil, 0
+	} else if e.recentBytes+len(own) <= maxSummaryBytes {
 		e.recent, e.recentBytes = append(e.recent, own), e.recentBytes+len(own)
 	}
 	return head

@@ -2,12 +2,14 @@ package wal
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
 	"iter"
+	"slices"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -48,11 +50,12 @@ func (r Reader) CopyBlock(ctx context.Context, w io.Writer, n int64, e Extent, b
 	return nil
 }
 
-// Directories yields the directories of the objects from first to last, in order. It
-// stops after an error.
+// Directories yields the directories of the objects from first to last, in order. For
+// one that is unreadable it yields only the number, with an error that satisfies
+// IsDamage. It stops after any other error.
 func (r Reader) Directories(ctx context.Context, first, last int64) iter.Seq2[Directory, error] {
 	type result struct {
-		list []Directory
+		list []lookup
 		err  error
 	}
 	return func(yield func(Directory, error) bool) {
@@ -76,8 +79,8 @@ func (r Reader) Directories(ctx context.Context, first, last int64) iter.Seq2[Di
 				yield(Directory{}, group.err)
 				return
 			}
-			for _, d := range group.list {
-				if !yield(d, nil) {
+			for _, found := range group.list {
+				if !yield(found.Directory, found.damage) {
 					return
 				}
 			}
@@ -85,17 +88,23 @@ func (r Reader) Directories(ctx context.Context, first, last int64) iter.Seq2[Di
 	}
 }
 
+// lookup is the directory of an object, or the reason why it is unreadable.
+type lookup struct {
+	Directory
+	damage error
+}
+
 // readGroup returns the directories of a range of objects. It reads the last object
 // first, because that may repeat the others.
-func (r Reader) readGroup(ctx context.Context, first, last int64) ([]Directory, error) {
+func (r Reader) readGroup(ctx context.Context, first, last int64) ([]lookup, error) {
 	summary, err := r.readHead(ctx, last)
-	if err != nil {
+	if err != nil && !IsDamage(err) {
 		return nil, err
 	}
-	list := make([]Directory, last-first+1)
+	list := make([]lookup, last-first+1)
 	for _, d := range summary {
 		if d.Number >= first && d.Number <= last {
-			list[d.Number-first] = d
+			list[d.Number-first].Directory = d
 		}
 	}
 	g, ctx := errgroup.WithContext(ctx)
@@ -104,15 +113,28 @@ func (r Reader) readGroup(ctx context.Context, first, last int64) ([]Directory, 
 		if list[i].Number != 0 {
 			continue
 		}
-		g.Go(func() error {
-			found, err := r.readHead(ctx, first+int64(i))
-			if err == nil {
-				list[i] = found[len(found)-1]
-			}
+		g.Go(func() (err error) {
+			list[i], err = r.lookUp(ctx, first+int64(i))
 			return err
 		})
 	}
 	return list, g.Wait()
+}
+
+// lookUp reads the directory of object n from that object, or else from the next one.
+func (r Reader) lookUp(ctx context.Context, n int64) (lookup, error) {
+	var damage error
+	for _, source := range []int64{n, n + 1} {
+		list, err := r.readHead(ctx, source)
+		if err != nil && !IsDamage(err) {
+			return lookup{}, err
+		}
+		if i := slices.IndexFunc(list, func(d Directory) bool { return d.Number == n }); i >= 0 {
+			return lookup{Directory: list[i]}, nil
+		}
+		damage = cmp.Or(damage, err)
+	}
+	return lookup{Directory{Number: n}, damage}, nil
 }
 
 // readHead returns the directories in object n, of which the last is its own.

@@ -92,7 +92,7 @@ func TestBatchesKeepTheirOrder(t *testing.T) {
 func TestSummariesSaveReads(t *testing.T) {
 	for _, tt := range []struct{ batches, first, last, reads int64 }{
 		{1, 1, 0, 0},
-		{1, 1, 31, 31},
+		{1, 1, 31, 30},
 		{1, 32, 33, 2},
 		{1, 30, 320, 10},
 		{2400, 1, 32, 2 * 4}, // the summary has space for 28, and each object takes two reads
