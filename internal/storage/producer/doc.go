@@ -19,4 +19,8 @@
 //	                    base offset i64, next offset i64, timestamp i64)
 //	first abort marker i64 | offset after the last abort marker i64
 //	count x: offset of the last marker i64, timestamp of the last data batch i64
+//
+// In a cluster, each producer has a second entry without a batch or marker. Its timestamp
+// is the broker's time of the last write, or 0 if that is unknown. Readers that do not
+// know such entries skip them.
 package producer

@@ -35,8 +35,19 @@ type savedEntry struct {
 }
 
 // Snapshot serializes the state for Restore.
-func (p *State) Snapshot() []byte {
+func (p *State) Snapshot() []byte { return p.encode(slices.Collect(p.entries())) }
+
+// SnapshotWithIdleTimes is Snapshot for a log that changes owners. Restore then continues
+// the expiration of each producer instead of restarting it.
+func (p *State) SnapshotWithIdleTimes() []byte {
 	list := slices.Collect(p.entries())
+	for e := range p.entries() {
+		list = append(list, &entry{id: e.id, lastWrite: e.lastSeen, lastMarker: -1})
+	}
+	return p.encode(list)
+}
+
+func (p *State) encode(list []*entry) []byte {
 	out := make([]byte, 0, snapshotHead+4+len(list)*(snapshotEntry+1+olderEntry))
 	out = binary.BigEndian.AppendUint16(out, snapshotVersion)
 	out = binary.BigEndian.AppendUint32(out, 0)

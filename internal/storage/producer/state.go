@@ -257,11 +257,18 @@ func (p *State) Restore(snapshot []byte, now int64) error {
 	}
 	p.aborts = s.aborts
 	slices.SortFunc(s.producers, func(a, b savedEntry) int { return cmp.Compare(a.lastOffset(), b.lastOffset()) })
+	lastSeen := map[int64]int64{}
+	for _, e := range s.producers {
+		if !e.written() {
+			lastSeen[e.id] = e.lastWrite
+		}
+	}
 	for _, e := range s.producers {
 		if p.byID[e.id] != nil || !e.written() {
 			continue
 		}
-		if e.lastSeen = now; e.txnStart >= 0 {
+		e.lastSeen = cmp.Or(lastSeen[e.id], now)
+		if e.txnStart >= 0 {
 			p.open.begin(e.id, e.txnStart)
 		} else {
 			p.link(e.entry)

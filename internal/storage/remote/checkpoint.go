@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"kaasd/internal/object"
 	"kaasd/internal/storage/remote/archive"
 	"kaasd/internal/storage/remote/wal"
 )
@@ -27,7 +26,7 @@ func (l *Log) checkpoint(ctx context.Context) error {
 	// Producer state exists only for the log end offset, so the checkpoint ends there
 	// and waits for that offset to be committed.
 	l.mu.Lock()
-	c, err := archive.Checkpoint{End: l.end, Producers: l.producers.Snapshot()}, l.usable()
+	c, err := archive.Checkpoint{End: l.end, Producers: l.producers.SnapshotWithIdleTimes()}, l.usable()
 	l.mu.Unlock()
 	if err != nil || c.End == l.archive.State().End {
 		return err
@@ -56,7 +55,7 @@ func (l *Log) finishCheckpoint(batches entries, err error) {
 	case err == nil:
 		l.session.store.metrics.checkpoints.Inc()
 		return
-	case errors.Is(err, wal.ErrCorrupt) || errors.Is(err, object.ErrNotFound):
+	case wal.IsDamage(err):
 		l.damage, l.retryAt = err, time.Now().Add(damagedRetryDelay)
 	case errors.Is(err, archive.ErrCorrupt): // blocks are verified on download, so the local disk is at fault
 		for _, e := range batches {
@@ -129,7 +128,7 @@ func (l *Log) DeleteRecords(ctx context.Context, offset int64) (int64, error) {
 	}
 	err = l.session.detach(ctx, func(ctx context.Context) error {
 		// A coordinator deletes what its later records replace. The manifest must
-		// include those, because it is all that is left if etcd loses its data.
+		// include those, so that it is complete even if a WAL object is damaged.
 		if err := l.checkpoint(ctx); err != nil {
 			return fmt.Errorf("checkpoint: %w", err)
 		}
