@@ -117,6 +117,7 @@ func (c *clusterBackend) storeOptions() remote.Options {
 	o.WALInterval, o.CheckpointInterval, o.GCDelay = cfg.Cluster.WALInterval, cfg.Cluster.CheckpointInterval, cfg.Cluster.GCDelay
 	o.RetentionInterval, o.ProducerExpiry = cfg.Storage.RetentionInterval, cfg.Storage.ProducerExpiry
 	o.CacheBytes = cfg.Cluster.CacheBytes
+	o.SaveMetadata = func(ctx context.Context) error { return c.b.metadata.Save(ctx) } // opened after the store
 	switch {
 	case cfg.Storage.FS != nil:
 		o.FS = cfg.Storage.FS

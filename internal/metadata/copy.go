@@ -14,14 +14,59 @@ import (
 	"kaasd/internal/storage/statelog"
 )
 
+const (
+	// saveTimeout bounds how long a commit waits for the bucket. Commits must work without
+	// it: deleting a topic is how a full bucket gets space again.
+	saveTimeout = 3 * time.Second
+	// saveInterval is the time between attempts to save the commits that did not wait.
+	saveInterval = time.Second
+)
+
+// Save returns once the bucket alone holds every change in any image that a store from
+// OpenShared has returned. It does no I/O if there is no new change.
+func (s *Store) Save(ctx context.Context) error { return s.shared.log.Save(ctx) }
+
+// awaitsBucket reports whether the commit of a change waits for Save. Quota changes must
+// be quick, and a recovery skips enough producer IDs.
+func awaitsBucket(c Change) bool {
+	switch c.(type) {
+	case QuotaSet, ProducerIDsReserved:
+		return false
+	}
+	return true
+}
+
+// trySave makes one attempt to save this broker's commits, and leaves more to keepSaving.
+func (s *Store) trySave(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
+	defer cancel()
+	if err := s.Save(ctx); err != nil {
+		s.shared.unsaved.Store(true)
+		s.reportFailure(opCopy, err)
+	}
+}
+
+// keepSaving saves this broker's commits until ctx is canceled, and once more then.
+func (s *Store) keepSaving(ctx context.Context) {
+	for running := true; running; {
+		running = sleep(ctx, saveInterval)
+		if s.shared.unsaved.Swap(false) {
+			s.trySave(context.WithoutCancel(ctx))
+		}
+	}
+}
+
 // Maintain copies the image of a shared store to the bucket, at once and then every
 // interval if it has changed, and deletes obsolete objects. It returns when ctx is
 // canceled. One broker should run it, but several may.
 func (s *Store) Maintain(ctx context.Context, interval time.Duration) {
 	var copied sharedlog.Head
 	for {
-		if head := s.shared.log.Head(); head != copied {
-			if err := s.writeCopy(ctx, head); err == nil {
+		var head sharedlog.Head
+		var image *Image
+		s.shared.log.Observe(func(h sharedlog.Head) { head, image = h, s.Image() })
+		if head != copied {
+			if err := s.writeCopy(ctx, head, image); err == nil {
 				copied = head
 			} else if ctx.Err() == nil {
 				s.reportFailure(opCopy, err)
@@ -33,8 +78,8 @@ func (s *Store) Maintain(ctx context.Context, interval time.Duration) {
 	}
 }
 
-func (s *Store) writeCopy(ctx context.Context, head sharedlog.Head) error {
-	payload, err := s.Image().snapshotPayload()
+func (s *Store) writeCopy(ctx context.Context, head sharedlog.Head, image *Image) error {
+	payload, err := image.snapshotPayload()
 	if err != nil {
 		return err
 	}
@@ -69,10 +114,11 @@ func ReadSharedImage(ctx context.Context, store kv.Store, bucket object.Bucket) 
 // ReadImageCopy returns the newest image in the bucket and the time at which it was
 // written. The error wraps object.ErrNotFound if there is none.
 func ReadImageCopy(ctx context.Context, bucket object.Bucket) (image *Image, written time.Time, err error) {
-	payload, written, err := sharedlog.ReadCopy(ctx, bucket)
-	if err == nil {
-		image, err = newImage(&Options{}).withPayloads([][]byte{payload}, true)
-	}
+	image = newImage(&Options{})
+	written, err = sharedlog.ReadSaved(ctx, bucket, func(payloads [][]byte, reset bool) (err error) {
+		image, err = image.withPayloads(payloads, reset)
+		return err
+	})
 	if err != nil {
 		return nil, time.Time{}, fmt.Errorf("read the copy of the metadata: %w", err)
 	}

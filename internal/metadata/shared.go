@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -35,6 +38,7 @@ type sharedState struct {
 	log        *sharedlog.Log
 	failures   *prometheus.CounterVec
 	failureLog limit.LogLimiter
+	unsaved    atomic.Bool // the bucket may lack a commit of this broker
 
 	// Guarded by Store.writer.
 	nextSnapshot time.Time // earliest time for one
@@ -88,8 +92,14 @@ func (s *Store) applyShared(payloads [][]byte, reset bool) error {
 	return nil
 }
 
-// Run applies the commits of other brokers until ctx is canceled.
+// Run applies the commits of other brokers, and saves its own in the bucket, until ctx is
+// canceled.
 func (s *Store) Run(ctx context.Context) error {
+	var saving sync.WaitGroup
+	defer saving.Wait()
+	if s.shared != nil {
+		saving.Go(func() { s.keepSaving(ctx) })
+	}
 	for s.shared != nil && ctx.Err() == nil {
 		watch, cancel := context.WithTimeout(ctx, watchLifetime)
 		if err := s.shared.log.Follow(watch); watch.Err() == nil {
@@ -135,6 +145,7 @@ func (s *Store) withTimeout(ctx context.Context, operation string, run func(cont
 // nothing checks the image, so a rejected or empty plan is repeated after a catch-up.
 func (s *Store) updateShared(ctx context.Context, plan func(*Draft) error) error {
 	var rejected error
+	var committed []Change
 	err := s.withTimeout(ctx, opCommit, func(ctx context.Context) error {
 		if err := s.writer.Acquire(ctx, 1); err != nil {
 			return err
@@ -146,6 +157,7 @@ func (s *Store) updateShared(ctx context.Context, plan func(*Draft) error) error
 			var d *Draft
 			if d, rejected = s.Image().plan(plan); rejected == nil && len(d.changes) > 0 {
 				if err := s.appendShared(ctx, head, d.changes); !errors.Is(err, sharedlog.ErrConflict) {
+					committed = d.changes
 					return err
 				}
 			} else if attempt > 1 {
@@ -158,6 +170,11 @@ func (s *Store) updateShared(ctx context.Context, plan func(*Draft) error) error
 	})
 	if err != nil {
 		return err
+	}
+	if slices.ContainsFunc(committed, awaitsBucket) {
+		s.trySave(ctx) // otherwise a recovery could bring back a deleted topic or a revoked ACL
+	} else if len(committed) > 0 {
+		s.shared.unsaved.Store(true)
 	}
 	return rejected
 }

@@ -38,7 +38,9 @@ func (c testCluster) join(o Options) (*Store, *kvtest.Faulty) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	go s.Run(c.t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { _ = s.Run(c.t.Context()) })
+	c.t.Cleanup(running.Wait)
 	return s, link
 }
 

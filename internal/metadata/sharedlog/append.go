@@ -87,11 +87,11 @@ func (l *Log) Create(ctx context.Context, snapshot []byte) error {
 	if err != nil {
 		return err
 	}
-	copies, err := listCopies(ctx, l.bucket)
+	saved, err := listAllSaved(ctx, l.bucket)
 	if err != nil {
 		return err
 	}
-	if len(entries) == 0 && len(copies) == 0 {
+	if len(entries) == 0 && len(saved) == 0 {
 		txn := kv.Txn{If: []kv.Cond{kv.Missing(headKey)}}
 		if err := l.write(ctx, txn, Head{Generation: 1}, newEntry(flagSnapshot, snapshot)); err != nil && !errors.Is(err, ErrConflict) {
 			return err
@@ -111,13 +111,13 @@ func Replace(ctx context.Context, store kv.Store, bucket object.Bucket, snapshot
 	} else if !errors.Is(err, ErrMissing) {
 		return err
 	}
-	copies, err := listCopies(ctx, bucket)
+	saved, err := listAllSaved(ctx, bucket)
 	if err != nil {
 		return err
 	}
 	at, e := Head{Generation: old.Generation + 1}, newEntry(flagSnapshot, snapshot)
-	for _, c := range copies {
-		at.Generation = max(at.Generation, c.generation+1)
+	for _, o := range saved {
+		at.Generation = max(at.Generation, o.head.Generation+1)
 	}
 	if err := l.write(ctx, txn, at, e); err != nil {
 		return err

@@ -10,10 +10,11 @@ import (
 const (
 	formatVersion = 1
 
-	headKey     = "meta-end"
-	entryPrefix = "meta/" // of keys and of objects
-	watchPrefix = "meta"  // covers the head and the entries
-	copyPrefix  = "image/"
+	headKey       = "meta-end"
+	entryPrefix   = "meta/" // of keys and of objects
+	watchPrefix   = "meta"  // covers the head and the entries
+	copyPrefix    = "image/"
+	journalPrefix = "journal/"
 
 	// maxInline is the size in bytes of the largest payload that is stored in etcd.
 	maxInline = 512 << 10

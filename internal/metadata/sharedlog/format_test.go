@@ -31,7 +31,7 @@ func TestReadsVersion1(t *testing.T) {
 		c := s.open()
 		must(t, c.add("three"))
 		c.expect("one two three")
-		if got, _, err := ReadCopy(t.Context(), s.bucket); string(got) != "one" {
+		if got, err := s.saved(); got != "one" {
 			t.Errorf("got copy %q and error %v, want one", got, err)
 		}
 	})
@@ -43,6 +43,9 @@ func FuzzDecode(f *testing.F) {
 		f.Add(body)
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
+		if payloads, err := decodeJournal(data); err == nil && 4*len(payloads)+len(bytes.Join(payloads, nil)) != len(data) {
+			t.Errorf("journal %x is decoded as %x", data, payloads)
+		}
 		for _, value := range [][]byte{data, wrap(data)} {
 			if h, err := decodeHead(value); err == nil && !bytes.Equal(h.encode(), value) {
 				t.Errorf("head %x is encoded as %x", value, h.encode())

@@ -31,22 +31,35 @@ type Log struct {
 	lastRead int64               // number of the last successful read
 	reads    atomic.Int64        // number of the last started read
 
-	mu   sync.Mutex           // serializes apply
-	head atomic.Pointer[Head] // stored under mu, after apply has returned
+	mu       sync.Mutex           // serializes apply
+	head     atomic.Pointer[Head] // stored under mu, after apply has returned
+	applying atomic.Pointer[Head] // stored under mu, before apply is called
+
+	saving *semaphore.Weighted  // held by Save
+	saved  atomic.Pointer[Head] // the end of the journal that this Log has written
 
 	progress progress
 }
 
 // New returns a Log that has applied nothing. It does no I/O.
 func New(store kv.Store, bucket object.Bucket, apply ApplyFunc) *Log {
-	l := &Log{kv: store, bucket: bucket, apply: apply, reading: semaphore.NewWeighted(1)}
+	l := &Log{kv: store, bucket: bucket, apply: apply, reading: semaphore.NewWeighted(1), saving: semaphore.NewWeighted(1)}
 	l.head.Store(&Head{})
+	l.applying.Store(&Head{})
+	l.saved.Store(&Head{})
 	return l
 }
 
 // Head returns how far the log has been applied. State that is read afterwards is at
 // least as new.
 func (l *Log) Head() Head { return *l.head.Load() }
+
+// Observe calls f while the reader's state is exactly that of the head.
+func (l *Log) Observe(f func(Head)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f(l.Head())
+}
 
 // CatchUp applies all entries that were committed before the call. Concurrent calls
 // share a read that starts after them.
@@ -115,6 +128,8 @@ func (l *Log) commit(to Head, entries []entry, reset bool) error {
 			payloads = append(payloads, e.payload)
 		}
 	}
+	// A new topic accepts records before apply returns, and Save must then cover it.
+	l.applying.Store(&to)
 	if len(payloads) > 0 {
 		if err := l.apply(payloads, reset); err != nil {
 			return fmt.Errorf("entries %d to %d: %w", to.End-int64(len(entries)), to.End-1, err)

@@ -63,6 +63,13 @@ func (s stores) open() *client {
 	return c
 }
 
+// saved returns the state that the bucket holds.
+func (s stores) saved() (string, error) {
+	c := s.connect()
+	_, err := ReadSaved(s.t.Context(), s.bucket, c.apply)
+	return c.state(), err
+}
+
 func (s stores) change(ops ...kv.Op) {
 	_, err := s.kv.Txn(s.t.Context(), kv.Txn{Then: ops})
 	must(s.t, err)
@@ -236,12 +243,12 @@ func TestReplaceAfterLossOfEtcd(t *testing.T) {
 		s.change(kv.DeleteRange("a", "z"))
 		wantError(t, s.connect().Create(ctx, nil), ErrMissing.Error())
 
-		copied, _, err := ReadCopy(ctx, s.bucket)
-		must(t, err, Replace(ctx, s.kv, s.bucket, []byte("interrupted")), Replace(ctx, s.kv, s.bucket, copied))
+		copied, err := s.saved()
+		must(t, err, Replace(ctx, s.kv, s.bucket, []byte("interrupted")), Replace(ctx, s.kv, s.bucket, []byte(copied)))
 		must(t, a.WriteCopy(ctx, a.Head(), []byte("late")))
 		a.expect("one two three")
 		must(t, a.Collect(ctx))
-		if got, _, err := ReadCopy(ctx, s.bucket); string(got) != "one two three" || len(s.bucket.Names("")) != keptCopies {
+		if got, err := s.saved(); got != "one two three" || len(s.bucket.Names("")) != keptCopies {
 			t.Errorf("got copy %q (%v) among %v, want the recovered one and no garbage", got, err, s.bucket.Names(""))
 		}
 	})

@@ -56,7 +56,7 @@ func (l *Log) refresh(ctx context.Context) (kv.Revision, error) {
 			return 0, err
 		}
 		if to.before(from) {
-			return 0, fmt.Errorf("the log in etcd ends at entry %d, but entry %d was read earlier (never restore an old etcd snapshot)", to.End-1, from.End-1)
+			return 0, behindError(to, from)
 		}
 		if err := l.advance(ctx, to, found); !errors.Is(err, errTrimmed) {
 			return revision, err
@@ -64,23 +64,37 @@ func (l *Log) refresh(ctx context.Context) (kv.Revision, error) {
 	}
 }
 
-// advance applies the log up to a head. It reads the entries that known lacks.
-func (l *Log) advance(ctx context.Context, to Head, known values) (err error) {
+func behindError(stored, seen Head) error {
+	return fmt.Errorf("the log in etcd ends at entry %d, but entry %d was read earlier (never restore an old etcd snapshot)", stored.End-1, seen.End-1)
+}
+
+// advance applies the log up to a head.
+func (l *Log) advance(ctx context.Context, to Head, known values) error {
 	from := l.Head()
 	l.progress.record(to, from)
 	if !from.before(to) {
 		return nil
 	}
-	first, reset := from.End, from.Generation != to.Generation || from.End < to.Start
+	entries, reset, err := l.entriesBetween(ctx, from, to, known)
+	if err != nil {
+		return err
+	}
+	return l.commit(to, entries, reset)
+}
+
+// entriesBetween returns the entries that lead from one head to another, and reads those
+// that known lacks. With reset, they begin with a snapshot instead.
+func (l *Log) entriesBetween(ctx context.Context, from, to Head, known values) (entries []entry, reset bool, err error) {
+	first := from.End
+	reset = from.Generation != to.Generation || from.End < to.Start
 	if reset {
 		first = to.Snapshot
 	}
-	var entries []entry
 	for position := first; position < to.End; position++ {
 		key := entryKey(position)
 		if len(known[key]) == 0 {
 			if known, err = l.readEntries(ctx, position, to); err != nil {
-				return err
+				return nil, false, err
 			}
 		}
 		e, err := decodeEntry(known[key])
@@ -88,11 +102,11 @@ func (l *Log) advance(ctx context.Context, to Head, known values) (err error) {
 			e.payload, err = readObject(ctx, l.bucket, e.objectName(to.Generation, position))
 		}
 		if err != nil {
-			return fmt.Errorf("key %s: %w", key, err)
+			return nil, false, fmt.Errorf("key %s: %w", key, err)
 		}
 		entries = append(entries, e)
 	}
-	return l.commit(to, entries, reset)
+	return entries, reset, nil
 }
 
 // readEntries reads the entry at position and some of those after it.

@@ -30,6 +30,8 @@
 //  4. A write that is applied late or twice changes nothing. An object name always has
 //     the same bytes, head and floor only rise, and a root is replaced by comparing its
 //     revision. Head and root writes are repeated until their outcome is known.
+//  5. An object is committed only after Options.SaveMetadata has put the topics of its
+//     batches in the bucket. Package provision can thus rebuild every log without etcd.
 //
 // Session.Serving only limits how long a broker that has lost its lease serves stale
 // reads. Durability does not depend on it or on any clock.
@@ -41,8 +43,9 @@
 // sources that held nothing, and proves that the root has not changed. Blocks are
 // downloaded when a reader or the next checkpoint needs them.
 //
-// A gap or an unreadable directory fails Acquire. An unreadable block fails the reads
-// of its batches, and the log rejects appends until a checkpoint succeeds.
+// A gap fails Acquire. So does an unreadable directory, unless a later batch of the log
+// shows that nothing is missing. An unreadable block fails the reads of its batches, and
+// the log rejects appends until a checkpoint succeeds.
 //
 // # Limits
 //

@@ -17,6 +17,11 @@ func (c *scheduler) runFloor() {
 		if next <= floor {
 			continue
 		}
+		// A recovery that missed the deletion of a topic would take its batches for a sign
+		// that the floor is lower, and stop at the first object that was collected.
+		if !s.saveMetadata() {
+			return
+		}
 		if !s.raise(wal.FloorPrefix, next) {
 			return
 		}

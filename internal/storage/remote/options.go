@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -19,6 +20,11 @@ type Options struct {
 	FS     vfs.FS
 	Dir    string // data.dir
 
+	// SaveMetadata returns once the bucket holds the topics and configs of all
+	// batches appended so far, and the deletions passed to Store.Delete. It is called for
+	// each WAL object, and repeated if it fails.
+	SaveMetadata func(context.Context) error
+
 	WALInterval        time.Duration // cluster.wal.interval
 	CheckpointInterval time.Duration // cluster.checkpoint.interval
 	GCDelay            time.Duration // cluster.gc.delay
@@ -29,10 +35,12 @@ type Options struct {
 	Budgets    limit.Budgets // from limit.NewClusterBudgets
 }
 
-// DefaultOptions returns the defaults. The caller must set KV, Bucket and Dir.
+// DefaultOptions returns the defaults. The caller must set KV, Bucket and Dir, and a broker
+// also SaveMetadata.
 func DefaultOptions() Options {
 	return Options{
 		FS:                 vfs.OS(),
+		SaveMetadata:       func(context.Context) error { return nil },
 		WALInterval:        25 * time.Millisecond,
 		CheckpointInterval: time.Minute,
 		GCDelay:            10 * time.Minute,

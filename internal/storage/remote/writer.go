@@ -141,16 +141,18 @@ func (w *writer) upload(p *pending, o *wal.Object) {
 		b := newBlock(s.Incarnation, o.Number, described.Extent)
 		p.blocks, cached = append(p.blocks, b), append(cached, &b.Block)
 	}
-	var caching sync.WaitGroup
-	caching.Go(func() {
+	var tasks sync.WaitGroup
+	var saved bool
+	tasks.Go(func() { saved = s.saveMetadata() }) // without their topic, a recovery could not return the records
+	tasks.Go(func() {
 		if err := s.spool.Put(cached, o.Batches()); err != nil {
 			s.report(opCache, err) // readers download the blocks instead
 		}
 	})
 	stored := w.put(o)
-	caching.Wait()
+	tasks.Wait()
 	p.buffer.Free()
-	if !stored {
+	if !stored || !saved {
 		return
 	}
 	s.store.metrics.objects.Inc()
@@ -160,6 +162,11 @@ func (w *writer) upload(p *pending, o *wal.Object) {
 	p.stored = true
 	w.uploadTime += (time.Since(p.sealed) - w.uploadTime) / 16
 	signal(w.stored)
+}
+
+// saveMetadata repeats Options.SaveMetadata until it succeeds or the session ends.
+func (s *session) saveMetadata() (saved bool) {
+	return s.retry(s.ctx, opUpload, func() error { return s.store.o.SaveMetadata(s.ctx) }) == nil
 }
 
 // put repeats the upload of o until it succeeds or the session ends. A slow attempt

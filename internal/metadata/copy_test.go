@@ -1,0 +1,65 @@
+package metadata
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/fault"
+	"kaasd/internal/object/objecttest"
+)
+
+func (c testCluster) saved() *Image {
+	c.t.Helper()
+	image, _, err := ReadImageCopy(c.t.Context(), c.bucket)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return image
+}
+
+func TestCommitIsInTheBucketWhenItReturns(t *testing.T) {
+	withCluster(t, func(t *testing.T, c testCluster) {
+		s, _ := c.join(Options{})
+		for want, change := range []Change{orders, TopicDeleted{ID: orders.ID}} {
+			commit(t, s, change)
+			if got := len(c.saved().Topics()); got != 1-want {
+				t.Errorf("after %T: got %d topics, want %d", change, got, 1-want)
+			}
+		}
+	})
+}
+
+func TestCommitsAreSavedInTheBackground(t *testing.T) {
+	withCluster(t, func(t *testing.T, c testCluster) {
+		bucket := objecttest.NewFaulty(c.bucket)
+		s, err := OpenShared(t.Context(), c.kv, bucket, Options{}, zap.NewNop(), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, stop := context.WithCancel(t.Context())
+		stopped := make(chan error)
+		go func() { stopped <- s.Run(ctx) }()
+
+		bucket.SetFault(fault.Fault{Delay: time.Hour})
+		start := time.Now()
+		commit(t, s, orders)
+		if waited := time.Since(start); waited != saveTimeout {
+			t.Errorf("waited %v for a bucket that hangs, want %v", waited, saveTimeout)
+		}
+		bucket.SetHook(nil)
+		time.Sleep(2 * saveInterval)
+		if got := len(c.saved().Topics()); got != 1 {
+			t.Errorf("got %d topics after the outage, want 1", got)
+		}
+
+		commit(t, s, ProducerIDsReserved{Next: 7})
+		stop()
+		<-stopped
+		if got := c.saved().NextProducerID; got != 7 {
+			t.Errorf("got producer ID %d after a clean stop, want 7", got)
+		}
+	})
+}
