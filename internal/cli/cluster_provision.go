@@ -26,7 +26,7 @@ func newClusterRecover(a *app) *cobra.Command {
 		Use:   "recover [FILE]",
 		Short: "fill an empty etcd from the bucket after etcd has lost its data",
 		Long: `Fill an empty etcd from the bucket after etcd has lost its data. Stop all brokers first.
-Writes since the last checkpoints are lost, and their transactions may be incomplete.
+All acknowledged records are recovered. Transactions without a decision are aborted.
 After an interruption, run the command again to resume.
 
 FILE, the flags and the environment are the same as for kaasd start.`,

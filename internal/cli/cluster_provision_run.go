@@ -76,7 +76,7 @@ func (a *app) recoverCluster(c *cobra.Command, _ []string) error {
 	}
 	a.printProvisioned("recovered", recovery.Result)
 	a.printLine("metadata as of %s", recovery.MetadataTime.UTC().Format(time.RFC3339))
-	a.note("writes since the last checkpoints are lost; start the brokers, then restart the clients")
+	a.note("start the brokers, then restart the transactional producers")
 	return nil
 }
 

@@ -7,4 +7,24 @@
 // version (1), the operation, a fingerprint of its source and the identity of the new
 // cluster. Each run rewrites that key and makes its writes to log keys conditional on the
 // resulting revision, which fences earlier runs.
+//
+// # Recovery
+//
+// The commit points were in etcd. The bucket holds everything up to them, and some
+// batches that were never acknowledged. Recover keeps such a batch unless it conflicts
+// with one that may have been.
+//
+//  1. The metadata is the newest copy and the journal after it. It has the topic of every
+//     committed batch; see package sharedlog.
+//  2. Each log starts from its newest complete manifest. Even one that was never
+//     published describes only committed batches.
+//  3. Each WAL is read up to its first missing object, and each log is extended up to its
+//     first gap. Where epochs overlap, the higher one wins.
+//  4. A transaction that is open in a partition or group ends as the transaction logs
+//     say, and is aborted if they hold no decision. A decision is written after all its
+//     data is committed, and dropped after all its markers are, so none is torn.
+//  5. The results become segments and manifests. The transaction logs start empty.
+//
+// A run deletes nothing and ignores what unfinished runs wrote, so each reaches the same
+// decisions. A later recovery ignores the WAL batches from before this one.
 package provision

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -29,7 +28,6 @@ import (
 	"kaasd/internal/kv/kvtest"
 	"kaasd/internal/metadata"
 	"kaasd/internal/object/objecttest"
-	"kaasd/internal/storage"
 	"kaasd/internal/storage/remote/wal"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
@@ -254,9 +252,7 @@ func describe(t *testing.T, o Options) []string {
 		log, err := reader.openLog(ctx, partitionOf("", id.Topic, id.Partition), root.Manifest)
 		must(t, keyErr, rootErr, err)
 		s := log.State()
-		batches, err := readBatches(ctx, func(ctx context.Context, r storage.Read) (storage.Slice, error) {
-			return log.Read(ctx, r, math.MaxInt64, nil)
-		}, s.Start)
+		batches, err := readArchive(ctx, log)
 		must(t, err)
 		lines = append(lines, fmt.Sprintln(id, s.Start, s.End, s.Size, s.Epochs, len(s.Producers), len(batches)))
 	}

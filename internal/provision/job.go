@@ -48,7 +48,7 @@ func decodeJob(value []byte) (job, error) {
 // readJob returns the unfinished job, or a new one if etcd is empty.
 func readJob(ctx context.Context, store kv.Store, operation string) (job, error) {
 	if id, err := registry.ReadIdentity(ctx, store); err == nil {
-		return job{}, fmt.Errorf("%w: %s (%s needs an etcd with no keys under the prefix)", ErrClusterExists, id.ID, operation)
+		return job{}, fmt.Errorf("%w: %s (%s)", ErrClusterExists, id.ID, emptyEtcdAdvice(operation))
 	} else if !errors.Is(err, registry.ErrNoCluster) {
 		return job{}, err
 	}
@@ -70,9 +70,17 @@ func readJob(ctx context.Context, store kv.Store, operation string) (job, error)
 		return j, nil
 	}
 	if len(entries) > 0 {
-		return job{}, fmt.Errorf("etcd has keys such as %q under cluster.prefix (%s needs an etcd with no keys under the prefix)", entries[0].Key, operation)
+		return job{}, fmt.Errorf("etcd has keys such as %q under cluster.prefix (%s)", entries[0].Key, emptyEtcdAdvice(operation))
 	}
 	return job{Version: jobVersion, Operation: operation}, nil
+}
+
+func emptyEtcdAdvice(operation string) string {
+	advice := operation + " needs an etcd with no keys under the prefix"
+	if operation == recoverOperation {
+		advice += "; if they are outdated, stop all brokers and delete them with `etcdctl del --prefix PREFIX/`"
+	}
+	return advice
 }
 
 // claim stores j and thereby fences its earlier runs.

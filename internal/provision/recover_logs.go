@@ -3,7 +3,9 @@ package provision
 import (
 	"bytes"
 	"context"
+	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -20,77 +22,147 @@ import (
 	"kaasd/internal/txn"
 )
 
+// decisionKey is one producer epoch in one partition or group.
+type decisionKey struct {
+	txn.Participant
+	producer kafka.Producer
+}
+
+// decided is the outcome of the transaction that began before an offset.
+type decided struct {
+	before int64
+	commit bool
+}
+
 func (r *recoverer) restoreLogs(ctx context.Context) error {
-	if err := r.forEach(ctx, Progress{Step: "restoring partitions"}, r.topics, r.restorePartition); err != nil {
+	var topics, groups, transactions []*recoveredLog
+	for _, l := range slices.SortedFunc(maps.Values(r.logs), compareLogs) {
+		switch l.ID {
+		case group.LogID:
+			groups = append(groups, l)
+		case txn.LogID:
+			transactions = append(transactions, l)
+		default:
+			topics = append(topics, l)
+		}
+	}
+	if err := r.forEachTail(ctx, "reading transaction shards", transactions, r.readDecisions); err != nil {
 		return err
 	}
-	if err := r.forEach(ctx, Progress{Step: "restoring group shards"}, r.groups, r.restoreGroups); err != nil {
+	if err := r.forEachTail(ctx, "restoring partitions", topics, r.restorePartition); err != nil {
 		return err
 	}
-	// A partition may know a higher epoch of a producer than its coordinator, and would
-	// reject it. With empty logs, every transactional ID gets a new producer ID.
-	return r.forEach(ctx, Progress{Step: "resetting transaction shards"}, r.transactions, func(ctx context.Context, p storage.Partition) error {
-		return r.setRoot(ctx, p, "")
-	})
+	return r.forEachTail(ctx, "restoring group shards", groups, r.restoreGroups)
 }
 
-func (r *recoverer) restoreLog(ctx context.Context, p storage.Partition) (*archive.Log, error) {
-	manifest := r.manifests[logID(p)]
-	if err := r.setRoot(ctx, p, manifest); err != nil {
-		return nil, err
-	}
-	return r.openLog(ctx, p, manifest)
-}
-
-func (r *recoverer) restorePartition(ctx context.Context, p storage.Partition) error {
-	log, err := r.restoreLog(ctx, p)
+// readDecisions collects the unsettled decisions of a transaction shard, which then starts
+// empty. After damage, a partition may know a higher epoch of a producer than its
+// coordinator, and would reject it. This way every transactional ID gets a new producer ID.
+func (r *recoverer) readDecisions(ctx context.Context, l *recoveredLog, tail []record.Batch) error {
+	log, err := r.openLog(ctx, l.Partition, l.manifest.name)
 	if err != nil {
 		return err
 	}
 	defer log.Close()
-	if err := r.abortTransactions(ctx, log); err != nil {
+	archived, err := readArchive(ctx, log)
+	if archive.IsDamage(err) {
+		r.warn("%s: transactions that were being committed may be incomplete: %v", l.TopicPartition, err)
+	} else if err != nil {
+		return err
+	}
+	decisions, err := txn.Unsettled(append(archived, tail...))
+	if err != nil {
+		return err
+	}
+	r.mu.Lock()
+	for _, d := range decisions {
+		for _, t := range d.Targets {
+			key := decisionKey{t.Participant, d.Producer}
+			r.decisions[key] = append(r.decisions[key], decided{t.Before, d.Commit})
+		}
+	}
+	r.mu.Unlock()
+	return r.setRoot(ctx, l.Partition, "")
+}
+
+func (r *recoverer) restoreLog(ctx context.Context, l *recoveredLog) (*archive.Log, error) {
+	if err := r.setRoot(ctx, l.Partition, l.manifest.name); err != nil {
+		return nil, err
+	}
+	return r.openLog(ctx, l.Partition, l.manifest.name)
+}
+
+// restorePartition archives the tail, and a marker for each open transaction.
+func (r *recoverer) restorePartition(ctx context.Context, l *recoveredLog, tail []record.Batch) error {
+	log, err := r.restoreLog(ctx, l)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	producers, err := archive.RestoreProducers(log.State().Producers)
+	if err != nil {
+		return err
+	}
+	var aborted []storage.AbortedTxn
+	apply := func(batches []record.Batch) {
+		for _, b := range batches {
+			if t, ok := producers.Apply(b, time.Now().UnixMilli()); ok {
+				aborted = append(aborted, t)
+			}
+		}
+	}
+	apply(tail)
+	markers := r.markers(l, producers.List())
+	r.stamp(endAfter(log, tail), markers)
+	apply(markers)
+	c := newCheckpoint(append(tail, markers...))
+	c.Aborted, c.Producers = aborted, producers.SnapshotWithIdleTimes()
+	if err := log.Checkpoint(ctx, c); err != nil {
 		return err
 	}
 	state := log.State()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.offsets[logID(p)] = storage.Offsets{Start: state.Start, LastStable: state.End, HighWatermark: state.End, End: state.End}
+	r.offsets[logID(l.Partition)] = storage.Offsets{Start: state.Start, LastStable: state.End, HighWatermark: state.End, End: state.End}
 	r.report.Bytes += state.Size
 	return nil
 }
 
-// abortTransactions ends the open transactions of a partition, which would otherwise
-// block read_committed consumers forever.
-func (r *recoverer) abortTransactions(ctx context.Context, log *archive.Log) error {
-	state, now := log.State(), time.Now().UnixMilli()
-	producers, err := archive.RestoreProducers(state.Producers)
-	if err != nil {
-		return err
+func endAfter(log *archive.Log, tail []record.Batch) int64 {
+	if len(tail) == 0 {
+		return log.State().End
 	}
-	var markers []record.Batch
-	for _, p := range producers.List() {
-		if p.TxnStart >= 0 {
-			fencing := min(p.Epoch, math.MaxInt16-1) + 1
-			markers = append(markers, record.NewMarker(p.ID, fencing, record.Marker{CoordinatorEpoch: r.epoch()}, now))
-		}
-	}
-	c := r.checkpointOf(state.End, markers)
-	for _, marker := range markers {
-		aborted, _ := producers.Apply(marker, now)
-		c.Aborted = append(c.Aborted, aborted)
-	}
-	c.Producers = producers.Snapshot()
-	return log.Checkpoint(ctx, c)
+	return tail[len(tail)-1].NextOffset()
 }
 
-// restoreGroups runs a group coordinator on a copy of a shard's log, and archives the
-// records that its repairs append.
-func (r *recoverer) restoreGroups(ctx context.Context, p storage.Partition) error {
-	log, err := r.restoreLog(ctx, p)
+// markers ends the open transactions of a partition as their coordinators had decided,
+// and aborts the undecided ones.
+func (r *recoverer) markers(l *recoveredLog, producers []storage.Producer) (markers []record.Batch) {
+	for _, p := range producers {
+		if p.TxnStart < 0 {
+			continue
+		}
+		decisions := r.decisions[decisionKey{txn.Participant{Topic: l.ID, Partition: l.Partition.Partition}, kafka.Producer{ID: p.ID, Epoch: p.Epoch}}]
+		i := slices.IndexFunc(decisions, func(d decided) bool { return p.TxnStart < d.before })
+		marker := record.Marker{Commit: i >= 0 && decisions[i].commit, CoordinatorEpoch: r.epoch()}
+		fencing := min(p.Epoch, math.MaxInt16-1) + 1
+		markers = append(markers, record.NewMarker(p.ID, fencing, marker, time.Now().UnixMilli()))
+	}
+	return markers
+}
+
+// restoreGroups runs a group coordinator on a copy of a shard's log, and archives the tail
+// and the records that its repairs append.
+func (r *recoverer) restoreGroups(ctx context.Context, l *recoveredLog, tail []record.Batch) error {
+	log, err := r.restoreLog(ctx, l)
 	if err != nil {
 		return err
 	}
 	defer log.Close()
+	archived, err := readArchive(ctx, log)
+	if err != nil {
+		return err
+	}
 	o := segment.DefaultOptions()
 	o.FS, o.Dir, o.DiskReserve = vfs.Memory(), "/groups", 0
 	store, err := segment.Open(o, zap.NewNop(), nil)
@@ -98,12 +170,14 @@ func (r *recoverer) restoreGroups(ctx context.Context, p storage.Partition) erro
 		return err
 	}
 	defer func() { _ = store.Run(canceled()) }() // the copy is not needed
-	local, err := store.Open(p.TopicPartition, p.ID, group.LogConfig(storage.FlushOS))
+	local, err := store.Open(l.TopicPartition, l.ID, group.LogConfig(storage.FlushOS))
 	if err != nil {
 		return err
 	}
-	if err := copyArchive(ctx, log, local); err != nil {
-		return err
+	for _, b := range append(archived, tail...) {
+		if _, err := local.Append(slices.Clone(b), time.Now()); err != nil { // Append stamps its argument
+			return err
+		}
 	}
 	copied := local.Offsets().End
 	if err := r.repairGroups(ctx, local); err != nil {
@@ -113,7 +187,8 @@ func (r *recoverer) restoreGroups(ctx context.Context, p storage.Partition) erro
 	if err != nil {
 		return err
 	}
-	return log.Checkpoint(ctx, r.checkpointOf(log.State().End, repairs))
+	r.stamp(endAfter(log, tail), repairs)
+	return log.Checkpoint(ctx, newCheckpoint(append(tail, repairs...)))
 }
 
 func (r *recoverer) repairGroups(ctx context.Context, log storage.Log) error {
@@ -126,8 +201,12 @@ func (r *recoverer) repairGroups(ctx context.Context, log storage.Log) error {
 	defer c.Close()
 	for name, producers := range c.OpenTxns() {
 		for _, p := range producers {
-			if err := c.EndTxn(ctx, now, name, p, txn.AnyOffset, false); err != nil {
-				return err
+			decisions := r.decisions[decisionKey{txn.Participant{Group: name}, p}]
+			// The first that applies ends the transaction.
+			for _, d := range slices.Concat(decisions, []decided{{before: txn.AnyOffset}}) {
+				if err := c.EndTxn(ctx, now, name, p, d.before, d.commit); err != nil {
+					return err
+				}
 			}
 		}
 	}
@@ -135,18 +214,14 @@ func (r *recoverer) repairGroups(ctx context.Context, log storage.Log) error {
 		return err
 	}
 	return c.LowerOffsets(ctx, now, func(topic kafka.TopicID, index int32) (storage.Offsets, bool) {
-		return r.offsets[wal.LogID{Topic: topic, Partition: index}], true // without a manifest it is empty
+		return r.offsets[wal.LogID{Topic: topic, Partition: index}], true // without objects it is empty
 	})
 }
 
-func copyArchive(ctx context.Context, from *archive.Log, to storage.Log) error {
-	batches, err := readBatches(ctx, func(ctx context.Context, r storage.Read) (storage.Slice, error) {
-		return from.Read(ctx, r, math.MaxInt64, nil)
-	}, from.State().Start)
-	for i := 0; err == nil && i < len(batches); i++ {
-		_, err = to.Append(batches[i], time.Now())
-	}
-	return err
+func readArchive(ctx context.Context, log *archive.Log) ([]record.Batch, error) {
+	return readBatches(ctx, func(ctx context.Context, r storage.Read) (storage.Slice, error) {
+		return log.Read(ctx, r, math.MaxInt64, nil)
+	}, log.State().Start)
 }
 
 // readBatches returns all batches of a log from offset on.

@@ -9,10 +9,16 @@ import (
 	"testing"
 	"time"
 
+	"go.uber.org/zap"
+
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/kafka"
+	"kaasd/internal/kv"
 	"kaasd/internal/kv/kvtest"
 	"kaasd/internal/metadata"
+	"kaasd/internal/object"
+	"kaasd/internal/object/objecttest"
 	"kaasd/internal/storage/remote/wal"
 )
 
@@ -32,6 +38,50 @@ func reportsDamagedLogs(t *testing.T, b *brokertest.Broker) bool {
 	body, err := io.ReadAll(resp.Body)
 	must(t, err)
 	return regexp.MustCompile(`(?m)^kaasd_cluster_damaged_logs [1-9]`).Match(body)
+}
+
+func openMetadata(t *testing.T, store kv.Store, bucket object.Bucket) *metadata.Store {
+	meta, err := metadata.OpenShared(t.Context(), store, bucket, metadata.Options{}, zap.NewNop(), nil)
+	must(t, err)
+	return meta
+}
+
+func TestRecoverReturnsEverythingAcknowledged(t *testing.T) {
+	for name, stop := range map[string]func(*brokertest.Cluster, kafka.BrokerID){"crash": (*brokertest.Cluster).Kill, "clean stop": (*brokertest.Cluster).Stop} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := brokertest.StartCluster(t, 1, func(c *broker.Config) { c.Quota.Model, c.Cluster.CheckpointInterval = "kafka", time.Hour })
+			live := connect(t, c.Addrs()...)
+			must(t, live.end(live.populate(), true))
+			live.begin("undecided")
+			deleted, err := live.admin.DeleteTopics(t.Context(), "emptied")
+			must(t, err, deleted.Error())
+
+			// The broker that creates this topic fails before it reaches the bucket.
+			link := objecttest.NewFaulty(c.Bucket)
+			creator := openMetadata(t, c.KV, link)
+			link.CutOff()
+			_, err = creator.Commit(t.Context(), metadata.TopicCreated{Name: "late", ID: craftedTopic, Partitions: 1})
+			must(t, err)
+			eventually(t, "the topic has a leader", func() bool {
+				m, err := live.admin.Metadata(t.Context(), "late")
+				return err == nil && m.Topics["late"].Partitions[0].Leader == 1 && m.Topics.Error() == nil
+			})
+			live.write("late", "kept")
+			stop(c, 1)
+
+			o := Options{KV: kvtest.NewMemory(), Bucket: c.Bucket}
+			must(t, recoverCluster(t, o))
+			recovered := startCluster(t, o)
+			topics, err := recovered.admin.ListTopics(t.Context())
+			must(t, err)
+			equal(t, "topics", topics.Names(), []string{"late", "orders", "unused"})
+			equal(t, "orders", recovered.committed("orders"), []string{"1:plain", "4:open"})
+			equal(t, "late", recovered.committed("late"), []string{"0:kept"})
+			got := []int64{recovered.offset("billing"), recovered.offset("open"), recovered.offset("aborted"), recovered.offset("undecided")}
+			equal(t, "offsets", got, []int64{1, 2, -1, -1})
+		})
+	}
 }
 
 func TestRecoverAfterUnreadableWALDirectory(t *testing.T) {
@@ -58,12 +108,6 @@ func TestRecoverAfterUnreadableWALDirectory(t *testing.T) {
 	_, err = live.admin.CreateTopic(t.Context(), 1, 1, nil, "later")
 	must(t, err)
 	live.write("later", "kept")
-	eventually(t, "the metadata is copied", func() bool {
-		image, _, err := metadata.ReadImageCopy(t.Context(), c.Bucket)
-		must(t, err)
-		_, copied := image.Topic("later")
-		return copied
-	})
 	c.Stop(2)
 
 	o.KV = kvtest.NewMemory()

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 
 	"go.uber.org/zap"
@@ -40,7 +41,7 @@ type Options struct {
 // Progress is the state of one step. A total is 0 if it is unknown.
 type Progress struct {
 	Step              string
-	Logs, TotalLogs   int
+	Logs, TotalLogs   int // or WAL objects
 	Bytes, TotalBytes int64
 }
 
@@ -128,12 +129,24 @@ func (r *run) openLog(ctx context.Context, p storage.Partition, manifest string)
 
 // checkpointOf stamps batches with the offsets from base on.
 func (r *run) checkpointOf(base int64, batches []record.Batch) archive.Checkpoint {
-	var data []byte
+	r.stamp(base, batches)
+	return newCheckpoint(batches)
+}
+
+func (r *run) stamp(base int64, batches []record.Batch) {
 	for _, b := range batches {
 		b.Stamp(base, r.epoch())
-		base, data = b.NextOffset(), append(data, b...)
+		base = b.NextOffset()
 	}
-	return archive.Checkpoint{Data: bytes.NewReader(data), Size: int64(len(data)), End: base}
+}
+
+// newCheckpoint concatenates consecutive batches.
+func newCheckpoint(batches []record.Batch) archive.Checkpoint {
+	if len(batches) == 0 {
+		return archive.Checkpoint{}
+	}
+	data := slices.Concat(batches...)
+	return archive.Checkpoint{Data: bytes.NewReader(data), Size: int64(len(data)), End: batches[len(batches)-1].NextOffset()}
 }
 
 // forEach runs one step on logs in parallel.
@@ -144,17 +157,22 @@ func (r *run) forEach(ctx context.Context, step Progress, logs []storage.Partiti
 	g.SetLimit(workers)
 	for _, p := range logs {
 		g.Go(func() error {
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			if err := work(ctx, p); err != nil {
-				return fmt.Errorf("%s %s: %w", r.job.Operation, p.TopicPartition, err)
-			}
-			r.advance(1, 0)
-			return nil
+			return r.workOn(ctx, p, func() error { return work(ctx, p) })
 		})
 	}
 	return g.Wait()
+}
+
+// workOn does the work of a step on one log, and reports the progress.
+func (r *run) workOn(ctx context.Context, p storage.Partition, work func() error) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if err := work(); err != nil {
+		return fmt.Errorf("%s %s: %w", r.job.Operation, p.TopicPartition, err)
+	}
+	r.advance(1, 0)
+	return nil
 }
 
 func (r *run) advance(logs int, size int64) {

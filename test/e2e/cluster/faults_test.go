@@ -56,6 +56,12 @@ var maskedFaults = []fault{
 	{name: "etcd leader paused", inject: pauseEtcdLeader, soakOnly: true},
 }
 
+// recoveryFaults need kaasd cluster recover.
+var recoveryFaults = []fault{
+	{name: "etcd data lost", inject: loseEtcdData},
+	{name: "etcd data lost after a clean stop", inject: loseEtcdDataAfterCleanStop},
+}
+
 // run injects each selected fault in a subtest, and waits for the cluster to recover.
 func (s *scenario) run(faults ...fault) {
 	parent := s.t
@@ -80,7 +86,7 @@ func TestFailover(t *testing.T) {
 	s := newScenario(t, 3, shortLease)
 	s.run(failoverFaults...)
 	if soak {
-		all := slices.Concat(failoverFaults, handoverFaults, maskedFaults)
+		all := slices.Concat(failoverFaults, handoverFaults, maskedFaults, recoveryFaults)
 		for i := range 100 {
 			f := all[s.rand.IntN(len(all))]
 			s.run(fault{name: fmt.Sprintf("random %d: %s", i+1, f.name), inject: func(s *scenario) {

@@ -3,64 +3,98 @@
 package cluster
 
 import (
-	"fmt"
 	"os"
 	"strings"
 	"testing"
-	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"kaasd/test/harness"
-	"kaasd/test/stress/workload"
 )
 
 func TestRecoverAfterEtcdLosesItsData(t *testing.T) {
 	t.Parallel()
-	s := newScenario(t, 1, longLease)
-	checkpointed := s.awaitCheckpoints()
-	before, p := s.awaitLeaders(s.Nodes), s.probeOn(s.Nodes[0])
+	s := newScenario(t, 1, longLease, "--cluster-checkpoint-interval=1h") // the records are only in the WALs
+	s.run(recoveryFaults...)
+	s.verify()
+}
 
-	member := s.Etcd.Members[0]
-	member.Kill()
-	s.must(os.RemoveAll(member.DataDir))
-	s.must(member.Start())
+func loseEtcdData(s *scenario) {
+	before, p := s.awaitLeaders(s.Nodes), s.probeOn(s.Nodes[0])
+	s.wipeEtcd()
 	s.awaitNotLeader(p)
-	s.load.Abandon()
 	s.Kill()
 	if err := s.Nodes[0].Start(); err == nil || !strings.Contains(err.Error(), "kaasd cluster recover") {
-		t.Fatalf("start on an empty etcd: got %v, want advice to recover", err)
+		s.t.Fatalf("start on an empty etcd: got %v, want advice to recover", err)
 	}
+	s.recoverUnderLoad(before)
+}
 
-	harness.Run(t, harness.Command(s.Binary, append([]string{"cluster", "recover"}, s.StoreFlags()...)...))
-	s.must(s.Start())
+func loseEtcdDataAfterCleanStop(s *scenario) {
+	before := s.awaitLeaders(s.Nodes)
+	var g errgroup.Group
+	for _, n := range s.Nodes {
+		g.Go(n.Stop)
+	}
+	s.must(g.Wait())
+	s.wipeEtcd()
+	s.recoverUnderLoad(before)
+}
+
+func (s *scenario) wipeEtcd() {
+	for _, m := range s.Etcd.Members {
+		m.Kill()
+	}
+	for _, m := range s.Etcd.Members {
+		s.must(os.RemoveAll(m.DataDir))
+		s.must(m.Start())
+	}
+	s.fence = fenceAudit{}
+}
+
+// recoverUnderLoad leaves the clients running. Only the transactional producers restart.
+func (s *scenario) recoverUnderLoad(before map[string][]harness.Leader) {
+	s.load.ForgetTransactionalIDs()
+	s.recoverEtcd()
 	after := s.awaitLeaders(s.Nodes)
-	s.load.VerifyBefore(t, checkpointed)
 	for topic := range before {
 		for partition, old := range before[topic] {
 			if got := after[topic][partition].Epoch; got <= old.Epoch {
-				t.Errorf("%s-%d: got leader epoch %d, want more than %d", topic, partition, got, old.Epoch)
+				s.t.Errorf("%s-%d: got leader epoch %d, want more than %d", topic, partition, got, old.Epoch)
 			}
 		}
 	}
 }
 
-// awaitCheckpoints returns a mark once the bucket's manifests and metadata image cover it.
-func (s *scenario) awaitCheckpoints() workload.Mark {
-	mark := s.load.Mark()
-	s.load.AwaitProgress(s.t)
-	committed := time.Now()
-	for _, n := range s.Nodes {
-		s.eventually(func() error {
-			limit := time.Since(committed).Seconds()
-			if age, ok := harness.Metrics(s.t, n.HTTP)["kaasd_cluster_checkpoint_age_seconds"]; !ok || age >= limit {
-				return fmt.Errorf("broker %d has not checkpointed for %v s", n.ID, age)
-			}
-			return nil
-		})
+// recoverEtcd runs the command and starts the brokers.
+func (s *scenario) recoverEtcd() {
+	out, err := harness.Command(s.Binary, append([]string{"cluster", "recover"}, s.StoreFlags()...)...).CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "restoring partitions: ") {
+		s.t.Fatalf("got %q and error %v, want success with progress", out, err)
 	}
-	for _, topic := range workload.Topics {
-		s.awaitObject("image", topic)
-	}
-	return mark
+	s.t.Logf("%s", out)
+	s.must(s.Start())
+}
+
+func TestRecoverBucketOfEarlierRelease(t *testing.T) {
+	t.Parallel()
+	c := harness.NewCluster(t, harness.RunEtcd(t, 1), harness.RunMinIO(t), "--cluster-lease=5m", "--cluster-checkpoint-interval=1h")
+	current := c.Binary
+	c.Binary = harness.Release(t, "9f6ab4d")
+	s := &scenario{t: t, Cluster: c}
+	s.must(s.Grow(1))
+	s.createTopic("events")
+	s.write("events", "in a segment")
+	stopAllBrokers(s) // that release copies the metadata when it starts
+	s.awaitObject("image", "events")
+	s.write("events", "in the WAL")
+	s.Kill()
+	s.wipeEtcd()
+
+	c.Binary, s.Nodes[0].Binary = current, current
+	s.recoverEtcd()
+	s.wantRecord("events", 0, "in a segment")
+	s.wantRecord("events", 1, "in the WAL")
 }
 
 func TestRecoverRejectsIdleCluster(t *testing.T) {

@@ -27,13 +27,15 @@ func (w *Workload) transact(ctx context.Context, name string, options ...kgo.Opt
 	p := &transactor{Workload: w, name: name}
 	for ; ctx.Err() == nil; time.Sleep(retryDelay) {
 		p.client = w.connect(append(options, kgo.TransactionalID(name), kgo.TransactionTimeout(10*time.Minute))...)
+		forgotten := w.forgotten.Load()
 		err := p.run(ctx)
 		p.client.Close()
 		if err == nil {
 			return
 		}
 		w.note(name, err)
-		if errors.Is(err, kerr.OutOfOrderSequenceNumber) || errors.Is(err, kerr.InvalidProducerIDMapping) || errors.Is(err, kerr.UnknownServerError) {
+		lostID := errors.Is(err, kerr.InvalidProducerIDMapping) && w.forgotten.Load() == forgotten
+		if errors.Is(err, kerr.OutOfOrderSequenceNumber) || lostID || errors.Is(err, kerr.UnknownServerError) {
 			w.fail(fmt.Errorf("%s: %w", name, err))
 		}
 	}

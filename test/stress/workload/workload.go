@@ -2,7 +2,6 @@ package workload
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -55,6 +54,7 @@ type Workload struct {
 	clients   sync.WaitGroup
 	finishing atomic.Bool  // producers stop once they know the result of all their writes
 	producing atomic.Int32 // producers that have not stopped
+	forgotten atomic.Int32 // calls of ForgetTransactionalIDs
 
 	mu sync.Mutex
 	history
@@ -214,31 +214,6 @@ func (w *Workload) Verify(t testing.TB) {
 		len(w.writes), len(w.consumed), len(final), outcomes[committed], outcomes[aborted], outcomes[unknown])
 }
 
-// VerifyBefore follows Abandon and a disaster that may lose the records after a mark. It
-// checks that the earlier ones remain, that the rest are in order and at their offsets
-// if they remain, and that every partition is writable and readable to its end.
-func (w *Workload) VerifyBefore(t testing.TB, mark Mark) {
-	t.Helper()
-	for _, name := range []string{v1Producer, v2Producer} {
-		harness.Eventually(t, func() error { // aborts the open transaction
-			client := w.connect(kgo.TransactionalID(name))
-			defer client.Close()
-			_, _, err := client.ProducerID(t.Context())
-			return err
-		})
-	}
-	w.writeEnds(t)
-	for _, later := range w.writes[mark:] {
-		if later.txn != nil {
-			later.txn.outcome = unknown
-		}
-	}
-	c := newChecker(&w.history)
-	stored := c.checkReads("the final read", w.readAll(t))
-	for _, earlier := range w.writes[:mark] {
-		if earlier.isAcknowledged() && !stored.accountsFor(earlier) {
-			c.report(errLost, "%v", earlier)
-		}
-	}
-	harness.Must(t, errors.Join(c.violations...))
-}
+// ForgetTransactionalIDs announces that the cluster will forget the transactional IDs.
+// The clients that are running may then get INVALID_PRODUCER_ID_MAPPING.
+func (w *Workload) ForgetTransactionalIDs() { w.forgotten.Add(1) }
