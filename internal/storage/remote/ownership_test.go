@@ -114,7 +114,7 @@ func TestTakeoverSharesRequests(t *testing.T) {
 			return fault.Fault{Delay: time.Millisecond}
 		})
 		logs = n.ownAll(300)
-		equal(c, "directory reads", gets.Swap(0), 4)
+		equal(c, "directory reads", gets.Swap(0), 3)
 		if got := txns.Load(); got > 12 {
 			c.Errorf("takeover made %d transactions, want at most 12", got)
 		}
