@@ -23,15 +23,15 @@ type bufferPool struct{ budget *semaphore.Weighted }
 
 func newBufferPool(budget int64) *bufferPool { return &bufferPool{semaphore.NewWeighted(budget)} }
 
-func (p *bufferPool) get() []byte {
+func (p *bufferPool) Get() []byte {
 	if p.budget.TryAcquire(largeBufferSize) {
 		return largeBuffers.Get().(*[largeBufferSize]byte)[:]
 	}
 	return smallBuffers.Get().(*[smallBufferSize]byte)[:]
 }
 
-// put recycles a buffer returned by get.
-func (p *bufferPool) put(buf []byte) {
+// Put recycles a buffer returned by Get.
+func (p *bufferPool) Put(buf []byte) {
 	if len(buf) == smallBufferSize {
 		smallBuffers.Put((*[smallBufferSize]byte)(buf))
 		return

@@ -9,13 +9,13 @@ func TestBufferPoolFallsBackToSmallBuffers(t *testing.T) {
 	for range 2 { // put restores the budget
 		var held [][]byte
 		for i, want := range []int{largeBufferSize, largeBufferSize, smallBufferSize, smallBufferSize} {
-			held = append(held, p.get())
+			held = append(held, p.Get())
 			if got := len(held[i]); got != want {
 				t.Errorf("buffer %d has %d bytes, want %d", i, got, want)
 			}
 		}
 		for _, buf := range held {
-			p.put(buf)
+			p.Put(buf)
 		}
 	}
 }

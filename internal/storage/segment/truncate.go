@@ -147,8 +147,8 @@ func (r *recovery) allZeros(seg *segment, pos int64) (bool, error) {
 		return false, err
 	}
 	defer seg.release()
-	buf := r.l.store.buffers.get()
-	defer r.l.store.buffers.put(buf)
+	buf := r.l.store.buffers.Get()
+	defer r.l.store.buffers.Put(buf)
 	for size := seg.size.Load(); pos < size; {
 		part := buf[:min(int64(len(buf)), size-pos)]
 		if _, err := readFull(file, part, pos); err != nil {

@@ -11,17 +11,8 @@ import (
 	"kaasd/internal/storage/vfs"
 )
 
-// minSendfileBytes is the size below which copying costs less than another system call.
-const minSendfileBytes = 32 << 10
-
 // errStop ends a scan early.
 var errStop = errors.New("scan stopped")
-
-// fileSender is a writer that supports sendfile. After errors.ErrUnsupported it has sent
-// nothing.
-type fileSender interface {
-	SendFile(fd uintptr, pos, size int64) (int64, error)
-}
 
 // records is a range of whole batches in a block. It keeps the block in the cache.
 type records struct {
@@ -56,19 +47,7 @@ func (r *records) Headers() iter.Seq2[record.Batch, error] {
 // WriteTo uses sendfile if possible and copies otherwise.
 func (r *records) WriteTo(w io.Writer) (n int64, err error) {
 	err = r.withFile(func(file vfs.File) (err error) {
-		sender, canSend := w.(fileSender)
-		if f, ok := file.(vfs.Sendable); ok && canSend && r.size >= minSendfileBytes {
-			n, err = sender.SendFile(f.Fd(), r.pos, r.size)
-			if n > 0 || !errors.Is(err, errors.ErrUnsupported) {
-				return err
-			}
-		}
-		buf := buffers.Get().(*[bufferBytes]byte)
-		defer buffers.Put(buf)
-		n, err = io.CopyBuffer(w, io.NewSectionReader(file, r.pos, r.size), buf[:])
-		if err == nil && n < r.size {
-			return io.ErrUnexpectedEOF
-		}
+		n, err = storage.FileRange{File: file, Name: r.block.value.path, Pos: r.pos, Size: r.size}.WriteTo(w)
 		return err
 	})
 	return n, err

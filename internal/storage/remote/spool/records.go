@@ -1,7 +1,6 @@
 package spool
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -9,16 +8,7 @@ import (
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
-	"kaasd/internal/storage/vfs"
 )
-
-// minSendfileBytes is the smallest range for which sendfile beats copying.
-const minSendfileBytes = 32 << 10
-
-// fileSender is a writer that supports sendfile, unless it returns errors.ErrUnsupported.
-type fileSender interface {
-	SendFile(fd uintptr, pos, size int64) (int64, error)
-}
 
 // Records is a sequence of cached ranges. The zero value is empty.
 type Records struct {
@@ -86,7 +76,7 @@ func (r *Records) Headers() iter.Seq2[record.Batch, error] {
 		header := make(record.Batch, record.HeaderSize)
 		for _, s := range r.spans {
 			for at := int64(0); at < s.size; at += header.Size() {
-				err := s.read(header, at)
+				err := s.fileRange().Read(header, at)
 				if err == nil && header.Size() < record.HeaderSize {
 					err = fmt.Errorf("read %s: no batch at %d", s.file.name, s.position+at)
 				}
@@ -105,7 +95,7 @@ func (r *Records) Headers() iter.Seq2[record.Batch, error] {
 // Copy reads the content into p, which has at least Size bytes.
 func (r *Records) Copy(p []byte) error {
 	for _, s := range r.spans {
-		if err := s.read(p[:s.size], 0); err != nil {
+		if err := s.fileRange().Read(p[:s.size], 0); err != nil {
 			return err
 		}
 		p = p[s.size:]
@@ -116,46 +106,15 @@ func (r *Records) Copy(p []byte) error {
 // WriteTo implements storage.Records.
 func (r *Records) WriteTo(w io.Writer) (written int64, err error) {
 	for _, s := range r.spans {
-		n, err := s.send(w)
-		if n == 0 && errors.Is(err, errors.ErrUnsupported) {
-			n, err = s.copy(w)
-		}
-		if written += n; err != nil {
+		n, err := s.fileRange().WriteTo(w)
+		written += n
+		if err != nil {
 			return written, err
 		}
 	}
 	return written, nil
 }
 
-func (s span) send(w io.Writer) (int64, error) {
-	to, canSend := w.(fileSender)
-	from, sendable := s.file.File.(vfs.Sendable)
-	if !canSend || !sendable || s.size < minSendfileBytes {
-		return 0, errors.ErrUnsupported
-	}
-	return to.SendFile(from.Fd(), s.position, s.size)
-}
-
-func (s span) copy(w io.Writer) (written int64, err error) {
-	buf := buffers.Get().(*[bufferSize]byte)
-	defer buffers.Put(buf)
-	for written < s.size {
-		part := buf[:min(bufferSize, s.size-written)]
-		if err := s.read(part, written); err != nil {
-			return written, err
-		}
-		n, err := w.Write(part)
-		if written += int64(n); err != nil {
-			return written, err
-		}
-	}
-	return written, nil
-}
-
-// read fills p from a position in the span.
-func (s span) read(p []byte, at int64) error {
-	if n, err := s.file.ReadAt(p, s.position+at); n < len(p) {
-		return fmt.Errorf("read %s at %d: %w", s.file.name, s.position+at, err)
-	}
-	return nil
+func (s span) fileRange() storage.FileRange {
+	return storage.FileRange{File: s.file.File, Name: s.file.name, Pos: s.position, Size: s.size}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"kaasd/internal/storage"
 	"kaasd/internal/storage/remote/wal"
 	"kaasd/internal/storage/vfs"
 )
@@ -79,7 +80,7 @@ func TestAdjacentRangesShareSendfile(t *testing.T) {
 	var r Records
 	r.Add(put(t, s, "small-"), 0, 5)
 	for range 2 {
-		r.Add(put(t, s, strings.Repeat("x", minSendfileBytes/2)), 0, minSendfileBytes/2)
+		r.Add(put(t, s, strings.Repeat("x", storage.MinSendfileBytes/2)), 0, storage.MinSendfileBytes/2)
 	}
 	checkContent(t, &r, "small<sent>")
 }
