@@ -1,6 +1,7 @@
 #!/bin/bash
 # Lints the main Go module, and all shell, Python, Java and JavaScript files except those
-# in scripts/lint/exempt.txt. Type checkers skip test/. Installs the linters it needs.
+# in scripts/lint/exempt.txt. Type checkers skip test/. Fetches the linters into the cache,
+# and installs nothing on the system.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 cache=${KAASD_CACHE:-$PWD/.cache}
@@ -22,7 +23,15 @@ go vet -tags e2e ./...
 go build -tags nocluster -o /dev/null ./cmd/kaasd
 go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags e2e ./...
 
-scripts/install.sh
+for program in python3 npm javac mvn; do
+  command -v $program >/dev/null || { echo "linting needs $program on PATH" >&2; exit 1; }
+done
+# The Java test programs compile against Kafka's clients and Streams.
+jars=$tools/kafka-streams-4.4.0
+if [ ! -d "$jars" ]; then
+  mvn -q -B -f scripts/streams/pom.xml dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$jars.part" >/dev/null
+  mv "$jars.part" "$jars"
+fi
 [ -d "$tools/venv" ] || python3 -m venv "$tools/venv"
 "$tools/venv/bin/pip" install -q --disable-pip-version-check -r scripts/lint/requirements.txt
 cp scripts/lint/package.json scripts/lint/eslint.config.mjs "$tools"
@@ -32,6 +41,6 @@ PATH=$tools/venv/bin:$tools/node_modules/.bin:$PATH
 check '*.sh' shellcheck -x -P SCRIPTDIR
 check '*.py' ruff check --quiet --no-cache
 check '*.py :!test' mypy --strict --cache-dir "$tools/mypy"
-check '*.java' javac -Xlint:all,-path,-classfile -Werror -proc:none -d "$tools/classes" -cp "$cache/kafka-4.4.0/*:$cache/kafka-streams-4.4.0/*"
+check '*.java' javac -Xlint:all,-path,-classfile -Werror -proc:none -d "$tools/classes" -cp "$jars/*"
 check '*.js *.mjs' eslint --config "$tools/eslint.config.mjs"
 check '*.js :!test' tsc --noEmit --allowJs --checkJs --strict --target es2023 --module es2022 --moduleResolution bundler
