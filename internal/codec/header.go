@@ -87,3 +87,12 @@ func PeekClientID(head []byte) ([]byte, bool) {
 	length, rest := int16(binary.BigEndian.Uint16(head[clientIDOffset:])), head[clientIDOffset+2:]
 	return rest[:min(max(int(length), 0), len(rest))], true
 }
+
+// PeekAfterClientID returns what follows the client ID in the start of a request frame.
+func PeekAfterClientID(head []byte) []byte {
+	id, ok := PeekClientID(head)
+	if !ok {
+		return nil
+	}
+	return head[clientIDOffset+2+len(id):]
+}

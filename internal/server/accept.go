@@ -64,7 +64,7 @@ func (s *Server) startConn(a *acceptor, nc net.Conn) bool {
 	}
 	c := newConn(s, a, nc, host, time.Now())
 	if reason, err := s.register(c); err != nil {
-		c.cancel(err)
+		c.endLife(err)
 		s.rejected(a, host, reason, err) // update metrics before the client sees the close
 		nc.Close()
 		return false

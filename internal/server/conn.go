@@ -42,7 +42,9 @@ type conn struct {
 	host      string
 	accepted  time.Time
 
-	ctx           context.Context // canceled when the connection ends
+	life          context.Context // canceled when the connection ends
+	endLife       context.CancelCauseFunc
+	ctx           context.Context // also canceled when the client has disconnected
 	cancel        context.CancelCauseFunc
 	session       atomic.Pointer[Session]
 	parked        atomic.Pointer[parkedRequest] // nil unless a request is parked
@@ -52,7 +54,7 @@ type conn struct {
 	mutedUntil    atomic.Int64                  // Unix milliseconds; 0 unless muted
 	watched       bool                          // registered with hangupPoller; set before paused
 	disconnected  atomic.Bool                   // reported by hangupPoller
-	abortQueued   bool                          // queued for abort; owned by the monitor
+	abortQueued   bool                          // queued for disconnect; owned by the monitor
 	pool          atomic.Pointer[mempool.Pool]  // pool of the latest reservation
 	readProgress  atomic.Int64                  // Unix ns of the last progress on a frame that holds memory, or 0
 	writeProgress atomic.Int64                  // the same for the response to such a frame
@@ -74,12 +76,18 @@ type conn struct {
 	sliceStart     time.Time     // when the goroutine last blocked or yielded
 	largestFrame   int           // bytes of the largest frame that was read completely
 	first, end     int           // buf[first:end] is read but not yet consumed
+	toDiscard      int           // unread bytes of a frame that will not be served
+	oneWay         bool          // the current request is one-way; see one_way.go
+	sentOneWay     bool          // any request was
+	finishing      bool          // only one-way requests are served
+	leftOver       bool          // counted in Server.leftOver
 	buf            [readBufferSize]byte
 }
 
 func newConn(s *Server, a *acceptor, nc net.Conn, host string, now time.Time) *conn {
 	c := &conn{server: s, acceptor: a, nc: nc, socket: nc, id: s.ids.Add(1), host: host, accepted: now, lastActive: now}
-	c.ctx, c.cancel = context.WithCancelCause(context.Background())
+	c.life, c.endLife = context.WithCancelCause(context.Background())
+	c.ctx, c.cancel = context.WithCancelCause(c.life)
 	if socket, ok := nc.(syscall.Conn); ok {
 		c.raw, _ = socket.SyscallConn()
 	}
@@ -118,18 +126,25 @@ func (c *conn) serveAll() (err error) {
 	}
 	c.session.Store(&session)
 	for {
-		bytes, f, err := c.readRequest(session)
-		if err != nil {
-			return err
-		}
-		if c.ending.Load() {
-			f.free()
-			return errSessionClosed
-		}
-		if err := c.handle(session, bytes, f); err != nil {
+		err := c.serveNext(session)
+		c.oneWay = false
+		if err != nil && !c.startFinishing(session, err) {
 			return err
 		}
 	}
+}
+
+// serveNext reads and serves one request.
+func (c *conn) serveNext(session Session) error {
+	bytes, f, err := c.readRequest(session)
+	if err != nil {
+		return err
+	}
+	if c.ending.Load() {
+		f.free()
+		return errSessionClosed
+	}
+	return c.handle(session, bytes, f)
 }
 
 // close releases the connection's resources and logs the reason.
@@ -142,7 +157,7 @@ func (c *conn) close(reason error) {
 	} else if orderly && (errors.Is(reason, errStopping) || errors.Is(reason, errCloseRequested) || errors.Is(reason, errSessionClosed)) {
 		c.linger()
 	}
-	c.cancel(reason)
+	c.endLife(reason)
 	if orderly {
 		c.closeNotify()
 	}
@@ -152,6 +167,9 @@ func (c *conn) close(reason error) {
 	c.socket.Close()
 	if session := c.session.Load(); session != nil {
 		c.endSession(*session)
+	}
+	if c.leftOver {
+		c.server.leftOver.Add(-1)
 	}
 	c.server.unregister(c)
 	c.acceptor.metrics.open.Dec()
@@ -210,7 +228,7 @@ func (c *conn) interrupt(now time.Time) {
 
 // abort closes the connection immediately.
 func (c *conn) abort(reason error) {
-	c.cancel(reason)
+	c.endLife(reason)
 	c.push()
 	c.reset.prepareClose(c.stopping())
 	c.socket.Close() // closing nc could block on sending close_notify

@@ -78,10 +78,14 @@
 // # Disconnects
 //
 // A connection is paused while it is muted, has a parked request or waits for
-// memory. The monitor goroutine aborts paused connections whose client has
-// disconnected. Their unread requests are neither served nor charged. On Linux a
-// scan costs one epoll call. Elsewhere the monitor peeks at each socket and
-// misses an EOF that follows unread data.
+// memory. The monitor goroutine wakes paused connections whose client has
+// disconnected. On Linux a scan costs one epoll call. Elsewhere the monitor peeks
+// at each socket and misses an EOF that follows unread data.
+//
+// Such a connection, like one whose write has failed, still serves the one-way
+// requests (Session.OneWay) that it has received, and waits for their mutes. Its
+// other requests are neither served nor charged. At most a quarter of the
+// connection limit may wait in this way.
 //
 // # Overload
 //
@@ -95,7 +99,10 @@
 //
 // Canceling Run's context closes the listeners and rejected connections, and
 // ends mutes and parked requests. In-flight responses are sent with a write
-// timeout of 2 s. Connections that remain after Options.DrainTimeout are aborted.
+// timeout of 2 s. A connection with unread input or earlier one-way requests
+// shuts down its write side and serves one-way requests, without mutes, until the
+// client closes. A client that does not close gets 2 s, or 500 ms of silence.
+// Connections that remain after Options.DrainTimeout are aborted.
 //
 // # Locks
 //

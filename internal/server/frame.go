@@ -127,13 +127,17 @@ func (c *conn) reserveTotal(f *frame, want int64) error {
 	c.readProgress.Store(0)
 	c.paused.Store(true)
 	defer c.paused.Store(false)
+	if c.oneWay {
+		return f.pool.Wait(c.life, nil, &f.reservation) // neither a disconnect nor a shutdown ends the wait
+	}
 	switch err := f.pool.Wait(c.ctx, c.server.stopping, &f.reservation); {
 	case errors.Is(err, mempool.ErrStopped):
 		return errStopping
 	case err != nil:
 		return err
 	case c.peerGone():
-		return errDisconnected // disconnected during the wait
+		c.disconnect()
+		return errDisconnected
 	}
 	return nil
 }

@@ -38,6 +38,10 @@ type Session interface {
 	// reconnecting.
 	Admit(size int, head []byte) (Mute, error)
 
+	// OneWay reports whether the frame that starts with head gets no response. Such a
+	// request is served even after its client has disconnected.
+	OneWay(head []byte) bool
+
 	// Serve handles one request. r is valid until Serve returns, and r.Frame until the
 	// response is written or the frame is dropped. An error closes the connection
 	// without a response.

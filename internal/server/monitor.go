@@ -10,7 +10,7 @@ const (
 	reclaimInterval    = 25 * time.Millisecond  // while a pool has waiters
 )
 
-// monitor aborts paused connections whose client has disconnected, and reclaims
+// monitor wakes paused connections whose client has disconnected, and reclaims
 // request memory. It runs until the server stops.
 func (s *Server) monitor() {
 	ticker := time.NewTicker(disconnectInterval)
@@ -53,7 +53,7 @@ type disconnectScan struct {
 }
 
 // scanDisconnects queues the paused connections of disconnected clients and
-// aborts the first batch.
+// wakes the first batch.
 func (s *Server) scanDisconnects(scan *disconnectScan) {
 	scan.hungUp = s.hangups.poll(scan.hungUp[:0])
 	scan.paused = s.pausedConns(scan.paused[:0], scan.hungUp)
@@ -70,7 +70,7 @@ func (s *Server) scanDisconnects(scan *disconnectScan) {
 func (d *disconnectScan) abortBatch() {
 	n := min(abortBatch, len(d.toAbort))
 	for _, c := range d.toAbort[:n] {
-		c.abort(errDisconnected)
+		c.disconnect()
 	}
 	d.toAbort = slices.Delete(d.toAbort, 0, n)
 }

@@ -18,7 +18,7 @@ const (
 	closeBatch  = 16  // closes per pause; each takes 25 us or more
 	closeSample = 256 // closes between comparisons with the accept rate
 
-	abortBatch    = 32 // disconnected clients that the monitor aborts at once
+	abortBatch    = 32 // disconnected clients that the monitor wakes at once
 	abortInterval = 2 * time.Millisecond
 )
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -43,10 +44,16 @@ func frameErrorf(format string, args ...any) error {
 // readRequest reads one frame. If the *frame is nil, the bytes alias the read buffer.
 func (c *conn) readRequest(session Session) ([]byte, *frame, error) {
 	switch {
-	case c.stopping():
-		return nil, nil, errStopping
 	case c.ending.Load():
 		return nil, nil, errSessionClosed
+	case c.finishing:
+		if err := c.seekOneWay(session); err != nil {
+			return nil, nil, err
+		}
+	case c.ctx.Err() != nil:
+		return nil, nil, context.Cause(c.ctx)
+	case c.stopping():
+		return nil, nil, errStopping
 	}
 	deadline, timeoutErr := c.requestDeadline(session)
 	c.setReadDeadline(deadline)
@@ -91,25 +98,41 @@ func (c *conn) readError(err, timeoutErr error) error {
 
 // readHead reads and admits the start of the next frame and returns its size.
 func (c *conn) readHead(session Session) (int, error) {
-	if err := c.ensureBuffered(sizeBytes); err != nil {
+	size, head, err := c.peekHead(session)
+	if err != nil {
 		return 0, err
 	}
-	size := int(int32(binary.BigEndian.Uint32(c.buf[c.first:])))
-	if err := c.checkSize(session, size); err != nil {
-		return 0, err
-	}
-	if err := c.ensureBuffered(sizeBytes + min(size, headBytes)); err != nil {
-		return 0, err
-	}
-	head := c.buf[c.first+sizeBytes:][:min(size, headBytes)]
 	mute, err := session.Admit(size, head)
 	if err != nil {
 		return 0, &frameError{err}
 	}
 	if mute != nil {
-		return size, c.muteBeforeBody(session, mute)
+		if err := c.muteBeforeBody(session, mute); err != nil {
+			return 0, err
+		}
+		// A disconnect during the mute discards the frame unless it is one-way.
+		if size, head, err = c.peekHead(session); err != nil {
+			return 0, err
+		}
 	}
+	c.oneWay = session.OneWay(head)
+	c.sentOneWay = c.sentOneWay || c.oneWay
 	return size, nil
+}
+
+// peekHead returns the size and the start of the next frame without consuming them.
+func (c *conn) peekHead(session Session) (size int, head []byte, err error) {
+	if err := c.ensureBuffered(sizeBytes); err != nil {
+		return 0, nil, err
+	}
+	size = int(int32(binary.BigEndian.Uint32(c.buf[c.first:])))
+	if err := c.checkSize(session, size); err != nil {
+		return 0, nil, err
+	}
+	if err := c.ensureBuffered(sizeBytes + min(size, headBytes)); err != nil {
+		return 0, nil, err
+	}
+	return size, c.buf[c.first+sizeBytes:][:min(size, headBytes)], nil
 }
 
 // muteBeforeBody waits for a mute from Session.Admit and restarts the idle timeout.
@@ -119,7 +142,10 @@ func (c *conn) muteBeforeBody(session Session, m Mute) error {
 		return err
 	}
 	if c.peerGone() {
-		return errDisconnected // do not serve a disconnected client
+		c.disconnect()
+		if err := c.seekOneWay(session); err != nil {
+			return err
+		}
 	}
 	c.lastActive = time.Now()
 	deadline, _ := c.requestDeadline(session)
@@ -195,6 +221,7 @@ func (c *conn) readInline(session Session, size int) ([]byte, *frame, error) {
 func (c *conn) readSmall(session Session, f *frame, size int) ([]byte, *frame, error) {
 	if f.pool.Stats().Waiting > 0 {
 		if err := c.reserveDecoded(f, size); err != nil {
+			c.toDiscard = size
 			return nil, f, err
 		}
 		if f.reservation.Held() > 0 {
@@ -214,6 +241,7 @@ func (c *conn) readSmall(session Session, f *frame, size int) ([]byte, *frame, e
 			continue
 		}
 		if err != nil {
+			c.toDiscard = size - have
 			return nil, f, partialFrameError(err)
 		}
 		have += n
@@ -231,6 +259,7 @@ func (c *conn) readLarge(f *frame, size int, deadline time.Time) ([]byte, *frame
 	for have < size {
 		if f.buffer == nil || have == len(f.buffer.Bytes) {
 			if err := c.growFrame(f, have, size); err != nil {
+				c.toDiscard = size - have
 				return nil, f, err
 			}
 			windowBytes, progressBytes = 0, 0
@@ -248,6 +277,7 @@ func (c *conn) readLarge(f *frame, size int, deadline time.Time) ([]byte, *frame
 				continue
 			}
 			if err != nil {
+				c.toDiscard = size - have
 				return nil, f, partialFrameError(err)
 			}
 			c.yield(time.Now(), readSlice)
@@ -338,6 +368,7 @@ func (c *conn) applyReadDeadline() {
 
 // fill reads at least one byte.
 func (c *conn) fill(p []byte) (int, error) {
+	var shutdownDue time.Time
 	for {
 		if c.transport != nil {
 			c.transport.left, c.transport.expected = recordBytes, len(p)
@@ -351,7 +382,9 @@ func (c *conn) fill(p []byte) (int, error) {
 		case !errors.Is(err, os.ErrDeadlineExceeded):
 			return 0, err
 		case c.stopping():
-			return 0, errStopping
+			if !c.extendShutdownRead(&shutdownDue) {
+				return 0, errStopping
+			}
 		case !time.Now().Before(c.readDeadline):
 			return 0, errReadTimeout
 		default:

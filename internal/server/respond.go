@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
 	"time"
@@ -59,7 +60,7 @@ func (c *conn) serve(session Session) (resp Response, err error) {
 	c.request.Read = min(between, c.work)
 	c.work = 0
 	c.request.Received = c.yield(now, requestSlice) // time spent yielding is not charged to the request
-	return session.Serve(c.ctx, &c.request)
+	return session.Serve(c.requestContext(), &c.request)
 }
 
 // canPipeline reports whether the connection may read on before the response is sent.
@@ -100,6 +101,9 @@ func (c *conn) deliver(d delivery) error {
 	if d.response.Mute != nil {
 		defer d.response.Mute.Done()
 	}
+	if d.response.Close {
+		c.ending.Store(true) // even if sending is interrupted
+	}
 	if err := c.send(d); err != nil {
 		return err
 	}
@@ -116,7 +120,7 @@ func (c *conn) deliver(d delivery) error {
 func (c *conn) send(d delivery) error {
 	defer d.release()
 	if d.response.Wait != nil {
-		if err := d.response.Wait(c.ctx); err != nil {
+		if err := d.response.Wait(c.life); err != nil {
 			c.reset.failed.Store(true)
 			return fmt.Errorf("wait for commit before responding: %w", err)
 		}
@@ -130,9 +134,18 @@ func (c *conn) send(d delivery) error {
 	if d.response.Payload == nil {
 		return nil
 	}
+	session := *c.session.Load()
+	if c.ctx.Err() != nil {
+		session.Sent(0)
+		return context.Cause(c.life) // nil if only the client is gone
+	}
 	c.writer.coalesce = d.coalesce
 	err := c.writer.write(d.response.Payload, d.frame.holdsMemory())
-	(*c.session.Load()).Sent(c.writer.work)
+	session.Sent(c.writer.work)
+	if isDisconnect(err) {
+		c.disconnect() // what the client has sent is still readable
+		return nil
+	}
 	return err
 }
 

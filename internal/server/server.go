@@ -45,7 +45,8 @@ type Server struct {
 	hangups  *hangupPoller  // nil without epoll
 
 	ids      atomic.Uint64
-	maxConns int // effective limit from max.connections, memory and file descriptors
+	leftOver atomic.Int64 // muted connections that outlive their client; see awaitOneWay
+	maxConns int          // effective limit from max.connections, memory and file descriptors
 
 	mu     sync.Mutex
 	conns  map[uint64]*conn

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"io"
@@ -77,6 +78,8 @@ func (s *session) Admit(size int, head []byte) (Mute, error) {
 	}
 	return nil, nil
 }
+
+func (s *session) OneWay(head []byte) bool { return bytes.HasPrefix(head, []byte("one-way")) }
 
 func (s *session) Serve(ctx context.Context, r *Request) (Response, error) {
 	return s.handler.serve(ctx, r)

@@ -21,6 +21,7 @@ func (c *conn) mute(m Mute) error {
 	defer c.paused.Store(false)
 	defer c.mutedUntil.Store(0)
 	var timer *time.Timer
+	gone := c.ctx.Done()
 	for {
 		changed := m.Changed() // before Remaining, so that no change is missed
 		now := time.Now()
@@ -38,9 +39,17 @@ func (c *conn) mute(m Mute) error {
 		select {
 		case <-timer.C:
 		case <-changed:
-		case <-c.ctx.Done():
-			return context.Cause(c.ctx)
+		case <-gone:
+			gone = nil
+			if err := c.awaitOneWay(); err != nil {
+				return err
+			}
+		case <-c.life.Done():
+			return context.Cause(c.life)
 		case <-c.server.stopping:
+			if c.finishing {
+				return nil // the remaining requests cannot wait for their quota
+			}
 			return errStopping
 		}
 	}
@@ -130,13 +139,18 @@ func (c *conn) linger() {
 
 // halfClose shuts down the write side and discards input until EOF or lingerTime.
 func (c *conn) halfClose() {
-	c.closeNotify()
-	half, ok := c.socket.(interface{ CloseWrite() error })
-	if !ok || half.CloseWrite() != nil {
+	if !c.closeWrite() {
 		return
 	}
 	c.socket.SetReadDeadline(time.Now().Add(lingerTime))
 	io.Copy(io.Discard, c.socket)
+}
+
+// closeWrite shuts down the write side and reports whether that succeeded.
+func (c *conn) closeWrite() bool {
+	c.closeNotify()
+	half, ok := c.socket.(interface{ CloseWrite() error })
+	return ok && half.CloseWrite() == nil
 }
 
 // closeNotify sends the TLS close_notify alert, if the connection uses TLS.

@@ -1,0 +1,51 @@
+package handlers
+
+import (
+	"strings"
+	"testing"
+
+	"kaasd/internal/codec"
+	"kaasd/internal/codec/message"
+	"kaasd/internal/kafka"
+)
+
+func TestOneWayIsProduceWithoutAcks(t *testing.T) {
+	p := newFixture(t).connect(plainListener)
+	for version := int16(3); version <= 13; version++ {
+		for _, id := range []*string{nil, new(""), new("tx"), new(strings.Repeat("x", 200))} {
+			for _, acks := range []int16{-1, 0, 1} {
+				frame := p.frame(kafka.KeyProduce, version, &message.ProduceRequest{TransactionalID: id, Acks: acks})
+				if got := p.session.OneWay(head(frame)); got != (acks == 0) {
+					t.Errorf("v%d, transactional ID %q, acks=%d: got %t", version, deref(id), acks, got)
+				}
+			}
+		}
+	}
+	if p.session.OneWay(p.frame(kafka.KeyMetadata, 1, &message.MetadataRequest{Topics: named()})) {
+		t.Error("Metadata is one-way")
+	}
+	p.clientID = strings.Repeat("c", 600)
+	if !p.session.OneWay(head(p.frame(kafka.KeyProduce, 9, &message.ProduceRequest{}))) {
+		t.Error("acks=0 after a long client ID is not one-way")
+	}
+}
+
+func FuzzPeekAcks(f *testing.F) {
+	f.Add([]byte("\x00\x00\x00\x03\x00\x00\x00\x00\xff\xff\xff\xff\x00\x01\x00\x00\x00\x00\x00\x00\x00\x00"), false)
+	f.Add([]byte("\x00\x00\x00\x09\x00\x00\x00\x00\x00\x01c\x00\x03tx\xff\xff\x00\x00\x00\x00\x01\x00"), true)
+	f.Fuzz(func(t *testing.T, frame []byte, flexible bool) {
+		got, found := peekAcks(codec.PeekAfterClientID(frame), flexible)
+		_, body, err := codec.ParseHeader(frame, flexible)
+		if !found || err != nil {
+			return
+		}
+		version := int16(3)
+		if flexible {
+			version = 9
+		}
+		var req message.ProduceRequest
+		if codec.Decode(body, version, flexible, &req, 1<<20) == nil && got != req.Acks {
+			t.Errorf("got acks=%d, but the decoder reads %d", got, req.Acks)
+		}
+	})
+}

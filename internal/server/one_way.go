@@ -1,0 +1,142 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"syscall"
+	"time"
+
+	"go.uber.org/zap"
+)
+
+// A one-way request (Produce with acks=0) is complete for the client once it is written.
+// A connection therefore serves those that it has received before it closes. In that last
+// phase it is "finishing": it discards all other requests and sends nothing.
+
+// finishTime is how long a shutdown reads from a client that keeps its connection open.
+const finishTime = 2 * time.Second
+
+var errTooManyLeftOver = errors.New("a quarter of the connections belong to disconnected clients with unserved requests")
+
+// requestContext returns the context of the current request. Only a one-way request
+// outlives its client.
+func (c *conn) requestContext() context.Context {
+	if c.oneWay {
+		return c.life
+	}
+	return c.ctx
+}
+
+// disconnect cancels the requests that need a client. The connection's goroutine then
+// finishes.
+func (c *conn) disconnect() { c.cancel(errDisconnected) }
+
+// isDisconnect reports whether a write failed because the client has closed its socket.
+func isDisconnect(err error) bool {
+	return errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)
+}
+
+// startFinishing reports whether the connection should finish, given the error that
+// interrupted it.
+func (c *conn) startFinishing(session Session, err error) bool {
+	if c.finishing || c.ending.Load() || c.life.Err() != nil || !session.Established() {
+		return false
+	}
+	switch {
+	case errors.Is(err, errDisconnected), errors.Is(err, context.Canceled) && c.ctx.Err() != nil:
+	case errors.Is(err, errStopping) && c.mayHaveOneWayRequests(session):
+		// The EOF makes the client stop sending and close, after which all of its
+		// requests arrive.
+		c.push()
+		if c.pipeline.flush() == nil && !c.reset.prepareClose(true) {
+			c.closeWrite()
+		}
+	default:
+		return false
+	}
+	c.finishing = true
+	return true
+}
+
+// mayHaveOneWayRequests does not block, because the server is stopping.
+func (c *conn) mayHaveOneWayRequests(session Session) bool {
+	if c.sentOneWay {
+		return true
+	}
+	c.applyReadDeadline()
+	if c.discardUntilOneWay(session) == nil { // sees only buffered input
+		return true
+	}
+	partialProduce := c.end-c.first > sizeBytes && isProduce(c.buf[c.first+sizeBytes:c.end])
+	unread, _ := c.peek()
+	return partialProduce || unread > 0
+}
+
+// seekOneWay starts finishing, and discards input until the read buffer starts with a
+// one-way request. It fails if there is none.
+func (c *conn) seekOneWay(session Session) error {
+	c.finishing = true
+	if !session.Established() {
+		return errDisconnected
+	}
+	c.setReadDeadline(time.Now().Add(paceWindow))
+	return c.discardUntilOneWay(session)
+}
+
+func (c *conn) discardUntilOneWay(session Session) error {
+	for c.life.Err() == nil {
+		for c.toDiscard > 0 {
+			if err := c.ensureBuffered(1); err != nil {
+				return err
+			}
+			n := min(c.toDiscard, c.end-c.first)
+			c.first += n
+			c.toDiscard -= n
+		}
+		size, head, err := c.peekHead(session)
+		if err != nil {
+			return err
+		}
+		if session.OneWay(head) {
+			return nil
+		}
+		c.toDiscard = sizeBytes + size
+	}
+	return context.Cause(c.life)
+}
+
+// awaitOneWay is called when the client of a muted connection has gone. It returns nil
+// if the mute must continue, because a one-way request follows.
+//
+// TCP flow control cannot slow down clients that exit, so their connections are limited.
+func (c *conn) awaitOneWay() error {
+	if err := c.seekOneWay(*c.session.Load()); err != nil || c.leftOver {
+		return err
+	}
+	c.leftOver = true
+	if c.server.leftOver.Add(1) <= int64(max(c.server.maxConns/4, 1)) {
+		return nil
+	}
+	c.server.logLimited(zap.WarnLevel, "discarding acks=0 requests of a throttled client that has disconnected; raise its quota, or produce with acks=1",
+		c.host, append(c.fields(errTooManyLeftOver), zap.String("user", (*c.session.Load()).Name()))...)
+	return errTooManyLeftOver
+}
+
+// extendShutdownRead is called when a read times out during shutdown, and reports whether
+// to retry it. The read of a one-way request continues until the client has been silent
+// for lingerTime. due is the end of that time, and zero in the first call for a read.
+func (c *conn) extendShutdownRead(due *time.Time) bool {
+	if !c.oneWay && !c.finishing {
+		return false
+	}
+	now := time.Now()
+	if due.IsZero() {
+		*due = now.Add(lingerTime)
+	}
+	late := now.Sub(*c.server.stopped.Load()) >= min(finishTime, c.server.options.DrainTimeout/2)
+	if !now.Before(*due) || late && !c.peerGone() {
+		return false
+	}
+	c.nc.SetReadDeadline(*due)
+	return true
+}
