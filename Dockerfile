@@ -12,8 +12,14 @@ RUN go mod download
 COPY . .
 RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath \
       -ldflags "-s -w -X main.version=$VERSION -X main.revision=$REVISION" -o /out/usr/bin/kaasd ./cmd/kaasd \
- && mkdir -p /out/etc/kaasd /out/var/lib/kaasd \
+ && mkdir -p /out/etc/kaasd \
  && cp deploy/image/kaasd.yaml /out/etc/kaasd/kaasd.yaml
+# A new named volume gets the mode of its mount point, so these are writable by any user.
+# All but the first are where Kafka's images keep their data.
+RUN for dir in /var/lib/kaasd /var/lib/kafka /var/lib/kafka/data /bitnami /bitnami/kafka /bitnami/kafka/data \
+      /kafka /kafka/data /tmp /tmp/kraft-combined-logs /tmp/kafka-logs; do \
+      mkdir -p "/out$dir" && chmod 1777 "/out$dir" || exit 1; \
+    done
 
 FROM build AS build-sync
 ARG TARGETOS
@@ -22,7 +28,7 @@ ARG VERSION=
 RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath \
       -ldflags "-s -w -X main.version=$VERSION" -o /kaasd-sync ./cmd/kaasd-sync
 
-FROM gcr.io/distroless/static-debian12:nonroot AS sync
+FROM gcr.io/distroless/static-debian13:nonroot AS sync
 ARG VERSION=
 ARG REVISION=
 ARG SOURCE=
@@ -36,7 +42,7 @@ COPY --from=build-sync /kaasd-sync /usr/bin/kaasd-sync
 USER 65532:65532
 ENTRYPOINT ["/usr/bin/kaasd-sync"]
 
-FROM gcr.io/distroless/static-debian12:nonroot
+FROM gcr.io/distroless/static-debian13:nonroot
 ARG VERSION=
 ARG REVISION=
 ARG SOURCE=
@@ -48,7 +54,7 @@ LABEL org.opencontainers.image.title="kaasd" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build --chown=65532:65532 /out/ /
 USER 65532:65532
-ENV KAASD_CONFIG=/etc/kaasd/kaasd.yaml
+ENV KAASD_CONFIG=/etc/kaasd/kaasd.yaml KAASD_IMAGE=true
 WORKDIR /var/lib/kaasd
 VOLUME /var/lib/kaasd
 EXPOSE 9092 9404

@@ -36,7 +36,7 @@ stand_ins() {
   buildah commit -q "$c" docker.io/library/golang:1.26 >/dev/null && buildah rm "$c" >/dev/null
   c=$(buildah from scratch) && buildah copy -q "$c" "$s" / >/dev/null
   buildah config --user 65532 --workingdir /home/nonroot "$c"
-  buildah commit -q "$c" gcr.io/distroless/static-debian12:nonroot >/dev/null && buildah rm "$c" >/dev/null
+  buildah commit -q "$c" gcr.io/distroless/static-debian13:nonroot >/dev/null && buildah rm "$c" >/dev/null
   mount_go=(-v "$go:/usr/local/go:ro")
 }
 
@@ -83,4 +83,33 @@ podman run -d --name d -p "127.0.0.1:$hport:9404" localhost/kaasd:e2e >/dev/null
 for _ in $(seq 100); do podman healthcheck run d >"$work/health" 2>&1 && break; sleep 0.1; done
 podman healthcheck run d >"$work/health" 2>&1 && pass "its health check passes without any setting" || fail "its health check passes without any setting" "$(cat "$work/health")"
 has "the published port answers" "$(curl -s -m 5 "http://127.0.0.1:$hport/metrics")" '^kaasd_ready 1'
+podman rm -f -t 1 d >/dev/null 2>&1
+
+# serve starts the container v, with any options of podman run, and waits until it is ready or has exited.
+serve() {
+  podman rm -f -t 35 v >/dev/null 2>&1
+  run v -e "KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:$kport" -e "KAASD_HTTP_LISTEN=127.0.0.1:$hport" "$@" localhost/kaasd:e2e
+  for _ in $(seq 600); do podman logs v 2>&1 | grep -Eq 'kaasd ready|^kaasd: ' && break; sleep 0.1; done
+}
+# Podman gives a named volume to the container's user. Docker copies the mount point's owner and mode, as this does.
+new_volume() { cp -a "$(podman image mount localhost/kaasd:e2e)$1" "$2"; }
+for mount in /var/lib/kafka/data /bitnami/kafka; do
+  volume=$work/volume${mount//\//-}
+  new_volume "$mount" "$volume"
+  serve --user 1000:1000 -v "$volume:$mount"
+  printf 'kept\n' | timeout 20 kcat -b "127.0.0.1:$kport" -P -t volume
+  serve --user 1000:1000 -v "$volume:$mount"
+  same "a volume at $mount outlives a container of user 1000" "kept" "$(timeout 20 kcat -b "127.0.0.1:$kport" -C -t volume -p 0 -o beginning -e -q 2>/dev/null)"
+done
+new_volume /var/lib/kaasd "$work/own"
+serve --user 1000:1000 -v "$work/own:/var/lib/kaasd"
+has "user 1000 can write to the image's own directory" "$(podman logs v 2>&1)" '"dir":"/var/lib/kaasd"'
+mkdir -m 777 "$work/empty"
+serve -v "$work/volume:/var/lib/kaasd" -v "$work/empty:/var/lib/kafka/data"
+has "existing data stays in use beside a Kafka volume" "$(podman logs v 2>&1)" '"dir":"/var/lib/kaasd","new":false'
+printf 'version=0\nbroker.id=1\n' >"$work/empty/meta.properties"
+serve -v "$work/empty:/var/lib/kafka/data"
+has "Kafka's own data is rejected" "$(podman logs v 2>&1)" 'belongs to Apache Kafka'
+same "and left unchanged" "meta.properties" "$(ls -A "$work/empty")"
+podman image unmount -f localhost/kaasd:e2e >/dev/null
 total

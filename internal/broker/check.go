@@ -25,8 +25,9 @@ func CheckFiles(cfg Config, log *zap.Logger) error {
 	return errors.Join(checkDataDir(cfg), clusterErr, b.openCredentials(), b.openCertificates(), b.openOAuth(), b.openWebConfig(), b.openPolicy(func(*policy.Policy) {}))
 }
 
-// checkDataDir rejects a data directory of Apache Kafka or of the other mode. It ignores
-// I/O errors, because a configuration is often validated without access to the directory.
+// checkDataDir rejects a data directory of Apache Kafka, of the other mode or of another
+// broker. It ignores I/O errors, because a configuration is often validated without access
+// to the directory.
 func checkDataDir(cfg Config) error {
 	fsys, dir := cmp.Or(cfg.Storage.FS, vfs.OS()), cfg.DataDir
 	if _, err := fsys.ReadDir(dir); err != nil {
@@ -42,5 +43,11 @@ func checkDataDir(cfg Config) error {
 	if err := check(fsys, dir); err != nil {
 		return &BadFile{err}
 	}
+	if err := segment.CheckProperties(segment.Options{FS: fsys, Dir: dir, NodeID: int32(cfg.NodeID), ClusterID: cfg.ClusterID}); err != nil {
+		return &BadSetting{"data.dir", err}
+	}
 	return nil
 }
+
+// HoldsData reports whether a single node has used dir.
+func HoldsData(dir string) bool { return dir != InMemory && segment.HoldsData(vfs.OS(), dir) }

@@ -91,7 +91,7 @@ func (a *app) loadClusterConfig(c *cobra.Command) (*config.Config, error) {
 func (a *app) connectStores(ctx context.Context, cfg *config.Config) (o provision.Options, err error) {
 	o = provision.Options{ClusterID: cfg.ClusterID, Shards: cfg.Cluster.Shards, Progress: a.progressPrinter()}
 	o.KV, o.Bucket, err = cfg.Cluster.Connect(ctx, zap.NewNop(), prometheus.NewRegistry())
-	return o, startError(err)
+	return o, startError(cfg, err)
 }
 
 // progressPrinter prints one line per progressInterval, and one at the end of a step.

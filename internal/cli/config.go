@@ -60,7 +60,7 @@ func (a *app) noteIgnored(cfg *config.Config) {
 func (a *app) validateConfig(cfg *config.Config) error {
 	log, _ := a.logger("console", zap.WarnLevel)
 	if err := broker.CheckFiles(cfg.Config, log); err != nil {
-		return startError(err)
+		return startError(cfg, err)
 	}
 	cfg.Warn(log)
 	if a.json() {

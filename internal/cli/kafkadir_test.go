@@ -29,3 +29,23 @@ func TestCommandsRejectKafkaDataDir(t *testing.T) {
 		}
 	}
 }
+
+func TestValidateChecksMetaPropertiesAsStartDoes(t *testing.T) {
+	for _, tt := range []struct{ meta, variable, want string }{
+		{"version=1\nnode.id=1", "KAFKA_CFG_NODE_ID=0", "belongs to node.id 1, not 0 (remove KAFKA_CFG_NODE_ID, or change it to 1)"},
+		{"version=1\nnode.id=1", "KAFKA_KRAFT_CLUSTER_ID=other", "belongs to cluster.id stored, not other (remove KAFKA_KRAFT_CLUSTER_ID, or change it to stored)"},
+		{"version=1\nnode.id=7", "CLUSTER_ID=stored", "belongs to node.id 7, not 1 (set node.id to 7)"},
+		{"version=99\nnode.id=1", "CLUSTER_ID=stored", "(use the release that wrote it, or restore a backup)"},
+	} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, "meta.properties"), []byte(tt.meta+"\ncluster.id=stored\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for _, args := range [][]string{{"start", "--listeners", "PLAINTEXT://127.0.0.1:0", "--http-listen="}, {"config", "validate"}} {
+			code, _, stderr := run([]string{"KAASD_DATA_DIR=" + dir, tt.variable}, args...)
+			if code != 1 || !strings.Contains(stderr, tt.want) {
+				t.Errorf("%s %v: got exit status %d, %q; want 1 and %q", tt.variable, args, code, stderr, tt.want)
+			}
+		}
+	}
+}

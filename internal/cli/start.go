@@ -22,6 +22,7 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/config"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/segment"
 	"kaasd/internal/watch"
 )
 
@@ -83,7 +84,7 @@ func (d *daemon) run(ctx context.Context) error {
 	d.cfg.Level = &d.level
 	b, err := broker.New(d.cfg.Config, d.log)
 	if err != nil {
-		return startError(err)
+		return startError(d.cfg, err)
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -117,7 +118,7 @@ func (d *daemon) wait(b *broker.Broker, signals <-chan os.Signal, done <-chan er
 			if err == nil {
 				d.log.Info("stopped")
 			}
-			return startError(err)
+			return startError(d.cfg, err)
 		}
 	}
 }
@@ -138,11 +139,11 @@ var startHints = map[string]string{
 }
 
 // withHint appends the matching hint to err, or to each of its joined errors.
-func withHint(err error) error {
+func withHint(cfg *config.Config, err error) error {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		var all []error
 		for _, e := range joined.Unwrap() {
-			all = append(all, withHint(e))
+			all = append(all, withHint(cfg, e))
 		}
 		return errors.Join(all...)
 	}
@@ -150,19 +151,28 @@ func withHint(err error) error {
 	if !errors.As(err, &bad) || startHints[bad.Key] == "" {
 		return err
 	}
+	// Another directory is bad advice if this one has data.
 	hint := startHints[bad.Key]
-	if errors.Is(err, fs.ErrPermission) && bad.Key == "data.dir" {
+	identity, wrongID := errors.AsType[*segment.IdentityError](err)
+	switch {
+	case wrongID && cfg.SetBy(identity.Key) != "":
+		hint = fmt.Sprintf("remove %s, or change it to %s", cfg.SetBy(identity.Key), identity.Stored)
+	case wrongID:
+		hint = fmt.Sprintf("set %s to %s", identity.Key, identity.Stored)
+	case errors.Is(err, segment.ErrUnreadable):
+		hint = "use the release that wrote it, or restore a backup"
+	case errors.Is(err, fs.ErrPermission) && bad.Key == "data.dir":
 		hint = fmt.Sprintf("it must be writable by user ID %d; %s", os.Geteuid(), hint)
 	}
 	return fmt.Errorf("%w (%s)", err, hint)
 }
 
 // startError adds a hint and an exit code to a broker error.
-func startError(err error) error {
+func startError(cfg *config.Config, err error) error {
 	if err == nil {
 		return nil
 	}
-	err = withHint(err)
+	err = withHint(cfg, err)
 	var bad *broker.BadFile
 	if errors.As(err, &bad) {
 		return exit.Wrap(exit.Input, err)

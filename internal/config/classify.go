@@ -95,6 +95,9 @@ func (l *loader) ruleFor(e entry) (r rule, known bool) {
 	if l.clustered() && (quorumVoters.matches(name) || tieredStorage.matches(name)) {
 		return rule{}, true
 	}
+	if quorumVoters.matches(name) && l.holdsData(l.dataDir()) { // an upgrade must not stop the broker
+		return rule{replaced, name, oneBrokerOrCluster, quorumVoters.accepts}, true
+	}
 	if jwtValidator.matches(name) {
 		return jwtValidator, true
 	}

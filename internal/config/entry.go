@@ -14,6 +14,7 @@ type source int
 
 const (
 	fromDefault source = iota
+	fromVolume         // a mounted volume of Kafka's images
 	fromFile
 	fromKafkaVariable
 	fromVariable
@@ -47,6 +48,8 @@ func (e entry) origin() string {
 		return "variable " + e.name
 	case fromFile:
 		return "file " + e.location
+	case fromVolume:
+		return "mounted volume"
 	}
 	return "default"
 }
@@ -73,7 +76,7 @@ func normalize(name string) string {
 }
 
 // commandVariables are the KAASD_ variables that are not settings.
-var commandVariables = []string{"KAASD_CONFIG", "KAASD_BOOTSTRAP_SERVER"}
+var commandVariables = []string{"KAASD_CONFIG", "KAASD_BOOTSTRAP_SERVER", imageVariable}
 
 // serviceLink matches the variables that Kubernetes injects for a Service, such
 // as KAASD_SERVICE_HOST and KAASD_PORT_9092_TCP_ADDR.

@@ -45,8 +45,8 @@ func TestKafkaDefaultsAreAccepted(t *testing.T) {
 			}
 		}
 		c := mustLoad(t, lines...)
-		if got := c.settingWarnings(); len(got) > 0 {
-			t.Errorf("got warnings %q, want none", got)
+		if got := c.settingWarnings(); len(got) != 1 || !strings.Contains(got[0], "=3 needs several brokers") {
+			t.Errorf("got warnings %q, want only one about Kafka's replication factors", got)
 		}
 		if err := c.Validate(); err != nil || c.DataDir != "/tmp/kafka-logs" {
 			t.Errorf("got data.dir %q, %v; want Kafka's default", c.DataDir, err)

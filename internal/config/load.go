@@ -83,7 +83,10 @@ func (l *loader) warnf(format string, args ...any) {
 // problem. Load does not read certificates or credentials; see broker.CheckFiles.
 func Load(s Sources) (*Config, error) {
 	l := newLoader(s)
-	rest := l.assign(append(l.readFile(), s.entries()...))
+	entries := append(l.readFile(), s.entries()...)
+	rest := l.assign(entries)
+	l.resolveDataDir(entries)
+	l.checkExpectedPeers(rest)
 	// Per-listener settings can be recognized only once the listeners are known.
 	listenersErr := l.resolveListeners()
 	for _, listener := range l.Listeners {
@@ -234,6 +237,9 @@ func (c *Config) Values() []Value {
 	}
 	return all
 }
+
+// SetBy names the flag, variable or line that sets key. It returns "" for a default.
+func (c *Config) SetBy(key string) string { return c.values[key].label() }
 
 // NumSet returns the number of settings that were set explicitly.
 func (c *Config) NumSet() int { return len(c.values) }

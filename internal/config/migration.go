@@ -2,7 +2,6 @@ package config
 
 import (
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -12,25 +11,9 @@ import (
 // warnAboutKafkaDefaults reports settings that are valid for both brokers, but rely
 // on a default or a check that only Kafka or its images have.
 func (l *loader) warnAboutKafkaDefaults(entries []entry) {
-	l.warnAboutUnusedVolume()
 	l.warnAboutDefaultListener()
 	for _, e := range entries {
 		l.warnAboutUnusedProtocol(e)
-	}
-}
-
-const imageDataDir = "/var/lib/kaasd"
-
-// kafkaVolumes are the usual mount points for data in Kafka's images. None of them
-// exists in kaasd's image unless it is mounted.
-var kafkaVolumes = []string{"/var/lib/kafka/data", "/var/lib/kafka", "/bitnami/kafka", "/bitnami", "/kafka", "/tmp/kraft-combined-logs", "/tmp/kafka-logs"}
-
-func (l *loader) warnAboutUnusedVolume() {
-	if l.DataDir != imageDataDir || l.values["data.dir"].source != fromFile {
-		return
-	}
-	if i := slices.IndexFunc(kafkaVolumes, func(dir string) bool { return exists(l.sources.root + dir) }); i >= 0 {
-		l.warnf("data is stored in %s, not in %s (if that is the container's data volume, set KAFKA_LOG_DIRS to an empty directory on it)", imageDataDir, kafkaVolumes[i])
 	}
 }
 

@@ -176,16 +176,7 @@ func (s *Store) readProperties() (properties, error) {
 	if err != nil {
 		return properties{}, fmt.Errorf("read %s: %w", propertiesFile, err)
 	}
-	p, err := decodeProperties(raw)
-	switch {
-	case err != nil:
-		return p, fmt.Errorf("data directory %s: %w", s.o.Dir, err)
-	case p.nodeID != s.o.NodeID:
-		return p, fmt.Errorf("data directory %s belongs to node.id %d, not %d", s.o.Dir, p.nodeID, s.o.NodeID)
-	case s.o.ClusterID != "" && s.o.ClusterID != p.clusterID:
-		return p, fmt.Errorf("data directory %s belongs to cluster.id %s, not %s", s.o.Dir, p.clusterID, s.o.ClusterID)
-	}
-	return p, nil
+	return decodeOwnProperties(raw, s.o)
 }
 
 func (s *Store) strict(tp kafka.TopicPartition) bool {
