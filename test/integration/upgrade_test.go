@@ -5,11 +5,13 @@ import (
 	"bytes"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -24,6 +26,20 @@ import (
 var recordRelease = flag.String("record-release", "", "write the upgrade fixtures for this release, using the binary in KAASD_BINARY")
 
 const releasesDir = "testdata/releases"
+
+// fixtureProperties keep the state in the fixtures from expiring as they get older.
+var fixtureProperties = map[string]string{
+	"offsets.retention.minutes":                                   "52560000",
+	"transaction.abort.timed.out.transaction.cleanup.interval.ms": "2147483647",
+	"transaction.remove.expired.transaction.cleanup.interval.ms":  "2147483647",
+	"transactional.id.expiration.ms":                              "1", // already expired, but never checked
+}
+
+const fixtureTokenKey = "fixture-key"
+
+func newAliceClient(t *testing.T, address string, o ...kgo.Opt) *kgo.Client {
+	return newClient(t, address, append(o, kgo.SASL(scram.Auth{User: "alice", Pass: "alice-secret"}.AsSha512Mechanism()))...)
+}
 
 // TestUpgrade opens data directories written by earlier releases. Each NAME.zip is a
 // directory, and NAME.txt is the state that the release itself reported for it.
@@ -47,27 +63,38 @@ func TestUpgrade(t *testing.T) {
 			dir := t.TempDir()
 			noErrors(t, os.CopyFS(dir, archive))
 
+			meta, err := os.ReadFile(filepath.Join(dir, "meta.properties"))
+			noErrors(t, err)
+			hasFormat2 := !bytes.HasPrefix(meta, []byte("version=1\n"))
+
 			var b *brokertest.Broker
 			for _, start := range []string{"first", "second"} {
 				if b != nil {
 					b.Stop()
 				}
-				b = brokertest.Start(t, func(c *broker.Config) {
+				b = brokertest.Start(t, withTokenKey(fixtureTokenKey), func(c *broker.Config) {
 					c.DataDir, c.Storage.DiskReserve, c.Quota.Model = dir, 0, "kafka"
 					c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:ANONYMOUS"}}
-					c.Properties["offsets.retention.minutes"] = "52560000" // the fixtures get older
+					maps.Copy(c.Properties, fixtureProperties)
+					c.Storage.ProducerExpiry = 100 * 365 * 24 * time.Hour
 				})
-				if diff := cmp.Diff(string(want), describeStoredState(t, b.Plain)); diff != "" {
+				got := describeStoredState(t, b.Plain)
+				if hasFormat2 {
+					got += describeFormat2(t, b.Plain, b.SASL)
+				}
+				if diff := cmp.Diff(string(want), got); diff != "" {
 					t.Errorf("state after the %s start (-want +got):\n%s", start, diff)
 				}
 			}
 
 			// This needs the stored SCRAM keys, the stored ACL and a writable log.
-			alice := newClient(t, b.SASL, kgo.SASL(scram.Auth{User: "alice", Pass: "alice-secret"}.AsSha512Mechanism()),
-				kgo.RecordPartitioner(kgo.ManualPartitioner()))
+			alice := newAliceClient(t, b.SASL, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 			r, err := alice.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("after the upgrade")}).First()
 			if err != nil || r.Offset != 10 {
 				t.Errorf("produce as alice: got offset %d, error %v, want offset 10", r.Offset, err)
+			}
+			if hasFormat2 {
+				useFormat2(t, b.Plain, b.SASL)
 			}
 		})
 	}
@@ -93,7 +120,9 @@ func describeStoredState(t *testing.T, address string) string {
 	ends.Each(func(end kadm.ListedOffset) {
 		start := starts[end.Topic][end.Partition]
 		add("partition %s-%d id=%s start=%d end=%d", end.Topic, end.Partition, cluster.Topics[end.Topic].ID, start.Offset, end.Offset)
-		unread += end.Offset - start.Offset
+		if end.Topic == "orders" {
+			unread += end.Offset - start.Offset
+		}
 	})
 	for unread > 0 {
 		fetches := client.PollFetches(ctx)
@@ -133,9 +162,25 @@ func describeStoredState(t *testing.T, address string) string {
 }
 
 func writeUpgradeFixture(t *testing.T, name string, stop func(*harness.Process) error) {
-	b := harness.RunBroker(t, "--quota-model", "kafka", "--authorizer-class-name", "acl", "--super-users", "User:ANONYMOUS")
+	settings := map[string]string{
+		"quota.model": "kafka", "authorizer.class.name": "acl", "super.users": "User:ANONYMOUS",
+		"delegation.token.secret.key": fixtureTokenKey, "delegation.token.max.lifetime.ms": centuryMs, "delegation.token.expiry.time.ms": centuryMs,
+		"log.cleaner.backoff.ms": "10", "group.initial.rebalance.delay.ms": "0", "group.streams.initial.rebalance.delay.ms": "0",
+	}
+	maps.Copy(settings, fixtureProperties)
+	var text string
+	for key, value := range settings {
+		text += key + "=" + value + "\n"
+	}
+	config, sasl := filepath.Join(t.TempDir(), "server.properties"), harness.FreeAddress()
+	replaceFile(t, config, text)
+	b := harness.NewBroker(harness.Binary(t), t.TempDir())
+	b.Flags = []string{"--config", config, "--listeners", "PLAINTEXT://" + b.Address + ",SASL_PLAINTEXT://" + sasl}
+	noErrors(t, b.Start())
+	t.Cleanup(b.Kill)
 	populateBroker(t, b.Address)
-	state := describeStoredState(t, b.Address)
+	populateFormat2(t, b.Address, sasl)
+	state := describeStoredState(t, b.Address) + describeFormat2(t, b.Address, sasl)
 	var archive bytes.Buffer
 	w := zip.NewWriter(&archive)
 	noErrors(t, stop(b.Process), w.AddFS(os.DirFS(b.DataDir)), w.Close())
@@ -143,7 +188,7 @@ func writeUpgradeFixture(t *testing.T, name string, stop func(*harness.Process) 
 	noErrors(t, os.WriteFile(path+".zip", archive.Bytes(), 0o644), os.WriteFile(path+".txt", []byte(state), 0o644))
 }
 
-// populateBroker creates one of each kind of durable state.
+// populateBroker creates one of each kind of state that data format 1 can hold.
 func populateBroker(t *testing.T, address string) {
 	ctx := t.Context()
 	admin := kadm.NewClient(newClient(t, address))
