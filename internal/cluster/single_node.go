@@ -52,5 +52,8 @@ func (s *SingleNode) AwaitLeaders(context.Context, kafka.TopicID, int32) error {
 // Reassign does nothing, because the only possible target is the current leader.
 func (s *SingleNode) Reassign(context.Context, map[LogID]kafka.BrokerID) error { return nil }
 
+// Pinned returns false.
+func (s *SingleNode) Pinned(kafka.TopicID, int32) bool { return false }
+
 // Reassignments returns nil.
 func (s *SingleNode) Reassignments() []Move { return nil }

@@ -9,7 +9,8 @@ import (
 // AlterPartitionReassignments (key 45, KIP-455): v0-1, always flexible. A partition
 // moves to the first broker of its new replica list, and no data is copied.
 //
-// Differs from Kafka: the other replicas have no effect.
+// Differs from Kafka: the other replicas have no effect. The partition stays pinned to
+// the broker until its reassignment is canceled, which is therefore possible after the move.
 func (h *Handlers) alterPartitionReassignments(c *call, req *message.AlterPartitionReassignmentsRequest) (*message.AlterPartitionReassignmentsResponse, error) {
 	topics, err := reassignmentTopics.distinct(req.Topics)
 	if err != nil {
@@ -20,13 +21,12 @@ func (h *Handlers) alterPartitionReassignments(c *call, req *message.AlterPartit
 		AllowReplicationFactorChange: req.AllowReplicationFactorChange, ErrorCode: c.code(denied), ErrorMessage: errorMessage(denied),
 		Responses: make([]message.AlterPartitionReassignmentsResponseTopic, len(topics)),
 	}
-	moves := c.moves()
 	for i, requested := range topics {
 		out := &resp.Responses[i]
 		out.Name, out.Partitions = requested.Name, []message.AlterPartitionReassignmentsResponsePartition{}
 		errs := make([]error, len(requested.Partitions))
 		if denied == nil {
-			errs = c.reassign(requested, moves)
+			errs = c.reassign(requested)
 		}
 		for j, err := range failRemaining(errs, denied) {
 			out.Partitions = append(out.Partitions, message.AlterPartitionReassignmentsResponsePartition{
@@ -46,10 +46,9 @@ var reassignmentTopics = topicList[message.AlterPartitionReassignmentsTopic, mes
 }
 
 // reassign starts or cancels the moves of one topic, and returns an error or nil for each.
-func (c *call) reassign(requested message.AlterPartitionReassignmentsTopic, moves partitionMoves) []error {
+func (c *call) reassign(requested message.AlterPartitionReassignmentsTopic) []error {
 	errs, targets := make([]error, len(requested.Partitions)), placement{}
 	for i, p := range requested.Partitions {
-		move, moving := moves[kafka.TopicPartition{Topic: requested.Name, Partition: p.PartitionIndex}]
 		switch t, err := c.knownPartition(requested.Name, p.PartitionIndex); {
 		case err != nil:
 			errs[i] = err
@@ -57,8 +56,8 @@ func (c *call) reassign(requested message.AlterPartitionReassignmentsTopic, move
 			if errs[i] = c.h.checkReplicas(p.Replicas); errs[i] == nil {
 				targets.add(t, p.PartitionIndex, p.Replicas)
 			}
-		case moving:
-			targets[move.Log] = cluster.NoBroker
+		case c.h.Cluster.Pinned(t.ID, p.PartitionIndex):
+			targets[cluster.LogID{Topic: t.ID, Partition: p.PartitionIndex}] = cluster.NoBroker
 		default:
 			errs[i] = kafka.Errorf(kafka.NoReassignmentInProgress, "no reassignment is in progress for this partition")
 		}

@@ -37,6 +37,8 @@ type Cluster interface {
 	// Reassign starts to move partitions to brokers, where they then stay.
 	// cluster.NoBroker leaves the choice to the controller again.
 	Reassign(ctx context.Context, targets map[cluster.LogID]kafka.BrokerID) error
+	// Pinned reports whether Reassign has chosen a broker for a partition.
+	Pinned(topic kafka.TopicID, index int32) bool
 	// Reassignments returns the unfinished moves that Reassign has started.
 	Reassignments() []cluster.Move
 }

@@ -52,6 +52,8 @@ func withRemote(t *testing.T, commits storagetest.Fault, test func(*testing.T, *
 func (f *fakeRemote) Serving() bool                 { return !f.cutOff }
 func (f *fakeRemote) Reassignments() []cluster.Move { return f.moves }
 
+func (f *fakeRemote) Pinned(kafka.TopicID, int32) bool { return len(f.moves) > 0 }
+
 func (f *fakeRemote) Assignment(kafka.TopicID, int32) cluster.Assignment {
 	return cluster.Assignment{Leader: f.leader}
 }

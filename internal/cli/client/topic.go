@@ -3,6 +3,11 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // Topic describes a topic. In CreateTopic, a count of -1 selects the broker's default.
@@ -57,4 +62,32 @@ func (c *Cluster) LastOffsets(ctx context.Context, topic string) (map[int32]int6
 		}
 	}
 	return last, nil
+}
+
+// Unpin cancels the reassignments of a topic's partitions, or of all if none are given. It
+// returns those that had one, which for kaasd includes a completed one.
+func (c *Cluster) Unpin(ctx context.Context, topic string, partitions []int32) ([]int32, error) {
+	request := "the request to unpin topic " + topic
+	if len(partitions) == 0 {
+		details, err := c.admin().ListTopics(ctx, topic)
+		if err := cmp.Or(err, details.Error()); err != nil {
+			return nil, c.RequestError(request, err)
+		}
+		partitions = details[topic].Partitions.Numbers()
+	}
+	var req kadm.AlterPartitionAssignmentsReq
+	for _, index := range partitions {
+		req.CancelAssign(topic, index)
+	}
+	results, err := c.admin().AlterPartitionAssignments(ctx, req)
+	unpinned, errs := []int32{}, []error{c.RequestError(request, err)}
+	for _, r := range results.Sorted() {
+		switch {
+		case r.Err == nil:
+			unpinned = append(unpinned, r.Partition)
+		case !errors.Is(r.Err, kerr.NoReassignmentInProgress):
+			errs = append(errs, c.rejection(fmt.Sprintf("the request to unpin %s-%d", topic, r.Partition), r.Err, r.ErrMessage))
+		}
+	}
+	return unpinned, errors.Join(errs...)
 }

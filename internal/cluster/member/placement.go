@@ -43,6 +43,11 @@ func (m *Member) pin(ctx context.Context, logs []cluster.LogID, pins map[cluster
 	return s.commit(ctx, changes)
 }
 
+// Pinned reports whether a partition is pinned to a broker, live or not.
+func (m *Member) Pinned(topic kafka.TopicID, index int32) bool {
+	return m.ownerOf(m.State(), cluster.LogID{Topic: topic, Partition: index}).Pin != cluster.NoBroker
+}
+
 // Reassignments returns the logs that are on their way to the broker they are pinned to.
 func (m *Member) Reassignments() []cluster.Move {
 	var moves []cluster.Move

@@ -1,0 +1,71 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/exit"
+)
+
+func newClusterUnpin(a *app) *cobra.Command {
+	var kafka client.Options
+	c := &cobra.Command{
+		Use:   "unpin TOPIC [PARTITION...]",
+		Short: "let the controller place a topic's partitions again",
+		Long: "Removes the pins that a reassignment or a replica assignment has set, by default from all partitions.\n" +
+			"A partition stays on its broker until brokers join or leave. A move that has not begun is canceled.",
+		Example: "  kaasd cluster unpin orders 0 3",
+		RunE: func(c *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return exit.Usagef("missing topic")
+			}
+			partitions, err := parsePartitions(args[1:])
+			if err != nil {
+				return err
+			}
+			cluster, err := a.connect(c.Context(), kafka)
+			if err != nil {
+				return err
+			}
+			defer cluster.Close()
+			unpinned, err := cluster.Unpin(c.Context(), args[0], partitions)
+			if err != nil && len(unpinned) == 0 {
+				return err
+			}
+			return errors.Join(err, a.printUnpinned(args[0], unpinned))
+		},
+	}
+	addKafkaFlags(c, &kafka)
+	return c
+}
+
+func parsePartitions(args []string) (partitions []int32, err error) {
+	for _, arg := range args {
+		index, err := strconv.ParseUint(arg, 10, 31)
+		if err != nil {
+			return nil, exit.Usagef("%q is not a partition number", arg)
+		}
+		partitions = append(partitions, int32(index))
+	}
+	return partitions, nil
+}
+
+func (a *app) printUnpinned(topic string, partitions []int32) error {
+	if len(partitions) > 0 {
+		a.out.applied = fmt.Sprintf("unpinned partitions %v of %s", partitions, topic)
+	}
+	if a.json() {
+		return a.printJSON(map[string]any{"topic": topic, "unpinned": partitions})
+	}
+	for _, index := range partitions {
+		a.printLine("unpinned %s-%d", topic, index)
+	}
+	if len(partitions) == 0 {
+		a.note("none of the partitions is pinned")
+	}
+	return nil
+}
