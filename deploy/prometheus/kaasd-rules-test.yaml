@@ -401,6 +401,36 @@ tests:
               summary: kaasd on a cannot upload records
               description: Produce requests and offset commits fail. Check the object store.
               runbook: docs/alerts.md#kaasdclusteruploadsstalled
+  - name: KaasdClusterBrokersDiffer
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_differing_brokers{instance="a",subject="credentials.file"}', values: '1x30'}
+      - {series: 'kaasd_cluster_differing_brokers{instance="a",subject="quota overrides"}', values: '1x30'}
+      - {series: 'kaasd_cluster_differing_brokers{instance="b",subject="quota.model"}', values: '0x15 2x15'}
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: KaasdClusterBrokersDiffer
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, subject: credentials.file}
+            exp_annotations:
+              summary: kaasd on a and other brokers differ in credentials.file
+              description: What a client may do depends on the broker that it reaches. Run kaasd cluster status.
+              runbook: docs/alerts.md#kaasdclusterbrokersdiffer
+  - name: KaasdClusterQuotaOverridesDiffer
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_differing_brokers{instance="a",subject="credentials.file"}', values: '1x30'}
+      - {series: 'kaasd_cluster_differing_brokers{instance="a",subject="quota overrides"}', values: '1x30'}
+      - {series: 'kaasd_cluster_differing_brokers{instance="b",subject="quota overrides"}', values: '0x30'}
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: KaasdClusterQuotaOverridesDiffer
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, subject: quota overrides}
+            exp_annotations:
+              summary: kaasd on a has other quota overrides than other brokers
+              description: With quota.model=user, each broker keeps its own overrides in memory. Use quota.model=kafka in a cluster.
+              runbook: docs/alerts.md#kaasdclusterquotaoverridesdiffer
   - name: KaasdClusterCommitsStalled
     interval: 1m
     input_series:

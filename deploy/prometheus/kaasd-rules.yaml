@@ -294,6 +294,22 @@ groups:
           summary: kaasd on {{ $labels.instance }} cannot reach another broker
           description: Transactions, share groups and cluster quotas depend on calls between brokers.
           runbook: docs/alerts.md#kaasdclusterpeersunreachable
+      - alert: KaasdClusterBrokersDiffer
+        expr: kaasd_cluster_differing_brokers{subject!="quota overrides"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} and other brokers differ in {{ $labels.subject }}
+          description: What a client may do depends on the broker that it reaches. Run kaasd cluster status.
+          runbook: docs/alerts.md#kaasdclusterbrokersdiffer
+      - alert: KaasdClusterQuotaOverridesDiffer
+        expr: kaasd_cluster_differing_brokers{subject="quota overrides"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} has other quota overrides than other brokers
+          description: With quota.model=user, each broker keeps its own overrides in memory. Use quota.model=kafka in a cluster.
+          runbook: docs/alerts.md#kaasdclusterquotaoverridesdiffer
       - alert: KaasdClusterQuotaFallback
         expr: kaasd_cluster_quota_fallback_buckets > 0
         for: 5m

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"kaasd/internal/kafka"
 	"kaasd/internal/quota/report"
 )
 
@@ -26,6 +27,16 @@ type Cluster struct {
 	Counts  LogCounts       `json:"counts"`
 	Matched int             `json:"matched"`
 	Logs    []Log           `json:"logs"` // those that are not online come first
+
+	Differences []Difference `json:"differences,omitempty"`
+}
+
+// Difference is a setting or file on which other brokers disagree with the responding one.
+type Difference struct {
+	Subject string           `json:"subject"`
+	Brokers []kafka.BrokerID `json:"brokers"`
+	Since   time.Time        `json:"since"`
+	Advice  string           `json:"advice"`
 }
 
 // ClusterBroker is a live broker.

@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/cluster/heartbeat"
 	"kaasd/internal/cluster/member"
 	"kaasd/internal/cluster/peer"
+	"kaasd/internal/cluster/peercheck"
 	"kaasd/internal/cluster/registry"
 	"kaasd/internal/handlers"
 	"kaasd/internal/kv"
@@ -31,6 +32,7 @@ type clusterBackend struct {
 	store     *remote.Store
 	peers     *peer.Node
 	member    *member.Member
+	checks    *peercheck.Checker
 	quotas    []service
 }
 
@@ -73,6 +75,7 @@ func (c *clusterBackend) open(ctx context.Context) (err error) {
 	b.followMetadata()
 	c.openMember(identity)
 	b.cluster, b.saltKey = c.member, identity.SaltKey
+	c.openPeerChecks()
 	c.quotas = c.openQuotas()
 	b.openClusterCoordinators(identity.Shards, c.member, c.member, c.peers)
 	return nil
@@ -135,7 +138,7 @@ const maxMemoryCache = 64 << 20
 // services stops the membership first, so that clients are served during the handover.
 func (c *clusterBackend) services() (first, last []service) {
 	return []service{{"cluster membership", c.member.Run}},
-		append([]service{{"peer listener", c.peers.Run}, {"metadata", c.b.metadata.Run}, {"peer checks", c.checkPeers}, {"heartbeat", c.heartbeat.Run}, {"disk monitor", c.store.MonitorDisk}}, c.quotas...)
+		append([]service{{"peer listener", c.peers.Run}, {"metadata", c.b.metadata.Run}, {"peer checks", c.checks.Run}, {"heartbeat", c.heartbeat.Run}, {"disk monitor", c.store.MonitorDisk}}, c.quotas...)
 }
 
 // awaitReady waits for the registration, and briefly for the handovers that follow it. A

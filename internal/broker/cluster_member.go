@@ -37,7 +37,6 @@ func (c *clusterBackend) openMember(identity registry.Identity) {
 		}
 	})
 	c.peers.SetDirectory(c.member)
-	ping.Handle(c.peers, c.servePing)
 	probeBucket.Handle(c.peers, storeHealth{c}.serveProbe)
 }
 

@@ -3,96 +3,45 @@
 package broker
 
 import (
-	"context"
-	"slices"
-	"strconv"
-	"sync"
 	"time"
 
-	"go.uber.org/zap"
-
-	"kaasd/internal/cluster"
-	"kaasd/internal/cluster/peer"
+	"kaasd/internal/cluster/peercheck"
 	"kaasd/internal/cluster/registry"
-	"kaasd/internal/kafka"
-	"kaasd/internal/limit"
 )
 
-// ping returns a broker's authorization settings.
-var ping = peer.Method[struct{}, Access]{Name: "member/ping"}
+// fileGrace outlasts the distribution of a changed file. Kubernetes takes about a minute.
+const fileGrace = 2 * time.Minute
 
-func (c *clusterBackend) servePing(context.Context, struct{}) (Access, error) {
-	return c.b.cfg.Access, nil
-}
-
-// checkPeers reports wrong settings of the other brokers, once per lease. Produce and
-// Fetch need no calls between brokers, so a wrong cluster.advertise would otherwise go
-// unnoticed until the first transaction.
-func (c *clusterBackend) checkPeers(ctx context.Context) error {
-	ticker := time.NewTicker(c.b.cfg.Cluster.Lease)
-	defer ticker.Stop()
-	var warnings limit.LogLimiter
-	var compared []*registry.Broker
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-ticker.C:
-		}
-		state := c.member.State()
-		self := state.Broker(c.member.Self())
-		if self == nil || !c.member.Serving() {
-			continue
-		}
-		var pings sync.WaitGroup
-		for _, other := range state.Brokers {
-			if other == self || other.Leaving {
-				continue
+func (c *clusterBackend) openPeerChecks() {
+	c.checks = peercheck.New(peercheck.Options{
+		Peers: c.peers, Interval: c.b.cfg.Cluster.Lease, Access: peercheck.Access(c.b.cfg.Access), Subjects: c.peerSubjects(),
+		Brokers: func() []*registry.Broker {
+			if !c.member.Serving() {
+				return nil
 			}
-			if !slices.ContainsFunc(compared, func(b *registry.Broker) bool { return b.Modified == other.Modified }) {
-				warnAboutListeners(c.b.log, self, other)
+			return c.member.State().Brokers
+		},
+	}, c.b.log, c.b.reg)
+}
+
+// peerSubjects lists what each broker has a copy of. A broker without a file differs from
+// one that has it.
+func (c *clusterBackend) peerSubjects() []peercheck.Subject {
+	b := c.b
+	return []peercheck.Subject{{
+		Name: "credentials.file", Advice: "users and base quotas depend on the broker; give all the same file", Grace: fileGrace,
+		Value: func() string { return peercheck.Conceal(b.saltKey, b.credentials.Status().SHA256) },
+	}, {
+		Name: "quota.policy.file", Advice: "limits depend on the broker; give all the same file", Grace: fileGrace,
+		Value: func() string {
+			var checksum string
+			if p := b.policyStatus(); p != nil {
+				checksum = p.SHA256
 			}
-			pings.Go(func() { c.checkAccess(ctx, other.ID, &warnings) })
-		}
-		pings.Wait()
-		compared = state.Brokers
-	}
-}
-
-// checkAccess warns if another broker authorizes requests differently. Such a broker may
-// join, because the settings differ during a rolling change.
-func (c *clusterBackend) checkAccess(ctx context.Context, id kafka.BrokerID, warnings *limit.LogLimiter) {
-	other, err := ping.Call(ctx, c.peers, id, struct{}{}) // peer logs and counts a failure
-	own := c.b.cfg.Access
-	var setting string
-	switch {
-	case err != nil || !own.Enabled && !other.Enabled:
-		return
-	case own.Enabled != other.Enabled:
-		setting = "authorizer.class.name"
-	case own.AllowEveryoneIfNoACL != other.AllowEveryoneIfNoACL:
-		setting = "allow.everyone.if.no.acl.found"
-	case !slices.Equal(slices.Sorted(slices.Values(own.SuperUsers)), slices.Sorted(slices.Values(other.SuperUsers))):
-		setting = "super.users"
-	default:
-		return
-	}
-	if _, ok := warnings.Allow(setting, strconv.Itoa(int(id)), time.Now()); ok {
-		c.b.log.Warn("another broker authorizes requests differently (use the same value on all brokers)", zap.Int32("broker", int32(id)), zap.String("setting", setting))
-	}
-}
-
-// warnAboutListeners logs the listeners of self whose clients cannot reach other. They do
-// not stop startup, because listeners differ during a rolling change.
-func warnAboutListeners(log *zap.Logger, self, other *registry.Broker) {
-	for _, l := range self.Listeners {
-		fields := []zap.Field{zap.Int32("broker", int32(other.ID)), zap.String("listener", l.Listener)}
-		i := slices.IndexFunc(other.Listeners, func(e cluster.Endpoint) bool { return e.Listener == l.Listener })
-		switch {
-		case i < 0:
-			log.Warn("another broker lacks this listener, so its partitions are unreachable (use the same listener names on all brokers)", fields...)
-		case other.Listeners[i] == l:
-			log.Warn("another broker advertises the same address to clients (give each broker its own advertised.listeners)", fields...)
-		}
-	}
+			return peercheck.Conceal(b.saltKey, checksum)
+		},
+	}, {
+		Name: "quota overrides", Advice: "with quota.model=user, each broker has its own; repeat them with kaasd quota set, or use quota.model=kafka",
+		Value: b.quotas.LocalOverridesChecksum,
+	}}
 }

@@ -6,12 +6,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/kv/kvtest"
+	"kaasd/internal/object/objecttest"
 )
 
 func TestWrongAddressesAreLoggedWithoutTraffic(t *testing.T) {
@@ -62,5 +65,28 @@ func TestDifferentAuthorizationIsLogged(t *testing.T) {
 		eventually(t, "the log names "+other.setting, func() bool {
 			return logs.FilterField(zap.Int32("broker", int32(i+1))).FilterField(zap.String("setting", other.setting)).Len() > 0
 		})
+	}
+}
+
+func TestOverrideOfOneBrokerIsLogged(t *testing.T) {
+	t.Parallel()
+	for model, want := range map[string]int{"user": 2, "kafka": 0} {
+		core, logs := observer.New(zap.WarnLevel)
+		b := brokertest.StartLogged(t, zap.New(core), func(cfg *broker.Config) {
+			cfg.Cluster.KV, cfg.Cluster.Bucket, cfg.Cluster.Listen = kvtest.NewMemory(), objecttest.NewMemory(), "127.0.0.1:0"
+			cfg.Quota.Model = model
+		})
+		client, err := kgo.NewClient(kgo.SeedBrokers(b.Plain))
+		must(t, err)
+		defer client.Close()
+		for _, user := range []string{"a", "b"} {
+			_, err = kadm.NewClient(client).AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
+				Entity: kadm.ClientQuotaEntity{{Type: "user", Name: &user}}, Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1000}},
+			}})
+			must(t, err)
+		}
+		if got := logs.FilterMessageSnippet("holds on this broker only").Len(); got != want {
+			t.Errorf("%s model: got %d warnings, want %d", model, got, want)
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"kaasd/internal/admin"
 	"kaasd/internal/cluster"
+	"kaasd/internal/cluster/peercheck"
 	"kaasd/internal/cluster/registry"
 	"kaasd/internal/group"
 	"kaasd/internal/kafka"
@@ -27,7 +28,16 @@ func (b *Broker) clusterStatus() (admin.Cluster, iter.Seq[admin.Log], error) {
 	m := b.Member()
 	state := m.State()
 	c := admin.Cluster{ClusterID: m.ID(), NodeID: int32(m.Self()), Serving: m.Serving(), Brokers: brokerStatuses(state)}
+	c.Differences = differenceStatuses(b.backend.(*clusterBackend).checks.Differences())
 	return c, b.logStatuses(state, int32(m.Identity().Shards)), nil
+}
+
+func differenceStatuses(differences []peercheck.Difference) []admin.Difference {
+	all := make([]admin.Difference, len(differences))
+	for i, d := range differences {
+		all[i] = admin.Difference{Subject: d.Subject, Brokers: d.Brokers, Since: d.Since.UTC(), Advice: d.Advice}
+	}
+	return all
 }
 
 func brokerStatuses(state *registry.State) []admin.ClusterBroker {

@@ -64,6 +64,9 @@ func (a *app) clusterStatus(ctx context.Context, o clusterStatusOptions) error {
 	if !c.Serving {
 		a.note("broker %d has no valid lease in etcd, so its view may be outdated", c.NodeID)
 	}
+	for _, d := range c.Differences {
+		a.note("warning: %s: brokers %v have differed from broker %d for %v (%s)", d.Subject, d.Brokers, c.NodeID, c.AsOf.Sub(d.Since).Round(time.Second), d.Advice)
+	}
 	if a.json() {
 		return a.printJSON(c)
 	}

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
@@ -44,5 +45,30 @@ func TestConfigValidateChecksClusterFiles(t *testing.T) {
 	want := regexp.MustCompile(`cluster.etcd.ca.file: .*\n.*cluster.s3.credentials.file: .*:2: expected key = value`)
 	if code != exit.Input || !want.MatchString(stderr) || strings.Contains(stderr, "hunter") {
 		t.Errorf("got exit %d and %q, want exit %d and %s", code, stderr, exit.Input, want)
+	}
+}
+
+func TestClusterStatusShowsDifferences(t *testing.T) {
+	t.Parallel()
+	passwords := []string{"first", "first", "second"}
+	c := brokertest.StartCluster(t, 3, func(c *broker.Config) {
+		c.Cluster.Lease = 2 * time.Second
+		c.CredentialsFile = writeFile(t, `{"users":[{"username":"a","authType":"plain","plainPassword":"`+passwords[c.NodeID-1]+`"}]}`)
+		if c.NodeID == 2 {
+			c.Quota.PolicyFile = writeFile(t, "version: 1\n")
+		}
+	})
+	env := []string{"KAASD_BOOTSTRAP_SERVER=" + c.Broker(1).Plain, "KAASD_HTTP_LISTEN=" + c.Broker(1).HTTP}
+	mustRun(t, env, "quota", "set", "--user", "a", "produce=1MiB")
+	mustRun(t, env, "quota", "set", "--user", "a", "produce=2MiB", "--broker", "3")
+	want := regexp.MustCompile(`warning: credentials.file: brokers \[3\] have differed from broker 1 for .*\n.*quota.policy.file: brokers \[2\].*\n.*quota overrides: brokers \[3\].*quota.model=kafka`)
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+		_, _, stderr := run(env, "cluster", "status")
+		if want.MatchString(stderr) {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("got %s, want %s", stderr, want)
+		}
 	}
 }

@@ -96,7 +96,8 @@ func (a *app) eachQuotaTarget(ctx context.Context, o quotaOptions, run func(*quo
 		return err
 	}
 	if len(ids) == 0 {
-		return run(a.newQuotaTarget(ctx, cluster, k, o.http))
+		// During a rolling change of quota.model, another broker might not store the change.
+		return run(a.newQuotaTarget(ctx, cluster.Via(k), k, o.http))
 	}
 	var errs []error
 	for _, id := range ids {

@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/kafka"
 )
 
 // commandCase is a command and a pattern for its stdout followed by its stderr.
@@ -37,9 +38,11 @@ func TestQuotaCommandsReachEachBrokerOfUserModel(t *testing.T) {
 	file := writeFile(t, "Quota configs for user-principal 'a' are producer_byte_rate=3145728.0\n")
 	runInOrder(t, b, []commandCase{
 		{"quota set --user a produce=1MiB", exit.OK, `^(broker \d:\nuser a\n[^\n]*none -> 1 MiB/s\n){3}(note: [^\n]*\n){2}$`},
+		{"quota describe", exit.OK, `^(broker \d:\nENTITY[^\n]*\nuser a[^\n]*\n){3}$`},
 		{"quota export", exit.OK, `1048576`},
 		{"quota set --user a produce=2MiB --broker 2", exit.OK, `^broker 2:\nuser a\n[^\n]*1 MiB/s -> 2 MiB/s\nnote`},
 		{"quota describe --all-levels", exit.OK, `broker 1:.*1 MiB.*broker 2:.*2 MiB/s +- +2 MiB.*broker 3:.*1 MiB`},
+		{"quota describe", exit.OK, `warning: brokers \[2\] have other quotas than broker 1.*quota.model=kafka`},
 		{"quota describe --all-levels --broker 2 --http http://" + b.HTTP, exit.Usage, `belongs to broker 1, not 2`},
 		{"quota export", exit.Failed, `^kaasd: broker 1 and broker 2 have different quotas`},
 		{"quota export --broker 2", exit.OK, `2097152`},
@@ -79,4 +82,24 @@ func TestQuotaCommandsChangeKafkaModelOnce(t *testing.T) {
 		{"quota top --once --interval 100ms", exit.OK, `1 MiB/s.*` + shared},
 		{"quota suggest", exit.OK, shared},
 	})
+}
+
+func TestRollingRestartChangesQuotaModel(t *testing.T) {
+	c := brokertest.StartCluster(t, 3)
+	restart := func(id kafka.BrokerID) {
+		c.Stop(id)
+		if _, err := c.Try(id, func(c *broker.Config) { c.Quota.Model, c.Quota.Scope = "kafka", "cluster" }); err != nil {
+			t.Fatal(err)
+		}
+		c.AwaitBalance()
+	}
+	restart(1)
+	const users = 8 // each command may identify and reach other brokers
+	for i := range users {
+		mustRun(t, nil, "quota", "set", "--bootstrap-server", c.Broker(2).Plain, "--user", fmt.Sprint("u", i), "produce=1MiB")
+	}
+	restart(2)
+	restart(3)
+	want := fmt.Sprintf(`^(broker \d:\nENTITY[^\n]*\n(user u\d +1 MiB/s[^\n]*\n){%d}){3}$`, users)
+	runInOrder(t, c.Broker(3), []commandCase{{"quota describe --broker all", exit.OK, want}})
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -16,6 +17,14 @@ type quotaDescribe struct {
 	*app
 	target    quotaOptions
 	allLevels bool
+
+	first     *brokerQuotas // of the first selected broker
+	differing []int32       // the brokers that list other quotas
+}
+
+type brokerQuotas struct {
+	broker int32
+	values map[string]clientquota.Values // by Entity.ID
 }
 
 func newQuotaDescribe(a *app) *cobra.Command {
@@ -32,15 +41,36 @@ func (d *quotaDescribe) run(c *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return d.printEachQuotaTarget(c.Context(), d.target, func(t *quotaTarget) error {
+	err = d.printEachQuotaTarget(c.Context(), d.target, func(t *quotaTarget) error {
 		return d.describe(c.Context(), t, entity)
 	})
+	if len(d.differing) > 0 {
+		d.note("warning: brokers %v have other quotas than broker %d; unless all use quota.model=kafka, a change can miss brokers (repeat it with kaasd quota set, and compare the files with kaasd cluster status)",
+			d.differing, d.first.broker)
+	}
+	return err
+}
+
+// compare records whether a broker's quotas differ from those of the first.
+func (d *quotaDescribe) compare(broker int32, quotas []clientquota.Quota) {
+	values := map[string]clientquota.Values{}
+	for _, q := range quotas {
+		values[q.Entity.ID()] = q.Values
+	}
+	if d.first == nil {
+		d.first = &brokerQuotas{broker, values}
+	} else if !maps.EqualFunc(d.first.values, values, maps.Equal) {
+		d.differing = append(d.differing, broker)
+	}
 }
 
 func (d *quotaDescribe) describe(ctx context.Context, t *quotaTarget, entity clientquota.Entity) error {
 	quotas, err := t.DescribeQuotas(ctx, entity)
 	if err != nil {
 		return err
+	}
+	if t.Pinned != nil {
+		d.compare(*t.Pinned, quotas)
 	}
 	described := make([]describedQuota, len(quotas))
 	for i, q := range quotas {

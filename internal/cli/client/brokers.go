@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -19,9 +20,20 @@ func (c *Cluster) Pin(id int32) *Cluster {
 	return &Cluster{Client: c.Client, Address: fmt.Sprint("broker ", id), Pinned: &id}
 }
 
+// Via returns a Cluster whose quota requests go to the broker that identified itself as k,
+// if any. Unlike with Pin, that broker stands for all.
+func (c *Cluster) Via(k Kaasd) *Cluster {
+	if k.QuotaModel == "" {
+		return c
+	}
+	routed := *c
+	routed.via = &k.broker
+	return &routed
+}
+
 func (c *Cluster) quotaRequestor() kmsg.Requestor {
-	if c.Pinned != nil {
-		return c.Broker(int(*c.Pinned))
+	if id := cmp.Or(c.Pinned, c.via); id != nil {
+		return c.Broker(int(*id))
 	}
 	return c.Client
 }

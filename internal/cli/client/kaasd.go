@@ -12,6 +12,7 @@ import (
 type Kaasd struct {
 	QuotaModel  string // empty for other brokers
 	HTTPAddress string // host:port; empty if the broker reports none
+	broker      int32
 }
 
 // maxIdentifyAttempts allows for failed brokers that the cluster still lists.
@@ -41,7 +42,7 @@ func (c *Cluster) identify(ctx context.Context, broker kadm.BrokerDetail) (k Kaa
 	for _, config := range resources[0].Configs {
 		switch config.Key {
 		case "quota.model":
-			k.QuotaModel = config.MaybeValue()
+			k.QuotaModel, k.broker = config.MaybeValue(), broker.NodeID
 		case "http.listen":
 			if _, port, err := net.SplitHostPort(config.MaybeValue()); err == nil {
 				k.HTTPAddress = net.JoinHostPort(broker.Host, port)

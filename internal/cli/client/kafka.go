@@ -31,6 +31,7 @@ type Cluster struct {
 	*kgo.Client
 	Address string // the comma-separated bootstrap servers, or the name of the pinned broker
 	Pinned  *int32 // see Pin
+	via     *int32 // see Via
 }
 
 // Connect connects and authenticates. If the options allow several SASL

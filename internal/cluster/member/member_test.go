@@ -116,10 +116,8 @@ func TestConfirmDetectsARevokedLease(t *testing.T) {
 
 func TestConflictingBrokerGivesUp(t *testing.T) {
 	for want, r := range map[string]registry.Broker{
-		"node.id 2 is in use":    {ID: 2},
-		"also advertises host3":  {ID: 4, PeerAddress: "host3"},
-		"quota.model is kafka":   {ID: 4, QuotaModel: "kafka"},
-		"quota.scope is cluster": {ID: 4, QuotaScope: "cluster"},
+		"node.id 2 is in use":   {ID: 2},
+		"also advertises host3": {ID: 4, PeerAddress: "host3"},
 	} {
 		simulate(t, func(t *testing.T, c *testCluster) {
 			b := c.run(r)

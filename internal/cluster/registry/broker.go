@@ -129,16 +129,11 @@ func admit(ctx context.Context, store kv.Store, id Identity, b *Broker) ([]kv.Co
 }
 
 func (b *Broker) conflict(other *Broker) error {
-	const differs = "%s is %s, but live broker %d uses %s (all brokers must agree; stop them all to change it)"
 	switch {
 	case other.ID == b.ID:
 		return mismatch("node.id %d is in use by the live broker at %s (give each broker its own node.id)", b.ID, other.PeerAddress)
 	case other.PeerAddress == b.PeerAddress && b.PeerAddress != "":
 		return mismatch("live broker %d also advertises %s to other brokers (set cluster.listen and cluster.advertise to an address of this machine)", other.ID, b.PeerAddress)
-	case other.QuotaModel != b.QuotaModel:
-		return mismatch(differs, "quota.model", b.QuotaModel, other.ID, other.QuotaModel)
-	case other.QuotaScope != b.QuotaScope:
-		return mismatch(differs, "quota.scope", b.QuotaScope, other.ID, other.QuotaScope)
 	}
 	return nil
 }

@@ -107,7 +107,5 @@ func TestConflictWithLiveBrokerStopsStartup(t *testing.T) {
 	s.Flags = append(s.Flags, "--cluster-lease="+shortLease.String()) // the others wait for three of their own leases
 	s.wantRejected([]badStart{
 		{"same node ID", "--node-id=1", "node.id 1 is in use"},
-		{"other quota model", "--quota-model=user", "quota.model is user"},
-		{"other quota scope", "--quota-scope=cluster", "quota.scope is cluster"},
 	})
 }

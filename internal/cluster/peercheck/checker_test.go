@@ -1,0 +1,123 @@
+package peercheck
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"kaasd/internal/cluster/peer"
+	"kaasd/internal/cluster/peer/peertest"
+	"kaasd/internal/cluster/registry"
+	"kaasd/internal/kafka"
+)
+
+const grace = time.Minute
+
+// fixture is three brokers whose rounds the test runs. It observes broker 0.
+type fixture struct {
+	t        *testing.T
+	nodes    []*peer.Node
+	brokers  []*registry.Broker
+	checkers []*Checker
+	values   []string
+	logs     *observer.ObservedLogs
+	now      time.Time
+}
+
+func newFixture(t *testing.T) *fixture {
+	f := &fixture{t: t, nodes: peertest.Start(t, 3), values: []string{"a", "a", "a"}, now: time.Now()}
+	for i, node := range f.nodes {
+		core, logs := observer.New(zap.WarnLevel)
+		if i == 0 {
+			f.logs = logs
+		}
+		f.brokers = append(f.brokers, &registry.Broker{ID: kafka.BrokerID(i), QuotaModel: "user"})
+		f.checkers = append(f.checkers, New(Options{
+			Peers: node, Brokers: func() []*registry.Broker { return f.brokers },
+			Access:   Access{Enabled: true, SuperUsers: []string{"User:a", "User:b"}},
+			Subjects: []Subject{{Name: "file", Grace: grace, Value: func() string { return f.values[i] }}},
+		}, zap.New(core), nil))
+	}
+	return f
+}
+
+// expect runs a round on each broker, and checks the differences of the first.
+func (f *fixture) expect(want ...string) {
+	f.t.Helper()
+	f.now = f.now.Add(time.Second)
+	for _, c := range f.checkers {
+		c.round(f.t.Context(), f.now)
+	}
+	var got []string
+	for _, d := range f.checkers[0].Differences() {
+		got = append(got, fmt.Sprint(d.Subject, d.Brokers))
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		f.t.Fatalf("differences (-want +got):\n%s", diff)
+	}
+}
+
+func TestOnlyLastingDifferencesAreReported(t *testing.T) {
+	f := newFixture(t)
+	f.expect()
+	f.values = []string{"b", "b", "b"} // broker 0 sees the old values once
+	f.expect()
+	f.expect()
+
+	f.values = []string{"c", "b", ""}
+	f.expect()
+	f.expect("file[1]")
+	if n := f.logs.Len(); n != 0 {
+		t.Errorf("got %d warnings within the grace period, want none", n)
+	}
+	f.now = f.now.Add(grace)
+	f.expect("file[1]")
+	if n := f.logs.FilterField(zap.String("setting", "file")).FilterField(zap.Int32("broker", 1)).Len(); n != 1 {
+		t.Errorf("got %d warnings after the grace period, want 1", n)
+	}
+
+	f.values[0] = "b"
+	f.expect()
+}
+
+func TestDifferenceOutlastsFailedCallsButNotTheBroker(t *testing.T) {
+	f := newFixture(t)
+	f.expect()
+	f.values[0] = "b"
+	f.expect()
+	f.expect("file[1 2]")
+	ping.Handle(f.nodes[1], func(context.Context, struct{}) (report, error) { return report{}, errors.New("down") })
+	f.expect("file[1 2]")
+	f.brokers = f.brokers[:2]
+	f.expect("file[1]")
+}
+
+func TestFirstReleaseIsComparedInWhatItSends(t *testing.T) {
+	f := newFixture(t)
+	oldPing := peer.Method[struct{}, Access]{Name: "member/ping"}
+	for i, users := range [][]string{{"User:b", "User:a"}, {"User:a"}} {
+		oldPing.Handle(f.nodes[i+1], func(context.Context, struct{}) (Access, error) { return Access{Enabled: true, SuperUsers: users}, nil })
+	}
+	f.checkers = f.checkers[:1]
+	f.brokers[1].QuotaModel = "kafka"
+	f.expect()
+	f.expect("super.users[2]", "quota.model[1]")
+
+	got, err := oldPing.Call(t.Context(), f.nodes[1], 0, struct{}{})
+	if diff := cmp.Diff(f.checkers[0].opts.Access, got); err != nil || diff != "" {
+		t.Errorf("the old broker's call: error %v, response (-want +got):\n%s", err, diff)
+	}
+}
+
+func TestConcealDependsOnKeyAndValue(t *testing.T) {
+	a := Conceal([]byte("key"), "a")
+	if a != Conceal([]byte("key"), "a") || a == Conceal([]byte("key"), "b") || a == Conceal([]byte("other"), "a") {
+		t.Error("want equal results for equal inputs only")
+	}
+}
