@@ -1,0 +1,198 @@
+//go:build e2e
+
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"kaasd/test/harness"
+)
+
+// outage stops all commits until the producers have given up on some records.
+type outage struct {
+	name       string
+	begin, end func(*scenario)
+	// The zero values leave the clients' defaults.
+	requestTimeout, deliveryTimeout time.Duration
+	rate                            int           // records per second of each producer
+	atLeast                         time.Duration // duration
+}
+
+func TestOutageMultipliesNoRecords(t *testing.T) {
+	t.Parallel()
+	bucket := outage{
+		name:           "bucket",
+		begin:          func(s *scenario) { s.MinIO.Kill() },
+		end:            func(s *scenario) { s.must(s.MinIO.Start()) },
+		requestTimeout: 7 * time.Second, deliveryTimeout: 8 * time.Second, rate: 5,
+	}
+	outages := []outage{bucket}
+	if soak {
+		etcd := bucket
+		etcd.name = "etcd full"
+		etcd.begin = func(s *scenario) { s.setSpaceAlarm(etcdserverpb.AlarmRequest_ACTIVATE) }
+		etcd.end = func(s *scenario) { s.setSpaceAlarm(etcdserverpb.AlarmRequest_DEACTIVATE) }
+		long := outage{name: "bucket with default timeouts", begin: bucket.begin, end: bucket.end, rate: 1, atLeast: 6 * time.Minute}
+		outages = append(outages, etcd, long)
+	}
+	for _, o := range outages {
+		t.Run(o.name, func(t *testing.T) {
+			t.Parallel()
+			o.run(&scenario{t: t, Cluster: harness.RunCluster(t, 1, "--cluster-shards=1", "--cluster-lease="+longLease.String())})
+		})
+	}
+}
+
+func (o outage) run(s *scenario) {
+	producers := []*reportingProducer{
+		s.startProducer("librdkafka", o.librdkafka, false),
+		s.startProducer("librdkafka-idempotent", o.librdkafka, true),
+		s.startProducer("java", o.java, true),
+	}
+	for _, p := range producers {
+		s.must(p.WaitUntil(func() bool { return len(p.reported(sendSuccess)) > 0 }))
+	}
+
+	o.begin(s)
+	s.awaitMetric("kaasd_cluster_commits_stalled")
+	fetched, err := probe{s.Node(1), "java", 0}.fetch(0)
+	if err != nil || len(fetched.RecordBatches) == 0 {
+		s.t.Errorf("fetch during the outage: got %d bytes and %v, want the cached records", len(fetched.RecordBatches), err)
+	}
+	time.Sleep(o.atLeast)
+	// The broker accepts records for 5 s. Later ones were rejected, so they must not appear.
+	accepted := 8 * o.rate
+	rejected := map[string][]int{}
+	for _, p := range producers {
+		s.must(p.WaitUntil(func() bool { return len(p.reported(sendError)) > accepted+o.rate }))
+	}
+	for _, p := range producers {
+		rejected[p.topic] = p.reported(sendError)[accepted:]
+	}
+
+	o.end(s)
+	for _, p := range producers {
+		before := len(p.reported(sendSuccess))
+		s.must(p.WaitUntil(func() bool { return len(p.reported(sendSuccess)) > before }))
+		_ = p.Stop() // the JVM's exit status reports the signal
+		p.verify(s, rejected[p.topic])
+	}
+}
+
+func (o outage) librdkafka(s *scenario, topic string, idempotent bool) *exec.Cmd {
+	args := []string{"testdata/produce.py", topic, strconv.Itoa(o.rate), "bootstrap.servers=" + s.Node(1).Address, fmt.Sprint("enable.idempotence=", idempotent)}
+	return harness.Command(harness.Cache("venv", "bin", "python"), append(args, o.timeouts()...)...)
+}
+
+func (o outage) java(s *scenario, topic string, idempotent bool) *exec.Cmd {
+	properties := append(o.timeouts(), fmt.Sprint("enable.idempotence=", idempotent), "retries=2147483647")
+	file := filepath.Join(s.t.TempDir(), "producer.properties")
+	s.must(os.WriteFile(file, []byte(strings.Join(properties, "\n")), 0o600))
+	return harness.Tool("VerifiableProducer", "--bootstrap-server", s.Node(1).Address, "--topic", topic, "--throughput", strconv.Itoa(o.rate), "--command-config", file)
+}
+
+func (o outage) timeouts() []string {
+	if o.deliveryTimeout == 0 {
+		return nil
+	}
+	return []string{fmt.Sprint("request.timeout.ms=", o.requestTimeout.Milliseconds()), fmt.Sprint("delivery.timeout.ms=", o.deliveryTimeout.Milliseconds())}
+}
+
+// Events in the output of Kafka's VerifiableProducer.
+const (
+	sendSuccess = "producer_send_success"
+	sendError   = "producer_send_error"
+)
+
+// reportingProducer sends numbered records to a topic of its own, and prints their outcomes.
+type reportingProducer struct {
+	*harness.Process
+	topic      string
+	idempotent bool
+}
+
+func (s *scenario) startProducer(topic string, command func(*scenario, string, bool) *exec.Cmd, idempotent bool) *reportingProducer {
+	harness.CreateTopic(s.t, s.Addresses(), topic, 1, nil)
+	p, err := harness.Start(command(s, topic, idempotent))
+	s.must(err)
+	s.t.Cleanup(p.Kill)
+	return &reportingProducer{p, topic, idempotent}
+}
+
+// reported returns the sorted numbers of the records with an outcome.
+func (p *reportingProducer) reported(outcome string) (numbers []int) {
+	for line := range strings.Lines(p.Output()) {
+		var event struct {
+			Name  string
+			Value int `json:",string"`
+		}
+		if json.Unmarshal([]byte(line), &event) == nil && event.Name == outcome {
+			numbers = append(numbers, event.Value)
+		}
+	}
+	slices.Sort(numbers)
+	return numbers
+}
+
+func (p *reportingProducer) verify(s *scenario, rejected []int) {
+	copies := s.countValues(p.topic)
+	maxCopies := 2 // as in Kafka: one attempt from before the rejections, and one after them
+	if p.idempotent {
+		maxCopies = 1
+	}
+	stored := 0
+	for number, n := range copies {
+		stored += n
+		if n > maxCopies {
+			s.t.Errorf("%s: record %d is stored %d times, want at most %d", p.topic, number, n, maxCopies)
+		}
+	}
+	for _, number := range p.reported(sendSuccess) {
+		if copies[number] == 0 {
+			s.t.Errorf("%s: the acknowledged record %d is missing", p.topic, number)
+		}
+	}
+	for _, number := range rejected {
+		if copies[number] > 0 {
+			s.t.Errorf("%s: record %d is stored, although it was sent and given up during the outage", p.topic, number)
+		}
+	}
+	s.t.Logf("%s: %d acknowledged, %d failed, %d stored, %d distinct", p.topic, len(p.reported(sendSuccess)), len(p.reported(sendError)), stored, len(copies))
+}
+
+// countValues returns how often each number is in a topic of one partition.
+func (s *scenario) countValues(topic string) map[int]int {
+	client := s.connect(kgo.ConsumeTopics(topic))
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(s.t.Context(), harness.Timeout)
+	defer cancel()
+	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topic)
+	s.must(errors.Join(err, ends.Error()))
+	copies := map[int]int{}
+	for next := int64(0); next < ends[topic][0].Offset; {
+		fetches := client.PollFetches(ctx)
+		s.must(fetches.Err())
+		for _, r := range fetches.Records() {
+			number, err := strconv.Atoi(string(r.Value))
+			s.must(err)
+			copies[number]++
+			next = r.Offset + 1
+		}
+	}
+	return copies
+}
