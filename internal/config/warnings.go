@@ -35,7 +35,7 @@ func (c *Config) WarnAboutSettings(log *zap.Logger) {
 }
 
 func (c *Config) settingWarnings() []string {
-	return slices.Concat(c.warnings, c.superUserWarnings(), c.requiredEntryWarnings(), c.tlsWarnings(), c.plainWarnings(), c.oauthWarnings(), c.httpWarnings(), c.clusterWarnings())
+	return slices.Concat(c.warnings, c.fileModeWarnings(), c.superUserWarnings(), c.requiredEntryWarnings(), c.tlsWarnings(), c.plainWarnings(), c.oauthWarnings(), c.httpWarnings(), c.clusterWarnings())
 }
 
 func (c *Config) accessWarnings() []string {
