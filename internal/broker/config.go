@@ -59,6 +59,8 @@ type Config struct {
 	// SessionLifetime is the time after which a SASL client must
 	// re-authenticate, or 0 for no limit (connections.max.reauth.ms).
 	SessionLifetime time.Duration
+	// SessionLifetimes replaces it for some listeners or their mechanisms.
+	SessionLifetimes map[auth.SessionScope]time.Duration
 	// OAuth configures OAUTHBEARER (sasl.oauthbearer.*). ListenerOAuth replaces it on
 	// individual listeners, keyed by listener name.
 	OAuth         oauth.Options

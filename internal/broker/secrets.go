@@ -22,6 +22,7 @@ func (b *Broker) configureSASL(o *handlers.Options) (auth.Secrets, error) {
 	s := &secrets{metadata: b.metadata, file: b.credentials, static: static}
 	o.SASL = auth.Options{SaltKey: b.saltKey, Profiles: s.profiles, Static: auth.StaticUsers{Scram: static}}
 	o.ListenerMechanisms, o.PlainUsers = b.cfg.ListenerSASLMechanisms, b.cfg.PlainUsers
+	o.SessionLifetimes = b.cfg.SessionLifetimes
 	b.configureTokens(o)
 	return s, nil
 }

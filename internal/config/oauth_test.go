@@ -1,9 +1,13 @@
 package config
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"kaasd/internal/auth"
 )
 
 var oauthProperties = []string{
@@ -56,5 +60,17 @@ func TestValuesHideThePasswordOfAURL(t *testing.T) {
 	values := mustLoad(t, "conf> "+key+"=https://kaasd:hunter2@localhost/jwks").Values()
 	if want := (Value{key, "https://kaasd:xxxxx@localhost/jwks", "file conf:1"}); !slices.Contains(values, want) {
 		t.Errorf("the values lack %v", want)
+	}
+}
+
+func TestSessionLifetimePerListenerAndMechanism(t *testing.T) {
+	c := mustLoad(t, "--listeners=A://:1,B://:2", "--listener-security-protocol-map=A:SASL_PLAINTEXT,B:SASL_PLAINTEXT", "--connections-max-reauth-ms=1000",
+		"KAFKA_LISTENER_NAME_A_CONNECTIONS_MAX_REAUTH_MS=2000", "KAFKA_LISTENER_NAME_A_OAUTHBEARER_CONNECTIONS_MAX_REAUTH_MS=3000",
+		"KAFKA_LISTENER_NAME_B_SCRAM___SHA___512_CONNECTIONS_MAX_REAUTH_MS=0")
+	want := map[auth.SessionScope]time.Duration{
+		{Listener: "A"}: 2 * time.Second, {Listener: "A", Mechanism: auth.OAuthBearer}: 3 * time.Second, {Listener: "B", Mechanism: auth.ScramSHA512}: 0,
+	}
+	if !maps.Equal(c.SessionLifetimes, want) || c.SessionLifetime != time.Second {
+		t.Errorf("got %v and %v for the rest, want %v and 1s", c.SessionLifetimes, c.SessionLifetime, want)
 	}
 }

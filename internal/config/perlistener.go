@@ -2,7 +2,9 @@ package config
 
 import (
 	"strings"
+	"time"
 
+	"kaasd/internal/auth"
 	"kaasd/internal/certificate"
 	"kaasd/internal/metadata"
 	"kaasd/internal/server"
@@ -27,9 +29,12 @@ func perListenerSettings(name string) []Setting {
 			put(&c.ListenerSASLMechanisms, name, SplitList(text, ","))
 			return nil
 		}}.inKafka(),
+		sessionLifetimeSetting(listenerKey(name, reauthKey), auth.SessionScope{Listener: name}),
 	}
 	for _, mechanism := range jaasMechanisms {
+		scope := auth.SessionScope{Listener: name, Mechanism: strings.ToUpper(mechanism)}
 		all = append(all, deferredSetting(jaasKey(name, mechanism), TypeText, "").inKafka().secret())
+		all = append(all, sessionLifetimeSetting(listenerKey(name, mechanism+"."+reauthKey), scope))
 	}
 	for _, s := range append(listenerSettings(), tlsSettings()...) {
 		if sharedSettings[s.Key] != nil {
@@ -41,10 +46,24 @@ func perListenerSettings(name string) []Setting {
 	return append(all, listenerOAuthSettings(name)...)
 }
 
+const reauthKey = "connections.max.reauth.ms"
+
+func sessionLifetimeSetting(key string, scope auth.SessionScope) Setting {
+	var lifetime time.Duration
+	s := millisSetting(key, "", 0, func(*Config) *time.Duration { return &lifetime }).inKafka()
+	parse := s.apply
+	s.apply = func(c *Config, text string) error {
+		err := parse(c, text)
+		put(&c.SessionLifetimes, scope, lifetime)
+		return err
+	}
+	return s
+}
+
 // put sets a map element, allocating the map if necessary.
-func put[V any](m *map[string]V, key string, v V) {
+func put[K comparable, V any](m *map[K]V, key K, v V) {
 	if *m == nil {
-		*m = map[string]V{}
+		*m = map[K]V{}
 	}
 	(*m)[key] = v
 }
@@ -62,7 +81,6 @@ var sharedSettings = map[string]func(*loader, server.Listener) bool{
 	"ssl.truststore.password":        verifiesClients,
 	"ssl.truststore.certificates":    verifiesClients,
 	"ssl.principal.mapping.rules":    func(l *loader, s server.Listener) bool { return usesOnlyTLS(s) && verifiesClients(l, s) },
-	"connections.max.reauth.ms":      func(_ *loader, s server.Listener) bool { return usesSASL(s) },
 }
 
 func servesCertificate(_ *loader, s server.Listener) bool { return usesTLS(s) }

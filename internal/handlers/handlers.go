@@ -53,6 +53,8 @@ type Options struct {
 	// SessionLifetime is the time after which a SASL client must re-authenticate
 	// (connections.max.reauth.ms). 0 means never.
 	SessionLifetime time.Duration
+	// SessionLifetimes replaces it for some listeners or their mechanisms.
+	SessionLifetimes map[auth.SessionScope]time.Duration
 	// MaxRequest is the largest frame, in bytes (socket.request.max.bytes).
 	// Only Produce may use all of it.
 	MaxRequest int

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"kaasd/internal/auth"
 	"kaasd/internal/kafka"
 )
 
@@ -30,13 +31,20 @@ func (c *call) reauthenticate(mechanism string) error {
 
 var errOtherMechanism = kafka.Errorf(kafka.IllegalSASLState, "re-authentication must use the original SASL mechanism")
 
-// sessionLifetime returns connections.max.reauth.ms, or less if the token expires first.
-func (h *Handlers) sessionLifetime(l *login) time.Duration {
+// lifetime returns the most specific connections.max.reauth.ms, or less if the token
+// expires first.
+func (s *session) lifetime(l *login) time.Duration {
+	limit := s.h.SessionLifetime
+	for _, mechanism := range []string{"", s.sasl.mechanism} {
+		if d, ok := s.h.SessionLifetimes[auth.SessionScope{Listener: s.conn.Listener.Name, Mechanism: mechanism}]; ok {
+			limit = d
+		}
+	}
 	if l.token == nil {
-		return h.SessionLifetime
+		return limit
 	}
 	remaining := max(l.token.Expires.Sub(l.at), time.Millisecond)
-	return min(remaining, cmp.Or(h.SessionLifetime, maxTokenSession))
+	return min(remaining, cmp.Or(limit, maxTokenSession))
 }
 
 // maxTokenSession keeps clients from overflowing when they convert a lifetime to ns.
