@@ -52,6 +52,9 @@ func (b *Broker) checks() []admin.Check {
 	if b.cfg.Cluster.Enabled() {
 		all = append(all, b.clusterCheck())
 	}
+	if len(b.validators) > 0 {
+		all = append(all, b.oauthCheck())
+	}
 	if b.certificates != nil {
 		reloadErr := b.certificates.Status().Error
 		all = append(all, admin.Check{Name: "certificates", OK: reloadErr == "", Advisory: true, Detail: reloadErr})

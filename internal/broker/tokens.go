@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"kaasd/internal/admin"
 	"kaasd/internal/auth"
 	"kaasd/internal/auth/oauth"
 	"kaasd/internal/delegation"
@@ -29,6 +30,21 @@ func (b *Broker) openOAuth() error {
 		}
 	}
 	return nil
+}
+
+// oauthCheck fails until every JWKS has been loaded once. That makes the broker unready only
+// if clients have no other way in, so that a rolling update stops at a wrong URL.
+func (b *Broker) oauthCheck() admin.Check {
+	c := admin.Check{Name: "jwks", OK: true, State: "none"}
+	c.Advisory = slices.ContainsFunc(b.cfg.Listeners, func(l server.Listener) bool {
+		return !l.Protocol.SASL() || !slices.Equal(b.cfg.Mechanisms(l.Name), []string{auth.OAuthBearer})
+	})
+	for _, v := range b.validators {
+		if !v.Loaded() {
+			c.OK, c.Detail = false, "the signing keys of listener "+v.Listener+" have not been loaded"
+		}
+	}
+	return c
 }
 
 // configureTokens enables logins with bearer tokens and delegation tokens.

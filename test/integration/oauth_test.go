@@ -2,13 +2,17 @@ package integration
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"kaasd/internal/auth"
 	"kaasd/internal/auth/oauth/oauthtest"
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
@@ -103,4 +107,58 @@ func TestOAuthRequiredEntryRevokesToken(t *testing.T) {
 	if got := dial(t, b.SASL).sendBearer(token).ErrorCode; got != kafka.SASLAuthenticationFailed {
 		t.Errorf("login of a removed user: got %s, want SASL_AUTHENTICATION_FAILED", got)
 	}
+}
+
+func TestMostSpecificSessionLifetimeApplies(t *testing.T) {
+	t.Parallel()
+	s := oauthtest.NewSigner(t)
+	listener := func(c *broker.Config) string { return c.Listeners[1].Name }
+	for mechanism, want := range map[string]int64{"OAUTHBEARER": 30_000, "PLAIN": 20_000} {
+		b := brokertest.Start(t, withOAuth(s), func(c *broker.Config) {
+			c.SessionLifetime = 10 * time.Second
+			c.SessionLifetimes = map[auth.SessionScope]time.Duration{
+				{Listener: listener(c)}: 20 * time.Second, {Listener: listener(c), Mechanism: mechanism}: 30 * time.Second,
+				{Listener: "OTHER", Mechanism: "OAUTHBEARER"}: 40 * time.Second,
+			}
+		})
+		expectEqual(t, "lifetime with a setting for "+mechanism, dial(t, b.SASL).sendBearer(s.Token(nil)).SessionLifetimeMs, want)
+	}
+}
+
+func TestBrokerWithOnlyOAuthIsNotReadyWithoutKeys(t *testing.T) {
+	t.Parallel()
+	s := oauthtest.NewSigner(t)
+	var available atomic.Bool
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !available.Load() {
+			http.NotFound(w, r)
+			return
+		}
+		_, _ = w.Write(s.JWKS)
+	}))
+	defer provider.Close()
+	s.Options.JWKSURL = provider.URL
+	s.Options.Refresh, s.Options.MaxRetryBackoff = s.Options.RetryBackoff, s.Options.RetryBackoff
+	onlySASL := func(c *broker.Config) { c.Listeners = c.Listeners[1:2] }
+	only := brokertest.Start(t, withOAuth(s), onlySASL)
+	expect := func(b *brokertest.Broker, want int) {
+		t.Helper()
+		if code, page := httpGet(t, b, "/readyz?verbose"); code != want || !strings.Contains(page, "have not been loaded") {
+			t.Errorf("got %d %s, want %d with the cause", code, page, want)
+		}
+	}
+	expect(only, http.StatusServiceUnavailable)
+	expect(brokertest.Start(t, withOAuth(s)), http.StatusOK)
+	expect(brokertest.Start(t, withOAuth(s), onlySASL, func(c *broker.Config) { c.SASLMechanisms = append(c.SASLMechanisms, "PLAIN") }), http.StatusOK)
+
+	ready := func() bool {
+		code, _ := httpGet(t, only, "/readyz")
+		return code == http.StatusOK
+	}
+	available.Store(true)
+	eventually(t, "the broker is ready", ready)
+	available.Store(false)
+	eventually(t, "a refresh fails", func() bool { return scrape(t, only).sum("kaasd_oauth_last_refresh_successful") == 0 })
+	expectEqual(t, "signing keys", scrape(t, only).sum("kaasd_oauth_signing_keys"), 1)
+	expectEqual(t, "ready with cached keys", ready(), true)
 }

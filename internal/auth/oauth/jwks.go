@@ -2,17 +2,13 @@ package oauth
 
 import (
 	"context"
-	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 	"time"
-
-	"github.com/go-jose/go-jose/v4"
 
 	"kaasd/internal/textfile"
 	"kaasd/internal/watch"
@@ -22,11 +18,10 @@ const (
 	maxFileBytes = 1 << 20
 	fetchTimeout = 5 * time.Second
 	maxRedirects = 5
-	minRSABits   = 2048 // RFC 7518, section 3.3
 )
 
 // loadKeys reads the JWKS from its file or endpoint.
-func loadKeys(ctx context.Context, o Options) (keys []jose.JSONWebKey, err error) {
+func loadKeys(ctx context.Context, o Options) (keys keySet, err error) {
 	var data []byte
 	if path := o.file(); path != "" {
 		data, err = readText(path)
@@ -34,34 +29,10 @@ func loadKeys(ctx context.Context, o Options) (keys []jose.JSONWebKey, err error
 		data, err = fetch(ctx, o)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read JWKS: %w", err)
+		return keySet{}, fmt.Errorf("read JWKS: %w", err)
 	}
 	keys, err = parseKeys(data)
 	return keys, textfile.WithPath(o.Endpoint().Redacted(), err)
-}
-
-// parseKeys returns the public signing keys of a JWKS. It skips keys that it cannot use
-// (RFC 7517, section 5).
-func parseKeys(data []byte) ([]jose.JSONWebKey, error) {
-	var set struct{ Keys []json.RawMessage }
-	if json.Unmarshal(data, &set) != nil || set.Keys == nil {
-		return nil, errors.New(`not a JWKS: expected a JSON object with a "keys" array (use the provider's jwks_uri)`)
-	}
-	var keys []jose.JSONWebKey
-	for _, raw := range set.Keys {
-		var key jose.JSONWebKey
-		if key.UnmarshalJSON(raw) != nil || key.Use != "" && key.Use != "sig" {
-			continue
-		}
-		key = key.Public()
-		if k, isRSA := key.Key.(*rsa.PublicKey); key.Valid() && (!isRSA || k.N.BitLen() >= minRSABits) {
-			keys = append(keys, key)
-		}
-	}
-	if len(keys) == 0 {
-		return nil, fmt.Errorf("the JWKS has no usable signing key (EC, Ed25519, or RSA with at least %d bits)", minRSABits)
-	}
-	return keys, nil
 }
 
 func fetch(ctx context.Context, o Options) ([]byte, error) {

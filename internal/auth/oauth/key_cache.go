@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/go-jose/go-jose/v4"
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 	"golang.org/x/sync/singleflight"
@@ -24,8 +23,8 @@ const (
 type keyCache struct {
 	options Options
 	log     *zap.Logger
-	keys    atomic.Pointer[[]jose.JSONWebKey] // never nil
-	failing atomic.Bool                       // the last refresh failed
+	keys    atomic.Pointer[keySet] // never nil
+	failing atomic.Bool            // the last refresh failed
 
 	flights    singleflight.Group
 	lastDemand time.Time // guarded by the "demand" flight
@@ -34,20 +33,31 @@ type keyCache struct {
 // open checks the local files. An endpoint is first contacted by Run, so that an outage
 // of the provider does not prevent startup.
 func (c *keyCache) open() (err error) {
-	var keys []jose.JSONWebKey
+	c.keys.Store(new(keySet))
+	var set keySet
 	if c.options.file() != "" {
-		keys, err = loadKeys(context.Background(), c.options)
+		set, err = loadKeys(context.Background(), c.options)
 	} else {
 		_, _, err = prepareFetch(context.Background(), c.options)
 	}
-	c.keys.Store(&keys)
+	c.activate(set)
 	return err
 }
+
+// activate replaces the keys. It logs the skipped ones only when they change.
+func (c *keyCache) activate(set keySet) {
+	if previous := c.keys.Swap(&set); set.skipped != "" && set.skipped != previous.skipped {
+		c.log.Warn("skipped signing keys of the JWKS; their tokens are rejected", zap.String("error", set.skipped))
+	}
+}
+
+// Loaded reports whether the JWKS has been loaded at least once.
+func (c *keyCache) Loaded() bool { return len(c.keys.Load().keys) > 0 }
 
 func (c *keyCache) register(reg prometheus.Registerer) {
 	reg.MustRegister(
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "kaasd_oauth_signing_keys", Help: "Number of cached JWKS signing keys."},
-			func() float64 { return float64(len(*c.keys.Load())) }),
+			func() float64 { return float64(len(c.keys.Load().keys)) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "kaasd_oauth_last_refresh_successful", Help: "0 if the last JWKS refresh failed."},
 			func() float64 {
 				if c.failing.Load() {
@@ -61,20 +71,28 @@ func (c *keyCache) register(reg prometheus.Registerer) {
 // refresh replaces the keys, or joins a refresh that is in progress.
 func (c *keyCache) refresh(ctx context.Context) error {
 	_, err, _ := c.flights.Do("refresh", func() (any, error) {
-		keys, err := loadKeys(ctx, c.options)
+		set, err := loadKeys(ctx, c.options)
 		if err != nil {
 			if ctx.Err() == nil && !c.failing.Swap(true) {
-				c.log.Warn("cannot refresh the JWKS; any cached keys stay active", zap.Error(err))
+				c.logFailure(err)
 			}
 			return nil, err
 		}
-		c.keys.Store(&keys)
+		c.activate(set)
 		if c.failing.Swap(false) {
-			c.log.Info("JWKS is available again", zap.Int("count", len(keys)))
+			c.log.Info("JWKS is available again", zap.Int("count", len(set.keys)))
 		}
 		return nil, nil
 	})
 	return err
+}
+
+func (c *keyCache) logFailure(err error) {
+	if c.Loaded() {
+		c.log.Warn("cannot refresh the JWKS; the cached keys stay active", zap.Error(err))
+		return
+	}
+	c.log.Warn("cannot load the JWKS; all tokens are rejected until a retry succeeds", zap.Error(err))
 }
 
 // refreshOnDemand is refresh with a rate limit. Concurrent callers wait for one result.

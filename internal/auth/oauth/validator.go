@@ -63,7 +63,7 @@ func (v *Validator) Validate(token string) (auth.Token, error) {
 }
 
 func (v *Validator) verify(signed *jose.JSONWebSignature) ([]byte, error) {
-	keys, header := *v.keys.Load(), signed.Signatures[0].Header
+	keys, header := v.keys.Load().keys, signed.Signatures[0].Header
 	if len(keys) == 0 {
 		return nil, errors.New("the JWKS has not been loaded")
 	}
