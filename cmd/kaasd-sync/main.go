@@ -37,7 +37,7 @@ func main() {
 	flag.StringVar(&o.Kubeconfig, "kubeconfig", "", "kubeconfig `file` (default: KUBECONFIG, ~/.kube/config or the pod's service account)")
 	flag.StringVar(&o.Namespace, "namespace", "", "namespace of the resources and Secrets (default: that of the kubeconfig or the pod)")
 	flag.StringVar(&o.APIGroup, "api-group", "kaasd.io", "API group of the KafkaUser resources, such as kafka.strimzi.io")
-	flag.StringVar(&o.APIVersion, "api-version", "v1alpha1", "API version of the KafkaUser resources")
+	flag.StringVar(&o.APIVersion, "api-version", "v1alpha1", "API version of the KafkaUser resources; if it is not served, the preferred one that is")
 	flag.StringVar(&o.Selector, "selector", "", "label selector for the resources, such as strimzi.io/cluster=main (default: all)")
 	flag.StringVar(&o.Secret, "secret", "kaasd-credentials", "`name` of the Secret that receives credentials.json")
 	flag.StringVar(&o.SecretPrefix, "secret-prefix", "", "prefix for the names of generated password Secrets")

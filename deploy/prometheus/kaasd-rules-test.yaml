@@ -431,6 +431,48 @@ tests:
               summary: kaasd on a has other quota overrides than other brokers
               description: With quota.model=user, each broker keeps its own overrides in memory. Use quota.model=kafka in a cluster.
               runbook: docs/alerts.md#kaasdclusterquotaoverridesdiffer
+  - name: KaasdJWKSNotLoaded
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_oauth_signing_keys{instance="a",listener="A"}', values: '0x30'}
+      - {series: 'kaasd_oauth_signing_keys{instance="a",listener="B"}', values: '2x30'}
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: KaasdJWKSNotLoaded
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, listener: A}
+            exp_annotations:
+              summary: kaasd on a rejects all tokens on listener A
+              description: The signing keys have not been loaded since startup. See the log for the error.
+              runbook: docs/alerts.md#kaasdjwksnotloaded
+  - name: KaasdJWKSRefreshFailing
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_oauth_last_refresh_successful{instance="a",listener="A"}', values: '0x30'}
+      - {series: 'kaasd_oauth_last_refresh_successful{instance="a",listener="B"}', values: '1x20 0x10'}
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: KaasdJWKSRefreshFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, listener: A}
+            exp_annotations:
+              summary: kaasd on a cannot refresh the signing keys of listener A
+              description: Any cached keys stay active, but a key rotation or a restart would make logins fail.
+              runbook: docs/alerts.md#kaasdjwksrefreshfailing
+  - name: KaasdSyncNotReady
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_sync_ready{instance="a"}', values: '0x30'}
+      - {series: 'kaasd_sync_ready{instance="b"}', values: '1x30'}
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: KaasdSyncNotReady
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: kaasd-sync on a does not apply KafkaUser resources
+              description: New users cannot log in, and deleted ones still can. See its /readyz and its log.
+              runbook: docs/alerts.md#kaasdsyncnotready
   - name: KaasdClusterCommitsStalled
     interval: 1m
     input_series:

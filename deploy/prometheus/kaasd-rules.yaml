@@ -82,6 +82,30 @@ groups:
           summary: a certificate of kaasd on {{ $labels.instance }} has expired
           description: TLS handshakes that depend on the expired certificate in {{ $labels.file }} fail. Replace the file. kaasd reloads it without a restart.
           runbook: docs/alerts.md#kaasdcertificateexpired
+      - alert: KaasdJWKSNotLoaded
+        expr: kaasd_oauth_signing_keys == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} rejects all tokens on listener {{ $labels.listener }}
+          description: The signing keys have not been loaded since startup. See the log for the error.
+          runbook: docs/alerts.md#kaasdjwksnotloaded
+      - alert: KaasdJWKSRefreshFailing
+        expr: kaasd_oauth_last_refresh_successful == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} cannot refresh the signing keys of listener {{ $labels.listener }}
+          description: Any cached keys stay active, but a key rotation or a restart would make logins fail.
+          runbook: docs/alerts.md#kaasdjwksrefreshfailing
+      - alert: KaasdSyncNotReady
+        expr: kaasd_sync_ready == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: kaasd-sync on {{ $labels.instance }} does not apply KafkaUser resources
+          description: New users cannot log in, and deleted ones still can. See its /readyz and its log.
+          runbook: docs/alerts.md#kaasdsyncnotready
       - alert: KaasdAuthenticationFailures
         expr: sum by (instance, listener) (rate(kaasd_authentications_total{result="failure"}[5m])) > 1
         for: 10m

@@ -17,7 +17,7 @@ import (
 
 const (
 	requestsPerSecond = 200 // per resource type
-	writeTimeout      = 30 * time.Second
+	requestTimeout    = 30 * time.Second
 )
 
 // client accesses one resource type in one namespace.
@@ -73,7 +73,7 @@ func (c client) send(ctx context.Context, request *rest.Request, body any) error
 	if err != nil {
 		return err
 	}
-	return request.Namespace(c.namespace).Resource(c.resource).Timeout(writeTimeout).Body(data).Do(ctx).Error()
+	return request.Namespace(c.namespace).Resource(c.resource).Timeout(requestTimeout).Body(data).Do(ctx).Error()
 }
 
 // isStale reports whether a write failed because the cache lags behind the API server.

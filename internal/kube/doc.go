@@ -8,8 +8,9 @@
 //
 // Guarantees:
 //
-//   - Nothing is written before both caches are complete, and a failed request never
-//     changes a cache. An API outage therefore leaves the file as it is.
+//   - Nothing is written before both caches are complete or while one has no watch, and
+//     a failed request never changes a cache. An API outage therefore leaves the file
+//     as it is.
 //   - A resource that cannot be applied keeps its previous entry, if it has one, and
 //     affects no other entry.
 //   - A user keeps its salt until its password or mechanism changes, also across

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"go.uber.org/zap"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
@@ -21,7 +22,7 @@ type informer[T runtime.Object] struct {
 // and wakes s afterwards.
 func newInformer[T runtime.Object](s *Syncer, source *cache.ListWatch, example T, prepare func(T)) informer[T] {
 	store, controller := cache.NewInformerWithOptions(cache.InformerOptions{
-		ListerWatcher: s.reportingErrors(source),
+		ListerWatcher: source,
 		ObjectType:    example,
 		Transform: func(object any) (any, error) {
 			if typed, ok := object.(T); ok {
@@ -47,20 +48,30 @@ func (i informer[T]) objects() []T {
 	return objects
 }
 
-// reportingErrors counts failed requests. client-go logs them and lists again, except
-// that it silently retries a watch whose connection is refused.
-func (s *Syncer) reportingErrors(source *cache.ListWatch) *cache.ListWatch {
+// observed counts failed requests, tracks the watches in health, and calls withdrawn if the
+// resource is no longer served. client-go logs failures and lists again, except that it
+// silently retries a watch whose connection is refused.
+func (s *Syncer) observed(source *cache.ListWatch, health *watchHealth, withdrawn func()) *cache.ListWatch {
 	return &cache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
 			list, err := source.ListWithContext(ctx, o)
 			if err != nil {
 				s.metrics.errors.Inc()
 			}
+			if apierrors.IsNotFound(err) {
+				withdrawn()
+			}
 			return list, err
 		},
 		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
 			w, err := source.WatchWithContext(ctx, o)
-			if utilnet.IsConnectionRefused(err) {
+			switch {
+			case err == nil:
+				w = health.track(w)
+				s.wake() // passes are suspended without a watch
+			case apierrors.IsNotFound(err):
+				withdrawn()
+			case utilnet.IsConnectionRefused(err):
 				s.reportError("cannot reach the API server", zap.Error(err))
 			}
 			return w, err

@@ -11,8 +11,14 @@ type metrics struct {
 	errors   prometheus.Counter
 }
 
-func newMetrics(reg prometheus.Registerer) metrics {
+func newMetrics(reg prometheus.Registerer, ready func() bool) metrics {
 	with := promauto.With(reg)
+	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "kaasd_sync_ready", Help: "1 while the resources are watched and the Secret is up to date."}, func() float64 {
+		if ready() {
+			return 1
+		}
+		return 0
+	})
 	return metrics{
 		users:    with.NewGaugeVec(prometheus.GaugeOpts{Name: "kaasd_sync_users", Help: "KafkaUser resources by state: ready, pending or failed."}, []string{"state"}),
 		fileSize: with.NewGauge(prometheus.GaugeOpts{Name: "kaasd_sync_credentials_bytes", Help: "Size of credentials.json. The limit is 1 MiB."}),

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
@@ -16,7 +15,7 @@ type Options struct {
 	Kubeconfig   string // empty selects KUBECONFIG, ~/.kube/config or the pod's service account
 	Namespace    string // empty selects that of the kubeconfig or the pod
 	APIGroup     string // of the KafkaUser resources
-	APIVersion   string
+	APIVersion   string // used if the API server serves it
 	Selector     string // label selector for the resources; empty selects all
 	Secret       string // name of the Secret that receives credentials.json
 	SecretPrefix string // precedes the username in the names of generated Secrets
@@ -41,10 +40,6 @@ func (o Options) Validate() error {
 		errs = append(errs, fmt.Errorf("selector %q: %w", o.Selector, err))
 	}
 	return errors.Join(errs...)
-}
-
-func (o Options) groupVersion() schema.GroupVersion {
-	return schema.GroupVersion{Group: o.APIGroup, Version: o.APIVersion}
 }
 
 // connection returns the API server's address and credentials, and the namespace.

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/cache"
 )
 
@@ -22,14 +23,18 @@ const (
 
 // Syncer keeps credentials.json in a Secret up to date with the KafkaUser resources.
 type Syncer struct {
-	options            Options
-	log                *zap.Logger
-	metrics            metrics
-	userAPI, secretAPI client
-	changed            chan struct{}
-	ready              atomic.Bool
+	options    Options
+	log        *zap.Logger
+	metrics    metrics
+	connection *rest.Config
+	secretAPI  client
+	changed    chan struct{}
+
+	written                atomic.Bool // the last pass succeeded
+	userWatch, secretWatch watchHealth
 
 	// Owned by Run.
+	userAPI             client
 	planner             planner
 	passwords, statuses *taskQueue
 	published           file // the last version written; nil before the Secret is first read
@@ -42,25 +47,57 @@ func New(o Options, log *zap.Logger, reg prometheus.Registerer) (*Syncer, error)
 		return nil, fmt.Errorf("load the kubeconfig: %w", err)
 	}
 	s := &Syncer{
-		options: o, log: log.With(zap.String("namespace", namespace)), metrics: newMetrics(reg), changed: make(chan struct{}, 1),
+		options: o, log: log.With(zap.String("namespace", namespace)), connection: config, changed: make(chan struct{}, 1),
 		planner: planner{credentialsSecret: o.Secret, secretPrefix: o.SecretPrefix, maxSize: maxFileSize},
 	}
-	if s.userAPI, err = newClient(config, o.groupVersion().WithKind(userKind), namespace, "kafkausers", &kafkaUser{}); err != nil {
-		return nil, fmt.Errorf("create the KafkaUser client: %w", err)
-	}
+	s.metrics = newMetrics(reg, func() bool { return s.Ready() == nil })
 	if s.secretAPI, err = newClient(config, schema.GroupVersionKind{Version: "v1", Kind: "Secret"}, namespace, "secrets", &secret{}); err != nil {
 		return nil, fmt.Errorf("create the Secret client: %w", err)
 	}
 	return s, nil
 }
 
+// Ready returns why the Secret may be outdated, or nil.
+func (s *Syncer) Ready() error {
+	switch {
+	case !s.userWatch.healthy():
+		return errors.New("the KafkaUser resources are not being watched")
+	case !s.secretWatch.healthy():
+		return errors.New("the Secrets are not being watched")
+	case !s.written.Load():
+		return errors.New("the credentials Secret is not up to date")
+	}
+	return nil
+}
+
 // Run synchronizes until ctx ends. It retries every failure.
 func (s *Syncer) Run(ctx context.Context) {
+	for {
+		var err error
+		if s.userAPI, err = s.discoverUserAPI(ctx); err == nil {
+			s.log.Info("watching KafkaUser resources", zap.Stringer("api_version", s.userAPI.rest.APIVersion()))
+			s.follow(ctx)
+		} else if ctx.Err() == nil {
+			s.reportError("cannot list the KafkaUser resources", zap.Error(err))
+		}
+		if !receive(ctx, time.After(retryDelay)) {
+			return
+		}
+	}
+}
+
+// follow synchronizes until ctx ends or the API server stops serving the version of userAPI.
+func (s *Syncer) follow(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	users := newInformer(s, s.userAPI.listWatch(s.options.Selector, ""), &kafkaUser{}, (*kafkaUser).prepare)
+	ctx, withdrawn := context.WithCancel(ctx)
+	defer withdrawn()
+	defer s.written.Store(false)
+	userSource := s.observed(s.userAPI.listWatch(s.options.Selector, ""), &s.userWatch, withdrawn)
+	users := newInformer(s, userSource, &kafkaUser{}, (*kafkaUser).prepare)
 	// Helm's release records are large and hold no passwords.
-	secrets := newInformer(s, s.secretAPI.listWatch("", "type!=helm.sh/release.v1"), &secret{}, func(cached *secret) {
+	secretSource := s.observed(s.secretAPI.listWatch("", "type!=helm.sh/release.v1"), &s.secretWatch, withdrawn)
+	secrets := newInformer(s, secretSource, &secret{}, func(cached *secret) {
 		if cached.Name != s.options.Secret {
 			cached.trim()
 		}
@@ -73,7 +110,11 @@ func (s *Syncer) Run(ctx context.Context) {
 	s.passwords = startTaskQueue(ctx, &wg, s.taskFailed("cannot create the password Secret"))
 	s.statuses = startTaskQueue(ctx, &wg, s.taskFailed("cannot update the status"))
 	for {
-		delay := s.finishPass(s.pass(ctx, users.objects(), secrets.objects()))
+		// With one cache outdated, a pass would recreate the password of a deleted user.
+		var delay time.Duration
+		if s.userWatch.open() && s.secretWatch.open() {
+			delay = s.finishPass(s.pass(ctx, users.objects(), secrets.objects()))
+		}
 		if !receive(ctx, time.After(delay)) || !receive(ctx, s.changed) {
 			return
 		}
@@ -137,13 +178,13 @@ var errDeriving = errors.New("SCRAM keys are being derived")
 func (s *Syncer) finishPass(err error) time.Duration {
 	switch {
 	case err == nil:
-		if !s.ready.Swap(true) {
+		if !s.written.Swap(true) {
 			s.log.Info("kaasd-sync ready", zap.Int("users", len(s.published)))
 		}
 	case isStale(err), errors.Is(err, errDeriving), errors.Is(err, context.Canceled):
 		// Not a failure. The event that refreshes a stale cache starts the next pass.
 	default:
-		s.ready.Store(false)
+		s.written.Store(false)
 		s.reportError("cannot write the credentials Secret", zap.String("secret", s.options.Secret), zap.Error(err))
 		s.wake()
 		return retryDelay
@@ -183,7 +224,7 @@ func (s *Syncer) schedulePasswords(outcomes []outcome) {
 			continue
 		}
 		tasks[o.user.Name] = func(ctx context.Context) error {
-			return s.secretAPI.create(ctx, newPasswordSecret(o.secret, s.options.groupVersion().String(), o.user))
+			return s.secretAPI.create(ctx, newPasswordSecret(o.secret, s.userAPI.rest.APIVersion().String(), o.user))
 		}
 		if err := s.passwords.lastError(o.user.Name); err != nil && !isStale(err) {
 			outcomes[i].problem = problemf(reasonPasswordUnavailable, "cannot create the password Secret: %v", err)

@@ -128,17 +128,21 @@ func (c *cluster) request(method, path, body string, out any) error {
 
 func (c *cluster) get(path string, out any) error { return c.request(http.MethodGet, path, "", out) }
 
-// installCRD installs a CRD that accepts any content, in place of another project's.
+// installCRD installs a CRD that accepts any content, in place of another project's. If the
+// CRD exists, version replaces the one that it serves.
 func (c *cluster) installCRD(t testing.TB, group, version, kind string) {
 	plural := strings.ToLower(kind) + "s"
-	must(t, c.request(http.MethodPost, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", fmt.Sprintf(`
+	must(t, c.request(http.MethodPatch, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/"+plural+"."+group, fmt.Sprintf(`
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
 metadata: {name: %[3]s.%[1]s}
 spec:
   group: %[1]s
   scope: Namespaced
   names: {plural: %[3]s, kind: %[4]s}
   versions:
-    - {name: %[2]s, served: true, storage: true, subresources: {status: {}},
+    - {name: v0, served: false, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
+    - {name: %[2]s, served: true, storage: false, subresources: {status: {}},
        schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
 `, group, version, plural, kind), nil))
 	must(t, c.server.WaitUntil(func() bool {

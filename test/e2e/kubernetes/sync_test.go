@@ -50,6 +50,17 @@ func (c *cluster) testStrimzi(t *testing.T) {
 	if diff := cmp.Diff(want, users["alice"].Quotas); diff != "" || len(users) != 1 {
 		t.Errorf("got %d users, want only alice with her previous quotas (-want +got):\n%s", len(users), diff)
 	}
+
+	// Strimzi 1.0 removes v1beta2, while kaasd-sync is running and before it next starts.
+	c.installCRD(t, "kafka.strimzi.io", "v1", "KafkaUser")
+	r.userAPI = "kafka.strimzi.io/v1"
+	must(t, r.sync.WaitForOutput(`"api_version":"kafka.strimzi.io/v1"`))
+	r.delete(r.userAPI, "kafkausers/alice")
+	must(t, r.sync.WaitUntil(func() bool { return len(r.credentials().Users) == 0 }))
+	must(t, r.sync.Stop())
+	r.startSync()
+	r.applyUser("bob", scramAuth)
+	r.awaitCondition("bob", "Ready=True")
 }
 
 func (c *cluster) testCredentialsSecret(t *testing.T) {
@@ -85,6 +96,13 @@ func (c *cluster) testCredentialsSecret(t *testing.T) {
 	}
 }
 
+func (r *release) awaitSyncReady(want bool) {
+	r.t.Helper()
+	must(r.t, r.sync.WaitUntil(func() bool {
+		return r.sync.passes(r.sync.spec.Containers[0].ReadinessProbe) == want && (r.sync.metric("kaasd_sync_ready") == 1) == want
+	}))
+}
+
 // testOutage stops the API server under one kaasd-sync, and starts another meanwhile.
 func (c *cluster) testOutage(t *testing.T) {
 	running, restarted := c.install(t, "running"), c.install(t, "restarted")
@@ -101,8 +119,12 @@ func (c *cluster) testOutage(t *testing.T) {
 	for r := range versions {
 		must(t, r.sync.WaitForOutput("connection refused"))
 	}
+	for r := range versions {
+		r.awaitSyncReady(false)
+	}
 	c.startServer(t)
 	for r, version := range versions {
+		r.awaitSyncReady(true)
 		// This changes the status but not the file, and shows that the sync has resumed.
 		r.applyUser("alice", scramAuth+", template: {}")
 		r.awaitCondition("alice", "Warning=True")
