@@ -42,7 +42,11 @@ func Open(ctx context.Context, store kv.Store, bucket object.Bucket, clusterID s
 	if err := matchBucket(ctx, bucket, id); err != nil {
 		return Identity{}, err
 	}
-	return id, ProbeBucket(ctx, bucket)
+	// Only a running broker can delete a topic, and thereby free a full bucket.
+	if err := ProbeBucket(ctx, bucket); !errors.Is(err, object.ErrFull) {
+		return id, err
+	}
+	return id, nil
 }
 
 // create proposes an identity and returns the one that won. The bucket has no
