@@ -95,9 +95,10 @@ func (c *Cluster) Kill(id kafka.BrokerID) {
 	c.Stop(id)
 }
 
-// failWrites lets a broker notice that it is fenced, but not register again.
+// failWrites lets a broker notice that it is fenced, but neither register again nor wait
+// for the bucket to accept a final heartbeat.
 func failWrites(call kvtest.Call) fault.Fault {
-	if call.Method == kvtest.Grant || call.Writes("") {
+	if call.Method == kvtest.Grant || call.Method == kvtest.Txn {
 		return fault.Fault{Outcome: fault.Fail}
 	}
 	return fault.Fault{}

@@ -290,6 +290,19 @@ func TestNoCallReachesEtcdThatWasRestoredDuringAnOutage(t *testing.T) {
 	}
 }
 
+func TestCommitThatOutlastsRestoreFails(t *testing.T) {
+	simulate(t, func(t *testing.T, s stores) {
+		b := s.start()
+		snapshot := s.kv.Snapshot()
+		time.Sleep(lease + time.Millisecond)
+		const outage = 3 * time.Second
+		end := time.Now().Add(outage)
+		b.kvLink.SetHook(func(kvtest.Call) fault.Fault { return fault.Fault{Delay: time.Until(end)} })
+		time.AfterFunc(outage/2, func() { s.kv.Restore(snapshot, 1e9) })
+		want(t, "commit", b.commit(), ErrEtcdBehind)
+	})
+}
+
 func TestDeletionComparesTheStores(t *testing.T) {
 	simulate(t, func(t *testing.T, s stores) {
 		b := s.newBroker() // without Run

@@ -38,7 +38,12 @@ func (g guardedKV) Txn(ctx context.Context, t kv.Txn) (kv.Result, error) {
 	}
 	r, err := g.Store.Txn(ctx, t)
 	g.m.noteCall(err)
-	if err == nil && r.Succeeded {
+	if err != nil {
+		return r, err
+	}
+	// A call that has waited out an outage may have reached a restored etcd.
+	err = g.m.admitCall(ctx)
+	if r.Succeeded {
 		g.m.noteWrites(t.Then, r.Revision)
 	}
 	return r, err

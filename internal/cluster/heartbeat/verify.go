@@ -85,7 +85,7 @@ func (m *Monitor) readEtcd(ctx context.Context) (reading, error) {
 		m.seen = r
 	}
 	if m.failedCalls == failedCalls {
-		m.trustedUntil = start.Add(trustTime)
+		m.trustedUntil = time.Now().Add(trustTime)
 	}
 	return r, nil
 }

@@ -19,11 +19,6 @@ const (
 	legacyHeartbeat = "heartbeat"
 )
 
-// WriteHeartbeat does what the controller of an earlier release does.
-func WriteHeartbeat(ctx context.Context, bucket object.Bucket) error {
-	return object.Write(ctx, bucket, legacyHeartbeat, encode(NewToken()))
-}
-
 // ReadHeartbeat returns an opaque value that keeps changing while brokers of any release
 // run. It is empty if none has ever run.
 func ReadHeartbeat(ctx context.Context, bucket object.Bucket) (string, error) {
