@@ -48,6 +48,7 @@ func (c *clusterBackend) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	c.addDeletionSettings(metadataOptions.Properties)
 	if err := checkDataDir(b.cfg); err != nil {
 		return err
 	}
@@ -73,6 +74,7 @@ func (c *clusterBackend) open(ctx context.Context) (err error) {
 		b.log.Warn("cluster.shards is fixed when a cluster is created; ignoring the setting", zap.Int("setting", cfg.Shards), zap.Int("shards", identity.Shards))
 	}
 	b.followMetadata()
+	c.followDeletionSettings()
 	c.openMember(identity)
 	b.cluster, b.saltKey = c.member, identity.SaltKey
 	c.openPeerChecks()
@@ -138,7 +140,14 @@ const maxMemoryCache = 64 << 20
 // services stops the membership first, so that clients are served during the handover.
 func (c *clusterBackend) services() (first, last []service) {
 	return []service{{"cluster membership", c.member.Run}},
-		append([]service{{"peer listener", c.peers.Run}, {"metadata", c.b.metadata.Run}, {"peer checks", c.checks.Run}, {"heartbeat", c.heartbeat.Run}, {"disk monitor", c.store.MonitorDisk}}, c.quotas...)
+		append([]service{
+			{"peer listener", c.peers.Run},
+			{"metadata", c.b.metadata.Run},
+			{"peer checks", c.checks.Run},
+			{"deletion settings", c.runDeletionSettings},
+			{"heartbeat", c.heartbeat.Run},
+			{"disk monitor", c.store.MonitorDisk},
+		}, c.quotas...)
 }
 
 // awaitReady waits for the registration, and briefly for the handovers that follow it. A

@@ -3,6 +3,8 @@
 package broker
 
 import (
+	"time"
+
 	"kaasd/internal/cluster/coordinator"
 	"kaasd/internal/cluster/peer"
 	groupremote "kaasd/internal/group/remote"
@@ -15,6 +17,7 @@ import (
 func (b *Broker) openClusterCoordinators(shards int, lease coordinator.Lease, view coordinator.View, node *peer.Node) {
 	groups := b.groupOptions()
 	groups.Lease, groups.Remote = lease, groupremote.Router{Node: node, View: view, Metadata: b.metadata}
+	groups.ClusterRetention = func() time.Duration { return b.metadata.Image().Broker.Groups.Retention }
 	b.createGroups(shards, groups)
 	b.groups.RegisterMetrics(b.reg, "group")
 	groupremote.Server{Shards: b.groups, Offsets: b.partitionOffsets}.Register(node)
@@ -22,6 +25,7 @@ func (b *Broker) openClusterCoordinators(shards int, lease coordinator.Lease, vi
 	b.producerIDs = txn.NewProducerIDs(b.metadata)
 	transactions := b.transactionOptions(nil)
 	transactions.Lease, transactions.Remote, transactions.Sync = lease, txnremote.Router{Node: node, View: view}, false
+	transactions.ClusterExpiration = func() time.Duration { return b.metadata.Image().Broker.Transactions.Expiration }
 	b.transactions = txn.NewShards(shards, transactions, b.log)
 	b.transactions.RegisterMetrics(b.reg, "transaction")
 	txnremote.Server{Shards: b.transactions, Local: b.localParticipants(), Metadata: b.metadata, Lease: lease, View: view}.Register(node)

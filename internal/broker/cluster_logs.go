@@ -82,6 +82,10 @@ func (l clusterLogs) existingTopics(ctx context.Context) (func(kafka.TopicID) bo
 }
 
 func (l clusterLogs) Begin(ctx context.Context, s member.Session) error {
+	// Other brokers must know this one's limits before they can take over its records.
+	if err := l.b.metadata.RecordDeletionSettings(ctx); err != nil {
+		return err
+	}
 	return l.store.Begin(ctx, remote.Session(s))
 }
 

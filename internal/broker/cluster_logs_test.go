@@ -53,6 +53,7 @@ func withIdleBroker(t *testing.T, test func(*testing.T, *idleBroker)) {
 		cfg.DataDir, cfg.HTTP.Listen = InMemory, ""
 		cfg.Listeners = []server.Listener{{Name: "PLAINTEXT", Protocol: server.Plaintext, Address: "127.0.0.1:0", Host: "127.0.0.1"}}
 		cfg.Cluster.KV, cfg.Cluster.Bucket, cfg.Cluster.Listen, cfg.Cluster.Shards = store, bucket, "127.0.0.1:0", 1
+		cfg.Cluster.GCDelay = time.Second // collects before the controller's other tasks catch up
 		b := &idleBroker{t: t, kv: store}
 		var err error
 		b.Broker, err = New(cfg, zap.NewNop())
@@ -96,7 +97,6 @@ func TestCollectorKeepsATopicThatTheControllerHasNotSeen(t *testing.T) {
 		b.must(err)
 
 		b.reg = prometheus.NewRegistry()
-		b.cfg.Cluster.GCDelay = time.Second // before the controller's other tasks catch up
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		b.backend.maintenance(b.logs)(ctx, alwaysHolds)

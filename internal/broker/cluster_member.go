@@ -79,7 +79,9 @@ func (c *clusterBackend) describe() registry.Broker {
 func (c *clusterBackend) maintenance(logs clusterLogs) func(context.Context, kv.Cond) {
 	b, cfg := c.b, c.b.cfg.Cluster
 	collector := garbage.New(garbage.Options{
-		KV: c.kv, Bucket: c.bucket, Delay: cfg.GCDelay, ScanInterval: cfg.GCScanInterval, Topics: logs.existingTopics,
+		KV: c.kv, Bucket: c.bucket, Topics: logs.existingTopics,
+		Delay:        func() time.Duration { return b.metadata.Image().GCDuration(metadata.GCDelay) },
+		ScanInterval: func() time.Duration { return b.metadata.Image().GCDuration(metadata.GCScanInterval) },
 		Incarnations: func(ctx context.Context) (map[string]bool, error) { return registry.LiveIncarnations(ctx, c.kv) },
 	}, b.log, b.reg)
 	return func(ctx context.Context, fence kv.Cond) {

@@ -14,7 +14,8 @@ const fileGrace = 2 * time.Minute
 
 func (c *clusterBackend) openPeerChecks() {
 	c.checks = peercheck.New(peercheck.Options{
-		Peers: c.peers, Interval: c.b.cfg.Cluster.Lease, Access: peercheck.Access(c.b.cfg.Access), Subjects: c.peerSubjects(),
+		Peers: c.peers, Interval: c.b.cfg.Cluster.Lease, Access: peercheck.Access(c.b.cfg.Access),
+		Subjects: append(c.peerSubjects(), c.deletionSubjects()...),
 		Brokers: func() []*registry.Broker {
 			if !c.member.Serving() {
 				return nil

@@ -213,9 +213,13 @@ func (s *shard) dropOffsets(now time.Time, g *group, dropped []droppedTopic) err
 
 // expireOffsets deletes expired offsets, and groups that have nothing left.
 func (s *shard) expireOffsets(now time.Time) {
+	retention := s.opts.Retention
+	if s.opts.ClusterRetention != nil {
+		retention = s.opts.ClusterRetention()
+	}
 	for _, g := range s.all() {
 		s.apply(now, g, func() {
-			err := s.dropOffsets(now, g, g.expiredOffsets(now, s.opts.Retention))
+			err := s.dropOffsets(now, g, g.expiredOffsets(now, retention))
 			if err == nil && g.unused() && g.established() {
 				err = s.deleteGroup(now, g)
 			}

@@ -44,6 +44,9 @@ type Options struct {
 	// snapshot.
 	SnapshotSlack int64
 
+	// ClusterRetention, if set, returns a value that replaces Retention and can change.
+	ClusterRetention func() time.Duration
+
 	// Metadata returns the current topics and group configs. Classic groups do not
 	// need it.
 	Metadata func() *metadata.Image

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math"
 	"strconv"
+	"strings"
 	"time"
 
 	"kaasd/internal/kafka"
@@ -98,7 +99,11 @@ func (m *Image) checkLags(c Change) error {
 	case TopicConfigsSet:
 		overrides = c.Configs
 	case BrokerConfigsSet:
+		if strings.HasPrefix(c.Broker, recordPrefix) {
+			return nil
+		}
 		after := *m
+		after.overruled = nil // is outdated by the change
 		after.brokers = map[string]map[string]string{}
 		maps.Copy(after.brokers, m.brokers)
 		after.brokers[c.Broker], m = c.Configs, &after

@@ -102,6 +102,9 @@ func (d *Draft) setBroker(name string, configs map[string]string) {
 		brokers = map[string]map[string]string{}
 	}
 	brokers[name] = configs
+	if len(configs) == 0 {
+		delete(brokers, name)
+	}
 	d.brokers = brokers
 	d.resolve()
 	for _, group := range d.ConfiguredGroups() {

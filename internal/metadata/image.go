@@ -33,6 +33,7 @@ type Image struct {
 	scramVersion  int                          // incremented by each SCRAM change
 	usage         [numEntryKinds]int           // bytes charged to each memory budget
 	brokers       map[string]map[string]string // dynamic configs by broker ID; "" is cluster-wide
+	overruled     map[string]string            // deletion settings for which other brokers' values apply
 	incomplete    bool                         // changes from a newer version were skipped
 }
 
@@ -49,6 +50,7 @@ type Topic struct {
 func newImage(opts *Options) *Image {
 	if opts.table == nil { // otherwise, published images are reading it
 		opts.table = propertiesWith(opts.Listeners)
+		opts.record = opts.ownRecord()
 	}
 	m := &Image{
 		opts: opts, byName: newCOWMap[string, *Topic](hashName), byID: newCOWMap[kafka.TopicID, *Topic](hashID),
@@ -63,6 +65,7 @@ func newImage(opts *Options) *Image {
 
 // resolve recomputes the settings that depend on broker configs.
 func (m *Image) resolve() {
+	m.overruled = m.overruledSettings()
 	m.Broker = m.brokerSettings()
 	m.topicDefaults = m.topicSettings(nil)
 	m.groupDefaults = m.resolveGroup(nil)

@@ -56,7 +56,8 @@ type Options struct {
 	// check that their plans are repeatable.
 	RepeatPlans bool
 
-	table []*Property // broker and listener properties; set by newImage
+	table  []*Property       // broker and listener properties; set by newImage
+	record map[string]string // the static deletion settings; set by newImage
 }
 
 func (o *Options) brokerName() string { return strconv.Itoa(int(o.NodeID)) }

@@ -148,7 +148,12 @@ func (m *Image) brokerValues(p *Property) []Value {
 	for _, layer := range []struct {
 		texts  map[string]string
 		source Source
-	}{{m.brokers[m.opts.brokerName()], FromBroker}, {m.brokers[""], FromBrokerDefault}, {m.opts.Properties, FromStatic}} {
+	}{
+		{m.overruled, FromStatic},
+		{m.brokers[m.opts.brokerName()], FromBroker},
+		{m.brokers[""], FromBrokerDefault},
+		{m.opts.Properties, FromStatic},
+	} {
 		if text, ok := layer.texts[p.Name]; ok {
 			values = append(values, Value{Name: p.Name, Text: text, Source: layer.source})
 		}

@@ -148,7 +148,8 @@ func (c *simCluster) startBroker() *simBroker {
 	b.bucket.SetHook(faults[objecttest.Call](c, 60*time.Millisecond, func() bool { return time.Now().UnixNano() < c.outageEnd.Load() }))
 
 	collector := garbage.New(garbage.Options{
-		KV: b.kv, Bucket: b.bucket, Delay: o.GCDelay, ScanInterval: 2 * time.Second, Incarnations: c.liveBrokers,
+		KV: b.kv, Bucket: b.bucket, Incarnations: c.liveBrokers,
+		Delay: func() time.Duration { return o.GCDelay }, ScanInterval: func() time.Duration { return 2 * time.Second },
 		Topics: func(ctx context.Context) (func(kafka.TopicID) bool, error) { return b.hasTopic, b.meta.CatchUp(ctx) },
 	}, zap.NewNop(), nil)
 	c.tasks.Go(func() { _ = b.store.Run(c.ctx) })

@@ -30,6 +30,9 @@ type Options struct {
 	Expiration         time.Duration // transactional.id.expiration.ms
 	ExpirationInterval time.Duration // transaction.remove.expired.transaction.cleanup.interval.ms
 
+	// ClusterExpiration, if set, returns a value that replaces Expiration and can change.
+	ClusterExpiration func() time.Duration
+
 	// Sync keeps transactions atomic across a power failure. It is off for
 	// log.flush=os, and in a cluster, where every commit is durable.
 	Sync bool

@@ -101,8 +101,11 @@ func (s *shard) settleAll() {
 }
 
 func (s *shard) expireIdle() {
-	now := time.Now()
-	due := func(e *entry) bool { return len(e.decisions) == 0 && e.state.idle(now, s.opts.Expiration) }
+	now, expiration := time.Now(), s.opts.Expiration
+	if s.opts.ClusterExpiration != nil {
+		expiration = s.opts.ClusterExpiration()
+	}
+	due := func(e *entry) bool { return len(e.decisions) == 0 && e.state.idle(now, expiration) }
 	s.sweep(s.all(), due, func(now time.Time, e *entry) error { return s.write(now, e, &update{State: newState()}) })
 }
 

@@ -11,6 +11,7 @@
 package peercheck
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -126,8 +127,17 @@ func (c *Checker) round(ctx context.Context, now time.Time) {
 			}
 		}
 	}
+	for _, s := range c.subjects {
+		if s.Differing == nil {
+			continue
+		}
+		for _, id := range s.Differing() {
+			m := mismatch{s.Name, id}
+			since[m] = cmp.Or(c.since[m], now)
+		}
+	}
 	c.since = since
-	c.publish(others, now)
+	c.publish(now)
 }
 
 // collect returns the report of each broker, or nil if it did not respond.
@@ -147,24 +157,24 @@ func (c *Checker) collect(ctx context.Context, brokers []*registry.Broker) []*re
 
 // publish omits what this round has seen for the first time. A report is up to one round
 // old, so a change that reaches all brokers at once looks like a difference for that long.
-func (c *Checker) publish(others []*registry.Broker, now time.Time) {
+func (c *Checker) publish(now time.Time) {
 	var differences []Difference
 	for _, s := range c.subjects {
 		d := Difference{Subject: s.Name, Advice: s.Advice, Since: now}
-		for _, other := range others {
-			first, differs := c.since[mismatch{s.Name, other.ID}]
-			if !differs || first.Equal(now) {
+		for m, first := range c.since {
+			if m.subject != s.Name || first.Equal(now) {
 				continue
 			}
-			d.Brokers = append(d.Brokers, other.ID)
+			d.Brokers = append(d.Brokers, m.broker)
 			if first.Before(d.Since) {
 				d.Since = first
 			}
 			if now.Sub(first) >= s.Grace {
-				c.warn(s, other.ID, now)
+				c.warn(s, m.broker, now)
 			}
 		}
 		if len(d.Brokers) > 0 {
+			slices.Sort(d.Brokers)
 			differences = append(differences, d)
 		}
 	}

@@ -98,6 +98,16 @@ func TestDifferenceOutlastsFailedCallsButNotTheBroker(t *testing.T) {
 	f.expect("file[1]")
 }
 
+func TestKnownDifferenceIncludesStoppedBrokers(t *testing.T) {
+	f := newFixture(t)
+	differing := []kafka.BrokerID{1, 7}
+	f.checkers[0].subjects = append(f.checkers[0].subjects, Subject{Name: "stored", Differing: func() []kafka.BrokerID { return differing }})
+	f.expect()
+	f.expect("stored[1 7]")
+	differing = nil
+	f.expect()
+}
+
 func TestFirstReleaseIsComparedInWhatItSends(t *testing.T) {
 	f := newFixture(t)
 	oldPing := peer.Method[struct{}, Access]{Name: "member/ping"}

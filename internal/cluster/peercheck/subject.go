@@ -12,6 +12,7 @@ import (
 
 	"kaasd/internal/cluster/peer"
 	"kaasd/internal/cluster/registry"
+	"kaasd/internal/kafka"
 )
 
 // Subject is something that all brokers should agree on.
@@ -23,6 +24,9 @@ type Subject struct {
 	// Value returns this broker's value, once per round. A broker with an empty value, or
 	// without the subject, is not compared.
 	Value func() string
+	// Differing replaces Value for a subject that is known without calls. It returns the
+	// brokers that have another value, which need not be running.
+	Differing func() []kafka.BrokerID
 }
 
 // Conceal returns a stand-in for a value that depends on secrets, such as the checksum of
@@ -74,7 +78,9 @@ type report struct {
 func newReport(a Access, subjects []Subject) *report {
 	r := &report{Enabled: a.Enabled, SuperUsers: a.SuperUsers, AllowEveryoneIfNoACL: a.AllowEveryoneIfNoACL, Values: map[string]string{}}
 	for _, s := range subjects {
-		r.Values[s.Name] = s.Value()
+		if s.Value != nil {
+			r.Values[s.Name] = s.Value()
+		}
 	}
 	return r
 }

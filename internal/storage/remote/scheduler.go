@@ -72,7 +72,7 @@ func (c *scheduler) expire(now time.Time) {
 	c.session.replayer.evictBlocks()
 	for _, l := range c.session.all() {
 		l.mu.Lock()
-		l.producers.Expire(now, c.session.store.o.ProducerExpiry)
+		l.producers.Expire(now, time.Duration(c.session.store.producerExpiry.Load()))
 		l.mu.Unlock()
 	}
 }

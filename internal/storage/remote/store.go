@@ -41,7 +41,8 @@ type Store struct {
 	producers *producer.Limiter
 	session   atomic.Pointer[session] // the latest, which may have ended; never nil
 
-	diskFailure atomic.Pointer[error]
+	diskFailure    atomic.Pointer[error]
+	producerExpiry atomic.Int64 // time.Duration
 }
 
 var _ storage.Store = (*Store)(nil)
@@ -68,6 +69,7 @@ func New(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) 
 	if err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
+	s.ConfigureExpiry(o.ProducerExpiry, o.GCDelay)
 	s.session.Store(newSession(s, Session{}))
 	s.End()
 	s.metrics = newMetrics(reg, s.session.Load)
@@ -136,6 +138,12 @@ func (s *Store) WaitForCapacity(ctx context.Context) error {
 
 // UploadStalledFor returns how long the oldest unfinished WAL upload has been running.
 func (s *Store) UploadStalledFor() time.Duration { return s.session.Load().writer.stats().stalled }
+
+// ConfigureExpiry replaces Options.ProducerExpiry and Options.GCDelay.
+func (s *Store) ConfigureExpiry(producers, garbage time.Duration) {
+	s.producerExpiry.Store(int64(producers))
+	s.archive.SetGarbageDelay(garbage)
+}
 
 // ConfigureCleaner enables or reconfigures compaction.
 func (s *Store) ConfigureCleaner(o compact.Options) { s.archive.ConfigureCleaner(o) }

@@ -68,9 +68,12 @@ func (q *discardQueue) len() int {
 // Options.GarbageDelay lets reads in progress finish, but safety must not depend on it.
 func (s *Store) Discard(names ...string) {
 	for _, name := range names {
-		s.discarded.push(name, time.Now().Add(s.o.GarbageDelay))
+		s.discarded.push(name, time.Now().Add(time.Duration(s.delay.Load())))
 	}
 }
+
+// SetGarbageDelay replaces Options.GarbageDelay for the objects that are discarded later.
+func (s *Store) SetGarbageDelay(delay time.Duration) { s.delay.Store(int64(delay)) }
 
 func (s *Store) runDeletions(ctx context.Context) {
 	for tick := time.Tick(deletionInterval); ; {

@@ -52,6 +52,7 @@ type Store struct {
 	files     atomic.Int64 // names the files in Dir
 	cleaner   *compact.Cleaner
 	discarded discardQueue
+	delay     atomic.Int64 // time.Duration for which discarded objects are kept
 
 	retentionDue, mergeDue *logQueue
 	scanSlots, mergeSlots  *semaphore.Weighted
@@ -72,6 +73,7 @@ func New(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) 
 		blocks:  newCache[*blockFile](usage{o.CacheBytes, o.MemoryBytes * 3 / 4}, 0),
 		indexes: newCache[*index](usage{memory: o.MemoryBytes / 4}, indexGrace),
 	}
+	s.SetGarbageDelay(o.GarbageDelay)
 	s.metrics = newMetrics(s, reg)
 	s.cleaner = compact.NewCleaner(s.cleanableLogs, log, reg)
 	return s, nil

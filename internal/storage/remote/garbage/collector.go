@@ -28,12 +28,12 @@ const (
 
 var errFenced = errors.New("this broker is no longer registered")
 
-// Options configures a Collector. None of the options can be reloaded.
+// Options configures a Collector.
 type Options struct {
 	KV           kv.Store
 	Bucket       object.Bucket
-	Delay        time.Duration // cluster.gc.delay
-	ScanInterval time.Duration // cluster.gc.scan.interval
+	Delay        func() time.Duration // the current cluster.gc.delay
+	ScanInterval func() time.Duration // the current cluster.gc.scan.interval
 
 	// Incarnations returns the registered incarnations, and Topics a test for the IDs of
 	// existing topics and coordinator logs. Both must reflect every change that was
@@ -67,17 +67,18 @@ type term struct {
 func (c *Collector) Run(ctx context.Context, fence kv.Cond) {
 	t := &term{Collector: c, fence: fence}
 	var wg sync.WaitGroup
-	wg.Go(func() { c.repeat(ctx, c.o.Delay/4, t.sweep) })
-	wg.Go(func() { c.repeat(ctx, c.o.ScanInterval/4, t.scanIfDue) })
+	wg.Go(func() { c.repeat(ctx, c.o.Delay, t.sweep) })
+	wg.Go(func() { c.repeat(ctx, c.o.ScanInterval, t.scanIfDue) })
 	wg.Wait()
 }
 
-func (c *Collector) repeat(ctx context.Context, interval time.Duration, step func(context.Context) error) {
+// repeat runs step four times per period.
+func (c *Collector) repeat(ctx context.Context, period func() time.Duration, step func(context.Context) error) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(min(max(interval, minInterval), maxInterval)):
+		case <-time.After(min(max(period()/4, minInterval), maxInterval)):
 		}
 		if err := step(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, errFenced) {
 			c.report(err)

@@ -115,7 +115,8 @@ func (w *world) collect(d time.Duration, before func(call int64) fault.Outcome) 
 	ctx, cancel := context.WithTimeout(w.t.Context(), d)
 	defer cancel()
 	New(Options{
-		KV: store, Bucket: bucket, Delay: delay, ScanInterval: scanInterval,
+		KV: store, Bucket: bucket,
+		Delay: func() time.Duration { return delay }, ScanInterval: func() time.Duration { return scanInterval },
 		Incarnations: func(ctx context.Context) (map[string]bool, error) { return keySet(ctx, store, "live/") },
 		Topics: func(ctx context.Context) (func(kafka.TopicID) bool, error) {
 			topics, err := keySet(ctx, store, "topic/")

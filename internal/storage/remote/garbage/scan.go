@@ -29,7 +29,7 @@ func (t *term) scanIfDue(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("read key %s: %w", lastScanKey, err)
 		}
-		if time.Since(time.UnixMilli(last)).Abs() < t.o.ScanInterval {
+		if time.Since(time.UnixMilli(last)).Abs() < t.o.ScanInterval() {
 			return nil
 		}
 		if err := errors.Join(t.scanWALs(ctx), t.scanLogs(ctx)); err != nil {

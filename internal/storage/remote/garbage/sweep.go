@@ -37,7 +37,7 @@ func (t *term) sweep(ctx context.Context) error {
 		if !seen {
 			since = now
 		}
-		if t.unusedSince[prefix] = since; seen && now.Sub(since) >= t.o.Delay {
+		if t.unusedSince[prefix] = since; seen && now.Sub(since) >= t.o.Delay() {
 			err = errors.Join(err, t.deleteUnused(ctx, prefix, u))
 		}
 	}
