@@ -68,15 +68,15 @@ func (o outage) run(s *scenario) {
 		s.must(p.WaitUntil(func() bool { return len(p.reported(sendSuccess)) > 0 }))
 	}
 
+	began := time.Now()
 	o.begin(s)
 	s.awaitMetric("kaasd_cluster_commits_stalled")
+	accepted := int(time.Since(began).Seconds()+3) * o.rate // at most, per producer
 	fetched, err := probe{s.Node(1), "java", 0}.fetch(0)
 	if err != nil || len(fetched.RecordBatches) == 0 {
 		s.t.Errorf("fetch during the outage: got %d bytes and %v, want the cached records", len(fetched.RecordBatches), err)
 	}
 	time.Sleep(o.atLeast)
-	// The broker accepts records for 5 s. Later ones were rejected, so they must not appear.
-	accepted := 8 * o.rate
 	rejected := map[string][]int{}
 	for _, p := range producers {
 		s.must(p.WaitUntil(func() bool { return len(p.reported(sendError)) > accepted+o.rate }))
