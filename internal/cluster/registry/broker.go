@@ -129,11 +129,18 @@ func admit(ctx context.Context, store kv.Store, id Identity, b *Broker) ([]kv.Co
 }
 
 func (b *Broker) conflict(other *Broker) error {
+	const differs = "%s is %s, but live broker %d uses %s and runs an earlier release (upgrade all brokers before you change it)"
 	switch {
 	case other.ID == b.ID:
 		return mismatch("node.id %d is in use by the live broker at %s (give each broker its own node.id)", b.ID, other.PeerAddress)
 	case other.PeerAddress == b.PeerAddress && b.PeerAddress != "":
 		return mismatch("live broker %d also advertises %s to other brokers (set cluster.listen and cluster.advertise to an address of this machine)", other.ID, b.PeerAddress)
+	case other.Heartbeat: // a release without it cannot register again beside other quota settings
+		return nil
+	case other.QuotaModel != b.QuotaModel:
+		return mismatch(differs, "quota.model", b.QuotaModel, other.ID, other.QuotaModel)
+	case other.QuotaScope != b.QuotaScope:
+		return mismatch(differs, "quota.scope", b.QuotaScope, other.ID, other.QuotaScope)
 	}
 	return nil
 }
