@@ -2,6 +2,7 @@
 #   make image && docker compose -f deploy/compose/cluster.yaml up
 # Clients connect to localhost:19092 from the host, and to kaasd-1:9092 from other services.
 # The web UI is at http://localhost:19404/ui/.
+# MinIO is no longer maintained. This file keeps its volumes usable; start a new cluster with cluster-seaweedfs.yaml.
 name: kaasd-cluster
 
 x-broker: &broker

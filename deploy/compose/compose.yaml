@@ -11,15 +11,15 @@ services:
     security_opt: [no-new-privileges:true]
     # Clients connect to localhost:9092 from the host, and to kaasd:9092 from other services.
     ports:
-      - "9092:9092"
-      - "9404:9404"
+      - "127.0.0.1:9092:9092"
+      - "127.0.0.1:9404:9404"
     volumes:
       - kaasd-data:/var/lib/kaasd
   prometheus:
     image: prom/prometheus:latest
     command: ["--config.file=/etc/prometheus/prometheus.yaml"]
     ports:
-      - "9090:9090"
+      - "127.0.0.1:9090:9090"
     volumes:
       - ../prometheus:/etc/prometheus:ro
 volumes:
