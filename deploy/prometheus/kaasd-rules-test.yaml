@@ -519,6 +519,22 @@ tests:
               summary: writes of a to etcd are failing
               description: Acknowledgements wait for these writes. Check the quorum, disk latency and database size of etcd.
               runbook: docs/alerts.md#kaasdclusteretcdwritesfailing
+  - name: KaasdClusterEtcdFilling
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_cluster_etcd_used_bytes{instance="a",member="e1"}', values: '60x30'}
+      - {series: 'kaasd_cluster_etcd_quota_bytes{instance="a",member="e1"}', values: '100x30'}
+      - {series: 'kaasd_cluster_etcd_used_bytes{instance="a",member="e2"}', values: '60x30'}
+      - {series: 'kaasd_cluster_etcd_quota_bytes{instance="a",member="e2"}', values: '200x30'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: KaasdClusterEtcdFilling
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, member: e1}
+            exp_annotations:
+              summary: the etcd member e1 uses 60% of its quota
+              description: All writes stop at the quota. Check the compaction of its history.
+              runbook: docs/alerts.md#kaasdclusteretcdfilling
   - name: KaasdClusterEtcdMemberDown
     interval: 1m
     input_series:

@@ -255,6 +255,14 @@ groups:
           summary: writes of {{ $labels.instance }} to etcd are failing
           description: Acknowledgements wait for these writes. Check the quorum, disk latency and database size of etcd.
           runbook: docs/alerts.md#kaasdclusteretcdwritesfailing
+      - alert: KaasdClusterEtcdFilling
+        expr: kaasd_cluster_etcd_used_bytes / kaasd_cluster_etcd_quota_bytes > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: the etcd member {{ $labels.member }} uses {{ $value | humanizePercentage }} of its quota
+          description: All writes stop at the quota. Check the compaction of its history.
+          runbook: docs/alerts.md#kaasdclusteretcdfilling
       - alert: KaasdClusterEtcdMemberDown
         expr: kaasd_cluster_etcd_member_up == 0
         for: 5m

@@ -5,6 +5,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -27,6 +28,7 @@ import (
 type clusterBackend struct {
 	b         *Broker
 	kv        kv.Store
+	etcd      []service
 	bucket    object.Bucket
 	heartbeat *heartbeat.Monitor // guards kv and bucket
 	store     *remote.Store
@@ -59,6 +61,7 @@ func (c *clusterBackend) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	c.etcd = c.etcdServices(store)
 	stores := heartbeat.Options{KV: store, Bucket: bucket, Lease: cfg.Lease}
 	c.heartbeat = heartbeat.New(stores, b.log, b.reg)
 	c.kv, c.bucket = c.heartbeat.KV(), c.heartbeat.Bucket()
@@ -140,14 +143,14 @@ const maxMemoryCache = 64 << 20
 // services stops the membership first, so that clients are served during the handover.
 func (c *clusterBackend) services() (first, last []service) {
 	return []service{{"cluster membership", c.member.Run}},
-		append([]service{
+		slices.Concat([]service{
 			{"peer listener", c.peers.Run},
 			{"metadata", c.b.metadata.Run},
 			{"peer checks", c.checks.Run},
 			{"deletion settings", c.runDeletionSettings},
 			{"heartbeat", c.heartbeat.Run},
 			{"disk monitor", c.store.MonitorDisk},
-		}, c.quotas...)
+		}, c.quotas, c.etcd)
 }
 
 // awaitReady waits for the registration, and briefly for the handovers that follow it. A

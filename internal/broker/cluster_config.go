@@ -1,8 +1,10 @@
 package broker
 
 import (
+	"net"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -38,13 +40,21 @@ type Etcd struct {
 	CAFile    string   // cluster.etcd.ca.file
 	CertFile  string   // cluster.etcd.cert.file
 	KeyFile   string   // cluster.etcd.key.file
+
+	User         string // cluster.etcd.user
+	PasswordFile string // cluster.etcd.password.file; read for each login
+
+	HistoryRetention time.Duration // cluster.etcd.history.retention; 0 turns compaction off
 }
 
 // S3 configures the connection to the object store.
 type S3 struct {
 	Endpoint        string // cluster.s3.endpoint
 	Bucket          string // cluster.s3.bucket
-	Region          string // cluster.s3.region
+	Region          string // cluster.s3.region; empty derives it from the endpoint
+	Addressing      string // cluster.s3.addressing: auto, path, virtual
+	Encryption      string // cluster.s3.encryption; empty selects the bucket's default
+	KMSKey          string // cluster.s3.kms.key.id
 	CAFile          string // cluster.s3.ca.file
 	Auth            string // cluster.s3.auth: file, role
 	CredentialsFile string // cluster.s3.credentials.file; reloaded on change
@@ -61,7 +71,8 @@ func (c Cluster) Enabled() bool { return len(c.Etcd.Endpoints) > 0 || c.KV != ni
 
 func defaultCluster() Cluster {
 	return Cluster{
-		S3:                 S3{Region: "us-east-1", Auth: fileAuth},
+		S3:                 S3{Addressing: "auto", Auth: fileAuth},
+		Etcd:               Etcd{HistoryRetention: 5 * time.Minute},
 		Prefix:             "kaasd",
 		Listen:             "localhost:9095",
 		Lease:              6 * time.Second,
@@ -79,6 +90,9 @@ var (
 	// where garbage collection would find them.
 	prefixSyntax = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,127}$`)
 	bucketSyntax = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{1,61}[A-Za-z0-9]$`)
+	kmsKeySyntax = regexp.MustCompile(`^[[:graph:]]*$`)
+
+	encryptions = []string{"AES256", "aws:kms", "aws:kms:dsse"}
 )
 
 func (c Cluster) validate(v *validator) {
@@ -112,6 +126,8 @@ func (e Etcd) validate(v *validator) {
 	v.require(!schemes["http"] || !schemes["https"], "cluster.etcd.endpoints: use either http or https for all members")
 	v.require(!schemes["http"] || e.CAFile+e.CertFile+e.KeyFile == "", "cluster.etcd.endpoints: cluster.etcd.ca.file, cert.file and key.file require https URLs")
 	v.require((e.CertFile == "") == (e.KeyFile == ""), "cluster.etcd.cert.file and cluster.etcd.key.file: set both or neither")
+	v.require((e.User == "") == (e.PasswordFile == ""), "cluster.etcd.user and cluster.etcd.password.file: set both or neither")
+	v.require(e.HistoryRetention == 0 || e.HistoryRetention >= time.Second, "cluster.etcd.history.retention: %v is shorter than 1s (0 turns compaction off)", e.HistoryRetention)
 }
 
 func (s S3) validate(v *validator) {
@@ -122,10 +138,18 @@ func (s S3) validate(v *validator) {
 	}
 	v.require(s.Bucket != "", "cluster.s3.bucket: required in cluster mode")
 	v.require(s.Bucket == "" || bucketSyntax.MatchString(s.Bucket), "cluster.s3.bucket: %q is not a bucket name (3 to 63 characters, without s3:// or a path)", s.Bucket)
-	v.require(s.Region != "", "cluster.s3.region: required in cluster mode")
+	v.require(s.Addressing != "virtual" || !hasIPAddress(s.Endpoint), "cluster.s3.addressing: virtual requires a host name in cluster.s3.endpoint, not an IP address")
+	v.require(s.Encryption == "" || slices.Contains(encryptions, s.Encryption), "cluster.s3.encryption: %q is not one of %s", s.Encryption, strings.Join(encryptions, ", "))
+	v.require(s.KMSKey == "" || strings.HasPrefix(s.Encryption, "aws:kms"), "cluster.s3.kms.key.id: requires cluster.s3.encryption=aws:kms or aws:kms:dsse")
+	v.require(kmsKeySyntax.MatchString(s.KMSKey), "cluster.s3.kms.key.id: %q is not a key ID, alias or ARN", s.KMSKey)
 	v.require(s.Auth == fileAuth || s.Auth == roleAuth, "cluster.s3.auth: %q is not one of %s, %s", s.Auth, fileAuth, roleAuth)
 	v.require(s.Auth != fileAuth || s.CredentialsFile != "", "cluster.s3.credentials.file: required unless cluster.s3.auth=role")
 	v.require(s.Auth != roleAuth || s.CredentialsFile == "", "cluster.s3.credentials.file: conflicts with cluster.s3.auth=role (remove one of them)")
+}
+
+func hasIPAddress(endpoint string) bool {
+	u, err := url.Parse(endpoint)
+	return err == nil && net.ParseIP(u.Hostname()) != nil
 }
 
 // validateEndpoint checks the URL of a server and returns its scheme, or "" if it is invalid.

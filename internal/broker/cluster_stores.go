@@ -3,6 +3,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -21,8 +22,12 @@ import (
 	"kaasd/internal/watch"
 )
 
-// storeWait is how long startup waits for a store that is starting or electing a leader.
-const storeWait = 5 * time.Second
+const (
+	// storeWait is how long startup waits for a store that is starting or electing a leader.
+	storeWait = 5 * time.Second
+	// certificateInterval is the time between two reads of the client certificate for etcd.
+	certificateInterval = 10 * time.Second
+)
 
 // Connect connects to etcd and the bucket and checks that both can be read. It writes
 // nothing. The bucket retries failed requests. The caller closes the kv.Store.
@@ -30,7 +35,7 @@ func (c Cluster) Connect(ctx context.Context, log *zap.Logger, reg prometheus.Re
 	if c.KV != nil {
 		return c.KV, retry.Wrap(c.Bucket, reg), nil
 	}
-	etcdOptions, s3Options, err := c.storeOptions()
+	etcdOptions, s3Options, err := c.storeOptions(certificate.NotAfter(cmp.Or[prometheus.Registerer](reg, prometheus.NewRegistry())))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -45,31 +50,76 @@ func (c Cluster) Connect(ctx context.Context, log *zap.Logger, reg prometheus.Re
 	return store, retry.Wrap(bucket, reg), nil
 }
 
+// etcdServices returns what keeps a real etcd usable. store is the result of Connect.
+func (c *clusterBackend) etcdServices(store kv.Store) []service {
+	server, ok := store.(*etcd.Store)
+	if !ok {
+		return nil
+	}
+	maintain := func(ctx context.Context) error {
+		server.Maintain(ctx, etcd.Maintenance{
+			Retention:    c.b.cfg.Cluster.Etcd.HistoryRetention,
+			IsController: func() bool { return c.member.Serving() && c.member.Controller().Leader == c.member.Self() },
+		})
+		return nil
+	}
+	return []service{{"etcd maintenance", maintain}, {"etcd certificate", c.checkEtcdCertificate}}
+}
+
+// checkEtcdCertificate follows the client certificate, which open connections outlive.
+func (c *clusterBackend) checkEtcdCertificate(ctx context.Context) error {
+	cfg, failing := c.b.cfg.Cluster.Etcd, false
+	for tick := time.Tick(certificateInterval); ; {
+		select {
+		case <-tick:
+		case <-ctx.Done():
+			return nil
+		}
+		if cfg.CertFile == "" {
+			continue
+		}
+		_, err := cfg.readKeyPair(certificate.NotAfter(c.b.reg))
+		if err != nil && !failing {
+			c.b.log.Warn("the client certificate for etcd is unusable; new connections will fail", zap.Error(err))
+		}
+		failing = err != nil
+	}
+}
+
 // checkFiles loads the files that Connect needs.
 func (c Cluster) checkFiles() error {
-	_, _, err := c.storeOptions()
+	_, _, err := c.storeOptions(certificate.NotAfter(prometheus.NewRegistry()))
 	return err
 }
 
-func (c Cluster) storeOptions() (etcd.Options, s3.Options, error) {
-	etcdOptions, etcdErr := c.Etcd.options(c.Prefix)
-	s3Options, s3Err := c.S3.options(c.Prefix)
+// storeOptions also records when the certificates that it loads expire.
+func (c Cluster) storeOptions(expiry *prometheus.GaugeVec) (etcd.Options, s3.Options, error) {
+	etcdOptions, etcdErr := c.Etcd.options(c.Prefix, expiry)
+	s3Options, s3Err := c.S3.options(c.Prefix, expiry)
 	if err := errors.Join(etcdErr, s3Err); err != nil {
 		return etcd.Options{}, s3.Options{}, &BadFile{err}
 	}
+	// A later response to a renewal could not keep the broker serving.
+	etcdOptions.Timeout = c.Lease * 2 / 3
 	return etcdOptions, s3Options, nil
 }
 
-func (e Etcd) options(prefix string) (etcd.Options, error) {
-	config, err := clientTLS("cluster.etcd.ca.file", e.CAFile)
+func (e Etcd) options(prefix string, expiry *prometheus.GaugeVec) (etcd.Options, error) {
+	config, err := clientTLS("cluster.etcd.ca.file", e.CAFile, expiry)
 	if err == nil && e.CertFile != "" {
-		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return e.readKeyPair() }
-		_, err = e.readKeyPair()
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return e.readKeyPair(expiry) }
+		_, err = e.readKeyPair(expiry)
 	}
-	return etcd.Options{Endpoints: e.Endpoints, Prefix: prefix, TLS: config, Wait: storeWait}, err
+	if e.PasswordFile != "" {
+		_, passwordErr := etcd.ReadPassword(e.PasswordFile)
+		err = errors.Join(err, passwordErr)
+	}
+	return etcd.Options{
+		Endpoints: e.Endpoints, Prefix: prefix, TLS: config, User: e.User, PasswordFile: e.PasswordFile, Wait: storeWait,
+	}, err
 }
 
-func (e Etcd) readKeyPair() (*tls.Certificate, error) {
+func (e Etcd) readKeyPair(expiry *prometheus.GaugeVec) (*tls.Certificate, error) {
 	cert, certErr := readTLSFile("cluster.etcd.cert.file", e.CertFile)
 	key, keyErr := readTLSFile("cluster.etcd.key.file", e.KeyFile)
 	if err := errors.Join(certErr, keyErr); err != nil {
@@ -79,11 +129,12 @@ func (e Etcd) readKeyPair() (*tls.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
+	expiry.WithLabelValues(e.CertFile).Set(float64(pair.NotAfter.Unix()))
 	return &pair.TLS, pair.CheckValidity(time.Now())
 }
 
-func (s S3) options(prefix string) (s3.Options, error) {
-	config, err := clientTLS("cluster.s3.ca.file", s.CAFile)
+func (s S3) options(prefix string, expiry *prometheus.GaugeVec) (s3.Options, error) {
+	config, err := clientTLS("cluster.s3.ca.file", s.CAFile, expiry)
 	if s.CredentialsFile != "" {
 		if fileErr := s3.CheckCredentialsFile(s.CredentialsFile); fileErr != nil {
 			err = errors.Join(err, fmt.Errorf("cluster.s3.credentials.file: %w", fileErr))
@@ -91,12 +142,13 @@ func (s S3) options(prefix string) (s3.Options, error) {
 	}
 	return s3.Options{
 		Endpoint: s.Endpoint, Bucket: s.Bucket, Region: s.Region, Prefix: prefix, TLS: config,
+		Addressing: s.Addressing, Encryption: s.Encryption, KMSKey: s.KMSKey,
 		CredentialsFile: s.CredentialsFile, Role: s.Auth == roleAuth, Wait: storeWait,
 	}, err
 }
 
 // clientTLS trusts the CAs in caFile, or the system's if it is empty.
-func clientTLS(setting, caFile string) (*tls.Config, error) {
+func clientTLS(setting, caFile string, expiry *prometheus.GaugeVec) (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if caFile == "" {
 		return config, nil
@@ -106,8 +158,12 @@ func clientTLS(setting, caFile string) (*tls.Config, error) {
 		return nil, err
 	}
 	bundle, err := certificate.NewCABundle(in)
+	if err != nil {
+		return nil, err
+	}
+	expiry.WithLabelValues(caFile).Set(float64(bundle.NotAfter(time.Now()).Unix()))
 	config.RootCAs = bundle.Pool
-	return config, err
+	return config, nil
 }
 
 func readTLSFile(setting, path string) (certificate.Input, error) {

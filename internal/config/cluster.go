@@ -25,14 +25,24 @@ func clusterStoreSettings() []Setting {
 			help("client certificate for etcd (PEM); read for each new connection"),
 		textSetting("cluster.etcd.key.file", "", func(c *Config) *string { return &c.Cluster.Etcd.KeyFile }).
 			help("unencrypted private key of cluster.etcd.cert.file (PEM)"),
+		textSetting("cluster.etcd.user", "", func(c *Config) *string { return &c.Cluster.Etcd.User }).
+			help("user name for an etcd with passwords"),
+		textSetting("cluster.etcd.password.file", "", func(c *Config) *string { return &c.Cluster.Etcd.PasswordFile }).
+			help("file with the password of cluster.etcd.user; read for each login"),
 		textSetting("cluster.prefix", "kaasd", func(c *Config) *string { return &c.Cluster.Prefix }).
 			help("first path element of all etcd keys and object names; separates clusters that share etcd or a bucket"),
 		textSetting("cluster.s3.endpoint", "", func(c *Config) *string { return &c.Cluster.S3.Endpoint }).
 			help("URL of the S3-compatible object store; required in cluster mode"),
 		textSetting("cluster.s3.bucket", "", func(c *Config) *string { return &c.Cluster.S3.Bucket }).
 			help("name of an existing bucket; required in cluster mode"),
-		textSetting("cluster.s3.region", "us-east-1", func(c *Config) *string { return &c.Cluster.S3.Region }).
+		textSetting("cluster.s3.region", "", func(c *Config) *string { return &c.Cluster.S3.Region }).unset("the region in an AWS endpoint, or else us-east-1").
 			help("region of the bucket"),
+		choiceSetting("cluster.s3.addressing", "auto", []string{"auto", "path", "virtual"}, func(c *Config) *string { return &c.Cluster.S3.Addressing }).
+			help("where requests name the bucket: in the path, in the host name (virtual), or by the endpoint (auto)"),
+		textSetting("cluster.s3.encryption", "", func(c *Config) *string { return &c.Cluster.S3.Encryption }).unset("the bucket's default").
+			help("server-side encryption that uploads request: AES256, aws:kms or aws:kms:dsse"),
+		textSetting("cluster.s3.kms.key.id", "", func(c *Config) *string { return &c.Cluster.S3.KMSKey }).unset("the store's default key").
+			help("ID, alias or ARN of the key for cluster.s3.encryption=aws:kms"),
 		textSetting("cluster.s3.ca.file", "", func(c *Config) *string { return &c.Cluster.S3.CAFile }).unset("the system's CAs").
 			help("CAs that verify the object store (PEM)"),
 		choiceSetting("cluster.s3.auth", "file", []string{"file", "role"}, func(c *Config) *string { return &c.Cluster.S3.Auth }).
@@ -50,6 +60,8 @@ func clusterSettings() []Setting {
 			help("host:port at which other brokers reach cluster.listen"),
 		durationSetting("cluster.lease", "6s", 2*time.Second, func(c *Config) *time.Duration { return &c.Cluster.Lease }).
 			help("time without contact to etcd after which a broker loses its partitions; at least 2s"),
+		durationSetting("cluster.etcd.history.retention", "5m", 0, func(c *Config) *time.Duration { return &c.Cluster.Etcd.HistoryRetention }).
+			help("age at which the controller compacts the history of all keys in etcd; 0 turns that off, for a shared etcd"),
 		durationSetting("cluster.wal.interval", "25ms", time.Millisecond, func(c *Config) *time.Duration { return &c.Cluster.WALInterval }).
 			help("minimum time between uploads that are not full; a longer one saves requests and adds latency"),
 		sizeSetting("cluster.cache.bytes", "10GiB", 64<<20, math.MaxInt64, func(c *Config) *int64 { return &c.Cluster.CacheBytes }).
@@ -78,6 +90,9 @@ func (c *Config) clusterWarnings() []string {
 	var all []string
 	if slices.ContainsFunc(c.Cluster.Etcd.Endpoints, isRemotePlaintext) {
 		all = append(all, etcdEndpointsKey+": metadata, including SCRAM keys, is sent unencrypted (use https)")
+	}
+	if c.Cluster.Etcd.User != "" && slices.ContainsFunc(c.Cluster.Etcd.Endpoints, isRemotePlaintext) {
+		all = append(all, etcdEndpointsKey+": the password of cluster.etcd.user is sent unencrypted (use https)")
 	}
 	if isRemotePlaintext(c.Cluster.S3.Endpoint) {
 		all = append(all, "cluster.s3.endpoint: records and SCRAM keys are sent unencrypted (use https)")

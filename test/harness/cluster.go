@@ -27,9 +27,10 @@ type Cluster struct {
 // Node is a broker of a Cluster.
 type Node struct {
 	*Broker
-	ID       int32
-	EtcdLink *Link       // nil unless Cluster.Proxied
-	Store    *StoreProxy // nil unless Cluster.Proxied
+	ID            int32
+	EtcdEndpoints []string
+	EtcdLink      *Link       // nil unless Cluster.Proxied
+	Store         *StoreProxy // nil unless Cluster.Proxied
 }
 
 // RunCluster runs one etcd member, MinIO and the brokers until the test ends.
@@ -77,6 +78,7 @@ func (c *Cluster) AddNode(flags ...string) *Node {
 		}
 		store = n.Store.URL
 	}
+	n.EtcdEndpoints = etcd
 	dir := filepath.Join(c.Dir, fmt.Sprint("broker-", n.ID))
 	n.Broker = NewBroker(c.Binary, dir, slices.Concat(c.Flags, flags)...)
 	n.clusterFlags = append(c.storeFlags(etcd, store), fmt.Sprint("--node-id=", n.ID), "--cluster-listen="+FreeAddress())

@@ -3,6 +3,7 @@ package harness
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -79,7 +80,7 @@ func startEtcd(dir, version string, members int, flags []string) (*Etcd, error) 
 		}
 		m.args = slices.Concat(m.peer, []string{
 			"--listen-client-urls", m.URL(), "--advertise-client-urls", m.URL(), "--listen-peer-urls", peerURL,
-			"--auto-compaction-retention", "5m", "--log-level", "warn",
+			"--log-level", "warn",
 		}, flags)
 		if err := m.Start(); err != nil {
 			e.Close()
@@ -176,6 +177,25 @@ func (e *Etcd) Restore(t testing.TB, snapshot string, flags ...string) {
 	}
 	_, err := e.Leader()
 	Must(t, err)
+}
+
+// RequirePasswords enables authentication, with a user that may read and write the prefix
+// of its own name. It returns a client of root, because those of the members lose access.
+func (e *Etcd) RequirePasswords(t testing.TB, user, password string) *clientv3.Client {
+	t.Helper()
+	ctx, client, rootPassword := t.Context(), e.Members[0].Client, rand.Text()
+	must := func(_ any, err error) { Must(t, err) }
+	for name, password := range map[string]string{"root": rootPassword, user: password} {
+		must(client.UserAdd(ctx, name, password))
+		must(client.RoleAdd(ctx, name))
+		must(client.UserGrantRole(ctx, name, name))
+	}
+	must(client.RoleGrantPermission(ctx, user, user+"/", clientv3.GetPrefixRangeEnd(user+"/"), clientv3.PermissionType(clientv3.PermReadWrite)))
+	must(client.AuthEnable(ctx))
+	root, err := clientv3.New(clientv3.Config{Endpoints: e.Endpoints(), Username: "root", Password: rootPassword, Logger: zap.NewNop()})
+	Must(t, err)
+	t.Cleanup(func() { root.Close() })
+	return root
 }
 
 // Close kills all members.

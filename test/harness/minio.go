@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/minio/minio-go/v7"
@@ -27,6 +28,7 @@ type MinIO struct {
 	AccessKey, SecretKey string
 	CredentialsFile      string // holds the keys in AWS format
 	Client               *minio.Client
+	sockets              []string // that a killed server leaves behind
 	command              func() *exec.Cmd
 }
 
@@ -41,7 +43,12 @@ func RunS3Server(t testing.TB, server string) *MinIO {
 	t.Helper()
 	m, err := startS3Server(t.TempDir(), server)
 	Must(t, err)
-	t.Cleanup(func() { m.Kill() }) // m.Process changes with each restart
+	t.Cleanup(func() {
+		m.Kill() // m.Process changes with each restart
+		for _, path := range m.sockets {
+			os.Remove(path)
+		}
+	})
 	return m
 }
 
@@ -94,12 +101,17 @@ func (m *MinIO) seaweedCommand(dir string) func() *exec.Cmd {
 		"-s3", "-s3.port=" + port(m.Address), "-s3.port.iceberg=0", "-s3.localSocket=s3.sock",
 	}
 	for _, name := range []string{"master.port", "master.port.grpc", "volume.port", "volume.port.grpc", "filer.port", "filer.port.grpc", "s3.port.grpc"} {
-		args = append(args, "-"+name+"="+port(FreeAddress()))
+		number := port(FreeAddress())
+		args = append(args, "-"+name+"="+number)
+		if server, ok := strings.CutSuffix(name, ".port.grpc"); ok {
+			m.sockets = append(m.sockets, "/tmp/seaweedfs-"+server+"-grpc-"+number+".sock")
+		}
 	}
 	return func() *exec.Cmd {
 		cmd := serverCommand(Cache("seaweedfs", "bin", "weed"), args...)
 		cmd.Dir = dir
-		cmd.Env = append(cmd.Env, "AWS_ACCESS_KEY_ID="+m.AccessKey, "AWS_SECRET_ACCESS_KEY="+m.SecretKey, "TMPDIR="+dir)
+		cmd.Env = append(cmd.Env, "AWS_ACCESS_KEY_ID="+m.AccessKey, "AWS_SECRET_ACCESS_KEY="+m.SecretKey, "TMPDIR="+dir,
+			"WEED_MASTER_VOLUME_GROWTH_COPY_1=1")
 		return cmd
 	}
 }

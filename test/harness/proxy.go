@@ -11,6 +11,7 @@ import (
 	"net/http/httputil"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Link is a set of TCP proxies that fail together, such as those between one broker and
@@ -59,6 +60,9 @@ func (l *Link) Cut() {
 // CutResponses holds back only what the targets send, so requests still take effect.
 func (l *Link) CutResponses() { l.responses.shut() }
 
+// DelayResponses makes what the targets send arrive later by d. Zero ends the delay.
+func (l *Link) DelayResponses(d time.Duration) { l.responses.delay.Store(int64(d)) }
+
 // Restore ends Cut and CutResponses.
 func (l *Link) Restore() {
 	l.requests.open()
@@ -77,6 +81,7 @@ func (l *Link) Close() {
 type gate struct {
 	mu     sync.RWMutex // write-locked while the gate is shut
 	isShut atomic.Bool
+	delay  atomic.Int64 // a time.Duration
 }
 
 func (g *gate) shut() {
@@ -97,13 +102,28 @@ func (g *gate) wait() {
 }
 
 func (g *gate) pipe(to, from net.Conn) {
+	type chunk struct {
+		data []byte
+		due  time.Time
+	}
+	chunks := make(chan chunk, 4096)
+	go func() {
+		defer close(chunks)
+		buf := make([]byte, 32<<10)
+		for {
+			n, err := from.Read(buf)
+			chunks <- chunk{bytes.Clone(buf[:n]), time.Now().Add(time.Duration(g.delay.Load()))}
+			if err != nil {
+				return
+			}
+		}
+	}()
 	defer to.Close()
-	buf := make([]byte, 32<<10)
-	for {
-		n, readErr := from.Read(buf)
+	for c := range chunks {
+		time.Sleep(time.Until(c.due))
 		g.wait()
-		if _, err := to.Write(buf[:n]); err != nil || readErr != nil {
-			return
+		if _, err := to.Write(c.data); err != nil {
+			to.Close() // the other direction then closes from
 		}
 	}
 }
@@ -151,4 +171,16 @@ func (p *StoreProxy) Intercept(f Interceptor) {
 		f = func(w http.ResponseWriter, r *http.Request, store http.Handler) { store.ServeHTTP(w, r) }
 	}
 	p.interceptor.Store(&f)
+}
+
+// ServeDamaged passes on an upload with one bit flipped, and returns the store's status.
+func ServeDamaged(w http.ResponseWriter, r *http.Request, store http.Handler) int {
+	body, _ := io.ReadAll(r.Body) // it is in memory
+	body[len(body)/2] ^= 1
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	response := httptest.NewRecorder()
+	store.ServeHTTP(response, r)
+	w.WriteHeader(response.Code)
+	_, _ = response.Body.WriteTo(w)
+	return response.Code
 }

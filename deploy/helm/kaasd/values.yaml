@@ -33,10 +33,20 @@ cluster:
     caSecret: ""
     # Secret with tls.crt and tls.key, the client certificate.
     clientSecret: ""
+    # For an etcd with passwords: the user, and a Secret that holds its password under passwordKey.
+    user: ""
+    passwordSecret: ""
+    passwordKey: password
   s3:
     endpoint: ""
     bucket: ""
-    region: us-east-1
+    # Empty selects the region in an AWS endpoint, or else us-east-1.
+    region: ""
+    # path or virtual. Empty decides by the endpoint.
+    addressing: ""
+    # AES256, aws:kms or aws:kms:dsse. Empty selects the bucket's default.
+    encryption: ""
+    kmsKeyId: ""
     # Secret with ca.crt.
     caSecret: ""
     # Secret whose key "credentials" is an AWS credentials file.

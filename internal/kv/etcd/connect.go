@@ -23,15 +23,20 @@ type Options struct {
 	Prefix    string        // precedes every key, followed by a slash (cluster.prefix)
 	TLS       *tls.Config   // for https; nil selects the defaults
 	Wait      time.Duration // how long Connect retries while etcd is unavailable
+	Timeout   time.Duration // how long a call waits while all members are slow; kept between 3 s and 20 s
+
+	User         string // cluster.etcd.user; empty if etcd needs no password
+	PasswordFile string // cluster.etcd.password.file; read for each login
 }
 
-var errUnsupportedVersion = errors.New("version 3.6 or later is required")
+var errUnsupportedVersion = errors.New("version 3.6 or later is required (get it from https://github.com/etcd-io/etcd/releases)")
 
 // Connect returns a Store once a member with a quorum responds. It writes nothing.
 func Connect(ctx context.Context, o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) {
-	s := &Store{prefix: o.Prefix + "/", timeout: callTimeout, log: zap.NewNop(), metrics: newMetrics(reg)}
-	if len(o.Endpoints) == 1 {
-		s.timeout = slowCallTimeout // there is no member to move on to
+	s := &Store{
+		prefix: o.Prefix + "/", timeout: min(max(o.Timeout, minTimeout), maxTimeout),
+		user: o.User, passwordFile: o.PasswordFile,
+		log: zap.NewNop(), authLog: log, metrics: newMetrics(reg),
 	}
 	for _, endpoint := range o.Endpoints {
 		m, err := newMember(endpoint, o.TLS)
@@ -74,18 +79,24 @@ func (s *Store) waitUntilAvailable(ctx context.Context, wait time.Duration, log 
 	}
 }
 
-// checkMembers returns one result per member.
+// checkMembers returns one result per member. It waits only briefly for the others once one
+// has responded.
 func (s *Store) checkMembers(ctx context.Context, log *zap.Logger) []error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	errs := make([]error, len(s.members))
 	var wg sync.WaitGroup
 	for i, m := range s.members {
 		wg.Go(func() {
-			r, err := callMember(ctx, s, m, opStatus, func(ctx context.Context, m *member) (*pb.StatusResponse, error) {
-				return pb.NewMaintenanceClient(m.conn).Status(ctx, &pb.StatusRequest{})
-			})
+			r, err := callMember(ctx, s, m, opStatus, statusRequest)
+			if err == nil {
+				time.AfterFunc(slowAfter, cancel)
+			}
 			switch {
 			case errors.Is(err, rpctypes.ErrPermissionDenied): // early 3.6 releases require the root role
 				log.Info("cannot check the version of an etcd member: permission denied", zap.String("endpoint", m.url))
+			case errors.Is(err, context.Canceled):
+				errs[i] = s.recordHealth(m, errTimeout)
 			case err != nil:
 				errs[i] = err
 			case !isSupported(r.GetVersion()):
@@ -95,6 +106,10 @@ func (s *Store) checkMembers(ctx context.Context, log *zap.Logger) []error {
 	}
 	wg.Wait()
 	return errs
+}
+
+func statusRequest(ctx context.Context, m *member) (*pb.StatusResponse, error) {
+	return pb.NewMaintenanceClient(m.conn).Status(ctx, &pb.StatusRequest{})
 }
 
 func isSupported(version string) bool {

@@ -21,12 +21,16 @@ var (
 // translate classifies the error of a gRPC call and adds the fix, if one is known.
 func translate(err error) error {
 	switch known := rpctypes.Error(err); {
+	case errors.Is(err, errUnavailable), errors.Is(err, errPasswordFile):
+		return err
+	case errors.Is(known, rpctypes.ErrAuthFailed):
+		return fmt.Errorf("%w (check cluster.etcd.user and cluster.etcd.password.file)", known)
 	case errors.Is(known, rpctypes.ErrLeaseNotFound):
 		return kv.ErrLeaseExpired
 	case errors.Is(known, rpctypes.ErrNoSpace):
 		return fmt.Errorf("%w (compact and defragment etcd, then run etcdctl alarm disarm)", known)
 	case errors.Is(known, rpctypes.ErrUserEmpty), errors.Is(known, rpctypes.ErrPermissionDenied):
-		return fmt.Errorf("%w (the common name in cluster.etcd.cert.file must be an etcd user with access to cluster.prefix)", known)
+		return fmt.Errorf("%w (cluster.etcd.user, or else the common name in cluster.etcd.cert.file, must be an etcd user with access to cluster.prefix)", known)
 	}
 	st := status.Convert(err)
 	switch st.Code() {

@@ -26,19 +26,37 @@ func (s *Store) Renew(ctx context.Context, l kv.Lease) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	results := make(chan error, len(s.members))
-	for _, m := range s.members {
-		// The slower calls outlive Renew, so that they record the health of their members.
-		go func() { results <- s.renewThrough(context.WithoutCancel(ctx), m, l) }()
+	results, done := make(chan error), make(chan struct{})
+	defer close(done)
+	pending := 0
+	sendToAll := func() {
+		for _, m := range s.members {
+			pending++
+			go func() {
+				// The slower calls outlive Renew, so that they record the health of their members.
+				err := s.renewThrough(context.WithoutCancel(ctx), m, l)
+				select {
+				case results <- err:
+				case <-done:
+				}
+			}()
+		}
 	}
+	// A renewal that a member has passed to a failed leader gets no response.
+	resend := time.NewTicker(slowAfter)
+	defer resend.Stop()
 	var errs []error
-	for range s.members {
+	for sendToAll(); pending > 0; {
 		select {
 		case err := <-results:
-			if err == nil || errors.Is(err, kv.ErrLeaseExpired) {
+			if err == nil || errors.Is(err, kv.ErrLeaseExpired) || errors.Is(err, errTimeout) {
 				return err
 			}
+			pending--
 			errs = append(errs, err)
+		case <-resend.C:
+			errs = nil
+			sendToAll()
 		case <-ctx.Done():
 			return errors.Join(append(errs, ctx.Err())...)
 		}

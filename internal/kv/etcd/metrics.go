@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"kaasd/internal/kv"
 )
@@ -14,19 +15,21 @@ import (
 type operation string
 
 const (
-	opRead   operation = "read"
-	opWrite  operation = "write"
-	opList   operation = "list"
-	opGrant  operation = "grant"
-	opRenew  operation = "renew"
-	opRevoke operation = "revoke"
-	opStatus operation = "status"
+	opRead    operation = "read"
+	opWrite   operation = "write"
+	opList    operation = "list"
+	opGrant   operation = "grant"
+	opRenew   operation = "renew"
+	opRevoke  operation = "revoke"
+	opStatus  operation = "status"
+	opCompact operation = "compact"
 )
 
 type metrics struct {
-	requests *prometheus.CounterVec
-	duration *prometheus.HistogramVec
-	up       *prometheus.GaugeVec
+	requests          *prometheus.CounterVec
+	duration          *prometheus.HistogramVec
+	up                *prometheus.GaugeVec
+	size, used, quota *prometheus.GaugeVec
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
@@ -42,8 +45,17 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		up: f.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "kaasd_cluster_etcd_member_up", Help: "1 if the etcd member served the last request, otherwise 0.",
 		}, []string{"member"}),
+		size: f.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "kaasd_cluster_etcd_size_bytes", Help: "Size of the etcd member's database file, including free pages.",
+		}, []string{"member"}),
+		used: f.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "kaasd_cluster_etcd_used_bytes", Help: "Part of the etcd member's database file that holds keys and history.",
+		}, []string{"member"}),
+		quota: f.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "kaasd_cluster_etcd_quota_bytes", Help: "Size of the etcd member's database file at which all writes stop.",
+		}, []string{"member"}),
 	}
-	for _, op := range []operation{opRead, opWrite, opList, opGrant, opRenew, opRevoke, opStatus} {
+	for _, op := range []operation{opRead, opWrite, opList, opGrant, opRenew, opRevoke, opStatus, opCompact} {
 		m.requests.WithLabelValues(string(op), "ok")
 		m.requests.WithLabelValues(string(op), "error")
 	}
@@ -65,4 +77,15 @@ func (m *metrics) setUp(url string, up bool) {
 		value = 1
 	}
 	m.up.WithLabelValues(url).Set(value)
+}
+
+// setSpace removes the member's series if status is nil.
+func (m *metrics) setSpace(url string, status *pb.StatusResponse) {
+	for gauge, value := range map[*prometheus.GaugeVec]int64{m.size: status.GetDbSize(), m.used: status.GetDbSizeInUse(), m.quota: status.GetDbSizeQuota()} {
+		if value > 0 {
+			gauge.WithLabelValues(url).Set(float64(value))
+		} else {
+			gauge.DeleteLabelValues(url)
+		}
+	}
 }

@@ -25,6 +25,10 @@ type Store struct {
 	log     *zap.Logger
 	metrics *metrics
 
+	user, passwordFile string
+	authLog            *zap.Logger // unlike log, also in use during Connect
+
+	patience  atomic.Int64  // how long a call may take before etcd is probed
 	clusterID atomic.Uint64 // from the first response
 	closed    atomic.Bool
 

@@ -46,7 +46,7 @@ func (s *Store) sendTxn(ctx context.Context, t kv.Txn) (*pb.TxnResponse, error) 
 		return pb.NewKVClient(m.conn).Txn(ctx, req)
 	}
 	if slices.ContainsFunc(t.Then, isWrite) || slices.ContainsFunc(t.Else, isWrite) {
-		return callMember(ctx, s, s.pick(), opWrite, send)
+		return callOrAbandon(ctx, s, s.pick(), opWrite, send)
 	}
 	return callAny(ctx, s, opRead, send)
 }

@@ -26,8 +26,14 @@ func (s *Store) Watch(ctx context.Context, prefix string, after kv.Revision) ite
 	return func(yield func([]kv.Event, error) bool) {
 		var wg sync.WaitGroup
 		defer wg.Wait()
-		ctx, cancel := context.WithCancelCause(ctx)
+		// As in callMember, the server must not learn of a deadline.
+		caller := ctx
+		ctx, cancel := context.WithCancelCause(context.WithoutCancel(caller))
 		defer cancel(nil)
+		defer context.AfterFunc(caller, func() { cancel(context.Cause(caller)) })()
+		if caller.Err() != nil {
+			cancel(context.Cause(caller))
+		}
 		m := s.pick()
 		wg.Go(func() { cancel(s.monitor(ctx, m, after)) })
 
@@ -54,7 +60,7 @@ func (s *Store) monitor(ctx context.Context, m *member, after kv.Revision) error
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		r, err := callMember(ctx, s, m, opStatus, rangeRequest(&pb.RangeRequest{Key: s.key(probeKey)}))
+		r, err := callOrAbandon(ctx, s, m, opStatus, s.probe)
 		if err != nil {
 			return err
 		}
@@ -65,7 +71,13 @@ func (s *Store) monitor(ctx context.Context, m *member, after kv.Revision) error
 }
 
 func (s *Store) openWatch(ctx context.Context, m *member, prefix string, after kv.Revision) (pb.Watch_WatchClient, error) {
-	stream, err := pb.NewWatchClient(m.conn).Watch(requireLeader(ctx))
+	if s.user != "" {
+		// A watch reports an expired token only as text. The probe renews it.
+		if _, err := callOrAbandon(ctx, s, m, opStatus, s.probe); err != nil {
+			return nil, err
+		}
+	}
+	stream, err := pb.NewWatchClient(m.conn).Watch(withToken(requireLeader(ctx), m.login.token.Load()))
 	if err != nil {
 		return nil, translate(err)
 	}

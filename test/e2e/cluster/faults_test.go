@@ -86,7 +86,7 @@ func TestFailover(t *testing.T) {
 	s := newScenario(t, 3, shortLease)
 	s.run(failoverFaults...)
 	if soak {
-		all := slices.Concat(failoverFaults, handoverFaults, maskedFaults, recoveryFaults)
+		all := slices.Concat(failoverFaults, handoverFaults, maskedFaults, recoveryFaults, serviceFaults, coldReadFaults)
 		for i := range 100 {
 			f := all[s.rand.IntN(len(all))]
 			s.run(fault{name: fmt.Sprintf("random %d: %s", i+1, f.name), inject: func(s *scenario) {

@@ -46,15 +46,28 @@ type scenario struct {
 }
 
 func newScenario(t *testing.T, etcdMembers int, lease time.Duration, flags ...string) *scenario {
-	flags = slices.Concat(busyFlags, []string{"--cluster-lease=" + lease.String()}, flags)
-	s := &scenario{t: t, lease: lease, rand: newRand(t)}
-	s.Cluster = harness.NewCluster(t, harness.RunEtcd(t, etcdMembers), harness.RunMinIO(t), flags...)
-	s.Proxied = true
+	s := prepareScenario(t, harness.RunEtcd(t, etcdMembers), lease, flags...)
 	s.must(s.Grow(brokers))
-	harness.CreateTopic(t, s.Addresses(), probeTopic, brokers, nil)
-	s.load = workload.Start(t, s.Addresses())
+	s.startLoad()
 	s.awaitHealthy()
 	return s
+}
+
+// prepareScenario returns a scenario without brokers.
+func prepareScenario(t *testing.T, etcd *harness.Etcd, lease time.Duration, flags ...string) *scenario {
+	flags = slices.Concat(busyFlags, []string{"--cluster-lease=" + lease.String()}, flags)
+	s := &scenario{t: t, lease: lease, rand: newRand(t)}
+	s.Cluster = harness.NewCluster(t, etcd, harness.RunMinIO(t), flags...)
+	s.Proxied = true
+	return s
+}
+
+// startLoad also starts the brokers that are not running.
+func (s *scenario) startLoad() {
+	s.must(s.Start())
+	harness.CreateTopic(s.t, s.Addresses(), probeTopic, brokers, nil)
+	s.load = workload.Start(s.t, s.Addresses())
+	s.awaitServing(s.Nodes)
 }
 
 // newRand returns the source that picks faults and victims. SEED repeats its choices.

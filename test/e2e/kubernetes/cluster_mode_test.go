@@ -57,12 +57,15 @@ func (c *cluster) testClusterMode(t *testing.T) {
 // testClusterValues only renders the chart. A broker with a role would contact AWS.
 func (c *cluster) testClusterValues(t *testing.T) {
 	const values = "cluster.enabled=true,cluster.etcd.endpoints={https://a.example,https://b.example},cluster.etcd.caSecret=ca,cluster.etcd.clientSecret=client," +
+		"cluster.etcd.user=kaasd,cluster.etcd.passwordSecret=etcd,cluster.s3.addressing=virtual,cluster.s3.encryption=aws:kms,cluster.s3.kmsKeyId=alias/records," +
 		"cluster.s3.endpoint=https://s3.example,cluster.s3.bucket=records,cluster.s3.serviceAccountName=aws,listeners.client.advertised=kafka.example:3000$(POD_INDEX)"
 	out := harness.Run(t, c.helm(t, "template", chart, "--set", values))
 	for _, want := range []string{
 		"replicas: 3", "{name: data, emptyDir: {}}", `serviceAccountName: "aws"`, "--cluster-s3-auth=role",
 		"--cluster-etcd-endpoints=https://a.example,https://b.example", "CLIENT://kafka.example:3000$(POD_INDEX)",
 		"--cluster-etcd-key-file=/etc/kaasd/etcd-client/tls.key", "mountPath: /etc/kaasd/etcd-client", "mountPath: /etc/kaasd/etcd-ca",
+		"--cluster-etcd-user=kaasd", "--cluster-etcd-password-file=/etc/kaasd/etcd-password/password", "mountPath: /etc/kaasd/etcd-password",
+		"--cluster-s3-addressing=virtual", "--cluster-s3-encryption=aws:kms", "--cluster-s3-kms-key-id=alias/records",
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the manifests lack %s", want)
@@ -70,6 +73,7 @@ func (c *cluster) testClusterValues(t *testing.T) {
 	}
 	for value, want := range map[string]string{
 		"cluster.enabled=false":                  "require cluster.enabled",
+		"cluster.etcd.user=":                     "both or neither",
 		"cluster.s3.bucket=":                     "cluster.enabled requires",
 		"cluster.s3.existingSecret=s3":           "exactly one of",
 		"listeners.client.port=9095":             "reserved",

@@ -7,6 +7,7 @@
 {{- define "kaasd.clusterSecrets" -}}
 etcd-ca: {{ quote .Values.cluster.etcd.caSecret }}
 etcd-client: {{ quote .Values.cluster.etcd.clientSecret }}
+etcd-password: {{ .Values.cluster.etcd.passwordSecret | default "" | quote }}
 s3: {{ quote .Values.cluster.s3.existingSecret }}
 s3-ca: {{ quote .Values.cluster.s3.caSecret }}
 {{- end }}
@@ -26,9 +27,17 @@ cluster.etcd.ca.file: /etc/kaasd/etcd-ca/ca.crt
 cluster.etcd.cert.file: /etc/kaasd/etcd-client/tls.crt
 cluster.etcd.key.file: /etc/kaasd/etcd-client/tls.key
 {{- end }}
+{{- if $etcd.user }}
+cluster.etcd.user: {{ quote $etcd.user }}
+cluster.etcd.password.file: /etc/kaasd/etcd-password/{{ $etcd.passwordKey | default "password" }}
+{{- end }}
 cluster.s3.endpoint: {{ quote $s3.endpoint }}
 cluster.s3.bucket: {{ quote $s3.bucket }}
-cluster.s3.region: {{ quote $s3.region }}
+{{- range $key, $value := dict "region" $s3.region "addressing" $s3.addressing "encryption" $s3.encryption "kms.key.id" $s3.kmsKeyId }}
+{{- if $value }}
+cluster.s3.{{ $key }}: {{ quote $value }}
+{{- end }}
+{{- end }}
 {{- if $s3.caSecret }}
 cluster.s3.ca.file: /etc/kaasd/s3-ca/ca.crt
 {{- end }}
@@ -59,6 +68,9 @@ serviceAccountName: {{ quote . }}
 {{- end -}}
 {{- if eq (empty $s3.existingSecret) (empty $s3.serviceAccountName) -}}
   {{- fail "set exactly one of cluster.s3.existingSecret and cluster.s3.serviceAccountName" -}}
+{{- end -}}
+{{- if ne (empty .Values.cluster.etcd.user) (empty .Values.cluster.etcd.passwordSecret) -}}
+  {{- fail "set both or neither of cluster.etcd.user and cluster.etcd.passwordSecret" -}}
 {{- end -}}
 {{- range $name, $listener := .Values.listeners -}}
   {{- if eq (int .port) 9095 -}}

@@ -3,8 +3,11 @@
 package stores
 
 import (
+	"errors"
+	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"go.uber.org/zap"
@@ -44,6 +47,30 @@ func testS3Contract(t *testing.T, name string) {
 		harness.Must(t, object.Write(t.Context(), connectS3(t, server, name+"2"), "a", nil)) // a similar prefix stays invisible
 		t.Run(name, func(t *testing.T) { test(t, connectS3(t, server, name)) })
 	}
+	t.Run("FlippedBit", func(t *testing.T) {
+		proxy := harness.NewStoreProxy(server.Address)
+		defer proxy.Close()
+		o := s3Options(server, "flipped")
+		o.Endpoint = proxy.URL
+		b, err := s3.Connect(t.Context(), o, zap.NewNop(), nil)
+		harness.Must(t, err)
+		proxy.Intercept(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+			if !strings.HasSuffix(r.URL.Path, "/damaged") {
+				store.ServeHTTP(w, r)
+				return
+			}
+			t.Logf("CRC-32C %q, MD5 %q", r.Header.Get("X-Amz-Checksum-Crc32c"), r.Header.Get("Content-Md5"))
+			harness.ServeDamaged(w, r, store)
+		})
+		for _, size := range []int{1, 100 << 10, 20 << 20} {
+			if err := object.Write(t.Context(), b, "damaged", make([]byte, size)); !errors.Is(err, object.ErrUnavailable) {
+				t.Errorf("%d bytes: got %v, want a temporary error", size, err)
+			}
+		}
+		if got := server.Objects(t, "flipped/"); len(got) > 0 {
+			t.Errorf("got the objects %q, want none", got)
+		}
+	})
 	t.Run("StartupErrors", func(t *testing.T) {
 		const profile = "[default]\naws_secret_access_key = wrong\naws_access_key_id = "
 		for want, change := range map[string]func(*s3.Options){

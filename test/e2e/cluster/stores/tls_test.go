@@ -12,11 +12,15 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
 	"kaasd/internal/broker"
+	"kaasd/internal/certificate"
 	"kaasd/internal/certificate/certificatetest"
 	"kaasd/internal/object"
 	"kaasd/test/harness"
@@ -49,7 +53,7 @@ func runTLSStores(t *testing.T) broker.Cluster {
 
 	c := broker.Default().Cluster
 	c.Etcd = broker.Etcd{Endpoints: []string{clients}, CAFile: caFile, CertFile: cert, KeyFile: key}
-	c.S3.Endpoint, c.S3.Bucket, c.S3.CAFile, c.S3.CredentialsFile = proxy.URL, minio.Bucket, caFile, minio.CredentialsFile
+	c.S3.Endpoint, c.S3.Bucket, c.S3.CAFile, c.S3.CredentialsFile = proxy.URL, minio.Bucket, tempFile(t, string(ca.Cert)), minio.CredentialsFile
 	return c
 }
 
@@ -80,6 +84,7 @@ func TestStoresOverTLS(t *testing.T) {
 		return errors.Join(err, store.Close(), object.Write(t.Context(), bucket, "a", make([]byte, 1<<20)))
 	}
 	harness.Eventually(t, func() error { return use(valid) })
+	checkExpiryMetrics(t, valid)
 
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -104,5 +109,17 @@ func TestStoresOverTLS(t *testing.T) {
 			}
 			checkError(t, err, want)
 		})
+	}
+}
+
+func checkExpiryMetrics(t *testing.T, c broker.Cluster) {
+	reg := prometheus.NewRegistry()
+	store, _, err := c.Connect(t.Context(), zap.NewNop(), reg)
+	harness.Must(t, err)
+	defer store.Close()
+	for _, file := range []string{c.Etcd.CertFile, c.Etcd.CAFile, c.S3.CAFile} {
+		if got := testutil.ToFloat64(certificate.NotAfter(reg).WithLabelValues(file)); got < float64(time.Now().Unix()) {
+			t.Errorf("%s: got the expiry %v, want one in the future", file, got)
+		}
 	}
 }
