@@ -69,7 +69,8 @@ func (b *Broker) segmentOptions() segment.Options {
 	case b.cfg.Storage.FS != nil:
 		o.FS = b.cfg.Storage.FS
 	case b.cfg.DataDir == InMemory && budgets.InMemoryData > 0:
-		o.FS, o.DiskReserve = vfs.BoundedMemory(budgets.InMemoryData), 0
+		o.FS, o.InMemory = vfs.BoundedMemory(budgets.InMemoryData), true
+		o.DiskReserve = min(o.DiskReserve, budgets.InMemoryData/16)
 	case b.cfg.DataDir == InMemory:
 		o.FS = vfs.Memory()
 	}

@@ -14,7 +14,8 @@
 //     epoch increases, so consumers can detect the truncation. A Strict log
 //     fails instead if valid batches follow or if synced data is missing.
 //  6. A failed fsync takes the log offline until restart.
-//  7. On a full disk, appends fail and reads continue.
+//  7. On a full disk, appends fail and reads continue. Internal logs may use half
+//     of the disk reserve.
 //  8. Log start offset <= last stable offset <= high watermark. The last stable
 //     offset passes a transaction only when its marker is committed.
 //  9. Compaction keeps each key's newest committed record at its offset, across

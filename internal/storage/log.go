@@ -181,7 +181,7 @@ type Producer struct {
 type AppendOptions struct {
 	Guard      TxnGuard // required for a transactional batch
 	FromZero   bool     // an unknown producer must start at sequence 0 (transaction protocol V2)
-	UseReserve bool     // the batch may use log.disk.reserve
+	UseReserve bool     // the batch may use all of log.disk.reserve
 
 	// EvenIfStalled makes a remote log accept the batch while it cannot commit. Other
 	// appends then fail with NotEnoughReplicas.

@@ -127,7 +127,7 @@ func (l *Log) write(op *appendOp, cfg *storage.Config) error {
 			return l.appendError(err)
 		}
 	}
-	if err := l.store.disk.allocate(int64(len(b)), now, cfg.Strict || op.UseReserve); err != nil {
+	if err := l.store.disk.allocate(int64(len(b)), now, l.reserveShare(op, cfg)); err != nil {
 		return l.appendError(err)
 	}
 	if cfg.AppendTime {
@@ -155,6 +155,16 @@ func (l *Log) write(op *appendOp, cfg *storage.Config) error {
 	return l.appendError(err)
 }
 
+func (l *Log) reserveShare(op *appendOp, cfg *storage.Config) share {
+	switch {
+	case cfg.Strict || op.UseReserve:
+		return wholeReserve
+	case l.tp.IsInternal():
+		return halfReserve
+	}
+	return noReserve
+}
+
 // appendError logs a failed write and returns the error for the client. A full disk is
 // logged once until an append succeeds again. The caller holds mu.
 func (l *Log) appendError(err error) error {
@@ -174,7 +184,7 @@ func (l *Log) appendError(err error) error {
 
 func (l *Log) warnFull(err error) {
 	var e *reserveError
-	if !errors.As(err, &e) || e.reserve == 0 {
+	if !errors.As(err, &e) || e.reserve == 0 || l.store.o.InMemory {
 		l.logger().Warn("rejecting writes: the disk is full (free disk space; with data.dir=:memory:, delete records or raise memory.limit)", zap.String("dir", l.store.o.Dir), zap.Error(err))
 		return
 	}

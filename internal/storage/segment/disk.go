@@ -21,23 +21,39 @@ type disk struct {
 	polledAt  atomic.Int64 // Unix ns; 0 before the first poll
 }
 
-// allocate accounts for a write of n bytes, or fails if it would use the reserve.
-// Privileged writes always succeed.
-func (d *disk) allocate(n int64, now time.Time, privileged bool) error {
-	if privileged {
+// share is how much of the reserve a write may use.
+type share uint8
+
+const (
+	noReserve share = iota
+	// halfReserve is for the coordinators' logs. Clients can grow those, so the other
+	// half stays for deleting topics and ending transactions.
+	halfReserve
+	wholeReserve
+)
+
+// allocate accounts for a write of n bytes, or fails if it would use more of the reserve
+// than its share.
+func (d *disk) allocate(n int64, now time.Time, s share) error {
+	var floor int64
+	switch s {
+	case wholeReserve:
 		return nil
+	case halfReserve:
+		floor = -d.reserve / 2
 	}
 	at := d.polledAt.Load()
 	if now.UnixNano()-at >= int64(freeSpaceTTL) || now.UnixNano() < at {
 		d.poll(now)
 	}
-	if d.available.Add(-n) >= 0 {
+	if d.available.Add(-n) >= floor {
 		return nil
 	}
-	d.poll(now)
-	if left := d.available.Add(-n); left < 0 {
-		return &reserveError{free: left + n + d.reserve, reserve: d.reserve, need: n}
+	// The counter includes other rejected writes, so a fresh reading decides.
+	if available := d.poll(now); available-n < floor {
+		return &reserveError{free: available + d.reserve, reserve: d.reserve, need: n}
 	}
+	d.available.Add(-n)
 	return nil
 }
 
@@ -50,12 +66,13 @@ func (e *reserveError) Error() string {
 
 func (e *reserveError) Unwrap() error { return vfs.ErrFull }
 
-// poll reads the free space. If that fails, writes are allowed.
-func (d *disk) poll(now time.Time) {
+// poll reads and returns the free space above the reserve. If that fails, writes are allowed.
+func (d *disk) poll(now time.Time) int64 {
 	d.polledAt.Store(now.UnixNano())
 	free, err := d.fs.Free(d.dir)
 	if err != nil {
 		free = d.reserve + 1<<40
 	}
 	d.available.Store(free - d.reserve)
+	return free - d.reserve
 }

@@ -59,6 +59,35 @@ func TestDiskReserveIsLogged(t *testing.T) {
 	}
 }
 
+func TestSharesOfTheReserve(t *testing.T) {
+	c := vfs.NewCrash("/data")
+	o := testOptions(c, "/data")
+	o.DiskReserve = 10_000
+	s := openStore(t, o)
+	defer stop(t, s)
+	topic := openLog(t, s, defaultConfig())
+	groups, err := s.Open(kafka.TopicPartition{Topic: "__kaasd_groups"}, otherID, defaultConfig())
+	must(t, err)
+	size, now := int64(len(batch(1, 0, "x"))), noon
+	for free, want := range map[int64][3]bool{
+		10_000 + size:     {true, true, true},
+		10_000 + size - 1: {false, true, true},
+		5_000 + size:      {false, true, true},
+		5_000 + size - 1:  {false, false, true},
+	} {
+		c.SetFree(free)
+		accepts := func(l storage.Log, o storage.AppendOptions) bool {
+			now = now.Add(freeSpaceTTL)
+			_, err := l.AppendWith(batch(1, 0, "x"), now, o)
+			return err == nil
+		}
+		plain, reserved := storage.AppendOptions{}, storage.AppendOptions{UseReserve: true}
+		if got := [3]bool{accepts(topic, plain), accepts(groups, plain), accepts(groups, reserved)}; got != want {
+			t.Errorf("%d bytes free: topic, internal log and marker accepted = %v, want %v", free, got, want)
+		}
+	}
+}
+
 type logLine struct {
 	Message string
 	Fields  map[string]any

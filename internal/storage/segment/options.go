@@ -13,8 +13,9 @@ import (
 // Options configures a Store and cannot change after Open. The comments name the
 // corresponding broker settings.
 type Options struct {
-	FS  vfs.FS
-	Dir string // data.dir
+	FS       vfs.FS
+	Dir      string // data.dir
+	InMemory bool   // data.dir=:memory:; it only changes the advice in log messages
 
 	NodeID    int32  // node.id; must match the directory's
 	ClusterID string // cluster.id; if empty, the stored or a random ID is used

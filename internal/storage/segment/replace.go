@@ -73,7 +73,7 @@ func (r *replacement) add(b record.Batch) error {
 }
 
 func (r *replacement) write(p []byte) error {
-	if err := r.l.store.disk.allocate(int64(len(p)), time.Now(), false); err != nil || len(p) == 0 {
+	if err := r.l.store.disk.allocate(int64(len(p)), time.Now(), noReserve); err != nil || len(p) == 0 {
 		return err
 	}
 	n, err := r.file.WriteAt(p, r.size)
