@@ -24,7 +24,7 @@ func (n singleNode) open(ctx context.Context) error {
 		return &BadFile{err}
 	}
 	store, err := segment.Open(o, b.log, b.reg)
-	if errors.Is(err, segment.ErrKafkaDir) {
+	if errors.Is(err, segment.ErrKafkaDir) || errors.Is(err, segment.ErrIncomplete) {
 		return &BadFile{err}
 	}
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/storage/segment"
@@ -26,11 +27,11 @@ type storageProblem struct {
 func newStorageVerify(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify DIR",
-		Short: "check every record batch in the data directory of a stopped single node (read-only)",
+		Short: "check that the data directory of a stopped single node is complete and valid (read-only)",
 		Args:  oneArg("DIR"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			problems := []storageProblem{}
-			err := segment.Verify(vfs.OS(), args[0], func(f segment.Finding) {
+			checked, err := segment.Verify(vfs.OS(), args[0], func(f segment.Finding) {
 				problems = append(problems, storageProblem{f.File, f.Position, f.Offset, f.Problem})
 				if !a.json() {
 					a.printLine("%s", f)
@@ -39,7 +40,7 @@ func newStorageVerify(a *app) *cobra.Command {
 			if err != nil {
 				return verifyError(args[0], err)
 			}
-			return a.printProblems(args[0], problems)
+			return a.printVerified(args[0], checked, problems)
 		},
 	}
 }
@@ -55,12 +56,15 @@ func verifyError(dir string, err error) error {
 	return exit.Wrap(exit.Input, err)
 }
 
-func (a *app) printProblems(dir string, problems []storageProblem) error {
+func (a *app) printVerified(dir string, c segment.Checked, problems []storageProblem) error {
 	if a.json() {
-		if err := a.printJSON(map[string]any{"dir": dir, "problems": problems}); err != nil {
+		checked := map[string]any{"topics": c.Topics, "partitions": c.Partitions, "records": c.Records, "bytes": c.Bytes}
+		if err := a.printJSON(map[string]any{"dir": dir, "checked": checked, "problems": problems}); err != nil {
 			return err
 		}
 	} else {
+		a.printLine("checked %s, %s, %s, %s", output.Count(c.Topics, "topic", "topics"), output.Count(c.Partitions, "partition", "partitions"),
+			output.Count(int(c.Records), "record", "records"), bytesize.Approx(float64(c.Bytes)))
 		a.printLine("%s: %s", dir, output.Count(len(problems), "problem", "problems"))
 	}
 	if len(problems) > 0 {

@@ -190,7 +190,7 @@ func TestCrashAtEveryCall(t *testing.T) {
 		t.Fatalf("the workload did not finish: %+v", p)
 	}
 	p.check(t, whole.AfterKill())
-	if err := segment.Verify(whole.AfterKill(), "/data", func(f segment.Finding) { t.Error(f) }); err != nil {
+	if _, err := segment.Verify(whole.AfterKill(), "/data", func(f segment.Finding) { t.Error(f) }); err != nil {
 		t.Error(err)
 	}
 	if !slices.ContainsFunc(whole.Calls(), func(call string) bool { return strings.HasPrefix(call, "remove __kaasd_metadata-0/0") }) {

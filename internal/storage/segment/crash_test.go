@@ -182,7 +182,7 @@ func (d *workload) check(t *testing.T, c *vfs.Crash, power bool) {
 		t.Errorf("after a clean restart: %s", diff)
 	}
 	stop(t, s)
-	if err := Verify(c, "/data", func(f Finding) { t.Errorf("verify: %s", f) }); err != nil {
+	if _, err := Verify(c, "/data", func(f Finding) { t.Errorf("verify: %s", f) }); err != nil {
 		t.Error(err)
 	}
 }

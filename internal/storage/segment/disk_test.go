@@ -117,12 +117,12 @@ func TestVerifyRejectsLockedDir(t *testing.T) {
 	s := openStore(t, testOptions(c, "/data"))
 	var locked *vfs.LockedError
 	report := func(f Finding) { t.Errorf("finding %s", f) }
-	if err := Verify(c, "/data", report); !errors.As(err, &locked) || err.Error() != "data directory /data is in use" {
+	if _, err := Verify(c, "/data", report); !errors.As(err, &locked) || err.Error() != "data directory /data is in use" {
 		t.Errorf("in use: %v", err)
 	}
 	stop(t, s)
 	before := c.Calls()
-	if err := Verify(c, "/data", report); err != nil {
+	if _, err := Verify(c, "/data", report); err != nil {
 		t.Errorf("after the stop: %v", err)
 	}
 	if diff := cmp.Diff(before, c.Calls()); diff != "" {

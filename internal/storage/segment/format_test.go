@@ -32,7 +32,8 @@ func TestNewerFormatIsRejected(t *testing.T) {
 	o := killed(t)
 	edit(t, o.FS, "/data/"+propertiesFile, func(b []byte) []byte { b[len("version=")] = '3'; return b })
 	_, openErr := Open(o, nop, nil)
-	for _, err := range []error{openErr, Verify(o.FS, o.Dir, func(Finding) {})} {
+	_, verifyErr := Verify(o.FS, o.Dir, func(Finding) {})
+	for _, err := range []error{openErr, verifyErr} {
 		if err == nil || !strings.Contains(err.Error(), `unsupported version "3"`) {
 			t.Errorf("got %v, want an unsupported version", err)
 		}
@@ -49,7 +50,9 @@ func TestGapsAndSparseBatchesAreValid(t *testing.T) {
 	}
 	o := killed(t)
 	must(t, vfs.WriteFile(o.FS, firstSegment, slices.Concat(sparse(1, 1, 1), sparse(0, 4, 1))))
-	must(t, Verify(o.FS, o.Dir, func(f Finding) { t.Errorf("verify: %s", f) }))
+	if got := findings(t, o); got != nil {
+		t.Errorf("verify: %q", got)
+	}
 	s := openStore(t, o)
 	defer stop(t, s)
 	got := slices.Sorted(maps.Keys(maps.Collect(valuesAt(t, openLog(t, s, smallSegments()), 0))))

@@ -47,7 +47,7 @@ func TestKafkaDirIsRejectedUnchanged(t *testing.T) {
 				stop(t, s)
 				return
 			}
-			if err := Verify(c, "/data", func(Finding) {}); !errors.Is(err, tt.want) {
+			if _, err := Verify(c, "/data", func(Finding) {}); !errors.Is(err, tt.want) {
 				t.Errorf("Verify: got %v, want %v", err, tt.want)
 			}
 			if calls, locked := c.Calls()[before:], vfs.Exists(c, "/data/"+lockFile); len(calls) > 0 || locked {

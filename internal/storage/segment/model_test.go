@@ -223,7 +223,8 @@ func (m *model) checkConverges() {
 }
 
 func (m *model) verify() {
-	must(m.t, Verify(m.fs.AfterKill(), "/data", func(f Finding) { m.t.Errorf("verify: %s", f) }))
+	_, err := Verify(m.fs.AfterKill(), "/data", func(f Finding) { m.t.Errorf("verify: %s", f) })
+	must(m.t, err)
 }
 
 func (m *model) step(rng *rand.Rand) {

@@ -24,7 +24,7 @@ const recoverThreads = 4
 
 // Open locks a data directory, creating it if necessary, and recovers its logs after an
 // unclean shutdown. It fails with ErrKafkaDir, without writing anything, if the
-// directory is Apache Kafka's.
+// directory is Apache Kafka's, and with ErrIncomplete if an internal log lacks a segment.
 func Open(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
@@ -46,11 +46,14 @@ func Open(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error)
 	}
 	s.metrics = newMetrics(reg)
 	s.cleaner = compact.NewCleaner(s.cleanableLogs, s.log, reg)
-	if !s.clean {
-		if err := s.recover(); err != nil {
-			s.lock.Close()
-			return nil, err
-		}
+	if s.clean {
+		err = s.reportMissingDirs()
+	} else {
+		err = s.recover()
+	}
+	if err != nil {
+		s.lock.Close()
+		return nil, err
 	}
 	s.warnIfLowOnSpace()
 	return s, nil
@@ -88,6 +91,9 @@ func (s *Store) open() error {
 	}
 	p, err := s.readProperties()
 	if err != nil {
+		return err
+	}
+	if err := s.checkInternalLogs(entries); err != nil {
 		return err
 	}
 	for _, m := range entries {

@@ -224,11 +224,17 @@ func (r *recovery) finishSegment(seg *segment, x *index, last bool) {
 	}
 }
 
-// checkComplete rejects a strict log that ends before its recovery point, because
-// acknowledged batches are missing.
+// checkComplete reports a log that ends before its recovery point, because acknowledged
+// batches are missing. For a strict log, that is an error.
 func (r *recovery) checkComplete() error {
 	m := r.l.checkpointed
-	if m == nil || r.end >= m.recoveryPoint || !r.l.cfg.Load().Strict {
+	if m == nil || r.end >= m.recoveryPoint {
+		return nil
+	}
+	if !r.l.cfg.Load().Strict {
+		if n := len(r.list); n > 0 { // otherwise reportMissing has named the segments
+			r.reportGap(r.list[n-1].base, "synced batches are missing at the end of the log")
+		}
 		return nil
 	}
 	return kafka.Hide(kafka.KafkaStorageError, fmt.Errorf("%w: %s ends at offset %d, but everything below %d was synced (restore the data directory from a backup)",

@@ -88,7 +88,8 @@ func (r *recovery) reportMissing(m *checkpointEntry) {
 	covered := int64(0)
 	for _, base := range m.bases {
 		i, exists := slices.BinarySearch(r.bases, base)
-		if exists || base < covered || i == 0 && len(r.bases) > 0 {
+		mayHaveExpired := i == 0 && len(r.bases) > 0 && !r.l.store.clean
+		if exists || base < covered || mayHaveExpired {
 			continue
 		}
 		if i > 0 {

@@ -414,7 +414,7 @@ func TestVerify(t *testing.T) {
 	verify := func() []string {
 		t.Helper()
 		found = nil
-		if err := Verify(o.FS, o.Dir, func(f Finding) { found = append(found, f.String()) }); err != nil {
+		if _, err := Verify(o.FS, o.Dir, func(f Finding) { found = append(found, f.String()) }); err != nil {
 			t.Fatal(err)
 		}
 		return found
@@ -427,7 +427,7 @@ func TestVerify(t *testing.T) {
 	if len(got) != 2 || !strings.HasPrefix(got[0], "orders-0/00000000000000000000.log: byte 75, offset 1: checksum mismatch") {
 		t.Errorf("got %q", got)
 	}
-	if err := Verify(o.FS, "/", func(Finding) {}); err == nil {
+	if _, err := Verify(o.FS, "/", func(Finding) {}); err == nil {
 		t.Error("Verify accepted a directory without meta.properties")
 	}
 }

@@ -76,6 +76,7 @@ func (s *Store) Open(tp kafka.TopicPartition, id kafka.TopicID, c storage.Config
 			l = s.newLog(tp, id)
 			if m := s.lost[tp]; m != nil && m.id == id {
 				l.checkpointed = m // continue after the offsets already used
+				l.reportMissingDir()
 			}
 			delete(s.lost, tp)
 			s.logs[tp] = l

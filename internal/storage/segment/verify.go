@@ -27,27 +27,55 @@ func (f Finding) String() string {
 	return fmt.Sprintf("%s: byte %d, offset %d: %s", f.File, f.Position, f.Offset, f.Problem)
 }
 
+// Checked counts what Verify has read, without the internal logs.
+type Checked struct {
+	Topics     int
+	Partitions int   // those that were ever written to
+	Records    int64 // in valid batches, without transaction markers
+	Bytes      int64
+}
+
 // Verify reads every log in a data directory and reports the problems, including a torn
-// last write that recovery would truncate. It changes nothing.
+// last write that recovery would truncate, and whatever the checkpoint lists but the
+// directory lacks. It changes nothing.
 //
 // It returns an error if a file cannot be read, if the directory is Kafka's
 // (ErrKafkaDir), or if a broker is using it (*vfs.LockedError).
-func Verify(fsys vfs.FS, dir string, report func(Finding)) error {
+func Verify(fsys vfs.FS, dir string, report func(Finding)) (Checked, error) {
 	names, _, err := inspectDir(fsys, dir)
 	if err != nil {
-		return err
+		return Checked{}, err
 	}
-	v := verifier{fs: fsys, root: dir, report: report}
+	v := verifier{fs: fsys, root: dir, report: report, clean: slices.Contains(names, cleanFile)}
+	entries, err := v.readCheckpoint()
+	if err != nil {
+		return Checked{}, err
+	}
+	unseen, topics := map[kafka.TopicPartition]*checkpointEntry{}, map[string]bool{}
+	for _, m := range entries {
+		unseen[m.tp] = m
+	}
 	for _, name := range names {
 		var ok bool
 		if v.tp, ok = parsePartitionDir(name); !ok {
 			continue
 		}
-		if err := v.partition(name); err != nil {
-			return fmt.Errorf("verify %s: %w", path.Join(dir, name), err)
+		if err := v.partition(name, unseen[v.tp]); err != nil {
+			return Checked{}, fmt.Errorf("verify %s: %w", path.Join(dir, name), err)
+		}
+		delete(unseen, v.tp)
+		if !v.tp.IsInternal() {
+			topics[v.tp.Topic] = true
+			v.checked.Partitions++
 		}
 	}
-	return nil
+	for _, m := range entries {
+		if unseen[m.tp] != nil {
+			v.missingDir(m)
+		}
+	}
+	v.checked.Topics = len(topics)
+	return v.checked, nil
 }
 
 // inspectDir returns the entries and properties of a data directory that is not in use.
@@ -79,14 +107,71 @@ func inspectDir(fsys vfs.FS, dir string) (names []string, p properties, err erro
 }
 
 type verifier struct {
-	fs     vfs.FS
-	root   string
-	report func(Finding)
-	tp     kafka.TopicPartition
-	end    int64 // offset after the partition's last valid batch; initially -1
+	fs      vfs.FS
+	root    string
+	report  func(Finding)
+	clean   bool // the checkpoint is that of a clean shutdown, so it is exact
+	checked Checked
+
+	tp      kafka.TopicPartition
+	end     int64 // offset after the partition's last valid batch; initially -1
+	damaged bool  // the last segment has an invalid batch
 }
 
-func (v *verifier) partition(name string) error {
+func (v *verifier) readCheckpoint() ([]*checkpointEntry, error) {
+	const effect = ", so missing partitions cannot be detected"
+	raw, err := vfs.ReadFile(v.fs, path.Join(v.root, checkpointFile), checkpointLimit)
+	if isNotExist(err) {
+		if v.clean { // otherwise the broker may not have written one yet
+			v.report(Finding{checkpointFile, 0, -1, "file is missing" + effect})
+		}
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	entries, err := decodeCheckpoint(raw)
+	if err != nil {
+		v.report(Finding{checkpointFile, 0, -1, err.Error() + effect})
+	}
+	return entries, nil
+}
+
+func (v *verifier) missingDir(m *checkpointEntry) {
+	if m.recoveryPoint <= m.start {
+		return
+	}
+	problem := fmt.Sprintf("directory is missing; it had %d bytes with offsets %d to %d", m.bytes, m.start, m.end-1)
+	if !v.clean && !m.tp.IsInternal() {
+		problem += " (harmless only if the topic was deleted just before the broker was interrupted)"
+	}
+	v.report(Finding{m.tp.String(), 0, m.start, problem})
+}
+
+// compare reports what a partition directory has lost since its checkpoint entry m.
+func (v *verifier) compare(name string, id kafka.TopicID, m *checkpointEntry) {
+	if !id.IsZero() && id != m.id {
+		if v.clean { // otherwise the topic was created again
+			v.report(Finding{path.Join(name, metadataFile), 0, -1, fmt.Sprintf("topic ID is %s, expected %s", id, m.id)})
+		}
+		return
+	}
+	if v.clean || m.tp.IsInternal() || v.end < 0 {
+		missing := m.missingSegments(v.fs, path.Join(v.root, name))
+		for _, base := range missing {
+			v.report(Finding{path.Join(name, baseName(base)+logSuffix), 0, base, "segment is missing"})
+		}
+		if len(missing) > 0 {
+			return
+		}
+	}
+	if v.end >= 0 && v.end < m.recoveryPoint && !v.damaged {
+		v.report(Finding{name, 0, v.end, fmt.Sprintf("ends at offset %d, but everything below %d was synced", v.end, m.recoveryPoint)})
+	}
+}
+
+// partition verifies one directory. m is its checkpoint entry, or nil.
+func (v *verifier) partition(name string, m *checkpointEntry) error {
 	dir := path.Join(v.root, name)
 	names, err := v.fs.ReadDir(dir)
 	if err != nil {
@@ -118,8 +203,15 @@ func (v *verifier) partition(name string) error {
 			}
 		}
 	}
-	if id, err := readMetadata(v.fs, dir); v.end > 0 && (err != nil || id.IsZero()) {
+	id, err := readMetadata(v.fs, dir)
+	if v.end > 0 && (err != nil || id.IsZero()) {
 		v.report(Finding{path.Join(name, metadataFile), 0, -1, "topic ID is missing or corrupt"})
+	}
+	if _, err := readStart(v.fs, dir); err != nil {
+		v.report(Finding{path.Join(name, startFile), 0, -1, err.Error()})
+	}
+	if m != nil {
+		v.compare(name, id, m)
 	}
 	return nil
 }
@@ -143,6 +235,7 @@ func (v *verifier) segment(dir, name string, base int64) error {
 	w := newScanner(file, size)
 	defer w.close()
 	pos, err := v.scan(w, file, base)
+	v.damaged = err != nil
 	if err == nil {
 		return v.indexes(where, base, size, file)
 	}
@@ -172,6 +265,17 @@ func (v *verifier) scan(w *scanner, file vfs.File, base int64) (pos int64, err e
 		}
 		v.end = scratch.NextOffset()
 		pos += scratch.Size()
+		v.count(scratch)
+	}
+}
+
+func (v *verifier) count(b record.Batch) {
+	if v.tp.IsInternal() {
+		return
+	}
+	v.checked.Bytes += b.Size()
+	if !b.Control() {
+		v.checked.Records += int64(b.Count())
 	}
 }
 
