@@ -126,9 +126,9 @@ func TestRetentionOnFullDiskKeepsProducers(t *testing.T) {
 	m, want := expiringModel(t, storage.FlushInterval)
 	m.fillDisk()
 	m.expireAll()
+	m.start(m.fs.AfterPowerCut(0))
 	if got := filesWithSuffix(t, m.fs, logSuffix); len(got) != 1 {
 		t.Fatalf("segments = %v, want only the new one", got)
 	}
-	m.start(m.fs.AfterPowerCut(0))
 	m.wantProducers("after a power failure", want)
 }
