@@ -14,6 +14,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/cluster/heartbeat"
 	"kaasd/internal/cluster/registry"
 	"kaasd/internal/fault"
 	"kaasd/internal/group"
@@ -59,17 +60,19 @@ func pause(ctx context.Context, d time.Duration) bool {
 }
 
 // simCluster is a cluster during the life of one etcd. It runs the real log stores,
-// metadata stores, coordinators and garbage collector, and takes the part of the
+// metadata stores, coordinators, heartbeat and garbage collector, and takes the part of the
 // controller. A fenced broker goes on serving until a commit fails.
 type simCluster struct {
 	*dice
-	t       *testing.T
-	kv      *kvtest.Memory
-	bucket  *objecttest.Memory
-	options remote.Options
-	ctx     context.Context // ends when the brokers stop
-	cancel  context.CancelFunc
-	tasks   sync.WaitGroup
+	t        *testing.T
+	kv       *kvtest.Memory
+	etcd     restorable // what the brokers connect to
+	identity registry.Identity
+	bucket   *objecttest.Memory
+	options  remote.Options
+	ctx      context.Context // ends when the brokers stop
+	cancel   context.CancelFunc
+	tasks    sync.WaitGroup
 
 	epoch, producerID atomic.Int64
 	unreliable        atomic.Bool
@@ -82,12 +85,13 @@ type simCluster struct {
 
 // simBroker is one incarnation of a broker.
 type simBroker struct {
-	name   string
-	kv     *kvtest.Faulty
-	bucket *objecttest.Faulty
-	meta   *metadata.Store
-	store  *remote.Store
-	fenced atomic.Bool
+	name    string
+	kv      *kvtest.Faulty
+	bucket  *objecttest.Faulty
+	meta    *metadata.Store
+	store   *remote.Store
+	monitor *heartbeat.Monitor
+	fenced  atomic.Bool
 }
 
 // owner is a log during one epoch.
@@ -102,9 +106,11 @@ func startSimCluster(t *testing.T, d *dice, store *kvtest.Memory, bucket *object
 	c := &simCluster{dice: d, t: t, kv: store, bucket: bucket, options: remote.DefaultOptions(), owners: map[storage.Partition]*owner{}}
 	c.ctx, c.cancel = context.WithCancel(t.Context())
 	t.Cleanup(c.crash)
-	identity, err := registry.Open(c.ctx, store, bucket, "", 1)
+	c.etcd.Store = store
+	var err error
+	c.identity, err = registry.Open(c.ctx, store, bucket, "", 1)
 	must(t, err)
-	c.epoch.Store(int64(identity.FirstEpoch))
+	c.epoch.Store(int64(c.identity.FirstEpoch))
 	c.producerID.Store(openMetadata(t, store, bucket).Image().NextProducerID + firstTransactionalID)
 	c.options.CheckpointInterval = 200 * time.Millisecond << d.roll(6)
 	c.options.GCDelay = time.Duration(d.roll(3)) * time.Second
@@ -134,27 +140,35 @@ func faults[C any](c *simCluster, maxDelay time.Duration, down func() bool) func
 
 // startBroker requires mu.
 func (c *simCluster) startBroker() *simBroker {
-	b := &simBroker{name: registry.NewToken(), kv: kvtest.NewFaulty(c.kv), bucket: objecttest.NewFaulty(c.bucket)}
-	b.meta = openMetadata(c.t, b.kv, b.bucket)
+	b := &simBroker{name: registry.NewToken(), kv: kvtest.NewFaulty(&c.etcd), bucket: objecttest.NewFaulty(c.bucket)}
+	b.monitor = heartbeat.New(heartbeat.Options{KV: b.kv, Bucket: b.bucket, Lease: 6 * time.Second}, zap.NewNop(), nil)
+	must(c.t, b.monitor.Join(context.Background(), c.identity))
+	store, bucket := b.monitor.KV(), b.monitor.Bucket()
+	b.meta = openMetadata(c.t, store, bucket)
 	o := c.options
-	o.KV, o.Bucket, o.FS, o.Dir, o.SaveMetadata = b.kv, b.bucket, vfs.Memory(), "/data", b.meta.Save
+	o.KV, o.Bucket, o.FS, o.Dir, o.SaveMetadata = store, bucket, vfs.Memory(), "/data", b.meta.Save
 	var err error
 	b.store, err = remote.New(o, zap.NewNop(), nil)
 	must(c.t, err)
 	c.write(kv.Put(b.name, nil))
 	fence := kv.ValueEqual(b.name, nil)
 	must(c.t, b.store.Begin(context.Background(), remote.Session{Incarnation: b.name, Fence: fence, Serving: func() bool { return true }, Fenced: func() {}}))
-	b.kv.SetHook(faults[kvtest.Call](c, 10*time.Millisecond, func() bool { return false }))
+	b.kv.SetHook(faults[kvtest.Call](c, 10*time.Millisecond, c.etcd.down.Load))
 	b.bucket.SetHook(faults[objecttest.Call](c, 60*time.Millisecond, func() bool { return time.Now().UnixNano() < c.outageEnd.Load() }))
 
 	collector := garbage.New(garbage.Options{
-		KV: b.kv, Bucket: b.bucket, Incarnations: c.liveBrokers,
+		KV: store, Bucket: bucket, Incarnations: c.liveBrokers,
 		Delay: func() time.Duration { return o.GCDelay }, ScanInterval: func() time.Duration { return 2 * time.Second },
 		Topics: func(ctx context.Context) (func(kafka.TopicID) bool, error) { return b.hasTopic, b.meta.CatchUp(ctx) },
 	}, zap.NewNop(), nil)
 	c.tasks.Go(func() { _ = b.store.Run(c.ctx) })
 	c.tasks.Go(func() { collector.Run(c.ctx, fence) })
 	c.tasks.Go(func() { b.meta.Maintain(c.ctx, 4*o.CheckpointInterval) })
+	c.tasks.Go(func() {
+		if err := b.monitor.Run(c.ctx); err != nil && c.etcd.restored.Load() == nil {
+			c.t.Errorf("without a restore: %v", err)
+		}
+	})
 	c.brokers = append(c.brokers, b)
 	return b
 }
@@ -176,11 +190,12 @@ func (c *simCluster) liveBrokers(context.Context) (map[string]bool, error) {
 	return live, nil
 }
 
-// pick returns one of two live brokers, or nil once the cluster has stopped.
+// pick returns one of two live brokers, or nil once the cluster has stopped or etcd
+// was restored.
 func (c *simCluster) pick() *simBroker {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.ctx.Err() != nil {
+	if c.ctx.Err() != nil || c.etcd.restored.Load() != nil {
 		return nil
 	}
 	skip := c.roll(2)

@@ -52,7 +52,7 @@ type simTopic struct {
 }
 
 // TestSimulatedHistories runs clients through failovers, handovers and bucket outages, and
-// loses etcd at random moments. A seed fixes the rolls of the dice, but not who gets them.
+// loses etcd or restores a snapshot of it at random moments. A seed fixes the rolls of the dice, but not who gets them.
 func TestSimulatedHistories(t *testing.T) {
 	seeds := uint64(12)
 	if os.Getenv("SOAK") != "" {
@@ -75,7 +75,7 @@ func simulate(t *testing.T, d *dice) {
 	}
 	for range 3 {
 		h.runClients()
-		h.simCluster = startSimCluster(t, d, h.recover(), h.bucket)
+		h.simCluster = startSimCluster(t, d, h.recover(h.emptyEtcd()), h.bucket)
 		h.verify()
 	}
 	h.crash()
@@ -93,8 +93,12 @@ func (h *history) runClients() {
 		clients.Go(func() { h.transact(i) })
 	}
 	clients.Go(h.administer)
-	for range 1 + h.roll(6) {
+	var snapshot snapshot
+	for step := range 1 + h.roll(6) {
 		time.Sleep(h.upTo(2 * time.Second))
+		if h.roll(step+1) == 0 {
+			snapshot = h.snapshot()
+		}
 		switch h.roll(8) {
 		case 0, 1, 2:
 			h.fence(h.pick())
@@ -103,6 +107,10 @@ func (h *history) runClients() {
 		case 5:
 			h.outageEnd.Store(time.Now().Add(h.upTo(7 * time.Second)).UnixNano())
 		}
+	}
+	if h.roll(2) == 0 {
+		time.Sleep(h.upTo(2 * time.Second))
+		h.restore(snapshot)
 	}
 	if h.roll(4) == 0 { // as in a clean stop, which may not finish
 		for _, p := range slices.Concat(events, []storage.Partition{groupShard, transactionShard}) {
@@ -120,9 +128,8 @@ func (h *history) move(p storage.Partition) {
 	}
 }
 
-// recover returns a new etcd. Some runs fail, and sometimes their etcd is lost too.
-func (h *history) recover() *kvtest.Memory {
-	store := kvtest.NewMemory()
+// recover returns the new etcd. Some runs fail, and sometimes their etcd is lost too.
+func (h *history) recover(store *kvtest.Memory) *kvtest.Memory {
 	for attempt := h.roll(4); ; attempt++ {
 		kvLink, bucketLink := kvtest.NewFaulty(store), objecttest.NewFaulty(h.bucket)
 		if attempt < 3 {
