@@ -10,12 +10,16 @@ import (
 	"time"
 
 	"kaasd/internal/cluster/registry"
+	"kaasd/internal/kafka"
 	"kaasd/internal/kv"
 	"kaasd/internal/kv/kvtest"
 	"kaasd/internal/object"
 	"kaasd/internal/object/objecttest"
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/remote/archive"
 	"kaasd/internal/storage/remote/wal"
 	"kaasd/internal/storage/vfs"
+	"kaasd/internal/txn"
 )
 
 // withLostEtcd returns a cluster's bucket with an empty etcd, and the lost one.
@@ -52,6 +56,39 @@ func TestRecoverLeavesNothingHanging(t *testing.T) {
 func TestRecoverResumesAfterCrashAtEachWrite(t *testing.T) {
 	fsys, _ := stoppedDir(t)
 	crashAtEachWrite(t, func(t *testing.T) Options { o, _ := withLostEtcd(t, fsys); return o }, recoverCluster)
+}
+
+func TestSecondRecoveryIgnoresEmptiedTransactionLogs(t *testing.T) {
+	fsys, _ := stoppedDir(t)
+	synctest.Test(t, func(t *testing.T) {
+		o, _ := withLostEtcd(t, fsys)
+		must(t, recoverCluster(t, o))
+		for _, name := range o.Bucket.(*objecttest.Memory).Names(archive.TopicPrefix(txn.LogID)) {
+			if path.Ext(name) == ".segment" { // the orphan scan has begun
+				must(t, o.Bucket.Delete(t.Context(), name))
+			}
+		}
+		o.KV = kvtest.NewMemory()
+		report, err := Recover(t.Context(), o)
+		must(t, err)
+		equal(t, "warnings", report.Warnings, []string{})
+	})
+}
+
+// An imported log can hold a decision together with the producer's next transaction.
+func TestDecisionEndsOnlyItsOwnTransaction(t *testing.T) {
+	l := &recoveredLog{Partition: partitionOf("t", craftedTopic, 0)}
+	key := decisionKey{txn.Participant{Topic: craftedTopic}, kafka.Producer{ID: 7, Epoch: 1}}
+	r := &recoverer{run: &run{}, decisions: map[decisionKey][]decided{key: {{10, true}, {20, false}, {30, true}}}}
+	var got []bool
+	for _, marker := range r.markers(l, []storage.Producer{
+		{ID: 7, Epoch: 1, TxnStart: 9}, {ID: 7, Epoch: 1, TxnStart: 10}, {ID: 7, Epoch: 1, TxnStart: 20}, {ID: 7, Epoch: 1, TxnStart: 30},
+		{ID: 7, Epoch: 2, TxnStart: 9}, {ID: 8, Epoch: 1, TxnStart: 9}, {ID: 7, Epoch: 1, TxnStart: -1},
+	}) {
+		content, _ := marker.Marker()
+		got = append(got, content.Commit)
+	}
+	equal(t, "commits", got, []bool{true, false, true, false, false, false})
 }
 
 func TestRejectedRecoveryWritesNothing(t *testing.T) {

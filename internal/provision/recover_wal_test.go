@@ -3,16 +3,20 @@
 package provision
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"regexp"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/zap"
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
 	"kaasd/internal/kv"
 	"kaasd/internal/kv/kvtest"
@@ -82,6 +86,50 @@ func TestRecoverReturnsEverythingAcknowledged(t *testing.T) {
 			equal(t, "offsets", got, []int64{1, 2, -1, -1})
 		})
 	}
+}
+
+func cloneBucket(t *testing.T, from *objecttest.Memory) *objecttest.Memory {
+	to := objecttest.NewMemory()
+	for _, name := range from.Names("") {
+		data, err := object.Read(t.Context(), from, name)
+		must(t, err, object.Write(t.Context(), to, name, data))
+	}
+	return to
+}
+
+func TestRecoverAfterFailureOfEachCall(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 1, func(c *broker.Config) { c.Quota.Model, c.Cluster.CheckpointInterval = "kafka", time.Hour })
+	connect(t, c.Addrs()...).populate()
+	crashed := cloneBucket(t, c.Bucket)
+	c.Stop(1)
+	synctest.Test(t, func(t *testing.T) {
+		var want []string
+		for n := int64(0); ; n++ {
+			var calls atomic.Int64
+			decide := func() fault.Fault {
+				if calls.Add(1) == n {
+					return fault.Fault{Outcome: fault.Fail}
+				}
+				return fault.Fault{}
+			}
+			o := Options{KV: kvtest.NewMemory(), Bucket: cloneBucket(t, crashed)}
+			store, bucket := kvtest.NewFaulty(o.KV), objecttest.NewFaulty(o.Bucket)
+			store.SetHook(func(kvtest.Call) fault.Fault { return decide() })
+			bucket.SetHook(func(objecttest.Call) fault.Fault { return decide() })
+			if recoverCluster(t, Options{KV: store, Bucket: bucket}) != nil {
+				must(t, recoverCluster(t, o))
+			}
+			if n == 0 {
+				want = describe(t, o)
+			}
+			equal(t, fmt.Sprint("state after a failure of call ", n), describe(t, o), want)
+			if calls.Load() < n {
+				equal(t, "more than 50 calls", n > 50, true)
+				return
+			}
+		}
+	})
 }
 
 func TestRecoverAfterUnreadableWALDirectory(t *testing.T) {
