@@ -2,12 +2,7 @@ package broker
 
 import (
 	"context"
-	"fmt"
-	"time"
 
-	"go.uber.org/zap"
-
-	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/txn"
@@ -28,20 +23,7 @@ func (b *Broker) openTransactions(store *segment.Store) error {
 	if err := b.transactions.Load(ctx, 0, log); err != nil {
 		return &BadFile{err}
 	}
-	transactions, groups := b.transactions.Loaded()[0], b.groups.Loaded()[0]
-	lostWrites := store.MayHaveLostWrites()
-	if err := participants.Recover(ctx, transactions, lostWrites, b.log.Named("txn")); err != nil || !lostWrites {
-		return err
-	}
-	if err := groups.ResetMembers(ctx, time.Now()); err != nil {
-		return fmt.Errorf("reset group members after a power failure: %w", err)
-	}
-	if err := groups.LowerOffsets(ctx, time.Now(), b.onlineOffsets); err != nil {
-		// A full disk must not prevent the startup that lets the operator delete topics.
-		b.log.Error("cannot lower committed offsets after a power failure; retrying at the next startup", zap.Error(err))
-		return nil
-	}
-	return store.AcknowledgeLostWrites()
+	return participants.Repair(ctx, store, b.transactions.Loaded()[0], b.log)
 }
 
 func (b *Broker) localParticipants() local.Participants {
@@ -57,14 +39,4 @@ func (b *Broker) transactionOptions(participants txn.Participants) txn.Options {
 	b.txnMemory = o.Memory
 	o.Metrics = txn.NewMetrics(o.Memory, b.reg)
 	return o
-}
-
-// onlineOffsets implements group.PartitionOffsets for the partitions whose logs
-// load. The end offset of any other is unknown.
-func (b *Broker) onlineOffsets(id kafka.TopicID, index int32) (storage.Offsets, bool) {
-	p, err := b.partitions.GetByID(id, index)
-	if err != nil || p.Sync(context.Background()) != nil {
-		return storage.Offsets{}, false
-	}
-	return p.Offsets(), true
 }

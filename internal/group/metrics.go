@@ -29,7 +29,7 @@ var (
 )
 
 // PartitionOffsets returns the offsets of a partition's log, if it exists.
-type PartitionOffsets func(id kafka.TopicID, partition int32) (storage.Offsets, bool)
+type PartitionOffsets = func(id kafka.TopicID, partition int32) (storage.Offsets, bool)
 
 // Metrics collects the kaasd_group_* metrics of all open coordinators that have
 // it in their Options.

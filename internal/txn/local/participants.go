@@ -1,5 +1,5 @@
 // Package local connects the transaction coordinator to the partitions and groups
-// of this broker, and recovers their transactions after a crash.
+// of this broker, and repairs what a crash has left inconsistent between their logs.
 package local
 
 import (
@@ -14,12 +14,15 @@ import (
 	"kaasd/internal/txn"
 )
 
-// Groups is the transactional part of group.Coordinator.
+// Groups is the part of group.Coordinator that transactions and Repair need.
 type Groups interface {
 	PrepareTxn(ctx context.Context, name string, producerID int64) (end int64, err error)
 	EndTxn(ctx context.Context, now time.Time, name string, p kafka.Producer, before int64, commit bool) error
 	SyncLog(ctx context.Context) error
 	OpenTxns() map[string][]kafka.Producer
+
+	ResetMembers(ctx context.Context, now time.Time) error
+	LowerOffsets(ctx context.Context, now time.Time, offsetsOf func(kafka.TopicID, int32) (storage.Offsets, bool)) error
 }
 
 // Participants implements txn.Participants with direct calls.
