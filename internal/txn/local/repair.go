@@ -25,8 +25,11 @@ type Store interface {
 func (l Participants) Repair(ctx context.Context, store Store, c *txn.Coordinator, logger *zap.Logger) error {
 	groups := l.Groups("") // one coordinator has all groups
 	lostWrites := store.MayHaveLostWrites()
-	if err := l.Recover(ctx, c, lostWrites, logger.Named("txn")); err != nil || !lostWrites {
+	if err := l.Recover(ctx, c, lostWrites, logger.Named("txn")); err != nil {
 		return err
+	}
+	if !lostWrites {
+		return nil
 	}
 	if err := groups.ResetMembers(ctx, time.Now()); err != nil {
 		return fmt.Errorf("reset group members after a power failure: %w", err)
@@ -43,7 +46,11 @@ func (l Participants) Repair(ctx context.Context, store Store, c *txn.Coordinato
 // load. The end offset of any other is unknown.
 func (l Participants) onlineOffsets(id kafka.TopicID, index int32) (storage.Offsets, bool) {
 	p, err := l.Partitions.GetByID(id, index)
-	if err != nil || p.Sync(context.Background()) != nil {
+	if err != nil {
+		return storage.Offsets{}, false
+	}
+	// A log that cannot be loaded or synced would report an end that is not its own.
+	if err := p.Sync(context.Background()); err != nil {
 		return storage.Offsets{}, false
 	}
 	return p.Offsets(), true
