@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,6 +27,7 @@ import (
 	"kaasd/internal/server"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/remote/wal"
+	"kaasd/internal/storage/vfs"
 	"kaasd/internal/txn"
 )
 
@@ -42,6 +44,7 @@ type idleBroker struct {
 	backend *clusterBackend
 	logs    clusterLogs
 	kv      *kvtest.Faulty
+	disk    *vfs.Crash
 }
 
 // withIdleBroker runs test in virtual time. Another broker has just created the topic
@@ -49,12 +52,12 @@ type idleBroker struct {
 func withIdleBroker(t *testing.T, test func(*testing.T, *idleBroker)) {
 	synctest.Test(t, func(t *testing.T) {
 		store, bucket := kvtest.NewFaulty(kvtest.NewMemory()), objecttest.NewMemory()
+		b := &idleBroker{t: t, kv: store, disk: vfs.NewCrash("/cache")}
 		cfg := Default()
-		cfg.DataDir, cfg.HTTP.Listen = InMemory, ""
+		cfg.DataDir, cfg.Storage.FS, cfg.HTTP.Listen = "/cache", b.disk, ""
 		cfg.Listeners = []server.Listener{{Name: "PLAINTEXT", Protocol: server.Plaintext, Address: "127.0.0.1:0", Host: "127.0.0.1"}}
 		cfg.Cluster.KV, cfg.Cluster.Bucket, cfg.Cluster.Listen, cfg.Cluster.Shards = store, bucket, "127.0.0.1:0", 1
 		cfg.Cluster.GCDelay = time.Second // collects before the controller's other tasks catch up
-		b := &idleBroker{t: t, kv: store}
 		var err error
 		b.Broker, err = New(cfg, zap.NewNop())
 		b.must(err)
@@ -164,13 +167,23 @@ func TestFormerOwnerKeepsNothingOfItsLogs(t *testing.T) {
 			if _, err := b.partitions.GetByID(ordersID, 0); kafka.CodeOf(err) != kafka.NotLeaderOrFollower {
 				t.Errorf("%s: got %v, want NOT_LEADER_OR_FOLLOWER", name, err)
 			}
-			_, groups := b.groups.Lookup("g")
-			_, transactions := b.transactions.Lookup("tx")
-			if groups || transactions {
-				t.Errorf("%s: coordinates groups: %t, transactions: %t, want neither", name, groups, transactions)
+			if groups, transactions := len(b.groups.Loaded()), len(b.transactions.Loaded()); groups+transactions > 0 {
+				t.Errorf("%s: got %d group and %d transaction shards, want none", name, groups, transactions)
 			}
 		})
 	}
+}
+
+// It would otherwise keep its logs while it waits for a handover that needs the disk.
+func TestBrokerWithAFailedDiskFailsItsSelfCheck(t *testing.T) {
+	withIdleBroker(t, func(t *testing.T, b *idleBroker) {
+		b.must(b.backend.selfCheck())
+		b.disk.Fail(func(string) error { return syscall.EIO })
+		want := b.backend.store.MonitorDisk(t.Context())
+		if got := b.backend.selfCheck(); !errors.Is(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	})
 }
 
 // The broker is not registered, so it has no lease.
