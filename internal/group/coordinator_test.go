@@ -85,6 +85,21 @@ func TestRunExpiresOffsetsAndGroup(t *testing.T) {
 	})
 }
 
+func TestClusterRetentionReplacesTheBrokersOwn(t *testing.T) {
+	retention := 3 * time.Hour
+	c := open(t, func(o *Options) {
+		o.Retention = time.Hour
+		o.ClusterRetention = func() time.Duration { return retention }
+	})
+	mustCommit(t, c, "g", offset(1, 0, 1))
+	later := time.Now().Add(2 * time.Hour)
+	c.shard.Load().expireOffsets(later)
+	wantOffsets(t, c, "b:0:1")
+	retention = time.Hour
+	c.shard.Load().expireOffsets(later)
+	wantOffsets(t, c)
+}
+
 func TestDropTopics(t *testing.T) {
 	c := open(t, nil)
 	for topic := range byte(3) {

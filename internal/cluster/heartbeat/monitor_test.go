@@ -290,6 +290,17 @@ func TestNoCallReachesEtcdThatWasRestoredDuringAnOutage(t *testing.T) {
 	}
 }
 
+func TestLostKeyIsNoticedByTheRevision(t *testing.T) {
+	simulate(t, func(t *testing.T, s stores) {
+		b := s.start()
+		snapshot := s.kv.Snapshot()
+		must(t, b.commit()) // creates its key
+		s.kv.Restore(snapshot, 0)
+		time.Sleep(pollInterval + time.Millisecond)
+		b.wantStopped(ErrEtcdBehind)
+	})
+}
+
 func TestCommitThatOutlastsRestoreFails(t *testing.T) {
 	simulate(t, func(t *testing.T, s stores) {
 		b := s.start()

@@ -12,6 +12,9 @@
 //  5. the controller's own registration, because in an etcd that has lost its data
 //     everything looks unused.
 //
+// All of this assumes that etcd is as recent as the bucket. A broker passes a bucket that
+// checks that before it deletes (package cluster/heartbeat).
+//
 // Garbage never becomes useful again, so a controller that is paused or replaced after
 // step 5 does no harm. Keys are deleted after their objects, so a successor resumes the
 // work.
