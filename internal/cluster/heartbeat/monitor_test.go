@@ -314,6 +314,22 @@ func TestCommitThatOutlastsRestoreFails(t *testing.T) {
 	})
 }
 
+func TestSlowEtcdCostsCommitsNoFurtherCalls(t *testing.T) {
+	simulate(t, func(t *testing.T, s stores) {
+		const latency = 2 * time.Second
+		b := s.start()
+		b.kvLink.SetHook(func(kvtest.Call) fault.Fault { return fault.Fault{Delay: latency} })
+		time.Sleep(lease)
+		for range 20 {
+			start := time.Now()
+			must(t, b.commit())
+			if took := time.Since(start); took != latency {
+				t.Fatalf("a commit took %v, want %v", took, latency)
+			}
+		}
+	})
+}
+
 func TestDeletionComparesTheStores(t *testing.T) {
 	simulate(t, func(t *testing.T, s stores) {
 		b := s.newBroker() // without Run

@@ -85,7 +85,8 @@ func (m *Monitor) readEtcd(ctx context.Context) (reading, error) {
 		m.seen = r
 	}
 	if m.failedCalls == failedCalls {
-		m.trustedUntil = time.Now().Add(trustTime)
+		// On a slow etcd, the next read may follow a write, and takes as long as this one.
+		m.trustedUntil = time.Now().Add(trustTime + 2*time.Since(start))
 	}
 	return r, nil
 }
