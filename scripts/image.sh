@@ -89,7 +89,7 @@ podman rm -f -t 1 d >/dev/null 2>&1
 serve() {
   podman rm -f -t 35 v >/dev/null 2>&1
   run v -e "KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:$kport" -e "KAASD_HTTP_LISTEN=127.0.0.1:$hport" "$@" localhost/kaasd:e2e
-  for _ in $(seq 600); do podman logs v 2>&1 | grep -Eq 'kaasd ready|^kaasd: ' && break; sleep 0.1; done
+  for _ in $(seq 600); do grep -Eq 'kaasd ready|^kaasd: ' <<<"$(podman logs v 2>&1)" && break; sleep 0.1; done
 }
 # Podman gives a named volume to the container's user. Docker copies the mount point's owner and mode, as this does.
 new_volume() { cp -a "$(podman image mount localhost/kaasd:e2e)$1" "$2"; }

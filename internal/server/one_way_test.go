@@ -20,7 +20,7 @@ import (
 )
 
 // oneWayServer records the requests that it serves. "mute" and "one-way mute" start
-// its mute, "park" parks, and "hold" is answered once release is closed.
+// its mute, "park" parks, "reject" closes after a delay, and "hold" is answered once release is closed.
 type oneWayServer struct {
 	*testServer
 	handler *handler
@@ -68,6 +68,8 @@ func (s *oneWayServer) serve(ctx context.Context, r *Request) (Response, error) 
 		defer resume()
 		<-parked.Done()
 		return reply(nil), nil
+	case "reject":
+		return Response{Delay: time.Hour, Close: true}, nil
 	case "hold":
 		<-s.release
 		return reply(nil), nil
@@ -305,4 +307,13 @@ func TestDisconnectedClientsCannotTakeAllConnections(t *testing.T) {
 	}
 	s.mute.move(time.Now())
 	eventually(t, "the other two are served", func() bool { return len(s.requests()) == 5+2 })
+}
+
+// A disconnect must not undo the close after a failed re-authentication.
+func TestCloseIsFinalForOneWayRequests(t *testing.T) {
+	s := startOneWay(t, false)
+	c, socket := s.connect()
+	c.send(slices.Concat(framed([]byte("reject")), backlog))
+	s.leave(t, "close", socket)
+	s.expect(t, "reject")
 }
