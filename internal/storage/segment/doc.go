@@ -38,7 +38,8 @@
 //
 //	id partition start recoveryPoint end size epoch bytes oldest base,base,... [firstUnstable]
 //
-// A stale or missing checkpoint only makes recovery read more.
+// A stale or missing checkpoint only makes recovery read more. Open and Verify also use
+// it to notice missing directories and segments.
 //
 // # Durability
 //
