@@ -95,6 +95,9 @@ func startEtcd(dir, version string, members int, flags []string) (*Etcd, error) 
 	return e, nil
 }
 
+// PeerFlags returns the flags that identify the member to etcd and etcdutl, as names and values.
+func (m *EtcdMember) PeerFlags() []string { return m.peer }
+
 // URL returns the member's endpoint.
 func (m *EtcdMember) URL() string { return "http://" + m.Address }
 

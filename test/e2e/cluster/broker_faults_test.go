@@ -20,12 +20,16 @@ func stopBroker(s *scenario) {
 }
 
 func stopAllBrokers(s *scenario) {
+	s.stopAll()
+	s.must(s.Start())
+}
+
+func (s *scenario) stopAll() {
 	var g errgroup.Group
 	for _, n := range s.Nodes {
 		g.Go(n.Stop)
 	}
 	s.must(g.Wait())
-	s.must(s.Start())
 }
 
 func joinAndLeave(s *scenario) {

@@ -37,6 +37,7 @@ var failoverFaults = []fault{
 	{name: "all leases revoked", inject: revokeAllLeases},
 	{name: "etcd without quorum", inject: loseEtcdQuorum},
 	{name: "etcd full", inject: fillEtcd},
+	{name: "old etcd snapshot restored by mistake", inject: restoreOldSnapshot, soakOnly: true},
 	{name: "store killed", inject: killStore, soakOnly: true},
 	{name: "store paused", inject: pauseStore, soakOnly: true},
 	{name: "store unreliable", inject: disturbStore, soakOnly: true},
@@ -46,6 +47,7 @@ var failoverFaults = []fault{
 var handoverFaults = []fault{
 	{name: "clean stop", inject: stopBroker},
 	{name: "broker joins and leaves", inject: joinAndLeave},
+	{name: "broker with a short retention joins", inject: joinWithShortRetention},
 	{name: "clean stop of all brokers", inject: stopAllBrokers, soakOnly: true},
 }
 
@@ -53,11 +55,14 @@ var handoverFaults = []fault{
 var maskedFaults = []fault{
 	{name: "etcd leader killed", inject: killEtcdLeader},
 	{name: "etcd follower paused", inject: pauseEtcdFollower},
+	{name: "broker starts on a copy of etcd", inject: startOnCopyOfEtcd},
+	{name: "broker starts on a copy of the bucket", inject: startOnCopyOfBucket},
 	{name: "etcd leader paused", inject: pauseEtcdLeader, soakOnly: true},
 }
 
 // recoveryFaults need kaasd cluster recover.
 var recoveryFaults = []fault{
+	{name: "old etcd snapshot restored", inject: recoverFromOldSnapshot},
 	{name: "etcd data lost", inject: loseEtcdData},
 	{name: "etcd data lost after a clean stop", inject: loseEtcdDataAfterCleanStop},
 }

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/sync/errgroup"
-
 	"kaasd/test/harness"
 )
 
@@ -32,11 +30,7 @@ func loseEtcdData(s *scenario) {
 
 func loseEtcdDataAfterCleanStop(s *scenario) {
 	before := s.awaitLeaders(s.Nodes)
-	var g errgroup.Group
-	for _, n := range s.Nodes {
-		g.Go(n.Stop)
-	}
-	s.must(g.Wait())
+	s.stopAll()
 	s.wipeEtcd()
 	s.recoverUnderLoad(before)
 }
