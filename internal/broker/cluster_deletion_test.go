@@ -5,6 +5,7 @@ package broker_test
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"testing"
@@ -58,10 +59,13 @@ func TestOddBrokerDeletesNothingUntilAllAgree(t *testing.T) {
 	_, err := kadm.NewClient(client).CreateTopic(t.Context(), 1, 1, nil, topic)
 	must(t, err)
 	must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: topic}).FirstErr())
-	_, err = (&kmsg.InitProducerIDRequest{
-		TransactionalID: new("idle"), TransactionTimeoutMillis: 1000, ProducerID: -1, ProducerEpoch: -1,
-	}).RequestWith(t.Context(), client)
-	must(t, err)
+	const transactionalIDs = 16 // so that each broker coordinates some
+	for i := range transactionalIDs {
+		req := kmsg.NewPtrInitProducerIDRequest()
+		req.TransactionalID, req.TransactionTimeoutMillis = new(fmt.Sprint("idle-", i)), 1000
+		_, err = req.RequestWith(t.Context(), client)
+		must(t, err)
+	}
 
 	odd, err := c.Try(2, deleteAtOnce, func(cfg *broker.Config) { cfg.Cluster.Lease = 2 * time.Second })
 	must(t, err)
@@ -72,7 +76,7 @@ func TestOddBrokerDeletesNothingUntilAllAgree(t *testing.T) {
 	objects := append(c.Bucket.Names("wal/"), c.Bucket.Names("log/")...)
 	time.Sleep(2500 * time.Millisecond) // two rounds of every kind of deletion
 	admin := kadm.NewClient(newClient(t, c))
-	want := stored{records: 2, producers: 2, transactionalIDs: 1, objects: len(objects)}
+	want := stored{records: 2, producers: 2, transactionalIDs: transactionalIDs, objects: len(objects)}
 	if got, err := countStored(t, c, admin, objects); err != nil || got != want {
 		t.Fatalf("with the odd broker alone: got %+v and error %v, want %+v", got, err, want)
 	}
