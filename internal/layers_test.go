@@ -19,8 +19,8 @@ var layers = [][]string{
 	{"partition", "delegation"},
 	{"group", "txn"},
 	{"handlers", "admin", "kube", "provision"},
-	{"broker"},
 	{"config"},
+	{"broker"},
 	{"cli"},
 	{"cmd", "scripts", "test"},
 }

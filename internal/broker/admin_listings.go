@@ -1,6 +1,9 @@
 package broker
 
-import "kaasd/internal/admin"
+import (
+	"kaasd/internal/admin"
+	"kaasd/internal/config"
+)
 
 func (b *Broker) topicStatus() []admin.Topic {
 	if !b.opened.Load() {
@@ -42,7 +45,7 @@ func (b *Broker) groupStatus() []admin.Group {
 // diskStatus returns nil if the data is in memory or the file system cannot be queried.
 func (b *Broker) diskStatus() *admin.Disk {
 	total, free, err := b.store.Disk()
-	if err != nil || b.cfg.DataDir == InMemory {
+	if err != nil || b.cfg.DataDir == config.InMemory {
 		return nil
 	}
 	_, reserve, _ := b.store.FreeSpace()

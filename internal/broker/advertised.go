@@ -8,24 +8,18 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/config"
 	"kaasd/internal/server"
 	"kaasd/internal/textfile"
 	"kaasd/internal/watch"
 )
-
-// AdvertisedFile is a file that overrides advertised addresses while the broker runs.
-type AdvertisedFile struct {
-	Path string
-	// Parse returns the configured listeners with the file's addresses applied.
-	Parse func(text string) ([]server.Listener, error)
-}
 
 const maxAdvertisedFileBytes = 64 << 10
 
 // advertisedWatcher holds the last valid content of an AdvertisedFile.
 type advertisedWatcher struct {
 	*watch.Reloader
-	file      AdvertisedFile
+	file      config.AdvertisedFile
 	log       *zap.Logger
 	listeners atomic.Pointer[[]server.Listener]
 	loaded    chan struct{} // closed once listeners is set
@@ -60,7 +54,7 @@ func (w *advertisedWatcher) load(a watch.Attempt) (changed bool, detail string, 
 	} else if slices.Equal(*old, next) {
 		return false, "", nil
 	}
-	detail = Config{Listeners: next}.advertised()
+	detail = Config{Listeners: next}.Advertised()
 	w.log.Info("advertised listeners loaded", zap.String("file", w.file.Path), zap.String("advertised", detail))
 	return true, detail, nil
 }

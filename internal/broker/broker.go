@@ -15,6 +15,7 @@ import (
 	"kaasd/internal/admin/webconfig"
 	"kaasd/internal/auth/oauth"
 	"kaasd/internal/certificate"
+	"kaasd/internal/config"
 	"kaasd/internal/credstore"
 	"kaasd/internal/delegation"
 	"kaasd/internal/group"
@@ -29,6 +30,9 @@ import (
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/txn"
 )
+
+// Config configures a Broker.
+type Config = config.Broker
 
 // Broker owns the components of a broker. Create it with New and start it with Run.
 type Broker struct {
@@ -144,8 +148,8 @@ func (b *Broker) openCertificates() error {
 		}
 		if b.certificates == nil {
 			o := certificate.DefaultOptions()
-			o.Files, o.MinVersion = b.cfg.TLS.Files, tlsVersions[b.cfg.TLS.MinVersion]
-			o.MaxVersion = tlsVersions[b.cfg.TLS.MaxVersion]
+			o.Files, o.MinVersion = b.cfg.TLS.Files, config.TLSVersions[b.cfg.TLS.MinVersion]
+			o.MaxVersion = config.TLSVersions[b.cfg.TLS.MaxVersion]
 			store, err := certificate.Open(o, b.log, b.reg)
 			if errors.Is(err, certificate.ErrKeyRequired) {
 				return &BadSetting{"tls.key.file", err}
@@ -155,7 +159,7 @@ func (b *Broker) openCertificates() error {
 			}
 			b.certificates = store
 		}
-		l.TLS = b.certificates.For(b.cfg.TLS.clientAuth(*l))
+		l.TLS = b.certificates.For(b.cfg.TLS.ClientAuthOf(*l))
 	}
 	return nil
 }

@@ -1,6 +1,8 @@
 package broker
 
-import "testing"
+import (
+	"testing"
+)
 
 func TestExplicitRequestMemoryOverridesBudget(t *testing.T) {
 	c := Config{MemoryLimit: 32 << 20}

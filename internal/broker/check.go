@@ -20,7 +20,7 @@ func CheckFiles(cfg Config, log *zap.Logger) error {
 	b := &Broker{cfg: cfg, log: log, reg: prometheus.NewRegistry()}
 	var clusterErr error
 	if cfg.Cluster.Enabled() {
-		clusterErr = cfg.Cluster.checkFiles()
+		clusterErr = checkClusterFiles(cfg.Cluster)
 	}
 	return errors.Join(checkDataDir(cfg), clusterErr, b.openCredentials(), b.openCertificates(), b.openOAuth(), b.openWebConfig(), b.openPolicy(func(*policy.Policy) {}))
 }
@@ -48,6 +48,3 @@ func checkDataDir(cfg Config) error {
 	}
 	return nil
 }
-
-// HoldsData reports whether a single node has used dir.
-func HoldsData(dir string) bool { return dir != InMemory && segment.HoldsData(vfs.OS(), dir) }

@@ -1,6 +1,8 @@
 package broker
 
-import "kaasd/internal/metadata"
+import (
+	"kaasd/internal/metadata"
+)
 
 // configureCleaner applies the log.cleaner.* settings and follows their changes.
 func (b *Broker) configureCleaner() {

@@ -15,6 +15,7 @@ import (
 	"kaasd/internal/cluster/peer"
 	"kaasd/internal/cluster/peercheck"
 	"kaasd/internal/cluster/registry"
+	"kaasd/internal/config"
 	"kaasd/internal/handlers"
 	"kaasd/internal/kv"
 	"kaasd/internal/metadata"
@@ -57,7 +58,7 @@ func (c *clusterBackend) open(ctx context.Context) (err error) {
 	if c.peers, err = peer.Listen(peer.Options{Self: b.cfg.NodeID, Listen: cfg.Listen, Advertise: cfg.Advertise}, b.log, b.reg); err != nil {
 		return &BadSetting{"cluster.listen", err}
 	}
-	store, bucket, err := cfg.Connect(ctx, b.log, b.reg)
+	store, bucket, err := Connect(ctx, cfg, b.log, b.reg)
 	if err != nil {
 		return err
 	}
@@ -129,7 +130,7 @@ func (c *clusterBackend) storeOptions() remote.Options {
 	switch {
 	case cfg.Storage.FS != nil:
 		o.FS = cfg.Storage.FS
-	case cfg.DataDir == InMemory:
+	case cfg.DataDir == config.InMemory:
 		o.FS, o.CacheBytes = vfs.Memory(), min(o.CacheBytes, maxMemoryCache)
 	}
 	return o

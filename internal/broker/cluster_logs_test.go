@@ -17,6 +17,7 @@ import (
 	"kaasd/internal/cluster"
 	"kaasd/internal/cluster/member"
 	"kaasd/internal/codec/record"
+	"kaasd/internal/config"
 	"kaasd/internal/fault"
 	"kaasd/internal/group"
 	"kaasd/internal/kafka"
@@ -53,7 +54,7 @@ func withIdleBroker(t *testing.T, test func(*testing.T, *idleBroker)) {
 	synctest.Test(t, func(t *testing.T) {
 		store, bucket := kvtest.NewFaulty(kvtest.NewMemory()), objecttest.NewMemory()
 		b := &idleBroker{t: t, kv: store, disk: vfs.NewCrash("/cache")}
-		cfg := Default()
+		cfg := config.Default()
 		cfg.DataDir, cfg.Storage.FS, cfg.HTTP.Listen = "/cache", b.disk, ""
 		cfg.Listeners = []server.Listener{{Name: "PLAINTEXT", Protocol: server.Plaintext, Address: "127.0.0.1:0", Host: "127.0.0.1"}}
 		cfg.Cluster.KV, cfg.Cluster.Bucket, cfg.Cluster.Listen, cfg.Cluster.Shards = store, bucket, "127.0.0.1:0", 1

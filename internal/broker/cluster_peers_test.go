@@ -13,6 +13,7 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/config"
 	"kaasd/internal/kv/kvtest"
 	"kaasd/internal/object/objecttest"
 )
@@ -47,19 +48,19 @@ func TestDifferentAuthorizationIsLogged(t *testing.T) {
 	t.Parallel()
 	admins := []string{"User:a", "User:b"}
 	others := []struct {
-		access  broker.Access
+		access  config.Access
 		setting string
 	}{
-		{broker.Access{}, "authorizer.class.name"},
-		{broker.Access{Enabled: true, SuperUsers: admins, AllowEveryoneIfNoACL: true}, "allow.everyone.if.no.acl.found"},
-		{broker.Access{Enabled: true, SuperUsers: admins[:1]}, "super.users"},
+		{config.Access{}, "authorizer.class.name"},
+		{config.Access{Enabled: true, SuperUsers: admins, AllowEveryoneIfNoACL: true}, "allow.everyone.if.no.acl.found"},
+		{config.Access{Enabled: true, SuperUsers: admins[:1]}, "super.users"},
 	}
 	c := brokertest.StartCluster(t, len(others), func(cfg *broker.Config) { cfg.Access = others[cfg.NodeID-1].access })
 	core, logs := observer.New(zap.WarnLevel)
 	brokertest.StartLogged(t, zap.New(core), func(cfg *broker.Config) {
 		cfg.NodeID, cfg.Cluster.KV, cfg.Cluster.Bucket = 4, kvtest.NewFaulty(c.KV), c.Bucket
 		cfg.Cluster.Listen, cfg.Cluster.Lease = "127.0.0.1:0", time.Second
-		cfg.Access = broker.Access{Enabled: true, SuperUsers: admins}
+		cfg.Access = config.Access{Enabled: true, SuperUsers: admins}
 	})
 	for i, other := range others {
 		eventually(t, "the log names "+other.setting, func() bool {

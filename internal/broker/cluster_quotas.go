@@ -8,6 +8,7 @@ import (
 	"kaasd/internal/cluster"
 	"kaasd/internal/cluster/member"
 	"kaasd/internal/cluster/peer"
+	"kaasd/internal/config"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
 	"kaasd/internal/quota/ledger"
@@ -24,10 +25,10 @@ var reportQuotas = peer.Method[quotaReports, []ledger.Share]{Name: "quota/report
 // openQuotas returns the services that quota.scope needs.
 func (c *clusterBackend) openQuotas() []service {
 	b := c.b
-	if b.cfg.Quota.Model != kafkaModel {
+	if b.cfg.Quota.Model != config.KafkaModel {
 		b.log.Warn("quota.model=user: a quota set with Kafka's tools applies only on the broker that receives the request (use kaasd quota set, or set quota.model=kafka)")
 	}
-	if b.cfg.Quota.Scope != clusterScope {
+	if b.cfg.Quota.Scope != config.ClusterScope {
 		return nil
 	}
 	reporter := quota.NewReporter(b.quotas, quotaCluster{c.member, c.peers}, b.cfg.Budgets().QuotaShares, b.reg)

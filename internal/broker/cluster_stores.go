@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/certificate"
+	"kaasd/internal/config"
 	"kaasd/internal/kv"
 	"kaasd/internal/kv/etcd"
 	"kaasd/internal/object"
@@ -31,11 +32,11 @@ const (
 
 // Connect connects to etcd and the bucket and checks that both can be read. It writes
 // nothing. The bucket retries failed requests. The caller closes the kv.Store.
-func (c Cluster) Connect(ctx context.Context, log *zap.Logger, reg prometheus.Registerer) (kv.Store, object.Bucket, error) {
+func Connect(ctx context.Context, c config.Cluster, log *zap.Logger, reg prometheus.Registerer) (kv.Store, object.Bucket, error) {
 	if c.KV != nil {
 		return c.KV, retry.Wrap(c.Bucket, reg), nil
 	}
-	etcdOptions, s3Options, err := c.storeOptions(certificate.NotAfter(cmp.Or[prometheus.Registerer](reg, prometheus.NewRegistry())))
+	etcdOptions, s3Options, err := connectionOptions(c, certificate.NotAfter(cmp.Or[prometheus.Registerer](reg, prometheus.NewRegistry())))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -78,7 +79,7 @@ func (c *clusterBackend) checkEtcdCertificate(ctx context.Context) error {
 		if cfg.CertFile == "" {
 			continue
 		}
-		_, err := cfg.readKeyPair(certificate.NotAfter(c.b.reg))
+		_, err := readKeyPair(cfg, certificate.NotAfter(c.b.reg))
 		if err != nil && !failing {
 			c.b.log.Warn("the client certificate for etcd is unusable; new connections will fail", zap.Error(err))
 		}
@@ -86,16 +87,16 @@ func (c *clusterBackend) checkEtcdCertificate(ctx context.Context) error {
 	}
 }
 
-// checkFiles loads the files that Connect needs.
-func (c Cluster) checkFiles() error {
-	_, _, err := c.storeOptions(certificate.NotAfter(prometheus.NewRegistry()))
+// checkClusterFiles loads the files that Connect needs.
+func checkClusterFiles(c config.Cluster) error {
+	_, _, err := connectionOptions(c, certificate.NotAfter(prometheus.NewRegistry()))
 	return err
 }
 
-// storeOptions also records when the certificates that it loads expire.
-func (c Cluster) storeOptions(expiry *prometheus.GaugeVec) (etcd.Options, s3.Options, error) {
-	etcdOptions, etcdErr := c.Etcd.options(c.Prefix, expiry)
-	s3Options, s3Err := c.S3.options(c.Prefix, expiry)
+// connectionOptions also records when the certificates that it loads expire.
+func connectionOptions(c config.Cluster, expiry *prometheus.GaugeVec) (etcd.Options, s3.Options, error) {
+	etcdOptions, etcdErr := newEtcdOptions(c.Etcd, c.Prefix, expiry)
+	s3Options, s3Err := newS3Options(c.S3, c.Prefix, expiry)
 	if err := errors.Join(etcdErr, s3Err); err != nil {
 		return etcd.Options{}, s3.Options{}, &BadFile{err}
 	}
@@ -104,22 +105,22 @@ func (c Cluster) storeOptions(expiry *prometheus.GaugeVec) (etcd.Options, s3.Opt
 	return etcdOptions, s3Options, nil
 }
 
-func (e Etcd) options(prefix string, expiry *prometheus.GaugeVec) (etcd.Options, error) {
-	config, err := clientTLS("cluster.etcd.ca.file", e.CAFile, expiry)
+func newEtcdOptions(e config.Etcd, prefix string, expiry *prometheus.GaugeVec) (etcd.Options, error) {
+	tlsConfig, err := clientTLS("cluster.etcd.ca.file", e.CAFile, expiry)
 	if err == nil && e.CertFile != "" {
-		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return e.readKeyPair(expiry) }
-		_, err = e.readKeyPair(expiry)
+		tlsConfig.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return readKeyPair(e, expiry) }
+		_, err = readKeyPair(e, expiry)
 	}
 	if e.PasswordFile != "" {
 		_, passwordErr := etcd.ReadPassword(e.PasswordFile)
 		err = errors.Join(err, passwordErr)
 	}
 	return etcd.Options{
-		Endpoints: e.Endpoints, Prefix: prefix, TLS: config, User: e.User, PasswordFile: e.PasswordFile, Wait: storeWait,
+		Endpoints: e.Endpoints, Prefix: prefix, TLS: tlsConfig, User: e.User, PasswordFile: e.PasswordFile, Wait: storeWait,
 	}, err
 }
 
-func (e Etcd) readKeyPair(expiry *prometheus.GaugeVec) (*tls.Certificate, error) {
+func readKeyPair(e config.Etcd, expiry *prometheus.GaugeVec) (*tls.Certificate, error) {
 	cert, certErr := readTLSFile("cluster.etcd.cert.file", e.CertFile)
 	key, keyErr := readTLSFile("cluster.etcd.key.file", e.KeyFile)
 	if err := errors.Join(certErr, keyErr); err != nil {
@@ -133,25 +134,25 @@ func (e Etcd) readKeyPair(expiry *prometheus.GaugeVec) (*tls.Certificate, error)
 	return &pair.TLS, pair.CheckValidity(time.Now())
 }
 
-func (s S3) options(prefix string, expiry *prometheus.GaugeVec) (s3.Options, error) {
-	config, err := clientTLS("cluster.s3.ca.file", s.CAFile, expiry)
+func newS3Options(s config.S3, prefix string, expiry *prometheus.GaugeVec) (s3.Options, error) {
+	tlsConfig, err := clientTLS("cluster.s3.ca.file", s.CAFile, expiry)
 	if s.CredentialsFile != "" {
 		if fileErr := s3.CheckCredentialsFile(s.CredentialsFile); fileErr != nil {
 			err = errors.Join(err, fmt.Errorf("cluster.s3.credentials.file: %w", fileErr))
 		}
 	}
 	return s3.Options{
-		Endpoint: s.Endpoint, Bucket: s.Bucket, Region: s.Region, Prefix: prefix, TLS: config,
+		Endpoint: s.Endpoint, Bucket: s.Bucket, Region: s.Region, Prefix: prefix, TLS: tlsConfig,
 		Addressing: s.Addressing, Encryption: s.Encryption, KMSKey: s.KMSKey,
-		CredentialsFile: s.CredentialsFile, Role: s.Auth == roleAuth, Wait: storeWait,
+		CredentialsFile: s.CredentialsFile, Role: s.Auth == config.RoleAuth, Wait: storeWait,
 	}, err
 }
 
 // clientTLS trusts the CAs in caFile, or the system's if it is empty.
 func clientTLS(setting, caFile string, expiry *prometheus.GaugeVec) (*tls.Config, error) {
-	config := &tls.Config{MinVersion: tls.VersionTLS12}
+	tlsConfig := &tls.Config{MinVersion: tls.VersionTLS12}
 	if caFile == "" {
-		return config, nil
+		return tlsConfig, nil
 	}
 	in, err := readTLSFile(setting, caFile)
 	if err != nil {
@@ -162,8 +163,8 @@ func clientTLS(setting, caFile string, expiry *prometheus.GaugeVec) (*tls.Config
 		return nil, err
 	}
 	expiry.WithLabelValues(caFile).Set(float64(bundle.NotAfter(time.Now()).Unix()))
-	config.RootCAs = bundle.Pool
-	return config, nil
+	tlsConfig.RootCAs = bundle.Pool
+	return tlsConfig, nil
 }
 
 func readTLSFile(setting, path string) (certificate.Input, error) {

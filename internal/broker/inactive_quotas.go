@@ -6,6 +6,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/config"
 	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/model"
@@ -15,7 +16,7 @@ import (
 // inactiveQuotas counts the entities that an earlier run with the kafka model stored
 // and that the current model ignores.
 func (b *Broker) inactiveQuotas() int {
-	if b.cfg.Quota.Model == kafkaModel {
+	if b.cfg.Quota.Model == config.KafkaModel {
 		return 0
 	}
 	return b.metadata.Image().QuotaCount()

@@ -7,6 +7,7 @@ import (
 	"iter"
 
 	"kaasd/internal/admin"
+	"kaasd/internal/config"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -14,7 +15,7 @@ var errNoCluster = errors.New("cluster.etcd.endpoints: this binary was built wit
 
 func newClusterBackend(*Broker) (backend, error) { return nil, errNoCluster }
 
-func (Cluster) checkFiles() error { return errNoCluster }
+func checkClusterFiles(config.Cluster) error { return errNoCluster }
 
 func checkCacheDir(vfs.FS, string) error { return nil }
 

@@ -8,6 +8,7 @@ import (
 
 	"kaasd/internal/auth"
 	"kaasd/internal/certificate"
+	"kaasd/internal/config"
 	"kaasd/internal/handlers"
 	"kaasd/internal/metadata"
 	"kaasd/internal/partition"
@@ -44,7 +45,7 @@ func (b *Broker) close() {
 }
 
 func (b *Broker) metadataOptions() (metadata.Options, error) {
-	names, budgets := b.cfg.listenerNames(), b.cfg.Budgets()
+	names, budgets := b.cfg.ListenerNames(), b.cfg.Budgets()
 	properties, err := metadata.ParseProperties(b.properties(), names)
 	return metadata.Options{
 		NodeID: b.cfg.NodeID, Listeners: names, Properties: properties, Flush: b.cfg.Storage.Flush, FlushInterval: b.cfg.Storage.FlushInterval,
@@ -75,7 +76,7 @@ func (b *Broker) openHandlers() error {
 		switch {
 		case l.Protocol.SASL():
 			o.SASLListeners = append(o.SASLListeners, l.Name)
-		case l.Protocol.TLS() && b.cfg.TLS.clientAuth(l) != certificate.None:
+		case l.Protocol.TLS() && b.cfg.TLS.ClientAuthOf(l) != certificate.None:
 			o.CertificateListeners = append(o.CertificateListeners, l.Name)
 		}
 	}
@@ -96,8 +97,8 @@ func (b *Broker) openHandlers() error {
 
 // logDir returns the absolute path of the data directory.
 func (b *Broker) logDir() string {
-	if b.cfg.DataDir == InMemory {
-		return InMemory
+	if b.cfg.DataDir == config.InMemory {
+		return config.InMemory
 	}
 	if abs, err := filepath.Abs(b.cfg.DataDir); err == nil {
 		return abs
@@ -147,4 +148,13 @@ func (b *Broker) openServer() error {
 		return &BadSetting{"listeners", fmt.Errorf("listeners: %w", err)}
 	}
 	return nil
+}
+
+// properties adds the bound HTTP address, which lets a Kafka client find the endpoint.
+func (b *Broker) properties() map[string]string {
+	all := b.cfg.StaticConfigs()
+	if addr := b.HTTPAddr(); addr != nil {
+		all["http.listen"] = addr.String()
+	}
+	return all
 }

@@ -14,7 +14,7 @@ func (b *Broker) openPolicy(apply func(*policy.Policy)) error {
 	if b.cfg.Quota.PolicyFile == "" {
 		return nil
 	}
-	file, err := policy.Open(b.cfg.Quota.PolicyFile, b.cfg.Quota.model().CheckQuota, b.cfg.MemoryLimit, apply, b.log, b.reg)
+	file, err := policy.Open(b.cfg.Quota.PolicyFile, b.cfg.Quota.Rules().CheckQuota, b.cfg.MemoryLimit, apply, b.log, b.reg)
 	if err != nil {
 		return &BadFile{err}
 	}

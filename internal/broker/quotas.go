@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/config"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/quota"
@@ -17,18 +18,11 @@ import (
 	"kaasd/internal/server"
 )
 
-func (q Quota) model() model.Model {
-	if q.Model == kafkaModel {
-		return model.Kafka(q.Windows)
-	}
-	return model.User()
-}
-
 // newQuotas returns an enforcer for the configured quota model.
 func (b *Broker) newQuotas() *quota.Enforcer {
 	q := b.cfg.Quota
 	budgets := b.cfg.Budgets()
-	return quota.New(q.model(), quota.Options{
+	return quota.New(q.Rules(), quota.Options{
 		Idle: q.Idle, MaxEntities: q.MaxEntities, KafkaNames: q.KafkaNames,
 		OverrideMemory: budgets.QuotaOverrides, ClientMemory: budgets.QuotaClients, UsageMemory: budgets.ClientUsage,
 		Overdraft: budgets.Overdraft,
@@ -40,7 +34,7 @@ func (b *Broker) newQuotas() *quota.Enforcer {
 // anything can commit metadata.
 func (b *Broker) openQuotas() {
 	image := b.metadata.Image()
-	if b.cfg.Quota.Model == kafkaModel {
+	if b.cfg.Quota.Model == config.KafkaModel {
 		followQuotas(b.quotas, b.metadata)
 	} else if n := image.QuotaCount(); n > 0 {
 		b.log.Warn("quotas stored in the data directory are not enforced; set quota.model=kafka to activate them", zap.Int("entities", n))

@@ -8,13 +8,14 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/admin"
+	"kaasd/internal/config"
 	"kaasd/internal/server"
 	"kaasd/internal/storage/segment"
 )
 
 func TestPagesWhileRecovering(t *testing.T) {
-	cfg := Default()
-	cfg.DataDir, cfg.HTTP.Listen = InMemory, "127.0.0.1:0"
+	cfg := config.Default()
+	cfg.DataDir, cfg.HTTP.Listen = config.InMemory, "127.0.0.1:0"
 	cfg.Listeners = []server.Listener{{Name: "PLAINTEXT", Protocol: server.Plaintext, Address: "127.0.0.1:0", Host: "127.0.0.1"}}
 	b, err := New(cfg, zap.NewNop())
 	if err != nil {

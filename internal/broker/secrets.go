@@ -7,6 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/auth"
+	"kaasd/internal/config"
 	"kaasd/internal/credstore"
 	"kaasd/internal/handlers"
 	"kaasd/internal/kafka"
@@ -106,7 +107,7 @@ func (b *Broker) warnAboutMutationRates(file *credstore.Snapshot) {
 			count++
 		}
 	}
-	if count > 0 && b.cfg.Quota.Model != kafkaModel {
+	if count > 0 && b.cfg.Quota.Model != config.KafkaModel {
 		b.log.Warn("credentials: controllerMutationRate is not enforced; set quota.model=kafka to activate it", zap.Int("count", count))
 	}
 }

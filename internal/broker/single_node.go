@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"kaasd/internal/cluster"
+	"kaasd/internal/config"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/segment"
@@ -68,10 +69,10 @@ func (b *Broker) segmentOptions() segment.Options {
 	switch {
 	case b.cfg.Storage.FS != nil:
 		o.FS = b.cfg.Storage.FS
-	case b.cfg.DataDir == InMemory && budgets.InMemoryData > 0:
+	case b.cfg.DataDir == config.InMemory && budgets.InMemoryData > 0:
 		o.FS, o.InMemory = vfs.BoundedMemory(budgets.InMemoryData), true
 		o.DiskReserve = min(o.DiskReserve, budgets.InMemoryData/16)
-	case b.cfg.DataDir == InMemory:
+	case b.cfg.DataDir == config.InMemory:
 		o.FS = vfs.Memory()
 	}
 	o.BootID, o.FlushAlways = cmp.Or(b.cfg.Storage.BootID, o.BootID), b.cfg.Storage.Flush == storage.FlushAlways

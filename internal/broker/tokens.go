@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -13,11 +12,6 @@ import (
 	"kaasd/internal/handlers"
 	"kaasd/internal/server"
 )
-
-// OAuthOptions returns a listener's OAUTHBEARER options and whether it offers the mechanism.
-func (c Config) OAuthOptions(l server.Listener) (o oauth.Options, enabled bool) {
-	return *cmp.Or(c.ListenerOAuth[l.Name], &c.OAuth), l.Protocol.SASL() && slices.Contains(c.Mechanisms(l.Name), auth.OAuthBearer)
-}
 
 func (b *Broker) openOAuth() error {
 	for _, l := range b.cfg.Listeners {

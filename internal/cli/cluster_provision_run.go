@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"go.uber.org/zap"
 
+	"kaasd/internal/broker"
 	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
@@ -90,7 +91,7 @@ func (a *app) loadClusterConfig(c *cobra.Command) (*config.Config, error) {
 
 func (a *app) connectStores(ctx context.Context, cfg *config.Config) (o provision.Options, err error) {
 	o = provision.Options{ClusterID: cfg.ClusterID, Shards: cfg.Cluster.Shards, Progress: a.progressPrinter()}
-	o.KV, o.Bucket, err = cfg.Cluster.Connect(ctx, zap.NewNop(), prometheus.NewRegistry())
+	o.KV, o.Bucket, err = broker.Connect(ctx, cfg.Cluster, zap.NewNop(), prometheus.NewRegistry())
 	return o, startError(cfg, err)
 }
 

@@ -59,7 +59,7 @@ func (a *app) noteIgnored(cfg *config.Config) {
 
 func (a *app) validateConfig(cfg *config.Config) error {
 	log, _ := a.logger("console", zap.WarnLevel)
-	if err := broker.CheckFiles(cfg.Config, log); err != nil {
+	if err := broker.CheckFiles(cfg.Broker, log); err != nil {
 		return startError(cfg, err)
 	}
 	cfg.Warn(log)

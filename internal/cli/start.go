@@ -82,7 +82,7 @@ func (d *daemon) run(ctx context.Context) error {
 	d.cfg.ApplyMemoryLimit(d.app.variables())
 	d.logIgnored()
 	d.cfg.Level = &d.level
-	b, err := broker.New(d.cfg.Config, d.log)
+	b, err := broker.New(d.cfg.Broker, d.log)
 	if err != nil {
 		return startError(d.cfg, err)
 	}
@@ -231,12 +231,12 @@ func (d *daemon) logStorage(b *broker.Broker) {
 	switch s := d.cfg.Storage; {
 	case s.Flush == storage.FlushOS:
 		mode, loss = "os", unwritten
-	case s.Flush == storage.FlushInterval && s.FlushInterval >= broker.Never:
+	case s.Flush == storage.FlushInterval && s.FlushInterval >= config.Never:
 		mode, loss = "interval", unwritten
 	case s.Flush == storage.FlushInterval:
 		mode, loss = "interval", "the last "+s.FlushInterval.String()
 	}
-	if loss != "" && !d.cfg.Cluster.Enabled() && d.cfg.DataDir != broker.InMemory {
+	if loss != "" && !d.cfg.Cluster.Enabled() && d.cfg.DataDir != config.InMemory {
 		const message = "acknowledged records can be lost on power failure"
 		d.info(message+" ("+loss+"); set log.flush=always to prevent this", message,
 			zap.String("log.flush", mode), zap.String("at_risk", loss))

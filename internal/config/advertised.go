@@ -10,14 +10,13 @@ import (
 
 	"github.com/prometheus/procfs"
 
-	"kaasd/internal/broker"
 	"kaasd/internal/server"
 )
 
 // resolveAdvertised sets up the advertised addresses that are unknown until the broker runs.
 func (l *loader) resolveAdvertised() {
 	if path := l.values["advertised.listeners.file"].text; path != "" {
-		l.AdvertisedFile = &broker.AdvertisedFile{Path: path, Parse: l.parseAdvertisedFile}
+		l.AdvertisedFile = &AdvertisedFile{Path: path, Parse: l.parseAdvertisedFile}
 	}
 	if l.anyListener(func(s server.Listener) bool { return s.PerConnection }) {
 		l.ContainerHost = l.sources.containerHost()

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"kaasd/internal/broker"
+	"kaasd/internal/storage/segment"
+	"kaasd/internal/storage/vfs"
 )
 
 const (
@@ -41,7 +42,7 @@ func (l *loader) resolveDataDir(entries []entry) {
 	switch e := l.values[dataDirKey]; {
 	case e.source == fromFile && e.text == imageDataDir:
 		l.useKafkaVolume()
-	case e.source == fromKafkaVariable && e.text != broker.InMemory:
+	case e.source == fromKafkaVariable && e.text != InMemory:
 		l.checkOverriddenDataDirs(e, entries)
 	}
 }
@@ -54,7 +55,7 @@ func (l *loader) dataDir() string {
 	return l.DataDir
 }
 
-func (l *loader) holdsData(dir string) bool { return broker.HoldsData(l.rooted(dir)) }
+func (l *loader) holdsData(dir string) bool { return HoldsData(l.rooted(dir)) }
 
 func (l *loader) rooted(path string) string {
 	if filepath.IsAbs(path) {
@@ -131,3 +132,6 @@ func (l *loader) sameDir(a, b string) bool {
 	second, errB := os.Stat(l.rooted(b))
 	return errA == nil && errB == nil && os.SameFile(first, second)
 }
+
+// HoldsData reports whether a single node has used dir.
+func HoldsData(dir string) bool { return dir != InMemory && segment.HoldsData(vfs.OS(), dir) }

@@ -6,8 +6,6 @@ import (
 	"net/url"
 	"os"
 	"slices"
-
-	"kaasd/internal/broker"
 )
 
 // Files that are read if they exist and no other file is configured.
@@ -27,7 +25,7 @@ type Sources struct {
 
 // Config is a valid broker configuration and a record of how it was built.
 type Config struct {
-	broker.Config
+	Broker
 	LogFormat string // auto, console or json
 
 	File             string   // the configuration file that was read, if any
@@ -64,7 +62,7 @@ type loader struct {
 }
 
 func newLoader(s Sources) *loader {
-	return &loader{sources: s, Config: &Config{Config: broker.Default(), LogFormat: "auto", table: Settings(), values: map[string]entry{}}}
+	return &loader{sources: s, Config: &Config{Broker: Default(), LogFormat: "auto", table: Settings(), values: map[string]entry{}}}
 }
 
 // check records err and reports whether it is nil.

@@ -11,7 +11,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"kaasd/internal/broker"
 	"kaasd/internal/server"
 )
 
@@ -108,7 +107,7 @@ func describeLoad(t *testing.T, s Sources) []string {
 		}
 		return strings.Split(map[bool]string{true: "file error: ", false: "usage error: "}[e.InFile]+err.Error(), "\n")
 	}
-	lines := changedFields("", reflect.ValueOf(broker.Default()), reflect.ValueOf(c.Config))
+	lines := changedFields("", reflect.ValueOf(Default()), reflect.ValueOf(c.Broker))
 	if ignored := append(c.DroppedListeners, c.Ignored...); len(ignored) > 0 {
 		lines = append(lines, "ignored: "+strings.Join(ignored, " "))
 	}

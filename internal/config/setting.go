@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"kaasd/internal/broker"
 	"kaasd/internal/bytesize"
 )
 
@@ -207,12 +206,12 @@ func durationSetting(key, def string, lo time.Duration, field func(*Config) *tim
 	})
 }
 
-// millisSetting clamps its value to [0, broker.Never], because Kafka
+// millisSetting clamps its value to [0, Never], because Kafka
 // configurations disable a timer with -1 or Long.MAX_VALUE.
 func millisSetting(key, def string, lo int64, field func(*Config) *time.Duration) Setting {
 	return newSetting(key, TypeMillis, def, field, func(text string) (time.Duration, error) {
 		v, err := parseInt(text, lo, math.MaxInt64)
-		return time.Duration(min(max(v, 0), broker.Never.Milliseconds())) * time.Millisecond, err
+		return time.Duration(min(max(v, 0), Never.Milliseconds())) * time.Millisecond, err
 	})
 }
 

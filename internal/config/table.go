@@ -12,7 +12,6 @@ import (
 
 	"kaasd/internal/auth"
 	"kaasd/internal/auth/oauth"
-	"kaasd/internal/broker"
 	"kaasd/internal/certificate"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
@@ -185,7 +184,7 @@ func networkSettings() []Setting {
 			help("maximum number of client connections; capped by the file descriptor limit and, by default, by memory.limit"),
 		intSetting("max.connections.per.ip", "2147483647", 1, math.MaxInt32, func(c *Config) *int { return &c.Network.MaxConnectionsPerIP }).inKafka().
 			help("maximum number of client connections from one IP address"),
-		intSetting("max.failed.logins.per.ip", strconv.Itoa(broker.Default().Network.FailedLoginsPerIP), 0, math.MaxInt32, func(c *Config) *int { return &c.Network.FailedLoginsPerIP }).
+		intSetting("max.failed.logins.per.ip", strconv.Itoa(Default().Network.FailedLoginsPerIP), 0, math.MaxInt32, func(c *Config) *int { return &c.Network.FailedLoginsPerIP }).
 			help("failed logins allowed per minute and IP address, for SASL and HTTP separately; users who logged in from the address within a day are exempt; 0 means unlimited"),
 		millisSetting("connections.max.idle.ms", "600000", math.MinInt64, func(c *Config) *time.Duration { return &c.Network.IdleTimeout }).inKafka().
 			help("close connections that are idle for this long; a muted connection is not idle; -1 disables the timeout"),
@@ -234,7 +233,7 @@ func parseDataDir(text string) (string, error) {
 		return "", fmt.Errorf("%q lists %d directories, but kaasd supports only one", text, len(dirs))
 	}
 	if text == "" {
-		return "", fmt.Errorf("a directory is required (use %s to keep data in memory)", broker.InMemory)
+		return "", fmt.Errorf("a directory is required (use %s to keep data in memory)", InMemory)
 	}
 	return text, nil
 }
@@ -275,7 +274,7 @@ func httpSettings() []Setting {
 			help("address of the HTTP endpoints for metrics, health and quotas; empty disables them"),
 		textSetting("http.config.file", "", func(c *Config) *string { return &c.HTTP.File }).
 			help("Prometheus web config file that enables TLS and basic authentication for HTTP; reloaded on change"),
-		intSetting("http.max.connections", strconv.Itoa(broker.Default().HTTP.MaxConnections), 1, 10_000, func(c *Config) *int { return &c.HTTP.MaxConnections }).
+		intSetting("http.max.connections", strconv.Itoa(Default().HTTP.MaxConnections), 1, 10_000, func(c *Config) *int { return &c.HTTP.MaxConnections }).
 			help("maximum number of HTTP connections, 1 to 10000; at the limit, the IP address with the most loses its longest-idle one"),
 		boolSetting("http.enable.lifecycle", "false", func(c *Config) *bool { return &c.HTTP.Lifecycle }).
 			help("enable POST /-/reload, which reloads credentials, certificates and http.config.file"),

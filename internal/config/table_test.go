@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"kaasd/internal/broker"
 )
 
 // samples are non-default values that cannot be derived from a setting's type.
@@ -132,7 +130,7 @@ func TestEverySettingChangesTheConfig(t *testing.T) {
 			text += ",OTHER:PLAINTEXT"
 		}
 		got := mustLoad(t, append(prerequisites(s), file, s.Variable()+"="+text)...)
-		if reflect.DeepEqual(got.Config, base.Config) && got.LogFormat == base.LogFormat {
+		if reflect.DeepEqual(got.Broker, base.Broker) && got.LogFormat == base.LogFormat {
 			t.Errorf("%s=%s changes nothing", s.Key, text)
 		}
 	}
@@ -148,8 +146,8 @@ func TestTemplatesHoldTheBrokerDefaults(t *testing.T) {
 			t.Errorf("got %d settings, want %d", got, want)
 		}
 		clear(c.Properties)
-		if changed := changedFields("", reflect.ValueOf(broker.Default()), reflect.ValueOf(c.Config)); changed != nil {
-			t.Errorf("documented defaults differ from broker.Default: %q", changed)
+		if changed := changedFields("", reflect.ValueOf(Default()), reflect.ValueOf(c.Broker)); changed != nil {
+			t.Errorf("documented defaults differ from Default: %q", changed)
 		}
 	}
 }

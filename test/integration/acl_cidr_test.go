@@ -6,12 +6,13 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
+	"kaasd/internal/config"
 	"kaasd/internal/kafka"
 )
 
 func TestACLWithCIDRHost(t *testing.T) {
 	t.Parallel()
-	b := brokertest.Start(t, func(c *broker.Config) { c.Access = broker.Access{Enabled: true, AllowEveryoneIfNoACL: true} })
+	b := brokertest.Start(t, func(c *broker.Config) { c.Access = config.Access{Enabled: true, AllowEveryoneIfNoACL: true} })
 	p := dial(t, b.Plain)
 	p.newTopic("orders")
 	for _, step := range []struct {

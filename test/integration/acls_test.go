@@ -10,6 +10,7 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/config"
 )
 
 // ACLs that a super user creates with franz-go take effect, survive a restart and can be
@@ -18,7 +19,7 @@ func TestACLLifecycle(t *testing.T) {
 	t.Parallel()
 	dataDir, file := withTempDataDir(t), withCredentials(t, credentials(t, alice, bob))
 	secured := func(c *broker.Config) {
-		c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:alice"}}
+		c.Access = config.Access{Enabled: true, SuperUsers: []string{"User:alice"}}
 	}
 	b := brokertest.Start(t, dataDir, file, secured)
 	admin := kadm.NewClient(newClient(t, b.SASL, kgo.SASL(alice.saslMechanism())))

@@ -13,6 +13,7 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/config"
 	"kaasd/internal/provision"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
@@ -39,7 +40,7 @@ func TestImportOfEarlierReleases(t *testing.T) {
 
 			c := brokertest.StartCluster(t, 0, func(c *broker.Config) {
 				c.Quota.Model, c.Cluster.Shards = "kafka", 4
-				c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:ANONYMOUS"}}
+				c.Access = config.Access{Enabled: true, SuperUsers: []string{"User:ANONYMOUS"}}
 				c.Properties["offsets.retention.minutes"] = "52560000" // the fixtures get older
 			})
 			_, err = provision.Import(t.Context(), dir, provision.Options{KV: c.KV, Bucket: c.Bucket, Shards: 4})

@@ -11,6 +11,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
+	"kaasd/internal/config"
 	"kaasd/internal/kafka"
 )
 
@@ -95,7 +96,7 @@ func TestDelegationTokensAcrossRestarts(t *testing.T) {
 func TestDelegationTokenACLs(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t, withCredentials(t, credentials(t, alice, bob)), withTokenKey("key"), func(c *broker.Config) {
-		c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:alice"}}
+		c.Access = config.Access{Enabled: true, SuperUsers: []string{"User:alice"}}
 	})
 	admin, user := dialAs(t, b.SASL, alice.name, alice.password), dialAs(t, b.SASL, bob.name, bob.password)
 	allow := func(op kafka.Operation, resource kafka.ResourceType, name string) {

@@ -6,6 +6,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
+	"kaasd/internal/config"
 	"kaasd/internal/kafka"
 )
 
@@ -13,7 +14,7 @@ import (
 func TestUnauthorizedFetchIsEmpty(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t, withCredentials(t, credentials(t, alice, bob)), func(c *broker.Config) {
-		c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:alice"}}
+		c.Access = config.Access{Enabled: true, SuperUsers: []string{"User:alice"}}
 	})
 	admin, p := dialAs(t, b.SASL, "alice", "a-secret"), dialAs(t, b.SASL, "bob", "b-secret")
 	id := admin.newTopic("t")

@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/admin"
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/config"
 	"kaasd/internal/kafka"
 )
 
@@ -64,7 +65,7 @@ func TestStatusEndpoint(t *testing.T) {
 	p := dial(t, b.Plain)
 	p.mustProduce("t", batch(1000))
 	s := getJSON[admin.Status](t, b, "/v1/status")
-	if s.ClusterID != b.ClusterID() || s.NodeID != 1 || s.QuotaModel != "user" || s.Data.Dir != broker.InMemory || s.Data.SizeBytes < 1000 {
+	if s.ClusterID != b.ClusterID() || s.NodeID != 1 || s.QuotaModel != "user" || s.Data.Dir != config.InMemory || s.Data.SizeBytes < 1000 {
 		t.Errorf("got %+v", s)
 	}
 	if s.Counts != (admin.Counts{Connections: 2, Topics: 1, Partitions: 1, Quotas: 1}) {

@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
+	"kaasd/internal/config"
 	"kaasd/internal/kafka"
 )
 
@@ -345,7 +346,7 @@ func TestUserModelOverridesAreNotPersisted(t *testing.T) {
 func TestQuotasNeedAuthorization(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t, withCredentials(t, `{"users":[{"username":"root","authType":"plain","plainPassword":"r"}]}`), func(c *broker.Config) {
-		c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:root"}}
+		c.Access = config.Access{Enabled: true, SuperUsers: []string{"User:root"}}
 	})
 	p := dial(t, b.Plain)
 	for version := range int16(2) {

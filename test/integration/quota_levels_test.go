@@ -8,6 +8,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
+	"kaasd/internal/config"
 	"kaasd/internal/kafka"
 )
 
@@ -335,7 +336,7 @@ func TestRequestQuota(t *testing.T) {
 func TestUnauthorizedProduceIsCharged(t *testing.T) {
 	t.Parallel()
 	b, _ := startWithCredentials(t, credentials(t, alice, bob), kafkaModel, func(c *broker.Config) {
-		c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:" + anonymous, "User:alice"}}
+		c.Access = config.Access{Enabled: true, SuperUsers: []string{"User:" + anonymous, "User:alice"}}
 	})
 	dialAs(t, b.SASL, alice.name, alice.password).alter(bob.name, set(kafka.ProducerByteRate, 100))
 	result, throttle := dialAs(t, b.SASL, bob.name, bob.password).produce("t", batch(100_000))

@@ -11,6 +11,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
+	"kaasd/internal/config"
 	"kaasd/internal/kafka"
 )
 
@@ -24,7 +25,7 @@ const anonymous = "ANONYMOUS"
 func bothModels(t *testing.T, test func(t *testing.T, model func(*broker.Config))) {
 	t.Helper()
 	for _, model := range []func(*broker.Config){userModel, kafkaModel} {
-		c := broker.Default()
+		c := config.Default()
 		model(&c)
 		t.Run(c.Quota.Model, func(t *testing.T) {
 			t.Parallel()

@@ -20,6 +20,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/certificate"
+	"kaasd/internal/config"
 	brokerconfig "kaasd/internal/config"
 )
 
@@ -42,12 +43,12 @@ func startFromProperties(t *testing.T, log *zap.Logger, properties string, env m
 	if err := os.WriteFile(path, []byte(properties), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cfg, err := brokerconfig.Load(brokerconfig.Sources{File: path, Env: env, Flags: map[string]string{"data-dir": broker.InMemory, "http-listen": "127.0.0.1:0"}})
+	cfg, err := brokerconfig.Load(brokerconfig.Sources{File: path, Env: env, Flags: map[string]string{"data-dir": config.InMemory, "http-listen": "127.0.0.1:0"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	cfg.Warn(log)
-	return brokertest.StartLogged(t, log, func(c *broker.Config) { *c = cfg.Config })
+	return brokertest.StartLogged(t, log, func(c *broker.Config) { *c = cfg.Broker })
 }
 
 func trustTestStores(t *testing.T) *tls.Config {

@@ -8,6 +8,7 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/config"
 )
 
 func TestDescribeStaticBrokerConfigs(t *testing.T) {
@@ -31,7 +32,7 @@ func TestDescribeStaticBrokerConfigs(t *testing.T) {
 		{"quota.window.size.seconds", "1", "DEFAULT_CONFIG"},
 		{"controller.quota.window.size.seconds", "3", "STATIC_BROKER_CONFIG"},
 		{"num.partitions", "3", "STATIC_BROKER_CONFIG"},
-		{"log.dirs", broker.InMemory, "STATIC_BROKER_CONFIG"},
+		{"log.dirs", config.InMemory, "STATIC_BROKER_CONFIG"},
 		{"listeners", "PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0", "STATIC_BROKER_CONFIG"},
 		{"max.connections.per.ip", "2147483647", "DEFAULT_CONFIG"},
 		{"log.flush", "interval", "DEFAULT_CONFIG"},

@@ -13,6 +13,7 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/config"
 )
 
 // Release 1160b06 accepted all of this state with memory.limit=512MiB. The test is not
@@ -24,7 +25,7 @@ func TestStateAboveItsBudgetGrowsWhileMemoryIsFree(t *testing.T) {
 		runtime.GC()
 		b := brokertest.StartLogged(t, zap.New(core), withDataDir(dir), func(c *broker.Config) {
 			c.MemoryLimit, c.Quota.Model = memoryLimit, "kafka"
-			c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:ANONYMOUS"}}
+			c.Access = config.Access{Enabled: true, SuperUsers: []string{"User:ANONYMOUS"}}
 		})
 		return b, kadm.NewClient(newClient(t, b.Plain))
 	}

@@ -20,6 +20,7 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/config"
 	"kaasd/test/harness"
 )
 
@@ -74,7 +75,7 @@ func TestUpgrade(t *testing.T) {
 				}
 				b = brokertest.Start(t, withTokenKey(fixtureTokenKey), func(c *broker.Config) {
 					c.DataDir, c.Storage.DiskReserve, c.Quota.Model = dir, 0, "kafka"
-					c.Access = broker.Access{Enabled: true, SuperUsers: []string{"User:ANONYMOUS"}}
+					c.Access = config.Access{Enabled: true, SuperUsers: []string{"User:ANONYMOUS"}}
 					maps.Copy(c.Properties, fixtureProperties)
 					c.Storage.ProducerExpiry = 100 * 365 * 24 * time.Hour
 				})

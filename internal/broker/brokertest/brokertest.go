@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/broker"
+	"kaasd/internal/config"
 	"kaasd/internal/server"
 )
 
@@ -62,8 +63,8 @@ func StartLogged(t testing.TB, log *zap.Logger, options ...func(*broker.Config))
 // Try is like StartLogged but returns the startup error.
 func Try(t testing.TB, log *zap.Logger, options ...func(*broker.Config)) (*Broker, error) {
 	t.Helper()
-	cfg := broker.Default()
-	cfg.DataDir = broker.InMemory
+	cfg := config.Default()
+	cfg.DataDir = config.InMemory
 	cfg.HTTP.Listen = "127.0.0.1:0"
 	cfg.SASLMechanisms = []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}
 	cfg.Listeners = []server.Listener{

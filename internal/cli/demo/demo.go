@@ -20,6 +20,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/clientquota"
+	"kaasd/internal/config"
 	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
 	"kaasd/internal/server"
@@ -98,7 +99,7 @@ func interrupted(ctx context.Context, err error) error {
 func (d *Demo) users() []*user { return []*user{d.alice, d.bob, d.carol} }
 
 func (d *Demo) brokerConfig(build admin.Build) broker.Config {
-	c := broker.Default()
+	c := config.Default()
 	c.Build = build
 	c.DataDir = filepath.Join(d.dir, "data")
 	c.CredentialsFile = filepath.Join(d.dir, "credentials.json")

@@ -22,12 +22,13 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/certificate"
 	"kaasd/internal/certificate/certificatetest"
+	"kaasd/internal/config"
 	"kaasd/internal/object"
 	"kaasd/test/harness"
 )
 
 // runTLSStores runs an etcd that requires client certificates, and MinIO behind TLS.
-func runTLSStores(t *testing.T) broker.Cluster {
+func runTLSStores(t *testing.T) config.Cluster {
 	t.Helper()
 	ca := certificatetest.NewAuthority(t, "stores")
 	pair := ca.Issue(t, pkix.Name{CommonName: "kaasd"}, nil)
@@ -51,8 +52,8 @@ func runTLSStores(t *testing.T) broker.Cluster {
 	proxy.StartTLS()
 	t.Cleanup(proxy.Close)
 
-	c := broker.Default().Cluster
-	c.Etcd = broker.Etcd{Endpoints: []string{clients}, CAFile: caFile, CertFile: cert, KeyFile: key}
+	c := config.Default().Cluster
+	c.Etcd = config.Etcd{Endpoints: []string{clients}, CAFile: caFile, CertFile: cert, KeyFile: key}
 	c.S3.Endpoint, c.S3.Bucket, c.S3.CAFile, c.S3.CredentialsFile = proxy.URL, minio.Bucket, tempFile(t, string(ca.Cert)), minio.CredentialsFile
 	return c
 }
@@ -75,8 +76,8 @@ func restrictToPrefix(t *testing.T, endpoint string, config *tls.Config) {
 func TestStoresOverTLS(t *testing.T) {
 	t.Parallel()
 	valid := runTLSStores(t)
-	use := func(c broker.Cluster) error {
-		store, bucket, err := c.Connect(t.Context(), zap.NewNop(), nil)
+	use := func(c config.Cluster) error {
+		store, bucket, err := broker.Connect(t.Context(), c, zap.NewNop(), nil)
 		if err != nil {
 			return err
 		}
@@ -88,14 +89,14 @@ func TestStoresOverTLS(t *testing.T) {
 
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	for want, change := range map[string]func(*broker.Cluster){
-		"cluster.etcd.ca.file":     func(c *broker.Cluster) { c.Etcd.CAFile = "" },
-		"cluster.etcd.cert.file":   func(c *broker.Cluster) { c.Etcd.CertFile = "" },
-		"cluster.etcd.key.file":    func(c *broker.Cluster) { c.Etcd.KeyFile = c.Etcd.CAFile },
-		"cluster.s3.ca.file":       func(c *broker.Cluster) { c.S3.CAFile = "" },
-		"access to cluster.prefix": func(c *broker.Cluster) { c.Prefix = "other" },
-		"http or https": func(c *broker.Cluster) {
-			c.Etcd = broker.Etcd{Endpoints: []string{strings.Replace(c.Etcd.Endpoints[0], "https", "http", 1)}}
+	for want, change := range map[string]func(*config.Cluster){
+		"cluster.etcd.ca.file":     func(c *config.Cluster) { c.Etcd.CAFile = "" },
+		"cluster.etcd.cert.file":   func(c *config.Cluster) { c.Etcd.CertFile = "" },
+		"cluster.etcd.key.file":    func(c *config.Cluster) { c.Etcd.KeyFile = c.Etcd.CAFile },
+		"cluster.s3.ca.file":       func(c *config.Cluster) { c.S3.CAFile = "" },
+		"access to cluster.prefix": func(c *config.Cluster) { c.Prefix = "other" },
+		"http or https": func(c *config.Cluster) {
+			c.Etcd = config.Etcd{Endpoints: []string{strings.Replace(c.Etcd.Endpoints[0], "https", "http", 1)}}
 		},
 	} {
 		c := valid
@@ -112,9 +113,9 @@ func TestStoresOverTLS(t *testing.T) {
 	}
 }
 
-func checkExpiryMetrics(t *testing.T, c broker.Cluster) {
+func checkExpiryMetrics(t *testing.T, c config.Cluster) {
 	reg := prometheus.NewRegistry()
-	store, _, err := c.Connect(t.Context(), zap.NewNop(), reg)
+	store, _, err := broker.Connect(t.Context(), c, zap.NewNop(), reg)
 	harness.Must(t, err)
 	defer store.Close()
 	for _, file := range []string{c.Etcd.CertFile, c.Etcd.CAFile, c.S3.CAFile} {

@@ -1,4 +1,4 @@
-package broker
+package config
 
 import (
 	"maps"
@@ -12,18 +12,9 @@ import (
 	"kaasd/internal/storage"
 )
 
-// properties adds the bound HTTP address, which lets a Kafka client find the endpoint.
-func (b *Broker) properties() map[string]string {
-	all := b.cfg.properties()
-	if addr := b.HTTPAddr(); addr != nil {
-		all["http.listen"] = addr.String()
-	}
-	return all
-}
-
-// properties returns the static broker configs for DescribeConfigs. It omits
+// StaticConfigs returns the static broker configs for DescribeConfigs. It omits
 // fields at their default so that they are reported as DEFAULT_CONFIG.
-func (c Config) properties() map[string]string {
+func (c Broker) StaticConfigs() map[string]string {
 	all := c.fieldProperties()
 	for name, value := range Default().fieldProperties() {
 		if all[name] == value {
@@ -31,14 +22,14 @@ func (c Config) properties() map[string]string {
 		}
 	}
 	// These properties have no default.
-	all["listeners"], all["advertised.listeners"], all["log.dirs"] = c.bound(), c.advertised(), c.DataDir
+	all["listeners"], all["advertised.listeners"], all["log.dirs"] = c.bound(), c.Advertised(), c.DataDir
 	maps.Copy(all, c.Properties)
 	return all
 }
 
 // fieldProperties returns the fields that DescribeConfigs exposes, by property
 // name. It must not include secrets.
-func (c Config) fieldProperties() map[string]string {
+func (c Broker) fieldProperties() map[string]string {
 	integer := func(n int64) string { return strconv.FormatInt(n, 10) }
 	millis := func(d time.Duration) string {
 		if d >= Never {
@@ -77,7 +68,7 @@ func flushName(f storage.Flush) string {
 	return "interval"
 }
 
-func (c Config) listenerNames() []string {
+func (c Broker) ListenerNames() []string {
 	names := make([]string, len(c.Listeners))
 	for i, l := range c.Listeners {
 		names[i] = l.Name
@@ -85,11 +76,11 @@ func (c Config) listenerNames() []string {
 	return names
 }
 
-func (c Config) bound() string {
+func (c Broker) bound() string {
 	return joinListeners(c.Listeners, func(l server.Listener) string { return l.Address })
 }
 
-func (c Config) advertised() string {
+func (c Broker) Advertised() string {
 	return joinListeners(c.Listeners, func(l server.Listener) string {
 		if _, port, err := net.SplitHostPort(l.Address); err == nil && l.Port == 0 {
 			return net.JoinHostPort(l.Host, port)

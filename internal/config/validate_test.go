@@ -1,4 +1,4 @@
-package broker_test
+package config
 
 import (
 	"strings"
@@ -7,19 +7,18 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"kaasd/internal/broker"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/server"
 )
 
 func TestDefaultIsValid(t *testing.T) {
-	if err := broker.Default().Validate(); err != nil {
+	if err := Default().Validate(); err != nil {
 		t.Errorf("Validate = %v", err)
 	}
 }
 
 func TestValidateReportsAllProblems(t *testing.T) {
-	c := broker.Default()
+	c := Default()
 	c.NodeID = -1
 	c.DataDir = ""
 	c.Quota.Model = "redpanda"
@@ -55,21 +54,21 @@ func TestValidateReportsAllProblems(t *testing.T) {
 func TestValidateListeners(t *testing.T) {
 	tests := []struct {
 		name   string
-		modify func(*broker.Config)
+		modify func(*Broker)
 		want   string
 	}{
-		{"none", func(c *broker.Config) { c.Listeners = nil }, "listeners: at least one client listener is required"},
-		{"free ports", func(c *broker.Config) {
+		{"none", func(c *Broker) { c.Listeners = nil }, "listeners: at least one client listener is required"},
+		{"free ports", func(c *Broker) {
 			c.Listeners = []server.Listener{{Name: "A", Protocol: server.Plaintext, Address: "localhost:0"}, {Name: "B", Protocol: server.Plaintext, Address: "localhost:0"}}
 		}, ""},
-		{"SASL without mechanisms", func(c *broker.Config) {
+		{"SASL without mechanisms", func(c *Broker) {
 			c.SASLMechanisms = nil
 			c.Listeners = []server.Listener{{Name: "A", Protocol: server.SASLPlaintext, Address: "localhost:1"}}
 		}, "sasl.enabled.mechanisms: a SASL listener requires at least one mechanism"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			c := broker.Default()
+			c := Default()
 			tt.modify(&c)
 			got := ""
 			if err := c.Validate(); err != nil {

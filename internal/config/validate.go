@@ -1,4 +1,4 @@
-package broker
+package config
 
 import (
 	"errors"
@@ -32,7 +32,7 @@ func requireNonNegative[T ~int | ~int32 | ~int64](v *validator, key string, n T)
 }
 
 // Validate reports every problem in the configuration. It reads no files.
-func (c Config) Validate() error {
+func (c Broker) Validate() error {
 	v := &validator{}
 	requireNonNegative(v, "node.id", c.NodeID)
 	v.require(c.DataDir != "", "data.dir: a directory is required (use %s to keep data in memory)", InMemory)
@@ -75,7 +75,7 @@ func validateAddress(v *validator, key, address string) {
 	v.require(err == nil, "%s: %q is not host:port with a port of 0 to 65535", key, address)
 }
 
-func (c Config) validateSASL(v *validator) {
+func (c Broker) validateSASL(v *validator) {
 	inherited := false
 	for _, l := range c.Listeners {
 		if o, enabled := c.OAuthOptions(l); enabled {
@@ -100,13 +100,13 @@ func validateMechanisms(v *validator, key string, names []string, used bool) {
 	}
 }
 
-func (c Config) validateRequiredEntries(v *validator) {
+func (c Broker) validateRequiredEntries(v *validator) {
 	for _, kind := range c.CredentialsRequiredFor {
 		v.require(slices.Contains(handlers.ExternalLogins, kind), "credentials.required.for: %q is not one of %s", kind, strings.Join(handlers.ExternalLogins, ", "))
 	}
 }
 
-func (c Config) validateListeners(v *validator) {
+func (c Broker) validateListeners(v *validator) {
 	v.require(len(c.Listeners) > 0, "listeners: at least one client listener is required")
 	names, addresses := map[string]bool{}, map[string]bool{}
 	for _, l := range c.Listeners {
@@ -116,13 +116,13 @@ func (c Config) validateListeners(v *validator) {
 	}
 }
 
-func (c Config) validateTLS(v *validator) {
-	v.require(tlsVersions[c.TLS.MinVersion] != 0, "tls.min.version: %q is not one of 1.2, 1.3", c.TLS.MinVersion)
+func (c Broker) validateTLS(v *validator) {
+	v.require(TLSVersions[c.TLS.MinVersion] != 0, "tls.min.version: %q is not one of 1.2, 1.3", c.TLS.MinVersion)
 	used := false
 	for _, l := range c.Listeners {
 		if l.Protocol.TLS() {
 			used = true
-			mode := c.TLS.clientAuth(l)
+			mode := c.TLS.ClientAuthOf(l)
 			v.require(mode == certificate.None || c.TLS.Files.HasClientCA(), "tls.client.ca.file: required because listener %s has ssl.client.auth=%s", l.Name, mode)
 		}
 	}
@@ -132,9 +132,9 @@ func (c Config) validateTLS(v *validator) {
 }
 
 func (q Quota) validate(v *validator) {
-	v.require(q.Model == userModel || q.Model == kafkaModel, "quota.model: %q is not one of %s, %s", q.Model, userModel, kafkaModel)
-	v.require(q.Scope == brokerScope || q.Scope == clusterScope, "quota.scope: %q is not one of %s, %s", q.Scope, brokerScope, clusterScope)
-	v.require(q.Scope != clusterScope || q.Model == kafkaModel, "quota.scope: %s requires quota.model=%s", clusterScope, kafkaModel)
+	v.require(q.Model == userModel || q.Model == KafkaModel, "quota.model: %q is not one of %s, %s", q.Model, userModel, KafkaModel)
+	v.require(q.Scope == brokerScope || q.Scope == ClusterScope, "quota.scope: %q is not one of %s, %s", q.Scope, brokerScope, ClusterScope)
+	v.require(q.Scope != ClusterScope || q.Model == KafkaModel, "quota.scope: %s requires quota.model=%s", ClusterScope, KafkaModel)
 	validateWindows(v, "quota.window", q.Windows.Num, q.Windows.Size)
 	validateWindows(v, "controller.quota.window", q.Windows.MutationNum, q.Windows.MutationSize)
 	requirePositive(v, "quota.idle", q.Idle)

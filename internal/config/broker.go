@@ -1,6 +1,7 @@
-package broker
+package config
 
 import (
+	"cmp"
 	"crypto/tls"
 	"net/netip"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"kaasd/internal/certificate"
 	"kaasd/internal/delegation"
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit"
 	"kaasd/internal/quota"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/server"
@@ -28,9 +30,9 @@ const InMemory = ":memory:"
 // added to the current time without overflow.
 const Never = 100 * 365 * 24 * time.Hour
 
-// Config configures a broker. The comments name the corresponding settings. A
+// Broker configures a broker. The comments name the corresponding settings. A
 // change needs a restart unless noted.
-type Config struct {
+type Broker struct {
 	NodeID    kafka.BrokerID // node.id
 	ClusterID string         // cluster.id; if empty, generated once and stored in DataDir
 	DataDir   string         // data.dir, or InMemory
@@ -104,7 +106,7 @@ type Config struct {
 }
 
 // Mechanisms returns the SASL mechanisms enabled on the named listener.
-func (c Config) Mechanisms(listener string) []string {
+func (c Broker) Mechanisms(listener string) []string {
 	if m, ok := c.ListenerSASLMechanisms[listener]; ok {
 		return m
 	}
@@ -133,9 +135,9 @@ type TLS struct {
 	Names *auth.MappingRules
 }
 
-// clientAuth returns a listener's client certificate policy. As in Kafka, the
+// ClientAuthOf returns a listener's client certificate policy. As in Kafka, the
 // broker-wide setting does not apply to SASL_SSL listeners (KIP-684).
-func (t TLS) clientAuth(l server.Listener) certificate.ClientAuth {
+func (t TLS) ClientAuthOf(l server.Listener) certificate.ClientAuth {
 	if auth, ok := t.ListenerClientAuth[l.Name]; ok {
 		return auth
 	}
@@ -147,13 +149,13 @@ func (t TLS) clientAuth(l server.Listener) certificate.ClientAuth {
 
 // RequestsClientCertificates reports whether any listener authenticates clients
 // by certificate.
-func (c Config) RequestsClientCertificates() bool {
+func (c Broker) RequestsClientCertificates() bool {
 	return slices.ContainsFunc(c.Listeners, func(l server.Listener) bool {
-		return l.Protocol.TLS() && !l.Protocol.SASL() && c.TLS.clientAuth(l) != certificate.None
+		return l.Protocol.TLS() && !l.Protocol.SASL() && c.TLS.ClientAuthOf(l) != certificate.None
 	})
 }
 
-var tlsVersions = map[string]uint16{"1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13}
+var TLSVersions = map[string]uint16{"1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13}
 
 // HTTP configures the HTTP endpoints.
 type HTTP struct {
@@ -203,18 +205,18 @@ type Quota struct {
 // The values of quota.model.
 const (
 	userModel  = "user"
-	kafkaModel = "kafka"
+	KafkaModel = "kafka"
 )
 
 // The values of quota.scope.
 const (
 	brokerScope  = "broker"
-	clusterScope = "cluster"
+	ClusterScope = "cluster"
 )
 
 // Default returns the default configuration, which listens on localhost only.
-func Default() Config {
-	return Config{
+func Default() Broker {
+	return Broker{
 		NodeID:          1,
 		DataDir:         "./kaasd-data",
 		Listeners:       []server.Listener{{Name: "PLAINTEXT", Protocol: server.Plaintext, Address: "localhost:9092", Host: "localhost"}},
@@ -259,4 +261,43 @@ func defaultNetwork() Network {
 		WriteTimeout:        30 * time.Second,
 		MaxRequest:          100 << 20,
 	}
+}
+
+// AdvertisedFile is a file that overrides advertised addresses while the broker runs.
+type AdvertisedFile struct {
+	Path string
+	// Parse returns the configured listeners with the file's addresses applied.
+	Parse func(text string) ([]server.Listener, error)
+}
+
+// Budgets returns the memory budgets for memory.limit. An explicit
+// queued.max.request.bytes replaces the request budget and leaves the others
+// unchanged.
+func (c Broker) Budgets() limit.Budgets {
+	b := limit.NewBudgets(c.MemoryLimit)
+	if c.DataDir == InMemory {
+		b = limit.NewInMemoryBudgets(c.MemoryLimit)
+	}
+	if c.Cluster.Enabled() {
+		b = limit.NewClusterBudgets(c.MemoryLimit)
+	}
+	if c.Quota.Scope == ClusterScope {
+		b.ReserveQuotaShares()
+	}
+	if c.Network.RequestMemory > 0 {
+		b.Requests = c.Network.RequestMemory
+	}
+	return b
+}
+
+func (q Quota) Rules() model.Model {
+	if q.Model == KafkaModel {
+		return model.Kafka(q.Windows)
+	}
+	return model.User()
+}
+
+// OAuthOptions returns a listener's OAUTHBEARER options and whether it offers the mechanism.
+func (c Broker) OAuthOptions(l server.Listener) (o oauth.Options, enabled bool) {
+	return *cmp.Or(c.ListenerOAuth[l.Name], &c.OAuth), l.Protocol.SASL() && slices.Contains(c.Mechanisms(l.Name), auth.OAuthBearer)
 }

@@ -1,4 +1,4 @@
-package broker
+package config
 
 import (
 	"net"
@@ -63,7 +63,7 @@ type S3 struct {
 // The values of cluster.s3.auth.
 const (
 	fileAuth = "file"
-	roleAuth = "role"
+	RoleAuth = "role"
 )
 
 // Enabled reports whether the broker runs in cluster mode.
@@ -142,9 +142,9 @@ func (s S3) validate(v *validator) {
 	v.require(s.Encryption == "" || slices.Contains(encryptions, s.Encryption), "cluster.s3.encryption: %q is not one of %s", s.Encryption, strings.Join(encryptions, ", "))
 	v.require(s.KMSKey == "" || strings.HasPrefix(s.Encryption, "aws:kms"), "cluster.s3.kms.key.id: requires cluster.s3.encryption=aws:kms or aws:kms:dsse")
 	v.require(kmsKeySyntax.MatchString(s.KMSKey), "cluster.s3.kms.key.id: %q is not a key ID, alias or ARN", s.KMSKey)
-	v.require(s.Auth == fileAuth || s.Auth == roleAuth, "cluster.s3.auth: %q is not one of %s, %s", s.Auth, fileAuth, roleAuth)
+	v.require(s.Auth == fileAuth || s.Auth == RoleAuth, "cluster.s3.auth: %q is not one of %s, %s", s.Auth, fileAuth, RoleAuth)
 	v.require(s.Auth != fileAuth || s.CredentialsFile != "", "cluster.s3.credentials.file: required unless cluster.s3.auth=role")
-	v.require(s.Auth != roleAuth || s.CredentialsFile == "", "cluster.s3.credentials.file: conflicts with cluster.s3.auth=role (remove one of them)")
+	v.require(s.Auth != RoleAuth || s.CredentialsFile == "", "cluster.s3.credentials.file: conflicts with cluster.s3.auth=role (remove one of them)")
 }
 
 func hasIPAddress(endpoint string) bool {
