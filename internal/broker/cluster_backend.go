@@ -121,11 +121,9 @@ func retryStartup(ctx context.Context, step func() error) error {
 }
 
 func (c *clusterBackend) storeOptions() remote.Options {
-	cfg, o := c.b.cfg, remote.DefaultOptions()
+	cfg, o := c.b.cfg, c.b.cfg.Cluster.Options
 	o.KV, o.Bucket, o.Dir, o.Budgets = c.kv, c.bucket, cfg.DataDir, cfg.Budgets()
-	o.WALInterval, o.CheckpointInterval, o.GCDelay = cfg.Cluster.WALInterval, cfg.Cluster.CheckpointInterval, cfg.Cluster.GCDelay
-	o.RetentionInterval, o.ProducerExpiry = cfg.Storage.RetentionInterval, cfg.Storage.ProducerExpiry
-	o.CacheBytes = cfg.Cluster.CacheBytes
+	o.Expiry = cfg.Storage.Expiry
 	o.SaveMetadata = func(ctx context.Context) error { return c.b.metadata.Save(ctx) } // opened after the store
 	switch {
 	case cfg.Storage.FS != nil:

@@ -1,7 +1,7 @@
 // Package broker wires the components of a broker together and manages their lifecycle.
 // Behavior belongs in the components.
 //
-// Config holds all settings. New and Run pass them on as each component's Options, and
+// Package config defines the settings. New and Run pass them on as each component's Options, and
 // connect components of the same layer, which may not import each other.
 //
 // A backend holds the wiring that differs between a single node and a cluster. The build

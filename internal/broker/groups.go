@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"kaasd/internal/group"
-	"kaasd/internal/group/classic"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
@@ -32,9 +31,8 @@ func (b *Broker) createGroups(shards int, o group.Options) {
 }
 
 func (b *Broker) groupOptions() group.Options {
-	o, s := group.DefaultOptions(), b.metadata.Image().Broker.Groups
-	o.Classic = classic.Options{MinSession: s.MinSession, MaxSession: s.MaxSession, InitialDelay: s.InitialDelay, MaxSize: s.MaxSize}
-	o.Retention, o.RetentionInterval, o.MaxMetadata = s.Retention, s.RetentionInterval, s.MaxMetadata
+	o := group.DefaultOptions()
+	o.Apply(b.metadata.Image().Broker.Groups)
 	o.Metadata = b.metadata.Image
 	o.Memory = group.NewMemory(b.cfg.Budgets(), b.cfg.MemoryLimit)
 	b.groupMemory = o.Memory

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"strings"
 
@@ -46,9 +47,16 @@ func (b *Broker) close() {
 
 func (b *Broker) metadataOptions() (metadata.Options, error) {
 	names, budgets := b.cfg.ListenerNames(), b.cfg.Budgets()
-	properties, err := metadata.ParseProperties(b.properties(), names)
+	properties, err := metadata.ParseProperties(b.cfg.Properties, names)
+	httpAddress := ""
+	if addr := b.HTTPAddr(); addr != nil {
+		httpAddress = addr.String()
+	}
+	described, values := b.cfg.Describe(httpAddress)
+	maps.Copy(properties, values)
 	return metadata.Options{
-		NodeID: b.cfg.NodeID, Listeners: names, Properties: properties, Flush: b.cfg.Storage.Flush, FlushInterval: b.cfg.Storage.FlushInterval,
+		NodeID: b.cfg.NodeID, Listeners: names, Properties: properties, Described: described,
+		Flush: b.cfg.Storage.Flush, FlushInterval: b.cfg.Storage.FlushInterval,
 		SCRAMBudget: budgets.SCRAM, ACLBudget: budgets.ACLs, GroupConfigBudget: budgets.GroupConfigs, Overdraft: budgets.Overdraft,
 	}, err
 }
@@ -67,7 +75,7 @@ func (b *Broker) openHandlers() error {
 	}
 	o := handlers.DefaultOptions()
 	o.FetchSessionMemory = b.cfg.Budgets().FetchSessions
-	o.Mechanisms, o.MaxRequest = b.cfg.SASLMechanisms, b.cfg.Network.MaxRequest
+	o.Mechanisms, o.MaxRequest = b.cfg.SASLMechanisms, b.cfg.Network.MaxRequestBytes
 	o.LogDir, o.CertificateNames, o.SessionLifetime = b.logDir(), b.cfg.TLS.Names, b.cfg.SessionLifetime
 	o.EntryRequiredFor = b.cfg.CredentialsRequiredFor
 	o.FailedLoginsPerIP = b.cfg.Network.FailedLoginsPerIP
@@ -125,19 +133,16 @@ func (b *Broker) authorizer() (auth.Authorizer, error) {
 }
 
 func (b *Broker) openServer() error {
-	o := server.DefaultOptions()
+	o := b.cfg.Network.Options
 	o.Listeners, o.Admitter = b.cfg.Listeners, admitter{b.quotas}
 	o.ContainerHost = b.cfg.ContainerHost
 	if b.advertised != nil {
 		o.Advertise = b.advertised.advertise
 	}
-	n := b.cfg.Network
-	o.MaxConnections, o.MaxConnectionsPerIP = n.MaxConnections, n.MaxConnectionsPerIP
-	o.IdleTimeout, o.WriteTimeout = n.IdleTimeout, n.WriteTimeout
 	// Reserve a fifth of shutdown.timeout for syncing the logs.
 	o.DrainTimeout = b.cfg.ShutdownTimeout * 4 / 5
 	budgets := b.cfg.Budgets()
-	o.MaxRequestBytes, o.RequestMemory, o.ConnectionMemory = n.MaxRequest, budgets.Requests, budgets.Connections
+	o.RequestMemory, o.ConnectionMemory = budgets.Requests, budgets.Connections
 	if b.cfg.Cluster.Enabled() {
 		o.MaxPipelined = 64 // a commit takes much longer than an fsync
 		o.ResetNewConnections = true
@@ -148,13 +153,4 @@ func (b *Broker) openServer() error {
 		return &BadSetting{"listeners", fmt.Errorf("listeners: %w", err)}
 	}
 	return nil
-}
-
-// properties adds the bound HTTP address, which lets a Kafka client find the endpoint.
-func (b *Broker) properties() map[string]string {
-	all := b.cfg.StaticConfigs()
-	if addr := b.HTTPAddr(); addr != nil {
-		all["http.listen"] = addr.String()
-	}
-	return all
 }

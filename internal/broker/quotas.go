@@ -20,13 +20,10 @@ import (
 
 // newQuotas returns an enforcer for the configured quota model.
 func (b *Broker) newQuotas() *quota.Enforcer {
-	q := b.cfg.Quota
-	budgets := b.cfg.Budgets()
-	return quota.New(q.Rules(), quota.Options{
-		Idle: q.Idle, MaxEntities: q.MaxEntities, KafkaNames: q.KafkaNames,
-		OverrideMemory: budgets.QuotaOverrides, ClientMemory: budgets.QuotaClients, UsageMemory: budgets.ClientUsage,
-		Overdraft: budgets.Overdraft,
-	}, b.log, b.reg)
+	o, budgets := b.cfg.Quota.Options, b.cfg.Budgets()
+	o.OverrideMemory, o.ClientMemory, o.UsageMemory = budgets.QuotaOverrides, budgets.QuotaClients, budgets.ClientUsage
+	o.Overdraft = budgets.Overdraft
+	return quota.New(b.cfg.Quota.Rules(), o, b.log, b.reg)
 }
 
 // openQuotas makes the enforcer follow the metadata image. The user model follows

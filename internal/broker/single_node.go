@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,22 +60,21 @@ func rejectClusterCache(fsys vfs.FS, dir string) error {
 }
 
 func (b *Broker) segmentOptions() segment.Options {
-	o := segment.DefaultOptions()
+	o := b.cfg.Storage.Options
 	o.Dir, o.NodeID, o.ClusterID = b.cfg.DataDir, int32(b.cfg.NodeID), b.cfg.ClusterID
-	o.FlushInterval, o.FlushThreads, o.DiskReserve = b.cfg.Storage.FlushInterval, b.cfg.Storage.FlushThreads, b.cfg.Storage.DiskReserve
 	budgets := b.cfg.Budgets()
 	o.IndexCacheBytes, o.ProducerBytes, o.ReadBufferBytes = budgets.IndexCache, budgets.Producers, budgets.ReadBuffers
 	switch {
-	case b.cfg.Storage.FS != nil:
-		o.FS = b.cfg.Storage.FS
+	case o.FS != nil:
 	case b.cfg.DataDir == config.InMemory && budgets.InMemoryData > 0:
 		o.FS, o.InMemory = vfs.BoundedMemory(budgets.InMemoryData), true
 		o.DiskReserve = min(o.DiskReserve, budgets.InMemoryData/16)
 	case b.cfg.DataDir == config.InMemory:
 		o.FS = vfs.Memory()
+	default:
+		o.FS = vfs.OS()
 	}
-	o.BootID, o.FlushAlways = cmp.Or(b.cfg.Storage.BootID, o.BootID), b.cfg.Storage.Flush == storage.FlushAlways
-	o.RetentionInterval, o.ProducerExpiry = b.cfg.Storage.RetentionInterval, b.cfg.Storage.ProducerExpiry
+	o.FlushAlways = b.cfg.Storage.Flush == storage.FlushAlways
 	o.TimedEpochs = true
 	o.StrictTopics = []string{metadata.LogPartition.Topic}
 	o.Recovering = func(r segment.Recovery) { b.recovery.Store(&r) }

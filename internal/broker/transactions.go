@@ -31,8 +31,8 @@ func (b *Broker) localParticipants() local.Participants {
 }
 
 func (b *Broker) transactionOptions(participants txn.Participants) txn.Options {
-	o, s := txn.DefaultOptions(), b.metadata.Image().Broker.Transactions
-	o.MaxTimeout, o.TimeoutInterval, o.Expiration, o.ExpirationInterval = s.MaxTimeout, s.TimeoutInterval, s.Expiration, s.ExpirationInterval
+	o := txn.DefaultOptions()
+	o.TransactionSettings = b.metadata.Image().Broker.Transactions
 	o.Sync = b.cfg.Storage.Flush != storage.FlushOS
 	o.Participants, o.NewProducerID = participants, b.producerIDs.Next
 	o.Memory = txn.NewMemory(b.cfg.Budgets().Transactions)

@@ -20,7 +20,7 @@ import (
 	"kaasd/internal/quota/model"
 	"kaasd/internal/server"
 	"kaasd/internal/storage"
-	"kaasd/internal/storage/vfs"
+	"kaasd/internal/storage/segment"
 )
 
 // InMemory is the DataDir of a broker that writes nothing to disk.
@@ -30,8 +30,8 @@ const InMemory = ":memory:"
 // added to the current time without overflow.
 const Never = 100 * 365 * 24 * time.Hour
 
-// Broker configures a broker. The comments name the corresponding settings. A
-// change needs a restart unless noted.
+// Broker configures a broker. It embeds the options of components, whose defaults it
+// shares. The comments name the corresponding settings. A change needs a restart unless noted.
 type Broker struct {
 	NodeID    kafka.BrokerID // node.id
 	ClusterID string         // cluster.id; if empty, generated once and stored in DataDir
@@ -155,6 +155,7 @@ func (c Broker) RequestsClientCertificates() bool {
 	})
 }
 
+// TLSVersions maps the values of tls.min.version to those of crypto/tls.
 var TLSVersions = map[string]uint16{"1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13}
 
 // HTTP configures the HTTP endpoints.
@@ -168,43 +169,28 @@ type HTTP struct {
 
 // Storage configures the partition logs.
 type Storage struct {
-	Flush         storage.Flush // log.flush
-	FlushInterval time.Duration // log.flush.interval.ms
-	FlushThreads  int           // log.flush.threads
-	DiskReserve   int64         // bytes (log.disk.reserve)
-	FS            vfs.FS        // file system of DataDir; nil selects the OS
-	// BootID replaces the kernel's boot ID, so that tests can simulate a reboot.
-	BootID string
-
-	RetentionInterval time.Duration // log.retention.check.interval.ms
-	ProducerExpiry    time.Duration // producer.id.expiration.ms
+	Flush           storage.Flush // log.flush
+	segment.Options               // a nil FS selects the OS, or memory for InMemory
 }
 
 // Network holds the connection and request limits.
 type Network struct {
-	MaxConnections      int           // max.connections
-	MaxConnectionsPerIP int           // max.connections.per.ip
-	FailedLoginsPerIP   int           // per minute; 0 for no limit (max.failed.logins.per.ip)
-	IdleTimeout         time.Duration // connections.max.idle.ms; 0 for no limit
-	WriteTimeout        time.Duration // connections.write.timeout.ms
-	MaxRequest          int           // bytes (socket.request.max.bytes)
-	RequestMemory       int64         // queued.max.request.bytes; 0 derives it from memory.limit
+	server.Options        // a RequestMemory of 0 is derived from memory.limit
+	FailedLoginsPerIP int // per minute; 0 for no limit (max.failed.logins.per.ip)
 }
 
 // Quota configures quota enforcement.
 type Quota struct {
-	Model       string        // quota.model: user, kafka
-	Scope       string        // quota.scope: broker, cluster
-	Windows     model.Windows // quota.window.*, controller.quota.window.*
-	Idle        time.Duration // quota.idle
-	PolicyFile  string        // quota.policy.file
-	MaxEntities int           // metrics.max.entities
-	KafkaNames  bool          // metrics.kafka.names
+	Model      string        // quota.model: user, kafka
+	Scope      string        // quota.scope: broker, cluster
+	Windows    model.Windows // quota.window.*, controller.quota.window.*
+	PolicyFile string        // quota.policy.file
+	quota.Options
 }
 
 // The values of quota.model.
 const (
-	userModel  = "user"
+	UserModel  = "user"
 	KafkaModel = "kafka"
 )
 
@@ -216,7 +202,7 @@ const (
 
 // Default returns the default configuration, which listens on localhost only.
 func Default() Broker {
-	return Broker{
+	c := Broker{
 		NodeID:          1,
 		DataDir:         "./kaasd-data",
 		Listeners:       []server.Listener{{Name: "PLAINTEXT", Protocol: server.Plaintext, Address: "localhost:9092", Host: "localhost"}},
@@ -225,42 +211,17 @@ func Default() Broker {
 		Delegation:      delegation.DefaultOptions(),
 		TLS:             TLS{MinVersion: "1.2", ClientAuth: certificate.None, Names: auth.DefaultMapping()},
 		HTTP:            HTTP{Listen: "localhost:9404", MaxConnections: admin.MaxConnections},
-		Storage:         defaultStorage(),
-		Network:         defaultNetwork(),
-		Quota:           defaultQuota(),
+		Storage:         Storage{Flush: storage.FlushInterval, Options: segment.DefaultOptions()},
+		Network:         Network{Options: server.DefaultOptions(), FailedLoginsPerIP: auth.DefaultFailuresPerIP},
+		Quota:           Quota{Model: UserModel, Scope: brokerScope, Windows: model.DefaultWindows(), Options: quota.DefaultOptions()},
 		Cluster:         defaultCluster(),
 		Properties:      map[string]string{},
 		LogLevel:        "info",
 		ShutdownTimeout: 30 * time.Second,
 	}
-}
-
-func defaultStorage() Storage {
-	return Storage{
-		Flush:             storage.FlushInterval,
-		FlushInterval:     time.Second,
-		FlushThreads:      16,
-		DiskReserve:       256 << 20,
-		RetentionInterval: 5 * time.Minute,
-		ProducerExpiry:    24 * time.Hour,
-	}
-}
-
-func defaultQuota() Quota {
-	o := quota.DefaultOptions()
-	return Quota{Model: userModel, Scope: brokerScope, Windows: model.DefaultWindows(), Idle: o.Idle, MaxEntities: o.MaxEntities, KafkaNames: o.KafkaNames}
-}
-
-func defaultNetwork() Network {
-	const unlimited = 1<<31 - 1
-	return Network{
-		MaxConnections:      unlimited,
-		MaxConnectionsPerIP: unlimited,
-		FailedLoginsPerIP:   auth.DefaultFailuresPerIP,
-		IdleTimeout:         10 * time.Minute,
-		WriteTimeout:        30 * time.Second,
-		MaxRequest:          100 << 20,
-	}
+	c.Storage.FS = nil
+	c.Network.RequestMemory = 0
+	return c
 }
 
 // AdvertisedFile is a file that overrides advertised addresses while the broker runs.
@@ -290,6 +251,7 @@ func (c Broker) Budgets() limit.Budgets {
 	return b
 }
 
+// Rules returns the quota model.
 func (q Quota) Rules() model.Model {
 	if q.Model == KafkaModel {
 		return model.Kafka(q.Windows)

@@ -8,8 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"kaasd/internal/kv"
-	"kaasd/internal/object"
+	"kaasd/internal/storage/remote"
 )
 
 // Cluster configures cluster mode.
@@ -18,20 +17,14 @@ type Cluster struct {
 	S3     S3
 	Prefix string // of all keys and objects (cluster.prefix)
 
-	// KV and Bucket replace Etcd, S3 and Prefix in tests. Set both or neither.
-	KV     kv.Store
-	Bucket object.Bucket
+	remote.Options // its KV and Bucket replace Etcd, S3 and Prefix in tests
 
 	Listen    string // cluster.listen, host:port
 	Advertise string // cluster.advertise, host:port; empty selects the bound address
 
-	Lease              time.Duration // cluster.lease
-	WALInterval        time.Duration // cluster.wal.interval
-	CacheBytes         int64         // cluster.cache.bytes
-	Shards             int           // cluster.shards; fixed when the cluster is created
-	CheckpointInterval time.Duration // cluster.checkpoint.interval
-	GCDelay            time.Duration // cluster.gc.delay
-	GCScanInterval     time.Duration // cluster.gc.scan.interval
+	Lease          time.Duration // cluster.lease
+	Shards         int           // cluster.shards; fixed when the cluster is created
+	GCScanInterval time.Duration // cluster.gc.scan.interval
 }
 
 // Etcd configures the connection to etcd.
@@ -71,17 +64,14 @@ func (c Cluster) Enabled() bool { return len(c.Etcd.Endpoints) > 0 || c.KV != ni
 
 func defaultCluster() Cluster {
 	return Cluster{
-		S3:                 S3{Addressing: "auto", Auth: fileAuth},
-		Etcd:               Etcd{HistoryRetention: 5 * time.Minute},
-		Prefix:             "kaasd",
-		Listen:             "localhost:9095",
-		Lease:              6 * time.Second,
-		WALInterval:        25 * time.Millisecond,
-		CacheBytes:         10 << 30,
-		Shards:             16,
-		CheckpointInterval: time.Minute,
-		GCDelay:            10 * time.Minute,
-		GCScanInterval:     24 * time.Hour,
+		S3:             S3{Addressing: "auto", Auth: fileAuth},
+		Etcd:           Etcd{HistoryRetention: 5 * time.Minute},
+		Options:        remote.DefaultOptions(),
+		Prefix:         "kaasd",
+		Listen:         "localhost:9095",
+		Lease:          6 * time.Second,
+		Shards:         16,
+		GCScanInterval: 24 * time.Hour,
 	}
 }
 
@@ -109,13 +99,6 @@ func (c Cluster) validate(v *validator) {
 	if c.Advertise != "" {
 		validateAddress(v, "cluster.advertise", c.Advertise)
 	}
-	requirePositive(v, "cluster.lease", c.Lease)
-	requirePositive(v, "cluster.wal.interval", c.WALInterval)
-	requirePositive(v, "cluster.cache.bytes", c.CacheBytes)
-	requirePositive(v, "cluster.shards", c.Shards)
-	requirePositive(v, "cluster.checkpoint.interval", c.CheckpointInterval)
-	requireNonNegative(v, "cluster.gc.delay", c.GCDelay)
-	requirePositive(v, "cluster.gc.scan.interval", c.GCScanInterval)
 }
 
 func (e Etcd) validate(v *validator) {
@@ -142,7 +125,6 @@ func (s S3) validate(v *validator) {
 	v.require(s.Encryption == "" || slices.Contains(encryptions, s.Encryption), "cluster.s3.encryption: %q is not one of %s", s.Encryption, strings.Join(encryptions, ", "))
 	v.require(s.KMSKey == "" || strings.HasPrefix(s.Encryption, "aws:kms"), "cluster.s3.kms.key.id: requires cluster.s3.encryption=aws:kms or aws:kms:dsse")
 	v.require(kmsKeySyntax.MatchString(s.KMSKey), "cluster.s3.kms.key.id: %q is not a key ID, alias or ARN", s.KMSKey)
-	v.require(s.Auth == fileAuth || s.Auth == RoleAuth, "cluster.s3.auth: %q is not one of %s, %s", s.Auth, fileAuth, RoleAuth)
 	v.require(s.Auth != fileAuth || s.CredentialsFile != "", "cluster.s3.credentials.file: required unless cluster.s3.auth=role")
 	v.require(s.Auth != RoleAuth || s.CredentialsFile == "", "cluster.s3.credentials.file: conflicts with cluster.s3.auth=role (remove one of them)")
 }

@@ -17,62 +17,62 @@ const etcdEndpointsKey = "cluster.etcd.endpoints"
 
 func clusterStoreSettings() []Setting {
 	return []Setting{
-		listSetting(etcdEndpointsKey, "", func(c *Config) *[]string { return &c.Cluster.Etcd.Endpoints }).unset("the broker is a single node").
+		listSetting(etcdEndpointsKey, func(c *Config) *[]string { return &c.Cluster.Etcd.Endpoints }).unset("the broker is a single node").
 			help("client URL of each etcd member; enables cluster mode"),
-		textSetting("cluster.etcd.ca.file", "", func(c *Config) *string { return &c.Cluster.Etcd.CAFile }).unset("the system's CAs").
+		textSetting("cluster.etcd.ca.file", func(c *Config) *string { return &c.Cluster.Etcd.CAFile }).unset("the system's CAs").
 			help("CAs that verify etcd (PEM)"),
-		textSetting("cluster.etcd.cert.file", "", func(c *Config) *string { return &c.Cluster.Etcd.CertFile }).
+		textSetting("cluster.etcd.cert.file", func(c *Config) *string { return &c.Cluster.Etcd.CertFile }).
 			help("client certificate for etcd (PEM); read for each new connection"),
-		textSetting("cluster.etcd.key.file", "", func(c *Config) *string { return &c.Cluster.Etcd.KeyFile }).
+		textSetting("cluster.etcd.key.file", func(c *Config) *string { return &c.Cluster.Etcd.KeyFile }).
 			help("unencrypted private key of cluster.etcd.cert.file (PEM)"),
-		textSetting("cluster.etcd.user", "", func(c *Config) *string { return &c.Cluster.Etcd.User }).
+		textSetting("cluster.etcd.user", func(c *Config) *string { return &c.Cluster.Etcd.User }).
 			help("user name for an etcd with passwords"),
-		textSetting("cluster.etcd.password.file", "", func(c *Config) *string { return &c.Cluster.Etcd.PasswordFile }).
+		textSetting("cluster.etcd.password.file", func(c *Config) *string { return &c.Cluster.Etcd.PasswordFile }).
 			help("file with the password of cluster.etcd.user; read for each login"),
-		textSetting("cluster.prefix", "kaasd", func(c *Config) *string { return &c.Cluster.Prefix }).
+		textSetting("cluster.prefix", func(c *Config) *string { return &c.Cluster.Prefix }).
 			help("first path element of all etcd keys and object names; separates clusters that share etcd or a bucket"),
-		textSetting("cluster.s3.endpoint", "", func(c *Config) *string { return &c.Cluster.S3.Endpoint }).
+		textSetting("cluster.s3.endpoint", func(c *Config) *string { return &c.Cluster.S3.Endpoint }).
 			help("URL of the S3-compatible object store; required in cluster mode"),
-		textSetting("cluster.s3.bucket", "", func(c *Config) *string { return &c.Cluster.S3.Bucket }).
+		textSetting("cluster.s3.bucket", func(c *Config) *string { return &c.Cluster.S3.Bucket }).
 			help("name of an existing bucket; required in cluster mode"),
-		textSetting("cluster.s3.region", "", func(c *Config) *string { return &c.Cluster.S3.Region }).unset("the region in an AWS endpoint, or else us-east-1").
+		textSetting("cluster.s3.region", func(c *Config) *string { return &c.Cluster.S3.Region }).unset("the region in an AWS endpoint, or else us-east-1").
 			help("region of the bucket"),
-		choiceSetting("cluster.s3.addressing", "auto", []string{"auto", "path", "virtual"}, func(c *Config) *string { return &c.Cluster.S3.Addressing }).
+		choiceSetting("cluster.s3.addressing", []string{"auto", "path", "virtual"}, func(c *Config) *string { return &c.Cluster.S3.Addressing }).
 			help("where requests name the bucket: in the path, in the host name (virtual), or by the endpoint (auto)"),
-		textSetting("cluster.s3.encryption", "", func(c *Config) *string { return &c.Cluster.S3.Encryption }).unset("the bucket's default").
+		textSetting("cluster.s3.encryption", func(c *Config) *string { return &c.Cluster.S3.Encryption }).unset("the bucket's default").
 			help("server-side encryption that uploads request: AES256, aws:kms or aws:kms:dsse"),
-		textSetting("cluster.s3.kms.key.id", "", func(c *Config) *string { return &c.Cluster.S3.KMSKey }).unset("the store's default key").
+		textSetting("cluster.s3.kms.key.id", func(c *Config) *string { return &c.Cluster.S3.KMSKey }).unset("the store's default key").
 			help("ID, alias or ARN of the key for cluster.s3.encryption=aws:kms"),
-		textSetting("cluster.s3.ca.file", "", func(c *Config) *string { return &c.Cluster.S3.CAFile }).unset("the system's CAs").
+		textSetting("cluster.s3.ca.file", func(c *Config) *string { return &c.Cluster.S3.CAFile }).unset("the system's CAs").
 			help("CAs that verify the object store (PEM)"),
-		choiceSetting("cluster.s3.auth", "file", []string{"file", "role"}, func(c *Config) *string { return &c.Cluster.S3.Auth }).
+		choiceSetting("cluster.s3.auth", []string{"file", "role"}, func(c *Config) *string { return &c.Cluster.S3.Auth }).
 			help("source of the object store credentials: file (cluster.s3.credentials.file) or role (the AWS identity of the pod, task or instance)"),
-		textSetting("cluster.s3.credentials.file", "", func(c *Config) *string { return &c.Cluster.S3.CredentialsFile }).
+		textSetting("cluster.s3.credentials.file", func(c *Config) *string { return &c.Cluster.S3.CredentialsFile }).
 			help("AWS credentials file with a [default] profile; reloaded on change"),
 	}
 }
 
 func clusterSettings() []Setting {
 	return append(clusterStoreSettings(),
-		textSetting("cluster.listen", "localhost:9095", func(c *Config) *string { return &c.Cluster.Listen }).
+		textSetting("cluster.listen", func(c *Config) *string { return &c.Cluster.Listen }).
 			help("address for calls between brokers; port 0 selects a free port"),
-		textSetting("cluster.advertise", "", func(c *Config) *string { return &c.Cluster.Advertise }).unset("the bound address, with the host name in place of a wildcard").
+		textSetting("cluster.advertise", func(c *Config) *string { return &c.Cluster.Advertise }).unset("the bound address, with the host name in place of a wildcard").
 			help("host:port at which other brokers reach cluster.listen"),
-		durationSetting("cluster.lease", "6s", 2*time.Second, func(c *Config) *time.Duration { return &c.Cluster.Lease }).
+		durationSetting("cluster.lease", 2*time.Second, func(c *Config) *time.Duration { return &c.Cluster.Lease }).
 			help("time without contact to etcd after which a broker loses its partitions; at least 2s"),
-		durationSetting("cluster.etcd.history.retention", "5m", 0, func(c *Config) *time.Duration { return &c.Cluster.Etcd.HistoryRetention }).
+		durationSetting("cluster.etcd.history.retention", 0, func(c *Config) *time.Duration { return &c.Cluster.Etcd.HistoryRetention }).
 			help("age at which the controller compacts the history of all keys in etcd; 0 turns that off, for a shared etcd"),
-		durationSetting("cluster.wal.interval", "25ms", time.Millisecond, func(c *Config) *time.Duration { return &c.Cluster.WALInterval }).
+		durationSetting("cluster.wal.interval", time.Millisecond, func(c *Config) *time.Duration { return &c.Cluster.WALInterval }).
 			help("minimum time between uploads that are not full; a longer one saves requests and adds latency"),
-		sizeSetting("cluster.cache.bytes", "10GiB", 64<<20, math.MaxInt64, func(c *Config) *int64 { return &c.Cluster.CacheBytes }).
+		sizeSetting("cluster.cache.bytes", 64<<20, math.MaxInt64, func(c *Config) *int64 { return &c.Cluster.CacheBytes }, formatSize).
 			help("disk space in data.dir for recent and cached records; at least 64MiB"),
-		intSetting("cluster.shards", "16", 1, 1024, func(c *Config) *int { return &c.Cluster.Shards }).
+		intSetting("cluster.shards", 1, 1024, func(c *Config) *int { return &c.Cluster.Shards }).
 			help("number of logs for each kind of coordinator; fixed when the cluster is created"),
-		durationSetting("cluster.checkpoint.interval", "60s", 100*time.Millisecond, func(c *Config) *time.Duration { return &c.Cluster.CheckpointInterval }).
+		durationSetting("cluster.checkpoint.interval", 100*time.Millisecond, func(c *Config) *time.Duration { return &c.Cluster.CheckpointInterval }).
 			help("age at which a partition's new records become a segment in the bucket; also the interval of metadata copies"),
-		durationSetting("cluster.gc.delay", "10m", 0, func(c *Config) *time.Duration { return &c.Cluster.GCDelay }).
+		durationSetting("cluster.gc.delay", 0, func(c *Config) *time.Duration { return &c.Cluster.GCDelay }).
 			help("how long replaced objects are kept for reads in progress"),
-		durationSetting("cluster.gc.scan.interval", "24h", 100*time.Millisecond, func(c *Config) *time.Duration { return &c.Cluster.GCScanInterval }).
+		durationSetting("cluster.gc.scan.interval", 100*time.Millisecond, func(c *Config) *time.Duration { return &c.Cluster.GCScanInterval }).
 			help("time between listings of the bucket that find orphaned objects"),
 	)
 }

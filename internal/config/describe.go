@@ -1,73 +1,44 @@
 package config
 
 import (
-	"maps"
-	"math"
 	"net"
-	"strconv"
 	"strings"
-	"time"
 
+	"kaasd/internal/limit"
+	"kaasd/internal/metadata"
 	"kaasd/internal/server"
-	"kaasd/internal/storage"
 )
 
-// StaticConfigs returns the static broker configs for DescribeConfigs. It omits
-// fields at their default so that they are reported as DEFAULT_CONFIG.
-func (c Broker) StaticConfigs() map[string]string {
-	all := c.fieldProperties()
-	for name, value := range Default().fieldProperties() {
-		if all[name] == value {
-			delete(all, name)
+// Describe returns the settings that DescribeConfigs reports besides the properties of
+// package metadata. values omits those at their default, which are reported as
+// DEFAULT_CONFIG. httpAddress is the bound one, which lets a Kafka client find the endpoint.
+func (c Broker) Describe(httpAddress string) (properties []*metadata.Property, values map[string]string) {
+	values = map[string]string{}
+	add := func(p metadata.Property, value string) {
+		properties = append(properties, &p)
+		if p.NoDefault || value != p.Default {
+			values[p.Name] = value
 		}
 	}
-	// These properties have no default.
-	all["listeners"], all["advertised.listeners"], all["log.dirs"] = c.bound(), c.Advertised(), c.DataDir
-	maps.Copy(all, c.Properties)
-	return all
-}
-
-// fieldProperties returns the fields that DescribeConfigs exposes, by property
-// name. It must not include secrets.
-func (c Broker) fieldProperties() map[string]string {
-	integer := func(n int64) string { return strconv.FormatInt(n, 10) }
-	millis := func(d time.Duration) string {
-		if d >= Never {
-			return integer(math.MaxInt64)
+	for _, s := range Settings() {
+		if s.describe {
+			doc := strings.ToUpper(s.Help[:1]) + s.Help[1:] + "."
+			add(metadata.Property{Name: s.Key, Type: s.kafkaType, Default: s.Default, Doc: doc}, s.format(&Config{Broker: c}))
 		}
-		return integer(d.Milliseconds())
 	}
-	return map[string]string{
-		"node.id":                              integer(int64(c.NodeID)),
-		"quota.window.num":                     integer(int64(c.Quota.Windows.Num)),
-		"quota.window.size.seconds":            integer(int64(c.Quota.Windows.Size / time.Second)),
-		"controller.quota.window.num":          integer(int64(c.Quota.Windows.MutationNum)),
-		"controller.quota.window.size.seconds": integer(int64(c.Quota.Windows.MutationSize / time.Second)),
-		"log.flush":                            flushName(c.Storage.Flush),
-		"log.flush.interval.ms":                millis(c.Storage.FlushInterval),
-		"log.retention.check.interval.ms":      millis(c.Storage.RetentionInterval),
-		"producer.id.expiration.ms":            millis(c.Storage.ProducerExpiry),
-		"max.connections":                      integer(int64(c.Network.MaxConnections)),
-		"max.connections.per.ip":               integer(int64(c.Network.MaxConnectionsPerIP)),
-		"connections.max.idle.ms":              millis(c.Network.IdleTimeout),
-		"connections.max.reauth.ms":            millis(c.SessionLifetime),
-		"socket.request.max.bytes":             integer(int64(c.Network.MaxRequest)),
-		"queued.max.request.bytes":             integer(c.Budgets().Requests),
-		"quota.model":                          c.Quota.Model,
-		"sasl.enabled.mechanisms":              strings.Join(c.SASLMechanisms, ","),
-	}
+	// These report what the broker has made of a setting.
+	add(metadata.Property{Name: "listeners", Type: metadata.String, NoDefault: true, Doc: "Addresses that the broker listens on."}, c.bound())
+	add(metadata.Property{Name: "advertised.listeners", Type: metadata.String, NoDefault: true, Doc: "Addresses advertised to clients."}, c.Advertised())
+	add(metadata.Property{Name: "log.dirs", Type: metadata.String, NoDefault: true, Doc: "Data directory."}, c.DataDir)
+	add(metadata.Property{Name: "http.listen", Type: metadata.String, Doc: "Bound address of the HTTP endpoint; empty if it is disabled."}, httpAddress)
+	add(metadata.Property{
+		Name: "queued.max.request.bytes", Type: metadata.Long, Default: formatInt(limit.NewBudgets(0).Requests),
+		Doc: "Memory limit in bytes for in-flight requests and responses.",
+	}, formatInt(c.Budgets().Requests))
+	return properties, values
 }
 
-func flushName(f storage.Flush) string {
-	switch f {
-	case storage.FlushOS:
-		return "os"
-	case storage.FlushAlways:
-		return "always"
-	}
-	return "interval"
-}
-
+// ListenerNames returns the names of the listeners, in order.
 func (c Broker) ListenerNames() []string {
 	names := make([]string, len(c.Listeners))
 	for i, l := range c.Listeners {

@@ -62,7 +62,7 @@ type loader struct {
 }
 
 func newLoader(s Sources) *loader {
-	return &loader{sources: s, Config: &Config{Broker: Default(), LogFormat: "auto", table: Settings(), values: map[string]entry{}}}
+	return &loader{sources: s, Config: &Config{Broker: Default(), LogFormat: autoLogFormat, table: Settings(), values: map[string]entry{}}}
 }
 
 // check records err and reports whether it is nil.

@@ -125,7 +125,11 @@ func changedFields(name string, def, got reflect.Value) (lines []string) {
 	case reflect.DeepEqual(def.Interface(), got.Interface()):
 	case got.Kind() == reflect.Struct:
 		for i := range got.NumField() {
-			lines = append(lines, changedFields(name+"."+got.Type().Field(i).Name, def.Field(i), got.Field(i))...)
+			path := name
+			if field := got.Type().Field(i); !field.Anonymous {
+				path += "." + field.Name
+			}
+			lines = append(lines, changedFields(path, def.Field(i), got.Field(i))...)
 		}
 	case name == ".Listeners":
 		for _, l := range got.Interface().([]server.Listener) {

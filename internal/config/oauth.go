@@ -19,29 +19,29 @@ import (
 func oauthSettings(of func(*Config) *oauth.Options) []Setting {
 	const prefix = "sasl.oauthbearer."
 	return []Setting{
-		textSetting(prefix+"jwks.endpoint.url", "", func(c *Config) *string { return &of(c).JWKSURL }).inKafka().
+		textSetting(prefix+"jwks.endpoint.url", func(c *Config) *string { return &of(c).JWKSURL }).inKafka().
 			help("https://, http:// or file:/// URL of the identity provider's signing keys (JWKS)"),
-		textSetting(prefix+"jwks.ca.file", "", func(c *Config) *string { return &of(c).CAFile }).unset("the system's CAs").
+		textSetting(prefix+"jwks.ca.file", func(c *Config) *string { return &of(c).CAFile }).unset("the system's CAs").
 			help("PEM file of the CAs that verify the JWKS endpoint"),
-		textSetting(prefix+"jwks.token.file", "", func(c *Config) *string { return &of(c).TokenFile }).
+		textSetting(prefix+"jwks.token.file", func(c *Config) *string { return &of(c).TokenFile }).
 			help("file with a bearer token for the JWKS endpoint, which Kubernetes requires"),
-		millisSetting(prefix+"jwks.endpoint.refresh.ms", "3600000", 0, func(c *Config) *time.Duration { return &of(c).Refresh }).inKafka().
+		millisSetting(prefix+"jwks.endpoint.refresh.ms", 0, func(c *Config) *time.Duration { return &of(c).Refresh }).inKafka().
 			help("interval at which the JWKS is fetched"),
-		millisSetting(prefix+"jwks.endpoint.retry.backoff.ms", "100", 0, func(c *Config) *time.Duration { return &of(c).RetryBackoff }).inKafka().
+		millisSetting(prefix+"jwks.endpoint.retry.backoff.ms", 0, func(c *Config) *time.Duration { return &of(c).RetryBackoff }).inKafka().
 			help("delay after a failed JWKS request; doubles with each failure"),
-		millisSetting(prefix+"jwks.endpoint.retry.backoff.max.ms", "10000", 0, func(c *Config) *time.Duration { return &of(c).MaxRetryBackoff }).inKafka().
+		millisSetting(prefix+"jwks.endpoint.retry.backoff.max.ms", 0, func(c *Config) *time.Duration { return &of(c).MaxRetryBackoff }).inKafka().
 			help("maximum delay after a failed JWKS request"),
-		textSetting(prefix+"expected.issuer", "", func(c *Config) *string { return &of(c).Issuer }).inKafka().
+		textSetting(prefix+"expected.issuer", func(c *Config) *string { return &of(c).Issuer }).inKafka().
 			help("required value of a token's iss claim"),
-		listSetting(prefix+"expected.audience", "", func(c *Config) *[]string { return &of(c).Audiences }).inKafka().
+		listSetting(prefix+"expected.audience", func(c *Config) *[]string { return &of(c).Audiences }).inKafka().
 			help("audiences, one of which must be in a token's aud claim"),
-		boolSetting(prefix+"allow.unverified.issuer", "false", func(c *Config) *bool { return &of(c).AllowUnverifiedIssuer }).inKafka().
+		boolSetting(prefix+"allow.unverified.issuer", func(c *Config) *bool { return &of(c).AllowUnverifiedIssuer }).inKafka().
 			help("accept any issuer if no expected issuer is set"),
-		boolSetting(prefix+"allow.unverified.audience", "false", func(c *Config) *bool { return &of(c).AllowUnverifiedAudience }).inKafka().
+		boolSetting(prefix+"allow.unverified.audience", func(c *Config) *bool { return &of(c).AllowUnverifiedAudience }).inKafka().
 			help("accept any audience if no expected audience is set"),
-		textSetting(prefix+"sub.claim.name", "sub", func(c *Config) *string { return &of(c).SubjectClaim }).inKafka().
+		textSetting(prefix+"sub.claim.name", func(c *Config) *string { return &of(c).SubjectClaim }).inKafka().
 			help("claim that holds the user name"),
-		intSetting(prefix+"clock.skew.seconds", "30", 0, math.MaxInt32, func(c *Config) *int { return &of(c).ClockSkewSeconds }).inKafka().
+		intSetting(prefix+"clock.skew.seconds", 0, math.MaxInt32, func(c *Config) *int { return &of(c).ClockSkewSeconds }).inKafka().
 			help("tolerance for a token's exp and nbf claims"),
 	}
 }

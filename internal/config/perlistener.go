@@ -50,7 +50,7 @@ const reauthKey = "connections.max.reauth.ms"
 
 func sessionLifetimeSetting(key string, scope auth.SessionScope) Setting {
 	var lifetime time.Duration
-	s := millisSetting(key, "", 0, func(*Config) *time.Duration { return &lifetime }).inKafka()
+	s := millisSetting(key, 0, func(*Config) *time.Duration { return &lifetime }).inKafka()
 	parse := s.apply
 	s.apply = func(c *Config, text string) error {
 		err := parse(c, text)

@@ -7,13 +7,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"kaasd/internal/bytesize"
+	"kaasd/internal/metadata"
 )
 
-// Setting describes one setting. Its flag, variables and documentation are
-// derived from it.
+// Setting defines one setting. Its flag, variables, range check, documentation and entry
+// in DescribeConfigs are derived from it. Its default is the value of its field in Default.
 type Setting struct {
 	Key     string // the name in a configuration file
 	Type    string
@@ -30,6 +32,10 @@ type Setting struct {
 	aliases   []string // other Kafka property names, highest precedence first
 	variables []string // variables of container images that name no property
 	apply     func(c *Config, text string) error
+	format    func(c *Config) string // the inverse of apply; may be nil
+
+	kafkaType metadata.Type // in DescribeConfigs
+	describe  bool          // DescribeConfigs reports it, which requires format
 }
 
 // The values of Setting.Type. They appear in JSON output.
@@ -96,18 +102,43 @@ func (s Setting) inKafka() Setting                 { s.kafka = true; return s }
 func (s Setting) alias(names ...string) Setting    { s.aliases = names; return s }
 func (s Setting) variable(names ...string) Setting { s.variables = names; return s }
 func (s Setting) live() Setting                    { s.Live = true; return s }
+func (s Setting) described() Setting               { s.describe = true; return s }
+func (s Setting) defaultText(text string) Setting  { s.Default = text; return s }
 func (s Setting) secret() Setting                  { s.Secret = true; return s }
 
-// newSetting returns a setting that stores its parsed value in a field.
-func newSetting[T any](key, typ, def string, field func(*Config) *T, parse func(string) (T, error)) Setting {
-	return Setting{Key: key, Type: typ, Default: def, apply: func(c *Config, text string) error {
+// defaultConfig must not be modified.
+var defaultConfig = sync.OnceValue(func() Config { return Config{Broker: Default(), LogFormat: autoLogFormat} })
+
+const autoLogFormat = "auto"
+
+// newSetting returns a setting that stores its parsed value in a field. format may be nil.
+func newSetting[T any](key, typ string, field func(*Config) *T, parse func(string) (T, error), format func(T) string) Setting {
+	s := Setting{Key: key, Type: typ, kafkaType: metadata.String, apply: func(c *Config, text string) error {
 		v, err := parse(text)
 		if err == nil {
 			*field(c) = v
 		}
 		return err
 	}}
+	if format != nil {
+		s.format = func(c *Config) string { return format(*field(c)) }
+		s.Default = s.format(new(defaultConfig()))
+	}
+	return s
 }
+
+// upTo sets the type of a number in DescribeConfigs by its maximum.
+func (s Setting) upTo(highest int64) Setting {
+	s.kafkaType = metadata.Int
+	if highest > math.MaxInt32 {
+		s.kafkaType = metadata.Long
+	}
+	return s
+}
+
+func formatText[T ~string](v T) string { return string(v) }
+
+func formatInt[T ~int | ~int32 | ~int64](v T) string { return strconv.FormatInt(int64(v), 10) }
 
 // deferredSetting returns a setting that the loader interprets together with
 // related ones.
@@ -115,12 +146,15 @@ func deferredSetting(key, typ, def string) Setting {
 	return Setting{Key: key, Type: typ, Default: def, apply: func(*Config, string) error { return nil }}
 }
 
-func textSetting(key, def string, field func(*Config) *string) Setting {
-	return newSetting(key, TypeText, def, field, func(text string) (string, error) { return text, nil })
+func textSetting(key string, field func(*Config) *string) Setting {
+	return newSetting(key, TypeText, field, func(text string) (string, error) { return text, nil }, formatText)
 }
 
-func listSetting(key, def string, field func(*Config) *[]string) Setting {
-	return newSetting(key, TypeList, def, field, func(text string) ([]string, error) { return SplitList(text, ","), nil })
+func listSetting(key string, field func(*Config) *[]string) Setting {
+	parse := func(text string) ([]string, error) { return SplitList(text, ","), nil }
+	s := newSetting(key, TypeList, field, parse, func(items []string) string { return strings.Join(items, ",") })
+	s.kafkaType = metadata.List
+	return s
 }
 
 // SplitList splits text at separator, trims the items and drops empty ones.
@@ -134,8 +168,8 @@ func SplitList(text, separator string) []string {
 	return items
 }
 
-func choiceSetting[T ~string](key, def string, choices []string, field func(*Config) *T) Setting {
-	s := newSetting(key, TypeChoice, def, field, func(text string) (T, error) { return T(text), checkChoice(text, choices) })
+func choiceSetting[T ~string](key string, choices []string, field func(*Config) *T) Setting {
+	s := newSetting(key, TypeChoice, field, func(text string) (T, error) { return T(text), checkChoice(text, choices) }, formatText)
 	s.Choices = choices
 	return s
 }
@@ -147,21 +181,23 @@ func checkChoice(text string, choices []string) error {
 	return nil
 }
 
-func boolSetting(key, def string, field func(*Config) *bool) Setting {
-	return newSetting(key, TypeBool, def, field, func(text string) (bool, error) {
+func boolSetting(key string, field func(*Config) *bool) Setting {
+	s := newSetting(key, TypeBool, field, func(text string) (bool, error) {
 		v := strings.EqualFold(text, "true")
 		if !v && !strings.EqualFold(text, "false") {
 			return false, fmt.Errorf("%q is not true or false", text)
 		}
 		return v, nil
-	})
+	}, strconv.FormatBool)
+	s.kafkaType = metadata.Boolean
+	return s
 }
 
-func intSetting[T ~int | ~int32](key, def string, lo, hi int64, field func(*Config) *T) Setting {
-	return newSetting(key, TypeInt, def, field, func(text string) (T, error) {
+func intSetting[T ~int | ~int32](key string, lo, hi int64, field func(*Config) *T) Setting {
+	return newSetting(key, TypeInt, field, func(text string) (T, error) {
 		v, err := parseInt(text, lo, hi)
 		return T(v), err
-	})
+	}, formatInt).upTo(hi)
 }
 
 func parseInt(text string, lo, hi int64) (int64, error) {
@@ -175,12 +211,15 @@ func parseInt(text string, lo, hi int64) (int64, error) {
 	return v, nil
 }
 
-func sizeSetting[T int | int64](key, def string, lo, hi int64, field func(*Config) *T) Setting {
-	return newSetting(key, TypeSize, def, field, func(text string) (T, error) {
+// sizeSetting writes its value with format, which is formatInt for a Kafka setting.
+func sizeSetting[T int | int64](key string, lo, hi int64, field func(*Config) *T, format func(T) string) Setting {
+	return newSetting(key, TypeSize, field, func(text string) (T, error) {
 		v, err := parseBytes(text, lo, hi)
 		return T(v), err
-	})
+	}, format).upTo(hi)
 }
+
+func formatSize(v int64) string { return strings.ReplaceAll(bytesize.Format(float64(v)), " ", "") }
 
 func parseBytes(text string, lo, hi int64) (int64, error) {
 	v, err := bytesize.Parse(text)
@@ -193,8 +232,8 @@ func parseBytes(text string, lo, hi int64) (int64, error) {
 	return int64(v), nil
 }
 
-func durationSetting(key, def string, lo time.Duration, field func(*Config) *time.Duration) Setting {
-	return newSetting(key, TypeDuration, def, field, func(text string) (time.Duration, error) {
+func durationSetting(key string, lo time.Duration, field func(*Config) *time.Duration) Setting {
+	return newSetting(key, TypeDuration, field, func(text string) (time.Duration, error) {
 		v, err := time.ParseDuration(text)
 		if err != nil {
 			return 0, fmt.Errorf("%q is not a duration (such as 500ms, 30s or 1h)", text)
@@ -203,21 +242,41 @@ func durationSetting(key, def string, lo time.Duration, field func(*Config) *tim
 			return 0, fmt.Errorf("%q is shorter than %v", text, lo)
 		}
 		return v, nil
-	})
+	}, formatDuration)
+}
+
+// formatDuration uses a single unit.
+func formatDuration(d time.Duration) string {
+	switch {
+	case d > 0 && d%time.Hour == 0:
+		return formatInt(d/time.Hour) + "h"
+	case d > time.Minute && d%time.Minute == 0:
+		return formatInt(d/time.Minute) + "m"
+	case d%time.Second == 0:
+		return formatInt(d/time.Second) + "s"
+	}
+	return d.String()
 }
 
 // millisSetting clamps its value to [0, Never], because Kafka
 // configurations disable a timer with -1 or Long.MAX_VALUE.
-func millisSetting(key, def string, lo int64, field func(*Config) *time.Duration) Setting {
-	return newSetting(key, TypeMillis, def, field, func(text string) (time.Duration, error) {
+func millisSetting(key string, lo int64, field func(*Config) *time.Duration) Setting {
+	return newSetting(key, TypeMillis, field, func(text string) (time.Duration, error) {
 		v, err := parseInt(text, lo, math.MaxInt64)
 		return time.Duration(min(max(v, 0), Never.Milliseconds())) * time.Millisecond, err
-	})
+	}, formatMillis).upTo(math.MaxInt64)
 }
 
-func secondsSetting(key, def string, field func(*Config) *time.Duration) Setting {
-	return newSetting(key, TypeInt, def, field, func(text string) (time.Duration, error) {
+func formatMillis(d time.Duration) string {
+	if d >= Never {
+		return maxLong
+	}
+	return formatInt(d.Milliseconds())
+}
+
+func secondsSetting(key string, field func(*Config) *time.Duration) Setting {
+	return newSetting(key, TypeInt, field, func(text string) (time.Duration, error) {
 		v, err := parseInt(text, 1, math.MaxInt32)
 		return time.Duration(v) * time.Second, err
-	})
+	}, func(d time.Duration) string { return formatInt(d / time.Second) }).upTo(math.MaxInt32)
 }

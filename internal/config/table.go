@@ -34,10 +34,7 @@ func Settings() []Setting {
 		section("Process", processSettings()...),
 	)
 	for _, p := range slices.Concat(metadata.BrokerProperties, metadata.GroupBrokerProperties) {
-		defined := slices.ContainsFunc(all, func(s Setting) bool { return s.Key == p.Name || slices.Contains(s.aliases, p.Name) })
-		if !defined {
-			all = append(all, section("Other Kafka", propertySetting(p))...)
-		}
+		all = append(all, section("Other Kafka", propertySetting(p))...)
 	}
 	return all
 }
@@ -62,9 +59,9 @@ func listenerSettings() []Setting {
 			help("protocol of each listener, as NAME:PROTOCOL with PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"),
 		deferredSetting("controller.listener.names", TypeList, "").inKafka().
 			help("KRaft controller listeners; kaasd does not bind these or one named CONTROLLER"),
-		listSetting("sasl.enabled.mechanisms", "SCRAM-SHA-512", func(c *Config) *[]string { return &c.SASLMechanisms }).inKafka().
+		listSetting("sasl.enabled.mechanisms", func(c *Config) *[]string { return &c.SASLMechanisms }).inKafka().described().
 			help("enabled SASL mechanisms: SCRAM-SHA-512, SCRAM-SHA-256, PLAIN, OAUTHBEARER"),
-		millisSetting("connections.max.reauth.ms", "0", 0, func(c *Config) *time.Duration { return &c.SessionLifetime }).inKafka().
+		millisSetting("connections.max.reauth.ms", 0, func(c *Config) *time.Duration { return &c.SessionLifetime }).inKafka().described().
 			help("SASL session lifetime, after which the client must re-authenticate; 0 means unlimited"),
 	}
 }
@@ -73,17 +70,17 @@ var clientAuthModes = []string{string(certificate.None), string(certificate.Requ
 
 func tlsSettings() []Setting {
 	return []Setting{
-		listSetting("tls.cert.file", "", func(c *Config) *[]string { return &c.TLS.Files.Certs }).alias("ssl.keystore.location").
+		listSetting("tls.cert.file", func(c *Config) *[]string { return &c.TLS.Files.Certs }).alias("ssl.keystore.location").
 			help("server certificate chains (PEM) or key stores (PKCS12, JKS), selected by SNI; reloaded on change"),
-		listSetting("tls.key.file", "", func(c *Config) *[]string { return &c.TLS.Files.Keys }).unset("the key is in tls.cert.file").
+		listSetting("tls.key.file", func(c *Config) *[]string { return &c.TLS.Files.Keys }).unset("the key is in tls.cert.file").
 			help("unencrypted PEM private key of each certificate; reloaded on change"),
-		textSetting("tls.client.ca.file", "", func(c *Config) *string { return &c.TLS.Files.ClientCA }).alias("ssl.truststore.location").
+		textSetting("tls.client.ca.file", func(c *Config) *string { return &c.TLS.Files.ClientCA }).alias("ssl.truststore.location").
 			help("CAs that verify client certificates (PEM, PKCS12 or JKS); reloaded on change"),
-		textSetting("ssl.keystore.password", "", func(c *Config) *string { return &c.TLS.Files.StorePassword }).inKafka().secret().
+		textSetting("ssl.keystore.password", func(c *Config) *string { return &c.TLS.Files.StorePassword }).inKafka().secret().
 			help("password of the key store"),
-		textSetting("ssl.key.password", "", func(c *Config) *string { return &c.TLS.Files.KeyPassword }).inKafka().secret().unset("ssl.keystore.password").
+		textSetting("ssl.key.password", func(c *Config) *string { return &c.TLS.Files.KeyPassword }).inKafka().secret().unset("ssl.keystore.password").
 			help("password of the private key in the key store"),
-		textSetting("ssl.truststore.password", "", func(c *Config) *string { return &c.TLS.Files.TrustStorePassword }).inKafka().secret().
+		textSetting("ssl.truststore.password", func(c *Config) *string { return &c.TLS.Files.TrustStorePassword }).inKafka().secret().
 			help("password of the trust store"),
 		pemSetting("ssl.keystore.certificate.chain", func(c *Config) *string { return &c.TLS.Files.CertPEM }).
 			help("server certificate chain as PEM text, instead of tls.cert.file"),
@@ -91,14 +88,15 @@ func tlsSettings() []Setting {
 			help("unencrypted private key as PEM text, instead of tls.key.file"),
 		pemSetting("ssl.truststore.certificates", func(c *Config) *string { return &c.TLS.Files.ClientCAPEM }).
 			help("client CAs as PEM text, instead of tls.client.ca.file"),
-		choiceSetting("tls.min.version", "1.2", []string{"1.2", "1.3"}, func(c *Config) *string { return &c.TLS.MinVersion }).
+		choiceSetting("tls.min.version", []string{"1.2", "1.3"}, func(c *Config) *string { return &c.TLS.MinVersion }).
 			help("minimum TLS version"),
 		// Must follow tls.min.version, which it can raise.
 		Setting{Key: "ssl.enabled.protocols", Type: TypeList, Default: "TLSv1.2,TLSv1.3", apply: applyTLSProtocols}.inKafka().
 			help("enabled TLS versions; those below tls.min.version stay disabled"),
-		choiceSetting("ssl.client.auth", "none", clientAuthModes, func(c *Config) *certificate.ClientAuth { return &c.TLS.ClientAuth }).inKafka().
+		choiceSetting("ssl.client.auth", clientAuthModes, func(c *Config) *certificate.ClientAuth { return &c.TLS.ClientAuth }).inKafka().
 			help("client certificate policy of SSL listeners; with requested, a client without one is User:ANONYMOUS"),
-		newSetting("ssl.principal.mapping.rules", TypeList, "DEFAULT", func(c *Config) **auth.MappingRules { return &c.TLS.Names }, auth.ParseMappingRules).inKafka().
+		newSetting("ssl.principal.mapping.rules", TypeList, func(c *Config) **auth.MappingRules { return &c.TLS.Names }, auth.ParseMappingRules, nil).
+			defaultText("DEFAULT").inKafka().
 			help("rules that map a certificate subject to a username: RULE:pattern/replacement/ or DEFAULT; the first match applies"),
 	}
 }
@@ -106,9 +104,9 @@ func tlsSettings() []Setting {
 // pemSetting holds inline PEM. Kafka's images copy variables into a properties
 // file, so a variable may contain that format's line escapes.
 func pemSetting(key string, field func(*Config) *string) Setting {
-	return newSetting(key, TypeText, "", field, func(text string) (string, error) {
+	return newSetting(key, TypeText, field, func(text string) (string, error) {
 		return strings.NewReplacer(`\n`, "\n", "\\\n", "").Replace(text), nil
-	}).inKafka().secret()
+	}, nil).inKafka().secret()
 }
 
 func applyTLSProtocols(c *Config, text string) error {
@@ -132,19 +130,20 @@ func applyTLSProtocols(c *Config, text string) error {
 }
 
 func accessSettings() []Setting {
-	superUsers := newSetting("super.users", TypeList, "", func(c *Config) *[]string { return &c.Access.SuperUsers }, parseSuperUsers)
+	superUsers := newSetting("super.users", TypeList, func(c *Config) *[]string { return &c.Access.SuperUsers }, parseSuperUsers, nil)
 	superUsers.separator = ";"
 	return []Setting{
-		textSetting("credentials.file", "", func(c *Config) *string { return &c.CredentialsFile }).unset(DefaultCredentialsFile + " if it exists").
+		textSetting("credentials.file", func(c *Config) *string { return &c.CredentialsFile }).unset(DefaultCredentialsFile + " if it exists").
 			help("JSON file of users, their credentials and base quotas; reloaded on change"),
-		boolSetting("credentials.allow.empty", "false", func(c *Config) *bool { return &c.CredentialsAllowEmpty }).
+		boolSetting("credentials.allow.empty", func(c *Config) *bool { return &c.CredentialsAllowEmpty }).
 			help("if credentials.file is invalid or unreadable at startup, start without its users and quotas instead of exiting"),
-		listSetting("credentials.required.for", "", func(c *Config) *[]string { return &c.CredentialsRequiredFor }).
+		listSetting("credentials.required.for", func(c *Config) *[]string { return &c.CredentialsRequiredFor }).
 			help("logins whose user must be in credentials.file: certificate, bearer-token, delegation-token"),
 		superUsers.inKafka().help("principals that bypass ACLs, such as User:a;User:b"),
-		newSetting("authorizer.class.name", TypeText, "", func(c *Config) *bool { return &c.Access.Enabled }, parseAuthorizer).inKafka().unset("all requests are allowed").
+		newSetting("authorizer.class.name", TypeText, func(c *Config) *bool { return &c.Access.Enabled }, parseAuthorizer, nil).
+			inKafka().unset("all requests are allowed").
 			help("set to acl, or to the class name of Kafka's StandardAuthorizer, to enforce ACLs"),
-		boolSetting("allow.everyone.if.no.acl.found", "false", func(c *Config) *bool { return &c.Access.AllowEveryoneIfNoACL }).inKafka().
+		boolSetting("allow.everyone.if.no.acl.found", func(c *Config) *bool { return &c.Access.AllowEveryoneIfNoACL }).inKafka().
 			help("allow access to resources that have no ACL"),
 	}
 }
@@ -176,19 +175,20 @@ func parseAuthorizer(text string) (enabled bool, err error) {
 
 func networkSettings() []Setting {
 	return []Setting{
-		sizeSetting("socket.request.max.bytes", "104857600", 1024, math.MaxInt32, func(c *Config) *int { return &c.Network.MaxRequest }).inKafka().
+		sizeSetting("socket.request.max.bytes", 1024, math.MaxInt32, func(c *Config) *int { return &c.Network.MaxRequestBytes }, formatInt).inKafka().described().
 			help("maximum size of a request after authentication"),
-		newSetting("queued.max.request.bytes", TypeSize, "-1", func(c *Config) *int64 { return &c.Network.RequestMemory }, parseRequestMemory).inKafka().
+		newSetting("queued.max.request.bytes", TypeSize, func(c *Config) *int64 { return &c.Network.RequestMemory }, parseRequestMemory, nil).
+			defaultText("-1").inKafka().
 			help("memory limit for in-flight requests and responses, above which requests wait; -1 selects a share of memory.limit, at most 64MiB"),
-		intSetting("max.connections", "2147483647", 1, math.MaxInt32, func(c *Config) *int { return &c.Network.MaxConnections }).inKafka().
+		intSetting("max.connections", 1, math.MaxInt32, func(c *Config) *int { return &c.Network.MaxConnections }).inKafka().described().
 			help("maximum number of client connections; capped by the file descriptor limit and, by default, by memory.limit"),
-		intSetting("max.connections.per.ip", "2147483647", 1, math.MaxInt32, func(c *Config) *int { return &c.Network.MaxConnectionsPerIP }).inKafka().
+		intSetting("max.connections.per.ip", 1, math.MaxInt32, func(c *Config) *int { return &c.Network.MaxConnectionsPerIP }).inKafka().described().
 			help("maximum number of client connections from one IP address"),
-		intSetting("max.failed.logins.per.ip", strconv.Itoa(Default().Network.FailedLoginsPerIP), 0, math.MaxInt32, func(c *Config) *int { return &c.Network.FailedLoginsPerIP }).
+		intSetting("max.failed.logins.per.ip", 0, math.MaxInt32, func(c *Config) *int { return &c.Network.FailedLoginsPerIP }).
 			help("failed logins allowed per minute and IP address, for SASL and HTTP separately; users who logged in from the address within a day are exempt; 0 means unlimited"),
-		millisSetting("connections.max.idle.ms", "600000", math.MinInt64, func(c *Config) *time.Duration { return &c.Network.IdleTimeout }).inKafka().
+		millisSetting("connections.max.idle.ms", math.MinInt64, func(c *Config) *time.Duration { return &c.Network.IdleTimeout }).inKafka().described().
 			help("close connections that are idle for this long; a muted connection is not idle; -1 disables the timeout"),
-		millisSetting("connections.write.timeout.ms", "30000", 1, func(c *Config) *time.Duration { return &c.Network.WriteTimeout }).
+		millisSetting("connections.write.timeout.ms", 1, func(c *Config) *time.Duration { return &c.Network.WriteTimeout }).
 			help("close a connection if writing a response makes no progress for this long"),
 	}
 }
@@ -205,25 +205,25 @@ func parseRequestMemory(text string) (int64, error) {
 var flushModes = []string{"os", "interval", "always"}
 
 func storageSettings() []Setting {
-	flush := newSetting("log.flush", TypeChoice, "interval", func(c *Config) *storage.Flush { return &c.Storage.Flush }, parseFlush)
+	flush := newSetting("log.flush", TypeChoice, func(c *Config) *storage.Flush { return &c.Storage.Flush }, parseFlush, formatFlush)
 	flush.Choices = flushModes
 	return []Setting{
-		intSetting("node.id", "1", 0, math.MaxInt32, func(c *Config) *kafka.BrokerID { return &c.NodeID }).inKafka().alias("broker.id").
+		intSetting("node.id", 0, math.MaxInt32, func(c *Config) *kafka.BrokerID { return &c.NodeID }).inKafka().alias("broker.id").described().
 			help("ID of this broker, unique in its cluster"),
-		textSetting("cluster.id", "", func(c *Config) *string { return &c.ClusterID }).variable("CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID").
+		textSetting("cluster.id", func(c *Config) *string { return &c.ClusterID }).variable("CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID").
 			unset("generated once and stored in the data directory or etcd").help("ID of the cluster"),
-		newSetting("data.dir", TypeText, "./kaasd-data", func(c *Config) *string { return &c.DataDir }, parseDataDir).alias("log.dirs", "log.dir").
+		newSetting("data.dir", TypeText, func(c *Config) *string { return &c.DataDir }, parseDataDir, formatText).alias("log.dirs", "log.dir").
 			help("directory for records and metadata, or in cluster mode a cache that is emptied at startup; :memory: writes nothing to disk"),
-		flush.help("when a single node fsyncs records: os (left to the kernel), interval (every log.flush.interval.ms) or always (before acknowledging)"),
-		millisSetting("log.flush.interval.ms", "1000", 1, func(c *Config) *time.Duration { return &c.Storage.FlushInterval }).inKafka().alias("log.flush.scheduler.interval.ms").
+		flush.described().help("when a single node fsyncs records: os (left to the kernel), interval (every log.flush.interval.ms) or always (before acknowledging)"),
+		millisSetting("log.flush.interval.ms", 1, func(c *Config) *time.Duration { return &c.Storage.FlushInterval }).inKafka().alias("log.flush.scheduler.interval.ms").described().
 			help("time between fsyncs with log.flush=interval; 9223372036854775807 means never"),
-		intSetting("log.flush.threads", "16", 1, 1024, func(c *Config) *int { return &c.Storage.FlushThreads }).
+		intSetting("log.flush.threads", 1, 1024, func(c *Config) *int { return &c.Storage.FlushThreads }).
 			help("maximum number of concurrent fsyncs"),
-		sizeSetting("log.disk.reserve", "256MiB", 0, math.MaxInt64, func(c *Config) *int64 { return &c.Storage.DiskReserve }).
+		sizeSetting("log.disk.reserve", 0, math.MaxInt64, func(c *Config) *int64 { return &c.Storage.DiskReserve }, formatSize).
 			help("free disk space below which a single node rejects produce requests; fetches continue"),
-		millisSetting("log.retention.check.interval.ms", "300000", 1, func(c *Config) *time.Duration { return &c.Storage.RetentionInterval }).inKafka().
+		millisSetting("log.retention.check.interval.ms", 1, func(c *Config) *time.Duration { return &c.Storage.RetentionInterval }).inKafka().described().
 			help("time between checks for segments that exceed their retention limits"),
-		millisSetting("producer.id.expiration.ms", "86400000", 1, func(c *Config) *time.Duration { return &c.Storage.ProducerExpiry }).inKafka().
+		millisSetting("producer.id.expiration.ms", 1, func(c *Config) *time.Duration { return &c.Storage.ProducerExpiry }).inKafka().described().
 			help("how long a partition keeps the sequence numbers of an inactive idempotent producer"),
 	}
 }
@@ -238,62 +238,67 @@ func parseDataDir(text string) (string, error) {
 	return text, nil
 }
 
+var flushByName = map[string]storage.Flush{"os": storage.FlushOS, "interval": storage.FlushInterval, "always": storage.FlushAlways}
+
 func parseFlush(text string) (storage.Flush, error) {
-	modes := map[string]storage.Flush{"os": storage.FlushOS, "interval": storage.FlushInterval, "always": storage.FlushAlways}
-	return modes[text], checkChoice(text, flushModes)
+	return flushByName[text], checkChoice(text, flushModes)
+}
+
+func formatFlush(f storage.Flush) string {
+	return flushModes[slices.IndexFunc(flushModes, func(name string) bool { return flushByName[name] == f })]
 }
 
 func quotaSettings() []Setting {
 	return []Setting{
-		choiceSetting("quota.model", "user", []string{"user", "kafka"}, func(c *Config) *string { return &c.Quota.Model }).
+		choiceSetting("quota.model", []string{UserModel, KafkaModel}, func(c *Config) *string { return &c.Quota.Model }).described().
 			help("quota model: user (named users only; API changes are lost on restart) or kafka (all of Kafka's quotas, persisted)"),
-		choiceSetting("quota.scope", "broker", []string{"broker", "cluster"}, func(c *Config) *string { return &c.Quota.Scope }).
+		choiceSetting("quota.scope", []string{brokerScope, ClusterScope}, func(c *Config) *string { return &c.Quota.Scope }).
 			help("whether a byte rate applies to each broker, as in Kafka, or to the whole cluster; cluster requires quota.model=kafka"),
-		intSetting("quota.window.num", "11", 1, math.MaxInt32, func(c *Config) *int { return &c.Quota.Windows.Num }).inKafka().
+		intSetting("quota.window.num", 1, math.MaxInt32, func(c *Config) *int { return &c.Quota.Windows.Num }).inKafka().described().
 			help("number of quota windows N with quota.model=kafka; the burst size is rate x max(N - 1, 1) windows"),
-		secondsSetting("quota.window.size.seconds", "1", func(c *Config) *time.Duration { return &c.Quota.Windows.Size }).inKafka().
+		secondsSetting("quota.window.size.seconds", func(c *Config) *time.Duration { return &c.Quota.Windows.Size }).inKafka().described().
 			help("length of a quota window with quota.model=kafka; also the maximum throttle time of a request quota"),
-		intSetting("controller.quota.window.num", "11", 1, math.MaxInt32, func(c *Config) *int { return &c.Quota.Windows.MutationNum }).inKafka().
+		intSetting("controller.quota.window.num", 1, math.MaxInt32, func(c *Config) *int { return &c.Quota.Windows.MutationNum }).inKafka().described().
 			help("number of controller mutation quota windows N with quota.model=kafka; the burst size is rate x N windows"),
-		secondsSetting("controller.quota.window.size.seconds", "1", func(c *Config) *time.Duration { return &c.Quota.Windows.MutationSize }).inKafka().
+		secondsSetting("controller.quota.window.size.seconds", func(c *Config) *time.Duration { return &c.Quota.Windows.MutationSize }).inKafka().described().
 			help("length of a controller mutation quota window with quota.model=kafka"),
-		textSetting("quota.policy.file", "", func(c *Config) *string { return &c.Quota.PolicyFile }).
+		textSetting("quota.policy.file", func(c *Config) *string { return &c.Quota.PolicyFile }).
 			help("YAML or JSON file of base quotas, pools, topic quotas and the broker total; reloaded on change"),
-		durationSetting("quota.idle", "1h", time.Second, func(c *Config) *time.Duration { return &c.Quota.Idle }).
+		durationSetting("quota.idle", time.Second, func(c *Config) *time.Duration { return &c.Quota.Idle }).
 			help("evict token buckets that are unused for this long"),
-		intSetting("metrics.max.entities", "500", 0, 100_000, func(c *Config) *int { return &c.Quota.MaxEntities }).
+		intSetting("metrics.max.entities", 0, 100_000, func(c *Config) *int { return &c.Quota.MaxEntities }).
 			help("maximum number of quota entities with their own metric series; the rest are aggregated"),
-		boolSetting("metrics.kafka.names", "true", func(c *Config) *bool { return &c.Quota.KafkaNames }).
+		boolSetting("metrics.kafka.names", func(c *Config) *bool { return &c.Quota.KafkaNames }).
 			help("also export rates and throttle times as kafka_server_* metrics for existing dashboards"),
 	}
 }
 
 func httpSettings() []Setting {
 	return []Setting{
-		textSetting("http.listen", "localhost:9404", func(c *Config) *string { return &c.HTTP.Listen }).
+		textSetting("http.listen", func(c *Config) *string { return &c.HTTP.Listen }).
 			help("address of the HTTP endpoints for metrics, health and quotas; empty disables them"),
-		textSetting("http.config.file", "", func(c *Config) *string { return &c.HTTP.File }).
+		textSetting("http.config.file", func(c *Config) *string { return &c.HTTP.File }).
 			help("Prometheus web config file that enables TLS and basic authentication for HTTP; reloaded on change"),
-		intSetting("http.max.connections", strconv.Itoa(Default().HTTP.MaxConnections), 1, 10_000, func(c *Config) *int { return &c.HTTP.MaxConnections }).
+		intSetting("http.max.connections", 1, 10_000, func(c *Config) *int { return &c.HTTP.MaxConnections }).
 			help("maximum number of HTTP connections, 1 to 10000; at the limit, the IP address with the most loses its longest-idle one"),
-		boolSetting("http.enable.lifecycle", "false", func(c *Config) *bool { return &c.HTTP.Lifecycle }).
-			help("enable POST /-/reload, which reloads credentials, certificates and http.config.file"),
-		boolSetting("http.enable.pprof", "false", func(c *Config) *bool { return &c.HTTP.Pprof }).
+		boolSetting("http.enable.lifecycle", func(c *Config) *bool { return &c.HTTP.Lifecycle }).
+			help("enable POST /-/reload, which reloads every file that is also reloaded on change"),
+		boolSetting("http.enable.pprof", func(c *Config) *bool { return &c.HTTP.Pprof }).
 			help("serve Go profiles at /debug/pprof/"),
 	}
 }
 
 func processSettings() []Setting {
 	return []Setting{
-		newSetting("memory.limit", TypeSize, "0", func(c *Config) *int64 { return &c.MemoryLimit }, parseMemoryLimit).
+		newSetting("memory.limit", TypeSize, func(c *Config) *int64 { return &c.MemoryLimit }, parseMemoryLimit, formatInt).
 			help("memory the broker may use, at least 32MiB; 0 selects the cgroup limit or, without one, a quarter of the RAM"),
-		choiceSetting("log.level", "info", []string{"debug", "info", "warn", "error"}, func(c *Config) *string { return &c.LogLevel }).live().
+		choiceSetting("log.level", []string{"debug", "info", "warn", "error"}, func(c *Config) *string { return &c.LogLevel }).live().
 			help("minimum level of log messages"),
-		choiceSetting("log.format", "auto", []string{"auto", "console", "json"}, func(c *Config) *string { return &c.LogFormat }).
+		choiceSetting("log.format", []string{"auto", "console", "json"}, func(c *Config) *string { return &c.LogFormat }).
 			help("log format; auto selects console on a terminal and json otherwise"),
-		durationSetting("shutdown.delay", "0s", 0, func(c *Config) *time.Duration { return &c.ShutdownDelay }).
+		durationSetting("shutdown.delay", 0, func(c *Config) *time.Duration { return &c.ShutdownDelay }).
 			help("how long to keep serving after SIGTERM while /readyz fails, so that load balancers can react"),
-		durationSetting("shutdown.timeout", "30s", time.Millisecond, func(c *Config) *time.Duration { return &c.ShutdownTimeout }).
+		durationSetting("shutdown.timeout", time.Millisecond, func(c *Config) *time.Duration { return &c.ShutdownTimeout }).
 			help("time limit for graceful shutdown, after which open connections are closed and the exit code is 1"),
 	}
 }

@@ -23,35 +23,16 @@ func (v *validator) require(ok bool, format string, args ...any) {
 	}
 }
 
-func requirePositive[T ~int | ~int64](v *validator, key string, n T) {
-	v.require(n > 0, "%s: must be positive, got %v", key, n)
-}
-
-func requireNonNegative[T ~int | ~int32 | ~int64](v *validator, key string, n T) {
-	v.require(n >= 0, "%s: must not be negative, got %v", key, n)
-}
-
-// Validate reports every problem in the configuration. It reads no files.
+// Validate reports every problem that the range of a single Setting does not cover. It reads
+// no files.
 func (c Broker) Validate() error {
 	v := &validator{}
-	requireNonNegative(v, "node.id", c.NodeID)
-	v.require(c.DataDir != "", "data.dir: a directory is required (use %s to keep data in memory)", InMemory)
-	requirePositive(v, "log.flush.interval.ms", c.Storage.FlushInterval)
-	requirePositive(v, "log.flush.threads", c.Storage.FlushThreads)
-	requireNonNegative(v, "log.disk.reserve", c.Storage.DiskReserve)
-	requirePositive(v, "log.retention.check.interval.ms", c.Storage.RetentionInterval)
-	requirePositive(v, "producer.id.expiration.ms", c.Storage.ProducerExpiry)
-	requireNonNegative(v, "memory.limit", c.MemoryLimit)
-	requireNonNegative(v, "connections.max.reauth.ms", c.SessionLifetime)
-	requireNonNegative(v, "shutdown.delay", c.ShutdownDelay)
-	requirePositive(v, "shutdown.timeout", c.ShutdownTimeout)
 	c.Quota.validate(v)
 	c.Cluster.validate(v)
 	c.validateSASL(v)
 	c.validateRequiredEntries(v)
 	c.validateListeners(v)
 	c.validateTLS(v)
-	c.Network.validate(v)
 	c.HTTP.validate(v)
 	err := metadata.CheckGroupProperties(c.Properties)
 	v.require(err == nil, "%s", kafka.MessageOf(err))
@@ -61,7 +42,6 @@ func (c Broker) Validate() error {
 }
 
 func (h HTTP) validate(v *validator) {
-	requirePositive(v, "http.max.connections", h.MaxConnections)
 	if h.Listen != "" {
 		validateAddress(v, "http.listen", h.Listen)
 	}
@@ -117,7 +97,6 @@ func (c Broker) validateListeners(v *validator) {
 }
 
 func (c Broker) validateTLS(v *validator) {
-	v.require(TLSVersions[c.TLS.MinVersion] != 0, "tls.min.version: %q is not one of 1.2, 1.3", c.TLS.MinVersion)
 	used := false
 	for _, l := range c.Listeners {
 		if l.Protocol.TLS() {
@@ -132,27 +111,12 @@ func (c Broker) validateTLS(v *validator) {
 }
 
 func (q Quota) validate(v *validator) {
-	v.require(q.Model == userModel || q.Model == KafkaModel, "quota.model: %q is not one of %s, %s", q.Model, userModel, KafkaModel)
-	v.require(q.Scope == brokerScope || q.Scope == ClusterScope, "quota.scope: %q is not one of %s, %s", q.Scope, brokerScope, ClusterScope)
 	v.require(q.Scope != ClusterScope || q.Model == KafkaModel, "quota.scope: %s requires quota.model=%s", ClusterScope, KafkaModel)
 	validateWindows(v, "quota.window", q.Windows.Num, q.Windows.Size)
 	validateWindows(v, "controller.quota.window", q.Windows.MutationNum, q.Windows.MutationSize)
-	requirePositive(v, "quota.idle", q.Idle)
-	requireNonNegative(v, "metrics.max.entities", q.MaxEntities)
 }
 
 func validateWindows(v *validator, prefix string, num int, size time.Duration) {
 	const maxTotal = 24 * time.Hour
-	requirePositive(v, prefix+".num", num)
-	v.require(size >= time.Second, "%s.size.seconds: must be at least 1s, got %v", prefix, size)
 	v.require(num < 1 || size <= maxTotal/time.Duration(num), "%s.num: %d windows of %v exceed the maximum total of %v", prefix, num, size, maxTotal)
-}
-
-func (n Network) validate(v *validator) {
-	requirePositive(v, "max.connections", n.MaxConnections)
-	requirePositive(v, "max.connections.per.ip", n.MaxConnectionsPerIP)
-	requireNonNegative(v, "max.failed.logins.per.ip", n.FailedLoginsPerIP)
-	requirePositive(v, "connections.write.timeout.ms", n.WriteTimeout.Milliseconds())
-	requirePositive(v, "socket.request.max.bytes", n.MaxRequest)
-	requireNonNegative(v, "queued.max.request.bytes", n.RequestMemory)
 }

@@ -19,32 +19,17 @@ func TestDefaultIsValid(t *testing.T) {
 
 func TestValidateReportsAllProblems(t *testing.T) {
 	c := Default()
-	c.NodeID = -1
-	c.DataDir = ""
-	c.Quota.Model = "redpanda"
-	c.Quota.Windows = model.Windows{Num: 0, Size: time.Second, MutationNum: 1 << 31, MutationSize: 1 << 31 * time.Second}
-	c.Quota.Idle = 0
-	c.Storage.FlushThreads = 0
-	c.ShutdownDelay = -time.Second
-	c.Network.MaxConnections = 0
+	c.Quota.Windows = model.Windows{Num: 1, Size: time.Second, MutationNum: 1 << 31, MutationSize: 1 << 31 * time.Second}
 	c.SASLMechanisms = []string{"GSSAPI"}
 	c.Listeners = []server.Listener{
 		{Name: "A", Protocol: server.Plaintext, Address: "localhost:9092"},
 		{Name: "A", Protocol: server.SASLPlaintext, Address: "localhost:9092"},
 	}
 	want := []string{
-		"node.id: must not be negative, got -1",
-		"data.dir: a directory is required (use :memory: to keep data in memory)",
-		"log.flush.threads: must be positive, got 0",
-		"shutdown.delay: must not be negative, got -1s",
-		`quota.model: "redpanda" is not one of user, kafka`,
-		"quota.window.num: must be positive, got 0",
 		"controller.quota.window.num: 2147483648 windows of 596523h14m8s exceed the maximum total of 24h0m0s",
-		"quota.idle: must be positive, got 0s",
 		`sasl.enabled.mechanisms: "GSSAPI" is not one of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER`,
 		"listeners: duplicate name A",
 		"listeners: duplicate address localhost:9092",
-		"max.connections: must be positive, got 0",
 	}
 	if diff := cmp.Diff(want, strings.Split(c.Validate().Error(), "\n")); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

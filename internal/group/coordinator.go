@@ -30,7 +30,7 @@ type Coordinator struct {
 
 // Open loads the groups from log. The caller must then call Run or Close.
 func Open(ctx context.Context, log storage.Log, o Options, logger *zap.Logger) (*Coordinator, error) {
-	if err := o.Validate(); err != nil {
+	if err := o.Classic.Validate(); err != nil {
 		return nil, err
 	}
 	c := &Coordinator{opts: o, log: log, logger: logger.Named("group")}

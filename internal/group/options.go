@@ -1,8 +1,6 @@
 package group
 
 import (
-	"errors"
-	"fmt"
 	"time"
 
 	"kaasd/internal/cluster/coordinator"
@@ -60,30 +58,13 @@ type Options struct {
 
 // DefaultOptions returns Kafka's defaults and a new Memory with default budgets.
 func DefaultOptions() Options {
-	return Options{
-		Classic:           classic.DefaultOptions(),
-		Retention:         7 * 24 * time.Hour,
-		RetentionInterval: 10 * time.Minute,
-		MaxMetadata:       4096,
-		SnapshotSlack:     4 << 20,
-		Lease:             coordinator.Permanent{},
-		Memory:            NewMemory(limit.NewBudgets(0), 0),
-	}
+	o := Options{SnapshotSlack: 4 << 20, Lease: coordinator.Permanent{}, Memory: NewMemory(limit.NewBudgets(0), 0)}
+	o.Apply(metadata.DefaultBrokerSettings().Groups)
+	return o
 }
 
-// Validate reports every invalid option.
-func (o Options) Validate() error {
-	errs := []error{o.Classic.Validate()}
-	check := func(ok bool, name string, value any, rule string) {
-		if !ok {
-			errs = append(errs, fmt.Errorf("%s: %v must be %s", name, value, rule))
-		}
-	}
-	check(o.Retention > 0, "offsets.retention.minutes", o.Retention, "positive")
-	check(o.RetentionInterval > 0, "offsets.retention.check.interval.ms", o.RetentionInterval, "positive")
-	check(o.MaxMetadata >= 0, "offset.metadata.max.bytes", o.MaxMetadata, "at least 0")
-	if o.Memory == nil {
-		errs = append(errs, errors.New("group memory accounts are required"))
-	}
-	return errors.Join(errs...)
+// Apply sets the options that are broker configs.
+func (o *Options) Apply(s metadata.GroupSettings) {
+	o.Classic = classic.Options{MinSession: s.MinSession, MaxSession: s.MaxSession, InitialDelay: s.InitialDelay, MaxSize: s.MaxSize}
+	o.Retention, o.RetentionInterval, o.MaxMetadata = s.Retention, s.RetentionInterval, s.MaxMetadata
 }

@@ -178,6 +178,7 @@ func (r *fixture) open(s setup, log *zap.Logger) *metadata.Store {
 		r.t.Fatal(err)
 	}
 	mo := metadata.Options{RepeatPlans: true, NodeID: 1, Properties: s.properties, Flush: s.flush, FlushInterval: time.Second}
+	mo.Described = []*metadata.Property{{Name: "node.id", Type: metadata.Int, Default: "1"}}
 	meta, err := metadata.Open(r.t.Context(), metaLog, mo, log, r.registry)
 	if err != nil {
 		r.t.Fatal(err)

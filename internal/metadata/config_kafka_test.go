@@ -47,7 +47,7 @@ func TestTopicConfigsMatchKafka(t *testing.T) {
 				t.Fatalf("got %+v, want type %d", p, k.typ)
 			}
 			for _, name := range k.synonyms {
-				if _, ok := BrokerProperty(name); !ok {
+				if _, ok := BrokerProperty(name); !ok && name != "log.flush.interval.ms" { // package config describes that one
 					t.Errorf("broker synonym %s is missing", name)
 				}
 			}

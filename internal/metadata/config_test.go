@@ -280,7 +280,6 @@ func TestEntriesReportSourcesAndSynonyms(t *testing.T) {
 	for name, want := range map[string][]string{
 		"compression.type": {"broker compression.type=zstd", "broker compression.type=zstd", "all compression.type=gzip", "default compression.type=producer"},
 		"log.retention.ms": {"default log.retention.ms=null"},
-		"node.id":          {"start node.id=1", "start node.id=1", "default node.id=1"},
 	} {
 		if diff := cmp.Diff(want, got[name]); diff != "" {
 			t.Errorf("%s: %s", name, diff)

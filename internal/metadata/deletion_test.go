@@ -32,7 +32,8 @@ func (f *fleet) start(id kafka.BrokerID, settings ...string) *Store {
 	for pair := range slices.Chunk(settings, 2) {
 		properties[pair[0]] = pair[1]
 	}
-	s, _ := f.join(Options{NodeID: id, Properties: properties})
+	described := []*Property{{Name: "producer.id.expiration.ms", Type: Long, Default: "86400000"}}
+	s, _ := f.join(Options{NodeID: id, Properties: properties, Described: described})
 	if err := s.RecordDeletionSettings(f.t.Context()); err != nil {
 		f.t.Fatal(err)
 	}

@@ -49,7 +49,7 @@ type Topic struct {
 // newImage returns the image of an empty log.
 func newImage(opts *Options) *Image {
 	if opts.table == nil { // otherwise, published images are reading it
-		opts.table = propertiesWith(opts.Listeners)
+		opts.table = sortedTable(propertiesWith(opts.Listeners), opts.Described)
 		opts.record = opts.ownRecord()
 	}
 	m := &Image{

@@ -41,6 +41,8 @@ type Options struct {
 	// Properties holds the static broker configs, normalized by ParseProperties. Dynamic
 	// configs override them.
 	Properties map[string]string
+	// Described defines further static configs in Properties, for DescribeConfigs.
+	Described []*Property
 	// Flush and FlushInterval are log.flush and log.flush.interval.ms. Topic configs can
 	// only make them stricter.
 	Flush         storage.Flush

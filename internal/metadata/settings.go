@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"kaasd/internal/storage"
@@ -117,6 +118,11 @@ func (m *Image) brokerSettings() BrokerSettings {
 		Transactions:      m.transactionSettings(),
 	}
 }
+
+// DefaultBrokerSettings returns the settings of a broker without any config.
+func DefaultBrokerSettings() BrokerSettings { return defaultBrokerSettings() }
+
+var defaultBrokerSettings = sync.OnceValue(func() BrokerSettings { return newImage(&Options{}).Broker })
 
 func (m *Image) groupSettings() GroupSettings {
 	number := func(name string) int64 { return parseLong(m.BrokerValue(name)) }

@@ -5,71 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"go.uber.org/zap"
 )
-
-func TestValidate(t *testing.T) {
-	good := Listener{Name: "PLAINTEXT", Protocol: Plaintext, Address: "localhost:9092"}
-	tests := map[string]struct {
-		change func(*Options)
-		want   string
-	}{
-		"defaults with a listener": {func(*Options) {}, ""},
-		"no listener":              {func(o *Options) { o.Listeners = nil }, "listeners: at least one is needed"},
-		"no name":                  {func(o *Options) { o.Listeners[0].Name = "" }, `listeners: "localhost:9092" has no name`},
-		"same name twice": {
-			func(o *Options) { o.Listeners = append(o.Listeners, good) },
-			"listeners: duplicate name PLAINTEXT",
-		},
-		"protocol": {
-			func(o *Options) { o.Listeners[0].Protocol = "QUIC" },
-			`listeners: PLAINTEXT: protocol "QUIC" is not one of [PLAINTEXT SASL_PLAINTEXT SSL SASL_SSL]`,
-		},
-		"without certificates": {
-			func(o *Options) { o.Listeners[0].Protocol = SSL },
-			`listeners: PLAINTEXT: certificates must be set for TLS protocols and only for those (protocol is SSL)`,
-		},
-		"certificates without TLS": {
-			func(o *Options) { o.Listeners[0].TLS = staticTLS{} },
-			`listeners: PLAINTEXT: certificates must be set for TLS protocols and only for those (protocol is PLAINTEXT)`,
-		},
-		"fewer handshakes than listeners": {
-			func(o *Options) {
-				o.Listeners[0].Protocol, o.Listeners[0].TLS = SSL, staticTLS{}
-				o.Listeners = append(o.Listeners, Listener{Name: "B", Protocol: SASLSSL, Address: "localhost:0", TLS: staticTLS{}})
-				o.Handshakes = 1
-			},
-			`concurrent handshakes 1: must be at least 2`,
-		},
-		"no port": {
-			func(o *Options) { o.Listeners[0].Address = "localhost" },
-			`listeners: PLAINTEXT: address "localhost" is not host:port`,
-		},
-		"port too high": {
-			func(o *Options) { o.Listeners[0].Address = "localhost:65536" },
-			`listeners: PLAINTEXT: port "65536" of "localhost:65536" is not between 0 and 65535`,
-		},
-		"several errors": {
-			func(o *Options) { o.MaxConnections, o.MaxPipelined, o.RequestMemory = 0, -1, 1000 },
-			"max.connections 0: must be at least 1\nqueued.max.request.bytes 1000: must be at least 1048576\npipelined responses -1: must be at least 1",
-		},
-	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			o := DefaultOptions()
-			o.Listeners = []Listener{good}
-			test.change(&o)
-			got := ""
-			if err := o.Validate(); err != nil {
-				got = err.Error()
-			}
-			if diff := cmp.Diff(test.want, got); diff != "" {
-				t.Error(diff)
-			}
-		})
-	}
-}
 
 func TestListenErrors(t *testing.T) {
 	taken := start(t, testOptions(), &handler{serve: echo})

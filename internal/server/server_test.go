@@ -136,9 +136,6 @@ func start(t testing.TB, o Options, h Handler) *testServer {
 
 func prepare(t testing.TB, o Options, h Handler, log *zap.Logger) *testServer {
 	t.Helper()
-	if err := o.Validate(); err != nil {
-		t.Fatal(err)
-	}
 	reg := prometheus.NewRegistry()
 	return &testServer{Server: New(o, h, log, reg), t: t, reg: reg, done: make(chan error, 1)}
 }

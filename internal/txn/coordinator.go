@@ -28,9 +28,6 @@ type Coordinator struct {
 // Open loads the log and, on a single node, tries once to write the missing markers
 // of its decisions. The caller must then call Run or Close.
 func Open(ctx context.Context, log storage.Log, o Options, logger *zap.Logger) (*Coordinator, error) {
-	if err := o.Validate(); err != nil {
-		return nil, err
-	}
 	c := &Coordinator{opts: o, log: log, logger: logger.Named("txn")}
 	if err := c.load(ctx); err != nil {
 		return nil, err

@@ -2,12 +2,12 @@ package txn
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"kaasd/internal/cluster/coordinator"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
+	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
 )
 
@@ -25,10 +25,7 @@ func LogConfig(flush storage.Flush) storage.Config {
 
 // Options configures a Coordinator. None of the options can be reloaded.
 type Options struct {
-	MaxTimeout         time.Duration // transaction.max.timeout.ms
-	TimeoutInterval    time.Duration // transaction.abort.timed.out.transaction.cleanup.interval.ms
-	Expiration         time.Duration // transactional.id.expiration.ms
-	ExpirationInterval time.Duration // transaction.remove.expired.transaction.cleanup.interval.ms
+	metadata.TransactionSettings
 
 	// ClusterExpiration, if set, returns a value that replaces Expiration and can change.
 	ClusterExpiration func() time.Duration
@@ -58,19 +55,7 @@ type Options struct {
 func DefaultOptions() Options {
 	memory := NewMemory(limit.NewBudgets(0).Transactions)
 	return Options{
-		MaxTimeout: 15 * time.Minute, TimeoutInterval: 10 * time.Second, Expiration: 7 * 24 * time.Hour, ExpirationInterval: time.Hour,
-		Sync: true, SnapshotSlack: 8 << 20, Lease: coordinator.Permanent{}, Memory: memory, Metrics: NewMetrics(memory, nil),
+		TransactionSettings: metadata.DefaultBrokerSettings().Transactions,
+		Sync:                true, SnapshotSlack: 8 << 20, Lease: coordinator.Permanent{}, Memory: memory, Metrics: NewMetrics(memory, nil),
 	}
-}
-
-// Validate reports every invalid option.
-func (o Options) Validate() error {
-	var errs []error
-	if min(o.MaxTimeout, o.TimeoutInterval, o.Expiration, o.ExpirationInterval) <= 0 {
-		errs = append(errs, errors.New("transaction timeouts and intervals must be positive"))
-	}
-	if o.Participants == nil || o.NewProducerID == nil || o.Memory == nil || o.Metrics == nil {
-		errs = append(errs, errors.New("the transaction coordinator requires Participants, NewProducerID, Memory and Metrics"))
-	}
-	return errors.Join(errs...)
 }

@@ -212,7 +212,7 @@ func TestAlterAtRequestSizeLimit(t *testing.T) {
 	t.Parallel()
 	limit := scaled(8 << 20)
 	dataDir := withTempDataDir(t)
-	small := func(c *broker.Config) { c.Network.MaxRequest = limit }
+	small := func(c *broker.Config) { c.Network.MaxRequestBytes = limit }
 	b := brokertest.Start(t, kafkaModel, dataDir, small)
 	admin := dial(t, b.Plain)
 	var entries []message.AlterClientQuotasEntry

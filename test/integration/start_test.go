@@ -35,7 +35,7 @@ func TestStartupErrorsNameTheCause(t *testing.T) {
 		{"HTTP port in use", func(c *broker.Config) { c.HTTP.Listen = taken.Addr().String() }, []string{"http.listen", port, "in use"}, false},
 		{"bad credentials", withCredentials(t, "{\n\"users\":[{\"username\":\"bob\",\"authType\":\"scram-sha-512\",\"scram\":{\"salt\":\"!\"}}]}"), []string{".json:2:", "bob", "scram.salt"}, true},
 		{"credentials without users", withCredentials(t, "{}"), []string{"users"}, true},
-		{"an unknown model", func(c *broker.Config) { c.Quota.Model = "both" }, []string{"quota.model", "both"}, false},
+		{"a scope that the model lacks", func(c *broker.Config) { c.Quota.Scope = "cluster" }, []string{"quota.scope", "quota.model=kafka"}, false},
 		{"an unknown property", func(c *broker.Config) { c.Properties["num.partition"] = "1" }, []string{"num.partition"}, false},
 		{"a bad value", func(c *broker.Config) { c.Properties["num.partitions"] = "many" }, []string{"num.partitions", "many"}, false},
 	} {

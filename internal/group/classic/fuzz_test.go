@@ -45,7 +45,7 @@ func FuzzGroup(f *testing.F) {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, script []byte) {
-		o := DefaultOptions()
+		o := defaultOptions
 		o.MaxSize = 4
 		if len(script) > 0 && script[0]%2 == 0 {
 			o.InitialDelay = 0

@@ -86,7 +86,7 @@ type script struct {
 var epoch = time.Date(2026, 11, 30, 0, 0, 0, 0, time.UTC)
 
 func newScript(t *testing.T) *script {
-	s := &script{t: t, o: DefaultOptions(), now: epoch, joins: map[string]*Future[JoinResult]{}, syncs: map[string]*Future[SyncResult]{}}
+	s := &script{t: t, o: defaultOptions, now: epoch, joins: map[string]*Future[JoinResult]{}, syncs: map[string]*Future[SyncResult]{}}
 	s.o.InitialDelay = 0
 	s.g = New(&s.o, s.newID, s.now)
 	return s
@@ -364,3 +364,6 @@ func (s *script) describe() {
 		s.printf("  %s instance=%q client=%q host=%q metadata=%q assignment=%q", m.ID, m.InstanceID, m.ClientID, m.ClientHost, m.Metadata, m.Assignment)
 	}
 }
+
+// defaultOptions are Kafka's defaults.
+var defaultOptions = Options{MinSession: 6 * time.Second, MaxSession: 30 * time.Minute, InitialDelay: 3 * time.Second, MaxSize: math.MaxInt32}

@@ -9,7 +9,7 @@ import (
 
 // Protocol selection must be linear. Comparing all pairs would take minutes here.
 func TestVeryManyProtocols(t *testing.T) {
-	o := DefaultOptions()
+	o := defaultOptions
 	o.InitialDelay = 0
 	ids := 0
 	g := New(&o, func() string { ids++; return fmt.Sprint(ids) }, epoch)
@@ -42,7 +42,7 @@ func TestVeryManyProtocols(t *testing.T) {
 // Subscriptions must be parsed once, not once per topic.
 func TestVeryManySubscriptions(t *testing.T) {
 	const members, topics = 100, 3_000
-	o := DefaultOptions()
+	o := defaultOptions
 	g := New(&o, nil, epoch)
 	var metadata []byte
 	metadata = binary.BigEndian.AppendUint32(append(metadata, 0, 1), topics)

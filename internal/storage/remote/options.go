@@ -2,13 +2,12 @@ package remote
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"kaasd/internal/kv"
 	"kaasd/internal/limit"
 	"kaasd/internal/object"
+	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -22,14 +21,13 @@ type Options struct {
 
 	// SaveMetadata returns once the bucket holds the topics and configs of all
 	// batches appended so far, and the deletions passed to Store.Delete. It is called for
-	// each WAL object, and repeated if it fails.
+	// each WAL object, and repeated if it fails. It may be nil.
 	SaveMetadata func(context.Context) error
 
 	WALInterval        time.Duration // cluster.wal.interval
 	CheckpointInterval time.Duration // cluster.checkpoint.interval
 	GCDelay            time.Duration // cluster.gc.delay
-	RetentionInterval  time.Duration // log.retention.check.interval.ms
-	ProducerExpiry     time.Duration // producer.id.expiration.ms
+	storage.Expiry
 
 	CacheBytes int64         // cluster.cache.bytes: half for WAL blocks, half for segments
 	Budgets    limit.Budgets // from limit.NewClusterBudgets
@@ -40,35 +38,13 @@ type Options struct {
 func DefaultOptions() Options {
 	return Options{
 		FS:                 vfs.OS(),
-		SaveMetadata:       func(context.Context) error { return nil },
 		WALInterval:        25 * time.Millisecond,
 		CheckpointInterval: time.Minute,
 		GCDelay:            10 * time.Minute,
-		RetentionInterval:  5 * time.Minute,
-		ProducerExpiry:     24 * time.Hour,
+		Expiry:             storage.DefaultExpiry(),
 		CacheBytes:         10 << 30,
 		Budgets:            limit.NewClusterBudgets(0),
 	}
-}
-
-// Validate reports all invalid options.
-func (o Options) Validate() error {
-	var errs []error
-	require := func(ok bool, format string, args ...any) {
-		if !ok {
-			errs = append(errs, fmt.Errorf(format, args...))
-		}
-	}
-	require(o.KV != nil && o.Bucket != nil && o.FS != nil, "a key-value store, a bucket and a file system are required")
-	require(o.Dir != "", "data.dir: a directory is required")
-	require(o.WALInterval >= 0, "cluster.wal.interval: %v is negative", o.WALInterval)
-	require(o.CheckpointInterval > 0, "cluster.checkpoint.interval: %v is not positive", o.CheckpointInterval)
-	require(o.GCDelay >= 0, "cluster.gc.delay: %v is negative", o.GCDelay)
-	require(o.RetentionInterval > 0, "log.retention.check.interval.ms: %v is not positive", o.RetentionInterval)
-	require(o.ProducerExpiry > 0, "producer.id.expiration.ms: %v is not positive", o.ProducerExpiry)
-	require(o.CacheBytes > 0, "cluster.cache.bytes: %d is not positive", o.CacheBytes)
-	require(o.Budgets.WAL > 0, "the memory budget of the WAL, %d, is not positive", o.Budgets.WAL)
-	return errors.Join(errs...)
 }
 
 func (o *Options) spoolBytes() int64   { return o.CacheBytes / 2 }

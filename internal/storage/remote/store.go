@@ -50,8 +50,8 @@ var _ storage.Store = (*Store)(nil)
 // New locks the data directory and empties its cache. It rejects, without changing it,
 // a directory with any other content. It does not contact etcd or the bucket.
 func New(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) {
-	if err := o.Validate(); err != nil {
-		return nil, err
+	if o.SaveMetadata == nil {
+		o.SaveMetadata = func(context.Context) error { return nil }
 	}
 	lock, err := claimDir(o.FS, o.Dir)
 	if err != nil {

@@ -168,12 +168,3 @@ func TestOpenChecksLockAndIDs(t *testing.T) {
 	}
 	stop(t, s)
 }
-
-func TestOptionsAreChecked(t *testing.T) {
-	if err := DefaultOptions().Validate(); err == nil {
-		t.Error("accepted options without a directory")
-	}
-	if _, err := Open(Options{DiskReserve: -1}, nil, nil); err == nil {
-		t.Error("accepted empty options")
-	}
-}

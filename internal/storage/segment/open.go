@@ -26,9 +26,6 @@ const recoverThreads = 4
 // unclean shutdown. It fails with ErrKafkaDir, without writing anything, if the
 // directory is Apache Kafka's, and with ErrIncomplete if an internal log lacks a segment.
 func Open(o Options, log *zap.Logger, reg prometheus.Registerer) (*Store, error) {
-	if err := o.Validate(); err != nil {
-		return nil, err
-	}
 	s := newStore(o, log)
 	if err := o.FS.MkdirAll(o.Dir); err != nil {
 		return nil, fmt.Errorf("create data directory %s: %w", o.Dir, err)

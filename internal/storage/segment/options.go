@@ -1,12 +1,11 @@
 package segment
 
 import (
-	"errors"
-	"fmt"
 	"math"
 	"time"
 
 	"kaasd/internal/limit"
+	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -25,16 +24,15 @@ type Options struct {
 	// needs. Otherwise they only count startups.
 	TimedEpochs bool
 
-	FlushAlways           bool          // log.flush=always; see Store.MayHaveLostWrites
-	FlushInterval         time.Duration // log.flush.interval.ms
-	FlushThreads          int           // log.flush.threads: maximum concurrent fsyncs
-	DiskReserve           int64         // log.disk.reserve, in bytes
-	CheckpointInterval    time.Duration // time between checkpoints
-	RetentionInterval     time.Duration // log.retention.check.interval.ms
-	ProducerExpiry        time.Duration // producer.id.expiration.ms
-	MaxOpenSegments       int           // idle segment files are closed above this count
-	OpenSegmentsHardLimit int           // at this count, appends sync and close a file before opening one; 0 disables
-	ColdThreads           int           // maximum concurrent reads of old segments
+	FlushAlways        bool          // log.flush=always; see Store.MayHaveLostWrites
+	FlushInterval      time.Duration // log.flush.interval.ms
+	FlushThreads       int           // log.flush.threads: maximum concurrent fsyncs
+	DiskReserve        int64         // log.disk.reserve, in bytes
+	CheckpointInterval time.Duration // time between checkpoints
+	storage.Expiry
+	MaxOpenSegments       int // idle segment files are closed above this count
+	OpenSegmentsHardLimit int // at this count, appends sync and close a file before opening one; 0 disables
+	ColdThreads           int // maximum concurrent reads of old segments
 
 	// Memory budgets in bytes, from limit.Budgets.
 	IndexCacheBytes int64
@@ -68,8 +66,7 @@ func DefaultOptions() Options {
 		FlushThreads:          16,
 		DiskReserve:           256 << 20,
 		CheckpointInterval:    time.Minute,
-		RetentionInterval:     5 * time.Minute,
-		ProducerExpiry:        24 * time.Hour,
+		Expiry:                storage.DefaultExpiry(),
 		MaxOpenSegments:       maxOpenSegments(vfs.Descriptors()),
 		OpenSegmentsHardLimit: int(min(vfs.Descriptors()/2, math.MaxInt32)),
 		IndexCacheBytes:       budgets.IndexCache,
@@ -88,30 +85,4 @@ func maxOpenSegments(descriptors uint64) int {
 		return upper
 	}
 	return int(min(max(descriptors/16*3, lower), upper))
-}
-
-// Validate reports all invalid options.
-func (o Options) Validate() error {
-	var errs []error
-	check := func(ok bool, name string, value any) {
-		if !ok {
-			errs = append(errs, fmt.Errorf("%s must be positive, got %v", name, value))
-		}
-	}
-	check(o.FlushInterval > 0, "log.flush.interval.ms", o.FlushInterval)
-	check(o.FlushThreads > 0, "log.flush.threads", o.FlushThreads)
-	check(o.CheckpointInterval > 0, "log.flush.offset.checkpoint.interval.ms", o.CheckpointInterval)
-	check(o.RetentionInterval > 0, "log.retention.check.interval.ms", o.RetentionInterval)
-	check(o.ProducerExpiry > 0, "producer.id.expiration.ms", o.ProducerExpiry)
-	check(o.MaxOpenSegments > 0, "log.max.open.segments", o.MaxOpenSegments)
-	check(o.IndexCacheBytes > 0, "log.index.cache.bytes", o.IndexCacheBytes)
-	check(o.ColdThreads > 0, "fetch.cold.threads", o.ColdThreads)
-	check(o.ProducerBytes > 0, "producer state budget", o.ProducerBytes)
-	if o.DiskReserve < 0 {
-		errs = append(errs, fmt.Errorf("log.disk.reserve must not be negative, got %d", o.DiskReserve))
-	}
-	if o.Dir == "" {
-		errs = append(errs, errors.New("data.dir is empty"))
-	}
-	return errors.Join(errs...)
 }
