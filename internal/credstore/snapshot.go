@@ -1,6 +1,7 @@
 package credstore
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -48,6 +49,20 @@ func (s *Snapshot) Scram(user string, m kafka.ScramMechanism) (kafka.ScramCreden
 	}
 	return *u.Scram, true
 }
+
+// Scrams yields the users that have a credential for the mechanism.
+func (s *Snapshot) Scrams(m kafka.ScramMechanism) iter.Seq2[string, kafka.ScramCredential] {
+	return func(yield func(string, kafka.ScramCredential) bool) {
+		for name := range s.Users {
+			if c, ok := s.Scram(name, m); ok && !yield(name, c) {
+				return
+			}
+		}
+	}
+}
+
+// Checksum returns the SHA-256 of the file.
+func (s *Snapshot) Checksum() string { return s.SHA256 }
 
 // Plain returns a password check if the user may log in with PLAIN.
 func (s *Snapshot) Plain(user string) (check func(password string) bool, ok bool) {

@@ -7,7 +7,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
-	"kaasd/internal/kafka"
 	"kaasd/internal/watch"
 )
 
@@ -78,16 +77,6 @@ func (s *Store) Reload(t watch.Trigger) watch.Result { return s.reloader.Reload(
 
 // Snapshot returns the active snapshot.
 func (s *Store) Snapshot() *Snapshot { return s.current.Load() }
-
-// Scram calls Scram on the active snapshot.
-func (s *Store) Scram(user string, m kafka.ScramMechanism) (kafka.ScramCredential, bool) {
-	return s.Snapshot().Scram(user, m)
-}
-
-// Plain calls Plain on the active snapshot.
-func (s *Store) Plain(user string) (check func(password string) bool, ok bool) {
-	return s.Snapshot().Plain(user)
-}
 
 // Subscribe calls f now, with an empty old snapshot, and after every change.
 func (s *Store) Subscribe(f Subscriber) {

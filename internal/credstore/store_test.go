@@ -355,7 +355,7 @@ func TestRunNeverDropsUnchangedUsers(t *testing.T) {
 				failed <- missed
 				return
 			default:
-				_, ok := fx.store.Scram("a", kafka.ScramSHA512)
+				_, ok := fx.store.Snapshot().Scram("a", kafka.ScramSHA512)
 				missed = missed || !ok
 			}
 		}
