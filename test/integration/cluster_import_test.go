@@ -4,10 +4,14 @@ package integration
 
 import (
 	"archive/zip"
+	"bytes"
+	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -38,15 +42,20 @@ func TestImportOfEarlierReleases(t *testing.T) {
 			noErrors(t, err)
 			defer dir.Close()
 
-			c := brokertest.StartCluster(t, 0, func(c *broker.Config) {
+			c := brokertest.StartCluster(t, 0, withTokenKey(fixtureTokenKey), func(c *broker.Config) {
 				c.Quota.Model, c.Cluster.Shards = "kafka", 4
 				c.Access = config.Access{Enabled: true, SuperUsers: []string{"User:ANONYMOUS"}}
-				c.Properties["offsets.retention.minutes"] = "52560000" // the fixtures get older
+				maps.Copy(c.Properties, fixtureProperties)
+				c.Storage.ProducerExpiry = 100 * 365 * 24 * time.Hour
 			})
 			_, err = provision.Import(t.Context(), dir, provision.Options{KV: c.KV, Bucket: c.Bucket, Shards: 4})
 			noErrors(t, err)
-			c.Start(1)
-			if diff := cmp.Diff(string(want), describeStoredState(t, c.Start(2).Plain)); diff != "" {
+			first := c.Start(1)
+			format2 := ""
+			if meta, _ := fs.ReadFile(archive, "meta.properties"); !bytes.HasPrefix(meta, []byte("version=1\n")) {
+				format2 = describeFormat2(t, first.Plain, first.SASL) // its raw clients need one broker
+			}
+			if diff := cmp.Diff(string(want), describeStoredState(t, c.Start(2).Plain)+format2); diff != "" {
 				t.Errorf("state of the cluster (-want +got):\n%s", diff)
 			}
 		})

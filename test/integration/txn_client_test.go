@@ -162,11 +162,15 @@ func (p *rawClient) readCommitted(t *testing.T, topic string) (values string) {
 		switch {
 		case got.ErrorCode != kafka.NoError:
 			t.Fatalf("fetch %s: %s", topic, got.ErrorCode)
+		case len(got.Records.Bytes) == 0 && req.Topics[0].Partitions[0].FetchOffset < got.LastStableOffset && req.MaxWaitMs == 0:
+			req.MinBytes, req.MaxWaitMs = 1, 30_000 // a cluster first downloads the records
+			continue
 		case len(got.Records.Bytes) == 0 && got.LastStableOffset < got.HighWatermark:
 			return values + "..."
 		case len(got.Records.Bytes) == 0:
 			return values
 		}
+		req.MinBytes, req.MaxWaitMs = 0, 0
 		aborted := got.AbortedTransactions
 		for _, b := range batches(t, got.Records.Bytes) {
 			req.Topics[0].Partitions[0].FetchOffset = b.NextOffset()
