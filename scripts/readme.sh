@@ -1,10 +1,10 @@
 #!/bin/bash
-# The README's quick start, docs/getting-started.md, and what docs/quota-tutorial.md does
+# docs/getting-started.md, and what docs/quotas.md does
 # with Kafka's own tools, typed as they stand there: the commands are taken from
 # the documents, only the ports are free ones and the data is elsewhere.
 . "$(dirname "$0")/lib.sh"
 
-home=$work/home page=$root/README.md plain=127.0.0.1:$(free_port) sasl=127.0.0.1:$(free_port) http=127.0.0.1:$(free_port)
+home=$work/home page=$root/docs/getting-started.md plain=127.0.0.1:$(free_port) sasl=127.0.0.1:$(free_port) http=127.0.0.1:$(free_port)
 mkdir -p "$home/dist" "$work/bin"
 ln -s "$(realpath "$kaasd")" "$home/dist/kaasd"
 kafka_tool() { # kafka_tool FILE NAME: Kafka's own script of that name
@@ -43,7 +43,6 @@ for series in limit_bytes_per_second bytes_total throttled_requests_total thrott
 done
 has "4: kaasd quota resolve says why" "$out" 'produce +1 MiB/s +user +override'
 
-page=$root/docs/getting-started.md
 has "2: kafka-configs.sh does the same" "$(typed "$(block 'add-config producer_byte_rate=1048576')")" 'Completed updating config for user ANONYMOUS'
 out=$(typed "$(block kafka-producer-perf-test.sh)")
 has "3: the lines in the middle say about 0.98 MB/sec" "$(grep 'records sent' <<<"$out" | sed '1d;$d')" '\(0\.9[789] MB/sec\)'
@@ -72,7 +71,7 @@ has "7: the offsets are reset" "$out" '^billing +orders +0 +0 *$'
 session() { sed -n 's/^\$ //p' <<<"$1"; }
 answer() { awk -v line="\$ $2" '$0 == line { on = 1; next } /^\$ / { on = 0 } on' <<<"$1"; } # answer BLOCK COMMAND
 stop_broker
-home=$work/team page=$root/docs/quota-tutorial.md
+home=$work/team page=$root/docs/quotas.md
 mkdir -p "$home/dist"
 ln -s "$(realpath "$kaasd")" "$home/dist/kaasd"
 has "tutorial 1: users" "$(typed "$(session "$(block 'kaasd user add alice')")")" 'added bob'

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Every command line tool of Apache Kafka against the real binary. Each either
-# works or says at once why it cannot, as the table in docs/tools.md has it: a tool
+# works or says at once why it cannot, as the table in docs/reference/compatibility.md has it: a tool
 # that does other than its row says, and a row that no tool was run for, fail.
 #
 #   scripts/tools.sh            all of them, with each version
@@ -215,14 +215,14 @@ tokens() {
   works "delegation-tokens --describe" '== +User:owner' delegation-tokens "${login[@]}" --describe --owner-principal User:owner
 }
 
-# table: what docs/tools.md says of each tool, against what was seen.
+# table: what docs/reference/compatibility.md says of each tool, against what was seen.
 table() {
   local seen
   seen=$(sed 's/^api-versions/broker-&/; s/-perf /-perf-test /' "$work/seen" | sort -u | python3 -c 'import sys
 seen = {}
 for line in sys.stdin: seen.setdefault(line.split()[0], []).append(line.split()[1])
 for name, how in seen.items(): print(name, how[0] if len(how) == 1 else "in part")')
-  same "docs/tools.md says what was seen" "$(sed -nE 's/^\| `kafka-([a-z0-9-]+)` \| ([a-z ]+) \|.*/\1 \2/p' "$root/docs/tools.md")" "$seen"
+  same "docs/reference/compatibility.md says what was seen" "$(sed -nE 's/^\| `kafka-([a-z0-9-]+)` \| ([a-z ]+) \|.*/\1 \2/p' "$root/docs/reference/compatibility.md")" "$seen"
 }
 
 echo '{"users": [{"username": "owner", "authType": "plain", "plainPassword": "secret"}]}' >"$work/credentials.json"

@@ -46,7 +46,7 @@ func tutorial(page string) (script string, commands int) {
 
 func TestQuotaTutorialOutput(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "quota-tutorial.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "quotas.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

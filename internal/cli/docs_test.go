@@ -54,6 +54,11 @@ func TestDocumentedCommandsParse(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	nested, err := filepath.Glob("../../docs/*/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	paths = append(paths, nested...)
 	found := 0
 	for _, path := range append(paths, "../../README.md") {
 		text, err := os.ReadFile(path)

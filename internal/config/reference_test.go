@@ -7,10 +7,10 @@ import (
 	"testing"
 )
 
-var rewrite = flag.Bool("rewrite", false, "update docs/settings.md and the golden files")
+var rewrite = flag.Bool("rewrite", false, "update docs/reference/settings.md and the golden files")
 
 func TestReferenceIsUpToDate(t *testing.T) {
-	const path, marker = "../../docs/settings.md", "-rewrite -->\n"
+	const path, marker = "../../docs/reference/settings.md", "-rewrite -->\n"
 	head, _, _ := strings.Cut(readTestFile(t, path), marker)
 	checkGolden(t, path, head+marker+reference())
 }

@@ -23,7 +23,7 @@ func differenceReason(id string) string {
 	return ""
 }
 
-// intendedDifferences are described in docs/kafka-differences.md.
+// intendedDifferences are described in docs/reference/compatibility.md.
 var intendedDifferences = []recordedDifference{
 	{"10.6-10", "there is no share coordinator"},
 	{"18.3-1 18.3-2 18.3-3 18.3-8", "metadata.version, the only feature that v3 can list as supported, does not exist"},

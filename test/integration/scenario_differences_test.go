@@ -1,7 +1,7 @@
 package integration
 
 // kafkaModelDifferences lists the scenario steps in which the kafka quota model
-// deliberately differs from Apache Kafka. See docs/kafka-differences.md.
+// deliberately differs from Apache Kafka. See docs/reference/compatibility.md.
 var kafkaModelDifferences = []difference{
 	{"acl-scram-describe-denied", []int{1, 2, 3}, "a top-level error has no per-user results"},
 	{"alter-component-order", []int{5}, "no entry of a duplicate entity is applied"},

@@ -15,7 +15,7 @@ listeners:
     port: 9092
     protocol: SASL_PLAINTEXT
 
-# Broker settings with flat keys; see docs/settings.md. They are stored in a ConfigMap,
+# Broker settings with flat keys; see docs/reference/settings.md. They are stored in a ConfigMap,
 # so pass secret settings through env. A change restarts the brokers.
 config:
   quota.model: kafka

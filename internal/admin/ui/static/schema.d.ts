@@ -1,4 +1,4 @@
-// The parts of the HTTP API's responses that the UI reads. See docs/http-api.md.
+// The parts of the HTTP API's responses that the UI reads. See docs/reference/http-api.md.
 
 export type Direction = "produce" | "fetch";
 export type Mode = "enforce" | "observe";
