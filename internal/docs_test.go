@@ -1,0 +1,141 @@
+package internal
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var (
+	repository = os.DirFS("..")
+
+	codeBlock    = regexp.MustCompile("(?ms)^ *```.*?^ *```$")
+	heading      = regexp.MustCompile(`(?m)^#+ (.*)$`)
+	notInAnchor  = regexp.MustCompile(`[^a-z0-9 _-]`)
+	relativeLink = regexp.MustCompile(`\]\(([^):\s]+)\)`)
+	citedPage    = regexp.MustCompile(`\bdocs/[\w/-]+\.md(#[\w-]+)?`)
+)
+
+func readText(t *testing.T, name string) string {
+	t.Helper()
+	text, err := fs.ReadFile(repository, name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// filesUnder returns the regular files in the given directories.
+func filesUnder(t *testing.T, dirs ...string) []string {
+	t.Helper()
+	var names []string
+	for _, dir := range dirs {
+		err := fs.WalkDir(repository, dir, func(name string, entry fs.DirEntry, err error) error {
+			if err == nil && entry.Type().IsRegular() {
+				names = append(names, name)
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return names
+}
+
+// resolves reports whether the file exists, and has the anchor unless that is empty.
+func resolves(t *testing.T, name, anchor string) bool {
+	t.Helper()
+	if _, err := fs.Stat(repository, name); err != nil {
+		return false
+	}
+	if anchor == "" {
+		return true
+	}
+	prose := codeBlock.ReplaceAllString(readText(t, name), "")
+	for _, match := range heading.FindAllStringSubmatch(prose, -1) {
+		title := notInAnchor.ReplaceAllString(strings.ToLower(match[1]), "")
+		if strings.ReplaceAll(title, " ", "-") == anchor {
+			return true
+		}
+	}
+	return false
+}
+
+func TestMarkdownLinksResolve(t *testing.T) {
+	links := 0
+	for _, page := range append(filesUnder(t, "docs"), "README.md", "CONTRIBUTING.md", "CHANGELOG.md") {
+		if path.Ext(page) != ".md" {
+			continue
+		}
+		prose := codeBlock.ReplaceAllString(readText(t, page), "")
+		for _, match := range relativeLink.FindAllStringSubmatch(prose, -1) {
+			links++
+			file, anchor, _ := strings.Cut(match[1], "#")
+			target := page
+			if file != "" {
+				target = path.Join(path.Dir(page), file)
+			}
+			if !resolves(t, target, anchor) {
+				t.Errorf("%s links to %s, which does not exist", page, match[1])
+			}
+		}
+	}
+	if links == 0 {
+		t.Error("found no links")
+	}
+}
+
+func TestCitedPagesResolve(t *testing.T) {
+	citations := 0
+	for _, name := range append(filesUnder(t, "cmd", "deploy", "internal", "scripts", "test"), "CONTRIBUTING.md") {
+		switch path.Ext(name) {
+		case ".go", ".md", ".py", ".sh", ".ts", ".yaml", ".json", ".tpl", ".txt":
+		default:
+			continue
+		}
+		text := readText(t, name)
+		if !strings.Contains(text, "docs/") {
+			continue
+		}
+		for _, citation := range citedPage.FindAllString(text, -1) {
+			citations++
+			page, anchor, _ := strings.Cut(citation, "#")
+			if !resolves(t, page, anchor) {
+				t.Errorf("%s cites %s, which does not exist", name, citation)
+			}
+		}
+	}
+	if citations == 0 {
+		t.Error("found no citations")
+	}
+}
+
+func TestPagesThatReleasesCiteExist(t *testing.T) {
+	for _, page := range []string{"alerts", "cluster-testing", "kubernetes", "memory", "performance", "policy", "settings"} {
+		if !resolves(t, "docs/"+page+".md", "") {
+			t.Errorf("docs/%s.md does not exist", page)
+		}
+	}
+}
+
+// scripts/readme.sh runs the commands of the guide, and so those of the README.
+func TestKafkaCommandsOfReadmeAreInGettingStarted(t *testing.T) {
+	guide := readText(t, "docs/getting-started.md")
+	blocks := 0
+	for _, block := range codeBlock.FindAllString(readText(t, "README.md"), -1) {
+		if !strings.HasPrefix(block, "```\nkafka-") {
+			continue
+		}
+		blocks++
+		if !strings.Contains(guide, block) {
+			t.Errorf("docs/getting-started.md lacks:\n%s", block)
+		}
+	}
+	if blocks == 0 {
+		t.Error("found no commands")
+	}
+}
