@@ -76,7 +76,8 @@ func decodeYAML(r io.Reader) ([]*yaml.Node, error) {
 
 // CountYAMLValues estimates the number of keys and values in text without parsing it. The
 // YAML library has no limit of its own, and takes a hundred times the size of "[1,1,1]".
-// Punctuation in quotes and comments makes the estimate too high.
+// A comment or a document takes the memory of two values, and counts as two. Punctuation
+// in quotes and comments makes the estimate too high.
 func CountYAMLValues(text []byte) int {
 	count := 0
 	var open []byte // unclosed brackets
@@ -93,6 +94,10 @@ func CountYAMLValues(text []byte) int {
 		case c == ']' || c == '}':
 			open = open[:max(len(open)-1, 0)]
 		case c == ',' && inBraces: // a key and its value, with or without a colon
+			count += 2
+		case c == '#' && !bytes.HasSuffix(text[:i], []byte("#")):
+			count += 2
+		case c == '-' && beforeSpace && bytes.HasSuffix(text[:i], []byte("--")):
 			count += 2
 		case c == ',', c == '-' && beforeSpace:
 			count++

@@ -99,6 +99,14 @@ func TestCountYAMLValuesIsCloseFromAbove(t *testing.T) {
 	}
 }
 
+func TestCommentsAndDocumentsCountAsYAMLValues(t *testing.T) {
+	for text, want := range map[string]int{"- 1 # a\n- 2 # b\n": 6, "#########\n": 2, "---\na\n---\nb\n": 4} {
+		if got := CountYAMLValues([]byte(text)); got != want {
+			t.Errorf("%q: got %d, want %d", text, got, want)
+		}
+	}
+}
+
 func FuzzParseYAML(f *testing.F) {
 	for _, text := range []string{"", "a: &a [*a]", "--- &a\n---\nb: *a", "\t{\"a\":\"\\/\"}", "a:\n\tb", "a: [\n\n", "\xff"} {
 		f.Add([]byte(text))
