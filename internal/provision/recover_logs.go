@@ -92,6 +92,16 @@ func (r *recoverer) restoreLog(ctx context.Context, l *recoveredLog) (*archive.L
 	return r.openLog(ctx, l.Partition, l.manifest.name)
 }
 
+// checkpoint archives c, and leaves the log with a manifest that a later recovery chooses.
+func (l *recoveredLog) checkpoint(ctx context.Context, log *archive.Log, c archive.Checkpoint) error {
+	// The cluster may have continued after an unfinished run. Once this one finishes, that
+	// run's manifest would pass for the newest, although it lacks the later records.
+	if c.Size == 0 && l.hasUnfinished {
+		return log.Republish(ctx)
+	}
+	return log.Checkpoint(ctx, c)
+}
+
 // restorePartition archives the tail, and a marker for each open transaction.
 func (r *recoverer) restorePartition(ctx context.Context, l *recoveredLog, tail []record.Batch) error {
 	log, err := r.restoreLog(ctx, l)
@@ -117,7 +127,7 @@ func (r *recoverer) restorePartition(ctx context.Context, l *recoveredLog, tail 
 	apply(markers)
 	c := newCheckpoint(append(tail, markers...))
 	c.Aborted, c.Producers = aborted, producers.SnapshotWithIdleTimes()
-	if err := log.Checkpoint(ctx, c); err != nil {
+	if err := l.checkpoint(ctx, log, c); err != nil {
 		return err
 	}
 	state := log.State()
@@ -188,7 +198,7 @@ func (r *recoverer) restoreGroups(ctx context.Context, l *recoveredLog, tail []r
 		return err
 	}
 	r.stamp(endAfter(log, tail), repairs)
-	return log.Checkpoint(ctx, newCheckpoint(append(tail, repairs...)))
+	return l.checkpoint(ctx, log, newCheckpoint(append(tail, repairs...)))
 }
 
 func (r *recoverer) repairGroups(ctx context.Context, log storage.Log) error {

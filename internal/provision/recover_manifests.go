@@ -22,6 +22,8 @@ type recoveredLog struct {
 	storage.Partition
 	manifest manifestChoice
 	tail     []walBatch // follows the manifest
+
+	hasUnfinished bool // an unfinished run has left objects
 }
 
 // manifestChoice describes the manifest that a log starts from. The zero value is none.
@@ -93,6 +95,7 @@ func (r *recoverer) findManifests(ctx context.Context) error {
 			unknown++
 			continue
 		}
+		l.hasUnfinished = slices.ContainsFunc(names, r.isFromUnfinishedRun)
 		g.Go(func() error { return r.chooseManifest(ctx, l, names) })
 	}
 	if unknown > 0 {
@@ -103,9 +106,12 @@ func (r *recoverer) findManifests(ctx context.Context) error {
 
 // isCandidate reports whether an object is a manifest of the cluster's current history.
 func (r *recoverer) isCandidate(name archive.Name) bool {
-	unfinishedRun := strings.HasPrefix(name.Incarnation(), incarnationPrefix) && name.Epoch() >= r.old.FirstEpoch
 	emptiedSince := name.Log.Topic == txn.LogID && name.Epoch() < r.old.FirstEpoch-1
-	return name.Manifest && !unfinishedRun && !emptiedSince
+	return name.Manifest && !r.isFromUnfinishedRun(name) && !emptiedSince
+}
+
+func (r *recoverer) isFromUnfinishedRun(name archive.Name) bool {
+	return strings.HasPrefix(name.Incarnation(), incarnationPrefix) && name.Epoch() >= r.old.FirstEpoch
 }
 
 // chooseManifest takes the newest manifest whose segments all exist, because the

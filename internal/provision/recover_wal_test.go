@@ -16,6 +16,7 @@ import (
 
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/cluster/registry"
 	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
 	"kaasd/internal/kv"
@@ -164,4 +165,30 @@ func TestRecoverAfterUnreadableWALDirectory(t *testing.T) {
 	equal(t, "records of the failed broker", recovered.committed("unused"), []string{"0:kept"})
 	equal(t, "records of its successor", recovered.committed("later"), []string{"0:kept"})
 	equal(t, "offset", recovered.offset("billing"), 1)
+}
+
+func TestAbandonedRecoveryMisleadsNoLaterOne(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 1, func(c *broker.Config) { c.Quota.Model, c.Cluster.CheckpointInterval = "kafka", time.Hour })
+	live := connect(t, c.Addrs()...)
+	open := live.populate()
+	c.Stop(1)
+	synctest.Test(t, func(t *testing.T) { // aborts the transaction in its manifests
+		o := Options{KV: kvtest.NewMemory(), Bucket: c.Bucket}
+		o.Progress = func(Progress) { must(t, object.Write(t.Context(), o.Bucket, "heartbeat", []byte(registry.NewToken()))) }
+		wantError(t, recoverCluster(t, o), "still writing")
+	})
+	live = connect(t, c.Start(1).Plain)
+	must(t, live.end(open, true))
+	equal(t, "offset", live.offset("open"), 2)
+	equal(t, "records", live.committed("orders"), []string{"1:plain", "4:open"})
+	c.Stop(1)
+
+	synctest.Test(t, func(t *testing.T) {
+		first, second := Options{KV: kvtest.NewMemory(), Bucket: c.Bucket}, Options{KV: kvtest.NewMemory(), Bucket: c.Bucket}
+		must(t, recoverCluster(t, first))
+		want := describe(t, first)[1:]
+		must(t, recoverCluster(t, second))
+		equal(t, "logs after the second recovery", describe(t, second)[1:], want)
+	})
 }

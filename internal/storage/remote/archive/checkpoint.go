@@ -87,6 +87,12 @@ func (l *Log) Checkpoint(ctx context.Context, c Checkpoint) error { return l.ext
 // gaps from compaction.
 func (l *Log) Import(ctx context.Context, c Checkpoint, o Origin) error { return l.extend(ctx, c, &o) }
 
+// Republish writes the current state as a manifest of this epoch, which then sorts after
+// those of all earlier ones.
+func (l *Log) Republish(ctx context.Context) error {
+	return l.update(ctx, nil, func(*manifest) error { return nil })
+}
+
 func (l *Log) extend(ctx context.Context, c Checkpoint, origin *Origin) error {
 	before := l.current.Load()
 	written := time.Now()
