@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -60,6 +61,20 @@ func TestCommitsAreSavedInTheBackground(t *testing.T) {
 		<-stopped
 		if got := c.saved().NextProducerID; got != 7 {
 			t.Errorf("got producer ID %d after a clean stop, want 7", got)
+		}
+	})
+}
+
+func TestOpenRejectsEtcdThatIsBehindTheJournal(t *testing.T) {
+	withCluster(t, func(t *testing.T, c testCluster) {
+		s, _ := c.join(Options{})
+		before := c.kv.Snapshot()
+		commit(t, s, orders)
+		c.join(Options{})
+
+		_, err := OpenShared(t.Context(), before, c.bucket, Options{}, zap.NewNop(), nil)
+		if err == nil || !strings.Contains(err.Error(), "etcd is older than the bucket") {
+			t.Errorf("got error %v, want that etcd is older than the bucket", err)
 		}
 	})
 }

@@ -50,7 +50,7 @@ type sharedState struct {
 // The image then changes only during Run, CatchUp and Update.
 func OpenShared(ctx context.Context, store kv.Store, bucket object.Bucket, o Options, logger *zap.Logger, reg prometheus.Registerer) (*Store, error) {
 	s := newSharedStore(store, bucket, o, logger)
-	err := s.shared.log.CatchUp(ctx)
+	err := s.shared.log.VerifyJournal(ctx)
 	if errors.Is(err, sharedlog.ErrMissing) {
 		err = s.createShared(ctx)
 	}

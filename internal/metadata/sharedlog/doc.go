@@ -34,6 +34,7 @@
 // before it acknowledges anything that depends on an entry. It relies on no other broker
 // for that: its first journal object begins with a snapshot, and each later one continues
 // the one before. The journal holds only committed entries, so overlapping objects agree.
+// A starting broker rejects an etcd that has lost any of them.
 //
 // Replace starts a new generation, for import and recovery. The objects of
 // an older generation are obsolete, even if they arrive late.

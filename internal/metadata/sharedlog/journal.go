@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"kaasd/internal/object"
@@ -65,6 +66,27 @@ func (l *Log) writeJournal(ctx context.Context, wanted Head) error {
 		return err
 	}
 	l.saved.Store(&to)
+	return nil
+}
+
+// VerifyJournal is CatchUp, and fails if the journal has entries that etcd has lost. New
+// entries would take their positions, and a recovery would mix the two histories.
+func (l *Log) VerifyJournal(ctx context.Context) error {
+	// The listing comes first, so etcd had committed all that it shows.
+	journal, err := listSaved(ctx, l.bucket, journalPrefix)
+	if err != nil {
+		return err
+	}
+	if err := l.CatchUp(ctx); err != nil {
+		return err
+	}
+	head := l.Head()
+	for _, o := range slices.Backward(journal) {
+		if o.head.Generation == head.Generation && o.head.End > head.End {
+			return fmt.Errorf("the log ends at entry %d in etcd and at entry %d in the bucket: etcd is older than the bucket, "+
+				"as after restoring a snapshot (stop all brokers and run `kaasd cluster recover` on an empty etcd)", head.End-1, o.head.End-1)
+		}
+	}
 	return nil
 }
 
