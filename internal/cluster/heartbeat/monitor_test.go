@@ -3,6 +3,7 @@ package heartbeat
 import (
 	"context"
 	"errors"
+	"iter"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -390,6 +391,34 @@ func TestFullBucketAllowsStartupAndDeletions(t *testing.T) {
 			b.run()
 			time.Sleep(time.Minute)
 			must(t, errors.Join(b.deleteObject(), b.stop(), first.stop()))
+		}
+	})
+}
+
+// laggingList lists an object only some time after its upload.
+type laggingList struct{ object.Bucket }
+
+func (l laggingList) List(ctx context.Context, prefix string) iter.Seq2[object.Info, error] {
+	return func(yield func(object.Info, error) bool) {
+		for info, err := range l.Bucket.List(ctx, prefix) {
+			visible := err != nil || time.Since(info.Modified) > lease
+			if visible && !yield(info, err) {
+				return
+			}
+		}
+	}
+}
+
+func TestLaggingListingStopsNoBroker(t *testing.T) {
+	simulate(t, func(t *testing.T, s stores) {
+		b := s.newBroker()
+		b.o.Bucket = laggingList{b.o.Bucket}
+		must(t, b.Join(t.Context(), s.id))
+		b.run()
+		time.Sleep(time.Minute)
+		must(t, errors.Join(b.commit(), b.deleteObject(), b.stop()))
+		if names := s.bucket.Names(objectPrefix); len(names) > 5 {
+			t.Errorf("got the objects %q, want at most 5", names)
 		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"kaasd/internal/cluster/registry"
 	"kaasd/internal/kv"
+	"kaasd/internal/object"
 )
 
 const recoverAdvice = "stop all brokers and run `kaasd cluster recover` on an empty etcd"
@@ -125,7 +126,10 @@ func (m *Monitor) verify(ctx context.Context, thorough bool) (reading, []beat, e
 		if err := m.verifyOwner(ctx); err != nil {
 			return reading{}, nil, err
 		}
-		stored := current.number == 0 || slices.Contains(listed, current.beat)
+		stored, err := m.isStored(ctx, current.beat, listed)
+		if err != nil {
+			return reading{}, nil, err
+		}
 		if stored && newest(listed, m.cluster) <= current.number+1 {
 			m.verified.Store(&start)
 			return current, listed, nil
@@ -141,6 +145,19 @@ func (m *Monitor) verify(ctx context.Context, thorough bool) (reading, []beat, e
 		}
 	}
 	return reading{}, nil, errors.New("the heartbeat changed during each listing of the bucket")
+}
+
+// isStored reports whether the bucket holds the object of b. A listing that lags behind
+// the uploads is not enough evidence to stop a cluster.
+func (m *Monitor) isStored(ctx context.Context, b beat, listed []beat) (bool, error) {
+	if b.number == 0 || slices.Contains(listed, b) {
+		return true, nil
+	}
+	_, err := object.Read(ctx, m.o.Bucket, b.object())
+	if err != nil && !errors.Is(err, object.ErrNotFound) {
+		return false, fmt.Errorf("read the heartbeat from the bucket: %w", err)
+	}
+	return err == nil, nil
 }
 
 // verifyOwner checks that no recovery has given the bucket to a new cluster.
