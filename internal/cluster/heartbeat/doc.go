@@ -39,8 +39,9 @@
 //
 // # Limits
 //
-// If all brokers crash, a snapshot from after the last beat passes. It lacks at most two
-// seconds of commits, which then look like uploads that the crash interrupted. A broker
-// that is still running detects even that, because it remembers its last write. It then
-// uploads a beat from the future, so that the other brokers and its successor stop too.
+// If all brokers crash, a snapshot from after the last beat passes. It lacks up to two
+// seconds of commits, or more on slow stores, which then look like uploads that the crash
+// interrupted. A broker that is still running detects even that, because it remembers its
+// last write. It then uploads a beat from the future, so that the other brokers and its
+// successor stop too.
 package heartbeat
