@@ -2,6 +2,7 @@ package harness
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -57,12 +58,15 @@ func Run(t testing.TB, cmd *exec.Cmd) string {
 	return p.Output()
 }
 
-// Kafka is a single-node Apache Kafka cluster.
+// Kafka is a single-node Apache Kafka cluster. It keeps its addresses and data across
+// restarts.
 type Kafka struct {
 	*Process
 	Address string // host:port of the plaintext listener
 	DataDir string
 	Startup time.Duration // from starting the JVM to the first response
+
+	args []string // of java
 }
 
 const kafkaProperties = `process.roles=broker,controller
@@ -94,21 +98,37 @@ func RunKafka(t testing.TB, jvm []string, properties ...string) *Kafka {
 	}
 	Run(t, Java(KafkaClassPath(), "kafka.tools.StorageTool", "format", "--standalone", "-t", "a2Fhc2QtdGVzdC1rYWZrYQ", "-c", config))
 
-	var err error
-	start := time.Now()
-	k.Process, err = Start(Command("java", slices.Concat(jvm, []string{"-cp", KafkaClassPath(), "kafka.Kafka", config})...))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(k.Kill)
-	client, err := kgo.NewClient(kgo.SeedBrokers(k.Address))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	if err := k.WaitUntil(func() bool { return client.Ping(t.Context()) == nil }); err != nil {
+	k.args = slices.Concat(jvm, []string{"-cp", KafkaClassPath(), "kafka.Kafka", config})
+	if err := k.Start(); err != nil {
 		t.Fatalf("start Apache Kafka: %v", err)
 	}
-	k.Startup = time.Since(start)
+	t.Cleanup(func() { k.Kill() }) // k.Process changes with each restart
 	return k
+}
+
+// Start starts or restarts Kafka and waits until it responds. The previous process must
+// have exited. Each override is a key=value that replaces a property for this run.
+func (k *Kafka) Start(overrides ...string) error {
+	client, err := kgo.NewClient(kgo.SeedBrokers(k.Address))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+
+	args := slices.Clone(k.args)
+	for _, property := range overrides {
+		args = append(args, "--override", property)
+	}
+	start := time.Now()
+	p, err := Start(serverCommand("java", args...))
+	if err != nil {
+		return err
+	}
+	if err := p.WaitUntil(func() bool { return client.Ping(context.Background()) == nil }); err != nil {
+		p.Kill()
+		return err
+	}
+	k.Process = p
+	k.Startup = time.Since(start)
+	return nil
 }
