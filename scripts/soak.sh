@@ -8,6 +8,7 @@ scripts/install.sh || exit 1
 code=0
 SOAK=1 go test -timeout 2h ./... || code=1
 SOAK=1 scripts/go-suite.sh -run ExactlyOnceThroughKills || code=1
+SOAK=1 PACKAGES=./test/e2e/differential scripts/go-suite.sh -timeout 3h || code=1
 SOAK=1 scripts/cluster-faults.sh -timeout 3h || code=1
 SOAK=1 TEST_ETCD=3.6 TEST_S3=seaweedfs PACKAGES='./test/e2e/cluster ./test/e2e/cluster/stores' scripts/go-suite.sh -timeout 3h || code=1
 SOAK=1 scripts/cluster-clients.sh || code=1

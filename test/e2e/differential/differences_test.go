@@ -1,0 +1,218 @@
+//go:build e2e
+
+package differential
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A fact is a circumstance of a request that an intended difference can depend on.
+type fact string
+
+const (
+	inCluster                     fact = "in a cluster"
+	restarted                     fact = "after a restart"
+	asGuest                       fact = "from guestHost"
+	afterRetry                    fact = "the transactional producer has sent an old batch since its last new one"
+	outOfOrder                    fact = "not the producer's next batch"
+	stableBelowStart              fact = "Kafka's last stable offset is below its log start offset"
+	latestStable                  fact = "lookup of the last stable offset"
+	transactional                 fact = "transactional"
+	topicRecreated                fact = "the topic was recreated"
+	markersPurged                 fact = "compacted with delete.retention.ms=0"
+	restartedAfterDeletion        fact = "restarted without a producer snapshot above the log start offset"
+	restartedInDeletedTransaction fact = "restarted in a transaction whose first record was deleted"
+	protocolV1                    fact = "transaction protocol V1"
+	transactionLostPartition      fact = "a partition of the transaction was deleted"
+	partitionLost                 fact = "this partition was deleted during the transaction"
+	supersededBeforeRestart       fact = "the producer wrote a later batch before a restart"
+)
+
+// A difference is a mismatch that is intended. It applies if all of its conditions hold.
+type difference struct {
+	reason string
+	api    string
+	fields []string // prefixes of field names
+	facts  []fact
+	values func(kafka, kaasd string) bool // nil allows any
+	// diverges is set if the systems are in different states afterwards. The rest of the
+	// history is then not compared.
+	diverges bool
+}
+
+// differences is the list of all intended differences. Those that users can notice are
+// also in docs/reference/compatibility.md.
+//
+// These others would end many histories, so sessions even them out:
+//
+//   - Kafka skips an epoch when InitProducerId aborts a transaction. Clients take whichever
+//     epoch they are given (epochName).
+//   - An invalid V2 batch does not add its partition, which needs no marker (write).
+//   - Producers expire by the time of their last write, so a backfill stays idempotent
+//     (commonSettings).
+//   - An empty share group without delivery state is deleted, because it holds nothing
+//     (setUpGroups).
+//   - A streams member may still own a task that a recreated topic lacks (streamsBeat).
+//   - Leader epochs, assignments and error messages are the broker's choice
+//     (incidentalFields, assignorChoices).
+var differences = []*difference{
+	{
+		reason: "there is no __consumer_offsets topic",
+		api:    "DescribeTransactions", fields: []string{"Topic __consumer_offsets"},
+	},
+	{
+		reason: "a deleted partition needs no marker, so it is no longer part of the transaction",
+		api:    "DescribeTransactions", fields: []string{"Topic "}, facts: []fact{transactionLostPartition},
+	},
+	{
+		reason: "the response to a duplicate batch omits its timestamp",
+		api:    "Produce", fields: []string{"LogAppendTime"}, facts: []fact{retry},
+		values: func(_, kaasd string) bool { return kaasd == "-1" },
+	},
+	{
+		reason: "the number of passes that the cleaner needs to remove a marker differs",
+		api:    "Fetch", fields: []string{"Markers"}, facts: []fact{markersPurged},
+	},
+	{
+		reason: "topology descriptions (KIP-1331) need no plugin",
+		api:    "StreamsGroupHeartbeat", fields: []string{"TopologyDescriptionRequired"}, values: are("false", "true"),
+	},
+	{
+		reason: "a V1 transaction cannot continue in a recreated topic, which would hold only its end",
+		api:    "Produce", fields: []string{"ErrorCode"}, facts: []fact{protocolV1, partitionLost},
+		values: func(_, kaasd string) bool {
+			return kaasd == "TRANSACTION_ABORTABLE" || kaasd == "INVALID_TXN_STATE"
+		},
+		diverges: true,
+	},
+	{
+		reason: "a recreated topic gets no marker for a transaction that wrote to its predecessor",
+		api:    "end of the log", fields: []string{"Offset"}, facts: []fact{partitionLost},
+		values:   func(kafka, kaasd string) bool { return number(kafka) == number(kaasd)+1 },
+		diverges: true,
+	},
+	{
+		reason: "retries of the last five batches are recognized after a restart, not only of the last one",
+		api:    "Produce", fields: []string{"ErrorCode"}, facts: []fact{retry, supersededBeforeRestart},
+		values: are("OUT_OF_ORDER_SEQUENCE_NUMBER", ""),
+	},
+	{
+		reason: "a batch is validated before the coordinator is asked about its transaction",
+		api:    "Produce", fields: []string{"ErrorCode"},
+		values: func(kafka, kaasd string) bool {
+			return slices.Contains(transactionErrors, kafka) && slices.Contains(invalidBatchErrors, kaasd)
+		},
+	},
+	{
+		reason: "the size of offset metadata is checked before the membership",
+		api:    "OffsetCommit", fields: []string{"ErrorCode"},
+		values: func(kafka, kaasd string) bool { return kafka != "" && kaasd == "OFFSET_METADATA_TOO_LARGE" },
+	},
+	{
+		reason: "a restart does not give a recreated topic the configs of its predecessor",
+		api:    "DescribeConfigs", fields: slices.Collect(maps.Keys(topicConfigs)), facts: []fact{topicRecreated, restarted},
+		values: func(kafka, kaasd string) bool {
+			return strings.HasSuffix(kafka, "/DYNAMIC_TOPIC_CONFIG") && strings.HasSuffix(kaasd, "/DEFAULT_CONFIG")
+		},
+		diverges: true,
+	},
+	{
+		reason: "permission to delete on the cluster does not override the ACLs of a topic",
+		api:    "DeleteTopics", fields: []string{"ErrorCode"}, facts: []fact{asGuest},
+		values:   func(_, kaasd string) bool { return kaasd == "TOPIC_AUTHORIZATION_FAILED" },
+		diverges: true,
+	},
+	{
+		reason: "a retry that begins a transaction does not make the next batch look out of order",
+		api:    "Produce", fields: []string{"ErrorCode"}, facts: []fact{inOrder, afterRetry},
+		values: are("OUT_OF_ORDER_SEQUENCE_NUMBER", ""), diverges: true,
+	},
+	{
+		reason: "the last stable offset is never below the log start offset",
+		api:    "Fetch", fields: []string{"LastStableOffset"}, facts: []fact{stableBelowStart}, values: lowerInKafka,
+	},
+	{
+		reason: "the last stable offset is never below the log start offset",
+		api:    "ListOffsets", fields: []string{"Offset"}, facts: []fact{stableBelowStart, latestStable}, values: lowerInKafka,
+	},
+	{
+		reason: "a share group gets no records below the log start offset, even if their batch extends beyond it",
+		api:    "ShareFetch", fields: []string{"Deleted"},
+		values: func(_, kaasd string) bool { return kaasd == "" },
+	},
+	{
+		reason: keepsTransactions,
+		api:    "Fetch", fields: []string{"LastStableOffset"}, facts: []fact{restartedInDeletedTransaction},
+		values: func(kafka, kaasd string) bool { return lowerInKafka(kaasd, kafka) }, diverges: true,
+	},
+	{
+		reason: keepsTransactions,
+		api:    "DescribeProducers", fields: []string{"Producer "}, facts: []fact{restartedInDeletedTransaction},
+		values: func(_, kaasd string) bool { return kaasd != "" && !strings.HasSuffix(kaasd, "transaction -1)") }, diverges: true,
+	},
+	{
+		reason: keepsProducers,
+		api:    "DescribeProducers", fields: []string{"Producer "}, facts: []fact{restartedAfterDeletion},
+		values: func(kafka, kaasd string) bool {
+			return kafka == "" || strings.Contains(kafka, "sequence -1,") && kaasd != ""
+		},
+	},
+	{
+		reason: keepsProducers + ", so a retry is not appended again",
+		api:    "Produce", fields: []string{"BaseOffset"}, facts: []fact{restartedAfterDeletion, retry},
+		values: func(kafka, kaasd string) bool { return lowerInKafka(kaasd, kafka) }, diverges: true,
+	},
+	{
+		reason: keepsProducers + ", so a wrong sequence or epoch is rejected",
+		api:    "Produce", fields: []string{"ErrorCode"}, facts: []fact{restartedAfterDeletion, outOfOrder},
+		values: func(kafka, kaasd string) bool {
+			return kafka == "" && (kaasd == "OUT_OF_ORDER_SEQUENCE_NUMBER" || kaasd == "INVALID_PRODUCER_EPOCH")
+		},
+		diverges: true,
+	},
+	{
+		reason: keepsProducers + ", so a transactional producer can continue",
+		api:    "Produce", fields: []string{"ErrorCode"}, facts: []fact{restartedAfterDeletion, transactional},
+		values: are("OUT_OF_ORDER_SEQUENCE_NUMBER", ""), diverges: true,
+	},
+	{
+		reason: "a cluster moves partitions by itself, which ends an epoch",
+		api:    "OffsetForLeaderEpoch", fields: []string{"EndOffset"}, facts: []fact{inCluster},
+	},
+}
+
+const (
+	keepsProducers    = "a restart keeps the producers whose records were deleted"
+	keepsTransactions = "a restart keeps an open transaction whose first records were deleted"
+)
+
+func lowerInKafka(kafka, kaasd string) bool { return number(kafka) < number(kaasd) }
+
+var transactionErrors = []string{"INVALID_PRODUCER_EPOCH", "INVALID_PRODUCER_ID_MAPPING", "INVALID_TXN_STATE", "TRANSACTION_ABORTABLE"}
+
+func number(text string) int {
+	n, _ := strconv.Atoi(text) // a missing field is 0
+	return n
+}
+
+// are matches one pair of values. The empty string is a missing field, or no error.
+func are(kafka, kaasd string) func(string, string) bool {
+	return func(a, b string) bool { return a == kafka && b == kaasd }
+}
+
+func explain(m *mismatch, cluster bool) *difference {
+	holds := func(f fact) bool { return slices.Contains(m.kafka.facts, f) || f == inCluster && cluster }
+	for _, d := range differences {
+		switch {
+		case d.api != m.kafka.api:
+		case !slices.ContainsFunc(d.fields, func(prefix string) bool { return strings.HasPrefix(m.field, prefix) }):
+		case slices.ContainsFunc(d.facts, func(f fact) bool { return !holds(f) }):
+		case d.values == nil || d.values(m.kafka.fields[m.field], m.kaasd.fields[m.field]):
+			return d
+		}
+	}
+	return nil
+}

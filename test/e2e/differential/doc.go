@@ -1,0 +1,17 @@
+// Package differential sends the same random histories to kaasd and to Apache Kafka, and
+// compares the responses. The tests need the build tag e2e.
+//
+//  1. A seed generates a history: a list of steps, such as a write or a compaction, with
+//     restarts between them.
+//  2. Each system runs the history by itself, in a session that keeps what clients keep:
+//     producer IDs, sequences, member epochs. Many histories run side by side under
+//     separate name prefixes and share the restarts.
+//  3. A step waits for the effects that it starts, such as markers or retention, so the next
+//     step finds the same state on a machine of any speed.
+//  4. Responses are normalized: generated IDs become names, and lists are sorted.
+//  5. The transcripts must be equal, except for the list in differences_test.go.
+//  6. A history that differs is shortened by running random subsets of its steps.
+//
+// Only whole logs expire or are compacted, because the systems roll segments at different
+// offsets. Quotas are changed and described, but are too high to throttle.
+package differential
