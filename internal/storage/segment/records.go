@@ -61,7 +61,7 @@ func (r *records) Headers() iter.Seq2[record.Batch, error] {
 }
 
 func (r *records) WriteTo(w io.Writer) (int64, error) {
-	part := storage.FileRange{File: r.file, Name: r.seg.path, Pos: r.pos, Size: r.size, Buffers: r.store.buffers}
+	part := storage.FileRange{File: r.file, Name: r.seg.logPath, Pos: r.pos, Size: r.size, Buffers: r.store.buffers}
 	if r.cold {
 		part.File = (*coldFile)(r)
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"strconv"
+	"strings"
 	"testing"
 
 	"kaasd/internal/storage"
@@ -100,8 +101,9 @@ func TestWriteToReportsShortTransfers(t *testing.T) {
 	r := slice.Records.(*records)
 	r.size += 10
 	for _, w := range []io.Writer{new(bytes.Buffer), new(socket)} {
-		if n, err := r.WriteTo(w); !errors.Is(err, io.ErrUnexpectedEOF) {
-			t.Errorf("%T: %d bytes, %v", w, n, err)
+		n, err := r.WriteTo(w)
+		if !errors.Is(err, io.ErrUnexpectedEOF) || !strings.Contains(err.Error(), "00000000000000000000.log at ") {
+			t.Errorf("%T: got %d bytes, %v; want an unexpected EOF that names the file", w, n, err)
 		}
 	}
 	// A partial sendfile must not fall back to copying.

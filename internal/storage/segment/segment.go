@@ -40,9 +40,10 @@ var errSegmentDeleted = compact.ErrStale
 // segment is one file of record batches. Appends go to a log's last, active segment. The
 // others are sealed and immutable.
 type segment struct {
-	base  int64
-	path  string // file path without the suffix
-	files *fileCache
+	base    int64
+	path    string // file path without the suffix
+	logPath string // path + logSuffix, stored so that a fetch does not allocate it
+	files   *fileCache
 
 	size       atomic.Int64 // bytes of whole batches
 	flushed    atomic.Int64 // size at the start of the last fsync
@@ -69,6 +70,7 @@ type segment struct {
 
 func (s *Store) newSegment(dir string, base int64) *segment {
 	seg := &segment{base: base, path: path.Join(dir, baseName(base)), files: s.files, slot: -1}
+	seg.logPath = seg.path + logSuffix
 	seg.next.Store(base)
 	seg.visibleEnd.Store(base)
 	seg.maxTS.Store(unknownTimestamp)
