@@ -1,6 +1,5 @@
 // Package config defines the settings of a broker, and builds a Broker from flags,
-// environment variables and a
-// configuration file (YAML or Kafka's server.properties).
+// environment variables and a configuration file (YAML or Kafka's server.properties).
 //
 // The precedence is flag, KAASD_ variable, KAFKA_ or KAFKA_CFG_ variable, file,
 // default. Whatever its source, a Kafka broker setting falls into one class:

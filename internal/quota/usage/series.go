@@ -9,7 +9,7 @@ import (
 
 // clientSeries is what earlier scrapes saw of a client.
 type clientSeries struct {
-	counters [model.Directions + 1]series.Counter[bucket.Counts] // in the order of clientRecord.counters
+	counters [model.Directions + 1]series.Counter[bucket.Counts] // in the order of Client.counters
 
 	exported, wasNearLimit  bool
 	exportedAt, nearLimitAt int64 // ticks
