@@ -11,8 +11,8 @@ import (
 // layers lists the package trees from the lowest layer to the highest. A package
 // may import lower layers and its own tree.
 var layers = [][]string{
-	{"kafka", "fatal", "fault"},
-	{"codec", "watch", "limit", "textfile", "bytesize"},
+	{"kafka", "fatal", "fault", "ctxtime"},
+	{"codec", "watch", "limit", "metric", "textfile", "bytesize"},
 	{"kv", "object"},
 	{"server", "quota", "auth", "credstore", "certificate", "storage"},
 	{"metadata", "cluster"},

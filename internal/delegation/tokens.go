@@ -19,6 +19,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/auth"
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 )
@@ -136,10 +137,8 @@ func (m *Tokens) Run(ctx context.Context) {
 		if _, err := m.store.Update(ctx, removeExpired); err != nil && ctx.Err() == nil {
 			m.log.Error("cannot delete expired delegation tokens", zap.Error(err))
 		}
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, m.options.CheckInterval) {
 			return
-		case <-time.After(m.options.CheckInterval):
 		}
 	}
 }

@@ -14,6 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/cache"
+
+	"kaasd/internal/ctxtime"
 )
 
 const (
@@ -80,7 +82,7 @@ func (s *Syncer) Run(ctx context.Context) {
 		} else if ctx.Err() == nil {
 			s.reportError("cannot list the KafkaUser resources", zap.Error(err))
 		}
-		if !receive(ctx, time.After(retryDelay)) {
+		if !ctxtime.Sleep(ctx, retryDelay) {
 			return
 		}
 	}
@@ -115,7 +117,7 @@ func (s *Syncer) follow(ctx context.Context) {
 		if s.userWatch.open() && s.secretWatch.open() {
 			delay = s.finishPass(s.pass(ctx, users.objects(), secrets.objects()))
 		}
-		if !receive(ctx, time.After(delay)) || !receive(ctx, s.changed) {
+		if !ctxtime.Sleep(ctx, delay) || !receive(ctx, s.changed) {
 			return
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/kv"
 	"kaasd/internal/metadata/sharedlog"
 	"kaasd/internal/object"
@@ -49,7 +50,7 @@ func (s *Store) trySave(ctx context.Context) {
 // keepSaving saves this broker's commits until ctx is canceled, and once more then.
 func (s *Store) keepSaving(ctx context.Context) {
 	for running := true; running; {
-		running = sleep(ctx, saveInterval)
+		running = ctxtime.Sleep(ctx, saveInterval)
 		if s.shared.unsaved.Swap(false) {
 			s.trySave(context.WithoutCancel(ctx))
 		}
@@ -72,7 +73,7 @@ func (s *Store) Maintain(ctx context.Context, interval time.Duration) {
 				s.reportFailure(opCopy, err)
 			}
 		}
-		if !sleep(ctx, interval) {
+		if !ctxtime.Sleep(ctx, interval) {
 			return
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/kafka"
 )
 
@@ -39,7 +40,7 @@ func (m *Image) isRecorded() bool {
 func (s *Store) MaintainDeletionSettings(ctx context.Context, live func() []kafka.BrokerID) {
 	var logged map[string]string
 	var absentSince map[kafka.BrokerID]time.Time
-	for running := true; running; running = sleep(ctx, recordInterval) {
+	for running := true; running; running = ctxtime.Sleep(ctx, recordInterval) {
 		m, brokers, now := s.Image(), live(), time.Now()
 		s.logOverruled(m, logged)
 		logged = m.overruled

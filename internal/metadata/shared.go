@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/fatal"
 	"kaasd/internal/kafka"
 	"kaasd/internal/kv"
@@ -104,7 +105,7 @@ func (s *Store) Run(ctx context.Context) error {
 		watch, cancel := context.WithTimeout(ctx, watchLifetime)
 		if err := s.shared.log.Follow(watch); watch.Err() == nil {
 			s.reportFailure(opWatch, err)
-			sleep(ctx, retryDelay)
+			ctxtime.Sleep(ctx, retryDelay)
 		}
 		cancel()
 	}
@@ -187,7 +188,7 @@ func (s *sharedState) yieldIfBusy(ctx context.Context) {
 	case !time.Now().Before(s.busyUntil):
 		s.busySince = time.Now()
 	case time.Since(s.busySince) > maxBusy:
-		sleep(ctx, pause)
+		ctxtime.Sleep(ctx, pause)
 		s.busySince = time.Now()
 	}
 }
@@ -195,7 +196,7 @@ func (s *sharedState) yieldIfBusy(ctx context.Context) {
 // awaitCatchUp retries a catch-up until ctx ends.
 func (s *Store) awaitCatchUp(ctx context.Context) error {
 	for {
-		if err := s.shared.log.CatchUp(ctx); err == nil || !sleep(ctx, retryDelay) {
+		if err := s.shared.log.CatchUp(ctx); err == nil || !ctxtime.Sleep(ctx, retryDelay) {
 			return err
 		}
 	}
@@ -229,15 +230,5 @@ func (s *Store) reportFailure(operation string, err error) {
 	s.shared.failures.WithLabelValues(operation).Inc()
 	if suppressed, ok := s.shared.failureLog.Allow(operation, "", time.Now()); ok {
 		s.logger.Warn("cluster metadata operation failed", zap.String("operation", operation), zap.Error(err), limit.Suppressed(suppressed))
-	}
-}
-
-// sleep reports whether d passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kaasd/internal/cluster/registry"
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/remote/wal"
@@ -123,9 +124,7 @@ func (r *recoverer) checkQuiet(ctx context.Context) error {
 	if r.heartbeat != "" {
 		wait = heartbeatWait
 	}
-	select {
-	case <-time.After(wait):
-	case <-ctx.Done():
+	if !ctxtime.Sleep(ctx, wait) {
 		return ctx.Err()
 	}
 	r.wals, err = r.listWALs(ctx)

@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sync/singleflight"
 
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/watch"
 )
 
@@ -128,10 +129,8 @@ func (c *keyCache) Run(ctx context.Context) {
 		default:
 			backoff = 0
 		}
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, max(delay, minRefreshDelay)) {
 			return
-		case <-time.After(max(delay, minRefreshDelay)):
 		}
 	}
 }

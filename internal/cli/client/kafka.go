@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/ctxtime"
 )
 
 const (
@@ -110,10 +111,8 @@ func (c *Cluster) waitReachable(ctx context.Context) error {
 		if last == nil || ctx.Err() == nil && !isTimeout(err) {
 			last = err
 		}
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, 200*time.Millisecond) {
 			return exit.Errorf(exit.Unreachable, "cannot reach %s in %v%s", c.Address, timeout, explainDialError(last))
-		case <-time.After(200 * time.Millisecond):
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/perf"
+	"kaasd/internal/ctxtime"
 )
 
 //go:embed policy.yaml
@@ -82,10 +83,7 @@ func (t Tenant) produce(ctx context.Context, address string) error {
 		if _, err := producer.Run(ctx, t.user.dialer(address, kgo.ClientID(t.ClientID))); err != nil {
 			return fmt.Errorf("produce as %s: %w", t.ClientID, err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(t.phase):
-		}
+		ctxtime.Sleep(ctx, t.phase)
 	}
 	return nil
 }

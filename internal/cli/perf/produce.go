@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/internal/cli/client"
+	"kaasd/internal/ctxtime"
 )
 
 // batchOverhead exceeds the size of the batch and record headers.
@@ -56,10 +57,8 @@ func (p Producer) send(ctx context.Context, c *client.Cluster, m *meter) error {
 	start := time.Now()
 	for sent := int64(0); (p.Bytes == 0 || sent < p.Bytes) && ctx.Err() == nil; sent += p.RecordSize {
 		if wait := p.timeFor(sent) - time.Since(start); wait > 0 {
-			select {
-			case <-ctx.Done():
+			if !ctxtime.Sleep(ctx, wait) {
 				return context.Cause(ctx)
-			case <-time.After(wait):
 			}
 		}
 		c.Produce(ctx, &kgo.Record{Value: value}, acknowledged)

@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/admin"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/ctxtime"
 )
 
 // SortOrders lists the values of Options.Sort, in the order that the s key cycles
@@ -41,10 +42,8 @@ type Report struct {
 func Once(ctx context.Context, h *client.HTTP, o Options) (Report, error) {
 	v := view{Options: o}
 	for _, delay := range []time.Duration{0, o.Interval} {
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, delay) {
 			return Report{}, ctx.Err()
-		case <-time.After(delay):
 		}
 		s, err := fetchSample(ctx, h, v.query())
 		if err != nil {

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"kaasd/internal/ctxtime"
 )
 
 // Lease is a broker's right to the logs that it has acquired. Implementations are
@@ -42,10 +44,8 @@ const (
 // the lease is in doubt. name identifies the log in messages.
 func Reload(ctx context.Context, lease Lease, name string, load func(context.Context) error, logger *zap.Logger) {
 	for delay := minReloadDelay; ; {
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, delay) {
 			return
-		case <-time.After(delay):
 		}
 		if !lease.Serving() {
 			delay = minReloadDelay

@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/kv"
 )
 
@@ -58,7 +59,7 @@ func (s *session) extend(requested time.Time) {
 // an outage it is often still alive, and the broker resumes with the logs it had.
 func (s *session) renewLease() {
 	inDoubt := false
-	for wait := s.opts.heartbeat(); sleep(s.ctx, wait); {
+	for wait := s.opts.heartbeat(); ctxtime.Sleep(s.ctx, wait); {
 		requested := time.Now()
 		err := s.opts.KV.Renew(s.ctx, s.leaseID)
 		switch {
@@ -86,7 +87,7 @@ func (s *session) renewLease() {
 
 // monitorSelf ends the session when Options.SelfCheck fails.
 func (s *session) monitorSelf() {
-	for sleep(s.ctx, s.opts.heartbeat()) {
+	for ctxtime.Sleep(s.ctx, s.opts.heartbeat()) {
 		if err := s.opts.SelfCheck(); err != nil {
 			s.cancel(err)
 		}

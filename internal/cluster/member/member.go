@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"kaasd/internal/cluster/registry"
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/kv"
 )
 
@@ -100,7 +101,7 @@ func (m *Member) runSessions(ctx context.Context) error {
 // for a conflicting broker to disappear, which may be a killed predecessor. Other
 // failures have that limit only at startup.
 func (m *Member) join(ctx context.Context, first bool) (*session, error) {
-	for since := time.Now(); ctx.Err() == nil; sleep(ctx, m.opts.heartbeat()/4) {
+	for since := time.Now(); ctx.Err() == nil; ctxtime.Sleep(ctx, m.opts.heartbeat()/4) {
 		s, err := m.begin(ctx)
 		if err == nil || ctx.Err() != nil {
 			return s, nil
@@ -165,13 +166,4 @@ func (m *Member) revoke(ctx context.Context) error {
 	}
 	m.lease = 0
 	return nil
-}
-
-// sleep reports whether d passed before ctx was canceled.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }

@@ -9,6 +9,7 @@ import (
 	"kaasd/internal/cluster"
 	"kaasd/internal/cluster/assign"
 	"kaasd/internal/cluster/registry"
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/kafka"
 )
 
@@ -20,7 +21,7 @@ func (m *Member) Reassign(ctx context.Context, pins map[cluster.LogID]kafka.Brok
 	defer cancel()
 	for logs := range slices.Chunk(slices.Collect(maps.Keys(pins)), registry.BatchSize) {
 		for err := m.pin(ctx, logs, pins); err != nil; err = m.pin(ctx, logs, pins) {
-			if !sleep(ctx, retryDelay/4) {
+			if !ctxtime.Sleep(ctx, retryDelay/4) {
 				return kafka.Hide(kafka.RequestTimedOut, fmt.Errorf("store the assignment: %w", err))
 			}
 		}

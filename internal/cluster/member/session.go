@@ -14,6 +14,7 @@ import (
 
 	"kaasd/internal/cluster"
 	"kaasd/internal/cluster/registry"
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/kv"
 )
 
@@ -98,7 +99,7 @@ func (s *session) reconcile(step func(*registry.State) error) {
 			}
 		}
 		// A step scans all logs, so a larger cluster collects more changes per step.
-		sleep(s.ctx, time.Duration(len(state.Owners))*time.Microsecond)
+		ctxtime.Sleep(s.ctx, time.Duration(len(state.Owners))*time.Microsecond)
 		select {
 		case <-changed:
 		case <-time.After(wait):

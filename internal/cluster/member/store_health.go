@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/kafka"
 )
 
@@ -19,7 +20,7 @@ var errStoreUnreachable = errors.New("this broker cannot use the object store, b
 // general outage does not end for all brokers at the same moment.
 func (s *session) monitorStore() {
 	var since time.Time
-	for sleep(s.ctx, s.opts.heartbeat()) {
+	for ctxtime.Sleep(s.ctx, s.opts.heartbeat()) {
 		switch {
 		case !s.stalled() || !s.peerHasAccess():
 			since = time.Time{}
@@ -46,7 +47,7 @@ func (s *session) peerHasAccess() bool {
 
 // awaitStore blocks until this broker can use the store or ctx is canceled.
 func (m *Member) awaitStore(ctx context.Context) {
-	for sleep(ctx, m.opts.heartbeat()) {
+	for ctxtime.Sleep(ctx, m.opts.heartbeat()) {
 		err := m.probe(ctx, m.opts.Self)
 		if err == nil {
 			return

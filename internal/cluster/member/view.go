@@ -11,6 +11,7 @@ import (
 
 	"kaasd/internal/cluster"
 	"kaasd/internal/cluster/registry"
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/kafka"
 	"kaasd/internal/kv"
 )
@@ -46,7 +47,7 @@ func (m *Member) follow(ctx context.Context) error {
 		if errors.Is(err, registry.ErrFormat) {
 			return err
 		}
-		if !sleep(ctx, retryDelay) {
+		if !ctxtime.Sleep(ctx, retryDelay) {
 			return nil
 		}
 		m.retries.Warn("cannot follow the cluster state; reloading it", zap.Error(err))

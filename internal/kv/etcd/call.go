@@ -12,6 +12,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/metadata"
+
+	"kaasd/internal/ctxtime"
 )
 
 const (
@@ -94,10 +96,7 @@ func (s *Store) probeUntil(ctx context.Context, start time.Time, abandon context
 				abandon(errOvertaken)
 			}
 		})
-		select {
-		case <-time.After(time.Since(start) / 4):
-		case <-ctx.Done():
-		}
+		ctxtime.Sleep(ctx, time.Since(start)/4)
 	}
 }
 

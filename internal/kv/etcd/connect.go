@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.uber.org/zap"
 
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/kv"
 )
 
@@ -71,9 +72,7 @@ func (s *Store) waitUntilAvailable(ctx context.Context, wait time.Duration, log 
 		if !time.Now().Before(deadline) {
 			return err
 		}
-		select {
-		case <-time.After(200 * time.Millisecond):
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, 200*time.Millisecond) {
 			return errors.Join(ctx.Err(), err)
 		}
 	}

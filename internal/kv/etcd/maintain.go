@@ -9,6 +9,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.uber.org/zap"
+
+	"kaasd/internal/ctxtime"
 )
 
 const (
@@ -46,10 +48,7 @@ func (s *Store) Maintain(ctx context.Context, o Maintenance) {
 		if o.Retention > 0 {
 			m.compact(ctx, used > crowdedShare)
 		}
-		select {
-		case <-time.After(interval):
-		case <-ctx.Done():
-		}
+		ctxtime.Sleep(ctx, interval)
 	}
 }
 

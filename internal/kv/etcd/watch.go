@@ -13,6 +13,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/kv"
 )
 
@@ -55,9 +56,7 @@ func (s *Store) Watch(ctx context.Context, prefix string, after kv.Revision) ite
 // monitor returns when a member can no longer be trusted to deliver events.
 func (s *Store) monitor(ctx context.Context, m *member, after kv.Revision) error {
 	for {
-		select {
-		case <-time.After(probeInterval):
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, probeInterval) {
 			return ctx.Err()
 		}
 		r, err := callOrAbandon(ctx, s, m, opStatus, s.probe)

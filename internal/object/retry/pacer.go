@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"kaasd/internal/ctxtime"
 )
 
 const (
@@ -42,7 +44,7 @@ func (p *pacer) wait(ctx context.Context) error {
 		return ctx.Err()
 	}
 	delay := max(0, p.currentInterval()-time.Since(p.started))
-	if !sleep(ctx, delay) {
+	if !ctxtime.Sleep(ctx, delay) {
 		return ctx.Err()
 	}
 	p.delayed.Add(delay.Seconds())

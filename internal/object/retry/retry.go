@@ -20,6 +20,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/object"
 )
 
@@ -158,18 +159,9 @@ func (c *call) backOff(err error) bool {
 		return false
 	}
 	c.delay = min(max(2*c.delay, minDelay), maxDelay)
-	if !sleep(c.ctx, c.delay/2+rand.N(c.delay/2)) {
+	if !ctxtime.Sleep(c.ctx, c.delay/2+rand.N(c.delay/2)) {
 		return false
 	}
 	c.retries.Inc()
 	return true
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/fault"
 	"kaasd/internal/object"
 	"kaasd/internal/object/objecttest"
@@ -155,7 +156,7 @@ func TestBrokenDownloadContinues(t *testing.T) {
 	stallOnce := func(ctx context.Context) error {
 		if !stalled {
 			stalled = true
-			sleep(ctx, time.Hour)
+			ctxtime.Sleep(ctx, time.Hour)
 		}
 		return object.ErrUnavailable
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/object"
 )
 
@@ -125,9 +126,7 @@ func (b *Bucket) waitUntilAvailable(ctx context.Context, wait time.Duration) err
 		if !errors.Is(err, object.ErrUnavailable) || !time.Now().Before(deadline) {
 			return err
 		}
-		select {
-		case <-time.After(200 * time.Millisecond):
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, 200*time.Millisecond) {
 			return errors.Join(ctx.Err(), err)
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"kaasd/internal/ctxtime"
 )
 
 // throttleStep is the burst of a throttle, and how soon a waiter notices a new rate.
@@ -26,10 +28,7 @@ func (t *throttle) setRate(rate float64) {
 // wait charges n bytes and blocks while the bucket is in debt.
 func (t *throttle) wait(ctx context.Context, n int) error {
 	for delay := t.charge(n); delay > 0 && ctx.Err() == nil; delay = t.charge(0) {
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
-		}
+		ctxtime.Sleep(ctx, delay)
 	}
 	return ctx.Err()
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"kaasd/internal/ctxtime"
 )
 
 // batcher lets concurrent callers share a round trip. One batch is processed at a time,
@@ -49,7 +51,7 @@ func (b *batcher[T]) do(ctx context.Context, request T) error {
 }
 
 func (b *batcher[T]) run() {
-	for sleep(b.session.ctx, b.linger) {
+	for ctxtime.Sleep(b.session.ctx, b.linger) {
 		b.mu.Lock()
 		current := b.next
 		b.next, b.running = nil, current != nil

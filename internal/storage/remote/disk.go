@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/storage/vfs"
 )
 
@@ -44,7 +45,7 @@ func (o *Options) requireFree(bytes int64) (free int64, err error) {
 // MonitorDisk runs until ctx is canceled, or fails once the cache's disk is persistently
 // unusable. The store can then neither read nor checkpoint, so its logs must fail over.
 func (s *Store) MonitorDisk(ctx context.Context) error {
-	for failures := 0; sleep(ctx, diskCheckInterval); {
+	for failures := 0; ctxtime.Sleep(ctx, diskCheckInterval); {
 		err := s.probeDisk()
 		if errors.Is(err, vfs.ErrFull) { // other files have taken the space since startup
 			current := s.session.Load()

@@ -3,6 +3,7 @@ package remote
 import (
 	"time"
 
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/storage/remote/wal"
 )
 
@@ -12,7 +13,7 @@ const floorInterval = time.Second
 // controller removes the rest of the WAL after the incarnation has ended.
 func (c *scheduler) runFloor() {
 	s := c.session
-	for floor := int64(1); sleep(s.ctx, floorInterval); {
+	for floor := int64(1); ctxtime.Sleep(s.ctx, floorInterval); {
 		next := c.latest().floor
 		if next <= floor {
 			continue

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/object/retry"
 )
 
@@ -51,7 +52,7 @@ func (l *Log) schedule() {
 func (c *scheduler) run() {
 	s := c.session
 	wasServing, lastExpiry := true, time.Now()
-	for sleep(s.ctx, scanInterval) {
+	for ctxtime.Sleep(s.ctx, scanInterval) {
 		c.scan()
 		s.writer.detectStall(time.Now())
 		serving := s.Serving()

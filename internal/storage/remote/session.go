@@ -15,6 +15,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sync/semaphore"
 
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/kv"
 	"kaasd/internal/limit"
 	"kaasd/internal/storage/remote/spool"
@@ -185,7 +186,7 @@ func (s *session) retry(ctx context.Context, op operation, attempt func() error)
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
-		if s.report(op, err); !sleep(ctx, delay) {
+		if s.report(op, err); !ctxtime.Sleep(ctx, delay) {
 			return err
 		}
 	}
@@ -219,15 +220,6 @@ func (s *session) all() []*Log {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return slices.Collect(maps.Values(s.logs))
-}
-
-// sleep waits for d and reports whether ctx is still alive.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }
 
 // await waits until c is closed or signaled, or ctx ends.

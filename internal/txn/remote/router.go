@@ -9,6 +9,7 @@ import (
 	"kaasd/internal/cluster"
 	"kaasd/internal/cluster/coordinator"
 	"kaasd/internal/cluster/peer"
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/kafka"
 	"kaasd/internal/txn"
 )
@@ -85,10 +86,8 @@ func retry(ctx context.Context, attempt func(context.Context) error) error {
 		if !isMoving(err) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, delay) {
 			return err
-		case <-time.After(delay):
 		}
 	}
 }

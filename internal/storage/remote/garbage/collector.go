@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
 
+	"kaasd/internal/ctxtime"
 	"kaasd/internal/kafka"
 	"kaasd/internal/kv"
 	"kaasd/internal/limit"
@@ -74,12 +75,7 @@ func (c *Collector) Run(ctx context.Context, fence kv.Cond) {
 
 // repeat runs step four times per period.
 func (c *Collector) repeat(ctx context.Context, period func() time.Duration, step func(context.Context) error) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(min(max(period()/4, minInterval), maxInterval)):
-		}
+	for ctxtime.Sleep(ctx, min(max(period()/4, minInterval), maxInterval)) {
 		if err := step(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, errFenced) {
 			c.report(err)
 		}
