@@ -4,6 +4,8 @@ import (
 	"runtime"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"kaasd/internal/metric"
 )
 
 // Build holds the labels of kaasd_build_info.
@@ -20,13 +22,6 @@ func RegisterMetrics(reg prometheus.Registerer, b Build, ready func() bool) {
 		},
 	})
 	info.Set(1)
-	reg.MustRegister(info, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "kaasd_ready",
-		Help: "1 while clients are served, 0 while recovering or stopping.",
-	}, func() float64 {
-		if ready() {
-			return 1
-		}
-		return 0
-	}))
+	reg.MustRegister(info)
+	metric.With(reg).BoolFunc("kaasd_ready", "1 while clients are served, 0 while recovering or stopping.", ready)
 }

@@ -5,6 +5,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"kaasd/internal/metric"
 )
 
 // registerProcessMetrics registers the go_* and process_* metrics.
@@ -14,10 +16,8 @@ func registerProcessMetrics(reg prometheus.Registerer) {
 
 // registerStateMetrics registers the metrics that need an open data directory.
 func (b *Broker) registerStateMetrics() {
-	gauge := func(name, help string, value func() float64) {
-		b.reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value))
-	}
-	gauge("kaasd_disk_free_bytes", "Free space on the file system of the data directory.", func() float64 {
+	f := metric.With(b.reg)
+	f.GaugeFunc("kaasd_disk_free_bytes", "Free space on the file system of the data directory.", func() float64 {
 		free, _, err := b.store.FreeSpace()
 		if err != nil {
 			return math.NaN()
@@ -25,7 +25,7 @@ func (b *Broker) registerStateMetrics() {
 		return float64(free)
 	})
 	_, reserve, _ := b.store.FreeSpace()
-	gauge("kaasd_disk_reserve_bytes", "Free space below which writes are rejected (log.disk.reserve).", func() float64 { return float64(reserve) })
-	gauge("kaasd_quota_inactive_entities", "Entities whose stored quotas are not enforced because quota.model is not kafka.",
+	f.GaugeFunc("kaasd_disk_reserve_bytes", "Free space below which writes are rejected (log.disk.reserve).", func() float64 { return float64(reserve) })
+	f.GaugeFunc("kaasd_quota_inactive_entities", "Entities whose stored quotas are not enforced because quota.model is not kafka.",
 		func() float64 { return float64(b.inactiveQuotas()) })
 }

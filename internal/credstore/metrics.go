@@ -2,8 +2,8 @@ package credstore
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"kaasd/internal/metric"
 	"kaasd/internal/watch"
 )
 
@@ -20,32 +20,18 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
-	if reg == nil {
-		reg = prometheus.NewRegistry()
-	}
-	f := promauto.With(reg)
+	f := metric.With(reg)
 	m := &metrics{
 		reloads: watch.NewMetrics(reg, "kaasd_credentials", "the credentials file"),
-		watching: f.NewGauge(prometheus.GaugeOpts{
-			Name: "kaasd_credentials_watch",
-			Help: "1 if file events report changes to the credentials file, 0 if it is only polled every 10 seconds.",
-		}),
-		users: f.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "kaasd_credentials_users",
-			Help: "Number of users in the active credentials file.",
-		}, []string{"auth_type"}),
+		watching: f.Gauge("kaasd_credentials_watch",
+			"1 if file events report changes to the credentials file, 0 if it is only polled every 10 seconds."),
+		users: f.GaugeVec("kaasd_credentials_users", "Number of users in the active credentials file.", "auth_type"),
 	}
 	m.count(emptySnapshot())
 	return m
 }
 
-func (m *metrics) watch(on bool) {
-	if on {
-		m.watching.Set(1)
-	} else {
-		m.watching.Set(0)
-	}
-}
+func (m *metrics) watch(on bool) { m.watching.Set(metric.Bool(on)) }
 
 // count updates the users gauge.
 func (m *metrics) count(s *Snapshot) {

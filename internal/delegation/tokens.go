@@ -22,6 +22,7 @@ import (
 	"kaasd/internal/ctxtime"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/metric"
 )
 
 // Options configures delegation tokens. None of the options can be reloaded.
@@ -48,8 +49,8 @@ var _ auth.DelegationTokens = (*Tokens)(nil)
 
 // New creates the manager and registers its gauge.
 func New(o Options, store *metadata.Store, log *zap.Logger, reg prometheus.Registerer) *Tokens {
-	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "kaasd_delegation_tokens", Help: "Number of stored delegation tokens."},
-		func() float64 { return float64(store.Image().DelegationTokenCount()) }))
+	metric.With(reg).GaugeFunc("kaasd_delegation_tokens", "Number of stored delegation tokens.",
+		func() float64 { return float64(store.Image().DelegationTokenCount()) })
 	return &Tokens{options: o, store: store, log: log.Named("delegation")}
 }
 

@@ -4,6 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/metric"
 )
 
 // metrics counts request errors and logins.
@@ -16,24 +17,19 @@ type metrics struct {
 // newMetrics registers the metrics and creates the series of every API and
 // authentication mechanism.
 func newMetrics(reg prometheus.Registerer, all routes, o Options) *metrics {
-	if reg == nil {
-		reg = prometheus.NewRegistry()
-	}
-	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "kaasd_requests_total", Help: "Requests handled, by API."}, []string{"api"})
-	duration := prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "kaasd_request_duration_seconds", Help: "Time to handle a request, excluding long-poll waits and throttling.",
-		Buckets: []float64{1e-5, 5e-5, 1e-4, 5e-4, 1e-3, 5e-3, 1e-2, 5e-2, 0.1, 0.5, 1, 5}}, []string{"api"})
+	f := metric.With(reg)
+	requests := f.CounterVec("kaasd_requests_total", "Requests handled, by API.", "api")
+	duration := f.HistogramVec("kaasd_request_duration_seconds",
+		"Time to handle a request, excluding long-poll waits and throttling.",
+		[]float64{1e-5, 5e-5, 1e-4, 5e-4, 1e-3, 5e-3, 1e-2, 5e-2, 0.1, 0.5, 1, 5}, "api")
 	m := &metrics{
-		errors: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "kaasd_request_errors_total", Help: "Error codes returned to clients, by API."}, []string{"api", "error"}),
-		unsupported: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "kaasd_unsupported_requests_total", Help: "Requests with an unsupported API key or version."}, []string{"api"}),
-		logins: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "kaasd_authentications_total", Help: "Authentication attempts by SASL or, with mechanism=\"TLS\", by a trusted client certificate. Unknown users and wrong passwords both count as failures."},
-			[]string{"listener", "mechanism", "result"}),
+		errors: f.CounterVec("kaasd_request_errors_total", "Error codes returned to clients, by API.", "api", "error"),
+		unsupported: f.CounterVec("kaasd_unsupported_requests_total",
+			"Requests with an unsupported API key or version.", "api"),
+		logins: f.CounterVec("kaasd_authentications_total",
+			"Authentication attempts by SASL or, with mechanism=\"TLS\", by a trusted client certificate. Unknown users and wrong passwords both count as failures.",
+			"listener", "mechanism", "result"),
 	}
-	reg.MustRegister(requests, duration, m.errors, m.unsupported, m.logins)
 	m.unsupported.WithLabelValues(unknownAPI)
 	for _, r := range all.inOrder {
 		r.requests = requests.WithLabelValues(r.Name)

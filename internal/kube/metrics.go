@@ -2,7 +2,8 @@ package kube
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"kaasd/internal/metric"
 )
 
 type metrics struct {
@@ -12,17 +13,12 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer, ready func() bool) metrics {
-	with := promauto.With(reg)
-	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "kaasd_sync_ready", Help: "1 while the resources are watched and the Secret is up to date."}, func() float64 {
-		if ready() {
-			return 1
-		}
-		return 0
-	})
+	f := metric.With(reg)
+	f.BoolFunc("kaasd_sync_ready", "1 while the resources are watched and the Secret is up to date.", ready)
 	return metrics{
-		users:    with.NewGaugeVec(prometheus.GaugeOpts{Name: "kaasd_sync_users", Help: "KafkaUser resources by state: ready, pending or failed."}, []string{"state"}),
-		fileSize: with.NewGauge(prometheus.GaugeOpts{Name: "kaasd_sync_credentials_bytes", Help: "Size of credentials.json. The limit is 1 MiB."}),
-		errors:   with.NewCounter(prometheus.CounterOpts{Name: "kaasd_sync_errors_total", Help: "Failed attempts to list, watch or write Kubernetes objects."}),
+		users:    f.GaugeVec("kaasd_sync_users", "KafkaUser resources by state: ready, pending or failed.", "state"),
+		fileSize: f.Gauge("kaasd_sync_credentials_bytes", "Size of credentials.json. The limit is 1 MiB."),
+		errors:   f.Counter("kaasd_sync_errors_total", "Failed attempts to list, watch or write Kubernetes objects."),
 	}
 }
 

@@ -1,24 +1,27 @@
 package metadata
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"kaasd/internal/metric"
+)
 
 // register adds the store's metrics to reg, which may be nil.
 func (s *Store) register(reg prometheus.Registerer) {
 	if reg == nil {
 		return
 	}
-	reg.MustRegister(
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "kaasd_topics", Help: "Number of topics."},
-			func() float64 { return float64(len(s.Image().Topics())) }),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "kaasd_partitions", Help: "Number of partitions across all topics."},
-			func() float64 { return float64(s.Image().Partitions()) }),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "kaasd_group_config_memory_bytes", Help: "Memory used by group configs."},
-			func() float64 { return float64(s.Image().usage[groupEntries]) }),
-	)
+	f := metric.With(reg)
+	f.GaugeFunc("kaasd_topics", "Number of topics.",
+		func() float64 { return float64(len(s.Image().Topics())) })
+	f.GaugeFunc("kaasd_partitions", "Number of partitions across all topics.",
+		func() float64 { return float64(s.Image().Partitions()) })
+	f.GaugeFunc("kaasd_group_config_memory_bytes", "Memory used by group configs.",
+		func() float64 { return float64(s.Image().usage[groupEntries]) })
 	if s.shared != nil {
-		reg.MustRegister(s.shared.failures, prometheus.NewGaugeFunc(
-			prometheus.GaugeOpts{Name: "kaasd_cluster_metadata_offset", Help: "Position up to which this broker has applied the metadata log."},
-			func() float64 { return float64(s.End()) }))
+		reg.MustRegister(s.shared.failures)
+		f.GaugeFunc("kaasd_cluster_metadata_offset", "Position up to which this broker has applied the metadata log.",
+			func() float64 { return float64(s.End()) })
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit/series"
 	"kaasd/internal/metadata"
+	"kaasd/internal/metric"
 	"kaasd/internal/storage"
 )
 
@@ -32,16 +33,12 @@ type traffic struct {
 }
 
 func newTraffic(reg prometheus.Registerer) *traffic {
-	vec := func(name, help string) *prometheus.CounterVec {
-		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, []string{"topic"})
-	}
-	t := &traffic{
-		received: vec("kaasd_received_bytes_total", "Record bytes appended by producers."),
-		sent:     vec("kaasd_sent_bytes_total", "Record bytes sent to consumers."),
+	f := metric.With(reg)
+	return &traffic{
+		received: f.CounterVec("kaasd_received_bytes_total", "Record bytes appended by producers.", "topic"),
+		sent:     f.CounterVec("kaasd_sent_bytes_total", "Record bytes sent to consumers.", "topic"),
 		labeled:  series.NewFirstCome(maxTopicSeries),
 	}
-	reg.MustRegister(t.received, t.sent)
-	return t
 }
 
 func (t *traffic) counters(topic string) (received, sent prometheus.Counter) {

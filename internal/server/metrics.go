@@ -1,6 +1,10 @@
 package server
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"kaasd/internal/metric"
+)
 
 // rejection is the reason label of a connection closed at accept.
 type rejection string
@@ -22,21 +26,15 @@ type metrics struct {
 
 // newMetrics registers the metrics and initializes every series to 0.
 func newMetrics(reg prometheus.Registerer, listeners []Listener) []metrics {
-	if reg == nil {
-		reg = prometheus.NewRegistry()
-	}
-	label := []string{"listener"}
-	open := prometheus.NewGaugeVec(prometheus.GaugeOpts{
-		Name: "kaasd_connections", Help: "Open connections."}, label)
-	accepted := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "kaasd_connections_accepted_total", Help: "Connections accepted."}, label)
-	rejected := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "kaasd_connections_rejected_total", Help: "Connections closed at accept, by reason."}, []string{"listener", "reason"})
-	badFrames := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "kaasd_bad_frames_total", Help: "Request frames that were malformed, too large, truncated or timed out."}, label)
-	handshakes := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "kaasd_tls_handshakes_total", Help: "Finished TLS handshakes, by result. Excludes clients that disconnect without sending data."}, []string{"listener", "result"})
-	reg.MustRegister(open, accepted, rejected, badFrames, handshakes)
+	f := metric.With(reg)
+	open := f.GaugeVec("kaasd_connections", "Open connections.", "listener")
+	accepted := f.CounterVec("kaasd_connections_accepted_total", "Connections accepted.", "listener")
+	rejected := f.CounterVec("kaasd_connections_rejected_total",
+		"Connections closed at accept, by reason.", "listener", "reason")
+	badFrames := f.CounterVec("kaasd_bad_frames_total",
+		"Request frames that were malformed, too large, truncated or timed out.", "listener")
+	handshakes := f.CounterVec("kaasd_tls_handshakes_total",
+		"Finished TLS handshakes, by result. Excludes clients that disconnect without sending data.", "listener", "result")
 
 	all := make([]metrics, len(listeners))
 	for i, l := range listeners {

@@ -2,7 +2,8 @@ package txn
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"kaasd/internal/metric"
 )
 
 // Metrics holds the totals of any number of coordinators.
@@ -14,26 +15,20 @@ type Metrics struct {
 
 // NewMetrics creates the metrics and registers them unless reg is nil.
 func NewMetrics(memory *Memory, reg prometheus.Registerer) *Metrics {
-	f := promauto.With(reg)
-	gauge := func(name, help string) prometheus.Gauge {
-		return f.NewGauge(prometheus.GaugeOpts{Name: name, Help: help})
-	}
-	counter := func(name, help string) prometheus.Counter {
-		return f.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
-	}
-	f.NewGaugeFunc(prometheus.GaugeOpts{Name: "kaasd_transaction_memory_bytes", Help: "Estimated memory of transactional IDs and their partitions."},
+	f := metric.With(reg)
+	f.GaugeFunc("kaasd_transaction_memory_bytes", "Estimated memory of transactional IDs and their partitions.",
 		func() float64 { return float64(memory.used.Load()) })
-	gauge("kaasd_transaction_memory_limit_bytes", "Memory budget for transactional IDs and their partitions.").Set(float64(memory.limit))
-	ended := f.NewCounterVec(prometheus.CounterOpts{Name: "kaasd_transactions_total", Help: "Ended transactions by result."}, []string{"result"})
+	f.Gauge("kaasd_transaction_memory_limit_bytes", "Memory budget for transactional IDs and their partitions.").Set(float64(memory.limit))
+	ended := f.CounterVec("kaasd_transactions_total", "Ended transactions by result.", "result")
 	return &Metrics{
-		ids:               gauge("kaasd_transactional_ids", "Transactional IDs that have not expired."),
-		open:              gauge("kaasd_transactions_open", "Transactions that have begun and are not yet decided."),
+		ids:               f.Gauge("kaasd_transactional_ids", "Transactional IDs that have not expired."),
+		open:              f.Gauge("kaasd_transactions_open", "Transactions that have begun and are not yet decided."),
 		committed:         ended.WithLabelValues("committed"),
 		aborted:           ended.WithLabelValues("aborted"),
 		fenced:            ended.WithLabelValues("fenced"),
 		timedOut:          ended.WithLabelValues("timed_out"),
-		throttledTimeouts: counter("kaasd_transaction_throttled_timeouts_total", "Transactions that timed out after a quota had throttled their producer."),
-		markerFailures:    counter("kaasd_transaction_marker_failures_total", "Failed attempts to write or sync the markers of a transaction."),
+		throttledTimeouts: f.Counter("kaasd_transaction_throttled_timeouts_total", "Transactions that timed out after a quota had throttled their producer."),
+		markerFailures:    f.Counter("kaasd_transaction_marker_failures_total", "Failed attempts to write or sync the markers of a transaction."),
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"kaasd/internal/ctxtime"
+	"kaasd/internal/metric"
 	"kaasd/internal/watch"
 )
 
@@ -56,17 +57,11 @@ func (c *keyCache) activate(set keySet) {
 func (c *keyCache) Loaded() bool { return len(c.keys.Load().keys) > 0 }
 
 func (c *keyCache) register(reg prometheus.Registerer) {
-	reg.MustRegister(
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "kaasd_oauth_signing_keys", Help: "Number of cached JWKS signing keys."},
-			func() float64 { return float64(len(c.keys.Load().keys)) }),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "kaasd_oauth_last_refresh_successful", Help: "0 if the last JWKS refresh failed."},
-			func() float64 {
-				if c.failing.Load() {
-					return 0
-				}
-				return 1
-			}),
-	)
+	f := metric.With(reg)
+	f.GaugeFunc("kaasd_oauth_signing_keys", "Number of cached JWKS signing keys.",
+		func() float64 { return float64(len(c.keys.Load().keys)) })
+	f.BoolFunc("kaasd_oauth_last_refresh_successful", "0 if the last JWKS refresh failed.",
+		func() bool { return !c.failing.Load() })
 }
 
 // refresh replaces the keys, or joins a refresh that is in progress.

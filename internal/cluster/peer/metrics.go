@@ -5,7 +5,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"kaasd/internal/metric"
 )
 
 type metrics struct {
@@ -14,17 +15,12 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
-	f := promauto.With(reg)
+	f := metric.With(reg)
 	return &metrics{
-		requests: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "kaasd_cluster_peer_requests_total",
-			Help: "Calls to other brokers, by method and result: ok, error or unavailable.",
-		}, []string{"method", "result"}),
-		duration: f.NewHistogramVec(prometheus.HistogramOpts{
-			Name:    "kaasd_cluster_peer_request_duration_seconds",
-			Help:    "Duration of calls to other brokers, by method.",
-			Buckets: prometheus.ExponentialBuckets(0.001, 4, 8),
-		}, []string{"method"}),
+		requests: f.CounterVec("kaasd_cluster_peer_requests_total",
+			"Calls to other brokers, by method and result: ok, error or unavailable.", "method", "result"),
+		duration: f.HistogramVec("kaasd_cluster_peer_request_duration_seconds",
+			"Duration of calls to other brokers, by method.", prometheus.ExponentialBuckets(0.001, 4, 8), "method"),
 	}
 }
 

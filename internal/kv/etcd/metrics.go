@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"kaasd/internal/kv"
+	"kaasd/internal/metric"
 )
 
 // operation is the metric label of a call.
@@ -33,27 +33,18 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
-	f := promauto.With(reg)
+	f := metric.With(reg)
 	m := &metrics{
-		requests: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "kaasd_cluster_etcd_requests_total", Help: "Requests to etcd members.",
-		}, []string{"operation", "result"}),
-		duration: f.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "kaasd_cluster_etcd_request_duration_seconds", Help: "Duration of requests to etcd members.",
-			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 14),
-		}, []string{"operation"}),
-		up: f.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "kaasd_cluster_etcd_member_up", Help: "1 if the etcd member served the last request, otherwise 0.",
-		}, []string{"member"}),
-		size: f.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "kaasd_cluster_etcd_size_bytes", Help: "Size of the etcd member's database file, including free pages.",
-		}, []string{"member"}),
-		used: f.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "kaasd_cluster_etcd_used_bytes", Help: "Part of the etcd member's database file that holds keys and history.",
-		}, []string{"member"}),
-		quota: f.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "kaasd_cluster_etcd_quota_bytes", Help: "Size of the etcd member's database file at which all writes stop.",
-		}, []string{"member"}),
+		requests: f.CounterVec("kaasd_cluster_etcd_requests_total", "Requests to etcd members.", "operation", "result"),
+		duration: f.HistogramVec("kaasd_cluster_etcd_request_duration_seconds",
+			"Duration of requests to etcd members.", prometheus.ExponentialBuckets(0.0005, 2, 14), "operation"),
+		up: f.GaugeVec("kaasd_cluster_etcd_member_up", "1 if the etcd member served the last request, otherwise 0.", "member"),
+		size: f.GaugeVec("kaasd_cluster_etcd_size_bytes",
+			"Size of the etcd member's database file, including free pages.", "member"),
+		used: f.GaugeVec("kaasd_cluster_etcd_used_bytes",
+			"Part of the etcd member's database file that holds keys and history.", "member"),
+		quota: f.GaugeVec("kaasd_cluster_etcd_quota_bytes",
+			"Size of the etcd member's database file at which all writes stop.", "member"),
 	}
 	for _, op := range []operation{opRead, opWrite, opList, opGrant, opRenew, opRevoke, opStatus, opCompact} {
 		m.requests.WithLabelValues(string(op), "ok")
@@ -72,11 +63,7 @@ func (m *metrics) observe(op operation, start time.Time, err error) {
 }
 
 func (m *metrics) setUp(url string, up bool) {
-	value := 0.0
-	if up {
-		value = 1
-	}
-	m.up.WithLabelValues(url).Set(value)
+	m.up.WithLabelValues(url).Set(metric.Bool(up))
 }
 
 // setSpace removes the member's series if status is nil.

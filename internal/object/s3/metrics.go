@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"kaasd/internal/metric"
 	"kaasd/internal/object"
 )
 
@@ -27,21 +27,15 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
-	f := promauto.With(reg)
+	f := metric.With(reg)
 	m := &metrics{
-		requests: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "kaasd_cluster_store_requests_total", Help: "Requests to the object store.",
-		}, []string{"operation", "result"}),
-		duration: f.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "kaasd_cluster_store_request_duration_seconds", Help: "Time until the object store starts its response.",
-			Buckets: prometheus.ExponentialBuckets(0.002, 2, 14),
-		}, []string{"operation"}),
-		bytes: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "kaasd_cluster_store_bytes_total", Help: "Object bytes written to and read from the object store.",
-		}, []string{"operation"}),
-		credentialsValid: f.NewGauge(prometheus.GaugeOpts{
-			Name: "kaasd_cluster_store_credentials_last_reload_successful", Help: "1 if the last reload of the object store credentials succeeded, otherwise 0.",
-		}),
+		requests: f.CounterVec("kaasd_cluster_store_requests_total", "Requests to the object store.", "operation", "result"),
+		duration: f.HistogramVec("kaasd_cluster_store_request_duration_seconds",
+			"Time until the object store starts its response.", prometheus.ExponentialBuckets(0.002, 2, 14), "operation"),
+		bytes: f.CounterVec("kaasd_cluster_store_bytes_total",
+			"Object bytes written to and read from the object store.", "operation"),
+		credentialsValid: f.Gauge("kaasd_cluster_store_credentials_last_reload_successful",
+			"1 if the last reload of the object store credentials succeeded, otherwise 0."),
 	}
 	for _, op := range []string{opPut, opGet, opList, opDelete} {
 		m.requests.WithLabelValues(op, "ok")

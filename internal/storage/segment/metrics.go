@@ -1,6 +1,10 @@
 package segment
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"kaasd/internal/metric"
+)
 
 // errorKinds are the label values of kaasd_storage_errors_total. All are exported from
 // startup.
@@ -11,16 +15,10 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
-	if reg == nil {
-		reg = prometheus.NewRegistry()
-	}
-	m := &metrics{errors: prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "kaasd_storage_errors_total",
-		Help: "Number of partition log errors, by operation or cause.",
-	}, []string{"kind"})}
+	m := &metrics{errors: metric.With(reg).CounterVec("kaasd_storage_errors_total",
+		"Number of partition log errors, by operation or cause.", "kind")}
 	for _, kind := range errorKinds {
 		m.errors.WithLabelValues(kind)
 	}
-	reg.MustRegister(m.errors)
 	return m
 }

@@ -2,7 +2,8 @@ package archive
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"kaasd/internal/metric"
 )
 
 type metrics struct {
@@ -11,11 +12,9 @@ type metrics struct {
 }
 
 func newMetrics(s *Store, reg prometheus.Registerer) *metrics {
-	counters := func(name, help string, labels ...string) *prometheus.CounterVec {
-		return promauto.With(reg).NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels)
-	}
+	f := metric.With(reg)
 	gauge := func(name, help string, value func() int64) {
-		promauto.With(reg).NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(value()) })
+		f.GaugeFunc(name, help, func() float64 { return float64(value()) })
 	}
 	gauge("kaasd_cluster_cache_bytes", "Disk space in use for cached and rewritten segments.", func() int64 {
 		blocks, _ := s.blocks.stats()
@@ -33,17 +32,15 @@ func newMetrics(s *Store, reg prometheus.Registerer) *metrics {
 		return n
 	})
 	gauge("kaasd_cluster_garbage_pending_objects", "Number of replaced objects that await deletion.", func() int64 { return int64(s.discarded.len()) })
-	reads := counters("kaasd_cluster_cache_reads_total", "Number of reads of checkpointed records.", "result")
-	damaged := counters("kaasd_cluster_damaged_objects_total",
-		"Number of reads that found a segment or manifest missing or corrupt.")
-	maintenanceErrors := counters("kaasd_cluster_maintenance_errors_total",
-		"Number of failures to apply retention, merge segments or delete replaced objects.")
+	reads := f.CounterVec("kaasd_cluster_cache_reads_total", "Number of reads of checkpointed records.", "result")
 	m := &metrics{
-		hits:              reads.WithLabelValues("hit"),
-		misses:            reads.WithLabelValues("miss"),
-		damaged:           damaged.WithLabelValues(),
-		maintenanceErrors: maintenanceErrors.WithLabelValues(),
-		segments:          counters("kaasd_cluster_segments_written_total", "Number of segments written to the bucket.", "reason"),
+		hits:   reads.WithLabelValues("hit"),
+		misses: reads.WithLabelValues("miss"),
+		damaged: f.Counter("kaasd_cluster_damaged_objects_total",
+			"Number of reads that found a segment or manifest missing or corrupt."),
+		maintenanceErrors: f.Counter("kaasd_cluster_maintenance_errors_total",
+			"Number of failures to apply retention, merge segments or delete replaced objects."),
+		segments: f.CounterVec("kaasd_cluster_segments_written_total", "Number of segments written to the bucket.", "reason"),
 	}
 	for _, reason := range []string{"checkpoint", string(byMerge), string(byCompaction)} {
 		m.segments.WithLabelValues(reason)

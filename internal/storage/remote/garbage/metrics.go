@@ -2,7 +2,8 @@ package garbage
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"kaasd/internal/metric"
 )
 
 type metrics struct {
@@ -11,13 +12,11 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
-	deleted := promauto.With(reg).NewCounterVec(prometheus.CounterOpts{
-		Name: "kaasd_cluster_gc_deleted_objects_total", Help: "Number of objects that this broker has deleted as the controller.",
-	}, []string{"reason"})
+	f := metric.With(reg)
+	deleted := f.CounterVec("kaasd_cluster_gc_deleted_objects_total",
+		"Number of objects that this broker has deleted as the controller.", "reason")
 	return &metrics{
 		topic: deleted.WithLabelValues("topic"), wal: deleted.WithLabelValues("wal"), orphan: deleted.WithLabelValues("orphan"),
-		errors: promauto.With(reg).NewCounter(prometheus.CounterOpts{
-			Name: "kaasd_cluster_gc_errors_total", Help: "Number of failures of the controller's garbage collection.",
-		}),
+		errors: f.Counter("kaasd_cluster_gc_errors_total", "Number of failures of the controller's garbage collection."),
 	}
 }
