@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"kaasd/internal/admin/webconfig"
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
 )
@@ -49,7 +50,7 @@ func (l *connLimiter) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	addr, _ := netip.ParseAddr(hostOf(nc.RemoteAddr().String()))
+	addr, _ := netip.ParseAddr(webconfig.HostOf(nc.RemoteAddr().String()))
 	c := &limitedConn{Conn: nc, limiter: l, from: kafka.Network(addr), since: time.Now()}
 	if victim := l.add(c); victim != nil {
 		victim.Close()
@@ -124,12 +125,4 @@ func (l *connLimiter) onStateChange(nc net.Conn, state http.ConnState) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c.busy, c.since = state == http.StateActive, time.Now()
-}
-
-func hostOf(address string) string {
-	host, _, err := net.SplitHostPort(address)
-	if err != nil {
-		return address
-	}
-	return host
 }

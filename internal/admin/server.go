@@ -101,8 +101,7 @@ func listenError(address string, err error) error {
 		}
 		return fmt.Errorf("http.listen: port %s on %s is in use", port, host)
 	}
-	var op *net.OpError
-	if errors.As(err, &op) {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
 		err = op.Err
 	}
 	return fmt.Errorf("http.listen: %s: %w", address, err)

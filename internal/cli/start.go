@@ -173,12 +173,10 @@ func startError(cfg *config.Config, err error) error {
 		return nil
 	}
 	err = withHint(cfg, err)
-	var bad *broker.BadFile
-	if errors.As(err, &bad) {
+	if _, ok := errors.AsType[*broker.BadFile](err); ok {
 		return exit.Wrap(exit.Input, err)
 	}
-	var setting *broker.BadSetting
-	if errors.As(err, &setting) && setting.Key == "tls.key.file" {
+	if setting, ok := errors.AsType[*broker.BadSetting](err); ok && setting.Key == "tls.key.file" {
 		// Only the content of tls.cert.file reveals that this setting is missing.
 		return exit.Wrap(exit.Usage, err)
 	}

@@ -49,8 +49,7 @@ func verifyError(dir string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return exit.Errorf(exit.Input, "%s: %w", dir, fs.ErrNotExist)
 	}
-	var locked *vfs.LockedError
-	if errors.As(err, &locked) {
+	if _, ok := errors.AsType[*vfs.LockedError](err); ok {
 		return exit.Errorf(exit.Failed, "%w (stop the broker first, or verify a copy)", err)
 	}
 	return exit.Wrap(exit.Input, err)

@@ -90,8 +90,7 @@ func edited(path string, before []byte, change func(*Document) error) ([]byte, e
 func replace(path string, before, after []byte) (err error) {
 	dir := filepath.Dir(path)
 	temp, err := os.CreateTemp(dir, "."+filepath.Base(path)+".*.tmp")
-	var pathErr *fs.PathError
-	if errors.As(err, &pathErr) { // report the directory, not the random file name
+	if pathErr, ok := errors.AsType[*fs.PathError](err); ok { // report the directory, not the random file name
 		return &fs.PathError{Op: "write to directory", Path: dir, Err: pathErr.Err}
 	}
 	if err != nil {

@@ -68,8 +68,7 @@ func (e *fileError) Unwrap() error { return e.finding }
 
 // inFile adds the file or setting name to an error from Read or Parse.
 func inFile(path string, err error) error {
-	var f Finding
-	if errors.As(err, &f) {
+	if f, ok := errors.AsType[Finding](err); ok {
 		return &fileError{path, f}
 	}
 	return fmt.Errorf("credentials.file: %w", err)

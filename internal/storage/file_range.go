@@ -16,7 +16,7 @@ var ErrFileRead = errors.New("read")
 
 // FileRange is a part of a local file that holds whole batches.
 type FileRange struct {
-	File      io.ReaderAt // sendfile requires a vfs.Sendable
+	File      io.ReaderAt // sendfile requires an Fd method
 	Name      string      // for errors
 	Pos, Size int64
 	Buffers   Buffers // for copying; nil selects 64 KiB buffers

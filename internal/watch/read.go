@@ -21,8 +21,7 @@ func Read(path string, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	data, err := read(path, limit)
-	var cause *fs.PathError
-	if errors.As(err, &cause) {
+	if cause, ok := errors.AsType[*fs.PathError](err); ok {
 		err = cause.Err
 	}
 	if err != nil {

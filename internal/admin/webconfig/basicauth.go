@@ -52,7 +52,7 @@ func (g *Guard) logIn(w http.ResponseWriter, r *http.Request, cfg *config, user,
 	if !known {
 		hash = cfg.decoyHash
 	}
-	t := attempt{host: hostOf(r.RemoteAddr), user: user, known: known, key: sha256.Sum256(fmt.Appendf(nil, "%q %q %q", user, hash, password))}
+	t := attempt{host: HostOf(r.RemoteAddr), user: user, known: known, key: sha256.Sum256(fmt.Appendf(nil, "%q %q %q", user, hash, password))}
 	if connStateOf(r).matches(t.key) {
 		return true
 	}
@@ -84,7 +84,8 @@ type attempt struct {
 	key        [sha256.Size]byte // digest of the username, bcrypt hash and password
 }
 
-func hostOf(address string) string {
+// HostOf returns the host of a client address, by which connections and logins are limited.
+func HostOf(address string) string {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
 		return address

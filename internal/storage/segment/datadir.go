@@ -38,8 +38,7 @@ func lockDir(fsys vfs.FS, dir string) (io.Closer, error) {
 
 // lockError describes a failure to lock dir.
 func lockError(dir string, err error) error {
-	var locked *vfs.LockedError
-	if errors.As(err, &locked) {
+	if locked, ok := errors.AsType[*vfs.LockedError](err); ok {
 		return &inUseError{dir, locked}
 	}
 	return fmt.Errorf("lock data directory %s: %w", dir, err)

@@ -51,13 +51,6 @@ type File interface {
 	Sync() error
 }
 
-// Sendable is a File that can be passed to sendfile. The descriptor is valid until the
-// file is closed.
-type Sendable interface {
-	File
-	Fd() uintptr
-}
-
 // RangeWriter is a File that can write parts of its content to the disk before a Sync.
 type RangeWriter interface {
 	File
