@@ -39,7 +39,8 @@ func ParseMappingRules(text string) (*MappingRules, error) {
 	for rest := text; rest != ""; {
 		found := oneRule.FindStringSubmatch(rest)
 		if found == nil {
-			return nil, fmt.Errorf("%q is not a rule (expected DEFAULT or RULE:pattern/replacement/ with an optional L or U, separated by commas)", strings.TrimSpace(rest))
+			return nil, fmt.Errorf("%q is not a rule (expected DEFAULT or RULE:pattern/replacement/ with an optional L or U, separated by commas)",
+				strings.TrimSpace(rest))
 		}
 		parsed, err := parseRule(found)
 		if err != nil {
@@ -94,7 +95,8 @@ func (m *MappingRules) Principal(cert *x509.Certificate) (name string, err error
 	case name == "":
 		return "", fmt.Errorf("the principal name for certificate subject %.256q is empty", subject)
 	case len(name) > kafka.MaxName:
-		return "", fmt.Errorf("the principal name for certificate subject %.256q has %d bytes (at most %d; shorten it with ssl.principal.mapping.rules)", subject, len(name), kafka.MaxName)
+		return "", fmt.Errorf("the principal name for certificate subject %.256q has %d bytes (at most %d; shorten it with ssl.principal.mapping.rules)",
+			subject, len(name), kafka.MaxName)
 	}
 	return name, nil
 }

@@ -106,7 +106,10 @@ func New(cfg Config, log *zap.Logger) (*Broker, error) {
 	if err := b.openWebConfig(); err != nil {
 		return nil, err
 	}
-	b.admin = admin.New(admin.Options{Listen: cfg.HTTP.Listen, MaxConnections: cfg.HTTP.MaxConnections, Lifecycle: cfg.HTTP.Lifecycle, Pprof: cfg.HTTP.Pprof, WebConfig: b.webConfig}, b.adminDeps(), log)
+	b.admin = admin.New(admin.Options{
+		Listen: cfg.HTTP.Listen, MaxConnections: cfg.HTTP.MaxConnections,
+		Lifecycle: cfg.HTTP.Lifecycle, Pprof: cfg.HTTP.Pprof, WebConfig: b.webConfig,
+	}, b.adminDeps(), log)
 	if err := b.admin.Listen(); err != nil {
 		return nil, &BadSetting{"http.listen", err}
 	}

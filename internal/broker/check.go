@@ -22,7 +22,8 @@ func CheckFiles(cfg Config, log *zap.Logger) error {
 	if cfg.Cluster.Enabled() {
 		clusterErr = checkClusterFiles(cfg.Cluster)
 	}
-	return errors.Join(checkDataDir(cfg), clusterErr, b.openCredentials(), b.openCertificates(), b.openOAuth(), b.openWebConfig(), b.openPolicy(func(*policy.Policy) {}))
+	return errors.Join(checkDataDir(cfg), clusterErr, b.openCredentials(), b.openCertificates(), b.openOAuth(),
+		b.openWebConfig(), b.openPolicy(func(*policy.Policy) {}))
 }
 
 // checkDataDir rejects a data directory of Apache Kafka, of the other mode or of another

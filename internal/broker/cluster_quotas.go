@@ -26,7 +26,8 @@ var reportQuotas = peer.Method[quotaReports, []ledger.Share]{Name: "quota/report
 func (c *clusterBackend) openQuotas() []service {
 	b := c.b
 	if b.cfg.Quota.Model != config.KafkaModel {
-		b.log.Warn("quota.model=user: a quota set with Kafka's tools applies only on the broker that receives the request (use kaasd quota set, or set quota.model=kafka)")
+		b.log.Warn("quota.model=user: a quota set with Kafka's tools applies only on the broker that receives the request " +
+			"(use kaasd quota set, or set quota.model=kafka)")
 	}
 	if b.cfg.Quota.Scope != config.ClusterScope {
 		return nil

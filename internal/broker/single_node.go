@@ -54,7 +54,8 @@ func (singleNode) close()                            {}
 // the cluster's clients as an empty single node.
 func rejectClusterCache(fsys vfs.FS, dir string) error {
 	if names, _ := fsys.ReadDir(dir); slices.Contains(names, storage.ClusterCacheDir) {
-		return fmt.Errorf("data directory %s was used in cluster mode (set cluster.etcd.endpoints, or delete %s in it to start an empty single node)", dir, storage.ClusterCacheDir)
+		return fmt.Errorf("data directory %s was used in cluster mode (set cluster.etcd.endpoints, or delete %s in it to start an empty single node)",
+			dir, storage.ClusterCacheDir)
 	}
 	return nil
 }

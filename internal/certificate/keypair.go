@@ -58,7 +58,8 @@ func NewKeyPair(cert, key Input) (*KeyPair, error) {
 func decodeKeyPair(cert, key Input) (crypto.PrivateKey, []*x509.Certificate, error) {
 	switch {
 	case isStore(cert.Data) && !bytes.Equal(cert.Data, key.Data):
-		return nil, nil, cert.wrap(errors.New("a PKCS12 or JKS store holds its own key (remove the separate key, and set " + storePasswordSetting + " to the password used with keytool or openssl)"))
+		return nil, nil, cert.wrap(errors.New("a PKCS12 or JKS store holds its own key " +
+			"(remove the separate key, and set " + storePasswordSetting + " to the password used with keytool or openssl)"))
 	case isJKS(cert.Data):
 		private, chain, err := jksKeyPair(cert.Data, cert.Password, cmp.Or(key.Password, cert.Password))
 		if err != nil {

@@ -25,7 +25,8 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 func NotAfter(reg prometheus.Registerer) *prometheus.GaugeVec {
 	gauge := prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "kaasd_tls_certificate_not_after_timestamp_seconds",
-		Help: "Unix time of the earliest certificate expiry in a file, ignoring CAs that had expired when it was loaded. file=\"http.config.file\" covers the HTTP endpoints.",
+		Help: "Unix time of the earliest certificate expiry in a file, ignoring CAs that had expired when it was loaded. " +
+			"file=\"http.config.file\" covers the HTTP endpoints.",
 	}, []string{"file"})
 	err := reg.Register(gauge)
 	if existing, ok := errors.AsType[prometheus.AlreadyRegisteredError](err); ok {

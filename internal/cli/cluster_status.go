@@ -106,7 +106,9 @@ func clusterBrokerRows(c admin.Cluster) [][]string {
 			state += ",controller"
 		}
 		uptime := max(c.AsOf.Sub(b.Started), 0).Round(time.Second)
-		rows = append(rows, []string{fmt.Sprint(b.ID), state, fmt.Sprint(b.Partitions), fmt.Sprint(b.Shards), uptime.String(), b.Version, strings.Join(b.Listeners, ",")})
+		rows = append(rows, []string{
+			fmt.Sprint(b.ID), state, fmt.Sprint(b.Partitions), fmt.Sprint(b.Shards), uptime.String(), b.Version, strings.Join(b.Listeners, ","),
+		})
 	}
 	return rows
 }

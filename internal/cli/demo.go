@@ -122,7 +122,8 @@ func (d *demoCommand) waitForInterrupt(ctx context.Context, running *demo.Demo) 
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(d.err, "\nThe broker runs until Ctrl-C. To connect as bob:\n  kaasd quota describe --bootstrap-server %s --command-config %s\n", running.Address, path)
+	fmt.Fprintf(d.err, "\nThe broker runs until Ctrl-C. To connect as bob:\n  kaasd quota describe --bootstrap-server %s --command-config %s\n",
+		running.Address, path)
 	<-ctx.Done()
 	return nil
 }

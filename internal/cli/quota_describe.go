@@ -45,7 +45,8 @@ func (d *quotaDescribe) run(c *cobra.Command, _ []string) error {
 		return d.describe(c.Context(), t, entity)
 	})
 	if len(d.differing) > 0 {
-		d.note("warning: brokers %v have other quotas than broker %d; unless all use quota.model=kafka, a change can miss brokers (repeat it with kaasd quota set, and compare the files with kaasd cluster status)",
+		d.note("warning: brokers %v have other quotas than broker %d; unless all use quota.model=kafka, a change can miss brokers "+
+			"(repeat it with kaasd quota set, and compare the files with kaasd cluster status)",
 			d.differing, d.first.broker)
 	}
 	return err

@@ -78,7 +78,8 @@ func (t *quotaTarget) overrideNotes(alt clientquota.Alteration, after clientquot
 	restore := "kaasd quota unset " + alt.Entity.Flags() + " --all"
 	set, values := alt.SetKeys(), base.values()
 	if t.http == nil && len(after) > 0 {
-		return []string{fmt.Sprintf("note: the override hides any limits that the broker's files give %s (set --http to check); to remove it, run: %s", alt.Entity, restore)}
+		return []string{fmt.Sprintf("note: the override hides any limits that the broker's files give %s (set --http to check); to remove it, run: %s",
+			alt.Entity, restore)}
 	}
 	for _, k := range clientquota.Keys {
 		switch limit, ok := values[k.Name]; {

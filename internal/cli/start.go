@@ -203,7 +203,8 @@ func (d *daemon) info(text, message string, fields ...zap.Field) {
 
 // logReady logs the ready line, the addresses and any configuration warnings.
 func (d *daemon) logReady(b *broker.Broker) {
-	d.log.Info("kaasd ready", zap.String("version", d.app.build.Version), zap.Duration("took", time.Since(d.started)), zap.String("quota.model", d.cfg.Quota.Model))
+	d.log.Info("kaasd ready", zap.String("version", d.app.build.Version),
+		zap.Duration("took", time.Since(d.started)), zap.String("quota.model", d.cfg.Quota.Model))
 	for _, l := range b.Listeners() {
 		advertised := net.JoinHostPort(l.Host, strconv.Itoa(l.Port))
 		d.info(fmt.Sprintf("kafka %s %s, advertised as %s", l.Name, l.Address, advertised), "kafka listener",

@@ -35,7 +35,10 @@ func (b buildInfo) String() string {
 }
 
 func newBuildInfo(linked Build) buildInfo {
-	b := buildInfo{Version: linked.Version, Revision: linked.Revision, Date: linked.Date, GoVersion: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	b := buildInfo{
+		Version: linked.Version, Revision: linked.Revision, Date: linked.Date,
+		GoVersion: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH,
+	}
 	if info, ok := debug.ReadBuildInfo(); ok {
 		b.fill(info)
 	}

@@ -93,7 +93,8 @@ func (l *loader) findBitnamiStores(extension string, expected bool) {
 	}
 	if !l.anyValue("tls.cert.file", "ssl.keystore.location", "ssl.keystore.key") {
 		if keystore == "" {
-			l.check(fileErrorf("KAFKA_TLS_TYPE, KAFKA_CERTIFICATE_PASSWORD: cannot find %s/%s (mount the key store there, or set tls.cert.file)", bitnamiConfigDir, name))
+			l.check(fileErrorf("KAFKA_TLS_TYPE, KAFKA_CERTIFICATE_PASSWORD: cannot find %s/%s (mount the key store there, or set tls.cert.file)",
+				bitnamiConfigDir, name))
 		}
 		setDefault("tls.cert.file", keystore)
 		if extension == "pem" {

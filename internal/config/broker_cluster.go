@@ -87,14 +87,16 @@ var (
 
 func (c Cluster) validate(v *validator) {
 	if !c.Enabled() {
-		v.require(c.S3.Endpoint == "" && c.S3.Bucket == "", "cluster.etcd.endpoints: required with cluster.s3.endpoint and cluster.s3.bucket (a single node uses no bucket)")
+		v.require(c.S3.Endpoint == "" && c.S3.Bucket == "",
+			"cluster.etcd.endpoints: required with cluster.s3.endpoint and cluster.s3.bucket (a single node uses no bucket)")
 		return
 	}
 	if c.KV == nil {
 		c.Etcd.validate(v)
 		c.S3.validate(v)
 	}
-	v.require(prefixSyntax.MatchString(c.Prefix), "cluster.prefix: %q is not a name of up to 128 letters, digits, '.', '_' and '-' that starts with a letter or digit", c.Prefix)
+	v.require(prefixSyntax.MatchString(c.Prefix),
+		"cluster.prefix: %q is not a name of up to 128 letters, digits, '.', '_' and '-' that starts with a letter or digit", c.Prefix)
 	validateAddress(v, "cluster.listen", c.Listen)
 	if c.Advertise != "" {
 		validateAddress(v, "cluster.advertise", c.Advertise)
@@ -110,7 +112,8 @@ func (e Etcd) validate(v *validator) {
 	v.require(!schemes["http"] || e.CAFile+e.CertFile+e.KeyFile == "", "cluster.etcd.endpoints: cluster.etcd.ca.file, cert.file and key.file require https URLs")
 	v.require((e.CertFile == "") == (e.KeyFile == ""), "cluster.etcd.cert.file and cluster.etcd.key.file: set both or neither")
 	v.require((e.User == "") == (e.PasswordFile == ""), "cluster.etcd.user and cluster.etcd.password.file: set both or neither")
-	v.require(e.HistoryRetention == 0 || e.HistoryRetention >= time.Second, "cluster.etcd.history.retention: %v is shorter than 1s (0 turns compaction off)", e.HistoryRetention)
+	v.require(e.HistoryRetention == 0 || e.HistoryRetention >= time.Second,
+		"cluster.etcd.history.retention: %v is shorter than 1s (0 turns compaction off)", e.HistoryRetention)
 }
 
 func (s S3) validate(v *validator) {
@@ -120,9 +123,12 @@ func (s S3) validate(v *validator) {
 		v.require(scheme != "http" || s.CAFile == "", "cluster.s3.endpoint: cluster.s3.ca.file requires an https URL")
 	}
 	v.require(s.Bucket != "", "cluster.s3.bucket: required in cluster mode")
-	v.require(s.Bucket == "" || bucketSyntax.MatchString(s.Bucket), "cluster.s3.bucket: %q is not a bucket name (3 to 63 characters, without s3:// or a path)", s.Bucket)
-	v.require(s.Addressing != "virtual" || !hasIPAddress(s.Endpoint), "cluster.s3.addressing: virtual requires a host name in cluster.s3.endpoint, not an IP address")
-	v.require(s.Encryption == "" || slices.Contains(encryptions, s.Encryption), "cluster.s3.encryption: %q is not one of %s", s.Encryption, strings.Join(encryptions, ", "))
+	v.require(s.Bucket == "" || bucketSyntax.MatchString(s.Bucket),
+		"cluster.s3.bucket: %q is not a bucket name (3 to 63 characters, without s3:// or a path)", s.Bucket)
+	v.require(s.Addressing != "virtual" || !hasIPAddress(s.Endpoint),
+		"cluster.s3.addressing: virtual requires a host name in cluster.s3.endpoint, not an IP address")
+	v.require(s.Encryption == "" || slices.Contains(encryptions, s.Encryption),
+		"cluster.s3.encryption: %q is not one of %s", s.Encryption, strings.Join(encryptions, ", "))
 	v.require(s.KMSKey == "" || strings.HasPrefix(s.Encryption, "aws:kms"), "cluster.s3.kms.key.id: requires cluster.s3.encryption=aws:kms or aws:kms:dsse")
 	v.require(kmsKeySyntax.MatchString(s.KMSKey), "cluster.s3.kms.key.id: %q is not a key ID, alias or ARN", s.KMSKey)
 	v.require(s.Auth != fileAuth || s.CredentialsFile != "", "cluster.s3.credentials.file: required unless cluster.s3.auth=role")

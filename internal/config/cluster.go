@@ -56,7 +56,8 @@ func clusterSettings() []Setting {
 	return append(clusterStoreSettings(),
 		textSetting("cluster.listen", func(c *Config) *string { return &c.Cluster.Listen }).
 			help("address for calls between brokers; port 0 selects a free port"),
-		textSetting("cluster.advertise", func(c *Config) *string { return &c.Cluster.Advertise }).unset("the bound address, with the host name in place of a wildcard").
+		textSetting("cluster.advertise", func(c *Config) *string { return &c.Cluster.Advertise }).
+			unset("the bound address, with the host name in place of a wildcard").
 			help("host:port at which other brokers reach cluster.listen"),
 		durationSetting("cluster.lease", 2*time.Second, func(c *Config) *time.Duration { return &c.Cluster.Lease }).
 			help("time without contact to etcd after which a broker loses its partitions; at least 2s"),

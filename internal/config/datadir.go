@@ -122,7 +122,8 @@ func (l *loader) checkOverriddenDataDirs(selected entry, entries []entry) {
 	case l.holdsData(selected.text):
 		l.warnf("%s selects the data in %s, so the data in %s is not used", selected.name, selected.text, overridden[i])
 	default:
-		l.check(selected.errorf("selects the new data directory %s, but %s holds this broker's data (remove the variable or move the data; to start empty, set KAASD_DATA_DIR instead)",
+		l.check(selected.errorf("selects the new data directory %s, but %s holds this broker's data "+
+			"(remove the variable or move the data; to start empty, set KAASD_DATA_DIR instead)",
 			selected.text, overridden[i]))
 	}
 }

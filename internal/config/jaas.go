@@ -110,7 +110,8 @@ func (l *loader) readJAASFile() {
 	// Some images generate the file. Its absence only removes users, except that
 	// it could restrict OAUTHBEARER tokens.
 	if errors.Is(err, fs.ErrNotExist) && !l.anyListener(l.usesOAuth) {
-		l.warnf("%s: the JAAS file %s does not exist, so its PLAIN users cannot authenticate (mount the file, or create the users with kaasd user add)", file.name, file.text)
+		l.warnf("%s: the JAAS file %s does not exist, so its PLAIN users cannot authenticate (mount the file, or create the users with kaasd user add)",
+			file.name, file.text)
 		return
 	}
 	if err != nil {

@@ -55,7 +55,8 @@ var rules = []rule{
 	{unsupported, "connection.failed.authentication.delay.ms", "remove it and use max.failed.logins.per.ip; the delay is always 100 ms", between(0, 100)},
 	{unsupported, "ssl.cipher.suites", "remove it to use Go's default suites; tls.min.version=1.3 allows only AEAD suites", nil},
 	{unsupported, "security.providers ssl.provider ssl.engine.factory.class", "remove it to use Go's TLS implementation", oneOf("SunJSSE")},
-	{unsupported, "ssl.keymanager.algorithm ssl.trustmanager.algorithm", "remove it to use standard X.509 validation", oneOf("PKIX", "SunX509", "NewSunX509", "X509")},
+	{unsupported, "ssl.keymanager.algorithm ssl.trustmanager.algorithm", "remove it to use standard X.509 validation",
+		oneOf("PKIX", "SunX509", "NewSunX509", "X509")},
 	{unsupported, "ssl.keystore.type ssl.truststore.type", "convert the store to JKS, PKCS12 or PEM", oneOf("JKS", "PKCS12", "PEM")},
 	// Without the provider, a placeholder such as ${env:PASSWORD} would become the password.
 	{unsupported, "config.providers", "remove it and replace the placeholders with values or KAFKA_ variables", nil},

@@ -99,7 +99,8 @@ func (c *Config) usesOAuth(l server.Listener) bool {
 func checkOAuthModule(m textfile.LoginModule) error {
 	for option := range m.Options {
 		if strings.HasPrefix(option, "ssl.") || strings.HasPrefix(option, "oauth.") || strings.HasPrefix(option, "unsecuredValidator") {
-			return errors.New("the options ssl.*, oauth.* and unsecuredValidator* are not supported (use sasl.oauthbearer.jwks.ca.file and the other sasl.oauthbearer.* settings)")
+			return errors.New("the options ssl.*, oauth.* and unsecuredValidator* are not supported " +
+				"(use sasl.oauthbearer.jwks.ca.file and the other sasl.oauthbearer.* settings)")
 		}
 	}
 	return nil

@@ -185,7 +185,8 @@ func networkSettings() []Setting {
 		intSetting("max.connections.per.ip", 1, math.MaxInt32, func(c *Config) *int { return &c.Network.MaxConnectionsPerIP }).inKafka().described().
 			help("maximum number of client connections from one IP address"),
 		intSetting("max.failed.logins.per.ip", 0, math.MaxInt32, func(c *Config) *int { return &c.Network.FailedLoginsPerIP }).
-			help("failed logins allowed per minute and IP address, for SASL and HTTP separately; users who logged in from the address within a day are exempt; 0 means unlimited"),
+			help("failed logins allowed per minute and IP address, for SASL and HTTP separately; " +
+				"users who logged in from the address within a day are exempt; 0 means unlimited"),
 		millisSetting("connections.max.idle.ms", math.MinInt64, func(c *Config) *time.Duration { return &c.Network.IdleTimeout }).inKafka().described().
 			help("close connections that are idle for this long; a muted connection is not idle; -1 disables the timeout"),
 		millisSetting("connections.write.timeout.ms", 1, func(c *Config) *time.Duration { return &c.Network.WriteTimeout }).
@@ -215,7 +216,8 @@ func storageSettings() []Setting {
 		newSetting("data.dir", TypeText, func(c *Config) *string { return &c.DataDir }, parseDataDir, formatText).alias("log.dirs", "log.dir").
 			help("directory for records and metadata, or in cluster mode a cache that is emptied at startup; :memory: writes nothing to disk"),
 		flush.described().help("when a single node fsyncs records: os (left to the kernel), interval (every log.flush.interval.ms) or always (before acknowledging)"),
-		millisSetting("log.flush.interval.ms", 1, func(c *Config) *time.Duration { return &c.Storage.FlushInterval }).inKafka().alias("log.flush.scheduler.interval.ms").described().
+		millisSetting("log.flush.interval.ms", 1, func(c *Config) *time.Duration { return &c.Storage.FlushInterval }).inKafka().
+			alias("log.flush.scheduler.interval.ms").described().
 			help("time between fsyncs with log.flush=interval; 9223372036854775807 means never"),
 		intSetting("log.flush.threads", 1, 1024, func(c *Config) *int { return &c.Storage.FlushThreads }).
 			help("maximum number of concurrent fsyncs"),

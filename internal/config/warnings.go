@@ -35,7 +35,8 @@ func (c *Config) WarnAboutSettings(log *zap.Logger) {
 }
 
 func (c *Config) settingWarnings() []string {
-	return slices.Concat(c.warnings, c.fileModeWarnings(), c.superUserWarnings(), c.requiredEntryWarnings(), c.tlsWarnings(), c.plainWarnings(), c.oauthWarnings(), c.httpWarnings(), c.clusterWarnings())
+	return slices.Concat(c.warnings, c.fileModeWarnings(), c.superUserWarnings(), c.requiredEntryWarnings(),
+		c.tlsWarnings(), c.plainWarnings(), c.oauthWarnings(), c.httpWarnings(), c.clusterWarnings())
 }
 
 func (c *Config) accessWarnings() []string {
@@ -102,7 +103,8 @@ func (c *Config) tlsWarnings() []string {
 	case len(keys) > 0 && !c.anyListener(usesTLS):
 		all = append(all, fmt.Sprintf("no listener uses TLS, so these settings have no effect: %s (add an SSL or SASL_SSL listener)", strings.Join(keys, ", ")))
 	case c.TLS.ClientAuth != certificate.None && !c.anyListener(inheritsClientAuth):
-		all = append(all, fmt.Sprintf("ssl.client.auth=%s affects no listener (it applies to SSL listeners; for SASL_SSL, set listener.name.NAME.ssl.client.auth)", c.TLS.ClientAuth))
+		all = append(all, fmt.Sprintf("ssl.client.auth=%s affects no listener (it applies to SSL listeners; for SASL_SSL, set listener.name.NAME.ssl.client.auth)",
+			c.TLS.ClientAuth))
 	}
 	for _, l := range c.Listeners {
 		if mode, ok := c.TLS.ListenerClientAuth[l.Name]; ok && mode != certificate.None && !usesTLS(l) {

@@ -59,7 +59,9 @@ func Open(path string, o Options, log *zap.Logger, reg prometheus.Registerer) (*
 	s.metrics.watch(path == "")
 	o.Watch.Watching = func(err error) { s.metrics.watch(err == nil) }
 	var err error
-	s.reloader, err = watch.NewReloader(watch.Source{Name: "credentials", File: path, Metrics: s.metrics.reloads, Optional: o.AllowEmpty, Load: s.load}, o.Watch, s.log)
+	s.reloader, err = watch.NewReloader(watch.Source{
+		Name: "credentials", File: path, Metrics: s.metrics.reloads, Optional: o.AllowEmpty, Load: s.load,
+	}, o.Watch, s.log)
 	if err != nil {
 		return nil, inFile(path, err)
 	}

@@ -11,7 +11,9 @@ import (
 // ConsumerHeartbeat handles ConsumerGroupHeartbeat. A joining member creates the
 // group or converts a classic one. visible reports whether the member's regular
 // expression may match a topic.
-func (c *Coordinator) ConsumerHeartbeat(ctx context.Context, now time.Time, name string, h *consumer.Heartbeat, visible func(topic string) bool) (result epoch.Result, err error) {
+func (c *Coordinator) ConsumerHeartbeat(
+	ctx context.Context, now time.Time, name string, h *consumer.Heartbeat, visible func(topic string) bool,
+) (result epoch.Result, err error) {
 	if err := checkHeartbeat(name, h); err != nil {
 		return result, err
 	}

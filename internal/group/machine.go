@@ -124,7 +124,9 @@ func AddWaitTime(ctx context.Context, start time.Time) {
 
 // heartbeatAs is updateAs for a heartbeat, which creates or converts a group only if
 // the member joins.
-func heartbeatAs[M epochMachine](ctx context.Context, c *Coordinator, now time.Time, name string, memberEpoch int32, convert converter[M], f func(M, *epoch.Env) error) error {
+func heartbeatAs[M epochMachine](
+	ctx context.Context, c *Coordinator, now time.Time, name string, memberEpoch int32, convert converter[M], f func(M, *epoch.Env) error,
+) error {
 	if memberEpoch == epoch.JoinEpoch {
 		return updateAs(ctx, c, now, name, convert, f)
 	}

@@ -38,7 +38,8 @@ var (
 
 var budgetWarnings = [numAccounts]string{
 	"group request rejected: the memory budget for group members is exhausted; use fewer members or smaller subscriptions, or raise memory.limit",
-	"group request rejected: the memory budget for committed offsets is exhausted; delete unused groups (kafka-consumer-groups.sh --delete), or raise memory.limit",
+	"group request rejected: the memory budget for committed offsets is exhausted; " +
+		"delete unused groups (kafka-consumer-groups.sh --delete), or raise memory.limit",
 }
 
 // Memory accounts for the group state of any number of coordinators. A request

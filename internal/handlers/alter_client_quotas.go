@@ -98,7 +98,8 @@ func (c *call) auditQuota(r quota.Result, validateOnly bool) {
 	default:
 		c.h.audit.Info("quota changed", append(fields, zap.Any("old", r.Old), zap.Any("new", r.New))...)
 		if c.h.clustered() && c.h.Quotas.HasLocalOverrides() {
-			c.h.audit.Warn("the quota change holds on this broker only, until it restarts (kaasd quota set sends it to each broker; quota.model=kafka stores it for all)", fields...)
+			c.h.audit.Warn("the quota change holds on this broker only, until it restarts "+
+				"(kaasd quota set sends it to each broker; quota.model=kafka stores it for all)", fields...)
 		}
 	}
 }

@@ -29,7 +29,9 @@ var alteredShareTopics = topicList[message.AlterShareGroupOffsetsTopic, message.
 	index: func(p message.AlterShareGroupOffsetsPartition) int32 { return p.PartitionIndex },
 }
 
-func (c *call) alterShareOffsets(groupID string, topics []message.AlterShareGroupOffsetsTopic) (results []message.AlterShareGroupOffsetsResponseTopic, err error) {
+func (c *call) alterShareOffsets(
+	groupID string, topics []message.AlterShareGroupOffsetsTopic,
+) (results []message.AlterShareGroupOffsetsResponseTopic, err error) {
 	if err := c.admitShareGroup(kafka.OpRead, groupID); err != nil {
 		return nil, err
 	}

@@ -160,5 +160,6 @@ func (c *call) auditScram(e *scramEdit) {
 		c.auditRejected("SCRAM credential change rejected", "entity", func() string { return name }, e.err)
 		return
 	}
-	c.h.audit.Info("SCRAM credentials changed", append(c.logFields(), zap.String("entity", name), zap.Stringers("removed", e.deleted), zap.Stringers("set", e.set))...)
+	c.h.audit.Info("SCRAM credentials changed", append(c.logFields(), zap.String("entity", name),
+		zap.Stringers("removed", e.deleted), zap.Stringers("set", e.set))...)
 }

@@ -33,10 +33,14 @@ func (c *call) addFeatures(resp *message.ApiVersionsResponse) {
 	resp.FinalizedFeaturesEpoch = new(c.image.FeaturesEpoch())
 	for _, f := range metadata.Features {
 		if f.MinLevel > 0 || c.header.Version >= 4 { // older clients reject a minimum of 0 (KAFKA-17011)
-			resp.SupportedFeatures = append(resp.SupportedFeatures, message.ApiVersionsResponseSupportedFeature{Name: f.Name, MinVersion: f.MinLevel, MaxVersion: f.MaxLevel})
+			resp.SupportedFeatures = append(resp.SupportedFeatures, message.ApiVersionsResponseSupportedFeature{
+				Name: f.Name, MinVersion: f.MinLevel, MaxVersion: f.MaxLevel,
+			})
 		}
 		if level := c.image.FeatureLevel(f); level > 0 {
-			resp.FinalizedFeatures = append(resp.FinalizedFeatures, message.ApiVersionsResponseFinalizedFeature{Name: f.Name, MinVersionLevel: level, MaxVersionLevel: level})
+			resp.FinalizedFeatures = append(resp.FinalizedFeatures, message.ApiVersionsResponseFinalizedFeature{
+				Name: f.Name, MinVersionLevel: level, MaxVersionLevel: level,
+			})
 		}
 	}
 }

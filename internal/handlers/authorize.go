@@ -56,7 +56,8 @@ func (c *call) authorize(op kafka.Operation, r kafka.Resource) error {
 func (c *call) logDenial(op kafka.Operation, r kafka.Resource) {
 	fields, ok := c.allowLog(&c.h.denialLog, func() string { return op.String() + " " + kafka.TruncateName(r.String()) })
 	if ok {
-		c.h.log.Info("denied", append(fields, zap.String("api", c.route.Name), zap.Stringer("operation", op), zap.String("resource", kafka.TruncateName(r.String())))...)
+		c.h.log.Info("denied", append(fields, zap.String("api", c.route.Name),
+			zap.Stringer("operation", op), zap.String("resource", kafka.TruncateName(r.String())))...)
 	}
 }
 

@@ -37,7 +37,8 @@ func (h *Handlers) identify(c server.Conn) (*certIdentity, error) {
 func (h *Handlers) mapCertificate(cert *x509.Certificate) (*certIdentity, error) {
 	name, err := h.CertificateNames.Principal(cert)
 	if u, ok := h.Credentials().ByTLSCN(cert.Subject.CommonName); ok && err != nil {
-		return nil, fmt.Errorf("%w (its common name is the tlsCN of user %.256q, but tlsCN applies only if a rule matches; add DEFAULT as the last rule)", err, u.Username)
+		return nil, fmt.Errorf("%w (its common name is the tlsCN of user %.256q, "+
+			"but tlsCN applies only if a rule matches; add DEFAULT as the last rule)", err, u.Username)
 	}
 	if err != nil {
 		return nil, err

@@ -20,7 +20,8 @@ func (h *Handlers) createAcls(c *call, req *message.CreateAclsRequest) (*message
 	for i, requested := range req.Creations {
 		acls[i] = kafka.ACL{
 			Type: kafka.ResourceType(requested.ResourceType), Name: requested.ResourceName, Pattern: kafka.PatternType(requested.ResourcePatternType),
-			Principal: requested.Principal, Host: requested.Host, Operation: kafka.Operation(requested.Operation), Permission: kafka.Permission(requested.PermissionType),
+			Principal: requested.Principal, Host: requested.Host,
+			Operation: kafka.Operation(requested.Operation), Permission: kafka.Permission(requested.PermissionType),
 		}
 	}
 	errs := c.addACLs(acls)

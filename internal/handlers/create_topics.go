@@ -125,9 +125,11 @@ func (h *Handlers) partitionCount(d *metadata.Draft, requested message.CreateTop
 	}
 	switch brokers := len(h.Cluster.Brokers()); {
 	case count < 1:
-		return 0, kafka.Errorf(kafka.InvalidPartitions, "topic %q: invalid partition count %d (use a positive number, or -1 for the broker default)", requested.Name, count)
+		return 0, kafka.Errorf(kafka.InvalidPartitions,
+			"topic %q: invalid partition count %d (use a positive number, or -1 for the broker default)", requested.Name, count)
 	case factor < 1:
-		return 0, kafka.Errorf(kafka.InvalidReplicationFactor, "topic %q: invalid replication factor %d (use a positive number, or -1 for the broker default)", requested.Name, factor)
+		return 0, kafka.Errorf(kafka.InvalidReplicationFactor,
+			"topic %q: invalid replication factor %d (use a positive number, or -1 for the broker default)", requested.Name, factor)
 	case int(factor) > brokers && !h.clustered(): // in a cluster, the object store replicates
 		return 0, kafka.Errorf(kafka.InvalidReplicationFactor, "topic %q: replication factor %d exceeds the number of brokers (%d)", requested.Name, factor, brokers)
 	}
@@ -151,7 +153,8 @@ func (h *Handlers) countAssigned(requested message.CreateTopicsTopic) (int32, er
 	}
 	for i := range int32(len(seen)) {
 		if !seen[i] {
-			return 0, kafka.Errorf(kafka.InvalidReplicaAssignment, "partition %d of topic %q is not assigned: partition indexes must be consecutive and start at 0", i, requested.Name)
+			return 0, kafka.Errorf(kafka.InvalidReplicaAssignment,
+				"partition %d of topic %q is not assigned: partition indexes must be consecutive and start at 0", i, requested.Name)
 		}
 	}
 	return int32(len(seen)), nil
@@ -178,7 +181,8 @@ func topicConfigs(requested []message.CreateTopicsConfig) (map[string]string, er
 // DescribeConfigs permission (KIP-525).
 func (c *call) createdTopic(name string, created *metadata.Topic, err error) message.CreateTopicsResponseTopic {
 	t := message.CreateTopicsResponseTopic{
-		Name: name, ErrorCode: c.code(err), ErrorMessage: errorMessage(err), NumPartitions: -1, ReplicationFactor: -1, Configs: []message.CreateTopicsResponseConfig{},
+		Name: name, ErrorCode: c.code(err), ErrorMessage: errorMessage(err),
+		NumPartitions: -1, ReplicationFactor: -1, Configs: []message.CreateTopicsResponseConfig{},
 	}
 	if err != nil {
 		return t

@@ -22,7 +22,8 @@ func (h *Handlers) deleteAcls(c *call, req *message.DeleteAclsRequest) (*message
 	for i, requested := range req.Filters {
 		filters[i] = kafka.ACLFilter{
 			Type: kafka.ResourceType(requested.ResourceTypeFilter), Name: requested.ResourceNameFilter, Pattern: kafka.PatternType(requested.PatternTypeFilter),
-			Principal: requested.PrincipalFilter, Host: requested.HostFilter, Operation: kafka.Operation(requested.Operation), Permission: kafka.Permission(requested.PermissionType),
+			Principal: requested.PrincipalFilter, Host: requested.HostFilter,
+			Operation: kafka.Operation(requested.Operation), Permission: kafka.Permission(requested.PermissionType),
 		}
 	}
 	found, errs := c.removeACLs(filters)

@@ -19,7 +19,9 @@ func (h *Handlers) deleteShareGroupOffsets(c *call, req *message.DeleteShareGrou
 	return &message.DeleteShareGroupOffsetsResponse{ErrorCode: c.code(err), ErrorMessage: errorMessage(err), Responses: results}, nil
 }
 
-func (c *call) deleteShareOffsets(groupID string, topics []message.DeleteShareGroupOffsetsTopic) (results []message.DeleteShareGroupOffsetsResponseTopic, err error) {
+func (c *call) deleteShareOffsets(
+	groupID string, topics []message.DeleteShareGroupOffsetsTopic,
+) (results []message.DeleteShareGroupOffsetsResponseTopic, err error) {
 	if err := c.admitShareGroup(kafka.OpDelete, groupID); err != nil {
 		return nil, err
 	}

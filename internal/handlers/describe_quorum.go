@@ -14,7 +14,9 @@ const quorumTopic = "__cluster_metadata"
 // Differs from Kafka: there is no controller listener, so the address is that of the
 // listener that received the request.
 func (h *Handlers) describeQuorum(c *call, req *message.DescribeQuorumRequest) (*message.DescribeQuorumResponse, error) {
-	resp := &message.DescribeQuorumResponse{ErrorMessage: new(string), Topics: []message.DescribeQuorumResponseTopic{}, Nodes: []message.DescribeQuorumResponseNode{}}
+	resp := &message.DescribeQuorumResponse{
+		ErrorMessage: new(string), Topics: []message.DescribeQuorumResponseTopic{}, Nodes: []message.DescribeQuorumResponseNode{},
+	}
 	if err := c.authorize(kafka.OpDescribe, kafka.Cluster); err != nil {
 		resp.ErrorCode, resp.ErrorMessage = c.code(err), errorMessage(err)
 		return resp, nil

@@ -59,7 +59,9 @@ func (c *call) shareOffsets(g message.DescribeShareGroupOffsetsGroup) (topics []
 	return topics, nil
 }
 
-func (c *call) shareTopicOffsets(req message.DescribeShareGroupOffsetsTopic, progress map[kafka.TopicID][]share.Progress) message.DescribeShareGroupOffsetsResponseTopic {
+func (c *call) shareTopicOffsets(
+	req message.DescribeShareGroupOffsetsTopic, progress map[kafka.TopicID][]share.Progress,
+) message.DescribeShareGroupOffsetsResponseTopic {
 	out := message.DescribeShareGroupOffsetsResponseTopic{TopicName: req.TopicName}
 	err := c.authorize(kafka.OpDescribe, kafka.TopicResource(req.TopicName))
 	if t, ok := c.image.Topic(req.TopicName); ok && err == nil {

@@ -14,7 +14,9 @@ import (
 //
 // Differs from Kafka: a denied request has no results. Kafka returns one nameless result
 // per user, and does not respond if all users are requested.
-func (h *Handlers) describeUserScramCredentials(c *call, req *message.DescribeUserScramCredentialsRequest) (*message.DescribeUserScramCredentialsResponse, error) {
+func (h *Handlers) describeUserScramCredentials(
+	c *call, req *message.DescribeUserScramCredentialsRequest,
+) (*message.DescribeUserScramCredentialsResponse, error) {
 	if err := checkItemCount(len(req.Users)); err != nil {
 		return nil, err
 	}
@@ -51,7 +53,8 @@ func (c *call) describeScramUsers(req *message.DescribeUserScramCredentialsReque
 		credentials := c.h.scramsOf(requested.Name)
 		switch {
 		case times[requested.Name] > 1:
-			results = append(results, c.scramError(requested.Name, kafka.Errorf(kafka.DuplicateResource, "user %q appears more than once in the request", requested.Name)))
+			results = append(results, c.scramError(requested.Name,
+				kafka.Errorf(kafka.DuplicateResource, "user %q appears more than once in the request", requested.Name)))
 		case len(credentials) == 0:
 			results = append(results, c.scramError(requested.Name, kafka.Errorf(kafka.ResourceNotFound, "user %q has no SCRAM credentials", requested.Name)))
 		default:

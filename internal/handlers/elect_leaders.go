@@ -29,7 +29,9 @@ func (h *Handlers) electLeaders(c *call, req *message.ElectLeadersRequest) (*mes
 			if err == nil {
 				err = c.elect(requested.Topic, index, req.ElectionType)
 			}
-			out.PartitionResult = append(out.PartitionResult, message.ElectLeadersResponsePartition{PartitionID: index, ErrorCode: c.code(err), ErrorMessage: errorMessage(err)})
+			out.PartitionResult = append(out.PartitionResult, message.ElectLeadersResponsePartition{
+				PartitionID: index, ErrorCode: c.code(err), ErrorMessage: errorMessage(err),
+			})
 		}
 		resp.ReplicaElectionResults = append(resp.ReplicaElectionResults, out)
 	}

@@ -43,7 +43,8 @@ func (h *Handlers) listOffsets(c *call, req *message.ListOffsetsRequest) (*messa
 		var found storage.TimeOffset
 		var err error
 		if duplicates[kafka.TopicPartition{Topic: requested.Name, Partition: p.PartitionIndex}] {
-			found, err = partition.NoOffset, kafka.Errorf(kafka.InvalidRequest, "partition %d of topic %q appears more than once in the request", p.PartitionIndex, requested.Name)
+			found, err = partition.NoOffset, kafka.Errorf(kafka.InvalidRequest,
+				"partition %d of topic %q appears more than once in the request", p.PartitionIndex, requested.Name)
 		} else {
 			found, err = h.offsetOf(c, requested.Name, p, req.IsolationLevel == 1)
 		}

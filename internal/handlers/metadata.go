@@ -137,7 +137,9 @@ func refOf(requested *message.MetadataRequestTopic) topicRef {
 
 // requestedTopics describes the topics in request order, and reports the withheld ones as
 // unknown.
-func (c *call) requestedTopics(requested []message.MetadataRequestTopic, withheld map[string]bool, req *message.MetadataRequest) []message.MetadataResponseTopic {
+func (c *call) requestedTopics(
+	requested []message.MetadataRequestTopic, withheld map[string]bool, req *message.MetadataRequest,
+) []message.MetadataResponseTopic {
 	topics := make([]message.MetadataResponseTopic, 0, len(requested))
 	for i := range requested {
 		switch ref := refOf(&requested[i]); {

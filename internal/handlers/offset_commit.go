@@ -42,7 +42,10 @@ func (h *Handlers) offsetCommit(c *call, req *message.OffsetCommitRequest) (*mes
 // addOffsets adds the valid partitions of a topic to r. The result holds the errors of
 // the others.
 func (c *call) addOffsets(requested *message.OffsetCommitTopic, r *group.CommitRequest, rejected error, retention int64) message.OffsetCommitResponseTopic {
-	out := message.OffsetCommitResponseTopic{Name: requested.Name, TopicID: requested.TopicID, Partitions: make([]message.OffsetCommitResponsePartition, len(requested.Partitions))}
+	out := message.OffsetCommitResponseTopic{
+		Name: requested.Name, TopicID: requested.TopicID,
+		Partitions: make([]message.OffsetCommitResponsePartition, len(requested.Partitions)),
+	}
 	var t *metadata.Topic
 	if rejected == nil {
 		t, rejected = c.topic(requested.Name, requested.TopicID, c.byTopicID(), kafka.OpRead)

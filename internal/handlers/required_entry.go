@@ -35,5 +35,6 @@ func (h *Handlers) checkEntry(l *login, users *credstore.Snapshot) error {
 	if l == nil || !slices.Contains(h.EntryRequiredFor, l.externalKind()) || users.Users[l.principal.Name] != nil {
 		return nil
 	}
-	return kafka.Errorf(kafka.SASLAuthenticationFailed, "user %.256q is not in the credentials file (credentials.required.for=%s)", l.principal.Name, l.externalKind())
+	return kafka.Errorf(kafka.SASLAuthenticationFailed,
+		"user %.256q is not in the credentials file (credentials.required.for=%s)", l.principal.Name, l.externalKind())
 }

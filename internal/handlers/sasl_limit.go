@@ -21,7 +21,8 @@ func (s *session) checkLoginLimit(user string) *kafka.Error {
 
 // errTooManyFailures also applies to unknown users, so it does not reveal whether a user
 // exists.
-var errTooManyFailures = kafka.Errorf(kafka.SASLAuthenticationFailed, "authentication failed: too many failed logins from this address (wait a few seconds before retrying)")
+var errTooManyFailures = kafka.Errorf(kafka.SASLAuthenticationFailed,
+	"authentication failed: too many failed logins from this address (wait a few seconds before retrying)")
 
 // loginFailed records and logs a failure, and returns the error for the client.
 func (s *session) loginFailed(err error) (result error) {

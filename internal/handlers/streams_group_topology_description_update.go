@@ -9,7 +9,9 @@ import (
 // StreamsGroupTopologyDescriptionUpdate (key 93, KIP-1331): v0, flexible.
 //
 // Differs from Kafka: the description is stored with the group and needs no plugin.
-func (h *Handlers) streamsGroupTopologyDescriptionUpdate(c *call, req *message.StreamsGroupTopologyDescriptionUpdateRequest) (*message.StreamsGroupTopologyDescriptionUpdateResponse, error) {
+func (h *Handlers) streamsGroupTopologyDescriptionUpdate(
+	c *call, req *message.StreamsGroupTopologyDescriptionUpdateRequest,
+) (*message.StreamsGroupTopologyDescriptionUpdateResponse, error) {
 	err := c.storeGraph(req)
 	return &message.StreamsGroupTopologyDescriptionUpdateResponse{ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}, nil
 }

@@ -67,7 +67,8 @@ func (c *call) forceAbort(m *message.WritableTxnMarker, topic string, index int3
 	if _, err := log.AppendMarker(marker, c.now); err != nil {
 		return err
 	}
-	c.h.audit.Info("transaction aborted", append(c.logFields(), zap.String("topic", topic), zap.Int32("partition", index), zap.Int64("producer_id", m.ProducerID))...)
+	c.h.audit.Info("transaction aborted", append(c.logFields(), zap.String("topic", topic),
+		zap.Int32("partition", index), zap.Int64("producer_id", m.ProducerID))...)
 	c.awaitCommit(func() { err = log.Sync(c.ctx) })
 	return err
 }

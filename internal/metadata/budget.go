@@ -24,9 +24,12 @@ var entryOverhead = [numEntryKinds]int{scramEntries: 512, aclEntries: 768, group
 
 // budgetErrors are format strings that take the budget and the entry overhead.
 var budgetErrors = [numEntryKinds]string{
-	scramEntries: "SCRAM credentials set through the API would exceed their memory budget of %d bytes (each takes %d plus its user name and salt): raise memory.limit, delete some, or move users to the credentials file",
-	aclEntries:   "ACLs would exceed their memory budget of %d bytes (each takes %d plus its names): raise memory.limit, delete some, or use prefixed or wildcard ACLs",
-	groupEntries: "group configs would exceed their memory budget of %d bytes (each group takes %d plus its ID and configs): raise memory.limit, delete some, or use the broker's group.* defaults",
+	scramEntries: "SCRAM credentials set through the API would exceed their memory budget of %d bytes (each takes %d plus its user name and salt): " +
+		"raise memory.limit, delete some, or move users to the credentials file",
+	aclEntries: "ACLs would exceed their memory budget of %d bytes (each takes %d plus its names): " +
+		"raise memory.limit, delete some, or use prefixed or wildcard ACLs",
+	groupEntries: "group configs would exceed their memory budget of %d bytes (each group takes %d plus its ID and configs): " +
+		"raise memory.limit, delete some, or use the broker's group.* defaults",
 }
 
 func (o *Options) budget(kind entryKind) int {

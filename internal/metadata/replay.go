@@ -32,7 +32,8 @@ func (s *Store) replay(ctx context.Context, empty *Image) (*Image, error) {
 	}
 	s.log.SetLiveSize(r.snapshotSize)
 	if s.unknownRecords > 0 {
-		s.logger.Warn("the metadata log contains records from a newer version; it will not be truncated until that version runs again", zap.Int("changes", s.unknownRecords))
+		s.logger.Warn("the metadata log contains records from a newer version; it will not be truncated until that version runs again",
+			zap.Int("changes", s.unknownRecords))
 	}
 	return r.draft.done(), nil
 }

@@ -33,10 +33,12 @@ func (e *Enforcer) checkBudget(c *change, used int) (growth int, err *kafka.Erro
 	switch name, entityType := longestName(c.entity); {
 	case growth <= 0:
 	case len(c.stored) == 0 && len(name) > kafka.MaxName:
-		return 0, kafka.Errorf(kafka.InvalidRequest, "the %s %.64q~ has %d bytes, which exceeds the maximum of %d for a quota entity", entityType, name, len(name), kafka.MaxName)
+		return 0, kafka.Errorf(kafka.InvalidRequest,
+			"the %s %.64q~ has %d bytes, which exceeds the maximum of %d for a quota entity", entityType, name, len(name), kafka.MaxName)
 	case !e.options.Overdraft.Allows(int64(used+growth), e.options.OverrideMemory):
-		return 0, kafka.Errorf(kafka.PolicyViolation, "quotas set through the API would exceed their memory budget of %d bytes (%d per entity, %d per value, plus names); "+
-			"raise memory.limit, remove some, or use a default quota or the credentials file", e.options.OverrideMemory, entityOverhead, valueOverhead)
+		return 0, kafka.Errorf(kafka.PolicyViolation,
+			"quotas set through the API would exceed their memory budget of %d bytes (%d per entity, %d per value, plus names); "+
+				"raise memory.limit, remove some, or use a default quota or the credentials file", e.options.OverrideMemory, entityOverhead, valueOverhead)
 	}
 	return growth, nil
 }

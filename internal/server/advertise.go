@@ -36,7 +36,8 @@ func (s *Server) advertise(c *Conn, config *tls.Config) {
 			l.Host = "localhost"
 		}
 		s.advertiseHint.Do(func() {
-			s.log.Info("advertising an address derived from the connection; set --advertised-listeners if the port is published under another number or clients are behind address translation",
+			s.log.Info("advertising an address derived from the connection; "+
+				"set --advertised-listeners if the port is published under another number or clients are behind address translation",
 				zap.String("listener", l.Name), zap.Stringer("peer", c.Remote), zap.String("advertised", l.Advertised()))
 		})
 	}

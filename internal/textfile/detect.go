@@ -88,7 +88,8 @@ var signatures = sync.OnceValue(func() []signature {
 	return []signature{
 		{KafkaUser, regexp.MustCompile(line + `(- +)?kind: +["']?KafkaUser|"kind"\s*:\s*"KafkaUser`)},
 		{Credentials, regexp.MustCompile(`(?s)^\s*\{.*"users"\s*:\s*\[`)},
-		{Quotas, regexp.MustCompile(`(?s)^\s*\{.*"quotas"\s*:\s*\[|(?m)^(quotas:|(Quota c|SCRAM credential c|C)onfigs for (the default )?(user-principal|client-id|ip) )`)},
+		{Quotas, regexp.MustCompile(`(?s)^\s*\{.*"quotas"\s*:\s*\[|` +
+			`(?m)^(quotas:|(Quota c|SCRAM credential c|C)onfigs for (the default )?(user-principal|client-id|ip) )`)},
 		{WebConfig, regexp.MustCompile(`(?m)^(basic_auth_users|tls_server_config|http_server_config):`)},
 		{BrokerProperties, regexp.MustCompile(line + brokerKeys + `[ \t]*=`)},
 		{BrokerYAML, regexp.MustCompile(`(?m)^` + brokerKeys + `:\s`)},

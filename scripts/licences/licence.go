@@ -14,16 +14,22 @@ type licence struct {
 	excludes []string // phrases that indicate a similar but different licence
 }
 
-const redistribution = "redistribution and use in source and binary forms with or without modification are permitted provided that the following conditions are met"
+const redistribution = "redistribution and use in source and binary forms with or without modification " +
+	"are permitted provided that the following conditions are met"
 
 // licences lists the allowed permissive licences and known restrictive ones.
 var licences = []licence{
 	{name: "Apache-2.0", allowed: true, phrases: []string{"apache license version 2 0 january 2004"}},
 	{name: "Apache-2.0", allowed: true, phrases: []string{"licensed under the apache license version 2 0"}},
-	{name: "MIT", allowed: true, phrases: []string{"permission is hereby granted free of charge to any person obtaining a copy", "the software is provided as is without warranty of any kind"}},
+	{name: "MIT", allowed: true, phrases: []string{
+		"permission is hereby granted free of charge to any person obtaining a copy",
+		"the software is provided as is without warranty of any kind",
+	}},
 	{name: "BSD-3-Clause", allowed: true, phrases: []string{redistribution, "neither the name"}, excludes: []string{"all advertising materials"}},
 	{name: "BSD-2-Clause", allowed: true, phrases: []string{redistribution}, excludes: []string{"neither the name", "all advertising materials"}},
-	{name: "ISC", allowed: true, phrases: []string{"permission to use copy modify and or distribute this software for any purpose with or without fee is hereby granted"}},
+	{name: "ISC", allowed: true, phrases: []string{
+		"permission to use copy modify and or distribute this software for any purpose with or without fee is hereby granted",
+	}},
 	{name: "BSD-4-Clause", phrases: []string{redistribution, "all advertising materials"}},
 	{name: "GPL", phrases: []string{"gnu general public license"}},
 	{name: "LGPL", phrases: []string{"gnu lesser general public license"}},

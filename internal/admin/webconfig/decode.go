@@ -49,7 +49,8 @@ func (v validator) check(key string, n *yaml.Node, typ reflect.Type) error {
 		case name.Value == "rate_limit":
 			return v.errorAt(name, key, "rate_limit is not supported (see max.failed.logins.per.ip)")
 		case !known:
-			return v.errorAt(name, key, fmt.Sprintf("unknown field %q (valid fields: %s)", textfile.SafeName(name.Value), strings.Join(slices.Sorted(maps.Keys(fields)), ", ")))
+			return v.errorAt(name, key, fmt.Sprintf("unknown field %q (valid fields: %s)",
+				textfile.SafeName(name.Value), strings.Join(slices.Sorted(maps.Keys(fields)), ", ")))
 		case seen[name.Value] > 0:
 			return v.errorAt(name, key, fmt.Sprintf("field %q is already set on line %d", name.Value, seen[name.Value]))
 		}

@@ -47,8 +47,9 @@ func (c *Cluster) rejection(request string, err error, message string) error {
 }
 
 var rejectionHints = map[*kerr.Error]string{
-	kerr.ClusterAuthorizationFailed: " (describing quotas requires DescribeConfigs on the cluster and changing them requires AlterConfigs; add an ACL or use a super user)",
-	kerr.SaslAuthenticationFailed:   " (check the user name, password and SASL mechanism; repeated failures are rate-limited)",
+	kerr.ClusterAuthorizationFailed: " (describing quotas requires DescribeConfigs on the cluster and changing them requires AlterConfigs; " +
+		"add an ACL or use a super user)",
+	kerr.SaslAuthenticationFailed: " (check the user name, password and SASL mechanism; repeated failures are rate-limited)",
 }
 
 type rejectionError struct {
@@ -59,7 +60,8 @@ type rejectionError struct {
 func (e *rejectionError) Error() string { return e.text }
 func (e *rejectionError) Unwrap() error { return e.code }
 
-const disconnectReason = "closed the connection and probably requires authentication or TLS (use --command-config, --sasl-user with --sasl-password-file, or --tls-ca)"
+const disconnectReason = "closed the connection and probably requires authentication or TLS " +
+	"(use --command-config, --sasl-user with --sasl-password-file, or --tls-ca)"
 
 func isDisconnect(err error) bool {
 	_, ok := errors.AsType[*kgo.ErrFirstReadEOF](err)

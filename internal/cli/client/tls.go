@@ -87,7 +87,8 @@ func loadCAs(location, inline property, password string) (*x509.CertPool, error)
 }
 
 func loadKeyPair(props properties) ([]tls.Certificate, error) {
-	cert, origin, err := readStore(props.get("ssl.keystore.location", "ssl.certificate.location"), props.get("ssl.keystore.certificate.chain", "ssl.certificate.pem"))
+	cert, origin, err := readStore(props.get("ssl.keystore.location", "ssl.certificate.location"),
+		props.get("ssl.keystore.certificate.chain", "ssl.certificate.pem"))
 	var key []byte
 	if err == nil && props.get("ssl.keystore.location").value == "" {
 		key, _, err = readStore(props.get("ssl.key.location"), props.get("ssl.keystore.key", "ssl.key.pem"))

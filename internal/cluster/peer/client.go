@@ -137,7 +137,8 @@ func parseResponse(status int, body []byte, resp any) error {
 
 func (n *Node) logUnreachable(broker kafka.BrokerID, address string, err error) {
 	if suppressed, ok := n.logLimit.Allow("call", strconv.Itoa(int(broker)), time.Now()); ok {
-		n.log.Warn("cannot reach a broker (if it is running, check its cluster.listen and cluster.advertise)", zap.Int32("broker", int32(broker)), zap.String("address", address),
+		n.log.Warn("cannot reach a broker (if it is running, check its cluster.listen and cluster.advertise)",
+			zap.Int32("broker", int32(broker)), zap.String("address", address),
 			zap.Error(err), limit.Suppressed(suppressed))
 	}
 }

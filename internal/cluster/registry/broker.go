@@ -134,7 +134,8 @@ func (b *Broker) conflict(other *Broker) error {
 	case other.ID == b.ID:
 		return mismatch("node.id %d is in use by the live broker at %s (give each broker its own node.id)", b.ID, other.PeerAddress)
 	case other.PeerAddress == b.PeerAddress && b.PeerAddress != "":
-		return mismatch("live broker %d also advertises %s to other brokers (set cluster.listen and cluster.advertise to an address of this machine)", other.ID, b.PeerAddress)
+		return mismatch("live broker %d also advertises %s to other brokers (set cluster.listen and cluster.advertise to an address of this machine)",
+			other.ID, b.PeerAddress)
 	case other.Heartbeat: // a release without it cannot register again beside other quota settings
 		return nil
 	case other.QuotaModel != b.QuotaModel:

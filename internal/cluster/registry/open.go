@@ -79,7 +79,8 @@ func checkUnused(ctx context.Context, store kv.Store, bucket object.Bucket) erro
 	const advice = "finish `kaasd cluster import`, or use another cluster.prefix"
 	switch id, err := ReadBucketIdentity(ctx, bucket); {
 	case err == nil:
-		return mismatch("the bucket holds cluster %s, but etcd holds none (check cluster.etcd.endpoints; if etcd has lost its data, run `kaasd cluster recover`)", id.ID)
+		return mismatch("the bucket holds cluster %s, but etcd holds none "+
+			"(check cluster.etcd.endpoints; if etcd has lost its data, run `kaasd cluster recover`)", id.ID)
 	case !errors.Is(err, ErrNoCluster):
 		return err
 	}

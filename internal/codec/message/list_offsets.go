@@ -52,7 +52,8 @@ func (m *ListOffsetsPartition) Fields(c *codec.Cursor) {
 	} else {
 		codec.Default(c, &m.CurrentLeaderEpoch, -1)
 	}
-	c.Int64("Timestamp", &m.Timestamp, "time in ms, or -1 latest, -2 earliest, -3 largest timestamp, -4 earliest local, -5 latest tiered, -6 earliest pending upload")
+	c.Int64("Timestamp", &m.Timestamp,
+		"time in ms, or -1 latest, -2 earliest, -3 largest timestamp, -4 earliest local, -5 latest tiered, -6 earliest pending upload")
 }
 
 // ListOffsetsResponse lists the offsets found.

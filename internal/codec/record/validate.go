@@ -121,7 +121,8 @@ func (b Batch) checkProduced() error {
 	case b.ProducerID() < -1:
 		return kafka.Errorf(kafka.InvalidRecord, "invalid producer ID %d", b.ProducerID())
 	case b.ProducerID() >= 0 && (b.BaseSequence() < 0 || b.ProducerEpoch() < 0):
-		return kafka.Errorf(kafka.InvalidRecord, "producer ID %d requires a non-negative sequence and epoch, got %d and %d", b.ProducerID(), b.BaseSequence(), b.ProducerEpoch())
+		return kafka.Errorf(kafka.InvalidRecord, "producer ID %d requires a non-negative sequence and epoch, got %d and %d",
+			b.ProducerID(), b.BaseSequence(), b.ProducerEpoch())
 	}
 	return nil
 }
@@ -242,7 +243,8 @@ func (v *validator) clientError(err error) error {
 	_, codecFailed := errors.AsType[*decompressError](err)
 	switch {
 	case errors.Is(err, errBufferFull):
-		return kafka.Errorf(kafka.MessageTooLarge, "batch exceeds the topic's max.message.bytes of %d after conversion to its compression.type (%s)", v.MaxBytes, v.Codec)
+		return kafka.Errorf(kafka.MessageTooLarge, "batch exceeds the topic's max.message.bytes of %d after conversion to its compression.type (%s)",
+			v.MaxBytes, v.Codec)
 	case errors.Is(err, errTooLarge):
 		return kafka.Errorf(kafka.InvalidRecord, "%w of %d bytes (send smaller batches)", err, maxDecompressed)
 	case errors.Is(err, errWindow):

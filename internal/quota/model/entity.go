@@ -53,7 +53,8 @@ func (m *Model) ParseEntity(components []Component) (kafka.Entity, *kafka.Error)
 		return e, kafka.Errorf(kafka.InvalidRequest,
 			"quotas for %s require starting the broker with %s; the user model supports only named users", FormatComponents(components), m.alternative)
 	case e.IP.Present && len(components) > 1:
-		return e, kafka.Errorf(kafka.InvalidRequest, "Invalid quota entity combination: ip cannot be combined with user or client-id (got %s)", FormatComponents(components))
+		return e, kafka.Errorf(kafka.InvalidRequest,
+			"Invalid quota entity combination: ip cannot be combined with user or client-id (got %s)", FormatComponents(components))
 	}
 	return e, nil
 }

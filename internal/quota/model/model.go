@@ -118,7 +118,8 @@ func Kafka(w Windows) Model {
 			{Name: kafka.ConsumerByteRate, Unit: "bytes/s", Scale: 1, integral: true, maxValue: maxLong, Enforced: true, Kind: Fetch},
 			{Name: kafka.RequestPercentage, Unit: "percent", Scale: Percent, Enforced: true, Kind: Request},
 			{Name: kafka.ControllerMutationRate, Unit: "partitions/s", Scale: 1, Enforced: true, Kind: Mutation},
-			{Name: kafka.ConnectionCreationRate, Unit: "connections/s", Scale: 1, integral: true, maxValue: MaxInt, unlimitedFrom: MaxInt, ForIP: true, Enforced: true, Kind: Connection},
+			{Name: kafka.ConnectionCreationRate, Unit: "connections/s", Scale: 1, integral: true, maxValue: MaxInt,
+				unlimitedFrom: MaxInt, ForIP: true, Enforced: true, Kind: Connection},
 		},
 		Levels: []Level{
 			{Name: "user+client-id", user: byName, clientID: byName, Owner: OwnerPair},

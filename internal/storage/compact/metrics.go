@@ -21,7 +21,8 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		pending:     f.Gauge("kaasd_log_cleaner_pending_partitions", "Number of partitions that were due for compaction at the last check."),
 		uncleanable: f.Gauge("kaasd_log_cleaner_uncleanable_partitions", "Number of partitions whose last compaction pass failed."),
 		dirtyRatio:  f.Gauge("kaasd_log_cleaner_max_dirty_ratio", "Highest dirty ratio of a compacted partition at the last check."),
-		delay:       f.Gauge("kaasd_log_cleaner_max_compaction_delay_seconds", "Longest time by which a cleanable segment exceeded max.compaction.lag.ms at the last check."),
-		memory:      f.Gauge("kaasd_log_cleaner_memory_bytes", "Memory in use for the key maps and buffers of the log cleaner."),
+		delay: f.Gauge("kaasd_log_cleaner_max_compaction_delay_seconds",
+			"Longest time by which a cleanable segment exceeded max.compaction.lag.ms at the last check."),
+		memory: f.Gauge("kaasd_log_cleaner_memory_bytes", "Memory in use for the key maps and buffers of the log cleaner."),
 	}
 }

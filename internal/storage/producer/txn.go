@@ -58,7 +58,8 @@ func (p *State) CheckMarker(m storage.Marker) (repeat bool, err error) {
 	case e == nil || !e.written():
 		return false, nil
 	case m.CoordinatorEpoch < e.coordinatorEpoch:
-		return false, kafka.Errorf(kafka.TransactionCoordinatorFenced, "coordinator epoch %d for producer %d is older than %d", m.CoordinatorEpoch, e.id, e.coordinatorEpoch)
+		return false, kafka.Errorf(kafka.TransactionCoordinatorFenced, "coordinator epoch %d for producer %d is older than %d",
+			m.CoordinatorEpoch, e.id, e.coordinatorEpoch)
 	case m.Force:
 		return false, e.checkEpoch(m.ProducerEpoch)
 	case m.ProducerEpoch < e.epoch:

@@ -46,7 +46,8 @@ func CheckDir(fsys vfs.FS, dir string) error {
 		return fmt.Errorf("read data directory: %w", err)
 	}
 	if slices.Contains(names, singleNodeFile) {
-		return fmt.Errorf("data directory %s holds the data of a single node (move it into the cluster with kaasd cluster import, and give this broker an empty data.dir)", dir)
+		return fmt.Errorf("data directory %s holds the data of a single node "+
+			"(move it into the cluster with kaasd cluster import, and give this broker an empty data.dir)", dir)
 	}
 	for _, name := range names {
 		if name != lockFile && name != cacheDir && name != "lost+found" && !strings.HasPrefix(name, ".") {

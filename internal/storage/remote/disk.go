@@ -57,7 +57,8 @@ func (s *Store) MonitorDisk(ctx context.Context) error {
 		if err == nil || errors.Is(err, vfs.ErrDescriptors) {
 			failures = 0
 		} else if failures++; failures == maxDiskFailures {
-			err = fmt.Errorf("data.dir %s has been unusable for %v (free or replace the volume; it holds only a cache): %w", s.o.Dir, maxDiskFailures*diskCheckInterval, err)
+			err = fmt.Errorf("data.dir %s has been unusable for %v (free or replace the volume; it holds only a cache): %w",
+				s.o.Dir, maxDiskFailures*diskCheckInterval, err)
 			s.diskFailure.Store(&err)
 			return err
 		}

@@ -185,7 +185,8 @@ func (l *Log) appendError(err error) error {
 func (l *Log) warnFull(err error) {
 	var e *reserveError
 	if !errors.As(err, &e) || e.reserve == 0 || l.store.o.InMemory {
-		l.logger().Warn("rejecting writes: the disk is full (free disk space; with data.dir=:memory:, delete records or raise memory.limit)", zap.String("dir", l.store.o.Dir), zap.Error(err))
+		l.logger().Warn("rejecting writes: the disk is full (free disk space; with data.dir=:memory:, delete records or raise memory.limit)",
+			zap.String("dir", l.store.o.Dir), zap.Error(err))
 		return
 	}
 	l.logger().Warn("rejecting writes: free space has reached log.disk.reserve (free disk space or lower the reserve)",

@@ -40,7 +40,8 @@ type properties struct {
 }
 
 func (p properties) encode() []byte {
-	return fmt.Appendf(nil, "version=%d\ncluster.id=%s\nnode.id=%d\nleader.epoch=%d\ncreated.ms=%d\nvalidated.epoch=%d\nboot.id=%s\nall.synced=%t\nlost.writes=%t\n",
+	return fmt.Appendf(nil, "version=%d\ncluster.id=%s\nnode.id=%d\nleader.epoch=%d\ncreated.ms=%d\n"+
+		"validated.epoch=%d\nboot.id=%s\nall.synced=%t\nlost.writes=%t\n",
 		p.format, p.clusterID, p.nodeID, p.epoch, p.created, p.validatedEpoch, p.bootID, p.allSynced, p.lostWrites)
 }
 

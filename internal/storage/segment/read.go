@@ -187,7 +187,8 @@ func (l *Log) locate(w *scanner, seg *segment, offset int64) (pos, size, next in
 		case err != nil:
 			return 0, 0, 0, fmt.Errorf("%w: %s at %d: %w", errBadPosition, seg.path+logSuffix, pos, err)
 		case !verified && b.BaseOffset() > offset: // the index would skip records
-			return 0, 0, 0, fmt.Errorf("%w: %s at %d: the index entry for offset %d points to base offset %d", errBadPosition, seg.path+logSuffix, pos, offset, b.BaseOffset())
+			return 0, 0, 0, fmt.Errorf("%w: %s at %d: the index entry for offset %d points to base offset %d",
+				errBadPosition, seg.path+logSuffix, pos, offset, b.BaseOffset())
 		case b.NextOffset() > offset:
 			return pos, b.Size(), b.NextOffset(), nil
 		}

@@ -237,7 +237,8 @@ func (r *recovery) checkComplete() error {
 		}
 		return nil
 	}
-	return kafka.Hide(kafka.KafkaStorageError, fmt.Errorf("%w: %s ends at offset %d, but everything below %d was synced (restore the data directory from a backup)",
+	return kafka.Hide(kafka.KafkaStorageError, fmt.Errorf("%w: %s ends at offset %d, but everything below %d was synced "+
+		"(restore the data directory from a backup)",
 		errTruncated, r.dir, r.end, m.recoveryPoint))
 }
 

@@ -176,7 +176,8 @@ func readSlice(ctx context.Context, log storage.Log, r storage.Read) ([]record.B
 		batches, next = append(batches, b), b.NextOffset()
 	}
 	if buf.Len() != slice.Records.Size() || next != slice.Next {
-		return nil, slice, fmt.Errorf("read %d bytes up to offset %d, but the slice declares %d bytes up to offset %d", buf.Len(), next, slice.Records.Size(), slice.Next)
+		return nil, slice, fmt.Errorf("read %d bytes up to offset %d, but the slice declares %d bytes up to offset %d",
+			buf.Len(), next, slice.Records.Size(), slice.Next)
 	}
 	return batches, slice, nil
 }

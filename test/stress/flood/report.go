@@ -43,7 +43,8 @@ func (r *report) add(o outcome) {
 	ours, theirs := o.broker.latencies.percentile(99), o.sink.latencies.percentile(99)
 	netGrowth := o.broker.rssGrowth - o.broker.Held*r.perConnection
 	fmt.Printf("| %s | %s | %d, %d closed | %d | %s | %s | %.1f%s | %d | %d | %s; rejected: %s |\n", o.name, o.description, o.broker.Dialed, o.broker.Closed,
-		o.broker.Held, milliseconds(ours), milliseconds(theirs), o.ratio(), o.ratioSuffix(), o.broker.rssGrowth>>20, netGrowth>>20, o.defense, formatRejections(o.broker.rejections))
+		o.broker.Held, milliseconds(ours), milliseconds(theirs), o.ratio(), o.ratioSuffix(),
+		o.broker.rssGrowth>>20, netGrowth>>20, o.defense, formatRejections(o.broker.rejections))
 	if o.ratio() > r.maxRatio {
 		r.errs = append(r.errs, fmt.Errorf("%s: p99 latency is %v with kaasd and %v with the sink", o.name, ours, theirs))
 	}

@@ -102,7 +102,8 @@ func serveFrames(nc net.Conn, maxSize int32) {
 			}
 			responseSize = fetchBytes
 		}
-		if _, err := nc.Write(append(binary.BigEndian.AppendUint32(nil, uint32(responseSize)), append(head[8:12:12], make([]byte, responseSize-4)...)...)); err != nil {
+		if _, err := nc.Write(append(binary.BigEndian.AppendUint32(nil, uint32(responseSize)),
+			append(head[8:12:12], make([]byte, responseSize-4)...)...)); err != nil {
 			return
 		}
 	}

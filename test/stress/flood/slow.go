@@ -132,7 +132,9 @@ func storeBacklog(t *target) error {
 // slowReaders sends three large fetches per connection and never reads.
 func slowReaders(run *attackRun) {
 	fetch := must(encode(kafka.KeyFetch, 12, &message.FetchRequest{ReplicaID: -1, MaxBytes: 50 << 20, MinBytes: 1, SessionEpoch: -1,
-		Topics: []message.FetchTopic{{Topic: "backlog", Partitions: []message.FetchPartition{{CurrentLeaderEpoch: -1, LastFetchedEpoch: -1, LogStartOffset: -1, PartitionMaxBytes: 50 << 20}}}}}))
+		Topics: []message.FetchTopic{{Topic: "backlog", Partitions: []message.FetchPartition{{
+			CurrentLeaderEpoch: -1, LastFetchedEpoch: -1, LogStartOffset: -1, PartitionMaxBytes: 50 << 20,
+		}}}}}))
 	run.once(min(run.connections, 1000), func(i int) {
 		run.pause(time.Duration(i) * dialInterval)
 		conn := run.dial(run.plain)

@@ -24,9 +24,13 @@ func createWideTopic(t *target) error {
 func longPolls(run *attackRun) {
 	t := message.FetchTopic{Topic: "wide"}
 	for i := range int32(widePartitions) {
-		t.Partitions = append(t.Partitions, message.FetchPartition{Partition: i, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1, LogStartOffset: -1, PartitionMaxBytes: fetchBytes})
+		t.Partitions = append(t.Partitions, message.FetchPartition{
+			Partition: i, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1, LogStartOffset: -1, PartitionMaxBytes: fetchBytes,
+		})
 	}
-	fetch := must(encode(kafka.KeyFetch, 4, &message.FetchRequest{ReplicaID: -1, MaxWaitMs: 60_000, MinBytes: 1, MaxBytes: fetchBytes, Topics: []message.FetchTopic{t}}))
+	fetch := must(encode(kafka.KeyFetch, 4, &message.FetchRequest{
+		ReplicaID: -1, MaxWaitMs: 60_000, MinBytes: 1, MaxBytes: fetchBytes, Topics: []message.FetchTopic{t},
+	}))
 	run.hold(func(int) string { return run.plain }, func(conn *attackConn) {
 		for conn.send(fetch) {
 			if _, more := conn.receive(); !more {

@@ -173,7 +173,8 @@ func (s session) produceAll(frame []byte, signals <-chan bool) (w latencies, err
 // sink's.
 func errorCount(payload []byte) int {
 	var resp message.ProduceResponse
-	if len(payload) <= 4 || codec.Decode(payload[5:], produceVersion, true, &resp, maxFrame) == nil && resp.Responses[0].PartitionResponses[0].ErrorCode == kafka.NoError {
+	if len(payload) <= 4 ||
+		codec.Decode(payload[5:], produceVersion, true, &resp, maxFrame) == nil && resp.Responses[0].PartitionResponses[0].ErrorCode == kafka.NoError {
 		return 0
 	}
 	return 1
