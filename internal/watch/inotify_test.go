@@ -47,7 +47,7 @@ func await(t *testing.T, w *Watcher, path, want string) {
 	deadline := time.After(10 * time.Second)
 	for {
 		select {
-		case <-w.C():
+		case <-w.events:
 			if got, _ := os.ReadFile(path); string(got) == want {
 				return
 			}

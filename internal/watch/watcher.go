@@ -31,7 +31,7 @@ type Event struct{ Trigger Trigger }
 type Watcher struct {
 	path    string
 	options Options
-	events  chan Event
+	events  chan Event // unreceived events are coalesced
 	open    func() (notifier, error)
 
 	last       resolution // at the time of the last Event
@@ -69,9 +69,6 @@ func openInotify() (notifier, error) {
 func New(path string, o Options) *Watcher {
 	return &Watcher{path: path, options: o, events: make(chan Event, 1), open: openInotify, last: resolve(path)}
 }
-
-// C returns the event channel. Unreceived events are coalesced.
-func (w *Watcher) C() <-chan Event { return w.events }
 
 // Run watches until the context ends.
 func (w *Watcher) Run(ctx context.Context) error {

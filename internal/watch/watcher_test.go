@@ -74,7 +74,7 @@ func (s *fixture) advance(d time.Duration) Trigger {
 	<-time.After(d)
 	synctest.Wait()
 	select {
-	case e := <-s.w.C():
+	case e := <-s.w.events:
 		return e.Trigger
 	default:
 		return ""
