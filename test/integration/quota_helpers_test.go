@@ -111,6 +111,9 @@ func (p *rawClient) allQuotas() map[string]map[string]float64 {
 		for _, v := range e.Values {
 			values[v.Key] = v.Value
 		}
+		if _, repeated := all[nameOf(e.Entity)]; repeated {
+			p.t.Fatalf("describe quotas: %s is listed twice", nameOf(e.Entity))
+		}
 		all[nameOf(e.Entity)] = values
 	}
 	return all

@@ -1,59 +1,132 @@
 package integration
 
 import (
+	"maps"
+	"math"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 )
 
-// alterer repeatedly alters the quotas of one entity.
+// quotasByEntity holds quota values by nameOf and key. An entity without values is absent.
+type quotasByEntity = map[string]map[string]float64
+
+// alterer repeatedly alters the quotas of entities that no other alterer touches.
 type alterer struct {
-	entity      []message.AlterClientQuotasEntity
-	sent, acked float64 // last value sent and last value acknowledged
-	acks        atomic.Int64
+	entities [][]message.AlterClientQuotasEntity
+	acked    quotasByEntity // after the last acknowledged request
+	sent     quotasByEntity // after the last request, which may be in flight
+	acks     atomic.Int64
 }
 
-// alterUntilClosed sets increasing values until the connection fails.
+func newAlterer(entities ...[]message.AlterClientQuotasEntity) *alterer {
+	return &alterer{entities: entities, acked: quotasByEntity{}}
+}
+
+// someOf returns at least one of the items, in random order.
+func someOf[T any](items []T) (some []T) {
+	for _, i := range rand.Perm(len(items))[:1+rand.IntN(len(items))] {
+		some = append(some, items[i])
+	}
+	return some
+}
+
+// nextRequest sets and removes random keys of random entities, and updates a.sent.
+func (a *alterer) nextRequest() *message.AlterClientQuotasRequest {
+	var req message.AlterClientQuotasRequest
+	a.sent = maps.Clone(a.acked)
+	for _, entity := range someOf(a.entities) {
+		keys := []string{kafka.ProducerByteRate, kafka.ConsumerByteRate, kafka.RequestPercentage, kafka.ControllerMutationRate}
+		if entity[0].EntityType == kafka.EntityIP {
+			keys = []string{kafka.ConnectionCreationRate}
+		}
+		name, values := nameOf(entity), map[string]float64{}
+		maps.Copy(values, a.acked[name])
+		entry := message.AlterClientQuotasEntry{Entity: entity}
+		for _, key := range someOf(keys) {
+			if rand.IntN(3) == 0 {
+				delete(values, key)
+				entry.Ops = append(entry.Ops, unset(key))
+				continue
+			}
+			values[key] = float64(10_000 + rand.IntN(1_000_000)) // large, because some apply to this client
+			if key == kafka.RequestPercentage {
+				values[key] += 0.5
+			}
+			entry.Ops = append(entry.Ops, set(key, values[key]))
+		}
+		req.Entries = append(req.Entries, entry)
+		a.sent[name] = values
+		if len(values) == 0 {
+			delete(a.sent, name)
+		}
+	}
+	return &req
+}
+
+// alterUntilClosed sends requests until the connection fails.
 func (a *alterer) alterUntilClosed(p *rawClient) {
 	for {
-		a.sent++
-		frame := p.frame(1, &message.AlterClientQuotasRequest{Entries: []message.AlterClientQuotasEntry{{
-			Entity: a.entity, Ops: ops(set(kafka.ProducerByteRate, a.sent), set(kafka.RequestPercentage, a.sent+0.5)),
-		}}})
-		if _, err := p.Write(frame); err != nil {
+		req := a.nextRequest()
+		if _, err := p.Write(p.frame(0, req)); err != nil {
 			return
 		}
-		result, err := p.tryReadFrame()
+		frame, err := p.tryReadFrame()
 		if err != nil {
 			return
 		}
-		// The error code follows the correlation ID, tags, throttle time and entry
-		// count.
-		if code := kafka.Code(int16(result[10])<<8 | int16(result[11])); code != kafka.NoError {
-			p.t.Errorf("alter to %v: %s", a.sent, code)
+		var resp message.AlterClientQuotasResponse
+		if err := codec.Decode(frame[4:], 0, false, &resp, math.MaxInt); err != nil || len(resp.Entries) != len(req.Entries) {
+			p.t.Errorf("got %d results (%v), want %d", len(resp.Entries), err, len(req.Entries))
 			return
+		}
+		for i, e := range resp.Entries {
+			if e.ErrorCode != kafka.NoError {
+				p.t.Errorf("alter %s: %s", nameOf(req.Entries[i].Entity), e.ErrorCode)
+				return
+			}
 		}
 		a.acked = a.sent
 		a.acks.Add(1)
 	}
 }
 
-// After SIGKILL, acknowledged alterations are present, and one in flight is applied
-// completely or not at all.
+// take removes the alterer's entities from described and returns them.
+func (a *alterer) take(described quotasByEntity) quotasByEntity {
+	own := quotasByEntity{}
+	for _, entity := range a.entities {
+		name := nameOf(entity)
+		if values, ok := described[name]; ok {
+			own[name] = values
+			delete(described, name)
+		}
+	}
+	return own
+}
+
+// After SIGKILL, acknowledged alterations are present, and a request in flight is applied
+// to all of its entities or to none.
 func TestQuotasSurviveKill(t *testing.T) {
 	k := runKillable(t, "kafka")
-	user, client := named(kafka.EntityUser, "u\xff"), named(kafka.EntityClientID, "c")
+	user, anyUser := named(kafka.EntityUser, "u\xff"), defaultOf(kafka.EntityUser)
+	client, anyClient := named(kafka.EntityClientID, "c"), defaultOf(kafka.EntityClientID)
+	ip := func(address string) []message.AlterClientQuotasEntity {
+		return entityOf(named(kafka.EntityIP, address))
+	}
 	all := []*alterer{
-		{entity: entityOf(user)}, {entity: entityOf(client)}, {entity: entityOf(user, client)},
-		{entity: entityOf(defaultOf(kafka.EntityUser), client)}, {entity: entityOf(defaultOf(kafka.EntityClientID))},
+		newAlterer(entityOf(user), entityOf(named(kafka.EntityUser, "bob")), entityOf(anyUser), entityOf(named(kafka.EntityUser, anonymous))),
+		newAlterer(entityOf(client), entityOf(anyClient), entityOf(named(kafka.EntityClientID, "peer"))),
+		newAlterer(entityOf(user, client), entityOf(user, anyClient), entityOf(anyUser, client), entityOf(anyUser, anyClient)),
+		newAlterer(ip("127.0.0.1"), ip("10.0.0.1"), ip("::1"), entityOf(defaultOf(kafka.EntityIP))),
 	}
 	kills := killCount(t)
-	for range kills {
+	for kill := range kills {
 		var alterers sync.WaitGroup
 		for _, a := range all {
 			p, before := dial(t, k.Address), a.acks.Load()
@@ -63,25 +136,21 @@ func TestQuotasSurviveKill(t *testing.T) {
 		<-time.After(time.Duration(rand.IntN(50)) * time.Millisecond)
 		k.KillAndRestart(t)
 		alterers.Wait()
-		got := dial(t, k.Address).allQuotas()
+		described := dial(t, k.Address).allQuotas()
 		for _, a := range all {
-			a.check(t, got)
+			got := a.take(described)
+			if !maps.EqualFunc(got, a.acked, maps.Equal) && !maps.EqualFunc(got, a.sent, maps.Equal) {
+				t.Fatalf("kill %d: got\n%v\nwant as acknowledged\n%v\nor with the request in flight\n%v", kill+1, got, a.acked, a.sent)
+			}
+			a.acked = got
+		}
+		if len(described) > 0 {
+			t.Fatalf("kill %d: got quotas that nobody set: %v", kill+1, described)
 		}
 	}
-	acks := 0
+	var acks int64
 	for _, a := range all {
-		acks += int(a.acks.Load())
+		acks += a.acks.Load()
 	}
 	t.Logf("%d alterations acknowledged over %d kills, none lost", acks, kills)
-}
-
-// check verifies that both keys come from the last acknowledged or last sent request.
-func (a *alterer) check(t *testing.T, got map[string]map[string]float64) {
-	t.Helper()
-	name := nameOf(a.entity)
-	rate, percent := got[name][kafka.ProducerByteRate], got[name][kafka.RequestPercentage]
-	if rate != a.acked && rate != a.sent || rate != 0 && percent != rate+0.5 {
-		t.Errorf("%s has %v, want %v (acknowledged) or %v (in flight)", name, got[name], a.acked, a.sent)
-	}
-	a.acked = rate
 }
