@@ -18,6 +18,6 @@ RATE_SECONDS=60 LEVEL_SECONDS=60 scripts/rates.sh || code=1
 KILLS=100 scripts/kills.sh || code=1
 scripts/floods.sh || code=1
 scripts/logincost.sh || code=1
-scripts/fetchcost.sh 5 || code=1
+make bench-compare ARGS='-workloads librdkafka-group -brokers kaasd -length 5s -max-cpu 0.559' || code=1
 scripts/fuzz.sh 2m || code=1
 exit $code

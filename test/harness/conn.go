@@ -1,8 +1,10 @@
 package harness
 
 import (
+	"bufio"
 	"cmp"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"net"
 	"slices"
@@ -22,12 +24,23 @@ const (
 	metadataVersion = 8
 )
 
+const maxResponse = 128 << 20 // bytes
+
 // Conn sends requests to one broker, without a client's routing and retries. It returns
 // error codes as kerr errors.
 type Conn struct {
 	net.Conn
-	body []byte
+	ClientID *string // sent by Send; nil is the null client ID
+
+	reader *bufio.Reader
+	frame  []byte // reused
 }
+
+// NewConn wraps an open connection.
+func NewConn(c net.Conn) *Conn { return &Conn{Conn: c, reader: bufio.NewReader(c)} }
+
+// Read reads through the buffer that Receive uses.
+func (c *Conn) Read(p []byte) (int, error) { return c.reader.Read(p) }
 
 // Dial connects to a broker. All I/O on the connection must end within timeout.
 func Dial(address string, timeout time.Duration) (*Conn, error) {
@@ -35,29 +48,47 @@ func Dial(address string, timeout time.Duration) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Conn{Conn: c}, c.SetDeadline(time.Now().Add(timeout))
+	return NewConn(c), c.SetDeadline(time.Now().Add(timeout))
 }
 
 // Send sends a request in a version without tagged fields.
 func (c *Conn) Send(req kmsg.Request) error {
-	_, err := c.Write(encode(req))
+	_, err := c.Write(Encode(c.ClientID, req))
 	return err
 }
 
-func encode(req kmsg.Request) []byte { return kmsg.NewRequestFormatter().AppendRequest(nil, req, 0) }
+// Encode returns the frame of a request.
+func Encode(clientID *string, req kmsg.Request) []byte {
+	var options []kmsg.RequestFormatterOpt
+	if clientID != nil {
+		options = append(options, kmsg.FormatterClientID(*clientID))
+	}
+	return kmsg.NewRequestFormatter(options...).AppendRequest(make([]byte, 0, 256), req, 0)
+}
 
-// Receive reads the next response. Its byte slices are valid until the next call.
+// ReceiveFrame reads the next response without its size prefix. The result is valid until
+// the next call.
+func (c *Conn) ReceiveFrame() ([]byte, error) {
+	var prefix [4]byte
+	if _, err := io.ReadFull(c, prefix[:]); err != nil {
+		return nil, err
+	}
+	size := binary.BigEndian.Uint32(prefix[:])
+	if size < 4 || size > maxResponse {
+		return nil, fmt.Errorf("response has %d bytes, want 4 to %d", size, maxResponse)
+	}
+	c.frame = slices.Grow(c.frame[:0], int(size))[:size]
+	_, err := io.ReadFull(c, c.frame)
+	return c.frame, err
+}
+
+// Receive decodes the next response. Its byte slices are valid until the next call.
 func (c *Conn) Receive(resp kmsg.Response) error {
-	var head [8]byte // size and correlation ID
-	if _, err := io.ReadFull(c, head[:]); err != nil {
+	frame, err := c.ReceiveFrame()
+	if err != nil {
 		return err
 	}
-	size := int(binary.BigEndian.Uint32(head[:])) - 4
-	c.body = slices.Grow(c.body[:0], size)[:size]
-	if _, err := io.ReadFull(c, c.body); err != nil {
-		return err
-	}
-	return resp.ReadFrom(c.body)
+	return resp.ReadFrom(frame[4:]) // after the correlation ID
 }
 
 // RoundTrip calls Send and Receive.
@@ -75,7 +106,7 @@ func ProduceFrame(timeout time.Duration, batch []byte, topic string, partitions 
 	for _, p := range partitions {
 		t.Partitions = append(t.Partitions, kmsg.ProduceRequestTopicPartition{Partition: p, Records: batch})
 	}
-	return encode(&kmsg.ProduceRequest{Version: produceVersion, Acks: -1, TimeoutMillis: int32(timeout.Milliseconds()), Topics: []kmsg.ProduceRequestTopic{t}})
+	return Encode(nil, &kmsg.ProduceRequest{Version: produceVersion, Acks: -1, TimeoutMillis: int32(timeout.Milliseconds()), Topics: []kmsg.ProduceRequestTopic{t}})
 }
 
 // Produce sends a ProduceFrame and calls AwaitAck.

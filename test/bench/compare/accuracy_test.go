@@ -78,9 +78,9 @@ func (t *target) saturateQuotas(b *testing.B, g *errgroup.Group, stop *atomic.Bo
 	t.setQuota(b, quotaRate)
 	produced, fetched := &flow{broker: t.name, direction: "produce"}, &flow{broker: t.name, direction: "fetch"}
 	for p, frame := range t.produceFrames(newBatch(t.workload.fillBatch)) {
-		producer, err := dial(b.Context(), t.address)
+		producer, err := t.dial(*quotaWindow + time.Hour)
 		check(b, err)
-		consumer, err := dial(b.Context(), t.address)
+		consumer, err := t.dial(*quotaWindow + time.Hour)
 		check(b, err)
 		g.Go(func() error {
 			defer producer.Close()

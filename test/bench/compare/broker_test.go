@@ -131,19 +131,28 @@ func (e *environment) launch(b *testing.B, name string, w workload) *broker {
 	br.Process, err = harness.Start(cmd)
 	check(b, err)
 	b.Cleanup(br.Kill)
-	c, err := dial(b.Context(), br.address)
-	for ; err != nil; c, err = dial(b.Context(), br.address) {
+	for err := br.ping(w); err != nil; err = br.ping(w) {
 		if time.Since(start) > 20*time.Second {
 			b.Fatalf("start %s: %v\n%s", name, err, br.Output())
 		}
 		time.Sleep(500 * time.Microsecond)
 	}
-	defer c.Close()
-	if !w.secure {
-		check(b, c.roundTrip(br.encode(&kmsg.ApiVersionsRequest{}), &kmsg.ApiVersionsResponse{}))
-	}
 	br.startup = time.Since(start)
 	return br
+}
+
+// ping waits for a response. A connection alone does not show that the broker runs,
+// because kaasd binds and closes its ports once before it opens its data.
+func (br *broker) ping(w workload) error {
+	c, err := br.dial(harness.Timeout)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if w.secure && br.name == "kfake" { // its only listener has TLS
+		return nil
+	}
+	return c.RoundTrip(&kmsg.ApiVersionsRequest{}, &kmsg.ApiVersionsResponse{})
 }
 
 // start launches a broker and creates the user and the quota that w needs.

@@ -132,7 +132,7 @@ func javaConsume(ctx context.Context, t *target, _ time.Duration) (sample, error
 
 // kcat times a run of kcat that transfers the given number of records.
 func (t *target) kcat(ctx context.Context, records int64, input io.Reader, args ...string) (sample, error) {
-	cmd := exec.CommandContext(ctx, "kcat", append(args, "-b", t.address, "-t", t.topic, "-c", fmt.Sprint(records))...)
+	cmd := exec.CommandContext(ctx, "kcat", append([]string{"-b", t.address, "-t", t.topic, "-c", fmt.Sprint(records)}, args...)...)
 	cmd.Stdin = input
 	start := time.Now()
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -153,4 +153,10 @@ func kcatProduce(ctx context.Context, t *target, length time.Duration) (sample, 
 
 func kcatConsume(ctx context.Context, t *target, _ time.Duration) (sample, error) {
 	return t.kcat(ctx, t.filled, nil, "-C", "-q", "-o", "1", "-f", "")
+}
+
+// kcatGroup reads the topic as the only member of a new consumer group.
+func kcatGroup(ctx context.Context, t *target, _ time.Duration) (sample, error) {
+	group := fmt.Sprint("bench-", time.Now().UnixNano())
+	return t.kcat(ctx, t.filled, nil, "-G", group, "-q", "-X", "auto.offset.reset=earliest", "-f", "", t.topic)
 }

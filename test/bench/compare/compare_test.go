@@ -26,6 +26,7 @@ var (
 	length       = flag.Duration("length", 3*time.Second, "length of a round")
 	warmup       = flag.Duration("warmup", time.Minute, "longest time for which Kafka runs a workload unmeasured")
 	maxMB        = flag.Int64("max-mb", 2000, "produced megabytes that end a round early")
+	maxCPU       = flag.Float64("max-cpu", 0, "fail if kaasd needs more CPU seconds per GB in a workload, or loses a round (0: no limit)")
 	quotaWindow  = flag.Duration("quota-window", 33*time.Second, "time over which quota accuracy is measured")
 	outDir       = flag.String("out", filepath.Join(harness.Root(), "dist", "bench"), "directory for performance.md and performance.svg")
 )
@@ -87,7 +88,20 @@ func runWorkload(b *testing.B, env *environment, w workload) workloadResult {
 			t.deleteTopic(b)
 		}
 	}
+	if *maxCPU > 0 {
+		result.checkCPU(b)
+	}
 	return result
+}
+
+// checkCPU enforces -max-cpu on the median of all rounds.
+func (w workloadResult) checkCPU(b *testing.B) {
+	i := slices.IndexFunc(w.brokers, func(br brokerResult) bool { return br.name == "kaasd" })
+	if i < 0 || len(w.brokers[i].samples) < *rounds {
+		b.Errorf("kaasd did not complete all %d rounds", *rounds)
+	} else if got := w.median("kaasd", sample.cpuPerGB); got > *maxCPU {
+		b.Errorf("kaasd used %.3f CPU seconds per GB, want at most %v", got, *maxCPU)
+	}
 }
 
 // target is a broker that is set up for a workload.

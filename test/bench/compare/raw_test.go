@@ -3,22 +3,23 @@
 package compare
 
 import (
-	"bufio"
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"hash/crc32"
-	"io"
-	"net"
-	"slices"
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
 	"kaasd/internal/codec/record"
+	"kaasd/test/harness"
 )
 
 // These are the last versions without tagged fields.
@@ -31,64 +32,58 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // rawConn sends pre-encoded requests, so that the client costs as little as possible.
 type rawConn struct {
-	net.Conn
-	reader    *bufio.Reader
-	body      []byte
+	*harness.Conn
 	latencies []time.Duration
 }
 
-func dial(ctx context.Context, address string) (*rawConn, error) {
-	c, err := net.Dial("tcp", address)
+func (br *broker) dial(timeout time.Duration) (*rawConn, error) {
+	c, err := harness.Dial(br.address, timeout)
 	if err != nil {
 		return nil, err
 	}
-	deadline, _ := ctx.Deadline()
-	return &rawConn{Conn: c, reader: bufio.NewReader(c)}, c.SetDeadline(deadline)
-}
-
-func (br *broker) encode(req kmsg.Request) []byte {
-	return kmsg.NewRequestFormatter(kmsg.FormatterClientID(br.clientID)).AppendRequest(make([]byte, 0, 256), req, 0)
-}
-
-func (c *rawConn) receive(resp kmsg.Response) error {
-	var head [8]byte // size and correlation ID
-	if _, err := io.ReadFull(c.reader, head[:]); err != nil {
-		return err
-	}
-	size := int(binary.BigEndian.Uint32(head[:])) - 4
-	c.body = slices.Grow(c.body[:0], size)[:size]
-	if _, err := io.ReadFull(c.reader, c.body); err != nil {
-		return err
-	}
-	return resp.ReadFrom(c.body)
-}
-
-func (c *rawConn) roundTrip(frame []byte, resp kmsg.Response) error {
-	if _, err := c.Write(frame); err != nil {
-		return err
-	}
-	return c.receive(resp)
+	c.ClientID = &br.clientID
+	return &rawConn{Conn: c}, nil
 }
 
 // newBatch encodes an uncompressed batch of at most size bytes.
 func newBatch(size int) record.Batch {
-	now := time.Now().UnixMilli()
-	batch := kmsg.RecordBatch{Magic: 2, PartitionLeaderEpoch: -1, FirstTimestamp: now, MaxTimestamp: now, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1}
-	for ; record.HeaderSize+len(batch.Records)+recordBytes+16 < size; batch.NumRecords++ {
-		r := kmsg.Record{OffsetDelta: batch.NumRecords, Value: value(int(batch.NumRecords), recordBytes)}
-		r.Length = int32(len(r.AppendTo(nil)) - 1) // a zero length takes one byte
-		batch.Records, batch.LastOffsetDelta = r.AppendTo(batch.Records), r.OffsetDelta
+	var values [][]byte
+	// A record adds at most 10 bytes to its value.
+	for n := range (size - record.HeaderSize) / (recordBytes + 10) {
+		values = append(values, value(n, recordBytes))
 	}
-	encoded := batch.AppendTo(nil)
+	batch, _ := encodeBatch(values, nil)
+	return batch
+}
+
+// encodeBatch also returns the size of the records before compression. compressor may be
+// nil.
+func encodeBatch(values [][]byte, compressor kgo.Compressor) (encoded record.Batch, size int) {
+	now := time.Now().UnixMilli()
+	batch := kmsg.RecordBatch{
+		Magic: 2, PartitionLeaderEpoch: -1, FirstTimestamp: now, MaxTimestamp: now, ProducerID: -1, ProducerEpoch: -1,
+		FirstSequence: -1, NumRecords: int32(len(values)), LastOffsetDelta: int32(len(values) - 1),
+	}
+	for i, v := range values {
+		r := kmsg.Record{OffsetDelta: int32(i), Value: v}
+		r.Length = int32(len(r.AppendTo(nil)) - 1) // a zero length takes one byte
+		batch.Records = r.AppendTo(batch.Records)
+	}
+	size = len(batch.Records)
+	if compressor != nil {
+		compressed, codec := compressor.Compress(new(bytes.Buffer), batch.Records)
+		batch.Records, batch.Attributes = compressed, int16(codec)
+	}
+	encoded = batch.AppendTo(nil)
 	binary.BigEndian.PutUint32(encoded[8:], uint32(len(encoded)-record.LogOverhead))
 	binary.BigEndian.PutUint32(encoded[17:], crc32.Checksum(encoded[21:], castagnoli))
-	return encoded
+	return encoded, size
 }
 
 // produceFrames returns one request for each partition.
 func (t *target) produceFrames(batch []byte) (frames [][]byte) {
 	for p := range t.workload.partitions {
-		frames = append(frames, t.encode(&kmsg.ProduceRequest{Version: produceVersion, Acks: -1, TimeoutMillis: 30_000, Topics: []kmsg.ProduceRequestTopic{
+		frames = append(frames, harness.Encode(&t.clientID, &kmsg.ProduceRequest{Version: produceVersion, Acks: -1, TimeoutMillis: 30_000, Topics: []kmsg.ProduceRequestTopic{
 			{Topic: t.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: p, Records: batch}}},
 		}}))
 	}
@@ -99,7 +94,6 @@ func (t *target) produceFrames(batch []byte) (frames [][]byte) {
 // window requests in flight and waits for all responses.
 func (c *rawConn) produce(window int, next func(n int) []byte) error {
 	var sent []time.Time
-	resp := kmsg.ProduceResponse{Version: produceVersion}
 	for n := 0; ; n++ {
 		frame := next(n)
 		if frame != nil {
@@ -109,10 +103,7 @@ func (c *rawConn) produce(window int, next func(n int) []byte) error {
 			}
 		}
 		for ; len(sent) == window || frame == nil && len(sent) > 0; sent = sent[1:] {
-			if err := c.receive(&resp); err != nil {
-				return err
-			}
-			if err := kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode); err != nil {
+			if err := c.AwaitAck(); err != nil {
 				return err
 			}
 			c.latencies = append(c.latencies, time.Since(sent[0]))
@@ -133,8 +124,8 @@ func (c *rawConn) fetch(t *target, partition int, total *atomic.Int64, more func
 	}}
 	offset := &req.Topics[0].Partitions[0].FetchOffset
 	for more() {
-		start, resp := time.Now(), kmsg.FetchResponse{Version: fetchVersion}
-		if err := c.roundTrip(t.encode(&req), &resp); err != nil {
+		start, resp := time.Now(), kmsg.FetchResponse{}
+		if err := c.RoundTrip(&req, &resp); err != nil {
 			return err
 		}
 		c.latencies = append(c.latencies, time.Since(start))
@@ -162,9 +153,13 @@ func (c *rawConn) fetch(t *target, partition int, total *atomic.Int64, more func
 
 // onConnections opens n connections and then runs work on all of them.
 func (t *target) onConnections(ctx context.Context, n int, work func(i int, c *rawConn, start time.Time) error) (sample, error) {
+	timeout := time.Hour
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = time.Until(deadline)
+	}
 	var conns []*rawConn
 	for range n {
-		c, err := dial(ctx, t.address)
+		c, err := t.dial(timeout)
 		if err != nil {
 			return sample{}, err
 		}
@@ -188,20 +183,45 @@ func (t *target) onConnections(ctx context.Context, n int, work func(i int, c *r
 func rawProduce(batchBytes, connections, window int) load {
 	return func(ctx context.Context, t *target, length time.Duration) (sample, error) {
 		batch := newBatch(batchBytes)
-		frames := t.produceFrames(batch)
-		var total atomic.Int64
-		s, err := t.onConnections(ctx, connections, func(i int, c *rawConn, start time.Time) error {
-			return c.produce(window, func(n int) []byte {
-				if time.Since(start) > length || total.Load() > *maxMB*1e6 {
-					return nil
-				}
-				total.Add(int64(len(batch)))
-				return frames[(i+n*connections)%len(frames)]
-			})
-		})
-		s.bytes = total.Load()
-		return s, err
+		return t.repeatBatch(ctx, length, batch, len(batch), connections, window)
 	}
+}
+
+// codecProduce repeats one compressed batch of 500 JSON records, so that the client spends
+// no time on compression. Brokers decompress it to validate each record.
+func codecProduce(codec kgo.CompressionCodec) load {
+	return func(ctx context.Context, t *target, length time.Duration) (sample, error) {
+		compressor, err := kgo.DefaultCompressor(codec)
+		if err != nil {
+			return sample{}, err
+		}
+		random := rand.New(rand.NewPCG(1, 2))
+		values := make([][]byte, 500)
+		for i := range values {
+			values[i] = fmt.Appendf(nil,
+				`{"order":"%016x","customer":%d,"status":"shipped","currency":"EUR","amount":%.2f,"warehouse":"north-%d","express":false}`,
+				random.Uint64(), random.IntN(1e6), 1000*random.Float64(), random.IntN(20))
+		}
+		batch, size := encodeBatch(values, compressor)
+		return t.repeatBatch(ctx, length, batch, size, 1, 1)
+	}
+}
+
+// repeatBatch produces batch for the length of a round. Each one counts as size bytes.
+func (t *target) repeatBatch(ctx context.Context, length time.Duration, batch []byte, size, connections, window int) (sample, error) {
+	frames := t.produceFrames(batch)
+	var total atomic.Int64
+	s, err := t.onConnections(ctx, connections, func(i int, c *rawConn, start time.Time) error {
+		return c.produce(window, func(n int) []byte {
+			if time.Since(start) > length || total.Load() > *maxMB*1e6 {
+				return nil
+			}
+			total.Add(int64(size))
+			return frames[(i+n*connections)%len(frames)]
+		})
+	})
+	s.bytes = total.Load()
+	return s, err
 }
 
 func rawFetch(ctx context.Context, t *target, length time.Duration) (sample, error) {

@@ -131,7 +131,7 @@ func (r *report) markdown() string {
 		*rounds, *length, *warmup, *maxMB, *quotaWindow, runtime.NumCPU(), cpuModel(), harness.KafkaVersion) +
 		"\n![Throughput, broker CPU and p99 latency by workload](performance.svg)\n" +
 		table(rows, "Workload", "Broker", "MB/s", "Range of MB/s", "CPU s/GB", "p99 ms", "Peak RSS MB") +
-		table(r.ceilings, "Machine ceiling", "MB/s") +
+		table(r.ceilings, "Machine ceiling", "MB/s", "Sender CPU s/GB") +
 		table(r.startups, "Broker", "Start to first response, ms", "Idle RSS MB") +
 		table(r.accuracy, "Quota of 10 MB/s", "Broker", "Error of the mean rate", fmt.Sprintf("MB/s per %v", (*quotaWindow/quotaSamples).Round(time.Millisecond)))
 }

@@ -23,7 +23,7 @@ type sample struct {
 	bytes    int64 // before compression
 	elapsed  time.Duration
 	p99      time.Duration // 0 if the client reports no latency
-	cpu      time.Duration // of the broker, without compiler
+	cpu      time.Duration // of the broker, without compiler; of the senders for a ceiling
 	compiler time.Duration // CPU time of the JIT compiler
 }
 
@@ -61,12 +61,18 @@ var workloads = []workload{
 	{name: "100-byte-records", run: franzProduce(100), partitions: 8},
 	{name: "lz4", run: franzProduce(recordBytes, kgo.ProducerBatchCompression(kgo.Lz4Compression())), partitions: 8, light: true},
 	{name: "zstd", run: franzProduce(recordBytes, kgo.ProducerBatchCompression(kgo.ZstdCompression())), partitions: 8, light: true},
+	{name: "codec-none", run: codecProduce(kgo.NoCompression()), partitions: 1},
+	{name: "codec-gzip", run: codecProduce(kgo.GzipCompression()), partitions: 1},
+	{name: "codec-snappy", run: codecProduce(kgo.SnappyCompression()), partitions: 1},
+	{name: "codec-lz4", run: codecProduce(kgo.Lz4Compression()), partitions: 1},
+	{name: "codec-zstd", run: codecProduce(kgo.ZstdCompression()), partitions: 1},
 	{name: "tls-scram", run: franzProduce(recordBytes), partitions: 8, secure: true},
 	{name: "end-to-end", run: endToEnd, partitions: 1, light: true},
 	{name: "java-produce", run: javaProduce, partitions: 8},
 	{name: "java-consume", run: javaConsume, partitions: 8, fillBatch: 16 * kib, keepTopic: true},
 	{name: "librdkafka-produce", run: kcatProduce, partitions: 8},
 	{name: "librdkafka-consume", run: kcatConsume, partitions: 8, fillBatch: 16 * kib, keepTopic: true},
+	{name: "librdkafka-group", run: kcatGroup, partitions: 4, fillBatch: 1000 * kib, keepTopic: true},
 	{name: "1000-connections", run: rawProduce(16*kib, 1000, 1), partitions: 8},
 	{name: "1000-partitions", run: franzProduce(recordBytes, kgo.RecordPartitioner(kgo.RoundRobinPartitioner())), partitions: 1000, keepTopic: true},
 	{name: "quotas-and-pools", run: rawProduce(16*kib, 4, 5), partitions: 8, quotas: true},

@@ -1,17 +1,15 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"encoding/binary"
 	"fmt"
-	"io"
 	"net"
 	"time"
 
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/test/harness"
 
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
@@ -29,12 +27,10 @@ var mechanisms = map[string]func(user, password string) sasl.Mechanism{
 	"SCRAM-SHA-512": func(u, p string) sasl.Mechanism { return scram.Auth{User: u, Pass: p}.AsSha512Mechanism() },
 }
 
-// conn is a connection to the broker.
+// conn is a connection with the identity of a client.
 type conn struct {
-	client  client
-	nc      net.Conn
-	reader  *bufio.Reader
-	payload []byte // reused
+	*harness.Conn
+	client client
 }
 
 // dial connects, and logs in when there is a user.
@@ -47,7 +43,7 @@ func (o options) dial(c client) (*conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot reach %s: %w", o.address, err)
 	}
-	p := &conn{client: c, nc: nc, reader: bufio.NewReaderSize(nc, 4<<10)}
+	p := &conn{Conn: harness.NewConn(nc), client: c}
 	if c.user == "" {
 		return p, nil
 	}
@@ -90,7 +86,7 @@ func (p *conn) call(key kafka.APIKey, version int16, request, response codec.Mes
 	if err := p.send(frame); err != nil {
 		return err
 	}
-	payload, err := p.receive()
+	payload, err := p.ReceiveFrame()
 	if err != nil {
 		return err
 	}
@@ -115,25 +111,6 @@ func decode(key kafka.APIKey, version int16, payload []byte, response codec.Mess
 }
 
 func (p *conn) send(frame []byte) error {
-	_, err := p.nc.Write(frame)
+	_, err := p.Write(frame)
 	return err
-}
-
-// receive reads a response and strips its size prefix. The result is valid until the
-// next call.
-func (p *conn) receive() ([]byte, error) {
-	var head [4]byte
-	if _, err := io.ReadFull(p.reader, head[:]); err != nil {
-		return nil, err
-	}
-	size := binary.BigEndian.Uint32(head[:])
-	if size > maxResponse {
-		return nil, fmt.Errorf("response of %d bytes is too large", size)
-	}
-	if int(size) > cap(p.payload) {
-		p.payload = make([]byte, size)
-	}
-	p.payload = p.payload[:size]
-	_, err := io.ReadFull(p.reader, p.payload)
-	return p.payload, err
 }

@@ -43,7 +43,7 @@ func runConnect(o options) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		defer p.nc.Close()
+		defer p.Close()
 		all.Go(func() error { return attempts[i].probe(p, o.within) })
 	}
 	if err := all.Wait(); err != nil {
@@ -55,7 +55,7 @@ func runConnect(o options) (any, error) {
 
 // probe sends ApiVersions, which needs no authentication.
 func (a *attempt) probe(p *conn, within time.Duration) error {
-	p.nc.SetDeadline(a.at.Add(within))
+	p.SetDeadline(a.at.Add(within))
 	err := p.call(kafka.KeyApiVersions, 0, &message.ApiVersionsRequest{}, &message.ApiVersionsResponse{})
 	a.accepted, a.held = err == nil, time.Since(a.at)
 	var late net.Error

@@ -92,7 +92,7 @@ func (o options) gather() ([][]entry, error) {
 	workers, err := o.connect()
 	defer func() {
 		for _, s := range workers {
-			s.nc.Close()
+			s.Close()
 		}
 	}()
 	if err != nil {
@@ -139,13 +139,13 @@ func (o options) connect() ([]worker, error) {
 func (o options) run(s worker, w work, start time.Time) ([]entry, error) {
 	var entries []entry
 	end := start.Add(o.duration)
-	s.nc.SetDeadline(end.Add(o.grace()))
+	s.SetDeadline(end.Add(o.grace()))
 	for time.Now().Before(end) {
 		sent := time.Since(start)
 		if err := s.send(w.frame); err != nil {
 			return entries, ignoreDeadline(err)
 		}
-		payload, err := s.receive()
+		payload, err := s.ReceiveFrame()
 		if err != nil {
 			return entries, ignoreDeadline(err)
 		}
@@ -160,12 +160,12 @@ func (o options) run(s worker, w work, start time.Time) ([]entry, error) {
 		}
 		entries = append(entries, e)
 		if o.reconnect {
-			s.nc.Close()
+			s.Close()
 			if s.conn, err = o.dial(s.client); err != nil {
 				return nil, err
 			}
-			defer s.nc.Close()
-			s.nc.SetDeadline(end.Add(o.grace()))
+			defer s.Close()
+			s.SetDeadline(end.Add(o.grace()))
 		}
 		if o.obey {
 			time.Sleep(min(throttle, time.Until(end)))
@@ -280,7 +280,7 @@ func prepare(o options) error {
 	if err != nil {
 		return err
 	}
-	defer p.nc.Close()
+	defer p.Close()
 	var created message.CreateTopicsResponse
 	if err := p.call(kafka.KeyCreateTopics, createVersion, &message.CreateTopicsRequest{
 		Topics:    []message.CreateTopicsTopic{{Name: o.topic, NumPartitions: int32(o.partitions), ReplicationFactor: 1}},
@@ -313,7 +313,7 @@ func (o options) fill(p *conn, partition int32) error {
 			break
 		}
 		var payload []byte
-		if payload, err = p.receive(); err == nil {
+		if payload, err = p.ReceiveFrame(); err == nil {
 			_, _, err = w.charge(payload)
 		}
 	}

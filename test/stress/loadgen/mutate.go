@@ -26,9 +26,9 @@ func runMutate(o options) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer p.nc.Close()
+	defer p.Close()
 	start := time.Now()
-	p.nc.SetDeadline(start.Add(o.duration + grace))
+	p.SetDeadline(start.Add(o.duration + grace))
 	var got mutateReport
 	var entries []entry
 	unrecorded := 0 // partitions created since the last throttle; the next one reveals their debt

@@ -38,11 +38,11 @@ func runRaise(o options) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer admin.nc.Close()
+	defer admin.Close()
 	workers, err := o.connect()
 	defer func() {
 		for _, s := range workers {
-			s.nc.Close()
+			s.Close()
 		}
 	}()
 	if err != nil {
@@ -55,8 +55,8 @@ func runRaise(o options) (any, error) {
 	var all errgroup.Group
 	for i, s := range workers {
 		all.Go(func() (err error) {
-			s.nc.SetDeadline(time.Now().Add(minMute - time.Second))
-			_, err = s.receive()
+			s.SetDeadline(time.Now().Add(minMute - time.Second))
+			_, err = s.ReceiveFrame()
 			resumed[i] = time.Now()
 			return err
 		})
@@ -125,11 +125,11 @@ func (o options) charge(s worker, size int) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	s.nc.SetDeadline(time.Now().Add(minMute))
+	s.SetDeadline(time.Now().Add(minMute))
 	if err := s.send(w.frame); err != nil {
 		return 0, err
 	}
-	payload, err := s.receive()
+	payload, err := s.ReceiveFrame()
 	if err != nil {
 		return 0, err
 	}
