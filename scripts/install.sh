@@ -32,6 +32,7 @@ if [ ${#packages[@]} -gt 0 ]; then
   as_root apt-get update -qq
   as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends -o DPkg::Lock::Timeout=300 "${packages[@]}" >/dev/null
 fi
+[ "${1:-}" != system ] || exit 0 # "install.sh system" installs only the Debian packages
 
 # jars FOLDER POM VERSION: that version and what it needs.
 jars() {

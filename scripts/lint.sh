@@ -6,6 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 cache=${KAASD_CACHE:-$PWD/.cache}
 tools=$cache/lint
+jars=$tools/kafka-streams-4.4.0 # the Java test programs compile against these
 
 # check 'PATHSPECS' COMMAND...: runs COMMAND on the matching files, if there are any.
 check() {
@@ -15,27 +16,36 @@ check() {
   [ ${#files[@]} -eq 0 ] || "${@:2}" "${files[@]}"
 }
 
+fetch_linters() {
+  # Maven gets its own repository, because scripts/install.sh may be writing to the default one.
+  if [ ! -d "$jars" ]; then
+    mvn -q -B -f scripts/streams/pom.xml -Dmaven.repo.local="$tools/maven" dependency:copy-dependencies \
+      -DincludeScope=runtime -DoutputDirectory="$jars.part" >/dev/null
+    mv "$jars.part" "$jars"
+  fi
+  [ -d "$tools/venv" ] || python3 -m venv "$tools/venv"
+  "$tools/venv/bin/pip" install -q --disable-pip-version-check -r scripts/lint/requirements.txt
+  cp scripts/lint/package.json scripts/lint/eslint.config.mjs "$tools"
+  npm install --prefix "$tools" --no-audit --no-fund --loglevel error >/dev/null
+}
+
+for program in python3 npm javac mvn; do
+  command -v $program >/dev/null || { echo "linting needs $program on PATH" >&2; exit 1; }
+done
 git rev-parse --git-dir >/dev/null # without a checkout, check would find no files
 unformatted=$(gofmt -l cmd internal scripts test)
 [ -z "$unformatted" ] || { echo "not formatted with gofmt: $unformatted" >&2; exit 1; }
+
+# The downloads wait for the network while the Go checks use the CPU.
+fetch_linters &
+fetching=$!
+trap wait EXIT
 go mod tidy -diff
 go vet -tags e2e ./...
 go build -tags nocluster -o /dev/null ./cmd/kaasd
 go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags e2e ./...
 
-for program in python3 npm javac mvn; do
-  command -v $program >/dev/null || { echo "linting needs $program on PATH" >&2; exit 1; }
-done
-# The Java test programs compile against Kafka's clients and Streams.
-jars=$tools/kafka-streams-4.4.0
-if [ ! -d "$jars" ]; then
-  mvn -q -B -f scripts/streams/pom.xml dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$jars.part" >/dev/null
-  mv "$jars.part" "$jars"
-fi
-[ -d "$tools/venv" ] || python3 -m venv "$tools/venv"
-"$tools/venv/bin/pip" install -q --disable-pip-version-check -r scripts/lint/requirements.txt
-cp scripts/lint/package.json scripts/lint/eslint.config.mjs "$tools"
-npm install --prefix "$tools" --no-audit --no-fund --loglevel error >/dev/null
+wait $fetching
 PATH=$tools/venv/bin:$tools/node_modules/.bin:$PATH
 
 check '*.sh' shellcheck -x -P SCRIPTDIR

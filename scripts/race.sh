@@ -2,18 +2,31 @@
 # Runs the Go tests with the race detector.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-export GORACE=atexit_sleep_ms=0
+export GORACE=atexit_sleep_ms=0 CGO_ENABLED=1
 go=${GO:-go}
 
 # Long simulations, which are slow with the race detector. "make test" runs them.
 simulations='CrashAtEveryCall|OnSlowStore|ModelOf|MatchKmsg|AgainstReference|OfManyComponents|RebuildsImage|Kafka(Fetch|Produce)Rate|LongRunRate'
+# Tests that send one huge input to a limit. "make test" runs them too.
+volume='(ACLs|Scrams|RequestItems)AreBounded|LargeRequestsAreDecoded|DefaultBudgetFits'
+
+# The tests of these packages run on one goroutine, so they cannot race.
+sequential='^kaasd/(scripts/.*|internal(/(bytesize|cli/(clientquota|exit|output|quotafile)|cluster/assign|codec/(inflate|message|wire)|config'
+sequential+='|group/(classic|consumer|share)|kafka|quota/(fairshare|ledger|policy)|textfile))?)$'
+# A listed package is tested all the same once one of its files matches this.
+concurrent='^[[:space:]]*go [[:alpha:]]|\.Go\(|\.Parallel\(|AfterFunc|synctest|httptest|brokertest|"unsafe"'
 
 # The race detector crashes if two threads fire timers of one synctest bubble at once
 # (golang/go#78156), so the cluster simulations run on one thread. It still finds their
 # races, and test/integration runs the same code on several threads.
 one_thread='/internal/(cluster|fault|kv|object|metadata|provision|storage/remote)(/|$)'
 
-race() { xargs "$go" test -race -short -skip "$simulations" -timeout 30m "$@"; }
+race() { xargs "$go" test -race -short -skip "$simulations|$volume" -timeout 30m "$@"; }
 
-"$go" list ./... | grep -E "$one_thread" | race -cpu 1
-"$go" list ./... | grep -Ev "$one_thread" | race
+packages=$("$go" list ./... | while read -r package; do
+  if [[ ! $package =~ $sequential ]] || grep -qE "$concurrent" "${package#kaasd/}"/*.go; then
+    echo "$package"
+  fi
+done)
+grep -E "$one_thread" <<<"$packages" | race -cpu 1
+grep -Ev "$one_thread" <<<"$packages" | race
