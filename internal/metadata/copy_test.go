@@ -78,3 +78,17 @@ func TestOpenRejectsEtcdThatIsBehindTheJournal(t *testing.T) {
 		}
 	})
 }
+
+func TestOpenRejectsEtcdThatAnUnfinishedRecoveryHasReplaced(t *testing.T) {
+	withCluster(t, func(t *testing.T, c testCluster) {
+		s, _ := c.join(Options{})
+		other := c.kv.Snapshot()
+		if err := WriteSharedImage(t.Context(), other, c.bucket, s.Image()); err != nil {
+			t.Fatal(err)
+		}
+		_, err := OpenShared(t.Context(), c.kv, c.bucket, Options{}, zap.NewNop(), nil)
+		if err == nil || !strings.Contains(err.Error(), "kaasd cluster recover") {
+			t.Errorf("got error %v, want the advice to finish the recovery", err)
+		}
+	})
+}

@@ -70,10 +70,11 @@ func (l *Log) writeJournal(ctx context.Context, wanted Head) error {
 }
 
 // VerifyJournal is CatchUp, and fails if the journal has entries that etcd has lost. New
-// entries would take their positions, and a recovery would mix the two histories.
+// entries would take their positions, and a recovery would mix the two histories. It also
+// fails after an unfinished recovery into another etcd, whose generation would hide them.
 func (l *Log) VerifyJournal(ctx context.Context) error {
 	// The listing comes first, so etcd had committed all that it shows.
-	journal, err := listSaved(ctx, l.bucket, journalPrefix)
+	saved, err := listAllSaved(ctx, l.bucket)
 	if err != nil {
 		return err
 	}
@@ -81,7 +82,11 @@ func (l *Log) VerifyJournal(ctx context.Context) error {
 		return err
 	}
 	head := l.Head()
-	for _, o := range slices.Backward(journal) {
+	for _, o := range slices.Backward(saved) {
+		if o.head.Generation > head.Generation {
+			return errors.New("a recovery into another etcd has replaced the metadata in the bucket " +
+				"(run `kaasd cluster recover` again, and start the brokers on that etcd)")
+		}
 		if o.head.Generation == head.Generation && o.head.End > head.End {
 			return fmt.Errorf("the log ends at entry %d in etcd and at entry %d in the bucket: etcd is older than the bucket, "+
 				"as after restoring a snapshot (stop all brokers and run `kaasd cluster recover` on an empty etcd)", head.End-1, o.head.End-1)
