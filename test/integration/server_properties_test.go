@@ -21,7 +21,6 @@ import (
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/certificate"
 	"kaasd/internal/config"
-	brokerconfig "kaasd/internal/config"
 )
 
 const testStores = "../../internal/certificate/testdata/stores/"
@@ -43,7 +42,7 @@ func startFromProperties(t *testing.T, log *zap.Logger, properties string, env m
 	if err := os.WriteFile(path, []byte(properties), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cfg, err := brokerconfig.Load(brokerconfig.Sources{File: path, Env: env, Flags: map[string]string{"data-dir": config.InMemory, "http-listen": "127.0.0.1:0"}})
+	cfg, err := config.Load(config.Sources{File: path, Env: env, Flags: map[string]string{"data-dir": config.InMemory, "http-listen": "127.0.0.1:0"}})
 	if err != nil {
 		t.Fatal(err)
 	}
