@@ -104,9 +104,23 @@ func (l cleanable) timeRange(ctx context.Context, seg *segment) (first, newest i
 func (l cleanable) Prepare() (map[int64]bool, error) {
 	l.mu.Lock()
 	lastBatches := l.producers.LastBatches()
+	active := l.last()
 	l.mu.Unlock()
+	if active == nil {
+		return nil, compact.ErrStale
+	}
 	if err := l.sync(true); err != nil {
 		return nil, cmp.Or(l.usable(), err)
+	}
+	// Cleaned batches cannot rebuild the producer state or the leader epochs, so a recovery
+	// must begin after them. That takes a snapshot at their end, and a checkpoint beyond it.
+	if err := l.exclusive(func() error { return l.ensureSnapshotAt(active.base) }); err != nil {
+		return nil, err
+	}
+	if l.checkpointedTo.Load() < active.base {
+		if err := l.store.checkpoint(); err != nil {
+			return nil, fmt.Errorf("write checkpoint: %w", err)
+		}
 	}
 	return lastBatches, l.RequireFormat(storage.Format2)
 }

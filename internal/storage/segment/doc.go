@@ -70,6 +70,9 @@
 //
 // # Compaction
 //
+// Before a pass, the sealed segments are synced and covered by a producer snapshot and the
+// checkpoint, so recovery never derives state from cleaned batches.
+//
 // The cleaner writes and syncs a .cleaned file and renames it to .swap. Syncing the
 // directory commits the swap. The cleaner then removes the old segments, syncs the
 // directory, renames the file into place and writes its indexes. Recovery removes

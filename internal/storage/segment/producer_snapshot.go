@@ -3,6 +3,7 @@ package segment
 import (
 	"errors"
 	"path"
+	"slices"
 	"sync"
 	"time"
 
@@ -64,4 +65,19 @@ func (l *Log) ensureSnapshots(list []*segment) error {
 		}
 	}
 	return nil
+}
+
+// ensureSnapshotAt writes the snapshot at the base of a segment, unless it exists or the
+// segment has been deleted. The earlier segments must be synced. The caller holds syncMu.
+func (l *Log) ensureSnapshotAt(base int64) error {
+	list := l.segments()
+	i := slices.IndexFunc(list, func(s *segment) bool { return s.base == base })
+	if i < 0 {
+		return nil
+	}
+	snapshot, err := l.missingSnapshot(list[:i+1])
+	if snapshot == nil {
+		return err
+	}
+	return vfs.WriteFile(l.store.o.FS, l.snapshotPath(base), snapshot) // the swap syncs the directory
 }

@@ -132,3 +132,45 @@ func TestRetentionOnFullDiskKeepsProducers(t *testing.T) {
 	}
 	m.wantProducers("after a power failure", want)
 }
+
+// Compacted batches cannot rebuild the producers or the leader epochs, so recovery must not
+// depend on them, even if the last checkpoint is older than the pass.
+func TestProducersAndEpochsSurviveCrashAfterCompaction(t *testing.T) {
+	for name, prepare := range map[string]func(*model){
+		"stale checkpoint": func(*model) {},
+		"skipped snapshot": func(m *model) { must(t, m.fs.Remove(m.log.snapshotPath(m.log.last().base))) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newModel(t)
+			m.send(3, "z")
+			m.end(3, true)
+			m.roll()
+			m.send(-1, "y")
+			_, err := m.log.DeleteRecords(t.Context(), m.log.last().base)
+			must(t, err)
+			stop(t, m.store)
+			m.start(m.fs)
+			m.send(-1, "a") // the first batch of a new epoch, which compaction removes
+			m.send(-1, "a")
+			m.roll()
+			must(t, m.log.Sync(t.Context()))
+			m.store.work.Wait()
+			prepare(m)
+			producers, _ := m.log.Producers()
+			epochs, _ := m.log.Epochs()
+			if !m.clean(0) || len(producers) != 1 || len(epochs) != 2 {
+				t.Fatalf("setup failed: producers %v, epochs %v", producers, epochs)
+			}
+
+			m.start(m.fs.AfterKill())
+			gotProducers, _ := m.log.Producers()
+			if diff := cmp.Diff(producers, gotProducers); diff != "" {
+				t.Errorf("producers (-want +got):\n%s", diff)
+			}
+			gotEpochs, _ := m.log.Epochs()
+			if diff := cmp.Diff(epochs, gotEpochs[:2]); diff != "" {
+				t.Errorf("epochs (-want +got):\n%s", diff)
+			}
+		})
+	}
+}

@@ -37,6 +37,8 @@ type Store struct {
 	fresh          bool
 	clean          bool // the last shutdown was clean
 
+	checkpointMu sync.Mutex // serializes checkpoints; taken before the locks of logs
+
 	propsMu sync.Mutex // serializes writes of meta.properties
 	props   atomic.Pointer[properties]
 
@@ -269,12 +271,22 @@ func (s *Store) drainDirty() []*Log {
 
 // checkpoint replaces the checkpoint file.
 func (s *Store) checkpoint() error {
+	s.checkpointMu.Lock()
+	defer s.checkpointMu.Unlock()
+	var logs []*Log
 	var entries []*checkpointEntry
 	for _, l := range s.all() {
 		if m := l.currentEntry(); m != nil {
+			logs = append(logs, l)
 			entries = append(entries, m)
 		}
 	}
 	err := vfs.WriteFile(s.o.FS, path.Join(s.o.Dir, checkpointFile), encodeCheckpoint(entries))
-	return errors.Join(err, s.o.FS.SyncDir(s.o.Dir))
+	if err := errors.Join(err, s.o.FS.SyncDir(s.o.Dir)); err != nil {
+		return err
+	}
+	for i, l := range logs {
+		l.checkpointedTo.Store(entries[i].recoveryPoint)
+	}
+	return nil
 }
