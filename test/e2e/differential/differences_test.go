@@ -25,6 +25,7 @@ const (
 	markersPurged                 fact = "compacted with delete.retention.ms=0"
 	restartedAfterDeletion        fact = "restarted without a producer snapshot above the log start offset"
 	restartedInDeletedTransaction fact = "restarted in a transaction whose first record was deleted"
+	beforeAbortable               fact = "Produce before v11"
 	protocolV1                    fact = "transaction protocol V1"
 	transactionLostPartition      fact = "a partition of the transaction was deleted"
 	partitionLost                 fact = "this partition was deleted during the transaction"
@@ -87,6 +88,11 @@ var differences = []*difference{
 			return kaasd == "TRANSACTION_ABORTABLE" || kaasd == "INVALID_TXN_STATE"
 		},
 		diverges: true,
+	},
+	{
+		reason: "Produce before v11 gets no TRANSACTION_ABORTABLE, which its clients do not know",
+		api:    "Produce", fields: []string{"ErrorCode"}, facts: []fact{beforeAbortable},
+		values: are("TRANSACTION_ABORTABLE", "INVALID_TXN_STATE"),
 	},
 	{
 		reason: "a recreated topic gets no marker for a transaction that wrote to its predecessor",

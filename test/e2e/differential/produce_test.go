@@ -165,6 +165,7 @@ func (s *session) write(p *producer) {
 	s.note(afterRetry, p.transactionID != nil && p.retried[to])
 	s.noteProducer(p)
 	s.note(partitionLost, p.lost[to])
+	s.note(beforeAbortable, version < 11)
 	resp := s.send(to.leader(), produceRequest(version, p.transactionID, to, encoded))
 	ok := s.observe(resp)
 	if p.v2 && slices.Contains(invalidBatchErrors, errorName(errorCode(resp))) {
