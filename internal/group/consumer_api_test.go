@@ -143,11 +143,11 @@ type rejectingLog struct {
 	err error
 }
 
-func (l *rejectingLog) Append(b record.Batch, now time.Time) (storage.Appended, error) {
+func (l *rejectingLog) AppendWith(b record.Batch, now time.Time, o storage.AppendOptions) (storage.Appended, error) {
 	if l.err != nil {
 		return storage.Appended{}, l.err
 	}
-	return l.Log.Append(b, now)
+	return l.Log.AppendWith(b, now, o)
 }
 
 func TestFailedAppendIsRepeated(t *testing.T) {
