@@ -91,8 +91,10 @@ func TestOddBrokerDeletesNothingUntilAllAgree(t *testing.T) {
 
 	_, err = c.Try(1, deleteAtOnce)
 	must(t, err)
+	var got stored
+	defer func() { t.Logf("left: %+v of %+v, error %v", got, want, err) }()
 	eventually(t, "the change takes effect", func() bool {
-		got, err := countStored(t, c, admin, objects)
+		got, err = countStored(t, c, admin, objects)
 		return err == nil && got.records+got.producers+got.transactionalIDs == 0 && got.objects < want.objects
 	})
 }

@@ -22,34 +22,34 @@ const (
 	deletionInterval = time.Second
 )
 
-// discardQueue holds the objects that await deletion, in order of their due time.
+// discardQueue holds the objects that await deletion, oldest first.
 type discardQueue struct {
 	mu      sync.Mutex
 	objects []discardedObject
 }
 
 type discardedObject struct {
-	name string
-	due  time.Time
+	name  string
+	since time.Time
 }
 
-func (q *discardQueue) push(name string, due time.Time) {
+func (q *discardQueue) push(name string, now time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.objects) < maxDiscarded {
-		q.objects = append(q.objects, discardedObject{name, due})
+		q.objects = append(q.objects, discardedObject{name, now})
 	}
 }
 
-// pop removes an object that is due.
-func (q *discardQueue) pop(now time.Time) (name string, ok bool) {
+// pop removes an object that was discarded at cutoff or before.
+func (q *discardQueue) pop(cutoff time.Time) (name string, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.objects) == 0 {
 		return "", false
 	}
 	crowded := len(q.objects) > maxDiscarded/2
-	if !crowded && q.objects[0].due.After(now) {
+	if !crowded && q.objects[0].since.After(cutoff) {
 		return "", false
 	}
 	name = q.objects[0].name
@@ -68,11 +68,11 @@ func (q *discardQueue) len() int {
 // Options.GarbageDelay lets reads in progress finish, but safety must not depend on it.
 func (s *Store) Discard(names ...string) {
 	for _, name := range names {
-		s.discarded.push(name, time.Now().Add(time.Duration(s.delay.Load())))
+		s.discarded.push(name, time.Now())
 	}
 }
 
-// SetGarbageDelay replaces Options.GarbageDelay for the objects that are discarded later.
+// SetGarbageDelay replaces Options.GarbageDelay, also for the objects that are waiting.
 func (s *Store) SetGarbageDelay(delay time.Duration) { s.delay.Store(int64(delay)) }
 
 func (s *Store) runDeletions(ctx context.Context) {
@@ -96,7 +96,7 @@ func (s *Store) deleteDue(ctx context.Context) error {
 	g, healthy := errgroup.WithContext(ctx)
 	g.SetLimit(deletionWorkers)
 	for healthy.Err() == nil {
-		name, ok := s.discarded.pop(time.Now())
+		name, ok := s.discarded.pop(time.Now().Add(-time.Duration(s.delay.Load())))
 		if !ok {
 			break
 		}

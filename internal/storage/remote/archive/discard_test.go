@@ -23,3 +23,15 @@ func TestDeletionsKeepUpWithUploadsToASlowStore(t *testing.T) {
 		equal(t, "queued deletions", f.store.discarded.len(), 0)
 	})
 }
+
+func TestChangedDelayAppliesToWaitingObjects(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		f.store.Discard("a")
+		f.store.SetGarbageDelay(10 * garbageDelay)
+		sleep(garbageDelay + 2*deletionInterval)
+		equal(t, "queued deletions under a longer delay", f.store.discarded.len(), 1)
+		f.store.SetGarbageDelay(0)
+		sleep(2 * deletionInterval)
+		equal(t, "queued deletions without a delay", f.store.discarded.len(), 0)
+	})
+}

@@ -75,9 +75,24 @@ func (c *Collector) Run(ctx context.Context, fence kv.Cond) {
 
 // repeat runs step four times per period.
 func (c *Collector) repeat(ctx context.Context, period func() time.Duration, step func(context.Context) error) {
-	for ctxtime.Sleep(ctx, min(max(period()/4, minInterval), maxInterval)) {
+	for await(ctx, period) {
 		if err := step(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, errFenced) {
 			c.report(err)
+		}
+	}
+}
+
+// await waits for a quarter of the period, which may be lowered meanwhile. It returns
+// false if ctx ends.
+func await(ctx context.Context, period func() time.Duration) bool {
+	const recheck = 5 * time.Second
+	for start := time.Now(); ; {
+		left := min(max(period()/4, minInterval), maxInterval) - time.Since(start)
+		if left <= 0 {
+			return ctx.Err() == nil
+		}
+		if !ctxtime.Sleep(ctx, min(left, recheck)) {
+			return false
 		}
 	}
 }
