@@ -6,7 +6,7 @@ export GORACE=atexit_sleep_ms=0 CGO_ENABLED=1
 go=${GO:-go}
 
 # Long simulations, which are slow with the race detector. "make test" runs them.
-simulations='CrashAtEveryCall|OnSlowStore|ModelOf|MatchKmsg|AgainstReference|OfManyComponents|RebuildsImage|Kafka(Fetch|Produce)Rate|LongRunRate'
+simulations='CrashAtEveryCall|OnSlowStore|ModelOf|MatchKmsg|AgainstReference|OfManyComponents|RebuildsImage|Kafka(Fetch|Produce)Rate|LongRunRate|SimulatedHistories|AfterFailureOfEachCall'
 # Tests that send one huge input to a limit. "make test" runs them too.
 volume='(ACLs|Scrams|RequestItems)AreBounded|LargeRequestsAreDecoded|DefaultBudgetFits'
 
