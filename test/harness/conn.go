@@ -106,7 +106,9 @@ func ProduceFrame(timeout time.Duration, batch []byte, topic string, partitions 
 	for _, p := range partitions {
 		t.Partitions = append(t.Partitions, kmsg.ProduceRequestTopicPartition{Partition: p, Records: batch})
 	}
-	return Encode(nil, &kmsg.ProduceRequest{Version: produceVersion, Acks: -1, TimeoutMillis: int32(timeout.Milliseconds()), Topics: []kmsg.ProduceRequestTopic{t}})
+	return Encode(nil, &kmsg.ProduceRequest{
+		Version: produceVersion, Acks: -1, TimeoutMillis: int32(timeout.Milliseconds()), Topics: []kmsg.ProduceRequestTopic{t},
+	})
 }
 
 // Produce sends a ProduceFrame and calls AwaitAck.

@@ -49,7 +49,7 @@
 // need no verification. Under FlushAlways it is also the high watermark.
 //
 // Producer state outlives its batches. Before old segments are deleted, the snapshot at
-// the new first segment is made durable. Only a disk without room for it reverses that order.
+// the new first segment is made durable. Only a disk without space for it reverses that order.
 //
 // A clean shutdown syncs every log, saves indexes and snapshots for large active
 // segments, writes the checkpoint, and finally writes the marker. The next
