@@ -65,7 +65,7 @@ func fixtureSettings() map[string]string {
 type fixture struct {
 	released.File
 	archive  *zip.Reader
-	restored bool // is opened from a backup or by a recovery
+	restored bool // is opened from a backup, by a recovery or after a power failure
 }
 
 // forEachFixture runs a subtest for each archive that matches a pattern.
@@ -162,15 +162,35 @@ func TestReleasedDataDirectories(t *testing.T) {
 	}
 	t.Parallel()
 	forEachFixture(t, "data-*.zip", func(t *testing.T, f fixture) {
-		dir := f.extract(t)
-		b := brokertest.Start(t, fixtureOptions, withDataDir(dir))
-		f.expectState(t, "after the first start", b)
-		b.Stop()
-		newProgram(t, released.Current).mustRun("", "storage", "verify", dir)
-		b = brokertest.Start(t, fixtureOptions, withDataDir(dir))
-		f.expectState(t, "after the second start", b)
-		f.expectUsable(t, b)
+		// The boot ID of the test's machine must not decide whether a kill was a power failure.
+		t.Run("same boot", func(t *testing.T) { f.expectOpens(t, f.bootID(t)) })
+		t.Run("after a reboot", func(t *testing.T) {
+			f.restored = f.restored || strings.HasSuffix(f.Path, "-killed.zip")
+			f.expectOpens(t, "another boot")
+		})
 	})
+}
+
+// bootID returns the boot ID of the machine that wrote a data directory. 0.1.0 stores none.
+func (f fixture) bootID(t *testing.T) string {
+	_, rest, _ := strings.Cut(string(f.files(t)["meta.properties"]), "boot.id=")
+	id, _, _ := strings.Cut(rest, "\n")
+	return id
+}
+
+// expectOpens starts a broker twice on a copy of a data directory, and verifies it in between.
+func (f fixture) expectOpens(t *testing.T, bootID string) {
+	dir := f.extract(t)
+	start := func() *brokertest.Broker {
+		return brokertest.Start(t, fixtureOptions, withDataDir(dir), func(c *broker.Config) { c.Storage.BootID = bootID })
+	}
+	b := start()
+	f.expectState(t, "after the first start", b)
+	b.Stop()
+	newProgram(t, released.Current).mustRun("", "storage", "verify", dir)
+	b = start()
+	f.expectState(t, "after the second start", b)
+	f.expectUsable(t, b)
 }
 
 func recordDataDirectories(p *program) {
