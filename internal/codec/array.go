@@ -106,7 +106,7 @@ func Struct[T any, P Walker[T]](c *Cursor, name, kind string, v *T, about string
 	case encoding:
 		walk(c, P(v))
 	case decoding:
-		if c.trace != nil {
+		if c.trace != nil && c.err == nil {
 			c.trace.begin(c, Node{Name: name, Type: kind, About: about})
 			defer c.trace.close(c)
 		}
