@@ -18,6 +18,7 @@ import (
 	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
 	"kaasd/internal/object/objecttest"
+	"kaasd/internal/object/retry"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/compact"
 	"kaasd/internal/storage/producer"
@@ -33,6 +34,7 @@ type fixture struct {
 	options Options
 	config  storage.Config
 	root    atomic.Pointer[string]
+	retries bool // calls to the bucket are repeated, as in a broker
 
 	// Replaced by restart.
 	bucket    *objecttest.Faulty
@@ -84,6 +86,9 @@ func (f *fixture) restart() {
 	publishes := new(fault.Injector[string])
 	f.bucket, f.publishes, f.epoch = objecttest.NewFaulty(f.objects), publishes, f.epoch+1
 	f.options.Bucket, f.options.FS = f.bucket, vfs.Memory()
+	if f.retries {
+		f.options.Bucket = retry.Wrap(f.bucket, nil)
+	}
 	store, err := New(f.options, zap.NewNop(), nil)
 	must(f.t, err)
 	store.ConfigureCleaner(compact.Options{

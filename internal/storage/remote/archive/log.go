@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
 	"kaasd/internal/object"
+	"kaasd/internal/object/retry"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/remote/wal"
 )
@@ -47,7 +48,7 @@ type Log struct {
 	store  *Store
 	o      LogOptions
 	id     wal.LogID
-	ctx    context.Context // ends with Close
+	ctx    context.Context // of retention, merges and compaction; ends with Close
 	cancel context.CancelFunc
 
 	config   atomic.Pointer[storage.Config]
@@ -75,7 +76,7 @@ func (s *Store) Open(ctx context.Context, o LogOptions) (*Log, error) {
 		}
 	}
 	l := &Log{store: s, o: o, id: wal.LogID{Topic: o.Partition.ID, Partition: o.Partition.Partition}, updating: make(chan struct{}, 1)}
-	l.ctx, l.cancel = context.WithCancel(context.Background())
+	l.ctx, l.cancel = context.WithCancel(retry.Background(context.Background()))
 	l.config.Store(&l.o.Config)
 	l.current.Store(m)
 	s.mu.Lock()

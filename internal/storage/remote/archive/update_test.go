@@ -5,12 +5,14 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
 	"kaasd/internal/object/objecttest"
+	"kaasd/internal/object/retry"
 	"kaasd/internal/storage"
 )
 
@@ -156,6 +158,47 @@ func TestMergeContinuesAfterDamagedSegment(t *testing.T) {
 			f.checkpoint(sized(1))
 		}
 		equal(t, "segments", len(f.segments()), mergeWidth+1)
+	})
+}
+
+// Only background calls are spaced out while the store rejects them, and only they are
+// repeated for 10 s.
+func TestMaintenanceIsBackgroundWork(t *testing.T) {
+	for name, c := range map[string]struct {
+		configure func(*storage.Config)
+		done      func(*manifest) bool
+	}{
+		"merge":      {func(*storage.Config) {}, func(m *manifest) bool { return len(m.segments) == 1 }},
+		"retention":  {func(c *storage.Config) { c.RetentionAge = time.Second }, func(m *manifest) bool { return m.Start == m.End }},
+		"compaction": {func(c *storage.Config) { c.Compact = true }, func(m *manifest) bool { return m.progress.FirstDirty == m.End }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFixture(t, func(t *testing.T, f *fixture) {
+				f.retries = true
+				c.configure(&f.config)
+				f.restart()
+				f.rejectEachUploadFor(10 * time.Second)
+				for range mergeWidth {
+					f.append(sized(1))
+					must(t, f.log.Checkpoint(retry.Background(t.Context()), f.pending()))
+				}
+				sleep(10 * time.Minute)
+				equal(t, "done", c.done(f.log.current.Load()), true)
+			})
+		})
+	}
+}
+
+func (f *fixture) rejectEachUploadFor(d time.Duration) {
+	var firstAttempts sync.Map
+	f.bucket.SetHook(func(c objecttest.Call) fault.Fault {
+		if c.Method != objecttest.Put {
+			return fault.Fault{}
+		}
+		if first, _ := firstAttempts.LoadOrStore(c.Name, time.Now()); time.Since(first.(time.Time)) < d {
+			return fault.Fault{Outcome: fault.Fail}
+		}
+		return fault.Fault{}
 	})
 }
 
