@@ -166,6 +166,7 @@ beside rdk "$python" "$root/scripts/traps/librdkafka.py" "$plain" "$quiet" "$idl
 beside counts counted
 beside renewing renewing
 restart_below
+touch "$work/restart-done"
 (named) # waits for what it has started, and no more
 logins
 one_jvm $version

@@ -281,7 +281,8 @@ public class Traps {
             c.seek(t, 0);
             List<ConsumerRecord<String, String>> got = read(c, 100, 30);
             Files.createFile(work.resolve("java-read"));
-            got.addAll(read(c, 100, 60));
+            while (!Files.exists(work.resolve("restart-done"))) got.addAll(read(c, 1, 1));
+            got.addAll(read(c, 200 - got.size(), 60));
             for (int i = 0; i < got.size(); i++) if (got.get(i).offset() != i) return "offset " + got.get(i).offset() + " at " + i;
             return got.size() == 200 ? null : got.size() + " records";
         }

@@ -150,7 +150,9 @@ def restart():
     c.assign([TopicPartition("over", 0, 0)])
     got = read(c, 100, 30)
     (work / "rdk-read").touch()
-    got += read(c, 100, 60)
+    while not (work / "restart-done").exists():
+        got += read(c, 1, 1)
+    got += read(c, 200 - len(got), 60)
     assert [m.offset() for m in got] == list(range(200)), f"{len(got)} records"
     odd = [l for l in lines if any(w in l.replace("reset by peer", "") for w in ("reset", "truncat", "OUT_OF_RANGE", "FENCED", "EPOCH"))]
     assert not odd, odd[:2]
