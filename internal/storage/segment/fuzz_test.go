@@ -3,6 +3,7 @@ package segment
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"path"
 	"testing"
 
@@ -54,16 +55,9 @@ func FuzzRecovery(f *testing.F) {
 			}
 			t.Fatal(err)
 		}
-		want := 0
-		for rest, err := raw, error(nil); ; want++ { // count the valid batches independently
-			var b record.Batch
-			if b, rest, err = record.Next(rest); err != nil || b.Check() != nil || b.BaseOffset() != l.offsetOf(want, raw) {
-				break
-			}
-		}
 		end := l.Offsets().End
-		if end != l.offsetOf(want, raw) {
-			t.Fatalf("log end offset = %d, want the end of %d valid batches", end, want)
+		if want := endOfValidPrefix(raw); end != want {
+			t.Fatalf("log end offset = %d, want %d", end, want)
 		}
 		if a := appendBatch(t, l, batch(1, 0, "more")); a.BaseOffset != end {
 			t.Fatalf("append got offset %d, want %d", a.BaseOffset, end)
@@ -77,17 +71,20 @@ func FuzzRecovery(f *testing.F) {
 	})
 }
 
-// offsetOf returns the offset after the first n batches of raw.
-func (l *Log) offsetOf(n int, raw []byte) int64 {
-	next := int64(0)
-	for range n {
+// endOfValidPrefix returns the offset after the leading valid batches of a segment at
+// offset 0. Compaction leaves gaps, so offsets only have to ascend and fit the index.
+func endOfValidPrefix(raw []byte) (end int64) {
+	for {
 		b, rest, err := record.Next(raw)
-		if err != nil {
-			return -1
+		if err != nil || b.Check() != nil {
+			return end
 		}
-		next, raw = b.NextOffset(), rest
+		last := b.BaseOffset() + int64(b.LastOffsetDelta())
+		if b.BaseOffset() < end || last < b.BaseOffset() || last > math.MaxInt32 {
+			return end
+		}
+		end, raw = last+1, rest
 	}
-	return next
 }
 
 // No index file content may make a read skip records.
