@@ -111,13 +111,23 @@ func startOnCopyOfEtcd(s *scenario) {
 func startOnCopyOfBucket(s *scenario) {
 	bucket := s.makeBucket()
 	for _, name := range slices.Concat(s.objects("cluster"), s.objects("beat/")) {
-		from := minio.CopySrcOptions{Bucket: s.MinIO.Bucket, Object: name}
-		_, err := s.MinIO.Client.CopyObject(s.t.Context(), minio.CopyDestOptions{Bucket: bucket, Object: name}, from)
-		if minio.ToErrorResponse(err).Code != minio.NoSuchKey {
-			s.must(err)
-		}
+		s.copyIfPresent(name, bucket)
 	}
 	s.wantStartError(bucketBehind, "--cluster-s3-bucket="+bucket)
+}
+
+// copyIfPresent copies an object unless a broker has just deleted it. It does not use
+// CopyObject, for which SeaweedFS reports a missing source as an invalid argument.
+func (s *scenario) copyIfPresent(name, toBucket string) {
+	ctx, client := s.t.Context(), s.MinIO.Client
+	body, info, _, err := minio.Core{Client: client}.GetObject(ctx, s.MinIO.Bucket, name, minio.GetObjectOptions{})
+	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+		return
+	}
+	s.must(err)
+	defer body.Close()
+	_, err = client.PutObject(ctx, toBucket, name, body, info.Size, minio.PutObjectOptions{})
+	s.must(err)
 }
 
 func (s *scenario) makeBucket() string {
