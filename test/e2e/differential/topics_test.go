@@ -109,6 +109,11 @@ func (s *session) create(t *topic) {
 	t.created++
 	s.names[t.id] = fmt.Sprint(strings.TrimPrefix(t.name, s.prefix), "#", t.created)
 	s.awaitMetadata()
+	if t.created > 1 && s.restarted {
+		// Kafka may have given it the old topic's configs, which would change later responses.
+		s.note(topicRecreated, true)
+		s.compareConfigs(kmsg.ConfigResourceTypeTopic, t.name, topicConfigs)
+	}
 }
 
 func (s *session) deleteTopic() { s.delete(s.pickTopic()) }
