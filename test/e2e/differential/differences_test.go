@@ -200,6 +200,11 @@ var differences = []*difference{
 		values: func(kafka, kaasd string) bool { return lowerInKafka(kaasd, kafka) }, diverges: true,
 	},
 	{
+		reason: keepsProducers + ", so the retry of a deleted batch is recognized after newer ones",
+		api:    "Produce", fields: []string{"ErrorCode"}, facts: []fact{restartedAfterDeletion, retry},
+		values: are("OUT_OF_ORDER_SEQUENCE_NUMBER", ""),
+	},
+	{
 		reason: keepsProducers + ", so a wrong sequence or epoch is rejected",
 		api:    "Produce", fields: []string{"ErrorCode"}, facts: []fact{restartedAfterDeletion, outOfOrder},
 		values: func(kafka, kaasd string) bool {
