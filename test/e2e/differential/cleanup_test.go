@@ -63,9 +63,10 @@ func (s *session) compact() {
 	s.cleanOnce(t)
 	if t.purges {
 		s.cleanOnce(t) // the first pass only dates the tombstones
-		for _, p := range partitions {
-			p.purged = true
-		}
+	}
+	for _, p := range partitions {
+		p.compacted = true
+		p.purged = t.purges
 	}
 	s.compareLogs(t)
 }

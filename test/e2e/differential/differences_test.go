@@ -4,6 +4,7 @@ package differential
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +23,7 @@ const (
 	latestStable                  fact = "lookup of the last stable offset"
 	transactional                 fact = "transactional"
 	topicRecreated                fact = "the topic was recreated"
+	compacted                     fact = "the cleaner has run"
 	markersPurged                 fact = "compacted with delete.retention.ms=0"
 	restartedAfterDeletion        fact = "restarted without a producer snapshot above the log start offset"
 	restartedInDeletedTransaction fact = "restarted in a transaction whose first record was deleted"
@@ -195,6 +197,13 @@ var differences = []*difference{
 		},
 	},
 	{
+		reason: "a restart keeps a producer's last timestamp even if compaction has removed that record",
+		api:    "DescribeProducers", fields: []string{"Producer "}, facts: []fact{compacted, restarted},
+		values: func(kafka, kaasd string) bool {
+			return lastTimestamp.ReplaceAllString(kafka, "") == lastTimestamp.ReplaceAllString(kaasd, "")
+		},
+	},
+	{
 		reason: keepsProducers + ", so a retry is not appended again",
 		api:    "Produce", fields: []string{"BaseOffset"}, facts: []fact{restartedAfterDeletion, retry},
 		values: func(kafka, kaasd string) bool { return lowerInKafka(kaasd, kafka) }, diverges: true,
@@ -228,6 +237,8 @@ const (
 	keepsTransactions = "a restart keeps an open transaction whose first records were deleted"
 	registersAhead    = "a cluster registers the participants of the previous transaction ahead"
 )
+
+var lastTimestamp = regexp.MustCompile(`time [^,]*`)
 
 // listsMoreInKaasd compares two lists of partitions, such as "[0 1]".
 func listsMoreInKaasd(kafka, kaasd string) bool {

@@ -37,7 +37,8 @@ type partition struct {
 // logState is what the session knows about the current incarnation of a partition.
 type logState struct {
 	positions []position // that fetches have reached
-	purged    bool       // compaction may have removed markers
+	compacted bool
+	purged    bool // compaction may have removed markers
 	// A restart came after the deletion of records, or of records of an open transaction.
 	restartedAfterDeletion, restartedInDeletedTransaction bool
 }
@@ -73,6 +74,7 @@ func (s *session) pickPartition() *partition {
 func (s *session) notePartition(p *partition) {
 	s.note(restartedAfterDeletion, p.restartedAfterDeletion)
 	s.note(restartedInDeletedTransaction, p.restartedInDeletedTransaction)
+	s.note(compacted, p.compacted)
 	s.note(markersPurged, p.purged)
 	s.note(topicRecreated, p.topic.created > 1)
 }
