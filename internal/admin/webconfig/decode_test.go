@@ -6,11 +6,11 @@ import (
 	"testing"
 )
 
-// Errors must name the file and must not mention Go types.
 // goInternals matches the YAML library's verb and qualified type names, but not the dots
 // that shorten a key.
 var goInternals = regexp.MustCompile(`unmarshal|(web|config)\.[A-Za-z]`)
 
+// Errors must name the file and must not mention Go types.
 func FuzzDecode(f *testing.F) {
 	for _, text := range []string{"", "~", "basic_auth_users: {a: b}", "basic_auth_users: [hunter2]", "tls_server_config: &x {cert: *x}",
 		"&x {tls_server_config: *x}", "http_server_config: {http2: 1, headers: {<<: {a: b}}}", "? [a]\n: b", "--- a\n---\nb", "a: *b"} {
