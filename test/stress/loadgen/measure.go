@@ -100,25 +100,41 @@ func medianRate(charged []entry) float64 {
 }
 
 // accountingError returns the percentage by which the total charge deviates from limit *
-// (burst + time until the debt is repaid). That time starts somewhere between the first
-// request and the first response. To tolerate late responses, the result is the median
-// over the last quarter of the entries.
+// (burst + time until the debt is repaid). To tolerate late responses, the result is the
+// median over the last quarter of the entries.
 func accountingError(charged []entry, limit float64, burst time.Duration) float64 {
-	firstSent, firstReceived := charged[0].sent, charged[0].at
-	for _, e := range charged {
-		firstSent, firstReceived = min(firstSent, e.sent), min(firstReceived, e.at)
-	}
+	earliest, latest := refillStart(charged, limit)
 	var sum float64
 	var off []float64
 	for i, e := range charged {
 		sum += float64(e.charged)
 		if i >= len(charged)*3/4 {
-			least, most := limit*(burst+e.paid()-firstReceived).Seconds(), limit*(burst+e.paid()-firstSent).Seconds()
+			least := limit * (burst + e.paid() - latest).Seconds()
+			most := limit * (burst + e.paid() - earliest).Seconds()
 			off = append(off, 100*(min(sum-least, 0)+max(sum-most, 0))/most)
 		}
 	}
 	slices.Sort(off)
 	return off[len(off)/2]
+}
+
+// refillStart bounds the time from which the bucket has gained tokens at the limit. That is
+// when the first request was charged, unless the load then paused until the bucket was full
+// again. A full bucket gains nothing, so the start moves by the time that it stayed full.
+// Pauses after the first throttle do not count, because a mute that is too long would look
+// like one.
+func refillStart(charged []entry, limit float64) (earliest, latest time.Duration) {
+	earliest = slices.MinFunc(charged, func(a, b entry) int { return cmp.Compare(a.sent, b.sent) }).sent
+	byArrival := slices.SortedFunc(slices.Values(charged), func(a, b entry) int { return cmp.Compare(a.at, b.at) })
+	var refill time.Duration // time to regain what the earlier responses were charged
+	for _, e := range byArrival {
+		latest = max(latest, e.at-refill)
+		if e.throttle > 0 {
+			break
+		}
+		refill += time.Duration(float64(e.charged) / limit * float64(time.Second))
+	}
+	return earliest, latest
 }
 
 // checkMuted verifies that connections were muted for about the reported throttle time.

@@ -98,6 +98,38 @@ func TestOversizedBurstIsDetected(t *testing.T) {
 	}
 }
 
+// The tokens that a full bucket misses during a pause in the initial burst are not held
+// against the broker. A small burst and a long mute still are.
+func TestPauseInInitialBurst(t *testing.T) {
+	const limit, bytes = 5e6, 64 << 10
+	for name, test := range map[string]struct {
+		after int           // number of responses before the pause
+		pause time.Duration // time until the next request is charged
+		burst time.Duration // expected; the model's is 1 s
+		want  float64
+	}{
+		"after the first response": {after: 1, pause: 28 * time.Millisecond, burst: time.Second},
+		"after four responses":     {after: 4, pause: 300 * time.Millisecond, burst: time.Second},
+		"burst too small":          {after: 1, pause: 28 * time.Millisecond, burst: 1050 * time.Millisecond, want: -0.9},
+		"mute too long":            {after: 100, pause: 1500 * time.Millisecond, burst: time.Second, want: -9},
+	} {
+		b := &tokenBucket{limit: limit, empty: -time.Second}
+		var entries []entry
+		for now := time.Duration(0); now < 5*time.Second; {
+			throttle := b.charge(now, bytes)
+			entries = append(entries, entry{sent: now, at: now, throttle: throttle, debt: throttle, charged: bytes})
+			now += throttle + 50*time.Microsecond
+			if len(entries) == test.after {
+				now += test.pause
+			}
+		}
+		r, err := summarize(entries, 1, limit, test.burst)
+		if err != nil || math.Abs(r.AccountingPercent-test.want) > -test.want/10+0.02 {
+			t.Errorf("%s: accounting error = %v%%, %v, want about %v", name, r.AccountingPercent, err, test.want)
+		}
+	}
+}
+
 func TestSummarizeRequiresThrottling(t *testing.T) {
 	entries := []entry{{connection: 0, at: 1, throttle: 5, debt: 5, charged: 1}, {connection: 1, at: 2, charged: 1}}
 	_, err := summarize(entries, 3, 1, 0)
