@@ -105,6 +105,7 @@ func (s *session) compareLogs(t *topic) {
 // the log end.
 func (s *session) beforeStop(kill bool) {
 	s.restarted = true
+	s.crashed = s.crashed || kill
 	for _, producer := range s.producers {
 		producer.timedOutEarlier = producer.timedOut
 		for p, sent := range producer.sent {

@@ -16,6 +16,7 @@ type fact string
 const (
 	inCluster                     fact = "in a cluster"
 	restarted                     fact = "after a restart"
+	crashed                       fact = "after a crash"
 	asGuest                       fact = "from guestHost"
 	afterRetry                    fact = "the transactional producer has sent an old batch since its last new one"
 	outOfOrder                    fact = "not the producer's next batch"
@@ -197,11 +198,9 @@ var differences = []*difference{
 		},
 	},
 	{
-		reason: "a restart keeps a producer's last timestamp even if compaction has removed that record",
-		api:    "DescribeProducers", fields: []string{"Producer "}, facts: []fact{compacted, restarted},
-		values: func(kafka, kaasd string) bool {
-			return lastTimestamp.ReplaceAllString(kafka, "") == lastTimestamp.ReplaceAllString(kaasd, "")
-		},
+		reason: "a crash keeps a producer's last timestamp even if compaction has removed that record",
+		api:    "DescribeProducers", fields: []string{"Producer "}, facts: []fact{compacted, crashed},
+		values: timestampLowerInKafka,
 	},
 	{
 		reason: keepsProducers + ", so a retry is not appended again",
@@ -238,7 +237,18 @@ const (
 	registersAhead    = "a cluster registers the participants of the previous transaction ahead"
 )
 
-var lastTimestamp = regexp.MustCompile(`time [^,]*`)
+// lastTimestamp matches the timestamp of a producer whose last batch has generated ones.
+var lastTimestamp = regexp.MustCompile(`time t(\d+),`)
+
+// timestampLowerInKafka compares two producers, which must be equal otherwise.
+func timestampLowerInKafka(kafka, kaasd string) bool {
+	inKafka := lastTimestamp.FindStringSubmatch(kafka)
+	inKaasd := lastTimestamp.FindStringSubmatch(kaasd)
+	if inKafka == nil || inKaasd == nil {
+		return false
+	}
+	return lowerInKafka(inKafka[1], inKaasd[1]) && strings.Replace(kafka, inKafka[0], inKaasd[0], 1) == kaasd
+}
 
 // listsMoreInKaasd compares two lists of partitions, such as "[0 1]".
 func listsMoreInKaasd(kafka, kaasd string) bool {

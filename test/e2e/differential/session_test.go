@@ -38,6 +38,7 @@ type session struct {
 	groups     []*group
 	shareGroup *group
 	restarted  bool
+	crashed    bool // one of the restarts followed a kill
 
 	// These describe the current step.
 	step    int
@@ -112,6 +113,9 @@ func (s *session) record(api string, f fields) {
 	facts := slices.Clone(s.facts)
 	if s.restarted {
 		facts = append(facts, restarted)
+	}
+	if s.crashed {
+		facts = append(facts, crashed)
 	}
 	s.transcript = append(s.transcript, observation{s.step, api, s.request, f, facts})
 }
