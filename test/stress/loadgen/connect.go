@@ -71,7 +71,15 @@ func (a *attempt) probe(p *conn, within time.Duration) error {
 func summarizeAttempts(attempts []attempt, limit float64, burst time.Duration) connectReport {
 	first, last := attempts[0], attempts[len(attempts)-1]
 	var d connectReport
+	refilling := first.at.Add(first.held) // when the bucket began to gain tokens, at the latest
 	for _, a := range attempts {
+		if a.accepted && d.Rejected == 0 && limit > 0 {
+			// After a pause, the bucket may have been full again until this attempt.
+			refill := time.Duration(float64(d.Accepted) / limit * float64(time.Second))
+			if start := a.at.Add(a.held - refill); start.After(refilling) {
+				refilling = start
+			}
+		}
 		if a.accepted {
 			d.Accepted++
 			d.Served = max(d.Served, a.at.Add(a.held).Sub(first.at).Seconds())
@@ -84,7 +92,7 @@ func summarizeAttempts(attempts []attempt, limit float64, burst time.Duration) c
 		}
 		d.Rejected++
 	}
-	d.MinAllowed = min(limit*(burst+last.at.Sub(first.at)-first.held).Seconds(), float64(len(attempts)))
+	d.MinAllowed = min(limit*(burst+last.at.Sub(refilling)).Seconds(), float64(len(attempts)))
 	d.MaxAllowed = limit * (burst.Seconds() + d.Served)
 	return d
 }

@@ -228,4 +228,8 @@ func TestConnectionRateBounds(t *testing.T) {
 	if err := d.check(0); err == nil {
 		t.Error("check accepted rejections without a limit")
 	}
+	attempts[0].at = attempts[1].at.Add(-time.Minute)
+	if d := summarizeAttempts(attempts, 1, 10*time.Second); math.Abs(d.MinAllowed-12.8) > 1e-9 {
+		t.Errorf("minimum after a pause = %v, want 12.8: a full bucket gains nothing", d.MinAllowed)
+	}
 }
