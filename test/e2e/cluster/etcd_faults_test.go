@@ -66,21 +66,25 @@ func killEtcdLeader(s *scenario) {
 	s.must(leader.Start())
 }
 
+// pauseEtcdLeader can fence all brokers. The leases have expired on the old leader's clock,
+// and it may revoke them before it learns of its successor.
 func pauseEtcdLeader(s *scenario) {
 	leader, _ := s.etcdRoles()
 	s.pauseBeyondLease(leader)
+	leader.Resume()
 }
 
 func pauseEtcdFollower(s *scenario) {
 	_, follower := s.etcdRoles()
 	s.pauseBeyondLease(follower)
+	follower.Resume()
 }
 
+// pauseBeyondLease returns with the member still paused.
 func (s *scenario) pauseBeyondLease(m *harness.EtcdMember) {
 	m.Pause()
 	time.Sleep(s.lease + time.Second)
 	s.load.AwaitProgress(s.t)
-	m.Resume()
 }
 
 func loseEtcdQuorum(s *scenario) {

@@ -37,6 +37,7 @@ var failoverFaults = []fault{
 	{name: "kill between two markers", inject: killBetweenMarkers},
 	{name: "all brokers killed and wiped", inject: wipeBrokers},
 	{name: "all leases revoked", inject: revokeAllLeases},
+	{name: "etcd leader paused", inject: pauseEtcdLeader, soakOnly: true},
 	{name: "etcd without quorum", inject: loseEtcdQuorum},
 	{name: "etcd full", inject: fillEtcd},
 	{name: "old etcd snapshot restored by mistake", inject: restoreOldSnapshot, soakOnly: true},
@@ -59,7 +60,6 @@ var maskedFaults = []fault{
 	{name: "etcd follower paused", inject: pauseEtcdFollower},
 	{name: "broker starts on a copy of etcd", inject: startOnCopyOfEtcd},
 	{name: "broker starts on a copy of the bucket", inject: startOnCopyOfBucket},
-	{name: "etcd leader paused", inject: pauseEtcdLeader, soakOnly: true},
 }
 
 // recoveryFaults need kaasd cluster recover.
@@ -126,9 +126,14 @@ func TestLosingOneEtcdMemberMovesNoLeader(t *testing.T) {
 	s := newScenario(t, 3, longLease)
 	before := s.awaitLeaders(s.Nodes)
 	s.run(maskedFaults...)
+	// Leaders are compared before etcd's leader resumes, because it may then revoke the leases.
+	etcdLeader, _ := s.etcdRoles()
+	s.pauseBeyondLease(etcdLeader)
 	if diff := cmp.Diff(before, s.awaitLeaders(s.Nodes)); diff != "" {
 		t.Errorf("leaders (-before +after):\n%s", diff)
 	}
+	etcdLeader.Resume()
+	s.awaitHealthy()
 	s.verify()
 }
 
