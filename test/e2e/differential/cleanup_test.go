@@ -108,8 +108,8 @@ func (s *session) beforeStop(kill bool) {
 	s.crashed = s.crashed || kill
 	for _, producer := range s.producers {
 		producer.timedOutEarlier = producer.timedOut
-		for p, sent := range producer.sent {
-			producer.sentBeforeRestart[p] = len(sent)
+		for p, written := range producer.written {
+			producer.writtenBeforeRestart[p] = len(written)
 		}
 	}
 	for _, t := range s.topics {

@@ -30,17 +30,20 @@ type producer struct {
 	v2            bool // uses transaction protocol V2 (KIP-890)
 
 	identity
-	previous          identity // before the last change
-	failed            bool     // must initialize again
-	timedOut          bool     // the coordinator has ended this identity
-	timedOutEarlier   bool     // timedOut at the latest restart
-	sequences         map[*partition]int32
-	sent              map[*partition][][]byte // acknowledged batches of this identity
-	added             map[*partition]bool     // to the open transaction
-	lost              map[*partition]bool     // added, but deleted since
-	committed         map[*group]bool         // offsets in the open transaction
-	retried           map[*partition]bool     // an old batch was sent since the last new one
-	sentBeforeRestart map[*partition]int      // the length of sent at the latest restart
+	previous        identity // before the last change
+	failed          bool     // must initialize again
+	timedOut        bool     // the coordinator has ended this identity
+	timedOutEarlier bool     // timedOut at the latest restart
+	sequences       map[*partition]int32
+	sent            map[*partition][]batch // acknowledged batches of this identity
+	added           map[*partition]bool    // to the open transaction
+	lost            map[*partition]bool    // added, but deleted since
+	committed       map[*group]bool        // offsets in the open transaction
+	retried         map[*partition]bool    // an old batch was sent since the last new one
+
+	// These outlast a change of identity, because a stale epoch can repeat an old batch.
+	written              map[*partition][]batch // acknowledged batches
+	writtenBeforeRestart map[*partition]int     // the length of written at the latest restart
 }
 
 // firstTransactional is the index of the first transactional producer of a session.
@@ -55,6 +58,8 @@ func (s *session) setUpProducers() {
 	}
 	for _, p := range s.producers {
 		p.identity = noIdentity
+		p.written = map[*partition][]batch{}
+		p.writtenBeforeRestart = map[*partition]int{}
 		s.become(p, noIdentity)
 	}
 }
@@ -66,9 +71,8 @@ func (s *session) become(p *producer, next identity) {
 	p.previous, p.identity = p.identity, next
 	p.failed, p.timedOut, p.timedOutEarlier = false, false, false
 	p.sequences = map[*partition]int32{}
-	p.sent = map[*partition][][]byte{}
+	p.sent = map[*partition][]batch{}
 	p.retried = map[*partition]bool{}
-	p.sentBeforeRestart = map[*partition]int{}
 	p.forgetTransaction()
 }
 
@@ -155,13 +159,15 @@ func (s *session) write(p *producer) {
 		return
 	}
 
-	encoded := b.encode()
 	s.describe("v%d by %s to %s, %s: epoch %d, sequence %d, %d records", version, p.name, to, manner, b.epoch, b.sequence, len(b.records))
 	if manner == retry {
 		age = min(age, len(sent))
-		encoded = sent[len(sent)-age]
-		s.note(supersededBeforeRestart, len(sent)-age < p.sentBeforeRestart[to]-1)
+		b = sent[len(sent)-age]
 		s.describe("v%d by %s to %s, retry of batch -%d", version, p.name, to, age)
+	}
+	if i := slices.IndexFunc(p.written[to], b.repeats); i >= 0 && p.idempotent {
+		s.note(retry, manner == staleEpoch)
+		s.note(supersededBeforeRestart, i < p.writtenBeforeRestart[to]-1)
 	}
 	s.note(manner, true)
 	s.note(outOfOrder, manner != inOrder)
@@ -169,7 +175,7 @@ func (s *session) write(p *producer) {
 	s.noteProducer(p)
 	s.note(partitionLost, p.lost[to])
 	s.note(beforeAbortable, version < 11)
-	resp := s.send(to.leader(), produceRequest(version, p.transactionID, to, encoded))
+	resp := s.send(to.leader(), produceRequest(version, p.transactionID, to, b.encode()))
 	ok := s.observe(resp)
 	if p.v2 && slices.Contains(invalidBatchErrors, errorName(errorCode(resp))) {
 		s.probe(p.coordinator(), addPartitionRequest(p, b.identity, to)) // Kafka did so before it validated the batch
@@ -183,7 +189,8 @@ func (s *session) write(p *producer) {
 	case ok:
 		p.retried[to] = false
 		p.sequences[to] = b.sequence + int32(len(b.records))
-		p.sent[to] = append(sent, encoded)
+		p.sent[to] = append(sent, b)
+		p.written[to] = append(p.written[to], b)
 	case manner == inOrder:
 		p.failed = s.chance(60)
 	}
@@ -214,6 +221,11 @@ type batch struct {
 	gzip          bool
 	timestamp     int64
 	records       []kmsg.Record
+}
+
+// repeats reports whether a broker takes b for a retry of earlier. It does not compare records.
+func (b batch) repeats(earlier batch) bool {
+	return b.identity == earlier.identity && b.sequence == earlier.sequence && len(b.records) == len(earlier.records)
 }
 
 // timestampRange bounds the timestamps of generated batches, relative to recordEra.
