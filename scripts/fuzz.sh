@@ -16,6 +16,9 @@ time=${1:-30s} only=${2:-.}
 out=$(mktemp) code=0 targets=0 tried=0 spent=0
 trap 'rm -f "$out"' EXIT
 TIMEFORMAT='%U %S'
+# Go 1.26 can report the end of -fuzztime as a failure (go.dev/issue/75804). A target's
+# own error has a file name in front, and a finding that was cut short shows as minimizing.
+only_time_is_up() { grep -qx '    context deadline exceeded' "$out" && ! grep -qE 'minimizing|Failing input' "$out"; }
 printf '%-28s %-24s %12s %8s %8s\n' package target executions 'CPU min' 'new'
 for file in $(grep -rlE '^func Fuzz' --include='*_test.go' . | sort); do
   dir=$(dirname "$file")
@@ -26,7 +29,7 @@ for file in $(grep -rlE '^func Fuzz' --include='*_test.go' . | sort); do
     new=$(grep -oE 'new interesting: [0-9]+' "$out" | tail -1 | cut -d' ' -f3)
     minutes=$(awk '{ printf "%.2f", ($1 + $2) / 60 }' <<<"$cpu")
     printf '%-28s %-24s %12s %8s %8s\n' "${dir#./}" "$target" "${execs:-0}" "$minutes" "${new:-0}"
-    if grep -q '^failed$' "$out"; then cat "$out"; code=1; fi
+    if grep -q '^failed$' "$out" && ! only_time_is_up; then cat "$out"; code=1; fi
     targets=$((targets + 1)) tried=$((tried + ${execs:-0})) spent=$(awk -v a="$spent" -v b="$minutes" 'BEGIN { print a + b }')
   done
 done
