@@ -41,7 +41,9 @@ func (l *Log) append(op *appendOp) (storage.Appended, error) {
 	if l.store.files.atHardLimit() && !l.isOpen() {
 		l.store.reclaimDescriptor()
 	}
-	l.mu.Lock()
+	if err := l.lockReady(); err != nil {
+		return storage.Appended{}, err
+	}
 	a, err := l.appendLocked(op)
 	stable := l.stable()
 	mustSync := err == nil && l.reachedFlushMessages()
@@ -67,9 +69,6 @@ func (l *Log) reachedFlushMessages() bool {
 
 // appendLocked checks and stores a batch. The caller holds mu.
 func (l *Log) appendLocked(op *appendOp) (storage.Appended, error) {
-	if err := l.readyLocked(); err != nil {
-		return storage.Appended{}, err
-	}
 	if l.stopping {
 		return storage.Appended{}, errStopped
 	}

@@ -185,7 +185,7 @@ func (l cleanable) readBatches(s compact.Segment, from int64, buf []byte, yield 
 }
 
 // exclusive runs change, which may create and remove files, while no sync,
-// retention or topic deletion can.
+// retention or topic deletion can. State must have loaded the log.
 func (l cleanable) exclusive(change func() error) error {
 	l.syncMu.Lock()
 	defer l.syncMu.Unlock()

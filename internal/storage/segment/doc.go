@@ -90,7 +90,7 @@
 //
 // # Lock order
 //
-//	Log.syncMu     held during a sync, a swap or a deletion of files
+//	Log.syncMu     held during a sync, the first use, a swap or a deletion of files
 //	Log.mu         appends, rolls and the segment list; held during writes
 //	segment.mu     the open file and its reference count
 //	segment.idxMu  the live index

@@ -88,7 +88,8 @@ func (l *Log) errDeleted() error {
 	return kafka.Errorf(kafka.UnknownTopicOrPartition, "partition %s was deleted", l.tp)
 }
 
-// ready loads the log if necessary. It fails if the log is offline.
+// ready loads the log if necessary. It fails if the log is offline. Unless the log is
+// already serving, the caller must not hold syncMu or mu.
 func (l *Log) ready() error {
 	if f := l.failed.Load(); f != nil {
 		return f.err
@@ -96,13 +97,12 @@ func (l *Log) ready() error {
 	if l.serving.Load() {
 		return nil
 	}
+	// The flusher may be syncing a log that was recovered at startup. A second sync of the
+	// same segments would rename its temporary files away.
+	l.syncMu.Lock()
+	defer l.syncMu.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.readyLocked()
-}
-
-// readyLocked is ready for callers that hold mu.
-func (l *Log) readyLocked() error {
 	if f := l.failed.Load(); f != nil {
 		return f.err
 	}
@@ -117,9 +117,22 @@ func (l *Log) readyLocked() error {
 	return l.startServing()
 }
 
+// lockReady is ready, and locks mu if it succeeds.
+func (l *Log) lockReady() error {
+	if err := l.ready(); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	if f := l.failed.Load(); f != nil {
+		l.mu.Unlock()
+		return f.err
+	}
+	return nil
+}
+
 // startServing makes the recovered records visible, under FlushAlways only after syncing
-// them. The caller holds mu. Holding it across the fsync is acceptable here because the
-// log serves no requests yet.
+// them. The caller holds syncMu and mu. Holding mu across the fsync is acceptable here
+// because the log serves no requests yet.
 func (l *Log) startServing() error {
 	if l.cfg.Load().Flush == storage.FlushAlways && l.recoveryPoint < l.end.Load() {
 		j := l.takeJob(true)
@@ -275,13 +288,9 @@ func (l *Log) Epochs() (storage.Epochs, error) {
 // Producers implements storage.Log.
 func (l *Log) Producers() ([]storage.Producer, error) {
 	defer fatal.OnPanic()
-	if err := l.ready(); err != nil {
+	if err := l.lockReady(); err != nil {
 		return nil, err
 	}
-	l.mu.Lock()
 	defer l.mu.Unlock()
-	if f := l.failed.Load(); f != nil {
-		return nil, f.err
-	}
 	return l.producers.List(), nil
 }

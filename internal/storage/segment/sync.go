@@ -102,7 +102,7 @@ func (l *Log) takeJob(active bool) syncJob {
 	return j
 }
 
-// runJob performs the I/O of a sync.
+// runJob performs the I/O of a sync. The caller holds syncMu from takeJob to finishJob.
 func (l *Log) runJob(j syncJob) error {
 	fsys, dir := l.store.o.FS, l.dir()
 	if j.epochs != nil {

@@ -16,22 +16,20 @@ func (l *Log) TxnGuard(b record.Batch) (storage.TxnGuard, error) {
 	if b.ProducerID() < 0 {
 		return 0, kafka.Errorf(kafka.InvalidTxnState, "a transactional batch needs a producer ID")
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err := l.readyLocked(); err != nil {
+	if err := l.lockReady(); err != nil {
 		return 0, err
 	}
+	defer l.mu.Unlock()
 	return l.producers.Guard(b, time.Now().UnixMilli()), nil
 }
 
 // PrepareTxn implements storage.Log.
 func (l *Log) PrepareTxn(producerID int64) (int64, error) {
 	defer fatal.OnPanic()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err := l.readyLocked(); err != nil {
+	if err := l.lockReady(); err != nil {
 		return 0, err
 	}
+	defer l.mu.Unlock()
 	l.producers.Revoke(producerID)
 	return l.end.Load(), nil
 }

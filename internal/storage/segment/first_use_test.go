@@ -1,0 +1,81 @@
+package segment
+
+import (
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"kaasd/internal/storage"
+	"kaasd/internal/storage/vfs"
+)
+
+// beforeRename calls a function before each rename.
+type beforeRename struct {
+	vfs.FS
+	call func(from string)
+}
+
+func (b beforeRename) Rename(from, to string) error {
+	b.call(from)
+	return b.FS.Rename(from, to)
+}
+
+// After a kill, both the flusher and the first request under FlushAlways sync the recovered
+// segments. Together they would use the same temporary files and take the log offline.
+func TestFirstUseWaitsForTheFlusher(t *testing.T) {
+	uses := map[string]func(*Log) error{
+		"Append":     func(l *Log) error { _, err := l.Append(batch(1, 0, "x"), noon); return err },
+		"Epochs":     func(l *Log) error { _, err := l.Epochs(); return err },
+		"TxnGuard":   func(l *Log) error { _, err := l.TxnGuard(numbered(0)); return err },
+		"PrepareTxn": func(l *Log) error { _, err := l.PrepareTxn(producerID); return err },
+	}
+	for name, use := range uses {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			const records = 12
+			memory := vfs.Memory()
+			s := openStore(t, testOptions(memory, "/data"))
+			d := &workload{flush: storage.FlushOS}
+			l := openLog(t, s, d.config())
+			for i := range records {
+				appendBatch(t, l, numbered(i))
+			}
+			kill(s)
+
+			var started atomic.Bool
+			var firstUse sync.WaitGroup
+			s = openStore(t, testOptions(beforeRename{memory, func(from string) {
+				if !strings.Contains(from, timeSuffix) || started.Swap(true) {
+					return
+				}
+				done := make(chan struct{})
+				firstUse.Go(func() {
+					defer close(done)
+					if err := use(l); err != nil {
+						t.Errorf("first use: %v", err)
+					}
+				})
+				select {
+				case <-done:
+					t.Error("the first use did not wait for the running sync")
+				case <-time.After(100 * time.Millisecond):
+				}
+			}}, "/data"))
+			d.flush = storage.FlushAlways
+			l = openLog(t, s, d.config())
+			s.flush()
+			firstUse.Wait()
+
+			if !started.Load() {
+				t.Fatal("the flusher wrote no index")
+			}
+			must(t, s.Healthy())
+			if got := len(values(t, l, 0)); got < records {
+				t.Errorf("got %d records, want at least %d", got, records)
+			}
+			stop(t, s)
+		})
+	}
+}
