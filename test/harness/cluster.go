@@ -53,9 +53,7 @@ func NewCluster(t testing.TB, etcd *Etcd, store *MinIO, flags ...string) *Cluste
 	t.Cleanup(func() {
 		c.Close()
 		for _, n := range c.Nodes {
-			if t.Failed() && n.Process != nil {
-				t.Logf("broker %d:\n%s", n.ID, n.Tail())
-			}
+			n.report(t, fmt.Sprint("broker ", n.ID))
 		}
 	})
 	return c

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -71,6 +72,7 @@ type Broker struct {
 	clusterFlags []string            // precede Flags
 	binaryFlags  map[string][]string // by Binary; precede Flags
 	cluster      *Cluster            // set if RunBroker started a cluster
+	crashes      []string            // of earlier processes
 }
 
 // NewBroker chooses free ports for a broker. It does not start it.
@@ -90,8 +92,37 @@ func (b *Broker) Start() error {
 	if err != nil {
 		return err
 	}
+	b.crashes = b.Crashes()
 	b.Process = p
 	return nil
+}
+
+// crashReport matches the beginning of the Go runtime's report of a panic or a data race,
+// and the broker's message about a panic that closed only one connection.
+var crashReport = regexp.MustCompile(`(?m)^(panic: |fatal error: |WARNING: DATA RACE)|"msg":"(request panicked|panic )`)
+
+// Crashes returns the crash reports of all processes of the broker. A test that kills and
+// restarts it would not notice them otherwise.
+func (b *Broker) Crashes() []string {
+	if b.Process == nil {
+		return nil
+	}
+	out := b.Output()
+	at := crashReport.FindStringIndex(out)
+	if at == nil {
+		return b.crashes
+	}
+	return append(slices.Clip(b.crashes), out[at[0]:min(at[0]+tailSize, len(out))])
+}
+
+// report fails the test if the broker has crashed, and logs its output if the test has failed.
+func (b *Broker) report(t testing.TB, name string) {
+	for _, crash := range b.Crashes() {
+		t.Errorf("%s crashed:\n%s", name, crash)
+	}
+	if t.Failed() && b.Process != nil {
+		t.Logf("%s:\n%s", name, b.Tail())
+	}
 }
 
 // Running reports whether the broker was started and has not exited.
@@ -114,14 +145,18 @@ func RunBroker(t testing.TB, flags ...string) *Broker {
 	return c.Nodes[0].Broker
 }
 
-// RunSingleNode runs a broker on a temporary data directory until the test ends.
+// RunSingleNode runs a broker on a temporary data directory until the test ends. The test
+// fails if the broker crashes.
 func RunSingleNode(t testing.TB, flags ...string) *Broker {
 	t.Helper()
 	b := NewBroker(Binary(t), t.TempDir(), flags...)
 	if err := b.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { b.Kill() }) // b.Process changes with each restart
+	t.Cleanup(func() {
+		b.Kill()
+		b.report(t, "broker")
+	})
 	return b
 }
 

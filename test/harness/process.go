@@ -119,11 +119,13 @@ func (p *Process) Exited() bool {
 	}
 }
 
+// tailSize is the number of bytes of output that a failure shows.
+const tailSize = 6000
+
 // Tail returns the end of the output.
 func (p *Process) Tail() string {
-	const size = 6000
 	out := p.Output()
-	return out[max(0, len(out)-size):]
+	return out[max(0, len(out)-tailSize):]
 }
 
 func (p *Process) withOutput(err error) error {
