@@ -71,14 +71,11 @@ func (a *attempt) probe(p *conn, within time.Duration) error {
 func summarizeAttempts(attempts []attempt, limit float64, burst time.Duration) connectReport {
 	first, last := attempts[0], attempts[len(attempts)-1]
 	var d connectReport
-	refilling := first.at.Add(first.held) // when the bucket began to gain tokens, at the latest
+	var charged []entry // one token for each attempt before the first rejection
 	for _, a := range attempts {
-		if a.accepted && d.Rejected == 0 && limit > 0 {
-			// After a pause, the bucket may have been full again until this attempt.
-			refill := time.Duration(float64(d.Accepted) / limit * float64(time.Second))
-			if start := a.at.Add(a.held - refill); start.After(refilling) {
-				refilling = start
-			}
+		if a.accepted && d.Rejected == 0 {
+			sent := a.at.Sub(first.at)
+			charged = append(charged, entry{sent: sent, at: sent + a.held, charged: 1})
 		}
 		if a.accepted {
 			d.Accepted++
@@ -92,7 +89,11 @@ func summarizeAttempts(attempts []attempt, limit float64, burst time.Duration) c
 		}
 		d.Rejected++
 	}
-	d.MinAllowed = min(limit*(burst+last.at.Sub(refilling)).Seconds(), float64(len(attempts)))
+	refilling := first.held // when the bucket began to gain tokens, at the latest
+	if len(charged) > 0 && limit > 0 {
+		_, refilling = refillStart(charged, limit)
+	}
+	d.MinAllowed = min(limit*(burst+last.at.Sub(first.at)-refilling).Seconds(), float64(len(attempts)))
 	d.MaxAllowed = limit * (burst.Seconds() + d.Served)
 	return d
 }
