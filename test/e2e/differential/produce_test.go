@@ -35,11 +35,11 @@ type producer struct {
 	timedOut        bool     // the coordinator has ended this identity
 	timedOutEarlier bool     // timedOut at the latest restart
 	sequences       map[*partition]int32
-	sent            map[*partition][]batch // acknowledged batches of this identity
-	added           map[*partition]bool    // to the open transaction
-	lost            map[*partition]bool    // added, but deleted since
-	committed       map[*group]bool        // offsets in the open transaction
-	retried         map[*partition]bool    // an old batch was sent since the last new one
+	sent            map[*partition]int  // how many of the last batches in written this identity sent
+	added           map[*partition]bool // to the open transaction
+	lost            map[*partition]bool // added, but deleted since
+	committed       map[*group]bool     // offsets in the open transaction
+	retried         map[*partition]bool // an old batch was sent since the last new one
 
 	// These outlast a change of identity, because a stale epoch can repeat an old batch.
 	written              map[*partition][]batch // acknowledged batches
@@ -71,7 +71,7 @@ func (s *session) become(p *producer, next identity) {
 	p.previous, p.identity = p.identity, next
 	p.failed, p.timedOut, p.timedOutEarlier = false, false, false
 	p.sequences = map[*partition]int32{}
-	p.sent = map[*partition][]batch{}
+	p.sent = map[*partition]int{}
 	p.retried = map[*partition]bool{}
 	p.forgetTransaction()
 }
@@ -141,13 +141,12 @@ func (s *session) write(p *producer) {
 		return
 	}
 
-	sent := p.sent[to]
 	needsAdding := p.transactionID != nil && !p.v2 && !p.added[to]
 	b.identity, b.sequence, b.transactional = p.identity, p.sequences[to], p.transactionID != nil
 	switch {
 	case !p.idempotent:
 		b.sequence = -1
-	case manner == retry && len(sent) > 0, manner == notAdded && needsAdding:
+	case manner == retry && p.sent[to] > 0, manner == notAdded && needsAdding:
 	case manner == gap:
 		b.sequence += 2
 	case manner == staleEpoch && p.previous.id == p.id:
@@ -161,8 +160,8 @@ func (s *session) write(p *producer) {
 
 	s.describe("v%d by %s to %s, %s: epoch %d, sequence %d, %d records", version, p.name, to, manner, b.epoch, b.sequence, len(b.records))
 	if manner == retry {
-		age = min(age, len(sent))
-		b = sent[len(sent)-age]
+		age = min(age, p.sent[to])
+		b = p.written[to][len(p.written[to])-age]
 		s.describe("v%d by %s to %s, retry of batch -%d", version, p.name, to, age)
 	}
 	if i := slices.IndexFunc(p.written[to], b.repeats); i >= 0 && p.idempotent {
@@ -189,7 +188,7 @@ func (s *session) write(p *producer) {
 	case ok:
 		p.retried[to] = false
 		p.sequences[to] = b.sequence + int32(len(b.records))
-		p.sent[to] = append(sent, b)
+		p.sent[to]++
 		p.written[to] = append(p.written[to], b)
 	case manner == inOrder:
 		p.failed = s.chance(60)
