@@ -46,13 +46,24 @@ func (p *pipeline) newInstance(worker int) *kgo.GroupTransactSession {
 		options = append(options, kgo.MaxVersions(kversion.V3_7_0()))
 	}
 	if worker >= 2 {
-		options = append(options, kgo.Dialer(new(net.Dialer).DialContext))
+		options = append(options, kgo.Dialer(dialOrFail))
 	}
 	s, err := kgo.NewGroupTransactSession(options...)
 	if err != nil {
 		panic(err) // the options are invalid
 	}
 	return s
+}
+
+// dialOrFail hides the type of its error, so that the client fails instead of retrying.
+// If franz-go 1.22 retries AddPartitionsToTxn while it requeues an earlier batch, it
+// skips that batch, ignores OUT_OF_ORDER_SEQUENCE_NUMBER for the next one and waits forever.
+func dialOrFail(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil {
+		return nil, errors.New(err.Error())
+	}
+	return conn, nil
 }
 
 // work runs a worker until ctx ends. It aborts some transactions, and in others
