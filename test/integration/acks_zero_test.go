@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"fmt"
 	"net"
 	"testing"
 
@@ -34,14 +35,15 @@ func TestThrottledProducerWithoutAcksLosesNothingWhenItExits(t *testing.T) {
 		policy string
 		reset  bool
 	}{
-		"quota":        {policy: "quotas: [{user: ANONYMOUS, produce: 10kB}]"},
-		"pool":         {policy: "pools: [{name: p, users: [ANONYMOUS], produce: 10kB}]"},
-		"topic, reset": {policy: "topics: [{name: logs.*, produce: 10kB}]", reset: true},
+		"quota":        {policy: "quotas: [{user: ANONYMOUS, produce: %s}]"},
+		"pool":         {policy: "pools: [{name: p, users: [ANONYMOUS], produce: %s}]"},
+		"topic, reset": {policy: "topics: [{name: logs.*, produce: %s}]", reset: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b, _ := startWithPolicy(t, tt.policy)
+			b, replace := startWithPolicy(t, fmt.Sprintf(tt.policy, "10B")) // muted until it has exited
 			produceAndExit(t, b, tt.reset)
+			replace(fmt.Sprintf(tt.policy, "10kB")) // most batches still wait for the quota
 			reader := dial(t, b.Plain)
 			eventually(t, "all records are stored", func() bool { return endOffset(reader, "logs.a") == unacknowledgedBatches })
 		})
