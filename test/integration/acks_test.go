@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -14,7 +15,8 @@ import (
 // connection belongs to the next request.
 func TestAcksZeroSendsNoResponse(t *testing.T) {
 	t.Parallel()
-	p := dial(t, brokertest.Start(t).Plain)
+	b := brokertest.Start(t)
+	p, reader := dial(t, b.Plain), dial(t, b.Plain)
 	id := p.newTopic("t")
 	var all []byte
 	for i := range 1000 {
@@ -23,7 +25,14 @@ func TestAcksZeroSendsNoResponse(t *testing.T) {
 		all = append(all, p.frame(int16(3+i%11), req)...)
 	}
 	p.writeRaw(all)
-	if result, _ := p.produce("t", batch(10)); result.ErrorCode != kafka.NoError || result.BaseOffset != 1000 {
+	p.send(9, produceRequest("t", -1, batch(10)))
+	// One timeout for all requests would depend on the machine's speed.
+	for stored := int64(50); stored <= 1000; stored += 50 {
+		eventually(t, fmt.Sprint(stored, " records are stored"), func() bool { return endOffset(reader, "t") >= stored })
+	}
+	var resp message.ProduceResponse
+	p.read(&resp)
+	if result := resp.Responses[0].PartitionResponses[0]; result.ErrorCode != kafka.NoError || result.BaseOffset != 1000 {
 		t.Errorf("acknowledged produce: %s at offset %d, want offset 1000", result.ErrorCode, result.BaseOffset)
 	}
 	p.versions()
