@@ -100,6 +100,11 @@ var differences = []*difference{
 		api:    "Fetch", fields: []string{"Markers"}, facts: []fact{markersPurged},
 	},
 	{
+		reason: "a lookup by time finds a marker until the cleaner has removed it",
+		api:    "ListOffsets", fields: []string{"Offset", "Timestamp"}, facts: []fact{markersPurged},
+		values: func(kafka, kaasd string) bool { return strings.Contains(kafka+kaasd, ofMarker) },
+	},
+	{
 		reason: "topology descriptions (KIP-1331) need no plugin",
 		api:    "StreamsGroupHeartbeat", fields: []string{"TopologyDescriptionRequired"}, values: are("false", "true"),
 	},

@@ -165,7 +165,21 @@ func (s *session) listOffsets() {
 	if timestamp == maxTimestamp && f["Timestamp"] == "now" {
 		delete(f, "Offset") // it depends on which records share a millisecond
 	}
+	byTime := timestamp >= 0 || timestamp == maxTimestamp
+	if byTime && p.purged && found >= b.start && s.isMarker(p, found) {
+		for _, name := range []string{"Offset", "Timestamp"} {
+			f[name] += ofMarker
+		}
+	}
 	s.record("ListOffsets", f)
+}
+
+// ofMarker ends the values of a lookup that found a marker which the cleaner may remove.
+const ofMarker = "(marker)"
+
+func (s *session) isMarker(p *partition, offset int64) bool {
+	records := s.read(ownerHost, p, fetchOptions{12, offset, readUncommitted}).records
+	return len(records) > 0 && records[0].Offset == offset && records[0].Attrs.IsControl()
 }
 
 func (s *session) validatePosition() {
