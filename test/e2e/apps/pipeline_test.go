@@ -56,8 +56,8 @@ func (p *pipeline) newInstance(worker int) *kgo.GroupTransactSession {
 }
 
 // dialOrFail hides the type of its error, so that the client fails instead of retrying.
-// If franz-go 1.22 retries AddPartitionsToTxn while it requeues an earlier batch, it
-// skips that batch, ignores OUT_OF_ORDER_SEQUENCE_NUMBER for the next one and waits forever.
+// With retries, franz-go 1.22 can hang with no request outstanding. Its source suggests
+// that it skips a requeued batch when AddPartitionsToTxn fails.
 func dialOrFail(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, network, address)
 	if err != nil {
