@@ -85,11 +85,9 @@ var differences = []*difference{
 		reason: "a deleted partition needs no marker, so it is no longer part of the transaction",
 		api:    "DescribeTransactions", fields: []string{"Topic "}, facts: []fact{transactionLostPartition},
 	},
-	{
-		reason: "a group stays until its transactions end, because recovery checks that it still has their offsets",
-		api:    "DescribeGroups", fields: []string{"ErrorCode"}, facts: []fact{groupInTransaction},
-		values: are("GROUP_ID_NOT_FOUND", ""), diverges: true,
-	},
+	groupStays("DescribeGroups"),
+	groupStays("ConsumerGroupDescribe"),
+	groupStays("StreamsGroupDescribe"),
 	{
 		reason: "the response to a duplicate batch omits its timestamp",
 		api:    "Produce", fields: []string{"LogAppendTime"}, facts: []fact{retry},
@@ -268,6 +266,14 @@ var transactionErrors = []string{"INVALID_PRODUCER_EPOCH", "INVALID_PRODUCER_ID_
 func number(text string) int {
 	n, _ := strconv.Atoi(text) // a missing field is 0
 	return n
+}
+
+func groupStays(api string) *difference {
+	return &difference{
+		reason: "a group stays until its transactions end, because recovery checks that it still has their offsets",
+		api:    api, fields: []string{"ErrorCode"}, facts: []fact{groupInTransaction},
+		values: are("GROUP_ID_NOT_FOUND", ""), diverges: true,
+	}
 }
 
 // are matches one pair of values. The empty string is a missing field, or no error.
