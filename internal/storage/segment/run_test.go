@@ -149,6 +149,7 @@ func TestGroupCommit(t *testing.T) {
 		config := defaultConfig()
 		config.Flush = storage.FlushAlways
 		l := openLog(t, s, config)
+		must(t, l.ready()) // a first use would wait for the blocked sync
 		const writers = 50
 		var g sync.WaitGroup
 		for w := range writers {
