@@ -39,7 +39,12 @@ func compare(kafka, kaasd []observation, cluster bool) (o outcome) {
 	for i := 0; kafka[i].api != ended.api || kaasd[i].api != ended.api; i++ {
 		want, got := kafka[i], kaasd[i]
 		if want.api != got.api || want.step != got.step || got.api == aborted {
-			o.mismatch = &mismatch{i, "Cause", want, got}
+			m := &mismatch{i, "Cause", want, got}
+			if d := explain(m, cluster); d != nil && want.step == got.step {
+				o.intended = append(o.intended, d)
+			} else {
+				o.mismatch = m
+			}
 			return o
 		}
 		o.compared++

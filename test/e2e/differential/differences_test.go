@@ -184,6 +184,11 @@ var differences = []*difference{
 		values: func(_, kaasd string) bool { return kaasd == "" },
 	},
 	{
+		reason: "a share group gets new records also after compaction, DeleteRecords and a restart",
+		api:    aborted, fields: []string{"Cause"}, facts: []fact{compacted, restartedAfterDeletion},
+		values: are("timed out waiting for the last record", ""), diverges: true,
+	},
+	{
 		reason: keepsTransactions,
 		api:    "Fetch", fields: []string{"LastStableOffset"}, facts: []fact{restartedInDeletedTransaction},
 		values: func(kafka, kaasd string) bool { return lowerInKafka(kaasd, kafka) }, diverges: true,
