@@ -206,6 +206,11 @@ var differences = []*difference{
 		},
 	},
 	{
+		reason: keepsProducers + ", also one that had only a marker, which the cleaner removed",
+		api:    "DescribeProducers", fields: []string{"Producer "}, facts: []fact{markersPurged, crashed},
+		values: func(kafka, kaasd string) bool { return kafka == "" && strings.Contains(kaasd, "sequence -1,") },
+	},
+	{
 		reason: "a crash keeps a producer's last timestamp even if compaction has removed that record",
 		api:    "DescribeProducers", fields: []string{"Producer "}, facts: []fact{compacted, crashed},
 		values: timestampLowerInKafka,
