@@ -54,7 +54,7 @@ func (c *call) autoCreate(requested []message.MetadataRequestTopic) (withheld ma
 // connection may carry records for other topics and the client retries anyway.
 func (c *call) autoCreateOne(d *metadata.Draft, growth *partitionGrowth, name string) (*metadata.Topic, bool) {
 	n := d.Broker.NumPartitions
-	origin := metadata.Origin{Creator: c.owner(), ReplicationFactor: d.Broker.ReplicationFactor}
+	origin := metadata.Origin{Creator: c.owner(), AutoCreated: true, ReplicationFactor: d.Broker.ReplicationFactor}
 	if d.CheckNewTopic(name) != nil || growth.check(d, name, origin.Creator, n) != nil {
 		return nil, false
 	}

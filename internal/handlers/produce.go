@@ -86,6 +86,7 @@ type produceCall struct {
 	resp    *message.ProduceResponse
 	commits partition.Commits
 	failed  bool
+	claims  map[kafka.TopicID]error // results of claim
 
 	staged      []stagedBatch
 	stagedBytes int
@@ -145,16 +146,17 @@ func (p *produceCall) appendAll(req *message.ProduceRequest) {
 	for i := range req.TopicData {
 		requested, out := &req.TopicData[i], &p.resp.Responses[i]
 		t, err := p.topic(requested)
+		if err == nil && t.Origin.AwaitsWriter() {
+			err = p.claim(t, req)
+		}
 		if err != nil {
 			p.failTopic(out, err)
 			continue
 		}
-		size := 0
 		for j := range requested.PartitionData {
-			size += len(requested.PartitionData[j].Records.Bytes)
 			p.appendTo(t, requested, j, &out.PartitionResponses[j])
 		}
-		p.c.throttle = bucket.Larger(p.c.quotas().ChargeTopic(t.Name, size, p.c.now), p.c.throttle)
+		p.c.throttle = bucket.Larger(p.c.quotas().ChargeTopic(t.Name, recordBytes(requested), p.c.now), p.c.throttle)
 	}
 }
 

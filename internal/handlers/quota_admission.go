@@ -91,11 +91,8 @@ func (c *call) admitToTopics(req *message.ProduceRequest) error {
 		return nil
 	}
 	for i := range req.TopicData {
-		topic, size := &req.TopicData[i], 0
-		for j := range topic.PartitionData {
-			size += len(topic.PartitionData[j].Records.Bytes)
-		}
-		if m := c.joinTopic(client, c.image, topic.Name, topic.TopicID, size); m != nil {
+		topic := &req.TopicData[i]
+		if m := c.joinTopic(client, c.image, topic.Name, topic.TopicID, recordBytes(topic)); m != nil {
 			if err := c.awaitMute(c.pauseMembers(m)); err != nil {
 				return fmt.Errorf("wait for the rule of a topic: %w", err)
 			}

@@ -18,6 +18,22 @@ import (
 type Origin struct {
 	Creator           tenant.Owner
 	ReplicationFactor int16 // 0 if it was not stored
+
+	// A consumer can cause a topic to be auto-created, so the creator owns only its partitions.
+	AutoCreated bool
+	FirstWriter tenant.Owner // of an auto-created topic
+}
+
+// AwaitsWriter reports whether the next client that produces to the topic becomes the
+// owner of its records.
+func (o Origin) AwaitsWriter() bool { return o.AutoCreated && o.FirstWriter.IsZero() }
+
+// RecordOwner returns the owner of the topic's records and producer state.
+func (o Origin) RecordOwner() tenant.Owner {
+	if o.AutoCreated {
+		return o.FirstWriter
+	}
+	return o.Creator
 }
 
 // The reserved config names. Values are percent-encoded, because JSON cannot hold invalid UTF-8.
@@ -25,6 +41,9 @@ const (
 	creatorUserConfig       = "kaasd.creator.user"
 	creatorClientIDConfig   = "kaasd.creator.client.id"
 	replicationFactorConfig = "kaasd.replication.factor"
+	autoCreatedConfig       = "kaasd.auto.created"
+	writerUserConfig        = "kaasd.writer.user"
+	writerClientIDConfig    = "kaasd.writer.client.id"
 )
 
 // With returns configs and o together, as TopicCreated stores them. It does not modify configs.
@@ -34,11 +53,17 @@ func (o Origin) With(configs map[string]string) map[string]string {
 	}
 	stored := make(map[string]string, len(configs)+3)
 	maps.Copy(stored, configs)
-	if o.Creator.User != "" {
-		stored[creatorUserConfig] = url.PathEscape(o.Creator.User)
+	store := func(name, value string) {
+		if value != "" {
+			stored[name] = url.PathEscape(value)
+		}
 	}
-	if o.Creator.ClientID != "" {
-		stored[creatorClientIDConfig] = url.PathEscape(o.Creator.ClientID)
+	store(creatorUserConfig, o.Creator.User)
+	store(creatorClientIDConfig, o.Creator.ClientID)
+	store(writerUserConfig, o.FirstWriter.User)
+	store(writerClientIDConfig, o.FirstWriter.ClientID)
+	if o.AutoCreated {
+		stored[autoCreatedConfig] = "true"
 	}
 	if o.ReplicationFactor != 0 {
 		stored[replicationFactorConfig] = strconv.Itoa(int(o.ReplicationFactor))
@@ -54,6 +79,12 @@ func splitOrigin(stored map[string]string) (o Origin, configs map[string]string)
 			o.Creator.User, _ = url.PathUnescape(value)
 		case creatorClientIDConfig:
 			o.Creator.ClientID, _ = url.PathUnescape(value)
+		case autoCreatedConfig:
+			o.AutoCreated = value == "true"
+		case writerUserConfig:
+			o.FirstWriter.User, _ = url.PathUnescape(value)
+		case writerClientIDConfig:
+			o.FirstWriter.ClientID, _ = url.PathUnescape(value)
 		case replicationFactorConfig:
 			factor, _ := strconv.ParseInt(value, 10, 16)
 			o.ReplicationFactor = int16(factor)
@@ -75,8 +106,12 @@ func (m *Image) keepOrigin(c Change) Change {
 	}
 	if t, exists := m.TopicByID(set.ID); exists {
 		origin := t.Origin
-		if requested, _ := splitOrigin(set.Configs); requested.ReplicationFactor != 0 {
+		requested, _ := splitOrigin(set.Configs)
+		if requested.ReplicationFactor != 0 {
 			origin.ReplicationFactor = requested.ReplicationFactor // from SetReplicationFactor
+		}
+		if origin.AwaitsWriter() {
+			origin.FirstWriter = requested.FirstWriter // from SetFirstWriter
 		}
 		set.Configs = origin.With(set.Configs)
 	}
@@ -90,4 +125,14 @@ func (d *Draft) SetReplicationFactor(id kafka.TopicID, factor int16) error {
 		return err
 	}
 	return d.Add(TopicConfigsSet{ID: id, Configs: Origin{ReplicationFactor: factor}.With(t.Configs)})
+}
+
+// SetFirstWriter gives the records of an auto-created topic an owner. It does nothing if they
+// have one, or if the topic has been deleted.
+func (d *Draft) SetFirstWriter(id kafka.TopicID, writer tenant.Owner) error {
+	t, exists := d.TopicByID(id)
+	if !exists || !t.Origin.AwaitsWriter() || writer.IsZero() {
+		return nil
+	}
+	return d.Add(TopicConfigsSet{ID: id, Configs: Origin{FirstWriter: writer}.With(t.Configs)})
 }

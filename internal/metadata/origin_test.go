@@ -9,7 +9,7 @@ import (
 )
 
 func TestOriginIsHiddenAndOutlivesConfigChanges(t *testing.T) {
-	origin := Origin{Creator: tenant.Owner{User: "CN=a b,%41", ClientID: "\xff\n"}, ReplicationFactor: 3}
+	origin := Origin{Creator: tenant.Owner{User: "CN=a b,%41", ClientID: "\xff\n"}, ReplicationFactor: 3, AutoCreated: true}
 	configs := map[string]string{"segment.ms": "60000"}
 	log := &memoryLog{}
 	s := open(t, log)
@@ -23,6 +23,14 @@ func TestOriginIsHiddenAndOutlivesConfigChanges(t *testing.T) {
 	id := kafka.TopicID{1}
 	commit(t, s, TopicCreated{Name: "t", ID: id, Partitions: 1, Configs: origin.With(configs)})
 	expect("after creation", s)
+
+	origin.FirstWriter = tenant.Owner{User: "first", ClientID: "%"}
+	for _, writer := range []tenant.Owner{origin.FirstWriter, {User: "second"}} {
+		if _, err := s.Update(t.Context(), func(d *Draft) error { return d.SetFirstWriter(id, writer) }); err != nil {
+			t.Fatal(err)
+		}
+		expect("after a write by "+writer.User, s)
+	}
 
 	configs = nil
 	commit(t, s, TopicConfigsSet{ID: id}, PartitionsAdded{ID: id, Partitions: 2})

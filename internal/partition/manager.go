@@ -31,7 +31,7 @@ type Manager struct {
 // count against their tenants, unless tenants is nil.
 func Open(store storage.Store, meta *metadata.Store, tenants *tenant.Ledger, log *zap.Logger, reg prometheus.Registerer) *Manager {
 	m := &Manager{store: store, meta: meta, log: log.Named("partition"), traffic: newTraffic(reg), byTopic: map[kafka.TopicID][]*Partition{}}
-	m.holdings = holdings{ledger: tenants, byTopic: map[kafka.TopicID]*tenant.Holding{}}
+	m.holdings = holdings{ledger: tenants, byTopic: map[kafka.TopicID]topicHoldings{}}
 	if tenants != nil {
 		tenants.SetBudget(tenant.Partitions, tenant.Budget{Size: MaxPartitions})
 	}

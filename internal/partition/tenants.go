@@ -18,14 +18,20 @@ const MaxPartitions = 100_000
 // reclaimInterval is how often the logs of a tenant at its storage limit are checked.
 const reclaimInterval = time.Second
 
-// holdings keeps one tenant.Holding for each topic. It counts the partitions, and the logs
-// count their bytes and producers.
+// holdings keeps the accounts of each topic.
 type holdings struct {
 	ledger *tenant.Ledger // nil accounts for nothing
 
 	mu      sync.Mutex
 	topics  []*metadata.Topic // of the image that byTopic reflects
-	byTopic map[kafka.TopicID]*tenant.Holding
+	byTopic map[kafka.TopicID]topicHoldings
+}
+
+// topicHoldings have different owners if one client has auto-created the topic and another
+// writes to it.
+type topicHoldings struct {
+	partitions *tenant.Holding
+	records    *tenant.Holding // the logs add their bytes and producers
 }
 
 // follow applies the changes of the topics since the last call.
@@ -37,23 +43,29 @@ func (h *holdings) follow(meta *metadata.Store) {
 	metadata.DiffTopics(before, h.topics, func(old, t *metadata.Topic) {
 		switch {
 		case t == nil:
-			h.byTopic[old.ID].Close()
+			h.byTopic[old.ID].partitions.Close()
+			h.byTopic[old.ID].records.Close()
 			delete(h.byTopic, old.ID)
 			return
 		case old == nil:
-			h.byTopic[t.ID] = h.ledger.OpenTopic(t.Name, t.Origin.Creator)
+			h.byTopic[t.ID] = topicHoldings{
+				partitions: h.ledger.OpenTopic(t.Name, t.Origin.Creator),
+				records:    h.ledger.OpenTopic(t.Name, t.Origin.RecordOwner()),
+			}
 		case old.Origin != t.Origin:
-			h.byTopic[t.ID].SetOwner(t.Origin.Creator)
+			h.byTopic[t.ID].partitions.SetOwner(t.Origin.Creator)
+			h.byTopic[t.ID].records.SetOwner(t.Origin.RecordOwner())
 		}
-		h.byTopic[t.ID].Set(tenant.Partitions, int64(t.Partitions))
+		h.byTopic[t.ID].partitions.Set(tenant.Partitions, int64(t.Partitions))
 	})
 }
 
+// of returns the account of a topic's records.
 func (h *holdings) of(id kafka.TopicID) (holding *tenant.Holding, known bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	holding, known = h.byTopic[id]
-	return holding, known
+	topic, known := h.byTopic[id]
+	return topic.records, known
 }
 
 // needingSpace returns the topics whose tenant is at its limit of storage.
@@ -61,7 +73,7 @@ func (h *holdings) needingSpace() (topics []*metadata.Topic) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, t := range h.topics {
-		if h.byTopic[t.ID].AtLimit(tenant.Storage) {
+		if h.byTopic[t.ID].records.AtLimit(tenant.Storage) {
 			topics = append(topics, t)
 		}
 	}

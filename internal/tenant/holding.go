@@ -141,7 +141,7 @@ func (h *Holding) add(r Resource, n int64) {
 		return
 	}
 	h.held[r] += n
-	h.account.Load().used[r].Add(n)
+	h.ledger.use(h.account.Load(), r, n)
 	h.ledger.pots[r].total.Add(n)
 }
 

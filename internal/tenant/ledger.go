@@ -21,8 +21,8 @@ type Ledger struct {
 	pots       [NumResources]pot
 	unfair     atomic.Bool
 	cluster    atomic.Pointer[Cluster] // nil on a single node
-	// The number of tenants with any Holding, and with a topic. Written under mu.
-	holders, topicOwners atomic.Int32
+	holders    atomic.Int32            // tenants with any Holding; written under mu
+	storers    atomic.Int32            // tenants that hold Storage
 
 	mu       sync.Mutex
 	policy   Policy
@@ -58,8 +58,8 @@ type account struct {
 	storageWantedElsewhere atomic.Int64
 
 	// Guarded by Ledger.mu.
-	holdings, topics int
-	idleSince        time.Time // when the last Holding left
+	holdings  int
+	idleSince time.Time // when the last Holding left
 }
 
 // New returns a Ledger without pools and budgets.
@@ -122,15 +122,34 @@ func (l *Ledger) Largest(r Resource) (name Name, used int64) {
 	return name, used
 }
 
-// isShared reports whether the fair rule applies to r.
-func (l *Ledger) isShared(r Resource) bool {
+// isShared reports whether the fair rule applies to a tenant's use of r. Storage is shared
+// only with a tenant that has some, because a mistyped name is enough to create a topic.
+func (l *Ledger) isShared(a *account, r Resource) bool {
 	if l.unfair.Load() {
 		return false
 	}
-	if r == Storage {
-		return l.topicOwners.Load() > 1
+	if r != Storage {
+		return l.holders.Load() > 1
 	}
-	return l.holders.Load() > 1
+	others := l.storers.Load()
+	if a.used[Storage].Load() > 0 {
+		others--
+	}
+	return others > 0
+}
+
+// use changes how much of r a tenant holds.
+func (l *Ledger) use(a *account, r Resource, n int64) {
+	used := a.used[r].Add(n)
+	if r != Storage || a.name.IsZero() {
+		return
+	}
+	switch before := used - n; {
+	case before <= 0 && used > 0:
+		l.storers.Add(1)
+	case before > 0 && used <= 0:
+		l.storers.Add(-1)
+	}
 }
 
 // account returns the account of a tenant, creating it if necessary. The caller holds l.mu.
@@ -189,20 +208,13 @@ func (l *Ledger) place(h *Holding) {
 func (l *Ledger) count(h *Holding, a *account, sign int) {
 	for r, n := range h.held {
 		if n != 0 {
-			a.used[r].Add(int64(sign) * n)
+			l.use(a, Resource(r), int64(sign)*n)
 		}
 	}
-	// step changes a number of holdings, and tenants if that number leaves or reaches zero.
-	step := func(holdings *int, tenants *atomic.Int32) {
-		wasZero := *holdings == 0
-		*holdings += sign
-		if !a.name.IsZero() && wasZero != (*holdings == 0) {
-			tenants.Add(int32(sign))
-		}
-	}
-	step(&a.holdings, &l.holders)
-	if h.topic != "" {
-		step(&a.topics, &l.topicOwners)
+	wasIdle := a.holdings == 0
+	a.holdings += sign
+	if !a.name.IsZero() && wasIdle != (a.holdings == 0) {
+		l.holders.Add(int32(sign))
 	}
 	if a.holdings == 0 {
 		a.idleSince = time.Now()

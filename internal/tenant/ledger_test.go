@@ -55,7 +55,7 @@ func TestFairBudget(t *testing.T) {
 		{"turned off", Offsets, true, []Owner{bob}, ann, 1000, Full},
 		{"exempt", Offsets, false, []Owner{bob}, admin, 1000, Full},
 		{"unowned", Offsets, false, []Owner{ann, bob}, Owner{}, 1000, Full},
-		{"disk of the only owner of topics", Storage, false, []Owner{bob}, ann, 1000, Full},
+		{"disk beside an empty topic", Storage, false, []Owner{bob}, ann, 1000, Full},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -65,7 +65,7 @@ func TestFairBudget(t *testing.T) {
 			l.SetPolicy(p)
 			l.SetBudget(tt.resource, Budget{Size: 1000})
 			for _, o := range tt.others {
-				l.Open(o)
+				l.OpenTopic("other", o)
 			}
 			if got, j := fill(l.OpenTopic("t", tt.owner), tt.resource); got != tt.want || j.Cause != tt.cause || j.Limit != tt.want {
 				t.Errorf("stopped at %d with %+v, want %d and cause %d", got, j, tt.want, tt.cause)
@@ -81,7 +81,8 @@ func TestEachRunawayTenantLeavesSomethingForTheNext(t *testing.T) {
 	for _, user := range []string{"a", "b", "c"} {
 		topics = append(topics, l.OpenTopic(user, Owner{User: user}))
 	}
-	for i, want := range []int64{9000, 900, 90} {
+	l.OpenTopic("d", Owner{User: "d"}).Add(Storage, 1000)
+	for i, want := range []int64{8100, 810, 81} {
 		if got, _ := fill(topics[i], Storage); got != want {
 			t.Errorf("tenant %d stopped at %d, want %d", i, got, want)
 		}
@@ -178,6 +179,13 @@ func TestAccountsEqualTheirHoldings(t *testing.T) {
 				}
 			}
 			delete(want, Name{})
+			storers := 0
+			for _, held := range want {
+				storers += int(min(held, 1))
+			}
+			if got := int(l.storers.Load()); got != storers {
+				t.Fatalf("seed %d: %d tenants hold storage, want %d", seed, got, storers)
+			}
 			if l.Total(Storage) != total || int(l.holders.Load()) != len(want) {
 				t.Fatalf("seed %d: %d bytes of %d tenants, want %d of %d", seed, l.Total(Storage), l.holders.Load(), total, len(want))
 			}

@@ -67,7 +67,7 @@ func (l *Ledger) probe(a *account, ruled bool, r Resource, n, planned, plannedBy
 	if !budget.Overdraft.Allows(total+n, budget.Size) {
 		return reject(Full, total, budget.Size)
 	}
-	if ruled && l.isShared(r) && !budget.Overdraft.Allows(total+n+limit.FairReserve(used+n), budget.Size) {
+	if ruled && l.isShared(a, r) && !budget.Overdraft.Allows(total+n+limit.FairReserve(used+n), budget.Size) {
 		fair := limit.FairMax(budget.Size - (total - used))
 		unfair := reject(Unfair, used, min(used+n-1, max(used, fair)))
 		unfair.excess = used + n - fair

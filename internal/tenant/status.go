@@ -65,7 +65,7 @@ func (l *Ledger) status(a *account) Status {
 		s.Used[r] = a.used[r].Load()
 		s.Total[r] = a.total(r)
 		s.Counters.Rejections[r] = a.rejections[r].Load()
-		if budget := l.pots[r].budget.Load(); budget != nil && !a.name.IsZero() && l.isShared(r) {
+		if budget := l.pots[r].budget.Load(); budget != nil && !a.name.IsZero() && l.isShared(a, r) {
 			s.Fair[r] = limit.FairMax(budget.Size - (l.Total(r) - s.Used[r]))
 		}
 	}

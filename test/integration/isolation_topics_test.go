@@ -67,6 +67,7 @@ func TestFillingTheDiskHarmsNoOtherTenant(t *testing.T) {
 			if strings.HasPrefix(config, "compression") {
 				codec = kgo.ZstdCompression()
 			}
+			noErrors(t, f.write(bob, "bob", 10)) // an empty topic keeps no part of the disk
 			expectEqual(t, "creation", f.dial(alice).tryCreate("big", 1, config).ErrorCode, kafka.NoError)
 			fillTopic(t, f.client(alice, kgo.ProducerBatchCompression(codec)), size)
 			f.expectBobUnharmed()
