@@ -44,14 +44,17 @@ func TestCommitsAreSavedInTheBackground(t *testing.T) {
 		stopped := make(chan error)
 		go func() { stopped <- s.Run(ctx) }()
 
+		// The test acts between two background attempts. At the instant of one, either could be first.
+		time.Sleep(saveInterval / 2)
 		bucket.SetFault(fault.Fault{Delay: time.Hour})
 		start := time.Now()
 		commit(t, s, orders)
 		if waited := time.Since(start); waited != saveTimeout {
 			t.Errorf("waited %v for a bucket that hangs, want %v", waited, saveTimeout)
 		}
+		time.Sleep(saveInterval) // a background attempt hangs too, and must time out before the next
 		bucket.SetHook(nil)
-		time.Sleep(2 * saveInterval)
+		time.Sleep(saveTimeout + saveInterval)
 		if got := len(c.saved().Topics()); got != 1 {
 			t.Errorf("got %d topics after the outage, want 1", got)
 		}
