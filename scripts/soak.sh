@@ -6,12 +6,13 @@
 #   FUZZ_TIME=30s          time for each fuzz target (default: 2m)
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
-parts=${SUITES:-tests race go-suite differential cluster-faults fixed-settings other-stores cluster-clients old-tools dist matrix rates kills floods logincost fetch-cost fuzz}
+parts=${SUITES:-tests flakes race go-suite differential cluster-faults fixed-settings other-stores cluster-clients old-tools dist matrix rates kills floods logincost fetch-cost fuzz}
 unset SUITES
 
 run_part() {
   case $1 in
   tests) SOAK=1 go test -timeout 2h ./... ;;
+  flakes) go run ./scripts/flakes -runs 300 ./... ;;
   race) ALL=1 scripts/race.sh ;;
   go-suite) SOAK=1 PACKAGES=$(go list -tags e2e ./test/e2e/... | grep -Ev '/(cluster|differential)$' | xargs) scripts/go-suite.sh -timeout 3h ;;
   differential) SOAK=1 PACKAGES=./test/e2e/differential scripts/go-suite.sh -timeout 3h ;;
