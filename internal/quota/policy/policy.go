@@ -33,13 +33,17 @@ type Budget struct {
 	Burst time.Duration
 }
 
-// DefaultBurst is the default of the burst key.
-const DefaultBurst = time.Second
+// The default and the range of the burst key.
+const (
+	DefaultBurst = time.Second
+	MinBurst     = 100 * time.Millisecond
+	MaxBurst     = time.Hour
+)
 
 // The values of the mode key.
 const (
-	ModeEnforce = tenant.ModeEnforce
-	ModeObserve = tenant.ModeObserve
+	ModeEnforce = "enforce"
+	ModeObserve = "observe"
 )
 
 // Pool is a group of clients with one budget and one share of the broker total.
