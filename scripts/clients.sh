@@ -152,7 +152,7 @@ def roundtrip(name, topic, **conf):
     failed = []
     p = Producer({"bootstrap.servers": plain, "linger.ms": 20, **conf})
     for i in range(200):
-        p.produce(topic, value=b"a value that repeats itself %d" % i, partition=0, on_delivery=lambda e, m: failed.append(str(e)) if e else None)
+        p.produce(topic, value=b"a value that repeats itself " * 20 + b"%d" % i, partition=0, on_delivery=lambda e, m: failed.append(str(e)) if e else None)
     left = p.flush(20)
     conf.pop("compression.type", None); conf.pop("enable.idempotence", None)
     c = Consumer({"bootstrap.servers": plain, "group.id": "unused", "enable.auto.commit": False, **conf})
@@ -164,7 +164,7 @@ def roundtrip(name, topic, **conf):
         if m.error(): failed.append(str(m.error())); break
         got.append(m.value())
     c.close()
-    good = not failed and left == 0 and got == [b"a value that repeats itself %d" % i for i in range(200)]
+    good = not failed and left == 0 and got == [b"a value that repeats itself " * 20 + b"%d" % i for i in range(200)]
     print(("PASS  " if good else "FAIL  ") + f"librdkafka {libversion()[0]}: {name}", "" if good else f"{failed[:2]} {left} {len(got)}")
 admin = AdminClient({"bootstrap.servers": plain})
 def told(name, got, want):
