@@ -173,6 +173,8 @@ var decoders = map[string]func(r *strictDecoder, value []byte) (c Change, comple
 	QuotaSet{}.kind():               decodeAs[QuotaSet],
 	DelegationTokenSet{}.kind():     decodeAs[DelegationTokenSet],
 	DelegationTokenRemoved{}.kind(): decodeAs[DelegationTokenRemoved],
+	TenantSet{}.kind():              decodeAs[TenantSet],
+	BrokerTotalSet{}.kind():         decodeAs[BrokerTotalSet],
 }
 
 // decodeAs decodes a change. complete is false if it had unknown fields, which are

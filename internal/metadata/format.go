@@ -16,6 +16,8 @@ func formatOf(c Change) storage.Format {
 		return formatOfPolicy(c.Configs, "cleanup.policy")
 	case BrokerConfigsSet:
 		return formatOfPolicy(c.Configs, "log.cleanup.policy")
+	case TenantSet, BrokerTotalSet:
+		return storage.Format3
 	case snapshotHeader, TopicDeleted, PartitionsAdded, ProducerIDsReserved,
 		ScramCredentialSet, ScramCredentialRemoved, ACLCreated, ACLDeleted, QuotaSet:
 		return storage.Format1

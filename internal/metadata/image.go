@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/tenant/stored"
 )
 
 // Image is the metadata at one offset of the log. It is immutable, including everything
@@ -27,6 +28,7 @@ type Image struct {
 	tokens        cowMap[string, DelegationToken] // by digest
 	quotas        cowMap[kafka.Entity, *packedQuota]
 	groups        cowMap[string, configuredGroup]
+	tenants       *stored.Set
 	groupDefaults *GroupConfig                 // for groups without overrides
 	topicsVersion int                          // incremented by each topic change
 	aclsVersion   int                          // incremented by each ACL change
@@ -57,8 +59,9 @@ func newImage(opts *Options) *Image {
 		opts: opts, byName: newCOWMap[string, *Topic](hashName), byID: newCOWMap[kafka.TopicID, *Topic](hashID),
 		byFolded: newCOWMap[string, *Topic](hashName), scrams: newCOWMap[scramKey, *kafka.ScramCredential](scramKey.hash),
 		acls: newCOWMap[kafka.ACL, struct{}](hashACL), quotas: newCOWMap[kafka.Entity, *packedQuota](hashEntity),
-		groups: newCOWMap[string, configuredGroup](hashName),
-		tokens: newCOWMap[string, DelegationToken](hashName),
+		groups:  newCOWMap[string, configuredGroup](hashName),
+		tokens:  newCOWMap[string, DelegationToken](hashName),
+		tenants: stored.NewSet(opts.SuperUsers),
 	}
 	m.resolve()
 	return m

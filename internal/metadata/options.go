@@ -54,6 +54,8 @@ type Options struct {
 	GroupConfigBudget int64
 	// Overdraft extends these budgets while memory is free.
 	Overdraft limit.Overdraft
+	// SuperUsers holds the names in super.users. They are members of no tenant.
+	SuperUsers []string
 	// RepeatPlans makes Store.Update run every plan twice, so that tests can
 	// check that their plans are repeatable.
 	RepeatPlans bool

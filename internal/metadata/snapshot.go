@@ -56,6 +56,7 @@ func (m *Image) snapshotChanges() []Change {
 	for q := range m.Quotas() {
 		changes = append(changes, NewQuotaSet(q.Entity, q.Values, q.Address))
 	}
+	changes = append(changes, m.tenantChanges()...)
 	if m.features.Changes > 0 {
 		changes = append(changes, m.features)
 	}

@@ -11,6 +11,9 @@ const (
 	// Format2 adds compacted logs, transactions, and further internal logs and
 	// kinds of internal records.
 	Format2 Format = 2
+	// Format3 adds stored tenants, a stored broker total and quotas for a client ID
+	// prefix. An earlier release would skip them, and serve clients without them.
+	Format3 Format = 3
 )
 
 // ClusterCacheDir is the subdirectory of data.dir that a broker uses in cluster mode.

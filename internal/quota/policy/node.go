@@ -3,15 +3,13 @@ package policy
 import (
 	"fmt"
 	"maps"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v3"
 
-	"kaasd/internal/bytesize"
+	"kaasd/internal/tenant"
 	"kaasd/internal/textfile"
 )
 
@@ -120,70 +118,27 @@ func (n node) text() (string, bool) {
 	return n.Value, n.expect(yaml.ScalarNode, "a single value")
 }
 
-// number reads a positive number that may be followed by unit.
-func (n node) number(unit string) float64 {
-	n.checkNumber()
-	v, err := strconv.ParseFloat(strings.TrimSpace(strings.TrimSuffix(n.Value, unit)), 64)
-	if err != nil || !(v > 0) || math.IsInf(v, 0) {
-		n.fail("expected a number above zero%s", numberHint(n.Value))
-		return 1
+// value reads a scalar with one of the parsers of package tenant.
+func value[T any](n node, parse func(string) (T, error), fallback T) T {
+	v, err := parse(n.Value)
+	if err != nil {
+		n.fail("%v", err)
+		return fallback
 	}
 	return v
 }
 
-// count reads a positive whole number.
-func (n node) count() int {
-	v := n.number("")
-	if v != math.Trunc(v) || v > math.MaxInt32 {
-		n.fail("must be a whole number up to %d", math.MaxInt32)
-	}
-	return int(v)
-}
-
-// burst reads a duration, which needs its unit.
-func (n node) burst() time.Duration {
-	d, err := time.ParseDuration(strings.Join(strings.Fields(n.Value), ""))
-	switch {
-	case err != nil:
-		n.fail("expected a duration with a unit, such as 500ms, 60s or 5m")
-	case d < MinBurst || d > MaxBurst:
-		n.fail("must be between 100ms and 1h")
-	}
-	return d
-}
-
-// maxSize is 1024 PiB.
-const maxSize = 1 << 60
-
-// size reads a number of bytes.
-func (n node) size() int64 {
+// number is value for a number. After a problem it returns 1, so that the key counts as set.
+func number[T int64 | float64](n node, parse func(string) (T, error)) T {
 	n.checkNumber()
-	v, err := bytesize.Parse(n.Value)
-	switch {
-	case err != nil:
-		n.fail("expected a size, such as 500MiB or 200GB")
-	case v < 1 || v > maxSize:
-		n.fail("must be between 1B and 1048576TiB (omit the key for no limit)")
-	default:
-		return int64(math.Round(v))
-	}
-	return 1
+	return value(n, parse, 1)
 }
 
-// maxRate is 1024 TiB per second.
-const maxRate = 1 << 50
-
-// byteRate reads bytes per second, rounded to a whole number.
-func (n node) byteRate() float64 {
-	n.checkNumber()
-	v, err := bytesize.Parse(strings.TrimSuffix(n.Value, "/s"))
-	switch {
-	case err != nil:
-		n.fail("expected bytes per second, such as 1048576, 1MiB or 10MB")
-	case v < 1 || v > maxRate:
-		n.fail("must be between 1B and 1024TiB (omit the key for no limit)")
-	default:
-		return math.Round(v)
-	}
-	return 1
+// positive reads a positive number that may be followed by unit.
+func (n node) positive(unit string) float64 {
+	return number(n, func(text string) (float64, error) { return tenant.ParsePositive(text, unit) })
 }
+
+func (n node) count() int64         { return number(n, tenant.ParseCount) }
+func (n node) byteRate() float64    { return number(n, tenant.ParseByteRate) }
+func (n node) burst() time.Duration { return value(n, tenant.ParseBurst, 0) }

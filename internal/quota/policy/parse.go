@@ -20,10 +20,8 @@ import (
 const MaxFileSize = 4 << 20
 
 const (
-	minWeight, maxWeight   = 0.001, 1e6
-	minRequest, maxRequest = 0.001, 1e6 // percent
-	maxProblems            = 50         // reading stops after one more
-	maxValues              = 1 << 20    // keys and values, after expanding aliases
+	maxProblems = 50      // reading stops after one more
+	maxValues   = 1 << 20 // keys and values, after expanding aliases
 )
 
 // QuotaChecker returns an error if the quota model rejects a base quota.
@@ -120,26 +118,17 @@ func (p *parser) pool(n node) {
 			v.checkName()
 			p.requireUnique(v, pool.Name)
 		},
-		"weight": func(v node) {
-			if pool.Weight = v.number(""); pool.Weight < minWeight || pool.Weight > maxWeight {
-				v.fail("must be between %g and %.0f", minWeight, maxWeight)
-			}
-		},
-		"request": func(v node) {
-			pool.Request = v.number("%")
-			if pool.Request < minRequest || pool.Request > maxRequest {
-				v.fail("must be between %g%% and %.0f%%", minRequest, maxRequest)
-			}
-		},
+		"weight":          func(v node) { pool.Weight = number(v, tenant.ParseWeight) },
+		"request":         func(v node) { pool.Request = number(v, tenant.ParseRequest) },
 		"burst":           func(v node) { pool.Burst = v.burst() },
-		"max_connections": func(v node) { pool.MaxConnections = v.count() },
+		"max_connections": func(v node) { pool.MaxConnections = int(v.count()) },
 		"topics": func(v node) {
 			v.nonEmptyList(func(item node) { pool.Topics = append(pool.Topics, topicName(item)) })
 		},
-		tenant.Storage.Key(): func(v node) { pool.Max[tenant.Storage] = v.size() },
+		tenant.Storage.Key(): func(v node) { pool.Max[tenant.Storage] = number(v, tenant.ParseSize) },
 	}
 	for _, r := range []tenant.Resource{tenant.Partitions, tenant.Groups, tenant.TransactionalIDs} {
-		known[r.Key()] = func(v node) { pool.Max[r] = int64(v.count()) }
+		known[r.Key()] = func(v node) { pool.Max[r] = v.count() }
 	}
 	maps.Copy(known, budgetFields(&pool.Budget))
 	if requireSelector(n, &pool.Selector, known) && pool.Name == "" {
@@ -181,11 +170,7 @@ func budgetFields(b *Budget) fields {
 	return fields{
 		"produce": func(v node) { b.Produce = v.byteRate() },
 		"fetch":   func(v node) { b.Fetch = v.byteRate() },
-		"mode": func(v node) {
-			if b.Observe = v.Value == ModeObserve; !b.Observe && v.Value != ModeEnforce {
-				v.fail("expected %s or %s", ModeEnforce, ModeObserve)
-			}
-		},
+		"mode":    func(v node) { b.Observe = value(v, tenant.ParseMode, false) },
 	}
 }
 

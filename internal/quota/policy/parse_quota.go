@@ -20,7 +20,7 @@ func (p *parser) quota(n node) {
 	limit := func(key string, read func(node) float64) func(node) {
 		return func(v node) { limits[key], settings = read(v), append(settings, setting{v, key}) }
 	}
-	perSecond := func(v node) float64 { return v.number("/s") }
+	perSecond := func(v node) float64 { return v.positive("/s") }
 	if !n.mapping(fields{
 		"user": namedComponent(&entity.User), "user_default": defaultComponent(&entity.User),
 		"client_id": namedComponent(&entity.ClientID), "client_default": defaultComponent(&entity.ClientID),
@@ -28,7 +28,7 @@ func (p *parser) quota(n node) {
 
 		"produce":    limit(kafka.ProducerByteRate, node.byteRate),
 		"fetch":      limit(kafka.ConsumerByteRate, node.byteRate),
-		"request":    limit(kafka.RequestPercentage, func(v node) float64 { return v.number("%") }),
+		"request":    limit(kafka.RequestPercentage, func(v node) float64 { return v.positive("%") }),
 		"mutation":   limit(kafka.ControllerMutationRate, perSecond),
 		"connection": limit(kafka.ConnectionCreationRate, perSecond),
 	}) {

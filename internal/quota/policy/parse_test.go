@@ -196,7 +196,7 @@ func FuzzParse(f *testing.F) {
 			return
 		}
 		for _, pool := range p.Pools {
-			if pool.Name == "" || !(pool.Weight >= minWeight) || !(pool.Produce >= 0) || len(pool.Users)+len(pool.ClientIDs) == 0 {
+			if pool.Name == "" || !(pool.Weight >= 0.001) || !(pool.Produce >= 0) || len(pool.Users)+len(pool.ClientIDs) == 0 {
 				t.Errorf("accepted %+v", pool)
 			}
 		}

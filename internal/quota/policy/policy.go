@@ -33,17 +33,13 @@ type Budget struct {
 	Burst time.Duration
 }
 
-// The default and the range of the burst key.
-const (
-	DefaultBurst = time.Second
-	MinBurst     = 100 * time.Millisecond
-	MaxBurst     = time.Hour
-)
+// DefaultBurst is the default of the burst key.
+const DefaultBurst = time.Second
 
 // The values of the mode key.
 const (
-	ModeEnforce = "enforce"
-	ModeObserve = "observe"
+	ModeEnforce = tenant.ModeEnforce
+	ModeObserve = tenant.ModeObserve
 )
 
 // Pool is a group of clients with one budget and one share of the broker total.

@@ -27,17 +27,6 @@ func (n node) checkNumber() {
 	}
 }
 
-// numberHint says how to correct a number that was rejected, if it is a common mistake.
-func numberHint(text string) string {
-	switch {
-	case strings.Contains(text, ","):
-		return " (write it without a comma, as in 1000 or 1.5)"
-	case text == "0", text == "-1", strings.EqualFold(text, "unlimited"):
-		return " (omit the key for the default)"
-	}
-	return ""
-}
-
 // checkName warns about characters that were probably not meant to be part of a name.
 func (n node) checkName() {
 	const quotes = "\u2018\u2019\u201a\u201c\u201d\u201e\u00ab\u00bb"

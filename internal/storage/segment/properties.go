@@ -19,7 +19,7 @@ import (
 )
 
 // formats are the supported values of the version key.
-var formats = map[string]storage.Format{"1": storage.Format1, "2": storage.Format2}
+var formats = map[string]storage.Format{"1": storage.Format1, "2": storage.Format2, "3": storage.Format3}
 
 // properties is the content of meta.properties.
 type properties struct {

@@ -1,0 +1,168 @@
+package stored
+
+import (
+	"encoding/json"
+	"math"
+	"slices"
+
+	"kaasd/internal/kafka"
+)
+
+// maxStatusBytes bounds an encoded Status. A Kafka string holds math.MaxInt16 bytes.
+const maxStatusBytes = math.MaxInt16 - 1
+
+// Status is the value of the read-only config kaasd.tenant.NAME.status: one tenant on one
+// broker. Members read it, so it names nothing of another tenant. Each field says how the
+// values of several brokers combine; one that does not is the same on all of them.
+type Status struct {
+	Broker        int32   `json:"broker"`         // differs
+	Mode          string  `json:"mode"`           // enforce or observe
+	WindowSeconds float64 `json:"window_seconds"` // over which rates and throttled shares are measured
+
+	Rates        []RateStatus        `json:"rates"`        // produce, fetch, and request if it is limited
+	Resources    []ResourceStatus    `json:"resources"`    // those that are used, limited or were rejected
+	Users        []UserStatus        `json:"users"`        // with open connections, most first
+	Applications []ApplicationStatus `json:"applications"` // rejected, then throttled, then busiest first
+
+	// The entries at the end of those two lists that did not fit. The same entry can be
+	// missing on several brokers, so take the maximum and read it as "at least".
+	OmittedUsers        int `json:"omitted_users,omitempty"`
+	OmittedApplications int `json:"omitted_applications,omitempty"`
+}
+
+// RateStatus is the tenant's use of one rate, in bytes per second or, for request, in
+// percent of one thread. Quota identifies it.
+type RateStatus struct {
+	Quota string  `json:"quota"`           // produce, fetch or request
+	Rate  float64 `json:"rate"`            // adds up
+	Limit float64 `json:"limit,omitempty"` // 0 is none
+	// PerBroker is set in a cluster if each broker allows Limit. Otherwise Limit bounds the sum.
+	PerBroker bool `json:"per_broker,omitempty"`
+	// Share is the tenant's current share of the broker total, if there is one. It adds up.
+	Share float64 `json:"share,omitempty"`
+	// ThrottledShare is the part of the window, from 0 to 1, in which Limit muted a
+	// connection. Take the maximum.
+	ThrottledShare float64 `json:"throttled_share,omitempty"`
+	// UsedMostBy is set while Limit or Share throttles a byte rate. For several brokers, add
+	// up Applications and take the busiest.
+	UsedMostBy *HeaviestApplication `json:"used_most_by,omitempty"`
+}
+
+// HeaviestApplication is the application that uses most of a shared limit.
+type HeaviestApplication struct {
+	User        string  `json:"user"`
+	Application string  `json:"application"`
+	Rate        float64 `json:"rate"`
+}
+
+// ResourceStatus is what the tenant holds of one resource. Resource identifies it.
+type ResourceStatus struct {
+	Resource string `json:"resource"`        // such as storage, partitions or connections
+	Unit     string `json:"unit"`            // bytes or count
+	Used     int64  `json:"used"`            // adds up; in a cluster, only the controller counts partitions
+	Limit    int64  `json:"limit,omitempty"` // the tenant's max_ key; 0 is none
+	// PerBroker is set in a cluster if each broker allows Limit. Otherwise Limit bounds the sum.
+	PerBroker bool `json:"per_broker,omitempty"`
+	// Rejections counts since the broker started, and adds up. In observe mode it includes
+	// what Limit would have rejected.
+	Rejections int64 `json:"rejections"`
+	// Rejecting is set if a request was rejected within the last minute. Any broker's counts.
+	Rejecting bool `json:"rejecting,omitempty"`
+}
+
+// UserStatus counts the open connections of one user.
+type UserStatus struct {
+	User        string `json:"user"`
+	Connections int    `json:"connections"` // adds up
+}
+
+// ApplicationStatus is the traffic of one user's clients whose IDs differ only in a pod
+// suffix, a number or a UUID. User and Application identify it.
+type ApplicationStatus struct {
+	User string `json:"user"`
+	// Application is a client ID, or a pattern with "*", such as checkout-*.
+	Application string  `json:"application"`
+	Clients     int     `json:"clients"`      // client IDs; one can use several brokers, so take the maximum
+	Connections int     `json:"connections"`  // adds up
+	ProduceRate float64 `json:"produce_rate"` // bytes per second; adds up
+	FetchRate   float64 `json:"fetch_rate"`   // bytes per second; adds up
+	// ThrottledShare is the part of the window, from 0 to 1, in which the most throttled client
+	// was muted. Take the maximum, and the ThrottledBy that goes with it.
+	ThrottledShare float64      `json:"throttled_share,omitempty"`
+	ThrottledBy    *ThrottledBy `json:"throttled_by,omitempty"`
+	// RejectedFor is the resource, such as storage, for which a request was rejected within
+	// the last minute. Any broker's counts.
+	RejectedFor string `json:"rejected_for,omitempty"`
+}
+
+// The values of ThrottledBy.Scope.
+const (
+	ScopeTenant = "tenant" // the tenant's own key
+	ScopeQuota  = "quota"  // a client quota of the user or application
+	ScopeBroker = "broker" // the tenant's share of the broker total
+	ScopeTopic  = "topic"  // a topic rule of the policy file
+)
+
+// ThrottledBy is the limit that has muted an application longest. It does not name a topic
+// rule, whose pattern can be another tenant's.
+type ThrottledBy struct {
+	Quota string  `json:"quota"` // produce, fetch, request or mutation
+	Scope string  `json:"scope"`
+	Limit float64 `json:"limit,omitempty"` // bytes per second; only for produce and fetch
+	Level string  `json:"level,omitempty"` // for ScopeQuota: the kind of entity that has the quota
+}
+
+// Encode returns s as JSON that fits into a Kafka string. It shortens long names, and omits
+// as many users and applications from the ends of their lists as it must.
+func (s Status) Encode() string {
+	users := slices.Clone(s.Users)
+	for i := range users {
+		users[i].User = kafka.TruncateName(users[i].User)
+	}
+	applications := slices.Clone(s.Applications)
+	for i := range applications {
+		applications[i].User = kafka.TruncateName(applications[i].User)
+		applications[i].Application = kafka.TruncateName(applications[i].Application)
+	}
+	s.Rates = append([]RateStatus{}, s.Rates...)
+	for i, rate := range s.Rates {
+		if h := rate.UsedMostBy; h != nil {
+			s.Rates[i].UsedMostBy = &HeaviestApplication{kafka.TruncateName(h.User), kafka.TruncateName(h.Application), h.Rate}
+		}
+	}
+	s.Resources = append([]ResourceStatus{}, s.Resources...)
+
+	// The room is measured with empty lists and the longest possible counts.
+	frame := s
+	frame.Users, frame.Applications = nil, nil
+	frame.OmittedUsers, frame.OmittedApplications = math.MaxInt, math.MaxInt
+	room := maxStatusBytes - len(statusJSON(frame))
+	var used int
+	s.Users, used = entriesWithin(users, room/3)
+	s.Applications, _ = entriesWithin(applications, room-used)
+	s.OmittedUsers += len(users) - len(s.Users)
+	s.OmittedApplications += len(applications) - len(s.Applications)
+	return string(statusJSON(s))
+}
+
+// entriesWithin returns the first entries whose JSON fits into room bytes, and their size.
+func entriesWithin[T any](entries []T, room int) (kept []T, size int) {
+	kept = []T{}
+	for _, entry := range entries {
+		next := size + len(statusJSON(entry)) + len(",")
+		if next > room {
+			break
+		}
+		kept = append(kept, entry)
+		size = next
+	}
+	return kept, size
+}
+
+func statusJSON(v any) []byte {
+	text, err := json.Marshal(v)
+	if err != nil { // a rate that is not finite
+		return []byte("{}")
+	}
+	return text
+}

@@ -1,0 +1,91 @@
+package stored
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"kaasd/internal/tenant"
+)
+
+// Tenant is a stored tenant. It is immutable.
+type Tenant struct {
+	Name      string
+	Users     []string // names, and prefixes that end in "*"
+	Admins    []string // names
+	Prefix    string   // empty if the tenant owns no names
+	ACLOnly   bool     // access=acl
+	Namespace bool
+	Limits
+	Configs map[string]string // normalized values, by the names in Keys
+
+	patterns []pattern // Users without those that another covers
+}
+
+// Limits are the limits of a tenant, as in a pool. Zero is no limit, or the default.
+type Limits struct {
+	Produce, Fetch float64 // bytes per second
+	Burst          time.Duration
+	Request        float64 // percent of one thread
+	Weight         float64
+	Observe        bool
+	Max            tenant.Amounts
+}
+
+// Total is the stored part of the broker total. Its keys replace those of the policy file.
+type Total struct {
+	Produce, Fetch float64 // bytes per second; 0 if not stored
+	HasMode        bool
+	Observe        bool
+	Configs        map[string]string // by the names in TotalKeys
+}
+
+// HasUser reports whether the users key matches a user. Use Set.OfUser for membership,
+// which also excludes super users.
+func (t *Tenant) HasUser(user string) bool {
+	return slices.ContainsFunc(t.patterns, func(p pattern) bool { return p.matches(user) })
+}
+
+// IsAdmin reports whether the admins key names a user.
+func (t *Tenant) IsAdmin(user string) bool { return t != nil && slices.Contains(t.Admins, user) }
+
+// Owns reports whether a topic, group or transactional ID begins with the tenant's prefix.
+func (t *Tenant) Owns(name string) bool {
+	return t != nil && t.Prefix != "" && strings.HasPrefix(name, t.Prefix)
+}
+
+// NeedsAuthorizer reports whether the tenant's keys mean nothing without an authorizer.
+func (t *Tenant) NeedsAuthorizer() bool { return len(t.Admins) > 0 || t.Namespace }
+
+// ChangedAccess returns a key that grants different access in two versions of a tenant, or
+// "" if there is none. Either version may be nil.
+func ChangedAccess(old, next *Tenant) string {
+	switch {
+	case old == nil && next == nil:
+		return ""
+	case old == nil || next == nil || !sameItems(old.Users, next.Users):
+		return KeyUsers
+	case !sameItems(old.Admins, next.Admins):
+		return KeyAdmins
+	case old.Prefix != next.Prefix:
+		return KeyPrefix
+	case old.ACLOnly != next.ACLOnly:
+		return KeyAccess
+	case old.Namespace != next.Namespace:
+		return KeyNamespace
+	}
+	return ""
+}
+
+// SameView reports whether a user who was a member of old, and is one of next, sees the
+// same names. Nil stands for no tenant.
+func SameView(old, next *Tenant) bool {
+	if old == nil || next == nil {
+		return old == next
+	}
+	return old.Name == next.Name && old.Prefix == next.Prefix && old.Namespace == next.Namespace
+}
+
+func sameItems(a, b []string) bool {
+	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
+}
