@@ -37,19 +37,25 @@ func (AllowAll) Authorize(Caller, kafka.Operation, kafka.Resource) bool { return
 // AuthorizeByType returns true.
 func (AllowAll) AuthorizeByType(Caller, kafka.Operation, kafka.ResourceType) bool { return true }
 
+// Metadata is one immutable version of what the Kafka API has stored.
+type Metadata interface {
+	ACLIndex() *Index
+}
+
 // Standard is an Authorizer with the rules of Kafka's StandardAuthorizer.
 type Standard struct {
 	super        map[kafka.Principal]bool
 	allowIfNoACL bool
-	stored, file atomic.Pointer[Index]
+	metadata     func() Metadata
+	file         atomic.Pointer[Index]
 }
 
 var _ Authorizer = (*Standard)(nil)
 
-// NewStandard returns an authorizer without ACLs. superUsers has the syntax of
-// super.users, such as "User:alice;User:CN=app,O=x".
-func NewStandard(superUsers string, allowIfNoACL bool) (*Standard, error) {
-	s := &Standard{super: map[kafka.Principal]bool{}, allowIfNoACL: allowIfNoACL}
+// NewStandard returns an authorizer that follows the current metadata. superUsers has the
+// syntax of super.users, such as "User:alice;User:CN=app,O=x".
+func NewStandard(superUsers string, allowIfNoACL bool, metadata func() Metadata) (*Standard, error) {
+	s := &Standard{super: map[kafka.Principal]bool{}, allowIfNoACL: allowIfNoACL, metadata: metadata}
 	for entry := range strings.SplitSeq(superUsers, ";") {
 		entry = strings.TrimSpace(entry)
 		if entry == "" {
@@ -64,9 +70,6 @@ func NewStandard(superUsers string, allowIfNoACL bool) (*Standard, error) {
 	return s, nil
 }
 
-// Use replaces the ACLs that were created through the Kafka API.
-func (s *Standard) Use(x *Index) { s.stored.Store(x) }
-
 // UseFile replaces the ACLs of the credentials file. They form one set with the others.
 func (s *Standard) UseFile(x *Index) { s.file.Store(x) }
 
@@ -75,17 +78,20 @@ func (s *Standard) Authorize(caller Caller, op kafka.Operation, r kafka.Resource
 	if s.super[caller.Principal] {
 		return true
 	}
-	switch max(s.stored.Load().evaluate(caller, op, r), s.file.Load().evaluate(caller, op, r)) {
-	case noACL:
-		return s.allowIfNoACL
-	case allowed:
-		return true
+	m, file := s.metadata(), s.file.Load()
+	rules := rulesFor(caller, m.ACLIndex(), file)
+	if v := rules.evaluate(op, r); v != noMatch {
+		return v == allowed
 	}
-	return false
+	return s.allowIfNoACL && !m.ACLIndex().hasACL(r) && !file.hasACL(r)
 }
 
-// AuthorizeByType implements Authorizer. Like Kafka, it first tries an arbitrary name,
-// which represents the resources that have no ACL of their own.
+// AuthorizeByType implements Authorizer. It first tries the empty name, which only "*"
+// matches, and which so represents the resources that have no ACL of their own.
 func (s *Standard) AuthorizeByType(caller Caller, op kafka.Operation, t kafka.ResourceType) bool {
-	return s.Authorize(caller, op, kafka.Resource{Type: t, Name: "hardcode"}) || allowsAny(caller, op, t, s.stored.Load(), s.file.Load())
+	if s.Authorize(caller, op, kafka.Resource{Type: t}) {
+		return true
+	}
+	rules := rulesFor(caller, s.metadata().ACLIndex(), s.file.Load())
+	return rules.allowsAny(op, t)
 }

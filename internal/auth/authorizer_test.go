@@ -10,13 +10,19 @@ import (
 
 var alice = Caller{Principal: kafka.User("alice"), Addr: ClientAddr("10.0.0.7")}
 
+type testMetadata struct {
+	acls *Index
+}
+
+func (m *testMetadata) ACLIndex() *Index { return m.acls }
+
 func standard(t testing.TB, superUsers string, allowIfNoACL bool, acls ...kafka.ACL) *Standard {
 	t.Helper()
-	s, err := NewStandard(superUsers, allowIfNoACL)
+	m := &testMetadata{acls: NewIndex(acls)}
+	s, err := NewStandard(superUsers, allowIfNoACL, func() Metadata { return m })
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Use(NewIndex(acls))
 	return s
 }
 
@@ -52,7 +58,7 @@ func TestSuperUsers(t *testing.T) {
 
 func TestSuperUsersMalformed(t *testing.T) {
 	for _, list := range []string{"alice", "User:", "Group:a", "User:alice;bob", "user:alice", "User:alice,User:bob;x"} {
-		if _, err := NewStandard(list, false); err == nil {
+		if _, err := NewStandard(list, false, nil); err == nil {
 			t.Errorf("%q was accepted", list)
 		}
 	}
@@ -236,20 +242,20 @@ func TestHostIsCanonical(t *testing.T) {
 }
 
 func TestIndexMatchesReference(t *testing.T) {
-	names := []string{"a", "ab", "abc", "b", "*", "a*", "ab*", "b*"}
+	names := []string{"a", "ab", "abc", "b", "*", "a*", "ab*", "b*", "aa", "aa*", "abb*", "abd*", "**"}
 	ops := []kafka.Operation{kafka.OpAll, kafka.OpRead, kafka.OpWrite, kafka.OpDescribe, kafka.OpAlterConfigs, kafka.OpDescribeConfigs}
 	next := uint32(1)
 	pick := func(n int) int { next = next*1664525 + 1013904223; return int(next>>16) % n }
-	for round := range 300 {
+	for round := range 1000 {
 		var acls []kafka.ACL
-		for range pick(6) {
+		for range pick(8) {
 			kind := []string{"allow", "allow", "deny"}[pick(3)]
 			who := []string{"User:alice", "User:bob", "User:*"}[pick(3)]
 			host := []string{"", " @10.0.0.7", " @10.0.0.8"}[pick(3)]
 			acls = append(acls, acl(t, fmt.Sprintf("%s %s %s %s%s", kind, who, ops[pick(len(ops))], names[pick(len(names))], host)))
 		}
 		s := standard(t, "", round%2 == 0, acls...)
-		for _, topic := range []string{"a", "ab", "abc", "abcd", "b", "c"} {
+		for _, topic := range []string{"a", "ab", "abc", "abcd", "abe", "b", "c", "*", "*a"} {
 			for _, op := range ops[1:] {
 				if got, want := s.Authorize(alice, op, kafka.TopicResource(topic)), referenceAuthorize(acls, round%2 == 0, op, topic); got != want {
 					t.Fatalf("%s %s with %v: got %v", op, topic, acls, got)

@@ -32,8 +32,8 @@
 //
 // # Authorization
 //
-// Standard behaves like Kafka's StandardAuthorizer. It reads an immutable Index, which
-// is replaced when ACLs change. The first matching row decides:
+// Standard behaves like Kafka's StandardAuthorizer. It reads the immutable Index of the
+// current metadata image, and that of the credentials file. The first matching row decides:
 //
 //	super user                                     allowed
 //	DENY for the principal or User:* and the host  denied

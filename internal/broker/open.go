@@ -116,22 +116,13 @@ func (b *Broker) logDir() string {
 	return b.cfg.DataDir
 }
 
-// authorizer returns the configured authorizer and subscribes it to ACL changes.
+// authorizer returns the configured authorizer.
 func (b *Broker) authorizer() (auth.Authorizer, error) {
 	if !b.cfg.Access.Enabled {
 		return auth.AllowAll{}, nil
 	}
-	a, err := auth.NewStandard(strings.Join(b.cfg.Access.SuperUsers, ";"), b.cfg.Access.AllowEveryoneIfNoACL)
-	if err != nil {
-		return nil, err
-	}
-	a.Use(auth.NewIndex(b.metadata.Image().ACLs()))
-	b.metadata.Subscribe(func(old, next *metadata.Image) {
-		if !old.SameACLs(next) {
-			a.Use(auth.NewIndex(next.ACLs()))
-		}
-	})
-	return a, nil
+	current := func() auth.Metadata { return b.metadata.Image() }
+	return auth.NewStandard(strings.Join(b.cfg.Access.SuperUsers, ";"), b.cfg.Access.AllowEveryoneIfNoACL, current)
 }
 
 func (b *Broker) openServer() error {

@@ -234,12 +234,10 @@ func (s testSecrets) Plain(user string) (func(string) bool, bool) { return s.fix
 // followACLs returns an authorizer that uses the ACLs in meta.
 func followACLs(t testing.TB, superUsers string, meta *metadata.Store) auth.Authorizer {
 	t.Helper()
-	a, err := auth.NewStandard(superUsers, false)
+	a, err := auth.NewStandard(superUsers, false, func() auth.Metadata { return meta.Image() })
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.Use(auth.NewIndex(meta.Image().ACLs()))
-	meta.Subscribe(func(_, next *metadata.Image) { a.Use(auth.NewIndex(next.ACLs())) })
 	return a
 }
 

@@ -3,6 +3,7 @@ package metadata
 import (
 	"slices"
 
+	"kaasd/internal/auth"
 	"kaasd/internal/kafka"
 )
 
@@ -50,7 +51,7 @@ func (c ACLCreated) apply(d *Draft) error {
 		return err
 	}
 	d.charge(c)
-	d.acls.put(a, struct{}{})
+	d.acls = d.acls.With(a)
 	d.aclsVersion++
 	return nil
 }
@@ -61,7 +62,7 @@ func (c ACLDeleted) apply(d *Draft) error {
 		return kafka.Errorf(kafka.ResourceNotFound, "ACL does not exist: %s", a)
 	}
 	d.charge(c)
-	d.acls.remove(a)
+	d.acls = d.acls.Without(a)
 	d.aclsVersion++
 	return nil
 }
@@ -103,23 +104,11 @@ func (c ACLCreated) checkNew(m *Image) error {
 func (ACLDeleted) checkNew(*Image) error { return nil }
 
 // HasACL reports whether a exists.
-func (m *Image) HasACL(a kafka.ACL) bool {
-	_, ok := m.acls.get(a)
-	return ok
-}
+func (m *Image) HasACL(a kafka.ACL) bool { return m.acls.Has(a) }
 
-// SameACLs reports whether no ACL change was committed between two images of the same
-// store.
-func (m *Image) SameACLs(other *Image) bool { return m.aclsVersion == other.aclsVersion }
+// ACLIndex returns the ACLs. Two images return the same pointer if no ACL was changed
+// between them.
+func (m *Image) ACLIndex() *auth.Index { return m.acls }
 
 // ACLs returns all ACLs, sorted by resource.
-func (m *Image) ACLs() []kafka.ACL {
-	var all []kafka.ACL
-	for a := range m.acls.all() {
-		all = append(all, a)
-	}
-	slices.SortFunc(all, kafka.ACL.Compare)
-	return all
-}
-
-func hashACL(a kafka.ACL) uint8 { return hashName(a.Name) ^ hashName(a.Principal) }
+func (m *Image) ACLs() []kafka.ACL { return slices.Collect(m.acls.All()) }

@@ -3,6 +3,7 @@ package metadata
 import (
 	"strings"
 
+	"kaasd/internal/auth"
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant/stored"
 )
@@ -24,7 +25,7 @@ type Image struct {
 	byID          cowMap[kafka.TopicID, *Topic]
 	byFolded      cowMap[string, *Topic] // by name with '.' replaced by '_'
 	scrams        cowMap[scramKey, *kafka.ScramCredential]
-	acls          cowMap[kafka.ACL, struct{}]
+	acls          *auth.Index
 	tokens        cowMap[string, DelegationToken] // by digest
 	quotas        cowMap[kafka.Entity, *packedQuota]
 	groups        cowMap[string, configuredGroup]
@@ -58,7 +59,7 @@ func newImage(opts *Options) *Image {
 	m := &Image{
 		opts: opts, byName: newCOWMap[string, *Topic](hashName), byID: newCOWMap[kafka.TopicID, *Topic](hashID),
 		byFolded: newCOWMap[string, *Topic](hashName), scrams: newCOWMap[scramKey, *kafka.ScramCredential](scramKey.hash),
-		acls: newCOWMap[kafka.ACL, struct{}](hashACL), quotas: newCOWMap[kafka.Entity, *packedQuota](hashEntity),
+		quotas:  newCOWMap[kafka.Entity, *packedQuota](hashEntity),
 		groups:  newCOWMap[string, configuredGroup](hashName),
 		tokens:  newCOWMap[string, DelegationToken](hashName),
 		tenants: stored.NewSet(opts.SuperUsers),

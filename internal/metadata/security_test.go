@@ -52,8 +52,8 @@ func TestImagesKeepTheirACLs(t *testing.T) {
 			t.Errorf("image %d: %s", i, diff)
 		}
 	}
-	if first.SameACLs(second) || second.SameACLs(third) || !third.SameACLs(topic) {
-		t.Error("SameACLs does not distinguish ACL changes from other changes")
+	if first.ACLIndex() == second.ACLIndex() || second.ACLIndex() == third.ACLIndex() || third.ACLIndex() != topic.ACLIndex() {
+		t.Error("ACLIndex does not distinguish ACL changes from other changes")
 	}
 }
 

@@ -165,7 +165,7 @@ func TestReloadShowsSubscribersTheDifference(t *testing.T) {
 		time.Sleep(time.Second)
 		synctest.Wait()
 
-		if old.SameACLs(next) || old.ScramVersion() == next.ScramVersion() || old.TopicsVersion() >= next.TopicsVersion() {
+		if old.ACLIndex() == next.ACLIndex() || old.ScramVersion() == next.ScramVersion() || old.TopicsVersion() >= next.TopicsVersion() {
 			t.Error("a version did not change")
 		}
 		if got := slices.Collect(old.ChangedQuotas(next)); len(got) != 1 || got[0].Entity != ipEntity {

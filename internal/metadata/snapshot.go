@@ -50,7 +50,7 @@ func (m *Image) snapshotChanges() []Change {
 	for _, t := range m.tokens.all() {
 		changes = append(changes, DelegationTokenSet{t})
 	}
-	for a := range m.acls.all() {
+	for a := range m.acls.All() {
 		changes = append(changes, NewACLCreated(a))
 	}
 	for q := range m.Quotas() {

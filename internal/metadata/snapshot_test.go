@@ -16,6 +16,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"kaasd/internal/auth"
 	"kaasd/internal/codec/record"
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
@@ -127,8 +128,9 @@ var anyChange = map[string]func(*rand.Rand, *Image) Change{
 // sameImage compares images, ignoring their version counters.
 var sameImage = cmp.Options{
 	cmp.AllowUnexported(Image{}, packedQuota{}, quotaValue{}), cmpopts.IgnoreFields(Image{}, "opts", "aclsVersion", "scramVersion", "topicsVersion"), cmpopts.EquateEmpty(), cmpopts.EquateComparable(netip.Addr{}),
-	asMap[string, *Topic](), asMap[kafka.TopicID, *Topic](), asMap[scramKey, *kafka.ScramCredential](), asMap[kafka.ACL, struct{}](), asMap[kafka.Entity, *packedQuota](),
+	asMap[string, *Topic](), asMap[kafka.TopicID, *Topic](), asMap[scramKey, *kafka.ScramCredential](), asMap[kafka.Entity, *packedQuota](),
 	cmpopts.EquateComparable(scramKey{}), asMap[string, configuredGroup](), cmp.AllowUnexported(configuredGroup{}), asMap[string, DelegationToken](),
+	cmp.Transformer("asList", func(x *auth.Index) []kafka.ACL { return slices.Collect(x.All()) }),
 }
 
 func asMap[K comparable, V any]() cmp.Option {

@@ -1,0 +1,209 @@
+package auth
+
+import (
+	"net/netip"
+	"strings"
+
+	"kaasd/internal/kafka"
+)
+
+// rule is an ACL that is prepared for matching.
+type rule struct {
+	kafka.ACL
+	hosts      netip.Prefix // the zero value matches no client
+	operations uint32       // a bit per operation, including the implied ones
+}
+
+// rules are in the order of kafka.ACL.Compare: by type and name, literal before prefixed.
+type rules = sorted[*rule]
+
+func newRule(a kafka.ACL) *rule {
+	r := &rule{ACL: a, hosts: kafka.HostRange(a.Host), operations: covered(a.Operation)}
+	if a.Permission != kafka.PermissionDeny {
+		r.operations |= implied(a.Operation)
+	}
+	return r
+}
+
+// covered returns the mask of the operations that op names.
+func covered(op kafka.Operation) uint32 {
+	if op == kafka.OpAll {
+		return ^uint32(0)
+	}
+	return 1 << op
+}
+
+// implied returns the mask of the operations that allowing op also allows.
+func implied(op kafka.Operation) uint32 {
+	switch op {
+	case kafka.OpRead, kafka.OpWrite, kafka.OpDelete, kafka.OpAlter:
+		return 1 << kafka.OpDescribe
+	case kafka.OpAlterConfigs:
+		return 1 << kafka.OpDescribeConfigs
+	}
+	return 0
+}
+
+// ClientAddr parses a client's IP address, dropping its zone and converting
+// IPv4-mapped IPv6 to IPv4. Other text gives the zero Addr, which only the
+// wildcard host matches.
+func ClientAddr(host string) netip.Addr {
+	addr, _ := netip.ParseAddr(host)
+	return addr.Unmap().WithZone("")
+}
+
+// Host returns the text of ClientAddr, or host itself if it is not an IP address.
+func Host(host string) string {
+	if addr := ClientAddr(host); addr.IsValid() {
+		return addr.String()
+	}
+	return host
+}
+
+// verdict is the result of matching ACLs. A greater value takes precedence.
+type verdict uint8
+
+const (
+	noMatch verdict = iota
+	allowed
+	denied
+)
+
+func (r *rule) evaluate(addr netip.Addr, op kafka.Operation) verdict {
+	fromHost := r.Host == kafka.Wildcard || r.hosts.Contains(addr)
+	switch {
+	case !fromHost || r.operations&(1<<op) == 0:
+		return noMatch
+	case r.Permission == kafka.PermissionDeny:
+		return denied
+	}
+	return allowed
+}
+
+func atACL(a kafka.ACL) func(*rule) int { return func(r *rule) int { return r.Compare(a) } }
+
+// beforeName returns the position just before the rules for a type and name.
+func beforeName(t kafka.ResourceType, name string) func(*rule) int {
+	return func(r *rule) int {
+		if r.Type < t || r.Type == t && r.Name < name {
+			return -1
+		}
+		return 1
+	}
+}
+
+// afterName returns the position just after the rules for a type and name.
+func afterName(t kafka.ResourceType, name string) func(*rule) int {
+	return func(r *rule) int {
+		if r.Type < t || r.Type == t && r.Name <= name {
+			return -1
+		}
+		return 1
+	}
+}
+
+// visitMatches calls visit for the rules of a resource, until it returns false: those for "*",
+// for its name and for each prefix of its name.
+func visitMatches(list rules, resource kafka.Resource, visit func(*rule) bool) {
+	if len(list) == 0 {
+		return
+	}
+	t, more := resource.Type, true
+	list.ascend(beforeName(t, kafka.Wildcard), func(r *rule) bool {
+		if r.Type != t || r.Name != kafka.Wildcard || r.Pattern != kafka.PatternLiteral {
+			return false
+		}
+		more = visit(r)
+		return more
+	})
+	// The rule that precedes a name is for its longest prefix with rules. If it is for no prefix,
+	// then no prefix that is longer than their common part has rules.
+	for name := resource.Name; more && name != ""; {
+		shorter := ""
+		list.descend(afterName(t, name), func(r *rule) bool {
+			switch {
+			case r.Type != t:
+			case r.Name != name:
+				shorter = commonPrefix(name, r.Name)
+			case r.Pattern == kafka.PatternLiteral && name != resource.Name:
+				shorter = name[:len(name)-1]
+			default:
+				more = visit(r)
+				return more
+			}
+			return false
+		})
+		name = shorter
+	}
+}
+
+func commonPrefix(a, b string) string {
+	if strings.HasPrefix(a, b) {
+		return b
+	}
+	n := 0
+	for n < len(a) && a[n] == b[n] {
+		n++
+	}
+	return a[:n]
+}
+
+// callerRules are all rules that can apply to one caller.
+type callerRules struct {
+	addr  netip.Addr
+	lists [4]rules
+}
+
+func rulesFor(caller Caller, stored, file *Index) callerRules {
+	stored, file = stored.orEmpty(), file.orEmpty()
+	p := caller.Principal
+	return callerRules{caller.Addr, [...]rules{stored.rulesOf(p), file.rulesOf(p), stored.anyUser, file.anyUser}}
+}
+
+// evaluate combines the verdicts of the rules of a resource.
+func (c *callerRules) evaluate(op kafka.Operation, resource kafka.Resource) (v verdict) {
+	for _, list := range c.lists {
+		visitMatches(list, resource, func(r *rule) bool {
+			v = max(v, r.evaluate(c.addr, op))
+			return v != denied
+		})
+	}
+	return v
+}
+
+// deniesPrefix reports whether one DENY covers every name that begins with prefix.
+func (c *callerRules) deniesPrefix(op kafka.Operation, t kafka.ResourceType, prefix string) (found bool) {
+	for _, list := range c.lists {
+		visitMatches(list, kafka.Resource{Type: t, Name: prefix}, func(r *rule) bool {
+			coversAll := r.Pattern == kafka.PatternPrefixed || r.Name == kafka.Wildcard
+			found = found || coversAll && r.evaluate(c.addr, op) == denied
+			return !found
+		})
+	}
+	return found
+}
+
+// allowsAny reports whether op is allowed on a pattern of type t that no DENY covers entirely
+// (KIP-679).
+func (c *callerRules) allowsAny(op kafka.Operation, t kafka.ResourceType) (found bool) {
+	for _, list := range c.lists {
+		list.ascend(beforeName(t, ""), func(r *rule) bool {
+			if found || r.Type != t {
+				return false
+			}
+			found = r.evaluate(c.addr, op) == allowed && !c.deniesPattern(op, r)
+			return true
+		})
+	}
+	return found
+}
+
+func (c *callerRules) deniesPattern(op kafka.Operation, r *rule) bool {
+	switch {
+	case r.Pattern == kafka.PatternPrefixed:
+		return c.deniesPrefix(op, r.Type, r.Name)
+	case r.Name == kafka.Wildcard:
+		return c.deniesPrefix(op, r.Type, "")
+	}
+	return c.evaluate(op, kafka.Resource{Type: r.Type, Name: r.Name}) == denied
+}

@@ -1,0 +1,109 @@
+package auth
+
+import "slices"
+
+// maxChunk bounds the items that a change copies, apart from the list of chunks.
+const maxChunk = 256
+
+// sorted is an immutable list in ascending order. It is stored in chunks, none of them empty,
+// so that a changed copy shares all but one with the original. The zero value is empty.
+//
+// Each method takes a position: a function that returns a negative number for the items before
+// it, 0 for the item at it, and a positive number for those after it.
+type sorted[T any] [][]T
+
+// newSorted returns a list of items that are in order. It keeps the slice.
+func newSorted[T any](items []T) sorted[T] { return slices.Collect(slices.Chunk(items, maxChunk)) }
+
+// search returns where the item at a position is or would be. s must not be empty.
+func (s sorted[T]) search(at func(T) int) (chunk, i int, found bool) {
+	chunk, _ = slices.BinarySearchFunc(s[:len(s)-1], 0, func(items []T, _ int) int { return at(items[len(items)-1]) })
+	i, found = slices.BinarySearchFunc(s[chunk], 0, func(item T, _ int) int { return at(item) })
+	return chunk, i, found
+}
+
+// get returns the item at a position.
+func (s sorted[T]) get(at func(T) int) (item T, found bool) {
+	if len(s) == 0 {
+		return item, false
+	}
+	chunk, i, found := s.search(at)
+	if found {
+		item = s[chunk][i]
+	}
+	return item, found
+}
+
+// with returns a copy that has item at a position.
+func (s sorted[T]) with(at func(T) int, item T) sorted[T] {
+	if len(s) == 0 {
+		return sorted[T]{{item}}
+	}
+	chunk, i, found := s.search(at)
+	after := s[chunk][i:]
+	if found {
+		after = after[1:]
+	}
+	items := slices.Concat(s[chunk][:i], []T{item}, after)
+	if len(items) > maxChunk {
+		half := len(items) / 2
+		return s.replace(chunk, slices.Clone(items[:half]), slices.Clone(items[half:]))
+	}
+	return s.replace(chunk, items)
+}
+
+// without returns a copy that has no item at a position.
+func (s sorted[T]) without(at func(T) int) sorted[T] {
+	if len(s) == 0 {
+		return s
+	}
+	chunk, i, found := s.search(at)
+	switch {
+	case !found:
+		return s
+	case len(s[chunk]) == 1:
+		return s.replace(chunk)
+	}
+	return s.replace(chunk, slices.Concat(s[chunk][:i], s[chunk][i+1:]))
+}
+
+func (s sorted[T]) replace(chunk int, by ...[]T) sorted[T] {
+	return slices.Concat(s[:chunk], by, s[chunk+1:])
+}
+
+// ascend calls visit for the items from a position on, until it returns false.
+func (s sorted[T]) ascend(at func(T) int, visit func(T) bool) {
+	if len(s) == 0 {
+		return
+	}
+	chunk, i, _ := s.search(at)
+	for _, items := range s[chunk:] {
+		for _, item := range items[i:] {
+			if !visit(item) {
+				return
+			}
+		}
+		i = 0
+	}
+}
+
+// descend calls visit for the items before a position, nearest first, until it returns false.
+func (s sorted[T]) descend(at func(T) int, visit func(T) bool) {
+	if len(s) == 0 {
+		return
+	}
+	chunk, i, _ := s.search(at)
+	items := s[chunk][:i]
+	for {
+		for j := len(items) - 1; j >= 0; j-- {
+			if !visit(items[j]) {
+				return
+			}
+		}
+		if chunk == 0 {
+			return
+		}
+		chunk--
+		items = s[chunk]
+	}
+}
