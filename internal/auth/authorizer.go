@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/tenant/stored"
 )
 
 // Caller identifies the sender of a request.
@@ -40,9 +41,11 @@ func (AllowAll) AuthorizeByType(Caller, kafka.Operation, kafka.ResourceType) boo
 // Metadata is one immutable version of what the Kafka API has stored.
 type Metadata interface {
 	ACLIndex() *Index
+	Tenants() *stored.Set
 }
 
-// Standard is an Authorizer with the rules of Kafka's StandardAuthorizer.
+// Standard is an Authorizer with the rules of Kafka's StandardAuthorizer, and those for
+// stored tenants.
 type Standard struct {
 	super        map[kafka.Principal]bool
 	allowIfNoACL bool
@@ -83,7 +86,16 @@ func (s *Standard) Authorize(caller Caller, op kafka.Operation, r kafka.Resource
 	if v := rules.evaluate(op, r); v != noMatch {
 		return v == allowed
 	}
-	return s.allowIfNoACL && !m.ACLIndex().hasACL(r) && !file.hasACL(r)
+	if t := TenantOf(m, caller.Principal); t != nil {
+		return t.Owns(r.Name) && hasFullAccess(t, caller.Principal.Name, r.Type)
+	}
+	return s.allowIfNoACL && !endangersTenant(m.Tenants(), op, r) && !m.ACLIndex().hasACL(r) && !file.hasACL(r)
+}
+
+// Denies reports whether a DENY rule of m or of the credentials file covers op on r.
+func (s *Standard) Denies(m Metadata, caller Caller, op kafka.Operation, r kafka.Resource) bool {
+	rules := rulesFor(caller, m.ACLIndex(), s.file.Load())
+	return !s.super[caller.Principal] && rules.evaluate(op, r) == denied
 }
 
 // AuthorizeByType implements Authorizer. It first tries the empty name, which only "*"
@@ -92,6 +104,11 @@ func (s *Standard) AuthorizeByType(caller Caller, op kafka.Operation, t kafka.Re
 	if s.Authorize(caller, op, kafka.Resource{Type: t}) {
 		return true
 	}
-	rules := rulesFor(caller, s.metadata().ACLIndex(), s.file.Load())
+	m := s.metadata()
+	rules := rulesFor(caller, m.ACLIndex(), s.file.Load())
+	own := TenantOf(m, caller.Principal)
+	if own != nil && hasFullAccess(own, caller.Principal.Name, t) && !rules.deniesPrefix(op, t, own.Prefix) {
+		return true
+	}
 	return rules.allowsAny(op, t)
 }

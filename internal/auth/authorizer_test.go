@@ -6,13 +6,17 @@ import (
 	"testing"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/tenant/stored"
 )
 
 var alice = Caller{Principal: kafka.User("alice"), Addr: ClientAddr("10.0.0.7")}
 
 type testMetadata struct {
-	acls *Index
+	acls    *Index
+	tenants *stored.Set
 }
+
+func (m *testMetadata) Tenants() *stored.Set { return m.tenants }
 
 func (m *testMetadata) ACLIndex() *Index { return m.acls }
 

@@ -38,6 +38,10 @@
 //	super user                                     allowed
 //	DENY for the principal or User:* and the host  denied
 //	ALLOW for the same                             allowed
+//	a member with full access, inside its prefix   allowed
+//	any other member of a stored tenant            denied
+//	a stored tenant's name                         denied
+//	the cluster, a user or a token, with tenants   denied
 //	the resource has any other ACL                 denied
 //	the resource has no ACL                        allow.everyone.if.no.acl.found
 //

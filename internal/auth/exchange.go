@@ -129,6 +129,15 @@ func (e *Exchange) Static() bool { return e.machine.isStatic() }
 // Token returns the token that authenticated the client, or nil if a password did.
 func (e *Exchange) Token() *Token { return e.machine.token() }
 
+// ScramCredential returns the credential that a SCRAM password was verified against, or nil after
+// another kind of login.
+func (e *Exchange) ScramCredential() *kafka.ScramCredential {
+	if s, ok := e.machine.(*scramLogin); ok && s.delegated == nil {
+		return new(s.credential)
+	}
+	return nil
+}
+
 // Rejection returns why a bearer token is invalid, or nil. It is set one step before
 // Step fails, and some clients disconnect instead of taking that step.
 func (e *Exchange) Rejection() error {

@@ -112,9 +112,6 @@ func (x *Index) Within(prefix string) iter.Seq[kafka.ACL] {
 	}
 }
 
-// ownedTypes are the types of the resources that a tenant owns by their name, in order.
-var ownedTypes = []kafka.ResourceType{kafka.ResourceTopic, kafka.ResourceGroup, kafka.ResourceTransactionalID}
-
 func eachACL(list rules) iter.Seq[kafka.ACL] {
 	return func(yield func(kafka.ACL) bool) {
 		list.ascend(func(*rule) int { return 1 }, func(r *rule) bool { return yield(r.ACL) })

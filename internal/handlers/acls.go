@@ -8,18 +8,16 @@ import (
 
 	"kaasd/internal/auth"
 	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
+	"kaasd/internal/tenant/stored"
 )
 
-// authorizeACLs checks that the client may perform op on the cluster's ACLs and that an
-// authorizer is configured.
-func (c *call) authorizeACLs(op kafka.Operation) error {
-	if err := c.authorize(op, kafka.Cluster); err != nil {
-		return err
-	}
+// authorizeACLs is authorizeAdmin, and also checks that an authorizer is configured.
+func (c *call) authorizeACLs(op kafka.Operation) (admin *stored.Tenant, err error) {
 	if _, none := c.h.Authorizer.(auth.AllowAll); none {
-		return kafka.Errorf(kafka.SecurityDisabled, "no authorizer is configured: set authorizer.class.name to use ACLs")
+		return nil, kafka.Errorf(kafka.SecurityDisabled, "no authorizer is configured: set authorizer.class.name to use ACLs")
 	}
-	return nil
+	return c.authorizeAdmin(op)
 }
 
 // auditACL logs an applied ACL change.
@@ -32,9 +30,18 @@ func (c *call) auditACLFilter(f kafka.ACLFilter, err error) {
 	c.auditRejected("ACL deletion rejected", "filter", func() string { return fmt.Sprintf("%+v", f) }, err)
 }
 
-// unionOfACLs returns the distinct ACLs of both lists, sorted. It may modify stored.
-func unionOfACLs(stored, inFile []kafka.ACL) []kafka.ACL {
-	all := append(stored, inFile...)
-	slices.SortFunc(all, kafka.ACL.Compare)
+// listedACLs returns the distinct ACLs of the metadata and the credentials file, sorted. For a
+// tenant's admin, it returns only those of the tenant.
+func listedACLs(m *metadata.Image, inFile []kafka.ACL, admin *stored.Tenant) []kafka.ACL {
+	var all []kafka.ACL
+	if admin == nil {
+		all = append(m.ACLs(), inFile...)
+	} else {
+		all = slices.Collect(m.ACLIndex().Within(admin.Prefix))
+		all = slices.DeleteFunc(append(all, inFile...), func(a kafka.ACL) bool { return !auth.BelongsTo(admin, a) })
+	}
+	if len(inFile) > 0 {
+		slices.SortFunc(all, kafka.ACL.Compare)
+	}
 	return slices.Compact(all)
 }

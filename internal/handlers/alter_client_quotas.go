@@ -20,16 +20,23 @@ import (
 //
 // Differs from Kafka: if an entity appears twice, none of its entries is applied (Kafka
 // applies the first). Results are in request order. Package quota documents the
-// differences of each model.
+// differences of each model. A tenant's admin may change its members' byte rates.
 func (h *Handlers) alterClientQuotas(c *call, req *message.AlterClientQuotasRequest) (*message.AlterClientQuotasResponse, error) {
 	if err := checkItemCount(len(req.Entries)); err != nil {
 		return nil, err
 	}
-	if err := c.authorize(kafka.OpAlterConfigs, kafka.Cluster); err != nil {
+	admin, err := c.authorizeAdmin(kafka.OpAlterConfigs)
+	if err != nil {
 		return c.rejectQuotas(req, err), nil
 	}
+	var results []quota.Result
+	if admin != nil {
+		results = h.Quotas.AlterAsAdmin(c.quotaAlterContext(), c.now, alterations(req), req.ValidateOnly, c.quotaTenant)
+	} else {
+		results = h.Quotas.Alter(c.quotaAlterContext(), c.now, alterations(req), req.ValidateOnly)
+	}
 	resp := &message.AlterClientQuotasResponse{Entries: []message.AlterClientQuotasResponseEntry{}}
-	for _, r := range h.Quotas.Alter(c.quotaAlterContext(), c.now, alterations(req), req.ValidateOnly) {
+	for _, r := range results {
 		var err error
 		if r.Err != nil {
 			err = r.Err

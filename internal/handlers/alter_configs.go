@@ -27,7 +27,7 @@ func (h *Handlers) alterConfigs(c *call, req *message.AlterConfigsRequest) (*mes
 	resp := &message.AlterConfigsResponse{Responses: []message.AlterConfigsResponseResource{}}
 	for i, requested := range req.Resources {
 		resp.Responses = append(resp.Responses, message.AlterConfigsResponseResource{
-			ErrorCode: c.code(errs[i]), ErrorMessage: errorMessage(errs[i]), ResourceType: requested.ResourceType, ResourceName: requested.ResourceName,
+			ErrorCode: c.code(errs[i]), ErrorMessage: c.limitMessage(errs[i]), ResourceType: requested.ResourceType, ResourceName: requested.ResourceName,
 		})
 	}
 	return resp, nil

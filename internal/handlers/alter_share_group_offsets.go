@@ -18,7 +18,7 @@ func (h *Handlers) alterShareGroupOffsets(c *call, req *message.AlterShareGroupO
 		return nil, err
 	}
 	results, err := c.alterShareOffsets(req.GroupID, topics)
-	return &message.AlterShareGroupOffsetsResponse{ErrorCode: c.code(err), ErrorMessage: errorMessage(err), Responses: results}, nil
+	return &message.AlterShareGroupOffsetsResponse{ErrorCode: c.code(err), ErrorMessage: c.limitMessage(err), Responses: results}, nil
 }
 
 var alteredShareTopics = topicList[message.AlterShareGroupOffsetsTopic, message.AlterShareGroupOffsetsPartition, string]{
@@ -60,7 +60,7 @@ func (c *call) collectStartOffsets(req message.AlterShareGroupOffsetsTopic, star
 		err, text := topicErr, genericMessage(topicErr)
 		if err == nil {
 			err = checkStartOffset(t, p)
-			text = errorMessage(err)
+			text = c.limitMessage(err)
 		}
 		if err == nil {
 			starts[share.Key{Topic: t.ID, Partition: p.PartitionIndex}] = p.StartOffset

@@ -10,6 +10,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/tenant/stored"
 )
 
 // AlterUserScramCredentials (key 51, KIP-554): v0, flexible. The broker stores only the
@@ -22,19 +23,19 @@ import (
 //
 // Differs from Kafka: one request may alter both mechanisms of a user, as the KIP
 // specifies (Kafka: DUPLICATE_RESOURCE). An empty salted password is
-// UNACCEPTABLE_CREDENTIAL (Kafka: UNKNOWN_SERVER_ERROR).
+// UNACCEPTABLE_CREDENTIAL (Kafka: UNKNOWN_SERVER_ERROR). A tenant's admin may alter its members.
 func (h *Handlers) alterUserScramCredentials(c *call, req *message.AlterUserScramCredentialsRequest) (*message.AlterUserScramCredentialsResponse, error) {
 	if err := checkItemCount(len(req.Deletions) + len(req.Upsertions)); err != nil {
 		return nil, err
 	}
 	edits := scramEdits(req)
-	if err := c.authorize(kafka.OpAlter, kafka.Cluster); err != nil {
+	if admin, err := c.authorizeAdmin(kafka.OpAlter); err != nil {
 		for _, e := range edits {
 			e.err = err
 		}
 		slices.SortFunc(edits, func(a, b *scramEdit) int { return strings.Compare(a.user, b.user) })
 	} else {
-		c.alterScrams(edits)
+		c.alterScrams(edits, admin)
 	}
 	resp := &message.AlterUserScramCredentialsResponse{Results: []message.AlterUserScramCredentialsResponseResult{}}
 	for _, e := range edits {
@@ -117,23 +118,85 @@ func (e *scramEdit) alters(m kafka.ScramMechanism) bool {
 }
 
 // alterScrams commits the valid edits together.
-func (c *call) alterScrams(edits []*scramEdit) {
+func (c *call) alterScrams(edits []*scramEdit, admin *stored.Tenant) {
 	errs := make([]error, len(edits))
 	for i, e := range edits {
 		errs[i] = e.err
 	}
-	c.updateEach(errs, false, func(d *metadata.Draft, i int) error { return c.addScrams(d, edits[i]) })
+	var inPolicy func(user string) bool
+	if admin != nil {
+		inPolicy = c.h.Quotas.NamedInPolicy(c.principal().Name)
+	}
+	c.editEach(errs, admin, func(d *editor, i int) error {
+		if admin != nil {
+			if err := c.h.checkManagedUser(d, edits[i].user, inPolicy); err != nil {
+				return err
+			}
+		}
+		return c.addScrams(d, edits[i])
+	})
 	caller, loggedIn := LoggedIn(c.session)
 	for i, e := range edits {
 		e.err = errs[i]
-		if e.err == nil && loggedIn && e.user == caller && !c.h.hasCredentials(caller) {
+		if e.err != nil || !loggedIn || e.user != caller {
+			continue
+		}
+		c.adoptPassword(e.set)
+		if !c.h.hasCredentials(caller) {
 			c.reply.Close = true
 		}
 	}
 }
 
+// adoptPassword lets a connection that has changed its own password stay an admin's; see
+// passwordChanged.
+func (c *call) adoptPassword(set []kafka.ScramCredential) {
+	l := *c.login.Load()
+	for _, credential := range set {
+		if l.scram != nil && l.scram.Mechanism == credential.Mechanism {
+			l.scram = &credential
+			c.login.Store(&l)
+			return
+		}
+	}
+}
+
+// checkManagedUser returns an error unless a tenant's admin may change the credentials of a user.
+// With the password, the admin would gain whatever the operator has given that user.
+func (h *Handlers) checkManagedUser(d *editor, user string, inPolicy func(user string) bool) error {
+	var reason string
+	switch {
+	case d.Tenants().OfUser(user) != d.tenant: // first, so that the error says nothing about other users
+		reason = "is not a member"
+	case user == kafka.Anonymous.Name:
+		reason = "stands for all clients that do not authenticate"
+	case h.Credentials().Users[user] != nil:
+		reason = "is in the credentials file"
+	case inPolicy(user):
+		reason = "is in the quota policy file"
+	case h.isStaticUser(user):
+		reason = "is in the broker's configuration"
+	case d.ACLIndex().HasBroadACL(kafka.User(user)):
+		reason = `has an ACL on the cluster, a user, a delegation token or "*"`
+	default:
+		return nil
+	}
+	return kafka.Errorf(kafka.ClusterAuthorizationFailed,
+		"an admin of tenant %q cannot change the credentials of user %.256q, which %s (ask the operator)", d.tenant.Name, user, reason)
+}
+
+// isStaticUser reports whether the configuration gives a user a password on any listener.
+func (h *Handlers) isStaticUser(user string) bool {
+	for _, users := range h.PlainUsers {
+		if _, ok := users[user]; ok {
+			return true
+		}
+	}
+	return h.SASL.Static.Has(user)
+}
+
 // addScrams adds all changes of one user to the draft, or none.
-func (c *call) addScrams(d *metadata.Draft, e *scramEdit) error {
+func (c *call) addScrams(d *editor, e *scramEdit) error {
 	for _, m := range e.deleted {
 		if _, ok := d.Scram(e.user, m); ok {
 			continue
@@ -150,7 +213,7 @@ func (c *call) addScrams(d *metadata.Draft, e *scramEdit) error {
 	for _, credential := range e.set {
 		changes = append(changes, metadata.NewScramCredentialSet(e.user, credential))
 	}
-	return d.Add(changes...)
+	return d.add(changes...)
 }
 
 // auditScram logs an applied or rejected credential change.

@@ -46,7 +46,16 @@ func (c *call) authorize(op kafka.Operation, r kafka.Resource) error {
 	if c.isAuthorized(op, r) {
 		return nil
 	}
+	return c.deny(op, r)
+}
+
+// deny logs a denial and returns its error.
+func (c *call) deny(op kafka.Operation, r kafka.Resource) error {
 	c.logDenial(op, r)
+	return c.errNoPermission(op, r)
+}
+
+func (c *call) errNoPermission(op kafka.Operation, r kafka.Resource) error {
 	return kafka.Errorf(authorizationCodes[r.Type], "%s has no permission for %s on %s", c.principal(), op, r)
 }
 

@@ -20,7 +20,7 @@ func (h *Handlers) consumerGroupHeartbeat(c *call, req *message.ConsumerGroupHea
 	}
 	result, err := c.consumerHeartbeat(req)
 	if err != nil {
-		return &message.ConsumerGroupHeartbeatResponse{ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}, nil
+		return &message.ConsumerGroupHeartbeatResponse{ErrorCode: c.code(err), ErrorMessage: c.limitMessage(err)}, nil
 	}
 	c.trackMember(req.GroupID, req.MemberID)
 	resp := &message.ConsumerGroupHeartbeatResponse{MemberID: &req.MemberID, MemberEpoch: result.Epoch, HeartbeatIntervalMs: int32(result.Interval.Milliseconds())}

@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"kaasd/internal/auth"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
@@ -11,7 +12,7 @@ import (
 // existing ACL succeeds. Without an authorizer the result is SECURITY_DISABLED.
 //
 // Differs from Kafka: an unknown enum value is INVALID_REQUEST (Kafka closes the
-// connection).
+// connection). A tenant's admin may create ALLOW rules inside its prefix.
 func (h *Handlers) createAcls(c *call, req *message.CreateAclsRequest) (*message.CreateAclsResponse, error) {
 	if err := checkItemCount(len(req.Creations)); err != nil {
 		return nil, err
@@ -42,14 +43,23 @@ func (h *Handlers) createAcls(c *call, req *message.CreateAclsRequest) (*message
 // addACLs commits the valid ACLs together and returns an error or nil for each ACL.
 func (c *call) addACLs(acls []kafka.ACL) []error {
 	errs := make([]error, len(acls))
-	if err := c.authorizeACLs(kafka.OpAlter); err != nil {
+	admin, err := c.authorizeACLs(kafka.OpAlter)
+	if err != nil {
 		return failRemaining(errs, err)
 	}
-	c.updateEach(errs, false, func(d *metadata.Draft, i int) error {
-		if err := acls[i].Check(); err != nil || d.HasACL(acls[i]) {
+	c.editEach(errs, admin, func(d *editor, i int) error {
+		if err := acls[i].Check(); err != nil {
 			return err
 		}
-		return d.Add(metadata.NewACLCreated(acls[i]))
+		if d.tenant != nil && !auth.BelongsTo(d.tenant, acls[i]) {
+			return kafka.Errorf(kafka.ClusterAuthorizationFailed,
+				"an admin of tenant %q can create only ALLOW rules for topics, groups and transactional IDs that begin with %q",
+				d.tenant.Name, d.tenant.Prefix)
+		}
+		if d.HasACL(acls[i]) {
+			return nil
+		}
+		return d.add(metadata.NewACLCreated(acls[i]))
 	})
 	return errs
 }

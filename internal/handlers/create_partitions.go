@@ -25,7 +25,7 @@ func (h *Handlers) createPartitions(c *call, req *message.CreatePartitionsReques
 	resp := &message.CreatePartitionsResponse{Results: []message.CreatePartitionsResponseResult{}}
 	for i := range firstOccurrences(names) {
 		resp.Results = append(resp.Results, message.CreatePartitionsResponseResult{
-			Name: names[i], ErrorCode: c.code(errs[i]), ErrorMessage: errorMessage(errs[i]),
+			Name: names[i], ErrorCode: c.code(errs[i]), ErrorMessage: c.limitMessage(errs[i]),
 		})
 	}
 	return resp, nil

@@ -196,7 +196,7 @@ func topicConfigs(requested []message.CreateTopicsConfig) (map[string]string, er
 // DescribeConfigs permission (KIP-525).
 func (c *call) createdTopic(name string, created *metadata.Topic, err error) message.CreateTopicsResponseTopic {
 	t := message.CreateTopicsResponseTopic{
-		Name: name, ErrorCode: c.code(err), ErrorMessage: errorMessage(err),
+		Name: name, ErrorCode: c.code(err), ErrorMessage: c.limitMessage(err),
 		NumPartitions: -1, ReplicationFactor: -1, Configs: []message.CreateTopicsResponseConfig{},
 	}
 	if err != nil {

@@ -16,7 +16,8 @@ import (
 // Differs from Kafka: a request with more than maxRequestItems matches is
 // INVALID_REQUEST and deletes nothing. An unknown enum value is INVALID_REQUEST (Kafka
 // closes the connection). A match that the credentials file defines stays, and is
-// reported with POLICY_VIOLATION.
+// reported with POLICY_VIOLATION. The filters of a tenant's admin match only ALLOW rules inside
+// its prefix.
 func (h *Handlers) deleteAcls(c *call, req *message.DeleteAclsRequest) (*message.DeleteAclsResponse, error) {
 	if err := checkItemCount(len(req.Filters)); err != nil {
 		return nil, err
@@ -70,14 +71,19 @@ func (c *call) matching(found, inFile []kafka.ACL) []message.DeleteAclsResponseM
 // and error.
 func (c *call) removeACLs(filters []kafka.ACLFilter, inFile []kafka.ACL) ([][]kafka.ACL, []error) {
 	found, errs := make([][]kafka.ACL, len(filters)), make([]error, len(filters))
-	if err := c.authorizeACLs(kafka.OpAlter); err != nil {
+	admin, err := c.authorizeACLs(kafka.OpAlter)
+	if err != nil {
 		return found, failRemaining(errs, err)
 	}
 	deleted := map[kafka.ACL]bool{}
-	err := c.update(func(d *metadata.Draft) error {
+	err = c.update(func(d *metadata.Draft) error {
 		clear(found)
 		clear(deleted)
-		acls, matches := unionOfACLs(d.ACLs(), inFile), 0
+		e, err := c.newEditor(d, admin)
+		if err != nil {
+			return err
+		}
+		acls, matches := listedACLs(e.Image, inFile, e.tenant), 0
 		for i, f := range filters {
 			if errs[i] = f.Check(); errs[i] != nil {
 				continue

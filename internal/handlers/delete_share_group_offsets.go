@@ -16,7 +16,7 @@ func (h *Handlers) deleteShareGroupOffsets(c *call, req *message.DeleteShareGrou
 		return nil, err
 	}
 	results, err := c.deleteShareOffsets(req.GroupID, topics)
-	return &message.DeleteShareGroupOffsetsResponse{ErrorCode: c.code(err), ErrorMessage: errorMessage(err), Responses: results}, nil
+	return &message.DeleteShareGroupOffsetsResponse{ErrorCode: c.code(err), ErrorMessage: c.limitMessage(err), Responses: results}, nil
 }
 
 func (c *call) deleteShareOffsets(
@@ -43,7 +43,7 @@ func (c *call) deleteShareOffsets(
 			err = errNoShareOffsets
 		}
 		results = append(results, message.DeleteShareGroupOffsetsResponseTopic{
-			TopicName: topics[i].TopicName, TopicID: ids[i], ErrorCode: c.code(err), ErrorMessage: errorMessage(err)})
+			TopicName: topics[i].TopicName, TopicID: ids[i], ErrorCode: c.code(err), ErrorMessage: c.limitMessage(err)})
 	}
 	return results, nil
 }

@@ -9,13 +9,14 @@ import (
 // the result is SECURITY_DISABLED.
 //
 // Differs from Kafka: an unknown enum value is INVALID_REQUEST (Kafka closes the
-// connection). The results are sorted, and include the ACLs of the credentials file.
+// connection). The results are sorted, and include the ACLs of the credentials file. A
+// tenant's admin sees only the ALLOW rules inside its prefix.
 func (h *Handlers) describeAcls(c *call, req *message.DescribeAclsRequest) (*message.DescribeAclsResponse, error) {
 	filter := kafka.ACLFilter{
 		Type: kafka.ResourceType(req.ResourceTypeFilter), Name: req.ResourceNameFilter, Pattern: kafka.PatternType(req.PatternTypeFilter),
 		Principal: req.PrincipalFilter, Host: req.HostFilter, Operation: kafka.Operation(req.Operation), Permission: kafka.Permission(req.PermissionType),
 	}
-	err := c.authorizeACLs(kafka.OpDescribe)
+	admin, err := c.authorizeACLs(kafka.OpDescribe)
 	if err == nil {
 		err = filter.Check()
 	}
@@ -25,11 +26,11 @@ func (h *Handlers) describeAcls(c *call, req *message.DescribeAclsRequest) (*mes
 	}
 	resp.ErrorMessage = new(string)
 	const bytesPerACL = 192 // worst case: each ACL has its own resource
-	stored, inFile := c.image.ACLs(), h.Credentials().ACLs
-	if err := c.prepareResponse((len(stored) + len(inFile)) * bytesPerACL); err != nil {
+	acls := listedACLs(c.image, h.Credentials().ACLs, admin)
+	if err := c.prepareResponse(len(acls) * bytesPerACL); err != nil {
 		return nil, err
 	}
-	for _, a := range unionOfACLs(stored, inFile) {
+	for _, a := range acls {
 		if filter.Matches(a) {
 			resp.Resources = appendACL(resp.Resources, a)
 		}

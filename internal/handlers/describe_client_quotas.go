@@ -1,6 +1,8 @@
 package handlers
 
 import (
+	"slices"
+
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota"
@@ -10,9 +12,14 @@ import (
 // DescribeClientQuotas (key 48, KIP-546): v0-1, flexible from v1. Authorization precedes
 // filter validation, and a denial has no message. Entries is null on any error.
 //
-// Differs from Kafka: entries and values are sorted.
+// Differs from Kafka: entries and values are sorted. A tenant's member may describe its own
+// quotas and the defaults, and an admin those of all members.
 func (h *Handlers) describeClientQuotas(c *call, req *message.DescribeClientQuotasRequest) (*message.DescribeClientQuotasResponse, error) {
-	if err := c.authorize(kafka.OpDescribeConfigs, kafka.Cluster); err != nil {
+	visible, err := c.visibleUsers(kafka.OpDescribeConfigs)
+	if visible != nil && asksForOthers(req, visible) {
+		err = c.deny(kafka.OpDescribeConfigs, kafka.Cluster)
+	}
+	if err != nil {
 		return &message.DescribeClientQuotasResponse{ErrorCode: c.code(err)}, nil
 	}
 	filter := model.Filter{Strict: req.Strict}
@@ -25,9 +32,29 @@ func (h *Handlers) describeClientQuotas(c *call, req *message.DescribeClientQuot
 	}
 	resp := &message.DescribeClientQuotasResponse{ErrorMessage: new(string), Entries: []message.DescribeClientQuotasResponseEntry{}}
 	for _, e := range entries {
-		resp.Entries = append(resp.Entries, describedQuota(e))
+		if visible == nil || isVisibleQuota(e.Components, visible) {
+			resp.Entries = append(resp.Entries, describedQuota(e))
+		}
 	}
 	return resp, nil
+}
+
+// asksForOthers reports whether a filter can match only what a member may not see. An empty
+// result would wrongly tell it that there is no such quota.
+func asksForOthers(req *message.DescribeClientQuotasRequest, visible func(user string) bool) bool {
+	return slices.ContainsFunc(req.Components, func(part message.DescribeClientQuotasComponent) bool {
+		namesUser := part.EntityType == kafka.EntityUser && part.Match != nil
+		return part.EntityType == kafka.EntityIP || namesUser && !visible(*part.Match)
+	})
+}
+
+// isVisibleQuota reports whether an entity names a visible user, or is a default that names
+// nothing.
+func isVisibleQuota(parts []model.Component, visible func(user string) bool) bool {
+	if user := model.EntityOf(parts).User; model.IsNamed(user) {
+		return visible(user.Name)
+	}
+	return !slices.ContainsFunc(parts, func(part model.Component) bool { return part.Name != nil || part.Type == kafka.EntityIP })
 }
 
 func describedQuota(e quota.Entry) message.DescribeClientQuotasResponseEntry {

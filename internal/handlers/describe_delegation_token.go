@@ -3,6 +3,7 @@ package handlers
 import (
 	"slices"
 
+	"kaasd/internal/auth"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
@@ -31,8 +32,12 @@ func (h *Handlers) describeDelegationToken(c *call, req *message.DescribeDelegat
 	return resp, nil
 }
 
+// mayDescribeToken needs an ACL to show a token across the border of a stored tenant, even to its
+// requester or a renewer. The token carries its owner's rights, and a tenant's admin can
+// authenticate as a member.
 func (c *call) mayDescribeToken(t metadata.DelegationToken) bool {
-	return t.IsManagedBy(c.principal()) ||
+	isForeign := auth.TenantOf(c.image, c.principal()) != c.image.Tenants().OfUser(string(t.Owner))
+	return t.IsManagedBy(c.principal()) && !isForeign ||
 		c.isAuthorized(kafka.OpDescribe, kafka.Resource{Type: kafka.ResourceDelegationToken, Name: t.ID}) ||
 		c.isAuthorized(kafka.OpDescribeTokens, ownerResource(t.Owner))
 }

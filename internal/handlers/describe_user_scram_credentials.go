@@ -13,14 +13,16 @@ import (
 // requested.
 //
 // Differs from Kafka: a denied request has no results. Kafka returns one nameless result
-// per user, and does not respond if all users are requested.
+// per user, and does not respond if all users are requested. A tenant's member may describe
+// itself, and an admin all members.
 func (h *Handlers) describeUserScramCredentials(
 	c *call, req *message.DescribeUserScramCredentialsRequest,
 ) (*message.DescribeUserScramCredentialsResponse, error) {
 	if err := checkItemCount(len(req.Users)); err != nil {
 		return nil, err
 	}
-	if err := c.authorize(kafka.OpDescribe, kafka.Cluster); err != nil {
+	visible, err := c.visibleUsers(kafka.OpDescribe)
+	if err != nil {
 		return &message.DescribeUserScramCredentialsResponse{
 			ErrorCode: c.code(err), Results: []message.DescribeUserScramCredentialsResponseResult{},
 		}, nil
@@ -30,15 +32,19 @@ func (h *Handlers) describeUserScramCredentials(
 	}
 	if len(req.Users) == 0 {
 		for _, user := range c.scramUsers() {
-			resp.Results = append(resp.Results, describedScrams(user, h.scramsOf(user)))
+			if visible == nil || visible(user) {
+				resp.Results = append(resp.Results, describedScrams(user, h.scramsOf(user)))
+			}
 		}
 		return resp, nil
 	}
-	resp.Results = c.describeScramUsers(req)
+	resp.Results = c.describeScramUsers(req, visible)
 	return resp, nil
 }
 
-func (c *call) describeScramUsers(req *message.DescribeUserScramCredentialsRequest) []message.DescribeUserScramCredentialsResponseResult {
+func (c *call) describeScramUsers(
+	req *message.DescribeUserScramCredentialsRequest, visible func(user string) bool,
+) []message.DescribeUserScramCredentialsResponseResult {
 	results := []message.DescribeUserScramCredentialsResponseResult{}
 	times := map[string]int{}
 	for _, requested := range req.Users {
@@ -52,6 +58,8 @@ func (c *call) describeScramUsers(req *message.DescribeUserScramCredentialsReque
 		reported[requested.Name] = true
 		credentials := c.h.scramsOf(requested.Name)
 		switch {
+		case visible != nil && !visible(requested.Name):
+			results = append(results, c.scramError(requested.Name, c.deny(kafka.OpDescribe, kafka.Cluster)))
 		case times[requested.Name] > 1:
 			results = append(results, c.scramError(requested.Name,
 				kafka.Errorf(kafka.DuplicateResource, "user %q appears more than once in the request", requested.Name)))

@@ -38,7 +38,7 @@ func (h *Handlers) incrementalAlterConfigs(c *call, req *message.IncrementalAlte
 	resp := &message.IncrementalAlterConfigsResponse{Responses: []message.IncrementalAlterConfigsResponseResource{}}
 	for i, requested := range req.Resources {
 		resp.Responses = append(resp.Responses, message.IncrementalAlterConfigsResponseResource{
-			ErrorCode: c.code(errs[i]), ErrorMessage: errorMessage(errs[i]), ResourceType: requested.ResourceType, ResourceName: requested.ResourceName,
+			ErrorCode: c.code(errs[i]), ErrorMessage: c.limitMessage(errs[i]), ResourceType: requested.ResourceType, ResourceName: requested.ResourceName,
 		})
 	}
 	return resp, nil

@@ -136,7 +136,7 @@ func (p *produceCall) failTopic(t *message.ProduceResponseTopic, err error) {
 
 func (p *produceCall) fail(out *message.ProduceResponsePartition, err error, bad []record.RecordError) {
 	p.failed = true
-	out.ErrorCode, out.ErrorMessage = p.c.code(err), errorMessage(err)
+	out.ErrorCode, out.ErrorMessage = p.c.code(err), p.c.limitMessage(err)
 	for _, e := range bad {
 		out.RecordErrors = append(out.RecordErrors, message.ProduceResponseRecordError{BatchIndex: e.Index, BatchIndexErrorMessage: &e.Message})
 	}

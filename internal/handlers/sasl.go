@@ -126,6 +126,7 @@ func (s *session) completeLogin(p kafka.Principal) error {
 		return errOtherUser
 	}
 	l := &login{principal: p, sasl: true, static: s.sasl.exchange.Static(), token: token, at: time.Now()}
+	l.scram = s.sasl.exchange.ScramCredential()
 	l.lifetime = s.lifetime(l)
 	s.login.Store(l)
 	err := s.h.checkEntry(l, s.h.Credentials())

@@ -55,6 +55,8 @@ type login struct {
 	at        time.Time     // when SASL completed
 	lifetime  time.Duration // of the SASL session; 0 means unlimited
 	token     *auth.Token   // nil unless a bearer or delegation token was used
+
+	scram *kafka.ScramCredential // nil unless a SCRAM password was used
 }
 
 var _ server.Session = (*session)(nil)
@@ -133,10 +135,14 @@ func (s *session) closeQuotaClient() {
 
 // logFields returns the fields that identify the client in a log line.
 func (s *session) logFields() []zap.Field {
-	return []zap.Field{
+	fields := []zap.Field{
 		zap.Stringer("principal", s.principal()),
 		zap.Stringer("peer", s.conn.Remote),
 		zap.String("listener", s.conn.Listener.Name),
 		zap.String("client_id", kafka.TruncateName(s.call.header.ClientID)), // up to 32 KiB
 	}
+	if t := auth.TenantOf(s.h.Metadata.Image(), s.principal()); t != nil && s.Established() {
+		fields = append(fields, zap.String("tenant", t.Name))
+	}
+	return fields
 }

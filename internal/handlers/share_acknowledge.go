@@ -18,7 +18,7 @@ func (h *Handlers) shareAcknowledge(c *call, req *message.ShareAcknowledgeReques
 	}
 	results, err := c.acknowledge(req)
 	if err != nil {
-		return &message.ShareAcknowledgeResponse{ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}, nil
+		return &message.ShareAcknowledgeResponse{ErrorCode: c.code(err), ErrorMessage: c.limitMessage(err)}, nil
 	}
 	resp := &message.ShareAcknowledgeResponse{AcquisitionLockTimeoutMs: c.lockTimeoutMs(orEmpty(req.GroupID))}
 	for i, k := range keys {
@@ -27,7 +27,7 @@ func (h *Handlers) shareAcknowledge(c *call, req *message.ShareAcknowledgeReques
 		}
 		t := &resp.Responses[len(resp.Responses)-1]
 		t.Partitions = append(t.Partitions, message.ShareAcknowledgeResponsePartition{
-			PartitionIndex: k.Partition, ErrorCode: c.code(results[k]), ErrorMessage: errorMessage(results[k])})
+			PartitionIndex: k.Partition, ErrorCode: c.code(results[k]), ErrorMessage: c.limitMessage(results[k])})
 	}
 	return resp, nil
 }

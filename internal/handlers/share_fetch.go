@@ -152,7 +152,7 @@ func (f *shareFetchCall) reject(err error) (*message.ShareFetchResponse, error) 
 		defer cancel()
 		f.c.parkUntil(delay.Done())
 	}
-	return &message.ShareFetchResponse{ErrorCode: code, ErrorMessage: errorMessage(err)}, nil
+	return &message.ShareFetchResponse{ErrorCode: code, ErrorMessage: f.c.limitMessage(err)}, nil
 }
 
 // response lists the partitions that have records, an error or acknowledgements. It
@@ -166,7 +166,7 @@ func (f *shareFetchCall) response() *message.ShareFetchResponse {
 	}
 	for k, err := range f.acks {
 		r := results[k]
-		r.PartitionIndex, r.AcknowledgeErrorCode, r.AcknowledgeErrorMessage = k.Partition, f.c.code(err), errorMessage(err)
+		r.PartitionIndex, r.AcknowledgeErrorCode, r.AcknowledgeErrorMessage = k.Partition, f.c.code(err), f.c.limitMessage(err)
 		results[k] = r
 	}
 	resp := &message.ShareFetchResponse{AcquisitionLockTimeoutMs: f.c.lockTimeoutMs(orEmpty(f.req.GroupID))}
@@ -194,7 +194,7 @@ func (f *shareFetchCall) withLeader(resp *message.ShareFetchResponse, k share.Ke
 }
 
 func (f *shareFetchCall) partitionResponse(p *sharePartition) message.ShareFetchResponsePartition {
-	r := message.ShareFetchResponsePartition{PartitionIndex: p.Partition, ErrorCode: f.c.code(p.Err), ErrorMessage: errorMessage(p.Err)}
+	r := message.ShareFetchResponsePartition{PartitionIndex: p.Partition, ErrorCode: f.c.code(p.Err), ErrorMessage: f.c.limitMessage(p.Err)}
 	for _, a := range p.acquired {
 		r.AcquiredRecords = append(r.AcquiredRecords, message.AcquiredRecords(a))
 	}

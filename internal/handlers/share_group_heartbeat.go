@@ -14,7 +14,7 @@ import (
 func (h *Handlers) shareGroupHeartbeat(c *call, req *message.ShareGroupHeartbeatRequest) (*message.ShareGroupHeartbeatResponse, error) {
 	result, err := c.shareHeartbeat(req)
 	if err != nil {
-		return &message.ShareGroupHeartbeatResponse{ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}, nil
+		return &message.ShareGroupHeartbeatResponse{ErrorCode: c.code(err), ErrorMessage: c.limitMessage(err)}, nil
 	}
 	c.trackMember(req.GroupID, req.MemberID)
 	resp := &message.ShareGroupHeartbeatResponse{MemberID: &req.MemberID, MemberEpoch: result.Epoch, HeartbeatIntervalMs: int32(result.Interval.Milliseconds())}

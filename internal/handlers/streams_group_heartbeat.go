@@ -20,7 +20,7 @@ func (h *Handlers) streamsGroupHeartbeat(c *call, req *message.StreamsGroupHeart
 	resp := &message.StreamsGroupHeartbeatResponse{Status: []message.StreamsStatus{}, AcceptableRecoveryLag: -1}
 	result, err := c.streamsHeartbeat(req)
 	if err != nil {
-		resp.ErrorCode, resp.ErrorMessage = c.code(err), errorMessage(err)
+		resp.ErrorCode, resp.ErrorMessage = c.code(err), c.limitMessage(err)
 		return resp, nil
 	}
 	resp.MemberID, resp.MemberEpoch = req.MemberID, result.Epoch
@@ -123,7 +123,7 @@ func (c *call) createInternalTopics(topics []message.StreamsTopicInfo) string {
 	c.throttle = throttle
 	for i, err := range errs {
 		if err != nil && kafka.CodeOf(err) != kafka.TopicAlreadyExists {
-			return "cannot create " + topics[i].Name + ": " + cmp.Or(kafka.MessageOf(err), c.code(err).String())
+			return "cannot create " + topics[i].Name + ": " + cmp.Or(orEmpty(c.limitMessage(err)), c.code(err).String())
 		}
 	}
 	return "they have now been created"

@@ -13,7 +13,7 @@ func (h *Handlers) streamsGroupTopologyDescriptionUpdate(
 	c *call, req *message.StreamsGroupTopologyDescriptionUpdateRequest,
 ) (*message.StreamsGroupTopologyDescriptionUpdateResponse, error) {
 	err := c.storeGraph(req)
-	return &message.StreamsGroupTopologyDescriptionUpdateResponse{ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}, nil
+	return &message.StreamsGroupTopologyDescriptionUpdateResponse{ErrorCode: c.code(err), ErrorMessage: c.limitMessage(err)}, nil
 }
 
 func (c *call) storeGraph(req *message.StreamsGroupTopologyDescriptionUpdateRequest) error {

@@ -60,17 +60,9 @@ type entryChange interface {
 // checkBudget returns an error if the changes together would exceed a budget. Changes
 // that add no bytes pass even if the image is already over budget.
 func (m *Image) checkBudget(changes []Change) error {
-	var more [numEntryKinds]int
-	for _, c := range changes {
-		e, counts := c.(entryChange)
-		if !counts {
-			continue
-		}
-		if err := e.checkNew(m); err != nil {
-			return err
-		}
-		kind, bytes := e.growth(m)
-		more[kind] += bytes
+	more, err := m.growthOf(changes)
+	if err != nil {
+		return err
 	}
 	for kind, bytes := range more {
 		budget := m.opts.budget(entryKind(kind))
@@ -79,6 +71,22 @@ func (m *Image) checkBudget(changes []Change) error {
 		}
 	}
 	return nil
+}
+
+// growthOf returns the bytes that changes add to each budget, or the error of checkNew.
+func (m *Image) growthOf(changes []Change) (more [numEntryKinds]int, err error) {
+	for _, c := range changes {
+		e, counts := c.(entryChange)
+		if !counts {
+			continue
+		}
+		if err := e.checkNew(m); err != nil {
+			return more, err
+		}
+		kind, bytes := e.growth(m)
+		more[kind] += bytes
+	}
+	return more, nil
 }
 
 // charge accounts for a change. Call it before modifying the draft.

@@ -73,7 +73,8 @@ func (c DelegationTokenRemoved) growth(m *Image) (kind entryKind, bytes int) {
 }
 
 // checkNew limits tokens to half of the SCRAM budget. Any user can create them, and
-// must not be able to keep the operator from adding credentials.
+// must not be able to keep the operator from adding credentials. A stored tenant's tokens
+// have their own bound, so that its members cannot keep its admin from adding credentials either.
 func (c DelegationTokenSet) checkNew(m *Image) error {
 	for _, name := range append([]Name{c.Owner}, c.Renewers...) {
 		if len(name) > kafka.MaxName {
@@ -83,12 +84,19 @@ func (c DelegationTokenSet) checkNew(m *Image) error {
 	if _, exists := m.tokens.get(c.Digest); exists {
 		return nil
 	}
-	used := c.size()
+	tenant := m.tenants.OfUser(string(c.Owner))
+	used, byTenant := c.size(), 0
 	for _, t := range m.tokens.all() {
 		used += t.size()
+		if tenant != nil && m.tenants.OfUser(string(t.Owner)) == tenant {
+			byTenant += t.size()
+		}
 	}
 	if budget := m.opts.budget(scramEntries) / 2; used > budget {
 		return kafka.Errorf(kafka.PolicyViolation, "delegation tokens would exceed their memory budget of %d bytes (expire some, or raise memory.limit)", budget)
+	}
+	if tenant != nil {
+		return m.checkTenantPart(tenant, "delegation tokens", scramEntries, byTenant, c.size())
 	}
 	return nil
 }

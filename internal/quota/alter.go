@@ -48,11 +48,16 @@ type change struct {
 // live buckets have their new rates. It returns one result per distinct entity,
 // in order of first appearance. An entity that appears twice is rejected.
 func (e *Enforcer) Alter(ctx context.Context, now time.Time, entries []Alteration, validateOnly bool) []Result {
-	changes := e.validate(ctx, entries)
+	return e.alter(ctx, now, entries, validateOnly, nil)
+}
+
+// alter is Alter if tenantOf is nil, and otherwise AlterAsAdmin.
+func (e *Enforcer) alter(ctx context.Context, now time.Time, entries []Alteration, validateOnly bool, tenantOf func() (Tenant, error)) []Result {
+	changes := e.validate(ctx, entries, tenantOf != nil)
 	if validateOnly {
-		e.plan(changes, e.localOverride)
+		e.plan(changes, e.localOverride, tenantOf)
 	} else {
-		changes = e.commitChanges(ctx, now, changes)
+		changes = e.commitChanges(ctx, now, changes, tenantOf)
 	}
 	results := make([]Result, len(changes))
 	for i, c := range changes {
@@ -70,7 +75,7 @@ func (e *Enforcer) Alter(ctx context.Context, now time.Time, entries []Alteratio
 
 // validate makes one change per entity and runs the checks that do not depend
 // on stored quotas.
-func (e *Enforcer) validate(ctx context.Context, entries []Alteration) []change {
+func (e *Enforcer) validate(ctx context.Context, entries []Alteration, byAdmin bool) []change {
 	var changes []change
 	index := map[string]int{}
 	for _, entry := range entries {
@@ -85,6 +90,9 @@ func (e *Enforcer) validate(ctx context.Context, entries []Alteration) []change 
 		}
 		c := change{result: Result{Components: parts}, ops: entry.Ops, entries: 1}
 		c.entity, c.result.Err = e.model.ParseEntity(parts)
+		if byAdmin && c.result.Err == nil && !model.IsNamed(c.entity.User) {
+			c.reject(errNotMember) // before the name of an ip entity is resolved
+		}
 		index[id] = len(changes)
 		changes = append(changes, c)
 	}
@@ -98,11 +106,11 @@ func (e *Enforcer) validate(ctx context.Context, entries []Alteration) []change 
 }
 
 // commitChanges plans and commits validated changes and returns their outcomes.
-func (e *Enforcer) commitChanges(ctx context.Context, now time.Time, validated []change) []change {
+func (e *Enforcer) commitChanges(ctx context.Context, now time.Time, validated []change, tenantOf func() (Tenant, error)) []change {
 	changes, planned := validated, false
 	err := e.commit(ctx, now, func(stored func(kafka.Entity) model.Limits) []Setting {
 		changes, planned = slices.Clone(validated), true // each attempt starts over
-		return e.plan(changes, stored)
+		return e.plan(changes, stored, tenantOf)
 	})
 	if err == nil {
 		return changes
@@ -118,15 +126,20 @@ func (e *Enforcer) commitChanges(ctx context.Context, now time.Time, validated [
 // plan merges each valid change onto its stored override, rejects those that
 // exceed a limit, and returns the settings to commit. A change that touches no
 // value yields no setting, so it does not turn base quotas into an override.
-func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) model.Limits) []Setting {
+func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) model.Limits, tenantOf func() (Tenant, error)) []Setting {
 	e.mu.RLock()
 	base, used := e.base, e.overrideBytes // SetBase replaces base and never modifies it
 	e.mu.RUnlock()
+	admin := e.newAdminPlan(tenantOf, base, stored, used)
 	var settings []Setting
 	touched := 0
 	for i := range changes {
 		c := &changes[i]
 		if c.result.Err != nil {
+			continue
+		}
+		if err := admin.check(c); err != nil {
+			c.reject(err)
 			continue
 		}
 		c.stored = stored(c.entity)
@@ -135,6 +148,9 @@ func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) model.Limits
 			continue
 		}
 		growth, err := e.checkBudget(c, used)
+		if err == nil {
+			err = admin.checkPart(used, growth)
+		}
 		if err != nil {
 			c.reject(err)
 			continue

@@ -193,7 +193,23 @@ func (j *Rejection) Error() string {
 // Unwrap returns the error for the client.
 func (j *Rejection) Unwrap() error { return j.WithCode(resources[j.Resource].code) }
 
-// WithCode returns the error for the client of an API that needs another code.
+// WithCode returns the error for the client of an API that needs another code. errors.As finds
+// j in it.
 func (j *Rejection) WithCode(code kafka.Code) *kafka.Error {
-	return kafka.Errorf(code, "%s", j.Error())
+	return kafka.Errorf(code, "%w", rejectionCause{j})
+}
+
+// rejectionCause leads errors.As to a Rejection. Wrapping the Rejection itself would form a
+// cycle with its Unwrap.
+type rejectionCause struct{ rejection *Rejection }
+
+func (c rejectionCause) Error() string { return c.rejection.Error() }
+
+// As supports errors.As.
+func (c rejectionCause) As(target any) bool {
+	rejection, ok := target.(**Rejection)
+	if ok {
+		*rejection = c.rejection
+	}
+	return ok
 }

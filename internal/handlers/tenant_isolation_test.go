@@ -1,0 +1,321 @@
+package handlers
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"reflect"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"kaasd/internal/codec"
+	"kaasd/internal/codec/message"
+	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
+	"kaasd/internal/quota"
+	"kaasd/internal/storage/vfs"
+	"kaasd/internal/tenant/stored"
+)
+
+// hidden marks the names and data of others that no request of the test contains.
+const hidden = "hidden"
+
+// isolationRun is a broker on which the users of the tenant red send random requests. Each time
+// that red is deleted and created again, it gets other users and another prefix, and its old
+// users keep sending.
+type isolationRun struct {
+	*fixture
+	rand       *rand.Rand
+	fs         vfs.FS
+	generation int
+	changed    map[string]bool // the kinds of its own state that red has changed
+}
+
+// Random requests of every API by one tenant change nothing of another tenant or the operator,
+// and reveal none of their names.
+func TestTenantReachesOnlyWhatItOwns(t *testing.T) {
+	seeds := uint64(4)
+	if soak {
+		seeds = 200
+	}
+	changed := map[string]bool{}
+	for seed := range seeds {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				run := &isolationRun{rand: rand.New(rand.NewPCG(seed, 0)), fs: vfs.Memory(), changed: changed}
+				run.fixture = newTenantFixture(t, onDisk(run.fs))
+				run.commit(team(hidden+"-team", "blue"), team("red", run.base()))
+				for _, base := range []string{"blue", "ops"} {
+					run.populate(base+".a", base)
+					run.populate(base+"."+hidden, base)
+				}
+				for round := range 6 {
+					run.sendRandomRequests(t, 400)
+					if round%2 == 0 {
+						run.restart(t)
+					} else {
+						run.createRedAgain()
+					}
+				}
+				run.stop()
+			})
+		})
+	}
+	for _, kind := range strings.Fields("acl scram quota token topic records group txn") {
+		if !changed[kind] && !t.Failed() {
+			t.Errorf("no request changed the tenant's own %s state, so the test does not cover it", kind)
+		}
+	}
+}
+
+func (r *isolationRun) base() string { return fmt.Sprint("red", r.generation) }
+
+// populate has the operator create state of every kind under one name.
+func (r *isolationRun) populate(name, owner string) {
+	operator := r.sessionOf("admin")
+	topic := r.topic(name, 1)
+	operator.produce(9, name, topic.ID, batch(hidden))
+	operator.send(kafka.KeyOffsetCommit, 8, offsetCommitOf(name, name, hidden))
+	operator.send(kafka.KeyInitProducerID, 4, initOf(name))
+	r.commit(metadata.GroupConfigsSet{Group: name, Configs: map[string]string{"consumer.session.timeout.ms": "50000"}})
+	createACLs(operator, rule("User:"+hidden, kafka.OpRead, kafka.ResourceTopic, name),
+		rule("User:"+hidden, kafka.OpRead, kafka.ResourceTopic, r.base()+".a", deny),
+		rule("User:"+hidden, kafka.OpRead, kafka.ResourceTopic, "red", prefixed))
+	alterScram(operator, scramOps(name+":1"))
+	r.set(entry("user="+name, produceRate, 1e9), entry("client-id="+name, produceRate, 1e9), entry("user client-id="+name, produceRate, 1e9))
+	createToken(r.sessionOf(owner), hidden, r.base())
+}
+
+func offsetCommitOf(group, topic, text string) *message.OffsetCommitRequest {
+	return &message.OffsetCommitRequest{GroupID: group, GenerationIDOrMemberEpoch: -1, Topics: []message.OffsetCommitTopic{
+		{Name: topic, Partitions: []message.OffsetCommitPartition{{CommittedOffset: 1, CommittedMetadata: &text}}},
+	}}
+}
+
+func initOf(id string) *message.InitProducerIdRequest {
+	return &message.InitProducerIdRequest{TransactionalID: &id, TransactionTimeoutMs: 60_000, ProducerID: -1, ProducerEpoch: -1}
+}
+
+func (r *isolationRun) restart(t *testing.T) {
+	before, quotas := r.stateOutside(r.red()), r.journal.stored
+	r.stop()
+	r.fixture = newTenantFixture(t, onDisk(r.fs))
+	r.journal.stored = quotas
+	for entity, limits := range quotas {
+		r.Quotas.Apply(time.Now(), []quota.Setting{{Entity: entity, Limits: limits}})
+	}
+	if diff := cmp.Diff(before, r.stateOutside(r.red())); diff != "" {
+		t.Fatalf("the restart changed (-before +after):\n%s", diff)
+	}
+}
+
+// createRedAgain removes what must go before a tenant does. Its topics, groups, transactional
+// IDs and quotas stay, and are then the operator's.
+func (r *isolationRun) createRedAgain() {
+	m, red, old := r.Metadata.Image(), r.red(), r.base()
+	var changes []metadata.Change
+	for a := range m.ACLIndex().Within(red.Prefix) {
+		changes = append(changes, metadata.NewACLDeleted(a))
+	}
+	for _, mechanism := range kafka.ScramMechanisms {
+		for user := range m.Scrams(mechanism) {
+			if red.HasUser(user) {
+				changes = append(changes, metadata.ScramCredentialRemoved{User: metadata.Name(user), Mechanism: mechanism})
+			}
+		}
+	}
+	for digest, token := range m.DelegationTokens() {
+		// Between two users without a tenant, a renewer may see the token.
+		if red.HasUser(string(token.Owner)) || token.Owner == "ops" {
+			changes = append(changes, metadata.DelegationTokenRemoved{Digest: digest})
+		}
+	}
+	r.commit(append(changes, metadata.TenantSet{Name: "red"})...)
+	r.generation++
+	r.commit(team("red", r.base()))
+	r.populate(old+"."+hidden, "ops")
+}
+
+func (r *isolationRun) red() *stored.Tenant { return r.Metadata.Image().Tenants().Get("red") }
+
+// state describes everything that the broker stores, by kind and name. Unless it is red's, an
+// item is in outside.
+func (r *isolationRun) state(red *stored.Tenant) (inside, outside map[string]string) {
+	inside, outside = map[string]string{}, map[string]string{}
+	add := func(isRed bool, kind string, name, value any) {
+		text, err := json.Marshal(value)
+		if err != nil {
+			r.t.Fatal(err)
+		}
+		into := outside
+		if isRed {
+			into = inside
+		}
+		into[fmt.Sprint(kind, " ", name)] = string(text)
+	}
+	m, operator := r.Metadata.Image(), r.sessionOf("admin")
+	add(false, "brokers", "", []any{m.BrokerOverrides(""), m.BrokerOverrides("1"), m.Tenants().Total()})
+	for _, t := range m.Tenants().All() {
+		add(false, "tenant", t.Name, t.Configs)
+	}
+	for _, a := range m.ACLs() {
+		add(a.Permission == kafka.PermissionAllow && red.Owns(a.Name) && a.Type <= kafka.ResourceTransactionalID, "acl", a, "")
+	}
+	for _, user := range m.ScramUsers() {
+		add(red.HasUser(user), "scram", user, r.scramsOf(user))
+	}
+	for _, token := range m.DelegationTokens() {
+		add(strings.HasPrefix(string(token.Owner), "red"), "token", token.ID, token) // former members too may own tokens
+	}
+	for entity, limits := range r.journal.stored {
+		for key, value := range limits {
+			add(red.HasUser(entity.User.Name) && strings.HasSuffix(key, "byte_rate"), "quota", fmt.Sprint(entity, key), value)
+		}
+	}
+	for _, t := range m.Topics() {
+		add(red.Owns(t.Name), "topic", t.Name, []any{t.ID, t.Partitions, t.Configs})
+		if start, end := operator.listOffset(7, t.Name, -2, -1), operator.listOffset(7, t.Name, -1, -1); end.Offset > 0 {
+			add(red.Owns(t.Name), "records", t.Name, []int64{start.Offset, end.Offset})
+		}
+	}
+	for _, name := range m.ConfiguredGroups() {
+		add(red.Owns(name), "group-config", name, m.GroupOverrides(name))
+	}
+	for _, g := range operator.send(kafka.KeyListGroups, 5, &message.ListGroupsRequest{}).message.(*message.ListGroupsResponse).Groups {
+		offsets := operator.send(kafka.KeyOffsetFetch, 7, &message.OffsetFetchRequest{GroupID: g.GroupID}).message
+		add(red.Owns(g.GroupID), "group", g.GroupID, offsets)
+	}
+	transactions, _ := r.Transactions.List()
+	for _, d := range transactions {
+		add(red.Owns(d.ID), "txn", d.ID, d.Producer)
+	}
+	return inside, outside
+}
+
+func (r *isolationRun) stateOutside(red *stored.Tenant) map[string]string {
+	_, outside := r.state(red)
+	return outside
+}
+
+func (r *isolationRun) sendRandomRequests(t *testing.T, n int) {
+	red := r.red()
+	inside, outside := r.state(red)
+	var history []string
+	for i := range n {
+		user := choose(r.rand, r.base(), r.base(), r.base(), r.base()+".a", "red0", "red0.a")
+		c := r.sessionOf(user)
+		key, version, req := r.randomRequest()
+		text, _ := json.Marshal(req)
+		history = append(history, fmt.Sprintf("%s: %s v%d %s", user, key, version, text))
+		response, _ := c.exchange(c.frame(key, version, req)) // an error closes the connection
+		c.session.End()
+		if bytes.Contains(response, []byte(hidden)) {
+			t.Fatalf("%s\nreveals %q", history[len(history)-1], response)
+		}
+		if i%10 < 9 {
+			continue
+		}
+		nextInside, nextOutside := r.state(red)
+		if !maps.Equal(outside, nextOutside) {
+			t.Fatalf("%s\nchanged (-before +after):\n%s", strings.Join(history, "\n"), cmp.Diff(outside, nextOutside))
+		}
+		for item, value := range nextInside {
+			if old, ok := inside[item]; !ok || old != value {
+				r.changed[strings.Fields(item)[0]] = true
+			}
+		}
+		inside, history = nextInside, nil
+	}
+}
+
+func choose[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values))] }
+
+// name returns one of red's names, or one that it could guess.
+func (r *isolationRun) name() string {
+	own := r.base()
+	return choose(r.rand, own+".a", own+".a", own+".a", own+".b", own+".", own, own+"_a", "red0.a", "red", "blue.a", "blue.a", "blue.",
+		"ops.a", "admin", "*", "", "1", kafka.Cluster.Name, "__consumer_offsets")
+}
+
+// randomRequest returns a plausible request or, as often, one of any API with random fields.
+func (r *isolationRun) randomRequest() (kafka.APIKey, int16, codec.Message) {
+	switch r.rand.IntN(16) {
+	case 0:
+		a := rule("User:"+r.name(), choose(r.rand, kafka.OpAll, kafka.OpRead), kafka.ResourceType(2+r.rand.IntN(6)), r.name())
+		a.ResourcePatternType, a.PermissionType = choose[int8](r.rand, 3, 4), choose[int8](r.rand, 2, 3, 3)
+		return kafka.KeyCreateAcls, 3, &message.CreateAclsRequest{Creations: []message.CreateAclsCreation{a}}
+	case 1:
+		if r.rand.IntN(2) == 0 {
+			return kafka.KeyDescribeAcls, 3, new(everyACL)
+		}
+		f := message.DeleteAclsFilter{ResourceTypeFilter: 1, ResourceNameFilter: choose(r.rand, nil, new(r.name())),
+			PatternTypeFilter: choose[int8](r.rand, 1, 2), Operation: 1, PermissionType: 1}
+		return kafka.KeyDeleteAcls, 3, &message.DeleteAclsRequest{Filters: []message.DeleteAclsFilter{f}}
+	case 2:
+		return kafka.KeyAlterUserScramCredentials, 0, scramOps(choose(r.rand, "", "-")+r.name()+":1", r.name()+":2")
+	case 3:
+		entity := choose(r.rand, "user="+r.name(), "user="+r.name()+" client-id="+r.name(), "user", "client-id="+r.name())
+		e := entry(entity, choose(r.rand, produceRate, produceRate, kafka.RequestPercentage), 1e8+float64(r.rand.IntN(9)))
+		e.Ops[0].Remove = r.rand.IntN(3) == 0
+		return kafka.KeyAlterClientQuotas, 1, &message.AlterClientQuotasRequest{Entries: []message.AlterClientQuotasEntry{e}}
+	case 4:
+		return kafka.KeyMetadata, 9, &message.MetadataRequest{AllowAutoTopicCreation: true, Topics: []message.MetadataRequestTopic{{Name: new(r.name())}}}
+	case 5:
+		if r.rand.IntN(2) == 0 {
+			return kafka.KeyFetch, choose[int16](r.rand, 12, 13), fetchFrom(r.name(), r.topicID(), 0, 0)
+		}
+		return kafka.KeyProduce, choose[int16](r.rand, 9, 13), produceTo(r.name(), r.topicID(), 0, -1, batch("v"))
+	case 6:
+		return kafka.KeyOffsetCommit, 8, offsetCommitOf(r.name(), r.name(), "")
+	case 7:
+		return kafka.KeyInitProducerID, 4, initOf(r.name())
+	}
+	route := choose(r.rand, r.routes.inOrder...)
+	req := route.NewRequest()
+	if r.rand.IntN(4) > 0 { // an empty request often lists everything
+		r.fill(reflect.ValueOf(req).Elem(), "")
+	}
+	return route.Key, route.low + int16(r.rand.IntN(int(route.high-route.low)+1)), req
+}
+
+func (r *isolationRun) topicID() kafka.TopicID {
+	return choose(r.rand, r.Metadata.Image().Topics()...).ID
+}
+
+// fill sets a field of a request to a small random value.
+func (r *isolationRun) fill(v reflect.Value, field string) {
+	switch kind := v.Kind(); {
+	case !v.CanSet():
+	case v.Type() == reflect.TypeFor[kafka.TopicID]():
+		v.Set(reflect.ValueOf(choose(r.rand, kafka.TopicID{}, r.topicID())))
+	case strings.HasSuffix(field, "PrincipalType") && kind == reflect.String:
+		v.SetString(kafka.PrincipalUser)
+	case field == "EntityType": // never ip, whose name would be resolved
+		v.SetString(choose(r.rand, kafka.EntityUser, kafka.EntityClientID))
+	case kind == reflect.String:
+		v.SetString(r.name())
+	case kind == reflect.Bool:
+		v.SetBool(r.rand.IntN(2) == 0)
+	case v.CanInt():
+		v.SetInt(choose[int64](r.rand, -1, 0, 0, 1, 1, 2, 2, 4, 32))
+	case kind == reflect.Pointer && r.rand.IntN(4) > 0:
+		v.Set(reflect.New(v.Type().Elem()))
+		r.fill(v.Elem(), field)
+	case kind == reflect.Slice && r.rand.IntN(8) > 0:
+		n := 1 + r.rand.IntN(2)
+		v.Set(reflect.MakeSlice(v.Type(), n, n))
+		for i := range n {
+			r.fill(v.Index(i), field)
+		}
+	case kind == reflect.Struct:
+		for i := range v.NumField() {
+			r.fill(v.Field(i), v.Type().Field(i).Name)
+		}
+	}
+}

@@ -1,0 +1,149 @@
+package quota
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"kaasd/internal/kafka"
+	"kaasd/internal/limit"
+	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/policy"
+)
+
+// Tenant is the stored tenant whose admin changes quotas.
+type Tenant struct {
+	Name     string
+	IsMember func(user string) bool
+}
+
+// AlterAsAdmin is Alter for a tenant's admin. It may change only the byte rates of entities whose
+// user is a member, up to the default quota and within the tenant's part of the memory budget.
+//
+// tenantOf returns the caller's tenant, or why the caller is not its admin. It is called inside
+// each attempt to commit, so that a change of the tenant cannot come between check and commit.
+func (e *Enforcer) AlterAsAdmin(
+	ctx context.Context, now time.Time, entries []Alteration, validateOnly bool, tenantOf func() (Tenant, error),
+) []Result {
+	return e.alter(ctx, now, entries, validateOnly, tenantOf)
+}
+
+var errNotMember = kafka.Errorf(kafka.ClusterAuthorizationFailed,
+	"a tenant's admin can set quotas only for entities that name one of its members as their user")
+
+// adminPlan applies the rules for a tenant's admin in one attempt to commit. A nil adminPlan
+// stands for the operator, and allows everything.
+type adminPlan struct {
+	enforcer *Enforcer
+	tenant   Tenant
+	err      error // from tenantOf
+	base     baseQuotas
+	stored   func(kafka.Entity) model.Limits
+	before   int // bytes of all overrides before the request
+	others   int // those that are not the tenant's; -1 until counted
+}
+
+func (e *Enforcer) newAdminPlan(tenantOf func() (Tenant, error), base baseQuotas, stored func(kafka.Entity) model.Limits, used int) *adminPlan {
+	if tenantOf == nil {
+		return nil
+	}
+	p := &adminPlan{enforcer: e, base: base, stored: stored, before: used, others: -1}
+	p.tenant, p.err = tenantOf()
+	return p
+}
+
+// check returns an error unless the admin may make a valid change.
+func (p *adminPlan) check(c *change) *kafka.Error {
+	switch {
+	case p == nil:
+		return nil
+	case p.err != nil:
+		return kafka.Errorf(kafka.CodeOf(p.err), "%s", kafka.MessageOf(p.err))
+	case !p.tenant.IsMember(c.entity.User.Name):
+		return errNotMember
+	}
+	for _, op := range c.ops {
+		if op.Key != kafka.ProducerByteRate && op.Key != kafka.ConsumerByteRate {
+			return kafka.Errorf(kafka.ClusterAuthorizationFailed, "a tenant's admin can change only %s and %s, not %.64q",
+				kafka.ProducerByteRate, kafka.ConsumerByteRate, op.Key)
+		}
+		if ceiling, ok := p.defaultQuota(c.entity, op.Key); ok && !op.Remove && op.Value > ceiling {
+			return kafka.Errorf(kafka.PolicyViolation,
+				"%s=%.0f exceeds the default quota of %.0f, which a tenant's admin cannot raise (ask the operator)", op.Key, op.Value, ceiling)
+		}
+	}
+	return nil
+}
+
+// defaultQuota returns the value that an entity's clients would get if no quota named their user.
+func (p *adminPlan) defaultQuota(entity kafka.Entity, key string) (float64, bool) {
+	byDefault := kafka.EntityName{Present: true, Default: true}
+	client := entity
+	client.User = kafka.EntityName{}
+	if client == (kafka.Entity{}) {
+		client.ClientID = byDefault
+	}
+	clientOfAnyUser := client
+	clientOfAnyUser.User = byDefault
+	inPrecedence := []kafka.Entity{
+		clientOfAnyUser, {User: byDefault, ClientID: byDefault}, {User: byDefault}, client, {ClientID: byDefault},
+	}
+	for _, level := range inPrecedence {
+		if value, ok := p.enforcer.model.Combine(p.stored(level), p.base.get(level))[key]; ok {
+			return value, true
+		}
+	}
+	return 0, false
+}
+
+// checkPart returns an error unless the tenant may add growth to the used bytes of all overrides.
+func (p *adminPlan) checkPart(used, growth int) *kafka.Error {
+	if p == nil || growth <= 0 {
+		return nil
+	}
+	budget := p.enforcer.options.OverrideMemory
+	if allWouldFit := int64(used+growth) <= limit.TenantPart(budget, int64(used)); allWouldFit {
+		return nil
+	}
+	if p.others < 0 {
+		p.others = p.before - p.enforcer.overrideBytesOf(p.tenant)
+	}
+	held, allowed := used-p.others, limit.TenantPart(budget, int64(p.others))
+	if int64(held+growth) <= allowed {
+		return nil
+	}
+	return kafka.Errorf(kafka.PolicyViolation,
+		"the quotas of tenant %q take %d bytes and need %d more, but a tenant may store %d (%d per entity, %d per value, plus names): "+
+			"remove some, or ask the operator", p.tenant.Name, held, growth, allowed, entityOverhead, valueOverhead)
+}
+
+// overrideBytesOf returns the bytes of the overrides that name a member of t.
+func (e *Enforcer) overrideBytesOf(t Tenant) (bytes int) {
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	for _, a := range e.accounts.all {
+		if len(a.override) > 0 && model.IsNamed(a.owner.User) && t.IsMember(a.owner.User.Name) {
+			bytes += overrideSize(a.owner, len(a.override))
+		}
+	}
+	return bytes
+}
+
+// NamedInPolicy returns a function that reports whether the policy file gives a user a quota,
+// or exempts it by a pattern that does not match admin as well.
+func (e *Enforcer) NamedInPolicy(admin string) func(user string) bool {
+	e.shared.mu.Lock()
+	exempt := e.shared.policy.Exempt.Users
+	e.shared.mu.Unlock()
+	e.mu.RLock()
+	quotas := e.policyQuotas // replaced, never modified
+	e.mu.RUnlock()
+	named := map[kafka.EntityName]bool{}
+	for entity := range quotas {
+		named[entity.User] = true
+	}
+	return func(user string) bool {
+		singlesOut := func(p policy.Pattern) bool { return p.Matches(user) && !p.Matches(admin) }
+		return named[kafka.Named(user)] || slices.ContainsFunc(exempt, singlesOut)
+	}
+}
