@@ -22,6 +22,7 @@ import (
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/statelog"
 	"kaasd/internal/storage/vfs"
+	"kaasd/internal/tenant/stored"
 )
 
 // oddNames exercise the encoding of names.
@@ -114,6 +115,13 @@ var anyChange = map[string]func(*rand.Rand, *Image) Change{
 		}
 		return nil
 	},
+	"TenantSet": func(r *rand.Rand, _ *Image) Change {
+		name := pick(r, []string{"shop", "bank"})
+		return TenantSet{Name: name, Configs: pick(r, []map[string]string{nil, {"users": name}, {"users": name + ".*", "prefix": name + "."}})}
+	},
+	"BrokerTotalSet": func(r *rand.Rand, _ *Image) Change {
+		return BrokerTotalSet{Configs: pick(r, []map[string]string{nil, {"produce": "1MiB", "mode": "observe"}})}
+	},
 	"QuotaSet": func(r *rand.Rand, _ *Image) Change {
 		e := anyEntity(r)
 		var address netip.Addr
@@ -131,6 +139,7 @@ var sameImage = cmp.Options{
 	asMap[string, *Topic](), asMap[kafka.TopicID, *Topic](), asMap[scramKey, *kafka.ScramCredential](), asMap[kafka.Entity, *packedQuota](),
 	cmpopts.EquateComparable(scramKey{}), asMap[string, configuredGroup](), cmp.AllowUnexported(configuredGroup{}), asMap[string, DelegationToken](),
 	cmp.Transformer("asList", func(x *auth.Index) []kafka.ACL { return slices.Collect(x.All()) }),
+	cmp.Transformer("asChanges", func(s *stored.Set) []Change { return (&Image{tenants: s}).tenantChanges() }),
 }
 
 func asMap[K comparable, V any]() cmp.Option {
