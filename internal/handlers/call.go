@@ -82,6 +82,7 @@ func (c *call) code(err error) kafka.Code {
 		return code
 	}
 	c.h.metrics.errors.WithLabelValues(c.route.Name, code.String()).Inc()
+	c.noteRejection(err, code)
 	if code == kafka.UnknownServerError && !errors.Is(err, context.Canceled) { // canceled: the client disconnected
 		if fields, ok := c.allowLog(&c.h.failureLog, err.Error); ok {
 			c.h.log.Error("unexpected error while handling request", append(fields, zap.String("api", c.route.Name), zap.Error(err))...)

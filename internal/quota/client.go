@@ -7,6 +7,8 @@ import (
 
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
+	"kaasd/internal/quota/usage"
+	holdings "kaasd/internal/tenant"
 )
 
 // Client caches the buckets that one connection is charged to. Charge is safe for
@@ -47,11 +49,17 @@ func (c *Client) Close() { c.enforcer.shared.disconnect(c.record) }
 // caller must close the connection instead of serving the request.
 func (c *Client) CountRequest() error {
 	if c.rejected != nil {
+		c.NoteRejection(usage.Rejection{
+			At: time.Now(), Message: c.rejected.Error(), Resource: holdings.Connections.String(), Pool: c.rejected.Pool,
+		})
 		return c.rejected
 	}
 	c.record.Requests.Count(1, 0)
 	return nil
 }
+
+// NoteRejection makes the reports show the client as rejected.
+func (c *Client) NoteRejection(r usage.Rejection) { c.record.Rejection.Set(r) }
 
 // Charge takes n units from the balance, which may become negative, and returns the
 // throttle that repays the whole debt. Bytes are also charged to the client's pool and

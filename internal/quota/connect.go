@@ -31,13 +31,27 @@ func (e *PoolFullError) Error() string {
 	return fmt.Sprintf("pool %q has reached its max_connections of %d", e.Pool, e.Limit)
 }
 
+// setMembership moves a client to its place in the policy. The caller holds sharedState.mu.
+func setMembership(r *clientRecord, m membership) {
+	if old := r.State.pool; old != nil && old != m.pool {
+		delete(old.clients, r)
+	}
+	r.State.membership = m
+	if m.pool != nil {
+		m.pool.clients[r] = struct{}{}
+	}
+}
+
+// leavePool takes an evicted client out of its pool. The caller holds sharedState.mu.
+func leavePool(r *clientRecord) { setMembership(r, membership{}) }
+
 // connect counts a connection until disconnect is called, even if its pool is full.
 func (s *sharedState) connect(user, clientID string) (*clientRecord, *PoolFullError) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r, created := s.clients.Connect(usage.Key{User: user, ClientID: model.TruncateClientID(clientID)})
 	if created {
-		r.State.membership = s.match(r.Key)
+		setMembership(r, s.match(r.Key))
 	}
 	if r.Connections() == 1 {
 		r.State.binding.Store(s.bind(r, s.clock.Ticks(time.Now())))

@@ -81,6 +81,7 @@ func New(m model.Model, o Options, log *zap.Logger, reg prometheus.Registerer) *
 		clients: usage.NewTable[clientLimits](int(o.UsageMemory / limit.ClientUsageBytes)),
 		policy:  &policy.Policy{}, users: map[string]*tenant{},
 	}
+	e.shared.clients.OnEvict = leavePool
 	e.series.max = o.MaxEntities
 	for k := range e.meters {
 		e.meters[k] = bucket.NewMeter(model.Kind(k), e.clock)

@@ -40,7 +40,8 @@ type pool struct {
 	limits   sharedLimits
 	request  *sharedLimit
 	tenant   *tenant
-	rejected int64 // connections
+	rejected int64                      // connections
+	clients  map[*clientRecord]struct{} // see setMembership
 }
 
 type topicRule struct {
@@ -112,7 +113,7 @@ func (s *sharedState) setPolicy(p *policy.Policy) {
 	s.setTopics(now)
 	s.setTotals(now)
 	for r := range s.clients.All {
-		r.State.membership = s.match(r.Key)
+		setMembership(r, s.match(r.Key))
 		if r.Connections() > 0 {
 			next := s.bind(r, now)
 			next.addConnections(r.Connections())
@@ -139,6 +140,7 @@ func (s *sharedState) setPools(now int64) {
 		p := old[config.Name]
 		if p == nil {
 			p = &pool{limits: newSharedLimits(s.meters, report.ScopePool, config.Name, now), tenant: s.newTenant(config.Weight, now)}
+			p.clients = map[*clientRecord]struct{}{}
 			p.request = newSharedLimit(s.meters[model.Request], report.ScopePool, config.Name, now)
 		}
 		p.Pool, p.tenant.weight = config, config.Weight

@@ -1,6 +1,9 @@
 package quota
 
 import (
+	"iter"
+	"maps"
+	"slices"
 	"time"
 
 	"kaasd/internal/quota/bucket"
@@ -14,8 +17,27 @@ func (e *Enforcer) Usage(now time.Time, f report.UsageFilter) report.Usage {
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
 	at := e.ticksOf(now)
-	rows := report.NewUsageRows(f, clientUsage(e.shared.clients.Evicted(), e.clock, at))
-	for r := range e.shared.clients.All {
+	return e.usageOf(e.shared.clients.All, report.NewUsageRows(f, clientUsage(e.shared.clients.Evicted(), e.clock, at)), at)
+}
+
+// PoolUsage returns a pool and all its applications, or zero values for an unknown pool. It
+// visits no client of another pool.
+func (e *Enforcer) PoolUsage(now time.Time, name string) (report.PoolStatus, []report.ClientUsage) {
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
+	i := slices.IndexFunc(e.shared.pools, func(p *pool) bool { return p.Name == name })
+	if i < 0 {
+		return report.PoolStatus{}, nil
+	}
+	p := e.shared.pools[i]
+	at := e.ticksOf(now)
+	rows := report.NewUsageRows(report.UsageFilter{Group: report.PerApplication}, report.ClientUsage{})
+	return e.shared.poolStatus(p, at), e.usageOf(maps.Keys(p.clients), rows, at).Clients
+}
+
+// usageOf adds clients to rows. The caller holds sharedState.mu.
+func (e *Enforcer) usageOf(clients iter.Seq[*clientRecord], rows *report.UsageRows, at int64) report.Usage {
+	for r := range clients {
 		rows.Add(clientUsage(r, e.clock, at), func(row *report.ClientUsage) {
 			row.Produce.Limit = e.bindingLimit(r, model.Produce, at)
 			row.Fetch.Limit = e.bindingLimit(r, model.Fetch, at)
@@ -37,6 +59,7 @@ func clientUsage(r *clientRecord, c bucket.Clock, now int64) report.ClientUsage 
 	if r.State.pool != nil {
 		u.Pool = r.State.pool.Name
 	}
+	u.Rejected = r.Rejection.Recent(c.Time(now))
 	if u.ThrottledRequests > 0 {
 		u.LastThrottledBy = model.Kind(r.State.throttledKind.Load()).String()
 	}

@@ -20,6 +20,11 @@ const (
 	Unfair
 )
 
+// String returns the name of c in the HTTP API.
+func (c Cause) String() string {
+	return [...]string{Limited: "limit", Full: "full_budget", Unfair: "fair_budget"}[c]
+}
+
 // Rejection says why a tenant may not hold more. It wraps a *kafka.Error with the
 // resource's usual code.
 type Rejection struct {
@@ -112,6 +117,7 @@ func (a *account) wanted(r Resource) int64 {
 type rejectedGrowth struct {
 	amount int64
 	at     time.Time
+	cause  Cause
 }
 
 // Enforced reports whether the growth must fail. It is false for a nil Rejection.
@@ -142,15 +148,18 @@ func (j *Rejection) Report(fields ...zap.Field) error {
 	if j.Observed {
 		return nil
 	}
-	j.account.lastRejected[j.Resource].Store(&rejectedGrowth{j.wanted, time.Now()})
+	j.account.lastRejected[j.Resource].Store(&rejectedGrowth{j.wanted, time.Now(), j.Cause})
 	return j
 }
 
-// CountRejection counts a rejection that the caller has decided and logged itself.
+// CountRejection counts a rejection at a limit that the caller has decided and logged itself.
 func (h *Holding) CountRejection(r Resource) {
-	if h != nil {
-		h.account.Load().rejections[r].Add(1)
+	if h == nil {
+		return
 	}
+	a := h.account.Load()
+	a.rejections[r].Add(1)
+	a.lastRejected[r].Store(&rejectedGrowth{at: time.Now(), cause: Limited})
 }
 
 func (j *Rejection) log(details []zap.Field) {

@@ -63,6 +63,14 @@ func (r Resource) String() string { return resources[r].name }
 // Key returns the policy key that limits r, or "" if there is none.
 func (r Resource) Key() string { return resources[r].key }
 
+// Unit returns "bytes" or "count".
+func (r Resource) Unit() string {
+	if r.IsBytes() {
+		return "bytes"
+	}
+	return "count"
+}
+
 // rejectedAs returns the resource under which a rejection of r is counted.
 func (r Resource) rejectedAs() Resource {
 	switch r {

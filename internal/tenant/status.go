@@ -16,6 +16,8 @@ type Status struct {
 	Limits   Amounts // of the policy; 0 is none
 	Fair     Amounts // the most that each fair budget allows now; 0 where that rule is off
 	Counters Counters
+	// RejectedBy names the Cause that made a request fail within the last minute, or is empty.
+	RejectedBy [NumResources]string
 }
 
 // Counters are the cumulative counts of a tenant.
@@ -51,6 +53,27 @@ func (l *Ledger) Tenants() []Status {
 	return all
 }
 
+// Pool returns one pool without visiting the other tenants, or zero values if it is unknown.
+func (l *Ledger) Pool(name string) Status {
+	l.mu.Lock()
+	a := l.accounts[Name{Pool: name}]
+	l.mu.Unlock()
+	if a == nil {
+		return Status{}
+	}
+	return l.status(a)
+}
+
+// rejectedBy returns the value of Status.RejectedBy. A fetch without a session succeeds, so
+// those resources have none.
+func (a *account) rejectedBy(r Resource) string {
+	last := a.lastRejected[r].Load()
+	if last == nil || time.Since(last.at) >= wantedFor || r.rejectedAs() == FetchSessions {
+		return ""
+	}
+	return last.cause.String()
+}
+
 func (l *Ledger) status(a *account) Status {
 	s := Status{Name: a.name, Counters: Counters{
 		ProducedBytes: a.traffic[ProducedBytes].Load(),
@@ -64,6 +87,7 @@ func (l *Ledger) status(a *account) Status {
 	for r := range NumResources {
 		s.Used[r] = a.used[r].Load()
 		s.Total[r] = a.total(r)
+		s.RejectedBy[r] = a.rejectedBy(r)
 		s.Counters.Rejections[r] = a.rejections[r].Load()
 		if budget := l.pots[r].budget.Load(); budget != nil && !a.name.IsZero() && l.isShared(a, r) {
 			s.Fair[r] = limit.FairMax(budget.Size - (l.Total(r) - s.Used[r]))

@@ -27,6 +27,7 @@ func MergeUsage(parts []Usage, f UsageFilter, clusterWide bool) Usage {
 		s.FetchRate += part.Summary.FetchRate
 		s.Hashes = append(s.Hashes, part.Summary.Hashes...)
 		s.ThrottledHashes = append(s.ThrottledHashes, part.Summary.ThrottledHashes...)
+		s.RejectedHashes = append(s.RejectedHashes, part.Summary.RejectedHashes...)
 		for _, c := range part.Clients {
 			key := f.Group.key(&c)
 			copies[key] = append(copies[key], c)
@@ -37,7 +38,8 @@ func MergeUsage(parts []Usage, f UsageFilter, clusterWide bool) Usage {
 		}
 	}
 	s.Clients, s.ThrottledClients = distinct(s.Hashes), distinct(s.ThrottledHashes)
-	s.Hashes, s.ThrottledHashes = nil, nil
+	s.RejectedClients = distinct(s.RejectedHashes)
+	s.Hashes, s.ThrottledHashes, s.RejectedHashes = nil, nil, nil
 	for _, row := range rows.rows {
 		row.Clients = distinct(row.Hashes)
 		row.Hashes = nil

@@ -12,6 +12,7 @@ type UsageFilter struct {
 	User, ClientID, Application, Pool *string
 
 	Throttled bool   // only rows that are muted or were throttled within RateWindow
+	Rejected  bool   // only clients that were rejected within usage.RejectionWindow
 	Search    string // each word must occur in the user, client ID or pool
 	Group     Grouping
 	Sort      Order // default ByRate
@@ -46,6 +47,7 @@ type UsageSummary struct {
 	Clients          int     `json:"clients"`
 	Matched          int     `json:"matched"`
 	ThrottledClients int     `json:"throttled_clients"`
+	RejectedClients  int     `json:"rejected_clients"`
 	Connections      int     `json:"connections"`
 	ProduceRate      float64 `json:"produce_rate"`
 	FetchRate        float64 `json:"fetch_rate"`
@@ -53,6 +55,7 @@ type UsageSummary struct {
 	// Only between brokers, which count a client of several of them once.
 	Hashes          []uint64 `json:"hashes,omitempty"`
 	ThrottledHashes []uint64 `json:"throttled_hashes,omitempty"`
+	RejectedHashes  []uint64 `json:"rejected_hashes,omitempty"`
 }
 
 // ClientUsage is the usage of one user and client ID, or of a group of them. Its Throttling
@@ -74,6 +77,8 @@ type ClientUsage struct {
 	LastThrottledBy string        `json:"last_throttled_by,omitempty"` // a Kind
 	Produce         ClientTraffic `json:"produce"`
 	Fetch           ClientTraffic `json:"fetch"`
+	// Rejected is the latest rejection of any of the clients within usage.RejectionWindow.
+	Rejected *usage.Rejection `json:"rejected,omitempty"`
 
 	Hashes []uint64 `json:"hashes,omitempty"` // of the clients; only between brokers
 }
@@ -101,7 +106,8 @@ func (f *UsageFilter) matches(c *ClientUsage) bool {
 			return false
 		}
 	}
-	return (f.User == nil || *f.User == c.User) &&
+	return (!f.Rejected || c.Rejected != nil) &&
+		(f.User == nil || *f.User == c.User) &&
 		(f.ClientID == nil || model.TruncateClientID(*f.ClientID) == c.ClientID) &&
 		(f.Application == nil || *f.Application == c.Application) &&
 		(f.Pool == nil || *f.Pool == c.Pool)
@@ -114,6 +120,9 @@ func (s *UsageSummary) add(c *ClientUsage) {
 	s.FetchRate += c.Fetch.Rate
 	if c.Throttled {
 		s.ThrottledClients++
+	}
+	if c.Rejected != nil {
+		s.RejectedClients++
 	}
 }
 

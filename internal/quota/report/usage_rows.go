@@ -74,6 +74,9 @@ func (r *UsageRows) Add(c ClientUsage, resolve LimitResolver) {
 		if c.Throttled {
 			s.ThrottledHashes = append(s.ThrottledHashes, c.Hashes...)
 		}
+		if c.Rejected != nil {
+			s.RejectedHashes = append(s.RejectedHashes, c.Hashes...)
+		}
 	}
 	if r.filter.matches(&c) {
 		r.addRow(c, resolve)
@@ -107,6 +110,9 @@ func (c *ClientUsage) join(o *ClientUsage) {
 	c.Add(*o)
 	c.Clients += o.Clients
 	c.Throttled = c.Throttled || o.Throttled
+	if c.Rejected == nil || o.Rejected != nil && o.Rejected.At.After(c.Rejected.At) {
+		c.Rejected = o.Rejected
+	}
 	if len(c.Hashes) < len(o.Hashes) {
 		c.Hashes, o.Hashes = o.Hashes, c.Hashes
 	}

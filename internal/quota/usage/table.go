@@ -28,6 +28,7 @@ type Client[T any] struct {
 	Bytes       [model.Directions]Counter
 	Requests    Counter // also counts throttles of every kind
 	Causes      Causes
+	Rejection   LastRejection
 	State       T // the caller's state of the client
 
 	open     int                     // connections
@@ -51,6 +52,8 @@ func (r *Client[T]) counters() [model.Directions + 1]*Counter {
 // Table holds a record for every connected client, and for the busiest
 // disconnected ones. It is not safe for concurrent use.
 type Table[T any] struct {
+	OnEvict func(*Client[T]) // called for each record that leaves the table; may be nil
+
 	records      map[Key]*Client[T]
 	disconnected int // records without a connection
 	capacity     int // the maximum of disconnected
@@ -128,6 +131,9 @@ func (t *Table[T]) evict(r *Client[T], now int64) {
 	}
 	delete(t.records, r.Key)
 	t.disconnected--
+	if t.OnEvict != nil {
+		t.OnEvict(r)
+	}
 }
 
 // flush adds the bytes since the previous flush to r.recent and to the peaks.

@@ -12,8 +12,9 @@ import (
 const maxStatusBytes = math.MaxInt16 - 1
 
 // Status is the value of the read-only config kaasd.tenant.NAME.status: one tenant on one
-// broker. Members read it, so it names nothing of another tenant. Each field says how the
-// values of several brokers combine; one that does not is the same on all of them.
+// broker, without exempt clients. Members read it, so it names nothing of another tenant.
+// Each field says how the values of several brokers combine; one that does not is the same
+// on all of them.
 type Status struct {
 	Broker        int32   `json:"broker"`         // differs
 	Mode          string  `json:"mode"`           // enforce or observe
@@ -91,7 +92,8 @@ type ApplicationStatus struct {
 	ThrottledShare float64      `json:"throttled_share,omitempty"`
 	ThrottledBy    *ThrottledBy `json:"throttled_by,omitempty"`
 	// RejectedFor is the resource, such as storage, for which a request was rejected within
-	// the last minute. Any broker's counts.
+	// the last minute, or the error of another failed write, such as MESSAGE_TOO_LARGE. Any
+	// broker's counts.
 	RejectedFor string `json:"rejected_for,omitempty"`
 }
 

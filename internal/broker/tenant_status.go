@@ -1,0 +1,20 @@
+package broker
+
+import (
+	"time"
+
+	"kaasd/internal/config"
+	"kaasd/internal/quota/report"
+	"kaasd/internal/tenant/stored"
+)
+
+// tenantStatus returns the status of a tenant on this broker. Any member may ask, so it visits
+// only that tenant's clients. A tenant whose limits are not active yet has no usage.
+func (b *Broker) tenantStatus(name string) stored.Status {
+	r := report.TenantReports{
+		Broker: b.cfg.NodeID, Clustered: b.cfg.Cluster.Enabled(), ClusterWide: b.cfg.Quota.Scope == config.ClusterScope,
+	}
+	r.Pool, r.Applications = b.quotas.PoolUsage(time.Now(), name)
+	r.Held = b.tenants.Pool(name)
+	return r.Status()
+}

@@ -1,0 +1,46 @@
+package handlers
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"kaasd/internal/kafka"
+	"kaasd/internal/quota/usage"
+	"kaasd/internal/tenant"
+)
+
+// maxRejectionMessage bounds the message that the record of a client keeps.
+const maxRejectionMessage = 400
+
+// rejectsWrite reports whether a Produce error means that the broker does not accept the
+// records. Errors that a producer recovers from by itself, as after a move, do not count.
+func rejectsWrite(code kafka.Code) bool {
+	switch code {
+	case kafka.PolicyViolation, kafka.KafkaStorageError, kafka.RecordListTooLarge, kafka.InvalidTimestamp, kafka.InvalidTopic,
+		kafka.InvalidRequiredAcks, kafka.TopicAuthorizationFailed, kafka.TransactionalIDAuthorizationFailed:
+		return true
+	}
+	return isValidationError(code)
+}
+
+// noteRejection makes the reports show the client as rejected, if err is a rejected write or
+// comes from a tenant's limit or budget.
+func (c *call) noteRejection(err error, code kafka.Code) {
+	atLimit, _ := errors.AsType[*tenant.Rejection](err)
+	isWrite := c.header.Key == kafka.KeyProduce && rejectsWrite(code)
+	if atLimit == nil && !isWrite {
+		return
+	}
+	message := kafka.MessageOf(err)
+	if len(message) > maxRejectionMessage {
+		message = strings.ToValidUTF8(message[:maxRejectionMessage], "") + "~"
+	}
+	r := usage.Rejection{At: time.Now(), API: c.route.Name, Error: code.String(), Message: message}
+	if atLimit != nil {
+		r.Resource = atLimit.Resource.String()
+		r.Pool = atLimit.Tenant.Pool
+		r.User = atLimit.Tenant.User
+	}
+	c.quotas().NoteRejection(r)
+}

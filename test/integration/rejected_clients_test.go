@@ -1,0 +1,41 @@
+//go:build !nocluster
+
+package integration
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"kaasd/internal/admin"
+	"kaasd/internal/kafka"
+)
+
+func TestRejectedWritesAreShownWithTheirClient(t *testing.T) {
+	onOneAndThreeBrokers(t, func(t *testing.T, brokers int) {
+		f := startTwoTenants(t, brokers, poolWith("max_storage: 1MiB"))
+		expectEqual(t, "creation", f.dial(alice).tryCreate("big", 1).ErrorCode, kafka.NoError)
+		expectEqual(t, "creation", f.dial(bob).tryCreate("small", 1, "max.message.bytes=100").ErrorCode, kafka.NoError)
+		uncompressed := kgo.ProducerBatchCompression(kgo.NoCompression())
+		fillTopic(t, f.client(alice, kgo.ClientID("filler"), uncompressed), 300_000)
+		large := &kgo.Record{Topic: "small", Value: make([]byte, 200)}
+		if err := f.client(bob, kgo.ClientID("large"), uncompressed).ProduceSync(t.Context(), large).FirstErr(); err == nil {
+			t.Fatal("a record above max.message.bytes was accepted")
+		}
+		noErrors(t, f.write(bob, "bob", 1))
+
+		u := getJSON[admin.Usage](t, f.brokers()[0], "/v1/usage?rejected=true&sort=user&brokers=all")
+		if len(u.Clients) != 2 || u.Summary.RejectedClients != 2 {
+			t.Fatalf("got %+v, want two rejected clients", u)
+		}
+		atLimit := u.Clients[0].Rejected
+		expectEqual(t, "client", u.Clients[0].ClientID, "filler")
+		expectEqual(t, "limit", atLimit.Pool+" "+atLimit.Resource+" "+atLimit.API, "a storage Produce")
+		if !strings.Contains(atLimit.Message, "max_storage is 1.0 MiB") {
+			t.Errorf("got the message %q, want the limit", atLimit.Message)
+		}
+		expectEqual(t, "client", u.Clients[1].ClientID, "large")
+		expectEqual(t, "error", u.Clients[1].Rejected.Error, "MESSAGE_TOO_LARGE")
+	})
+}
