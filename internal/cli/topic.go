@@ -44,7 +44,7 @@ func newTopic(a *app) *cobra.Command {
 	for _, child := range c.Commands() {
 		addKafkaFlags(child, &t.kafka)
 	}
-	c.AddCommand(newTopicDescribe(a), newTopicAlter(a), newTopicProduce(a), newTopicConsume(a))
+	c.AddCommand(newTopicDescribe(a), newTopicAlter(a), newTopicTrim(a), newTopicProduce(a), newTopicConsume(a))
 	return c
 }
 

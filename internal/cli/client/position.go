@@ -61,6 +61,11 @@ func (p Position) IsRelative() bool { return p.kind == relative }
 // IsAbsolute reports whether p is an offset.
 func (p Position) IsAbsolute() bool { return p.kind == absolute }
 
+// IsBeyond reports whether p is an offset after the end of a partition.
+func (p Position) IsBeyond(partition Partition) bool {
+	return p.kind == absolute && p.n > partition.End
+}
+
 // Offset returns p for a kgo consumer. A relative position counts from the end.
 func (p Position) Offset() kgo.Offset {
 	switch p.kind {

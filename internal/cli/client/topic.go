@@ -49,6 +49,30 @@ func (c *Cluster) DeleteTopic(ctx context.Context, name string) error {
 	return c.RequestError(request, err)
 }
 
+// DeleteRecords moves the start offsets of a topic's partitions, and returns those that
+// the brokers have moved.
+func (c *Cluster) DeleteRecords(ctx context.Context, topic string, starts map[int32]int64) (map[int32]bool, error) {
+	var offsets kadm.Offsets
+	for index, start := range starts {
+		offsets.AddOffset(topic, index, start, -1)
+	}
+	results, err := c.admin().DeleteRecords(ctx, offsets)
+	moved := map[int32]bool{}
+	errs := []error{c.RequestError("the request to trim topic "+topic, err)}
+	for _, r := range results.Sorted() {
+		if r.Err == nil {
+			moved[r.Partition] = true
+			continue
+		}
+		reason := "" // the response has no message
+		if errors.Is(r.Err, kerr.PolicyViolation) {
+			reason = "the topic's cleanup.policy must include delete"
+		}
+		errs = append(errs, c.rejection(fmt.Sprintf("the request to trim %s-%d", topic, r.Partition), r.Err, reason))
+	}
+	return moved, errors.Join(errs...)
+}
+
 // LastOffsets returns the last offset of each partition that is not empty.
 func (c *Cluster) LastOffsets(ctx context.Context, topic string) (map[int32]int64, error) {
 	starts, startErr := c.admin().ListStartOffsets(ctx, topic)

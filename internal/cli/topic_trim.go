@@ -1,0 +1,141 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
+)
+
+type topicTrim struct {
+	*app
+	kafka      client.Options
+	change     changeFlags
+	to         client.Position
+	partitions []int32
+}
+
+// startChange is the move of a partition's start offset.
+type startChange struct {
+	Partition int32 `json:"partition"`
+	Old       int64 `json:"old"`
+	New       int64 `json:"new"`
+	Applied   bool  `json:"applied"`
+}
+
+func newTopicTrim(a *app) *cobra.Command {
+	t := &topicTrim{app: a}
+	c := &cobra.Command{
+		Use:   "trim NAME",
+		Short: "delete the oldest records of a topic",
+		Long: `Delete the records before a position in each partition. The command shows the old and
+new start offsets and asks for confirmation.
+
+--to is latest, an offset, +N to delete the first N offsets, -N to keep the last N, a time
+such as 2026-01-31T08:00:00Z, or an age such as 90m. The broker frees the space of a
+segment once all of its records are deleted.`,
+		Example: "  kaasd topic trim logs --to 24h --dry-run\n  kaasd topic trim logs --partition 0 --to -1000 --yes",
+		Args:    oneArg("NAME"),
+		RunE:    func(c *cobra.Command, args []string) error { return t.run(c.Context(), args[0]) },
+	}
+	addKafkaFlags(c, &t.kafka)
+	t.change.bind(c)
+	c.Flags().Var(&t.to, "to", "position of the first record to keep (required)")
+	c.Flags().Int32SliceVar(&t.partitions, "partition", nil, "partitions to trim (default all)")
+	completeFlag(c, "to", "latest")
+	return c
+}
+
+func (t *topicTrim) run(ctx context.Context, name string) error {
+	switch t.to.String() {
+	case "":
+		return exit.Usagef("--to is required (such as --to 24h)")
+	case "+0", "-0": // the same distance, but one deletes everything
+		return exit.Usagef("--to %s is ambiguous (use latest to delete all records)", &t.to)
+	}
+	cluster, err := t.connect(ctx, t.kafka)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	changes, err := t.plan(ctx, cluster, name)
+	if err != nil {
+		return err
+	}
+	approved, err := t.approveChanges(cluster, name, changes)
+	if err != nil {
+		return err
+	}
+	if approved {
+		err = t.apply(ctx, cluster, name, changes)
+	}
+	if t.json() {
+		result := map[string]any{"name": name, "changes": changes, "applied": !t.change.dryRun && err == nil}
+		return errors.Join(err, t.printJSON(result))
+	}
+	if t.out.applied != "" {
+		t.printLine("%s", t.out.applied)
+	}
+	return err
+}
+
+// plan omits the partitions that have no record before the position.
+func (t *topicTrim) plan(ctx context.Context, cluster *client.Cluster, name string) ([]startChange, error) {
+	partitions, err := cluster.SelectPartitions(ctx, name, t.partitions)
+	if err != nil {
+		return nil, err
+	}
+	offsets, err := cluster.Resolve(ctx, t.to, partitions, func(p client.Partition) int64 {
+		if t.to.String()[0] == '+' {
+			return p.Start
+		}
+		return p.End
+	})
+	if err != nil {
+		return nil, err
+	}
+	changes := []startChange{}
+	for i, p := range partitions {
+		if t.to.IsBeyond(p) { // a mistyped offset must not empty the partition
+			return nil, exit.Usagef("--to %s is beyond the end of %s, which is %d (select partitions with --partition, or use latest)",
+				&t.to, p, p.End)
+		}
+		if offsets[i] > p.Start {
+			changes = append(changes, startChange{Partition: p.Index, Old: p.Start, New: offsets[i]})
+		}
+	}
+	return changes, nil
+}
+
+func (t *topicTrim) approveChanges(cluster *client.Cluster, name string, changes []startChange) (bool, error) {
+	if len(changes) == 0 {
+		t.note("topic %s has no records before that position", name)
+		return false, nil
+	}
+	rows := [][]string{{"PARTITION", "OLD START", "NEW START", "RECORDS (AT MOST)"}}
+	for _, c := range changes {
+		rows = append(rows, []string{fmt.Sprint(c.Partition), fmt.Sprint(c.Old), fmt.Sprint(c.New), fmt.Sprint(c.New - c.Old)})
+	}
+	return t.approve(t.change, fmt.Sprintf("delete these records of %s on %s", name, cluster.Address), rows)
+}
+
+// apply marks the changes that the brokers have made.
+func (t *topicTrim) apply(ctx context.Context, cluster *client.Cluster, name string, changes []startChange) error {
+	starts := map[int32]int64{}
+	for _, c := range changes {
+		starts[c.Partition] = c.New
+	}
+	trimmed, err := cluster.DeleteRecords(ctx, name, starts)
+	for i, c := range changes {
+		changes[i].Applied = trimmed[c.Partition]
+	}
+	if len(trimmed) > 0 {
+		t.out.applied = fmt.Sprintf("trimmed %s of topic %s", output.Count(len(trimmed), "partition", "partitions"), name)
+	}
+	return err
+}
