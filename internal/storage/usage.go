@@ -26,6 +26,9 @@ func (u *Usage) Set(batchBytes int64, segments int) {
 	u.Add(batchBytes + int64(segments)*SegmentOverhead - u.bytes)
 }
 
+// Bytes returns the size of the log, including SegmentOverhead.
+func (u *Usage) Bytes() int64 { return u.bytes }
+
 // Add changes the size of the log by n bytes.
 func (u *Usage) Add(n int64) {
 	u.bytes += n
@@ -34,3 +37,37 @@ func (u *Usage) Add(n int64) {
 
 // NeedsSpace reports whether the log's tenant is at its limit of storage.
 func (c *Config) NeedsSpace() bool { return c.Holding.AtLimit(tenant.Storage) }
+
+// Retention deletes only whole segments, and only when later ones have replaced them. A
+// segment that fills its tenant's storage would therefore stay. So once a tenant holds
+// earlyRollFill of what it may, each new segment is a small part of its log.
+//
+// The large segments from before hold earlyRollFill at most. The others exceed what retention
+// keeps by two segments per log, so retention can keep half of the limit and writes continue.
+const (
+	earlyRollFill  = 0.25
+	earlyRollParts = 8
+
+	// earlyRollBytes keeps SegmentOverhead and the number of files small. Only a smaller
+	// retention.bytes lowers it, down to minEarlyRollBytes.
+	earlyRollBytes    = 16 * SegmentOverhead
+	minEarlyRollBytes = 2 * SegmentOverhead
+)
+
+// SegmentLimit returns the size that a segment with several batches may reach, in a log that
+// has logBytes.
+func (c *Config) SegmentLimit(logBytes int64) int64 {
+	if c.Holding.Fill(tenant.Storage) < earlyRollFill {
+		return c.SegmentBytes
+	}
+	least := int64(earlyRollBytes)
+	if c.RetentionBytes >= 0 {
+		least = min(least, max(c.RetentionBytes/2, minEarlyRollBytes))
+		logBytes = min(logBytes, c.RetentionBytes)
+	}
+	return min(c.SegmentBytes, max(logBytes/earlyRollParts, least))
+}
+
+// ShortOfSpace reports whether the log's tenant is so close to its limit of storage that
+// retention must keep up with each append.
+func (c *Config) ShortOfSpace() bool { return c.Holding.Fill(tenant.Storage) >= 0.75 }

@@ -105,6 +105,31 @@ func (h *Holding) AtLimit(r Resource) bool {
 	return j.Enforced() && j.Cause != Full
 }
 
+// Fill returns which part of its limit or fair part of r the tenant of h holds, whichever is
+// tighter, or 0 if it has neither. An observed limit counts, because it may be enforced next.
+func (h *Holding) Fill(r Resource) (part float64) {
+	if h == nil || h.unlimited.Load() {
+		return 0
+	}
+	a := h.account.Load()
+	if pool := a.pool.Load(); pool.applies(r) {
+		part = float64(a.total(r)) / float64(pool.Limits[r])
+	}
+	if fair, applies := h.ledger.fairPart(a, r); applies {
+		part = max(part, float64(a.used[r].Load())/float64(max(fair, 1)))
+	}
+	return part
+}
+
+// fairPart returns the most of r that the fair rule allows a tenant now.
+func (l *Ledger) fairPart(a *account, r Resource) (most int64, applies bool) {
+	budget := l.pots[r].budget.Load()
+	if budget == nil || a.name.IsZero() || !l.isShared(a, r) {
+		return 0, false
+	}
+	return limit.FairMax(budget.Size - (l.Total(r) - a.used[r].Load())), true
+}
+
 // wanted returns the growth of r that this broker has recently rejected, or 0.
 func (a *account) wanted(r Resource) int64 {
 	if last := a.lastRejected[r].Load(); last != nil && time.Since(last.at) < wantedFor {

@@ -3,8 +3,6 @@ package tenant
 import (
 	"slices"
 	"time"
-
-	"kaasd/internal/limit"
 )
 
 // Status is a snapshot of one tenant on this broker.
@@ -89,9 +87,7 @@ func (l *Ledger) status(a *account) Status {
 		s.Total[r] = a.total(r)
 		s.RejectedBy[r] = a.rejectedBy(r)
 		s.Counters.Rejections[r] = a.rejections[r].Load()
-		if budget := l.pots[r].budget.Load(); budget != nil && !a.name.IsZero() && l.isShared(a, r) {
-			s.Fair[r] = limit.FairMax(budget.Size - (l.Total(r) - s.Used[r]))
-		}
+		s.Fair[r], _ = l.fairPart(a, r)
 	}
 	if c := l.cluster.Load(); c != nil && !c.peers.IsController() {
 		s.Used[Partitions] = 0

@@ -175,3 +175,29 @@ func describeHoldings(response admin.Tenants) map[string]string {
 	}
 	return described
 }
+
+func TestLoweringRetentionFreesATenantAtItsLimit(t *testing.T) {
+	onOneAndThreeBrokers(t, func(t *testing.T, brokers int) {
+		f := startTwoTenants(t, brokers, poolWith("max_storage: 4MiB"))
+		expectEqual(t, "creation", f.dial(alice).tryCreate("big", 1).ErrorCode, kafka.NoError)
+		client := f.client(alice, kgo.ProducerBatchCompression(kgo.NoCompression()))
+		fillTopic(t, client, 100_000)
+		f.expectBobUnharmed()
+
+		admin := kadm.NewClient(client)
+		altered, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.bytes", Value: ptr("1000000")}}, "big")
+		noErrors(t, err)
+		noErrors(t, altered[0].Err)
+		for range 50 { // more than the limit once again
+			eventually(t, "a record is accepted", func() bool {
+				return client.ProduceSync(t.Context(), &kgo.Record{Topic: "big", Value: make([]byte, 100_000)}).FirstErr() == nil
+			})
+		}
+		starts, startErr := admin.ListStartOffsets(t.Context(), "big")
+		ends, endErr := admin.ListEndOffsets(t.Context(), "big")
+		noErrors(t, startErr, endErr)
+		if kept := ends["big"][0].Offset - starts["big"][0].Offset; kept < 10 {
+			t.Errorf("%d records are left, want the 10 that retention.bytes keeps", kept)
+		}
+	})
+}

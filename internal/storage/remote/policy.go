@@ -111,6 +111,9 @@ func (l *Log) checkpointDue(now time.Time, lag int64, all *survey) bool {
 		interval = lazyAge
 	}
 	maxBytes, maxAge := archive.CheckpointLimits(l.config, interval)
+	if early := l.config.SegmentLimit(l.usage.Bytes()); early < l.config.SegmentBytes {
+		maxBytes = min(maxBytes, early) // retention deletes nothing from the tail
+	}
 	switch {
 	case !list[0].block.own && l.session.takeovers.Load() == 0:
 		maxAge = min(maxAge, inheritedAge)

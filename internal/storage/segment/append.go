@@ -51,6 +51,9 @@ func (l *Log) append(op *appendOp) (storage.Appended, error) {
 	if op.grown > 0 {
 		l.waiters.Grew(op.grown, stable)
 	}
+	if err == nil && op.marker == nil {
+		l.retainIfShortOfSpace()
+	}
 	if mustSync {
 		return a, l.Sync(context.Background())
 	}
@@ -265,7 +268,7 @@ func (l *Log) mustRoll(seg *segment, b record.Batch, now time.Time, cfg *storage
 	if size == 0 {
 		return false
 	}
-	limit := min(cfg.SegmentBytes, math.MaxInt32)
+	limit := min(cfg.SegmentLimit(l.usage.Bytes()), math.MaxInt32)
 	if size+int64(len(b)) > limit || l.end.Load()+int64(b.LastOffsetDelta())-seg.base > math.MaxInt32 {
 		return true
 	}

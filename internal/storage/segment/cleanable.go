@@ -60,6 +60,7 @@ func (l cleanable) State(ctx context.Context, now time.Time) (compact.State, err
 	l.rollIfOlder(cfg.Compaction.MaxLag, now)
 	l.mu.Lock()
 	s := compact.State{Config: *cfg, Progress: l.cleaned, Start: l.start.Load()}
+	s.Config.SegmentBytes = cfg.SegmentLimit(l.usage.Bytes())
 	list, stable := l.segments(), min(l.hw.Load(), l.firstUnstable.Load())
 	l.mu.Unlock()
 	hasLag := cfg.Compaction.MinLag > 0 || cfg.Compaction.MaxLag > 0

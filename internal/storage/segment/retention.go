@@ -31,6 +31,18 @@ func (l *Log) retainAfterRoll(ctx context.Context, now time.Time) {
 	})
 }
 
+// retainIfShortOfSpace applies retention.bytes in the producer's goroutine. A fast producer
+// could otherwise outrun the background pass, and lose records to its tenant's limit.
+func (l *Log) retainIfShortOfSpace() {
+	cfg := l.cfg.Load()
+	if cfg.RetentionBytes < 0 || !cfg.ShortOfSpace() {
+		return
+	}
+	if list := l.segments(); len(list) > 1 && sizeOf(list[1:]) >= cfg.RetentionBytes {
+		l.deleteSegmentsBelow(list[1].base)
+	}
+}
+
 // needsRetention reports whether a pass may have work to do. It uses the
 // checkpoint to avoid loading idle logs.
 func (l *Log) needsRetention(now time.Time, cfg *storage.Config) bool {

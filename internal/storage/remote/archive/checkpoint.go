@@ -48,7 +48,7 @@ type Origin struct {
 // CheckpointLimits returns the size and age at which batches are due for a checkpoint.
 // Retention and compaction see only archived batches, so their configs lower the limits.
 func CheckpointLimits(c storage.Config, interval time.Duration) (bytes int64, age time.Duration) {
-	bytes, age = segmentBytes(&c), interval
+	bytes, age = segmentBytes(c.SegmentBytes), interval
 	if c.RetentionBytes >= 0 {
 		bytes = min(bytes, c.RetentionBytes)
 	}
@@ -60,9 +60,9 @@ func CheckpointLimits(c storage.Config, interval time.Duration) (bytes int64, ag
 }
 
 // segmentBytes returns the size limit of a segment with several batches.
-func segmentBytes(c *storage.Config) int64 {
-	if c.SegmentBytes > 0 {
-		return min(c.SegmentBytes, maxSegmentBytes)
+func segmentBytes(configured int64) int64 {
+	if configured > 0 {
+		return min(configured, maxSegmentBytes)
 	}
 	return maxSegmentBytes
 }
@@ -151,7 +151,7 @@ func (l *Log) split(ctx context.Context, draft *manifest, c Checkpoint, allowGap
 	}
 	var w *segmentWriter
 	pos := int64(0)
-	limit := segmentBytes(l.config.Load())
+	limit := segmentBytes(l.config.Load().SegmentLimit(draft.Size + c.Size))
 	err = scanBatches(io.NewSectionReader(c.Data, 0, c.Size), c.Size, func(b record.Batch) error {
 		pos += b.Size()
 		if w == nil && b.NextOffset() <= draft.End {

@@ -120,7 +120,8 @@ func (l *Log) concatenate(run []segment) compact.Content {
 
 // rewriteBytes limits the input of replace, whose output takes space from the cache.
 func (l *Log) rewriteBytes(c *storage.Config) int64 {
-	return min(segmentBytes(c), max(l.store.o.CacheBytes/(2*maxLargeMerges), blockBytes))
+	limit := segmentBytes(c.SegmentLimit(l.current.Load().Size))
+	return min(limit, max(l.store.o.CacheBytes/(2*maxLargeMerges), blockBytes))
 }
 
 // rewrite is the reason for replacing segments, and a metric label.
