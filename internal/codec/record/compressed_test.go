@@ -60,7 +60,7 @@ var initialProcs = runtime.GOMAXPROCS(0)
 
 func checkSlotsReleased(t *testing.T) {
 	t.Helper()
-	if pooledSlots.free != initialProcs || oversizedSlot.free != 1 {
+	if pooledSlots.Free() != initialProcs || oversizedSlot.Free() != 1 {
 		t.Fatal("a decoder slot was not released")
 	}
 }

@@ -28,9 +28,7 @@ func TestSlotsServeTenantsInTurn(t *testing.T) {
 			synctest.Wait()
 		}
 		time.Sleep(time.Minute)
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if served != "aabcabaa" || last.waited != 3*time.Second {
+		if s.Free() != 1 || served != "aabcabaa" || last.waited != 3*time.Second {
 			t.Errorf("served %s, and c waited %v, want aabcabaa and 3s", served, last.waited)
 		}
 	})

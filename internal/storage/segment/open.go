@@ -17,6 +17,7 @@ import (
 	"kaasd/internal/storage/compact"
 	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
+	"kaasd/internal/turns"
 )
 
 // recoverThreads is the number of logs recovered in parallel.
@@ -68,7 +69,7 @@ func newStore(o Options, log *zap.Logger) *Store {
 		producers: producer.NewLimiter(o.ProducerBytes),
 		buffers:   newBufferPool(o.ReadBufferBytes),
 		disk:      &disk{fs: o.FS, dir: o.Dir, reserve: o.DiskReserve},
-		syncs:     semaphore.NewWeighted(int64(o.FlushThreads)),
+		syncs:     turns.New(o.FlushThreads),
 		cold:      semaphore.NewWeighted(int64(o.ColdThreads)),
 		reclaims:  semaphore.NewWeighted(int64(max(o.FlushThreads/4, 1))),
 		stale:     make(chan struct{}, 1),

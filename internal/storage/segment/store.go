@@ -20,6 +20,7 @@ import (
 	"kaasd/internal/storage/compact"
 	"kaasd/internal/storage/producer"
 	"kaasd/internal/storage/vfs"
+	"kaasd/internal/turns"
 )
 
 var errStopped = kafka.Errorf(kafka.KafkaStorageError, "the broker is shutting down")
@@ -48,7 +49,7 @@ type Store struct {
 	buffers   *bufferPool
 	cleaner   *compact.Cleaner
 	disk      *disk
-	syncs     *semaphore.Weighted // limits concurrent fsyncs
+	syncs     *turns.Slots        // limits concurrent fsyncs
 	cold      *semaphore.Weighted // limits concurrent reads of old segments
 	reclaims  *semaphore.Weighted // limits concurrent reclaimDescriptor calls
 	stale     chan struct{}       // requests an early checkpoint

@@ -1,13 +1,13 @@
 package segment
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 	"path"
 
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
+	"kaasd/internal/turns"
 )
 
 // syncJob describes the work of one sync. It is captured under Log.mu and runs without
@@ -46,9 +46,11 @@ func (l *Log) syncLocked(active bool) error {
 	if j.empty() {
 		return nil
 	}
-	_ = l.store.syncs.Acquire(context.Background(), 1) // fails only on cancellation
+	if turn := l.store.syncs.Acquire(l.syncTenant); turn != nil {
+		<-turn
+	}
 	err := l.runJob(j)
-	l.store.syncs.Release(1)
+	l.store.syncs.Release()
 	if f := l.failed.Load(); f != nil { // deleted concurrently, so I/O errors are expected
 		return f.err
 	}
@@ -66,6 +68,14 @@ func (l *Log) syncLocked(active bool) error {
 	l.mu.Unlock()
 	l.waiters.Grew(grown, stable)
 	return nil
+}
+
+// syncTenant returns whose turn a sync takes. Every tenant waits for the internal logs.
+func (l *Log) syncTenant() any {
+	if l.tp.IsInternal() {
+		return turns.Urgent
+	}
+	return l.cfg.Load().Holding.Tenant()
 }
 
 // requeueJob restores the dirty flags after a transient error. Such errors come from

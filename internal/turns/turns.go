@@ -1,0 +1,89 @@
+// Package turns shares a few slots, such as decoders or fsync threads, among tenants.
+package turns
+
+import (
+	"slices"
+	"sync"
+)
+
+// maxUrgentRun is how many urgent callers are served in a row while a tenant waits. It keeps
+// callers that alternate from taking the only slot forever.
+const maxUrgentRun = 4
+
+// Urgent is the tenant of work that everyone depends on. It goes before the other tenants.
+var Urgent any = urgent{}
+
+type urgent struct{}
+
+// Slots is a semaphore that serves waiting tenants round-robin, and each tenant's callers in
+// order. A tenant's first caller thus waits for one caller of each other tenant at most,
+// however many those have. It is safe for concurrent use.
+type Slots struct {
+	mu        sync.Mutex
+	free      int
+	round     []any                   // the tenants that wait, the next one first; without Urgent
+	queues    map[any][]chan struct{} // of each tenant that waits; never empty
+	urgentRun int
+}
+
+// New returns n free slots.
+func New(n int) *Slots { return &Slots{free: n, queues: map[any][]chan struct{}{}} }
+
+// Acquire takes a free slot and returns nil, or returns a channel that is closed when the
+// caller has been given a slot. Only then does it call tenant, for a comparable value.
+func (s *Slots) Acquire(tenant func() any) <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.free > 0 {
+		s.free--
+		return nil
+	}
+	key := tenant()
+	if s.queues[key] == nil && key != Urgent {
+		s.round = append(s.round, key)
+	}
+	turn := make(chan struct{})
+	s.queues[key] = append(s.queues[key], turn)
+	return turn
+}
+
+// Release passes a slot to the next caller.
+func (s *Slots) Release() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	urgentIsNext := len(s.round) == 0 || s.urgentRun < maxUrgentRun
+	switch {
+	case s.queues[Urgent] != nil && urgentIsNext:
+		s.urgentRun++
+		s.serve(Urgent)
+	case len(s.round) > 0:
+		s.urgentRun = 0
+		tenant := s.round[0]
+		s.round = slices.Delete(s.round, 0, 1)
+		s.serve(tenant)
+		if s.queues[tenant] != nil {
+			s.round = append(s.round, tenant)
+		}
+	default:
+		s.urgentRun = 0
+		s.free++
+	}
+}
+
+// serve gives a slot to the first caller of a tenant.
+func (s *Slots) serve(tenant any) {
+	queue := s.queues[tenant]
+	close(queue[0])
+	if len(queue) == 1 {
+		delete(s.queues, tenant)
+		return
+	}
+	s.queues[tenant] = queue[1:]
+}
+
+// Free returns the number of slots that nobody holds.
+func (s *Slots) Free() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.free
+}
