@@ -2,10 +2,12 @@ package handlers
 
 import (
 	"slices"
+	"time"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/partition"
+	"kaasd/internal/quota/bucket"
 	"kaasd/internal/storage"
 )
 
@@ -18,12 +20,16 @@ var timestampMinVersion = map[int64]int16{
 
 // ListOffsets (key 2, KIP-79, KIP-98, KIP-320, KIP-734): v1-11, flexible from v6.
 //
-// Differs from Kafka: the replica ID is ignored, and there is no tiered storage.
+// Differs from Kafka: the replica ID is ignored, and there is no tiered storage. The batches
+// that a lookup by time reads are charged to the fetch limits.
 func (h *Handlers) listOffsets(c *call, req *message.ListOffsetsRequest) (*message.ListOffsetsResponse, error) {
 	req.Topics = slices.DeleteFunc(req.Topics, func(t message.ListOffsetsTopic) bool { return len(t.Partitions) == 0 })
 	duplicates := duplicatePartitions(req)
 	topics, err := listOffsetsTopics.distinct(req.Topics)
 	if err != nil {
+		return nil, err
+	}
+	if err := c.admitToSearch(topics); err != nil {
 		return nil, err
 	}
 	resp := &message.ListOffsetsResponse{Topics: make([]message.ListOffsetsResponseTopic, len(topics))}
@@ -88,6 +94,18 @@ func (h *Handlers) offsetOf(c *call, topic string, p *message.ListOffsetsPartiti
 		return partition.NoOffset, err
 	}
 	var found storage.TimeOffset
-	c.yield(func() { found, err = log.ListOffset(c.ctx, p.CurrentLeaderEpoch, p.Timestamp, committed) })
+	ctx, searched := c.ctx, 0
+	if isSearch(*p) {
+		ctx = storage.CountSearched(ctx, &searched)
+	}
+	c.yield(func() { found, err = log.ListOffset(ctx, p.CurrentLeaderEpoch, p.Timestamp, committed) })
+	if searched > 0 {
+		c.throttle = bucket.Larger(c.throttle, c.quotas().ChargeSearch(t.Name, searched, time.Now()))
+	}
 	return found, err
+}
+
+// isSearch reports whether a lookup may read records.
+func isSearch(p message.ListOffsetsPartition) bool {
+	return p.Timestamp >= 0 || p.Timestamp == partition.MaxTimestamp
 }

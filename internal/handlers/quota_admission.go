@@ -3,6 +3,7 @@ package handlers
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"kaasd/internal/codec"
@@ -19,6 +20,7 @@ import (
 type admission struct {
 	clientID                   string // only a prefix if the ID is long
 	request, produce, mutation bool
+	poolWork, search           bool
 }
 
 // once sets a flag and reports whether it was unset.
@@ -43,6 +45,12 @@ func (s *session) admitToQuotas(key kafka.APIKey, version int16, size int, head 
 	}
 	if s.h.Quotas.HasRequestQuotas() && once(&s.admission.request) {
 		admit(model.Request, 0)
+	}
+	// A member that reconnects sends ApiVersions before its heartbeat.
+	isCapped := key == kafka.KeyApiVersions || keepsMemberAlive(key)
+	if s.h.Quotas.HasRequestQuotas() && !isCapped && once(&s.admission.poolWork) {
+		now := time.Now()
+		longest = quota.LongerMute(longest, s.quotaClient(s.admission.clientID).JoinPoolWork(now), now)
 	}
 	if key == kafka.KeyProduce && once(&s.admission.produce) {
 		admit(model.Produce, size)
@@ -96,6 +104,29 @@ func (c *call) admitToTopics(req *message.ProduceRequest) error {
 			if err := c.awaitMute(c.pauseMembers(m)); err != nil {
 				return fmt.Errorf("wait for the rule of a topic: %w", err)
 			}
+		}
+	}
+	return nil
+}
+
+// admitToSearch waits for the fetch limits before a connection first looks up a time in a
+// topic. Other lookups read no records, and must not wait for the debt of consumers.
+func (c *call) admitToSearch(topics []message.ListOffsetsTopic) error {
+	for i := range topics {
+		name := topics[i].Name
+		if !slices.ContainsFunc(topics[i].Partitions, isSearch) || !c.isAuthorized(kafka.OpDescribe, kafka.TopicResource(name)) {
+			continue
+		}
+		now := time.Now()
+		m := c.quotas().JoinSearch(name, now)
+		if once(&c.admission.search) {
+			m = quota.LongerMute(m, c.quotas().Join(model.Fetch, 0, now), now)
+		}
+		if m == nil {
+			continue
+		}
+		if err := c.awaitMute(c.pauseMembers(m)); err != nil {
+			return fmt.Errorf("wait for a fetch limit: %w", err)
 		}
 	}
 	return nil

@@ -43,14 +43,28 @@ func (c *call) chargeTime() {
 	case c.preAuth:
 		c.deferred.Add(int64(c.charged))
 	case c.exempt:
-		c.throttle = bucket.Larger(c.throttle, c.quotas().ProduceWork(c.charged, false, now))
-	case c.header.Key == kafka.KeyProduce:
-		owed := time.Duration(c.deferred.Swap(0))
-		c.throttle = bucket.Larger(c.throttle, c.quotas().ProduceWork(c.charged+owed, true, now))
+		c.throttle = bucket.Larger(c.throttle, c.quotas().UnacknowledgedWork(c.charged, now))
+	case keepsMemberAlive(c.header.Key):
+		own, other := c.charged, time.Duration(c.deferred.Swap(0))
+		if c.keptAlive {
+			own, other = own+other, 0
+		}
+		c.throttle = bucket.Larger(c.throttle, c.quotas().KeepAliveWork(own, other, now))
 	default:
 		owed := time.Duration(c.deferred.Swap(0))
 		c.throttle = bucket.Larger(c.throttle, c.quotas().Work(c.charged+owed, now))
 	}
+	c.keptAlive = keepsMemberAlive(c.header.Key)
+}
+
+// keepsMemberAlive reports whether a group removes a member that is late with a request.
+func keepsMemberAlive(key kafka.APIKey) bool {
+	switch key {
+	case kafka.KeyHeartbeat, kafka.KeyJoinGroup, kafka.KeySyncGroup,
+		kafka.KeyConsumerGroupHeartbeat, kafka.KeyShareGroupHeartbeat, kafka.KeyStreamsGroupHeartbeat:
+		return true
+	}
+	return false
 }
 
 // deferRemainingTime defers the handling time since chargeTime.

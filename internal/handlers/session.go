@@ -37,6 +37,7 @@ type session struct {
 	client    *quota.Client // cached for clientID
 	clientID  string
 	admission admission
+	keptAlive bool         // the last request that was charged keeps a member alive
 	members   []membership // least recently active first
 	deferred  atomic.Int64 // nanoseconds to charge with the next request
 

@@ -15,7 +15,7 @@ func TestPoolRequestIsPerBrokerInClusterScope(t *testing.T) {
 			b.wg.Go(func() {
 				for client := b.e.Client("a", ""); c.Context().Err() == nil; {
 					w.bytes.Add(100)
-					throttle := client.ProduceWork(100*time.Millisecond, true, time.Now())
+					throttle := client.Work(100*time.Millisecond, time.Now())
 					time.Sleep(time.Duration(max(throttle.Millis(), 1)) * time.Millisecond)
 				}
 			})

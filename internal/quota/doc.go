@@ -45,7 +45,7 @@
 //	FetchTopic     per read, for the topic rules
 //	Grant.Settle   once, with the size of the response
 //
-// A produce calls JoinTopic and ChargeTopic per topic, and then Charge and ProduceWork. A
+// A produce calls JoinTopic and ChargeTopic per topic, and then Charge and Work. A
 // pool or topic rule in debt throttles a connection only for what it takes beyond an equal
 // part; see equal_part.go.
 //

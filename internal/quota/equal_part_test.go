@@ -115,7 +115,7 @@ func TestBurstChangesOnReload(t *testing.T) {
 }
 
 func TestPoolRequestHoldsAgainstManyConnections(t *testing.T) {
-	for _, acknowledged := range []bool{true, false} {
+	for _, work := range []func(*Client, time.Duration, time.Time) bucket.Throttle{(*Client).Work, (*Client).UnacknowledgedWork} {
 		for _, e := range []func() *Enforcer{plainEnforcer, func() *Enforcer { return newKafka() }} {
 			simulateKind(t, model.Produce, e, "pools: [{name: p, users: [a], request: 50%}]", func(s *simulation) {
 				var w workload
@@ -123,7 +123,7 @@ func TestPoolRequestHoldsAgainstManyConnections(t *testing.T) {
 					s.wg.Go(func() {
 						for c := s.e.Client("a", ""); s.Context().Err() == nil; {
 							w.bytes.Add(100)
-							throttle := c.ProduceWork(100*time.Millisecond, acknowledged, time.Now())
+							throttle := work(c, 100*time.Millisecond, time.Now())
 							time.Sleep(max(bucket.ToDuration(throttle.Wait()), time.Millisecond))
 						}
 					})
@@ -136,16 +136,16 @@ func TestPoolRequestHoldsAgainstManyConnections(t *testing.T) {
 	}
 }
 
-func TestPoolRequestCapsOtherAPIsAndObserves(t *testing.T) {
+func TestPoolRequestCapsHeartbeatsAndObserves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, now := newEnforcer(), time.Now()
 		setPolicy(t, e, "pools: [{name: p, users: [a], request: 10}, {name: q, users: [b], request: 10, mode: observe}]")
 		c := e.Client("a", "")
-		if got := c.Work(time.Minute, now).Millis(); got != 1000 {
+		if got := c.KeepAliveWork(time.Minute, 0, now).Millis(); got != 1000 {
 			t.Errorf("throttle = %d ms, want one window", got)
 		}
-		if got := c.ProduceWork(time.Second, true, now).Millis(); got != 21_000 {
-			t.Errorf("produce throttle = %d ms, want the capped 11 s and its own 10 s", got)
+		if got := c.Work(time.Second, now).Millis(); got != 21_000 {
+			t.Errorf("throttle of another API = %d ms, want the capped 11 s and its own 10 s", got)
 		}
 		if e.Client("b", "").Work(time.Second, now).Muted() {
 			t.Error("an observed pool is throttled")

@@ -16,7 +16,8 @@ import (
 //
 // A held connection waits for the debt that exists when it arrives. Held
 // connections are released one by one, in order, at the bucket's rate. For
-// Request they do not queue, because that throttle is capped at one window.
+// Request they do not queue, because that throttle is capped at one window;
+// but see JoinPoolWork.
 // A pool or topic rule does not hold a request that fits into an equal part of it.
 // Topic rules are separate; see JoinTopic.
 func (c *Client) Join(k model.Kind, size int, now time.Time) *Mute {
@@ -34,12 +35,16 @@ func (c *Client) Join(k model.Kind, size int, now time.Time) *Mute {
 	if k >= sharedKinds {
 		return longest
 	}
-	limits := &c.record.State.binding.Load().limits
-	longest = LongerMute(longest, c.joinShared(limits[k], size, maxWait, now), now)
-	if k == model.Produce { // see ProduceWork
-		longest = LongerMute(longest, c.joinShared(limits[model.Request], 0, maxWait, now), now)
+	return LongerMute(longest, c.joinShared(c.record.State.binding.Load().limits[k], size, maxWait, now), now)
+}
+
+// JoinPoolWork is Join for the first request that Work charges. It waits for the whole debt
+// of the pool's request time.
+func (c *Client) JoinPoolWork(now time.Time) *Mute {
+	if c.rejected != nil {
+		return nil
 	}
-	return longest
+	return c.joinShared(c.record.State.binding.Load().limits[model.Request], 0, bucket.MaxDebt, now)
 }
 
 // HasProduceTopicLimits reports whether MustJoinTopic can return true.
@@ -55,6 +60,10 @@ func (c *Client) MustJoinTopic(topic string) bool {
 // JoinTopic is Join for the rules of a topic that the connection is about to produce to.
 // It joins each rule once.
 func (c *Client) JoinTopic(topic string, size int, now time.Time) *Mute {
+	return c.joinTopic(model.Produce, topic, size, now)
+}
+
+func (c *Client) joinTopic(k model.Kind, topic string, size int, now time.Time) *Mute {
 	if c.rejected != nil {
 		return nil
 	}
@@ -62,7 +71,7 @@ func (c *Client) JoinTopic(topic string, size int, now time.Time) *Mute {
 		c.joined = map[*sharedLimit]bool{}
 	}
 	var unjoined []*sharedLimit
-	for _, l := range c.topicLimits(model.Produce, topic) {
+	for _, l := range c.topicLimits(k, topic) {
 		if !c.joined[l] {
 			c.joined[l] = true
 			unjoined = append(unjoined, l)

@@ -10,12 +10,16 @@ import (
 // ChargeTopic charges n produced bytes to the rules that match a topic. Call it for
 // each topic of a request, and then Charge for the whole request.
 func (c *Client) ChargeTopic(topic string, n int, now time.Time) bucket.Throttle {
-	limits := c.topicLimits(model.Produce, topic)
+	return c.chargeTopic(model.Produce, topic, n, now)
+}
+
+func (c *Client) chargeTopic(k model.Kind, topic string, n int, now time.Time) bucket.Throttle {
+	limits := c.topicLimits(k, topic)
 	if len(limits) == 0 {
 		return bucket.Throttle{}
 	}
 	t, excess := c.chargeAll(limits, n, c.clock.Ticks(now))
-	c.noteTopic(model.Produce, limits, excess)
+	c.noteTopic(k, limits, excess)
 	return t
 }
 

@@ -1,6 +1,25 @@
 package storage
 
-import "kaasd/internal/codec/record"
+import (
+	"context"
+
+	"kaasd/internal/codec/record"
+)
+
+type searchedKey struct{}
+
+// CountSearched returns a context for one call of Log.OffsetFor or Log.MaxTimestamp, which
+// adds the size of each batch that it reads to *bytes.
+func CountSearched(ctx context.Context, bytes *int) context.Context {
+	return context.WithValue(ctx, searchedKey{}, bytes)
+}
+
+// NoteSearched is how a Log reports such a batch.
+func NoteSearched(ctx context.Context, b record.Batch) {
+	if bytes, ok := ctx.Value(searchedKey{}).(*int); ok {
+		*bytes += len(b)
+	}
+}
 
 // NoTimeOffset is the result of a timestamp lookup that finds no record.
 var NoTimeOffset = TimeOffset{Offset: -1, Timestamp: -1, Epoch: -1}

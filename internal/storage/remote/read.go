@@ -167,5 +167,6 @@ func (l *Log) MaxTimestamp(ctx context.Context) (storage.TimeOffset, error) {
 func (l *Log) readBatch(ctx context.Context, e entry) (record.Batch, error) {
 	b := make(record.Batch, e.size)
 	_, err := (&tailReader{ctx: ctx, session: l.session, batches: entries{e}}).ReadAt(b, 0)
+	storage.NoteSearched(ctx, b)
 	return b, l.clientError(ctx, err)
 }

@@ -161,6 +161,7 @@ func (l *Log) scanBatches(ctx context.Context, seg *segment, ts int64, more func
 			if scratch, err = readBatch(file, b, pos, scratch); err != nil {
 				return err
 			}
+			storage.NoteSearched(ctx, scratch)
 			if !more(scratch) {
 				return nil
 			}

@@ -23,6 +23,7 @@ var contract = map[string]func(*fixture){
 	"SyncCommits":             testSyncCommits,
 	"Watch":                   testWatch,
 	"Timestamps":              testTimestamps,
+	"SearchesAreCounted":      testSearchesAreCounted,
 	"DeleteRecords":           testDeleteRecords,
 	"Idempotence":             testIdempotence,
 	"Restart":                 testRestart,
@@ -164,6 +165,25 @@ func testTimestamps(f *fixture) {
 	got, err = f.log.OffsetFor(f.Context(), 'z')
 	f.must(err)
 	equal(f, "OffsetFor with LogAppendTime", got, storage.TimeOffset{Offset: 6, Timestamp: a.AppendTime, Epoch: epoch})
+}
+
+func testSearchesAreCounted(f *fixture) {
+	for range 3 {
+		f.commit(batch("ab"))
+	}
+	expect := func(when string) {
+		searched := 0
+		_, err := f.log.OffsetFor(storage.CountSearched(f.Context(), &searched), 0)
+		f.must(err)
+		equal(f, "bytes that a lookup reads "+when, searched, len(batch("ab")))
+		_, err = f.log.MaxTimestamp(storage.CountSearched(f.Context(), &searched))
+		f.must(err)
+		equal(f, "bytes that two lookups read "+when, searched, 2*len(batch("ab")))
+	}
+	expect("after a write")
+	_, err := f.log.DeleteRecords(f.Context(), 1) // makes a remote log write a segment
+	f.must(err)
+	expect("after a deletion")
 }
 
 func testDeleteRecords(f *fixture) {

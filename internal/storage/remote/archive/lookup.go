@@ -61,6 +61,7 @@ func (l *Log) firstSince(ctx context.Context, m *manifest, since int64) (storage
 func (l *Log) search(ctx context.Context, m *manifest, recent func(ts int64) bool, visit func(record.Batch) error) error {
 	visitRecent := func(b record.Batch) error {
 		if recent(m.maxTimestampOf(b)) {
+			storage.NoteSearched(ctx, b)
 			return visit(b)
 		}
 		return nil

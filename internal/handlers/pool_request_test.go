@@ -1,0 +1,199 @@
+package handlers
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"kaasd/internal/codec"
+	"kaasd/internal/codec/message"
+	"kaasd/internal/kafka"
+	"kaasd/internal/quota/policy"
+	"kaasd/internal/server"
+)
+
+// floodPool has the clients with the ID "flood".
+func floodPool(pool policy.Pool) *policy.Policy {
+	pool.Name, pool.Weight = "p", 1
+	pool.Selector = policy.Selector{ClientIDs: []policy.Pattern{"flood"}}
+	return &policy.Policy{Pools: []policy.Pool{pool}}
+}
+
+func (r *fixture) connectWithID(clientID string) *peer {
+	p := r.connect(plainListener)
+	p.clientID = clientID
+	return p
+}
+
+// sitOut waits for a mute as the server does.
+func sitOut(m server.Mute) {
+	if m == nil {
+		return
+	}
+	defer m.Done()
+	for left := m.Remaining(time.Now()); left > 0; left = m.Remaining(time.Now()) {
+		select {
+		case <-time.After(left):
+		case <-m.Changed():
+		}
+	}
+}
+
+// request serves a request as the server does, and returns the mute that follows it.
+func (p *peer) request(key kafka.APIKey, version int16, req codec.Message) server.Mute {
+	frame := p.frame(key, version, req)
+	held, err := p.session.Admit(len(frame), frame)
+	if err != nil {
+		p.t.Error(err)
+	}
+	sitOut(held)
+	resp, err := p.session.Serve(p.ctx, &server.Request{Frame: frame, Received: time.Now()})
+	if err != nil {
+		p.t.Error(err)
+	}
+	return resp.Mute
+}
+
+// flood repeats a request on 20 connections, or on a new one each time. It calls during while
+// they run, and returns the requests per second of ten minutes.
+func (r *fixture) flood(key kafka.APIKey, version int16, req codec.Message, reconnect bool, during func()) float64 {
+	var served atomic.Int64
+	var stopped atomic.Bool
+	var wg sync.WaitGroup
+	for range 20 {
+		wg.Go(func() {
+			for p := r.connectWithID("flood"); !stopped.Load(); time.Sleep(10 * time.Millisecond) {
+				if !reconnect {
+					sitOut(p.request(key, version, req))
+					served.Add(1)
+					continue
+				}
+				sitOut(p.request(kafka.KeyApiVersions, 0, &message.ApiVersionsRequest{}))
+				if m := p.request(key, version, req); m != nil {
+					m.Done()
+				}
+				served.Add(1)
+				p.session.End()
+				p = r.connectWithID("flood")
+			}
+		})
+	}
+	time.Sleep(time.Minute)
+	before := served.Load()
+	time.Sleep(10 * time.Minute)
+	rate := float64(served.Load()-before) / 600
+	during()
+	stopped.Store(true)
+	wg.Wait()
+	return rate
+}
+
+func TestConnectionsDoNotRaiseAPoolsRequestLimit(t *testing.T) {
+	const cost = 20 * time.Millisecond // one second of the limit
+	for _, key := range []kafka.APIKey{kafka.KeyListOffsets, kafka.KeyDescribeGroups, kafka.KeyMetadata} {
+		for _, reconnect := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				r := newFixture(t)
+				r.Quotas.SetPolicy(floodPool(policy.Pool{Request: 2}))
+				r.slowDown(key, cost)
+				api, _ := message.Lookup(key)
+				times := r.flood(key, 1, api.NewRequest(), reconnect, func() {
+					start := time.Now()
+					sitOut(r.connectWithID("other").request(key, 1, api.NewRequest()))
+					if took := time.Since(start); took != cost {
+						t.Errorf("%s: another tenant's request took %v, want %v", key, took, cost)
+					}
+					start = time.Now()
+					member := r.connectWithID("flood")
+					sitOut(member.request(kafka.KeyApiVersions, 0, &message.ApiVersionsRequest{}))
+					sitOut(member.request(kafka.KeyHeartbeat, 0, &message.HeartbeatRequest{}))
+					if took := time.Since(start); took > 3*time.Second {
+						t.Errorf("%s: a member of the pool took %v to reconnect and heartbeat, want 3 s at most", key, took)
+					}
+				})
+				t.Logf("%s, reconnect=%v: %.2f times the limit", key, reconnect, times)
+				if times < 0.9 || times > 1.1 {
+					t.Errorf("%s, reconnect=%v: the pool uses %.2f times its limit, want 1", key, reconnect, times)
+				}
+			})
+		}
+	}
+}
+
+func TestPoolCapsOnlyTheThrottleOfRequestsThatKeepAMemberAlive(t *testing.T) {
+	for key, want := range map[kafka.APIKey]time.Duration{
+		kafka.KeyHeartbeat: time.Second, kafka.KeyJoinGroup: time.Second, kafka.KeySyncGroup: time.Second,
+		kafka.KeyConsumerGroupHeartbeat: time.Second, kafka.KeyShareGroupHeartbeat: time.Second,
+		kafka.KeyStreamsGroupHeartbeat: time.Second, kafka.KeyListGroups: 49 * time.Second,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newFixture(t)
+			r.Quotas.SetPolicy(floodPool(policy.Pool{Request: 2}))
+			r.slowDown(key, time.Second)
+			api, _ := message.Lookup(key)
+			if got := r.connectWithID("flood").send(key, 1, api.NewRequest()).muted(); !about(got, want) {
+				t.Errorf("%s: muted for %v, want %v", key, got, want)
+			}
+		})
+	}
+}
+
+// Sending a large response is charged with the next request.
+func TestHeartbeatDoesNotCancelTheDebtOfAnotherRequest(t *testing.T) {
+	for first, want := range map[kafka.APIKey]time.Duration{kafka.KeyListGroups: 49 * time.Second, kafka.KeyHeartbeat: 11 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newFixture(t)
+			r.Quotas.SetPolicy(floodPool(policy.Pool{Request: 2}))
+			p := r.connectWithID("flood")
+			api, _ := message.Lookup(first)
+			p.send(first, 1, api.NewRequest())
+			p.session.Sent(time.Second)
+			p.send(kafka.KeyHeartbeat, 1, &message.HeartbeatRequest{})
+			if got := p.send(kafka.KeyListGroups, 1, &message.ListGroupsRequest{}).muted(); !about(got, want) {
+				t.Errorf("after %s: muted for %v, want %v", first, got, want)
+			}
+		})
+	}
+}
+
+func TestLookupsByTimeCountAsFetched(t *testing.T) {
+	const size = 100_000 // one second of each limit
+	budget := policy.Budget{Fetch: size}
+	lookup := func(topic string, ts int64) *message.ListOffsetsRequest {
+		partitions := []message.ListOffsetsPartition{{Timestamp: ts, CurrentLeaderEpoch: -1}}
+		return &message.ListOffsetsRequest{Topics: []message.ListOffsetsTopic{{Name: topic, Partitions: partitions}}}
+	}
+	for name, limit := range map[string]func(*fixture){
+		"quota": func(r *fixture) { r.set(entry("client-id=flood", kafka.ConsumerByteRate, float64(size))) },
+		"pool":  func(r *fixture) { r.Quotas.SetPolicy(floodPool(policy.Pool{Budget: budget})) },
+		"topic rule": func(r *fixture) {
+			r.Quotas.SetPolicy(&policy.Policy{Topics: []policy.Topic{{Name: "logs", Budget: budget}}})
+		},
+	} {
+		for ts, reconnect := range map[int64]bool{0: false, 1: true, -3: true} {
+			t.Run(fmt.Sprint(name, " ", ts), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					r := newFixture(t, withKafkaModel)
+					for _, topic := range []string{"logs", "orders"} {
+						r.connect(plainListener).produce(13, "", r.topic(topic, 1).ID, sized(size))
+					}
+					limit(r)
+					times := r.flood(kafka.KeyListOffsets, 7, lookup("logs", ts), reconnect, func() {
+						start := time.Now()
+						sitOut(r.connectWithID("other").request(kafka.KeyListOffsets, 7, lookup("orders", ts)))
+						sitOut(r.connectWithID("flood").request(kafka.KeyListOffsets, 7, lookup("logs", -1)))
+						if took := time.Since(start); took > 0 {
+							t.Errorf("another tenant's lookup and that of the end offset took %v, want no wait", took)
+						}
+					})
+					if times < 0.9 || times > 1.1 {
+						t.Errorf("the lookups read %.2f times the limit, want 1", times)
+					}
+				})
+			})
+		}
+	}
+}
