@@ -2,6 +2,7 @@ package certificate
 
 import (
 	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 	"slices"
 	"time"
@@ -19,13 +20,7 @@ type CABundle struct {
 	origin Input
 }
 
-// ParseCAs parses a PEM bundle, a PKCS12 trust store or a JKS trust store.
-func ParseCAs(data []byte, password string) (*x509.CertPool, error) {
-	b, err := NewCABundle(Input{Data: data, Password: password})
-	return b.Pool, err
-}
-
-// NewCABundle is like ParseCAs, but its errors name the input.
+// NewCABundle parses a PEM bundle, a PKCS12 trust store or a JKS trust store. Its errors name the input.
 func NewCABundle(in Input) (CABundle, error) {
 	certs, err := trustedCertificates(in.Data, in.Password)
 	if err != nil {
@@ -50,6 +45,15 @@ func trustedCertificates(data []byte, password string) ([]*x509.Certificate, err
 
 // Count returns the number of certificates.
 func (b CABundle) Count() int { return len(b.certs) }
+
+// PEM returns the certificates in PEM, whatever format they were read from.
+func (b CABundle) PEM() string {
+	var text []byte
+	for _, c := range b.certs {
+		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
+	}
+	return string(text)
+}
 
 // Equal reports whether both bundles hold the same certificates in the same order.
 func (b CABundle) Equal(other CABundle) bool {

@@ -36,10 +36,11 @@ func wantError(t *testing.T, name string, err error, want string) {
 }
 
 func TestKeyStores(t *testing.T) {
-	roots, err := ParseCAs(readStore(t, "ca.crt"), "")
+	cas, err := NewCABundle(Input{Data: readStore(t, "ca.crt")})
 	if err != nil {
 		t.Fatal(err)
 	}
+	roots := cas.Pool
 	for name, key := range map[string]string{
 		"keystore.p12": "", "keystore.jks": keyPassword, "ca-first.p12": storePassword,
 		"openssl.p12": "", "openssl-legacy.p12": "", "converted.jks": "",
@@ -105,7 +106,7 @@ func TestTrustStoreErrors(t *testing.T) {
 		{"openssl.p12", storePassword, "keytool -importcert"},
 		{"openssl-legacy.p12", storePassword, "keytool -importcert"},
 	} {
-		_, err := ParseCAs(readStore(t, test.file), test.password)
+		_, err := NewCABundle(Input{Data: readStore(t, test.file), Password: test.password})
 		wantError(t, test.file, err, test.want)
 	}
 }

@@ -56,11 +56,11 @@ func trustTestStores(t *testing.T) *tls.Config {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pool, err := certificate.ParseCAs(data, "")
+	cas, err := certificate.NewCABundle(certificate.Input{Data: data})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &tls.Config{RootCAs: pool}
+	return &tls.Config{RootCAs: cas.Pool}
 }
 
 func TestConfiguredPasswordsWorkAndStayHidden(t *testing.T) {

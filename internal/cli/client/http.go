@@ -44,10 +44,11 @@ func NewHTTP(o HTTPOptions) (*HTTP, error) {
 	if err := validateURL(o.URL); err != nil {
 		return nil, err
 	}
-	config := &tls.Config{MinVersion: tls.VersionTLS12}
-	if config.RootCAs, err = loadCAs(property{"--http-ca", o.CAFile}, property{}, ""); err != nil {
+	cas, err := loadCAs(property{"--http-ca", o.CAFile}, property{}, "")
+	if err != nil {
 		return nil, err
 	}
+	config := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: cas.Pool}
 	if o.CAFile == "" && o.Pinned != nil {
 		pinCertificate(config, o.Pinned)
 	}

@@ -33,6 +33,8 @@ type Cluster struct {
 	Address string // the comma-separated bootstrap servers, or the name of the pinned broker
 	Pinned  *int32 // see Pin
 	via     *int32 // see Via
+
+	settings settings // of Connect, with only the mechanism that was accepted
 }
 
 // Connect connects and authenticates. If the options allow several SASL
@@ -42,13 +44,17 @@ func Connect(ctx context.Context, o Options, extra ...kgo.Opt) (*Cluster, error)
 	if err != nil {
 		return nil, err
 	}
+	return s.connect(ctx, extra...)
+}
+
+func (s settings) connect(ctx context.Context, extra ...kgo.Opt) (*Cluster, error) {
 	opts := []kgo.Opt{kgo.ClientID(s.clientID), kgo.RequestTimeoutOverhead(timeout), kgo.RetryTimeout(2 * timeout)}
 	opts = append(opts, extra...)
 	if s.tls != nil {
 		opts = append(opts, kgo.DialTLSConfig(s.tls))
 	}
 	if len(s.login.mechanisms) == 0 {
-		return Dial(ctx, s.address, opts...)
+		return s.dial(ctx, opts)
 	}
 	if s.login.oauth != nil {
 		// Otherwise a failure of the provider would look like one of the broker.
@@ -58,7 +64,9 @@ func Connect(ctx context.Context, o Options, extra ...kgo.Opt) (*Cluster, error)
 	}
 	var failed, unsupported error
 	for _, name := range s.login.mechanisms {
-		c, err := Dial(ctx, s.address, append(slices.Clip(opts), kgo.SASL(s.login.mechanism(name)))...)
+		attempt := s
+		attempt.login.mechanisms = []string{name}
+		c, err := attempt.dial(ctx, append(slices.Clip(opts), kgo.SASL(s.login.mechanism(name))))
 		switch {
 		case errors.Is(err, kerr.SaslAuthenticationFailed):
 			failed = cmp.Or(failed, err)
@@ -79,6 +87,15 @@ func Connect(ctx context.Context, o Options, extra ...kgo.Opt) (*Cluster, error)
 		failed = fmt.Errorf("%w; the password starts or ends with whitespace", failed)
 	}
 	return nil, fmt.Errorf("authentication failed for user %q: %w", s.login.user, failed)
+}
+
+func (s settings) dial(ctx context.Context, opts []kgo.Opt) (*Cluster, error) {
+	c, err := Dial(ctx, s.address, opts...)
+	if err != nil {
+		return nil, err
+	}
+	c.settings = s
+	return c, nil
 }
 
 // Dial creates a client with the given options and waits until a broker responds.

@@ -62,7 +62,7 @@ func oauthFromProperties(props properties) (login, error) {
 		return login{}, exit.Errorf(exit.Input, "%s: OAUTHBEARER needs client credentials (set clientId and clientSecret in sasl.jaas.config, "+
 			"or %scredentials.client.id and %[2]scredentials.client.secret)", props.path, prefix)
 	}
-	tlsConfig, err := Options{}.tlsConfig(jaas)
+	tlsConfig, _, err := Options{}.tlsConfig(jaas)
 	if err != nil {
 		return login{}, err
 	}

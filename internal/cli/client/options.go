@@ -36,6 +36,7 @@ type settings struct {
 	address  string
 	clientID string
 	tls      *tls.Config // nil for plaintext
+	cas      string      // tls.RootCAs in PEM
 	login    login
 }
 
@@ -65,7 +66,7 @@ func (o Options) resolve() (s settings, err error) {
 		return s, p.errorf("must be one of %s", strings.Join(securityProtocols, ", "))
 	}
 	if strings.HasSuffix(protocol, "SSL") || o.CAFile != "" {
-		if s.tls, err = o.tlsConfig(props); err != nil {
+		if s.tls, s.cas, err = o.tlsConfig(props); err != nil {
 			return s, err
 		}
 	} else {

@@ -14,17 +14,17 @@ import (
 
 // tlsConfig applies the ssl.* properties. The format of a store is detected from
 // its content, so ssl.keystore.type and ssl.truststore.type are not needed.
-func (o Options) tlsConfig(props properties) (config *tls.Config, err error) {
-	config = &tls.Config{MinVersion: tls.VersionTLS12}
-	config.RootCAs, err = loadCAs(o.trustStore(props), props.get("ssl.truststore.certificates", "ssl.ca.pem"), props.get("ssl.truststore.password").value)
+func (o Options) tlsConfig(props properties) (config *tls.Config, casPEM string, err error) {
+	cas, err := loadCAs(o.trustStore(props), props.get("ssl.truststore.certificates", "ssl.ca.pem"), props.get("ssl.truststore.password").value)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
+	config = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: cas.Pool}
 	if config.Certificates, err = loadKeyPair(props); err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	if err := restrictVersions(config, props.get("ssl.enabled.protocols")); err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	if p, ok := props.byKey["ssl.endpoint.identification.algorithm"]; ok {
 		switch strings.ToLower(p.value) {
@@ -32,10 +32,10 @@ func (o Options) tlsConfig(props properties) (config *tls.Config, err error) {
 		case "", "none": // in Java and librdkafka, respectively
 			skipHostnameVerification(config)
 		default:
-			return nil, p.errorf("must be https, or empty to disable host name verification")
+			return nil, "", p.errorf("must be https, or empty to disable host name verification")
 		}
 	}
-	return config, nil
+	return config, cas.PEM(), nil
 }
 
 // trustStore returns the setting that names the file of trusted CAs.
@@ -73,17 +73,17 @@ func readStore(location, inline property) (data []byte, origin property, err err
 	return data, origin, nil
 }
 
-// loadCAs returns nil, which selects the system's CAs, if neither property is set.
-func loadCAs(location, inline property, password string) (*x509.CertPool, error) {
+// loadCAs returns an empty bundle, which selects the system's CAs, if neither property is set.
+func loadCAs(location, inline property, password string) (cas certificate.CABundle, err error) {
 	data, origin, err := readStore(location, inline)
 	if data == nil {
-		return nil, err
+		return cas, err
 	}
-	pool, err := certificate.ParseCAs(data, password)
+	cas, err = certificate.NewCABundle(certificate.Input{Data: data, Password: password})
 	if err != nil {
-		return nil, origin.errorf("%w", err)
+		return cas, origin.errorf("%w", err)
 	}
-	return pool, nil
+	return cas, nil
 }
 
 func loadKeyPair(props properties) ([]tls.Certificate, error) {

@@ -1,0 +1,34 @@
+package client
+
+import (
+	"path/filepath"
+	"testing"
+
+	"kaasd/internal/certificate/certificatetest"
+	"kaasd/internal/kafka"
+	"kaasd/internal/textfile"
+)
+
+func TestLoginFileIsReadBack(t *testing.T) {
+	first, second := certificatetest.NewAuthority(t, "first"), certificatetest.NewAuthority(t, "second")
+	for _, user := range []string{"shop", `a"b\c`, "two\nlines", "caf\u00e9 \U0001f600", `x" password="y`, "a=b;c:d#"} {
+		f := LoginFile{
+			Bootstrap: "[::1]:9094,kafka.example:9094", Mechanism: kafka.ScramSHA256, User: user, Password: "secret",
+			TLS: true, CAs: string(first.Cert) + string(second.Cert),
+		}
+		path := filepath.Join(t.TempDir(), "client.properties")
+		if err := textfile.Create(path, f.Text()); err != nil {
+			t.Fatal(err)
+		}
+		s, err := Options{CommandConfig: Input{Value: path}}.resolve()
+		if err != nil {
+			t.Fatalf("user %q: %v", user, err)
+		}
+		if s.login.user != user || s.login.password != "secret" || s.login.mechanisms[0] != mechanismSCRAM256 || s.address != f.Bootstrap {
+			t.Errorf("user %q: got %+v at %s", user, s.login, s.address)
+		}
+		if !s.tls.RootCAs.Equal(certificatetest.Pool(first, second)) {
+			t.Errorf("user %q: the file does not trust exactly the two CAs", user)
+		}
+	}
+}
