@@ -34,7 +34,8 @@ func newACL(a *app) *cobra.Command {
 		Use:   "add",
 		Short: "allow or deny operations",
 		Long:  "Allow or deny operations. Flags that take a value may be repeated, and the name '*' stands for all.",
-		Example: "  kaasd acl add --user shop --producer --consumer --prefix --topic shop. --group shop.\n" +
+		Example: "  kaasd acl add --user shop --full-access shop.\n" +
+			"  kaasd acl add --user audit --consumer --prefix --topic shop. --group audit.\n" +
 			"  kaasd acl add --user monitor --cluster --operation describe,describe-configs",
 		RunE: l.selected(l.add),
 	}
@@ -72,6 +73,7 @@ func addACLFlags(c *cobra.Command, f *aclrule.Flags) {
 	flags.StringArrayVar(&f.Operations, "operation", nil, "comma-separated `operations`, such as read,describe")
 	flags.BoolVar(&f.Producer, "producer", false, "write, create and describe on topics; write and describe on transactional IDs")
 	flags.BoolVar(&f.Consumer, "consumer", false, "read and describe on topics; read on groups")
+	flags.StringArrayVar(&f.FullAccess, "full-access", nil, "all operations on the topics, groups and transactional IDs that begin with `PREFIX`")
 	flags.BoolVar(&f.Deny, "deny", false, "the ACLs deny the operations")
 	completeFlag(c, "operation", aclrule.Operations()...)
 }

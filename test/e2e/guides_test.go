@@ -18,6 +18,7 @@ const guideShell = `set -euo pipefail
 stop() { if [ -n "${broker:-}" ]; then kill "$broker"; wait "$broker"; broker=; fi; }
 trap stop EXIT
 kaasd() {
+  if [ "$1" = init ]; then "$BINARY" init --listen "$listen" "${@:2}"; return; fi
   if [ "$1" != start ]; then "$BINARY" "$@"; return; fi
   stop
   : >broker.log
@@ -46,14 +47,17 @@ func TestGuides(t *testing.T) {
 			`produced .* throttled for`, `produced 1 record to orders`, `alice +1 MiB/s +2 MiB/s`, `connection +50/s +ip-default`,
 			`kaasd_group_lag\{group="billing",topic="orders"\} [1-9]`, `orders +0 +5000 +\d+ +[1-9]`, `orders +0 +5000 +0\n`,
 		}},
-		{"security", "", []string{`added 3 ACLs`, `(?m)^hello$`, `kaasd_quota_entity.*user="billing"`, `notAfter=`, `added 5 ACLs`, `user shop`}},
+		{"security", "", []string{
+			`wrote shared/admin.properties`, `SCRAM over TLS`, `added 3 ACLs`, `(?m)^hello$`, `kaasd_quota_entity.*user="billing"`,
+			`notAfter=`, `transactional-id +shop\. +prefixed +all`, `user shop`,
+		}},
 		{"storage", defaults + "kaasd start\n", []string{`cleanup.policy +compact +topic`, `min.compaction.lag.ms +60000 +topic`, `: 0 problems`}},
 	} {
 		t.Run(guide.page, func(t *testing.T) {
 			t.Parallel()
 			page, err := os.ReadFile(filepath.Join(harness.Root(), "docs", guide.page+".md"))
 			harness.Must(t, err)
-			script := "export KAASD_HTTP_LISTEN=localhost:9404\n" + guide.setup
+			script := "export KAASD_HTTP_LISTEN=localhost:9404\nlisten=localhost:9092\n" + guide.setup
 			for _, block := range blocks.FindAllStringSubmatch(string(page), -1) {
 				if block[1] != "yaml" && command.MatchString(block[2]) {
 					script += block[2]

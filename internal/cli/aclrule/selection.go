@@ -17,6 +17,7 @@ type Flags struct {
 	Topics, Groups, TransactionalIDs []string
 	Tokens, TokenOwners              []string
 	Operations                       []string
+	FullAccess                       []string // prefixes
 	Cluster, Prefix                  bool
 	Producer, Consumer               bool
 	Deny                             bool
@@ -64,6 +65,10 @@ func Operations() []string {
 
 // Parse validates the flags. Its errors are usage errors.
 func (f Flags) Parse() (Selection, error) {
+	f, err := f.withFullAccess()
+	if err != nil {
+		return Selection{}, err
+	}
 	s := Selection{hosts: f.Hosts, producer: f.Producer, consumer: f.Consumer, permission: kmsg.ACLPermissionTypeAllow}
 	if f.Deny {
 		s.permission = kmsg.ACLPermissionTypeDeny
@@ -105,6 +110,28 @@ func (f Flags) Parse() (Selection, error) {
 		return s, exit.Usagef("--consumer requires --group")
 	}
 	return s, nil
+}
+
+// withFullAccess returns the flags that FullAccess is short for.
+func (f Flags) withFullAccess() (Flags, error) {
+	if len(f.FullAccess) == 0 {
+		return f, nil
+	}
+	hasOperations := len(f.Operations) > 0 || f.Producer || f.Consumer
+	if hasOperations || len(f.resources()) > 0 {
+		return f, exit.Usagef("--full-access selects the resources and the operations (use a second command for others)")
+	}
+	for _, prefix := range f.FullAccess {
+		if prefix == "" || strings.Contains(prefix, "*") {
+			return f, exit.Usagef("--full-access: %q is not the beginning of a name (such as shop., without *)", prefix)
+		}
+	}
+	f.Topics = f.FullAccess
+	f.Groups = f.FullAccess
+	f.TransactionalIDs = f.FullAccess
+	f.Prefix = true
+	f.Operations = []string{"all"}
+	return f, nil
 }
 
 func (f Flags) resources() (resources []Resource) {

@@ -1,0 +1,231 @@
+// Package setup writes the files with which a shared broker starts: its configuration,
+// a credentials file with a super user, and that user's client file.
+package setup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/broker"
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/config"
+	"kaasd/internal/credstore"
+	"kaasd/internal/kafka"
+	"kaasd/internal/textfile"
+)
+
+// Options are the flags of kaasd init.
+type Options struct {
+	Dir        string
+	Listen     string // host:port
+	Advertise  string // host or host:port; empty lets the broker choose
+	HTTPListen string
+	SuperUser  string
+
+	CertFile, KeyFile string // a certificate turns TLS on
+	CAFile            string // what clients trust
+}
+
+// Result describes what Write has written. Its paths are absolute.
+type Result struct {
+	Config           string `json:"config"`
+	Credentials      string `json:"credentials"`
+	ClientProperties string `json:"client_properties"`
+	DataDir          string `json:"data_dir"` // the broker creates it
+	SuperUser        string `json:"super_user"`
+	Bootstrap        string `json:"bootstrap_server"`
+	TLS              bool   `json:"tls"`
+
+	Warnings []string `json:"-"`
+}
+
+// superUserName allows names that are safe in super.users and as a file name.
+var superUserName = regexp.MustCompile(`^\w[\w.@-]{0,63}$`)
+
+// Write validates o and writes the files. It replaces nothing, and leaves no file after
+// an error.
+func Write(o Options) (Result, error) {
+	if !superUserName.MatchString(o.SuperUser) || o.SuperUser == kafka.Anonymous.Name {
+		return Result{}, exit.Usagef("--super-user: %q must have 1 to 64 letters, digits or . _ @ -, and must not be ANONYMOUS", o.SuperUser)
+	}
+	host, port, err := o.clientAddress()
+	if err != nil {
+		return Result{}, err
+	}
+	cas, err := o.trustedCAs(host)
+	if err != nil {
+		return Result{}, err
+	}
+	// The broker resolves a relative path in its working directory, which may be another.
+	for _, path := range []*string{&o.Dir, &o.CertFile, &o.KeyFile} {
+		if *path == "" {
+			continue
+		}
+		*path, err = filepath.Abs(*path)
+		if err != nil {
+			return Result{}, err
+		}
+	}
+	r := Result{
+		Config: filepath.Join(o.Dir, "kaasd.yaml"), Credentials: filepath.Join(o.Dir, "credentials.json"),
+		ClientProperties: filepath.Join(o.Dir, o.SuperUser+".properties"), DataDir: filepath.Join(o.Dir, "data"),
+		SuperUser: o.SuperUser, Bootstrap: net.JoinHostPort(host, port), TLS: o.CertFile != "", Warnings: o.warnings(),
+	}
+	if err := r.requireAbsent(); err != nil {
+		return Result{}, err
+	}
+	login := client.LoginFile{
+		Comment:   "The super user of a kaasd broker. Keep this file secret.",
+		Bootstrap: r.Bootstrap, Mechanism: kafka.ScramSHA512, User: o.SuperUser, Password: credstore.NewPassword(),
+		TLS: r.TLS, CAs: cas,
+	}
+	return r, r.write(o, login)
+}
+
+var hostName = regexp.MustCompile(`^[\w.-]*$`)
+
+func splitAddress(address string) (host, port string, ok bool) {
+	host, port, splitErr := net.SplitHostPort(address)
+	number, err := strconv.ParseUint(port, 10, 16)
+	validHost := hostName.MatchString(host) || net.ParseIP(host) != nil
+	return host, port, splitErr == nil && err == nil && number > 0 && validHost
+}
+
+// clientAddress validates the addresses and returns the one for the client file.
+func (o Options) clientAddress() (host, port string, err error) {
+	if _, _, ok := splitAddress(o.HTTPListen); !ok && o.HTTPListen != "" {
+		return "", "", exit.Usagef("--http-listen: %q is not host:port (such as localhost:9404)", o.HTTPListen)
+	}
+	host, port, ok := splitAddress(o.Listen)
+	if !ok {
+		return "", "", exit.Usagef("--listen: %q is not host:port (such as localhost:9092, or :9092 for all interfaces)", o.Listen)
+	}
+	if o.Advertise == "" {
+		if config.IsWildcard(host) {
+			host = "localhost"
+		}
+		return host, port, nil
+	}
+	advertised := o.Advertise
+	if _, _, err := net.SplitHostPort(advertised); err != nil {
+		advertised = net.JoinHostPort(strings.Trim(advertised, "[]"), port)
+	}
+	host, port, ok = splitAddress(advertised)
+	if !ok || config.IsWildcard(host) {
+		return "", "", exit.Usagef("--advertise: %q is not a host or host:port that clients can connect to", o.Advertise)
+	}
+	return host, port, nil
+}
+
+func isLoopback(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
+}
+
+func (o Options) warnings() (all []string) {
+	if o.CertFile == "" && !isLoopback(o.Listen) {
+		all = append(all, fmt.Sprintf("traffic to %s is not encrypted (--tls-cert turns TLS on)", o.Listen))
+	}
+	if o.Advertise != "" && isLoopback(o.Listen) {
+		all = append(all, fmt.Sprintf("other machines cannot connect to %s (--listen :PORT listens on all interfaces)", o.Listen))
+	}
+	if o.HTTPListen != "" && !isLoopback(o.HTTPListen) {
+		all = append(all, fmt.Sprintf("the HTTP endpoints on %s show all tenants without authentication (set http.config.file)", o.HTTPListen))
+	}
+	return all
+}
+
+// requireAbsent includes the data directory, whose users and ACLs the new broker would inherit.
+func (r Result) requireAbsent() error {
+	for _, path := range []string{r.Config, r.Credentials, r.ClientProperties, r.DataDir} {
+		switch _, err := os.Lstat(path); {
+		case err == nil:
+			return fmt.Errorf("%s already exists, so nothing was written (choose an empty directory)", path)
+		case !errors.Is(err, fs.ErrNotExist):
+			return err
+		}
+	}
+	return nil
+}
+
+func (r Result) write(o Options, login client.LoginFile) (err error) {
+	scram, err := credstore.NewScram(login.Mechanism, login.Password)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
+		return err
+	}
+	var created []string
+	defer func() {
+		if err != nil {
+			for _, path := range created {
+				os.Remove(path)
+			}
+		}
+	}()
+	// The credentials file is created empty, because Edit would extend one that exists.
+	for _, file := range [][2]string{{r.Credentials, ""}, {r.ClientProperties, login.Text()}, {r.Config, r.configText(o)}} {
+		if err := textfile.Create(file[0], file[1]); err != nil {
+			return err
+		}
+		created = append(created, file[0])
+	}
+	addUser := func(d *credstore.Document) error { return d.Add(login.User, credstore.Change{Scram: &scram}) }
+	if err := credstore.Edit(r.Credentials, false, addUser); err != nil {
+		return err
+	}
+	cfg, err := config.Load(config.Sources{File: r.Config})
+	if err != nil {
+		return exit.Wrap(exit.Usage, err)
+	}
+	return exit.Wrap(exit.Input, broker.CheckFiles(cfg.Broker, zap.NewNop()))
+}
+
+func (r Result) configText(o Options) string {
+	var b strings.Builder
+	set := func(key, value string) { fmt.Fprintf(&b, "%s: %s\n", key, yamlText(value)) }
+	protocol := "SASL_PLAINTEXT://"
+	if r.TLS {
+		protocol = "SASL_SSL://"
+	}
+	b.WriteString("# A shared broker. \"kaasd config init\" prints all other settings.\n")
+	set("data.dir", r.DataDir)
+	set("http.listen", o.HTTPListen)
+	b.WriteString("\n# Every client logs in with SCRAM-SHA-512.\n")
+	set("listeners", protocol+o.Listen)
+	if o.Advertise != "" {
+		set("advertised.listeners", protocol+r.Bootstrap)
+	}
+	if r.TLS {
+		set("tls.cert.file", o.CertFile)
+		set("tls.key.file", cmp.Or(o.KeyFile, o.CertFile))
+	}
+	set("credentials.file", r.Credentials)
+	b.WriteString("\n# Other users may do only what their tenant or an ACL allows.\n")
+	set("authorizer.class.name", "acl")
+	set("super.users", kafka.User(o.SuperUser).String())
+	b.WriteString("\n# All of Kafka's client quotas apply, and are kept across restarts.\n")
+	set("quota.model", "kafka")
+	return b.String()
+}
+
+var plainYAML = regexp.MustCompile(`^[\w/][\w/.:@-]*\w$`)
+
+func yamlText(value string) string {
+	if plainYAML.MatchString(value) {
+		return value
+	}
+	return strconv.Quote(value)
+}
