@@ -63,6 +63,7 @@ type Broker struct {
 	tenants       *tenant.Ledger
 	tenantMetrics *tenant.Collector
 	policy        *policy.File // nil without a quota policy file
+	policySources policySources
 	handlers      *handlers.Handlers
 	server        *server.Server
 	admin         *admin.Server

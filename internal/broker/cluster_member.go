@@ -65,6 +65,7 @@ func (c *clusterBackend) describe() registry.Broker {
 	r := registry.Broker{
 		PeerAddress: c.peers.Address(), Fingerprint: c.peers.Fingerprint(), Heartbeat: true, Rack: cfg.Rack,
 		QuotaModel: cfg.Quota.Model, QuotaScope: cfg.Quota.Scope, Release: cfg.Build.Version, Started: c.b.started.UTC(),
+		MaxVersion: registry.MaxVersion,
 	}
 	for _, l := range c.b.server.Listeners() {
 		if l.PerConnection && !l.Pinned {

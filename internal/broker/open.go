@@ -11,6 +11,7 @@ import (
 	"kaasd/internal/certificate"
 	"kaasd/internal/config"
 	"kaasd/internal/handlers"
+	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/partition"
 	"kaasd/internal/server"
@@ -20,6 +21,9 @@ import (
 // open loads the stored state and creates the components that depend on it.
 func (b *Broker) open(ctx context.Context) error {
 	if err := b.backend.open(ctx); err != nil {
+		return err
+	}
+	if err := b.checkAuthorizer(); err != nil {
 		return err
 	}
 	if err := b.openHandlers(); err != nil {
@@ -60,12 +64,24 @@ func (b *Broker) metadataOptions() (metadata.Options, error) {
 		NodeID: b.cfg.NodeID, Listeners: names, Properties: properties, Described: described,
 		Flush: b.cfg.Storage.Flush, FlushInterval: b.cfg.Storage.FlushInterval,
 		SCRAMBudget: budgets.SCRAM, ACLBudget: budgets.ACLs, GroupConfigBudget: budgets.GroupConfigs, Overdraft: budgets.Overdraft,
+		SuperUsers: b.superUsers(),
 	}, err
+}
+
+// superUsers returns the user names in super.users, which means nothing without an authorizer.
+func (b *Broker) superUsers() (names []string) {
+	for _, principal := range b.cfg.Access.SuperUsers {
+		if name, isUser := strings.CutPrefix(principal, kafka.PrincipalUser+":"); isUser && b.cfg.Access.Enabled {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // followMetadata applies the metadata and its changes to the quotas and the logs.
 func (b *Broker) followMetadata() {
 	b.openQuotas()
+	b.followTenants()
 	b.partitions = partition.Open(b.store, b.metadata, b.tenants, b.log, b.reg)
 	b.configureCleaner()
 }
@@ -100,6 +116,7 @@ func (b *Broker) openHandlers() error {
 		Partitions: b.partitions, ProducerIDs: b.producerIDs, Transactions: b.transactions, DiskSpace: b.store.Disk,
 		Metadata: b.metadata, Groups: b.groups, Quotas: b.quotas, Tenants: b.tenants, Authorizer: authorizer,
 		Secrets: secrets, Tokens: b.tokens, Credentials: b.credentials.Snapshot, LogLevel: b.cfg.Level,
+		IsFilePool:    b.isFilePool,
 		CloseSessions: func(match func(server.Session) bool) { b.server.CloseSessions(match) },
 	}, b.log, b.reg)
 	return nil

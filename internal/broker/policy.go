@@ -2,12 +2,26 @@ package broker
 
 import (
 	"context"
+	"fmt"
+	"slices"
+	"sync"
 
+	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
 
 	"kaasd/internal/admin"
+	"kaasd/internal/metadata"
 	"kaasd/internal/quota/policy"
+	"kaasd/internal/tenant/stored"
 )
+
+// policySources holds the two sources of the active policy, which change independently.
+type policySources struct {
+	mu       sync.Mutex
+	file     policy.Policy
+	stored   *stored.Set
+	replaced []string // the file's pools that the log has named as replaced
+}
 
 // openPolicy loads the quota policy file, if any, and passes each version to apply.
 func (b *Broker) openPolicy(apply func(*policy.Policy)) error {
@@ -23,8 +37,84 @@ func (b *Broker) openPolicy(apply func(*policy.Policy)) error {
 }
 
 func (b *Broker) applyPolicy(p *policy.Policy) {
-	b.quotas.SetPolicy(p)
-	b.tenants.SetPolicy(p.Tenants())
+	b.changePolicy(func(s *policySources) { s.file = *p })
+}
+
+// followTenants makes the stored tenants part of the policy.
+func (b *Broker) followTenants() {
+	apply := func(image *metadata.Image) {
+		b.changePolicy(func(s *policySources) { s.stored = image.Tenants() })
+	}
+	apply(b.metadata.Image())
+	b.metadata.Subscribe(func(old, next *metadata.Image) {
+		if old.Tenants() != next.Tenants() {
+			apply(next)
+		}
+	})
+}
+
+// changePolicy changes a source, and passes the resulting policy to the enforcer and the ledger.
+func (b *Broker) changePolicy(change func(*policySources)) {
+	s := &b.policySources
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change(s)
+	merged := s.file.WithStored(s.stored)
+	b.quotas.SetPolicy(merged)
+	b.tenants.SetPolicy(merged.Tenants())
+
+	replaced := s.file.Replaced(s.stored)
+	for _, name := range replaced {
+		if !slices.Contains(s.replaced, name) {
+			b.log.Warn("a pool of the quota policy file has no effect, because a stored tenant has its name (rename or remove the pool)",
+				zap.String("pool", name), zap.String("file", b.cfg.Quota.PolicyFile))
+		}
+	}
+	s.replaced = replaced
+}
+
+// isFilePool reports whether the policy file has a pool with a name.
+func (b *Broker) isFilePool(name string) bool {
+	s := &b.policySources
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.file.HasPool(name)
+}
+
+// checkAuthorizer returns an error if a stored tenant needs the authorizer that this broker lacks.
+func (b *Broker) checkAuthorizer() error {
+	if b.cfg.Access.Enabled {
+		return nil
+	}
+	for _, t := range b.metadata.Image().Tenants().All() {
+		if t.NeedsAuthorizer() {
+			return &BadSetting{"authorizer.class.name", fmt.Errorf(
+				"the stored tenant %q relies on an authorizer, and without one every client could use its topics "+
+					"(set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer)", t.Name)}
+		}
+	}
+	return nil
+}
+
+// watchAuthorizer fails, and so stops the broker, once another broker has stored a tenant that
+// checkAuthorizer rejects.
+func (b *Broker) watchAuthorizer(ctx context.Context) error {
+	changed := make(chan struct{}, 1)
+	b.metadata.Subscribe(func(old, next *metadata.Image) {
+		if old.Tenants() != next.Tenants() && len(changed) == 0 { // subscribers run one at a time
+			changed <- struct{}{}
+		}
+	})
+	for {
+		if err := b.checkAuthorizer(); err != nil {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return nil
+		}
+	}
 }
 
 // runQuotas runs the enforcer and reloads its policy until ctx is canceled.

@@ -86,6 +86,7 @@ func (b *Broker) services() []service {
 		{"server", b.server.Run},
 		{"credentials", b.credentials.Run},
 		{"quotas", b.runQuotas},
+		{"stored tenants", b.watchAuthorizer},
 		{"certificates", b.watchCertificates},
 		{"tokens", b.runTokens},
 		{"transactions", b.transactions.Run},

@@ -46,6 +46,7 @@ const (
 // names from older versions and container images. The first match applies.
 var rules = []rule{
 	{unsupported, "alter.config.policy.class.name create.topic.policy.class.name", "remove it and restrict these operations with ACLs", nil},
+	{unsupported, "kaasd.tenant.* kaasd.broker.*", "remove it and store it in the running broker, with kaasd tenant or kafka-configs.sh", nil},
 	{unsupported, "client.quota.callback.class", "remove it and set quotas with kaasd quota set", nil},
 	{unsupported, "principal.builder.class", "remove it and use ssl.principal.mapping.rules",
 		oneOf("org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder")},

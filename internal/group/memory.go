@@ -28,7 +28,7 @@ func SetBudgets(l *tenant.Ledger, b limit.Budgets) {
 // hold opens the Holding of a locked group, unless it has one.
 func (s *shard) hold(g *group) {
 	if g.holding == nil {
-		g.holding = s.opts.Tenants.Open(g.owner)
+		g.holding = s.opts.Tenants.OpenID(g.name, g.owner)
 	}
 }
 

@@ -1,19 +1,24 @@
 package handlers
 
 import (
+	"maps"
+	"slices"
+
 	"go.uber.org/zap"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/tenant"
+	"kaasd/internal/tenant/stored"
 )
 
 // AlterConfigs (key 33, KIP-133): v0-2, flexible from v2. It replaces all dynamic
 // configs of a resource, so omitted configs are reset.
 //
 // Differs from Kafka: an unknown broker property is INVALID_CONFIG (Kafka stores it for
-// plugins).
+// plugins). Omitted broker configs kaasd.* are kept, so that a tool that does not know
+// them deletes no tenant.
 func (h *Handlers) alterConfigs(c *call, req *message.AlterConfigsRequest) (*message.AlterConfigsResponse, error) {
 	if err := checkItemCount(len(req.Resources)); err != nil {
 		return nil, err
@@ -21,7 +26,14 @@ func (h *Handlers) alterConfigs(c *call, req *message.AlterConfigsRequest) (*mes
 	var edits []configEdit
 	for _, requested := range req.Resources {
 		r := configResource{requested.ResourceType, requested.ResourceName}
-		edits = append(edits, configEdit{resource: r, next: func(m *metadata.Image) (map[string]string, error) { return r.replace(m, requested.Configs) }})
+		var all []configOp
+		for _, config := range requested.Configs {
+			all = append(all, configOp{Name: config.Name, ConfigOperation: configSet, Value: config.Value})
+		}
+		tenantOps, ops := r.splitTenantOps(all)
+		e := configEdit{resource: r, tenantOps: tenantOps}
+		e.next = func(m *metadata.Image) (map[string]string, error) { return r.replace(m, ops) }
+		edits = append(edits, e)
 	}
 	errs := c.applyConfigEdits(edits, req.ValidateOnly)
 	resp := &message.AlterConfigsResponse{Responses: []message.AlterConfigsResponseResource{}}
@@ -33,11 +45,11 @@ func (h *Handlers) alterConfigs(c *call, req *message.AlterConfigsRequest) (*mes
 	return resp, nil
 }
 
-func (r configResource) replace(m *metadata.Image, requested []message.AlterConfigsConfig) (map[string]string, error) {
+func (r configResource) replace(m *metadata.Image, requested []configOp) (map[string]string, error) {
 	next := make(map[string]string, len(requested))
 	for _, config := range requested {
-		if config.Value == nil {
-			return nil, kafka.Errorf(kafka.InvalidRequest, "config %q has no value", config.Name)
+		if err := checkConfigOp(config); err != nil {
+			return nil, err
 		}
 		value, err := r.parse(m, config.Name, *config.Value)
 		if err != nil {
@@ -54,6 +66,8 @@ func (r configResource) replace(m *metadata.Image, requested []message.AlterConf
 type configEdit struct {
 	resource configResource
 	next     func(m *metadata.Image) (map[string]string, error)
+	// tenantOps are the operations on the broker configs kaasd.*, which next does not see.
+	tenantOps []configOp
 	// inMemory, if set, applies the edit instead of next. It is used for log levels,
 	// which are not stored in the metadata.
 	inMemory func() error
@@ -63,31 +77,36 @@ type configEdit struct {
 type configChange struct {
 	resource configResource
 	old, new map[string]string
+	tenants  stored.Edit
 }
 
 // applyConfigEdits commits the valid edits together and returns an error or nil for each
 // edit.
 func (c *call) applyConfigEdits(edits []configEdit, validateOnly bool) []error {
 	errs := c.checkConfigEdits(edits)
-	var stored []int // indexes of the valid edits that change the metadata
+	var inMetadata []int // indexes of the valid edits that change the metadata
 	for i, e := range edits {
 		if e.inMemory == nil && errs[i] == nil {
-			stored = append(stored, i)
+			inMetadata = append(inMetadata, i)
 		}
 	}
-	changes, results := make([]configChange, len(stored)), make([]error, len(stored))
+	changes, results := make([]configChange, len(inMetadata)), make([]error, len(inMetadata))
 	planned := c.h.Tenants.Open(c.owner())
 	defer planned.Close()
 	c.updateEach(results, validateOnly, func(d *metadata.Draft, i int) (err error) {
 		if i == 0 { // a conflict with another broker starts the plan again
 			planned.Set(tenant.GroupConfigs, 0)
 		}
-		changes[i], err = c.planConfigEdit(d, edits[stored[i]], planned)
+		changes[i], err = c.planConfigEdit(d, edits[inMetadata[i]], planned)
 		return err
 	})
 	for i, a := range changes {
-		errs[stored[i]] = results[i]
-		if results[i] == nil && !validateOnly {
+		errs[inMetadata[i]] = results[i]
+		if results[i] != nil || validateOnly {
+			continue
+		}
+		c.auditTenants(a.tenants)
+		if a.tenants.IsEmpty() || !maps.Equal(a.old, a.new) {
 			c.h.log.Info("configs changed", append(c.logFields(), zap.Stringer("resource", a.resource), zap.Any("old", a.old), zap.Any("new", a.new))...)
 		}
 	}
@@ -148,8 +167,18 @@ func (c *call) planConfigEdit(d *metadata.Draft, e configEdit, planned *tenant.H
 	if err != nil {
 		return configChange{}, err
 	}
+	change := configChange{resource: r, old: old, new: next}
 	if r.kind == configGroup {
-		return configChange{r, old, next}, c.setGroupConfigs(d, r.name, next, planned)
+		return change, c.setGroupConfigs(d, r.name, next, planned)
 	}
-	return configChange{r, old, next}, d.Add(r.set(&d.Image, next))
+	var changes []metadata.Change
+	if change.tenants, changes, err = c.planTenants(&d.Image, r, e.tenantOps); err != nil {
+		return configChange{}, err
+	}
+	// Setting a broker's configs recomputes those of every topic.
+	if len(e.tenantOps) == 0 || !maps.Equal(old, next) {
+		// Only this change can still fail, so it goes first.
+		changes = slices.Insert(changes, 0, r.set(&d.Image, next))
+	}
+	return change, d.Add(changes...)
 }

@@ -11,7 +11,7 @@ import (
 // DescribeConfigs (key 32, KIP-133, KIP-226, KIP-569): v1-4, flexible from v4.
 //
 // Differs from Kafka: client metrics have no configs, and root is the only
-// logger.
+// logger. Brokers have the configs kaasd.*, of which a member reads those of its tenant.
 func (h *Handlers) describeConfigs(c *call, req *message.DescribeConfigsRequest) (*message.DescribeConfigsResponse, error) {
 	resources, err := distinct(req.Resources, func(requested *message.DescribeConfigsResource) configResource {
 		return configResource{requested.ResourceType, requested.ResourceName}
@@ -19,12 +19,12 @@ func (h *Handlers) describeConfigs(c *call, req *message.DescribeConfigsRequest)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.prepareResponse(configsBytes(resources)); err != nil {
+	if err := c.prepareResponse(c.configsBytes(resources)); err != nil {
 		return nil, err
 	}
 	resp := &message.DescribeConfigsResponse{Results: []message.DescribeConfigsResponseResult{}}
 	for _, requested := range resources {
-		entries, err := c.configsOf(configResource{requested.ResourceType, requested.ResourceName})
+		entries, err := c.configsOf(configResource{requested.ResourceType, requested.ResourceName}, requested.ConfigurationKeys)
 		message := errorMessage(err)
 		if err == nil {
 			message = new(string)
@@ -36,10 +36,11 @@ func (h *Handlers) describeConfigs(c *call, req *message.DescribeConfigsRequest)
 
 // configsBytes estimates the memory of the response, including synonyms and
 // documentation.
-func configsBytes(resources []message.DescribeConfigsResource) int {
+func (c *call) configsBytes(resources []message.DescribeConfigsResource) int {
 	const all, one, none = 4 << 10, 160, 256
 	bytes := 0
 	for _, r := range resources {
+		bytes += c.tenantConfigsBytes(configResource{r.ResourceType, r.ResourceName}, r.ConfigurationKeys)
 		if len(r.ConfigurationKeys) == 0 {
 			bytes += all
 		} else {
@@ -56,15 +57,20 @@ func describeResult(requested message.DescribeConfigsResource, code kafka.Code, 
 	}
 }
 
-// configsOf authorizes access to a resource and returns its configs.
-func (c *call) configsOf(r configResource) ([]metadata.Entry, error) {
+// configsOf authorizes access to a resource and returns its configs. They include at least
+// those with the given keys.
+func (c *call) configsOf(r configResource, keys []string) ([]metadata.Entry, error) {
 	switch r.kind {
 	case configTopic, configBroker, configBrokerLogger, configClientMetrics, configGroup:
 	default:
 		return nil, errUnsupportedResource(r.kind)
 	}
-	if err := c.authorize(kafka.OpDescribeConfigs, r.acl()); err != nil {
-		return nil, err
+	if !c.isAuthorized(kafka.OpDescribeConfigs, r.acl()) {
+		entries, allowed := c.ownTenantConfigs(r, keys)
+		if !allowed {
+			return nil, c.deny(kafka.OpDescribeConfigs, r.acl())
+		}
+		return entries, nil
 	}
 	switch r.kind {
 	case configTopic:
@@ -84,9 +90,9 @@ func (c *call) configsOf(r configResource) ([]metadata.Entry, error) {
 	case r.kind == configBrokerLogger:
 		return c.h.levelEntries(), nil
 	case r.name == "":
-		return c.image.ClusterConfigs(), nil
+		return append(c.image.ClusterConfigs(), c.tenantConfigs(keys)...), nil
 	}
-	return c.image.BrokerConfigs(), nil
+	return append(c.image.BrokerConfigs(), c.tenantConfigs(keys)...), nil
 }
 
 func (c *call) topicConfigs(name string) ([]metadata.Entry, error) {
@@ -104,8 +110,9 @@ func (c *call) topicConfigs(name string) ([]metadata.Entry, error) {
 // all.
 func (c *call) selectConfigs(entries []metadata.Entry, keys []string, req *message.DescribeConfigsRequest) []message.DescribeConfigsResponseConfig {
 	configs := []message.DescribeConfigsResponseConfig{}
+	keys = slices.Sorted(slices.Values(keys))
 	for _, e := range entries {
-		if len(keys) == 0 || slices.Contains(keys, e.Value.Name) {
+		if _, wanted := slices.BinarySearch(keys, e.Value.Name); wanted || len(keys) == 0 {
 			configs = append(configs, describeConfig(e, req))
 		}
 	}

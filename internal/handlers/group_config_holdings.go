@@ -26,7 +26,7 @@ func (h *Handlers) countGroupConfigs() {
 		g.byGroup[name].Close()
 		delete(g.byGroup, name)
 		if bytes := metadata.GroupConfigBytes(name, g.image.GroupOverrides(name)); bytes > 0 {
-			g.byGroup[name] = h.Tenants.Open(g.image.GroupConfigOwner(name))
+			g.byGroup[name] = h.Tenants.OpenID(name, g.image.GroupConfigOwner(name))
 			g.byGroup[name].Add(tenant.GroupConfigs, bytes)
 		}
 	}

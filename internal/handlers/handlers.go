@@ -18,6 +18,7 @@ import (
 	"kaasd/internal/quota"
 	"kaasd/internal/server"
 	"kaasd/internal/tenant"
+	"kaasd/internal/tenant/stored"
 	"kaasd/internal/txn"
 )
 
@@ -99,6 +100,10 @@ type Dependencies struct {
 	DiskSpace func() (total, free int64, err error)
 	// LogLevel is the broker's log level, or nil if it is fixed.
 	LogLevel *zap.AtomicLevel
+	// IsFilePool reports whether the quota policy file has a pool with a name. It may be nil.
+	IsFilePool func(name string) bool
+	// TenantStatus returns the status of a stored tenant on this broker. It may be nil.
+	TenantStatus func(name string) stored.Status
 	// CloseSessions closes the connections whose sessions match.
 	CloseSessions func(match func(server.Session) bool)
 }
@@ -136,6 +141,7 @@ func New(o Options, deps Dependencies, log *zap.Logger, reg prometheus.Registere
 	h.loginLimiter = auth.NewLoginLimiter(o.FailedLoginsPerIP)
 	h.responseSlots, h.fetchSlots = limit.NewCPUSemaphore(), limit.NewCPUSemaphore()
 	h.Metadata.Subscribe(h.closeRevokedSessions)
+	h.Metadata.Subscribe(h.closeMovedSessions)
 	h.Metadata.Subscribe(h.deletions.record)
 	h.groupConfigs.byGroup = map[string]*tenant.Holding{}
 	h.Metadata.Subscribe(func(_, _ *metadata.Image) { h.countGroupConfigs() })

@@ -20,7 +20,7 @@ const (
 // before the response is sent.
 //
 // Differs from Kafka: an unknown broker property is INVALID_CONFIG (Kafka stores it for
-// plugins). Client metrics cannot be altered.
+// plugins). Client metrics cannot be altered. The broker configs kaasd.* define tenants.
 func (h *Handlers) incrementalAlterConfigs(c *call, req *message.IncrementalAlterConfigsRequest) (*message.IncrementalAlterConfigsResponse, error) {
 	if err := checkItemCount(len(req.Resources)); err != nil {
 		return nil, err
@@ -28,7 +28,9 @@ func (h *Handlers) incrementalAlterConfigs(c *call, req *message.IncrementalAlte
 	var edits []configEdit
 	for _, requested := range req.Resources {
 		r := configResource{requested.ResourceType, requested.ResourceName}
-		e := configEdit{resource: r, next: func(m *metadata.Image) (map[string]string, error) { return r.applyOps(m, requested.Configs) }}
+		tenantOps, ops := r.splitTenantOps(requested.Configs)
+		e := configEdit{resource: r, tenantOps: tenantOps}
+		e.next = func(m *metadata.Image) (map[string]string, error) { return r.applyOps(m, ops) }
 		if r.kind == configBrokerLogger {
 			e.inMemory = func() error { return c.alterLoggers(requested, req.ValidateOnly) }
 		}
@@ -46,7 +48,7 @@ func (h *Handlers) incrementalAlterConfigs(c *call, req *message.IncrementalAlte
 
 // applyOps returns the dynamic configs that result from ops. An invalid operation takes
 // precedence over an unknown topic, as in Kafka.
-func (r configResource) applyOps(m *metadata.Image, ops []message.IncrementalAlterConfigsConfig) (map[string]string, error) {
+func (r configResource) applyOps(m *metadata.Image, ops []configOp) (map[string]string, error) {
 	current, missing := r.overrides(m)
 	next := maps.Clone(current)
 	if next == nil {
@@ -55,7 +57,7 @@ func (r configResource) applyOps(m *metadata.Image, ops []message.IncrementalAlt
 	seen := map[string]bool{}
 	for _, op := range ops {
 		if seen[op.Name] {
-			return nil, kafka.Errorf(kafka.InvalidRequest, "config %q appears more than once in the request", op.Name)
+			return nil, errRepeatedConfig(op.Name)
 		}
 		seen[op.Name] = true
 		if op.ConfigOperation == configDelete {
@@ -72,26 +74,42 @@ func (r configResource) applyOps(m *metadata.Image, ops []message.IncrementalAlt
 }
 
 // newValue returns the result of a SET, APPEND or SUBTRACT operation.
-func (r configResource) newValue(m *metadata.Image, current map[string]string, op message.IncrementalAlterConfigsConfig) (string, error) {
-	if op.ConfigOperation < configSet || op.ConfigOperation > configSubtract {
-		return "", kafka.Errorf(kafka.InvalidRequest, "unknown operation %d for config %q: use 0 (set), 1 (delete), 2 (append) or 3 (subtract)",
-			op.ConfigOperation, op.Name)
-	}
-	if op.Value == nil {
-		return "", kafka.Errorf(kafka.InvalidRequest, "config %q has no value", op.Name)
+func (r configResource) newValue(m *metadata.Image, current map[string]string, op configOp) (string, error) {
+	if err := checkConfigOp(op); err != nil {
+		return "", err
 	}
 	value := *op.Value
 	if op.ConfigOperation != configSet {
 		p, known := r.property(m, op.Name)
 		if known && p.Type != metadata.List {
-			return "", kafka.Errorf(kafka.InvalidConfig, "config %q is not a list and does not support append or subtract", op.Name)
+			return "", errNotList(op.Name)
 		}
 		value = changeList(r.effectiveValue(m, current, op.Name), op)
 	}
 	return r.parse(m, op.Name, value)
 }
 
-func changeList(list string, op message.IncrementalAlterConfigsConfig) string {
+// checkConfigOp checks a SET, APPEND or SUBTRACT operation.
+func checkConfigOp(op configOp) error {
+	if op.ConfigOperation < configSet || op.ConfigOperation > configSubtract {
+		return kafka.Errorf(kafka.InvalidRequest, "unknown operation %d for config %q: use 0 (set), 1 (delete), 2 (append) or 3 (subtract)",
+			op.ConfigOperation, op.Name)
+	}
+	if op.Value == nil {
+		return kafka.Errorf(kafka.InvalidRequest, "config %q has no value", op.Name)
+	}
+	return nil
+}
+
+func errRepeatedConfig(name string) error {
+	return kafka.Errorf(kafka.InvalidRequest, "config %q appears more than once in the request", name)
+}
+
+func errNotList(name string) error {
+	return kafka.Errorf(kafka.InvalidConfig, "config %q is not a list and does not support append or subtract", name)
+}
+
+func changeList(list string, op configOp) string {
 	if op.ConfigOperation == configAppend {
 		return metadata.ListWith(list, *op.Value)
 	}

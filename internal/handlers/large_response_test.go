@@ -77,7 +77,7 @@ func TestResponseSizeEstimates(t *testing.T) {
 		message.(*message.DescribeConfigsResponse)
 	for name, c := range map[string]struct{ takes, reserved int }{
 		"all topics":  {deepSize(reflect.ValueOf(all.Topics)), topics * (1 + partitions) * metadataItemBytes},
-		"all configs": {deepSize(reflect.ValueOf(configs.Results)), configsBytes(resources)},
+		"all configs": {deepSize(reflect.ValueOf(configs.Results)), (&call{image: r.Metadata.Image()}).configsBytes(resources)},
 	} {
 		if c.takes > c.reserved*3/2 || c.takes < c.reserved/4 {
 			t.Errorf("%s: reserved %d bytes, used %d", name, c.reserved, c.takes)

@@ -6,6 +6,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/server"
+	"kaasd/internal/tenant/stored"
 )
 
 // closeRevokedSessions closes the sessions of users who have lost their last credential,
@@ -29,6 +30,23 @@ func (h *Handlers) closeRevokedSessions(old, next *metadata.Image) {
 		l := s.(*session).login.Load()
 		expiry, shortened := tokens[l.delegationTokenID()]
 		return shortened && l.token.Expires.UnixMilli() > expiry
+	})
+}
+
+// closeMovedSessions closes the sessions of users who join or leave a tenant, or whose tenant
+// owns other names now. Their clients then drop what they have cached.
+func (h *Handlers) closeMovedSessions(old, next *metadata.Image) {
+	before, after := old.Tenants(), next.Tenants()
+	if before == after {
+		return
+	}
+	h.CloseSessions(func(other server.Session) bool {
+		s, ok := other.(*session)
+		if !ok || !s.Established() {
+			return false
+		}
+		user := s.principal().Name
+		return !stored.SameView(before.OfUser(user), after.OfUser(user))
 	})
 }
 

@@ -1,10 +1,28 @@
 package metadata
 
 import (
+	"context"
+	"slices"
 	"strings"
 
 	"kaasd/internal/storage"
 )
+
+// ClusterFormat raises the version of a cluster to the one that storage.Format3 needs. Both
+// methods return InvalidConfig while a broker of an earlier release is registered.
+type ClusterFormat interface {
+	// Check reports whether Raise would succeed.
+	Check(ctx context.Context) error
+	// Raise keeps earlier releases out of the cluster from now on.
+	Raise(ctx context.Context) error
+}
+
+// NeedsFormat3 reports whether earlier releases would skip a part of the image.
+func (m *Image) NeedsFormat3() bool { return needFormat3(m.snapshotChanges()) }
+
+func needFormat3(changes []Change) bool {
+	return slices.ContainsFunc(changes, func(c Change) bool { return formatOf(c) >= storage.Format3 })
+}
 
 // formatOf returns the oldest data format that can hold c. A release that knows
 // only Format1 would skip any kind of change that is not listed here.

@@ -56,6 +56,8 @@ type Options struct {
 	Overdraft limit.Overdraft
 	// SuperUsers holds the names in super.users. They are members of no tenant.
 	SuperUsers []string
+	// ClusterFormat is nil on a single node, whose log raises the format.
+	ClusterFormat ClusterFormat
 	// RepeatPlans makes Store.Update run every plan twice, so that tests can
 	// check that their plans are repeatable.
 	RepeatPlans bool

@@ -128,7 +128,17 @@ func (s *Store) Update(ctx context.Context, plan func(*Draft) error) (*Image, er
 }
 
 // Try runs plan on a draft and discards the result.
-func (s *Store) Try(plan func(*Draft) error) error { return plan(s.Image().edit()) }
+func (s *Store) Try(ctx context.Context, plan func(*Draft) error) error {
+	d := s.Image().edit()
+	if err := plan(d); err != nil || d.opts.ClusterFormat == nil || !needFormat3(d.changes) {
+		return err
+	}
+	err := d.opts.ClusterFormat.Check(ctx)
+	if err != nil && kafka.CodeOf(err) != kafka.InvalidConfig {
+		return kafka.Hide(kafka.RequestTimedOut, err)
+	}
+	return err
+}
 
 // write appends the changes as one batch and waits until it is synced.
 func (s *Store) write(ctx context.Context, changes []Change) error {

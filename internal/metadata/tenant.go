@@ -1,9 +1,12 @@
 package metadata
 
-import "kaasd/internal/tenant/stored"
+import (
+	"kaasd/internal/kafka"
+	"kaasd/internal/tenant/stored"
+)
 
 // TenantSet replaces the keys of a stored tenant. Empty Configs delete it. New changes go
-// through Draft.SetTenants, which also checks them against the rest of the image.
+// through Image.PlanTenants, which also checks them against the rest of the image.
 type TenantSet struct {
 	Name    string            `json:"name"`
 	Configs map[string]string `json:"configs"`
@@ -59,4 +62,75 @@ func (m *Image) tenantChanges() []Change {
 		changes = append(changes, BrokerTotalSet{Configs: total})
 	}
 	return changes
+}
+
+// PlanTenants returns the changes that store an edit of m.Tenants, or InvalidConfig if access
+// would outlive a tenant. now is in Unix milliseconds.
+func (m *Image) PlanTenants(e stored.Edit, now int64) ([]Change, error) {
+	var changes []Change
+	usersMayLeave := false
+	for _, c := range e.Changes {
+		if err := m.checkPrefixKept(c); err != nil {
+			return nil, err
+		}
+		if c.Old != nil && stored.ChangedAccess(c.Old, c.Next) == stored.KeyUsers {
+			usersMayLeave = true
+		}
+		set := TenantSet{Name: c.Name}
+		if c.Next != nil {
+			set.Configs = c.Next.Configs
+		}
+		changes = append(changes, set)
+	}
+	if usersMayLeave {
+		if err := m.checkUsersKept(e, now); err != nil {
+			return nil, err
+		}
+	}
+	if e.ChangesTotal() {
+		changes = append(changes, BrokerTotalSet{Configs: e.Next.Total().Configs})
+	}
+	return changes, nil
+}
+
+// checkUsersKept rejects an edit that takes a user who can still log in out of its tenant. The
+// tenant's admin may know the password, and would get in as an outsider or as another tenant.
+func (m *Image) checkUsersKept(e stored.Edit, now int64) error {
+	check := func(user, what, fix string) error {
+		old, next := e.Old.OfUser(user), e.Next.OfUser(user)
+		if old == nil || next != nil && next.Name == old.Name {
+			return nil
+		}
+		return stored.Invalid(stored.ConfigName(old.Name, stored.KeyUsers), "%q would leave the tenant, but still has %s (%s)",
+			kafka.TruncateName(user), what, fix)
+	}
+	for _, user := range m.ScramUsers() {
+		if err := check(user, "a SCRAM credential", "delete the credential first, as kaasd tenant delete does"); err != nil {
+			return err
+		}
+	}
+	for _, token := range m.DelegationTokens() {
+		if token.ExpiryTime < now {
+			continue
+		}
+		if err := check(string(token.Owner), "a delegation token", "expire the token first, as kaasd tenant delete does"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkPrefixKept rejects a change that gives up names with ACLs. They would apply to the next
+// owner of those names.
+func (m *Image) checkPrefixKept(c stored.Change) error {
+	if c.Old == nil || c.Old.Prefix == "" || c.Next.Owns(c.Old.Prefix) {
+		return nil
+	}
+	for a := range m.acls.Within(c.Old.Prefix) {
+		if !c.Next.Owns(a.Name) {
+			return stored.Invalid(stored.ConfigName(c.Name, stored.KeyPrefix),
+				"the tenant would give up %q, which still has ACLs such as %s (delete them first, as kaasd tenant delete does)", c.Old.Prefix, a)
+		}
+	}
+	return nil
 }

@@ -104,7 +104,9 @@ func (r *run) finish(ctx context.Context, more ...metadata.Change) error {
 	if err := metadata.WriteSharedImage(ctx, r.o.KV, r.o.Bucket, r.image, more...); err != nil {
 		return err
 	}
-	return registry.Publish(ctx, r.o.KV, r.o.Bucket, r.job.Identity)
+	identity := r.job.Identity
+	identity.HasTenants = r.image.NeedsFormat3()
+	return registry.Publish(ctx, r.o.KV, r.o.Bucket, identity)
 }
 
 func (r *run) result(size int64) Result {

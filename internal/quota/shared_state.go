@@ -135,7 +135,7 @@ func (s *sharedState) setPools(now int64) {
 		old[p.Name] = p
 	}
 	s.pools = nil
-	s.poolIndex = policy.NewPoolIndex(s.policy.Pools)
+	s.poolIndex = policy.NewPoolIndex(s.policy)
 	for _, config := range s.policy.Pools {
 		p := old[config.Name]
 		if p == nil {

@@ -1,5 +1,5 @@
 // Package tenant accounts for what each tenant holds, and decides whether it may hold more.
-// A tenant is a pool of the quota policy, or a user in no pool.
+// A tenant is a pool of the quota policy, which includes the stored tenants, or a user in no pool.
 //
 // # Holdings
 //

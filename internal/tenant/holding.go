@@ -10,9 +10,10 @@ import (
 // counts nothing and allows everything.
 type Holding struct {
 	ledger    *Ledger
-	topic     string                  // empty unless the state is a topic
+	name      string                  // of a topic, group or transactional ID
 	account   atomic.Pointer[account] // written under Ledger.mu and mu
 	unlimited atomic.Bool             // unowned or exempt
+	isTopic   bool
 
 	mu     sync.Mutex
 	owner  Owner
@@ -21,14 +22,19 @@ type Holding struct {
 }
 
 // Open returns an empty Holding for state of an owner. A nil Ledger returns nil.
-func (l *Ledger) Open(owner Owner) *Holding { return l.OpenTopic("", owner) }
+func (l *Ledger) Open(owner Owner) *Holding { return l.open("", false, owner) }
+
+// OpenID is Open for a group or a transactional ID, which a stored tenant can own by name.
+func (l *Ledger) OpenID(id string, owner Owner) *Holding { return l.open(id, false, owner) }
 
 // OpenTopic is Open for a topic, which a pool can own by name.
-func (l *Ledger) OpenTopic(topic string, creator Owner) *Holding {
+func (l *Ledger) OpenTopic(topic string, creator Owner) *Holding { return l.open(topic, true, creator) }
+
+func (l *Ledger) open(name string, isTopic bool, owner Owner) *Holding {
 	if l == nil {
 		return nil
 	}
-	h := &Holding{ledger: l, topic: topic, owner: creator}
+	h := &Holding{ledger: l, name: name, isTopic: isTopic, owner: owner}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.holdings[h] = struct{}{}

@@ -191,7 +191,7 @@ func (l *Ledger) liveAccounts() []*account {
 func (l *Ledger) place(h *Holding) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	name, unlimited := l.policy.resolve(h.topic, h.owner)
+	name, unlimited := l.policy.resolve(h.name, h.isTopic, h.owner)
 	h.unlimited.Store(unlimited)
 	from, to := h.account.Load(), l.account(name)
 	if from == to {

@@ -169,7 +169,7 @@ func TestAccountsEqualTheirHoldings(t *testing.T) {
 			}
 			want, total := map[Name]int64{}, int64(0)
 			for _, h := range open {
-				name, _ := l.policy.resolve(h.topic, h.owner)
+				name, _ := l.policy.resolve(h.name, h.isTopic, h.owner)
 				want[name] += h.Held(Storage)
 				total += h.Held(Storage)
 			}

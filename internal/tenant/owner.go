@@ -63,6 +63,9 @@ func (n Name) Compare(other Name) int {
 // Policy assigns state to pools. The zero value has no pools and keeps budgets fair.
 type Policy struct {
 	Pools []Pool
+	// OwnerOf returns the position in Pools of the pool that owns a topic, group or
+	// transactional ID by its name. It comes before Match.
+	OwnerOf func(name string) (pool int, found bool)
 	// Match returns the position in Pools of the pool that owns a piece of state, or -1.
 	// The topic is empty unless the state is a topic, and the owner may then be zero.
 	Match  func(topic string, owner Owner) (pool int, exempt bool)
@@ -86,7 +89,16 @@ func (p *Pool) applies(r Resource) bool {
 }
 
 // resolve returns the tenant of a piece of state, and whether no tenant's rule applies to it.
-func (p *Policy) resolve(topic string, owner Owner) (name Name, unlimited bool) {
+func (p *Policy) resolve(stateName string, isTopic bool, owner Owner) (name Name, unlimited bool) {
+	if p.OwnerOf != nil && stateName != "" {
+		if pool, found := p.OwnerOf(stateName); found {
+			return Name{Pool: p.Pools[pool].Name}, false
+		}
+	}
+	topic := ""
+	if isTopic {
+		topic = stateName
+	}
 	pool, exempt := -1, false
 	if p.Match != nil && (topic != "" || !owner.IsZero()) {
 		pool, exempt = p.Match(topic, owner)

@@ -31,7 +31,7 @@ func (p *Plan) Check(topic string, creator Owner, n int64) error {
 	}
 	l, r := p.ledger, p.resource
 	l.mu.Lock()
-	name, unlimited := l.policy.resolve(topic, creator)
+	name, unlimited := l.policy.resolve(topic, true, creator)
 	a := l.account(name)
 	l.mu.Unlock()
 	p.checked, p.checkedAmount = a, n

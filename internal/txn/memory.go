@@ -41,7 +41,7 @@ func (s *shard) claim(e *entry, owner tenant.Owner) {
 // hold opens the Holding of a locked entry, unless it has one.
 func (s *shard) hold(e *entry) {
 	if e.holding == nil && !e.removed {
-		e.holding = s.opts.Tenants.Open(e.owner)
+		e.holding = s.opts.Tenants.OpenID(e.id, e.owner)
 	}
 }
 

@@ -32,9 +32,10 @@ type Broker struct {
 	QuotaScope  string             `json:"quota_scope"`
 	Release     string             `json:"release"` // version of kaasd
 	Started     time.Time          `json:"started"`
-	Rack        string             `json:"rack,omitempty"`      // broker.rack; earlier releases ignore it
-	Leaving     bool               `json:"leaving,omitempty"`   // shutting down; accepts no logs
-	Heartbeat   bool               `json:"heartbeat,omitempty"` // advances the heartbeat, unlike earlier releases
+	Rack        string             `json:"rack,omitempty"`        // broker.rack; earlier releases ignore it
+	Leaving     bool               `json:"leaving,omitempty"`     // shutting down; accepts no logs
+	Heartbeat   bool               `json:"heartbeat,omitempty"`   // advances the heartbeat, unlike earlier releases
+	MaxVersion  int                `json:"max_version,omitempty"` // of the cluster; 0 in releases that know only version 1
 
 	Created  kv.Revision `json:"-"`
 	Modified kv.Revision `json:"-"`
@@ -106,6 +107,27 @@ func Register(ctx context.Context, store kv.Store, id Identity, b *Broker, lease
 
 // admit checks that b may join, and returns the conditions under which that stays true.
 func admit(ctx context.Context, store kv.Store, id Identity, b *Broker) ([]kv.Cond, error) {
+	m, err := readMembers(ctx, store, id)
+	if err != nil {
+		return nil, err
+	}
+	for _, other := range m.brokers {
+		if err := b.conflict(other); err != nil {
+			return nil, err
+		}
+	}
+	return m.unchanged, nil
+}
+
+// members is the cluster key together with the registered brokers.
+type members struct {
+	identity  Identity
+	brokers   []*Broker
+	unchanged []kv.Cond // hold until the key changes or another broker registers
+}
+
+// readMembers fails unless etcd holds the cluster id.
+func readMembers(ctx context.Context, store kv.Store, id Identity) (*members, error) {
 	r, err := store.Txn(ctx, kv.Txn{Then: []kv.Op{kv.Get(identityName), kv.Get(lastJoinKey)}})
 	if err != nil {
 		return nil, err
@@ -114,19 +136,16 @@ func admit(ctx context.Context, store kv.Store, id Identity, b *Broker) ([]kv.Co
 	if !identity.Exists() {
 		return nil, fmt.Errorf("%w (if etcd has lost its data, stop all brokers and run `kaasd cluster recover`)", ErrNoCluster)
 	}
-	if stored, err := decodeIdentity(identity.Value); err != nil || !stored.equal(id) {
+	stored, err := decodeIdentity(identity.Value)
+	if err != nil || !stored.equal(id) {
 		return nil, errors.Join(ErrReplaced, err)
 	}
 	state, err := readState(ctx, store, brokerPrefix)
 	if err != nil {
 		return nil, err
 	}
-	for _, other := range state.Brokers {
-		if err := b.conflict(other); err != nil {
-			return nil, err
-		}
-	}
-	return []kv.Cond{kv.ValueEqual(identityName, identity.Value), kv.ModifiedAt(lastJoinKey, lastJoin.Modified)}, nil
+	unchanged := []kv.Cond{kv.ValueEqual(identityName, identity.Value), kv.ModifiedAt(lastJoinKey, lastJoin.Modified)}
+	return &members{identity: stored, brokers: state.Brokers, unchanged: unchanged}, nil
 }
 
 func (b *Broker) conflict(other *Broker) error {

@@ -12,7 +12,8 @@
 // Brokers and owners share a prefix, so that one watch yields a consistent State.
 //
 // A value is the JSON object {"version":1,"data":...}. That of an Owner is preceded by
-// its epoch as ten digits and a space, so values sort by epoch; see OwnerFence.
+// its epoch as ten digits and a space, so values sort by epoch; see OwnerFence. The
+// version of the Identity becomes 2 before the first stored tenant; see AllowTenants.
 //
 // # Objects
 //

@@ -8,7 +8,13 @@ import (
 	"fmt"
 )
 
-const formatVersion = 1
+const (
+	formatVersion = 1
+	// tenantsVersion is the version of an Identity with HasTenants.
+	tenantsVersion = 2
+	// MaxVersion is the highest version of a cluster that this release can serve.
+	MaxVersion = tenantsVersion
+)
 
 // ErrFormat means that a stored value is corrupt or from a newer release.
 var ErrFormat = errors.New("unsupported format")
@@ -18,8 +24,10 @@ type envelope[T any] struct {
 	Data    T   `json:"data"`
 }
 
-func encode(data any) []byte {
-	value, err := json.Marshal(envelope[any]{formatVersion, data})
+func encode(data any) []byte { return encodeVersion(formatVersion, data) }
+
+func encodeVersion(version int, data any) []byte {
+	value, err := json.Marshal(envelope[any]{version, data})
 	if err != nil {
 		panic(err) // all stored types can be encoded
 	}
@@ -27,17 +35,22 @@ func encode(data any) []byte {
 }
 
 func decode(value []byte, data any) error {
+	_, err := decodeUpTo(formatVersion, value, data)
+	return err
+}
+
+func decodeUpTo(newest int, value []byte, data any) (version int, err error) {
 	var e envelope[json.RawMessage]
 	if err := json.Unmarshal(value, &e); err != nil {
-		return fmt.Errorf("%w: %w", ErrFormat, err)
+		return 0, fmt.Errorf("%w: %w", ErrFormat, err)
 	}
-	if e.Version != formatVersion {
-		return fmt.Errorf("%w: version %d, but this release reads version %d (upgrade kaasd)", ErrFormat, e.Version, formatVersion)
+	if e.Version < formatVersion || e.Version > newest {
+		return 0, fmt.Errorf("%w: version %d, but this release reads version %d (upgrade kaasd)", ErrFormat, e.Version, newest)
 	}
 	if err := json.Unmarshal(e.Data, data); err != nil {
-		return fmt.Errorf("%w: %w", ErrFormat, err)
+		return 0, fmt.Errorf("%w: %w", ErrFormat, err)
 	}
-	return nil
+	return e.Version, nil
 }
 
 func randomBytes(n int) []byte {

@@ -30,6 +30,9 @@ type Identity struct {
 	FirstEpoch int32 `json:"first_epoch"`
 	// Token distinguishes clusters that were given the same ID.
 	Token string `json:"token"`
+	// HasTenants is stored as the version of the value. It is the only field that changes;
+	// see AllowTenants.
+	HasTenants bool `json:"-"`
 }
 
 // NewIdentity returns the identity of a new cluster. An empty id selects a random one.
@@ -51,9 +54,11 @@ func randomID() string {
 
 func decodeIdentity(value []byte) (Identity, error) {
 	var id Identity
-	if err := decode(value, &id); err != nil {
+	version, err := decodeUpTo(MaxVersion, value, &id)
+	if err != nil {
 		return id, err
 	}
+	id.HasTenants = version >= tenantsVersion
 	if id.ID == "" || id.Shards < 1 || id.FirstEpoch < 0 {
 		return id, fmt.Errorf("%w: invalid ID, shard count or epoch", ErrFormat)
 	}
@@ -62,8 +67,15 @@ func decodeIdentity(value []byte) (Identity, error) {
 
 func checksum(data []byte) uint32 { return crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli)) }
 
+func (id Identity) value() []byte {
+	if id.HasTenants {
+		return encodeVersion(tenantsVersion, id)
+	}
+	return encode(id)
+}
+
 func (id Identity) object() []byte {
-	value := encode(id)
+	value := id.value()
 	return binary.BigEndian.AppendUint32(value, checksum(value))
 }
 
@@ -122,6 +134,7 @@ func Publish(ctx context.Context, store kv.Store, bucket object.Bucket, id Ident
 	return err
 }
 
+// equal ignores HasTenants.
 func (id Identity) equal(other Identity) bool { return bytes.Equal(encode(id), encode(other)) }
 
 func writeObject(ctx context.Context, bucket object.Bucket, id Identity) error {
@@ -135,7 +148,7 @@ func writeObject(ctx context.Context, bucket object.Bucket, id Identity) error {
 func createKey(ctx context.Context, store kv.Store, id Identity) (Identity, error) {
 	r, err := store.Txn(ctx, kv.Txn{
 		If:   []kv.Cond{kv.Missing(identityName)},
-		Then: []kv.Op{kv.Put(identityName, encode(id))},
+		Then: []kv.Op{kv.Put(identityName, id.value())},
 		Else: []kv.Op{kv.Get(identityName)},
 	})
 	switch {

@@ -1,17 +1,22 @@
 package policy
 
-import "slices"
+import (
+	"slices"
+
+	"kaasd/internal/tenant/stored"
+)
 
 // PoolIndex finds the pool of a client without visiting every pool. It is immutable.
 type PoolIndex struct {
-	users, clientIDs patternIndex
+	stored           *stored.Set
+	users, clientIDs patternIndex // of the file's pools
 }
 
-// NewPoolIndex indexes pools by position.
-func NewPoolIndex(pools []Pool) *PoolIndex {
-	x := &PoolIndex{users: newPatternIndex(), clientIDs: newPatternIndex()}
-	for i, pool := range pools {
-		if len(pool.Users)+len(pool.ClientIDs) > 0 {
+// NewPoolIndex indexes the pools of a policy by position.
+func NewPoolIndex(p *Policy) *PoolIndex {
+	x := &PoolIndex{stored: p.Stored, users: newPatternIndex(), clientIDs: newPatternIndex()}
+	for i, pool := range p.Pools {
+		if pool.Stored == nil && len(pool.Users)+len(pool.ClientIDs) > 0 {
 			x.users.add(i, orAll(pool.Users))
 			x.clientIDs.add(i, orAll(pool.ClientIDs))
 		}
@@ -21,6 +26,9 @@ func NewPoolIndex(pools []Pool) *PoolIndex {
 
 // Find returns the position of the first pool that selects a client.
 func (x *PoolIndex) Find(user, clientID string) (int, bool) {
+	if i, found := storedPosition(x.stored, x.stored.OfUser(user)); found {
+		return i, true
+	}
 	return firstInAll([]positions{x.users.find(user), x.clientIDs.find(clientID)})
 }
 

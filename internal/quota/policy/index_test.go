@@ -21,7 +21,7 @@ func TestPoolIndexAgreesWithSelectors(t *testing.T) {
 		for i := range pools {
 			pools[i].Selector = Selector{Users: patterns(), ClientIDs: patterns()}
 		}
-		index := NewPoolIndex(pools)
+		index := NewPoolIndex(&Policy{Pools: pools})
 		for _, user := range names {
 			for _, clientID := range names {
 				want := slices.IndexFunc(pools, func(p Pool) bool { return p.Matches(user, clientID) })

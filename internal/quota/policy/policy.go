@@ -9,6 +9,7 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant"
+	"kaasd/internal/tenant/stored"
 )
 
 // Policy is the content of a policy file. The zero value limits nothing.
@@ -18,6 +19,8 @@ type Policy struct {
 	Pools  []Pool
 	Topics []Topic
 	Exempt Selector
+
+	Stored *stored.Set // nil in the policy of a file; see WithStored
 
 	UnfairBudgets bool // fair_budgets: false
 
@@ -44,7 +47,8 @@ const (
 
 // Pool is a group of clients with one budget and one share of the broker total.
 type Pool struct {
-	Name string
+	Name   string
+	Stored *stored.Tenant // nil for a pool of the file
 	Selector
 	Budget
 	Weight         float64

@@ -2,17 +2,20 @@ package policy
 
 import "kaasd/internal/tenant"
 
-// Tenants returns the rules for what tenants hold. A topic belongs to the first pool whose
-// topics match it, and otherwise, like all other state, to the pool of its creator.
+// Tenants returns the rules for what tenants hold. A stored tenant owns the names with its
+// prefix. Another topic belongs to the first pool whose topics match it. All remaining state
+// belongs to the pool of its creator.
 func (p *Policy) Tenants() tenant.Policy {
 	pools := make([]tenant.Pool, len(p.Pools))
 	topics := newPatternIndex()
 	for i, pool := range p.Pools {
 		pools[i] = tenant.Pool{Name: pool.Name, Limits: pool.Max, Observe: pool.Observe}
 		pools[i].Limits[tenant.Connections] = int64(pool.MaxConnections)
-		topics.add(i, pool.Topics)
+		if pool.Stored == nil {
+			topics.add(i, pool.Topics)
+		}
 	}
-	clients, exempt := NewPoolIndex(p.Pools), p.Exempt
+	clients, exempt := NewPoolIndex(p), p.Exempt
 	match := func(topic string, owner tenant.Owner) (int, bool) {
 		if topic != "" {
 			if pool, found := firstInAll([]positions{topics.find(topic)}); found {
@@ -30,5 +33,6 @@ func (p *Policy) Tenants() tenant.Policy {
 		}
 		return -1, false
 	}
-	return tenant.Policy{Pools: pools, Match: match, Unfair: p.UnfairBudgets}
+	ownerOf := func(name string) (int, bool) { return storedPosition(p.Stored, p.Stored.OfName(name)) }
+	return tenant.Policy{Pools: pools, OwnerOf: ownerOf, Match: match, Unfair: p.UnfairBudgets}
 }

@@ -31,7 +31,7 @@ func (p *Policy) Warnings() (warnings []string) {
 		checkPatterns(where, slices.Concat(s.Users, s.ClientIDs)...)
 	}
 	checkSelector("exempt", p.Exempt)
-	index := NewPoolIndex(p.Pools)
+	index := NewPoolIndex(p)
 	for i, pool := range p.Pools {
 		where := fmt.Sprintf("pool %q", pool.Name)
 		checkSelector(where, pool.Selector)

@@ -18,7 +18,7 @@ func TestRequireFormatIsDurable(t *testing.T) {
 	c := vfs.NewCrash("/data")
 	l := openLog(t, openStore(t, testOptions(c, "/data")), defaultConfig())
 	appendBatch(t, l, batch(1, 0, "x"))
-	for _, step := range []struct{ require, want storage.Format }{{1, 1}, {2, 2}, {1, 2}} {
+	for _, step := range []struct{ require, want storage.Format }{{1, 1}, {2, 2}, {1, 2}, {3, 3}, {2, 3}} {
 		must(t, l.RequireFormat(step.require))
 		o := testOptions(c.AfterPowerCut(0), "/data")
 		stop(t, openStore(t, o))
@@ -30,11 +30,11 @@ func TestRequireFormatIsDurable(t *testing.T) {
 
 func TestNewerFormatIsRejected(t *testing.T) {
 	o := killed(t)
-	edit(t, o.FS, "/data/"+propertiesFile, func(b []byte) []byte { b[len("version=")] = '3'; return b })
+	edit(t, o.FS, "/data/"+propertiesFile, func(b []byte) []byte { b[len("version=")] = '4'; return b })
 	_, openErr := Open(o, nop, nil)
 	_, verifyErr := Verify(o.FS, o.Dir, func(Finding) {})
 	for _, err := range []error{openErr, verifyErr} {
-		if err == nil || !strings.Contains(err.Error(), `unsupported version "3"`) {
+		if err == nil || !strings.Contains(err.Error(), `unsupported version "4"`) {
 			t.Errorf("got %v, want an unsupported version", err)
 		}
 	}

@@ -140,7 +140,7 @@ func decodeProperties(raw []byte) (properties, error) {
 				return p, ErrIncompleteBackup
 			}
 			if p.format = formats[value]; p.format == 0 {
-				return p, fmt.Errorf("%s: unsupported version %q (expected 1 or 2)", propertiesFile, value)
+				return p, fmt.Errorf("%s: unsupported version %q (expected 1, 2 or 3)", propertiesFile, value)
 			}
 		case "boot.id":
 			p.bootID = value

@@ -1,0 +1,105 @@
+package handlers
+
+import (
+	"iter"
+	"math"
+	"slices"
+
+	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
+	"kaasd/internal/tenant/stored"
+)
+
+// This file describes the broker configs kaasd.*.
+
+// ownTenantConfigs returns what a client without DescribeConfigs on the cluster may read of a
+// broker resource: the keys and the status of its own tenant. For a single broker it must name
+// one, because a client that wants the broker's other configs needs the usual error.
+func (c *call) ownTenantConfigs(r configResource, keys []string) (entries []metadata.Entry, allowed bool) {
+	own := c.memberOf(c.image, kafka.OpDescribeConfigs)
+	if r.kind != configBroker || own == nil || c.h.checkBroker(r.name, true) != nil {
+		return nil, false
+	}
+	if len(keys) == 0 {
+		return tenantEntries(own.AllConfigs()), r.name == ""
+	}
+	keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
+		name, _, _ := stored.SplitConfigName(key)
+		return name != own.Name
+	})
+	return c.namedTenantConfigs(keys), r.name == "" || len(keys) > 0
+}
+
+// tenantConfigs returns the configs with the given keys, or all but the statuses.
+func (c *call) tenantConfigs(keys []string) []metadata.Entry {
+	if len(keys) == 0 {
+		return tenantEntries(c.image.Tenants().Configs())
+	}
+	return c.namedTenantConfigs(keys)
+}
+
+func (c *call) namedTenantConfigs(keys []string) (entries []metadata.Entry) {
+	tenants := c.image.Tenants()
+	for _, key := range slices.Compact(slices.Sorted(slices.Values(keys))) {
+		if !stored.IsConfig(key) {
+			continue
+		}
+		if config, set := tenants.Config(key); set {
+			entries = append(entries, tenantEntry(config))
+		}
+		if t := statusOwner(tenants, key); t != nil && c.h.TenantStatus != nil {
+			v := metadata.Value{Name: key, Text: c.h.TenantStatus(t.Name).Encode(), Source: metadata.FromDefault}
+			entries = append(entries, metadata.Entry{Value: v, Property: &statusProperty})
+		}
+	}
+	return entries
+}
+
+var statusProperty = metadata.Property{Type: metadata.String, Doc: "the tenant's use of this broker against its limits, as JSON"}
+
+// statusOwner returns the tenant whose status has a key, or nil.
+func statusOwner(tenants *stored.Set, key string) *stored.Tenant {
+	name, last, _ := stored.SplitConfigName(key)
+	if last != stored.KeyStatus {
+		return nil
+	}
+	return tenants.Get(name)
+}
+
+func tenantEntries(configs iter.Seq[stored.Config]) (entries []metadata.Entry) {
+	for config := range configs {
+		entries = append(entries, tenantEntry(config))
+	}
+	return entries
+}
+
+func tenantEntry(config stored.Config) metadata.Entry {
+	p := &metadata.Property{Name: config.Name, Type: metadata.String, Dynamic: true, Doc: config.Key.Doc}
+	if config.Key.IsList {
+		p.Type = metadata.List
+	}
+	v := metadata.Value{Name: config.Name, Text: config.Value, Source: metadata.FromBrokerDefault}
+	return metadata.Entry{Value: v, Property: p, Alterable: true, Synonyms: []metadata.Value{v}}
+}
+
+// tenantConfigsBytes estimates what the configs kaasd.* add to the description of a resource.
+func (c *call) tenantConfigsBytes(r configResource, keys []string) (bytes int) {
+	const perConfig, perTenant = 160, 2 << 10
+	tenants := c.image.Tenants()
+	if r.kind != configBroker || len(tenants.All()) == 0 || c.h.checkBroker(r.name, true) != nil {
+		return 0
+	}
+	if !c.isAuthorized(kafka.OpDescribeConfigs, kafka.Cluster) {
+		return perTenant // the response to a member is as small as any other
+	}
+	if len(keys) == 0 {
+		return perTenant * len(tenants.All())
+	}
+	for _, key := range keys {
+		bytes += perConfig
+		if statusOwner(tenants, key) != nil {
+			bytes += math.MaxInt16
+		}
+	}
+	return min(bytes, (perTenant+math.MaxInt16)*len(tenants.All()))
+}

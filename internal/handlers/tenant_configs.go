@@ -1,0 +1,134 @@
+package handlers
+
+import (
+	"slices"
+	"strings"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/auth"
+	"kaasd/internal/codec/message"
+	"kaasd/internal/kafka"
+	"kaasd/internal/metadata"
+	"kaasd/internal/tenant/stored"
+)
+
+// This file changes the broker configs kaasd.*, which define the stored tenants and the
+// stored broker total.
+
+// configOp is one operation on a config.
+type configOp = message.IncrementalAlterConfigsConfig
+
+// splitTenantOps separates the operations on kaasd.* broker configs from the others.
+func (r configResource) splitTenantOps(ops []configOp) (tenantOps, others []configOp) {
+	for _, op := range ops {
+		if r.kind == configBroker && stored.IsConfig(op.Name) {
+			tenantOps = append(tenantOps, op)
+		} else {
+			others = append(others, op)
+		}
+	}
+	return tenantOps, others
+}
+
+// planTenants validates the operations on the stored tenants of m, and returns their changes.
+func (c *call) planTenants(m *metadata.Image, r configResource, ops []configOp) (stored.Edit, []metadata.Change, error) {
+	if len(ops) == 0 {
+		return stored.Edit{}, nil, nil
+	}
+	values, err := tenantValues(m.Tenants(), ops)
+	if err != nil {
+		return stored.Edit{}, nil, err
+	}
+	edit, err := m.Tenants().Edit(values)
+	// Tools that read all configs of a broker write them back, so unchanged ones are accepted.
+	if r.name != "" && (err != nil || !edit.IsEmpty()) {
+		err = stored.Invalid(kafka.TruncateName(ops[0].Name), "configs that begin with %q apply to all brokers (use --entity-default instead of a broker ID)",
+			stored.ConfigPrefix)
+	}
+	if err != nil {
+		return stored.Edit{}, nil, err
+	}
+	for _, change := range edit.Changes {
+		if err := c.checkTenantChange(change); err != nil {
+			return stored.Edit{}, nil, err
+		}
+	}
+	changes, err := m.PlanTenants(edit, c.now.UnixMilli())
+	return edit, changes, err
+}
+
+// tenantValues returns the new value of each config, or nil to delete it.
+func tenantValues(tenants *stored.Set, ops []configOp) (map[string]*string, error) {
+	values := make(map[string]*string, len(ops))
+	for _, op := range ops {
+		if _, seen := values[op.Name]; seen {
+			return nil, errRepeatedConfig(op.Name)
+		}
+		if op.ConfigOperation == configDelete {
+			values[op.Name] = nil
+			continue
+		}
+		if err := checkConfigOp(op); err != nil {
+			return nil, err
+		}
+		if op.ConfigOperation == configSet {
+			values[op.Name] = op.Value
+			continue
+		}
+		if key, known := stored.KeyOf(op.Name); known && !key.IsList {
+			return nil, errNotList(op.Name)
+		}
+		current, _ := tenants.Config(op.Name)
+		op.Value = new(strings.Join(stored.SplitList(*op.Value), ","))
+		values[op.Name] = new(changeList(current.Value, op))
+	}
+	return values, nil
+}
+
+// checkTenantChange applies the rules that depend on the client and on this broker's settings.
+func (c *call) checkTenantChange(change stored.Change) error {
+	if key := stored.ChangedAccess(change.Old, change.Next); key != "" && !c.isAuthorized(kafka.OpAlter, kafka.Cluster) {
+		c.logDenial(kafka.OpAlter, kafka.Cluster)
+		return kafka.Errorf(kafka.ClusterAuthorizationFailed, "%s grants access, so changing it needs Alter on the cluster, which %s does not have",
+			stored.ConfigName(change.Name, key), c.principal())
+	}
+	if change.Next == nil {
+		return nil
+	}
+	if change.Old == nil && c.h.IsFilePool != nil && c.h.IsFilePool(change.Name) {
+		return stored.Invalid(stored.ConfigName(change.Name, stored.KeyUsers),
+			"the quota policy file has a pool named %q (choose another name, or remove that pool first)", change.Name)
+	}
+	if _, allowsAll := c.h.Authorizer.(auth.AllowAll); allowsAll && change.Next.NeedsAuthorizer() {
+		return stored.Invalid(stored.ConfigName(change.Name, stored.KeyAdmins),
+			"this needs an authorizer, because without one every client may do everything (set authorizer.class.name on all brokers)")
+	}
+	return nil
+}
+
+// auditTenants logs a stored edit.
+func (c *call) auditTenants(e stored.Edit) {
+	configsOf := func(t *stored.Tenant) map[string]string {
+		if t == nil {
+			return nil
+		}
+		return t.Configs
+	}
+	// The field "tenant" of a member's line would name the wrong one.
+	fields := slices.Clip(slices.DeleteFunc(c.logFields(), func(f zap.Field) bool { return f.Key == "tenant" }))
+	for _, change := range e.Changes {
+		what := "tenant changed"
+		switch {
+		case change.Old == nil:
+			what = "tenant created"
+		case change.Next == nil:
+			what = "tenant deleted"
+		}
+		c.h.audit.Info(what, append(fields, zap.String("tenant", change.Name),
+			zap.Any("old", configsOf(change.Old)), zap.Any("new", configsOf(change.Next)))...)
+	}
+	if e.ChangesTotal() {
+		c.h.audit.Info("broker total changed", append(fields, zap.Any("old", e.Old.Total().Configs), zap.Any("new", e.Next.Total().Configs))...)
+	}
+}

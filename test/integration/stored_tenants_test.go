@@ -1,0 +1,246 @@
+//go:build !nocluster
+
+package integration
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"kaasd/internal/broker"
+	"kaasd/internal/broker/brokertest"
+	"kaasd/internal/cluster/registry"
+	"kaasd/internal/config"
+	"kaasd/internal/kafka"
+	"kaasd/internal/provision"
+	"kaasd/internal/storage/segment"
+	"kaasd/internal/storage/vfs"
+	"kaasd/internal/tenant"
+)
+
+// The tests in this file use no authorizer unless they say so. Package handlers tests rights.
+
+var shopPool = tenant.Name{Pool: "shop"}
+
+// storeTenants applies tenantOps through the first broker, and returns once all brokers have them.
+func (f *twoTenants) storeTenants(ops string) {
+	f.t.Helper()
+	noErrors(f.t, dial(f.t, f.brokers()[0].Plain).alterTenants(ops, false))
+	for _, b := range f.brokers() {
+		dial(f.t, b.Plain).describeTenants()
+	}
+}
+
+func TestStoredTenantOwnsItsPrefix(t *testing.T) {
+	onOneAndThreeBrokers(t, func(t *testing.T, brokers int) {
+		f := startTwoTenants(t, brokers, `pools: [{name: file, users: [alice], topics: ["shop.*"]}]`)
+		byBob := f.client(bob)
+		f.createTopic(bob, "shop.a")
+		noErrors(t, leakGroup(t, byBob, "shop.g"), leakTransactionalID(t, byBob, "shop.tx"))
+		f.storeTenants("shop.users=alice;shop.prefix=shop.;shop.max_partitions=2;shop.max_groups=1")
+		f.createTopic(alice, "outside")
+
+		for range 2 {
+			for r, want := range map[tenant.Resource]float64{tenant.Partitions: 2, tenant.Groups: 1, tenant.TransactionalIDs: 1} {
+				eventually(t, fmt.Sprintf("shop holds %g %s", want, r), func() bool { return f.metric("usage", shopPool, r) == want })
+			}
+			expectEqual(t, "a member's topic", f.dial(alice).tryCreate("more", 1).ErrorCode, kafka.PolicyViolation)
+			expectEqual(t, "a topic with the prefix", f.dial(bob).tryCreate("shop.more", 1).ErrorCode, kafka.PolicyViolation)
+			f.expectBobUnharmed()
+			f.restart()
+		}
+
+		f.storeTenants("shop.users;shop.prefix;shop.max_partitions;shop.max_groups")
+		expectEqual(t, "after the deletion", f.dial(alice).tryCreate("more", 1).ErrorCode, kafka.NoError)
+		expectEqual(t, "partitions of the file's pool", f.metric("usage", tenant.Name{Pool: "file"}, tenant.Partitions), 3)
+		f.restart()
+		expectEqual(t, "keys", dial(t, f.brokers()[0].Plain).describeTenants(), "")
+	})
+}
+
+func TestStoredTenantIsThrottledAndKeepsItsDebt(t *testing.T) {
+	t.Parallel()
+	f := startTwoTenants(t, 1, "")
+	f.storeTenants("shop.users=alice;shop.produce=1KiB")
+	throttle := func(a account) time.Duration { return f.dial(a).produceBytes("bob", 900_000) }
+	if got := throttle(alice); got == 0 {
+		t.Error("a member is not throttled")
+	}
+	f.storeTenants("shop.produce=2KiB")
+	if got := f.dial(alice).produceBytes("bob", 10_000); got < 10*time.Second { // 5 s without the debt
+		t.Errorf("got a throttle of %v, so the new limit has forgiven the debt", got)
+	}
+	expectEqual(t, "throttle of an outsider", throttle(bob), 0)
+	f.storeTenants("broker.produce=1KiB")
+	if got := throttle(bob); got == 0 {
+		t.Error("the stored broker total does not throttle")
+	}
+}
+
+func TestMembershipChangesCloseConnections(t *testing.T) {
+	onOneAndThreeBrokers(t, func(t *testing.T, brokers int) {
+		f := startTwoTenants(t, brokers, "")
+		last := f.brokers()[brokers-1].SASL
+		outsider := dialAs(t, last, bob.name, bob.password)
+		loggingIn := dial(t, last)
+		for _, ops := range []string{"shop.users=alice", "shop.prefix=shop.", "shop.users=nobody"} {
+			member := dialAs(t, last, alice.name, alice.password)
+			f.storeTenants(ops)
+			member.expectClosed()
+		}
+		anonymous := dial(t, f.brokers()[0].Plain)
+		noErrors(t, anonymous.alterTenants("shop.users=alice,ANONYMOUS", false))
+		anonymous.expectClosed()
+		dial(t, f.brokers()[brokers-1].Plain).describeTenants()
+		member := dialAs(t, last, alice.name, alice.password)
+		f.storeTenants("shop.produce=1MiB;shop.users=alice,ANONYMOUS,carol;bank.users=dave")
+		for _, open := range []*rawClient{member, outsider} {
+			open.versions()
+			open.versions()
+		}
+		expectEqual(t, "login that began earlier", loggingIn.login(bob.name, bob.password), kafka.NoError)
+	})
+}
+
+func TestStoredTenantReplacesALaterPool(t *testing.T) {
+	t.Parallel()
+	f := startTwoTenants(t, 1, "pools: [{name: taken, users: [carol]}]")
+	expectRejected(t, dial(t, f.single.Plain).alterTenants("taken.users=alice", false), `has a pool named "taken"`)
+	f.storeTenants("shop.users=alice;shop.max_partitions=1")
+	f.setPolicy("pools: [{name: shop, users: [alice, bob], max_partitions: 100}]")
+	f.storeTenants("shop.max_partitions=2")
+	expectEqual(t, "creation", f.dial(alice).tryCreate("a", 3).ErrorCode, kafka.PolicyViolation)
+	f.expectBobUnharmed()
+
+	f.setPolicy("exempt: {users: [alice]}")
+	expectEqual(t, "creation by an exempt member", f.dial(alice).tryCreate("a", 3).ErrorCode, kafka.NoError)
+}
+
+func expectRejected(t *testing.T, err error, want string) {
+	t.Helper()
+	if kafka.CodeOf(err) != kafka.InvalidConfig || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want INVALID_CONFIG with %q", err, want)
+	}
+}
+
+const shopWithAdmin = "shop.users=shop;shop.admins=shop;shop.prefix=shop."
+
+func withAnonymousSuperUser(c *broker.Config) {
+	c.Access = config.Access{Enabled: true, SuperUsers: []string{"User:ANONYMOUS"}}
+}
+
+func TestBrokerWithoutAuthorizerDoesNotServeAdmins(t *testing.T) {
+	t.Parallel()
+	const cause = `the stored tenant "shop" relies on an authorizer`
+	dir := withTempDataDir(t)
+	b := brokertest.Start(t, dir)
+	expectRejected(t, dial(t, b.Plain).alterTenants(shopWithAdmin, false), "needs an authorizer")
+	b.Stop()
+	b = brokertest.Start(t, dir, withAnonymousSuperUser)
+	expectRejected(t, dial(t, b.Plain).alterTenants("shop.users=ANONYMOUS", false), "is in super.users")
+	noErrors(t, dial(t, b.Plain).alterTenants(shopWithAdmin, false))
+	b.Stop()
+	if err := startError(t, dir); err == nil || !strings.Contains(err.Error(), cause) {
+		t.Errorf("start: got %v, want %q", err, cause)
+	}
+
+	c := brokertest.StartCluster(t, 1, withAnonymousSuperUser)
+	open, err := c.Try(2, func(c *broker.Config) { c.Access = config.Access{} })
+	noErrors(t, err)
+	client := dial(t, open.Plain)
+	client.versions()
+	noErrors(t, dial(t, c.Broker(1).Plain).alterTenants(shopWithAdmin, false))
+	client.expectClosed()
+	if err := open.TryStop(); err == nil || !strings.Contains(err.Error(), cause) {
+		t.Errorf("running broker: got %v, want %q", err, cause)
+	}
+}
+
+func TestOnlyAStoredTenantRaisesTheFormat(t *testing.T) {
+	t.Parallel()
+	dataDir := filepath.Join(t.TempDir(), "data")
+	b := brokertest.Start(t, withDataDir(dataDir))
+	expectFormat := func(want string) {
+		t.Helper()
+		properties, err := os.ReadFile(filepath.Join(dataDir, "meta.properties"))
+		noErrors(t, err)
+		expectEqual(t, "format", matches(`(?m)^version=(\d+)`, properties)[0], want)
+	}
+	p := dial(t, b.Plain)
+	noErrors(t, p.alterTenants("shop.users=shop", true), p.alterTenants("shop.users;broker.fetch", false))
+	expectRejected(t, p.alterTenants("shop.users=shop;shop.fetch=fast", false), "kaasd.tenant.shop.fetch")
+	expectFormat("1")
+	noErrors(t, p.alterTenants("shop.users=shop;broker.fetch=1GiB", false))
+	expectFormat("3")
+	b.Stop()
+
+	dir, err := segment.OpenStopped(vfs.OS(), dataDir)
+	noErrors(t, err)
+	defer dir.Close()
+	c := brokertest.StartCluster(t, 0, func(c *broker.Config) { c.Cluster.Shards = 4 })
+	_, err = provision.Import(t.Context(), dir, provision.Options{KV: c.KV, Bucket: c.Bucket, Shards: 4})
+	noErrors(t, err)
+	expectClusterHasTenants(t, c, true)
+	expectEqual(t, "keys after an import", dial(t, c.Start(1).Plain).describeTenants(), "broker.fetch=1GiB;shop.users=shop")
+}
+
+func expectClusterHasTenants(t *testing.T, c *brokertest.Cluster, want bool) {
+	t.Helper()
+	key, keyErr := registry.ReadIdentity(t.Context(), c.KV)
+	object, objectErr := registry.ReadBucketIdentity(t.Context(), c.Bucket)
+	noErrors(t, keyErr, objectErr)
+	expectEqual(t, "raised version in etcd", key.HasTenants, want)
+	expectEqual(t, "raised version in the bucket", object.HasTenants, want)
+}
+
+func TestOlderBrokerKeepsTenantsOutOfACluster(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 1)
+	lease, err := c.KV.Grant(t.Context(), time.Hour)
+	noErrors(t, err)
+	older := &registry.Broker{ID: 9, Incarnation: "older", Release: "0.3.0", Heartbeat: true, Leaving: true}
+	_, err = registry.Register(t.Context(), c.KV, c.Broker(1).Member().Identity(), older, lease)
+	noErrors(t, err)
+	p := dial(t, c.Broker(1).Plain)
+	for _, validateOnly := range []bool{true, false} {
+		expectRejected(t, p.alterTenants("shop.users=shop", validateOnly), "broker 9 runs kaasd 0.3.0")
+		expectRejected(t, p.alterTenants("broker.fetch=1GiB", validateOnly), "you cannot go back")
+	}
+	noErrors(t, c.KV.Revoke(t.Context(), lease), p.alterTenants("shop.users=shop", true))
+	expectEqual(t, "keys", p.describeTenants(), "")
+	expectClusterHasTenants(t, c, false)
+
+	var all []string
+	for i := range 1000 {
+		all = append(all, fmt.Sprintf("t%d.users=u%[1]d,u%[1]d.*;t%[1]d.prefix=t%[1]d.;t%[1]d.produce=1MiB", i))
+	}
+	noErrors(t, p.alterTenants(strings.Join(all, ";"), false))
+	expectClusterHasTenants(t, c, true)
+	expectEqual(t, "keys on a new broker", strings.Count(dial(t, c.Start(2).Plain).describeTenants(), "="), 3000)
+}
+
+// Kafka's own clients must be able to read a tenant's errors and values.
+func TestStoredTenantWithFranzGo(t *testing.T) {
+	t.Parallel()
+	client := newClient(t, brokertest.Start(t).Plain, kgo.ClientID("operator"))
+	alter := func(users string) error {
+		altered, err := kadm.NewClient(client).AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "kaasd.tenant.shop.users", Value: &users}})
+		noErrors(t, err)
+		return altered[0].Err
+	}
+	if err := alter("a*b"); !errors.Is(err, kerr.InvalidConfig) {
+		t.Errorf("got %v, want INVALID_CONFIG", err)
+	}
+	noErrors(t, alter("shop"))
+	described, err := kadm.NewClient(client).DescribeBrokerConfigs(t.Context())
+	noErrors(t, err)
+	expectEqual(t, "users", described[0].Configs[0].MaybeValue(), "shop")
+}
