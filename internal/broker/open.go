@@ -117,6 +117,7 @@ func (b *Broker) openHandlers() error {
 		Metadata: b.metadata, Groups: b.groups, Quotas: b.quotas, Tenants: b.tenants, Authorizer: authorizer,
 		Secrets: secrets, Tokens: b.tokens, Credentials: b.credentials.Snapshot, LogLevel: b.cfg.Level,
 		IsFilePool:    b.isFilePool,
+		TenantStatus:  b.tenantStatus,
 		CloseSessions: func(match func(server.Session) bool) { b.server.CloseSessions(match) },
 	}, b.log, b.reg)
 	return nil
