@@ -26,9 +26,9 @@ func runWithPolicy(b *testing.B, lines ...string) *harness.Broker {
 
 // tenantProducer returns a function that produces one batch of size bytes to a topic
 // named after the client ID.
-func tenantProducer(b *testing.B, broker *harness.Broker, clientID string, size int) func() {
-	client, err := kgo.NewClient(kgo.SeedBrokers(broker.Address), kgo.ClientID(clientID), kgo.AllowAutoTopicCreation(),
-		kgo.MetadataMinAge(100*time.Millisecond), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
+func tenantProducer(b *testing.B, broker *harness.Broker, clientID string, size int, options ...kgo.Opt) func() {
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(broker.Address), kgo.ClientID(clientID), kgo.AllowAutoTopicCreation(),
+		kgo.MetadataMinAge(100*time.Millisecond), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
 	check(b, err)
 	b.Cleanup(client.Close)
 	value := make([]byte, size)
@@ -57,26 +57,33 @@ func reportRatio(b *testing.B, unit string, without, with func() float64) {
 // with 1,000 pools that have every limit and own topics, a topic rule and a broker total.
 // Both brokers count usage.
 func BenchmarkPolicyCPU(b *testing.B) {
-	const batches, size = 8000, 16 << 10
 	const limits = "produce: 1TB, request: 10000, max_storage: 1TB, max_partitions: 100, max_groups: 100, max_transactional_ids: 100"
 	lines := []string{"broker: {produce: 1TB}", "topics: [{name: c*, produce: 1TB}]", "pools:"}
 	for i := range 1000 {
 		lines = append(lines, fmt.Sprintf("- {name: p%d, client_ids: [c%[1]d], topics: [c%[1]d], %s}", i, limits))
 	}
 	round := func(broker *harness.Broker) func() float64 {
-		produce := tenantProducer(b, broker, "c999", size)
-		return func() float64 {
-			before, err := broker.Usage()
-			check(b, err)
-			for range batches {
-				produce()
-			}
-			after, err := broker.Usage()
-			check(b, err)
-			return (after.CPU - before.CPU).Seconds() / (batches * size / 1e9)
-		}
+		return cpuPerGB(b, broker, tenantProducer(b, broker, "c999", cpuBatchBytes))
 	}
 	reportRatio(b, "cpu-s/GB", round(harness.RunBroker(b)), round(runWithPolicy(b, lines...)))
+}
+
+const cpuBatchBytes = 16 << 10
+
+// cpuPerGB returns a measurement of the broker's CPU seconds for a GB of batches, each of which
+// transfer moves.
+func cpuPerGB(b *testing.B, broker *harness.Broker, transfer func()) func() float64 {
+	const batches = 8000
+	return func() float64 {
+		before, err := broker.Usage()
+		check(b, err)
+		for range batches {
+			transfer()
+		}
+		after, err := broker.Usage()
+		check(b, err)
+		return (after.CPU - before.CPU).Seconds() / (batches * cpuBatchBytes / 1e9)
+	}
 }
 
 // BenchmarkPolicyLightTenant compares the p99 produce latency of a light tenant without

@@ -1,0 +1,68 @@
+//go:build e2e
+
+package bench
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"kaasd/test/harness"
+)
+
+// securedBroker has an authorizer, and the users admin, t998 and t999.
+type securedBroker struct {
+	*harness.Broker
+	admin *kadm.Client
+}
+
+func loginAs(user string) kgo.Opt {
+	return kgo.SASL(plain.Auth{User: user, Pass: "secret"}.AsMechanism())
+}
+
+func runSecured(b *testing.B) securedBroker {
+	const user = `{"username": %q, "authType": "plain", "plainPassword": "secret"}`
+	path := filepath.Join(b.TempDir(), "credentials.json")
+	check(b, os.WriteFile(path, fmt.Appendf(nil, `{"users": [`+user+`,`+user+`,`+user+`]}`, "admin", "t998", "t999"), 0o600))
+	broker := harness.RunSingleNode(b, "--listener-security-protocol-map", "PLAINTEXT:SASL_PLAINTEXT", "--credentials-file", path,
+		"--sasl-enabled-mechanisms", "PLAIN", "--authorizer-class-name", "acl", "--super-users", "User:admin")
+	client, err := kgo.NewClient(kgo.SeedBrokers(broker.Address), loginAs("admin"))
+	check(b, err)
+	b.Cleanup(client.Close)
+	return securedBroker{broker, kadm.NewClient(client)}
+}
+
+// storeTenants stores t0 to t999, each with every limit, and then more keys.
+func (s securedBroker) storeTenants(b *testing.B, more ...kadm.AlterConfig) {
+	for i := range 1000 {
+		name := fmt.Sprint("t", i)
+		for key, value := range map[string]string{
+			"users": name + "," + name + ".*", "admins": name, "prefix": name + ".", "produce": "1TB", "fetch": "1TB", "request": "10000",
+			"max_storage": "1TB", "max_partitions": "100", "max_groups": "100", "max_transactional_ids": "100",
+		} {
+			more = append(more, kadm.AlterConfig{Name: "kaasd.tenant." + name + "." + key, Value: &value})
+		}
+	}
+	altered, err := s.admin.AlterBrokerConfigs(b.Context(), more)
+	check(b, err)
+	check(b, altered[0].Err)
+}
+
+// BenchmarkPolicyStoredTenants compares broker CPU per GB of 16 KiB batches for a user with a
+// prefixed ACL on a broker without tenants, and for a member of one of 1,000 stored tenants.
+func BenchmarkPolicyStoredTenants(b *testing.B) {
+	without, with := runSecured(b), runSecured(b)
+	_, err := without.admin.CreateACLs(b.Context(),
+		kadm.NewACLs().Topics("t999.").ResourcePatternType(kadm.ACLPatternPrefixed).Allow("User:t999").Operations(kadm.OpAll))
+	check(b, err)
+	with.storeTenants(b)
+	round := func(s securedBroker) func() float64 {
+		return cpuPerGB(b, s.Broker, tenantProducer(b, s.Broker, "t999.orders", cpuBatchBytes, loginAs("t999")))
+	}
+	reportRatio(b, "cpu-s/GB", round(without), round(with))
+}
