@@ -14,6 +14,7 @@ import (
 // Differs from Kafka: validate_only requests are not charged. If two new names differ
 // only in '.' and '_', the second is rejected (Kafka creates both). The limit of 10,000
 // partitions per request applies only to a client with a mutation quota.
+// __consumer_offsets exists even before the first group does.
 func (h *Handlers) createTopics(c *call, req *message.CreateTopicsRequest) (*message.CreateTopicsResponse, error) {
 	if err := checkItemCount(len(req.Topics)); err != nil {
 		return nil, err
@@ -38,7 +39,7 @@ func (c *call) createAll(req *message.CreateTopicsRequest, duplicates map[string
 	var added int64
 	for i, requested := range req.Topics {
 		errs[i] = c.checkCreate(requested.Name, duplicates)
-		if _, exists := c.image.Topic(requested.Name); errs[i] == nil && !exists {
+		if _, exists := c.topics().Topic(requested.Name); errs[i] == nil && !exists {
 			added += int64(max(requestedPartitions(c.image, requested), 0))
 		}
 	}
@@ -80,7 +81,7 @@ func errDuplicateTopic(topic string) error {
 }
 
 func (c *call) createOne(d *metadata.Draft, growth *partitionGrowth, requested message.CreateTopicsTopic, validateOnly bool) (*metadata.Topic, error) {
-	if err := d.CheckNewTopic(requested.Name); err != nil {
+	if err := checkNewTopic(&d.Image, requested.Name); err != nil {
 		return nil, err
 	}
 	partitions, err := c.h.partitionCount(d, requested)

@@ -146,6 +146,7 @@ func New(o Options, deps Dependencies, log *zap.Logger, reg prometheus.Registere
 	h.groupConfigs.byGroup = map[string]*tenant.Holding{}
 	h.Metadata.Subscribe(func(_, _ *metadata.Image) { h.countGroupConfigs() })
 	h.countGroupConfigs()
+	h.warnAboutStoredOffsetsTopic()
 	return h
 }
 

@@ -35,7 +35,7 @@ func (h *Handlers) CreateInitialTopics(ctx context.Context, topics []InitialTopi
 }
 
 func (t InitialTopic) addTo(d *metadata.Draft, growth *partitionGrowth) error {
-	if err := d.CheckNewTopic(t.Name); err != nil {
+	if err := checkNewTopic(&d.Image, t.Name); err != nil {
 		return err
 	}
 	if internalTopics[t.Name] {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"go.uber.org/zap"
+
 	"kaasd/internal/group"
 	"kaasd/internal/group/offsetstopic"
 	"kaasd/internal/kafka"
@@ -26,6 +28,23 @@ func errNotStored(name string, unknown error) error {
 		return errReadOnlyTopic
 	}
 	return unknown
+}
+
+// checkNewTopic is Image.CheckNewTopic for a topic that is yet to be stored. The image
+// itself must accept __consumer_offsets, which earlier releases could store.
+func checkNewTopic(image *metadata.Image, name string) error {
+	if name == offsetstopic.Name {
+		return kafka.Errorf(kafka.TopicAlreadyExists, "internal topic %q already exists", name)
+	}
+	return image.CheckNewTopic(name)
+}
+
+// warnAboutStoredOffsetsTopic logs a stored topic that hides the derived one.
+func (h *Handlers) warnAboutStoredOffsetsTopic() {
+	if _, stored := h.Metadata.Image().Topic(offsetstopic.Name); stored {
+		h.log.Warn("a stored topic hides the broker's own, so lag monitors see no committed offsets; "+
+			"delete it, which keeps the groups' offsets", zap.String("topic", offsetstopic.Name))
+	}
 }
 
 // readable is what consumers need of a partition; see partition.Partition.

@@ -5,6 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group"
 	"kaasd/internal/group/offsetstopic"
@@ -87,6 +91,39 @@ func TestOffsetsTopicIsReadOnly(t *testing.T) {
 	} {
 		if got != kafka.InvalidTopic {
 			t.Errorf("%s: got %v, want %v", what, got, kafka.InvalidTopic)
+		}
+	}
+}
+
+func TestOffsetsTopicCannotBeCreated(t *testing.T) {
+	name := offsetstopic.Name
+	r := newFixture(t)
+	p := r.connect(plainListener)
+	for _, validateOnly := range []bool{true, false} {
+		topics := []message.CreateTopicsTopic{newTopic(name, 50, 1), newTopic("orders", 1, 1)}
+		var resp message.CreateTopicsResponse
+		p.get(kafka.KeyCreateTopics, 7, &message.CreateTopicsRequest{Topics: topics, ValidateOnly: validateOnly}, &resp)
+		if resp.Topics[0].ErrorCode != kafka.TopicAlreadyExists || resp.Topics[1].ErrorCode != 0 {
+			t.Errorf("validate only %t: got %v and %v, want %v for the first topic only",
+				validateOnly, resp.Topics[0].ErrorCode, resp.Topics[1].ErrorCode, kafka.TopicAlreadyExists)
+		}
+	}
+	r.CreateInitialTopics(t.Context(), []InitialTopic{{Name: name, Partitions: 1, ReplicationFactor: 1}})
+	autoCreate := &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: &name}}, AllowAutoTopicCreation: true}
+	p.get(kafka.KeyMetadata, 12, autoCreate, &message.MetadataResponse{})
+	if _, stored := r.Metadata.Image().Topic(name); stored {
+		t.Error("the topic was stored")
+	}
+}
+
+func TestStartupWarnsAboutStoredOffsetsTopic(t *testing.T) {
+	r := newFixture(t)
+	for want, name := range []string{"orders", offsetstopic.Name} {
+		r.topic(name, 1)
+		core, lines := observer.New(zap.WarnLevel)
+		New(r.Options, r.Dependencies, zap.New(core), prometheus.NewRegistry())
+		if got := lines.FilterField(zap.String("topic", offsetstopic.Name)).Len(); got != want {
+			t.Errorf("after storing %s: got %d warnings, want %d", name, got, want)
 		}
 	}
 }

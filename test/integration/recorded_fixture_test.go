@@ -150,6 +150,9 @@ func (s *replayFixture) nameOf(name string, id kafka.TopicID) string {
 }
 
 func (s *replayFixture) createTopic(t *topicFixture) kafka.TopicID {
+	if t.name == "__consumer_offsets" {
+		t.name = "stand-in" // Kafka lists it among all topics, and kaasd does not
+	}
 	resp := call[message.CreateTopicsResponse](s.admin, 7, &message.CreateTopicsRequest{TimeoutMs: 30_000,
 		Topics: []message.CreateTopicsTopic{{Name: t.name, NumPartitions: t.partitions, ReplicationFactor: 1, Configs: t.configs()}}})
 	if got := resp.Topics[0]; got.ErrorCode == kafka.InvalidTopic {
