@@ -105,6 +105,7 @@ func (c *clusterBackend) openShared(ctx context.Context, stores heartbeat.Option
 		if err := c.heartbeat.Join(ctx, identity); err != nil {
 			return err
 		}
+		config.DescribeShards(o.Properties, identity.Shards)
 		b.metadata, err = metadata.OpenShared(ctx, c.kv, c.bucket, o, b.log, b.reg)
 		return err
 	})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 
 	"kaasd/internal/auth"
@@ -12,12 +13,6 @@ import (
 	"kaasd/internal/metadata"
 	"kaasd/internal/server"
 )
-
-// fixedProperties are Kafka settings that have only one true value in kaasd.
-var fixedProperties = []metadata.Property{
-	{Name: "process.roles", Type: metadata.List, Default: "broker,controller", Doc: "Every broker can also be the controller."},
-	{Name: "remote.log.storage.system.enable", Type: metadata.Boolean, Default: "false", Doc: "Kafka's tiered storage is not supported."},
-}
 
 // Describe returns the settings that DescribeConfigs reports besides the properties of
 // package metadata. values omits those at their default, which are reported as
@@ -48,8 +43,12 @@ func (c Broker) Describe(httpAddress string) (properties []*metadata.Property, v
 			}
 		}
 	}
-	for _, p := range fixedProperties {
+	for _, p := range slices.Concat(fixedProperties, shardProperties) {
 		add(p, p.Default)
+	}
+	for _, name := range absentPlugins {
+		p := metadata.Property{Name: name, Type: metadata.Class, NoDefault: true, Doc: "Java plugins are not supported."}
+		properties = append(properties, &p)
 	}
 	// These report what the broker has made of a setting.
 	add(metadata.Property{Name: "listeners", Type: metadata.String, NoDefault: true, Doc: "Addresses that the broker listens on."}, c.bound())

@@ -25,6 +25,23 @@ func TestDescribeListsEveryKafkaSetting(t *testing.T) {
 	}
 }
 
+// Tools copy a broker's configs into a file, so kaasd must accept what it describes.
+func TestFixedPropertiesAreKafkaSettingsThatLoad(t *testing.T) {
+	settings := kafkaSettings(t)
+	properties := slices.Concat(fixedProperties, shardProperties)
+	for _, name := range absentPlugins {
+		properties = append(properties, metadata.Property{Name: name})
+	}
+	for _, p := range properties {
+		if !slices.ContainsFunc(settings, func(line string) bool { return strings.HasPrefix(line+"=", p.Name+"=") }) {
+			t.Errorf("%s is not a Kafka setting", p.Name)
+		}
+		if r, ok := findRule(p.Name); !ok || r.classOf(p.Default) != irrelevant {
+			t.Errorf("%s=%s is described, but not accepted as what kaasd does anyway", p.Name, p.Default)
+		}
+	}
+}
+
 func TestDescribeListenerOverrides(t *testing.T) {
 	c := Default()
 	c.Listeners = []server.Listener{{Name: "A"}, {Name: "B"}}

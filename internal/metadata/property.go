@@ -18,9 +18,11 @@ const (
 	Boolean  Type = 1
 	String   Type = 2
 	Int      Type = 3 // 32 bit
+	Short    Type = 4 // 16 bit; only described
 	Long     Type = 5 // 64 bit
 	Double   Type = 6
 	List     Type = 7 // comma-separated
+	Class    Type = 8 // only described
 	Password Type = 9 // DescribeConfigs hides the value
 )
 

@@ -12,7 +12,9 @@ import (
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/config"
+	"kaasd/internal/handlers"
 	"kaasd/internal/kafka"
+	"kaasd/internal/server"
 )
 
 func TestDescribeStaticBrokerConfigs(t *testing.T) {
@@ -40,6 +42,10 @@ func TestDescribeStaticBrokerConfigs(t *testing.T) {
 	if c := got["delegation.token.secret.key"]; !c.Sensitive || c.Value != nil {
 		t.Errorf("the secret key is described as %+v, want it hidden", c)
 	}
+	if c, ok := got["create.topic.policy.class.name"]; !ok || c.Sensitive || c.Value != nil {
+		t.Errorf("the topic policy is described as %+v (present: %t), want null", c, ok)
+	}
+	loginDelay := handlers.DefaultOptions().FailedLoginDelay
 	tests := []struct{ key, value, source string }{
 		{"max.connections", "77", "STATIC_BROKER_CONFIG"},
 		{"quota.window.num", "5", "STATIC_BROKER_CONFIG"},
@@ -54,6 +60,10 @@ func TestDescribeStaticBrokerConfigs(t *testing.T) {
 		{"listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT", "STATIC_BROKER_CONFIG"},
 		{"broker.id", "1", "DEFAULT_CONFIG"},
 		{"process.roles", "broker,controller", "DEFAULT_CONFIG"},
+		{"offsets.topic.replication.factor", "1", "DEFAULT_CONFIG"},
+		{"offsets.topic.num.partitions", "1", "DEFAULT_CONFIG"},
+		{"sasl.server.max.receive.size", fmt.Sprint(server.DefaultOptions().MaxLoginBytes), "DEFAULT_CONFIG"},
+		{"connection.failed.authentication.delay.ms", fmt.Sprint(loginDelay.Milliseconds()), "DEFAULT_CONFIG"},
 		{"ssl.client.auth", "none", "DEFAULT_CONFIG"},
 		{"ssl.enabled.protocols", "TLSv1.3", "STATIC_BROKER_CONFIG"},
 		{"ssl.principal.mapping.rules", "DEFAULT", "DEFAULT_CONFIG"},
@@ -67,6 +77,33 @@ func TestDescribeStaticBrokerConfigs(t *testing.T) {
 				t.Errorf("%s = %q from %s (present: %t), want %q from %s", tt.key, c.MaybeValue(), c.Source, ok, tt.value, tt.source)
 			}
 		})
+	}
+}
+
+func TestBrokerConfigsMatchOffsetsTopicOfCluster(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 1, func(c *broker.Config) { c.Cluster.Shards = 3 })
+	b, err := c.Try(2, func(c *broker.Config) { c.Cluster.Shards = 5 }) // the cluster keeps its 3
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.AwaitBalance()
+	p := dial(t, b.Plain)
+	named := &message.MetadataRequest{Topics: []message.MetadataRequestTopic{{Name: new("__consumer_offsets")}}}
+	partitions := call[message.MetadataResponse](p, 12, named).Topics[0].Partitions
+	expectEqual(t, "partitions", len(partitions), 3)
+
+	const brokerResource = 4
+	for key, want := range map[string]int{
+		"offsets.topic.num.partitions":         len(partitions),
+		"offsets.topic.replication.factor":     len(partitions[0].ReplicaNodes),
+		"transaction.state.log.num.partitions": 3,
+	} {
+		req := &message.DescribeConfigsRequest{Resources: []message.DescribeConfigsResource{
+			{ResourceType: brokerResource, ResourceName: "2", ConfigurationKeys: []string{key}},
+		}}
+		got := call[message.DescribeConfigsResponse](p, 4, req).Results[0].Configs[0].Value
+		expectEqual(t, key, *got, fmt.Sprint(want))
 	}
 }
 
