@@ -255,7 +255,7 @@ func (l *Log) segmentFor(b record.Batch, now time.Time, cfg *storage.Config) (*s
 	if seg == nil {
 		return l.createSegment(l.end.Load(), now)
 	}
-	if l.mustRoll(seg, b, now, cfg) {
+	if seg.shared || l.mustRoll(seg, b, now, cfg) {
 		return l.roll(now)
 	}
 	return seg, l.ensureDir(l.state)

@@ -14,6 +14,7 @@
 //	  clean                         clean shutdown marker
 //	  checkpoint                    one line per log
 //	  .control/                     while the broker runs; see package control
+//	  .backup.<kind>, .linked/      times of backups, and a linked one; see package backup
 //	  <topic>-<partition>/
 //	    partition.metadata          topic ID
 //	    <base>.log                  record batches
@@ -79,6 +80,13 @@
 // directory commits the swap. The cleaner then removes the old segments, syncs the
 // directory, renames the file into place and writes its indexes. Recovery removes
 // a .cleaned file and finishes a .swap.
+//
+// # Hard links
+//
+// A backup may share the files that Linkable returns, and a broker may run on either
+// directory. Neither changes a shared file. Indexes and snapshots are replaced by a rename,
+// and so are cleaned segments. Only recovery makes a sealed segment the last one again. If
+// that segment has another link, recovery truncates a copy of it, and the next append rolls.
 //
 // # File descriptors
 //

@@ -44,6 +44,7 @@ type segment struct {
 	path    string // file path without the suffix
 	logPath string // path + logSuffix, stored so that a fetch does not allocate it
 	files   *fileCache
+	shared  bool // recovery found another hard link to the file, so the next append rolls
 
 	size       atomic.Int64 // bytes of whole batches
 	flushed    atomic.Int64 // size at the start of the last fsync

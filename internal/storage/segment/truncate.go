@@ -54,12 +54,7 @@ func (r *recovery) truncateLog(i int, pos int64, reason error) error {
 // truncate shortens seg to pos, makes it the active segment, and removes the indexes and
 // snapshots that this invalidates.
 func (r *recovery) truncate(seg *segment, pos int64) error {
-	file, err := seg.acquire()
-	if err != nil {
-		return err
-	}
-	defer seg.release()
-	if err := file.Truncate(pos); err != nil {
+	if err := r.shorten(seg, pos); err != nil {
 		return err
 	}
 	seg.size.Store(pos)

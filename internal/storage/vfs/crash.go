@@ -165,6 +165,14 @@ func (c *Crash) ModTime(name string) (time.Time, error) {
 	return c.mem.ModTime(name)
 }
 
+// Shared implements FS.
+func (c *Crash) Shared(name string) (bool, error) {
+	if err := c.alive(); err != nil {
+		return false, err
+	}
+	return c.mem.Shared(name)
+}
+
 // Rename implements FS.
 func (c *Crash) Rename(from, to string) error {
 	if _, err := c.mutate("rename %s %s", from, to); err != nil {

@@ -20,6 +20,8 @@ type FS interface {
 	Stat(name string) (int64, error)
 	// ModTime returns the time of the last write to a file.
 	ModTime(name string) (time.Time, error)
+	// Shared reports whether a file has another hard link, such as one in a backup.
+	Shared(name string) (bool, error)
 	// Rename renames an entry within its directory, replacing any existing file.
 	Rename(from, to string) error
 	// Remove removes a file or an empty directory.

@@ -150,6 +150,11 @@ func (m *memory) ModTime(name string) (time.Time, error) {
 	return n.modified, nil
 }
 
+func (m *memory) Shared(name string) (bool, error) {
+	_, err := m.Stat(name)
+	return false, err
+}
+
 // unlink removes a directory entry if it exists. The caller holds mu.
 func (m *memory) unlink(dir *node, name string) {
 	if n := dir.names[name]; n != nil {

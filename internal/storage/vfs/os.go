@@ -92,6 +92,14 @@ func (osFS) ModTime(name string) (time.Time, error) {
 	return info.ModTime(), nil
 }
 
+func (osFS) Shared(name string) (bool, error) {
+	info, err := os.Stat(name)
+	if err != nil {
+		return false, err
+	}
+	return info.Sys().(*syscall.Stat_t).Nlink > 1, nil
+}
+
 func (osFS) Rename(from, to string) error { return wrapFull(os.Rename(from, to)) }
 func (osFS) Remove(name string) error     { return os.Remove(name) }
 func (osFS) MkdirAll(name string) error   { return wrapFull(os.MkdirAll(name, dirMode)) }
