@@ -14,6 +14,7 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/control"
+	"kaasd/internal/textfile"
 )
 
 type bundleCommand struct {
@@ -74,6 +75,9 @@ func (b *bundleCommand) run(c *cobra.Command, args []string) error {
 	name := "kaasd-debug-" + time.Now().UTC().Format("20060102-150405") + ".tar.gz"
 	if len(args) > 0 {
 		name = args[0]
+	}
+	if err := textfile.RejectURL(name); err != nil {
+		return exit.Usagef("FILE: %v", err)
 	}
 	if name == "-" && isTerminal(b.out.w) {
 		return exit.Usagef("stdout is a terminal (redirect it, or name a file)")

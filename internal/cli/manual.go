@@ -5,6 +5,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
+
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/textfile"
 )
 
 // newDocs returns the hidden command that generates reference pages for packages.
@@ -24,6 +27,9 @@ func newDocsFormat(format string, generate func(root *cobra.Command, dir string)
 		Example: "  kaasd docs " + format + " ./reference",
 		Args:    oneArg("DIR"),
 		RunE: func(c *cobra.Command, args []string) error {
+			if err := textfile.RejectURL(args[0]); err != nil {
+				return exit.Usagef("DIR: %v", err)
+			}
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err
 			}

@@ -167,6 +167,9 @@ func (a *app) removeUser(name, file string, confirmed bool) error {
 // editCredentials calls credstore.Edit and assigns exit codes. An error from edit
 // is a usage error, such as an unknown user name.
 func editCredentials(path string, create bool, edit func(*credstore.Document) error) error {
+	if err := textfile.RejectNewURL(path); err != nil {
+		return exit.Usagef("credentials file: %v", err)
+	}
 	err := credstore.Edit(path, create, func(d *credstore.Document) error { return exit.Wrap(exit.Usage, edit(d)) })
 	var finding credstore.Finding
 	var pathErr *fs.PathError

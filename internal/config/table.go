@@ -17,6 +17,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
+	"kaasd/internal/textfile"
 )
 
 // Settings returns the broker-wide settings in documentation order.
@@ -270,7 +271,7 @@ func parseDataDir(text string) (string, error) {
 	if text == "" {
 		return "", fmt.Errorf("a directory is required (use %s to keep data in memory)", InMemory)
 	}
-	return text, nil
+	return text, textfile.RejectNewURL(text)
 }
 
 var flushByName = map[string]storage.Flush{"os": storage.FlushOS, "interval": storage.FlushInterval, "always": storage.FlushAlways}
