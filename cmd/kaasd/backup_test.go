@@ -133,13 +133,13 @@ func TestBackupsUnderLoadRestore(t *testing.T) {
 	if os.Getenv("SOAK") == "1" {
 		rounds = 40
 	}
-	for range rounds {
+	for round := range rounds {
 		for next := committed.Load() + 8; committed.Load() < next && !t.Failed(); {
 			time.Sleep(time.Millisecond)
 		}
 		restored := t.TempDir()
 		backups[restored] = progress{committed.Load(), accepted.Load()}
-		mustRun(t, "storage", "backup", restored+"/data", "--data-dir", dir+"/data")
+		mustRun(t, "storage", "backup", restored+"/data", "--data-dir", dir+"/data", fmt.Sprint("--link=", round > 0))
 	}
 	harness.Eventually(t, func() error { // the load must have included both ways of removing records
 		starts, err := admin.ListStartOffsets(ctx, "expiring")

@@ -319,6 +319,56 @@ tests:
               summary: the log cleaner on stalled is stuck
               description: Compacted partitions keep growing. See the log for the cause.
               runbook: docs/alerts.md#kaasdlogcleanerstuck
+  - name: backups that stop, or never leave the machine
+    interval: 5m
+    input_series:
+      - series: kaasd_backup_last_success_timestamp_seconds{job="kaasd",instance="never",kind="full"}
+        values: 0x340
+      - series: kaasd_backup_last_success_timestamp_seconds{job="kaasd",instance="never",kind="linked"}
+        values: 0x340
+      - series: kaasd_backup_last_success_timestamp_seconds{job="kaasd",instance="never",kind="uploaded"}
+        values: 0x340
+      - series: kaasd_backup_last_success_timestamp_seconds{job="kaasd",instance="copied",kind="full"}
+        values: 0+300x340
+      - series: kaasd_backup_last_success_timestamp_seconds{job="kaasd",instance="copied",kind="linked"}
+        values: 0x340
+      - series: kaasd_backup_last_success_timestamp_seconds{job="kaasd",instance="copied",kind="uploaded"}
+        values: 0x340
+      - series: kaasd_backup_last_success_timestamp_seconds{job="kaasd",instance="uploading",kind="full"}
+        values: 0x340
+      - series: kaasd_backup_last_success_timestamp_seconds{job="kaasd",instance="uploading",kind="linked"}
+        values: 0+300x340
+      - series: kaasd_backup_last_success_timestamp_seconds{job="kaasd",instance="uploading",kind="uploaded"}
+        values: 0+300x340
+      - series: kaasd_backup_last_success_timestamp_seconds{job="kaasd",instance="stopped",kind="full"}
+        values: 60x340
+      - series: kaasd_backup_last_success_timestamp_seconds{job="kaasd",instance="stopped",kind="linked"}
+        values: 0x340
+      - series: kaasd_backup_last_success_timestamp_seconds{job="kaasd",instance="stopped",kind="uploaded"}
+        values: 0x340
+      - series: kaasd_backup_last_success_timestamp_seconds{job="kaasd",instance="linked",kind="full"}
+        values: 0x340
+      - series: kaasd_backup_last_success_timestamp_seconds{job="kaasd",instance="linked",kind="linked"}
+        values: 0+300x340
+      - series: kaasd_backup_last_success_timestamp_seconds{job="kaasd",instance="linked",kind="uploaded"}
+        values: 0x340
+    alert_rule_test:
+      - eval_time: 25h
+        alertname: KaasdBackupStale
+        exp_alerts: []
+      - eval_time: 27h
+        alertname: KaasdBackupStale
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kaasd, instance: stopped}
+            exp_annotations:
+              summary: kaasd on stopped has no full or uploaded backup of the last 26 hours
+              description: Losing the disk would lose everything since the last one. A linked backup counts only after kaasd storage mark-uploaded.
+              runbook: docs/alerts.md#kaasdbackupstale
+          - exp_labels: {severity: warning, job: kaasd, instance: linked}
+            exp_annotations:
+              summary: kaasd on linked has no full or uploaded backup of the last 26 hours
+              description: Losing the disk would lose everything since the last one. A linked backup counts only after kaasd storage mark-uploaded.
+              runbook: docs/alerts.md#kaasdbackupstale
   - name: the memory budget of consumer groups
     interval: 1m
     input_series:

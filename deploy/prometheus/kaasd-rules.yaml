@@ -130,6 +130,15 @@ groups:
           summary: kaasd on {{ $labels.instance }} rejects writes because its disk is full
           description: Free space has reached log.disk.reserve. Delete data or enlarge the volume.
           runbook: docs/alerts.md#kaasddiskfull
+      - alert: KaasdBackupStale
+        # A linked backup shares the broker's disk. It only shows that backups are wanted.
+        expr: time() - max without (kind) (kaasd_backup_last_success_timestamp_seconds{kind!="linked"}) > 25 * 3600 and max without (kind) (kaasd_backup_last_success_timestamp_seconds) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: kaasd on {{ $labels.instance }} has no full or uploaded backup of the last 26 hours
+          description: Losing the disk would lose everything since the last one. A linked backup counts only after kaasd storage mark-uploaded.
+          runbook: docs/alerts.md#kaasdbackupstale
       - alert: KaasdStoredQuotasInactive
         expr: kaasd_quota_inactive_entities > 0
         for: 5m

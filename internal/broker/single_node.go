@@ -12,6 +12,7 @@ import (
 	"kaasd/internal/ctxtime"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
+	"kaasd/internal/storage/backup"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 	"kaasd/internal/tenant"
@@ -34,6 +35,7 @@ func (n singleNode) open(ctx context.Context) error {
 		return &BadSetting{"data.dir", err}
 	}
 	b.store, b.fresh = store, store.Fresh()
+	backup.RegisterMetrics(b.reg, o.FS, o.Dir)
 	b.cluster = cluster.NewSingleNode(store.ClusterID(), b.cfg.NodeID, store.Epoch()).WithRack(b.cfg.Rack)
 	if err := b.openLocalMetadata(context.WithoutCancel(ctx)); err != nil {
 		return err

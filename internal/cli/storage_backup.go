@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/config"
 	"kaasd/internal/storage/backup"
+	"kaasd/internal/textfile"
 )
 
 // localBroker holds the flags that select a broker on this host.
@@ -31,6 +32,7 @@ func (l *localBroker) load(a *app) (*config.Config, error) {
 type backupCommand struct {
 	*app
 	broker        localBroker
+	link          bool
 	allowProblems bool
 
 	phase backup.Phase // of the last progress line
@@ -43,19 +45,27 @@ func newStorageBackup(a *app) *cobra.Command {
 		Use:   "backup DEST",
 		Short: "copy a running or stopped single node to a new directory, and verify the copy",
 		Long: `Copy a running or stopped single node to a new or empty directory, and verify the copy.
-Run it on the broker's host, as the broker's user or root.`,
+Run it on the broker's host, as the broker's user or root.
+
+With --link, the copy shares the sealed segments with the broker and needs little space.
+It is lost with the broker's disk, and keeps retention from freeing space. Upload it with
+a tool such as restic, run "kaasd storage mark-uploaded", and delete it.`,
+		Example: `  kaasd storage backup /mnt/backups/monday
+  kaasd storage backup --link /var/lib/kaasd/.linked`,
 		Args: oneArg("DEST"),
 		RunE: b.run,
 	}
 	b.broker.addFlags(c)
+	c.Flags().BoolVar(&b.link, "link", false, "hard-link the sealed segments; DEST must be on the data directory's mount")
 	c.Flags().BoolVar(&b.allowProblems, "allow-problems", false, "keep the backup even if the data is damaged")
 	return c
 }
 
-func (b *backupCommand) dataDir() (string, error) {
-	dir := b.broker.dataDir
+// backupSource returns the data directory of a single node.
+func (l *localBroker) backupSource(a *app) (string, error) {
+	dir := l.dataDir
 	if dir == "" {
-		cfg, err := b.broker.load(b.app)
+		cfg, err := l.load(a)
 		if err != nil {
 			return "", err
 		}
@@ -75,18 +85,21 @@ func (b *backupCommand) run(c *cobra.Command, args []string) error {
 	if dest == "" {
 		return exit.Usagef("DEST is empty")
 	}
-	dir, err := b.dataDir()
+	if err := textfile.RejectURL(dest); err != nil {
+		return exit.Usagef("DEST: %v; to upload a backup, make it with --link and give it to restic or rclone", err)
+	}
+	dir, err := b.broker.backupSource(b.app)
 	if err != nil {
 		return err
 	}
 	ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	r, err := backup.Run(ctx, backup.Options{
-		DataDir: dir, Destination: dest, AllowProblems: b.allowProblems,
+		DataDir: dir, Destination: dest, Link: b.link, AllowProblems: b.allowProblems,
 		Progress: func(p backup.Progress) { b.showProgress(dir, p) },
 	})
 	if _, ok := errors.AsType[*backup.SourceError](err); ok {
-		return exit.Errorf(exit.Input, "%v (select the broker's directory with --data-dir)", err)
+		return sourceError(err)
 	}
 	if err != nil && ctx.Err() != nil {
 		return errors.New("interrupted; no backup was made")
@@ -102,15 +115,38 @@ func (b *backupCommand) run(c *cobra.Command, args []string) error {
 	if err != nil {
 		return errors.New(err.Error()) // on one line
 	}
+	return b.report(dir, dest, r, problems)
+}
+
+func sourceError(err error) error {
+	return exit.Errorf(exit.Input, "%v (select the broker's directory with --data-dir)", err)
+}
+
+// report describes a complete backup.
+func (b *backupCommand) report(dir, dest string, r backup.Result, problems []storageProblem) error {
+	if r.Unrecorded != nil {
+		b.note("the broker's metrics will not show this backup: %v", r.Unrecorded)
+	}
+	if b.link {
+		b.note("%s shares %s with the broker and is lost with its disk; upload it, then delete it so that retention can free space",
+			dest, bytesize.Approx(float64(r.LinkedBytes)))
+	} else if r.SameFileSystem {
+		b.note("%s is on the broker's file system and is lost with its disk", dest)
+	}
 	for _, name := range r.Absent {
 		b.note("%s has no directory: its topic had just been deleted, or the broker has lost it", name)
 	}
 	if b.json() {
 		return b.printJSON(map[string]any{
 			"dir": dest, "source": dir, "running": r.Running, "as_of": r.AsOf.UTC(), "checked": checkedJSON(r.Checked), "problems": problems,
+			"linked": b.link, "linked_bytes": r.LinkedBytes, "copied_bytes": r.CopiedBytes,
 		})
 	}
 	b.printChecked(r.Checked)
+	if b.link {
+		b.printLine("%s: linked backup complete, not yet uploaded", dest)
+		return nil
+	}
 	b.printLine("%s: backup complete", dest)
 	return nil
 }
@@ -131,4 +167,38 @@ func (b *backupCommand) showProgress(dir string, p backup.Progress) {
 		b.note("%s", p.Phase)
 	}
 	b.phase, b.shown = p.Phase, time.Now()
+}
+
+func newStorageMarkUploaded(a *app) *cobra.Command {
+	var broker localBroker
+	c := &cobra.Command{
+		Use:   "mark-uploaded BACKUP",
+		Short: "record that a backup has left the machine, for the broker's metrics",
+		Long: `Record that a backup has left the machine, for the broker's metrics.
+Run it after your upload has succeeded, and before you delete BACKUP. It uploads nothing.`,
+		Args: oneArg("BACKUP"),
+		RunE: func(_ *cobra.Command, args []string) error {
+			if err := textfile.RejectURL(args[0]); err != nil {
+				return exit.Usagef("BACKUP: %v; name the directory that was uploaded", err)
+			}
+			dir, err := broker.backupSource(a)
+			if err != nil {
+				return err
+			}
+			asOf, err := backup.MarkUploaded(dir, args[0])
+			if _, ok := errors.AsType[*backup.SourceError](err); ok {
+				return sourceError(err)
+			}
+			if err != nil {
+				return err
+			}
+			if a.json() {
+				return a.printJSON(map[string]any{"dir": args[0], "source": dir, "as_of": asOf.UTC()})
+			}
+			a.printLine("%s: the backup of %s is marked as uploaded", args[0], asOf.UTC().Format(time.RFC3339))
+			return nil
+		},
+	}
+	broker.addFlags(c)
+	return c
 }

@@ -38,6 +38,7 @@ func TestGuides(t *testing.T) {
 	const defaults = "export KAASD_LISTENERS=PLAINTEXT://localhost:9092 KAASD_BOOTSTRAP_SERVER=localhost:9092\n"
 	blocks := regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
 	command := regexp.MustCompile(`(?m)^(kaasd|openssl|cat|curl|echo) `)
+	uploader := regexp.MustCompile(`\b(restic|rclone) `) // TestResticBackupOutlivesTheDisk runs these blocks
 	binary := harness.Binary(t)
 	for _, guide := range []struct {
 		page, setup string
@@ -59,7 +60,7 @@ func TestGuides(t *testing.T) {
 			harness.Must(t, err)
 			script := "export KAASD_HTTP_LISTEN=localhost:9404\nlisten=localhost:9092\n" + guide.setup
 			for _, block := range blocks.FindAllStringSubmatch(string(page), -1) {
-				if block[1] != "yaml" && command.MatchString(block[2]) {
+				if block[1] != "yaml" && !uploader.MatchString(block[2]) && command.MatchString(block[2]) {
 					script += block[2]
 				}
 			}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -20,12 +19,15 @@ import (
 type Options struct {
 	DataDir     string
 	Destination string // a new or empty directory
+	// Link shares the sealed segments with DataDir through hard links, instead of copying them.
+	Link bool
 	// AllowProblems completes a backup whose verification finds damage.
 	AllowProblems bool
 	// Progress is called at the start of each Phase, and every second during it.
 	Progress func(Progress)
 
-	fsync func(path string) error // replaces syncPath in tests
+	fsync func(path string) error         // replaces syncPath in tests
+	free  func(dir string) (int64, error) // replaces vfs.FS.Free in tests
 }
 
 // Phase is a step of a backup.
@@ -49,6 +51,11 @@ type Progress struct {
 type Result struct {
 	Running bool      // the source was a running broker
 	AsOf    time.Time // it has everything that was acknowledged before this
+	// LinkedBytes are shared with the source, and CopiedBytes take new space.
+	LinkedBytes, CopiedBytes int64
+	SameFileSystem           bool // as the source
+	// Unrecorded is why the time of a complete backup could not be stored in the source.
+	Unrecorded error
 	segment.CopyReport
 }
 
@@ -60,15 +67,25 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	if _, err := segment.InUse(vfs.OS(), o.DataDir); err != nil {
 		return Result{}, &SourceError{err}
 	}
-	j := &job{o: o}
 	if o.fsync == nil {
 		o.fsync = syncPath
 	}
-	dest, err := createDestination(filepath.Clean(o.Destination), o.DataDir, o.fsync)
+	if o.free == nil {
+		o.free = vfs.OS().Free
+	}
+	j := &job{o: o, kind: full}
+	if o.Link {
+		j.kind = linked
+	}
+	dest, err := createDestination(o)
 	if err == nil {
 		if err = j.run(ctx, dest); err != nil {
 			dest.discard()
 		}
+	}
+	if err == nil {
+		j.result.SameFileSystem = sameFileSystem(dest.dir, o.DataDir)
+		j.result.Unrecorded = j.kind.record(o.DataDir, j.result.AsOf)
 	}
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		err = fmt.Errorf("destination %s is full (free space or choose another): %v", o.Destination, err)
@@ -85,6 +102,7 @@ func (e *SourceError) Unwrap() error { return e.error }
 // job is one call of Run.
 type job struct {
 	o      Options
+	kind   kind
 	result Result
 	done   atomic.Int64 // bytes of the current phase
 }
@@ -97,9 +115,8 @@ func (j *job) run(ctx context.Context, dest *destination) error {
 		return err
 	}
 	j.result.Running = src.broker != nil
-	if free, err := vfs.OS().Free(dest.dir); err == nil && free < src.size() {
-		return fmt.Errorf("destination %s has %s free, but the backup needs %s (free space or choose another)",
-			dest.dir, bytesize.Approx(float64(free)), bytesize.Approx(float64(src.size())))
+	if err := j.plan(src, dest); err != nil {
+		return err
 	}
 
 	// The disk writes the large files while later ones are copied and verified.
@@ -128,13 +145,48 @@ func (j *job) run(ctx context.Context, dest *destination) error {
 		if err := early.Wait(); err != nil {
 			return err
 		}
+		if err := dest.writeRecords(j.o.DataDir, j.kind, j.result.AsOf); err != nil {
+			return err
+		}
 		return dest.commit(ctx, segment.BackupProperties(src.properties))
 	})
 }
 
+// plan decides what to link, and checks that the rest fits.
+func (j *job) plan(src *source, dest *destination) error {
+	if j.o.Link {
+		if err := dest.checkLinks(src.dir); err != nil {
+			return err
+		}
+		j.result.LinkedBytes = src.selectLinks()
+	}
+	j.result.CopiedBytes = src.size() - j.result.LinkedBytes
+	return j.checkSpace(dest.dir)
+}
+
+func (j *job) checkSpace(dir string) error {
+	free, err := j.o.free(dir)
+	if err != nil {
+		return nil // the writes will tell
+	}
+	need := j.result.CopiedBytes
+	// A linked backup is on the broker's disk, and a broker rejects writes at its reserve. The
+	// command cannot see the broker's flags, so it assumes the default.
+	if reserve := segment.DefaultOptions().DiskReserve; j.o.Link && free < need+reserve {
+		return fmt.Errorf("the broker's disk has %s free, but a linked backup copies %s and must leave %s for the broker "+
+			"(free space, lower segment.bytes, or make a full backup on another disk)",
+			bytesize.Approx(float64(free)), bytesize.Approx(float64(need)), bytesize.Approx(float64(reserve)))
+	}
+	if free < need {
+		return fmt.Errorf("destination %s has %s free, but the backup needs %s (free space or choose another)",
+			dir, bytesize.Approx(float64(free)), bytesize.Approx(float64(need)))
+	}
+	return nil
+}
+
 func (j *job) copy(ctx context.Context, src *source, dest *destination, written chan<- string) error {
 	defer src.close()
-	err := j.phase(ctx, Copying, src.size(), src.check, func(ctx context.Context) error {
+	err := j.phase(ctx, Copying, j.result.CopiedBytes, src.check, func(ctx context.Context) error {
 		return dest.copy(ctx, src, &j.done, written)
 	})
 	if ctx.Err() != nil {

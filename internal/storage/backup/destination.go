@@ -34,13 +34,16 @@ type destination struct {
 	fsync   func(string) error // of a file or directory
 }
 
-// createDestination claims an empty or new directory outside of dataDir.
-func createDestination(dir, dataDir string, fsync func(string) error) (*destination, error) {
-	if err := checkOutside(dir, dataDir); err != nil {
-		return nil, err
+// createDestination claims an empty or new directory outside of the data directory, or LinkedDir.
+func createDestination(o Options) (*destination, error) {
+	dir := filepath.Clean(o.Destination)
+	if !o.Link || !isLinkedDir(dir, o.DataDir) {
+		if err := checkOutside(dir, o); err != nil {
+			return nil, err
+		}
 	}
 	names, err := vfs.OS().ReadDir(dir)
-	d := &destination{dir: dir, created: errors.Is(err, fs.ErrNotExist), fsync: fsync}
+	d := &destination{dir: dir, created: errors.Is(err, fs.ErrNotExist), owner: ownerOf(o.DataDir), fsync: o.fsync}
 	if d.created {
 		err = vfs.OS().MkdirAll(dir)
 	}
@@ -53,17 +56,18 @@ func createDestination(dir, dataDir string, fsync func(string) error) (*destinat
 		}
 		return nil, fmt.Errorf("destination %s is not empty: it has %s (choose a new directory)", dir, names[i])
 	}
-	if info, err := os.Stat(filepath.Join(dataDir, segment.PropertiesFile)); err == nil && os.Geteuid() == 0 {
-		d.owner, _ = info.Sys().(*syscall.Stat_t)
-	}
 	return d, d.markIncomplete()
 }
 
 // checkOutside compares files rather than names, because of symbolic links and bind mounts.
-func checkOutside(dir, dataDir string) error {
-	data, err := os.Stat(dataDir)
+func checkOutside(dir string, o Options) error {
+	data, err := os.Stat(o.DataDir)
 	if err != nil {
 		return err
+	}
+	advice := "choose a directory outside of it, preferably on another disk"
+	if o.Link {
+		advice = "use " + filepath.Join(o.DataDir, LinkedDir) + ", or a directory outside of it"
 	}
 	existing := dir
 	for !vfs.Exists(vfs.OS(), existing) && existing != filepath.Dir(existing) {
@@ -76,7 +80,7 @@ func checkOutside(dir, dataDir string) error {
 			return nil
 		}
 		if os.SameFile(info, data) {
-			return fmt.Errorf("destination %s is inside the data directory %s (choose a directory outside of it, preferably on another disk)", dir, dataDir)
+			return fmt.Errorf("destination %s is inside the data directory %s (%s)", dir, o.DataDir, advice)
 		}
 		child = info
 	}
@@ -101,7 +105,7 @@ func createFile(name string) (*os.File, error) {
 	return os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o640)
 }
 
-// copy copies the entries of s, except meta.properties. It adds to copied as it goes, and
+// copy copies or links the entries of s, except meta.properties. It adds to copied as it goes, and
 // sends the path of each large file to written.
 func (d *destination) copy(ctx context.Context, s *source, copied *atomic.Int64, written chan<- string) error {
 	g, running := errgroup.WithContext(ctx)
@@ -111,8 +115,11 @@ func (d *destination) copy(ctx context.Context, s *source, copied *atomic.Int64,
 			continue
 		}
 		g.Go(func() error {
-			to := filepath.Join(d.dir, e.Name)
-			if err := copyFile(running, filepath.Join(s.dir, e.Source), to, e, copied); err != nil {
+			from, to := filepath.Join(s.dir, e.Source), filepath.Join(d.dir, e.Name)
+			if s.linked[e.Name] {
+				return linkFile(from, to)
+			}
+			if err := copyFile(running, from, to, e, copied); err != nil {
 				return fmt.Errorf("copy %s: %w", e.Name, err)
 			}
 			if e.Size >= 1<<20 {
@@ -194,9 +201,14 @@ func (d *destination) commit(ctx context.Context, properties []byte) error {
 
 // chown gives a file to the broker's user, who must be able to write to a restored backup.
 func (d *destination) chown(path string) {
-	if d.owner != nil {
-		_ = os.Lchown(path, int(d.owner.Uid), int(d.owner.Gid)) // some file systems have no owners
+	if d.owner == nil {
+		return
 	}
+	var st syscall.Stat_t
+	if syscall.Lstat(path, &st) == nil && st.Mode&syscall.S_IFMT == syscall.S_IFREG && st.Nlink > 1 {
+		return // it is also the source's file
+	}
+	_ = os.Lchown(path, int(d.owner.Uid), int(d.owner.Gid)) // some file systems have no owners
 }
 
 // discard removes what a failed backup has written. The mark stays unless all else is gone.
@@ -208,6 +220,9 @@ func (d *destination) discard() {
 		if name != segment.PropertiesFile && (segment.IsPartitionDir(name) || segment.BelongsInBackup(name)) {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(d.dir, name)))
 		}
+	}
+	for _, k := range kinds {
+		err = errors.Join(err, os.RemoveAll(k.file(d.dir)))
 	}
 	if err != nil || syncPath(d.dir) != nil {
 		return

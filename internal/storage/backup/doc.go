@@ -38,4 +38,17 @@
 // all those after the cut. A broker that starts on it fences every transactional producer
 // and makes groups rejoin, as after a power failure. Like any start, it also raises the
 // leader epoch to the directory's age and skips a random number of producer IDs.
+//
+// # Linked backups
+//
+// A linked backup takes the same steps, but links the sealed segments and their indexes
+// instead of copying them. The command leaves their owner, mode and modification time alone.
+// Package segment explains why no broker changes them.
+//
+// # Records
+//
+// After a backup is complete, the command writes the time at which it began to
+// .backup.full or .backup.linked in the data directory, in RFC 3339 form. The backup has
+// these files too. MarkUploaded copies a backup's time to .backup.uploaded. The broker only
+// reads them, for its metric, and earlier releases ignore them.
 package backup

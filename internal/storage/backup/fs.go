@@ -59,6 +59,15 @@ func (f *FS) OpenWrite(name string) (vfs.File, error) {
 	return &file{opened.(osFile), f, name}, nil
 }
 
+// Shared implements vfs.FS. A file counts as shared as soon as a snapshot is due to link it.
+// Recovery may have removed the later segments since the cut, which still has it as sealed.
+func (f *FS) Shared(name string) (bool, error) {
+	p := f.begin()
+	defer p.changes.Done()
+	p.snapshot.preserve(name)
+	return f.FS.Shared(name)
+}
+
 // Remove implements vfs.FS.
 func (f *FS) Remove(name string) error {
 	p := f.begin()

@@ -145,6 +145,14 @@ func TestFailedBackupLeavesNothing(t *testing.T) {
 				return nil
 			}
 		},
+		"input/output error": func(o *Options) { // after the backup has got its own record
+			o.fsync = func(path string) error {
+				if filepath.Base(path) == ".backup.full" {
+					return syscall.EIO
+				}
+				return nil
+			}
+		},
 		"a broker has started": func(o *Options) {
 			o.Progress = func(Progress) {
 				must(t, os.WriteFile(o.DataDir+"/meta.properties", []byte(properties+"leader.epoch=1\n"), 0o600))
@@ -159,5 +167,6 @@ func TestFailedBackupLeavesNothing(t *testing.T) {
 		if vfs.Exists(vfs.OS(), o.Destination) {
 			t.Errorf("%s: the destination still exists", want)
 		}
+		wantTimes(t, o.DataDir, nil)
 	}
 }

@@ -18,8 +18,9 @@ import (
 type source struct {
 	dir        string
 	entries    []entry
-	properties []byte        // the content of meta.properties
-	broker     *control.Conn // nil if the broker is stopped
+	linked     map[string]bool // the names of the entries that are not copied
+	properties []byte          // the content of meta.properties
+	broker     *control.Conn   // nil if the broker is stopped
 }
 
 // openSource takes a snapshot, or lists the files if the broker is stopped. The caller must

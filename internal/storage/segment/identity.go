@@ -40,6 +40,19 @@ func HoldsData(fsys vfs.FS, dir string) bool {
 	return vfs.Exists(fsys, path.Join(dir, propertiesFile)) && RejectKafkaDir(fsys, dir) == nil
 }
 
+// ClusterIDOf returns the cluster ID of a data directory, which may be in use.
+func ClusterIDOf(fsys vfs.FS, dir string) (string, error) {
+	if _, err := InUse(fsys, dir); err != nil {
+		return "", err
+	}
+	raw, err := vfs.ReadFile(fsys, path.Join(dir, propertiesFile), maxSmallFileBytes)
+	if err != nil {
+		return "", err
+	}
+	p, err := decodeProperties(raw)
+	return p.clusterID, err
+}
+
 // decodeOwnProperties decodes meta.properties and compares its IDs with o.
 func decodeOwnProperties(raw []byte, o Options) (properties, error) {
 	p, err := decodeProperties(raw)
