@@ -6,6 +6,7 @@
 #   minio/bin/minio               MinIO
 #   seaweedfs/bin/weed            SeaweedFS
 #   rclone/bin/rclone             rclone, for the documented backups
+#   restic/bin/restic             restic, likewise
 #
 # Each is linked from PATH if possible. Otherwise etcd is built from source, and the others
 # come from conda-forge. Arguments select some of these directories.
@@ -52,7 +53,7 @@ install_package() {
   fi
 }
 
-[ $# -gt 0 ] || set -- etcd minio seaweedfs rclone ${SOAK:+etcd-3.6}
+[ $# -gt 0 ] || set -- etcd minio seaweedfs rclone restic ${SOAK:+etcd-3.6}
 for name; do
   case $name in
   etcd) install_etcd etcd 3.7 go.mod ;;
@@ -60,6 +61,7 @@ for name; do
   minio) install_package minio minio minio-server ;;
   seaweedfs) install_package seaweedfs weed seaweedfs ;;
   rclone) install_package rclone rclone rclone ;;
-  *) echo "$name is not one of etcd, etcd-3.6, minio, seaweedfs, rclone" >&2 && exit 2 ;;
+  restic) install_package restic restic restic ;;
+  *) echo "$name is not one of etcd, etcd-3.6, minio, seaweedfs, rclone, restic" >&2 && exit 2 ;;
   esac
 done
