@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"slices"
+
 	"github.com/spf13/cobra"
 
 	"kaasd/internal/cli/clientquota"
@@ -17,6 +19,7 @@ func newQuota(a *app) *cobra.Command {
 func addEntityFlags(c *cobra.Command) {
 	c.Flags().String("user", "", "user name")
 	c.Flags().String("client-id", "", "client ID; combine with --user for that user's client only")
+	c.Flags().String("client-id-prefix", "", "beginning of the client IDs that share one quota, such as checkout-; combine with --user for that user's clients only")
 	c.Flags().String("ip", "", "client IP address")
 	c.Flags().Bool("user-default", false, "the default for users without their own quota")
 	c.Flags().Bool("client-default", false, "the default for client IDs without their own quota")
@@ -28,7 +31,8 @@ func entityFromFlags(c *cobra.Command) (clientquota.Entity, error) {
 	var e clientquota.Entity
 	for _, entityType := range clientquota.EntityTypes {
 		name, def := c.Flag(entityType), c.Flag(clientquota.DefaultName(entityType))
-		switch isDefault := def.Value.String() == "true"; {
+		isDefault := def != nil && def.Value.String() == "true" // a prefix has no default
+		switch {
 		case name.Changed && isDefault:
 			return nil, exit.Usagef("--%s and --%s are mutually exclusive", name.Name, def.Name)
 		case name.Changed:
@@ -39,6 +43,10 @@ func entityFromFlags(c *cobra.Command) (clientquota.Entity, error) {
 	}
 	if len(e) > 1 && e[len(e)-1].Type == kafka.EntityIP {
 		return nil, exit.Usagef("an IP entity cannot be combined with a user or client ID")
+	}
+	hasClientID := slices.ContainsFunc(e, func(part clientquota.Component) bool { return part.Type == kafka.EntityClientID })
+	if hasClientID && c.Flag(kafka.EntityClientIDPrefix).Changed {
+		return nil, exit.Usagef("--client-id-prefix cannot be combined with --client-id or --client-default")
 	}
 	return e, nil
 }

@@ -48,7 +48,7 @@ func newQuotaSet(a *app) *cobra.Command {
 		Use:     "set KEY=VALUE...",
 		Short:   "set quotas for a user, client ID or IP address",
 		Long:    "Set quotas for a user, client ID or IP address." + quotaKeysHelp,
-		Example: "  kaasd quota set --user alice produce=10MiB fetch=20MiB",
+		Example: "  kaasd quota set --user alice produce=10MiB fetch=20MiB\n  kaasd quota set --user shop --client-id-prefix checkout- produce=2MiB",
 	})
 	for _, k := range clientquota.Keys {
 		c.Flags().String(k.Short, "", "same as "+k.Short+"=`VALUE`")
@@ -95,7 +95,7 @@ func (q *quotaAlter) parseArgs(c *cobra.Command, args []string) (alt clientquota
 	case err != nil:
 		return alt, err
 	case len(alt.Entity) == 0:
-		return alt, exit.Usagef("missing entity (use --user, --client-id, --ip, --user-default, --client-default or --ip-default)")
+		return alt, exit.Usagef("missing entity (use --user, --client-id, --client-id-prefix, --ip, --user-default, --client-default or --ip-default)")
 	case q.all && len(args) > 0:
 		return alt, exit.Usagef("KEY and --all are mutually exclusive")
 	case !q.all && len(args) == 0:

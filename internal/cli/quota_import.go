@@ -9,12 +9,14 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/quotafile"
+	"kaasd/internal/kafka"
 	"kaasd/internal/textfile"
 )
 
@@ -64,7 +66,35 @@ func (q *quotaImport) run(ctx context.Context, args []string) error {
 	if err := q.reportUnknown(unknown); err != nil {
 		return err
 	}
-	return q.printEachQuotaTarget(ctx, q.target, func(t *quotaTarget) error { return q.apply(ctx, t, desired) })
+	return q.printEachQuotaTarget(ctx, q.target, func(t *quotaTarget) error {
+		supported, err := q.supportedBy(ctx, t, entries, desired)
+		if err != nil {
+			return err
+		}
+		return q.apply(ctx, t, supported)
+	})
+}
+
+// supportedBy treats client-id-prefix as an unknown entity type if the target rejects it, as
+// Apache Kafka and the user model do. It returns the other quotas.
+func (q *quotaImport) supportedBy(
+	ctx context.Context, t *quotaTarget, entries []quotafile.Entry, desired []clientquota.Quota,
+) ([]clientquota.Quota, error) {
+	var unknown []error
+	for _, e := range entries {
+		if e.Entity.ClientIDPrefix() != "" {
+			unknown = append(unknown, fmt.Errorf("%s: %s: the broker does not support client-id-prefix, which needs quota.model=kafka", e.Source, e.Entity))
+		}
+	}
+	probe := clientquota.Alteration{
+		Entity:  clientquota.Entity{{Type: kafka.EntityClientIDPrefix, Name: new("kaasd-quota-import")}},
+		Changes: []clientquota.Change{{Key: kafka.ProducerByteRate}},
+	}
+	if len(unknown) == 0 || !errors.Is(t.AlterQuota(ctx, probe, true), kerr.InvalidRequest) {
+		return desired, nil
+	}
+	hasPrefix := func(quota clientquota.Quota) bool { return quota.Entity.ClientIDPrefix() != "" }
+	return slices.DeleteFunc(slices.Clone(desired), hasPrefix), q.reportUnknown(unknown)
 }
 
 func (q *quotaImport) apply(ctx context.Context, t *quotaTarget, desired []clientquota.Quota) error {

@@ -102,7 +102,8 @@ func (a *app) printResolution(r admin.Resolution) {
 	}
 	for _, q := range r.Quotas {
 		for _, h := range q.Hidden {
-			a.printLine("hidden: %s %s  %s  %s  (%s wins)", q.Quota, clientquota.Format(q.Quota, h.Limit), h.Level, h.Source, hiddenBy(q, h))
+			level := levelWithPrefix(h.Level, h.ClientIDPrefix)
+			a.printLine("hidden: %s %s  %s  %s  (%s wins)", q.Quota, clientquota.Format(q.Quota, h.Limit), level, h.Source, hiddenBy(q, h))
 		}
 	}
 	if slices.ContainsFunc(r.Quotas, func(q report.Resolution) bool { return q.Source != "" }) {
@@ -114,8 +115,11 @@ func (a *app) printResolution(r admin.Resolution) {
 // a more specific level.
 func hiddenBy(q report.Resolution, h report.Hidden) string {
 	has := func(source string) bool {
-		return q.Level == h.Level && q.Source == source ||
-			slices.ContainsFunc(q.Hidden, func(other report.Hidden) bool { return other.Level == h.Level && other.Source == source })
+		winner := report.Hidden{Level: q.Level, Source: q.Source, ClientIDPrefix: q.ClientIDPrefix}
+		isSibling := func(other report.Hidden) bool {
+			return other.Level == h.Level && other.ClientIDPrefix == h.ClientIDPrefix && other.Source == source
+		}
+		return isSibling(winner) || slices.ContainsFunc(q.Hidden, isSibling)
 	}
 	switch {
 	case h.Source != sourceOverride && (q.Limit == nil || has(sourceOverride)):
@@ -123,5 +127,13 @@ func hiddenBy(q report.Resolution, h report.Hidden) string {
 	case h.Source == sourcePolicy && has(sourceBase):
 		return "the credentials file"
 	}
-	return q.Level
+	return levelWithPrefix(q.Level, q.ClientIDPrefix)
+}
+
+// levelWithPrefix tells apart the prefixes of one level.
+func levelWithPrefix(level, prefix string) string {
+	if prefix == "" {
+		return level
+	}
+	return level + " " + prefix
 }

@@ -106,25 +106,26 @@ func (t *quotaTarget) base(ctx context.Context, e clientquota.Entity) (base base
 func (t *quotaTarget) sources(ctx context.Context, e clientquota.Entity) (base baseQuotas, override clientquota.Values, err error) {
 	query := url.Values{}
 	for _, c := range e {
-		name := cmp.Or(c.Name, new("0.0.0.0")) // any name matches a default; this one is valid for all types
-		query.Set(strings.ReplaceAll(c.Type, "-", "_"), *name)
+		name := cmp.Or(c.Name, new("0.0.0.0"))             // any name matches a default; this one is valid for all types
+		parameter := strings.TrimSuffix(c.Type, "-prefix") // a prefix matches itself as a client ID
+		query.Set(strings.ReplaceAll(parameter, "-", "_"), *name)
 	}
 	var r admin.Resolution
 	_, err = t.http.GetJSON(ctx, resolvePath+"?"+query.Encode(), &r)
-	return baseQuotas{limitsAt(r, e.Level(), sourceBase), limitsAt(r, e.Level(), "policy")}, limitsAt(r, e.Level(), sourceOverride), err
+	return baseQuotas{limitsOf(r, e, sourceBase), limitsOf(r, e, "policy")}, limitsOf(r, e, sourceOverride), err
 }
 
-// limitsAt returns the limits of one level and source, including hidden ones.
-func limitsAt(r admin.Resolution, level, source string) clientquota.Values {
+// limitsOf returns the limits of one entity and source, including hidden ones.
+func limitsOf(r admin.Resolution, e clientquota.Entity, source string) clientquota.Values {
 	values := clientquota.Values{}
 	for _, q := range r.Quotas {
 		key, known := clientquota.Lookup(q.Quota) // a newer broker may have more keys
 		limits := slices.Clone(q.Hidden)
 		if q.Limit != nil {
-			limits = append(limits, report.Hidden{Limit: *q.Limit, Level: q.Level, Source: q.Source})
+			limits = append(limits, report.Hidden{Limit: *q.Limit, Level: q.Level, Source: q.Source, ClientIDPrefix: q.ClientIDPrefix})
 		}
 		for _, l := range limits {
-			if known && l.Level == level && l.Source == source {
+			if known && l.Level == e.Level() && l.ClientIDPrefix == e.ClientIDPrefix() && l.Source == source {
 				values[key.Name] = l.Limit
 			}
 		}

@@ -20,7 +20,8 @@ import (
 //
 // Differs from Kafka: if an entity appears twice, none of its entries is applied (Kafka
 // applies the first). Results are in request order. Package quota documents the
-// differences of each model. A tenant's admin may change its members' byte rates.
+// differences of each model. A tenant's admin may change its members' byte rates. The entity
+// type client-id-prefix is Redpanda's.
 func (h *Handlers) alterClientQuotas(c *call, req *message.AlterClientQuotasRequest) (*message.AlterClientQuotasResponse, error) {
 	if err := checkItemCount(len(req.Entries)); err != nil {
 		return nil, err
@@ -134,7 +135,7 @@ func entityName(parts []model.Component) string {
 
 // rank returns the sort position of an entity type.
 func rank(kind string) int {
-	if i := slices.Index([]string{kafka.EntityUser, kafka.EntityClientID, kafka.EntityIP}, kind); i >= 0 {
+	if i := slices.Index([]string{kafka.EntityUser, kafka.EntityClientID, kafka.EntityClientIDPrefix, kafka.EntityIP}, kind); i >= 0 {
 		return i
 	}
 	return maxAuditedParts

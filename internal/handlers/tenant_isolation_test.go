@@ -89,6 +89,7 @@ func (r *isolationRun) populate(name, owner string) {
 		rule("User:"+hidden, kafka.OpRead, kafka.ResourceTopic, "red", prefixed))
 	alterScram(operator, scramOps(name+":1"))
 	r.set(entry("user="+name, produceRate, 1e9), entry("client-id="+name, produceRate, 1e9), entry("user client-id="+name, produceRate, 1e9))
+	r.set(entry("client-id-prefix="+name, produceRate, 1e9), entry("user client-id-prefix="+name, produceRate, 1e9))
 	createToken(r.sessionOf(owner), hidden, r.base())
 }
 
@@ -260,7 +261,8 @@ func (r *isolationRun) randomRequest() (kafka.APIKey, int16, codec.Message) {
 	case 2:
 		return kafka.KeyAlterUserScramCredentials, 0, scramOps(choose(r.rand, "", "-")+r.name()+":1", r.name()+":2")
 	case 3:
-		entity := choose(r.rand, "user="+r.name(), "user="+r.name()+" client-id="+r.name(), "user", "client-id="+r.name())
+		entity := choose(r.rand, "user="+r.name(), "user="+r.name()+" client-id="+r.name(), "user", "client-id="+r.name(),
+			"user="+r.name()+" client-id-prefix="+r.name(), "client-id-prefix="+r.name())
 		e := entry(entity, choose(r.rand, produceRate, produceRate, kafka.RequestPercentage), 1e8+float64(r.rand.IntN(9)))
 		e.Ops[0].Remove = r.rand.IntN(3) == 0
 		return kafka.KeyAlterClientQuotas, 1, &message.AlterClientQuotasRequest{Entries: []message.AlterClientQuotasEntry{e}}
@@ -297,7 +299,7 @@ func (r *isolationRun) fill(v reflect.Value, field string) {
 	case strings.HasSuffix(field, "PrincipalType") && kind == reflect.String:
 		v.SetString(kafka.PrincipalUser)
 	case field == "EntityType": // never ip, whose name would be resolved
-		v.SetString(choose(r.rand, kafka.EntityUser, kafka.EntityClientID))
+		v.SetString(choose(r.rand, kafka.EntityUser, kafka.EntityClientID, kafka.EntityClientIDPrefix))
 	case kind == reflect.String:
 		v.SetString(r.name())
 	case kind == reflect.Bool:

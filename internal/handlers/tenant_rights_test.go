@@ -185,6 +185,32 @@ func TestAdminSetsByteRatesOfMembers(t *testing.T) {
 	}
 }
 
+func TestAdminLimitsAnApplication(t *testing.T) {
+	r := withShopAndBank(t)
+	r.set(entry("user", produceRate, 100.0), entry("user client-id-prefix=etl-", produceRate, 10.0), entry("client-id-prefix=x", produceRate, 1.0))
+	admin := r.sessionOf("shop")
+	for _, c := range []struct {
+		entity string
+		rate   float64
+		want   kafka.Code
+	}{
+		{"user=shop.app client-id-prefix=checkout-", 100, 0},
+		{"user=shop.app client-id-prefix=checkout-", 101, kafka.PolicyViolation},
+		{"user=shop.app client-id-prefix=etl-a", 11, kafka.PolicyViolation},
+		{"user=shop.app client-id=etl-a", 11, kafka.PolicyViolation},
+		{"user=bank.app client-id-prefix=checkout-", 1, noRight},
+		{"user client-id-prefix=checkout-", 1, noRight},
+		{"client-id-prefix=shop.", 1, noRight},
+	} {
+		if got := alter(admin, false, entry(c.entity, produceRate, c.rate))[0]; !strings.HasSuffix(got, fmt.Sprint(" ", int(c.want))) {
+			t.Errorf("%s at %g: got %s, want %s", c.entity, c.rate, got, c.want)
+		}
+	}
+	if got := quotaLines(describe(admin, false, "client-id-prefix:any")); len(got) != 1 || !strings.Contains(got[0], "checkout-") {
+		t.Errorf("admin lists %q, want only its own prefix", got)
+	}
+}
+
 // adminChanges tries one change of each kind, and returns how many were allowed.
 func adminChanges(c *peer) (allowed int) {
 	for _, ok := range []bool{

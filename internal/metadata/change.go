@@ -171,6 +171,7 @@ var decoders = map[string]func(r *strictDecoder, value []byte) (c Change, comple
 	FeatureLevelsSet{}.kind():       decodeAs[FeatureLevelsSet],
 	GroupConfigsSet{}.kind():        decodeAs[GroupConfigsSet],
 	QuotaSet{}.kind():               decodeAs[QuotaSet],
+	PrefixQuotaSet{}.kind():         decodeAs[PrefixQuotaSet],
 	DelegationTokenSet{}.kind():     decodeAs[DelegationTokenSet],
 	DelegationTokenRemoved{}.kind(): decodeAs[DelegationTokenRemoved],
 	TenantSet{}.kind():              decodeAs[TenantSet],

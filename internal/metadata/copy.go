@@ -31,7 +31,7 @@ func (s *Store) Save(ctx context.Context) error { return s.shared.log.Save(ctx) 
 // be quick, and a recovery skips enough producer IDs.
 func awaitsBucket(c Change) bool {
 	switch c.(type) {
-	case QuotaSet, ProducerIDsReserved:
+	case QuotaSet, PrefixQuotaSet, ProducerIDsReserved:
 		return false
 	}
 	return true

@@ -56,7 +56,7 @@ var (
 	ipEntity  = kafka.Entity{IP: kafka.Named("localhost")}
 )
 
-func quotaOf(e kafka.Entity, rate float64) QuotaSet {
+func quotaOf(e kafka.Entity, rate float64) Change {
 	if e.IP.Present {
 		return NewQuotaSet(e, map[string]float64{kafka.ConnectionCreationRate: rate}, netip.MustParseAddr("::1"))
 	}
@@ -120,7 +120,7 @@ func runWorkload(fs vfs.FS) progress {
 			}
 			continue
 		}
-		_ = s.Try(t.Context(), func(d *Draft) error {
+		_ = s.Try(context.Background(), func(d *Draft) error {
 			for _, c := range changes {
 				if err := d.Add(c); err != nil {
 					return err

@@ -34,7 +34,7 @@ func formatOf(c Change) storage.Format {
 		return formatOfPolicy(c.Configs, "cleanup.policy")
 	case BrokerConfigsSet:
 		return formatOfPolicy(c.Configs, "log.cleanup.policy")
-	case TenantSet, BrokerTotalSet:
+	case TenantSet, BrokerTotalSet, PrefixQuotaSet:
 		return storage.Format3
 	case snapshotHeader, TopicDeleted, PartitionsAdded, ProducerIDsReserved,
 		ScramCredentialSet, ScramCredentialRemoved, ACLCreated, ACLDeleted, QuotaSet:

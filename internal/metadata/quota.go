@@ -13,6 +13,7 @@ import (
 	"unique"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/quota/model"
 )
 
 // QuotaSet replaces all quota overrides of an entity. Empty Values removes them. Unknown
@@ -24,6 +25,13 @@ type QuotaSet struct {
 	Values   map[string]float64 `json:"values,omitempty"` // by quota key, in the key's unit
 	// Address is what the name of an ip entity resolved to when it was set.
 	Address netip.Addr `json:"address,omitzero"`
+}
+
+// PrefixQuotaSet is QuotaSet for an entity with a client ID prefix.
+type PrefixQuotaSet struct {
+	User   *quotaPart         `json:"user,omitempty"`
+	Prefix Name               `json:"clientIdPrefix"`
+	Values map[string]float64 `json:"values,omitempty"`
 }
 
 // quotaPart is a component of an entity: the default, or a name.
@@ -69,10 +77,14 @@ func (q *packedQuota) unpack(e kafka.Entity) Quota {
 	return Quota{Entity: e, Values: values, Address: q.address}
 }
 
-func (QuotaSet) kind() string { return "QuotaSet" }
+func (QuotaSet) kind() string       { return "QuotaSet" }
+func (PrefixQuotaSet) kind() string { return "PrefixQuotaSet" }
 
 // NewQuotaSet returns the change that replaces the quotas of e with a copy of values.
-func NewQuotaSet(e kafka.Entity, values map[string]float64, address netip.Addr) QuotaSet {
+func NewQuotaSet(e kafka.Entity, values map[string]float64, address netip.Addr) Change {
+	if e.ClientID.Prefix {
+		return PrefixQuotaSet{User: partOf(e.User), Prefix: Name(e.ClientID.Name), Values: maps.Clone(values)}
+	}
 	return QuotaSet{User: partOf(e.User), ClientID: partOf(e.ClientID), IP: partOf(e.IP), Values: maps.Clone(values), Address: address}
 }
 
@@ -90,25 +102,33 @@ func (p *quotaPart) entityName() kafka.EntityName {
 	return kafka.EntityName{Present: true, Default: p.Default, Name: string(p.Name)}
 }
 
-func (c QuotaSet) entity() kafka.Entity {
-	return kafka.Entity{User: c.User.entityName(), ClientID: c.ClientID.entityName(), IP: c.IP.entityName()}
+func (c QuotaSet) apply(d *Draft) error {
+	e := kafka.Entity{User: c.User.entityName(), ClientID: c.ClientID.entityName(), IP: c.IP.entityName()}
+	return d.setQuota(e, c.Values, c.Address)
 }
 
-func (c QuotaSet) apply(d *Draft) error {
-	e := c.entity()
+func (c PrefixQuotaSet) apply(d *Draft) error {
+	if len(c.Prefix) > model.MaxPrefix {
+		return fmt.Errorf("a client ID prefix of %d bytes exceeds the maximum of %d", len(c.Prefix), model.MaxPrefix)
+	}
+	e := kafka.Entity{User: c.User.entityName(), ClientID: kafka.Prefixed(string(c.Prefix))}
+	return d.setQuota(e, c.Values, netip.Addr{})
+}
+
+func (d *Draft) setQuota(e kafka.Entity, values map[string]float64, address netip.Addr) error {
 	if err := checkQuotaEntity(e); err != nil {
 		return err
 	}
-	for key, v := range c.Values {
+	for key, v := range values {
 		if !(v > 0) || math.IsInf(v, 0) {
 			return fmt.Errorf("invalid quota %s=%v for %s: it must be finite and above zero", key, v, e)
 		}
 	}
-	if len(c.Values) == 0 {
+	if len(values) == 0 {
 		d.quotas.remove(e)
 		return nil
 	}
-	d.quotas.put(e, packQuota(c.Values, c.Address))
+	d.quotas.put(e, packQuota(values, address))
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
 )
 
 func TestInvalidQuotasAreRejected(t *testing.T) {
@@ -73,19 +74,20 @@ func TestQuotasAreReplaced(t *testing.T) {
 // Later versions read these records, so the format must not change.
 func TestQuotaRecordFormat(t *testing.T) {
 	for _, c := range []struct {
-		change QuotaSet
+		change Change
 		form   string
 	}{
 		{quotaOf(kafka.UserEntity("alice"), 9223372036854775808), `{"user":{"name":"alice"},"values":{"later":1,"producer_byte_rate":9223372036854776000}}`},
 		{quotaOf(oddEntity, 1e-7), `{"user":{"name":{"bytes":"df8APGRlZmF1bHQ+"}},"clientId":{"default":true},"values":{"later":1,"producer_byte_rate":1e-7}}`},
 		{quotaOf(ipEntity, 20), `{"ip":{"name":"localhost"},"values":{"connection_creation_rate":20},"address":"::1"}`},
 		{NewQuotaSet(kafka.Entity{ClientID: kafka.Named("c")}, nil, netip.Addr{}), `{"clientId":{"name":"c"}}`},
+		{NewQuotaSet(kafka.Entity{ClientID: kafka.Prefixed("c")}, nil, netip.Addr{}), `{"clientIdPrefix":"c"}`},
 	} {
 		text, err := json.Marshal(c.change)
 		if err != nil || string(text) != c.form {
 			t.Errorf("got %s, %v, want %s", text, err, c.form)
 		}
-		back, _, err := decodeAs[QuotaSet](&strictDecoder{}, text)
+		back, _, err := decoders[c.change.kind()](&strictDecoder{}, text)
 		if diff := cmp.Diff(c.change, back, cmp.Comparer(func(a, b netip.Addr) bool { return a == b })); err != nil || diff != "" {
 			t.Errorf("%s does not round-trip: %v %s", text, err, diff)
 		}
@@ -115,6 +117,23 @@ func BenchmarkReplayTenThousandQuotas(b *testing.B) {
 		if _, err := Open(b.Context(), log, Options{NodeID: 1}, zap.NewNop(), prometheus.NewRegistry()); err != nil {
 			b.Fatal(err)
 		}
+	}
+}
+
+func TestOnlyAPrefixQuotaRaisesTheFormat(t *testing.T) {
+	log := &memoryLog{}
+	s := open(t, log)
+	commit(t, s, quotaOf(kafka.Entity{ClientID: kafka.Named("a")}, 1))
+	if log.format != storage.Format1 {
+		t.Errorf("got format %d for a client ID, want 1", log.format)
+	}
+	m := commit(t, s, quotaOf(kafka.Entity{ClientID: kafka.Prefixed("a")}, 2))
+	inSnapshot := storage.Format1
+	for _, c := range m.snapshotChanges() {
+		inSnapshot = max(inSnapshot, formatOf(c))
+	}
+	if log.format != storage.Format3 || inSnapshot != storage.Format3 || m.QuotaCount() != 2 {
+		t.Errorf("got format %d, %d in a snapshot, and %d quotas; want 3, 3 and 2", log.format, inSnapshot, m.QuotaCount())
 	}
 }
 

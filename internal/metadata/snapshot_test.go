@@ -122,6 +122,10 @@ var anyChange = map[string]func(*rand.Rand, *Image) Change{
 	"BrokerTotalSet": func(r *rand.Rand, _ *Image) Change {
 		return BrokerTotalSet{Configs: pick(r, []map[string]string{nil, {"produce": "1MiB", "mode": "observe"}})}
 	},
+	"PrefixQuotaSet": func(r *rand.Rand, _ *Image) Change {
+		e := kafka.Entity{User: anyEntity(r).User, ClientID: kafka.Prefixed(pick(r, oddNames))}
+		return NewQuotaSet(e, pick(r, []map[string]float64{nil, {kafka.ProducerByteRate: 1}}), netip.Addr{})
+	},
 	"QuotaSet": func(r *rand.Rand, _ *Image) Change {
 		e := anyEntity(r)
 		var address netip.Addr

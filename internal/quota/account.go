@@ -30,7 +30,7 @@ type accounts struct {
 	users, clients map[string]*account // entities with one named component, the common case
 	others         map[kafka.Entity]*account
 	all            []*account
-	pairs          int // accounts of a named user and a named client ID
+	pairs          int // accounts of a named user and a client ID or prefix
 	configured     int // accounts with their own quota
 }
 
@@ -58,7 +58,7 @@ func (t *accounts) create(e kafka.Entity, level int8) *account {
 		t.users[e.User.Name] = a
 	case model.OwnerClient:
 		t.clients[e.ClientID.Name] = a
-	case model.OwnerPair:
+	case model.OwnerPair, model.OwnerUserPrefix:
 		t.pairs++
 		t.others[e] = a
 	default:
@@ -77,7 +77,7 @@ func (t *accounts) remove(a *account) {
 		delete(t.users, a.owner.User.Name)
 	case model.OwnerClient:
 		delete(t.clients, a.owner.ClientID.Name)
-	case model.OwnerPair:
+	case model.OwnerPair, model.OwnerUserPrefix:
 		t.pairs--
 		delete(t.others, a.owner)
 	default:

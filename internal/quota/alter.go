@@ -130,7 +130,7 @@ func (e *Enforcer) plan(changes []change, stored func(kafka.Entity) model.Limits
 	e.mu.RLock()
 	base, used := e.base, e.overrideBytes // SetBase replaces base and never modifies it
 	e.mu.RUnlock()
-	admin := e.newAdminPlan(tenantOf, base, stored, used)
+	admin := e.newAdminPlan(tenantOf, used)
 	var settings []Setting
 	touched := 0
 	for i := range changes {

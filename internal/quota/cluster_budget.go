@@ -29,6 +29,9 @@ func (b budget) name() string {
 		for _, n := range []kafka.EntityName{b.entity.User, b.entity.ClientID} {
 			fmt.Fprintf(h, " %t %t %q", n.Present, n.Default, n.Name)
 		}
+		if b.entity.ClientID.Prefix { // the other names must stay those of earlier releases
+			fmt.Fprint(h, " prefix")
+		}
 	}
 	return fmt.Sprintf("%.16x", h.Sum(nil))
 }

@@ -196,6 +196,9 @@ func (e *Enforcer) countAccount(a *account, sign int) {
 	if a.configured {
 		e.accounts.configured += sign
 		e.countByLevel[a.level] += sign
+		if id := a.owner.ClientID; id.Prefix {
+			e.countByPrefix[a.level][len(id.Name)] += int32(sign)
+		}
 	}
 	for k, rate := range a.limits {
 		if rate > 0 {

@@ -52,10 +52,11 @@ type Enforcer struct {
 	overrideBytes int                         // sum of overrideSize
 	overridden    int                         // accounts with an override
 	accounts      *accounts
-	aliases       map[netip.Addr][]kafka.Entity // inverse of addresses
-	countByLevel  [model.MaxLevels]int          // configured accounts
-	countByKind   [model.Kinds]int              // accounts with their own limit
-	sweepCursor   int                           // index in accounts.all
+	aliases       map[netip.Addr][]kafka.Entity               // inverse of addresses
+	countByLevel  [model.MaxLevels]int                        // configured accounts
+	countByPrefix [model.MaxLevels][model.MaxPrefix + 1]int32 // those with a prefix, by its length
+	countByKind   [model.Kinds]int                            // accounts with their own limit
+	sweepCursor   int                                         // index in accounts.all
 
 	series accountSeries
 

@@ -26,7 +26,8 @@ func TestKafkaMetricsFromTheStart(t *testing.T) {
 	var want strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&want, format+" 0\n", args...) }
 	clients := []string{"user+client-id", "user+client-default", "user", "user-default+client-id",
-		"user-default+client-default", "user-default", "client-id", "client-default"}
+		"user-default+client-default", "user-default", "client-id", "client-default",
+		"user+client-id-prefix", "user-default+client-id-prefix", "client-id-prefix"}
 	for quota, levels := range map[string][]string{
 		"produce": clients, "fetch": clients, "request": clients, "mutation": clients, "connection": {"ip", "ip-default"},
 	} {

@@ -164,16 +164,23 @@ func (r *reference) resolve(user, client, key string) (limit float64, owner kafk
 	named, def := kafka.Named, kafka.EntityName{Present: true, Default: true}
 	u, c := named(user), named(client)
 	pair, ofU, ofC := kafka.Entity{User: u, ClientID: c}, kafka.Entity{User: u}, kafka.Entity{ClientID: c}
-	for _, step := range []struct{ stored, owner kafka.Entity }{
-		{pair, pair},
-		{kafka.Entity{User: u, ClientID: def}, pair},
-		{ofU, ofU},
-		{kafka.Entity{User: def, ClientID: c}, pair},
-		{kafka.Entity{User: def, ClientID: def}, pair},
-		{kafka.Entity{User: def}, ofU},
-		{ofC, ofC},
-		{kafka.Entity{ClientID: def}, ofC},
-	} {
+	type step struct{ stored, owner kafka.Entity }
+	prefixes := func(storedUser, owningUser kafka.EntityName) (steps []step) {
+		for n := len(client); n > 0; n-- {
+			p := kafka.Prefixed(client[:n])
+			steps = append(steps, step{kafka.Entity{User: storedUser, ClientID: p}, kafka.Entity{User: owningUser, ClientID: p}})
+		}
+		return steps
+	}
+	for _, step := range slices.Concat(
+		[]step{{pair, pair}},
+		prefixes(u, u),
+		[]step{{kafka.Entity{User: u, ClientID: def}, pair}, {ofU, ofU}, {kafka.Entity{User: def, ClientID: c}, pair}},
+		prefixes(def, u),
+		[]step{{kafka.Entity{User: def, ClientID: def}, pair}, {kafka.Entity{User: def}, ofU}, {ofC, ofC}},
+		prefixes(kafka.EntityName{}, kafka.EntityName{}),
+		[]step{{kafka.Entity{ClientID: def}, ofC}},
+	) {
 		if v, ok := r.value(step.stored, key); ok {
 			return v, step.owner
 		}
@@ -184,7 +191,7 @@ func (r *reference) resolve(user, client, key string) (limit float64, owner kafk
 // Applies random changes while clients stay connected. After each one, limits and
 // buckets must match the reference, and unreachable buckets must be unlimited.
 func TestAgainstReference(t *testing.T) {
-	users, clients := []string{"a", "b", "c"}, []string{"x", "y", "z", ""}
+	users, clients := []string{"a", "b", "c"}, []string{"x", "xy", "xyz", "z", ""}
 	for seed := range uint64(60) {
 		r := rand.New(rand.NewPCG(seed, 7))
 		e, ref := newKafka(), &reference{map[kafka.Entity]model.Limits{}, map[kafka.Entity]model.Limits{}}
@@ -214,6 +221,9 @@ func TestAgainstReference(t *testing.T) {
 		sweepAll(e, time.Now().Add(2*time.Hour))
 		if n := len(e.accounts.all); n != 0 || e.accounts.configured != 0 || e.accounts.pairs != 0 || e.overrideBytes != 0 || e.countByLevel != [model.MaxLevels]int{} {
 			t.Fatalf("seed %d: %d accounts, %d named, %d pairs, %d bytes of overrides, %v are left over", seed, n, e.accounts.configured, e.accounts.pairs, e.overrideBytes, e.countByLevel)
+		}
+		if e.countByPrefix != newKafka().countByPrefix {
+			t.Fatalf("seed %d: prefixes are still counted", seed)
 		}
 	}
 }
@@ -279,7 +289,8 @@ func randomEntity(r *rand.Rand) (e kafka.Entity) {
 			}
 			return kafka.EntityName{}
 		}
-		e = kafka.Entity{User: name("a", "b", "c"), ClientID: name("x", "y", "z")}
+		e = kafka.Entity{User: name("a", "b", "c"), ClientID: name("x", "xy", "z")}
+		e.ClientID.Prefix = model.IsNamed(e.ClientID) && r.IntN(2) == 0
 	}
 	return e
 }
@@ -322,7 +333,7 @@ func checkReference(t *testing.T, e *Enforcer, ref *reference, handles map[[2]st
 // isReachable reports whether any client, connected or not, would use owner's bucket.
 func isReachable(ref *reference, owner kafka.Entity, key string) bool {
 	return slices.ContainsFunc([]string{owner.User.Name, "unknown"}, func(u string) bool {
-		return slices.ContainsFunc([]string{owner.ClientID.Name, "unknown"}, func(c string) bool {
+		return slices.ContainsFunc([]string{owner.ClientID.Name, owner.ClientID.Name + "-unknown", "unknown"}, func(c string) bool {
 			_, resolved := ref.resolve(u, c, key)
 			return resolved == owner
 		})

@@ -20,7 +20,7 @@ func (e *Enforcer) findBuckets(user, clientID string, buckets *[model.Kinds]*buc
 		}
 		a := by
 		if l := &e.model.Levels[by.level]; !l.OwnsBucket() {
-			a = e.accounts.get(l.Owner.Of(user, clientID))
+			a = e.accounts.get(l.OwnerFor(by.owner, user, clientID))
 		}
 		buckets[k] = nil
 		if a != nil {

@@ -5,32 +5,64 @@ import (
 	"kaasd/internal/quota/model"
 )
 
+// visitLevel calls visit for the accounts of one level that match a client, in order of
+// precedence. Only a level for prefixes has several. The caller holds mu.
+func (e *Enforcer) visitLevel(level int, user, clientID string, visit func(*account)) {
+	l := &e.model.Levels[level]
+	if !l.IsForPrefix() {
+		if a := e.accounts.get(l.Stored(user, clientID)); a != nil {
+			visit(a)
+		}
+		return
+	}
+	for n := min(len(clientID), model.MaxPrefix); n > 0; n-- {
+		if e.countByPrefix[level][n] == 0 {
+			continue
+		}
+		if a := e.accounts.get(l.Stored(user, clientID[:n])); a != nil {
+			visit(a)
+		}
+	}
+}
+
 // matchClient returns, for each kind, the account whose quota applies to a client, or
 // nil. The caller holds mu.
 func (e *Enforcer) matchClient(user, clientID string) (by [model.Kinds]*account) {
 	for i := range e.model.Levels {
-		l := &e.model.Levels[i]
-		if e.countByLevel[i] == 0 || l.IsForIP() {
+		if e.countByLevel[i] == 0 || e.model.Levels[i].IsForIP() {
 			continue
 		}
-		a := e.accounts.get(l.Stored(user, clientID))
-		if a == nil {
-			continue
-		}
-		for k := range by {
-			if by[k] == nil && a.limits[k] > 0 {
-				by[k] = a
+		e.visitLevel(i, user, clientID, func(a *account) {
+			for k := range by {
+				if by[k] == nil && a.limits[k] > 0 {
+					by[k] = a
+				}
 			}
-		}
+		})
 	}
 	return by
 }
 
-// matchOwner returns the account whose quota limits owner's bucket. It skips levels that
-// need a name the owner lacks, since clients matched there use another bucket. It
-// returns nil if no quota applies or if the quota assigns the clients to another type of
-// owner. The caller holds mu.
-func (e *Enforcer) matchOwner(owner kafka.Entity, k model.Kind) (by *account) {
+// matchAll returns the account with the first quota that matches all clients of an entity, or
+// nil. It skips levels that need a name the entity lacks. The caller holds mu.
+func (e *Enforcer) matchAll(entity kafka.Entity, k model.Kind) (by *account) {
+	for i := 0; i < len(e.model.Levels) && by == nil; i++ {
+		if e.countByLevel[i] == 0 || !e.model.Levels[i].AppliesTo(entity) {
+			continue
+		}
+		e.visitLevel(i, entity.User.Name, entity.ClientID.Name, func(a *account) {
+			if by == nil && a.limits[k] > 0 {
+				by = a
+			}
+		})
+	}
+	return by
+}
+
+// matchOwner returns the account whose quota limits owner's bucket. Clients that a more specific
+// quota matches use another bucket. It returns nil if no quota applies or if the quota assigns
+// the clients to another owner. The caller holds mu.
+func (e *Enforcer) matchOwner(owner kafka.Entity, k model.Kind) *account {
 	typ := model.OwnerTypeOf(owner)
 	switch typ {
 	case model.OwnerAddress:
@@ -41,19 +73,12 @@ func (e *Enforcer) matchOwner(owner kafka.Entity, k model.Kind) (by *account) {
 		}
 		return nil
 	}
-	for i := range e.model.Levels {
-		l := &e.model.Levels[i]
-		if e.countByLevel[i] == 0 || !l.AppliesTo(owner) {
-			continue
-		}
-		a := e.accounts.get(l.Stored(owner.User.Name, owner.ClientID.Name))
-		if a == nil || a.limits[k] == 0 {
-			continue
-		}
-		if l.Owner == typ {
-			return a
-		}
+	by := e.matchAll(owner, k)
+	if by == nil || e.model.Levels[by.level].Owner != typ {
 		return nil
 	}
-	return nil
+	if owner.ClientID.Prefix && by.owner.ClientID != owner.ClientID { // a shorter prefix
+		return nil
+	}
+	return by
 }

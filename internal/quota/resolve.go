@@ -25,13 +25,14 @@ func (e *Enforcer) Resolve(user, clientID string) []report.Resolution {
 func (e *Enforcer) resolve(k *model.Key, user, clientID string) report.Resolution {
 	r := report.Resolution{Quota: k.Kind.String(), Unit: k.Unit, Level: model.LevelNone, Enforced: k.Enforced, Hidden: []report.Hidden{}}
 	for i := range e.model.Levels {
-		l := &e.model.Levels[i]
-		if l.IsForIP() {
+		if e.model.Levels[i].IsForIP() {
 			continue
 		}
-		if e.addValues(&r, k, l.Stored(user, clientID)) {
-			r.SharedBy = model.SharedBy(l.Owner.Of(user, clientID))
-		}
+		e.visitLevel(i, user, clientID, func(a *account) {
+			if e.addValues(&r, k, a.owner) {
+				r.SharedBy = model.SharedBy(e.model.OwnerFor(a.owner, user, clientID))
+			}
+		})
 	}
 	return r
 }
@@ -75,18 +76,26 @@ func (e *Enforcer) resolveAddress(k *model.Key, address netip.Addr) report.Resol
 func (e *Enforcer) addValues(r *report.Resolution, k *model.Key, entity kafka.Entity) (decides bool) {
 	level := e.model.LevelName(e.model.LevelOf(entity))
 	source := e.source(entity, k)
+	var prefix string
+	if entity.ClientID.Prefix {
+		prefix = entity.ClientID.Name
+	}
+	hide := func(limit float64, source string) {
+		r.Hidden = append(r.Hidden, report.Hidden{Limit: limit, Level: level, Source: source, ClientIDPrefix: prefix})
+	}
 	if v, ok := e.value(entity, k); ok {
 		if decides = r.Limit == nil; decides {
 			r.Limit, r.Level, r.Source = &v, level, source
+			r.ClientIDPrefix = prefix
 		} else {
-			r.Hidden = append(r.Hidden, report.Hidden{Limit: v, Level: level, Source: source})
+			hide(v, source)
 		}
 	}
 	if h, ok := e.base.credentials(entity)[k.Name]; ok && source != report.SourceBase {
-		r.Hidden = append(r.Hidden, report.Hidden{Limit: h, Level: level, Source: report.SourceBase})
+		hide(h, report.SourceBase)
 	}
 	if h, ok := e.policyQuotas[entity][k.Name]; ok && source != report.SourcePolicy {
-		r.Hidden = append(r.Hidden, report.Hidden{Limit: h, Level: level, Source: report.SourcePolicy})
+		hide(h, report.SourcePolicy)
 	}
 	return decides
 }

@@ -25,13 +25,13 @@ type scopeNames struct {
 
 // scopeOf returns the scope of a change. An entity that names only a user affects all of
 // that user's client IDs, and vice versa. An entity that consists of defaults affects
-// all clients.
+// all clients. A prefix counts as a default client ID, which matches more.
 func scopeOf(changed []*account) scope {
 	s := scope{changed: changed, firstLevel: model.MaxLevels}
 	s.names = sync.OnceValue(func() scopeNames { return namesOf(changed) })
 	for _, a := range changed {
 		s.firstLevel = min(s.firstLevel, a.level)
-		switch user, client := model.IsNamed(a.owner.User), model.IsNamed(a.owner.ClientID); {
+		switch user, client := model.IsNamed(a.owner.User), namesClientID(a.owner); {
 		case a.owner.IP.Present:
 			s.addresses = true
 		case !user && !client:
@@ -43,15 +43,17 @@ func scopeOf(changed []*account) scope {
 	return s
 }
 
+func namesClientID(e kafka.Entity) bool { return model.IsNamed(e.ClientID) && !e.ClientID.Prefix }
+
 func namesOf(changed []*account) scopeNames {
 	n := scopeNames{make(map[string]bool, len(changed)), map[string]bool{}, map[[2]string]bool{}}
 	for _, a := range changed {
 		switch e := &a.owner; {
-		case model.IsNamed(e.User) && model.IsNamed(e.ClientID):
+		case model.IsNamed(e.User) && namesClientID(*e):
 			n.pairs[[2]string{e.User.Name, e.ClientID.Name}] = true
 		case model.IsNamed(e.User):
 			n.users[e.User.Name] = true
-		case model.IsNamed(e.ClientID):
+		case namesClientID(*e):
 			n.clients[e.ClientID.Name] = true
 		}
 	}
@@ -64,7 +66,7 @@ func (s *scope) includesOwner(owner kafka.Entity) bool {
 	}
 	n := s.names()
 	byUser := model.IsNamed(owner.User) && n.users[owner.User.Name]
-	byClient := model.IsNamed(owner.ClientID) && n.clients[owner.ClientID.Name]
+	byClient := namesClientID(owner) && n.clients[owner.ClientID.Name]
 	return s.allClients || byUser || byClient
 }
 

@@ -37,17 +37,15 @@ type adminPlan struct {
 	enforcer *Enforcer
 	tenant   Tenant
 	err      error // from tenantOf
-	base     baseQuotas
-	stored   func(kafka.Entity) model.Limits
-	before   int // bytes of all overrides before the request
-	others   int // those that are not the tenant's; -1 until counted
+	before   int   // bytes of all overrides before the request
+	others   int   // those that are not the tenant's; -1 until counted
 }
 
-func (e *Enforcer) newAdminPlan(tenantOf func() (Tenant, error), base baseQuotas, stored func(kafka.Entity) model.Limits, used int) *adminPlan {
+func (e *Enforcer) newAdminPlan(tenantOf func() (Tenant, error), used int) *adminPlan {
 	if tenantOf == nil {
 		return nil
 	}
-	p := &adminPlan{enforcer: e, base: base, stored: stored, before: used, others: -1}
+	p := &adminPlan{enforcer: e, before: used, others: -1}
 	p.tenant, p.err = tenantOf()
 	return p
 }
@@ -77,21 +75,12 @@ func (p *adminPlan) check(c *change) *kafka.Error {
 
 // defaultQuota returns the value that an entity's clients would get if no quota named their user.
 func (p *adminPlan) defaultQuota(entity kafka.Entity, key string) (float64, bool) {
-	byDefault := kafka.EntityName{Present: true, Default: true}
-	client := entity
-	client.User = kafka.EntityName{}
-	if client == (kafka.Entity{}) {
-		client.ClientID = byDefault
-	}
-	clientOfAnyUser := client
-	clientOfAnyUser.User = byDefault
-	inPrecedence := []kafka.Entity{
-		clientOfAnyUser, {User: byDefault, ClientID: byDefault}, {User: byDefault}, client, {ClientID: byDefault},
-	}
-	for _, level := range inPrecedence {
-		if value, ok := p.enforcer.model.Combine(p.stored(level), p.base.get(level))[key]; ok {
-			return value, true
-		}
+	e := p.enforcer
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	k, _ := e.model.Key(key)
+	if by := e.matchAll(kafka.Entity{ClientID: entity.ClientID}, k.Kind); by != nil {
+		return by.limits[k.Kind], true
 	}
 	return 0, false
 }

@@ -9,8 +9,8 @@ import (
 	"kaasd/internal/textfile"
 )
 
-// EntityTypes lists Kafka's entity types in display order.
-var EntityTypes = []string{kafka.EntityUser, kafka.EntityClientID, kafka.EntityIP}
+// EntityTypes lists Kafka's entity types and client-id-prefix, in display order.
+var EntityTypes = []string{kafka.EntityUser, kafka.EntityClientID, kafka.EntityClientIDPrefix, kafka.EntityIP}
 
 // Component is one part of an entity.
 type Component struct {
@@ -28,6 +28,16 @@ func User(name string) Entity { return Entity{{kafka.EntityUser, &name}} }
 // DefaultName returns the name of a type's default entity in flags and output,
 // such as client-default.
 func DefaultName(entityType string) string { return strings.TrimSuffix(entityType, "-id") + "-default" }
+
+// ClientIDPrefix returns the name of e's client-id-prefix, or "".
+func (e Entity) ClientIDPrefix() string {
+	for _, c := range e {
+		if c.Type == kafka.EntityClientIDPrefix && c.Name != nil {
+			return *c.Name
+		}
+	}
+	return ""
+}
 
 // String returns text such as "user alice, client-default". It does not escape
 // non-printing characters.

@@ -31,7 +31,7 @@ func (e Entity) ShadowedBy() []Entity {
 		return []Entity{{c, anyClient}}
 	case c == anyClient:
 		return []Entity{{anyUser, anyClient}, {anyUser}}
-	case c.Type == kafka.EntityClientID:
+	case c.Type == kafka.EntityClientID, c.Type == kafka.EntityClientIDPrefix:
 		return []Entity{{anyUser, c}, {anyUser, anyClient}, {anyUser}}
 	}
 	return nil

@@ -77,6 +77,9 @@ func parseConfigsEntity(text string) (clientquota.Entity, error) {
 	var entity clientquota.Entity
 	rest := ", " + text
 	for _, entityType := range slices.Backward(clientquota.EntityTypes) {
+		if entityType == kafka.EntityClientIDPrefix { // the tool never prints it
+			continue
+		}
 		label := entityType
 		if entityType == kafka.EntityUser {
 			label = "user-principal"

@@ -9,7 +9,7 @@ import (
 )
 
 // Merge groups entries by entity. It leaves out entries with an entity type or
-// key that Kafka does not define and reports each in unknown. Different values
+// key that kaasd does not know and reports each in unknown. Different values
 // for the same limit are an error.
 func Merge(entries []Entry) (quotas []clientquota.Quota, unknown []error, err error) {
 	byEntity := map[string]clientquota.Values{}

@@ -106,7 +106,7 @@ func entityRows(current, previous report.EntityStatus, elapsed float64) []Row {
 			continue
 		}
 		row := Row{
-			Quota: name, User: rowName(e.User, e.UserDefault), ClientID: rowName(e.ClientID, e.ClientDefault), IP: rowName(e.IP, e.IPDefault),
+			Quota: name, User: rowName(e.User, e.UserDefault), ClientID: clientName(e), IP: rowName(e.IP, e.IPDefault),
 			Limit: q.Limit, Unit: q.Unit, Rate: q.Rate, Use: q.Utilisation, Each: q.PerBroker,
 			Deltas: &Deltas{q.ThrottleRate, q.RequestRate}, Muted: q.MutedConnections,
 			ThrottledShare: q.ThrottledShare, ThrottledRequests: q.ThrottledRequests, LastThrottledAt: q.LastThrottledAt,
@@ -129,6 +129,14 @@ func rowName(name *string, isDefault bool) *string {
 	return name
 }
 
+// clientName writes a prefix as the usage table writes an application.
+func clientName(e report.EntityName) *string {
+	if e.ClientIDPrefix != nil {
+		return new(*e.ClientIDPrefix + "*")
+	}
+	return rowName(e.ClientID, e.ClientDefault)
+}
+
 // increase returns the growth of a counter, which may have been reset.
 func increase(before, after float64) float64 {
 	if after < before {
@@ -144,7 +152,7 @@ func entityID(e report.EntityName) string {
 		}
 		return strconv.Quote(*name)
 	}
-	return part(e.User, e.UserDefault) + part(e.ClientID, e.ClientDefault) + part(e.IP, e.IPDefault)
+	return part(e.User, e.UserDefault) + part(e.ClientID, e.ClientDefault) + part(e.ClientIDPrefix, false) + part(e.IP, e.IPDefault)
 }
 
 // visible filters, sorts and truncates the rows. A row must contain every

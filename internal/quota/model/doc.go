@@ -9,18 +9,24 @@
 // For each key, the first level with a value sets the limit and the
 // owner, which is the entity whose bucket is charged:
 //
-//	level                        quota is set on                owner
-//	user+client-id               user u, client ID c            (u, c)
-//	user+client-default          user u, default client ID      (u, c)
-//	user                         user u                         u
-//	user-default+client-id       default user, client ID c      (u, c)
-//	user-default+client-default  default user and client ID     (u, c)
-//	user-default                 default user                   u
-//	client-id                    client ID c                    c, across users
-//	client-default               default client ID              c, across users
+//	level                          quota is set on             owner
+//	user+client-id                 user u, client ID c         (u, c)
+//	user+client-id-prefix          user u, prefix p            (u, p)
+//	user+client-default            user u, default client ID   (u, c)
+//	user                           user u                      u
+//	user-default+client-id         default user, client ID c   (u, c)
+//	user-default+client-id-prefix  default user, prefix p      (u, p)
+//	user-default+client-default    default user and client ID  (u, c)
+//	user-default                   default user                u
+//	client-id                      client ID c                 c, across users
+//	client-id-prefix               prefix p                    p, across users
+//	client-default                 default client ID           c, across users
 //
-//	ip                           any name of the address        the address
-//	ip-default                   default ip                     the address
+//	ip                             any name of the address     the address
+//	ip-default                     default ip                  the address
+//
+// Kafka has no prefixes. Within such a level, the longest prefix of the client ID with a value
+// for the key applies.
 //
 // Unlike in Kafka, defaults also apply to an empty client ID. An ip entity is
 // stored under its name as given, with the address it resolved to when it was

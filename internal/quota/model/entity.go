@@ -56,7 +56,33 @@ func (m *Model) ParseEntity(components []Component) (kafka.Entity, *kafka.Error)
 		return e, kafka.Errorf(kafka.InvalidRequest,
 			"Invalid quota entity combination: ip cannot be combined with user or client-id (got %s)", FormatComponents(components))
 	}
-	return e, nil
+	return e, checkPrefix(components)
+}
+
+// MaxPrefix is the maximum length of a client ID prefix, in bytes. A prefix therefore matches a
+// client ID if and only if it matches the result of TruncateClientID.
+const MaxPrefix = maxOwnerName
+
+var (
+	errDefaultPrefix = kafka.Errorf(kafka.InvalidRequest, "client-id-prefix has no default (use the default client-id)")
+	errIDAndPrefix   = kafka.Errorf(kafka.InvalidRequest, "client-id and client-id-prefix cannot be combined")
+)
+
+// checkPrefix validates the client-id-prefix among components, if there is one.
+func checkPrefix(components []Component) *kafka.Error {
+	for _, c := range components {
+		switch {
+		case c.Type != kafka.EntityClientIDPrefix:
+		case c.Name == nil:
+			return errDefaultPrefix
+		case slices.ContainsFunc(components, func(other Component) bool { return other.Type == kafka.EntityClientID }):
+			return errIDAndPrefix
+		case len(*c.Name) > MaxPrefix:
+			return kafka.Errorf(kafka.InvalidRequest,
+				"the client-id-prefix %.64q~ has %d bytes, which exceeds the maximum of %d", *c.Name, len(*c.Name), MaxPrefix)
+		}
+	}
+	return nil
 }
 
 func (m *Model) validComponents() string {
@@ -78,6 +104,9 @@ func EntityOf(components []Component) kafka.Entity {
 		case kafka.EntityUser:
 			e.User = name
 		case kafka.EntityClientID:
+			e.ClientID = name
+		case kafka.EntityClientIDPrefix:
+			name.Prefix = true
 			e.ClientID = name
 		case kafka.EntityIP:
 			e.IP = name
@@ -127,7 +156,7 @@ func ComponentsOf(e kafka.Entity) []Component {
 		}
 	}
 	add(kafka.EntityUser, e.User)
-	add(kafka.EntityClientID, e.ClientID)
+	add(e.ClientIDType(), e.ClientID)
 	add(kafka.EntityIP, e.IP)
 	return out
 }

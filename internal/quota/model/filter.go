@@ -43,6 +43,9 @@ func (m *Model) CheckFilter(f Filter) error {
 			return err
 		}
 	}
+	if seen[kafka.EntityClientID] && seen[kafka.EntityClientIDPrefix] {
+		return errIDAndPrefix
+	}
 	if !m.usersOnly && seen[kafka.EntityIP] && len(seen) > 1 {
 		return kafka.Errorf(kafka.InvalidRequest, "Invalid entity filter component combination: ip cannot be combined with user or client-id")
 	}
@@ -55,6 +58,8 @@ func (c FilterComponent) check() error {
 		return kafka.Errorf(kafka.InvalidRequest, "the filter asks for an exact %s without a name", c.Type)
 	case c.Match == MatchDefault && c.Name != nil:
 		return kafka.Errorf(kafka.InvalidRequest, "the filter asks for the default %s but names %q", c.Type, *c.Name)
+	case c.Match == MatchDefault && c.Type == kafka.EntityClientIDPrefix:
+		return errDefaultPrefix
 	case c.Match == MatchAny && c.Name != nil:
 		return kafka.Errorf(kafka.InvalidRequest, "the filter asks for any %s but names %q", c.Type, *c.Name)
 	case c.Match < MatchExact || c.Match > MatchAny:
@@ -110,8 +115,10 @@ func nameOf(e kafka.Entity, kind string) kafka.EntityName {
 	switch kind {
 	case kafka.EntityUser:
 		return e.User
-	case kafka.EntityClientID:
+	case e.ClientIDType():
 		return e.ClientID
+	case kafka.EntityIP:
+		return e.IP
 	}
-	return e.IP
+	return kafka.EntityName{}
 }

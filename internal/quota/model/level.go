@@ -10,6 +10,7 @@ type matchMode uint8
 const (
 	absent matchMode = iota
 	byName
+	byPrefix
 	byDefault
 )
 
@@ -17,6 +18,8 @@ func (p matchMode) of(name string) kafka.EntityName {
 	switch p {
 	case byName:
 		return kafka.Named(name)
+	case byPrefix:
+		return kafka.Prefixed(name)
 	case byDefault:
 		return kafka.EntityName{Present: true, Default: true}
 	}
@@ -29,6 +32,8 @@ func matchModeOf(n kafka.EntityName) matchMode {
 		return absent
 	case n.Default:
 		return byDefault
+	case n.Prefix:
+		return byPrefix
 	}
 	return byName
 }
@@ -51,7 +56,11 @@ const NoLevel int8 = -1
 // IsForIP reports whether the level limits addresses instead of clients.
 func (l *Level) IsForIP() bool { return l.ip != absent }
 
-// Stored returns the entity that holds the quotas of a client at this level.
+// IsForPrefix reports whether the level matches client IDs by their beginning.
+func (l *Level) IsForPrefix() bool { return l.clientID == byPrefix }
+
+// Stored returns the entity that holds the quotas of a client at this level. If the level is for
+// a prefix, clientID is that prefix.
 func (l *Level) Stored(user, clientID string) kafka.Entity {
 	return kafka.Entity{User: l.user.of(user), ClientID: l.clientID.of(clientID)}
 }
@@ -64,8 +73,10 @@ func (l *Level) OwnsBucket() bool {
 // AppliesTo reports whether the level can apply to all clients of owner, that is,
 // whether it needs only names that they share.
 func (l *Level) AppliesTo(owner kafka.Entity) bool {
-	return l.ip == absent &&
-		(l.user != byName || owner.User.Present) && (l.clientID != byName || owner.ClientID.Present)
+	hasUser := l.user != byName || IsNamed(owner.User)
+	hasClientID := l.clientID != byName || matchModeOf(owner.ClientID) == byName
+	hasPrefix := l.clientID != byPrefix || IsNamed(owner.ClientID)
+	return l.ip == absent && hasUser && hasClientID && hasPrefix
 }
 
 // LevelOf returns the level whose quotas are stored under e, or NoLevel.

@@ -68,12 +68,14 @@ type Rule struct {
 	PerBroker   bool          // the rate is never divided among the brokers of a cluster
 }
 
+var entityTypes = []string{kafka.EntityUser, kafka.EntityClientID, kafka.EntityClientIDPrefix, kafka.EntityIP}
+
 // User returns the default model. Only named users have quotas, an override
 // replaces all of a user's base quotas, and the burst is one second of the rate.
 func User() Model {
 	second := Rule{Burst: time.Second}
 	return Model{
-		types:            []string{kafka.EntityUser, kafka.EntityClientID, kafka.EntityIP},
+		types:            entityTypes,
 		usersOnly:        true,
 		alternative:      "quota.model=kafka",
 		OverridesAllKeys: true,
@@ -102,13 +104,13 @@ type Windows struct {
 func DefaultWindows() Windows { return Windows{11, time.Second, 11, time.Second} }
 
 // Kafka returns Apache Kafka's model: users, client IDs, their pairs, IP addresses
-// and all defaults, resolved key by key. The burst matches what Kafka's windows allow.
+// and all defaults, resolved key by key. It adds client ID prefixes. The burst matches what Kafka's windows allow.
 // It is at least one window, because a bucket without capacity would lose the credit
 // that accrues between requests.
 func Kafka(w Windows) Model {
 	burst := time.Duration(max(w.Num-1, 1)) * w.Size
 	return Model{
-		types:         []string{kafka.EntityUser, kafka.EntityClientID, kafka.EntityIP},
+		types:         entityTypes,
 		strict:        true,
 		Durable:       true,
 		unknownKey:    kafka.InvalidRequest,
@@ -123,12 +125,15 @@ func Kafka(w Windows) Model {
 		},
 		Levels: []Level{
 			{Name: "user+client-id", user: byName, clientID: byName, Owner: OwnerPair},
+			{Name: "user+client-id-prefix", user: byName, clientID: byPrefix, Owner: OwnerUserPrefix},
 			{Name: "user+client-default", user: byName, clientID: byDefault, Owner: OwnerPair},
 			{Name: "user", user: byName, Owner: OwnerUser},
 			{Name: "user-default+client-id", user: byDefault, clientID: byName, Owner: OwnerPair},
+			{Name: "user-default+client-id-prefix", user: byDefault, clientID: byPrefix, Owner: OwnerUserPrefix},
 			{Name: "user-default+client-default", user: byDefault, clientID: byDefault, Owner: OwnerPair},
 			{Name: "user-default", user: byDefault, Owner: OwnerUser},
 			{Name: "client-id", clientID: byName, Owner: OwnerClient},
+			{Name: "client-id-prefix", clientID: byPrefix, Owner: OwnerPrefix},
 			{Name: "client-default", clientID: byDefault, Owner: OwnerClient},
 			{Name: "ip", ip: byName, Owner: OwnerAddress},
 			{Name: "ip-default", ip: byDefault, Owner: OwnerAddress},
@@ -146,7 +151,7 @@ func Kafka(w Windows) Model {
 }
 
 // MaxLevels is the number of levels in the largest model.
-const MaxLevels = 10
+const MaxLevels = 13
 
 // Key returns the quota key with the given name.
 func (m *Model) Key(name string) (*Key, bool) {

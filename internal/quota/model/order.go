@@ -34,7 +34,12 @@ func TrueFirst(a, b bool) int {
 // HasDefault reports whether any component of e is a default.
 func HasDefault(e kafka.Entity) bool { return e.User.Default || e.ClientID.Default || e.IP.Default }
 
-// CompareNames sorts an absent component first and a default last.
+// CompareNames sorts an absent component first and a default last. A prefix follows the same name.
 func CompareNames(a, b kafka.EntityName) int {
-	return cmp.Or(TrueFirst(!a.Present, !b.Present), TrueFirst(!a.Default, !b.Default), strings.Compare(a.Name, b.Name))
+	return cmp.Or(
+		TrueFirst(!a.Present, !b.Present),
+		TrueFirst(!a.Default, !b.Default),
+		strings.Compare(a.Name, b.Name),
+		TrueFirst(!a.Prefix, !b.Prefix),
+	)
 }

@@ -9,14 +9,16 @@ import (
 type OwnerType uint8
 
 const (
-	OwnerNone    OwnerType = iota
-	OwnerPair              // all connections of one user and client ID
-	OwnerUser              // all clients of a user
-	OwnerClient            // all clients with one client ID, of any user
-	OwnerAddress           // all connections from an address
+	OwnerNone       OwnerType = iota
+	OwnerPair                 // all connections of one user and client ID
+	OwnerUser                 // all clients of a user
+	OwnerClient               // all clients with one client ID, of any user
+	OwnerAddress              // all connections from an address
+	OwnerUserPrefix           // all clients of one user whose IDs have a prefix
+	OwnerPrefix               // all clients whose IDs have a prefix, of any user
 )
 
-// IsNamed reports whether n is present and not a default.
+// IsNamed reports whether n is a name or a prefix.
 func IsNamed(n kafka.EntityName) bool { return n.Present && !n.Default }
 
 // OwnerTypeOf returns which connections share the buckets of e.
@@ -24,6 +26,10 @@ func OwnerTypeOf(e kafka.Entity) OwnerType {
 	switch {
 	case IsNamed(e.IP):
 		return OwnerAddress
+	case e.ClientID.Prefix && IsNamed(e.User):
+		return OwnerUserPrefix
+	case e.ClientID.Prefix && !e.User.Present:
+		return OwnerPrefix
 	case IsNamed(e.User) && IsNamed(e.ClientID):
 		return OwnerPair
 	case IsNamed(e.User) && !e.ClientID.Present:
@@ -34,7 +40,7 @@ func OwnerTypeOf(e kafka.Entity) OwnerType {
 	return OwnerNone
 }
 
-// Of returns the owner of this type for a client.
+// Of returns the owner of this type for a client. The type must not need a prefix.
 func (s OwnerType) Of(user, clientID string) kafka.Entity {
 	switch s {
 	case OwnerUser:
@@ -61,10 +67,18 @@ func TruncateClientID(clientID string) string {
 
 // OwnerFor returns the owner of a client's bucket under a quota that is set on entity.
 func (m *Model) OwnerFor(entity kafka.Entity, user, clientID string) kafka.Entity {
-	if l := &m.Levels[m.LevelOf(entity)]; !l.OwnsBucket() {
-		return l.Owner.Of(user, clientID)
+	return m.Levels[m.LevelOf(entity)].OwnerFor(entity, user, clientID)
+}
+
+// OwnerFor is Model.OwnerFor for an entity of this level.
+func (l *Level) OwnerFor(entity kafka.Entity, user, clientID string) kafka.Entity {
+	switch {
+	case l.OwnsBucket():
+		return entity
+	case l.IsForPrefix():
+		return kafka.Entity{User: kafka.Named(user), ClientID: entity.ClientID}
 	}
-	return entity
+	return l.Owner.Of(user, clientID)
 }
 
 // SharedBy describes the clients that share owner's buckets.
@@ -74,6 +88,10 @@ func SharedBy(owner kafka.Entity) string {
 		return "all clients of " + owner.User.Name
 	case OwnerClient:
 		return "all clients " + describeClientID(owner.ClientID.Name)
+	case OwnerUserPrefix:
+		return "all clients of " + owner.User.Name + " whose client-id begins with " + owner.ClientID.Name
+	case OwnerPrefix:
+		return "all clients whose client-id begins with " + owner.ClientID.Name
 	case OwnerAddress:
 		return "all connections from " + owner.IP.Name
 	}

@@ -24,7 +24,8 @@ func (p *parser) quota(n node) {
 	if !n.mapping(fields{
 		"user": namedComponent(&entity.User), "user_default": defaultComponent(&entity.User),
 		"client_id": namedComponent(&entity.ClientID), "client_default": defaultComponent(&entity.ClientID),
-		"ip": namedComponent(&entity.IP), "ip_default": defaultComponent(&entity.IP),
+		"client_id_prefix": prefixComponent(&entity.ClientID),
+		"ip":               namedComponent(&entity.IP), "ip_default": defaultComponent(&entity.IP),
 
 		"produce":    limit(kafka.ProducerByteRate, node.byteRate),
 		"fetch":      limit(kafka.ConsumerByteRate, node.byteRate),
@@ -35,7 +36,7 @@ func (p *parser) quota(n node) {
 		return
 	}
 	if entity == (kafka.Entity{}) {
-		n.fail("user, client_id, ip or one of their defaults is required")
+		n.fail("user, client_id, ip or one of their defaults is required, or client_id_prefix")
 		return
 	}
 	if len(limits) == 0 {
@@ -58,9 +59,20 @@ func namedComponent(component *kafka.EntityName) func(node) {
 		name, _ := v.text()
 		v.checkName()
 		if strings.HasSuffix(name, "*") {
-			v.fail("quotas do not support prefixes (use a pool or a default)")
+			v.fail("quotas do not support prefixes written with * (use client_id_prefix, a pool or a default)")
 		}
 		setComponent(v, component, kafka.Named(name))
+	}
+}
+
+func prefixComponent(component *kafka.EntityName) func(node) {
+	return func(v node) {
+		prefix, _ := v.text()
+		v.checkName()
+		if strings.HasSuffix(prefix, "*") {
+			v.fail("write the prefix without *")
+		}
+		setComponent(v, component, kafka.Prefixed(prefix))
 	}
 }
 
@@ -74,7 +86,11 @@ func defaultComponent(component *kafka.EntityName) func(node) {
 }
 
 func setComponent(n node, component *kafka.EntityName, value kafka.EntityName) {
-	if component.Present {
+	switch {
+	case !component.Present:
+	case component.Prefix || value.Prefix:
+		n.fail("client_id_prefix cannot be combined with client_id or client_default")
+	default:
 		n.fail("a name and its default are mutually exclusive")
 	}
 	*component = value

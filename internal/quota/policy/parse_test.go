@@ -96,6 +96,10 @@ func TestParserAndSchemaRejectMistakes(t *testing.T) {
 		"pools: [{name: a, users: [a], weight: -1}]":           "pools[0].weight: expected a number above zero",
 		"pools: [{name: a, users: [a], max_connections: 1.5}]": "pools[0].max_connections: must be a whole number",
 
+		"quotas: [{client_id_prefix: a*, fetch: 1}]":                      "quotas[0].client_id_prefix: write the prefix without *",
+		"quotas: [{client_id: a, client_id_prefix: a, fetch: 1}]":         "quotas[0].client_id_prefix: client_id_prefix cannot be combined",
+		"quotas: [{client_id_prefix: a, client_default: true, fetch: 1}]": "quotas[0].client_default: client_id_prefix cannot be combined",
+
 		"broker: {produce: 1, burst: 2s}":                     "broker.burst: unknown key",
 		"broker: {fair_budgets: maybe}":                       "broker.fair_budgets: expected true or false",
 		"topics: [{name: a, fetch: 1, burst: 1d}]":            "topics[0].burst: expected a duration",

@@ -106,7 +106,12 @@ func (c QuotaCollector) collectKind(out chan<- prometheus.Metric, s *Snapshot, k
 	}
 }
 
-// LabelsOf returns the labels of an owner that has its own series.
+// LabelsOf returns the labels of an owner that has its own series. A prefix is not written as
+// checkout-*, because a mistaken quota for the client ID of that name would share the series.
 func LabelsOf(owner kafka.Entity) Labels {
-	return Labels{user: kafka.Label(owner.User.Name), clientID: kafka.Label(owner.ClientID.Name)}
+	clientID := owner.ClientID.Name
+	if owner.ClientID.Prefix {
+		clientID = "prefix:" + clientID
+	}
+	return Labels{user: kafka.Label(owner.User.Name), clientID: kafka.Label(clientID)}
 }

@@ -34,12 +34,13 @@ type EntityStatus struct {
 // EntityName is the JSON form of an entity. A default component has its flag set and no
 // name.
 type EntityName struct {
-	User          *string `json:"user,omitempty"`
-	ClientID      *string `json:"client_id,omitempty"`
-	IP            *string `json:"ip,omitempty"`
-	UserDefault   bool    `json:"user_default,omitempty"`
-	ClientDefault bool    `json:"client_default,omitempty"`
-	IPDefault     bool    `json:"ip_default,omitempty"`
+	User           *string `json:"user,omitempty"`
+	ClientID       *string `json:"client_id,omitempty"`
+	ClientIDPrefix *string `json:"client_id_prefix,omitempty"`
+	IP             *string `json:"ip,omitempty"`
+	UserDefault    bool    `json:"user_default,omitempty"`
+	ClientDefault  bool    `json:"client_default,omitempty"`
+	IPDefault      bool    `json:"ip_default,omitempty"`
 }
 
 // NameOf converts an entity to its JSON form.
@@ -50,10 +51,14 @@ func NameOf(e kafka.Entity) EntityName {
 		}
 		return &n.Name
 	}
-	return EntityName{
+	out := EntityName{
 		User: name(e.User), ClientID: name(e.ClientID), IP: name(e.IP),
 		UserDefault: e.User.Default, ClientDefault: e.ClientID.Default, IPDefault: e.IP.Default,
 	}
+	if e.ClientID.Prefix {
+		out.ClientID, out.ClientIDPrefix = nil, out.ClientID
+	}
+	return out
 }
 
 // QuotaStatus is the usage of one quota. The counters are zero if there is no bucket.

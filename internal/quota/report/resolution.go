@@ -59,6 +59,8 @@ type Resolution struct {
 	SharedBy string   `json:"shared_by,omitempty"`
 	Enforced bool     `json:"enforced"`
 	Hidden   []Hidden `json:"hidden"`
+
+	ClientIDPrefix string `json:"client_id_prefix,omitempty"` // if Level is for a prefix
 }
 
 // Hidden is a value that does not apply because another takes precedence.
@@ -66,6 +68,8 @@ type Hidden struct {
 	Limit  float64 `json:"limit"`
 	Level  string  `json:"level"`
 	Source string  `json:"source"`
+
+	ClientIDPrefix string `json:"client_id_prefix,omitempty"` // if Level is for a prefix
 }
 
 // The values of AppliedLimit.Scope and of the scope label.

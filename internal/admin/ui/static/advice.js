@@ -47,7 +47,7 @@ export function bootstrapFlag({ listeners }) {
  */
 function setCommand(entity, quota, value, status) {
   // An argument cannot contain NUL, and JSON has replaced invalid UTF-8 with U+FFFD.
-  if (["\0", "\ufffd"].some((c) => entity.user?.includes(c) || entity.client_id?.includes(c))) {
+  if (["\0", "\ufffd"].some((c) => [entity.user, entity.client_id, entity.client_id_prefix].some((name) => name?.includes(c)))) {
     return hint("This client's name cannot be written on a command line.");
   }
   const words = ["kaasd quota set"];
@@ -55,6 +55,7 @@ function setCommand(entity, quota, value, status) {
   if (entity.user !== undefined) words.push("--user", shellQuote(entity.user));
   if (entity.client_default) words.push("--client-default");
   if (entity.client_id !== undefined) words.push("--client-id", shellQuote(entity.client_id));
+  if (entity.client_id_prefix !== undefined) words.push("--client-id-prefix", shellQuote(entity.client_id_prefix));
   words.push(quotaArgument(quota, value));
   return command(words.join(" ") + bootstrapFlag(status));
 }
@@ -95,8 +96,9 @@ function adviseQuota(client, limit, entity, cause, status) {
   const double = (target) => setCommand(target, limit.quota, 2 * limit.limit, status);
   if (!entity.user_default && !entity.client_default) return [h("p", {}, "The ", ...cause, ". To double it:"), double(entity)];
   const byClientID = entity.client_default || entity.client_id !== undefined;
-  const own = byClientID ? ownEntity(client, status) : { user: client.user };
-  const target = printable(own.client_id ?? `all clients of ${client.user}`);
+  const own = byClientID ? ownEntity(client, status) : { user: client.user, client_id_prefix: entity.client_id_prefix };
+  const clients = own.client_id_prefix ? `the clients ${own.client_id_prefix}*` : "all clients";
+  const target = printable(own.client_id ?? `${clients} of ${client.user}`);
   const forEveryone = h("div", {}, hint("To double the default for everyone:"), double(entity));
   return [h("p", {}, "The ", ...cause, `. To double it for ${target}:`), double(own), forEveryone];
 }

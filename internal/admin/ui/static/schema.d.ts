@@ -7,6 +7,7 @@ export type Source = "override" | "base" | "policy";
 export interface Entity {
   user?: string;
   client_id?: string;
+  client_id_prefix?: string;
   user_default?: boolean;
   client_default?: boolean;
 }
