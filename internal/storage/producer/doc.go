@@ -3,6 +3,13 @@
 // duplicates, sequence gaps and stale epochs, and reports open and aborted
 // transactions. It has no I/O, goroutines or clock, so any storage backend can use it.
 //
+// # Lost batches
+//
+// After a power failure or a restore, a producer's next sequence can be ahead of the log.
+// Kafka returns OUT_OF_ORDER_SEQUENCE_NUMBER, from which most clients never recover. If the log
+// calls AllowResume, each idempotent producer may skip ahead once (resume.go). Retries are still
+// detected, because a stored batch is never ahead.
+//
 // # Snapshot format
 //
 // Integers are big-endian.

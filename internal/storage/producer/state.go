@@ -28,16 +28,18 @@ type Batch struct {
 
 // entry is the state of one producer ID.
 type entry struct {
-	id       int64
-	epoch    int16
-	n        int // batches in use
-	batches  [RetainedBatches]Batch
-	lastSeen int64 // time of the last write or of loading, Unix ms
+	id          int64
+	epoch       int16
+	resuming    bool  // see checkResume
+	resumeEpoch int16 // that of firstSequence while resuming
+	n           int   // batches in use
+	batches     [RetainedBatches]Batch
+	lastSeen    int64 // time of the last write or of loading, Unix ms
 
 	lastWrite        int64            // MaxTimestamp of the last batch or marker
 	lastMarker       int64            // offset, or -1
 	coordinatorEpoch int32            // of the last marker, or -1
-	firstSequence    int32            // expected while n is 0
+	firstSequence    int32            // expected while n is 0, or while resuming
 	guard            storage.TxnGuard // the valid guard, or 0
 
 	// List of eviction candidates, ordered by last write. It excludes producers
@@ -77,6 +79,7 @@ type State struct {
 	ending    []Range // transactions whose marker is not committed yet, in marker order
 	aborts    Range
 	lastGuard storage.TxnGuard
+	lostAt    int64 // see AllowResume; 0 if nothing was lost
 
 	limiter *Limiter
 	holding atomic.Pointer[tenant.Holding]
@@ -101,16 +104,23 @@ func (p *State) SetHolding(h *tenant.Holding) {
 
 // Check validates the producer epoch, sequence and transaction of b. For a retry it
 // returns the original batch. An unknown producer may start at any sequence, unless
-// o.FromZero is set.
+// o.FromZero is set. So may one that Resumes.
 func (p *State) Check(b record.Batch, o storage.AppendOptions) (dup Batch, isDup bool, err error) {
 	e := p.byID[b.ProducerID()]
 	if o.FromZero && e != nil && !e.written() && b.BaseSequence() != 0 {
 		return dup, false, kafka.Errorf(kafka.OutOfOrderSequenceNumber, "producer %d starts with sequence %d, expected 0", e.id, b.BaseSequence())
 	}
-	if e != nil && (e.written() || b.Transactional()) {
-		if dup, isDup, err = e.checkSequence(b); isDup || err != nil {
-			return dup, isDup, err
+	switch {
+	case p.Resumes(b):
+		err = e.checkResume(b)
+	case e != nil && (e.written() || b.Transactional()):
+		dup, isDup, err = e.checkSequence(b)
+		if !isDup && err == nil && p.mayResume(e, b) {
+			err = e.checkResume(b) // it skips nothing, so later batches must not either
 		}
+	}
+	if isDup || err != nil {
+		return dup, isDup, err
 	}
 	return dup, false, p.checkTxn(e, b, o.Guard)
 }
@@ -162,6 +172,7 @@ func (p *State) Apply(b record.Batch, now int64) (storage.AbortedTxn, bool) {
 		clear(e.batches[:])
 	}
 	e.lastWrite, e.firstSequence = b.MaxTimestamp(), 0
+	e.resuming = false
 	if !b.Control() {
 		e.push(Batch{b.BaseSequence(), b.LastSequence(), b.BaseOffset(), b.NextOffset(), b.MaxTimestamp()})
 	}

@@ -88,6 +88,9 @@ func (l *Log) appendLocked(op *appendOp) (storage.Appended, error) {
 	if err := l.write(op, cfg); err != nil {
 		return storage.Appended{}, err
 	}
+	if l.producers.Resumes(b) {
+		l.warnResumed(b, now)
+	}
 	l.applyAppend(b, now, cfg)
 	if cfg.Flush != storage.FlushAlways {
 		l.advanceHW(b.NextOffset(), l.segments())

@@ -10,7 +10,7 @@
 //	  LOCK                          flock; contains the holder's PID
 //	  meta.properties               version, cluster.id, node.id, leader.epoch,
 //	                                created.ms, validated.epoch, boot.id,
-//	                                all.synced, lost.writes
+//	                                all.synced, lost.writes, lost.epoch
 //	  clean                         clean shutdown marker
 //	  checkpoint                    one line per log
 //	  .control/                     while the broker runs; see package control
@@ -63,6 +63,13 @@
 // later epochs. Clients ignore an epoch below one they have seen for a topic ID, and
 // notice lost records only if the epoch changes. If the age is implausible, the epoch
 // takes a random step, and created.ms is reset to match it.
+//
+// # Lost writes
+//
+// A power failure or a restore takes acknowledged writes from the end of any log. lost.writes
+// says that this may have happened (lost_writes.go), until the coordinators have repaired their
+// state. lost.epoch keeps the leader epoch of that startup. An idempotent producer whose last
+// batch has a lower epoch may skip the sequences of its lost batches.
 //
 // # Aborted transactions
 //

@@ -91,6 +91,7 @@ func (s *Store) open() error {
 	if err != nil {
 		return err
 	}
+	s.lastRun = p
 	if err := s.checkInternalLogs(entries); err != nil {
 		return err
 	}
@@ -110,7 +111,7 @@ func (s *Store) open() error {
 		p.validatedEpoch = p.epoch
 	}
 	s.clusterID, s.epoch, s.validatedEpoch = p.clusterID, p.epoch, p.validatedEpoch
-	p.recordBoot(s.o, s.fresh || s.clean)
+	p.recordBoot(s.o, s.StoppedCleanly())
 	s.props.Store(&p)
 	s.removeTempFiles()
 	return s.markRunning(p)
@@ -221,7 +222,7 @@ func (s *Store) recover() error {
 			s.lost[tp] = l.checkpointed
 		}
 	}
-	return nil
+	return s.detectLostWrites(toCheck)
 }
 
 // recoverLogs recovers logs in parallel and reports progress.

@@ -37,18 +37,30 @@ type properties struct {
 	bootID     string // Options.BootID of the last startup
 	allSynced  bool   // every acknowledged write was synced
 	lostWrites bool   // see Store.MayHaveLostWrites
+
+	// lostEpoch is the leader epoch of the last startup with lostWrites, or 0 if the key is
+	// absent. It outlasts the repair, because a producer can stay idle through further restarts.
+	lostEpoch int32
 }
 
 func (p properties) encode() []byte {
-	return fmt.Appendf(nil, "version=%d\ncluster.id=%s\nnode.id=%d\nleader.epoch=%d\ncreated.ms=%d\n"+
+	out := fmt.Appendf(nil, "version=%d\ncluster.id=%s\nnode.id=%d\nleader.epoch=%d\ncreated.ms=%d\n"+
 		"validated.epoch=%d\nboot.id=%s\nall.synced=%t\nlost.writes=%t\n",
 		p.format, p.clusterID, p.nodeID, p.epoch, p.created, p.validatedEpoch, p.bootID, p.allSynced, p.lostWrites)
+	if p.lostEpoch > 0 {
+		out = fmt.Appendf(out, "lost.epoch=%d\n", p.lostEpoch)
+	}
+	return out
 }
 
-// write replaces meta.properties. If the disk has no space for a temporary file,
-// it overwrites the file in place, so that the broker can start and free space.
 func (p properties) write(fsys vfs.FS, dir string) error {
-	name, data := path.Join(dir, propertiesFile), p.encode()
+	return writeProperties(fsys, dir, p.encode())
+}
+
+// writeProperties replaces meta.properties. If the disk has no space for a temporary file,
+// it overwrites the file in place, so that the broker can start and free space.
+func writeProperties(fsys vfs.FS, dir string, data []byte) error {
+	name := path.Join(dir, propertiesFile)
 	err := vfs.WriteFile(fsys, name, data)
 	if errors.Is(err, vfs.ErrFull) && len(data) <= vfs.SectorSize && vfs.Exists(fsys, name) {
 		return overwriteLines(fsys, name, data)
@@ -122,6 +134,9 @@ func (p *properties) recordBoot(o Options, clean bool) {
 	unsynced := !clean && !p.allSynced
 	cached := unsynced && p.bootID != "" && p.bootID == o.BootID
 	p.lostWrites = p.lostWrites || unsynced && !cached
+	if p.lostWrites {
+		p.lostEpoch = p.epoch
+	}
 	p.bootID, p.allSynced = o.BootID, o.FlushAlways && !cached
 }
 
@@ -150,7 +165,7 @@ func decodeProperties(raw []byte) (properties, error) {
 			p.lostWrites = value != "false"
 		case "cluster.id":
 			p.clusterID = value
-		case "node.id", "leader.epoch", "validated.epoch":
+		case "node.id", "leader.epoch", "validated.epoch", "lost.epoch":
 			n, err := strconv.ParseInt(value, 10, 32)
 			if err != nil || n < 0 {
 				return p, fmt.Errorf("%s: %s is %q, expected a non-negative integer", propertiesFile, key, value)
@@ -160,6 +175,8 @@ func decodeProperties(raw []byte) (properties, error) {
 				p.nodeID = int32(n)
 			case "validated.epoch":
 				p.validatedEpoch = int32(n)
+			case "lost.epoch":
+				p.lostEpoch = int32(n)
 			default:
 				p.epoch = int32(n)
 			}

@@ -340,6 +340,7 @@ func (r *recovery) skipLostOffsets() error {
 	r.apply(seg, b, 0, seg.live)
 	seg.size.Store(b.Size())
 	seg.next.Store(r.end)
+	r.st.producers.AllowResume(r.end)
 	return seg.sync() // the next checkpoint calls these offsets synced
 }
 
@@ -359,6 +360,7 @@ func (r *recovery) install() {
 	l.end.Store(r.end)
 	l.positions = &positionCache{}
 	l.state = st
+	l.allowResume()
 	l.lastError = ""
 	l.setSegments(r.list)
 	if st.recoveryPoint < r.end || len(st.pending) > 0 {

@@ -38,7 +38,11 @@ func OpenStopped(fsys vfs.FS, dir string) (*Stopped, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !s.clean || p.lostWrites {
+	if s.clean && p.lostWrites {
+		return nil, fmt.Errorf("data directory %s is a restored copy or may have lost writes "+
+			"(start a single node on it and stop it with SIGTERM)", dir)
+	}
+	if !s.clean {
 		return nil, fmt.Errorf("data directory %s was not shut down cleanly (start a single node on it and stop it with SIGTERM)", dir)
 	}
 	if p.validatedEpoch < 0 {

@@ -36,7 +36,8 @@ type Store struct {
 	epoch          int32
 	validatedEpoch int32 // see properties.validatedEpoch
 	fresh          bool
-	clean          bool // the last shutdown was clean
+	clean          bool       // the last shutdown was clean
+	lastRun        properties // as found at startup
 
 	checkpointMu sync.Mutex // serializes checkpoints; taken before the locks of logs
 
@@ -59,6 +60,7 @@ type Store struct {
 
 	broken             atomic.Pointer[failure] // the first permanent failure of a log
 	descriptorWarnings limit.LogLimiter
+	resumeWarnings     limit.LogLimiter
 	stopped            chan struct{} // closed once all logs are shut down
 
 	mu      sync.Mutex

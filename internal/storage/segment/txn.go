@@ -76,14 +76,3 @@ func (s *Store) Unstable() []storage.Partition {
 	}
 	return list
 }
-
-// MayHaveLostWrites reports whether acknowledged writes of an earlier run may be gone:
-// an fsync failed, or the run ended uncleanly without Options.FlushAlways and the
-// kernel may have restarted since.
-// It stays true across restarts until AcknowledgeLostWrites.
-func (s *Store) MayHaveLostWrites() bool { return s.props.Load().lostWrites }
-
-// AcknowledgeLostWrites durably resets MayHaveLostWrites.
-func (s *Store) AcknowledgeLostWrites() error {
-	return s.updateProperties(func(p *properties) { p.lostWrites = s.Healthy() != nil })
-}

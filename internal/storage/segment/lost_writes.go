@@ -1,0 +1,124 @@
+package segment
+
+import (
+	"fmt"
+	"path"
+	"time"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/codec/record"
+	"kaasd/internal/limit"
+	"kaasd/internal/storage/vfs"
+)
+
+// StoppedCleanly reports whether the directory is new, or the last run synced and closed it.
+func (s *Store) StoppedCleanly() bool { return s.fresh || s.clean }
+
+// MayHaveLostWrites reports whether acknowledged writes of an earlier run may be gone:
+//
+//   - The directory is a backup, or MarkRestored or MarkLostWrites was called.
+//   - An fsync failed.
+//   - The run ended uncleanly without Options.FlushAlways, and either the kernel may have
+//     restarted since, or a log is shorter than at that run's last checkpoint.
+//
+// It stays true across restarts until AcknowledgeLostWrites.
+func (s *Store) MayHaveLostWrites() bool { return s.props.Load().lostWrites }
+
+// MarkLostWrites durably sets MayHaveLostWrites. It must precede the appends of producers.
+func (s *Store) MarkLostWrites() error {
+	err := s.updateProperties(func(p *properties) {
+		p.lostWrites = true
+		p.lostEpoch = s.epoch
+	})
+	if err != nil {
+		return err
+	}
+	for _, l := range s.all() {
+		l.mu.Lock()
+		if l.state != nil {
+			l.allowResume()
+		}
+		l.mu.Unlock()
+	}
+	return nil
+}
+
+// AcknowledgeLostWrites durably resets MayHaveLostWrites.
+func (s *Store) AcknowledgeLostWrites() error {
+	return s.updateProperties(func(p *properties) { p.lostWrites = s.Healthy() != nil })
+}
+
+// detectLostWrites checks that the recovered logs have everything that the last run had written
+// at its checkpoint. A process crash keeps that, but a volume snapshot omits the page cache.
+func (s *Store) detectLostWrites(logs []*Log) error {
+	if s.MayHaveLostWrites() || s.lastRun.allSynced {
+		return nil
+	}
+	for _, l := range logs {
+		m := l.checkpointed
+		// The entry of an earlier run may predate a loss that has been repaired.
+		if m == nil || m.epoch != s.lastRun.epoch || l.state == nil || l.end.Load() >= m.end {
+			continue
+		}
+		l.logger().Warn("writes were lost; recovering as after a power failure",
+			zap.String("evidence", "a log ends below its checkpoint"),
+			zap.Int64("offset", m.end), zap.Int64("end_offset", l.end.Load()))
+		return s.MarkLostWrites()
+	}
+	return nil
+}
+
+// allowResume lets the idempotent producers that have not written since the last loss skip the
+// sequences of lost batches. The caller holds mu.
+func (l *Log) allowResume() {
+	lostEpoch := l.store.props.Load().lostEpoch
+	if lostEpoch == 0 {
+		return
+	}
+	for _, e := range *l.epochs.Load() {
+		if e.Epoch >= lostEpoch {
+			l.producers.AllowResume(e.Start)
+			return
+		}
+	}
+}
+
+// warnResumed reports a loss that b's producer cannot see, because it gets no error.
+func (l *Log) warnResumed(b record.Batch, now time.Time) {
+	const message = "an idempotent producer continues after records that a power failure or restore has lost"
+	if n, ok := l.store.resumeWarnings.Allow(message, l.tp.String(), now); ok {
+		l.logger().Warn(message, zap.Int64("producer_id", b.ProducerID()), zap.Int64("offset", b.BaseOffset()), limit.Suppressed(n))
+	}
+}
+
+// MarkRestored makes the next broker on a copy of a data directory recover as after a power
+// failure. The error wraps *vfs.LockedError if the directory is in use.
+//
+// It calls written with each file that it may have created, before a broker can use it.
+func MarkRestored(fsys vfs.FS, dir string, written func(name string) error) error {
+	if _, _, err := inspectDir(fsys, dir); err != nil {
+		return err
+	}
+	// A broker that started now would miss the mark, and we would undo its leader epoch.
+	lock, err := lockDir(fsys, dir)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	if err := written(path.Join(dir, lockFile)); err != nil {
+		return err
+	}
+	name := path.Join(dir, propertiesFile)
+	raw, err := vfs.ReadFile(fsys, name, maxSmallFileBytes)
+	if err != nil {
+		return fmt.Errorf("read %s: %w", propertiesFile, err)
+	}
+	if err := writeProperties(fsys, dir, BackupProperties(raw)); err != nil {
+		return fmt.Errorf("write %s: %w", propertiesFile, err)
+	}
+	if err := written(name); err != nil {
+		return err
+	}
+	return fsys.SyncDir(dir)
+}
