@@ -202,7 +202,7 @@ X
   for mode in os interval always; do
     data=$work/killed-$mode
     start_broker --log-flush $mode
-    echo x | kcat -b "$plain" -P -t commits
+    seq 100000 | kcat -b "$plain" -P -t commits # a kill lowers offsets beyond the end of the log
     "$python" "$work/commits.py" "$plain" >"$work/acked" 2>/dev/null &
     local committer=$!
     for _ in $(seq 3000); do [ "$(wc -l <"$work/acked")" -gt 300 ] && break; sleep 0.02; done

@@ -17,7 +17,9 @@ func (b *Broker) openGroups() error {
 	if err != nil {
 		return &BadSetting{"data.dir", err}
 	}
-	b.createGroups(1, b.groupOptions())
+	o := b.groupOptions()
+	o.LogOffsets = b.partitions.Offsets
+	b.createGroups(1, o)
 	if err := b.groups.Load(context.Background(), 0, log); err != nil {
 		return &BadFile{err}
 	}

@@ -59,6 +59,10 @@
 // coordinator ends it (txn_api.go). Until then their partitions are unstable and
 // do not expire.
 //
+// A client may commit an offset that its log has not reached. A single node marks such an
+// offset with a tagged field. After a crash, any other offset beyond the end of its log
+// therefore shows that records were lost (repair.go).
+//
 // Each appended change is also published to __consumer_offsets; see package offsetstopic.
 //
 // # Owners

@@ -56,6 +56,7 @@ func (r *CommitRequest) describe(transactional bool) epoch.Commit {
 // Commit stores offsets atomically. A commit by a non-member creates the group.
 func (c *Coordinator) Commit(ctx context.Context, now time.Time, name string, r *CommitRequest) error {
 	s := c.shard.Load()
+	s.opts.markAhead(r.Topics)
 	var next int64
 	var unchanged bool
 	err := s.update(now, name, r.ifMissing(), func(g *group) (err error) {
@@ -206,37 +207,6 @@ func (c *Coordinator) DropTopics(now time.Time, deleted func(kafka.TopicID) bool
 			}
 		})
 	}
-}
-
-// LowerOffsets durably moves offsets that lie beyond the end of their log back to
-// that end. After a power failure, consumers would otherwise skip new records.
-func (c *Coordinator) LowerOffsets(ctx context.Context, now time.Time, offsetsOf PartitionOffsets) (err error) {
-	s := c.shard.Load()
-	for _, g := range s.all() {
-		s.apply(now, g, func() { err = s.lowerOffsets(now, g, offsetsOf) })
-		if err != nil {
-			return err
-		}
-	}
-	return c.SyncLog(ctx)
-}
-
-func (s *shard) lowerOffsets(now time.Time, g *group, offsetsOf PartitionOffsets) error {
-	if m, ok := g.share(); ok {
-		m.LowerOffsets(offsetsOf)
-		return s.saveMembers(now, g)
-	}
-	topics, changed := g.offsets.topics(), false
-	for id, p := range partitionsOf(topics) {
-		if log, ok := offsetsOf(id, p.Partition); ok && p.Offset > log.End {
-			p.Offset, p.LeaderEpoch, changed = log.End, -1, true
-		}
-	}
-	if !changed {
-		return nil
-	}
-	g.offsets.put(topics)
-	return s.appendGroup(g)
 }
 
 // dropOffsets records and applies the deletion of offsets from a locked group.

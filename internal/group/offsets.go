@@ -13,6 +13,7 @@ import (
 type Committed struct {
 	Offset      int64
 	LeaderEpoch int32 // -1 if unknown
+	Ahead       bool  // the log had not reached Offset at the commit; see HasLostOffsets
 	Metadata    string
 	At          int64 // commit time, in Unix ms
 	Expires     int64 // in Unix ms; -1 uses offsets.retention.minutes

@@ -102,7 +102,8 @@ func (s *shard) publishCommits(g *group, topics []Topic, stays func(current, nex
 }
 
 func (s *shard) publishOffset(g *group, topic string, p Partition) {
-	s.published.AddCommit(offsetstopic.Key{Group: g.name, Topic: topic, Partition: p.Partition}, offsetstopic.Commit(p.Committed))
+	commit := offsetstopic.Commit{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Metadata: p.Metadata, At: p.At, Expires: p.Expires}
+	s.published.AddCommit(offsetstopic.Key{Group: g.name, Topic: topic, Partition: p.Partition}, commit)
 }
 
 func (s *shard) publishDrops(now time.Time, g *group, dropped []droppedTopic) {

@@ -56,6 +56,9 @@ type Options struct {
 	// LeaderRacks, if set, returns the racks that assignors prefer. The result may be nil.
 	LeaderRacks func() cluster.LeaderRacks
 
+	// LogOffsets is set on a single node, where commits record whether they are ahead of the log.
+	LogOffsets PartitionOffsets
+
 	Lease  coordinator.Lease
 	Remote Remote // nil on a single node
 

@@ -73,7 +73,7 @@ func (m *offsetsCommitted) Reset() {
 func (m *Topic) Reset() { m.Partitions = m.Partitions[:0] }
 
 // Reset keeps Metadata, so that decoding the same value allocates nothing.
-func (m *Partition) Reset() {}
+func (m *Partition) Reset() { m.Ahead = false }
 
 // Fields defines the disk format.
 func (m *Topic) Fields(c *codec.Cursor) {
@@ -90,6 +90,10 @@ func (m *Partition) Fields(c *codec.Cursor) {
 	c.String("Metadata", &m.Metadata, "client metadata")
 	c.Int64("At", &m.At, "commit time")
 	c.Int64("Expires", &m.Expires, "expiry time")
+	if c.Tag(0, m.Ahead) {
+		c.Bool("Ahead", &m.Ahead, "the offset was beyond the end of its log")
+		c.EndTag()
+	}
 }
 
 // Fields defines the disk format.

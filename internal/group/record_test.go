@@ -113,7 +113,7 @@ func TestRecordFormat(t *testing.T) {
 		record     change
 	}{
 		{"OffsetsCommitted", "000267020100000000000000000000000000000002740200000002000000000000000300000004026d00000000000000050000000000000006000000",
-			&offsetsCommitted{Group: "g", Topics: []Topic{{kafka.TopicID{1}, "t", []Partition{{Partition: 2, Committed: Committed{3, 4, "m", 5, 6}}}}}}},
+			&offsetsCommitted{Group: "g", Topics: []Topic{{kafka.TopicID{1}, "t", []Partition{{Partition: 2, Committed: Committed{3, 4, false, "m", 5, 6}}}}}}},
 		{"OffsetsDropped", "00026702010000000000000000000000000000000300000001000000020000",
 			&offsetsDropped{"g", []droppedTopic{{kafka.TopicID{1}, []int32{1, 2}}}}},
 		{"MembersChanged", "00026709636f6e73756d65720672616e6765026c00000007000000000000000802026d026902630268000000090000000a020672616e6765020b00020c0000",
@@ -174,7 +174,7 @@ func TestDecodeIntoReusedCommit(t *testing.T) {
 		for range r.IntN(4) {
 			topic := Topic{ID: kafka.TopicID{byte(r.IntN(3))}, Name: string('x' + rune(r.IntN(3)))}
 			for range r.IntN(5) {
-				topic.Partitions = append(topic.Partitions, Partition{Partition: r.Int32(), Committed: Committed{r.Int64(), r.Int32(), []string{"", "n", "note"}[r.IntN(3)], r.Int64(), -1}})
+				topic.Partitions = append(topic.Partitions, Partition{Partition: r.Int32(), Committed: Committed{r.Int64(), r.Int32(), r.IntN(2) == 0, []string{"", "n", "note"}[r.IntN(3)], r.Int64(), -1}})
 			}
 			c.Topics = append(c.Topics, topic)
 		}

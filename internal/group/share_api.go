@@ -86,8 +86,14 @@ func (c *Coordinator) AlterShareOffsets(ctx context.Context, now time.Time, name
 	if name == "" {
 		return errInvalidGroup
 	}
+	var ahead []share.Key
+	for k, start := range starts {
+		if c.opts.isAhead(k.Topic, k.Partition, start) {
+			ahead = append(ahead, k)
+		}
+	}
 	err := updateAs(ctx, c, now, name, client, toShare, func(m *share.Group, env *epoch.Env) error {
-		return m.AlterOffsets(c.shareEnv(name, "AlterShareGroupOffsets", env), starts)
+		return m.AlterOffsets(c.shareEnv(name, "AlterShareGroupOffsets", env), starts, ahead...)
 	})
 	if err != nil {
 		return err

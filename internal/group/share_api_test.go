@@ -89,7 +89,7 @@ func TestShareStateSurvivesSnapshotAndRetention(t *testing.T) {
 	b.must(b.shard.Load().snapshot(t.Context()))
 	b.restart()
 	b.wantShareLag(0)
-	b.must(b.LowerOffsets(t.Context(), time.Now(), logsEndingAt(0)))
+	b.must(b.LowerOffsets(t.Context(), time.Now(), logEndAt(0)))
 	b.restart()
 	b.wantShareLag(1)
 }

@@ -27,6 +27,7 @@ func (c *Coordinator) CommitPending(ctx context.Context, now time.Time, name str
 	if err := verify(); err != nil {
 		return err
 	}
+	s.opts.markAhead(r.Topics)
 	var next int64
 	err := s.update(now, name, r.ifMissing(), func(g *group) (err error) {
 		if !s.guards.valid(key, guard) {

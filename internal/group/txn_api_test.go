@@ -137,13 +137,3 @@ func TestTopicDeletionDropsPendingOffsets(t *testing.T) {
 	mustEndTxn(t, c, testProducer, math.MaxInt64, true)
 	wantOffset(t, c, -1, false)
 }
-
-func TestLowerOffsets(t *testing.T) {
-	c := open(t, nil)
-	mustCommit(t, c, "g", offset(1, 0, 9))
-	for _, end := range []int64{20, 4} {
-		offsetsOf := func(kafka.TopicID, int32) (storage.Offsets, bool) { return storage.Offsets{End: end}, true }
-		wantCode(t, "LowerOffsets", c.LowerOffsets(t.Context(), time.Now(), offsetsOf), kafka.NoError)
-		wantOffset(t, c, min(9, end), false)
-	}
-}

@@ -74,5 +74,14 @@ func (m *Manager) GetByID(id kafka.TopicID, index int32) (*Partition, error) {
 	return m.Get(t, index)
 }
 
+// Offsets returns the offsets of a partition, or false if GetByID fails.
+func (m *Manager) Offsets(id kafka.TopicID, index int32) (storage.Offsets, bool) {
+	p, err := m.GetByID(id, index)
+	if err != nil {
+		return storage.Offsets{}, false
+	}
+	return p.Offsets(), true
+}
+
 // Unstable lists the partitions that may have an open transaction.
 func (m *Manager) Unstable() []storage.Partition { return m.store.Unstable() }

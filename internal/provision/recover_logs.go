@@ -223,8 +223,9 @@ func (r *recoverer) repairGroups(ctx context.Context, log storage.Log) error {
 	if err := c.ResetMembers(ctx, now); err != nil {
 		return err
 	}
-	return c.LowerOffsets(ctx, now, func(topic kafka.TopicID, index int32) (storage.Offsets, bool) {
-		return r.offsets[wal.LogID{Topic: topic, Partition: index}], true // without objects it is empty
+	return c.LowerOffsets(ctx, now, func(topic kafka.TopicID, index int32, offset int64) (int64, bool) {
+		end := r.offsets[wal.LogID{Topic: topic, Partition: index}].End // without objects it is empty
+		return end, offset > end
 	})
 }
 

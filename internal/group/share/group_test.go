@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"kaasd/internal/kafka"
-	"kaasd/internal/storage"
 )
 
 func TestRemovedRecordsAreArchived(t *testing.T) {
@@ -26,6 +25,35 @@ func TestRemovedRecordsAreArchived(t *testing.T) {
 	}
 }
 
+func logEndAt(end int64) LogEnd {
+	return func(_ kafka.TopicID, _ int32, offset int64) (int64, bool) { return end, offset > end }
+}
+
+func TestStartOffsetAheadOfTheLogShowsNoLoss(t *testing.T) {
+	f := newFixture(t)
+	expectLost := func(when string, end int64, want bool) {
+		t.Helper()
+		f.restart()
+		if got := f.HasLostOffsets(logEndAt(end)); got != want {
+			t.Errorf("%s: got lost=%t for a log that ends at %d, want %t", when, got, end, want)
+		}
+	}
+	f.must(f.AlterOffsets(f.env, map[Key]int64{testKey: 7}))
+	expectLost("set inside the log", 7, false)
+	expectLost("set inside the log", 6, true)
+	f.must(f.AlterOffsets(f.env, map[Key]int64{testKey: 7}, testKey))
+	expectLost("set ahead", 6, false)
+	f.LowerOffsets(logEndAt(6), func(string, int32, int64, int64) {})
+	expectLost("lowered", 5, true)
+
+	f.must(f.AlterOffsets(f.env, map[Key]int64{testKey: 7}, testKey))
+	f.restart()
+	f.produce(10, true)
+	f.expectFetch(Range{7, 9, 1})
+	f.must(f.ack("m", 7, 9, Accept))
+	expectLost("acknowledged", 9, true)
+}
+
 func TestOffsetsLostInPowerFailureAreDeliveredAgain(t *testing.T) {
 	for firstAccepted, want := range map[int64][]Range{0: {{5, 9, 1}}, 2: {{0, 1, 1}, {5, 9, 1}}} {
 		f := newFixture(t)
@@ -33,7 +61,7 @@ func TestOffsetsLostInPowerFailureAreDeliveredAgain(t *testing.T) {
 		f.expectFetch(Range{0, 9, 1})
 		f.must(f.ack("m", firstAccepted, 9, Accept))
 		f.restart()
-		f.LowerOffsets(func(kafka.TopicID, int32) (storage.Offsets, bool) { return storage.Offsets{End: 5}, true })
+		f.LowerOffsets(logEndAt(5), func(string, int32, int64, int64) {})
 		f.restart()
 		f.expectFetch(want...)
 	}

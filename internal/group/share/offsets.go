@@ -50,8 +50,9 @@ func (g *Group) Progress(offsetsOf LogOffsets) (topics []TopicProgress) {
 func (g *Group) LastAck() int64 { return g.lastAck }
 
 // AlterOffsets sets start offsets in an empty group, and drops the in-flight state of
-// those partitions. After an error, nothing has changed.
-func (g *Group) AlterOffsets(env *Env, starts map[Key]int64) error {
+// those partitions. ahead lists those of them whose log has not reached its new start offset.
+// After an error, nothing has changed.
+func (g *Group) AlterOffsets(env *Env, starts map[Key]int64, ahead ...Key) error {
 	if err := g.CheckDelete(); err != nil {
 		return err
 	}
@@ -71,6 +72,9 @@ func (g *Group) AlterOffsets(env *Env, starts map[Key]int64) error {
 	}
 	for k, start := range starts {
 		g.edit(k, func(p *partition) { p.reset(start) })
+	}
+	for _, k := range ahead {
+		g.edit(k, func(p *partition) { p.ahead = true })
 	}
 	return nil
 }
@@ -106,13 +110,29 @@ func (g *Group) DropTopics(deleted func(kafka.TopicID) bool) {
 	}
 }
 
-// LowerOffsets drops the state of offsets beyond the end of their log. After a power
-// failure, new records reuse those offsets.
-func (g *Group) LowerOffsets(offsetsOf LogOffsets) {
-	for k := range g.allPartitions {
-		if log, ok := offsetsOf(k.Topic, k.Partition); ok {
-			g.edit(k, func(p *partition) { p.truncate(log.End) })
+// LogEnd reports whether a partition's log is known to end below offset, and returns that end.
+type LogEnd = func(id kafka.TopicID, partition int32, offset int64) (end int64, beyond bool)
+
+// HasLostOffsets reports whether a log ends below an offset that it had when the group reached it.
+func (g *Group) HasLostOffsets(logEnd LogEnd) bool {
+	for k, p := range g.allPartitions {
+		if _, beyond := logEnd(k.Topic, k.Partition, p.end()); beyond && !p.ahead {
+			return true
 		}
+	}
+	return false
+}
+
+// LowerOffsets drops the state of offsets beyond the end of their log, which new records will
+// reuse. It reports each partition that it changes.
+func (g *Group) LowerOffsets(logEnd LogEnd, report func(topic string, partition int32, from, to int64)) {
+	for k, p := range g.allPartitions {
+		end, beyond := logEnd(k.Topic, k.Partition, p.end())
+		if !beyond {
+			continue
+		}
+		report(g.topics[k.Topic].name, k.Partition, p.end(), end)
+		g.edit(k, func(p *partition) { p.truncate(end) })
 	}
 }
 

@@ -34,6 +34,7 @@ type partition struct {
 	leaderEpoch int32 // of the last Locate
 	full        bool  // a fetch is waiting for start to advance
 	freed       bool  // the current edit has made records available
+	ahead       bool  // start was set beyond the end of the log, and nothing was delivered since
 	unsaved
 }
 
@@ -79,6 +80,7 @@ func (p *partition) update(from, to int64, f func(*span)) {
 	if from >= to {
 		return
 	}
+	p.ahead = false
 	if end := p.end(); to > end {
 		p.spans = append(p.spans, span{from: end, to: to})
 	}
@@ -139,6 +141,7 @@ func (p *partition) advance(start int64) {
 	if start > p.start {
 		below := p.split(start)
 		p.start = start
+		p.ahead = false
 		p.spans = slices.Delete(p.spans, 0, below)
 		p.dirty = true
 	}
@@ -154,6 +157,7 @@ func (p *partition) truncate(end int64) {
 	if end < p.end() {
 		below := p.split(end)
 		p.start = min(p.start, end)
+		p.ahead = false
 		p.spans = p.spans[:below]
 		p.dirty, p.replaced = true, true
 	}

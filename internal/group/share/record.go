@@ -42,6 +42,7 @@ type partitionRecord struct {
 	start   int64
 	replace bool
 	spans   []span
+	ahead   bool
 }
 
 // Fields defines the disk format.
@@ -50,6 +51,10 @@ func (r *partitionRecord) Fields(c *codec.Cursor) {
 	c.Int64("Start", &r.start, "start offset, or -1")
 	c.Bool("Replace", &r.replace, "drops the earlier spans")
 	codec.Array(c, "Spans", "Span", &r.spans, "changed in-flight offsets")
+	if c.Tag(0, r.ahead) {
+		c.Bool("Ahead", &r.ahead, "the start offset was set beyond the end of the log")
+		c.EndTag()
+	}
 }
 
 // Fields defines the disk format.
@@ -95,7 +100,7 @@ func (g *Group) Changes(full bool) codec.Message {
 }
 
 func (p *partition) takeRecord(index int32) partitionRecord {
-	r := partitionRecord{index: index, start: p.start, replace: p.replaced}
+	r := partitionRecord{index: index, start: p.start, replace: p.replaced, ahead: p.ahead}
 	changed := p.spans
 	if !p.replaced {
 		changed = p.overlapping(p.changedFrom, p.changedTo)
@@ -147,6 +152,7 @@ func (g *Group) replayTopic(t topicRecord) error {
 			for _, saved := range r.spans {
 				p.update(saved.from, saved.to, func(s *span) { s.delivery = saved.delivery })
 			}
+			p.ahead = r.ahead
 			p.unsaved = unsaved{}
 		})
 	}

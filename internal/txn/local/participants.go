@@ -24,8 +24,12 @@ type Groups interface {
 	OpenTxns() map[string][]kafka.Producer
 
 	ResetMembers(ctx context.Context, now time.Time) error
-	LowerOffsets(ctx context.Context, now time.Time, offsetsOf func(kafka.TopicID, int32) (storage.Offsets, bool)) error
+	HasLostOffsets(LogEnd) bool
+	LowerOffsets(ctx context.Context, now time.Time, logEnd LogEnd) error
 }
+
+// LogEnd is group.LogEnd.
+type LogEnd = func(id kafka.TopicID, partition int32, offset int64) (end int64, beyond bool)
 
 // Participants implements txn.Participants with direct calls.
 type Participants struct {

@@ -12,16 +12,17 @@ import (
 
 	"kaasd/internal/group"
 	"kaasd/internal/kafka"
-	"kaasd/internal/storage"
 	"kaasd/internal/storage/storagetest"
 )
 
 // repairSteps records the steps of a Repair, and fails one of them.
 type repairSteps struct {
 	Groups
-	lostWrites bool
-	failing    string
-	done       []string
+	clean       bool
+	lostWrites  bool
+	lostOffsets bool
+	failing     string
+	done        []string
 }
 
 var _ Store = (*repairSteps)(nil)
@@ -34,13 +35,23 @@ func (r *repairSteps) run(step string) error {
 	return nil
 }
 
+func (r *repairSteps) StoppedCleanly() bool { return r.clean }
+
+func (r *repairSteps) HasLostOffsets(LogEnd) bool { return r.lostOffsets }
+
+func (r *repairSteps) MarkLostWrites() error {
+	err := r.run("mark")
+	r.lostWrites = err == nil
+	return err
+}
+
 func (r *repairSteps) MayHaveLostWrites() bool { return r.lostWrites }
 
 func (r *repairSteps) AcknowledgeLostWrites() error { return r.run("acknowledge") }
 
 func (r *repairSteps) ResetMembers(context.Context, time.Time) error { return r.run("members") }
 
-func (r *repairSteps) LowerOffsets(context.Context, time.Time, func(kafka.TopicID, int32) (storage.Offsets, bool)) error {
+func (r *repairSteps) LowerOffsets(context.Context, time.Time, LogEnd) error {
 	return r.run("offsets")
 }
 
@@ -50,7 +61,11 @@ func TestPowerFailureIsRememberedUntilItIsRepaired(t *testing.T) {
 		starts bool
 		want   []string
 	}{
-		"killed":              {repairSteps{}, true, nil},
+		"killed":              {repairSteps{}, true, []string{"offsets"}},
+		"stopped":             {repairSteps{clean: true, lostOffsets: true}, true, nil},
+		"backup":              {repairSteps{clean: true, lostWrites: true}, true, []string{"members", "offsets", "acknowledge"}},
+		"volume snapshot":     {repairSteps{lostOffsets: true}, true, []string{"mark", "members", "offsets", "acknowledge"}},
+		"loss not recorded":   {repairSteps{lostOffsets: true, failing: "mark"}, false, nil},
 		"power failure":       {repairSteps{lostWrites: true}, true, []string{"members", "offsets", "acknowledge"}},
 		"members not reset":   {repairSteps{lostWrites: true, failing: "members"}, false, nil},
 		"offsets not lowered": {repairSteps{lostWrites: true, failing: "offsets"}, true, []string{"members"}},

@@ -66,7 +66,7 @@ func commitRequest(version int16, g *group, from *member, p *partition, offset i
 func (s *session) commitOffset() {
 	g, p := s.pickGroup(), s.pickPartition()
 	from := s.pickCommitter(g)
-	offset := s.rand.Int64N(100)
+	offset := min(s.rand.Int64N(100), s.bounds(p).end) // after a kill, kaasd lowers a higher one
 	req := commitRequest(pick[int16](s, 8, 9, 9, 10), g, from.member, p, offset)
 	req.Topics[0].Partitions[0].Metadata = pickSkewed(s, nil, new("note"), new(""), new(strings.Repeat("x", 5000)))
 	s.describe("v%d of %s at %d in %s, %s", req.Version, p, offset, g.name, from)

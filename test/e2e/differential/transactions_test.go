@@ -68,7 +68,7 @@ func (s *session) addToTransaction(p *producer, to *partition) bool {
 func (s *session) commitInTransaction() {
 	p, g, in := s.pickTransactional(), s.pickGroup(), s.pickPartition()
 	from := s.pickCommitter(g)
-	offset := s.rand.Int64N(100)
+	offset := min(s.rand.Int64N(100), s.bounds(in).end) // after a kill, kaasd lowers a higher one
 	if !s.ready(p) {
 		return
 	}
