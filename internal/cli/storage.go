@@ -14,7 +14,8 @@ import (
 )
 
 func newStorage(a *app) *cobra.Command {
-	return group(a, "storage", "back up or inspect a data directory", newStorageBackup(a), newStorageMarkUploaded(a), newStorageVerify(a))
+	return group(a, "storage", "back up, restore or inspect a data directory",
+		newStorageBackup(a), newStorageMarkUploaded(a), newStorageMarkRestored(a), newStorageVerify(a))
 }
 
 type storageProblem struct {
