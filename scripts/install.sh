@@ -32,6 +32,10 @@ need curl curl
 need openssl openssl
 need rpm rpm
 need systemd-analyze systemd
+if [ -n "${SOAK:-}" ] && [ "$(id -u)" = 0 ]; then # only root runs the power cuts
+  need mkfs.ext4 e2fsprogs
+  need mkfs.xfs xfsprogs
+fi
 python3 -m venv --help >/dev/null 2>&1 && python3 -c 'import ensurepip' 2>/dev/null || packages+=(python3-venv)
 if [ ${#packages[@]} -gt 0 ]; then
   as_root apt-get update -qq

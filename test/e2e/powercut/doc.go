@@ -1,0 +1,8 @@
+// Package powercut cuts the power of a single node whose data is on a real file system.
+//
+// The data directory is on a loop-mounted ext4 or XFS image. A cut kills the broker, shuts the
+// file system down without flushing, and mounts it again. That discards the page cache and the
+// uncommitted journal. It does not model a disk that loses or reorders writes in its own cache.
+//
+// The tests need SOAK=1, Linux and root.
+package powercut
