@@ -26,6 +26,7 @@ import (
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/storagetest"
 	"kaasd/internal/storage/vfs"
+	"kaasd/internal/tenant"
 	"kaasd/internal/txn"
 	"kaasd/internal/txn/local"
 )
@@ -83,6 +84,8 @@ type setup struct {
 	fs           vfs.FS        // holds the data directory
 	commitDelay  time.Duration // of partition logs; use with synctest
 	initialDelay time.Duration // group.initial.rebalance.delay.ms
+	tenants      *tenant.Ledger
+	wrapMetadata func(storage.Log) storage.Log
 }
 
 func newFixture(t testing.TB, opts ...func(*setup)) *fixture {
@@ -113,9 +116,10 @@ func newFixture(t testing.TB, opts ...func(*setup)) *fixture {
 	}
 	r.Handlers = New(s.Options, Dependencies{
 		Cluster: cluster.NewSingleNode("cluster-of-the-test-xx", 1, r.store.Epoch()), DiskSpace: r.store.Disk,
-		Partitions: partition.Open(logs, meta, nil, log, r.registry), ProducerIDs: txn.NewProducerIDs(meta),
+		Partitions: partition.Open(logs, meta, s.tenants, log, r.registry), ProducerIDs: txn.NewProducerIDs(meta),
 		Metadata: meta, Groups: r.openGroups(s, meta, log), Authorizer: s.authorizer, Secrets: testSecrets{r, meta},
 		Quotas:        r.newQuotas(s, log),
+		Tenants:       s.tenants,
 		Credentials:   func() *credstore.Snapshot { return r.users },
 		CloseSessions: func(match func(server.Session) bool) { r.closed = append(r.closed, match) },
 	}, log, r.registry)
@@ -176,6 +180,9 @@ func (r *fixture) open(s setup, log *zap.Logger) *metadata.Store {
 	metaLog, err := store.Open(metadata.LogPartition, metadata.LogID, metadata.LogConfig())
 	if err != nil {
 		r.t.Fatal(err)
+	}
+	if s.wrapMetadata != nil {
+		metaLog = s.wrapMetadata(metaLog)
 	}
 	mo := metadata.Options{RepeatPlans: true, NodeID: 1, Properties: s.properties, Flush: s.flush, FlushInterval: time.Second}
 	mo.Described = []*metadata.Property{{Name: "node.id", Type: metadata.Int, Default: "1"}}
