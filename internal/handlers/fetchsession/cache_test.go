@@ -92,3 +92,14 @@ func TestOneTenantLeavesSessionsForAnother(t *testing.T) {
 		})
 	}
 }
+
+func TestRejectedSessionHoldsNothing(t *testing.T) {
+	c, now := NewCache(nil, 2*limit.FetchSessionPartitionBytes), time.Unix(1000, 0)
+	three := []Position{{Key: Key{Topic: "a"}}, {Key: Key{Topic: "b"}}, {Key: Key{Topic: "c"}}}
+	if c.Create(tenant.Owner{User: "alice"}, three, false, now) != 0 {
+		t.Fatal("alice got a session above the budget")
+	}
+	if c.Create(tenant.Owner{User: "bob"}, three[:2], false, now) == 0 {
+		t.Error("bob, who is alone, does not get the whole budget")
+	}
+}

@@ -39,3 +39,21 @@ func TestEvictionComparesTenants(t *testing.T) {
 		t.Errorf("got %d producers of alice and %d of bob, want 850 and all 150", a, b)
 	}
 }
+
+// While the largest tenant's partition is locked, the others may exceed the capacity by a quarter.
+func TestSmallTenantKeepsItsProducersWhileTheLargestIsLocked(t *testing.T) {
+	ledger, limiter := tenant.New(zap.NewNop()), NewLimiter(80*EntryBytes)
+	fill := func(user string, producers int64) *State {
+		s := NewState(limiter, new(sync.Mutex))
+		s.SetHolding(ledger.OpenTopic(user, tenant.Owner{User: user}))
+		s.mu.Lock()
+		for id := range producers {
+			s.Apply(record.NewBuilder(record.None).Producer(id, 0, 0).Add(0, nil, nil).Batch(), 0)
+		}
+		return s
+	}
+	fill("alice", 80)
+	if got := len(fill("bob", 20).List()); got != 20 {
+		t.Errorf("bob has %d producers, want all 20", got)
+	}
+}

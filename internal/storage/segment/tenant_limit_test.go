@@ -102,3 +102,19 @@ func TestWritesContinueIfRetentionByAgeKeepsHalfOfTheLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestLimitWithoutRetentionRejectsWritesAndDeletesNothing(t *testing.T) {
+	s := openStore(t, testOptions(vfs.Memory(), "/data"))
+	defer stop(t, s)
+	ledger := limitedLedger()
+	limited := openTopicOf(t, s, ledger, "limited", 1, defaultConfig())[0]
+	other := openTopicOf(t, s, ledger, "other", 1, defaultConfig())[0]
+	var err error
+	for range tenantLimit / (16 << 10) {
+		err = appendWithinLimit(limited, noon)
+	}
+	if start := limited.Offsets().Start; kafka.CodeOf(err) != kafka.PolicyViolation || start != 0 {
+		t.Errorf("got error %v and the start offset %d, want POLICY_VIOLATION and 0", err, start)
+	}
+	must(t, appendWithinLimit(other, noon))
+}
