@@ -29,6 +29,9 @@ func newInit(a *app) *cobra.Command {
 			if o.Dir == "" {
 				return exit.Usagef("DIR must not be empty")
 			}
+			if err := textfile.RejectURL(o.Dir); err != nil {
+				return exit.Usagef("DIR: %v", err)
+			}
 			// An unset shell variable must not turn TLS off.
 			for _, name := range []string{"tls-cert", "tls-key", "tls-ca"} {
 				if f := c.Flag(name); f.Changed && f.Value.String() == "" {
