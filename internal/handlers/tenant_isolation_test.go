@@ -49,8 +49,10 @@ func TestTenantReachesOnlyWhatItOwns(t *testing.T) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				run := &isolationRun{rand: rand.New(rand.NewPCG(seed, 0)), fs: vfs.Memory(), changed: changed}
-				run.fixture = newTenantFixture(t, onDisk(run.fs))
-				run.commit(team(hidden+"-team", "blue"), team("red", run.base()))
+				run.start(t)
+				// Red can guess the users and topics of the first tenant, and the name of the second.
+				run.commit(team(hidden+"-team", "blue"), team("green", hidden+"-green"), team("red", run.base()))
+				run.configure("kaasd.broker.produce=1GiB")
 				for _, base := range []string{"blue", "ops"} {
 					run.populate(base+".a", base)
 					run.populate(base+"."+hidden, base)
@@ -67,10 +69,27 @@ func TestTenantReachesOnlyWhatItOwns(t *testing.T) {
 			})
 		})
 	}
-	for _, kind := range strings.Fields("acl scram quota token topic records group txn") {
+	for _, kind := range strings.Fields("acl scram quota token topic records group group-config txn") {
 		if !changed[kind] && !t.Failed() {
 			t.Errorf("no request changed the tenant's own %s state, so the test does not cover it", kind)
 		}
+	}
+}
+
+func (r *isolationRun) start(t *testing.T) {
+	r.fixture = newTenantFixture(t, onDisk(r.fs))
+	r.TenantStatus = func(name string) stored.Status {
+		if name == "red" {
+			return stored.Status{}
+		}
+		return stored.Status{Mode: hidden}
+	}
+}
+
+// configure has the operator change broker configs.
+func (r *isolationRun) configure(ops string) {
+	if got := alterBroker(r.sessionOf("admin"), "", ops); !strings.HasPrefix(got, "0 ") {
+		r.t.Fatalf("%s: %s", ops, got)
 	}
 }
 
@@ -106,7 +125,7 @@ func initOf(id string) *message.InitProducerIdRequest {
 func (r *isolationRun) restart(t *testing.T) {
 	before, quotas := r.stateOutside(r.red()), r.journal.stored
 	r.stop()
-	r.fixture = newTenantFixture(t, onDisk(r.fs))
+	r.start(t)
 	r.journal.stored = quotas
 	for entity, limits := range quotas {
 		r.Quotas.Apply(time.Now(), []quota.Setting{{Entity: entity, Limits: limits}})
@@ -137,9 +156,10 @@ func (r *isolationRun) createRedAgain() {
 			changes = append(changes, metadata.DelegationTokenRemoved{Digest: digest})
 		}
 	}
-	r.commit(append(changes, metadata.TenantSet{Name: "red"})...)
+	r.commit(changes...)
+	r.configure("-@red.users -@red.admins -@red.prefix")
 	r.generation++
-	r.commit(team("red", r.base()))
+	r.configure(fmt.Sprintf("@red.users=%[1]s,%[1]s.* @red.admins=%[1]s @red.prefix=%[1]s.", r.base()))
 	r.populate(old+"."+hidden, "ops")
 }
 
@@ -246,7 +266,7 @@ func (r *isolationRun) name() string {
 
 // randomRequest returns a plausible request or, as often, one of any API with random fields.
 func (r *isolationRun) randomRequest() (kafka.APIKey, int16, codec.Message) {
-	switch r.rand.IntN(16) {
+	switch r.rand.IntN(20) {
 	case 0:
 		a := rule("User:"+r.name(), choose(r.rand, kafka.OpAll, kafka.OpRead), kafka.ResourceType(2+r.rand.IntN(6)), r.name())
 		a.ResourcePatternType, a.PermissionType = choose[int8](r.rand, 3, 4), choose[int8](r.rand, 2, 3, 3)
@@ -277,6 +297,8 @@ func (r *isolationRun) randomRequest() (kafka.APIKey, int16, codec.Message) {
 		return kafka.KeyOffsetCommit, 8, offsetCommitOf(r.name(), r.name(), "")
 	case 7:
 		return kafka.KeyInitProducerID, 4, initOf(r.name())
+	case 8, 9:
+		return r.randomConfigRequest()
 	}
 	route := choose(r.rand, r.routes.inOrder...)
 	req := route.NewRequest()
@@ -284,6 +306,32 @@ func (r *isolationRun) randomRequest() (kafka.APIKey, int16, codec.Message) {
 		r.fill(reflect.ValueOf(req).Elem(), "")
 	}
 	return route.Key, route.low + int16(r.rand.IntN(int(route.high-route.low)+1)), req
+}
+
+// randomConfigRequest reads or changes the configs of a tenant, a topic or a group.
+func (r *isolationRun) randomConfigRequest() (kafka.APIKey, int16, codec.Message) {
+	kind, name := int8(configBroker), choose(r.rand, "", "", "1")
+	key := stored.ConfigName(choose(r.rand, "red", "green", "new"), choose(r.rand, "users", "admins", "prefix", "produce", "status"))
+	value := choose(r.rand, r.name(), "1MiB")
+	switch r.rand.IntN(6) {
+	case 0:
+		kind, name, key, value = configTopic, r.name(), "retention.ms", "86400000"
+	case 1:
+		kind, name, key, value = configGroup, r.name(), "consumer.session.timeout.ms", "55000"
+	case 2:
+		key = stored.TotalPrefix + "produce"
+	}
+	switch r.rand.IntN(4) {
+	case 0:
+		resource := message.AlterConfigsResource{ResourceType: kind, ResourceName: name, Configs: []message.AlterConfigsConfig{{Name: key, Value: &value}}}
+		return kafka.KeyAlterConfigs, 2, &message.AlterConfigsRequest{Resources: []message.AlterConfigsResource{resource}}
+	case 1:
+		resource := configOps(kind, name, choose(r.rand, key+"="+value, key+"+="+value, "-"+key))
+		return kafka.KeyIncrementalAlterConfigs, 1, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsResource{resource}}
+	}
+	keys := choose(r.rand, nil, []string{key}, []string{key, stored.ConfigName("red", stored.KeyStatus)})
+	resource := message.DescribeConfigsResource{ResourceType: kind, ResourceName: name, ConfigurationKeys: keys}
+	return kafka.KeyDescribeConfigs, 4, &message.DescribeConfigsRequest{Resources: []message.DescribeConfigsResource{resource}, IncludeSynonyms: true}
 }
 
 func (r *isolationRun) topicID() kafka.TopicID {
