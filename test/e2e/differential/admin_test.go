@@ -22,6 +22,15 @@ var topicConfigs = configValues{
 	"segment.bytes":                   {"1048576", "2000000", "10"},
 }
 
+var topicDefaults = map[string]string{
+	"cleanup.policy":                  "delete",
+	"compression.type":                "producer",
+	"max.message.bytes":               "1048588",
+	"message.timestamp.before.max.ms": "9223372036854775807",
+	"message.timestamp.type":          "CreateTime",
+	"segment.bytes":                   "1073741824",
+}
+
 var groupConfigs = configValues{
 	"consumer.heartbeat.interval.ms": {"5000", "9000", "1"},
 	"share.isolation.level":          {"read_committed", "read_uncommitted", "serializable"},
@@ -40,20 +49,32 @@ func alterConfigsRequest(kind kmsg.ConfigResourceType, name string, op kmsg.Incr
 // configure sets topic configs and waits until they apply.
 func (s *session) configure(t *topic, configs ...string) {
 	s.must(anyBroker, alterConfigsRequest(kmsg.ConfigResourceTypeTopic, t.name, kmsg.IncrementalAlterConfigOpSet, configs...))
+	for _, config := range configs {
+		key, _, _ := strings.Cut(config, "=")
+		t.configured[key] = true
+	}
 	s.awaitMetadata()
 }
 
 func (s *session) alterTopicConfig() {
 	t := s.pickTopic()
-	s.note(topicRecreated, t.created > 1)
-	s.alterConfig(kmsg.ConfigResourceTypeTopic, t.name, topicConfigs)
+	s.about(t.object())
+	for _, c := range s.alterConfig(kmsg.ConfigResourceTypeTopic, t.name, topicConfigs) {
+		t.configured[c.Name] = c.Op != kmsg.IncrementalAlterConfigOpDelete
+	}
+	s.compareTopicConfigs(t)
 }
 
 func (s *session) alterGroupConfig() {
-	s.alterConfig(kmsg.ConfigResourceTypeGroupConfig, s.pickGroup().name, groupConfigs)
+	g := s.pickGroup()
+	s.alterConfig(kmsg.ConfigResourceTypeGroupConfig, g.name, groupConfigs)
+	s.record("DescribeConfigs", s.configs(s.host, kmsg.ConfigResourceTypeGroupConfig, g.name, groupConfigs))
 }
 
-func (s *session) alterConfig(kind kmsg.ConfigResourceType, name string, values configValues) {
+// alterConfig returns the changes that took effect.
+func (s *session) alterConfig(
+	kind kmsg.ConfigResourceType, name string, values configValues,
+) []kmsg.IncrementalAlterConfigsRequestResourceConfig {
 	key := pick(s, slices.Sorted(maps.Keys(values))...)
 	config := key + "=" + pick(s, values[key]...)
 	op := pickSkewed(s, kmsg.IncrementalAlterConfigOpSet, kmsg.IncrementalAlterConfigOpSet, kmsg.IncrementalAlterConfigOpDelete)
@@ -63,22 +84,58 @@ func (s *session) alterConfig(kind kmsg.ConfigResourceType, name string, values 
 	req := alterConfigsRequest(kind, name, op, config)
 	req.ValidateOnly = s.chance(10)
 	s.describe("%s: %s %s, validate only: %t", name, op, config, req.ValidateOnly)
-	if s.compare(anyBroker, req) {
-		s.awaitMetadata()
+	if !s.compare(anyBroker, req) || req.ValidateOnly {
+		return nil
 	}
-	s.compareConfigs(kind, name, values)
+	s.awaitMetadata()
+	return req.Resources[0].Configs
 }
 
-func (s *session) compareConfigs(kind kmsg.ConfigResourceType, name string, values configValues) {
-	resp := s.send(anyBroker, &kmsg.DescribeConfigsRequest{Version: 4, Resources: []kmsg.DescribeConfigsRequestResource{
+// configs returns each config as value/source.
+func (s *session) configs(host string, kind kmsg.ConfigResourceType, name string, values configValues) fields {
+	req := &kmsg.DescribeConfigsRequest{Version: 4, Resources: []kmsg.DescribeConfigsRequestResource{
 		{ResourceType: kind, ResourceName: name, ConfigNames: slices.Sorted(maps.Keys(values))},
-	}}).(*kmsg.DescribeConfigsResponse)
+	}}
+	resp, err := s.client.do(host, anyBroker, req)
+	s.check(err)
 	f := s.normalize(resp, "Configs")
-	for _, c := range resp.Resources[0].Configs {
+	for _, c := range resp.(*kmsg.DescribeConfigsResponse).Resources[0].Configs {
 		described := s.normalize(c)
 		f[c.Name] = described["Value"] + "/" + described["Source"]
 	}
-	s.record("DescribeConfigs", f)
+	return f
+}
+
+// compareTopicConfigs also removes the configs that Kafka has taken from a deleted topic of
+// the same name, because they would change later responses.
+func (s *session) compareTopicConfigs(t *topic) {
+	s.about(t.object())
+	s.note(topicRecreated, t.created > 1)
+	described := s.configs(s.host, kmsg.ConfigResourceTypeTopic, t.name, topicConfigs)
+	s.record("DescribeConfigs", described)
+	implied := fields{}
+	var inherited []string
+	for key, value := range topicDefaults {
+		if t.configured[key] {
+			continue
+		}
+		implied[key] = value + "/DEFAULT_CONFIG"
+		if isTopicConfig(described[key]) {
+			inherited = append(inherited, key+"="+value)
+		}
+	}
+	s.imply(implied)
+	if len(inherited) == 0 {
+		return
+	}
+	// Only Kafka's broker has them. Its controller ignores the deletion of a config that it lacks.
+	s.must(anyBroker, alterConfigsRequest(kmsg.ConfigResourceTypeTopic, t.name, kmsg.IncrementalAlterConfigOpSet, inherited...))
+	s.must(anyBroker, alterConfigsRequest(kmsg.ConfigResourceTypeTopic, t.name, kmsg.IncrementalAlterConfigOpDelete, inherited...))
+	s.awaitMetadata()
+}
+
+func isTopicConfig(described string) bool {
+	return strings.HasSuffix(described, "/DYNAMIC_TOPIC_CONFIG")
 }
 
 // A quotaEntity maps entity types to names.

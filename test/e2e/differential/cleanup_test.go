@@ -3,14 +3,17 @@
 package differential
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func (s *session) deleteRecords() {
-	p := s.pickPartition()
+	p := s.pickLog()
+	start := s.bounds(p).start
 	offset := s.pickOffset(p)
 	if s.chance(25) {
 		offset = -1 // the high watermark
@@ -19,6 +22,7 @@ func (s *session) deleteRecords() {
 	s.compare(p.leader(), &kmsg.DeleteRecordsRequest{Version: 2, TimeoutMillis: timeoutMillis, Topics: []kmsg.DeleteRecordsRequestTopic{
 		{Topic: p.topic.name, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: p.index, Offset: offset}}},
 	}})
+	p.trimmed = p.trimmed || s.bounds(p).start > start
 }
 
 // expireRecords lets retention delete all records of a topic.
@@ -46,9 +50,10 @@ func (s *session) compact() {
 	t := s.pickTopic()
 	for _, producer := range s.producers[firstTransactional:] {
 		commit := s.chance(50)
-		if len(producer.added) > 0 {
+		if len(producer.added)+len(producer.lost) > 0 {
 			s.end(producer, producer.identity, commit)
 		}
+		s.nextPart()
 	}
 	partitions := t.partitions[:t.count]
 	unstable := func(p *partition) bool {
@@ -59,17 +64,41 @@ func (s *session) compact() {
 		return // how far the cleaner gets would depend on segment boundaries
 	}
 
-	s.describe("%s", t.name)
+	before := s.compareLogs(t)
 	s.cleanOnce(t)
 	if t.purges {
 		s.cleanOnce(t) // the first pass only dates the tombstones
 	}
 	for _, p := range partitions {
 		p.compacted = true
-		p.purged = t.purges
+		if t.purges {
+			s.findRemovableMarkers(p, before[p])
+		}
 	}
 	s.compareLogs(t)
 }
+
+// findRemovableMarkers notes the markers whose transactions have no records left. before is
+// the log before the compaction.
+func (s *session) findRemovableMarkers(p *partition, before []*kgo.Record) {
+	remains := map[int64]bool{}
+	for _, r := range s.readAll(p) {
+		remains[r.Offset] = true
+	}
+	hasRecords := map[int64]bool{} // by producer ID, since its last marker
+	for _, r := range before {
+		if !r.Attrs.IsControl() {
+			hasRecords[r.ProducerID] = hasRecords[r.ProducerID] || remains[r.Offset]
+			continue
+		}
+		if !hasRecords[r.ProducerID] {
+			p.removable[removableMarkerField(r.Offset)] = s.markerName(r)
+		}
+		delete(hasRecords, r.ProducerID)
+	}
+}
+
+func removableMarkerField(offset int64) string { return fmt.Sprint("RemovableMarker ", offset) }
 
 // cleanOnce ends each log with an obsolete record, seals the segment, and runs the cleaner
 // until that record is gone.
@@ -92,17 +121,17 @@ func (s *session) cleanOnce(t *topic) {
 	s.configure(t, noCompaction)
 }
 
-func (s *session) compareLogs(t *topic) {
+func (s *session) compareLogs(t *topic) map[*partition][]*kgo.Record {
+	logs := map[*partition][]*kgo.Record{}
 	for _, p := range t.partitions[:t.count] {
-		s.facts = nil
+		s.nextPart()
 		s.notePartition(p)
-		s.compareFetch(p, fetchOptions{version: 12, offset: s.bounds(p).start})
+		logs[p] = s.compareFetch(p, fetchOptions{version: 12, offset: s.bounds(p).start})
 	}
+	return logs
 }
 
-// beforeStop notes the partitions whose producer state Kafka may lose. At startup it
-// ignores the snapshots at or below the log start offset. A clean stop writes a snapshot at
-// the log end.
+// beforeStop notes the state that the restart must keep.
 func (s *session) beforeStop(kill bool) {
 	s.restarted = true
 	s.crashed = s.crashed || kill
@@ -112,20 +141,31 @@ func (s *session) beforeStop(kill bool) {
 			producer.writtenBeforeRestart[p] = len(written)
 		}
 	}
+	for _, producer := range s.producers[firstTransactional:] {
+		s.addRegisteredAhead(producer, kill)
+	}
 	for _, t := range s.topics {
 		for _, p := range t.partitions[:t.count] {
-			b := s.bounds(p)
-			hasSnapshot := !kill && b.start < b.end
-			if b.start == 0 || hasSnapshot {
-				continue
-			}
-			p.restartedAfterDeletion = true
-			resp := s.must(p.leader(), describeProducersRequest(p)).(*kmsg.DescribeProducersResponse)
-			for _, producer := range resp.Topics[0].Partitions[0].ActiveProducers {
-				if first := producer.CurrentTxnStartOffset; first >= 0 && first < b.start {
-					p.restartedInDeletedTransaction = true
-				}
-			}
+			s.rememberProducers(p, kill)
+		}
+	}
+}
+
+// rememberProducers saves the producers of a partition, and notes whether Kafka may lose
+// them. At startup it ignores the snapshots at or below the log start offset. A clean stop
+// writes a snapshot at the log end.
+func (s *session) rememberProducers(p *partition, kill bool) {
+	resp := s.must(p.leader(), describeProducersRequest(p)).(*kmsg.DescribeProducersResponse)
+	p.atStop = s.normalizeProducers(resp)
+	b := s.bounds(p)
+	hasSnapshot := !kill && b.start < b.end
+	if b.start == 0 || hasSnapshot {
+		return
+	}
+	p.restartedAfterDeletion = true
+	for _, producer := range resp.Topics[0].Partitions[0].ActiveProducers {
+		if first := producer.CurrentTxnStartOffset; first >= 0 && first < b.start {
+			p.restartedInDeletedTransaction = true
 		}
 	}
 }

@@ -3,6 +3,7 @@
 package differential
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,7 +12,7 @@ import (
 
 // A mismatch is a field in which the two transcripts differ.
 type mismatch struct {
-	index        int // in the transcripts
+	index        int // in Kafka's transcript
 	field        string
 	kafka, kaasd observation
 }
@@ -25,43 +26,150 @@ func (m *mismatch) kind() string {
 	return m.kaasd.api + " " + name
 }
 
+// values returns the field as Kafka and kaasd reported it.
+func (m *mismatch) values() (kafka, kaasd string) {
+	return m.kafka.fields[m.field], m.kaasd.fields[m.field]
+}
+
 // An outcome is the result of comparing the transcripts of one history.
 type outcome struct {
-	compared int // responses
-	intended []*difference
+	compared int       // responses
+	drops    []string  // which objects were dropped, and why
 	mismatch *mismatch // the first that is not intended
 }
 
-func compare(kafka, kaasd []observation, cluster bool) (o outcome) {
-	ended := observation{step: -1, api: "(end)"}
-	kafka = append(slices.Clip(kafka), ended)
-	kaasd = append(slices.Clip(kaasd), ended)
-	for i := 0; kafka[i].api != ended.api || kaasd[i].api != ended.api; i++ {
-		want, got := kafka[i], kaasd[i]
-		if want.api != got.api || want.step != got.step || got.api == aborted {
-			m := &mismatch{i, "Cause", want, got}
-			if d := explain(m, cluster); d != nil && want.step == got.step {
-				o.intended = append(o.intended, d)
-			} else {
-				o.mismatch = m
-			}
-			return o
+// A comparison follows two transcripts. It drops the objects whose state has diverged, and
+// skips their responses until the end, or until a topic is deleted.
+type comparison struct {
+	outcome
+	cluster bool
+	dropped map[object]bool
+}
+
+// missing is the api of a response that only the other system has.
+const missing = "(missing)"
+
+func compare(kafka, kaasd []observation, cluster bool) outcome {
+	c := comparison{cluster: cluster, dropped: map[object]bool{}}
+	for index := 0; len(kafka)+len(kaasd) > 0 && c.mismatch == nil; {
+		first := slices.MinFunc(slices.Concat(kafka[:min(1, len(kafka))], kaasd[:min(1, len(kaasd))]), byPart)
+		want := takePart(&kafka, first)
+		got := takePart(&kaasd, first)
+		c.comparePart(index, want, got)
+		index += len(want)
+	}
+	return c.outcome
+}
+
+func byPart(a, b observation) int {
+	return cmp.Or(cmp.Compare(a.step, b.step), cmp.Compare(a.part, b.part))
+}
+
+// takePart removes the observations in the same part as first from the start of a transcript.
+func takePart(transcript *[]observation, first observation) []observation {
+	n := 0
+	for n < len(*transcript) && byPart((*transcript)[n], first) == 0 {
+		n++
+	}
+	part := (*transcript)[:n]
+	*transcript = (*transcript)[n:]
+	return part
+}
+
+// comparePart compares one part of a step, which begins at index in Kafka's transcript.
+func (c *comparison) comparePart(index int, kafka, kaasd []observation) {
+	all := slices.Concat(kafka, kaasd)
+	pair := func(i int) *mismatch {
+		m := &mismatch{index: index + min(i, len(kafka)), field: "Cause"}
+		m.kafka = observation{step: all[0].step, api: missing}
+		m.kaasd = m.kafka
+		if i < len(kafka) {
+			m.kafka = kafka[i]
 		}
-		o.compared++
-		for _, field := range differingFields(want.fields, got.fields) {
-			m := &mismatch{i, field, want, got}
-			d := explain(m, cluster)
-			if d == nil {
-				o.mismatch = m
-				return o
-			}
-			o.intended = append(o.intended, d)
-			if d.diverges {
-				return o
-			}
+		if i < len(kaasd) {
+			m.kaasd = kaasd[i]
+		}
+		return m
+	}
+	aligned := true
+	for i := 0; i < max(len(kafka), len(kaasd)) && c.mismatch == nil; i++ {
+		m := pair(i)
+		aligned = aligned && m.kafka.api == m.kaasd.api
+		if aligned && m.kafka.committed != m.kaasd.committed && c.droppedTopic() {
+			c.drop(m, "it committed the end of a dropped topic", ofKind(m.kafka.objects, groupObject))
+		}
+		switch {
+		case m.kafka.api == aborted || m.kaasd.api == aborted:
+			c.mismatch = m
+		case aligned && c.anyDropped(objectsOf(m.kafka, m.kaasd)):
+			c.skip(m)
+		case aligned:
+			c.compareResponse(m)
+		case c.anyDropped(objectsOf(all...)):
+			c.drop(m, "the sessions sent different requests", objectsOf(all...))
+		default:
+			c.mismatch = m
 		}
 	}
-	return o
+}
+
+func (c *comparison) compareResponse(m *mismatch) {
+	c.compared++
+	for _, m.field = range differingFields(m.kafka.fields, m.kaasd.fields) {
+		d := explain(m, c.cluster)
+		if d == nil {
+			c.mismatch = m
+			return
+		}
+		c.drop(m, d.reason, d.diverged(m))
+	}
+	delete(c.dropped, m.kaasd.deleted)
+}
+
+// skip passes over a response that involves a dropped object. The other objects of the
+// request diverge too if it had different results, or if it came from a dropped producer,
+// whose epoch and transaction it spreads.
+func (c *comparison) skip(m *mismatch) {
+	objects := objectsOf(m.kafka, m.kaasd)
+	if c.anyDropped(ofKind(objects, producerObject)) {
+		c.drop(m, "a dropped producer used it", objects)
+	}
+	m.field = "ErrorCode"
+	if kafka, kaasd := m.values(); kafka == kaasd {
+		return
+	}
+	if d := explain(m, c.cluster); d != nil {
+		objects = d.diverged(m)
+	}
+	c.drop(m, "a request about a dropped object had different results", objects)
+}
+
+func (c *comparison) drop(m *mismatch, reason string, objects []object) {
+	for _, o := range objects {
+		if !c.dropped[o] {
+			c.dropped[o] = true
+			c.drops = append(c.drops, fmt.Sprintf("step %d drops %s %s: %s", m.step(), o.kind, o.name, reason))
+		}
+	}
+}
+
+func (c *comparison) anyDropped(objects []object) bool {
+	return slices.ContainsFunc(objects, func(o object) bool { return c.dropped[o] })
+}
+
+func (c *comparison) droppedTopic() bool {
+	return len(ofKind(slices.Collect(maps.Keys(c.dropped)), topicObject)) > 0
+}
+
+func objectsOf(observations ...observation) (objects []object) {
+	for _, o := range observations {
+		objects = append(objects, o.objects...)
+	}
+	return objects
+}
+
+func ofKind(objects []object, kinds ...objectKind) []object {
+	return slices.DeleteFunc(slices.Clone(objects), func(o object) bool { return !slices.Contains(kinds, o.kind) })
 }
 
 // differingFields returns only ErrorCode if that differs, because it decides which other
@@ -91,7 +199,8 @@ func format(h history, kafka []observation, m *mismatch) string {
 }
 
 func (m *mismatch) String() string {
-	return fmt.Sprintf("%s differs; facts: %q\n       Kafka: %s\n       kaasd: %s", m.field, m.kafka.facts, m.kafka, m.kaasd)
+	return fmt.Sprintf("%s differs; facts: %q\n       Kafka: %s\n       kaasd: %s\n       implied: %s",
+		m.field, m.kafka.facts, m.kafka, m.kaasd, m.kaasd.implied)
 }
 
 func (m *mismatch) step() int { return max(m.kafka.step, m.kaasd.step) }

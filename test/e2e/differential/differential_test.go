@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,6 +21,10 @@ const (
 	soakHistories  = 48 // per round
 	soakRounds     = 8
 	shorteningTime = 3 * time.Minute
+
+	// minCompared is the percentage of the fixed seeds' responses that must be compared. Without
+	// it, each new difference could hide faults unnoticed.
+	minCompared = 90
 )
 
 // TestSameResponsesAsKafka runs fixed seeds, or with SEED=N only that one. With SOAK=1 it
@@ -33,18 +38,18 @@ func TestSameResponsesAsKafka(t *testing.T) {
 	case text != "":
 		seed, err := strconv.ParseUint(text, 10, 64)
 		harness.Must(t, err)
-		check(t, generateAll(seed, 1, interruptions))
+		check(t, generateAll(seed, 1, interruptions), 0)
 	case harness.Soak:
 		total := 0
 		for range soakRounds {
 			first := rand.Uint64N(1e9)
 			t.Run(fmt.Sprint("seeds_from_", first), func(t *testing.T) {
-				total += check(t, generateAll(first, soakHistories, interruptions))
+				total += check(t, generateAll(first, soakHistories, interruptions), 0)
 			})
 		}
 		t.Logf("%d operations compared in all rounds", total)
 	default:
-		check(t, generateAll(1, fixedHistories, interruptions))
+		check(t, generateAll(1, fixedHistories, interruptions), minCompared)
 	}
 }
 
@@ -73,15 +78,17 @@ func generateAll(first uint64, n int, interruptions []*action) (histories []hist
 }
 
 // check compares a single node and a cluster with Kafka, and returns the number of
-// operations compared.
-func check(t *testing.T, histories []history) (compared int) {
+// operations compared. They must be at least minPercent of all.
+func check(t *testing.T, histories []history, minPercent float64) (compared int) {
 	kafka := runKafka(t)
 	subjects := []*system{runSingleNode(t), runCluster(t)}
 	for i, r := range runAndCompare(t, kafka, subjects, histories) {
 		subject := subjects[i]
 		compared += r.compared
-		t.Logf("%s: %d operations compared in %d histories, of which %d ended early at an intended difference",
-			subject.name, r.compared, len(histories), r.diverged)
+		t.Logf("%s: %d of %d responses compared (%.1f%%)", subject.name, r.compared, r.responses, r.percentCompared())
+		if len(r.failures) == 0 && r.percentCompared() < minPercent {
+			t.Errorf("%s: under %.0f%% of the responses were compared:\n%s", subject.name, minPercent, strings.Join(r.drops, "\n"))
+		}
 		failures := withoutKafkasRaces(t, kafka, subject, r.failures)
 		slices.SortFunc(failures, func(a, b failure) int { return cmp.Compare(len(a.steps()), len(b.steps())) })
 		for _, f := range failures {
@@ -122,11 +129,13 @@ func withoutKafkasRaces(t *testing.T, kafka, subject *system, failures []failure
 
 // A result sums up the histories of one kaasd system.
 type result struct {
-	compared int // responses
-	diverged int // histories that an intended difference ended
-	intended map[*difference]int
-	failures []failure
+	responses int
+	compared  int
+	drops     []string
+	failures  []failure
 }
+
+func (r result) percentCompared() float64 { return 100 * float64(r.compared) / float64(r.responses) }
 
 // runAndCompare runs histories on all systems at once, and returns a result per subject.
 func runAndCompare(t *testing.T, kafka *system, subjects []*system, histories []history) []result {
@@ -148,15 +157,13 @@ func runAndCompare(t *testing.T, kafka *system, subjects []*system, histories []
 }
 
 func summarize(histories []history, kafka, kaasd [][]observation, cluster bool) result {
-	r := result{intended: map[*difference]int{}}
+	var r result
 	for i, h := range histories {
 		o := compare(kafka[i], kaasd[i], cluster)
 		r.compared += o.compared
-		for _, d := range o.intended {
-			r.intended[d]++
-			if d.diverges {
-				r.diverged++
-			}
+		r.responses += max(len(kafka[i]), len(kaasd[i]))
+		for _, drop := range o.drops {
+			r.drops = append(r.drops, fmt.Sprintf("SEED=%d: %s", h.seed, drop))
 		}
 		if o.mismatch != nil {
 			r.failures = append(r.failures, failure{h, kafka[i], kaasd[i], o.mismatch})

@@ -9,7 +9,9 @@
 //  3. A step waits for the effects that it starts, such as markers or retention, so the next
 //     step finds the same state on a machine of any speed.
 //  4. Responses are normalized: generated IDs become names, and lists are sorted.
-//  5. The transcripts must be equal, except for the list in differences_test.go.
+//  5. The transcripts must be equal, except for the list in differences_test.go. Each
+//     entry allows one value, which the history implies (implied_test.go). If it leaves a
+//     topic, producer or group in different states, the comparison drops only that object.
 //  6. A history that differs is shortened by running random subsets of its steps.
 //
 // Only whole logs expire or are compacted, because the systems roll segments at different

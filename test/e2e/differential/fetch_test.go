@@ -4,6 +4,7 @@ package differential
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -72,6 +73,9 @@ func (s *session) read(host string, p *partition, o fetchOptions) (result fetche
 			data := &fetch.Topics[0].Partitions[0]
 			records, next := s.decode(data, o)
 			result.records = append(result.records, records...)
+			for _, r := range records {
+				p.leaderEpochs[r.Offset] = r.LeaderEpoch
+			}
 			end := data.HighWatermark
 			if o.isolation == readCommitted {
 				end = data.LastStableOffset
@@ -83,6 +87,11 @@ func (s *session) read(host string, p *partition, o fetchOptions) (result fetche
 		}
 	})
 	return result
+}
+
+// readAll returns the records and markers of a partition.
+func (s *session) readAll(p *partition) []*kgo.Record {
+	return s.read(ownerHost, p, fetchOptions{version: 12, offset: s.bounds(p).start}).records
 }
 
 func (s *session) decode(data *kmsg.FetchResponseTopicPartition, o fetchOptions) (records []*kgo.Record, next int64) {
@@ -105,29 +114,38 @@ func fetchRequest(p *partition, o fetchOptions) *kmsg.FetchRequest {
 }
 
 func (s *session) fetch() {
-	p := s.pickPartition()
+	p := s.pickLog()
 	s.compareFetch(p, fetchOptions{pick[int16](s, 11, 12, 17), s.pickOffset(p), pick(s, readUncommitted, readCommitted)})
 }
 
-func (s *session) compareFetch(p *partition, o fetchOptions) {
+func (s *session) compareFetch(p *partition, o fetchOptions) []*kgo.Record {
 	s.describe("v%d of %s from %d, isolation level %d", o.version, p, o.offset, o.isolation)
 	result := s.read(s.host, p, o)
 	f := s.normalize(result.first, "RecordBatches", "AbortedTransactions", "DivergingEpoch", "SnapshotID", "PreferredReadReplica", "SessionID")
 	var last *kgo.Record
 	for _, r := range result.records {
-		if r.Attrs.IsControl() {
-			epoch := s.epochName(identity{r.ProducerID, r.ProducerEpoch})
-			f.add("Markers", fmt.Sprintf("%d:%s/%s:%s", r.Offset, s.names[r.ProducerID], epoch, []string{"abort", "commit"}[r.Key[3]]))
-			continue
+		switch name := removableMarkerField(r.Offset); {
+		case !r.Attrs.IsControl():
+			f.add("Records", recordName(r))
+			last = r
+		case p.removable[name] != "":
+			f[name] = s.markerName(r)
+		default:
+			f.add("Markers", s.markerName(r))
 		}
-		f.add("Records", recordName(r))
-		last = r
 	}
 	s.note(stableBelowStart, number(f["LastStableOffset"]) < number(f["LogStartOffset"]))
 	s.record("Fetch", f)
+	s.imply(maps.Clone(p.removable))
 	if last != nil {
 		p.positions = append(p.positions, position{last.Offset + 1, last.LeaderEpoch})
 	}
+	return result.records
+}
+
+func (s *session) markerName(r *kgo.Record) string {
+	epoch := s.epochName(identity{r.ProducerID, r.ProducerEpoch})
+	return fmt.Sprintf("%d:%s/%s:%s", r.Offset, s.names[r.ProducerID], epoch, []string{"abort", "commit"}[r.Key[3]])
 }
 
 func recordName(r *kgo.Record) string {
@@ -150,7 +168,7 @@ func listOffsetsRequest(p *partition, timestamp int64, isolation int8) *kmsg.Lis
 }
 
 func (s *session) listOffsets() {
-	p := s.pickPartition()
+	p := s.pickLog()
 	some := recordEra + s.rand.Int64N(timestampRange)
 	timestamp := pick(s, latest, earliest, maxTimestamp, earliestLocal, some, some, some)
 	isolation := pick(s, readUncommitted, readCommitted)
@@ -162,28 +180,20 @@ func (s *session) listOffsets() {
 	found := resp.Topics[0].Partitions[0].Offset
 	s.note(newestIsDeleted, timestamp == maxTimestamp && found >= 0 && found < b.start)
 	f := s.normalize(resp)
-	if timestamp == maxTimestamp && f["Timestamp"] == "now" {
-		delete(f, "Offset") // it depends on which records share a millisecond
-	}
-	byTime := timestamp >= 0 || timestamp == maxTimestamp
-	if byTime && p.purged && found >= b.start && s.isMarker(p, found) {
-		for _, name := range []string{"Offset", "Timestamp"} {
-			f[name] += ofMarker
+	implied := s.impliedLookup(p, timestamp, isolation)
+	for _, result := range []fields{f, implied} {
+		if timestamp == maxTimestamp && result["Timestamp"] == "now" {
+			result["Offset"] = "any" // it depends on which records share a millisecond
 		}
 	}
+	byTime := timestamp >= 0 || timestamp == maxTimestamp
+	s.note(foundRemovable, byTime && p.removable[removableMarkerField(found)] != "")
 	s.record("ListOffsets", f)
-}
-
-// ofMarker ends the values of a lookup that found a marker which the cleaner may remove.
-const ofMarker = "(marker)"
-
-func (s *session) isMarker(p *partition, offset int64) bool {
-	records := s.read(ownerHost, p, fetchOptions{12, offset, readUncommitted}).records
-	return len(records) > 0 && records[0].Offset == offset && records[0].Attrs.IsControl()
+	s.imply(implied)
 }
 
 func (s *session) validatePosition() {
-	if p := s.pickPartition(); len(p.positions) > 0 {
+	if p := s.pickLog(); len(p.positions) > 0 {
 		s.comparePosition(p, pick(s, p.positions...))
 	}
 }
@@ -200,6 +210,7 @@ func (s *session) comparePosition(p *partition, at position) {
 		f["Truncated"] = fmt.Sprint(end.LeaderEpoch < 0 || end.EndOffset < at.offset)
 	}
 	s.record("OffsetForLeaderEpoch", f)
+	s.imply(s.impliedEpochEnd(p, at.epoch))
 }
 
 func (s *session) auditPartition(p *partition) {

@@ -71,7 +71,11 @@ func (s *session) setUpGroups() {
 	s.awaitMetadata()
 }
 
-func (s *session) pickGroup() *group { return pickSkewed(s, s.groups...) }
+func (s *session) pickGroup() *group {
+	g := pickSkewed(s, s.groups...)
+	s.about(g.object())
+	return g
+}
 
 // joinGroup adds a member, changes its subscription, or restarts a static one.
 func (s *session) joinGroup() {
@@ -134,14 +138,22 @@ var assignorChoices = []string{"Assignment", "TargetAssignment", "Epoch", "Group
 
 func (s *session) compareGroup(g *group) {
 	s.describe("%s", g.name)
+	s.about(g.object())
 	names := []string{g.name}
 	s.note(groupInTransaction, slices.ContainsFunc(s.producers, func(p *producer) bool { return p.committed[g] }))
 	s.compare(g.coordinator(), &kmsg.DescribeGroupsRequest{Version: 6, Groups: names, IncludeAuthorizedOperations: true})
+	implied := fields{}
+	if len(g.members) == 0 {
+		implied["State"] = "Empty"
+	}
+	s.imply(implied)
 	switch g.protocol {
 	case consumer:
 		s.compare(g.coordinator(), &kmsg.ConsumerGroupDescribeRequest{Version: 1, Groups: names}, assignorChoices...)
+		s.imply(implied)
 	case streams:
 		s.compare(g.coordinator(), &kmsg.StreamsGroupDescribeRequest{Groups: names}, assignorChoices...)
+		s.imply(implied)
 	case share:
 		s.compare(g.coordinator(), &kmsg.ShareGroupDescribeRequest{Version: 1, GroupIDs: names}, assignorChoices...)
 	}
@@ -163,6 +175,7 @@ func (s *session) listGroups() fields {
 
 func (s *session) compareGroupList() {
 	s.describe("")
+	s.about(s.groups[0].object(), s.groups[1].object())
 	s.record("ListGroups", s.listGroups())
 }
 

@@ -142,24 +142,26 @@ func (s *session) setUp() {
 // audit reads all state.
 func (s *session) audit() {
 	for _, t := range s.topics {
-		s.facts = nil
+		s.nextPart()
 		s.compareTopic(t)
 		for _, p := range t.partitions[:t.count] {
-			s.facts = nil
+			s.nextPart()
 			s.auditPartition(p)
 		}
 	}
 	for _, p := range s.producers[firstTransactional:] {
-		s.facts = nil
+		s.nextPart()
 		s.compareTransaction(p)
 	}
 	for _, g := range s.groups {
-		s.facts = nil
+		s.nextPart()
 		s.compareGroup(g)
 		s.compareOffsets(g, false)
 	}
+	s.nextPart()
 	s.compareGroup(s.shareGroup)
 	s.compareGroupList()
+	s.nextPart()
 	s.compareACLs()
 	s.compareQuotas()
 }
@@ -203,12 +205,13 @@ func (s *session) runPhase(h history) *action {
 	for s.step < len(h.steps) {
 		st := h.steps[s.step]
 		s.rand = rand.New(rand.NewPCG(st.seed, 0))
-		s.request, s.facts = "", nil
+		s.request = ""
+		s.part = 0
+		s.nextPart()
 		s.host = ownerHost
 		if st.guest {
 			s.host = guestHost
 		}
-		s.note(asGuest, st.guest)
 		s.try(func() { st.run(s) })
 		s.step++
 		if st.interrupts() {

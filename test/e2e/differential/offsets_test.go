@@ -66,11 +66,20 @@ func commitRequest(version int16, g *group, from *member, p *partition, offset i
 func (s *session) commitOffset() {
 	g, p := s.pickGroup(), s.pickPartition()
 	from := s.pickCommitter(g)
-	offset := min(s.rand.Int64N(100), s.bounds(p).end) // after a kill, kaasd lowers a higher one
+	offset := s.pickCommitOffset(p)
 	req := commitRequest(pick[int16](s, 8, 9, 9, 10), g, from.member, p, offset)
 	req.Topics[0].Partitions[0].Metadata = pickSkewed(s, nil, new("note"), new(""), new(strings.Repeat("x", 5000)))
+	metadata := req.Topics[0].Partitions[0].Metadata
+	s.note(metadataTooLarge, metadata != nil && len(*metadata) > 4096)
 	s.describe("v%d of %s at %d in %s, %s", req.Version, p, offset, g.name, from)
 	s.compare(g.coordinator(), req)
+	s.latest().committed = offset
+}
+
+// pickCommitOffset returns an offset up to the log end, because kaasd lowers a higher one
+// after a kill. It can differ between the systems if the topic was dropped.
+func (s *session) pickCommitOffset(p *partition) int64 {
+	return min(s.rand.Int64N(100), s.bounds(p).end)
 }
 
 func (s *session) fetchOffsets() { s.compareOffsets(s.pickGroup(), s.chance(50)) }
@@ -82,6 +91,7 @@ func offsetFetchRequest(g *group, stable bool) *kmsg.OffsetFetchRequest {
 // compareOffsets fetches all offsets of a group, and then those of the first topic by name.
 func (s *session) compareOffsets(g *group, stable bool) {
 	s.describe("%s, stable: %t", g.name, stable)
+	s.about(g.object())
 	req := offsetFetchRequest(g, stable)
 	byName := []kmsg.OffsetFetchRequestGroupTopic{{Topic: s.topics[0].name, Partitions: []int32{0, 1}}}
 	for _, topics := range [][]kmsg.OffsetFetchRequestGroupTopic{nil, byName} {

@@ -37,13 +37,18 @@ type producer struct {
 	sequences       map[*partition]int32
 	sent            map[*partition]int  // how many of the last batches in written this identity sent
 	added           map[*partition]bool // to the open transaction
-	lost            map[*partition]bool // added, but deleted since
+	lost            map[*partition]bool // added, but deleted since, and not added again
 	committed       map[*group]bool     // offsets in the open transaction
 	retried         map[*partition]bool // an old batch was sent since the last new one
 
 	// These outlast a change of identity, because a stale epoch can repeat an old batch.
 	written              map[*partition][]batch // acknowledged batches
 	writtenBeforeRestart map[*partition]int     // the length of written at the latest restart
+
+	// commits counts the transactions since the last abort or initialization. lastCommit has
+	// the partitions of the latest.
+	commits    int
+	lastCommit map[*partition]bool
 }
 
 // firstTransactional is the index of the first transactional producer of a session.
@@ -89,16 +94,20 @@ func (s *session) initProducer() {
 
 func (s *session) initialize(p *producer, from identity, timeout int32) bool {
 	s.describe("%s from epoch %d", p.name, from.epoch)
+	s.aboutTransaction(p)
 	resp := s.send(p.coordinator(), &kmsg.InitProducerIDRequest{
 		Version: 5, TransactionalID: p.transactionID, TransactionTimeoutMillis: timeout, ProducerID: from.id, ProducerEpoch: from.epoch,
 	}).(*kmsg.InitProducerIDResponse)
 	if resp.ErrorCode == 0 && s.names[resp.ProducerID] == "" {
-		s.names[resp.ProducerID] = fmt.Sprint(p.name, "#", len(s.transcript))
+		s.names[resp.ProducerID] = fmt.Sprint(p.name, "#", s.step)
 	}
-	if !s.observe(resp) {
+	ok := s.observe(resp)
+	s.imply(fields{"ProducerID": s.names[p.id], "ProducerEpoch": fmt.Sprint("e", len(s.epochs[p.id]))})
+	if !ok {
 		return false
 	}
 	lost := p.lost
+	p.commits = 0
 	s.become(p, identity{resp.ProducerID, resp.ProducerEpoch})
 	s.compareLost(lost)
 	return true
@@ -126,7 +135,7 @@ const (
 var invalidBatchErrors = []string{"INVALID_RECORD", "INVALID_TIMESTAMP", "MESSAGE_TOO_LARGE"}
 
 func (s *session) write(p *producer) {
-	to := s.pickPartition()
+	to := s.pickLog()
 	manner := inOrder
 	if s.chance(25) && p.idempotent {
 		manner = pick(s, retry, retry, retry, gap, staleEpoch, notAdded)
@@ -141,7 +150,7 @@ func (s *session) write(p *producer) {
 		return
 	}
 
-	needsAdding := p.transactionID != nil && !p.v2 && !p.added[to]
+	needsAdding := p.transactionID != nil && !p.v2 && !p.added[to] && !p.lost[to]
 	b.identity, b.sequence, b.transactional = p.identity, p.sequences[to], p.transactionID != nil
 	switch {
 	case !p.idempotent:
@@ -173,16 +182,10 @@ func (s *session) write(p *producer) {
 	s.note(afterRetry, p.transactionID != nil && p.retried[to])
 	s.noteProducer(p)
 	s.note(partitionLost, p.lost[to])
-	s.note(beforeAbortable, version < 11)
-	resp := s.send(to.leader(), produceRequest(version, p.transactionID, to, b.encode()))
-	ok := s.observe(resp)
-	if p.v2 && slices.Contains(invalidBatchErrors, errorName(errorCode(resp))) {
-		s.probe(p.coordinator(), addPartitionRequest(p, b.identity, to)) // Kafka did so before it validated the batch
-	}
-	if p.v2 && to.exists() {
-		p.added[to] = true // even a rejected write may have added it
-	}
+	ok := s.compareProduce(p, to, b, version)
 	switch {
+	case !p.v2 && p.lost[to] && to.exists():
+		p.failed = true // kaasd demands an abort, so the producer does the same on Kafka
 	case manner == retry || manner == staleEpoch:
 		p.retried[to] = true
 	case ok:
@@ -193,6 +196,35 @@ func (s *session) write(p *producer) {
 	case manner == inOrder:
 		p.failed = s.chance(60)
 	}
+}
+
+// compareProduce sends a batch, and reports whether it was accepted.
+func (s *session) compareProduce(p *producer, to *partition, b batch, version int16) bool {
+	s.about(p.object(), to.topic.object())
+	s.note(beforeAbortable, version < 11)
+	s.note(knowsAbortable, version >= 11)
+	end := s.bounds(to).end
+	resp := s.send(to.leader(), produceRequest(version, p.transactionID, to, b.encode())).(*kmsg.ProduceResponse)
+	ok := s.observe(resp)
+	s.imply(s.impliedBySequence(to, b, end))
+	if ok && p.idempotent && resp.Topics[0].Partitions[0].BaseOffset == end {
+		b.offset = end
+		to.appended = append(to.appended, b)
+	}
+
+	result := errorName(errorCode(resp))
+	verified := ok || result == "OUT_OF_ORDER_SEQUENCE_NUMBER"
+	if slices.Contains(invalidBatchErrors, result) {
+		s.imply(fields{"ErrorCode": s.impliedByConfigs(to.topic, b)})
+		if p.v2 { // Kafka has added the partition before it validated the batch
+			verified = errorCode(s.probe(p.coordinator(), addPartitionRequest(p, b.identity, to))) == 0
+		}
+	}
+	if p.v2 && verified {
+		p.added[to] = true
+		delete(p.lost, to)
+	}
+	return ok
 }
 
 // appendNow writes a record with the current time and returns its offset. An empty key
@@ -220,6 +252,7 @@ type batch struct {
 	gzip          bool
 	timestamp     int64
 	records       []kmsg.Record
+	offset        int64 // once it is appended
 }
 
 // repeats reports whether a broker takes b for a retry of earlier. It does not compare records.
@@ -286,15 +319,27 @@ func describeProducersRequest(p *partition) *kmsg.DescribeProducersRequest {
 	return &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: p.topic.name, Partitions: []int32{p.index}}}}
 }
 
-func (s *session) describeProducers() { s.compareProducers(s.pickPartition()) }
+func (s *session) describeProducers() { s.compareProducers(s.pickLog()) }
 
 func (s *session) compareProducers(p *partition) {
 	s.describe("%s", p)
 	resp := s.send(p.leader(), describeProducersRequest(p)).(*kmsg.DescribeProducersResponse)
+	s.record("DescribeProducers", s.normalizeProducers(resp))
+	s.imply(p.atStop)
+}
+
+// The parts of a normalized producer, which ", " separates.
+const (
+	sequencePart = iota + 1
+	timePart
+	transactionPart
+)
+
+func (s *session) normalizeProducers(resp *kmsg.DescribeProducersResponse) fields {
 	f := s.normalize(resp, "ActiveProducers")
 	for _, a := range resp.Topics[0].Partitions[0].ActiveProducers {
 		f["Producer "+s.valueName("ProducerID", a.ProducerID)] = fmt.Sprintf("(%s, sequence %d, time %s, transaction %d)",
 			s.epochName(identity{a.ProducerID, int16(a.ProducerEpoch)}), a.LastSequence, timestampName(a.LastTimestamp), a.CurrentTxnStartOffset)
 	}
-	s.record("DescribeProducers", f)
+	return f
 }

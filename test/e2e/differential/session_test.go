@@ -17,11 +17,35 @@ import (
 // An observation is one normalized response.
 type observation struct {
 	step    int    // index in the history
+	part    int    // of the step; see nextPart
 	api     string // or the name of a result that takes several requests
 	request string // for the reader
 	fields  fields
+	implied fields // what the history implies for the fields in which kaasd may differ
 	facts   []fact
+	objects []object // whose state the request reads or changes
+	deleted object   // the topic that the request has deleted, if any
+
+	committed int64 // the offset in a commit request
 }
+
+// An object is a part of a system's state that can diverge by itself.
+type object struct {
+	kind objectKind
+	name string
+}
+
+type objectKind string
+
+const (
+	topicObject    objectKind = "topic"    // its logs, configs and share-group state, but not its partition count
+	producerObject objectKind = "producer" // its identity, sequences and transaction
+	groupObject    objectKind = "group"    // its members and offsets
+)
+
+func (t *topic) object() object    { return object{topicObject, t.name} }
+func (g *group) object() object    { return object{groupObject, g.name} }
+func (p *producer) object() object { return object{producerObject, p.name} }
 
 func (o observation) String() string { return fmt.Sprintf("%s %s -> %s", o.api, o.request, o.fields) }
 
@@ -42,10 +66,12 @@ type session struct {
 
 	// These describe the current step.
 	step    int
+	part    int
 	rand    *rand.Rand
 	host    string
 	request string
 	facts   []fact
+	objects []object
 
 	transcript []observation
 	err        error // why the session could not continue
@@ -109,6 +135,22 @@ func (s *session) note(f fact, holds bool) {
 	}
 }
 
+// about sets the objects of the next observations.
+func (s *session) about(objects ...object) {
+	s.objects = nil
+	for _, o := range objects {
+		s.objects = append(s.objects, object{o.kind, strings.TrimPrefix(o.name, s.prefix)})
+	}
+}
+
+// nextPart begins an independent part of a step, without facts or objects. If the systems
+// got different numbers of requests in one part, the comparison resumes at the next.
+func (s *session) nextPart() {
+	s.part++
+	s.facts = nil
+	s.objects = nil
+}
+
 func (s *session) record(api string, f fields) {
 	facts := slices.Clone(s.facts)
 	if s.restarted {
@@ -117,8 +159,16 @@ func (s *session) record(api string, f fields) {
 	if s.crashed {
 		facts = append(facts, crashed)
 	}
-	s.transcript = append(s.transcript, observation{s.step, api, s.request, f, facts})
+	s.transcript = append(s.transcript, observation{
+		step: s.step, part: s.part, api: api, request: s.request, fields: f, facts: facts, objects: s.objects,
+	})
 }
+
+// latest returns the observation that was recorded last.
+func (s *session) latest() *observation { return &s.transcript[len(s.transcript)-1] }
+
+// imply states what the history implies for fields of the latest observation.
+func (s *session) imply(f fields) { s.latest().implied = f }
 
 // observe records a response without the omitted fields, and reports whether it is free
 // of errors.

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -19,15 +20,27 @@ const (
 	ackReject
 )
 
+// shareState is the progress of the share group in a partition.
+type shareState struct {
+	start    int64         // of the latest reset
+	attempts map[int64]int // by offset; deliveryLimit once a record is accepted or rejected
+}
+
+func newShareState(start int64) shareState { return shareState{start, map[int64]int{}} }
+
+// deliveryLimit is the default of group.share.delivery.count.limit.
+const deliveryLimit = 5
+
 // consumeShared acquires all available records of a partition and acknowledges each, so
 // that no lock outlasts the step.
 func (s *session) consumeShared() {
-	g, p := s.shareGroup, s.pickPartition()
+	g, p := s.shareGroup, s.pickLog()
 	m := &member{slot: s.rand.IntN(2), topics: s.topics}
 	if !p.exists() {
 		return
 	}
 	s.describe("%s by member %d", p, m.slot)
+	s.about(g.object())
 	s.joinByHeartbeat(g, share, m)
 	if m = g.member(m.slot); m == nil {
 		return
@@ -38,7 +51,7 @@ func (s *session) consumeShared() {
 	session := shareSession{group: g, member: m, partition: p}
 	acks := map[int64]int8{} // for each acquired offset
 	delivered := map[int64]string{}
-	s.await("the last record", func() bool {
+	complete := poll(patience, func() bool {
 		data := s.shareFetch(&session)
 		records, _ := s.decode(&kmsg.FetchResponseTopicPartition{RecordBatches: data.Records}, fetchOptions{})
 		for _, acquired := range data.AcquiredRecords {
@@ -47,7 +60,7 @@ func (s *session) consumeShared() {
 			}
 			for _, r := range records {
 				if r.Offset >= acquired.FirstOffset && r.Offset <= acquired.LastOffset && !r.Attrs.IsControl() {
-					delivered[r.Offset] = fmt.Sprintf("%d:%s(%d)", r.Offset, r.Key, acquired.DeliveryCount)
+					delivered[r.Offset] = deliveryName(r, int(acquired.DeliveryCount))
 				}
 			}
 		}
@@ -55,6 +68,11 @@ func (s *session) consumeShared() {
 	})
 
 	f := fields{}
+	if !complete {
+		f["Stalled"] = s.system.name // so that two stalls are not equal
+	}
+	implied := s.impliedDelivery(p)
+	var choices []string
 	start := s.bounds(p).start
 	for _, offset := range slices.Sorted(maps.Keys(delivered)) {
 		if offset < start {
@@ -63,11 +81,23 @@ func (s *session) consumeShared() {
 			continue
 		}
 		acks[offset] = pick(s, ackAccept, ackAccept, ackRelease, ackRelease, ackReject)
-		f.add("Delivered", delivered[offset]+[]string{ackAccept: "accept", ackRelease: "release", ackReject: "reject"}[acks[offset]])
+		f.add("Delivered", delivered[offset])
+		choices = append(choices, []string{ackAccept: "accept", ackRelease: "release", ackReject: "reject"}[acks[offset]])
+		p.share.attempts[offset]++
+		if acks[offset] != ackRelease {
+			p.share.attempts[offset] = deliveryLimit
+		}
 	}
-	s.describe("%s by member %d", p, m.slot)
+	s.describe("%s by member %d, to %v", p, m.slot, choices)
+	s.about(p.topic.object())
+	s.note(stalled, !complete)
 	s.record("ShareFetch", f)
+	s.imply(implied)
 	s.compare(p.leader(), session.closeRequest(acks))
+}
+
+func deliveryName(r *kgo.Record, attempt int) string {
+	return fmt.Sprintf("%d:%s(%d)", r.Offset, r.Key, attempt)
 }
 
 type shareSession struct {
@@ -119,7 +149,10 @@ func (s *session) resetShareOffset() {
 	s.client.close()
 	s.awaitMetadata()
 	s.describe("%s to %d", p, offset)
-	s.compare(g.coordinator(), resetRequest(g, p, offset))
+	s.about(p.topic.object())
+	if s.compare(g.coordinator(), resetRequest(g, p, offset)) {
+		p.share = newShareState(offset)
+	}
 }
 
 func resetRequest(g *group, p *partition, offset int64) *kmsg.AlterShareGroupOffsetsRequest {

@@ -144,6 +144,7 @@ func kaasdSystem(t *testing.T, name string, brokers ...*harness.Broker) *system 
 }
 
 // prepare allows everything from ownerHost, and creates the topic of the anchor offsets.
+// guestHost may not delete on the cluster, with which Kafka would let it delete any topic.
 func prepare(t *testing.T, sys *system) *system {
 	s := newSession(sys, "")
 	defer s.client.close()
@@ -155,12 +156,23 @@ func prepare(t *testing.T, sys *system) *system {
 				Principal: "User:*", Host: ownerHost, Operation: kmsg.ACLOperationAll, PermissionType: kmsg.ACLPermissionTypeAllow,
 			})
 		}
+		acls.Creations = append(acls.Creations,
+			clusterACL("*", kmsg.ACLOperationAll, kmsg.ACLPermissionTypeAllow),
+			clusterACL(guestHost, kmsg.ACLOperationDelete, kmsg.ACLPermissionTypeDeny))
 		s.must(anyBroker, acls)
 		s.must(anyBroker, createTopicRequest(anchorTopic, 1))
 		s.awaitMetadata()
 	})
 	harness.Must(t, s.err)
 	return sys
+}
+
+func clusterACL(host string, op kmsg.ACLOperation, permission kmsg.ACLPermissionType) kmsg.CreateACLsRequestCreation {
+	return kmsg.CreateACLsRequestCreation{
+		ResourceType: kmsg.ACLResourceTypeCluster, ResourceName: "kafka-cluster",
+		ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+		Principal:           "User:*", Host: host, Operation: op, PermissionType: permission,
+	}
 }
 
 func concurrently[T any](items []T, f func(T) error) error {

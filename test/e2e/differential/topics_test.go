@@ -20,10 +20,11 @@ const (
 
 type topic struct {
 	name       string
-	id         [16]byte // of the latest incarnation
-	count      int32    // of partitions; 0 while the topic is deleted
-	created    int      // number of incarnations
-	purges     bool     // compaction removes tombstones and markers
+	id         [16]byte        // of the latest incarnation
+	count      int32           // of partitions; 0 while the topic is deleted
+	created    int             // number of incarnations
+	purges     bool            // compaction removes tombstones and markers
+	configured map[string]bool // the configs that the latest incarnation sets
 	partitions []*partition
 }
 
@@ -36,11 +37,20 @@ type partition struct {
 
 // logState is what the session knows about the current incarnation of a partition.
 type logState struct {
-	positions []position // that fetches have reached
-	compacted bool
-	purged    bool // compaction may have removed markers
+	positions    []position      // that fetches have reached
+	appended     []batch         // the batches with a producer ID
+	leaderEpochs map[int64]int32 // by offset, of all records that were ever read
+	removable    fields          // the markers that compaction may remove, by field name
+	atStop       fields          // the producers before the latest restart, by field name
+	share        shareState
+	compacted    bool
+	trimmed      bool // DeleteRecords has raised the log start offset
 	// A restart came after the deletion of records, or of records of an open transaction.
 	restartedAfterDeletion, restartedInDeletedTransaction bool
+}
+
+func newLogState() logState {
+	return logState{leaderEpochs: map[int64]int32{}, removable: fields{}, share: newShareState(0)}
 }
 
 func (p *partition) String() string { return fmt.Sprint(p.topic.name, "/", p.index) }
@@ -51,7 +61,7 @@ func (s *session) setUpTopics() {
 	for _, name := range []string{"a", "b"} {
 		t := &topic{name: s.prefix + name}
 		for i := range int32(maxPartitions) {
-			t.partitions = append(t.partitions, &partition{topic: t, index: i})
+			t.partitions = append(t.partitions, &partition{topic: t, index: i, logState: newLogState()})
 		}
 		s.topics = append(s.topics, t)
 		s.create(t)
@@ -60,6 +70,13 @@ func (s *session) setUpTopics() {
 
 func (s *session) pickTopic() *topic { return pickSkewed(s, s.topics...) }
 
+// pickLog returns a partition for a request that depends on its contents.
+func (s *session) pickLog() *partition {
+	p := s.pickPartition()
+	s.notePartition(p)
+	return p
+}
+
 // pickPartition rarely returns a partition that does not exist.
 func (s *session) pickPartition() *partition {
 	t := s.pickTopic()
@@ -67,16 +84,16 @@ func (s *session) pickPartition() *partition {
 	if keep := s.chance(10); !keep && !p.exists() {
 		p = t.partitions[0]
 	}
-	s.notePartition(p)
 	return p
 }
 
 func (s *session) notePartition(p *partition) {
+	s.about(p.topic.object())
 	s.note(restartedAfterDeletion, p.restartedAfterDeletion)
 	s.note(restartedInDeletedTransaction, p.restartedInDeletedTransaction)
 	s.note(compacted, p.compacted)
-	s.note(markersPurged, p.purged)
-	s.note(topicRecreated, p.topic.created > 1)
+	s.note(trimmed, p.trimmed)
+	s.note(markersRemovable, len(p.removable) > 0)
 }
 
 func createTopicRequest(name string, partitions int32, configs ...string) *kmsg.CreateTopicsRequest {
@@ -108,13 +125,12 @@ func (s *session) create(t *topic) {
 	t.id = resp.Topics[0].TopicID
 	t.count = count
 	t.purges = purges
+	t.configured = map[string]bool{"cleanup.policy": true}
 	t.created++
 	s.names[t.id] = fmt.Sprint(strings.TrimPrefix(t.name, s.prefix), "#", t.created)
 	s.awaitMetadata()
 	if t.created > 1 && s.restarted {
-		// Kafka may have given it the old topic's configs, which would change later responses.
-		s.note(topicRecreated, true)
-		s.compareConfigs(kmsg.ConfigResourceTypeTopic, t.name, topicConfigs)
+		s.compareTopicConfigs(t) // Kafka may have given it the old topic's configs
 	}
 }
 
@@ -127,13 +143,16 @@ func (s *session) delete(t *topic) {
 	if !s.compare(anyBroker, req) {
 		return
 	}
+	s.latest().deleted = object{topicObject, strings.TrimPrefix(t.name, s.prefix)}
 	t.count = 0
 	for _, p := range t.partitions {
-		p.logState = logState{}
+		p.logState = newLogState()
 		for _, producer := range s.producers {
 			if producer.added[p] {
 				producer.lost[p] = true
 			}
+			delete(producer.added, p)
+			delete(producer.lastCommit, p)
 		}
 	}
 	s.awaitMetadata()
@@ -164,7 +183,6 @@ func (s *session) describeTopic() { s.compareTopic(s.pickTopic()) }
 
 func (s *session) compareTopic(t *topic) {
 	s.describe("%s", t.name)
-	s.note(topicRecreated, t.created > 1)
 	s.compare(anyBroker, metadataRequest(t.name))
-	s.compareConfigs(kmsg.ConfigResourceTypeTopic, t.name, topicConfigs)
+	s.compareTopicConfigs(t)
 }

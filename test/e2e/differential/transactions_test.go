@@ -32,9 +32,23 @@ func (s *session) pickTransactional() *producer {
 
 func (s *session) noteProducer(p *producer) {
 	s.note(protocolV1, p.transactionID != nil && !p.v2)
-	s.note(protocolV2, p.v2)
 	s.note(transactional, p.transactionID != nil)
 	s.note(transactionLostPartition, len(p.lost) > 0)
+}
+
+// aboutTransaction is about for a request that can end a transaction.
+func (s *session) aboutTransaction(p *producer) {
+	objects := []object{p.object()}
+	for to := range p.added {
+		objects = append(objects, to.topic.object())
+	}
+	for to := range p.lost {
+		objects = append(objects, to.topic.object())
+	}
+	for g := range p.committed {
+		objects = append(objects, g.object())
+	}
+	s.about(objects...)
 }
 
 func (s *session) produceInTransaction() { s.write(s.pickTransactional()) }
@@ -56,6 +70,7 @@ func addPartitionRequest(p *producer, as identity, to *partition) *kmsg.AddParti
 
 func (s *session) addToTransaction(p *producer, to *partition) bool {
 	s.describe("%s to %s, epoch %d", to, p.name, p.epoch)
+	s.about(p.object())
 	ok := s.compare(p.coordinator(), addPartitionRequest(p, p.identity, to))
 	if ok {
 		p.added[to] = true
@@ -65,14 +80,36 @@ func (s *session) addToTransaction(p *producer, to *partition) bool {
 	return ok
 }
 
+// addRegisteredAhead does before a stop what a new coordinator in a cluster does if
+// transactions were under 15 s apart, which depends on the machine. It adds the partitions
+// of the last commit to an open transaction. After a kill, that coordinator also presumes
+// that a V2 producer which has committed twice has begun again.
+func (s *session) addRegisteredAhead(p *producer, kill bool) {
+	if p.commits == 0 {
+		return
+	}
+	presumed := kill && p.v2 && p.commits > 1
+	if !presumed && s.transactionState(p) != "Ongoing" {
+		return
+	}
+	if presumed { // the last commit may have had only offsets
+		s.must(p.coordinator(), addPartitionRequest(p, p.identity, anchorPartition))
+	}
+	for to := range p.lastCommit {
+		s.must(p.coordinator(), addPartitionRequest(p, p.identity, to))
+		p.added[to] = true
+	}
+}
+
 func (s *session) commitInTransaction() {
 	p, g, in := s.pickTransactional(), s.pickGroup(), s.pickPartition()
 	from := s.pickCommitter(g)
-	offset := min(s.rand.Int64N(100), s.bounds(in).end) // after a kill, kaasd lowers a higher one
+	offset := s.pickCommitOffset(in)
 	if !s.ready(p) {
 		return
 	}
 	s.noteProducer(p)
+	s.about(p.object(), g.object())
 	s.describe("%s at %d in %s by %s, %s", in, offset, g.name, p.name, from)
 	version := pick[int16](s, 5, 6)
 	if !p.v2 {
@@ -91,6 +128,7 @@ func (s *session) commitInTransaction() {
 			{Partition: in.index, Offset: offset, LeaderEpoch: -1},
 		}}},
 	})
+	s.latest().committed = offset
 }
 
 func (s *session) endTransaction() {
@@ -115,9 +153,18 @@ func (s *session) end(p *producer, as identity, commit bool) {
 	}
 	s.noteProducer(p)
 	s.describe("%s, epoch %d, commit: %t", p.name, as.epoch, commit)
+	s.aboutTransaction(p)
+	open := s.transactionState(p) == "Ongoing"
 	resp := s.send(p.coordinator(), req).(*kmsg.EndTxnResponse)
 	if !s.observe(resp) {
 		return
+	}
+	switch {
+	case !commit:
+		p.commits = 0
+	case open:
+		p.commits++
+		p.lastCommit = p.added
 	}
 	s.await("transaction markers", func() bool { return !strings.HasPrefix(s.transactionState(p), "Prepare") })
 	next := identity{resp.ProducerID, resp.ProducerEpoch}
@@ -137,7 +184,7 @@ func (s *session) compareLost(lost map[*partition]bool) {
 		for _, p := range t.partitions[:t.count] {
 			if lost[p] {
 				s.describe("%s", p)
-				s.note(partitionLost, true)
+				s.about(t.object())
 				s.record("end of the log", fields{"Offset": fmt.Sprint(s.bounds(p).end)})
 			}
 		}
@@ -172,10 +219,12 @@ func (s *session) describeTransaction() { s.compareTransaction(s.pickTransaction
 func (s *session) compareTransaction(p *producer) {
 	s.noteProducer(p)
 	s.describe("%s", p.name)
+	s.about(p.object())
 	resp := s.send(p.coordinator(), describeTransactionRequest(p)).(*kmsg.DescribeTransactionsResponse)
 	f := s.normalize(resp, "Topics")
 	for _, t := range resp.TransactionStates[0].Topics {
 		f["Topic "+strings.TrimPrefix(t.Topic, s.prefix)] = fmt.Sprint(slices.Sorted(slices.Values(t.Partitions)))
 	}
 	s.record("DescribeTransactions", f)
+	s.imply(s.impliedPartitions(p))
 }
