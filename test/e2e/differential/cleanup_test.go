@@ -13,7 +13,7 @@ import (
 
 func (s *session) deleteRecords() {
 	p := s.pickLog()
-	start := s.bounds(p).start
+	start := s.logStart(p)
 	offset := s.pickOffset(p)
 	if s.chance(25) {
 		offset = -1 // the high watermark
@@ -22,7 +22,7 @@ func (s *session) deleteRecords() {
 	s.compare(p.leader(), &kmsg.DeleteRecordsRequest{Version: 2, TimeoutMillis: timeoutMillis, Topics: []kmsg.DeleteRecordsRequestTopic{
 		{Topic: p.topic.name, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: p.index, Offset: offset}}},
 	}})
-	p.trimmed = p.trimmed || s.bounds(p).start > start
+	p.trimmed = p.trimmed || s.logStart(p) > start
 }
 
 // expireRecords lets retention delete all records of a topic.
@@ -126,7 +126,7 @@ func (s *session) compareLogs(t *topic) map[*partition][]*kgo.Record {
 	for _, p := range t.partitions[:t.count] {
 		s.nextPart()
 		s.notePartition(p)
-		logs[p] = s.compareFetch(p, fetchOptions{version: 12, offset: s.bounds(p).start})
+		logs[p] = s.compareFetch(p, fetchOptions{version: 12, offset: s.logStart(p)})
 	}
 	return logs
 }

@@ -25,16 +25,20 @@ type position struct {
 
 type bounds struct{ start, stable, end int64 }
 
-// bounds returns zeros for a partition that does not exist.
 func (s *session) bounds(p *partition) bounds {
+	return bounds{s.logStart(p), s.lookUp(p, latest, readCommitted), s.logEnd(p)}
+}
+
+func (s *session) logStart(p *partition) int64 { return s.lookUp(p, earliest, readUncommitted) }
+func (s *session) logEnd(p *partition) int64   { return s.lookUp(p, latest, readUncommitted) }
+
+// lookUp returns 0 for a partition that does not exist.
+func (s *session) lookUp(p *partition, timestamp int64, isolation int8) int64 {
 	if !p.exists() {
-		return bounds{}
+		return 0
 	}
-	lookUp := func(timestamp int64, isolation int8) int64 {
-		resp := s.must(p.leader(), listOffsetsRequest(p, timestamp, isolation)).(*kmsg.ListOffsetsResponse)
-		return resp.Topics[0].Partitions[0].Offset
-	}
-	return bounds{lookUp(earliest, readUncommitted), lookUp(latest, readCommitted), lookUp(latest, readUncommitted)}
+	resp := s.must(p.leader(), listOffsetsRequest(p, timestamp, isolation)).(*kmsg.ListOffsetsResponse)
+	return resp.Topics[0].Partitions[0].Offset
 }
 
 // pickOffset returns an offset in the log or just outside it.
@@ -91,7 +95,7 @@ func (s *session) read(host string, p *partition, o fetchOptions) (result fetche
 
 // readAll returns the records and markers of a partition.
 func (s *session) readAll(p *partition) []*kgo.Record {
-	return s.read(ownerHost, p, fetchOptions{version: 12, offset: s.bounds(p).start}).records
+	return s.read(ownerHost, p, fetchOptions{version: 12, offset: s.logStart(p)}).records
 }
 
 func (s *session) decode(data *kmsg.FetchResponseTopicPartition, o fetchOptions) (records []*kgo.Record, next int64) {
@@ -219,7 +223,7 @@ func (s *session) auditPartition(p *partition) {
 		s.comparePosition(p, p.positions[0])
 		s.comparePosition(p, p.positions[n-1])
 	}
-	start := s.bounds(p).start
+	start := s.logStart(p)
 	s.compareFetch(p, fetchOptions{17, start, readUncommitted})
 	s.compareFetch(p, fetchOptions{17, start, readCommitted})
 	s.compareProducers(p)

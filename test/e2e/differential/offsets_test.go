@@ -79,7 +79,7 @@ func (s *session) commitOffset() {
 // pickCommitOffset returns an offset up to the log end, because kaasd lowers a higher one
 // after a kill. It can differ between the systems if the topic was dropped.
 func (s *session) pickCommitOffset(p *partition) int64 {
-	return min(s.rand.Int64N(100), s.bounds(p).end)
+	return min(s.rand.Int64N(100), s.logEnd(p))
 }
 
 func (s *session) fetchOffsets() { s.compareOffsets(s.pickGroup(), s.chance(50)) }

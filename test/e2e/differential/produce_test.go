@@ -203,7 +203,7 @@ func (s *session) compareProduce(p *producer, to *partition, b batch, version in
 	s.about(p.object(), to.topic.object())
 	s.note(beforeAbortable, version < 11)
 	s.note(knowsAbortable, version >= 11)
-	end := s.bounds(to).end
+	end := s.logEnd(to)
 	resp := s.send(to.leader(), produceRequest(version, p.transactionID, to, b.encode())).(*kmsg.ProduceResponse)
 	ok := s.observe(resp)
 	s.imply(s.impliedBySequence(to, b, end))
@@ -231,7 +231,7 @@ func (s *session) compareProduce(p *producer, to *partition, b batch, version in
 // stands for a unique one.
 func (s *session) appendNow(p *partition, key string) int64 {
 	if key == "" {
-		key = fmt.Sprint("u", s.bounds(p).end)
+		key = fmt.Sprint("u", s.logEnd(p))
 	}
 	b := batch{identity: noIdentity, sequence: -1, timestamp: time.Now().UnixMilli()}
 	b.records = []kmsg.Record{{Key: []byte(key), Value: []byte("-")}}

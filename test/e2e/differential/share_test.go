@@ -73,7 +73,7 @@ func (s *session) consumeShared() {
 	}
 	implied := s.impliedDelivery(p)
 	var choices []string
-	start := s.bounds(p).start
+	start := s.logStart(p)
 	for _, offset := range slices.Sorted(maps.Keys(delivered)) {
 		if offset < start {
 			acks[offset] = ackAccept
@@ -139,7 +139,7 @@ func (s *session) leaveShareGroup() { s.leave(s.shareGroup) }
 
 func (s *session) resetShareOffset() {
 	g, p := s.shareGroup, s.pickPartition()
-	offset := min(s.pickOffset(p), s.bounds(p).end)
+	offset := min(s.pickOffset(p), s.logEnd(p))
 	if s.chance(70) {
 		for len(g.members) > 0 {
 			s.leave(g)

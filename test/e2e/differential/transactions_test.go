@@ -185,7 +185,7 @@ func (s *session) compareLost(lost map[*partition]bool) {
 			if lost[p] {
 				s.describe("%s", p)
 				s.about(t.object())
-				s.record("end of the log", fields{"Offset": fmt.Sprint(s.bounds(p).end)})
+				s.record("end of the log", fields{"Offset": fmt.Sprint(s.logEnd(p))})
 			}
 		}
 	}
