@@ -19,6 +19,7 @@ import (
 type Link struct {
 	requests, responses gate
 	listeners           []net.Listener
+	generation          atomic.Int64 // connections of an earlier one are forgotten
 }
 
 // Forward adds a proxy for a host:port and returns the proxy's. Like
@@ -47,9 +48,15 @@ func (l *Link) relay(client net.Conn, target string) {
 		client.Close()
 		return
 	}
-	go l.requests.pipe(server, client)
-	l.responses.pipe(client, server)
+	generation := l.generation.Load()
+	forgotten := func() bool { return l.generation.Load() != generation }
+	go l.requests.pipe(server, client, forgotten)
+	l.responses.pipe(client, server, forgotten)
 }
+
+// Forget silently drops the data of all open connections from now on, like a firewall that
+// has lost its state. New connections work.
+func (l *Link) Forget() { l.generation.Add(1) }
 
 // Cut holds back all traffic. As after a network partition, it arrives late on Restore.
 func (l *Link) Cut() {
@@ -101,7 +108,7 @@ func (g *gate) wait() {
 	defer g.mu.RUnlock()
 }
 
-func (g *gate) pipe(to, from net.Conn) {
+func (g *gate) pipe(to, from net.Conn, forgotten func() bool) {
 	type chunk struct {
 		data []byte
 		due  time.Time
@@ -122,6 +129,9 @@ func (g *gate) pipe(to, from net.Conn) {
 	for c := range chunks {
 		time.Sleep(time.Until(c.due))
 		g.wait()
+		if forgotten() {
+			continue
+		}
 		if _, err := to.Write(c.data); err != nil {
 			to.Close() // the other direction then closes from
 		}

@@ -97,11 +97,11 @@ func (s *Store) renewToken(ctx context.Context, m *member, old *string) (*string
 	if err != nil {
 		return nil, err
 	}
-	r, err := pb.NewAuthClient(m.conn).Authenticate(ctx, &pb.AuthenticateRequest{Name: s.user, Password: password})
+	r, err := pb.NewAuthClient(m.conn.Load()).Authenticate(ctx, &pb.AuthenticateRequest{Name: s.user, Password: password})
 	switch known := rpctypes.Error(err); {
 	case errors.Is(known, rpctypes.ErrAuthNotEnabled):
 		// Brokers get their password before authentication is enabled, or that would stop them.
-		s.authLog.Warn("cluster.etcd.user is set, but etcd accepts anyone (run etcdctl auth enable)", zap.String("endpoint", m.url))
+		s.connLog.Warn("cluster.etcd.user is set, but etcd accepts anyone (run etcdctl auth enable)", zap.String("endpoint", m.url))
 	case errors.Is(known, rpctypes.ErrAuthFailed):
 		l.rejected, l.err = time.Now(), err
 		return nil, err

@@ -102,7 +102,7 @@ func (s *Store) probeUntil(ctx context.Context, start time.Time, abandon context
 
 // probe is a read that needs a quorum.
 func (s *Store) probe(ctx context.Context, m *member) (*pb.RangeResponse, error) {
-	return pb.NewKVClient(m.conn).Range(ctx, &pb.RangeRequest{Key: s.key(probeKey)})
+	return pb.NewKVClient(m.conn.Load()).Range(ctx, &pb.RangeRequest{Key: s.key(probeKey)})
 }
 
 // callMember sends a request once and records the health of the member.
@@ -113,7 +113,10 @@ func callMember[R response](ctx context.Context, s *Store, m *member, op operati
 	defer cancel(nil)
 	defer context.AfterFunc(ctx, func() { cancel(nil) })()
 	defer time.AfterFunc(s.timeout, func() { cancel(fmt.Errorf("%w within %v", errTimeout, s.timeout)) }).Stop()
-	slow := time.AfterFunc(slowAfter, func() { m.slow.Store(true) })
+	slow := time.AfterFunc(slowAfter, func() {
+		m.slow.Store(true)
+		s.checkConnections()
+	})
 	defer slow.Stop()
 
 	var r R
@@ -121,7 +124,7 @@ func callMember[R response](ctx context.Context, s *Store, m *member, op operati
 		return r, err
 	}
 	start := time.Now()
-	r, err := sendWithToken(callCtx, s, m, send)
+	r, err := sendAcrossReplacement(callCtx, s, m, op, send)
 	switch {
 	case err == nil:
 		m.slow.Store(!slow.Stop())

@@ -12,7 +12,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/test/bufconn"
 
 	"kaasd/internal/kv"
@@ -26,7 +25,10 @@ type slowMember struct {
 	probe, txn, renew time.Duration
 	lostRenewals      atomic.Int32 // the next ones get no response
 	revision          atomic.Int64
-	used              atomic.Int64 // of a quota of 100
+	used              atomic.Int64
+	quota             int64
+	connections       atomic.Int32 // opened so far
+	forgotten         atomic.Int32 // so many of the first connections drop all packets
 	compacted         atomic.Int64
 }
 
@@ -56,7 +58,7 @@ func (m *slowMember) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error 
 }
 
 func (m *slowMember) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, error) {
-	return &pb.StatusResponse{Header: m.header(), Version: "3.6.0", DbSizeInUse: m.used.Load(), DbSizeQuota: 100}, nil
+	return &pb.StatusResponse{Header: m.header(), Version: "3.6.0", DbSizeInUse: m.used.Load(), DbSizeQuota: m.quota}, nil
 }
 
 func (m *slowMember) Compact(_ context.Context, r *pb.CompactionRequest) (*pb.CompactionResponse, error) {
@@ -66,7 +68,7 @@ func (m *slowMember) Compact(_ context.Context, r *pb.CompactionRequest) (*pb.Co
 
 // newVirtualStore returns a Store for a synctest bubble.
 func newVirtualStore(t *testing.T, fakes ...*slowMember) *Store {
-	s := &Store{prefix: "p/", timeout: maxTimeout, log: zap.NewNop(), metrics: newMetrics(nil)}
+	s := &Store{prefix: "p/", timeout: maxTimeout, log: zap.NewNop(), connLog: zap.NewNop(), metrics: newMetrics(nil)}
 	t.Cleanup(func() { s.Close() })
 	for _, f := range fakes {
 		l, server := bufconn.Listen(1<<16), grpc.NewServer()
@@ -75,12 +77,14 @@ func newVirtualStore(t *testing.T, fakes ...*slowMember) *Store {
 		pb.RegisterLeaseServer(server, f)
 		go func() { _ = server.Serve(l) }()
 		t.Cleanup(server.Stop)
-		conn, err := grpc.NewClient("passthrough:///member", grpc.WithTransportCredentials(insecure.NewCredentials()),
-			grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return l.DialContext(ctx) }))
+		m, err := newMember("http://member", nil, grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
+			conn, err := l.DialContext(ctx)
+			return &forgettableConn{conn, f, f.connections.Add(1)}, err
+		}))
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.members = append(s.members, &member{conn: conn})
+		s.members = append(s.members, m)
 	}
 	s.checkMembers(t.Context(), zap.NewNop()) // connects
 	return s

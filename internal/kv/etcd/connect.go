@@ -37,7 +37,7 @@ func Connect(ctx context.Context, o Options, log *zap.Logger, reg prometheus.Reg
 	s := &Store{
 		prefix: o.Prefix + "/", timeout: min(max(o.Timeout, minTimeout), maxTimeout),
 		user: o.User, passwordFile: o.PasswordFile,
-		log: zap.NewNop(), authLog: log, metrics: newMetrics(reg),
+		log: zap.NewNop(), connLog: log, metrics: newMetrics(reg),
 	}
 	for _, endpoint := range o.Endpoints {
 		m, err := newMember(endpoint, o.TLS)
@@ -108,7 +108,7 @@ func (s *Store) checkMembers(ctx context.Context, log *zap.Logger) []error {
 }
 
 func statusRequest(ctx context.Context, m *member) (*pb.StatusResponse, error) {
-	return pb.NewMaintenanceClient(m.conn).Status(ctx, &pb.StatusRequest{})
+	return pb.NewMaintenanceClient(m.conn.Load()).Status(ctx, &pb.StatusRequest{})
 }
 
 func isSupported(version string) bool {

@@ -7,6 +7,8 @@
 //   - Calls go to one member until a call to it fails or takes longer than a second.
 //   - A slow call is abandoned only once a later read has overtaken it. If all of etcd is
 //     slow, a response counts until Options.Timeout.
+//   - A slow call also starts a ping on each connection. One that stays silent while a new
+//     connection to the same member responds is replaced.
 //   - A transaction that writes is sent once, because its outcome after an error is
 //     unknown. Other calls move on to the next member.
 //   - A renewal goes through all members and returns with the first response. The other

@@ -56,7 +56,7 @@ func (f *fakeMember) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error 
 // newTestStore returns a Store whose calls do not time out.
 func newTestStore(t *testing.T, fakes ...*fakeMember) *Store {
 	t.Helper()
-	s := &Store{prefix: "p/", timeout: time.Hour, log: zap.NewNop(), metrics: newMetrics(nil)}
+	s := &Store{prefix: "p/", timeout: time.Hour, log: zap.NewNop(), connLog: zap.NewNop(), metrics: newMetrics(nil)}
 	t.Cleanup(func() { s.Close() })
 	for _, f := range fakes {
 		l, err := net.Listen("tcp", "127.0.0.1:0")

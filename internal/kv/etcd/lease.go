@@ -16,7 +16,7 @@ import (
 // was lost has no keys and expires by itself.
 func (s *Store) Grant(ctx context.Context, ttl time.Duration) (kv.Lease, error) {
 	r, err := callAny(ctx, s, opGrant, func(ctx context.Context, m *member) (*pb.LeaseGrantResponse, error) {
-		return pb.NewLeaseClient(m.conn).LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: int64(math.Ceil(ttl.Seconds()))})
+		return pb.NewLeaseClient(m.conn.Load()).LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: int64(math.Ceil(ttl.Seconds()))})
 	})
 	return kv.Lease(r.GetID()), err
 }
@@ -66,7 +66,7 @@ func (s *Store) Renew(ctx context.Context, l kv.Lease) error {
 
 func (s *Store) renewThrough(ctx context.Context, m *member, l kv.Lease) error {
 	r, err := callMember(ctx, s, m, opRenew, func(ctx context.Context, m *member) (*pb.LeaseKeepAliveResponse, error) {
-		stream, err := pb.NewLeaseClient(m.conn).LeaseKeepAlive(ctx)
+		stream, err := pb.NewLeaseClient(m.conn.Load()).LeaseKeepAlive(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -89,7 +89,7 @@ func (s *Store) renewThrough(ctx context.Context, m *member, l kv.Lease) error {
 // Revoke implements kv.Store.
 func (s *Store) Revoke(ctx context.Context, l kv.Lease) error {
 	_, err := callAny(ctx, s, opRevoke, func(ctx context.Context, m *member) (*pb.LeaseRevokeResponse, error) {
-		return pb.NewLeaseClient(m.conn).LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: int64(l)})
+		return pb.NewLeaseClient(m.conn.Load()).LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: int64(l)})
 	})
 	if errors.Is(err, kv.ErrLeaseExpired) {
 		return nil

@@ -23,6 +23,9 @@ const (
 	warningShare = 1.0 / 2
 
 	warningInterval = 10 * time.Minute
+
+	// defaultQuota is that of an etcd without --quota-backend-bytes.
+	defaultQuota = 2 << 30
 )
 
 // Maintenance configures Store.Maintain.
@@ -70,6 +73,9 @@ func (m *maintainer) checkSpace(ctx context.Context) (used float64) {
 	wg.Wait()
 	for i, status := range statuses {
 		url := m.members[i].url
+		if status != nil && status.DbSizeQuota == 0 {
+			status.DbSizeQuota = defaultQuota // early 3.6 releases report the default as 0
+		}
 		m.metrics.setSpace(url, status)
 		if status.GetDbSizeQuota() <= 0 {
 			continue
@@ -98,7 +104,7 @@ func (m *maintainer) compact(ctx context.Context, crowded bool) {
 		return
 	}
 	_, err = callAny(ctx, m.Store, opCompact, func(ctx context.Context, m *member) (*pb.CompactionResponse, error) {
-		r, err := pb.NewKVClient(m.conn).Compact(ctx, &pb.CompactionRequest{Revision: revision})
+		r, err := pb.NewKVClient(m.conn.Load()).Compact(ctx, &pb.CompactionRequest{Revision: revision})
 		if errors.Is(rpctypes.Error(err), rpctypes.ErrCompacted) { // by etcd itself or another client
 			return &pb.CompactionResponse{Header: current.GetHeader()}, nil
 		}

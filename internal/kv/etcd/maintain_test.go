@@ -9,6 +9,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 )
 
 // maintain runs Maintain on an etcd that makes one revision per second, and returns a
@@ -29,7 +33,7 @@ func maintain(t *testing.T, m *slowMember, o Maintenance) (run func(time.Duratio
 func TestCompactionKeepsTheRetention(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var controller atomic.Bool
-		m := &slowMember{}
+		m := &slowMember{quota: 100}
 		run := maintain(t, m, Maintenance{Retention: 5 * time.Minute, IsController: controller.Load})
 		want := func(when string, revision int64) {
 			t.Helper()
@@ -58,13 +62,31 @@ func TestCompactionKeepsTheRetention(t *testing.T) {
 
 func TestCompactionCanBeTurnedOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &slowMember{}
+		m := &slowMember{quota: 100}
 		m.used.Store(90)
 		maintain(t, m, Maintenance{IsController: func() bool { return true }})(10 * time.Minute)
 		if got := m.compacted.Load(); got != 0 {
 			t.Errorf("got a compaction at revision %d, want none", got)
 		}
 	})
+}
+
+func TestQuotaOfZeroMeansTheDefault(t *testing.T) {
+	// A negative quota turns etcd's limit off.
+	for reported, want := range map[int64]struct{ quota, used float64 }{0: {2 << 30, 0.75}, 6 << 30: {6 << 30, 0.25}, -1: {}} {
+		synctest.Test(t, func(t *testing.T) {
+			fake := &slowMember{quota: reported}
+			fake.used.Store(3 << 29)
+			core, warnings := observer.New(zap.WarnLevel)
+			m := &maintainer{Store: newVirtualStore(t, fake), warned: map[string]time.Time{}}
+			m.log = zap.New(core)
+			used := m.checkSpace(t.Context())
+			quota := testutil.ToFloat64(m.metrics.quota.WithLabelValues(m.members[0].url))
+			if used != want.used || quota != want.quota || (warnings.Len() > 0) != (want.used > warningShare) {
+				t.Errorf("quota %d: got %v of %v and %d warnings, want %+v", reported, used, quota, warnings.Len(), want)
+			}
+		})
+	}
 }
 
 func TestReadPassword(t *testing.T) {

@@ -24,14 +24,17 @@ import (
 
 // member is the connection to one etcd server.
 type member struct {
-	url    string
-	conn   *grpc.ClientConn
-	failed atomic.Bool // the last call found the member unavailable
-	slow   atomic.Bool // the last call took longer than slowAfter
-	login  login
+	url   string
+	dial  func() (*grpc.ClientConn, error)
+	conn  atomic.Pointer[grpc.ClientConn] // replaced if it goes silent
+	login login
+
+	failed   atomic.Bool // the last call found the member unavailable
+	slow     atomic.Bool // the last call took longer than slowAfter
+	checking atomic.Bool // checkConnection is running
 }
 
-func newMember(endpoint string, config *tls.Config) (*member, error) {
+func newMember(endpoint string, config *tls.Config, extra ...grpc.DialOption) (*member, error) {
 	u, err := url.Parse(endpoint)
 	if err != nil {
 		return nil, err
@@ -40,7 +43,8 @@ func newMember(endpoint string, config *tls.Config) (*member, error) {
 	if u.Scheme == "https" {
 		transport = credentials.NewTLS(config)
 	}
-	conn, err := grpc.NewClient("passthrough:///"+net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "2379")),
+	target := "passthrough:///" + net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "2379"))
+	options := append(extra,
 		grpc.WithTransportCredentials(transport),
 		grpc.WithNoProxy(),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)),
@@ -50,11 +54,15 @@ func newMember(endpoint string, config *tls.Config) (*member, error) {
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 2, Jitter: 0.2, MaxDelay: 500 * time.Millisecond},
 			MinConnectTimeout: minTimeout,
 		}))
-	return &member{url: endpoint, conn: conn, login: login{renewing: semaphore.NewWeighted(1)}}, err
+	m := &member{url: endpoint, login: login{renewing: semaphore.NewWeighted(1)}}
+	m.dial = func() (*grpc.ClientConn, error) { return grpc.NewClient(target, options...) }
+	conn, err := m.dial()
+	m.conn.Store(conn)
+	return m, err
 }
 
 func (m *member) available() bool {
-	return !m.failed.Load() && m.conn.GetState() == connectivity.Ready
+	return !m.failed.Load() && m.conn.Load().GetState() == connectivity.Ready
 }
 
 // pick returns the current member, or else the next one that responds quickly. If there is

@@ -26,7 +26,7 @@ type Store struct {
 	metrics *metrics
 
 	user, passwordFile string
-	authLog            *zap.Logger // unlike log, also in use during Connect
+	connLog            *zap.Logger // unlike log, also in use during Connect
 
 	patience  atomic.Int64  // how long a call may take before etcd is probed
 	clusterID atomic.Uint64 // from the first response
@@ -62,7 +62,7 @@ func (s *Store) List(ctx context.Context, prefix string) ([]kv.Entry, kv.Revisio
 
 func rangeRequest(req *pb.RangeRequest) request[*pb.RangeResponse] {
 	return func(ctx context.Context, m *member) (*pb.RangeResponse, error) {
-		return pb.NewKVClient(m.conn).Range(ctx, req)
+		return pb.NewKVClient(m.conn.Load()).Range(ctx, req)
 	}
 }
 
@@ -93,7 +93,7 @@ func (s *Store) Close() (err error) {
 		return nil
 	}
 	for _, m := range s.members {
-		err = errors.Join(err, m.conn.Close())
+		err = errors.Join(err, m.conn.Load().Close())
 	}
 	return err
 }

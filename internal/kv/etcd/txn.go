@@ -43,7 +43,7 @@ func (s *Store) sendTxn(ctx context.Context, t kv.Txn) (*pb.TxnResponse, error) 
 		req.Compare = append(req.Compare, s.encodeCond(c))
 	}
 	send := func(ctx context.Context, m *member) (*pb.TxnResponse, error) {
-		return pb.NewKVClient(m.conn).Txn(ctx, req)
+		return pb.NewKVClient(m.conn.Load()).Txn(ctx, req)
 	}
 	if slices.ContainsFunc(t.Then, isWrite) || slices.ContainsFunc(t.Else, isWrite) {
 		return callOrAbandon(ctx, s, s.pick(), opWrite, send)

@@ -76,7 +76,7 @@ func (s *Store) openWatch(ctx context.Context, m *member, prefix string, after k
 			return nil, err
 		}
 	}
-	stream, err := pb.NewWatchClient(m.conn).Watch(withToken(requireLeader(ctx), m.login.token.Load()))
+	stream, err := pb.NewWatchClient(m.conn.Load()).Watch(withToken(requireLeader(ctx), m.login.token.Load()))
 	if err != nil {
 		return nil, translate(err)
 	}
