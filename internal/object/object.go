@@ -44,6 +44,8 @@ var (
 	// ErrUnavailable marks a failure that a repeated request may not have: an overloaded or
 	// unreachable store, or an upload that was damaged in transit.
 	ErrUnavailable = errors.New("object store unavailable")
+	// ErrThrottled marks an ErrUnavailable with which the store asks for fewer requests.
+	ErrThrottled = errors.New("the object store throttles requests")
 	// ErrFull means that the store rejected a Put for lack of space or quota.
 	ErrFull = errors.New("the bucket is full")
 )

@@ -41,6 +41,14 @@ func Background(ctx context.Context) context.Context {
 	return context.WithValue(ctx, backgroundKey{}, true)
 }
 
+type throttledKey struct{}
+
+// OnThrottled makes the calls with the returned context run notify after each attempt that
+// fails with object.ErrThrottled. The caller otherwise sees only the last attempt.
+func OnThrottled(ctx context.Context, notify func()) context.Context {
+	return context.WithValue(ctx, throttledKey{}, notify)
+}
+
 // Bucket applies the policy to another bucket.
 type Bucket struct {
 	store                  object.Bucket
@@ -126,6 +134,11 @@ func (op *operation) newCall(ctx context.Context) *call {
 func (c *call) run(attempt func() error) error {
 	for {
 		err := c.try(attempt)
+		if errors.Is(err, object.ErrThrottled) {
+			if notify, ok := c.ctx.Value(throttledKey{}).(func()); ok {
+				notify()
+			}
+		}
 		if !c.backOff(err) {
 			return err
 		}

@@ -80,6 +80,8 @@ func (e *responseError) Is(target error) bool {
 	switch {
 	case full:
 		return target == object.ErrFull
+	case target == object.ErrThrottled:
+		return e.status == http.StatusTooManyRequests || e.Code == "SlowDown"
 	case target != object.ErrUnavailable, e.status == http.StatusNotImplemented:
 		return false
 	case e.status >= http.StatusInternalServerError, e.status == http.StatusTooManyRequests, e.status == http.StatusRequestTimeout:

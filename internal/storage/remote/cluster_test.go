@@ -18,6 +18,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/kv"
 	"kaasd/internal/kv/kvtest"
+	"kaasd/internal/object"
 	"kaasd/internal/object/objecttest"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/remote/wal"
@@ -33,6 +34,8 @@ type cluster struct {
 	config  storage.Config
 	nodes   atomic.Int32
 	epoch   atomic.Int32
+
+	wrapBucket func(object.Bucket) object.Bucket // if set, applies to the next nodes
 }
 
 // node is one incarnation of a broker.
@@ -93,6 +96,9 @@ func (c *cluster) open() *node {
 	o := c.options
 	if o.KV, o.Bucket = n.kv, n.bucket; o.FS == nil {
 		o.FS = vfs.Memory()
+	}
+	if c.wrapBucket != nil {
+		o.Bucket = c.wrapBucket(o.Bucket)
 	}
 	var err error
 	n.Store, err = New(o, zap.NewNop(), nil)

@@ -21,6 +21,10 @@ const (
 	uploadsPerHedge = 10
 	maxHedgeCredit  = maxUploads * uploadsPerHedge
 
+	// Early hedges stop for this long after the store has throttled an upload. R2 and GCS
+	// accept one write per name and second, so there they only cause errors.
+	hedgePause = 10 * time.Minute
+
 	averagedUploads = 16
 )
 
@@ -29,6 +33,8 @@ type uploadTiming struct {
 	average time.Duration // moving
 	samples int           // at most averagedUploads
 	credit  int           // uploads that no early hedge has spent
+
+	pausedUntil time.Time // no early hedge starts before it
 }
 
 // observe records a completed upload.
@@ -52,8 +58,8 @@ func (t *uploadTiming) hedgeDelays() (early, late time.Duration) {
 }
 
 // spendEarlyHedge reports whether the budget allows an early hedge, and charges it if so.
-func (t *uploadTiming) spendEarlyHedge() bool {
-	if t.credit < uploadsPerHedge {
+func (t *uploadTiming) spendEarlyHedge(now time.Time) bool {
+	if t.credit < uploadsPerHedge || now.Before(t.pausedUntil) {
 		return false
 	}
 	t.credit -= uploadsPerHedge

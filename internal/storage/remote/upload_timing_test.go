@@ -1,12 +1,18 @@
 package remote
 
 import (
+	"context"
+	"errors"
+	"io"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"kaasd/internal/fault"
+	"kaasd/internal/object"
 	"kaasd/internal/object/objecttest"
+	"kaasd/internal/object/retry"
 	"kaasd/internal/storage"
 )
 
@@ -81,6 +87,44 @@ func TestOneUploadInTenIsHedgedEarly(t *testing.T) {
 		equal(c, "hedges of 200 uploads, a quarter of which are slow", hedges(200), 19)
 		n.warmUp(l, 500, time.Millisecond)
 		equal(c, "hedges after a calm period", hedges(200), 19+maxUploads)
+	})
+}
+
+// oneWritePerSecond is a store that throttles repeated writes of a name.
+type oneWritePerSecond struct {
+	object.Bucket
+	started   sync.Map // name to time.Time
+	throttled atomic.Int64
+}
+
+func (b *oneWritePerSecond) Put(ctx context.Context, name string, content io.ReaderAt, size int64) error {
+	if first, repeated := b.started.LoadOrStore(name, time.Now()); repeated && time.Since(first.(time.Time)) < time.Second {
+		b.throttled.Add(1)
+		return errors.Join(object.ErrUnavailable, object.ErrThrottled)
+	}
+	return b.Bucket.Put(ctx, name, content, size)
+}
+
+func TestThrottlingPausesEarlyHedges(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		store := &oneWritePerSecond{}
+		c.wrapBucket = func(b object.Bucket) object.Bucket {
+			store.Bucket = b
+			return retry.Wrap(store, nil)
+		}
+		n := c.start()
+		l := n.own(0)
+		isThrottled := func() bool {
+			n.warmUp(l, 2*uploadsPerHedge, time.Millisecond)
+			before := store.throttled.Load()
+			n.delayCalls(200 * time.Millisecond)
+			c.commit(l, "a")
+			return store.throttled.Load() > before
+		}
+		equal(c, "the first slow upload is throttled", isThrottled(), true)
+		equal(c, "the next one is throttled", isThrottled(), false)
+		time.Sleep(hedgePause)
+		equal(c, "one after the pause is throttled", isThrottled(), true)
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"kaasd/internal/codec/record"
 	"kaasd/internal/ctxtime"
+	"kaasd/internal/object/retry"
 	"kaasd/internal/storage/remote/spool"
 	"kaasd/internal/storage/remote/wal"
 )
@@ -170,7 +171,7 @@ func (s *session) saveMetadata() (saved bool) {
 // delays all later commits, so others race it. None reads o after put has returned.
 func (w *writer) put(o *wal.Object) bool {
 	s := w.session
-	ctx, cancel := context.WithCancel(s.ctx)
+	ctx, cancel := context.WithCancel(retry.OnThrottled(s.ctx, w.pauseEarlyHedges))
 	defer cancel()
 	var stored atomic.Bool
 	attempt := func() {
@@ -203,7 +204,13 @@ func (w *writer) put(o *wal.Object) bool {
 func (w *writer) spendEarlyHedge() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.timing.spendEarlyHedge()
+	return w.timing.spendEarlyHedge(time.Now())
+}
+
+func (w *writer) pauseEarlyHedges() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.timing.pausedUntil = time.Now().Add(hedgePause)
 }
 
 // writerStats is a snapshot of a writer. It is zero once the session has stopped.
