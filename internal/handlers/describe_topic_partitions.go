@@ -133,12 +133,12 @@ func (c *call) describePartitions(t *metadata.Topic, first, end int32) message.D
 	topic := newPageTopic(t.Name, kafka.NoError)
 	topic.TopicID, topic.TopicAuthorizedOperations = t.ID, c.operations(kafka.TopicResource(t.Name))
 	topic.IsInternal = isDerived(t)
-	assignment := c.h.assignments(t)
+	assignment := c.assignments(t)
 	for i := first; i < end; i++ {
 		a := assignment(i)
 		topic.Partitions = append(topic.Partitions, message.DescribeTopicPartitionsResponsePartition{
 			PartitionIndex: i, LeaderID: int32(a.Leader), LeaderEpoch: a.LeaderEpoch, ReplicaNodes: a.Replicas, IsrNodes: a.ISR,
-			EligibleLeaderReplicas: []int32{}, LastKnownELR: []int32{},
+			EligibleLeaderReplicas: []int32{}, LastKnownELR: []int32{}, OfflineReplicas: offlineReplicas(a),
 		})
 	}
 	return topic

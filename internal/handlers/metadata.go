@@ -214,11 +214,12 @@ func (c *call) describeTopic(t *metadata.Topic, req *message.MetadataRequest) me
 		topic.TopicAuthorizedOperations = c.operations(kafka.TopicResource(t.Name))
 	}
 	topic.Partitions = make([]message.MetadataResponsePartition, t.Partitions)
-	assignment := c.h.assignmentsInRack(t)
+	assignment := c.assignmentsInRack(t)
 	for i := range topic.Partitions {
 		a := assignment(int32(i))
 		topic.Partitions[i] = message.MetadataResponsePartition{
 			PartitionIndex: int32(i), LeaderID: int32(a.Leader), LeaderEpoch: a.LeaderEpoch, ReplicaNodes: a.Replicas, IsrNodes: a.ISR,
+			OfflineReplicas: offlineReplicas(a),
 		}
 	}
 	return topic

@@ -20,6 +20,9 @@ import (
 // keep such a change and ignore it.
 const recordPrefix = "static/"
 
+// rackProperty is in a record too, so that the rack of a stopped broker is known.
+const rackProperty = "broker.rack"
+
 // The deletion settings that are not Kafka properties. A cluster adds them to
 // Options.Properties, in the format of time.Duration.
 const (
@@ -83,6 +86,9 @@ func (o *Options) ownRecord() map[string]string {
 		}
 	}
 	record["log.retention.ms"] = static.TopicValue("retention.ms", nil) // may be set in minutes or hours
+	if rack := o.Properties[rackProperty]; rack != "" {
+		record[rackProperty] = rack
+	}
 	return record
 }
 
@@ -97,6 +103,26 @@ func (m *Image) recordedBrokers() []kafka.BrokerID {
 	}
 	slices.Sort(ids)
 	return ids
+}
+
+// KnownBrokers returns the rack of each broker of a cluster, running or not. A stopped broker
+// is known until MaintainDeletionSettings removes its record.
+func (m *Image) KnownBrokers() map[kafka.BrokerID]string {
+	racks := map[kafka.BrokerID]string{}
+	for _, id := range m.recordedBrokers() {
+		racks[id] = m.brokers[recordName(id)][rackProperty]
+	}
+	return racks
+}
+
+// deletesAlike reports whether two records have the same deletion settings.
+func deletesAlike(a, b map[string]string) bool {
+	for name := range deletionSettings {
+		if a[name] != b[name] {
+			return false
+		}
+	}
+	return true
 }
 
 func recordName(id kafka.BrokerID) string { return recordPrefix + strconv.Itoa(int(id)) }

@@ -86,7 +86,7 @@ func (m *Image) obsoleteRecords(absentSince map[kafka.BrokerID]time.Time, now ti
 			continue
 		}
 		outvoted := majorityLive && now.Sub(since) >= m.GCDuration(GCDelay)
-		redundant := now.Sub(since) >= minorityWait && maps.Equal(m.brokers[recordName(id)], m.opts.record)
+		redundant := now.Sub(since) >= minorityWait && deletesAlike(m.brokers[recordName(id)], m.opts.record)
 		if outvoted || redundant {
 			changes = append(changes, BrokerConfigsSet{Broker: recordName(id)})
 		}

@@ -56,12 +56,12 @@ func TestResponsesNameTheRacks(t *testing.T) {
 
 func TestMetadataListsReplicasInTheLeadersRack(t *testing.T) {
 	t.Parallel()
-	c := brokertest.StartCluster(t, 4, inRacks("a", "b", "a", ""))
+	c := brokertest.StartCluster(t, 5, inRacks("a", "b", "a", "b", "a"))
 	p := dial(t, c.Broker(1).Plain)
-	_, err := kadm.NewClient(newClient(t, c.Broker(1).Plain)).CreateTopic(t.Context(), 4, 3, nil, "t")
+	_, err := kadm.NewClient(newClient(t, c.Broker(1).Plain)).CreateTopic(t.Context(), 5, 3, nil, "t")
 	noErrors(t, err)
 	c.AwaitBalance()
-	want := map[int32][]int32{1: {1, 3}, 2: {2}, 3: {3, 1}, 4: {4}}
+	want := map[int32][]int32{1: {1, 3}, 2: {2, 4}, 3: {3, 5}, 4: {4, 2}, 5: {5, 1}}
 	for _, got := range call[message.MetadataResponse](p, 12, &message.MetadataRequest{}).Topics[0].Partitions {
 		if got.LeaderID < 0 || !slices.Equal(got.ReplicaNodes, want[got.LeaderID]) || !slices.Equal(got.IsrNodes, got.ReplicaNodes) {
 			t.Errorf("Metadata: got %+v, want the replicas %v", got, want[got.LeaderID])
@@ -70,6 +70,14 @@ func TestMetadataListsReplicasInTheLeadersRack(t *testing.T) {
 	described := call[message.DescribeTopicPartitionsResponse](p, 0, &message.DescribeTopicPartitionsRequest{ResponsePartitionLimit: 4})
 	if got := described.Topics[0].Partitions[0]; len(got.ReplicaNodes) != 3 {
 		t.Errorf("DescribeTopicPartitions: got %+v, want three replicas", got)
+	}
+
+	c.Stop(4)
+	c.AwaitBalance()
+	for _, got := range call[message.MetadataResponse](p, 12, &message.MetadataRequest{}).Topics[0].Partitions {
+		if got.LeaderID < 0 || !slices.Equal(got.ReplicaNodes, want[got.LeaderID]) || slices.Contains(got.IsrNodes, 4) {
+			t.Errorf("without broker 4: got %+v, want the replicas %v", got, want[got.LeaderID])
+		}
 	}
 }
 

@@ -34,3 +34,27 @@ func TestClusterListsTheRequestedReplicas(t *testing.T) {
 		return len(got) == 1 && len(got[0].ReplicaNodes) == 3 && got[0].ReplicaNodes[0] == got[0].LeaderID
 	})
 }
+
+func TestStoppedBrokerShrinksOnlyTheISR(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 3)
+	_, err := kadm.NewClient(newClient(t, c.Broker(1).Plain)).CreateTopic(t.Context(), 3, 3, nil, "t")
+	noErrors(t, err)
+	c.Stop(3)
+	c.Stop(1)
+	c.Start(1) // it has never seen broker 3 run
+	c.AwaitBalance()
+	p := dial(t, c.Broker(1).Plain)
+	want := map[int32]string{1: "[1 2 3] [1 2] [3]", 2: "[2 1 3] [2 1] [3]"}
+	for _, got := range call[message.MetadataResponse](p, 12, &message.MetadataRequest{}).Topics[0].Partitions {
+		if fmt.Sprint(got.ReplicaNodes, got.IsrNodes, got.OfflineReplicas) != want[got.LeaderID] {
+			t.Errorf("Metadata: got %+v, want %s", got, want[got.LeaderID])
+		}
+	}
+	req := &message.DescribeTopicPartitionsRequest{ResponsePartitionLimit: 3}
+	for _, got := range call[message.DescribeTopicPartitionsResponse](p, 0, req).Topics[0].Partitions {
+		if fmt.Sprint(got.ReplicaNodes, got.IsrNodes, got.OfflineReplicas) != want[got.LeaderID] {
+			t.Errorf("DescribeTopicPartitions: got %+v, want %s", got, want[got.LeaderID])
+		}
+	}
+}
