@@ -29,7 +29,8 @@ type entry struct {
 	items    []string // non-nil for a YAML list
 	location string   // file:line
 	yaml     bool
-	rank     int // among the names of a setting, a lower rank wins
+	joined   string // a YAML value that has absorbed the next item of a list
+	rank     int    // among the names of a setting, a lower rank wins
 }
 
 // label identifies the entry at the start of a message.

@@ -149,6 +149,7 @@ func (l *loader) assign(entries []entry) (rest []entry) {
 			continue
 		}
 		if e, err := m.resolve(e); l.check(err) {
+			l.warnAboutJoinedItems(m.setting, e)
 			l.set(m.setting.Key, e)
 		}
 	}

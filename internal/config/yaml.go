@@ -49,6 +49,7 @@ func (e *entry) setYAMLValue(n *yaml.Node) error {
 	case textfile.IsNull(n):
 	case n.Kind == yaml.ScalarNode:
 		e.text = strings.TrimSpace(n.Value)
+		e.noteJoined(n)
 	case n.Kind == yaml.SequenceNode:
 		e.items = []string{}
 		for _, item := range n.Content {
@@ -56,10 +57,24 @@ func (e *entry) setYAMLValue(n *yaml.Node) error {
 				return e.errorf("list items must be plain values")
 			}
 			e.items = append(e.items, item.Value)
+			e.noteJoined(item)
 		}
 		e.text = strings.Join(e.items, ",")
 	default:
 		return e.errorf("nested keys are not supported (use flat keys, such as quota.model: user)")
 	}
 	return nil
+}
+
+func (e *entry) noteJoined(n *yaml.Node) {
+	if e.joined == "" && textfile.JoinsItems(n) {
+		e.joined = n.Value
+	}
+}
+
+// warnAboutJoinedItems takes an entry that resolve has found free of secrets.
+func (l *loader) warnAboutJoinedItems(s Setting, e entry) {
+	if e.joined != "" && s.Type == TypeList && !s.Secret {
+		l.warnf("%s: %q %s", e.label(), e.joined, textfile.JoinedItemsHint)
+	}
 }

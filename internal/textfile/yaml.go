@@ -56,6 +56,18 @@ func ParseYAMLStream(text []byte, maxValues int) ([]*yaml.Node, error) {
 // IsNull reports whether n is an omitted value, ~ or null.
 func IsNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null" }
 
+// JoinedItemsHint explains a value for which JoinsItems is true.
+const JoinedItemsHint = `is one value (give each "-" of the list the same indentation, or quote the value)`
+
+// JoinsItems reports whether n looks like several items of a list. YAML reads an item that
+// is indented more than the one above as its continuation, which yields "a - b".
+func JoinsItems(n *yaml.Node) bool {
+	const explicit = yaml.SingleQuotedStyle | yaml.DoubleQuotedStyle | yaml.LiteralStyle | yaml.FoldedStyle
+	return n.Kind == yaml.ScalarNode && n.Style&explicit == 0 && joinedItem.MatchString(n.Value)
+}
+
+var joinedItem = regexp.MustCompile(`\s-(\s|$)`)
+
 func decodeYAML(r io.Reader) ([]*yaml.Node, error) {
 	var docs []*yaml.Node
 	decoder := yaml.NewDecoder(r)

@@ -23,7 +23,8 @@ type config struct {
 	tls       *tls.Config          // nil for plain HTTP
 	pair      *certificate.KeyPair // nil for plain HTTP
 	clientCAs certificate.CABundle
-	sans      bool // client_allowed_sans is set
+	sans      bool   // client_allowed_sans is set
+	joinedSAN string // an item of it that has absorbed the next one
 	headers   map[string]string
 	users     map[string][]byte // bcrypt hashes by username; empty disables basic auth
 	decoyHash []byte            // verified for unknown users, so that they take as long as real ones

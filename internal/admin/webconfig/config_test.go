@@ -257,6 +257,24 @@ func TestOpenWarnsOfUnrestrictedAccess(t *testing.T) {
 	}
 }
 
+func TestOpenWarnsOfAnIndentedName(t *testing.T) {
+	path := besideCertificates(t)
+	put(t, path, `tls_server_config:
+  cert_file: tls.crt
+  key_file: tls.key
+  client_ca_file: ca.crt
+  client_auth_type: RequireAndVerifyClientCert
+  client_allowed_sans:
+    - a.example
+     - b.example
+`)
+	core, lines := observer.New(zap.WarnLevel)
+	mustOpen(t, path, zap.New(core))
+	if lines.FilterField(zap.String("name", "a.example - b.example")).Len() != 1 {
+		t.Errorf("got %v, want a warning about the joined names", lines.All())
+	}
+}
+
 func TestFileLayouts(t *testing.T) {
 	text := "basic_auth_users:\n" + hashed(t, "prom", "right")
 	for name, saved := range map[string]string{

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -80,6 +81,11 @@ func (c *config) loadTLS(read watch.ReadFunc, content []byte, settings *tlsSetti
 	}
 	tlsConfig.Certificates = []tls.Certificate{c.pair.TLS}
 	c.sans = settings.AllowedSANs != nil
+	for _, name := range settings.AllowedSANs {
+		if strings.Contains(name, " - ") { // no kind of SAN has a space
+			c.joinedSAN = name
+		}
+	}
 	c.tls = tlsConfig
 	return nil
 }
@@ -177,6 +183,10 @@ func (c *config) logProblems(log *zap.Logger, path string, now time.Time) {
 	}
 	if err := c.pair.CheckValidity(now); err != nil {
 		log.Error("the HTTP endpoints serve a certificate that clients will reject", zap.String("file", path), zap.Error(err))
+	}
+	if c.joinedSAN != "" {
+		log.Warn(`client_allowed_sans: several items are read as one name (give each "-" of the list the same indentation)`,
+			zap.String("file", path), zap.String("name", c.joinedSAN))
 	}
 	if c.verifiesClients() {
 		c.clientCAs.LogProblems(log.With(zap.String("config", path)), now)

@@ -6,6 +6,8 @@ import (
 	"unicode"
 
 	"go.yaml.in/yaml/v3"
+
+	"kaasd/internal/textfile"
 )
 
 var (
@@ -33,6 +35,8 @@ func (n node) checkName() {
 	invisible := func(r rune) bool { return !unicode.IsPrint(r) }
 	unquoted := n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) == 0
 	switch name := n.Value; {
+	case textfile.JoinsItems(n.Node):
+		n.warn("%q %s", name, textfile.JoinedItemsHint)
 	case strings.Trim(name, quotes) != name:
 		n.warn(`the typographic quotes are part of the name %+q (use " instead)`, name)
 	case strings.ContainsFunc(name, invisible) || strings.TrimSpace(name) != name:

@@ -28,3 +28,27 @@ func TestWarningsAboutTypos(t *testing.T) {
 		}
 	}
 }
+
+func TestWarningAboutAnIndentedItem(t *testing.T) {
+	const joined = "\n    - loader\n     - indexer"
+	for text, want := range map[string]bool{
+		"exempt:\n  users:" + joined:                             true,
+		"exempt:\n  client_ids:" + joined:                        true,
+		"pools:\n- name: a\n  users:" + joined:                   true,
+		"exempt:\n  users:\n    - loader\n\n     - indexer":      true,
+		"exempt:\n  users:\n    - loader-1\n    - -indexer":      false,
+		"exempt:\n  users:\n    - 'loader - indexer'\n    - etl": false,
+	} {
+		p, err := parse("version: 1\n" + text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := strings.Join(p.Warnings(), "\n")
+		if (got != "") != want || want && !strings.Contains(got, `- indexer" is one value`) {
+			t.Errorf("%q: got %q, want a warning: %v", text, got, want)
+		}
+	}
+	if _, err := parse("version: 1\npools:\n- name: a\n  users: [a]\n  topics:" + joined); err == nil {
+		t.Error("joined topic names were accepted")
+	}
+}
