@@ -95,6 +95,7 @@ func (b *Broker) openHandlers() error {
 	o.FetchSessionMemory = b.cfg.Budgets().FetchSessions
 	o.Mechanisms, o.MaxRequest = b.cfg.SASLMechanisms, b.cfg.Network.MaxRequestBytes
 	o.LogDir, o.CertificateNames, o.SessionLifetime = b.logDir(), b.cfg.TLS.Names, b.cfg.SessionLifetime
+	o.CertificateMatch = b.cfg.TLS.Match
 	o.EntryRequiredFor = b.cfg.CredentialsRequiredFor
 	o.FailedLoginsPerIP = b.cfg.Network.FailedLoginsPerIP
 	o.DecompressionBytes = b.cfg.Budgets().Decompression

@@ -140,6 +140,8 @@ type TLS struct {
 	// Names maps certificate subjects to usernames
 	// (ssl.principal.mapping.rules).
 	Names *auth.MappingRules
+	// Match is one of handlers.CertificateMatches (tls.client.match).
+	Match string
 }
 
 // ClientAuthOf returns a listener's client certificate policy. As in Kafka, the
@@ -216,7 +218,7 @@ func Default() Broker {
 		SASLMechanisms:  []string{"SCRAM-SHA-512"},
 		OAuth:           oauth.DefaultOptions(),
 		Delegation:      delegation.DefaultOptions(),
-		TLS:             TLS{MinVersion: "1.2", ClientAuth: certificate.None, Names: auth.DefaultMapping()},
+		TLS:             TLS{MinVersion: "1.2", ClientAuth: certificate.None, Names: auth.DefaultMapping(), Match: handlers.MatchAndWarn},
 		HTTP:            HTTP{Listen: "localhost:9404", MaxConnections: admin.MaxConnections},
 		Storage:         Storage{Flush: storage.FlushInterval, Options: segment.DefaultOptions()},
 		Network:         Network{Options: server.DefaultOptions(), FailedLoginsPerIP: auth.DefaultFailuresPerIP},

@@ -14,6 +14,7 @@ import (
 	"kaasd/internal/auth"
 	"kaasd/internal/auth/oauth"
 	"kaasd/internal/certificate"
+	"kaasd/internal/handlers"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
@@ -100,6 +101,8 @@ func tlsSettings() []Setting {
 		newSetting("ssl.principal.mapping.rules", TypeList, func(c *Config) **auth.MappingRules { return &c.TLS.Names }, auth.ParseMappingRules, nil).
 			defaultText("DEFAULT").inKafka().
 			help("rules that map a certificate subject to a username: RULE:pattern/replacement/ or DEFAULT; the first match applies"),
+		choiceSetting("tls.client.match", handlers.CertificateMatches, func(c *Config) *string { return &c.TLS.Match }).
+			help("whether tlsCN alice also matches a longer subject such as CN=alice,O=other: warn (yes, with a warning), common-name (yes) or subject (no)"),
 	}
 }
 

@@ -9,6 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
 	"kaasd/internal/auth"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/credstore"
@@ -102,6 +105,39 @@ func TestPrincipalOfACertificate(t *testing.T) {
 			}
 			p.get(kafka.KeyMetadata, 1, &message.MetadataRequest{}, &message.MetadataResponse{})
 		})
+	}
+}
+
+func TestLongerSubjects(t *testing.T) {
+	const users = `{"users":[{"username":"alice","authType":"tls","tlsCN":"alice"},
+		{"username":"bob","authType":"tls","tlsCN":"CN=bob,O=Shop"}]}`
+	longer := pkix.Name{CommonName: "alice", Organization: []string{"Other"}}
+	bob := pkix.Name{CommonName: "bob", Organization: []string{"Shop"}}
+	for _, tt := range []struct {
+		match    string
+		subject  pkix.Name
+		want     string
+		warnings int
+	}{
+		{MatchAndWarn, longer, "alice", 1},
+		{MatchAndWarn, pkix.Name{CommonName: "alice"}, "alice", 0},
+		{MatchAndWarn, bob, "bob", 0},
+		{MatchCommonName, longer, "alice", 0},
+		{MatchSubject, longer, "CN=alice,O=Other", 0},
+		{MatchSubject, pkix.Name{CommonName: "alice"}, "alice", 0},
+		{MatchSubject, bob, "bob", 0},
+		{MatchSubject, pkix.Name{CommonName: "CN=bob,O=Shop"}, `CN=CN\=bob\,O\=Shop`, 0},
+	} {
+		r := newFixture(t, func(s *setup) { s.credentials, s.CertificateMatch = users, tt.match })
+		core, logs := observer.New(zap.WarnLevel)
+		r.log = zap.New(core)
+		p, err := r.connectTLS(sslListener, clientCertState(t, tt.subject))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := p.principal(); got != tt.want || logs.Len() != tt.warnings {
+			t.Errorf("%s, %v: got %q and %d warnings, want %q and %d", tt.match, tt.subject, got, logs.Len(), tt.want, tt.warnings)
+		}
 	}
 }
 

@@ -43,6 +43,8 @@ type Options struct {
 	// CertificateNames maps certificate subjects to principals
 	// (ssl.principal.mapping.rules).
 	CertificateNames *auth.MappingRules
+	// CertificateMatch is one of CertificateMatches (tls.client.match). Empty means MatchAndWarn.
+	CertificateMatch string
 	// EntryRequiredFor lists the ExternalLogins whose user must be in the credentials
 	// file (credentials.required.for).
 	EntryRequiredFor []string
@@ -120,6 +122,7 @@ type Handlers struct {
 	denialLog      limit.LogLimiter
 	unsupportedLog limit.LogLimiter
 	rejectionLog   limit.LogLimiter
+	subjectLog     limit.LogLimiter
 	responseSlots  *semaphore.Weighted // limits concurrent work on large responses
 	fetchSlots     *semaphore.Weighted // separate, so that fetches do not queue behind admin requests
 	log            *zap.Logger
