@@ -77,7 +77,7 @@ func normalize(name string) string {
 }
 
 // commandVariables are the KAASD_ variables that are not settings.
-var commandVariables = []string{"KAASD_CONFIG", "KAASD_BOOTSTRAP_SERVER", imageVariable}
+var commandVariables = []string{"KAASD_CONFIG", "KAASD_BOOTSTRAP_SERVER", imageVariable, overridesVariable}
 
 // serviceLink matches the variables that Kubernetes injects for a Service, such
 // as KAASD_SERVICE_HOST and KAASD_PORT_9092_TCP_ADDR.

@@ -60,6 +60,7 @@ type loader struct {
 	sources     Sources
 	controllers []string // names of controller listeners
 	unreadFile  string   // a server.properties that only an image reads
+	soleFile    string   // a server.properties beside which Kafka would read no variables
 	errs        []error
 }
 
@@ -115,6 +116,9 @@ func (l *loader) load(entries []entry) (*Config, error) {
 	}
 	if err := l.Validate(); err != nil {
 		return nil, &Error{InFile: l.onlyFromFile(), Err: err}
+	}
+	if err := l.checkOverriddenFile(entries); err != nil {
+		return nil, err
 	}
 	l.warnAboutKafkaDefaults(rest)
 	return l.Config, nil
@@ -241,14 +245,20 @@ func (c *Config) Values() []Value {
 		if e.source == fromDefault && s.derive != nil {
 			e.text = s.derive(c)
 		}
-		if s.Secret && e.text != "" {
-			e.text = hidden
-		} else if u, err := url.Parse(e.text); err == nil && u.User != nil {
-			e.text = u.Redacted()
-		}
-		all = append(all, Value{s.Key, e.text, e.origin()})
+		all = append(all, Value{s.Key, s.redact(e.text), e.origin()})
 	}
 	return all
+}
+
+// redact returns a value of the setting as it may be printed.
+func (s Setting) redact(text string) string {
+	if s.Secret && text != "" {
+		return hidden
+	}
+	if u, err := url.Parse(text); err == nil && u.User != nil {
+		return u.Redacted()
+	}
+	return text
 }
 
 // WhenUnset describes what the broker does if key has no value. It may return "".

@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"path/filepath"
 	"slices"
 )
 
@@ -11,12 +12,17 @@ func (l *loader) readFiles() []entry {
 	named := cmp.Or(l.sources.File, l.sources.Env["KAASD_CONFIG"])
 	chosen := l.sources.File != "" || named != "" && named != DefaultFile
 	if chosen && l.Compat && named != DefaultFile {
-		return l.readOverDefaults(named) // kafka-server-start.sh FILE
+		l.soleFile = named // kafka-server-start.sh FILE
+		return l.readOverDefaults(named)
 	}
+	bitnami := l.bitnamiFile("server.properties")
 	if chosen {
+		if bitnami != "" && filepath.Clean(named) == bitnami {
+			l.soleFile = named
+		}
 		return l.readFile(named)
 	}
-	paths := []string{l.sources.root + "/mnt/shared/config/server.properties", l.bitnamiFile("server.properties")}
+	paths := []string{l.sources.root + "/mnt/shared/config/server.properties", bitnami}
 	if l.Compat {
 		paths = append(paths, l.sources.root+"/opt/kafka/config/server.properties")
 	}
@@ -25,6 +31,9 @@ func (l *loader) readFiles() []entry {
 		return l.readFile(named)
 	}
 	if l.sources.Env[imageVariable] != "" {
+		if paths[i] == bitnami {
+			l.soleFile = bitnami
+		}
 		return l.readOverDefaults(paths[i])
 	}
 	// On a host, the file may belong to a Kafka broker.

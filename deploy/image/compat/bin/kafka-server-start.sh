@@ -31,6 +31,8 @@ while [ $# -gt 0 ]; do
   key=${key//[.-]/_}
   unset "KAFKA_CFG_${key^^}"
   export "KAFKA_${key^^}=${property#*=}"
+  # Unlike other variables, this one is meant to replace the file's value.
+  export KAASD_OVERRIDES="${KAASD_OVERRIDES:-} KAFKA_${key^^}"
 done
 if $daemon; then
   /usr/bin/kaasd start "${file[@]}" </dev/null &
