@@ -3,6 +3,7 @@ package cli
 import (
 	"io"
 	"os"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -64,6 +65,7 @@ func TestWriteErrorReportsAppliedChange(t *testing.T) {
 		for _, cause := range []error{syscall.ENOSPC, syscall.EPIPE} {
 			code, stderr, changed := runWithStdout(t, failingWriter{cause}, env, tt.command)
 			want := "kaasd: " + tt.applied + ", but writing to stdout failed: " + cause.Error() + tt.hint + "\n"
+			stderr = regexp.MustCompile(`(?m)^(note|warning): .*\n`).ReplaceAllString(stderr, "")
 			if code != exit.Failed || stderr != want || changed != strings.Contains(tt.command, "FILE") {
 				t.Errorf("got exit %d, %q, file changed %v; want %q", code, stderr, changed, want)
 			}

@@ -18,10 +18,11 @@ import (
 )
 
 func newUser(a *app) *cobra.Command {
-	return group(a, "user", "manage the users in a credentials file",
+	return group(a, "user", "manage users in a credentials file or through the Kafka API",
 		newUserEdit(a, true, &cobra.Command{
 			Use: "add NAME [KEY=VALUE...]", Short: "add a user",
-			Example: "  kaasd user add alice --generate --produce 1MiB --file credentials.json",
+			Example: "  kaasd user add alice --generate --produce 1MiB --file credentials.json\n" +
+				"  kaasd user add shop.billing --generate --command-config shop.properties",
 		}),
 		newUserEdit(a, false, &cobra.Command{
 			Use: "set NAME [KEY=VALUE...]", Short: "change a user's quotas, password or authentication type",
@@ -33,15 +34,15 @@ func newUser(a *app) *cobra.Command {
 // userEdit implements user add and user set.
 type userEdit struct {
 	*app
-	flags userFlags
-	file  string
-	add   bool
+	flags  userFlags
+	target userTarget
+	add    bool
 }
 
 func newUserEdit(a *app, add bool, c *cobra.Command) *cobra.Command {
 	u := &userEdit{app: a, add: add}
 	c.Args, c.RunE = userArgs, u.run
-	addCredentialsFlag(c, &u.file)
+	u.target.bind(c)
 	u.flags.add(c)
 	return c
 }
@@ -68,33 +69,71 @@ func userArgs(c *cobra.Command, args []string) error {
 	return nil
 }
 
+func (u *userEdit) action() string {
+	if u.add {
+		return "added"
+	}
+	return "changed"
+}
+
+// guardGeneratedPassword makes sure that a generated password is printed, or its loss
+// reported with the command that replaces it.
+func (u *userEdit) guardGeneratedPassword(command string) error {
+	if !u.flags.password.generate {
+		return nil
+	}
+	if err := u.out.requireOpen("the generated password"); err != nil {
+		return err
+	}
+	signal.Ignore(syscall.SIGPIPE)
+	u.out.hint = " (the new password is lost; run " + command + ")"
+	return nil
+}
+
+func (a *app) noteChangedPassword(name string) {
+	a.note("warning: clients of %s keep their connections, but cannot reconnect or re-authenticate with the old password, "+
+		"and their retries can block other logins from their address (to rotate without an outage, move them to a second user)", name)
+}
+
 func (u *userEdit) run(c *cobra.Command, args []string) error {
 	name := args[0]
-	path, err := u.credentialsPath(u.file)
+	api, err := u.target.usesAPI(c)
 	if err != nil {
 		return err
 	}
-	if u.flags.password.generate {
-		if err := u.out.requireOpen("the generated password"); err != nil {
-			return err
-		}
-		signal.Ignore(syscall.SIGPIPE) // so that a lost password is reported
-		u.out.hint = fmt.Sprintf(" (the new password is lost; run kaasd user set --generate --file %s -- %s)", textfile.ShellQuote(path), textfile.ShellQuote(name))
+	if api {
+		return u.editThroughAPI(c, name)
+	}
+	path, err := u.credentialsPath(u.target.file)
+	if err != nil {
+		return err
+	}
+	again := fmt.Sprintf("kaasd user set --generate --file %s -- %s", textfile.ShellQuote(path), textfile.ShellQuote(name))
+	if err := u.guardGeneratedPassword(again); err != nil {
+		return err
 	}
 	change, generated, err := u.flags.change(u.app, c, name, u.add)
 	if err != nil {
 		return err
 	}
-	edit, action, preposition := (*credstore.Document).Set, "changed", "in"
+	action := u.action()
+	edit, preposition := (*credstore.Document).Set, "in"
 	if u.add {
-		edit, action, preposition = (*credstore.Document).Add, "added", "to"
+		edit, preposition = (*credstore.Document).Add, "to"
 	}
 	if err := editCredentials(path, u.add, func(d *credstore.Document) error { return edit(d, name, change) }); err != nil {
 		return err
 	}
 	u.out.applied = fmt.Sprintf("user %q was %s %s %s", name, action, preposition, path)
+	var others []string
+	if change.Scram != nil || change.TLSCN != "" || change.ServiceAccount != nil {
+		others = u.noteOtherCredentials(c.Context(), &u.target, path, name, action)
+	}
+	if change.Scram != nil && !u.add {
+		u.noteChangedPassword(name)
+	}
 	if u.json() {
-		return u.printJSON(userEditResult{name, action, path, change.Quotas, generated})
+		return u.printJSON(userEditResult{name, action, path, change.Quotas, generated, others})
 	}
 	u.printLine("%s %s (%s) %s %s", action, name, describeUserChange(change), preposition, path)
 	if generated != "" {
@@ -109,6 +148,8 @@ type userEditResult struct {
 	File     string             `json:"file"`
 	Quotas   map[string]float64 `json:"quotas,omitempty"`   // 0 means removed
 	Password string             `json:"password,omitempty"` // only with --generate
+
+	OtherCredentials []string `json:"other_credentials,omitempty"` // api, config
 }
 
 func describeUserChange(c credstore.Change) string {
@@ -132,21 +173,28 @@ func describeUserChange(c credstore.Change) string {
 }
 
 func newUserRemove(a *app) *cobra.Command {
-	var file string
+	var target userTarget
 	var yes bool
 	c := &cobra.Command{
 		Use:   "remove NAME",
 		Short: "remove a user",
 		Args:  oneArg("NAME"),
-		RunE:  func(_ *cobra.Command, args []string) error { return a.removeUser(args[0], file, yes) },
+		RunE:  func(c *cobra.Command, args []string) error { return a.removeUser(c, &target, args[0], yes) },
 	}
-	addCredentialsFlag(c, &file)
+	target.bind(c)
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return c
 }
 
-func (a *app) removeUser(name, file string, confirmed bool) error {
-	path, err := a.credentialsPath(file)
+func (a *app) removeUser(c *cobra.Command, t *userTarget, name string, confirmed bool) error {
+	api, err := t.usesAPI(c)
+	if err != nil {
+		return err
+	}
+	if api {
+		return a.removeThroughAPI(c.Context(), t, name, confirmed)
+	}
+	path, err := a.credentialsPath(t.file)
 	if err == nil && !confirmed {
 		err = a.confirm(fmt.Sprintf("remove %s from %s", name, path))
 	}
@@ -157,8 +205,9 @@ func (a *app) removeUser(name, file string, confirmed bool) error {
 		return err
 	}
 	a.out.applied = fmt.Sprintf("user %q was removed from %s", name, path)
+	others := a.noteOtherCredentials(c.Context(), t, path, name, "removed")
 	if a.json() {
-		return a.printJSON(userEditResult{Username: name, Action: "removed", File: path})
+		return a.printJSON(userEditResult{Username: name, Action: "removed", File: path, OtherCredentials: others})
 	}
 	a.printLine("removed %s from %s", name, path)
 	return nil

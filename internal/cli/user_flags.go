@@ -38,10 +38,8 @@ func (f *userFlags) change(a *app, c *cobra.Command, name string, isNew bool) (c
 	if change.Quotas, err = a.baseQuotasFromFlags(c); err != nil {
 		return change, "", err
 	}
-	for _, flag := range []string{"tls-cn", "service-account"} {
-		if c.Flag(flag).Changed && c.Flag(flag).Value.String() == "" {
-			return change, "", exit.Usagef("--%s must not be empty", flag)
-		}
+	if err := rejectEmpty(c, "tls-cn", "service-account"); err != nil {
+		return change, "", err
 	}
 	change.TLSCN = f.tlsCN
 	if f.serviceAccount != "" {
@@ -59,10 +57,18 @@ func (f *userFlags) change(a *app, c *cobra.Command, name string, isNew bool) (c
 
 var scramMechanisms = map[string]kafka.ScramMechanism{credstore.AuthScramSHA512: kafka.ScramSHA512, credstore.AuthScramSHA256: kafka.ScramSHA256}
 
-func (f *userFlags) scramCredential(a *app, name string) (_ *kafka.ScramCredential, generated string, err error) {
+func (f *userFlags) scramMechanism() (kafka.ScramMechanism, error) {
 	mechanism, ok := scramMechanisms[f.mechanism]
 	if !ok {
-		return nil, "", exit.Usagef("--mechanism: %q is not scram-sha-512 or scram-sha-256", f.mechanism)
+		return 0, exit.Usagef("--mechanism: %q is not scram-sha-512 or scram-sha-256", f.mechanism)
+	}
+	return mechanism, nil
+}
+
+func (f *userFlags) scramCredential(a *app, name string) (_ *kafka.ScramCredential, generated string, err error) {
+	mechanism, err := f.scramMechanism()
+	if err != nil {
+		return nil, "", err
 	}
 	if err := validateScramName(name); err != nil {
 		return nil, "", err

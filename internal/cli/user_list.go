@@ -15,28 +15,37 @@ import (
 )
 
 func newUserList(a *app) *cobra.Command {
-	var file string
+	var target userTarget
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "list users and their base quotas",
 		Args:  noArgs,
-		RunE: func(*cobra.Command, []string) error {
-			path, data, err := a.readCredentials(file, "--file")
-			if err != nil {
-				return err
-			}
-			snapshot, _, err := credstore.Parse(data)
-			if finding, ok := errors.AsType[credstore.Finding](err); ok {
-				return exit.Errorf(exit.Input, "%s", finding.In(path))
-			}
-			if err != nil {
-				return exit.Errorf(exit.Input, "%s: %w", path, err)
-			}
-			return a.printUsers(snapshot.Sorted())
-		},
+		RunE:  func(c *cobra.Command, _ []string) error { return a.listUsers(c, &target) },
 	}
-	addCredentialsFlag(c, &file)
+	target.bind(c)
 	return c
+}
+
+func (a *app) listUsers(c *cobra.Command, t *userTarget) error {
+	api, err := t.usesAPI(c)
+	if err != nil {
+		return err
+	}
+	if api {
+		return a.listThroughAPI(c.Context(), t)
+	}
+	path, data, err := a.readCredentials(t.file, "--file")
+	if err != nil {
+		return err
+	}
+	snapshot, _, err := credstore.Parse(data)
+	if finding, ok := errors.AsType[credstore.Finding](err); ok {
+		return exit.Errorf(exit.Input, "%s", finding.In(path))
+	}
+	if err != nil {
+		return exit.Errorf(exit.Input, "%s: %w", path, err)
+	}
+	return a.printUsers(snapshot.Sorted(), a.noteOtherUsers(c.Context(), t, path))
 }
 
 // listedUser is a user without its password, salt and keys.
@@ -50,7 +59,7 @@ type listedUser struct {
 	Reason         string             `json:"why_not,omitempty"`
 }
 
-func (a *app) printUsers(users []*credstore.User) error {
+func (a *app) printUsers(users []*credstore.User, others map[string][]string) error {
 	listed := []listedUser{}
 	header, columns := []string{"USER", "AUTH"}, quotaColumns(users)
 	for _, k := range columns {
@@ -71,7 +80,11 @@ func (a *app) printUsers(users []*credstore.User) error {
 		listed, rows = append(listed, l), append(rows, row)
 	}
 	if a.json() {
-		return a.printJSON(map[string]any{"users": listed})
+		result := map[string]any{"users": listed}
+		if len(others) > 0 {
+			result["other_credentials"] = others
+		}
+		return a.printJSON(result)
 	}
 	output.Table(a.out, "", rows)
 	return nil

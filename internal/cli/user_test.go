@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/cli/exit"
@@ -39,5 +42,71 @@ func TestLongestUserNamesCanLogIn(t *testing.T) {
 		_, password, _ := strings.Cut(mustRun(t, nil, "user", "add", name, "--generate", "--file", file), "password: ")
 		b := brokertest.Start(t, func(c *broker.Config) { c.CredentialsFile = file })
 		mustRun(t, nil, "quota", "describe", "--bootstrap-server", b.SASL, "--sasl-user", name, "--sasl-password-file", writeFile(t, password))
+	}
+}
+
+func TestTenantAdminManagesUsersWithoutAClusterACL(t *testing.T) {
+	b := brokertest.Start(t, func(c *broker.Config) {
+		c.Access.Enabled = true
+		c.Access.SuperUsers = []string{"User:ANONYMOUS"}
+	})
+	operator, err := kgo.NewClient(kgo.SeedBrokers(b.Plain))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer operator.Close()
+	results, err := kadm.NewClient(operator).AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{
+		{Name: "kaasd.tenant.shop.users", Value: new("shop,shop.*")},
+		{Name: "kaasd.tenant.shop.admins", Value: new("shop")},
+		{Name: "kaasd.tenant.shop.prefix", Value: new("shop.")},
+	})
+	if err != nil || results[0].Err != nil {
+		t.Fatalf("create the tenant: %v, %+v", err, results)
+	}
+	// login returns the flags for the password that a command has generated.
+	login := func(user, output string) []string {
+		_, password, _ := strings.Cut(output, "password: ")
+		return []string{"--bootstrap-server", b.SASL, "--sasl-user", user, "--sasl-password-file", writeFile(t, password)}
+	}
+	user := func(flags []string, command string) []string {
+		return append(strings.Fields("user "+command), flags...)
+	}
+	wantRejected := func(args []string, want string) {
+		t.Helper()
+		if code, _, stderr := runWithInput("", nil, args...); code == 0 || !strings.Contains(stderr, want) {
+			t.Errorf("%v: got exit %d, %q; want %s", args[:3], code, stderr, want)
+		}
+	}
+	root := []string{"--bootstrap-server", b.Plain}
+	mustRun(t, nil, user(root, "add search --generate")...)
+	admin := login("shop", mustRun(t, nil, user(root, "add shop --generate")...))
+
+	first := login("shop.cart", mustRun(t, nil, user(admin, "add shop.cart --generate")...))
+	mustRun(t, nil, user(first, "list")...)
+	if got := mustRun(t, nil, user(admin, "list")...); !strings.Contains(got, "shop.cart") || strings.Contains(got, "search") {
+		t.Errorf("got the list %q, want only the tenant's users", got)
+	}
+	second := login("shop.cart", mustRun(t, nil, user(admin, "set shop.cart --generate")...))
+	mustRun(t, nil, user(second, "list")...)
+	wantRejected(user(first, "list"), "SASL_AUTHENTICATION_FAILED")
+	wantRejected(user(admin, "remove search --yes"), "CLUSTER_AUTHORIZATION_FAILED")
+	mustRun(t, nil, user(admin, "remove shop.cart --yes")...)
+	wantRejected(user(second, "list"), "SASL_AUTHENTICATION_FAILED")
+}
+
+func TestCommandsNameACredentialInTheConfiguration(t *testing.T) {
+	b := brokertest.Start(t, func(c *broker.Config) {
+		c.ScramUsers = map[string]string{"ann": "static"}
+		c.HTTP.Listen = "127.0.0.1:0"
+	})
+	file := filepath.Join(t.TempDir(), "credentials.json")
+	for _, command := range []string{
+		"add ann --generate --bootstrap-server " + b.Plain,
+		"add ann --generate --file " + file + " --http http://" + b.HTTPAddr().String(),
+	} {
+		code, _, stderr := runWithInput("", nil, strings.Fields("user "+command)...)
+		if code != 0 || !strings.Contains(stderr, "in the broker's configuration") {
+			t.Errorf("%s: got exit %d, %q; want a warning", command, code, stderr)
+		}
 	}
 }

@@ -40,8 +40,23 @@ func (u *User) auditFields() []zap.Field {
 	return []zap.Field{u.auditName(), zap.String("auth_type", kafka.TruncateName(u.AuthType)), zap.Any("quotas", u.Quotas)}
 }
 
-func auditUser(a *watch.Audit, old, next *User) {
-	var changed []string // names of fields, never their values
+// ChangedCredentials returns the users that next adds, removes or gives another credential.
+func ChangedCredentials(old, next *Snapshot) (names []string) {
+	for u, n := range old.pairedWith(next) {
+		if n == nil || len(changedCredentialFields(u, n)) > 0 {
+			names = append(names, u.Username)
+		}
+	}
+	for n, u := range next.pairedWith(old) {
+		if canLogin, _ := n.CanLogin(); u == nil && canLogin {
+			names = append(names, n.Username)
+		}
+	}
+	return names
+}
+
+// changedCredentialFields returns the names of fields, never their values.
+func changedCredentialFields(old, next *User) (changed []string) {
 	note := func(field string, same bool) {
 		if !same {
 			changed = append(changed, field)
@@ -52,7 +67,11 @@ func auditUser(a *watch.Audit, old, next *User) {
 	note("plainPassword", reflect.DeepEqual(old.password, next.password))
 	note("tlsCN", old.TLSCN == next.TLSCN)
 	note("serviceAccount", reflect.DeepEqual(old.ServiceAccount, next.ServiceAccount))
-	if len(changed) > 0 {
+	return changed
+}
+
+func auditUser(a *watch.Audit, old, next *User) {
+	if changed := changedCredentialFields(old, next); len(changed) > 0 {
 		a.Log("credential changed", next.auditName(), zap.String("auth_type", kafka.TruncateName(next.AuthType)), zap.Strings("fields", changed))
 	}
 	if !maps.Equal(old.Quotas, next.Quotas) {

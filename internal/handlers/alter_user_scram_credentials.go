@@ -19,7 +19,8 @@ import (
 // credential are disconnected.
 //
 // A credential set through this API overrides the credentials file for its mechanism.
-// Deleting one that exists only in the file is RESOURCE_NOT_FOUND.
+// Deleting one that exists only in the file is RESOURCE_NOT_FOUND. A successful result has
+// a message if the user can still log in with a credential from elsewhere.
 //
 // Differs from Kafka: one request may alter both mechanisms of a user, as the KIP
 // specifies (Kafka: DUPLICATE_RESOURCE). An empty salted password is
@@ -41,7 +42,7 @@ func (h *Handlers) alterUserScramCredentials(c *call, req *message.AlterUserScra
 	for _, e := range edits {
 		c.auditScram(e)
 		resp.Results = append(resp.Results, message.AlterUserScramCredentialsResponseResult{
-			User: e.user, ErrorCode: c.code(e.err), ErrorMessage: errorMessage(e.err),
+			User: e.user, ErrorCode: c.code(e.err), ErrorMessage: c.scramMessage(e),
 		})
 	}
 	return resp, nil

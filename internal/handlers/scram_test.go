@@ -45,7 +45,8 @@ func alterScram(c *peer, req *message.AlterUserScramCredentialsRequest) []string
 	lines := []string{}
 	for _, r := range resp.Results {
 		lines = append(lines, fmt.Sprintf("%s %d", r.User, r.ErrorCode))
-		if (r.ErrorMessage == nil) != (r.ErrorCode == 0) {
+		isWarning := r.ErrorMessage != nil && strings.Contains(*r.ErrorMessage, "can still log in")
+		if (r.ErrorMessage == nil || isWarning) != (r.ErrorCode == 0) {
 			c.t.Errorf("%s has the message %s", r.User, deref(r.ErrorMessage))
 		}
 	}

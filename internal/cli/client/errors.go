@@ -51,7 +51,7 @@ func rejectionHint(code *kerr.Error, message string) string {
 	switch {
 	case code == kerr.ClusterAuthorizationFailed:
 		return " (describing quotas requires DescribeConfigs on the cluster and changing them requires AlterConfigs; " +
-			"ACLs require Describe and Alter; add an ACL or use a super user)"
+			"ACLs and users require Describe and Alter; add an ACL or use a super user)"
 	case code == kerr.SecurityDisabled && !strings.Contains(message, "authorizer.class.name"):
 		return " (set authorizer.class.name on the broker)"
 	case code == kerr.SaslAuthenticationFailed:

@@ -54,6 +54,14 @@ func testSameFacts(t *testing.T, binary string, addresses ...string) {
 				return err
 			})
 		}
+		c.mustRun("", "user add ann --generate")
+		want("user list", `^USER AUTH ann scram-sha-512$`)
+		c.mustRun("secret", "user set ann --password-stdin --mechanism scram-sha-256")
+		want("user list", `^USER AUTH ann scram-sha-256, scram-sha-512$`)
+		c.mustRun("", "user set ann --generate")
+		c.mustRun("", "user remove ann --yes")
+		want("user list", `^USER AUTH$`)
+
 		c.mustRun("", "topic create t --partitions 1")
 		want("topic describe t", ` 0 0 0$`)
 		c.mustRun(record, "topic produce t --format json")

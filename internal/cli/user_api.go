@@ -1,0 +1,183 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
+	"kaasd/internal/kafka"
+)
+
+// The user commands in this file send only DescribeUserScramCredentials and
+// AlterUserScramCredentials, which a tenant's admin may use without an ACL on the cluster.
+
+type apiUserResult struct {
+	Username   string   `json:"username"`
+	Action     string   `json:"action,omitempty"` // added, changed or removed
+	Mechanisms []string `json:"mechanisms"`
+	Password   string   `json:"password,omitempty"` // only with --generate
+	Warning    string   `json:"warning,omitempty"`  // the broker's, about another credential
+}
+
+func mechanismNames(mechanisms []kafka.ScramMechanism) (names []string) {
+	for _, m := range mechanisms {
+		names = append(names, strings.ToLower(m.String()))
+	}
+	return names
+}
+
+// editThroughAPI implements user add and user set.
+func (u *userEdit) editThroughAPI(c *cobra.Command, name string) error {
+	selected, err := u.flags.scramMechanism()
+	if err != nil {
+		return err
+	}
+	if err := validateScramName(name); err != nil {
+		return err
+	}
+	if err := u.guardGeneratedPassword("kaasd user set --generate again with the same connection flags"); err != nil {
+		return err
+	}
+	cluster, existing, err := u.connectForUser(c.Context(), &u.target, name, !u.add)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	password, err := u.flags.password.read(u.app, name)
+	if err != nil {
+		return err
+	}
+	// Otherwise the old password would still work with another mechanism.
+	mechanisms := existing
+	if u.add || c.Flag("mechanism").Changed {
+		mechanisms = []kafka.ScramMechanism{selected}
+	}
+	result := apiUserResult{Username: name, Action: u.action(), Mechanisms: mechanismNames(mechanisms)}
+	for i, m := range mechanisms {
+		if result.Warning, err = cluster.SetScram(c.Context(), name, m, password); err != nil {
+			if i > 0 {
+				u.note("the password has changed only for %s (run the command again)", result.Mechanisms[0])
+			}
+			return err
+		}
+	}
+	if u.flags.password.generate {
+		result.Password = password
+	}
+	for _, m := range existing {
+		if !slices.Contains(mechanisms, m) {
+			u.note("warning: the old password of %s stays valid with %s (omit --mechanism to change both)", name, m)
+		}
+	}
+	if !u.add {
+		u.noteChangedPassword(name)
+	}
+	return u.printAPIUser(cluster, result)
+}
+
+// connectForUser also returns the user's mechanisms. It fails unless the user exists, or
+// does not, as the caller expects.
+func (a *app) connectForUser(
+	ctx context.Context, t *userTarget, name string, mustExist bool,
+) (*client.Cluster, []kafka.ScramMechanism, error) {
+	if name == "" {
+		return nil, nil, exit.Usagef("the user name is empty")
+	}
+	cluster, err := a.connect(ctx, t.kafka)
+	if err != nil {
+		return nil, nil, err
+	}
+	users, err := cluster.ScramUsers(ctx, name)
+	switch exists := len(users[name]) > 0; {
+	case err != nil:
+	case mustExist && !exists:
+		err = exit.Usagef("there is no SCRAM user %q on %s (see kaasd user list, or create it with kaasd user add)", name, cluster.Address)
+	case !mustExist && exists:
+		err = exit.Usagef("user %q already exists on %s (change it with kaasd user set)", name, cluster.Address)
+	default:
+		return cluster, users[name], nil
+	}
+	cluster.Close()
+	return nil, nil, err
+}
+
+func (a *app) removeThroughAPI(ctx context.Context, t *userTarget, name string, confirmed bool) error {
+	cluster, mechanisms, err := a.connectForUser(ctx, t, name, true)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	if !confirmed {
+		if err := a.confirm(fmt.Sprintf("remove %s from %s", name, cluster.Address)); err != nil {
+			return err
+		}
+	}
+	result := apiUserResult{Username: name, Action: "removed"}
+	var removed []kafka.ScramMechanism
+	var notFound error
+	for _, m := range mechanisms {
+		warning, err := cluster.DeleteScram(ctx, name, m)
+		switch {
+		case err == nil:
+			removed = append(removed, m)
+			result.Warning = warning
+		case errors.Is(err, kerr.ResourceNotFound): // it is in kaasd's file, which the warning names
+			notFound = err
+		default:
+			return err
+		}
+	}
+	if len(removed) == 0 {
+		return notFound
+	}
+	result.Mechanisms = mechanismNames(removed)
+	return a.printAPIUser(cluster, result)
+}
+
+func (a *app) printAPIUser(cluster *client.Cluster, r apiUserResult) error {
+	a.out.applied = fmt.Sprintf("user %q was %s on %s", r.Username, r.Action, cluster.Address)
+	if r.Warning != "" {
+		a.note("warning: %s", r.Warning)
+	}
+	if a.json() {
+		return a.printJSON(r)
+	}
+	a.printLine("%s %s (%s) on %s", r.Action, r.Username, strings.Join(r.Mechanisms, ", "), cluster.Address)
+	if r.Password != "" {
+		a.printLine("password: %s", r.Password)
+	}
+	return nil
+}
+
+func (a *app) listThroughAPI(ctx context.Context, t *userTarget) error {
+	cluster, err := a.connect(ctx, t.kafka)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	users, err := cluster.ScramUsers(ctx)
+	if err != nil {
+		return err
+	}
+	listed := []apiUserResult{}
+	rows := [][]string{{"USER", "AUTH"}}
+	for _, name := range slices.Sorted(maps.Keys(users)) {
+		mechanisms := mechanismNames(users[name])
+		listed = append(listed, apiUserResult{Username: name, Mechanisms: mechanisms})
+		rows = append(rows, []string{name, strings.Join(mechanisms, ", ")})
+	}
+	if a.json() {
+		return a.printJSON(map[string]any{"users": listed})
+	}
+	output.Table(a.out, "", rows)
+	return nil
+}

@@ -1,0 +1,167 @@
+package cli
+
+import (
+	"context"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"kaasd/internal/admin"
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/exit"
+)
+
+// userTarget selects what a user command manages: a credentials file, or SCRAM users
+// through the Kafka API.
+type userTarget struct {
+	file  string
+	http  client.HTTPOptions // of the broker that reads the file
+	kafka client.Options
+}
+
+func (t *userTarget) bind(c *cobra.Command) {
+	addCredentialsFlag(c, &t.file)
+	addHTTPFlags(c, &t.http)
+	addKafkaFlags(c, &t.kafka)
+	c.Flag("http").Usage = "URL of a broker to ask for credentials outside the file (default from the local configuration, if it names the file)"
+	c.Flag("bootstrap-server").Usage = "manage SCRAM users through the Kafka API of these brokers, as comma-separated host:port"
+	c.Flag("command-config").Usage = "manage SCRAM users through the Kafka API, with this Kafka client properties file"
+}
+
+// usesAPI reports whether a flag selects the Kafka API, and rejects the flags of the other
+// mode. KAASD_BOOTSTRAP_SERVER does not select it, because scripts that set it edit files.
+func (t *userTarget) usesAPI(c *cobra.Command) (bool, error) {
+	if err := rejectEmpty(c, "bootstrap-server", "command-config"); err != nil {
+		return false, err
+	}
+	if firstChanged(c, "bootstrap-server", "command-config") == "" {
+		if flag := firstChanged(c, "sasl-user", "sasl-password-file", "tls-ca"); flag != "" {
+			return false, exit.Usagef("--%s needs --bootstrap-server or --command-config", flag)
+		}
+		return false, nil
+	}
+	fileFlags := []string{"file", "tls-cn", "service-account", "http", "http-ca", "http-user", "http-password-file"}
+	if flag := firstChanged(c, fileFlags...); flag != "" {
+		return false, exit.Usagef("--%s applies to a credentials file, but --bootstrap-server and --command-config select the Kafka API", flag)
+	}
+	for _, k := range baseQuotaKeys {
+		if c.Flags().Changed(k.Short) {
+			return false, exit.Usagef("a user of the Kafka API has no base quotas (use kaasd quota set --user NAME %s=VALUE)", k.Short)
+		}
+	}
+	return true, nil
+}
+
+func firstChanged(c *cobra.Command, flags ...string) string {
+	if i := slices.IndexFunc(flags, c.Flags().Changed); i >= 0 {
+		return flags[i]
+	}
+	return ""
+}
+
+func rejectEmpty(c *cobra.Command, flags ...string) error {
+	for _, flag := range flags {
+		if c.Flag(flag).Changed && c.Flag(flag).Value.String() == "" {
+			return exit.Usagef("--%s must not be empty", flag)
+		}
+	}
+	return nil
+}
+
+// otherSources describes the sources of admin.User other than the file.
+var otherSources = []struct{ name, where, remedy string }{
+	{"api", "set through the Kafka API", "manage those with kaasd user and --bootstrap-server"},
+	{"config", "in the broker's configuration", "change its JAAS users or KAFKA_CLIENT_USERS, and restart it"},
+}
+
+// brokerUsersTimeout is short, because the file's broker need not be running.
+const brokerUsersTimeout = 3 * time.Second
+
+// brokerUsers asks the broker of a credentials file for one user, or for all if name is
+// empty. If no broker tells, the result is a hint.
+func (a *app) brokerUsers(ctx context.Context, t *userTarget, path, name string) (users []admin.User, unchecked string) {
+	if t.http.URL == "" && !a.isLocalCredentialsFile(path) {
+		return nil, "to check, pass the broker's URL with --http"
+	}
+	h, err := a.httpClient(t.http)
+	if err != nil {
+		return nil, err.Error()
+	}
+	query := url.Values{}
+	if name != "" {
+		query.Set("user", name)
+	}
+	ctx, cancel := context.WithTimeout(ctx, brokerUsersTimeout)
+	defer cancel()
+	var resp admin.Users
+	if _, err := h.GetJSON(ctx, "/v1/users?"+query.Encode(), &resp); err != nil {
+		return nil, err.Error()
+	}
+	return resp.Users, ""
+}
+
+func (a *app) isLocalCredentialsFile(path string) bool {
+	cfg, err := a.localConfig()
+	if err != nil {
+		return false
+	}
+	local, localErr := os.Stat(cfg.CredentialsFile)
+	given, givenErr := os.Stat(path)
+	return localErr == nil && givenErr == nil && os.SameFile(local, given)
+}
+
+// noteOtherCredentials warns if an edit of the file leaves the user a credential elsewhere,
+// and returns its sources. A new user rarely has one, so it is not worth a hint.
+func (a *app) noteOtherCredentials(ctx context.Context, t *userTarget, path, name, action string) (sources []string) {
+	users, unchecked := a.brokerUsers(ctx, t, path, name)
+	if unchecked != "" && action != "added" {
+		a.note("note: if %s also has a password from the Kafka API or the broker's configuration, that stays valid: %s", name, unchecked)
+	}
+	effect := "it stays valid, and may take precedence over the file's"
+	if action == "removed" {
+		effect = "the user can still log in"
+	}
+	for _, source := range otherSources {
+		if len(namesWithSource(users, source.name)) > 0 {
+			sources = append(sources, source.name)
+			a.note("warning: %s has another credential, %s: %s (%s)", name, source.where, effect, source.remedy)
+		}
+	}
+	return sources
+}
+
+// noteOtherUsers names the users with credentials outside the file, and returns them by source.
+func (a *app) noteOtherUsers(ctx context.Context, t *userTarget, path string) map[string][]string {
+	const maxNames = 10
+	users, unchecked := a.brokerUsers(ctx, t, path, "")
+	if unchecked != "" {
+		a.note("note: credentials from the Kafka API or the broker's configuration are not listed: %s", unchecked)
+	}
+	bySource := map[string][]string{}
+	for _, source := range otherSources {
+		names := namesWithSource(users, source.name)
+		if len(names) == 0 {
+			continue
+		}
+		bySource[source.name] = names
+		list := strings.Join(names[:min(len(names), maxNames)], ", ")
+		if len(names) > maxNames {
+			list += " and more, which -o json lists"
+		}
+		a.note("note: these users have a credential %s: %s (%s)", source.where, list, source.remedy)
+	}
+	return bySource
+}
+
+func namesWithSource(users []admin.User, source string) (names []string) {
+	for _, u := range users {
+		if slices.Contains(u.Sources, source) {
+			names = append(names, u.Name)
+		}
+	}
+	return names
+}
