@@ -43,7 +43,8 @@ type Cursor struct {
 	chunks chunkState // encoding: state of chunked output
 	trace  *trace
 	schema *schema
-	batch  []byte // describing: the value for records fields
+	names  Translator // nil leaves names as they are
+	batch  []byte     // describing: the value for records fields
 	path   [maxDepth]pathElement
 	depth  int
 

@@ -7,10 +7,11 @@ type Field struct {
 	Name     string
 	Type     string
 	About    string
-	Tag      int     // tag number, or -1 if never tagged
-	Versions []int16 // versions that have the field, ascending
-	Nullable []int16 // versions that allow null
-	Tagged   []int16 // versions in which it is tagged
+	Kind     NameKind // of a string field; see Cursor.As
+	Tag      int      // tag number, or -1 if never tagged
+	Versions []int16  // versions that have the field, ascending
+	Nullable []int16  // versions that allow null
+	Tagged   []int16  // versions in which it is tagged
 	Fields   []*Field
 
 	nullable bool // in the current version
@@ -42,9 +43,10 @@ func Fill(version int16, flexible bool, batch []byte, m Message) {
 // schema is the current position in the tree that Describe builds. It is nil during
 // Fill.
 type schema struct {
-	level  *Field // parent of the fields being visited
-	next   int    // insertion index in level.Fields
-	tagged int    // number of the open tag, or -1
+	level  *Field   // parent of the fields being visited
+	next   int      // insertion index in level.Fields
+	tagged int      // number of the open tag, or -1
+	kind   NameKind // of the next field
 }
 
 // schemaPosition is saved by open and restored by close.
@@ -68,7 +70,8 @@ func (c *Cursor) declare(f Field) *Field {
 	}
 	known := (*fields)[at]
 	known.addVersion(c.Version, f.nullable, s.tagged)
-	s.next, s.tagged = at+1, -1
+	known.Kind = s.kind
+	s.next, s.tagged, s.kind = at+1, -1, 0
 	return known
 }
 

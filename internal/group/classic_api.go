@@ -154,6 +154,17 @@ func (c *Coordinator) Describe(ctx context.Context, name string) (classic.Descri
 	return d, s.waitAll(ctx)
 }
 
+// ProtocolType returns the protocol type of a group's classic members, or "".
+func (c *Coordinator) ProtocolType(name string) (protocolType string) {
+	g := c.shard.Load().find(name)
+	g.read(func() {
+		if m, ok := g.classic(); ok {
+			protocolType = m.Summary().ProtocolType
+		}
+	})
+	return protocolType
+}
+
 // updateAsMember is update for a request that only a classic member can send, in
 // either type of group that can have one.
 func (s *shard) updateAsMember(now time.Time, name string, inClassic func(*group, *classic.Group) error, inConsumer func(*group, *consumer.Group) error) error {

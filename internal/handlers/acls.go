@@ -30,9 +30,23 @@ func (c *call) auditACLFilter(f kafka.ACLFilter, err error) {
 	c.auditRejected("ACL deletion rejected", "filter", func() string { return fmt.Sprintf("%+v", f) }, err)
 }
 
-// listedACLs returns the distinct ACLs of the metadata and the credentials file, sorted. For a
+// listedACL is a stored ACL, and the same ACL with the names that the client knows.
+type listedACL struct{ stored, local kafka.ACL }
+
+// listACLs returns the ACLs that the client sees, sorted.
+func (c *call) listACLs(m *metadata.Image, inFile []kafka.ACL, admin *stored.Tenant) []listedACL {
+	var listed []listedACL
+	for _, a := range storedACLs(m, inFile, admin) {
+		if local, inside := c.names.LocalACL(a); inside {
+			listed = append(listed, listedACL{a, local})
+		}
+	}
+	return listed
+}
+
+// storedACLs returns the distinct ACLs of the metadata and the credentials file, sorted. For a
 // tenant's admin, it returns only those of the tenant.
-func listedACLs(m *metadata.Image, inFile []kafka.ACL, admin *stored.Tenant) []kafka.ACL {
+func storedACLs(m *metadata.Image, inFile []kafka.ACL, admin *stored.Tenant) []kafka.ACL {
 	var all []kafka.ACL
 	if admin == nil {
 		all = append(m.ACLs(), inFile...)

@@ -38,11 +38,15 @@ func (c *call) operations(r kafka.Resource) int32 {
 
 // isAuthorized reports whether the client may perform op on r. It logs nothing.
 func (c *call) isAuthorized(op kafka.Operation, r kafka.Resource) bool {
-	return c.h.Authorizer.Authorize(c.caller(), op, r)
+	r, inside := c.names.Scope(r)
+	return inside && c.h.Authorizer.Authorize(c.caller(), op, r)
 }
 
 // authorize logs a denial and returns an error unless the client may perform op on r.
 func (c *call) authorize(op kafka.Operation, r kafka.Resource) error {
+	if err := c.checkName(r); err != nil {
+		return err
+	}
 	if c.isAuthorized(op, r) {
 		return nil
 	}
@@ -56,6 +60,11 @@ func (c *call) deny(op kafka.Operation, r kafka.Resource) error {
 }
 
 func (c *call) errNoPermission(op kafka.Operation, r kafka.Resource) error {
+	if c.names.Contains(r) {
+		r.Name = c.names.Local(r)
+	} else if r.Type == kafka.ResourceCluster {
+		return kafka.Errorf(kafka.ClusterAuthorizationFailed, "%s is in a namespace, and so has no permission for %s on %s", c.principal(), op, r)
+	}
 	return kafka.Errorf(authorizationCodes[r.Type], "%s has no permission for %s on %s", c.principal(), op, r)
 }
 

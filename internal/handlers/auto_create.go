@@ -55,7 +55,7 @@ func (c *call) autoCreate(requested []message.MetadataRequestTopic) (withheld ma
 func (c *call) autoCreateOne(d *metadata.Draft, growth *partitionGrowth, name string) (*metadata.Topic, bool) {
 	n := d.Broker.NumPartitions
 	origin := metadata.Origin{Creator: c.owner(), AutoCreated: true, ReplicationFactor: d.Broker.ReplicationFactor}
-	if d.CheckNewTopic(name) != nil || growth.check(d, name, origin.Creator, n) != nil {
+	if c.checkNewTopic(&d.Image, name) != nil || growth.check(d, name, origin.Creator, n) != nil {
 		return nil, false
 	}
 	if _, ok := c.chargeTopicOnce(name, n, true); !ok {
@@ -72,7 +72,7 @@ func (c *call) autoCreateOne(d *metadata.Draft, growth *partitionGrowth, name st
 func (c *call) creatableTopics(requested []message.MetadataRequestTopic) []string {
 	var names []string
 	for _, t := range requested {
-		if t.Name == nil || !t.TopicID.IsZero() || internalTopics[*t.Name] || c.image.CheckNewTopic(*t.Name) != nil {
+		if t.Name == nil || !t.TopicID.IsZero() || internalTopics[c.localTopic(*t.Name)] || c.checkNewTopic(c.image, *t.Name) != nil {
 			continue
 		}
 		if c.isAuthorized(kafka.OpDescribe, kafka.TopicResource(*t.Name)) && c.authorizeCreate(*t.Name) == nil {

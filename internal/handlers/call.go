@@ -17,6 +17,7 @@ import (
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/server"
 	"kaasd/internal/tenant"
+	"kaasd/internal/tenant/namespace"
 )
 
 // call is the state of one request while it is handled.
@@ -28,7 +29,8 @@ type call struct {
 	now     time.Time // when the request was received
 	request *server.Request
 	route   *route
-	image   *metadata.Image // changed only by catchUp and awaitMute
+	image   *metadata.Image      // changed only by catchUp and awaitMute
+	names   *namespace.Namespace // nil unless the client is a member of one
 
 	// reply is returned to the server, with the encoded response as its payload.
 	reply server.Response
@@ -66,12 +68,12 @@ func (c *call) decodeBudget() int {
 	case !c.Established():
 		return 2 * c.size
 	case c.header.Key == kafka.KeyProduce:
-		return c.size + 1<<20
+		return c.size + 1<<20 + c.prefixAllowance()
 	}
 	// A request that lists partition.MaxPartitions partitions decodes to 7 MiB. Requests below 546
 	// KiB may expand 16 times; larger ones get a fixed allowance. maxRequestItems bounds
 	// the size of the response.
-	return min(16*c.size, 8<<20+c.size)
+	return min(16*c.size, 8<<20+c.size) + c.prefixAllowance()
 }
 
 // code returns the protocol error code of err and counts it. An error without a code is
@@ -129,7 +131,7 @@ func (c *call) encode(m codec.Message) error {
 	if isFetch { // refers to file ranges, and settleGrant patches it
 		encode = codec.EncodeResponse
 	}
-	f, err := encode(c.header.CorrelationID, v, c.route.IsFlexible(v), c.route.FlexibleResponseHeader(v), m)
+	f, err := encode(c.header.CorrelationID, v, c.route.IsFlexible(v), c.route.FlexibleResponseHeader(v), c.translate(m))
 	if err != nil {
 		return fmt.Errorf("encode response: %w", err)
 	}

@@ -43,7 +43,7 @@ func (c *call) consumerHeartbeat(req *message.ConsumerGroupHeartbeatRequest) (re
 	h := &consumer.Heartbeat{
 		Heartbeat: epoch.Heartbeat{MemberID: req.MemberID, Epoch: req.MemberEpoch, InstanceID: req.InstanceID, Rack: req.RackID,
 			ClientID: c.header.ClientID, Host: c.clientHost(), Client: c.owner(), RebalanceMs: req.RebalanceTimeoutMs},
-		Names: req.SubscribedTopicNames, Regex: req.SubscribedTopicRegex, Assignor: req.ServerAssignor,
+		Names: req.SubscribedTopicNames, Regex: req.SubscribedTopicRegex, RegexAfter: c.names.Prefix(), Assignor: req.ServerAssignor,
 	}
 	if req.TopicPartitions != nil {
 		var owned []epoch.Unit

@@ -1,10 +1,13 @@
 package handlers
 
 import (
+	"fmt"
+
 	"kaasd/internal/auth"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/tenant/stored"
 )
 
 // CreateAcls (key 30, KIP-140, KIP-290): v1-3, flexible from v2. ACLs are durable and
@@ -40,21 +43,22 @@ func (h *Handlers) createAcls(c *call, req *message.CreateAclsRequest) (*message
 	return resp, nil
 }
 
-// addACLs commits the valid ACLs together and returns an error or nil for each ACL.
+// addACLs commits the valid ACLs together and returns an error or nil for each ACL. It replaces
+// the names of a namespace in acls with the stored ones.
 func (c *call) addACLs(acls []kafka.ACL) []error {
 	errs := make([]error, len(acls))
 	admin, err := c.authorizeACLs(kafka.OpAlter)
 	if err != nil {
 		return failRemaining(errs, err)
 	}
-	c.editEach(errs, admin, func(d *editor, i int) error {
-		if err := acls[i].Check(); err != nil {
-			return err
+	for i, requested := range acls {
+		if errs[i] = requested.Check(); errs[i] == nil {
+			acls[i], errs[i] = c.names.StoredACL(requested)
 		}
+	}
+	c.editEach(errs, admin, func(d *editor, i int) error {
 		if d.tenant != nil && !auth.BelongsTo(d.tenant, acls[i]) {
-			return kafka.Errorf(kafka.ClusterAuthorizationFailed,
-				"an admin of tenant %q can create only ALLOW rules for topics, groups and transactional IDs that begin with %q",
-				d.tenant.Name, d.tenant.Prefix)
+			return errForeignACL(d.tenant)
 		}
 		if d.HasACL(acls[i]) {
 			return nil
@@ -62,4 +66,13 @@ func (c *call) addACLs(acls []kafka.ACL) []error {
 		return d.add(metadata.NewACLCreated(acls[i]))
 	})
 	return errs
+}
+
+func errForeignACL(t *stored.Tenant) error {
+	names := ""
+	if t.Names == nil {
+		names = fmt.Sprintf(" that begin with %q", t.Prefix)
+	}
+	return kafka.Errorf(kafka.ClusterAuthorizationFailed,
+		"an admin of tenant %q can create only ALLOW rules for topics, groups and transactional IDs%s", t.Name, names)
 }

@@ -81,7 +81,7 @@ func errDuplicateTopic(topic string) error {
 }
 
 func (c *call) createOne(d *metadata.Draft, growth *partitionGrowth, requested message.CreateTopicsTopic, validateOnly bool) (*metadata.Topic, error) {
-	if err := checkNewTopic(&d.Image, requested.Name); err != nil {
+	if err := c.checkNewTopic(&d.Image, requested.Name); err != nil {
 		return nil, err
 	}
 	partitions, err := c.h.partitionCount(d, requested)

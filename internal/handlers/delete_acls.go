@@ -50,14 +50,15 @@ func (h *Handlers) deleteAcls(c *call, req *message.DeleteAclsRequest) (*message
 var errFileACL = kafka.Errorf(kafka.PolicyViolation,
 	"the ACL is defined in the credentials file (remove it there, or from the user's KafkaUser resource)")
 
-func (c *call) matching(found, inFile []kafka.ACL) []message.DeleteAclsResponseMatchingACL {
+func (c *call) matching(found []listedACL, inFile []kafka.ACL) []message.DeleteAclsResponseMatchingACL {
 	all := make([]message.DeleteAclsResponseMatchingACL, 0, len(found))
-	for _, a := range found {
+	for _, match := range found {
 		var err error
-		if _, stays := slices.BinarySearchFunc(inFile, a, kafka.ACL.Compare); stays {
+		if _, stays := slices.BinarySearchFunc(inFile, match.stored, kafka.ACL.Compare); stays {
 			err = errFileACL
-			c.auditRejected("ACL deletion rejected", "acl", a.String, err)
+			c.auditRejected("ACL deletion rejected", "acl", match.stored.String, err)
 		}
+		a := match.local
 		all = append(all, message.DeleteAclsResponseMatchingACL{
 			ErrorCode: c.code(err), ErrorMessage: errorMessage(err),
 			ResourceType: int8(a.Type), ResourceName: a.Name, PatternType: int8(a.Pattern), Principal: a.Principal, Host: a.Host,
@@ -69,8 +70,8 @@ func (c *call) matching(found, inFile []kafka.ACL) []message.DeleteAclsResponseM
 
 // removeACLs deletes the matching stored ACLs in one commit and returns each filter's matches
 // and error.
-func (c *call) removeACLs(filters []kafka.ACLFilter, inFile []kafka.ACL) ([][]kafka.ACL, []error) {
-	found, errs := make([][]kafka.ACL, len(filters)), make([]error, len(filters))
+func (c *call) removeACLs(filters []kafka.ACLFilter, inFile []kafka.ACL) ([][]listedACL, []error) {
+	found, errs := make([][]listedACL, len(filters)), make([]error, len(filters))
 	admin, err := c.authorizeACLs(kafka.OpAlter)
 	if err != nil {
 		return found, failRemaining(errs, err)
@@ -83,16 +84,16 @@ func (c *call) removeACLs(filters []kafka.ACLFilter, inFile []kafka.ACL) ([][]ka
 		if err != nil {
 			return err
 		}
-		acls, matches := listedACLs(e.Image, inFile, e.tenant), 0
+		acls, matches := c.listACLs(e.Image, inFile, e.tenant), 0
 		for i, f := range filters {
 			if errs[i] = f.Check(); errs[i] != nil {
 				continue
 			}
 			for _, a := range acls {
-				if f.Matches(a) {
+				if f.Matches(a.local) {
 					found[i] = append(found[i], a)
-					if d.HasACL(a) {
-						deleted[a] = true
+					if d.HasACL(a.stored) {
+						deleted[a.stored] = true
 					}
 				}
 			}
@@ -108,7 +109,7 @@ func (c *call) removeACLs(filters []kafka.ACLFilter, inFile []kafka.ACL) ([][]ka
 		return nil
 	})
 	if err != nil {
-		return make([][]kafka.ACL, len(filters)), failRemaining(errs, err)
+		return make([][]listedACL, len(filters)), failRemaining(errs, err)
 	}
 	for a := range deleted {
 		c.auditACL("ACL deleted", a)

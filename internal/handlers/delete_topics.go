@@ -91,6 +91,9 @@ func (c *call) authorizeDelete(requested message.DeleteTopicsTopic) error {
 	if requested.Name != nil {
 		return c.authorize(kafka.OpDelete, kafka.TopicResource(*requested.Name))
 	}
+	if _, exists := c.topics().TopicByID(requested.TopicID); !exists && !requested.TopicID.IsZero() {
+		return errUnknownTopicID
+	}
 	t, err := findTopic(c.image, requested)
 	if err != nil {
 		return err

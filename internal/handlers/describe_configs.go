@@ -65,8 +65,11 @@ func (c *call) configsOf(r configResource, keys []string) ([]metadata.Entry, err
 	default:
 		return nil, errUnsupportedResource(r.kind)
 	}
+	if err := c.checkName(r.acl()); err != nil {
+		return nil, err
+	}
 	if !c.isAuthorized(kafka.OpDescribeConfigs, r.acl()) {
-		entries, allowed := c.ownTenantConfigs(r, keys)
+		entries, allowed := c.memberConfigs(r, keys)
 		if !allowed {
 			return nil, c.deny(kafka.OpDescribeConfigs, r.acl())
 		}

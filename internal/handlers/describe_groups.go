@@ -4,6 +4,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group/classic"
 	"kaasd/internal/kafka"
+	"kaasd/internal/tenant/namespace"
 )
 
 // DescribeGroups (key 15, KIP-345, KIP-430, KIP-1043): v0-6, flexible from v5. The
@@ -37,10 +38,12 @@ func (c *call) describedGroup(name string, operations bool) message.DescribeGrou
 	}
 	out.GroupState, out.ProtocolType, out.ProtocolData = d.State.String(), d.ProtocolType, d.Protocol
 	out.Members = make([]message.DescribeGroupsResponseMember, len(d.Members))
+	names := c.embeddedNames(d.ProtocolType)
 	for i, m := range d.Members {
 		out.Members[i] = message.DescribeGroupsResponseMember{
 			MemberID: m.ID, GroupInstanceID: orNull(m.InstanceID), ClientID: m.ClientID, ClientHost: m.ClientHost,
-			MemberMetadata: m.Metadata, MemberAssignment: m.Assignment,
+			MemberMetadata:   names.LocalEmbedded(namespace.Subscription, m.Metadata),
+			MemberAssignment: names.LocalEmbedded(namespace.Assignment, m.Assignment),
 		}
 	}
 	if operations {

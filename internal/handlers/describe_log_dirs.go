@@ -14,7 +14,7 @@ import (
 // log directory. Unknown partitions and those on other brokers are omitted, as in Kafka.
 func (h *Handlers) describeLogDirs(c *call, req *message.DescribeLogDirsRequest) (*message.DescribeLogDirsResponse, error) {
 	resp := &message.DescribeLogDirsResponse{Results: []message.DescribeLogDirsResponseResult{}}
-	if err := c.authorize(kafka.OpDescribe, kafka.Cluster); err != nil {
+	if err := c.authorizeListing(kafka.OpDescribe); err != nil {
 		resp.ErrorCode = c.code(err)
 		return resp, nil
 	}
@@ -29,11 +29,13 @@ func (h *Handlers) describeLogDirs(c *call, req *message.DescribeLogDirsRequest)
 	}
 	if req.Topics == nil {
 		for _, t := range c.image.Topics() {
-			dir.Topics = append(dir.Topics, h.partitionSizes(t, nil))
+			if c.mayList(kafka.TopicResource(t.Name)) {
+				dir.Topics = append(dir.Topics, h.partitionSizes(t, nil))
+			}
 		}
 	}
 	for _, requested := range topics {
-		if t, ok := c.image.Topic(requested.Topic); ok {
+		if t, ok := c.image.Topic(requested.Topic); ok && c.mayList(kafka.TopicResource(t.Name)) {
 			dir.Topics = append(dir.Topics, h.partitionSizes(t, requested.Partitions))
 		}
 	}
@@ -79,13 +81,13 @@ func (h *Handlers) partitionSizes(t *metadata.Topic, indexes []int32) message.De
 }
 
 // disk returns the total and free bytes of the volume, or -1 for unbounded in-memory
-// storage.
+// storage. A namespace gets -1 too, because the free space shows what others write.
 func (c *call) disk() (total, free int64, code kafka.Code) {
 	total, free, err := c.h.DiskSpace()
 	if err != nil {
 		return -1, -1, c.code(kafka.Hide(kafka.KafkaStorageError, err))
 	}
-	if total == math.MaxInt64 {
+	if total == math.MaxInt64 || c.names != nil {
 		return -1, -1, kafka.NoError
 	}
 	return total, free, kafka.NoError

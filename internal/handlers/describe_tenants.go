@@ -3,6 +3,7 @@ package handlers
 import (
 	"iter"
 	"math"
+	"regexp"
 	"slices"
 
 	"kaasd/internal/kafka"
@@ -12,22 +13,46 @@ import (
 
 // This file describes the broker configs kaasd.*.
 
-// ownTenantConfigs returns what a client without DescribeConfigs on the cluster may read of a
-// broker resource: the keys and the status of its own tenant. For a single broker it must name
-// one, because a client that wants the broker's other configs needs the usual error.
-func (c *call) ownTenantConfigs(r configResource, keys []string) (entries []metadata.Entry, allowed bool) {
+// memberConfigs returns what a client without DescribeConfigs on the cluster may read of a broker
+// resource: the keys and the status of its own tenant, and in a namespace also those of
+// namespaceConfigs. Outside one it must name a key for a single broker, because a client that
+// wants the broker's other configs needs the usual error.
+func (c *call) memberConfigs(r configResource, keys []string) (entries []metadata.Entry, allowed bool) {
 	own := c.memberOf(c.image, kafka.OpDescribeConfigs)
 	if r.kind != configBroker || own == nil || c.h.checkBroker(r.name, true) != nil {
 		return nil, false
 	}
+	allowed = r.name == "" || c.names != nil
+	if c.names != nil {
+		entries = c.namespaceConfigs(r)
+	}
 	if len(keys) == 0 {
-		return tenantEntries(own.AllConfigs()), r.name == ""
+		if r.name == "" {
+			entries = append(entries, tenantEntries(own.AllConfigs())...)
+		}
+		return entries, allowed
 	}
 	keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
 		name, _, _ := stored.SplitConfigName(key)
 		return name != own.Name
 	})
-	return c.namedTenantConfigs(keys), r.name == "" || len(keys) > 0
+	return append(entries, c.namedTenantConfigs(keys)...), allowed || len(keys) > 0
+}
+
+// visibleInNamespace matches the broker configs that say how topics, groups and transactions
+// behave. Streams, Connect and consoles read them. The others describe the operator's setup.
+var visibleInNamespace = regexp.MustCompile(`^((compression|group|offsets?|producer|share|transaction|transactional)\.|` +
+	`log\.(cleaner|cleanup|flush|index|message|preallocate|retention|roll|segment)|` +
+	`(auto\.create\.topics|delete\.topic|unclean\.leader\.election|remote\.log\.storage\.system)\.enable$|` +
+	`(broker\.id|broker\.rack|node\.id|process\.roles|default\.replication\.factor|num\.partitions|min\.insync\.replicas)$|` +
+	`(fetch|message|socket\.request)\.max\.bytes$)`)
+
+func (c *call) namespaceConfigs(r configResource) []metadata.Entry {
+	entries := c.image.ClusterConfigs()
+	if r.name != "" {
+		entries = c.image.BrokerConfigs()
+	}
+	return slices.DeleteFunc(entries, func(e metadata.Entry) bool { return !visibleInNamespace.MatchString(e.Value.Name) })
 }
 
 // tenantConfigs returns the configs with the given keys, or all but the statuses.

@@ -22,12 +22,13 @@ import (
 //   - The replica ID is ignored, and every fetch is charged as a consumer's.
 //   - A session is evicted only after two idle minutes, never for a larger one.
 //   - A fetch with an unknown or unauthorized partition gets no session.
+//   - Only the user that created a session can use it.
 func (h *Handlers) fetch(c *call, req *message.FetchRequest) (*message.FetchResponse, error) {
 	f := fetchCall{h: h, c: c, byID: c.header.Version >= 13, committed: req.IsolationLevel == 1}
 	if err := f.prepare(fetchsession.CountPartitions(req)); err != nil {
 		return nil, err
 	}
-	session, positions, err := h.fetchSessions.Begin(req, f.byID, c.now)
+	session, positions, err := h.fetchSessions.Begin(c.owner().User, req, f.byID, c.now)
 	if err != nil {
 		return f.sessionError(err), nil
 	}

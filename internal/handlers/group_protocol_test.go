@@ -112,7 +112,7 @@ func TestRejectedInternalTopicIsAStatus(t *testing.T) {
 	r.deny(kafka.OpCreate, kafka.Cluster, kafka.TopicResource("x"), kafka.TopicResource("y"))
 	check("no permission", 1)
 	r.Authorizer = auth.AllowAll{}
-	check("cannot create y: THROTTLING_QUOTA_EXCEEDED", 2)
+	check(`cannot create "y": THROTTLING_QUOTA_EXCEEDED`, 2)
 }
 
 func TestThrottlingEvictsNoMember(t *testing.T) {

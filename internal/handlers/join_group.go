@@ -1,11 +1,11 @@
 package handlers
 
 import (
-	"bytes"
 	"time"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group/classic"
+	"kaasd/internal/tenant/namespace"
 )
 
 // JoinGroup (key 11, KIP-62, KIP-345, KIP-394, KIP-559, KIP-800, KIP-814): v0-9,
@@ -19,7 +19,10 @@ func (h *Handlers) joinGroup(c *call, req *message.JoinGroupRequest) (*message.J
 	if err := c.authorizeGroupRead(req.GroupID); err != nil {
 		return c.joinResponse(classic.JoinResult{Err: err, MemberID: req.MemberID}), nil
 	}
-	join := c.join(req)
+	join, err := c.join(req)
+	if err != nil {
+		return c.joinResponse(classic.JoinResult{Err: err, MemberID: req.MemberID}), nil
+	}
 	req.Protocols = nil // points into the frame
 	c.request.DropFrame()
 	result, err := awaitGroup(c, h.Groups.For(req.GroupID).Join(c.now, req.GroupID, join), classic.JoinResult{Err: errStopping, MemberID: req.MemberID})
@@ -33,7 +36,7 @@ func (h *Handlers) joinGroup(c *call, req *message.JoinGroupRequest) (*message.J
 }
 
 // join converts the request for the coordinator, copying all bytes out of the frame.
-func (c *call) join(req *message.JoinGroupRequest) *classic.JoinRequest {
+func (c *call) join(req *message.JoinGroupRequest) (*classic.JoinRequest, error) {
 	rebalance := req.RebalanceTimeoutMs
 	if c.header.Version == 0 {
 		rebalance = req.SessionTimeoutMs
@@ -45,10 +48,15 @@ func (c *call) join(req *message.JoinGroupRequest) *classic.JoinRequest {
 		ProtocolType:     req.ProtocolType, RequireMemberID: c.header.Version >= 4, CanSkipAssignment: c.header.Version >= 9,
 		Client: c.owner(),
 	}
+	names, allowance := c.embeddedNames(req.ProtocolType), c.prefixAllowance()
 	for _, p := range req.Protocols {
-		j.Protocols = append(j.Protocols, classic.Protocol{Name: p.Name, Metadata: bytes.Clone(p.Metadata)})
+		metadata, err := names.StoredEmbedded(namespace.Subscription, p.Metadata, &allowance)
+		if err != nil {
+			return nil, err
+		}
+		j.Protocols = append(j.Protocols, classic.Protocol{Name: p.Name, Metadata: metadata})
 	}
-	return j
+	return j, nil
 }
 
 func (c *call) joinResponse(a classic.JoinResult) *message.JoinGroupResponse {
@@ -60,7 +68,8 @@ func (c *call) joinResponse(a classic.JoinResult) *message.JoinGroupResponse {
 		SkipAssignment: a.SkipAssignment, MemberID: a.MemberID, Members: make([]message.JoinGroupResponseMember, len(a.Members)),
 	}
 	for i, m := range a.Members {
-		resp.Members[i] = message.JoinGroupResponseMember{MemberID: m.ID, GroupInstanceID: orNull(m.InstanceID), Metadata: m.Metadata}
+		metadata := c.embeddedNames(a.ProtocolType).LocalEmbedded(namespace.Subscription, m.Metadata)
+		resp.Members[i] = message.JoinGroupResponseMember{MemberID: m.ID, GroupInstanceID: orNull(m.InstanceID), Metadata: metadata}
 	}
 	return resp
 }

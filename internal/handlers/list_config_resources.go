@@ -14,7 +14,7 @@ import (
 // lists only client metrics, so its result is empty.
 func (h *Handlers) listConfigResources(c *call, req *message.ListConfigResourcesRequest) (*message.ListConfigResourcesResponse, error) {
 	resp := &message.ListConfigResourcesResponse{ConfigResources: []message.ListConfigResourcesResponseResource{}}
-	err := c.authorize(kafka.OpDescribeConfigs, kafka.Cluster)
+	err := c.authorizeListing(kafka.OpDescribeConfigs)
 	if err == nil {
 		err = checkResourceTypes(req.ResourceTypes)
 	}
@@ -28,14 +28,20 @@ func (h *Handlers) listConfigResources(c *call, req *message.ListConfigResources
 		}
 	}
 	for _, name := range c.image.ConfiguredGroups() {
-		add(configGroup, name)
+		if c.mayList(kafka.GroupResource(name)) {
+			add(configGroup, name)
+		}
 	}
 	for _, id := range h.Cluster.Brokers() {
-		add(configBrokerLogger, strconv.Itoa(int(id)))
+		if c.names == nil {
+			add(configBrokerLogger, strconv.Itoa(int(id)))
+		}
 		add(configBroker, strconv.Itoa(int(id)))
 	}
 	for _, t := range c.image.Topics() {
-		add(configTopic, t.Name)
+		if c.mayList(kafka.TopicResource(t.Name)) {
+			add(configTopic, t.Name)
+		}
 	}
 	return resp, nil
 }

@@ -13,7 +13,7 @@ import (
 // ListPartitionReassignments (key 46, KIP-455): v0, always flexible. It lists the
 // requested moves that are in progress, not those that balance the cluster.
 func (h *Handlers) listPartitionReassignments(c *call, req *message.ListPartitionReassignmentsRequest) (*message.ListPartitionReassignmentsResponse, error) {
-	err := c.authorize(kafka.OpDescribe, kafka.Cluster)
+	err := c.authorizeListing(kafka.OpDescribe)
 	resp := &message.ListPartitionReassignmentsResponse{ErrorCode: c.code(err), ErrorMessage: errorMessage(err)}
 	if err != nil {
 		return resp, nil
@@ -40,7 +40,7 @@ type partitionMoves map[kafka.TopicPartition]cluster.Move
 func (c *call) moves() partitionMoves {
 	moves := partitionMoves{}
 	for _, m := range c.h.Cluster.Reassignments() {
-		if t, ok := c.image.TopicByID(m.Log.Topic); ok {
+		if t, ok := c.image.TopicByID(m.Log.Topic); ok && c.mayList(kafka.TopicResource(t.Name)) {
 			moves[kafka.TopicPartition{Topic: t.Name, Partition: m.Log.Partition}] = m
 		}
 	}

@@ -39,7 +39,8 @@ func (h *Handlers) listTransactions(c *call, req *message.ListTransactionsReques
 		return nil, err
 	}
 	for _, d := range list {
-		if c.isAuthorized(kafka.OpDescribe, kafka.TransactionalIDResource(d.ID)) && matches(d) {
+		r := kafka.TransactionalIDResource(d.ID)
+		if c.isAuthorized(kafka.OpDescribe, r) && matches(d, c.names.Local(r)) {
 			resp.TransactionStates = append(resp.TransactionStates, message.ListTransactionsState{
 				TransactionalID: d.ID, ProducerID: d.Producer.ID, TransactionState: d.Status.String(),
 			})
@@ -48,8 +49,9 @@ func (h *Handlers) listTransactions(c *call, req *message.ListTransactionsReques
 	return resp, nil
 }
 
-// transactionFilter returns a function that applies all filters of req.
-func transactionFilter(req *message.ListTransactionsRequest, now time.Time) (func(txn.Description) bool, error) {
+// transactionFilter returns a function that applies all filters of req. Its id is the one that
+// the client knows.
+func transactionFilter(req *message.ListTransactionsRequest, now time.Time) (func(d txn.Description, id string) bool, error) {
 	matchesID, err := wholeMatcher(orEmpty(req.TransactionalIDPattern))
 	if err != nil {
 		return nil, err
@@ -59,12 +61,12 @@ func transactionFilter(req *message.ListTransactionsRequest, now time.Time) (fun
 		states[name] = true
 	}
 	slices.Sort(req.ProducerIDFilters)
-	return func(d txn.Description) bool {
+	return func(d txn.Description, id string) bool {
 		_, listed := slices.BinarySearch(req.ProducerIDFilters, d.Producer.ID)
 		return (listed || len(req.ProducerIDFilters) == 0) &&
 			(states[d.Status.String()] || len(states) == 0) &&
 			(req.DurationFilterMillis < 0 || now.UnixMilli()-d.StartedAt > req.DurationFilterMillis) &&
-			matchesID(d.ID)
+			matchesID(id)
 	}, nil
 }
 

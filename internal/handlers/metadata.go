@@ -192,11 +192,11 @@ func (c *call) missingTopicError(name string, req *message.MetadataRequest) erro
 	if err := kafka.CheckTopicName(name); err != nil {
 		return err
 	}
-	if req.AllowAutoTopicCreation && c.image.Broker.AutoCreateTopics && !internalTopics[name] {
+	if req.AllowAutoTopicCreation && c.image.Broker.AutoCreateTopics && !internalTopics[c.localTopic(name)] {
 		if err := c.authorizeCreate(name); err != nil {
 			return err
 		}
-		if err := c.image.CheckNewTopic(name); err != nil {
+		if err := c.checkNewTopic(c.image, name); err != nil {
 			return err
 		}
 	}

@@ -16,9 +16,6 @@ import (
 
 var errReadOnlyTopic = kafka.Errorf(kafka.InvalidTopic, "internal topic %q is read-only", offsetstopic.Name)
 
-// topics returns the topics that a request can name: the stored ones and __consumer_offsets.
-func (c *call) topics() offsetstopic.View { return c.h.Groups.Topics(c.image) }
-
 // isDerived reports whether t is the __consumer_offsets that the group coordinator serves.
 func isDerived(t *metadata.Topic) bool { return t.ID == group.LogID }
 

@@ -72,7 +72,8 @@ func (s *session) joinFirstTopic(version int16, size int, head []byte) *quota.Mu
 	if !found {
 		return nil
 	}
-	return s.joinTopic(client, s.h.Metadata.Image(), string(name), id, size)
+	image := s.h.Metadata.Image()
+	return s.joinTopic(client, image, s.namespaceIn(image).Inward(codec.TopicName, string(name)), id, size)
 }
 
 // joinTopic admits the connection to the rules of a topic, which is named by ID if name
@@ -85,7 +86,8 @@ func (s *session) joinTopic(client *quota.Client, image *metadata.Image, name st
 		}
 		name = t.Name
 	}
-	if !client.MustJoinTopic(name) || !s.h.Authorizer.Authorize(s.caller(), kafka.OpWrite, kafka.TopicResource(name)) {
+	r := kafka.TopicResource(name)
+	if !client.MustJoinTopic(name) || !s.namespaceIn(image).Contains(r) || !s.h.Authorizer.Authorize(s.caller(), kafka.OpWrite, r) {
 		return nil
 	}
 	return client.JoinTopic(name, size, time.Now())

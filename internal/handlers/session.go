@@ -41,6 +41,9 @@ type session struct {
 	members   []membership // least recently active first
 	deferred  atomic.Int64 // nanoseconds to charge with the next request
 
+	prefix    string // of the namespace of the first request; see enterNamespace
+	hasPrefix bool
+
 	sawCluster bool // a request has asked for brokers or leaders
 	rejected   rejectedBatches
 	heldSince  time.Time // when backpressure began to delay the next request, if it did

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strconv"
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group/epoch"
@@ -59,6 +60,9 @@ func (c *call) streamsHeartbeat(req *message.StreamsGroupHeartbeatRequest) (resu
 		Offsets: req.TaskOffsets, EndOffsets: req.TaskEndOffsets, Shutdown: req.ShutdownApplication,
 	}
 	if req.Topology != nil {
+		if err := c.checkTopologyNames(req.Topology); err != nil {
+			return result, err
+		}
 		if h.Topology, err = streams.NewTopology(*req.Topology); err != nil {
 			return result, err
 		}
@@ -70,6 +74,25 @@ func (c *call) streamsHeartbeat(req *message.StreamsGroupHeartbeatRequest) (resu
 		return result, err
 	}
 	return c.h.Groups.For(req.GroupID).StreamsHeartbeat(c.groupContext(), c.now, req.GroupID, h)
+}
+
+// checkTopologyNames rejects the names that the client's namespace cannot hold.
+func (c *call) checkTopologyNames(topology *message.StreamsTopology) error {
+	if c.names == nil {
+		return nil
+	}
+	for _, s := range topology.Subtopologies {
+		names := slices.Concat(s.SourceTopics, s.RepartitionSinkTopics)
+		for _, t := range slices.Concat(s.RepartitionSourceTopics, s.StateChangelogTopics) {
+			names = append(names, t.Name)
+		}
+		for _, name := range names {
+			if err := c.names.Check(kafka.TopicResource(name)); err != nil {
+				return recode(err, kafka.InvalidTopic, kafka.StreamsInvalidTopology)
+			}
+		}
+	}
+	return nil
 }
 
 // ownedTasks returns nil if the request reports no tasks. Warm-up tasks count as standbys.
@@ -123,7 +146,7 @@ func (c *call) createInternalTopics(topics []message.StreamsTopicInfo) string {
 	c.throttle = throttle
 	for i, err := range errs {
 		if err != nil && kafka.CodeOf(err) != kafka.TopicAlreadyExists {
-			return "cannot create " + topics[i].Name + ": " + cmp.Or(orEmpty(c.limitMessage(err)), c.code(err).String())
+			return "cannot create " + strconv.Quote(topics[i].Name) + ": " + cmp.Or(orEmpty(c.limitMessage(err)), c.code(err).String())
 		}
 	}
 	return "they have now been created"

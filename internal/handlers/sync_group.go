@@ -1,11 +1,10 @@
 package handlers
 
 import (
-	"bytes"
-
 	"kaasd/internal/codec/message"
 	"kaasd/internal/group/classic"
 	"kaasd/internal/kafka"
+	"kaasd/internal/tenant/namespace"
 )
 
 // SyncGroup (key 14, KIP-345, KIP-559): v0-5, flexible from v4. The connection is parked
@@ -16,8 +15,8 @@ func (h *Handlers) syncGroup(c *call, req *message.SyncGroupRequest) (*message.S
 	}
 	s := &classic.SyncRequest{MemberID: req.MemberID, InstanceID: orEmpty(req.GroupInstanceID), Generation: req.GenerationID,
 		ProtocolType: orEmpty(req.ProtocolType), Protocol: orEmpty(req.ProtocolName), Assignments: make(map[string][]byte, len(req.Assignments))}
-	for _, a := range req.Assignments {
-		s.Assignments[a.MemberID] = bytes.Clone(a.Assignment)
+	if err := c.copyAssignments(req, s.Assignments); err != nil {
+		return c.syncResponse(classic.SyncResult{Err: err}), nil
 	}
 	req.Assignments = nil // points into the frame
 	c.request.DropFrame()
@@ -31,6 +30,22 @@ func (h *Handlers) syncGroup(c *call, req *message.SyncGroupRequest) (*message.S
 	return c.syncResponse(result), nil
 }
 
+// copyAssignments copies the leader's assignments out of the frame.
+func (c *call) copyAssignments(req *message.SyncGroupRequest, byMember map[string][]byte) (err error) {
+	var names *namespace.Namespace
+	if c.names != nil && len(req.Assignments) > 0 {
+		// The request has a protocol type only from v5. The group's changes only with its generation.
+		names = c.embeddedNames(c.h.Groups.For(req.GroupID).ProtocolType(req.GroupID))
+	}
+	allowance := c.prefixAllowance()
+	for _, a := range req.Assignments {
+		if byMember[a.MemberID], err = names.StoredEmbedded(namespace.Assignment, a.Assignment, &allowance); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (c *call) checkSync(req *message.SyncGroupRequest) error {
 	if c.header.Version >= 5 && (req.ProtocolType == nil || req.ProtocolName == nil) {
 		return kafka.Errorf(kafka.InconsistentGroupProtocol, "SyncGroup v5 requires a protocol type and name")
@@ -42,5 +57,6 @@ func (c *call) syncResponse(a classic.SyncResult) *message.SyncGroupResponse {
 	if a.Err != nil {
 		return &message.SyncGroupResponse{ErrorCode: c.code(a.Err)}
 	}
-	return &message.SyncGroupResponse{ProtocolType: &a.ProtocolType, ProtocolName: &a.Protocol, Assignment: a.Assignment}
+	assignment := c.embeddedNames(a.ProtocolType).LocalEmbedded(namespace.Assignment, a.Assignment)
+	return &message.SyncGroupResponse{ProtocolType: &a.ProtocolType, ProtocolName: &a.Protocol, Assignment: assignment}
 }

@@ -87,9 +87,10 @@ func (h *Handlers) table() []route {
 // route connects an API to its handler.
 type route struct {
 	message.API
-	low, high  int16 // supported versions
-	advertised int16 // lowest version that ApiVersions reports
-	handle     func(c *call, body []byte) (codec.Message, error)
+	low, high   int16 // supported versions
+	advertised  int16 // lowest version that ApiVersions reports
+	inNamespace namespaceRule
+	handle      func(c *call, body []byte) (codec.Message, error)
 
 	requests prometheus.Counter
 	duration prometheus.Observer
@@ -110,6 +111,9 @@ func on[Req, Resp any, P interface {
 	}
 	pool := sync.Pool{New: func() any { return P(new(Req)) }}
 	handle := func(c *call, body []byte) (codec.Message, error) {
+		if err := c.enterNamespace(); err != nil {
+			return nil, err
+		}
 		req := pool.Get().(P)
 		defer func() {
 			if r, ok := any(req).(codec.Resetter); ok {
@@ -117,7 +121,7 @@ func on[Req, Resp any, P interface {
 				pool.Put(req)
 			}
 		}()
-		if err := codec.Decode(body, c.header.Version, api.IsFlexible(c.header.Version), req, c.decodeBudget()); err != nil {
+		if err := codec.Decode(body, c.header.Version, api.IsFlexible(c.header.Version), c.translate(req), c.decodeBudget()); err != nil {
 			return nil, err
 		}
 		resp, err := method(c, req)
@@ -126,7 +130,7 @@ func on[Req, Resp any, P interface {
 		}
 		return resp, nil
 	}
-	return route{API: api, low: low, high: high, advertised: low, handle: handle}
+	return route{API: api, low: low, high: high, advertised: low, inNamespace: namespaceRules[key], handle: handle}
 }
 
 // advertisedFrom makes ApiVersions report a lower minimum version than is supported.

@@ -54,6 +54,10 @@ func (c *call) planTenants(m *metadata.Image, r configResource, ops []configOp) 
 			return stored.Edit{}, nil, err
 		}
 	}
+	if t := edit.Next.OfUser(c.principal().Name); t != nil && t.Names != nil {
+		return stored.Edit{}, nil, stored.Invalid(stored.ConfigName(t.Name, stored.KeyUsers),
+			"this would put %s itself into the namespace, where it could not undo the change (use another login)", c.principal())
+	}
 	changes, err := m.PlanTenants(edit, c.now.UnixMilli())
 	return edit, changes, err
 }
@@ -101,7 +105,11 @@ func (c *call) checkTenantChange(change stored.Change) error {
 			"the quota policy file has a pool named %q (choose another name, or remove that pool first)", change.Name)
 	}
 	if _, allowsAll := c.h.Authorizer.(auth.AllowAll); allowsAll && change.Next.NeedsAuthorizer() {
-		return stored.Invalid(stored.ConfigName(change.Name, stored.KeyAdmins),
+		key := stored.KeyAdmins
+		if change.Next.Names != nil {
+			key = stored.KeyNamespace
+		}
+		return stored.Invalid(stored.ConfigName(change.Name, key),
 			"this needs an authorizer, because without one every client may do everything (set authorizer.class.name on all brokers)")
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"github.com/google/uuid"
 	"go.uber.org/zap"
 
-	"kaasd/internal/group/offsetstopic"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/partition"
@@ -99,7 +98,7 @@ type topicRef struct {
 	id    kafka.TopicID
 }
 
-func (r topicRef) find(m offsetstopic.View) (*metadata.Topic, bool) {
+func (r topicRef) find(m topicView) (*metadata.Topic, bool) {
 	if r.named {
 		return m.Topic(r.name)
 	}

@@ -146,10 +146,13 @@ func (m *Image) CheckNewTopic(name string) error {
 	if _, ok := m.Topic(name); ok {
 		return kafka.Errorf(kafka.TopicAlreadyExists, "topic %q already exists", name)
 	}
-	if other, ok := m.byFolded.get(folded(name)); ok {
+	if other, ok := m.CollidingTopic(name); ok {
 		return kafka.Errorf(kafka.InvalidTopic, "topic name %q differs from the existing topic %q only in '.' and '_'", name, other.Name)
 	}
 	return nil
 }
+
+// CollidingTopic returns the topic whose name equals name if '.' and '_' count as equal.
+func (m *Image) CollidingTopic(name string) (*Topic, bool) { return m.byFolded.get(folded(name)) }
 
 func folded(name string) string { return strings.ReplaceAll(name, ".", "_") }

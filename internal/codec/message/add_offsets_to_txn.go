@@ -15,10 +15,10 @@ type AddOffsetsToTxnRequest struct {
 
 // Fields implements codec.Message.
 func (m *AddOffsetsToTxnRequest) Fields(c *codec.Cursor) {
-	c.String("TransactionalId", &m.TransactionalID, "transactional ID")
+	c.As(codec.ID).String("TransactionalId", &m.TransactionalID, "transactional ID")
 	c.Int64("ProducerId", &m.ProducerID, "producer ID")
 	c.Int16("ProducerEpoch", &m.ProducerEpoch, "producer epoch")
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 }
 
 // AddOffsetsToTxnResponse reports whether the group was added.

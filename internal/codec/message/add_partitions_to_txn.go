@@ -20,7 +20,7 @@ func (m *AddPartitionsToTxnRequest) Fields(c *codec.Cursor) {
 	if c.Version >= 4 {
 		codec.Array(c, "Transactions", "AddPartitionsToTxnTransaction", &m.Transactions, "transactions to extend or verify")
 	} else {
-		c.String("V3AndBelowTransactionalId", &m.TransactionalID, "transactional ID")
+		c.As(codec.ID).String("V3AndBelowTransactionalId", &m.TransactionalID, "transactional ID")
 		c.Int64("V3AndBelowProducerId", &m.ProducerID, "producer ID")
 		c.Int16("V3AndBelowProducerEpoch", &m.ProducerEpoch, "producer epoch")
 		codec.Array(c, "V3AndBelowTopics", "AddPartitionsToTxnTopic", &m.Topics, "partitions by topic")
@@ -38,7 +38,7 @@ type AddPartitionsToTxnTransaction struct {
 
 // Fields implements codec.Message.
 func (m *AddPartitionsToTxnTransaction) Fields(c *codec.Cursor) {
-	c.String("TransactionalId", &m.TransactionalID, "transactional ID")
+	c.As(codec.ID).String("TransactionalId", &m.TransactionalID, "transactional ID")
 	c.Int64("ProducerId", &m.ProducerID, "producer ID")
 	c.Int16("ProducerEpoch", &m.ProducerEpoch, "producer epoch")
 	c.Bool("VerifyOnly", &m.VerifyOnly, "only check that the partitions were added")
@@ -53,7 +53,7 @@ type AddPartitionsToTxnTopic struct {
 
 // Fields implements codec.Message.
 func (m *AddPartitionsToTxnTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	c.Int32s("Partitions", &m.Partitions, "partition indexes")
 }
 
@@ -87,7 +87,7 @@ type AddPartitionsToTxnResult struct {
 
 // Fields implements codec.Message.
 func (m *AddPartitionsToTxnResult) Fields(c *codec.Cursor) {
-	c.String("TransactionalId", &m.TransactionalID, "transactional ID")
+	c.As(codec.ID).String("TransactionalId", &m.TransactionalID, "transactional ID")
 	codec.Array(c, "TopicResults", "AddPartitionsToTxnTopicResult", &m.Topics, "results by topic")
 }
 
@@ -99,7 +99,7 @@ type AddPartitionsToTxnTopicResult struct {
 
 // Fields implements codec.Message.
 func (m *AddPartitionsToTxnTopicResult) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	codec.Array(c, "ResultsByPartition", "AddPartitionsToTxnPartitionResult", &m.Partitions, "results by partition")
 }
 

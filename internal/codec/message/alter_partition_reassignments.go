@@ -31,7 +31,7 @@ type AlterPartitionReassignmentsTopic struct {
 
 // Fields implements codec.Message.
 func (m *AlterPartitionReassignmentsTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	codec.Array(c, "Partitions", "ReassignablePartition", &m.Partitions, "partitions to reassign")
 }
 
@@ -65,7 +65,7 @@ func (m *AlterPartitionReassignmentsResponse) Fields(c *codec.Cursor) {
 		codec.Default(c, &m.AllowReplicationFactorChange, true)
 	}
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 	codec.Array(c, "Responses", "ReassignableTopicResponse", &m.Responses, "results by topic")
 }
 
@@ -80,7 +80,7 @@ type AlterPartitionReassignmentsResponseTopic struct {
 
 // Fields implements codec.Message.
 func (m *AlterPartitionReassignmentsResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	codec.Array(c, "Partitions", "ReassignablePartitionResponse", &m.Partitions, "results by partition")
 }
 
@@ -95,5 +95,5 @@ type AlterPartitionReassignmentsResponsePartition struct {
 func (m *AlterPartitionReassignmentsResponsePartition) Fields(c *codec.Cursor) {
 	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this partition")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 }

@@ -35,7 +35,7 @@ type AlterReplicaLogDirsTopic struct {
 
 // Fields implements codec.Message.
 func (m *AlterReplicaLogDirsTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	c.Int32s("Partitions", &m.Partitions, "partition indexes")
 }
 
@@ -62,7 +62,7 @@ type AlterReplicaLogDirsResponseTopic struct {
 
 // Fields implements codec.Message.
 func (m *AlterReplicaLogDirsResponseTopic) Fields(c *codec.Cursor) {
-	c.String("TopicName", &m.TopicName, "topic name")
+	c.As(codec.TopicName).String("TopicName", &m.TopicName, "topic name")
 	codec.Array(c, "Partitions", "AlterReplicaLogDirPartitionResult", &m.Partitions, "results by partition")
 }
 

@@ -14,7 +14,7 @@ type AlterShareGroupOffsetsRequest struct {
 
 // Fields implements codec.Message.
 func (m *AlterShareGroupOffsetsRequest) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	codec.Array(c, "Topics", "AlterShareGroupOffsetsRequestTopic", &m.Topics, "offsets by topic")
 }
 
@@ -26,7 +26,7 @@ type AlterShareGroupOffsetsTopic struct {
 
 // Fields implements codec.Message.
 func (m *AlterShareGroupOffsetsTopic) Fields(c *codec.Cursor) {
-	c.String("TopicName", &m.TopicName, "topic name")
+	c.As(codec.TopicName).String("TopicName", &m.TopicName, "topic name")
 	codec.Array(c, "Partitions", "AlterShareGroupOffsetsRequestPartition", &m.Partitions, "offsets by partition")
 }
 
@@ -54,7 +54,7 @@ type AlterShareGroupOffsetsResponse struct {
 func (m *AlterShareGroupOffsetsResponse) Fields(c *codec.Cursor) {
 	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
 	codec.Array(c, "Responses", "AlterShareGroupOffsetsResponseTopic", &m.Responses, "results by topic")
 }
 
@@ -70,7 +70,7 @@ type AlterShareGroupOffsetsResponseTopic struct {
 
 // Fields implements codec.Message.
 func (m *AlterShareGroupOffsetsResponseTopic) Fields(c *codec.Cursor) {
-	c.String("TopicName", &m.TopicName, "topic name")
+	c.As(codec.TopicName).String("TopicName", &m.TopicName, "topic name")
 	c.UUID("TopicId", &m.TopicID, "topic ID")
 	codec.Array(c, "Partitions", "AlterShareGroupOffsetsResponsePartition", &m.Partitions, "results by partition")
 }
@@ -86,5 +86,5 @@ type AlterShareGroupOffsetsResponsePartition struct {
 func (m *AlterShareGroupOffsetsResponsePartition) Fields(c *codec.Cursor) {
 	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
 }

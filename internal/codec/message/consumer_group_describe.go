@@ -13,7 +13,7 @@ type ConsumerGroupDescribeRequest struct {
 
 // Fields implements codec.Message.
 func (m *ConsumerGroupDescribeRequest) Fields(c *codec.Cursor) {
-	c.Strings("GroupIds", &m.GroupIDs, "group IDs")
+	c.As(codec.ID).Strings("GroupIds", &m.GroupIDs, "group IDs")
 	c.Bool("IncludeAuthorizedOperations", &m.IncludeAuthorizedOperations, "return the client's authorized group operations")
 }
 
@@ -48,8 +48,8 @@ type ConsumerGroupDescribeGroup struct {
 // Fields implements codec.Message.
 func (m *ConsumerGroupDescribeGroup) Fields(c *codec.Cursor) {
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	c.String("GroupState", &m.GroupState, "state, such as Reconciling or Stable")
 	c.Int32("GroupEpoch", &m.GroupEpoch, "group epoch")
 	c.Int32("AssignmentEpoch", &m.AssignmentEpoch, "epoch of the target assignment")
@@ -81,8 +81,8 @@ func (m *ConsumerGroupDescribeMember) Fields(c *codec.Cursor) {
 	c.Int32("MemberEpoch", &m.MemberEpoch, "member epoch")
 	c.String("ClientId", &m.ClientID, "client ID")
 	c.String("ClientHost", &m.ClientHost, "client address")
-	c.Strings("SubscribedTopicNames", &m.SubscribedTopicNames, "subscribed topics")
-	c.NullString("SubscribedTopicRegex", 0, &m.SubscribedTopicRegex, "subscribed RE2 expression")
+	c.As(codec.TopicName).Strings("SubscribedTopicNames", &m.SubscribedTopicNames, "subscribed topics")
+	c.As(codec.Verbatim).NullString("SubscribedTopicRegex", 0, &m.SubscribedTopicRegex, "subscribed RE2 expression")
 	codec.Struct(c, "Assignment", "Assignment", &m.Assignment, "what the member may use now")
 	codec.Struct(c, "TargetAssignment", "Assignment", &m.TargetAssignment, "what the member is moving toward")
 	if c.Version >= 1 {
@@ -112,6 +112,6 @@ type ConsumerGroupDescribeTopic struct {
 // Fields implements codec.Message.
 func (m *ConsumerGroupDescribeTopic) Fields(c *codec.Cursor) {
 	c.UUID("TopicId", &m.TopicID, "topic ID")
-	c.String("TopicName", &m.TopicName, "topic name")
+	c.As(codec.TopicName).String("TopicName", &m.TopicName, "topic name")
 	c.Int32s("Partitions", &m.Partitions, "partition indexes")
 }

@@ -21,15 +21,15 @@ type ConsumerGroupHeartbeatRequest struct {
 
 // Fields implements codec.Message.
 func (m *ConsumerGroupHeartbeatRequest) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	c.String("MemberId", &m.MemberID, "member ID")
 	c.Int32("MemberEpoch", &m.MemberEpoch, "member epoch; 0: join; -1: leave; -2: leave to restart")
 	c.NullString("InstanceId", 0, &m.InstanceID, "static member's instance ID; null: unchanged")
 	c.NullString("RackId", 0, &m.RackID, "member's rack; null: unchanged")
 	c.Int32("RebalanceTimeoutMs", &m.RebalanceTimeoutMs, "time allowed for a revocation; -1: unchanged")
-	c.NullStrings("SubscribedTopicNames", 0, &m.SubscribedTopicNames, "subscribed topics; null: unchanged")
+	c.As(codec.TopicName).NullStrings("SubscribedTopicNames", 0, &m.SubscribedTopicNames, "subscribed topics; null: unchanged")
 	if c.Version >= 1 {
-		c.NullString("SubscribedTopicRegex", 1, &m.SubscribedTopicRegex, "subscribed RE2 expression; null: unchanged")
+		c.As(codec.Verbatim).NullString("SubscribedTopicRegex", 1, &m.SubscribedTopicRegex, "subscribed RE2 expression; null: unchanged")
 	}
 	c.NullString("ServerAssignor", 0, &m.ServerAssignor, "preferred assignor; null: unchanged")
 	codec.NullArray(c, "TopicPartitions", "TopicPartitions", 0, &m.TopicPartitions, "the member's partitions; null: unchanged")
@@ -62,7 +62,7 @@ type ConsumerGroupHeartbeatResponse struct {
 func (m *ConsumerGroupHeartbeatResponse) Fields(c *codec.Cursor) {
 	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 	c.NullString("MemberId", 0, &m.MemberID, "member ID")
 	c.Int32("MemberEpoch", &m.MemberEpoch, "member epoch")
 	c.Int32("HeartbeatIntervalMs", &m.HeartbeatIntervalMs, "time until the next heartbeat")

@@ -29,7 +29,7 @@ type CreateAclsCreation struct {
 // Fields implements codec.Message.
 func (m *CreateAclsCreation) Fields(c *codec.Cursor) {
 	c.Int8("ResourceType", &m.ResourceType, "resource type")
-	c.String("ResourceName", &m.ResourceName, "resource name or prefix")
+	c.As(codec.Verbatim).String("ResourceName", &m.ResourceName, "resource name or prefix")
 	c.Int8("ResourcePatternType", &m.ResourcePatternType, "3 literal, 4 prefixed")
 	c.String("Principal", &m.Principal, "principal, such as User:alice; User:* matches all users")
 	c.String("Host", &m.Host, "client address; *: any host")
@@ -61,5 +61,5 @@ type CreateAclsResponseResult struct {
 // Fields implements codec.Message.
 func (m *CreateAclsResponseResult) Fields(c *codec.Cursor) {
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this ACL")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 }

@@ -28,7 +28,7 @@ type CreatePartitionsTopic struct {
 
 // Fields implements codec.Message.
 func (m *CreatePartitionsTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	c.Int32("Count", &m.Count, "new total partition count")
 	codec.NullArray(c, "Assignments", "CreatePartitionsAssignment", 0, &m.Assignments, "replicas of each new partition; null: automatic assignment")
 }
@@ -67,7 +67,7 @@ type CreatePartitionsResponseResult struct {
 
 // Fields implements codec.Message.
 func (m *CreatePartitionsResponseResult) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this topic")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 }

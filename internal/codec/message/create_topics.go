@@ -30,7 +30,7 @@ type CreateTopicsTopic struct {
 
 // Fields implements codec.Message.
 func (m *CreateTopicsTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	c.Int32("NumPartitions", &m.NumPartitions, "partition count; -1: broker default or taken from Assignments")
 	c.Int16("ReplicationFactor", &m.ReplicationFactor, "replicas per partition; -1: broker default or taken from Assignments")
 	codec.Array(c, "Assignments", "CreatableReplicaAssignment", &m.Assignments, "replicas by partition; empty: automatic assignment")
@@ -90,12 +90,12 @@ type CreateTopicsResponseTopic struct {
 
 // Fields implements codec.Message.
 func (m *CreateTopicsResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	if c.Version >= 7 {
 		c.UUID("TopicId", &m.TopicID, "topic ID; zero on error")
 	}
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this topic")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 	if c.Version >= 5 {
 		c.Int32("NumPartitions", &m.NumPartitions, "partition count; -1 on error")
 		c.Int16("ReplicationFactor", &m.ReplicationFactor, "replicas per partition; -1 on error")

@@ -29,7 +29,7 @@ type DeleteAclsFilter struct {
 // Fields implements codec.Message.
 func (m *DeleteAclsFilter) Fields(c *codec.Cursor) {
 	c.Int8("ResourceTypeFilter", &m.ResourceTypeFilter, "resource type; 1: any")
-	c.NullString("ResourceNameFilter", 0, &m.ResourceNameFilter, "resource name; null: any")
+	c.As(codec.Verbatim).NullString("ResourceNameFilter", 0, &m.ResourceNameFilter, "resource name; null: any")
 	c.Int8("PatternTypeFilter", &m.PatternTypeFilter, "1 any, 2 all patterns that match the name, 3 literal, 4 prefixed")
 	c.NullString("PrincipalFilter", 0, &m.PrincipalFilter, "principal; null: any")
 	c.NullString("HostFilter", 0, &m.HostFilter, "client address; null: any")
@@ -62,7 +62,7 @@ type DeleteAclsResponseFilterResult struct {
 // Fields implements codec.Message.
 func (m *DeleteAclsResponseFilterResult) Fields(c *codec.Cursor) {
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this filter")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 	codec.Array(c, "MatchingAcls", "DeleteAclsMatchingAcl", &m.MatchingACLs, "ACLs that the filter matched")
 }
 
@@ -82,9 +82,9 @@ type DeleteAclsResponseMatchingACL struct {
 // Fields implements codec.Message.
 func (m *DeleteAclsResponseMatchingACL) Fields(c *codec.Cursor) {
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this ACL")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 	c.Int8("ResourceType", &m.ResourceType, "resource type")
-	c.String("ResourceName", &m.ResourceName, "resource name or prefix")
+	c.As(codec.Verbatim).String("ResourceName", &m.ResourceName, "resource name or prefix")
 	c.Int8("PatternType", &m.PatternType, "3 literal, 4 prefixed")
 	c.String("Principal", &m.Principal, "principal the ACL applies to")
 	c.String("Host", &m.Host, "client address; *: any host")

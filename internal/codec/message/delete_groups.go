@@ -12,7 +12,7 @@ type DeleteGroupsRequest struct {
 
 // Fields implements codec.Message.
 func (m *DeleteGroupsRequest) Fields(c *codec.Cursor) {
-	c.Strings("GroupsNames", &m.GroupsNames, "group IDs")
+	c.As(codec.ID).Strings("GroupsNames", &m.GroupsNames, "group IDs")
 }
 
 // DeleteGroupsResponse reports which groups were removed.
@@ -39,9 +39,9 @@ type DeleteGroupsResponseResult struct {
 
 // Fields implements codec.Message.
 func (m *DeleteGroupsResponseResult) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this group")
 	if c.Version >= 3 {
-		c.NullString("ErrorMessage", 3, &m.ErrorMessage, "human-readable error detail")
+		c.As(codec.Text).NullString("ErrorMessage", 3, &m.ErrorMessage, "human-readable error detail")
 	}
 }

@@ -25,7 +25,7 @@ type DeleteRecordsTopic struct {
 
 // Fields implements codec.Message.
 func (m *DeleteRecordsTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	codec.Array(c, "Partitions", "DeleteRecordsPartition", &m.Partitions, "partitions to delete records from")
 }
 
@@ -64,7 +64,7 @@ type DeleteRecordsResponseTopic struct {
 
 // Fields implements codec.Message.
 func (m *DeleteRecordsResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	codec.Array(c, "Partitions", "DeleteRecordsPartitionResult", &m.Partitions, "results by partition")
 }
 

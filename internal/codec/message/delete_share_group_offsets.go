@@ -14,7 +14,7 @@ type DeleteShareGroupOffsetsRequest struct {
 
 // Fields implements codec.Message.
 func (m *DeleteShareGroupOffsetsRequest) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	codec.Array(c, "Topics", "DeleteShareGroupOffsetsRequestTopic", &m.Topics, "topics to remove")
 }
 
@@ -25,7 +25,7 @@ type DeleteShareGroupOffsetsTopic struct {
 
 // Fields implements codec.Message.
 func (m *DeleteShareGroupOffsetsTopic) Fields(c *codec.Cursor) {
-	c.String("TopicName", &m.TopicName, "topic name")
+	c.As(codec.TopicName).String("TopicName", &m.TopicName, "topic name")
 }
 
 // DeleteShareGroupOffsetsResponse reports which topics were removed.
@@ -40,7 +40,7 @@ type DeleteShareGroupOffsetsResponse struct {
 func (m *DeleteShareGroupOffsetsResponse) Fields(c *codec.Cursor) {
 	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
 	codec.Array(c, "Responses", "DeleteShareGroupOffsetsResponseTopic", &m.Responses, "results by topic")
 }
 
@@ -57,8 +57,8 @@ type DeleteShareGroupOffsetsResponseTopic struct {
 
 // Fields implements codec.Message.
 func (m *DeleteShareGroupOffsetsResponseTopic) Fields(c *codec.Cursor) {
-	c.String("TopicName", &m.TopicName, "topic name")
+	c.As(codec.TopicName).String("TopicName", &m.TopicName, "topic name")
 	c.UUID("TopicId", &m.TopicID, "topic ID")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
 }

@@ -18,7 +18,7 @@ func (m *DeleteTopicsRequest) Fields(c *codec.Cursor) {
 		codec.Array(c, "Topics", "DeleteTopicState", &m.Topics, "topics to delete")
 	}
 	if c.Version <= 5 {
-		c.Strings("TopicNames", &m.TopicNames, "names of the topics to delete")
+		c.As(codec.TopicName).Strings("TopicNames", &m.TopicNames, "names of the topics to delete")
 	}
 	c.Int32("TimeoutMs", &m.TimeoutMs, "deletion timeout in ms")
 }
@@ -31,7 +31,7 @@ type DeleteTopicsTopic struct {
 
 // Fields implements codec.Message.
 func (m *DeleteTopicsTopic) Fields(c *codec.Cursor) {
-	c.NullString("Name", 6, &m.Name, "topic name; null: identified by ID")
+	c.As(codec.TopicName).NullString("Name", 6, &m.Name, "topic name; null: identified by ID")
 	c.UUID("TopicId", &m.TopicID, "topic ID; zero: identified by name")
 }
 
@@ -60,12 +60,12 @@ type DeleteTopicsResponseTopic struct {
 
 // Fields implements codec.Message.
 func (m *DeleteTopicsResponseTopic) Fields(c *codec.Cursor) {
-	c.NullString("Name", 6, &m.Name, "topic name; null: unknown")
+	c.As(codec.TopicName).NullString("Name", 6, &m.Name, "topic name; null: unknown")
 	if c.Version >= 6 {
 		c.UUID("TopicId", &m.TopicID, "topic ID; zero: unknown")
 	}
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this topic")
 	if c.Version >= 5 {
-		c.NullString("ErrorMessage", 5, &m.ErrorMessage, "human-readable error detail")
+		c.As(codec.Text).NullString("ErrorMessage", 5, &m.ErrorMessage, "human-readable error detail")
 	}
 }

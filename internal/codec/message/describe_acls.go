@@ -19,7 +19,7 @@ type DescribeAclsRequest struct {
 // Fields implements codec.Message.
 func (m *DescribeAclsRequest) Fields(c *codec.Cursor) {
 	c.Int8("ResourceTypeFilter", &m.ResourceTypeFilter, "resource type; 1: any")
-	c.NullString("ResourceNameFilter", 0, &m.ResourceNameFilter, "resource name; null: any")
+	c.As(codec.Verbatim).NullString("ResourceNameFilter", 0, &m.ResourceNameFilter, "resource name; null: any")
 	c.Int8("PatternTypeFilter", &m.PatternTypeFilter, "1 any, 2 all patterns that match the name, 3 literal, 4 prefixed")
 	c.NullString("PrincipalFilter", 0, &m.PrincipalFilter, "principal; null: any")
 	c.NullString("HostFilter", 0, &m.HostFilter, "client address; null: any")
@@ -39,7 +39,7 @@ type DescribeAclsResponse struct {
 func (m *DescribeAclsResponse) Fields(c *codec.Cursor) {
 	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 	codec.Array(c, "Resources", "DescribeAclsResource", &m.Resources, "resources that have matching ACLs")
 }
 
@@ -57,7 +57,7 @@ type DescribeAclsResponseResource struct {
 // Fields implements codec.Message.
 func (m *DescribeAclsResponseResource) Fields(c *codec.Cursor) {
 	c.Int8("ResourceType", &m.ResourceType, "resource type")
-	c.String("ResourceName", &m.ResourceName, "resource name or prefix")
+	c.As(codec.Verbatim).String("ResourceName", &m.ResourceName, "resource name or prefix")
 	c.Int8("PatternType", &m.PatternType, "3 literal, 4 prefixed")
 	codec.Array(c, "Acls", "AclDescription", &m.ACLs, "ACLs of the resource")
 }

@@ -31,7 +31,7 @@ type DescribeConfigsResource struct {
 // Fields implements codec.Message.
 func (m *DescribeConfigsResource) Fields(c *codec.Cursor) {
 	c.Int8("ResourceType", &m.ResourceType, "2 topic, 4 broker, 8 broker logger, 16 client metrics, 32 group")
-	c.String("ResourceName", &m.ResourceName, "resource name")
+	c.As(configNameKind(m.ResourceType)).String("ResourceName", &m.ResourceName, "resource name")
 	c.NullStrings("ConfigurationKeys", 0, &m.ConfigurationKeys, "config names to describe; null: all")
 }
 
@@ -62,9 +62,9 @@ type DescribeConfigsResponseResult struct {
 // Fields implements codec.Message.
 func (m *DescribeConfigsResponseResult) Fields(c *codec.Cursor) {
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this resource")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 	c.Int8("ResourceType", &m.ResourceType, "resource type")
-	c.String("ResourceName", &m.ResourceName, "resource name")
+	c.As(configNameKind(m.ResourceType)).String("ResourceName", &m.ResourceName, "resource name")
 	codec.Array(c, "Configs", "DescribeConfigsResourceResult", &m.Configs, "configs of the resource")
 }
 

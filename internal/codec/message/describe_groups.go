@@ -13,7 +13,7 @@ type DescribeGroupsRequest struct {
 
 // Fields implements codec.Message.
 func (m *DescribeGroupsRequest) Fields(c *codec.Cursor) {
-	c.Strings("Groups", &m.Groups, "group IDs")
+	c.As(codec.ID).Strings("Groups", &m.Groups, "group IDs")
 	if c.Version >= 3 {
 		c.Bool("IncludeAuthorizedOperations", &m.IncludeAuthorizedOperations, "return the client's authorized group operations")
 	}
@@ -52,9 +52,9 @@ type DescribeGroupsResponseGroup struct {
 func (m *DescribeGroupsResponseGroup) Fields(c *codec.Cursor) {
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this group")
 	if c.Version >= 6 {
-		c.NullString("ErrorMessage", 6, &m.ErrorMessage, "human-readable error detail")
+		c.As(codec.Text).NullString("ErrorMessage", 6, &m.ErrorMessage, "human-readable error detail")
 	}
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	c.String("GroupState", &m.GroupState, "Empty, PreparingRebalance, CompletingRebalance, Stable or Dead")
 	c.String("ProtocolType", &m.ProtocolType, "protocol type, such as consumer")
 	c.String("ProtocolData", &m.ProtocolData, "selected assignor; set while the group is Stable")

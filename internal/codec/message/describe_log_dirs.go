@@ -23,7 +23,7 @@ type DescribeLogDirsTopic struct {
 
 // Fields implements codec.Message.
 func (m *DescribeLogDirsTopic) Fields(c *codec.Cursor) {
-	c.String("Topic", &m.Topic, "topic name")
+	c.As(codec.TopicName).String("Topic", &m.Topic, "topic name")
 	c.Int32s("Partitions", &m.Partitions, "partition indexes")
 }
 
@@ -84,7 +84,7 @@ type DescribeLogDirsResponseTopic struct {
 
 // Fields implements codec.Message.
 func (m *DescribeLogDirsResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	codec.Array(c, "Partitions", "DescribeLogDirsPartition", &m.Partitions, "partitions of the topic")
 }
 

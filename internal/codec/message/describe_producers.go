@@ -23,7 +23,7 @@ type DescribeProducersTopic struct {
 
 // Fields implements codec.Message.
 func (m *DescribeProducersTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	c.Int32s("PartitionIndexes", &m.PartitionIndexes, "partition indexes")
 }
 
@@ -50,7 +50,7 @@ type DescribeProducersResponseTopic struct {
 
 // Fields implements codec.Message.
 func (m *DescribeProducersResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	codec.Array(c, "Partitions", "PartitionResponse", &m.Partitions, "results by partition")
 }
 
@@ -66,7 +66,7 @@ type DescribeProducersResponsePartition struct {
 func (m *DescribeProducersResponsePartition) Fields(c *codec.Cursor) {
 	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this partition")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 	codec.Array(c, "ActiveProducers", "ProducerState", &m.ActiveProducers, "active producers")
 }
 

@@ -23,7 +23,7 @@ type DescribeQuorumTopic struct {
 
 // Fields implements codec.Message.
 func (m *DescribeQuorumTopic) Fields(c *codec.Cursor) {
-	c.String("TopicName", &m.TopicName, "topic name")
+	c.As(codec.TopicName).String("TopicName", &m.TopicName, "topic name")
 	codec.Array(c, "Partitions", "PartitionData", &m.Partitions, "partitions of the topic")
 }
 
@@ -49,7 +49,7 @@ type DescribeQuorumResponse struct {
 func (m *DescribeQuorumResponse) Fields(c *codec.Cursor) {
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
 	if c.Version >= 2 {
-		c.NullString("ErrorMessage", 2, &m.ErrorMessage, "human-readable error detail")
+		c.As(codec.Text).NullString("ErrorMessage", 2, &m.ErrorMessage, "human-readable error detail")
 	}
 	codec.Array(c, "Topics", "TopicData", &m.Topics, "results by topic")
 	if c.Version >= 2 {
@@ -65,7 +65,7 @@ type DescribeQuorumResponseTopic struct {
 
 // Fields implements codec.Message.
 func (m *DescribeQuorumResponseTopic) Fields(c *codec.Cursor) {
-	c.String("TopicName", &m.TopicName, "topic name")
+	c.As(codec.TopicName).String("TopicName", &m.TopicName, "topic name")
 	codec.Array(c, "Partitions", "PartitionData", &m.Partitions, "results by partition")
 }
 
@@ -86,7 +86,7 @@ func (m *DescribeQuorumResponsePartition) Fields(c *codec.Cursor) {
 	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this partition")
 	if c.Version >= 2 {
-		c.NullString("ErrorMessage", 2, &m.ErrorMessage, "human-readable error detail")
+		c.As(codec.Text).NullString("ErrorMessage", 2, &m.ErrorMessage, "human-readable error detail")
 	}
 	c.Int32("LeaderId", &m.LeaderID, "node ID of the leader")
 	c.Int32("LeaderEpoch", &m.LeaderEpoch, "leader epoch")

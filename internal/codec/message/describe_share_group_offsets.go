@@ -24,7 +24,7 @@ type DescribeShareGroupOffsetsGroup struct {
 
 // Fields implements codec.Message.
 func (m *DescribeShareGroupOffsetsGroup) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	codec.NullArray(c, "Topics", "DescribeShareGroupOffsetsRequestTopic", 0, &m.Topics, "null: all topics")
 }
 
@@ -36,7 +36,7 @@ type DescribeShareGroupOffsetsTopic struct {
 
 // Fields implements codec.Message.
 func (m *DescribeShareGroupOffsetsTopic) Fields(c *codec.Cursor) {
-	c.String("TopicName", &m.TopicName, "topic name")
+	c.As(codec.TopicName).String("TopicName", &m.TopicName, "topic name")
 	c.Int32s("Partitions", &m.Partitions, "partition indexes")
 }
 
@@ -65,10 +65,10 @@ type DescribeShareGroupOffsetsResponseGroup struct {
 
 // Fields implements codec.Message.
 func (m *DescribeShareGroupOffsetsResponseGroup) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	codec.Array(c, "Topics", "DescribeShareGroupOffsetsResponseTopic", &m.Topics, "results by topic")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
 }
 
 // DescribeShareGroupOffsetsResponseTopic is the result for one topic.
@@ -80,7 +80,7 @@ type DescribeShareGroupOffsetsResponseTopic struct {
 
 // Fields implements codec.Message.
 func (m *DescribeShareGroupOffsetsResponseTopic) Fields(c *codec.Cursor) {
-	c.String("TopicName", &m.TopicName, "topic name")
+	c.As(codec.TopicName).String("TopicName", &m.TopicName, "topic name")
 	c.UUID("TopicId", &m.TopicID, "topic ID")
 	codec.Array(c, "Partitions", "DescribeShareGroupOffsetsResponsePartition", &m.Partitions, "results by partition")
 }
@@ -106,5 +106,5 @@ func (m *DescribeShareGroupOffsetsResponsePartition) Fields(c *codec.Cursor) {
 		codec.Default(c, &m.Lag, -1)
 	}
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
 }

@@ -26,7 +26,7 @@ type DescribeTopicPartitionsTopic struct {
 
 // Fields implements codec.Message.
 func (m *DescribeTopicPartitionsTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 }
 
 // DescribeTopicPartitionsCursor identifies the first partition of a page.
@@ -37,7 +37,7 @@ type DescribeTopicPartitionsCursor struct {
 
 // Fields implements codec.Message.
 func (m *DescribeTopicPartitionsCursor) Fields(c *codec.Cursor) {
-	c.String("TopicName", &m.TopicName, "topic name")
+	c.As(codec.TopicName).String("TopicName", &m.TopicName, "topic name")
 	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
 }
 
@@ -71,7 +71,7 @@ type DescribeTopicPartitionsResponseTopic struct {
 // Fields implements codec.Message.
 func (m *DescribeTopicPartitionsResponseTopic) Fields(c *codec.Cursor) {
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this topic")
-	c.NullString("Name", 0, &m.Name, "topic name")
+	c.As(codec.TopicName).NullString("Name", 0, &m.Name, "topic name")
 	c.UUID("TopicId", &m.TopicID, "topic ID; zero: none")
 	c.Bool("IsInternal", &m.IsInternal, "the topic is internal to the cluster")
 	codec.Array(c, "Partitions", "DescribeTopicPartitionsResponsePartition", &m.Partitions, "partitions of the topic")

@@ -12,7 +12,7 @@ type DescribeTransactionsRequest struct {
 
 // Fields implements codec.Message.
 func (m *DescribeTransactionsRequest) Fields(c *codec.Cursor) {
-	c.Strings("TransactionalIds", &m.TransactionalIDs, "transactional IDs to describe")
+	c.As(codec.ID).Strings("TransactionalIds", &m.TransactionalIDs, "transactional IDs to describe")
 }
 
 // DescribeTransactionsResponse describes each requested ID.
@@ -45,7 +45,7 @@ type DescribeTransactionsState struct {
 // Fields implements codec.Message.
 func (m *DescribeTransactionsState) Fields(c *codec.Cursor) {
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this ID")
-	c.String("TransactionalId", &m.TransactionalID, "transactional ID")
+	c.As(codec.ID).String("TransactionalId", &m.TransactionalID, "transactional ID")
 	c.String("TransactionState", &m.State, "transaction state")
 	c.Int32("TransactionTimeoutMs", &m.TimeoutMs, "transaction timeout in ms")
 	c.Int64("TransactionStartTimeMs", &m.StartTimestamp, "start of the transaction in Unix ms, or -1")
@@ -62,6 +62,6 @@ type DescribeTransactionsTopic struct {
 
 // Fields implements codec.Message.
 func (m *DescribeTransactionsTopic) Fields(c *codec.Cursor) {
-	c.String("Topic", &m.Topic, "topic name")
+	c.As(codec.TopicName).String("Topic", &m.Topic, "topic name")
 	c.Int32s("Partitions", &m.Partitions, "partition indexes")
 }

@@ -29,7 +29,7 @@ type ElectLeadersTopic struct {
 
 // Fields implements codec.Message.
 func (m *ElectLeadersTopic) Fields(c *codec.Cursor) {
-	c.String("Topic", &m.Topic, "topic name")
+	c.As(codec.TopicName).String("Topic", &m.Topic, "topic name")
 	c.Int32s("Partitions", &m.Partitions, "partition indexes")
 }
 
@@ -60,7 +60,7 @@ type ElectLeadersResponseTopic struct {
 
 // Fields implements codec.Message.
 func (m *ElectLeadersResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Topic", &m.Topic, "topic name")
+	c.As(codec.TopicName).String("Topic", &m.Topic, "topic name")
 	codec.Array(c, "PartitionResult", "PartitionResult", &m.PartitionResult, "results by partition")
 }
 
@@ -75,5 +75,5 @@ type ElectLeadersResponsePartition struct {
 func (m *ElectLeadersResponsePartition) Fields(c *codec.Cursor) {
 	c.Int32("PartitionId", &m.PartitionID, "partition index")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this partition")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 }

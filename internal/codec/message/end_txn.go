@@ -15,7 +15,7 @@ type EndTxnRequest struct {
 
 // Fields implements codec.Message.
 func (m *EndTxnRequest) Fields(c *codec.Cursor) {
-	c.String("TransactionalId", &m.TransactionalID, "transactional ID")
+	c.As(codec.ID).String("TransactionalId", &m.TransactionalID, "transactional ID")
 	c.Int64("ProducerId", &m.ProducerID, "producer ID")
 	c.Int16("ProducerEpoch", &m.ProducerEpoch, "producer epoch")
 	c.Bool("Committed", &m.Commit, "true to commit, false to abort")

@@ -82,7 +82,7 @@ type FetchTopic struct {
 // Fields implements codec.Message.
 func (m *FetchTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 12 {
-		c.String("Topic", &m.Topic, "topic name")
+		c.As(codec.TopicName).String("Topic", &m.Topic, "topic name")
 	} else {
 		codec.Default(c, &m.Topic, "")
 		c.UUID("TopicId", &m.TopicID, "topic ID")
@@ -147,7 +147,7 @@ type FetchForgottenTopic struct {
 // Fields implements codec.Message.
 func (m *FetchForgottenTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 12 {
-		c.String("Topic", &m.Topic, "topic name")
+		c.As(codec.TopicName).String("Topic", &m.Topic, "topic name")
 	} else {
 		c.UUID("TopicId", &m.TopicID, "topic ID")
 	}
@@ -190,7 +190,7 @@ type FetchResponseTopic struct {
 // Fields implements codec.Message.
 func (m *FetchResponseTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 12 {
-		c.String("Topic", &m.Topic, "topic name")
+		c.As(codec.TopicName).String("Topic", &m.Topic, "topic name")
 	} else {
 		c.UUID("TopicId", &m.TopicID, "topic ID")
 	}

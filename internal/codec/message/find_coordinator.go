@@ -16,7 +16,7 @@ type FindCoordinatorRequest struct {
 // Fields implements codec.Message.
 func (m *FindCoordinatorRequest) Fields(c *codec.Cursor) {
 	if c.Version <= 3 {
-		c.String("Key", &m.Key, "group ID or transactional ID")
+		c.As(codec.ID).String("Key", &m.Key, "group ID or transactional ID")
 	}
 	if c.Version >= 1 {
 		c.Int8("KeyType", &m.KeyType, "0 group, 1 transaction, 2 share group")
@@ -24,7 +24,7 @@ func (m *FindCoordinatorRequest) Fields(c *codec.Cursor) {
 		codec.Default(c, &m.KeyType, 0)
 	}
 	if c.Version >= 4 {
-		c.Strings("CoordinatorKeys", &m.CoordinatorKeys, "group IDs or transactional IDs")
+		c.As(codec.ID).Strings("CoordinatorKeys", &m.CoordinatorKeys, "group IDs or transactional IDs")
 	}
 }
 
@@ -50,7 +50,7 @@ func (m *FindCoordinatorResponse) Fields(c *codec.Cursor) {
 	}
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
 	if c.Version >= 1 {
-		c.NullString("ErrorMessage", 1, &m.ErrorMessage, "human-readable error detail")
+		c.As(codec.Text).NullString("ErrorMessage", 1, &m.ErrorMessage, "human-readable error detail")
 	}
 	c.Int32("NodeId", &m.NodeID, "coordinator's broker ID; -1 on error")
 	c.String("Host", &m.Host, "coordinator host")
@@ -72,10 +72,10 @@ type FindCoordinatorResponseCoordinator struct {
 
 // Fields implements codec.Message.
 func (m *FindCoordinatorResponseCoordinator) Fields(c *codec.Cursor) {
-	c.String("Key", &m.Key, "key from the request")
+	c.As(codec.ID).String("Key", &m.Key, "key from the request")
 	c.Int32("NodeId", &m.NodeID, "coordinator's broker ID; -1 on error")
 	c.String("Host", &m.Host, "coordinator host")
 	c.Int32("Port", &m.Port, "coordinator port")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this key")
-	c.NullString("ErrorMessage", 4, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.Text).NullString("ErrorMessage", 4, &m.ErrorMessage, "human-readable error detail")
 }

@@ -15,7 +15,7 @@ type HeartbeatRequest struct {
 
 // Fields implements codec.Message.
 func (m *HeartbeatRequest) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	c.Int32("GenerationId", &m.GenerationID, "group generation")
 	c.String("MemberId", &m.MemberID, "member ID")
 	if c.Version >= 3 {

@@ -27,7 +27,7 @@ type IncrementalAlterConfigsResource struct {
 // Fields implements codec.Message.
 func (m *IncrementalAlterConfigsResource) Fields(c *codec.Cursor) {
 	c.Int8("ResourceType", &m.ResourceType, "2 topic, 4 broker, 8 broker logger, 16 client metrics, 32 group")
-	c.String("ResourceName", &m.ResourceName, "resource name")
+	c.As(configNameKind(m.ResourceType)).String("ResourceName", &m.ResourceName, "resource name")
 	codec.Array(c, "Configs", "AlterableConfig", &m.Configs, "configs to change")
 }
 
@@ -71,7 +71,7 @@ type IncrementalAlterConfigsResponseResource struct {
 // Fields implements codec.Message.
 func (m *IncrementalAlterConfigsResponseResource) Fields(c *codec.Cursor) {
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this resource")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 	c.Int8("ResourceType", &m.ResourceType, "resource type")
-	c.String("ResourceName", &m.ResourceName, "resource name")
+	c.As(configNameKind(m.ResourceType)).String("ResourceName", &m.ResourceName, "resource name")
 }

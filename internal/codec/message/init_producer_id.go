@@ -15,7 +15,7 @@ type InitProducerIdRequest struct {
 
 // Fields implements codec.Message.
 func (m *InitProducerIdRequest) Fields(c *codec.Cursor) {
-	c.NullString("TransactionalId", 0, &m.TransactionalID, "transactional ID; null: idempotent producer without transactions")
+	c.As(codec.ID).NullString("TransactionalId", 0, &m.TransactionalID, "transactional ID; null: idempotent producer without transactions")
 	c.Int32("TransactionTimeoutMs", &m.TransactionTimeoutMs, "time after which an open transaction is aborted, in ms")
 	if c.Version >= 3 {
 		c.Int64("ProducerId", &m.ProducerID, "current producer ID; -1: none")

@@ -19,7 +19,7 @@ type JoinGroupRequest struct {
 
 // Fields implements codec.Message.
 func (m *JoinGroupRequest) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	c.Int32("SessionTimeoutMs", &m.SessionTimeoutMs, "maximum time between heartbeats in ms")
 	if c.Version >= 1 {
 		c.Int32("RebalanceTimeoutMs", &m.RebalanceTimeoutMs, "maximum time to rejoin during a rebalance, in ms")

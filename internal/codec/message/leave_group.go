@@ -15,7 +15,7 @@ type LeaveGroupRequest struct {
 
 // Fields implements codec.Message.
 func (m *LeaveGroupRequest) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	if c.Version <= 2 {
 		c.String("MemberId", &m.MemberID, "member ID")
 	} else {

@@ -42,7 +42,7 @@ type ListConfigResourcesResponseResource struct {
 
 // Fields implements codec.Message.
 func (m *ListConfigResourcesResponseResource) Fields(c *codec.Cursor) {
-	c.String("ResourceName", &m.ResourceName, "resource name")
+	c.As(configNameKind(m.ResourceType)).String("ResourceName", &m.ResourceName, "resource name")
 	if c.Version >= 1 {
 		c.Int8("ResourceType", &m.ResourceType, "2: topic; 4: broker; 8: broker logger; 16: client metrics; 32: group")
 	} else {

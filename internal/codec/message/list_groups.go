@@ -50,7 +50,7 @@ type ListGroupsResponseGroup struct {
 
 // Fields implements codec.Message.
 func (m *ListGroupsResponseGroup) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	c.String("ProtocolType", &m.ProtocolType, "protocol type, such as consumer")
 	if c.Version >= 4 {
 		c.String("GroupState", &m.GroupState, "Empty, PreparingRebalance, CompletingRebalance, Stable or Dead")

@@ -33,7 +33,7 @@ type ListOffsetsTopic struct {
 
 // Fields implements codec.Message.
 func (m *ListOffsetsTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	codec.Array(c, "Partitions", "ListOffsetsPartition", &m.Partitions, "partitions to query")
 }
 
@@ -81,7 +81,7 @@ type ListOffsetsResponseTopic struct {
 
 // Fields implements codec.Message.
 func (m *ListOffsetsResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	codec.Array(c, "Partitions", "ListOffsetsPartitionResponse", &m.Partitions, "results by partition")
 }
 

@@ -25,7 +25,7 @@ type ListPartitionReassignmentsTopic struct {
 
 // Fields implements codec.Message.
 func (m *ListPartitionReassignmentsTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	c.Int32s("PartitionIndexes", &m.PartitionIndexes, "partition indexes")
 }
 
@@ -41,7 +41,7 @@ type ListPartitionReassignmentsResponse struct {
 func (m *ListPartitionReassignmentsResponse) Fields(c *codec.Cursor) {
 	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "top-level error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 	codec.Array(c, "Topics", "OngoingTopicReassignment", &m.Topics, "reassignments by topic")
 }
 
@@ -56,7 +56,7 @@ type ListPartitionReassignmentsResponseTopic struct {
 
 // Fields implements codec.Message.
 func (m *ListPartitionReassignmentsResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	codec.Array(c, "Partitions", "OngoingPartitionReassignment", &m.Partitions, "reassignments by partition")
 }
 

@@ -23,7 +23,7 @@ func (m *ListTransactionsRequest) Fields(c *codec.Cursor) {
 		codec.Default(c, &m.DurationFilterMillis, -1)
 	}
 	if c.Version >= 2 {
-		c.NullString("TransactionalIdPattern", 2, &m.TransactionalIDPattern, "regular expression for the whole ID, or null for all")
+		c.As(codec.Verbatim).NullString("TransactionalIdPattern", 2, &m.TransactionalIDPattern, "regular expression for the whole ID, or null for all")
 	}
 }
 
@@ -55,7 +55,7 @@ type ListTransactionsState struct {
 
 // Fields implements codec.Message.
 func (m *ListTransactionsState) Fields(c *codec.Cursor) {
-	c.String("TransactionalId", &m.TransactionalID, "transactional ID")
+	c.As(codec.ID).String("TransactionalId", &m.TransactionalID, "transactional ID")
 	c.Int64("ProducerId", &m.ProducerID, "producer ID")
 	c.String("TransactionState", &m.TransactionState, "transaction state")
 }

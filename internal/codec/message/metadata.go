@@ -40,7 +40,7 @@ func (m *MetadataRequestTopic) Fields(c *codec.Cursor) {
 	if c.Version >= 10 {
 		c.UUID("TopicId", &m.TopicID, "topic ID; zero: identified by name")
 	}
-	c.NullString("Name", 10, &m.Name, "topic name; null: identified by ID")
+	c.As(codec.TopicName).NullString("Name", 10, &m.Name, "topic name; null: identified by ID")
 }
 
 // MetadataResponse lists brokers and topics.
@@ -113,7 +113,7 @@ type MetadataResponseTopic struct {
 // Fields implements codec.Message.
 func (m *MetadataResponseTopic) Fields(c *codec.Cursor) {
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this topic")
-	c.NullString("Name", 12, &m.Name, "topic name; null: unknown ID")
+	c.As(codec.TopicName).NullString("Name", 12, &m.Name, "topic name; null: unknown ID")
 	if c.Version >= 10 {
 		c.UUID("TopicId", &m.TopicID, "topic ID; zero: none")
 	}

@@ -18,7 +18,7 @@ type OffsetCommitRequest struct {
 
 // Fields implements codec.Message.
 func (m *OffsetCommitRequest) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	c.Int32("GenerationIdOrMemberEpoch", &m.GenerationIDOrMemberEpoch, "group generation; -1: commit by a non-member")
 	c.String("MemberId", &m.MemberID, "member ID; empty: commit by a non-member")
 	if c.Version >= 7 {
@@ -42,7 +42,7 @@ type OffsetCommitTopic struct {
 // Fields implements codec.Message.
 func (m *OffsetCommitTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 9 {
-		c.String("Name", &m.Name, "topic name")
+		c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	} else {
 		c.UUID("TopicId", &m.TopicID, "topic ID")
 	}
@@ -96,7 +96,7 @@ type OffsetCommitResponseTopic struct {
 // Fields implements codec.Message.
 func (m *OffsetCommitResponseTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 9 {
-		c.String("Name", &m.Name, "topic name")
+		c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	} else {
 		c.UUID("TopicId", &m.TopicID, "topic ID from the request")
 	}

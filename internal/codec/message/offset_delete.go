@@ -13,7 +13,7 @@ type OffsetDeleteRequest struct {
 
 // Fields implements codec.Message.
 func (m *OffsetDeleteRequest) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	codec.Array(c, "Topics", "OffsetDeleteRequestTopic", &m.Topics, "partitions by topic")
 }
 
@@ -25,7 +25,7 @@ type OffsetDeleteTopic struct {
 
 // Fields implements codec.Message.
 func (m *OffsetDeleteTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	codec.Array(c, "Partitions", "OffsetDeleteRequestPartition", &m.Partitions, "partitions whose offsets to delete")
 }
 
@@ -64,7 +64,7 @@ type OffsetDeleteResponseTopic struct {
 
 // Fields implements codec.Message.
 func (m *OffsetDeleteResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	codec.Array(c, "Partitions", "OffsetDeleteResponsePartition", &m.Partitions, "results by partition")
 }
 

@@ -17,7 +17,7 @@ type OffsetFetchRequest struct {
 // Fields implements codec.Message.
 func (m *OffsetFetchRequest) Fields(c *codec.Cursor) {
 	if c.Version <= 7 {
-		c.String("GroupId", &m.GroupID, "group ID")
+		c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 		codec.NullArray(c, "Topics", "OffsetFetchRequestTopic", 2, &m.Topics, "partitions by topic; null: all with a committed offset")
 	} else {
 		codec.Array(c, "Groups", "OffsetFetchRequestGroup", &m.Groups, "groups to fetch offsets for")
@@ -37,7 +37,7 @@ type OffsetFetchGroup struct {
 
 // Fields implements codec.Message.
 func (m *OffsetFetchGroup) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	if c.Version >= 9 {
 		c.NullString("MemberId", 9, &m.MemberID, "member ID; null: not a member")
 		c.Int32("MemberEpoch", &m.MemberEpoch, "member epoch; -1: none")
@@ -57,7 +57,7 @@ type OffsetFetchTopic struct {
 // Fields implements codec.Message.
 func (m *OffsetFetchTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 9 {
-		c.String("Name", &m.Name, "topic name")
+		c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	} else {
 		c.UUID("TopicId", &m.TopicID, "topic ID")
 	}
@@ -99,7 +99,7 @@ type OffsetFetchResponseGroup struct {
 
 // Fields implements codec.Message.
 func (m *OffsetFetchResponseGroup) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	codec.Array(c, "Topics", "OffsetFetchResponseTopics", &m.Topics, "offsets by topic")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code for this group")
 }
@@ -114,7 +114,7 @@ type OffsetFetchResponseTopic struct {
 // Fields implements codec.Message.
 func (m *OffsetFetchResponseTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 9 {
-		c.String("Name", &m.Name, "topic name")
+		c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	} else {
 		c.UUID("TopicId", &m.TopicID, "topic ID")
 	}

@@ -29,7 +29,7 @@ type OffsetForLeaderEpochTopic struct {
 
 // Fields implements codec.Message.
 func (m *OffsetForLeaderEpochTopic) Fields(c *codec.Cursor) {
-	c.String("Topic", &m.Topic, "topic name")
+	c.As(codec.TopicName).String("Topic", &m.Topic, "topic name")
 	codec.Array(c, "Partitions", "OffsetForLeaderPartition", &m.Partitions, "partitions to query")
 }
 
@@ -70,7 +70,7 @@ type OffsetForLeaderEpochResponseTopic struct {
 
 // Fields implements codec.Message.
 func (m *OffsetForLeaderEpochResponseTopic) Fields(c *codec.Cursor) {
-	c.String("Topic", &m.Topic, "topic name")
+	c.As(codec.TopicName).String("Topic", &m.Topic, "topic name")
 	codec.Array(c, "Partitions", "EpochEndOffset", &m.Partitions, "results by partition")
 }
 

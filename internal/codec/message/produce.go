@@ -15,7 +15,7 @@ type ProduceRequest struct {
 
 // Fields implements codec.Message.
 func (m *ProduceRequest) Fields(c *codec.Cursor) {
-	c.NullString("TransactionalId", 3, &m.TransactionalID, "transactional ID; null: not transactional")
+	c.As(codec.ID).NullString("TransactionalId", 3, &m.TransactionalID, "transactional ID; null: not transactional")
 	c.Int16("Acks", &m.Acks, "required acknowledgments: 0 none (no response), 1 leader, -1 all in-sync replicas")
 	c.Int32("TimeoutMs", &m.TimeoutMs, "acknowledgment timeout in ms")
 	codec.Array(c, "TopicData", "TopicProduceData", &m.TopicData, "batches by topic")
@@ -39,7 +39,7 @@ type ProduceTopic struct {
 // Fields implements codec.Message.
 func (m *ProduceTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 12 {
-		c.String("Name", &m.Name, "topic name")
+		c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	} else {
 		codec.Default(c, &m.Name, "")
 		c.UUID("TopicId", &m.TopicID, "topic ID")
@@ -94,7 +94,7 @@ type ProduceResponseTopic struct {
 // Fields implements codec.Message.
 func (m *ProduceResponseTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 12 {
-		c.String("Name", &m.Name, "topic name")
+		c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	} else {
 		c.UUID("TopicId", &m.TopicID, "topic ID")
 	}
@@ -126,7 +126,7 @@ func (m *ProduceResponsePartition) Fields(c *codec.Cursor) {
 	}
 	if c.Version >= 8 {
 		codec.Array(c, "RecordErrors", "BatchIndexAndErrorMessage", &m.RecordErrors, "records that caused the batch to be rejected")
-		c.NullString("ErrorMessage", 8, &m.ErrorMessage, "human-readable error detail")
+		c.As(codec.Text).NullString("ErrorMessage", 8, &m.ErrorMessage, "human-readable error detail")
 	}
 	if c.Version >= 10 && c.Tag(0, m.CurrentLeader != nil) {
 		codec.Struct(c, "CurrentLeader", "LeaderIdAndEpoch", codec.Make(c, &m.CurrentLeader), "current partition leader")
@@ -143,5 +143,5 @@ type ProduceResponseRecordError struct {
 // Fields implements codec.Message.
 func (m *ProduceResponseRecordError) Fields(c *codec.Cursor) {
 	c.Int32("BatchIndex", &m.BatchIndex, "index of the record in its batch")
-	c.NullString("BatchIndexErrorMessage", 8, &m.BatchIndexErrorMessage, "why the record is invalid")
+	c.As(codec.Text).NullString("BatchIndexErrorMessage", 8, &m.BatchIndexErrorMessage, "why the record is invalid")
 }

@@ -16,7 +16,7 @@ type ShareAcknowledgeRequest struct {
 
 // Fields implements codec.Message.
 func (m *ShareAcknowledgeRequest) Fields(c *codec.Cursor) {
-	c.NullString("GroupId", 0, &m.GroupID, "group ID")
+	c.As(codec.ID).NullString("GroupId", 0, &m.GroupID, "group ID")
 	c.NullString("MemberId", 0, &m.MemberID, "member ID")
 	c.Int32("ShareSessionEpoch", &m.ShareSessionEpoch, "-1: close the session")
 	if c.Version >= 2 {
@@ -78,7 +78,7 @@ type ShareAcknowledgeResponse struct {
 func (m *ShareAcknowledgeResponse) Fields(c *codec.Cursor) {
 	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
 	if c.Version >= 2 {
 		c.Int32("AcquisitionLockTimeoutMs", &m.AcquisitionLockTimeoutMs, "duration of the record locks")
 	}
@@ -113,6 +113,6 @@ type ShareAcknowledgeResponsePartition struct {
 func (m *ShareAcknowledgeResponsePartition) Fields(c *codec.Cursor) {
 	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
 	codec.Struct(c, "CurrentLeader", "LeaderIdAndEpoch", &m.CurrentLeader, "set if the leader has changed")
 }

@@ -23,7 +23,7 @@ type ShareFetchRequest struct {
 
 // Fields implements codec.Message.
 func (m *ShareFetchRequest) Fields(c *codec.Cursor) {
-	c.NullString("GroupId", 0, &m.GroupID, "group ID")
+	c.As(codec.ID).NullString("GroupId", 0, &m.GroupID, "group ID")
 	c.NullString("MemberId", 0, &m.MemberID, "member ID")
 	c.Int32("ShareSessionEpoch", &m.ShareSessionEpoch, "0: open a session, -1: close it")
 	c.Int32("MaxWaitMs", &m.MaxWaitMs, "how long to wait for MinBytes")
@@ -65,7 +65,7 @@ type ShareFetchResponse struct {
 func (m *ShareFetchResponse) Fields(c *codec.Cursor) {
 	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
 	c.Int32("AcquisitionLockTimeoutMs", &m.AcquisitionLockTimeoutMs, "duration of the record locks")
 	codec.Array(c, "Responses", "ShareFetchableTopicResponse", &m.Responses, "results by topic")
 	codec.Array(c, "NodeEndpoints", "NodeEndpoint", &m.NodeEndpoints, "addresses of new leaders")
@@ -102,9 +102,9 @@ type ShareFetchResponsePartition struct {
 func (m *ShareFetchResponsePartition) Fields(c *codec.Cursor) {
 	c.Int32("PartitionIndex", &m.PartitionIndex, "partition index")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
 	c.ErrorCode("AcknowledgeErrorCode", &m.AcknowledgeErrorCode, "error code of the acknowledgements")
-	c.NullString("AcknowledgeErrorMessage", 0, &m.AcknowledgeErrorMessage, "error message of the acknowledgements")
+	c.As(codec.Text).NullString("AcknowledgeErrorMessage", 0, &m.AcknowledgeErrorMessage, "error message of the acknowledgements")
 	codec.Struct(c, "CurrentLeader", "LeaderIdAndEpoch", &m.CurrentLeader, "set if the leader has changed")
 	c.Records("Records", &m.Records, "batches that contain the acquired records")
 	codec.Array(c, "AcquiredRecords", "AcquiredRecords", &m.AcquiredRecords, "offsets that are locked for the member")

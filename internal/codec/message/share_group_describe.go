@@ -13,7 +13,7 @@ type ShareGroupDescribeRequest struct {
 
 // Fields implements codec.Message.
 func (m *ShareGroupDescribeRequest) Fields(c *codec.Cursor) {
-	c.Strings("GroupIds", &m.GroupIDs, "group IDs")
+	c.As(codec.ID).Strings("GroupIds", &m.GroupIDs, "group IDs")
 	c.Bool("IncludeAuthorizedOperations", &m.IncludeAuthorizedOperations, "whether to return the client's permissions")
 }
 
@@ -48,8 +48,8 @@ type ShareGroupDescribeGroup struct {
 // Fields implements codec.Message.
 func (m *ShareGroupDescribeGroup) Fields(c *codec.Cursor) {
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "error message")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	c.String("GroupState", &m.GroupState, "Empty or Stable")
 	c.Int32("GroupEpoch", &m.GroupEpoch, "group epoch")
 	c.Int32("AssignmentEpoch", &m.AssignmentEpoch, "epoch of the target assignment")
@@ -76,7 +76,7 @@ func (m *ShareGroupDescribeMember) Fields(c *codec.Cursor) {
 	c.Int32("MemberEpoch", &m.MemberEpoch, "member epoch")
 	c.String("ClientId", &m.ClientID, "client ID")
 	c.String("ClientHost", &m.ClientHost, "client address")
-	c.Strings("SubscribedTopicNames", &m.SubscribedTopicNames, "subscription")
+	c.As(codec.TopicName).Strings("SubscribedTopicNames", &m.SubscribedTopicNames, "subscription")
 	codec.Struct(c, "Assignment", "Assignment", &m.Assignment, "current assignment")
 }
 
@@ -100,6 +100,6 @@ type ShareGroupDescribeTopic struct {
 // Fields implements codec.Message.
 func (m *ShareGroupDescribeTopic) Fields(c *codec.Cursor) {
 	c.UUID("TopicId", &m.TopicID, "topic ID")
-	c.String("TopicName", &m.TopicName, "topic name")
+	c.As(codec.TopicName).String("TopicName", &m.TopicName, "topic name")
 	c.Int32s("Partitions", &m.Partitions, "partition indexes")
 }

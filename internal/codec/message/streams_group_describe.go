@@ -14,7 +14,7 @@ type StreamsGroupDescribeRequest struct {
 
 // Fields implements codec.Message.
 func (m *StreamsGroupDescribeRequest) Fields(c *codec.Cursor) {
-	c.Strings("GroupIds", &m.GroupIDs, "group IDs")
+	c.As(codec.ID).Strings("GroupIds", &m.GroupIDs, "group IDs")
 	c.Bool("IncludeAuthorizedOperations", &m.IncludeAuthorizedOperations, "return the client's authorized group operations")
 	if c.Version >= 1 {
 		c.Bool("IncludeTopologyDescription", &m.IncludeTopologyDescription, "return the processor graph")
@@ -55,8 +55,8 @@ type StreamsGroupDescribeGroup struct {
 // Fields implements codec.Message.
 func (m *StreamsGroupDescribeGroup) Fields(c *codec.Cursor) {
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	c.String("GroupState", &m.GroupState, "state, such as Reconciling or Stable")
 	c.Int32("GroupEpoch", &m.GroupEpoch, "group epoch")
 	c.Int32("AssignmentEpoch", &m.AssignmentEpoch, "epoch of the target assignment")
@@ -94,8 +94,8 @@ type StreamsGroupDescribeSubtopology struct {
 // Fields implements codec.Message.
 func (m *StreamsGroupDescribeSubtopology) Fields(c *codec.Cursor) {
 	c.String("SubtopologyId", &m.SubtopologyID, "subtopology ID")
-	c.Strings("SourceTopics", &m.SourceTopics, "input topics")
-	c.Strings("RepartitionSinkTopics", &m.RepartitionSinkTopics, "internal output topics")
+	c.As(codec.TopicName).Strings("SourceTopics", &m.SourceTopics, "input topics")
+	c.As(codec.TopicName).Strings("RepartitionSinkTopics", &m.RepartitionSinkTopics, "internal output topics")
 	codec.Array(c, "StateChangelogTopics", "TopicInfo", &m.StateChangelogTopics, "internal topics that back state stores")
 	codec.Array(c, "RepartitionSourceTopics", "TopicInfo", &m.RepartitionSourceTopics, "internal input topics")
 }

@@ -28,7 +28,7 @@ type StreamsGroupHeartbeatRequest struct {
 
 // Fields implements codec.Message.
 func (m *StreamsGroupHeartbeatRequest) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	c.String("MemberId", &m.MemberID, "member ID")
 	c.Int32("MemberEpoch", &m.MemberEpoch, "member epoch; 0: join; -1: leave; -2: leave to restart")
 	c.Int32("EndpointInformationEpoch", &m.EndpointInformationEpoch, "version of PartitionsByUserEndpoint")
@@ -71,7 +71,7 @@ type StreamsGroupHeartbeatResponse struct {
 func (m *StreamsGroupHeartbeatResponse) Fields(c *codec.Cursor) {
 	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 	c.String("MemberId", &m.MemberID, "member ID")
 	c.Int32("MemberEpoch", &m.MemberEpoch, "member epoch")
 	c.Int32("HeartbeatIntervalMs", &m.HeartbeatIntervalMs, "time until the next heartbeat")
@@ -107,7 +107,7 @@ type StreamsStatus struct {
 // Fields implements codec.Message.
 func (m *StreamsStatus) Fields(c *codec.Cursor) {
 	c.Int8("StatusCode", &m.StatusCode, "kind of condition")
-	c.String("StatusDetail", &m.StatusDetail, "human-readable detail")
+	c.As(codec.Text).String("StatusDetail", &m.StatusDetail, "human-readable detail")
 }
 
 // StreamsEndpointPartitions is what one member serves.
@@ -132,6 +132,6 @@ type StreamsTopicPartitions struct {
 
 // Fields implements codec.Message.
 func (m *StreamsTopicPartitions) Fields(c *codec.Cursor) {
-	c.String("Topic", &m.Topic, "topic name")
+	c.As(codec.TopicName).String("Topic", &m.Topic, "topic name")
 	c.Int32s("Partitions", &m.Partitions, "partition indexes")
 }

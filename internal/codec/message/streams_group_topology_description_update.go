@@ -15,7 +15,7 @@ type StreamsGroupTopologyDescriptionUpdateRequest struct {
 
 // Fields implements codec.Message.
 func (m *StreamsGroupTopologyDescriptionUpdateRequest) Fields(c *codec.Cursor) {
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	c.String("MemberId", &m.MemberID, "member ID")
 	c.Int32("TopologyEpoch", &m.TopologyEpoch, "topology epoch")
 	codec.Struct(c, "TopologyDescription", "TopologyDescription", &m.TopologyDescription, "processor graph")
@@ -59,8 +59,8 @@ type StreamsGraphNode struct {
 func (m *StreamsGraphNode) Fields(c *codec.Cursor) {
 	c.String("Name", &m.Name, "node name")
 	c.Int8("NodeType", &m.NodeType, "1: source; 2: processor; 3: sink")
-	c.Strings("SourceTopics", &m.SourceTopics, "input topics")
-	c.NullString("SinkTopic", 0, &m.SinkTopic, "output topic; null: none or dynamic")
+	c.As(codec.Verbatim).Strings("SourceTopics", &m.SourceTopics, "input topics")
+	c.As(codec.Verbatim).NullString("SinkTopic", 0, &m.SinkTopic, "output topic; null: none or dynamic")
 	c.Strings("Stores", &m.Stores, "state store names")
 	c.Strings("Successors", &m.Successors, "downstream node names")
 }
@@ -88,7 +88,7 @@ type StreamsGroupTopologyDescriptionUpdateResponse struct {
 func (m *StreamsGroupTopologyDescriptionUpdateResponse) Fields(c *codec.Cursor) {
 	c.Int32("ThrottleTimeMs", &m.ThrottleTimeMs, "throttle duration in ms")
 	c.ErrorCode("ErrorCode", &m.ErrorCode, "error code")
-	c.NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
+	c.As(codec.Text).NullString("ErrorMessage", 0, &m.ErrorMessage, "human-readable error detail")
 }
 
 // SetThrottle sets ThrottleTimeMs.

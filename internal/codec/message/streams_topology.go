@@ -30,10 +30,10 @@ type StreamsSubtopology struct {
 // Fields implements codec.Message.
 func (m *StreamsSubtopology) Fields(c *codec.Cursor) {
 	c.String("SubtopologyId", &m.SubtopologyID, "subtopology ID")
-	c.Strings("SourceTopics", &m.SourceTopics, "input topics")
-	c.Strings("SourceTopicRegex", &m.SourceTopicRegex, "patterns of input topics")
+	c.As(codec.TopicName).Strings("SourceTopics", &m.SourceTopics, "input topics")
+	c.As(codec.Verbatim).Strings("SourceTopicRegex", &m.SourceTopicRegex, "patterns of input topics")
 	codec.Array(c, "StateChangelogTopics", "TopicInfo", &m.StateChangelogTopics, "internal topics that back state stores")
-	c.Strings("RepartitionSinkTopics", &m.RepartitionSinkTopics, "internal output topics")
+	c.As(codec.TopicName).Strings("RepartitionSinkTopics", &m.RepartitionSinkTopics, "internal output topics")
 	codec.Array(c, "RepartitionSourceTopics", "TopicInfo", &m.RepartitionSourceTopics, "internal input topics")
 	codec.Array(c, "CopartitionGroups", "CopartitionGroup", &m.CopartitionGroups, "inputs that need equal partition counts")
 }
@@ -48,7 +48,7 @@ type StreamsTopicInfo struct {
 
 // Fields implements codec.Message.
 func (m *StreamsTopicInfo) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	c.Int32("Partitions", &m.Partitions, "partition count; 0: derived")
 	c.Int16("ReplicationFactor", &m.ReplicationFactor, "number of replicas; 0: broker default")
 	codec.Array(c, "TopicConfigs", "KeyValue", &m.TopicConfigs, "topic configs")

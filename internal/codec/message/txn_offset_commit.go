@@ -19,8 +19,8 @@ type TxnOffsetCommitRequest struct {
 
 // Fields implements codec.Message.
 func (m *TxnOffsetCommitRequest) Fields(c *codec.Cursor) {
-	c.String("TransactionalId", &m.TransactionalID, "transactional ID")
-	c.String("GroupId", &m.GroupID, "group ID")
+	c.As(codec.ID).String("TransactionalId", &m.TransactionalID, "transactional ID")
+	c.As(codec.ID).String("GroupId", &m.GroupID, "group ID")
 	c.Int64("ProducerId", &m.ProducerID, "producer ID")
 	c.Int16("ProducerEpoch", &m.ProducerEpoch, "producer epoch")
 	if c.Version >= 3 {
@@ -43,7 +43,7 @@ type TxnOffsetCommitTopic struct {
 // Fields implements codec.Message.
 func (m *TxnOffsetCommitTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 5 {
-		c.String("Name", &m.Name, "topic name")
+		c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	} else {
 		c.UUID("TopicId", &m.TopicID, "topic ID")
 	}
@@ -95,7 +95,7 @@ type TxnOffsetCommitResponseTopic struct {
 // Fields implements codec.Message.
 func (m *TxnOffsetCommitResponseTopic) Fields(c *codec.Cursor) {
 	if c.Version <= 5 {
-		c.String("Name", &m.Name, "topic name")
+		c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	} else {
 		c.UUID("TopicId", &m.TopicID, "topic ID")
 	}

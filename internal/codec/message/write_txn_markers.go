@@ -45,7 +45,7 @@ type WritableTxnMarkerTopic struct {
 
 // Fields implements codec.Message.
 func (m *WritableTxnMarkerTopic) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	c.Int32s("PartitionIndexes", &m.PartitionIndexes, "partition indexes")
 }
 
@@ -79,7 +79,7 @@ type WritableTxnMarkerTopicResult struct {
 
 // Fields implements codec.Message.
 func (m *WritableTxnMarkerTopicResult) Fields(c *codec.Cursor) {
-	c.String("Name", &m.Name, "topic name")
+	c.As(codec.TopicName).String("Name", &m.Name, "topic name")
 	codec.Array(c, "Partitions", "WritableTxnMarkerPartitionResult", &m.Partitions, "results by partition")
 }
 

@@ -38,6 +38,7 @@ type Heartbeat struct {
 	epoch.Heartbeat
 	Names           []string
 	Regex, Assignor *string
+	RegexAfter      string // Regex applies to the rest of the names that begin with this
 	Match           *Match // the result for StaleRegex, if that returned one
 }
 

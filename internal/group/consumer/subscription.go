@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"kaasd/internal/codec"
@@ -124,9 +125,9 @@ type Match struct {
 	topics  []string
 }
 
-// MatchTopics finds the visible topics whose whole name matches an RE2 expression.
-// It needs no group, so that it can run outside the group's lock.
-func MatchTopics(regex string, topics epoch.Topics, visible func(topic string) bool) (*Match, error) {
+// MatchTopics finds the visible topics whose name is prefix followed by a whole match of an RE2
+// expression. It needs no group, so that it can run outside the group's lock.
+func MatchTopics(regex, prefix string, topics epoch.Topics, visible func(topic string) bool) (*Match, error) {
 	re, err := regexp.Compile(regex)
 	if err != nil {
 		return nil, kafka.Errorf(kafka.InvalidRegularExpression, "invalid subscription: %w", err)
@@ -134,7 +135,8 @@ func MatchTopics(regex string, topics epoch.Topics, visible func(topic string) b
 	re.Longest()
 	m := &Match{regex: regex, version: topics.TopicsVersion()}
 	for _, t := range topics.Topics() {
-		if re.FindString(t.Name) == t.Name && visible(t.Name) {
+		rest, hasPrefix := strings.CutPrefix(t.Name, prefix)
+		if hasPrefix && re.FindString(rest) == rest && visible(t.Name) {
 			m.topics = append(m.topics, t.Name)
 		}
 	}

@@ -3,6 +3,7 @@ package streams
 import (
 	"cmp"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"kaasd/internal/codec/message"
@@ -21,6 +22,15 @@ const (
 	AssignmentDelayed
 	MissingClientTags
 )
+
+// quoteAll lists names as messages do, so that a namespace can find them.
+func quoteAll(names []string) string {
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = strconv.Quote(name)
+	}
+	return strings.Join(quoted, ", ")
+}
 
 func newStatus(code int8, format string, args ...any) *message.StreamsStatus {
 	// Errorf truncates the text to fit in a response.
@@ -68,7 +78,7 @@ func (l *layout) countInputs(t *Topology, topics epoch.Topics) *message.StreamsS
 		return 0
 	})
 	if len(missing) > 0 {
-		return newStatus(MissingSourceTopics, "source topics do not exist: %s", strings.Join(missing, ", "))
+		return newStatus(MissingSourceTopics, "source topics do not exist: %s", quoteAll(missing))
 	}
 	for _, s := range t.Subtopologies {
 		for _, group := range s.CopartitionGroups {
@@ -96,7 +106,7 @@ func (l *layout) copartition(s *message.StreamsSubtopology, group *message.Strea
 	}
 	for _, name := range fixed {
 		if first := fixed[0]; l.partitions[name] != l.partitions[first] {
-			return newStatus(IncorrectlyPartitionedTopics, "topics %s and %s must be co-partitioned but have %d and %d partitions",
+			return newStatus(IncorrectlyPartitionedTopics, "topics %q and %q must be co-partitioned but have %d and %d partitions",
 				first, name, l.partitions[first], l.partitions[name])
 		}
 	}
@@ -118,12 +128,12 @@ func (l *layout) checkInternal(t *Topology, topics epoch.Topics) *message.Stream
 				l.missing, names = append(l.missing, wanted), append(names, wanted.Name)
 			case topic.Partitions != wanted.Partitions:
 				l.missing = nil
-				return newStatus(IncorrectlyPartitionedTopics, "internal topic %s has %d partitions but needs %d", topic.Name, topic.Partitions, wanted.Partitions)
+				return newStatus(IncorrectlyPartitionedTopics, "internal topic %q has %d partitions but needs %d", topic.Name, topic.Partitions, wanted.Partitions)
 			}
 		}
 	}
 	if len(names) > 0 {
-		return newStatus(MissingInternalTopics, "internal topics do not exist: %s", strings.Join(names, ", "))
+		return newStatus(MissingInternalTopics, "internal topics do not exist: %s", quoteAll(names))
 	}
 	return nil
 }

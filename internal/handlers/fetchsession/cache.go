@@ -61,12 +61,16 @@ func (c *Cache) Size() (sessions, partitions int) {
 
 // Begin applies req to its session and returns the partitions to read. They are
 // a copy, because the session may change while the fetch waits. The session is
-// nil for a full fetch. byID says whether req identifies topics by ID.
-func (c *Cache) Begin(req *message.FetchRequest, byID bool, now time.Time) (*Session, []Position, error) {
+// nil for a full fetch. byID says whether req identifies topics by ID. The
+// sessions of other users do not exist for the caller, because they list their topics.
+func (c *Cache) Begin(user string, req *message.FetchRequest, byID bool, now time.Time) (*Session, []Position, error) {
 	requested := positionsOf(req)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.sessions[req.SessionID]
+	if s != nil && s.user != user {
+		s = nil
+	}
 	switch {
 	case req.SessionEpoch == FinalEpoch || req.SessionEpoch == InitialEpoch:
 		c.remove(s)
@@ -105,7 +109,7 @@ func (c *Cache) Create(client tenant.Owner, positions []Position, byID bool, now
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := &Session{id: c.unusedID(), epoch: 1, byID: byID, lastUsed: now, holding: c.tenants.Open(client)}
+	s := &Session{id: c.unusedID(), user: client.User, epoch: 1, byID: byID, lastUsed: now, holding: c.tenants.Open(client)}
 	bytes := len(positions) * limit.FetchSessionPartitionBytes
 	if !c.reserve(s, tenant.FetchSessions, 1, now) || !c.reserve(s, tenant.FetchSessionBytes, bytes, now) {
 		s.holding.Close()

@@ -13,6 +13,7 @@ import (
 // Session is the fetch state of one consumer. Cache.mu guards all fields but id.
 type Session struct {
 	id       int32
+	user     string
 	epoch    int32 // expected in the next request
 	byID     bool  // topics are identified by ID
 	lastUsed time.Time

@@ -85,7 +85,7 @@ type sealed struct {
 
 // errDeleted returns the error of all calls after Store.Delete.
 func (l *Log) errDeleted() error {
-	return kafka.Errorf(kafka.UnknownTopicOrPartition, "partition %s was deleted", l.tp)
+	return kafka.Errorf(kafka.UnknownTopicOrPartition, "partition %d of topic %q was deleted", l.tp.Partition, l.tp.Topic)
 }
 
 // ready loads the log if necessary. It fails if the log is offline. Unless the log is

@@ -39,7 +39,7 @@ var Keys = []Key{
 	{KeyAdmins, "members who manage the tenant's credentials, quotas and ACLs", true},
 	{KeyPrefix, "beginning of the topics, groups and transactional IDs that the tenant owns", false},
 	{KeyAccess, "full lets members use the tenant's names without ACLs; acl does not", false},
-	{KeyNamespace, "only false is supported", false},
+	{KeyNamespace, "true hides the prefix from members, who then see a cluster of their own", false},
 	{"produce", "bytes per second that all members together may produce", false},
 	{"fetch", "bytes per second that all members together may fetch", false},
 	{"burst", "how much unused rate the tenant may save up, such as 10s", false},

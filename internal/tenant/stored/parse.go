@@ -12,6 +12,7 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant"
+	"kaasd/internal/tenant/namespace"
 	"kaasd/internal/textfile"
 )
 
@@ -64,6 +65,12 @@ func Parse(name string, configs map[string]string) (*Tenant, error) {
 	if len(t.Admins) > 0 && t.Prefix == "" {
 		return nil, Invalid(ConfigName(name, KeyAdmins), "a tenant with admins needs a prefix (set %s)", ConfigName(name, KeyPrefix))
 	}
+	if t.Configs[KeyNamespace] == "true" {
+		if t.Prefix == "" {
+			return nil, Invalid(ConfigName(name, KeyNamespace), "a namespace needs a prefix (set %s)", ConfigName(name, KeyPrefix))
+		}
+		t.Names = namespace.New(t.Prefix)
+	}
 	return t, nil
 }
 
@@ -92,8 +99,8 @@ func (t *Tenant) set(key, value string) error {
 		}
 	case KeyNamespace:
 		value = strings.ToLower(value)
-		if value != "false" {
-			err = errors.New("this version of kaasd has no namespaces, so only false is supported")
+		if value != "true" && value != "false" {
+			err = errors.New("expected true or false")
 		}
 	default:
 		err = t.Limits.set(key, value)

@@ -6,16 +6,17 @@ import (
 	"time"
 
 	"kaasd/internal/tenant"
+	"kaasd/internal/tenant/namespace"
 )
 
 // Tenant is a stored tenant. It is immutable.
 type Tenant struct {
-	Name      string
-	Users     []string // names, and prefixes that end in "*"
-	Admins    []string // names
-	Prefix    string   // empty if the tenant owns no names
-	ACLOnly   bool     // access=acl
-	Namespace bool
+	Name    string
+	Users   []string             // names, and prefixes that end in "*"
+	Admins  []string             // names
+	Prefix  string               // empty if the tenant owns no names
+	ACLOnly bool                 // access=acl
+	Names   *namespace.Namespace // nil unless namespace=true
 	Limits
 	Configs map[string]string // normalized values, by the names in Keys
 
@@ -55,7 +56,7 @@ func (t *Tenant) Owns(name string) bool {
 }
 
 // NeedsAuthorizer reports whether the tenant's keys mean nothing without an authorizer.
-func (t *Tenant) NeedsAuthorizer() bool { return len(t.Admins) > 0 || t.Namespace }
+func (t *Tenant) NeedsAuthorizer() bool { return len(t.Admins) > 0 || t.Names != nil }
 
 // ChangedAccess returns a key that grants different access in two versions of a tenant, or
 // "" if there is none. Either version may be nil.
@@ -71,7 +72,7 @@ func ChangedAccess(old, next *Tenant) string {
 		return KeyPrefix
 	case old.ACLOnly != next.ACLOnly:
 		return KeyAccess
-	case old.Namespace != next.Namespace:
+	case old.Names.Prefix() != next.Names.Prefix():
 		return KeyNamespace
 	}
 	return ""
@@ -83,7 +84,7 @@ func SameView(old, next *Tenant) bool {
 	if old == nil || next == nil {
 		return old == next
 	}
-	return old.Name == next.Name && old.Prefix == next.Prefix && old.Namespace == next.Namespace
+	return old.Name == next.Name && old.Prefix == next.Prefix && old.Names.Prefix() == next.Names.Prefix()
 }
 
 func sameItems(a, b []string) bool {
