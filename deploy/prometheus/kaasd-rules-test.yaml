@@ -731,8 +731,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, pool: p, resource: groups}
             exp_annotations:
-              summary: pool p holds over 80% of its limit on groups
-              description: At the limit, the pool cannot grow. kaasd quota top shows what it holds.
+              summary: tenant p holds over 80% of its limit on groups
+              description: At the limit, its requests are rejected. Its page in the web UI shows what it holds.
               runbook: docs/alerts.md#kaasdtenantnearlimit
   - name: KaasdTenantRejected
     interval: 1m
@@ -746,8 +746,24 @@ tests:
           - exp_labels: {severity: warning, user: u, resource: storage}
             exp_annotations:
               summary: tenant u cannot hold more storage
-              description: A limit or budget has rejected its requests, or would have in observe mode. The broker log names it.
+              description: A limit or budget has rejected its requests, or would have in observe mode. The web UI names the clients and a remedy.
               runbook: docs/alerts.md#kaasdtenantrejected
+  - name: KaasdWritesRejected
+    interval: 1m
+    input_series:
+      - {series: 'kaasd_request_errors_total{instance="a",api="Produce",error="MESSAGE_TOO_LARGE"}', values: '0+1x30'}
+      - {series: 'kaasd_request_errors_total{instance="a",api="Produce",error="INVALID_RECORD"}', values: '0x20 1x10'}
+      - {series: 'kaasd_request_errors_total{instance="a",api="Produce",error="NOT_LEADER_OR_FOLLOWER"}', values: '0+1x30'}
+      - {series: 'kaasd_request_errors_total{instance="a",api="Fetch",error="TOPIC_AUTHORIZATION_FAILED"}', values: '0+1x30'}
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: KaasdWritesRejected
+        exp_alerts:
+          - exp_labels: {severity: warning, error: MESSAGE_TOO_LARGE}
+            exp_annotations:
+              summary: writes keep failing with MESSAGE_TOO_LARGE
+              description: A client keeps sending records that are invalid or not authorized. The web UI and kaasd quota top name it.
+              runbook: docs/alerts.md#kaasdwritesrejected
   - name: KaasdBudgetFilling
     interval: 1m
     input_series:
@@ -776,5 +792,5 @@ tests:
           - exp_labels: {severity: warning, instance: a, scope: pool, name: p, direction: produce}
             exp_annotations:
               summary: the pool limit p throttles produce on a
-              description: It has muted a connection for over half of the last 15 minutes.
+              description: It has muted a connection for over half of the last 15 minutes. kaasd quota top names the application that uses it up.
               runbook: docs/alerts.md#kaasdsharedlimitthrottling

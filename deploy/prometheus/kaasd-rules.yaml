@@ -202,8 +202,8 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: pool {{ $labels.pool }} holds over 80% of its limit on {{ $labels.resource }}
-          description: At the limit, the pool cannot grow. kaasd quota top shows what it holds.
+          summary: tenant {{ $labels.pool }} holds over 80% of its limit on {{ $labels.resource }}
+          description: At the limit, its requests are rejected. Its page in the web UI shows what it holds.
           runbook: docs/alerts.md#kaasdtenantnearlimit
       - alert: KaasdTenantRejected
         expr: sum by (job, pool, user, resource) (increase(kaasd_tenant_rejections_total[10m])) > 0
@@ -211,8 +211,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: tenant {{ $labels.pool }}{{ $labels.user }} cannot hold more {{ $labels.resource }}
-          description: A limit or budget has rejected its requests, or would have in observe mode. The broker log names it.
+          description: A limit or budget has rejected its requests, or would have in observe mode. The web UI names the clients and a remedy.
           runbook: docs/alerts.md#kaasdtenantrejected
+      - alert: KaasdWritesRejected
+        expr: |-
+          sum by (job, error) (rate(kaasd_request_errors_total{api="Produce",
+            error=~"MESSAGE_TOO_LARGE|RECORD_LIST_TOO_LARGE|INVALID_RECORD|CORRUPT_MESSAGE|INVALID_TIMESTAMP|INVALID_TOPIC_EXCEPTION|INVALID_REQUIRED_ACKS|UNSUPPORTED_COMPRESSION_TYPE|.*_AUTHORIZATION_FAILED"}[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: writes keep failing with {{ $labels.error }}
+          description: A client keeps sending records that are invalid or not authorized. The web UI and kaasd quota top name it.
+          runbook: docs/alerts.md#kaasdwritesrejected
       - alert: KaasdBudgetFilling
         expr: kaasd_budget_usage{resource!~"transactional_ids|transactional_id_bytes|fetch_sessions|fetch_session_bytes|producers"} / kaasd_budget_limit > 0.8
         for: 15m
@@ -227,7 +237,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: the {{ $labels.scope }} limit {{ $labels.name }} throttles {{ $labels.direction }} on {{ $labels.instance }}
-          description: It has muted a connection for over half of the last 15 minutes.
+          description: It has muted a connection for over half of the last 15 minutes. kaasd quota top names the application that uses it up.
           runbook: docs/alerts.md#kaasdsharedlimitthrottling
       - alert: KaasdQuotaNearLimit
         expr: kaasd:quota_entity_utilisation:ratio_rate5m > 0.9
