@@ -29,6 +29,8 @@ func fakeDeps() Deps {
 	client := "loadgen"
 	return Deps{
 		Cluster: fakeCluster,
+		Topics:  func() []Topic { return nil },
+		Groups:  func() []Group { return nil },
 		Usage:   func(time.Time, report.UsageFilter) report.Usage { return report.Usage{} },
 		Policy:  func(time.Time) report.PolicyStatus { return report.PolicyStatus{} },
 		Alive:   func() error { return nil },

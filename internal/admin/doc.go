@@ -12,7 +12,8 @@
 //	/v1/usage/peaks      peak one-minute rates
 //	/v1/policy           pools, topic rules and the broker total
 //	/v1/tenants          what each tenant holds, and its limits
-//	/v1/history          byte rates of the last 15 minutes
+//	/v1/history          byte rates and lags of the last 15 minutes
+//	/v1/bottlenecks      shared limits that throttle, and who uses them up
 //	/v1/connections      open Kafka connections
 //	/v1/users            users, without secrets
 //	/v1/topics           size and traffic of topics

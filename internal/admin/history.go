@@ -9,14 +9,13 @@ import (
 	"kaasd/internal/quota/report"
 )
 
-// The history holds at most 180 samples of 30 series. With names of maxHistoryName bytes
-// that is 3 MiB, and usually a fifth of it.
+// The history holds at most 180 samples of six lists. With full lists that is 7 MiB, and
+// usually a fifth of it.
 const (
-	historyInterval     = 5 * time.Second
-	historyLength       = 15 * time.Minute
-	historyApplications = 20
-	historyTenants      = 10
-	maxHistoryName      = 512 // bytes of all names of a series
+	historyInterval  = 5 * time.Second
+	historyLength    = 15 * time.Minute
+	historySeries    = 30      // in one list
+	historyNameBytes = 3 << 10 // of all names in one list
 )
 
 // History is the response of /v1/history.
@@ -26,12 +25,16 @@ type History struct {
 	Brokers *Coverage `json:"brokers,omitempty"`
 }
 
-// Sample holds the byte rates at one time.
+// Sample holds the byte rates and lags at one time.
 type Sample struct {
-	At           time.Time `json:"at"`
-	Total        Rates     `json:"total"`        // its limits are the broker total
-	Applications []Rates   `json:"applications"` // the busiest
-	Tenants      []Rates   `json:"tenants"`      // the busiest
+	At           time.Time  `json:"at"`
+	Total        Rates      `json:"total"`        // its limits are the broker total
+	Applications []Rates    `json:"applications"` // the busiest
+	Tenants      []Rates    `json:"tenants"`      // the busiest
+	Clients      []Rates    `json:"clients"`      // the busiest
+	Users        []Rates    `json:"users"`        // the busiest
+	Topics       []Rates    `json:"topics"`       // the busiest
+	Groups       []GroupLag `json:"groups"`       // those with the highest lag
 }
 
 // Rates are the byte rates of one series. A limit is 0 unless one bounds the whole rate.
@@ -39,6 +42,8 @@ type Rates struct {
 	Pool         string  `json:"pool,omitempty"`
 	User         string  `json:"user,omitempty"`
 	Application  string  `json:"application,omitempty"`
+	ClientID     string  `json:"client_id,omitempty"`
+	Topic        string  `json:"topic,omitempty"`
 	Produce      float64 `json:"produce"`
 	Fetch        float64 `json:"fetch"`
 	ProduceLimit float64 `json:"produce_limit,omitempty"`
@@ -54,12 +59,15 @@ type history struct {
 func (s *Server) recordHistory(ctx context.Context) {
 	ticker := time.NewTicker(historyInterval)
 	defer ticker.Stop()
+	var listings listingSampler
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case now := <-ticker.C:
-			s.history.add(s.sample(now))
+			sample := s.sample(now)
+			sample.Topics, sample.Groups = listings.sample(&s.deps, now)
+			s.history.add(sample)
 			if peers := s.peers(); peers != nil {
 				s.roster.departed(peers.Others(), now)
 			}
@@ -77,40 +85,67 @@ func (h *history) add(sample Sample) {
 }
 
 func (s *Server) sample(now time.Time) Sample {
-	u := s.deps.Usage(now, report.UsageFilter{Group: report.PerApplication, Limit: historyApplications})
-	sample := Sample{At: now.UTC(), Total: Rates{Produce: u.Summary.ProduceRate, Fetch: u.Summary.FetchRate}}
-	if total := s.deps.Policy(now).Broker; total != nil {
+	busiest := func(g report.Grouping) report.Usage {
+		return s.deps.Usage(now, report.UsageFilter{Group: g, Limit: historySeries})
+	}
+	applications, policy := busiest(report.PerApplication), s.deps.Policy(now)
+	sample := Sample{At: now.UTC(), Total: Rates{Produce: applications.Summary.ProduceRate, Fetch: applications.Summary.FetchRate}}
+	if total := policy.Broker; total != nil {
 		sample.Total.ProduceLimit = valueOrZero(total.Produce.Limit)
 		sample.Total.FetchLimit = valueOrZero(total.Fetch.Limit)
 	}
-	sample.Applications = ratesOf(u, func(c report.ClientUsage) Rates {
+	sample.Applications = ratesOf(applications, func(c report.ClientUsage) Rates {
 		return Rates{User: c.User, Application: c.Application, ProduceLimit: wholeLimit(c.Produce.Limit), FetchLimit: wholeLimit(c.Fetch.Limit)}
 	})
-	tenants := s.deps.Usage(now, report.UsageFilter{Group: report.PerTenant, Limit: historyTenants})
-	sample.Tenants = ratesOf(tenants, func(c report.ClientUsage) Rates {
-		if c.Pool != "" {
-			return Rates{Pool: c.Pool}
+	sample.Clients = ratesOf(busiest(report.PerClient), func(c report.ClientUsage) Rates {
+		return Rates{User: c.User, ClientID: c.ClientID, ProduceLimit: wholeLimit(c.Produce.Limit), FetchLimit: wholeLimit(c.Fetch.Limit)}
+	})
+	sample.Users = ratesOf(busiest(report.PerUser), func(c report.ClientUsage) Rates { return Rates{User: c.User} })
+	sample.Tenants = ratesOf(busiest(report.PerTenant), func(c report.ClientUsage) Rates {
+		if c.Pool == "" {
+			return Rates{User: c.User}
 		}
-		return Rates{User: c.User}
+		r := Rates{Pool: c.Pool}
+		if i := slices.IndexFunc(policy.Pools, func(p report.PoolStatus) bool { return p.Name == c.Pool }); i >= 0 {
+			r.ProduceLimit = valueOrZero(policy.Pools[i].Produce.Limit)
+			r.FetchLimit = valueOrZero(policy.Pools[i].Fetch.Limit)
+		}
+		return r
 	})
 	return sample
 }
 
 func ratesOf(u report.Usage, series func(report.ClientUsage) Rates) []Rates {
-	all := make([]Rates, 0, len(u.Clients))
-	for _, c := range u.Clients {
-		r := series(c)
-		r.Produce, r.Fetch = c.Produce.Rate, c.Fetch.Rate
-		if len(r.Pool)+len(r.User)+len(r.Application) <= maxHistoryName {
-			all = append(all, r)
-		}
+	all := make([]Rates, len(u.Clients))
+	for i, c := range u.Clients {
+		all[i] = series(c)
+		all[i].Produce = c.Produce.Rate
+		all[i].Fetch = c.Fetch.Rate
 	}
-	return all
+	return boundedList(all, Rates.nameBytes)
 }
 
-func valueOrZero[T int64 | float64](v *T) T {
+func (r Rates) nameBytes() int {
+	return len(r.Pool) + len(r.User) + len(r.Application) + len(r.ClientID) + len(r.Topic)
+}
+
+// boundedList returns a copy of the first series that fit into one list of a Sample.
+func boundedList[T any](series []T, nameBytes func(T) int) []T {
+	kept := make([]T, 0, min(len(series), historySeries))
+	room := historyNameBytes
+	for _, s := range series {
+		if n := nameBytes(s); n <= room && len(kept) < historySeries {
+			kept = append(kept, s)
+			room -= n
+		}
+	}
+	return kept
+}
+
+func valueOrZero[T any](v *T) T {
 	if v == nil {
-		return 0
+		var zero T
+		return zero
 	}
 	return *v
 }
@@ -136,8 +171,9 @@ func (s *Server) historyView() view[History] {
 func mergeHistories(parts []History, _ string, c *Coverage) History {
 	longest := slices.MaxFunc(parts, func(a, b History) int { return len(a.Samples) - len(b.Samples) })
 	merged := History{AsOf: parts[0].AsOf, Samples: []Sample{}, Brokers: c}
+	names := func(r Rates) [5]string { return [5]string{r.Pool, r.User, r.Application, r.ClientID, r.Topic} }
 	sum := func(lists [][]Rates) []Rates {
-		return report.MergeBy(lists, func(r Rates) [3]string { return [3]string{r.Pool, r.User, r.Application} }, func(copies []Rates) Rates {
+		return report.MergeBy(lists, names, func(copies []Rates) Rates {
 			total := sumRates(copies)
 			total.ProduceLimit, total.FetchLimit = 0, 0 // a client's limit may be per broker
 			return total
@@ -155,6 +191,10 @@ func mergeHistories(parts []History, _ string, c *Coverage) History {
 			Total:        sumRates(report.Each(copies, func(s Sample) Rates { return s.Total })),
 			Applications: sum(report.Each(copies, func(s Sample) []Rates { return s.Applications })),
 			Tenants:      sum(report.Each(copies, func(s Sample) []Rates { return s.Tenants })),
+			Clients:      sum(report.Each(copies, func(s Sample) []Rates { return s.Clients })),
+			Users:        sum(report.Each(copies, func(s Sample) []Rates { return s.Users })),
+			Topics:       sum(report.Each(copies, func(s Sample) []Rates { return s.Topics })),
+			Groups:       append([]GroupLag{}, slices.Concat(report.Each(copies, func(s Sample) []GroupLag { return s.Groups })...)...),
 		})
 	}
 	return merged

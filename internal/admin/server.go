@@ -64,6 +64,7 @@ type Deps struct {
 
 	NodeID            kafka.BrokerID
 	ClusterWideQuotas bool         // quota.scope=cluster
+	ClientIDQuotas    bool         // quota.model=kafka
 	Peers             func() Peers // returns nil on a single node
 }
 

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -15,7 +16,7 @@ import (
 type Tenants struct {
 	AsOf    time.Time `json:"as_of"`
 	Matched int       `json:"matched"`
-	Tenants []Tenant  `json:"tenants"` // closest to a limit first
+	Tenants []Tenant  `json:"tenants"` // rejected first, then closest to a limit
 	Budgets []Holding `json:"budgets"` // what all tenants hold
 	Brokers *Coverage `json:"brokers,omitempty"`
 }
@@ -36,6 +37,8 @@ type Holding struct {
 	Limit      int64  `json:"limit,omitempty"`      // of the policy, or the size of a budget
 	FairLimit  int64  `json:"fair_limit,omitempty"` // what the fair budget allows now
 	Rejections int64  `json:"rejections"`
+	// RejectedBy names the tenant.Cause that made a request fail within the last minute.
+	RejectedBy string `json:"rejected_by,omitempty"`
 	// Utilisation is the used part of the tighter limit. Of a limit that each broker has, it
 	// is the part on FullestBroker.
 	Utilisation   float64         `json:"utilisation"`
@@ -43,10 +46,7 @@ type Holding struct {
 }
 
 func newHolding(r tenant.Resource, used, limit, fair, rejections int64) Holding {
-	h := Holding{Resource: r.String(), Unit: "count", Used: used, Limit: limit, FairLimit: fair, Rejections: rejections}
-	if r.IsBytes() {
-		h.Unit = "bytes"
-	}
+	h := Holding{Resource: r.String(), Unit: r.Unit(), Used: used, Limit: limit, FairLimit: fair, Rejections: rejections}
 	h.Utilisation = max(partOf(used, limit), partOf(used, fair))
 	return h
 }
@@ -111,7 +111,8 @@ func (s *Server) tenants(words []string, broker *kafka.BrokerID) Tenants {
 		}
 		for r := range tenant.NumResources {
 			h := newHolding(r, status.Used[r], status.Limits[r], status.Fair[r], status.Counters.Rejections[r])
-			if h.Used+h.Limit+h.Rejections > 0 {
+			h.RejectedBy = status.RejectedBy[r]
+			if h.Used+h.Limit+h.Rejections > 0 || h.RejectedBy != "" {
 				add(&t.Resources, h)
 			}
 		}
@@ -128,10 +129,13 @@ func (s *Server) tenants(words []string, broker *kafka.BrokerID) Tenants {
 	return all
 }
 
-// fullest keeps the n tenants that are closest to a limit.
+// fullest keeps the n tenants that are rejected or closest to a limit.
 func (all Tenants) fullest(n int) Tenants {
 	highest := func(t Tenant) (utilization float64) {
 		for _, h := range t.Resources {
+			if h.RejectedBy != "" {
+				return math.Inf(1)
+			}
 			utilization = max(utilization, h.Utilisation)
 		}
 		return utilization
@@ -151,6 +155,7 @@ func mergeHoldings(lists [][]Holding, isClusterLimit func(resource string) bool)
 		for _, h := range copies {
 			merged.Used += h.Used
 			merged.Rejections += h.Rejections
+			merged.RejectedBy = cmp.Or(merged.RejectedBy, h.RejectedBy)
 		}
 		total := partOf(merged.Used, merged.Limit)
 		if merged.Utilisation == 0 || (isClusterLimit(merged.Resource) && total >= merged.Utilisation) {

@@ -8,9 +8,15 @@ import (
 	"kaasd/internal/quota/report"
 )
 
-// uiTable returns the busiest clients and the failed checks.
+// maxRejectedBanners bounds the rejected applications above the plain table.
+const maxRejectedBanners = 5
+
+// uiTable returns the busiest clients, the rejected applications and the failed checks.
 func (s *Server) uiTable() ui.Table {
 	t := ui.Table{Usage: s.deps.Usage(time.Now(), report.UsageFilter{Limit: defaultUsageLimit})}
+	if t.Usage.Summary.RejectedClients > 0 {
+		t.Rejected = s.deps.Usage(time.Now(), report.UsageFilter{Rejected: true, Group: report.PerApplication, Limit: maxRejectedBanners}).Clients
+	}
 	for _, c := range s.deps.Checks() {
 		if !c.OK {
 			t.Problems = append(t.Problems, strings.TrimSpace("The "+c.Name+" check failed. "+c.Detail))

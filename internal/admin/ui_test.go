@@ -9,6 +9,7 @@ import (
 
 	"kaasd/internal/admin/ui"
 	"kaasd/internal/quota/report"
+	"kaasd/internal/quota/usage"
 )
 
 func TestUIRoutes(t *testing.T) {
@@ -36,16 +37,17 @@ func TestUIRoutes(t *testing.T) {
 func TestUITableEscapesText(t *testing.T) {
 	client := report.ClientUsage{User: "alice\u202e", ClientID: `"><b>`}
 	client.Produce.Rate, client.Produce.Limit = 512, &report.AppliedLimit{Limit: 900, Scope: "pool", Mode: "observe"}
+	client.Rejected = &usage.Rejection{Message: "<u>"}
 	d := fakeDeps()
 	d.Usage = func(time.Time, report.UsageFilter) report.Usage {
-		return report.Usage{Clients: []report.ClientUsage{client}}
+		return report.Usage{Clients: []report.ClientUsage{client}, Summary: report.UsageSummary{RejectedClients: 1}}
 	}
 	d.Checks = func() []Check { return []Check{{Name: "credentials", Advisory: true, Detail: "<i>"}} }
 
 	page := body(t, doRequest(t, Options{}, d, "GET", "/ui/table"))
 	for _, want := range []string{
 		">&#34;&gt;&lt;b&gt;<", `>alice\u202e<`, "client_id=%22%3e%3cb%3e", "</html>",
-		"512 B/s of 900 B/s (pool, observe)", "The credentials check failed. &lt;i&gt;",
+		"512 B/s of 900 B/s (pool, observe)", "The credentials check failed. &lt;i&gt;", "is rejected.</strong> &lt;u&gt;",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %q:\n%s", want, page)

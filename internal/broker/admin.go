@@ -38,6 +38,7 @@ func (b *Broker) adminDeps() admin.Deps {
 
 		NodeID:            b.cfg.NodeID,
 		ClusterWideQuotas: b.cfg.Quota.Scope == config.ClusterScope,
+		ClientIDQuotas:    b.cfg.Quota.Model == config.KafkaModel,
 		Peers:             b.viewPeers,
 	}
 }

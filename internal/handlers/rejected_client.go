@@ -41,6 +41,10 @@ func (c *call) noteRejection(err error, code kafka.Code) {
 		r.Resource = atLimit.Resource.String()
 		r.Pool = atLimit.Tenant.Pool
 		r.User = atLimit.Tenant.User
+		if atLimit.Cause == tenant.Limited {
+			r.Key = atLimit.Resource.Key()
+			r.Limit = atLimit.Limit
+		}
 	}
 	c.quotas().NoteRejection(r)
 }

@@ -33,7 +33,7 @@ func (e *Enforcer) ResolveShared(user, clientID string) report.SharedResolution 
 		r.Shared = append(r.Shared, e.shared.appliedLimits(user, m, topics, k, now)...)
 	}
 	if m.pool != nil {
-		r.Shared = m.pool.request.appendApplied(r.Shared, "all clients in pool "+m.pool.Name, e.clock, now)
+		r.Shared = append(r.Shared, m.pool.applied(m.pool.request, e.clock, now)...)
 	}
 	r.UnfairBudgets = e.shared.policy.UnfairBudgets
 	return r
@@ -47,13 +47,13 @@ func (s *sharedState) appliedLimits(user string, m membership, topics []*sharedL
 	}
 	members := "all clients of " + user + " in no pool"
 	if m.pool != nil {
-		members = "all clients in pool " + m.pool.Name
-		limits = m.pool.limits[k].appendApplied(limits, members, s.clock, now)
+		members = m.pool.members()
+		limits = m.pool.applied(m.pool.limits[k], s.clock, now)
 	}
 	if total := &s.totals[k]; total.rate > 0 {
 		a := report.AppliedLimit{
 			Quota: k.String(), Scope: report.ScopeBroker, Limit: total.rate * total.entryFraction(userWeight), Total: total.rate,
-			Mode: report.ModeName(total.observe), Source: report.SourcePolicy, SharedBy: members,
+			Mode: report.ModeName(total.observe), Source: s.sourceOfTotal(k), SharedBy: members,
 		}
 		if t := s.tenantOf(user, m.pool); t != nil {
 			a.Limit = t.shares[k].current
@@ -65,6 +65,32 @@ func (s *sharedState) appliedLimits(user string, m membership, topics []*sharedL
 		limits = l.appendApplied(limits, "all clients of topics "+l.name, s.clock, now)
 	}
 	return limits
+}
+
+// members describes who shares the limits of p.
+func (p *pool) members() string {
+	if p.Stored != nil {
+		return "all clients of tenant " + p.Name
+	}
+	return "all clients in pool " + p.Name
+}
+
+// applied describes a limit of p. The result has at most one element.
+func (p *pool) applied(l *sharedLimit, c bucket.Clock, now int64) []report.AppliedLimit {
+	limits := l.appendApplied(nil, p.members(), c, now)
+	if len(limits) > 0 && p.Stored != nil {
+		limits[0].Source = report.SourceOverride
+	}
+	return limits
+}
+
+// sourceOfTotal returns where the broker total of a direction is set.
+func (s *sharedState) sourceOfTotal(k model.Kind) string {
+	total := s.policy.Stored.Total()
+	if rates := [...]float64{model.Produce: total.Produce, model.Fetch: total.Fetch}; rates[k] > 0 {
+		return report.SourceOverride
+	}
+	return report.SourcePolicy
 }
 
 // appendApplied appends a description of l, unless it is unlimited.

@@ -51,6 +51,7 @@ func (c *Client) CountRequest() error {
 	if c.rejected != nil {
 		c.NoteRejection(usage.Rejection{
 			At: time.Now(), Message: c.rejected.Error(), Resource: holdings.Connections.String(), Pool: c.rejected.Pool,
+			Key: holdings.Connections.Key(), Limit: int64(c.rejected.Limit),
 		})
 		return c.rejected
 	}

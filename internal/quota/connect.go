@@ -7,6 +7,7 @@ import (
 
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/usage"
+	holdings "kaasd/internal/tenant"
 )
 
 // clientRecord is the usage and the shared limits of one user and client ID. The ID is
@@ -23,12 +24,13 @@ type clientLimits struct {
 
 // PoolFullError reports a connection beyond the max_connections of its pool.
 type PoolFullError struct {
-	Pool  string
-	Limit int
+	Pool   string
+	Limit  int
+	Stored bool
 }
 
 func (e *PoolFullError) Error() string {
-	return fmt.Sprintf("pool %q has reached its max_connections of %d", e.Pool, e.Limit)
+	return fmt.Sprintf("%s has reached its max_connections of %d", holdings.DescribePool(e.Pool, e.Stored), e.Limit)
 }
 
 // setMembership moves a client to its place in the policy. The caller holds sharedState.mu.
@@ -59,7 +61,7 @@ func (s *sharedState) connect(user, clientID string) (*clientRecord, *PoolFullEr
 	r.State.binding.Load().addConnections(1)
 	if p := r.State.pool; p != nil && !p.Observe && p.MaxConnections > 0 && p.tenant.connections > p.MaxConnections {
 		p.rejected++
-		return r, &PoolFullError{p.Name, p.MaxConnections}
+		return r, &PoolFullError{p.Name, p.MaxConnections, p.Stored != nil}
 	}
 	return r, nil
 }

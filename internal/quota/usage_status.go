@@ -58,6 +58,7 @@ func clientUsage(r *clientRecord, c bucket.Clock, now int64) report.ClientUsage 
 	}
 	if r.State.pool != nil {
 		u.Pool = r.State.pool.Name
+		u.Stored = r.State.pool.Stored != nil
 	}
 	u.Rejected = r.Rejection.Recent(c.Time(now))
 	if u.ThrottledRequests > 0 {

@@ -44,6 +44,14 @@ func (n Name) String() string {
 	return fmt.Sprintf("user %q", kafka.TruncateName(n.User))
 }
 
+// DescribePool returns a pool's name for clients, who know a stored one as a tenant.
+func DescribePool(name string, stored bool) string {
+	if stored {
+		return fmt.Sprintf("tenant %q", name)
+	}
+	return Name{Pool: name}.String()
+}
+
 // Labels returns the values of the pool and user labels.
 func (n Name) Labels() (pool, user string) {
 	switch {
@@ -77,6 +85,7 @@ type Pool struct {
 	Name    string
 	Limits  Amounts // 0 is no limit
 	Observe bool    // count what exceeds a limit instead of rejecting it
+	Stored  bool    // a stored tenant, not a pool of the policy file
 }
 
 // applies reports whether the Ledger checks the pool's limit on r. Package quota enforces

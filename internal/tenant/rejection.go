@@ -35,6 +35,7 @@ type Rejection struct {
 	Limit    int64
 	Observed bool // the limit is in observe mode, so the growth is allowed
 
+	stored         bool  // the limit is a stored tenant's
 	wanted, excess int64 // the growth, and its part above the limit
 	ledger         *Ledger
 	account        *account
@@ -60,6 +61,7 @@ func (l *Ledger) probe(a *account, ruled bool, r Resource, n, planned, plannedBy
 		if everywhere := a.total(r) + planned; everywhere+n > pool.Limits[r] {
 			overLimit = reject(Limited, everywhere, pool.Limits[r])
 			overLimit.Observed = pool.Observe
+			overLimit.stored = pool.Stored
 			overLimit.excess = everywhere + n - pool.Limits[r]
 		}
 	}
@@ -217,7 +219,8 @@ func (j *Rejection) Error() string {
 	used, allowed := r.Format(j.Used), r.Format(j.Limit)
 	switch j.Cause {
 	case Limited:
-		return fmt.Sprintf("%s holds %s of %s and needs %s more, but its %s is %s", j.Tenant, used, r, r.Format(j.wanted), r.Key(), allowed)
+		holder := DescribePool(j.Tenant.Pool, j.stored)
+		return fmt.Sprintf("%s holds %s of %s and needs %s more, but its %s is %s", holder, used, r, r.Format(j.wanted), r.Key(), allowed)
 	case Unfair:
 		return fmt.Sprintf("%s holds %s of %s, and fair_budgets allows it %s (%s)", j.Tenant, used, r, allowed, resources[r].remedy)
 	}

@@ -69,7 +69,7 @@ func TestUsersAndTheirConnections(t *testing.T) {
 	if c := getJSON[admin.Usage](t, b, "/v1/usage?throttled=true").Clients; len(c) != 1 || c[0].User != "alice" || c[0].Produce.Limit.Source != "base" {
 		t.Errorf("clients = %+v, want only alice, limited by the credentials file", c)
 	}
-	for _, path := range []string{"/v1/usage", "/v1/usage/peaks", "/v1/policy", "/v1/connections", "/v1/users"} {
+	for _, path := range []string{"/v1/usage", "/v1/usage/peaks", "/v1/bottlenecks", "/v1/policy", "/v1/connections", "/v1/users"} {
 		if status, body := httpGet(t, b, path+"?ip=1"); status != http.StatusBadRequest || !strings.Contains(body, "unknown parameter") {
 			t.Errorf("%s with an unknown parameter: %d %s", path, status, body)
 		}

@@ -14,7 +14,8 @@ import (
 // Table is the content of the page for browsers without JavaScript.
 type Table struct {
 	Usage    report.Usage
-	Problems []string // shown as banners
+	Rejected []report.ClientUsage // applications, shown as banners
+	Problems []string             // shown as banners
 }
 
 //go:embed table.html

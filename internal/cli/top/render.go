@@ -10,28 +10,26 @@ import (
 	"kaasd/internal/cli/output"
 )
 
-// Lines formats the tables that have rows, within width characters if possible.
-func (r Report) Lines(width int) (lines []string) {
-	tables := []table{quotaTable, sharedTable, clientTable}
-	for i, rows := range [][]Row{r.Rows, r.Shared, r.Clients} {
-		if len(rows) == 0 {
-			continue
-		}
-		if len(lines) > 0 {
-			lines = append(lines, "")
-		}
-		lines = append(lines, tables[i].lines(rows, r.AsOf, width)...)
-	}
-	if len(r.Tenants) > 0 && len(lines) > 0 {
-		lines = append(lines, "")
-	}
-	if len(r.Tenants) > 0 {
-		lines = append(lines, tenantLines(r.Tenants, width)...)
-	}
-	return lines
+// Lines formats the problems and the tables that have rows, within width characters if possible.
+func (r Report) Lines(width int) []string {
+	return joinSections(r.problemLines(), r.tableLines(width))
 }
 
-// fitHeight removes rows from the longest tables until Lines returns at most height lines.
+func (r Report) tableLines(width int) []string {
+	var sections [][]string
+	tables := []table{quotaTable, sharedTable, clientTable}
+	for i, rows := range [][]Row{r.Rows, r.Shared, r.Clients} {
+		if len(rows) > 0 {
+			sections = append(sections, tables[i].lines(rows, r.AsOf, width))
+		}
+	}
+	if len(r.Tenants) > 0 {
+		sections = append(sections, tenantLines(r.Tenants, width))
+	}
+	return joinSections(sections...)
+}
+
+// fitHeight removes rows from the longest tables until tableLines returns at most height lines.
 func (r *Report) fitHeight(height int) {
 	r.Tenants = r.Tenants[:min(len(r.Tenants), height/4)]
 	if len(r.Tenants) > 0 {
@@ -57,12 +55,15 @@ func (v *view) render(width, height int) []string {
 	lines := make([]string, max(height, 3))
 	if v.last != nil {
 		report := v.report()
-		var warnings []string
+		var notes []string
 		for _, w := range report.Warnings() {
-			warnings = append(warnings, "warning: "+output.Printable(w))
+			notes = append(notes, "warning: "+output.Printable(w))
 		}
-		report.fitHeight(max(len(lines)-2-len(warnings), 0))
-		copy(lines[1:], append(warnings, report.Lines(width)...))
+		if problems := wrap(report.problemLines(), width); len(problems) > 0 && len(problems) <= len(lines)/2 {
+			notes = slices.Concat(notes, problems, []string{""})
+		}
+		report.fitHeight(max(len(lines)-2-len(notes), 0))
+		copy(lines[1:], append(notes, report.tableLines(width)...))
 	}
 	lines[0], lines[len(lines)-1] = v.header(width), v.footer()
 	for i, line := range lines {

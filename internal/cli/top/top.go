@@ -41,6 +41,9 @@ type Report struct {
 	Rows    []Row           `json:"rows"` // quotas of entities
 	Version string          `json:"version"`
 
+	Rejected    []RejectedRow       `json:"rejected,omitempty"`
+	Bottlenecks []report.Bottleneck `json:"bottlenecks,omitempty"`
+
 	Status admin.Status `json:"-"`
 }
 
@@ -65,7 +68,8 @@ func (v *view) report() Report {
 		AsOf: v.last.quotas.AsOf, Counts: v.counts, Version: v.last.status.Version, Status: v.last.status,
 		Tenants: tenantRows(v.last.tenants.Tenants, v.Limit), Brokers: v.last.usage.Brokers,
 		Rows: v.visible(v.rows), Clients: v.visible(clientRows(v.last.usage.Clients, report.Grouping(v.Group))),
-		Shared: v.visible(sharedRows(v.last.policy.PolicyStatus)),
+		Shared:   v.visible(sharedRows(v.last.policy.PolicyStatus)),
+		Rejected: rejectedRows(v.last.rejected.Clients), Bottlenecks: v.last.bottlenecks.Bottlenecks,
 	}
 }
 
@@ -76,6 +80,9 @@ type sample struct {
 	usage   admin.Usage
 	policy  admin.Policy
 	tenants admin.Tenants
+
+	rejected    admin.Usage
+	bottlenecks admin.Bottlenecks
 }
 
 // Warnings lists the stale files and the brokers that the report lacks.
@@ -122,6 +129,16 @@ func fetchSample(ctx context.Context, h *client.HTTP, q query) (s sample, err er
 		get(&s.tenants, "/v1/tenants", listing+brokers),
 	} {
 		if err != nil && !errors.Is(err, client.ErrNotFound) {
+			return s, err
+		}
+	}
+	if s.usage.Summary.RejectedClients > 0 {
+		if err := get(&s.rejected, "/v1/usage", listing+"&rejected=true&group=application"+brokers); err != nil {
+			return s, err
+		}
+	}
+	if s.usage.Summary.ThrottledClients > 0 {
+		if err := get(&s.bottlenecks, "/v1/bottlenecks", brokers); err != nil && !errors.Is(err, client.ErrNotFound) {
 			return s, err
 		}
 	}

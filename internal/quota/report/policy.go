@@ -43,6 +43,7 @@ type SharedStatus struct {
 // PoolStatus describes a pool.
 type PoolStatus struct {
 	BudgetStatus
+	Stored              bool             `json:"stored,omitempty"` // a stored tenant, not a pool of the file
 	Users               []policy.Pattern `json:"users"`
 	ClientIDs           []policy.Pattern `json:"client_ids"`
 	Weight              float64          `json:"weight"`

@@ -62,17 +62,14 @@ func (r TenantReports) byteRate(k model.Kind, shared SharedStatus) stored.RateSt
 		return t.ThrottledShare > 0 && t.Limit != nil && (t.Limit.Scope == ScopePool || t.Limit.Scope == ScopeBroker)
 	}
 	if slices.ContainsFunc(r.Applications, throttledByTenant) {
-		heaviest := Heaviest(r.Applications, quota)
+		heaviest := slices.MaxFunc(r.Applications, func(a, b ClientUsage) int {
+			return cmp.Compare(a.Traffic(quota).Rate, b.Traffic(quota).Rate)
+		})
 		s.UsedMostBy = &stored.HeaviestApplication{
 			User: heaviest.User, Application: heaviest.Application, Rate: heaviest.Traffic(quota).Rate,
 		}
 	}
 	return s
-}
-
-// Heaviest returns the row with the highest produce or fetch rate. There must be one.
-func Heaviest(rows []ClientUsage, quota string) ClientUsage {
-	return slices.MaxFunc(rows, func(a, b ClientUsage) int { return cmp.Compare(a.Traffic(quota).Rate, b.Traffic(quota).Rate) })
 }
 
 func (r TenantReports) resources() (all []stored.ResourceStatus) {

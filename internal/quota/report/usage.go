@@ -65,8 +65,9 @@ type ClientUsage struct {
 	User        string  `json:"user"`
 	ClientID    string  `json:"client_id"`
 	Application string  `json:"application"`
-	Clients     int     `json:"clients"`        // in this row
-	Pool        string  `json:"pool,omitempty"` // empty if the clients' pools differ
+	Clients     int     `json:"clients"`          // in this row
+	Pool        string  `json:"pool,omitempty"`   // empty if the clients' pools differ
+	Stored      bool    `json:"stored,omitempty"` // Pool is a stored tenant
 	Exempt      bool    `json:"exempt,omitempty"`
 	Connections int     `json:"connections"`
 	Requests    int64   `json:"requests"`

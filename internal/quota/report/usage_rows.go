@@ -191,6 +191,7 @@ func (r *UsageRows) Usage() Usage {
 		row.resolveLimits()
 		if row.mixed {
 			row.Pool = ""
+			row.Stored = false
 		}
 		u.Clients = append(u.Clients, row.ClientUsage)
 	}

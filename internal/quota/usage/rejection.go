@@ -20,6 +20,9 @@ type Rejection struct {
 	Resource string `json:"resource,omitempty"`
 	Pool     string `json:"pool,omitempty"`
 	User     string `json:"user,omitempty"`
+	// Key and Limit are set at a limit of the pool, such as max_storage.
+	Key   string `json:"key,omitempty"`
+	Limit int64  `json:"limit,omitempty"`
 }
 
 // LastRejection holds a client's latest Rejection. It is safe for concurrent use.

@@ -1,6 +1,6 @@
 // Requests to the broker. URLs are relative, so the UI works under a proxy's path prefix.
 
-/** @import { Direction, Responses, Snapshot } from "./schema.js" */
+/** @import { Bottleneck, Direction, Responses, Snapshot } from "./schema.js" */
 
 const TIMEOUT_MS = 10_000;
 
@@ -11,7 +11,7 @@ export const ROWS = "100";
 export const DIRECTIONS = ["produce", "fetch"];
 
 /** The endpoints that combine the brokers of a cluster. */
-const COMBINED = new Set(["usage", "policy", "tenants", "history", "topics", "groups", "connections"]);
+const COMBINED = new Set(["usage", "bottlenecks", "policy", "tenants", "history", "topics", "groups", "connections"]);
 
 /** @param {string} path */
 function request(path) {
@@ -30,6 +30,14 @@ export async function get(path, query) {
   const response = await request(`v1/${path}?${new URLSearchParams(COMBINED.has(path) ? { ...query, brokers: "all" } : query)}`);
   if (!response.ok) throw new Error(`/v1/${path}: HTTP ${response.status}`);
   return response.json();
+}
+
+/**
+ * @param {Snapshot} snapshot
+ * @returns {Promise<Bottleneck[]>}
+ */
+export async function getBottlenecks({ usage }) {
+  return usage.summary.throttled_clients > 0 ? (await get("bottlenecks")).bottlenecks : [];
 }
 
 /** @returns {Promise<Snapshot>} */

@@ -3,7 +3,7 @@
 /** @import { Snapshot, Status, WatchedFile } from "./schema.js" */
 /** @import { Tone } from "./widgets.js" */
 import { h } from "./dom.js";
-import { bytes, count } from "./format.js";
+import { bytes, count, plural } from "./format.js";
 import { strong } from "./widgets.js";
 
 /** The part of the disk that must remain writable to avoid a warning. */
@@ -40,13 +40,25 @@ function diskBanner({ data: { disk } }) {
   return writable < MIN_WRITABLE * disk.total_bytes && banner("warn", "The disk is almost full.", text);
 }
 
-/** @param {Snapshot} snapshot */
-export function banners({ status, notReady, usage }) {
+/** @param {number} clients */
+function rejectionBanner(clients) {
+  const title = `${plural(clients, "client")} ${clients === 1 ? "was" : "were"} rejected in the last minute.`;
+  return h("p", { class: "banner bad" }, strong(title), " ", h("a", { href: "#/clients" }, "See why"));
+}
+
+/**
+ * @param {Snapshot} snapshot
+ * @param {string} view
+ */
+export function banners({ status, notReady, usage }, view) {
+  const rejected = usage.summary.rejected_clients;
+  const listsRejections = view === "clients" || view === "tenant";
   const inactive = status.counts.inactive_quotas ?? 0;
   return [
     notReady && banner("bad", "The broker is not ready.", notReady),
     ...(usage.brokers?.missing ?? []).map(({ id, reason }) => banner("warn", `Node ${id} is missing from these figures:`, reason)),
     diskBanner(status),
+    rejected > 0 && !listsRejections && rejectionBanner(rejected),
     ...watchedFiles(status).map((f) => f.error && banner("warn", `${f.kind} file is stale.`, `The last valid version remains active.\n${f.error}`)),
     inactive > 0 && banner("warn", `Inactive stored quotas: ${count(inactive)}.`, "To enforce them, start the broker with --quota-model kafka."),
   ];

@@ -104,6 +104,8 @@ export class Chart {
       data.push(limit.values.map((value) => (Number(value) > ceiling ? null : value)));
     }
 
+    // The legend takes its height from the plot, so it comes first.
+    this.#drawLegend();
     const palette = [color("line"), ...this.#layers.map((layer) => layer.color)].join();
     if (palette === this.#palette) {
       this.#plot?.setData(data);
@@ -113,7 +115,6 @@ export class Chart {
       this.#plot = new UPlot({ ...plotOptions(this.#layers), ...this.#size(), hooks }, data, this.#container);
       this.#palette = palette;
     }
-    this.#drawLegend();
   }
 
   #size() {

@@ -58,14 +58,20 @@ export function quotaValue(quota, limit) {
 }
 
 /**
- * Formats a limit for "kaasd quota set", without rounding it.
+ * Formats a size or a byte rate for a command, without rounding it.
+ * @param {number} n
+ */
+export function exactBytes(n) {
+  const unit = UNITS.findLastIndex((_, i) => n % 1024 ** i === 0);
+  return unit > 0 ? `${n / 1024 ** unit}${UNITS[unit]}` : String(n);
+}
+
+/**
+ * Formats a limit for "kaasd quota set".
  * @param {string} quota
  * @param {number} limit
  */
-export function quotaArgument(quota, limit) {
-  const unit = quota === "produce" || quota === "fetch" ? UNITS.findLastIndex((_, i) => limit % 1024 ** i === 0) : 0;
-  return unit > 0 ? `${quota}=${limit / 1024 ** unit}${UNITS[unit]}` : `${quota}=${limit}`;
-}
+export const quotaArgument = (quota, limit) => `${quota}=${quota === "produce" || quota === "fetch" ? exactBytes(limit) : limit}`;
 
 /**
  * Makes control characters and bidirectional overrides visible.

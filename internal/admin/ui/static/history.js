@@ -1,12 +1,13 @@
-// The samples of the last 15 minutes. The broker supplies those from before the page was opened.
+// The samples of the last 15 minutes. The broker supplies those that the page has not taken itself.
 
-/** @import { Client, Direction, History } from "./schema.js" */
+/** @import { Client, Direction, History, Rates, TenantName } from "./schema.js" */
 import { DIRECTIONS } from "./api.js";
 
 /** @typedef {(number | null)[]} Samples one value for each element of times; null if unknown */
 
 const RETENTION_SECONDS = 900;
 const MIN_SPAN_SECONDS = 30;
+const SAMPLE_VALID_SECONDS = 7.5; // the broker takes a sample every 5 s
 
 /** @type {number[]} Unix time of each refresh, ascending. */
 export const times = [];
@@ -39,9 +40,27 @@ export function span() {
  * @param {number | null | undefined} value
  */
 export function record(key, value) {
-  if (typeof value !== "number") return;
+  if (typeof value === "number") valuesOf(key).set(times[times.length - 1], value);
+}
+
+/**
+ * Sets the values that are still missing at some times.
+ * @param {number[]} when
+ * @param {string[]} key
+ * @param {number | undefined} value
+ */
+function fill(when, key, value) {
+  if (value === undefined || when.length === 0) return;
+  const values = valuesOf(key);
+  for (const time of when) if (!values.has(time)) values.set(time, value);
+}
+
+/** @param {string[]} key */
+function valuesOf(key) {
   const id = JSON.stringify(key);
-  series.set(id, (series.get(id) ?? new Map()).set(times.at(-1), value));
+  const values = series.get(id) ?? new Map();
+  series.set(id, values);
+  return values;
 }
 
 /**
@@ -63,8 +82,11 @@ export function clientKey({ user, application, client_id }, group) {
   return [group, user, group === "application" ? application : client_id];
 }
 
-/** @param {{pool?: string, user?: string}} tenant */
-export const tenantName = ({ pool, user }) => pool ?? `user ${user}`;
+/**
+ * Identifies a tenant. A pool and a user can have the same name.
+ * @param {TenantName} tenant
+ */
+export const tenantKey = ({ pool, user = "" }) => (pool ? `pool ${pool}` : `user ${user}`);
 
 /**
  * @param {Client} client
@@ -86,24 +108,43 @@ export function recordClient(client, group) {
 export const clientSamples = (key, direction, measure) => samples([measure, direction, ...key]);
 
 /**
- * Adds the broker's history. Call it before the first advance.
+ * Adds the broker's history where the page has no values. Call it after advance.
  * @param {History} history
  */
-export function preload({ as_of, samples }) {
+export function backfill({ as_of, samples }) {
   const skew = Date.now() - Date.parse(as_of);
-  for (const { at, total, applications, tenants } of samples) {
-    times.push((Date.parse(at) + skew) / 1000);
-    for (const direction of DIRECTIONS) {
-      record(["clients", direction], total[direction]);
-      record(["broker limit", direction], total[`${direction}_limit`]);
-      for (const tenant of tenants) record(["tenant", direction, tenantName(tenant)], tenant[direction]);
-      for (const rates of applications) {
-        const key = clientKey({ user: "", application: "", client_id: "", ...rates }, "application");
-        record(["rate", direction, ...key], rates[direction]);
-        record(["limit", direction, ...key], rates[`${direction}_limit`]);
+  const starts = samples.map(({ at }) => (Date.parse(at) + skew) / 1000);
+  times.unshift(...starts.filter((start) => start < times[0] - 1));
+  samples.forEach((sample, i) => {
+    const end = Math.min(starts[i + 1] ?? Infinity, starts[i] + SAMPLE_VALID_SECONDS);
+    fillSample(times.filter((time) => time >= starts[i] && time < end), sample);
+  });
+}
+
+/**
+ * @param {number[]} when
+ * @param {History["samples"][number]} sample
+ */
+function fillSample(when, { total, applications, clients, users, tenants, topics, groups }) {
+  /** @type {[string, Rates[]][]} */
+  const clientLists = [["application", applications], ["client_id", clients], ["user", users]];
+  for (const direction of DIRECTIONS) {
+    fill(when, ["clients", direction], total[direction]);
+    fill(when, ["broker limit", direction], total[`${direction}_limit`]);
+    for (const rates of topics) fill(when, ["topic", direction, rates.topic ?? ""], rates[direction]);
+    for (const rates of tenants) {
+      fill(when, ["tenant", direction, tenantKey(rates)], rates[direction]);
+      fill(when, ["tenant limit", direction, tenantKey(rates)], rates[`${direction}_limit`]);
+    }
+    for (const [group, list] of clientLists) {
+      for (const rates of list) {
+        const key = clientKey({ user: "", application: "", client_id: "", ...rates }, group);
+        fill(when, ["rate", direction, ...key], rates[direction]);
+        fill(when, ["limit", direction, ...key], rates[`${direction}_limit`]);
       }
     }
   }
+  for (const { group, lag } of groups) fill(when, ["lag", group], lag);
 }
 
 /**

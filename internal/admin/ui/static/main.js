@@ -1,25 +1,34 @@
-// Routing and the refresh loop. The URL fragment names the view and, optionally, the client
-// whose details are open: #/clients?user=alice&client_id=billing
+// Navigation and the refresh loop.
 
 /** @import { Snapshot } from "./schema.js" */
 import { get, loadSnapshot } from "./api.js";
 import { banner, banners } from "./banners.js";
 import { byId, render } from "./dom.js";
 import { clock } from "./format.js";
-import { advance, preload, times } from "./history.js";
+import { advance, backfill } from "./history.js";
+import { clientLink, route } from "./links.js";
 import { showBroker } from "./views/broker.js";
 import { recordUsage, showClients } from "./views/clients.js";
 import { showCluster, showClusterScope } from "./views/cluster.js";
 import { showDetail } from "./views/detail.js";
 import { showGroups } from "./views/groups.js";
-import { recordPolicy, showPools } from "./views/pools.js";
+import { showTenant } from "./views/tenant.js";
+import { recordTenants, showTenants } from "./views/tenants.js";
 import { showTopics } from "./views/topics.js";
 import { badge } from "./widgets.js";
 
 const REFRESH_MS = 2000;
 
 /** @type {Record<string, (snapshot: Snapshot) => void | Promise<void>>} */
-const views = { clients: showClients, pools: showPools, topics: showTopics, groups: showGroups, broker: showBroker, cluster: showCluster };
+const views = {
+  clients: showClients,
+  tenants: showTenants,
+  tenant: showTenant,
+  topics: showTopics,
+  groups: showGroups,
+  broker: showBroker,
+  cluster: showCluster,
+};
 const dialog = /** @type {HTMLDialogElement} */ (byId("detail"));
 
 let lastUpdate = "never";
@@ -27,37 +36,42 @@ let lastUpdate = "never";
 let pendingDetail = "";
 /** @type {(value?: unknown) => void} Ends the wait before the next refresh. */
 let wake = () => {};
+/** Whether the charts may need samples that the page has not taken. */
+let needsHistory = true;
 
-function route() {
-  const [path, query] = location.hash.slice("#/".length).split("?");
-  const parameters = new URLSearchParams(query);
-  const user = parameters.get("user");
-  return {
-    view: Object.hasOwn(views, path) ? path : "clients",
-    client: user === null ? null : { user, client_id: parameters.get("client_id") ?? "" },
-  };
+function currentView() {
+  const { path } = route();
+  return Object.hasOwn(views, path) ? path : "clients";
 }
 
 function navigate() {
-  const { view, client } = route();
+  const view = currentView();
+  const section = view === "tenant" ? "tenants" : view;
   for (const id of Object.keys(views)) {
     byId(id).hidden = id !== view;
-    document.querySelector(`nav [href="#/${id}"]`)?.setAttribute("aria-current", id === view ? "page" : "false");
+    document.querySelector(`nav [href="#/${id}"]`)?.setAttribute("aria-current", id === section ? "page" : "false");
   }
+  const { client } = route();
   pendingDetail = client ? location.hash : "";
   if (!client) dialog.close();
+  needsHistory = true;
   wake();
 }
 
 async function refresh() {
-  if (times.length === 0) preload(await get("history"));
-  advance();
-  const snapshot = await loadSnapshot();
-  recordUsage(snapshot.usage);
-  recordPolicy(snapshot);
-
   const { hash } = location;
-  const { view, client } = route();
+  const { client } = route();
+  const view = currentView();
+  const [snapshot, history] = await Promise.all([loadSnapshot(), needsHistory && get("history")]);
+  if (hash !== location.hash) return; // the next refresh follows at once
+  advance();
+  recordUsage(snapshot.usage);
+  recordTenants(snapshot);
+  if (history) {
+    backfill(history);
+    needsHistory = false;
+  }
+
   showClusterScope(snapshot, view);
   await views[view](snapshot);
   if (client) await showDetail(snapshot, client);
@@ -70,7 +84,7 @@ async function refresh() {
   document.body.classList.remove("offline");
   render("address", snapshot.status.listeners[0]?.advertised);
   render("connection", badge("Live", "good"));
-  render("banners", ...banners(snapshot));
+  render("banners", ...banners(snapshot, view));
   render("detail-banners");
 }
 
@@ -85,7 +99,7 @@ function showFailure(error) {
 
 /** @param {KeyboardEvent} event */
 function focusSearch(event) {
-  const search = byId(route().view).querySelector("input");
+  const search = byId(currentView()).querySelector("input");
   if (event.key !== "/" || !search || event.target === search) return;
   event.preventDefault();
   search.focus();
@@ -101,9 +115,10 @@ addEventListener("hashchange", navigate);
 addEventListener("keydown", focusSearch);
 addEventListener("click", followRowLink);
 addEventListener("input", () => wake());
+byId("client-group").addEventListener("input", () => (needsHistory = true));
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => wake());
 byId("detail-close").addEventListener("click", () => dialog.close());
-dialog.addEventListener("close", () => location.assign(`#/${route().view}`));
+dialog.addEventListener("close", () => location.assign(clientLink(null)));
 navigate();
 
 // Refreshes never overlap, so a slow response cannot replace a newer one.

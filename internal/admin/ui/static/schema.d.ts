@@ -34,24 +34,43 @@ export interface Traffic {
   throttled_share: number;
 }
 
+export interface Rejection {
+  api?: string;
+  error?: string;
+  message: string;
+  resource?: string;
+  pool?: string;
+  key?: string;
+  limit?: number;
+}
+
+export interface Bottleneck {
+  limit: Limit;
+  applications: number;
+  heaviest: { user: string; application: string; share: number; command?: string };
+}
+
+export type TenantName = { pool?: string; user?: string };
 export type ClientName = { user: string; client_id: string };
 
 export interface Client extends ClientName, Record<Direction, Traffic & { limit: Limit | null }> {
   application: string;
   clients: number;
   pool?: string;
+  stored?: boolean;
   exempt?: boolean;
   connections: number;
   throttled_share: number;
   throttled_requests: number;
   last_throttled_at?: string;
   throttled_by?: { quota: string; scope: Limit["scope"]; name?: string };
+  rejected?: Rejection;
 }
 
 export interface Usage {
   as_of: string;
   window_seconds: number;
-  summary: Record<"clients" | "matched" | "throttled_clients" | "connections" | `${Direction}_rate`, number>;
+  summary: Record<"clients" | "matched" | "throttled_clients" | "rejected_clients" | "connections" | `${Direction}_rate`, number>;
   clients: Client[];
   brokers?: { included: number[]; missing: { id: number; reason: string }[] };
 }
@@ -63,26 +82,36 @@ export interface Holding {
   limit?: number;
   fair_limit?: number;
   rejections: number;
+  rejected_by?: string;
   utilisation: number;
   fullest_broker?: number;
 }
 
-export type Holder = { pool?: string; user?: string; mode: Mode; resources: Holding[] };
+export type Holder = TenantName & { mode: Mode; resources: Holding[] };
 export type Tenants = { matched: number; tenants: Holder[]; budgets: Holding[] };
 
-export type Rates = Record<Direction, number> & Partial<Record<`${Direction}_limit`, number> & Record<"pool" | "user" | "application", string>>;
-export type History = { as_of: string; samples: { at: string; total: Rates; applications: Rates[]; tenants: Rates[] }[] };
+type SeriesName = Record<"pool" | "user" | "application" | "client_id" | "topic", string>;
+export type Rates = Record<Direction, number> & Partial<Record<`${Direction}_limit`, number> & SeriesName>;
+type RateLists = Record<"applications" | "clients" | "users" | "tenants" | "topics", Rates[]>;
+export type History = { as_of: string; samples: (RateLists & { at: string; total: Rates; groups: { group: string; lag: number }[] })[] };
 
 export type Shared = Record<Direction, Traffic & { limit: number | null; per_broker?: boolean; busiest_rate?: number }>;
 export type Rule = Shared & { name: string; mode: Mode };
-export type Pool = Rule & { users: string[]; client_ids: string[]; connections: number; max_connections?: number };
-export type Tenant = Shared & { pool?: string; user?: string; weight: number };
+export type Share = Shared & TenantName & { weight: number };
+
+export interface Pool extends Rule {
+  stored?: boolean;
+  users: string[];
+  client_ids: string[];
+  topics?: string[];
+  request?: { limit: number; percent: number };
+}
 
 export interface Policy {
   broker: (Shared & { mode: Mode }) | null;
   pools: Pool[];
   topics: Rule[];
-  tenants: Tenant[];
+  tenants: Share[];
 }
 
 export interface ResolvedQuota {
@@ -187,6 +216,7 @@ export interface Cluster {
 
 /** The response of each endpoint under /v1/. */
 export interface Responses {
+  bottlenecks: { bottlenecks: Bottleneck[] };
   cluster: Cluster;
   connections: { matched: number; connections: Connection[] };
   groups: { matched: number; groups: Group[] };

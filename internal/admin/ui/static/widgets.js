@@ -2,9 +2,9 @@
 
 /** @import { Child } from "./dom.js" */
 /** @import { Samples } from "./history.js" */
-/** @import { Direction, Traffic } from "./schema.js" */
+/** @import { Client, Direction, Rejection, Shared, Traffic } from "./schema.js" */
 import { h } from "./dom.js";
-import { count, percent, printable, rate } from "./format.js";
+import { count, percent, plural, printable, rate } from "./format.js";
 import { span, times } from "./history.js";
 
 /** @typedef {"good" | "info" | "warn" | "bad" | ""} Tone */
@@ -13,7 +13,7 @@ import { span, times } from "./history.js";
  * @typedef {{title: string, cell: (row: Row) => Child | Child[], number?: boolean}} Column
  */
 
-const NEAR_LIMIT = 0.9;
+export const NEAR_LIMIT = 0.9;
 const MAX_NAME = 26; // characters
 const NAME_TAIL = 12;
 
@@ -44,6 +44,22 @@ export function name(text) {
   const parts = [characters.slice(0, -NAME_TAIL), characters.slice(-NAME_TAIL)].map((part) => h("span", {}, part.join("")));
   return h("bdi", { class: "name long", title: printable(text) }, ...parts);
 }
+
+/**
+ * Returns what a row of /v1/usage is called.
+ * @param {Client} client
+ * @param {string} group the parameter of the request
+ */
+export function clientLabel({ clients, client_id, application, user }, group = "application") {
+  if (clients === 1) return client_id;
+  return group === "user" ? user : application;
+}
+
+/** @param {Pick<Client, "pool" | "stored">} client */
+export const inPool = ({ pool, stored }) => pool && ` in ${stored ? "tenant" : "pool"} ${printable(pool)}`;
+
+/** @param {Client} client */
+export const owner = (client) => small(name(client.user), inPool(client), client.clients > 1 && `, ${plural(client.clients, "client ID")}`);
 
 /**
  * @param {number} shown
@@ -77,7 +93,8 @@ export function stat(label, value, note, tone = "") {
 /** @param {string} text a shell command */
 export function command(text) {
   const button = h("button", { type: "button", "aria-label": "Copy command" }, "Copy");
-  const code = h("code", {}, text);
+  // A line must not break at the hyphens of a flag.
+  const code = h("code", {}, ...text.split(/( )/).map((word) => (word === " " ? word : h("span", {}, word))));
   button.addEventListener("click", () => {
     getSelection()?.selectAllChildren(code);
     // navigator.clipboard does not exist on plain HTTP, except on localhost.
@@ -115,6 +132,11 @@ export function usageBar(value, limit, sharedUse = 0, each = "") {
   return h("div", { class: "usage" }, rate(value), " ", dim(bound), bar(Math.max(own, sharedUse), own));
 }
 
+/** @param {Shared["produce"]} traffic of a pool, a topic rule, the broker total or a share of it */
+export function sharedBar({ rate, limit, per_broker, busiest_rate = 0 }) {
+  return per_broker && limit ? usageBar(rate, limit, busiest_rate / limit, "broker") : usageBar(rate, limit);
+}
+
 /**
  * @param {number} use the part of a limit that is used
  * @param {number} own the part that the row uses
@@ -125,10 +147,11 @@ export function bar(use, own) {
 }
 
 /**
- * Shows the share of time throttled, or else the excess over a limit in observe mode.
- * @param {Record<Direction, Traffic> & {throttled_share?: number}} usage
+ * Shows a rejection, or the share of time throttled, or else the excess over a limit in observe mode.
+ * @param {Record<Direction, Traffic> & {throttled_share?: number, rejected?: Rejection}} usage
  */
-export function throttleBadge({ produce, fetch, throttled_share }) {
+export function stateBadge({ produce, fetch, throttled_share, rejected }) {
+  if (rejected) return badge("Rejected", "bad");
   const share = throttled_share ?? Math.max(produce.throttled_share, fetch.throttled_share);
   if (share > 0) return badge(`Throttled ${percent(share)}`, "warn");
   const excess = produce.observed_excess_rate + fetch.observed_excess_rate;

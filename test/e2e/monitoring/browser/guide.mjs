@@ -24,6 +24,6 @@ export async function enforced(page) {
 }
 
 export async function reassigned(page) {
-  await openView(page, "Pools");
-  await shows(page, "#pools tr", /^noisy Throttled \d+% (4[5-9]|5\d)\d KiB\/s of (49\d|500) KiB\/s/);
+  await openView(page, "Tenants");
+  await shows(page, "#tenant-table tr", /^noisy pool of the policy file Throttled \d+% produce, fair share (4[5-9]|5\d)\d KiB\/s of (49\d|500) KiB\/s/);
 }

@@ -1,6 +1,7 @@
 // Helpers for the steps.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 
 export const TIMEOUT_MS = 120_000;
@@ -36,4 +37,20 @@ export async function closeDetail(page) {
 
 export async function screenshot(page, name) {
   if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/${name}.png`, caret: "initial" });
+}
+
+/**
+ * Waits until nothing scrolls sideways, and takes a picture.
+ * @param {import("playwright-core").Page} page
+ * @param {string} name
+ */
+export async function fitsWidth(page, name) {
+  const overflowing = (elements) => elements.filter((e) => e.scrollWidth > e.clientWidth).map((e) => e.innerText);
+  await eventually(async () => assert.deepEqual(await page.$$eval("html, dialog, .card, .scroll", overflowing), []));
+  await screenshot(page, name);
+}
+
+/** @param {string} command a kaasd command that the UI offers */
+export function runCommand(command) {
+  execFileSync("bash", ["-c", `kaasd() { "$BINARY" "$@"; }; ${command}`]);
 }

@@ -1,8 +1,7 @@
 // The steps of ui_test.go.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
-import { closeDetail, eventually, openView, screenshot, shows } from "./page.mjs";
+import { closeDetail, eventually, fitsWidth, openView, runCommand, screenshot, shows } from "./page.mjs";
 
 const ROWS = "#client-table tbody tr";
 
@@ -19,7 +18,7 @@ function isDrawn(page, chart, property) {
 const background = (page) => page.$eval("body", (body) => getComputedStyle(body).backgroundColor);
 
 export async function empty(page) {
-  const texts = { Pools: /No shared limits/, Topics: /No topics yet/, Groups: /No groups yet/, Clients: /No client is throttled .* No clients yet/ };
+  const texts = { Tenants: /No shared limits/, Topics: /No topics yet/, Groups: /No groups yet/, Clients: /No client is throttled .* No clients yet/ };
   for (const [view, text] of Object.entries(texts)) {
     await openView(page, view);
     await shows(page, ".view", text);
@@ -50,13 +49,24 @@ export async function detail(page) {
   await closeDetail(page);
 }
 
-export async function pools(page) {
-  await openView(page, "Pools");
-  await shows(page, "#pools tr", /^batch Client IDs: batch-\* Connections: \d+ of 50 Throttled .* of 32 KiB\/s .* enforce/);
-  await shows(page, "#pools tr", /^logs.\* Observed .* over .* observe/);
-  await shows(page, "#holdings tr", /^batch pool .*connections \d+/);
-  await shows(page, "#pool-produce", /batch .* user alice .* Broker total 512 KiB\/s/);
-  await isDrawn(page, "#pool-produce", "--series-1");
+export async function tenants(page) {
+  await openView(page, "Tenants");
+  await shows(page, "#tenant-table tr", /^batch pool of the policy file Throttled \d+% produce, own limit .* of 32 KiB\/s .* connections \d+ of 50/);
+  await shows(page, "#tenant-table tr", /^alice user in no pool Throttled \d+% produce, user quota .* of 16 KiB\/s/);
+  await shows(page, "#shared-limits tr", /^logs.\* Observed .* over .* observe/);
+  await shows(page, "#tenants-produce", /batch .* user alice .* Broker total 512 KiB\/s/);
+  await isDrawn(page, "#tenants-produce", "--series-1");
+}
+
+export async function tenantPage(page) {
+  await page.click('#tenant-table tr:has-text("batch") .sparkline');
+  await shows(page, "#tenant-title", /^batch pool of the policy file. Client IDs: batch-\* Throttled/);
+  await shows(page, "#tenant-summary", /Throttled now batch-1 .* weight in the broker total 2 .* connections \d+ of 50/);
+  await isDrawn(page, "#tenant-produce", "--warn");
+  await page.click("#tenant-tables a");
+  await shows(page, "dialog", /^batch-1 User ANONYMOUS in pool batch/);
+  await page.keyboard.press("Escape");
+  await page.waitForURL(/#\/tenant\?pool=batch$/);
 }
 
 export async function topics(page) {
@@ -73,20 +83,15 @@ export async function groups(page) {
 
 export async function narrow(page) {
   const wide = page.viewportSize();
-  const fits = async (name) => {
-    const overflowing = (elements) => elements.filter((e) => e.scrollWidth > e.clientWidth).map((e) => e.innerText);
-    await eventually(async () => assert.deepEqual(await page.$$eval("html, dialog, .card, .scroll", overflowing), []));
-    await screenshot(page, `narrow-${name}`);
-  };
   await page.setViewportSize({ width: 360, height: 1600 });
-  for (const view of ["Pools", "Topics", "Groups", "Broker", "Clients"]) {
+  for (const view of ["Tenants", "Topics", "Groups", "Broker", "Clients"]) {
     await openView(page, view);
     await shows(page, ".view td", /./);
-    await fits(view);
+    await fitsWidth(page, `narrow-${view}`);
   }
   await page.click("#throttled a");
   await shows(page, "dialog", /Limits/);
-  await fits("detail");
+  await fitsWidth(page, "narrow-detail");
   await closeDetail(page);
   await page.setViewportSize(wide);
 }
@@ -98,7 +103,7 @@ export async function keyboardOnly(page) {
   await page.reload();
   await shows(page, "#connection", /Live/);
   await press("Tab", "Tab", "Enter");
-  await shows(page, ".view", /Fair shares/);
+  await shows(page, ".view", /Produce by tenant/);
   await press("Shift+Tab", "Enter");
   await shows(page, ".view", /Throttled now/);
   await press("/", ..."bill");
@@ -124,8 +129,7 @@ export async function markupStaysText(page) {
   assert.equal(await page.locator("main img, dialog img").count(), 0);
 
   await shows(page, "dialog", /No produce limit applies/);
-  const command = await page.textContent("dialog code");
-  execFileSync("bash", ["-c", `kaasd() { "$BINARY" "$@"; }; ${command}`]);
+  runCommand(await page.textContent("dialog code"));
   await shows(page, "dialog tr", /^produce 1 MiB\/s .* Kafka API/);
   await closeDetail(page);
 }
@@ -166,6 +170,17 @@ export async function opensWithHistory(page) {
   await shows(page, "#connection", /Live/);
   const start = await page.evaluate(async () => (await import("./history.js")).times[0]);
   assert.ok(start < Date.now() / 1000 - 4 && start > Date.parse(oldest.at) / 1000 - 1, `the charts start at ${start}`);
+
+  const oldestValue = async (key) => {
+    const { samples, times } = await import("./history.js");
+    return Date.now() / 1000 - times[samples(key).findIndex((value) => value !== null)];
+  };
+  await eventually(async () => assert.ok((await samples()).at(-2).topics.some((t) => t.topic === "orders")));
+  await page.reload();
+  await shows(page, "#connection", /Live/);
+  for (const key of [["topic", "produce", "orders"], ["lag", "shipping"], ["rate", "produce", "client_id", "alice", "billing"]]) {
+    assert.ok((await page.evaluate(oldestValue, key)) > 4, `${key} has no history`);
+  }
 }
 
 export async function manyClients(page) {

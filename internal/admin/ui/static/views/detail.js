@@ -2,12 +2,14 @@
 
 /** @import { Client, ClientName, Connection, Resolution, Snapshot } from "../schema.js" */
 import { advise, limitName, mainQuota } from "../advice.js";
-import { DIRECTIONS, get, ROWS } from "../api.js";
+import { DIRECTIONS, get, getBottlenecks, ROWS } from "../api.js";
 import { Chart } from "../chart.js";
 import { h, render } from "../dom.js";
 import { bytes, elapsed, plural, printable, quotaValue } from "../format.js";
 import { clientKey, clientSamples, recordClient } from "../history.js";
-import { badge, card, dim, empty, name, rowCount, small, table, throttleBadge } from "../widgets.js";
+import { tenantLink } from "../links.js";
+import { explainRejection } from "../rejections.js";
+import { badge, card, dim, empty, inPool, name, rowCount, small, stateBadge, table } from "../widgets.js";
 
 const SOURCES = { override: "Kafka API", base: "credentials file", policy: "policy file" };
 const charts = { produce: new Chart("detail-produce"), fetch: new Chart("detail-fetch") };
@@ -33,7 +35,8 @@ export async function showDetail(snapshot, id) {
   } else {
     render("detail-advice", empty("No recent usage", "The limits below apply when this client connects."));
   }
-  render("detail-title", name(id.client_id), small("User ", name(id.user), client?.pool && ` in pool ${printable(client.pool)}`));
+  const tenant = h("a", { href: tenantLink(client ?? id) }, name(id.user), client && inPool(client));
+  render("detail-title", name(id.client_id), small("User ", tenant));
   render(
     "detail-tables",
     card("Limits", limitTable(resolution)),
@@ -49,12 +52,15 @@ export async function showDetail(snapshot, id) {
  * @param {Client} client
  * @param {Snapshot} snapshot
  */
-async function adviceList(client, { status, usage }) {
+async function adviceList(client, snapshot) {
+  const { status, usage } = snapshot;
+  const bottlenecks = await getBottlenecks(snapshot);
   const last = client.last_throttled_at;
   const summary = last ? `${plural(client.throttled_requests, "throttled request")}, the last ${elapsed(last, usage.as_of)} ago` : "Never throttled";
   const quotas = new Set([mainQuota(client), ...DIRECTIONS.filter((direction) => client[direction].rate > 0)]);
-  const advice = await Promise.all([...quotas].map((quota) => advise(client, quota, status)));
-  return [[h("header", {}, summary, throttleBadge(client))], ...advice].map((content) => h("div", { class: "advice" }, ...content));
+  const advice = await Promise.all([...quotas].map((quota) => advise(client, quota, status, bottlenecks)));
+  if (client.rejected) advice.unshift(explainRejection(client, snapshot));
+  return [[h("header", {}, summary, stateBadge(client))], ...advice].map((content) => h("div", { class: "advice" }, ...content));
 }
 
 /** @param {Resolution} resolution */

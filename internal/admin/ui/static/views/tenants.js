@@ -1,42 +1,116 @@
-// What each tenant holds, and the budgets that all share.
+// One row per tenant, worst state first, and the limits and budgets that all tenants share.
 
-/** @import { Holder, Holding, Tenants } from "../schema.js" */
-import { h } from "../dom.js";
-import { bytes, count, percent } from "../format.js";
-import { badge, bar, card, dim, name, rowCount, small, strong, table } from "../widgets.js";
+/** @import { Holding, Policy, Rule, Snapshot } from "../schema.js" */
+/** @import { Column } from "../widgets.js" */
+/** @import { TenantRow } from "./tenant_row.js" */
+import { DIRECTIONS, get, ROWS } from "../api.js";
+import { Chart } from "../chart.js";
+import { h, render, valueOf } from "../dom.js";
+import { count } from "../format.js";
+import { add, record, samples, tenantKey } from "../history.js";
+import { tenantLink } from "../links.js";
+import { badge, card, command, dim, empty, name, rowCount, sharedBar, small, sparkline, stateBadge, strong, table } from "../widgets.js";
+import { holdingCell, holdingGrid } from "./holdings.js";
+import { fullest, rateBar, tenantKind, tenantRows, totalRate, worstState } from "./tenant_row.js";
 
-/** @param {Holding} holding */
-function holdingCell({ resource, unit, used, limit, fair_limit, utilisation, fullest_broker, rejections }) {
-  const amount = unit === "bytes" ? bytes : count;
-  const fair = fair_limit && (!limit || fair_limit < limit);
-  const allowed = fair ? fair_limit : limit;
-  const bound = allowed && `of ${amount(allowed)}${fair ? " fair" : ""}${fullest_broker === undefined ? "" : " per broker"}`;
-  return h(
-    "div",
-    { class: "holding" },
-    small(resource.replaceAll("_", " ")),
-    amount(used),
-    " ",
-    bound ? dim(bound) : null,
-    allowed ? bar(utilisation, utilisation) : null,
-    fullest_broker !== undefined && utilisation >= 0.01 && small(`${percent(utilisation)} on node ${fullest_broker}`),
-    rejections > 0 && badge(`${count(rejections)} rejected`, "bad"),
-  );
+const MAX_TENANTS = "2000"; // that the rows are chosen from
+const charts = { produce: new Chart("tenants-produce"), fetch: new Chart("tenants-fetch") };
+
+/** @param {TenantRow} tenant */
+const nameOf = ({ pool, user = "" }) => pool ?? user;
+
+/** @type {Column<TenantRow>[]} */
+const tenantColumns = [
+  { title: "Tenant", cell: (t) => [h("a", { href: tenantLink(t) }, strong(name(nameOf(t)))), small(tenantKind(t))] },
+  { title: "State", cell: stateCell },
+  { title: "Trend", cell: (t) => sparkline(add(samples(["tenant", "produce", tenantKey(t)]), samples(["tenant", "fetch", tenantKey(t)]))) },
+  { title: "Produce", cell: (t) => rateBar(t, "produce") },
+  { title: "Fetch", cell: (t) => rateBar(t, "fetch") },
+  { title: "Closest to its limit", cell: fullestCell },
+  { title: "Connections", number: true, cell: (t) => count(t.usage?.connections ?? 0) },
+];
+
+/** @type {Column<Rule>[]} */
+const ruleColumns = [
+  { title: "Applies to", cell: (rule) => strong(name(rule.name)) },
+  { title: "Effect of this limit", cell: stateBadge },
+  { title: "Produce", cell: ({ produce }) => sharedBar(produce) },
+  { title: "Fetch", cell: ({ fetch }) => sharedBar(fetch) },
+  { title: "Mode", number: true, cell: ({ mode }) => (mode === "observe" ? badge(mode, "info") : mode) },
+];
+
+/** @param {TenantRow} tenant */
+function stateCell(tenant) {
+  const { text, tone, cause } = worstState(tenant);
+  return [badge(text, tone), cause && small(cause)];
 }
 
-/** @param {Holding[]} holdings */
-const holdings = (holdings) => h("div", { class: "holdings" }, ...holdings.map(holdingCell));
+/** @param {TenantRow} tenant */
+function fullestCell(tenant) {
+  const holding = fullest(tenant);
+  return holding ? holdingCell({ ...holding, rejections: 0 }) : dim("-");
+}
 
-/** @param {Holder} tenant */
-const tenantCell = ({ pool, user, mode }) => [strong(name(pool ?? user ?? "")), small(pool ? "pool" : "user", mode === "observe" && ", observe mode")];
+/** @param {Snapshot} snapshot */
+export function recordTenants({ policy, byTenant }) {
+  const brokers = byTenant.brokers?.included.length ?? 1;
+  for (const direction of DIRECTIONS) {
+    const total = policy.broker?.[direction].limit;
+    record(["broker limit", direction], total && total * brokers);
+    for (const row of byTenant.clients) record(["tenant", direction, tenantKey(row)], row[direction].rate);
+    for (const pool of policy.pools) {
+      const { limit, per_broker } = pool[direction];
+      if (!per_broker) record(["tenant limit", direction, tenantKey({ pool: pool.name })], limit);
+    }
+  }
+}
 
-/** @param {Tenants} response */
-export function holdingCards({ tenants, matched, budgets }) {
-  const holders = tenants.filter((t) => t.resources.length > 0);
-  const content = table(holders, [
-    { title: "Tenant", cell: tenantCell },
-    { title: "Holds", cell: (t) => holdings(t.resources) },
+/** @param {Snapshot} snapshot */
+export async function showTenants({ policy, byTenant }) {
+  const search = valueOf("tenant-search");
+  const [usage, { tenants, budgets }] = await Promise.all([
+    get("usage", { group: "tenant", sort: "throttle", limit: MAX_TENANTS }),
+    get("tenants", { search, limit: MAX_TENANTS }),
   ]);
-  const title = tenants.length < matched ? `What tenants hold (${rowCount(tenants.length, matched)})` : "What tenants hold";
-  return [holders.length > 0 && card(title, content), budgets.length > 0 && card("Budgets of all tenants", holdings(budgets))];
+  const words = search.toLowerCase().split(/\s+/);
+  const rows = tenantRows(usage.clients, tenants, policy).filter((t) => words.every((word) => nameOf(t).toLowerCase().includes(word)));
+  const shown = worst(rows);
+  const placeholder = search ? empty("No tenant matches", "Try fewer words.") : empty("No tenants yet", "A tenant appears when it is created or a user connects.");
+  render("tenant-count", rowCount(shown.length, rows.length));
+  render("tenant-table", shown.length > 0 ? table(shown, tenantColumns, tenantKey) : placeholder);
+  render("shared-limits", ...sharedCards(policy, budgets));
+
+  for (const direction of DIRECTIONS) {
+    const series = byTenant.clients.map((t) => ({ label: t.pool ?? `user ${t.user}`, values: samples(["tenant", direction, tenantKey(t)]) }));
+    charts[direction].draw(series, samples(["clients", direction]), { label: "Broker total", values: samples(["broker limit", direction]) });
+  }
+}
+
+/**
+ * Returns the worst and busiest tenants. Those in one state are ordered by name, so that rows stay in place.
+ * @param {TenantRow[]} rows
+ */
+function worst(rows) {
+  return rows
+    .map((row) => ({ row, rank: worstState(row).rank }))
+    .sort((a, b) => b.rank - a.rank || totalRate(b.row) - totalRate(a.row))
+    .slice(0, Number(ROWS))
+    .sort((a, b) => b.rank - a.rank || nameOf(a.row).localeCompare(nameOf(b.row)))
+    .map(({ row }) => row);
+}
+
+/**
+ * @param {Policy} policy
+ * @param {Holding[]} budgets
+ */
+function sharedCards({ broker, pools, topics }, budgets) {
+  const rules = topics.toSorted((a, b) => b.produce.rate + b.fetch.rate - a.produce.rate - a.fetch.rate).slice(0, Number(ROWS));
+  const unlimited = !broker && pools.length === 0 && topics.length === 0;
+  const advice = 'Give a team its limits with "kaasd tenant create", or draft a policy file from the measured usage:';
+  return [
+    broker && card("Broker total", table([{ ...broker, name: "All tenants" }], ruleColumns)),
+    rules.length > 0 && card(`Topic rules (${rowCount(rules.length, topics.length)})`, table(rules, ruleColumns)),
+    unlimited && card("Shared limits", empty("No shared limits", advice, command("kaasd quota suggest"))),
+    budgets.length > 0 && card("Budgets of all tenants", holdingGrid(budgets)),
+  ];
 }

@@ -2,14 +2,15 @@
 
 /** @import { Responses, Topic } from "../schema.js" */
 /** @import { Column } from "../widgets.js" */
-import { get, ROWS } from "../api.js";
+import { DIRECTIONS, get, ROWS } from "../api.js";
 import { render, valueOf } from "../dom.js";
 import { bytes, count, duration, rate } from "../format.js";
 import { add, record, samples } from "../history.js";
-import { badge, dim, empty, name, rowCount, sparkline, strong, table } from "../widgets.js";
+import { dim, empty, name, rowCount, sparkline, strong, table } from "../widgets.js";
 
-const COUNTERS = /** @type {const} */ (["received_bytes", "sent_bytes"]);
+const COUNTERS = /** @type {const} */ ({ produce: "received_bytes", fetch: "sent_bytes" });
 const RATE_WINDOW_MS = 11_000;
+const RECENT_SAMPLES = 5;
 
 /** @type {Responses["topics"][]} The responses within the rate window, oldest first. */
 let recent = [];
@@ -17,18 +18,19 @@ let recent = [];
 /** @type {Column<Topic>[]} */
 const columns = [
   { title: "Topic", cell: (t) => strong(name(t.name)) },
-  { title: "Trend", cell: (t) => sparkline(add(samples(["received_bytes", t.name]), samples(["sent_bytes", t.name]))) },
-  { title: "Produce", number: true, cell: (t) => latestRate(["received_bytes", t.name]) },
-  { title: "Fetch", number: true, cell: (t) => latestRate(["sent_bytes", t.name]) },
+  { title: "Trend", cell: (t) => sparkline(add(samples(["topic", "produce", t.name]), samples(["topic", "fetch", t.name]))) },
+  { title: "Produce", number: true, cell: (t) => latestRate(["topic", "produce", t.name]) },
+  { title: "Fetch", number: true, cell: (t) => latestRate(["topic", "fetch", t.name]) },
   { title: "Size", number: true, cell: (t) => bytes(t.size_bytes) },
   { title: "Partitions", number: true, cell: (t) => count(t.partitions) },
   { title: "Retention", number: true, cell: (t) => (t.retention_ms < 0 ? dim("unlimited") : duration(t.retention_ms)) },
-  { title: "Cleanup", number: true, cell: (t) => badge(t.cleanup_policy) },
+  { title: "Cleanup policy", number: true, cell: (t) => t.cleanup_policy },
 ];
 
 /** @param {string[]} key */
 function latestRate(key) {
-  const value = samples(key).at(-1);
+  // A refresh that follows another at once measures no rate.
+  const value = samples(key).slice(-RECENT_SAMPLES).findLast((sample) => sample !== null);
   return value ? rate(value) : dim("-");
 }
 
@@ -43,9 +45,10 @@ function recordRates(response) {
   if (seconds < 1) return;
   for (const topic of response.topics) {
     const earlier = recent[0].topics.find((t) => t.name === topic.name);
-    for (const counter of COUNTERS) {
+    for (const direction of DIRECTIONS) {
+      const counter = COUNTERS[direction];
       const [from, to] = [earlier?.[counter], topic[counter]];
-      if (from !== undefined && to !== undefined && from <= to) record([counter, topic.name], (to - from) / seconds);
+      if (from !== undefined && to !== undefined && from <= to) record(["topic", direction, topic.name], (to - from) / seconds);
     }
   }
 }

@@ -1,0 +1,61 @@
+// The table and the chart series of clients, which the first screen and a tenant's page share.
+
+/** @import { Client, Direction } from "../schema.js" */
+/** @import { Column } from "../widgets.js" */
+import { limitName, mainQuota } from "../advice.js";
+import { h } from "../dom.js";
+import { count, printable } from "../format.js";
+import { add, clientKey, clientSamples } from "../history.js";
+import { clientLink } from "../links.js";
+import { clientLabel, dim, name, owner, small, sparkline, stateBadge, strong, table, usageBar } from "../widgets.js";
+
+/** @param {Client["produce"]} traffic */
+function trafficCell({ rate, throttled_share, limit }) {
+  const idle = rate === 0 && throttled_share === 0;
+  const each = (limit?.per_client && "client") || (limit?.per_broker && "broker") || "";
+  return usageBar(rate, idle ? null : limit?.limit, limit?.utilisation, each);
+}
+
+/** @param {string[]} key a result of clientKey */
+const trendCell = (key) => sparkline(add(clientSamples(key, "produce", "rate"), clientSamples(key, "fetch", "rate")));
+
+/** @param {Client} client */
+function limitCell(client) {
+  if (client.rejected?.key) return client.rejected.key;
+  const quota = mainQuota(client);
+  if (quota !== "produce" && quota !== "fetch") return `${quota} quota`;
+  const { limit } = client[quota];
+  if (!limit) return dim(client.exempt ? "exempt" : "none");
+  return [limitName(limit), limit.mode === "observe" && small("observe mode")];
+}
+
+/**
+ * @param {Client[]} clients
+ * @param {string} group the parameter of the request
+ */
+export function clientTable(clients, group) {
+  /** @type {Column<Client>[]} */
+  const columns = [
+    { title: "Client", cell: (c) => [strong(name(clientLabel(c, group))), owner(c)] },
+    { title: "Trend", cell: (c) => trendCell(clientKey(c, group)) },
+    { title: "Status", cell: stateBadge },
+    { title: "Produce", cell: (c) => trafficCell(c.produce) },
+    { title: "Fetch", cell: (c) => trafficCell(c.fetch) },
+    { title: "Limit", cell: limitCell },
+    { title: "Connections", number: true, cell: (c) => count(c.connections) },
+    { title: "Details", number: true, cell: (c) => h("a", { href: clientLink(c), "aria-label": `Why: ${printable(c.client_id)}` }, "Why?") },
+  ];
+  return table(clients, columns, (c) => JSON.stringify(clientKey(c, group)));
+}
+
+/**
+ * @param {Client[]} applications
+ * @param {Direction} direction
+ */
+export function applicationSeries(applications, direction) {
+  return applications.map((c) => {
+    const label = clientLabel(c);
+    const ambiguous = !label || applications.some((other) => other !== c && clientLabel(other) === label);
+    return { label: ambiguous ? `${c.user} ${label}` : label, values: clientSamples(clientKey(c, "application"), direction, "rate") };
+  });
+}

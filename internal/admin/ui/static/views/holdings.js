@@ -1,0 +1,32 @@
+// What a tenant holds, and the budgets that all share.
+
+/** @import { Holding } from "../schema.js" */
+import { h } from "../dom.js";
+import { bytes, count, percent } from "../format.js";
+import { badge, bar, dim, small } from "../widgets.js";
+
+/** @param {Holding} holding */
+export const resourceName = ({ resource }) => resource.replaceAll("_", " ");
+
+/** @param {Holding} holding */
+export function holdingCell(holding) {
+  const { unit, used, limit, fair_limit, utilisation, fullest_broker, rejections, rejected_by } = holding;
+  const amount = unit === "bytes" ? bytes : count;
+  const fair = fair_limit && (!limit || fair_limit < limit);
+  const allowed = fair ? fair_limit : limit;
+  const bound = allowed && `of ${amount(allowed)}${fair ? " fair" : ""}${fullest_broker === undefined ? "" : " per broker"}`;
+  return h(
+    "div",
+    { class: "holding" },
+    small(resourceName(holding)),
+    amount(used),
+    " ",
+    bound ? dim(bound) : null,
+    allowed ? bar(utilisation, utilisation) : null,
+    fullest_broker !== undefined && utilisation >= 0.01 && small(`${percent(utilisation)} on node ${fullest_broker}`),
+    rejections > 0 && badge(`${count(rejections)} rejected`, rejected_by ? "bad" : ""),
+  );
+}
+
+/** @param {Holding[]} holdings */
+export const holdingGrid = (holdings) => h("div", { class: "holdings" }, ...holdings.map(holdingCell));

@@ -1,0 +1,104 @@
+// A tenant as the views show it: its traffic, its limits and what it holds, and its worst state.
+
+/** @import { Tone } from "../widgets.js" */
+/** @import { Client, Direction, Holder, Holding, Policy, Pool, Share, TenantName } from "../schema.js" */
+import { limitName, mainQuota } from "../advice.js";
+import { percent, rate } from "../format.js";
+import { tenantKey } from "../history.js";
+import { NEAR_LIMIT, sharedBar, usageBar } from "../widgets.js";
+import { resourceName } from "./holdings.js";
+
+/** @typedef {TenantName & {usage?: Client, held: Holding[], config?: Pool, share?: Share}} TenantRow */
+/** @typedef {{rank: number, text: string, tone: Tone, cause?: string}} State a higher rank is worse */
+
+/** The resources whose idle entries are evicted at the limit, so that a full one does no harm. */
+const EVICTED = new Set(["fetch_sessions", "fetch_session_bytes", "transactional_ids", "transactional_id_bytes", "producers"]);
+
+/**
+ * Joins the three responses that describe tenants.
+ * @param {Client[]} usage grouped by tenant
+ * @param {Holder[]} holders
+ * @param {Policy} policy
+ */
+export function tenantRows(usage, holders, policy) {
+  /** @type {Map<string, TenantRow>} */
+  const rows = new Map();
+  /** @param {TenantName} tenant */
+  const rowOf = ({ pool, user }) => {
+    const key = tenantKey({ pool, user });
+    const row = rows.get(key) ?? { ...(pool ? { pool } : { user }), held: [] };
+    rows.set(key, row);
+    return row;
+  };
+  for (const pool of policy.pools) rowOf({ pool: pool.name }).config = pool;
+  for (const share of policy.tenants) rowOf(share).share = share;
+  for (const row of usage) rowOf(row).usage = row;
+  for (const holder of holders) if (holder.resources.length > 0) rowOf(holder).held = holder.resources;
+  return [...rows.values()];
+}
+
+/** @param {TenantRow} tenant */
+export function tenantKind({ pool, user, config }) {
+  if (!pool) return user === "_unowned" ? "what no tenant owns" : "user in no pool";
+  return `${config?.stored ? "stored tenant" : "pool of the policy file"}${config?.mode === "observe" ? ", observe mode" : ""}`;
+}
+
+/**
+ * Returns the holding that is rejected or closest to its limit.
+ * @param {TenantRow} tenant
+ */
+export function fullest({ held }) {
+  /** @param {Holding} holding */
+  const rank = ({ resource, utilisation, rejected_by }) => (rejected_by ? Number.MAX_VALUE : EVICTED.has(resource) ? -1 : utilisation);
+  // A tenant's own limit says more than a sliver of a budget.
+  const relevant = held.filter((h) => h.limit || h.rejected_by || h.utilisation >= 0.01 || h.resource === "storage");
+  return relevant.toSorted((a, b) => rank(b) - rank(a)).at(0);
+}
+
+/** @param {Client} usage */
+function throttleCause(usage) {
+  const quota = mainQuota(usage);
+  const limit = quota === "produce" || quota === "fetch" ? usage[quota].limit : null;
+  if (!limit) return `${quota} ${usage.throttled_by?.scope === "pool" ? "limit" : "quota"}`;
+  return `${quota}, ${limit.scope === "pool" ? "own limit" : limitName(limit)}`;
+}
+
+/**
+ * @param {TenantRow} tenant
+ * @returns {State}
+ */
+export function worstState(tenant) {
+  const { usage } = tenant;
+  const holding = fullest(tenant);
+  if (holding?.rejected_by) return { rank: 5, text: "Rejected", tone: "bad", cause: resourceName(holding) };
+  if (usage?.rejected) return { rank: 5, text: "Rejected", tone: "bad", cause: usage.rejected.resource ?? usage.rejected.error };
+  if (usage && usage.throttled_share > 0) {
+    return { rank: 4, text: `Throttled ${percent(usage.throttled_share)}`, tone: "warn", cause: throttleCause(usage) };
+  }
+  if (holding && holding.utilisation >= NEAR_LIMIT && !EVICTED.has(holding.resource)) {
+    return { rank: 3, text: "Near limit", tone: "warn", cause: resourceName(holding) };
+  }
+  const excess = usage ? usage.produce.observed_excess_rate + usage.fetch.observed_excess_rate : 0;
+  if (excess > 0) return { rank: 2, text: `Observed ${rate(excess)} over`, tone: "info" };
+  return totalRate(tenant) > 0 ? { rank: 1, text: "OK", tone: "good" } : { rank: 0, text: "Idle", tone: "" };
+}
+
+/** @param {TenantRow} tenant */
+export const totalRate = ({ usage }) => (usage ? usage.produce.rate + usage.fetch.rate : 0);
+
+/**
+ * Shows a rate against the tightest limit that covers the whole tenant.
+ * @param {TenantRow} tenant
+ * @param {Direction} direction
+ */
+export function rateBar({ pool, usage, config, share }, direction) {
+  const traffic = usage?.[direction];
+  const shared = [config?.[direction], share?.[direction]].flatMap((s) => (s?.limit ? [{ ...s, limit: s.limit }] : []));
+  const tightest = shared.toSorted((a, b) => a.limit - b.limit).at(0);
+  const quota = traffic?.limit;
+  const coversUser = !pool && quota?.scope === "quota" && !quota.level?.includes("client") && !quota.per_client;
+  if (traffic && coversUser && quota.limit < (tightest?.limit ?? Infinity)) {
+    return usageBar(traffic.rate, quota.limit, quota.utilisation, quota.per_broker ? "broker" : "");
+  }
+  return tightest ? sharedBar(tightest) : usageBar(traffic?.rate ?? 0, null);
+}

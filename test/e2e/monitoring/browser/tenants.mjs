@@ -1,0 +1,56 @@
+// The steps of tenants_test.go.
+
+import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fitsWidth, openView, runCommand, screenshot, shows } from "./page.mjs";
+
+/** @typedef {import("playwright-core").Page} Page */
+
+const CHART_MS = 45_000; // of traffic for a picture
+
+/** @param {Page} page */
+export async function rejectedFirst(page) {
+  const first = "#clients > :first-child";
+  await shows(page, first, /^Rejected now log-shipper logs in tenant logs Rejected Produce fails with POLICY_VIOLATION: tenant "logs" .* max_storage is 1.0 MiB/);
+  await shows(page, `${first} code`, /^kaasd tenant set logs --max-storage 2MiB /);
+  await shows(page, "#client-table tr", /^log-shipper logs in tenant logs Rejected .* max_storage/);
+  await shows(page, "#throttled", /tenant shop limits produce to 512 KiB\/s .* checkout-\* of shop uses \d+% of it/);
+  if (process.env.SCREENSHOTS) await sleep(CHART_MS);
+}
+
+/** @param {Page} page */
+export async function worstStateFirst(page) {
+  await page.goto(new URL("#/pools", page.url()).href); // the view's earlier name
+  await shows(page, "#tenant-table tbody", /^logs stored tenant Rejected storage .* shop stored tenant Throttled .* billing stored tenant OK /);
+  await shows(page, "#banners", /1 client was rejected in the last minute/);
+}
+
+/** @param {Page} page */
+export async function noisyApplication(page) {
+  await page.click('#tenant-table a:has-text("shop")');
+  await shows(page, "#tenant-summary code", /^kaasd quota set --user shop --client-id-prefix checkout- produce=\d+KiB /);
+  await shows(page, "#tenant-summary code", /^kaasd tenant set shop --produce 1MiB /);
+  await shows(page, "#tenant-tables h2", /^Applications \(2\)$/);
+  assert.doesNotMatch(await page.innerText("#tenant"), /log-shipper|invoices/);
+  await screenshot(page, "tenant-light");
+  await page.emulateMedia({ colorScheme: "dark" });
+}
+
+/** @param {Page} page */
+export async function narrowTenant(page) {
+  await page.setViewportSize({ width: 360, height: 1600 });
+  await fitsWidth(page, "narrow-tenant");
+  for (const [view, text] of Object.entries({ Tenants: /stored tenant/, Clients: /Rejected now/ })) {
+    await openView(page, view);
+    await shows(page, ".view", text);
+    await fitsWidth(page, `narrow-stored-${view}`);
+  }
+  await page.setViewportSize({ width: 1360, height: 900 });
+}
+
+/** @param {Page} page */
+export async function commandsWork(page) {
+  runCommand(await page.locator('#throttled code:has-text("--client-id-prefix")').first().textContent());
+  await page.click('#client-table tr:has-text("checkout") a');
+  await shows(page, "dialog tr", /^produce \d+ KiB\/s .*prefix.* Kafka API/);
+}

@@ -1,0 +1,93 @@
+//go:build e2e
+
+package monitoring
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"kaasd/test/harness"
+)
+
+// TestUIOfStoredTenants has a team that loses records, and one with a noisy application. The
+// browser runs the command that limits it. With SCREENSHOTS, it takes the pictures of the docs.
+func TestUIOfStoredTenants(t *testing.T) {
+	t.Parallel()
+	b, secure := startBrokerWithTenants(t)
+	for _, load := range []struct {
+		user, clientID string
+		size           int
+	}{
+		{"shop", "checkout-7d9f8b6c5-x2k4p", 64 << 10},
+		{"shop", "checkout-7d9f8b6c5-b7zqw", 64 << 10},
+		{"shop", "cart", 2 << 10},
+		{"logs", "log-shipper", 16 << 10},
+		{"billing", "invoices", 12 << 10},
+	} {
+		login := kgo.SASL(plain.Auth{User: load.user, Pass: "test-secret"}.AsMechanism())
+		produceDespiteErrors(t, newClient(t, secure, load.clientID, login), load.user+".events", load.size)
+	}
+	browser := openBrowser(t, b, "tenants.mjs", "http://"+b.HTTP+"/ui/")
+	browser.check(t, "rejectedFirst", "worstStateFirst", "noisyApplication", "narrowTenant")
+
+	top, err := harness.Command(b.Binary, "quota", "top", "--once", "--http", "http://"+b.HTTP).Output()
+	must(t, err)
+	for _, want := range []string{"log-shipper of logs is rejected", "kaasd quota set --user shop --client-id-prefix checkout- produce="} {
+		if !strings.Contains(string(top), want) {
+			t.Errorf("quota top lacks %q:\n%s", want, top)
+		}
+	}
+	browser.check(t, "commandsWork")
+}
+
+// startBrokerWithTenants also returns the address of the listener on which the tenants log in.
+func startBrokerWithTenants(t *testing.T) (*harness.Broker, string) {
+	t.Helper()
+	var users []string
+	for _, name := range []string{"shop", "logs", "billing"} {
+		users = append(users, fmt.Sprintf(`{"username": %q, "authType": "plain", "plainPassword": "test-secret"}`, name))
+	}
+	secure := harness.FreeAddress()
+	b := harness.NewBroker(harness.Binary(t), t.TempDir())
+	b.Flags = []string{
+		"--listeners", "PLAINTEXT://" + b.Address + ",SASL_PLAINTEXT://" + secure, "--sasl-enabled-mechanisms", "PLAIN",
+		"--credentials-file", writeFile(t, t.TempDir(), "credentials.json", `{"version": 1, "users": [`+strings.Join(users, ",")+`]}`),
+		"--quota-model", "kafka",
+	}
+	must(t, b.Start())
+	t.Cleanup(b.Kill)
+
+	var configs []kadm.AlterConfig
+	for key, value := range map[string]string{
+		"shop.users": "shop", "shop.produce": "512KiB", "shop.max_storage": "2GiB",
+		"logs.users": "logs", "logs.max_storage": "1MiB",
+		"billing.users": "billing", "billing.produce": "1MiB", "billing.max_partitions": "10",
+	} {
+		configs = append(configs, kadm.AlterConfig{Name: "kaasd.tenant." + key, Value: &value})
+	}
+	operator := newClient(t, b.Address, "operator")
+	defer operator.Close()
+	results, err := kadm.NewClient(operator).AlterBrokerConfigs(t.Context(), configs)
+	must(t, err)
+	must(t, results[0].Err)
+	return b, secure
+}
+
+// produceDespiteErrors sends up to ten records per second until the test ends.
+func produceDespiteErrors(t *testing.T, client *kgo.Client, topic string, size int) {
+	var wg sync.WaitGroup
+	t.Cleanup(wg.Wait)
+	wg.Go(func() {
+		for t.Context().Err() == nil {
+			client.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: make([]byte, size)})
+			time.Sleep(100 * time.Millisecond)
+		}
+	})
+}
