@@ -113,14 +113,19 @@ func limitPeriod(ms int64, limit time.Duration) int64 {
 }
 
 // SetExpiry makes a token expire periodMs from now, within its maximum lifetime, and
-// returns it. A negative period deletes the token.
-func (m *Tokens) SetExpiry(d *metadata.Draft, caller kafka.Principal, hmac []byte, periodMs int64, now time.Time) (metadata.DelegationToken, error) {
+// returns it. A negative period deletes the token. A caller with isOperator may also delete the
+// tokens of stored tenants, which keep their users from being removed.
+func (m *Tokens) SetExpiry(
+	d *metadata.Draft, caller kafka.Principal, isOperator bool, hmac []byte, periodMs int64, now time.Time,
+) (metadata.DelegationToken, error) {
 	t, ok := d.DelegationToken(digest(hmac))
 	nowMs := now.UnixMilli()
+	isOfTenant := d.Tenants().OfUser(string(t.Owner)) != nil || d.Tenants().OfUser(string(t.Requester)) != nil
+	operatorDeletes := isOperator && isOfTenant && periodMs < 0
 	switch {
 	case !ok || t.Digest != m.digestOf(t.ID):
 		return t, kafka.Errorf(kafka.DelegationTokenNotFound, "no delegation token has this HMAC")
-	case !t.IsManagedBy(caller):
+	case !t.IsManagedBy(caller) && !operatorDeletes:
 		return t, kafka.Errorf(kafka.DelegationTokenOwnerMismatch, "%s is not the owner, requester or a renewer of the token", caller)
 	case periodMs < 0:
 		t.ExpiryTime = nowMs

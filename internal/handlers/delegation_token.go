@@ -28,8 +28,9 @@ func ownerResource(owner metadata.Name) kafka.Resource {
 // setTokenExpiry commits and returns a token's new expiry time.
 func (c *call) setTokenExpiry(hmac []byte, periodMs int64) (int64, error) {
 	var t metadata.DelegationToken
+	isOperator := c.isAuthorized(kafka.OpAlter, kafka.Cluster)
 	err := c.update(func(d *metadata.Draft) (err error) {
-		t, err = c.h.Tokens.SetExpiry(d, c.principal(), hmac, periodMs, c.now)
+		t, err = c.h.Tokens.SetExpiry(d, c.principal(), isOperator, hmac, periodMs, c.now)
 		return err
 	})
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"regexp"
 	"slices"
+	"strings"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
@@ -72,6 +73,10 @@ func (c *call) namedTenantConfigs(keys []string) (entries []metadata.Entry) {
 		if config, set := tenants.Config(key); set {
 			entries = append(entries, tenantEntry(config))
 		}
+		if key == stored.SuperUsersConfig {
+			v := metadata.Value{Name: key, Text: strings.Join(tenants.SuperUsers(), ";"), Source: metadata.FromDefault}
+			entries = append(entries, metadata.Entry{Value: v, Property: &superUsersProperty})
+		}
 		if t := statusOwner(tenants, key); t != nil && c.h.TenantStatus != nil {
 			v := metadata.Value{Name: key, Text: c.h.TenantStatus(t.Name).Encode(), Source: metadata.FromDefault}
 			entries = append(entries, metadata.Entry{Value: v, Property: &statusProperty})
@@ -81,6 +86,8 @@ func (c *call) namedTenantConfigs(keys []string) (entries []metadata.Entry) {
 }
 
 var statusProperty = metadata.Property{Type: metadata.String, Doc: "the tenant's use of this broker against its limits, as JSON"}
+
+var superUsersProperty = metadata.Property{Type: metadata.String, Doc: "the users in super.users, who are members of no tenant"}
 
 // statusOwner returns the tenant whose status has a key, or nil.
 func statusOwner(tenants *stored.Set, key string) *stored.Tenant {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"go.uber.org/zap"
+
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 )
@@ -13,7 +15,8 @@ import (
 // request without a transactional ID gets a new producer ID with epoch 0.
 //
 // Differs from Kafka: a request that finds a transaction open aborts it and succeeds
-// (Kafka: CONCURRENT_TRANSACTIONS until the abort is complete).
+// (Kafka: CONCURRENT_TRANSACTIONS until the abort is complete). With
+// kafka.DeleteTransactionalIDTimeout, it deletes a stored tenant's transactional ID.
 func (h *Handlers) initProducerId(c *call, req *message.InitProducerIdRequest) (*message.InitProducerIdResponse, error) {
 	p, err := h.initProducer(c, req)
 	if err != nil {
@@ -38,8 +41,24 @@ func (h *Handlers) initProducer(c *call, req *message.InitProducerIdRequest) (p 
 		p.ID, err = h.ProducerIDs.Next(c.ctx)
 		return p, err
 	}
+	if req.TransactionTimeoutMs == kafka.DeleteTransactionalIDTimeout && c.image.Tenants().OfName(*req.TransactionalID) != nil {
+		return kafka.NoProducer, c.deleteTransactionalID(*req.TransactionalID)
+	}
 	from := kafka.Producer{ID: req.ProducerID, Epoch: req.ProducerEpoch}
 	return h.Transactions.For(*req.TransactionalID).Init(c.ctx, c.now, *req.TransactionalID, from, req.TransactionTimeoutMs, c.owner())
+}
+
+// deleteTransactionalID serves kaasd tenant delete. Kafka has no request for it, and the ID would
+// otherwise stay for transactional.id.expiration.ms.
+func (c *call) deleteTransactionalID(id string) error {
+	if err := c.authorize(kafka.OpAlter, kafka.Cluster); err != nil {
+		return err
+	}
+	if err := c.h.Transactions.For(id).Delete(c.ctx, c.now, id); err != nil {
+		return err
+	}
+	c.h.audit.Info("transactional ID deleted", append(c.logFields(), zap.String("transactional_id", kafka.TruncateName(id)))...)
+	return nil
 }
 
 func (c *call) authorizeProducer(transactionalID *string) error {

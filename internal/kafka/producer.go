@@ -1,5 +1,11 @@
 package kafka
 
+import "math"
+
+// DeleteTransactionalIDTimeout is the transaction timeout with which InitProducerId asks
+// kaasd to delete a stored tenant's transactional ID. Kafka rejects it as invalid.
+const DeleteTransactionalIDTimeout = math.MinInt32
+
 // Producer is a producer ID with one of its epochs (KIP-98).
 type Producer struct {
 	ID    int64

@@ -118,6 +118,32 @@ func (c *Coordinator) Init(
 	return next, nil
 }
 
+// Delete aborts the ID's open transaction and forgets the ID, as if it had expired.
+func (c *Coordinator) Delete(ctx context.Context, now time.Time, id string) error {
+	s := c.shard.Load()
+	return s.serve(ctx, id, false, func(e *entry) error {
+		if e.state.Status == Ongoing {
+			next, err := s.nextProducer(e, true)
+			if err != nil {
+				return err
+			}
+			fenced := e.state.initialized(now, kafka.NoProducer, next, e.state.TimeoutMs)
+			if err := s.decide(now, e, fenced, c.opts.Metrics.fenced); err != nil {
+				return err
+			}
+		}
+		// Without its ID, a decision that lacks a marker would block readers forever.
+		if err := s.settle(now, e); err != nil {
+			return err
+		}
+		if err := s.write(now, e, &update{State: newState()}); err != nil {
+			return err
+		}
+		// A power failure must not bring the ID back.
+		return s.sync()
+	})
+}
+
 // JoinRequest names participants that a producer is about to write to.
 type JoinRequest struct {
 	ID           string

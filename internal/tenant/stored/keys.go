@@ -9,6 +9,10 @@ const (
 	TotalPrefix  = ConfigPrefix + "broker." // followed by a key
 )
 
+// SuperUsersConfig is a read-only config of each broker, returned only when asked for by
+// name. It lists the users that no pattern makes members, separated by semicolons.
+const SuperUsersConfig = ConfigPrefix + "super.users"
+
 // The keys that are not limits.
 const (
 	KeyUsers     = "users"

@@ -65,6 +65,14 @@ func (s *Set) OfName(name string) *Tenant {
 // IsSuperUser reports whether a user was passed to NewSet.
 func (s *Set) IsSuperUser(user string) bool { return s != nil && slices.Contains(s.superUsers, user) }
 
+// SuperUsers returns the users that were passed to NewSet. The slice must not be modified.
+func (s *Set) SuperUsers() []string {
+	if s == nil {
+		return nil
+	}
+	return s.superUsers
+}
+
 // Total returns the stored keys of the broker total.
 func (s *Set) Total() Total {
 	if s == nil {
