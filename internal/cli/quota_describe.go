@@ -92,6 +92,7 @@ func (d *quotaDescribe) describe(ctx context.Context, t *quotaTarget, entity cli
 	}
 	d.noteInactive(t, quotas)
 	d.notePolicy(ctx, t)
+	d.noteTenantLimits(ctx, t.Cluster, entity)
 	return err
 }
 

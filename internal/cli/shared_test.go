@@ -29,6 +29,12 @@ func startShared(t *testing.T, options ...func(*broker.Config)) sharedBroker {
 	return sharedBroker{t, dir, b.SASL, filepath.Join(dir, "admin.properties")}
 }
 
+// as returns b with the client file DIR/NAME.properties.
+func (b sharedBroker) as(name string) sharedBroker {
+	b.login = filepath.Join(b.dir, name+".properties")
+	return b
+}
+
 func (b sharedBroker) run(command string) (code int, output string) {
 	args := append(strings.Fields(command), "--command-config", b.login)
 	for i := range args {

@@ -1,0 +1,95 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
+	"kaasd/internal/cli/tenantadmin"
+)
+
+func newTenant(a *app) *cobra.Command {
+	return group(a, "tenant", "give a team its users, names and limits",
+		newTenantCreate(a), newTenantList(a), newTenantDescribe(a), newTenantSet(a), newTenantDelete(a),
+		newTenantExport(a), newTenantApply(a))
+}
+
+// withTenants connects, and calls run with the tenants that the caller may describe.
+func (a *app) withTenants(ctx context.Context, o client.Options, run func(*client.Cluster, tenantadmin.Tenants) error) error {
+	cluster, err := a.connect(ctx, o)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	tenants, err := tenantadmin.Load(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	return run(cluster, tenants)
+}
+
+func newTenantList(a *app) *cobra.Command {
+	var kafka client.Options
+	c := &cobra.Command{
+		Use:   "list",
+		Short: "list the tenants and their main limits",
+		Args:  noArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			return a.withTenants(c.Context(), kafka, a.listTenants)
+		},
+	}
+	addKafkaFlags(c, &kafka)
+	return c
+}
+
+func (a *app) listTenants(_ *client.Cluster, tenants tenantadmin.Tenants) error {
+	if a.json() {
+		return a.printJSON(tenantadmin.Document(tenants.Sorted()))
+	}
+	if len(tenants) == 0 {
+		a.note("no tenants (create one with kaasd tenant create NAME)")
+		return nil
+	}
+	rows := [][]string{{"TENANT", "USERS", "PREFIX", "PRODUCE", "FETCH", "MAX STORAGE", "MODE"}}
+	for _, t := range tenants.Sorted() {
+		row := []string{t.Name}
+		for _, key := range []string{"users", "prefix", "produce", "fetch", "max_storage"} {
+			row = append(row, cmp.Or(t.Configs[key], "-"))
+		}
+		rows = append(rows, append(row, cmp.Or(t.Configs["mode"], "enforce")))
+	}
+	output.Table(a.out, "", rows)
+	return nil
+}
+
+func newTenantExport(a *app) *cobra.Command {
+	var kafka client.Options
+	c := &cobra.Command{
+		Use:     "export",
+		Short:   "print the keys of all tenants as a file for apply",
+		Example: "  kaasd tenant export >tenants.yaml",
+		Args:    noArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if err := a.out.requireOpen("the tenants"); err != nil {
+				return err
+			}
+			return a.withTenants(c.Context(), kafka, a.exportTenants)
+		},
+	}
+	addKafkaFlags(c, &kafka)
+	return c
+}
+
+func (a *app) exportTenants(_ *client.Cluster, tenants tenantadmin.Tenants) error {
+	if a.json() {
+		return a.printJSON(tenantadmin.Document(tenants.Sorted()))
+	}
+	text, err := tenantadmin.YAML(tenants.Sorted())
+	fmt.Fprint(a.out, text)
+	return exit.Wrap(exit.Failed, err)
+}

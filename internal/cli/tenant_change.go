@@ -1,0 +1,260 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
+	"kaasd/internal/cli/tenantadmin"
+	"kaasd/internal/tenant/stored"
+	"kaasd/internal/textfile"
+)
+
+// tenantChange implements tenant create, set and apply.
+type tenantChange struct {
+	*app
+	kafka   client.Options
+	options tenantadmin.Options
+
+	clientProperties string   // of create
+	unset            []string // of set
+}
+
+func (t *tenantChange) bind(c *cobra.Command) {
+	addKafkaFlags(c, &t.kafka)
+	c.Flags().BoolVar(&t.options.DryRun, "dry-run", false, "check and show the changes without applying them")
+	c.Flags().BoolVar(&t.options.Adopt, "adopt", false, "take over the credentials, ACLs, quotas and data that exist for the users or the prefix")
+}
+
+func newTenantCreate(a *app) *cobra.Command {
+	t := &tenantChange{app: a}
+	c := &cobra.Command{
+		Use:   "create NAME [KEY=VALUE...]",
+		Short: "create a tenant, and a client file for its admin",
+		Long: "Create a tenant. By default it has the users NAME and NAME.*, the admin NAME, and\n" +
+			"the topics, groups and transactional IDs that begin with \"NAME.\". After an\n" +
+			"interruption, the same command finishes the work.",
+		Example: "  kaasd tenant create shop --produce 20MiB --max-storage 200GiB",
+		Args:    atLeastOne("NAME"),
+		RunE:    t.create,
+	}
+	t.bind(c)
+	addTenantKeyFlags(c)
+	c.Flags().StringVar(&t.clientProperties, "client-properties", "", "new file for the admin's address and password (default NAME.properties)")
+	return c
+}
+
+func (t *tenantChange) create(c *cobra.Command, args []string) error {
+	keys, err := t.tenantKeys(c, args[1:])
+	if err != nil {
+		return err
+	}
+	tenant, err := tenantadmin.WithDefaults(args[0], keys)
+	if err != nil {
+		return exit.Wrap(exit.Usage, err)
+	}
+	if len(tenant.Admins) == 0 && t.clientProperties != "" {
+		return exit.Usagef("--client-properties needs an admin (name a member with --admins)")
+	}
+	cluster, err := t.connect(c.Context(), t.kafka)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	path := cmp.Or(t.clientProperties, tenant.Name+".properties")
+	created, err := tenantadmin.Create(c.Context(), cluster, tenant, path, t.options)
+	if err != nil {
+		return err
+	}
+	return t.printCreated(tenant, created)
+}
+
+func (t *tenantChange) printCreated(tenant *stored.Tenant, r tenantadmin.Created) error {
+	for _, warning := range r.Warnings {
+		t.note("warning: %s", warning)
+	}
+	created, wrote := "created", "wrote"
+	if t.options.DryRun {
+		created, wrote = "would create", "would write"
+		defer t.note("not applied: --dry-run")
+	} else {
+		t.out.applied = "tenant " + tenant.Name + " was created"
+	}
+	switch {
+	case len(tenant.Admins) == 0:
+		defer t.note("the tenant has no admin, so no password was generated (add members with kaasd user add)")
+	case r.ClientProperties == "":
+		defer t.note("user %s keeps its password, so no client file was written", tenant.Admins[0])
+	}
+	if t.json() {
+		return t.printJSON(map[string]any{
+			"tenant": tenantadmin.Entry(tenant), "existed": r.Existed, "client_properties": r.ClientProperties, "applied": !t.options.DryRun,
+		})
+	}
+	if r.Existed {
+		t.printLine("tenant %s already exists with these keys", tenant.Name)
+	} else {
+		t.printLine("%s tenant %s", created, tenant.Name)
+	}
+	t.printTenantKeys(tenant)
+	if r.ClientProperties != "" {
+		t.printLine("%s %s, with the only copy of the password of user %s", wrote, r.ClientProperties, tenant.Admins[0])
+	}
+	return nil
+}
+
+func (a *app) printTenantKeys(t *stored.Tenant) {
+	var rows [][]string
+	for _, k := range (tenantadmin.Change{New: t}).Keys() {
+		rows = append(rows, []string{k.Key, k.New})
+	}
+	output.Table(a.out, "  ", rows)
+}
+
+func newTenantSet(a *app) *cobra.Command {
+	t := &tenantChange{app: a}
+	c := &cobra.Command{
+		Use:     "set NAME [KEY=VALUE...]",
+		Short:   "change a tenant's limits, users or prefix",
+		Example: "  kaasd tenant set shop --produce 10MiB --unset max-storage",
+		Args:    atLeastOne("NAME"),
+		RunE:    t.set,
+	}
+	t.bind(c)
+	addTenantKeyFlags(c)
+	c.Flags().StringSliceVar(&t.unset, "unset", nil, "keys to remove")
+	completeFlag(c, "unset", settableTenantKeys()...)
+	return c
+}
+
+func (t *tenantChange) set(c *cobra.Command, args []string) error {
+	keys, err := t.tenantKeys(c, args[1:])
+	if err != nil {
+		return err
+	}
+	for _, name := range t.unset {
+		key, err := findTenantKey(name)
+		if err != nil {
+			return err
+		}
+		if keys[key] != "" {
+			return exit.Usagef("%s is both set and unset", key)
+		}
+		keys[key] = ""
+	}
+	if len(keys) == 0 {
+		return exit.Usagef("nothing to change (%s)", seeHelp(c))
+	}
+	return t.withTenants(c.Context(), t.kafka, func(cluster *client.Cluster, tenants tenantadmin.Tenants) error {
+		old, err := tenants.Get(args[0])
+		if err != nil {
+			return err
+		}
+		all := maps.Clone(old.Configs)
+		maps.Copy(all, keys)
+		maps.DeleteFunc(all, func(_, value string) bool { return value == "" })
+		next, err := tenantadmin.Parse(old.Name, all)
+		if err != nil {
+			return exit.Wrap(exit.Usage, err)
+		}
+		return t.applyChanges(c.Context(), cluster, []tenantadmin.Change{{Old: old, New: next}})
+	})
+}
+
+func newTenantApply(a *app) *cobra.Command {
+	t := &tenantChange{app: a}
+	c := &cobra.Command{
+		Use:   "apply FILE",
+		Short: "create and change tenants to match a file",
+		Long: "Give each tenant in FILE exactly the keys that it has there. FILE is YAML or JSON as\n" +
+			"export prints it, or - for stdin. No tenant is deleted, and no password generated.",
+		Example: "  kaasd tenant apply tenants.yaml --dry-run",
+		Args:    oneArg("FILE"),
+		RunE:    t.apply,
+	}
+	t.bind(c)
+	return c
+}
+
+func (t *tenantChange) apply(c *cobra.Command, args []string) error {
+	wanted, err := t.readTenants(args[0])
+	if err != nil {
+		return exit.Wrap(exit.Input, err)
+	}
+	return t.withTenants(c.Context(), t.kafka, func(cluster *client.Cluster, tenants tenantadmin.Tenants) error {
+		var changes []tenantadmin.Change
+		for _, next := range wanted {
+			changes = append(changes, tenantadmin.Change{Old: tenants[next.Name], New: next})
+			delete(tenants, next.Name)
+		}
+		if err := t.applyChanges(c.Context(), cluster, changes); err != nil {
+			return err
+		}
+		for _, change := range changes {
+			if change.Old == nil && !t.options.Adopt && !t.options.DryRun {
+				t.note("tenant %s has no passwords yet (add its users with kaasd user add)", change.New.Name)
+			}
+		}
+		if len(tenants) > 0 {
+			t.note("kept, although not in the file: %s", strings.Join(slices.Sorted(maps.Keys(tenants)), ", "))
+		}
+		return nil
+	})
+}
+
+func (a *app) readTenants(path string) ([]*stored.Tenant, error) {
+	var text []byte
+	var err error
+	if path == "-" {
+		path = "stdin"
+		text, err = textfile.ReadAll(a.in, tenantadmin.MaxFileSize)
+		err = textfile.WithPath(path, err)
+	} else {
+		text, err = textfile.Read(path, tenantadmin.MaxFileSize)
+	}
+	if err != nil {
+		return nil, err
+	}
+	tenants, err := tenantadmin.ParseFile(text)
+	// With their users, tenants in JSON look like a credentials file.
+	if err != nil && !bytes.Contains(text, []byte(`"tenants"`)) {
+		err = cmp.Or(textfile.Mismatch(text, "a list of tenants"), err)
+	}
+	return tenants, textfile.WithPath(path, err)
+}
+
+func (t *tenantChange) applyChanges(ctx context.Context, cluster *client.Cluster, changes []tenantadmin.Change) error {
+	if err := tenantadmin.Apply(ctx, cluster, changes, t.options); err != nil {
+		return err
+	}
+	keys := []tenantadmin.KeyChange{}
+	for _, change := range changes {
+		keys = append(keys, change.Keys()...)
+	}
+	if t.options.DryRun {
+		defer t.note("not applied: --dry-run")
+	} else if len(keys) > 0 {
+		t.out.applied = "the tenants were changed"
+	}
+	if t.json() {
+		return t.printJSON(map[string]any{"changes": keys, "applied": !t.options.DryRun})
+	}
+	if len(keys) == 0 {
+		t.printLine("no changes")
+		return nil
+	}
+	rows := [][]string{{"TENANT", "KEY", "OLD", "NEW"}}
+	for _, k := range keys {
+		rows = append(rows, []string{k.Tenant, k.Key, cmp.Or(k.Old, "-"), cmp.Or(k.New, "-")})
+	}
+	output.Table(t.out, "", rows)
+	return nil
+}

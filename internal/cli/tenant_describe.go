@@ -1,0 +1,229 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"kaasd/internal/bytesize"
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
+	"kaasd/internal/cli/tenantadmin"
+	"kaasd/internal/tenant/stored"
+	"kaasd/internal/textfile"
+)
+
+func newTenantDescribe(a *app) *cobra.Command {
+	var kafka client.Options
+	c := &cobra.Command{
+		Use:   "describe [NAME]",
+		Short: "show a tenant's use of its limits, its users, and who is throttled",
+		Long:  "Show a tenant's keys and its status, summed over the brokers. NAME defaults to the\ncaller's own tenant.",
+		Args:  atMostOne("NAME"),
+		RunE: func(c *cobra.Command, args []string) error {
+			return a.withTenants(c.Context(), kafka, func(cluster *client.Cluster, tenants tenantadmin.Tenants) error {
+				t, err := selectTenant(tenants, args, cluster.User())
+				if err != nil {
+					return err
+				}
+				return a.describeTenant(c.Context(), cluster, t)
+			})
+		},
+	}
+	addKafkaFlags(c, &kafka)
+	return c
+}
+
+// selectTenant returns the named tenant, or else that of user. Without a known user it
+// relies on the broker, which shows a member no other tenant.
+func selectTenant(tenants tenantadmin.Tenants, args []string, user string) (*stored.Tenant, error) {
+	if len(args) > 0 {
+		return tenants.Get(args[0])
+	}
+	for _, t := range tenants {
+		isOnly := user == "" && len(tenants) == 1
+		if isOnly || user != "" && t.HasUser(user) {
+			return t, nil
+		}
+	}
+	return nil, exit.Usagef("missing NAME: this login has no tenant of its own (see kaasd tenant list)")
+}
+
+func (a *app) describeTenant(ctx context.Context, cluster *client.Cluster, t *stored.Tenant) error {
+	status, err := tenantadmin.StatusOf(ctx, cluster, t)
+	if err != nil {
+		return err
+	}
+	for _, warning := range status.Warnings {
+		a.note("warning: the sums are incomplete: %v", warning)
+	}
+	if a.json() {
+		return a.printJSON(map[string]any{"tenant": tenantadmin.Entry(t), "status": status})
+	}
+	a.printTenantStatus(t, status)
+	return nil
+}
+
+func (a *app) printTenantStatus(t *stored.Tenant, s tenantadmin.Status) {
+	a.printLine("tenant %s, on %s", t.Name, output.Count(len(s.Brokers), "broker", "brokers"))
+	a.printTenantKeys(t)
+	for _, rows := range [][][]string{tenantLimitRows(t, s), tenantUserRows(t, s), tenantApplicationRows(s)} {
+		if len(rows) > 1 {
+			a.printLine("")
+			output.Table(a.out, "", rows)
+		}
+	}
+	if s.OmittedUsers > 0 || s.OmittedApplications > 0 {
+		a.printLine("not shown: at least %d users and %d applications", s.OmittedUsers, s.OmittedApplications)
+	}
+	for _, r := range s.Rates {
+		if h := r.UsedMostBy; h != nil {
+			a.printLine("")
+			a.printLine("%s of user %s uses most of the %s rate: %s", applicationName(h.Application), h.User, r.Quota, formatRate(r.Quota, h.Rate))
+			if command := limitCommand(r); command != "" {
+				a.printLine("to limit it: %s", command)
+			}
+		}
+	}
+}
+
+func formatRate(quota string, rate float64) string {
+	if quota == "request" {
+		return fmt.Sprintf("%.0f%%", rate)
+	}
+	return bytesize.Approx(rate) + "/s"
+}
+
+func formatShare(share float64) string {
+	if share < 0.01 {
+		return "<1%"
+	}
+	return fmt.Sprintf("%.0f%%", 100*share)
+}
+
+func applicationName(name string) string { return cmp.Or(name, `""`) }
+
+func tenantLimitRows(t *stored.Tenant, s tenantadmin.Status) [][]string {
+	limit := func(isSet bool, text string, perBroker bool) string {
+		switch {
+		case !isSet:
+			return "-"
+		case perBroker:
+			text += " per broker"
+		}
+		if t.Observe {
+			text += ", observed"
+		}
+		return text
+	}
+	rows := [][]string{{"RESOURCE", "USED", "LIMIT", "STATE"}}
+	for _, r := range s.Rates {
+		var state []string
+		if r.ThrottledShare > 0 {
+			state = append(state, "throttled "+formatShare(r.ThrottledShare)+" of the time")
+		}
+		if r.Share > 0 {
+			state = append(state, "share of the broker total: "+formatRate(r.Quota, r.Share))
+		}
+		allowed := limit(r.Limit > 0, formatRate(r.Quota, r.Limit), r.PerBroker)
+		rows = append(rows, []string{r.Quota, formatRate(r.Quota, r.Rate), allowed, cmp.Or(strings.Join(state, "; "), "-")})
+	}
+	for _, r := range s.Resources {
+		format := func(n int64) string {
+			if r.Unit == "bytes" {
+				return bytesize.Approx(float64(n))
+			}
+			return strconv.FormatInt(n, 10)
+		}
+		state := "-"
+		switch {
+		case r.Rejecting:
+			state = fmt.Sprintf("REJECTING, %d so far", r.Rejections)
+		case r.Rejections > 0 && t.Observe:
+			state = fmt.Sprintf("%d over the limit", r.Rejections)
+		case r.Rejections > 0:
+			state = fmt.Sprintf("%d rejected earlier", r.Rejections)
+		}
+		rows = append(rows, []string{r.Resource, format(r.Used), limit(r.Limit > 0, format(r.Limit), r.PerBroker), state})
+	}
+	return rows
+}
+
+func tenantUserRows(t *stored.Tenant, s tenantadmin.Status) [][]string {
+	connected := map[string][]string{}
+	for _, a := range s.Applications {
+		if a.Connections > 0 {
+			connected[a.User] = append(connected[a.User], applicationName(a.Application))
+		}
+	}
+	rows := [][]string{{"USER", "ROLE", "CONNECTIONS", "USED BY"}}
+	for _, u := range s.Users {
+		role := "member"
+		if t.IsAdmin(u.User) {
+			role = "admin"
+		}
+		rows = append(rows, []string{u.User, role, strconv.Itoa(u.Connections), cmp.Or(strings.Join(connected[u.User], ", "), "-")})
+	}
+	return rows
+}
+
+func tenantApplicationRows(s tenantadmin.Status) [][]string {
+	rows := [][]string{{"APPLICATION", "USER", "CLIENTS", "PRODUCE", "FETCH", "STATE"}}
+	for _, a := range s.Applications {
+		var state []string
+		if a.RejectedFor != "" {
+			state = append(state, "REJECTED for "+a.RejectedFor)
+		}
+		if a.ThrottledBy != nil {
+			state = append(state, "throttled "+formatShare(a.ThrottledShare)+" by "+describeThrottle(*a.ThrottledBy))
+		}
+		rows = append(rows, []string{
+			applicationName(a.Application), a.User, strconv.Itoa(a.Clients),
+			formatRate("produce", a.ProduceRate), formatRate("fetch", a.FetchRate), cmp.Or(strings.Join(state, "; "), "-"),
+		})
+	}
+	return rows
+}
+
+func describeThrottle(by stored.ThrottledBy) string {
+	var text string
+	switch by.Scope {
+	case stored.ScopeTenant:
+		text = "the tenant's " + by.Quota + " limit"
+	case stored.ScopeBroker:
+		text = "the tenant's " + by.Quota + " share of the broker total"
+	case stored.ScopeTopic:
+		text = "a topic's " + by.Quota + " limit"
+	default:
+		text = "a " + by.Quota + " quota"
+	}
+	if by.Limit > 0 {
+		text += " of " + formatRate(by.Quota, by.Limit)
+	}
+	if by.Level != "" {
+		text += " (" + by.Level + ")"
+	}
+	return text
+}
+
+// limitCommand returns the command that leaves half of a rate to the other applications, or
+// "" if no quota can select the heaviest one.
+func limitCommand(r stored.RateStatus) string {
+	h := r.UsedMostBy
+	name, isPrefix := strings.CutSuffix(h.Application, "*")
+	if name == "" || strings.Contains(name, "*") {
+		return ""
+	}
+	flag := "--client-id"
+	if isPrefix {
+		flag = "--client-id-prefix"
+	}
+	allowed := min(cmp.Or(r.Limit, r.Share), cmp.Or(r.Share, r.Limit))
+	return fmt.Sprintf("kaasd quota set --user %s %s %s %s=%dKiB",
+		textfile.ShellQuote(h.User), flag, textfile.ShellQuote(name), r.Quota, max(int64(allowed/2/1024), 1))
+}

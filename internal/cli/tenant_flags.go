@@ -1,0 +1,101 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/tenant/stored"
+	"kaasd/internal/textfile"
+)
+
+// settableTenantKeys returns the names of the keys that have a flag.
+func settableTenantKeys() (names []string) {
+	for _, key := range stored.Keys {
+		if key.Name != stored.KeyNamespace {
+			names = append(names, key.Name)
+		}
+	}
+	return names
+}
+
+func tenantFlag(key string) string { return strings.ReplaceAll(key, "_", "-") }
+
+// repeatedFlag keeps every value of a flag, including an empty one.
+type repeatedFlag struct{ values []string }
+
+// String implements pflag.Value.
+func (f *repeatedFlag) String() string { return strings.Join(f.values, ",") }
+
+// Set implements pflag.Value.
+func (f *repeatedFlag) Set(text string) error {
+	f.values = append(f.values, text)
+	return nil
+}
+
+// Type implements pflag.Value.
+func (f *repeatedFlag) Type() string { return "string" }
+
+func addTenantKeyFlags(c *cobra.Command) {
+	for _, name := range settableTenantKeys() {
+		key, _ := stored.FindKey(stored.Keys, name)
+		c.Flags().Var(&repeatedFlag{}, tenantFlag(name), key.Doc)
+	}
+	c.Flags().Bool(stored.KeyNamespace, false, "")
+	c.Flag(stored.KeyNamespace).Hidden = true // it exists to get a clear error
+	completeFlag(c, stored.KeyAccess, stored.AccessFull, stored.AccessACL)
+	completeFlag(c, "mode", "enforce", "observe")
+}
+
+// findTenantKey accepts the name of a key or of its flag.
+func findTenantKey(name string) (string, error) {
+	key, known := strings.ReplaceAll(name, "-", "_"), settableTenantKeys()
+	if !slices.Contains(known, key) && key != stored.KeyNamespace {
+		return "", exit.Usagef("unknown tenant key %q%s", name, textfile.DidYouMean(key, known, "known: "+strings.Join(known, ", ")))
+	}
+	return key, nil
+}
+
+// tenantKeys returns the keys that flags and KEY=VALUE arguments set.
+func (a *app) tenantKeys(c *cobra.Command, args []string) (map[string]string, error) {
+	given := map[string][]string{}
+	for _, name := range settableTenantKeys() {
+		given[name] = c.Flag(tenantFlag(name)).Value.(*repeatedFlag).values
+	}
+	if f := c.Flag(stored.KeyNamespace); f.Changed {
+		given[f.Name] = []string{f.Value.String()}
+	}
+	for _, arg := range args {
+		name, value, ok := strings.Cut(arg, "=")
+		if !ok {
+			return nil, exit.Usagef("unexpected argument %q (%s accepts one NAME, and then KEY=VALUE)", arg, c.CommandPath())
+		}
+		key, err := findTenantKey(name)
+		if err != nil {
+			return nil, err
+		}
+		given[key] = append(given[key], value)
+	}
+	keys := map[string]string{}
+	for _, key := range stored.Keys {
+		values := given[key.Name]
+		if len(values) == 0 {
+			continue
+		}
+		if len(values) > 1 && !key.IsList {
+			return nil, exit.Usagef("%s is given more than once", key.Name)
+		}
+		value := strings.TrimSpace(strings.Join(values, ","))
+		// An unset shell variable must not lift a limit.
+		if value == "" && key.Name != stored.KeyAdmins && key.Name != stored.KeyPrefix {
+			return nil, exit.Usagef("%s must not be empty (kaasd tenant set --unset removes a key)", key.Name)
+		}
+		if key.Name == "produce" || key.Name == "fetch" {
+			a.noteBits(value)
+		}
+		keys[key.Name] = value
+	}
+	return keys, nil
+}

@@ -1,0 +1,228 @@
+package tenantadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/kafka"
+	"kaasd/internal/tenant/stored"
+	"kaasd/internal/textfile"
+)
+
+// Tenants holds stored tenants by name.
+type Tenants map[string]*stored.Tenant
+
+// Load returns the tenants that the caller may describe. A member sees only its own.
+func Load(ctx context.Context, c *client.Cluster) (Tenants, error) {
+	configs, err := c.ClusterConfigs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	keys := map[string]map[string]string{}
+	for config, value := range configs {
+		name, key, ok := stored.SplitConfigName(config)
+		if !ok {
+			continue
+		}
+		if value == nil {
+			return nil, errNotKaasd(c)
+		}
+		if keys[name] == nil {
+			keys[name] = map[string]string{}
+		}
+		keys[name][key] = *value
+	}
+	tenants := Tenants{}
+	for name := range keys {
+		tenants[name], err = stored.Parse(name, keys[name])
+		if err != nil {
+			return nil, fmt.Errorf("cannot read tenant %s: %s (use the broker's version of kaasd)", name, kafka.MessageOf(err))
+		}
+	}
+	return tenants, nil
+}
+
+var errUnsupported = errors.New("does not support tenants (it is Apache Kafka, another broker, or kaasd 0.3.0 or earlier)")
+
+func errNotKaasd(c *client.Cluster) error {
+	return exit.Errorf(exit.Rejected, "%s %w", c.Address, errUnsupported)
+}
+
+// Sorted returns the tenants by name.
+func (all Tenants) Sorted() []*stored.Tenant {
+	return slices.SortedFunc(maps.Values(all), func(x, y *stored.Tenant) int { return strings.Compare(x.Name, y.Name) })
+}
+
+// Get returns a tenant, or an error that says that there is none.
+func (all Tenants) Get(name string) (*stored.Tenant, error) {
+	if t := all[name]; t != nil {
+		return t, nil
+	}
+	hint := textfile.DidYouMean(name, slices.Sorted(maps.Keys(all)), "see kaasd tenant list")
+	return nil, exit.Errorf(exit.Rejected, "there is no tenant %q that this user may describe%s", name, hint)
+}
+
+// TenantOf returns the tenant that a user is a member of, or nil if there is none that the
+// caller may describe.
+func TenantOf(ctx context.Context, c *client.Cluster, user string) *stored.Tenant {
+	tenants, _ := Load(ctx, c)
+	for _, t := range tenants {
+		if t.HasUser(user) && !slices.Contains(visibleSuperUsers(ctx, c, t), user) {
+			return t
+		}
+	}
+	return nil
+}
+
+// Parse is stored.Parse with errors for the command line, which name the bare key.
+func Parse(name string, keys map[string]string) (*stored.Tenant, error) {
+	if err := stored.CheckName(name); err != nil {
+		return nil, err
+	}
+	t, err := stored.Parse(name, keys)
+	if err != nil {
+		return nil, errors.New(strings.ReplaceAll(kafka.MessageOf(err), stored.ConfigName(name, ""), ""))
+	}
+	return t, nil
+}
+
+// Change replaces Old with New. Old is nil for a new tenant, and New for a deleted one.
+type Change struct{ Old, New *stored.Tenant }
+
+// KeyChange is the change of one key. An empty value is one that is not set.
+type KeyChange struct {
+	Tenant string `json:"tenant"`
+	Key    string `json:"key"`
+	Old    string `json:"old"`
+	New    string `json:"new"`
+}
+
+// Keys returns the keys that differ.
+func (c Change) Keys() []KeyChange {
+	var name string
+	var old, next map[string]string
+	if c.Old != nil {
+		name, old = c.Old.Name, c.Old.Configs
+	}
+	if c.New != nil {
+		name, next = c.New.Name, c.New.Configs
+	}
+	changed := []KeyChange{}
+	for _, key := range stored.Keys {
+		if old[key.Name] != next[key.Name] {
+			changed = append(changed, KeyChange{name, key.Name, old[key.Name], next[key.Name]})
+		}
+	}
+	return changed
+}
+
+// Options modify a change.
+type Options struct {
+	DryRun bool // only check it
+	Adopt  bool // let a tenant take over what exists for its new users or under its new prefix
+}
+
+// Apply makes all changes or none.
+func Apply(ctx context.Context, c *client.Cluster, changes []Change, o Options) error {
+	if err := check(ctx, c, changes, o.Adopt); err != nil || o.DryRun {
+		return err
+	}
+	return store(ctx, c, changes)
+}
+
+func check(ctx context.Context, c *client.Cluster, changes []Change, adopt bool) error {
+	configs := configsOf(changes)
+	if len(configs) == 0 {
+		return nil
+	}
+	if err := c.AlterClusterConfigs(ctx, configs, true); err != nil || adopt {
+		return err
+	}
+	return rejectTakeover(ctx, c, changes)
+}
+
+func configsOf(changes []Change) client.Configs {
+	configs := client.Configs{}
+	for _, change := range changes {
+		for _, k := range change.Keys() {
+			var value *string
+			if k.New != "" {
+				value = &k.New
+			}
+			configs[stored.ConfigName(k.Tenant, k.Key)] = value
+		}
+	}
+	return configs
+}
+
+// rejectTakeover fails if a change gives a tenant something that it does not own yet.
+func rejectTakeover(ctx context.Context, c *client.Cluster, changes []Change) error {
+	changes = slices.DeleteFunc(slices.Clone(changes), func(change Change) bool {
+		old, next := change.Old, change.New
+		return old != nil && old.Prefix == next.Prefix && slices.Equal(old.Users, next.Users)
+	})
+	if len(changes) == 0 {
+		return nil
+	}
+	all, err := listAll(ctx, c)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, change := range changes {
+		gained := all.filter(func(owns ownership) bool { return owns(change.New) && (change.Old == nil || !owns(change.Old)) })
+		if items := gained.Items(); len(items) > 0 {
+			errs = append(errs, fmt.Errorf("tenant %s would take over %s (add --adopt if they are the team's, or choose other names)",
+				change.New.Name, summarize(items)))
+		}
+	}
+	return exit.Join(exit.Failed, errs)
+}
+
+// store alters the keys and reads them back. Apache Kafka stores any broker config, but
+// hides the values of those that it does not know.
+func store(ctx context.Context, c *client.Cluster, changes []Change) error {
+	configs := configsOf(changes)
+	if len(configs) == 0 {
+		return nil
+	}
+	if err := c.AlterClusterConfigs(ctx, configs, false); err != nil {
+		return err
+	}
+	err := retry(ctx, func() error { return readBack(ctx, c, changes) })
+	if errors.Is(err, errUnsupported) {
+		for name := range configs {
+			configs[name] = nil
+		}
+		return errors.Join(err, c.AlterClusterConfigs(ctx, configs, false))
+	}
+	return err
+}
+
+var errNotVisible = errors.New("accepted the change but does not report it")
+
+func readBack(ctx context.Context, c *client.Cluster, changes []Change) error {
+	tenants, err := Load(ctx, c)
+	if err != nil {
+		return err
+	}
+	for _, change := range changes {
+		for _, k := range change.Keys() {
+			got := ""
+			if t := tenants[k.Tenant]; t != nil {
+				got = t.Configs[k.Key]
+			}
+			if got != k.New {
+				return exit.Errorf(exit.Rejected, "%s %w: %s is %q instead of %q",
+					c.Address, errNotVisible, stored.ConfigName(k.Tenant, k.Key), got, k.New)
+			}
+		}
+	}
+	return nil
+}

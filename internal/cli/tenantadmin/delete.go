@@ -1,0 +1,234 @@
+package tenantadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/errgroup"
+
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/clientquota"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/ctxtime"
+	"kaasd/internal/tenant/stored"
+)
+
+const (
+	// maxRounds bounds the removal of what members create while they are being removed.
+	maxRounds = 5
+	// aclsPerRequest stays below the broker's limit on the matches of one request.
+	aclsPerRequest = 500
+	// parallelism lets the removals in a cluster share their commits.
+	parallelism = 16
+)
+
+// PlanDeletion checks that the caller may delete t, and lists what belongs to it.
+func PlanDeletion(ctx context.Context, c *client.Cluster, t *stored.Tenant) (Inventory, error) {
+	// The broker reports INVALID_CONFIG for as long as the tenant has credentials or ACLs.
+	err := c.AlterClusterConfigs(ctx, configsOf([]Change{{Old: t}}), true)
+	if err != nil && !errors.Is(err, kerr.InvalidConfig) {
+		return Inventory{}, err
+	}
+	inv, err := inventoryOf(ctx, c, t)
+	if err == nil && c.User() != "" && inv.isMember(t, c.User()) {
+		err = fmt.Errorf("user %s is a member of tenant %s and would lose its login halfway (use a super user)", c.User(), t.Name)
+	}
+	return inv, err
+}
+
+// Delete removes what belongs to t, and then t. It returns what is left: the entries of the
+// broker's files, and what a member that could still log in has created at the last moment.
+func Delete(ctx context.Context, c *client.Cluster, t *stored.Tenant, deleteData bool) (remaining []Item, err error) {
+	d := deletion{c, t, deleteData}
+	if err := d.run(ctx); err != nil {
+		return nil, errors.Join(err, fmt.Errorf("tenant %s is not deleted yet (run the command again to finish)", t.Name))
+	}
+	inv, err := inventoryOf(ctx, c, t)
+	if err != nil {
+		return nil, fmt.Errorf("tenant %s is deleted, but the check for what is left failed: %w", t.Name, err)
+	}
+	return d.due(inv), nil
+}
+
+type deletion struct {
+	c          *client.Cluster
+	tenant     *stored.Tenant
+	deleteData bool
+}
+
+func (d deletion) run(ctx context.Context) error {
+	inv, err := d.untilStable(ctx, d.removeLogins)
+	if err != nil {
+		return err
+	}
+	// A producer that is still connected would create its topic again.
+	d.awaitDisconnects(ctx, inv)
+	if _, err := d.untilStable(ctx, d.removeState); err != nil {
+		return err
+	}
+	return store(ctx, d.c, []Change{{Old: d.tenant}})
+}
+
+// awaitDisconnects waits until the members without a credential in inv have no connection. It
+// gives up after a few seconds, because a certificate or an OAuth token needs none.
+func (d deletion) awaitDisconnects(ctx context.Context, inv Inventory) {
+	isClosing := func(u stored.UserStatus) bool {
+		return u.Connections > 0 && !slices.ContainsFunc(inv.credentials, func(c credential) bool { return c.user == u.User })
+	}
+	for range retryAttempts {
+		status, err := StatusOf(ctx, d.c, d.tenant)
+		if err != nil || !slices.ContainsFunc(status.Users, isClosing) || !ctxtime.Sleep(ctx, retryInterval) {
+			return
+		}
+	}
+}
+
+// due returns the items that are to be removed.
+func (d deletion) due(inv Inventory) []Item {
+	return slices.DeleteFunc(inv.Items(), func(i Item) bool { return i.IsData && !d.deleteData })
+}
+
+// untilStable repeats a removal until it has no effect, and returns what is left. The
+// API lists the credentials, quotas and ACLs of the broker's files, but cannot remove them.
+func (d deletion) untilStable(ctx context.Context, remove func(context.Context, Inventory) (bool, error)) (Inventory, error) {
+	for range maxRounds {
+		inv, err := inventoryOf(ctx, d.c, d.tenant)
+		if err != nil {
+			return inv, err
+		}
+		removed, err := remove(ctx, inv)
+		if err != nil || !removed {
+			return inv, err
+		}
+	}
+	return Inventory{}, errors.New("the tenant's state keeps coming back (stop the clients that use a certificate, an OAuth token or the credentials file)")
+}
+
+func (d deletion) removeLogins(ctx context.Context, inv Inventory) (bool, error) {
+	credentials, credentialsErr := each(inv.credentials, kerr.ResourceNotFound, func(c credential) error {
+		_, err := d.c.DeleteScram(ctx, c.user, c.mechanism)
+		return err
+	})
+	tokens, tokensErr := each(inv.tokens, kerr.DelegationTokenNotFound, func(t client.DelegationToken) error {
+		return d.c.DeleteDelegationToken(ctx, t)
+	})
+	return credentials || tokens, errors.Join(credentialsErr, tokensErr)
+}
+
+func (d deletion) removeState(ctx context.Context, inv Inventory) (removed bool, err error) {
+	steps := []func(context.Context, Inventory) (bool, error){d.removeGroupConfigs, d.removeQuotas, d.removeACLs}
+	if d.deleteData {
+		// An open transaction can hold offsets, which keep a group from being deleted.
+		steps = slices.Insert(steps, 0, d.removeTransactionalIDs, d.removeGroups, d.removeTopics)
+	}
+	for _, step := range steps {
+		changed, err := step(ctx, inv)
+		if err != nil {
+			return false, err
+		}
+		removed = removed || changed
+	}
+	return removed, nil
+}
+
+func (d deletion) removeTransactionalIDs(ctx context.Context, inv Inventory) (bool, error) {
+	return each(inv.transactionalIDs, kerr.InvalidProducerIDMapping, func(t client.TransactionalID) error {
+		return retry(ctx, func() error { return d.c.DeleteTransactionalID(ctx, t.ID) })
+	})
+}
+
+func (d deletion) removeGroups(ctx context.Context, inv Inventory) (bool, error) {
+	return each(inv.groups, kerr.GroupIDNotFound, func(g client.Group) error {
+		return retry(ctx, func() error {
+			if err := d.c.EvictMembers(ctx, g); err != nil {
+				return err
+			}
+			return d.c.DeleteGroup(ctx, g.Name)
+		})
+	})
+}
+
+func (d deletion) removeTopics(ctx context.Context, inv Inventory) (bool, error) {
+	return each(inv.topics, kerr.UnknownTopicOrPartition, func(t client.Topic) error { return d.c.DeleteTopic(ctx, t.Name) })
+}
+
+func (d deletion) removeGroupConfigs(ctx context.Context, inv Inventory) (bool, error) {
+	return each(inv.groupConfigs, kerr.GroupIDNotFound, func(group string) error { return d.c.DeleteGroupConfigs(ctx, group) })
+}
+
+// removeQuotas asks every broker, because each has its own overrides in the user model. A
+// removal succeeds for a base quota too, so only a comparison tells whether it had an effect.
+func (d deletion) removeQuotas(ctx context.Context, inv Inventory) (removed bool, err error) {
+	brokers, err := d.c.BrokerIDs(ctx)
+	if err != nil {
+		return false, err
+	}
+	for _, id := range brokers {
+		changed, err := d.removeQuotasOf(ctx, d.c.Pin(id), inv)
+		if err != nil {
+			return false, err
+		}
+		removed = removed || changed
+	}
+	return removed, nil
+}
+
+func (d deletion) removeQuotasOf(ctx context.Context, broker *client.Cluster, inv Inventory) (removed bool, err error) {
+	list := func() ([]clientquota.Quota, error) {
+		all, err := broker.DescribeQuotas(ctx, nil)
+		return Inventory{quotas: all, superUsers: inv.superUsers}.of(d.tenant).quotas, err
+	}
+	before, err := list()
+	if err != nil || len(before) == 0 {
+		return false, err
+	}
+	_, err = each(before, nil, func(q clientquota.Quota) error {
+		removal := clientquota.Alteration{Entity: q.Entity}
+		for key := range q.Values {
+			removal.Changes = append(removal.Changes, clientquota.Change{Key: key})
+		}
+		return broker.AlterQuota(ctx, removal, false)
+	})
+	if err != nil {
+		return false, err
+	}
+	after, err := list()
+	return !reflect.DeepEqual(before, after), err
+}
+
+func (d deletion) removeACLs(ctx context.Context, inv Inventory) (removed bool, err error) {
+	for acls := range slices.Chunk(inv.acls, aclsPerRequest) {
+		done, err := d.c.RemoveACLs(ctx, acls)
+		// POLICY_VIOLATION marks an ACL of the credentials file.
+		if err != nil && !errors.Is(err, kerr.PolicyViolation) {
+			return false, err
+		}
+		removed = removed || len(done) > 0
+	}
+	return removed, nil
+}
+
+// each removes items and reports whether it has removed any. The error absent means that
+// there was nothing to remove.
+func each[T any](items []T, absent error, remove func(T) error) (removed bool, err error) {
+	results := make([]error, len(items))
+	var g errgroup.Group
+	g.SetLimit(parallelism)
+	for i, item := range items {
+		g.Go(func() error {
+			results[i] = remove(item)
+			return nil
+		})
+	}
+	_ = g.Wait() // the errors are in results
+	removed = slices.Contains(results, nil)
+	failures := slices.DeleteFunc(results, func(err error) bool { return err == nil || errors.Is(err, absent) })
+	if len(failures) == 0 {
+		return removed, nil
+	}
+	return removed, exit.Join(exit.Code(failures[0]), failures)
+}

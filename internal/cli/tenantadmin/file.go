@@ -1,0 +1,194 @@
+package tenantadmin
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"kaasd/internal/tenant/stored"
+	"kaasd/internal/textfile"
+)
+
+// MaxFileSize limits the file of kaasd tenant apply.
+const MaxFileSize = 32 << 20
+
+const (
+	fileVersion   = 1
+	maxFileValues = 1 << 20
+)
+
+// Entry returns the name and the keys of a tenant, as a file and JSON output have them.
+func Entry(t *stored.Tenant) map[string]any {
+	entry := map[string]any{"name": t.Name}
+	for name, value := range t.Configs {
+		entry[name] = value
+		if key, _ := stored.FindKey(stored.Keys, name); key.IsList {
+			entry[name] = stored.SplitList(value)
+		}
+	}
+	return entry
+}
+
+// Document returns the content of a file, for encoding as JSON.
+func Document(tenants []*stored.Tenant) map[string]any {
+	entries := []map[string]any{}
+	for _, t := range tenants {
+		entries = append(entries, Entry(t))
+	}
+	return map[string]any{"version": fileVersion, "tenants": entries}
+}
+
+// YAML returns a file with the tenants, and their keys in the usual order.
+func YAML(tenants []*stored.Tenant) (string, error) {
+	scalar := func(value string) *yaml.Node {
+		n := &yaml.Node{Kind: yaml.ScalarNode, Value: value}
+		if textfile.IsNull(n) {
+			n.Style = yaml.DoubleQuotedStyle
+		}
+		return n
+	}
+	list := &yaml.Node{Kind: yaml.SequenceNode}
+	for _, t := range tenants {
+		entry := &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{scalar("name"), scalar(t.Name)}}
+		for _, key := range stored.Keys {
+			text, isSet := t.Configs[key.Name]
+			if !isSet {
+				continue
+			}
+			value := scalar(text)
+			if key.IsList {
+				value = &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle}
+				for _, item := range stored.SplitList(text) {
+					value.Content = append(value.Content, scalar(item))
+				}
+			}
+			entry.Content = append(entry.Content, scalar(key.Name), value)
+		}
+		list.Content = append(list.Content, entry)
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "version: %d\n", fileVersion)
+	encoder := yaml.NewEncoder(&b)
+	encoder.SetIndent(2)
+	err := encoder.Encode(map[string]*yaml.Node{"tenants": list})
+	err = errors.Join(err, encoder.Close())
+	return b.String(), err
+}
+
+// ParseFile parses decoded YAML or JSON in the form of Document. An error names the line.
+func ParseFile(text []byte) ([]*stored.Tenant, error) {
+	root, err := textfile.ParseYAML(text, maxFileValues)
+	if err != nil {
+		return nil, err
+	}
+	if root == nil {
+		return nil, errors.New("the file is empty (kaasd tenant export prints an example)")
+	}
+	top, err := fields(root, []string{"version", "tenants"})
+	if err != nil {
+		return nil, err
+	}
+	if v := top["version"]; v != nil && v.Value != fmt.Sprint(fileVersion) {
+		return nil, errorAt(v, "version must be %d", fileVersion)
+	}
+	list := top["tenants"]
+	if list == nil || list.Kind != yaml.SequenceNode {
+		return nil, errorAt(root, "tenants must be a list (kaasd tenant export prints an example)")
+	}
+	var tenants []*stored.Tenant
+	lines := map[string]int{}
+	for _, entry := range list.Content {
+		t, err := parseEntry(entry)
+		if err != nil {
+			return nil, err
+		}
+		if line, seen := lines[t.Name]; seen {
+			return nil, errorAt(entry, "tenant %s is already defined in line %d", t.Name, line)
+		}
+		lines[t.Name] = entry.Line
+		tenants = append(tenants, t)
+	}
+	return tenants, nil
+}
+
+func errorAt(n *yaml.Node, format string, args ...any) error {
+	return &textfile.SyntaxError{Line: n.Line, Reason: fmt.Sprintf(format, args...)}
+}
+
+// fields returns the values of a mapping that has only known keys, each once.
+func fields(n *yaml.Node, known []string) (map[string]*yaml.Node, error) {
+	if n.Kind != yaml.MappingNode {
+		return nil, errorAt(n, "expected keys such as %s and %s", known[0], known[1])
+	}
+	values := map[string]*yaml.Node{}
+	for pair := range slices.Chunk(n.Content, 2) {
+		key := pair[0].Value
+		if !slices.Contains(known, key) {
+			hint := textfile.DidYouMean(key, known, "known: "+strings.Join(known, ", "))
+			return nil, errorAt(pair[0], "unknown key %s%s", textfile.SafeName(key), hint)
+		}
+		if values[key] != nil {
+			return nil, errorAt(pair[0], "%s appears twice", key)
+		}
+		values[key] = pair[1]
+	}
+	return values, nil
+}
+
+func parseEntry(entry *yaml.Node) (*stored.Tenant, error) {
+	known := []string{"name"}
+	for _, key := range stored.Keys {
+		known = append(known, key.Name)
+	}
+	values, err := fields(entry, known)
+	if err != nil {
+		return nil, err
+	}
+	keys := map[string]string{}
+	for _, name := range known {
+		if values[name] == nil {
+			continue
+		}
+		keys[name], err = valueText(name, values[name])
+		if err != nil {
+			return nil, err
+		}
+	}
+	name, hasName := keys["name"]
+	if !hasName {
+		return nil, errorAt(entry, "the tenant has no name")
+	}
+	delete(keys, "name")
+	t, err := Parse(name, keys)
+	if err == nil {
+		return t, nil
+	}
+	if key, _, _ := strings.Cut(err.Error(), ":"); values[key] != nil {
+		entry = values[key]
+	}
+	return nil, errorAt(entry, "%v", err)
+}
+
+// valueText returns a value as it was written, and a list separated by commas.
+func valueText(name string, n *yaml.Node) (string, error) {
+	items := []*yaml.Node{n}
+	if key, _ := stored.FindKey(stored.Keys, name); key.IsList && n.Kind == yaml.SequenceNode {
+		items = n.Content
+	}
+	var texts []string
+	for _, item := range items {
+		switch {
+		case textfile.IsNull(item):
+			return "", errorAt(item, "%s has no value (omit the key to remove it)", name)
+		case item.Kind != yaml.ScalarNode:
+			return "", errorAt(item, "%s: expected a single value", name)
+		case item != n && strings.Contains(item.Value, ","):
+			return "", errorAt(item, "%s: %q contains a comma (shorten the name with ssl.principal.mapping.rules)", name, item.Value)
+		}
+		texts = append(texts, item.Value)
+	}
+	return strings.Join(texts, ","), nil
+}

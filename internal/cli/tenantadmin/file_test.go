@@ -1,0 +1,104 @@
+package tenantadmin
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"kaasd/internal/tenant/stored"
+)
+
+const sampleFile = `version: 1
+tenants:
+  - name: "007"
+    users: ["null", "*", "no", "a: b", "#c"]
+    weight: 1.50
+  - name: shop
+    users: [shop, shop.*]
+    admins: [shop]
+    prefix: shop.
+    produce: 20MiB
+    request: 50%
+    max_groups: 10
+`
+
+func keysOf(tenants []*stored.Tenant) map[string]map[string]string {
+	keys := map[string]map[string]string{}
+	for _, t := range tenants {
+		keys[t.Name] = t.Configs
+	}
+	return keys
+}
+
+func TestFileKeepsValuesAsWritten(t *testing.T) {
+	tenants, err := ParseFile([]byte(sampleFile))
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := map[string]map[string]string{
+		"007": {"users": "null,*,no,a: b,#c", "weight": "1.50"},
+		"shop": {
+			"users": "shop,shop.*", "admins": "shop", "prefix": "shop.", "produce": "20MiB", "request": "50%", "max_groups": "10",
+		},
+	}
+	if diff := cmp.Diff(want, keysOf(tenants)); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestFileErrorsNameTheLineAndCause(t *testing.T) {
+	const shop = "tenants:\n- name: shop\n  users: [shop]\n"
+	for text, want := range map[string]string{
+		"":                                           "the file is empty",
+		"- name: shop":                               "line 1: expected keys such as version and tenants",
+		"version: 2\ntenants: []":                    "line 1: version must be 1",
+		"version: 1":                                 "tenants must be a list",
+		"pools: []":                                  "line 1: unknown key pools",
+		"tenants:\n- users: [a]":                     "line 2: the tenant has no name",
+		"tenants:\n- name: Shop":                     `line 2: the tenant name "Shop"`,
+		"tenants:\n- name: shop":                     "line 2: users: a tenant needs users",
+		shop + "  prodcue: 1MiB":                     "line 4: unknown key prodcue (did you mean",
+		shop + "  produce: fast":                     `line 4: produce: invalid value "fast"`,
+		shop + "  produce:":                          "line 4: produce has no value",
+		shop + "  produce: [1MiB]":                   "line 4: produce: expected a single value",
+		shop + "  users: [b]":                        "line 4: users appears twice",
+		shop + "  namespace: true":                   "line 4: namespace: this version of kaasd has no namespaces",
+		shop + `  admins: ["CN=a,O=b"]`:              "line 4: admins: \"CN=a,O=b\" contains a comma",
+		shop + "- {name: shop, users: [b]}":          "line 4: tenant shop is already defined in line 2",
+		shop + "---\ntenants: [{name: b, users: b}]": "document",
+	} {
+		if _, err := ParseFile([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
+	}
+}
+
+// FuzzParseFile checks that both forms of an export give the same tenants again.
+func FuzzParseFile(f *testing.F) {
+	f.Add(sampleFile)
+	f.Add(`{"tenants":[{"name":"a","users":"[a, b]","max_storage":"1GiB"}]}`)
+	f.Add("tenants:\n- &a {name: a, users: [a]}\n- {<<: *a, name: b}")
+	f.Add("tenants: [{name: a, users: ['<<', '~', '-'], admins: [], prefix: '-'}]")
+	f.Fuzz(func(t *testing.T, text string) {
+		tenants, err := ParseFile([]byte(text))
+		if err != nil {
+			return
+		}
+		asYAML, err := YAML(tenants)
+		if err != nil {
+			t.Fatal(err)
+		}
+		asJSON, err := json.Marshal(Document(tenants))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, exported := range []string{asYAML, string(asJSON)} {
+			again, err := ParseFile([]byte(exported))
+			if diff := cmp.Diff(keysOf(tenants), keysOf(again)); err != nil || diff != "" {
+				t.Errorf("%s: %v (-want +got):\n%s", exported, err, diff)
+			}
+		}
+	})
+}

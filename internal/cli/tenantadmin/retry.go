@@ -1,0 +1,29 @@
+package tenantadmin
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"kaasd/internal/ctxtime"
+)
+
+const (
+	retryAttempts = 20
+	retryInterval = 250 * time.Millisecond
+)
+
+// retry repeats a step while a broker has not caught up with an earlier one.
+func retry(ctx context.Context, step func() error) (err error) {
+	for range retryAttempts {
+		err = step()
+		isEarly := errors.Is(err, errNotVisible) || errors.Is(err, kerr.NonEmptyGroup) ||
+			errors.Is(err, kerr.ConcurrentTransactions)
+		if !isEarly || !ctxtime.Sleep(ctx, retryInterval) {
+			break
+		}
+	}
+	return err
+}

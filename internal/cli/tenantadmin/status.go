@@ -1,0 +1,182 @@
+package tenantadmin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"kaasd/internal/cli/client"
+	"kaasd/internal/tenant/stored"
+)
+
+// Status is a tenant's status over all brokers. The fields of stored.Status say how they combine.
+type Status struct {
+	Brokers        []int32 `json:"brokers"`         // that are included
+	MissingBrokers []int32 `json:"missing_brokers"` // that did not report
+	WindowSeconds  float64 `json:"window_seconds"`
+
+	Rates        []stored.RateStatus        `json:"rates"`
+	Resources    []stored.ResourceStatus    `json:"resources"`
+	Users        []stored.UserStatus        `json:"users"` // includes SCRAM users without a connection
+	Applications []stored.ApplicationStatus `json:"applications"`
+
+	OmittedUsers        int `json:"omitted_users,omitempty"`
+	OmittedApplications int `json:"omitted_applications,omitempty"`
+
+	Warnings []error `json:"-"` // why brokers are missing
+}
+
+// StatusOf asks every broker for the status of t. It fails only if none reports.
+func StatusOf(ctx context.Context, c *client.Cluster, t *stored.Tenant) (Status, error) {
+	brokers, err := c.BrokerIDs(ctx)
+	if err != nil {
+		return Status{}, err
+	}
+	parts := make([]stored.Status, len(brokers))
+	errs := make([]error, len(brokers))
+	var wg sync.WaitGroup
+	for i, id := range brokers {
+		wg.Go(func() { parts[i], errs[i] = brokerStatus(ctx, c, id, t.Name) })
+	}
+	wg.Wait()
+	sum := newStatus()
+	for i, id := range brokers {
+		if errs[i] != nil {
+			sum.MissingBrokers = append(sum.MissingBrokers, id)
+			sum.Warnings = append(sum.Warnings, errs[i])
+			continue
+		}
+		sum.add(parts[i])
+	}
+	if len(sum.Brokers) == 0 && len(brokers) > 0 {
+		return sum, errors.Join(errs...)
+	}
+	err = sum.addIdleUsers(ctx, c, t)
+	sum.finish()
+	return sum, err
+}
+
+func newStatus() Status {
+	return Status{
+		Brokers: []int32{}, MissingBrokers: []int32{}, Rates: []stored.RateStatus{}, Resources: []stored.ResourceStatus{},
+		Users: []stored.UserStatus{}, Applications: []stored.ApplicationStatus{},
+	}
+}
+
+func brokerStatus(ctx context.Context, c *client.Cluster, id int32, tenant string) (s stored.Status, err error) {
+	text, err := c.BrokerConfig(ctx, id, stored.ConfigName(tenant, stored.KeyStatus))
+	if err != nil {
+		return s, err
+	}
+	if text == nil {
+		return s, fmt.Errorf("broker %d reports no status for tenant %s", id, tenant)
+	}
+	if err := json.Unmarshal([]byte(*text), &s); err != nil {
+		return s, fmt.Errorf("the status from broker %d is invalid: %w", id, err)
+	}
+	return s, nil
+}
+
+// addIdleUsers shows which passwords are no longer used, if the caller may list them.
+func (s *Status) addIdleUsers(ctx context.Context, c *client.Cluster, t *stored.Tenant) error {
+	if s.OmittedUsers > 0 { // an omitted user would look idle
+		return nil
+	}
+	users, err := c.ScramUsers(ctx)
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return nil
+	}
+	supers := visibleSuperUsers(ctx, c, t)
+	for user := range users {
+		if t.HasUser(user) && !slices.Contains(supers, user) {
+			s.addUser(stored.UserStatus{User: user})
+		}
+	}
+	return err
+}
+
+// merge appends entry to a list, or combines it with the one that has the same key.
+func merge[T any, K comparable](list *[]T, entry T, key func(T) K, combine func(sum *T)) {
+	if i := slices.IndexFunc(*list, func(other T) bool { return key(other) == key(entry) }); i >= 0 {
+		combine(&(*list)[i])
+		return
+	}
+	*list = append(*list, entry)
+}
+
+func (s *Status) add(part stored.Status) {
+	s.Brokers = append(s.Brokers, part.Broker)
+	s.WindowSeconds = part.WindowSeconds
+	s.OmittedUsers = max(s.OmittedUsers, part.OmittedUsers)
+	s.OmittedApplications = max(s.OmittedApplications, part.OmittedApplications)
+	for _, r := range part.Rates {
+		merge(&s.Rates, r, func(r stored.RateStatus) string { return r.Quota }, func(sum *stored.RateStatus) {
+			sum.Rate += r.Rate
+			sum.Share += r.Share
+			sum.ThrottledShare = max(sum.ThrottledShare, r.ThrottledShare)
+			sum.UsedMostBy = cmp.Or(sum.UsedMostBy, r.UsedMostBy)
+		})
+	}
+	for _, r := range part.Resources {
+		merge(&s.Resources, r, func(r stored.ResourceStatus) string { return r.Resource }, func(sum *stored.ResourceStatus) {
+			sum.Used += r.Used
+			sum.Rejections += r.Rejections
+			sum.Rejecting = sum.Rejecting || r.Rejecting
+		})
+	}
+	for _, u := range part.Users {
+		s.addUser(u)
+	}
+	for _, a := range part.Applications {
+		s.addApplication(a)
+	}
+}
+
+func (s *Status) addUser(u stored.UserStatus) {
+	merge(&s.Users, u, func(u stored.UserStatus) string { return u.User }, func(sum *stored.UserStatus) {
+		sum.Connections += u.Connections
+	})
+}
+
+func (s *Status) addApplication(a stored.ApplicationStatus) {
+	key := func(a stored.ApplicationStatus) [2]string { return [2]string{a.User, a.Application} }
+	merge(&s.Applications, a, key, func(sum *stored.ApplicationStatus) {
+		sum.Clients = max(sum.Clients, a.Clients)
+		sum.Connections += a.Connections
+		sum.ProduceRate += a.ProduceRate
+		sum.FetchRate += a.FetchRate
+		sum.RejectedFor = cmp.Or(sum.RejectedFor, a.RejectedFor)
+		if a.ThrottledShare > sum.ThrottledShare {
+			sum.ThrottledShare = a.ThrottledShare
+			sum.ThrottledBy = a.ThrottledBy
+		}
+	})
+}
+
+// finish sorts the lists, and replaces one broker's heaviest application with that of all.
+func (s *Status) finish() {
+	slices.SortFunc(s.Users, func(x, y stored.UserStatus) int { return cmp.Compare(x.User, y.User) })
+	slices.SortFunc(s.Applications, func(x, y stored.ApplicationStatus) int {
+		return cmp.Or(cmp.Compare(y.RejectedFor, x.RejectedFor), cmp.Compare(y.ThrottledShare, x.ThrottledShare),
+			cmp.Compare(y.ProduceRate+y.FetchRate, x.ProduceRate+x.FetchRate),
+			cmp.Compare(x.User, y.User), cmp.Compare(x.Application, y.Application))
+	})
+	for i := range s.Rates {
+		r := &s.Rates[i]
+		for _, a := range s.Applications {
+			rate := a.ProduceRate
+			if r.Quota == "fetch" {
+				rate = a.FetchRate
+			}
+			if r.UsedMostBy != nil && rate > r.UsedMostBy.Rate {
+				r.UsedMostBy = &stored.HeaviestApplication{User: a.User, Application: a.Application, Rate: rate}
+			}
+		}
+	}
+}

@@ -1,0 +1,53 @@
+package tenantadmin
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"kaasd/internal/tenant/stored"
+)
+
+func TestStatusCombinesBrokers(t *testing.T) {
+	byTenant := &stored.ThrottledBy{Quota: "produce", Scope: stored.ScopeTenant, Limit: 100}
+	byQuota := &stored.ThrottledBy{Quota: "produce", Scope: stored.ScopeQuota, Limit: 50}
+	heaviest := func(name string, rate float64) *stored.HeaviestApplication {
+		return &stored.HeaviestApplication{User: "a", Application: name, Rate: rate}
+	}
+	sum := newStatus()
+	sum.add(stored.Status{
+		Broker:    1,
+		Rates:     []stored.RateStatus{{Quota: "produce", Rate: 100, Limit: 100, ThrottledShare: 0.5, UsedMostBy: heaviest("cart", 60)}},
+		Resources: []stored.ResourceStatus{{Resource: "storage", Used: 5, Limit: 10, Rejections: 1}},
+		Users:     []stored.UserStatus{{User: "a", Connections: 2}},
+		Applications: []stored.ApplicationStatus{
+			{User: "a", Application: "cart", Clients: 1, Connections: 1, ProduceRate: 60},
+			{User: "a", Application: "pay-*", Clients: 2, Connections: 1, ProduceRate: 40, ThrottledShare: 0.5, ThrottledBy: byTenant},
+		},
+	})
+	sum.add(stored.Status{
+		Broker:    2,
+		Rates:     []stored.RateStatus{{Quota: "produce", Rate: 50, Limit: 100}},
+		Resources: []stored.ResourceStatus{{Resource: "storage", Used: 6, Limit: 10, Rejections: 2, Rejecting: true}},
+		Users:     []stored.UserStatus{{User: "b", Connections: 1}, {User: "a", Connections: 3}},
+		Applications: []stored.ApplicationStatus{
+			{User: "a", Application: "pay-*", Clients: 3, Connections: 3, ProduceRate: 50, ThrottledShare: 0.1, ThrottledBy: byQuota},
+			{User: "b", Application: "cart", Clients: 1, Connections: 1, RejectedFor: "storage"},
+		},
+	})
+	sum.finish()
+	want := Status{
+		Brokers: []int32{1, 2}, MissingBrokers: []int32{},
+		Rates:     []stored.RateStatus{{Quota: "produce", Rate: 150, Limit: 100, ThrottledShare: 0.5, UsedMostBy: heaviest("pay-*", 90)}},
+		Resources: []stored.ResourceStatus{{Resource: "storage", Used: 11, Limit: 10, Rejections: 3, Rejecting: true}},
+		Users:     []stored.UserStatus{{User: "a", Connections: 5}, {User: "b", Connections: 1}},
+		Applications: []stored.ApplicationStatus{
+			{User: "b", Application: "cart", Clients: 1, Connections: 1, RejectedFor: "storage"},
+			{User: "a", Application: "pay-*", Clients: 3, Connections: 4, ProduceRate: 90, ThrottledShare: 0.5, ThrottledBy: byTenant},
+			{User: "a", Application: "cart", Clients: 1, Connections: 1, ProduceRate: 60},
+		},
+	}
+	if diff := cmp.Diff(want, sum); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
