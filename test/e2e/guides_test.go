@@ -41,7 +41,7 @@ func TestGuides(t *testing.T) {
 	uploader := regexp.MustCompile(`\b(restic|rclone) `) // TestResticBackupOutlivesTheDisk runs these blocks
 	binary := harness.Binary(t)
 	for _, guide := range []struct {
-		page, setup string
+		page, setup string // "page#Heading" selects one section
 		want        []string
 	}{
 		{"getting-started", defaults, []string{
@@ -52,15 +52,19 @@ func TestGuides(t *testing.T) {
 			`wrote shared/admin.properties`, `SCRAM over TLS`, `added 3 ACLs`, `(?m)^hello$`, `kaasd_quota_entity.*user="billing"`,
 			`notAfter=`, `transactional-id +shop\. +prefixed +all`, `user shop`,
 		}},
+		{"tenants#Give a team its share", "", []string{
+			`wrote shop.properties`, `tenant shop, on 1 broker`, `client-id-prefix checkout-`, `shop +produce +1MiB +20MiB`,
+			`shop.billing2 +member +0`, `removed shop.billing `, `tenant shop remains`, `shop +max_storage +200GiB +300GiB`,
+			`delete +topic +shop.orders`, `deleted tenant shop`,
+		}},
 		{"storage", defaults + "kaasd start\n", []string{`cleanup.policy +compact +topic`, `min.compaction.lag.ms +60000 +topic`, `: 0 problems`}},
 	} {
 		t.Run(guide.page, func(t *testing.T) {
 			t.Parallel()
-			page, err := os.ReadFile(filepath.Join(harness.Root(), "docs", guide.page+".md"))
-			harness.Must(t, err)
 			script := "export KAASD_HTTP_LISTEN=localhost:9404\nlisten=localhost:9092\n" + guide.setup
-			for _, block := range blocks.FindAllStringSubmatch(string(page), -1) {
-				if block[1] != "yaml" && !uploader.MatchString(block[2]) && command.MatchString(block[2]) {
+			for _, block := range blocks.FindAllStringSubmatch(readGuide(t, guide.page), -1) {
+				isShell := block[1] != "yaml" && block[1] != "text"
+				if isShell && !uploader.MatchString(block[2]) && command.MatchString(block[2]) {
 					script += block[2]
 				}
 			}
@@ -79,4 +83,17 @@ func TestGuides(t *testing.T) {
 			}
 		})
 	}
+}
+
+// readGuide returns a page of the docs, or the section whose heading follows "#".
+func readGuide(t *testing.T, name string) string {
+	name, heading, hasHeading := strings.Cut(name, "#")
+	page, err := os.ReadFile(filepath.Join(harness.Root(), "docs", name+".md"))
+	harness.Must(t, err)
+	if !hasHeading {
+		return string(page)
+	}
+	_, section, _ := strings.Cut(string(page), "\n## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	return section
 }
