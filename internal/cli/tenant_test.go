@@ -372,3 +372,22 @@ func TestMemberSeesItsOwnLimitsAndWhoUsesAPassword(t *testing.T) {
 	second.must("topic produce shop.orders")
 	second.want("tenant describe", `produce .* 20\.0 MiB/s`)
 }
+
+func TestUserRemoveSaysWhatIsLeft(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	shop := b.createTenant("shop", "")
+	shop.addUser("shop.a")
+	shop.addUser("shop.b")
+	b.addUser("outsider")
+	shop.must("quota set --user shop.a produce=1MiB")
+	shop.must("acl add --user shop.a --operation read --topic shop.orders")
+	shop.wantWithout("user remove shop.b --yes", "these remain")
+	shop.want("user remove shop.a --yes", `these remain.*quota user shop\.a; acl allow User:shop\.a`, "tenant shop remains")
+	b.wantWithout("user remove outsider --yes", "remain")
+
+	_, _, stderr := run(nil, "user", "remove", "admin", "--yes", "--file", filepath.Join(b.dir, "credentials.json"))
+	if !strings.Contains(stderr, "kaasd tenant delete") {
+		t.Errorf("got %q, want a note on what remains", stderr)
+	}
+}

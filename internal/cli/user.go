@@ -206,6 +206,7 @@ func (a *app) removeUser(c *cobra.Command, t *userTarget, name string, confirmed
 	}
 	a.out.applied = fmt.Sprintf("user %q was removed from %s", name, path)
 	others := a.noteOtherCredentials(c.Context(), t, path, name, "removed")
+	a.note("note: %s", leftByFileUser)
 	if a.json() {
 		return a.printJSON(userEditResult{Username: name, Action: "removed", File: path, OtherCredentials: others})
 	}

@@ -17,7 +17,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// The user commands in this file send only DescribeUserScramCredentials and
+// The user commands in this file need only DescribeUserScramCredentials and
 // AlterUserScramCredentials, which a tenant's admin may use without an ACL on the cluster.
 
 type apiUserResult struct {
@@ -121,6 +121,7 @@ func (a *app) removeThroughAPI(ctx context.Context, t *userTarget, name string, 
 			return err
 		}
 	}
+	left := leftByUser(ctx, cluster, name)
 	result := apiUserResult{Username: name, Action: "removed"}
 	var removed []kafka.ScramMechanism
 	var notFound error
@@ -140,6 +141,9 @@ func (a *app) removeThroughAPI(ctx context.Context, t *userTarget, name string, 
 		return notFound
 	}
 	result.Mechanisms = mechanismNames(removed)
+	for _, text := range left {
+		a.note("note: %s", text)
+	}
 	return a.printAPIUser(cluster, result)
 }
 
