@@ -50,7 +50,7 @@ func TestGuides(t *testing.T) {
 		}},
 		{"security", "", []string{
 			`wrote shared/admin.properties`, `SCRAM over TLS`, `added 3 ACLs`, `(?m)^hello$`, `kaasd_quota_entity.*user="billing"`,
-			`notAfter=`, `transactional-id +shop\. +prefixed +all`, `user shop`,
+			`notAfter=`, `transactional-id +search\. +prefixed +all`, `user search`, `user shop\.web`,
 		}},
 		{"tenants#Give a team its share", "", []string{
 			`wrote shop.properties`, `tenant shop, on 1 broker`, `client-id-prefix checkout-`, `shop +produce +1MiB +20MiB`,
