@@ -138,7 +138,7 @@ func (b *groupBroker) wantWorking(groupType string, members float64) {
 	b.t.Helper()
 	b.must(b.WaitUntil(func() bool {
 		groups, _ := b.admin.ListGroupsByType(b.t.Context(), []string{groupType})
-		return groups["g"].State == "Stable" && b.Metrics(b.t)[`kaasd_group_members{group="g"}`] == members
+		return groups["g"].State == "Stable" && b.members("g") == members
 	}))
 	for _, value := range b.produce(fmt.Sprint("round", b.produced)) {
 		b.must(b.WaitUntil(func() bool { return b.wasRead(value) }))
@@ -146,11 +146,16 @@ func (b *groupBroker) wantWorking(groupType string, members float64) {
 	b.wantLag("g", 0)
 }
 
+// members returns the size of a group in /metrics.
+func (b *groupBroker) members(group string) float64 {
+	return b.Metrics(b.t)[fmt.Sprintf("kaasd_group_members{group=%q}", b.Stored(group))]
+}
+
 // wantLag waits until /metrics and /v1/groups report this lag on the topic "input".
 func (b *groupBroker) wantLag(group string, want float64) {
 	b.t.Helper()
 	b.must(b.WaitUntil(func() bool {
-		got, ok := b.Metrics(b.t)[`kaasd_group_lag{group="`+group+`",topic="input"}`]
+		got, ok := b.Metrics(b.t)[fmt.Sprintf("kaasd_group_lag{group=%q,topic=%q}", b.Stored(group), b.Stored("input"))]
 		return ok && got == want && slices.ContainsFunc(b.All(), func(each *harness.Broker) bool { return b.listedLag(each, group) == want })
 	}))
 }
@@ -172,7 +177,7 @@ func (b *groupBroker) listedLag(broker *harness.Broker, group string) float64 {
 	b.must(json.NewDecoder(resp.Body).Decode(&listing))
 	for _, g := range listing.Groups {
 		for _, t := range g.Topics {
-			if g.Name == group && t.Topic == "input" {
+			if g.Name == b.Stored(group) && t.Topic == b.Stored("input") {
 				return t.Lag
 			}
 		}

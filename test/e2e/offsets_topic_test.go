@@ -23,6 +23,7 @@ func (b *groupBroker) commitInput(group string, offset int64) {
 }
 
 func TestKafkaFormattersReadOffsetsTopic(t *testing.T) {
+	harness.SkipInNamespace(t, "members do not see __consumer_offsets")
 	b := runGroupBroker(t)
 	b.commitInput("early", 41)
 	format := func(formatter, protocol string) *harness.Process {
@@ -59,6 +60,7 @@ exporter.main()`
 // The test therefore checks the committed offsets that it exports, not the lag.
 func TestLagMonitorReadsOffsetsTopic(t *testing.T) {
 	harness.SoakOnly(t)
+	harness.SkipInNamespace(t, "members do not see __consumer_offsets")
 	for name, brokers := range map[string]string{"single node": "", "cluster": "3"} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv("CLUSTER", brokers)

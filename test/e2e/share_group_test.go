@@ -97,7 +97,7 @@ func TestShareGroupTools(t *testing.T) {
 			t.Errorf("no %s succeeded", ackType)
 		}
 	}
-	b.must(b.WaitUntil(func() bool { return b.Metrics(t)[`kaasd_group_members{group="g"}`] == 0 }))
+	b.must(b.WaitUntil(func() bool { return b.members("g") == 0 }))
 	b.produce("second")
 	b.wantToolOutput("GroupsCommand --list", `g +Share +share`)
 	b.wantToolOutput(tool+"--describe", `g +input +11 +4 +1\b`)

@@ -15,6 +15,7 @@ import (
 // A rejected batch fails at once. Its producer continues on another topic, and on the same
 // partition with a record that fits.
 func TestProducersContinueAfterStorageLimit(t *testing.T) {
+	harness.SkipInNamespace(t, "a pool of the policy file cannot own a stored tenant's topic")
 	t.Parallel()
 	policy := filepath.Join(t.TempDir(), "policy.yaml")
 	harness.Must(t, os.WriteFile(policy, []byte("version: 1\npools: [{name: a, users: [alice], topics: [limited], max_storage: 100kB}]"), 0o600))

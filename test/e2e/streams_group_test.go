@@ -46,7 +46,7 @@ func TestStreamsProtocol(t *testing.T) {
 	survivor.Kill()
 	b.wantToolOutput(tool+"--describe --topology", `KSTREAM-AGGREGATE`)
 	b.wantToolOutput("GroupsCommand --list", `counter +Streams +streams`)
-	b.must(b.WaitUntil(func() bool { return b.Metrics(t)[`kaasd_group_members{group="counter"}`] == 0 }))
+	b.must(b.WaitUntil(func() bool { return b.members("counter") == 0 }))
 	b.wantToolOutput(tool+"--reset-offsets --input-topic input --to-earliest --execute", `counter +input +11 +0`)
 	b.wantLag("counter", 3*inputPartitions)
 	b.wantToolOutput(tool+"--delete --delete-all-internal-topics", `successful`)

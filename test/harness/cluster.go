@@ -20,6 +20,7 @@ type Cluster struct {
 	LogDir  string   // receives a log file for each broker
 	Prefix  string   // cluster.prefix
 	Flags   []string // additional flags of every broker
+	Users   []string // Broker.Users of every broker
 	Proxied bool     // each broker reaches the stores through proxies of its own
 	Nodes   []*Node  // Nodes[i] has node.id i+1
 
@@ -83,6 +84,7 @@ func (c *Cluster) AddNode(flags ...string) *Node {
 	n.EtcdEndpoints = etcd
 	dir := filepath.Join(c.Dir, fmt.Sprint("broker-", n.ID))
 	n.Broker = NewBroker(c.Binary, dir, slices.Concat(c.Flags, flags)...)
+	n.Users = c.Users
 	n.clusterFlags = append(c.storeFlags(etcd, store), fmt.Sprint("--node-id=", n.ID), "--cluster-listen="+FreeAddress())
 	if c.BinaryFlags != nil {
 		n.binaryFlags = c.BinaryFlags(n.ID)

@@ -58,7 +58,7 @@ func StartBroker(cmd *exec.Cmd) (*Process, error) {
 	return p, nil
 }
 
-// Broker is a kaasd process with one plaintext listener. It keeps its addresses and
+// Broker is a kaasd process with a plaintext listener. It keeps its addresses and
 // data directory across restarts.
 type Broker struct {
 	*Process
@@ -69,6 +69,12 @@ type Broker struct {
 	Flags   []string // additional flags of "kaasd start"
 	LogFile string   // if set, the output is also appended to this file
 
+	// If there are Users, the broker has an authorizer, and a second listener at LoginAddress
+	// on which they log in with PLAIN and Password.
+	Users        []string
+	LoginAddress string
+
+	prefix       string              // of the namespace that RunBroker has put the clients on Address in
 	clusterFlags []string            // precede Flags
 	binaryFlags  map[string][]string // by Binary; precede Flags
 	cluster      *Cluster            // set if RunBroker started a cluster
@@ -83,8 +89,20 @@ func NewBroker(binary, dataDir string, flags ...string) *Broker {
 // Start starts or restarts the broker and waits until it is ready. The previous
 // process must have exited.
 func (b *Broker) Start() error {
-	args := []string{"start", "--listeners", "PLAINTEXT://" + b.Address, "--http-listen", b.HTTP, "--data-dir", b.DataDir, "--log-disk-reserve", "0"}
+	args := []string{"start", "--http-listen", b.HTTP, "--data-dir", b.DataDir, "--log-disk-reserve", "0"}
+	listeners := "PLAINTEXT://" + b.Address
+	var env []string
+	if b.Users != nil {
+		env = []string{usersVariable(b.Users)}
+		if b.LoginAddress == "" {
+			b.LoginAddress = FreeAddress()
+		}
+		listeners += ",SASL_PLAINTEXT://" + b.LoginAddress
+		args = append(args, loginFlags...)
+	}
+	args = append(args, "--listeners", listeners)
 	cmd := serverCommand(b.Binary, slices.Concat(args, b.clusterFlags, b.binaryFlags[b.Binary], b.Flags)...)
+	cmd.Env = append(cmd.Env, env...)
 	if b.LogFile != "" {
 		cmd.Stderr = appendingFile(b.LogFile)
 	}
@@ -129,18 +147,37 @@ func (b *Broker) report(t testing.TB, name string) {
 func (b *Broker) Running() bool { return b.Process != nil && !b.Exited() }
 
 // RunBroker runs a broker until the test ends. If the environment has CLUSTER=N, it is
-// the first of a cluster of N brokers, and otherwise a single node.
+// the first of a cluster of N brokers, and otherwise a single node. With NAMESPACE=1, the
+// clients on Address are in a namespace, as its admin.
 func RunBroker(t testing.TB, flags ...string) *Broker {
 	t.Helper()
-	size := os.Getenv("CLUSTER")
-	if size == "" {
-		return RunSingleNode(t, flags...)
+	brokers := 0
+	if size := os.Getenv("CLUSTER"); size != "" {
+		var err error
+		brokers, err = strconv.Atoi(size)
+		if err != nil || brokers < 1 {
+			t.Fatalf("CLUSTER is %q, want a number of brokers", size)
+		}
 	}
-	brokers, err := strconv.Atoi(size)
-	if err != nil || brokers < 1 {
-		t.Fatalf("CLUSTER is %q, want a number of brokers", size)
+	if !InNamespace(t) {
+		return RunWithUsers(t, brokers, nil, flags...)
 	}
-	c := RunCluster(t, brokers, append([]string{"--cluster-checkpoint-interval=5s"}, flags...)...)
+	b := RunWithUsers(t, brokers, []string{Operator}, flags...)
+	b.StoreNamespace(t, suiteTenant, "users=ANONYMOUS", "admins=ANONYMOUS")
+	b.prefix = suiteTenant + "."
+	return b
+}
+
+// RunWithUsers runs a cluster whose brokers have Users until the test ends, and returns the
+// first one. With 0 brokers it runs a single node.
+func RunWithUsers(t testing.TB, brokers int, users []string, flags ...string) *Broker {
+	t.Helper()
+	if brokers == 0 {
+		return runSingleNode(t, users, flags)
+	}
+	c := NewCluster(t, RunEtcd(t, 1), RunMinIO(t), append([]string{"--cluster-checkpoint-interval=5s"}, flags...)...)
+	c.Users = users
+	Must(t, c.Grow(brokers))
 	c.Nodes[0].cluster = c
 	return c.Nodes[0].Broker
 }
@@ -149,7 +186,13 @@ func RunBroker(t testing.TB, flags ...string) *Broker {
 // fails if the broker crashes.
 func RunSingleNode(t testing.TB, flags ...string) *Broker {
 	t.Helper()
+	return runSingleNode(t, nil, flags)
+}
+
+func runSingleNode(t testing.TB, users, flags []string) *Broker {
+	t.Helper()
 	b := NewBroker(Binary(t), t.TempDir(), flags...)
+	b.Users = users
 	if err := b.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -34,7 +34,7 @@ func TestExactlyOnceThroughKills(t *testing.T) {
 	}
 	b, c := runKaasd(t, "--quota-model=kafka", "--quota-window-num=1")
 	flags := slices.Clip(b.Flags)
-	p, stop := startPipeline(c)
+	p, stop := startPipeline(b, c)
 	defer stop()
 
 	live := newCopyChecker(c)
@@ -64,13 +64,15 @@ func TestExactlyOnceThroughKills(t *testing.T) {
 	}
 }
 
-func startPipeline(c *cluster) (p *pipeline, stop func()) {
+func startPipeline(b *harness.Broker, c *cluster) (p *pipeline, stop func()) {
 	c.createTopic("input", pipelinePartitions, nil)
 	c.createTopic("copies", pipelinePartitions, map[string]*string{"segment.ms": new("2000")})
 	c.createTopic("table", pipelinePartitions, map[string]*string{
 		"cleanup.policy": new("compact"), "max.compaction.lag.ms": new("100"), "delete.retention.ms": new("500"),
 	})
-	altered, err := c.admin.AlterClientQuotas(c.t.Context(), []kadm.AlterClientQuotaEntry{{
+	operator := b.ConnectOperator(c.t)
+	defer operator.Close()
+	altered, err := kadm.NewClient(operator).AlterClientQuotas(c.t.Context(), []kadm.AlterClientQuotaEntry{{
 		Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: new("pipeline")}},
 		Ops:    []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: pipelineByteRate}},
 	}})

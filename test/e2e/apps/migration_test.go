@@ -30,6 +30,7 @@ func guideProperties(t *testing.T, kafka, kaasd *cluster) string {
 }
 
 func TestMigrationWithMirrorMaker(t *testing.T) {
+	harness.SkipInNamespace(t, "it makes ANONYMOUS a super user, to copy the quotas of any user")
 	t.Parallel()
 	b, kaasd := runKaasd(t, "--authorizer-class-name=acl", "--super-users=User:ANONYMOUS", "--quota-model=kafka")
 	kafka := newCluster(t, harness.RunKafka(t, harness.QuickJVM, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",

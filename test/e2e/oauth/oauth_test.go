@@ -53,6 +53,7 @@ const quotas = `{"users": [
 	{"username": "carol", "authType": "oauth", "quotas": {"producerMaxByteRatePerBroker": 10000}}]}`
 
 func TestTokenLogins(t *testing.T) {
+	harness.SkipInNamespace(t, "its clients are not ANONYMOUS, and its configuration sets the listeners' protocols")
 	issuer := startProvider(t)
 	b := harness.RunBroker(t, "--config", tempFile(t, fmt.Sprintf(serverProperties, issuer)), "--credentials-file", tempFile(t, quotas))
 	must(t, b.WaitUntil(func() bool {
