@@ -44,7 +44,7 @@ func addTenantKeyFlags(c *cobra.Command) {
 		c.Flags().Var(&repeatedFlag{}, tenantFlag(name), key.Doc)
 	}
 	c.Flags().Bool(stored.KeyNamespace, false, "")
-	c.Flag(stored.KeyNamespace).Hidden = true // it exists to get a clear error
+	c.Flag(stored.KeyNamespace).Hidden = true
 	completeFlag(c, stored.KeyAccess, stored.AccessFull, stored.AccessACL)
 	completeFlag(c, "mode", "enforce", "observe")
 }

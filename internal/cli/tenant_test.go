@@ -91,6 +91,15 @@ func TestTenantCreateWritesAClientFileThatWorks(t *testing.T) {
 	b.wantError("tenant describe", exit.Usage, "missing NAME")
 }
 
+func TestTenantCreateWithANamespace(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	shop := b.createTenant("shop", "--namespace")
+	shop.must("topic create orders")
+	shop.want("tenant describe", `namespace +true`)
+	b.want("tenant delete shop --delete-data --yes", `delete +topic +shop\.orders`, "deleted tenant shop")
+}
+
 func TestTenantCommandsRejectBadInputAndChangeNothing(t *testing.T) {
 	t.Parallel()
 	b := startShared(t)
@@ -107,7 +116,7 @@ func TestTenantCommandsRejectBadInputAndChangeNothing(t *testing.T) {
 		{create + "bank --produce=", exit.Usage, "must not be empty"},
 		{create + "bank --produce 1MiB produce=2MiB", exit.Usage, "more than once"},
 		{create + "bank prodcue=1MiB", exit.Usage, "did you mean"},
-		{create + "bank --namespace", exit.Usage, "has no namespaces"},
+		{create + "bank --namespace --prefix=", exit.Usage, "a namespace needs a prefix"},
 		{create + "bank --admins bob", exit.Usage, "is not a member"},
 		{create + "bank --admins=", exit.Usage, "needs an admin"},
 		{create + "bank --users bank,shop.a", exit.Rejected, `overlaps "shop\.\*"`},

@@ -64,7 +64,7 @@ func TestFileErrorsNameTheLineAndCause(t *testing.T) {
 		shop + "  produce:":                          "line 4: produce has no value",
 		shop + "  produce: [1MiB]":                   "line 4: produce: expected a single value",
 		shop + "  users: [b]":                        "line 4: users appears twice",
-		shop + "  namespace: true":                   "line 4: namespace: this version of kaasd has no namespaces",
+		shop + "  namespace: true":                   "line 4: namespace: a namespace needs a prefix",
 		shop + `  admins: ["CN=a,O=b"]`:              "line 4: admins: \"CN=a,O=b\" contains a comma",
 		shop + "- {name: shop, users: [b]}":          "line 4: tenant shop is already defined in line 2",
 		shop + "---\ntenants: [{name: b, users: b}]": "document",
