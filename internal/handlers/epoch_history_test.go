@@ -71,3 +71,15 @@ func TestUnreadableLogHasNoOffsets(t *testing.T) {
 		}
 	}
 }
+
+func TestClusterActionAllowsAskingForEpochs(t *testing.T) {
+	r := newFixture(t, withACLs)
+	r.topic("orders", 1)
+	grant := rule("User:alice", kafka.OpClusterAction, kafka.ResourceCluster, kafka.Cluster.Name)
+	for _, want := range []kafka.Code{kafka.TopicAuthorizationFailed, kafka.NoError} {
+		if got := r.connectAs("alice").epochEnd("orders", 0).ErrorCode; got != want {
+			t.Errorf("got %v, want %v", got, want)
+		}
+		createACLs(r.connectAs("admin"), grant)
+	}
+}
