@@ -162,6 +162,11 @@ func (s *session) quotaEntities() []quotaEntity {
 	return []quotaEntity{{"user": user}, {"client-id": client}, {"user": user, "client-id": client}}
 }
 
+func (s *session) noteEntity(e quotaEntity) {
+	s.note(quotasOfUser, e["user"] != "")
+	s.note(quotasOfClientID, e["user"] == "")
+}
+
 func (s *session) alterQuota() {
 	entity := pick(s, s.quotaEntities()...)
 	op := kmsg.AlterClientQuotasRequestEntryOp{
@@ -172,14 +177,18 @@ func (s *session) alterQuota() {
 	req := entity.alterRequest(op)
 	req.ValidateOnly = s.chance(10)
 	s.describe("%v: %s=%v, remove: %t, validate only: %t", entity, op.Key, op.Value, op.Remove, req.ValidateOnly)
+	s.noteEntity(entity)
 	if s.compare(anyBroker, req) {
 		s.awaitMetadata()
 	}
+	s.storeQuota(req)
 	s.compareQuotas()
 }
 
 func (s *session) compareQuotas() {
 	for _, entity := range s.quotaEntities()[:2] {
+		s.nextPart()
+		s.noteEntity(entity)
 		s.describe("%v", entity)
 		s.compare(anyBroker, entity.describeRequest(false))
 	}
@@ -187,8 +196,10 @@ func (s *session) compareQuotas() {
 
 var aclResources = []kmsg.ACLResourceType{kmsg.ACLResourceTypeTopic, kmsg.ACLResourceTypeGroup, kmsg.ACLResourceTypeTransactionalId}
 
-// aclPrincipals match every connection.
-var aclPrincipals = []string{"User:ANONYMOUS", "User:*"}
+const (
+	anonymous = "User:ANONYMOUS"
+	everyone  = "User:*"
+)
 
 // createACL changes what guestHost may do with the history's resources.
 func (s *session) createACL() {
@@ -196,7 +207,7 @@ func (s *session) createACL() {
 		ResourceType:        pickSkewed(s, aclResources...),
 		ResourceName:        s.prefix,
 		ResourcePatternType: kmsg.ACLResourcePatternTypePrefixed,
-		Principal:           pick(s, aclPrincipals...),
+		Principal:           pick(s, s.guestPrincipal(), everyone),
 		Host:                guestHost,
 		PermissionType:      pick(s, kmsg.ACLPermissionTypeAllow, kmsg.ACLPermissionTypeAllow, kmsg.ACLPermissionTypeAllow, kmsg.ACLPermissionTypeDeny),
 		Operation: pickSkewed(s, kmsg.ACLOperationAll, kmsg.ACLOperationRead, kmsg.ACLOperationWrite, kmsg.ACLOperationDescribe,
@@ -207,7 +218,9 @@ func (s *session) createACL() {
 		acl.ResourcePatternType = kmsg.ACLResourcePatternTypeLiteral
 	}
 	s.describe("%s", s.normalize(acl))
+	s.note(denyRule, acl.PermissionType == kmsg.ACLPermissionTypeDeny)
 	s.compare(anyBroker, &kmsg.CreateACLsRequest{Version: 3, Creations: []kmsg.CreateACLsRequestCreation{acl}})
+	s.storeDenyRule(acl)
 	s.awaitMetadata()
 }
 
@@ -227,13 +240,15 @@ func (s *session) deleteACLs() {
 		ResourceType:        kind,
 		ResourceName:        new(pick(s, s.resourceNames(kind)...)),
 		ResourcePatternType: pick(s, kmsg.ACLResourcePatternTypeMatch, kmsg.ACLResourcePatternTypeLiteral, kmsg.ACLResourcePatternTypeAny),
-		Principal:           pick(s, nil, &aclPrincipals[0], &aclPrincipals[1]),
+		Principal:           pick(s, nil, new(s.guestPrincipal()), new(everyone)),
 		Host:                new(guestHost),
 		Operation:           pick(s, kmsg.ACLOperationAny, kmsg.ACLOperationAny, kmsg.ACLOperationAll),
 		PermissionType:      pick(s, kmsg.ACLPermissionTypeAny, kmsg.ACLPermissionTypeDeny),
 	}
 	s.describe("%s", s.normalize(filter))
-	s.compare(anyBroker, &kmsg.DeleteACLsRequest{Version: 3, Filters: []kmsg.DeleteACLsRequestFilter{filter}})
+	resp := s.send(anyBroker, &kmsg.DeleteACLsRequest{Version: 3, Filters: []kmsg.DeleteACLsRequestFilter{filter}})
+	s.deleteDenyRules(filter, resp.(*kmsg.DeleteACLsResponse))
+	s.observe(resp)
 	s.awaitMetadata()
 }
 
@@ -241,9 +256,12 @@ func (s *session) compareACLs() {
 	for _, kind := range aclResources {
 		name := s.resourceNames(kind)[0]
 		s.describe("%s %s", kind, name)
-		s.compare(anyBroker, &kmsg.DescribeACLsRequest{
+		req := kmsg.DescribeACLsRequest{
 			Version: 3, ResourceType: kind, ResourceName: &name, ResourcePatternType: kmsg.ACLResourcePatternTypeMatch,
 			Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
-		})
+		}
+		resp := s.send(anyBroker, &req)
+		s.describeDenyRules(req, resp.(*kmsg.DescribeACLsResponse))
+		s.observe(resp)
 	}
 }

@@ -3,6 +3,7 @@
 package differential
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -16,10 +17,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// All connections are anonymous, so ACLs tell them apart by their source address.
+// ACLs tell connections apart by their source address. Outside of a namespace, all are anonymous.
 const (
-	ownerHost = "127.0.0.1" // may do everything
-	guestHost = "127.0.0.2" // may do what the history's ACLs allow
+	ownerHost    = "127.0.0.1" // may do everything
+	guestHost    = "127.0.0.2" // may do what the history's ACLs allow
+	operatorHost = "127.0.0.3" // makes the cluster-wide calls that the test itself needs
 )
 
 // patience bounds every wait.
@@ -45,7 +47,8 @@ var anyBroker route
 // client sends requests exactly as given. It finds leaders and coordinators, and retries
 // transientErrors. It is safe for concurrent use.
 type client struct {
-	seeds []string
+	seeds  []string
+	tenant tenant
 
 	mu     sync.Mutex
 	idle   map[[2]string][]net.Conn // by source host and broker address
@@ -53,8 +56,8 @@ type client struct {
 	turn   int // rotates the seeds
 }
 
-func newClient(seeds []string) *client {
-	return &client{seeds: seeds, idle: map[[2]string][]net.Conn{}, routes: map[route]string{}}
+func newClient(seeds []string, n tenant) *client {
+	return &client{seeds: seeds, tenant: n, idle: map[[2]string][]net.Conn{}, routes: map[route]string{}}
 }
 
 // close closes the connections. Later requests open new ones.
@@ -168,7 +171,7 @@ func (c *client) roundTrip(host, address string, req kmsg.Request) (kmsg.Respons
 	if err != nil {
 		return nil, err
 	}
-	resp, err := exchange(conn, req)
+	resp, err := exchange(conn, req, c.tenant.hidden(host))
 	if err != nil {
 		conn.Close()
 		return nil, err
@@ -187,10 +190,19 @@ func (c *client) take(key [2]string) (net.Conn, error) {
 		return conns[len(conns)-1], nil
 	}
 	dialer := net.Dialer{Timeout: patience, LocalAddr: &net.TCPAddr{IP: net.ParseIP(key[0])}}
-	return dialer.Dial("tcp", key[1])
+	conn, err := dialer.Dial("tcp", key[1])
+	if err != nil || c.tenant == "" {
+		return conn, err
+	}
+	if err := c.tenant.logIn(conn, key[0]); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
 }
 
-func exchange(conn net.Conn, req kmsg.Request) (kmsg.Response, error) {
+// exchange fails if the response contains one of the hidden texts.
+func exchange(conn net.Conn, req kmsg.Request, hidden []string) (kmsg.Response, error) {
 	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
 		return nil, err
 	}
@@ -205,6 +217,11 @@ func exchange(conn net.Conn, req kmsg.Request) (kmsg.Response, error) {
 	frame := make([]byte, binary.BigEndian.Uint32(size[:]))
 	if _, err := io.ReadFull(conn, frame); err != nil {
 		return nil, err
+	}
+	for _, text := range hidden {
+		if bytes.Contains(frame, []byte(text)) {
+			return nil, fmt.Errorf("the response reveals %q: %.1000q", text, frame)
+		}
 	}
 	header := 4 // the correlation ID
 	if req.IsFlexible() {

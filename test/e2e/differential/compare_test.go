@@ -115,6 +115,11 @@ func (c *comparison) comparePart(index int, kafka, kaasd []observation) {
 
 func (c *comparison) compareResponse(m *mismatch) {
 	c.compared++
+	m.field = missingRefusal(m)
+	if m.field != "" {
+		c.mismatch = m
+		return
+	}
 	for _, m.field = range differingFields(m.kafka.fields, m.kaasd.fields) {
 		d := explain(m, c.cluster)
 		if d == nil {

@@ -49,6 +49,38 @@ func TestDifferenceAllowsOnlyImpliedValue(t *testing.T) {
 	}
 }
 
+func TestClusterWideCallsFailOnlyInNamespace(t *testing.T) {
+	tests := []struct {
+		api        string
+		facts      []fact
+		namespaced bool
+		code       string
+		allowed    bool
+	}{
+		{"AlterClientQuotas", []fact{quotasOfUser}, true, clusterWideError, true},
+		{"AlterClientQuotas", []fact{quotasOfUser}, false, clusterWideError, false},
+		{"AlterClientQuotas", []fact{quotasOfUser}, true, "INVALID_REQUEST", false},
+		{"DescribeClientQuotas", []fact{quotasOfUser}, true, clusterWideError, true},
+		{"DescribeClientQuotas", []fact{quotasOfClientID}, true, clusterWideError, false},
+		{"CreateACLs", []fact{denyRule}, true, clusterWideError, true},
+		{"CreateACLs", nil, true, clusterWideError, false},
+		// Outside of a namespace these equal Kafka's response.
+		{"AlterClientQuotas", []fact{quotasOfUser}, true, "", false},
+		{"DescribeClientQuotas", []fact{quotasOfUser}, true, "", false},
+		{"CreateACLs", []fact{denyRule}, true, "", false},
+	}
+	for _, tt := range tests {
+		kafka := observation{api: tt.api, facts: tt.facts}
+		kaasd := observation{api: tt.api, fields: fields{"ErrorCode": tt.code}}
+		if tt.namespaced {
+			kaasd.facts = []fact{inNamespace}
+		}
+		if got := compare([]observation{kafka}, []observation{kaasd}, false).mismatch == nil; got != tt.allowed {
+			t.Errorf("%s %q, in a namespace: %t: %q is allowed: %t, want %t", tt.api, tt.facts, tt.namespaced, tt.code, got, tt.allowed)
+		}
+	}
+}
+
 func TestDivergenceDropsOnlyItsTopic(t *testing.T) {
 	a := object{topicObject, "a"}
 	b := object{topicObject, "b"}

@@ -13,6 +13,10 @@ type fact string
 
 const (
 	inCluster                     fact = "in a cluster"
+	inNamespace                   fact = "in a namespace"
+	denyRule                      fact = "a DENY rule"
+	quotasOfUser                  fact = "the quotas of a user outside the tenant"
+	quotasOfClientID              fact = "the quotas of a client ID, without a user"
 	restarted                     fact = "after a restart"
 	crashed                       fact = "after a crash"
 	afterRetry                    fact = "the transactional producer has sent an old batch since its last new one"
@@ -45,7 +49,7 @@ type difference struct {
 	reason string
 	api    string
 	fields []string               // prefixes of field names
-	facts  []fact                 // of Kafka's observation
+	facts  []fact                 // of Kafka's observation, except for inCluster and inNamespace
 	kafka  func(*mismatch) bool   // recognizes Kafka's value
 	kaasd  func(*mismatch) string // returns the only value that kaasd may have
 	// also names the fields that must have their implied values. It is for a difference in
@@ -75,13 +79,17 @@ var (
 //     (addRegisteredAhead).
 //   - Producers expire by the time of their last write, so a backfill stays idempotent
 //     (commonSettings).
-//   - Permission to delete on the cluster does not override the ACLs of a topic (prepare).
+//   - Permission to delete on the cluster does not override the ACLs of a topic (clusterRights).
 //   - An empty share group without delivery state is deleted, because it holds nothing
 //     (setUpGroups).
 //   - A streams member may still own a task that a recreated topic lacks (streamsBeat).
+//   - A namespace's admin does not see or delete DENY rules, so the operator's response is
+//     added to its own (describeDenyRules, deleteDenyRules).
+//   - A member has no rights on the cluster, so guestHost relies on none (clusterRights, anchorRight).
 //   - Leader epochs, assignments and error messages are the broker's choice
 //     (incidentalFields, assignorChoices).
-var differences = slices.Concat(transactionDifferences, logDifferences, restartDifferences, otherDifferences)
+var differences = slices.Concat(transactionDifferences, logDifferences, restartDifferences, otherDifferences,
+	namespaceDifferences)
 
 var transactionDifferences = []*difference{
 	{
@@ -277,13 +285,43 @@ var otherDifferences = []*difference{
 	},
 }
 
+// namespaceDifferences are the cluster-wide calls, which a namespace's admin may not make.
+var namespaceDifferences = []*difference{
+	{
+		reason: "only the operator sets the quotas of a user outside the tenant",
+		api:    "AlterClientQuotas", fields: errorCodeField, facts: []fact{inNamespace, quotasOfUser},
+		kafka: oneOf(""), kaasd: is(clusterWideError),
+	},
+	{
+		reason: "only the operator sets the quotas of a client ID, so their values are not validated",
+		api:    "AlterClientQuotas", fields: errorCodeField, facts: []fact{inNamespace, quotasOfClientID},
+		kafka: oneOf("", "INVALID_REQUEST"), kaasd: is(clusterWideError),
+	},
+	{
+		reason: "a member may not ask for the quotas of a user outside the tenant",
+		api:    "DescribeClientQuotas", fields: errorCodeField, facts: []fact{inNamespace, quotasOfUser},
+		kafka: oneOf(""), kaasd: is(clusterWideError),
+	},
+	{
+		reason: "a member sees no quota of a client ID, unless it is for a member",
+		api:    "DescribeClientQuotas", fields: []string{"Type", "Name", "Key", "Value"}, facts: []fact{inNamespace, quotasOfClientID},
+		kafka: present, kaasd: is(""),
+	},
+	{
+		reason: "only the operator creates DENY rules, because they bind the admin",
+		api:    "CreateACLs", fields: errorCodeField, facts: []fact{inNamespace, denyRule},
+		kafka: oneOf(""), kaasd: is(clusterWideError),
+	},
+}
+
 const (
 	keepsProducers       = "a restart keeps the producers whose records were deleted"
 	keepsTransactions    = "a restart keeps an open transaction whose first records were deleted"
 	endsInRecreatedTopic = "a V1 transaction cannot continue in a recreated topic, which would hold only its end"
 	markerPasses         = "the number of passes that the cleaner needs to remove a marker differs"
 
-	outOfOrderError = "OUT_OF_ORDER_SEQUENCE_NUMBER"
+	outOfOrderError  = "OUT_OF_ORDER_SEQUENCE_NUMBER"
+	clusterWideError = "CLUSTER_AUTHORIZATION_FAILED"
 )
 
 func groupStays(api string) *difference {
@@ -294,13 +332,19 @@ func groupStays(api string) *difference {
 	}
 }
 
-func explain(m *mismatch, cluster bool) *difference {
-	absent := func(f fact) bool {
-		if f == inCluster {
-			return !cluster
-		}
-		return !slices.Contains(m.kafka.facts, f)
+// has reports whether a fact holds for a mismatch.
+func (m *mismatch) has(f fact, cluster bool) bool {
+	switch f {
+	case inCluster:
+		return cluster
+	case inNamespace:
+		return slices.Contains(m.kaasd.facts, f)
 	}
+	return slices.Contains(m.kafka.facts, f)
+}
+
+func explain(m *mismatch, cluster bool) *difference {
+	absent := func(f fact) bool { return !m.has(f, cluster) }
 	notImplied := func(field string) bool { return m.kaasd.fields[field] != m.kaasd.impliedValue(field) }
 	_, value := m.values()
 	for _, d := range differences {
@@ -314,6 +358,24 @@ func explain(m *mismatch, cluster bool) *difference {
 		}
 	}
 	return nil
+}
+
+// missingRefusal returns a field that a difference of namespaceDifferences applies to, but that
+// has Kafka's value. Unlike the other differences, these are required.
+func missingRefusal(m *mismatch) string {
+	for _, d := range namespaceDifferences {
+		if d.api != m.kafka.api || slices.ContainsFunc(d.facts, func(f fact) bool { return !m.has(f, false) }) {
+			continue
+		}
+		for _, field := range d.fields {
+			each := *m
+			each.field = field
+			if d.kafka(&each) && d.kaasd(&each) != m.kaasd.fields[field] {
+				return field
+			}
+		}
+	}
+	return ""
 }
 
 // diverged returns the objects that are in different states after a mismatch that d explains.

@@ -77,11 +77,14 @@ func generateAll(first uint64, n int, interruptions []*action) (histories []hist
 	return histories
 }
 
-// check compares a single node and a cluster with Kafka, and returns the number of
+// check compares a single node, a cluster and a namespace with Kafka, and returns the number of
 // operations compared. They must be at least minPercent of all.
 func check(t *testing.T, histories []history, minPercent float64) (compared int) {
 	kafka := runKafka(t)
-	subjects := []*system{runSingleNode(t), runCluster(t)}
+	subjects := []*system{runSingleNode(t), runCluster(t), runNamespace(t, 0)}
+	if harness.Soak {
+		subjects = append(subjects, runNamespace(t, clusterSize))
+	}
 	for i, r := range runAndCompare(t, kafka, subjects, histories) {
 		subject := subjects[i]
 		compared += r.compared

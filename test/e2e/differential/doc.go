@@ -14,6 +14,9 @@
 //     topic, producer or group in different states, the comparison drops only that object.
 //  6. A history that differs is shortened by running random subsets of its steps.
 //
+// One of the systems is a namespace. A second one on the same brokers runs other histories with the
+// same names, and no response may contain a prefix or the other tenant's name.
+//
 // Only whole logs expire or are compacted, because the systems roll segments at different
 // offsets. Quotas are changed and described, but are too high to throttle.
 package differential

@@ -170,14 +170,19 @@ func (s *session) audit() {
 var runs atomic.Int64
 
 // run runs histories that have the same interruptions side by side, and returns their
-// transcripts.
+// transcripts. A neighbor runs other histories at the same time, with the same names.
 func (sys *system) run(histories []history) ([][]observation, error) {
 	var phases []func() *action
-	var sessions []*session
+	var sessions, neighbors []*session
 	for _, h := range histories {
 		s := newSession(sys, fmt.Sprintf("h%05d-", runs.Add(1)))
 		sessions = append(sessions, s)
 		phases = append(phases, func() *action { return s.runPhase(h) })
+		if sys.neighbor != nil {
+			neighbor, other := newSession(sys.neighbor, s.prefix), neighborHistory(h)
+			neighbors = append(neighbors, neighbor)
+			phases = append(phases, func() *action { return neighbor.runPhase(other) })
+		}
 	}
 	for {
 		var next atomic.Pointer[action]
@@ -190,6 +195,11 @@ func (sys *system) run(histories []history) ([][]observation, error) {
 		}
 		if err := sys.interrupt(next.Load()); err != nil {
 			return nil, fmt.Errorf("%s: %s: %w", sys.name, next.Load().name, err)
+		}
+	}
+	for i, s := range neighbors {
+		if s.err != nil {
+			return nil, fmt.Errorf("%s: the neighbor of SEED=%d could not continue: %w", sys.name, histories[i].seed, s.err)
 		}
 	}
 	var transcripts [][]observation

@@ -78,10 +78,12 @@ type session struct {
 }
 
 func newSession(sys *system, prefix string) *session {
-	return &session{
-		system: sys, client: newClient(sys.addresses), prefix: prefix, host: ownerHost,
+	s := &session{
+		system: sys, client: newClient(sys.addresses, sys.tenant), prefix: prefix, host: ownerHost,
 		names: map[any]string{}, epochs: map[int64][]int16{},
 	}
+	s.names[s.guestPrincipal()] = anonymous
+	return s
 }
 
 // abort is the panic that ends a session.
@@ -159,6 +161,9 @@ func (s *session) record(api string, f fields) {
 	if s.crashed {
 		facts = append(facts, crashed)
 	}
+	if s.inNamespace() {
+		facts = append(facts, inNamespace)
+	}
 	s.transcript = append(s.transcript, observation{
 		step: s.step, part: s.part, api: api, request: s.request, fields: f, facts: facts, objects: s.objects,
 	})
@@ -198,9 +203,19 @@ func (s *session) probe(to route, req kmsg.Request) kmsg.Response {
 
 // must is probe for a request that has to succeed.
 func (s *session) must(to route, req kmsg.Request) kmsg.Response {
-	resp := s.probe(to, req)
+	return s.succeeded(s.probe(to, req))
+}
+
+// operate is must for a cluster-wide call.
+func (s *session) operate(to route, req kmsg.Request) kmsg.Response {
+	resp, err := s.client.do(operatorHost, to, req)
+	s.check(err)
+	return s.succeeded(resp)
+}
+
+func (s *session) succeeded(resp kmsg.Response) kmsg.Response {
 	if err := kerr.ErrorForCode(errorCode(resp)); err != nil {
-		s.check(fmt.Errorf("%s: %w", kmsg.NameForKey(req.Key()), err))
+		s.check(fmt.Errorf("%s: %w", kmsg.NameForKey(resp.Key()), err))
 	}
 	return resp
 }
@@ -230,11 +245,11 @@ func (s *session) advanceBarrier(target int64) {
 		return
 	}
 	n := b.started.Add(1)
-	entity := quotaEntity{"client-id": "barrier"}
-	s.must(anyBroker, entity.alterRequest(kmsg.AlterClientQuotasRequestEntryOp{Key: "producer_byte_rate", Value: float64(n)}))
+	entity := quotaEntity{"client-id": "barrier" + string(s.system.tenant)}
+	s.operate(anyBroker, entity.alterRequest(kmsg.AlterClientQuotasRequestEntryOp{Key: "producer_byte_rate", Value: float64(n)}))
 	for _, address := range s.system.addresses {
 		s.await("a metadata change", func() bool {
-			resp := s.must(route{address: address}, entity.describeRequest(true)).(*kmsg.DescribeClientQuotasResponse)
+			resp := s.operate(route{address: address}, entity.describeRequest(true)).(*kmsg.DescribeClientQuotasResponse)
 			return len(resp.Entries) == 1 && resp.Entries[0].Values[0].Value == float64(n)
 		})
 	}

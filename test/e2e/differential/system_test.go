@@ -3,6 +3,7 @@
 package differential
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -60,13 +61,16 @@ var kafkaSettings = []string{
 	"transaction.state.log.num.partitions=2",
 }
 
-// A system is Apache Kafka, a single kaasd node or a kaasd cluster.
+// A system is Apache Kafka, a single kaasd node, a kaasd cluster, or a namespace on one of those.
 type system struct {
 	name      string
 	addresses []string
 	stop      func(kill bool) error
 	start     func(settings ...string) error // the settings last until the next stop
 	barrier   barrier
+
+	tenant   tenant
+	neighbor *system // another namespace on the same brokers
 }
 
 func (sys *system) isCluster() bool { return len(sys.addresses) > 1 }
@@ -98,16 +102,17 @@ func awaitStartOffsetCheckpoint(k *harness.Kafka) error {
 }
 
 func runSingleNode(t *testing.T) *system {
-	return kaasdSystem(t, "single node", harness.RunSingleNode(t, kaasdFlags(commonSettings)...))
+	return kaasdSystem(t, "single node", "", harness.RunSingleNode(t, kaasdFlags(commonSettings)...))
 }
 
+const (
+	clusterSize   = 3
+	clusterShards = "--cluster-shards=4"
+)
+
 func runCluster(t *testing.T) *system {
-	flags := append(kaasdFlags(commonSettings), "--cluster-checkpoint-interval=5s", "--cluster-shards=4")
-	var brokers []*harness.Broker
-	for _, n := range harness.RunCluster(t, 3, flags...).Nodes {
-		brokers = append(brokers, n.Broker)
-	}
-	return kaasdSystem(t, "cluster", brokers...)
+	flags := append(kaasdFlags(commonSettings), clusterShards)
+	return kaasdSystem(t, "cluster", "", harness.RunWithUsers(t, clusterSize, nil, flags...).All()...)
 }
 
 func kaasdFlags(settings []string) []string {
@@ -119,10 +124,10 @@ func kaasdFlags(settings []string) []string {
 	return flags
 }
 
-func kaasdSystem(t *testing.T, name string, brokers ...*harness.Broker) *system {
-	sys := &system{name: name}
+func kaasdSystem(t *testing.T, name string, n tenant, brokers ...*harness.Broker) *system {
+	sys := &system{name: name, tenant: n}
 	for _, b := range brokers {
-		sys.addresses = append(sys.addresses, b.Address)
+		sys.addresses = append(sys.addresses, cmp.Or(b.LoginAddress, b.Address))
 	}
 	sys.stop = func(kill bool) error {
 		return concurrently(brokers, func(b *harness.Broker) error {
@@ -144,7 +149,6 @@ func kaasdSystem(t *testing.T, name string, brokers ...*harness.Broker) *system 
 }
 
 // prepare allows everything from ownerHost, and creates the topic of the anchor offsets.
-// guestHost may not delete on the cluster, with which Kafka would let it delete any topic.
 func prepare(t *testing.T, sys *system) *system {
 	s := newSession(sys, "")
 	defer s.client.close()
@@ -156,15 +160,33 @@ func prepare(t *testing.T, sys *system) *system {
 				Principal: "User:*", Host: ownerHost, Operation: kmsg.ACLOperationAll, PermissionType: kmsg.ACLPermissionTypeAllow,
 			})
 		}
-		acls.Creations = append(acls.Creations,
-			clusterACL("*", kmsg.ACLOperationAll, kmsg.ACLPermissionTypeAllow),
-			clusterACL(guestHost, kmsg.ACLOperationDelete, kmsg.ACLPermissionTypeDeny))
+		acls.Creations = append(acls.Creations, anchorRight)
+		if !s.inNamespace() {
+			acls.Creations = append(acls.Creations, clusterRights()...)
+		}
 		s.must(anyBroker, acls)
 		s.must(anyBroker, createTopicRequest(anchorTopic, 1))
 		s.awaitMetadata()
 	})
 	harness.Must(t, s.err)
 	return sys
+}
+
+// clusterRights allows everything on the cluster, except the two operations with which Kafka would
+// let guestHost delete any topic and ask for its epochs. No member of a namespace has such rights.
+func clusterRights() []kmsg.CreateACLsRequestCreation {
+	return []kmsg.CreateACLsRequestCreation{
+		clusterACL("*", kmsg.ACLOperationAll, kmsg.ACLPermissionTypeAllow),
+		clusterACL(guestHost, kmsg.ACLOperationDelete, kmsg.ACLPermissionTypeDeny),
+		clusterACL(guestHost, kmsg.ACLOperationClusterAction, kmsg.ACLPermissionTypeDeny),
+	}
+}
+
+// anchorRight lets guestHost be an idempotent producer also in a namespace, where that needs
+// the permission to write to some topic.
+var anchorRight = kmsg.CreateACLsRequestCreation{
+	ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: anchorTopic, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+	Principal: everyone, Host: guestHost, Operation: kmsg.ACLOperationWrite, PermissionType: kmsg.ACLPermissionTypeAllow,
 }
 
 func clusterACL(host string, op kmsg.ACLOperation, permission kmsg.ACLPermissionType) kmsg.CreateACLsRequestCreation {
