@@ -41,7 +41,7 @@ start_peers() {
   for ((id = 2; id <= ${CLUSTER:-0}; id++)); do
     address=127.0.0.1:$(free_port)
     rm -f "$work/broker-$id.log"
-    "$kaasd" start --node-id "$id" --listeners PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0 --http-listen "$address" --data-dir "$data.$id" \
+    env "${namespace_env[@]}" "$kaasd" start --node-id "$id" --listeners PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0 --http-listen "$address" --data-dir "$data.$id" \
       --sasl-enabled-mechanisms PLAIN,SCRAM-SHA-256,SCRAM-SHA-512 "${cluster_flags[@]}" "$@" >"$work/broker-$id.log" 2>&1 &
     peer_pids+=($!) peer_http+=" $address"
     await_line $! "$work/broker-$id.log" 'kaasd ready'

@@ -30,7 +30,7 @@ PACKAGES=$(go list -tags e2e ./test/e2e/... | grep -v '/cluster$' | xargs) # go-
 export PACKAGES
 
 # The longest suites come first.
-for suite in ${SUITES:-rates go-suite groups readme clients kafka-configs traps smoke cluster-clients tls tools throttled-groups throttled prometheus kafka-acls kills image cluster-faults timings}; do
+for suite in ${SUITES:-rates go-suite groups readme clients kafka-configs traps smoke cluster-clients namespace-clients tls tools throttled-groups throttled prometheus kafka-acls kills image cluster-faults timings}; do
   case $suite in cluster-faults | timings) wait ;; esac # these run alone
   while [ "$(jobs -rp | wc -l)" -ge "${JOBS:-4}" ]; do wait -n; done
   run_suite "$suite" &

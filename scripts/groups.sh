@@ -27,7 +27,7 @@ kafka_tools() {
   has "$v: kafka-groups --list" "$(tool "$v" groups --bootstrap-server "$plain" --list 2>&1)" "^$g +Classic +consumer"
   groups --reset-offsets --group "$g" --topic "$topic" --to-earliest --execute >/dev/null
   same "$v: --reset-offsets --to-earliest" $'0 0 200 200\n1 0 200 200' "$(describe "$g")"
-  has "$v: its lag is a metric" "$(curl -s "http://$http/metrics" | grep ^kaasd_group_lag)" "group=\"$g\",topic=\"$topic\"\\} 400"
+  has "$v: its lag is a metric" "$(curl -s "http://$http/metrics" | grep ^kaasd_group_lag)" "group=\"$stored$g\",topic=\"$stored$topic\"\\} 400"
   groups --reset-offsets --group "$g" --topic "$topic:1" --to-offset 150 --execute >/dev/null
   same "$v: --reset-offsets --to-offset of one partition" $'0 0 200 200\n1 150 200 50' "$(describe "$g")"
   has "$v: --delete-offsets" "$(groups --delete-offsets --group "$g" --topic "$topic:0")" 'Successful'
@@ -89,7 +89,7 @@ dead() {
   kcat "${args[@]}" kcat-group >/dev/null 2>&1 &
   local member=$!
   for _ in $(seq 100); do
-    grep -q 'kaasd_group_state{group="dead",state="Stable"} 1' <(curl -s "http://$http/metrics") && break
+    grep -q "kaasd_group_state{group=\"${stored}dead\",state=\"Stable\"} 1" <(curl -s "http://$http/metrics") && break
     sleep 0.1
   done
   kill -9 $member

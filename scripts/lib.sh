@@ -11,6 +11,7 @@ export LC_ALL=C.UTF-8 # names are UTF-8, and tools print 0.98, not 0,98
 work=$(mktemp -d)
 passed=0 failed=0 broker_pid='' jvm_pid='' broker_log=$work/broker.log
 . "$root/scripts/cluster-mode.sh"
+. "$root/scripts/namespace-mode.sh"
 
 pass() { passed=$((passed + 1)); printf 'PASS  %s\n' "$1"; }
 fail() { failed=$((failed + 1)); printf 'FAIL  %s\n' "$1"; shift; [ $# -eq 0 ] || printf '      %s\n' "$@"; }
@@ -55,11 +56,11 @@ start_broker() {
   plain=127.0.0.1:$(free_port) sasl=127.0.0.1:$(free_port) http=127.0.0.1:$(free_port)
   data=${data:-$work/data}
   select_cluster "$data"
-  "$kaasd" start --listeners "PLAINTEXT://$plain,SASL_PLAINTEXT://$sasl${more_listeners:+,$more_listeners}" --http-listen "$http" --data-dir "$data" \
-    --sasl-enabled-mechanisms PLAIN,SCRAM-SHA-256,SCRAM-SHA-512 "${cluster_flags[@]}" "$@" >"$broker_log" 2>&1 &
+  env "${namespace_env[@]}" "$kaasd" start --listeners "PLAINTEXT://$plain,SASL_PLAINTEXT://$sasl${more_listeners:+,$more_listeners}" --http-listen "$http" --data-dir "$data" \
+    --sasl-enabled-mechanisms PLAIN,SCRAM-SHA-256,SCRAM-SHA-512 "${cluster_flags[@]}" "${namespace_flags[@]}" "$@" >"$broker_log" 2>&1 &
   broker_pid=$!
   for _ in $(seq 1200); do
-    grep -q 'kaasd ready' "$broker_log" && { start_peers "$@"; return 0; }
+    grep -q 'kaasd ready' "$broker_log" && { start_peers "${namespace_flags[@]}" "$@"; store_namespace; return 0; }
     kill -0 "$broker_pid" 2>/dev/null || break
     sleep 0.05
   done

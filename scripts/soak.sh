@@ -6,7 +6,7 @@
 #   FUZZ_TIME=30s          time for each fuzz target (default: 2m)
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
-parts=${SUITES:-tests flakes race go-suite power-cuts differential cluster-faults fixed-settings other-stores cluster-clients old-tools dist matrix rates kills floods logincost fetch-cost fuzz}
+parts=${SUITES:-tests flakes race go-suite power-cuts differential cluster-faults fixed-settings other-stores cluster-clients namespace-clients old-tools dist matrix rates kills floods logincost fetch-cost fuzz}
 unset SUITES
 
 run_part() {
@@ -20,7 +20,7 @@ run_part() {
   cluster-faults) SOAK=1 scripts/cluster-faults.sh -timeout 3h ;;
   fixed-settings) SOAK=1 TEST_SETTINGS=fixed scripts/cluster-faults.sh -timeout 3h ;;
   other-stores) SOAK=1 TEST_ETCD=3.6 TEST_S3=seaweedfs PACKAGES='./test/e2e/cluster ./test/e2e/cluster/stores' scripts/go-suite.sh -timeout 3h ;;
-  cluster-clients) SOAK=1 scripts/cluster-clients.sh ;;
+  cluster-clients | namespace-clients) SOAK=1 "scripts/$1.sh" ;;
   old-tools) VERSIONS='4.0.0 4.4.0' SUITES='groups clients tls tools kafka-acls' scripts/e2e.sh ;;
   dist) make dist ;;
   rates) RATE_SECONDS=60 LEVEL_SECONDS=60 scripts/rates.sh ;;

@@ -23,7 +23,7 @@ print(json.dumps({"version": 1, "users": [u for n in names for u in (user(n, "sh
 
 # trials ARGS...: trials.py against that broker; what it passes and fails is counted.
 trials() {
-  PLAIN=$plain SASL=$sasl HTTP=$http$peer_http DATA=$data KAASD=$kaasd "$cache/venv/bin/python" "$root/scripts/clients/trials.py" "$@" | tee "$work/trials"
+  PLAIN=$plain SASL=$sasl HTTP=$http$peer_http DATA=$data STORED=$stored KAASD=$kaasd "$cache/venv/bin/python" "$root/scripts/clients/trials.py" "$@" | tee "$work/trials"
   local code=${PIPESTATUS[0]}
   passed=$((passed + $(grep -c '^PASS' "$work/trials"))) failed=$((failed + $(grep -c '^FAIL' "$work/trials")))
   if [ "$code" != 0 ]; then fail "trials.py ended with $code"

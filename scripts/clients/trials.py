@@ -4,7 +4,7 @@ and says of each what works:
     trials.py smoke|matrix [--only CLIENT,...] [--trial TRIAL,...] [--jobs N] [--table FILE]
 
 The environment names the broker (PLAIN, SASL, HTTP: host:port; DATA: its folder;
-KAASD: the command), the folders (root, cache) and the password of all users.
+KAASD: the command; STORED: what precedes a name in files and metrics), the folders (root, cache) and the password of all users.
 Users are the clients' names; NAME-256 are those that log in with SCRAM-SHA-256.
 
 Every program takes the same command line (docs/internals/testing.md). What it describes as
@@ -26,6 +26,7 @@ import urllib.request
 from confluent_kafka.admin import AdminClient, NewTopic
 
 PLAIN, SASL, HTTP = (os.environ[k] for k in ("PLAIN", "SASL", "HTTP"))
+STORED = os.environ["STORED"]
 ROOT = pathlib.Path(os.environ["root"])
 PATIENCE = 120  # seconds that a step may take before it has failed: machines are slow when they are busy
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
@@ -123,7 +124,7 @@ def create(topic, partitions=PARTITIONS):
 def codecs_on_disk(topic):
     """The codecs of all batches in a topic's segments (attributes, bits 0-2)."""
     found = set()
-    for path in pathlib.Path(os.environ["DATA"]).glob(f"{topic}-*/*.log"):
+    for path in pathlib.Path(os.environ["DATA"]).glob(f"{STORED}{topic}-*/*.log"):
         data, at = path.read_bytes(), 0
         while at + 61 <= len(data):
             found.add(CODECS[data[at + 22] & 7])
@@ -179,6 +180,7 @@ def holds(got, want, start=0):
 
 def group_is(group, members, state, lag, topic):
     """Waits until the broker says so."""
+    group, topic = STORED + group, STORED + topic
     want = {f'kaasd_group_members{{group="{group}"}}': members, f'kaasd_group_state{{group="{group}",state="{state}"}}': 1,
             f'kaasd_group_lag{{group="{group}",topic="{topic}"}}': lag}
     deadline = time.monotonic() + PATIENCE
