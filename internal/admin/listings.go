@@ -23,6 +23,7 @@ type Topics struct {
 // Topic is the size and traffic of a topic.
 type Topic struct {
 	Name          string `json:"name"`
+	Tenant        string `json:"tenant,omitempty"` // the stored tenant whose prefix begins Name
 	Partitions    int32  `json:"partitions"`
 	SizeBytes     int64  `json:"size_bytes"`
 	CleanupPolicy string `json:"cleanup_policy"`
@@ -44,7 +45,8 @@ type Groups struct {
 // Group is the state and lag of a group.
 type Group struct {
 	Name    string     `json:"name"`
-	Type    string     `json:"type"` // as in ListGroups
+	Tenant  string     `json:"tenant,omitempty"` // as in Topic
+	Type    string     `json:"type"`             // as in ListGroups
 	State   string     `json:"state"`
 	Members int        `json:"members"`
 	Lag     int64      `json:"lag"`    // summed over Topics

@@ -13,7 +13,7 @@ func (b *Broker) topicStatus() []admin.Topic {
 	topics := make([]admin.Topic, len(image.Topics()))
 	for i, t := range image.Topics() {
 		topics[i] = admin.Topic{
-			Name: t.Name, Partitions: t.Partitions, SizeBytes: b.partitions.TopicSize(t),
+			Name: t.Name, Tenant: image.Tenants().OwnerOf(t.Name), Partitions: t.Partitions, SizeBytes: b.partitions.TopicSize(t),
 			CleanupPolicy: image.TopicValue("cleanup.policy", t.Configs), RetentionMs: -1,
 		}
 		if age := t.Settings.Log.RetentionAge; age >= 0 {
@@ -30,9 +30,10 @@ func (b *Broker) groupStatus() []admin.Group {
 	if !b.opened.Load() {
 		return nil
 	}
+	tenants := b.metadata.Image().Tenants()
 	var groups []admin.Group
 	for _, s := range b.groups.Statuses(b.partitionOffsets) {
-		g := admin.Group{Name: s.Name, Type: s.Type, State: s.State, Members: s.Members, Topics: []admin.TopicLag{}}
+		g := admin.Group{Name: s.Name, Tenant: tenants.OwnerOf(s.Name), Type: s.Type, State: s.State, Members: s.Members, Topics: []admin.TopicLag{}}
 		for _, t := range s.Topics {
 			g.Lag += t.Lag
 			g.Topics = append(g.Topics, admin.TopicLag(t))

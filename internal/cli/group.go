@@ -81,19 +81,30 @@ func activeGroup(g client.Group) error {
 	return exit.Errorf(exit.Rejected, "group %s is %s (stop its members first)", g.Name, g.State)
 }
 
-func (g *groupCommand) list(_ context.Context, _ *client.Cluster, groups []client.Group) error {
+func addTenants(ctx context.Context, cluster *client.Cluster, groups []client.Group) {
+	owners := nameOwners(ctx, cluster)
+	for i := range groups {
+		groups[i].Tenant = owners.OwnerOf(groups[i].Name)
+	}
+}
+
+func (g *groupCommand) list(ctx context.Context, cluster *client.Cluster, groups []client.Group) error {
+	addTenants(ctx, cluster, groups)
 	if g.json() {
 		return g.printJSON(map[string]any{"groups": groups})
 	}
 	rows := [][]string{{"GROUP", "TYPE", "PROTOCOL", "STATE"}}
+	var tenants []string
 	for _, each := range groups {
 		rows = append(rows, []string{each.Name, each.Type, cmp.Or(each.Protocol, "-"), cmp.Or(each.State, "-")})
+		tenants = append(tenants, each.Tenant)
 	}
-	output.Table(g.out, "", rows)
+	output.Table(g.out, "", withTenantColumn(rows, tenants))
 	return nil
 }
 
 func (g *groupCommand) describe(ctx context.Context, cluster *client.Cluster, groups []client.Group) error {
+	addTenants(ctx, cluster, groups)
 	details := []client.GroupDetail{}
 	var errs []error
 	for _, each := range groups {
@@ -116,7 +127,11 @@ func (g *groupCommand) describe(ctx context.Context, cluster *client.Cluster, gr
 }
 
 func (g *groupCommand) printGroup(d client.GroupDetail) {
-	g.printLine("group %s: %s, %s, %s, lag %d", d.Name, d.Type, d.State, output.Count(len(d.Members), "member", "members"), d.Lag)
+	title := d.Name
+	if d.Tenant != "" {
+		title += " of tenant " + d.Tenant
+	}
+	g.printLine("group %s: %s, %s, %s, lag %d", title, d.Type, d.State, output.Count(len(d.Members), "member", "members"), d.Lag)
 	readers := map[client.TopicPartition][]string{}
 	members := [][]string{{"CLIENT-ID", "HOST", "PARTITIONS", "INSTANCE-ID", "MEMBER-ID"}}
 	for _, m := range d.Members {

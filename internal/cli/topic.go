@@ -54,19 +54,27 @@ func (t *topicCommand) list(c *cobra.Command, _ []string) error {
 		return err
 	}
 	defer cluster.Close()
-	switch topics, err := cluster.Topics(c.Context()); {
-	case err != nil:
+	topics, err := cluster.Topics(c.Context())
+	if err != nil {
 		return err
+	}
+	owners := nameOwners(c.Context(), cluster)
+	for i := range topics {
+		topics[i].Tenant = owners.OwnerOf(topics[i].Name)
+	}
+	switch {
 	case t.json():
 		return t.printJSON(map[string]any{"topics": topics})
 	case len(topics) == 0:
 		t.note("no topics")
 	default:
 		rows := [][]string{{"TOPIC", "PARTITIONS", "REPLICAS"}}
+		var tenants []string
 		for _, topic := range topics {
 			rows = append(rows, []string{topic.Name, fmt.Sprint(topic.Partitions), fmt.Sprint(topic.Replicas)})
+			tenants = append(tenants, topic.Tenant)
 		}
-		output.Table(t.out, "", rows)
+		output.Table(t.out, "", withTenantColumn(rows, tenants))
 	}
 	return nil
 }

@@ -57,8 +57,17 @@ func (t *topicDescribe) run(ctx context.Context, name string) error {
 		rows = append(rows, []string{fmt.Sprint(p.Index), orDash(int64(p.Leader)), joinIDs(p.Replicas), joinIDs(p.ISR),
 			orDash(p.Start), orDash(p.Stable), orDash(p.End)})
 	}
+	tenant := nameOwners(ctx, cluster).OwnerOf(name)
 	if t.json() {
-		return errors.Join(append(errs, t.printJSON(map[string]any{"name": name, "partitions": partitions, "configs": configs}))...)
+		described := map[string]any{"name": name, "partitions": partitions, "configs": configs}
+		if tenant != "" {
+			described["tenant"] = tenant
+		}
+		return errors.Join(append(errs, t.printJSON(described))...)
+	}
+	if tenant != "" {
+		t.printLine("topic %s of tenant %s", name, tenant)
+		t.printLine("")
 	}
 	output.Table(t.out, "", rows)
 	if len(configs) > 0 {

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"kaasd/internal/admin"
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/cluster/registry"
@@ -243,4 +244,35 @@ func TestStoredTenantWithFranzGo(t *testing.T) {
 	described, err := kadm.NewClient(client).DescribeBrokerConfigs(t.Context())
 	noErrors(t, err)
 	expectEqual(t, "users", described[0].Configs[0].MaybeValue(), "shop")
+}
+
+func TestTopicsAndGroupsNameTheirTenant(t *testing.T) {
+	onOneAndThreeBrokers(t, func(t *testing.T, brokers int) {
+		f := startTwoTenants(t, brokers, "", withAnonymousSuperUser, func(c *broker.Config) { c.Access.AllowEveryoneIfNoACL = true })
+		f.storeTenants("shop.users=alice;shop.prefix=shop.;shop.namespace=true;bank.users=bob")
+		f.createTopic(alice, "orders")
+		b := f.brokers()[0]
+		operator := dial(t, b.Plain)
+		expectEqual(t, "an outsider's topic", operator.tryCreate("orders", 1).ErrorCode, kafka.NoError)
+		var offsets kadm.Offsets
+		offsets.AddOffset("orders", 0, 0, -1)
+		noErrors(t, kadm.NewClient(f.client(alice)).CommitAllOffsets(t.Context(), "billing", offsets))
+
+		owners := map[string]string{}
+		for _, topic := range getJSON[admin.Topics](t, b, "/v1/topics?brokers=all&search=orders").Topics {
+			owners[topic.Name] = topic.Tenant
+		}
+		for _, group := range getJSON[admin.Groups](t, b, "/v1/groups?brokers=all").Groups {
+			owners[group.Name] = group.Tenant
+		}
+		expectEqual(t, "tenants", fmt.Sprint(owners), "map[orders: shop.billing:shop shop.orders:shop]")
+
+		const info = "kaasd_tenant_info"
+		metrics := scrape(t, b)
+		golden(t, "metrics-tenant-info.txt", metrics.families(info))
+		expectEqual(t, "series of shop", metrics.sum(info, "pool", "shop", "prefix", "shop.", "namespaced", "true"), 1)
+		expectEqual(t, "series of bank", metrics.sum(info, "pool", "bank", "namespaced", "false"), 1)
+		f.storeTenants("bank.users")
+		expectEqual(t, "series after a deletion", scrape(t, b).sum(info), 1)
+	})
 }

@@ -23,6 +23,7 @@ type Group struct {
 	Type     string `json:"type"` // classic, consumer, share or streams
 	Protocol string `json:"protocol_type"`
 	State    string `json:"state"`
+	Tenant   string `json:"tenant,omitempty"` // set only for output
 }
 
 // IsShare reports whether the group has start offsets instead of committed offsets.
@@ -61,7 +62,7 @@ func (c *Cluster) Groups(ctx context.Context) ([]Group, error) {
 	groups := []Group{}
 	for _, g := range listed.Sorted() {
 		kind := cmp.Or(strings.ToLower(g.GroupType), "classic") // brokers before Kafka 3.8 report none
-		groups = append(groups, Group{g.Group, kind, g.ProtocolType, g.State})
+		groups = append(groups, Group{Name: g.Group, Type: kind, Protocol: g.ProtocolType, State: g.State})
 	}
 	return groups, c.RequestError("the request to list groups", err)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/ctxtime"
@@ -145,6 +146,14 @@ func (c *Cluster) waitReachable(ctx context.Context) error {
 }
 
 func (c *Cluster) admin() *kadm.Client { return kadm.NewClient(c.Client) }
+
+// Allows reports whether the client may describe the cluster and perform op on it. It is false
+// if the broker does not say.
+func (c *Cluster) Allows(ctx context.Context, op kmsg.ACLOperation) bool {
+	req := kmsg.DescribeClusterRequest{IncludeClusterAuthorizedOperations: true, EndpointType: 1}
+	resp, err := req.RequestWith(ctx, c.Client)
+	return err == nil && resp.ErrorCode == 0 && resp.ClusterAuthorizedOperations&(1<<op) != 0
+}
 
 // ID returns the cluster ID.
 func (c *Cluster) ID(ctx context.Context) (string, error) {

@@ -15,6 +15,7 @@ type Topic struct {
 	Name       string `json:"name"`
 	Partitions int32  `json:"partitions"`
 	Replicas   int16  `json:"replication_factor"`
+	Tenant     string `json:"tenant,omitempty"` // set only for output
 }
 
 // Topics returns the topics that the client may describe, sorted by name. It omits
@@ -24,7 +25,7 @@ func (c *Cluster) Topics(ctx context.Context) ([]Topic, error) {
 	details, err := c.admin().ListTopics(kadm.WithAuthorizedOps(ctx))
 	topics := []Topic{}
 	for _, d := range details.Sorted() {
-		topics = append(topics, Topic{d.Topic, int32(len(d.Partitions)), int16(d.Partitions.NumReplicas())})
+		topics = append(topics, Topic{Name: d.Topic, Partitions: int32(len(d.Partitions)), Replicas: int16(d.Partitions.NumReplicas())})
 	}
 	return topics, c.RequestError("the request to list topics", err)
 }

@@ -62,6 +62,14 @@ func (s *Set) OfName(name string) *Tenant {
 	return s.prefixes.find(name)
 }
 
+// OwnerOf is OfName for output. It returns the tenant's name, or "".
+func (s *Set) OwnerOf(name string) string {
+	if t := s.OfName(name); t != nil {
+		return t.Name
+	}
+	return ""
+}
+
 // IsSuperUser reports whether a user was passed to NewSet.
 func (s *Set) IsSuperUser(user string) bool { return s != nil && slices.Contains(s.superUsers, user) }
 

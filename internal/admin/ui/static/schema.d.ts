@@ -142,6 +142,7 @@ export interface Connection {
 
 export interface Topic {
   name: string;
+  tenant?: string;
   partitions: number;
   size_bytes: number;
   cleanup_policy: string;
@@ -152,6 +153,7 @@ export interface Topic {
 
 export interface Group {
   name: string;
+  tenant?: string;
   type: string;
   state: string;
   members: number;

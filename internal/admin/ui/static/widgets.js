@@ -6,6 +6,7 @@
 import { h } from "./dom.js";
 import { count, percent, plural, printable, rate } from "./format.js";
 import { span, times } from "./history.js";
+import { tenantLink } from "./links.js";
 
 /** @typedef {"good" | "info" | "warn" | "bad" | ""} Tone */
 /**
@@ -43,6 +44,15 @@ export function name(text) {
   // Long names often differ only at the end, so the middle gives way.
   const parts = [characters.slice(0, -NAME_TAIL), characters.slice(-NAME_TAIL)].map((part) => h("span", {}, part.join("")));
   return h("bdi", { class: "name long", title: printable(text) }, ...parts);
+}
+
+/**
+ * Shows the full name of a topic or group, and links to the stored tenant that owns it.
+ * @param {{name: string, tenant?: string}} item
+ */
+export function ownedName({ name: text, tenant }) {
+  const owner = tenant ? [small("of tenant ", h("a", { href: tenantLink({ pool: tenant }) }, name(tenant)))] : [];
+  return [strong(name(text)), ...owner];
 }
 
 /**

@@ -6,7 +6,7 @@ import { get, ROWS } from "../api.js";
 import { render, valueOf } from "../dom.js";
 import { count } from "../format.js";
 import { record, samples } from "../history.js";
-import { badge, empty, name, rowCount, small, sparkline, strong, table } from "../widgets.js";
+import { badge, empty, name, ownedName, rowCount, small, sparkline, strong, table } from "../widgets.js";
 
 const MAX_TOPICS = 3;
 
@@ -15,7 +15,7 @@ const STATE_TONES = { Stable: "good", Empty: "", Dead: "" };
 
 /** @type {Column<Group>[]} */
 const columns = [
-  { title: "Group", cell: (g) => strong(name(g.name)) },
+  { title: "Group", cell: ownedName },
   { title: "Type", cell: (g) => g.type },
   { title: "State", cell: (g) => badge(g.state, STATE_TONES[g.state] ?? "warn") },
   { title: "Lag trend", cell: (g) => sparkline(samples(["lag", g.name])) },

@@ -6,7 +6,7 @@ import { DIRECTIONS, get, ROWS } from "../api.js";
 import { render, valueOf } from "../dom.js";
 import { bytes, count, duration, rate } from "../format.js";
 import { add, record, samples } from "../history.js";
-import { dim, empty, name, rowCount, sparkline, strong, table } from "../widgets.js";
+import { dim, empty, ownedName, rowCount, sparkline, table } from "../widgets.js";
 
 const COUNTERS = /** @type {const} */ ({ produce: "received_bytes", fetch: "sent_bytes" });
 const RATE_WINDOW_MS = 11_000;
@@ -17,7 +17,7 @@ let recent = [];
 
 /** @type {Column<Topic>[]} */
 const columns = [
-  { title: "Topic", cell: (t) => strong(name(t.name)) },
+  { title: "Topic", cell: ownedName },
   { title: "Trend", cell: (t) => sparkline(add(samples(["topic", "produce", t.name]), samples(["topic", "fetch", t.name]))) },
   { title: "Produce", number: true, cell: (t) => latestRate(["topic", "produce", t.name]) },
   { title: "Fetch", number: true, cell: (t) => latestRate(["topic", "fetch", t.name]) },

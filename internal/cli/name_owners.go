@@ -1,0 +1,37 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/tenantadmin"
+	"kaasd/internal/tenant/stored"
+)
+
+// nameOwners returns the stored tenants for an operator, who may read their keys. For other
+// callers and on other brokers it is empty. It asks first, because brokers log each denial.
+func nameOwners(ctx context.Context, cluster *client.Cluster) (owners *stored.Set) {
+	if !cluster.Allows(ctx, kmsg.ACLOperationDescribeConfigs) {
+		return nil
+	}
+	tenants, _ := tenantadmin.Load(ctx, cluster) // the commands also work without them
+	for name, t := range tenants {
+		owners = owners.With(name, t)
+	}
+	return owners
+}
+
+// withTenantColumn appends a column to a table with a header, unless no row has a tenant.
+func withTenantColumn(rows [][]string, tenants []string) [][]string {
+	if !slices.ContainsFunc(tenants, func(name string) bool { return name != "" }) {
+		return rows
+	}
+	for i, cell := range append([]string{"TENANT"}, tenants...) {
+		rows[i] = append(rows[i], cmp.Or(cell, "-"))
+	}
+	return rows
+}
