@@ -55,6 +55,7 @@ func (m *clusterCompare) run(c *cobra.Command, _ []string) error {
 	}
 	var clusters []*client.Cluster
 	var brokers []string
+	var shared string // a broker that both advertise
 	for _, o := range []client.Options{m.source, m.target} {
 		cluster, err := m.connect(ctx, o)
 		if err != nil {
@@ -68,13 +69,16 @@ func (m *clusterCompare) run(c *cobra.Command, _ []string) error {
 		others := brokers
 		for _, b := range listed {
 			address := fmt.Sprintf("%s:%d", b.Host, b.Port)
-			// A cluster would pass a comparison with itself.
 			if slices.Contains(others, address) {
-				return exit.Usagef("the source and the target both advertise the broker %s", address)
+				shared = address
 			}
 			brokers = append(brokers, address)
 		}
 		clusters = append(clusters, cluster)
+	}
+	// A cluster would pass a comparison with itself.
+	if shared != "" && !compare.InTwoNamespaces(ctx, clusters[0], clusters[1]) {
+		return exit.Usagef("the source and the target both advertise the broker %s", shared)
 	}
 	var shown time.Time
 	comparison := compare.Comparison{Source: clusters[0], Target: clusters[1], Skip: m.skip, Exclude: exclude.MatchString}

@@ -55,13 +55,17 @@ func (a *app) listTenants(_ *client.Cluster, tenants tenantadmin.Tenants) error 
 		a.note("no tenants (create one with kaasd tenant create NAME)")
 		return nil
 	}
-	rows := [][]string{{"TENANT", "USERS", "PREFIX", "PRODUCE", "FETCH", "MAX STORAGE", "MODE"}}
+	rows := [][]string{{"TENANT", "USERS", "PREFIX", "PRODUCE", "FETCH", "MAX STORAGE", "MODE", "NAMESPACE"}}
 	for _, t := range tenants.Sorted() {
 		row := []string{t.Name}
 		for _, key := range []string{"users", "prefix", "produce", "fetch", "max_storage"} {
 			row = append(row, cmp.Or(t.Configs[key], "-"))
 		}
-		rows = append(rows, append(row, cmp.Or(t.Configs["mode"], "enforce")))
+		namespace := "no"
+		if t.Names != nil {
+			namespace = "yes"
+		}
+		rows = append(rows, append(row, cmp.Or(t.Configs["mode"], "enforce"), namespace))
 	}
 	output.Table(a.out, "", rows)
 	return nil

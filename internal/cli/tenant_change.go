@@ -40,9 +40,10 @@ func newTenantCreate(a *app) *cobra.Command {
 		Use:   "create NAME [KEY=VALUE...]",
 		Short: "create a tenant, and a client file for its admin",
 		Long: "Create a tenant. By default it has the users NAME and NAME.*, the admin NAME, and\n" +
-			"the topics, groups and transactional IDs that begin with \"NAME.\". After an\n" +
+			"the topics, groups and transactional IDs that begin with \"NAME.\". With --namespace\n" +
+			"its applications use their own names, and the broker adds that prefix. After an\n" +
 			"interruption, the same command finishes the work.",
-		Example: "  kaasd tenant create shop --produce 20MiB --max-storage 200GiB",
+		Example: "  kaasd tenant create shop --namespace --produce 20MiB --max-storage 200GiB",
 		Args:    atLeastOne("NAME"),
 		RunE:    t.create,
 	}
@@ -63,6 +64,9 @@ func (t *tenantChange) create(c *cobra.Command, args []string) error {
 	}
 	if len(tenant.Admins) == 0 && t.clientProperties != "" {
 		return exit.Usagef("--client-properties needs an admin (name a member with --admins)")
+	}
+	if err := textfile.RejectURL(t.clientProperties); err != nil {
+		return exit.Usagef("--client-properties: %w", err)
 	}
 	cluster, err := t.connect(c.Context(), t.kafka)
 	if err != nil {
@@ -123,7 +127,7 @@ func newTenantSet(a *app) *cobra.Command {
 	t := &tenantChange{app: a}
 	c := &cobra.Command{
 		Use:     "set NAME [KEY=VALUE...]",
-		Short:   "change a tenant's limits, users or prefix",
+		Short:   "change a tenant's limits, users, prefix or namespace",
 		Example: "  kaasd tenant set shop --produce 10MiB --unset max-storage",
 		Args:    atLeastOne("NAME"),
 		RunE:    t.set,
@@ -131,7 +135,7 @@ func newTenantSet(a *app) *cobra.Command {
 	t.bind(c)
 	addTenantKeyFlags(c)
 	c.Flags().StringSliceVar(&t.unset, "unset", nil, "keys to remove")
-	completeFlag(c, "unset", settableTenantKeys()...)
+	completeFlag(c, "unset", tenantKeyNames()...)
 	return c
 }
 
@@ -238,6 +242,7 @@ func (t *tenantChange) applyChanges(ctx context.Context, cluster *client.Cluster
 	keys := []tenantadmin.KeyChange{}
 	for _, change := range changes {
 		keys = append(keys, change.Keys()...)
+		t.noteChangedNames(change)
 	}
 	if t.options.DryRun {
 		defer t.note("not applied: --dry-run")

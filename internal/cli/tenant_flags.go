@@ -11,12 +11,9 @@ import (
 	"kaasd/internal/textfile"
 )
 
-// settableTenantKeys returns the names of the keys that have a flag.
-func settableTenantKeys() (names []string) {
+func tenantKeyNames() (names []string) {
 	for _, key := range stored.Keys {
-		if key.Name != stored.KeyNamespace {
-			names = append(names, key.Name)
-		}
+		names = append(names, key.Name)
 	}
 	return names
 }
@@ -39,20 +36,21 @@ func (f *repeatedFlag) Set(text string) error {
 func (f *repeatedFlag) Type() string { return "string" }
 
 func addTenantKeyFlags(c *cobra.Command) {
-	for _, name := range settableTenantKeys() {
-		key, _ := stored.FindKey(stored.Keys, name)
-		c.Flags().Var(&repeatedFlag{}, tenantFlag(name), key.Doc)
+	for _, key := range stored.Keys {
+		if key.Name == stored.KeyNamespace {
+			c.Flags().Bool(key.Name, false, "hide the prefix from members, who then see a cluster of their own")
+			continue
+		}
+		c.Flags().Var(&repeatedFlag{}, tenantFlag(key.Name), key.Doc)
 	}
-	c.Flags().Bool(stored.KeyNamespace, false, "")
-	c.Flag(stored.KeyNamespace).Hidden = true
 	completeFlag(c, stored.KeyAccess, stored.AccessFull, stored.AccessACL)
 	completeFlag(c, "mode", "enforce", "observe")
 }
 
 // findTenantKey accepts the name of a key or of its flag.
 func findTenantKey(name string) (string, error) {
-	key, known := strings.ReplaceAll(name, "-", "_"), settableTenantKeys()
-	if !slices.Contains(known, key) && key != stored.KeyNamespace {
+	key, known := strings.ReplaceAll(name, "-", "_"), tenantKeyNames()
+	if !slices.Contains(known, key) {
 		return "", exit.Usagef("unknown tenant key %q%s", name, textfile.DidYouMean(key, known, "known: "+strings.Join(known, ", ")))
 	}
 	return key, nil
@@ -61,11 +59,13 @@ func findTenantKey(name string) (string, error) {
 // tenantKeys returns the keys that flags and KEY=VALUE arguments set.
 func (a *app) tenantKeys(c *cobra.Command, args []string) (map[string]string, error) {
 	given := map[string][]string{}
-	for _, name := range settableTenantKeys() {
-		given[name] = c.Flag(tenantFlag(name)).Value.(*repeatedFlag).values
-	}
-	if f := c.Flag(stored.KeyNamespace); f.Changed {
-		given[f.Name] = []string{f.Value.String()}
+	for _, name := range tenantKeyNames() {
+		f := c.Flag(tenantFlag(name))
+		if repeated, ok := f.Value.(*repeatedFlag); ok {
+			given[name] = repeated.values
+		} else if f.Changed {
+			given[name] = []string{f.Value.String()}
+		}
 	}
 	for _, arg := range args {
 		name, value, ok := strings.Cut(arg, "=")

@@ -11,7 +11,7 @@ import (
 	"kaasd/internal/kafka"
 )
 
-// This file holds what the commands for users and quotas say about a user's tenant.
+// This file holds what commands say about a user's tenant, and about a change to one.
 
 // noteTenantLimits names the limits that the user of an entity shares with its tenant. They are
 // no client quotas, so the quota APIs do not list them.
@@ -36,6 +36,21 @@ func (a *app) noteTenantLimits(ctx context.Context, cluster *client.Cluster, e c
 		}
 		a.noteOnce(fmt.Sprintf("note: user %s %s (kaasd tenant describe %s shows its use, and who is throttled)",
 			*component.Name, relation, t.Name))
+	}
+}
+
+// noteChangedNames warns when running applications must use other names after a change.
+func (a *app) noteChangedNames(change tenantadmin.Change) {
+	old, next := change.Old, change.New
+	switch {
+	case old == nil || old.Names.Prefix() == next.Names.Prefix():
+	case next.Names == nil:
+		a.note("note: members of %s must now use the full names of topics, groups and transactional IDs", next.Name)
+	case old.Names == nil:
+		a.note(`note: members of %s must now write "orders" for the topic %sorders, and likewise for groups and transactional IDs`,
+			next.Name, next.Prefix)
+	default:
+		a.note("note: nothing is renamed, so members of %s now see what begins with %q instead of %q", next.Name, next.Prefix, old.Prefix)
 	}
 }
 

@@ -117,6 +117,8 @@ func TestTenantCommandsRejectBadInputAndChangeNothing(t *testing.T) {
 		{create + "bank --produce 1MiB produce=2MiB", exit.Usage, "more than once"},
 		{create + "bank prodcue=1MiB", exit.Usage, "did you mean"},
 		{create + "bank --namespace --prefix=", exit.Usage, "a namespace needs a prefix"},
+		{create + "bank namespace=maybe", exit.Usage, "expected true or false"},
+		{"tenant create bank --client-properties s3://bucket/bank.properties", exit.Usage, "looks like a URL"},
 		{create + "bank --admins bob", exit.Usage, "is not a member"},
 		{create + "bank --admins=", exit.Usage, "needs an admin"},
 		{create + "bank --users bank,shop.a", exit.Rejected, `overlaps "shop\.\*"`},

@@ -115,7 +115,7 @@ func (c *Comparison) RecordsRead() int64 { return c.read }
 func (c *Comparison) identity(ctx context.Context) {
 	source, err := c.Source.ID(ctx)
 	target, targetErr := c.Target.ID(ctx)
-	if !c.failed("identity", err, targetErr) && source == target {
+	if !c.failed("identity", err, targetErr) && source == target && !InTwoNamespaces(ctx, c.Source, c.Target) {
 		c.add(Unchecked, "identity", "both addresses have the cluster ID %q (if they are two clusters, pass --skip identity)", source)
 	}
 }

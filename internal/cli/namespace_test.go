@@ -1,0 +1,160 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/spf13/cobra"
+
+	"kaasd/internal/cli/exit"
+)
+
+// commandsOfATeam work on an empty cluster. Those that begin with "!" fail.
+var commandsOfATeam = []string{
+	"topic list", "group list", "acl list",
+	"topic create orders old --partitions 1 --config retention.ms=3600000", "! topic create orders", "! topic create a/b",
+	"topic produce orders", "topic produce orders --key k", "! topic produce missing",
+	"topic alter orders --partitions 2 --config segment.ms=3600000 --delete-config retention.ms --yes",
+	"! topic alter orders --config unknown=1 --yes", "! topic alter orders --partitions 1 --yes",
+	"topic list -o json", "topic describe orders --all-configs", "topic describe orders -o json", "! topic describe missing",
+	"topic consume orders --group billing", "topic consume orders --follow --max-records 1 --group audit", "! topic consume missing",
+	"group reset billing --to earliest --yes", "group reset queue --share --topic orders --to 1 --yes",
+	"group list", "group list -o json", "group describe", "group describe billing -o json", "! group describe missing",
+	"group delete audit --dry-run", "group delete audit queue --yes", "! group delete audit --yes",
+	"topic trim orders --to 1 --partition 0 --yes", "topic delete old --dry-run", "topic delete old --yes", "! topic delete old --yes",
+	"acl add --user app --producer --consumer --topic orders --group billing --transactional-id tx",
+	"acl add --user audit --consumer --topic * --group *", "acl add --user etl --full-access etl.",
+	"acl list", "acl list --topic orders -o json", "acl remove --user audit --yes", "acl remove --topic orders --yes",
+	"! acl remove --user audit --yes", "acl list", "topic list", "group describe",
+}
+
+// transcript runs commandsOfATeam and returns their output.
+func (b sharedBroker) transcript() (lines []string) {
+	b.t.Helper()
+	for _, line := range commandsOfATeam {
+		command, fails := strings.CutPrefix(line, "! ")
+		code, output := b.run(command)
+		if (code != exit.OK) != fails {
+			b.t.Errorf("%s: got exit %d: %s", line, code, output)
+		}
+		lines = append(lines, line)
+		lines = append(lines, strings.Split(strings.ReplaceAll(output, b.address, "BROKER"), "\n")...)
+	}
+	return lines
+}
+
+func TestMemberGetsTheOutputOfAPrivateCluster(t *testing.T) {
+	t.Parallel()
+	for _, parent := range []*cobra.Command{newTopic(&app{}), newGroup(&app{}), newACL(&app{})} {
+		for _, c := range parent.Commands() {
+			if !slices.ContainsFunc(commandsOfATeam, func(line string) bool { return strings.HasPrefix(line, c.CommandPath()) }) {
+				t.Errorf("commandsOfATeam lacks %s", c.CommandPath())
+			}
+		}
+	}
+	want := startShared(t).transcript()
+	b := startShared(t)
+	b.must("topic create missing")
+	for _, name := range []string{"shop", "bank"} { // the second has a neighbor with the same names
+		if diff := cmp.Diff(want, b.createTenant(name, "--namespace").transcript()); diff != "" {
+			t.Errorf("%s (-private +namespace):\n%s", name, diff)
+		}
+	}
+}
+
+func TestCompareWithANamespace(t *testing.T) {
+	t.Parallel()
+	private, b := startShared(t), startShared(t)
+	shop, bank := b.createTenant("shop", "--namespace"), b.createTenant("bank", "--namespace")
+	from := func(source sharedBroker) string {
+		return "cluster compare --skip timestamps --from-bootstrap " + source.address + " --from-command-config " + source.login
+	}
+	for _, each := range []sharedBroker{private, shop} {
+		each.must("topic create orders")
+		each.must("topic produce orders")
+		each.must("topic consume orders --group billing")
+		each.must("acl add --user shop.app --consumer --topic * --group billing")
+		each.must("quota set --user shop.app produce=1MiB")
+	}
+	const same = `(?s)gaps: 0, unchecked: 0\n.*records read from both clusters: 2`
+	const empty = `topic orders: is missing\ngaps: 5, unchecked: 0`
+	shop.want(from(private), same)
+	private.want(from(shop), same)
+	bank.wantError(from(private), exit.Failed, empty)
+
+	// Two namespaces of one broker are two clusters. One namespace is not, with any login.
+	bank.wantError(from(shop), exit.Failed, empty)
+	shop.wantError(from(shop.addUser("shop.app")), exit.Usage, "both advertise")
+	b.wantError(from(b), exit.Usage, "both advertise")
+}
+
+func TestOperatorSeesFullNamesWithTheirTenant(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	b.must("topic create public")
+	b.must("group reset outside --topic public --to 0 --yes")
+	b.wantWithout("topic list", "TENANT")
+	shop := b.createTenant("shop", "--namespace")
+	shop.must("topic create orders")
+	shop.must("group reset billing --topic orders --to 0 --yes")
+	b.createTenant("bank", "--prefix b-").must("topic create b-orders")
+
+	b.want("topic list", `REPLICAS +TENANT\nb-orders .* bank\npublic .* -\nshop\.orders .* shop\n`)
+	b.want("topic list -o json", `"name":"public"[^}]*"replication_factor":1}`, `"name":"shop.orders"[^}]*"tenant":"shop"}`)
+	b.want("topic describe shop.orders", `^topic shop\.orders of tenant shop\n`)
+	b.want("topic describe shop.orders -o json", `"tenant":"shop"`)
+	b.wantWithout("topic describe public -o json", "tenant")
+	b.want("group list", `STATE +TENANT\noutside .* -\nshop\.billing .* shop\n`)
+	b.want("group describe", `group outside: `, `group shop\.billing of tenant shop: `, `shop\.orders +0`)
+	b.want("group describe shop.billing -o json", `"tenant":"shop"`)
+
+	// An outsider with whom the tenant shares a topic may not read its keys.
+	shop.must("acl add --user guest --operation describe --topic orders")
+	b.addUser("guest").want("topic list", `REPLICAS\nshop\.orders +1 +1\n$`)
+}
+
+func TestLifeOfATenantWithANamespace(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	b.want("tenant create --help", `--namespace +hide`)
+	b.want("tenant set --help", `--namespace +hide`)
+	shop, bank := b.createTenant("shop", "--namespace"), b.createTenant("bank", "")
+	for member, prefix := range map[sharedBroker]string{shop: "", bank: "bank."} {
+		member.must("topic create " + prefix + "orders")
+		member.must("topic produce " + prefix + "orders")
+		member.must("topic consume " + prefix + "orders --group " + prefix + "billing")
+	}
+	shop.must("acl add --user guest --operation read --topic *")
+	shop.addUser("shop.app").want("topic consume orders", "record")
+	shop.want("tenant describe", `namespace +true`, `partitions +1`, `shop\.app`)
+	b.want("tenant list", `NAMESPACE\nbank .* no\nshop .* yes\n`)
+
+	// A tenant with prefixed names becomes a namespace without a copy, and can go back.
+	b.want("tenant set bank --namespace", `bank +namespace +- +true`, `members of bank must now write "orders" for the topic bank\.orders`)
+	bank.want("group describe billing", `orders +0 +1 +1 +0`)
+	bank.wantError("topic create bank.more", exit.Rejected, "begins with the tenant's prefix")
+	for _, off := range []string{"--namespace=false", "--unset namespace"} {
+		b.must("tenant set bank namespace=true")
+		b.want("tenant set bank "+off, `members of bank must now use the full names`)
+		bank.want("topic consume bank.orders", "record")
+	}
+
+	b.must("tenant set bank --namespace")
+	b.want("tenant set bank --prefix b.", `members of bank now see what begins with "b\." instead of "bank\."`)
+	bank.want("topic list", "no topics")
+
+	file := filepath.Join(b.dir, "tenants.yaml")
+	b.check(os.WriteFile(file, []byte(b.must("tenant export")), 0o600))
+	b.want("tenant apply "+file, "no changes")
+	b.want("tenant delete shop --delete-data --yes", `topic +shop\.orders`, `group +shop\.billing`, `acl .*guest`, "deleted tenant shop")
+	for _, command := range []string{"tenant list", "topic list", "group list", "acl list"} {
+		b.wantWithout(command, "shop")
+	}
+	b.want("tenant apply "+file, `shop +namespace +- +true`)
+	b.addUser("shop").must("topic create orders")
+	b.want("topic list", `shop\.orders`)
+}
