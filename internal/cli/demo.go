@@ -29,7 +29,7 @@ type demoCommand struct {
 
 func newDemo(a *app) *cobra.Command {
 	d := &demoCommand{app: a}
-	c := &cobra.Command{Use: "demo", Short: "start a temporary broker, throttle two producers and measure their rates", Args: noArgs, RunE: d.run}
+	c := &cobra.Command{Use: "demo", Short: "start a temporary broker, show two namespaces, and throttle two producers", Args: noArgs, RunE: d.run}
 	c.Flags().DurationVar(&d.duration, "duration", 10*time.Second, "how long to produce")
 	c.Flags().StringVar(&d.produce, "produce", "2MiB", "produce quota of the user bob, in bytes per second")
 	c.Flags().BoolVar(&d.keep, "keep", false, "keep the broker running until Ctrl-C")
@@ -56,8 +56,16 @@ func (d *demoCommand) run(c *cobra.Command, _ []string) error {
 		if d.serve {
 			return d.serveTenants(ctx, running)
 		}
+		namespaces, err := running.VisitNamespaces(ctx)
+		if err != nil {
+			return err
+		}
 		if !d.json() {
 			d.printLine("broker       %s (SASL_PLAINTEXT)   http %s", running.Address, running.HTTPAddress)
+			d.printLine("namespaces   shop and bank each write to a topic orders (kaasd tenant create NAME --namespace)")
+			d.printLine("")
+			demo.WriteNamespaces(d.out, namespaces)
+			d.printLine("")
 			d.printLine("credentials  embedded: alice produce %s (base), bob and carol no quota", clientquota.Produce.Format(demo.BaseLimit))
 			d.printLine("override     user bob produce %s, set with AlterClientQuotas", clientquota.Produce.Format(limit))
 			d.printLine("")
@@ -66,7 +74,7 @@ func (d *demoCommand) run(c *cobra.Command, _ []string) error {
 		if err != nil {
 			return err
 		}
-		err = d.printResults(results, time.Since(start))
+		err = d.printResults(results, namespaces, time.Since(start))
 		if d.keep {
 			err = errors.Join(err, d.waitForInterrupt(ctx, running))
 		}
@@ -75,7 +83,7 @@ func (d *demoCommand) run(c *cobra.Command, _ []string) error {
 }
 
 func (d *demoCommand) serveTenants(ctx context.Context, running *demo.Demo) error {
-	properties, err := running.WriteClientProperties()
+	logins, err := running.WriteLogins()
 	if err != nil {
 		return err
 	}
@@ -83,7 +91,7 @@ func (d *demoCommand) serveTenants(ctx context.Context, running *demo.Demo) erro
 	if d.json() {
 		err = d.printJSON(map[string]any{
 			"ui": endpoint + "/ui/", "http": endpoint, "bootstrap_server": running.Address,
-			"command_config": properties, "policy_file": running.PolicyFile, "tenants": running.Tenants(),
+			"command_config": logins.Bob, "policy_file": running.PolicyFile, "tenants": running.Tenants(), "namespaces": logins.Teams,
 		})
 		return errors.Join(err, running.Serve(ctx))
 	}
@@ -95,14 +103,22 @@ func (d *demoCommand) serveTenants(ctx context.Context, running *demo.Demo) erro
 	d.printLine("")
 	d.printLine("web UI   %s/ui/", endpoint)
 	d.printLine("watch    kaasd quota top --http %s", endpoint)
-	d.printLine("change   kaasd quota set --user bob produce=1MiB --bootstrap-server %s --command-config %s", running.Address, textfile.ShellQuote(properties))
+	d.printLine("change   kaasd quota set --user bob produce=1MiB %s", loginFlags(running, logins.Bob))
+	for _, team := range logins.Teams {
+		d.printLine("as %-4s  kaasd topic list %s", team.Tenant, loginFlags(running, team.Path))
+	}
 	d.printLine("policy   %s", running.PolicyFile)
 	d.note("Ctrl-C stops the broker and deletes its data.")
 	return running.Serve(ctx)
 }
 
-// printResults returns an error for each measurement that contradicts its quota.
-func (d *demoCommand) printResults(results []demo.Result, elapsed time.Duration) error {
+func loginFlags(running *demo.Demo, path string) string {
+	return fmt.Sprintf("--bootstrap-server %s --command-config %s", running.Address, textfile.ShellQuote(path))
+}
+
+// printResults returns an error for each measurement that contradicts its quota, and for each
+// team that has seen more or less than its own.
+func (d *demoCommand) printResults(results []demo.Result, namespaces []demo.Namespace, elapsed time.Duration) error {
 	var failures []error
 	for _, r := range results {
 		if !r.OK {
@@ -110,8 +126,11 @@ func (d *demoCommand) printResults(results []demo.Result, elapsed time.Duration)
 		}
 	}
 	err := errors.Join(failures...)
+	for _, n := range namespaces {
+		err = errors.Join(err, n.Check())
+	}
 	if d.json() {
-		return errors.Join(err, d.printJSON(map[string]any{"users": results, "ok": err == nil, "seconds": elapsed.Seconds()}))
+		return errors.Join(err, d.printJSON(map[string]any{"users": results, "namespaces": namespaces, "ok": err == nil, "seconds": elapsed.Seconds()}))
 	}
 	demo.WriteTable(d.out, results)
 	fmt.Fprintf(d.out, "\n%d of %d as expected in %.1f s\n", len(results)-len(failures), len(results), elapsed.Seconds())
@@ -119,12 +138,14 @@ func (d *demoCommand) printResults(results []demo.Result, elapsed time.Duration)
 }
 
 func (d *demoCommand) waitForInterrupt(ctx context.Context, running *demo.Demo) error {
-	path, err := running.WriteClientProperties()
+	logins, err := running.WriteLogins()
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(d.err, "\nThe broker runs until Ctrl-C. To connect as bob:\n  kaasd quota describe --bootstrap-server %s --command-config %s\n",
-		running.Address, path)
+	fmt.Fprintf(d.err, "\nThe broker runs until Ctrl-C. To connect as bob:\n  kaasd quota describe %s\n", loginFlags(running, logins.Bob))
+	for _, team := range logins.Teams {
+		fmt.Fprintf(d.err, "In the namespace of %s:\n  kaasd topic consume orders %s\n", team.Tenant, loginFlags(running, team.Path))
+	}
 	<-ctx.Done()
 	return nil
 }

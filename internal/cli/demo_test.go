@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"kaasd/internal/cli/demo"
 	"kaasd/internal/cli/exit"
 )
 
@@ -22,7 +23,12 @@ func TestDemoServesTenantsUntilCanceled(t *testing.T) {
 		defer w.Close()
 		done <- Run(ctx, []string{"demo", "--serve", "-o", "json"}, Options{Stdout: w, Stderr: os.Stderr})
 	}()
-	var started struct{ UI, HTTP string }
+	var started struct {
+		UI, HTTP   string
+		Address    string `json:"bootstrap_server"`
+		Bob        string `json:"command_config"`
+		Namespaces []demo.TeamLogin
+	}
 	if err := json.NewDecoder(r).Decode(&started); err != nil || started.UI != started.HTTP+"/ui/" {
 		t.Fatalf("got %+v, %v; want the address of the UI", started, err)
 	}
@@ -38,6 +44,15 @@ func TestDemoServesTenantsUntilCanceled(t *testing.T) {
 			t.Fatalf("got\n%swant %s", got, want)
 		}
 		got = mustRun(t, nil, "quota", "top", "--sort", "user", "--interval", "100ms", "--http", started.HTTP)
+	}
+	bob := sharedBroker{t: t, address: started.Address, login: started.Bob}
+	bob.must("quota set --user bob produce=1MiB")
+	bob.want("topic list", `bank\.orders .* bank\n`, `demo-alice .* -\n`, `shop\.orders .* shop\n`)
+	if len(started.Namespaces) != 2 {
+		t.Errorf("got the namespaces %v, want two", started.Namespaces)
+	}
+	for _, team := range started.Namespaces {
+		sharedBroker{t: t, address: started.Address, login: team.Path}.want("topic list", `^TOPIC .*\norders +1 +1\n$`)
 	}
 	cancel()
 	if code := <-done; code != exit.OK {

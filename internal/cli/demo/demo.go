@@ -1,6 +1,7 @@
 // Package demo implements kaasd demo. It starts a temporary broker in this process
 // and measures the produce rate of three users: alice has a quota from the
 // credentials file, bob has one set through the Kafka API, and carol has none.
+// Two more users, shop and bank, each have a namespace with a topic of the same name.
 package demo
 
 import (
@@ -18,7 +19,6 @@ import (
 
 	"kaasd/internal/admin"
 	"kaasd/internal/broker"
-	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/config"
 	"kaasd/internal/credstore"
@@ -45,6 +45,7 @@ type Demo struct {
 	topicConfigs      map[string]*string
 	dir               string
 	alice, bob, carol *user
+	teams             []*user // each in a namespace
 }
 
 // Run starts the broker, sets up users, quotas and topics, and calls use. It then
@@ -56,6 +57,7 @@ func Run(ctx context.Context, o Options, log *zap.Logger, use func(*Demo) error)
 	}
 	defer os.RemoveAll(dir)
 	d := &Demo{dir: dir, alice: newUser("alice", "base", BaseLimit), bob: newUser("bob", "override", o.OverrideLimit), carol: newUser("carol", "", 0)}
+	d.teams = []*user{newTeam("shop"), newTeam("bank")}
 	config := d.brokerConfig(o.Build)
 	if err := credstore.Edit(config.CredentialsFile, true, d.addUsers); err != nil {
 		return err
@@ -96,7 +98,10 @@ func interrupted(ctx context.Context, err error) error {
 	return err
 }
 
+// users returns those whose rate is measured.
 func (d *Demo) users() []*user { return []*user{d.alice, d.bob, d.carol} }
+
+func (d *Demo) allUsers() []*user { return append(d.users(), d.teams...) }
 
 func (d *Demo) brokerConfig(build admin.Build) broker.Config {
 	c := config.Default()
@@ -106,11 +111,16 @@ func (d *Demo) brokerConfig(build admin.Build) broker.Config {
 	c.Listeners = []server.Listener{{Name: "SASL_PLAINTEXT", Protocol: server.SASLPlaintext, Address: "127.0.0.1:0", Host: "127.0.0.1"}}
 	c.HTTP.Listen = "127.0.0.1:0"
 	c.Properties["group.initial.rebalance.delay.ms"] = "0" // for consumers that connect under --keep or --serve
+	// Namespaces need an authorizer. It restricts no user outside them.
+	c.Access = config.Access{Enabled: true, AllowEveryoneIfNoACL: true}
+	for _, u := range d.users() {
+		c.Access.SuperUsers = append(c.Access.SuperUsers, kafka.User(u.name).String())
+	}
 	return c
 }
 
 func (d *Demo) addUsers(doc *credstore.Document) error {
-	for _, u := range d.users() {
+	for _, u := range d.allUsers() {
 		credential, err := credstore.NewScram(kafka.ScramSHA512, u.password)
 		if err != nil {
 			return err
@@ -126,7 +136,7 @@ func (d *Demo) addUsers(doc *credstore.Document) error {
 	return nil
 }
 
-// setUp sets bob's quota and creates a topic for each user.
+// setUp sets bob's quota, and creates the namespaces and a topic for each user.
 func (d *Demo) setUp(ctx context.Context) error {
 	c, err := d.carol.dial(ctx, d.Address)
 	if err != nil {
@@ -140,8 +150,11 @@ func (d *Demo) setUp(ctx context.Context) error {
 	if err := c.AlterQuota(ctx, override, false); err != nil {
 		return err
 	}
-	for _, u := range d.users() {
-		if err := c.CreateTopic(ctx, client.Topic{Name: u.topic(), Partitions: 1, Replicas: 1}, d.topicConfigs); err != nil {
+	if err := d.createNamespaces(ctx, c); err != nil {
+		return err
+	}
+	for _, u := range d.allUsers() {
+		if err := u.createTopic(ctx, d.Address, d.topicConfigs); err != nil {
 			return err
 		}
 	}
@@ -168,12 +181,36 @@ func (d *Demo) Measure(ctx context.Context, duration time.Duration) ([]Result, e
 	return results, nil
 }
 
-// WriteClientProperties writes a --command-config file for bob and returns its path.
-func (d *Demo) WriteClientProperties() (string, error) {
+// Logins holds the paths of --command-config files.
+type Logins struct {
+	Bob   string      // sees all names
+	Teams []TeamLogin // each sees its namespace
+}
+
+// TeamLogin is the client file of a tenant with a namespace.
+type TeamLogin struct {
+	Tenant string `json:"tenant"`
+	Path   string `json:"command_config"`
+}
+
+// WriteLogins writes the client files of bob and the teams.
+func (d *Demo) WriteLogins() (logins Logins, err error) {
+	for _, team := range d.teams {
+		path, err := d.writeLogin(team)
+		if err != nil {
+			return logins, err
+		}
+		logins.Teams = append(logins.Teams, TeamLogin{team.name, path})
+	}
+	logins.Bob, err = d.writeLogin(d.bob)
+	return logins, err
+}
+
+func (d *Demo) writeLogin(u *user) (string, error) {
 	const template = `security.protocol=SASL_PLAINTEXT
 sasl.mechanism=SCRAM-SHA-512
 sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=%q password=%q;
 `
-	path := filepath.Join(d.dir, "bob.properties")
-	return path, os.WriteFile(path, fmt.Appendf(nil, template, d.bob.name, d.bob.password), 0o600)
+	path := filepath.Join(d.dir, u.name+".properties")
+	return path, os.WriteFile(path, fmt.Appendf(nil, template, u.name, u.password), 0o600)
 }

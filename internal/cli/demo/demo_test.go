@@ -44,3 +44,17 @@ func TestResultCheck(t *testing.T) {
 		}
 	}
 }
+
+func TestNamespaceCheck(t *testing.T) {
+	topics, read, stored := []string{"orders"}, []string{"order from shop"}, []string{"shop.orders"}
+	for _, n := range []Namespace{
+		{"shop", topics, read, stored, true},
+		{"shop", append(topics, "demo-bob"), read, stored, false},
+		{"shop", topics, append(read, "order from bank"), stored, false},
+		{"shop", topics, read, nil, false},
+	} {
+		if err := n.Check(); (err == nil) != n.OK {
+			t.Errorf("%+v: got %v", n, err)
+		}
+	}
+}

@@ -55,17 +55,21 @@ func (r Result) check() string {
 func WriteTable(w io.Writer, results []Result) {
 	rows := [][]string{{"USER", "QUOTA", "SOURCE", "LIMIT", "MEASURED", "THROTTLED", "ok"}}
 	for _, r := range results {
-		limit, throttled, ok := "-", "0 s", "no"
+		limit, throttled := "-", "0 s"
 		if r.Limit > 0 {
 			limit = bytesize.Approx(r.Limit) + "/s"
 		}
 		if r.ThrottledSeconds > 0 {
 			throttled = fmt.Sprintf("%.1f s", r.ThrottledSeconds)
 		}
-		if r.OK {
-			ok = "yes"
-		}
-		rows = append(rows, []string{r.User, r.Quota, cmp.Or(r.Source, "-"), limit, bytesize.Approx(r.Measured) + "/s", throttled, ok})
+		rows = append(rows, []string{r.User, r.Quota, cmp.Or(r.Source, "-"), limit, bytesize.Approx(r.Measured) + "/s", throttled, yesOrNo(r.OK)})
 	}
 	output.Table(w, "  ", rows)
+}
+
+func yesOrNo(ok bool) string {
+	if ok {
+		return "yes"
+	}
+	return "no"
 }

@@ -46,7 +46,7 @@ func (d *Demo) Tenants() []Tenant {
 	tenant := func(u *user, clientID string, rate int64, phase time.Duration, behavior string) Tenant {
 		return Tenant{u.name, clientID, behavior, u, rate, phase}
 	}
-	return []Tenant{
+	tenants := []Tenant{
 		tenant(d.alice, "checkout", 400<<10, 0, "stays below its user quota"),
 		tenant(d.bob, "log-shipper", saturating, 0, "is throttled by its user quota"),
 		tenant(d.carol, "etl-orders", saturating, 20*time.Second, "runs for 20 s, then pauses for 20 s"),
@@ -54,6 +54,11 @@ func (d *Demo) Tenants() []Tenant {
 		tenant(d.carol, "metrics-agent", 600<<10, 0, "exceeds a limit in observe mode"),
 		tenant(d.alice, "reports", 0, 0, "uses a new group for each report, until max_groups rejects it"),
 	}
+	for _, team := range d.teams {
+		behavior := fmt.Sprintf("writes to %s in its namespace, which is stored as %s.%[1]s", team.topic, team.name)
+		tenants = append(tenants, tenant(team, "storefront", 100<<10, 0, behavior))
+	}
+	return tenants
 }
 
 func (d *Demo) configureServe(c *broker.Config) error {
@@ -62,7 +67,7 @@ func (d *Demo) configureServe(c *broker.Config) error {
 	return os.WriteFile(d.PolicyFile, policy, 0o600)
 }
 
-// Serve runs the tenants and one consumer group until ctx is canceled.
+// Serve runs the tenants until ctx is canceled, and a group "billing" for alice and in each namespace.
 func (d *Demo) Serve(ctx context.Context) error {
 	clients, running := errgroup.WithContext(ctx)
 	for _, t := range d.Tenants() {
@@ -72,11 +77,13 @@ func (d *Demo) Serve(ctx context.Context) error {
 		}
 		clients.Go(func() error { return run(running, d.Address) })
 	}
-	clients.Go(func() error {
-		consumer := perf.Consumer{Options: perf.Options{Topic: d.alice.topic(), Interval: time.Second}, Follow: true}
-		_, err := consumer.Run(running, d.alice.dialer(d.Address, kgo.ClientID("billing"), kgo.ConsumerGroup("billing")))
-		return err
-	})
+	for _, u := range append([]*user{d.alice}, d.teams...) {
+		clients.Go(func() error {
+			consumer := perf.Consumer{Options: perf.Options{Topic: u.topic, Interval: time.Second}, Follow: true}
+			_, err := consumer.Run(running, u.dialer(d.Address, kgo.ClientID("billing"), kgo.ConsumerGroup("billing")))
+			return err
+		})
+	}
 	if err := clients.Wait(); ctx.Err() == nil {
 		return err
 	}
@@ -85,7 +92,7 @@ func (d *Demo) Serve(ctx context.Context) error {
 
 func (t Tenant) produce(ctx context.Context, address string) error {
 	producer := perf.Producer{
-		Options:    perf.Options{Topic: t.user.topic(), Duration: t.phase, Interval: time.Second},
+		Options:    perf.Options{Topic: t.user.topic, Duration: t.phase, Interval: time.Second},
 		RecordSize: recordSize, BatchSize: batchSize, Rate: t.rate,
 	}
 	for ctx.Err() == nil {
@@ -105,7 +112,7 @@ func (t Tenant) createGroups(ctx context.Context, address string) error {
 	}
 	defer c.Close()
 	var offsets kadm.Offsets
-	offsets.AddOffset(t.user.topic(), 0, 0, -1)
+	offsets.AddOffset(t.user.topic, 0, 0, -1)
 	for i := 0; ctxtime.Sleep(ctx, time.Second); i++ {
 		// A rejection is an error of the partition, and is what this tenant shows.
 		if _, err := kadm.NewClient(c.Client).CommitOffsets(ctx, fmt.Sprint("report-", i%maxReportGroups), offsets); err != nil {

@@ -26,6 +26,7 @@ const (
 // user is a client of the demo and its measurements.
 type user struct {
 	name, password string
+	topic          string
 	source         string  // of the quota: base, override or empty
 	limit          float64 // bytes per second; 0 without a quota
 
@@ -35,10 +36,8 @@ type user struct {
 }
 
 func newUser(name, source string, limit float64) *user {
-	return &user{name: name, password: rand.Text(), source: source, limit: limit}
+	return &user{name: name, password: rand.Text(), topic: "demo-" + name, source: source, limit: limit}
 }
-
-func (u *user) topic() string { return "demo-" + u.name }
 
 func (u *user) dial(ctx context.Context, address string, opts ...kgo.Opt) (*client.Cluster, error) {
 	auth := scram.Auth{User: u.name, Pass: u.password}
@@ -46,9 +45,18 @@ func (u *user) dial(ctx context.Context, address string, opts ...kgo.Opt) (*clie
 	return client.Dial(ctx, address, append(defaults, opts...)...)
 }
 
+func (u *user) createTopic(ctx context.Context, address string, configs map[string]*string) error {
+	c, err := u.dial(ctx, address)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return c.CreateTopic(ctx, client.Topic{Name: u.topic, Partitions: 1, Replicas: 1}, configs)
+}
+
 // produce sends records as fast as the broker accepts them.
 func (u *user) produce(ctx context.Context, address string, duration time.Duration) error {
-	c, err := u.dial(ctx, address, kgo.WithHooks(&u.meter), kgo.DefaultProduceTopic(u.topic()),
+	c, err := u.dial(ctx, address, kgo.WithHooks(&u.meter), kgo.DefaultProduceTopic(u.topic),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(batchSize), kgo.MaxBufferedRecords(maxBuffered))
 	if err != nil {
 		return err
@@ -76,7 +84,7 @@ func (u *user) produce(ctx context.Context, address string, duration time.Durati
 
 // consume reads the topic until it has seen every acknowledged record.
 func (u *user) consume(ctx context.Context, address string) error {
-	c, err := u.dial(ctx, address, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{u.topic(): {0: kgo.NewOffset().AtStart()}}))
+	c, err := u.dial(ctx, address, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{u.topic: {0: kgo.NewOffset().AtStart()}}))
 	if err != nil {
 		return err
 	}
