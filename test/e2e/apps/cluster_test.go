@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
 
 	"kaasd/test/harness"
 )
@@ -34,12 +35,14 @@ type cluster struct {
 	t       *testing.T
 	address string
 	binary  string // of kaasd, for run
+	login   string // path of a client file, or empty
+	sasl    []sasl.Mechanism
 	client  *kgo.Client
 	admin   *kadm.Client
 }
 
-func newCluster(t *testing.T, address string) *cluster {
-	c := &cluster{t: t, address: address}
+func newCluster(t *testing.T, address string, mechanisms ...sasl.Mechanism) *cluster {
+	c := &cluster{t: t, address: address, sasl: mechanisms}
 	c.client = c.connect()
 	c.admin = kadm.NewClient(c.client)
 	return c
@@ -59,7 +62,7 @@ func (c *cluster) options(more ...kgo.Opt) []kgo.Opt {
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }),
 		kgo.Dialer(dialUntilUp), kgo.RequestRetries(1000), kgo.UnknownTopicRetries(1000),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500 * time.Millisecond),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500 * time.Millisecond), kgo.SASL(c.sasl...),
 	}, more...)
 }
 

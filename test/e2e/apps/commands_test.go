@@ -19,6 +19,9 @@ import (
 // run runs a kaasd command against the cluster and returns its stdout.
 func (c *cluster) run(stdin, command string) (string, error) {
 	cmd := harness.Command(c.binary, append(strings.Fields(command), "--bootstrap-server", c.address)...)
+	if c.login != "" {
+		cmd.Args = append(cmd.Args, "--command-config", c.login)
+	}
 	var stderr strings.Builder
 	cmd.Stdin = strings.NewReader(stdin)
 	cmd.Stderr = &stderr
@@ -35,65 +38,71 @@ func (c *cluster) mustRun(stdin, command string) {
 	must(c.t, err)
 }
 
-// testSameFacts requires the same output from each cluster. A command that only reads
-// is repeated, because Kafka applies changes after it responds.
+// want matches a pattern against the words of a command's output. It repeats the command, which
+// must only read, because Kafka applies changes after it responds.
+func (c *cluster) want(command, pattern string) {
+	c.t.Helper()
+	harness.Eventually(c.t, func() error {
+		out, err := c.run("", command)
+		if err == nil && !regexp.MustCompile(pattern).MatchString(strings.Join(strings.Fields(out), " ")) {
+			err = fmt.Errorf("%s on %s: got %s, want %s", command, c.address, out, pattern)
+		}
+		return err
+	})
+}
+
+// testSameFacts requires the same output from each cluster.
 func testSameFacts(t *testing.T, binary string, addresses ...string) {
-	// An older record would be deleted by the first retention check, which Kafka runs after 30 s.
-	record := fmt.Sprintf(`{"topic":"t","partition":0,"offset":0,"timestamp":%d,"key":{"base64":"/w=="},"value":null,"headers":[]}`,
-		time.Now().Add(-time.Minute).UnixMilli())
 	for _, address := range addresses {
 		c := newCluster(t, address)
 		c.binary = binary
-		want := func(command, pattern string) {
-			t.Helper()
-			harness.Eventually(t, func() error {
-				out, err := c.run("", command)
-				if err == nil && !regexp.MustCompile(pattern).MatchString(strings.Join(strings.Fields(out), " ")) {
-					err = fmt.Errorf("%s on %s: got %s, want %s", command, address, out, pattern)
-				}
-				return err
-			})
-		}
 		c.mustRun("", "user add ann --generate")
-		want("user list", `^USER AUTH ann scram-sha-512$`)
+		c.want("user list", `^USER AUTH ann scram-sha-512$`)
 		c.mustRun("secret", "user set ann --password-stdin --mechanism scram-sha-256")
-		want("user list", `^USER AUTH ann scram-sha-256, scram-sha-512$`)
+		c.want("user list", `^USER AUTH ann scram-sha-256, scram-sha-512$`)
 		c.mustRun("", "user set ann --generate")
 		c.mustRun("", "user remove ann --yes")
-		want("user list", `^USER AUTH$`)
-
-		c.mustRun("", "topic create t --partitions 1")
-		want("topic describe t", ` 0 0 0$`)
-		c.mustRun(record, "topic produce t --format json")
-		c.transact("t", aborted, "kept")
-		want("topic consume t", `^null kept$`)
-		want("topic consume t --max-records 1 -o json", regexp.QuoteMeta(record))
-		c.mustRun("", "topic alter t --config segment.ms=3600000")
-		want("topic describe t", ` 0 5 5 CONFIG VALUE SOURCE segment.ms 3600000 topic$`)
-
-		c.mustRun("", "group reset share --share --topic t --to 3 --yes")
-		want("group describe share", `share, Empty, 0 members, lag 2 .* t 0 3 5 2 -$`)
-		for _, kind := range []string{"classic", "consumer", "streams"} {
-			c.mustRun("", "group reset "+kind+" --topic t --to 1 --yes")
-		}
-		c.connect(kgo.ConsumerGroup("classic"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
-		c.connect(kgo.ConsumerGroup("consumer"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit(), kgo.ServerSideBalancer(),
-			kgo.Balancers(kgo.RangeBalancer()))
-		c.joinStreamsGroup("streams", "t")
-		c.connect(kgo.ShareGroup("queue"), kgo.ConsumeTopics("t"))
-		want("group describe queue", `share, Stable, 1 member, .* t 0 \S+ 5 \S+ kgo `)
-		for _, kind := range []string{"classic", "consumer"} {
-			want("group describe "+kind, kind+`, Stable, 1 member, lag 4 .* t 0 1 5 4 kgo `)
-		}
-		want("group describe streams", `streams, \w+, 1 member, lag 4 .* t 0 1 5 4 `)
-		want("group list", `share share share Empty streams streams streams`)
-		want("group delete share --yes", `t 0 3 deleted group share$`)
-
-		c.mustRun("", "acl add --user shop --producer --consumer --prefix --topic s. --group s.")
-		want("acl list --user shop", `topic s. prefixed read,write,create,describe .* group s. prefixed read$`)
-		want("acl remove --user shop --yes", `removed 5 ACLs$`)
-		want("acl list --user shop", `^$`)
+		c.want("user list", `^USER AUTH$`)
+		c.wantFacts()
 	}
+}
+
+// wantFacts checks the commands for topics, groups and ACLs.
+func (c *cluster) wantFacts() {
+	// An older record would be deleted by the first retention check, which Kafka runs after 30 s.
+	record := fmt.Sprintf(`{"topic":"t","partition":0,"offset":0,"timestamp":%d,"key":{"base64":"/w=="},"value":null,"headers":[]}`,
+		time.Now().Add(-time.Minute).UnixMilli())
+	c.mustRun("", "topic create t --partitions 1")
+	c.want("topic describe t", ` 0 0 0$`)
+	c.mustRun(record, "topic produce t --format json")
+	c.transact("t", aborted, "kept")
+	c.want("topic consume t", `^null kept$`)
+	c.want("topic consume t --max-records 1 -o json", regexp.QuoteMeta(record))
+	c.mustRun("", "topic alter t --config segment.ms=3600000")
+	c.want("topic describe t", ` 0 5 5 CONFIG VALUE SOURCE segment.ms 3600000 topic$`)
+
+	c.mustRun("", "group reset share --share --topic t --to 3 --yes")
+	c.want("group describe share", `share, Empty, 0 members, lag 2 .* t 0 3 5 2 -$`)
+	for _, kind := range []string{"classic", "consumer", "streams"} {
+		c.mustRun("", "group reset "+kind+" --topic t --to 1 --yes")
+	}
+	c.connect(kgo.ConsumerGroup("classic"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+	c.connect(kgo.ConsumerGroup("consumer"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit(), kgo.ServerSideBalancer(),
+		kgo.Balancers(kgo.RangeBalancer()))
+	c.joinStreamsGroup("streams", "t")
+	c.connect(kgo.ShareGroup("queue"), kgo.ConsumeTopics("t"))
+	c.want("group describe queue", `share, Stable, 1 member, .* t 0 \S+ 5 \S+ kgo `)
+	for _, kind := range []string{"classic", "consumer"} {
+		c.want("group describe "+kind, kind+`, Stable, 1 member, lag 4 .* t 0 1 5 4 kgo `)
+	}
+	c.want("group describe streams", `streams, \w+, 1 member, lag 4 .* t 0 1 5 4 `)
+	c.want("group list", `share share share Empty streams streams streams`)
+	c.want("group delete share --yes", `t 0 3 deleted group share$`)
+
+	c.mustRun("", "acl add --user shop --producer --consumer --prefix --topic s. --group s.")
+	c.want("acl list --user shop", `topic s. prefixed read,write,create,describe .* group s. prefixed read$`)
+	c.want("acl remove --user shop --yes", `removed 5 ACLs$`)
+	c.want("acl list --user shop", `^$`)
 }
 
 func (c *cluster) joinStreamsGroup(group, topic string) {
