@@ -34,8 +34,14 @@ func TestUIOfStoredTenants(t *testing.T) {
 		login := kgo.SASL(plain.Auth{User: load.user, Pass: "test-secret"}.AsMechanism())
 		produceDespiteErrors(t, newClient(t, secure, load.clientID, login), load.user+".events", load.size)
 	}
+	operator := kadm.NewClient(newClient(t, b.Address, "operator"))
+	var offsets kadm.Offsets
+	offsets.AddOffset("shop.events", 0, 0, -1)
+	harness.Eventually(t, func() error { return operator.CommitAllOffsets(t.Context(), "shop.audit", offsets) })
+	operator.Close()
+
 	browser := openBrowser(t, b, "tenants.mjs", "http://"+b.HTTP+"/ui/")
-	browser.check(t, "rejectedFirst", "worstStateFirst", "noisyApplication", "narrowTenant")
+	browser.check(t, "rejectedFirst", "worstStateFirst", "namesWithTheirTenant", "noisyApplication", "narrowTenant")
 
 	top, err := harness.Command(b.Binary, "quota", "top", "--once", "--http", "http://"+b.HTTP).Output()
 	must(t, err)
@@ -66,7 +72,7 @@ func startBrokerWithTenants(t *testing.T) (*harness.Broker, string) {
 
 	var configs []kadm.AlterConfig
 	for key, value := range map[string]string{
-		"shop.users": "shop", "shop.produce": "512KiB", "shop.max_storage": "2GiB",
+		"shop.users": "shop", "shop.prefix": "shop.", "shop.produce": "512KiB", "shop.max_storage": "2GiB",
 		"logs.users": "logs", "logs.max_storage": "1MiB",
 		"billing.users": "billing", "billing.produce": "1MiB", "billing.max_partitions": "10",
 	} {

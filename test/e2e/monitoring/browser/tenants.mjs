@@ -26,6 +26,18 @@ export async function worstStateFirst(page) {
 }
 
 /** @param {Page} page */
+export async function namesWithTheirTenant(page) {
+  await openView(page, "Topics");
+  await shows(page, "#topics tr", /^shop.events of tenant shop /);
+  await shows(page, "#topics tr", /^logs.events (?!of)/);
+  await openView(page, "Groups");
+  await shows(page, "#groups tr", /^shop.audit of tenant shop classic /);
+  await page.click('#groups a:has-text("shop")');
+  await shows(page, "#tenant-tables h2", /^Applications/);
+  await openView(page, "Tenants");
+}
+
+/** @param {Page} page */
 export async function noisyApplication(page) {
   await page.click('#tenant-table a:has-text("shop")');
   await shows(page, "#tenant-summary code", /^kaasd quota set --user shop --client-id-prefix checkout- produce=\d+KiB /);
