@@ -67,14 +67,28 @@ var _ quota.Store = quotaStore{}
 
 // Update implements quota.Store.
 func (s quotaStore) Update(ctx context.Context, plan quota.Plan) error {
-	_, err := s.metadata.Update(ctx, func(d *metadata.Draft) error {
+	_, err := s.metadata.Update(ctx, draftQuotas(plan))
+	return quotaStoreError(err)
+}
+
+// Try implements quota.Store.
+func (s quotaStore) Try(ctx context.Context, plan quota.Plan) error {
+	return quotaStoreError(s.metadata.Try(ctx, draftQuotas(plan)))
+}
+
+// draftQuotas returns a function that adds the result of plan to a draft.
+func draftQuotas(plan quota.Plan) func(*metadata.Draft) error {
+	return func(d *metadata.Draft) error {
 		for _, setting := range plan(func(e kafka.Entity) model.Limits { return d.Quota(e).Values }) {
 			if err := d.Add(metadata.NewQuotaSet(setting.Entity, setting.Limits, setting.Address)); err != nil {
 				return err
 			}
 		}
 		return nil
-	})
+	}
+}
+
+func quotaStoreError(err error) error {
 	var coded *kafka.Error
 	if err != nil && !errors.As(err, &coded) { // for example, a canceled request
 		return kafka.Hide(kafka.KafkaStorageError, fmt.Errorf("store quotas: %w", err))

@@ -72,6 +72,12 @@ func (j *journal) Update(_ context.Context, plan quota.Plan) error {
 	return nil
 }
 
+// Try implements quota.Store.
+func (j *journal) Try(_ context.Context, plan quota.Plan) error {
+	plan(func(e kafka.Entity) model.Limits { return j.stored[e] })
+	return nil
+}
+
 // setup holds the options of a fixture.
 type setup struct {
 	Options

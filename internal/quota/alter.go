@@ -54,11 +54,7 @@ func (e *Enforcer) Alter(ctx context.Context, now time.Time, entries []Alteratio
 // alter is Alter if tenantOf is nil, and otherwise AlterAsAdmin.
 func (e *Enforcer) alter(ctx context.Context, now time.Time, entries []Alteration, validateOnly bool, tenantOf func() (Tenant, error)) []Result {
 	changes := e.validate(ctx, entries, tenantOf != nil)
-	if validateOnly {
-		e.plan(changes, e.localOverride, tenantOf)
-	} else {
-		changes = e.commitChanges(ctx, now, changes, tenantOf)
-	}
+	changes = e.commitChanges(ctx, now, changes, validateOnly, tenantOf)
 	results := make([]Result, len(changes))
 	for i, c := range changes {
 		results[i] = c.result
@@ -105,10 +101,13 @@ func (e *Enforcer) validate(ctx context.Context, entries []Alteration, byAdmin b
 	return changes
 }
 
-// commitChanges plans and commits validated changes and returns their outcomes.
-func (e *Enforcer) commitChanges(ctx context.Context, now time.Time, validated []change, tenantOf func() (Tenant, error)) []change {
+// commitChanges plans validated changes, commits them unless validateOnly is set, and
+// returns their outcomes.
+func (e *Enforcer) commitChanges(
+	ctx context.Context, now time.Time, validated []change, validateOnly bool, tenantOf func() (Tenant, error),
+) []change {
 	changes, planned := validated, false
-	err := e.commit(ctx, now, func(stored func(kafka.Entity) model.Limits) []Setting {
+	err := e.commit(ctx, now, validateOnly, func(stored func(kafka.Entity) model.Limits) []Setting {
 		changes, planned = slices.Clone(validated), true // each attempt starts over
 		return e.plan(changes, stored, tenantOf)
 	})

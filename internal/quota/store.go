@@ -32,6 +32,9 @@ type Store interface {
 	// goroutine, and again if another commit intervenes. It is safe for
 	// concurrent use. Errors for the client are *kafka.Error.
 	Update(ctx context.Context, plan Plan) error
+	// Try is Update without the commit. It returns the error with which the Store
+	// would reject the result of plan.
+	Try(ctx context.Context, plan Plan) error
 }
 
 // SetStore makes Alter commit to s. Without a Store, overrides exist only in
@@ -57,12 +60,20 @@ func (e *Enforcer) Apply(now time.Time, settings []Setting) {
 }
 
 // commit runs plan against the Store, or against the Enforcer's own overrides
-// if there is none.
-func (e *Enforcer) commit(ctx context.Context, now time.Time, plan Plan) error {
+// if there is none. With validateOnly it changes nothing.
+func (e *Enforcer) commit(ctx context.Context, now time.Time, validateOnly bool, plan Plan) error {
+	if e.store == nil && validateOnly {
+		plan(e.localOverride)
+		return nil
+	}
 	endWait := beginWait(ctx)
 	if e.store != nil {
+		run := e.store.Update
+		if validateOnly {
+			run = e.store.Try
+		}
 		defer func() { endWait() }()
-		return e.store.Update(ctx, func(stored func(kafka.Entity) model.Limits) []Setting {
+		return run(ctx, func(stored func(kafka.Entity) model.Limits) []Setting {
 			endWait() // planning counts as request time
 			settings := plan(stored)
 			endWait = beginWait(ctx)

@@ -50,7 +50,16 @@ func (s *fakeStore) Update(_ context.Context, plan Plan) error {
 	return nil
 }
 
+func (s *fakeStore) Try(_ context.Context, plan Plan) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	plan(func(e kafka.Entity) model.Limits { return s.stored[e] })
+	return s.err
+}
+
 type storeFunc func(Plan) error
+
+func (f storeFunc) Try(_ context.Context, plan Plan) error { return f(plan) }
 
 func (f storeFunc) Update(_ context.Context, plan Plan) error { return f(plan) }
 
@@ -95,6 +104,7 @@ func TestAlterTakesEffectOnlyThroughStore(t *testing.T) {
 	if got := setAlice(300, false, "56 42 0").Err.Message; got != "disk full" {
 		t.Errorf("message = %q, want the store's", got)
 	}
+	setAlice(300, true, "56 42 0")
 	store.err = errors.New("secret path")
 	if got := setAlice(300, false, "-1 42 0").Err.Message; strings.Contains(got, "secret") {
 		t.Errorf("message %q reveals the internal error", got)

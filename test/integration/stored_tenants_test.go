@@ -19,6 +19,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/broker/brokertest"
 	"kaasd/internal/cluster/registry"
+	"kaasd/internal/codec/message"
 	"kaasd/internal/config"
 	"kaasd/internal/kafka"
 	"kaasd/internal/provision"
@@ -204,18 +205,24 @@ func expectClusterHasTenants(t *testing.T, c *brokertest.Cluster, want bool) {
 
 func TestOlderBrokerKeepsTenantsOutOfACluster(t *testing.T) {
 	t.Parallel()
-	c := brokertest.StartCluster(t, 1)
+	c := brokertest.StartCluster(t, 1, kafkaModel)
 	lease, err := c.KV.Grant(t.Context(), time.Hour)
 	noErrors(t, err)
 	older := &registry.Broker{ID: 9, Incarnation: "older", Release: "0.3.0", Heartbeat: true, Leaving: true}
 	_, err = registry.Register(t.Context(), c.KV, c.Broker(1).Member().Identity(), older, lease)
 	noErrors(t, err)
 	p := dial(t, c.Broker(1).Plain)
+	prefixQuota := message.AlterClientQuotasEntry{
+		Entity: entityOf(named(kafka.EntityClientIDPrefix, "checkout-")), Ops: ops(set(kafka.ProducerByteRate, 1024)),
+	}
 	for _, validateOnly := range []bool{true, false} {
+		expectEqual(t, "prefix quota", p.alterAll(1, validateOnly, prefixQuota)[0].ErrorCode, kafka.InvalidConfig)
 		expectRejected(t, p.alterTenants("shop.users=shop", validateOnly), "broker 9 runs kaasd 0.3.0")
 		expectRejected(t, p.alterTenants("broker.fetch=1GiB", validateOnly), "you cannot go back")
 	}
 	noErrors(t, c.KV.Revoke(t.Context(), lease), p.alterTenants("shop.users=shop", true))
+	expectEqual(t, "validated prefix quota", p.alterAll(1, true, prefixQuota)[0].ErrorCode, kafka.NoError)
+	expectEqual(t, "quotas", len(p.allQuotas()), 0)
 	expectEqual(t, "keys", p.describeTenants(), "")
 	expectClusterHasTenants(t, c, false)
 
