@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -90,10 +91,31 @@ func (d *quotaDescribe) describe(ctx context.Context, t *quotaTarget, entity cli
 	default:
 		d.printTable(described)
 	}
+	d.noteClientQuotas(ctx, t, entity)
 	d.noteInactive(t, quotas)
 	d.notePolicy(ctx, t)
 	d.noteTenantLimits(ctx, t.Cluster, entity)
 	return err
+}
+
+// noteClientQuotas points to the quotas for some of a user's clients. The user's own entity
+// does not show them, so a throttled user would seem to have no quota.
+func (d *quotaDescribe) noteClientQuotas(ctx context.Context, t *quotaTarget, user clientquota.Entity) {
+	if !user.IsUser() {
+		return
+	}
+	all, err := t.DescribeQuotas(ctx, nil)
+	if err != nil {
+		return // the result has been printed, and the note is optional
+	}
+	isUser := func(c clientquota.Component) bool { return clientquota.Entity{c}.ID() == user.ID() }
+	ofClients := slices.DeleteFunc(all, func(q clientquota.Quota) bool {
+		return len(q.Entity) == 1 || !slices.ContainsFunc(q.Entity, isUser)
+	})
+	if len(ofClients) > 0 {
+		d.noteOnce(fmt.Sprintf("note: %s has %s for some of its clients (kaasd quota describe without --user lists all quotas)",
+			user, output.Count(len(ofClients), "quota", "quotas")))
+	}
 }
 
 // describedQuota adds the values by source, which are nil without --all-levels.
