@@ -46,9 +46,18 @@ func (c *Cluster) rejection(request string, err error, message string) error {
 	return exit.Wrap(exit.Rejected, &rejectionError{text, code})
 }
 
+// reachedLimit names tenant describe first, because a team has neither the log nor the HTTP port.
+const reachedLimit = "has reached a limit or a budget; kaasd tenant describe, the broker's log and kaasd quota top name it)"
+
 // rejectionHint returns the remedy that the broker's message lacks, or "".
 func rejectionHint(code *kerr.Error, message string) string {
 	switch {
+	case code == kerr.ClusterAuthorizationFailed && strings.Contains(message, " is in a namespace"):
+		return "" // no ACL helps
+	case code == kerr.ClusterAuthorizationFailed && strings.Contains(message, " has no permission for "):
+		return " (add an ACL or use a super user; a tenant's admin manages only its own members and names, not its limits)"
+	case code == kerr.ClusterAuthorizationFailed && strings.Contains(message, "tenant"):
+		return "" // the message states the rule for a tenant's admin
 	case code == kerr.ClusterAuthorizationFailed:
 		return " (describing quotas requires DescribeConfigs on the cluster and changing them requires AlterConfigs; " +
 			"ACLs and users require Describe and Alter; add an ACL or use a super user)"
@@ -57,9 +66,9 @@ func rejectionHint(code *kerr.Error, message string) string {
 	case code == kerr.SaslAuthenticationFailed:
 		return " (check the user name, password and SASL mechanism; repeated failures are rate-limited)"
 	case code == kerr.PolicyViolation && message == "": // franz-go drops the message of a Produce response
-		return " (on kaasd, the topic's tenant has reached a limit or a budget; the broker's log and kaasd quota top name it)"
+		return " (on kaasd, the topic's tenant " + reachedLimit
 	case code == kerr.InvalidCommitOffsetSize: // an OffsetCommit response has no message
-		return " (on kaasd, the group's tenant has reached a limit or a budget; the broker's log and kaasd quota top name it)"
+		return " (on kaasd, the group's tenant " + reachedLimit
 	}
 	return ""
 }

@@ -35,7 +35,11 @@ func TestHintAddsOnlyWhatTheMessageLacks(t *testing.T) {
 	}{
 		{kerr.SecurityDisabled, "No Authorizer is configured.", ". (set authorizer.class.name on the broker)"},
 		{kerr.SecurityDisabled, "set authorizer.class.name to use ACLs", ": set authorizer.class.name to use ACLs"},
-		{kerr.PolicyViolation, "", "kaasd quota top name it)"},
+		{kerr.ClusterAuthorizationFailed, "Cluster authorization failed.", "Describe and Alter; add an ACL or use a super user)"},
+		{kerr.ClusterAuthorizationFailed, "User:tenant has no permission for ALTER on CLUSTER:kafka-cluster", "not its limits)"},
+		{kerr.ClusterAuthorizationFailed, "a tenant's admin can change only byte rates", "only byte rates"},
+		{kerr.ClusterAuthorizationFailed, "User:a is in a namespace, and so has no permission for ALTER", "for ALTER"},
+		{kerr.PolicyViolation, "", "kaasd tenant describe, the broker's log and kaasd quota top name it)"},
 		{kerr.PolicyViolation, "too many partitions", ": too many partitions"},
 	}
 	for _, tt := range tests {
