@@ -32,12 +32,16 @@ var commandsOfATeam = []string{
 	"! acl remove --user audit --yes", "acl list", "topic list", "group describe",
 }
 
-// transcript runs commandsOfATeam and returns their output.
-func (b sharedBroker) transcript() (lines []string) {
+// transcript runs commandsOfATeam and returns their output. The commands for ACLs run as admin.
+func (b sharedBroker) transcript(admin sharedBroker) (lines []string) {
 	b.t.Helper()
 	for _, line := range commandsOfATeam {
 		command, fails := strings.CutPrefix(line, "! ")
-		code, output := b.run(command)
+		user := b
+		if strings.HasPrefix(command, "acl ") {
+			user = admin
+		}
+		code, output := user.run(command)
 		if (code != exit.OK) != fails {
 			b.t.Errorf("%s: got exit %d: %s", line, code, output)
 		}
@@ -56,13 +60,15 @@ func TestMemberGetsTheOutputOfAPrivateCluster(t *testing.T) {
 			}
 		}
 	}
-	want := startShared(t).transcript()
-	b := startShared(t)
+	private, b := startShared(t), startShared(t)
+	want := private.transcript(private)
 	b.must("topic create missing")
-	for _, name := range []string{"shop", "bank"} { // the second has a neighbor with the same names
-		if diff := cmp.Diff(want, b.createTenant(name, "--namespace").transcript()); diff != "" {
-			t.Errorf("%s (-private +namespace):\n%s", name, diff)
-		}
+	shop, bank := b.createTenant("shop", "--namespace"), b.createTenant("bank", "--namespace")
+	if diff := cmp.Diff(want, shop.transcript(shop)); diff != "" {
+		t.Errorf("an admin (-private +namespace):\n%s", diff)
+	}
+	if diff := cmp.Diff(want, bank.addUser("bank.app").transcript(bank)); diff != "" {
+		t.Errorf("a member beside a tenant with the same names (-private +namespace):\n%s", diff)
 	}
 }
 
