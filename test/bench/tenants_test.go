@@ -10,12 +10,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"kaasd/test/harness"
 )
 
-// securedBroker has an authorizer, and the users admin, t998 and t999.
+// securedBroker has an authorizer, and the users admin, t998 and t999. Their password is "secret".
 type securedBroker struct {
 	*harness.Broker
 	admin *kadm.Client
@@ -65,4 +67,55 @@ func BenchmarkPolicyStoredTenants(b *testing.B) {
 		return cpuPerGB(b, s.Broker, tenantProducer(b, s.Broker, "t999.orders", cpuBatchBytes, loginAs("t999")))
 	}
 	reportRatio(b, "cpu-s/GB", round(without), round(with))
+}
+
+// BenchmarkPolicyNamespace compares broker CPU per GB of 16 KiB batches. "member" compares a
+// tenant without a namespace with one that has it, on one broker. "outsider" compares the first
+// tenant on brokers without and with that namespace.
+func BenchmarkPolicyNamespace(b *testing.B) {
+	without, with := runSecured(b), runSecured(b)
+	without.storeTenants(b)
+	with.storeTenants(b, kadm.AlterConfig{Name: "kaasd.tenant.t999.namespace", Value: new("true")})
+	for _, direction := range []string{"produce", "fetch"} {
+		round := func(b *testing.B, s securedBroker, user, topic string) func() float64 {
+			transfer := tenantProducer(b, s.Broker, topic, cpuBatchBytes, loginAs(user), namedTopics())
+			if direction == "fetch" {
+				transfer = firstBatchFetcher(b, s, user, topic)
+			}
+			return cpuPerGB(b, s.Broker, transfer)
+		}
+		b.Run(direction+"/member", func(b *testing.B) {
+			reportRatio(b, "cpu-s/GB", round(b, with, "t998", "t998.orders"), round(b, with, "t999", "orders"))
+		})
+		b.Run(direction+"/outsider", func(b *testing.B) {
+			reportRatio(b, "cpu-s/GB", round(b, without, "t998", "t998.orders"), round(b, with, "t998", "t998.orders"))
+		})
+	}
+}
+
+// firstBatchFetcher returns a function that fetches the first batch of a topic.
+func firstBatchFetcher(b *testing.B, s securedBroker, user, topic string) func() {
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.Address), loginAs(user), namedTopics())
+	check(b, err)
+	b.Cleanup(client.Close)
+	partition := kmsg.NewFetchRequestTopicPartition()
+	partition.PartitionMaxBytes = 1
+	req := kmsg.NewPtrFetchRequest()
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
+	return func() {
+		resp, err := req.RequestWith(b.Context(), client.SeedBrokers()[0])
+		check(b, err)
+		if got := len(resp.Topics[0].Partitions[0].RecordBatches); got < cpuBatchBytes {
+			b.Fatalf("fetched %d bytes", got)
+		}
+	}
+}
+
+// namedTopics limits a client to the versions of Produce and Fetch that carry topic names. In later
+// ones, a namespace has nothing to translate.
+func namedTopics() kgo.Opt {
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(kmsg.Produce.Int16(), 12)
+	versions.SetMaxKeyVersion(kmsg.Fetch.Int16(), 12)
+	return kgo.MaxVersions(versions)
 }
