@@ -5,13 +5,18 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kaasd/internal/codec"
 	"kaasd/internal/codec/message"
+	"kaasd/internal/group"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
+	"kaasd/internal/quota/policy"
+	"kaasd/internal/server"
 )
 
 // withNamespaces returns a broker whose tenants shop and bank have namespaces, each with the topic
@@ -107,6 +112,15 @@ func TestMemberCreatesTopics(t *testing.T) {
 	wantList(t, "operator's topics", topicNames(r.sessionOf("admin")), "bank.orders", "shop.auto", "shop.events", "shop.orders", "shop.shop.old", "shop_taken")
 }
 
+func TestForeignTopicCannotBeDeletedByID(t *testing.T) {
+	r := withNamespaces(t)
+	foreign, _ := r.Metadata.Image().Topic("bank.orders")
+	req := &message.DeleteTopicsRequest{Topics: []message.DeleteTopicsTopic{{TopicID: foreign.ID}, {TopicID: group.LogID}}}
+	for _, result := range r.sessionOf("shop").send(kafka.KeyDeleteTopics, 6, req).message.(*message.DeleteTopicsResponse).Responses {
+		wantList(t, "error", []kafka.Code{result.ErrorCode}, kafka.UnknownTopicID)
+	}
+}
+
 func topicNames(p *peer) (names []string) {
 	for _, topic := range p.send(kafka.KeyMetadata, 12, &message.MetadataRequest{}).message.(*message.MetadataResponse).Topics {
 		names = append(names, *topic.Name)
@@ -119,6 +133,7 @@ func TestMemberReadsWhatConsolesNeed(t *testing.T) {
 	member := r.sessionOf("shop.app")
 	r.commit(metadata.GroupConfigsSet{Group: "shop.g", Configs: map[string]string{"consumer.session.timeout.ms": "50000"}},
 		metadata.GroupConfigsSet{Group: "bank.g", Configs: map[string]string{"consumer.session.timeout.ms": "50000"}})
+	r.DiskSpace = func() (total, free int64, err error) { return 100, 50, nil }
 	dir := member.send(kafka.KeyDescribeLogDirs, 4, &message.DescribeLogDirsRequest{}).message.(*message.DescribeLogDirsResponse).Results[0]
 	if len(dir.Topics) != 1 || dir.Topics[0].Name != "orders" || dir.UsableBytes != -1 {
 		t.Errorf("got the log directory %+v, want only orders and no free space", dir)
@@ -244,4 +259,42 @@ func TestStreamsGroupInANamespace(t *testing.T) {
 	wantStart(t, "prefixed source", join("b", "shop.orders"), `130 topic name "shop.orders" begins with`)
 	wantStart(t, "missing changelog", join("c", "orders"), `0 (null)[{3 internal topics do not exist: "log"; they have now been created}`)
 	wantList(t, "topics", topicNames(r.sessionOf("admin")), "bank.orders", "shop.log", "shop.orders")
+}
+
+// The records stay a range of the log, which the server can pass to sendfile.
+func TestFetchInANamespaceCopiesNoRecords(t *testing.T) {
+	r := withNamespaces(t)
+	member := r.sessionOf("shop.app")
+	const size = 100 << 10
+	member.produce(9, "orders", kafka.TopicID{}, batch(strings.Repeat("v", size)))
+	req := fetchFrom("orders", kafka.TopicID{}, 0, 0)
+	response, err := member.session.Serve(t.Context(), &server.Request{Frame: member.frame(kafka.KeyFetch, 12, req), Received: time.Now()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	frame := response.Payload.(*codec.Frame)
+	defer frame.Release()
+	if frame.Size() < size || len(frame.Head()) > 200 {
+		t.Errorf("got %d of %d bytes in memory, want the records to stay outside", len(frame.Head()), frame.Size())
+	}
+}
+
+// New connections wait for the debt of a topic rule before their request is read.
+func TestTopicRulesAdmitByStoredName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := withNamespaces(t)
+		createACLs(r.sessionOf("admin"), rule("User:bank", kafka.OpWrite, kafka.ResourceTopic, "*"))
+		r.Quotas.SetPolicy(&policy.Policy{Topics: []policy.Topic{{Name: "shop.*", Budget: policy.Budget{Produce: 1000}}}})
+		orders, _ := r.Metadata.Image().Topic("shop.orders")
+		r.sessionOf("shop").produce(9, "orders", orders.ID, batch(strings.Repeat("v", 100_000)))
+		anyWaits := func(user string, version int16) (waits bool) {
+			for range 40 {
+				_, wait := r.sessionOf(user).admit(kafka.KeyProduce, version, produceTo("orders", orders.ID, 0, -1, batch("v")))
+				waits = waits || wait > 0
+			}
+			return waits
+		}
+		wantList(t, "bank by name, bank by a foreign ID, shop", []bool{anyWaits("bank", 9), anyWaits("bank", 13), anyWaits("shop", 9)}, false, false, true)
+		r.stop()
+	})
 }
