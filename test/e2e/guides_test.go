@@ -57,6 +57,7 @@ func TestGuides(t *testing.T) {
 			`shop.billing2 +member +0`, `removed shop.billing `, `tenant shop remains`, `shop +max_storage +200GiB +300GiB`,
 			`delete +topic +shop.orders`, `deleted tenant shop`,
 		}},
+		{"tenants#Give a team its own Kafka", "kaasd init\nkaasd start kaasd.yaml\n", []string{`(?m)^click$`, `ads\.events`, `web\.events`}},
 		{"storage", defaults + "kaasd start\n", []string{`cleanup.policy +compact +topic`, `min.compaction.lag.ms +60000 +topic`, `: 0 problems`}},
 	} {
 		t.Run(guide.page, func(t *testing.T) {

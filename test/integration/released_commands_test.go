@@ -190,7 +190,8 @@ func (c *commandProbe) runAll(lines, target string, variables map[string]string)
 			continue
 		}
 		for flag, address := range map[string]string{"--bootstrap-server": "$BROKER", "--http": "http://$HTTP"} {
-			if slices.Contains(flags, flag) && !slices.Contains(args, flag) {
+			editsFile := args[0] == "user" // as in the releases that had neither flag for it
+			if slices.Contains(flags, flag) && !slices.Contains(args, flag) && !editsFile {
 				args = append(args, flag, address)
 			}
 		}

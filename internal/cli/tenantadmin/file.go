@@ -185,6 +185,8 @@ func valueText(name string, n *yaml.Node) (string, error) {
 			return "", errorAt(item, "%s has no value (omit the key to remove it)", name)
 		case item.Kind != yaml.ScalarNode:
 			return "", errorAt(item, "%s: expected a single value", name)
+		case textfile.JoinsItems(item):
+			return "", errorAt(item, "%s: %q %s", name, item.Value, textfile.JoinedItemsHint)
 		case item != n && strings.Contains(item.Value, ","):
 			return "", errorAt(item, "%s: %q contains a comma (shorten the name with ssl.principal.mapping.rules)", name, item.Value)
 		}

@@ -66,6 +66,7 @@ func TestFileErrorsNameTheLineAndCause(t *testing.T) {
 		shop + "  users: [b]":                        "line 4: users appears twice",
 		shop + "  namespace: true":                   "line 4: namespace: a namespace needs a prefix",
 		shop + `  admins: ["CN=a,O=b"]`:              "line 4: admins: \"CN=a,O=b\" contains a comma",
+		shop + "  admins:\n  - a\n   - b":            `line 5: admins: "a - b" is one value`,
 		shop + "- {name: shop, users: [b]}":          "line 4: tenant shop is already defined in line 2",
 		shop + "---\ntenants: [{name: b, users: b}]": "document",
 	} {
