@@ -59,7 +59,7 @@ func TestUnsupportedSettingsStopStartup(t *testing.T) {
 		if r.class != unsupported {
 			continue
 		}
-		for name := range strings.FieldsSeq(r.names) {
+		for name := range strings.FieldsSeq(strings.ReplaceAll(r.names, "*", "any")) {
 			for _, spell := range spellings {
 				for _, prefix := range []string{"", "listener.name.plaintext.", "listener.name.plaintext.scram-sha-256."} {
 					line := spell(prefix+name, "hunter,2")

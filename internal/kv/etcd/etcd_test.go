@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/connectivity"
 
 	"kaasd/internal/kv"
 )
@@ -77,6 +78,13 @@ func newTestStore(t *testing.T, fakes ...*fakeMember) *Store {
 	}
 	s.clusterID.Store(1)
 	s.checkMembers(t.Context(), zap.NewNop()) // connects
+	for _, m := range s.members {
+		// gRPC can finish a call before it reports the connection as ready, which pick looks at.
+		conn := m.conn.Load()
+		for state := conn.GetState(); state != connectivity.Ready; state = conn.GetState() {
+			conn.WaitForStateChange(t.Context(), state)
+		}
+	}
 	return s
 }
 
