@@ -97,6 +97,7 @@ func TestInitRejectsBadInput(t *testing.T) {
 	paths := strings.NewReplacer("OLDCERT", old, "OLDKEY", oldKey, "CERT", cert, "KEY", key, "CA", writeFile(t, string(ca.Cert)))
 	for flags, want := range map[string]string{
 		"--listen 9092":                       `--listen: "9092" is not host:port`,
+		"--listen :9404":                      "both use port 9404",
 		"--listen localhost:0":                "is not host:port",
 		"--listen a,PLAINTEXT:1":              "is not host:port",
 		"--http-listen 9404":                  `--http-listen: "9404" is not host:port`,

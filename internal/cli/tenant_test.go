@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -360,6 +361,15 @@ func TestOnlyAnOperatorDeletesATenantsToken(t *testing.T) {
 		if _, err := tt.caller.ExpireDelegationToken(t.Context(), tt.hmac, tt.period); !errors.Is(err, kerr.DelegationTokenOwnerMismatch) {
 			t.Errorf("%s: got %v, want DELEGATION_TOKEN_OWNER_MISMATCH", name, err)
 		}
+	}
+}
+
+func TestSuperUserIsNotShownAsAMember(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	b.createTenant("ads", "--users ad*")
+	if out := b.must("tenant describe ads"); regexp.MustCompile(`(?m)^admin +member`).MatchString(out) {
+		t.Errorf("the super user is listed in:\n%s", out)
 	}
 }
 

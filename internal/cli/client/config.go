@@ -20,6 +20,12 @@ func (c *Cluster) ClusterConfigs(ctx context.Context) (Configs, error) {
 	return c.describeConfigs(ctx, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker})
 }
 
+// ClusterConfig returns one cluster-wide config, or nil if there is none that the caller may read.
+func (c *Cluster) ClusterConfig(ctx context.Context, name string) (*string, error) {
+	configs, err := c.describeConfigs(ctx, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ConfigNames: []string{name}})
+	return configs[name], err
+}
+
 // BrokerConfig returns one config of a broker, or nil if it has none of that name.
 func (c *Cluster) BrokerConfig(ctx context.Context, id int32, name string) (*string, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)

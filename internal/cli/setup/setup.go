@@ -111,6 +111,9 @@ func (o Options) clientAddress() (host, port string, err error) {
 	if !ok {
 		return "", "", exit.Usagef("--listen: %q is not host:port (such as localhost:9092, or :9092 for all interfaces)", o.Listen)
 	}
+	if httpHost, httpPort, _ := splitAddress(o.HTTPListen); httpPort == port && (httpHost == host || config.IsWildcard(httpHost) || config.IsWildcard(host)) {
+		return "", "", exit.Usagef("--listen and --http-listen both use port %s", port)
+	}
 	if o.Advertise == "" {
 		if config.IsWildcard(host) {
 			host = "localhost"

@@ -94,14 +94,14 @@ func superUsers(ctx context.Context, c *client.Cluster) ([]string, error) {
 	return nil, cmp.Or(err, errors.New("the cluster lists no broker"))
 }
 
-// visibleSuperUsers is superUsers for output that a member of t may ask for. The broker would
-// log its request as denied.
-func visibleSuperUsers(ctx context.Context, c *client.Cluster, t *stored.Tenant) []string {
-	if t.HasUser(c.User()) {
+// visibleSuperUsers is superUsers for output that a member may ask for. A member gets none, and
+// the broker logs no denial.
+func visibleSuperUsers(ctx context.Context, c *client.Cluster) []string {
+	value, _ := c.ClusterConfig(ctx, stored.SuperUsersConfig)
+	if value == nil {
 		return nil
 	}
-	users, _ := superUsers(ctx, c)
-	return users
+	return strings.Split(*value, ";")
 }
 
 // HeldBy summarizes the quotas, ACLs and delegation tokens that name a user, as far as the
