@@ -38,6 +38,7 @@ func (l *loader) checkOverriddenFile(entries []entry) error {
 	file := l.withoutLeftovers(entries)
 	conflicts := l.conflictsWith(file)
 	l.warnings = append(l.warnings, conflicts...)
+	l.warnAboutReplacedDefaults(file)
 	// The directory of a cluster's broker is a cache, and does not show whether the cluster is new.
 	existing := l.clustered() || l.holdsData(l.DataDir)
 	var errs []error
@@ -106,6 +107,21 @@ func (l *loader) conflictsWith(file *loader) (conflicts []string) {
 		add(Setting{}, inFile, applied)
 	}
 	return conflicts
+}
+
+// warnAboutReplacedDefaults names the variables that decide on deletion or access where the
+// file relies on a default. They may be meant to complete the file, so they stop no broker.
+func (l *loader) warnAboutReplacedDefaults(file *loader) {
+	warn := func(inFile, applied entry) {
+		if l.isLeftover(applied) && applied.text != "" && !l.isInSoleFile(inFile) {
+			l.warnf("%s: Kafka would ignore %s=%s beside this file, but here it applies (remove it, or set it in the file)",
+				l.soleFile, applied.name, applied.text)
+		}
+	}
+	warn(file.retentionEntry(), l.retentionEntry())
+	for _, key := range []string{"log.retention.bytes", "log.cleanup.policy", "allow.everyone.if.no.acl.found", "super.users"} {
+		warn(file.values[key], l.values[key])
+	}
 }
 
 // accessLosses describes the authentication, TLS and authorizer that only file has.
