@@ -59,6 +59,7 @@ func TestMessagesGetLocalNames(t *testing.T) {
 		`User:shop.app and user "shop.app" of "shop.g"`:   `User:shop.app and user "shop.app" of "g"`,
 		`group "shop.a\"shop.b" has retention.ms="shop."`: `group "a\"shop.b" has retention.ms="shop."`,
 		`topics do not exist: "shop.a", "shop.trunc~`:     `topics do not exist: "a", "trunc~`,
+		`group.instance.id "shop.1" of member "shop.1-a"`: `group.instance.id "shop.1" of member "shop.1-a"`,
 		`ends with "`: `ends with "`,
 	} {
 		if got, _ := shop.Outward(codec.Text, text); got != want {

@@ -8,7 +8,10 @@ import (
 
 // notNames are the words before a quoted string that is not the name of a topic, a group or a
 // transactional ID.
-var notNames = []string{"=", "assignor ", "config ", "host ", "pool ", "principal ", "property ", "subtopology ", "tenant ", "user "}
+var notNames = []string{
+	"=", "assignor ", "config ", "group.instance.id ", "host ", "member ", "pool ", "principal ", "property ", "subtopology ",
+	"tenant ", "user ",
+}
 
 // localText translates the names in a message. Messages quote each name, as %q does.
 func (n *Namespace) localText(text string) string {
