@@ -140,9 +140,15 @@ func TestLifeOfATenantWithANamespace(t *testing.T) {
 	b.want("tenant list", `NAMESPACE\nbank .* no\nshop .* yes\n`)
 
 	// A tenant with prefixed names becomes a namespace without a copy, and can go back.
+	b.wantWithout("tenant set bank --namespace --dry-run", "cannot name")
+	bank.must("topic create bank.bank.twice")
+	b.want("tenant set bank --namespace --dry-run", `cannot name these topics .*: bank\.bank\.twice\n`)
 	b.want("tenant set bank --namespace", `bank +namespace +- +true`, `members of bank must now write "orders" for the topic bank\.orders`)
 	bank.want("group describe billing", `orders +0 +1 +1 +0`)
 	bank.wantError("topic create bank.more", exit.Rejected, "begins with the tenant's prefix")
+	for _, forgotten := range []string{"produce bank.orders", "consume bank.orders", "consume orders --group bank.billing"} {
+		bank.wantError("topic "+forgotten, exit.Rejected, "leave out the tenant's prefix")
+	}
 	for _, off := range []string{"--namespace=false", "--unset namespace"} {
 		b.must("tenant set bank namespace=true")
 		b.want("tenant set bank "+off, `members of bank must now use the full names`)

@@ -243,6 +243,7 @@ func (t *tenantChange) applyChanges(ctx context.Context, cluster *client.Cluster
 	for _, change := range changes {
 		keys = append(keys, change.Keys()...)
 		t.noteChangedNames(change)
+		t.noteHiddenTopics(ctx, cluster, change)
 	}
 	if t.options.DryRun {
 		defer t.note("not applied: --dry-run")

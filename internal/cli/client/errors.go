@@ -67,6 +67,8 @@ func rejectionHint(code *kerr.Error, message string) string {
 		return " (check the user name, password and SASL mechanism; repeated failures are rate-limited)"
 	case code == kerr.PolicyViolation && message == "": // franz-go drops the message of a Produce response
 		return " (on kaasd, the topic's tenant " + reachedLimit
+	case message == "" && (code == kerr.InvalidTopicException || code == kerr.InvalidGroupID): // Metadata and OffsetFetch have none
+		return " (check the name's characters and length; in a kaasd namespace, leave out the tenant's prefix)"
 	case code == kerr.InvalidCommitOffsetSize: // an OffsetCommit response has no message
 		return " (on kaasd, the group's tenant " + reachedLimit
 	}
