@@ -174,6 +174,21 @@ func TestMembersRejoinAfterPowerFailure(t *testing.T) {
 	b.wantRejected(m, kafka.UnknownMemberID)
 }
 
+// KafkaJS and aiokafka would otherwise keep their old position, and commit it over the lowered one.
+func TestClassicMembersRejoinAfterPowerFailure(t *testing.T) {
+	b := newTestBed(t)
+	id := b.joinClassic()
+	commit := func() error {
+		return b.Commit(t.Context(), time.Now(), "g", &CommitRequest{MemberID: id, Generation: 1, Topics: offset(1, 0, 5)})
+	}
+	b.restart()
+	wantCode(t, "commit after a restart", commit(), kafka.NoError)
+	b.must(b.ResetMembers(t.Context(), time.Now()))
+	wantCode(t, "commit after the reset", commit(), kafka.UnknownMemberID)
+	b.restart()
+	wantCode(t, "commit after the reset and a restart", commit(), kafka.UnknownMemberID)
+}
+
 func TestTransactionalCommitChecksMemberEpoch(t *testing.T) {
 	b, m := newTestBed(t), subscriber("m")
 	b.beat(m)

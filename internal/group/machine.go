@@ -28,6 +28,7 @@ type machine interface {
 	Expire(now time.Time)
 	PauseSession(now time.Time, memberID string) (epoch.Profile, bool)
 	ResumeSession(now time.Time, memberID string)
+	RemoveAll(now time.Time)
 
 	AdmitCommit(now time.Time, c epoch.Commit) error
 	AdmitFetch(memberID string, memberEpoch int32) error
@@ -44,7 +45,6 @@ type epochMachine interface {
 	Changes(full bool) codec.Message
 	// Replay applies an encoded result of Changes. It must not retain data.
 	Replay(now time.Time, data []byte) error
-	RemoveAll(now time.Time)
 }
 
 // epochMachines creates an empty machine of each type, for replay.
@@ -170,17 +170,14 @@ func (g *group) replaceMachine(now time.Time, m machine) {
 	}
 }
 
-// ResetMembers makes the members of all groups other than classic ones rejoin. After
-// a power failure, they may hold assignments that the log has lost.
+// ResetMembers makes the members of all groups rejoin. After a power failure or a restore, they
+// may hold assignments that the log has lost, and positions beyond the end of a partition.
+// A client that ignores leader epochs gives up such a position only when it rejoins.
 func (c *Coordinator) ResetMembers(ctx context.Context, now time.Time) error {
 	c.lostWrites.Store(true)
 	s := c.shard.Load()
 	for _, g := range s.all() {
-		s.apply(now, g, func() {
-			if m, ok := g.members.(epochMachine); ok {
-				m.RemoveAll(now)
-			}
-		})
+		s.apply(now, g, func() { g.members.RemoveAll(now) })
 	}
 	return c.SyncLog(ctx)
 }

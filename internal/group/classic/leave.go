@@ -22,6 +22,13 @@ func (g *Group) Leave(now time.Time, leaving []LeavingMember) []error {
 	return results
 }
 
+// RemoveAll removes every member, including the static ones. Their requests get ErrUnknownMember.
+func (g *Group) RemoveAll(now time.Time) {
+	if g.removeIf(func(*member) bool { return true }) {
+		g.rebalance(now)
+	}
+}
+
 func (g *Group) leaveOne(l LeavingMember) error {
 	if _, pending := g.pending[l.MemberID]; pending && l.InstanceID == "" {
 		g.removePending(l.MemberID)
