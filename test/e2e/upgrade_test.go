@@ -89,6 +89,11 @@ func TestUpgradeFromRelease(t *testing.T) {
 				harness.Run(t, s.command(current, "config", "validate"))
 				s.stop()
 				s.start(current)
+				if d.kill && release == "1160b06" {
+					// It stores no boot ID, so its crash counts as a power failure, which ends memberships.
+					traffic.consumer.Close()
+					traffic.consumer = s.joinGroup()
+				}
 
 				traffic.awaitProgress()
 				traffic.stopAndCheck()
@@ -193,10 +198,13 @@ type traffic struct {
 	consumed     int64
 }
 
+func (s *site) joinGroup() *kgo.Client {
+	return s.connect(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(), kgo.FetchMaxWait(time.Second))
+}
+
 func (s *site) startTraffic() *traffic {
 	running, stop := context.WithCancel(s.t.Context())
-	tr := &traffic{t: s.t, stopProducer: stop}
-	tr.consumer = s.connect(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(), kgo.FetchMaxWait(time.Second))
+	tr := &traffic{t: s.t, stopProducer: stop, consumer: s.joinGroup()}
 	client := s.connect()
 	tr.producer.Go(func() {
 		for running.Err() == nil {

@@ -120,7 +120,7 @@ func (n *Namespace) Scope(r kafka.Resource) (kafka.Resource, bool) {
 var (
 	invalidCodes = map[kafka.ResourceType]kafka.Code{
 		kafka.ResourceTopic: kafka.InvalidTopic, kafka.ResourceGroup: kafka.InvalidGroupID,
-		kafka.ResourceTransactionalID: kafka.InvalidRequest,
+		kafka.ResourceTransactionalID: kafka.TransactionalIDAuthorizationFailed, // librdkafka retries other errors
 	}
 	nouns = map[kafka.ResourceType]string{
 		kafka.ResourceTopic: "topic name", kafka.ResourceGroup: "group ID", kafka.ResourceTransactionalID: "transactional ID",

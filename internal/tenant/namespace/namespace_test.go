@@ -27,7 +27,7 @@ func TestNamesThatANamespaceCannotHold(t *testing.T) {
 		{kafka.ResourceGroup, strings.Repeat("x", math.MaxInt16-4), "INVALID_GROUP_ID: the group ID has 32763 characters; the maximum in this namespace is 32762"},
 		{kafka.ResourceTopic, "shop_orders", ""},
 		{kafka.ResourceTopic, "shop.orders", `INVALID_TOPIC_EXCEPTION: topic name "shop.orders" begins with the tenant's prefix`},
-		{kafka.ResourceTransactionalID, "shop.", `INVALID_REQUEST: transactional ID "shop." begins with`},
+		{kafka.ResourceTransactionalID, "shop.", `TRANSACTIONAL_ID_AUTHORIZATION_FAILED: transactional ID "shop." begins with`},
 	} {
 		r := kafka.Resource{Type: c.kind, Name: shop.Inward(kindOf(c.kind), c.local)}
 		got := ""
