@@ -136,7 +136,7 @@ func (r configResource) parse(m *metadata.Image, name, value string) (string, er
 		if p, known := metadata.GroupProperty(name); known {
 			return p.Parse(value)
 		}
-		return "", kafka.Errorf(kafka.InvalidConfig, "config %q is not a group config of this broker", name)
+		return "", kafka.Errorf(kafka.InvalidConfig, "%q is not a group config of this broker", name)
 	}
 	p, known := m.BrokerProperty(name)
 	if !known {

@@ -169,7 +169,7 @@ func BrokerProperty(name string) (*Property, bool) { return find(allBrokerProper
 func ParseTopicConfig(name, value string) (string, error) {
 	p, ok := TopicProperty(name)
 	if !ok {
-		return "", kafka.Errorf(kafka.InvalidConfig, "config %q is not a topic config of this broker", name)
+		return "", kafka.Errorf(kafka.InvalidConfig, "%q is not a topic config of this broker", name)
 	}
 	return p.Parse(value)
 }
