@@ -63,7 +63,7 @@ func BenchmarkPolicyCPU(b *testing.B) {
 		lines = append(lines, fmt.Sprintf("- {name: p%d, client_ids: [c%[1]d], topics: [c%[1]d], %s}", i, limits))
 	}
 	round := func(broker *harness.Broker) func() float64 {
-		return cpuPerGB(b, broker, tenantProducer(b, broker, "c999", cpuBatchBytes))
+		return cpuPerGB(b, broker, 8000, tenantProducer(b, broker, "c999", cpuBatchBytes))
 	}
 	reportRatio(b, "cpu-s/GB", round(harness.RunBroker(b)), round(runWithPolicy(b, lines...)))
 }
@@ -72,8 +72,7 @@ const cpuBatchBytes = 16 << 10
 
 // cpuPerGB returns a measurement of the broker's CPU seconds for a GB of batches, each of which
 // transfer moves.
-func cpuPerGB(b *testing.B, broker *harness.Broker, transfer func()) func() float64 {
-	const batches = 8000
+func cpuPerGB(b *testing.B, broker *harness.Broker, batches int, transfer func()) func() float64 {
 	return func() float64 {
 		before, err := broker.Usage()
 		check(b, err)
@@ -82,7 +81,7 @@ func cpuPerGB(b *testing.B, broker *harness.Broker, transfer func()) func() floa
 		}
 		after, err := broker.Usage()
 		check(b, err)
-		return (after.CPU - before.CPU).Seconds() / (batches * cpuBatchBytes / 1e9)
+		return (after.CPU - before.CPU).Seconds() / (float64(batches) * cpuBatchBytes / 1e9)
 	}
 }
 

@@ -17,6 +17,9 @@ import (
 	"kaasd/test/harness"
 )
 
+// roundBatches keeps a round short, so that both sides of a ratio meet the same state of the machine.
+const roundBatches = 500
+
 // securedBroker has an authorizer, and the users admin, t998 and t999. Their password is "secret".
 type securedBroker struct {
 	*harness.Broker
@@ -55,24 +58,24 @@ func (s securedBroker) storeTenants(b *testing.B, more ...kadm.AlterConfig) {
 	check(b, altered[0].Err)
 }
 
-// BenchmarkPolicyStoredTenants compares broker CPU per GB of 16 KiB batches for a user with a
+// BenchmarkTenantsStored compares broker CPU per GB of 16 KiB batches for a user with a
 // prefixed ACL on a broker without tenants, and for a member of one of 1,000 stored tenants.
-func BenchmarkPolicyStoredTenants(b *testing.B) {
+func BenchmarkTenantsStored(b *testing.B) {
 	without, with := runSecured(b), runSecured(b)
 	_, err := without.admin.CreateACLs(b.Context(),
 		kadm.NewACLs().Topics("t999.").ResourcePatternType(kadm.ACLPatternPrefixed).Allow("User:t999").Operations(kadm.OpAll))
 	check(b, err)
 	with.storeTenants(b)
 	round := func(s securedBroker) func() float64 {
-		return cpuPerGB(b, s.Broker, tenantProducer(b, s.Broker, "t999.orders", cpuBatchBytes, loginAs("t999")))
+		return cpuPerGB(b, s.Broker, roundBatches, tenantProducer(b, s.Broker, "t999.orders", cpuBatchBytes, loginAs("t999")))
 	}
 	reportRatio(b, "cpu-s/GB", round(without), round(with))
 }
 
-// BenchmarkPolicyNamespace compares broker CPU per GB of 16 KiB batches. "member" compares a
+// BenchmarkTenantsNamespace compares broker CPU per GB of 16 KiB batches. "member" compares a
 // tenant without a namespace with one that has it, on one broker. "outsider" compares the first
 // tenant on brokers without and with that namespace.
-func BenchmarkPolicyNamespace(b *testing.B) {
+func BenchmarkTenantsNamespace(b *testing.B) {
 	without, with := runSecured(b), runSecured(b)
 	without.storeTenants(b)
 	with.storeTenants(b, kadm.AlterConfig{Name: "kaasd.tenant.t999.namespace", Value: new("true")})
@@ -82,7 +85,7 @@ func BenchmarkPolicyNamespace(b *testing.B) {
 			if direction == "fetch" {
 				transfer = firstBatchFetcher(b, s, user, topic)
 			}
-			return cpuPerGB(b, s.Broker, transfer)
+			return cpuPerGB(b, s.Broker, roundBatches, transfer)
 		}
 		b.Run(direction+"/member", func(b *testing.B) {
 			reportRatio(b, "cpu-s/GB", round(b, with, "t998", "t998.orders"), round(b, with, "t999", "orders"))
