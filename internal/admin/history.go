@@ -132,11 +132,11 @@ func (r Rates) nameBytes() int {
 // boundedList returns a copy of the first series that fit into one list of a Sample.
 func boundedList[T any](series []T, nameBytes func(T) int) []T {
 	kept := make([]T, 0, min(len(series), historySeries))
-	room := historyNameBytes
+	bytesLeft := historyNameBytes
 	for _, s := range series {
-		if n := nameBytes(s); n <= room && len(kept) < historySeries {
+		if n := nameBytes(s); n <= bytesLeft && len(kept) < historySeries {
 			kept = append(kept, s)
-			room -= n
+			bytesLeft -= n
 		}
 	}
 	return kept

@@ -30,7 +30,8 @@ func (s *Server) buildRoutes() []route {
 		{"/v1/status", false, "broker version, listeners and reload status", s.status},
 		s.quotasView().route(s, "/v1/quotas", "quotas and usage by entity; ?user= ?client_id= ?ip= ?throttled=true ?limit= ?sort= ?search="),
 		{"/v1/quotas/resolve", false, "effective quotas of a client and their origin; ?user= ?client_id= ?ip=", s.resolve},
-		s.usageView().route(s, "/v1/usage", "usage by user and client ID; ?user= ?client_id= ?application= ?pool= ?throttled=true ?rejected=true ?group= ?limit= ?sort= ?search="),
+		s.usageView().route(s, "/v1/usage", "usage by user and client ID; "+
+			"?user= ?client_id= ?application= ?pool= ?throttled=true ?rejected=true ?group= ?limit= ?sort= ?search="),
 		s.peaksView().route(s, "/v1/usage/peaks", "peak one-minute rates of users, client IDs and applications"),
 		s.bottlenecksView().route(s, "/v1/bottlenecks", "shared limits that throttle, and the application that uses most of each"),
 		s.policyView().route(s, "/v1/policy", "pools, topic rules and the broker total, with their usage"),

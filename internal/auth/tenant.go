@@ -35,15 +35,13 @@ func endangersTenant(tenants *stored.Set, op kafka.Operation, r kafka.Resource) 
 		return true
 	case op == kafka.OpCreate && r.Type == kafka.ResourceTopic:
 		// The topic shop_orders would keep the tenant from creating shop.orders.
-		name := fold(r.Name)
+		name := kafka.FoldTopicName(r.Name)
 		return slices.ContainsFunc(tenants.All(), func(t *stored.Tenant) bool {
-			return t.Prefix != "" && strings.HasPrefix(name, fold(t.Prefix))
+			return t.Prefix != "" && strings.HasPrefix(name, kafka.FoldTopicName(t.Prefix))
 		})
 	}
 	return tenants.OfName(r.Name) != nil
 }
-
-func fold(topic string) string { return strings.ReplaceAll(topic, ".", "_") }
 
 // BelongsTo reports whether a is an ALLOW rule that lies wholly inside the prefix of t. The
 // admins of t manage these rules, whichever principal they name.

@@ -19,7 +19,8 @@ func newQuota(a *app) *cobra.Command {
 func addEntityFlags(c *cobra.Command) {
 	c.Flags().String("user", "", "user name")
 	c.Flags().String("client-id", "", "client ID; combine with --user for that user's client only")
-	c.Flags().String("client-id-prefix", "", "beginning of the client IDs that share one quota, such as checkout-; combine with --user for that user's clients only")
+	c.Flags().String("client-id-prefix", "",
+		"beginning of the client IDs that share one quota, such as checkout-; combine with --user for that user's clients only")
 	c.Flags().String("ip", "", "client IP address")
 	c.Flags().Bool("user-default", false, "the default for users without their own quota")
 	c.Flags().Bool("client-default", false, "the default for client IDs without their own quota")

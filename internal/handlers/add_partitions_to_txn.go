@@ -94,7 +94,7 @@ func (c *call) txnTopic(name string) (*metadata.Topic, error) {
 	switch {
 	case c.header.Version >= 4:
 		return c.anyTopic(name)
-	case internalTopics[name]:
+	case kafka.IsInternalTopic(name):
 		return nil, kafka.Errorf(kafka.TopicAuthorizationFailed, "internal topic %q cannot be part of a transaction", name)
 	}
 	return c.topic(name, kafka.TopicID{}, false, kafka.OpWrite)

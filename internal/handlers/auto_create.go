@@ -72,7 +72,7 @@ func (c *call) autoCreateOne(d *metadata.Draft, growth *partitionGrowth, name st
 func (c *call) creatableTopics(requested []message.MetadataRequestTopic) []string {
 	var names []string
 	for _, t := range requested {
-		if t.Name == nil || !t.TopicID.IsZero() || internalTopics[c.localTopic(*t.Name)] || c.checkNewTopic(c.image, *t.Name) != nil {
+		if t.Name == nil || !t.TopicID.IsZero() || kafka.IsInternalTopic(c.localTopic(*t.Name)) || c.checkNewTopic(c.image, *t.Name) != nil {
 			continue
 		}
 		if c.isAuthorized(kafka.OpDescribe, kafka.TopicResource(*t.Name)) && c.authorizeCreate(*t.Name) == nil {

@@ -39,7 +39,7 @@ func (h *Handlers) deleteBefore(c *call, topic string, p *message.DeleteRecordsP
 	if err != nil {
 		return -1, err
 	}
-	if internalTopics[t.Name] {
+	if kafka.IsInternalTopic(t.Name) {
 		return -1, kafka.Errorf(kafka.InvalidTopic, "cannot delete records of internal topic %q", t.Name)
 	}
 	log, err := c.partition(t, p.PartitionIndex)

@@ -38,7 +38,7 @@ func (t InitialTopic) addTo(d *metadata.Draft, growth *partitionGrowth) error {
 	if err := checkNewTopic(&d.Image, t.Name); err != nil {
 		return err
 	}
-	if internalTopics[t.Name] {
+	if kafka.IsInternalTopic(t.Name) {
 		return kafka.Errorf(kafka.InvalidTopic, "topic name %q is reserved for internal use", t.Name)
 	}
 	if err := growth.check(d, t.Name, tenant.Owner{}, t.Partitions); err != nil {

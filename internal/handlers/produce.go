@@ -160,14 +160,12 @@ func (p *produceCall) appendAll(req *message.ProduceRequest) {
 	}
 }
 
-// internalTopics accept records only from the client ID adminClient, as in Kafka.
-var internalTopics = map[string]bool{"__consumer_offsets": true, "__transaction_state": true, "__share_group_state": true}
-
+// adminClient is the only client ID from which internal topics accept records, as in Kafka.
 const adminClient = "__admin_client"
 
 func (p *produceCall) topic(requested *message.ProduceTopic) (*metadata.Topic, error) {
 	t, err := p.c.topic(requested.Name, requested.TopicID, p.c.header.Version >= 13, kafka.OpWrite)
-	if err == nil && internalTopics[t.Name] && p.c.header.ClientID != adminClient {
+	if err == nil && kafka.IsInternalTopic(t.Name) && p.c.header.ClientID != adminClient {
 		return nil, kafka.Errorf(kafka.InvalidTopic, "cannot produce to internal topic %q", t.Name)
 	}
 	return t, err

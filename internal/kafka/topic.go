@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"encoding/base64"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -57,6 +58,16 @@ func (id *TopicID) UnmarshalText(text []byte) error {
 	*id = parsed
 	return err
 }
+
+// InternalTopics are the names of Kafka's internal topics. The slice must not be modified.
+var InternalTopics = []string{"__consumer_offsets", "__transaction_state", "__share_group_state"}
+
+// IsInternalTopic reports whether a name is in InternalTopics.
+func IsInternalTopic(name string) bool { return slices.Contains(InternalTopics, name) }
+
+// FoldTopicName returns the same string for names that collide, because they differ only in
+// '.' and '_'.
+func FoldTopicName(name string) string { return strings.ReplaceAll(name, ".", "_") }
 
 // MaxTopicName is the longest topic name Kafka allows, in bytes.
 const MaxTopicName = 249

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"kaasd/internal/kafka"
 )
 
 // Draft is a writable copy of an Image. Its lookups reflect the changes added so far.
@@ -82,7 +84,7 @@ func (d *Draft) put(t *Topic) {
 	d.topicsVersion++
 	d.byName.put(t.Name, t)
 	d.byID.put(t.ID, t)
-	d.byFolded.put(folded(t.Name), t)
+	d.byFolded.put(kafka.FoldTopicName(t.Name), t)
 }
 
 func (d *Draft) remove(t *Topic) {
@@ -93,7 +95,7 @@ func (d *Draft) remove(t *Topic) {
 	d.topicsVersion++
 	d.byName.remove(t.Name)
 	d.byID.remove(t.ID)
-	d.byFolded.remove(folded(t.Name))
+	d.byFolded.remove(kafka.FoldTopicName(t.Name))
 }
 
 // setBroker replaces dynamic broker configs and recomputes all settings.

@@ -153,6 +153,6 @@ func (m *Image) CheckNewTopic(name string) error {
 }
 
 // CollidingTopic returns the topic whose name equals name if '.' and '_' count as equal.
-func (m *Image) CollidingTopic(name string) (*Topic, bool) { return m.byFolded.get(folded(name)) }
-
-func folded(name string) string { return strings.ReplaceAll(name, ".", "_") }
+func (m *Image) CollidingTopic(name string) (*Topic, bool) {
+	return m.byFolded.get(kafka.FoldTopicName(name))
+}

@@ -20,7 +20,7 @@ func (f *fixture) limitIDs(n int64, members ...tenant.Owner) {
 	})
 }
 
-// expectIdleIDStays lets an ID become idle, and checks that it does not make room for alice's.
+// expectIdleIDStays lets an ID become idle, and checks that it is not replaced by alice's.
 func expectIdleIDStays(t *testing.T, owner tenant.Owner, meanwhile func(*fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, true)

@@ -31,6 +31,6 @@ func TestProblemsComeBeforeTheTables(t *testing.T) {
 		t.Errorf("a narrow screen lacks the whole command or the table: %s", screen)
 	}
 	if screen := strings.Join(v.render(40, 8), ""); strings.Contains(screen, "kaasd quota set") {
-		t.Errorf("a screen without room for the problems shows a part of them: %s", screen)
+		t.Errorf("a screen too small for the problems shows a part of them: %s", screen)
 	}
 }

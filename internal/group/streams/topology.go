@@ -15,9 +15,6 @@ import (
 // subtopologyOverhead is the estimated bytes of a subtopology's structs and map entries.
 const subtopologyOverhead = 512
 
-// reservedTopics are Kafka's internal topics.
-var reservedTopics = []string{"__consumer_offsets", "__transaction_state", "__share_group_state"}
-
 // Topology is a validated, immutable topology.
 type Topology struct {
 	message.StreamsTopology
@@ -117,7 +114,7 @@ func (t *Topology) checkTopics() error {
 		if err := kafka.CheckTopicName(name); err != nil {
 			return errTopology("%s", kafka.MessageOf(err))
 		}
-		if strings.HasPrefix(name, kafka.InternalPrefix) || slices.Contains(reservedTopics, name) {
+		if strings.HasPrefix(name, kafka.InternalPrefix) || kafka.IsInternalTopic(name) {
 			return errTopology("topic %q is reserved for the broker", name)
 		}
 		if _, isInput := t.readers[name]; isInput && counts[name] <= 0 {

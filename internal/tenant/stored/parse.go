@@ -220,14 +220,15 @@ func parseUsers(value string, allowPrefixes bool) ([]string, error) {
 		case strings.ContainsFunc(user, func(r rune) bool { return !unicode.IsPrint(r) }):
 			return nil, fmt.Errorf("%+q includes an invisible character", user)
 		case len(users) > 1 && subjectPart.MatchString(user):
-			return nil, fmt.Errorf("%q looks like a part of a certificate's subject, but a comma separates users (shorten the name with ssl.principal.mapping.rules)", user)
+			return nil, fmt.Errorf("%q looks like a part of a certificate's subject, but a comma separates users "+
+				"(shorten the name with ssl.principal.mapping.rules)", user)
 		}
 	}
 	return users, nil
 }
 
 // internalTopics are the names, or their beginnings, that Kafka and kaasd reserve.
-var internalTopics = []string{kafka.InternalPrefix, "__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata"}
+var internalTopics = slices.Concat([]string{kafka.InternalPrefix}, kafka.InternalTopics, []string{"__cluster_metadata"})
 
 func checkPrefix(prefix string) error {
 	if strings.HasSuffix(prefix, "*") {
@@ -247,11 +248,6 @@ func checkPrefix(prefix string) error {
 // prefixesOverlap reports whether one prefix begins the other. As in topic names, '.' and '_'
 // count as equal.
 func prefixesOverlap(a, b string) bool {
-	isSeparator := func(c byte) bool { return c == '.' || c == '_' }
-	for i := range min(len(a), len(b)) {
-		if a[i] != b[i] && !(isSeparator(a[i]) && isSeparator(b[i])) {
-			return false
-		}
-	}
-	return true
+	n := min(len(a), len(b))
+	return kafka.FoldTopicName(a[:n]) == kafka.FoldTopicName(b[:n])
 }

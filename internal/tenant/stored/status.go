@@ -134,25 +134,25 @@ func (s Status) Encode() string {
 	}
 	s.Resources = append([]ResourceStatus{}, s.Resources...)
 
-	// The room is measured with empty lists and the longest possible counts.
+	// The available bytes are measured with empty lists and the longest possible counts.
 	frame := s
 	frame.Users, frame.Applications = nil, nil
 	frame.OmittedUsers, frame.OmittedApplications = math.MaxInt, math.MaxInt
-	room := maxStatusBytes - len(statusJSON(frame))
+	available := maxStatusBytes - len(statusJSON(frame))
 	var used int
-	s.Users, used = entriesWithin(users, room/3)
-	s.Applications, _ = entriesWithin(applications, room-used)
+	s.Users, used = entriesWithin(users, available/3)
+	s.Applications, _ = entriesWithin(applications, available-used)
 	s.OmittedUsers += len(users) - len(s.Users)
 	s.OmittedApplications += len(applications) - len(s.Applications)
 	return string(statusJSON(s))
 }
 
-// entriesWithin returns the first entries whose JSON fits into room bytes, and their size.
-func entriesWithin[T any](entries []T, room int) (kept []T, size int) {
+// entriesWithin returns the first entries whose JSON fits into limit bytes, and their size.
+func entriesWithin[T any](entries []T, limit int) (kept []T, size int) {
 	kept = []T{}
 	for _, entry := range entries {
 		next := size + len(statusJSON(entry)) + len(",")
-		if next > room {
+		if next > limit {
 			break
 		}
 		kept = append(kept, entry)

@@ -5,7 +5,6 @@ package powercut
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -32,9 +31,6 @@ func mountVolume(t *testing.T, kind string) *volume {
 	harness.SoakOnly(t)
 	if os.Geteuid() != 0 {
 		t.Skip("mounting a file system image needs root")
-	}
-	if _, err := exec.LookPath("mkfs." + kind); err != nil {
-		t.Skipf("mkfs.%s is not installed", kind)
 	}
 	temp := t.TempDir()
 	v := &volume{kind: kind, image: filepath.Join(temp, "image"), dir: filepath.Join(temp, "mount")}

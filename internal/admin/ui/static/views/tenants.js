@@ -75,7 +75,9 @@ export async function showTenants({ policy, byTenant }) {
   const words = search.toLowerCase().split(/\s+/);
   const rows = tenantRows(usage.clients, tenants, policy).filter((t) => words.every((word) => nameOf(t).toLowerCase().includes(word)));
   const shown = worst(rows);
-  const placeholder = search ? empty("No tenant matches", "Try fewer words.") : empty("No tenants yet", "A tenant appears when it is created or a user connects.");
+  const placeholder = search
+    ? empty("No tenant matches", "Try fewer words.")
+    : empty("No tenants yet", "A tenant appears when it is created or a user connects.");
   render("tenant-count", rowCount(shown.length, rows.length));
   render("tenant-table", shown.length > 0 ? table(shown, tenantColumns, tenantKey) : placeholder);
   render("shared-limits", ...sharedCards(policy, budgets));
