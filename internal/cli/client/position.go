@@ -58,6 +58,15 @@ func (p *Position) Set(text string) error {
 // IsRelative reports whether p has the form +N or -N.
 func (p Position) IsRelative() bool { return p.kind == relative }
 
+// FromBase returns p with latest replaced by the distance 0. Resolve then takes the end from base,
+// which for a reader of committed records is the last stable offset.
+func (p Position) FromBase() Position {
+	if p.kind == latest {
+		p.kind = relative
+	}
+	return p
+}
+
 // IsAbsolute reports whether p is an offset.
 func (p Position) IsAbsolute() bool { return p.kind == absolute }
 

@@ -85,7 +85,7 @@ func (c Consumer) end(p client.Partition) int64 {
 }
 
 func (c Consumer) startOffsets(ctx context.Context, cluster *client.Cluster, partitions []client.Partition) (client.Offsets, error) {
-	resolved, err := cluster.Resolve(ctx, c.From, partitions, c.end)
+	resolved, err := cluster.Resolve(ctx, c.From.FromBase(), partitions, c.end)
 	if err != nil {
 		return nil, err
 	}
