@@ -68,7 +68,8 @@ var deployments = []deployment{
 // environment and directory and under running clients.
 func TestUpgradeFromRelease(t *testing.T) {
 	current := harness.Binary(t)
-	for _, release := range harness.Releases {
+	for _, version := range []string{"0.1.0", "0.2.0"} {
+		release := harness.Releases[version]
 		old := harness.Release(t, release)
 		for _, d := range deployments {
 			t.Run(release+"/"+d.name, func(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 )
 
 // Releases maps each released version to its commit.
-var Releases = map[string]string{"0.1.0": "1160b06", "0.2.0": "9f6ab4d"}
+var Releases = map[string]string{"0.1.0": "1160b06", "0.2.0": "9f6ab4d", "0.3.0": "6c16476"}
 
 // Release returns the path of a released kaasd binary. The first call builds it from the
 // repository's history into the cache directory.

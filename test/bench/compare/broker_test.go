@@ -78,7 +78,11 @@ func newEnvironment(b *testing.B, brokers []string) *environment {
 		case "kafka":
 			e.startKafka(b)
 		default:
-			b.Fatalf("unknown broker %q (use kaasd, kafka or kfake)", name)
+			commit, ok := harness.Releases[name]
+			if !ok {
+				b.Fatalf("unknown broker %q (use kaasd, kafka, kfake or a release, such as 0.3.0)", name)
+			}
+			e.binaries[name] = harness.Release(b, commit)
 		}
 	}
 	return e
@@ -233,21 +237,4 @@ func (t *target) waitForLogs(b *testing.B, n int) {
 		dirs, _ := filepath.Glob(filepath.Join(t.dataDir, t.topic+"*")) // the pattern is valid
 		return len(dirs) == n
 	}))
-}
-
-// measureStartups returns the startup time and idle memory of each broker, as table
-// rows. They are medians of five starts, except for Kafka, which starts once.
-func (e *environment) measureStartups(b *testing.B) (rows [][]string) {
-	for _, name := range e.brokers {
-		var started []*broker
-		for range 5 {
-			started = append(started, e.launch(b, name, workload{}))
-		}
-		time.Sleep(time.Second)
-		rows = append(rows, []string{name,
-			number(median(started, func(br *broker) float64 { return br.startup.Seconds() * 1e3 })),
-			number(median(started, func(br *broker) float64 { return float64(br.usage(b).Resident) / 1e6 })),
-		})
-	}
-	return rows
 }

@@ -19,7 +19,7 @@ import (
 
 var (
 	workloadFlag = flag.String("workloads", "", "regular expression that selects workloads, including startup, ceilings and accuracy")
-	brokerFlag   = flag.String("brokers", "kaasd,kafka,kfake", "comma-separated brokers")
+	brokerFlag   = flag.String("brokers", "kaasd,kafka,kfake", "comma-separated brokers; a version such as 0.3.0 is that release of kaasd")
 	baseline     = flag.String("baseline", "", "absolute path of a second kaasd binary")
 	rounds       = flag.Int("rounds", 5, "rounds per workload and broker")
 	length       = flag.Duration("length", 3*time.Second, "length of a round")
@@ -44,7 +44,7 @@ func BenchmarkCompare(b *testing.B) {
 	if *baseline != "" {
 		names = slices.Insert(names, 1, "baseline")
 	}
-	env, r := newEnvironment(b, names), new(report)
+	env, r := newEnvironment(b, names), &report{brokers: names}
 	step := func(name string, run func(b *testing.B)) {
 		if selected.MatchString(name) {
 			start := time.Now()
@@ -53,7 +53,7 @@ func BenchmarkCompare(b *testing.B) {
 			fmt.Printf("%s took %.1f s\n", name, time.Since(start).Seconds())
 		}
 	}
-	step("startup", func(b *testing.B) { r.startups = env.measureStartups(b) })
+	step("startup", func(b *testing.B) { r.footprints = env.measureFootprints(b) })
 	step("ceilings", func(b *testing.B) { r.ceilings = measureCeilings(b) })
 	for _, w := range workloads {
 		step(w.name, func(b *testing.B) { r.add(runWorkload(b, env, w)) })
@@ -79,6 +79,7 @@ func runWorkload(b *testing.B, env *environment, w workload) workloadResult {
 			if s, err := targets[i].round(b, w.length()); err != nil {
 				fmt.Printf("%s: round discarded: %v\n", targets[i].name, err)
 			} else {
+				s.round = round
 				result.brokers[i].samples = append(result.brokers[i].samples, s)
 			}
 		}

@@ -21,8 +21,10 @@ import (
 
 // report holds the results so far.
 type report struct {
-	fixedRate, saturated         []workloadResult
-	startups, ceilings, accuracy [][]string // table rows
+	brokers              []string
+	fixedRate, saturated []workloadResult
+	footprints           []footprint
+	ceilings, accuracy   [][]string // table rows
 }
 
 type workloadResult struct {
@@ -162,8 +164,9 @@ func (r *report) markdown() string {
 		"\n![Throughput, broker CPU and p99 latency by workload](performance.svg)\n" +
 		table(rowsOf(r.saturated), "Workload", "Broker", "MB/s", "Range of MB/s", "CPU s/GB", "p99 ms", "Peak RSS MB") +
 		table(r.ceilings, "Machine ceiling", "MB/s", "Sender CPU s/GB") +
-		table(r.startups, "Broker", "Start to first response, ms", "Idle RSS MB") +
-		table(r.accuracy, "Quota of 10 MB/s", "Broker", "Error of the mean rate", fmt.Sprintf("MB/s per %v", (*quotaWindow/quotaSamples).Round(time.Millisecond)))
+		footprintTable(r.footprints) +
+		table(r.accuracy, "Quota of 10 MB/s", "Broker", "Error of the mean rate", fmt.Sprintf("MB/s per %v", (*quotaWindow/quotaSamples).Round(time.Millisecond))) +
+		r.changes()
 }
 
 func (r *report) save(dir string) error {

@@ -20,6 +20,7 @@ type load func(ctx context.Context, t *target, length time.Duration) (sample, er
 
 // sample is the result of one round.
 type sample struct {
+	round    int
 	bytes    int64 // before compression
 	elapsed  time.Duration
 	p50      time.Duration // 0 unless the rate is fixed
