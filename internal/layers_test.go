@@ -11,9 +11,9 @@ import (
 // layers lists the package trees from the lowest layer to the highest. A package
 // may import lower layers and its own tree.
 var layers = [][]string{
-	{"kafka", "fatal", "fault", "ctxtime", "turns", "version"},
+	{"kafka", "fatal", "fault", "ctxtime", "duration", "turns", "version"},
 	{"codec", "watch", "limit", "metric", "textfile", "bytesize", "control"},
-	{"kv", "object", "tenant"},
+	{"kv", "object", "tenant", "configunit"},
 	{"server", "quota", "auth", "credstore", "certificate", "storage"},
 	{"metadata", "cluster"},
 	{"partition", "delegation"},

@@ -37,7 +37,7 @@ archive also has its settings, recent log and profiles.`,
 	}
 	b.broker.addFlags(c)
 	addHTTPFlags(c, &b.http)
-	c.Flags().DurationVar(&b.profile, "cpu-profile", 5*time.Second, "length of the CPU profile; 0s for none")
+	addDurationFlag(c, &b.profile, "cpu-profile", 5*time.Second, "length of the CPU profile; 0s for none")
 	return group(a, "debug", "collect facts for a bug report", c)
 }
 

@@ -30,7 +30,7 @@ type demoCommand struct {
 func newDemo(a *app) *cobra.Command {
 	d := &demoCommand{app: a}
 	c := &cobra.Command{Use: "demo", Short: "start a temporary broker, show two namespaces, and throttle two producers", Args: noArgs, RunE: d.run}
-	c.Flags().DurationVar(&d.duration, "duration", 10*time.Second, "how long to produce")
+	addDurationFlag(c, &d.duration, "duration", 10*time.Second, "how long to produce")
 	c.Flags().StringVar(&d.produce, "produce", "2MiB", "produce quota of the user bob, in bytes per second")
 	c.Flags().BoolVar(&d.keep, "keep", false, "keep the broker running until Ctrl-C")
 	c.Flags().BoolVar(&d.serve, "serve", false, "run several tenants until Ctrl-C, and print the address of the web UI")

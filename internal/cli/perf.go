@@ -85,9 +85,9 @@ func (p *perfCommand) bind(c *cobra.Command) *cobra.Command {
 	c.Flags().StringVar(&p.kafka.ClientID, "client-id", "", "client ID (default client.id of --command-config, or kaasd-cli)")
 	c.Flags().StringVar(&p.options.Topic, "topic", "", "topic name (required)")
 	c.Flags().Var(sizeFlag{&p.options.Bytes, maxPerfBytes}, "bytes", "stop after this many bytes, such as 16MiB")
-	c.Flags().DurationVar(&p.options.Duration, "duration", 0, "stop after this time")
-	c.Flags().DurationVar(&p.options.Interval, "interval", time.Second, "time between progress reports")
-	c.Flags().DurationVar(&p.options.Timeout, "timeout", 30*time.Second, "fail after this time without progress, unless throttled; 0 waits forever")
+	addDurationFlag(c, &p.options.Duration, "duration", 0, "stop after this time")
+	addDurationFlag(c, &p.options.Interval, "interval", time.Second, "time between progress reports")
+	addDurationFlag(c, &p.options.Timeout, "timeout", 30*time.Second, "fail after this time without progress, unless throttled; 0 waits forever")
 	return c
 }
 

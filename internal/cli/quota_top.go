@@ -60,7 +60,7 @@ A narrow terminal shortens names and omits minor columns.`,
 		RunE:    t.run,
 	}
 	addHTTPFlags(c, &t.http)
-	c.Flags().DurationVar(&t.Interval, "interval", time.Second, "refresh interval")
+	addDurationFlag(c, &t.Interval, "interval", time.Second, "refresh interval")
 	c.Flags().StringVar(&t.Sort, "sort", top.SortOrders[0], "sort order: use, rate, throttle or user")
 	c.Flags().IntVar(&t.Limit, "limit", 20, "maximum number of rows per table")
 	c.Flags().BoolVar(&t.once, "once", false, "print one table and exit (implied by -o json, or without a terminal)")

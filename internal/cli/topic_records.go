@@ -64,7 +64,7 @@ With --format json, each line is an object as kaasd topic consume -o json prints
 	c.Flags().StringArrayVar(&t.headers, "header", nil, "header to add to each record, as `KEY=VALUE`; may be repeated")
 	c.Flags().Int32Var(&t.partition, "partition", 0, "partition of all records (default chosen by key)")
 	c.Flags().StringVar(&t.compression, "compression", "none", "compression: none, gzip, snappy, lz4 or zstd")
-	c.Flags().DurationVar(&t.producer.Timeout, "timeout", 30*time.Second, "fail after this time without progress, unless throttled; 0 waits forever")
+	addDurationFlag(c, &t.producer.Timeout, "timeout", 30*time.Second, "fail after this time without progress, unless throttled; 0 waits forever")
 	completeFlag(c, "format", "lines", "json")
 	completeFlag(c, "compression", slices.Sorted(maps.Keys(compressionCodecs))...)
 	return c

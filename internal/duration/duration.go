@@ -1,0 +1,98 @@
+// Package duration parses and formats lengths of time for people. It extends the syntax of
+// time.ParseDuration with days and weeks. A day is always 24 hours.
+package duration
+
+import (
+	"fmt"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const day = 24 * time.Hour
+
+var (
+	term        = regexp.MustCompile(`^([0-9.]+) *([a-zµμ]+) *`)
+	hoursInUnit = map[string]time.Duration{"d": 24, "w": 7 * 24}
+)
+
+// Parse parses a duration such as 500ms, 1h30m, 1.5d or 2w. Only 0 needs no unit.
+func Parse(text string) (time.Duration, error) {
+	rest := strings.TrimSpace(text)
+	if d, err := time.ParseDuration(rest); err == nil {
+		return d, nil
+	}
+	rest, negative := strings.CutPrefix(rest, "-")
+	if !negative {
+		rest = strings.TrimPrefix(rest, "+")
+	}
+	var sum time.Duration
+	for {
+		match := term.FindStringSubmatch(rest)
+		if match == nil {
+			return 0, invalid(text)
+		}
+		number, unit := match[1], match[2]
+		factor := time.Duration(1)
+		if hours, ok := hoursInUnit[unit]; ok {
+			unit, factor = "h", hours
+		}
+		d, err := time.ParseDuration(number + unit)
+		if err != nil {
+			return 0, invalid(text)
+		}
+		if d > (math.MaxInt64-sum)/factor {
+			return 0, fmt.Errorf("%q is longer than the maximum of %dd", text, math.MaxInt64/day)
+		}
+		sum += d * factor
+		rest = rest[len(match[0]):]
+		if rest == "" {
+			break
+		}
+	}
+	if negative {
+		return -sum, nil
+	}
+	return sum, nil
+}
+
+func invalid(text string) error {
+	return fmt.Errorf("%q is not a duration (such as 500ms, 30s, 1h30m, 1d or 2w)", text)
+}
+
+// Format formats d exactly, in a form that Parse reads: 7d, 1h30m, 1.5s, 500ms.
+func Format(d time.Duration) string {
+	if d.Abs() < time.Minute || d == math.MinInt64 {
+		return d.String()
+	}
+	if d < 0 {
+		return "-" + Format(-d)
+	}
+	var b strings.Builder
+	for _, u := range []struct {
+		name   string
+		length time.Duration
+	}{{"d", day}, {"h", time.Hour}, {"m", time.Minute}} {
+		if d >= u.length {
+			b.WriteString(strconv.FormatInt(int64(d/u.length), 10) + u.name)
+			d %= u.length
+		}
+	}
+	if d > 0 {
+		b.WriteString(d.String())
+	}
+	return b.String()
+}
+
+// Approx truncates a measured time, such as an age, for display: 2d4h, 3h12m, 1m5s, 0s.
+func Approx(d time.Duration) string {
+	switch {
+	case d.Abs() >= day:
+		return Format(d.Truncate(time.Hour))
+	case d.Abs() >= time.Hour:
+		return Format(d.Truncate(time.Minute))
+	}
+	return Format(d.Truncate(time.Second))
+}
