@@ -154,7 +154,7 @@ func (d *workload) check(t *testing.T, c *vfs.Crash, power bool) {
 	if o.HighWatermark != o.End || o.Epoch != s.Epoch() {
 		t.Errorf("offsets %+v, epoch %d", o, s.Epoch())
 	}
-	d.checkRecords(t, l, o, lost)
+	d.checkRecords(t, l, o)
 	d.checkRetries(t, l, o, lost)
 	for _, p := range s.Partitions() {
 		if p.TopicPartition == other && d.deleted && !power {
@@ -188,11 +188,12 @@ func (d *workload) check(t *testing.T, c *vfs.Crash, power bool) {
 }
 
 // checkRecords verifies that the log holds the attempted records once each, in order.
-func (d *workload) checkRecords(t *testing.T, l *Log, o storage.Offsets, lost bool) {
+// A power failure takes only a tail, so there is no hole.
+func (d *workload) checkRecords(t *testing.T, l *Log, o storage.Offsets) {
 	t.Helper()
 	next := o.Start
 	for offset, v := range valuesAt(t, l, o.Start) {
-		if want := fmt.Sprintf("value %d", offset); v != want || offset < next || offset > next && !lost {
+		if want := fmt.Sprintf("value %d", offset); v != want || offset != next {
 			t.Fatalf("offset %d: got %q, want record %d", offset, v, next)
 		}
 		next = offset + 1

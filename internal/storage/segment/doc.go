@@ -43,6 +43,8 @@
 // A stale or missing checkpoint only makes recovery read more. Open and Verify also use
 // it to notice missing directories, segments and batches. A topic's log that has lost its
 // synced end gets a batch without records in its place, so that no offset is used twice.
+// A hole above the recovery point ends the log. For a log that the checkpoint lacks, the
+// newest producer snapshot stands in for the recovery point.
 //
 // # Durability
 //

@@ -105,7 +105,7 @@ func (r *recovery) scan() error {
 		}
 		if i > 0 && seg.base > r.end {
 			// Either the unsynced tail was lost, or a strict log must fail.
-			if m := r.l.checkpointed; m != nil && (r.end >= m.recoveryPoint || r.l.cfg.Load().Strict) {
+			if !r.syncedPastEnd() || r.l.cfg.Load().Strict {
 				return r.truncateLog(i-1, r.list[i-1].size.Load(), fmt.Errorf("next segment starts at offset %d, expected %d", seg.base, r.end))
 			}
 			r.reportGap(r.end, "batches are missing before the next segment")
@@ -134,6 +134,17 @@ func (r *recovery) scan() error {
 		}
 	}
 	return nil
+}
+
+// syncedPastEnd reports whether the log is known to have been synced beyond the batches
+// found so far. If so, a hole there is damage, and the later segments are still valid.
+func (r *recovery) syncedPastEnd() bool {
+	if m := r.l.checkpointed; m != nil {
+		return r.end < m.recoveryPoint
+	}
+	// The log is newer than the checkpoint, or the checkpoint is lost. A producer snapshot
+	// is written only after everything below its offset has been synced.
+	return len(r.snaps) > 0 && r.end < r.snaps[len(r.snaps)-1]
 }
 
 // useIndex loads the active segment's index files, which are complete only after a clean

@@ -217,6 +217,32 @@ func TestStrictLogRejectsEndBeforeStart(t *testing.T) {
 	}
 }
 
+// A power failure can take the end of a sealed segment and keep the next one. The
+// checkpoint does not have a new topic yet, and a new data directory has no checkpoint.
+func TestLostTailBeforeTheFirstCheckpointLeavesNoHole(t *testing.T) {
+	checkpoints := map[string][]byte{"none": nil, "without the log": encodeCheckpoint(nil), "corrupt": []byte("x")}
+	for name, checkpoint := range checkpoints {
+		t.Run(name, func(t *testing.T) {
+			o := killed(t)
+			if checkpoint != nil {
+				if err := vfs.WriteFile(o.FS, "/data/checkpoint", checkpoint); err != nil {
+					t.Fatal(err)
+				}
+			}
+			edit(t, o.FS, firstSegment, func(b []byte) []byte { return b[:2*record.Batch(b).Size()] })
+			s := openStore(t, o)
+			defer stop(t, s)
+			l := openLog(t, s, smallSegments())
+			if diff := cmp.Diff([]string{"value 0", "value 1"}, values(t, l, 0)); diff != "" || l.Offsets().End != 2 {
+				t.Errorf("the log ends at %d, want 2\n%s", l.Offsets().End, diff)
+			}
+			if diff := cmp.Diff([]string{"00000000000000000006.0.cut"}, filesWithSuffix(t, o.FS, cutSuffix)); diff != "" {
+				t.Errorf("the later segment was not kept aside: %s", diff)
+			}
+		})
+	}
+}
+
 func TestReadsSkipMissingSegment(t *testing.T) {
 	o := testOptions(vfs.Memory(), "/data")
 	s := openStore(t, o)
