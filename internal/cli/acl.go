@@ -24,9 +24,10 @@ type aclCommand struct {
 func newACL(a *app) *cobra.Command {
 	l := &aclCommand{app: a}
 	list := &cobra.Command{
-		Use:     "list",
-		Short:   "list ACLs",
-		Long:    "List all ACLs, or those that apply to the given principals and resources,\nalso through a wildcard or a prefix.",
+		Use:   "list",
+		Short: "list ACLs",
+		Long: `List all ACLs, or those that the broker applies to the given principals, hosts, resources and
+operations: also through a wildcard, a prefix or a range, or because read implies describe.`,
 		Example: "  kaasd acl list --user billing --topic invoices",
 		RunE:    l.selected(l.list),
 	}
@@ -96,9 +97,14 @@ func (l *aclCommand) list(ctx context.Context, selection aclrule.Selection) erro
 	}
 	defer cluster.Close()
 	all, err := cluster.ACLs(ctx)
-	switch acls := selection.Applicable(all); {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	for _, host := range selection.UnknownHosts() {
+		l.note("note: no client has the host %q (give an IP address to see the rules for it)", host)
+	}
+	l.noteRightsWithoutACL(ctx, cluster, selection)
+	switch acls := selection.Applicable(all); {
 	case l.json():
 		return l.printJSON(map[string]any{"acls": acls})
 	case len(acls) == 0:
@@ -119,6 +125,9 @@ func (l *aclCommand) add(ctx context.Context, selection aclrule.Selection) error
 		return err
 	}
 	defer cluster.Close()
+	if err := l.checkNew(ctx, cluster, selection, acls); err != nil {
+		return err
+	}
 	if !l.change.dryRun {
 		acls, err = cluster.AddACLs(ctx, acls)
 	}
@@ -143,7 +152,7 @@ func (l *aclCommand) remove(ctx context.Context, selection aclrule.Selection) er
 	}
 	acls := selection.Exact(all)
 	if others := len(selection.Applicable(all)) - len(acls); others > 0 {
-		l.note("not selected: %s through a wildcard, a prefix or --deny (see kaasd acl list with the same flags)",
+		l.note("not selected: %s through a wildcard, a prefix, a range, another operation or --deny (see kaasd acl list with the same flags)",
 			output.Count(others, "ACL that also applies", "ACLs that also apply"))
 	}
 	// A mistyped name must not look like a revoked permission.

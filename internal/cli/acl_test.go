@@ -4,6 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kaasd/internal/cli/aclrule"
 	"kaasd/internal/cli/exit"
 )
 
@@ -27,4 +30,51 @@ func TestFullAccessCoversOnePrefix(t *testing.T) {
 	} {
 		b.wantError("acl add --user a "+flags, exit.Usage, want)
 	}
+}
+
+func TestListShowsTheRuleThatRejectsARecord(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	ann := b.addUser("ann")
+	b.must("topic create t")
+	b.must("acl add --user ann --topic t --operation write")
+	ann.must("topic produce t")
+	b.wantWithout("acl add --user ann --topic t --operation write --deny --host 127.0.0.0/8", "note")
+	ann.wantError("topic produce t", exit.Rejected)
+	b.want("acl list --user ann --topic t --host 127.0.0.1", `\* +allow`, `127\.0\.0\.0/8 +deny`)
+	b.wantWithout("acl list --user ann --topic t --host 10.0.0.1", "deny")
+	b.want("acl list --user ann --topic t --host localhost", `no client has the host "localhost"`)
+	b.want("acl add --user ann --topic t --operation write,read",
+		"1 of these ACLs exists already", "1 denial takes precedence, such as: deny User:ann from 127.0.0.0/8")
+}
+
+func TestRightsWithoutAnACLAreNamed(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	b.createTenant("shop", "")
+	b.want("acl list --user shop.app", `shop\.app is in tenant shop, and needs no ACL for the names that begin with "shop\."`)
+	b.want("acl list --user admin", "admin is a super user")
+	b.want("acl add --user admin --topic t --operation write --deny", "admin is a super user, to whom no ACL applies")
+	b.wantWithout("acl list --user ann", "note")
+}
+
+func TestRulesThatCannotMatchAreRefusedButRemovable(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	for _, rule := range [][3]string{
+		{"User:ann", "localhost", "t"}, {"User:ann", "10.1.2.999", "t"}, {"User:ann", "*", "orders.[a-z]+"},
+		{"user:ann", "*", "t"}, {"User:", "*", "t"}, {"Group:devs", "*", "t"},
+	} {
+		flags := " --principal " + rule[0] + " --host " + rule[1] + " --topic " + rule[2] + " --operation write --deny"
+		b.wantError("acl add"+flags, exit.Usage)
+		_, err := b.connect().AddACLs(t.Context(), []aclrule.ACL{{
+			Principal: rule[0], Host: rule[1], Permission: kmsg.ACLPermissionTypeDeny, Operation: kmsg.ACLOperationWrite,
+			Resource: aclrule.Resource{Type: kmsg.ACLResourceTypeTopic, Name: rule[2], Pattern: kmsg.ACLResourcePatternTypeLiteral},
+		}})
+		b.check(err)
+		b.want("acl list", "deny")
+		b.want("acl list"+flags, "deny")
+		b.want("acl remove --yes"+flags, "removed 1 ACL")
+	}
+	b.want("acl add --user ann,bob --topic t --operation write", "added 1 ACL", `note: user "ann,bob" is one name with a comma`)
 }

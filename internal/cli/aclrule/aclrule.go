@@ -61,13 +61,6 @@ func Rows(acls []ACL) [][]string {
 	return rows
 }
 
-// covers reports whether an ACL on r applies to everything that other names.
-func (r Resource) covers(other Resource) bool {
-	if r.Type != other.Type {
-		return false
-	}
-	if r.Pattern == kmsg.ACLResourcePatternTypePrefixed {
-		return strings.HasPrefix(other.Name, r.Name)
-	}
-	return r.Name == "*" || r == other
+func (r Resource) isWildcard() bool {
+	return r.Name == "*" && r.Pattern == kmsg.ACLResourcePatternTypeLiteral
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/kafka"
 	"kaasd/internal/textfile"
 )
 
@@ -85,8 +86,8 @@ func (f Flags) Parse() (Selection, error) {
 		s.principals = append(s.principals, "User:"+user)
 	}
 	for _, principal := range f.Principals {
-		if kind, name, _ := strings.Cut(principal, ":"); kind == "" || name == "" {
-			return s, exit.Usagef("--principal: %q is not TYPE:NAME (such as User:alice)", principal)
+		if !strings.Contains(principal, ":") { // brokers store any other text
+			return s, notAPrincipal("--principal", principal)
 		}
 		s.principals = append(s.principals, principal)
 	}
@@ -174,9 +175,16 @@ func (s Selection) Expand() ([]ACL, error) {
 	case len(s.resources) == 0:
 		return nil, exit.Usagef("missing resource (such as --topic, --group or --cluster)")
 	}
-	hosts := s.hosts
-	if len(hosts) == 0 {
-		hosts = []string{"*"}
+	for _, principal := range s.principals {
+		if err := checkPrincipal("--principal", principal); err != nil {
+			return nil, err
+		}
+	}
+	hosts := orElse(s.hosts, kafka.Wildcard)
+	for _, host := range hosts {
+		if err := checkHost(host); err != nil {
+			return nil, err
+		}
 	}
 	var acls []ACL
 	for _, r := range s.resources {
@@ -196,13 +204,8 @@ func (s Selection) Expand() ([]ACL, error) {
 }
 
 func validate(r Resource, operations []kmsg.ACLOperation) error {
-	wildcard := r.Name == "*" && r.Pattern == kmsg.ACLResourcePatternTypeLiteral
-	if strings.HasSuffix(r.Name, "*") && !wildcard {
-		return exit.Usagef("%s %q: * is a wildcard only on its own and without --prefix "+
-			"(for names with a common start, give that start and --prefix)", Word(r.Type), r.Name)
-	}
-	if r.Type == kmsg.ACLResourceTypeTopic && strings.Contains(r.Name, ",") {
-		return exit.Usagef("topic %q contains a comma (repeat --topic for each topic)", r.Name)
+	if err := checkResource(r); err != nil {
+		return err
 	}
 	if len(operations) == 0 {
 		return exit.Usagef("no operation for %s %s (use --operation; --producer covers topics and transactional IDs, "+
@@ -230,18 +233,31 @@ func (s Selection) Exact(acls []ACL) []ACL {
 	})
 }
 
-// Applicable returns the ACLs that apply to the selected principals and resources, also
-// through a wildcard or a prefix. It includes denials, and only those if Deny was set.
-func (s Selection) Applicable(acls []ACL) []ACL {
-	return filter(acls, func(a ACL) bool {
-		operations := s.operationsOn(a.Type)
-		operation := selects(operations, a.Operation) || a.Operation == kmsg.ACLOperationAll
-		principal := selects(s.principals, a.Principal) || a.Principal == "User:*"
-		host := selects(s.hosts, a.Host) || a.Host == "*"
-		resource := len(s.resources) == 0 || slices.ContainsFunc(s.resources, a.covers)
-		permission := s.permission == kmsg.ACLPermissionTypeAllow || a.Permission == s.permission
-		return operation && principal && host && resource && permission
-	})
+// Overriding returns the denials that take precedence over some of what the selection allows.
+func (s Selection) Overriding(acls []ACL) []ACL {
+	if s.permission == kmsg.ACLPermissionTypeDeny {
+		return nil
+	}
+	s.permission = kmsg.ACLPermissionTypeDeny
+	if slices.Contains(s.operations, kmsg.ACLOperationAll) {
+		s.operations, s.producer, s.consumer = nil, false, false
+	}
+	return s.Applicable(acls)
+}
+
+// Users returns the names of the selected principals of the type User, except the wildcard.
+func (s Selection) Users() (users []string) {
+	for _, principal := range s.principals {
+		if name, ok := strings.CutPrefix(principal, kafka.PrincipalUser+":"); ok && name != kafka.Wildcard {
+			users = append(users, name)
+		}
+	}
+	return users
+}
+
+// UnknownHosts returns the selected hosts that no client has.
+func (s Selection) UnknownHosts() []string {
+	return slices.DeleteFunc(slices.Clone(s.hosts), func(host string) bool { return checkHost(host) == nil })
 }
 
 func selects[T comparable](selected []T, value T) bool {

@@ -73,7 +73,7 @@ func (all Tenants) Get(name string) (*stored.Tenant, error) {
 func TenantOf(ctx context.Context, c *client.Cluster, user string) *stored.Tenant {
 	tenants, _ := Load(ctx, c)
 	for _, t := range tenants {
-		if t.HasUser(user) && !slices.Contains(visibleSuperUsers(ctx, c), user) {
+		if t.HasUser(user) && !slices.Contains(VisibleSuperUsers(ctx, c), user) {
 			return t
 		}
 	}

@@ -94,9 +94,9 @@ func superUsers(ctx context.Context, c *client.Cluster) ([]string, error) {
 	return nil, cmp.Or(err, errors.New("the cluster lists no broker"))
 }
 
-// visibleSuperUsers is superUsers for output that a member may ask for. A member gets none, and
+// VisibleSuperUsers is superUsers for output that a member may ask for. A member gets none, and
 // the broker logs no denial.
-func visibleSuperUsers(ctx context.Context, c *client.Cluster) []string {
+func VisibleSuperUsers(ctx context.Context, c *client.Cluster) []string {
 	value, _ := c.ClusterConfig(ctx, stored.SuperUsersConfig)
 	if value == nil {
 		return nil

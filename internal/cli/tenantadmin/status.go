@@ -92,7 +92,7 @@ func (s *Status) addIdleUsers(ctx context.Context, c *client.Cluster, t *stored.
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return nil
 	}
-	supers := visibleSuperUsers(ctx, c)
+	supers := VisibleSuperUsers(ctx, c)
 	for user := range users {
 		if t.HasUser(user) && !slices.Contains(supers, user) {
 			s.addUser(stored.UserStatus{User: user})
