@@ -58,7 +58,10 @@ func TestGuides(t *testing.T) {
 			`delete +topic +shop.orders`, `deleted tenant shop`,
 		}},
 		{"tenants#Give a team its own Kafka", "kaasd init\nkaasd start kaasd.yaml\n", []string{`(?m)^click$`, `ads\.events`, `web\.events`}},
-		{"storage", defaults + "kaasd start\n", []string{`cleanup.policy +compact +topic`, `min.compaction.lag.ms +60000 +topic`, `: 0 problems`}},
+		{"storage", defaults + "kaasd start\n", []string{
+			`created topic clicks`, `produced 3 records to accounts`, `cleanup.policy +compact +topic`,
+			`min.compaction.lag.ms +60000 .*topic`, `: 0 problems`,
+		}},
 	} {
 		t.Run(guide.page, func(t *testing.T) {
 			t.Parallel()

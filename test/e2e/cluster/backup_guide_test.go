@@ -54,10 +54,11 @@ func (g guide) follow(heading string, source *harness.Etcd, target *harness.Etcd
 			env = append(env, variables[flag[0]]+"="+flag[1])
 		}
 	}
-	for line := range strings.Lines(commands) {
+	for line := range strings.Lines(strings.TrimSpace(commands)) {
+		line = strings.TrimSpace(line)
 		// etcdctl is not installed. Etcd.Snapshot makes the same call.
 		if file, ok := strings.CutPrefix(line, `etcdctl --endpoints "$ENDPOINT" snapshot save `); ok {
-			g.must(os.Rename(source.Snapshot(g.t), filepath.Join(g.dir, strings.TrimSpace(file))))
+			g.must(os.Rename(source.Snapshot(g.t), filepath.Join(g.dir, file)))
 			continue
 		}
 		cmd := harness.Command("/bin/sh", "-uc", line)
