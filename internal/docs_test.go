@@ -5,6 +5,7 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -137,5 +138,26 @@ func TestKafkaCommandsOfReadmeAreInGettingStarted(t *testing.T) {
 	}
 	if blocks == 0 {
 		t.Error("found no commands")
+	}
+}
+
+func TestEveryEndToEndSuiteIsDescribed(t *testing.T) {
+	list := regexp.MustCompile(`\$\{SUITES:-([^}]+)\}`).FindStringSubmatch(readText(t, "scripts/e2e.sh"))
+	if list == nil {
+		t.Fatal("found no suites in scripts/e2e.sh")
+	}
+	want := strings.Fields(list[1])
+
+	_, section, _ := strings.Cut(readText(t, "docs/internals/testing.md"), "\n## End-to-end suites\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	var got []string
+	for _, row := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\|").FindAllStringSubmatch(section, -1) {
+		got = append(got, row[1])
+	}
+
+	slices.Sort(got)
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
+		t.Errorf("docs/internals/testing.md describes the suites\n%v, but scripts/e2e.sh runs\n%v", got, want)
 	}
 }
