@@ -3,11 +3,12 @@ VERSION  ?= $(shell cat internal/version/VERSION)
 REVISION ?= $(shell git rev-parse --short HEAD 2>/dev/null)
 LDFLAGS  := -s -w -X main.version=$(VERSION)
 SBOM     := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
+VULN     := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 
 # $(call docker,NAME): builds an image with the tags "latest" and the version, which cannot contain "+".
 docker = docker build -t $(1):latest $(if $(VERSION),-t $(1):$(subst +,_,$(VERSION))) --build-arg VERSION=$(VERSION) --build-arg REVISION=$(REVISION)
 
-.PHONY: build version test race lint fuzz bench bench-compare bench-cluster bench-model cluster e2e soak install dist image image-compat image-sync sbom licences clean
+.PHONY: build version test race lint fuzz vulncheck bench bench-compare bench-cluster bench-model cluster e2e soak install dist image image-compat image-sync sbom licences clean
 
 build:  ; CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o dist/kaasd ./cmd/kaasd
 version: ; @echo $(VERSION)
@@ -15,6 +16,7 @@ test:   ; $(GO) test -timeout 30m ./...
 race:   ; GO=$(GO) scripts/race.sh
 lint:   ; scripts/lint.sh
 fuzz:   ; scripts/fuzz.sh 30s
+vulncheck: ; $(GO) run $(VULN) ./...
 bench:  ; $(GO) test -run '^$$' -bench . -benchmem ./...
 bench-compare: build ; scripts/install.sh && KAASD_BINARY=$(CURDIR)/dist/kaasd $(GO) test -C test/bench/compare -tags e2e -bench Compare -benchtime 1x -timeout 0 -v -args $(ARGS)
 bench-model: ; $(GO) test -C test/bench/cluster/model -tags e2e,synctests -run Workloads -cpu 1 -timeout 0 -v $(ARGS)
