@@ -51,18 +51,25 @@ func newTopicProduce(a *app) *cobra.Command {
 		Short: "write a record for each line of stdin",
 		Long: `Write a record for each line of stdin. The command stops at the first bad line or
 rejected record, and succeeds only if the broker has acknowledged every record.
+After a failure, it says which lines are stored.
 
-With --format json, each line is an object as kaasd topic consume -o json prints it:
-  {"key":"k","value":"v","headers":[{"key":"h","value":{"base64":"/w=="}}]}`,
-		Example: "  echo hello | kaasd topic produce orders\n  kaasd topic consume orders -o json | kaasd topic produce copy --format json",
-		Args:    oneArg("NAME"),
-		RunE:    t.run,
+With --format json, each line is an object as kaasd topic consume -o json or kcat -J
+prints it. A record keeps its partition and its timestamp, which is in milliseconds:
+  {"key":"k","value":"v","headers":[{"key":"h","value":{"base64":"/w=="}}]}
+
+To copy a topic to one with another number of partitions, add --by-key. Each key then
+goes to the partition that Kafka's Java producer chooses for it.`,
+		Example: `  echo hello | kaasd topic produce orders
+  kaasd topic consume orders -o json | kaasd topic produce copy --format json --by-key`,
+		Args: oneArg("NAME"),
+		RunE: t.run,
 	}
 	t.dial = a.addRecordFlags(c, &t.producer.KeySeparator)
 	c.Flags().StringVar(&t.input, "format", "lines", "input format: lines or json")
 	c.Flags().StringVar(&t.key, "key", "", "key of the records that have none")
 	c.Flags().StringArrayVar(&t.headers, "header", nil, "header to add to each record, as `KEY=VALUE`; may be repeated")
 	c.Flags().Int32Var(&t.partition, "partition", 0, "partition of all records (default chosen by key)")
+	c.Flags().BoolVar(&t.producer.ByKey, "by-key", false, "ignore the partitions in JSON input, and choose them by key")
 	c.Flags().StringVar(&t.compression, "compression", "none", "compression: none, gzip, snappy, lz4 or zstd")
 	addDurationFlag(c, &t.producer.Timeout, "timeout", 30*time.Second, "fail after this time without progress, unless throttled; 0 waits forever")
 	completeFlag(c, "format", "lines", "json")
@@ -81,6 +88,8 @@ func (t *topicProduce) configure(c *cobra.Command) error {
 		return exit.Usagef("--format: %q is not lines or json", t.input)
 	case p.KeySeparator != "" && (p.JSON || c.Flags().Changed("key")):
 		return exit.Usagef("--key-separator cannot be combined with --key or --format json")
+	case p.ByKey && c.Flags().Changed("partition"):
+		return exit.Usagef("--by-key and --partition are mutually exclusive")
 	case p.Timeout < 0:
 		return exit.Usagef("--timeout must not be negative")
 	}
@@ -109,16 +118,44 @@ func (t *topicProduce) run(c *cobra.Command, args []string) error {
 		t.note("type one record per line, and Ctrl-D to end")
 	}
 	t.producer.Topic = args[0]
-	n, err := t.producer.Run(c.Context(), t.dial, t.in)
-	if err != nil && n == 0 {
+	t.producer.Notef = t.note
+	ctx, stop := interruptible(c.Context())
+	defer stop()
+	result, err := t.producer.Run(ctx, t.dial, t.in)
+	if err != nil && result.Records == 0 {
 		return err
 	}
-	t.out.applied = "produced " + output.Count(n, "record", "records")
+	t.out.applied = "produced " + output.Count(result.Records, "record", "records")
+	summary := map[string]any{"topic": args[0], "records": result.Records}
+	if err != nil {
+		summary["stored_lines"] = result.Stored
+		t.noteStored(result)
+	}
 	if t.json() {
-		return errors.Join(err, t.printJSON(map[string]any{"topic": args[0], "records": n}))
+		return errors.Join(err, t.printJSON(summary))
 	}
 	t.printLine("%s to %s", t.out.applied, args[0])
 	return err
+}
+
+// noteStored says how to continue after a failure.
+func (t *topicProduce) noteStored(r records.Result) {
+	switch {
+	case r.Unknown > 0:
+		t.note("stored lines: %s; others may be stored too", r.Stored)
+	case len(r.Stored) == 1 && r.Stored[0][0] == 1:
+		t.note("stored lines: %s; to continue, pass the input through tail -n +%d", r.Stored, r.Stored[0][1]+1)
+	default:
+		t.note("stored lines: %s; no other line is stored", r.Stored)
+	}
+}
+
+// interruptible returns a context that ends at SIGINT or SIGTERM. A second signal ends the
+// process, which may be blocked in a write or waiting for a response.
+func interruptible(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop)
+	return ctx, stop
 }
 
 type topicConsume struct {
@@ -171,9 +208,8 @@ func (t *topicConsume) run(c *cobra.Command, args []string) error {
 	case o.Raw && isTerminal(t.out.w):
 		return exit.Usagef("--raw would let records control the terminal (redirect stdout, or use -o json)")
 	}
-	ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := interruptible(c.Context())
 	defer stop()
-	context.AfterFunc(ctx, stop) // a second signal ends a blocked write
 	err := o.Run(ctx, t.dial, streamWriter{t.out})
 	if t.out.err != nil {
 		return nil // Run reports it

@@ -12,6 +12,10 @@ import (
 // LineReader reads a stream of any length line by line. It accepts the encodings and
 // line endings that Decode does.
 type LineReader struct {
+	// OnChange, if set, learns of what the reader does to a line besides removing LF or CRLF and
+	// the stream's byte order mark. The change continues a sentence that begins with "line 3".
+	OnChange func(line int, change string)
+
 	r     *bufio.Reader
 	limit int
 
@@ -41,6 +45,7 @@ func (l *LineReader) Next() ([]byte, error) {
 		return nil, err
 	}
 	if l.order != nil {
+		l.report(l.line, "is UTF-16, and is converted to UTF-8")
 		var ok bool
 		if line, ok = decodeUTF16(line, l.order); !ok {
 			return nil, &SyntaxError{l.line, "invalid UTF-16 (save the file as UTF-8)"}
@@ -50,7 +55,17 @@ func (l *LineReader) Next() ([]byte, error) {
 		return nil, &SyntaxError{l.line, "contains a NUL byte, so the input is not text"}
 	}
 	// Concatenated files have a byte order mark at the start of each.
-	return bytes.TrimPrefix(line, []byte("\ufeff")), nil
+	line, hadMark := bytes.CutPrefix(line, []byte("\ufeff"))
+	if hadMark && l.line > 1 {
+		l.report(l.line, "starts with a byte order mark, which is removed")
+	}
+	return line, nil
+}
+
+func (l *LineReader) report(line int, change string) {
+	if l.OnChange != nil {
+		l.OnChange(line, change)
+	}
 }
 
 func (l *LineReader) detectEncoding() {
@@ -81,6 +96,9 @@ func (l *LineReader) read() ([]byte, error) {
 		chunk, _ := l.r.Peek(l.r.Buffered() / width * width)
 		end, ending := l.findEnding(chunk)
 		secondHalfOfCRLF := l.afterCR && end == 0 && ending == '\n'
+		if l.afterCR && !secondHalfOfCRLF {
+			l.report(l.line-1, "ends at a carriage return without a line feed")
+		}
 		l.afterCR = ending == '\r'
 		if len(line)+end > l.limit {
 			return nil, &SyntaxError{l.line, fmt.Sprintf("exceeds the limit of %d bytes", l.limit)}

@@ -23,6 +23,12 @@ func (c *Cluster) RequestError(request string, err error) error {
 	if err == nil {
 		return nil
 	}
+	if e, ok := errors.AsType[*kgo.ErrGroupSession](err); ok {
+		err = e.Err // its own text would pass for the broker's message
+	}
+	if e, ok := errors.AsType[*kgo.ErrDataLoss](err); ok {
+		return fmt.Errorf("%s lost records of %s-%d: its log was truncated below offset %d", c.Address, e.Topic, e.Partition, e.ConsumedTo)
+	}
 	if e, ok := errors.AsType[*kadm.ErrAndMessage](err); ok {
 		return c.rejection(request, e.Err, e.ErrMessage)
 	}
@@ -42,45 +48,23 @@ func (c *Cluster) RequestError(request string, err error) error {
 func (c *Cluster) rejection(request string, err error, message string) error {
 	code, _ := errors.AsType[*kerr.Error](err)
 	code = cmp.Or(code, kerr.UnknownServerError)
-	text := fmt.Sprintf("%s rejected %s: %s: %s%s", c.Address, request, code.Message, cmp.Or(message, code.Description), rejectionHint(code, message))
-	return exit.Wrap(exit.Rejected, &rejectionError{text, code})
-}
-
-// reachedLimit names tenant describe first, because a team has neither the log nor the HTTP port.
-const reachedLimit = "has reached a limit or a budget; kaasd tenant describe, the broker's log and kaasd quota top name it)"
-
-// rejectionHint returns the remedy that the broker's message lacks, or "".
-func rejectionHint(code *kerr.Error, message string) string {
-	switch {
-	case code == kerr.ClusterAuthorizationFailed && strings.Contains(message, " is in a namespace"):
-		return "" // no ACL helps
-	case code == kerr.ClusterAuthorizationFailed && strings.Contains(message, " has no permission for "):
-		return " (add an ACL or use a super user; a tenant's admin manages only its own members and names, not its limits)"
-	case code == kerr.ClusterAuthorizationFailed && strings.Contains(message, "tenant"):
-		return "" // the message states the rule for a tenant's admin
-	case code == kerr.ClusterAuthorizationFailed:
-		return " (describing quotas requires DescribeConfigs on the cluster and changing them requires AlterConfigs; " +
-			"ACLs and users require Describe and Alter; add an ACL or use a super user)"
-	case code == kerr.SecurityDisabled && !strings.Contains(message, "authorizer.class.name"):
-		return " (set authorizer.class.name on the broker)"
-	case code == kerr.SaslAuthenticationFailed:
-		return " (check the user name, password and SASL mechanism; repeated failures are rate-limited)"
-	case code == kerr.PolicyViolation && message == "": // franz-go drops the message of a Produce response
-		return " (on kaasd, the topic's tenant " + reachedLimit
-	case message == "" && (code == kerr.InvalidTopicException || code == kerr.InvalidGroupID): // Metadata and OffsetFetch have none
-		return " (check the name's characters and length; in a kaasd namespace, leave out the tenant's prefix)"
-	case code == kerr.InvalidCommitOffsetSize: // an OffsetCommit response has no message
-		return " (on kaasd, the group's tenant " + reachedLimit
-	}
-	return ""
+	text := fmt.Sprintf("%s rejected %s: %s: %s", c.Address, request, code.Message, cmp.Or(message, code.Description))
+	return exit.Wrap(exit.Rejected, &rejectionError{text, remedyFor(code, message), code})
 }
 
 type rejectionError struct {
-	text string
-	code error
+	text   string
+	remedy string // optional
+	code   *kerr.Error
 }
 
-func (e *rejectionError) Error() string { return e.text }
+func (e *rejectionError) Error() string {
+	if e.remedy == "" {
+		return e.text
+	}
+	return e.text + " (" + e.remedy + ")"
+}
+
 func (e *rejectionError) Unwrap() error { return e.code }
 
 const disconnectReason = "closed the connection and probably requires authentication or TLS " +

@@ -35,7 +35,8 @@ type Cluster struct {
 	Pinned  *int32 // see Pin
 	via     *int32 // see Via
 
-	settings settings // of Connect, with only the mechanism that was accepted
+	settings      settings // of Connect, with only the mechanism that was accepted
+	produceErrors *produceErrors
 }
 
 // Connect connects and authenticates. If the options allow several SASL
@@ -51,9 +52,6 @@ func Connect(ctx context.Context, o Options, extra ...kgo.Opt) (*Cluster, error)
 func (s settings) connect(ctx context.Context, extra ...kgo.Opt) (*Cluster, error) {
 	opts := []kgo.Opt{kgo.ClientID(s.clientID), kgo.RequestTimeoutOverhead(timeout), kgo.RetryTimeout(2 * timeout)}
 	opts = append(opts, extra...)
-	if s.tls != nil {
-		opts = append(opts, kgo.DialTLSConfig(s.tls))
-	}
 	if len(s.login.mechanisms) == 0 {
 		return s.dial(ctx, opts)
 	}
@@ -91,11 +89,13 @@ func (s settings) connect(ctx context.Context, extra ...kgo.Opt) (*Cluster, erro
 }
 
 func (s settings) dial(ctx context.Context, opts []kgo.Opt) (*Cluster, error) {
-	c, err := Dial(ctx, s.address, opts...)
+	observed := newProduceErrors()
+	c, err := Dial(ctx, s.address, append(slices.Clip(opts), observed.dialer(s.tls))...)
 	if err != nil {
 		return nil, err
 	}
 	c.settings = s
+	c.produceErrors = observed
 	return c, nil
 }
 
@@ -105,7 +105,7 @@ func Dial(ctx context.Context, address string, opts ...kgo.Opt) (*Cluster, error
 	if err != nil {
 		return nil, exit.Usagef("%s: %w", address, err)
 	}
-	c := &Cluster{Client: client, Address: address}
+	c := &Cluster{Client: client, Address: address, produceErrors: newProduceErrors()}
 	if err := c.waitReachable(ctx); err != nil {
 		c.Close()
 		return nil, err

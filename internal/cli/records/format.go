@@ -66,13 +66,16 @@ func encodeBytes(b []byte) any {
 
 // parseJSON is strict where encoding/json would silently change or drop data.
 func parseJSON(line []byte) (*kgo.Record, error) {
+	if !utf8.Valid(line) && isKcat(line) {
+		return nil, errors.New("this is the output of kcat -J with binary data, which JSON cannot hold (use kaasd topic consume -o json)")
+	}
 	if !utf8.Valid(line) {
 		return nil, errors.New(`invalid UTF-8 (save the file as UTF-8, and write binary data as {"base64":"..."})`)
 	}
 	if err := json.Unmarshal(line, new(json.RawMessage)); err != nil {
 		return nil, fmt.Errorf("invalid JSON: %w (write one object per line, as jq -c does)", err)
 	}
-	fields, err := parseObject(line, "key", "value", "headers", "partition", "timestamp", "topic", "offset")
+	fields, err := parseFields(line)
 	if err != nil {
 		return nil, err
 	}
@@ -99,6 +102,15 @@ func parseJSON(line []byte) (*kgo.Record, error) {
 		r.Timestamp = time.UnixMilli(millis)
 	}
 	return r, nil
+}
+
+// parseFields returns the fields of a record under the names that writeJSON uses.
+func parseFields(line []byte) (map[string]json.RawMessage, error) {
+	fields, err := parseObject(line, "key", "value", "headers", "partition", "timestamp", "topic", "offset")
+	if err != nil && isKcat(line) {
+		return parseKcat(line)
+	}
+	return fields, err
 }
 
 func isNull(raw json.RawMessage) bool { return raw == nil || string(raw) == "null" }

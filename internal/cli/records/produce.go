@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,8 +23,6 @@ const (
 	maxRecordBytes = 32 << 20
 	// maxLineBytes allows for the escapes of JSON.
 	maxLineBytes = 4 * maxRecordBytes
-	// defaultBatchBytes applies if the client may not read the topic's max.message.bytes.
-	defaultBatchBytes = 1_000_000
 )
 
 // Dialer connects to the cluster with additional options.
@@ -40,47 +36,72 @@ type Producer struct {
 	Key          []byte             // of records that have none
 	Headers      []kgo.RecordHeader // added to each record
 	Partition    *int32             // of every record
+	ByKey        bool               // ignores the partitions of the input
 	Compression  kgo.CompressionCodec
 	Timeout      time.Duration // without an acknowledgement, unless throttled; 0 waits forever
+	Notef        func(format string, args ...any)
 }
 
-// Run returns the number of acknowledged records. It stops at the first bad line or
-// rejected record, and fails unless the whole input was acknowledged. After a failure, a
+// Result says what became of the input.
+type Result struct {
+	Records int   // that were acknowledged
+	Stored  Lines // of those records, with the blank lines before each
+	Unknown int   // records that got no response
+}
+
+// production is one run of a Producer.
+type production struct {
+	Producer
+	cluster     *client.Cluster
+	destination destination
+	delivery    *delivery
+	notes       *notes
+}
+
+// Run stops at the first bad line or rejected record, and fails unless the whole input was
+// acknowledged. When ctx ends, it waits for the records that it has sent. After a failure, a
 // goroutine may stay blocked in a read of in.
-func (p Producer) Run(ctx context.Context, dial Dialer, in io.Reader) (int, error) {
-	d := &delivery{}
+func (p Producer) Run(ctx context.Context, dial Dialer, in io.Reader) (Result, error) {
+	run := production{Producer: p, delivery: newDelivery(), notes: newNotes(p.Notef)}
+	defer run.notes.close()
 	var batchBytes atomic.Int32
 	batchBytes.Store(defaultBatchBytes)
-	cluster, err := dial(ctx, kgo.DefaultProduceTopic(p.Topic), kgo.RecordPartitioner(partitioner{}), kgo.WithHooks(d),
+	var err error
+	run.cluster, err = dial(ctx, kgo.DefaultProduceTopic(p.Topic), kgo.RecordPartitioner(partitioner{}), kgo.WithHooks(run.delivery),
 		kgo.ProducerBatchCompression(p.Compression), kgo.ProducerBatchMaxBytesFn(func(string) int32 { return batchBytes.Load() }),
-		kgo.MaxBufferedRecords(10_000), kgo.MaxBufferedBytes(maxRecordBytes))
+		kgo.MaxBufferedRecords(10_000), kgo.MaxBufferedBytes(maxRecordBytes), kgo.ProducerOnDataLossDetected(run.noteLoss))
 	if err != nil {
-		return 0, err
+		return Result{}, err
 	}
-	defer cluster.Close()
-	partitions, err := cluster.PartitionCount(ctx, p.Topic)
-	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		err = fmt.Errorf("%w (create it with kaasd topic create)", err)
-	}
+	defer run.cluster.Close()
+	run.destination, err = describeDestination(ctx, run.cluster, p.Topic)
 	if err != nil {
-		return 0, err
+		return Result{}, err
 	}
-	if p.Partition != nil && (*p.Partition < 0 || *p.Partition >= partitions) {
-		return 0, exit.Usagef("--partition: topic %s has no partition %d (the last is %d)", p.Topic, *p.Partition, partitions-1)
+	if last := run.destination.partitions - 1; p.Partition != nil && (*p.Partition < 0 || *p.Partition > last) {
+		return Result{}, exit.Usagef("--partition: topic %s has no partition %d (the last is %d)", p.Topic, *p.Partition, last)
 	}
-	configs, _ := cluster.TopicConfigs(ctx, p.Topic) // a producer's ACLs do not allow this
-	if limit, err := strconv.Atoi(client.FindConfig(configs, "max.message.bytes").Value); err == nil {
-		batchBytes.Store(int32(min(max(limit, 512), maxRecordBytes)))
-	}
+	batchBytes.Store(int32(run.destination.batchBytes))
 
 	input := make(chan error, 1)
-	go func() { input <- p.send(ctx, cluster, in, partitions, d) }()
-	return p.await(cluster, input, d)
+	go func() { input <- run.send(context.WithoutCancel(ctx), in) }()
+	err = run.await(ctx, input)
+	return run.delivery.result(), err
+}
+
+func (p *production) noteLoss(topic string, partition int32) {
+	p.notes.once("warning: %s-%d no longer knows this producer's last records, so records that were acknowledged may be lost, "+
+		"as after a restore from a backup", topic, partition)
 }
 
 // send produces the input until it ends or something fails.
-func (p Producer) send(ctx context.Context, cluster *client.Cluster, in io.Reader, partitions int32, d *delivery) error {
+func (p *production) send(ctx context.Context, in io.Reader) error {
 	lines := textfile.NewLineReader(in, maxLineBytes)
+	if !p.JSON {
+		lines.OnChange = func(line int, change string) {
+			p.notes.once("note: line %d "+change+" (--format json keeps every byte)", line)
+		}
+	}
 	for {
 		text, err := lines.Next()
 		if errors.Is(err, io.EOF) {
@@ -94,18 +115,34 @@ func (p Producer) send(ctx context.Context, cluster *client.Cluster, in io.Reade
 		}
 		line := lines.Line()
 		r, err := p.parse(text)
-		if err == nil && r.Partition >= partitions {
-			err = fmt.Errorf("topic %s has no partition %d (the last is %d)", p.Topic, r.Partition, partitions-1)
-		}
 		if err != nil {
 			return exit.Errorf(exit.Input, "stdin: line %d: %w", line, err)
 		}
-		if !d.begin() {
+		if !p.delivery.begin(line) {
 			return nil
 		}
-		r.Context = withPartition(ctx, r.Partition)
-		cluster.Produce(ctx, r, func(_ *kgo.Record, err error) { d.finish(line, err) })
+		p.noteEffects(line, r)
+		p.produce(ctx, line, r)
 	}
+}
+
+func (p *production) produce(ctx context.Context, line int, r *kgo.Record) {
+	r.Context = withPartition(ctx, r.Partition)
+	if !p.destination.mayBeTooLarge(r) {
+		p.cluster.Produce(ctx, r, func(r *kgo.Record, err error) { p.delivery.finish(line, r, err) })
+		return
+	}
+	// The client reports a record that is too large later, and would send the next lines meanwhile.
+	p.delivery.finish(line, r, p.cluster.ProduceSync(ctx, r).FirstErr())
+}
+
+func (p *production) noteEffects(line int, r *kgo.Record) {
+	remedy := "use --by-key to place records by their keys"
+	if p.Partition != nil {
+		remedy = "leave out --partition to place records by their keys"
+	}
+	p.destination.notePartition(p.notes, line, r, remedy)
+	p.destination.noteTimestamp(p.notes, line, r.Timestamp, time.Now())
 }
 
 func (p Producer) isBlank(line []byte) bool {
@@ -113,7 +150,7 @@ func (p Producer) isBlank(line []byte) bool {
 	return !hasSeparator && len(bytes.TrimSpace(line)) == 0
 }
 
-func (p Producer) parse(line []byte) (r *kgo.Record, err error) {
+func (p *production) parse(line []byte) (r *kgo.Record, err error) {
 	if p.JSON {
 		r, err = parseJSON(line)
 	} else {
@@ -125,130 +162,73 @@ func (p Producer) parse(line []byte) (r *kgo.Record, err error) {
 	if r.Key == nil {
 		r.Key = p.Key
 	}
-	if p.Partition != nil {
-		r.Partition = *p.Partition
-	}
 	r.Headers = append(r.Headers, p.Headers...)
+	switch last := p.destination.partitions - 1; {
+	case p.Partition != nil:
+		r.Partition = *p.Partition
+	case p.ByKey:
+		r.Partition = anyPartition
+	case r.Partition > last:
+		return nil, fmt.Errorf("topic %s has no partition %d (the last is %d; use --by-key to place records by their keys)",
+			p.Topic, r.Partition, last)
+	}
 	return r, nil
 }
 
 // await waits until no more records will be sent and each has a result.
-func (p Producer) await(cluster *client.Cluster, input <-chan error, d *delivery) (int, error) {
+func (p *production) await(ctx context.Context, input <-chan error) error {
 	ticker := time.NewTicker(10 * time.Millisecond)
 	defer ticker.Stop()
 	var inputErr error
-	for reading := true; ; {
+	for interrupt := ctx.Done(); ; {
 		select {
 		case inputErr = <-input:
-			reading = false
+			interrupt = nil
+			p.delivery.stop()
+		case <-interrupt:
+			interrupt, input = nil, nil
+			inputErr = errors.New("interrupted before the end of the input")
+			p.delivery.stop()
 		case <-ticker.C:
 		}
-		s := d.snapshot()
-		var errs []error
-		if s.err != nil {
-			errs = append(errs, cluster.RequestError(fmt.Sprintf("the record of line %d", s.errLine), s.err))
+		s := p.delivery.snapshot()
+		if s.stopped && s.pending == 0 {
+			return errors.Join(p.rejection(s), inputErr)
 		}
-		stopped := !reading || s.err != nil
-		stalled := p.Timeout > 0 && s.pending > 0 && time.Since(s.active) > p.Timeout
-		if stalled {
-			errs = append(errs, exit.Errorf(exit.Unreachable, "%s acknowledged nothing for %v; %s may or may not be stored "+
-				"(if the broker is running, its log names the cause, such as a full disk)",
-				cluster.Address, p.Timeout, output.Count(s.pending, "record", "records")))
-		}
-		if stalled || stopped && s.pending == 0 {
-			return s.acknowledged, errors.Join(append(errs, inputErr)...)
+		if p.Timeout > 0 && s.pending > 0 && time.Since(s.active) > p.Timeout {
+			p.delivery.stop()
+			return errors.Join(p.rejection(s), p.stalled(s), inputErr)
 		}
 	}
 }
 
-// delivery counts the results of records.
-type delivery struct {
-	mu    sync.Mutex
-	state deliveryState
-}
-
-type deliveryState struct {
-	pending, acknowledged int
-	active                time.Time // of the last progress; in the future while throttled
-	err                   error     // of the lowest line that failed
-	errLine               int
-}
-
-var _ kgo.HookBrokerThrottle = (*delivery)(nil)
-
-func (d *delivery) OnBrokerThrottle(_ kgo.BrokerMetadata, throttle time.Duration, _ bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.state.activeUntil(time.Now().Add(throttle))
-}
-
-func (s *deliveryState) activeUntil(t time.Time) {
-	if t.After(s.active) {
-		s.active = t
+// rejection returns the error of the lowest line that failed, or nil.
+func (p *production) rejection(s deliveryState) error {
+	if s.err == nil {
+		return nil
 	}
-}
-
-// begin counts a record as pending, unless an earlier one has failed.
-func (d *delivery) begin() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.state.err != nil {
-		return false
+	r, line := s.errRecord, s.errLine
+	tooLarge := errors.Is(s.err, kerr.MessageTooLarge)
+	if tooLarge && p.destination.mayBeTooLarge(r) {
+		return p.destination.tooLarge(line, recordSize(r))
 	}
-	if d.state.pending == 0 {
-		d.state.activeUntil(time.Now())
+	// One invalid record fails its whole batch.
+	if index, lines := p.cluster.RejectedIndex(r, s.err), p.delivery.failedLines(r.Partition); index < len(lines) {
+		line = lines[index]
 	}
-	d.state.pending++
-	return true
-}
-
-func (d *delivery) finish(line int, err error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	s := &d.state
-	s.pending--
-	s.activeUntil(time.Now())
-	if err == nil {
-		s.acknowledged++
-	} else if s.err == nil || line < s.errLine {
-		s.err = err
-		s.errLine = line
+	err := p.cluster.ProduceError(fmt.Sprintf("the record of line %d", line), r, s.err)
+	if !p.destination.hasConfigs {
+		remedy := "max.message.bytes limits a whole batch; raise it, or allow DescribeConfigs on the topic so that batches are sized to fit"
+		err = client.WithRemedy(err, remedy, kerr.MessageTooLarge)
 	}
+	return err
 }
 
-func (d *delivery) snapshot() deliveryState {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.state
-}
-
-// partitioner keeps a record's partition if it has one, and otherwise chooses as Kafka's
-// Java client does.
-type partitioner struct{ kgo.TopicPartitioner }
-
-func (partitioner) ForTopic(topic string) kgo.TopicPartitioner {
-	return partitioner{kgo.StickyKeyPartitioner(nil).ForTopic(topic)}
-}
-
-func (p partitioner) OnNewBatch() { p.TopicPartitioner.(kgo.TopicPartitionerOnNewBatch).OnNewBatch() }
-
-func (p partitioner) RequiresConsistency(r *kgo.Record) bool {
-	return requestedPartition(r) != anyPartition || p.TopicPartitioner.RequiresConsistency(r)
-}
-
-func (p partitioner) Partition(r *kgo.Record, n int) int {
-	if requested := requestedPartition(r); requested != anyPartition {
-		return int(requested)
+func (p *production) stalled(s deliveryState) error {
+	cause := "if the broker is running, its log names the cause, such as a full disk"
+	if retried := p.cluster.RetriedProduceError(); retried != "" {
+		cause = "its last response was " + retried
 	}
-	return p.TopicPartitioner.Partition(r, n)
+	return exit.Errorf(exit.Unreachable, "%s acknowledged nothing for %v; %s may or may not be stored (%s)",
+		p.cluster.Address, p.Timeout, output.Count(s.pending, "record", "records"), cause)
 }
-
-type partitionKey struct{}
-
-// withPartition returns the context of a record whose input asks for partition. The record's
-// own field cannot hold that: franz-go overwrites it, and asks again if a new batch begins.
-func withPartition(ctx context.Context, partition int32) context.Context {
-	return context.WithValue(ctx, partitionKey{}, partition)
-}
-
-func requestedPartition(r *kgo.Record) int32 { return r.Context.Value(partitionKey{}).(int32) }
