@@ -94,3 +94,9 @@ func (a *app) printLine(format string, args ...any) {
 func (a *app) note(format string, args ...any) {
 	fmt.Fprintln(a.err, output.Printable(fmt.Sprintf(format, args...)))
 }
+
+func (a *app) noteAll(notes []string) {
+	for _, note := range notes {
+		a.note("%s", note)
+	}
+}

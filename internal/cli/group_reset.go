@@ -40,8 +40,7 @@ func newGroupReset(a *app) *cobra.Command {
 		Long: `Change the offsets of a group without members. The command shows the old and new
 offsets and asks for confirmation. With --topic, it also creates a new group.
 
---to is earliest, latest, an offset, +N or -N from the current offset, a time such as
-2026-01-31T08:00:00Z, or an age such as 90m. The result stays within each partition.`,
+` + client.PositionHelp("--to", "+N, -N                N offsets after or before the group's offset"),
 		Example: "  kaasd group reset billing --to earliest --dry-run\n  kaasd group reset billing --topic orders:0,2 --to -100",
 		Args:    oneArg("NAME"),
 		RunE:    func(c *cobra.Command, args []string) error { return g.run(c.Context(), args[0]) },
@@ -144,12 +143,13 @@ func (g *groupReset) plan(ctx context.Context, cluster *client.Cluster, selected
 		if err != nil {
 			return nil, err
 		}
-		offsets, err := cluster.Resolve(ctx, g.to, partitions, func(p client.Partition) int64 { return current[p.Key()] })
+		locations, err := cluster.Locate(ctx, g.to, partitions, func(p client.Partition) int64 { return current[p.Key()] })
 		if err != nil {
 			return nil, err
 		}
+		g.noteAll(client.OutsideNotes("--to "+g.to.String(), locations))
 		for i, p := range partitions {
-			change := offsetChange{TopicPartition: p.Key(), New: offsets[i]}
+			change := offsetChange{TopicPartition: p.Key(), New: locations[i].Offset}
 			if old, ok := current[p.Key()]; ok {
 				change.Old = &old
 			} else if g.to.IsRelative() {

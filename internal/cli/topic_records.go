@@ -172,8 +172,7 @@ func newTopicConsume(a *app) *cobra.Command {
 		Long: `Print the values of a topic's committed records, partition by partition, and stop at
 the end. With -o json, print one object per line, with keys, headers and offsets.
 
---from is earliest, latest, an offset, -N for the last N offsets of each partition,
-a time such as 2026-01-31T08:00:00Z, or an age such as 90m.`,
+` + client.PositionHelp("--from", "-N                    N offsets before the end"),
 		Example: "  kaasd topic consume orders --from -10 --follow\n  kaasd topic consume orders --group billing --max-records 100 -o json",
 		Args:    oneArg("NAME"),
 		RunE:    t.run,

@@ -34,11 +34,11 @@ func newTopicTrim(a *app) *cobra.Command {
 		Use:   "trim NAME",
 		Short: "delete the oldest records of a topic",
 		Long: `Delete the records before a position in each partition. The command shows the old and
-new start offsets and asks for confirmation.
+new start offsets and asks for confirmation. The broker frees the space of a segment once
+all of its records are deleted.
 
---to is latest, an offset, +N to delete the first N offsets, -N to keep the last N, a time
-such as 2026-01-31T08:00:00Z, or an age such as 90m. The broker frees the space of a
-segment once all of its records are deleted.`,
+` + client.PositionHelp("--to", "+N, -N                delete the first N offsets, or keep the last N") + `
+An offset beyond the end is refused instead.`,
 		Example: "  kaasd topic trim logs --to 24h --dry-run\n  kaasd topic trim logs --partition 0 --to -1000 --yes",
 		Args:    oneArg("NAME"),
 		RunE:    func(c *cobra.Command, args []string) error { return t.run(c.Context(), args[0]) },
@@ -90,7 +90,7 @@ func (t *topicTrim) plan(ctx context.Context, cluster *client.Cluster, name stri
 	if err != nil {
 		return nil, err
 	}
-	offsets, err := cluster.Resolve(ctx, t.to, partitions, func(p client.Partition) int64 {
+	locations, err := cluster.Locate(ctx, t.to, partitions, func(p client.Partition) int64 {
 		if t.to.String()[0] == '+' {
 			return p.Start
 		}
@@ -100,14 +100,23 @@ func (t *topicTrim) plan(ctx context.Context, cluster *client.Cluster, name stri
 		return nil, err
 	}
 	changes := []startChange{}
-	for i, p := range partitions {
-		if t.to.IsBeyond(p) { // a mistyped offset must not empty the partition
+	var open []string
+	for _, l := range locations {
+		if l.BeyondEnd && t.to.IsAbsolute() { // a mistyped offset must not empty the partition
 			return nil, exit.Usagef("--to %s is beyond the end of %s, which is %d (select partitions with --partition, or use latest)",
-				&t.to, p, p.End)
+				&t.to, l.Partition, l.End)
 		}
-		if offsets[i] > p.Start {
-			changes = append(changes, startChange{Partition: p.Index, Old: p.Start, New: offsets[i]})
+		if l.Offset <= l.Start {
+			continue
 		}
+		changes = append(changes, startChange{Partition: l.Index, Old: l.Start, New: l.Offset})
+		if l.Offset > l.Stable {
+			open = append(open, l.Partition.String())
+		}
+	}
+	t.noteAll(client.OutsideNotes("--to "+t.to.String(), locations))
+	if len(open) > 0 {
+		t.note("warning: this deletes records of an open transaction in %s; if it commits, consumers get only the rest", output.Some(open))
 	}
 	return changes, nil
 }

@@ -1,13 +1,14 @@
 package client
 
 import (
-	"context"
 	"fmt"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"kaasd/internal/duration"
 )
 
 // Position is a pflag.Value for a place in each partition. The zero value is the start.
@@ -27,6 +28,18 @@ const (
 	timestamp
 )
 
+// PositionHelp describes the values of a flag that takes a Position. relative is the command's own
+// line for +N and -N, in the same columns.
+func PositionHelp(flag, relative string) string {
+	return flag + ` takes a position in each partition:
+  1h, 90m, 2d           an age: the first record since that long before now
+  2026-01-31T08:00:00Z  a time with a zone: the first record since then
+  earliest, latest      the start or the end
+  1500                  an offset
+  ` + relative + `
+For a position outside a partition, the command uses the nearest end and says so.`
+}
+
 func (p *Position) Type() string   { return "position" }
 func (p *Position) String() string { return p.text }
 
@@ -34,7 +47,7 @@ func (p *Position) String() string { return p.text }
 func (p *Position) Set(text string) error {
 	number, numberErr := strconv.ParseInt(text, 10, 63) // a sum of two cannot overflow
 	at, timeErr := time.Parse(time.RFC3339, text)
-	ago, durationErr := time.ParseDuration(text)
+	ago, durationErr := duration.Parse(strings.TrimPrefix(text, "-")) // other tools write an age as -1h
 	switch {
 	case text == "earliest":
 		*p = Position{text, earliest, 0}
@@ -50,7 +63,7 @@ func (p *Position) Set(text string) error {
 		*p = Position{text, timestamp, max(time.Now().Add(-ago).UnixMilli(), 0)}
 	default:
 		return fmt.Errorf("%q is not earliest, latest, an offset, +N, -N, a time with a zone "+
-			"(such as 2026-01-31T08:00:00Z) or an age (such as 90m)", text)
+			"(such as 2026-01-31T08:00:00Z) or an age (such as 1h or 2d)", text)
 	}
 	return nil
 }
@@ -58,7 +71,7 @@ func (p *Position) Set(text string) error {
 // IsRelative reports whether p has the form +N or -N.
 func (p Position) IsRelative() bool { return p.kind == relative }
 
-// FromBase returns p with latest replaced by the distance 0. Resolve then takes the end from base,
+// FromBase returns p with latest replaced by the distance 0. Locate then takes the end from base,
 // which for a reader of committed records is the last stable offset.
 func (p Position) FromBase() Position {
 	if p.kind == latest {
@@ -70,10 +83,8 @@ func (p Position) FromBase() Position {
 // IsAbsolute reports whether p is an offset.
 func (p Position) IsAbsolute() bool { return p.kind == absolute }
 
-// IsBeyond reports whether p is an offset after the end of a partition.
-func (p Position) IsBeyond(partition Partition) bool {
-	return p.kind == absolute && p.n > partition.End
-}
+// IsEnd reports whether p is earliest or latest, which every partition has.
+func (p Position) IsEnd() bool { return p.kind == earliest || p.kind == latest }
 
 // Offset returns p for a kgo consumer. A relative position counts from the end.
 func (p Position) Offset() kgo.Offset {
@@ -86,31 +97,4 @@ func (p Position) Offset() kgo.Offset {
 		return kgo.NewOffset().AfterMilli(p.n)
 	}
 	return kgo.NewOffset().AtStart()
-}
-
-// Resolve returns the offset of a position in each of the partitions of one topic, limited
-// to the partition's range. A relative position counts from base.
-func (c *Cluster) Resolve(ctx context.Context, at Position, partitions []Partition, base func(Partition) int64) ([]int64, error) {
-	locate := func(p Partition) (int64, error) {
-		switch at.kind {
-		case latest:
-			return p.End, nil
-		case relative:
-			return base(p) + at.n, nil
-		}
-		return at.n, nil
-	}
-	if at.kind == timestamp && len(partitions) > 0 {
-		found, err := c.admin().ListOffsetsAfterMilli(ctx, at.n, partitions[0].Topic)
-		locate = func(p Partition) (int64, error) { return c.listed(p, found, err) }
-	}
-	var offsets []int64
-	for _, p := range partitions {
-		offset, err := locate(p)
-		if err != nil {
-			return nil, err
-		}
-		offsets = append(offsets, min(max(offset, p.Start), p.End))
-	}
-	return offsets, nil
 }

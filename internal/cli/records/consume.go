@@ -38,6 +38,9 @@ func (c Consumer) Run(ctx context.Context, dial Dialer, w io.Writer) error {
 	if err != nil {
 		return err
 	}
+	if err := c.checkFrom(ctx, cluster, partitions); err != nil {
+		return err
+	}
 	out := &printer{Consumer: c, w: bufio.NewWriterSize(w, 64<<10)}
 	if c.Follow {
 		return c.follow(ctx, dial, partitions, out)
@@ -85,7 +88,7 @@ func (c Consumer) end(p client.Partition) int64 {
 }
 
 func (c Consumer) startOffsets(ctx context.Context, cluster *client.Cluster, partitions []client.Partition) (client.Offsets, error) {
-	resolved, err := cluster.Resolve(ctx, c.From.FromBase(), partitions, c.end)
+	resolved, err := cluster.Locate(ctx, c.From.FromBase(), partitions, c.end)
 	if err != nil {
 		return nil, err
 	}
@@ -99,11 +102,11 @@ func (c Consumer) startOffsets(ctx context.Context, cluster *client.Cluster, par
 	for i, p := range partitions {
 		offset, ok := committed[p.Key()]
 		if ok && (offset < p.Start || offset > p.End) {
-			c.Notef("the committed offset %d of %s is out of range; starting at %d", offset, p, resolved[i])
+			c.Notef("the committed offset %d of %s is out of range; starting at %d", offset, p, resolved[i].Offset)
 			ok = false
 		}
 		if !ok {
-			offset = resolved[i]
+			offset = resolved[i].Offset
 		}
 		offsets[p.Key()] = offset
 	}
