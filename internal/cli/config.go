@@ -35,6 +35,7 @@ func newConfigCommand(a *app, use, short string, run func(*config.Config) error)
 		},
 	}
 	addSettingFlags(c)
+	addHelpAllFlag(c)
 	return c
 }
 

@@ -85,7 +85,8 @@ func parseCommand(words []string) error {
 	if err != nil {
 		return err
 	}
-	if err := c.ParseFlags(rest); err != nil {
+	c.InitDefaultHelpFlag()
+	if err := c.ParseFlags(rest); err != nil || c.Flags().Changed("help") {
 		return err
 	}
 	if c.HasSubCommands() {

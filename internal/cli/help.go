@@ -13,7 +13,10 @@ import (
 
 const helpWidth = 80
 
-// commonFlags come first in the help of commands that accept broker settings.
+// helpAllFlag adds the other settings to the commonFlags in a command's help.
+const helpAllFlag = "help-all"
+
+// commonFlags are the broker settings that a newcomer needs.
 var commonFlags = []string{
 	"config", "listeners", "advertised-listeners", "data-dir", "credentials-file", "quota-model", "quota-policy-file", "http-listen", "log-level",
 }
@@ -46,13 +49,25 @@ func writeUsage(b *strings.Builder, c *cobra.Command) {
 	}
 }
 
-// writeSettingFlags groups the flags by section.
+// addHelpAllFlag adds --help-all, which implies --help.
+func addHelpAllFlag(c *cobra.Command) {
+	c.Flags().BoolFunc(helpAllFlag, "show the help with the flags of all settings", func(value string) error {
+		return c.Flags().Set("help", value)
+	})
+}
+
+// writeSettingFlags writes the common flags, and with --help-all the others by section.
 func writeSettingFlags(b *strings.Builder, c *cobra.Command) {
 	b.WriteString("\nCommon flags:\n")
 	for _, name := range commonFlags {
 		if f := c.Flag(name); f != nil {
 			writeFlag(b, f)
 		}
+	}
+	if !c.Flags().Changed(helpAllFlag) {
+		fmt.Fprintf(b, "\nEach setting has a flag, for TLS, ACLs, retention, clusters and more.\nRun \"%s --%s\" to see them all.\n",
+			c.CommandPath(), helpAllFlag)
+		return
 	}
 	section := ""
 	for _, s := range config.Settings() {

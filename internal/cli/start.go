@@ -30,7 +30,10 @@ func newStart(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "start [FILE]",
 		Short: "run the broker",
-		Long:  "Run the broker. FILE is its configuration: YAML or Kafka's server.properties.",
+		Long: `Run the broker. FILE is its configuration: YAML or Kafka's server.properties.
+
+Without settings, it serves localhost:9092 without logins and stores its data
+in ./kaasd-data. To share a broker between teams, let "kaasd init" write FILE.`,
 		Example: `  kaasd start
   kaasd start server.properties
   kaasd start --listeners PLAINTEXT://localhost:19092 --quota-model kafka`,
@@ -44,6 +47,7 @@ func newStart(a *app) *cobra.Command {
 		},
 	}
 	addSettingFlags(c)
+	addHelpAllFlag(c)
 	return c
 }
 
