@@ -5,7 +5,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -13,6 +12,7 @@ import (
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/compare"
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
 )
 
 type clusterCompare struct {
@@ -80,15 +80,13 @@ func (m *clusterCompare) run(c *cobra.Command, _ []string) error {
 	if shared != "" && !compare.InTwoNamespaces(ctx, clusters[0], clusters[1]) {
 		return exit.Usagef("the source and the target both advertise the broker %s", shared)
 	}
-	var shown time.Time
+	progress := m.newProgress()
 	comparison := compare.Comparison{Source: clusters[0], Target: clusters[1], Skip: m.skip, Exclude: exclude.MatchString}
-	comparison.Progress = func(partition string, read int64) {
-		if time.Since(shown) > 2*time.Second {
-			shown = time.Now()
-			m.note("comparing %s; records read so far: %d", partition, read)
-		}
+	comparison.Progress = func(subject string, done, total int64) {
+		progress.show(output.Progress{Step: "comparing", Done: done, Total: total, Detail: subject})
 	}
 	findings := comparison.Run(ctx)
+	progress.clear()
 	m.note("records read from both clusters: %d", comparison.RecordsRead())
 	return m.report(findings)
 }

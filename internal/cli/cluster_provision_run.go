@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -22,8 +23,6 @@ import (
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
 )
-
-const progressInterval = time.Second
 
 func (a *app) importCluster(c *cobra.Command, _ []string) error {
 	cfg, err := a.loadClusterConfig(c)
@@ -42,7 +41,10 @@ func (a *app) importCluster(c *cobra.Command, _ []string) error {
 		return err
 	}
 	defer o.KV.Close()
+	progress := a.newProgress()
+	o.Progress = progress.showProvisioning
 	result, err := provision.Import(retry.Background(c.Context()), dir, o)
+	progress.clear()
 	if err != nil {
 		return err
 	}
@@ -65,15 +67,18 @@ func (a *app) recoverCluster(c *cobra.Command, _ []string) error {
 	}
 	defer o.KV.Close()
 	a.note("checking that no broker is running")
+	progress := a.newProgress()
+	o.Progress = progress.showProvisioning
 	recovery, err := provision.Recover(retry.Background(c.Context()), o)
+	progress.clear()
 	if err != nil {
 		return err
 	}
-	if a.json() {
-		return a.printJSON(recovery)
-	}
 	for _, warning := range recovery.Warnings {
 		a.note("warning: %s", warning)
+	}
+	if a.json() {
+		return a.printJSON(recovery)
 	}
 	a.printProvisioned("recovered", recovery.Result)
 	a.printLine("metadata as of %s", recovery.MetadataTime.UTC().Format(time.RFC3339))
@@ -90,28 +95,26 @@ func (a *app) loadClusterConfig(c *cobra.Command) (*config.Config, error) {
 }
 
 func (a *app) connectStores(ctx context.Context, cfg *config.Config) (o provision.Options, err error) {
-	o = provision.Options{ClusterID: cfg.ClusterID, Shards: cfg.Cluster.Shards, Progress: a.progressPrinter()}
+	o = provision.Options{ClusterID: cfg.ClusterID, Shards: cfg.Cluster.Shards}
 	o.KV, o.Bucket, err = broker.Connect(ctx, cfg.Cluster, zap.NewNop(), prometheus.NewRegistry())
 	return o, startError(cfg, err)
 }
 
-// progressPrinter prints one line per progressInterval, and one at the end of a step.
-func (a *app) progressPrinter() func(provision.Progress) {
-	last := time.Now()
-	return func(p provision.Progress) {
-		if p.Logs != p.TotalLogs && time.Since(last) < progressInterval {
-			return
-		}
-		last = time.Now()
-		line := fmt.Sprintf("%s: %d", p.Step, p.Logs)
-		if p.TotalLogs > 0 {
-			line += fmt.Sprintf(" of %d", p.TotalLogs)
-		}
-		if p.TotalBytes > 0 {
-			line += fmt.Sprintf(", %s of %s", bytesize.Approx(float64(p.Bytes)), bytesize.Approx(float64(p.TotalBytes)))
-		}
-		a.note("%s", line)
+// showProvisioning also logs the end of each step.
+func (p *progress) showProvisioning(state provision.Progress) {
+	s := output.Progress{Step: state.Step, Done: int64(state.Logs), Total: int64(state.TotalLogs), Detail: strconv.Itoa(state.Logs)}
+	if state.TotalLogs > 0 {
+		s.Detail += fmt.Sprintf(" of %d", state.TotalLogs)
 	}
+	if state.TotalBytes > 0 {
+		counts := s.Detail
+		s = byteProgress(state.Step, state.Bytes, state.TotalBytes)
+		s.Detail = counts + ", " + s.Detail
+	}
+	if state.Logs == state.TotalLogs {
+		p.log(s)
+	}
+	p.show(s)
 }
 
 func (a *app) printProvisioned(verb string, r provision.Result) {

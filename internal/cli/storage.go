@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"io/fs"
+	"os"
 
 	"github.com/spf13/cobra"
 
@@ -30,20 +31,45 @@ func newStorageVerify(a *app) *cobra.Command {
 		Use:   "verify DIR",
 		Short: "check that the data directory of a stopped single node is complete and valid (read-only)",
 		Args:  oneArg("DIR"),
-		RunE: func(_ *cobra.Command, args []string) error {
-			problems := []storageProblem{}
-			checked, err := segment.Verify(vfs.OS(), args[0], func(f segment.Finding) {
-				problems = append(problems, storageProblem{f.File, f.Position, f.Offset, f.Problem})
-				if !a.json() {
-					a.printLine("%s", f)
-				}
-			})
-			if err != nil {
-				return verifyError(args[0], err)
-			}
-			return a.printVerified(args[0], checked, problems)
-		},
+		RunE:  func(_ *cobra.Command, args []string) error { return a.verifyStorage(args[0]) },
 	}
+}
+
+func (a *app) verifyStorage(dir string) error {
+	progress := a.newProgress()
+	total := segmentBytes(dir)
+	var read int64
+	fsys := vfs.ObserveReads(vfs.OS(), func(n int) error {
+		read += int64(n)
+		progress.show(byteProgress("verifying", read, total))
+		return nil
+	})
+	problems := []storageProblem{}
+	checked, err := segment.Verify(fsys, dir, func(f segment.Finding) {
+		problems = append(problems, storageProblem{f.File, f.Position, f.Offset, f.Problem})
+		if !a.json() {
+			progress.clear()
+			a.printLine("%s", f)
+		}
+	})
+	progress.clear()
+	if err != nil {
+		return verifyError(dir, err)
+	}
+	return a.printVerified(dir, checked, problems)
+}
+
+// segmentBytes returns the size of the segments in a data directory, which is nearly all
+// that a verification reads. The verification reports what cannot be read.
+func segmentBytes(dir string) (total int64) {
+	fsys := os.DirFS(dir)
+	names, _ := fs.Glob(fsys, "*[0-9]/*.log")
+	for _, name := range names {
+		if info, err := fs.Stat(fsys, name); err == nil {
+			total += info.Size()
+		}
+	}
+	return total
 }
 
 func verifyError(dir string, err error) error {

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"os/signal"
+	"regexp"
+	"strings"
 	"syscall"
 	"time"
 
@@ -11,6 +13,7 @@ import (
 
 	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
 	"kaasd/internal/config"
 	"kaasd/internal/storage/backup"
 	"kaasd/internal/textfile"
@@ -35,8 +38,8 @@ type backupCommand struct {
 	link          bool
 	allowProblems bool
 
-	phase backup.Phase // of the last progress line
-	shown time.Time
+	progress *progress
+	phase    backup.Phase // of the last progress
 }
 
 func newStorageBackup(a *app) *cobra.Command {
@@ -94,10 +97,12 @@ func (b *backupCommand) run(c *cobra.Command, args []string) error {
 	}
 	ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
+	b.progress = b.newProgress()
 	r, err := backup.Run(ctx, backup.Options{
 		DataDir: dir, Destination: dest, Link: b.link, AllowProblems: b.allowProblems,
 		Progress: func(p backup.Progress) { b.showProgress(dir, p) },
 	})
+	b.progress.clear()
 	if _, ok := errors.AsType[*backup.SourceError](err); ok {
 		return sourceError(err)
 	}
@@ -122,6 +127,9 @@ func sourceError(err error) error {
 	return exit.Errorf(exit.Input, "%v (select the broker's directory with --data-dir)", err)
 }
 
+// rcloneRemote matches "remote:path", but not a local name with a time, such as backup-10:30.
+var rcloneRemote = regexp.MustCompile(`:($|\D)`)
+
 // report describes a complete backup.
 func (b *backupCommand) report(dir, dest string, r backup.Result, problems []storageProblem) error {
 	if r.Unrecorded != nil {
@@ -132,6 +140,9 @@ func (b *backupCommand) report(dir, dest string, r backup.Result, problems []sto
 			dest, bytesize.Approx(float64(r.LinkedBytes)))
 	} else if r.SameFileSystem {
 		b.note("%s is on the broker's file system and is lost with its disk", dest)
+	}
+	if first, _, _ := strings.Cut(dest, "/"); rcloneRemote.MatchString(first) {
+		b.note("%s is a local directory, not an rclone remote; nothing was uploaded", dest)
 	}
 	for _, name := range r.Absent {
 		b.note("%s has no directory: its topic had just been deleted, or the broker has lost it", name)
@@ -151,22 +162,20 @@ func (b *backupCommand) report(dir, dest string, r backup.Result, problems []sto
 	return nil
 }
 
-// showProgress prints a line for each phase, and one every five seconds during it.
 func (b *backupCommand) showProgress(dir string, p backup.Progress) {
+	state := byteProgress(string(p.Phase), p.Done, p.Total)
 	total := bytesize.Approx(float64(p.Total))
 	switch {
-	case p.Phase == b.phase && time.Since(b.shown) < 5*time.Second:
-		return
-	case p.Phase == b.phase && p.Total > 0:
-		b.note("%s: %s of %s (%d%%)", p.Phase, bytesize.Approx(float64(p.Done)), total, 100*p.Done/p.Total)
+	case p.Phase == b.phase:
 	case p.Phase == backup.Copying && p.Running:
 		b.note("copying %s from the running broker in %s", total, dir)
 	case p.Phase == backup.Copying:
 		b.note("copying %s from the stopped broker in %s", total, dir)
 	default:
-		b.note("%s", p.Phase)
+		b.progress.log(output.Progress{Step: state.Step})
 	}
-	b.phase, b.shown = p.Phase, time.Now()
+	b.phase = p.Phase
+	b.progress.show(state)
 }
 
 func newStorageMarkUploaded(a *app) *cobra.Command {

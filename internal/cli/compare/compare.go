@@ -46,11 +46,15 @@ type Comparison struct {
 	Source, Target *client.Cluster
 	Skip           []string               // of Skippable
 	Exclude        func(name string) bool // topics and groups
-	Progress       func(partition string, read int64)
+	// Progress gets the topic or partition that is being read, and how many of the source's
+	// offsets have been compared.
+	Progress func(subject string, done, total int64)
 
 	findings []Finding
 	read     int64
 	groups   []groupOffsets
+
+	done, total int64 // offsets of the source
 }
 
 type groupOffsets struct {
@@ -86,10 +90,13 @@ func (c *Comparison) Run(ctx context.Context) []Finding {
 	c.failed("topics", err)
 	c.hiddenTopics(ctx, topics)
 	compared := map[string][]client.Partition{}
-	for _, t := range topics {
-		if !c.Exclude(t.Name) {
-			compared[t.Name] = c.topic(ctx, t.Name)
-		}
+	topics = slices.DeleteFunc(topics, func(t client.Topic) bool { return c.Exclude(t.Name) })
+	sizes := c.countOffsets(ctx, topics)
+	for i, t := range topics {
+		c.Progress(t.Name, c.done, c.total)
+		after := c.done + sizes[i]
+		compared[t.Name] = c.topic(ctx, t.Name)
+		c.done = after // also if the topic was not read
 	}
 	topics, err = c.Source.Topics(ctx)
 	c.failed("topics", err)
@@ -106,6 +113,20 @@ func (c *Comparison) Run(ctx context.Context) []Finding {
 		}
 	}
 	return c.findings
+}
+
+// countOffsets sets the total for Progress, and returns each topic's part of it.
+func (c *Comparison) countOffsets(ctx context.Context, topics []client.Topic) []int64 {
+	sizes := make([]int64, len(topics))
+	for i, t := range topics {
+		c.Progress(t.Name, 0, 0)
+		partitions, _ := c.Source.SelectPartitions(ctx, t.Name, nil) // topic reports a failure
+		for _, p := range partitions {
+			sizes[i] += p.End - p.Start
+		}
+		c.total += sizes[i]
+	}
+	return sizes
 }
 
 // RecordsRead returns the number of records that Run has read from both clusters.
@@ -267,11 +288,17 @@ func (c *Comparison) configs(subject string, source, target []client.TopicConfig
 // records stores the first error in failure.
 func (c *Comparison) records(ctx context.Context, cluster *client.Cluster, p client.Partition, failure *error) iter.Seq[record] {
 	withTimestamp := !slices.Contains(c.Skip, "timestamps")
+	subject := p.String()
+	next := p.Start // the first offset that done does not count
 	return func(yield func(record) bool) {
 		for r, err := range cluster.Read(ctx, p, p.Start, false) {
 			*failure = cmp.Or(*failure, err)
 			c.read++
-			c.Progress(p.String(), c.read)
+			if err == nil && cluster == c.Source && r.Offset >= next {
+				c.done += r.Offset + 1 - next
+				next = r.Offset + 1
+			}
+			c.Progress(subject, c.done, c.total)
 			if *failure != nil || !yield(digest(r, withTimestamp)) {
 				return
 			}

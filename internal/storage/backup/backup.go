@@ -201,7 +201,10 @@ func (j *job) copy(ctx context.Context, src *source, dest *destination, written 
 
 func (j *job) verify(ctx context.Context, src *source, dest *destination) error {
 	return j.phase(ctx, Verifying, src.size(), nil, func(ctx context.Context) (err error) {
-		fsys := copyFS{vfs.OS(), ctx, &j.done}
+		fsys := copyFS{vfs.ObserveReads(vfs.OS(), func(n int) error {
+			j.done.Add(int64(n))
+			return ctx.Err()
+		})}
 		if j.result.CopyReport, err = segment.VerifyCopy(fsys, dest.dir); err != nil {
 			return err
 		}

@@ -1,0 +1,64 @@
+package cli
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/compare"
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
+)
+
+func TestProgressWithoutATerminalIsALineNowAndThen(t *testing.T) {
+	var stderr strings.Builder
+	p := newApp(Options{Stderr: &stderr}).newProgress()
+	p.noted = time.Now().Add(time.Hour)
+	p.show(byteProgress("verifying", 1<<20, 4<<20))
+	p.noted = time.Now().Add(-progressLineInterval)
+	p.show(byteProgress("verifying", 3<<20, 4<<20))
+	p.log(output.Progress{Step: "reading manifests", Detail: "7"})
+	p.clear()
+	want := regexp.MustCompile(`^verifying: 3\S* MiB of 4\S* MiB \(75%\)\nreading manifests: 7\n$`)
+	if !want.MatchString(stderr.String()) {
+		t.Errorf("got %q, want %q", stderr.String(), want)
+	}
+}
+
+// The target lacks the first topic, and the second has lost its first record on both sides.
+func TestComparisonCountsTheOffsetsOfTheSource(t *testing.T) {
+	source, target := startBroker(t), startBroker(t)
+	fill := func(env []string, topic, lines string) {
+		mustRun(t, env, "topic", "create", topic)
+		if code, _, stderr := runWithInput(lines, env, "topic", "produce", topic); code != exit.OK {
+			t.Fatal(stderr)
+		}
+	}
+	fill(source, "a", "1\n2\n")
+	var clusters []*client.Cluster
+	for _, env := range [][]string{source, target} {
+		fill(env, "b", "1\n2\n3\n4\n")
+		mustRun(t, env, "topic", "trim", "b", "--to", "1", "--yes")
+		cluster, err := newApp(Options{Env: env}).connect(t.Context(), client.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer cluster.Close()
+		clusters = append(clusters, cluster)
+	}
+	var got [][2]int64
+	c := compare.Comparison{Source: clusters[0], Target: clusters[1], Exclude: func(string) bool { return false }}
+	c.Progress = func(_ string, done, total int64) {
+		if state := [2]int64{done, total}; len(got) == 0 || got[len(got)-1] != state {
+			got = append(got, state)
+		}
+	}
+	c.Run(t.Context())
+	if diff := cmp.Diff([][2]int64{{0, 0}, {0, 5}, {2, 5}, {3, 5}, {4, 5}, {5, 5}}, got); diff != "" {
+		t.Errorf("done and total (-want +got):\n%s", diff)
+	}
+}
