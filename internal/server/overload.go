@@ -60,6 +60,14 @@ const (
 	readSlice    = 500 * time.Microsecond
 )
 
+// startSliceIfWaited starts a new time slice if the connection has waited since its last
+// request. Otherwise the wait would count as running, and it would yield at once.
+func (c *conn) startSliceIfWaited(now time.Time) {
+	if now.Sub(c.lastActive) >= requestSlice {
+		c.sliceStart = now
+	}
+}
+
 // yield lets other goroutines run if the connection has used up its time slice, and
 // returns the time at which it continues. A client that pipelines requests never blocks
 // the goroutine, which would otherwise run for 10 ms until preempted.

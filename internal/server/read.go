@@ -255,6 +255,7 @@ func (c *conn) readLarge(f *frame, size int, deadline time.Time) ([]byte, *frame
 	f.reservation.Large = int64(size)*f.weight > mempool.LargeBytes
 	c.pool.Store(f.pool)
 	defer c.readProgress.Store(0)
+	c.startSliceIfWaited(time.Now())
 	have, windowBytes, progressBytes := 0, 0, 0
 	for have < size {
 		if f.buffer == nil || have == len(f.buffer.Bytes) {

@@ -53,11 +53,8 @@ func (c *conn) dispatch(d delivery) error {
 func (c *conn) serve(session Session) (resp Response, err error) {
 	defer c.recoverPanic(&err)
 	now := time.Now()
-	between := now.Sub(c.lastActive)
-	if between >= requestSlice {
-		c.sliceStart = now
-	}
-	c.request.Read = min(between, c.work)
+	c.startSliceIfWaited(now)
+	c.request.Read = min(now.Sub(c.lastActive), c.work)
 	c.work = 0
 	c.request.Received = c.yield(now, requestSlice) // time spent yielding is not charged to the request
 	return session.Serve(c.requestContext(), &c.request)

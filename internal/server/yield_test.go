@@ -31,12 +31,17 @@ func (c *nonBlockingConn) Write(p []byte) (int, error) { return len(p), nil }
 
 // serveNonBlocking runs the server with one nonBlockingConn.
 func (r *testServer) serveNonBlocking(t *testing.T, requests int) {
+	r.serveConn(t, func(nc net.Conn) net.Conn { return &nonBlockingConn{nc, requests, framed([]byte("abcdefgh"))} })
+}
+
+// serveConn runs the server with the one connection that wrap returns.
+func (r *testServer) serveConn(t *testing.T, wrap func(net.Conn) net.Conn) {
 	acceptor := &pipeListener{conns: make(chan net.Conn), done: make(chan struct{})}
 	r.acceptors[0].setSocket(acceptor)
 	r.run()
 	near, far := net.Pipe()
 	t.Cleanup(func() { near.Close() })
-	acceptor.conns <- &nonBlockingConn{far, requests, framed([]byte("abcdefgh"))}
+	acceptor.conns <- wrap(far)
 }
 
 func TestBusyConnectionYields(t *testing.T) {
@@ -94,5 +99,54 @@ func TestYieldTimeIsNotCharged(t *testing.T) {
 	eventually(t, "all are served", func() bool { return served.Load() == many && went.Load() == many })
 	if got := charged.Load(); got > many/10 { // allow for preemption
 		t.Errorf("%d of %d requests have a Received time before the yield", got, many)
+	}
+}
+
+// pausingConn repeats a frame, with a pause before each. It starts a goroutine whenever it
+// returns the end of one.
+type pausingConn struct {
+	net.Conn
+	frame, unread []byte
+	left          int
+	other         func()
+}
+
+func (c *pausingConn) Read(p []byte) (int, error) {
+	if len(c.unread) == 0 {
+		if c.left == 0 {
+			return 0, io.EOF
+		}
+		time.Sleep(2 * readSlice)
+		c.left--
+		c.unread = c.frame
+	}
+	n := copy(p, c.unread)
+	c.unread = c.unread[n:]
+	if len(c.unread) == 0 {
+		go c.other()
+	}
+	return n, nil
+}
+
+func (c *pausingConn) Write(p []byte) (int, error) { return len(p), nil }
+
+func TestLargeFrameAfterPauseDoesNotYield(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	const many = 40
+	var served, went, overtaken atomic.Int64
+	r := prepare(t, testOptions(), &handler{serve: func(context.Context, *Request) (Response, error) {
+		if went.Load() > served.Load() {
+			overtaken.Add(1)
+		}
+		served.Add(1)
+		return reply(nil), nil
+	}}, zap.NewNop())
+	frame := framed(make([]byte, 2*smallFrame))
+	r.serveConn(t, func(nc net.Conn) net.Conn {
+		return &pausingConn{Conn: nc, frame: frame, left: many, other: func() { went.Add(1) }}
+	})
+	eventually(t, "all are served", func() bool { return served.Load() == many })
+	if got := overtaken.Load(); got > many*3/4 { // allow for preemption
+		t.Errorf("%d of %d requests yielded before they were served", got, many)
 	}
 }
