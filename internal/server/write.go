@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	gatherBytes = 16 << 10 // buffer for coalescing small writes
+	gatherBytes = 16 << 10 // buffer for coalescing small writes; also the size of a TLS record
 	smallPart   = 4 << 10
 	writeStep   = 64 << 10 // unit of write progress for a request that holds memory
 
@@ -84,12 +84,11 @@ func (w *responseWriter) Write(p []byte) (int, error) {
 		return 0, w.tooLong(int64(len(p)))
 	}
 	w.left -= len(p)
+	if w.conn.transport != nil {
+		return w.writeTLS(p)
+	}
 	if w.left > 0 && len(p) < smallPart && w.filled+len(p) <= gatherBytes {
-		if w.gather == nil {
-			w.gather = mempool.NewBuffer(gatherBytes)
-		}
-		w.filled += copy(w.gather.Bytes[w.filled:], p)
-		return len(p), nil
+		return w.buffer(p), nil
 	}
 	if w.holdsMemory && len(p) > writeStep {
 		if err := w.flush(w.send); err != nil {
@@ -110,6 +109,44 @@ func (w *responseWriter) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	return len(p), nil
+}
+
+// writeTLS sends only full TLS records until the response ends. crypto/tls has no vectored
+// write, and each record costs a system call and wakes the client.
+func (w *responseWriter) writeTLS(p []byte) (int, error) {
+	last := w.left == 0
+	rest := p
+	if w.filled > 0 {
+		rest = rest[w.buffer(rest):]
+	}
+	if w.filled == gatherBytes || last {
+		if err := w.flush(w.send); err != nil {
+			return 0, err
+		}
+	}
+	direct := len(rest)
+	if !last {
+		direct -= direct % gatherBytes
+	}
+	if direct > 0 {
+		if _, err := w.send(rest[:direct]); err != nil {
+			return 0, err
+		}
+	}
+	if direct < len(rest) {
+		w.buffer(rest[direct:])
+	}
+	return len(p), nil
+}
+
+// buffer keeps as much of p as fits for a later write, and returns the number of bytes.
+func (w *responseWriter) buffer(p []byte) int {
+	if w.gather == nil {
+		w.gather = mempool.NewBuffer(gatherBytes)
+	}
+	n := copy(w.gather.Bytes[w.filled:gatherBytes], p)
+	w.filled += n
+	return n
 }
 
 func (w *responseWriter) tooLong(part int64) error {
