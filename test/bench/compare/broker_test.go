@@ -26,17 +26,20 @@ import (
 // identity is the user name and password of the clients.
 const identity = "bench"
 
+// superUsers are the clients that set a broker up.
+const superUsers = "User:ANONYMOUS;User:" + identity
+
 const policy = `version: 1
 broker: {produce: 1TB}
 pools: [{name: bench, client_ids: [quotas-and-pools], produce: 1TB}]
 `
 
-// environment starts brokers. Kafka runs throughout, so that its JVM stays warm. The
-// others start anew for each workload.
+// environment starts brokers. Workloads without an authorizer share one Kafka, so that its
+// JVM stays warm. The others start anew for each workload.
 type environment struct {
 	brokers    []string
 	binaries   map[string]string
-	kafka      broker
+	kafka      *broker // nil before keepKafka
 	keyStore   string
 	policyFile string
 	tls        *tls.Config
@@ -75,8 +78,7 @@ func newEnvironment(b *testing.B, brokers []string) *environment {
 			build := exec.Command("go", "build", "-C", "kfake", "-trimpath", "-o", e.binaries[name])
 			build.Env = append(os.Environ(), "CGO_ENABLED=0")
 			harness.Run(b, build)
-		case "kafka":
-			e.startKafka(b)
+		case "kafka": // scripts/install.sh provides it
 		default:
 			commit, ok := harness.Releases[name]
 			if !ok {
@@ -88,10 +90,17 @@ func newEnvironment(b *testing.B, brokers []string) *environment {
 	return e
 }
 
-func (e *environment) startKafka(b *testing.B) {
+// keepKafka starts the Kafka that workloads share, if the run needs it. It runs until b ends.
+func (e *environment) keepKafka(b *testing.B) {
+	if e.kafka == nil && slices.Contains(e.brokers, "kafka") {
+		e.kafka = e.startKafka(b)
+	}
+}
+
+func (e *environment) startKafka(b *testing.B, properties ...string) *broker {
 	secure := harness.FreeAddress()
 	jvm := append([]string{"-XX:-UseDynamicNumberOfCompilerThreads"}, harness.ServerJVM...) // compilerTime needs lasting threads
-	k := harness.RunKafka(b, jvm,
+	properties = append(properties,
 		"listeners=${listeners},SASL_SSL://"+secure,
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL",
 		"ssl.keystore.type=PEM", "ssl.keystore.location="+e.keyStore, "sasl.enabled.mechanisms=SCRAM-SHA-512",
@@ -99,7 +108,8 @@ func (e *environment) startKafka(b *testing.B) {
 		"socket.send.buffer.bytes="+*socketBuffer, "socket.receive.buffer.bytes="+*socketBuffer,
 		"socket.listen.backlog.size=1024", "offsets.topic.num.partitions=1",
 		"log.segment.delete.delay.ms=50", "log.initial.task.delay.ms=0") // free the disk between rounds
-	e.kafka = broker{Process: k.Process, name: "kafka", address: k.Address, secureAddress: secure, dataDir: k.DataDir, startup: k.Startup}
+	k := harness.RunKafka(b, jvm, properties...)
+	return &broker{Process: k.Process, name: "kafka", address: k.Address, secureAddress: secure, dataDir: k.DataDir, startup: k.Startup}
 }
 
 // command returns the command that starts a broker other than Kafka.
@@ -125,13 +135,20 @@ func (e *environment) command(br *broker, w workload) *exec.Cmd {
 	if w.quotas {
 		args = append(args, "--quota-model", "kafka", "--quota-policy-file", e.policyFile)
 	}
+	if w.authorizer {
+		args = append(args, "--quota-model", "kafka", "--authorizer-class-name", "acl", "--super-users", superUsers)
+	}
 	return harness.Command(e.binaries[br.name], append(args, "--listeners", listeners)...)
 }
 
 // launch runs a broker until b ends, and waits for its first response.
 func (e *environment) launch(b *testing.B, name string, w workload) *broker {
+	if name == "kafka" && w.authorizer {
+		return e.startKafka(b, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+			"super.users="+superUsers)
+	}
 	if name == "kafka" {
-		return new(e.kafka)
+		return new(*e.kafka)
 	}
 	br := &broker{name: name, address: harness.FreeAddress(), dataDir: b.TempDir()}
 	cmd, start := e.command(br, w), time.Now()
@@ -170,18 +187,27 @@ func (e *environment) start(b *testing.B, name string, w workload) *broker {
 	br.connect(b, kgo.SeedBrokers(br.address))
 	if w.secure {
 		if name != "kfake" {
-			user := kadm.UpsertSCRAM{User: identity, Password: identity, Mechanism: kadm.ScramSha512, Iterations: 4096}
-			altered, err := br.admin.AlterUserSCRAMs(b.Context(), nil, []kadm.UpsertSCRAM{user})
-			check(b, err)
-			check(b, altered.Error())
+			br.createUser(b, identity)
 		}
-		br.connect(b, kgo.SeedBrokers(br.secureAddress), kgo.DialTLSConfig(e.tls), kgo.SASL(scram.Auth{User: identity, Pass: identity}.AsSha512Mechanism()))
+		br.connect(b, kgo.SeedBrokers(br.secureAddress), kgo.DialTLSConfig(e.tls), login(identity))
 		check(b, br.WaitUntil(func() bool { _, err := br.admin.BrokerMetadata(b.Context()); return err == nil }))
 	}
 	if w.quotas {
 		br.setQuota(b, 1e12)
 	}
 	return br
+}
+
+// createUser creates a SCRAM user whose password is its name.
+func (br *broker) createUser(b *testing.B, name string) {
+	user := kadm.UpsertSCRAM{User: name, Password: name, Mechanism: kadm.ScramSha512, Iterations: 4096}
+	altered, err := br.admin.AlterUserSCRAMs(b.Context(), nil, []kadm.UpsertSCRAM{user})
+	check(b, err)
+	check(b, altered.Error())
+}
+
+func login(user string) kgo.Opt {
+	return kgo.SASL(scram.Auth{User: user, Pass: user}.AsSha512Mechanism())
 }
 
 func (br *broker) connect(b *testing.B, options ...kgo.Opt) {

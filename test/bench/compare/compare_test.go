@@ -24,6 +24,7 @@ var (
 	rounds       = flag.Int("rounds", 5, "rounds per workload and broker")
 	length       = flag.Duration("length", 3*time.Second, "length of a round")
 	rateLength   = flag.Duration("rate-length", 15*time.Second, "length of a round at a fixed rate")
+	replayMB     = flag.Int("replay-mb", 10, "megabytes per second that one tenant of the shared broker replays")
 	socketBuffer = flag.String("socket-buffer", "102400", "socket buffer bytes of kaasd and Kafka; the default is Kafka's, and -1 lets the kernel tune them")
 	warmup       = flag.Duration("warmup", time.Minute, "longest time for which Kafka runs a workload unmeasured")
 	maxMB        = flag.Int64("max-mb", 2000, "produced megabytes that end a round early, unless its rate is fixed")
@@ -48,11 +49,15 @@ func BenchmarkCompare(b *testing.B) {
 	step := func(name string, run func(b *testing.B)) {
 		if selected.MatchString(name) {
 			start := time.Now()
+			if name != sharedBroker.name {
+				env.keepKafka(b)
+			}
 			b.Run(name, run)
 			check(b, r.save(*outDir))
 			fmt.Printf("%s took %.1f s\n", name, time.Since(start).Seconds())
 		}
 	}
+	step(sharedBroker.name, func(b *testing.B) { r.shared = append(r.shared, runShared(b, env)) })
 	step("startup", func(b *testing.B) { r.footprints = env.measureFootprints(b) })
 	step("ceilings", func(b *testing.B) { r.ceilings = measureCeilings(b) })
 	for _, w := range workloads {
@@ -62,7 +67,7 @@ func BenchmarkCompare(b *testing.B) {
 	fmt.Printf("\n%s\nSaved in %s\n", r.markdown(), *outDir)
 }
 
-// runWorkload runs all rounds of w. Each round starts with a different broker.
+// runWorkload runs all rounds of w.
 func runWorkload(b *testing.B, env *environment, w workload) workloadResult {
 	result := workloadResult{workload: w}
 	var targets []*target
@@ -73,17 +78,7 @@ func runWorkload(b *testing.B, env *environment, w workload) workloadResult {
 			targets, result.brokers = append(targets, t), append(result.brokers, brokerResult{name: name})
 		}
 	}
-	for round := range *rounds {
-		for i := range targets {
-			i = (i + round) % len(targets)
-			if s, err := targets[i].round(b, w.length()); err != nil {
-				fmt.Printf("%s: round discarded: %v\n", targets[i].name, err)
-			} else {
-				s.round = round
-				result.brokers[i].samples = append(result.brokers[i].samples, s)
-			}
-		}
-	}
+	result.alternate(func(i int) (sample, error) { return targets[i].round(b, w.length()) })
 	for i, t := range targets {
 		result.brokers[i].peakResident = t.usage(b).PeakResident
 		if w.fillBatch > 0 && t.name == "kafka" { // the others lose their whole directory
@@ -94,6 +89,23 @@ func runWorkload(b *testing.B, env *environment, w workload) workloadResult {
 		result.checkCPU(b)
 	}
 	return result
+}
+
+// alternate collects the samples of all rounds. Each round starts with a different broker,
+// and run receives the broker's index.
+func (w workloadResult) alternate(run func(i int) (sample, error)) {
+	for round := range *rounds {
+		for turn := range w.brokers {
+			i := (turn + round) % len(w.brokers)
+			s, err := run(i)
+			if err != nil {
+				fmt.Printf("%s: round discarded: %v\n", w.brokers[i].name, err)
+				continue
+			}
+			s.round = round
+			w.brokers[i].samples = append(w.brokers[i].samples, s)
+		}
+	}
 }
 
 // checkCPU enforces -max-cpu on the median of all rounds.
@@ -122,10 +134,10 @@ func (t *target) prepare(b *testing.B) {
 		t.createTopic(b)
 	}
 	if t.workload.fillBatch > 0 {
-		check(b, t.fill(b.Context()))
+		check(b, t.fill(b.Context(), fixedRecords(*length)))
 	}
 	if t.name == "kafka" {
-		t.warmUp(b)
+		t.warmUp(func() (sample, error) { return t.round(b, *length) })
 	}
 }
 

@@ -88,6 +88,7 @@ func produceForever(t *target, batch []byte) func(*rawConn) error {
 func BenchmarkNeighbors(b *testing.B) {
 	names := slices.DeleteFunc(strings.Split(*brokerFlag, ","), func(name string) bool { return name == "kfake" })
 	env := newEnvironment(b, names)
+	env.keepKafka(b)
 	check(b, os.WriteFile(env.policyFile, []byte(neighborPolicy), 0o600))
 	for _, name := range names {
 		w := workload{name: "light", partitions: 1, fillBatch: 64 * kib, quotas: true}

@@ -5,6 +5,7 @@ package compare
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -63,16 +64,14 @@ func (t *target) runSchedule(ctx context.Context, s schedule) (sample, error) {
 		return sample{}, err
 	}
 	defer unix.Munmap(reserve)
-	latencies := make([]time.Duration, s.records)
+	var latencies []time.Duration
 	s.start = time.Now()
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return reserve.free(ctx, s.due(s.records).Sub(s.start)) })
 	g.Go(func() error { return s.produce(ctx, producer) })
-	g.Go(func() error {
-		return consume(ctx, consumer, s.records, func(r *kgo.Record, now time.Time) {
-			n := int(binary.BigEndian.Uint32(r.Key))
-			latencies[n] = now.Sub(s.due(n))
-		})
+	g.Go(func() (err error) {
+		latencies, err = s.receive(ctx, consumer)
+		return err
 	})
 	err = g.Wait()
 	elapsed := time.Since(s.start)
@@ -89,6 +88,24 @@ func (s schedule) produce(ctx context.Context, producer *kgo.Client) error {
 		producer.Produce(ctx, &kgo.Record{Key: key, Value: value(n, recordBytes)}, promise.Promise())
 	}
 	return promise.Err()
+}
+
+// receive returns the latency of each record, in the order of the schedule. It fails unless
+// every record arrives exactly once.
+func (s schedule) receive(ctx context.Context, consumer *kgo.Client) ([]time.Duration, error) {
+	latencies := make([]time.Duration, s.records)
+	missing := s.records
+	err := consume(ctx, consumer, s.records, func(r *kgo.Record, now time.Time) {
+		n := int(binary.BigEndian.Uint32(r.Key))
+		if latencies[n] == 0 && len(r.Value) == recordBytes {
+			latencies[n] = now.Sub(s.due(n))
+			missing--
+		}
+	})
+	if missing > 0 {
+		err = errors.Join(err, fmt.Errorf("%d of %d records did not arrive", missing, s.records))
+	}
+	return latencies, err
 }
 
 // consume passes the next n records to received, with the time of their poll.

@@ -233,11 +233,11 @@ func rawFetch(ctx context.Context, t *target, length time.Duration) (sample, err
 	return s, err
 }
 
-// fill stores the records that a consumer workload reads.
-func (t *target) fill(ctx context.Context) error {
+// fill stores about the given number of records, for a consumer to read.
+func (t *target) fill(ctx context.Context, records int64) error {
 	batch := newBatch(t.workload.fillBatch)
 	frames := t.produceFrames(batch)
-	batches := max(int(fixedRecords(*length)/batch.NextOffset()), len(frames))
+	batches := max(int(records/batch.NextOffset()), len(frames))
 	t.filled = int64(batches) * batch.NextOffset()
 	_, err := t.onConnections(ctx, 1, func(_ int, c *rawConn, _ time.Time) error {
 		return c.produce(5, func(n int) []byte {

@@ -21,10 +21,10 @@ import (
 
 // report holds the results so far.
 type report struct {
-	brokers              []string
-	fixedRate, saturated []workloadResult
-	footprints           []footprint
-	ceilings, accuracy   [][]string // table rows
+	brokers                      []string
+	shared, fixedRate, saturated []workloadResult
+	footprints                   []footprint
+	ceilings, accuracy           [][]string // table rows
 }
 
 type workloadResult struct {
@@ -159,6 +159,7 @@ func (r *report) markdown() string {
 	return fmt.Sprintf("Measured with `-rounds %d -length %v -rate-length %v -warmup %v -max-mb %d -socket-buffer %s -quota-window %v`",
 		*rounds, *length, *rateLength, *warmup, *maxMB, *socketBuffer, *quotaWindow) +
 		fmt.Sprintf(" on %d cores (%s). Ratios are to Apache Kafka %s.\n", runtime.NumCPU(), cpuModel(), harness.KafkaVersion) +
+		sharedTable(r.shared) +
 		"\n![Latency against throughput](latency.svg)\n" +
 		table(rowsOf(r.fixedRate), "Workload", "Broker", "p50 ms", "p99 ms", "Range of p99", "CPU s/GB") +
 		"\n![Throughput, broker CPU and p99 latency by workload](performance.svg)\n" +

@@ -15,16 +15,16 @@ import (
 const maxCompilerShare = 0.05
 
 // warmUp runs unmeasured rounds until the JVM is warm or -warmup has passed.
-func (t *target) warmUp(b *testing.B) {
+func (br *broker) warmUp(round func() (sample, error)) {
 	for start := time.Now(); time.Since(start) < *warmup; {
-		s, err := t.round(b, *length)
+		s, err := round()
 		if err != nil {
-			fmt.Printf("%s: warm-up failed: %v\n", t.name, err)
+			fmt.Printf("%s: warm-up failed: %v\n", br.name, err)
 		} else if s.compiler.Seconds() <= maxCompilerShare*s.elapsed.Seconds() {
 			return
 		}
 	}
-	fmt.Printf("%s: the JIT compiler is still busy after %v (raise -warmup)\n", t.name, *warmup)
+	fmt.Printf("%s: the JIT compiler is still busy after %v (raise -warmup)\n", br.name, *warmup)
 }
 
 // compilerTime returns the CPU time of the broker's JIT compiler threads, if it has any.

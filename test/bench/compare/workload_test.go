@@ -23,10 +23,11 @@ type sample struct {
 	round    int
 	bytes    int64 // before compression
 	elapsed  time.Duration
-	p50      time.Duration // 0 unless the rate is fixed
+	p50      time.Duration // 0 if the client is saturated
 	p99      time.Duration // 0 if the client reports no latency
 	cpu      time.Duration // of the broker, without compiler; of the senders for a ceiling
 	compiler time.Duration // CPU time of the JIT compiler
+	clients  time.Duration // CPU time of the clients; only of the shared broker
 }
 
 func p99(latencies []time.Duration) time.Duration {
@@ -47,6 +48,7 @@ type workload struct {
 	light      bool // stores little data
 	secure     bool // TLS and SCRAM-SHA-512
 	quotas     bool // quotas are checked but not reached
+	authorizer bool // ACLs and user quotas are enforced
 }
 
 func (w workload) runsOn(broker string) bool { return broker != "kfake" || !w.quotas && w.rate == 0 }
