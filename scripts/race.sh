@@ -36,4 +36,5 @@ packages=$("$go" list ./... | while read -r package; do
 done)
 [ "${ALL:-}" = 1 ] || packages=$(grep -Ev "$slow" <<<"$packages")
 grep -E "$one_thread" <<<"$packages" | race -cpu 1
-grep -Ev "$one_thread" <<<"$packages" | race
+# In reverse order, test/integration starts first. It takes longest, and would otherwise run alone at the end.
+grep -Ev "$one_thread" <<<"$packages" | sort -r | race
