@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
+	"kaasd/internal/textfile"
 )
 
 // groupCommand implements group list, describe and delete.
@@ -38,7 +39,7 @@ func newGroup(a *app) *cobra.Command {
 	for _, child := range c.Commands() {
 		addKafkaFlags(child, &g.kafka)
 	}
-	c.AddCommand(newGroupReset(a))
+	c.AddCommand(newGroupExport(a), newGroupReset(a))
 	return c
 }
 
@@ -55,26 +56,42 @@ func (g *groupCommand) connected(run func(context.Context, *client.Cluster, []cl
 		if err != nil {
 			return err
 		}
-		var errs []error
-		for _, name := range names {
-			if !slices.ContainsFunc(groups, func(g client.Group) bool { return g.Name == name }) {
-				errs = append(errs, unknownGroup(cluster, name))
-			}
-		}
-		if len(names) > 0 {
-			groups = slices.DeleteFunc(groups, func(g client.Group) bool { return !slices.Contains(names, g.Name) })
-		} else if len(groups) == 0 && !g.json() {
+		groups, err = selectGroups(c.Context(), cluster, groups, names)
+		if len(names) == 0 && len(groups) == 0 && !g.json() {
 			g.note("no groups")
 		}
 		if len(groups) > 0 || g.json() {
-			errs = append(errs, run(c.Context(), cluster, groups))
+			err = errors.Join(err, run(c.Context(), cluster, groups))
 		}
-		return errors.Join(errs...)
+		return err
 	}
 }
 
-func unknownGroup(cluster *client.Cluster, name string) error {
-	return exit.Errorf(exit.Rejected, "%s has no group %q that you may describe", cluster.Address, name)
+// selectGroups returns the named groups, or all if there are no names, and an error for each
+// name that is missing.
+func selectGroups(ctx context.Context, cluster *client.Cluster, groups []client.Group, names []string) ([]client.Group, error) {
+	if len(names) == 0 {
+		return groups, nil
+	}
+	var errs []error
+	for _, name := range names {
+		if !slices.ContainsFunc(groups, func(g client.Group) bool { return g.Name == name }) {
+			errs = append(errs, unknownGroup(ctx, cluster, groups, name))
+		}
+	}
+	return slices.DeleteFunc(groups, func(g client.Group) bool { return !slices.Contains(names, g.Name) }), errors.Join(errs...)
+}
+
+func unknownGroup(ctx context.Context, cluster *client.Cluster, groups []client.Group, name string) error {
+	if err := cluster.CheckGroupName(ctx, name); err != nil {
+		return err
+	}
+	var known []string
+	for _, g := range groups {
+		known = append(known, g.Name)
+	}
+	hint := textfile.DidYouMean(name, known, "see kaasd group list")
+	return exit.Errorf(exit.Rejected, "%s has no group %q that you may describe%s", cluster.Address, name, hint)
 }
 
 func activeGroup(g client.Group) error {
@@ -112,6 +129,7 @@ func (g *groupCommand) describe(ctx context.Context, cluster *client.Cluster, gr
 		errs = append(errs, err)
 		if err == nil || len(d.Members)+len(d.Partitions) > 0 {
 			details = append(details, d)
+			g.noteOutOfRange(d)
 		}
 	}
 	if g.json() {
@@ -124,6 +142,36 @@ func (g *groupCommand) describe(ctx context.Context, cluster *client.Cluster, gr
 		g.printGroup(d)
 	}
 	return errors.Join(errs...)
+}
+
+// noteOutOfRange explains the partitions whose lag is not END minus OFFSET.
+func (g *groupCommand) noteOutOfRange(d client.GroupDetail) {
+	var deleted int64
+	var behind, ahead, unknown []string
+	for _, p := range d.Partitions {
+		switch {
+		case p.Start == nil || p.End == nil:
+		case p.Offset == nil:
+			if *p.Start < *p.End {
+				unknown = append(unknown, p.String())
+			}
+		case *p.Offset < *p.Start:
+			deleted += *p.Start - *p.Offset
+			behind = append(behind, p.String())
+		case *p.Offset > *p.End:
+			ahead = append(ahead, p.String())
+		}
+	}
+	if deleted > 0 {
+		g.note("note: the lag of group %s omits up to %s deleted before it got there: %s",
+			d.Name, output.Count(int(deleted), "record that was", "records that were"), output.Some(behind))
+	}
+	if len(ahead) > 0 {
+		g.note("note: the offset of group %s is beyond the end of %s (move it with kaasd group reset)", d.Name, output.Some(ahead))
+	}
+	if len(unknown) > 0 {
+		g.note("note: the lag of group %s omits the partitions in which it has no offset yet: %s", d.Name, output.Some(unknown))
+	}
 }
 
 func (g *groupCommand) printGroup(d client.GroupDetail) {

@@ -21,74 +21,120 @@ type groupReset struct {
 	kafka  client.Options
 	change changeFlags
 	to     client.Position
+	file   string
 	topics []string
 	share  bool
 }
 
-type offsetChange struct {
-	client.TopicPartition
-	Old     *int64 `json:"old"`
-	New     int64  `json:"new"`
-	Applied bool   `json:"applied"`
+// resetPlan holds the new offsets of one group.
+type resetPlan struct {
+	target    client.Group
+	current   client.Offsets
+	locations []client.Location
 }
 
 func newGroupReset(a *app) *cobra.Command {
 	g := &groupReset{app: a}
 	c := &cobra.Command{
 		Use:   "reset NAME",
-		Short: "change the offsets of a group without members",
+		Short: "rewind or advance a group without members, or restore its offsets from a file",
 		Long: `Change the offsets of a group without members. The command shows the old and new
-offsets and asks for confirmation. With --topic, it also creates a new group.
+offsets and asks for confirmation. With --topic or --from-file, it also creates a new group.
 
-` + client.PositionHelp("--to", "+N, -N                N offsets after or before the group's offset"),
-		Example: "  kaasd group reset billing --to earliest --dry-run\n  kaasd group reset billing --topic orders:0,2 --to -100",
-		Args:    oneArg("NAME"),
-		RunE:    func(c *cobra.Command, args []string) error { return g.run(c.Context(), args[0]) },
+` + client.PositionHelp("--to", "+N, -N                N offsets after or before the group's offset") + `
+
+--from-file takes the CSV of kaasd group export or kafka-consumer-groups.sh --export.
+Without NAME, the command resets every group that the file names.`,
+		Example: `  kaasd group export billing > billing.csv             # save the offsets
+  kaasd group reset billing --to 1h                    # rewind to one hour ago
+  kaasd group reset billing --from-file billing.csv    # restore them
+  kaasd group reset billing --topic orders:0,2 --to -100 --dry-run`,
+		Args: func(c *cobra.Command, args []string) error {
+			if g.file != "" {
+				return atMostOne("NAME")(c, args)
+			}
+			return oneArg("NAME")(c, args)
+		},
+		RunE: func(c *cobra.Command, args []string) error { return g.run(c.Context(), args) },
 	}
 	addKafkaFlags(c, &g.kafka)
 	g.change.bind(c)
-	c.Flags().Var(&g.to, "to", "new position (required)")
+	c.Flags().Var(&g.to, "to", "new position, such as 1h for one hour ago")
+	c.Flags().StringVar(&g.file, "from-file", "", "CSV `FILE` with the new offsets; - is stdin")
 	c.Flags().StringArrayVar(&g.topics, "topic", nil, "`TOPIC` or TOPIC:PARTITION,...; may be repeated (default all partitions with an offset)")
 	c.Flags().BoolVar(&g.share, "share", false, "create a new group as a share group")
 	completeFlag(c, "to", "earliest", "latest")
 	return c
 }
 
-func (g *groupReset) run(ctx context.Context, name string) error {
-	if g.to.String() == "" {
-		return exit.Usagef("--to is required (such as --to earliest)")
+func (g *groupReset) run(ctx context.Context, args []string) error {
+	switch hasPosition := g.to.String() != ""; {
+	case !hasPosition && g.file == "":
+		return exit.Usagef("--to is required (such as --to 1h for one hour ago, or --to earliest), unless --from-file is set")
+	case hasPosition && g.file != "":
+		return exit.Usagef("--to and --from-file are mutually exclusive")
 	}
 	selected, err := parseTopicPartitions(g.topics)
 	if err != nil {
 		return err
+	}
+	names := args
+	var saved map[string]client.Offsets
+	if g.file != "" {
+		if saved, err = g.readFile(args, selected); err != nil {
+			return err
+		}
+		names = slices.Sorted(maps.Keys(saved))
 	}
 	cluster, err := g.connect(ctx, g.kafka)
 	if err != nil {
 		return err
 	}
 	defer cluster.Close()
-	target, current, err := g.find(ctx, cluster, name)
+	groups, err := cluster.Groups(ctx)
 	if err != nil {
 		return err
 	}
-	if len(selected) == 0 {
-		for p := range current {
-			selected[p.Topic] = append(selected[p.Topic], p.Partition)
+	var plans []*resetPlan
+	for _, name := range names {
+		plan, err := g.find(ctx, cluster, groups, name)
+		if err != nil {
+			return err
 		}
+		if g.file != "" {
+			err = g.planRestore(ctx, cluster, plan, saved[name])
+		} else {
+			err = g.planMove(ctx, cluster, plan, selected)
+		}
+		if err != nil {
+			return err
+		}
+		g.noteDistance(plan)
+		plans = append(plans, plan)
 	}
-	if len(selected) == 0 {
-		return exit.Usagef("group %s has no offsets (select partitions with --topic)", name)
-	}
-	changes, err := g.plan(ctx, cluster, selected, current)
-	if err != nil {
-		return err
-	}
-	return g.apply(ctx, cluster, target, changes)
+	return g.apply(ctx, cluster, plans, len(args) == 0)
 }
 
-// parseTopicPartitions maps each topic to its partitions, or to none for all of them.
-func parseTopicPartitions(values []string) (map[string][]int32, error) {
-	selected := map[string][]int32{}
+// partitionsByTopic maps each topic to its partitions, or to none for all of them.
+type partitionsByTopic map[string][]int32
+
+func partitionsOf(offsets client.Offsets) partitionsByTopic {
+	byTopic := partitionsByTopic{}
+	for _, p := range offsets.Sorted() {
+		byTopic[p.Topic] = append(byTopic[p.Topic], p.Partition)
+	}
+	return byTopic
+}
+
+// has reports whether p is selected. An empty selection has every partition.
+func (s partitionsByTopic) has(p client.TopicPartition) bool {
+	indexes, hasTopic := s[p.Topic]
+	hasIndex := len(indexes) == 0 || slices.Contains(indexes, p.Partition)
+	return len(s) == 0 || hasTopic && hasIndex
+}
+
+func parseTopicPartitions(values []string) (partitionsByTopic, error) {
+	selected := partitionsByTopic{}
 	for _, value := range values {
 		topic, list, hasList := strings.Cut(value, ":")
 		if _, duplicate := selected[topic]; duplicate {
@@ -109,84 +155,150 @@ func parseTopicPartitions(values []string) (map[string][]int32, error) {
 	return selected, nil
 }
 
-// find returns the group, which may be new, and its offsets.
-func (g *groupReset) find(ctx context.Context, cluster *client.Cluster, name string) (client.Group, client.Offsets, error) {
-	found := client.Group{Name: name}
-	groups, err := cluster.Groups(ctx)
-	if err != nil {
-		return found, nil, err
-	}
+// find returns a plan with the group, which may be new, and its offsets.
+func (g *groupReset) find(ctx context.Context, cluster *client.Cluster, groups []client.Group, name string) (*resetPlan, error) {
 	i := slices.IndexFunc(groups, func(g client.Group) bool { return g.Name == name })
 	switch {
-	case i < 0 && len(g.topics) == 0:
-		return found, nil, unknownGroup(cluster, name)
+	case i < 0 && len(g.topics) == 0 && g.file == "":
+		return nil, unknownGroup(ctx, cluster, groups, name)
 	case i < 0:
-		g.note("group %s does not exist yet", name)
-		_, err := cluster.GroupOffsets(ctx, found) // waits for the coordinator
-		if g.share {
-			found.Type = "share"
+		target := client.Group{Name: name}
+		if _, err := cluster.GroupOffsets(ctx, target); err != nil { // waits for the coordinator
+			return nil, err
 		}
-		return found, nil, err
+		g.note("group %s does not exist yet", name)
+		if g.share {
+			target.Type = "share"
+		}
+		return &resetPlan{target: target}, nil
 	case groups[i].IsActive():
-		return found, nil, activeGroup(groups[i])
+		return nil, activeGroup(groups[i])
 	case g.share && !groups[i].IsShare():
-		return found, nil, exit.Usagef("--share: %s is a %s group", name, groups[i].Type)
+		return nil, exit.Usagef("--share: %s is a %s group", name, groups[i].Type)
 	}
-	offsets, err := cluster.GroupOffsets(ctx, groups[i])
-	return groups[i], offsets, err
+	current, err := cluster.GroupOffsets(ctx, groups[i])
+	return &resetPlan{target: groups[i], current: current}, err
 }
 
-func (g *groupReset) plan(ctx context.Context, cluster *client.Cluster, selected map[string][]int32, current client.Offsets) ([]offsetChange, error) {
-	var changes []offsetChange
+// planMove finds --to in the selected partitions, or else in those that have an offset.
+func (g *groupReset) planMove(ctx context.Context, cluster *client.Cluster, plan *resetPlan, selected partitionsByTopic) error {
+	if len(selected) == 0 {
+		selected = partitionsOf(plan.current)
+	}
+	if len(selected) == 0 {
+		return exit.Usagef("group %s has no offsets (select partitions with --topic)", plan.target.Name)
+	}
 	for _, topic := range slices.Sorted(maps.Keys(selected)) {
 		partitions, err := cluster.SelectPartitions(ctx, topic, selected[topic])
 		if err != nil {
-			return nil, err
+			return err
 		}
-		locations, err := cluster.Locate(ctx, g.to, partitions, func(p client.Partition) int64 { return current[p.Key()] })
-		if err != nil {
-			return nil, err
-		}
-		g.noteAll(client.OutsideNotes("--to "+g.to.String(), locations))
-		for i, p := range partitions {
-			change := offsetChange{TopicPartition: p.Key(), New: locations[i].Offset}
-			if old, ok := current[p.Key()]; ok {
-				change.Old = &old
-			} else if g.to.IsRelative() {
-				return nil, exit.Usagef("--to %s: the group has no offset for %s", &g.to, p)
+		for _, p := range partitions {
+			if _, found := plan.current[p.Key()]; !found && g.to.IsRelative() {
+				return exit.Usagef("--to %s: the group has no offset for %s", &g.to, p)
 			}
-			changes = append(changes, change)
+		}
+		locations, err := cluster.Locate(ctx, g.to, partitions, func(p client.Partition) int64 { return plan.current[p.Key()] })
+		if err != nil {
+			return err
+		}
+		plan.locations = append(plan.locations, locations...)
+		if len(g.topics) > 0 {
+			continue
+		}
+		if count, _ := cluster.PartitionCount(ctx, topic); int(count) > len(partitions) { // only the note needs it
+			g.note("not changed: %s of topic %s, in which the group has no offset (select all with --topic %s)",
+				output.Count(int(count)-len(partitions), "partition", "partitions"), topic, topic)
 		}
 	}
-	return changes, nil
+	g.noteAll(client.OutsideNotes("--to "+g.to.String(), plan.locations))
+	return nil
 }
 
-func (g *groupReset) apply(ctx context.Context, cluster *client.Cluster, target client.Group, changes []offsetChange) error {
-	offsets := client.Offsets{}
-	rows := [][]string{{"TOPIC", "PARTITION", "OLD", "NEW"}}
-	for _, c := range changes {
-		offsets[c.TopicPartition] = c.New
-		rows = append(rows, []string{c.Topic, fmt.Sprint(c.Partition), optional(c.Old), fmt.Sprint(c.New)})
+// noteDistance says what the reset means for the group. An age advances a group that is further behind.
+func (g *groupReset) noteDistance(plan *resetPlan) {
+	var skipped, repeated int64
+	for _, l := range plan.locations {
+		if old, found := plan.current[l.Key()]; found {
+			distance := l.Offset - l.At(old).Offset
+			skipped += max(distance, 0)
+			repeated += max(-distance, 0)
+		}
 	}
-	approved, err := g.approve(g.change, fmt.Sprintf("reset the offsets of %s on %s", target.Name, cluster.Address), rows)
+	if skipped > 0 {
+		g.note("note: this makes group %s skip up to %s", plan.target.Name, output.Count(int(skipped), "record", "records"))
+	}
+	if repeated > 0 {
+		g.note("note: this makes group %s read up to %s again", plan.target.Name, output.Count(int(repeated), "record", "records"))
+	}
+}
+
+type resetResult struct {
+	Group   string         `json:"group"`
+	Changes []offsetChange `json:"changes"`
+	Applied bool           `json:"applied"`
+}
+
+type offsetChange struct {
+	client.TopicPartition
+	Old     *int64 `json:"old"`
+	New     int64  `json:"new"`
+	Applied bool   `json:"applied"`
+}
+
+// apply asks once for all plans. The output lists groups if the command line named none.
+func (g *groupReset) apply(ctx context.Context, cluster *client.Cluster, plans []*resetPlan, listGroups bool) error {
+	var names []string
+	rows := [][]string{{"GROUP", "TOPIC", "PARTITION", "OLD", "NEW"}}
+	for _, plan := range plans {
+		names = append(names, plan.target.Name)
+		for _, l := range plan.locations {
+			rows = append(rows, []string{plan.target.Name, l.Topic, fmt.Sprint(l.Index), optional(plan.current.Get(l.Key())), fmt.Sprint(l.Offset)})
+		}
+	}
+	if !listGroups {
+		for i := range rows {
+			rows[i] = rows[i][1:]
+		}
+	}
+	approved, err := g.approve(g.change, fmt.Sprintf("reset the offsets of %s on %s", output.Some(names), cluster.Address), rows)
 	if err != nil {
 		return err
 	}
+	var results []resetResult
+	for _, plan := range plans {
+		// After losing the broker, the remaining groups are only listed.
+		result, planErr := g.commit(ctx, cluster, plan, approved && exit.Code(err) != exit.Unreachable)
+		results = append(results, result)
+		err = errors.Join(planErr, err)
+	}
+	switch {
+	case !g.json():
+		return err
+	case listGroups:
+		return errors.Join(err, g.printJSON(map[string]any{"groups": results, "applied": approved && err == nil}))
+	}
+	return errors.Join(err, g.printJSON(results[0]))
+}
+
+func (g *groupReset) commit(ctx context.Context, cluster *client.Cluster, plan *resetPlan, approved bool) (result resetResult, err error) {
+	offsets := client.Offsets{}
+	for _, l := range plan.locations {
+		offsets[l.Key()] = l.Offset
+	}
 	var changed []client.TopicPartition
 	if approved {
-		changed, err = cluster.SetGroupOffsets(ctx, target, offsets)
+		changed, err = cluster.SetGroupOffsets(ctx, plan.target, offsets)
 	}
 	if len(changed) > 0 {
-		g.out.applied = fmt.Sprintf("reset %s of group %s", output.Count(len(changed), "offset", "offsets"), target.Name)
-	}
-	if g.json() {
-		for i, c := range changes {
-			changes[i].Applied = slices.Contains(changed, c.TopicPartition)
+		g.out.applied = fmt.Sprintf("reset %s of group %s", output.Count(len(changed), "offset", "offsets"), plan.target.Name)
+		if !g.json() {
+			g.printLine("%s", g.out.applied)
 		}
-		return errors.Join(err, g.printJSON(map[string]any{"group": target.Name, "changes": changes, "applied": approved && err == nil}))
 	}
-	if len(changed) > 0 {
-		g.printLine("%s", g.out.applied)
+	result = resetResult{Group: plan.target.Name, Applied: approved && err == nil}
+	for _, p := range offsets.Sorted() {
+		result.Changes = append(result.Changes, offsetChange{p, plan.current.Get(p), offsets[p], slices.Contains(changed, p)})
 	}
-	return err
+	return result, err
 }

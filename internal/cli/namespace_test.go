@@ -22,7 +22,7 @@ var commandsOfATeam = []string{
 	"! topic alter orders --config unknown=1 --yes", "! topic alter orders --partitions 1 --yes",
 	"topic list -o json", "topic describe orders --all-configs", "topic describe orders -o json", "! topic describe missing",
 	"topic consume orders --group billing", "topic consume orders --follow --max-records 1 --group audit", "! topic consume missing",
-	"group reset billing --to earliest --yes", "group reset queue --share --topic orders --to 1 --yes",
+	"group export billing", "group export", "group reset billing --to earliest --yes", "group reset queue --share --topic orders --to 1 --yes",
 	"group list", "group list -o json", "group describe", "group describe billing -o json", "! group describe missing",
 	"group delete audit --dry-run", "group delete audit queue --yes", "! group delete audit --yes",
 	"topic trim orders --to 1 --partition 0 --yes", "topic delete old --dry-run", "topic delete old --yes", "! topic delete old --yes",
@@ -148,6 +148,9 @@ func TestLifeOfATenantWithANamespace(t *testing.T) {
 	bank.wantError("topic create bank.more", exit.Rejected, "begins with the tenant's prefix")
 	for _, forgotten := range []string{"produce bank.orders", "consume bank.orders", "consume orders --group bank.billing"} {
 		bank.wantError("topic "+forgotten, exit.Rejected, "leave out the tenant's prefix")
+	}
+	for _, command := range []string{"describe", "export", "delete --yes", "reset --to 1h", "reset --topic orders --to 1h"} {
+		bank.wantError("group "+command+" bank.billing", exit.Rejected, `leave out (its first 5 characters|the tenant's prefix)`)
 	}
 	for _, off := range []string{"--namespace=false", "--unset namespace"} {
 		b.must("tenant set bank namespace=true")

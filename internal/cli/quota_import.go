@@ -17,7 +17,6 @@ import (
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/quotafile"
 	"kaasd/internal/kafka"
-	"kaasd/internal/textfile"
 )
 
 type quotaImport struct {
@@ -141,16 +140,9 @@ func (q *quotaImport) readSource(ctx context.Context, args []string) ([]quotafil
 }
 
 func (q *quotaImport) readFile(name string) (entries []quotafile.Entry, err error) {
-	var text []byte
-	if name == "-" {
-		name = "stdin"
-		text, err = textfile.ReadAll(q.in, quotafile.MaxSize)
-		err = textfile.WithPath(name, err)
-	} else {
-		text, err = textfile.Read(name, quotafile.MaxSize)
-	}
+	name, text, err := q.readInput(name, quotafile.MaxSize)
 	if err != nil {
-		return nil, exit.Wrap(exit.Input, err)
+		return nil, err
 	}
 	switch entries, err = quotafile.Parse(name, text); {
 	case !errors.Is(err, quotafile.ErrNoList):

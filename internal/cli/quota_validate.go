@@ -7,7 +7,6 @@ import (
 	"kaasd/internal/cli/output"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/policy"
-	"kaasd/internal/textfile"
 )
 
 func newQuotaValidate(a *app) *cobra.Command {
@@ -35,9 +34,9 @@ func (a *app) validatePolicy(path, modelName string) error {
 	default:
 		return exit.Usagef("--quota-model %q must be user or kafka", modelName)
 	}
-	path, data, err := a.readPolicy(path)
+	path, data, err := a.readInput(path, policy.MaxFileSize)
 	if err != nil {
-		return exit.Wrap(exit.Input, err)
+		return err
 	}
 	p, err := policy.Parse(path, data, rules.CheckQuota)
 	if err != nil {
@@ -55,13 +54,4 @@ func (a *app) validatePolicy(path, modelName string) error {
 	a.printLine("%s: valid (%s, %s, %s)", path, output.Count(len(p.Quotas), "quota", "quotas"),
 		output.Count(len(p.Pools), "pool", "pools"), output.Count(len(p.Topics), "topic rule", "topic rules"))
 	return nil
-}
-
-func (a *app) readPolicy(path string) (name string, data []byte, err error) {
-	if path == "-" {
-		data, err = textfile.ReadAll(a.in, policy.MaxFileSize)
-		return "stdin", data, textfile.WithPath("stdin", err)
-	}
-	data, err = textfile.Read(path, policy.MaxFileSize)
-	return path, data, err
 }

@@ -215,15 +215,7 @@ func (t *tenantChange) apply(c *cobra.Command, args []string) error {
 }
 
 func (a *app) readTenants(path string) ([]*stored.Tenant, error) {
-	var text []byte
-	var err error
-	if path == "-" {
-		path = "stdin"
-		text, err = textfile.ReadAll(a.in, tenantadmin.MaxFileSize)
-		err = textfile.WithPath(path, err)
-	} else {
-		text, err = textfile.Read(path, tenantadmin.MaxFileSize)
-	}
+	path, text, err := a.readInput(path, tenantadmin.MaxFileSize)
 	if err != nil {
 		return nil, err
 	}

@@ -67,6 +67,16 @@ func (c *Cluster) Groups(ctx context.Context) ([]Group, error) {
 	return groups, c.RequestError("the request to list groups", err)
 }
 
+// CheckGroupName returns the broker's reason if no group can have that name, as with a tenant's
+// prefix in its namespace. A request for the configs has a message, and starts no coordinator.
+func (c *Cluster) CheckGroupName(ctx context.Context, name string) error {
+	_, err := c.describeConfigs(ctx, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name})
+	if errors.Is(err, kerr.InvalidGroupID) {
+		return err
+	}
+	return nil
+}
+
 // GroupOffsets returns the committed offsets of a group, or the start offsets of a share group.
 func (c *Cluster) GroupOffsets(ctx context.Context, g Group) (Offsets, error) {
 	if g.IsShare() {

@@ -32,8 +32,9 @@ type Member struct {
 type GroupPartition struct {
 	TopicPartition
 	Offset *int64 `json:"offset"`
+	Start  *int64 `json:"start_offset"`
 	End    *int64 `json:"end_offset"`
-	Lag    *int64 `json:"lag"`
+	Lag    *int64 `json:"lag"` // as in kaasd_group_lag: never negative, and without deleted records
 }
 
 // DescribeGroup returns the members of g, and the partitions that are assigned or have an
@@ -60,28 +61,32 @@ func (c *Cluster) DescribeGroup(ctx context.Context, g Group) (GroupDetail, erro
 			all[p] = 0
 		}
 	}
-	ends, endErr := c.endOffsets(ctx, all)
+	starts, startErr := c.listOffsets(ctx, c.admin().ListStartOffsets, all)
+	ends, endErr := c.listOffsets(ctx, c.admin().ListEndOffsets, all)
 	for _, p := range all.Sorted() {
-		row := GroupPartition{p, offsets.get(p), ends.get(p), lags.get(p)}
-		if !g.IsShare() && row.Offset != nil && row.End != nil {
-			row.Lag = new(*row.End - *row.Offset)
+		row := GroupPartition{p, offsets.Get(p), starts.Get(p), ends.Get(p), lags.Get(p)}
+		if !g.IsShare() && row.Offset != nil && row.Start != nil && row.End != nil {
+			row.Lag = new(max(*row.End-max(*row.Offset, *row.Start), 0))
 		}
 		if row.Lag != nil {
-			d.Lag += max(*row.Lag, 0)
+			d.Lag += *row.Lag
 		}
 		d.Partitions = append(d.Partitions, row)
 	}
-	return d, cmp.Or(err, endErr)
+	return d, cmp.Or(err, startErr, endErr)
 }
 
-func (o Offsets) get(p TopicPartition) *int64 {
+// Get returns nil if p has no offset.
+func (o Offsets) Get(p TopicPartition) *int64 {
 	if offset, ok := o[p]; ok {
 		return &offset
 	}
 	return nil
 }
 
-func (c *Cluster) endOffsets(ctx context.Context, partitions Offsets) (Offsets, error) {
+type offsetLister func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error)
+
+func (c *Cluster) listOffsets(ctx context.Context, list offsetLister, partitions Offsets) (Offsets, error) {
 	if len(partitions) == 0 {
 		return nil, nil
 	}
@@ -89,14 +94,14 @@ func (c *Cluster) endOffsets(ctx context.Context, partitions Offsets) (Offsets, 
 	for p := range partitions {
 		topics.Add(p.Topic)
 	}
-	listed, err := c.admin().ListEndOffsets(ctx, topics.Topics()...)
-	ends := Offsets{}
+	listed, err := list(ctx, topics.Topics()...)
+	offsets := Offsets{}
 	listed.Each(func(o kadm.ListedOffset) {
 		if o.Err == nil {
-			ends[TopicPartition{o.Topic, o.Partition}] = o.Offset
+			offsets[TopicPartition{o.Topic, o.Partition}] = o.Offset
 		}
 	})
-	return ends, c.RequestError("the request for end offsets", cmp.Or(err, listed.Error()))
+	return offsets, c.RequestError("the request for the start and end offsets", cmp.Or(err, listed.Error()))
 }
 
 func (c *Cluster) members(ctx context.Context, g Group) (members []Member, err error) {
