@@ -123,24 +123,6 @@ func TestPagesThatReleasesCiteExist(t *testing.T) {
 	}
 }
 
-// scripts/readme.sh runs the commands of the guide, and so those of the README.
-func TestKafkaCommandsOfReadmeAreInGettingStarted(t *testing.T) {
-	guide := readText(t, "docs/getting-started.md")
-	blocks := 0
-	for _, block := range codeBlock.FindAllString(readText(t, "README.md"), -1) {
-		if !strings.HasPrefix(block, "```\nkafka-") {
-			continue
-		}
-		blocks++
-		if !strings.Contains(guide, block) {
-			t.Errorf("docs/getting-started.md lacks:\n%s", block)
-		}
-	}
-	if blocks == 0 {
-		t.Error("found no commands")
-	}
-}
-
 func TestEveryEndToEndSuiteIsDescribed(t *testing.T) {
 	list := regexp.MustCompile(`\$\{SUITES:-([^}]+)\}`).FindStringSubmatch(readText(t, "scripts/e2e.sh"))
 	if list == nil {

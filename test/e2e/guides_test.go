@@ -13,7 +13,7 @@ import (
 )
 
 // guideShell stands in for the second terminal. It skips Kafka's tools, and replaces
-// htpasswd, which few machines have.
+// htpasswd, which few machines have. Its arguments are the command of kafka-configs.sh.
 const guideShell = `set -euo pipefail
 stop() { if [ -n "${broker:-}" ]; then kill "$broker"; wait "$broker"; broker=; fi; }
 trap stop EXIT
@@ -27,6 +27,7 @@ kaasd() {
   until grep -q 'kaasd ready' broker.log; do kill -0 "$broker" || { cat broker.log; return 1; }; sleep 0.05; done
 }
 cp() { stop; command cp "$@"; }
+configCommand=("$@")
 kafka-configs.sh() { :; }
 kafka-producer-perf-test.sh() { :; }
 htpasswd() { perl -nle 'print "prometheus:", crypt($_, q($2b$04$abcdefghijklmnopqrstuu))'; }
@@ -36,6 +37,9 @@ htpasswd() { perl -nle 'print "prometheus:", crypt($_, q($2b$04$abcdefghijklmnop
 func TestGuides(t *testing.T) {
 	t.Parallel()
 	const defaults = "export KAASD_LISTENERS=PLAINTEXT://localhost:9092 KAASD_BOOTSTRAP_SERVER=localhost:9092\n"
+	const shared = "kaasd init\nkaasd start kaasd.yaml\n"
+	const shop = "kaasd tenant create shop --command-config admin.properties\nkaasd topic create shop.orders --command-config shop.properties\n"
+	const realKafkaConfigs = `kafka-configs.sh() { "${configCommand[@]}" "$@"; }` + "\n"
 	blocks := regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
 	command := regexp.MustCompile(`(?m)^(kaasd|openssl|cat|curl|echo) `)
 	uploader := regexp.MustCompile(`\b(restic|rclone) `) // TestResticBackupOutlivesTheDisk runs these blocks
@@ -44,6 +48,9 @@ func TestGuides(t *testing.T) {
 		page, setup string // "page#Heading" selects one section
 		want        []string
 	}{
+		{"README#Share a broker among teams", realKafkaConfigs, []string{
+			`namespace +true`, `created topic orders`, `Completed updating config`, `produced .*\(14\.0 MiB\)`, `\nloader +shop +1 `,
+		}},
 		{"getting-started", defaults, []string{
 			`produced .* throttled for`, `produced 1 record to orders`, `alice +1 MiB/s +2 MiB/s`, `connection +50/s +ip-default`,
 			`kaasd_group_lag\{group="billing",topic="orders"\} [1-9]`, `orders +0 +5000 +\d+ +[1-9]`, `orders +0 +5000 +0\n`,
@@ -57,7 +64,11 @@ func TestGuides(t *testing.T) {
 			`shop.billing2 +member +0`, `removed shop.billing `, `tenant shop remains`, `shop +max_storage +200GiB +300GiB`,
 			`delete +topic +shop.orders`, `deleted tenant shop`,
 		}},
-		{"tenants#Give a team its own Kafka", "kaasd init\nkaasd start kaasd.yaml\n", []string{`(?m)^click$`, `ads\.events`, `web\.events`}},
+		{"tenants#Give a team its own Kafka", shared, []string{`(?m)^click$`, `ads\.events`, `web\.events`}},
+		{"tenants#Limit what a tenant holds", shared + shop, []string{`shop +max_groups +\S+ +500`, `retention\.bytes .*536870912`}},
+		{"policy#Limit a group of clients", "export KAASD_BOOTSTRAP_SERVER=localhost:9092\n", []string{
+			`produce +20 MiB/s +pool +policy`, `produced .*\(60\.0 MiB\)`, `kaasd_quota_shared_throttled_seconds_total.*name="analytics"`,
+		}},
 		{"storage", defaults + "kaasd start\n", []string{
 			`created topic clicks`, `produced 3 records to accounts`, `cleanup.policy +compact +topic`,
 			`min.compaction.lag.ms +60000 .*topic`, `: 0 problems`,
@@ -72,11 +83,12 @@ func TestGuides(t *testing.T) {
 					script += block[2]
 				}
 			}
+			script = strings.ReplaceAll(script, "--duration 15s", "--duration 3s")
 			for _, port := range []string{":9092", ":9093", ":9094", ":9404"} {
 				address := harness.FreeAddress()
 				script = strings.NewReplacer("localhost"+port, address, "//"+port, "//"+address).Replace(script)
 			}
-			cmd := harness.Command("bash", "-c", guideShell+script)
+			cmd := harness.Command("bash", append([]string{"-c", guideShell + script, "guide"}, harness.Tool("ConfigCommand").Args...)...)
 			cmd.Dir = t.TempDir()
 			cmd.Env = append(cmd.Env, "BINARY="+binary)
 			out := harness.Run(t, cmd)
@@ -89,10 +101,13 @@ func TestGuides(t *testing.T) {
 	}
 }
 
-// readGuide returns a page of the docs, or the section whose heading follows "#".
+// readGuide returns the README or a page of the docs, or the section whose heading follows "#".
 func readGuide(t *testing.T, name string) string {
 	name, heading, hasHeading := strings.Cut(name, "#")
-	page, err := os.ReadFile(filepath.Join(harness.Root(), "docs", name+".md"))
+	if name != "README" {
+		name = filepath.Join("docs", name)
+	}
+	page, err := os.ReadFile(filepath.Join(harness.Root(), name+".md"))
 	harness.Must(t, err)
 	if !hasHeading {
 		return string(page)

@@ -1,4 +1,4 @@
-// Package policy parses and reloads the quota policy file, which docs/tenants.md
+// Package policy parses and reloads the quota policy file, which docs/policy.md
 // describes. quota.Enforcer enforces the result.
 package policy
 

@@ -10,7 +10,7 @@ import (
 	"kaasd/test/harness"
 )
 
-// TestNoisyClientGuide follows docs/tenants.md with a noisy Java producer and a quiet
+// TestNoisyClientGuide follows docs/policy.md with a noisy Java producer and a quiet
 // librdkafka producer.
 func TestNoisyClientGuide(t *testing.T) {
 	t.Parallel()
