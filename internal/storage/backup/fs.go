@@ -95,10 +95,11 @@ func (f *FS) Rename(from, to string) error {
 	return err
 }
 
-// osFile is a file of vfs.OS. Fetches need its descriptor for sendfile.
+// osFile is a file of vfs.OS. Fetches need its descriptor for sendfile, and so does a vfs.Journal.
 type osFile interface {
 	vfs.File
 	Fd() uintptr
+	Name() string
 }
 
 type file struct {

@@ -9,14 +9,17 @@ import (
 
 // Sync uses fdatasync, which avoids a journal commit if only the modification time
 // changed.
-func (f osFile) Sync() error {
+func (f osFile) Sync() error { return fileCall("fdatasync", f, syscall.Fdatasync) }
+
+// fileCall makes a system call on f, and repeats it after an interruption.
+func fileCall(op string, f descriptor, call func(fd int) error) error {
 	for {
-		err := syscall.Fdatasync(int(f.Fd()))
+		err := call(int(f.Fd()))
 		if err == nil {
 			return nil
 		}
 		if err != syscall.EINTR {
-			return &os.PathError{Op: "fdatasync", Path: f.Name(), Err: err}
+			return &os.PathError{Op: op, Path: f.Name(), Err: err}
 		}
 	}
 }

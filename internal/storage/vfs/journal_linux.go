@@ -1,0 +1,186 @@
+package vfs
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// writeWindow bounds the files of one Journal.Sync in the disk's queue, where other requests
+// wait behind them.
+const writeWindow = 64
+
+// osJournal shares a flush on ext4 and XFS.
+//
+// On both, fdatasync takes two steps. It writes the file's pages and waits for them, which
+// also puts the new size and extents in the journal. Then it commits the journal up to that
+// entry and flushes the disk. Only the first step depends on the file, so Sync does this:
+//
+//  1. It takes the first step for each file with sync_file_range. That reports a failed write
+//     for the file, as fdatasync does. By itself it makes nothing durable.
+//  2. It sets the timestamps of the marker file. That journal entry follows those of step 1.
+//  3. It fsyncs the marker. The journal commits in order, so this commits the entries of step 1
+//     too, and the flush covers their data.
+//
+// POSIX promises none of this, so checkJournal admits only the systems that are known to work so.
+type osJournal struct {
+	marker *os.File
+	device uint64
+}
+
+func (osFS) OpenJournal(name string) (Journal, error) {
+	marker, err := os.OpenFile(name, os.O_RDWR, 0)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrNoJournal, err)
+	}
+	j := &osJournal{marker: marker}
+	if err := j.probe(); err != nil {
+		marker.Close()
+		return nil, fmt.Errorf("%w: %w", ErrNoJournal, err)
+	}
+	return j, nil
+}
+
+// probe checks the system, and tries the calls that a sandbox may reject. Later, such an error
+// would look like a failed write.
+func (j *osJournal) probe() (err error) {
+	if j.device, err = deviceOf(j.marker); err != nil {
+		return err
+	}
+	if err := checkJournal(os.DirFS("/"), fmt.Sprintf("%d:%d", unix.Major(j.device), unix.Minor(j.device))); err != nil {
+		return err
+	}
+	return cmp.Or(writePages(osFile{j.marker}, unix.SYNC_FILE_RANGE_WAIT_BEFORE), j.touch())
+}
+
+// checkJournal returns why the files on a device, given as major:minor, cannot share a flush.
+// root has /proc and /sys.
+func checkJournal(root fs.FS, device string) error {
+	release, err := fs.ReadFile(root, "proc/sys/kernel/osrelease")
+	if err != nil {
+		return err
+	}
+	// Before 5.2, sync_file_range may skip pages. 5.4 is the first long-term release after that.
+	var major, minor int
+	if _, err := fmt.Sscanf(string(release), "%d.%d", &major, &minor); err != nil || slices.Compare([]int{major, minor}, []int{5, 4}) < 0 {
+		return fmt.Errorf("kernel %s is older than 5.4", strings.TrimSpace(string(release)))
+	}
+	kind, options, err := findMount(root, device)
+	if err != nil {
+		return err
+	}
+	switch kind {
+	case "ext4":
+		return checkExt4(root, device)
+	case "xfs":
+		if strings.Contains(options, "rtdev=") { // an fsync of the marker would not flush that device
+			return errors.New("XFS has a realtime device")
+		}
+		return nil
+	}
+	return fmt.Errorf("the file system is %s, not ext4 or XFS", kind)
+}
+
+// findMount returns the type and the options of the file system on a device.
+func findMount(root fs.FS, device string) (kind, options string, err error) {
+	mounts, err := fs.ReadFile(root, "proc/self/mountinfo")
+	if err != nil {
+		return "", "", err
+	}
+	for line := range strings.Lines(string(mounts)) {
+		mount, system, _ := strings.Cut(strings.TrimSpace(line), " - ")
+		ids, described := strings.Split(mount, " "), strings.Split(system, " ")
+		if len(ids) > 2 && ids[2] == device && len(described) == 3 {
+			return described[0], described[2], nil
+		}
+	}
+	return "", "", fmt.Errorf("no mount has the device %s", device)
+}
+
+// checkExt4 requires a journal. Without one, only its own fsync writes a file's inode.
+func checkExt4(root fs.FS, device string) error {
+	link, err := fs.ReadLink(root, "sys/dev/block/"+device)
+	if err != nil {
+		return err
+	}
+	raw, err := fs.ReadFile(root, path.Join("proc/fs/ext4", path.Base(link), "options")) // mountinfo omits defaults
+	if err != nil {
+		return err
+	}
+	options := strings.Fields(string(raw))
+	if !slices.Contains(options, "data=ordered") && !slices.Contains(options, "data=writeback") {
+		return errors.New("ext4 has no journal, or has data=journal")
+	}
+	return nil
+}
+
+// descriptor is a file of the operating system.
+type descriptor interface {
+	Fd() uintptr
+	Name() string
+}
+
+func deviceOf(f descriptor) (uint64, error) {
+	var st unix.Stat_t
+	if err := unix.Fstat(int(f.Fd()), &st); err != nil {
+		return 0, &os.PathError{Op: "fstat", Path: f.Name(), Err: err}
+	}
+	return uint64(st.Dev), nil
+}
+
+func (j *osJournal) Covers(f File) bool {
+	d, ok := f.(descriptor)
+	if !ok {
+		return false
+	}
+	device, err := deviceOf(d)
+	return err == nil && device == j.device
+}
+
+func (j *osJournal) Sync(files []File) []error {
+	errs := make([]error, len(files))
+	started := 0
+	for i, f := range files {
+		for ; started < min(i+writeWindow, len(files)); started++ {
+			errs[started] = writePages(files[started], unix.SYNC_FILE_RANGE_WRITE)
+		}
+		// Only all three flags together write every page that is dirty now.
+		errs[i] = cmp.Or(errs[i], writePages(f, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT))
+	}
+	if j.touch() == nil {
+		return failRest(errs, fsync(j.marker))
+	}
+	// The marker may have lost its permissions, which harms no other file.
+	for i, f := range files {
+		errs[i] = cmp.Or(errs[i], fsync(f.(descriptor)))
+	}
+	return errs
+}
+
+// touch sets the marker's timestamps to now. Unlike a write, that always makes a journal entry.
+func (j *osJournal) touch() error {
+	return fileCall("utimensat", j.marker, func(fd int) error {
+		// The wrappers of package unix need a path, which may name another file by now.
+		if _, _, errno := unix.Syscall6(unix.SYS_UTIMENSAT, uintptr(fd), 0, 0, 0, 0, 0); errno != 0 {
+			return errno
+		}
+		return nil
+	})
+}
+
+func (j *osJournal) Close() error { return j.marker.Close() }
+
+// writePages calls sync_file_range for a whole file.
+func writePages(f File, flags int) error {
+	return fileCall("sync_file_range", f.(descriptor), func(fd int) error { return unix.SyncFileRange(fd, 0, 0, flags) })
+}
+
+// fsync also commits timestamps and names, unlike File.Sync.
+func fsync(f descriptor) error { return fileCall("fsync", f, unix.Fsync) }

@@ -1,0 +1,115 @@
+package vfs
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/fstest"
+	"time"
+)
+
+func TestOnlyKnownSystemsHaveAJournal(t *testing.T) {
+	for _, tt := range []struct{ release, mount, ext4, want string }{
+		{"6.1.0-18-amd64", "ext4 /dev/sdb1 rw", "rw\ndata=ordered\n", ""},
+		{"5.4.0", "ext4 /dev/sdb1 rw,data=writeback", "rw\ndata=writeback\n", ""},
+		{"10.0", "xfs /dev/sdb1 rw,inode64,logdev=/dev/sdc", "", ""},
+		{"6.1.0", "ext4 /dev/sdb1 rw", "rw\nbarrier\n", "no journal"},
+		{"6.1.0", "ext4 /dev/sdb1 rw", "rw\ndata=journal\n", "data=journal"},
+		{"6.1.0", "xfs /dev/sdb1 rw,rtdev=/dev/sdc", "", "realtime"},
+		{"4.4.0", "ext4 /dev/sdb1 rw", "data=ordered\n", "older"}, // gVisor
+		{"5.3.18", "xfs /dev/sdb1 rw", "", "older"},
+		{"unknown", "xfs /dev/sdb1 rw", "", "older"},
+		{"6.1.0", "ext2 /dev/sdb1 rw", "", "is ext2"},
+		{"6.1.0", "overlay overlay rw,upperdir=/u", "", "is overlay"},
+		{"6.1.0", "btrfs /dev/sdb1 rw", "", "is btrfs"},
+		{"6.1.0", "fuse.xfs xfs rw", "", "is fuse.xfs"},
+		{"6.1.0", "nfs4  rw", "", "is nfs4"},
+		{"6.1.0", "xfs", "", "no mount"},
+	} {
+		mounts := "20 1 8:1 / / rw - xfs /dev/sda1 rw\n31 20 8:17 / /my\\040data rw shared:5 - " + tt.mount + "\n"
+		err := checkJournal(fstest.MapFS{
+			"proc/sys/kernel/osrelease": {Data: []byte(tt.release + "\n")},
+			"proc/self/mountinfo":       {Data: []byte(mounts)},
+			"proc/fs/ext4/sdb1/options": {Data: []byte(tt.ext4)},
+			"sys/dev/block/8:17":        {Data: []byte("../../devices/pci0/block/sdb/sdb1"), Mode: fs.ModeSymlink},
+		}, "8:17")
+		if (err == nil) != (tt.want == "") || !strings.Contains(fmt.Sprint(err), tt.want) {
+			t.Errorf("%+v: got %v", tt, err)
+		}
+	}
+	if checkJournal(fstest.MapFS{}, "8:17") == nil {
+		t.Error("a system without /proc was accepted")
+	}
+}
+
+func FuzzFindMount(f *testing.F) {
+	f.Add("31 20 8:17 / /data rw - xfs /dev/sdb1 rw\n")
+	f.Fuzz(func(t *testing.T, mounts string) {
+		_, _, err := findMount(fstest.MapFS{"proc/self/mountinfo": {Data: []byte(mounts)}}, "8:17")
+		if err == nil && !strings.Contains(mounts, " 8:17") {
+			t.Errorf("found 8:17 in %q", mounts)
+		}
+	})
+}
+
+// uncheckedJournal works on any file system. Only the power cut tests see what it makes durable.
+func uncheckedJournal(t *testing.T, files int) (*osJournal, []File) {
+	dir := t.TempDir()
+	var opened []File
+	for i := range files + 1 {
+		f, err := OS().OpenWrite(filepath.Join(dir, fmt.Sprint(i)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { f.Close() })
+		opened = append(opened, f)
+	}
+	marker := opened[files].(osFile).File
+	device, err := deviceOf(marker)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &osJournal{marker, device}, opened[:files]
+}
+
+func TestJournalReportsErrorsByFile(t *testing.T) {
+	const broken = writeWindow + 1
+	j, files := uncheckedJournal(t, broken+2)
+	files[broken].Close()
+	old := time.Unix(1, 0)
+	if err := os.Chtimes(j.marker.Name(), old, old); err != nil {
+		t.Fatal(err)
+	}
+	expect := func(when string) {
+		for i, err := range j.Sync(files) {
+			if (err != nil) != (i == broken) {
+				t.Errorf("%s: file %d: got %v", when, i, err)
+			}
+		}
+	}
+	expect("with the marker")
+	if modified, err := OS().ModTime(j.marker.Name()); err != nil || modified.Equal(old) {
+		t.Errorf("the marker has the time %v and the error %v, want a new time", modified, err)
+	}
+	j.marker.Close()
+	expect("without the marker")
+}
+
+func TestJournalCoversOnlyItsFileSystem(t *testing.T) {
+	j, files := uncheckedJournal(t, 1)
+	link := filepath.Join(t.TempDir(), "link")
+	if err := os.Symlink("/proc/self/stat", link); err != nil {
+		t.Fatal(err)
+	}
+	elsewhere, err := OS().Open(link)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer elsewhere.Close()
+	if !j.Covers(files[0]) || j.Covers(elsewhere) || j.Covers(&memoryFile{}) {
+		t.Error("want only the file beside the marker to be covered")
+	}
+}
