@@ -207,6 +207,9 @@ func (l *Log) applyAppend(b record.Batch, now time.Time, cfg *storage.Config) {
 	if seg.size.Load() == 0 {
 		l.firstTimestamp = b.MaxTimestamp()
 	}
+	if l.recoveryPoint == b.BaseOffset() { // perhaps synced by an earlier process
+		seg.flushed.Store(seg.size.Load())
+	}
 	seg.idxMu.Lock()
 	l.active.add(b, seg.size.Load(), cfg.IndexIntervalBytes)
 	seg.idxMu.Unlock()

@@ -174,7 +174,7 @@ func (s *Store) recoverCopiedLog(tp kafka.TopicPartition, m *checkpointEntry) (*
 		return nil, err
 	}
 	if m = l.currentEntry(); m != nil {
-		return m, nil
+		return m, s.saveEpochs([]*Log{l})[l]
 	}
 	// After a clean shutdown the broker would not find this directory, and its topic ID
 	// would block a later topic of the same name.

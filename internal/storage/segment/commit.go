@@ -39,6 +39,14 @@ func (c *committer) schedule(l *Log) {
 	}
 }
 
+// repeatIfRunning is schedule for a committer that is running, and reports whether it is.
+func (c *committer) repeatIfRunning() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.wanted = c.wanted || c.running
+	return c.running
+}
+
 // join returns a round that covers offset.
 func (c *committer) join(l *Log, offset int64) *round {
 	c.mu.Lock()
@@ -72,7 +80,7 @@ func (c *committer) run(l *Log) {
 		c.current, c.next, c.wanted = r, nil, false
 		c.mu.Unlock()
 
-		r.err = l.sync(true)
+		r.err = l.store.queues.sync(l)
 		c.mu.Lock()
 		c.current = nil
 		c.mu.Unlock()

@@ -48,10 +48,14 @@
 //
 // # Durability
 //
-// A sync persists, in order: the leader epochs; each newly sealed segment with
-// its indexes and producer snapshot; the active segment; the directory entries.
+// A sync persists, in order: each newly sealed segment with its indexes and
+// producer snapshot; the active segment; the directory entries.
 // It then advances the recovery point. Data and index files below that point
 // need no verification. Under FlushAlways it is also the high watermark.
+//
+// Recovery reads the leader epochs above the checkpoint's recovery point from the batches.
+// So a sync does not write their file, but a checkpoint does so first (epoch_save.go). If
+// that fails, the log's entry keeps its previous recovery point.
 //
 // Producer state outlives its batches. Before old segments are deleted, the snapshot at
 // the new first segment is made durable. Only a disk without space for it reverses that order.
@@ -65,6 +69,28 @@
 // later epochs. Clients ignore an epoch below one they have seen for a topic ID, and
 // notice lost records only if the epoch changes. If the age is implausible, the epoch
 // takes a random step, and created.ms is reset to match it.
+//
+// # Shared flushes
+//
+// Logs whose sync is only a small append can form a syncGroup, which a vfs.Journal makes
+// durable with one flush of the disk. The flusher groups the logs of a turn. Committers are
+// grouped by tenant, once many of them are busy (commit_queue.go). New, rolled and internal
+// logs, large appends and files on another file system get their own sync. A failed write
+// takes its log offline, and a failed commit of the journal the whole group.
+//
+// These are the ways to sync 200 files with a small append each, on loop-mounted images on
+// Linux 7.3. The times are medians. The neighbor is another file with 256 MiB unwritten.
+//
+//	                                  flushes      ms           ms with neighbor
+//	                                  ext4  XFS    ext4  XFS    ext4  XFS
+//	fdatasync, 16 at a time           44    83     37    47     25    46
+//	sync_file_range, then the same    37    41     24    17     23    23
+//	syncfs                            2     3      10    7      973   118
+//	sync_file_range, then one fsync   2     3      14    11     8     14
+//
+// The Journal takes the last way. syncfs also writes what other programs and FlushOS have
+// left, and cannot say which file failed. A shared log would write everything twice, and
+// after a power failure it would hold records that earlier releases do not look for.
 //
 // # Lost writes
 //
@@ -113,9 +139,11 @@
 //	segment.idxMu  the live index
 //
 // Store.propsMu follows Log.mu.
-// Store.mu, fileCache.mu, indexCache.mu, WaiterSet.mu and committer.mu come last.
-// Two paths go against this order and use TryLock: fileCache locks a segment to
-// close it, and producer.Limiter locks another log to evict a producer.
+// Store.mu, fileCache.mu, indexCache.mu, WaiterSet.mu, committer.mu and commitQueues.mu
+// come last. A slot of Store.syncs is taken between Log.syncMu and Log.mu.
+// Three paths go against this order and use TryLock: fileCache locks a segment to
+// close it, producer.Limiter locks another log to evict a producer, and a syncGroup
+// takes the syncMu of its logs while it has a slot.
 //
 // Reads of a loaded log take neither Log lock. The segment list is copy-on-write,
 // and a deleted segment stays open until its last reader releases it. Writers

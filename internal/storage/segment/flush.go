@@ -2,6 +2,7 @@ package segment
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -61,8 +62,35 @@ func (f *flusher) run(ctx context.Context) {
 // flush syncs the dirty logs of a turn. Under FlushOS it syncs only sealed segments, which
 // bounds recovery time.
 func (f *flusher) flush(turn int) {
-	var wg sync.WaitGroup
+	var small, others []*Log
 	for _, l := range f.store.drainDirty(func(l *Log) bool { return int(l.serial%uint32(f.turns)) == turn }) {
+		switch flush := l.cfg.Load().Flush; {
+		case flush == storage.FlushAlways && l.commit.repeatIfRunning():
+			// A sync from here would take the log's next batch out of its group.
+		case flush != storage.FlushOS && l.mayShareFlush():
+			small = append(small, l)
+		default:
+			others = append(others, l)
+		}
+	}
+	var wg sync.WaitGroup
+	wg.Go(func() { f.syncEach(others) })
+	// One group at a time leaves the disk's queue to the writes that a client waits for.
+	for logs := range slices.Chunk(small, maxGroupLogs) {
+		f.store.awaitSyncSlot(func() any { return f })
+		group, rest := f.store.takeGroup(logs)
+		wg.Go(func() { f.syncEach(rest) })
+		group.sync()
+		f.store.syncs.Release()
+	}
+	wg.Wait()
+	f.store.files.trim()
+}
+
+// syncEach gives each log its own sync.
+func (f *flusher) syncEach(logs []*Log) {
+	var wg sync.WaitGroup
+	for _, l := range logs {
 		f.slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-f.slots }()
@@ -70,5 +98,4 @@ func (f *flusher) flush(turn int) {
 		})
 	}
 	wg.Wait()
-	f.store.files.trim()
 }

@@ -12,6 +12,8 @@ var errorKinds = []string{"append", "cut", "delete", "full", "gap", "open", "rea
 
 type metrics struct {
 	errors *prometheus.CounterVec
+
+	syncedAlone, syncedTogether prometheus.Counter
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
@@ -20,5 +22,9 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	for _, kind := range errorKinds {
 		m.errors.WithLabelValues(kind)
 	}
+	syncs := metric.With(reg).CounterVec("kaasd_storage_syncs_total",
+		"Number of times that a partition log was synced, by whether it shared the disk's flush with others.", "flush")
+	m.syncedAlone = syncs.WithLabelValues("own")
+	m.syncedTogether = syncs.WithLabelValues("shared")
 	return m
 }

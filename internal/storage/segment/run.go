@@ -81,6 +81,9 @@ func (s *Store) stop() error {
 	if err == nil {
 		err = s.markClean()
 	}
+	if s.journal != nil {
+		s.journal.Close()
+	}
 	if closeErr := s.lock.Close(); err == nil {
 		err = closeErr
 	}
@@ -93,6 +96,9 @@ func (s *Store) stop() error {
 // markClean writes the checkpoint and, once that is durable, the clean shutdown marker.
 func (s *Store) markClean() error {
 	if err := s.checkpoint(); err != nil {
+		return err
+	}
+	if err := s.Healthy(); err != nil { // the checkpoint syncs files of logs too
 		return err
 	}
 	err := vfs.WriteFile(s.o.FS, path.Join(s.o.Dir, cleanFile), nil)

@@ -44,7 +44,7 @@ func TestFileSystemCallOrder(t *testing.T) {
 	}
 	commit("0")
 	expect("first append", "mkdir orders-0", "write partition.metadata unsynced", "create 00.log", "write 00.log 0+69",
-		"replace leader-epoch-checkpoint", "sync 00.log", "sync partition.metadata", "syncdir .", "syncdir orders-0")
+		"sync 00.log", "sync partition.metadata", "syncdir .", "syncdir orders-0")
 	commit("1")
 	expect("append", "write 00.log 69+69", "sync 00.log")
 	commit("2")
@@ -63,8 +63,8 @@ func TestFileSystemCallOrder(t *testing.T) {
 	appendBatch(t, l, batch(1, noon.UnixMilli(), strings.Repeat("x", minSavedIndexBytes)))
 	expect("restart", "replace meta.properties", "remove clean", "syncdir .", "write 02.log 69+1048650")
 	stop(t, s)
-	expect("stop of a long segment", "replace leader-epoch-checkpoint", "sync 02.log", "syncdir orders-0", "replace 02.index", "replace 02.timeindex",
-		"replace 04.snapshot", "syncdir orders-0", "replace checkpoint", "syncdir .", "replace clean", "syncdir .")
+	expect("stop of a long segment", "sync 02.log", "replace 02.index", "replace 02.timeindex", "replace 04.snapshot", "syncdir orders-0",
+		"replace leader-epoch-checkpoint", "syncdir orders-0", "replace checkpoint", "syncdir .", "replace clean", "syncdir .")
 }
 
 // summarize shortens paths and merges the calls of an atomic file replacement.

@@ -50,7 +50,9 @@ type Store struct {
 	buffers   *bufferPool
 	cleaner   *compact.Cleaner
 	disk      *disk
-	syncs     *turns.Slots        // limits concurrent fsyncs
+	syncs     *turns.Slots // limits concurrent fsyncs
+	journal   vfs.Journal  // nil if logs cannot share a flush
+	queues    commitQueues
 	cold      *semaphore.Weighted // limits concurrent reads of old segments
 	reclaims  *semaphore.Weighted // limits concurrent reclaimDescriptor calls
 	stale     chan struct{}       // requests an early checkpoint
@@ -288,6 +290,17 @@ func (s *Store) checkpoint() error {
 			entries = append(entries, m)
 		}
 	}
+	// Recovery takes the leader epochs below an entry's recovery point from their file.
+	unsaved := s.saveEpochs(logs)
+	var retry error
+	for i, l := range logs {
+		if err := unsaved[l]; err != nil {
+			entries[i].recoveryPoint = min(entries[i].recoveryPoint, l.lastCheckpointed())
+			if transient(err) {
+				retry = err
+			}
+		}
+	}
 	err := vfs.WriteFile(s.o.FS, path.Join(s.o.Dir, checkpointFile), encodeCheckpoint(entries))
 	if err := errors.Join(err, s.o.FS.SyncDir(s.o.Dir)); err != nil {
 		return err
@@ -295,5 +308,15 @@ func (s *Store) checkpoint() error {
 	for i, l := range logs {
 		l.checkpointedTo.Store(entries[i].recoveryPoint)
 	}
-	return nil
+	return retry
+}
+
+// lastCheckpointed returns the log's recovery point in the checkpoint file.
+func (l *Log) lastCheckpointed() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.checkpointed == nil {
+		return l.checkpointedTo.Load()
+	}
+	return max(l.checkpointedTo.Load(), l.checkpointed.recoveryPoint)
 }

@@ -18,13 +18,12 @@ type syncJob struct {
 	size        int64    // bytes of last up to end
 	active      *segment // same as last if it needs an fsync, otherwise nil
 	pending     []sealed
-	epochs      []byte // leader epoch checkpoint; nil if unchanged
 	dirDirty    bool
 	parentDirty bool
 }
 
 func (j syncJob) empty() bool {
-	return j.active == nil && len(j.pending) == 0 && j.epochs == nil && !j.dirDirty && !j.parentDirty
+	return j.active == nil && len(j.pending) == 0 && !j.dirDirty && !j.parentDirty
 }
 
 // sync makes the sealed segments durable, and the active one too if active is set. Any
@@ -46,11 +45,22 @@ func (l *Log) syncLocked(active bool) error {
 	if j.empty() {
 		return nil
 	}
-	if turn := l.store.syncs.Acquire(l.syncTenant); turn != nil {
-		<-turn
-	}
+	l.store.awaitSyncSlot(l.syncTenant)
 	err := l.runJob(j)
 	l.store.syncs.Release()
+	return l.endJob(j, err)
+}
+
+// awaitSyncSlot takes one of Store.syncs, which the caller must release. Until then it must
+// not wait for a syncMu, whose holder may wait for a slot.
+func (s *Store) awaitSyncSlot(tenant func() any) {
+	if turn := s.syncs.Acquire(tenant); turn != nil {
+		<-turn
+	}
+}
+
+// endJob applies the result of a job's I/O. The caller holds syncMu.
+func (l *Log) endJob(j syncJob, err error) error {
 	if f := l.failed.Load(); f != nil { // deleted concurrently, so I/O errors are expected
 		return f.err
 	}
@@ -82,7 +92,8 @@ func (l *Log) syncTenant() any {
 // opening or writing auxiliary files, never from fsync, so no batch was lost. The caller
 // holds mu.
 func (l *Log) requeueJob(j syncJob, err error) error {
-	l.dirDirty, l.parentDirty, l.epochsDirty = l.dirDirty || j.dirDirty, l.parentDirty || j.parentDirty, l.epochsDirty || j.epochs != nil
+	l.dirDirty = l.dirDirty || j.dirDirty
+	l.parentDirty = l.parentDirty || j.parentDirty
 	l.store.markDirty(l)
 	if errors.Is(err, vfs.ErrDescriptors) {
 		return l.report("sync", err)
@@ -105,25 +116,14 @@ func (l *Log) takeJob(active bool) syncJob {
 	if active && l.recoveryPoint < j.end {
 		j.active = j.last
 	}
-	if l.epochsDirty {
-		j.epochs = encodeEpochs(*l.epochs.Load())
-	}
-	l.dirDirty, l.parentDirty, l.epochsDirty = false, false, false
+	l.dirDirty, l.parentDirty = false, false
 	return j
 }
 
 // runJob performs the I/O of a sync. The caller holds syncMu from takeJob to finishJob.
 func (l *Log) runJob(j syncJob) error {
+	defer l.store.metrics.syncedAlone.Inc()
 	fsys, dir := l.store.o.FS, l.dir()
-	if j.epochs != nil {
-		// A strict log rebuilds its epochs from the batches at startup. It must
-		// commit on a full disk, or no topic could be deleted to free space.
-		err := vfs.WriteFile(fsys, path.Join(dir, epochFile), j.epochs)
-		optional := l.cfg.Load().Strict && errors.Is(err, vfs.ErrFull)
-		if err != nil && !optional {
-			return err
-		}
-	}
 	for _, s := range j.pending {
 		if err := l.syncSealed(s); err != nil {
 			return err
@@ -139,7 +139,7 @@ func (l *Log) runJob(j syncJob) error {
 			return err
 		}
 	}
-	if j.dirDirty || j.epochs != nil || len(j.pending) > 0 {
+	if j.dirDirty || len(j.pending) > 0 {
 		return fsys.SyncDir(dir)
 	}
 	return nil

@@ -1,0 +1,116 @@
+package segment
+
+import (
+	"path"
+
+	"go.uber.org/zap"
+
+	"kaasd/internal/storage/vfs"
+)
+
+// These bound how long a log waits for the other logs of its group.
+const (
+	maxGroupLogs = 256
+	// A log with more unsynced bytes costs the disk mainly bandwidth, which sharing does not save.
+	maxSharedBytes = 64 << 10
+)
+
+// openJournal lets logs share a flush if the file system allows it.
+func (s *Store) openJournal() {
+	journal, err := s.o.FS.OpenJournal(path.Join(s.o.Dir, lockFile))
+	if err != nil {
+		s.log.Debug("each partition needs its own fsync", zap.Error(err))
+		return
+	}
+	s.journal = journal
+}
+
+// mayShareFlush reports whether the log's next sync could be part of a syncGroup.
+func (l *Log) mayShareFlush() bool {
+	// Every tenant waits for the internal logs, so they wait for no other log.
+	if l.store.journal == nil || l.tp.IsInternal() {
+		return false
+	}
+	list := l.segments()
+	if len(list) == 0 {
+		return false
+	}
+	active := list[len(list)-1]
+	unsynced := active.size.Load() - active.flushed.Load()
+	return unsynced > 0 && unsynced <= maxSharedBytes
+}
+
+// syncGroup is a set of logs that share one flush of the disk. It holds the syncMu of each.
+type syncGroup struct {
+	store *Store
+	logs  []*Log
+	jobs  []syncJob
+	files []vfs.File // acquired from the active segments
+}
+
+// takeGroup returns a group, whose sync the caller must call, and the logs that need a sync of
+// their own. The caller holds one of Store.syncs.
+func (s *Store) takeGroup(logs []*Log) (g *syncGroup, rest []*Log) {
+	g = &syncGroup{store: s}
+	for _, l := range logs {
+		if !l.syncMu.TryLock() { // waiting would hold up the others, or deadlock with another group
+			rest = append(rest, l)
+		} else if !g.add(l) {
+			l.syncMu.Unlock()
+			rest = append(rest, l)
+		}
+	}
+	return g, rest
+}
+
+// add takes the job of l if that is only to sync a small append. The caller holds l.syncMu.
+func (g *syncGroup) add(l *Log) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.failed.Load() != nil || !l.mayShareFlush() {
+		return false
+	}
+	// A new or a rolled log persists several files, and their order matters.
+	if len(l.pending) > 0 || l.dirDirty || l.parentDirty {
+		return false
+	}
+	j := l.takeJob(true) // without those flags it changes nothing, so it can be dropped
+	if j.active == nil {
+		return false
+	}
+	file, err := j.active.acquire()
+	if err != nil {
+		return false
+	}
+	if !g.store.journal.Covers(file) {
+		j.active.release()
+		return false
+	}
+	j.active.flushed.Store(j.size)
+	g.logs = append(g.logs, l)
+	g.jobs = append(g.jobs, j)
+	g.files = append(g.files, file)
+	return true
+}
+
+// sync makes the logs durable and unlocks them. A log whose sync fails is offline afterwards.
+func (g *syncGroup) sync() {
+	var errs []error
+	switch len(g.files) {
+	case 0:
+	case 1:
+		errs = []error{g.files[0].Sync()}
+		g.store.metrics.syncedAlone.Inc()
+	default:
+		errs = g.store.journal.Sync(g.files)
+		g.store.metrics.syncedTogether.Add(float64(len(g.files)))
+	}
+	for i, l := range g.logs {
+		g.jobs[i].active.release()
+		if errs[i] != nil && l.failed.Load() == nil {
+			_ = l.failPermanently("sync", errs[i]) // the kernel may have dropped the pages, so no retry is safe
+		}
+		_ = l.endJob(g.jobs[i], errs[i]) // returns l.failed
+		l.syncMu.Unlock()
+	}
+}
