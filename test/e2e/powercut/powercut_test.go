@@ -51,17 +51,9 @@ func TestPowerCuts(t *testing.T) {
 
 func (n *node) run(binary string) {
 	t := n.t
-	n.Broker = harness.NewBroker(binary, filepath.Join(n.volume.dir, "data"), "--log-flush", n.flush, "--log-flush-interval-ms", "400")
+	n.Broker = harness.NewBroker(binary, filepath.Join(n.volume.Dir, "data"), "--log-flush", n.flush, "--log-flush-interval-ms", "400")
 	harness.Must(t, n.Start())
-	t.Cleanup(func() {
-		n.Kill()
-		for _, crash := range n.Crashes() {
-			t.Errorf("the broker crashed:\n%s", crash)
-		}
-		if t.Failed() {
-			t.Log(n.Tail())
-		}
-	})
+	n.killAtEnd()
 	seeds := []string{n.Address}
 	harness.CreateTopic(t, seeds, "events", eventPartitions, map[string]*string{"segment.bytes": new("1048576")})
 	harness.CreateTopic(t, seeds, "debits", 1, map[string]*string{"flush.messages": new("1")})
@@ -78,6 +70,19 @@ func (n *node) run(binary string) {
 	}
 	harness.Must(t, n.Stop())
 	harness.Run(t, harness.Command(binary, "storage", "verify", n.DataDir))
+}
+
+func (n *node) killAtEnd() {
+	t := n.t
+	t.Cleanup(func() {
+		n.Kill()
+		for _, crash := range n.Crashes() {
+			t.Errorf("the broker crashed:\n%s", crash)
+		}
+		if t.Failed() {
+			t.Log(n.Tail())
+		}
+	})
 }
 
 func (n *node) cutUnderLoad(round int) {

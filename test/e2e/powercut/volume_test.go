@@ -20,58 +20,21 @@ const (
 	noLogFlush      = 2          // write neither data nor the journal
 )
 
-// volume is a file system in an image file of the test.
-type volume struct {
-	kind, image, dir string
-	mounted          bool
-}
+// volume is a harness.Volume whose power can be cut.
+type volume struct{ *harness.Volume }
 
 // mountVolume mounts a new file system until the test ends, or skips the test.
 func mountVolume(t *testing.T, kind string) *volume {
 	harness.SoakOnly(t)
-	if os.Geteuid() != 0 {
-		t.Skip("mounting a file system image needs root")
-	}
-	temp := t.TempDir()
-	v := &volume{kind: kind, image: filepath.Join(temp, "image"), dir: filepath.Join(temp, "mount")}
-	harness.Must(t, os.Mkdir(v.dir, 0o700))
-	harness.Must(t, os.WriteFile(v.image, nil, 0o600))
-	harness.Must(t, os.Truncate(v.image, 1<<30)) // sparse
-	harness.Run(t, harness.Command("mkfs."+kind, "-q", v.image))
-	if err := v.mount(); err != nil {
-		t.Skipf("this machine cannot mount an image: %v", err)
-	}
-	t.Cleanup(func() { harness.Must(t, v.unmount()) })
-	return v
-}
-
-func (v *volume) mount() error {
-	if out, err := harness.Command("mount", "-t", v.kind, "-o", "loop", v.image, v.dir).CombinedOutput(); err != nil {
-		return fmt.Errorf("%w: %s", err, out)
-	}
-	v.mounted = true
-	return nil
-}
-
-// unmount also releases the loop device.
-func (v *volume) unmount() error {
-	if !v.mounted {
-		return nil
-	}
-	if err := unix.Unmount(v.dir, 0); err != nil {
-		return fmt.Errorf("unmount %s: %w", v.dir, err)
-	}
-	v.mounted = false
-	return nil
+	return &volume{harness.MountVolume(t, kind)}
 }
 
 // checkHolds fails unless f is on a loop device whose backing file is the volume's image.
 func (v *volume) checkHolds(f *os.File) error {
-	var stat unix.Stat_t
-	if err := unix.Fstat(int(f.Fd()), &stat); err != nil {
+	device, err := harness.BlockDevice(f)
+	if err != nil {
 		return err
 	}
-	device := fmt.Sprintf("/sys/dev/block/%d:%d", unix.Major(stat.Dev), unix.Minor(stat.Dev))
 	backing, err := os.ReadFile(device + "/loop/backing_file")
 	if err != nil {
 		return fmt.Errorf("%s is not on a loop device: %w", f.Name(), err)
@@ -80,18 +43,18 @@ func (v *volume) checkHolds(f *os.File) error {
 	if err != nil {
 		return err
 	}
-	want, err := os.Stat(v.image)
+	want, err := os.Stat(v.Image)
 	if err != nil {
 		return err
 	}
 	if !os.SameFile(got, want) {
-		return fmt.Errorf("%s is on %q, not on the test's image %s", f.Name(), backing, v.image)
+		return fmt.Errorf("%s is on %q, not on the test's image %s", f.Name(), backing, v.Image)
 	}
 	return nil
 }
 
 func (v *volume) shutDown() error {
-	root, err := os.Open(v.dir)
+	root, err := os.Open(v.Dir)
 	if err != nil {
 		return err
 	}
@@ -107,14 +70,14 @@ func (v *volume) shutDown() error {
 func (v *volume) cutPower(t *testing.T) {
 	t.Helper()
 	harness.Must(t, v.shutDown())
-	harness.Eventually(t, v.unmount) // a process that another test is starting can hold our descriptor
-	harness.Must(t, v.mount())
+	harness.Eventually(t, v.Unmount) // a process that another test is starting can hold our descriptor
+	harness.Must(t, v.Mount())
 }
 
 // It calls only the check, so that a fault in it shuts nothing down.
 func TestVolumeRecognizesOnlyItsOwnImage(t *testing.T) {
 	v, other := mountVolume(t, "ext4"), mountVolume(t, "ext4")
-	for dir, want := range map[string]bool{v.dir: true, other.dir: false, filepath.Dir(v.dir): false} {
+	for dir, want := range map[string]bool{v.Dir: true, other.Dir: false, filepath.Dir(v.Dir): false} {
 		f, err := os.Open(dir)
 		harness.Must(t, err)
 		if err := v.checkHolds(f); (err == nil) != want {

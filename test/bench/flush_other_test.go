@@ -1,0 +1,5 @@
+//go:build e2e && !linux
+
+package bench
+
+func (g *growth) thinTraffic() { g.b.Skip("it counts the flushes of a loop device, which needs Linux") }

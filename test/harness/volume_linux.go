@@ -1,0 +1,68 @@
+package harness
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// Volume is a file system in an image file of the test.
+type Volume struct {
+	Image string
+	Dir   string // the mount point
+
+	kind    string
+	mounted bool
+}
+
+// MountVolume mounts a new "ext4" or "xfs" file system until the test ends, or skips the test.
+func MountVolume(t testing.TB, kind string) *Volume {
+	t.Helper()
+	if os.Geteuid() != 0 {
+		t.Skip("mounting a file system image needs root")
+	}
+	temp := t.TempDir()
+	v := &Volume{kind: kind, Image: filepath.Join(temp, "image"), Dir: filepath.Join(temp, "mount")}
+	Must(t, os.Mkdir(v.Dir, 0o700))
+	Must(t, os.WriteFile(v.Image, nil, 0o600))
+	Must(t, os.Truncate(v.Image, 2<<30)) // sparse
+	Run(t, Command("mkfs."+kind, "-q", v.Image))
+	if err := v.Mount(); err != nil {
+		t.Skipf("this machine cannot mount an image: %v", err)
+	}
+	t.Cleanup(func() { Eventually(t, v.Unmount) })
+	return v
+}
+
+// Mount mounts the volume again after Unmount.
+func (v *Volume) Mount() error {
+	if out, err := Command("mount", "-t", v.kind, "-o", "loop", v.Image, v.Dir).CombinedOutput(); err != nil {
+		return fmt.Errorf("%w: %s", err, out)
+	}
+	v.mounted = true
+	return nil
+}
+
+// Unmount also releases the loop device.
+func (v *Volume) Unmount() error {
+	if !v.mounted {
+		return nil
+	}
+	if err := unix.Unmount(v.Dir, 0); err != nil {
+		return fmt.Errorf("unmount %s: %w", v.Dir, err)
+	}
+	v.mounted = false
+	return nil
+}
+
+// BlockDevice returns the directory under /sys of the device that holds f.
+func BlockDevice(f *os.File) (string, error) {
+	var stat unix.Stat_t
+	if err := unix.Fstat(int(f.Fd()), &stat); err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("/sys/dev/block/%d:%d", unix.Major(stat.Dev), unix.Minor(stat.Dev)), nil
+}
