@@ -40,7 +40,7 @@ func newPerfProduce(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "produce",
 		Short: "produce records and report the rate",
-		Long:  "Produce random, uncompressed records until --bytes or --duration is reached." + perfHelp,
+		Long:  "Produce random, uncompressed records until --bytes or --duration is reached.\nThe broker may create a missing topic." + perfHelp,
 		Example: `  kaasd perf produce --topic orders --bytes 16MiB
   kaasd perf produce --topic orders --client-id loader --rate 5MiB --duration 1m`,
 		PreRunE: func(*cobra.Command, []string) error {
@@ -61,7 +61,7 @@ func newPerfConsume(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "consume",
 		Short:   "consume records and report the rate",
-		Long:    "Consume a topic from its start to its current end, without a consumer group." + perfHelp,
+		Long:    "Consume a topic from its start to its current end, without a consumer group.\nThe records of open and aborted transactions count too." + perfHelp,
 		Example: "  kaasd perf consume --topic orders",
 	}
 	c.Flags().BoolVar(&consumer.Follow, "follow", false, "wait for new records at the end of the topic")
@@ -108,6 +108,10 @@ func (p *perfCommand) run(c *cobra.Command, _ []string) error {
 	})
 	if err != nil && stats.Records == 0 {
 		return err
+	}
+	if stats.Unacknowledged > 0 {
+		p.note("note: the total leaves out %s without an acknowledgement, which may be stored too",
+			output.Count(int(stats.Unacknowledged), "record", "records"))
 	}
 	return errors.Join(err, p.printTotal(stats))
 }

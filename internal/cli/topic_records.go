@@ -185,7 +185,7 @@ the end. With -o json, print one object per line, with keys, headers and offsets
 	c.Flags().IntVar(&o.MaxRecords, "max-records", 0, "stop after this many records")
 	c.Flags().BoolVar(&o.Follow, "follow", false, "wait for new records at the end of the topic")
 	c.Flags().BoolVar(&o.Uncommitted, "uncommitted", false, "also print the records of open and aborted transactions")
-	c.Flags().BoolVar(&o.Raw, "raw", false, "do not escape non-printing characters; not for a terminal")
+	c.Flags().BoolVar(&o.Raw, "raw", false, "do not escape control characters and binary data; not for a terminal")
 	completeFlag(c, "from", "earliest", "latest")
 	return c
 }
@@ -209,11 +209,17 @@ func (t *topicConsume) run(c *cobra.Command, args []string) error {
 	}
 	ctx, stop := interruptible(c.Context())
 	defer stop()
+	if o.Group != "" {
+		// SIGPIPE would end the process before it leaves the group. If caught, it fails the write instead.
+		closedPipe := make(chan os.Signal, 1)
+		signal.Notify(closedPipe, syscall.SIGPIPE)
+		defer signal.Stop(closedPipe)
+	}
 	err := o.Run(ctx, t.dial, streamWriter{t.out})
 	if t.out.err != nil {
 		return nil // Run reports it
 	}
-	return err
+	return client.NeedsRead(err, o.Topic, o.Group)
 }
 
 // streamWriter returns the errors that stdout defers, for output that has no end.

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"kaasd/internal/duration"
 )
 
@@ -82,19 +80,3 @@ func (p Position) FromBase() Position {
 
 // IsAbsolute reports whether p is an offset.
 func (p Position) IsAbsolute() bool { return p.kind == absolute }
-
-// IsEnd reports whether p is earliest or latest, which every partition has.
-func (p Position) IsEnd() bool { return p.kind == earliest || p.kind == latest }
-
-// Offset returns p for a kgo consumer. A relative position counts from the end.
-func (p Position) Offset() kgo.Offset {
-	switch p.kind {
-	case latest, relative:
-		return kgo.NewOffset().AtEnd().Relative(p.n)
-	case absolute:
-		return kgo.NewOffset().At(p.n)
-	case timestamp:
-		return kgo.NewOffset().AfterMilli(p.n)
-	}
-	return kgo.NewOffset().AtStart()
-}

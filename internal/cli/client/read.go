@@ -64,7 +64,8 @@ func (c *Cluster) fetchWithRetries(ctx context.Context, p *Partition, offset int
 		case err == nil && f.throttle > 0:
 			deadline = time.Now().Add(f.throttle + stallTimeout)
 		case errors.Is(err, kerr.OffsetOutOfRange):
-			return nil, 0, fmt.Errorf("%s deleted offset %d of %s before it was read", c.Address, offset, p)
+			return nil, 0, fmt.Errorf("%s no longer has offset %d of %s: it was deleted, or the log was truncated, before it was read",
+				c.Address, offset, p)
 		case exit.Code(err) == exit.Input:
 			return nil, 0, fmt.Errorf("cannot decode offset %d of %s on %s: %v", offset, p, c.Address, err)
 		case rejected && !code.Retriable:

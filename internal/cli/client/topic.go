@@ -74,22 +74,6 @@ func (c *Cluster) DeleteRecords(ctx context.Context, topic string, starts map[in
 	return moved, errors.Join(errs...)
 }
 
-// LastOffsets returns the last offset of each partition that is not empty.
-func (c *Cluster) LastOffsets(ctx context.Context, topic string) (map[int32]int64, error) {
-	starts, startErr := c.admin().ListStartOffsets(ctx, topic)
-	ends, endErr := c.admin().ListEndOffsets(ctx, topic)
-	if err := cmp.Or(startErr, endErr, starts.Error(), ends.Error()); err != nil {
-		return nil, c.RequestError("the request for the offsets of topic "+topic, err)
-	}
-	last := map[int32]int64{}
-	for partition, end := range ends[topic] {
-		if end.Offset > starts[topic][partition].Offset {
-			last[partition] = end.Offset - 1
-		}
-	}
-	return last, nil
-}
-
 // Unpin cancels the reassignments of a topic's partitions, or of all if none are given. It
 // returns those that had one, which for kaasd includes a completed one.
 func (c *Cluster) Unpin(ctx context.Context, topic string, partitions []int32) ([]int32, error) {

@@ -15,6 +15,28 @@ func TestPrintable(t *testing.T) {
 	}
 }
 
+func TestEscapingOneCharacterChangesNoOther(t *testing.T) {
+	// A no-break space, an emoji with a joiner, a recent emoji, U+FFFD and a character for private use.
+	const text = `{"t":"\"a\"\n\\` + "5\u00a0kg \U0001f469\u200d\U0001f4bb \U0001fae9 \ufffd \ue000"
+	for name, escape := range map[string]func(string) string{"Printable": Printable, "PrintableData": PrintableData} {
+		for suffix, want := range map[string]string{"": "", "\x1b": `\x1b`, "\xc2": `\xc2`, "\u0085": `\u0085`, "\u2066": `\u2066`} {
+			if got := escape(text + suffix + text); got != text+want+text {
+				t.Errorf("%s with %q: got %s, want %s", name, suffix, got, text+want+text)
+			}
+		}
+	}
+}
+
+func TestOnlyNamesShowInvisibleCharacters(t *testing.T) {
+	const text = "a\t\u200b\u00ad\ufeff\u2028"
+	if got, want := Printable(text), `a\t\u200b\u00ad\ufeff\u2028`; got != want {
+		t.Errorf("Printable: got %s, want %s", got, want)
+	}
+	if got := PrintableData(text); got != text {
+		t.Errorf("PrintableData: got %q, want %q", got, text)
+	}
+}
+
 func TestJSONEscapesNonPrintingCharacters(t *testing.T) {
 	var got strings.Builder
 	err := JSON(&got, "\x1b\x7f\u009b\u202e\U000e0041<\u00e4")

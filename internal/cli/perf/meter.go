@@ -13,6 +13,9 @@ type Stats struct {
 	Bytes     int64 // of keys and values
 	Elapsed   time.Duration
 	Throttled time.Duration // the part of Elapsed in which a throttle was active
+
+	// Unacknowledged records were pending when a producer's run ended, and may be stored.
+	Unacknowledged int64
 }
 
 // PerSecond divides n by the elapsed time.
@@ -29,7 +32,10 @@ func (s Stats) ThrottledPercent() float64 {
 }
 
 func (s Stats) since(old Stats) Stats {
-	return Stats{s.Records - old.Records, s.Bytes - old.Bytes, s.Elapsed - old.Elapsed, s.Throttled - old.Throttled}
+	return Stats{
+		Records: s.Records - old.Records, Bytes: s.Bytes - old.Bytes,
+		Elapsed: s.Elapsed - old.Elapsed, Throttled: s.Throttled - old.Throttled,
+	}
 }
 
 // meter accumulates Stats. It is safe for concurrent use.

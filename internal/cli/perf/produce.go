@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/exit"
 	"kaasd/internal/ctxtime"
 )
 
@@ -37,17 +40,22 @@ func (p Producer) Run(ctx context.Context, dial Dialer) (Stats, error) {
 	if p.Timeout > 0 {
 		p.Timeout += p.timeFor(p.RecordSize)
 	}
-	return p.measure(ctx, &m, func(ctx context.Context) error {
-		return c.RequestError("the records for topic "+p.Topic, p.send(ctx, c, &m))
-	})
+	var sent int64
+	stats, err := p.measure(ctx, &m, func(ctx context.Context) error { return p.send(ctx, c, &m, &sent) })
+	stats.Unacknowledged = sent - stats.Records
+	if retried := c.RetriedProduceError(); retried != "" && exit.Code(err) == exit.Unreachable {
+		err = fmt.Errorf("%w; the last response was %s", err, retried)
+	}
+	return stats, client.WithRemedy(err, "lower --batch-size and --record-size, or raise the topic's max.message.bytes", kerr.MessageTooLarge)
 }
 
-func (p Producer) send(ctx context.Context, c *client.Cluster, m *meter) error {
+// send counts the records that it passes to the client in sent.
+func (p Producer) send(ctx context.Context, c *client.Cluster, m *meter, sent *int64) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	acknowledged := func(r *kgo.Record, err error) {
 		if err != nil {
-			fail(err)
+			fail(c.ProduceError("the records for topic "+p.Topic, r, err))
 			return
 		}
 		m.add(time.Now(), int64(len(r.Value)))
@@ -55,13 +63,14 @@ func (p Producer) send(ctx context.Context, c *client.Cluster, m *meter) error {
 	value := make([]byte, p.RecordSize)
 	rand.Read(value)
 	start := time.Now()
-	for sent := int64(0); (p.Bytes == 0 || sent < p.Bytes) && ctx.Err() == nil; sent += p.RecordSize {
-		if wait := p.timeFor(sent) - time.Since(start); wait > 0 {
+	for bytes := int64(0); (p.Bytes == 0 || bytes < p.Bytes) && ctx.Err() == nil; bytes += p.RecordSize {
+		if wait := p.timeFor(bytes) - time.Since(start); wait > 0 {
 			if !ctxtime.Sleep(ctx, wait) {
 				return context.Cause(ctx)
 			}
 		}
 		c.Produce(ctx, &kgo.Record{Value: value}, acknowledged)
+		*sent++
 	}
 	err := c.Flush(ctx)
 	return cmp.Or(context.Cause(ctx), err)

@@ -216,12 +216,3 @@ func parseText(line []byte, separator string) (*kgo.Record, error) {
 	}
 	return &kgo.Record{Partition: anyPartition, Key: key, Value: value}, nil
 }
-
-// printable escapes the non-printing characters of a key or value, except tabs.
-func printable(b []byte) string {
-	parts := strings.Split(string(b), "\t")
-	for i, part := range parts {
-		parts[i] = output.Printable(part)
-	}
-	return strings.Join(parts, "\t")
-}

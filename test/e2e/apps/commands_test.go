@@ -64,6 +64,7 @@ func testSameFacts(t *testing.T, binary string, addresses ...string) {
 		c.mustRun("", "user remove ann --yes")
 		c.want("user list", `^USER AUTH$`)
 		c.wantFacts()
+		c.wantRecordFacts()
 	}
 }
 
@@ -151,7 +152,7 @@ func TestPositions(t *testing.T) {
 			c.produce(records("t", "key", "new")...)
 			return errors.New("the consumer is still running")
 		})
-		if err := follower.Wait(); err != nil || follower.Output() != "new\n" {
+		if err := follower.Wait(); err != nil || !strings.HasSuffix(follower.Output(), "; using the end\nnew\n") {
 			t.Errorf("%v: got %v and %q, want a new record", args, err, follower.Output())
 		}
 	}
