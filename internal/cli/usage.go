@@ -147,13 +147,11 @@ func unknownFlag(c *cobra.Command, e *pflag.NotExistError) error {
 	return exit.Usagef("unknown flag %s%s", flag, suggest(c, flag, names))
 }
 
-// explainInvalidValue replaces the errors of strconv and time, which name Go functions.
+// explainInvalidValue replaces the errors of strconv, which name Go functions.
 func explainInvalidValue(e *pflag.InvalidValueError) string {
 	switch kind := e.GetFlag().Value.Type(); {
 	case strings.HasPrefix(kind, "int"):
 		return fmt.Sprintf("%q is not a valid integer", e.GetValue())
-	case kind == "duration":
-		return fmt.Sprintf("%q is not a duration (such as 500ms, 30s or 1h)", e.GetValue())
 	case kind == "bool":
 		return fmt.Sprintf("%q is not true or false", e.GetValue())
 	}

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"kaasd/internal/configunit"
 )
 
 // source is where an entry comes from, in ascending order of precedence.
@@ -164,7 +166,19 @@ func (m match) resolve(e entry) (entry, error) {
 	if e.source == fromFile && !e.yaml && !m.setting.Secret && strings.IndexAny(e.text, `"'`) == 0 {
 		return e, e.errorf("quotes are part of the value in a properties file (remove them)")
 	}
-	return e, checkJoinedLines(e, m.setting.Secret)
+	if err := checkJoinedLines(e, m.setting.Secret); err != nil {
+		return e, err
+	}
+	if !m.setting.isKafkaNumber() {
+		return e, nil
+	}
+	// All later checks read Kafka's plain number, including those that guard retention.
+	number, err := configunit.Parse(m.setting.Key, e.text)
+	if err != nil {
+		return e, e.errorf("%w", err)
+	}
+	e.text = number
+	return e, nil
 }
 
 var (

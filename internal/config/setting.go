@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"kaasd/internal/bytesize"
+	"kaasd/internal/duration"
 	"kaasd/internal/metadata"
 )
 
@@ -96,6 +97,9 @@ func (s Setting) Description() string {
 	}
 	return s.Help
 }
+
+// isKafkaNumber reports whether the setting holds a plain number, whose unit its key may name.
+func (s Setting) isKafkaNumber() bool { return s.Type == TypeInt || s.Type == TypeMillis }
 
 func (s Setting) help(text string) Setting         { s.Help = text; return s }
 func (s Setting) unset(text string) Setting        { s.whenUnset = text; return s }
@@ -261,17 +265,18 @@ func durationOrWordSetting(key string, lo time.Duration, word string, special ti
 }
 
 func parseDuration(text string, lo time.Duration) (time.Duration, error) {
-	v, err := time.ParseDuration(text)
+	v, err := duration.Parse(text)
 	if err != nil {
-		return 0, fmt.Errorf("%q is not a duration (such as 500ms, 30s or 1h)", text)
+		return 0, err
 	}
 	if v < lo {
-		return 0, fmt.Errorf("%q is shorter than %v", text, lo)
+		return 0, fmt.Errorf("%q is shorter than %s", text, duration.Format(lo))
 	}
 	return v, nil
 }
 
-// formatDuration uses a single unit.
+// formatDuration uses a single unit and no days, because programs parse these values with
+// time.ParseDuration.
 func formatDuration(d time.Duration) string {
 	switch {
 	case d > 0 && d%time.Hour == 0:

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kaasd/internal/bytesize"
+	"kaasd/internal/duration"
 )
 
 // The ranges of a pool's values, in the policy file and in a stored tenant.
@@ -69,7 +70,7 @@ func ParseCount(text string) (int64, error) {
 
 // ParseBurst parses a duration, which needs its unit.
 func ParseBurst(text string) (time.Duration, error) {
-	d, err := time.ParseDuration(strings.Join(strings.Fields(text), ""))
+	d, err := duration.Parse(strings.Join(strings.Fields(text), ""))
 	switch {
 	case err != nil:
 		return 0, errors.New("expected a duration with a unit, such as 500ms, 60s or 5m")

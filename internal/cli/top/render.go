@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"kaasd/internal/cli/output"
+	"kaasd/internal/duration"
 )
 
 // Lines formats the problems and the tables that have rows, within width characters if possible.
@@ -80,7 +81,7 @@ func (v *view) header(width int) string {
 	if s, c := v.last, v.counts; s != nil {
 		parts = []string{ // least important first
 			"kaasd " + output.Printable(s.status.Version),
-			"up " + formatAge(s.quotas.AsOf.Sub(s.status.Started)),
+			"up " + duration.Approx(s.quotas.AsOf.Sub(s.status.Started)),
 			fmt.Sprintf("%s, %d muted", output.Count(c.Connections, "connection", "connections"), c.Muted),
 			fmt.Sprintf("%d of %s throttled", c.Throttled, output.Count(c.Entities, "entity", "entities")),
 		}
@@ -102,17 +103,6 @@ func (v *view) header(width int) string {
 	}
 	left := strings.Join(parts, "  ")
 	return left + strings.Repeat(" ", max(width-utf8.RuneCountInString(left)-len(right), 2)) + right
-}
-
-// formatAge uses the two largest units: 2d4h, 3h12m, 1m5s.
-func formatAge(d time.Duration) string {
-	switch {
-	case d >= 24*time.Hour:
-		return fmt.Sprintf("%dd%dh", d/(24*time.Hour), d/time.Hour%24)
-	case d >= time.Hour:
-		return fmt.Sprintf("%dh%dm", d/time.Hour, d/time.Minute%60)
-	}
-	return d.Truncate(time.Second).String()
 }
 
 func (v *view) footer() string {

@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/output"
+	"kaasd/internal/duration"
 )
 
 // A table lists its columns. Those in optional appear only if a row has a value.
@@ -52,7 +53,7 @@ func (r Row) cells(now time.Time) map[string]string {
 		cells["EXCESS"] = formatRate(r.Quota, r.Excess)
 	}
 	if r.LastThrottledAt != nil {
-		cells["LAST"] = formatAge(max(now.Sub(*r.LastThrottledAt), 0))
+		cells["LAST"] = duration.Approx(max(now.Sub(*r.LastThrottledAt), 0))
 	}
 	if r.Deltas != nil && r.Quota != clientquota.Request.Short { // its count includes the requests of the other rows
 		cells["REQ/S"] = strconv.FormatFloat(round(r.Requests), 'f', -1, 64)
