@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 )
@@ -52,6 +53,8 @@ type app struct {
 	format  string // --output
 	noColor bool
 
+	profile *client.Profile // nil unless one applies to the command
+
 	noted []string // by noteOnce
 }
 
@@ -61,7 +64,8 @@ func newApp(o Options) *app {
 
 func newRoot(a *app) *cobra.Command {
 	root := group(a, "kaasd", "a Kafka-compatible broker with client quotas",
-		newInit(a), newStart(a), newDemo(a), newHealth(a), newReload(a), newQuota(a), newTenant(a), newTopic(a), newGroup(a), newACL(a), newPerf(a),
+		newInit(a), newProfile(a), newStart(a), newDemo(a), newHealth(a), newReload(a), newQuota(a), newTenant(a), newTopic(a),
+		newGroup(a), newACL(a), newPerf(a),
 		newUser(a), newCredentials(a), newStorage(a), newDebug(a), newCluster(a), newWire(a), newConfig(a), newVersion(a), newDocs(a))
 	root.SilenceUsage, root.SilenceErrors = true, true
 	root.SetOut(a.out)
@@ -72,12 +76,13 @@ func newRoot(a *app) *cobra.Command {
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.PersistentFlags().StringVarP(&a.format, "output", "o", "table", "output format: table or json")
 	root.PersistentFlags().BoolVar(&a.noColor, "no-color", false, "disable colored output (same as setting NO_COLOR)")
-	root.PersistentPreRunE = func(*cobra.Command, []string) error {
+	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
 		if a.format != "table" && a.format != "json" {
 			return exit.Usagef("unsupported output format %q (use table or json)", a.format)
 		}
-		return nil
+		return a.applyProfile(c)
 	}
+	walk(root, addProfileFlag)
 	return root
 }
 

@@ -10,13 +10,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"kaasd/internal/admin"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/output"
+	"kaasd/internal/duration"
 )
 
 // defaultStatusLogs is the number of logs in the table without --all or --search.
@@ -66,7 +66,8 @@ func (a *app) clusterStatus(ctx context.Context, o clusterStatusOptions) error {
 		a.note("broker %d has no valid lease in etcd, so its view may be outdated", c.NodeID)
 	}
 	for _, d := range c.Differences {
-		a.note("warning: %s: brokers %v have differed from broker %d for %v (%s)", d.Subject, d.Brokers, c.NodeID, c.AsOf.Sub(d.Since).Round(time.Second), d.Advice)
+		a.note("warning: %s: brokers %v have differed from broker %d for %s (%s)",
+			d.Subject, d.Brokers, c.NodeID, duration.Approx(c.AsOf.Sub(d.Since)), d.Advice)
 	}
 	if a.json() {
 		return a.printJSON(c)
@@ -110,9 +111,9 @@ func clusterBrokerRows(c admin.Cluster) [][]string {
 		if b.Controller {
 			state += ",controller"
 		}
-		uptime := max(c.AsOf.Sub(b.Started), 0).Round(time.Second)
+		uptime := duration.Approx(max(c.AsOf.Sub(b.Started), 0))
 		row := []string{
-			fmt.Sprint(b.ID), state, fmt.Sprint(b.Partitions), fmt.Sprint(b.Shards), uptime.String(), b.Version, strings.Join(b.Listeners, ","),
+			fmt.Sprint(b.ID), state, fmt.Sprint(b.Partitions), fmt.Sprint(b.Shards), uptime, b.Version, strings.Join(b.Listeners, ","),
 		}
 		if hasRacks {
 			row = append(row, cmp.Or(b.Rack, "-"))

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"net"
 
 	"github.com/spf13/cobra"
@@ -16,7 +17,8 @@ import (
 const bootstrapVariable = "KAASD_BOOTSTRAP_SERVER"
 
 func addKafkaFlags(c *cobra.Command, o *client.Options) {
-	addInputFlag(c, &o.Bootstrap, "bootstrap-server", "comma-separated host:port of Kafka brokers (default $"+bootstrapVariable+" or localhost:9092)")
+	addInputFlag(c, &o.Bootstrap, "bootstrap-server", "comma-separated host:port of Kafka brokers (default $"+bootstrapVariable+
+		", the profile's, or localhost:9092)")
 	addInputFlag(c, &o.CommandConfig, "command-config", "Kafka client properties file with SASL and TLS settings")
 	c.Flags().StringVar(&o.SASLUser, "sasl-user", "", "SASL user name; the mechanism is detected")
 	c.Flags().StringVar(&o.SASLPasswordFile, "sasl-password-file", "", "file containing the SASL password")
@@ -28,26 +30,43 @@ func addInputFlag(c *cobra.Command, in *client.Input, name, usage string) {
 	c.Flags().StringVar(&in.Value, name, "", usage)
 }
 
-func (a *app) connect(ctx context.Context, o client.Options, extra ...kgo.Opt) (*client.Cluster, error) {
+// kafkaOptions adds the environment and the profile to the flags.
+func (a *app) kafkaOptions(o client.Options) client.Options {
 	if o.Bootstrap.Value == "" {
 		o.Bootstrap = client.Input{Name: bootstrapVariable, Value: a.variables()[bootstrapVariable]}
 	}
 	o.Warnf = a.note
-	return client.Connect(ctx, o, extra...)
+	o.Profile = a.profile
+	return o
+}
+
+func (a *app) connect(ctx context.Context, o client.Options, extra ...kgo.Opt) (*client.Cluster, error) {
+	cluster, err := client.Connect(ctx, a.kafkaOptions(o), extra...)
+	if err != nil && a.profile != nil && o.Bootstrap.Value == "" {
+		err = fmt.Errorf("profile %s: %w", a.profile.Name, err)
+	}
+	return cluster, err
 }
 
 func addHTTPFlags(c *cobra.Command, o *client.HTTPOptions) {
-	c.Flags().StringVar(&o.URL, "http", "", "URL of the broker's HTTP endpoint (default from http.listen, or http://localhost:9404)")
+	c.Flags().StringVar(&o.URL, "http", "", "URL of the broker's HTTP endpoint (default from the profile or http.listen, or http://localhost:9404)")
 	c.Flags().StringVar(&o.CAFile, "http-ca", "", "file of CA certificates to trust for HTTPS")
 	c.Flags().StringVar(&o.User, "http-user", "", "user name for HTTP basic authentication")
 	c.Flags().StringVar(&o.PasswordFile, "http-password-file", "", "file containing the password for HTTP basic authentication")
 }
 
 func (a *app) httpClient(o client.HTTPOptions) (*client.HTTP, error) {
-	if o.URL == "" {
+	o.Profile = a.profile
+	switch {
+	case o.URL != "":
+	case a.profile == nil || a.variables()[httpVariable] != "":
 		if err := a.useLocalEndpoint(&o); err != nil {
 			return nil, err
 		}
+	case a.profile.HTTPURL == "": // the local endpoint would belong to another broker
+		return nil, exit.Usagef("profile %s has no HTTP endpoint (set --http, or save the profile again with it)", a.profile.Name)
+	default:
+		o.URL = a.profile.HTTPURL
 	}
 	return client.NewHTTP(o)
 }

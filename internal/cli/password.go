@@ -35,9 +35,7 @@ func (f *passwordFlags) read(a *app, user string) (password string, err error) {
 	case f.generate:
 		password = credstore.NewPassword()
 	case f.stdin:
-		if password, err = readPassword(a.in); err != nil {
-			err = exit.Errorf(exit.Input, "stdin: %w", err)
-		}
+		password, err = passwordFromStdin(a.in)
 	case isTerminal(a.in):
 		password, err = a.promptPassword(user)
 	default:
@@ -49,12 +47,15 @@ func (f *passwordFlags) read(a *app, user string) (password string, err error) {
 	return password, validatePassword(password)
 }
 
-func readPassword(r io.Reader) (string, error) {
+func passwordFromStdin(r io.Reader) (password string, err error) {
 	text, err := textfile.ReadAll(r, maxPasswordFile)
-	if err != nil {
-		return "", err
+	if err == nil {
+		password, err = client.ParsePassword(text)
 	}
-	return client.ParsePassword(text)
+	if err != nil {
+		return "", exit.Errorf(exit.Input, "stdin: %w", err)
+	}
+	return password, nil
 }
 
 // validatePassword rejects passwords that clients could not log in with.

@@ -33,6 +33,9 @@ func terminalWidth(stream any) int {
 
 // confirm asks for permission to perform an action such as "remove bob".
 func (a *app) confirm(action string) error {
+	if a.profile != nil {
+		action += " with profile " + a.profile.Name
+	}
 	if !isTerminal(a.in) {
 		return exit.Usagef("stdin is not a terminal: use --yes to %s", action)
 	}
@@ -46,20 +49,26 @@ func (a *app) confirm(action string) error {
 
 // promptPassword asks for a password twice. Stdin must be a terminal.
 func (a *app) promptPassword(user string) (string, error) {
-	var typed [2]string
-	for i, prompt := range []string{"password for " + output.Printable(user) + ": ", "repeat password: "} {
-		fmt.Fprint(a.err, prompt)
-		line, err := readWithoutEcho(a.in.(*os.File))
-		fmt.Fprintln(a.err)
-		if err != nil {
-			return "", fmt.Errorf("read password: %w", err)
-		}
-		typed[i] = string(line)
+	password, err := a.askSecret("password for " + user)
+	if err != nil {
+		return "", err
 	}
-	if typed[0] != typed[1] {
-		return "", exit.Usagef("the passwords do not match")
+	repeated, err := a.askSecret("repeat password")
+	if err == nil && repeated != password {
+		err = exit.Usagef("the passwords do not match")
 	}
-	return typed[0], nil
+	return password, err
+}
+
+// askSecret reads a line without showing it. Stdin must be a terminal.
+func (a *app) askSecret(prompt string) (string, error) {
+	fmt.Fprint(a.err, output.Printable(prompt)+": ")
+	line, err := readWithoutEcho(a.in.(*os.File))
+	fmt.Fprintln(a.err)
+	if err != nil {
+		return "", fmt.Errorf("read password: %w", err)
+	}
+	return string(line), nil
 }
 
 // readWithoutEcho reads a line. If a signal arrives, it turns the echo back on

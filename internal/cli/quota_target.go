@@ -35,7 +35,7 @@ type quotaTarget struct {
 // newQuotaTarget does not fail if the HTTP endpoint is unusable.
 func (a *app) newQuotaTarget(ctx context.Context, cluster *client.Cluster, k client.Kaasd, http client.HTTPOptions) *quotaTarget {
 	t := &quotaTarget{Cluster: cluster, Kaasd: k}
-	h, err := a.endpointOf(t.Kaasd, http)
+	h, err := a.endpointOf(t, http)
 	if err == nil {
 		err = t.attach(ctx, h)
 	}
@@ -52,15 +52,16 @@ func (a *app) warnAll(warnings []string) {
 	}
 }
 
-// endpointOf prefers flags and a local web config to the address that the broker
+// endpointOf prefers flags, the profile and a local web config to the address that the broker
 // reports, which has no scheme and must not receive a password.
-func (a *app) endpointOf(k client.Kaasd, o client.HTTPOptions) (*client.HTTP, error) {
-	if o == (client.HTTPOptions{}) {
-		if k.HTTPAddress == "" {
+func (a *app) endpointOf(t *quotaTarget, o client.HTTPOptions) (*client.HTTP, error) {
+	saved := a.profile != nil && a.profile.HTTPURL != "" && t.Pinned == nil // it belongs to only one of the brokers
+	if o == (client.HTTPOptions{}) && !saved {
+		if t.HTTPAddress == "" {
 			return nil, errors.New("the broker reports no HTTP endpoint (set --http)")
 		}
 		if local, err := a.localConfig(); err != nil || local.HTTP.File == "" {
-			o.URL = "http://" + k.HTTPAddress
+			o.URL = "http://" + t.HTTPAddress
 		}
 	}
 	return a.httpClient(o)

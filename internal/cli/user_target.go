@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/admin"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/profile"
 )
 
 // userTarget selects what a user command manages: a credentials file, or SCRAM users
@@ -33,20 +34,22 @@ func (t *userTarget) bind(c *cobra.Command) {
 }
 
 // usesAPI reports whether a flag selects the Kafka API, and rejects the flags of the other
-// mode. KAASD_BOOTSTRAP_SERVER does not select it, because scripts that set it edit files.
+// mode. Neither KAASD_BOOTSTRAP_SERVER nor a selected profile does, because scripts that
+// run with them edit files.
 func (t *userTarget) usesAPI(c *cobra.Command) (bool, error) {
 	if err := rejectEmpty(c, "bootstrap-server", "command-config"); err != nil {
 		return false, err
 	}
-	if firstChanged(c, "bootstrap-server", "command-config") == "" {
+	hasProfile := c.Flag("profile").Changed && flagValue(c, "profile") != profile.None
+	if firstChanged(c, "bootstrap-server", "command-config") == "" && !hasProfile {
 		if flag := firstChanged(c, "sasl-user", "sasl-password-file", "tls-ca"); flag != "" {
-			return false, exit.Usagef("--%s needs --bootstrap-server or --command-config", flag)
+			return false, exit.Usagef("--%s needs --bootstrap-server, --command-config or --profile", flag)
 		}
 		return false, nil
 	}
 	fileFlags := []string{"file", "tls-cn", "service-account", "http", "http-ca", "http-user", "http-password-file"}
 	if flag := firstChanged(c, fileFlags...); flag != "" {
-		return false, exit.Usagef("--%s applies to a credentials file, but --bootstrap-server and --command-config select the Kafka API", flag)
+		return false, exit.Usagef("--%s applies to a credentials file, but --bootstrap-server, --command-config and --profile select the Kafka API", flag)
 	}
 	for _, k := range baseQuotaKeys {
 		if c.Flags().Changed(k.Short) {

@@ -31,7 +31,7 @@ func TestClusterIntervals(t *testing.T) {
 // The numbers that stand for auto and for an unset interval are not values.
 func TestInvalidClusterIntervals(t *testing.T) {
 	for flag, want := range map[string]string{
-		"--cluster-wal-interval=fast":        `"fast" is not a duration (such as 500ms, 30s or 1h); auto is also accepted`,
+		"--cluster-wal-interval=fast":        `"fast" is not a duration (such as 500ms, 30s, 1h30m, 1d or 2w); auto is also accepted`,
 		"--cluster-wal-interval=-1ns":        `"-1ns" is shorter than 1ms`,
 		"--cluster-checkpoint-interval=0s":   `"0s" is shorter than 100ms`,
 		"--cluster-checkpoint-interval=auto": `"auto" is not a duration`,

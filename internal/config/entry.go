@@ -79,7 +79,7 @@ func normalize(name string) string {
 }
 
 // commandVariables are the KAASD_ variables that are not settings.
-var commandVariables = []string{"KAASD_CONFIG", "KAASD_BOOTSTRAP_SERVER", imageVariable, overridesVariable}
+var commandVariables = []string{"KAASD_CONFIG", "KAASD_BOOTSTRAP_SERVER", "KAASD_PROFILE", imageVariable, overridesVariable}
 
 // serviceLink matches the variables that Kubernetes injects for a Service, such
 // as KAASD_SERVICE_HOST and KAASD_PORT_9092_TCP_ADDR.
@@ -169,7 +169,7 @@ func (m match) resolve(e entry) (entry, error) {
 	if err := checkJoinedLines(e, m.setting.Secret); err != nil {
 		return e, err
 	}
-	if !m.setting.isKafkaNumber() {
+	if m.setting.Type == TypeSize || m.setting.Type == TypeDuration { // these parse their own units
 		return e, nil
 	}
 	// All later checks read Kafka's plain number, including those that guard retention.

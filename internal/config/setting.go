@@ -98,9 +98,6 @@ func (s Setting) Description() string {
 	return s.Help
 }
 
-// isKafkaNumber reports whether the setting holds a plain number, whose unit its key may name.
-func (s Setting) isKafkaNumber() bool { return s.Type == TypeInt || s.Type == TypeMillis }
-
 func (s Setting) help(text string) Setting         { s.Help = text; return s }
 func (s Setting) unset(text string) Setting        { s.whenUnset = text; return s }
 func (s Setting) inKafka() Setting                 { s.kafka = true; return s }

@@ -13,6 +13,8 @@ func TestSizesAndTimesAcceptUnits(t *testing.T) {
 		switch {
 		case s.Type == TypeSize, configunit.IsSize(s.Key):
 			text = "64MiB"
+		case strings.HasSuffix(s.Key, "lock.duration.ms"): // at most an hour
+			text = "0.01d"
 		case s.Type == TypeDuration, s.Type == TypeMillis, configunit.IsTime(s.Key):
 			text = "1d"
 		case s.Type == TypeInt && (strings.Contains(s.Help, " bytes") || strings.Contains(s.Help, " ms")):

@@ -35,8 +35,16 @@ func Command(binary string, args ...string) *exec.Cmd {
 		program, _, _ := strings.Cut(v, "_")
 		return slices.Contains([]string{"KAASD", "KAFKA", "ETCD", "MINIO"}, program)
 	})
+	// A profile that the developer has selected must not redirect a test. Released binaries
+	// reject KAASD_PROFILE, and other programs need their own configuration.
+	if name := filepath.Base(binary); strings.HasPrefix(name, "kaasd") || name == "sh" || name == "bash" {
+		cmd.Env = append(cmd.Env, NoProfiles)
+	}
 	return cmd
 }
+
+// NoProfiles is the variable that hides the user's saved connections from kaasd.
+const NoProfiles = "XDG_CONFIG_HOME=" + os.DevNull
 
 func serverCommand(binary string, args ...string) *exec.Cmd {
 	cmd := Command(binary, args...)

@@ -40,7 +40,7 @@ func newProgram(t *testing.T, r released.Release) *program {
 	}
 	binary, err := os.Executable()
 	noErrors(t, err)
-	return &program{Release: r, t: t, binary: binary, env: []string{runAsKaasd + "=1"}, helps: map[string][]byte{}}
+	return &program{Release: r, t: t, binary: binary, env: []string{runAsKaasd + "=1", harness.NoProfiles}, helps: map[string][]byte{}}
 }
 
 func (p *program) command(args ...string) *exec.Cmd {

@@ -25,6 +25,9 @@ type HTTPOptions struct {
 	Pinned       *x509.Certificate // the only certificate to trust, unless CAFile is set
 	User         string
 	PasswordFile string
+
+	// Profile supplies the CAs and the login that are not set, if URL is its endpoint.
+	Profile *Profile
 }
 
 // HTTP is a client for kaasd's HTTP endpoint. It is safe for concurrent use.
@@ -44,12 +47,22 @@ func NewHTTP(o HTTPOptions) (*HTTP, error) {
 	if err := validateURL(o.URL); err != nil {
 		return nil, err
 	}
-	cas, err := loadCAs(property{"--http-ca", o.CAFile}, property{}, "")
+	ca := property{"--http-ca", o.CAFile}
+	if o.Profile.CoversURL(o.URL) {
+		saved := o.Profile.props
+		if ca.value == "" {
+			ca = saved.get(httpCAKey)
+		}
+		if o.User == "" {
+			o.User, password = saved.get(httpUserKey).value, saved.get(httpPasswordKey).value
+		}
+	}
+	cas, err := loadCAs(ca, property{}, "")
 	if err != nil {
 		return nil, err
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: cas.Pool}
-	if o.CAFile == "" && o.Pinned != nil {
+	if ca.value == "" && o.Pinned != nil {
 		pinCertificate(config, o.Pinned)
 	}
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config}

@@ -79,8 +79,11 @@ var escapeJAAS = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r
 // escapeProperty returns a value in ASCII, because Java reads properties as ISO 8859-1.
 func escapeProperty(value string) string {
 	var b strings.Builder
-	for _, unit := range utf16.Encode([]rune(value)) {
+	units := utf16.Encode([]rune(value))
+	for i, unit := range units {
 		switch {
+		case unit == '\n' && i+1 < len(units) && units[i+1] == ' ': // a continued line loses its leading spaces
+			b.WriteString(`\n`)
 		case unit == '\\':
 			b.WriteString(`\\`)
 		case unit == '\n':

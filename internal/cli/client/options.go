@@ -25,7 +25,11 @@ type Options struct {
 	ClientID         string
 	SASLUser         string
 	SASLPasswordFile string
+	SASLPassword     string // instead of SASLPasswordFile
 	CAFile           string // enables TLS
+
+	// Profile stands in for CommandConfig, unless Bootstrap names another broker.
+	Profile *Profile
 
 	// Warnf reports security properties that have no effect.
 	Warnf func(format string, args ...any)
@@ -48,11 +52,15 @@ var ignoredProperties = []string{
 	"ssl.engine.factory.class", "enable.ssl.certificate.verification",
 }
 
-func (o Options) resolve() (s settings, err error) {
-	props, err := readProperties(o.CommandConfig)
+func (o Options) resolve() (settings, error) {
+	props, err := o.properties()
 	if err != nil {
-		return s, err
+		return settings{}, err
 	}
+	return o.combine(props)
+}
+
+func (o Options) combine(props properties) (s settings, err error) {
 	for _, key := range ignoredProperties {
 		o.warnIgnored(props.get(key), "not supported")
 	}

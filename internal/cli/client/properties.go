@@ -55,19 +55,27 @@ var (
 )
 
 func readProperties(file Input) (properties, error) {
-	props := properties{file.Value, map[string]property{}}
 	if file.Value == "" {
-		return props, nil
+		return properties{byKey: map[string]property{}}, nil
 	}
 	text, err := textfile.Read(file.Value, maxFileSize)
 	if err != nil {
-		return props, exit.Errorf(exit.Input, "%s: %w", file.Name, err)
+		return properties{}, exit.Errorf(exit.Input, "%s: %w", file.Name, err)
 	}
+	return parseProperties(file.Value, text)
+}
+
+// trimProperty is Java's String.trim, which Kafka applies to values. It keeps Unicode spaces.
+func trimProperty(value string) string {
+	return strings.TrimFunc(value, func(r rune) bool { return r <= ' ' })
+}
+
+func parseProperties(path string, text []byte) (properties, error) {
+	props := properties{path, map[string]property{}}
 	entries, err := textfile.ParseProperties(text)
 	for _, e := range entries {
-		// Kafka trims values with String.trim, which keeps Unicode spaces.
-		value := strings.TrimFunc(e.Value, func(r rune) bool { return r <= ' ' })
-		props.byKey[e.Key] = property{fmt.Sprintf("%s:%d: %s", file.Value, e.Line, e.Key), value}
+		value := trimProperty(e.Value)
+		props.byKey[e.Key] = property{fmt.Sprintf("%s:%d: %s", path, e.Line, e.Key), value}
 		if err == nil && embeddedProperty.MatchString(value) {
 			reason := "the value contains other properties (put each on its own line)"
 			if dottedKey.MatchString(e.Key) {
@@ -83,7 +91,7 @@ func readProperties(file Input) (properties, error) {
 			err = mismatch
 		}
 	}
-	return props, exit.Wrap(exit.Input, textfile.WithPath(file.Value, err))
+	return props, exit.Wrap(exit.Input, textfile.WithPath(path, err))
 }
 
 // mayContainSecret reports whether a path or address seems to include other

@@ -41,9 +41,11 @@ func (l login) mechanism(name string) sasl.Mechanism {
 }
 
 // loginFromFlags includes PLAIN only over TLS, because PLAIN sends the password.
-func (o Options) loginFromFlags(encrypted bool) (login, error) {
-	password, err := passwordFromFlags(Input{"--sasl-user", o.SASLUser}, Input{"--sasl-password-file", o.SASLPasswordFile})
-	l := login{mechanisms: []string{mechanismSCRAM512, mechanismSCRAM256}, user: o.SASLUser, password: password}
+func (o Options) loginFromFlags(encrypted bool) (l login, err error) {
+	l = login{mechanisms: []string{mechanismSCRAM512, mechanismSCRAM256}, user: o.SASLUser, password: o.SASLPassword}
+	if l.password == "" {
+		l.password, err = passwordFromFlags(Input{"--sasl-user", o.SASLUser}, Input{"--sasl-password-file", o.SASLPasswordFile})
+	}
 	if encrypted {
 		l.mechanisms = append(l.mechanisms, mechanismPlain)
 	}

@@ -167,15 +167,6 @@ func TestTablesShareTheScreen(t *testing.T) {
 	}
 }
 
-func TestFormatAge(t *testing.T) {
-	tests := map[time.Duration]string{0: "0s", 12*time.Second + 1: "12s", 61 * time.Second: "1m1s", 3*time.Hour + 12*time.Minute + 59*time.Second: "3h12m", 52 * time.Hour: "2d4h"}
-	for d, want := range tests {
-		if got := formatAge(d); got != want {
-			t.Errorf("formatAge(%v) = %s, want %s", d, got, want)
-		}
-	}
-}
-
 func TestNewRowUsesBrokerAverages(t *testing.T) {
 	v := newView()
 	_, s := samples()
