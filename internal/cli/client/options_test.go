@@ -149,6 +149,7 @@ func TestInvalidProperties(t *testing.T) {
 		strings.ReplaceAll(aliceLogin, "\n", `\n`):                 "file:1: security.protocol: the value contains other properties",
 		strings.ReplaceAll("client.id=a\n"+aliceLogin, "\n", " "):  "file:1: client.id: the value contains other properties",
 		strings.ReplaceAll(aliceLogin, "\n", ""):                   "file:1: security.protocol: must be one of",
+		"sasl.jaas.config=M required a=b; security.protocol=SSL;":  "file:1: sasl.jaas.config: the value contains other properties",
 		"secret sasl.mechanism=a sasl.password=b":                  "file:1: the value contains other properties",
 		"bootstrap.servers=a:secret@b:1":                           "file:1: bootstrap.servers: must be",
 		"a=b\nc=\\usecret":                                         `file:2: \u must`,

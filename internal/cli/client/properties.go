@@ -70,13 +70,23 @@ func trimProperty(value string) string {
 	return strings.TrimFunc(value, func(r rune) bool { return r <= ' ' })
 }
 
+// isLoginModule reports whether a property is one complete login module. Its options, such as
+// ssl.truststore.location for a token endpoint, look like other properties.
+func isLoginModule(key, value string) bool {
+	if key != "sasl.jaas.config" || !strings.HasSuffix(value, ";") {
+		return false
+	}
+	modules, err := textfile.ParseJAAS(value)
+	return err == nil && len(modules) == 1
+}
+
 func parseProperties(path string, text []byte) (properties, error) {
 	props := properties{path, map[string]property{}}
 	entries, err := textfile.ParseProperties(text)
 	for _, e := range entries {
 		value := trimProperty(e.Value)
 		props.byKey[e.Key] = property{fmt.Sprintf("%s:%d: %s", path, e.Line, e.Key), value}
-		if err == nil && embeddedProperty.MatchString(value) {
+		if err == nil && embeddedProperty.MatchString(value) && !isLoginModule(e.Key, value) {
 			reason := "the value contains other properties (put each on its own line)"
 			if dottedKey.MatchString(e.Key) {
 				reason = e.Key + ": " + reason
