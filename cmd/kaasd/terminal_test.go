@@ -50,6 +50,7 @@ func spawn(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(pty.Setsize(tty, &pty.Winsize{Rows: 12, Cols: 100}))
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir, cmd.Env = ts.Getenv("WORK"), []string{"KAASD_BOOTSTRAP_SERVER=" + ts.Getenv("KAASD_BOOTSTRAP_SERVER")}
+	cmd.Env = append(cmd.Env, "HOME="+ts.Getenv("HOME"))
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = tty, tty, tty
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	t := &terminal{cmd: cmd, master: master, tty: tty, chunks: make(chan string, 4096)}
