@@ -133,7 +133,8 @@ type Log interface {
 
 	// Watch notifies w of newly committed bytes until stop is called. from is
 	// the high watermark that the caller last saw. If the log has advanced
-	// since, w wakes immediately.
+	// since, w wakes immediately. A Relay also learns of every other change
+	// of the start, last stable offset or high watermark.
 	Watch(w *Waiter, from int64) (stop func())
 
 	// Offsets returns the current offsets and leader epoch.

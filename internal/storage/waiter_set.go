@@ -18,62 +18,84 @@ type WaiterSet struct {
 type registration struct {
 	*Waiter
 	slot int
+	set  atomic.Pointer[WaiterSet] // nil once removed, so that a fetch session retains no deleted log
 }
 
 // Add registers w until remove is called.
 func (s *WaiterSet) Add(w *Waiter) (remove func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := &registration{w, len(s.list)}
+	r := &registration{Waiter: w, slot: len(s.list)}
+	r.set.Store(s)
 	s.list = append(s.list, r)
 	s.n.Add(1)
-	return func() { s.remove(r) }
+	return r.remove
 }
 
-// remove moves the last registration into the slot of r.
-func (s *WaiterSet) remove(r *registration) {
+func (r *registration) remove() {
 	defer fatal.OnPanic()
+	s := r.set.Load()
+	if s == nil {
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if r.set.Load() != nil {
+		s.removeLocked(r)
+	}
+}
+
+// removeLocked moves the last registration into the slot of r.
+func (s *WaiterSet) removeLocked(r *registration) {
 	end := len(s.list) - 1
 	last := s.list[end]
 	s.list[r.slot], last.slot = last, r.slot
 	s.list[end] = nil
 	s.list = s.list[:end]
 	s.n.Add(-1)
+	r.set.Store(nil)
 }
 
-// Grew notifies all waiters of n newly visible bytes. Unless they are stable, read_committed
-// waiters ignore them.
-func (s *WaiterSet) Grew(n int64, stable bool) {
+// each calls notify for every waiting fetch. It removes the relays that have none, so that an
+// abandoned fetch session slows down only one append.
+func (s *WaiterSet) each(notify func(*Waiter)) {
 	if s.n.Load() == 0 {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, w := range s.list {
+	for i := 0; i < len(s.list); {
+		w := s.list[i].target()
+		if w == nil {
+			s.removeLocked(s.list[i])
+			continue
+		}
+		notify(w)
+		i++
+	}
+}
+
+// Grew notifies all waiters of n newly visible bytes. Unless they are stable, read_committed
+// waiters ignore them.
+func (s *WaiterSet) Grew(n int64, stable bool) {
+	s.each(func(w *Waiter) {
 		if stable || !w.Committed {
 			w.Grew(n)
 		}
-	}
+	})
 }
 
 // Wake wakes all waiters.
-func (s *WaiterSet) Wake() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, w := range s.list {
-		w.Wake()
-	}
-}
+func (s *WaiterSet) Wake() { s.each((*Waiter).Wake) }
 
 // WakeCommitted wakes the read_committed waiters.
 func (s *WaiterSet) WakeCommitted() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, w := range s.list {
+	s.each(func(w *Waiter) {
 		if w.Committed {
 			w.Wake()
 		}
-	}
+	})
 }
+
+// Moved tells the relays that an offset has moved. It wakes no fetch.
+func (s *WaiterSet) Moved() { s.each(func(*Waiter) {}) }

@@ -78,6 +78,7 @@ func (l *Log) archiveChanged() {
 		l.damage = nil
 	}
 	l.countUsage()
+	l.waiters.Moved() // retention may have advanced the start
 }
 
 // publish points the root to a manifest that covers the offsets below end.

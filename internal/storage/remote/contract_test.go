@@ -30,13 +30,17 @@ func (s soleOwner) Open(tp kafka.TopicPartition, id kafka.TopicID, c storage.Con
 
 func (s soleOwner) Run(ctx context.Context) (err error) {
 	defer s.expire()
+	running, stop := context.WithCancel(context.WithoutCancel(ctx))
+	done := make(chan error)
+	go func() { done <- s.Store.Run(running) }()
 	<-ctx.Done()
 	for _, p := range s.Partitions() {
 		if s.handOver {
 			err = errors.Join(err, s.Release(context.WithoutCancel(ctx), p))
 		}
 	}
-	return errors.Join(err, s.Store.Run(ctx))
+	stop()
+	return errors.Join(err, <-done)
 }
 
 func TestContract(t *testing.T) {

@@ -67,6 +67,7 @@ func (l *Log) advanceStart(offset int64) {
 	e := l.epochs.Load().TruncateStart(offset)
 	l.epochs.Store(&e)
 	l.epochsDirty = true
+	l.waiters.Moved()
 }
 
 // deleteSegmentsBelow deletes the committed, sealed segments that end at or before

@@ -151,6 +151,7 @@ func (l *Log) startServing() error {
 	}
 	l.offsetsKnown.Store(true)
 	l.serving.Store(true)
+	l.waiters.Moved() // recovery may have found other offsets than the checkpoint has
 	return nil
 }
 
@@ -202,8 +203,9 @@ func (l *Log) Configure(c storage.Config) {
 	if l.state != nil {
 		l.producers.SetHolding(c.Holding)
 	}
-	if c.Flush != storage.FlushAlways && l.serving.Load() {
+	if c.Flush != storage.FlushAlways && l.serving.Load() && l.end.Load() > l.hw.Load() {
 		l.advanceHW(l.end.Load(), l.segments())
+		l.waiters.Wake()
 	}
 }
 

@@ -22,6 +22,7 @@ var contract = map[string]func(*fixture){
 	"OversizedBatch":          testOversizedBatch,
 	"SyncCommits":             testSyncCommits,
 	"Watch":                   testWatch,
+	"Relay":                   testRelay,
 	"Timestamps":              testTimestamps,
 	"SearchesAreCounted":      testSearchesAreCounted,
 	"DeleteRecords":           testDeleteRecords,
@@ -139,6 +140,58 @@ func testWatch(f *fixture) {
 	defer f.log.Watch(deleted, 2)()
 	f.must(f.store.Delete(partition, topicID))
 	<-deleted.C()
+}
+
+// relay signals each change, and passes it to fetch, which may be nil.
+type relay struct {
+	changed chan struct{}
+	fetch   *storage.Waiter
+}
+
+func (r relay) Changed() *storage.Waiter {
+	select {
+	case r.changed <- struct{}{}:
+	default:
+	}
+	return r.fetch
+}
+
+// watchWithRelay returns a channel that is signaled when the log changes.
+func (f *fixture) watchWithRelay(fetch *storage.Waiter) <-chan struct{} {
+	r, w := relay{make(chan struct{}, 1), fetch}, new(storage.Waiter)
+	w.RelayTo(r)
+	f.Cleanup(f.log.Watch(w, f.log.Offsets().HighWatermark))
+	return r.changed
+}
+
+func testRelay(f *fixture) {
+	f.config.SegmentBytes = 100 // one batch each
+	f.log.Configure(f.config)
+	fetch := storage.NewWaiter(1)
+	fetch.Committed = true
+	changed := f.watchWithRelay(fetch)
+	f.send(1, 0, 0, kafka.NoError)
+	<-changed
+	equal(f, "wakeups while a transaction is open", len(fetch.C()), 0)
+	f.mark(storage.Marker{ProducerID: 1, Force: true})
+	<-fetch.C()
+	f.commit(batch("x"))
+
+	changed = f.watchWithRelay(nil)
+	_, err := f.log.DeleteRecords(f.Context(), 1)
+	f.must(err)
+	<-changed
+
+	f.config.RetentionBytes = 0
+	changed = f.watchWithRelay(nil)
+	f.log.Configure(f.config)
+	f.log.Reclaim(f.Context())
+	<-changed
+	equal(f, "retention has moved the start", f.log.Offsets().Start > 1, true)
+
+	changed = f.watchWithRelay(nil)
+	f.must(f.store.Delete(partition, topicID))
+	<-changed
 }
 
 func testTimestamps(f *fixture) {

@@ -49,7 +49,7 @@ type FaultyLog struct {
 	err       error
 	last      chan struct{} // closed when the latest commit ends
 	changed   chan struct{} // closed and replaced when any commit ends
-	waiters   map[*storage.Waiter]struct{}
+	waiters   storage.WaiterSet
 }
 
 var _ storage.Log = (*FaultyLog)(nil)
@@ -59,7 +59,7 @@ func NewFaultyLog(log storage.Log) *FaultyLog {
 	end := log.Offsets().End
 	l := &FaultyLog{
 		Log: log, end: end, committed: end,
-		last: make(chan struct{}), changed: make(chan struct{}), waiters: map[*storage.Waiter]struct{}{},
+		last: make(chan struct{}), changed: make(chan struct{}),
 	}
 	close(l.last)
 	return l
@@ -139,13 +139,11 @@ func (l *FaultyLog) finish(next, size int64, marker bool, err error) {
 			l.held = l.held[1:]
 		}
 	}
-	for w := range l.waiters {
-		if !w.Committed || l.offsets().LastStable >= next {
-			w.Grew(size)
-		}
-		if l.err != nil || w.Committed && marker {
-			w.Wake()
-		}
+	l.waiters.Grew(size, l.offsets().LastStable >= next)
+	if l.err != nil {
+		l.waiters.Wake()
+	} else if marker {
+		l.waiters.WakeCommitted()
 	}
 	close(l.changed)
 	l.changed = make(chan struct{})
@@ -199,15 +197,28 @@ func (l *FaultyLog) offsets() storage.Offsets {
 func (l *FaultyLog) Watch(w *storage.Waiter, from int64) (stop func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.waiters[w] = struct{}{}
+	remove := l.waiters.Add(w)
+	inner := new(storage.Waiter)
+	inner.RelayTo(movedRelay{&l.waiters, storage.NewWaiter(0)})
+	stopInner := l.Log.Watch(inner, from)
 	if l.committed > from || l.err != nil {
 		w.Wake()
 	}
 	return func() {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		delete(l.waiters, w)
+		stopInner()
+		remove()
 	}
+}
+
+// movedRelay reports the changes of the underlying log, such as a new start, but wakes no fetch.
+type movedRelay struct {
+	waiters *storage.WaiterSet
+	unused  *storage.Waiter // keeps the relay registered
+}
+
+func (r movedRelay) Changed() *storage.Waiter {
+	r.waiters.Moved()
+	return r.unused
 }
 
 // Read implements storage.Log.
