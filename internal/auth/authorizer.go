@@ -25,6 +25,10 @@ type Authorizer interface {
 	// AuthorizeByType reports whether the caller may perform op on at least one resource
 	// of type t, existing or not.
 	AuthorizeByType(caller Caller, op kafka.Operation, t kafka.ResourceType) bool
+
+	// Version identifies the rules. A decision that was made after a call remains valid for
+	// as long as later calls return the same number.
+	Version() uint64
 }
 
 // AllowAll is the Authorizer of a broker without authorizer.class.name.
@@ -37,6 +41,9 @@ func (AllowAll) Authorize(Caller, kafka.Operation, kafka.Resource) bool { return
 
 // AuthorizeByType returns true.
 func (AllowAll) AuthorizeByType(Caller, kafka.Operation, kafka.ResourceType) bool { return true }
+
+// Version returns 0.
+func (AllowAll) Version() uint64 { return 0 }
 
 // Metadata is one immutable version of what the Kafka API has stored.
 type Metadata interface {
@@ -51,6 +58,20 @@ type Standard struct {
 	allowIfNoACL bool
 	metadata     func() Metadata
 	file         atomic.Pointer[Index]
+	latest       atomic.Pointer[versioned]
+	versions     atomic.Uint64 // the last number given out
+}
+
+// inputs is everything that can change the decisions of a Standard.
+type inputs struct {
+	acls, file *Index
+	tenants    *stored.Set
+}
+
+// versioned numbers the inputs, so that callers need not retain outdated ones.
+type versioned struct {
+	inputs
+	version uint64
 }
 
 var _ Authorizer = (*Standard)(nil)
@@ -75,6 +96,18 @@ func NewStandard(superUsers string, allowIfNoACL bool, metadata func() Metadata)
 
 // UseFile replaces the ACLs of the credentials file. They form one set with the others.
 func (s *Standard) UseFile(x *Index) { s.file.Store(x) }
+
+// Version implements Authorizer.
+func (s *Standard) Version() uint64 {
+	m := s.metadata()
+	current := inputs{m.ACLIndex(), s.file.Load(), m.Tenants()}
+	latest := s.latest.Load()
+	if latest == nil || latest.inputs != current {
+		latest = &versioned{current, s.versions.Add(1)}
+		s.latest.Store(latest)
+	}
+	return latest.version
+}
 
 // Authorize reports whether the caller may perform op on r.
 func (s *Standard) Authorize(caller Caller, op kafka.Operation, r kafka.Resource) bool {

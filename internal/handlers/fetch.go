@@ -28,22 +28,20 @@ func (h *Handlers) fetch(c *call, req *message.FetchRequest) (*message.FetchResp
 	if err := f.prepare(fetchsession.CountPartitions(req)); err != nil {
 		return nil, err
 	}
-	session, positions, err := h.fetchSessions.Begin(c.owner().User, req, f.byID, c.now)
+	session, positions, err := h.fetchSessions.Begin(c.owner().User, req, f.byID, f.view(), c.now)
 	if err != nil {
 		return f.sessionError(err), nil
 	}
-	if err := f.prepare(len(positions)); err != nil {
+	f.maxBytes = max(0, min(int(req.MaxBytes), c.image.Broker.FetchMaxBytes))
+	if err := f.resolve(positions); err != nil {
 		return nil, err
 	}
-	f.maxBytes = max(0, min(int(req.MaxBytes), c.image.Broker.FetchMaxBytes))
-	f.resolve(positions)
 	resolved := f.allResolved()
 	if resolved {
 		f.session = session
-	} else {
-		h.fetchSessions.Remove(session) // the response has session ID 0
+	} else if err := f.closeSession(session); err != nil {
+		return nil, err
 	}
-	c.releaseSlot() // reads may wait for the disk
 	if err := f.await(req); err != nil {
 		f.release()
 		return nil, err
@@ -63,6 +61,29 @@ func (h *Handlers) fetch(c *call, req *message.FetchRequest) (*message.FetchResp
 	return resp, nil
 }
 
+// view returns what the result of a read depends on, besides the partition's log. It must be
+// taken before the partitions are authorized, so that the next fetch notices a concurrent change.
+func (f *fetchCall) view() fetchsession.View {
+	return fetchsession.View{
+		Rules: f.h.Authorizer.Version(), Caller: f.c.caller(), Namespace: f.c.names.Prefix(),
+		Serving: f.h.Cluster.Serving(), Committed: f.committed,
+	}
+}
+
+// closeSession turns an incremental fetch into a full one. Its response has session ID 0, and
+// so must list the idle partitions too.
+func (f *fetchCall) closeSession(session fetchsession.Fetch) error {
+	if !session.Incremental() {
+		return nil
+	}
+	all := session.All()
+	f.h.fetchSessions.Remove(session)
+	if len(all) <= len(f.partitions) {
+		return nil
+	}
+	return f.resolve(all)
+}
+
 // prepare reserves memory and a CPU slot if the fetch has many partitions.
 func (f *fetchCall) prepare(partitions int) error {
 	return f.c.reserveWithSlot(f.h.fetchSlots, partitions*fetchPartitionBytes, smallFetch)
@@ -78,16 +99,16 @@ func (f *fetchCall) allResolved() bool {
 type fetchCall struct {
 	h         *Handlers
 	c         *call
-	byID      bool // topics are identified by ID
-	committed bool // isolation level read_committed
-	session   *fetchsession.Session
-	maxBytes  int // bytes of records
+	byID      bool               // topics are identified by ID
+	committed bool               // isolation level read_committed
+	session   fetchsession.Fetch // zero for a full fetch
+	maxBytes  int                // bytes of records
 
-	partitions  []fetchPartition
-	found       int  // bytes of records
-	more        bool // a read stopped at a size limit or segment boundary
-	failed      bool // a partition has an error
-	interrupted bool // shutdown or memory pressure ended the wait
+	partitions  []fetchPartition // without the idle ones of a session
+	found       int              // bytes of records
+	more        bool             // a read stopped at a size limit or segment boundary
+	failed      bool             // a partition has an error
+	interrupted bool             // shutdown, memory pressure or another request of the session ended the wait
 
 	miss    storage.Miss      // what to do about records that are only in the object store
 	loading []<-chan struct{} // downloads that the last read is missing
@@ -124,7 +145,11 @@ func (f *fetchCall) sessionError(err error) *message.FetchResponse {
 }
 
 // resolve authorizes and looks up the partitions.
-func (f *fetchCall) resolve(positions []fetchsession.Position) {
+func (f *fetchCall) resolve(positions []fetchsession.Position) error {
+	if err := f.prepare(len(positions)); err != nil {
+		return err
+	}
+	defer f.c.releaseSlot() // reads may wait for the disk
 	f.partitions = make([]fetchPartition, len(positions))
 	for i := range positions {
 		fp := &f.partitions[i]
@@ -137,6 +162,7 @@ func (f *fetchCall) resolve(positions []fetchsession.Position) {
 		}
 		fp.err = err
 	}
+	return nil
 }
 
 // internName replaces the request's copy of the topic name with the metadata's, so that
@@ -253,23 +279,19 @@ func (f *fetchCall) reserveQuota() bool {
 
 // empty returns a response without topics. The session, if any, stays open.
 func (f *fetchCall) empty() *message.FetchResponse {
-	resp := &message.FetchResponse{Responses: []message.FetchResponseTopic{}}
-	if f.session != nil {
-		resp.SessionID = f.session.ID()
-	}
-	return resp
+	return &message.FetchResponse{SessionID: f.session.ID(), Responses: []message.FetchResponseTopic{}}
 }
 
 // response builds the response, which takes ownership of the records.
 func (f *fetchCall) response() *message.FetchResponse {
 	resp := f.empty()
-	if f.session != nil {
-		defer f.h.fetchSessions.Finish(f.session, len(f.partitions), f.result)
+	if f.session.Incremental() {
+		defer f.session.Finish(f.result)
 	}
 	all := make([]message.FetchResponsePartition, 0, len(f.partitions))
 	for i := range f.partitions {
 		fp := &f.partitions[i]
-		if f.session != nil && !fp.changed() {
+		if f.session.Incremental() && !fp.changed() {
 			continue
 		}
 		if fp.records != nil {
@@ -294,18 +316,33 @@ func (fp *fetchPartition) changed() bool {
 		fp.offsets.highWatermark != fp.HighWatermark || fp.offsets.start != fp.LogStart
 }
 
-// result returns the position of partition i, updated with the last read.
-func (f *fetchCall) result(i int) fetchsession.Position {
+// result returns the outcome of the last read of partition i.
+func (f *fetchCall) result(i int) fetchsession.Result {
 	fp := &f.partitions[i]
-	p := fp.Position
-	p.HighWatermark, p.LogStart, p.HadRecords = fp.offsets.highWatermark, fp.offsets.start, fp.records != nil
-	return p
+	r := fetchsession.Result{Position: fp.Position, HadRecords: fp.records != nil}
+	r.HighWatermark, r.LogStart = fp.offsets.highWatermark, fp.offsets.start
+	if f.isIdle(fp) {
+		r.Idle = fp.log
+	}
+	return r
+}
+
+// isIdle reports whether further reads of a partition return nothing until its log changes.
+func (f *fetchCall) isIdle(fp *fetchPartition) bool {
+	if _, derived := fp.log.(offsetsPartition); derived {
+		return false // a reload of the coordinator replaces it without notice
+	}
+	end := fp.offsets.highWatermark
+	if f.committed {
+		end = fp.offsets.lastStable
+	}
+	return fp.err == nil && fp.records == nil && fp.Offset >= end
 }
 
 func (f *fetchCall) results() []fetchsession.Position {
 	positions := make([]fetchsession.Position, len(f.partitions))
 	for i := range positions {
-		positions[i] = f.result(i)
+		positions[i] = f.result(i).Position
 	}
 	return positions
 }

@@ -3,6 +3,7 @@ package handlers
 import (
 	"time"
 
+	"kaasd/internal/kafka"
 	"kaasd/internal/quota/bucket"
 )
 
@@ -30,9 +31,34 @@ func (c *call) skipTopicsInDebt(n int, at func(i int) (topic string, skipped *bo
 }
 
 func (f *fetchCall) skipTopicsInDebt() (shortest bucket.Throttle, all bool) {
-	return f.c.skipTopicsInDebt(len(f.partitions), func(i int) (string, *bool) {
+	shortest, all = f.c.skipTopicsInDebt(len(f.partitions), func(i int) (string, *bool) {
 		return f.partitions[i].name, &f.partitions[i].skipped
 	})
+	noneReadable := all || len(f.partitions) == 0
+	if !noneReadable || !f.session.Incremental() || !f.c.quotas().HasFetchTopicLimits() {
+		return shortest, all
+	}
+	if t := f.sessionThrottle(); t.Muted() {
+		return t, true
+	}
+	return shortest, false
+}
+
+// sessionThrottle returns the shortest throttle among the topics of the session, including those
+// that are idle. It stops at the first topic that is not in debt.
+func (f *fetchCall) sessionThrottle() (shortest bucket.Throttle) {
+	quotas, topics := f.c.quotas(), f.c.topics()
+	f.session.EachTopic(func(name string, id kafka.TopicID) bool {
+		if topic, ok := topics.TopicByID(id); ok && f.byID {
+			name = topic.Name
+		}
+		t := quotas.TopicThrottle(name, f.c.fetchTime)
+		if !t.Muted() || !shortest.Muted() || t.Millis() < shortest.Millis() {
+			shortest = t
+		}
+		return t.Muted()
+	})
+	return shortest
 }
 
 // wakeAt returns the deadline, or the end of a topic's throttle if that is earlier.

@@ -22,7 +22,8 @@ func (f *fetchCall) await(req *message.FetchRequest) error {
 		if allSkipped || f.miss == storage.MissSkip {
 			return nil // the client is throttled
 		}
-		if f.found >= minBytes || f.more || f.failed || f.interrupted || len(f.partitions) == 0 || !f.c.fetchTime.Before(deadline) {
+		noPartitions := len(f.partitions) == 0 && !f.session.Incremental()
+		if f.found >= minBytes || f.more || f.failed || f.interrupted || noPartitions || !f.c.fetchTime.Before(deadline) {
 			return nil
 		}
 		req.Topics, req.ForgottenTopicsData = nil, nil // already resolved; free the memory
@@ -30,7 +31,30 @@ func (f *fetchCall) await(req *message.FetchRequest) error {
 		if err := f.park(minBytes-f.found, f.c.wakeAt(deadline, throttle)); err != nil {
 			return err
 		}
+		if err := f.addChanged(); err != nil {
+			return err
+		}
 	}
+}
+
+// addChanged adds the idle partitions of the session that have changed during the wait.
+func (f *fetchCall) addChanged() error {
+	if !f.session.Incremental() {
+		return nil
+	}
+	positions, current := f.session.Changed()
+	f.interrupted = f.interrupted || !current
+	if positions == nil {
+		return nil
+	}
+	if err := f.resolve(positions); err != nil {
+		return err
+	}
+	for i := range f.partitions {
+		fp := &f.partitions[i]
+		fp.err = f.readError(fp.err) // it existed when the request arrived
+	}
+	return nil
 }
 
 // onMiss returns how a fetch treats records that are not cached. A client in debt would
@@ -68,6 +92,10 @@ func (f *fetchCall) park(missing int, deadline time.Time) error {
 	w.Committed = f.committed
 	for i := range f.partitions {
 		defer f.partitions[i].log.Watch(w, f.partitions[i].offsets.highWatermark)()
+	}
+	if f.session.Incremental() {
+		f.session.Watch(w)
+		defer f.session.Unwatch(w)
 	}
 	if len(f.loading) > 0 {
 		defer wakeWhenLoaded(w, f.loading)()

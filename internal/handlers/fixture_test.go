@@ -316,6 +316,8 @@ func (list allowList) AuthorizeByType(_ auth.Caller, op kafka.Operation, t kafka
 	return false
 }
 
+func (allowList) Version() uint64 { return 0 }
+
 func ptr[T any](v T) *T { return &v }
 
 func deref(s *string) string {

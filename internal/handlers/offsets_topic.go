@@ -48,6 +48,7 @@ func (h *Handlers) warnAboutStoredOffsetsTopic() {
 type readable interface {
 	Read(ctx context.Context, leaderEpoch int32, r storage.Read) (storage.Slice, error)
 	Watch(w *storage.Waiter, from int64) (stop func())
+	Offsets() storage.Offsets
 	CountSent(bytes int)
 	ListOffset(ctx context.Context, leaderEpoch int32, timestamp int64, readCommitted bool) (storage.TimeOffset, error)
 	EpochEnd(leaderEpoch, requested int32) (epoch int32, end int64, err error)

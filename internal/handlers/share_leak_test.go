@@ -13,10 +13,11 @@ import (
 	"kaasd/internal/storage"
 )
 
-// trackedStore counts the watches and record ranges that are open.
+// trackedStore counts the watches and record ranges that are open, and all reads.
 type trackedStore struct {
 	storage.Store
 	opened, closed int
+	reads          int
 }
 
 type trackedLog struct {
@@ -41,6 +42,7 @@ func (l trackedLog) Watch(w *storage.Waiter, from int64) func() {
 }
 
 func (l trackedLog) Read(ctx context.Context, r storage.Read) (storage.Slice, error) {
+	l.store.reads++
 	slice, err := l.Log.Read(ctx, r)
 	if slice.Records != nil {
 		l.store.opened++

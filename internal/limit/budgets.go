@@ -9,7 +9,7 @@ const (
 
 // Estimated sizes that convert a budget to a number of entries.
 const (
-	FetchSessionPartitionBytes = 192  // one partition of a fetch session
+	FetchSessionPartitionBytes = 224  // one partition of a fetch session
 	ClientUsageBytes           = 3072 // the usage record and peak rates of one client
 	QuotaClientBytes           = 1024 // the token buckets of one client under a default quota
 	QuotaShareBytes            = 1024 // an active bucket, its report and a ledger entry under quota.scope=cluster
@@ -75,7 +75,7 @@ func NewBudgets(memoryLimit int64) Budgets {
 	}{
 		{&b.Requests, 64 * mib},
 		{&b.Decompression, fraction(16, mib, 128*mib, 128*mib)},
-		{&b.FetchSessions, 256 << 10 * FetchSessionPartitionBytes},
+		{&b.FetchSessions, 48 * mib},
 		{&b.GroupMembers, fraction(16, 16*mib, gib, 64*mib)},
 		{&b.GroupOffsets, fraction(8, 16*mib, gib, 128*mib)},
 		{&b.GroupConfigs, 4 * mib},

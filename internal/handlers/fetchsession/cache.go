@@ -1,12 +1,3 @@
-// Package fetchsession implements incremental fetch sessions (KIP-227).
-//
-// A session remembers the partitions that a consumer reads, so that requests and
-// responses list only those that changed. It is not tied to a connection. The
-// session epoch of a request selects the mode:
-//
-//	-1  full fetch; closes the given session
-//	 0  full fetch; closes the given session and may create a new one
-//	 n  incremental fetch; n counts from 1 and wraps around to 1
 package fetchsession
 
 import (
@@ -38,8 +29,9 @@ const (
 type Cache struct {
 	tenants *tenant.Ledger
 
-	mu       sync.Mutex
-	sessions map[int32]*Session
+	mu       sync.Mutex // held only briefly: never while a session's partitions are visited
+	sessions map[int32]*session
+	removed  []*session // to be closed by unlock
 }
 
 // NewCache returns a cache whose sessions use about memory bytes at most. tenants may be nil.
@@ -49,7 +41,7 @@ func NewCache(tenants *tenant.Ledger, memory int64) *Cache {
 	}
 	tenants.SetBudget(tenant.FetchSessions, tenant.Budget{Size: maxSessions})
 	tenants.SetBudget(tenant.FetchSessionBytes, tenant.Budget{Size: memory})
-	return &Cache{tenants: tenants, sessions: map[int32]*Session{}}
+	return &Cache{tenants: tenants, sessions: map[int32]*session{}}
 }
 
 // Size returns the number of sessions and their total number of partitions.
@@ -59,46 +51,74 @@ func (c *Cache) Size() (sessions, partitions int) {
 	return len(c.sessions), int(c.tenants.Total(tenant.FetchSessionBytes) / limit.FetchSessionPartitionBytes)
 }
 
-// Begin applies req to its session and returns the partitions to read. They are
-// a copy, because the session may change while the fetch waits. The session is
-// nil for a full fetch. byID says whether req identifies topics by ID. The
-// sessions of other users do not exist for the caller, because they list their topics.
-func (c *Cache) Begin(user string, req *message.FetchRequest, byID bool, now time.Time) (*Session, []Position, error) {
+// Begin applies req to its session and returns the partitions to read, in order. They are a
+// copy, because the session may change while the fetch waits. The Fetch is zero for a full
+// fetch. byID says whether req identifies topics by ID. The sessions of other users do not
+// exist for the caller, because they list their topics.
+func (c *Cache) Begin(user string, req *message.FetchRequest, byID bool, view View, now time.Time) (Fetch, []Position, error) {
 	requested := positionsOf(req)
+	if req.SessionEpoch == FinalEpoch || req.SessionEpoch == InitialEpoch {
+		if req.SessionID != 0 {
+			c.remove(c.find(user, req.SessionID))
+		}
+		return Fetch{}, requested, nil
+	}
+	s, err := c.advance(user, req, byID, now)
+	if err != nil {
+		return Fetch{}, nil, err
+	}
+	f, positions, size := s.begin(requested, req.ForgottenTopicsData, view)
+	switch {
+	case f == Fetch{}: // closed by a concurrent request
+		return Fetch{}, nil, errNotFound(s.id)
+	case size.after != size.before && !c.resize(s, size.after-size.before, now):
+		c.remove(s)
+		return Fetch{}, nil, kafka.Errorf(kafka.FetchSessionIDNotFound,
+			"fetch session %d was evicted: its %d partitions do not fit in the cache", s.id, size.after)
+	case size.after == 0:
+		c.remove(s)
+		return Fetch{}, nil, nil
+	}
+	return f, positions, nil
+}
+
+func errNotFound(id int32) error {
+	return kafka.Errorf(kafka.FetchSessionIDNotFound, "fetch session %d does not exist", id)
+}
+
+// find returns a session of user, or nil.
+func (c *Cache) find(user string, id int32) *session {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s := c.sessions[id]; s != nil && s.user == user {
+		return s
+	}
+	return nil
+}
+
+// advance validates an incremental request and moves its session to the next epoch.
+func (c *Cache) advance(user string, req *message.FetchRequest, byID bool, now time.Time) (*session, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.sessions[req.SessionID]
-	if s != nil && s.user != user {
-		s = nil
-	}
 	switch {
-	case req.SessionEpoch == FinalEpoch || req.SessionEpoch == InitialEpoch:
-		c.remove(s)
-		return nil, requested, nil
-	case s == nil:
-		return nil, nil, kafka.Errorf(kafka.FetchSessionIDNotFound, "fetch session %d does not exist", req.SessionID)
+	case s == nil || s.user != user:
+		return nil, errNotFound(req.SessionID)
 	case s.epoch != req.SessionEpoch:
-		return nil, nil, kafka.Errorf(kafka.InvalidFetchSessionEpoch, "fetch session %d expects epoch %d, not %d", s.id, s.epoch, req.SessionEpoch)
+		return nil, kafka.Errorf(kafka.InvalidFetchSessionEpoch, "fetch session %d expects epoch %d, not %d", s.id, s.epoch, req.SessionEpoch)
 	case s.byID != byID:
-		return nil, nil, kafka.Errorf(kafka.FetchSessionTopicIDError, "fetch session %d cannot switch between topic names and IDs", s.id)
+		return nil, kafka.Errorf(kafka.FetchSessionTopicIDError, "fetch session %d cannot switch between topic names and IDs", s.id)
 	}
 	s.lastUsed = now
-	growth := s.put(requested)
-	growth -= s.forget(req.ForgottenTopicsData)
-	switch {
-	case growth != 0 && !c.reserve(s, tenant.FetchSessionBytes, growth*limit.FetchSessionPartitionBytes, now):
-		c.remove(s)
-		return nil, nil, kafka.Errorf(kafka.FetchSessionIDNotFound, "fetch session %d was evicted: its %d partitions do not fit in the cache", s.id, len(s.order))
-	case len(s.order) == 0:
-		c.remove(s)
-		return nil, nil, nil
-	}
 	s.epoch = nextEpoch(s.epoch)
-	positions := make([]Position, len(s.order))
-	for i, p := range s.order {
-		positions[i] = *p
+	return s, nil
+}
+
+func nextEpoch(epoch int32) int32 {
+	if epoch == math.MaxInt32 {
+		return 1
 	}
-	return s, positions, nil
+	return epoch + 1
 }
 
 // Create starts a session from the results of a full fetch and returns its ID.
@@ -107,22 +127,36 @@ func (c *Cache) Create(client tenant.Owner, positions []Position, byID bool, now
 	if len(positions) == 0 {
 		return 0
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	s := &Session{id: c.unusedID(), user: client.User, epoch: 1, byID: byID, lastUsed: now, holding: c.tenants.Open(client)}
-	bytes := len(positions) * limit.FetchSessionPartitionBytes
-	if !c.reserve(s, tenant.FetchSessions, 1, now) || !c.reserve(s, tenant.FetchSessionBytes, bytes, now) {
+	s := &session{user: client.User, epoch: 1, byID: byID, lastUsed: now, holding: c.tenants.Open(client)}
+	if !c.admit(s, len(positions), now) {
 		s.holding.Close()
 		return 0
 	}
-	s.byKey = make(map[Key]*Position, len(positions))
-	s.put(positions)
-	c.sessions[s.id] = s
+	s.begin(positions, nil, View{})
 	return s.id
 }
 
+// admit adds a session of n partitions to the cache, if it fits.
+func (c *Cache) admit(s *session, n int, now time.Time) bool {
+	c.mu.Lock()
+	defer c.unlock()
+	if !c.reserve(s, tenant.FetchSessions, 1, now) || !c.reserve(s, tenant.FetchSessionBytes, n*limit.FetchSessionPartitionBytes, now) {
+		return false
+	}
+	s.id = c.unusedID()
+	c.sessions[s.id] = s
+	return true
+}
+
+// resize charges s for n more partitions, and reports whether they fit.
+func (c *Cache) resize(s *session, n int, now time.Time) bool {
+	c.mu.Lock()
+	defer c.unlock()
+	return c.sessions[s.id] == s && c.reserve(s, tenant.FetchSessionBytes, n*limit.FetchSessionPartitionBytes, now)
+}
+
 // reserve changes what s holds by n. It evicts idle sessions if necessary.
-func (c *Cache) reserve(s *Session, r tenant.Resource, n int, now time.Time) bool {
+func (c *Cache) reserve(s *session, r tenant.Resource, n int, now time.Time) bool {
 	rejection := s.holding.TryReserve(r, int64(n))
 	for rejection.Enforced() && c.evictIdle(now) {
 		rejection = s.holding.TryReserve(r, int64(n))
@@ -130,46 +164,40 @@ func (c *Cache) reserve(s *Session, r tenant.Resource, n int, now time.Time) boo
 	return rejection.Report() == nil
 }
 
-// Finish records the n results of an incremental fetch. Partitions that returned
-// records move to the end of the session, so that none starves.
-func (c *Cache) Finish(s *Session, n int, result func(i int) Position) {
+// Remove closes the session of f, if it has one.
+func (c *Cache) Remove(f Fetch) { c.remove(f.session) }
+
+func (c *Cache) remove(s *session) {
+	if s == nil {
+		return
+	}
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	withRecords := 0
-	for i := range n {
-		r := result(i)
-		p := s.byKey[r.Key]
-		if p == nil { // removed by a concurrent request
-			continue
-		}
-		p.HighWatermark, p.LogStart, p.HadRecords = r.HighWatermark, r.LogStart, r.HadRecords
-		if p.HadRecords {
-			withRecords++
-		}
-	}
-	if withRecords > 0 && withRecords < len(s.order) {
-		s.rotate()
-	}
+	defer c.unlock()
+	c.removeLocked(s)
 }
 
-// Remove closes a session. It does nothing if s is nil or already closed.
-func (c *Cache) Remove(s *Session) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.remove(s)
-}
-
-func (c *Cache) remove(s *Session) {
-	if s != nil && c.sessions[s.id] == s {
+func (c *Cache) removeLocked(s *session) {
+	if c.sessions[s.id] == s {
 		delete(c.sessions, s.id)
 		s.holding.Close()
+		c.removed = append(c.removed, s)
+	}
+}
+
+// unlock releases mu and then closes the removed sessions, which visits all their partitions.
+func (c *Cache) unlock() {
+	removed := c.removed
+	c.removed = nil
+	c.mu.Unlock()
+	for _, s := range removed {
+		s.close()
 	}
 }
 
 // evictIdle removes the least recently used session if it has been idle for
 // evictionAge, and reports whether it did.
 func (c *Cache) evictIdle(now time.Time) bool {
-	var oldest *Session
+	var oldest *session
 	for _, s := range c.sessions {
 		if oldest == nil || s.lastUsed.Before(oldest.lastUsed) {
 			oldest = s
@@ -178,7 +206,7 @@ func (c *Cache) evictIdle(now time.Time) bool {
 	if oldest == nil || now.Sub(oldest.lastUsed) < evictionAge {
 		return false
 	}
-	c.remove(oldest)
+	c.removeLocked(oldest)
 	return true
 }
 

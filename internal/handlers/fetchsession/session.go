@@ -1,147 +1,175 @@
 package fetchsession
 
 import (
-	"math"
+	"cmp"
 	"slices"
+	"sync"
 	"time"
 
+	"kaasd/internal/auth"
 	"kaasd/internal/codec/message"
-	"kaasd/internal/kafka"
+	"kaasd/internal/storage"
 	"kaasd/internal/tenant"
 )
 
-// Session is the fetch state of one consumer. Cache.mu guards all fields but id.
-type Session struct {
-	id       int32
-	user     string
+// View is everything besides its log that decides what a fetch gets from a partition.
+type View struct {
+	Rules     uint64 // auth.Authorizer.Version
+	Caller    auth.Caller
+	Namespace string // its prefix
+	Serving   bool   // the broker is in contact with its cluster
+	Committed bool   // isolation level read_committed
+}
+
+// session is the fetch state of one consumer.
+type session struct {
+	id   int32
+	user string
+	byID bool // topics are identified by ID
+
+	// Guarded by Cache.mu.
 	epoch    int32 // expected in the next request
-	byID     bool  // topics are identified by ID
 	lastUsed time.Time
 	holding  *tenant.Holding
-	order    []*Position // read order
-	byKey    map[Key]*Position
+
+	inbox inbox
+
+	mu       sync.Mutex
+	closed   bool
+	request  uint64 // the number of the latest request; only that one may change the session
+	view     View   // under which the idle partitions were read
+	entries  entries
+	active   []*entry // by rank; the latest request's partitions correspond to these
+	lastRank uint64
 }
 
-// Key identifies a partition by topic name or by topic ID, as the request does.
-type Key struct {
-	Topic   string
-	TopicID kafka.TopicID
-	Index   int32
+// entry is one partition of a session. limit.FetchSessionPartitionBytes covers it, its
+// registration with the log, and its places in the session's lists.
+type entry struct {
+	Position
+	rank      uint64 // partitions are read in ascending order
+	inbox     *inbox
+	waiter    storage.Waiter // relays to the entry
+	unwatch   func()         // nil unless the partition is idle
+	changed   bool           // in the inbox; guarded by inbox.mu while the partition is idle
+	forgotten bool
 }
 
-// Position is a consumer's state in one partition.
-type Position struct {
-	Key
+// resizing is the number of partitions in a session before and after a request.
+type resizing struct{ before, after int }
 
-	// From the last request that listed the partition.
-	LeaderEpoch int32
-	Offset      int64
-	MaxBytes    int32
-
-	// From the last response. The offsets are -1 before the first one.
-	HighWatermark, LogStart int64
-	HadRecords              bool
-
-	forgotten bool // marked for removal from Session.order
-}
-
-// ID returns the session ID.
-func (s *Session) ID() int32 { return s.id }
-
-func nextEpoch(epoch int32) int32 {
-	if epoch == math.MaxInt32 {
-		return 1
+// begin applies a request and returns the active partitions. The Fetch is zero if s is closed.
+func (s *session) begin(requested []Position, forgotten []message.FetchForgottenTopic, view View) (Fetch, []Position, resizing) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return Fetch{}, nil, resizing{}
 	}
-	return epoch + 1
+	s.request++
+	s.inbox.interrupt()
+	before := len(s.entries)
+	s.put(requested)
+	s.forget(forgotten)
+	if view != s.view {
+		s.view = view
+		s.activate(s.entries...)
+	}
+	s.activate(s.inbox.take()...)
+	return Fetch{s, s.request}, s.positions(), resizing{before, len(s.entries)}
 }
 
-// put adds or updates partitions.
-func (s *Session) put(positions []Position) (added int) {
-	for _, p := range positions {
-		if known := s.byKey[p.Key]; known != nil {
-			known.LeaderEpoch, known.Offset, known.MaxBytes = p.LeaderEpoch, p.Offset, p.MaxBytes
+// put adds or updates distinct partitions, and makes them active.
+func (s *session) put(positions []Position) {
+	var added []*entry
+	for i := range positions {
+		p := &positions[i]
+		if at, found := s.entries.search(&p.Key); found {
+			e := s.entries[at]
+			e.LeaderEpoch, e.Offset, e.MaxBytes = p.LeaderEpoch, p.Offset, p.MaxBytes
+			s.activate(e)
 			continue
 		}
-		stored := p
-		s.byKey[p.Key] = &stored
-		s.order = append(s.order, &stored)
-		added++
+		e := &entry{Position: *p, inbox: &s.inbox}
+		e.waiter.RelayTo(e)
+		s.moveLast(e)
+		added = append(added, e)
 	}
-	return added
+	s.active = append(s.active, added...)
+	s.entries = s.entries.insert(added)
 }
 
 // forget removes the partitions in a request's ForgottenTopicsData.
-func (s *Session) forget(topics []message.FetchForgottenTopic) (removed int) {
+func (s *session) forget(topics []message.FetchForgottenTopic) {
+	var removed []int
 	for _, t := range topics {
 		for _, index := range t.Partitions {
-			key := Key{Topic: t.Topic, TopicID: t.TopicID, Index: index}
-			if p := s.byKey[key]; p != nil {
-				p.forgotten = true
-				delete(s.byKey, key)
-				removed++
+			at, found := s.entries.search(&Key{Topic: t.Topic, TopicID: t.TopicID, Index: index})
+			if found && !s.entries[at].forgotten {
+				s.entries[at].forgotten = true
+				s.entries[at].stopWatching()
+				removed = append(removed, at)
 			}
 		}
 	}
-	if removed > 0 {
-		s.order = slices.DeleteFunc(s.order, func(p *Position) bool { return p.forgotten })
+	if len(removed) == 0 {
+		return
 	}
-	return removed
+	s.entries = shrink(s.entries.remove(removed))
+	s.active = shrink(slices.DeleteFunc(s.active, func(e *entry) bool { return e.forgotten }))
 }
 
-// rotate moves the partitions that returned records to the end, in stable order.
-func (s *Session) rotate() {
-	order := make([]*Position, 0, len(s.order))
-	for _, hadRecords := range []bool{false, true} {
-		for _, p := range s.order {
-			if p.HadRecords == hadRecords {
-				order = append(order, p)
-			}
+// activate makes idle partitions active. It leaves the order to positions.
+func (s *session) activate(list ...*entry) {
+	for _, e := range list {
+		if e.stopWatching() {
+			s.active = append(s.active, e)
 		}
 	}
-	s.order = order
 }
 
-// CountPartitions returns the number of partitions in req, including duplicates.
-func CountPartitions(req *message.FetchRequest) int {
-	n := 0
-	for i := range req.Topics {
-		n += len(req.Topics[i].Partitions)
+// stopWatching reports whether e was idle.
+func (e *entry) stopWatching() bool {
+	if e.unwatch == nil {
+		return false
 	}
-	return n
+	e.unwatch()
+	e.unwatch = nil
+	e.changed = false
+	return true
 }
 
-// positionsOf returns the distinct partitions of req, in request order.
-func positionsOf(req *message.FetchRequest) []Position {
-	positions := make([]Position, 0, CountPartitions(req))
-	for i := range req.Topics {
-		t := &req.Topics[i]
-		for j := range t.Partitions {
-			p := &t.Partitions[j]
-			positions = append(positions, Position{
-				Key:         Key{Topic: t.Topic, TopicID: t.TopicID, Index: p.Partition},
-				LeaderEpoch: p.CurrentLeaderEpoch, Offset: p.FetchOffset, MaxBytes: p.PartitionMaxBytes,
-				HighWatermark: -1, LogStart: -1,
-			})
-		}
+// watch makes e idle. If the log has changed since it was read, e goes straight to the inbox.
+func (e *entry) watch(log Log) {
+	e.unwatch = log.Watch(&e.waiter, e.HighWatermark)
+	if log.Offsets().Start != e.LogStart {
+		e.waiter.Wake()
 	}
-	return deduplicate(positions)
 }
 
-// deduplicate keeps each partition at the place of its first entry, with the
-// values of its last entry, as Kafka does.
-func deduplicate(positions []Position) []Position {
-	if len(positions) <= 1 {
-		return positions
+func (s *session) moveLast(e *entry) {
+	s.lastRank++
+	e.rank = s.lastRank
+}
+
+// positions sorts the active partitions and returns a copy.
+func (s *session) positions() []Position {
+	slices.SortFunc(s.active, func(a, b *entry) int { return cmp.Compare(a.rank, b.rank) })
+	positions := make([]Position, len(s.active))
+	for i, e := range s.active {
+		positions[i] = e.Position
 	}
-	first := make(map[Key]int, len(positions))
-	kept := positions[:0]
-	for _, p := range positions {
-		if i, seen := first[p.Key]; seen {
-			kept[i] = p
-			continue
-		}
-		first[p.Key] = len(kept)
-		kept = append(kept, p)
+	return positions
+}
+
+// close stops watching the logs. A waiting fetch responds, because it would miss their records.
+func (s *session) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range s.entries {
+		e.stopWatching()
 	}
-	return kept
+	s.closed = true
+	s.request++
+	s.entries, s.active = nil, nil
+	s.inbox.interrupt()
 }
