@@ -3,6 +3,7 @@ package cli
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -32,6 +33,9 @@ var commandsOfATeam = []string{
 	"! acl remove --user audit --yes", "acl list", "topic list", "group describe",
 }
 
+// ownerOfAPrivateTopic matches what a namespace does not report, because it would be the tenant.
+var ownerOfAPrivateTopic = regexp.MustCompile(`, owned by user admin|("owner":)(null|\{"type":"user","name":"admin"\})`)
+
 // transcript runs commandsOfATeam and returns their output. The commands for ACLs run as admin.
 func (b sharedBroker) transcript(admin sharedBroker) (lines []string) {
 	b.t.Helper()
@@ -45,6 +49,7 @@ func (b sharedBroker) transcript(admin sharedBroker) (lines []string) {
 		if (code != exit.OK) != fails {
 			b.t.Errorf("%s: got exit %d: %s", line, code, output)
 		}
+		output = ownerOfAPrivateTopic.ReplaceAllString(output, "$1")
 		lines = append(lines, line)
 		lines = append(lines, strings.Split(strings.ReplaceAll(output, b.address, "BROKER"), "\n")...)
 	}
@@ -111,7 +116,7 @@ func TestOperatorSeesFullNamesWithTheirTenant(t *testing.T) {
 
 	b.want("topic list", `REPLICAS +TENANT\nb-orders .* bank\npublic .* -\nshop\.orders .* shop\n`)
 	b.want("topic list -o json", `"name":"public"[^}]*"replication_factor":1}`, `"name":"shop.orders"[^}]*"tenant":"shop"}`)
-	b.want("topic describe shop.orders", `^topic shop\.orders of tenant shop\n`)
+	b.want("topic describe shop.orders", `^topic shop\.orders: .*, owned by tenant shop\n`)
 	b.want("topic describe shop.orders -o json", `"tenant":"shop"`)
 	b.wantWithout("topic describe public -o json", "tenant")
 	b.want("group list", `STATE +TENANT\noutside .* -\nshop\.billing .* shop\n`)

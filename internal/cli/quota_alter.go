@@ -184,7 +184,25 @@ func (q *quotaAlter) apply(ctx context.Context, t *quotaTarget, alt clientquota.
 		q.print(outcome, alt.SetKeys(), base)
 	}
 	q.noteEffects(ctx, t, quotas, []clientquota.Alteration{alt})
+	q.noteRemoved(ctx, t, alt, after)
 	return err
+}
+
+// noteRemoved names the quotas that take over from removed limits.
+func (q *quotaAlter) noteRemoved(ctx context.Context, t *quotaTarget, alt clientquota.Alteration, after clientquota.Values) {
+	var removed []clientquota.Key
+	for _, c := range alt.Changes {
+		if key, known := clientquota.Lookup(c.Key); known && after.Get(c.Key) == nil {
+			removed = append(removed, key)
+		}
+	}
+	if len(removed) == 0 || t.userModel() {
+		return
+	}
+	all, _ := t.DescribeQuotas(ctx, nil) // the note is optional
+	// After a dry run, and for a moment on Kafka, the entity still has its old limits.
+	others := slices.DeleteFunc(all, func(other clientquota.Quota) bool { return other.Entity.ID() == alt.Entity.ID() })
+	q.noteFallbacks(alt.Entity, removed, others)
 }
 
 // relatedQuotas returns at least the quotas of e and of the entities that it can

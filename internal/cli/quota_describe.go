@@ -91,25 +91,41 @@ func (d *quotaDescribe) describe(ctx context.Context, t *quotaTarget, entity cli
 	default:
 		d.printTable(described)
 	}
-	d.noteClientQuotas(ctx, t, entity)
+	d.noteOtherQuotas(ctx, t, entity, quotas)
 	d.noteInactive(t, quotas)
 	d.notePolicy(ctx, t)
 	d.noteTenantLimits(ctx, t.Cluster, entity)
 	return err
 }
 
+// noteOtherQuotas points to the quotas that apply instead of the listed ones, or where they have no limit.
+func (d *quotaDescribe) noteOtherQuotas(ctx context.Context, t *quotaTarget, e clientquota.Entity, listed []clientquota.Quota) {
+	all := listed
+	if len(e) > 0 {
+		var err error
+		if all, err = t.DescribeQuotas(ctx, nil); err != nil {
+			return // the result has been printed, and the notes are optional
+		}
+		d.noteClientQuotas(e, all)
+		d.noteFallbacks(e, clientquota.Keys, all)
+	}
+	byID := map[string]clientquota.Quota{}
+	for _, q := range all {
+		byID[q.Entity.ID()] = q
+	}
+	for _, note := range limitNotes(shadowNotes(byID, clientquota.Diff(nil, listed, false))) {
+		d.noteOnce(note)
+	}
+}
+
 // noteClientQuotas points to the quotas for some of a user's clients. The user's own entity
 // does not show them, so a throttled user would seem to have no quota.
-func (d *quotaDescribe) noteClientQuotas(ctx context.Context, t *quotaTarget, user clientquota.Entity) {
+func (d *quotaDescribe) noteClientQuotas(user clientquota.Entity, all []clientquota.Quota) {
 	if !user.IsUser() {
 		return
 	}
-	all, err := t.DescribeQuotas(ctx, nil)
-	if err != nil {
-		return // the result has been printed, and the note is optional
-	}
 	isUser := func(c clientquota.Component) bool { return clientquota.Entity{c}.ID() == user.ID() }
-	ofClients := slices.DeleteFunc(all, func(q clientquota.Quota) bool {
+	ofClients := slices.DeleteFunc(slices.Clone(all), func(q clientquota.Quota) bool {
 		return len(q.Entity) == 1 || !slices.ContainsFunc(q.Entity, isUser)
 	})
 	if len(ofClients) > 0 {

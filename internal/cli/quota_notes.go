@@ -43,15 +43,38 @@ func (a *app) noteEffects(ctx context.Context, t *quotaTarget, before []clientqu
 			notes = append(notes, t.overrideNotes(alt, values, base)...)
 		}
 	}
-	notes = append(shadowNotes(after, alterations), notes...)
-	if len(notes) > maxNotes {
-		notes = append(notes[:maxNotes], fmt.Sprintf("and %d more notes", len(notes)-maxNotes))
-	}
+	notes = limitNotes(append(shadowNotes(after, alterations), notes...))
 	if len(alterations) > maxCheckedChanges {
 		notes = append(notes, fmt.Sprintf("note: names and base quotas were checked for the first %d entities only", maxCheckedChanges))
 	}
 	for _, note := range append(notes, t.modelNotes(alterations)...) {
 		a.noteOnce(note)
+	}
+}
+
+func limitNotes(notes []string) []string {
+	if len(notes) <= maxNotes {
+		return notes
+	}
+	return append(notes[:maxNotes], fmt.Sprintf("and %d more notes", len(notes)-maxNotes))
+}
+
+// noteFallbacks names the entities whose limits can apply to clients of e, for those of the keys
+// that e lacks. "none" would otherwise read as unlimited.
+func (a *app) noteFallbacks(e clientquota.Entity, keys []clientquota.Key, all []clientquota.Quota) {
+	if i := slices.IndexFunc(all, func(q clientquota.Quota) bool { return q.Entity.ID() == e.ID() }); i >= 0 {
+		keys = slices.DeleteFunc(slices.Clone(keys), func(k clientquota.Key) bool { return all[i].Values.Get(k.Name) != nil })
+	}
+	for _, k := range keys {
+		var others []string
+		for _, q := range all {
+			if limit, found := q.Values[k.Name]; found && e.Overlaps(q.Entity) {
+				others = append(others, fmt.Sprintf("%s (%s)", q.Entity, k.Format(limit)))
+			}
+		}
+		if len(others) > 0 {
+			a.noteOnce(fmt.Sprintf("note: %s has no %s quota, but these can apply to its clients: %s", e, k.Short, output.Some(others)))
+		}
 	}
 }
 
@@ -198,8 +221,12 @@ func (a *app) noteInactive(t *quotaTarget, quotas []clientquota.Quota) {
 	}
 }
 
-// notePolicy reports the limits of the policy file that Kafka's API cannot list.
+// notePolicy reports the limits of stored tenants and of the policy file, which Kafka's quota API cannot list.
 func (a *app) notePolicy(ctx context.Context, t *quotaTarget) {
+	if n := len(nameOwners(ctx, t.Cluster).All()); n > 0 {
+		a.noteOnce(fmt.Sprintf("note: the limits of %s are not listed (see kaasd tenant list or kaasd tenant export)",
+			output.Count(n, "stored tenant", "stored tenants")))
+	}
 	if t.http == nil || t.status.Policy == nil {
 		return
 	}

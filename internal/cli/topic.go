@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
+	"kaasd/internal/configunit"
 )
 
 // topicCommand implements topic list, create and delete.
@@ -27,16 +28,16 @@ type topicCommand struct {
 
 func newTopic(a *app) *cobra.Command {
 	t := &topicCommand{app: a}
-	list := &cobra.Command{Use: "list", Short: "list topics", Args: noArgs, RunE: t.list}
+	list := &cobra.Command{Use: "list", Short: "list topics, except internal ones", Args: noArgs, RunE: t.list}
 	create := &cobra.Command{
 		Use: "create NAME...", Short: "create topics", Args: atLeastOne("NAME"), RunE: t.create,
-		Example: "  kaasd topic create orders --partitions 3 --config retention.ms=3600000",
+		Example: "  kaasd topic create orders --partitions 3 --config retention.ms=1d --config retention.bytes=1GiB",
 	}
 	create.Flags().Int32Var(&t.partitions, "partitions", -1, "number of partitions; -1 uses the broker's default")
 	create.Flags().Int16Var(&t.replicas, "replication-factor", -1, "number of replicas; -1 uses the broker's default")
-	create.Flags().StringArrayVar(&t.configs, "config", nil, "topic configuration as `KEY=VALUE`; may be repeated")
+	create.Flags().StringArrayVar(&t.configs, "config", nil, configUsage)
 	remove := &cobra.Command{
-		Use: "delete NAME...", Short: "delete topics and their records", Args: atLeastOne("NAME"), RunE: t.delete,
+		Use: "delete NAME...", Short: "delete topics, their records and the groups' offsets in them", Args: atLeastOne("NAME"), RunE: t.delete,
 		Example: "  kaasd topic delete orders --yes",
 	}
 	t.change.bind(remove)
@@ -79,16 +80,22 @@ func (t *topicCommand) list(c *cobra.Command, _ []string) error {
 	return nil
 }
 
-// parseConfigs parses the values of --config.
+const configUsage = "topic config as `KEY=VALUE`, such as retention.ms=1d or segment.bytes=100MiB; may be repeated"
+
+// parseConfigs parses the values of --config, and converts their units to Kafka's numbers.
 func parseConfigs(pairs []string) (map[string]*string, error) {
 	configs := map[string]*string{}
 	for _, pair := range pairs {
 		key, value, ok := strings.Cut(pair, "=")
 		switch {
 		case !ok || key == "":
-			return nil, exit.Usagef("--config: %q is not KEY=VALUE (such as retention.ms=3600000)", pair)
+			return nil, exit.Usagef("--config: %q is not KEY=VALUE (such as retention.ms=1d)", pair)
 		case configs[key] != nil:
 			return nil, exit.Usagef("--config: duplicate key %s", key)
+		}
+		value, err := configunit.Parse(key, value)
+		if err != nil {
+			return nil, exit.Usagef("--config: %s: %w", key, err)
 		}
 		configs[key] = &value
 	}
@@ -141,11 +148,7 @@ func (t *topicCommand) previewDeletion(ctx context.Context, cluster *client.Clus
 			err = errors.Join(err, topicErr)
 			continue
 		}
-		var records int64
-		for _, p := range partitions {
-			records += p.End - p.Start
-		}
-		size := fmt.Sprint(records)
+		size := fmt.Sprint(countOffsets(partitions))
 		if slices.ContainsFunc(partitions, func(p client.Partition) bool { return p.Err != nil }) {
 			size = "unknown"
 		}

@@ -32,7 +32,7 @@ type topicChange struct {
 const partitionsKey = "partitions"
 
 // irreversibleKeys delete records, or move keys to other partitions.
-var irreversibleKeys = []string{partitionsKey, "cleanup.policy", "retention.bytes", "retention.ms"}
+var irreversibleKeys = append([]string{partitionsKey}, retentionKeys...)
 
 func newTopicAlter(a *app) *cobra.Command {
 	t := &topicAlter{app: a}
@@ -41,13 +41,13 @@ func newTopicAlter(a *app) *cobra.Command {
 		Short: "change the configs of a topic, or add partitions",
 		Long: `Change the configs of a topic, or add partitions. The command asks for confirmation
 before it adds partitions, deletes a config, or changes retention or the cleanup policy.`,
-		Example: "  kaasd topic alter orders --config retention.ms=86400000 --partitions 6 --dry-run",
+		Example: "  kaasd topic alter orders --config retention.ms=1d --partitions 6 --dry-run",
 		Args:    oneArg("NAME"),
 		RunE:    t.run,
 	}
 	addKafkaFlags(c, &t.kafka)
 	t.change.bind(c)
-	c.Flags().StringArrayVar(&t.set, "config", nil, "topic configuration as `KEY=VALUE`; may be repeated")
+	c.Flags().StringArrayVar(&t.set, "config", nil, configUsage)
 	c.Flags().StringArrayVar(&t.remove, "delete-config", nil, "`KEY` that returns to the broker's value; may be repeated")
 	c.Flags().Int32Var(&t.partitions, "partitions", 0, "new total number of partitions")
 	return c
@@ -84,6 +84,7 @@ func (t *topicAlter) run(c *cobra.Command, args []string) error {
 	if err := t.send(ctx, cluster, name, changes, true); err != nil {
 		return err
 	}
+	t.noteEffects(ctx, cluster, name, changes)
 	apply, err := t.approveChanges(cluster, name, changes)
 	if err != nil {
 		return err
@@ -147,9 +148,9 @@ func (t *topicAlter) approveChanges(cluster *client.Cluster, name string, change
 	for _, c := range changes {
 		value := "(the broker's value)"
 		if c.New != nil {
-			value = *c.New
+			value = withUnit(c.Key, *c.New)
 		}
-		rows = append(rows, []string{c.Key, c.Old, value})
+		rows = append(rows, []string{c.Key, withUnit(c.Key, c.Old), value})
 		ask = ask || c.New == nil || slices.Contains(irreversibleKeys, c.Key)
 	}
 	return t.approve(changeFlags{t.change.dryRun, t.change.yes || !ask}, fmt.Sprintf("alter %s on %s", name, cluster.Address), rows)

@@ -10,8 +10,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/output"
+	"kaasd/internal/configunit"
 )
 
 type topicDescribe struct {
@@ -20,17 +22,38 @@ type topicDescribe struct {
 	allConfigs bool
 }
 
+// describedTopic is the result of topic describe. Unknown values are nil.
+type describedTopic struct {
+	Name       string               `json:"name"`
+	Tenant     string               `json:"tenant,omitempty"`
+	Owner      *client.Owner        `json:"owner"`
+	Size       *int64               `json:"size_bytes"`
+	Partitions []describedPartition `json:"partitions"`
+	Configs    []client.TopicConfig `json:"configs"`
+	Retention  []client.TopicConfig `json:"retention"` // also inherited values
+}
+
+type describedPartition struct {
+	client.Partition
+	Size *int64 `json:"size_bytes"`
+}
+
+// retentionKeys decide how long a topic keeps its records.
+var retentionKeys = []string{"cleanup.policy", "retention.bytes", "retention.ms"}
+
 func newTopicDescribe(a *app) *cobra.Command {
 	t := &topicDescribe{app: a}
 	c := &cobra.Command{
-		Use:     "describe NAME",
-		Short:   "show the partitions, offsets and configs of a topic",
+		Use:   "describe NAME",
+		Short: "show the size, owner, partitions, retention and configs of a topic",
+		Long: `Show the size, owner, partitions, retention and configs of a topic. The size is that of
+one replica. The owner is the tenant, pool or user whose limits the records count against.`,
 		Example: "  kaasd topic describe orders --all-configs",
 		Args:    oneArg("NAME"),
 		RunE:    func(c *cobra.Command, args []string) error { return t.run(c.Context(), args[0]) },
 	}
 	addKafkaFlags(c, &t.kafka)
-	c.Flags().BoolVar(&t.allConfigs, "all-configs", false, "also show the configs that the topic inherits")
+	c.Flags().BoolVar(&t.allConfigs, "all-configs", false, "show all configs that the topic inherits, not only its retention")
 	return c
 }
 
@@ -44,41 +67,105 @@ func (t *topicDescribe) run(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	configs, err := cluster.TopicConfigs(ctx, name)
-	if errors.Is(err, kerr.TopicAuthorizationFailed) {
-		t.note("the configs are not shown: they require DescribeConfigs on the topic")
-		err = nil
-	}
-	configs = slices.DeleteFunc(configs, func(c client.TopicConfig) bool { return !t.allConfigs && c.Source != "topic" })
-	errs := []error{err}
-	rows := [][]string{{"PARTITION", "LEADER", "REPLICAS", "ISR", "START", "STABLE", "END"}}
+	d := describedTopic{Name: name, Tenant: nameOwners(ctx, cluster).OwnerOf(name)}
+	t.addPartitions(ctx, cluster, &d, partitions)
+	errs := []error{t.addConfigs(ctx, cluster, &d)}
 	for _, p := range partitions {
 		errs = append(errs, p.Err)
-		rows = append(rows, []string{fmt.Sprint(p.Index), orDash(int64(p.Leader)), joinIDs(p.Replicas), joinIDs(p.ISR),
-			orDash(p.Start), orDash(p.Stable), orDash(p.End)})
 	}
-	tenant := nameOwners(ctx, cluster).OwnerOf(name)
+	if d.Owner == nil && d.Tenant != "" {
+		d.Owner = &client.Owner{Type: "tenant", Name: d.Tenant}
+	}
 	if t.json() {
-		described := map[string]any{"name": name, "partitions": partitions, "configs": configs}
-		if tenant != "" {
-			described["tenant"] = tenant
-		}
-		return errors.Join(append(errs, t.printJSON(described))...)
-	}
-	if tenant != "" {
-		t.printLine("topic %s of tenant %s", name, tenant)
-		t.printLine("")
-	}
-	output.Table(t.out, "", rows)
-	if len(configs) > 0 {
-		rows = [][]string{{"CONFIG", "VALUE", "SOURCE"}}
-		for _, c := range configs {
-			rows = append(rows, []string{c.Key, c.Value, c.Source})
-		}
-		t.printLine("")
-		output.Table(t.out, "", rows)
+		errs = append(errs, t.printJSON(d))
+	} else {
+		t.print(d)
 	}
 	return errors.Join(errs...)
+}
+
+// addPartitions does not fail without the sizes, which need a permission on the cluster.
+func (t *topicDescribe) addPartitions(ctx context.Context, cluster *client.Cluster, d *describedTopic, partitions []client.Partition) {
+	sizes, err := cluster.Sizes(ctx, partitions)
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		t.note("the size is not shown: it requires Describe on the cluster")
+	} else if err != nil {
+		t.note("the size is not shown: %v", err)
+	}
+	var total int64
+	for _, p := range partitions {
+		described := describedPartition{Partition: p}
+		if size, found := sizes[p.Index]; found {
+			described.Size = &size
+			total += size
+		}
+		d.Partitions = append(d.Partitions, described)
+	}
+	if len(sizes) == len(partitions) {
+		d.Size = &total
+	}
+}
+
+func (t *topicDescribe) addConfigs(ctx context.Context, cluster *client.Cluster, d *describedTopic) error {
+	configs, err := cluster.TopicConfigs(ctx, d.Name)
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		t.note("the configs are not shown: they require DescribeConfigs on the topic")
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	d.Retention = slices.DeleteFunc(slices.Clone(configs), func(c client.TopicConfig) bool { return !slices.Contains(retentionKeys, c.Key) })
+	d.Configs = slices.DeleteFunc(configs, func(c client.TopicConfig) bool { return !t.allConfigs && c.Source != "topic" })
+	d.Owner, err = cluster.TopicOwner(ctx, d.Name)
+	return err
+}
+
+func (t *topicDescribe) print(d describedTopic) {
+	facts := []string{output.Count(len(d.Partitions), "partition", "partitions")}
+	if d.Size != nil {
+		facts = append(facts, sizeOrDash(d.Size))
+	}
+	if d.Owner != nil {
+		facts = append(facts, "owned by "+d.Owner.Type+" "+d.Owner.Name)
+	}
+	t.printLine("topic %s: %s", d.Name, strings.Join(facts, ", "))
+	partitions := [][]string{{"PARTITION", "LEADER", "REPLICAS", "ISR", "START", "STABLE", "END", "SIZE"}}
+	for _, p := range d.Partitions {
+		partitions = append(partitions, []string{fmt.Sprint(p.Index), orDash(int64(p.Leader)), joinIDs(p.Replicas), joinIDs(p.ISR),
+			orDash(p.Start), orDash(p.Stable), orDash(p.End), sizeOrDash(p.Size)})
+	}
+	shown := slices.Concat(d.Configs, d.Retention)
+	slices.SortFunc(shown, func(x, y client.TopicConfig) int { return strings.Compare(x.Key, y.Key) })
+	configs := [][]string{{"CONFIG", "VALUE", "SOURCE"}}
+	for _, c := range slices.Compact(shown) {
+		configs = append(configs, []string{c.Key, withUnit(c.Key, c.Value), c.Source})
+	}
+	for _, rows := range [][][]string{partitions, configs} {
+		if len(rows) > 1 {
+			t.printLine("")
+			output.Table(t.out, "", rows)
+		}
+	}
+}
+
+// withUnit returns the number that Kafka's tools show for a topic config, and what it means.
+func withUnit(key, value string) string {
+	meaning := configunit.Format(key, value)
+	if strings.HasPrefix(key, "retention.") && strings.HasPrefix(value, "-") {
+		meaning = "unlimited"
+	}
+	if meaning == value {
+		return value
+	}
+	return value + " (" + meaning + ")"
+}
+
+func sizeOrDash(size *int64) string {
+	if size == nil {
+		return "-"
+	}
+	return bytesize.Approx(float64(*size))
 }
 
 // orDash formats a number that is negative if it is unknown.

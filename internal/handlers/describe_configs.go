@@ -12,6 +12,7 @@ import (
 //
 // Differs from Kafka: client metrics have no configs, and root is the only
 // logger. Brokers have the configs kaasd.*, of which a member reads those of its tenant.
+// Topics have kaasd.owner.
 func (h *Handlers) describeConfigs(c *call, req *message.DescribeConfigsRequest) (*message.DescribeConfigsResponse, error) {
 	resources, err := distinct(req.Resources, func(requested *message.DescribeConfigsResource) configResource {
 		return configResource{requested.ResourceType, requested.ResourceName}
@@ -77,7 +78,7 @@ func (c *call) configsOf(r configResource, keys []string) ([]metadata.Entry, err
 	}
 	switch r.kind {
 	case configTopic:
-		return c.topicConfigs(r.name)
+		return c.topicConfigs(r.name, keys)
 	case configGroup:
 		if err := checkConfigGroup(r.name); err != nil {
 			return nil, err
@@ -98,7 +99,7 @@ func (c *call) configsOf(r configResource, keys []string) ([]metadata.Entry, err
 	return append(c.image.BrokerConfigs(), c.tenantConfigs(keys)...), nil
 }
 
-func (c *call) topicConfigs(name string) ([]metadata.Entry, error) {
+func (c *call) topicConfigs(name string, keys []string) ([]metadata.Entry, error) {
 	if err := kafka.CheckTopicName(name); err != nil {
 		return nil, err
 	}
@@ -106,7 +107,7 @@ func (c *call) topicConfigs(name string) ([]metadata.Entry, error) {
 	if !ok {
 		return nil, errUnknownTopic
 	}
-	return c.image.TopicConfigs(t), nil
+	return append(c.image.TopicConfigs(t), c.ownerEntries(t, keys)...), nil
 }
 
 // selectConfigs returns the entries with the given keys. A null or empty list selects

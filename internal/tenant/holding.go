@@ -30,6 +30,17 @@ func (l *Ledger) OpenID(id string, owner Owner) *Holding { return l.open(id, fal
 // OpenTopic is Open for a topic, which a pool can own by name.
 func (l *Ledger) OpenTopic(topic string, creator Owner) *Holding { return l.open(topic, true, creator) }
 
+// TenantOf returns the tenant that OpenTopic would count against, or Open if topic is empty.
+func (l *Ledger) TenantOf(topic string, owner Owner) Name {
+	if l == nil {
+		return Name{}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	name, _ := l.policy.resolve(topic, topic != "", owner)
+	return name
+}
+
 func (l *Ledger) open(name string, isTopic bool, owner Owner) *Holding {
 	if l == nil {
 		return nil

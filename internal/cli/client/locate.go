@@ -26,8 +26,8 @@ func (p Partition) At(offset int64) Location {
 // Locate finds a position in each of the partitions of one topic. A relative position counts from
 // base. An offset outside a partition is a usage error if it looks like a Unix time.
 func (c *Cluster) Locate(ctx context.Context, at Position, partitions []Partition, base func(Partition) int64) ([]Location, error) {
-	if at.kind == timestamp && len(partitions) > 0 {
-		return c.locateTime(ctx, at.n, partitions)
+	if at.kind == timestamp {
+		return c.LocateTime(ctx, at.n, partitions)
 	}
 	var locations []Location
 	for _, p := range partitions {
@@ -50,7 +50,11 @@ func (c *Cluster) Locate(ctx context.Context, at Position, partitions []Partitio
 	return locations, nil
 }
 
-func (c *Cluster) locateTime(ctx context.Context, millis int64, partitions []Partition) (locations []Location, err error) {
+// LocateTime is Locate for a time in Unix milliseconds.
+func (c *Cluster) LocateTime(ctx context.Context, millis int64, partitions []Partition) (locations []Location, err error) {
+	if len(partitions) == 0 {
+		return nil, nil
+	}
 	found, listErr := c.admin().ListOffsetsAfterMilli(ctx, millis, partitions[0].Topic)
 	for _, p := range partitions {
 		offset, err := c.listed(p, found, listErr)

@@ -39,3 +39,29 @@ func (e Entity) ShadowedBy() []Entity {
 
 // IsUser reports whether e consists of one named user.
 func (e Entity) IsUser() bool { return e.Level() == kafka.EntityUser }
+
+// Overlaps reports whether one client can match both e and other.
+func (e Entity) Overlaps(other Entity) bool {
+	for _, x := range e {
+		for _, y := range other {
+			if x.excludes(y) || y.excludes(x) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+func (c Component) excludes(other Component) bool {
+	switch {
+	case c.Type == kafka.EntityIP && other.Type != kafka.EntityIP: // they share no key
+		return true
+	case c.Name == nil || other.Name == nil:
+		return false
+	case c.Type == kafka.EntityClientIDPrefix && other.Type == c.Type:
+		return !strings.HasPrefix(*c.Name, *other.Name) && !strings.HasPrefix(*other.Name, *c.Name)
+	case c.Type == kafka.EntityClientIDPrefix && other.Type == kafka.EntityClientID:
+		return !strings.HasPrefix(*other.Name, *c.Name)
+	}
+	return c.Type == other.Type && *c.Name != *other.Name
+}

@@ -13,6 +13,10 @@ const (
 // name. It lists the users that no pattern makes members, separated by semicolons.
 const SuperUsersConfig = ConfigPrefix + "super.users"
 
+// OwnerConfig is a read-only config of a topic, returned only when asked for by name. Its value is
+// tenant:NAME, pool:NAME or user:NAME.
+const OwnerConfig = ConfigPrefix + "owner"
+
 // The keys that are not limits.
 const (
 	KeyUsers     = "users"

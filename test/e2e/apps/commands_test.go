@@ -74,13 +74,13 @@ func (c *cluster) wantFacts() {
 	record := fmt.Sprintf(`{"topic":"t","partition":0,"offset":0,"timestamp":%d,"key":{"base64":"/w=="},"value":null,"headers":[]}`,
 		time.Now().Add(-time.Minute).UnixMilli())
 	c.mustRun("", "topic create t --partitions 1")
-	c.want("topic describe t", ` 0 0 0$`)
+	c.want("topic describe t", ` 0 0 0 0 B CONFIG `)
 	c.mustRun(record, "topic produce t --format json")
 	c.transact("t", aborted, "kept")
 	c.want("topic consume t", `^null kept$`)
 	c.want("topic consume t --max-records 1 -o json", regexp.QuoteMeta(record))
 	c.mustRun("", "topic alter t --config segment.ms=3600000")
-	c.want("topic describe t", ` 0 5 5 CONFIG VALUE SOURCE segment.ms 3600000 topic$`)
+	c.want("topic describe t", ` 0 5 5 \d+ B CONFIG VALUE SOURCE cleanup.policy delete default .* segment.ms 3600000 \(1h\) topic$`)
 
 	c.mustRun("", "group reset share --share --topic t --to 3 --yes")
 	c.want("group describe share", `share, Empty, 0 members, lag 2 .* t 0 3 5 2 -$`)

@@ -1,0 +1,55 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kaasd/internal/tenant/stored"
+)
+
+// Owner is the holder of the limits that a topic's records count against.
+type Owner struct {
+	Type string `json:"type"` // tenant, pool or user
+	Name string `json:"name"`
+}
+
+// TopicOwner returns nil if the topic has no owner that the client may see, as on other brokers.
+func (c *Cluster) TopicOwner(ctx context.Context, topic string) (*Owner, error) {
+	configs, err := c.describeConfigs(ctx, kmsg.DescribeConfigsRequestResource{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{stored.OwnerConfig},
+	})
+	value := configs[stored.OwnerConfig]
+	if value == nil {
+		return nil, err
+	}
+	kind, name, _ := strings.Cut(*value, ":")
+	return &Owner{kind, name}, nil
+}
+
+// Sizes returns the bytes that the leader of each partition stores, by index. With an error, it
+// returns those that are known.
+func (c *Cluster) Sizes(ctx context.Context, partitions []Partition) (map[int32]int64, error) {
+	byLeader := map[int32]kadm.TopicsSet{}
+	for _, p := range partitions {
+		if set := byLeader[p.Leader]; p.Leader >= 0 {
+			set.Add(p.Topic, p.Index)
+			byLeader[p.Leader] = set
+		}
+	}
+	sizes := map[int32]int64{}
+	var firstErr error
+	for leader, set := range byLeader {
+		dirs, err := c.admin().DescribeBrokerLogDirs(ctx, leader, set)
+		firstErr = cmp.Or(firstErr, err, dirs.Error())
+		dirs.EachPartition(func(p kadm.DescribedLogDirPartition) {
+			if !p.IsFuture { // a copy that is moving to another directory
+				sizes[p.Partition] = p.Size
+			}
+		})
+	}
+	return sizes, c.RequestError("the request for the sizes of the partitions", firstErr)
+}
