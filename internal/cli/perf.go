@@ -40,7 +40,8 @@ func newPerfProduce(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "produce",
 		Short: "produce records and report the rate",
-		Long:  "Produce random, uncompressed records until --bytes or --duration is reached.\nThe broker may create a missing topic." + perfHelp,
+		Long: "Produce random, uncompressed records until --bytes or --duration is reached.\n" +
+			"The broker may create a missing topic." + perfHelp,
 		Example: `  kaasd perf produce --topic orders --bytes 16MiB
   kaasd perf produce --topic orders --client-id loader --rate 5MiB --duration 1m`,
 		PreRunE: func(*cobra.Command, []string) error {
@@ -59,9 +60,10 @@ func newPerfProduce(a *app) *cobra.Command {
 func newPerfConsume(a *app) *cobra.Command {
 	consumer := &perf.Consumer{}
 	c := &cobra.Command{
-		Use:     "consume",
-		Short:   "consume records and report the rate",
-		Long:    "Consume a topic from its start to its current end, without a consumer group.\nThe records of open and aborted transactions count too." + perfHelp,
+		Use:   "consume",
+		Short: "consume records and report the rate",
+		Long: "Consume a topic from its start to its current end, without a consumer group.\n" +
+			"The records of open and aborted transactions count too." + perfHelp,
 		Example: "  kaasd perf consume --topic orders",
 	}
 	c.Flags().BoolVar(&consumer.Follow, "follow", false, "wait for new records at the end of the topic")

@@ -83,7 +83,7 @@ func TestProduceSendsNothingAfterLargeLine(t *testing.T) {
 	for _, size := range []int{4990, 6000} {
 		input := before + strings.Repeat("x", size) + "\n" + strings.Repeat("after\n", 500)
 		got := wantRun(t, env, input, "topic produce t -o json", exit.Rejected,
-			`stored lines: 1-499; .* tail -n \+500\nkaasd: the record of line 500 is too large: .* max.message.bytes of topic t is 5000 .*`)
+			`stored lines: 1-499; continue with line 500\nkaasd: the record of line 500 is too large: .* max.message.bytes of topic t is 5000 .*`)
 		if want := `{"records":499,"stored_lines":[[1,499]],"topic":"t"}` + "\n"; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}

@@ -144,7 +144,7 @@ func (t *topicProduce) noteStored(r records.Result) {
 	case r.Unknown > 0:
 		t.note("stored lines: %s; others may be stored too", r.Stored)
 	case len(r.Stored) == 1 && r.Stored[0][0] == 1:
-		t.note("stored lines: %s; to continue, pass the input through tail -n +%d", r.Stored, r.Stored[0][1]+1)
+		t.note("stored lines: %s; continue with line %d", r.Stored, r.Stored[0][1]+1)
 	default:
 		t.note("stored lines: %s; no other line is stored", r.Stored)
 	}
