@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"net"
@@ -102,6 +103,14 @@ func TestRejectedConnectionIsHeldUnread(t *testing.T) {
 	})
 }
 
+// bubbleGoroutines counts the goroutines in virtual time once they are idle. runtime.NumGoroutine
+// also counts others, such as the one that runs finalizers after a garbage collection.
+func bubbleGoroutines() int {
+	synctest.Wait()
+	stacks := make([]byte, 1<<20)
+	return bytes.Count(stacks[:runtime.Stack(stacks, true)], []byte(", synctest bubble "))
+}
+
 // Rejected connections close on time, use no goroutines or connection slots, and do not
 // delay others.
 func TestStormOfRejectedConnections(t *testing.T) {
@@ -112,7 +121,7 @@ func TestStormOfRejectedConnections(t *testing.T) {
 		served := r.pipe()
 		served.send(framed([]byte("before")))
 		served.receive()
-		goroutines := runtime.NumGoroutine()
+		goroutines := bubbleGoroutines()
 		held, due := make([]*closeRecorder, storm), make([]time.Time, storm)
 		for i := range held {
 			wait := time.Duration(1+i*337%1000) * time.Millisecond
@@ -129,7 +138,7 @@ func TestStormOfRejectedConnections(t *testing.T) {
 				time.Sleep(time.Millisecond)
 			}
 		}
-		if got := runtime.NumGoroutine(); got > goroutines {
+		if got := bubbleGoroutines(); got != goroutines || got == 0 {
 			t.Errorf("got %d goroutines with %d sockets held, %d without", got, storm, goroutines)
 		}
 		a.set(0, nil)
