@@ -54,7 +54,7 @@ func remedyFor(code *kerr.Error, message string) string {
 	case kerr.RecordListTooLarge:
 		return unlessNamed(message, "segment.bytes", "raise the topic's %s")
 	case kerr.InvalidTimestamp:
-		return "timestamps are in milliseconds; the topic's message.timestamp.before.max.ms and message.timestamp.after.max.ms limit them"
+		return unlessNamed(message, "message.timestamp.after.max.ms", "the topic's message.timestamp.before.max.ms and %s limit timestamps")
 	}
 	if message == "" {
 		return remedies[code]

@@ -31,7 +31,7 @@ func (c *cluster) wantRecordFacts() {
 		`stored lines: 1; .*\n.*line 2 is too large: .* is 5000 `)
 	c.want("topic consume table --follow --from -1 --max-records 1", `^v$`)
 	c.want("perf consume --topic table", `^consumed 1 record `)
-	c.wantFailure(keyed+keyed+`{"value":"v"}`, "topic produce table --format json", `line 3: INVALID_RECORD: .*without (a )?key`)
+	c.wantFailure(keyed+keyed+`{"value":"v"}`, "topic produce table --format json", `line 3: INVALID_RECORD: .*ompacted topic .* key`)
 	c.wantFailure("", "perf produce --topic table --bytes 1 --record-size 6000", `MESSAGE_TOO_LARGE: .*lower --batch-size`)
 }
 
