@@ -83,6 +83,8 @@ func newRoot(a *app) *cobra.Command {
 		return a.applyProfile(c)
 	}
 	walk(root, addProfileFlag)
+	walk(root, a.addCompletion)
+	completeFlag(root, "output", "table", "json")
 	return root
 }
 

@@ -40,8 +40,7 @@ func (t *userTarget) usesAPI(c *cobra.Command) (bool, error) {
 	if err := rejectEmpty(c, "bootstrap-server", "command-config"); err != nil {
 		return false, err
 	}
-	hasProfile := c.Flag("profile").Changed && flagValue(c, "profile") != profile.None
-	if firstChanged(c, "bootstrap-server", "command-config") == "" && !hasProfile {
+	if !selectsKafkaAPI(c) {
 		if flag := firstChanged(c, "sasl-user", "sasl-password-file", "tls-ca"); flag != "" {
 			return false, exit.Usagef("--%s needs --bootstrap-server, --command-config or --profile", flag)
 		}
@@ -57,6 +56,11 @@ func (t *userTarget) usesAPI(c *cobra.Command) (bool, error) {
 		}
 	}
 	return true, nil
+}
+
+func selectsKafkaAPI(c *cobra.Command) bool {
+	hasProfile := c.Flag("profile").Changed && flagValue(c, "profile") != profile.None
+	return hasProfile || firstChanged(c, "bootstrap-server", "command-config") != ""
 }
 
 func firstChanged(c *cobra.Command, flags ...string) string {
