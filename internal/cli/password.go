@@ -15,7 +15,7 @@ import (
 
 // passwordFlags select the source of a new password. No flag takes the password
 // itself, because command lines are visible to other users.
-type passwordFlags struct{ stdin, generate bool }
+type passwordFlags struct{ stdin, generate, only bool }
 
 const (
 	passwordHint    = "use --password-stdin or --generate, or enter it at the terminal prompt"
@@ -26,6 +26,18 @@ const (
 func (f *passwordFlags) add(c *cobra.Command) {
 	c.Flags().BoolVar(&f.stdin, "password-stdin", false, "read the password from stdin")
 	c.Flags().BoolVar(&f.generate, "generate", false, "generate a random password and print it once")
+	c.Flags().BoolVar(&f.only, "password-only", false, "like --generate, but print nothing else to stdout, as --sasl-password-file needs it")
+}
+
+func (f *passwordFlags) validate(a *app) error {
+	switch {
+	case f.only && a.json():
+		return exit.Usagef("--password-only and --output json are mutually exclusive")
+	case f.only && f.stdin:
+		return exit.Usagef("--password-only and --password-stdin are mutually exclusive")
+	}
+	f.generate = f.generate || f.only
+	return nil
 }
 
 func (f *passwordFlags) read(a *app, user string) (password string, err error) {

@@ -60,6 +60,16 @@ func (s *stdout) requireOpen(content string) error {
 	return nil
 }
 
+// isSharedFile reports whether stdout is a file that users other than its owner have access to.
+func (s *stdout) isSharedFile() bool {
+	f, ok := s.w.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode().IsRegular() && info.Mode()&0o077 != 0
+}
+
 func isDevNull(f *os.File) bool {
 	info, err := f.Stat()
 	null, nullErr := os.Stat(os.DevNull)

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/credstore"
@@ -26,7 +28,8 @@ func newUser(a *app) *cobra.Command {
 		}),
 		newUserEdit(a, false, &cobra.Command{
 			Use: "set NAME [KEY=VALUE...]", Short: "change a user's quotas, password or authentication type",
-			Example: "  kaasd user set alice --fetch 2MiB --file credentials.json",
+			Example: "  kaasd user set alice --fetch 2MiB --file credentials.json\n" +
+				"  (umask 077; kaasd user set alice --password-only --wait >alice.pw)",
 		}),
 		newUserRemove(a), newUserList(a))
 }
@@ -36,6 +39,7 @@ type userEdit struct {
 	*app
 	flags  userFlags
 	target userTarget
+	wait   waitFlags
 	add    bool
 }
 
@@ -44,6 +48,7 @@ func newUserEdit(a *app, add bool, c *cobra.Command) *cobra.Command {
 	c.Args, c.RunE = userArgs, u.run
 	u.target.bind(c)
 	u.flags.add(c)
+	u.wait.add(c)
 	return c
 }
 
@@ -90,21 +95,27 @@ func (u *userEdit) guardGeneratedPassword(command string) error {
 	return nil
 }
 
-func (a *app) noteChangedPassword(name string) {
-	a.note("warning: clients of %s keep their connections, but cannot reconnect or re-authenticate with the old password, "+
-		"and their retries can block other logins from their address (to rotate without an outage, move them to a second user)", name)
-}
-
 func (u *userEdit) run(c *cobra.Command, args []string) error {
 	name := args[0]
 	api, err := u.target.usesAPI(c)
 	if err != nil {
 		return err
 	}
+	if err := errors.Join(u.wait.validate(c), u.flags.password.validate(u.app)); err != nil {
+		return err
+	}
 	if api {
 		return u.editThroughAPI(c, name)
 	}
+	return u.editFile(c, name)
+}
+
+func (u *userEdit) editFile(c *cobra.Command, name string) error {
+	var endpoint *client.HTTP
 	path, err := u.credentialsPath(u.target.file)
+	if err == nil && u.wait.enabled {
+		endpoint, err = u.httpClient(u.target.http)
+	}
 	if err != nil {
 		return err
 	}
@@ -121,7 +132,14 @@ func (u *userEdit) run(c *cobra.Command, args []string) error {
 	if u.add {
 		edit, preposition = (*credstore.Document).Add, "to"
 	}
+	var old *credstore.User
+	if !u.add {
+		old = fileUser(path, name)
+	}
 	if err := editCredentials(path, u.add, func(d *credstore.Document) error { return edit(d, name, change) }); err != nil {
+		if errors.Is(err, credstore.ErrUnknownUser) {
+			u.noteCredentialsOfUnknownUser(c.Context(), &u.target, path, name)
+		}
 		return err
 	}
 	u.out.applied = fmt.Sprintf("user %q was %s %s %s", name, action, preposition, path)
@@ -132,12 +150,35 @@ func (u *userEdit) run(c *cobra.Command, args []string) error {
 	if change.Scram != nil && !u.add {
 		u.noteChangedPassword(name)
 	}
-	if u.json() {
-		return u.printJSON(userEditResult{name, action, path, change.Quotas, generated, others})
+	u.noteReplacedLogin(old, change)
+	summary := fmt.Sprintf("%s %s (%s) %s %s", action, name, describeUserChange(change), preposition, path)
+	if err := u.printUser(userEditResult{name, action, path, change.Quotas, generated, others}, summary, generated); err != nil {
+		return err
 	}
-	u.printLine("%s %s (%s) %s %s", action, name, describeUserChange(change), preposition, path)
-	if generated != "" {
-		u.printLine("password: %s", generated)
+	return u.await(c.Context(), func(ctx context.Context) error {
+		if len(others) > 0 && change.Scram != nil {
+			return errors.New("the broker may use the user's other credential instead")
+		}
+		return u.awaitReload(ctx, endpoint, path)
+	})
+}
+
+// printUser prints result as JSON, or else the summary and a generated password.
+func (u *userEdit) printUser(result any, summary, password string) error {
+	switch {
+	case u.json():
+		return u.printJSON(result)
+	case u.flags.password.only:
+		u.note("%s", summary)
+		u.printLine("%s", password)
+	default:
+		u.printLine("%s", summary)
+		if password != "" {
+			u.printLine("password: %s", password)
+		}
+	}
+	if password != "" && u.out.isSharedFile() {
+		u.note("warning: other users have access to the file with the password (run chmod 600 on it)")
 	}
 	return nil
 }
@@ -201,11 +242,16 @@ func (a *app) removeUser(c *cobra.Command, t *userTarget, name string, confirmed
 	if err != nil {
 		return err
 	}
+	old := fileUser(path, name)
 	if err := editCredentials(path, false, func(d *credstore.Document) error { return d.Remove(name) }); err != nil {
+		if errors.Is(err, credstore.ErrUnknownUser) {
+			a.noteCredentialsOfUnknownUser(c.Context(), t, path, name)
+		}
 		return err
 	}
 	a.out.applied = fmt.Sprintf("user %q was removed from %s", name, path)
 	others := a.noteOtherCredentials(c.Context(), t, path, name, "removed")
+	a.noteRemovedEntry(old)
 	a.note("note: %s", leftByFileUser)
 	if a.json() {
 		return a.printJSON(userEditResult{Username: name, Action: "removed", File: path, OtherCredentials: others})

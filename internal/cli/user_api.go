@@ -52,6 +52,11 @@ func (u *userEdit) editThroughAPI(c *cobra.Command, name string) error {
 		return err
 	}
 	defer cluster.Close()
+	// List them first: a change of the caller's own password ends its new connections.
+	brokers, err := u.brokersToAwait(c.Context(), cluster)
+	if err != nil {
+		return err
+	}
 	password, err := u.flags.password.read(u.app, name)
 	if err != nil {
 		return err
@@ -81,7 +86,30 @@ func (u *userEdit) editThroughAPI(c *cobra.Command, name string) error {
 	if !u.add {
 		u.noteChangedPassword(name)
 	}
-	return u.printAPIUser(cluster, result)
+	if u.profile != nil && u.target.kafka.SASLUser == "" && cluster.User() == name {
+		u.note("warning: profile %s has the old password (save it again with --replace)", u.profile.Name)
+	}
+	if err := u.printUser(result, u.recordAPIUser(cluster, result), result.Password); err != nil {
+		return err
+	}
+	return u.await(c.Context(), func(ctx context.Context) error {
+		for _, address := range brokers {
+			if err := cluster.AwaitLogin(ctx, address, name, password, mechanisms); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (u *userEdit) brokersToAwait(ctx context.Context, cluster *client.Cluster) ([]string, error) {
+	switch {
+	case !u.wait.enabled:
+		return nil, nil
+	case !cluster.UsesSASL():
+		return nil, exit.Usagef("--wait tries the new login, but %s is not a SASL listener (connect to one, or omit --wait)", cluster.Address)
+	}
+	return cluster.BrokerAddresses(ctx)
 }
 
 // connectForUser also returns the user's mechanisms. It fails unless the user exists, or
@@ -134,6 +162,9 @@ func (a *app) removeThroughAPI(ctx context.Context, t *userTarget, name string, 
 		case errors.Is(err, kerr.ResourceNotFound): // it is in kaasd's file, which the warning names
 			notFound = err
 		default:
+			if len(removed) > 0 {
+				a.note("only the password for %s is removed (run the command again)", removed[0])
+			}
 			return err
 		}
 	}
@@ -144,22 +175,21 @@ func (a *app) removeThroughAPI(ctx context.Context, t *userTarget, name string, 
 	for _, text := range left {
 		a.note("note: %s", text)
 	}
-	return a.printAPIUser(cluster, result)
+	summary := a.recordAPIUser(cluster, result)
+	if a.json() {
+		return a.printJSON(result)
+	}
+	a.printLine("%s", summary)
+	return nil
 }
 
-func (a *app) printAPIUser(cluster *client.Cluster, r apiUserResult) error {
+// recordAPIUser notes that a change has taken effect, and returns its summary.
+func (a *app) recordAPIUser(cluster *client.Cluster, r apiUserResult) (summary string) {
 	a.out.applied = fmt.Sprintf("user %q was %s on %s", r.Username, r.Action, cluster.Address)
 	if r.Warning != "" {
 		a.note("warning: %s", r.Warning)
 	}
-	if a.json() {
-		return a.printJSON(r)
-	}
-	a.printLine("%s %s (%s) on %s", r.Action, r.Username, strings.Join(r.Mechanisms, ", "), cluster.Address)
-	if r.Password != "" {
-		a.printLine("password: %s", r.Password)
-	}
-	return nil
+	return fmt.Sprintf("%s %s (%s) on %s", r.Action, r.Username, strings.Join(r.Mechanisms, ", "), cluster.Address)
 }
 
 func (a *app) listThroughAPI(ctx context.Context, t *userTarget) error {

@@ -51,6 +51,8 @@ func (f *userFlags) change(a *app, c *cobra.Command, name string, isNew bool) (c
 	}
 	if f.password.stdin || f.password.generate || isNew && f.tlsCN == "" && f.serviceAccount == "" {
 		change.Scram, generated, err = f.scramCredential(a, name)
+	} else if c.Flag("mechanism").Changed {
+		a.note("warning: --mechanism has no effect without a new password")
 	}
 	return change, generated, err
 }

@@ -141,6 +141,13 @@ func (a *app) noteOtherCredentials(ctx context.Context, t *userTarget, path, nam
 	return sources
 }
 
+// noteCredentialsOfUnknownUser keeps "there is no user in the file" from reading as "cannot log in".
+func (a *app) noteCredentialsOfUnknownUser(ctx context.Context, t *userTarget, path, name string) {
+	if name != "" { // which would ask for all users
+		a.noteOtherCredentials(ctx, t, path, name, "removed")
+	}
+}
+
 // noteOtherUsers names the users with credentials outside the file, and returns them by source.
 func (a *app) noteOtherUsers(ctx context.Context, t *userTarget, path string) map[string][]string {
 	const maxNames = 10

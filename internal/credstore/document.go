@@ -159,8 +159,11 @@ func (d *Document) Remove(name string) error {
 	return nil
 }
 
+// ErrUnknownUser is wrapped by the errors of Set and Remove for a name that is not in the file.
+var ErrUnknownUser = errors.New("there is no user")
+
 func unknownUser(name string) error {
-	return fmt.Errorf("there is no user %s in the file (see kaasd user list, or create it with kaasd user add)", strconv.Quote(name))
+	return fmt.Errorf("%w %s in the file (see kaasd user list, or create it with kaasd user add)", ErrUnknownUser, strconv.Quote(name))
 }
 
 func (c Change) credentialCount() int {

@@ -8,7 +8,10 @@ import (
 	"kaasd/internal/textfile"
 )
 
-var trailingLines = regexp.MustCompile(`\n\s*$`)
+var (
+	trailingLines  = regexp.MustCompile(`\n\s*$`)
+	generateOutput = regexp.MustCompile(`^(added|changed) .+\npassword: \w+\s*$`)
+)
 
 // ParsePassword returns the password in a file that textfile has decoded: its
 // content without trailing blank lines. Every command that sets or sends a
@@ -16,6 +19,9 @@ var trailingLines = regexp.MustCompile(`\n\s*$`)
 func ParsePassword(text []byte) (string, error) {
 	if err := textfile.Mismatch(text, "a password"); err != nil {
 		return "", err
+	}
+	if generateOutput.Match(text) {
+		return "", errors.New("this is the whole output of kaasd user --generate (keep only the password, or write the file with --password-only)")
 	}
 	return trailingLines.ReplaceAllString(string(text), ""), nil
 }
