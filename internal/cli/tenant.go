@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
+	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
@@ -59,7 +61,7 @@ func (a *app) listTenants(_ *client.Cluster, tenants tenantadmin.Tenants) error 
 	for _, t := range tenants.Sorted() {
 		row := []string{t.Name}
 		for _, key := range []string{"users", "prefix", "produce", "fetch", "max_storage"} {
-			row = append(row, cmp.Or(t.Configs[key], "-"))
+			row = append(row, cmp.Or(tenantValue(key, t.Configs[key]), "-"))
 		}
 		namespace := "no"
 		if t.Names != nil {
@@ -69,6 +71,18 @@ func (a *app) listTenants(_ *client.Cluster, tenants tenantadmin.Tenants) error 
 	}
 	output.Table(a.out, "", rows)
 	return nil
+}
+
+// tenantValue adds the unit to a size that was stored as a plain number.
+func tenantValue(key, value string) string {
+	n, err := strconv.ParseUint(value, 10, 53)
+	switch {
+	case err == nil && (key == "produce" || key == "fetch"):
+		return bytesize.Format(float64(n)) + "/s"
+	case err == nil && key == "max_storage":
+		return bytesize.Format(float64(n))
+	}
+	return value
 }
 
 func newTenantExport(a *app) *cobra.Command {

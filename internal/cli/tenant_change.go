@@ -43,9 +43,10 @@ func newTenantCreate(a *app) *cobra.Command {
 			"the topics, groups and transactional IDs that begin with \"NAME.\". With --namespace\n" +
 			"its applications use their own names, and the broker adds that prefix. After an\n" +
 			"interruption, the same command finishes the work.",
-		Example: "  kaasd tenant create shop --namespace --produce 20MiB --max-storage 200GiB",
-		Args:    atLeastOne("NAME"),
-		RunE:    t.create,
+		Example: "  kaasd tenant create shop --namespace --produce 20MiB --max-storage 200GiB\n" +
+			"  kaasd profile save shop --command-config shop.properties",
+		Args: atLeastOne("NAME"),
+		RunE: t.create,
 	}
 	t.bind(c)
 	addTenantKeyFlags(c)
@@ -62,8 +63,8 @@ func (t *tenantChange) create(c *cobra.Command, args []string) error {
 	if err != nil {
 		return exit.Wrap(exit.Usage, err)
 	}
-	if len(tenant.Admins) == 0 && t.clientProperties != "" {
-		return exit.Usagef("--client-properties needs an admin (name a member with --admins)")
+	if tenantadmin.PasswordAdmin(tenant) == "" && t.clientProperties != "" {
+		return exit.Usagef("--client-properties needs an admin who logs in (name a member with --admins)")
 	}
 	if err := textfile.RejectURL(t.clientProperties); err != nil {
 		return exit.Usagef("--client-properties: %w", err)
@@ -92,11 +93,14 @@ func (t *tenantChange) printCreated(tenant *stored.Tenant, r tenantadmin.Created
 	} else {
 		t.out.applied = "tenant " + tenant.Name + " was created"
 	}
+	admin := tenantadmin.PasswordAdmin(tenant)
 	switch {
 	case len(tenant.Admins) == 0:
 		defer t.note("the tenant has no admin, so no password was generated (add members with kaasd user add)")
+	case admin == "":
+		defer t.note("ANONYMOUS does not log in, so no password was generated; every client without a login is an admin of this tenant")
 	case r.ClientProperties == "":
-		defer t.note("user %s keeps its password, so no client file was written", tenant.Admins[0])
+		defer t.note("user %s keeps its password, so no client file was written", admin)
 	}
 	if t.json() {
 		return t.printJSON(map[string]any{
@@ -110,7 +114,7 @@ func (t *tenantChange) printCreated(tenant *stored.Tenant, r tenantadmin.Created
 	}
 	t.printTenantKeys(tenant)
 	if r.ClientProperties != "" {
-		t.printLine("%s %s, with the only copy of the password of user %s", wrote, r.ClientProperties, tenant.Admins[0])
+		t.printLine("%s %s, with the only copy of the password of user %s", wrote, r.ClientProperties, admin)
 	}
 	return nil
 }
@@ -118,7 +122,7 @@ func (t *tenantChange) printCreated(tenant *stored.Tenant, r tenantadmin.Created
 func (a *app) printTenantKeys(t *stored.Tenant) {
 	var rows [][]string
 	for _, k := range (tenantadmin.Change{New: t}).Keys() {
-		rows = append(rows, []string{k.Key, k.New})
+		rows = append(rows, []string{k.Key, tenantValue(k.Key, k.New)})
 	}
 	output.Table(a.out, "  ", rows)
 }
@@ -236,6 +240,9 @@ func (t *tenantChange) applyChanges(ctx context.Context, cluster *client.Cluster
 		keys = append(keys, change.Keys()...)
 		t.noteChangedNames(change)
 		t.noteHiddenTopics(ctx, cluster, change)
+	}
+	for _, text := range tenantadmin.Released(ctx, cluster, changes) {
+		t.note("note: %s", text)
 	}
 	if t.options.DryRun {
 		defer t.note("not applied: --dry-run")

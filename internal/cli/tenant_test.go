@@ -412,3 +412,32 @@ func TestUserRemoveSaysWhatIsLeft(t *testing.T) {
 		t.Errorf("got %q, want a note on what remains", stderr)
 	}
 }
+
+func TestTenantCreateDryRunChecksTheClientFile(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	b.check(os.WriteFile(b.as("taken").login+".unfinished", nil, 0o600))
+	for _, path := range []string{"DIR/missing/shop.properties", "DIR/kaasd.yaml/shop.properties", "DIR/taken.properties"} {
+		b.wantError("tenant create shop --dry-run --client-properties "+path, exit.Failed, "cannot write the client file")
+	}
+}
+
+func TestAnonymousAdminGetsNoPassword(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	b.want("tenant create open --users ANONYMOUS --admins ANONYMOUS", "no password was generated")
+	b.wantWithout("user list", "ANONYMOUS")
+	b.must("tenant delete open --yes")
+	b.want("tenant create shop --users ANONYMOUS,shop --admins ANONYMOUS,shop --client-properties DIR/shop.properties", "password of user shop")
+}
+
+func TestTenantSetNamesWhatItLeavesBehind(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	b.createTenant("shop", "--produce 1048576").must("topic create shop.orders")
+	b.must("quota set --user shop.billing produce=1MiB")
+	b.want("tenant list", "1 MiB/s")
+	b.want("tenant set shop --prefix store. --dry-run", "no longer belong to tenant shop: topic shop.orders\n")
+	b.want("tenant set shop --users shop", "no longer belong to tenant shop: quota user shop.billing\n")
+	b.wantWithout("tenant set shop --fetch 1MiB", "no longer")
+}

@@ -161,12 +161,34 @@ func configsOf(changes []Change) client.Configs {
 	return configs
 }
 
+// keepsOwnership reports whether the tenant exists, and keeps its users and its prefix.
+func (c Change) keepsOwnership() bool {
+	return c.Old != nil && c.Old.Prefix == c.New.Prefix && slices.Equal(c.Old.Users, c.New.Users)
+}
+
+// Released describes what the changes leave outside their tenants, where the tenant's limits
+// and its deletion no longer reach it.
+func Released(ctx context.Context, c *client.Cluster, changes []Change) (notes []string) {
+	changes = slices.DeleteFunc(slices.Clone(changes), func(change Change) bool { return change.Old == nil || change.keepsOwnership() })
+	if len(changes) == 0 {
+		return nil
+	}
+	all, err := listAll(ctx, c)
+	if err != nil {
+		return []string{fmt.Sprintf("cannot list what the old users and prefix leave behind: %v", err)}
+	}
+	for _, change := range changes {
+		lost := all.filter(func(owns ownership) bool { return owns(change.Old) && !owns(change.New) })
+		if items := lost.Items(); len(items) > 0 {
+			notes = append(notes, fmt.Sprintf("these remain, but no longer belong to tenant %s: %s", change.New.Name, summarize(items)))
+		}
+	}
+	return notes
+}
+
 // rejectTakeover fails if a change gives a tenant something that it does not own yet.
 func rejectTakeover(ctx context.Context, c *client.Cluster, changes []Change) error {
-	changes = slices.DeleteFunc(slices.Clone(changes), func(change Change) bool {
-		old, next := change.Old, change.New
-		return old != nil && old.Prefix == next.Prefix && slices.Equal(old.Users, next.Users)
-	})
+	changes = slices.DeleteFunc(slices.Clone(changes), Change.keepsOwnership)
 	if len(changes) == 0 {
 		return nil
 	}

@@ -1,15 +1,20 @@
 package tenantadmin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
+
+	"golang.org/x/sys/unix"
 
 	"kaasd/internal/cli/client"
 	"kaasd/internal/credstore"
+	"kaasd/internal/kafka"
 	"kaasd/internal/tenant/stored"
 	"kaasd/internal/textfile"
 )
@@ -32,14 +37,25 @@ func WithDefaults(name string, keys map[string]string) (*stored.Tenant, error) {
 	return Parse(name, all)
 }
 
+// PasswordAdmin returns the admin who gets a password and a client file, or "". ANONYMOUS is the
+// user of clients without a login.
+func PasswordAdmin(t *stored.Tenant) string {
+	for _, admin := range t.Admins {
+		if admin != kafka.Anonymous.Name {
+			return admin
+		}
+	}
+	return ""
+}
+
 // Created is the result of Create.
 type Created struct {
 	Existed          bool   // an earlier run has stored the keys
-	ClientProperties string // the file with the first admin's new password, if it got one
+	ClientProperties string // the file with the admin's new password, if it got one
 	Warnings         []string
 }
 
-// Create stores a tenant, and gives its first admin a password unless it has one. The
+// Create stores a tenant, and gives its PasswordAdmin a password unless it has one. The
 // password goes into a new client file at path. A tenant with the same keys may exist.
 func Create(ctx context.Context, c *client.Cluster, t *stored.Tenant, path string, o Options) (r Created, err error) {
 	tenants, err := Load(ctx, c)
@@ -62,7 +78,7 @@ func Create(ctx context.Context, c *client.Cluster, t *stored.Tenant, path strin
 	}
 	if needed {
 		r.ClientProperties = path
-		err = file.requireAbsent()
+		err = file.requireWritable()
 	}
 	switch {
 	case err != nil || o.DryRun:
@@ -75,15 +91,16 @@ func Create(ctx context.Context, c *client.Cluster, t *stored.Tenant, path strin
 }
 
 func needsPassword(ctx context.Context, c *client.Cluster, t *stored.Tenant, interrupted bool) (bool, error) {
-	if len(t.Admins) == 0 {
+	admin := PasswordAdmin(t)
+	if admin == "" {
 		return false, nil
 	}
-	users, err := c.ScramUsers(ctx, t.Admins[0])
+	users, err := c.ScramUsers(ctx, admin)
 	return interrupted || len(users) == 0, err
 }
 
 func storeWithPassword(ctx context.Context, c *client.Cluster, change Change, file clientFile) (warnings []string, err error) {
-	login := c.LoginFile(change.New.Admins[0], credstore.NewPassword())
+	login := c.LoginFile(PasswordAdmin(change.New), credstore.NewPassword())
 	if err := file.begin(login); err != nil {
 		return nil, err
 	}
@@ -132,6 +149,23 @@ func (f clientFile) requireAbsent() error {
 	return err
 }
 
+// requireWritable finds what would make begin fail, without creating a file.
+func (f clientFile) requireWritable() error {
+	dir, _ := filepath.Split(f.path)
+	dir = cmp.Or(dir, ".")
+	if err := unix.Access(dir, unix.W_OK|unix.X_OK); err != nil {
+		return cannotWrite(fmt.Errorf("%s: %w", dir, err))
+	}
+	if _, err := os.Lstat(f.temporary()); err == nil && !f.isUnfinished() {
+		return cannotWrite(fmt.Errorf("%s: %w", f.temporary(), fs.ErrExist))
+	}
+	return f.requireAbsent()
+}
+
+func cannotWrite(err error) error {
+	return fmt.Errorf("cannot write the client file: %w (name another with --client-properties)", err)
+}
+
 func (f clientFile) begin(login client.LoginFile) error {
 	if f.isUnfinished() {
 		if err := os.Remove(f.temporary()); err != nil {
@@ -140,7 +174,7 @@ func (f clientFile) begin(login client.LoginFile) error {
 	}
 	login.Comment = f.comment()
 	if err := textfile.Create(f.temporary(), login.Text()); err != nil {
-		return fmt.Errorf("cannot write the client file: %w (name another with --client-properties)", err)
+		return cannotWrite(err)
 	}
 	return nil
 }
