@@ -35,8 +35,9 @@ func newQuotaResolve(a *app) *cobra.Command {
   SHARED BY  the connections that count against the same limit
 
 Lines that start with "hidden" list matching limits of lower precedence.
-The source "policy" is the quota policy file. Its pool, broker and topic limits
-apply in addition to the client's own quota; broker shows the current share.`,
+The source "policy" is the quota policy file. The levels tenant, pool, broker
+and topic apply in addition to the client's own quota; broker shows the current
+share.`,
 		Example: "  kaasd quota resolve --user alice --client-id billing",
 		Args:    noArgs,
 		RunE:    func(c *cobra.Command, _ []string) error { return a.resolve(c, endpoint) },

@@ -13,9 +13,13 @@ import (
 
 const sourcePolicy = "policy"
 
-// sharedLimitRows returns the rows of quota resolve for the client's pool, its share of
-// the broker total and the topic rules.
+// sharedLimitRows returns the rows of quota resolve for the client's pool or stored tenant, its
+// share of the broker total and the topic rules.
 func sharedLimitRows(r report.SharedResolution) (rows [][]string) {
+	level, source, sharedBy := report.ScopePool, sourcePolicy, "all clients in pool "+r.Pool
+	if r.Stored {
+		level, source, sharedBy = "tenant", report.SourceOverride, "all clients of tenant "+r.Pool
+	}
 	for _, l := range r.Shared {
 		limit := clientquota.Format(l.Quota, l.Limit)
 		if l.Scope == report.ScopeBroker {
@@ -27,16 +31,20 @@ func sharedLimitRows(r report.SharedResolution) (rows [][]string) {
 		if l.Mode == policy.ModeObserve {
 			limit += " (observed)"
 		}
-		rows = append(rows, []string{l.Quota, limit, l.Scope, l.Source, l.SharedBy})
+		scope := l.Scope
+		if scope == report.ScopePool {
+			scope = level
+		}
+		rows = append(rows, []string{l.Quota, limit, scope, l.Source, l.SharedBy})
 	}
 	if r.MaxConnections > 0 {
-		rows = append(rows, []string{"max_connections", strconv.Itoa(r.MaxConnections), report.ScopePool, sourcePolicy, "all clients in pool " + r.Pool})
+		rows = append(rows, []string{"max_connections", strconv.Itoa(r.MaxConnections), level, source, sharedBy})
 	}
 	add := func(key, limit string) {
 		if r.PoolMode == policy.ModeObserve {
 			limit += " (observed)"
 		}
-		rows = append(rows, []string{key, limit, report.ScopePool, sourcePolicy, "all clients in pool " + r.Pool})
+		rows = append(rows, []string{key, limit, level, source, sharedBy})
 	}
 	limits := tenant.Amounts{
 		tenant.Storage: r.MaxStorage, tenant.Partitions: r.MaxPartitions,
@@ -48,7 +56,7 @@ func sharedLimitRows(r report.SharedResolution) (rows [][]string) {
 		}
 	}
 	for _, topics := range r.OwnedTopics {
-		rows = append(rows, []string{"topics", string(topics), report.ScopePool, sourcePolicy, "owned by pool " + r.Pool})
+		rows = append(rows, []string{"topics", string(topics), level, source, "owned by " + level + " " + r.Pool})
 	}
 	if r.UnfairBudgets {
 		rows = append(rows, []string{"fair_budgets", "false", report.ScopeBroker, sourcePolicy, "all tenants"})

@@ -32,15 +32,17 @@ func newQuotaTop(a *app) *cobra.Command {
 		Long: `Show live usage and throttling in up to four tables:
 
   QUOTA      each entity that has a quota
-  SHARED     the broker total, pools and topic rules of the policy file
+  SHARED     the broker total, stored tenants, pools and topic rules
   USAGE      each user and application, with or without a limit
-  HOLDS      what each tenant holds, against its limit and fair budget
+  HOLDS      what each tenant holds, against its max_ limit and its fair
+             limit, which is 90% of what the other tenants leave
 
 Columns:
 
   LIMIT      for a client, the limit that throttles it or is most used
   IDS        number of client IDs in the row
-  SHARE      a pool's current share of the broker total
+  POOL       the client's stored tenant or pool
+  SHARE      a tenant's current share of the broker total
   RATE       average over the last 11 seconds
   USE        the rate of all clients that share LIMIT, as a percentage of it
   EXCESS     rate above a limit in observe mode, which does not throttle

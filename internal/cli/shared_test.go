@@ -18,6 +18,7 @@ type sharedBroker struct {
 	t       *testing.T
 	dir     string
 	address string
+	http    string
 	login   string // path of the client file
 }
 
@@ -26,7 +27,7 @@ func startShared(t *testing.T, options ...func(*broker.Config)) sharedBroker {
 	dir := t.TempDir()
 	mustRun(t, nil, "init", dir)
 	b := brokertest.Start(t, append([]func(*broker.Config){initialized(t, dir)}, options...)...)
-	return sharedBroker{t, dir, b.SASL, filepath.Join(dir, "admin.properties")}
+	return sharedBroker{t, dir, b.SASL, b.HTTP, filepath.Join(dir, "admin.properties")}
 }
 
 // as returns b with the client file DIR/NAME.properties.

@@ -92,6 +92,29 @@ func TestTenantCreateWritesAClientFileThatWorks(t *testing.T) {
 	b.wantError("tenant describe", exit.Usage, "missing NAME")
 }
 
+func TestQuotaCommandsDoNotCallAStoredTenantAPool(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	b.createTenant("shop", "--produce 1MiB --max-storage 1GiB --max-connections 50").must("topic create shop.orders")
+	for command, patterns := range map[string][]string{
+		"quota resolve --user shop": {
+			`produce +1 MiB/s +tenant +override`, `max_connections +50 +tenant +override`,
+			`max_storage +1\.0 GiB +tenant +override +all clients of tenant shop`, `owned by tenant shop`,
+		},
+		"quota top --once": {`produce +tenant shop +1 MiB/s`, `storage +tenant shop `},
+	} {
+		code, out, stderr := runWithInput("", nil, append(strings.Fields(command), "--http", "http://"+b.http)...)
+		if code != exit.OK || strings.Contains(out, "pool") {
+			t.Errorf("%s: got exit %d, want 0 and no pool in:\n%s%s", command, code, out, stderr)
+		}
+		for _, pattern := range patterns {
+			if !regexp.MustCompile(pattern).MatchString(out) {
+				t.Errorf("%s: no match for %s in:\n%s", command, pattern, out)
+			}
+		}
+	}
+}
+
 func TestTenantCreateWithANamespace(t *testing.T) {
 	t.Parallel()
 	b := startShared(t)

@@ -19,6 +19,7 @@ func (e *Enforcer) ResolveShared(user, clientID string) report.SharedResolution 
 	r := report.SharedResolution{Exempt: m.exempt}
 	if m.pool != nil {
 		r.Pool = m.pool.Name
+		r.Stored = m.pool.Stored != nil
 		if !m.pool.Observe {
 			r.MaxConnections = m.pool.MaxConnections
 		}

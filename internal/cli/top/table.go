@@ -34,6 +34,9 @@ func (r Row) cells(now time.Time) map[string]string {
 		"LIMIT": "none", "RATE": formatRate(r.Quota, r.Rate),
 		"THROTTLED": formatPercent(r.ThrottledShare), "TOTAL": fmt.Sprint(r.ThrottledRequests), "MUTED": fmt.Sprint(r.Muted),
 	}
+	if r.Stored {
+		cells["NAME"] = "tenant " + r.Name
+	}
 	if r.Limit != nil {
 		cells["LIMIT"], cells["USE"] = clientquota.Format(r.Quota, *r.Limit), formatPercent(r.Use)
 		if r.Scope == scopeBroker { // a share is not a round number

@@ -7,23 +7,29 @@ import (
 	"kaasd/internal/admin"
 	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/output"
+	"kaasd/internal/quota/report"
 )
 
 // TenantRow is what one tenant holds of one resource.
 type TenantRow struct {
-	Pool string `json:"pool,omitempty"`
-	User string `json:"user,omitempty"`
+	Pool   string `json:"pool,omitempty"`
+	Stored bool   `json:"stored,omitempty"` // Pool is a stored tenant
+	User   string `json:"user,omitempty"`
 	admin.Holding
 }
 
 // tenantRows returns up to limit resources that have a limit or a rejection, or that fill a
-// hundredth of a fair budget.
-func tenantRows(tenants []admin.Tenant, limit int) []TenantRow {
+// hundredth of a fair limit.
+func tenantRows(tenants []admin.Tenant, pools []report.PoolStatus, limit int) []TenantRow {
+	stored := map[string]bool{}
+	for _, p := range pools {
+		stored[p.Name] = p.Stored
+	}
 	rows := []TenantRow{}
 	for _, t := range tenants {
 		for _, h := range t.Resources {
 			if h.Limit > 0 || h.Rejections > 0 || h.Utilisation >= 0.01 {
-				rows = append(rows, TenantRow{t.Pool, t.User, h})
+				rows = append(rows, TenantRow{t.Pool, stored[t.Pool], t.User, h})
 			}
 		}
 	}
@@ -43,7 +49,10 @@ func tenantLines(rows []TenantRow, width int) []string {
 			return strconv.FormatInt(n, 10)
 		}
 		name, use := "user "+r.User, formatPercent(r.Utilisation)
-		if r.Pool != "" {
+		switch {
+		case r.Stored:
+			name = "tenant " + r.Pool
+		case r.Pool != "":
 			name = "pool " + r.Pool
 		}
 		if r.FullestBroker != nil {

@@ -66,7 +66,7 @@ func Once(ctx context.Context, h *client.HTTP, o Options) (Report, error) {
 func (v *view) report() Report {
 	return Report{
 		AsOf: v.last.quotas.AsOf, Counts: v.counts, Version: v.last.status.Version, Status: v.last.status,
-		Tenants: tenantRows(v.last.tenants.Tenants, v.Limit), Brokers: v.last.usage.Brokers,
+		Tenants: tenantRows(v.last.tenants.Tenants, v.last.policy.Pools, v.Limit), Brokers: v.last.usage.Brokers,
 		Rows: v.visible(v.rows), Clients: v.visible(clientRows(v.last.usage.Clients, report.Grouping(v.Group))),
 		Shared:   v.visible(sharedRows(v.last.policy.PolicyStatus)),
 		Rejected: rejectedRows(v.last.rejected.Clients), Bottlenecks: v.last.bottlenecks.Bottlenecks,

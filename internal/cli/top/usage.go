@@ -52,7 +52,10 @@ func sharedRows(p report.PolicyStatus) (rows []Row) {
 			addThrottling(&pool.Produce.Throttling, p.Tenants[i].Produce.Throttling)
 			addThrottling(&pool.Fetch.Throttling, p.Tenants[i].Fetch.Throttling)
 		}
-		rows = append(rows, budgetRows("pool", pool.BudgetStatus)...)
+		for _, row := range budgetRows("pool", pool.BudgetStatus) {
+			row.Stored = pool.Stored
+			rows = append(rows, row)
+		}
 	}
 	for _, topic := range p.Topics {
 		rows = append(rows, budgetRows("topic", topic)...)

@@ -28,9 +28,10 @@ type Row struct {
 	ThrottledRequests int64      `json:"throttled_requests"`
 	LastThrottledAt   *time.Time `json:"last_throttled_at,omitempty"`
 
-	Pool   string  `json:"pool,omitempty"`  // of the client
-	Scope  string  `json:"scope,omitempty"` // of the limit: quota, pool, topic or broker
-	Name   string  `json:"name,omitempty"`  // of the pool or topic rule with the limit
+	Pool   string  `json:"pool,omitempty"`   // of the client
+	Scope  string  `json:"scope,omitempty"`  // of the limit: quota, pool, topic or broker
+	Name   string  `json:"name,omitempty"`   // of the pool or topic rule with the limit
+	Stored bool    `json:"stored,omitempty"` // in a shared row: Name is a stored tenant
 	Mode   string  `json:"mode,omitempty"`
 	Share  float64 `json:"share,omitempty"` // of the broker total, for a pool
 	Excess float64 `json:"observed_excess_rate,omitempty"`

@@ -27,6 +27,7 @@ type AppliedLimit struct {
 // SharedResolution lists what the policy applies to a client besides its own quotas.
 type SharedResolution struct {
 	Pool           string         `json:"pool,omitempty"`
+	Stored         bool           `json:"stored,omitempty"` // Pool is a stored tenant
 	Exempt         bool           `json:"exempt,omitempty"`
 	MaxConnections int            `json:"max_connections,omitempty"` // if enforced
 	Shared         []AppliedLimit `json:"shared,omitempty"`
