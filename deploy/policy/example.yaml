@@ -7,7 +7,7 @@ broker: {produce: 100MiB, fetch: 200MiB}   # the total, shared fairly
 pools:                        # a client belongs to the first pool that matches
   - name: analytics
     users: [bi, "etl-*"]      # a trailing * makes a prefix
-    produce: 20MiB            # one budget for all members together
+    produce: 20MiB            # one limit for all members together
     burst: 60s                # how much of it may be saved up; default 1s
     request: 50%              # of one thread, for all members together
     weight: 3                 # its share of the broker total
@@ -22,5 +22,5 @@ pools:                        # a client belongs to the first pool that matches
     fetch: 10MiB
     mode: observe             # count the excess, throttle nothing
 topics:
-  - {name: "logs.*", produce: 10MiB}       # one budget for all matching topics
+  - {name: "logs.*", produce: 10MiB}       # one limit for all matching topics
 exempt: {users: [admin]}      # from broker, pools and topics

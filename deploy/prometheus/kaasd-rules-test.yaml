@@ -713,7 +713,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: kaasd on a gets no share of some cluster quotas
-              description: It enforces an equal part of each budget, so the total can be too high or too low.
+              description: It enforces an equal part of each quota, so the total can be too high or too low.
               runbook: docs/alerts.md#kaasdclusterquotafallback
   - name: KaasdTenantNearLimit
     interval: 1m
@@ -746,7 +746,7 @@ tests:
           - exp_labels: {severity: warning, user: u, resource: storage}
             exp_annotations:
               summary: tenant u cannot hold more storage
-              description: A limit or budget has rejected its requests, or would have in observe mode. The web UI names the clients and a remedy.
+              description: A limit has rejected its requests, or would have in observe mode. The web UI names the clients and a remedy.
               runbook: docs/alerts.md#kaasdtenantrejected
   - name: KaasdWritesRejected
     interval: 1m
@@ -777,7 +777,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, resource: offsets}
             exp_annotations:
-              summary: the budget for offsets on a is over 80% full
+              summary: the tenants hold over 80% of the capacity for offsets on a
               description: The largest holder is rejected first. kaasd_tenant_usage names it.
               runbook: docs/alerts.md#kaasdbudgetfilling
   - name: KaasdSharedLimitThrottling

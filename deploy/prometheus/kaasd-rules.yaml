@@ -211,7 +211,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: tenant {{ $labels.pool }}{{ $labels.user }} cannot hold more {{ $labels.resource }}
-          description: A limit or budget has rejected its requests, or would have in observe mode. The web UI names the clients and a remedy.
+          description: A limit has rejected its requests, or would have in observe mode. The web UI names the clients and a remedy.
           runbook: docs/alerts.md#kaasdtenantrejected
       - alert: KaasdWritesRejected
         expr: |-
@@ -228,7 +228,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: the budget for {{ $labels.resource }} on {{ $labels.instance }} is over 80% full
+          summary: the tenants hold over 80% of the capacity for {{ $labels.resource }} on {{ $labels.instance }}
           description: The largest holder is rejected first. kaasd_tenant_usage names it.
           runbook: docs/alerts.md#kaasdbudgetfilling
       - alert: KaasdSharedLimitThrottling
@@ -401,5 +401,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: kaasd on {{ $labels.instance }} gets no share of some cluster quotas
-          description: It enforces an equal part of each budget, so the total can be too high or too low.
+          description: It enforces an equal part of each quota, so the total can be too high or too low.
           runbook: docs/alerts.md#kaasdclusterquotafallback

@@ -35,7 +35,7 @@ type Holding struct {
 	Unit       string `json:"unit"` // bytes or count
 	Used       int64  `json:"used"`
 	Limit      int64  `json:"limit,omitempty"`      // of the policy, or the size of a budget
-	FairLimit  int64  `json:"fair_limit,omitempty"` // what the fair budget allows now
+	FairLimit  int64  `json:"fair_limit,omitempty"` // what the fair limit allows now
 	Rejections int64  `json:"rejections"`
 	// RejectedBy names the tenant.Cause that made a request fail within the last minute.
 	RejectedBy string `json:"rejected_by,omitempty"`

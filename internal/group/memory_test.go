@@ -190,7 +190,8 @@ func (sim *simulation) sync(name string) {
 }
 
 func (sim *simulation) record(err error, id string) {
-	if strings.Contains(kafka.MessageOf(err), "budget") {
+	message := kafka.MessageOf(err)
+	if strings.Contains(message, "memory budget") || strings.Contains(message, "capacity") || strings.Contains(message, "fair limit") {
 		sim.rejected[kafka.CodeOf(err)]++
 	}
 	if id != "" {

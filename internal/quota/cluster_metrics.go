@@ -14,8 +14,8 @@ func newReporterMetrics(reg prometheus.Registerer) *reporterMetrics {
 		active: f.Gauge("kaasd_cluster_quota_active_buckets",
 			"Token buckets whose use this broker reports to their coordinators."),
 		fallback: f.Gauge("kaasd_cluster_quota_fallback_buckets",
-			"Token buckets in use that get no share from a coordinator and have an equal part of their budget."),
+			"Token buckets in use that get no share from a coordinator and have an equal part of their quota."),
 		entries: f.Gauge("kaasd_cluster_quota_coordinated_shares",
-			"Pairs of a budget and a broker for which this broker is the coordinator."),
+			"Pairs of a cluster-wide quota and a broker for which this broker is the coordinator."),
 	}
 }

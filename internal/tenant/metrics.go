@@ -20,15 +20,15 @@ var (
 	limitDesc = prometheus.NewDesc("kaasd_tenant_limit",
 		"Limit of the pool in the quota policy.", resourceLabels, nil)
 	rejectionsDesc = prometheus.NewDesc("kaasd_tenant_rejections_total",
-		"Requests of the tenant that a limit or budget rejected, or that a limit in observe mode would have.", resourceLabels, nil)
+		"Requests of the tenant that were rejected at a limit or at the broker's capacity, or that a limit in observe mode would have.", resourceLabels, nil)
 	bytesDesc = prometheus.NewDesc("kaasd_tenant_bytes_total",
 		"Bytes that the tenant produced or fetched.", []string{"pool", "user", "direction"}, nil)
 	requestSecondsDesc = prometheus.NewDesc("kaasd_tenant_request_seconds_total",
 		"Time that the broker spent on the tenant's requests.", []string{"pool", "user"}, nil)
 	budgetUsageDesc = prometheus.NewDesc("kaasd_budget_usage",
-		"What all tenants hold of a budget, in bytes or as a count.", []string{"resource"}, nil)
+		"What all tenants hold of a resource, in bytes or as a count.", []string{"resource"}, nil)
 	budgetLimitDesc = prometheus.NewDesc("kaasd_budget_limit",
-		"Size of a budget that the tenants share.", []string{"resource"}, nil)
+		"The broker's capacity for a resource that the tenants share.", []string{"resource"}, nil)
 )
 
 // Collector exports a Ledger. Pools and unowned state always have series. Users share

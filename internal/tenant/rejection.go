@@ -205,11 +205,11 @@ func (j *Rejection) log(details []zap.Field) {
 	case j.Cause == Limited:
 		l.log.Warn("request rejected: tenant has reached its limit", append(fields, zap.String("key", j.Resource.Key()))...)
 	case j.Cause == Unfair:
-		l.log.Warn("request rejected: tenant has reached its fair part of a budget; "+resources[j.Resource].remedy, fields...)
+		l.log.Warn("request rejected: tenant has reached its fair limit; "+resources[j.Resource].remedy, fields...)
 	default:
 		largest, held := l.Largest(j.Resource)
 		fields = append(fields, zap.Stringer("largest_holder", largest), zap.Int64("largest_holder_used", held))
-		l.log.Warn("request rejected: a budget is full; "+resources[j.Resource].remedy, fields...)
+		l.log.Warn("request rejected: the broker's capacity is used up; "+resources[j.Resource].remedy, fields...)
 	}
 }
 
@@ -222,9 +222,9 @@ func (j *Rejection) Error() string {
 		holder := DescribePool(j.Tenant.Pool, j.stored)
 		return fmt.Sprintf("%s holds %s of %s and needs %s more, but its %s is %s", holder, used, r, r.Format(j.wanted), r.Key(), allowed)
 	case Unfair:
-		return fmt.Sprintf("%s holds %s of %s, and fair_budgets allows it %s (%s)", j.Tenant, used, r, allowed, resources[r].remedy)
+		return fmt.Sprintf("%s holds %s of %s, and its fair limit is %s (%s)", j.Tenant, used, r, allowed, resources[r].remedy)
 	}
-	return fmt.Sprintf("the broker's budget for %s is full: %s of %s are in use (%s)", r, used, allowed, resources[r].remedy)
+	return fmt.Sprintf("the broker's capacity for %s is used up: %s of %s are in use (%s)", r, used, allowed, resources[r].remedy)
 }
 
 // Unwrap returns the error for the client.

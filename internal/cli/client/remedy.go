@@ -18,9 +18,9 @@ const checkName = "check the name's characters and length; in a kaasd namespace,
 
 // remedies apply if a response has no message. Many responses have no field for one.
 var remedies = map[*kerr.Error]string{
-	kerr.PolicyViolation:         "on kaasd, the topic's tenant has reached a limit or a budget; " + reachedLimit,
-	kerr.InvalidCommitOffsetSize: "on kaasd, the group's tenant has reached max_groups or a budget; " + reachedLimit,
-	kerr.GroupMaxSizeReached: "the group has reached group.max.size or, on kaasd, its tenant has reached max_groups or a budget; " +
+	kerr.PolicyViolation:         "on kaasd, the topic's tenant has reached a limit; " + reachedLimit,
+	kerr.InvalidCommitOffsetSize: "on kaasd, the group's tenant has reached max_groups or a memory budget; " + reachedLimit,
+	kerr.GroupMaxSizeReached: "the group has reached group.max.size or, on kaasd, its tenant has reached max_groups or a memory budget; " +
 		reachedLimit,
 	kerr.InvalidTopicException:     checkName,
 	kerr.InvalidGroupID:            checkName,

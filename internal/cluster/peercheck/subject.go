@@ -60,7 +60,7 @@ var builtinSubjects = []Subject{
 	{Name: allowEveryone, Advice: accessAdvice},
 	{Name: superUsers, Advice: accessAdvice},
 	{Name: quotaModel, Advice: "brokers enforce different quotas; restart the remaining ones with quota.model=kafka"},
-	{Name: quotaScope, Advice: "quotas are not one budget until all brokers use the same value"},
+	{Name: quotaScope, Advice: "quotas are not cluster-wide until all brokers use the same value"},
 }
 
 var ping = peer.Method[struct{}, report]{Name: "member/ping"}

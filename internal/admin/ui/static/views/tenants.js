@@ -113,6 +113,6 @@ function sharedCards({ broker, pools, topics }, budgets) {
     broker && card("Broker total", table([{ ...broker, name: "All tenants" }], ruleColumns)),
     rules.length > 0 && card(`Topic rules (${rowCount(rules.length, topics.length)})`, table(rules, ruleColumns)),
     unlimited && card("Shared limits", empty("No shared limits", advice, command("kaasd quota suggest"))),
-    budgets.length > 0 && card("Budgets of all tenants", holdingGrid(budgets)),
+    budgets.length > 0 && card("Held by all tenants", holdingGrid(budgets)),
   ];
 }
