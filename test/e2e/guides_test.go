@@ -37,8 +37,9 @@ htpasswd() { perl -nle 'print "prometheus:", crypt($_, q($2b$04$abcdefghijklmnop
 func TestGuides(t *testing.T) {
 	t.Parallel()
 	const defaults = "export KAASD_LISTENERS=PLAINTEXT://localhost:9092 KAASD_BOOTSTRAP_SERVER=localhost:9092\n"
-	const shared = "kaasd init\nkaasd start kaasd.yaml\n"
-	const shop = "kaasd tenant create shop --command-config admin.properties\nkaasd topic create shop.orders --command-config shop.properties\n"
+	const shared = "kaasd init\nkaasd start kaasd.yaml\nkaasd profile save admin --command-config admin.properties\n"
+	const shop = "kaasd tenant create shop --profile admin\nkaasd profile save shop --command-config shop.properties\n" +
+		"kaasd topic create shop.orders --profile shop\n"
 	const realKafkaConfigs = `kafka-configs.sh() { "${configCommand[@]}" "$@"; }` + "\n"
 	blocks := regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
 	command := regexp.MustCompile(`(?m)^(kaasd|openssl|cat|curl|echo) `)
@@ -65,7 +66,7 @@ func TestGuides(t *testing.T) {
 			`delete +topic +shop.orders`, `deleted tenant shop`,
 		}},
 		{"tenants#Give a team its own Kafka", shared, []string{`(?m)^click$`, `ads\.events`, `web\.events`}},
-		{"tenants#Limit what a tenant holds", shared + shop, []string{`shop +max_groups +\S+ +500`, `retention\.bytes .*536870912`}},
+		{"tenants#Limit what a tenant holds", shared + shop, []string{`shop +max_groups +\S+ +500`, `retention\.bytes .*(512 ?MiB|536870912)`}},
 		{"policy#Limit a group of clients", "export KAASD_BOOTSTRAP_SERVER=localhost:9092\n", []string{
 			`produce +20 MiB/s +pool +policy`, `produced .*\(60\.0 MiB\)`, `kaasd_quota_shared_throttled_seconds_total.*name="analytics"`,
 		}},
@@ -90,7 +91,7 @@ func TestGuides(t *testing.T) {
 			}
 			cmd := harness.Command("bash", append([]string{"-c", guideShell + script, "guide"}, harness.Tool("ConfigCommand").Args...)...)
 			cmd.Dir = t.TempDir()
-			cmd.Env = append(cmd.Env, "BINARY="+binary)
+			cmd.Env = append(cmd.Env, "BINARY="+binary, "XDG_CONFIG_HOME="+t.TempDir())
 			out := harness.Run(t, cmd)
 			for _, want := range guide.want {
 				if !regexp.MustCompile(want).MatchString(out) {
