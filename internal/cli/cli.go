@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -39,6 +40,9 @@ func Run(ctx context.Context, args []string, o Options) int {
 	for _, line := range exit.Lines(err) {
 		a.note("kaasd: %s", line)
 	}
+	if a.endSignal != 0 {
+		return endBySignal(a.endSignal)
+	}
 	return exit.Code(err)
 }
 
@@ -56,6 +60,8 @@ type app struct {
 	profile *client.Profile // nil unless one applies to the command
 
 	noted []string // by noteOnce
+
+	endSignal syscall.Signal // was caught only to clean up, and ends the process after the command
 }
 
 func newApp(o Options) *app {

@@ -122,6 +122,9 @@ func (t *topicProduce) run(c *cobra.Command, args []string) error {
 	ctx, stop := interruptible(c.Context())
 	defer stop()
 	result, err := t.producer.Run(ctx, t.dial, t.in)
+	if s, ok := context.Cause(ctx).(caughtSignal); ok && err != nil {
+		t.endSignal = s.Signal
+	}
 	if err != nil && result.Records == 0 {
 		return err
 	}
@@ -148,14 +151,6 @@ func (t *topicProduce) noteStored(r records.Result) {
 	default:
 		t.note("stored lines: %s; no other line is stored", r.Stored)
 	}
-}
-
-// interruptible returns a context that ends at SIGINT or SIGTERM. A second signal ends the
-// process, which may be blocked in a write or waiting for a response.
-func interruptible(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop)
-	return ctx, stop
 }
 
 type topicConsume struct {
@@ -216,6 +211,9 @@ func (t *topicConsume) run(c *cobra.Command, args []string) error {
 		defer signal.Stop(closedPipe)
 	}
 	err := o.Run(ctx, t.dial, streamWriter{t.out})
+	if o.Group != "" && errors.Is(t.out.err, syscall.EPIPE) {
+		t.endSignal = syscall.SIGPIPE
+	}
 	if t.out.err != nil {
 		return nil // Run reports it
 	}
