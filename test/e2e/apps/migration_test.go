@@ -93,6 +93,8 @@ func TestMigrationWithMirrorMaker(t *testing.T) {
 	}
 
 	t.Run("CommandsGiveSameFacts", func(t *testing.T) { testSameFacts(t, b.Binary, kafka.address, kaasd.address) })
+	t.Run("DailyUseOfKafka", func(t *testing.T) { testDailyUse(t, b.Binary, kafka.address) })
+	t.Run("DailyUseOfKaasd", func(t *testing.T) { testDailyUse(t, b.Binary, kaasd.address) })
 }
 
 func (c *cluster) wantTopic(topic string, partitions int, configs map[string]*string) {
