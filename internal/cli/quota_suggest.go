@@ -15,6 +15,7 @@ import (
 	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/duration"
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/quota/usage"
@@ -110,7 +111,7 @@ type suggestedPool struct {
 
 func newSuggestion(all usage.Peaks, o suggestOptions) *suggestion {
 	s := &suggestion{Version: 1}
-	s.note("limits are %g times the peak one-minute rates, measured for %s", o.headroom, time.Duration(all.MeasuredSeconds)*time.Second)
+	s.note("limits are %g times the peak one-minute rates, measured for %s", o.headroom, duration.Approx(time.Duration(all.MeasuredSeconds)*time.Second))
 	authenticated := slices.ContainsFunc(all.Users, func(p usage.Peak) bool { return p.Name != kafka.Anonymous.Name })
 	peaks, byUser := all.ClientIDs, o.by == kafka.EntityUser || o.by == "" && authenticated
 	if byUser {

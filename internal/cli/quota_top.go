@@ -11,6 +11,7 @@ import (
 
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/top"
 )
 
@@ -107,6 +108,9 @@ func (t *quotaTop) run(c *cobra.Command, _ []string) error {
 		t.note("note: usage is the sum of brokers %v", report.Brokers.Included)
 	} else {
 		t.noteQuotaScope(&report.Status)
+	}
+	if max(len(report.Rows), len(report.Shared), len(report.Clients), len(report.Tenants)) >= t.Limit {
+		t.note("note: each table ends after %s, and there may be more (raise --limit)", output.Count(t.Limit, "row", "rows"))
 	}
 	if t.json() {
 		return t.printJSON(report)
