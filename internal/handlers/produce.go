@@ -34,7 +34,7 @@ func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.Produ
 	if err := c.admitToTopics(req); err != nil {
 		return nil, err
 	}
-	p := produceCall{h: h, c: c, resp: newProduceResponse(req)}
+	p := produceCall{h: h, c: c, resp: newProduceResponse(req), partitions: countPartitions(req)}
 	if err := p.validate(req); err != nil {
 		p.failAll(err)
 	} else {
@@ -59,12 +59,8 @@ func (h *Handlers) produce(c *call, req *message.ProduceRequest) (*message.Produ
 // newProduceResponse creates an entry for each partition of req. The entries share one
 // allocation.
 func newProduceResponse(req *message.ProduceRequest) *message.ProduceResponse {
-	n := 0
-	for i := range req.TopicData {
-		n += len(req.TopicData[i].PartitionData)
-	}
 	resp := &message.ProduceResponse{Responses: make([]message.ProduceResponseTopic, len(req.TopicData))}
-	all := make([]message.ProduceResponsePartition, n)
+	all := make([]message.ProduceResponsePartition, countPartitions(req))
 	for i := range req.TopicData {
 		requested := &req.TopicData[i]
 		n := len(requested.PartitionData)
@@ -79,14 +75,23 @@ func newProduceResponse(req *message.ProduceRequest) *message.ProduceResponse {
 	return resp
 }
 
+func countPartitions(req *message.ProduceRequest) int {
+	n := 0
+	for i := range req.TopicData {
+		n += len(req.TopicData[i].PartitionData)
+	}
+	return n
+}
+
 // produceCall is the state of one Produce request.
 type produceCall struct {
-	h       *Handlers
-	c       *call
-	resp    *message.ProduceResponse
-	commits partition.Commits
-	failed  bool
-	claims  map[kafka.TopicID]error // results of claim
+	h          *Handlers
+	c          *call
+	resp       *message.ProduceResponse
+	partitions int // in the request
+	commits    partition.Commits
+	failed     bool
+	claims     map[kafka.TopicID]error // results of claim
 
 	staged      []stagedBatch
 	stagedBytes int
@@ -187,7 +192,7 @@ func (p *produceCall) appendTo(t *metadata.Topic, topic *message.ProduceTopic, i
 	o := partition.AppendOptions{
 		Topic: &t.Settings, Now: p.c.now, ZstdAllowed: p.c.header.Version >= 7,
 		ValidateRecords: p.c.image.Broker.ValidateRecords, DecompressionBytes: p.h.DecompressionBytes,
-		Waiter: (*decoderWaiter)(p.c),
+		Waiter: (*decoderWaiter)(p.c), Together: p.partitions,
 	}
 	if transactional(requested.Records.Bytes) {
 		p.stage(log, requested.Records.Bytes, o, out)

@@ -19,6 +19,7 @@ type AppendOptions struct {
 	ValidateRecords    bool  // log.validate.records
 	DecompressionBytes int64 // limit.Budgets.Decompression
 	Waiter             record.Waiter
+	Together           int // see storage.AppendOptions
 }
 
 // Append validates a produced batch, applies the topic's compression.type and
@@ -46,6 +47,7 @@ func (p *Partition) append(b record.Batch, o AppendOptions, logOptions storage.A
 	if !diskFull && !freesSpace {
 		logOptions.Rejection = rejection
 	}
+	logOptions.Together = o.Together
 	appended, err := p.log.AppendWith(b, o.Now, logOptions)
 	switch {
 	case err == nil:

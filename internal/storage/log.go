@@ -193,6 +193,10 @@ type AppendOptions struct {
 	FromZero   bool     // an unknown producer must start at sequence 0 (transaction protocol V2)
 	UseReserve bool     // the batch may use all of log.disk.reserve
 
+	// Together is how many logs the caller appends to before it waits for any, or 0 if unknown.
+	// It only helps the store to choose how to sync them.
+	Together int
+
 	// EvenIfStalled makes a remote log accept the batch while it cannot commit. Other
 	// appends then fail with NotEnoughReplicas.
 	EvenIfStalled bool

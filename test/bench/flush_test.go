@@ -75,6 +75,9 @@ func compareFlushes(b *testing.B, released, current *flushNode) {
 		b.ReportMetric(now, unit+"-now")
 		b.ReportMetric(now/before, unit+"-ratio")
 	}
+	syncs := current.Metrics(b)
+	shared, own := syncs[`kaasd_storage_syncs_total{flush="shared"}`], syncs[`kaasd_storage_syncs_total{flush="own"}`]
+	b.ReportMetric(shared/(shared+own), "shared/sync")
 }
 
 // thinTraffic is the dimension of BenchmarkGrowth for 1,000 records per second over n partitions.

@@ -58,6 +58,7 @@ func (l *Log) append(op *appendOp) (storage.Appended, error) {
 		return a, l.Sync(context.Background())
 	}
 	if err == nil && l.cfg.Load().Flush == storage.FlushAlways && a.NextOffset > l.hw.Load() {
+		l.commit.amongMany.Store(op.Together > maxOwnSyncs)
 		l.commit.schedule(l)
 	}
 	return a, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"kaasd/internal/fatal"
@@ -14,6 +15,8 @@ import (
 // committer implements group commit for one log. Callers that arrive during an fsync
 // share the next one.
 type committer struct {
+	amongMany atomic.Bool // the last append was one of a request with many partitions
+
 	mu      sync.Mutex
 	running bool   // the run goroutine exists
 	wanted  bool   // another sync is needed
@@ -80,7 +83,7 @@ func (c *committer) run(l *Log) {
 		c.current, c.next, c.wanted = r, nil, false
 		c.mu.Unlock()
 
-		r.err = l.store.queues.sync(l)
+		r.err = l.store.queues.sync(l, c.amongMany.Swap(false))
 		c.mu.Lock()
 		c.current = nil
 		c.mu.Unlock()

@@ -1,24 +1,20 @@
 package segment
 
-import (
-	"slices"
-	"sync"
-)
+import "sync"
 
 const (
 	// maxOwnSyncs is how many small commits of a tenant get their own fsync at once. Those start
 	// without delay, so a few partitions never wait for each other.
 	maxOwnSyncs = 8
 
-	// A tenant has a further group in progress for every groupBacklog logs that wait, up to
-	// maxTenantGroups with maxGroupLogs in all. That leaves Store.syncs and the disk to the others.
-	groupBacklog    = 64
-	maxTenantGroups = 2
+	// maxGroupPasses is how often a group takes the logs that arrived while it wrote the previous
+	// ones. The partitions of one request arrive one by one, and thus need only one flush.
+	maxGroupPasses = 4
 )
 
-// commitQueues lets the committers of a tenant share flushes once many of them are busy. Logs
-// that arrive during one syncGroup form the next. A commit never waits for more logs to
-// arrive, and is never queued with another tenant's.
+// commitQueues lets the committers of a tenant share flushes once many of them are busy. A commit
+// never waits for more logs to arrive, and is never queued with another tenant's. Each tenant has
+// one syncGroup at a time, which leaves most of Store.syncs and of the disk's queue to the others.
 type commitQueues struct {
 	mu      sync.Mutex
 	tenants map[any]*commitQueue // only those with a sync in progress
@@ -26,10 +22,10 @@ type commitQueues struct {
 
 // commitQueue holds the commits of one tenant. commitQueues.mu guards it.
 type commitQueue struct {
-	tenant  any
-	own     int // syncs in progress outside the queue
-	workers int // goroutines in drain
-	waiting []queuedCommit
+	tenant   any
+	own      int  // syncs in progress outside the queue
+	draining bool // the drain goroutine exists
+	waiting  []queuedCommit
 }
 
 type queuedCommit struct {
@@ -37,12 +33,13 @@ type queuedCommit struct {
 	synced chan bool // receives false if the log needs its own sync
 }
 
-// sync is l.sync(true). Calls for one log must not overlap.
-func (c *commitQueues) sync(l *Log) error {
+// sync is l.sync(true). Calls for one log must not overlap. amongMany says that more than
+// maxOwnSyncs logs are about to commit. Counting would miss that if each fsync ends early.
+func (c *commitQueues) sync(l *Log, amongMany bool) error {
 	if !l.mayShareFlush() {
 		return l.sync(true)
 	}
-	q, synced := c.enter(l)
+	q, synced := c.enter(l, amongMany)
 	if synced == nil {
 		defer c.leave(q)
 		return l.sync(true)
@@ -58,7 +55,7 @@ func (c *commitQueues) sync(l *Log) error {
 
 // enter queues l and returns its queuedCommit.synced. If that is nil, the caller syncs l
 // itself and then calls leave.
-func (c *commitQueues) enter(l *Log) (*commitQueue, <-chan bool) {
+func (c *commitQueues) enter(l *Log, amongMany bool) (*commitQueue, <-chan bool) {
 	tenant := l.syncTenant()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -67,14 +64,14 @@ func (c *commitQueues) enter(l *Log) (*commitQueue, <-chan bool) {
 		q = &commitQueue{tenant: tenant}
 		c.tenants[tenant] = q
 	}
-	if q.workers == 0 && q.own < maxOwnSyncs {
+	if !amongMany && !q.draining && q.own < maxOwnSyncs {
 		q.own++
 		return q, nil
 	}
 	synced := make(chan bool, 1)
 	q.waiting = append(q.waiting, queuedCommit{l, synced})
-	if q.workers < maxTenantGroups && len(q.waiting) > q.workers*groupBacklog {
-		q.workers++
+	if !q.draining {
+		q.draining = true
 		go c.drain(l.store, q) // its work ends before that of the committers, which the store awaits
 	}
 	return q, synced
@@ -89,7 +86,7 @@ func (c *commitQueues) leave(q *commitQueue) {
 
 // dropIfIdle forgets a tenant without syncs. The caller holds mu.
 func (c *commitQueues) dropIfIdle(q *commitQueue) {
-	if q.own == 0 && q.workers == 0 {
+	if q.own == 0 && !q.draining {
 		delete(c.tenants, q.tenant)
 	}
 }
@@ -98,20 +95,7 @@ func (c *commitQueues) dropIfIdle(q *commitQueue) {
 func (c *commitQueues) drain(s *Store, q *commitQueue) {
 	for more := true; more; {
 		s.awaitSyncSlot(func() any { return q.tenant })
-		commits := c.take(q)
-		logs := make([]*Log, len(commits))
-		for i, commit := range commits {
-			logs[i] = commit.log
-		}
-		group, rest := s.takeGroup(logs)
-		commits = slices.DeleteFunc(commits, func(commit queuedCommit) bool {
-			alone := slices.Contains(rest, commit.log)
-			if alone {
-				commit.synced <- false
-			}
-			return alone
-		})
-		group.sync()
+		commits := c.syncGroup(s, q)
 		s.syncs.Release()
 		more = c.keepDraining(q)
 		for _, commit := range commits {
@@ -120,24 +104,41 @@ func (c *commitQueues) drain(s *Store, q *commitQueue) {
 	}
 }
 
-// take removes the commits of the next group.
-func (c *commitQueues) take(q *commitQueue) []queuedCommit {
+// syncGroup syncs the next commits together, and returns them.
+func (c *commitQueues) syncGroup(s *Store, q *commitQueue) (commits []queuedCommit) {
+	group := syncGroup{store: s}
+	for range maxGroupPasses {
+		for _, commit := range c.take(q, maxGroupLogs-len(commits)) {
+			if group.add(commit.log) {
+				commits = append(commits, commit)
+			} else {
+				commit.synced <- false
+			}
+		}
+		group.write()
+	}
+	group.commit()
+	return commits
+}
+
+// take removes up to limit commits from the queue.
+func (c *commitQueues) take(q *commitQueue, limit int) []queuedCommit {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	n := min(len(q.waiting), maxGroupLogs/maxTenantGroups)
+	n := min(len(q.waiting), limit)
 	commits := q.waiting[:n:n]
 	q.waiting = q.waiting[n:]
 	return commits
 }
 
-// keepDraining reports whether commits wait. Otherwise the calling worker must exit.
+// keepDraining reports whether commits wait. Otherwise drain must return.
 func (c *commitQueues) keepDraining(q *commitQueue) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(q.waiting) > 0 {
 		return true
 	}
-	q.workers--
+	q.draining = false
 	c.dropIfIdle(q)
 	return false
 }

@@ -74,9 +74,9 @@
 //
 // Logs whose sync is only a small append can form a syncGroup, which a vfs.Journal makes
 // durable with one flush of the disk. The flusher groups the logs of a turn. Committers are
-// grouped by tenant, once many of them are busy (commit_queue.go). New, rolled and internal
-// logs, large appends and files on another file system get their own sync. A failed write
-// takes its log offline, and a failed commit of the journal the whole group.
+// grouped by tenant, if many of them are busy or a request has many (commit_queue.go). New,
+// rolled and internal logs, large appends and files on another file system get their own sync.
+// A failed write takes its log offline, and a failed commit of the journal the whole group.
 //
 // These are the ways to sync 200 files with a small append each, on loop-mounted images on
 // Linux 7.3. The times are medians. The neighbor is another file with 256 MiB unwritten.

@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
@@ -95,10 +96,12 @@ func (s *Store) syncEpochWrites(writes []*epochWrite, alone func(*epochWrite) er
 	}
 	if len(shared) > 0 {
 		s.awaitSyncSlot(func() any { return s })
-		for i, err := range s.journal.Sync(files) {
-			shared[i].err = err
-		}
+		errs := s.journal.Write(files)
+		err := s.journal.Commit(files)
 		s.syncs.Release()
+		for i, w := range shared {
+			w.err = cmp.Or(errs[i], err)
+		}
 	}
 	eachEpochWrite(rest, func(w *epochWrite) error {
 		s.awaitSyncSlot(w.log.syncTenant)

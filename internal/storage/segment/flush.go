@@ -73,14 +73,23 @@ func (f *flusher) flush(turn int) {
 			others = append(others, l)
 		}
 	}
+	if len(small) == 1 { // it has nothing to share
+		small, others = nil, append(others, small[0])
+	}
 	var wg sync.WaitGroup
 	wg.Go(func() { f.syncEach(others) })
 	// One group at a time leaves the disk's queue to the writes that a client waits for.
 	for logs := range slices.Chunk(small, maxGroupLogs) {
 		f.store.awaitSyncSlot(func() any { return f })
-		group, rest := f.store.takeGroup(logs)
+		group := syncGroup{store: f.store}
+		var rest []*Log
+		for _, l := range logs {
+			if !group.add(l) {
+				rest = append(rest, l)
+			}
+		}
 		wg.Go(func() { f.syncEach(rest) })
-		group.sync()
+		group.commit()
 		f.store.syncs.Release()
 	}
 	wg.Wait()

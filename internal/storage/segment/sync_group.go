@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"cmp"
 	"path"
 
 	"go.uber.org/zap"
@@ -40,31 +41,30 @@ func (l *Log) mayShareFlush() bool {
 	return unsynced > 0 && unsynced <= maxSharedBytes
 }
 
-// syncGroup is a set of logs that share one flush of the disk. It holds the syncMu of each.
+// syncGroup is a set of logs that share one flush of the disk. Its user holds one of
+// Store.syncs, and calls add and finally commit. It has the syncMu of each log until then.
 type syncGroup struct {
 	store *Store
 	logs  []*Log
 	jobs  []syncJob
 	files []vfs.File // acquired from the active segments
+	errs  []error    // of the files that have been written
 }
 
-// takeGroup returns a group, whose sync the caller must call, and the logs that need a sync of
-// their own. The caller holds one of Store.syncs.
-func (s *Store) takeGroup(logs []*Log) (g *syncGroup, rest []*Log) {
-	g = &syncGroup{store: s}
-	for _, l := range logs {
-		if !l.syncMu.TryLock() { // waiting would hold up the others, or deadlock with another group
-			rest = append(rest, l)
-		} else if !g.add(l) {
-			l.syncMu.Unlock()
-			rest = append(rest, l)
-		}
-	}
-	return g, rest
-}
-
-// add takes the job of l if that is only to sync a small append. The caller holds l.syncMu.
+// add adds l, or returns false if that needs a sync of its own.
 func (g *syncGroup) add(l *Log) bool {
+	if !l.syncMu.TryLock() { // waiting would hold up the others, or deadlock with another group
+		return false
+	}
+	added := g.addJob(l)
+	if !added {
+		l.syncMu.Unlock()
+	}
+	return added
+}
+
+// addJob takes the job of l if that is only to sync a small append. The caller holds l.syncMu.
+func (g *syncGroup) addJob(l *Log) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.failed.Load() != nil || !l.mayShareFlush() {
@@ -82,7 +82,7 @@ func (g *syncGroup) add(l *Log) bool {
 	if err != nil {
 		return false
 	}
-	if !g.store.journal.Covers(file) {
+	if !j.active.coveredBy(g.store.journal) {
 		j.active.release()
 		return false
 	}
@@ -93,24 +93,32 @@ func (g *syncGroup) add(l *Log) bool {
 	return true
 }
 
-// sync makes the logs durable and unlocks them. A log whose sync fails is offline afterwards.
-func (g *syncGroup) sync() {
-	var errs []error
-	switch len(g.files) {
-	case 0:
-	case 1:
-		errs = []error{g.files[0].Sync()}
+// write sends the logs that were added since the last call to the disk.
+func (g *syncGroup) write() {
+	if added := g.files[len(g.errs):]; len(added) > 0 {
+		g.errs = append(g.errs, g.store.journal.Write(added)...)
+	}
+}
+
+// commit makes the logs durable and unlocks them. A log whose sync fails is offline afterwards.
+func (g *syncGroup) commit() {
+	if len(g.logs) == 0 {
+		return
+	}
+	g.write()
+	commitErr := g.store.journal.Commit(g.files)
+	if len(g.logs) == 1 {
 		g.store.metrics.syncedAlone.Inc()
-	default:
-		errs = g.store.journal.Sync(g.files)
-		g.store.metrics.syncedTogether.Add(float64(len(g.files)))
+	} else {
+		g.store.metrics.syncedTogether.Add(float64(len(g.logs)))
 	}
 	for i, l := range g.logs {
 		g.jobs[i].active.release()
-		if errs[i] != nil && l.failed.Load() == nil {
-			_ = l.failPermanently("sync", errs[i]) // the kernel may have dropped the pages, so no retry is safe
+		err := cmp.Or(g.errs[i], commitErr)
+		if err != nil && l.failed.Load() == nil {
+			_ = l.failPermanently("sync", err) // the kernel may have dropped the pages, so no retry is safe
 		}
-		_ = l.endJob(g.jobs[i], errs[i]) // returns l.failed
+		_ = l.endJob(g.jobs[i], err) // returns l.failed
 		l.syncMu.Unlock()
 	}
 }

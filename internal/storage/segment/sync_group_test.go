@@ -104,6 +104,43 @@ func TestOnlySmallAppendsShareAFlush(t *testing.T) {
 	stop(t, s)
 }
 
+// A closed file may have been moved to another file system.
+func TestReopenedFileIsCheckedAgain(t *testing.T) {
+	elsewhere := []string{"none"}
+	c := vfs.NewCrash("/data").WithJournal(elsewhere...)
+	s := openStore(t, testOptions(c, "/data"))
+	logs := openSynced(t, s, 2, defaultConfig())
+	appendToAll(t, logs, "second")
+	s.flush()
+	s.files.evict(logs[1].segments()[0])
+	elsewhere[0] = "orders-1"
+	appendToAll(t, logs, "third")
+	s.flush()
+	if diff := cmp.Diff([]int64{3, 3}, endsAfterPowerCut(t, c, 2)); diff != "" {
+		t.Error(diff)
+	}
+	stop(t, s)
+}
+
+// The running commit does not cover a batch that was appended under another flush mode.
+func TestFlusherLeavesNoBatchToAnEndingCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := vfs.NewCrash("/data")
+		s := openStore(t, testOptions(newSlowJournalFS(c), "/data"))
+		l := openSynced(t, s, 1, alwaysConfig())[0]
+		appendBatch(t, l, batch(1, 0, "second"))
+		synctest.Wait()
+		l.Configure(defaultConfig())
+		appendBatch(t, l, batch(1, 0, "third"))
+		l.Configure(alwaysConfig())
+		s.flush()
+		s.work.Wait()
+		if got := l.currentEntry().recoveryPoint; got != 3 {
+			t.Errorf("got the recovery point %d, want 3", got)
+		}
+	})
+}
+
 func TestNewLogsSyncTheirDirectories(t *testing.T) {
 	c := vfs.NewCrash("/data").WithJournal()
 	s := openStore(t, testOptions(c, "/data"))
@@ -147,6 +184,8 @@ func TestFailedSharedFlushIsFinal(t *testing.T) {
 	}
 }
 
+const slowWrite = 100 * time.Microsecond
+
 // slowJournalFS is a slowSyncFS with a journal, whose flush takes as long as an fsync. It counts
 // the files in syncs.
 type slowJournalFS struct {
@@ -167,15 +206,23 @@ func (s *slowJournalFS) Covers(f vfs.File) bool {
 	return ok && s.Journal.Covers(slow.File)
 }
 
-func (s *slowJournalFS) Sync(files []vfs.File) []error {
-	var inner []vfs.File
+func unwrapSlow(files []vfs.File) (inner []vfs.File) {
 	for _, f := range files {
 		inner = append(inner, f.(slowSyncFile).File)
 	}
+	return inner
+}
+
+func (s *slowJournalFS) Write(files []vfs.File) []error {
+	time.Sleep(slowWrite)
+	return s.Journal.Write(unwrapSlow(files))
+}
+
+func (s *slowJournalFS) Commit(files []vfs.File) error {
 	time.Sleep(time.Millisecond)
 	s.syncs.Add(int64(len(files)))
 	s.flushes.Add(1)
-	return s.Journal.Sync(inner)
+	return s.Journal.Commit(unwrapSlow(files))
 }
 
 func alwaysConfig() storage.Config {
@@ -185,14 +232,13 @@ func alwaysConfig() storage.Config {
 }
 
 func TestBusyCommittersShareFlushes(t *testing.T) {
-	for partitions, maxFlushes := range map[int32]int64{1: 0, maxOwnSyncs: 0, 200: 4} {
+	for partitions, wantShared := range map[int32]int64{1: 0, maxOwnSyncs: 0, 200: 1, 2 * maxGroupLogs: 2} {
 		synctest.Test(t, func(t *testing.T) {
 			c := vfs.NewCrash("/data")
 			fsys := newSlowJournalFS(c)
 			s := openStore(t, testOptions(fsys, "/data"))
 			defer stop(t, s)
 			logs := openSynced(t, s, partitions, alwaysConfig())
-			start := time.Now()
 			calls := syncCalls(c, func() {
 				appendToAll(t, logs, "second")
 				s.flush() // must leave the logs to their committers
@@ -200,9 +246,9 @@ func TestBusyCommittersShareFlushes(t *testing.T) {
 					must(t, l.Wait(t.Context(), 2))
 				}
 			})
-			own := len(slices.DeleteFunc(calls, func(call string) bool { return !strings.HasPrefix(call, "sync ") }))
-			if own > maxOwnSyncs+maxTenantGroups || fsys.flushes.Load() > maxFlushes || time.Since(start) > 2*time.Millisecond {
-				t.Errorf("%d partitions: got %d own and %d shared flushes in %v", partitions, own, fsys.flushes.Load(), time.Since(start))
+			own := countOwnSyncs(calls)
+			if shared := fsys.flushes.Load(); own != min(int(partitions), maxOwnSyncs) || shared != wantShared {
+				t.Errorf("%d partitions: got %d own and %d shared flushes, want %d shared", partitions, own, shared, wantShared)
 			}
 			if ends := endsAfterPowerCut(t, c, partitions); slices.Min(ends) != 2 {
 				t.Errorf("%d partitions: acknowledged batches are lost: %v", partitions, ends)
@@ -213,6 +259,32 @@ func TestBusyCommittersShareFlushes(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Each append takes so long that fewer than maxOwnSyncs fsyncs would be in progress.
+func TestWideRequestSharesFlushesFromItsStart(t *testing.T) {
+	for partitions, wantOwn := range map[int]int{maxOwnSyncs: maxOwnSyncs, maxOwnSyncs + 1: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			c := vfs.NewCrash("/data")
+			s := openStore(t, testOptions(newSlowJournalFS(c), "/data"))
+			logs := openSynced(t, s, int32(partitions), alwaysConfig())
+			calls := syncCalls(c, func() {
+				for _, l := range logs {
+					_, err := l.AppendWith(batch(1, 0, "second"), noon, storage.AppendOptions{Together: partitions})
+					must(t, err)
+					time.Sleep(2 * slowWrite)
+				}
+				s.work.Wait()
+			})
+			if got := countOwnSyncs(calls); got != wantOwn {
+				t.Errorf("%d partitions: got %d fsyncs of their own, want %d", partitions, got, wantOwn)
+			}
+		})
+	}
+}
+
+func countOwnSyncs(calls []string) int {
+	return len(slices.DeleteFunc(calls, func(call string) bool { return !strings.HasPrefix(call, "sync ") }))
 }
 
 func TestQueuedCommitsGetTheirOwnResults(t *testing.T) {
@@ -228,13 +300,14 @@ func TestQueuedCommitsGetTheirOwnResults(t *testing.T) {
 			appendBatch(t, l, batch(1, 0, "second"))
 			synctest.Wait() // the last ones form a group
 		}
+		s.work.Wait()
+		if ends := endsAfterPowerCut(t, c, 19); slices.Min(ends) != 2 {
+			t.Errorf("not all batches were committed: %v", ends)
+		}
 		for i, l := range logs {
 			if err := l.Wait(t.Context(), 2); errors.Is(err, errInjected) != (i == 19) {
 				t.Errorf("%v: got %v", l.tp, err)
 			}
-		}
-		if ends := endsAfterPowerCut(t, c, 19); slices.Min(ends) != 2 {
-			t.Errorf("acknowledged batches are lost: %v", ends)
 		}
 	})
 }
@@ -247,7 +320,7 @@ func TestOneTenantsSharedFlushesDoNotDelayOthers(t *testing.T) {
 		quiet := openTopicOf(t, s, limitedLedger(), "quiet", 1, alwaysConfig())[0]
 		must(t, quiet.Wait(t.Context(), appendBatch(t, quiet, batch(1, 0, "first")).NextOffset))
 		appendToAll(t, busy, "second")
-		time.Sleep(time.Millisecond * 3 / 2) // its full groups are in progress
+		time.Sleep(time.Millisecond * 3 / 2) // its second group is in progress
 		start, before := time.Now(), fsys.syncs.Load()
 		must(t, quiet.Wait(t.Context(), appendBatch(t, quiet, batch(1, 0, "second")).NextOffset))
 		if took, synced := time.Since(start), fsys.syncs.Load()-before; took != time.Millisecond || synced < 100 || synced >= 300 {

@@ -5,7 +5,7 @@ import "slices"
 // WithJournal gives c a Journal, and returns c. It does not cover the files in the directories
 // elsewhere, which are named as in Calls. Call it before any other method.
 func (c *Crash) WithJournal(elsewhere ...string) *Crash {
-	c.journal = &crashJournal{c, elsewhere}
+	c.journal = &crashJournal{c: c, elsewhere: elsewhere, written: map[*node][]byte{}}
 	return c
 }
 
@@ -22,6 +22,7 @@ func (c *Crash) OpenJournal(string) (Journal, error) {
 type crashJournal struct {
 	c         *Crash
 	elsewhere []string
+	written   map[*node][]byte // content that awaits a commit; guarded by c.mem.mu
 }
 
 func (j *crashJournal) Covers(f File) bool {
@@ -29,29 +30,39 @@ func (j *crashJournal) Covers(f File) bool {
 	return ok && !slices.Contains(j.elsewhere, j.c.relative(parent(file.name)))
 }
 
-func (j *crashJournal) Sync(files []File) []error {
-	mem := j.c.mem
+func (j *crashJournal) Write(files []File) []error {
 	errs := make([]error, len(files))
-	written := map[*crashFile][]byte{}
 	for i, f := range files {
 		file := f.(*crashFile)
 		_, errs[i] = j.c.mutate("writeback %s", file.name)
-		if errs[i] == nil && j.Covers(f) {
-			mem.mu.RLock()
-			written[file] = file.node().data.bytes()
-			mem.mu.RUnlock()
+		if errs[i] == nil {
+			j.c.mem.mu.Lock()
+			j.written[file.node()] = file.node().data.bytes()
+			j.c.mem.mu.Unlock()
 		}
 	}
-	if _, err := j.c.mutate("commit"); err != nil {
-		return failRest(errs, err)
-	}
-	for file, data := range written {
-		mem.mu.Lock()
-		file.node().durable = data
-		mem.mu.Unlock()
-		_ = mem.SyncDir(parent(file.name)) // it may have been renamed
-	}
 	return errs
+}
+
+func (j *crashJournal) Commit(files []File) error {
+	if _, err := j.c.mutate("commit"); err != nil {
+		return err
+	}
+	mem := j.c.mem
+	for _, f := range files {
+		if !j.Covers(f) {
+			continue
+		}
+		file := f.(*crashFile)
+		mem.mu.Lock()
+		if data, ok := j.written[file.node()]; ok {
+			file.node().durable = data
+			delete(j.written, file.node())
+		}
+		mem.mu.Unlock()
+		_ = mem.SyncDir(parent(file.name)) // the directory may be gone
+	}
+	return nil
 }
 
 func (j *crashJournal) Close() error { return nil }

@@ -14,19 +14,11 @@ type Journal interface {
 	// Covers reports whether f is on the journal's file system. A symbolic link or a mount
 	// point can lead to another one.
 	Covers(f File) bool
-	// Sync makes the content, size and name of covered files durable, in no particular order.
-	// It does not write other files. The result has an entry for each file, which means the
-	// same as that of File.Sync.
-	Sync(files []File) []error
+	// Write sends the content of covered files to the disk, and no other file's. The result has
+	// an entry for each file. Treat an error like that of File.Sync, which does not report it again.
+	Write(files []File) []error
+	// Commit makes the names of files durable, and what Write has sent of them, in no particular
+	// order. An error applies to all of them.
+	Commit(files []File) error
 	io.Closer
-}
-
-// failRest gives err to the files that have no error yet.
-func failRest(errs []error, err error) []error {
-	for i := range errs {
-		if errs[i] == nil {
-			errs[i] = err
-		}
-	}
-	return errs
 }

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// writeWindow bounds the files of one Journal.Sync in the disk's queue, where other requests
+// writeWindow bounds the files of one Journal.Write in the disk's queue, where other requests
 // wait behind them.
 const writeWindow = 64
 
@@ -21,11 +21,11 @@ const writeWindow = 64
 //
 // On both, fdatasync takes two steps. It writes the file's pages and waits for them, which
 // also puts the new size and extents in the journal. Then it commits the journal up to that
-// entry and flushes the disk. Only the first step depends on the file, so Sync does this:
+// entry and flushes the disk. Only the first step depends on the file:
 //
-//  1. It takes the first step for each file with sync_file_range. That reports a failed write
+//  1. Write takes the first step for each file with sync_file_range. That reports a failed write
 //     for the file, as fdatasync does. By itself it makes nothing durable.
-//  2. It sets the timestamps of the marker file. That journal entry follows those of step 1.
+//  2. Commit sets the timestamps of the marker file. That journal entry follows those of step 1.
 //  3. It fsyncs the marker. The journal commits in order, so this commits the entries of step 1
 //     too, and the flush covers their data.
 //
@@ -144,7 +144,7 @@ func (j *osJournal) Covers(f File) bool {
 	return err == nil && device == j.device
 }
 
-func (j *osJournal) Sync(files []File) []error {
+func (j *osJournal) Write(files []File) []error {
 	errs := make([]error, len(files))
 	started := 0
 	for i, f := range files {
@@ -154,14 +154,20 @@ func (j *osJournal) Sync(files []File) []error {
 		// Only all three flags together write every page that is dirty now.
 		errs[i] = cmp.Or(errs[i], writePages(f, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT))
 	}
+	return errs
+}
+
+func (j *osJournal) Commit(files []File) error {
 	if j.touch() == nil {
-		return failRest(errs, fsync(j.marker))
+		return fsync(j.marker)
 	}
 	// The marker may have lost its permissions, which harms no other file.
-	for i, f := range files {
-		errs[i] = cmp.Or(errs[i], fsync(f.(descriptor)))
+	for _, f := range files {
+		if err := fsync(f.(descriptor)); err != nil {
+			return err
+		}
 	}
-	return errs
+	return nil
 }
 
 // touch sets the marker's timestamps to now. Unlike a write, that always makes a journal entry.

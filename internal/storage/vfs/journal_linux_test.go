@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -79,23 +80,27 @@ func TestJournalReportsErrorsByFile(t *testing.T) {
 	const broken = writeWindow + 1
 	j, files := uncheckedJournal(t, broken+2)
 	files[broken].Close()
-	old := time.Unix(1, 0)
-	if err := os.Chtimes(j.marker.Name(), old, old); err != nil {
-		t.Fatal(err)
-	}
-	expect := func(when string) {
-		for i, err := range j.Sync(files) {
-			if (err != nil) != (i == broken) {
-				t.Errorf("%s: file %d: got %v", when, i, err)
-			}
+	for i, err := range j.Write(files) {
+		if (err != nil) != (i == broken) {
+			t.Errorf("file %d: got %v", i, err)
 		}
 	}
-	expect("with the marker")
+}
+
+func TestCommitUsesTheMarkerOrElseEachFile(t *testing.T) {
+	j, files := uncheckedJournal(t, 2)
+	files[1].Close()
+	old := time.Unix(1, 0)
+	if err := errors.Join(os.Chtimes(j.marker.Name(), old, old), j.Commit(files)); err != nil {
+		t.Fatal(err)
+	}
 	if modified, err := OS().ModTime(j.marker.Name()); err != nil || modified.Equal(old) {
 		t.Errorf("the marker has the time %v and the error %v, want a new time", modified, err)
 	}
 	j.marker.Close()
-	expect("without the marker")
+	if intact, broken := j.Commit(files[:1]), j.Commit(files); intact != nil || broken == nil {
+		t.Errorf("without the marker: got %v and %v, want an error only for the closed file", intact, broken)
+	}
 }
 
 func TestJournalCoversOnlyItsFileSystem(t *testing.T) {
