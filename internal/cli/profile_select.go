@@ -119,7 +119,8 @@ func (a *app) applyProfile(c *cobra.Command) error {
 		return nil
 	}
 	a.profile = p
-	if !slices.Contains(readingCommands, c.Name()) {
+	commitsOffsets := c.Name() == "consume" && flagValue(c, "group") != ""
+	if commitsOffsets || !slices.Contains(readingCommands, c.Name()) {
 		a.note("using profile %s (%s)", name, p.Address)
 	}
 	return nil

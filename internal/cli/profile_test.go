@@ -67,6 +67,8 @@ func TestWhenASelectedProfileApplies(t *testing.T) {
 	}{
 		{"", "topic list", true, ""},
 		{"", "quota top", true, ""},
+		{"", "topic consume", true, ""},
+		{"", "topic consume --group billing", true, "using profile prod"},
 		{"", "topic list --bootstrap-server 127.0.0.1:1", true, ""},
 		{"KAASD_BOOTSTRAP_SERVER=127.0.0.1:3", "topic list --bootstrap-server 127.0.0.1:1", true, ""},
 		{"KAASD_BOOTSTRAP_SERVER=127.0.0.1:3", "quota top --http http://127.0.0.1:2", true, ""},

@@ -55,7 +55,8 @@ func (a *app) warnAll(warnings []string) {
 // endpointOf prefers flags, the profile and a local web config to the address that the broker
 // reports, which has no scheme and must not receive a password.
 func (a *app) endpointOf(t *quotaTarget, o client.HTTPOptions) (*client.HTTP, error) {
-	saved := a.profile != nil && a.profile.HTTPURL != "" && t.Pinned == nil // it belongs to only one of the brokers
+	// The profile's endpoint does not stand for a pinned broker, or for the source of an import.
+	saved := a.profile.Covers(t.Address) && a.profile.HTTPURL != ""
 	if o == (client.HTTPOptions{}) && !saved {
 		if t.HTTPAddress == "" {
 			return nil, errors.New("the broker reports no HTTP endpoint (set --http)")
