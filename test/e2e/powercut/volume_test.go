@@ -71,6 +71,13 @@ func (v *volume) cutPower(t *testing.T) {
 	t.Helper()
 	harness.Must(t, v.shutDown())
 	harness.Eventually(t, v.Unmount) // a process that another test is starting can hold our descriptor
+	// A new mount namespace of any program keeps the file system, and mount would return it as it is.
+	harness.Eventually(t, func() error {
+		if device := harness.Run(t, harness.Command("losetup", "--associated", v.Image)); strings.TrimSpace(device) != "" {
+			return fmt.Errorf("the image is still attached: %s", device)
+		}
+		return nil
+	})
 	harness.Must(t, v.Mount())
 }
 
