@@ -87,11 +87,11 @@ func (g *growth) thinTraffic() {
 	for unit, value := range n.round() {
 		g.record(unit, value)
 	}
-	// The second shutdown writes what the first writes have left to the checkpoint.
 	g.restart()
 	before := n.flushes()
 	n.writeToAll()
-	check(g.b, n.Stop())
+	n.awaitIdleDisk()
+	check(g.b, n.Stop()) // its checkpoint writes the leader epochs
 	g.record("restart-flushes/partition", (n.flushes()-before)/float64(g.n))
 }
 
@@ -109,7 +109,8 @@ var flushBatch = record.NewBuilder(record.None).Add(time.Now().UnixMilli(), nil,
 
 func startFlushNode(b *testing.B, binary, kind string, load flushLoad) *flushNode {
 	n := &flushNode{flushLoad: load, b: b, volume: harness.MountVolume(b, kind)}
-	n.Broker = harness.NewBroker(binary, filepath.Join(n.volume.Dir, "data"), "--log-flush", load.flush, "--memory-limit", "4GiB")
+	n.Broker = harness.NewBroker(binary, filepath.Join(n.volume.Dir, "data"),
+		"--log-flush", load.flush, "--memory-limit", "4GiB", "--shutdown-timeout", "5m")
 	check(b, n.Start())
 	b.Cleanup(func() { n.Kill() })
 	harness.CreateTopic(b, []string{n.Address}, "topic", int32(load.partitions), nil)
@@ -120,8 +121,9 @@ func startFlushNode(b *testing.B, binary, kind string, load flushLoad) *flushNod
 			n.frames = append(n.frames, harness.ProduceFrame(harness.Timeout, flushBatch, "topic", p))
 		}
 	}
-	// The restart waits for the work of creating the partitions, and the write after it loads them.
+	// The restart completes the work of creating the partitions, and the write after it loads them.
 	n.writeToAll()
+	n.awaitIdleDisk()
 	check(b, n.Stop())
 	check(b, n.Start())
 	n.writeToAll()
