@@ -48,12 +48,12 @@ func (b *Broker) groupOptions() group.Options {
 
 // dropOffsets deletes the offsets of the topics deleted between two images.
 func (b *Broker) dropOffsets(old, next *metadata.Image) {
-	deleted := map[kafka.TopicID]bool{}
+	var deleted []kafka.TopicID
 	for _, t := range old.DeletedTopics(next) {
-		deleted[t.ID] = true
+		deleted = append(deleted, t.ID)
 	}
 	if len(deleted) > 0 {
-		b.groups.DropTopics(time.Now(), func(id kafka.TopicID) bool { return deleted[id] })
+		b.groups.DropTopics(time.Now(), deleted...)
 	}
 }
 

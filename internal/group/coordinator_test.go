@@ -107,7 +107,7 @@ func TestDropTopics(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c.DropTopics(time.Now(), func(id kafka.TopicID) bool { return id == kafka.TopicID{1} })
+	c.DropTopics(time.Now(), kafka.TopicID{1})
 	if got := []int64{fetchOffset(t, c, "g", 0, 0), fetchOffset(t, c, "g", 1, 0), fetchOffset(t, c, "g", 2, 0)}; fmt.Sprint(got) != "[5 -1 5]" {
 		t.Error(got)
 	}

@@ -73,6 +73,6 @@
 //
 // # Lock order
 //
-// group.mu comes first. shard.mu, timers.mu and guards.mu are leaves. No lock is
+// group.mu comes first. shard.mu, timers.mu, guards.mu and topicIndex.mu are leaves. No lock is
 // held while waiting for a member or for the log.
 package group

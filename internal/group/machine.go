@@ -162,6 +162,7 @@ func (g *group) replaceMachine(now time.Time, m machine) {
 	if old, ok := g.classic(); ok {
 		old.Close(kafka.Errorf(kafka.RebalanceInProgress, "the group changed its protocol; rejoin it"))
 	}
+	g.markTopicsChanged()
 	g.members, g.unsaved = m, true
 	for memberID, n := range g.pauses {
 		for range n {

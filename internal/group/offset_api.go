@@ -2,6 +2,8 @@ package group
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"kaasd/internal/group/epoch"
@@ -194,14 +196,19 @@ func (c *Coordinator) DeleteOffsets(ctx context.Context, now time.Time, name str
 // DropTopics deletes the offsets of deleted topics from all groups. It is best
 // effort and does not wait for the log: topic IDs are never reused, so clients
 // cannot fetch an offset that is left behind.
-func (c *Coordinator) DropTopics(now time.Time, deleted func(kafka.TopicID) bool) {
+func (c *Coordinator) DropTopics(now time.Time, deleted ...kafka.TopicID) {
 	s := c.shard.Load()
-	for _, g := range s.all() {
+	affected := s.byTopic.find(deleted)
+	for _, g := range slices.SortedFunc(maps.Keys(affected), compareNames) {
 		s.apply(now, g, func() {
+			ids := affected[g]
 			if m, ok := g.share(); ok {
-				m.DropTopics(deleted)
+				m.DropTopics(ids...)
 			}
-			dropped := g.findOffsets(func(t *topicOffsets, _ Partition) bool { return deleted(t.id) })
+			dropped := g.offsets.findTopics(ids)
+			for _, txn := range g.pending {
+				dropped = append(dropped, txn.offsets.findTopics(ids)...)
+			}
 			if err := s.dropOffsets(now, g, dropped); err != nil {
 				s.logError(now, "cannot delete the offsets of a deleted topic; retrying at the next startup", g, err)
 			}

@@ -48,8 +48,9 @@ func partitionsOf(topics []Topic) iter.Seq2[kafka.TopicID, *Partition] {
 
 // offsets is a set of committed offsets. The zero value is empty.
 type offsets struct {
-	byID  map[kafka.TopicID]*topicOffsets
-	bytes int64 // estimated memory use
+	byID    map[kafka.TopicID]*topicOffsets
+	bytes   int64           // estimated memory use
+	changed []kafka.TopicID // added or removed since topicIndex.update
 }
 
 type topicOffsets struct {
@@ -76,6 +77,7 @@ func (o *offsets) put(topics []Topic) {
 		if t == nil {
 			t = &topicOffsets{id: n.ID, name: n.Name, partitions: make(map[int32]Committed, len(n.Partitions))}
 			o.byID[n.ID] = t
+			o.changed = append(o.changed, n.ID)
 			o.bytes += topicSize(n.Name)
 		}
 		for j := range n.Partitions {
@@ -108,6 +110,7 @@ func (o *offsets) drop(dropped []droppedTopic) {
 		if len(t.partitions) == 0 {
 			o.bytes -= topicSize(t.name)
 			delete(o.byID, d.ID)
+			o.changed = append(o.changed, d.ID)
 		}
 	}
 }
@@ -124,6 +127,17 @@ func (o *offsets) find(match func(*topicOffsets, Partition) bool) []droppedTopic
 		}
 		if len(partitions) > 0 {
 			found = append(found, droppedTopic{ID: t.id, Partitions: partitions})
+		}
+	}
+	return found
+}
+
+// findTopics is find for all partitions of some topics.
+func (o *offsets) findTopics(ids []kafka.TopicID) []droppedTopic {
+	var found []droppedTopic
+	for _, id := range ids {
+		if t := o.byID[id]; t != nil {
+			found = append(found, droppedTopic{ID: id, Partitions: slices.Sorted(maps.Keys(t.partitions))})
 		}
 	}
 	return found

@@ -92,7 +92,7 @@ func TestOffsetsTopicMatchesCommittedOffsets(t *testing.T) {
 			case 6:
 				_ = c.Delete(ctx, now, name)
 			case 7:
-				c.DropTopics(now, func(id kafka.TopicID) bool { return id == topics[0].ID })
+				c.DropTopics(now, topics[0].ID)
 			case 8:
 				wantCode(t, "snapshot", c.shard.Load().snapshot(ctx), kafka.NoError)
 			case 9:

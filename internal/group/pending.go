@@ -1,6 +1,9 @@
 package group
 
 import (
+	"maps"
+	"slices"
+
 	"kaasd/internal/codec"
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant"
@@ -82,7 +85,12 @@ func (g *group) addPending(r *offsetsPending) {
 func (g *group) endPending(r *transactionEnded) {
 	txn := g.pending[r.ProducerID]
 	delete(g.pending, r.ProducerID)
-	if txn == nil || !r.Commit {
+	if txn == nil {
+		return
+	}
+	g.offsets.changed = append(g.offsets.changed, txn.offsets.changed...)
+	g.offsets.changed = slices.AppendSeq(g.offsets.changed, maps.Keys(txn.offsets.byID))
+	if !r.Commit {
 		return
 	}
 	txn.offsets.drop(txn.offsets.find(func(t *topicOffsets, p Partition) bool {

@@ -24,6 +24,7 @@ type shard struct {
 	log        *statelog.Log
 	timers     *timers
 	guards     guards
+	byTopic    topicIndex
 	logger     *zap.Logger
 	logLimiter limit.LogLimiter
 	loadedAt   int64 // in Unix ms
@@ -68,9 +69,11 @@ func (s *shard) all() []*group {
 	s.mu.RLock()
 	groups := slices.AppendSeq(make([]*group, 0, len(s.groups)), maps.Values(s.groups))
 	s.mu.RUnlock()
-	slices.SortFunc(groups, func(a, b *group) int { return cmp.Compare(a.name, b.name) })
+	slices.SortFunc(groups, compareNames)
 	return groups
 }
+
+func compareNames(a, b *group) int { return cmp.Compare(a.name, b.name) }
 
 // update applies f to the named group and returns its error. If the group does
 // not exist, update returns ifMissing, or creates the group if that is nil.
@@ -109,7 +112,7 @@ func (s *shard) apply(now time.Time, g *group, f func()) bool {
 	return true
 }
 
-// reconcile brings the log, the ledger and the timers up to date with
+// reconcile brings the log, the ledger, the index and the timers up to date with
 // a locked group. It removes a group that never had anything to persist.
 func (s *shard) reconcile(now time.Time, g *group) {
 	s.downgradeIfDue(now, g)
@@ -122,12 +125,15 @@ func (s *shard) reconcile(now time.Time, g *group) {
 	}
 	s.hold(g)
 	g.charge()
+	s.byTopic.update(g)
 	s.timers.set(g, g.members.NextDeadline())
 }
 
 // remove drops a locked group from memory.
 func (s *shard) remove(g *group) {
 	g.removed = true
+	g.markTopicsChanged()
+	s.byTopic.update(g)
 	if m, ok := g.classic(); ok {
 		m.Close(errUnavailable)
 	}

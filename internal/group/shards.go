@@ -62,16 +62,16 @@ func (s *Shards) Load(ctx context.Context, index int32, log storage.Log) error {
 	}
 	for _, c := range s.Loaded() {
 		if c.log == log {
-			c.DropTopics(time.Now(), s.isDeleted)
+			c.DropTopics(time.Now(), slices.DeleteFunc(c.shard.Load().byTopic.topics(), s.exists)...)
 		}
 	}
 	return nil
 }
 
-// isDeleted uses the current image, because requests may commit to new topics meanwhile.
-func (s *Shards) isDeleted(id kafka.TopicID) bool {
+// exists uses the current image, because requests may commit to new topics meanwhile.
+func (s *Shards) exists(id kafka.TopicID) bool {
 	_, exists := s.Topics(s.opts.Metadata()).TopicByID(id)
-	return !exists
+	return exists
 }
 
 // MaxMetadata returns Options.MaxMetadata.
@@ -107,8 +107,8 @@ func (s *Shards) List(ctx context.Context) (all []Listing, err error) {
 func (s *Shards) Statuses(local PartitionOffsets) []Status { return statuses(s.Loaded(), local) }
 
 // DropTopics calls Coordinator.DropTopics for every loaded shard.
-func (s *Shards) DropTopics(now time.Time, deleted func(kafka.TopicID) bool) {
+func (s *Shards) DropTopics(now time.Time, deleted ...kafka.TopicID) {
 	for _, c := range s.Loaded() {
-		c.DropTopics(now, deleted)
+		c.DropTopics(now, deleted...)
 	}
 }

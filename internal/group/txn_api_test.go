@@ -133,7 +133,7 @@ func TestPendingOffsetsReserveMemoryForTheirCommit(t *testing.T) {
 func TestTopicDeletionDropsPendingOffsets(t *testing.T) {
 	c := open(t, nil)
 	mustCommitPending(t, c, testProducer, 9)
-	c.DropTopics(time.Now(), func(kafka.TopicID) bool { return true })
+	c.DropTopics(time.Now(), kafka.TopicID{1})
 	mustEndTxn(t, c, testProducer, math.MaxInt64, true)
 	wantOffset(t, c, -1, false)
 }

@@ -166,7 +166,7 @@ func TestOffsetOfRecreatedTopicGetsNoTombstone(t *testing.T) {
 	r.commit(metadata.TopicDeleted{ID: old.ID})
 	r.commitOffset(r.topic("orders", 1), "second")
 	end := p.listOffset(7, offsetstopic.Name, partition.Latest, -1).Offset
-	r.Groups.DropTopics(time.Now(), func(id kafka.TopicID) bool { return id == old.ID })
+	r.Groups.DropTopics(time.Now(), old.ID)
 	got := values(t, p.fetchOne(12, fetchFrom(offsetstopic.Name, kafka.TopicID{}, 0, end)).Records.Bytes)
 	if len(got) != 1 || !strings.Contains(got[0], "second") {
 		t.Errorf("got %q, want the offset of the new topic", got)

@@ -64,7 +64,7 @@ func TestShareFetchWakes(t *testing.T) {
 			a.renew(0, 0, "INVALID_RECORD_STATE")
 		}, 30 * time.Second, "0-0x2"},
 		"topic deletion": {func(r *shareFixture, _ *shareMember) {
-			r.groups.DropTopics(time.Now(), func(kafka.TopicID) bool { return true })
+			r.groups.DropTopics(time.Now(), r.id)
 			r.commit(metadata.TopicDeleted{ID: r.id})
 		}, time.Second, "UNKNOWN_TOPIC_OR_PARTITION"},
 	} {

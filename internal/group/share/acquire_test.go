@@ -127,7 +127,7 @@ func TestTopicsKeepTheirOwnOffsets(t *testing.T) {
 	if got, want := starts(), []int64{3, 7}; !slices.Equal(got, want) {
 		t.Errorf("after a restart: got %v, want %v", got, want)
 	}
-	f.DropTopics(func(id kafka.TopicID) bool { return id == testKey.Topic })
+	f.DropTopics(testKey.Topic)
 	f.restart()
 	if got, want := starts(), []int64{7}; !slices.Equal(got, want) {
 		t.Errorf("after a topic is deleted: got %v, want %v", got, want)

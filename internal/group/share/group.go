@@ -3,6 +3,8 @@ package share
 import (
 	"bytes"
 	"cmp"
+	"iter"
+	"maps"
 	"time"
 
 	"kaasd/internal/group/epoch"
@@ -60,6 +62,8 @@ type Group struct {
 
 	changed []Key           // partitions that are dirty
 	dropped []kafka.TopicID // topics whose removal is unsaved
+
+	changedTopics []kafka.TopicID // see TakeChangedTopics
 }
 
 type topic struct {
@@ -155,6 +159,7 @@ func (g *Group) track(id kafka.TopicID, name string, partitions int32) {
 		t = &topic{name: name}
 		start = NoOffset
 		g.topics[id] = t
+		g.changedTopics = append(g.changedTopics, id)
 		g.stateBytes += topicSize
 	}
 	for i := int32(len(t.partitions)); i < partitions; i++ {
@@ -176,5 +181,19 @@ func (g *Group) dropTopic(id kafka.TopicID) bool {
 	}
 	delete(g.topics, id)
 	g.dropped = append(g.dropped, id)
+	g.changedTopics = append(g.changedTopics, id)
 	return true
+}
+
+// HasTopic reports whether the group has state for a topic.
+func (g *Group) HasTopic(id kafka.TopicID) bool { return g.topics[id] != nil }
+
+// TopicIDs yields the topics for which the group has state.
+func (g *Group) TopicIDs() iter.Seq[kafka.TopicID] { return maps.Keys(g.topics) }
+
+// TakeChangedTopics returns the topics whose state was added or removed since the last call.
+func (g *Group) TakeChangedTopics() []kafka.TopicID {
+	changed := g.changedTopics
+	g.changedTopics = nil
+	return changed
 }

@@ -102,11 +102,9 @@ func (g *Group) DeleteOffsets(ids []kafka.TopicID) (map[kafka.TopicID]bool, erro
 }
 
 // DropTopics removes the state of deleted topics.
-func (g *Group) DropTopics(deleted func(kafka.TopicID) bool) {
-	for id := range g.topics {
-		if deleted(id) {
-			g.dropTopic(id)
-		}
+func (g *Group) DropTopics(deleted ...kafka.TopicID) {
+	for _, id := range deleted {
+		g.dropTopic(id)
 	}
 }
 
