@@ -97,6 +97,9 @@ func NewStandard(superUsers string, allowIfNoACL bool, metadata func() Metadata)
 // UseFile replaces the ACLs of the credentials file. They form one set with the others.
 func (s *Standard) UseFile(x *Index) { s.file.Store(x) }
 
+// File returns the ACLs of the credentials file.
+func (s *Standard) File() *Index { return s.file.Load() }
+
 // Version implements Authorizer.
 func (s *Standard) Version() uint64 {
 	m := s.metadata()

@@ -112,6 +112,30 @@ func (x *Index) Within(prefix string) iter.Seq[kafka.ACL] {
 	}
 }
 
+// Candidates yields every ACL that f matches, and possibly others, in any order and possibly
+// twice. It uses the name and the principal of f to skip the rest.
+func (x *Index) Candidates(f kafka.ACLFilter) iter.Seq[kafka.ACL] {
+	list := x.orEmpty().all
+	if f.Principal != nil {
+		list = x.orEmpty().rulesOf(principalOf(kafka.ACL{Principal: *f.Principal}))
+	}
+	if f.Name == nil || *f.Name == "" {
+		return eachACL(list)
+	}
+	return func(yield func(kafka.ACL) bool) {
+		more := true
+		for t := kafka.ResourceAny + 1; more && t <= kafka.ResourceUser; t++ {
+			if f.Type != kafka.ResourceAny && f.Type != t {
+				continue
+			}
+			visitMatches(list, kafka.Resource{Type: t, Name: *f.Name}, func(r *rule) bool {
+				more = yield(r.ACL)
+				return more
+			})
+		}
+	}
+}
+
 func eachACL(list rules) iter.Seq[kafka.ACL] {
 	return func(yield func(kafka.ACL) bool) {
 		list.ascend(func(*rule) int { return 1 }, func(r *rule) bool { return yield(r.ACL) })

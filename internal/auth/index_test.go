@@ -74,6 +74,39 @@ func checkIndex(t *testing.T, x *Index, want []kafka.ACL) {
 }
 
 // aclsOfUsers returns ten ACLs for each user.
+func TestCandidatesIncludeAllMatches(t *testing.T) {
+	r := rand.New(rand.NewPCG(3, 4))
+	names, users := []string{"*", "a", "ab", "abc", "abd", "b", "*a"}, []string{"User:*", "User:alice", "User:bob", "Group:bob"}
+	types := []kafka.ResourceType{kafka.ResourceAny, kafka.ResourceTopic, kafka.ResourceGroup, kafka.ResourceUser}
+	var x *Index
+	for range 300 {
+		a := acl(t, "allow User:alice READ t")
+		a.Type, a.Name, a.Principal = types[1+r.IntN(3)], names[r.IntN(len(names))], users[r.IntN(len(users))]
+		a.Pattern = []kafka.PatternType{kafka.PatternLiteral, kafka.PatternPrefixed}[r.IntN(2)]
+		x = x.With(a)
+		f := kafka.ACLFilter{
+			Type: types[r.IntN(4)], Pattern: kafka.PatternAny + kafka.PatternType(r.IntN(4)), Operation: kafka.OpAny, Permission: kafka.PermissionAny,
+			Name: []*string{nil, new(""), &a.Name, new("abcd")}[r.IntN(4)], Principal: []*string{nil, &a.Principal}[r.IntN(2)],
+		}
+		candidates := slices.Collect(x.Candidates(f))
+		for stored := range x.All() {
+			if f.Matches(stored) && !slices.Contains(candidates, stored) {
+				t.Fatalf("%+v lacks %s", f, stored)
+			}
+		}
+	}
+}
+
+func TestCandidatesSkipOtherNamesAndPrincipals(t *testing.T) {
+	a := acl(t, "allow User:nobody READ unique")
+	x := NewIndex(aclsOfUsers(t, 100)).With(a)
+	for _, f := range []kafka.ACLFilter{{Type: kafka.ResourceAny, Name: &a.Name}, {Type: kafka.ResourceAny, Principal: &a.Principal}} {
+		if got := slices.Collect(x.Candidates(f)); len(got) != 1 {
+			t.Errorf("got %d candidates, want 1", len(got))
+		}
+	}
+}
+
 func aclsOfUsers(t testing.TB, users int) []kafka.ACL {
 	var acls []kafka.ACL
 	for i := range users * 10 {

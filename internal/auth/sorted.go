@@ -8,6 +8,11 @@ const maxChunk = 256
 // sorted is an immutable list in ascending order. It is stored in chunks, none of them empty,
 // so that a changed copy shares all but one with the original. The zero value is empty.
 //
+// A B-tree library does not fit. google/btree 1.1.3 needs an item to search for, which costs
+// every authorization an allocation per lookup, and its Clone writes to the original, which
+// concurrent drafts of the metadata share. With 10,000 items its lookups took at least 1.5 times
+// as long, and its changes 0.7 times.
+//
 // Each method takes a position: a function that returns a negative number for the items before
 // it, 0 for the item at it, and a positive number for those after it.
 type sorted[T any] [][]T

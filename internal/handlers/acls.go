@@ -2,13 +2,13 @@ package handlers
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 
 	"go.uber.org/zap"
 
 	"kaasd/internal/auth"
 	"kaasd/internal/kafka"
-	"kaasd/internal/metadata"
 	"kaasd/internal/tenant/stored"
 )
 
@@ -33,29 +33,38 @@ func (c *call) auditACLFilter(f kafka.ACLFilter, err error) {
 // listedACL is a stored ACL, and the same ACL with the names that the client knows.
 type listedACL struct{ stored, local kafka.ACL }
 
-// listACLs returns the ACLs that the client sees, sorted.
-func (c *call) listACLs(m *metadata.Image, inFile []kafka.ACL, admin *stored.Tenant) []listedACL {
-	var listed []listedACL
-	for _, a := range storedACLs(m, inFile, admin) {
-		if local, inside := c.names.LocalACL(a); inside {
-			listed = append(listed, listedACL{a, local})
-		}
+// fileACLs returns the ACLs of the credentials file.
+func (h *Handlers) fileACLs() *auth.Index {
+	if a, ok := h.Authorizer.(*auth.Standard); ok {
+		return a.File()
 	}
-	return listed
+	return nil
 }
 
-// storedACLs returns the distinct ACLs of the metadata and the credentials file, sorted. For a
-// tenant's admin, it returns only those of the tenant.
-func storedACLs(m *metadata.Image, inFile []kafka.ACL, admin *stored.Tenant) []kafka.ACL {
-	var all []kafka.ACL
-	if admin == nil {
-		all = append(m.ACLs(), inFile...)
-	} else {
-		all = slices.Collect(m.ACLIndex().Within(admin.Prefix))
-		all = slices.DeleteFunc(append(all, inFile...), func(a kafka.ACL) bool { return !auth.BelongsTo(admin, a) })
+// findACLs returns the distinct ACLs that the client sees and f matches, sorted. A tenant's admin
+// sees only those of the tenant.
+func (c *call) findACLs(f kafka.ACLFilter, admin *stored.Tenant, sources ...*auth.Index) []listedACL {
+	var found []listedACL
+	for _, index := range sources {
+		for a := range c.candidateACLs(index, f, admin) {
+			local, inside := c.names.LocalACL(a)
+			visible := inside && (admin == nil || auth.BelongsTo(admin, a))
+			if visible && f.Matches(local) {
+				found = append(found, listedACL{a, local})
+			}
+		}
 	}
-	if len(inFile) > 0 {
-		slices.SortFunc(all, kafka.ACL.Compare)
+	slices.SortFunc(found, func(a, b listedACL) int { return a.stored.Compare(b.stored) })
+	return slices.Compact(found)
+}
+
+// candidateACLs yields the ACLs that findACLs must look at.
+func (c *call) candidateACLs(index *auth.Index, f kafka.ACLFilter, admin *stored.Tenant) iter.Seq[kafka.ACL] {
+	switch {
+	case f.Name != nil:
+		f.Name = new(c.names.Prefix() + *f.Name) // this also finds a namespace's "*", which is stored as its prefix
+	case admin != nil:
+		return index.Within(admin.Prefix)
 	}
-	return slices.Compact(all)
+	return index.Candidates(f)
 }

@@ -1,8 +1,7 @@
 package handlers
 
 import (
-	"slices"
-
+	"kaasd/internal/auth"
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
@@ -30,7 +29,7 @@ func (h *Handlers) deleteAcls(c *call, req *message.DeleteAclsRequest) (*message
 			Operation: kafka.Operation(requested.Operation), Permission: kafka.Permission(requested.PermissionType),
 		}
 	}
-	inFile := h.Credentials().ACLs
+	inFile := h.fileACLs()
 	found, errs := c.removeACLs(filters, inFile)
 	resp := &message.DeleteAclsResponse{FilterResults: []message.DeleteAclsResponseFilterResult{}}
 	for i, err := range errs {
@@ -50,11 +49,11 @@ func (h *Handlers) deleteAcls(c *call, req *message.DeleteAclsRequest) (*message
 var errFileACL = kafka.Errorf(kafka.PolicyViolation,
 	"the ACL is defined in the credentials file (remove it there, or from the user's KafkaUser resource)")
 
-func (c *call) matching(found []listedACL, inFile []kafka.ACL) []message.DeleteAclsResponseMatchingACL {
+func (c *call) matching(found []listedACL, inFile *auth.Index) []message.DeleteAclsResponseMatchingACL {
 	all := make([]message.DeleteAclsResponseMatchingACL, 0, len(found))
 	for _, match := range found {
 		var err error
-		if _, stays := slices.BinarySearchFunc(inFile, match.stored, kafka.ACL.Compare); stays {
+		if inFile.Has(match.stored) {
 			err = errFileACL
 			c.auditRejected("ACL deletion rejected", "acl", match.stored.String, err)
 		}
@@ -70,7 +69,7 @@ func (c *call) matching(found []listedACL, inFile []kafka.ACL) []message.DeleteA
 
 // removeACLs deletes the matching stored ACLs in one commit and returns each filter's matches
 // and error.
-func (c *call) removeACLs(filters []kafka.ACLFilter, inFile []kafka.ACL) ([][]listedACL, []error) {
+func (c *call) removeACLs(filters []kafka.ACLFilter, inFile *auth.Index) ([][]listedACL, []error) {
 	found, errs := make([][]listedACL, len(filters)), make([]error, len(filters))
 	admin, err := c.authorizeACLs(kafka.OpAlter)
 	if err != nil {
@@ -84,17 +83,15 @@ func (c *call) removeACLs(filters []kafka.ACLFilter, inFile []kafka.ACL) ([][]li
 		if err != nil {
 			return err
 		}
-		acls, matches := c.listACLs(e.Image, inFile, e.tenant), 0
+		matches := 0
 		for i, f := range filters {
 			if errs[i] = f.Check(); errs[i] != nil {
 				continue
 			}
-			for _, a := range acls {
-				if f.Matches(a.local) {
-					found[i] = append(found[i], a)
-					if d.HasACL(a.stored) {
-						deleted[a.stored] = true
-					}
+			found[i] = c.findACLs(f, e.tenant, e.ACLIndex(), inFile)
+			for _, a := range found[i] {
+				if d.HasACL(a.stored) {
+					deleted[a.stored] = true
 				}
 			}
 			if matches += len(found[i]); matches > maxRequestItems {

@@ -26,14 +26,12 @@ func (h *Handlers) describeAcls(c *call, req *message.DescribeAclsRequest) (*mes
 	}
 	resp.ErrorMessage = new(string)
 	const bytesPerACL = 192 // worst case: each ACL has its own resource
-	acls := c.listACLs(c.image, h.Credentials().ACLs, admin)
+	acls := c.findACLs(filter, admin, c.image.ACLIndex(), h.fileACLs())
 	if err := c.prepareResponse(len(acls) * bytesPerACL); err != nil {
 		return nil, err
 	}
 	for _, a := range acls {
-		if filter.Matches(a.local) {
-			resp.Resources = appendACL(resp.Resources, a.local)
-		}
+		resp.Resources = appendACL(resp.Resources, a.local)
 	}
 	return resp, nil
 }
