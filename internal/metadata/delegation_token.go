@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/limit"
 )
 
 // DelegationToken is the stored part of a delegation token (KIP-48). It holds no secret.
@@ -52,12 +53,16 @@ func (DelegationTokenRemoved) kind() string { return "DelegationTokenRemoved" }
 
 func (c DelegationTokenSet) apply(d *Draft) error {
 	d.charge(c)
+	old, _ := d.tokens.get(c.Digest)
+	d.tokenBytes += c.size() - old.size()
 	d.tokens.put(c.Digest, c.DelegationToken)
 	return nil
 }
 
 func (c DelegationTokenRemoved) apply(d *Draft) error {
 	d.charge(c)
+	old, _ := d.tokens.get(c.Digest)
+	d.tokenBytes -= old.size()
 	d.tokens.remove(c.Digest)
 	return nil
 }
@@ -84,21 +89,22 @@ func (c DelegationTokenSet) checkNew(m *Image) error {
 	if _, exists := m.tokens.get(c.Digest); exists {
 		return nil
 	}
-	tenant := m.tenants.OfUser(string(c.Owner))
-	used, byTenant := c.size(), 0
-	for _, t := range m.tokens.all() {
-		used += t.size()
-		if tenant != nil && m.tenants.OfUser(string(t.Owner)) == tenant {
-			byTenant += t.size()
-		}
-	}
+	used := m.tokenBytes + c.size()
 	if budget := m.opts.budget(scramEntries) / 2; used > budget {
 		return kafka.Errorf(kafka.PolicyViolation, "delegation tokens would exceed their memory budget of %d bytes (expire some, or raise memory.limit)", budget)
 	}
-	if tenant != nil {
-		return m.checkTenantPart(tenant, "delegation tokens", scramEntries, byTenant, c.size())
+	tenant := m.tenants.OfUser(string(c.Owner))
+	allWouldFit := int64(used) <= limit.TenantPart(int64(m.opts.budget(scramEntries)), int64(m.usage[scramEntries]))
+	if tenant == nil || allWouldFit {
+		return nil
 	}
-	return nil
+	byTenant := 0
+	for _, t := range m.tokens.all() {
+		if m.tenants.OfUser(string(t.Owner)) == tenant {
+			byTenant += t.size()
+		}
+	}
+	return m.checkTenantPart(tenant, "delegation tokens", scramEntries, byTenant, c.size())
 }
 
 func (DelegationTokenRemoved) checkNew(*Image) error { return nil }

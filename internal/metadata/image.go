@@ -35,6 +35,7 @@ type Image struct {
 	aclsVersion   int                          // incremented by each ACL change
 	scramVersion  int                          // incremented by each SCRAM change
 	usage         [numEntryKinds]int           // bytes charged to each memory budget
+	tokenBytes    int                          // the part of usage[scramEntries] that tokens take
 	brokers       map[string]map[string]string // dynamic configs by broker ID; "" is cluster-wide
 	overruled     map[string]string            // deletion settings for which other brokers' values apply
 	incomplete    bool                         // changes from a newer version were skipped
@@ -104,6 +105,9 @@ func (m *Image) DeletedTopics(next *Image) []*Topic {
 // old is nil for a created topic, and t for a deleted one. A topic that was created again
 // is first reported as deleted.
 func DiffTopics(before, after []*Topic, changed func(old, t *Topic)) {
+	if len(before) > 0 && len(before) == len(after) && &before[0] == &after[0] {
+		return // a commit that changes no topic shares the whole list
+	}
 	for _, old := range before {
 		if len(after) > 0 && after[0] == old { // images share their unchanged topics
 			after = after[1:]
