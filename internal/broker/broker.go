@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
 	"kaasd/internal/admin"
@@ -23,6 +22,7 @@ import (
 	"kaasd/internal/handlers"
 	"kaasd/internal/limit"
 	"kaasd/internal/metadata"
+	"kaasd/internal/metric"
 	"kaasd/internal/partition"
 	"kaasd/internal/quota"
 	"kaasd/internal/quota/model"
@@ -40,7 +40,7 @@ type Config = config.Broker
 type Broker struct {
 	cfg     Config
 	log     *zap.Logger
-	reg     *prometheus.Registry
+	reg     *metric.Registry
 	started time.Time
 
 	credentials   *credstore.Store
@@ -83,7 +83,7 @@ func New(cfg Config, log *zap.Logger) (*Broker, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	b := &Broker{cfg: cfg, log: log, started: time.Now(), reg: prometheus.NewRegistry(), ready: make(chan struct{})}
+	b := &Broker{cfg: cfg, log: log, started: time.Now(), reg: metric.NewRegistry(), ready: make(chan struct{})}
 	if err := b.selectBackend(); err != nil {
 		return nil, err
 	}
@@ -91,8 +91,8 @@ func New(cfg Config, log *zap.Logger) (*Broker, error) {
 	admin.RegisterMetrics(b.reg, cfg.Build, b.serving.Load)
 	b.quotas = b.newQuotas()
 	b.tenants = tenant.New(log)
-	b.tenantMetrics = tenant.NewCollector(b.tenants, cfg.Quota.MaxEntities)
-	b.reg.MustRegister(b.tenantMetrics)
+	b.tenantMetrics = tenant.NewCollector(b.tenants, cfg.Quota.MaxEntities, cfg.Quota.MaxPools)
+	b.reg.MustRegister(metric.Collector(b.tenantMetrics))
 	if err := b.openPolicy(b.applyPolicy); err != nil {
 		return nil, err
 	}

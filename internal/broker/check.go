@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"errors"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
+	"kaasd/internal/metric"
 	"kaasd/internal/quota/policy"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
@@ -17,7 +17,7 @@ import (
 // file and does not touch the data directory.
 func CheckFiles(cfg Config, log *zap.Logger) error {
 	cfg.CredentialsAllowEmpty = false // report an invalid file even if startup tolerates it
-	b := &Broker{cfg: cfg, log: log, reg: prometheus.NewRegistry()}
+	b := &Broker{cfg: cfg, log: log, reg: metric.NewRegistry()}
 	var clusterErr error
 	if cfg.Cluster.Enabled() {
 		clusterErr = checkClusterFiles(cfg.Cluster)

@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
 	"kaasd/internal/cluster"
@@ -24,6 +23,7 @@ import (
 	"kaasd/internal/kv"
 	"kaasd/internal/kv/kvtest"
 	"kaasd/internal/metadata"
+	"kaasd/internal/metric"
 	"kaasd/internal/object/objecttest"
 	"kaasd/internal/server"
 	"kaasd/internal/storage"
@@ -101,7 +101,7 @@ func TestCollectorKeepsATopicThatTheControllerHasNotSeen(t *testing.T) {
 		_, err := b.kv.Txn(t.Context(), kv.Txn{Then: []kv.Op{kv.Put(created, wal.Root{}.Encode()), kv.Put(deleted, wal.Root{}.Encode())}})
 		b.must(err)
 
-		b.reg = prometheus.NewRegistry()
+		b.reg = metric.NewRegistry()
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		b.backend.maintenance(b.logs)(ctx, alwaysHolds)

@@ -29,5 +29,6 @@ func (b *Broker) registerStateMetrics() {
 	f.GaugeFunc("kaasd_disk_reserve_bytes", "Free space below which writes are rejected (log.disk.reserve).", func() float64 { return float64(reserve) })
 	f.GaugeFunc("kaasd_quota_inactive_entities", "Entities whose stored quotas are not enforced because quota.model is not kafka.",
 		func() float64 { return float64(b.inactiveQuotas()) })
-	b.reg.MustRegister(tenantInfo(func() *stored.Set { return b.metadata.Image().Tenants() }))
+	tenants := func() *stored.Set { return b.metadata.Image().Tenants() }
+	b.reg.MustRegister(metric.Collector(tenantInfo{tenants, b.tenantMetrics.HasSeries}))
 }

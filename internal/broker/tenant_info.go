@@ -3,28 +3,31 @@ package broker
 import (
 	"strconv"
 
-	"github.com/prometheus/client_golang/prometheus"
-
+	"kaasd/internal/metric"
 	"kaasd/internal/tenant/stored"
 )
 
 // The last label is not called "namespace", which Prometheus sets for a target in Kubernetes.
-var tenantInfoDesc = prometheus.NewDesc("kaasd_tenant_info",
-	"Always 1. The labels hold a stored tenant's name, its prefix, and whether that is a namespace.",
-	[]string{"pool", "prefix", "namespaced"}, nil)
+var tenantInfoDesc = metric.NewDesc("kaasd_tenant_info",
+	"Always 1. The labels hold a stored tenant's name, its prefix, and whether that is a namespace.", "pool", "prefix", "namespaced")
 
 // tenantInfo exports one series per stored tenant. A query joins it with the series of topics
 // and groups, which have no label for their tenant.
-type tenantInfo func() *stored.Set
+type tenantInfo struct {
+	tenants   func() *stored.Set
+	hasSeries func(pool string) bool // under metrics.max.pools
+}
 
-var _ prometheus.Collector = tenantInfo(nil)
+var _ metric.Source = tenantInfo{}
 
-// Describe implements prometheus.Collector.
-func (tenantInfo) Describe(out chan<- *prometheus.Desc) { out <- tenantInfoDesc }
+// Descs implements metric.Source.
+func (tenantInfo) Descs() []*metric.Desc { return []*metric.Desc{tenantInfoDesc} }
 
-// Collect implements prometheus.Collector.
-func (tenants tenantInfo) Collect(out chan<- prometheus.Metric) {
-	for _, t := range tenants().All() {
-		out <- prometheus.MustNewConstMetric(tenantInfoDesc, prometheus.GaugeValue, 1, t.Name, t.Prefix, strconv.FormatBool(t.Names != nil))
+// Gather implements metric.Source.
+func (i tenantInfo) Gather(out *metric.Table) {
+	for _, t := range i.tenants().All() {
+		if i.hasSeries(t.Name) {
+			out.Gauge(tenantInfoDesc, 1, t.Name, t.Prefix, strconv.FormatBool(t.Names != nil))
+		}
 	}
 }

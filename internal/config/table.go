@@ -307,6 +307,8 @@ func quotaSettings() []Setting {
 			help("evict token buckets that are unused for this long"),
 		intSetting("metrics.max.entities", 0, 100_000, func(c *Config) *int { return &c.Quota.MaxEntities }).
 			help("maximum number of quota entities with their own metric series; the rest are aggregated"),
+		intSetting("metrics.max.pools", -1, 100_000, func(c *Config) *int { return &c.Quota.MaxPools }).
+			help("maximum number of pools and stored tenants with their own metric series, or -1 for all; the rest are aggregated"),
 		boolSetting("metrics.kafka.names", func(c *Config) *bool { return &c.Quota.KafkaNames }).
 			help("also export rates and throttle times as kafka_server_* metrics for existing dashboards"),
 	}

@@ -1,5 +1,6 @@
 // Package metric creates and registers Prometheus metrics from a name, a help text and
-// label names.
+// label names. Metrics that are computed at each scrape, for many clients or tenants, come
+// from a Source.
 package metric
 
 import (

@@ -13,6 +13,7 @@ import (
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
+	"kaasd/internal/metric"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/policy"
@@ -89,7 +90,11 @@ func New(m model.Model, o Options, log *zap.Logger, reg prometheus.Registerer) *
 	}
 	e.accept.meter = bucket.NewMeter(model.Connection, e.clock)
 	if reg != nil {
-		reg.MustRegister(report.QuotaCollector(e.snapshot), report.UsageCollector(e.scrapeUsage), report.PolicyCollector(e.PolicyStatus))
+		reg.MustRegister(
+			metric.Collector(report.QuotaCollector(e.snapshot)),
+			metric.Collector(report.UsageCollector(e.scrapeUsage)),
+			metric.Collector(report.NewPolicyCollector(e.PolicyStatus, o.MaxPools)),
+		)
 	}
 	return e
 }

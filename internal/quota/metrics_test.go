@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/metric"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/report"
 )
@@ -25,7 +26,7 @@ func newWithMetrics(o Options) (*Enforcer, *prometheus.Registry) {
 // withQuotaMetrics registers the metrics of quotas, but not those of usage or the policy.
 func withQuotaMetrics(m model.Model, o Options) (*Enforcer, *prometheus.Registry) {
 	e, reg := New(m, o, zap.NewNop(), nil), prometheus.NewPedanticRegistry()
-	reg.MustRegister(report.QuotaCollector(e.snapshot))
+	reg.MustRegister(metric.Collector(report.QuotaCollector(e.snapshot)))
 	return e, reg
 }
 

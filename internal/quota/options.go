@@ -15,6 +15,9 @@ type Options struct {
 	// MaxEntities (metrics.max.entities) is the number of accounts with their
 	// own metric series.
 	MaxEntities int
+	// MaxPools (metrics.max.pools) is the number of pools with their own metric
+	// series. -1 means all.
+	MaxPools int
 	// KafkaNames (metrics.kafka.names) also exports rates under the metric
 	// names that Kafka dashboards use.
 	KafkaNames bool
@@ -34,7 +37,7 @@ type Options struct {
 func DefaultOptions() Options {
 	budgets := limit.NewBudgets(0)
 	return Options{
-		Idle: time.Hour, MaxEntities: 500, KafkaNames: true,
+		Idle: time.Hour, MaxEntities: 500, MaxPools: -1, KafkaNames: true,
 		OverrideMemory: budgets.QuotaOverrides, ClientMemory: budgets.QuotaClients, UsageMemory: budgets.ClientUsage,
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/metric"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/report"
 )
@@ -50,7 +51,7 @@ func produceSeries(metric, user string) string {
 func TestThrottledUserHasSeriesFromFirstThrottle(t *testing.T) {
 	inBothModels(t, func(t *testing.T, e *Enforcer) {
 		reg := prometheus.NewPedanticRegistry()
-		reg.MustRegister(report.QuotaCollector(e.snapshot))
+		reg.MustRegister(metric.Collector(report.QuotaCollector(e.snapshot)))
 		setUsers(e, 10_000)
 		for i := range 1000 {
 			produceAs(e, fmt.Sprint("u", i), 1)

@@ -12,13 +12,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"kaasd/internal/limit"
+	"kaasd/internal/metric"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/report"
 )
 
 func newWithUsageMetrics(o Options) (*Enforcer, *prometheus.Registry) {
 	e, reg := newWithMetrics(o)
-	reg.MustRegister(report.UsageCollector(e.scrapeUsage))
+	reg.MustRegister(metric.Collector(report.UsageCollector(e.scrapeUsage)))
 	return e, reg
 }
 

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"kaasd/internal/kafka"
+	"kaasd/internal/metric"
 )
 
 // byPrefix puts a user or topic in the first pool whose name it starts with. "admin" is exempt.
@@ -232,7 +233,27 @@ kaasd_tenant_usage{pool="",resource="groups",user="_other"} 3
 kaasd_tenant_usage{pool="",resource="groups",user="_unowned"} 4
 kaasd_tenant_usage{pool="etl",resource="groups",user=""} 0
 `
-	if err := testutil.CollectAndCompare(NewCollector(l, 1), strings.NewReader(want), "kaasd_tenant_usage"); err != nil {
+	if err := testutil.CollectAndCompare(metric.Collector(NewCollector(l, 1, -1)), strings.NewReader(want), "kaasd_tenant_usage"); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestPoolNearItsLimitGetsTheSeries(t *testing.T) {
+	l := New(zap.NewNop())
+	l.SetPolicy(byPrefix(Pool{Name: "big"}, Pool{Name: "full", Limits: Amounts{Groups: 5}}, Pool{Name: "small"}))
+	for user, groups := range map[string]int64{"big": 40, "full": 5, "small": 2} {
+		l.Open(Owner{User: user}).Add(Groups, groups)
+	}
+	want := `# HELP kaasd_tenant_usage What the tenant holds on this broker, in bytes or as a count.
+# TYPE kaasd_tenant_usage gauge
+kaasd_tenant_usage{pool="_other",resource="groups",user=""} 42
+kaasd_tenant_usage{pool="full",resource="groups",user=""} 5
+`
+	c := NewCollector(l, 1, 1)
+	if err := testutil.CollectAndCompare(metric.Collector(c), strings.NewReader(want), "kaasd_tenant_usage"); err != nil {
+		t.Error(err)
+	}
+	if !c.HasSeries("full") || c.HasSeries("big") {
+		t.Error("HasSeries disagrees with the scrape")
 	}
 }

@@ -2,45 +2,53 @@ package tenant
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit/series"
+	"kaasd/internal/metric"
 )
 
 var (
 	resourceLabels = []string{"pool", "user", "resource"}
 
-	usageDesc = prometheus.NewDesc("kaasd_tenant_usage",
-		"What the tenant holds on this broker, in bytes or as a count.", resourceLabels, nil)
-	limitDesc = prometheus.NewDesc("kaasd_tenant_limit",
-		"Limit of the pool in the quota policy.", resourceLabels, nil)
-	rejectionsDesc = prometheus.NewDesc("kaasd_tenant_rejections_total",
-		"Requests of the tenant that were rejected at a limit or at the broker's capacity, or that a limit in observe mode would have.", resourceLabels, nil)
-	bytesDesc = prometheus.NewDesc("kaasd_tenant_bytes_total",
-		"Bytes that the tenant produced or fetched.", []string{"pool", "user", "direction"}, nil)
-	requestSecondsDesc = prometheus.NewDesc("kaasd_tenant_request_seconds_total",
-		"Time that the broker spent on the tenant's requests.", []string{"pool", "user"}, nil)
-	budgetUsageDesc = prometheus.NewDesc("kaasd_budget_usage",
-		"What all tenants hold of a resource, in bytes or as a count.", []string{"resource"}, nil)
-	budgetLimitDesc = prometheus.NewDesc("kaasd_budget_limit",
-		"The broker's capacity for a resource that the tenants share.", []string{"resource"}, nil)
+	usageDesc = metric.NewDesc("kaasd_tenant_usage",
+		"What the tenant holds on this broker, in bytes or as a count.", resourceLabels...)
+	limitDesc = metric.NewDesc("kaasd_tenant_limit",
+		"Limit of the pool in the quota policy.", resourceLabels...)
+	rejectionsDesc = metric.NewDesc("kaasd_tenant_rejections_total",
+		"Requests of the tenant that were rejected at a limit or at the broker's capacity, or that a limit in observe mode would have.",
+		resourceLabels...)
+	bytesDesc = metric.NewDesc("kaasd_tenant_bytes_total",
+		"Bytes that the tenant produced or fetched.", "pool", "user", "direction")
+	requestSecondsDesc = metric.NewDesc("kaasd_tenant_request_seconds_total",
+		"Time that the broker spent on the tenant's requests.", "pool", "user")
+	budgetUsageDesc = metric.NewDesc("kaasd_budget_usage",
+		"What all tenants hold of a resource, in bytes or as a count.", "resource")
+	budgetLimitDesc = metric.NewDesc("kaasd_budget_limit",
+		"The broker's capacity for a resource that the tenants share.", "resource")
 )
 
-// Collector exports a Ledger. Pools and unowned state always have series. Users share
-// maxUsers: first those with a recent rejection, then those with the largest part of any resource.
+// Collector exports a Ledger. Unowned state always has series. Users compete for theirs, and so
+// do pools: first those with a recent rejection, then those with the largest part of any
+// resource or of their limit.
 type Collector struct {
-	ledger   *Ledger
-	maxUsers int
+	ledger *Ledger
 
-	mu    sync.Mutex
-	users map[*account]*userSeries
-	other Counters
-	shown []AdminBudget
+	mu           sync.Mutex
+	users, pools seriesBudget
+	tenants      map[*account]*tenantSeries
+	poolsShown   map[string]bool // at the last scrape; nil if pools have no limit
+	shown        []AdminBudget
+}
+
+// seriesBudget is the series of all users or of all pools.
+type seriesBudget struct {
+	max   int      // negative for no limit
+	other Counters // of the series labeled kafka.OtherLabel
 }
 
 // AdminBudget is a budget for state that belongs to no tenant, such as ACLs.
@@ -57,36 +65,42 @@ func (c *Collector) Show(budgets ...AdminBudget) {
 	c.shown = append(c.shown, budgets...)
 }
 
-// userSeries is what a Collector remembers about a user between scrapes.
-type userSeries struct {
+// tenantSeries is what a Collector remembers about a tenant between scrapes.
+type tenantSeries struct {
 	counter    series.Counter[Counters]
 	rejectedAt time.Time
 	status     Status  // of the current scrape
-	part       float64 // the user's largest fraction of any resource
+	part       float64 // the tenant's largest fraction of any resource or limit
 	hasSeries  bool
 }
 
-var _ prometheus.Collector = (*Collector)(nil)
+var _ metric.Source = (*Collector)(nil)
 
-// NewCollector returns a Collector that gives series to maxUsers users (metrics.max.entities).
-func NewCollector(l *Ledger, maxUsers int) *Collector {
-	return &Collector{ledger: l, maxUsers: maxUsers}
+// NewCollector returns a Collector that gives series to maxUsers users (metrics.max.entities) and
+// to maxPools pools (metrics.max.pools), or to all pools if that is negative.
+func NewCollector(l *Ledger, maxUsers, maxPools int) *Collector {
+	return &Collector{ledger: l, users: seriesBudget{max: maxUsers}, pools: seriesBudget{max: maxPools}}
 }
 
-// Describe implements prometheus.Collector.
-func (*Collector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{usageDesc, limitDesc, rejectionsDesc, bytesDesc, requestSecondsDesc, budgetUsageDesc, budgetLimitDesc} {
-		out <- d
-	}
+// HasSeries reports whether a pool had its own series in the last scrape.
+func (c *Collector) HasSeries(pool string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.pools.max < 0 || c.poolsShown[pool]
 }
 
-// Collect implements prometheus.Collector.
-func (c *Collector) Collect(out chan<- prometheus.Metric) {
+// Descs implements metric.Source.
+func (*Collector) Descs() []*metric.Desc {
+	return []*metric.Desc{usageDesc, limitDesc, rejectionsDesc, bytesDesc, requestSecondsDesc, budgetUsageDesc, budgetLimitDesc}
+}
+
+// Gather implements metric.Source.
+func (c *Collector) Gather(out *metric.Table) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	emitBudget := func(resource string, used, size int64) {
-		out <- prometheus.MustNewConstMetric(budgetUsageDesc, prometheus.GaugeValue, float64(used), resource)
-		out <- prometheus.MustNewConstMetric(budgetLimitDesc, prometheus.GaugeValue, float64(size), resource)
+		out.Gauge(budgetUsageDesc, float64(used), resource)
+		out.Gauge(budgetLimitDesc, float64(size), resource)
 	}
 	totals, sizes := c.ledger.Budgets()
 	for r := range NumResources {
@@ -98,65 +112,94 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 		emitBudget(b.Resource, b.Used(), b.Size)
 	}
 
-	now := time.Now()
-	rows := map[[2]string]*Status{} // by labels, which two long names can share
-	users := map[*account]*userSeries{}
-	var ranked []*userSeries
+	rows := c.rows(totals, time.Now())
+	byLabels := func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }
+	for _, labels := range slices.SortedFunc(maps.Keys(rows), byLabels) {
+		rows[labels].collect(out, labels[0], labels[1])
+	}
+}
+
+// rows returns what to export, by the labels pool and user, which two long names can share.
+func (c *Collector) rows(totals Amounts, now time.Time) map[[2]string]*Status {
+	rows := map[[2]string]*Status{}
+	tenants := map[*account]*tenantSeries{}
+	var users, pools []*tenantSeries
 	for _, a := range c.ledger.liveAccounts() {
 		s := c.ledger.status(a)
-		if s.Name.User == "" {
+		isPool := s.Name.Pool != ""
+		if s.Name.IsZero() || isPool && c.pools.max < 0 {
 			addRow(rows, s)
 			continue
 		}
-		u := cmp.Or(c.users[a], &userSeries{})
-		u.observe(s, totals, now)
-		users[a] = u
-		ranked = append(ranked, u)
+		t := c.tenants[a]
+		if t == nil {
+			t = new(tenantSeries)
+		}
+		t.observe(s, totals, now)
+		tenants[a] = t
+		if isPool {
+			pools = append(pools, t)
+		} else {
+			users = append(users, t)
+		}
 	}
-	c.users = users
+	c.tenants = tenants
+	c.users.assign(rows, users, [2]string{"", kafka.OtherLabel}, now)
+	if c.pools.max >= 0 {
+		c.pools.assign(rows, pools, [2]string{kafka.OtherLabel, ""}, now)
+		c.poolsShown = map[string]bool{}
+		for _, t := range pools {
+			c.poolsShown[t.status.Name.Pool] = t.hasSeries
+		}
+	}
+	return rows
+}
 
+// assign adds a row for each tenant that gets series, and one with otherLabels for the rest.
+func (b *seriesBudget) assign(rows map[[2]string]*Status, tenants []*tenantSeries, otherLabels [2]string, now time.Time) {
 	other := Status{}
-	fold := func(u *userSeries) {
-		u.hasSeries = false
-		u.counter.Update(u.status.Counters, false, &c.other)
-		other.Used = sum(other.Used, u.status.Used)
+	fold := func(t *tenantSeries) {
+		t.hasSeries = false
+		t.counter.Update(t.status.Counters, false, &b.other)
+		other.Used = sum(other.Used, t.status.Used)
 	}
-	byRank := func(a, b *userSeries) int {
+	byRank := func(a, b *tenantSeries) int {
 		return cmp.Or(cmp.Compare(b.rank(now), a.rank(now)), a.status.Name.Compare(b.status.Name))
 	}
-	for _, u := range series.Assign(c.maxUsers, slices.Values(ranked), byRank, fold) {
-		u.hasSeries = true
-		u.counter.Update(u.status.Counters, true, &c.other)
-		u.status.Counters = u.counter.Own
-		addRow(rows, u.status)
+	for _, t := range series.Assign(b.max, slices.Values(tenants), byRank, fold) {
+		t.hasSeries = true
+		t.counter.Update(t.status.Counters, true, &b.other)
+		t.status.Counters = t.counter.Own
+		addRow(rows, t.status)
 	}
-	if other.Counters = c.other; other != (Status{}) {
-		rows[[2]string{"", kafka.OtherLabel}] = &other
-	}
-	for labels, s := range rows {
-		s.collect(out, labels[0], labels[1])
+	other.Counters = b.other
+	if other != (Status{}) {
+		rows[otherLabels] = &other
 	}
 }
 
-func (u *userSeries) observe(s Status, totals Amounts, now time.Time) {
-	if s.Counters.Rejections != u.counter.Reported.Rejections {
-		u.rejectedAt = now
+func (t *tenantSeries) observe(s Status, totals Amounts, now time.Time) {
+	if s.Counters.Rejections != t.counter.Reported.Rejections {
+		t.rejectedAt = now
 	}
-	u.status = s
-	u.part = 0
+	t.status = s
+	t.part = 0
 	for r, used := range s.Used {
-		u.part = max(u.part, float64(used)/float64(max(totals[r], used, 1)))
+		t.part = max(t.part, float64(used)/float64(max(totals[r], used, 1)))
+		if limit := s.Limits[r]; limit > 0 {
+			t.part = max(t.part, min(float64(s.Total[r])/float64(limit), 1))
+		}
 	}
 }
 
-// rank is highest for the user that most needs a series. One that has a series counts
-// double, so that users of a similar size do not take turns.
-func (u *userSeries) rank(now time.Time) float64 {
-	rank := u.part
-	if u.hasSeries {
+// rank is highest for the tenant that most needs a series. One that has a series counts
+// double, so that tenants of a similar size do not take turns.
+func (t *tenantSeries) rank(now time.Time) float64 {
+	rank := t.part
+	if t.hasSeries {
 		rank *= 2
 	}
-	if now.Sub(u.rejectedAt) < series.Hold {
+	if now.Sub(t.rejectedAt) < series.Hold {
 		rank += 2
 	}
 	return rank
@@ -181,24 +224,21 @@ func sum(a, b Amounts) Amounts {
 }
 
 // collect omits the resources that the tenant does not use, unless they have a limit.
-func (s *Status) collect(out chan<- prometheus.Metric, pool, user string) {
-	emit := func(d *prometheus.Desc, kind prometheus.ValueType, value float64, labels ...string) {
-		out <- prometheus.MustNewConstMetric(d, kind, value, append([]string{pool, user}, labels...)...)
-	}
+func (s *Status) collect(out *metric.Table, pool, user string) {
 	for r := range NumResources {
 		used, allowed, rejections := s.Used[r], s.Limits[r], s.Counters.Rejections[r]
 		if used == 0 && allowed == 0 && rejections == 0 {
 			continue
 		}
-		emit(usageDesc, prometheus.GaugeValue, float64(used), r.String())
-		emit(rejectionsDesc, prometheus.CounterValue, float64(rejections), r.String())
+		out.Gauge(usageDesc, float64(used), pool, user, r.String())
+		out.Counter(rejectionsDesc, float64(rejections), pool, user, r.String())
 		if allowed > 0 {
-			emit(limitDesc, prometheus.GaugeValue, float64(allowed), r.String())
+			out.Gauge(limitDesc, float64(allowed), pool, user, r.String())
 		}
 	}
-	if !s.Name.IsZero() || user == kafka.OtherLabel {
-		emit(bytesDesc, prometheus.CounterValue, float64(s.Counters.ProducedBytes), "produce")
-		emit(bytesDesc, prometheus.CounterValue, float64(s.Counters.FetchedBytes), "fetch")
-		emit(requestSecondsDesc, prometheus.CounterValue, s.Counters.RequestTime.Seconds())
+	if user != UnownedLabel {
+		out.Counter(bytesDesc, float64(s.Counters.ProducedBytes), pool, user, "produce")
+		out.Counter(bytesDesc, float64(s.Counters.FetchedBytes), pool, user, "fetch")
+		out.Counter(requestSecondsDesc, s.Counters.RequestTime.Seconds(), pool, user)
 	}
 }

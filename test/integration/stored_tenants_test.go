@@ -283,3 +283,17 @@ func TestTopicsAndGroupsNameTheirTenant(t *testing.T) {
 		expectEqual(t, "series after a deletion", scrape(t, b).sum(info), 1)
 	})
 }
+
+func TestMetricsMaxPoolsBoundsStoredTenants(t *testing.T) {
+	t.Parallel()
+	f := startTwoTenants(t, 1, "", withAnonymousSuperUser, func(c *broker.Config) {
+		c.Access.AllowEveryoneIfNoACL = true
+		c.Quota.MaxPools = 1
+	})
+	f.storeTenants("shop.users=alice;shop.prefix=shop.;shop.max_partitions=1;bank.users=bob")
+	f.createTopic(alice, "shop.orders")
+	metrics := scrape(t, f.brokers()[0])
+	expectEqual(t, "tenants with kaasd_tenant_info", metrics.sum("kaasd_tenant_info"), 1)
+	expectEqual(t, "kaasd_tenant_info of the full tenant", metrics.sum("kaasd_tenant_info", "pool", "shop"), 1)
+	expectEqual(t, "series of one pool and _other", len(metrics["kaasd_quota_pool_connections"].GetMetric()), 2)
+}

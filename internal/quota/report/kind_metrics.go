@@ -1,8 +1,7 @@
 package report
 
 import (
-	"github.com/prometheus/client_golang/prometheus"
-
+	"kaasd/internal/metric"
 	"kaasd/internal/quota/model"
 )
 
@@ -10,19 +9,19 @@ import (
 type kindMetrics struct {
 	hasQuotaLabel bool    // several kinds share the metric name
 	scale         float64 // bucket units per metric unit
-	limit         *prometheus.Desc
-	charged       *prometheus.Desc
+	limit         *metric.Desc
+	charged       *metric.Desc
 
 	// Metrics under Kafka's names; nil if the kind has none.
 	kafkaScale               float64
-	kafkaRate, kafkaThrottle *prometheus.Desc
+	kafkaRate, kafkaThrottle *metric.Desc
 }
 
 var (
 	entityLabels = []string{"user", "client_id"}
 
-	limitBytesDesc = prometheus.NewDesc("kaasd_quota_entity_limit_bytes_per_second", "Byte rate quota of the entity.", quotaEntityLabels, nil)
-	bytesDesc      = prometheus.NewDesc("kaasd_quota_entity_bytes_total", "Bytes charged to the entity's quota.", quotaEntityLabels, nil)
+	limitBytesDesc = metric.NewDesc("kaasd_quota_entity_limit_bytes_per_second", "Byte rate quota of the entity.", quotaEntityLabels...)
+	bytesDesc      = metric.NewDesc("kaasd_quota_entity_bytes_total", "Bytes charged to the entity's quota.", quotaEntityLabels...)
 
 	// metricsByKind has no entry for Connection, because addresses are never labels.
 	metricsByKind = [model.Kinds]kindMetrics{
@@ -51,38 +50,39 @@ var (
 	}
 )
 
-func entityDesc(name, help string) *prometheus.Desc {
-	return prometheus.NewDesc(name, help, entityLabels, nil)
+func entityDesc(name, help string) *metric.Desc {
+	return metric.NewDesc(name, help, entityLabels...)
 }
 
-func (u *kindMetrics) describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{u.limit, u.charged, u.kafkaRate, u.kafkaThrottle} {
+func (u *kindMetrics) appendDescs(descs []*metric.Desc) []*metric.Desc {
+	for _, d := range []*metric.Desc{u.limit, u.charged, u.kafkaRate, u.kafkaThrottle} {
 		if d != nil {
-			out <- d
+			descs = append(descs, d)
 		}
 	}
+	return descs
 }
 
-func (u *kindMetrics) collect(out chan<- prometheus.Metric, k model.Kind, owner Labels, values *SeriesValues) {
+func (u *kindMetrics) collect(out *metric.Table, k model.Kind, owner Labels, values *SeriesValues) {
 	labels := []string{owner.user, owner.clientID}
 	if u.hasQuotaLabel {
 		labels = []string{k.String(), owner.user, owner.clientID}
 	}
 	if values.limit > 0 {
-		gauge(out, u.limit, values.limit/u.scale, labels...)
+		out.Gauge(u.limit, values.limit/u.scale, labels...)
 	}
-	counter(out, u.charged, float64(values.Units)/u.scale, labels...)
+	out.Counter(u.charged, float64(values.Units)/u.scale, labels...)
 }
 
 // collectKafka exports precomputed rates, as Kafka dashboards expect.
-func (u *kindMetrics) collectKafka(out chan<- prometheus.Metric, owner Labels, values *SeriesValues) {
+func (u *kindMetrics) collectKafka(out *metric.Table, owner Labels, values *SeriesValues) {
 	if u.kafkaRate == nil {
 		return
 	}
-	gauge(out, u.kafkaRate, values.rate/u.kafkaScale, owner.user, owner.clientID)
+	out.Gauge(u.kafkaRate, values.rate/u.kafkaScale, owner.user, owner.clientID)
 	average := 0.0
 	if values.throttles.Count > 0 {
 		average = float64(values.throttles.Nanos) / float64(values.throttles.Count) / 1e6
 	}
-	gauge(out, u.kafkaThrottle, average, owner.user, owner.clientID)
+	out.Gauge(u.kafkaThrottle, average, owner.user, owner.clientID)
 }

@@ -3,87 +3,144 @@ package report
 import (
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"kaasd/internal/kafka"
+	"kaasd/internal/metric"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/policy"
 )
 
-// The policy file bounds the values of the name label.
+// The policy bounds the values of the name label, and metrics.max.pools those of pools.
 var (
 	sharedLabels = []string{"scope", "name", "direction"}
 	shareLabels  = []string{"name", "direction"}
 	poolLabels   = []string{"name"}
 
-	sharedLimitDesc = prometheus.NewDesc("kaasd_quota_shared_limit_bytes_per_second",
-		"Limit of a pool, a topic rule or the broker total.", sharedLabels, nil)
-	sharedEnforcedDesc = prometheus.NewDesc("kaasd_quota_shared_enforced",
-		"1 if the shared limit is enforced, 0 if it is observed.", sharedLabels, nil)
-	sharedBytesDesc = prometheus.NewDesc("kaasd_quota_shared_bytes_total",
-		"Bytes charged to a pool, a topic rule or the broker total.", sharedLabels, nil)
-	sharedSecondsDesc = prometheus.NewDesc("kaasd_quota_shared_throttled_seconds_total",
-		"Time during which the shared limit muted at least one connection.", sharedLabels, nil)
-	sharedRequestsDesc = prometheus.NewDesc("kaasd_quota_shared_throttled_requests_total",
-		"Requests throttled by the shared limit.", sharedLabels, nil)
-	excessDesc = prometheus.NewDesc("kaasd_quota_observed_excess_bytes_total",
-		"Bytes above a shared limit in observe mode.", sharedLabels, nil)
+	sharedLimitDesc = metric.NewDesc("kaasd_quota_shared_limit_bytes_per_second",
+		"Limit of a pool, a topic rule or the broker total.", sharedLabels...)
+	sharedEnforcedDesc = metric.NewDesc("kaasd_quota_shared_enforced",
+		"1 if the shared limit is enforced, 0 if it is observed.", sharedLabels...)
+	sharedBytesDesc = metric.NewDesc("kaasd_quota_shared_bytes_total",
+		"Bytes charged to a pool, a topic rule or the broker total.", sharedLabels...)
+	sharedSecondsDesc = metric.NewDesc("kaasd_quota_shared_throttled_seconds_total",
+		"Time during which the shared limit muted at least one connection.", sharedLabels...)
+	sharedRequestsDesc = metric.NewDesc("kaasd_quota_shared_throttled_requests_total",
+		"Requests throttled by the shared limit.", sharedLabels...)
+	excessDesc = metric.NewDesc("kaasd_quota_observed_excess_bytes_total",
+		"Bytes above a shared limit in observe mode.", sharedLabels...)
 
-	shareDesc = prometheus.NewDesc("kaasd_quota_pool_share_bytes_per_second",
-		"Part of the broker total that the pool may currently use.", shareLabels, nil)
-	shareSecondsDesc = prometheus.NewDesc("kaasd_quota_pool_share_throttled_seconds_total",
-		"Time during which the pool's share of the broker total muted at least one connection.", shareLabels, nil)
-	poolConnectionsDesc = prometheus.NewDesc("kaasd_quota_pool_connections", "Open connections of the pool.", poolLabels, nil)
-	poolMaxDesc         = prometheus.NewDesc("kaasd_quota_pool_max_connections", "Connection limit of the pool.", poolLabels, nil)
-	poolRejectedDesc    = prometheus.NewDesc("kaasd_quota_pool_connections_rejected_total",
-		"Connections closed because the pool had reached max_connections.", poolLabels, nil)
+	shareDesc = metric.NewDesc("kaasd_quota_pool_share_bytes_per_second",
+		"Part of the broker total that the pool may currently use.", shareLabels...)
+	shareSecondsDesc = metric.NewDesc("kaasd_quota_pool_share_throttled_seconds_total",
+		"Time during which the pool's share of the broker total muted at least one connection.", shareLabels...)
+	poolConnectionsDesc = metric.NewDesc("kaasd_quota_pool_connections", "Open connections of the pool.", poolLabels...)
+	poolMaxDesc         = metric.NewDesc("kaasd_quota_pool_max_connections", "Connection limit of the pool.", poolLabels...)
+	poolRejectedDesc    = metric.NewDesc("kaasd_quota_pool_connections_rejected_total",
+		"Connections closed because the pool had reached max_connections.", poolLabels...)
 
-	requestLimitDesc = prometheus.NewDesc("kaasd_quota_pool_request_limit_ratio",
-		"Request time that the pool may use, where 1 is one thread.", poolLabels, nil)
-	requestSecondsDesc = prometheus.NewDesc("kaasd_quota_pool_request_seconds_total",
-		"Request time charged to the pool's request limit.", poolLabels, nil)
-	requestExcessDesc = prometheus.NewDesc("kaasd_quota_pool_request_observed_excess_seconds_total",
-		"Request time above the pool's limit in observe mode.", poolLabels, nil)
+	requestLimitDesc = metric.NewDesc("kaasd_quota_pool_request_limit_ratio",
+		"Request time that the pool may use, where 1 is one thread.", poolLabels...)
+	requestSecondsDesc = metric.NewDesc("kaasd_quota_pool_request_seconds_total",
+		"Request time charged to the pool's request limit.", poolLabels...)
+	requestExcessDesc = metric.NewDesc("kaasd_quota_pool_request_observed_excess_seconds_total",
+		"Request time above the pool's limit in observe mode.", poolLabels...)
 )
 
 // PolicyCollector exports the shared limits.
-type PolicyCollector func(now time.Time) PolicyStatus
+type PolicyCollector struct {
+	status func(now time.Time) PolicyStatus
+	pools  *poolSeries // nil if every pool has its own series
+}
 
-// Describe implements prometheus.Collector.
-func (PolicyCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{sharedLimitDesc, sharedEnforcedDesc, sharedBytesDesc, sharedSecondsDesc, sharedRequestsDesc,
+// NewPolicyCollector returns a collector that gives series to maxPools pools (metrics.max.pools),
+// or to all if that is negative.
+func NewPolicyCollector(status func(now time.Time) PolicyStatus, maxPools int) PolicyCollector {
+	c := PolicyCollector{status: status}
+	if maxPools >= 0 {
+		c.pools = &poolSeries{max: maxPools}
+	}
+	return c
+}
+
+// Descs implements metric.Source.
+func (PolicyCollector) Descs() []*metric.Desc {
+	return []*metric.Desc{sharedLimitDesc, sharedEnforcedDesc, sharedBytesDesc, sharedSecondsDesc, sharedRequestsDesc,
 		excessDesc, shareDesc, shareSecondsDesc, poolConnectionsDesc, poolMaxDesc, poolRejectedDesc,
-		requestLimitDesc, requestSecondsDesc, requestExcessDesc} {
-		out <- d
+		requestLimitDesc, requestSecondsDesc, requestExcessDesc}
+}
+
+// Gather implements metric.Source.
+func (c PolicyCollector) Gather(out *metric.Table) {
+	now := time.Now()
+	s := c.status(now)
+	if s.Broker != nil {
+		s.Broker.collect(&row{out: out, scope: ScopeBroker})
+	}
+	for _, t := range s.Topics {
+		t.collect(&row{out: out, scope: ScopeTopic, name: kafka.Label(t.Name)})
+	}
+	if c.pools != nil {
+		c.pools.gather(out, s.Pools, now)
+		return
+	}
+	for i := range s.Pools {
+		p := &s.Pools[i]
+		p.collect(&row{out: out, scope: ScopePool, name: kafka.Label(p.Name)})
 	}
 }
 
-// Collect implements prometheus.Collector.
-func (c PolicyCollector) Collect(out chan<- prometheus.Metric) {
-	s := c(time.Now())
-	if s.Broker != nil {
-		s.Broker.collect(out, ScopeBroker)
+// row writes the series of the broker total, a topic rule or a pool.
+type row struct {
+	out         *metric.Table
+	scope, name string
+	history     *poolHistory // set if pools compete for series
+}
+
+// seriesKey identifies one series of a row. direction is empty if the metric lacks that label.
+type seriesKey struct {
+	desc      *metric.Desc
+	direction string
+}
+
+// labels returns the values of sharedLabels, shareLabels or poolLabels, as the metric needs.
+func (r *row) labels(k seriesKey, all *[3]string) []string {
+	*all = [...]string{r.scope, r.name, k.direction}
+	if n := k.desc.Labels(); n < len(all) {
+		return all[1 : 1+n]
 	}
-	for _, t := range s.Topics {
-		t.collect(out, ScopeTopic)
+	return all[:]
+}
+
+func (r *row) gauge(d *metric.Desc, direction string, value float64) {
+	if r.history == nil || r.history.hasSeries {
+		r.out.Gauge(d, value, r.labels(seriesKey{d, direction}, new([3]string))...)
 	}
-	for _, p := range s.Pools {
-		p.collect(out, ScopePool)
-		name := kafka.Label(p.Name)
-		if r := p.Request; r != nil {
-			gauge(out, requestLimitDesc, r.Limit/100, name)
-			counter(out, requestSecondsDesc, r.Seconds, name)
-			counter(out, requestExcessDesc, r.ExcessSeconds, name)
-			labels := []string{ScopePool, name, model.Request.String()}
-			gauge(out, sharedEnforcedDesc, p.enforced(), labels...)
-			counter(out, sharedSecondsDesc, r.ThrottledSeconds, labels...)
-			counter(out, sharedRequestsDesc, float64(r.ThrottledRequests), labels...)
-		}
-		gauge(out, poolConnectionsDesc, float64(p.Connections), name)
-		if p.MaxConnections > 0 {
-			gauge(out, poolMaxDesc, float64(p.MaxConnections), name)
-			counter(out, poolRejectedDesc, float64(p.RejectedConnections), name)
-		}
+}
+
+func (r *row) counter(d *metric.Desc, direction string, value float64) {
+	k := seriesKey{d, direction}
+	if r.history != nil {
+		value = r.history.update(k, value)
+	}
+	if r.history == nil || r.history.hasSeries {
+		r.out.Counter(d, value, r.labels(k, new([3]string))...)
+	}
+}
+
+func (p *PoolStatus) collect(r *row) {
+	p.BudgetStatus.collect(r)
+	if request := p.Request; request != nil {
+		direction := model.Request.String()
+		r.gauge(sharedEnforcedDesc, direction, p.enforced())
+		r.counter(sharedSecondsDesc, direction, request.ThrottledSeconds)
+		r.counter(sharedRequestsDesc, direction, float64(request.ThrottledRequests))
+		r.gauge(requestLimitDesc, "", request.Limit/100)
+		r.counter(requestSecondsDesc, "", request.Seconds)
+		r.counter(requestExcessDesc, "", request.ExcessSeconds)
+	}
+	r.gauge(poolConnectionsDesc, "", float64(p.Connections))
+	if p.MaxConnections > 0 {
+		r.gauge(poolMaxDesc, "", float64(p.MaxConnections))
+		r.counter(poolRejectedDesc, "", float64(p.RejectedConnections))
 	}
 }
 
@@ -94,22 +151,22 @@ func (b *BudgetStatus) enforced() float64 {
 	return 0
 }
 
-func (b *BudgetStatus) collect(out chan<- prometheus.Metric, scope string) {
+func (b *BudgetStatus) collect(r *row) {
 	for k, s := range []*SharedStatus{&b.Produce, &b.Fetch} {
-		labels := []string{scope, kafka.Label(b.Name), model.Kind(k).String()}
-		if s.Limit != nil || scope == ScopePool {
-			counter(out, sharedBytesDesc, float64(s.Bytes), labels...)
-		}
-		if s.Share > 0 {
-			gauge(out, shareDesc, s.Share, labels[1:]...)
-			counter(out, shareSecondsDesc, s.ShareThrottledSeconds, labels[1:]...)
+		direction := model.Kind(k).String()
+		if s.Limit != nil || r.scope == ScopePool {
+			r.counter(sharedBytesDesc, direction, float64(s.Bytes))
 		}
 		if s.Limit != nil {
-			gauge(out, sharedLimitDesc, *s.Limit, labels...)
-			gauge(out, sharedEnforcedDesc, b.enforced(), labels...)
-			counter(out, sharedSecondsDesc, s.ThrottledSeconds, labels...)
-			counter(out, sharedRequestsDesc, float64(s.ThrottledRequests), labels...)
-			counter(out, excessDesc, float64(s.ExcessBytes), labels...)
+			r.gauge(sharedLimitDesc, direction, *s.Limit)
+			r.gauge(sharedEnforcedDesc, direction, b.enforced())
+			r.counter(sharedSecondsDesc, direction, s.ThrottledSeconds)
+			r.counter(sharedRequestsDesc, direction, float64(s.ThrottledRequests))
+			r.counter(excessDesc, direction, float64(s.ExcessBytes))
+		}
+		if s.Share > 0 {
+			r.gauge(shareDesc, direction, s.Share)
+			r.counter(shareSecondsDesc, direction, s.ShareThrottledSeconds)
 		}
 	}
 }

@@ -1,8 +1,11 @@
 package report
 
 import (
-	"github.com/prometheus/client_golang/prometheus"
+	"cmp"
+	"maps"
+	"slices"
 
+	"kaasd/internal/metric"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/usage"
 )
@@ -10,35 +13,37 @@ import (
 var (
 	clientLabels = []string{"direction", "user", "client_id"}
 
-	clientBytesDesc = prometheus.NewDesc("kaasd_client_bytes_total",
-		"Bytes of the client's Produce requests and Fetch responses.", clientLabels, nil)
-	clientThrottledDesc = prometheus.NewDesc("kaasd_client_throttled_seconds_total",
-		"Time during which at least one of the client's connections was muted.", clientLabels, nil)
+	clientBytesDesc = metric.NewDesc("kaasd_client_bytes_total",
+		"Bytes of the client's Produce requests and Fetch responses.", clientLabels...)
+	clientThrottledDesc = metric.NewDesc("kaasd_client_throttled_seconds_total",
+		"Time during which at least one of the client's connections was muted.", clientLabels...)
 	clientRequestsDesc    = entityDesc("kaasd_client_requests_total", "Requests of the client.")
 	clientConnectionsDesc = entityDesc("kaasd_client_connections", "Open connections of the client.")
-	clientsDesc           = prometheus.NewDesc("kaasd_client_tracked", "Pairs of user and client ID whose usage is kept.", nil, nil)
+	clientsDesc           = metric.NewDesc("kaasd_client_tracked", "Pairs of user and client ID whose usage is kept.")
 )
 
 // UsageCollector exports the usage of clients.
 type UsageCollector func() usage.Scrape
 
-// Describe implements prometheus.Collector.
-func (UsageCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{clientBytesDesc, clientThrottledDesc, clientRequestsDesc, clientConnectionsDesc, clientsDesc} {
-		out <- d
-	}
+// Descs implements metric.Source.
+func (UsageCollector) Descs() []*metric.Desc {
+	return []*metric.Desc{clientBytesDesc, clientThrottledDesc, clientRequestsDesc, clientConnectionsDesc, clientsDesc}
 }
 
-// Collect implements prometheus.Collector.
-func (c UsageCollector) Collect(out chan<- prometheus.Metric) {
+// Gather implements metric.Source.
+func (c UsageCollector) Gather(out *metric.Table) {
 	s := c()
-	gauge(out, clientsDesc, float64(s.Records))
-	for l, values := range s.Series {
+	out.Gauge(clientsDesc, float64(s.Records))
+	byLabels := func(a, b usage.Key) int {
+		return cmp.Or(cmp.Compare(a.User, b.User), cmp.Compare(a.ClientID, b.ClientID))
+	}
+	for _, l := range slices.SortedFunc(maps.Keys(s.Series), byLabels) {
+		values := s.Series[l]
 		for k := range model.Kind(model.Directions) {
-			counter(out, clientBytesDesc, values.Bytes(k), k.String(), l.User, l.ClientID)
-			counter(out, clientThrottledDesc, values.MutedSeconds(k), k.String(), l.User, l.ClientID)
+			out.Counter(clientBytesDesc, values.Bytes(k), k.String(), l.User, l.ClientID)
+			out.Counter(clientThrottledDesc, values.MutedSeconds(k), k.String(), l.User, l.ClientID)
 		}
-		counter(out, clientRequestsDesc, values.Requests(), l.User, l.ClientID)
-		gauge(out, clientConnectionsDesc, float64(values.Connections), l.User, l.ClientID)
+		out.Counter(clientRequestsDesc, values.Requests(), l.User, l.ClientID)
+		out.Gauge(clientConnectionsDesc, float64(values.Connections), l.User, l.ClientID)
 	}
 }

@@ -1,0 +1,166 @@
+package metric
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
+)
+
+// maxLabels is the most labels that a Desc can have.
+const maxLabels = 3
+
+// Desc describes a metric of a Source.
+type Desc struct {
+	name, help string
+	labels     [maxLabels]string // empty after the last one
+}
+
+// NewDesc returns a Desc with at most three labels.
+func NewDesc(name, help string, labels ...string) *Desc {
+	d := &Desc{name: name, help: help}
+	copy(d.labels[:len(labels)], labels)
+	return d
+}
+
+// Labels returns the number of labels.
+func (d *Desc) Labels() int {
+	if n := slices.Index(d.labels[:], ""); n >= 0 {
+		return n
+	}
+	return maxLabels
+}
+
+func (d *Desc) prometheus() *prometheus.Desc {
+	return prometheus.NewDesc(d.name, d.help, d.labels[:d.Labels()], nil)
+}
+
+// Table receives the samples of one Source in one scrape, and keeps their order. Of several
+// samples with the same metric and labels, it keeps the first.
+type Table struct {
+	families map[*Desc]*family
+	sets     map[labelKey]*labelSet
+	last     *labelSet // consecutive samples often have the same labels
+	pairs    map[[2]string]*dto.LabelPair
+
+	gauges   slab[gauge]
+	counters slab[counter]
+}
+
+type family struct {
+	dto.MetricFamily
+	index uint
+}
+
+type labelKey struct{ names, values [maxLabels]string }
+
+// labelSet is shared by the samples that have the same labels.
+type labelSet struct {
+	labelKey
+	pairs    [maxLabels]*dto.LabelPair // sorted by name
+	families uint64                    // by family.index, those that have a sample with these labels
+}
+
+// maxFamilies is the most metrics that a Source can have.
+const maxFamilies = 64
+
+type gauge struct {
+	dto.Metric
+	gauge dto.Gauge
+	value float64
+}
+
+type counter struct {
+	dto.Metric
+	counter dto.Counter
+	value   float64
+}
+
+// slab allocates values in blocks.
+type slab[T any] []T
+
+func (s *slab[T]) next() *T {
+	if len(*s) == 0 {
+		*s = make([]T, 64)
+	}
+	value := &(*s)[0]
+	*s = (*s)[1:]
+	return value
+}
+
+func newTable() *Table {
+	return &Table{families: map[*Desc]*family{}, sets: map[labelKey]*labelSet{}, pairs: map[[2]string]*dto.LabelPair{}}
+}
+
+// Gauge adds a sample of a gauge.
+func (t *Table) Gauge(d *Desc, value float64, labels ...string) {
+	g := t.gauges.next()
+	g.value = value
+	g.gauge.Value = &g.value
+	g.Gauge = &g.gauge
+	t.add(d, dto.MetricType_GAUGE, &g.Metric, labels)
+}
+
+// Counter adds a sample of a counter.
+func (t *Table) Counter(d *Desc, value float64, labels ...string) {
+	c := t.counters.next()
+	c.value = value
+	c.counter.Value = &c.value
+	c.Counter = &c.counter
+	t.add(d, dto.MetricType_COUNTER, &c.Metric, labels)
+}
+
+// Histogram adds a sample of a histogram. buckets holds cumulative counts by upper bound.
+func (t *Table) Histogram(d *Desc, count uint64, sum float64, buckets map[float64]uint64, labels ...string) {
+	m := new(dto.Metric)
+	_ = prometheus.MustNewConstHistogram(d.prometheus(), count, sum, buckets, labels...).Write(m) // cannot fail
+	t.add(d, dto.MetricType_HISTOGRAM, m, labels)
+}
+
+func (t *Table) add(d *Desc, kind dto.MetricType, m *dto.Metric, labels []string) {
+	if len(labels) != d.Labels() {
+		panic("wrong number of labels for " + d.name)
+	}
+	f := t.families[d]
+	if f == nil {
+		f = &family{dto.MetricFamily{Name: &d.name, Help: &d.help, Type: kind.Enum()}, uint(len(t.families))}
+		t.families[d] = f
+	}
+	set := t.labelSet(d, labels)
+	if set.families&(1<<f.index) != 0 {
+		return
+	}
+	set.families |= 1 << f.index
+	m.Label = set.pairs[:len(labels):len(labels)]
+	f.Metric = append(f.Metric, m)
+}
+
+func (t *Table) labelSet(d *Desc, values []string) *labelSet {
+	key := labelKey{names: d.labels}
+	copy(key.values[:], values)
+	if t.last != nil && t.last.labelKey == key {
+		return t.last
+	}
+	t.last = t.sets[key]
+	if t.last != nil {
+		return t.last
+	}
+	set := &labelSet{labelKey: key}
+	for i := range values {
+		set.pairs[i] = t.pair(&set.names[i], &set.values[i])
+	}
+	slices.SortFunc(set.pairs[:len(values)], func(a, b *dto.LabelPair) int { return strings.Compare(*a.Name, *b.Name) })
+	t.sets[key], t.last = set, set
+	return set
+}
+
+func (t *Table) pair(name, value *string) *dto.LabelPair {
+	key := [2]string{*name, *value}
+	p := t.pairs[key]
+	if p == nil {
+		p = &dto.LabelPair{Name: name, Value: new(strings.ToValidUTF8(*value, "\ufffd"))}
+		t.pairs[key] = p
+	}
+	return p
+}
