@@ -35,6 +35,12 @@ func BenchmarkGrowth(b *testing.B) {
 		{"thin-traffic", 1000, (*growth).thinTraffic},
 		{"users", 10_000, func(g *growth) { g.users("1GiB") }},
 		{"users-256MiB", 10_000, func(g *growth) { g.users("256MiB") }},
+		{"session", 1000, (*growth).session},
+		{"acls", 1000, (*growth).acls},
+		{"topic", 500, (*growth).topicBesideGroups},
+		{"pools", 1000, func(g *growth) { g.pools() }},
+		{"pools-max100", 1000, func(g *growth) { g.pools("--metrics-max-pools", "100") }},
+		{"tenants", 100, (*growth).tenants},
 	} {
 		for _, n := range []int{dimension.n, 10 * dimension.n} {
 			b.Run(fmt.Sprint(dimension.name, "/", n), func(b *testing.B) {
