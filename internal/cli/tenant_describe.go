@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 
@@ -94,7 +95,7 @@ func (a *app) printTenantStatus(t *stored.Tenant, s tenantadmin.Status) {
 
 func formatRate(quota string, rate float64) string {
 	if quota == "request" {
-		return fmt.Sprintf("%.0f%%", rate)
+		return strconv.FormatFloat(math.Round(100*rate)/100, 'f', -1, 64) + "%" // a limit can be below 1%
 	}
 	return bytesize.Approx(rate) + "/s"
 }
