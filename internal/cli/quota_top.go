@@ -48,6 +48,7 @@ Columns:
   USE        the rate of all clients that share LIMIT, as a percentage of it
   EXCESS     rate above a limit in observe mode, which does not throttle
   THROTTLED  part of the last 11 seconds with a muted connection
+  BY         what throttles the client: its quota, or a row of SHARED
   TOTAL      number of throttled requests
   LAST       time since the last throttled request
   REQ/S      requests per second, since the last refresh

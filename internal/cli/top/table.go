@@ -22,7 +22,7 @@ type table struct{ columns, optional string }
 // The first column holds the quota key, and its header names the table.
 var (
 	quotaTable  = table{"QUOTA USER CLIENT-ID IP LIMIT RATE USE THROTTLED TOTAL LAST REQ/S MUTED", "IP"}
-	clientTable = table{"USAGE USER CLIENT-ID IDS POOL LIMIT RATE USE EXCESS THROTTLED TOTAL LAST MUTED", "IDS POOL EXCESS"}
+	clientTable = table{"USAGE USER CLIENT-ID IDS POOL LIMIT RATE USE EXCESS THROTTLED BY TOTAL LAST MUTED", "IDS POOL EXCESS BY"}
 	sharedTable = table{"SHARED NAME LIMIT SHARE RATE USE EXCESS THROTTLED TOTAL LAST MUTED", "SHARE EXCESS"}
 )
 
@@ -36,6 +36,12 @@ func (r Row) cells(now time.Time) map[string]string {
 	}
 	if r.Stored {
 		cells["NAME"] = "tenant " + r.Name
+	}
+	if r.ThrottledShare > 0 {
+		cells["BY"] = cells["NAME"]
+	}
+	if r.unmeasured {
+		cells["LIMIT"], cells["RATE"] = "", ""
 	}
 	if r.Limit != nil {
 		cells["LIMIT"], cells["USE"] = clientquota.Format(r.Quota, *r.Limit), formatPercent(r.Use)
@@ -52,7 +58,7 @@ func (r Row) cells(now time.Time) map[string]string {
 	if r.Share > 0 {
 		cells["SHARE"] = formatRate(r.Quota, r.Share)
 	}
-	if r.Mode == "observe" || r.Excess > 0 {
+	if r.Mode == "observe" && r.Quota != clientquota.Request.Short || r.Excess > 0 {
 		cells["EXCESS"] = formatRate(r.Quota, r.Excess)
 	}
 	if r.LastThrottledAt != nil {
@@ -98,7 +104,7 @@ func (g grid) fit(width int) grid {
 	for _, step := range []struct {
 		drop      string
 		nameWidth int
-	}{{"REQ/S", 20}, {"TOTAL", 16}, {"SHARE", 16}, {"LAST", 16}, {"POOL", 16}, {"USE", 9}, {"LIMIT", 4}} {
+	}{{"REQ/S", 20}, {"TOTAL", 16}, {"SHARE", 16}, {"LAST", 16}, {"POOL", 16}, {"USE", 9}, {"MUTED", 9}, {"LIMIT", 4}} {
 		if g.width() > width {
 			g = slices.DeleteFunc(g, func(column []string) bool { return column[0] == step.drop })
 		}

@@ -11,33 +11,54 @@ import (
 
 const scopeBroker = "broker"
 
-func trafficRow(key clientquota.Key, t usage.Traffic) Row {
+// throttlingRow returns a row without a rate and a limit.
+func throttlingRow(quota string, t usage.Throttling) Row {
 	return Row{
-		Quota: key.Short, Unit: "bytes/s", Rate: t.Rate, Excess: t.ExcessRate, Muted: t.MutedConnections,
+		Quota: quota, Muted: t.MutedConnections,
 		ThrottledShare: t.ThrottledShare, ThrottledRequests: t.ThrottledRequests, LastThrottledAt: t.LastThrottledAt,
 	}
 }
 
-// clientRows returns a row for each direction in which a client has had traffic.
+func trafficRow(key clientquota.Key, t usage.Traffic) Row {
+	row := throttlingRow(key.Short, t.Throttling)
+	row.Unit, row.Rate, row.Excess = "bytes/s", t.Rate, t.ExcessRate
+	return row
+}
+
 func clientRows(clients []report.ClientUsage, group report.Grouping) (rows []Row) {
 	for _, c := range clients {
 		if c.Clients > 1 && group == report.PerUser {
 			c.Application = "*"
 		}
-		for key, t := range map[clientquota.Key]report.ClientTraffic{clientquota.Produce: c.Produce, clientquota.Fetch: c.Fetch} {
-			row := trafficRow(key, t.Traffic)
+		for _, row := range rowsOfClient(c) {
 			row.User, row.ClientID, row.Pool = &c.User, &c.ClientID, c.Pool
 			if c.Clients > 1 {
 				row.ClientID, row.Clients = &c.Application, c.Clients
 			}
-			if l := t.Limit; l != nil {
-				row.Each = l.PerClient || l.PerBroker
-				row.Limit, row.Use, row.Scope, row.Name, row.Mode = &l.Limit, l.Utilisation, l.Scope, l.Name, l.Mode
-			}
-			if t.Bytes > 0 {
-				rows = append(rows, row)
-			}
+			row.Stored = c.Stored && row.Scope == report.ScopePool
+			rows = append(rows, row)
 		}
+	}
+	return rows
+}
+
+// rowsOfClient returns a row for each direction in which a client has had traffic, and one
+// if it is throttled mainly for its request time or its mutations.
+func rowsOfClient(c report.ClientUsage) (rows []Row) {
+	for key, t := range map[clientquota.Key]report.ClientTraffic{clientquota.Produce: c.Produce, clientquota.Fetch: c.Fetch} {
+		row := trafficRow(key, t.Traffic)
+		if l := t.Limit; l != nil {
+			row.Each = l.PerClient || l.PerBroker
+			row.Limit, row.Use, row.Scope, row.Name, row.Mode = &l.Limit, l.Utilisation, l.Scope, l.Name, l.Mode
+		}
+		if t.Bytes > 0 {
+			rows = append(rows, row)
+		}
+	}
+	if by := c.ThrottledBy; by != nil && c.Traffic(by.Quota) == nil {
+		row := throttlingRow(by.Quota, c.Throttling)
+		row.Scope, row.Name, row.unmeasured = by.Scope, by.Name, true
+		rows = append(rows, row)
 	}
 	return rows
 }
@@ -56,11 +77,23 @@ func sharedRows(p report.PolicyStatus) (rows []Row) {
 			row.Stored = pool.Stored
 			rows = append(rows, row)
 		}
+		if pool.Request != nil {
+			rows = append(rows, requestRow(pool))
+		}
 	}
 	for _, topic := range p.Topics {
 		rows = append(rows, budgetRows("topic", topic)...)
 	}
 	return rows
+}
+
+// requestRow returns the row of a pool's limit on request time.
+func requestRow(pool report.PoolStatus) Row {
+	s := pool.Request
+	row := throttlingRow(clientquota.Request.Short, s.Throttling)
+	row.Scope, row.Name, row.Stored, row.Mode = report.ScopePool, pool.Name, pool.Stored, pool.Mode
+	row.Unit, row.Limit, row.Rate, row.Use = "percent", &s.Limit, s.Percent, s.Percent/s.Limit
+	return row
 }
 
 // addThrottling adds the throttling by a pool's share of the broker total to that by its

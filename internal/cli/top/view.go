@@ -31,13 +31,15 @@ type Row struct {
 	Pool   string  `json:"pool,omitempty"`   // of the client
 	Scope  string  `json:"scope,omitempty"`  // of the limit: quota, pool, topic or broker
 	Name   string  `json:"name,omitempty"`   // of the pool or topic rule with the limit
-	Stored bool    `json:"stored,omitempty"` // in a shared row: Name is a stored tenant
+	Stored bool    `json:"stored,omitempty"` // Name is a stored tenant
 	Mode   string  `json:"mode,omitempty"`
 	Share  float64 `json:"share,omitempty"` // of the broker total, for a pool
 	Excess float64 `json:"observed_excess_rate,omitempty"`
 
 	Clients int  `json:"clients,omitempty"`    // if several share the row
 	Each    bool `json:"limit_each,omitempty"` // each client or broker of the row has this limit
+
+	unmeasured bool // the broker reports neither the rate nor the limit for a single client
 }
 
 // Deltas are the rates between two samples.

@@ -1,0 +1,59 @@
+package top
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"kaasd/internal/quota/report"
+	"kaasd/internal/quota/usage"
+)
+
+func TestUsageNamesTheLimitThatThrottles(t *testing.T) {
+	throttling := usage.Throttling{ThrottledShare: 0.9, ThrottledRequests: 7, MutedConnections: 1}
+	client := func(id, quota, scope, name string) report.ClientUsage {
+		c := report.ClientUsage{User: "shop", ClientID: id, Pool: "shop", Stored: true, Throttling: throttling}
+		c.ThrottledBy = &report.Cause{Quota: quota, Scope: scope, Name: name}
+		if traffic := c.Traffic(quota); traffic != nil {
+			traffic.Traffic = usage.Traffic{Bytes: 1, Rate: 1024, Throttling: throttling}
+			traffic.Limit = &report.AppliedLimit{Scope: scope, Name: name, Limit: 1024, Utilisation: 1}
+		}
+		return c
+	}
+	flood := client("e", "request", report.ScopePool, "shop")
+	flood.Produce.Traffic = usage.Traffic{Bytes: 1, Rate: 10}
+	flood.Produce.Limit = &report.AppliedLimit{Scope: report.ScopeQuota, Limit: 1000, Utilisation: 0.01}
+	shop := report.PoolStatus{Stored: true, Request: &report.RequestStatus{Limit: 2, Percent: 2.1, Throttling: throttling}}
+	shop.Name = "shop"
+
+	var s sample
+	s.policy.Pools = []report.PoolStatus{shop}
+	s.usage.Clients = []report.ClientUsage{
+		client("a", "produce", report.ScopeQuota, ""),
+		client("b", "produce", report.ScopePool, "shop"),
+		client("c", "fetch", report.ScopeTopic, "logs.*"),
+		client("d", "produce", report.ScopeBroker, ""),
+		flood,
+		client("f", "request", report.ScopeQuota, ""),
+		client("g", "mutation", report.ScopeQuota, ""),
+	}
+	v := &view{Options: Options{Sort: "user", Limit: 20}}
+	v.update(s)
+	want := []string{
+		"SHARED   NAME         LIMIT  RATE  USE   THROTTLED  TOTAL  LAST  MUTED",
+		"request  tenant shop  2%     2.1%  105%  90%        7      -     1",
+		"",
+		"USAGE     USER  CLIENT-ID  LIMIT      RATE       THROTTLED  BY            MUTED",
+		"produce   shop  a          1 KiB/s    1.0 KiB/s  90%        quota         1",
+		"produce   shop  b          1 KiB/s    1.0 KiB/s  90%        tenant shop   1",
+		"fetch     shop  c          1 KiB/s    1.0 KiB/s  90%        topic logs.*  1",
+		"produce   shop  d          1.0 KiB/s  1.0 KiB/s  90%        broker        1",
+		"request   shop  e          -          -          90%        tenant shop   1",
+		"produce   shop  e          1 kB/s     10 B/s     0%         -             0",
+		"request   shop  f          -          -          90%        quota         1",
+		"mutation  shop  g          -          -          90%        quota         1",
+	}
+	if diff := cmp.Diff(want, v.report().Lines(80)); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
