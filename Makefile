@@ -6,7 +6,8 @@ SBOM     := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 VULN     := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 
 # $(call docker,NAME): builds an image with the tags "latest" and the version, which cannot contain "+".
-docker = docker build -t $(1):latest $(if $(VERSION),-t $(1):$(subst +,_,$(VERSION))) --build-arg VERSION=$(VERSION) --build-arg REVISION=$(REVISION)
+# The Dockerfile needs BuildKit, which is the default only from Docker Engine 23.
+docker = DOCKER_BUILDKIT=1 docker build -t $(1):latest $(if $(VERSION),-t $(1):$(subst +,_,$(VERSION))) --build-arg VERSION=$(VERSION) --build-arg REVISION=$(REVISION)
 
 .PHONY: build version test race lint fuzz vulncheck bench bench-compare bench-cluster bench-model cluster e2e soak install dist image image-compat image-sync sbom licences clean
 

@@ -1,5 +1,5 @@
 # kaasd and a Prometheus that scrapes it and evaluates its rules.
-#   docker compose -f deploy/compose/compose.yaml up
+#   make image && docker compose -f deploy/compose/compose.yaml up
 services:
   kaasd:
     image: kaasd:latest
