@@ -32,9 +32,10 @@ need curl curl
 need openssl openssl
 need rpm rpm
 need systemd-analyze systemd
-if [ -n "${SOAK:-}" ] && [ "$(id -u)" = 0 ]; then # only root runs the power cuts
+if [ -n "${SOAK:-}" ] && [ "$(id -u)" = 0 ]; then # only root runs the power cuts and Docker Engine
   need mkfs.ext4 e2fsprogs
   need mkfs.xfs xfsprogs
+  need iptables iptables
 fi
 python3 -m venv --help >/dev/null 2>&1 && python3 -c 'import ensurepip' 2>/dev/null || packages+=(python3-venv)
 if [ ${#packages[@]} -gt 0 ]; then
@@ -104,3 +105,6 @@ once oidc "$root/scripts/tools/oidc.txt" oidc_provider "$root/scripts/tools/oidc
 lag_monitor() { "$cache/venv/bin/python" -m pip install -q --disable-pip-version-check --upgrade --target "$cache/lag-monitor" -r "$1"; }
 [ -z "${SOAK:-}" ] || once lag-monitor "$root/scripts/tools/lag-monitor.txt" lag_monitor "$root/scripts/tools/lag-monitor.txt"
 "$root/scripts/install-stores.sh"
+if [ -n "${SOAK:-}" ] && [ "$(id -u)" = 0 ]; then # only root runs Docker Engine
+  "$root/scripts/install-docker.sh"
+fi

@@ -6,7 +6,7 @@
 #   FUZZ_TIME=30s          time for each fuzz target (default: 2m)
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
-parts=${SUITES:-tests flakes race go-suite power-cuts differential cluster-faults fixed-settings other-stores cluster-clients namespace-clients old-tools dist matrix rates kills floods logincost fetch-cost fuzz}
+parts=${SUITES:-tests flakes race go-suite power-cuts docker systemd differential cluster-faults fixed-settings other-stores cluster-clients namespace-clients old-tools dist matrix rates kills floods logincost fetch-cost fuzz}
 unset SUITES
 
 run_part() {
@@ -14,8 +14,10 @@ run_part() {
   tests) SOAK=1 go test -timeout 2h ./... ;;
   flakes) go run ./scripts/flakes -runs 300 ./... ;;
   race) ALL=1 scripts/race.sh ;;
-  go-suite) SOAK=1 PACKAGES=$(go list -tags e2e ./test/e2e/... | grep -Ev '/(cluster|differential|powercut)$' | xargs) scripts/go-suite.sh -timeout 3h ;;
+  go-suite) SOAK=1 PACKAGES=$(go list -tags e2e ./test/e2e/... | grep -Ev '/(cluster|differential|docker|powercut)$' | xargs) scripts/go-suite.sh -timeout 3h ;;
   power-cuts) SOAK=1 PACKAGES=./test/e2e/powercut scripts/go-suite.sh ;;
+  docker) SOAK=1 PACKAGES=./test/e2e/docker scripts/go-suite.sh -run TestDocker ;;
+  systemd) SOAK=1 PACKAGES=./test/e2e/docker scripts/go-suite.sh -run TestSystemd ;;
   differential) SOAK=1 PACKAGES=./test/e2e/differential scripts/go-suite.sh -timeout 3h ;;
   cluster-faults) SOAK=1 scripts/cluster-faults.sh -timeout 3h ;;
   fixed-settings) SOAK=1 TEST_SETTINGS=fixed scripts/cluster-faults.sh -timeout 3h ;;

@@ -1,0 +1,9 @@
+// Package docker runs the images and compose files on Debian's Docker Engine, and the deb in a
+// container with systemd.
+//
+// Each test starts its own engine in a sandbox (see kaasd/test/harness/sandbox). The sandbox has
+// its own loopback, so the tests use the ports of the installation guide. It reaches no registry,
+// so every image but kaasd's is a stand-in, made of a Debian root and this machine's programs.
+//
+// The tests need SOAK=1, Linux, root and scripts/install-docker.sh.
+package docker
