@@ -359,6 +359,12 @@ func (r *recovery) skipLostOffsets() error {
 func (r *recovery) install() {
 	l, st := r.l, r.st
 	st.recoveryPoint = min(r.verifyFrom, r.end)
+	// A killed process may have created the last segment without syncing its name. A power
+	// failure would then take the file, with the batches that this process has synced.
+	cleanlyClosed := r.trusted && l.store.clean
+	if n := len(r.list); n > 0 && !cleanlyClosed && r.list[n-1].base >= st.recoveryPoint {
+		st.dirDirty = true
+	}
 	if n := len(r.epochs); n > 0 {
 		st.epoch = r.epochs[n-1].Epoch
 	}

@@ -480,3 +480,38 @@ func TestRecoveryReportsProgress(t *testing.T) {
 		t.Errorf("progress after a clean shutdown = %v, want none", progress)
 	}
 }
+
+// A killed process leaves names that were never synced. The next one must sync them before it
+// calls a batch in that segment durable.
+func TestSegmentOfKilledProcessSurvivesPowerCut(t *testing.T) {
+	for name, rolled := range map[string]bool{"new log": false, "rolled log": true} {
+		t.Run(name, func(t *testing.T) {
+			config := defaultConfig()
+			config.SegmentBytes = 1000
+			c := vfs.NewCrash("/data")
+			s := openStore(t, testOptions(c, "/data"))
+			l := openLog(t, s, config)
+			if rolled {
+				appendBatch(t, l, batch(1, 0, strings.Repeat("x", 900)))
+				must(t, l.Sync(t.Context()))
+				must(t, s.checkpoint())
+			}
+			appendBatch(t, l, batch(1, 0, "unsynced"))
+			kill(s) // AfterKill would make the names durable
+
+			s = openStore(t, testOptions(c, "/data"))
+			l = openLog(t, s, config)
+			appendBatch(t, l, batch(1, 0, "synced"))
+			must(t, l.Sync(t.Context()))
+			want := l.Offsets().End
+			c = c.AfterPowerCut(0)
+			kill(s)
+
+			s = openStore(t, testOptions(c, "/data"))
+			defer kill(s)
+			if got := openLog(t, s, config).Offsets().End; got != want {
+				t.Errorf("the log ends at %d, want %d", got, want)
+			}
+		})
+	}
+}
