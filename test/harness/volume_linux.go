@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -14,22 +15,35 @@ type Volume struct {
 	Image string
 	Dir   string // the mount point
 
-	kind    string
+	format  Format
 	mounted bool
 }
 
-// MountVolume mounts a new "ext4" or "xfs" file system until the test ends, or skips the test.
+// Format says how a Volume is made and mounted.
+type Format struct {
+	Kind  string // "ext4" or "xfs"
+	Mkfs  string // further arguments, separated by spaces
+	Mount string // further options, separated by commas
+}
+
+// MountVolume is MountFormat with the default options.
 func MountVolume(t testing.TB, kind string) *Volume {
+	t.Helper()
+	return MountFormat(t, Format{Kind: kind})
+}
+
+// MountFormat mounts a new file system until the test ends, or skips the test.
+func MountFormat(t testing.TB, format Format) *Volume {
 	t.Helper()
 	if os.Geteuid() != 0 {
 		t.Skip("mounting a file system image needs root")
 	}
 	temp := t.TempDir()
-	v := &Volume{kind: kind, Image: filepath.Join(temp, "image"), Dir: filepath.Join(temp, "mount")}
+	v := &Volume{format: format, Image: filepath.Join(temp, "image"), Dir: filepath.Join(temp, "mount")}
 	Must(t, os.Mkdir(v.Dir, 0o700))
 	Must(t, os.WriteFile(v.Image, nil, 0o600))
 	Must(t, os.Truncate(v.Image, 2<<30)) // sparse
-	Run(t, Command("mkfs."+kind, "-q", v.Image))
+	Run(t, Command("mkfs."+format.Kind, append(strings.Fields(format.Mkfs), "-q", v.Image)...))
 	if err := v.Mount(); err != nil {
 		t.Skipf("this machine cannot mount an image: %v", err)
 	}
@@ -39,7 +53,7 @@ func MountVolume(t testing.TB, kind string) *Volume {
 
 // Mount mounts the volume again after Unmount.
 func (v *Volume) Mount() error {
-	if out, err := Command("mount", "-t", v.kind, "-o", "loop", v.Image, v.Dir).CombinedOutput(); err != nil {
+	if out, err := Command("mount", "-t", v.format.Kind, "-o", "loop,"+v.format.Mount, v.Image, v.Dir).CombinedOutput(); err != nil {
 		return fmt.Errorf("%w: %s", err, out)
 	}
 	v.mounted = true

@@ -54,15 +54,17 @@ func (j *osJournal) probe() (err error) {
 	if j.device, err = deviceOf(j.marker); err != nil {
 		return err
 	}
-	if err := checkJournal(os.DirFS("/"), fmt.Sprintf("%d:%d", unix.Major(j.device), unix.Minor(j.device))); err != nil {
+	device := fmt.Sprintf("%d:%d", unix.Major(j.device), unix.Minor(j.device))
+	commit := func() error { return cmp.Or(j.touch(), fsync(j.marker)) }
+	if err := checkJournal(os.DirFS("/"), device, commit); err != nil {
 		return err
 	}
 	return cmp.Or(writePages(osFile{j.marker}, unix.SYNC_FILE_RANGE_WAIT_BEFORE), j.touch())
 }
 
 // checkJournal returns why the files on a device, given as major:minor, cannot share a flush.
-// root has /proc and /sys.
-func checkJournal(root fs.FS, device string) error {
+// root has /proc and /sys. commit syncs a changed file on the device.
+func checkJournal(root fs.FS, device string, commit func() error) error {
 	release, err := fs.ReadFile(root, "proc/sys/kernel/osrelease")
 	if err != nil {
 		return err
@@ -78,7 +80,7 @@ func checkJournal(root fs.FS, device string) error {
 	}
 	switch kind {
 	case "ext4":
-		return checkExt4(root, device)
+		return checkExt4(root, device, commit)
 	case "xfs":
 		if strings.Contains(options, "rtdev=") { // an fsync of the marker would not flush that device
 			return errors.New("XFS has a realtime device")
@@ -104,19 +106,47 @@ func findMount(root fs.FS, device string) (kind, options string, err error) {
 	return "", "", fmt.Errorf("no mount has the device %s", device)
 }
 
-// checkExt4 requires a journal. Without one, only its own fsync writes a file's inode.
-func checkExt4(root fs.FS, device string) error {
+// checkExt4 requires a journal on the same device, which every fsync commits as a whole. Without
+// a journal, only its own fsync writes a file's inode.
+func checkExt4(root fs.FS, device string, commit func() error) error {
 	link, err := fs.ReadLink(root, "sys/dev/block/"+device)
 	if err != nil {
 		return err
 	}
-	raw, err := fs.ReadFile(root, path.Join("proc/fs/ext4", path.Base(link), "options")) // mountinfo omits defaults
+	name := path.Base(link)
+	raw, err := fs.ReadFile(root, path.Join("proc/fs/ext4", name, "options")) // mountinfo omits defaults
 	if err != nil {
 		return err
 	}
 	options := strings.Fields(string(raw))
 	if !slices.Contains(options, "data=ordered") && !slices.Contains(options, "data=writeback") {
 		return errors.New("ext4 has no journal, or has data=journal")
+	}
+	// The commit of an external journal need not flush the device that has the data. An internal
+	// one is named after the device and its inode.
+	if internal, _ := fs.Glob(root, "proc/fs/jbd2/"+name+"-*"); len(internal) == 0 {
+		return errors.New("ext4 has its journal on another device")
+	}
+	if err := commit(); err != nil {
+		return err
+	}
+	return checkFullCommits(root, name)
+}
+
+// checkFullCommits rejects ext4's fast_commit, where an fsync writes a separate record that is
+// only promised to cover its own file. No mount option shows that feature, but it counts each
+// fsync as a fast commit or as ineligible for one. So the device must have had an fsync.
+func checkFullCommits(root fs.FS, name string) error {
+	stats, err := fs.ReadFile(root, path.Join("proc/fs/ext4", name, "fc_info"))
+	if errors.Is(err, fs.ErrNotExist) { // before Linux 5.10
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	lines := strings.Split(string(stats), "\n")
+	if !slices.Contains(lines, "0 commits") || !slices.Contains(lines, "0 ineligible") {
+		return errors.New("ext4 may have fast_commit: its fc_info counts commits")
 	}
 	return nil
 }

@@ -12,6 +12,19 @@ import (
 	"time"
 )
 
+// fakeSystem returns /proc and /sys of a machine whose device 8:17 is sdb1.
+func fakeSystem(release, mount, ext4Options string) fstest.MapFS {
+	mounts := "20 1 8:1 / / rw - xfs /dev/sda1 rw\n31 20 8:17 / /my\\040data rw shared:5 - " + mount + "\n"
+	return fstest.MapFS{
+		"proc/sys/kernel/osrelease": {Data: []byte(release + "\n")},
+		"proc/self/mountinfo":       {Data: []byte(mounts)},
+		"proc/fs/ext4/sdb1/options": {Data: []byte(ext4Options)},
+		"proc/fs/jbd2/sdb1-8":       {Mode: fs.ModeDir},
+		"proc/fs/jbd2/sdb12-8":      {Mode: fs.ModeDir},
+		"sys/dev/block/8:17":        {Data: []byte("../../devices/pci0/block/sdb/sdb1"), Mode: fs.ModeSymlink},
+	}
+}
+
 func TestOnlyKnownSystemsHaveAJournal(t *testing.T) {
 	for _, tt := range []struct{ release, mount, ext4, want string }{
 		{"6.1.0-18-amd64", "ext4 /dev/sdb1 rw", "rw\ndata=ordered\n", ""},
@@ -30,19 +43,43 @@ func TestOnlyKnownSystemsHaveAJournal(t *testing.T) {
 		{"6.1.0", "nfs4  rw", "", "is nfs4"},
 		{"6.1.0", "xfs", "", "no mount"},
 	} {
-		mounts := "20 1 8:1 / / rw - xfs /dev/sda1 rw\n31 20 8:17 / /my\\040data rw shared:5 - " + tt.mount + "\n"
-		err := checkJournal(fstest.MapFS{
-			"proc/sys/kernel/osrelease": {Data: []byte(tt.release + "\n")},
-			"proc/self/mountinfo":       {Data: []byte(mounts)},
-			"proc/fs/ext4/sdb1/options": {Data: []byte(tt.ext4)},
-			"sys/dev/block/8:17":        {Data: []byte("../../devices/pci0/block/sdb/sdb1"), Mode: fs.ModeSymlink},
-		}, "8:17")
+		err := checkJournal(fakeSystem(tt.release, tt.mount, tt.ext4), "8:17", func() error { return nil })
 		if (err == nil) != (tt.want == "") || !strings.Contains(fmt.Sprint(err), tt.want) {
 			t.Errorf("%+v: got %v", tt, err)
 		}
 	}
-	if checkJournal(fstest.MapFS{}, "8:17") == nil {
+	if checkJournal(fstest.MapFS{}, "8:17", nil) == nil {
 		t.Error("a system without /proc was accepted")
+	}
+}
+
+func TestExt4WithFastCommitsHasNoJournal(t *testing.T) {
+	const unused = "fc stats:\n0 commits\n0 ineligible\n0 numblks\n"
+	for afterCommit, accepted := range map[string]bool{
+		unused: true,
+		"fc stats:\n10 commits\n0 ineligible\n10 numblks\n": false,
+		"fc stats:\n0 commits\n1 ineligible\n0 numblks\n":   false, // the first fsync after a mount
+		"another format": false,
+	} {
+		system := fakeSystem("6.1.0", "ext4 /dev/sdb1 rw", "data=ordered\n")
+		stats := &fstest.MapFile{Data: []byte(unused)}
+		system["proc/fs/ext4/sdb1/fc_info"] = stats
+		err := checkJournal(system, "8:17", func() error {
+			stats.Data = []byte(afterCommit)
+			return nil
+		})
+		if (err == nil) != accepted {
+			t.Errorf("%q: got %v, want accepted=%t", afterCommit, err, accepted)
+		}
+	}
+}
+
+func TestExternalExt4JournalIsNotShared(t *testing.T) {
+	system := fakeSystem("6.1.0", "ext4 /dev/sdb1 rw", "data=ordered\n")
+	delete(system, "proc/fs/jbd2/sdb1-8")
+	system["proc/fs/jbd2/sdc"] = &fstest.MapFile{Mode: fs.ModeDir}
+	if err := checkJournal(system, "8:17", func() error { return nil }); !strings.Contains(fmt.Sprint(err), "another device") {
+		t.Errorf("got %v, want the external journal to be rejected", err)
 	}
 }
 

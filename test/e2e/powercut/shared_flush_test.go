@@ -29,9 +29,10 @@ const (
 // The last partition's directory is a link to another volume.
 type wideNode struct {
 	node
-	other *volume
-	round int
-	want  [widePartitions][]string
+	other  *volume
+	shared bool // the volume lets partitions share a flush
+	round  int
+	want   [widePartitions][]string
 }
 
 // Many partitions share each flush. After the cuts, this version and 0.3.0 take turns.
@@ -41,7 +42,7 @@ func TestPowerCutsWithSharedFlushes(t *testing.T) {
 	for _, kind := range []string{"ext4", "xfs"} {
 		for _, flush := range []string{"always", "interval"} {
 			t.Run(kind+"/"+flush, func(t *testing.T) {
-				n := &wideNode{node: node{t: t, volume: mountVolume(t, kind), flush: flush}, other: mountVolume(t, kind)}
+				n := &wideNode{node: node{t: t, volume: mountVolume(t, kind), flush: flush}, other: mountVolume(t, kind), shared: true}
 				n.start(current)
 				for _, recovering := range []string{current, released, current, released} {
 					n.writeAndCut()
@@ -55,6 +56,37 @@ func TestPowerCutsWithSharedFlushes(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// Options change what an fsync commits. With some, each partition needs its own.
+func TestPowerCutsWithFileSystemOptions(t *testing.T) {
+	harness.SoakOnly(t)
+	binary := harness.Binary(t)
+	for format, shared := range map[harness.Format]bool{
+		{Kind: "ext4", Mkfs: "-O fast_commit"}:                       false,
+		{Kind: "ext4", Mount: "data=journal"}:                        false,
+		{Kind: "ext4", Mount: "data=writeback,journal_async_commit"}: true,
+		{Kind: "ext4", Mount: "nodelalloc,dioread_lock,lazytime"}:    true,
+		{Kind: "ext4", Mkfs: "-O inline_data,bigalloc -I 1024"}:      true,
+		{Kind: "xfs", Mount: "lazytime,noatime,logbsize=256k"}:       true,
+	} {
+		name := strings.ReplaceAll(format.Kind+" "+format.Mkfs+format.Mount, ",", " ") // data.dir has no commas
+		t.Run(name, func(t *testing.T) {
+			data := &volume{harness.MountFormat(t, format)}
+			n := &wideNode{node: node{t: t, volume: data, flush: "always"}, other: mountVolume(t, format.Kind), shared: shared}
+			n.start(binary)
+			n.writeAndCut()
+			n.restartAs(binary)
+			n.checkRecords()
+
+			if shared { // the shared flush syncs this file, and must not need its name
+				harness.Must(t, os.Remove(filepath.Join(n.DataDir, "LOCK")))
+			}
+			n.writeAndCut()
+			n.restartAs(binary)
+			n.checkRecords()
+		})
 	}
 }
 
@@ -122,8 +154,11 @@ func (n *wideNode) cutDuringWrites(acked *atomic.Int64) {
 	go func() { done <- n.write(acked, 1<<62) }()
 	requests := 5 + rand.Int64N(20)
 	harness.Must(n.t, n.WaitUntil(func() bool {
-		return acked.Load() >= requests && n.Metrics(n.t)[sharedSyncs] >= widePartitions
+		return acked.Load() >= requests && (!n.shared || n.Metrics(n.t)[sharedSyncs] >= widePartitions)
 	}))
+	if got := n.Metrics(n.t)[sharedSyncs]; !n.shared && got > 0 {
+		n.t.Errorf("%v syncs shared a flush, want none", got)
+	}
 	n.Kill()
 	<-done
 }
