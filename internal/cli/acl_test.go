@@ -68,7 +68,7 @@ func TestRulesThatCannotMatchAreRefusedButRemovable(t *testing.T) {
 		flags := " --principal " + rule[0] + " --host " + rule[1] + " --topic " + rule[2] + " --operation write --deny"
 		b.wantError("acl add"+flags, exit.Usage)
 		_, err := b.connect().AddACLs(t.Context(), []aclrule.ACL{{
-			Principal: rule[0], Host: rule[1], Permission: kmsg.ACLPermissionTypeDeny, Operation: kmsg.ACLOperationWrite,
+			Principal: rule[0], Host: rule[1], Permission: kmsg.ACLPermissionTypeDeny, Operation: aclrule.Operation(kmsg.ACLOperationWrite),
 			Resource: aclrule.Resource{Type: kmsg.ACLResourceTypeTopic, Name: rule[2], Pattern: kmsg.ACLResourcePatternTypeLiteral},
 		}})
 		b.check(err)
@@ -77,4 +77,17 @@ func TestRulesThatCannotMatchAreRefusedButRemovable(t *testing.T) {
 		b.want("acl remove --yes"+flags, "removed 1 ACL")
 	}
 	b.want("acl add --user ann,bob --topic t --operation write", "added 1 ACL", `note: user "ann,bob" is one name with a comma`)
+}
+
+func TestTwoPhaseCommitIsListedAndRemovedByName(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	const rule = " --user ann --transactional-id tx --operation "
+	b.want("acl add"+rule+"write,TwoPhaseCommit", "added 2 ACLs", "two-phase-commit has no effect")
+	b.want("acl list", `literal +write,two-phase-commit\n`)
+	b.want("acl list -o json"+rule+"TWO_PHASE_COMMIT", `"operation":"TWO_PHASE_COMMIT"`)
+	b.want("acl remove --yes"+rule+"two-phase-commit", "removed 1 ACL")
+	b.want("acl list -o json", `^\{"acls":\[\{[^{]*"operation":"WRITE"[^{]*\}\]\}\n`)
+	b.wantError("acl add --user ann --topic t --operation two-phase-commit", exit.Usage, "does not apply to a topic")
+	b.wantError("acl list"+rule+"any", exit.Usage, "unknown operation")
 }

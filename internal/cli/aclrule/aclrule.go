@@ -23,7 +23,7 @@ type ACL struct {
 	Principal  string                 `json:"principal"`
 	Host       string                 `json:"host"`
 	Permission kmsg.ACLPermissionType `json:"permission"`
-	Operation  kmsg.ACLOperation      `json:"operation"`
+	Operation  Operation              `json:"operation"`
 	Resource
 }
 

@@ -3,6 +3,7 @@ package aclrule
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -133,6 +134,9 @@ func (s Selection) CheckFor(isKaasd func() bool) (doubts []string, err error) {
 		if doubt := kafkaHostDoubt(host); doubt != "" && !isKaasd() {
 			doubts = append(doubts, fmt.Sprintf("host %q %s", host, doubt))
 		}
+	}
+	if slices.Contains(s.operations, opTwoPhaseCommit) && isKaasd() {
+		doubts = append(doubts, "operation two-phase-commit has no effect, because kaasd has no two-phase commit")
 	}
 	return doubts, nil
 }

@@ -99,7 +99,7 @@ func (s Selection) requestsFor(a ACL) (requests []request) {
 			requests = append(requests, request{kafka.Operation(op), kafka.Resource{Type: kafka.ResourceType(r.Type), Name: r.Name}})
 		}
 		// Create on the cluster allows every topic, but a denial of it forbids none.
-		createsTopic := r.Type == kmsg.ACLResourceTypeTopic && slices.Contains(operations, kmsg.ACLOperationCreate)
+		createsTopic := r.Type == kmsg.ACLResourceTypeTopic && slices.Contains(operations, opCreate)
 		if createsTopic && a.Permission == kmsg.ACLPermissionTypeAllow {
 			requests = append(requests, request{kafka.OpCreate, kafka.Cluster})
 		}

@@ -28,22 +28,22 @@ type Flags struct {
 type Selection struct {
 	principals, hosts  []string
 	resources          []Resource
-	operations         []kmsg.ACLOperation
+	operations         []Operation
 	producer, consumer bool
 	permission         kmsg.ACLPermissionType
 }
 
-type operationsByType map[kmsg.ACLResourceType][]kmsg.ACLOperation
+type operationsByType map[kmsg.ACLResourceType][]Operation
 
 // The shorthands are those of kafka-acls.sh.
 var (
 	producerOperations = operationsByType{
-		kmsg.ACLResourceTypeTopic:           {kmsg.ACLOperationWrite, kmsg.ACLOperationCreate, kmsg.ACLOperationDescribe},
-		kmsg.ACLResourceTypeTransactionalId: {kmsg.ACLOperationWrite, kmsg.ACLOperationDescribe},
+		kmsg.ACLResourceTypeTopic:           {opWrite, opCreate, opDescribe},
+		kmsg.ACLResourceTypeTransactionalId: {opWrite, opDescribe},
 	}
 	consumerOperations = operationsByType{
-		kmsg.ACLResourceTypeTopic: {kmsg.ACLOperationRead, kmsg.ACLOperationDescribe},
-		kmsg.ACLResourceTypeGroup: {kmsg.ACLOperationRead},
+		kmsg.ACLResourceTypeTopic: {opRead, opDescribe},
+		kmsg.ACLResourceTypeGroup: {opRead},
 	}
 )
 
@@ -52,7 +52,7 @@ var validOperations = map[kmsg.ACLResourceType]string{
 	kmsg.ACLResourceTypeTopic:           "all read write create delete alter describe describe-configs alter-configs",
 	kmsg.ACLResourceTypeGroup:           "all read delete describe describe-configs alter-configs",
 	kmsg.ACLResourceTypeCluster:         "all create alter describe cluster-action describe-configs alter-configs idempotent-write",
-	kmsg.ACLResourceTypeTransactionalId: "all write describe",
+	kmsg.ACLResourceTypeTransactionalId: "all write describe two-phase-commit",
 	kmsg.ACLResourceTypeDelegationToken: "all describe",
 	kmsg.ACLResourceTypeUser:            "all create-tokens describe-tokens",
 }
@@ -92,8 +92,8 @@ func (f Flags) Parse() (Selection, error) {
 		s.principals = append(s.principals, principal)
 	}
 	for _, word := range strings.FieldsFunc(strings.Join(f.Operations, ","), func(r rune) bool { return r == ',' }) {
-		op, err := kmsg.ParseACLOperation(word)
-		if err != nil || op == kmsg.ACLOperationAny {
+		op, ok := parseOperation(word)
+		if !ok {
 			hint := textfile.DidYouMean(word, Operations(), "use "+strings.Join(Operations(), ", "))
 			return s, exit.Usagef("--operation: unknown operation %q%s", word, hint)
 		}
@@ -156,7 +156,7 @@ func (f Flags) resources() (resources []Resource) {
 	return resources
 }
 
-func (s Selection) operationsOn(kind kmsg.ACLResourceType) []kmsg.ACLOperation {
+func (s Selection) operationsOn(kind kmsg.ACLResourceType) []Operation {
 	operations := slices.Clone(s.operations)
 	if s.producer {
 		operations = append(operations, producerOperations[kind]...)
@@ -203,7 +203,7 @@ func (s Selection) Expand() ([]ACL, error) {
 	return Sorted(acls), nil
 }
 
-func validate(r Resource, operations []kmsg.ACLOperation) error {
+func validate(r Resource, operations []Operation) error {
 	if err := checkResource(r); err != nil {
 		return err
 	}
@@ -239,7 +239,7 @@ func (s Selection) Overriding(acls []ACL) []ACL {
 		return nil
 	}
 	s.permission = kmsg.ACLPermissionTypeDeny
-	if slices.Contains(s.operations, kmsg.ACLOperationAll) {
+	if slices.Contains(s.operations, opAll) {
 		s.operations, s.producer, s.consumer = nil, false, false
 	}
 	return s.Applicable(acls)

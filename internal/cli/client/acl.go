@@ -28,7 +28,7 @@ func (c *Cluster) ACLs(ctx context.Context) ([]aclrule.ACL, error) {
 	for _, r := range resp.Resources {
 		for _, a := range r.ACLs {
 			acls = append(acls, aclrule.ACL{
-				Principal: a.Principal, Host: a.Host, Operation: a.Operation, Permission: a.PermissionType,
+				Principal: a.Principal, Host: a.Host, Operation: aclrule.Operation(a.Operation), Permission: a.PermissionType,
 				Resource: aclrule.Resource{Type: r.ResourceType, Name: r.ResourceName, Pattern: r.ResourcePatternType},
 			})
 		}
@@ -42,7 +42,7 @@ func (c *Cluster) AddACLs(ctx context.Context, acls []aclrule.ACL) ([]aclrule.AC
 	for _, a := range acls {
 		req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{
 			ResourceType: a.Type, ResourceName: a.Name, ResourcePatternType: a.Pattern,
-			Principal: a.Principal, Host: a.Host, Operation: a.Operation, PermissionType: a.Permission,
+			Principal: a.Principal, Host: a.Host, Operation: kmsg.ACLOperation(a.Operation), PermissionType: a.Permission,
 		})
 	}
 	resp, err := req.RequestWith(ctx, c.Client)
@@ -64,7 +64,7 @@ func (c *Cluster) RemoveACLs(ctx context.Context, acls []aclrule.ACL) ([]aclrule
 	for _, a := range acls {
 		req.Filters = append(req.Filters, kmsg.DeleteACLsRequestFilter{
 			ResourceType: a.Type, ResourceName: &a.Name, ResourcePatternType: a.Pattern,
-			Principal: &a.Principal, Host: &a.Host, Operation: a.Operation, PermissionType: a.Permission,
+			Principal: &a.Principal, Host: &a.Host, Operation: kmsg.ACLOperation(a.Operation), PermissionType: a.Permission,
 		})
 	}
 	resp, err := req.RequestWith(ctx, c.Client)
