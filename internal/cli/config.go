@@ -3,12 +3,14 @@ package cli
 import (
 	"cmp"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"go.uber.org/zap"
 
 	"kaasd/internal/broker"
+	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/config"
 )
@@ -44,15 +46,27 @@ func (a *app) showConfig(cfg *config.Config) error {
 	if a.json() {
 		return a.printJSON(map[string]any{"settings": cfg.Values()})
 	}
+	types := map[string]string{}
+	for _, s := range config.Settings() {
+		types[s.Key] = s.Type
+	}
 	rows := [][]string{{"KEY", "VALUE", "SOURCE"}}
 	for _, v := range cfg.Values() {
 		if effect := cfg.WhenUnset(v.Key); v.Value == "" && effect != "" {
 			v.Source += " (" + effect + ")"
 		}
-		rows = append(rows, []string{v.Key, cmp.Or(v.Value, "-"), v.Source})
+		rows = append(rows, []string{v.Key, cmp.Or(settingWithUnit(v, types[v.Key]), "-"), v.Source})
 	}
 	output.Table(a.out, "", rows)
 	return nil
+}
+
+// settingWithUnit also knows the sizes whose names do not tell their unit, such as memory.limit.
+func settingWithUnit(v config.Value, settingType string) string {
+	if bytes, err := strconv.ParseUint(v.Value, 10, 53); err == nil && settingType == config.TypeSize {
+		return withMeaning(v.Value, bytesize.Format(float64(bytes)))
+	}
+	return withUnit(v.Key, v.Value)
 }
 
 func (a *app) noteIgnored(cfg *config.Config) {

@@ -51,3 +51,28 @@ func TestConfigExitCodes(t *testing.T) {
 		}
 	}
 }
+
+func TestConfigShowAddsUnitsToTheTableOnly(t *testing.T) {
+	t.Parallel()
+	show := []string{"config", "show", "--memory-limit", "2147483648", "--cluster-cache-bytes", "3GiB"}
+	table := strings.Join(strings.Fields(mustRun(t, nil, show...)), " ")
+	for _, want := range []string{
+		"connections.max.idle.ms 600000 (10m) default",
+		"log.retention.hours 168 (7d) default",
+		"log.segment.bytes 1073741824 (1 GiB) default",
+		"log.retention.bytes -1 (unlimited) default",
+		"memory.limit 2147483648 (2 GiB) flag",
+		"cluster.cache.bytes 3GiB flag",
+		"connections.max.reauth.ms 0 default",
+		"log.retention.ms - default",
+		"group.max.size 2147483647 default",
+	} {
+		if !strings.Contains(table, want) {
+			t.Errorf("got no row %q in %s", want, table)
+		}
+	}
+	const want = `{"key":"connections.max.idle.ms","value":"600000","source":"default"}`
+	if got := mustRun(t, nil, append(show, "-o", "json")...); !strings.Contains(got, want) {
+		t.Errorf("got %s, want %s in it", got, want)
+	}
+}

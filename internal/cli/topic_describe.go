@@ -13,7 +13,6 @@ import (
 	"kaasd/internal/bytesize"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/output"
-	"kaasd/internal/configunit"
 )
 
 type topicDescribe struct {
@@ -147,18 +146,6 @@ func (t *topicDescribe) print(d describedTopic) {
 			output.Table(t.out, "", rows)
 		}
 	}
-}
-
-// withUnit returns the number that Kafka's tools show for a topic config, and what it means.
-func withUnit(key, value string) string {
-	meaning := configunit.Format(key, value)
-	if strings.HasPrefix(key, "retention.") && strings.HasPrefix(value, "-") {
-		meaning = "unlimited"
-	}
-	if meaning == value {
-		return value
-	}
-	return value + " (" + meaning + ")"
 }
 
 func sizeOrDash(size *int64) string {

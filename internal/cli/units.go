@@ -1,12 +1,31 @@
 package cli
 
 import (
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"kaasd/internal/configunit"
 	"kaasd/internal/duration"
 )
+
+// withUnit returns the number that Kafka's tools show for a topic config or a setting, and what it means.
+func withUnit(key, value string) string {
+	isRetention := strings.HasPrefix(strings.TrimPrefix(key, "log."), "retention.")
+	if isRetention && strings.HasPrefix(value, "-") {
+		return value + " (unlimited)"
+	}
+	return withMeaning(value, configunit.Format(key, value))
+}
+
+// withMeaning leaves out a meaning that only repeats the number, such as 100ms for 100.
+func withMeaning(value, meaning string) string {
+	if strings.HasPrefix(meaning, value) {
+		return value
+	}
+	return value + " (" + meaning + ")"
+}
 
 // addDurationFlag is like pflag's DurationVar, but the flag also accepts days and weeks.
 func addDurationFlag(c *cobra.Command, p *time.Duration, name string, value time.Duration, usage string) {
