@@ -94,6 +94,10 @@ func (d *quotaDescribe) describe(ctx context.Context, t *quotaTarget, entity cli
 	d.noteOtherQuotas(ctx, t, entity, quotas)
 	d.noteInactive(t, quotas)
 	d.notePolicy(ctx, t)
+	if user := t.User(); len(entity) == 0 && user != "" {
+		// Otherwise a member of a tenant with limits would only read "no quotas".
+		entity = clientquota.User(user)
+	}
 	d.noteTenantLimits(ctx, t.Cluster, entity)
 	return err
 }

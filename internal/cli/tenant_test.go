@@ -402,6 +402,8 @@ func TestMemberSeesItsOwnLimitsAndWhoUsesAPassword(t *testing.T) {
 	shop := b.createTenant("shop", "--produce 20MiB")
 	b.createTenant("bank", "--produce 5MiB")
 	first, second := shop.addUser("shop.v1"), shop.addUser("shop.v2")
+	shop.want("quota describe", "no quotas", "shares produce=20MiB with tenant shop")
+	b.wantWithout("quota describe", "shares")
 	shop.must("quota set --user shop produce=1MiB")
 	shop.want("quota describe --user shop", `user shop +1 MiB/s`, "shares produce=20MiB with tenant shop")
 	shop.wantError("quota describe --user bank", exit.Rejected, "CLUSTER_AUTHORIZATION_FAILED")
