@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -23,5 +25,30 @@ func TestPerfConsumeEndsIfCompactionRemovedTheLastRecord(t *testing.T) {
 	awaitMatch(t, `^v\n$`, func() string { return mustRun(t, env, "topic", "consume", "t") })
 	if got := mustRun(t, env, "perf", "consume", "--topic", "t"); !strings.HasPrefix(got, "consumed 1 record ") {
 		t.Errorf("got %q, want 1 record", got)
+	}
+}
+
+func TestPerfProduceCountsRecordsWithoutAcknowledgement(t *testing.T) {
+	t.Parallel()
+	b := startShared(t)
+	b.must("topic create t --partitions 1")
+	const produce = "perf produce --topic t --bytes 128KiB --batch-size 16KiB --interval 100ms"
+	b.wantWithout(produce, "note")
+
+	// At this rate the run takes two minutes, so the interrupt finds records in the client.
+	b.must("quota set --user admin produce=1KiB")
+	env := []string{"KAASD_BOOTSTRAP_SERVER=" + b.address}
+	run := (&background{t: t}).start(env, nil, produce+" --command-config "+b.login)
+	awaitMatch(t, `throttled 100%`, run.text)
+	code := run.stop()
+	result := regexp.MustCompile(`leaves out (\d+) records without an acknowledgement.*\nproduced (\d+) record`)
+	counts := result.FindStringSubmatch(run.text())
+	if code != exit.OK || counts == nil {
+		t.Fatalf("got exit %d, %q; want exit 0 and a match for %s", code, run.text(), result)
+	}
+	unacknowledged, _ := strconv.Atoi(counts[1])
+	produced, _ := strconv.Atoi(counts[2])
+	if unacknowledged+produced != 128 {
+		t.Errorf("got %d records without and %d with an acknowledgement, want 128 in all", unacknowledged, produced)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io"
+	"maps"
 	"net"
 	"slices"
 	"testing"
@@ -59,7 +60,15 @@ func TestProduceMessageIsReadFromItsResponseOnly(t *testing.T) {
 }
 
 func FuzzObservedConn(f *testing.F) {
-	f.Add(rejectionFrame(13, 2, "full"))
-	f.Add([]byte("\x00\x00\x00\x00\x00\x00\x00\x02\xff\xff\xff\xff\x00\x00\x00\x02\x00"))
-	f.Fuzz(func(t *testing.T, responses []byte) { observe(t, 13, responses, iotest.HalfReader) })
+	for _, version := range []uint8{3, 8, 9, 13} {
+		f.Add(version, rejectionFrame(int16(version), 2, "full"))
+	}
+	f.Add(uint8(13), []byte("\x00\x00\x00\x00\x00\x00\x00\x02\xff\xff\xff\xff\x00\x00\x00\x02\x00"))
+	f.Fuzz(func(t *testing.T, version uint8, responses []byte) {
+		whole := observe(t, int16(version), responses, iotest.DataErrReader)
+		split := observe(t, int16(version), responses, iotest.OneByteReader)
+		if !maps.Equal(whole.first, split.first) || whole.retried != split.retried {
+			t.Errorf("got %v and %q byte by byte, want %v and %q", split.first, split.retried, whole.first, whole.retried)
+		}
+	})
 }
