@@ -36,8 +36,9 @@ type resetPlan struct {
 func newGroupReset(a *app) *cobra.Command {
 	g := &groupReset{app: a}
 	c := &cobra.Command{
-		Use:   "reset NAME",
-		Short: "rewind or advance a group without members, or restore its offsets from a file",
+		Use:        "reset NAME",
+		SuggestFor: []string{"import", "restore", "rewind", "seek"},
+		Short:      "rewind or advance a group without members, or restore its offsets from a file",
 		Long: `Change the offsets of a group without members. The command shows the old and new
 offsets and asks for confirmation. With --topic or --from-file, it also creates a new group.
 

@@ -25,8 +25,9 @@ type profileSave struct {
 func newProfileSave(a *app) *cobra.Command {
 	s := &profileSave{app: a}
 	c := &cobra.Command{
-		Use:   "save NAME",
-		Short: "try a connection, and save it as a profile",
+		Use:        "save NAME",
+		SuggestFor: []string{"add", "create", "set"},
+		Short:      "try a connection, and save it as a profile",
 		Long: `Log in to kaasd or any other Kafka cluster, and save the address and the login in a
 file that only you can read. Passwords are copied into it. Certificates and keys
 stay in their files. Without a password flag, --sasl-user asks for the password.`,

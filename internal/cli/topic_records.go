@@ -47,8 +47,9 @@ type topicProduce struct {
 func newTopicProduce(a *app) *cobra.Command {
 	t := &topicProduce{app: a}
 	c := &cobra.Command{
-		Use:   "produce NAME",
-		Short: "write a record for each line of stdin",
+		Use:        "produce NAME",
+		SuggestFor: []string{"copy"},
+		Short:      "write a record for each line of stdin",
 		Long: `Write a record for each line of stdin. The command stops at the first bad line or
 rejected record, and succeeds only if the broker has acknowledged every record.
 After a failure, it says which lines are stored.
@@ -176,6 +177,7 @@ the end. With -o json, print one object per line, with keys, headers and offsets
 	t.dial = a.addRecordFlags(c, &o.KeySeparator)
 	c.Flags().Var(&o.From, "from", "where to start, unless --group has an offset (default earliest)")
 	c.Flags().Int32SliceVar(&o.Partitions, "partition", nil, "comma-separated `partitions` to read (default all)")
+	c.Flag("partition").DefValue = "" // or the help adds "(default [])"
 	c.Flags().StringVar(&o.Group, "group", "", "consumer group whose offsets to use and commit")
 	c.Flags().IntVar(&o.MaxRecords, "max-records", 0, "stop after this many records")
 	c.Flags().BoolVar(&o.Follow, "follow", false, "wait for new records at the end of the topic")

@@ -46,7 +46,8 @@ An offset beyond the end is refused instead.`,
 	addKafkaFlags(c, &t.kafka)
 	t.change.bind(c)
 	c.Flags().Var(&t.to, "to", "position of the first record to keep (required)")
-	c.Flags().Int32SliceVar(&t.partitions, "partition", nil, "partitions to trim (default all)")
+	c.Flags().Int32SliceVar(&t.partitions, "partition", nil, "comma-separated `partitions` to trim (default all)")
+	c.Flag("partition").DefValue = "" // or the help adds "(default [])"
 	completeFlag(c, "to", "latest")
 	return c
 }

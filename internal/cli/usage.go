@@ -46,6 +46,9 @@ func rejectUnknownCommand(c *cobra.Command, args []string) error {
 	}
 	var names []string
 	for _, child := range c.Commands() {
+		if slices.Contains(child.SuggestFor, args[0]) {
+			return exit.Usagef("unknown command %q (%s)", args[0], seeHelp(child))
+		}
 		if child.IsAvailableCommand() {
 			names = append(names, child.Name())
 		}
