@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -22,6 +23,7 @@ type Bucket struct {
 	region       string
 	stallTimeout time.Duration
 	transport    *http.Transport
+	lastResponse atomic.Pointer[time.Time] // to any request
 	credentials  *credentialCache
 	encryption   http.Header // of every PUT
 	checksum     checksumChoice

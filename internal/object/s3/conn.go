@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"net/http"
 	"sync"
 	"time"
 )
@@ -11,6 +12,9 @@ import (
 const (
 	dialTimeout = 5 * time.Second
 	writeBytes  = 256 << 10
+
+	// suspectAfter is shorter than the delay after which the WAL writer last repeats an upload.
+	suspectAfter = 500 * time.Millisecond
 )
 
 var writeBuffers = sync.Pool{New: func() any { return new([writeBytes]byte) }}
@@ -21,6 +25,23 @@ func dial(ctx context.Context, network, address string) (net.Conn, error) {
 		return nil, err
 	}
 	return bulkConn{c}, nil
+}
+
+// roundTrip closes the idle connections if the request is slow and no other gets a response
+// either. A firewall or NAT gateway may have forgotten them all. Every repeat of the request would
+// then take the next one and hang too, until the broker leaves the cluster.
+func (b *Bucket) roundTrip(req *http.Request) (*http.Response, error) {
+	slow := time.AfterFunc(suspectAfter, func() {
+		if last := b.lastResponse.Load(); last != nil && time.Since(*last) > suspectAfter/2 {
+			b.transport.CloseIdleConnections()
+		}
+	})
+	defer slow.Stop()
+	response, err := b.transport.RoundTrip(req)
+	if err == nil {
+		b.lastResponse.Store(new(time.Now()))
+	}
+	return response, err
 }
 
 // bulkConn sends request bodies in large writes. Without it, net/http makes a system call

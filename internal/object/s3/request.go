@@ -43,7 +43,7 @@ func (b *Bucket) send(ctx context.Context, r request) (body *download, err error
 		req.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(io.NewSectionReader(u, 0, r.size)), nil }
 		req.Body, _ = req.GetBody()
 	}
-	response, err := b.transport.RoundTrip(req.WithContext(ctx))
+	response, err := b.roundTrip(req.WithContext(ctx))
 	if err != nil {
 		defer cancel(nil)
 		return nil, cmp.Or(context.Cause(ctx), transportError(err))
