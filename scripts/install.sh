@@ -105,6 +105,6 @@ once oidc "$root/scripts/tools/oidc.txt" oidc_provider "$root/scripts/tools/oidc
 lag_monitor() { "$cache/venv/bin/python" -m pip install -q --disable-pip-version-check --upgrade --target "$cache/lag-monitor" -r "$1"; }
 [ -z "${SOAK:-}" ] || once lag-monitor "$root/scripts/tools/lag-monitor.txt" lag_monitor "$root/scripts/tools/lag-monitor.txt"
 "$root/scripts/install-stores.sh"
-if [ -n "${SOAK:-}" ] && [ "$(id -u)" = 0 ]; then # only root runs Docker Engine
-  "$root/scripts/install-docker.sh"
+if [ -n "${SOAK:-}" ] && [ "$(id -u)" = 0 ]; then # only root runs the tests in a sandbox
+  "$root/scripts/install-soak.sh"
 fi

@@ -22,6 +22,7 @@ type Cluster struct {
 	Flags   []string // additional flags of every broker
 	Users   []string // Broker.Users of every broker
 	Proxied bool     // each broker reaches the stores through proxies of its own
+	Network *Network // if set, each broker gets a host in it; excludes Proxied and Users
 	Nodes   []*Node  // Nodes[i] has node.id i+1
 
 	// BinaryFlags returns additional flags of a broker for each binary that it may run,
@@ -33,6 +34,7 @@ type Cluster struct {
 type Node struct {
 	*Broker
 	ID            int32
+	Host          *Host // nil unless Cluster.Network is set
 	EtcdEndpoints []string
 	EtcdLink      *Link       // nil unless Cluster.Proxied
 	Store         *StoreProxy // nil unless Cluster.Proxied
@@ -84,8 +86,14 @@ func (c *Cluster) AddNode(flags ...string) *Node {
 	n.EtcdEndpoints = etcd
 	dir := filepath.Join(c.Dir, fmt.Sprint("broker-", n.ID))
 	n.Broker = NewBroker(c.Binary, dir, slices.Concat(c.Flags, flags)...)
+	if c.Network != nil {
+		n.Host = c.Network.addHost(filepath.Base(dir))
+		n.Address = n.Host.freeAddress()
+		n.HTTP = n.Host.freeAddress()
+		n.Launcher = n.Host.launcher()
+	}
 	n.Users = c.Users
-	n.clusterFlags = append(c.storeFlags(etcd, store), fmt.Sprint("--node-id=", n.ID), "--cluster-listen="+FreeAddress())
+	n.clusterFlags = append(c.storeFlags(etcd, store), fmt.Sprint("--node-id=", n.ID), "--cluster-listen="+n.Host.freeAddress())
 	if c.BinaryFlags != nil {
 		n.binaryFlags = c.BinaryFlags(n.ID)
 	}

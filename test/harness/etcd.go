@@ -38,6 +38,7 @@ type Etcd struct{ Members []*EtcdMember }
 type EtcdMember struct {
 	*Process
 	Address string // host:port for clients
+	Host    *Host  // nil unless it is in a Network
 	DataDir string
 	Client  *clientv3.Client // connects to this member only
 	version string
@@ -54,7 +55,12 @@ func RunEtcd(t testing.TB, members int, flags ...string) *Etcd {
 // RunEtcdVersion is RunEtcd for one of EtcdVersions.
 func RunEtcdVersion(t testing.TB, version string, members int, flags ...string) *Etcd {
 	t.Helper()
-	e, err := startEtcd(t.TempDir(), version, members, flags)
+	return runEtcd(t, version, make([]*Host, members), flags)
+}
+
+func runEtcd(t testing.TB, version string, hosts []*Host, flags []string) *Etcd {
+	t.Helper()
+	e, err := startEtcd(t.TempDir(), version, hosts, flags)
 	Must(t, err)
 	t.Cleanup(e.Close)
 	return e
@@ -62,18 +68,18 @@ func RunEtcdVersion(t testing.TB, version string, members int, flags ...string) 
 
 // StartEtcd starts an etcd cluster in dir and waits until it has a leader.
 func StartEtcd(dir string, members int, flags ...string) (*Etcd, error) {
-	return startEtcd(dir, "", members, flags)
+	return startEtcd(dir, "", make([]*Host, members), flags)
 }
 
-func startEtcd(dir, version string, members int, flags []string) (*Etcd, error) {
-	peers := make([]string, members)
+func startEtcd(dir, version string, hosts []*Host, flags []string) (*Etcd, error) {
+	peers := make([]string, len(hosts))
 	for i := range peers {
-		peers[i] = fmt.Sprintf("etcd-%d=http://%s", i, FreeAddress())
+		peers[i] = fmt.Sprintf("etcd-%d=http://%s", i, hosts[i].freeAddress())
 	}
 	e := &Etcd{}
-	for _, peer := range peers {
+	for i, peer := range peers {
 		name, peerURL, _ := strings.Cut(peer, "=")
-		m := &EtcdMember{Address: FreeAddress(), DataDir: filepath.Join(dir, name), version: version}
+		m := &EtcdMember{Address: hosts[i].freeAddress(), Host: hosts[i], DataDir: filepath.Join(dir, name), version: version}
 		m.peer = []string{
 			"--name", name, "--data-dir", m.DataDir,
 			"--initial-cluster", strings.Join(peers, ","), "--initial-advertise-peer-urls", peerURL,
@@ -104,7 +110,7 @@ func (m *EtcdMember) URL() string { return "http://" + m.Address }
 // Start starts or restarts the member and replaces its Client. It does not wait for a
 // quorum.
 func (m *EtcdMember) Start() error {
-	p, err := Start(serverCommand(EtcdProgram(m.version, "etcd"), m.args...))
+	p, err := Start(serverCommand(m.Host.launcher(), EtcdProgram(m.version, "etcd"), m.args...))
 	if err != nil {
 		return fmt.Errorf("%w (run scripts/install-stores.sh)", err)
 	}

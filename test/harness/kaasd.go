@@ -46,8 +46,15 @@ func Command(binary string, args ...string) *exec.Cmd {
 // NoProfiles is the variable that hides the user's saved connections from kaasd.
 const NoProfiles = "XDG_CONFIG_HOME=" + os.DevNull
 
-func serverCommand(binary string, args ...string) *exec.Cmd {
+// serverCommand returns the command of a server. A launcher, if any, precedes the binary, and
+// must run it in its own process, so that signals reach it.
+func serverCommand(launcher []string, binary string, args ...string) *exec.Cmd {
 	cmd := Command(binary, args...)
+	if len(launcher) > 0 {
+		env := cmd.Env
+		cmd = exec.Command(launcher[0], slices.Concat(launcher[1:], cmd.Args)...)
+		cmd.Env = env
+	}
 	cmd.SysProcAttr = serverAttributes
 	return cmd
 }
@@ -76,6 +83,9 @@ type Broker struct {
 	HTTP    string   // host:port of the HTTP endpoints
 	Flags   []string // additional flags of "kaasd start"
 	LogFile string   // if set, the output is also appended to this file
+
+	// Launcher is a command that runs Binary, such as an emulator. It may be nil.
+	Launcher []string
 
 	// If there are Users, the broker has an authorizer, and a second listener at LoginAddress
 	// on which they log in with PLAIN and Password.
@@ -109,7 +119,7 @@ func (b *Broker) Start() error {
 		args = append(args, loginFlags...)
 	}
 	args = append(args, "--listeners", listeners)
-	cmd := serverCommand(b.Binary, slices.Concat(args, b.clusterFlags, b.binaryFlags[b.Binary], b.Flags)...)
+	cmd := serverCommand(b.Launcher, b.Binary, slices.Concat(args, b.clusterFlags, b.binaryFlags[b.Binary], b.Flags)...)
 	cmd.Env = append(cmd.Env, env...)
 	if b.LogFile != "" {
 		cmd.Stderr = appendingFile(b.LogFile)

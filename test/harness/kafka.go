@@ -121,7 +121,7 @@ func (k *Kafka) Start(overrides ...string) error {
 		args = append(args, "--override", property)
 	}
 	start := time.Now()
-	p, err := Start(serverCommand("java", args...))
+	p, err := Start(serverCommand(nil, "java", args...))
 	if err != nil {
 		return err
 	}

@@ -24,6 +24,7 @@ var S3Servers = []string{"minio", "seaweedfs"}
 type MinIO struct {
 	*Process
 	Address              string // host:port
+	Host                 *Host  // nil unless it is in a Network
 	Bucket               string
 	AccessKey, SecretKey string
 	CredentialsFile      string // holds the keys in AWS format
@@ -41,7 +42,12 @@ func RunMinIO(t testing.TB) *MinIO {
 // RunS3Server is RunMinIO for one of S3Servers.
 func RunS3Server(t testing.TB, server string) *MinIO {
 	t.Helper()
-	m, err := startS3Server(t.TempDir(), server)
+	return runS3Server(t, server, nil)
+}
+
+func runS3Server(t testing.TB, server string, host *Host) *MinIO {
+	t.Helper()
+	m, err := startS3Server(t.TempDir(), server, host)
 	Must(t, err)
 	t.Cleanup(func() {
 		m.Kill() // m.Process changes with each restart
@@ -53,11 +59,11 @@ func RunS3Server(t testing.TB, server string) *MinIO {
 }
 
 // StartMinIO starts MinIO in dir and creates its bucket.
-func StartMinIO(dir string) (*MinIO, error) { return startS3Server(dir, "") }
+func StartMinIO(dir string) (*MinIO, error) { return startS3Server(dir, "", nil) }
 
-func startS3Server(dir, server string) (*MinIO, error) {
+func startS3Server(dir, server string, host *Host) (*MinIO, error) {
 	m := &MinIO{
-		Address: FreeAddress(), Bucket: "kaasd", AccessKey: "kaasd", SecretKey: rand.Text(),
+		Address: host.freeAddress(), Host: host, Bucket: "kaasd", AccessKey: "kaasd", SecretKey: rand.Text(),
 		CredentialsFile: filepath.Join(dir, "s3-credentials"),
 	}
 	switch server = cmp.Or(server, os.Getenv("TEST_S3"), "minio"); server {
@@ -82,7 +88,7 @@ func startS3Server(dir, server string) (*MinIO, error) {
 
 func (m *MinIO) minioCommand(dir string) func() *exec.Cmd {
 	return func() *exec.Cmd {
-		cmd := serverCommand(Cache("minio", "bin", "minio"), "server", "--quiet", "--address", m.Address,
+		cmd := serverCommand(m.Host.launcher(), Cache("minio", "bin", "minio"), "server", "--quiet", "--address", m.Address,
 			"--certs-dir", filepath.Join(dir, "minio-certs"), filepath.Join(dir, "minio"))
 		cmd.Env = append(cmd.Env, "MINIO_ROOT_USER="+m.AccessKey, "MINIO_ROOT_PASSWORD="+m.SecretKey,
 			"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off")
@@ -108,7 +114,7 @@ func (m *MinIO) seaweedCommand(dir string) func() *exec.Cmd {
 		}
 	}
 	return func() *exec.Cmd {
-		cmd := serverCommand(Cache("seaweedfs", "bin", "weed"), args...)
+		cmd := serverCommand(nil, Cache("seaweedfs", "bin", "weed"), args...)
 		cmd.Dir = dir
 		cmd.Env = append(cmd.Env, "AWS_ACCESS_KEY_ID="+m.AccessKey, "AWS_SECRET_ACCESS_KEY="+m.SecretKey, "TMPDIR="+dir,
 			"WEED_MASTER_VOLUME_GROWTH_COPY_1=1")

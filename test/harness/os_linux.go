@@ -3,6 +3,8 @@ package harness
 import (
 	"fmt"
 	"syscall"
+
+	"kaasd/test/harness/sandbox"
 )
 
 // serverAttributes keep Ctrl-C from reaching a server, so that its parent decides the
@@ -29,3 +31,5 @@ func freeAddress() (string, error) {
 	}
 	return fmt.Sprint("127.0.0.1:", bound.(*syscall.SockaddrInet4).Port), nil
 }
+
+func inSandbox() bool { return sandbox.Inside() }

@@ -17,3 +17,5 @@ func freeAddress() (string, error) {
 	defer l.Close()
 	return l.Addr().String(), nil
 }
+
+func inSandbox() bool { return false }

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -129,26 +128,12 @@ func (s *scenario) setSpaceAlarm(action etcdserverpb.AlarmRequest_AlarmAction) {
 func TestForgottenEtcdConnectionsStopNoBroker(t *testing.T) {
 	harness.SoakOnly(t)
 	s := newScenario(t, 3, 6*time.Second)
-	before := s.awaitLeaders(s.Nodes)
-	var probes []probe
-	for _, n := range s.Nodes {
-		probes = append(probes, s.probeOn(n))
-	}
-	for _, n := range s.Nodes {
-		n.EtcdLink.Forget()
-	}
-	var longest time.Duration
-	for end := time.Now().Add(2 * s.lease); time.Now().Before(end); {
-		start := time.Now()
-		for _, p := range probes {
-			s.must(p.produce("after the connections were lost", harness.Timeout))
+	s.wantSameLeaders(func(probes []probe) {
+		for _, n := range s.Nodes {
+			n.EtcdLink.Forget()
 		}
-		longest = max(longest, time.Since(start))
-	}
-	t.Logf("the longest stall was %v", longest)
-	if diff := cmp.Diff(before, s.awaitLeaders(s.Nodes)); diff != "" {
-		t.Errorf("leaders (-before +after):\n%s", diff)
-	}
+		s.produceFor(2*s.lease, probes)
+	})
 	if got := s.Metrics(t)["kaasd_cluster_lease_renewal_failures_total"]; got != 0 {
 		t.Errorf("got %v failed renewals, want none", got)
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -85,4 +86,32 @@ func (s *scenario) awaitNotLeader(p probe) {
 		}
 		return nil
 	})
+}
+
+// wantSameLeaders calls disturb with a probe for each broker, and checks that no leader moves.
+func (s *scenario) wantSameLeaders(disturb func([]probe)) {
+	s.t.Helper()
+	before := s.awaitLeaders(s.Nodes)
+	var probes []probe
+	for _, n := range s.Nodes {
+		probes = append(probes, s.probeOn(n))
+	}
+	disturb(probes)
+	if diff := cmp.Diff(before, s.awaitLeaders(s.Nodes)); diff != "" {
+		s.t.Errorf("leaders (-before +after):\n%s", diff)
+	}
+}
+
+// produceFor writes with each probe in turn. Every write must be acknowledged.
+func (s *scenario) produceFor(d time.Duration, probes []probe) {
+	s.t.Helper()
+	var longest time.Duration
+	for end := time.Now().Add(d); time.Now().Before(end); {
+		start := time.Now()
+		for _, p := range probes {
+			s.must(p.produce("during a fault", harness.Timeout))
+		}
+		longest = max(longest, time.Since(start))
+	}
+	s.t.Logf("the longest stall was %v", longest)
 }

@@ -53,10 +53,16 @@ func newScenario(t *testing.T, etcdMembers int, lease time.Duration, flags ...st
 
 // prepareScenario returns a scenario without brokers.
 func prepareScenario(t *testing.T, etcd *harness.Etcd, lease time.Duration, flags ...string) *scenario {
+	s := scenarioOn(t, etcd, harness.RunMinIO(t), lease, flags...)
+	s.Proxied = true
+	return s
+}
+
+// scenarioOn is prepareScenario without proxies.
+func scenarioOn(t *testing.T, etcd *harness.Etcd, store *harness.MinIO, lease time.Duration, flags ...string) *scenario {
 	flags = slices.Concat(busyFlags, []string{"--cluster-lease=" + lease.String()}, flags)
 	s := &scenario{t: t, lease: lease, rand: newRand(t)}
-	s.Cluster = harness.NewCluster(t, etcd, harness.RunMinIO(t), flags...)
-	s.Proxied = true
+	s.Cluster = harness.NewCluster(t, etcd, store, flags...)
 	s.selectSettings()
 	return s
 }

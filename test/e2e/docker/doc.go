@@ -5,5 +5,5 @@
 // its own loopback, so the tests use the ports of the installation guide. It reaches no registry,
 // so every image but kaasd's is a stand-in, made of a Debian root and this machine's programs.
 //
-// The tests need SOAK=1, Linux, root and scripts/install-docker.sh.
+// The tests need SOAK=1, Linux, root and scripts/install-soak.sh.
 package docker

@@ -1,8 +1,10 @@
 #!/bin/bash
-# Provides what the Docker and systemd tests of "make soak" need in .cache. It installs and starts no service.
+# Provides what the sandboxed tests of "make soak" need in .cache. It starts no service and registers no emulator.
 #
 #   docker/       Debian's Docker Engine, unpacked
 #   debian-root/  the root file system of a Debian with systemd
+#   network/      ip and nft, unpacked with their libraries
+#   qemu/         the arm64 emulator of qemu-user-static
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 cache=${KAASD_CACHE:-$root/.cache}
@@ -24,6 +26,10 @@ unpack() {
   done
 }
 
+unpack_emulator() { unpack qemu-user-static && find usr/bin ! -type d ! -name qemu-aarch64-static -delete; }
+
+provide network unpack nftables libnftables1 libnftnl11 libmnl0 libxtables12 libjansson4 libedit2 iproute2 libbpf1 libelf1 libbsd0
+provide qemu unpack_emulator
 provide docker unpack docker.io containerd tini libdevmapper1.02.1
 # The namespace keeps the temporary mounts of mmdebstrap off the host.
 provide debian-root unshare --mount mmdebstrap --quiet --variant=apt --include=systemd,procps,passwd bookworm . http://deb.debian.org/debian
