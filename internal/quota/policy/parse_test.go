@@ -102,7 +102,7 @@ func TestParserAndSchemaRejectMistakes(t *testing.T) {
 
 		"broker: {produce: 1, burst: 2s}":                     "broker.burst: unknown key",
 		"broker: {fair_budgets: maybe}":                       "broker.fair_budgets: expected true or false",
-		"topics: [{name: a, fetch: 1, burst: 1d}]":            "topics[0].burst: expected a duration",
+		"topics: [{name: a, fetch: 1, burst: 1x}]":            "topics[0].burst: expected a duration",
 		"pools: [{name: a, users: [a], burst: 60}]":           "pools[0].burst: expected a duration with a unit",
 		"pools: [{name: a, users: [a], request: 0}]":          "pools[0].request: expected a number above zero",
 		"pools: [{name: a, users: [a], topics: []}]":          "pools[0].topics: the list is empty",
