@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -267,10 +269,18 @@ func (h *sessionHistory) compareFetches() {
 	var want, got []fetched
 	var wantAt, gotAt time.Time
 	var session int32
-	go func() { want, _, wantAt = h.fetch(full) }()
-	go func() { got, session, gotAt = h.fetch(incremental) }()
+	var fetches sync.WaitGroup
+	var responses atomic.Int32
+	fetches.Go(func() {
+		want, _, wantAt = h.fetch(full)
+		responses.Add(1)
+	})
+	fetches.Go(func() {
+		got, session, gotAt = h.fetch(incremental)
+		responses.Add(1)
+	})
 	changes := h.IntN(4)
-	for synctest.Wait(); wantAt.IsZero() || gotAt.IsZero(); synctest.Wait() {
+	for synctest.Wait(); responses.Load() < 2; synctest.Wait() {
 		time.Sleep(1500 * time.Millisecond)
 		synctest.Wait()
 		if changes > 0 {
@@ -278,6 +288,7 @@ func (h *sessionHistory) compareFetches() {
 			h.changeLog()
 		}
 	}
+	fetches.Wait()
 	inSession := h.id != 0 && session != 0
 	if inSession {
 		want = slices.DeleteFunc(want, h.unchanged)
