@@ -30,9 +30,7 @@ as_operator() {
 store_namespace() {
   in_namespace || return 0
   local brokers address
-  rm -f "$work/shop.properties"
-  as_operator "$kaasd" tenant create shop --namespace --users '*' --admins ANONYMOUS --adopt \
-    --client-properties "$work/shop.properties" >/dev/null || exit 1
+  as_operator "$kaasd" tenant create shop --namespace --users '*' --admins ANONYMOUS --adopt >/dev/null || exit 1
   as_operator "$kaasd" topic create "${stored}inside" >/dev/null || exit 1
   brokers=$(timeout 30 kcat -b "$plain" -L | awk '$1 == "broker" { print $4 }') || exit 1
   for address in $brokers; do
