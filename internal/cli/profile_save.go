@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kaasd/internal/admin"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/profile"
@@ -127,20 +126,8 @@ func checkEndpoint(ctx context.Context, cluster *client.Cluster, o client.HTTPOp
 	if err != nil {
 		return err
 	}
-	id, err := cluster.ID(ctx)
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
-	defer cancel()
-	var status admin.Status
-	if _, err := h.GetJSON(ctx, "/v1/status", &status); err != nil {
-		return err
-	}
-	if status.ClusterID != id {
-		return exit.Usagef("%s and %s belong to different clusters", h.URL, cluster.Address)
-	}
-	return nil
+	_, err = statusOfSameCluster(ctx, cluster, h)
+	return err
 }
 
 func (s *profileSave) finish(name string) error {

@@ -87,8 +87,7 @@ func readWithoutEcho(in *os.File) ([]byte, error) {
 		select {
 		case s := <-signals:
 			_ = term.Restore(fd, saved)
-			signal.Reset(s)
-			_ = syscall.Kill(os.Getpid(), s.(syscall.Signal))
+			endBySignal(s.(syscall.Signal))
 		case <-done:
 		}
 	}()

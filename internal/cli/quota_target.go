@@ -68,20 +68,28 @@ func (a *app) endpointOf(t *quotaTarget, o client.HTTPOptions) (*client.HTTP, er
 	return a.httpClient(o)
 }
 
-// attach uses h if it belongs to the same cluster, and to the pinned broker.
-func (t *quotaTarget) attach(ctx context.Context, h *client.HTTP) error {
-	id, err := t.ID(ctx)
+// statusOfSameCluster returns the status of h, and fails unless h belongs to cluster.
+func statusOfSameCluster(ctx context.Context, cluster *client.Cluster, h *client.HTTP) (status admin.Status, err error) {
+	id, err := cluster.ID(ctx)
 	if err != nil {
-		return err
+		return status, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
 	defer cancel()
-	var status admin.Status
 	if _, err := h.GetJSON(ctx, "/v1/status", &status); err != nil {
-		return err
+		return status, err
 	}
 	if id != status.ClusterID {
-		return exit.Usagef("%s and %s belong to different clusters (set --http)", h.URL, t.Address)
+		return status, exit.Usagef("%s and %s belong to different clusters (set --http)", h.URL, cluster.Address)
+	}
+	return status, nil
+}
+
+// attach uses h if it belongs to the same cluster, and to the pinned broker.
+func (t *quotaTarget) attach(ctx context.Context, h *client.HTTP) error {
+	status, err := statusOfSameCluster(ctx, t.Cluster, h)
+	if err != nil {
+		return err
 	}
 	if t.Pinned != nil && *t.Pinned != status.NodeID {
 		return exit.Usagef("%s belongs to broker %d, not %d (set --broker and --http to the same broker)", h.URL, status.NodeID, *t.Pinned)

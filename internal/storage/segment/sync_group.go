@@ -116,7 +116,7 @@ func (g *syncGroup) commit() {
 		g.jobs[i].active.release()
 		err := cmp.Or(g.errs[i], commitErr)
 		if err != nil && l.failed.Load() == nil {
-			_ = l.failPermanently("sync", err) // the kernel may have dropped the pages, so no retry is safe
+			_ = l.failPermanently("sync", err) // the kernel may have dropped the unwritten data, so no retry is safe
 		}
 		_ = l.endJob(g.jobs[i], err) // returns l.failed
 		l.syncMu.Unlock()
