@@ -9,7 +9,7 @@ VULN     := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 # The Dockerfile needs BuildKit, which is the default only from Docker Engine 23.
 docker = DOCKER_BUILDKIT=1 docker build -t $(1):latest $(if $(VERSION),-t $(1):$(subst +,_,$(VERSION))) --build-arg VERSION=$(VERSION) --build-arg REVISION=$(REVISION)
 
-.PHONY: build version test race lint fuzz vulncheck bench bench-compare bench-cluster bench-model cluster e2e soak install dist image image-compat image-sync sbom licences clean
+.PHONY: build version test race lint fuzz vulncheck bench bench-compare bench-cluster bench-model cluster e2e soak soak-long install dist image image-compat image-sync sbom licences clean
 
 build:  ; CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o dist/kaasd ./cmd/kaasd
 version: ; @echo $(VERSION)
@@ -24,7 +24,8 @@ bench-model: ; $(GO) test -C test/bench/cluster/model -tags e2e,synctests -run W
 bench-cluster: build $(if $(ARGS),,bench-model) ; scripts/install-stores.sh etcd minio && KAASD_BINARY=$(CURDIR)/dist/kaasd $(GO) test -C test/bench/cluster -tags e2e -bench . -benchtime 1x -timeout 0 $(ARGS)
 cluster: build ; scripts/install-stores.sh etcd minio && CGO_ENABLED=0 $(GO) build -trimpath -o dist/localcluster ./test/localcluster && exec dist/localcluster -- --quota-model=kafka $(ARGS)
 e2e:    build ; scripts/e2e.sh
-soak:   build ; scripts/soak.sh
+soak:   build ; SOAK=1 scripts/soak.sh
+soak-long: build ; SOAK=long scripts/soak.sh
 install: ; CGO_ENABLED=0 $(GO) install -trimpath -ldflags '$(LDFLAGS)' ./cmd/kaasd
 dist:   ; VERSION=$(VERSION) scripts/dist.sh
 image:  ; $(call docker,kaasd) .

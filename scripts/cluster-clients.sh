@@ -9,7 +9,7 @@ on() {
   CLUSTER=$1 SOAK='' "scripts/$2.sh" "${@:3}" | sed -E "s/^(PASS|FAIL)  /&cluster of $1: /" || status=1
 }
 
-if [ "${SOAK:-}" = 1 ]; then
+if [ -n "${SOAK:-}" ]; then
   PACKAGES='./test/e2e ./test/e2e/apps ./test/e2e/oauth' on 3 go-suite
   on 3 smoke
   on 3 clients

@@ -9,7 +9,7 @@ inside() {
   NAMESPACE=1 SOAK='' "scripts/$1.sh" "${@:2}" | sed -E "s/^(PASS|FAIL)  /&namespace${CLUSTER:+ on $CLUSTER brokers}: /" || status=1
 }
 
-if [ "${SOAK:-}" = 1 ]; then
+if [ -n "${SOAK:-}" ]; then
   for brokers in '' 3; do
     CLUSTER=$brokers PACKAGES='./test/e2e ./test/e2e/apps' inside go-suite
     CLUSTER=$brokers inside smoke

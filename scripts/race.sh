@@ -1,5 +1,5 @@
 #!/bin/bash
-# Runs the Go tests with the race detector. ALL=1 includes the slow packages.
+# Runs the Go tests with the race detector. SLOW=1 runs the slow packages instead of the others.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export GORACE=atexit_sleep_ms=0 CGO_ENABLED=1
@@ -19,7 +19,7 @@ sequential+='|group/(classic|consumer|share)|kafka|quota/(fairshare|ledger|polic
 concurrent='^[[:space:]]*go [[:alpha:]]|\.Go\(|\.Parallel\(|AfterFunc|synctest|httptest|brokertest|"unsafe"'
 
 # These are slow to build or run with the race detector, and start few goroutines of their own.
-# Only "make soak" includes them.
+# Only "make soak" runs them.
 slow='^kaasd/(cmd/.*|test/stress/.*|internal/(cli|codec/record|kube|provision))$'
 
 # The race detector crashes if two threads fire timers of one synctest bubble at once
@@ -34,7 +34,11 @@ packages=$("$go" list ./... | while read -r package; do
     echo "$package"
   fi
 done)
-[ "${ALL:-}" = 1 ] || packages=$(grep -Ev "$slow" <<<"$packages")
+if [ "${SLOW:-}" = 1 ]; then
+  packages=$(grep -E "$slow" <<<"$packages")
+else
+  packages=$(grep -Ev "$slow" <<<"$packages")
+fi
 grep -E "$one_thread" <<<"$packages" | race -cpu 1
 # In reverse order, test/integration starts first. It takes longest, and would otherwise run alone at the end.
 grep -Ev "$one_thread" <<<"$packages" | sort -r | race

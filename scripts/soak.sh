@@ -1,51 +1,83 @@
 #!/bin/bash
-# Runs the checks that take too long for CI, and lists the result of each part. The exit
-# status is 1 if any failed.
+# Runs the checks that take too long for CI, and prints the result of each part when it ends.
+# A part's output goes to dist/soak/PART.log. The exit status is 1 if any part failed.
 #
 #   SUITES="race floods"   parts to run (default: all)
-#   FUZZ_TIME=30s          time for each fuzz target (default: 2m)
+#   SOAK=long              ten times the seeds and faults, long fuzzing, and more parts
+#   FUZZ_TIME=30s          time for each fuzz target (default: 3s, or 2m with SOAK=long)
+#   JOBS=2                 parts that run at once, of those that mostly wait
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
-parts=${SUITES:-tests flakes race go-suite power-cuts docker systemd differential cluster-faults fixed-settings other-stores hosts arm64 cluster-clients namespace-clients old-tools dist matrix rates kills floods logincost fetch-cost fuzz}
+length=${SOAK:-1} logs=dist/soak
+unset SOAK # each part says whether it wants the long variants of its tests
+
+# These mostly wait, so they share the machine. The longest come first.
+shared='cluster-clients matrix namespace-clients old-tools hosts rates differential docker systemd power-cuts kills'
+# These need every core, or measure time.
+alone='tests race go-suite cluster-faults other-stores arm64 dist floods logincost fetch-cost fuzz'
+rate_seconds=10 kills=20 fuzz_time=3s
+if [ "$length" = long ]; then
+  alone+=' fixed-settings flakes'
+  rate_seconds=60 kills=100 fuzz_time=2m
+fi
+parts=${SUITES:-$shared $alone}
 unset SUITES
+
+# e2e PACKAGES ARGS...: runs Go tests under test/e2e with their long variants.
+e2e() { SOAK=$length PACKAGES=$1 scripts/go-suite.sh -timeout 3h "${@:2}"; }
+cluster_faults() { e2e "./test/e2e/cluster $*" -skip SeparateHosts; }
 
 run_part() {
   case $1 in
-  tests) SOAK=1 go test -timeout 2h ./... ;;
+  tests) SOAK=$length go test -timeout 2h ./... ;;
   flakes) go run ./scripts/flakes -runs 300 ./... ;;
-  race) ALL=1 scripts/race.sh ;;
-  go-suite) SOAK=1 PACKAGES=$(go list -tags e2e ./test/e2e/... | grep -Ev '/(arm64|cluster|differential|docker|powercut)$' | xargs) \
-    scripts/go-suite.sh -timeout 3h ;;
-  power-cuts) SOAK=1 PACKAGES=./test/e2e/powercut scripts/go-suite.sh ;;
-  docker) SOAK=1 PACKAGES=./test/e2e/docker scripts/go-suite.sh -run TestDocker ;;
-  systemd) SOAK=1 PACKAGES=./test/e2e/docker scripts/go-suite.sh -run TestSystemd ;;
-  differential) SOAK=1 PACKAGES=./test/e2e/differential scripts/go-suite.sh -timeout 3h ;;
-  cluster-faults) SOAK=1 scripts/cluster-faults.sh -skip SeparateHosts -timeout 3h ;;
-  fixed-settings) SOAK=1 TEST_SETTINGS=fixed scripts/cluster-faults.sh -skip SeparateHosts -timeout 3h ;;
-  other-stores) SOAK=1 TEST_ETCD=3.6 TEST_S3=seaweedfs PACKAGES='./test/e2e/cluster ./test/e2e/cluster/stores' \
-    scripts/go-suite.sh -skip SeparateHosts -timeout 3h ;;
-  hosts) SOAK=1 scripts/cluster-faults.sh -run SeparateHosts ;;
-  arm64) SOAK=1 PACKAGES=./test/e2e/arm64 scripts/go-suite.sh ;;
+  race) SLOW=1 scripts/race.sh ;;
+  go-suite) e2e "$(go list -tags e2e ./test/e2e/... | grep -Ev '/(arm64|cluster|differential|docker|powercut)$' | xargs)" ;;
+  power-cuts) e2e ./test/e2e/powercut ;;
+  docker) e2e ./test/e2e/docker -run TestDocker ;;
+  systemd) e2e ./test/e2e/docker -run TestSystemd ;;
+  differential | arm64) e2e "./test/e2e/$1" ;;
+  hosts) e2e ./test/e2e/cluster -run SeparateHosts ;;
+  cluster-faults) cluster_faults ;;
+  fixed-settings) TEST_SETTINGS=fixed cluster_faults ;;
+  other-stores) TEST_SETTINGS=fixed TEST_ETCD=3.6 TEST_S3=seaweedfs cluster_faults ./test/e2e/cluster/stores ;;
   cluster-clients | namespace-clients) SOAK=1 "scripts/$1.sh" ;;
   old-tools) VERSIONS='4.0.0 4.4.0' SUITES='groups clients tls tools kafka-acls' scripts/e2e.sh ;;
   dist) make dist ;;
-  rates) RATE_SECONDS=60 LEVEL_SECONDS=60 scripts/rates.sh ;;
-  kills) KILLS=100 scripts/kills.sh ;;
+  rates) RATE_SECONDS=$rate_seconds LEVEL_SECONDS=$rate_seconds scripts/rates.sh ;;
+  kills) KILLS=$kills scripts/kills.sh ;;
   matrix | floods | logincost) "scripts/$1.sh" ;;
   fetch-cost) make bench-compare ARGS='-workloads librdkafka-group -brokers kaasd,kafka -length 5s -max-cpu 1.25' ;;
-  fuzz) scripts/fuzz.sh "${FUZZ_TIME:-2m}" ;;
-  *) echo "SUITES: $1 is not a part of make soak" >&2 && return 2 ;;
+  fuzz) scripts/fuzz.sh "${FUZZ_TIME:-$fuzz_time}" ;;
   esac
 }
 
-SOAK=1 scripts/install.sh && scripts/clients/build.sh || exit 1
-status=0 results=()
+report_part() {
+  local start=$SECONDS result=PASS
+  run_part "$1" >"$logs/$1.log" 2>&1 || result=FAIL
+  echo "$result  $1 ($((SECONDS - start)) s)" | tee -a "$results"
+  [ $result = PASS ] || echo "      see $logs/$1.log"
+}
+
 for part in $parts; do
-  printf '\n== %s\n' "$part"
-  start=$SECONDS result=PASS
-  run_part "$part" || result=FAIL status=1
-  results+=("$result  $part ($((SECONDS - start)) s)")
+  if [[ " $shared $alone fixed-settings flakes " != *" $part "* ]]; then
+    echo "SUITES: $part is not a part of the soak; choose from: $shared $alone" >&2
+    exit 2
+  fi
 done
-printf '\n'
-printf '%s\n' "${results[@]}"
-exit $status
+SOAK=1 scripts/install.sh && scripts/clients/build.sh && mkdir -p $logs || exit 1
+results=$(mktemp)
+trap 'rm -f "$results"' EXIT
+for part in $parts; do
+  if [[ " $shared " == *" $part "* ]]; then
+    while [ "$(jobs -rp | wc -l)" -ge "${JOBS:-2}" ]; do wait -n; done
+    report_part "$part" &
+  else
+    wait
+    report_part "$part"
+  fi
+done
+wait
+passed=$(grep -c '^PASS' "$results") failed=$(grep -c '^FAIL' "$results")
+printf '\n%d passed, %d failed in %d minutes\n' "$passed" "$failed" $((SECONDS / 60))
+[ "$failed" -eq 0 ]

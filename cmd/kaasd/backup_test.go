@@ -21,6 +21,7 @@ import (
 	"kaasd/internal/control"
 	"kaasd/internal/storage/backup"
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 func runBroker(t testing.TB, dir string, flags ...string) (*harness.Process, string) {
@@ -130,7 +131,7 @@ func TestBackupsUnderLoadRestore(t *testing.T) {
 
 	type progress struct{ committed, accepted int64 }
 	backups, rounds := map[string]progress{}, 3
-	if os.Getenv("SOAK") == "1" {
+	if soak.On {
 		rounds = 40
 	}
 	for round := range rounds {

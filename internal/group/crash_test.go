@@ -3,7 +3,6 @@ package group
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/vfs"
+	"kaasd/test/soak"
 )
 
 // step is one operation of the workload. Once it returns, it must survive a kill, and
@@ -159,7 +159,7 @@ func TestCrashAtEveryCall(t *testing.T) {
 	for name, flush := range map[string]storage.Flush{"always": storage.FlushAlways, "interval": storage.FlushInterval} {
 		t.Run(name, func(t *testing.T) {
 			states, cuts := []string{""}, uint64(3)
-			if os.Getenv("SOAK") != "1" {
+			if !soak.On {
 				cuts = 1
 			}
 			uncut := vfs.NewCrash("/data")

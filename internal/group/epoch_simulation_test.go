@@ -3,7 +3,6 @@ package group
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -13,6 +12,7 @@ import (
 	"kaasd/internal/group/epoch"
 	"kaasd/internal/group/streams"
 	"kaasd/internal/kafka"
+	"kaasd/test/soak"
 )
 
 // rebalanceSimulation drives a group through joins, crashes, lost responses, topic
@@ -27,12 +27,8 @@ type rebalanceSimulation struct {
 const simulatedStatefulTasks = 7
 
 func TestRebalancesAreSafeAndConverge(t *testing.T) {
-	seeds := uint64(25)
-	if os.Getenv("SOAK") == "1" {
-		seeds = 1000
-	}
 	for _, groupType := range []string{consumer.Type, streams.Type} {
-		for seed := range seeds {
+		for seed := range soak.Runs(25, 1000) {
 			t.Run(fmt.Sprint(groupType, seed), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					bed := newStreamsBed(t, simulatedStatefulTasks, "group."+groupType+".assignment.interval.ms", fmt.Sprint(seed%2*1000))

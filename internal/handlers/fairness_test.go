@@ -9,6 +9,7 @@ import (
 
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
+	"kaasd/test/soak"
 )
 
 // Identical consumers of one user get shares within 20% of each other, and together
@@ -25,7 +26,7 @@ func TestFairness(t *testing.T) {
 		t.Run(fmt.Sprintf("%.0f MB per s, batch size %d, max bytes %d", c.rate/1e6, c.batch, c.request), func(t *testing.T) {
 			t.Parallel()
 			span := 30 * time.Second
-			if c.rate > 10e6 && !soak { // 30 s would copy 3 GB
+			if c.rate > 10e6 && !soak.On { // 30 s would copy 3 GB
 				span = 3 * time.Second
 			}
 			synctest.Test(t, func(t *testing.T) {

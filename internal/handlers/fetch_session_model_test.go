@@ -17,16 +17,13 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/metadata"
 	"kaasd/internal/storage"
+	"kaasd/test/soak"
 )
 
 // An incremental response is the full response without the unchanged partitions, and arrives at
 // the same time.
 func TestSessionAgreesWithFullFetches(t *testing.T) {
-	seeds := uint64(16)
-	if soak {
-		seeds = 2000
-	}
-	for seed := range seeds {
+	for seed := range soak.Runs(16, 2000) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := newSessionHistory(t, seed)

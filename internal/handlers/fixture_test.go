@@ -2,7 +2,6 @@ package handlers
 
 import (
 	"context"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -326,6 +325,3 @@ func deref(s *string) string {
 	}
 	return *s
 }
-
-// soak selects the long variants of tests.
-var soak = os.Getenv("SOAK") == "1"

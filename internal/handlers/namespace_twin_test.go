@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"kaasd/internal/kafka"
+	"kaasd/test/soak"
 )
 
 // twinRun sends the same random requests to the member of a namespace on a shared broker, and to
@@ -26,11 +27,7 @@ type twinRun struct {
 // A member gets the responses that a private broker gives, although ACLs allow it everything and
 // others use the same names. It learns and changes nothing outside.
 func TestNamespaceIsLikeAPrivateBroker(t *testing.T) {
-	seeds := uint64(3)
-	if soak {
-		seeds = 200
-	}
-	for seed := range seeds {
+	for seed := range soak.Runs(3, 200) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				run := newTwinRun(t, seed)

@@ -9,6 +9,7 @@ import (
 	"kaasd/internal/codec/message"
 	"kaasd/internal/kafka"
 	"kaasd/internal/server"
+	"kaasd/test/soak"
 )
 
 // The quota entities of the fixture's default connections.
@@ -80,7 +81,7 @@ var liveKinds = map[string]struct {
 // another token bucket.
 func TestQuotaChangeWakesMutedConnections(t *testing.T) {
 	conns := 100
-	if soak {
+	if soak.On {
 		conns = 1000
 	}
 	for change, c := range liveChanges {

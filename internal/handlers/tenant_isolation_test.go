@@ -21,6 +21,7 @@ import (
 	"kaasd/internal/quota"
 	"kaasd/internal/storage/vfs"
 	"kaasd/internal/tenant/stored"
+	"kaasd/test/soak"
 )
 
 // hidden marks the names and data of others that no request of the test contains.
@@ -40,12 +41,8 @@ type isolationRun struct {
 // Random requests of every API by one tenant change nothing of another tenant or the operator,
 // and reveal none of their names.
 func TestTenantReachesOnlyWhatItOwns(t *testing.T) {
-	seeds := uint64(4)
-	if soak {
-		seeds = 200
-	}
 	changed := map[string]bool{}
-	for seed := range seeds {
+	for seed := range soak.Runs(4, 200) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				run := &isolationRun{rand: rand.New(rand.NewPCG(seed, 0)), fs: vfs.Memory(), changed: changed}

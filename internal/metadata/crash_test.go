@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +15,7 @@ import (
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/segment"
 	"kaasd/internal/storage/vfs"
+	"kaasd/test/soak"
 )
 
 // progress holds the images that are valid after a crash, formatted by dump.
@@ -138,9 +138,9 @@ func runWorkload(fs vfs.FS) progress {
 }
 
 // powerCuts returns how many power failures to simulate per crash point.
-func powerCuts(soak uint64) uint64 {
-	if os.Getenv("SOAK") == "1" {
-		return soak
+func powerCuts(inSoak uint64) uint64 {
+	if soak.On {
+		return inSoak
 	}
 	return 1
 }

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -23,6 +22,7 @@ import (
 	"kaasd/internal/storage/statelog"
 	"kaasd/internal/storage/vfs"
 	"kaasd/internal/tenant/stored"
+	"kaasd/test/soak"
 )
 
 // oddNames exercise the encoding of names.
@@ -213,7 +213,7 @@ func TestLogStaysSmall(t *testing.T) {
 	s := open(t, log)
 	commit(t, s, orders, NewACLCreated(readers))
 	alterations, largest, end := 12_000, int64(0), int64(0)
-	if os.Getenv("SOAK") == "1" {
+	if soak.On {
 		alterations = 100_000
 	}
 	for i := range alterations {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -25,6 +24,7 @@ import (
 	"kaasd/internal/storage"
 	"kaasd/internal/tenant"
 	"kaasd/internal/txn"
+	"kaasd/test/soak"
 )
 
 // firstTransactionalID is above the IDs of the idempotent producers.
@@ -55,11 +55,7 @@ type simTopic struct {
 // TestSimulatedHistories runs clients through failovers, handovers and bucket outages, and
 // loses etcd or restores a snapshot of it at random moments. A seed fixes the rolls of the dice, but not who gets them.
 func TestSimulatedHistories(t *testing.T) {
-	seeds := uint64(12)
-	if os.Getenv("SOAK") != "" {
-		seeds = 1000
-	}
-	for seed := range seeds {
+	for seed := range soak.Runs(12, 1000) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) { simulate(t, &dice{rng: rand.New(rand.NewPCG(seed, 0))}) })

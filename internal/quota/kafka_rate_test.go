@@ -14,6 +14,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/quota/bucket"
 	"kaasd/internal/quota/model"
+	"kaasd/test/soak"
 )
 
 // levelEntities has one entity per level that matches user u with client ID c.
@@ -126,7 +127,7 @@ func TestKafkaProduceRate(t *testing.T) {
 		for _, rate := range []float64{64 * kB, 10 * mB} {
 			for _, conns := range []int{1, 20, 100} {
 				for _, size := range []int{kB, 100 * kB, mB} {
-					if !soak && rate/float64(size) > 1000 && entity != "user=u" {
+					if !soak.On && rate/float64(size) > 1000 && entity != "user=u" {
 						continue // the slowest cases run at one level only
 					}
 					t.Run(fmt.Sprintf("%s/%g B-s/%d connections/%d bytes", entity, rate, conns, size), func(t *testing.T) {

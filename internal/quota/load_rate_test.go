@@ -3,11 +3,11 @@ package quota
 import (
 	"fmt"
 	"math"
-	"os"
 	"testing"
 	"time"
 
 	"kaasd/internal/quota/bucket"
+	"kaasd/test/soak"
 )
 
 const (
@@ -15,8 +15,6 @@ const (
 	mB = 1000 * kB
 	gB = 1000 * mB
 )
-
-var soak = os.Getenv("SOAK") == "1"
 
 // isSlowCase reports whether a simulation takes a very large number of events:
 // tiny requests at a high rate, or many consumers polling for distant slots.
@@ -31,7 +29,7 @@ func loadCases(t *testing.T, f func(t *testing.T, rate float64, conns, size int)
 	for _, rate := range []float64{kB, 64 * kB, mB, 10 * mB, 100 * mB, gB} {
 		for _, conns := range []int{1, 20, 100, 1000} {
 			for _, size := range []int{kB, 16 * kB, mB, 10 * mB} {
-				if float64(conns*size)/rate > math.MaxInt32/1000 || !soak && isSlowCase(rate, conns, size) {
+				if float64(conns*size)/rate > math.MaxInt32/1000 || !soak.On && isSlowCase(rate, conns, size) {
 					continue
 				}
 				t.Run(fmt.Sprintf("%g B-s/%d connections/%d bytes", rate, conns, size), func(t *testing.T) {

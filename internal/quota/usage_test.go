@@ -3,7 +3,6 @@ package quota
 import (
 	"fmt"
 	"math"
-	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -15,6 +14,7 @@ import (
 	"kaasd/internal/metric"
 	"kaasd/internal/quota/model"
 	"kaasd/internal/quota/report"
+	"kaasd/test/soak"
 )
 
 func newWithUsageMetrics(o Options) (*Enforcer, *prometheus.Registry) {
@@ -38,7 +38,7 @@ func clientBytesSeries(user, clientID string) string {
 func TestHeavyClientStaysVisibleAmongOneOffIDs(t *testing.T) {
 	const capacity = 100
 	ids := 20_000
-	if os.Getenv("SOAK") != "" {
+	if soak.On {
 		ids = 1_000_000
 	}
 	o := withMaxEntities(5)

@@ -2,7 +2,6 @@ package txn
 
 import (
 	"fmt"
-	"os"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit"
 	"kaasd/internal/tenant"
+	"kaasd/test/soak"
 )
 
 // flinkJob makes the requests of Flink's exactly-once sink (connector 5.0.0), which has one
@@ -28,7 +28,7 @@ type flinkJob struct {
 // checkpoint every 10 s and 512 MiB. Without SOAK, it is scaled down to 32 MiB.
 func runFlinkJob(t *testing.T, test func(j *flinkJob, subtasks int)) {
 	memory, subtasks, interval, maxRejected := int64(32<<20), 2, 33*time.Second, 8
-	if os.Getenv("SOAK") == "1" {
+	if soak.On {
 		memory, subtasks, interval, maxRejected = 512<<20, 8, 10*time.Second, 2
 	}
 	synctest.Test(t, func(t *testing.T) {

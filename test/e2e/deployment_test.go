@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 // password protects every user and key store in testdata/deployments.
@@ -37,7 +38,7 @@ func TestKafkaDeployment(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.file, func(t *testing.T) {
 			if tt.soakOnly {
-				harness.SoakOnly(t)
+				soak.Only(t)
 			}
 			dir := t.TempDir()
 			if tt.prepare != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 func (b *groupBroker) commitInput(group string, offset int64) {
@@ -59,7 +60,7 @@ exporter.main()`
 // The monitor asks for log end offsets with ListOffsets v0, which Kafka 4 and kaasd lack.
 // The test therefore checks the committed offsets that it exports, not the lag.
 func TestLagMonitorReadsOffsetsTopic(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	harness.SkipInNamespace(t, "members do not see __consumer_offsets")
 	for name, brokers := range map[string]string{"single node": "", "cluster": "3"} {
 		t.Run(name, func(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"kaasd/test/harness"
+	"kaasd/test/soak"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -14,7 +14,7 @@ import (
 // Every broker restarts in turn, so the members lose their coordinator and each of their
 // leaders while the other brokers keep serving them.
 func TestShareGroupThroughRollingRestart(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	t.Setenv("CLUSTER", "3")
 	b := runShareBroker(t)
 	b.startProcess(b.tool("consumer.ConsoleShareConsumer --topic input --group g"))

@@ -13,6 +13,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"kaasd/test/soak"
 )
 
 func TestMain(m *testing.M) {
@@ -34,10 +36,10 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// repetitions returns soak if SOAK=1 is set, and normal otherwise.
-func repetitions(normal, soak int) int {
-	if os.Getenv("SOAK") == "1" {
-		return soak
+// repetitions returns inSoak if SOAK is set, and normal otherwise.
+func repetitions(normal, inSoak int) int {
+	if soak.On {
+		return inSoak
 	}
 	return normal
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"iter"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +22,7 @@ import (
 	"kaasd/internal/kv/kvtest"
 	"kaasd/internal/object"
 	"kaasd/internal/object/objecttest"
+	"kaasd/test/soak"
 )
 
 const lease = 6 * time.Second
@@ -497,11 +497,7 @@ func TestIdleBrokersUploadOneObjectPerBeat(t *testing.T) {
 // In each history, brokers start, write, stop and crash while calls fail in every way. No
 // broker may find a mismatch, and a copy of either store must become outdated.
 func TestRandomHistories(t *testing.T) {
-	seeds := uint64(20)
-	if os.Getenv("SOAK") == "1" {
-		seeds = 1000
-	}
-	for seed := range seeds {
+	for seed := range soak.Runs(20, 1000) {
 		simulate(t, func(t *testing.T, s stores) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			var running []*broker

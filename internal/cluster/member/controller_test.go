@@ -3,7 +3,6 @@ package member
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"kaasd/internal/fault"
 	"kaasd/internal/kafka"
 	"kaasd/internal/kv/kvtest"
+	"kaasd/test/soak"
 )
 
 type pins = map[cluster.LogID]kafka.BrokerID
@@ -98,11 +98,7 @@ func TestDamagedLogAloneHasNoLeader(t *testing.T) {
 }
 
 func TestRandomFaults(t *testing.T) {
-	seeds := uint64(10)
-	if os.Getenv("SOAK") != "" {
-		seeds = 200
-	}
-	for seed := range seeds {
+	for seed := range soak.Runs(10, 200) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *testCluster) {
 				r := rand.New(rand.NewPCG(seed, 0))

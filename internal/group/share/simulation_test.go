@@ -3,18 +3,15 @@ package share
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"testing"
 	"time"
+
+	"kaasd/test/soak"
 )
 
 func forEachSeed(t *testing.T, test func(*fixture, *rand.Rand)) {
-	seeds := uint64(100)
-	if os.Getenv("SOAK") == "1" {
-		seeds = 10_000
-	}
-	for seed := range seeds {
+	for seed := range soak.Runs(100, 10_000) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { test(newFixture(t), rand.New(rand.NewPCG(seed, 0))) })
 	}
 }

@@ -1,7 +1,6 @@
 package remote
 
 import (
-	"os"
 	"path"
 	"runtime"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"kaasd/internal/limit"
 	"kaasd/internal/object/objecttest"
 	"kaasd/internal/storage"
+	"kaasd/test/soak"
 )
 
 // slowNode owns many logs on a bucket that takes 150 ms per call.
@@ -27,7 +27,7 @@ type slowNode struct {
 // tenth of the logs and of the interval.
 func startSlowNode(c *cluster) *slowNode {
 	count := int32(1000)
-	if os.Getenv("SOAK") == "1" {
+	if soak.On {
 		count = 10_000
 	}
 	interval := time.Minute * time.Duration(count) / 10_000

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,6 +16,7 @@ import (
 	"kaasd/internal/kv/kvtest"
 	"kaasd/internal/object/objecttest"
 	"kaasd/internal/storage"
+	"kaasd/test/soak"
 )
 
 // workload writes numbered rounds to one log and follows it from owner to owner. A round
@@ -200,11 +200,7 @@ func crashAt(t *testing.T, step int64, crash fault.Fault) bool {
 }
 
 func TestRandomFaults(t *testing.T) {
-	seeds := uint64(8)
-	if os.Getenv("SOAK") != "" {
-		seeds = 500
-	}
-	for seed := range seeds {
+	for seed := range soak.Runs(8, 500) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulate(t, func(c *cluster) {
 				c.options.CheckpointInterval, c.options.GCDelay = 200*time.Millisecond<<(seed%5), 0

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"kaasd/internal/storage"
 	"kaasd/internal/storage/compact"
 	"kaasd/internal/storage/vfs"
+	"kaasd/test/soak"
 )
 
 // event is a record or a marker. Its offset is its index in model.history.
@@ -260,11 +260,7 @@ func (m *model) step(rng *rand.Rand) {
 }
 
 func TestModelOfTransactionsCompactionAndRestarts(t *testing.T) {
-	seeds := uint64(30)
-	if os.Getenv("SOAK") != "" {
-		seeds = 3000
-	}
-	for seed := range seeds {
+	for seed := range soak.Runs(30, 3000) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m, rng := newModel(t), rand.New(rand.NewPCG(seed, 0))
 			m.config.Flush, m.codec, m.cleaner.KeyMapBytes = storage.Flush(seed%3), record.Codec(seed%5), 80<<rng.IntN(4)

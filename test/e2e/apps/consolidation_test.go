@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 // runConsolidationSteps runs the script in docs/migration.md, in the directory of the operator's
@@ -41,7 +42,7 @@ func runConsolidationSteps(operator *cluster, sources map[string]*cluster) strin
 // Two clusters with the same topic and group move into two namespaces at once. One is Apache
 // Kafka, and the other a kaasd, which saves a JVM.
 func TestMigrationIntoNamespaces(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	t.Parallel()
 	b, operator := runShared(t)
 	_, bank := runSingleNode(t, "--group-initial-rebalance-delay-ms=0")

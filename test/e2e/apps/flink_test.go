@@ -13,11 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 // The job uses more transactional IDs than the budget holds, and then recovers from a failure.
 func TestFlinkSinkOutlastsTheBudgetAndRecovers(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	const records, timeoutMs = 9000, "5000"
 	jars, classes := harness.Cache("flink"), t.TempDir()
 	harness.Run(t, harness.Command("mvn", "-q", "-B", "-f", filepath.Join(harness.Root(), "scripts/flink/pom.xml"),

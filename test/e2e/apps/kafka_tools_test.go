@@ -15,12 +15,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 // TestCommandsAgreeWithKafkasTools runs both on each broker, with deleted records, an open
 // transaction, an empty partition, compacted gaps, and overlapping quotas and ACLs.
 func TestCommandsAgreeWithKafkasTools(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	harness.SkipInNamespace(t, "it makes ANONYMOUS a super user")
 	b, _ := runKaasd(t, "--authorizer-class-name=acl", "--super-users=User:ANONYMOUS", "--quota-model=kafka")
 	kafka := harness.RunKafka(t, harness.QuickJVM, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -25,13 +26,10 @@ const (
 )
 
 // A throttled pipeline with aborts and zombies processes every record exactly once while
-// the broker is killed in each flush mode: 200 times with SOAK=1.
+// the broker is killed in each flush mode: 200 times with SOAK=long.
 func TestExactlyOnceThroughKills(t *testing.T) {
 	t.Parallel()
-	kills := 6
-	if harness.Soak {
-		kills = 200
-	}
+	kills := int(soak.Runs(6, 200))
 	b, c := runKaasd(t, "--quota-model=kafka", "--quota-window-num=1")
 	flags := slices.Clip(b.Flags)
 	p, stop := startPipeline(b, c)

@@ -8,6 +8,7 @@ import (
 
 	"kaasd/test/harness"
 	"kaasd/test/harness/sandbox"
+	"kaasd/test/soak"
 )
 
 var emulator = harness.Cache("qemu", "usr", "bin", "qemu-aarch64-static")
@@ -32,7 +33,7 @@ func buildForARM(t *testing.T) string {
 }
 
 func TestDemo(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	if !sandbox.Enter(t) {
 		return
 	}
@@ -43,10 +44,10 @@ func TestDemo(t *testing.T) {
 }
 
 func TestPackages(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	if !sandbox.Enter(t) {
 		return
 	}
-	t.Log(goForARM(t, "test", "-trimpath", "-count=1", "-timeout=10m", "-exec="+emulator,
+	t.Log(goForARM(t, "test", "-trimpath", "-count=1", "-timeout=1h", "-exec="+emulator,
 		"./internal/codec/...", "./internal/storage/...", "./internal/quota/..."))
 }

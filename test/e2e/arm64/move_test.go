@@ -15,6 +15,7 @@ import (
 
 	"kaasd/test/harness"
 	"kaasd/test/harness/sandbox"
+	"kaasd/test/soak"
 	"kaasd/test/stress/workload"
 )
 
@@ -41,7 +42,7 @@ type state struct {
 // Each process stores state of its own, and checks that of all earlier ones. The fault tests'
 // workload runs throughout.
 func TestDataDirectoryMovesBetweenArchitectures(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	if !sandbox.Enter(t) {
 		return
 	}

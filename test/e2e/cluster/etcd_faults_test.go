@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 func cutOffFromEtcd(s *scenario) {
@@ -126,7 +127,7 @@ func (s *scenario) setSpaceAlarm(action etcdserverpb.AlarmRequest_AlarmAction) {
 // With the default lease, a broker stops serving 5 s after its last renewal. Package etcd
 // checks the exact delay in virtual time.
 func TestForgottenEtcdConnectionsStopNoBroker(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	s := newScenario(t, 3, 6*time.Second)
 	s.wantSameLeaders(func(probes []probe) {
 		for _, n := range s.Nodes {

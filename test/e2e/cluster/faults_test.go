@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"kaasd/test/harness"
+	"kaasd/test/soak"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -73,7 +73,7 @@ var recoveryFaults = []fault{
 func (s *scenario) run(faults ...fault) {
 	parent := s.t
 	for _, f := range faults {
-		if f.soakOnly && !harness.Soak {
+		if f.soakOnly && !soak.On {
 			continue
 		}
 		passed := parent.Run(f.name, func(t *testing.T) {
@@ -87,20 +87,18 @@ func (s *scenario) run(faults ...fault) {
 	}
 }
 
-// With SOAK=1, 100 random faults follow on the same cluster. The test runs alone because of
+// In a soak, random faults follow on the same cluster. The test runs alone because of
 // its short lease.
 func TestFailover(t *testing.T) {
 	s := newScenario(t, 3, shortLease)
 	s.run(failoverFaults...)
-	if harness.Soak {
-		all := slices.Concat(failoverFaults, handoverFaults, maskedFaults, recoveryFaults, serviceFaults, coldReadFaults)
-		for i := range 100 {
-			f := all[s.rand.IntN(len(all))]
-			s.run(fault{name: fmt.Sprintf("random %d: %s", i+1, f.name), inject: func(s *scenario) {
-				s.sleepUpTo(time.Second)
-				f.inject(s)
-			}})
-		}
+	all := slices.Concat(failoverFaults, handoverFaults, maskedFaults, recoveryFaults, serviceFaults, coldReadFaults)
+	for i := range soak.Runs(0, 100) {
+		f := all[s.rand.IntN(len(all))]
+		s.run(fault{name: fmt.Sprintf("random %d: %s", i+1, f.name), inject: func(s *scenario) {
+			s.sleepUpTo(time.Second)
+			f.inject(s)
+		}})
 	}
 	s.awaitMetric("kaasd_log_cleaner_passes_total")
 	s.verify()
@@ -121,7 +119,7 @@ func TestHandoverFencesNoBroker(t *testing.T) {
 }
 
 func TestLosingOneEtcdMemberMovesNoLeader(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	t.Parallel()
 	s := newScenario(t, 3, longLease)
 	before := s.awaitLeaders(s.Nodes)

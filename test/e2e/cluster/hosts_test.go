@@ -11,6 +11,7 @@ import (
 
 	"kaasd/test/harness"
 	"kaasd/test/harness/sandbox"
+	"kaasd/test/soak"
 )
 
 const defaultLease = 6 * time.Second
@@ -28,7 +29,7 @@ var networkFaults = []fault{
 }
 
 func TestSeparateHosts(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	if !sandbox.Enter(t) {
 		return
 	}

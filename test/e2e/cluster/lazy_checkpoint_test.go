@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 // Other tests end or move their logs before a tail is a minute old.
 func TestRecordsThatWaitForACheckpointSurvive(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	t.Parallel()
 	for name, restart := range map[string]func(*scenario){
 		"recovery": func(s *scenario) {

@@ -21,6 +21,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 // outage stops all commits until the producers have given up on some records.
@@ -34,7 +35,7 @@ type outage struct {
 }
 
 func TestOutageMultipliesNoRecords(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	t.Parallel()
 	bucket := outage{
 		name:           "bucket",
@@ -42,14 +43,14 @@ func TestOutageMultipliesNoRecords(t *testing.T) {
 		end:            func(s *scenario) { s.must(s.MinIO.Start()) },
 		requestTimeout: 7 * time.Second, deliveryTimeout: 8 * time.Second, rate: 5,
 	}
-	outages := []outage{bucket}
-	if harness.Soak {
-		etcd := bucket
-		etcd.name = "etcd full"
-		etcd.begin = func(s *scenario) { s.setSpaceAlarm(etcdserverpb.AlarmRequest_ACTIVATE) }
-		etcd.end = func(s *scenario) { s.setSpaceAlarm(etcdserverpb.AlarmRequest_DEACTIVATE) }
+	etcd := bucket
+	etcd.name = "etcd full"
+	etcd.begin = func(s *scenario) { s.setSpaceAlarm(etcdserverpb.AlarmRequest_ACTIVATE) }
+	etcd.end = func(s *scenario) { s.setSpaceAlarm(etcdserverpb.AlarmRequest_DEACTIVATE) }
+	outages := []outage{bucket, etcd}
+	if soak.Long {
 		long := outage{name: "bucket with default timeouts", begin: bucket.begin, end: bucket.end, rate: 1, atLeast: 6 * time.Minute}
-		outages = append(outages, etcd, long)
+		outages = append(outages, long)
 	}
 	for _, o := range outages {
 		t.Run(o.name, func(t *testing.T) {

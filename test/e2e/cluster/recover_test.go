@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 func TestRecoverAfterEtcdLosesItsData(t *testing.T) {
@@ -92,7 +93,7 @@ func TestRecoverBucketOfEarlierRelease(t *testing.T) {
 }
 
 func TestRecoverRejectsIdleCluster(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	t.Parallel()
 	s := &scenario{t: t, Cluster: harness.RunCluster(t, 1, "--cluster-lease=5m")}
 	s.awaitObject("beat", "1 ")

@@ -21,6 +21,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 // serviceFaults make etcd or the object store slow or inexact, but leave them available.
@@ -38,7 +39,7 @@ var coldReadFaults = []fault{
 }
 
 func TestSlowServicesOnlySlowTheCluster(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	t.Parallel()
 	s := newScenario(t, 3, 30*time.Second)
 	before := s.awaitLeaders(s.Nodes)
@@ -187,7 +188,7 @@ func slowEtcd(s *scenario) {
 	for range 3 {
 		s.eventually(func() error { return s.probeOn(observer).produce("while etcd is slow", harness.Timeout) })
 	}
-	if harness.Soak {
+	if soak.On {
 		s.commitOnEveryBroker()
 	}
 }

@@ -14,12 +14,12 @@ import (
 	"time"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 const (
 	fixedHistories = 12 // seeds 1 to 12
 	soakHistories  = 48 // per round
-	soakRounds     = 8
 	shorteningTime = 3 * time.Minute
 
 	// minCompared is the percentage of the fixed seeds' responses that must be compared. Without
@@ -27,11 +27,11 @@ const (
 	minCompared = 90
 )
 
-// TestSameResponsesAsKafka runs fixed seeds, or with SEED=N only that one. With SOAK=1 it
-// runs several rounds of new seeds, which end with the expiry of offsets.
+// TestSameResponsesAsKafka runs fixed seeds, or with SEED=N only that one. A soak
+// runs rounds of new seeds, which end with the expiry of offsets.
 func TestSameResponsesAsKafka(t *testing.T) {
 	interruptions := []*action{restart, kill}
-	if harness.Soak {
+	if soak.On {
 		interruptions = append(interruptions, restartToExpire)
 	}
 	switch text := os.Getenv("SEED"); {
@@ -39,9 +39,9 @@ func TestSameResponsesAsKafka(t *testing.T) {
 		seed, err := strconv.ParseUint(text, 10, 64)
 		harness.Must(t, err)
 		check(t, generateAll(seed, 1, interruptions), 0)
-	case harness.Soak:
+	case soak.On:
 		total := 0
-		for range soakRounds {
+		for range soak.Runs(1, 8) {
 			first := rand.Uint64N(1e9)
 			t.Run(fmt.Sprint("seeds_from_", first), func(t *testing.T) {
 				total += check(t, generateAll(first, soakHistories, interruptions), 0)
@@ -56,7 +56,7 @@ func TestSameResponsesAsKafka(t *testing.T) {
 // Release 0.2.0 did not know where an epoch ended once its records were deleted, so Java
 // consumers skipped records. The random histories must find that.
 func TestFindsSkippedRecordsInRelease(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	t.Setenv("KAASD_BINARY", harness.Release(t, "9f6ab4d"))
 	kafka, release := runKafka(t), runSingleNode(t)
 	histories := generateAll(1, fixedHistories, []*action{restart, kill})
@@ -82,7 +82,7 @@ func generateAll(first uint64, n int, interruptions []*action) (histories []hist
 func check(t *testing.T, histories []history, minPercent float64) (compared int) {
 	kafka := runKafka(t)
 	subjects := []*system{runSingleNode(t), runCluster(t), runNamespace(t, 0)}
-	if harness.Soak {
+	if soak.On {
 		subjects = append(subjects, runNamespace(t, clusterSize))
 	}
 	for i, r := range runAndCompare(t, kafka, subjects, histories) {

@@ -10,12 +10,13 @@ import (
 
 	"kaasd/test/harness"
 	"kaasd/test/harness/sandbox"
+	"kaasd/test/soak"
 )
 
 const localBroker = "localhost:9092"
 
 func TestDocker(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	if !sandbox.Inside() {
 		run(t, "go", "mod", "download")
 	}

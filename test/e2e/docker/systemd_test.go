@@ -11,6 +11,7 @@ import (
 
 	"kaasd/test/harness"
 	"kaasd/test/harness/sandbox"
+	"kaasd/test/soak"
 )
 
 const (
@@ -29,7 +30,7 @@ var maskedUnits = []string{
 }
 
 func TestSystemd(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	if !sandbox.Inside() {
 		// The packaging tool needs the module proxy.
 		debs := t.TempDir()

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 func TestCompat(t *testing.T) {
@@ -161,7 +162,7 @@ public class Modules {
 }`
 
 func testTestcontainers(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	t.Setenv("TESTCONTAINERS_RYUK_DISABLED", "true")
 	t.Setenv("TESTCONTAINERS_CHECKS_DISABLE", "true")
 	t.Setenv("TESTCONTAINERS_HOST_OVERRIDE", "127.0.0.1")

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 const compat = "localhost/kaasd-compat:e2e"
@@ -44,7 +45,7 @@ func startPodman(t *testing.T) {
 		"--layers=false", "--target=compat", "-t", compat, "-v", harness.Cache("kafka-"+harness.KafkaVersion) + ":/jars:ro"}
 	// The stand-ins lack this machine's certificates and mirrors, so the build gets full caches.
 	prepare(t, "go", "-C", harness.Root(), "mod", "download")
-	if harness.Soak {
+	if soak.On {
 		prepare(t, "mvn", "-q", "-B", "-f", harness.Root()+"/deploy/image/compat/pom.xml", "dependency:copy-dependencies",
 			"-Dmdep.copyPom", "-DoutputDirectory="+dir+"/jars")
 		build = append(build, "-v", os.Getenv("HOME")+"/.m2:/root/.m2")

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 const cutsPerNode = 4
@@ -35,7 +36,7 @@ type node struct {
 }
 
 func TestPowerCuts(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	binary := harness.Binary(t)
 	for _, kind := range []string{"ext4", "xfs"} {
 		for _, flush := range []string{"always", "interval", "os"} {

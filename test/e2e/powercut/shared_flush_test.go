@@ -17,6 +17,7 @@ import (
 
 	"kaasd/internal/codec/record"
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 const (
@@ -37,7 +38,7 @@ type wideNode struct {
 
 // Many partitions share each flush. After the cuts, this version and 0.3.0 take turns.
 func TestPowerCutsWithSharedFlushes(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	current, released := harness.Binary(t), harness.Release(t, harness.Releases["0.3.0"])
 	for _, kind := range []string{"ext4", "xfs"} {
 		for _, flush := range []string{"always", "interval"} {
@@ -61,7 +62,7 @@ func TestPowerCutsWithSharedFlushes(t *testing.T) {
 
 // Options change what an fsync commits. With some, each partition needs its own.
 func TestPowerCutsWithFileSystemOptions(t *testing.T) {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	binary := harness.Binary(t)
 	for format, shared := range map[harness.Format]bool{
 		{Kind: "ext4", Mkfs: "-O fast_commit"}:                       false,

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 // The ioctl that "xfs_io -x -c shutdown" calls. ext4 has the same one.
@@ -25,7 +26,7 @@ type volume struct{ *harness.Volume }
 
 // mountVolume mounts a new file system until the test ends, or skips the test.
 func mountVolume(t *testing.T, kind string) *volume {
-	harness.SoakOnly(t)
+	soak.Only(t)
 	return &volume{harness.MountVolume(t, kind)}
 }
 

@@ -3,7 +3,6 @@ package archive
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"kaasd/internal/fault"
 	"kaasd/internal/object/objecttest"
 	"kaasd/internal/storage"
+	"kaasd/test/soak"
 )
 
 // keyed starts a batch with one record. An empty value is a tombstone.
@@ -157,11 +157,7 @@ func TestFailureAtEachStepLosesNothing(t *testing.T) {
 }
 
 func TestRandomFaultsKeepCommittedRecords(t *testing.T) {
-	seeds := uint64(8)
-	if os.Getenv("SOAK") == "1" {
-		seeds = 300
-	}
-	for seed := range seeds {
+	for seed := range soak.Runs(8, 300) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			withFixture(t, func(_ *testing.T, f *fixture) { f.simulate(seed) })
 		})

@@ -14,6 +14,7 @@ import (
 	"kaasd/internal/kv/etcd"
 	"kaasd/internal/kv/kvtest"
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 // noSync keeps a busy disk from causing timeouts.
@@ -63,7 +64,7 @@ func onEach(t *testing.T, names []string, test func(*testing.T, string)) {
 	for _, name := range names {
 		t.Run(name, func(t *testing.T) {
 			if name == "3.6" {
-				harness.SoakOnly(t) // this etcd takes long to build
+				soak.Only(t) // this etcd takes long to build
 			}
 			t.Parallel()
 			test(t, name)

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 const (
@@ -180,7 +181,7 @@ func (c *zonedCluster) consume(group string, options ...kgo.Opt) {
 
 // Two brokers swap their zones, so members lose the leaders that they had nearby.
 func TestGroupsFollowLeadersToOtherZones(t *testing.T) {
-	harness.SoakOnly(t) // waits for the leaders to settle
+	soak.Only(t) // waits for the leaders to settle
 	c := runCluster(t)
 	c.consume("uniform", kgo.ServerSideBalancer(), kgo.Balancers(kgo.StickyBalancer()))
 	c.consume("range", kgo.ServerSideBalancer(), kgo.Balancers(kgo.RangeBalancer()))
