@@ -309,27 +309,48 @@ func TestTenantDeleteKeepsDataByDefault(t *testing.T) {
 	b.want("tenant list", "no tenants")
 }
 
-func TestTenantDeleteLeavesWhatIsTheOperators(t *testing.T) {
-	t.Parallel()
+// startWithFileUsers is startShared with a credentials file that has admin and shop.file. flags
+// are those of "user add".
+func startWithFileUsers(t *testing.T, option func(*broker.Config), flags ...string) sharedBroker {
 	credentials := writeFile(t, `{"users":[]}`)
 	for _, user := range []string{"admin", "shop.file"} {
-		code, _, stderr := runWithInput("secret", nil, "user", "add", user, "--password-stdin", "--file", credentials)
+		args := append([]string{"user", "add", user, "--password-stdin", "--file", credentials}, flags...)
+		code, _, stderr := runWithInput("secret", nil, args...)
 		if code != exit.OK {
 			t.Fatal(stderr)
 		}
 	}
-	b := startShared(t, func(c *broker.Config) {
-		c.CredentialsFile = credentials
-		c.Access.SuperUsers = append(c.Access.SuperUsers, "User:shop.root")
-	})
+	b := startShared(t, option, func(c *broker.Config) { c.CredentialsFile = credentials })
 	login := client.LoginFile{Bootstrap: b.address, Mechanism: kafka.ScramSHA512, User: "admin", Password: "secret"}
 	b.check(os.WriteFile(b.login, []byte(login.Text()), 0o600))
+	return b
+}
+
+func TestTenantDeleteLeavesWhatIsTheOperators(t *testing.T) {
+	t.Parallel()
+	b := startWithFileUsers(t, func(c *broker.Config) { c.Access.SuperUsers = append(c.Access.SuperUsers, "User:shop.root") })
 	root := b.addUser("shop.root")
 	b.createTenant("shop", "--adopt")
 	b.must("acl add --user shop.blocked --deny --operation all --topic *")
 
 	b.wantError("tenant delete shop --yes", exit.Failed, "deleted tenant shop", `credential shop\.file remains .*credentials file`)
 	root.want("acl list", `User:shop\.blocked .*deny`)
+}
+
+func TestTenantDeleteLeavesBaseQuotas(t *testing.T) {
+	t.Parallel()
+	for _, model := range []string{"kafka", "user"} {
+		t.Run(model, func(t *testing.T) {
+			t.Parallel()
+			b := startWithFileUsers(t, func(c *broker.Config) { c.Quota.Model = model }, "--produce", "1MiB")
+			b.createTenant("shop", "--adopt")
+			b.must("quota set --user shop.file fetch=7MiB")
+
+			b.wantError("tenant delete shop --yes", exit.Failed, "deleted tenant shop", `quota user shop\.file remains .*credentials file`)
+			b.want("quota describe --user shop.file", "1 MiB/s")
+			b.wantWithout("quota describe --user shop.file", "7 MiB/s")
+		})
+	}
 }
 
 func TestMemberDoesNotDeleteItsOwnTenant(t *testing.T) {

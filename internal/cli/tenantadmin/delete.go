@@ -160,7 +160,7 @@ func (d deletion) removeGroupConfigs(ctx context.Context, inv Inventory) (bool, 
 	return each(inv.groupConfigs, kerr.GroupIDNotFound, func(group string) error { return d.c.DeleteGroupConfigs(ctx, group) })
 }
 
-// removeQuotas asks every broker, because each has its own overrides in the user model. A
+// removeQuotas asks every broker, because each has its own overrides in the user model. There, a
 // removal succeeds for a base quota too, so only a comparison tells whether it had an effect.
 func (d deletion) removeQuotas(ctx context.Context, inv Inventory) (removed bool, err error) {
 	brokers, err := d.c.BrokerIDs(ctx)
@@ -186,13 +186,14 @@ func (d deletion) removeQuotasOf(ctx context.Context, broker *client.Cluster, in
 	if err != nil || len(before) == 0 {
 		return false, err
 	}
-	_, err = each(before, nil, func(q clientquota.Quota) error {
-		removal := clientquota.Alteration{Entity: q.Entity}
+	// The kafka model rejects a whole alteration with INVALID_REQUEST if one key is a base quota.
+	var removals []clientquota.Alteration
+	for _, q := range before {
 		for key := range q.Values {
-			removal.Changes = append(removal.Changes, clientquota.Change{Key: key})
+			removals = append(removals, clientquota.Alteration{Entity: q.Entity, Changes: []clientquota.Change{{Key: key}}})
 		}
-		return broker.AlterQuota(ctx, removal, false)
-	})
+	}
+	_, err = each(removals, kerr.InvalidRequest, func(a clientquota.Alteration) error { return broker.AlterQuota(ctx, a, false) })
 	if err != nil {
 		return false, err
 	}
