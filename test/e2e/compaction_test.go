@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -77,15 +76,10 @@ func TestDowngrade(t *testing.T) {
 	current.KillAndRestart(t)
 	createConfiguredTopic(t, current, "table", "cleanup.policy=compact")
 	current.Kill()
-	before := filepath.Join(t.TempDir(), "data")
-	harness.Run(t, exec.Command("cp", "-R", current.DataDir, before))
-	err := old.Start()
-	old.Kill()
-	if err == nil || !strings.Contains(err.Error(), "meta.properties") {
-		t.Errorf("open format 2: got %v, want an error about meta.properties", err)
-	}
-	// LOCK holds a process ID, and diff cannot compare sockets.
-	harness.Run(t, exec.Command("diff", "-r", "-x", "LOCK", "-x", "socket", before, current.DataDir))
+	expectRefusal(t, current.DataDir, "meta.properties", func() error {
+		defer old.Kill()
+		return old.Start()
+	})
 }
 
 func createConfiguredTopic(t *testing.T, broker *harness.Broker, topic string, settings ...string) {

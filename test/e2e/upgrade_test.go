@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/test/harness"
+	"kaasd/test/soak"
 )
 
 // imageConfig is the image's configuration file, on free ports. Every deployment has it
@@ -40,7 +41,10 @@ type deployment struct {
 	// stoppedBy is a variable that 0.1.0 ignored, and that later releases cannot honor
 	// without abandoning its data.
 	stoppedBy string
-	kill      bool // the old broker crashes
+	kill      bool // each broker that is replaced crashes
+	rollBack  bool // the upgrade from 0.3.0 is undone and repeated
+	// joinsCluster is set if 0.3.0 and later start only on a directory that already has data.
+	joinsCluster bool
 }
 
 var deployments = []deployment{
@@ -52,27 +56,29 @@ var deployments = []deployment{
 	{name: "Confluent on ZooKeeper", env: inImage + `KAFKA_BROKER_ID=1 KAFKA_ZOOKEEPER_CONNECT=$OTHER KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://$KAFKA
 		KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=PLAINTEXT:PLAINTEXT KAFKA_INTER_BROKER_LISTENER_NAME=PLAINTEXT
 		KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=1 KAFKA_JMX_PORT=9101 KAFKA_HEAP_OPTS=-Xmx1G KAFKA_CONFLUENT_SUPPORT_METRICS_ENABLE=false`},
-	{name: "one of three on ZooKeeper", env: inImage + "KAFKA_ZOOKEEPER_CONNECT=$OTHER KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=3"},
+	{name: "one of three on ZooKeeper", env: inImage + "KAFKA_ZOOKEEPER_CONNECT=$OTHER KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=3", joinsCluster: true},
 	{name: "Bitnami", env: inImage + `KAFKA_CFG_NODE_ID=1 KAFKA_CFG_PROCESS_ROLES=controller,broker KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=1@$OTHER
 		KAFKA_CFG_LISTENERS=PLAINTEXT://$KAFKA,CONTROLLER://$OTHER KAFKA_CFG_ADVERTISED_LISTENERS=PLAINTEXT://$KAFKA
 		KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT KAFKA_CFG_CONTROLLER_LISTENER_NAMES=CONTROLLER
 		KAFKA_CFG_AUTO_CREATE_TOPICS_ENABLE=true KAFKA_ENABLE_KRAFT=yes ALLOW_PLAINTEXT_LISTENER=yes`},
 	{name: "Bitnami node ID", env: inImage + "KAFKA_CFG_NODE_ID=0", stoppedBy: "KAFKA_CFG_NODE_ID"},
 	{name: "Bitnami directory", env: inImage + "KAFKA_CFG_LOG_DIRS=other", stoppedBy: "KAFKA_CFG_LOG_DIRS"},
-	{name: "file", flags: "--config kaasd.yaml --quota-model kafka --group-initial-rebalance-delay-ms 0", kill: true},
+	{name: "file", flags: "--config kaasd.yaml --quota-model kafka --group-initial-rebalance-delay-ms 0", kill: true, rollBack: true},
 	{name: "flags", flags: `--listeners PLAINTEXT://$KAFKA --http-listen $HTTP --log-disk-reserve 0 --node-id 7 --quota-model kafka
-		--memory-limit 512MiB --log-flush always --group-initial-rebalance-delay-ms 0`},
+		--data-dir vol --memory-limit 512MiB --log-flush always --group-initial-rebalance-delay-ms 0`, rollBack: true},
 }
 
 // TestUpgradeFromRelease replaces a release with the current binary, in the same
 // environment and directory and under running clients.
 func TestUpgradeFromRelease(t *testing.T) {
 	current := harness.Binary(t)
-	for _, version := range []string{"0.1.0", "0.2.0"} {
-		release := harness.Releases[version]
-		old := harness.Release(t, release)
+	for _, version := range []string{"0.1.0", "0.2.0", "0.3.0"} {
+		old := harness.Release(t, harness.Releases[version])
 		for _, d := range deployments {
-			t.Run(release+"/"+d.name, func(t *testing.T) {
+			if d.joinsCluster && version == "0.3.0" {
+				continue
+			}
+			t.Run(version+"/"+d.name, func(t *testing.T) {
 				t.Parallel()
 				s := newSite(t, d)
 				s.start(old)
@@ -81,7 +87,7 @@ func TestUpgradeFromRelease(t *testing.T) {
 				traffic := s.startTraffic()
 				traffic.awaitProgress()
 
-				if d.stoppedBy != "" && release == "1160b06" {
+				if d.stoppedBy != "" && version == "0.1.0" {
 					s.expectStop(current, "config", "validate")
 					s.stop()
 					s.expectStop(current, "start")
@@ -90,22 +96,72 @@ func TestUpgradeFromRelease(t *testing.T) {
 				harness.Run(t, s.command(current, "config", "validate"))
 				s.stop()
 				s.start(current)
-				if d.kill && release == "1160b06" {
+				if d.kill && version == "0.1.0" {
 					// It stores no boot ID, so its crash counts as a power failure, which ends memberships.
 					traffic.consumer.Close()
 					traffic.consumer = s.joinGroup()
 				}
 
 				traffic.awaitProgress()
+				if d.rollBack && version == "0.3.0" {
+					s.rollBackUntilFirstTenant(traffic, old, current)
+				}
 				traffic.stopAndCheck()
 				s.checkState(admin, clusterID)
-				if d.name == "Apache" {
+				if d.name == "Apache" && (version == "0.1.0" || soak.On) { // starts two JVMs
 					s.throttleProducerWithoutAcks(admin)
 				}
 				harness.Must(t, s.broker.Stop())
 			})
 		}
 	}
+}
+
+// rollBackUntilFirstTenant replaces the current broker with 0.3.0 and upgrades again. It then
+// stores a tenant, after which 0.3.0 must refuse the directory and leave it as it is.
+func (s *site) rollBackUntilFirstTenant(tr *traffic, old, current string) {
+	t := s.t
+	resumeWith := func(binary string) {
+		s.start(binary)
+		s.checkStored(tr)
+		tr.awaitProgress()
+	}
+	for _, binary := range []string{old, current} {
+		s.stop()
+		resumeWith(binary)
+	}
+
+	tenant := func(args ...string) string {
+		return harness.Run(t, harness.Command(current, append([]string{"tenant", "--bootstrap-server", s.address}, args...)...))
+	}
+	tenant("create", "shop", "--admins=", "--produce=1MiB")
+	tenants := tenant("export")
+	s.stop()
+	expectRefusal(t, filepath.Join(s.dir, "vol"), `meta.properties: unsupported version "3" (expected 1 or 2)`, func() error {
+		p, err := harness.StartBroker(s.command(old, "start"))
+		if err == nil {
+			p.Kill()
+		}
+		return err
+	})
+	resumeWith(current)
+	if got := tenant("export"); got != tenants || !strings.Contains(got, "name: shop") {
+		t.Errorf("got the tenants\n%swant shop, as in\n%s", got, tenants)
+	}
+}
+
+// expectRefusal checks that start fails with exit code 1 and a cause, and changes nothing in a
+// data directory.
+func expectRefusal(t *testing.T, dataDir, cause string, start func() error) {
+	t.Helper()
+	before := filepath.Join(t.TempDir(), "data")
+	harness.Run(t, exec.Command("cp", "-R", dataDir, before))
+	err := start()
+	if err == nil || !strings.Contains(err.Error(), "exit status 1\n") || !strings.Contains(err.Error(), cause) {
+		t.Errorf("got %v, want exit code 1 and %s", err, cause)
+	}
+	// LOCK holds a process ID, and diff cannot compare sockets.
+	harness.Run(t, exec.Command("diff", "-r", "-x", "LOCK", "-x", "socket", before, dataDir))
 }
 
 // site is a deployment with its working directory and addresses.
@@ -189,6 +245,20 @@ func (s *site) checkState(admin *kadm.Client, clusterID string) {
 	}
 }
 
+// checkStored reads again what the group has consumed, and its offset. The running clients
+// would notice the loss of neither.
+func (s *site) checkStored(tr *traffic) {
+	client := s.connect(kgo.ConsumeTopics("orders"))
+	defer client.Close()
+	reader := &traffic{t: s.t, consumer: client}
+	reader.readTo(tr.consumed)
+	offsets, err := kadm.NewClient(client).FetchOffsets(s.t.Context(), "billing")
+	harness.Must(s.t, err)
+	if got, _ := offsets.Lookup("orders", 0); got.At != tr.consumed {
+		s.t.Fatalf("got the committed offset %d, want %d", got.At, tr.consumed)
+	}
+}
+
 // traffic is an idempotent producer of consecutive numbers and a group that reads them.
 type traffic struct {
 	t            *testing.T
@@ -229,8 +299,16 @@ func (tr *traffic) stopAndCheck() {
 	tr.consumeTo(tr.produced.Load())
 }
 
-// consumeTo checks that each number arrives once, in order and at its own offset.
+// consumeTo reads and commits.
 func (tr *traffic) consumeTo(end int64) {
+	tr.readTo(end)
+	ctx, cancel := context.WithTimeout(tr.t.Context(), harness.Timeout)
+	defer cancel()
+	harness.Must(tr.t, tr.consumer.CommitUncommittedOffsets(ctx))
+}
+
+// readTo checks that each number arrives once, in order and at its own offset.
+func (tr *traffic) readTo(end int64) {
 	ctx, cancel := context.WithTimeout(tr.t.Context(), harness.Timeout)
 	defer cancel()
 	for tr.consumed < end {
@@ -243,7 +321,6 @@ func (tr *traffic) consumeTo(end int64) {
 			tr.consumed++
 		}
 	}
-	harness.Must(tr.t, tr.consumer.CommitUncommittedOffsets(ctx))
 }
 
 // throttleProducerWithoutAcks limits librdkafka with kafka-configs.sh. The producer
