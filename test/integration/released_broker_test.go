@@ -99,7 +99,7 @@ const busyPartitions = 4
 
 func (b *brokerProbe) runAll(lines string) {
 	n := b.nodes[0]
-	b.commandProbe.runAll(lines, b.target, map[string]string{"DIR": b.dir, "BROKER": n.plain, "HTTP": n.http, "DATA": n.dataDir})
+	b.commandProbe.runAll(lines, b.target, map[string]string{"DIR": b.dir, "BROKER": n.plain, "SASL": n.sasl, "HTTP": n.http, "DATA": n.dataDir})
 }
 
 // prepare creates the topic and the groups, and causes the errors that have metrics.
@@ -170,7 +170,7 @@ func (b *brokerProbe) sendTraffic(n *node) {
 
 var probeParameters = map[string]string{
 	"user": "alice", "client_id": "pooled", "ip": "192.0.2.1", "application": "pooled", "pool": "tiny",
-	"throttled": "true", "limit": "1", "sort": "use", "search": "b", "group": "application",
+	"throttled": "true", "rejected": "true", "limit": "1", "sort": "use", "search": "b", "group": "application",
 }
 
 // readRoutes requests each route on the index page, alone and with each of its parameters.

@@ -52,6 +52,16 @@ quota top --http http://$CLOSED
 health --http http://$CLOSED
 reload --http http://$CLOSED
 storage verify $DIR/missing
+storage mark-restored $DIR/missing
+init $DIR/shared
+init $DIR/shared --super-user root
+init $DIR/other --listen nowhere
+profile list
+profile describe missing
+profile save closed
+tenant list
+tenant apply $DIR/invalid
+group reset idle --from-file $DIR/invalid --yes
 wire Metadata
 wire Metadata --schema
 wire Unknown
@@ -87,11 +97,20 @@ topic produce extra --key k --header h=v
 topic consume extra
 perf produce --topic extra --bytes 10KiB
 perf consume --topic extra
+topic trim extra --to latest --dry-run
+topic trim extra --to latest
+topic trim extra --to latest --yes
+topic trim missing --to latest --yes
 topic delete extra
 topic delete extra --yes
 group list
 group describe
+group export idle
+group export
+group export missing
 group reset idle --to earliest --yes
+group reset idle --from-file $DIR/offsets.csv --yes
+group reset --from-file $DIR/groups.csv --yes
 group delete idle --yes
 acl add --user shop --producer --topic shop
 acl list
@@ -99,7 +118,12 @@ acl remove --user shop --yes
 cluster status
 cluster compare --from-bootstrap $BROKER --skip groups --exclude payments|t|busy|__.*
 debug bundle $DIR/bundle.tar.gz --cpu-profile 0s --data-dir $DATA
-storage backup $DIR/backup --data-dir $DATA`
+storage backup $DIR/backup --data-dir $DATA
+storage backup $DIR/linked --link --data-dir $DATA
+storage mark-uploaded $DIR/linked --data-dir $DATA
+storage mark-uploaded $DATA --data-dir $DATA
+storage mark-restored $DIR/backup
+storage mark-restored $DATA`
 
 	// usageCommands print more while clients are busy.
 	usageCommands = `
@@ -117,16 +141,19 @@ const probeCredentials = `{"version": 1, "users": [
 
 // policyOf returns a policy with all keys that a release knows.
 func policyOf(r released.Release) string {
-	var broker, pool, burst string
+	var broker, pool, burst, quota string
 	if r.Since("0.3.0") {
 		broker, burst = ", fair_budgets: false", ", burst: 2s"
 		pool = `, burst: 2s, request: 90, topics: ["t*"], max_storage: 1GiB, max_partitions: 100, max_groups: 50, max_transactional_ids: 20`
+	}
+	if r.Since("0.4.0") {
+		quota = "  - {user: dave, client_id_prefix: checkout-, produce: 2MiB}\n"
 	}
 	return `version: 1
 quotas:
   - {user: alice, fetch: 5MiB}
   - {user_default: true, fetch: 20MiB}
-broker: {produce: 100MiB, fetch: 200MiB, mode: enforce` + broker + `}
+` + quota + `broker: {produce: 100MiB, fetch: 200MiB, mode: enforce` + broker + `}
 pools:
   - {name: small, users: [alice, "etl-*"], produce: 64KiB, fetch: 1MiB, weight: 3, max_connections: 500` + pool + `}
   - {name: tiny, client_ids: [pooled], produce: 1KiB, fetch: 1KiB` + burst + `}
@@ -145,6 +172,9 @@ func probeFiles(t *testing.T, r released.Release) string {
 		"warnings.json":    `{"users": [{"username": "a", "authType": "plain", "plainPassword": "p", "unknown": 1}]}`,
 		"policy.yaml":      policyOf(r),
 		"quotas.txt":       "Quota configs for user-principal 'frank' are producer_byte_rate=4096.0\n",
+		"offsets.csv":      "busy,0,1\n",
+		"groups.csv":       "idle,busy,0,2\n",
+		"tenants.yaml":     "version: 1\ntenants: [{name: bank, users: [bank], fetch: 1MiB}]\n",
 		"invalid":          "{[",
 	} {
 		replaceFile(t, filepath.Join(dir, name), text)
@@ -198,7 +228,10 @@ func (c *commandProbe) runAll(lines, target string, variables map[string]string)
 		for i, arg := range args {
 			args[i] = os.Expand(arg, func(name string) string { return variables[name] })
 		}
-		stdout, code := c.run("a line of input\n", append(args, "-o", "json")...)
+		if name != "group export" { // prints only CSV
+			args = append(args, "-o", "json")
+		}
+		stdout, code := c.run("a line of input\n", args...)
 		c.in.Add("exit %s%s: %d", line, target, code)
 		if name == "version" { // a test binary lists no modules
 			stdout = regexp.MustCompile(`,\s*"modules":\s*\[[^\]]*\]`).ReplaceAll(stdout, nil)

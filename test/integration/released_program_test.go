@@ -43,6 +43,9 @@ func newProgram(t *testing.T, r released.Release) *program {
 	return &program{Release: r, t: t, binary: binary, env: []string{runAsKaasd + "=1", harness.NoProfiles}, helps: map[string][]byte{}}
 }
 
+// keepProfilesIn gives later commands a configuration directory. They have none by default.
+func (p *program) keepProfilesIn(dir string) { p.env = append(p.env, "XDG_CONFIG_HOME="+dir) }
+
 func (p *program) command(args ...string) *exec.Cmd {
 	cmd := harness.Command(p.binary, args...)
 	cmd.Env = append(cmd.Env, p.env...)

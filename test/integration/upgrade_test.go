@@ -186,11 +186,26 @@ func (f fixture) expectOpens(t *testing.T, bootID string) {
 	}
 	b := start()
 	f.expectState(t, "after the first start", b)
+	f.expectBackupTimes(t, b)
 	b.Stop()
 	newProgram(t, released.Current).mustRun("", "storage", "verify", dir)
 	b = start()
 	f.expectState(t, "after the second start", b)
 	f.expectUsable(t, b)
+}
+
+// expectBackupTimes checks that a broker reports each backup that the directory has a record of.
+func (f fixture) expectBackupTimes(t *testing.T, b *brokertest.Broker) {
+	for name, content := range f.files(t) {
+		kind, ok := strings.CutPrefix(name, ".backup.")
+		if !ok {
+			continue
+		}
+		want, err := time.Parse(time.RFC3339, strings.TrimSpace(string(content)))
+		noErrors(t, err)
+		series := fmt.Sprintf("kaasd_backup_last_success_timestamp_seconds{kind=%q}", kind)
+		expectEqual(t, series, int64(harness.Metrics(t, b.HTTP)[series]), want.Unix())
+	}
 }
 
 func recordDataDirectories(p *program) {
@@ -223,6 +238,11 @@ func recordDataDirectory(p *program, format int, end string) {
 	case "backup":
 		dir = filepath.Join(t.TempDir(), "backup")
 		p.mustRun("", "storage", "backup", dir, "--data-dir", n.dataDir)
+		if p.Since("0.4.0") { // an archive of a linked backup differs only in having more records of backups
+			p.mustRun("", "storage", "mark-uploaded", dir, "--data-dir", n.dataDir)
+			dir = filepath.Join(t.TempDir(), "linked")
+			p.mustRun("", "storage", "backup", dir, "--link", "--data-dir", n.dataDir)
+		}
 	}
 	noErrors(t, os.RemoveAll(filepath.Join(dir, ".control"))) // an archive cannot hold a socket
 	writeFixture(p, fmt.Sprintf("data-format%d-%s", format, end), os.DirFS(dir), state)
