@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/kafka"
@@ -48,7 +50,7 @@ func Load(ctx context.Context, c *client.Cluster) (Tenants, error) {
 	return tenants, nil
 }
 
-var errUnsupported = errors.New("does not support tenants (it is Apache Kafka, another broker, or kaasd 0.3.0 or earlier)")
+var errUnsupported = errors.New("does not support tenants (it is Apache Kafka or another product, or one of its brokers runs kaasd 0.3.0 or earlier)")
 
 func errNotKaasd(c *client.Cluster) error {
 	return exit.Errorf(exit.Rejected, "%s %w", c.Address, errUnsupported)
@@ -141,7 +143,12 @@ func check(ctx context.Context, c *client.Cluster, changes []Change, adopt bool)
 	if len(configs) == 0 {
 		return nil
 	}
-	if err := c.AlterClusterConfigs(ctx, configs, true); err != nil || adopt {
+	err := c.AlterClusterConfigs(ctx, configs, true)
+	// During an upgrade, this request can reach an earlier release although Load did not.
+	if errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), "unknown broker property") {
+		return errNotKaasd(c)
+	}
+	if err != nil || adopt {
 		return err
 	}
 	return rejectTakeover(ctx, c, changes)

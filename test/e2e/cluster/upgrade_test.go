@@ -5,12 +5,15 @@ package cluster
 import (
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/minio/minio-go/v7"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"kaasd/test/harness"
@@ -76,8 +79,7 @@ func (u *upgrade) run(reported string) {
 	u.awaitHealthy()
 	u.killAllBut(u.Node(1))
 	u.restartWith(u.current, u.Node(2))
-	// The rollback below fails if this raises the version.
-	u.wantExit(u.createTenant(), 5, "broker 3 runs kaasd "+reported+", which would ignore stored tenants")
+	u.wantTenantRejected("broker 3 runs kaasd " + reported + ", which would ignore stored tenants")
 	u.restartWith(u.current, u.Node(3))
 
 	u.restartWith(u.released, u.Nodes...)
@@ -131,6 +133,26 @@ func (u *upgrade) createTenant() *exec.Cmd {
 	return u.tenantCommand("create", "shop", "--admins=", "--produce=1MiB")
 }
 
+// wantTenantRejected tries to store a tenant while broker 1 is upgraded and another is not. A
+// later rollback fails if that has raised the version.
+func (u *upgrade) wantTenantRejected(cause string) {
+	client := u.connect()
+	defer client.Close()
+	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeBroker,
+		Configs:      []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "kaasd.tenant.shop.users", Value: new("shop")}},
+	}}}
+	resp, err := req.RequestWith(u.t.Context(), client.Broker(1))
+	u.must(err)
+	r := resp.Resources[0]
+	if r.ErrorCode != kerr.InvalidConfig.Code || !strings.Contains(*r.ErrorMessage, cause) {
+		u.t.Fatalf("got %+v, want INVALID_CONFIG and %q", r, cause)
+	}
+	for range 10 { // each of the command's requests goes to a random broker
+		u.wantExit(u.createTenant(), 5, cause, "one of its brokers runs kaasd 0.3.0 or earlier")
+	}
+}
+
 // wantReleaseRefused starts a broker of the stopped cluster with the release.
 func (u *upgrade) wantReleaseRefused() {
 	before := u.listStores()
@@ -161,10 +183,12 @@ func (u *upgrade) listStores() (lines []string) {
 	return lines
 }
 
-func (u *upgrade) wantExit(cmd *exec.Cmd, code int, cause string) {
+// wantExit runs a command that must fail with one of the causes.
+func (u *upgrade) wantExit(cmd *exec.Cmd, code int, causes ...string) {
 	u.t.Helper()
 	out, err := cmd.CombinedOutput()
-	if cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), cause) {
-		u.t.Fatalf("%s: got %v and %q, want exit code %d and %q", cmd, err, out, code, cause)
+	isNamed := func(cause string) bool { return strings.Contains(string(out), cause) }
+	if cmd.ProcessState.ExitCode() != code || !slices.ContainsFunc(causes, isNamed) {
+		u.t.Fatalf("%s: got %v and %q, want exit code %d and one of %q", cmd, err, out, code, causes)
 	}
 }
