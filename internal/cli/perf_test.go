@@ -52,3 +52,17 @@ func TestPerfProduceCountsRecordsWithoutAcknowledgement(t *testing.T) {
 		t.Errorf("got %d records without and %d with an acknowledgement, want 128 in all", unacknowledged, produced)
 	}
 }
+
+func TestProducersNameAnUnreachableAdvertisedAddress(t *testing.T) {
+	t.Parallel()
+	// The broker listens only on 127.0.0.1.
+	b := brokertest.Start(t, func(c *broker.Config) { c.Listeners[0].Host = "::1" })
+	env := []string{"KAASD_BOOTSTRAP_SERVER=" + b.Plain}
+	for _, command := range []string{"perf produce --topic t --bytes 1 --interval 100ms", "topic produce t"} {
+		// On a busy machine, a run can time out before its first connection to that address.
+		awaitMatch(t, `cannot reach broker 1 at its advertised address \[::1\]:\d+: .*dial`, func() string {
+			_, _, stderr := runWithInput("record\n", env, strings.Fields(command+" --timeout 300ms")...)
+			return stderr
+		})
+	}
+}

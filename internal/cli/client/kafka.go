@@ -90,7 +90,7 @@ func (s settings) connect(ctx context.Context, extra ...kgo.Opt) (*Cluster, erro
 
 func (s settings) dial(ctx context.Context, opts []kgo.Opt) (*Cluster, error) {
 	observed := newProduceErrors()
-	c, err := Dial(ctx, s.address, append(slices.Clip(opts), observed.dialer(s.tls))...)
+	c, err := Dial(ctx, s.address, append(slices.Clip(opts), observed.dialer(s.tls), kgo.WithHooks(observed))...)
 	if err != nil {
 		return nil, err
 	}

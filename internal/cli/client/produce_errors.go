@@ -7,8 +7,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
+	"strconv"
+	"strings"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -32,20 +37,42 @@ func (c *Cluster) RejectedIndex(r *kgo.Record, err error) int {
 	return 0
 }
 
-// RetriedProduceError describes the error that the client is retrying, or returns "".
-func (c *Cluster) RetriedProduceError() string {
+// StallCause describes the response or failed connection that a producer is retrying, or returns "".
+func (c *Cluster) StallCause() string {
 	e := c.produceErrors
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.retried
+	if e.retried != "" {
+		return "the last response was " + e.retried
+	}
+	return strings.Join(slices.Sorted(maps.Values(e.unreachable)), "; ")
 }
 
 // produceErrors keeps the messages of Produce responses. franz-go drops them and has no hook for
 // responses, so they are read from the connection. A command produces to one topic.
 type produceErrors struct {
-	mu      sync.Mutex
-	first   map[produceErrorKey]produceError
-	retried string // cleared by an acknowledgement
+	mu          sync.Mutex
+	first       map[produceErrorKey]produceError
+	retried     string           // cleared by an acknowledgement
+	unreachable map[int32]string // by node ID; cleared by a connection to that broker
+}
+
+var _ kgo.HookBrokerConnect = (*produceErrors)(nil)
+
+// OnBrokerConnect keeps the errors of connections to advertised addresses, which franz-go retries silently.
+func (e *produceErrors) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	isBootstrap := broker.NodeID < 0
+	if isBootstrap || errors.Is(err, context.Canceled) {
+		return
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if err == nil {
+		delete(e.unreachable, broker.NodeID)
+		return
+	}
+	address := net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port)))
+	e.unreachable[broker.NodeID] = fmt.Sprintf("cannot reach broker %d at its advertised address %s: %v", broker.NodeID, address, err)
 }
 
 type produceErrorKey struct {
@@ -87,7 +114,7 @@ func (e *produceErrors) add(p kmsg.ProduceResponseTopicPartition) {
 }
 
 func newProduceErrors() *produceErrors {
-	return &produceErrors{first: map[produceErrorKey]produceError{}}
+	return &produceErrors{first: map[produceErrorKey]produceError{}, unreachable: map[int32]string{}}
 }
 
 // dialer returns the option for connections that report to e. They use TLS unless config is nil.

@@ -2,7 +2,9 @@ package client
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
+	"errors"
 	"io"
 	"maps"
 	"net"
@@ -11,6 +13,7 @@ import (
 	"testing/iotest"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -71,4 +74,20 @@ func FuzzObservedConn(f *testing.F) {
 			t.Errorf("got %v and %q byte by byte, want %v and %q", split.first, split.retried, whole.first, whole.retried)
 		}
 	})
+}
+
+func TestStallCauseNamesOnlyBrokersThatAreStillUnreachable(t *testing.T) {
+	c := &Cluster{produceErrors: newProduceErrors()}
+	connect := func(id int32, err error) {
+		c.produceErrors.OnBrokerConnect(kgo.BrokerMetadata{NodeID: id, Host: "kafka", Port: 9090 + id}, 0, nil, err)
+	}
+	refused := errors.New("refused")
+	connect(-1, refused) // a bootstrap server
+	connect(1, refused)
+	connect(2, refused)
+	connect(1, nil)
+	connect(2, context.Canceled)
+	if got, want := c.StallCause(), "cannot reach broker 2 at its advertised address kafka:9092: refused"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }

@@ -43,8 +43,8 @@ func (p Producer) Run(ctx context.Context, dial Dialer) (Stats, error) {
 	var sent int64
 	stats, err := p.measure(ctx, &m, func(ctx context.Context) error { return p.send(ctx, c, &m, &sent) })
 	stats.Unacknowledged = sent - stats.Records
-	if retried := c.RetriedProduceError(); retried != "" && exit.Code(err) == exit.Unreachable {
-		err = fmt.Errorf("%w; the last response was %s", err, retried)
+	if cause := c.StallCause(); cause != "" && exit.Code(err) == exit.Unreachable {
+		err = fmt.Errorf("%w; %s", err, cause)
 	}
 	return stats, client.WithRemedy(err, "lower --batch-size and --record-size, or raise the topic's max.message.bytes", kerr.MessageTooLarge)
 }

@@ -2,6 +2,7 @@ package records
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -225,10 +226,7 @@ func (p *production) rejection(s deliveryState) error {
 }
 
 func (p *production) stalled(s deliveryState) error {
-	cause := "if the broker is running, its log names the cause, such as a full disk"
-	if retried := p.cluster.RetriedProduceError(); retried != "" {
-		cause = "its last response was " + retried
-	}
+	cause := cmp.Or(p.cluster.StallCause(), "if the broker is running, its log names the cause, such as a full disk")
 	return exit.Errorf(exit.Unreachable, "%s acknowledged nothing for %v; %s may or may not be stored (%s)",
 		p.cluster.Address, p.Timeout, output.Count(s.pending, "record", "records"), cause)
 }
