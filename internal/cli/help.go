@@ -42,11 +42,25 @@ func writeUsage(b *strings.Builder, c *cobra.Command) {
 	if f := c.Flag("listeners"); f != nil && !f.Hidden {
 		writeSettingFlags(b, c)
 	} else {
-		fmt.Fprintf(b, "\nFlags:\n%s", c.LocalFlags().FlagUsagesWrapped(helpWidth))
+		fmt.Fprintf(b, "\nFlags:\n%s", flagUsages(c.LocalFlags()))
 	}
 	if c.HasAvailableInheritedFlags() {
-		fmt.Fprintf(b, "\nGlobal flags:\n%s", c.InheritedFlags().FlagUsagesWrapped(helpWidth))
+		fmt.Fprintf(b, "\nGlobal flags:\n%s", flagUsages(c.InheritedFlags()))
 	}
+}
+
+// flagUsages lists flags without the "[=true|false]" that pflag appends to each boolean one.
+func flagUsages(flags *pflag.FlagSet) string {
+	plain := pflag.NewFlagSet("", pflag.ContinueOnError)
+	plain.SortFlags = flags.SortFlags
+	flags.VisitAll(func(f *pflag.Flag) {
+		copied := *f
+		if f.Value.Type() == "bool" {
+			copied.Value = struct{ pflag.Value }{f.Value} // hides the method IsBoolFlag
+		}
+		plain.AddFlag(&copied)
+	})
+	return plain.FlagUsagesWrapped(helpWidth)
 }
 
 // addHelpAllFlag adds --help-all, which implies --help.
