@@ -103,7 +103,9 @@ func (s *session) leaveClassic(g *group, m *member) {
 func (s *session) rebalance(g *group, joins map[*member]*pendingJoin, late []*member) {
 	for _, m := range late {
 		s.compare(g.coordinator(), classicHeartbeatRequest(g, m))
-		s.compare(g.coordinator(), commitRequest(9, g, m, s.topics[0].partitions[0], int64(m.epoch)))
+		p := s.topics[0].partitions[0]
+		offset := min(int64(m.epoch), s.logEnd(p)) // see pickCommitOffset
+		s.compare(g.coordinator(), commitRequest(9, g, m, p, offset))
 	}
 	for _, m := range late {
 		joins[m] = s.startJoin(g, m)

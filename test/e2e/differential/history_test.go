@@ -151,6 +151,7 @@ func (s *session) audit() {
 	}
 	for _, p := range s.producers[firstTransactional:] {
 		s.nextPart()
+		s.about(p.object())
 		s.compareTransaction(p)
 	}
 	for _, g := range s.groups {

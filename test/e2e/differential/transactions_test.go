@@ -202,6 +202,7 @@ func (s *session) timeOutTransaction() {
 	if s.initialize(p, noIdentity, 1) && s.addToTransaction(p, in) {
 		s.await("the transaction timeout", func() bool { return s.transactionState(p) == "CompleteAbort" })
 		p.timedOut = true
+		s.aboutTransaction(p) // the partition has got a marker
 		s.compareTransaction(p)
 	}
 }
@@ -214,12 +215,15 @@ func (s *session) transactionState(p *producer) string {
 	return s.must(p.coordinator(), describeTransactionRequest(p)).(*kmsg.DescribeTransactionsResponse).TransactionStates[0].State
 }
 
-func (s *session) describeTransaction() { s.compareTransaction(s.pickTransactional()) }
+func (s *session) describeTransaction() {
+	p := s.pickTransactional()
+	s.about(p.object())
+	s.compareTransaction(p)
+}
 
 func (s *session) compareTransaction(p *producer) {
 	s.noteProducer(p)
 	s.describe("%s", p.name)
-	s.about(p.object())
 	resp := s.send(p.coordinator(), describeTransactionRequest(p)).(*kmsg.DescribeTransactionsResponse)
 	f := s.normalize(resp, "Topics")
 	for _, t := range resp.TransactionStates[0].Topics {
