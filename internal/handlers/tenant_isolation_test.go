@@ -27,6 +27,9 @@ import (
 // hidden marks the names and data of others that no request of the test contains.
 const hidden = "hidden"
 
+// unjoinedGroup is the kind of a group that has only handed out a member ID. That is not stored.
+const unjoinedGroup = "unjoined-group"
+
 // isolationRun is a broker on which the users of the tenant red send random requests. Each time
 // that red is deleted and created again, it gets other users and another prefix, and its old
 // users keep sending.
@@ -121,6 +124,7 @@ func initOf(id string) *message.InitProducerIdRequest {
 
 func (r *isolationRun) restart(t *testing.T) {
 	before, quotas := r.stateOutside(r.red()), r.journal.stored
+	maps.DeleteFunc(before, func(item, _ string) bool { return strings.HasPrefix(item, unjoinedGroup) })
 	r.stop()
 	r.start(t)
 	r.journal.stored = quotas
@@ -207,7 +211,11 @@ func (r *isolationRun) state(red *stored.Tenant) (inside, outside map[string]str
 	}
 	for _, g := range operator.send(kafka.KeyListGroups, 5, &message.ListGroupsRequest{}).message.(*message.ListGroupsResponse).Groups {
 		offsets := operator.send(kafka.KeyOffsetFetch, 7, &message.OffsetFetchRequest{GroupID: g.GroupID}).message
-		add(red.Owns(g.GroupID), "group", g.GroupID, offsets)
+		kind := "group"
+		if g.ProtocolType == "" && len(offsets.(*message.OffsetFetchResponse).Topics) == 0 {
+			kind = unjoinedGroup
+		}
+		add(red.Owns(g.GroupID), kind, g.GroupID, offsets)
 	}
 	transactions, _ := r.Transactions.List()
 	for _, d := range transactions {
