@@ -118,6 +118,7 @@ func malformedBatches(t *testing.T) map[string]Batch {
 	// The Go libraries accept the following, but Kafka's Java client does not.
 	b := jsonBatch(None, 200)
 	raw := b[HeaderSize:]
+	//lint:ignore SA1019 The test needs the deprecated format, to see it rejected.
 	all["snappy with S2 extensions"] = withData(b, Snappy, s2.EncodeBest(nil, raw))
 	all["lz4 two frames"] = withData(b, LZ4, compress(compress(nil, LZ4, raw[:100]), LZ4, raw[100:]))
 	linked := compress(nil, LZ4, raw)

@@ -118,7 +118,7 @@ func compress(content io.ReaderAt, size int64) (blocks [][]byte, err error) {
 		if err != nil {
 			return nil, err
 		}
-		blocks = append(blocks, bytes.Clone(s2.Encode(scratch, plain[:n])))
+		blocks = append(blocks, bytes.Clone(s2.EncodeSnappy(scratch, plain[:n])))
 	}
 	return blocks, nil
 }
