@@ -12,6 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// groupPartition is where each transaction commits its ID as a group offset. Each also writes a record and a marker
+// there, so that the log end stays ahead of the IDs: after a crash, a single node lowers offsets beyond it.
+var groupPartition = partition{transactionalTopic, 0}
+
 // transactor is a transactional producer. Its name is also its transactional ID and its
 // group.
 type transactor struct {
@@ -74,6 +78,7 @@ func (p *transactor) runTransaction(ctx context.Context) error {
 		partitions = append(partitions,
 			partition{transactionalTopic, rand.Int32N(partitionsPerTopic)}, partition{compactedTopic, rand.Int32N(partitionsPerTopic)})
 	}
+	partitions[0] = groupPartition
 	if err := p.sendAll(ctx, p.client, p.name, partitions, p.last); err != nil {
 		return fmt.Errorf("produce: %w", err)
 	}
@@ -111,8 +116,8 @@ func (p *transactor) sendGroupOffset(ctx context.Context) error {
 	commit := kmsg.TxnOffsetCommitRequest{
 		TransactionalID: p.name, ProducerID: id, ProducerEpoch: epoch, Group: p.name, Generation: none,
 		Topics: []kmsg.TxnOffsetCommitRequestTopic{{
-			Topic: idempotentTopic, TopicID: p.topicIDs[idempotentTopic],
-			Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: p.last.id, LeaderEpoch: none}},
+			Topic: groupPartition.topic, TopicID: p.topicIDs[groupPartition.topic],
+			Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Partition: groupPartition.index, Offset: p.last.id, LeaderEpoch: none}},
 		}},
 	}
 	resp, err := commit.RequestWith(ctx, p.client)
@@ -130,7 +135,9 @@ func (p *transactor) readGroupOffset(ctx context.Context) error {
 	return retry(func() error {
 		resp, err := (&kmsg.OffsetFetchRequest{RequireStable: true, Groups: []kmsg.OffsetFetchRequestGroup{{
 			Group: p.name, MemberEpoch: none,
-			Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: idempotentTopic, TopicID: p.topicIDs[idempotentTopic], Partitions: []int32{0}}},
+			Topics: []kmsg.OffsetFetchRequestGroupTopic{{
+				Topic: groupPartition.topic, TopicID: p.topicIDs[groupPartition.topic], Partitions: []int32{groupPartition.index},
+			}},
 		}}}).RequestWith(ctx, p.client)
 		if err != nil {
 			return err
