@@ -149,7 +149,7 @@ func (s *teams) startLedger() (stop func()) {
 		_, _ = io.WriteString(input, "stop\n") // Wait reports why the process has ended
 		harness.Must(s.t, p.Wait())
 		s.want(p.Output(), "read what was committed: true", `produce-throttle-time-max: (0\.0|NaN)\n`,
-			`record-error-total: 0\.0\n`, `connection-close-total: 0\.0\n`)
+			`record-error-total: 0\.0\n`, `connections closed after transaction 3: 0\.0\n`)
 	}
 }
 

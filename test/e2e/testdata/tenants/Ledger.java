@@ -47,6 +47,7 @@ public final class Ledger {
         try (var producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer())) {
             producer.initTransactions();
             boolean last = false;
+            double closedAtStart = 0; // on a busy machine, the first login can outlast socket.connection.setup.timeout.ms
             for (int i = 1; !last; i++) {
                 last = System.in.available() > 0;
                 producer.beginTransaction();
@@ -58,9 +59,13 @@ public final class Ledger {
                     producer.commitTransaction();
                     committed.add("payment " + i);
                 }
+                if (i == 3) {
+                    closedAtStart = closedConnections(producer);
+                }
                 System.out.println("ended transaction " + i);
                 Thread.sleep(100);
             }
+            System.out.println("connections closed after transaction 3: " + (closedConnections(producer) - closedAtStart));
             producer.metrics().forEach((name, metric) -> {
                 if (name.group().equals("producer-metrics")) {
                     System.out.println(name.name() + ": " + metric.metricValue());
@@ -68,5 +73,12 @@ public final class Ledger {
             });
         }
         return committed;
+    }
+
+    private static double closedConnections(KafkaProducer<String, String> producer) {
+        return producer.metrics().entrySet().stream()
+            .filter(metric -> metric.getKey().name().equals("connection-close-total"))
+            .mapToDouble(metric -> (Double) metric.getValue().metricValue())
+            .findFirst().orElseThrow();
     }
 }
