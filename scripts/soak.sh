@@ -1,9 +1,10 @@
 #!/bin/bash
 # Runs the checks that take too long for CI, and prints the result of each part when it ends.
 # A part's output goes to dist/soak/PART.log. The exit status is 1 if any part failed.
+# A part that cannot have its sandbox or mount an image is reported as SKIP.
 #
 #   SUITES="race floods"   parts to run (default: all)
-#   SOAK=long              ten times the seeds and faults, long fuzzing, and more parts
+#   SOAK=long              more seeds and faults, long fuzzing, and more parts
 #   FUZZ_TIME=30s          time for each fuzz target (default: 3s, or 2m with SOAK=long)
 #   JOBS=2                 parts that run at once, of those that mostly wait
 set -uo pipefail
@@ -55,6 +56,7 @@ run_part() {
 report_part() {
   local start=$SECONDS result=PASS
   run_part "$1" >"$logs/$1.log" 2>&1 || result=FAIL
+  if [ $result = PASS ] && grep -Eq 'a sandbox needs root|allows no sandbox|image needs root|cannot mount an image' "$logs/$1.log"; then result=SKIP; fi
   echo "$result  $1 ($((SECONDS - start)) s)" | tee -a "$results"
   [ $result = PASS ] || echo "      see $logs/$1.log"
 }
@@ -78,6 +80,6 @@ for part in $parts; do
   fi
 done
 wait
-passed=$(grep -c '^PASS' "$results") failed=$(grep -c '^FAIL' "$results")
-printf '\n%d passed, %d failed in %d minutes\n' "$passed" "$failed" $((SECONDS / 60))
+passed=$(grep -c '^PASS' "$results") failed=$(grep -c '^FAIL' "$results") skipped=$(grep -c '^SKIP' "$results")
+printf '\n%d passed, %d failed, %d skipped in %d minutes\n' "$passed" "$failed" "$skipped" $((SECONDS / 60))
 [ "$failed" -eq 0 ]
