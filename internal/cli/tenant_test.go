@@ -214,6 +214,13 @@ func TestTenantCreateFinishesAnInterruptedRun(t *testing.T) {
 	}
 }
 
+func TestTenantCreateSaysWhenItHasLockedOutItsUser(t *testing.T) {
+	t.Parallel()
+	b := startShared(t, func(c *broker.Config) { c.Access.AllowEveryoneIfNoACL = true })
+	b.addUser("tools").wantError("tenant create shop --client-properties DIR/shop.properties", exit.Rejected, `the change is stored`, `super\.users`)
+	b.want("tenant create shop --client-properties DIR/shop.properties", "already exists with these keys", "wrote")
+}
+
 func TestTenantExportAndApply(t *testing.T) {
 	t.Parallel()
 	b, other := startShared(t), startShared(t)

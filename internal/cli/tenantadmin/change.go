@@ -231,6 +231,10 @@ func store(ctx context.Context, c *client.Cluster, changes []Change) error {
 		}
 		return errors.Join(err, c.AlterClusterConfigs(ctx, configs, false))
 	}
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return fmt.Errorf("the change is stored, but you have lost access to the cluster, because allow.everyone.if.no.acl.found "+
+			"does not cover it once a tenant exists (add your user to super.users, restart, and run the command again): %w", err)
+	}
 	return err
 }
 
