@@ -226,13 +226,17 @@ func TestOlderBrokerKeepsTenantsOutOfACluster(t *testing.T) {
 	expectEqual(t, "keys", p.describeTenants(), "")
 	expectClusterHasTenants(t, c, false)
 
+	tenants := 1000
+	if testing.Short() { // with the race detector, a commit of 1,000 can outlast its timeout
+		tenants = 10
+	}
 	var all []string
-	for i := range 1000 {
+	for i := range tenants {
 		all = append(all, fmt.Sprintf("t%d.users=u%[1]d,u%[1]d.*;t%[1]d.prefix=t%[1]d.;t%[1]d.produce=1MiB", i))
 	}
 	noErrors(t, p.alterTenants(strings.Join(all, ";"), false))
 	expectClusterHasTenants(t, c, true)
-	expectEqual(t, "keys on a new broker", strings.Count(dial(t, c.Start(2).Plain).describeTenants(), "="), 3000)
+	expectEqual(t, "keys on a new broker", strings.Count(dial(t, c.Start(2).Plain).describeTenants(), "="), 3*tenants)
 }
 
 // Kafka's own clients must be able to read a tenant's errors and values.
