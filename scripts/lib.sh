@@ -47,7 +47,16 @@ has() { # has NAME TEXT PATTERN
   if grep -qE -- "$3" <<<"$2"; then pass "$1"; else fail "$1" "no match for: $3" "in: $(head -c 600 <<<"$2")"; fi
 }
 
-free_port() { python3 -c 'import socket; s=socket.socket(); s.bind(("127.0.0.1",0)); print(s.getsockname()[1])'; }
+free_port() {
+  local port
+  # The kernel may offer a port again before its first user has bound it.
+  while :; do
+    port=$(python3 -c 'import socket; s=socket.socket(); s.bind(("127.0.0.1",0)); print(s.getsockname()[1])') || return
+    grep -qsx "$port" "$work/.ports" || break
+  done
+  echo "$port" >>"$work/.ports"
+  echo "$port"
+}
 
 # start_broker [settings...]: PLAINTEXT on $plain, SASL_PLAINTEXT on $sasl, HTTP
 # on $http, data in $data, and the listeners in $more_listeners, if any; a broker
