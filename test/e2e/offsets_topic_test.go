@@ -66,9 +66,6 @@ func TestLagMonitorReadsOffsetsTopic(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv("CLUSTER", brokers)
 			b := runGroupBroker(t)
-			for range 10 { // a kill lowers offsets beyond the end of the log
-				b.produce("record")
-			}
 			const groups = 6
 			for i := range int64(groups) {
 				b.commitInput(fmt.Sprint("g", i), i)

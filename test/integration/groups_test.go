@@ -204,11 +204,7 @@ func TestGroupsSurviveRestart(t *testing.T) {
 		if _, err := admin.CreateTopics(t.Context(), 3, 1, nil, "orders", "gone"); err != nil {
 			t.Fatal(err)
 		}
-		producer := newClient(t, b.Plain, kgo.RecordPartitioner(kgo.ManualPartitioner()))
-		for i := range int32(40) { // a kill would lower offsets beyond the end
-			noErrors(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Partition: 1 + i%2}).FirstErr())
-		}
-		producer.Close()
+		// The partitions are empty, as when offsets are imported before the records.
 		var offsets kadm.Offsets
 		offsets.AddOffset("orders", 1, 17, 0)
 		offsets.AddOffset("orders", 2, 4, -1)

@@ -20,10 +20,9 @@ type Store interface {
 }
 
 // Repair makes the logs of a single node consistent, before clients connect. It ends
-// the transactions that a crash has torn. After an unclean stop it lowers the offsets that
-// lie beyond the end of their log. After a power failure or a restore it also fences all
-// transactional producers and makes group members rejoin. The store remembers the failure
-// until all of that is durable.
+// the transactions that a crash has torn. After a power failure or a restore it also fences
+// all transactional producers, makes group members rejoin, and lowers the offsets that lie
+// beyond the end of their log. The store remembers the failure until all of that is durable.
 func (l Participants) Repair(ctx context.Context, store Store, c *txn.Coordinator, logger *zap.Logger) error {
 	groups := l.Groups("") // one coordinator has all groups
 	if err := l.detectLostWrites(store, c, logger); err != nil {
@@ -33,20 +32,15 @@ func (l Participants) Repair(ctx context.Context, store Store, c *txn.Coordinato
 	if err := l.Recover(ctx, c, lostWrites, logger.Named("txn")); err != nil {
 		return err
 	}
-	if store.StoppedCleanly() && !lostWrites {
-		return nil
+	if !lostWrites {
+		return nil // an offset beyond the end was committed so, perhaps before an import of the records
 	}
-	if lostWrites {
-		if err := groups.ResetMembers(ctx, time.Now()); err != nil {
-			return fmt.Errorf("reset group members after a power failure: %w", err)
-		}
+	if err := groups.ResetMembers(ctx, time.Now()); err != nil {
+		return fmt.Errorf("reset group members after a power failure: %w", err)
 	}
 	if err := groups.LowerOffsets(ctx, time.Now(), l.logEnd); err != nil {
 		// A full disk must not prevent the startup that lets the operator delete topics.
 		logger.Error("cannot lower committed offsets after an unclean stop; retrying at the next startup", zap.Error(err))
-		return nil
-	}
-	if !lostWrites {
 		return nil
 	}
 	return store.AcknowledgeLostWrites()

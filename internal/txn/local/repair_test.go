@@ -61,7 +61,7 @@ func TestPowerFailureIsRememberedUntilItIsRepaired(t *testing.T) {
 		starts bool
 		want   []string
 	}{
-		"killed":              {repairSteps{}, true, []string{"offsets"}},
+		"killed":              {repairSteps{}, true, nil},
 		"stopped":             {repairSteps{clean: true, lostOffsets: true}, true, nil},
 		"backup":              {repairSteps{clean: true, lostWrites: true}, true, []string{"members", "offsets", "acknowledge"}},
 		"volume snapshot":     {repairSteps{lostOffsets: true}, true, []string{"mark", "members", "offsets", "acknowledge"}},

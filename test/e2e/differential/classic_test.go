@@ -104,7 +104,7 @@ func (s *session) rebalance(g *group, joins map[*member]*pendingJoin, late []*me
 	for _, m := range late {
 		s.compare(g.coordinator(), classicHeartbeatRequest(g, m))
 		p := s.topics[0].partitions[0]
-		offset := min(int64(m.epoch), s.logEnd(p)) // see pickCommitOffset
+		offset := int64(m.epoch)
 		s.compare(g.coordinator(), commitRequest(9, g, m, p, offset))
 	}
 	for _, m := range late {

@@ -66,7 +66,7 @@ func commitRequest(version int16, g *group, from *member, p *partition, offset i
 func (s *session) commitOffset() {
 	g, p := s.pickGroup(), s.pickPartition()
 	from := s.pickCommitter(g)
-	offset := s.pickCommitOffset(p)
+	offset := s.rand.Int64N(100) // often beyond the end
 	req := commitRequest(pick[int16](s, 8, 9, 9, 10), g, from.member, p, offset)
 	req.Topics[0].Partitions[0].Metadata = pickSkewed(s, nil, new("note"), new(""), new(strings.Repeat("x", 5000)))
 	metadata := req.Topics[0].Partitions[0].Metadata
@@ -74,12 +74,6 @@ func (s *session) commitOffset() {
 	s.describe("v%d of %s at %d in %s, %s", req.Version, p, offset, g.name, from)
 	s.compare(g.coordinator(), req)
 	s.latest().committed = offset
-}
-
-// pickCommitOffset returns an offset up to the log end, because kaasd lowers a higher one
-// after a kill. It can differ between the systems if the topic was dropped.
-func (s *session) pickCommitOffset(p *partition) int64 {
-	return min(s.rand.Int64N(100), s.logEnd(p))
 }
 
 func (s *session) fetchOffsets() { s.compareOffsets(s.pickGroup(), s.chance(50)) }

@@ -104,7 +104,7 @@ func (s *session) addRegisteredAhead(p *producer, kill bool) {
 func (s *session) commitInTransaction() {
 	p, g, in := s.pickTransactional(), s.pickGroup(), s.pickPartition()
 	from := s.pickCommitter(g)
-	offset := s.pickCommitOffset(in)
+	offset := s.rand.Int64N(100)
 	if !s.ready(p) {
 		return
 	}
