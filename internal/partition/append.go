@@ -51,7 +51,7 @@ func (p *Partition) append(b record.Batch, o AppendOptions, logOptions storage.A
 	appended, err := p.log.AppendWith(b, o.Now, logOptions)
 	switch {
 	case err == nil:
-		p.received.Add(float64(len(b)))
+		p.traffic.received.Add(int64(len(b)))
 	case diskFull && kafka.CodeOf(err) == kafka.KafkaStorageError:
 		_ = rejection.Report() // names the largest holder in the log
 	}

@@ -20,17 +20,17 @@ type Manager struct {
 	meta     *metadata.Store
 	log      *zap.Logger
 	holdings holdings
+	traffic  *traffic
 
 	mu      sync.RWMutex
 	byTopic map[kafka.TopicID][]*Partition // by partition index; nil until first used
-	traffic *traffic
 }
 
 // Open reconciles store with the current metadata and returns a Manager that
 // follows later changes. No metadata commit may run concurrently with Open. The topics
 // count against their tenants, unless tenants is nil.
 func Open(store storage.Store, meta *metadata.Store, tenants *tenant.Ledger, log *zap.Logger, reg prometheus.Registerer) *Manager {
-	m := &Manager{store: store, meta: meta, log: log.Named("partition"), traffic: newTraffic(reg), byTopic: map[kafka.TopicID][]*Partition{}}
+	m := &Manager{store: store, meta: meta, log: log.Named("partition"), traffic: newTraffic(), byTopic: map[kafka.TopicID][]*Partition{}}
 	m.holdings = holdings{ledger: tenants, byTopic: map[kafka.TopicID]topicHoldings{}}
 	if tenants != nil {
 		tenants.SetBudget(tenant.Partitions, tenant.Budget{Size: MaxPartitions})
@@ -39,7 +39,7 @@ func Open(store storage.Store, meta *metadata.Store, tenants *tenant.Ledger, log
 	m.deleteOrphans(meta.Image())
 	m.openLogs(meta.Image())
 	meta.Subscribe(m.apply)
-	reg.MustRegister(sizeCollector{m}, newStallGauge(store))
+	reg.MustRegister(m.traffic, sizeCollector{m}, newStallGauge(store))
 	return m
 }
 
@@ -126,8 +126,7 @@ func (m *Manager) open(id kafka.TopicID, index int32) (*Partition, error) {
 		if err != nil {
 			return nil, err
 		}
-		received, sent := m.traffic.counters(t.Name)
-		opened[index] = &Partition{topicID: id, log: log, holding: config.Holding, received: received, sent: sent}
+		opened[index] = &Partition{topicID: id, log: log, holding: config.Holding, traffic: m.traffic.of(t.Name)}
 	}
 	return opened[index], nil
 }

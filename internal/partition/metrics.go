@@ -1,15 +1,14 @@
 package partition
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	dto "github.com/prometheus/client_model/go"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/limit/series"
-	"kaasd/internal/metadata"
-	"kaasd/internal/metric"
 	"kaasd/internal/storage"
 )
 
@@ -26,56 +25,13 @@ func topicLabel(topic string) string {
 	return topic
 }
 
-// traffic counts record bytes per topic. It is guarded by Manager.mu.
-type traffic struct {
-	received, sent *prometheus.CounterVec
-	labeled        *series.FirstCome // topics that have their own series
-}
+var (
+	receivedDesc = prometheus.NewDesc("kaasd_received_bytes_total", "Record bytes appended by producers.", []string{"topic"}, nil)
+	sentDesc     = prometheus.NewDesc("kaasd_sent_bytes_total", "Record bytes sent to consumers.", []string{"topic"}, nil)
+	sizeDesc     = prometheus.NewDesc("kaasd_log_size_bytes", "Total size of a topic's logs.", []string{"topic"}, nil)
+)
 
-func newTraffic(reg prometheus.Registerer) *traffic {
-	f := metric.With(reg)
-	return &traffic{
-		received: f.CounterVec("kaasd_received_bytes_total", "Record bytes appended by producers.", "topic"),
-		sent:     f.CounterVec("kaasd_sent_bytes_total", "Record bytes sent to consumers.", "topic"),
-		labeled:  series.NewFirstCome(maxTopicSeries),
-	}
-}
-
-func (t *traffic) counters(topic string) (received, sent prometheus.Counter) {
-	label := kafka.OtherLabel
-	if t.labeled.Acquire(topic) {
-		label = topicLabel(topic)
-	}
-	return t.received.WithLabelValues(label), t.sent.WithLabelValues(label)
-}
-
-// remove deletes the series of a topic.
-func (t *traffic) remove(topic string) {
-	if t.labeled.Release(topic) {
-		t.received.DeleteLabelValues(topicLabel(topic))
-		t.sent.DeleteLabelValues(topicLabel(topic))
-	}
-}
-
-// Traffic returns the record bytes that a topic has received and sent since the broker
-// started. ok is false if the topic has no series of its own.
-func (m *Manager) Traffic(t *metadata.Topic) (received, sent int64, ok bool) {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	if !m.traffic.labeled.Has(t.Name) {
-		return 0, 0, false
-	}
-	value := func(counters *prometheus.CounterVec) int64 {
-		var metric dto.Metric
-		_ = counters.WithLabelValues(topicLabel(t.Name)).Write(&metric) // cannot fail for a counter
-		return int64(metric.GetCounter().GetValue())
-	}
-	return value(m.traffic.received), value(m.traffic.sent), true
-}
-
-var sizeDesc = prometheus.NewDesc("kaasd_log_size_bytes", "Total size of a topic's logs.", []string{"topic"}, nil)
-
-// sizeCollector reads the log sizes at scrape time.
+// sizeCollector reads the log sizes at scrape time. The largest topics get series.
 type sizeCollector struct{ m *Manager }
 
 // Describe implements prometheus.Collector.
@@ -84,13 +40,19 @@ func (c sizeCollector) Describe(ch chan<- *prometheus.Desc) { ch <- sizeDesc }
 // Collect implements prometheus.Collector.
 func (c sizeCollector) Collect(ch chan<- prometheus.Metric) {
 	topics := c.m.meta.Image().Topics()
-	var other int64
+	type topicSize struct {
+		name  string
+		bytes int64
+	}
+	sizes := make([]topicSize, len(topics))
 	for i, t := range topics {
-		if size := c.m.TopicSize(t); i < maxTopicSeries {
-			ch <- prometheus.MustNewConstMetric(sizeDesc, prometheus.GaugeValue, float64(size), topicLabel(t.Name))
-		} else {
-			other += size
-		}
+		sizes[i] = topicSize{t.Name, c.m.TopicSize(t)}
+	}
+	largestFirst := func(a, b topicSize) int { return cmp.Or(cmp.Compare(b.bytes, a.bytes), cmp.Compare(a.name, b.name)) }
+	var other int64
+	own := series.Assign(maxTopicSeries, slices.Values(sizes), largestFirst, func(t topicSize) { other += t.bytes })
+	for _, t := range own {
+		ch <- prometheus.MustNewConstMetric(sizeDesc, prometheus.GaugeValue, float64(t.bytes), topicLabel(t.name))
 	}
 	if len(topics) > maxTopicSeries {
 		ch <- prometheus.MustNewConstMetric(sizeDesc, prometheus.GaugeValue, float64(other), kafka.OtherLabel)

@@ -3,8 +3,6 @@ package partition
 import (
 	"context"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"kaasd/internal/kafka"
 	"kaasd/internal/storage"
 	"kaasd/internal/tenant"
@@ -15,10 +13,10 @@ import (
 // Methods with a leaderEpoch parameter fail with FENCED_LEADER_EPOCH or
 // UNKNOWN_LEADER_EPOCH unless it is the current epoch or negative (KIP-320).
 type Partition struct {
-	topicID        kafka.TopicID
-	log            storage.Log
-	holding        *tenant.Holding    // of the topic
-	received, sent prometheus.Counter // record bytes of the topic
+	topicID kafka.TopicID
+	log     storage.Log
+	holding *tenant.Holding // of the topic
+	traffic *topicTraffic
 }
 
 // TopicID returns the ID of the partition's topic.
@@ -40,7 +38,7 @@ func (p *Partition) Read(ctx context.Context, leaderEpoch int32, r storage.Read)
 
 // CountSent records that bytes were sent to a consumer. It is separate from Read
 // because a fetch may read several times before it responds.
-func (p *Partition) CountSent(bytes int) { p.sent.Add(float64(bytes)) }
+func (p *Partition) CountSent(bytes int) { p.traffic.sent.Add(int64(bytes)) }
 
 // Watch notifies w of newly committed bytes; see storage.Log.Watch.
 func (p *Partition) Watch(w *storage.Waiter, from int64) (stop func()) { return p.log.Watch(w, from) }

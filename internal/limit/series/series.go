@@ -3,7 +3,7 @@
 //
 // A collector calls Assign at each scrape with its own ranking, and then updates each
 // Counter. So a new series includes the event that earned it, no counter decreases, and
-// nothing is counted twice. Metrics that are not collected at scrape time use FirstCome.
+// nothing is counted twice.
 package series
 
 import (
@@ -45,31 +45,4 @@ func (c *Counter[T]) Update(total T, own bool, other *T) {
 	}
 	*target = (*target).Plus(total.Minus(c.Reported))
 	c.Reported = total
-}
-
-// FirstCome gives a series to the first names that ask. It is not safe for concurrent use.
-type FirstCome struct {
-	n     int
-	names map[string]bool
-}
-
-// NewFirstCome returns a FirstCome with n free series.
-func NewFirstCome(n int) *FirstCome { return &FirstCome{n: n, names: map[string]bool{}} }
-
-// Acquire gives name a series if one is free, and reports whether it has one.
-func (f *FirstCome) Acquire(name string) bool {
-	if len(f.names) < f.n {
-		f.names[name] = true
-	}
-	return f.names[name]
-}
-
-// Has reports whether name has a series.
-func (f *FirstCome) Has(name string) bool { return f.names[name] }
-
-// Release frees the series of name, and reports whether it had one.
-func (f *FirstCome) Release(name string) bool {
-	had := f.names[name]
-	delete(f.names, name)
-	return had
 }

@@ -35,11 +35,3 @@ func TestCounterCountsEverythingOnce(t *testing.T) {
 		t.Errorf("got %d and %d under the shared label, want 10 and 101", c.Own, other)
 	}
 }
-
-func TestFirstComeReusesReleasedSeries(t *testing.T) {
-	f := NewFirstCome(1)
-	got := []bool{f.Acquire("a"), f.Acquire("b"), f.Acquire("a"), f.Release("b"), f.Release("a"), f.Acquire("b"), f.Has("a")}
-	if want := []bool{true, false, true, false, true, true, false}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-}
