@@ -115,12 +115,12 @@ func (a *account) candidate(now int64) candidate {
 		}
 	}
 	if h := a.series; h != nil {
-		if c.priority >= h.held || now-h.heldAt >= seriesHold {
+		if c.priority >= h.held || bucket.Age(h.heldAt, now) >= series.Hold {
 			h.hold(c.priority, now)
 		} else if a.exported && h.held >= priorityActive {
 			c.priority, c.weight = h.held, 0
 		}
-		if a.exported && c.priority == priorityActive && now-h.exportedAt >= seriesHold {
+		if a.exported && c.priority == priorityActive && bucket.Age(h.exportedAt, now) >= series.Hold {
 			c.pinned, c.weight = false, 2*c.weight // yields to an account twice as busy
 		}
 	}

@@ -19,6 +19,7 @@ const (
 // full buckets, which does not affect enforcement. Clients notice evictions through the
 // generation.
 func (e *Enforcer) sweep(now int64) {
+	e.accept.preventWrap(now)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	after, n := e.options.Idle, max(minSweep, len(e.accounts.all)/sweepDivisor)

@@ -50,6 +50,7 @@ func New(m *Meter, rate float64, r model.Rule, now int64) *Bucket {
 	lim := newLimit(m, rate, r, now)
 	b := &Bucket{meter: m, Level: model.NoLevel, HadLimit: !lim.isUnlimited()}
 	b.limit.Store(lim)
+	b.schedule.tail.Store(now - FarPast/2)
 	b.zeroAt.Store(now)
 	if b.HadLimit {
 		b.zeroAt.Add(-lim.burst)
@@ -163,10 +164,11 @@ func (b *Bucket) Burst() time.Duration { return ToDuration(b.limit.Load().burst)
 func (b *Bucket) EmptyAt() int64 { return b.zeroAt.Load() }
 
 // LastThrottle returns the time in ticks and the length in milliseconds of the last
-// announced throttle. ok is false if there has been none.
+// announced throttle. ok is false if there has been none, or it has expired.
 func (b *Bucket) LastThrottle() (at, millis int64, ok bool) {
 	ok = b.throttled.Load() > 0
-	return b.throttledAt.Load(), int64(b.lastMillis.Load()), ok
+	at = b.throttledAt.Load()
+	return at, int64(b.lastMillis.Load()), ok && at != Expired
 }
 
 // Backdate keeps a new bucket full for charges that arrived up to d before its creation.
@@ -303,16 +305,5 @@ func (b *Bucket) Drain(n int, now int64) (rest int) {
 		if b.zeroAt.CompareAndSwap(old, zero+lim.cost(taken)) {
 			return n - taken
 		}
-	}
-}
-
-// FarPast is the age at which zeroAt is moved forward, because a difference of ticks
-// overflows after 417 days.
-const FarPast = 200 * 24 * 3600 * Second
-
-// PreventWrap keeps zeroAt comparable with now. The bucket stays full.
-func (b *Bucket) PreventWrap(now int64) {
-	if zeroAt := b.zeroAt.Load(); now-zeroAt > FarPast {
-		b.zeroAt.CompareAndSwap(zeroAt, now-FarPast/2)
 	}
 }

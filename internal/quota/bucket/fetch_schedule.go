@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"sync/atomic"
+	"time"
 )
 
 const (
@@ -113,7 +114,7 @@ func (slot *Slot) share(lim *rateLimit, waiting, now int64) int64 {
 	if !slot.hasFetched {
 		slot.hasFetched, slot.firstFetch = true, now
 	}
-	if now-slot.firstFetch < Second {
+	if Age(slot.firstFetch, now) < time.Second {
 		return max(lim.burst/AssumedConsumers-slot.taken, 0)
 	}
 	return lim.burst / (waiting + 1)

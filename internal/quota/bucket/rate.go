@@ -46,7 +46,7 @@ func (b *Bucket) ThrottledShare() float64 {
 // RateWindow.
 func (b *Bucket) IsThrottled(now int64) bool {
 	at, _, ok := b.LastThrottle()
-	return b.MutedCount() > 0 || ok && now-at < ToTicks(RateWindow)
+	return b.MutedCount() > 0 || ok && Age(at, now) < RateWindow
 }
 
 // RecentThrottles returns the throttles within ThrottleWindow, given the bucket's

@@ -10,7 +10,7 @@ import (
 
 // Buckets measure time in ticks of 1/256 ns since the enforcer started. Ticks wrap after
 // 834 days, so they are compared by signed difference. No two compared times are more
-// than half of that apart.
+// than half of that apart; see wrap.go.
 const (
 	tickShift   = 8
 	tick        = 1 << tickShift
@@ -31,9 +31,11 @@ type Clock struct{ Start time.Time }
 // Ticks converts a time to ticks.
 func (c Clock) Ticks(now time.Time) int64 { return int64(now.Sub(c.Start)) << tickShift }
 
-// Time converts ticks to a time in UTC.
+// Time converts ticks to a time in UTC, which must be within 417 days of the present.
 func (c Clock) Time(ticks int64) time.Time {
-	return c.Start.Add(time.Duration(ticks >> tickShift)).UTC().Round(0)
+	uptime := time.Since(c.Start)
+	fromNow := time.Duration((ticks - ToTicks(uptime)) >> tickShift)
+	return c.Start.Add(uptime + fromNow).UTC().Round(0)
 }
 
 // ToTicks converts a duration to ticks.

@@ -104,7 +104,7 @@ type hourPeak struct {
 
 // advance clears the steps and hours that have left their windows.
 func (h *peakHistory) advance(now int64) {
-	steps := max(now-h.stepAt, 0) / peakStepTicks
+	steps := int64(bucket.Age(h.stepAt, now) / bucket.ToDuration(peakStepTicks))
 	for i := range min(steps, peakSteps) {
 		clear(h.minute[(h.step+1+i)%peakSteps][:])
 	}

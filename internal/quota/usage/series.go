@@ -30,7 +30,7 @@ func (r *Client[T]) weight(now int64) float64 {
 	switch {
 	case !r.series.exported:
 		return weight
-	case now-r.series.exportedAt < bucket.ToTicks(series.Hold):
+	case bucket.Age(r.series.exportedAt, now) < series.Hold:
 		return weight * newSeriesAdvantage
 	}
 	return weight * oldSeriesAdvantage
@@ -48,7 +48,7 @@ func (r *Client[T]) priority(nearLimit bool, now int64) float64 {
 		return 3
 	case r.Requests.ThrottledWithin(series.Hold, now):
 		return 2
-	case s.wasNearLimit && now-s.nearLimitAt < bucket.ToTicks(series.Hold):
+	case s.wasNearLimit && bucket.Age(s.nearLimitAt, now) < series.Hold:
 		return 1
 	}
 	return 0

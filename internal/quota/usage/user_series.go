@@ -63,7 +63,7 @@ func (t *Table[T]) scrapeUsers(s *Scrape, n int, now int64) {
 	}
 	for name, u := range t.users {
 		u.total.Connections = 0
-		if now-u.usedAt > bucket.ToTicks(series.Hold) {
+		if bucket.Age(u.usedAt, now) > series.Hold {
 			delete(t.users, name)
 		}
 	}
