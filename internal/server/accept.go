@@ -104,7 +104,7 @@ func (s *Server) register(c *conn) (rejection, error) {
 	switch {
 	case s.stopped.Load() != nil:
 		return rejectedByShutdown, errStopping
-	case len(s.conns) >= s.maxConns:
+	case len(s.conns)-s.lingering >= s.maxConns:
 		return rejectedByLimit, fmt.Errorf("connection limit of %d reached (check max.connections, memory.limit and the file descriptor limit)", s.maxConns)
 	case s.byHost[c.host] >= s.options.MaxConnectionsPerIP:
 		return rejectedByLimit, fmt.Errorf("max.connections.per.ip limit of %d reached", s.options.MaxConnectionsPerIP)
@@ -119,8 +119,32 @@ func (s *Server) unregister(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.conns, c.id)
-	if s.byHost[c.host]--; s.byHost[c.host] <= 0 {
-		delete(s.byHost, c.host)
+	if c.lingering {
+		s.lingering--
+	} else {
+		s.releaseHost(c.host)
+	}
+}
+
+// startLinger stops counting a closing connection against the limits, so that a client that
+// leaves rejected connections open keeps no others out. It fails if too many linger.
+func (s *Server) startLinger(c *conn) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c.lingering || s.lingering >= maxLingering {
+		return false
+	}
+	s.lingering++
+	c.lingering = true
+	s.releaseHost(c.host)
+	return true
+}
+
+// releaseHost frees a connection of host. The caller holds mu.
+func (s *Server) releaseHost(host string) {
+	s.byHost[host]--
+	if s.byHost[host] <= 0 {
+		delete(s.byHost, host)
 	}
 }
 

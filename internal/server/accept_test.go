@@ -173,3 +173,48 @@ func TestPanicsEndOneConnection(t *testing.T) {
 		})
 	}
 }
+
+func TestRejectedConnectionsThatStayOpenLeaveTheirSlots(t *testing.T) {
+	o := testOptions()
+	o.MaxConnections = 1
+	o.MaxConnectionsPerIP = 1
+	reject := func(context.Context, *Request) (Response, error) {
+		response := reply([]byte("rejected"))
+		response.Close = true
+		return response, nil
+	}
+	r := start(t, o, &handler{serve: reject})
+	counts := func() (open, lingering int) {
+		r.Server.mu.Lock()
+		defer r.Server.mu.Unlock()
+		return len(r.conns), r.lingering
+	}
+	var clients []*client
+	for i := range 3 * maxLingering {
+		c := r.dial()
+		clients = append(clients, c)
+		// The second request is still unread when the server closes.
+		c.send(append(framed([]byte("login")), framed(make([]byte, 4*readBufferSize))...))
+		if got := string(c.receive()); got != "rejected" {
+			t.Fatalf("connection %d: got %q, want the rejection", i, got)
+		}
+		c.expectClosed()
+		if i < maxLingering {
+			continue
+		}
+		eventually(t, "the slot is free", func() bool {
+			open, lingering := counts()
+			if lingering > maxLingering {
+				t.Fatalf("got %d lingering connections, want at most %d", lingering, maxLingering)
+			}
+			return open == lingering
+		})
+	}
+	for _, c := range clients {
+		c.Close()
+	}
+	eventually(t, "nothing is counted", func() bool {
+		open, lingering := counts()
+		return open == 0 && lingering == 0
+	})
+}

@@ -81,6 +81,7 @@ type conn struct {
 	sentOneWay     bool          // any request was
 	finishing      bool          // only one-way requests are served
 	leftOver       bool          // counted in Server.leftOver
+	lingering      bool          // counted in Server.lingering
 	buf            [readBufferSize]byte
 }
 

@@ -50,9 +50,10 @@ type Server struct {
 	leftOver atomic.Int64 // muted connections that outlive their client; see awaitOneWay
 	maxConns int          // effective limit from max.connections, memory and file descriptors
 
-	mu     sync.Mutex
-	conns  map[uint64]*conn
-	byHost map[string]int
+	mu        sync.Mutex
+	conns     map[uint64]*conn
+	byHost    map[string]int
+	lingering int // of conns; see startLinger
 }
 
 // acceptor is the runtime state of a Listener.

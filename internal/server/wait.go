@@ -14,6 +14,10 @@ import (
 // lingerTime is how long a peer has to read the last response and close.
 const lingerTime = 500 * time.Millisecond
 
+// maxLingering is the number of closing connections that wait for their peer, outside the
+// connection limits.
+const maxLingering = 16
+
 // mute blocks until m expires.
 func (c *conn) mute(m Mute) error {
 	c.push()
@@ -137,13 +141,19 @@ func (c *conn) linger() {
 	}
 }
 
-// halfClose shuts down the write side and discards input until EOF or lingerTime.
+// halfClose shuts down the write side and discards input until EOF or lingerTime. If many
+// connections do so, it discards only what has arrived.
 func (c *conn) halfClose() {
+	waits := c.stopping() || c.server.startLinger(c)
 	if !c.closeWrite() {
 		return
 	}
 	c.socket.SetReadDeadline(time.Now().Add(lingerTime))
-	io.Copy(io.Discard, c.socket)
+	if waits {
+		io.Copy(io.Discard, c.socket)
+	} else if n, _ := c.peek(); n > 0 {
+		c.socket.Read(make([]byte, 16<<10))
+	}
 }
 
 // closeWrite shuts down the write side and reports whether that succeeded.
