@@ -35,7 +35,7 @@ var confined = map[string][]string{
 	"github.com/go-jose/":                        {"auth"},
 	"github.com/klauspost/compress":              {"codec"},
 	"github.com/pierrec/lz4":                     {"codec"},
-	"go.yaml.in/yaml":                            {"textfile", "quota", "admin", "config", "cli"},
+	"go.yaml.in/yaml":                            {"textfile", "tenant", "quota", "admin", "config", "cli"},
 	"golang.org/x/crypto/":                       {"admin", "certificate"},
 	"golang.org/x/term":                          {"cli"},
 	"golang.org/x/text/":                         {"auth", "textfile"},

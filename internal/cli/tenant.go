@@ -13,6 +13,7 @@ import (
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/tenantadmin"
+	"kaasd/internal/tenant/tenantfile"
 )
 
 func newTenant(a *app) *cobra.Command {
@@ -51,7 +52,7 @@ func newTenantList(a *app) *cobra.Command {
 
 func (a *app) listTenants(_ *client.Cluster, tenants tenantadmin.Tenants) error {
 	if a.json() {
-		return a.printJSON(tenantadmin.Document(tenants.Sorted()))
+		return a.printJSON(tenantfile.Document(tenants.Sorted()))
 	}
 	if len(tenants) == 0 {
 		a.note("no tenants (create one with kaasd tenant create NAME)")
@@ -105,9 +106,9 @@ func newTenantExport(a *app) *cobra.Command {
 
 func (a *app) exportTenants(_ *client.Cluster, tenants tenantadmin.Tenants) error {
 	if a.json() {
-		return a.printJSON(tenantadmin.Document(tenants.Sorted()))
+		return a.printJSON(tenantfile.Document(tenants.Sorted()))
 	}
-	text, err := tenantadmin.YAML(tenants.Sorted())
+	text, err := tenantfile.YAML(tenants.Sorted())
 	fmt.Fprint(a.out, text)
 	return exit.Wrap(exit.Failed, err)
 }

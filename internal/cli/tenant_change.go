@@ -15,6 +15,7 @@ import (
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/tenantadmin"
 	"kaasd/internal/tenant/stored"
+	"kaasd/internal/tenant/tenantfile"
 	"kaasd/internal/textfile"
 )
 
@@ -59,7 +60,7 @@ func (t *tenantChange) create(c *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	tenant, err := tenantadmin.WithDefaults(args[0], keys)
+	tenant, err := tenantfile.WithDefaults(args[0], keys)
 	if err != nil {
 		return exit.Wrap(exit.Usage, err)
 	}
@@ -104,7 +105,7 @@ func (t *tenantChange) printCreated(tenant *stored.Tenant, r tenantadmin.Created
 	}
 	if t.json() {
 		return t.printJSON(map[string]any{
-			"tenant": tenantadmin.Entry(tenant), "existed": r.Existed, "client_properties": r.ClientProperties, "applied": !t.options.DryRun,
+			"tenant": tenantfile.Entry(tenant), "existed": r.Existed, "client_properties": r.ClientProperties, "applied": !t.options.DryRun,
 		})
 	}
 	if r.Existed {
@@ -169,7 +170,7 @@ func (t *tenantChange) set(c *cobra.Command, args []string) error {
 		all := maps.Clone(old.Configs)
 		maps.Copy(all, keys)
 		maps.DeleteFunc(all, func(_, value string) bool { return value == "" })
-		next, err := tenantadmin.Parse(old.Name, all)
+		next, err := tenantfile.ParseTenant(old.Name, all)
 		if err != nil {
 			return exit.Wrap(exit.Usage, err)
 		}
@@ -219,11 +220,11 @@ func (t *tenantChange) apply(c *cobra.Command, args []string) error {
 }
 
 func (a *app) readTenants(path string) ([]*stored.Tenant, error) {
-	path, text, err := a.readInput(path, tenantadmin.MaxFileSize)
+	path, text, err := a.readInput(path, tenantfile.MaxSize)
 	if err != nil {
 		return nil, err
 	}
-	tenants, err := tenantadmin.ParseFile(text)
+	tenants, err := tenantfile.Parse(text)
 	// With their users, tenants in JSON look like a credentials file.
 	if err != nil && !bytes.Contains(text, []byte(`"tenants"`)) {
 		err = cmp.Or(textfile.Mismatch(text, "a list of tenants"), err)

@@ -16,6 +16,7 @@ import (
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/tenantadmin"
 	"kaasd/internal/tenant/stored"
+	"kaasd/internal/tenant/tenantfile"
 	"kaasd/internal/textfile"
 )
 
@@ -64,7 +65,7 @@ func (a *app) describeTenant(ctx context.Context, cluster *client.Cluster, t *st
 		a.note("warning: the sums are incomplete: %v", warning)
 	}
 	if a.json() {
-		return a.printJSON(map[string]any{"tenant": tenantadmin.Entry(t), "status": status})
+		return a.printJSON(map[string]any{"tenant": tenantfile.Entry(t), "status": status})
 	}
 	a.printTenantStatus(t, status)
 	return nil

@@ -14,6 +14,7 @@ import (
 	"kaasd/internal/cli/output"
 	"kaasd/internal/cli/tenantadmin"
 	"kaasd/internal/tenant/stored"
+	"kaasd/internal/tenant/tenantfile"
 )
 
 // teamTopic is the name that every team gives its topic.
@@ -30,7 +31,7 @@ func newTeam(name string) *user {
 func (d *Demo) createNamespaces(ctx context.Context, operator *client.Cluster) error {
 	var changes []tenantadmin.Change
 	for _, team := range d.teams {
-		t, err := tenantadmin.WithDefaults(team.name, map[string]string{stored.KeyNamespace: "true"})
+		t, err := tenantfile.WithDefaults(team.name, map[string]string{stored.KeyNamespace: "true"})
 		if err != nil {
 			return err
 		}

@@ -82,18 +82,6 @@ func TenantOf(ctx context.Context, c *client.Cluster, user string) *stored.Tenan
 	return nil
 }
 
-// Parse is stored.Parse with errors for the command line, which name the bare key.
-func Parse(name string, keys map[string]string) (*stored.Tenant, error) {
-	if err := stored.CheckName(name); err != nil {
-		return nil, err
-	}
-	t, err := stored.Parse(name, keys)
-	if err != nil {
-		return nil, errors.New(strings.ReplaceAll(kafka.MessageOf(err), stored.ConfigName(name, ""), ""))
-	}
-	return t, nil
-}
-
 // Change replaces Old with New. Old is nil for a new tenant, and New for a deleted one.
 type Change struct{ Old, New *stored.Tenant }
 

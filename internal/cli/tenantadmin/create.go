@@ -19,24 +19,6 @@ import (
 	"kaasd/internal/textfile"
 )
 
-// WithDefaults adds the keys that a tenant gets from its name. An empty value turns a default off.
-func WithDefaults(name string, keys map[string]string) (*stored.Tenant, error) {
-	all := map[string]string{stored.KeyUsers: name + "," + name + ".*", stored.KeyPrefix: name + "."}
-	for key, value := range keys {
-		all[key] = value
-		if value == "" {
-			delete(all, key)
-		}
-	}
-	t, err := Parse(name, all)
-	_, hasAdmins := keys[stored.KeyAdmins]
-	if err != nil || hasAdmins || t.Prefix == "" || !t.HasUser(name) {
-		return t, err
-	}
-	all[stored.KeyAdmins] = name
-	return Parse(name, all)
-}
-
 // PasswordAdmin returns the admin who gets a password and a client file, or "". ANONYMOUS is the
 // user of clients without a login.
 func PasswordAdmin(t *stored.Tenant) string {

@@ -1,4 +1,4 @@
-package tenantadmin
+package tenantfile
 
 import (
 	"errors"
@@ -12,8 +12,8 @@ import (
 	"kaasd/internal/textfile"
 )
 
-// MaxFileSize limits the file of kaasd tenant apply.
-const MaxFileSize = 32 << 20
+// MaxSize limits the file of kaasd tenant apply.
+const MaxSize = 32 << 20
 
 const (
 	fileVersion   = 1
@@ -78,8 +78,8 @@ func YAML(tenants []*stored.Tenant) (string, error) {
 	return b.String(), err
 }
 
-// ParseFile parses decoded YAML or JSON in the form of Document. An error names the line.
-func ParseFile(text []byte) ([]*stored.Tenant, error) {
+// Parse parses decoded YAML or JSON in the form of Document. An error names the line.
+func Parse(text []byte) ([]*stored.Tenant, error) {
 	root, err := textfile.ParseYAML(text, maxFileValues)
 	if err != nil {
 		return nil, err
@@ -162,7 +162,7 @@ func parseEntry(entry *yaml.Node) (*stored.Tenant, error) {
 		return nil, errorAt(entry, "the tenant has no name")
 	}
 	delete(keys, "name")
-	t, err := Parse(name, keys)
+	t, err := ParseTenant(name, keys)
 	if err == nil {
 		return t, nil
 	}

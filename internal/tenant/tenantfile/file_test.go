@@ -1,4 +1,4 @@
-package tenantadmin
+package tenantfile
 
 import (
 	"encoding/json"
@@ -33,7 +33,7 @@ func keysOf(tenants []*stored.Tenant) map[string]map[string]string {
 }
 
 func TestFileKeepsValuesAsWritten(t *testing.T) {
-	tenants, err := ParseFile([]byte(sampleFile))
+	tenants, err := Parse([]byte(sampleFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,20 +70,20 @@ func TestFileErrorsNameTheLineAndCause(t *testing.T) {
 		shop + "- {name: shop, users: [b]}":          "line 4: tenant shop is already defined in line 2",
 		shop + "---\ntenants: [{name: b, users: b}]": "document",
 	} {
-		if _, err := ParseFile([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", text, err, want)
 		}
 	}
 }
 
-// FuzzParseFile checks that both forms of an export give the same tenants again.
-func FuzzParseFile(f *testing.F) {
+// FuzzParse checks that both forms of an export give the same tenants again.
+func FuzzParse(f *testing.F) {
 	f.Add(sampleFile)
 	f.Add(`{"tenants":[{"name":"a","users":"[a, b]","max_storage":"1GiB"}]}`)
 	f.Add("tenants:\n- &a {name: a, users: [a]}\n- {<<: *a, name: b}")
 	f.Add("tenants: [{name: a, users: ['<<', '~', '-'], admins: [], prefix: '-'}]")
 	f.Fuzz(func(t *testing.T, text string) {
-		tenants, err := ParseFile([]byte(text))
+		tenants, err := Parse([]byte(text))
 		if err != nil {
 			return
 		}
@@ -96,7 +96,7 @@ func FuzzParseFile(f *testing.F) {
 			t.Fatal(err)
 		}
 		for _, exported := range []string{asYAML, string(asJSON)} {
-			again, err := ParseFile([]byte(exported))
+			again, err := Parse([]byte(exported))
 			if diff := cmp.Diff(keysOf(tenants), keysOf(again)); err != nil || diff != "" {
 				t.Errorf("%s: %v (-want +got):\n%s", exported, err, diff)
 			}

@@ -1,0 +1,2 @@
+// Package tenantfile reads and writes files of stored tenants.
+package tenantfile
