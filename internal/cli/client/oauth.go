@@ -1,12 +1,12 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sasl"
@@ -30,6 +30,9 @@ func oauthFromProperties(props properties) (login, error) {
 	if err != nil {
 		return login{}, err
 	}
+	if err := rejectOtherGrants(props, options); err != nil {
+		return login{}, err
+	}
 	extensions := map[string]string{}
 	for pair := range strings.SplitSeq(props.get("sasl.oauthbearer.extensions").value, ",") {
 		if name, value, ok := strings.Cut(strings.TrimSpace(pair), "="); ok {
@@ -38,25 +41,41 @@ func oauthFromProperties(props properties) (login, error) {
 	}
 	// The ssl. options of the login module, and librdkafka's https. properties, apply to the token endpoint.
 	jaas := properties{props.path, map[string]property{"ssl.ca.location": props.get("https.ca.location"), "ssl.ca.pem": props.get("https.ca.pem")}}
+	option := func(name string) property {
+		return property{props.get("sasl.jaas.config").source + ": " + name, options[name]}
+	}
 	for name, value := range options {
-		jaas.byKey[strings.TrimPrefix(name, "oauth.")] = property{props.get("sasl.jaas.config").source + ": " + name, value}
-		if extension, ok := strings.CutPrefix(name, "extension_"); ok {
-			extensions[extension] = value
+		jaas.byKey[strings.TrimPrefix(name, "oauth.")] = option(name)
+		for _, prefix := range []string{"extension_", "oauth.sasl.extension."} {
+			if extension, ok := strings.CutPrefix(name, prefix); ok {
+				extensions[extension] = value
+			}
 		}
 	}
-	endpoint := props.get("sasl.oauthbearer.token.endpoint.url")
-	if endpoint.value == "" && jaas.get("token.endpoint.uri").value != "" {
-		endpoint = jaas.get("token.endpoint.uri")
+	// setting chooses between Kafka's and Strimzi's form of a setting as the file's handler does.
+	setting := func(name string, kafkaForms ...property) property {
+		forms := slices.Concat(kafkaForms, []property{option(name), option("oauth." + name)})
+		if props.get(loginHandlerKey).value == strimziHandler {
+			forms = slices.Insert(forms, 0, option("oauth."+name))
+		}
+		first := slices.IndexFunc(forms, func(p property) bool { return p.value != "" })
+		return forms[max(first, 0)]
 	}
+	endpoint := setting("token.endpoint.uri", props.get("sasl.oauthbearer.token.endpoint.url"))
 	if u, err := url.Parse(endpoint.value); err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
 		return login{}, endpoint.errorf("must be the https or http URL of the provider's token endpoint")
 	}
 	const prefix = "sasl.oauthbearer.client."
+	id := setting("client.id", props.get(prefix+"credentials.client.id", prefix+"id"), option("clientId"))
+	secret := setting("client.secret", props.get(prefix+"credentials.client.secret", prefix+"secret"), option("clientSecret"))
 	config := clientcredentials.Config{
 		TokenURL:     endpoint.value,
-		ClientID:     cmp.Or(props.get(prefix+"credentials.client.id", prefix+"id").value, jaas.get("clientId", "client.id").value),
-		ClientSecret: cmp.Or(props.get(prefix+"credentials.client.secret", prefix+"secret").value, jaas.get("clientSecret", "client.secret").value),
-		Scopes:       strings.Fields(cmp.Or(props.get("sasl.oauthbearer.scope").value, jaas.get("scope").value)),
+		ClientID:     id.value,
+		ClientSecret: secret.value,
+		Scopes:       strings.Fields(setting("scope", props.get("sasl.oauthbearer.scope")).value),
+	}
+	if audience := options["oauth.audience"]; audience != "" {
+		config.EndpointParams = url.Values{"audience": {audience}}
 	}
 	if config.ClientID == "" || config.ClientSecret == "" {
 		return login{}, exit.Errorf(exit.Input, "%s: OAUTHBEARER needs client credentials (set clientId and clientSecret in sasl.jaas.config, "+

@@ -49,7 +49,7 @@ var securityProtocols = []string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL
 // ignoredProperties affect security in other clients but are not implemented here.
 var ignoredProperties = []string{
 	"config.providers", "sasl.client.callback.handler.class", "ssl.cipher.suites", "ssl.crl.location",
-	"ssl.engine.factory.class", "enable.ssl.certificate.verification",
+	"ssl.engine.factory.class", "enable.ssl.certificate.verification", "sasl.login.class",
 }
 
 func (o Options) resolve() (settings, error) {
@@ -63,6 +63,9 @@ func (o Options) resolve() (settings, error) {
 func (o Options) combine(props properties) (s settings, err error) {
 	for _, key := range ignoredProperties {
 		o.warnIgnored(props.get(key), "not supported")
+	}
+	if hasCustomLoginHandler(props) {
+		o.warnIgnored(props.get(loginHandlerKey), "kaasd cannot run this class, which may log in as another user")
 	}
 	s.clientID = cmp.Or(o.ClientID, props.get("client.id").value, "kaasd-cli")
 	if s.address, err = o.address(props); err != nil {
