@@ -119,6 +119,9 @@ func resident(t *testing.T) int {
 
 // The test opens 10,000 connections, or as many as the descriptor limit allows.
 func TestIdleConnectionsUseLittleMemory(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("the resident memory is read from /proc")
+	}
 	r := start(t, testOptions(), &handler{serve: echo})
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil {

@@ -7,10 +7,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 const (
@@ -72,15 +69,6 @@ func (run *attackRun) dial(address string) *attackConn {
 		run.peak.Store(held) // approximate: concurrent updates can be lost
 	}
 	return &attackConn{Conn: nc, run: run, stopAutoClose: context.AfterFunc(run.ctx, func() { nc.Close() })}
-}
-
-// deferPortAllocation makes the kernel pick the source port at connect instead of bind.
-// Bind must avoid every port in TIME_WAIT, and that search would soon dominate the run.
-func deferPortAllocation(_, _ string, raw syscall.RawConn) (err error) {
-	controlErr := raw.Control(func(fd uintptr) {
-		err = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1)
-	})
-	return errors.Join(controlErr, err)
 }
 
 // disconnect closes the connection normally.
