@@ -17,7 +17,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x
+          check-latest: true
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11" # the oldest librdkafka client has no wheel for later versions

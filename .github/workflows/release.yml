@@ -15,7 +15,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x
+          check-latest: true
       - name: Check that the tag names the version of the source
         run: test "$GITHUB_REF_NAME" = "v$(make -s version)"
       - run: make dist

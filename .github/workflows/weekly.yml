@@ -16,7 +16,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x
+          check-latest: true
       - run: make vulncheck
   fuzz:
     runs-on: ubuntu-24.04
@@ -27,7 +28,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x
+          check-latest: true
       - run: make fuzz
       # A failing input is written to its package's testdata, and would be lost with the runner.
       - if: failure()
