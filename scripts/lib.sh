@@ -47,15 +47,21 @@ has() { # has NAME TEXT PATTERN
   if grep -qE -- "$3" <<<"$2"; then pass "$1"; else fail "$1" "no match for: $3" "in: $(head -c 600 <<<"$2")"; fi
 }
 
+# free_port prints a port, and keeps it bound until the suite ends, so that the kernel offers
+# it to no other suite. A server that sets SO_REUSEADDR can listen on it.
 free_port() {
-  local port
-  # The kernel may offer a port again before its first user has bound it.
-  while :; do
-    port=$(python3 -c 'import socket; s=socket.socket(); s.bind(("127.0.0.1",0)); print(s.getsockname()[1])') || return
-    grep -qsx "$port" "$work/.ports" || break
-  done
-  echo "$port" >>"$work/.ports"
-  echo "$port"
+  python3 -S -c '
+import os, socket, sys, time
+s = socket.socket()
+s.bind(("127.0.0.1", 0))
+s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+print(s.getsockname()[1], flush=True)
+if os.fork() == 0:
+    os.closerange(0, s.fileno())
+    os.closerange(s.fileno() + 1, 256)
+    while os.path.exists("/proc/" + sys.argv[1]):
+        time.sleep(1)
+' $$
 }
 
 # start_broker [settings...]: PLAINTEXT on $plain, SASL_PLAINTEXT on $sasl, HTTP

@@ -39,7 +39,7 @@ for program in python3 npm javac mvn; do
   command -v $program >/dev/null || { echo "linting needs $program on PATH" >&2; exit 1; }
 done
 git rev-parse --git-dir >/dev/null # without a checkout, check would find no files
-unformatted=$(gofmt -l cmd internal scripts test)
+unformatted=$(gofmt -l cmd internal kaasdtest scripts test)
 [ -z "$unformatted" ] || { echo "not formatted with gofmt: $unformatted" >&2; exit 1; }
 
 # The downloads wait for the network while the Go checks use the CPU.

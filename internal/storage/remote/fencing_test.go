@@ -68,7 +68,7 @@ func TestFormerOwnerServesNoTransaction(t *testing.T) {
 }
 
 // The epoch's fence holds until the broker reports the release.
-func TestReleasedLogIgnoresLateBackgroundWork(t *testing.T) {
+func TestLogIgnoresBackgroundWorkAfterRelease(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		n := c.start()
 		l := n.ownCheckpointed()
