@@ -24,6 +24,7 @@ type Bucket struct {
 	stallTimeout time.Duration
 	transport    *http.Transport
 	lastResponse atomic.Pointer[time.Time] // to any request
+	usualWait    atomic.Int64              // nanoseconds until a response
 	credentials  *credentialCache
 	encryption   http.Header // of every PUT
 	checksum     checksumChoice

@@ -27,12 +27,14 @@ func dial(ctx context.Context, network, address string) (net.Conn, error) {
 	return bulkConn{c}, nil
 }
 
-// roundTrip closes the idle connections if the request is slow and no other gets a response
-// either. A firewall or NAT gateway may have forgotten them all. Every repeat of the request would
+// roundTrip closes the idle connections if the request is slow for this store and no other gets a
+// response either. A firewall or NAT gateway may have forgotten them all. Every repeat of the request would
 // then take the next one and hang too, until the broker leaves the cluster.
 func (b *Bucket) roundTrip(req *http.Request) (*http.Response, error) {
-	slow := time.AfterFunc(suspectAfter, func() {
-		if last := b.lastResponse.Load(); last != nil && time.Since(*last) > suspectAfter/2 {
+	began := time.Now()
+	unusual := max(suspectAfter, time.Duration(b.usualWait.Load())*3/2)
+	slow := time.AfterFunc(unusual, func() {
+		if last := b.lastResponse.Load(); last != nil && time.Since(*last) > unusual/2 {
 			b.transport.CloseIdleConnections()
 		}
 	})
@@ -40,8 +42,15 @@ func (b *Bucket) roundTrip(req *http.Request) (*http.Response, error) {
 	response, err := b.transport.RoundTrip(req)
 	if err == nil {
 		b.lastResponse.Store(new(time.Now()))
+		b.observeWait(time.Since(began))
 	}
 	return response, err
+}
+
+// observeWait updates usualWait. It falls at once and rises slowly, so that a few large uploads
+// do not hide forgotten connections.
+func (b *Bucket) observeWait(wait time.Duration) {
+	b.usualWait.Store(min(int64(wait), b.usualWait.Load()+int64(suspectAfter/4)))
 }
 
 // bulkConn sends request bodies in large writes. Without it, net/http makes a system call

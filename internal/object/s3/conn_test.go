@@ -70,6 +70,7 @@ func (s *pipeStore) request(t *testing.T, delay time.Duration) {
 
 func TestRepeatedRequestAvoidsForgottenConnections(t *testing.T) {
 	withIdleConnections(t, func(t *testing.T, s *pipeStore) {
+		s.observeWait(time.Minute) // one large upload
 		s.forgotten.Store(poolSize)
 		go s.Delete(t.Context(), "0s") // hangs until the test ends
 		time.Sleep(time.Second)        // the WAL writer repeats an upload after this long
@@ -91,6 +92,21 @@ func TestOneSlowRequestKeepsIdleConnections(t *testing.T) {
 		requests.Wait()
 		if got := s.dialed.Load(); got != poolSize {
 			t.Errorf("got %d connections, want %d", got, poolSize)
+		}
+	})
+}
+
+func TestSlowStoreKeepsItsConnection(t *testing.T) {
+	withIdleConnections(t, func(t *testing.T, s *pipeStore) {
+		for range 5 {
+			s.request(t, 600*time.Millisecond)
+		}
+		before := s.dialed.Load()
+		for range 20 {
+			s.request(t, 600*time.Millisecond)
+		}
+		if got := s.dialed.Load() - before; got != 0 {
+			t.Errorf("got %d new connections, want none", got)
 		}
 	})
 }
