@@ -13,7 +13,7 @@ import (
 var layers = [][]string{
 	{"kafka", "fatal", "fault", "ctxtime", "duration", "turns", "version"},
 	{"codec", "watch", "limit", "metric", "textfile", "bytesize", "control"},
-	{"kv", "object", "tenant", "configunit"},
+	{"kv", "object", "tenant", "configunit", "clientfile"},
 	{"server", "quota", "auth", "credstore", "certificate", "storage"},
 	{"metadata", "cluster"},
 	{"partition", "delegation"},

@@ -15,7 +15,7 @@ import (
 
 func newProfile(a *app) *cobra.Command {
 	c := group(a, "profile", "save a broker's address and login, and select it for later commands",
-		newProfileSave(a), newProfileDelete(a),
+		newProfileSave(a), newProfileDelete(a), newProfileConvert(a),
 		&cobra.Command{
 			Use:   "use NAME",
 			Short: "select a profile for later commands; none selects no profile",

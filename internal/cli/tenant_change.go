@@ -25,8 +25,8 @@ type tenantChange struct {
 	kafka   client.Options
 	options tenantadmin.Options
 
-	clientProperties string   // of create
-	unset            []string // of set
+	fileFlags clientFileFlags // of create
+	unset     []string        // of set
 }
 
 func (t *tenantChange) bind(c *cobra.Command) {
@@ -51,7 +51,7 @@ func newTenantCreate(a *app) *cobra.Command {
 	}
 	t.bind(c)
 	addTenantKeyFlags(c)
-	c.Flags().StringVar(&t.clientProperties, "client-properties", "", "new file for the admin's address and password (default NAME.properties)")
+	t.fileFlags.add(c)
 	return c
 }
 
@@ -64,19 +64,19 @@ func (t *tenantChange) create(c *cobra.Command, args []string) error {
 	if err != nil {
 		return exit.Wrap(exit.Usage, err)
 	}
-	if tenantadmin.PasswordAdmin(tenant) == "" && t.clientProperties != "" {
+	if tenantadmin.PasswordAdmin(tenant) == "" && t.fileFlags.wanted() {
 		return exit.Usagef("--client-properties needs an admin who logs in (name a member with --admins)")
 	}
-	if err := textfile.RejectURL(t.clientProperties); err != nil {
-		return exit.Usagef("--client-properties: %w", err)
+	file, err := t.clientFile(c, t.fileFlags, tenant.Name, "The admin of the kaasd tenant "+tenant.Name)
+	if err != nil {
+		return err
 	}
 	cluster, err := t.connect(c.Context(), t.kafka)
 	if err != nil {
 		return err
 	}
 	defer cluster.Close()
-	path := cmp.Or(t.clientProperties, tenant.Name+".properties")
-	created, err := tenantadmin.Create(c.Context(), cluster, tenant, path, t.options)
+	created, err := tenantadmin.Create(c.Context(), cluster, tenant, file, t.options)
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"kaasd/internal/broker"
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/clientfile"
 	"kaasd/internal/kafka"
 )
 
@@ -328,7 +329,7 @@ func startWithFileUsers(t *testing.T, option func(*broker.Config), flags ...stri
 		}
 	}
 	b := startShared(t, option, func(c *broker.Config) { c.CredentialsFile = credentials })
-	login := client.LoginFile{Bootstrap: b.address, Mechanism: kafka.ScramSHA512, User: "admin", Password: "secret"}
+	login := clientfile.Login{Bootstrap: b.address, Mechanism: kafka.ScramSHA512, User: "admin", Password: "secret"}
 	b.check(os.WriteFile(b.login, []byte(login.Text()), 0o600))
 	return b
 }

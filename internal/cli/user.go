@@ -15,6 +15,8 @@ import (
 	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/clientquota"
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/cli/handover"
+	"kaasd/internal/clientfile"
 	"kaasd/internal/credstore"
 	"kaasd/internal/textfile"
 )
@@ -24,7 +26,7 @@ func newUser(a *app) *cobra.Command {
 		newUserEdit(a, true, &cobra.Command{
 			Use: "add NAME [KEY=VALUE...]", Short: "add a user",
 			Example: "  kaasd user add alice --generate --produce 1MiB --file credentials.json\n" +
-				"  kaasd user add shop.billing --generate --command-config shop.properties",
+				"  kaasd user add shop.billing --generate --client-format env --command-config shop.properties",
 		}),
 		newUserEdit(a, false, &cobra.Command{
 			Use: "set NAME [KEY=VALUE...]", Short: "change a user's quotas, password or authentication type",
@@ -41,6 +43,9 @@ type userEdit struct {
 	target userTarget
 	wait   waitFlags
 	add    bool
+
+	fileFlags clientFileFlags
+	file      *handover.File // nil unless fileFlags ask for a client file
 }
 
 func newUserEdit(a *app, add bool, c *cobra.Command) *cobra.Command {
@@ -49,6 +54,7 @@ func newUserEdit(a *app, add bool, c *cobra.Command) *cobra.Command {
 	u.target.bind(c)
 	u.flags.add(c)
 	u.wait.add(c)
+	u.fileFlags.add(c)
 	return c
 }
 
@@ -84,7 +90,7 @@ func (u *userEdit) action() string {
 // guardGeneratedPassword makes sure that a generated password is printed, or its loss
 // reported with the command that replaces it.
 func (u *userEdit) guardGeneratedPassword(command string) error {
-	if !u.flags.password.generate {
+	if !u.flags.password.generate || u.file != nil {
 		return nil
 	}
 	if err := u.out.requireOpen("the generated password"); err != nil {
@@ -104,6 +110,10 @@ func (u *userEdit) run(c *cobra.Command, args []string) error {
 	if err := errors.Join(u.wait.validate(c), u.flags.password.validate(u.app)); err != nil {
 		return err
 	}
+	if err := u.selectClientFile(c, name, api); err != nil {
+		return err
+	}
+	defer u.file.Abort()
 	if api {
 		return u.editThroughAPI(c, name)
 	}
@@ -123,8 +133,12 @@ func (u *userEdit) editFile(c *cobra.Command, name string) error {
 	if err := u.guardGeneratedPassword(again); err != nil {
 		return err
 	}
-	change, generated, err := u.flags.change(u.app, c, name, u.add)
+	change, password, err := u.flags.change(u.app, c, name, u.add)
 	if err != nil {
+		return err
+	}
+	login := clientfile.Login{User: name, Password: password}
+	if err := u.beginClientFile(login, scramMechanisms[u.flags.mechanism]); err != nil {
 		return err
 	}
 	action := u.action()
@@ -143,6 +157,10 @@ func (u *userEdit) editFile(c *cobra.Command, name string) error {
 		return err
 	}
 	u.out.applied = fmt.Sprintf("user %q was %s %s %s", name, action, preposition, path)
+	generated, clientFile, err := u.deliverPassword(password)
+	if err != nil {
+		return err
+	}
 	var others []string
 	if change.Scram != nil || change.TLSCN != "" || change.ServiceAccount != nil {
 		others = u.noteOtherCredentials(c.Context(), &u.target, path, name, action)
@@ -152,7 +170,8 @@ func (u *userEdit) editFile(c *cobra.Command, name string) error {
 	}
 	u.noteReplacedLogin(old, change)
 	summary := fmt.Sprintf("%s %s (%s) %s %s", action, name, describeUserChange(change), preposition, path)
-	if err := u.printUser(userEditResult{name, action, path, change.Quotas, generated, others}, summary, generated); err != nil {
+	result := userEditResult{name, action, path, change.Quotas, generated, others, clientFile}
+	if err := u.printUser(result, summary, generated); err != nil {
 		return err
 	}
 	return u.await(c.Context(), func(ctx context.Context) error {
@@ -176,6 +195,9 @@ func (u *userEdit) printUser(result any, summary, password string) error {
 		if password != "" {
 			u.printLine("password: %s", password)
 		}
+		if u.file != nil {
+			u.printLine("wrote %s, with the password", u.file.Path)
+		}
 	}
 	if password != "" && u.out.isSharedFile() {
 		u.note("warning: other users have access to the file with the password (run chmod 600 on it)")
@@ -191,6 +213,7 @@ type userEditResult struct {
 	Password string             `json:"password,omitempty"` // only with --generate
 
 	OtherCredentials []string `json:"other_credentials,omitempty"` // api, config
+	ClientProperties string   `json:"client_properties,omitempty"`
 }
 
 func describeUserChange(c credstore.Change) string {

@@ -26,6 +26,8 @@ type apiUserResult struct {
 	Mechanisms []string `json:"mechanisms"`
 	Password   string   `json:"password,omitempty"` // only with --generate
 	Warning    string   `json:"warning,omitempty"`  // the broker's, about another credential
+
+	ClientProperties string `json:"client_properties,omitempty"`
 }
 
 func mechanismNames(mechanisms []kafka.ScramMechanism) (names []string) {
@@ -66,6 +68,9 @@ func (u *userEdit) editThroughAPI(c *cobra.Command, name string) error {
 	if u.add || c.Flag("mechanism").Changed {
 		mechanisms = []kafka.ScramMechanism{selected}
 	}
+	if err := u.beginClientFileFor(cluster, name, password, mechanisms); err != nil {
+		return err
+	}
 	result := apiUserResult{Username: name, Action: u.action(), Mechanisms: mechanismNames(mechanisms)}
 	for i, m := range mechanisms {
 		if result.Warning, err = cluster.SetScram(c.Context(), name, m, password); err != nil {
@@ -75,8 +80,9 @@ func (u *userEdit) editThroughAPI(c *cobra.Command, name string) error {
 			return err
 		}
 	}
-	if u.flags.password.generate {
-		result.Password = password
+	result.Password, result.ClientProperties, err = u.deliverPassword(password)
+	if err != nil {
+		return err
 	}
 	for _, m := range existing {
 		if !slices.Contains(mechanisms, m) {

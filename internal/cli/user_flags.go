@@ -34,7 +34,7 @@ func (f *userFlags) add(c *cobra.Command) {
 
 // change converts the flags to an edit. A new user needs a password unless the
 // flags select another authentication type.
-func (f *userFlags) change(a *app, c *cobra.Command, name string, isNew bool) (change credstore.Change, generated string, err error) {
+func (f *userFlags) change(a *app, c *cobra.Command, name string, isNew bool) (change credstore.Change, password string, err error) {
 	if change.Quotas, err = a.baseQuotasFromFlags(c); err != nil {
 		return change, "", err
 	}
@@ -50,11 +50,11 @@ func (f *userFlags) change(a *app, c *cobra.Command, name string, isNew bool) (c
 		change.ServiceAccount = &credstore.ServiceAccount{Name: account, Namespace: namespace}
 	}
 	if f.password.stdin || f.password.generate || isNew && f.tlsCN == "" && f.serviceAccount == "" {
-		change.Scram, generated, err = f.scramCredential(a, name)
+		change.Scram, password, err = f.scramCredential(a, name)
 	} else if c.Flag("mechanism").Changed {
 		a.note("warning: --mechanism has no effect without a new password")
 	}
-	return change, generated, err
+	return change, password, err
 }
 
 var scramMechanisms = map[string]kafka.ScramMechanism{credstore.AuthScramSHA512: kafka.ScramSHA512, credstore.AuthScramSHA256: kafka.ScramSHA256}
@@ -67,7 +67,7 @@ func (f *userFlags) scramMechanism() (kafka.ScramMechanism, error) {
 	return mechanism, nil
 }
 
-func (f *userFlags) scramCredential(a *app, name string) (_ *kafka.ScramCredential, generated string, err error) {
+func (f *userFlags) scramCredential(a *app, name string) (_ *kafka.ScramCredential, password string, err error) {
 	mechanism, err := f.scramMechanism()
 	if err != nil {
 		return nil, "", err
@@ -75,15 +75,12 @@ func (f *userFlags) scramCredential(a *app, name string) (_ *kafka.ScramCredenti
 	if err := validateScramName(name); err != nil {
 		return nil, "", err
 	}
-	password, err := f.password.read(a, name)
+	password, err = f.password.read(a, name)
 	if err != nil {
 		return nil, "", err
 	}
-	if f.password.generate {
-		generated = password
-	}
 	credential, err := credstore.NewScram(mechanism, password)
-	return &credential, generated, exit.Wrap(exit.Usage, err)
+	return &credential, password, exit.Wrap(exit.Usage, err)
 }
 
 // maxEscapedName leaves 512 bytes of the broker's 8 KiB limit on the first SCRAM

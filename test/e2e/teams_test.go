@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kaasd/internal/cli/client"
+	"kaasd/internal/clientfile"
 	"kaasd/internal/kafka"
 	"kaasd/test/harness"
 )
@@ -156,7 +157,7 @@ func (s *teams) startLedger() (stop func()) {
 // startShop starts a quiet application and two pods of a noisy one. It also gives the tenant
 // a group, an ACL and an open transaction.
 func (s *teams) startShop() (producers []*harness.Process) {
-	login := client.LoginFile{Bootstrap: s.address, Mechanism: kafka.ScramSHA512, User: "shop.app", Password: "made-up"}
+	login := clientfile.Login{Bootstrap: s.address, Mechanism: kafka.ScramSHA512, User: "shop.app", Password: "made-up"}
 	harness.Must(s.t, os.WriteFile(s.login("shop.app"), []byte(login.Text()), 0o600))
 	s.kaasd("shop.app", "topic create shop.orders")
 	s.kaasd("shop.app", "perf produce --topic shop.orders --bytes 1KiB")

@@ -1,27 +1,16 @@
 package client
 
 import (
-	"fmt"
+	"context"
+	"maps"
+	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf16"
 
+	"kaasd/internal/cli/exit"
+	"kaasd/internal/clientfile"
 	"kaasd/internal/kafka"
 )
-
-// LoginFile is a client properties file for one SCRAM user. Kafka's Java clients and
-// tools read it, as does --command-config. It refers to no other file, so that it can be
-// copied to another machine.
-type LoginFile struct {
-	Comment        string // one line
-	Bootstrap      string
-	Mechanism      kafka.ScramMechanism
-	User, Password string
-
-	TLS          bool
-	CAs          string // PEM; empty selects the system's CAs
-	SkipHostname bool   // do not verify the broker's host name
-}
 
 // User returns the name that c has logged in with, or "" if the broker has derived the user
 // from a certificate or a token.
@@ -37,9 +26,12 @@ func (c *Cluster) UsesSASL() bool { return len(c.settings.login.mechanisms) > 0 
 
 // LoginFile returns a file with which another user connects the way c did. It contains
 // none of the secrets of c.
-func (c *Cluster) LoginFile(user, password string) LoginFile {
-	s := c.settings
-	f := LoginFile{Bootstrap: s.address, Mechanism: kafka.ScramSHA512, User: user, Password: password, CAs: s.cas}
+func (c *Cluster) LoginFile(user, password string) clientfile.Login {
+	return c.settings.loginFile(user, password)
+}
+
+func (s settings) loginFile(user, password string) clientfile.Login {
+	f := clientfile.Login{Bootstrap: s.address, Mechanism: kafka.ScramSHA512, User: user, Password: password, CAs: s.cas}
 	if slices.Contains(s.login.mechanisms, mechanismSCRAM256) {
 		f.Mechanism = kafka.ScramSHA256
 	}
@@ -50,49 +42,68 @@ func (c *Cluster) LoginFile(user, password string) LoginFile {
 	return f
 }
 
-// Text returns the content of the file.
-func (f LoginFile) Text() string {
-	var b strings.Builder
-	add := func(key, value string) { fmt.Fprintf(&b, "%s=%s\n", key, escapeProperty(value)) }
-	fmt.Fprintf(&b, "# %s\n", f.Comment)
-	add("bootstrap.servers", f.Bootstrap)
-	if f.TLS {
-		add("security.protocol", "SASL_SSL")
-	} else {
-		add("security.protocol", "SASL_PLAINTEXT")
+// TryLogin connects as a client with the login's file would.
+func TryLogin(ctx context.Context, l clientfile.Login) error {
+	props, err := parseProperties("the client file", []byte(l.Text()))
+	if err != nil {
+		return err
 	}
-	add("sasl.mechanism", f.Mechanism.String())
-	add("sasl.jaas.config", fmt.Sprintf(`org.apache.kafka.common.security.scram.ScramLoginModule required username="%s" password="%s";`,
-		escapeJAAS(f.User), escapeJAAS(f.Password)))
-	if f.SkipHostname {
-		add("ssl.endpoint.identification.algorithm", "")
+	s, err := Options{}.combine(props)
+	if err != nil {
+		return err
 	}
-	if f.CAs != "" {
-		add("ssl.truststore.type", "PEM")
-		add("ssl.truststore.certificates", strings.TrimSpace(f.CAs))
+	c, err := s.connect(ctx)
+	if err == nil {
+		c.Close()
 	}
-	return b.String()
+	return err
 }
 
-var escapeJAAS = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`).Replace
+var (
+	// loginProperty matches the properties that a clientfile.Login holds.
+	loginProperty = regexp.MustCompile(`^(bootstrap\.servers|metadata\.broker\.list|security\.protocol|` +
+		`sasl\.(mechanisms?|username|password|jaas\.config)|ssl\.(truststore|ca|endpoint)\..*)$`)
+	// printableKey excludes most lines that are a stray part of a secret.
+	printableKey = regexp.MustCompile(`^(acks|retries|debug|[a-z]+(\.[a-z0-9]+)+)$`)
+)
 
-// escapeProperty returns a value in ASCII, because Java reads properties as ISO 8859-1.
-func escapeProperty(value string) string {
-	var b strings.Builder
-	units := utf16.Encode([]rune(value))
-	for i, unit := range units {
-		switch {
-		case unit == '\n' && i+1 < len(units) && units[i+1] == ' ': // a continued line loses its leading spaces
-			b.WriteString(`\n`)
-		case unit == '\\':
-			b.WriteString(`\\`)
-		case unit == '\n':
-			b.WriteString("\\n\\\n  ")
-		case unit < ' ' || unit > '~':
-			fmt.Fprintf(&b, `\u%04x`, unit)
-		default:
-			b.WriteByte(byte(unit))
+// ParseLogin returns the SCRAM login in the text of a client file, and warns about its other properties.
+// Bootstrap is empty if the file has no address.
+func ParseLogin(path string, text []byte, warnf func(string, ...any)) (l clientfile.Login, err error) {
+	props, err := parseProperties(path, text)
+	if err != nil {
+		return l, err
+	}
+	s, err := Options{Warnf: warnf}.combine(props)
+	if err != nil {
+		return l, err
+	}
+	l = s.loginFile(s.login.user, s.login.password)
+	switch {
+	case s.login.token || !slices.Contains(s.login.mechanisms, l.Mechanism.String()):
+		return l, exit.Errorf(exit.Input, "%s: only a SCRAM user's name and password can be converted", path)
+	case s.tls != nil && len(s.tls.Certificates) > 0:
+		return l, exit.Errorf(exit.Input, "%s: a login with a client certificate cannot be converted", path)
+	case props.get("bootstrap.servers", "metadata.broker.list").value == "":
+		l.Bootstrap = ""
+	}
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(props.byKey)), loginProperty.MatchString)
+	for i, key := range others {
+		if !printableKey.MatchString(key) {
+			others[i] = strings.TrimSuffix(props.byKey[key].source, ": "+key)
 		}
 	}
-	return b.String()
+	if len(others) > 0 {
+		warnf("warning: not copied: %s", strings.Join(others, ", "))
+	}
+	return l, nil
+}
+
+// ReadCAs returns the certificates of a file in PEM.
+func ReadCAs(file Input) (string, error) {
+	cas, err := loadCAs(property{file.Name, file.Value}, property{}, "")
+	if err != nil {
+		return "", err
+	}
+	return cas.PEM(), nil
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"kaasd/internal/certificate/certificatetest"
+	"kaasd/internal/clientfile"
 	"kaasd/internal/kafka"
 	"kaasd/internal/textfile"
 )
@@ -12,7 +13,7 @@ import (
 func TestLoginFileIsReadBack(t *testing.T) {
 	first, second := certificatetest.NewAuthority(t, "first"), certificatetest.NewAuthority(t, "second")
 	for _, user := range []string{"shop", `a"b\c`, "two\nlines", "caf\u00e9 \U0001f600", `x" password="y`, "a=b;c:d#"} {
-		f := LoginFile{
+		f := clientfile.Login{
 			Bootstrap: "[::1]:9094,kafka.example:9094", Mechanism: kafka.ScramSHA256, User: user, Password: "secret",
 			TLS: true, CAs: string(first.Cert) + string(second.Cert),
 		}

@@ -40,7 +40,9 @@ func oauthFromProperties(props properties) (login, error) {
 		}
 	}
 	// The ssl. options of the login module, and librdkafka's https. properties, apply to the token endpoint.
-	jaas := properties{props.path, map[string]property{"ssl.ca.location": props.get("https.ca.location"), "ssl.ca.pem": props.get("https.ca.pem")}}
+	jaas := properties{path: props.path, byKey: map[string]property{
+		"ssl.ca.location": props.get("https.ca.location"), "ssl.ca.pem": props.get("https.ca.pem"),
+	}}
 	option := func(name string) property {
 		return property{props.get("sasl.jaas.config").source + ": " + name, options[name]}
 	}

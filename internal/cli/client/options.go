@@ -102,14 +102,14 @@ func (o Options) warnIgnored(p property, reason string) {
 
 func (o Options) address(props properties) (string, error) {
 	if o.Bootstrap.Value != "" {
-		address, err := parseBootstrap(o.Bootstrap.Value)
+		address, err := ParseBootstrap(o.Bootstrap.Value)
 		if err != nil {
 			return "", exit.Usagef("%s: %w", o.Bootstrap.Name, err)
 		}
 		return address, nil
 	}
 	p := props.get("bootstrap.servers", "metadata.broker.list")
-	address, err := parseBootstrap(cmp.Or(p.value, "localhost:9092"))
+	address, err := ParseBootstrap(cmp.Or(p.value, "localhost:9092"))
 	if err != nil {
 		return "", p.errorf("must be a comma-separated list of host:port (such as localhost:9092)")
 	}
@@ -118,9 +118,9 @@ func (o Options) address(props properties) (string, error) {
 
 var protocolPrefix = regexp.MustCompile(`^[\w.%-]*://`)
 
-// parseBootstrap normalizes a list of addresses. Like the Java client, it
+// ParseBootstrap normalizes a list of addresses. Like the Java client, it
 // ignores a PROTOCOL:// prefix and a trailing comma.
-func parseBootstrap(list string) (string, error) {
+func ParseBootstrap(list string) (string, error) {
 	addresses := strings.Split(strings.TrimRight(list, ", "), ",")
 	for i, text := range addresses {
 		addresses[i] = protocolPrefix.ReplaceAllString(strings.TrimSpace(text), "")

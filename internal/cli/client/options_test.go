@@ -105,7 +105,7 @@ func TestBootstrapIgnoresProtocolPrefix(t *testing.T) {
 func FuzzParseBootstrap(f *testing.F) {
 	f.Add("SSL://a:1, [::1]:2,")
 	f.Fuzz(func(t *testing.T, list string) {
-		if got, err := parseBootstrap(list); err == nil && (got == "" || strings.ContainsAny(got, "=@")) {
+		if got, err := ParseBootstrap(list); err == nil && (got == "" || strings.ContainsAny(got, "=@")) {
 			t.Errorf("accepted %q", got)
 		}
 	})

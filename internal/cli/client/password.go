@@ -37,7 +37,7 @@ func passwordFromFlags(user, file Input) (string, error) {
 	case file.Value == "":
 		return "", exit.Usagef("%s requires %s", user.Name, file.Name)
 	}
-	text, err := textfile.Read(file.Value, maxFileSize)
+	text, err := textfile.Read(file.Value, MaxFileSize)
 	if err != nil {
 		return "", exit.Errorf(exit.Input, "%s: %w", file.Name, err)
 	}

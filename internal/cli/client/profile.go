@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/clientfile"
 	"kaasd/internal/textfile"
 )
 
@@ -77,7 +78,7 @@ func (p *Profile) validateHTTP() error {
 // Covers reports whether every address in a list of bootstrap servers is one of the profile's.
 // It compares names without resolving them. A nil profile covers nothing.
 func (p *Profile) Covers(bootstrap string) bool {
-	list, err := parseBootstrap(bootstrap)
+	list, err := ParseBootstrap(bootstrap)
 	if p == nil || err != nil {
 		return false
 	}
@@ -192,7 +193,7 @@ func (p properties) resolvePaths(dir string) error {
 func formatJAAS(class string, options map[string]string) string {
 	text := cmp.Or(class, "LoginModule") + " required"
 	for _, name := range slices.Sorted(maps.Keys(options)) {
-		text += fmt.Sprintf(` %s="%s"`, name, escapeJAAS(options[name]))
+		text += fmt.Sprintf(` %s="%s"`, name, clientfile.EscapeJAAS(options[name]))
 	}
 	return text + ";"
 }

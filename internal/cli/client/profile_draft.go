@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/clientfile"
 )
 
 // Draft is a profile that is not saved yet. It has read each file of its options once, because
@@ -38,7 +39,9 @@ func NewDraft(o Options, h HTTPOptions) (*Draft, error) {
 		d.set("ssl.truststore.type", "PEM")
 		d.set("ssl.truststore.location", o.CAFile)
 	}
-	if d.detect {
+	// Variables can hold whitespace that a property would lose outside the login module.
+	hasPassword := d.settings.login.password != "" && !d.settings.login.token
+	if d.detect || props.fromEnv && hasPassword {
 		d.setLogin(d.settings.login)
 	}
 	if err := d.addHTTP(h); err != nil {
@@ -131,9 +134,10 @@ func (d *Draft) Text() string {
 	var b strings.Builder
 	b.WriteString("# A connection profile of kaasd. Keep this file secret.\n")
 	for _, key := range slices.Sorted(maps.Keys(d.props.byKey)) {
-		fmt.Fprintf(&b, "%s=%s\n", escapeKey(escapeProperty(key)), escapeProperty(d.props.byKey[key].value))
+		value := clientfile.EscapeProperty(d.props.byKey[key].value)
+		fmt.Fprintf(&b, "%s=%s\n", escapeKey(clientfile.EscapeProperty(key)), value)
 	}
 	return b.String()
 }
 
-var escapeKey = strings.NewReplacer("\\\n  ", "", " ", `\ `, "=", `\=`, ":", `\:`, "#", `\#`, "!", `\!`).Replace
+var escapeKey = strings.NewReplacer(" ", `\ `, "=", `\=`, ":", `\:`, "#", `\#`, "!", `\!`).Replace

@@ -6,16 +6,18 @@ import (
 	"strings"
 
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/clientfile"
 	"kaasd/internal/textfile"
 )
 
-// maxFileSize limits properties files, key stores and password files.
-const maxFileSize = 16 << 20
+// MaxFileSize limits properties files, key stores and password files.
+const MaxFileSize = 16 << 20
 
 // properties is a client properties file.
 type properties struct {
-	path  string
-	byKey map[string]property
+	path    string
+	byKey   map[string]property
+	fromEnv bool // the file has variables
 }
 
 // property is one setting. Errors identify it by source and do not quote the
@@ -58,7 +60,7 @@ func readProperties(file Input) (properties, error) {
 	if file.Value == "" {
 		return properties{byKey: map[string]property{}}, nil
 	}
-	text, err := textfile.Read(file.Value, maxFileSize)
+	text, err := textfile.Read(file.Value, MaxFileSize)
 	if err != nil {
 		return properties{}, exit.Errorf(exit.Input, "%s: %w", file.Name, err)
 	}
@@ -81,7 +83,10 @@ func isLoginModule(key, value string) bool {
 }
 
 func parseProperties(path string, text []byte) (properties, error) {
-	props := properties{path, map[string]property{}}
+	if clientfile.IsEnv(text) && textfile.Detect(text) == textfile.Environment {
+		return parseVariables(path, text)
+	}
+	props := properties{path: path, byKey: map[string]property{}}
 	entries, err := textfile.ParseProperties(text)
 	for _, e := range entries {
 		value := trimProperty(e.Value)
@@ -100,6 +105,15 @@ func parseProperties(path string, text []byte) (properties, error) {
 		if mismatch := textfile.Mismatch(text, "client properties", textfile.ClientProperties); mismatch != nil {
 			err = mismatch
 		}
+	}
+	return props, exit.Wrap(exit.Input, textfile.WithPath(path, err))
+}
+
+func parseVariables(path string, text []byte) (properties, error) {
+	props := properties{path: path, byKey: map[string]property{}, fromEnv: true}
+	entries, err := clientfile.ParseEnv(text)
+	for _, e := range entries {
+		props.byKey[e.Key] = property{fmt.Sprintf("%s:%d: %s", path, e.Line, e.Key), e.Value}
 	}
 	return props, exit.Wrap(exit.Input, textfile.WithPath(path, err))
 }

@@ -17,8 +17,8 @@ import (
 	"go.uber.org/zap"
 
 	"kaasd/internal/broker"
-	"kaasd/internal/cli/client"
 	"kaasd/internal/cli/exit"
+	"kaasd/internal/clientfile"
 	"kaasd/internal/config"
 	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
@@ -85,7 +85,7 @@ func Write(o Options) (Result, error) {
 	if err := r.requireAbsent(); err != nil {
 		return Result{}, err
 	}
-	login := client.LoginFile{
+	login := clientfile.Login{
 		Comment:   "The super user of a kaasd broker. Keep this file secret.",
 		Bootstrap: r.Bootstrap, Mechanism: kafka.ScramSHA512, User: o.SuperUser, Password: credstore.NewPassword(),
 		TLS: r.TLS, CAs: cas,
@@ -162,7 +162,7 @@ func (r Result) requireAbsent() error {
 	return nil
 }
 
-func (r Result) write(o Options, login client.LoginFile) (err error) {
+func (r Result) write(o Options, login clientfile.Login) (err error) {
 	scram, err := credstore.NewScram(login.Mechanism, login.Password)
 	if err != nil {
 		return err

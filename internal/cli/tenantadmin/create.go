@@ -1,22 +1,15 @@
 package tenantadmin
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"strings"
-
-	"golang.org/x/sys/unix"
 
 	"kaasd/internal/cli/client"
+	"kaasd/internal/cli/handover"
+	"kaasd/internal/clientfile"
 	"kaasd/internal/credstore"
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant/stored"
-	"kaasd/internal/textfile"
 )
 
 // PasswordAdmin returns the admin who gets a password and a client file, or "". ANONYMOUS is the
@@ -38,8 +31,8 @@ type Created struct {
 }
 
 // Create stores a tenant, and gives its PasswordAdmin a password unless it has one. The
-// password goes into a new client file at path. A tenant with the same keys may exist.
-func Create(ctx context.Context, c *client.Cluster, t *stored.Tenant, path string, o Options) (r Created, err error) {
+// password goes into the client file. A tenant with the same keys may exist.
+func Create(ctx context.Context, c *client.Cluster, t *stored.Tenant, file *handover.File, o Options) (r Created, err error) {
 	tenants, err := Load(ctx, c)
 	if err != nil {
 		return r, err
@@ -53,14 +46,17 @@ func Create(ctx context.Context, c *client.Cluster, t *stored.Tenant, path strin
 	if err := check(ctx, c, changes, o.Adopt); err != nil {
 		return r, err
 	}
-	file := clientFile{path, t.Name}
-	needed, err := needsPassword(ctx, c, t, r.Existed && file.isUnfinished())
+	needed, err := needsPassword(ctx, c, t, r.Existed && file.IsUnfinished())
 	if err != nil {
 		return r, err
 	}
+	login := c.LoginFile(PasswordAdmin(t), credstore.NewPassword())
 	if needed {
-		r.ClientProperties = path
-		err = file.requireWritable()
+		r.ClientProperties = file.Path
+		err = file.Check(login)
+	} else if file.Stdout != nil { // a pipe would take the empty output for a login
+		err = fmt.Errorf("user %s keeps its password, so there is no client file to print "+
+			"(omit --client-properties, and get a new password with kaasd user set)", login.User)
 	}
 	switch {
 	case err != nil || o.DryRun:
@@ -68,7 +64,7 @@ func Create(ctx context.Context, c *client.Cluster, t *stored.Tenant, path strin
 	case !needed:
 		return r, store(ctx, c, changes)
 	}
-	r.Warnings, err = storeWithPassword(ctx, c, changes[0], file)
+	r.Warnings, err = storeWithPassword(ctx, c, changes[0], login, file)
 	return r, err
 }
 
@@ -81,17 +77,23 @@ func needsPassword(ctx context.Context, c *client.Cluster, t *stored.Tenant, int
 	return interrupted || len(users) == 0, err
 }
 
-func storeWithPassword(ctx context.Context, c *client.Cluster, change Change, file clientFile) (warnings []string, err error) {
-	login := c.LoginFile(PasswordAdmin(change.New), credstore.NewPassword())
-	if err := file.begin(login); err != nil {
+func storeWithPassword(
+	ctx context.Context, c *client.Cluster, change Change, login clientfile.Login, file *handover.File,
+) (warnings []string, err error) {
+	if err := file.Begin(login); err != nil {
 		return nil, err
 	}
 	if err := store(ctx, c, []Change{change}); err != nil {
-		return nil, errors.Join(err, os.Remove(file.temporary()))
+		file.Abort()
+		return nil, err
 	}
 	warning, err := c.SetScram(ctx, login.User, login.Mechanism, login.Password)
 	if err == nil {
-		err = file.finish()
+		err = file.Finish()
+		if err != nil && file.Stdout != nil {
+			return nil, fmt.Errorf("tenant %s was created, but its admin's password is lost (get a new one with kaasd user set): %w",
+				change.New.Name, err)
+		}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("tenant %s is stored, but its admin has no client file yet (run the command again): %w", change.New.Name, err)
@@ -99,83 +101,14 @@ func storeWithPassword(ctx context.Context, c *client.Cluster, change Change, fi
 	if warning != "" {
 		warnings = append(warnings, warning)
 	}
-	if err := file.try(ctx, c); err != nil {
-		warnings = append(warnings, fmt.Sprintf("%s does not work yet: %v", file.path, err))
+	switch {
+	case c.UsesSASL():
+		err = client.TryLogin(ctx, login)
+	case file.Address == "":
+		err = fmt.Errorf("%s is not a SASL listener (put one into bootstrap.servers and security.protocol)", c.Address)
+	}
+	if err != nil {
+		warnings = append(warnings, fmt.Sprintf("%s does not work yet: %v", file.Path, err))
 	}
 	return warnings, nil
-}
-
-// clientFile is the client file of a tenant's admin.
-type clientFile struct{ path, tenant string }
-
-func (f clientFile) temporary() string { return f.path + ".unfinished" }
-
-func (f clientFile) comment() string {
-	return fmt.Sprintf("The admin of the kaasd tenant %s. Keep this file secret.", f.tenant)
-}
-
-// isUnfinished reports whether a run for the same tenant was interrupted.
-func (f clientFile) isUnfinished() bool {
-	text, err := os.ReadFile(f.temporary())
-	return err == nil && strings.HasPrefix(string(text), "# "+f.comment())
-}
-
-func (f clientFile) requireAbsent() error {
-	_, err := os.Lstat(f.path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err == nil {
-		err = fmt.Errorf("%s already exists (remove it, or name another file with --client-properties)", f.path)
-	}
-	return err
-}
-
-// requireWritable finds what would make begin fail, without creating a file.
-func (f clientFile) requireWritable() error {
-	dir, _ := filepath.Split(f.path)
-	dir = cmp.Or(dir, ".")
-	if err := unix.Access(dir, unix.W_OK|unix.X_OK); err != nil {
-		return cannotWrite(fmt.Errorf("%s: %w", dir, err))
-	}
-	if _, err := os.Lstat(f.temporary()); err == nil && !f.isUnfinished() {
-		return cannotWrite(fmt.Errorf("%s: %w", f.temporary(), fs.ErrExist))
-	}
-	return f.requireAbsent()
-}
-
-func cannotWrite(err error) error {
-	return fmt.Errorf("cannot write the client file: %w (name another with --client-properties)", err)
-}
-
-func (f clientFile) begin(login client.LoginFile) error {
-	if f.isUnfinished() {
-		if err := os.Remove(f.temporary()); err != nil {
-			return err
-		}
-	}
-	login.Comment = f.comment()
-	if err := textfile.Create(f.temporary(), login.Text()); err != nil {
-		return cannotWrite(err)
-	}
-	return nil
-}
-
-func (f clientFile) finish() error {
-	if err := f.requireAbsent(); err != nil {
-		return err
-	}
-	return os.Rename(f.temporary(), f.path)
-}
-
-// try logs in with the file, whose address is that of c.
-func (f clientFile) try(ctx context.Context, c *client.Cluster) error {
-	if !c.UsesSASL() {
-		return fmt.Errorf("%s is not a SASL listener (put one into bootstrap.servers and security.protocol)", c.Address)
-	}
-	admin, err := client.Connect(ctx, client.Options{CommandConfig: client.Input{Name: "--client-properties", Value: f.path}})
-	if err == nil {
-		admin.Close()
-	}
-	return err
 }
