@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"maps"
@@ -225,10 +224,6 @@ func (a *app) readTenants(path string) ([]*stored.Tenant, error) {
 		return nil, err
 	}
 	tenants, err := tenantfile.Parse(text)
-	// With their users, tenants in JSON look like a credentials file.
-	if err != nil && !bytes.Contains(text, []byte(`"tenants"`)) {
-		err = cmp.Or(textfile.Mismatch(text, "a list of tenants"), err)
-	}
 	return tenants, textfile.WithPath(path, err)
 }
 

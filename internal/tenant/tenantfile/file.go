@@ -1,8 +1,10 @@
 package tenantfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -16,8 +18,9 @@ import (
 const MaxSize = 32 << 20
 
 const (
-	fileVersion   = 1
-	maxFileValues = 1 << 20
+	fileVersion     = 1 // which export writes
+	defaultsVersion = 2 // adds the defaults of kaasd tenant create
+	maxFileValues   = 1 << 20
 )
 
 // Entry returns the name and the keys of a tenant, as a file and JSON output have them.
@@ -78,8 +81,33 @@ func YAML(tenants []*stored.Tenant) (string, error) {
 	return b.String(), err
 }
 
-// Parse parses decoded YAML or JSON in the form of Document. An error names the line.
+// Parse parses decoded YAML or JSON in the form of Document. An error names the line, or the
+// kind of file that the text is instead.
 func Parse(text []byte) ([]*stored.Tenant, error) {
+	tenants, err := parse(text)
+	switch {
+	case err == nil || tenantsKey.Match(text):
+		return tenants, err
+	case isPolicy(text):
+		return nil, errors.New("expected a list of tenants, but this looks like a quota policy (use it for quota.policy.file)")
+	}
+	return nil, cmp.Or(textfile.Mismatch(text, "a list of tenants"), err)
+}
+
+// These match top-level keys in YAML, and keys at any level in JSON.
+var (
+	tenantsKey = regexp.MustCompile(`(?m)^tenants:|"tenants"\s*:`)
+	policyKey  = regexp.MustCompile(`(?m)(^|")(pools|broker|topics|exempt|quotas)"?\s*:`)
+	versionKey = regexp.MustCompile(`(?m)(^|")version"?\s*:`)
+	// A credentials file and an export of quotas can have the keys quotas and version too.
+	otherFileKey = regexp.MustCompile(`\b(username|entity)"?\s*:`)
+)
+
+func isPolicy(text []byte) bool {
+	return policyKey.Match(text) && versionKey.Match(text) && !otherFileKey.Match(text)
+}
+
+func parse(text []byte) ([]*stored.Tenant, error) {
 	root, err := textfile.ParseYAML(text, maxFileValues)
 	if err != nil {
 		return nil, err
@@ -87,12 +115,17 @@ func Parse(text []byte) ([]*stored.Tenant, error) {
 	if root == nil {
 		return nil, errors.New("the file is empty (kaasd tenant export prints an example)")
 	}
-	top, err := fields(root, []string{"version", "tenants"})
+	top, err := fields(root, []string{"version", "tenants", "$schema"})
 	if err != nil {
 		return nil, err
 	}
-	if v := top["version"]; v != nil && v.Value != fmt.Sprint(fileVersion) {
-		return nil, errorAt(v, "version must be %d", fileVersion)
+	build := ParseTenant
+	switch v := top["version"]; {
+	case v == nil || v.Value == fmt.Sprint(fileVersion):
+	case v.Value == fmt.Sprint(defaultsVersion):
+		build = WithDefaults
+	default:
+		return nil, errorAt(v, "version must be %d or %d", fileVersion, defaultsVersion)
 	}
 	list := top["tenants"]
 	if list == nil || list.Kind != yaml.SequenceNode {
@@ -101,7 +134,7 @@ func Parse(text []byte) ([]*stored.Tenant, error) {
 	var tenants []*stored.Tenant
 	lines := map[string]int{}
 	for _, entry := range list.Content {
-		t, err := parseEntry(entry)
+		t, err := parseEntry(entry, build)
 		if err != nil {
 			return nil, err
 		}
@@ -118,14 +151,24 @@ func errorAt(n *yaml.Node, format string, args ...any) error {
 	return &textfile.SyntaxError{Line: n.Line, Reason: fmt.Sprintf(format, args...)}
 }
 
-// fields returns the values of a mapping that has only known keys, each once.
+// fields returns the values of a mapping that has only known keys, each once. It adds those
+// that the merge key "<<" refers to.
 func fields(n *yaml.Node, known []string) (map[string]*yaml.Node, error) {
 	if n.Kind != yaml.MappingNode {
 		return nil, errorAt(n, "expected keys such as %s and %s", known[0], known[1])
 	}
 	values := map[string]*yaml.Node{}
+	var merged []*yaml.Node
 	for pair := range slices.Chunk(n.Content, 2) {
 		key := pair[0].Value
+		if pair[0].Tag == "!!merge" {
+			sources := pair[1:]
+			if pair[1].Kind == yaml.SequenceNode {
+				sources = pair[1].Content
+			}
+			merged = append(merged, sources...)
+			continue
+		}
 		if !slices.Contains(known, key) {
 			hint := textfile.DidYouMean(key, known, "known: "+strings.Join(known, ", "))
 			return nil, errorAt(pair[0], "unknown key %s%s", textfile.SafeName(key), hint)
@@ -135,10 +178,19 @@ func fields(n *yaml.Node, known []string) (map[string]*yaml.Node, error) {
 		}
 		values[key] = pair[1]
 	}
+	for _, source := range merged {
+		inherited, err := fields(source, known)
+		if err != nil {
+			return nil, err
+		}
+		for key, value := range inherited {
+			values[key] = cmp.Or(values[key], value)
+		}
+	}
 	return values, nil
 }
 
-func parseEntry(entry *yaml.Node) (*stored.Tenant, error) {
+func parseEntry(entry *yaml.Node, build func(string, map[string]string) (*stored.Tenant, error)) (*stored.Tenant, error) {
 	known := []string{"name"}
 	for _, key := range stored.Keys {
 		known = append(known, key.Name)
@@ -162,12 +214,15 @@ func parseEntry(entry *yaml.Node) (*stored.Tenant, error) {
 		return nil, errorAt(entry, "the tenant has no name")
 	}
 	delete(keys, "name")
-	t, err := ParseTenant(name, keys)
+	t, err := build(name, keys)
 	if err == nil {
 		return t, nil
 	}
 	if key, _, _ := strings.Cut(err.Error(), ":"); values[key] != nil {
 		entry = values[key]
+	}
+	if _, withDefaults := WithDefaults(name, keys); withDefaults == nil && values[stored.KeyUsers] == nil {
+		return nil, errorAt(entry, `users: a tenant needs users (list them, or begin the file with "version: 2" for the defaults)`)
 	}
 	return nil, errorAt(entry, "%v", err)
 }

@@ -48,12 +48,37 @@ func TestFileKeepsValuesAsWritten(t *testing.T) {
 	}
 }
 
+const sampleWithDefaults = `$schema: schema.json
+version: 2
+tenants:
+  - &team {name: shop, namespace: true, produce: 20MiB}
+  - {name: ads, <<: [{produce: 1MiB}, *team], admins: []}
+  - {name: pods, users: ["system:serviceaccount:pods:*"]}
+  - {name: rates, prefix: ""}
+`
+
+func TestVersion2AddsTheDefaultsOfCreate(t *testing.T) {
+	tenants, err := Parse([]byte(sampleWithDefaults))
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := map[string]map[string]string{
+		"shop":  {"users": "shop,shop.*", "admins": "shop", "prefix": "shop.", "namespace": "true", "produce": "20MiB"},
+		"ads":   {"users": "ads,ads.*", "prefix": "ads.", "namespace": "true", "produce": "1MiB"},
+		"pods":  {"users": "system:serviceaccount:pods:*", "prefix": "pods."},
+		"rates": {"users": "rates,rates.*"},
+	}
+	if diff := cmp.Diff(want, keysOf(tenants)); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
 func TestFileErrorsNameTheLineAndCause(t *testing.T) {
 	const shop = "tenants:\n- name: shop\n  users: [shop]\n"
 	for text, want := range map[string]string{
 		"":                                           "the file is empty",
 		"- name: shop":                               "line 1: expected keys such as version and tenants",
-		"version: 2\ntenants: []":                    "line 1: version must be 1",
+		"version: 3\ntenants: []":                    "line 1: version must be 1 or 2",
 		"version: 1":                                 "tenants must be a list",
 		"pools: []":                                  "line 1: unknown key pools",
 		"tenants:\n- users: [a]":                     "line 2: the tenant has no name",
@@ -69,6 +94,17 @@ func TestFileErrorsNameTheLineAndCause(t *testing.T) {
 		shop + "  admins:\n  - a\n   - b":            `line 5: admins: "a - b" is one value`,
 		shop + "- {name: shop, users: [b]}":          "line 4: tenant shop is already defined in line 2",
 		shop + "---\ntenants: [{name: b, users: b}]": "document",
+
+		"tenants: [{name: a, namespace: true}]":         `begin the file with "version: 2"`,
+		"version: 2\ntenants: [{name: a, produce: ''}]": `line 2: produce: invalid value ""`,
+		"version: 2\ntenants: [{name: a, users: []}]":   "a tenant needs users",
+		shop + "  <<: {prodcue: 1MiB}":                  "line 4: unknown key prodcue",
+		shop + "  <<: small":                            "line 4: expected keys",
+
+		"version: 1\nquotas: [{user: a, produce: 1MiB}]":             "use it for quota.policy.file",
+		`{"version": 1, "pools": [{"name": "a", "users": ["a"]}]}`:   "use it for quota.policy.file",
+		`{"version": 1, "users": [{"username": "a", "quotas": {}}]}`: "a kaasd credentials file",
+		`{"quotas": [{"entity": []}]}`:                               "kaasd quota import",
 	} {
 		if _, err := Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", text, err, want)
@@ -79,6 +115,7 @@ func TestFileErrorsNameTheLineAndCause(t *testing.T) {
 // FuzzParse checks that both forms of an export give the same tenants again.
 func FuzzParse(f *testing.F) {
 	f.Add(sampleFile)
+	f.Add(sampleWithDefaults)
 	f.Add(`{"tenants":[{"name":"a","users":"[a, b]","max_storage":"1GiB"}]}`)
 	f.Add("tenants:\n- &a {name: a, users: [a]}\n- {<<: *a, name: b}")
 	f.Add("tenants: [{name: a, users: ['<<', '~', '-'], admins: [], prefix: '-'}]")

@@ -25,7 +25,7 @@ func WithDefaults(name string, keys map[string]string) (*stored.Tenant, error) {
 	all := map[string]string{stored.KeyUsers: name + "," + name + ".*", stored.KeyPrefix: name + "."}
 	for key, value := range keys {
 		all[key] = value
-		if value == "" {
+		if value == "" && key == stored.KeyPrefix { // an empty limit is a mistake, and must not lift the limit
 			delete(all, key)
 		}
 	}
