@@ -169,7 +169,7 @@ func (t *tenantChange) set(c *cobra.Command, args []string) error {
 		all := maps.Clone(old.Configs)
 		maps.Copy(all, keys)
 		maps.DeleteFunc(all, func(_, value string) bool { return value == "" })
-		next, err := tenantfile.ParseTenant(old.Name, all)
+		next, err := tenantfile.ParseChange(old, all)
 		if err != nil {
 			return exit.Wrap(exit.Usage, err)
 		}

@@ -36,11 +36,11 @@ func (c TenantSet) parse() (*stored.Tenant, error) {
 	if len(c.Configs) == 0 {
 		return nil, nil
 	}
-	return stored.Parse(c.Name, c.Configs)
+	return stored.Load(c.Name, c.Configs)
 }
 
 func (c BrokerTotalSet) apply(d *Draft) error {
-	total, err := stored.ParseTotal(c.Configs)
+	total, err := stored.LoadTotal(c.Configs)
 	if err != nil {
 		return err
 	}

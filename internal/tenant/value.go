@@ -27,6 +27,13 @@ const (
 	ModeObserve = "observe"
 )
 
+// RangeError is the error for a value that is readable, but too small or too large. A parser
+// returns the value with it, so that narrowing a range leaves stored values readable.
+type RangeError string
+
+// Error states the range.
+func (e RangeError) Error() string { return string(e) }
+
 // ParseMode reports whether a mode only observes.
 func ParseMode(text string) (observe bool, err error) {
 	if text != ModeEnforce && text != ModeObserve {
@@ -42,7 +49,7 @@ func ParseByteRate(text string) (float64, error) {
 	case err != nil:
 		return 0, errors.New("expected bytes per second, such as 1048576, 1MiB or 10MB")
 	case v < 1 || v > maxRate:
-		return 0, errors.New("must be between 1B and 1024TiB (omit the key for no limit)")
+		return math.Round(v), RangeError("must be between 1B and 1024TiB (omit the key for no limit)")
 	}
 	return math.Round(v), nil
 }
@@ -54,7 +61,7 @@ func ParseSize(text string) (int64, error) {
 	case err != nil:
 		return 0, errors.New("expected a size, such as 500MiB or 200GB")
 	case v < 1 || v > maxSize:
-		return 0, errors.New("must be between 1B and 1048576TiB (omit the key for no limit)")
+		return int64(math.Round(v)), RangeError("must be between 1B and 1048576TiB (omit the key for no limit)")
 	}
 	return int64(math.Round(v)), nil
 }
@@ -63,7 +70,7 @@ func ParseSize(text string) (int64, error) {
 func ParseCount(text string) (int64, error) {
 	v, err := ParsePositive(text, "")
 	if err == nil && (v != math.Trunc(v) || v > math.MaxInt32) {
-		return 0, fmt.Errorf("must be a whole number up to %d", math.MaxInt32)
+		return int64(v), RangeError(fmt.Sprintf("must be a whole number up to %d", math.MaxInt32))
 	}
 	return int64(v), err
 }
@@ -75,7 +82,7 @@ func ParseBurst(text string) (time.Duration, error) {
 	case err != nil:
 		return 0, errors.New("expected a duration with a unit, such as 500ms, 60s or 5m")
 	case d < minBurst || d > maxBurst:
-		return 0, errors.New("must be between 100ms and 1h")
+		return d, RangeError("must be between 100ms and 1h")
 	}
 	return d, nil
 }
@@ -84,7 +91,7 @@ func ParseBurst(text string) (time.Duration, error) {
 func ParseWeight(text string) (float64, error) {
 	v, err := ParsePositive(text, "")
 	if err == nil && (v < minWeight || v > maxWeight) {
-		return 0, fmt.Errorf("must be between %g and %.0f", minWeight, maxWeight)
+		return v, RangeError(fmt.Sprintf("must be between %g and %.0f", minWeight, maxWeight))
 	}
 	return v, err
 }
@@ -93,7 +100,7 @@ func ParseWeight(text string) (float64, error) {
 func ParseRequest(text string) (float64, error) {
 	v, err := ParsePositive(text, "%")
 	if err == nil && (v < minRequest || v > maxRequest) {
-		return 0, fmt.Errorf("must be between %g%% and %.0f%%", minRequest, maxRequest)
+		return v, RangeError(fmt.Sprintf("must be between %g%% and %.0f%%", minRequest, maxRequest))
 	}
 	return v, err
 }

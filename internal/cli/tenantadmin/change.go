@@ -42,7 +42,7 @@ func Load(ctx context.Context, c *client.Cluster) (Tenants, error) {
 	}
 	tenants := Tenants{}
 	for name := range keys {
-		tenants[name], err = stored.Parse(name, keys[name])
+		tenants[name], err = stored.Load(name, keys[name])
 		if err != nil {
 			return nil, fmt.Errorf("cannot read tenant %s: %s (use the broker's version of kaasd)", name, kafka.MessageOf(err))
 		}

@@ -104,7 +104,7 @@ func (s *Set) Edit(values map[string]*string) (Edit, error) {
 	if e.Changes, err = s.changes(tenants); err != nil {
 		return Edit{}, err
 	}
-	nextTotal, err := ParseTotal(total)
+	nextTotal, err := parseTotal(s.Total().Configs, total)
 	if err != nil {
 		return Edit{}, err
 	}
@@ -150,7 +150,7 @@ func (s *Set) editedKeys(values map[string]*string) (total map[string]string, te
 			continue
 		}
 		// A mistyped key would leave a limit or a right in place without a word.
-		if err := checkValue(known, key, ""); err != nil {
+		if err := checkKnown(known, key); err != nil {
 			return nil, nil, Invalid(kafka.TruncateName(config), "%v", err)
 		}
 		delete(keys, key)
@@ -175,7 +175,7 @@ func (s *Set) changes(tenants map[string]map[string]string) ([]Change, error) {
 		c := Change{Name: name, Old: s.Get(name)}
 		if len(tenants[name]) > 0 {
 			var err error
-			if c.Next, err = Parse(name, tenants[name]); err != nil {
+			if c.Next, err = ParseChange(name, s.keysOf(name), tenants[name]); err != nil {
 				return nil, err
 			}
 		}

@@ -48,7 +48,8 @@ func shopSet(t *testing.T) *Set {
 func TestLimitsHaveThePolicysUnits(t *testing.T) {
 	s := mustEdit(t, nil, "a.users= [ a , b, a ] ;a.produce=20MiB;a.fetch=1000;a.burst=10s;a.request=50%;a.weight=3;a.mode=observe;"+
 		"a.max_storage=2GiB;a.max_partitions=4;a.max_groups=5;a.max_transactional_ids=6;a.max_connections=7").Next
-	want := Limits{Produce: 20 << 20, Fetch: 1000, Burst: 10 * time.Second, Request: 50, Weight: 3, Observe: true}
+	want := tenant.Limits{Request: 50, Weight: 3}
+	want.Rates = tenant.Rates{Produce: 20 << 20, Fetch: 1000, Burst: 10 * time.Second, Observe: true}
 	want.Max[tenant.Storage] = 2 << 30
 	want.Max[tenant.Partitions] = 4
 	want.Max[tenant.Groups] = 5

@@ -14,6 +14,7 @@
 //     transactional ID therefore has at most one owner.
 //  3. No prefix matches an internal topic.
 //
-// Parse and Set.With depend on no setting of a broker, so that every broker replays the
-// metadata log to the same tenants.
+// Load and Set.With depend on no setting of a broker, so that every broker replays the
+// metadata log to the same tenants. Load does not look for mistakes: the log keeps values that
+// were corrected long ago, and a new check must not keep a broker from starting.
 package stored

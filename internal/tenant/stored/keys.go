@@ -1,6 +1,11 @@
 package stored
 
-import "strings"
+import (
+	"fmt"
+	"strings"
+
+	"kaasd/internal/tenant"
+)
 
 // The beginnings of config names.
 const (
@@ -39,33 +44,77 @@ type Key struct {
 	Name   string
 	Doc    string
 	IsList bool
+	IsBool bool
+	// Format is the first format of the data directory that can store the key. A release
+	// cannot replay a key that it does not know, so a new key needs an unreleased format.
+	Format int
+	// KeptIfOmitted is set if a tenant file without the key leaves its value as it is.
+	KeptIfOmitted bool
+
+	// read sets the key's field from a normalized value. It must accept whatever any release
+	// has stored. Load ignores a tenant.RangeError.
+	read func(t *Tenant, value string) error
+	// check, if set, looks for mistakes in a new value, or in a new item of a list.
+	check func(t *Tenant, value string) error
 }
 
 // Keys lists the keys of a tenant, in the order in which to show them.
-var Keys = []Key{
-	{KeyUsers, "members: user names, and prefixes that end in *", true},
-	{KeyAdmins, "members who manage the tenant's credentials, quotas and ACLs", true},
-	{KeyPrefix, "beginning of the topics, groups and transactional IDs that the tenant owns", false},
-	{KeyAccess, "full lets members use the tenant's names without ACLs; acl does not", false},
-	{KeyNamespace, "true hides the prefix from members, who then see a cluster of their own", false},
-	{"produce", "bytes per second that all members together may produce", false},
-	{"fetch", "bytes per second that all members together may fetch", false},
-	{"burst", "how much unused rate the tenant may save up, such as 10s", false},
-	{"request", "request time of all members together, in percent of one thread", false},
-	{"weight", "the tenant's share of the broker total, relative to other tenants", false},
-	{"mode", "enforce applies the limits; observe only counts what exceeds them", false},
-	{"max_storage", "maximum size of the tenant's topics", false},
-	{"max_partitions", "maximum number of partitions", false},
-	{"max_groups", "maximum number of groups", false},
-	{"max_transactional_ids", "maximum number of transactional IDs", false},
-	{"max_connections", "maximum number of connections to one broker", false},
-}
+var Keys = append([]Key{
+	{
+		Name: KeyUsers, Format: 3, IsList: true, read: readUsers, check: checkMember,
+		Doc: "members: user names, and prefixes that end in *",
+	},
+	{
+		Name: KeyAdmins, Format: 3, IsList: true, read: readAdmins, check: checkAdmin,
+		Doc: "members who manage the tenant's credentials, quotas and ACLs",
+	},
+	{
+		Name: KeyPrefix, Format: 3, read: readPrefix, check: checkPrefix,
+		Doc: "beginning of the topics, groups and transactional IDs that the tenant owns",
+	},
+	{
+		Name: KeyAccess, Format: 3, read: readAccess,
+		Doc: "full lets members use the tenant's names without ACLs; acl does not",
+	},
+	{
+		Name: KeyNamespace, Format: 3, IsBool: true, read: readNamespace,
+		Doc: "true hides the prefix from members, who then see a cluster of their own",
+	},
+}, limitKeys()...)
 
 // TotalKeys lists the keys of the broker total.
 var TotalKeys = []Key{
-	{"produce", "bytes per second that all tenants together may produce to one broker", false},
-	{"fetch", "bytes per second that all tenants together may fetch from one broker", false},
-	{"mode", "enforce applies the broker total; observe only counts what exceeds it", false},
+	totalKey("produce", 3, "bytes per second that all tenants together may produce to one broker"),
+	totalKey("fetch", 3, "bytes per second that all tenants together may fetch from one broker"),
+	totalKey("mode", 3, "enforce applies the broker total; observe only counts what exceeds it"),
+}
+
+func limitKeys() (keys []Key) {
+	for _, limit := range tenant.LimitKeys {
+		read := func(t *Tenant, value string) error {
+			if err := limit.Set(&t.Limits, value); err != nil {
+				return fmt.Errorf("invalid value %q: %w", value, err)
+			}
+			return nil
+		}
+		keys = append(keys, Key{Name: limit.Name, Doc: limit.Doc, Format: limit.Format, read: read})
+	}
+	return keys
+}
+
+func totalKey(name string, format int, doc string) Key {
+	limit, _ := FindKey(Keys, name)
+	return Key{Name: name, Doc: doc, Format: format, read: limit.read}
+}
+
+// FormatOf returns the highest Format of those keys that configs sets.
+func FormatOf(keys []Key, configs map[string]string) (format int) {
+	for _, key := range keys {
+		if _, isSet := configs[key.Name]; isSet {
+			format = max(format, key.Format)
+		}
+	}
+	return format
 }
 
 // ConfigName returns the name of the broker config for a tenant's key.

@@ -4,11 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"kaasd/internal/kafka"
 	"kaasd/internal/tenant"
@@ -16,170 +13,149 @@ import (
 	"kaasd/internal/textfile"
 )
 
-// Limits on a tenant's definition, in bytes.
-const (
-	MaxNameLength   = 63
-	MaxPrefixLength = 128
-	maxListLength   = 8 << 10
-	maxValueLength  = 256 // of the other values
-)
+// KeyError is the cause of an error from Invalid.
+type KeyError struct {
+	Tenant string // empty unless the config is a tenant's
+	Key    string // the whole name of the config if Tenant is empty
+	Reason string
+}
 
-// Invalid returns the InvalidConfig error for a config.
+// Error names the bare key, as flags and files do.
+func (e *KeyError) Error() string { return textfile.SafeName(e.Key) + ": " + e.Reason }
+
+// configError names the whole config, as Kafka's tools do.
+type configError struct {
+	config string
+	cause  *KeyError
+}
+
+func (e configError) Error() string { return textfile.SafeName(e.config) + ": " + e.cause.Reason }
+func (e configError) Unwrap() error { return e.cause }
+
+// Invalid returns the InvalidConfig error for a config. It wraps a *KeyError.
 func Invalid(config, format string, args ...any) error {
-	return kafka.Errorf(kafka.InvalidConfig, "%s: %s", textfile.SafeName(config), fmt.Sprintf(format, args...))
-}
-
-// CheckName returns an error unless name can be the name of a tenant.
-func CheckName(name string) error {
-	isAllowed := func(r rune) bool { return 'a' <= r && r <= 'z' || '0' <= r && r <= '9' || r == '-' }
-	hasOthers := strings.ContainsFunc(name, func(r rune) bool { return !isAllowed(r) })
-	if name == "" || len(name) > MaxNameLength || hasOthers || name[0] == '-' {
-		return fmt.Errorf("the tenant name %q must have 1 to %d lower-case letters, digits and hyphens, and must not begin with a hyphen",
-			kafka.TruncateName(name), MaxNameLength)
+	cause := &KeyError{Key: config, Reason: fmt.Sprintf(format, args...)}
+	if name, key, isTenant := SplitConfigName(config); isTenant {
+		cause.Tenant, cause.Key = name, key
 	}
-	return nil
+	return kafka.Errorf(kafka.InvalidConfig, "%w", configError{config, cause})
 }
 
-// Parse returns the tenant that configs define. Their names are those of Keys. The error is
-// InvalidConfig, and names the config.
+// Load returns the tenant that stored configs define. It rejects only unknown keys, unreadable
+// values, and what would break the package's guarantees.
+func Load(name string, configs map[string]string) (*Tenant, error) {
+	return ParseChange(name, configs, configs)
+}
+
+// Parse returns a new tenant, and checks all of its values.
 func Parse(name string, configs map[string]string) (*Tenant, error) {
-	t := &Tenant{Name: name, Limits: Limits{Weight: 1}, Configs: make(map[string]string, len(configs))}
-	for _, key := range slices.Sorted(maps.Keys(configs)) {
-		err := CheckName(name)
-		if err == nil {
-			err = t.set(key, strings.TrimSpace(configs[key]))
-		}
-		if err != nil {
-			return nil, Invalid(ConfigName(name, key), "%v", err)
-		}
+	return ParseChange(name, nil, configs)
+}
+
+// ParseChange returns the tenant that configs define. Their names are those of Keys. It checks
+// ranges, lengths and likely mistakes only where configs differ from the stored configs old.
+// The error comes from Invalid.
+func ParseChange(name string, old, configs map[string]string) (*Tenant, error) {
+	if err := CheckName(name); err != nil && len(old) == 0 {
+		return nil, Invalid(ConfigName(name, KeyUsers), "%v", err)
+	}
+	t := &Tenant{Name: name, Limits: tenant.DefaultLimits()}
+	if _, isSet := configs[KeyStatus]; isSet {
+		return nil, Invalid(ConfigName(name, KeyStatus), "the status is read-only")
+	}
+	if err := t.readKeys(Keys, ConfigName(name, ""), old, configs); err != nil {
+		return nil, err
 	}
 	if len(t.Users) == 0 {
-		return nil, Invalid(ConfigName(name, KeyUsers), "a tenant needs users (to delete the tenant, delete all of its keys)")
+		return nil, t.invalid(KeyUsers, "a tenant needs users (to delete the tenant, delete all of its keys)")
 	}
-	t.patterns = disjointPatterns(t, t.Users)
+	for _, key := range Keys {
+		if err := key.checkChange(t, old[key.Name]); err != nil {
+			return nil, t.invalid(key.Name, "%v", err)
+		}
+	}
 	for _, admin := range t.Admins {
 		if !t.HasUser(admin) {
-			return nil, Invalid(ConfigName(name, KeyAdmins), "%q is not a member (add it to users)", admin)
+			return nil, t.invalid(KeyAdmins, "%q is not a member (add it to users)", admin)
 		}
 	}
 	if len(t.Admins) > 0 && t.Prefix == "" {
-		return nil, Invalid(ConfigName(name, KeyAdmins), "a tenant with admins needs a prefix (set %s)", ConfigName(name, KeyPrefix))
-	}
-	if t.Configs[KeyNamespace] == "true" {
-		if t.Prefix == "" {
-			return nil, Invalid(ConfigName(name, KeyNamespace), "a namespace needs a prefix (set %s)", ConfigName(name, KeyPrefix))
-		}
-		t.Names = namespace.New(t.Prefix)
+		return nil, t.invalid(KeyAdmins, "a tenant with admins needs a prefix (set prefix)")
 	}
 	return t, nil
 }
 
-// set parses the value of one key.
-func (t *Tenant) set(key, value string) error {
-	if key == KeyStatus {
-		return errors.New("the status is read-only")
+func (t *Tenant) invalid(key, format string, args ...any) error {
+	return Invalid(ConfigName(t.Name, key), format, args...)
+}
+
+// LoadTotal is Load for the broker total, whose keys are TotalKeys.
+func LoadTotal(configs map[string]string) (Total, error) { return parseTotal(configs, configs) }
+
+func parseTotal(old, configs map[string]string) (Total, error) {
+	var t Tenant
+	if err := t.readKeys(TotalKeys, TotalPrefix, old, configs); err != nil {
+		return Total{}, err
 	}
-	if err := checkValue(Keys, key, value); err != nil {
+	_, hasMode := t.Configs["mode"]
+	return Total{Produce: t.Produce, Fetch: t.Fetch, HasMode: hasMode, Observe: t.Observe, Configs: t.Configs}, nil
+}
+
+// readKeys reads configs in the order of keys, so that a key can depend on an earlier one.
+func (t *Tenant) readKeys(keys []Key, configPrefix string, old, configs map[string]string) error {
+	for _, name := range slices.Sorted(maps.Keys(configs)) {
+		if err := checkKnown(keys, name); err != nil {
+			return Invalid(configPrefix+name, "%v", err)
+		}
+	}
+	t.Configs = make(map[string]string, len(configs))
+	for _, key := range keys {
+		value, isSet := configs[key.Name]
+		if !isSet {
+			continue
+		}
+		if err := t.readKey(key, value, value != old[key.Name]); err != nil {
+			return Invalid(configPrefix+key.Name, "%v", err)
+		}
+	}
+	return nil
+}
+
+func (t *Tenant) readKey(key Key, value string, isNew bool) error {
+	value = strings.TrimSpace(value)
+	if err := key.checkText(value); err != nil && isNew {
 		return err
 	}
-	var err error
-	switch key {
-	case KeyUsers:
-		t.Users, err = parseUsers(value, true)
-		value = strings.Join(t.Users, ",")
-	case KeyAdmins:
-		t.Admins, err = parseUsers(value, false)
-		value = strings.Join(t.Admins, ",")
-	case KeyPrefix:
-		t.Prefix, err = value, checkPrefix(value)
-	case KeyAccess:
-		t.ACLOnly = value == AccessACL
-		if !t.ACLOnly && value != AccessFull {
-			err = fmt.Errorf("expected %s or %s", AccessFull, AccessACL)
+	switch {
+	case key.IsList:
+		value = strings.Join(SplitList(value), ",")
+		if value == "" { // the same as no list
+			return nil
 		}
-	case KeyNamespace:
+	case key.IsBool:
 		value = strings.ToLower(value)
 		if value != "true" && value != "false" {
-			err = errors.New("expected true or false")
+			return errors.New("expected true or false")
 		}
-	default:
-		err = t.Limits.set(key, value)
 	}
-	if value != "" { // an empty list of admins is the same as none
-		t.Configs[key] = value
+	t.Configs[key.Name] = value
+	err := key.read(t, value)
+	if !isNew && errors.As(err, new(tenant.RangeError)) {
+		return nil
 	}
 	return err
 }
 
-func (l *Limits) set(key, value string) (err error) {
-	switch key {
-	case "produce":
-		l.Produce, err = tenant.ParseByteRate(value)
-	case "fetch":
-		l.Fetch, err = tenant.ParseByteRate(value)
-	case "burst":
-		l.Burst, err = tenant.ParseBurst(value)
-	case "request":
-		l.Request, err = tenant.ParseRequest(value)
-	case "weight":
-		l.Weight, err = tenant.ParseWeight(value)
-	case "mode":
-		l.Observe, err = tenant.ParseMode(value)
-	case tenant.Storage.Key():
-		l.Max[tenant.Storage], err = tenant.ParseSize(value)
-	default:
-		for r := range tenant.NumResources {
-			if r.Key() == key {
-				l.Max[r], err = tenant.ParseCount(value)
-			}
-		}
+func checkKnown(keys []Key, name string) error {
+	if _, known := FindKey(keys, name); known {
+		return nil
 	}
-	if err != nil {
-		return fmt.Errorf("invalid value %q: %w", value, err)
+	var names []string
+	for _, k := range keys {
+		names = append(names, k.Name)
 	}
-	return nil
-}
-
-// ParseTotal returns the broker total that configs define. Their names are those of TotalKeys.
-func ParseTotal(configs map[string]string) (Total, error) {
-	var limits Limits
-	normalized := make(map[string]string, len(configs))
-	for _, key := range slices.Sorted(maps.Keys(configs)) {
-		value := strings.TrimSpace(configs[key])
-		err := checkValue(TotalKeys, key, value)
-		if err == nil {
-			err = limits.set(key, value)
-		}
-		if err != nil {
-			return Total{}, Invalid(TotalPrefix+key, "%v", err)
-		}
-		normalized[key] = value
-	}
-	_, hasMode := normalized["mode"]
-	return Total{Produce: limits.Produce, Fetch: limits.Fetch, HasMode: hasMode, Observe: limits.Observe, Configs: normalized}, nil
-}
-
-// checkValue checks that a key exists, and that its value can be stored.
-func checkValue(keys []Key, name, value string) error {
-	key, known := FindKey(keys, name)
-	if !known {
-		var names []string
-		for _, k := range keys {
-			names = append(names, k.Name)
-		}
-		return fmt.Errorf("unknown key%s", textfile.DidYouMean(kafka.TruncateName(name), names, "known: "+strings.Join(names, ", ")))
-	}
-	limit := maxValueLength
-	if key.IsList {
-		limit = maxListLength
-	}
-	if len(value) > limit {
-		return fmt.Errorf("the value has %d bytes; the maximum is %d", len(value), limit)
-	}
-	if !utf8.ValidString(value) {
-		return errors.New("the value is not valid UTF-8")
-	}
-	return nil
+	hint := textfile.DidYouMean(kafka.TruncateName(name), names, "known: "+strings.Join(names, ", "))
+	return fmt.Errorf("unknown key%s", hint)
 }
 
 // SplitList returns the items of a list, without duplicates. The list may be in the brackets
@@ -201,42 +177,49 @@ func SplitList(value string) []string {
 	return items
 }
 
-// subjectPart matches the parts of a certificate's subject that follow its common name.
-var subjectPart = regexp.MustCompile(`^(?i:OU|O|L|ST|C|DC|STREET|EMAILADDRESS)=`)
+// splitStored returns the items of a normalized list.
+func splitStored(value string) []string {
+	return strings.FieldsFunc(value, func(r rune) bool { return r == ',' })
+}
 
-func parseUsers(value string, allowPrefixes bool) ([]string, error) {
-	users := SplitList(value)
-	for _, user := range users {
-		text, isPrefix := strings.CutSuffix(user, "*")
-		switch {
-		case strings.Contains(text, "*"):
-			return nil, fmt.Errorf(`%q: "*" is allowed only at the end`, user)
-		case isPrefix && !allowPrefixes:
-			return nil, fmt.Errorf("%q: name each admin in full", user)
-		case strings.HasPrefix(user, "User:"):
-			return nil, fmt.Errorf(`%q: write user names without "User:"`, user)
-		case strings.ContainsAny(user, "[]"):
-			return nil, fmt.Errorf("%q: brackets may only enclose the whole list", user)
-		case strings.ContainsFunc(user, func(r rune) bool { return !unicode.IsPrint(r) }):
-			return nil, fmt.Errorf("%+q includes an invisible character", user)
-		case len(users) > 1 && subjectPart.MatchString(user):
-			return nil, fmt.Errorf("%q looks like a part of a certificate's subject, but a comma separates users "+
-				"(shorten the name with ssl.principal.mapping.rules)", user)
-		}
+func readUsers(t *Tenant, value string) error {
+	t.Users = splitStored(value)
+	t.patterns = disjointPatterns(t, t.Users)
+	return nil
+}
+
+func readAdmins(t *Tenant, value string) error {
+	t.Admins = splitStored(value)
+	return nil
+}
+
+func readAccess(t *Tenant, value string) error {
+	t.ACLOnly = value == AccessACL
+	if !t.ACLOnly && value != AccessFull {
+		return fmt.Errorf("expected %s or %s", AccessFull, AccessACL)
 	}
-	return users, nil
+	return nil
+}
+
+func readNamespace(t *Tenant, value string) error {
+	if value != "true" {
+		return nil
+	}
+	if t.Prefix == "" {
+		return errors.New("a namespace needs a prefix (set prefix)")
+	}
+	t.Names = namespace.New(t.Prefix)
+	return nil
 }
 
 // internalTopics are the names, or their beginnings, that Kafka and kaasd reserve.
 var internalTopics = slices.Concat([]string{kafka.InternalPrefix}, kafka.InternalTopics, []string{"__cluster_metadata"})
 
-func checkPrefix(prefix string) error {
-	if strings.HasSuffix(prefix, "*") {
-		return fmt.Errorf(`write the prefix %q without "*"`, prefix)
+func readPrefix(t *Tenant, prefix string) error {
+	if prefix == "" {
+		return errors.New("the prefix must not be empty (delete the key instead)")
 	}
-	if prefix == "" || len(prefix) > MaxPrefixLength || kafka.CheckTopicName(prefix+"x") != nil {
-		return fmt.Errorf(`the prefix %q must have 1 to %d letters, digits, ".", "_" and "-"`, prefix, MaxPrefixLength)
-	}
+	t.Prefix = prefix
 	for _, internal := range internalTopics {
 		if prefixesOverlap(prefix, internal) {
 			return fmt.Errorf("the prefix %q could match the internal topic %s", prefix, internal)

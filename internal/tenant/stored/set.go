@@ -104,7 +104,7 @@ func (s *Set) WithTotal(total Total) *Set {
 	return next
 }
 
-// With returns a copy in which t, which comes from Parse, replaces the tenant with a name.
+// With returns a copy in which t, which comes from Load or Parse, replaces the tenant with a name.
 // A nil t deletes it. One request can move a user between tenants, so With allows conflicts:
 // call Check once all of its tenants are in the Set.
 func (s *Set) With(name string, t *Tenant) *Set {

@@ -3,7 +3,6 @@ package stored
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"kaasd/internal/tenant"
 	"kaasd/internal/tenant/namespace"
@@ -17,20 +16,10 @@ type Tenant struct {
 	Prefix  string               // empty if the tenant owns no names
 	ACLOnly bool                 // access=acl
 	Names   *namespace.Namespace // nil unless namespace=true
-	Limits
+	tenant.Limits
 	Configs map[string]string // normalized values, by the names in Keys
 
 	patterns []pattern // Users without those that another covers
-}
-
-// Limits are the limits of a tenant, as in a pool. Zero is no limit, or the default.
-type Limits struct {
-	Produce, Fetch float64 // bytes per second
-	Burst          time.Duration
-	Request        float64 // percent of one thread
-	Weight         float64
-	Observe        bool
-	Max            tenant.Amounts
 }
 
 // Total is the stored part of the broker total. Its keys replace those of the policy file.

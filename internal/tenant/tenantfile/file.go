@@ -218,8 +218,9 @@ func parseEntry(entry *yaml.Node, build func(string, map[string]string) (*stored
 	if err == nil {
 		return t, nil
 	}
-	if key, _, _ := strings.Cut(err.Error(), ":"); values[key] != nil {
-		entry = values[key]
+	var invalid *stored.KeyError
+	if errors.As(err, &invalid) && values[invalid.Key] != nil {
+		entry = values[invalid.Key]
 	}
 	if _, withDefaults := WithDefaults(name, keys); withDefaults == nil && values[stored.KeyUsers] == nil {
 		return nil, errorAt(entry, `users: a tenant needs users (list them, or begin the file with "version: 2" for the defaults)`)

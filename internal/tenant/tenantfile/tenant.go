@@ -2,9 +2,7 @@ package tenantfile
 
 import (
 	"errors"
-	"strings"
 
-	"kaasd/internal/kafka"
 	"kaasd/internal/tenant/stored"
 )
 
@@ -13,11 +11,20 @@ func ParseTenant(name string, keys map[string]string) (*stored.Tenant, error) {
 	if err := stored.CheckName(name); err != nil {
 		return nil, err
 	}
-	t, err := stored.Parse(name, keys)
-	if err != nil {
-		return nil, errors.New(strings.ReplaceAll(kafka.MessageOf(err), stored.ConfigName(name, ""), ""))
+	return withBareKey(stored.Parse(name, keys))
+}
+
+// ParseChange is ParseTenant for new keys of a stored tenant. It accepts the values that stay.
+func ParseChange(old *stored.Tenant, keys map[string]string) (*stored.Tenant, error) {
+	return withBareKey(stored.ParseChange(old.Name, old.Configs, keys))
+}
+
+func withBareKey(t *stored.Tenant, err error) (*stored.Tenant, error) {
+	var invalid *stored.KeyError
+	if errors.As(err, &invalid) {
+		return nil, invalid
 	}
-	return t, nil
+	return t, err
 }
 
 // WithDefaults adds the keys that a tenant gets from its name. An empty value turns a default off.
