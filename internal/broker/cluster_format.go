@@ -8,34 +8,39 @@ import (
 
 	"kaasd/internal/cluster/registry"
 	"kaasd/internal/metadata"
+	"kaasd/internal/storage"
 )
 
-// clusterFormat raises the version of the cluster for storage.Format3.
+// clusterFormat raises the version of the cluster for a data format.
 type clusterFormat struct {
 	c      *clusterBackend
-	raised atomic.Bool // in etcd and in the bucket
+	raised [registry.MaxVersion + 1]atomic.Bool // by version: etcd and the bucket have at least that
 }
 
 var _ metadata.ClusterFormat = (*clusterFormat)(nil)
 
-func (f *clusterFormat) Check(ctx context.Context) error {
-	if f.raised.Load() {
+func (f *clusterFormat) Check(ctx context.Context, format storage.Format) error {
+	version := registry.VersionFor(format)
+	if f.has(version) {
 		return nil
 	}
 	brokers, err := registry.LiveBrokers(ctx, f.c.kv)
 	if err != nil {
 		return err
 	}
-	return registry.CheckTenants(brokers)
+	return registry.CheckVersion(brokers, version)
 }
 
-func (f *clusterFormat) Raise(ctx context.Context) error {
-	if f.raised.Load() {
+func (f *clusterFormat) Raise(ctx context.Context, format storage.Format) error {
+	version := registry.VersionFor(format)
+	if f.has(version) {
 		return nil
 	}
-	if err := registry.AllowTenants(ctx, f.c.kv, f.c.bucket, f.c.member.Identity()); err != nil {
+	if err := registry.RaiseVersion(ctx, f.c.kv, f.c.bucket, f.c.member.Identity(), version); err != nil {
 		return err
 	}
-	f.raised.Store(true)
+	f.raised[version].Store(true)
 	return nil
 }
+
+func (f *clusterFormat) has(version int) bool { return version == 1 || f.raised[version].Load() }

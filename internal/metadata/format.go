@@ -2,26 +2,30 @@ package metadata
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"kaasd/internal/storage"
+	"kaasd/internal/tenant/stored"
 )
 
-// ClusterFormat raises the version of a cluster to the one that storage.Format3 needs. Both
+// ClusterFormat raises the version of a cluster to the one that a data format needs. Both
 // methods return InvalidConfig while a broker of an earlier release is registered.
 type ClusterFormat interface {
 	// Check reports whether Raise would succeed.
-	Check(ctx context.Context) error
+	Check(ctx context.Context, f storage.Format) error
 	// Raise keeps earlier releases out of the cluster from now on.
-	Raise(ctx context.Context) error
+	Raise(ctx context.Context, f storage.Format) error
 }
 
-// NeedsFormat3 reports whether earlier releases would skip a part of the image.
-func (m *Image) NeedsFormat3() bool { return needFormat3(m.snapshotChanges()) }
+// Format returns the oldest data format that can hold the image.
+func (m *Image) Format() storage.Format { return formatOfAll(m.snapshotChanges()) }
 
-func needFormat3(changes []Change) bool {
-	return slices.ContainsFunc(changes, func(c Change) bool { return formatOf(c) >= storage.Format3 })
+func formatOfAll(changes []Change) storage.Format {
+	format := storage.Format1
+	for _, c := range changes {
+		format = max(format, formatOf(c))
+	}
+	return format
 }
 
 // formatOf returns the oldest data format that can hold c. A release that knows
@@ -34,7 +38,11 @@ func formatOf(c Change) storage.Format {
 		return formatOfPolicy(c.Configs, "cleanup.policy")
 	case BrokerConfigsSet:
 		return formatOfPolicy(c.Configs, "log.cleanup.policy")
-	case TenantSet, BrokerTotalSet, PrefixQuotaSet:
+	case TenantSet:
+		return max(storage.Format3, storage.Format(stored.FormatOf(stored.Keys, c.Configs)))
+	case BrokerTotalSet:
+		return max(storage.Format3, storage.Format(stored.FormatOf(stored.TotalKeys, c.Configs)))
+	case PrefixQuotaSet:
 		return storage.Format3
 	case snapshotHeader, TopicDeleted, PartitionsAdded, ProducerIDsReserved,
 		ScramCredentialSet, ScramCredentialRemoved, ACLCreated, ACLDeleted, QuotaSet:

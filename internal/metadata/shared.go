@@ -184,10 +184,10 @@ func (s *Store) updateShared(ctx context.Context, plan func(*Draft) error) error
 
 func (s *Store) requireClusterFormat(ctx context.Context, changes []Change) error {
 	format := s.Image().opts.ClusterFormat
-	if format == nil || !needFormat3(changes) {
+	if format == nil {
 		return nil
 	}
-	return format.Raise(ctx)
+	return format.Raise(ctx, formatOfAll(changes))
 }
 
 // yieldIfBusy pauses a broker that has been committing without a break. It always knows

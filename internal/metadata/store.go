@@ -130,10 +130,10 @@ func (s *Store) Update(ctx context.Context, plan func(*Draft) error) (*Image, er
 // Try runs plan on a draft and discards the result.
 func (s *Store) Try(ctx context.Context, plan func(*Draft) error) error {
 	d := s.Image().edit()
-	if err := plan(d); err != nil || d.opts.ClusterFormat == nil || !needFormat3(d.changes) {
+	if err := plan(d); err != nil || d.opts.ClusterFormat == nil {
 		return err
 	}
-	err := d.opts.ClusterFormat.Check(ctx)
+	err := d.opts.ClusterFormat.Check(ctx, formatOfAll(d.changes))
 	if err != nil && kafka.CodeOf(err) != kafka.InvalidConfig {
 		return kafka.Hide(kafka.RequestTimedOut, err)
 	}

@@ -105,7 +105,7 @@ func (r *run) finish(ctx context.Context, more ...metadata.Change) error {
 		return err
 	}
 	identity := r.job.Identity
-	identity.HasTenants = r.image.NeedsFormat3()
+	identity.Version = registry.VersionFor(r.image.Format())
 	return registry.Publish(ctx, r.o.KV, r.o.Bucket, identity)
 }
 

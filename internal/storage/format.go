@@ -14,6 +14,9 @@ const (
 	// Format3 adds stored tenants, a stored broker total and quotas for a client ID
 	// prefix. An earlier release would skip them, and serve clients without them.
 	Format3 Format = 3
+	// Format4 adds the tenant keys restricted, protected and self_service, and what was
+	// last applied from tenants.file.
+	Format4 Format = 4
 )
 
 // ClusterCacheDir is the subdirectory of data.dir that a broker uses in cluster mode.

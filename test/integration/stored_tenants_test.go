@@ -190,17 +190,17 @@ func TestOnlyAStoredTenantRaisesTheFormat(t *testing.T) {
 	c := brokertest.StartCluster(t, 0, func(c *broker.Config) { c.Cluster.Shards = 4 })
 	_, err = provision.Import(t.Context(), dir, provision.Options{KV: c.KV, Bucket: c.Bucket, Shards: 4})
 	noErrors(t, err)
-	expectClusterHasTenants(t, c, true)
+	expectClusterVersion(t, c, 2)
 	expectEqual(t, "keys after an import", dial(t, c.Start(1).Plain).describeTenants(), "broker.fetch=1GiB;shop.users=shop")
 }
 
-func expectClusterHasTenants(t *testing.T, c *brokertest.Cluster, want bool) {
+func expectClusterVersion(t *testing.T, c *brokertest.Cluster, want int) {
 	t.Helper()
 	key, keyErr := registry.ReadIdentity(t.Context(), c.KV)
 	object, objectErr := registry.ReadBucketIdentity(t.Context(), c.Bucket)
 	noErrors(t, keyErr, objectErr)
-	expectEqual(t, "raised version in etcd", key.HasTenants, want)
-	expectEqual(t, "raised version in the bucket", object.HasTenants, want)
+	expectEqual(t, "version in etcd", key.Version, want)
+	expectEqual(t, "version in the bucket", object.Version, want)
 }
 
 func TestOlderBrokerKeepsTenantsOutOfACluster(t *testing.T) {
@@ -224,7 +224,7 @@ func TestOlderBrokerKeepsTenantsOutOfACluster(t *testing.T) {
 	expectEqual(t, "validated prefix quota", p.alterAll(1, true, prefixQuota)[0].ErrorCode, kafka.NoError)
 	expectEqual(t, "quotas", len(p.allQuotas()), 0)
 	expectEqual(t, "keys", p.describeTenants(), "")
-	expectClusterHasTenants(t, c, false)
+	expectClusterVersion(t, c, 1)
 
 	tenants := 1000
 	if testing.Short() { // with the race detector, a commit of 1,000 can outlast its timeout
@@ -235,7 +235,7 @@ func TestOlderBrokerKeepsTenantsOutOfACluster(t *testing.T) {
 		all = append(all, fmt.Sprintf("t%d.users=u%[1]d,u%[1]d.*;t%[1]d.prefix=t%[1]d.;t%[1]d.produce=1MiB", i))
 	}
 	noErrors(t, p.alterTenants(strings.Join(all, ";"), false))
-	expectClusterHasTenants(t, c, true)
+	expectClusterVersion(t, c, 2)
 	expectEqual(t, "keys on a new broker", strings.Count(dial(t, c.Start(2).Plain).describeTenants(), "="), 3*tenants)
 }
 

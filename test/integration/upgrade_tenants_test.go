@@ -37,7 +37,7 @@ func TestReleasedTenants(t *testing.T) {
 		f.recover(t, "none/", recovered)
 		for _, c := range []*brokertest.Cluster{started, recovered} {
 			expectLines(t, describeTenantState(t, c.Start(1).Plain), f.state(t))
-			expectClusterHasTenants(t, c, true)
+			expectClusterVersion(t, c, 2)
 		}
 	})
 }

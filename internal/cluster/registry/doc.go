@@ -13,7 +13,7 @@
 //
 // A value is the JSON object {"version":1,"data":...}. That of an Owner is preceded by
 // its epoch as ten digits and a space, so values sort by epoch; see OwnerFence. The
-// version of the Identity becomes 2 before the first stored tenant; see AllowTenants.
+// version of the Identity rises before the first use of a newer feature; see RaiseVersion.
 //
 // # Objects
 //

@@ -10,10 +10,8 @@ import (
 
 const (
 	formatVersion = 1
-	// tenantsVersion is the version of an Identity with HasTenants.
-	tenantsVersion = 2
 	// MaxVersion is the highest version of a cluster that this release can serve.
-	MaxVersion = tenantsVersion
+	MaxVersion = 3
 )
 
 // ErrFormat means that a stored value is corrupt or from a newer release.

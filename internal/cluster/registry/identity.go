@@ -30,9 +30,9 @@ type Identity struct {
 	FirstEpoch int32 `json:"first_epoch"`
 	// Token distinguishes clusters that were given the same ID.
 	Token string `json:"token"`
-	// HasTenants is stored as the version of the value. It is the only field that changes;
-	// see AllowTenants.
-	HasTenants bool `json:"-"`
+	// Version is stored as the version of the value. It is the only field that changes;
+	// see RaiseVersion.
+	Version int `json:"-"`
 }
 
 // NewIdentity returns the identity of a new cluster. An empty id selects a random one.
@@ -40,7 +40,7 @@ func NewIdentity(id string, shards int) Identity {
 	if id == "" {
 		id = randomID()
 	}
-	return Identity{ID: id, Shards: shards, SaltKey: randomBytes(32), Token: NewToken()}
+	return Identity{ID: id, Shards: shards, SaltKey: randomBytes(32), Token: NewToken(), Version: formatVersion}
 }
 
 // randomID avoids a leading dash, which command lines would take for a flag.
@@ -58,7 +58,7 @@ func decodeIdentity(value []byte) (Identity, error) {
 	if err != nil {
 		return id, err
 	}
-	id.HasTenants = version >= tenantsVersion
+	id.Version = version
 	if id.ID == "" || id.Shards < 1 || id.FirstEpoch < 0 {
 		return id, fmt.Errorf("%w: invalid ID, shard count or epoch", ErrFormat)
 	}
@@ -67,12 +67,7 @@ func decodeIdentity(value []byte) (Identity, error) {
 
 func checksum(data []byte) uint32 { return crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli)) }
 
-func (id Identity) value() []byte {
-	if id.HasTenants {
-		return encodeVersion(tenantsVersion, id)
-	}
-	return encode(id)
-}
+func (id Identity) value() []byte { return encodeVersion(max(id.Version, formatVersion), id) }
 
 func (id Identity) object() []byte {
 	value := id.value()
@@ -134,7 +129,7 @@ func Publish(ctx context.Context, store kv.Store, bucket object.Bucket, id Ident
 	return err
 }
 
-// equal ignores HasTenants.
+// equal ignores Version.
 func (id Identity) equal(other Identity) bool { return bytes.Equal(encode(id), encode(other)) }
 
 func writeObject(ctx context.Context, bucket object.Bucket, id Identity) error {

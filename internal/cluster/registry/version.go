@@ -7,47 +7,68 @@ import (
 	"kaasd/internal/kafka"
 	"kaasd/internal/kv"
 	"kaasd/internal/object"
+	"kaasd/internal/storage"
 )
 
-// CheckTenants returns InvalidConfig if a broker would ignore stored tenants.
-func CheckTenants(brokers []*Broker) error {
+// VersionFor returns the version of a cluster whose metadata needs a data format. The first
+// version includes storage.Format2, and each later format has added one.
+func VersionFor(f storage.Format) int { return formatVersion + max(0, int(f-storage.Format2)) }
+
+// missingBefore says what a release lacks if it does not know a version.
+var missingBefore = [MaxVersion + 1]string{
+	2: "would ignore stored tenants, a stored broker total and quotas for a client ID prefix",
+	3: "cannot read the tenant keys restricted, protected and self_service, or tenants from tenants.file",
+}
+
+// CheckVersion returns InvalidConfig if a broker cannot serve a version of the cluster.
+func CheckVersion(brokers []*Broker, version int) error {
 	for _, b := range brokers {
-		if b.MaxVersion < tenantsVersion {
-			return kafka.Errorf(kafka.InvalidConfig,
-				"broker %d runs kaasd %s, which would ignore stored tenants, a stored broker total and quotas for a client ID prefix "+
-					"(upgrade all brokers first; once one of these is stored, you cannot go back to that release)", b.ID, b.Release)
+		if max(b.MaxVersion, formatVersion) < version {
+			return kafka.Errorf(kafka.InvalidConfig, "broker %d runs kaasd %s, which %s "+
+				"(upgrade all brokers first; once one of these is stored, you cannot go back to that release)",
+				b.ID, b.Release, missingBefore[version])
 		}
 	}
 	return nil
 }
 
-// AllowTenants raises the version of the cluster, so that releases without stored tenants can
-// neither join nor recover it. It fails with the error of CheckTenants while such a broker is
+// RaiseVersion raises the cluster to at least a version, so that releases without it can neither
+// join nor recover the cluster. It fails with the error of CheckVersion while such a broker is
 // registered. Calls may race, and may be repeated after an error.
-func AllowTenants(ctx context.Context, store kv.Store, bucket object.Bucket, id Identity) error {
-	id.HasTenants = true
+func RaiseVersion(ctx context.Context, store kv.Store, bucket object.Bucket, id Identity, version int) error {
+	id.Version = version
 	if err := raiseKey(ctx, store, id); err != nil {
 		return err
 	}
-	stored, err := ReadBucketIdentity(ctx, bucket)
-	switch {
-	case err != nil:
-		return err
-	case !stored.equal(id):
-		return ErrReplaced
-	case stored.HasTenants:
-		return nil
+	// A write can replace that of a concurrent call with a higher version. That call has
+	// raised the key before, so the next round repairs the object.
+	for {
+		key, err := ReadIdentity(ctx, store)
+		if err != nil {
+			return err
+		}
+		stored, err := ReadBucketIdentity(ctx, bucket)
+		switch {
+		case err != nil:
+			return err
+		case !stored.equal(id) || !key.equal(id):
+			return ErrReplaced
+		case stored.Version >= key.Version:
+			return nil
+		}
+		if err := writeObject(ctx, bucket, key); err != nil {
+			return err
+		}
 	}
-	return writeObject(ctx, bucket, id)
 }
 
 func raiseKey(ctx context.Context, store kv.Store, id Identity) error {
 	for {
 		m, err := readMembers(ctx, store, id)
-		if err != nil || m.identity.HasTenants {
+		if err != nil || m.identity.Version >= id.Version {
 			return err
 		}
-		if err := CheckTenants(m.brokers); err != nil {
+		if err := CheckVersion(m.brokers, id.Version); err != nil {
 			return err
 		}
 		// An older broker that registers now either fails these conditions or sees the new key.

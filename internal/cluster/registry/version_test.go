@@ -38,14 +38,14 @@ func TestTenantsWaitForOlderBrokers(t *testing.T) {
 	store, bucket, id := newCluster(t)
 	registerRelease(t, store, id, 1, MaxVersion)
 	older := registerRelease(t, store, id, 2, 0)
-	err := AllowTenants(t.Context(), store, bucket, id)
+	err := RaiseVersion(t.Context(), store, bucket, id, 2)
 	if kafka.CodeOf(err) != kafka.InvalidConfig || !strings.Contains(err.Error(), "broker 2 runs kaasd 0.3.0") {
 		t.Errorf("got %v, want a rejection that names broker 2", err)
 	}
 	expectVersions(t, store, bucket, "1")
 
 	must(t, store.Revoke(t.Context(), older))
-	must(t, AllowTenants(t.Context(), store, bucket, id))
+	must(t, RaiseVersion(t.Context(), store, bucket, id, 2))
 	expectVersions(t, store, bucket, "2")
 	registerRelease(t, store, id, 2, MaxVersion) // with the identity that it read at startup
 	reopened, err := Open(t.Context(), store, bucket, "", 4)
@@ -65,7 +65,7 @@ func TestOlderBrokerThatJoinsMeanwhileStopsTenants(t *testing.T) {
 		}
 		return fault.Fault{}
 	})
-	if err := AllowTenants(t.Context(), faulty, bucket, id); kafka.CodeOf(err) != kafka.InvalidConfig {
+	if err := RaiseVersion(t.Context(), faulty, bucket, id, 2); kafka.CodeOf(err) != kafka.InvalidConfig {
 		t.Errorf("got %v, want a rejection", err)
 	}
 	expectVersions(t, store, bucket, "1")
@@ -74,10 +74,10 @@ func TestOlderBrokerThatJoinsMeanwhileStopsTenants(t *testing.T) {
 func TestTenantsLeaveAnotherClustersBucketAlone(t *testing.T) {
 	store, bucket, id := newCluster(t)
 	otherStore, otherBucket, _ := newCluster(t)
-	if err := AllowTenants(t.Context(), store, otherBucket, id); !errors.Is(err, ErrReplaced) {
+	if err := RaiseVersion(t.Context(), store, otherBucket, id, 2); !errors.Is(err, ErrReplaced) {
 		t.Errorf("got %v, want ErrReplaced", err)
 	}
 	expectVersions(t, otherStore, otherBucket, "1")
-	must(t, AllowTenants(t.Context(), store, bucket, id)) // finishes what etcd already has
+	must(t, RaiseVersion(t.Context(), store, bucket, id, 2)) // finishes what etcd already has
 	expectVersions(t, store, bucket, "2")
 }

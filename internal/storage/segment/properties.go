@@ -19,7 +19,9 @@ import (
 )
 
 // formats are the supported values of the version key.
-var formats = map[string]storage.Format{"1": storage.Format1, "2": storage.Format2, "3": storage.Format3}
+var formats = map[string]storage.Format{
+	"1": storage.Format1, "2": storage.Format2, "3": storage.Format3, "4": storage.Format4,
+}
 
 // properties is the content of meta.properties.
 type properties struct {
@@ -155,7 +157,7 @@ func decodeProperties(raw []byte) (properties, error) {
 				return p, ErrIncompleteBackup
 			}
 			if p.format = formats[value]; p.format == 0 {
-				return p, fmt.Errorf("%s: unsupported version %q (expected 1, 2 or 3)", propertiesFile, value)
+				return p, fmt.Errorf("%s: unsupported version %q (expected 1, 2, 3 or 4)", propertiesFile, value)
 			}
 		case "boot.id":
 			p.bootID = value
