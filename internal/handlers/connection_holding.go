@@ -28,6 +28,13 @@ func (s *session) hold() error {
 		}
 		return nil
 	}
+	if s.holdErr != nil {
+		return s.holdErr
+	}
+	entered := s.enterAllowance()
+	if entered {
+		return nil
+	}
 	h := s.h.Tenants.Open(owner)
 	if err := h.Reserve(tenant.Connections, 1); err != nil {
 		h.Close()

@@ -29,7 +29,11 @@ func (s *session) Admit(size int, head []byte) (server.Mute, error) {
 	if err := s.checkFrameSize(size, key, ok); err != nil {
 		return nil, err
 	}
-	if ok && s.Established() {
+	if !ok {
+		return nil, nil
+	}
+	admitted := s.admitToAllowance(key, version, size, head)
+	if !admitted && s.Established() {
 		if mute := s.admitToQuotas(key, version, size, head); mute != nil {
 			return s.pauseMembers(mute), nil // a nil *Mute is not a nil Mute
 		}

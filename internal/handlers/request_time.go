@@ -31,10 +31,15 @@ var _ record.Waiter = (*decoderWaiter)(nil)
 func (w *decoderWaiter) Tenant() any            { return w.holding.Load().Tenant() }
 func (w *decoderWaiter) Waited(start time.Time) { (*call)(w).addWait(start) }
 
+// paysForTime reports whether a quota can apply to the connection's request time.
+func (s *session) paysForTime() bool {
+	return s.h.Quotas.HasRequestQuotas() && !s.holding.Load().IsStatus()
+}
+
 // chargeTime charges the handling time and any deferred time. Before authentication the
 // principal is unknown, so the charge is deferred.
 func (c *call) chargeTime() {
-	if !c.h.Quotas.HasRequestQuotas() {
+	if !c.paysForTime() {
 		return
 	}
 	now := time.Now()
@@ -76,7 +81,7 @@ func (c *call) deferRemainingTime(now time.Time) {
 
 // deferTime adds to the next request's charge. It is safe for concurrent use.
 func (s *session) deferTime(work time.Duration) {
-	if s.h.Quotas.HasRequestQuotas() {
+	if s.paysForTime() {
 		s.deferred.Add(int64(work))
 	}
 }

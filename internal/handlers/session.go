@@ -33,6 +33,9 @@ type session struct {
 
 	holding atomic.Pointer[tenant.Holding] // nil until the connection is counted
 	heldBy  tenant.Owner                   // of holding
+	holdErr error                          // why it could not be counted when it left the status allowance
+
+	wantsAllowance bool // it has asked for the status allowance, and has not tried to enter yet
 
 	client    *quota.Client // cached for clientID
 	clientID  string
@@ -125,7 +128,11 @@ func (s *session) quotaClient(clientID string) *quota.Client {
 	if s.client == nil || s.clientID != clientID {
 		s.closeQuotaClient()
 		s.clientID = clientID
-		s.client = s.h.Quotas.Client(s.principal().Name, clientID)
+		if s.holding.Load().IsStatus() {
+			s.client = s.h.Quotas.StatusClient(s.principal().Name, clientID)
+		} else {
+			s.client = s.h.Quotas.Client(s.principal().Name, clientID)
+		}
 	}
 	return s.client
 }

@@ -28,6 +28,7 @@ type Client struct {
 	fetch       *sharedFetch // nil until a fetch meets a shared limit
 	topicExcess atomic.Int64 // observed by topic rules in the current request
 	rejected    *PoolFullError
+	isStatus    bool
 
 	user, clientID string
 	mu             sync.Mutex // serializes bind
@@ -35,15 +36,23 @@ type Client struct {
 
 // Client returns a Client for one connection. Pass "" for a null client ID. The
 // connection counts as open until Close.
-func (e *Enforcer) Client(user, clientID string) *Client {
-	c := &Client{enforcer: e, clock: e.clock, id: e.lastClientID.Add(1), user: user, clientID: clientID}
-	c.record, c.rejected = e.shared.connect(user, clientID)
+func (e *Enforcer) Client(user, clientID string) *Client { return e.newClient(user, clientID, false) }
+
+// StatusClient is Client for a connection in its tenant's status allowance, which max_connections
+// neither counts nor rejects.
+func (e *Enforcer) StatusClient(user, clientID string) *Client {
+	return e.newClient(user, clientID, true)
+}
+
+func (e *Enforcer) newClient(user, clientID string, isStatus bool) *Client {
+	c := &Client{enforcer: e, clock: e.clock, id: e.lastClientID.Add(1), user: user, clientID: clientID, isStatus: isStatus}
+	c.record, c.rejected = e.shared.connect(user, clientID, isStatus)
 	c.bind()
 	return c
 }
 
 // Close ends the connection. Call it once.
-func (c *Client) Close() { c.enforcer.shared.disconnect(c.record) }
+func (c *Client) Close() { c.enforcer.shared.disconnect(c.record, c.isStatus) }
 
 // CountRequest counts a request of any API. If it returns a *PoolFullError, the
 // caller must close the connection instead of serving the request.

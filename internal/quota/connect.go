@@ -20,6 +20,8 @@ type clientLimits struct {
 	lastTopic     [model.Directions]atomic.Pointer[sharedLimit] // the topic rule charged last
 	throttledKind atomic.Uint32                                 // Kind of the last throttle
 	membership                                                  // guarded by sharedState.mu
+
+	statusConnections int // see StatusClient; guarded by sharedState.mu
 }
 
 // PoolFullError reports a connection beyond the max_connections of its pool.
@@ -35,20 +37,34 @@ func (e *PoolFullError) Error() string {
 
 // setMembership moves a client to its place in the policy. The caller holds sharedState.mu.
 func setMembership(r *clientRecord, m membership) {
-	if old := r.State.pool; old != nil && old != m.pool {
-		delete(old.clients, r)
+	if old := r.State.pool; old != nil {
+		old.statusConnections -= r.State.statusConnections
+		if old != m.pool {
+			delete(old.clients, r)
+		}
 	}
 	r.State.membership = m
 	if m.pool != nil {
 		m.pool.clients[r] = struct{}{}
+		m.pool.statusConnections += r.State.statusConnections
 	}
 }
+
+func (l *clientLimits) addStatusConnections(n int) {
+	l.statusConnections += n
+	if l.pool != nil {
+		l.pool.statusConnections += n
+	}
+}
+
+// connections returns the connections that max_connections counts.
+func (p *pool) connections() int { return p.tenant.connections - p.statusConnections }
 
 // leavePool takes an evicted client out of its pool. The caller holds sharedState.mu.
 func leavePool(r *clientRecord) { setMembership(r, membership{}) }
 
 // connect counts a connection until disconnect is called, even if its pool is full.
-func (s *sharedState) connect(user, clientID string) (*clientRecord, *PoolFullError) {
+func (s *sharedState) connect(user, clientID string, isStatus bool) (*clientRecord, *PoolFullError) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r, created := s.clients.Connect(usage.Key{User: user, ClientID: model.TruncateClientID(clientID)})
@@ -59,17 +75,24 @@ func (s *sharedState) connect(user, clientID string) (*clientRecord, *PoolFullEr
 		r.State.binding.Store(s.bind(r, s.clock.Ticks(time.Now())))
 	}
 	r.State.binding.Load().addConnections(1)
-	if p := r.State.pool; p != nil && !p.Observe && p.MaxConnections > 0 && p.tenant.connections > p.MaxConnections {
+	if isStatus {
+		r.State.addStatusConnections(1)
+		return r, nil
+	}
+	if p := r.State.pool; p != nil && !p.Observe && p.MaxConnections > 0 && p.connections() > p.MaxConnections {
 		p.rejected++
 		return r, &PoolFullError{p.Name, p.MaxConnections, p.Stored != nil}
 	}
 	return r, nil
 }
 
-func (s *sharedState) disconnect(r *clientRecord) {
+func (s *sharedState) disconnect(r *clientRecord, isStatus bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r.State.binding.Load().addConnections(-1)
+	if isStatus {
+		r.State.addStatusConnections(-1)
+	}
 	s.clients.Disconnect(r, s.clock.Ticks(time.Now()))
 	if r.Connections() == 0 {
 		r.State.binding.Store(unbound) // do not retain an old policy

@@ -42,6 +42,8 @@ type pool struct {
 	tenant   *tenant
 	rejected int64                      // connections
 	clients  map[*clientRecord]struct{} // see setMembership
+
+	statusConnections int // the sum over clients
 }
 
 type topicRule struct {

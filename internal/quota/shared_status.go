@@ -55,7 +55,7 @@ func (s *sharedState) poolStatus(p *pool, now int64) report.PoolStatus {
 	status := report.PoolStatus{
 		BudgetStatus: s.budgetStatus(p.Name, p.Budget, &p.limits[model.Produce].traffic, &p.limits[model.Fetch].traffic, now),
 		Users:        append([]policy.Pattern{}, p.Users...), ClientIDs: append([]policy.Pattern{}, p.ClientIDs...),
-		Weight: p.Weight, Connections: p.tenant.connections, MaxConnections: p.MaxConnections, RejectedConnections: p.rejected,
+		Weight: p.Weight, Connections: p.connections(), MaxConnections: p.MaxConnections, RejectedConnections: p.rejected,
 		PoolLimits: report.LimitsOf(&p.Pool), Stored: p.Stored != nil,
 	}
 	if p.Request > 0 {

@@ -24,6 +24,8 @@
 // Unowned and exempt state is counted, and only a full budget rejects it. Unowned state is
 // not a second tenant, so an upgrade does not turn rule 3 on.
 //
+// For rules 2 and 3, a stored tenant keeps a few connections free; see allowance.go.
+//
 // In a cluster, rule 1 applies to what the pool holds on all brokers; see Cluster.
 //
 // # Lock order

@@ -14,6 +14,7 @@ type Holding struct {
 	account   atomic.Pointer[account] // written under Ledger.mu and mu
 	unlimited atomic.Bool             // unowned or exempt
 	isTopic   bool
+	isStatus  bool // a connection in the status allowance
 
 	mu     sync.Mutex
 	owner  Owner
@@ -202,4 +203,9 @@ func (h *Holding) CountBytes(t Traffic, bytes int64) {
 }
 
 // CountRequestTime counts time that the broker spent on a request of the tenant of h.
-func (h *Holding) CountRequestTime(d time.Duration) { h.CountBytes(requestNanos, int64(d)) }
+func (h *Holding) CountRequestTime(d time.Duration) {
+	h.CountBytes(requestNanos, int64(d))
+	if h.IsStatus() {
+		h.account.Load().allowance.charge(d, time.Now())
+	}
+}

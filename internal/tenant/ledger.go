@@ -50,6 +50,7 @@ type account struct {
 	used       [NumResources]atomic.Int64
 	rejections [NumResources]atomic.Int64
 	traffic    [numTraffic]atomic.Int64
+	allowance  allowance
 
 	lastRejected [NumResources]atomic.Pointer[rejectedGrowth]
 	// What a pool holds on other brokers, and a lower bound for its total. See Cluster.
@@ -210,6 +211,10 @@ func (l *Ledger) count(h *Holding, a *account, sign int) {
 		if n != 0 {
 			l.use(a, Resource(r), int64(sign)*n)
 		}
+	}
+	if h.isStatus {
+		a.allowance.connections.Add(int64(sign))
+		l.pots[Connections].total.Add(int64(sign))
 	}
 	wasIdle := a.holdings == 0
 	a.holdings += sign

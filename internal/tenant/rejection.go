@@ -71,6 +71,9 @@ func (l *Ledger) probe(a *account, ruled bool, r Resource, n, planned, plannedBy
 	}
 	used := a.used[r].Load() + planned
 	total := l.Total(r) + plannedByAll
+	if ruled && r == Connections {
+		total += a.keptForStatus(n)
+	}
 	if !budget.Overdraft.Allows(total+n, budget.Size) {
 		return reject(Full, total, budget.Size)
 	}
