@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -59,7 +60,8 @@ type app struct {
 
 	profile *client.Profile // nil unless one applies to the command
 
-	noted []string // by noteOnce
+	noteMu sync.Mutex // a throttle is noted from another goroutine
+	noted  []string   // by noteOnce
 
 	endSignal syscall.Signal // was caught only to clean up, and ends the process after the command
 }
@@ -105,6 +107,8 @@ func (a *app) printLine(format string, args ...any) {
 
 // note is like printLine but writes to stderr.
 func (a *app) note(format string, args ...any) {
+	a.noteMu.Lock()
+	defer a.noteMu.Unlock()
 	fmt.Fprintln(a.err, output.Printable(fmt.Sprintf(format, args...)))
 }
 

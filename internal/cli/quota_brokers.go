@@ -85,6 +85,7 @@ func selectBrokers(ctx context.Context, cluster *client.Cluster, k client.Kaasd,
 // eachQuotaTarget calls run for each selected broker. A broker that is unreachable or
 // rejects a request does not stop the others.
 func (a *app) eachQuotaTarget(ctx context.Context, o quotaOptions, run func(*quotaTarget) error) error {
+	o.kafka.ForStatus = true
 	cluster, err := a.connect(ctx, o.kafka)
 	if err != nil {
 		return err

@@ -19,7 +19,7 @@ import (
 func newTenant(a *app) *cobra.Command {
 	return group(a, "tenant", "give a team its users, names and limits",
 		newTenantCreate(a), newTenantList(a), newTenantDescribe(a), newTenantSet(a), newTenantDelete(a),
-		newTenantExport(a), newTenantApply(a))
+		newTenantExport(a), newTenantApply(a), newTenantMetrics(a))
 }
 
 // withTenants connects, and calls run with the tenants that the caller may describe.
@@ -37,7 +37,7 @@ func (a *app) withTenants(ctx context.Context, o client.Options, run func(*clien
 }
 
 func newTenantList(a *app) *cobra.Command {
-	var kafka client.Options
+	kafka := client.Options{ForStatus: true}
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "list the tenants and their main limits",
@@ -87,7 +87,7 @@ func tenantValue(key, value string) string {
 }
 
 func newTenantExport(a *app) *cobra.Command {
-	var kafka client.Options
+	kafka := client.Options{ForStatus: true}
 	c := &cobra.Command{
 		Use:     "export",
 		Short:   "print the keys of all tenants as a file for apply",

@@ -21,7 +21,7 @@ import (
 )
 
 func newTenantDescribe(a *app) *cobra.Command {
-	var kafka client.Options
+	kafka := client.Options{ForStatus: true}
 	c := &cobra.Command{
 		Use:   "describe [NAME]",
 		Short: "show a tenant's use of its limits, its users, and who is throttled",
@@ -41,17 +41,13 @@ func newTenantDescribe(a *app) *cobra.Command {
 	return c
 }
 
-// selectTenant returns the named tenant, or else that of user. Without a known user it
-// relies on the broker, which shows a member no other tenant.
+// selectTenant returns the named tenant, or else that of user.
 func selectTenant(tenants tenantadmin.Tenants, args []string, user string) (*stored.Tenant, error) {
 	if len(args) > 0 {
 		return tenants.Get(args[0])
 	}
-	for _, t := range tenants {
-		isOnly := user == "" && len(tenants) == 1
-		if isOnly || user != "" && t.HasUser(user) {
-			return t, nil
-		}
+	if t := tenants.Own(user); t != nil {
+		return t, nil
 	}
 	return nil, exit.Usagef("missing NAME: this login has no tenant of its own (see kaasd tenant list)")
 }

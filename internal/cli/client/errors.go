@@ -34,6 +34,9 @@ func (c *Cluster) RequestError(request string, err error) error {
 	}
 	code, ok := errors.AsType[*kerr.Error](err)
 	if !ok {
+		if !isDialError(err) && !errors.Is(err, context.Canceled) {
+			err = fmt.Errorf("%w (%s)", err, LimitHint)
+		}
 		return exit.Errorf(exit.Unreachable, "%s did not respond to %s: %w", c.Address, request, err)
 	}
 	message := ""
@@ -68,7 +71,8 @@ func (e *rejectionError) Error() string {
 func (e *rejectionError) Unwrap() error { return e.code }
 
 const disconnectReason = "closed the connection and probably requires authentication or TLS " +
-	"(use --command-config, --sasl-user with --sasl-password-file, or --tls-ca)"
+	"(use --command-config, --sasl-user with --sasl-password-file, or --tls-ca), " +
+	"or a limit on connections is reached (max.connections, max.connections.per.ip, an IP quota or a tenant's max_connections)"
 
 func isDisconnect(err error) bool {
 	_, ok := errors.AsType[*kgo.ErrFirstReadEOF](err)
@@ -81,9 +85,11 @@ func isTimeout(err error) bool {
 }
 
 // isDown reports whether nothing accepted the connection or responded in time.
-func isDown(err error) bool {
+func isDown(err error) bool { return isDialError(err) || errors.Is(err, context.DeadlineExceeded) }
+
+func isDialError(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
-	return ok && op.Op == "dial" || errors.Is(err, context.DeadlineExceeded)
+	return ok && op.Op == "dial"
 }
 
 // explainDialError returns the suffix of a "cannot reach" message.
@@ -94,8 +100,6 @@ func explainDialError(err error) string {
 		return ": no such host" + hint
 	case isDown(err):
 		return hint
-	case isDisconnect(err):
-		return ": the broker " + disconnectReason
 	}
 	return ": " + err.Error() + hint
 }

@@ -91,13 +91,7 @@ func (c *Cluster) GroupOffsets(ctx context.Context, g Group) (Offsets, error) {
 		}
 		fetched, err = c.admin().FetchOffsets(ctx, g.Name)
 	}
-	offsets := Offsets{}
-	fetched.Each(func(o kadm.OffsetResponse) {
-		if o.At >= 0 {
-			offsets[TopicPartition{o.Topic, o.Partition}] = o.At
-		}
-	})
-	return offsets, c.RequestError("the request for the offsets of group "+g.Name, cmp.Or(err, fetched.Error()))
+	return offsetsOf(fetched), c.RequestError("the request for the offsets of group "+g.Name, cmp.Or(err, fetched.Error()))
 }
 
 // shareOffsets also returns the lag, which only the broker can compute: records after the

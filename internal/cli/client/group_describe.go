@@ -65,8 +65,8 @@ func (c *Cluster) DescribeGroup(ctx context.Context, g Group) (GroupDetail, erro
 	ends, endErr := c.listOffsets(ctx, c.admin().ListEndOffsets, all)
 	for _, p := range all.Sorted() {
 		row := GroupPartition{p, offsets.Get(p), starts.Get(p), ends.Get(p), lags.Get(p)}
-		if !g.IsShare() && row.Offset != nil && row.Start != nil && row.End != nil {
-			row.Lag = new(max(*row.End-max(*row.Offset, *row.Start), 0))
+		if !g.IsShare() {
+			row.Lag = lagOf(row.Offset, row.Start, row.End)
 		}
 		if row.Lag != nil {
 			d.Lag += *row.Lag

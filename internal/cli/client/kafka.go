@@ -18,6 +18,7 @@ import (
 
 	"kaasd/internal/cli/exit"
 	"kaasd/internal/ctxtime"
+	"kaasd/internal/kafka"
 )
 
 const (
@@ -46,6 +47,11 @@ func Connect(ctx context.Context, o Options, extra ...kgo.Opt) (*Cluster, error)
 	if err != nil {
 		return nil, err
 	}
+	extra = slices.Clip(extra)
+	if o.ForStatus { // not by the client ID, which quotas and the policy may select
+		extra = append(extra, kgo.SoftwareNameAndVersion(kafka.StatusClient, "1"))
+	}
+	s.notef = o.Warnf
 	return s.connect(ctx, extra...)
 }
 
@@ -89,6 +95,9 @@ func (s settings) connect(ctx context.Context, extra ...kgo.Opt) (*Cluster, erro
 }
 
 func (s settings) dial(ctx context.Context, opts []kgo.Opt) (*Cluster, error) {
+	if s.notef != nil {
+		opts = append(slices.Clip(opts), kgo.WithHooks(&throttleNote{notef: s.notef}))
+	}
 	observed := newProduceErrors()
 	c, err := Dial(ctx, s.address, append(slices.Clip(opts), observed.dialer(s.tls), kgo.WithHooks(observed))...)
 	if err != nil {
@@ -101,12 +110,14 @@ func (s settings) dial(ctx context.Context, opts []kgo.Opt) (*Cluster, error) {
 
 // Dial creates a client with the given options and waits until a broker responds.
 func Dial(ctx context.Context, address string, opts ...kgo.Opt) (*Cluster, error) {
-	client, err := kgo.NewClient(append(slices.Clip(opts), kgo.SeedBrokers(strings.Split(address, ",")...))...)
+	var progress connectProgress
+	opts = append(slices.Clip(opts), kgo.SeedBrokers(strings.Split(address, ",")...), kgo.WithHooks(&progress))
+	client, err := kgo.NewClient(opts...)
 	if err != nil {
 		return nil, exit.Usagef("%s: %w", address, err)
 	}
 	c := &Cluster{Client: client, Address: address, produceErrors: newProduceErrors()}
-	if err := c.waitReachable(ctx); err != nil {
+	if err := c.waitReachable(ctx, &progress); err != nil {
 		c.Close()
 		return nil, err
 	}
@@ -115,7 +126,7 @@ func Dial(ctx context.Context, address string, opts ...kgo.Opt) (*Cluster, error
 
 // waitReachable retries until the timeout, because the broker may be starting.
 // It does not retry SASL and TLS failures.
-func (c *Cluster) waitReachable(ctx context.Context) error {
+func (c *Cluster) waitReachable(ctx context.Context, progress *connectProgress) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var last error
@@ -132,7 +143,7 @@ func (c *Cluster) waitReachable(ctx context.Context) error {
 		}
 		if isDisconnect(err) {
 			if disconnects++; disconnects == maxDisconnects {
-				return exit.Errorf(exit.Unreachable, "%s %s", c.Address, disconnectReason)
+				return exit.Errorf(exit.Unreachable, "%s %s", c.Address, c.explainDisconnect(progress))
 			}
 		}
 		// Prefer an earlier error to one caused by our own deadline.
@@ -140,7 +151,7 @@ func (c *Cluster) waitReachable(ctx context.Context) error {
 			last = err
 		}
 		if !ctxtime.Sleep(ctx, 200*time.Millisecond) {
-			return exit.Errorf(exit.Unreachable, "cannot reach %s in %v%s", c.Address, timeout, explainDialError(last))
+			return exit.Errorf(exit.Unreachable, "cannot reach %s in %v%s", c.Address, timeout, c.explainTimeout(progress, last))
 		}
 	}
 }

@@ -31,7 +31,10 @@ type Options struct {
 	// Profile stands in for CommandConfig, unless Bootstrap names another broker.
 	Profile *Profile
 
-	// Warnf reports security properties that have no effect.
+	// ForStatus asks kaasd for the tenant's status allowance, which works at the tenant's limits.
+	ForStatus bool
+
+	// Warnf reports security properties that have no effect and, from another goroutine, a throttle.
 	Warnf func(format string, args ...any)
 }
 
@@ -42,6 +45,7 @@ type settings struct {
 	tls      *tls.Config // nil for plaintext
 	cas      string      // tls.RootCAs in PEM
 	login    login
+	notef    func(format string, args ...any) // optional
 }
 
 var securityProtocols = []string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}

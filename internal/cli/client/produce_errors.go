@@ -73,6 +73,9 @@ func (e *produceErrors) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Durati
 	}
 	address := net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port)))
 	e.unreachable[broker.NodeID] = fmt.Sprintf("cannot reach broker %d at its advertised address %s: %v", broker.NodeID, address, err)
+	if !isDialError(err) && (isDisconnect(err) || isTimeout(err)) {
+		e.unreachable[broker.NodeID] += "; " + LimitHint
+	}
 }
 
 type produceErrorKey struct {

@@ -68,7 +68,8 @@ func (o Options) measure(ctx context.Context, m *meter, load func(context.Contex
 		if o.Timeout > 0 && m.idle(time.Now()) > o.Timeout {
 			cancel()
 			<-done
-			return total, exit.Errorf(exit.Unreachable, "no progress on topic %s for %v (check the broker's log, or raise --timeout)", o.Topic, o.Timeout)
+			return total, exit.Errorf(exit.Unreachable, "no progress on topic %s for %v (check the broker's log, or raise --timeout; %s)",
+				o.Topic, o.Timeout, client.LimitHint)
 		}
 	}
 }

@@ -226,7 +226,7 @@ func (p *production) rejection(s deliveryState) error {
 }
 
 func (p *production) stalled(s deliveryState) error {
-	cause := cmp.Or(p.cluster.StallCause(), "if the broker is running, its log names the cause, such as a full disk")
+	cause := cmp.Or(p.cluster.StallCause(), "if the broker is running, its log names the cause, such as a full disk; "+client.LimitHint)
 	return exit.Errorf(exit.Unreachable, "%s acknowledged nothing for %v; %s may or may not be stored (%s)",
 		p.cluster.Address, p.Timeout, output.Count(s.pending, "record", "records"), cause)
 }

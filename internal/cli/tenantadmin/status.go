@@ -32,30 +32,60 @@ type Status struct {
 	Warnings []error `json:"-"` // why brokers are missing
 }
 
-// StatusOf asks every broker for the status of t. It fails only if none reports.
-func StatusOf(ctx context.Context, c *client.Cluster, t *stored.Tenant) (Status, error) {
+// Own returns the tenant of user, or nil. Without a known user it relies on the broker, which
+// shows a member no other tenant.
+func (all Tenants) Own(user string) *stored.Tenant {
+	for _, t := range all {
+		isOnly := user == "" && len(all) == 1
+		isMember := user != "" && t.HasUser(user)
+		if isOnly || isMember {
+			return t
+		}
+	}
+	return nil
+}
+
+// BrokerStatus is one broker's report. With an error, only Broker is valid.
+type BrokerStatus struct {
+	stored.Status
+	Err error
+}
+
+// BrokerStatuses asks every live broker for the status of a tenant.
+func BrokerStatuses(ctx context.Context, c *client.Cluster, tenant string) ([]BrokerStatus, error) {
 	brokers, err := c.BrokerIDs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	parts := make([]BrokerStatus, len(brokers))
+	var wg sync.WaitGroup
+	for i, id := range brokers {
+		wg.Go(func() {
+			parts[i].Status, parts[i].Err = brokerStatus(ctx, c, id, tenant)
+			parts[i].Broker = id
+		})
+	}
+	wg.Wait()
+	return parts, nil
+}
+
+// StatusOf sums the status of t over the brokers. It fails only if none reports.
+func StatusOf(ctx context.Context, c *client.Cluster, t *stored.Tenant) (Status, error) {
+	parts, err := BrokerStatuses(ctx, c, t.Name)
 	if err != nil {
 		return Status{}, err
 	}
-	parts := make([]stored.Status, len(brokers))
-	errs := make([]error, len(brokers))
-	var wg sync.WaitGroup
-	for i, id := range brokers {
-		wg.Go(func() { parts[i], errs[i] = brokerStatus(ctx, c, id, t.Name) })
-	}
-	wg.Wait()
 	sum := newStatus()
-	for i, id := range brokers {
-		if errs[i] != nil {
-			sum.MissingBrokers = append(sum.MissingBrokers, id)
-			sum.Warnings = append(sum.Warnings, errs[i])
+	for _, part := range parts {
+		if part.Err != nil {
+			sum.MissingBrokers = append(sum.MissingBrokers, part.Broker)
+			sum.Warnings = append(sum.Warnings, part.Err)
 			continue
 		}
-		sum.add(parts[i])
+		sum.add(part.Status)
 	}
-	if len(sum.Brokers) == 0 && len(brokers) > 0 {
-		return sum, errors.Join(errs...)
+	if len(sum.Brokers) == 0 && len(parts) > 0 {
+		return sum, errors.Join(sum.Warnings...)
 	}
 	err = sum.addIdleUsers(ctx, c, t)
 	sum.finish()

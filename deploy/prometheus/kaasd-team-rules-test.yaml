@@ -1,0 +1,145 @@
+rule_files: [kaasd-team-rules.yaml]
+evaluation_interval: 1m
+tests:
+  - name: only the application that stays throttled, once for all brokers
+    interval: 1m
+    input_series:
+      - series: kaasd_team_application_throttled_ratio{tenant="shop",user="shop",application="checkout-*",broker="1"}
+        values: 1x60
+      - series: kaasd_team_application_throttled_ratio{tenant="shop",user="shop",application="checkout-*",broker="2"}
+        values: 0+0x60
+      - series: kaasd_team_application_throttled_ratio{tenant="shop",user="shop",application="cart",broker="1"}
+        values: 0.2x60
+      - series: kaasd_team_application_throttled_ratio{tenant="shop",user="shop",application="kaasd-metrics",broker="1"}
+        values: 1x60
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: KaasdTeamApplicationThrottled
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: KaasdTeamApplicationThrottled
+        exp_alerts:
+          - exp_labels: {severity: warning, tenant: shop, user: shop, application: checkout-*}
+            exp_annotations:
+              summary: checkout-* of user shop is throttled
+              description: It waits for more than half of the time. kaasd tenant describe names the limit, and the application that uses most of it.
+              runbook: docs/alerts.md#alerts-for-a-team
+  - name: a rejected application
+    interval: 1m
+    input_series:
+      - series: kaasd_team_application_rejected{tenant="shop",user="shop",application="cart",broker="1",reason="storage"}
+        values: 1x60
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: KaasdTeamApplicationRejected
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: KaasdTeamApplicationRejected
+        exp_alerts:
+          - exp_labels: {severity: critical, tenant: shop, user: shop, application: cart, reason: storage}
+            exp_annotations:
+              summary: cart of user shop is rejected for storage
+              description: Its requests fail. A producer that ignores errors is losing records.
+              runbook: docs/alerts.md#alerts-for-a-team
+  - name: storage adds up over brokers, but neither over exporters nor for connections
+    interval: 1m
+    input_series:
+      - series: kaasd_team_usage{tenant="shop",resource="storage",broker="1",instance="a"}
+        values: 45x60
+      - series: kaasd_team_limit{tenant="shop",resource="storage",broker="1",instance="a",per_broker="false"}
+        values: 100x60
+      - series: kaasd_team_usage{tenant="shop",resource="storage",broker="2",instance="a"}
+        values: 45x60
+      - series: kaasd_team_limit{tenant="shop",resource="storage",broker="2",instance="a",per_broker="false"}
+        values: 100x60
+      - series: kaasd_team_usage{tenant="shop",resource="groups",broker="1",instance="a"}
+        values: 45x60
+      - series: kaasd_team_limit{tenant="shop",resource="groups",broker="1",instance="a",per_broker="false"}
+        values: 100x60
+      - series: kaasd_team_usage{tenant="shop",resource="groups",broker="1",instance="b"}
+        values: 45x60
+      - series: kaasd_team_limit{tenant="shop",resource="groups",broker="1",instance="b",per_broker="false"}
+        values: 100x60
+      - series: kaasd_team_usage{tenant="shop",resource="connections",broker="1",instance="a"}
+        values: 45x60
+      - series: kaasd_team_limit{tenant="shop",resource="connections",broker="1",instance="a",per_broker="true"}
+        values: 100x60
+      - series: kaasd_team_usage{tenant="shop",resource="connections",broker="2",instance="a"}
+        values: 45x60
+      - series: kaasd_team_limit{tenant="shop",resource="connections",broker="2",instance="a",per_broker="true"}
+        values: 100x60
+      - series: kaasd_team_usage{tenant="bank",resource="connections",broker="1"}
+        values: 9x60
+      - series: kaasd_team_limit{tenant="bank",resource="connections",broker="1",per_broker="true"}
+        values: 10x60
+    alert_rule_test:
+      - eval_time: 14m
+        alertname: KaasdTeamNearLimit
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: KaasdTeamNearLimit
+        exp_alerts:
+          - exp_labels: {severity: warning, tenant: shop, resource: storage}
+            exp_annotations:
+              summary: tenant shop holds over 80% of its limit on storage
+              description: At the limit, its requests are rejected.
+              runbook: docs/alerts.md#alerts-for-a-team
+          - exp_labels: {severity: warning, tenant: bank, resource: connections}
+            exp_annotations:
+              summary: tenant bank holds over 80% of its limit on connections
+              description: At the limit, its requests are rejected.
+              runbook: docs/alerts.md#alerts-for-a-team
+  - name: a group that falls behind, but not one that catches up or has little lag
+    interval: 1m
+    input_series:
+      - series: kaasd_team_group_lag{tenant="shop",group="billing",topic="orders"}
+        values: 0+500x60
+      - series: kaasd_team_group_lag{tenant="shop",group="replay",topic="orders"}
+        values: 90000-500x60
+      - series: kaasd_team_group_lag{tenant="shop",group="small",topic="orders"}
+        values: 0+1x60
+    alert_rule_test:
+      - eval_time: 14m
+        alertname: KaasdTeamLagGrowing
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: KaasdTeamLagGrowing
+        exp_alerts:
+          - exp_labels: {severity: warning, tenant: shop, group: billing, topic: orders}
+            exp_annotations:
+              summary: group billing is falling behind on orders
+              description: Its lag is above 1,000 records, and has grown for 15 minutes.
+              runbook: docs/alerts.md#alerts-for-a-team
+  - name: a stopped exporter, a missing status and missing lag
+    interval: 1m
+    input_series:
+      - series: up{job="kaasd-team",instance="a"}
+        values: 0+0x60
+      - series: kaasd_team_up{tenant="shop",instance="b"}
+        values: 0+0x60
+      - series: kaasd_team_lag_up{tenant="shop",instance="c"}
+        values: 0+0x60
+      - series: kaasd_team_up{tenant="shop",instance="d"}
+        values: 1x60
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: KaasdTeamMetricsMissing
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: KaasdTeamMetricsMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: metrics from a are missing
+              description: The other alerts may not fire. If kaasd tenant metrics is running, its output names the cause.
+              runbook: docs/alerts.md#alerts-for-a-team
+          - exp_labels: {severity: warning, instance: b}
+            exp_annotations:
+              summary: metrics from b are missing
+              description: The other alerts may not fire. If kaasd tenant metrics is running, its output names the cause.
+              runbook: docs/alerts.md#alerts-for-a-team
+          - exp_labels: {severity: warning, instance: c}
+            exp_annotations:
+              summary: metrics from c are missing
+              description: The other alerts may not fire. If kaasd tenant metrics is running, its output names the cause.
+              runbook: docs/alerts.md#alerts-for-a-team

@@ -1,0 +1,47 @@
+# Alerts for a team that scrapes "kaasd tenant metrics" as the job kaasd-team.
+groups:
+  - name: kaasd-team
+    rules:
+      - alert: KaasdTeamApplicationThrottled
+        expr: max by (tenant, user, application) (avg_over_time(kaasd_team_application_throttled_ratio{application!="kaasd-metrics"}[1m])) > 0.5
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.application }} of user {{ $labels.user }} is throttled"
+          description: It waits for more than half of the time. kaasd tenant describe names the limit, and the application that uses most of it.
+          runbook: docs/alerts.md#alerts-for-a-team
+      - alert: KaasdTeamApplicationRejected
+        expr: max by (tenant, user, application, reason) (kaasd_team_application_rejected{application!="kaasd-metrics"})
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.application }} of user {{ $labels.user }} is rejected for {{ $labels.reason }}"
+          description: Its requests fail. A producer that ignores errors is losing records.
+          runbook: docs/alerts.md#alerts-for-a-team
+      - alert: KaasdTeamNearLimit
+        expr: |-
+          sum by (tenant, resource) (max by (tenant, resource, broker) (kaasd_team_usage{resource=~"storage|partitions|groups"}))
+            / max by (tenant, resource) (kaasd_team_limit) > 0.8
+          or max by (tenant, resource) (kaasd_team_usage{resource="connections"} / ignoring (per_broker) kaasd_team_limit) > 0.8
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: tenant {{ $labels.tenant }} holds over 80% of its limit on {{ $labels.resource }}
+          description: At the limit, its requests are rejected.
+          runbook: docs/alerts.md#alerts-for-a-team
+      - alert: KaasdTeamLagGrowing
+        expr: max by (tenant, group, topic) (kaasd_team_group_lag > 1000 and deriv(kaasd_team_group_lag[10m]) > 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: group {{ $labels.group }} is falling behind on {{ $labels.topic }}
+          description: Its lag is above 1,000 records, and has grown for 15 minutes.
+          runbook: docs/alerts.md#alerts-for-a-team
+      - alert: KaasdTeamMetricsMissing
+        expr: max by (instance) (up{job="kaasd-team"} == 0 or kaasd_team_up == 0 or kaasd_team_lag_up == 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: metrics from {{ $labels.instance }} are missing
+          description: The other alerts may not fire. If kaasd tenant metrics is running, its output names the cause.
+          runbook: docs/alerts.md#alerts-for-a-team
