@@ -19,26 +19,35 @@ const recordOverhead = 70
 // of the last snapshot is not stored, so the first snapshot is due as soon as an
 // append finds the log larger than SnapshotSlack.
 func (c *Coordinator) load(ctx context.Context) error {
-	s := &shard{
-		opts: &c.opts, logger: c.logger, timers: newTimers(), stopped: make(chan struct{}), errStopped: errUnavailable, groups: map[string]*group{},
-		log: statelog.New(c.log, statelog.Options{Name: "group log", RecordOverhead: recordOverhead, Slack: c.opts.SnapshotSlack}),
-	}
 	now := time.Now()
-	s.loadedAt = now.UnixMilli()
-	s.published = offsetstopic.New(c.log, now)
-	var scratch offsetsCommitted
-	next, err := s.log.Replay(ctx, func(r record.Record) error { return s.replayRecord(now, r, &scratch) })
+	s, err := c.replay(ctx, now)
 	if err != nil {
-		return fmt.Errorf("read the group log: %w", err)
-	}
-	if end := s.log.Offsets().End; next < end {
-		s.logger.Warn("the last records of the group log were not synced and were lost in a power failure", zap.Int64("records", end-next))
+		return err
 	}
 	for _, g := range s.all() {
 		s.reconcile(now, g)
 	}
 	c.shard.Store(s)
 	return nil
+}
+
+// replay reads the log into a new shard.
+func (c *Coordinator) replay(ctx context.Context, now time.Time) (*shard, error) {
+	s := &shard{
+		opts: &c.opts, logger: c.logger, timers: newTimers(), stopped: make(chan struct{}), errStopped: errUnavailable, groups: map[string]*group{},
+		log: statelog.New(c.log, statelog.Options{Name: "group log", RecordOverhead: recordOverhead, Slack: c.opts.SnapshotSlack}),
+	}
+	s.loadedAt = now.UnixMilli()
+	s.published = offsetstopic.New(c.log, now)
+	var scratch offsetsCommitted
+	next, err := s.log.Replay(ctx, func(r record.Record) error { return s.replayRecord(now, r, &scratch) })
+	if err != nil {
+		return nil, fmt.Errorf("read the group log: %w", err)
+	}
+	if end := s.log.Offsets().End; next < end {
+		s.logger.Warn("the last records of the group log were not synced and were lost in a power failure", zap.Int64("records", end-next))
+	}
+	return s, nil
 }
 
 func (s *shard) replayRecord(now time.Time, r record.Record, scratch *offsetsCommitted) error {

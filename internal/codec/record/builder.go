@@ -10,6 +10,7 @@ type Builder struct {
 	codec         Codec
 	attributes    uint16 // other than the codec
 	raw           []byte // encoded records
+	body          []byte // scratch space for one record
 	count         int32
 	base, largest int64 // first and largest timestamp
 	id            int64
@@ -21,6 +22,16 @@ type Builder struct {
 func NewBuilder(c Codec) *Builder {
 	return &Builder{codec: c, id: -1, epoch: -1, sequence: -1}
 }
+
+// Reset starts another batch like NewBuilder, and keeps the buffers.
+func (b *Builder) Reset(c Codec) {
+	raw, body := b.raw[:0], b.body
+	*b = *NewBuilder(c)
+	b.raw, b.body = raw, body
+}
+
+// Len returns the bytes of the records so far, before compression.
+func (b *Builder) Len() int { return len(b.raw) }
 
 // Producer sets the idempotent producer fields (KIP-98).
 func (b *Builder) Producer(id int64, epoch int16, sequence int32) *Builder {
@@ -40,7 +51,7 @@ func (b *Builder) Add(ts int64, key, value []byte, headers ...Header) *Builder {
 		b.base, b.largest = ts, ts
 	}
 	b.largest = max(b.largest, ts)
-	body := []byte{0} // attributes
+	body := append(b.body[:0], 0) // attributes
 	body = binary.AppendVarint(body, ts-b.base)
 	body = binary.AppendVarint(body, int64(b.count))
 	body = appendField(body, key)
@@ -53,6 +64,7 @@ func (b *Builder) Add(ts int64, key, value []byte, headers ...Header) *Builder {
 	}
 	b.raw = binary.AppendVarint(slices.Grow(b.raw, len(body)+binary.MaxVarintLen32), int64(len(body)))
 	b.raw = append(b.raw, body...)
+	b.body = body
 	b.count++
 	return b
 }

@@ -27,6 +27,16 @@ type Stopped struct {
 
 // OpenStopped opens a data directory. The error wraps *vfs.LockedError if it is in use.
 func OpenStopped(fsys vfs.FS, dir string) (*Stopped, error) {
+	d, err := OpenBackup(fsys, dir)
+	if err == nil && d.store.MayHaveLostWrites() {
+		return nil, fmt.Errorf("data directory %s is a restored copy or may have lost writes "+
+			"(start a single node on it and stop it with SIGTERM)", dir)
+	}
+	return d, err
+}
+
+// OpenBackup is OpenStopped for a caller that ends the open transactions itself.
+func OpenBackup(fsys vfs.FS, dir string) (*Stopped, error) {
 	_, p, err := inspectDir(fsys, dir)
 	if err != nil {
 		return nil, err
@@ -38,9 +48,9 @@ func OpenStopped(fsys vfs.FS, dir string) (*Stopped, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.clean && p.lostWrites {
-		return nil, fmt.Errorf("data directory %s is a restored copy or may have lost writes "+
-			"(start a single node on it and stop it with SIGTERM)", dir)
+	if !s.clean && p.lostWrites {
+		return nil, fmt.Errorf("data directory %s lacks a valid %q or %q file (restore those too; if it was not shut down cleanly, "+
+			"start a single node on it and stop it with SIGTERM)", dir, checkpointFile, cleanFile)
 	}
 	if !s.clean {
 		return nil, fmt.Errorf("data directory %s was not shut down cleanly (start a single node on it and stop it with SIGTERM)", dir)
@@ -101,6 +111,7 @@ type Exported struct {
 	Data     io.ReaderAt
 	Size     int64
 	LogStart int64
+	Base     int64 // not above the offset of its first batch
 	Next     int64 // offset after its last batch
 	Written  time.Time
 
@@ -115,6 +126,15 @@ func (d *Stopped) Export(ctx context.Context, p storage.Partition, visit func(Ex
 		return err
 	}
 	defer l.closeStopped()
+	return d.Segments(ctx, p, visit)
+}
+
+// Segments is like Export, but leaves the log open.
+func (d *Stopped) Segments(ctx context.Context, p storage.Partition, visit func(Exported) error) error {
+	l, err := d.Log(p)
+	if err != nil {
+		return err
+	}
 	for _, seg := range l.segments() {
 		if seg.next.Load() < l.start.Load() {
 			continue
@@ -132,7 +152,7 @@ func (l *Log) export(ctx context.Context, seg *segment, visit func(Exported) err
 		return err
 	}
 	defer seg.release()
-	e := Exported{Data: file, Size: seg.size.Load(), LogStart: l.start.Load(), Next: seg.next.Load()}
+	e := Exported{Data: file, Size: seg.size.Load(), LogStart: l.start.Load(), Base: seg.base, Next: seg.next.Load()}
 	if e.Written, err = seg.modTime(); err != nil {
 		return err
 	}
